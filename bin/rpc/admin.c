@@ -1,5 +1,5 @@
 /*
- * rpc list, ping, stat and drain: questions that a server answers itself, without a command.
+ * rpc list, ping, stat and drain: call the server's built-in methods, which run no command.
  */
 #include <stddef.h>
 #include <string.h>
@@ -43,7 +43,7 @@ static void on_output(void *arg, int stream, struct span piece)
 {
 	struct admin_context *a = arg;
 
-	(void)stream; /* there is only one */
+	(void)stream; /* built-in methods write only to standard output */
 	buf_add(&a->text, piece);
 }
 
@@ -60,7 +60,7 @@ static void on_end(void *arg, const struct retry_result *result)
 	loop_stop(a->loop);
 }
 
-/* The answer of rpc.NAME; says what is wrong. */
+/* Call a built-in method and store its output in answer, which may be NULL. Errors are logged. */
 static enum exit_code call_builtin(const struct admin_config *c, const char *address,
 				   const char *method, struct buf *answer, struct out *out)
 {
@@ -107,9 +107,9 @@ static enum exit_code call_builtin(const struct admin_config *c, const char *add
 	return a.result.code;
 }
 
-/* --- Records: lines with tabs. */
+/* --- list and stat, whose responses are tab-separated records. */
 
-/* Numbers are those whose name says so. */
+/* Write the field as a number if it parses as one, otherwise as text. */
 static void write_field(struct row *row, const char *name, struct span text)
 {
 	uint64_t number;
@@ -153,7 +153,7 @@ static enum exit_code stat_run(const void *given, struct opt_operands operands, 
 	return print_records(given, operands.items[0], "rpc.stat", names, out);
 }
 
-/* --- The others. */
+/* --- ping and drain. */
 
 static enum exit_code ping_run(const void *given, struct opt_operands operands, struct out *out)
 {

@@ -1,5 +1,5 @@
 /*
- * rpc call: one command on another host, as if it ran here.
+ * rpc call: run one remote command, relaying its streams and exit status.
  */
 #include <signal.h>
 #include <stddef.h>
@@ -53,9 +53,9 @@ struct call_context {
 	const struct call_config *config;
 	const char *method;
 	struct targets targets;
-	struct retry *retry; /* NULL: it is over */
-	struct stdin_reader *input; /* NULL: none, or at its end */
-	int signal_number; /* the signal that asked for an end, or 0 */
+	struct retry *retry; /* NULL once the call has ended */
+	struct stdin_reader *input; /* NULL with --no-input, or after the end of input */
+	int signal_number; /* the termination signal received, or 0 */
 	bool has_input_failed;
 	enum exit_code code;
 };
@@ -72,7 +72,7 @@ static void on_output(void *arg, int stream, struct span piece)
 	log_error("cannot write to standard %s: %s", stream == STDOUT_FILENO ? "output" : "error",
 		  err.text);
 	c->code = EXIT_IO;
-	loop_stop(c->targets.loop); /* the server ends the command */
+	loop_stop(c->targets.loop); /* the server terminates the command on disconnect */
 }
 
 static void want_input(void *arg)
@@ -107,11 +107,11 @@ static void on_end(void *arg, const struct retry_result *result)
 	struct call_context *c = arg;
 
 	c->retry = NULL;
-	stdin_reader_free(c->input); /* it may have something in this turn of the loop, too */
+	stdin_reader_free(c->input); /* it may have an event pending in this loop iteration */
 	c->input = NULL;
 	loop_stop(c->targets.loop);
 	if (c->code == EXIT_IO)
-		return; /* its output is lost */
+		return; /* output was lost, so keep that status */
 	c->code = c->has_input_failed ? EXIT_IO : result->code;
 	if (result->why[0] != '\0')
 		log_error("%s: %s", c->method, result->why);
@@ -119,7 +119,9 @@ static void on_end(void *arg, const struct retry_result *result)
 		log_warning("%s: already ran; replaying the stored result", c->config->key);
 }
 
-/* The command is ended there, and its last words are waited for; a second signal ends this here. */
+/*
+ * Cancel the remote command and wait for its remaining output. A second signal exits immediately.
+ */
 static void on_signal(struct call_context *c, int number)
 {
 	if (c->signal_number != 0 || c->retry == NULL) {

@@ -1,5 +1,5 @@
 /*
- * rpc: commands on other hosts, with their arguments, streams and exit status.
+ * rpc: run commands on other hosts, with their arguments, streams and exit status.
  */
 #include <string.h>
 

@@ -1,5 +1,5 @@
 /*
- * rpc map: a call for each line, many at once, and a line for each result in the same order.
+ * rpc map: make one call per input line, in parallel, and print the results in input order.
  */
 #include <inttypes.h>
 #include <signal.h>
@@ -24,12 +24,12 @@
 
 enum {
 	LINE_BYTES_MAX = CALL_START_BYTES_MAX,
-	OUTPUT_MAX = 64 << 20, /* of one call: one with more has failed */
+	OUTPUT_MAX = 64 << 20, /* bytes per stream; a call that writes more fails */
 	BATCH = 1024,
 	READ_BYTES = 64 << 10,
-	AHEAD = 64, /* times --jobs: results that wait for an earlier one */
-	NAMED_MAX = 10, /* failures that the summary names */
-	NAMED_BYTES = 100, /* of the line of each */
+	AHEAD = 64, /* at most AHEAD * --jobs results may be pending */
+	NAMED_MAX = 10, /* failures listed in the summary */
+	NAMED_BYTES = 100, /* bytes of each failed line shown there */
 	SHOW_MS = 250
 };
 
@@ -65,16 +65,16 @@ static const struct opt options[] = {
 
 struct map_context {
 	const struct map_config *config;
-	struct opt_operands words; /* METHOD and arguments that all calls have */
+	struct opt_operands words; /* METHOD and arguments common to all calls */
 	struct targets targets;
-	struct stdin_reader *input; /* NULL: at its end */
+	struct stdin_reader *input; /* NULL after the end of input */
 	struct line lines;
-	struct span batch[BATCH]; /* lines that were read, from `at` on */
+	struct span batch[BATCH]; /* lines that were read; `at` is the next to start */
 	size_t at, batch_count;
-	struct item *first, **last; /* in the order of the input */
-	size_t running, pending; /* pending: those that run included */
+	struct item *first, **last; /* in input order */
+	size_t running, pending; /* pending includes running */
 	uint64_t done, failed, number;
-	struct loop_timer *timer; /* to show how far it is */
+	struct loop_timer *timer; /* updates the progress line */
 	struct buf failures;
 	struct out *out;
 	enum exit_code code;
@@ -87,22 +87,22 @@ struct item {
 	char *line;
 	size_t size;
 	char key[CALL_KEY_BYTES_MAX];
-	struct buf text; /* of the words */
+	struct buf text; /* storage for words */
 	const char **words;
 	size_t count;
-	struct retry *retry; /* NULL: it is over */
-	struct buf streams[2]; /* what it wrote on 1 and 2 */
+	struct retry *retry; /* NULL once the call has ended */
+	struct buf streams[2]; /* standard output and standard error */
 	struct retry_result result;
 };
 
-/* --- Results, in the order of the lines. */
+/* --- Results, in input order. */
 
 static void write_item(struct map_context *m, const struct item *i)
 {
 	struct span output = buf_span(&i->streams[0]), errors = buf_span(&i->streams[1]);
 	struct row row;
 
-	/* As $(...) has it. */
+	/* Strip trailing newlines, as command substitution does. */
 	while (output.len > 0 && output.data[output.len - 1] == '\n')
 		output.len--;
 	while (errors.len > 0 && errors.data[errors.len - 1] == '\n')
@@ -159,7 +159,7 @@ static void write_done(struct map_context *m)
 	loop_stop(m->targets.loop);
 }
 
-/* Output of which the end is missing must not pass for all of it. */
+/* Fail a call whose output was truncated, so that it is not mistaken for the complete output. */
 static void check_size(struct item *i)
 {
 	if (buf_error(&i->streams[0]) == 0 && buf_error(&i->streams[1]) == 0)
@@ -198,7 +198,7 @@ static void on_room(void *arg)
 
 /* --- Calls. */
 
-/* The words of the command line, then the fields of the line. */
+/* Build the call's words: the operands on the command line, followed by the fields of the line. */
 static void read_words(struct item *i, struct span rest, bool has_fields)
 {
 	const struct opt_operands *common = &i->owner->words;
@@ -208,7 +208,7 @@ static void read_words(struct item *i, struct span rest, bool has_fields)
 	buf_init(&i->text, 2 * LINE_BYTES_MAX);
 	while (has_fields && span_cut(&rest, '\t', &field)) {
 		if (tsv_parse(&i->text, field) < 0)
-			buf_add(&i->text, field); /* it has a backslash of its own */
+			buf_add(&i->text, field); /* invalid escape: use the field literally */
 		buf_add_char(&i->text, '\0');
 		count++;
 	}
@@ -226,7 +226,10 @@ static void refuse(struct item *i, const char *why)
 	(void)snprintf(i->result.why, sizeof(i->result.why), "%s", why);
 }
 
-/* The same line gets the same result again, except with --id auto, where each call is new. */
+/*
+ * Derive the idempotency key from --id and the line, so that a repeated line replays its result.
+ * With --id auto, each call gets a random key.
+ */
 static struct span make_key(struct item *i)
 {
 	const char *option = i->owner->config->key;
@@ -295,7 +298,7 @@ static void add_item(struct map_context *m, struct span line)
 	m->number++;
 }
 
-/* Starts as many as may run, and asks for more lines where there are none left. */
+/* Start as many calls as the limits allow, and request more input when no lines are left. */
 static void start_items(struct map_context *m)
 {
 	while (m->running < m->config->jobs && m->pending < AHEAD * m->config->jobs) {
@@ -316,7 +319,7 @@ static void start_items(struct map_context *m)
 		loop_stop(m->targets.loop);
 }
 
-/* Only asked for when all lines before were handed out. */
+/* Input is requested only after all earlier lines have been started. */
 static void on_input(void *arg, struct span piece, bool has_failed)
 {
 	struct map_context *m = arg;
@@ -348,7 +351,7 @@ static void on_input(void *arg, struct span piece, bool has_failed)
 	start_items(m);
 }
 
-/* --- Its beginning and end. */
+/* --- Progress, summary and setup. */
 
 static void show_progress(void *arg)
 {

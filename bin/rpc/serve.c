@@ -1,5 +1,5 @@
 /*
- * rpc serve: commands that others may call.
+ * rpc serve: offer local commands as methods that clients can call.
  */
 #define BANNED_HOME_OF_ENVIRONMENT
 #include <errno.h>
@@ -21,8 +21,8 @@
 
 enum {
 	GROUP_BYTES_MAX = 200,
-	TOOL_MS = 30000, /* for a tool that is run at startup */
-	FLUSH_MS = 200 /* for the ends of the last commands, on their way to their callers */
+	TOOL_MS = 30000, /* timeout for a tool that is run at startup */
+	FLUSH_MS = 200 /* time for the last results to reach their clients */
 };
 
 struct serve_config {
@@ -92,17 +92,17 @@ static const struct opt options[] = {
 /* clang-format on */
 
 struct serve_context {
-	struct rpc_server server; /* the first member: one is the other */
+	struct rpc_server server; /* must be first: call_builtin casts it back */
 	const struct serve_config *config;
 	struct tls *tls;
 	struct watchdog *watchdog;
 	struct http_server *http;
 	struct acceptor *acceptor;
-	struct loop_timer *timer; /* to end, when the last answers have left */
+	struct loop_timer *timer; /* stops the loop after FLUSH_MS */
 	bool is_draining;
 };
 
-/* --- rpc.list, rpc.stat, rpc.ping and rpc.drain: lines with tabs, which the callers know. */
+/* --- Built-in methods: rpc.list, rpc.stat, rpc.ping and rpc.drain. See admin.c for the client. */
 
 static void list_methods(struct rpc_server *s, const struct caller *caller, struct buf *out)
 {
@@ -163,7 +163,7 @@ static bool call_builtin(struct rpc_server *server, const struct caller *caller,
 	return true;
 }
 
-/* --- Its end: what was started ends by itself, unless asked twice. */
+/* --- Shutdown: accepted calls run to completion, unless a second signal arrives. */
 
 static void stop(void *arg)
 {
@@ -172,7 +172,7 @@ static void stop(void *arg)
 	loop_stop(s->server.loop);
 }
 
-/* The ends of the last commands are on their way to their callers. */
+/* The last command has finished. Flush the connections, and then stop. */
 static void on_idle(void *arg)
 {
 	struct serve_context *s = arg;
@@ -204,7 +204,7 @@ static void on_signal(void *arg)
 		drain(s);
 }
 
-/* --- Its beginning. */
+/* --- Startup. */
 
 static int open_tls(struct serve_context *s, struct err *err)
 {
@@ -228,8 +228,9 @@ static int open_tls(struct serve_context *s, struct err *err)
 }
 
 /*
- * Where results are kept. If no store is named anywhere, once would tell each caller so; NULL: once
- * knows itself.
+ * Return the store URL to pass to once(1), or NULL to let once use its configured store. If no
+ * store is configured, name the local one and warn here, because once would otherwise warn every
+ * client.
  */
 static const char *choose_store(const char *named)
 {
@@ -371,8 +372,8 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 	struct err err;
 	int r;
 
-	(void)operands; /* there are none */
-	(void)out; /* what it has to say is for people */
+	(void)operands;
+	(void)out; /* the server writes only to its log */
 	s.server.loop = loop_new();
 	s.timer = loop_timer_new(s.server.loop, stop, &s);
 	r = open_server(&s, &bound, &err);

@@ -1,6 +1,6 @@
 /*
- * The loop watches an epoll descriptor that watches standard input, because it would make standard
- * input itself non-blocking. A plain file cannot be watched: it always has something.
+ * Polling standard input directly would make it non-blocking, so the loop polls an epoll descriptor
+ * that watches it. A regular file cannot be polled; it is always readable, and a timer drives it.
  */
 #include "stdin_reader.h"
 
@@ -23,7 +23,7 @@ struct stdin_reader {
 	struct loop *loop;
 	stdin_reader_fn *on_piece;
 	void *arg;
-	int watch; /* -1: a plain file */
+	int watch; /* the epoll descriptor */
 	struct loop_poll *poll;
 	struct loop_timer *timer;
 	size_t wanted;
@@ -35,7 +35,7 @@ static void release(struct stdin_reader *i)
 {
 	loop_poll_free(i->poll);
 	loop_timer_free(i->timer);
-	(void)fd_close(i->watch); /* it only watched */
+	(void)fd_close(i->watch); /* an epoll descriptor holds no data */
 	mem_free(i);
 }
 
@@ -79,7 +79,7 @@ static void on_event(void *arg, unsigned events)
 
 struct stdin_reader *stdin_reader_new(struct loop *loop, stdin_reader_fn *on_piece, void *arg)
 {
-	struct stdin_reader *i = mem_alloc(sizeof(*i)); /* without its bytes */
+	struct stdin_reader *i = mem_alloc(sizeof(*i)); /* avoid zeroing the large buffer */
 	struct epoll_event event = { .events = EPOLLIN };
 
 	i->loop = loop;

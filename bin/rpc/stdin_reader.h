@@ -1,6 +1,8 @@
 /*
- * Standard input on the loop. It may belong to other processes too, so it stays as it is: blocking
- * where it was, and nothing is read before there is something.
+ * Reads standard input from the event loop.
+ *
+ * Other processes may share the open file, so its blocking mode is left unchanged. The reader
+ * avoids blocking by reading only when data is available.
  */
 #ifndef RPC_STDIN_READER_H
 #define RPC_STDIN_READER_H
@@ -16,10 +18,13 @@ struct stdin_reader;
  */
 typedef void stdin_reader_fn(void *arg, struct span piece, bool has_failed);
 
+/* Create a reader. It reads nothing until stdin_reader_request is called. */
 struct stdin_reader *stdin_reader_new(struct loop *loop, stdin_reader_fn *on_piece, void *arg);
 
-/* Reads at most so many bytes, and calls once; 0: nothing for now. */
+/* Request one callback with at most `bytes` of input. 0 withdraws the request. */
 void stdin_reader_request(struct stdin_reader *i, size_t bytes);
+
+/* Free the reader, possibly from its own callback. Accepts NULL. */
 void stdin_reader_free(struct stdin_reader *i);
 
 #endif

@@ -1,5 +1,5 @@
 /*
- * A command that was called itself passes its deadline on to what it calls.
+ * A command that runs as a method passes its deadline on to its own calls, through RPC_DEADLINE.
  */
 #define BANNED_HOME_OF_ENVIRONMENT
 #include "targets.h"
@@ -21,7 +21,7 @@
 
 enum {
 	CONNECT_MS = 10000,
-	ADDRESS_MS = 1000 /* for one of several addresses of a name */
+	ADDRESS_MS = 1000 /* connect timeout for one of several addresses of a name */
 };
 
 const char *targets_key_validate(const char *key)
@@ -81,7 +81,7 @@ enum exit_code targets_open(struct targets *t, const struct target_options *opti
 	int r;
 
 	*t = (struct targets){ .loop = loop_new() };
-	map_init(&t->addresses, 0); /* they are the user's own */
+	map_init(&t->addresses, 0); /* no seed: the keys are trusted */
 	find_deadline(t, options);
 	r = open_tls(t, options, &err);
 	if (r == 0)
@@ -107,7 +107,7 @@ struct call_client *targets_find(struct targets *t, struct span address)
 		return t->all[*found];
 	if (t->count == TARGETS_MAX || !is_address(address))
 		return NULL;
-	(void)map_add(&t->addresses, address, t->count); /* it is new */
+	(void)map_add(&t->addresses, address, t->count); /* the address is not present */
 	t->all = mem_resize(t->all, t->count + 1, sizeof(t->all[0]));
 	t->all[t->count] = call_client_new(
 		&(struct call_client_config){ .loop = t->loop,

@@ -1,6 +1,5 @@
 /*
- * The servers of a call, and the options that say how to reach them; the same for all verbs that
- * call.
+ * The servers that a client command calls, and the connection options that all such commands share.
  */
 #ifndef RPC_TARGETS_H
 #define RPC_TARGETS_H
@@ -18,7 +17,7 @@ enum {
 
 struct target_options {
 	const char *key_file, *certificate, *certificate_key, *authority;
-	uint64_t timeout_ms; /* of the whole call; 0: none */
+	uint64_t timeout_ms; /* for the whole call; 0: none */
 	int is_tls;
 };
 
@@ -43,7 +42,7 @@ struct target_options {
 	  .help = "CA certificates for verifying the server (default: the system's)" }
 /* clang-format on */
 
-/* Why it is no key for --id; NULL: it is one. */
+/* Return the reason why key is not valid for --id, or NULL if it is valid. */
 const char *targets_key_validate(const char *key);
 
 /* Return the key for the value of --id: "" for NULL, a random key in generated for "auto". */
@@ -53,23 +52,29 @@ struct targets {
 	struct loop *loop;
 	struct tls *tls; /* NULL: none */
 	uint64_t due_ms; /* 0: no deadline */
-	struct map addresses; /* to their places */
+	struct map addresses; /* address -> index in `all` */
 	struct call_client **all;
 	size_t count;
 };
 
-/* Says what is wrong. To be closed in any case. */
+/*
+ * Create the loop, set the deadline and load the TLS credentials. Errors are logged. Call
+ * targets_close even on failure.
+ */
 enum exit_code targets_open(struct targets *t, const struct target_options *options);
 
-/* Adds addresses with commas between them; says what is wrong. */
+/* Add a comma-separated list of addresses. On error, log the reason and return EXIT_USAGE. */
 enum exit_code targets_add(struct targets *t, const char *addresses);
 
-/* The one of this address, added where it is new; NULL where it is none, or one too many. */
+/*
+ * Return the client for an address, creating it if necessary; t owns it. Return NULL if the address
+ * is malformed or TARGETS_MAX is reached.
+ */
 struct call_client *targets_find(struct targets *t, struct span address);
 
 /*
- * Puts them into the order in which consistent hashing gives them to the key: that of
- * `hashring map --replicas`. No new one may come afterwards.
+ * Sort the servers into the key's preference order under consistent hashing, as printed by
+ * `hashring map --replicas`. No server may be added or looked up afterwards. Errors are logged.
  */
 enum exit_code targets_sort(struct targets *t, const char *key);
 

@@ -1,5 +1,5 @@
 /*
- * The verbs of rpc, each in a file of its name.
+ * The verbs of rpc. list, ping, stat and drain are in admin.c; each of the others has its own file.
  */
 #ifndef RPC_VERBS_H
 #define RPC_VERBS_H

@@ -1,6 +1,6 @@
 /*
- * Reads as much as has come, writes once a turn. Both buffers are given back when they are empty,
- * so that a silent connection costs little.
+ * Frames are batched into one write per loop iteration. The input buffer and a large output buffer
+ * are released when they are empty, so an idle connection uses little memory.
  */
 #include "rpc/call_link.h"
 
@@ -15,19 +15,19 @@
 
 enum {
 	READ_BYTES = 256 << 10,
-	SHORT_BYTES = 4 << 10, /* most of what comes is shorter */
+	SHORT_BYTES = 4 << 10, /* most reads are shorter than this */
 	FULL_BYTES = 1 << 20,
-	QUEUE_BYTES_MAX = 64 << 20 /* far more than the windows of all calls allow */
+	QUEUE_BYTES_MAX = 64 << 20 /* a backstop; flow control normally keeps the queue smaller */
 };
 
 struct call_link {
 	struct call_link_config config;
 	struct loop_poll *poll;
-	struct loop_timer *timer; /* to write, and to end */
+	struct loop_timer *timer; /* sends the queue, or reports the end */
 	struct buf in, out;
-	size_t sent; /* bytes of out */
+	size_t sent; /* bytes of `out` already sent */
 	int error;
-	bool has_much; /* to read, as the last piece shows */
+	bool has_much; /* the last read was large, so the next may be too */
 	bool has_preamble, has_ended, is_finishing, is_waiting, is_busy, is_freed;
 };
 
@@ -35,13 +35,15 @@ static void release(struct call_link *l)
 {
 	loop_poll_free(l->poll);
 	loop_timer_free(l->timer);
-	(void)fd_close(l->config.fd); /* the other side has it, or is gone */
+	(void)fd_close(l->config.fd); /* a failure could not be reported to the peer */
 	buf_release(&l->in);
 	buf_release(&l->out);
 	mem_free(l);
 }
 
-/* on_end is called by the timer: never inside a call of the user. */
+/*
+ * End the link. The timer calls on_end, so that it never runs inside a call from the link's owner.
+ */
 static void finish_with(struct call_link *l, int error)
 {
 	if (l->has_ended)
@@ -52,7 +54,7 @@ static void finish_with(struct call_link *l, int error)
 	loop_timer_set(l->timer, loop_now_ms(l->config.loop));
 }
 
-/* Whether the link is still there, and wants more. */
+/* Dispatch all complete frames. Return false if the link was freed or the input is invalid. */
 static bool use_frames(struct call_link *l)
 {
 	size_t used = 0;
@@ -106,7 +108,7 @@ static void receive(struct call_link *l)
 	buf_commit(&l->in, (size_t)n);
 	l->has_much = n >= SHORT_BYTES;
 	l->is_busy = true;
-	(void)use_frames(l); /* what it tells is in the link too */
+	(void)use_frames(l); /* the link's state records the result */
 	l->is_busy = false;
 	if (l->is_freed)
 		release(l);
@@ -146,7 +148,7 @@ static void send_queue(struct call_link *l)
 		finish_with(l, 0);
 }
 
-/* Who was refused room is told, also where all of it leaves at once. */
+/* Send the queue, and call on_room if it was full or blocked and has now drained. */
 static void send_and_report_room(struct call_link *l)
 {
 	bool was_full = l->is_waiting || call_link_is_full(l);
@@ -172,7 +174,7 @@ static void on_socket(void *arg, unsigned events)
 
 	if (events & LOOP_WRITABLE && l->is_waiting) {
 		send_and_report_room(l);
-		return; /* whatever else it was comes again, if the link is still there */
+		return; /* the link may be freed; other events are reported again */
 	}
 	if (!l->has_ended)
 		receive(l);
@@ -192,7 +194,7 @@ struct buf *call_link_out(struct call_link *l)
 
 void call_link_send(struct call_link *l)
 {
-	loop_timer_set(l->timer, UINT64_MAX); /* there is nothing left for it, but for an end */
+	loop_timer_set(l->timer, UINT64_MAX); /* send_queue sets it again if the link ends */
 	send_queue(l);
 }
 
@@ -222,7 +224,7 @@ struct call_link *call_link_new(const struct call_link_config *config)
 	}
 	socket_watch_host(config->fd);
 	loop_poll_set(l->poll, LOOP_READABLE);
-	buf_add(&l->out, CALL_PREAMBLE); /* it leaves with the first frame */
+	buf_add(&l->out, CALL_PREAMBLE); /* sent with the first frame */
 	return l;
 }
 
@@ -235,6 +237,6 @@ void call_link_free(struct call_link *l)
 		return;
 	}
 	l->is_freed = true;
-	l->has_ended = true; /* nothing is called any more */
+	l->has_ended = true; /* suppress further callbacks */
 	loop_timer_set(l->timer, UINT64_MAX);
 }

@@ -1,11 +1,12 @@
 /*
- * One connection with frames of codec/protocol/call, on the loop; the same for both of its ends.
+ * A connection that carries the frames of codec/protocol/call on the event loop. Both the client
+ * and the server use it.
  *
  *	link = call_link_new(&(struct call_link_config){ .loop = loop, .fd = fd,
  *			.on_frame = got, .on_room = go_on, .on_end = gone, .arg = me });
- *	call_write_end(call_link_out(link), call, &end);	// it leaves at the end of this turn
+ *	call_write_end(call_link_out(link), call, &end);	// sent at the end of this iteration
  *
- * Whoever sends much asks call_link_is_full first, and goes on in on_room.
+ * A sender of bulk data pauses while call_link_is_full is true, and resumes in on_room.
  */
 #ifndef RPC_CALL_LINK_H
 #define RPC_CALL_LINK_H
@@ -19,33 +20,39 @@ struct call_link;
 
 struct call_link_config {
 	struct loop *loop;
-	int fd; /* a connected socket: the link's from now on */
-	/* Its payload is valid until it returns. -EBADMSG ends the connection. */
+	int fd; /* a connected socket; the link takes ownership */
+	/* The payload is valid only during the call. A negative errno closes the connection. */
 	int (*on_frame)(void *arg, const struct call_frame *frame);
-	void (*on_room)(void *arg); /* all that was queued has left */
-	/* Once: 0 where the other side closed it, else a negative errno. No more calls follow. */
+	void (*on_room)(void *arg); /* the send queue has drained */
+	/* The last callback. error is 0 after an orderly close, otherwise a negative errno. */
 	void (*on_end)(void *arg, int error);
 	void *arg;
 };
 
-/* NULL where the loop has no room for one more; the descriptor is closed then too. */
+/* Create a link. If the socket cannot be polled, close it and return NULL. */
 struct call_link *call_link_new(const struct call_link_config *config);
 
-/* In any callback too. What is queued is lost: see call_link_finish. NULL is fine. */
+/*
+ * Close and free the link, possibly from one of its callbacks. Queued data is discarded; use
+ * call_link_finish to send it first. Accepts NULL.
+ */
 void call_link_free(struct call_link *link);
 
-/* Where the next frames are appended; valid until the next turn. */
+/* Return the send queue, to which the caller appends frames during this loop iteration. */
 struct buf *call_link_out(struct call_link *link);
 
-/* Sends what is queued at once: the end of a turn may be a millisecond away, as in a timer. */
+/* Send the queue now. From a timer callback, the automatic send could be a millisecond later. */
 void call_link_send(struct call_link *link);
 
+/* Return whether at least 1 MiB is waiting to be sent. */
 bool call_link_is_full(const struct call_link *link);
 
-/* To be called now and then: ends it where the other host has not answered for half a minute. */
+/*
+ * End the link with -ETIMEDOUT if the peer has acknowledged nothing for 30 s. Call it periodically.
+ */
 void call_link_check_peer(struct call_link *link);
 
-/* Sends what is queued, then closes the connection: on_end follows. */
+/* Send the remaining queue and then end the link. on_end follows. */
 void call_link_finish(struct call_link *link);
 
 #endif

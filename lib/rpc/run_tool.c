@@ -1,5 +1,5 @@
 /*
- * It is looked at all the time: it answers within a few milliseconds.
+ * The child is polled every millisecond, because it normally finishes within a few.
  */
 #include "rpc/run_tool.h"
 

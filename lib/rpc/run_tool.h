@@ -1,5 +1,5 @@
 /*
- * Another tool of this project, asked before the loop runs.
+ * Runs another holdfast tool synchronously. Intended for startup, before the event loop runs.
  */
 #ifndef RPC_RUN_TOOL_H
 #define RPC_RUN_TOOL_H
@@ -10,8 +10,8 @@
 #include "base/buf.h"
 
 /*
- * Runs it with these words, the first being its name, and appends what it writes. False: it did not
- * answer in time, or not with status 0.
+ * Run a tool and append its standard output to answer. words is a NULL-terminated argument list of
+ * at most 8 words, beginning with the tool's name. Return true if it exits with status 0 in time.
  */
 bool run_tool(const char *const *words, uint64_t timeout_ms, struct buf *answer);
 

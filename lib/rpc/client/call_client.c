@@ -21,8 +21,8 @@
 #include "base/banned.h"
 
 enum {
-	CREDIT_BYTES = CALL_WINDOW_BYTES / 4, /* told together */
-	LOOK_MS = 5000, /* whether the server's host still answers */
+	CREDIT_BYTES = CALL_WINDOW_BYTES / 4, /* credit is granted in batches of this size */
+	LOOK_MS = 5000, /* interval between checks that the server's host responds */
 	BACKLOG_MS = 10 /* between attempts to connect to a Unix socket whose backlog is full */
 };
 
@@ -40,11 +40,11 @@ enum state {
 struct call_request {
 	struct call_request *next, **prev_next;
 	struct call_client *client;
-	struct call_events events; /* on_end is NULL where nobody listens any more */
+	struct call_events events; /* on_end is NULL after call_client_drop */
 	uint32_t number; /* 0: not sent yet */
-	int64_t room; /* for input */
-	uint32_t taken[3]; /* of 1 and 2, and not told yet */
-	bool is_whole; /* its input */
+	int64_t room; /* flow-control credit for input, in bytes */
+	uint32_t taken[3]; /* output bytes consumed but not yet credited, by stream */
+	bool is_whole; /* the end of input has been sent */
 };
 
 struct call_client {
@@ -55,7 +55,7 @@ struct call_client {
 	uint32_t last;
 	struct loop_timer *timer;
 	uint64_t connect_by_ms;
-	struct loop_poll *poll; /* of a socket that connects */
+	struct loop_poll *poll; /* for a socket that is connecting */
 	int fd;
 	struct dial dial;
 	struct call_link *link;
@@ -87,7 +87,7 @@ static uint64_t time_after(const struct call_client *c, uint64_t ms)
 	return loop_now_ms(c->config.loop) + ms;
 }
 
-/* --- The ends of calls. */
+/* --- Ending calls. */
 
 static void finish_request(struct call_request *r, const struct call_result *result)
 {
@@ -104,7 +104,7 @@ static void close_socket(struct call_client *c)
 	loop_poll_free(c->poll);
 	c->poll = NULL;
 	if (c->fd >= 0)
-		(void)fd_close(c->fd); /* nothing was said there */
+		(void)fd_close(c->fd); /* nothing was sent */
 	c->fd = -1;
 }
 
@@ -124,14 +124,14 @@ static void disconnect(struct call_client *c, const struct call_result *of_unsen
 		finish_request(ending, call_client_is_sent(ending) ? &lost : of_unsent);
 }
 
-/* The reason is in c->why. */
+/* Disconnect after a failure. The caller has stored the reason in c->why. */
 static void fail(struct call_client *c, int error)
 {
 	disconnect(c, &(struct call_result){
 			      .outcome = CALL_NOT_SENT, .error = error, .why = c->why.text });
 }
 
-/* --- What the server says. */
+/* --- Frames from the server. */
 
 static struct call_request *find(const struct call_client *c, uint32_t number)
 {
@@ -220,7 +220,7 @@ static int on_frame(void *arg, const struct call_frame *frame)
 	if (c->state == PROBING)
 		enter_state(c, READY, time_after(c, LOOK_MS));
 	if (frame->type == CALL_DRAINING)
-		return 0; /* it refuses those that come now */
+		return 0; /* the server refuses new calls itself */
 	if (r == NULL)
 		return frame->call > c->last ? -EBADMSG : 0;
 	if (frame->type == CALL_OUTPUT || frame->type == CALL_ERRORS) {
@@ -259,7 +259,7 @@ static void on_link_end(void *arg, int error)
 	fail(c, 0);
 }
 
-/* --- Its connection. */
+/* --- Connecting. */
 
 static void open_link(struct call_client *c, int fd)
 {
@@ -387,7 +387,7 @@ static void connect_unix(struct call_client *c)
 		open_link(c, fd);
 }
 
-/* Runs in the timer, since a call is never ended before it was given. */
+/* Start connecting. This runs from the timer, so no request ends inside call_client_request. */
 static void connect_now(struct call_client *c)
 {
 	struct address_list list = { .count = 1 };
@@ -436,7 +436,7 @@ static void on_time(void *arg)
 	}
 }
 
-/* --- What callers use. */
+/* --- Public interface. */
 
 struct call_request *call_client_request(struct call_client *c, const struct call_events *events)
 {

@@ -1,6 +1,7 @@
 /*
- * Calls to one server, over one connection that is made when the first of them wants it. What comes
- * of a call is told exactly: that its command ended, that it never started, or that nobody knows.
+ * A client for one server. Calls are multiplexed over a single connection, which is opened on
+ * demand. Each result distinguishes a command that finished, a command that never started, and an
+ * unknown outcome.
  *
  *	client = call_client_new(&(struct call_client_config){ .loop = loop, .address = address });
  *	call = call_client_request(client, &events);
@@ -19,45 +20,47 @@
 #include "net/tls/tls.h"
 
 struct call_client;
-struct call_request; /* valid until its on_end returns, or until call_client_drop */
+struct call_request; /* valid until its on_end is called, or until call_client_drop */
 
 struct call_client_config {
 	struct loop *loop;
 	struct span address; /* HOST:PORT or unix:PATH; copied */
-	struct tls *tls; /* the caller's; NULL: none */
+	struct tls *tls; /* borrowed; NULL: no TLS */
 	/* Limit for name lookup and connecting, and again for the server's greeting. */
 	uint64_t connect_ms;
 	uint64_t address_ms; /* limit for one address of a name, if further addresses remain */
 };
 
-/* What came of a call. */
 enum call_outcome {
-	CALL_COMPLETED, /* result->end */
-	CALL_WAS_REFUSED, /* result->refused: it never started */
+	CALL_COMPLETED, /* the command finished: see result->end */
+	CALL_WAS_REFUSED, /* the server refused the call: see result->refused */
 	CALL_NOT_SENT, /* the call was never sent: result->why */
-	CALL_LOST /* the connection ended before the command: result->why */
+	CALL_LOST /* the connection ended, and the outcome is unknown: result->why */
 };
 
 struct call_result {
 	enum call_outcome outcome;
 	struct call_end end;
 	struct call_refused refused;
-	int error; /* of CALL_NOT_SENT: -EACCES where one side does not let the other in */
+	int error; /* for CALL_NOT_SENT: -EACCES if authentication or access was denied */
 	const char *why;
 };
 
 struct call_events {
 	void (*on_ready)(void *arg); /* the server has greeted: send the call, or drop it */
-	/* What it wrote on 1 or 2; the next piece comes when this one is done with. */
+	/* Receive a piece of standard output (stream 1) or standard error (stream 2). */
 	void (*on_output)(void *arg, int stream, struct span piece);
-	void (*on_room)(void *arg); /* for more input; may be NULL */
-	void (*on_end)(void *arg, const struct call_result *result); /* once, and the last */
+	void (*on_room)(void *arg); /* more input can be written; may be NULL */
+	void (*on_end)(void *arg, const struct call_result *result); /* the last callback */
 	void *arg;
 };
 
+/* Create a client. It does not connect until the first request. */
 struct call_client *call_client_new(const struct call_client_config *config);
 
-/* Without another word to its calls; their commands end. NULL is fine. */
+/*
+ * Free the client and its requests without callbacks. The server sees a disconnect. Accepts NULL.
+ */
 void call_client_free(struct call_client *c);
 
 /*
@@ -79,9 +82,13 @@ void call_client_send(struct call_request *r, const struct call_start *start,
 /* Return whether the call has been sent, so that its command may be running. */
 bool call_client_is_sent(const struct call_request *r);
 
-/* How many bytes of input may be written now; on_room tells when there is room again. */
+/* Return how many bytes of input may be written now. After 0, wait for on_room. */
 size_t call_client_room(const struct call_request *r);
+
+/* Send input for a call that has been sent. bytes is copied, and must fit call_client_room. */
 void call_client_write(struct call_request *r, struct span bytes);
+
+/* Send the end of input for a call that has been sent. */
 void call_client_end_input(struct call_request *r);
 
 /* Terminate the command of a call that has been sent; on_end follows. */
@@ -96,7 +103,7 @@ void call_client_drop(struct call_request *r);
  */
 void call_client_probe(struct call_client *c, uint64_t timeout_ms);
 
-/* As it was given. */
+/* Return the configured address, which the client owns. */
 const char *call_client_address(const struct call_client *c);
 
 #endif

@@ -18,7 +18,7 @@
 
 enum {
 	INPUT_RETAINED = 1 << 20,
-	BACKOFF_MS = 50, /* before the first retry; twice as long before each further one */
+	BACKOFF_MS = 50, /* before the first retry; doubles with each further one */
 	BACKOFF_MS_MAX = 5000,
 	FAILOVER_MS_MIN = 250, /* bounds of the wait for one server while others are untried */
 	FAILOVER_MS_MAX = 2000,
@@ -31,8 +31,8 @@ struct attempt {
 	struct call_request *request; /* NULL: none */
 	struct loop_timer *failover; /* gives up on a server that has not greeted the client */
 	size_t target;
-	size_t sent; /* bytes of the kept input */
-	uint64_t written[3]; /* by its command, on 1 and 2 */
+	size_t sent; /* bytes of the retained input sent in this attempt */
+	uint64_t written[3]; /* output bytes received in this attempt, by stream */
 	bool is_out_of_scope; /* its server would not recognize the key, so it was not sent */
 };
 
@@ -45,11 +45,11 @@ struct retry {
 	bool is_input_discarded, is_input_complete;
 	bool has_output; /* some output has been passed on */
 	bool is_stopping; /* cancelled, or past the deadline: nothing more is sent */
-	uint64_t lost; /* tries that may have started the command, and whose outcome is unknown */
-	char scope[CALL_SCOPE_BYTES]; /* of the key, on the server that got the call last */
-	uint64_t passed[3]; /* bytes of its output */
+	uint64_t lost; /* attempts that may have started the command, with an unknown outcome */
+	char scope[CALL_SCOPE_BYTES]; /* key scope of the server that last received the call */
+	uint64_t passed[3]; /* output bytes passed on, by stream */
 	uint64_t used, backoff_ms, seed;
-	size_t next; /* the target of the next try */
+	size_t next; /* index of the target for the next attempt */
 	struct retry_result result; /* the last failure */
 };
 
@@ -93,7 +93,7 @@ static void finish(struct retry *a)
 	events.on_end(events.arg, &result);
 }
 
-/* End without a result from the command. A later failure says nothing about a try that was lost. */
+/* End without a result from the command. After a lost attempt, the outcome remains unknown. */
 static void give_up(struct retry *a)
 {
 	struct err err;
@@ -196,7 +196,7 @@ void retry_end_input(struct retry *a)
 		send_input(&a->current);
 }
 
-/* --- How a try ends. */
+/* --- Ending an attempt. */
 
 static const struct {
 	enum call_refusal why;
@@ -219,7 +219,7 @@ static const struct {
 	{ CALL_NO_STORE, EXIT_UNAVAILABLE, true },
 };
 
-/* Whether another try may have more luck. */
+/* Record a refusal as the result. Return whether a retry might succeed. */
 static bool record_refusal(struct retry *a, const struct call_refused *refused)
 {
 	struct err err;
@@ -237,7 +237,9 @@ static bool record_refusal(struct retry *a, const struct call_refused *refused)
 	return false;
 }
 
-/* Whether it has said all there is to say, and no other try can change it. */
+/*
+ * Record the outcome of an attempt. Return true if it is final, and false if a retry is possible.
+ */
 static bool record_outcome(struct retry *a, const struct call_result *result)
 {
 	bool can_repeat = !a->is_input_discarded && (!a->has_output || a->config.key.len > 0);
@@ -303,7 +305,7 @@ static void on_end(void *arg, const struct call_result *result)
 	loop_timer_set(a->retry_timer, now_ms + backoff_ms);
 }
 
-/* --- How one begins. */
+/* --- Starting an attempt. */
 
 static bool is_overdue(const struct retry *a)
 {
@@ -333,7 +335,7 @@ static void send_call(struct attempt *t)
 	struct span scope = call_client_scope(a->config.targets[t->target]);
 
 	if (is_overdue(a))
-		return; /* on_deadline follows in this turn of the loop */
+		return; /* on_deadline follows in this loop iteration */
 	if (start.is_repeated && start.key.len > 0 &&
 	    !span_equal(scope, span_of(a->scope, sizeof(a->scope)))) {
 		t->is_out_of_scope = true;
@@ -383,7 +385,7 @@ static void set_failover(const struct attempt *t)
 		       now_ms + (wait_ms < FAILOVER_MS_MAX ? wait_ms : FAILOVER_MS_MAX));
 }
 
-/* Calls nothing before it returns. */
+/* Start an attempt on the next target. No callback runs before this returns. */
 static void start_attempt(struct retry *a)
 {
 	const struct retry_config *c = &a->config;
@@ -484,7 +486,7 @@ struct retry *retry_start(const struct retry_config *config, const struct retry_
 	}
 	if (config->due_ms > 0)
 		loop_timer_set(a->deadline_timer, config->due_ms);
-	start_attempt(a); /* a timer may wait for the next millisecond */
+	start_attempt(a); /* directly, because a timer could add a millisecond */
 	return a;
 }
 

@@ -15,11 +15,11 @@ struct retry;
 
 struct retry_config {
 	struct loop *loop;
-	struct call_client *const *targets; /* in the order in which they are asked; the caller's */
+	struct call_client *const *targets; /* borrowed; tried in this order */
 	size_t count;
-	size_t first; /* the place of the one to begin with */
-	uint64_t retries; /* besides the first attempt */
-	uint64_t due_ms; /* 0: no deadline */
+	size_t first; /* index of the first target to try */
+	uint64_t retries; /* in addition to the first attempt */
+	uint64_t due_ms; /* deadline as a value of loop_now_ms; 0: none */
 	bool is_query; /* the call changes nothing, so its outcome is never "unknown" */
 	struct span method, key;
 	const char *const *arguments;
@@ -27,30 +27,37 @@ struct retry_config {
 };
 
 struct retry_result {
-	enum exit_code code; /* of the command, or what became of the call */
+	enum exit_code code; /* the command's status, or the status for a failed call */
 	bool is_replayed;
-	char why[LIMIT_ERR_BYTES]; /* for people; empty: nothing to say */
+	char why[LIMIT_ERR_BYTES]; /* error message, or "" */
 };
 
 struct retry_events {
 	void (*on_output)(void *arg, int stream, struct span piece);
-	void (*on_room)(void *arg); /* for input */
+	void (*on_room)(void *arg); /* more input can be written */
 	void (*on_end)(void *arg, const struct retry_result *result);
 	void *arg;
 };
 
-/* Calls nothing before it returns. It is gone when on_end returns. */
+/*
+ * Start a call. No callback runs before this returns. Everything that config points to must stay
+ * valid until on_end, and the retry object frees itself just before on_end is called.
+ */
 struct retry *retry_start(const struct retry_config *config, const struct retry_events *events);
 
-/* As call_client has them. */
+/* Return how many bytes of input may be written now. After 0, wait for on_room. */
 size_t retry_room(const struct retry *a);
+
+/* Add input, at most as much as retry_room offered. bytes is copied. */
 void retry_write(struct retry *a, struct span bytes);
+
+/* Mark the end of input. */
 void retry_end_input(struct retry *a);
 
 /* Stop retrying, and terminate the command if the call was sent. on_end follows. */
 void retry_cancel(struct retry *a);
 
-/* For one that has not ended when its loop is over: on_end is not called. NULL is fine. */
+/* Abandon a call that has not ended, without calling on_end. Accepts NULL. */
 void retry_free(struct retry *a);
 
 #endif

@@ -1,10 +1,10 @@
 /*
- * A connection waits here for its first byte, which tells the protocol. With TLS it comes back as
- * another descriptor, and waits for the first byte inside.
+ * A connection waits here for its first byte, which identifies the protocol. After a TLS handshake
+ * it returns as a plaintext descriptor, and waits for its first byte again.
  *
  * A connection reaches a protocol parser only after it has been admitted. Until then it counts
- * against a fixed limit; when that is exceeded, the source with the most such connections loses
- * its oldest one.
+ * against a fixed limit; when that is exceeded, the source with the most such connections loses its
+ * oldest one.
  */
 #include "rpc/server/acceptor.h"
 
@@ -27,19 +27,19 @@
 #include "base/banned.h"
 
 enum {
-	FIRST_BYTE_MS = 10000, /* until the first byte */
+	FIRST_BYTE_MS = 10000, /* timeout for the first byte */
 	UNADMITTED_MAX = 256, /* and at most a quarter of the file descriptors */
 	BUCKETS = 1024, /* sources of connections are counted by their hash */
 	TLS_FIRST_BYTE = 0x16, /* a handshake record */
 	CALL_FIRST_BYTE = 0x00 /* see CALL_PREAMBLE */
 };
 
-/* A connection of which the user or the protocol is not known yet. */
+/* A connection whose caller or protocol is not known yet. */
 struct pending_connection {
 	struct pending_connection *next, **prev_next;
 	struct acceptor *acceptor;
-	struct loop_poll *poll; /* NULL: it is not watched yet, or by somebody else */
-	int fd; /* -1: somebody else has it */
+	struct loop_poll *poll; /* NULL before polling starts, and after hand_over */
+	int fd; /* -1 after hand_over */
 	struct tls_connection *handshake; /* owns the descriptor while it is not NULL */
 	uint64_t due_ms;
 	size_t bucket;
@@ -50,7 +50,7 @@ struct pending_connection {
 	bool is_encrypted; /* it has completed a TLS handshake */
 	bool is_admitted; /* the caller is authenticated and may use the server */
 	bool is_unidentified; /* the name of its user could not be looked up */
-	bool is_refused; /* and told so: until it has read that */
+	bool is_refused; /* a refusal was sent; waiting for the client to close */
 };
 
 struct acceptor {
@@ -58,10 +58,10 @@ struct acceptor {
 	struct loop *loop;
 	struct listener *listener;
 	struct loop_timer *timer;
-	struct pending_connection *first; /* the newest */
+	struct pending_connection *first; /* newest first */
 	size_t unadmitted, unadmitted_max;
 	uint32_t buckets[BUCKETS]; /* connections that are not admitted, by source */
-	char **paths; /* of the unix sockets */
+	char **paths; /* of the Unix sockets */
 	size_t path_count;
 	struct authenticator authenticator;
 };
@@ -95,7 +95,7 @@ static void close_pending(struct pending_connection *p)
 
 	tls_abort(p->handshake);
 	free_pending(p);
-	(void)fd_close(fd); /* nothing was promised */
+	(void)fd_close(fd); /* a failure could not be reported to the client */
 }
 
 static void evict_one(struct acceptor *a)
@@ -110,7 +110,7 @@ static void evict_one(struct acceptor *a)
 		close_pending(victim);
 }
 
-/* --- Its protocol. */
+/* --- Protocol detection. */
 
 static void await_first_byte(struct pending_connection *p, int fd);
 
@@ -140,7 +140,10 @@ static const char *refusal_text(const struct pending_connection *p)
 	return "the server requires authentication with --key-file or a certificate";
 }
 
-/* Its first call is answered. Whatever else it sends is dropped, for it might miss the answer. */
+/*
+ * Refuse the client's first call. Further input is read and discarded, because closing a socket
+ * with unread data resets the connection, and the client could lose the refusal.
+ */
 static void refuse(struct pending_connection *p, bool is_http)
 {
 	const char *text = refusal_text(p);
@@ -160,7 +163,7 @@ static void refuse(struct pending_connection *p, bool is_http)
 		call_write_refused(&out, 1, &why);
 	}
 	part = (struct iovec){ .iov_base = out.data, .iov_len = out.size };
-	(void)socket_write(p->fd, &part, 1); /* it fits, or nobody reads it */
+	(void)socket_write(p->fd, &part, 1); /* best effort; the socket buffer is empty */
 	buf_release(&out);
 	socket_end(p->fd);
 	p->is_refused = true;
@@ -176,7 +179,7 @@ static void drop_input(struct pending_connection *p)
 		close_pending(p);
 }
 
-/* Whoever speaks its protocol has the descriptor from here on. */
+/* Stop polling and return the descriptor, which the protocol handler then owns. */
 static int hand_over(struct pending_connection *p)
 {
 	int fd = p->fd;
@@ -187,7 +190,7 @@ static int hand_over(struct pending_connection *p)
 	return fd;
 }
 
-/* Whether there is more to wait for. */
+/* Dispatch the connection by its first byte. Return true if the caller must keep polling it. */
 static bool detect_protocol(struct pending_connection *p)
 {
 	struct acceptor *a = p->acceptor;
@@ -198,7 +201,7 @@ static bool detect_protocol(struct pending_connection *p)
 		return true;
 	if (n == 1 && first == TLS_FIRST_BYTE && a->config.tls != NULL && !p->is_unix &&
 	    !p->is_encrypted) {
-		p->due_ms = UINT64_MAX; /* the handshake has a time of its own */
+		p->due_ms = UINT64_MAX; /* the handshake has its own timeout */
 		p->handshake = tls_accept(a->config.tls, hand_over(p), on_encrypted, p);
 		return false;
 	}
@@ -231,7 +234,7 @@ static void on_input(void *arg, unsigned events)
 	if (p->is_refused)
 		drop_input(p);
 	else
-		(void)detect_protocol(p); /* it is watched already */
+		(void)detect_protocol(p); /* the socket is already being polled */
 }
 
 static void await_first_byte(struct pending_connection *p, int fd)
@@ -239,7 +242,7 @@ static void await_first_byte(struct pending_connection *p, int fd)
 	p->fd = fd;
 	p->due_ms = loop_now_ms(p->acceptor->loop) + FIRST_BYTE_MS;
 	if (!detect_protocol(p))
-		return; /* a caller of this host has sent it by now */
+		return; /* the usual case for a local client */
 	p->poll = loop_poll_new(p->acceptor->loop, fd, on_input, p);
 	if (p->poll == NULL) {
 		close_pending(p);
@@ -248,7 +251,7 @@ static void await_first_byte(struct pending_connection *p, int fd)
 	loop_poll_set(p->poll, LOOP_READABLE);
 }
 
-/* --- Its user. */
+/* --- Accepting and identifying callers. */
 
 /* Take the caller's identity from the socket where that is possible, and count the connection. */
 static void identify(struct pending_connection *p)
@@ -265,7 +268,7 @@ static void identify(struct pending_connection *p)
 	} else {
 		is_authenticated = authenticate_anonymous(&a->authenticator, &p->caller);
 	}
-	/* Local users are numbered down from the end, where no unicast network is. */
+	/* Local users are numbered down from UINT64_MAX, which avoids all unicast networks. */
 	origin = p->is_unix ? ~(uint64_t)p->caller.uid : address_network(&p->from);
 	if (p->is_unix || !p->is_same_host)
 		p->caller.source = origin;
@@ -282,7 +285,7 @@ static void on_connection(void *arg, int fd, const struct address *from)
 	struct pending_connection *p;
 	struct err err;
 
-	if (fd < 0) { /* it is tried again */
+	if (fd < 0) { /* the listener retries */
 		(void)err_set_errno(&err, fd);
 		log_warning("cannot accept connections for now: %s", err.text);
 		return;
@@ -369,7 +372,7 @@ void acceptor_close(struct acceptor *a)
 	listener_free(a->listener);
 	a->listener = NULL;
 	for (size_t i = 0; i < a->path_count; i++) {
-		(void)unlink(a->paths[i]); /* somebody may have taken it away */
+		(void)unlink(a->paths[i]); /* the file may have been removed already */
 		mem_free(a->paths[i]);
 	}
 	mem_free(a->paths);

@@ -1,6 +1,6 @@
 /*
- * Accepts the connections of a server, has each caller authenticated (authenticate.h), and detects
- * the protocol: TLS, that of `rpc call`, or HTTP.
+ * Accepts a server's connections, authenticates each caller (authenticate.h), and detects the
+ * protocol: TLS, the native protocol of `rpc call`, or HTTP.
  */
 #ifndef RPC_SERVER_ACCEPTOR_H
 #define RPC_SERVER_ACCEPTOR_H
@@ -21,14 +21,20 @@ struct acceptor_config {
 	bool is_insecure; /* admit TCP clients without authentication */
 };
 
+/* Create an acceptor with no addresses. The objects that config points to must outlive it. */
 struct acceptor *acceptor_new(const struct acceptor_config *config);
 
-/* HOST:PORT or unix:PATH. Writes where it is to the text, which has room for it. */
+/*
+ * Listen on HOST:PORT or unix:PATH, and append the bound addresses to `bound`. Return 0 or a
+ * negative errno: -EINVAL for TCP without either TLS or is_insecure.
+ */
 int acceptor_listen(struct acceptor *a, const char *address, struct buf *bound, struct err *err)
 	__attribute__((warn_unused_result));
 
-/* Takes no more connections, and removes the file of a unix socket. */
+/* Stop accepting connections, and remove the files of the Unix sockets. */
 void acceptor_close(struct acceptor *a);
+
+/* Close the acceptor and the connections that it has not handed over yet. Accepts NULL. */
 void acceptor_free(struct acceptor *a);
 
 #endif

@@ -1,6 +1,6 @@
 /*
- * Each output of a call may be one window ahead of its reader; a command whose reader is slow
- * waits, and nobody else does.
+ * Flow control uses credits. Each output stream of a call may be one window ahead of its reader, so
+ * a slow reader blocks only its own command.
  */
 #include "rpc/server/connection.h"
 
@@ -16,8 +16,8 @@
 #include "base/banned.h"
 
 enum {
-	CALLS_MAX = 4096, /* of a connection, at once */
-	CREDIT_BYTES = CALL_WINDOW_BYTES / 4 /* told together */
+	CALLS_MAX = 4096, /* concurrent calls per connection */
+	CREDIT_BYTES = CALL_WINDOW_BYTES / 4 /* credit is granted in batches of this size */
 };
 
 struct server_call {
@@ -25,9 +25,9 @@ struct server_call {
 	struct rpc_connection *connection;
 	struct command *command;
 	uint32_t number;
-	int64_t credit[3]; /* what may still be sent of 1 and 2 */
-	uint32_t taken; /* of the input, and not told yet */
-	uint32_t untaken; /* of the input */
+	int64_t credit[3]; /* output bytes that may still be sent, by stream */
+	uint32_t taken; /* input bytes consumed but not yet credited */
+	uint32_t untaken; /* input bytes received but not yet consumed */
 };
 
 struct rpc_connection {
@@ -37,7 +37,7 @@ struct rpc_connection {
 	struct caller caller;
 	struct server_call *calls;
 	size_t call_count;
-	uint32_t last; /* the largest number of a call; they only grow */
+	uint32_t last; /* highest call number so far; numbers must increase */
 };
 
 static void free_call(struct server_call *call)
@@ -56,7 +56,7 @@ static struct server_call *find_call(const struct rpc_connection *c, uint32_t nu
 	return call;
 }
 
-/* --- What its command does. */
+/* --- Events from commands. */
 
 static bool on_output(void *arg, int stream, struct span piece)
 {
@@ -113,14 +113,14 @@ static void on_room(void *arg)
 		resume(call);
 }
 
-/* --- What the caller says. */
+/* --- Frames from the client. */
 
 static void refuse(struct rpc_connection *c, uint32_t number, const struct call_refused *why)
 {
 	call_write_refused(call_link_out(c->link), number, why);
 }
 
-/* rpc.NAME is answered here, without a command. */
+/* Answer the built-in method rpc.NAME, which runs no command. */
 static void call_builtin(struct rpc_connection *c, uint32_t number, struct span name)
 {
 	struct buf text = BUF_INIT(LIMIT_RECORD_BYTES), *out = call_link_out(c->link);
@@ -131,7 +131,7 @@ static void call_builtin(struct rpc_connection *c, uint32_t number, struct span 
 		refuse(c, number, &why);
 		return;
 	}
-	assert(buf_error(&text) == 0); /* far more than all methods take */
+	assert(buf_error(&text) == 0); /* the limit exceeds the largest method list */
 	for (rest = buf_span(&text); rest.len > 0; rest = span_from(rest, CALL_DATA_BYTES_MAX)) {
 		struct span piece = rest;
 
@@ -195,7 +195,7 @@ static int add_credit(struct server_call *call, struct span payload)
 	return 0;
 }
 
-/* Frames of a call that has ended meanwhile were sent before its caller knew. */
+/* Frames for a call that has ended are ignored: the client sent them before it saw the end. */
 static int on_frame(void *arg, const struct call_frame *frame)
 {
 	struct rpc_connection *c = arg;
@@ -227,11 +227,11 @@ static int on_frame(void *arg, const struct call_frame *frame)
 
 static void on_end(void *arg, int error)
 {
-	(void)error; /* whoever called knows, or is gone */
+	(void)error; /* there is no client left to notify */
 	rpc_connection_free(arg);
 }
 
-/* --- All of them. */
+/* --- Public interface. */
 
 void rpc_connection_open(struct rpc_server *s, int fd, const struct caller *caller)
 {

@@ -1,6 +1,6 @@
 /*
- * A connection of `rpc call` to this server: frames of codec/protocol/call, and the commands that
- * they start.
+ * The server side of a native rpc connection: decodes the frames of codec/protocol/call, and relays
+ * input and output between the client and its commands.
  */
 #ifndef RPC_SERVER_CONNECTION_H
 #define RPC_SERVER_CONNECTION_H
@@ -16,7 +16,7 @@ struct rpc_server {
 	struct methods methods;
 	struct executor *executor;
 	struct key_scope key_scope; /* of this server or its group */
-	struct rpc_connection *connections; /* a list */
+	struct rpc_connection *connections; /* linked list */
 	size_t connection_count;
 	/*
 	 * Run the built-in method rpc.NAME and append its output. If there is no such method, or
@@ -28,21 +28,25 @@ struct rpc_server {
 
 struct rpc_connection;
 
-/* Takes the descriptor. It frees itself at its end. */
+/*
+ * Serve an authenticated connection. Take ownership of fd, and copy caller. The connection frees
+ * itself when it ends.
+ */
 void rpc_connection_open(struct rpc_server *s, int fd, const struct caller *caller);
 
-/* For a server that ends: its commands end with it. */
+/* Close and free a connection, and detach its commands (see command_detach). */
 void rpc_connection_free(struct rpc_connection *c);
 
+/* Return the next connection in the server's list, or NULL. */
 struct rpc_connection *rpc_connection_next(const struct rpc_connection *c);
 
-/* Closes it when all that was said has left. */
+/* Close the connection after its queued frames have been sent. */
 void rpc_connection_finish(struct rpc_connection *c);
 
-/* Tells the callers on all connections to go elsewhere with their next calls. */
+/* Notify all clients that the server is draining and will refuse new calls. */
 void rpc_connection_drain_all(struct rpc_server *s);
 
-/* Ends those whose host is gone; to be called now and then. */
+/* Close the connections with active calls whose host no longer responds. Call it periodically. */
 void rpc_connection_check_all(struct rpc_server *s);
 
 #endif

@@ -1,6 +1,5 @@
 /*
- * A list in the order of arrival. Those that run stand anywhere in it, since they started when a
- * place was free.
+ * Running and queued commands share one list, in order of arrival.
  */
 #include "rpc/server/executor.h"
 
@@ -25,26 +24,27 @@
 #include "base/banned.h"
 
 enum {
-	WAIT_MS_MAX = 86400000, /* for a call with the same key */
-	RETRY_MS = 200 /* when to come back where all places are taken, a waiting call each */
+	/* Wait for a running call with the same key, if there is no deadline. */
+	WAIT_MS_MAX = 86400000,
+	RETRY_MS = 200 /* suggested retry delay when busy, per queued call */
 };
 
 struct command {
-	struct command *next, **at; /* at is what points here */
+	struct command *next, **at; /* at: the pointer that points to this command */
 	struct executor *owner;
 	struct command_callbacks calls;
 	const struct method *method;
 	struct arena texts;
-	char **argv; /* of the method and the call */
-	const char *key, *caller; /* key: NULL: none */
+	char **argv; /* the method's words, then the call's arguments */
+	const char *key, *caller; /* key is NULL if the call has none */
 	struct key_scope key_scope;
-	uint64_t source, timeout_ms, due_ms; /* due: UINT64_MAX: whenever */
-	struct child_task *task; /* NULL: it waits */
+	uint64_t source, timeout_ms, due_ms; /* due_ms is UINT64_MAX without a deadline */
+	struct child_task *task; /* NULL while queued */
 	struct watchdog_entry *watched; /* NULL until it is started */
-	int status_fd; /* of once, or -1 */
-	struct buf input; /* that it has not taken yet */
-	size_t written; /* bytes of it */
-	uint64_t taken; /* of all input */
+	int status_fd; /* status pipe from once(1), or -1 */
+	struct buf input; /* queued for the command */
+	size_t written; /* bytes of `input` already written */
+	uint64_t taken; /* total input bytes written */
 	bool is_input_complete, is_flooded, is_stopped, is_detached;
 };
 
@@ -54,12 +54,12 @@ struct executor {
 	struct loop_timer *timer;
 	struct command *first, **last;
 	struct executor_counts counts;
-	char *once, *rpc; /* paths of these tools */
-	struct err denial; /* the text of the last one */
+	char *once, *rpc; /* paths of the two executables */
+	struct err denial; /* storage for the latest refusal text */
 	loop_fn *on_idle;
 	void *arg;
 	bool is_draining;
-	bool lacks_resources; /* of something that commands need, as was told */
+	bool lacks_resources; /* a resource shortage has been logged and persists */
 };
 
 static void free_command(struct command *c)
@@ -85,7 +85,7 @@ static void remove_command(struct command *c)
 	else
 		all->counts.running--;
 	free_command(c);
-	loop_timer_set(all->timer, loop_now_ms(all->config.loop)); /* a place is free */
+	loop_timer_set(all->timer, loop_now_ms(all->config.loop)); /* a slot is free */
 }
 
 static void refuse(struct command *c, enum call_refusal why, const char *text)
@@ -98,7 +98,7 @@ static void refuse(struct command *c, enum call_refusal why, const char *text)
 	remove_command(c);
 }
 
-/* --- Its end. */
+/* --- Command exit. */
 
 static void on_end(void *arg, const struct child_result *result)
 {
@@ -119,7 +119,7 @@ static void on_end(void *arg, const struct child_result *result)
 	remove_command(c);
 }
 
-/* --- Its start. */
+/* --- Starting commands. */
 
 static bool on_output(void *arg, int stream, struct span piece)
 {
@@ -209,7 +209,7 @@ static int start_process(struct command *c, uint64_t now_ms)
 		{ "RPC_METHOD", c->method->name },
 		{ "RPC_CALLER", c->caller },
 		{ "RPC_KEY", c->key == NULL ? "" : c->key },
-		{ "RPC_DEADLINE", due }, /* of this host's uptime, in milliseconds */
+		{ "RPC_DEADLINE", due }, /* CLOCK_BOOTTIME, in milliseconds */
 		{ NULL, NULL },
 	};
 	struct child_config config = { .argv = c->argv,
@@ -226,12 +226,15 @@ static int start_process(struct command *c, uint64_t now_ms)
 
 	due[left_ms == 0 ? 0 : num_put(now_ms + left_ms, due)] = '\0';
 	if (c->is_input_complete && c->input.size == 0)
-		config.streams[STDIN_FILENO] = CHILD_DEV_NULL; /* a pipe costs more */
+		config.streams[STDIN_FILENO] = CHILD_DEV_NULL; /* cheaper than a pipe */
 	r = confine(c, left_ms == 0 ? UINT64_MAX : now_ms + left_ms, &config);
 	if (r < 0)
 		return r;
 	if (c->key != NULL) {
-		/* The end for once is the only descriptor that a command has from here. */
+		/*
+		 * The write end of the status pipe is the only extra descriptor that the child
+		 * inherits.
+		 */
 		if (pipe2(ends, O_CLOEXEC | O_NONBLOCK) < 0 || fcntl(ends[1], F_SETFD, 0) < 0)
 			return -errno;
 		config.argv = once_call_argv(
@@ -246,12 +249,12 @@ static int start_process(struct command *c, uint64_t now_ms)
 			&c->texts);
 	}
 	r = child_loop_start(c->owner->children, &config, &calls, &c->task);
-	(void)fd_close(ends[1]); /* the command has it */
+	(void)fd_close(ends[1]); /* the child has its own copy */
 	c->status_fd = ends[0];
 	return r;
 }
 
-/* It may run later, or on another host. */
+/* Return whether the error is a temporary shortage, so the call may succeed later or elsewhere. */
 static bool is_shortage(int error)
 {
 	return error == -EMFILE || error == -ENFILE || error == -EAGAIN || error == -ENOMEM ||
@@ -289,7 +292,7 @@ static void start_one(struct command *c, uint64_t now_ms)
 	write_input(c);
 }
 
-/* Starts whoever has a place, and lets go of those whose time is over. */
+/* Start queued commands while slots are free, and refuse those whose deadline has passed. */
 static void start_next(void *arg)
 {
 	struct executor *all = arg;
@@ -299,7 +302,7 @@ static void start_next(void *arg)
 	for (const struct command *c = all->first; c != NULL; c = c->next)
 		if (c->task == NULL && c->due_ms < due_ms)
 			due_ms = c->due_ms;
-	loop_timer_set(all->timer, due_ms); /* first: what follows may set it earlier */
+	loop_timer_set(all->timer, due_ms); /* first, because the loop below may advance it */
 	for (struct command *c = all->first; c != NULL; c = next) {
 		next = c->next;
 		if (c->task != NULL)
@@ -313,7 +316,7 @@ static void start_next(void *arg)
 		all->on_idle(all->arg);
 }
 
-/* --- What callers use. */
+/* --- Public interface. */
 
 static void explain_denial(struct executor *all, const struct caller *caller,
 			   struct call_refused *why)
@@ -361,7 +364,7 @@ static bool is_refused(struct executor *all, const struct method *method,
 	return true;
 }
 
-/* The words of the method, then those of the call. */
+/* Concatenate the method's words and the call's arguments. */
 static char **build_argv(struct command *c, const struct call_start *start)
 {
 	struct span rest = start->arguments;
@@ -437,7 +440,7 @@ void command_stop(struct command *c)
 		child_task_stop(c->task);
 		return;
 	}
-	c->due_ms = 0; /* it never starts */
+	c->due_ms = 0; /* start_next will refuse it */
 	loop_timer_set(c->owner->timer, loop_now_ms(c->owner->config.loop));
 }
 

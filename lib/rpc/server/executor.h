@@ -1,9 +1,9 @@
 /*
- * The commands that calls have started, and the calls that wait for one of the places. What wants
- * to call, a connection or a request of HTTP, is told what happens to its command.
+ * Runs the commands of calls in a limited number of slots, and queues calls while all slots are
+ * busy. Native connections and JSON-RPC requests both submit their calls here.
  *
- * A call with a key runs through once(1): so its result is kept in a store and given again, and it
- * goes on when this process dies.
+ * A call with an idempotency key runs through once(1), which stores its result for replay. Such a
+ * command can keep running after this process dies.
  */
 #ifndef RPC_SERVER_EXECUTOR_H
 #define RPC_SERVER_EXECUTOR_H
@@ -23,49 +23,64 @@ enum {
 
 struct executor_config {
 	struct loop *loop;
-	struct watchdog *watchdog; /* has room for running_max commands; stays the caller's */
-	uint64_t running_max, waiting_max, source_max; /* the last: of one host, both together */
-	uint64_t input_max; /* bytes for one command; 0: any */
-	const char *store; /* of once; NULL: as it finds one */
+	struct watchdog *watchdog; /* borrowed; must have room for running_max commands */
+	/* source_max limits the running and queued calls of one caller.source. */
+	uint64_t running_max, waiting_max, source_max;
+	uint64_t input_max; /* input bytes per command; 0: no limit */
+	const char *store; /* URL for once(1); NULL: its configured store */
 };
 
 struct command_callbacks {
-	/* False: nothing more of this stream until command_resume. */
+	/* Receive output. Return false to pause this stream until command_resume. */
 	bool (*on_output)(void *arg, int stream, struct span piece);
-	void (*on_input_consumed)(void *arg, size_t bytes); /* of its input */
+	void (*on_input_consumed)(void *arg, size_t bytes); /* the command's pipe accepted input */
 	void (*on_end)(void *arg, const struct call_end *end);
-	void (*on_refused)(void *arg, const struct call_refused *why); /* instead of all others */
+	void (*on_refused)(void *arg, const struct call_refused *why); /* replaces on_end */
 	void *arg;
-	bool waits_for_key; /* while a call with the same key runs; otherwise it is refused then */
+	bool waits_for_key; /* if a call with the same key is running, wait instead of refusing */
 };
 
+/* Create an executor. It handles SIGCHLD on the loop (see child_loop_new). */
 struct executor *executor_new(const struct executor_config *config);
-/* Refuses all that are left, and ends those that run. */
+/* Kill the running commands, and refuse all remaining calls with CALL_LEAVING. Accepts NULL. */
 void executor_free(struct executor *c);
 
 /*
- * False, with a reason in *why, where it can neither run nor wait. Calls nothing before it returns.
+ * Queue a call and store its handle in *out. No callback runs before this returns.
+ *
+ * Return false and set *why if the server is draining or full, method is NULL, the caller or the
+ * arguments are not allowed, or a repeated call is not safe. why->text is valid until the next
+ * call.
  */
 bool executor_add(struct executor *c, const struct method *method, const struct call_start *start,
 		  const struct caller *caller, const struct command_callbacks *calls,
 		  struct command **out, struct call_refused *why)
 	__attribute__((warn_unused_result));
 
-/* Kept until the command takes it; who writes counts what on_input_consumed has not told yet. */
+/*
+ * Queue input for the command. The caller must use on_input_consumed to keep the unconsumed input
+ * within CALL_WINDOW_BYTES plus one frame.
+ */
 void command_write(struct command *c, struct span bytes);
+
+/* Close the command's input once the queued input has been written. */
 void command_end_input(struct command *c);
+
+/* Resume an output stream that on_output paused. */
 void command_resume(struct command *c, int stream);
 
-/* Ends it with all that it has started; on_end or on_refused follows. */
+/*
+ * Terminate the command and its descendants, or cancel it if queued. on_end or on_refused follows.
+ */
 void command_stop(struct command *c);
 
 /*
- * Whoever wanted it is gone: nothing is called any more. It ends, unless it has a key and all of
- * its input: then it goes on, for somebody will ask for its result.
+ * Stop all callbacks because the client has gone. The command is terminated, unless it has a key,
+ * has started and has received all of its input: then it continues, so a retry can get its result.
  */
 void command_detach(struct command *c);
 
-/* Takes no more; on_idle when the last one has ended. */
+/* Refuse new calls, and call on_idle when no running or queued call is left. */
 void executor_drain(struct executor *c, loop_fn *on_idle, void *arg);
 bool executor_is_draining(const struct executor *c);
 
@@ -73,6 +88,7 @@ struct executor_counts {
 	uint64_t running, waiting, started, failed, refused, replayed;
 };
 
+/* Return the current numbers of running and waiting calls, and the totals since startup. */
 struct executor_counts executor_count(const struct executor *c);
 
 #endif

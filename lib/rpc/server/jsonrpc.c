@@ -1,6 +1,6 @@
 /*
- * A request of HTTP holds one call or an array of them. It is answered when the last one has ended;
- * calls without an id go on alone.
+ * An HTTP request holds one call or a batch. The response is sent when the last call with an id has
+ * finished. Notifications, which have no id, run without being waited for.
  */
 #include "rpc/server/jsonrpc.h"
 
@@ -20,14 +20,14 @@
 enum {
 	METRICS_BYTES = 4096,
 	BATCH_MAX = 1000,
-	OUTPUT_MAX = 8 << 20, /* of a command; who wants more uses rpc call */
+	OUTPUT_MAX = 8 << 20, /* bytes per stream; rpc call has no limit */
 	ANSWER_MAX = 64 << 20,
 	PARSE_ERROR = -32700,
 	INVALID_REQUEST = -32600,
 	METHOD_NOT_FOUND = -32601,
 	INVALID_PARAMS = -32602,
 	INTERNAL_ERROR = -32603,
-	REFUSED = -32000 /* less the number of enum call_refusal */
+	REFUSED = -32000 /* minus the value of enum call_refusal */
 };
 
 static const char json_type[] = "application/json";
@@ -38,22 +38,22 @@ static const char all_too_much[] =
 
 struct jsonrpc_request {
 	struct rpc_server *server;
-	struct http_request *request; /* NULL: answered, or its client is gone */
-	struct jsonrpc_call *calls; /* that have an id */
-	size_t waiting; /* of them */
+	struct http_request *request; /* the HTTP request to answer */
+	struct jsonrpc_call *calls; /* the calls that get a response */
+	size_t waiting; /* how many of those have not finished */
 	bool is_batch, is_replayed, has_key;
 	unsigned status;
 };
 
 struct jsonrpc_call {
 	struct jsonrpc_call *next;
-	struct jsonrpc_request *owner; /* NULL: it has no id, and nobody waits for it */
-	struct command *command; /* NULL: it is over */
+	struct jsonrpc_request *owner; /* NULL for a notification */
+	struct command *command; /* NULL once the call has ended */
 	struct buf id, output, errors, answer;
 	bool is_cut;
 };
 
-/* --- Answers. */
+/* --- Responses. */
 
 static void add_head(struct jsonrpc_call *c, const char *member)
 {
@@ -74,7 +74,7 @@ static void add_error(struct jsonrpc_call *c, int code, const char *message)
 	add_tail(c);
 }
 
-/* Output as a string, or in base64 where it is no text. */
+/* Append the member "NAME" as a string, or "NAME_base64" if text is not valid UTF-8. */
 static void add_text(struct buf *out, const char *name, struct span text)
 {
 	char *room;
@@ -186,7 +186,7 @@ static void send_response(struct jsonrpc_request *r)
 	free_request(r);
 }
 
-/* --- What the commands do. */
+/* --- Events from commands. */
 
 static bool on_output(void *arg, int stream, struct span piece)
 {
@@ -242,7 +242,7 @@ static void on_end(void *arg, const struct call_end *end)
 	finish(c);
 }
 
-/* A key has answers of HTTP of its own. */
+/* Append the error for a refusal. Idempotency-Key conflicts also set the HTTP status. */
 static void add_refusal(struct jsonrpc_call *c, const struct call_refused *why)
 {
 	struct err err;
@@ -280,9 +280,12 @@ static void on_gone(struct http_request *request)
 	free_request(r);
 }
 
-/* --- What is asked. */
+/* --- Parsing requests. */
 
-/* A string as it is, all else as JSON; of an object NAME=VALUE. */
+/*
+ * Append one NUL-terminated argument: a string as it is, any other value as JSON, preceded by
+ * "NAME=" if name is not NULL. Return false if it contains a NUL or does not fit.
+ */
 static bool add_argument(struct buf *out, const char *name, const struct json_value *value)
 {
 	size_t begin = out->size;
@@ -347,7 +350,7 @@ static struct jsonrpc_call *new_call(struct jsonrpc_request *r)
 	return c;
 }
 
-/* Behind the others, so that answers come in the order of the calls. */
+/* Append to the list, so that the responses are in the order of the calls. */
 static void append_call(struct jsonrpc_call *c)
 {
 	struct jsonrpc_call **at = &c->owner->calls;
@@ -407,7 +410,7 @@ static void refuse_all(struct jsonrpc_request *r, int code, const char *message)
 	add_error(c, code, message);
 }
 
-/* "key" or key, as the header has it. */
+/* Return the value of the Idempotency-Key header, without its optional quotes. */
 static struct span idempotency_key(const struct http_request *request)
 {
 	struct span key = request->idempotency_key;
@@ -451,7 +454,7 @@ static void serve_calls(struct rpc_server *server, struct http_request *request)
 		send_response(r);
 }
 
-/* --- For load balancers and Prometheus. */
+/* --- Health check and metrics. */
 
 static void serve_metrics(const struct rpc_server *s, struct http_request *request)
 {

@@ -1,10 +1,10 @@
 /*
- * The same methods for whoever speaks HTTP: JSON-RPC 2.0 by POST, GET /healthz and GET /metrics.
+ * The HTTP interface of the server: JSON-RPC 2.0 by POST, GET /healthz and GET /metrics.
  *
  *	curl --unix-socket SOCKET -d '{"jsonrpc":"2.0","id":1,"method":"greet"}' localhost
  *
- * What a command writes is its result: as it is where that is JSON, else as a string. Another exit
- * status than 0 is an error with this number.
+ * A command's output is the result: unchanged if it is JSON, otherwise as a string, or in base64 if
+ * it is not UTF-8. A nonzero exit status becomes an error with that code.
  */
 #ifndef RPC_SERVER_JSONRPC_H
 #define RPC_SERVER_JSONRPC_H
@@ -12,7 +12,7 @@
 #include "net/http/http_server.h"
 #include "rpc/server/connection.h"
 
-/* The handler of http_server, whose peers are callers; arg is the server. */
+/* Handle a request from http_server. arg is the rpc_server, and the peer is a struct caller. */
 void jsonrpc_serve(void *arg, struct http_request *request);
 
 #endif

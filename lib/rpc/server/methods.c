@@ -1,5 +1,5 @@
 /*
- * The text of a method is cut in place: its words are views of it.
+ * The text of a --method option is copied and split in place; the method's strings point into it.
  */
 #define BANNED_HOME_OF_ENVIRONMENT
 #include "rpc/server/methods.h"
@@ -20,7 +20,7 @@
 
 #include "base/banned.h"
 
-/* Letters, digits and a few signs, so that a name is a file of the folder and nothing else. */
+/* Restrict names to letters, digits, ".", "-" and "_", so that none can escape the directory. */
 static bool is_valid_name(struct span name)
 {
 	if (name.len == 0 || name.len > CALL_METHOD_BYTES_MAX || name.data[0] == '.' ||
@@ -142,7 +142,7 @@ static int set_attribute(struct method *m, char *text, struct err *err)
 	return add_grant(m, text + 6, err);
 }
 
-/* The "=" before the command: behind NAME and its attributes, of which all but idem have one. */
+/* Find the "=" before the command, skipping the "=" that every attribute except idem contains. */
 static char *find_command(char *text)
 {
 	char *at = text + strcspn(text, ",=");
@@ -304,7 +304,7 @@ static bool is_same_file(const struct stat *a, const struct stat *b)
 	return a->st_dev == b->st_dev && a->st_ino == b->st_ino;
 }
 
-/* Whether a word of the command names the file: as its program, or as the script of a program. */
+/* Return whether any word of the command names the file, as the program or as its script. */
 static bool uses_file(const struct method *m, const struct stat *file)
 {
 	struct stat other;
@@ -363,7 +363,8 @@ void methods_refresh(struct methods *m)
 		return;
 	while ((entry = readdir(stream)) != NULL)
 		if (entry->d_type != DT_DIR)
-			(void)methods_find(m, span_str(entry->d_name)); /* adds it */
+			/* Adds the method if it is new. */
+			(void)methods_find(m, span_str(entry->d_name));
 	(void)closedir(stream); /* it was only read */
 }
 

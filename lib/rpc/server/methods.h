@@ -1,6 +1,6 @@
 /*
- * What a server of rpc offers: commands by name, from options and from a folder whose executables
- * are methods. Arguments of a call are put behind the words of the command; no shell sees them.
+ * The methods that a server offers: commands defined by --method, and the executables in the --dir
+ * directory. A call's arguments are appended to the command's words; no shell interprets them.
  */
 #ifndef RPC_SERVER_METHODS_H
 #define RPC_SERVER_METHODS_H
@@ -19,7 +19,7 @@ enum {
 	METHOD_WORDS_MAX = 64,
 	METHOD_ALLOWED_MAX = 16,
 	METHOD_VARIABLES_BYTES = 512,
-	METHODS_MAX = 10000 /* of the folder */
+	METHODS_MAX = 10000 /* from the directory */
 };
 
 /* One allow= attribute. */
@@ -31,12 +31,12 @@ struct method_grant {
 
 struct method {
 	struct method *next;
-	char *text; /* NAME and all that follows, cut into strings */
+	char *text; /* the option's text, split in place into strings */
 	const char *user; /* NULL: the user of the server */
 	char variables[METHOD_VARIABLES_BYTES]; /* the names in env=, each followed by a comma */
 	bool is_from_directory;
 	const char *name;
-	const char *words[METHOD_WORDS_MAX + 1]; /* of the command, with a NULL behind them */
+	const char *words[METHOD_WORDS_MAX + 1]; /* the command; NULL-terminated */
 	size_t count;
 	uint64_t arguments_max; /* that a call may add */
 	bool is_idempotent; /* may run twice for one call */
@@ -49,7 +49,7 @@ struct methods {
 	struct method *first, **last;
 	char *dir; /* NULL: none; the attributes follow its NUL */
 	struct method dir_attributes; /* copied into each method of the directory */
-	size_t count; /* found there */
+	size_t count; /* methods found in the directory */
 };
 
 /*
@@ -59,14 +59,17 @@ struct methods {
  */
 int methods_open(struct methods *m, const struct opt_texts *texts, const char *dir, struct err *err)
 	__attribute__((warn_unused_result));
+
+/* Free all methods. */
 void methods_release(struct methods *m);
 
-/* NULL where there is none; valid until methods_release. */
+/* Return the method with this name, or NULL. The result is valid until methods_release. */
 const struct method *methods_find(struct methods *m, struct span name);
 
 /* Return whether the method's program exists and is executable. */
 bool method_has_program(const struct method *m);
 
+/* Return whether the caller is authorized to call the method. */
 bool method_allows(const struct method *m, const struct caller *caller);
 
 /* Return whether any method has an allow= attribute for a caller of this kind. */
@@ -75,7 +78,10 @@ bool methods_have_grant(const struct methods *m, enum caller_kind kind);
 /* Return whether any method has an allow= attribute for this local user. */
 bool methods_allow_user(const struct methods *m, uint32_t uid);
 
-/* Looks again which there are in the folder; m->first is the list of all. */
+/*
+ * Scan the directory for new methods. Those that have disappeared stay in the list at m->first, so
+ * check each with methods_is_offered.
+ */
 void methods_refresh(struct methods *m);
 
 /* Return whether the method may be offered now. A file in the directory may have changed. */

@@ -1,5 +1,5 @@
 /*
- * once says what happened as a line of JSON, since its exit status may be that of the command.
+ * once(1) reports the outcome as a line of JSON, because its exit status may be the command's.
  */
 #include "rpc/server/once_call.h"
 
@@ -63,7 +63,7 @@ char **once_call_argv(const struct once_call *c, struct arena *texts)
 	return words;
 }
 
-/* Whether it ran, now or before. */
+/* Return whether the command ran, in this call or an earlier one. If not, set *why. */
 static bool has_run(struct span status, const struct child_result *result, enum call_refusal *why)
 {
 	static const struct {

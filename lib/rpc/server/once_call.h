@@ -1,5 +1,5 @@
 /*
- * A command that a call with a key starts: it runs through once(1), which keeps its result.
+ * Runs the command of a call with an idempotency key through once(1), which stores its result.
  */
 #ifndef RPC_SERVER_ONCE_CALL_H
 #define RPC_SERVER_ONCE_CALL_H
@@ -10,20 +10,20 @@
 #include "rpc/server/methods.h"
 
 struct once_call {
-	const char *tool, *store; /* store: NULL: as once finds one */
+	const char *tool, *store; /* store is NULL for once's configured store */
 	const struct method *method;
 	const char *key, *scope; /* scope: see key_scope.h */
 	char *const *argv; /* of the command */
-	uint64_t wait_ms; /* for the same call, where it runs already */
-	int status_fd; /* where once says what happened */
+	uint64_t wait_ms; /* how long to wait for a running call with the same key */
+	int status_fd; /* where once writes its status report */
 };
 
-/* `once ... KEY -- COMMAND` */
+/* Return the argv for `once run ... KEY -- COMMAND`, allocated in the arena. */
 char **once_call_argv(const struct once_call *c, struct arena *texts);
 
 /*
- * Reads what once has said, and completes *end. False: the command did not run, or nobody knows
- * what it did; then *why says which.
+ * Read once's status report and complete *end. Return false and set *why if the command did not run
+ * or its outcome is unknown.
  */
 bool once_call_read_result(int status_fd, const struct child_result *result, struct call_end *end,
 			   enum call_refusal *why);
