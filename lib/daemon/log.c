@@ -1,6 +1,6 @@
 /*
- * Lines are made whole and written with one write, so that the members of a cluster can share a
- * terminal. stderr is the last resort: there is nobody to tell when it fails.
+ * Each line is assembled first and then written with a single write, so that several daemons can
+ * share a terminal. Write errors are ignored, because there is nowhere else to report them.
  */
 #include "daemon/log.h"
 
@@ -71,7 +71,7 @@ void daemon_log_line(const struct daemon_log *j, enum daemon_log_level level,
 		assert(at[1] != NULL);
 		buf_reset(&pair);
 		add_pair(&pair, j->is_json, at[0], at[1]);
-		/* Two bytes are for the end of the line. */
+		/* Reserve two bytes for the end of the line. */
 		if (buf_error(&pair) == 0 && pair.size + 2 <= buf_left(&line))
 			buf_add(&line, buf_span(&pair));
 	}
@@ -80,6 +80,6 @@ void daemon_log_line(const struct daemon_log *j, enum daemon_log_level level,
 	r = j->is_json ? terminal_forward(STDERR_FILENO, buf_span(&line))
 		       : terminal_write(STDERR_FILENO, buf_span(&line));
 	if (r < 0)
-		buf_reset(&line); /* it was the last resort */
+		buf_reset(&line); /* the error cannot be reported */
 	buf_release(&line);
 }

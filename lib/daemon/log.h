@@ -1,14 +1,14 @@
 /*
- * What a daemon tells its operator, on stderr: one event a line.
+ * Structured logging for daemons: one event per line on standard error, as text or JSON.
  *
  *	DAEMON_LOG(&journal, INFO, "peer", "linked", "member", name);
  *
  *	2026-11-21T09:30:00.123Z info peer: linked member=b
  *	{"time":"2026-11-21T09:30:00.123Z","level":"info","area":"peer",...,"member":"b"}
  *
- * An area names a part of the daemon and is one word, keys are words, the text is fixed for each
- * kind of event: programs may look for all three. A value with blanks or quotes in it is quoted as
- * in JSON.
+ * The area is one word that names a part of the daemon, the text is fixed for each kind of event,
+ * and keys are single words; programs may match on all three. A value that is empty or contains
+ * spaces, quotes, backslashes or control characters is written as a JSON string.
  */
 #ifndef DAEMON_LOG_H
 #define DAEMON_LOG_H
@@ -26,13 +26,13 @@ struct daemon_log {
 };
 
 /*
- * The words are area and text, then keys and values in turn, then NULL. A pair that would make the
- * line too long is left out.
+ * Log one event. words holds the area, the text, alternating keys and values, and NULL. A pair that
+ * would make the line too long is omitted.
  */
 void daemon_log_line(const struct daemon_log *j, enum daemon_log_level level,
 		     const char *const *words);
 
-/* A macro, so that a call reads as the line that it makes. */
+/* Log one event: DAEMON_LOG(log, LEVEL, area, text, key, value, ...). */
 #define DAEMON_LOG(j, level, ...) \
 	daemon_log_line((j), DAEMON_LOG_##level, (const char *const[]){ __VA_ARGS__, NULL })
 

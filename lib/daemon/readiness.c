@@ -1,5 +1,5 @@
 /*
- * s6 reads a newline from a descriptor; systemd a datagram, whose socket may have an abstract name.
+ * A leading "@" in NOTIFY_SOCKET denotes an abstract socket name; see sd_notify(3).
  */
 #include "daemon/readiness.h"
 
@@ -28,7 +28,7 @@ void readiness_notify(const char *path, const char *message)
 		return;
 	(void)sendto(fd, message, strlen(message), MSG_NOSIGNAL, (const struct sockaddr *)&address,
 		     (socklen_t)(offsetof(struct sockaddr_un, sun_path) + size));
-	(void)fd_close(fd); /* nobody answers */
+	(void)fd_close(fd); /* no reply is expected */
 }
 
 void readiness_announce(int ready_fd, const char *notify_socket)
@@ -36,7 +36,7 @@ void readiness_announce(int ready_fd, const char *notify_socket)
 	if (ready_fd != 0) {
 		int r = fd_write(ready_fd, SPAN_LITERAL("\n"));
 
-		(void)r; /* who asked may be gone */
+		(void)r; /* the reader may have exited */
 		(void)fd_close(ready_fd);
 	}
 	readiness_notify(notify_socket, "READY=1");

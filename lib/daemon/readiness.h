@@ -1,16 +1,16 @@
 /*
- * Tells whoever started the daemon how far it is.
+ * Notifies a service manager, such as systemd or s6, of the daemon's state.
  */
 #ifndef DAEMON_READINESS_H
 #define DAEMON_READINESS_H
 
 /*
- * Others can connect. ready_fd gets a newline and is closed, as s6 wants it; 0: there is none.
- * notify_socket is the value of NOTIFY_SOCKET, or NULL.
+ * Announce that clients can connect. Write a newline to ready_fd (0: none) and close it, as s6
+ * expects, and send READY=1 to notify_socket, which is the value of NOTIFY_SOCKET or NULL.
  */
 void readiness_announce(int ready_fd, const char *notify_socket);
 
-/* A message of sd_notify(3), such as "STOPPING=1", to systemd's socket; nobody may listen there. */
+/* Send an sd_notify(3) message such as "STOPPING=1". Errors and a NULL socket are ignored. */
 void readiness_notify(const char *notify_socket, const char *message);
 
 #endif

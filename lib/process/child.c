@@ -1,6 +1,6 @@
 /*
- * The command stays a zombie until nothing is left to be done for it. So its number, which is that
- * of its process group too, belongs to nobody else as long as signals may be sent there.
+ * The command is not reaped until all work on it is done. Its process ID, which may also be its
+ * process group ID, therefore cannot be reused while signals may still be sent to it.
  */
 #define BANNED_HOME_OF_ENVIRONMENT
 #include "process/child.h"
@@ -24,12 +24,12 @@
 #include "base/banned.h"
 
 enum {
-	LOOK_MS = 5, /* first pause between looks at those that are to end; then twice as long */
+	LOOK_MS = 5, /* first interval between checks during termination; then doubles */
 	LOOK_MS_MAX = 100,
-	STUCK_MS = 2000 /* one that is killed and stays hangs in the kernel, which may last */
+	STUCK_MS = 2000 /* give up on a process that survives SIGKILL this long */
 };
 
-/* --- Its beginning. */
+/* --- Starting. */
 
 static bool is_replaced(const char *entry, const struct child_variable *variables)
 {
@@ -91,18 +91,19 @@ static int open_pipes(struct child *c, const struct child_config *config)
 	return 0;
 }
 
-/* What a new process needs to become the command. */
+/* State shared with the vfork child. */
 struct spawn_context {
 	const struct child_config *config;
 	char *const *argv, *const *environment;
-	const char *directories; /* where commands are */
+	const char *directories; /* the search path */
 	const int *child_fds;
-	volatile int error; /* an errno: it could not */
+	volatile int error; /* errno, set by the child if it cannot exec */
 };
 
 /*
- * No handler of ours may run there, where our memory is. What is ignored here is ignored by the
- * command too, as nohup(1) wants it, but for the signal that we ignore ourselves.
+ * Reset the signal handlers, which must not run in a vfork child that shares our memory. Ignored
+ * signals stay ignored, as nohup(1) requires, except for SIGPIPE, which this process ignores
+ * itself.
  */
 static void reset_signals(void)
 {
@@ -133,7 +134,7 @@ static int set_streams(const struct spawn_context *b)
 	return 0;
 }
 
-/* As execvpe(3), which would run a file without #!, even an empty one, as a script. Gives errno. */
+/* Like execvpe(3), but never run a file without #! as a shell script. Return a positive errno. */
 static int execute(const struct spawn_context *b)
 {
 	const char *name = b->argv[0], *folder = b->directories;
@@ -197,8 +198,8 @@ static _Noreturn void become_command(struct spawn_context *b)
 }
 
 /*
- * Not posix_spawn(3), which asks in each new process how all 64 signals are treated: a tenth of the
- * time that a short command takes.
+ * Use vfork directly. posix_spawn(3) queries all 64 signal dispositions in each child, which costs
+ * a tenth of the run time of a short command.
  */
 static int spawn(struct child *c, const struct child_config *config)
 {
@@ -219,20 +220,20 @@ static int spawn(struct child *c, const struct child_config *config)
 		b.environment = environment_with(config->has_only_variables ? NULL : environ,
 						 config->variables, &a);
 	sigfillset(&all);
-	(void)sigprocmask(SIG_SETMASK, &all, &before); /* the set is a good one */
+	(void)sigprocmask(SIG_SETMASK, &all, &before); /* cannot fail */
 	c->pid = vfork();
 	if (c->pid == 0)
 		become_command(&b);
 	if (c->pid < 0)
 		b.error = errno;
 	else if (b.error != 0)
-		(void)waitpid(c->pid, NULL, 0); /* it has ended */
+		(void)waitpid(c->pid, NULL, 0); /* the child has already exited */
 	(void)sigprocmask(SIG_SETMASK, &before, NULL);
 	arena_release(&a);
 	return -b.error;
 }
 
-/* Whoever started us may ignore it: then the kernel would forget how the command ended. */
+/* If SIGCHLD was inherited as ignored, the kernel would discard the command's exit status. */
 static void restore_sigchld(void)
 {
 	struct sigaction now;
@@ -258,8 +259,8 @@ int child_start(struct child *c, const struct child_config *config)
 		config->on_input_pipe(config->arg, c->pipes[STDIN_FILENO]);
 	if (r == 0)
 		r = spawn(c, config);
-	/* Those of its outputs stay open: else each would wake us when it ends, before SIGCHLD. */
-	(void)fd_close(c->child_fds[STDIN_FILENO]); /* the command has it now */
+	/* Keep the child's output ends open, or each would cause an extra wakeup before SIGCHLD. */
+	(void)fd_close(c->child_fds[STDIN_FILENO]); /* the child has its own copy */
 	c->child_fds[STDIN_FILENO] = -1;
 	if (r < 0) {
 		c->is_over = true;
@@ -268,12 +269,12 @@ int child_start(struct child *c, const struct child_config *config)
 	return r;
 }
 
-/* --- Its end. */
+/* --- Exit and termination. */
 
 void child_signal(const struct child *c, int number)
 {
 	if (!c->has_ended)
-		(void)kill(c->pid, number); /* it may have ended just now */
+		(void)kill(c->pid, number); /* it may have just exited */
 }
 
 void child_stop(struct child *c)
@@ -282,7 +283,9 @@ void child_stop(struct child *c)
 		c->timeout_at_ms = 0;
 }
 
-/* What others write from now on is not the command's. */
+/*
+ * Record the exit status and the amount of buffered output. Later output is from other processes.
+ */
 static void check_exit(struct child *c)
 {
 	siginfo_t info = { .si_pid = 0 };
@@ -299,7 +302,7 @@ static void check_exit(struct child *c)
 			c->unread[i] = (size_t)size;
 }
 
-/* Asks and kills when it is time, and looks whether any of them is left. */
+/* Send SIGTERM or SIGKILL when due. Return true while there are processes to wait for. */
 static bool terminate_remaining(struct child *c, uint64_t now_ms)
 {
 	size_t alive;
@@ -320,13 +323,13 @@ static bool terminate_remaining(struct child *c, uint64_t now_ms)
 	return now_ms < c->kill_at_ms + STUCK_MS;
 }
 
-/* One that hangs in the kernel stays a zombie of ours when it is through. */
+/* Reap the command. One that is stuck in the kernel is abandoned, and later becomes a zombie. */
 static void finish(struct child *c)
 {
 	c->is_over = true;
 	if (!c->has_ended)
 		c->result.code = 128U + (unsigned)(c->result.killed_by = SIGKILL);
-	(void)waitpid(c->pid, NULL, WNOHANG); /* how it ended is known */
+	(void)waitpid(c->pid, NULL, WNOHANG); /* the status is already recorded */
 }
 
 uint64_t child_poll(struct child *c)
@@ -381,7 +384,7 @@ int64_t child_read(struct child *c, int stream, void *bytes, size_t size)
 
 void child_close(struct child *c, int stream)
 {
-	(void)fd_close(c->pipes[stream]); /* what was not read is not wanted */
+	(void)fd_close(c->pipes[stream]); /* unread data is discarded */
 	(void)fd_close(c->child_fds[stream]);
 	c->pipes[stream] = c->child_fds[stream] = -1;
 }

@@ -1,12 +1,12 @@
 /*
- * A command that this process starts: its arguments, environment and streams, its time, and how it
- * ended. This is what process/child_run (one command, without a loop) and process/child_loop (many
- * at once on net/loop) have in common; use one of those.
+ * Starts a child process and tracks its streams, timeout and exit status. This is the common base
+ * of process/child_run (one command, no event loop) and process/child_loop (many commands on
+ * net/loop); use one of those.
  *
- * A command that has ended is over: what it wrote until then is read, and nobody waits for the
- * processes that it leaves behind, also where they hold its streams. When its time is over, or by
- * child_stop, it is asked to end (SIGTERM) together with all that it has started, and after a time
- * of grace what is left of them is killed.
+ * When a command exits by itself, it is finished: the output written until then can be read, and
+ * its remaining descendants are not waited for, even if they hold its pipes open. On timeout or
+ * child_stop, the command and all of its descendants get SIGTERM, and SIGKILL after the grace
+ * period.
  */
 #ifndef PROCESS_CHILD_H
 #define PROCESS_CHILD_H
@@ -18,9 +18,9 @@
 
 #include "process/descendants.h"
 
-/* In place of a descriptor of child_config. */
+/* Special values for child_config.streams. */
 enum {
-	CHILD_INHERIT = 0, /* what this process has there */
+	CHILD_INHERIT = 0, /* inherit this process's stream */
 	CHILD_PIPE = -1, /* a pipe to this process */
 	CHILD_DEV_NULL = -2 /* /dev/null */
 };
@@ -30,50 +30,51 @@ struct child_variable {
 };
 
 struct child_config {
-	char *const *argv; /* looked for in PATH; NULL at the end */
+	char *const *argv; /* NULL-terminated; argv[0] is searched in PATH */
 	const char *shell; /* a command for /bin/sh, instead of argv */
-	const struct child_variable *variables; /* besides our own, up to a name NULL; or NULL */
+	/* Changes to the environment, terminated by a NULL name; may be NULL. */
+	const struct child_variable *variables;
 	bool has_only_variables; /* `variables` is the whole environment; nothing is inherited */
-	int streams[3]; /* standard input, output and error: a descriptor of ours, or see above */
+	int streams[3]; /* standard input, output and error: a descriptor, or a special value */
 	/*
-	 * A process group of its own: signals from a terminal do not reach it, and it cannot read
-	 * from there. For commands of daemons.
+	 * Run the command in its own process group, so that it gets no signals from the terminal
+	 * and cannot read from it. Intended for the commands of daemons.
 	 */
 	bool has_group;
-	bool has_session; /* a session of its own, and so a group but no controlling terminal */
+	bool has_session; /* run it in a new session and group, without a controlling terminal */
 	int parent_death_signal; /* sent to the command when this thread exits; 0: none */
 	volatile pid_t *pid_out; /* the child stores its process ID here before exec; or NULL */
 	/* Called with the write end of an input pipe before the command starts; or NULL. */
 	void (*on_input_pipe)(void *arg, int fd);
 	void *arg;
 	uint64_t timeout_ms; /* 0: none */
-	uint64_t grace_ms; /* from SIGTERM to SIGKILL; 0: killed at once */
+	uint64_t grace_ms; /* from SIGTERM to SIGKILL; 0: SIGKILL immediately */
 };
 
 struct child_result {
-	unsigned code; /* as a shell says it: 128 and the signal, where one ended it */
-	int killed_by; /* the signal that ended it, or 0 */
+	unsigned code; /* exit status, or 128 + the signal number, as in the shell */
+	int killed_by; /* the signal that terminated it, or 0 */
 	size_t killed_count; /* processes, including the command, that outlived the grace period */
-	bool is_late; /* its time was over */
-	bool is_cut; /* child_run: more was written than was kept */
-	int error; /* child_run: of the output that could not be passed on */
-	int end_signal; /* child_run: the last signal that asked for an end, or 0 */
+	bool is_late; /* it timed out, or child_stop was called */
+	bool is_cut; /* child_run only: the captured output is truncated */
+	int error; /* child_run only: negative errno from forwarding the output */
+	int end_signal; /* child_run only: the last termination signal received, or 0 */
 };
 
 struct child {
-	int pipes[3]; /* our ends of CHILD_PIPE, non-blocking; -1: none, or closed */
+	int pipes[3]; /* this process's non-blocking ends of CHILD_PIPE; -1: none, or closed */
 	bool is_over;
-	struct child_result result; /* when it is over */
+	struct child_result result; /* valid once is_over is set */
 	/* private */
-	int child_fds[3]; /* the command's ends: of its outputs we keep them, see child_start */
+	int child_fds[3]; /* the command's ends; the output ends stay open, see child_start */
 	pid_t pid;
 	bool has_ended, is_terminating;
-	size_t unread[3]; /* in the pipes when it ended */
+	size_t unread[3]; /* bytes left in the pipes when the command exited */
 	uint64_t timeout_at_ms, kill_at_ms, grace_ms, pause_ms;
-	struct descendant_tree tree; /* once it is asked to end */
+	struct descendant_tree tree; /* filled once termination has begun */
 };
 
-/* Starts it. 0, or a negative errno: then there is nothing to release. */
+/* Start the command. Return 0, or a negative errno, in which case there is nothing to release. */
 int child_start(struct child *c, const struct child_config *config)
 	__attribute__((warn_unused_result));
 
@@ -84,26 +85,26 @@ int child_start(struct child *c, const struct child_config *config)
 int child_exec(char *const *argv, const struct child_variable *variables)
 	__attribute__((warn_unused_result));
 
-/* Kills it where it is not over; closes the pipes. */
+/* Kill the command if it is still running, wait for it, and close the pipes. */
 void child_release(struct child *c);
 
 /*
- * Sees whether it is over, and ends it when its time is. To be called after each SIGCHLD, and at
- * the point of clock_now_ms that it returns (UINT64_MAX: none).
+ * Check whether the command has exited, and enforce its timeout. Return the value of clock_now_ms
+ * at which to call again, or UINT64_MAX for none. Also call it after each SIGCHLD.
  */
 uint64_t child_poll(struct child *c);
 
-/* As if its time were over; child_poll does the rest. */
+/* Make the timeout expire now. The next child_poll begins the termination. */
 void child_stop(struct child *c);
 
-/* To the command alone. */
+/* Send a signal to the command, but not to its descendants. */
 void child_signal(const struct child *c, int number);
 
-/* Reads what it wrote on 1 or 2: a number of bytes, -EAGAIN: nothing yet, or 0: the end. */
+/* Read from stream 1 or 2. Return the byte count, 0 at the end, or -EAGAIN if none is available. */
 int64_t child_read(struct child *c, int stream, void *bytes, size_t size)
 	__attribute__((warn_unused_result));
 
-/* Closes our end of a pipe, where there is one. */
+/* Close the pipe of a stream, if it has one. */
 void child_close(struct child *c, int stream);
 
 #endif

@@ -1,6 +1,6 @@
 /*
- * A signal tells that one of the commands has ended, but not which: all are looked at. No callback
- * runs inside a call of the user: the timer looks at what the call has changed.
+ * SIGCHLD does not identify the child, so all commands are polled. Callbacks never run inside a
+ * public function: the function sets the task's timer, which then handles the change.
  */
 #include "process/child_loop.h"
 
@@ -22,8 +22,8 @@ enum {
 struct child_stream {
 	struct child_task *task;
 	int number;
-	struct loop_poll *poll; /* NULL: there is no pipe, or it has ended */
-	bool is_paused, is_read; /* is_read: to the end */
+	struct loop_poll *poll; /* NULL if there is no pipe, or it is closed */
+	bool is_paused, is_read; /* is_read: the end was reached */
 };
 
 struct child_task {
@@ -33,13 +33,13 @@ struct child_task {
 	struct child_task *next, **prev_next;
 	struct loop_timer *timer;
 	struct child_stream streams[3];
-	bool is_told; /* to its user, how it ended: only to be freed */
+	bool is_told; /* on_end has been called; the task only remains to be freed */
 };
 
 struct child_loop {
 	struct loop *loop;
 	struct child_task *tasks;
-	struct child_task *over; /* is_told */
+	struct child_task *over; /* tasks with is_told set */
 	char piece[PIECE_BYTES];
 };
 
@@ -60,7 +60,7 @@ static void free_task(struct child_task *t)
 	mem_free(t);
 }
 
-/* Runs when this turn has sent what it had to say: nobody waits until all is closed. */
+/* Free finished tasks just before the loop sleeps, so that closing pipes delays no response. */
 static void free_finished(void *arg)
 {
 	struct child_loop *l = arg;
@@ -69,7 +69,7 @@ static void free_finished(void *arg)
 		free_task(l->over);
 }
 
-/* Hands over a piece. False: there is none for now. */
+/* Read one piece and pass it to on_output. Return false if none is available. */
 static bool read_piece(struct child_stream *s)
 {
 	struct child_task *t = s->task;
@@ -89,7 +89,7 @@ static bool read_piece(struct child_stream *s)
 	return true;
 }
 
-/* Ends the task where it is over and its output was taken. */
+/* Finish the task if the command has exited and its output has been consumed. */
 static void poll_task(void *arg)
 {
 	struct child_task *t = arg;
@@ -103,7 +103,7 @@ static void poll_task(void *arg)
 		struct child_stream *s = &t->streams[i];
 
 		while (read_piece(s))
-			; /* no more than a pipe holds */
+			; /* bounded by the pipe's capacity */
 		is_read = is_read && (s->is_read || s->poll == NULL);
 	}
 	if (is_read || t->child.result.is_late) {
@@ -121,7 +121,7 @@ static void on_stream(void *arg, unsigned events)
 
 	(void)events;
 	if (t->is_told)
-		return; /* it has left somebody behind who writes */
+		return; /* a leftover descendant is writing */
 	if (s->number != STDIN_FILENO) {
 		(void)read_piece(s);
 		return;
@@ -139,19 +139,18 @@ static bool is_task(const struct child_loop *l, pid_t pid)
 	return false;
 }
 
-/* Process 1, as in a container, gets what its commands leave behind. */
+/* Reap the orphans that process 1, as in a container, inherits from its commands. */
 static void reap_orphans(const struct child_loop *l)
 {
 	siginfo_t info = { .si_pid = 0 };
 
 	while (waitid(P_ALL, 0, &info, WEXITED | WNOHANG | WNOWAIT) == 0 && info.si_pid != 0 &&
 	       !is_task(l, info.si_pid)) {
-		(void)waitpid(info.si_pid, NULL, WNOHANG); /* nobody asks how it ended */
+		(void)waitpid(info.si_pid, NULL, WNOHANG); /* the status is not needed */
 		info.si_pid = 0;
 	}
 }
 
-/* It does not say which of them has ended. */
 static void on_child(void *arg)
 {
 	struct child_loop *l = arg;
@@ -165,7 +164,7 @@ static void on_child(void *arg)
 		reap_orphans(l);
 }
 
-/* --- What users call. */
+/* --- Public interface. */
 
 int child_loop_start(struct child_loop *l, const struct child_config *config,
 		     const struct child_callbacks *calls, struct child_task **out)
@@ -245,7 +244,7 @@ void child_task_signal(const struct child_task *t, int number)
 
 void child_loop_hide_inherited_fds(void)
 {
-	(void)close_range(3, ~0U, CLOSE_RANGE_CLOEXEC); /* Linux before 5.11 cannot */
+	(void)close_range(3, ~0U, CLOSE_RANGE_CLOEXEC); /* unsupported before Linux 5.11 */
 }
 
 struct child_loop *child_loop_new(struct loop *loop)

@@ -1,5 +1,5 @@
 /*
- * Many commands at once on net/loop, for daemons.
+ * Runs many commands concurrently on net/loop, for daemons.
  *
  *	struct child_loop *commands = child_loop_new(loop);
  *
@@ -8,8 +8,8 @@
  *	calls = (struct child_callbacks){ .on_output = keep, .on_end = done, .arg = me };
  *	r = child_loop_start(commands, &config, &calls, &task);
  *
- * Streams have back-pressure: a command waits while nobody takes what it writes, and whoever writes
- * to it hears when there is room again.
+ * Streams have backpressure: a command blocks while its output is paused, and a caller that fills
+ * the command's input pipe is notified when there is room again.
  */
 #ifndef PROCESS_CHILD_LOOP_H
 #define PROCESS_CHILD_LOOP_H
@@ -19,55 +19,58 @@
 #include "process/child.h"
 
 struct child_loop;
-struct child_task; /* a command that runs; valid until its on_end returns */
+struct child_task; /* a running command; valid until its on_end returns */
 
 struct child_callbacks {
 	/*
-	 * A piece of what it wrote on 1 or 2, where that is CHILD_PIPE. False: nothing more of this
+	 * Receive output from stream 1 or 2, if that is a CHILD_PIPE. Return false to pause the
 	 * stream until child_task_resume.
 	 */
 	bool (*on_output)(void *arg, int stream, struct span piece);
-	void (*on_room)(void *arg); /* its standard input takes more; NULL: nobody asks */
-	/* Once, behind all output. When its time is over, output that nobody took is dropped. */
+	void (*on_room)(void *arg); /* standard input is writable again; may be NULL */
+	/* The last callback, after all output. After a timeout, paused output is discarded. */
 	void (*on_end)(void *arg, const struct child_result *result);
-	void *arg; /* of all */
+	void *arg; /* passed to all callbacks */
 };
 
 /*
- * One serves all commands of a loop: it uses one of the LOOP_SIGNALS_MAX signals. Ignores SIGPIPE
- * in this process. Process 1 must start no others.
+ * Create the child manager of a loop. It uses one of the LOOP_SIGNALS_MAX signal slots, and makes
+ * this process ignore SIGPIPE. As process 1 it reaps all children, so none may be started
+ * elsewhere.
  */
 struct child_loop *child_loop_new(struct loop *loop);
 
 /*
- * For daemons: descriptors that this process has inherited until now do not reach its commands.
- * They are for the command of a wrapper.
+ * Set close-on-exec on all open descriptors above 2. Daemons call this so that inherited
+ * descriptors do not leak to their commands; a wrapper tool should pass them on instead.
  */
 void child_loop_hide_inherited_fds(void);
 
-/* Kills what runs, without a word. When the loop does not run any more. */
+/* Kill the running commands without callbacks. Call it after the loop has stopped. Accepts NULL. */
 void child_loop_free(struct child_loop *l);
 
-/* 0, or a negative errno: it could not be started, and nothing is called. */
+/* Start a command. Return 0, or a negative errno, in which case no callback runs. */
 int child_loop_start(struct child_loop *l, const struct child_config *config,
 		     const struct child_callbacks *calls, struct child_task **out)
 	__attribute__((warn_unused_result));
 
 /*
- * Writes to its standard input what there is room for, and returns how many bytes that was. Less
- * than all: on_room is called later. A command that does not read any more takes everything.
+ * Write as much as fits to the command's standard input, and return the byte count. After a short
+ * write, on_room is called later. If the command has closed its input, all bytes are discarded and
+ * counted as written.
  */
 size_t child_task_write(struct child_task *t, struct span bytes);
 
-/* Its standard input ends. */
+/* Close the command's standard input. */
 void child_task_end_input(struct child_task *t);
 
-/* From now on on_output is called again. */
+/* Resume a stream that on_output paused. */
 void child_task_resume(struct child_task *t, int stream);
 
-/* As if its time were over: on_end follows. */
+/* Terminate the command as if it had timed out. on_end follows. */
 void child_task_stop(struct child_task *t);
 
+/* Send a signal to the command, but not to its descendants. */
 void child_task_signal(const struct child_task *t, int number);
 
 #endif

@@ -1,8 +1,8 @@
 /*
- * One poll over both pipes and a signalfd.
+ * A single poll(2) covers both output pipes and a signalfd.
  *
- * A reader of ours may stand still for hours, a pager for example. Nothing is written before it
- * takes it, so that `on_wait` is called meanwhile.
+ * The reader of our output, such as a pager, may stall for hours. Output is written only when that
+ * will not block, so on_wait keeps being called.
  */
 #include "process/child_run.h"
 
@@ -19,17 +19,17 @@
 #include "base/banned.h"
 
 enum {
-	PIECE_BYTES = 1 << 16 /* as much as a pipe holds */
+	PIECE_BYTES = 1 << 16 /* the default capacity of a pipe */
 };
 
-/* From a pipe of the command to one of our own descriptors. */
+/* Copies one output pipe of the command to the same stream of this process. */
 struct stream_copy {
-	int stream; /* of the command, and of ours */
-	struct buf *kept; /* NULL: there is no pipe */
+	int stream; /* STDOUT_FILENO or STDERR_FILENO */
+	struct buf *kept; /* the capture buffer; NULL: no pipe */
 	bool is_cut;
-	int error; /* of ours, which gets no more then */
+	int error; /* write error, after which nothing more is forwarded */
 	char *piece; /* PIECE_BYTES */
-	struct span left; /* of the piece: it was read, and not written yet */
+	struct span left; /* the part of `piece` that is not written yet */
 };
 
 struct run_context {
@@ -42,7 +42,7 @@ struct run_context {
 
 /* --- Streams. */
 
-/* False where there is nothing at the moment. */
+/* Read and capture one piece. Return false if none is available. */
 static bool read_piece(struct child *c, struct stream_copy *copy)
 {
 	int64_t n = child_read(c, copy->stream, copy->piece, PIECE_BYTES);
@@ -59,7 +59,7 @@ static bool read_piece(struct child *c, struct stream_copy *copy)
 	return true;
 }
 
-/* What the next step waits for. */
+/* Return the event that this copy is waiting for. */
 static struct pollfd next_event(const struct child *c, const struct stream_copy *copy)
 {
 	if (copy->left.len > 0)
@@ -67,7 +67,7 @@ static struct pollfd next_event(const struct child *c, const struct stream_copy 
 	return (struct pollfd){ .fd = c->pipes[copy->stream], .events = POLLIN };
 }
 
-/* A pipe that can be written to takes PIPE_BUF bytes at once. */
+/* Write in units of PIPE_BUF, which a writable pipe accepts without blocking. */
 static void advance_copy(struct child *c, struct stream_copy *copy)
 {
 	struct pollfd to = { .fd = copy->stream, .events = POLLOUT };
@@ -85,13 +85,13 @@ static void advance_copy(struct child *c, struct stream_copy *copy)
 static bool is_empty(struct child *c, struct stream_copy *copy)
 {
 	while (copy->left.len == 0 && read_piece(c, copy))
-		; /* one that nobody wants is kept all the same */
+		; /* after a write error, output is still captured */
 	return copy->left.len == 0;
 }
 
 /* --- Signals. */
 
-/* Those that ask for an end and are not ignored, as nohup(1) has it. */
+/* Return the termination signals, except those that are ignored, as under nohup(1). */
 static sigset_t termination_signals(void)
 {
 	static const int numbers[] = { SIGTERM, SIGINT, SIGHUP, SIGQUIT };
@@ -109,7 +109,7 @@ void child_block_signals(void)
 {
 	sigset_t set = termination_signals();
 
-	(void)sigprocmask(SIG_BLOCK, &set, NULL); /* the set is a good one */
+	(void)sigprocmask(SIG_BLOCK, &set, NULL); /* cannot fail */
 }
 
 static void pass_signals(struct run_context *r)
@@ -117,7 +117,7 @@ static void pass_signals(struct run_context *r)
 	struct signalfd_siginfo info;
 
 	while (fd_read(r->signals, &info, sizeof(info)) == sizeof(info)) {
-		/* From a terminal the command has it too. */
+		/* A signal from the terminal has reached the command already. */
 		bool has_it = info.ssi_code == SI_KERNEL && !r->run->command.has_group;
 
 		if (info.ssi_signo == SIGCHLD)
@@ -158,7 +158,7 @@ static void wait_for_child(struct run_context *r)
 		pass_signals(r);
 		due_ms = child_poll(c);
 	}
-	advance_copy(c, out); /* nobody waits for a reader when the time is over */
+	advance_copy(c, out); /* after a timeout, forward only what does not block */
 	advance_copy(c, err);
 }
 
@@ -169,7 +169,7 @@ static void result_of(const struct run_context *r, struct child_result *out)
 	for (size_t i = 0; i < 2; i++) {
 		out->is_cut = out->is_cut || r->copies[i].is_cut;
 		if (r->copies[i].error != -EPIPE && r->copies[i].error != 0)
-			out->error = r->copies[i].error; /* a reader that went has what it wanted */
+			out->error = r->copies[i].error; /* EPIPE is not an error here */
 	}
 }
 
@@ -189,7 +189,7 @@ int child_run(const struct child_run *run, struct child_result *out)
 			r.copies[i].piece = mem_alloc(PIECE_BYTES);
 		(void)sigaction(SIGPIPE, &(struct sigaction){ .sa_handler = SIG_IGN }, NULL);
 	}
-	(void)sigprocmask(SIG_BLOCK, &watched, &before); /* the set is a good one */
+	(void)sigprocmask(SIG_BLOCK, &watched, &before); /* cannot fail */
 	r.signals = signalfd(-1, &watched, SFD_CLOEXEC | SFD_NONBLOCK);
 	error = r.signals < 0 ? -errno : child_start(&r.child, &command);
 	if (error == 0) {
@@ -200,7 +200,7 @@ int child_run(const struct child_run *run, struct child_result *out)
 	for (size_t i = 0; i < 2; i++)
 		mem_free(r.copies[i].piece);
 	(void)fd_close(r.signals); /* it holds no data */
-	(void)sigprocmask(SIG_SETMASK, &before, NULL); /* likewise a good one */
+	(void)sigprocmask(SIG_SETMASK, &before, NULL); /* cannot fail */
 	return error;
 }
 

@@ -1,7 +1,7 @@
 /*
- * One command, for tools that do nothing else meanwhile. A signal that asks this process to end
- * (SIGTERM, SIGINT, SIGHUP, SIGQUIT) goes to the command, so that its result is known whatever
- * happens to it.
+ * Runs one command and waits for it, for tools without an event loop. Termination signals (SIGTERM,
+ * SIGINT, SIGHUP, SIGQUIT) are forwarded to the command, so this process survives them and can
+ * report the command's result.
  *
  *	struct child_run run = { .command.shell = "mail -s lost root", .command.timeout_ms = 5000 };
  *
@@ -15,32 +15,35 @@
 #include "base/buf.h"
 #include "process/child.h"
 
-/* Called now and then while the command runs; returns after how many milliseconds again. */
+/* Do periodic work while waiting. Return the maximum delay until the next call, in milliseconds. */
 typedef uint64_t child_wait_fn(void *arg);
 
 struct child_run {
-	struct child_config command; /* no pipe to its standard input */
+	struct child_config command; /* standard input must not be CHILD_PIPE */
 	/*
-	 * What it writes on standard output and error, of which CHILD_PIPE is made then, goes on to
-	 * ours as it comes, and is kept up to the cap. Both, or NULL. SIGPIPE is ignored from then
-	 * on.
+	 * Set both or neither. If set, the command's standard output and error are forwarded to
+	 * ours as they arrive, and captured in these buffers up to their limits. This process then
+	 * ignores SIGPIPE.
 	 */
 	struct buf *out, *err;
-	child_wait_fn *on_wait; /* or NULL */
+	child_wait_fn *on_wait; /* may be NULL */
 	void *arg;
 };
 
-/* 0, or a negative errno: it could not be started. */
+/* Run the command to completion. Return 0, or a negative errno if it could not be started. */
 int child_run(const struct child_run *run, struct child_result *out)
 	__attribute__((warn_unused_result));
 
 /*
- * Blocks the signals that ask for an end, but for those that are ignored. child_run does so for its
- * own time; this is for who wants none behind it either.
+ * Block the termination signals that are not ignored. child_run blocks them only while it runs;
+ * call this to keep them blocked afterwards too.
  */
 void child_block_signals(void);
 
-/* Waits between two runs, with signals blocked. The one that asked for an end meanwhile, or 0. */
+/*
+ * Sleep between two runs, calling on_wait, which must not be NULL. The caller must have called
+ * child_block_signals. Return the termination signal that ended the pause early, or 0.
+ */
 int child_pause(uint64_t pause_ms, child_wait_fn *on_wait, void *arg);
 
 #endif

@@ -1,14 +1,15 @@
 /*
- * Processes keep starting others while /proc is read, so killing all of them takes several rounds,
- * until none is left. No process can leave the tree: an orphan's new parent is one of its
- * ancestors, and the calling process is an ancestor of them all.
+ * Processes can fork while /proc is being read, so killing all of them takes repeated rounds. No
+ * process can leave the tree: an orphan's new parent is one of its ancestors, and the calling
+ * process is an ancestor of them all.
  *
- * Processes that do nothing but fork are gone before all of /proc is read. Reading the kernel's
- * list of our own children is fast, and the child of each one that is killed becomes ours at once:
- * 20 chains of forks end in time on a busy machine too, 200 within about a second. Root also raises
- * its own priority, and that of the processes that have to die. A control group with cgroup.kill is
- * not faster: moving processes into it waits until no process of the system forks, and creating it
- * in advance would cost time in every command.
+ * A process that only forks and exits is gone before a scan of /proc completes. Reading the
+ * kernel's list of our own children is fast, and the child of each killed process immediately
+ * becomes ours. This stops 20 fork chains in time even on a busy machine, and 200 within about a
+ * second. Root also raises its own priority and that of the killed processes.
+ *
+ * A control group with cgroup.kill would not be faster: moving processes into it waits until no
+ * process on the system is forking, and creating it in advance would slow down every command.
  */
 #include "process/descendants.h"
 
@@ -30,12 +31,12 @@
 
 enum {
 	PATH_BYTES = 64,
-	STAT_BYTES = 512, /* of which the first 20 fields are needed */
+	STAT_BYTES = 512, /* only the first 22 fields are needed */
 	AGAIN_MS = 2,
-	LOOK_AT_ALL_MS = 16, /* so long a pause has become before a look at all processes */
-	AGAIN_MAX_MS = 128, /* for those that cannot be killed at once */
-	LOOKS_MAX = 20, /* at a tree that grows faster than it is stopped */
-	REAPED_AT_ONCE = 1000, /* others are born meanwhile */
+	LOOK_AT_ALL_MS = 16, /* scan all of /proc once the pause has grown to this */
+	AGAIN_MAX_MS = 128, /* longest pause while processes are slow to die */
+	LOOKS_MAX = 20, /* scans of a tree that grows faster than it can be stopped */
+	REAPED_AT_ONCE = 1000, /* per round, because new processes keep appearing */
 	LIST_BYTES = 4096
 };
 
@@ -44,7 +45,7 @@ struct process_list {
 	size_t count, cap;
 };
 
-/* What stands in front of the last bracket behind the first one: any bytes, brackets too. */
+/* Extract the name from "PID (NAME)". It may contain any bytes, including parentheses. */
 static void read_name(struct span text, struct descendant *out)
 {
 	size_t start = span_find(text, '(') + 1, size = 0;
@@ -57,7 +58,10 @@ static void read_name(struct span text, struct descendant *out)
 	out->name[size] = '\0';
 }
 
-/* "PID (NAME) STATE PARENT GROUP SESSION ... THREADS ... START ...". */
+/*
+ * Parse /proc/PID/stat: "PID (NAME) STATE PARENT GROUP SESSION ... THREADS ... START ...". Return
+ * false unless the process is alive.
+ */
 static bool read_process(const char *pid, struct descendant *out)
 {
 	uint64_t fields[23] = { 0 }; /* numbered as in proc(5) */
@@ -80,7 +84,7 @@ static bool read_process(const char *pid, struct descendant *out)
 		return false;
 	read_name(span_of(text, (size_t)end), out);
 	rest = span_of(text + end, (size_t)(size - end));
-	(void)span_word(&rest, &state); /* an empty one has no parent behind it */
+	(void)span_word(&rest, &state); /* if it is missing, so is the parent field */
 	for (int i = 4; i <= 22 && span_word(&rest, &word); i++)
 		if ((i <= 6 || i == 20 || i == 22) &&
 		    num_parse(word, 0, UINT64_MAX, &fields[i]) < 0)
@@ -90,7 +94,7 @@ static bool read_process(const char *pid, struct descendant *out)
 	out->session = fields[6];
 	out->started = fields[22];
 	out->can_run = state.data[0] == 'R' || state.data[0] == 'S' || state.data[0] == 'D';
-	/* The first thread may have ended while others run. */
+	/* The main thread may be a zombie while other threads still run. */
 	return out->parent != 0 && state.data[0] != 'X' && (state.data[0] != 'Z' || fields[20] > 1);
 }
 
@@ -111,10 +115,10 @@ static void read_processes(struct process_list *p)
 	closedir(proc);
 }
 
-/* Whose processes are looked for: all below this one, or those of one command. */
+/* Selects either the descendants of this process, or the processes of one command. */
 struct process_filter {
-	uint64_t parent; /* 0: nobody's */
-	uint64_t pid; /* 0: nobody */
+	uint64_t parent; /* match the children of this process; 0: none */
+	uint64_t pid; /* match this process, group or session; 0: none */
 	const struct descendant_tree *known;
 };
 
@@ -137,7 +141,7 @@ static bool is_wanted(const struct descendant *process, const struct process_fil
 	return search->known != NULL && is_known(process, search->known);
 }
 
-/* Whether its parent is one of those that were found. */
+/* Return whether the process's parent is among those found. */
 static bool is_child(const struct descendant *process, const struct descendant *found, size_t count)
 {
 	for (size_t i = 0; i < count; i++)
@@ -146,7 +150,10 @@ static bool is_child(const struct descendant *process, const struct descendant *
 	return false;
 }
 
-/* For what is left of a life that will not be long; not for new children. 0: our own. */
+/*
+ * Give a process (0: this one) real-time priority, which its children do not inherit. Use it only
+ * for processes that are about to exit.
+ */
 static void raise_priority(pid_t pid)
 {
 	const struct sched_param first = { .sched_priority = 1 };
@@ -154,7 +161,7 @@ static void raise_priority(pid_t pid)
 	(void)sched_setscheduler(pid, SCHED_FIFO | SCHED_RESET_ON_FORK, &first);
 }
 
-/* It may have ended just now. One that is killed has to run once more for that. */
+/* Send a signal, ignoring errors. A killed process must be scheduled once more in order to exit. */
 static void send_signal(pid_t pid, int number)
 {
 	if (kill(pid, number) == 0 && number == SIGKILL)
@@ -162,8 +169,8 @@ static void send_signal(pid_t pid, int number)
 }
 
 /*
- * Those that are ours come to the front, so that a host may have many others. Each gets the signal
- * when it is found, for it may be gone later; 0: none does.
+ * Return the matching processes and their descendants, which are partitioned to the front of the
+ * list. Each gets the signal (0: none) as soon as it is found, because it may be gone later.
  */
 static struct descendant *find(const struct process_filter *search, int number, size_t *count_out)
 {
@@ -202,7 +209,7 @@ size_t descendants_signal(int number)
 	return count;
 }
 
-/* Asks for each of them alone: a host may have thousands of others. */
+/* Check each process individually, which is cheaper than scanning thousands of unrelated ones. */
 static size_t count_living(const struct descendant_tree *tree)
 {
 	struct descendant now;
@@ -218,8 +225,9 @@ static size_t count_living(const struct descendant_tree *tree)
 }
 
 /*
- * Finds the tree as it is now, and sends a signal to each. False where all were known before, and
- * stopped before: a child with a lower number is listed before the state of its parent is read.
+ * Rescan the tree and signal each process. Return false if the tree cannot have grown: every
+ * process was known, and was already stopped in the previous scan. One scan is not enough, because
+ * a child with a lower process ID is listed before its parent's state is read.
  */
 static bool rescan_tree(struct descendant_tree *tree, pid_t pid, int number)
 {
@@ -246,18 +254,18 @@ size_t descendants_signal_tree(struct descendant_tree *tree, pid_t pid, int numb
 	if (number != SIGKILL) {
 		(void)rescan_tree(tree, pid, number);
 	} else {
-		/* Whoever is stopped starts no other, which the death of its parent would hide. */
+		/* Stop them first, so that none can fork a child that its death would hide. */
 		for (unsigned i = 0; i < LOOKS_MAX && rescan_tree(tree, pid, SIGSTOP); i++)
 			;
 		for (size_t i = 0; i < tree->count; i++)
 			send_signal((pid_t)tree->items[i].pid, SIGKILL);
 	}
 	if (tree->items == NULL && number != 0 && kill(-pid, number) < 0)
-		send_signal(pid, number); /* there is no /proc, and it leads no group */
+		send_signal(pid, number); /* no /proc, and pid leads no process group */
 	return tree->count;
 }
 
-/* Takes the statuses of those that have ended; -1: there is no child. */
+/* Reap exited children. Return their count, or -1 if no child is left. */
 static int reap(void)
 {
 	int count = 0;
@@ -268,7 +276,9 @@ static int reap(void)
 	return pid < 0 ? -1 : count;
 }
 
-/* Those in a list of numbers, as the kernel writes it; the last one may be cut short. */
+/*
+ * Kill the processes in a space-separated list. An unterminated last ID may be truncated: skip it.
+ */
 static void kill_listed(struct span list)
 {
 	struct span word;
@@ -280,8 +290,8 @@ static void kill_listed(struct span list)
 }
 
 /*
- * Kills our children by the kernel's list of them, again and again until it is as it was: whoever
- * had made another one before it was killed has left it to us. -1: there is no child.
+ * Kill our children repeatedly, until the kernel's list of them stops changing. The children of a
+ * killed process are reparented to us, and appear in the next round. Return -1 if no child is left.
  */
 static int kill_children(void)
 {
@@ -307,7 +317,10 @@ void descendants_kill_all(void)
 	raise_priority(0);
 	while (kill_children() >= 0) {
 		clock_pause(pause_ms);
-		/* One of them does not die yet, and leaves us nobody; or there is no such list. */
+		/*
+		 * A process that is slow to die hides its children, or the kernel has no child
+		 * list.
+		 */
 		if (pause_ms >= LOOK_AT_ALL_MS)
 			(void)descendants_signal(SIGKILL);
 		pause_ms = pause_ms < AGAIN_MAX_MS ? 2 * pause_ms : AGAIN_MAX_MS;

@@ -1,7 +1,7 @@
 /*
- * The processes below this one, however deep: its children, theirs, and so on. A process that left
- * its session or whose parent has died still counts where this process is a subreaper
- * (PR_SET_CHILD_SUBREAPER), which catches orphans. Needs /proc.
+ * Finds and signals the descendants of this process, at any depth. A process that has left its
+ * session is included. An orphan is included only if this process is a subreaper
+ * (PR_SET_CHILD_SUBREAPER). Requires /proc.
  */
 #ifndef PROCESS_DESCENDANTS_H
 #define PROCESS_DESCENDANTS_H
@@ -12,36 +12,39 @@
 #include <sys/types.h>
 
 enum {
-	DESCENDANT_NAME_BYTES = 16 /* as the kernel keeps it */
+	DESCENDANT_NAME_BYTES = 16 /* the kernel's TASK_COMM_LEN */
 };
 
 struct descendant {
 	uint64_t pid, parent, group, session;
-	uint64_t started; /* tells it from a later process with the same number */
+	uint64_t started; /* start time, which detects a reused process ID */
 	bool can_run; /* it is not stopped */
-	char name[DESCENDANT_NAME_BYTES]; /* of printable characters */
+	char name[DESCENDANT_NAME_BYTES]; /* spaces and unprintable bytes become '?' */
 };
 
-/* Those that live, to be given to mem_free. */
+/* Return the live descendants and store their count. The caller frees the array with mem_free. */
 struct descendant *descendants_find(size_t *count_out);
 
-/* Sends a signal to each that lives, and returns how many there were. */
+/*
+ * Send a signal to all live descendants, and return their count. This also raises the caller to
+ * real-time priority, if permitted.
+ */
 size_t descendants_signal(int number);
 
-/* The processes of one command, as far as they were found. Starts zeroed. */
+/* The processes of one command that have been found so far. Initialize it to zero. */
 struct descendant_tree {
-	struct descendant *items; /* to be given to mem_free */
+	struct descendant *items; /* free with mem_free */
 	size_t count;
 };
 
 /*
- * Sends a signal (0: none) to a child of ours, to the process group or session that it leads, and
- * to all below them; also to those that an earlier call has found and whose parent has ended since.
- * Returns how many of them live. The caller must know that the process ID has not been reused.
+ * Send a signal (0: none) to the process pid, to the process group or session that it leads, and to
+ * all their descendants, including those that an earlier call found and that have since been
+ * orphaned. Return how many are alive. The caller must know that pid has not been reused.
  */
 size_t descendants_signal_tree(struct descendant_tree *tree, pid_t pid, int number);
 
-/* Kills them all and takes their exit statuses; returns when none is left. */
+/* Kill all descendants and reap them. Block until none is left. */
 void descendants_kill_all(void);
 
 #endif

@@ -1,7 +1,7 @@
 /*
- * The owner's side. The deadline is in memory that all three processes share, so extending it needs
- * no system call. All else goes through pipes; a pipe that ends shows that its other process has
- * died.
+ * The owner's side of the supervisor. The deadline is in memory shared by all three processes, so
+ * extending it needs no message. Everything else goes through pipes, and the end of a pipe shows
+ * that the process on its other side has died.
  */
 #include "process/supervisor.h"
 
@@ -26,14 +26,14 @@
 #include "base/banned.h"
 
 enum {
-	LINE_FD_MIN = 7, /* scripts take the first ones themselves, and dash knows one digit */
+	LINE_FD_MIN = 7, /* scripts use the lowest descriptors, and dash accepts only one digit */
 	CLOSE_MS = 1000,
 	AGAIN_MS = 1
 };
 
 struct supervisor {
 	struct supervisor_channels ends;
-	pid_t guard; /* 0: it was never started, or nobody is left */
+	pid_t guard; /* 0 if it was never started, or all descendants are gone */
 	int line_fd;
 	bool is_over, waits;
 	struct supervisor_result result;
@@ -41,7 +41,7 @@ struct supervisor {
 
 static void close_fd(int *fd)
 {
-	(void)fd_close(*fd); /* a pipe holds no data of ours */
+	(void)fd_close(*fd); /* closing a pipe loses no data */
 	*fd = -1;
 }
 
@@ -54,7 +54,7 @@ static int open_pipes(struct supervisor_channels *e)
 	e->line[1] = low[1];
 	e->line[0] = fcntl(low[0], F_DUPFD_CLOEXEC, LINE_FD_MIN);
 	r = e->line[0] >= 0 ? 0 : errno == EINVAL ? -EMFILE : -errno;
-	(void)fd_close(low[0]); /* it has another number now */
+	(void)fd_close(low[0]); /* it has been duplicated */
 	if (r == 0 && (fcntl(e->line[1], F_SETFL, O_NONBLOCK) < 0 ||
 		       pipe2(e->control, O_CLOEXEC) < 0 || pipe2(e->status_pipe, O_CLOEXEC) < 0))
 		r = -errno;
@@ -81,17 +81,17 @@ int supervisor_open(struct supervisor **out, const struct supervisor_config *con
 	}
 	if (r == 0) {
 		e->page->term_ms = e->page->kill_ms = UINT64_MAX;
-		(void)prctl(PR_SET_CHILD_SUBREAPER, 1UL); /* every Linux since 3.4 has it */
+		(void)prctl(PR_SET_CHILD_SUBREAPER, 1UL); /* available since Linux 3.4 */
 		l->guard = fork();
 		if (l->guard == 0)
 			supervisor_guard(e);
 		r = l->guard < 0 ? -errno : 0;
-		/* Some kernels leave it on our processor until we sleep; and it starts another. */
+		/* Some kernels run the guard only when we sleep, and it still has to fork. */
 		(void)sched_yield();
 	}
 	close_fd(&e->control[0]);
 	close_fd(&e->status_pipe[1]);
-	l->line_fd = e->line[0]; /* the command has it under this number */
+	l->line_fd = e->line[0]; /* its number in the command */
 	close_fd(&e->line[0]);
 	if (r < 0) {
 		l->guard = 0;
@@ -103,12 +103,13 @@ int supervisor_open(struct supervisor **out, const struct supervisor_config *con
 }
 
 /*
- * The parent goes when it sees the end of the control pipe, if it has not gone before. Processes
- * that were left alone become somebody else's children, so that nobody here waits for them.
+ * Wait for the parent, which exits at the latest when the control pipe closes, and then kill the
+ * guard. Give up the subreaper role first, so that daemons left running do not become our children.
  */
 static void end_processes(struct supervisor *l)
 {
-	struct pollfd status_pipe = { .fd = l->ends.status_pipe[0] }; /* POLLHUP comes unasked */
+	/* POLLHUP is always reported. */
+	struct pollfd status_pipe = { .fd = l->ends.status_pipe[0] };
 	pid_t pid;
 
 	if (poll(&status_pipe, 1, CLOSE_MS) <= 0) {
@@ -116,7 +117,7 @@ static void end_processes(struct supervisor *l)
 		return;
 	}
 	(void)prctl(PR_SET_CHILD_SUBREAPER, 0UL);
-	(void)kill(l->guard, SIGKILL); /* it may have ended */
+	(void)kill(l->guard, SIGKILL); /* it may have exited */
 	do
 		pid = waitpid(l->guard, NULL, 0);
 	while (pid < 0 && errno == EINTR);
@@ -132,16 +133,16 @@ void supervisor_free(struct supervisor *l)
 		end_processes(l);
 	close_fd(&l->ends.status_pipe[0]);
 	if (l->ends.page != NULL)
-		(void)munmap(l->ends.page, sizeof(*l->ends.page)); /* it was mapped */
+		(void)munmap(l->ends.page, sizeof(*l->ends.page)); /* cannot fail */
 	mem_free(l);
 }
 
-/* --- While it runs. */
+/* --- While the command runs. */
 
 static void write_control(struct supervisor *l, unsigned char what)
 {
 	if (fd_write(l->ends.control[1], span_of(&what, 1)) < 0)
-		return; /* a parent that is gone is seen by the end of the other pipe */
+		return; /* status_pipe reports that the parent has died */
 }
 
 void supervisor_extend(struct supervisor *l, uint64_t term_ms, uint64_t kill_ms)
@@ -152,9 +153,8 @@ void supervisor_extend(struct supervisor *l, uint64_t term_ms, uint64_t kill_ms)
 	assert(term_ms <= kill_ms);
 	page->kill_ms = kill_ms;
 	page->term_ms = term_ms;
-	(void)kill(l->guard,
-		   SIGCONT); /* somebody may have stopped it; it does the same for the parent */
-	/* One that has not run anything yet looks when it does. */
+	(void)kill(l->guard, SIGCONT); /* in case it was stopped; the guard resumes the parent */
+	/* A parent that has not started the command reads the deadline when it does. */
 	if (is_sooner && page->state == SUPERVISOR_STATE_RUNNING)
 		write_control(l, SUPERVISOR_WAKE);
 }
@@ -198,9 +198,9 @@ void supervisor_write_line(struct supervisor *l, const char *line)
 {
 	struct pollfd end = { .fd = l->ends.line[1], .events = POLLOUT };
 
-	/* A pipe that can be written to takes a short line at once. */
+	/* A writable pipe accepts a short line without blocking. */
 	if (poll(&end, 1, 0) <= 0 || fd_write(end.fd, span_str(line)) < 0)
-		return; /* the command does not want it */
+		return; /* the command is not reading */
 }
 
 int supervisor_fd(const struct supervisor *l)
@@ -208,7 +208,7 @@ int supervisor_fd(const struct supervisor *l)
 	return l->ends.status_pipe[0];
 }
 
-/* The guard is late before the owner is. */
+/* The owner is the last resort, so it acts later than the guard. */
 static uint64_t final_deadline_ms(const struct supervisor *l)
 {
 	uint64_t kill_ms = l->ends.page->kill_ms;
@@ -241,21 +241,21 @@ static void set_result(struct supervisor *l)
 }
 
 /*
- * Whoever kills first the guard and then the rest leaves nobody for the rest if he is killed
- * himself in between. The guard sees what we see, and ends last.
+ * Let the guard clean up first. If the owner killed the guard and was then killed itself, no
+ * process would be left to kill the rest. The guard sees the same conditions, and exits last.
  */
 static void wait_for_guard(struct supervisor *l)
 {
 	uint64_t end_ms = clock_now_ms() + CLOSE_MS;
 	siginfo_t info = { .si_pid = 0 };
 
-	(void)kill(l->guard, SIGCONT); /* it has not been waited for */
+	(void)kill(l->guard, SIGCONT); /* not reaped yet, so the process ID is still valid */
 	while (waitid(P_PID, (id_t)l->guard, &info, WEXITED | WNOHANG | WNOWAIT) == 0 &&
 	       info.si_pid == 0 && clock_now_ms() < end_ms && supervisor_left_ms(l) > 0)
 		clock_pause(AGAIN_MS);
 }
 
-/* Whether the parent has ended; takes its news. */
+/* Drain the status pipe. Return whether the parent has closed it. */
 static bool has_ended(struct supervisor *l)
 {
 	struct pollfd status_pipe = { .fd = l->ends.status_pipe[0], .events = POLLIN };
@@ -276,10 +276,10 @@ bool supervisor_has_ended(struct supervisor *l, struct supervisor_result *out)
 	if (!l->is_over && l->ends.page->state == SUPERVISOR_STATE_ENDED) {
 		set_result(l);
 	} else if (!l->is_over) {
-		/* The parent was killed, or all below stand still: then it is up to us. */
+		/* The parent was killed, or it and the guard are stopped, so clean up here. */
 		wait_for_guard(l);
 		descendants_kill_all();
-		l->guard = 0; /* its number may be somebody else's now */
+		l->guard = 0; /* its process ID may be reused now */
 		l->result = (struct supervisor_result){ .end = SUPERVISOR_EXPIRED,
 							.code = 128 + SIGKILL };
 	}

@@ -1,16 +1,16 @@
 /*
- * A command that runs only until a deadline, which its owner extends. After the deadline everything
- * that the command has started is asked to end (SIGTERM), and killed if it does not. This includes
- * processes that left the session, and works whatever happens to the owner:
+ * Runs a command until a deadline that its owner keeps extending, such as the expiry of a lease. At
+ * the deadline, the command and all of its descendants get SIGTERM, and later SIGKILL. This
+ * includes processes that left the session, and works whatever happens to the owner:
  *
- *	owner		the caller: extends the deadline, learns how the command ended
+ *	owner		the caller: extends the deadline, and receives the result
  *	  guard		in a session of its own
  *	    parent	of the command, in the owner's process group, so that a terminal works
  *	      command
  *
- * Each of the three adopts the orphans of those below it, knows the deadline, and then kills what
- * is below it. So any two of them may be killed or stopped at once. If all three are killed in one
- * moment the command itself dies with them, but not what it has started.
+ * Each of the three supervising processes adopts the orphans below it and enforces the deadline, so
+ * any two of them may be killed or stopped simultaneously. If all three are killed together, the
+ * command dies with them, but its descendants do not.
  *
  *	supervisor_open(&l, &config, &err);			early: nothing runs yet
  *	supervisor_extend(l, term_ms, kill_ms);
@@ -19,7 +19,7 @@
  *		...poll supervisor_fd(l), at most supervisor_left_ms(l); extend...
  *	supervisor_free(l);
  *
- * The owner has no other children, and blocks the signals that it passes on.
+ * The owner must have no other children, and must block the signals that it forwards.
  */
 #ifndef PROCESS_SUPERVISOR_H
 #define PROCESS_SUPERVISOR_H
@@ -34,17 +34,17 @@
 struct supervisor;
 
 enum supervisor_end {
-	SUPERVISOR_DONE, /* by itself */
-	SUPERVISOR_EXPIRED, /* its time was over; nothing of it is left */
-	SUPERVISOR_NOT_RUN /* error says why */
+	SUPERVISOR_DONE, /* the command exited before the deadline */
+	SUPERVISOR_EXPIRED, /* the deadline passed; no process of the command is left */
+	SUPERVISOR_NOT_RUN /* the command could not be started: see `error` */
 };
 
-/* What happens to processes that outlive the command. When the time is over, all of them end. */
+/* What to do with processes that outlive the command. At the deadline, all are terminated. */
 enum supervisor_leftovers {
-	SUPERVISOR_LEAVE_DAEMONS, /* wait for those of our own session alone */
-	SUPERVISOR_WAIT, /* for all */
-	SUPERVISOR_LEAVE, /* all */
-	SUPERVISOR_KILL /* end all that are still there after the grace time */
+	SUPERVISOR_LEAVE_DAEMONS, /* wait only for those in the owner's session */
+	SUPERVISOR_WAIT, /* wait for all */
+	SUPERVISOR_LEAVE, /* wait for none */
+	SUPERVISOR_KILL /* terminate those that remain after the grace period */
 };
 
 enum {
@@ -53,28 +53,32 @@ enum {
 
 struct supervisor_result {
 	enum supervisor_end end;
-	unsigned code; /* as a shell says it: 128 and the signal, where one ended it */
-	unsigned left; /* daemons that were left alone, or processes that had to be ended */
-	char names[SUPERVISOR_NAMES_BYTES]; /* of the former: "nginx (4711), ..." */
-	int error; /* of SUPERVISOR_NOT_RUN: a negative errno */
+	unsigned code; /* exit status, or 128 + the signal number, as in the shell */
+	unsigned left; /* number of daemons left running, or of leftovers that were terminated */
+	char names[SUPERVISOR_NAMES_BYTES]; /* of those daemons: "nginx (4711), ..." */
+	int error; /* for SUPERVISOR_NOT_RUN: a negative errno */
 };
 
 struct supervisor_config {
-	char *const *argv; /* stays the caller's */
-	sigset_t mask; /* of the command */
+	char *const *argv; /* borrowed */
+	sigset_t mask; /* the command's signal mask */
 	enum supervisor_leftovers leftovers;
-	uint64_t grace_ms; /* from SIGTERM to SIGKILL; of SUPERVISOR_KILL also to end by itself */
-	int liveness_fd; /* stays open until the last of the three has ended, or -1 */
+	/* Time from SIGTERM to SIGKILL. With SUPERVISOR_KILL, also the wait before SIGTERM. */
+	uint64_t grace_ms;
+	int liveness_fd; /* held open until all three supervising processes have exited; or -1 */
 };
 
-/* Gets everything ready to run the command. */
+/* Fork the guard and the parent, without running the command yet. Return 0 or a negative errno. */
 int supervisor_open(struct supervisor **out, const struct supervisor_config *config,
 		    struct err *err) __attribute__((warn_unused_result));
 
-/* Ends what still runs. NULL is fine. */
+/* Terminate a command that is still running, and free the supervisor. Accepts NULL. */
 void supervisor_free(struct supervisor *l);
 
-/* When the command is asked to end, and when it is killed; points of clock_now_ms. */
+/*
+ * Set the times of SIGTERM and SIGKILL, as values of clock_now_ms with term_ms <= kill_ms. Call it
+ * at least once before supervisor_run.
+ */
 void supervisor_extend(struct supervisor *l, uint64_t term_ms, uint64_t kill_ms);
 
 /*
@@ -90,26 +94,29 @@ void supervisor_run(struct supervisor *l, const char *const *variables);
 void supervisor_signal(struct supervisor *l, int number, bool is_from_terminal);
 
 /*
- * The names of the processes that have been waited for since the command ended, a second ago; then
- * NULL again.
+ * Return the names of the leftover processes that are still awaited one second after the command
+ * exited. They are returned only once; otherwise the result is NULL.
  */
 const char *supervisor_awaited_names(struct supervisor *l);
 
 /*
- * A descriptor of the command from which it may read lines that the owner writes; it ends with the
- * supervisor. Lines are dropped if no process reads them.
+ * Return the number of a descriptor, open in the command, from which it can read the lines of
+ * supervisor_write_line. The command sees the end of input when the supervisor is freed.
  */
 int supervisor_line_fd(const struct supervisor *l);
+
+/* Write a short line to that descriptor. The line is dropped if the pipe is full or closed. */
 void supervisor_write_line(struct supervisor *l, const char *line);
 
-/* Can be read when the command may have ended. */
+/* Return a descriptor that becomes readable when the command may have exited. */
 int supervisor_fd(const struct supervisor *l);
 
-/* How long until the owner must look, whatever happens. */
+/* Return the longest time that the owner may wait before it calls supervisor_has_ended. */
 uint64_t supervisor_left_ms(const struct supervisor *l);
 
 /*
- * Whether it is over. Ends everything itself if the guard and the parent have not done so in time.
+ * Return whether the command has finished, and if so store the result. If the guard and the parent
+ * have failed to enforce the deadline, kill all descendants first.
  */
 bool supervisor_has_ended(struct supervisor *l, struct supervisor_result *out);
 

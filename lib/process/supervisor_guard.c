@@ -1,6 +1,6 @@
 /*
- * The guard sleeps in a session of its own, out of reach of terminals and of signals to the owner's
- * group. It wakes up at the deadline, when the owner dies, and when the parent ends.
+ * The guard sleeps in its own session, out of reach of the terminal and of signals to the owner's
+ * process group. It wakes at the deadline, when the owner dies, and when the parent exits.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -19,7 +19,7 @@
 
 #include "base/banned.h"
 
-/* The kernel has put them in front of the environment, above all other memory. */
+/* The kernel places the argument strings directly before the environment strings. */
 void supervisor_hide_argv(void)
 {
 	char *words = program_invocation_name, *end = environ[0];
@@ -37,7 +37,7 @@ static int wait_ms(uint64_t point_ms)
 	return point_ms - now_ms > INT32_MAX ? INT32_MAX : (int)(point_ms - now_ms);
 }
 
-/* What the parent has to do, it has this long. */
+/* Return when the guard must act, which is SUPERVISOR_LATE_MS after the parent should have. */
 static uint64_t kill_ms(const struct supervisor_channels *e, uint64_t owner_died_ms)
 {
 	uint64_t own_ms = owner_died_ms == 0 ? UINT64_MAX : owner_died_ms + e->config.grace_ms;
@@ -47,14 +47,14 @@ static uint64_t kill_ms(const struct supervisor_channels *e, uint64_t owner_died
 	return first_ms == UINT64_MAX ? first_ms : first_ms + SUPERVISOR_LATE_MS;
 }
 
-/* One that somebody has stopped could not tell that the command has ended. */
+/* Return whether the parent is alive. Resume it if it is stopped, so it can report the exit. */
 static bool has_parent(int children)
 {
 	struct signalfd_siginfo sign;
 	siginfo_t info = { .si_pid = 0 };
 
 	while (fd_read(children, &sign, sizeof(sign)) > 0)
-		; /* waitid says more */
+		; /* waitid provides the details */
 	if (waitid(P_ALL, 0, &info, WEXITED | WSTOPPED | WNOHANG) < 0)
 		return false;
 	if (info.si_pid == 0)
@@ -63,12 +63,12 @@ static bool has_parent(int children)
 }
 
 /*
- * The end of the parent's pipe would tell of it sooner, but the owner has to do something then: we
- * would only take its processor.
+ * Wait until the parent exits or is overdue. The status pipe would report the exit sooner than
+ * SIGCHLD, but waking then would compete with the owner for the CPU.
  */
 static void watch(const struct supervisor_channels *e, int children)
 {
-	/* Without events it tells of its end alone. */
+	/* With no events requested, the control pipe reports only POLLHUP. */
 	struct pollfd fds[] = { { .fd = e->control[0] }, { .fd = children, .events = POLLIN } };
 	uint64_t owner_died_ms = 0;
 
@@ -78,7 +78,7 @@ static void watch(const struct supervisor_channels *e, int children)
 			fds[0].fd = -1;
 			owner_died_ms = clock_now_ms();
 		}
-		/* Read anew: the owner may have moved it on. */
+		/* Reread the deadline, which the owner may have extended. */
 		if (clock_now_ms() >= kill_ms(e, owner_died_ms))
 			return;
 	}
@@ -93,7 +93,7 @@ void supervisor_guard(const struct supervisor_channels *e)
 	sigfillset(&all);
 	sigemptyset(&child);
 	sigaddset(&child, SIGCHLD);
-	(void)sigprocmask(SIG_SETMASK, &all, NULL); /* the set is a good one */
+	(void)sigprocmask(SIG_SETMASK, &all, NULL); /* cannot fail */
 	(void)prctl(PR_SET_CHILD_SUBREAPER, 1UL);
 	(void)fd_close(e->control[1]);
 	parent = fork();
@@ -105,8 +105,8 @@ void supervisor_guard(const struct supervisor_channels *e)
 	}
 	(void)prctl(PR_SET_NAME, "lease-guard");
 	supervisor_hide_argv();
-	(void)setsid(); /* we lead no group, so it works */
-	/* Pipes of the caller must end when the caller's own processes have. */
+	(void)setsid(); /* cannot fail: this process is not a group leader */
+	/* Do not hold the standard streams open, or their readers would see no end of input. */
 	for (int fd = 0; fd <= 2; fd++)
 		(void)dup2(null, fd);
 	children = signalfd(-1, &child, SFD_CLOEXEC | SFD_NONBLOCK);

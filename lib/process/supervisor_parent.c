@@ -1,7 +1,7 @@
 /*
- * The parent of the command is in the owner's process group, so that the command has the terminal
- * as if the owner had started it. The parent itself blocks signals. Orphans of the command become
- * its children: when it has no child left, everything has ended.
+ * The command's parent is in the owner's process group, so the command can use the terminal as if
+ * the owner had started it. The parent blocks all signals. It adopts the command's orphans, so when
+ * it has no child left, all processes of the command have exited.
  */
 #define BANNED_HOME_OF_ENVIRONMENT
 #include <errno.h>
@@ -26,25 +26,25 @@
 
 enum {
 	LOOK_MIN_MS = 2, /* a daemon may need a moment to leave its session */
-	LOOK_AGAIN_MS = 20, /* after one of them has ended */
+	LOOK_AGAIN_MS = 20, /* delay before a rescan after a leftover has exited */
 	LOOK_MAX_MS = 500,
 	NAMES_MAX = 5,
-	NOTICE_MS = 1000 /* before the owner hears for whom it waits */
+	NOTICE_MS = 1000 /* delay before the awaited processes are reported to the owner */
 };
 
 struct parent {
 	const struct supervisor_channels *ends;
 	struct supervisor_page *page;
 	int children; /* a signalfd */
-	pid_t command; /* 0: not run yet, or it has ended */
+	pid_t command; /* 0 before it starts and after it exits */
 	bool is_running, is_alone; /* is_alone: no child is left */
-	bool is_owned, is_terminating; /* is_terminating: everything was asked to end */
-	bool is_command_terminating; /* the command, by SIGTERM */
-	bool signals[SUPERVISOR_FROM_TERMINAL]; /* that it was sent, by number */
-	uint64_t term_ms, kill_ms; /* our own; those of the page hold too */
-	uint64_t ended_ms; /* when the command did; 0: it has not */
-	uint64_t look_ms, pause_ms; /* when to look at what it has left behind; UINT64_MAX: never */
-	bool has_reported_wait; /* for whom we wait */
+	bool is_owned, is_terminating; /* is_terminating: SIGTERM was sent to all descendants */
+	bool is_command_terminating; /* SIGTERM, SIGINT or SIGQUIT was forwarded */
+	bool signals[SUPERVISOR_FROM_TERMINAL]; /* forwarded signals, by number */
+	uint64_t term_ms, kill_ms; /* local deadlines, in addition to those in the page */
+	uint64_t ended_ms; /* when the command exited, or 0 */
+	uint64_t look_ms, pause_ms; /* next scan for leftovers; UINT64_MAX: never */
+	bool has_reported_wait; /* the awaited processes have been reported */
 };
 
 static uint64_t earlier(uint64_t a, uint64_t b)
@@ -56,12 +56,12 @@ static _Noreturn void become_command(const struct parent *p, pid_t parent)
 {
 	const struct supervisor_channels *e = p->ends;
 
-	/* Whatever kills the parent kills the command. */
+	/* Kill the command if the parent dies. */
 	(void)prctl(PR_SET_PDEATHSIG, (unsigned long)SIGKILL);
 	if (getppid() != parent)
 		_exit(1);
 	for (char *v = p->page->variables; *v != '\0'; v += strlen(v) + 1)
-		(void)putenv(v); /* the page is not unmapped before exec */
+		(void)putenv(v); /* the page stays mapped until exec */
 	(void)fcntl(e->line[0], F_SETFD, 0);
 	(void)sigprocmask(SIG_SETMASK, &e->config.mask, NULL);
 	(void)execvp(e->config.argv[0], e->config.argv);
@@ -76,7 +76,7 @@ static void start(struct parent *p)
 	int null;
 
 	p->page->state = SUPERVISOR_STATE_RUNNING;
-	/* It only becomes the command; to copy our page tables would take longer than that. */
+	/* The child only calls exec, so avoid the cost of copying the page tables. */
 	p->command = vfork();
 	if (p->command == 0)
 		become_command(p, self);
@@ -85,7 +85,7 @@ static void start(struct parent *p)
 		p->command = 0;
 	}
 	supervisor_hide_argv();
-	/* Pipes of the caller must end when the command has closed them. */
+	/* Do not hold the standard streams open after the command has closed them. */
 	null = fd_open("/dev/null", O_RDWR, 0);
 	for (int fd = 0; fd <= 2; fd++)
 		(void)dup2(null, fd);
@@ -93,7 +93,7 @@ static void start(struct parent *p)
 		(int[]){ e->control[0], e->status_pipe[1], p->children, e->config.liveness_fd }, 4);
 }
 
-/* Asks what is left to end at some time, and kills it later; an earlier plan stands. */
+/* Schedule SIGTERM in after_ms, and SIGKILL a grace period later, unless already scheduled. */
 static void schedule_termination(struct parent *p, uint64_t after_ms)
 {
 	uint64_t term_ms = clock_now_ms() + after_ms;
@@ -104,7 +104,7 @@ static void schedule_termination(struct parent *p, uint64_t after_ms)
 	p->kill_ms = term_ms + p->ends->config.grace_ms;
 }
 
-/* --- What the command has left behind. */
+/* --- Processes that outlive the command. */
 
 static bool is_awaited(const struct parent *p, const struct descendant *process)
 {
@@ -119,7 +119,7 @@ static void terminate_awaited(const struct parent *p)
 
 	for (size_t i = 0; i < count; i++)
 		if (is_awaited(p, &all[i]))
-			(void)kill((pid_t)all[i].pid, SIGTERM); /* it may have ended */
+			(void)kill((pid_t)all[i].pid, SIGTERM); /* it may have exited */
 	mem_free(all);
 }
 
@@ -139,8 +139,8 @@ static void write_names(const struct descendant *all, size_t count,
 }
 
 /*
- * Whether all that lives may stay. What cannot be seen, as without /proc, is waited for: it may be
- * the work for which the lock is held.
+ * Return whether all remaining processes may be left running. Processes that cannot be seen, as
+ * without /proc, are waited for, because they may be doing the work that the lock protects.
  */
 static bool may_exit(struct parent *p)
 {
@@ -169,7 +169,10 @@ static bool may_exit(struct parent *p)
 	return count > 0 && awaited == 0;
 }
 
-/* Not all that was sent asks for an end: SIGHUP may mean to read a file again. */
+/*
+ * Record the command's exit. A forwarded signal such as SIGHUP may only have requested a reload, so
+ * it counts as a termination only if it killed the command.
+ */
 static void end_command(struct parent *p, int status)
 {
 	bool was_ended =
@@ -178,7 +181,7 @@ static void end_command(struct parent *p, int status)
 	p->command = 0;
 	p->page->status = status;
 	p->ended_ms = clock_now_ms();
-	/* What outlives a command that was ended has no work to finish. */
+	/* The leftovers of a terminated command get no time to finish their work. */
 	if (p->ends->config.leftovers == SUPERVISOR_KILL)
 		schedule_termination(
 			p, was_ended || WIFSIGNALED(status) ? 0 : p->ends->config.grace_ms);
@@ -195,7 +198,7 @@ static void reap_children(struct parent *p)
 	pid_t pid;
 
 	while (fd_read(p->children, &info, sizeof(info)) > 0)
-		; /* waitpid says more */
+		; /* waitpid provides the details */
 	while ((pid = waitpid(-1, &status, WNOHANG)) > 0)
 		if (pid == p->command)
 			end_command(p, status);
@@ -204,7 +207,7 @@ static void reap_children(struct parent *p)
 	p->is_alone = pid < 0 && errno == ECHILD;
 }
 
-/* What runs in the background ignores some of what is typed, but not SIGTERM. */
+/* Leftovers get SIGTERM instead, because background processes ignore SIGINT and SIGQUIT. */
 static void forward_signal(struct parent *p, int number, bool is_from_terminal)
 {
 	if (p->command > 0) {
@@ -212,7 +215,7 @@ static void forward_signal(struct parent *p, int number, bool is_from_terminal)
 		p->is_command_terminating = p->is_command_terminating || number == SIGTERM ||
 					    number == SIGINT || number == SIGQUIT;
 		if (!is_from_terminal)
-			(void)kill(p->command, number); /* not waited for: it is still this one */
+			(void)kill(p->command, number); /* not reaped, so the ID is still valid */
 	} else if (p->ended_ms != 0 && number != SIGUSR1 && number != SIGUSR2) {
 		terminate_awaited(p);
 	}
@@ -232,14 +235,14 @@ static void read_control(struct parent *p)
 		if (clock_now_ms() < p->page->term_ms)
 			start(p);
 		else
-			p->page->has_expired = 1; /* before it began */
+			p->page->has_expired = 1; /* before the command could start */
 	} else if (order != SUPERVISOR_WAKE) {
 		forward_signal(p, order & ~SUPERVISOR_FROM_TERMINAL,
 			       (order & SUPERVISOR_FROM_TERMINAL) != 0);
 	}
 }
 
-/* Does what the time asks for; gives back when to look again. */
+/* Send the signals that are due. Return the time of the next check. */
 static uint64_t enforce(struct parent *p)
 {
 	uint64_t now_ms = clock_now_ms(), page_ms = p->page->term_ms;
@@ -250,7 +253,7 @@ static uint64_t enforce(struct parent *p)
 		return UINT64_MAX;
 	if (now_ms >= page_ms) {
 		p->page->has_expired = 1;
-		schedule_termination(p, 0); /* it stands, even if the time is moved on now */
+		schedule_termination(p, 0); /* final, even if the deadline is extended now */
 	}
 	if (now_ms >= kill_ms) {
 		if (p->command > 0)
@@ -263,7 +266,7 @@ static uint64_t enforce(struct parent *p)
 
 		p->is_terminating = true;
 		p->page->left = p->command == 0 ? (unsigned)count : 0;
-		(void)descendants_signal(SIGCONT); /* who was stopped hears it now */
+		(void)descendants_signal(SIGCONT); /* so that stopped processes get SIGTERM */
 	}
 	if (p->is_terminating)
 		return kill_ms;
@@ -296,7 +299,7 @@ void supervisor_parent(const struct supervisor_channels *e)
 
 	(void)prctl(PR_SET_NAME, "lease-parent");
 	(void)prctl(PR_SET_CHILD_SUBREAPER, 1UL);
-	(void)fd_close(e->line[1]); /* both are the owner's */
+	(void)fd_close(e->line[1]); /* these two ends belong to the owner */
 	(void)fd_close(e->status_pipe[0]);
 	sigemptyset(&child);
 	sigaddset(&child, SIGCHLD);
@@ -305,7 +308,8 @@ void supervisor_parent(const struct supervisor_channels *e)
 		reap_children(&p);
 		if (p.is_running && (p.is_alone || may_exit(&p))) {
 			p.page->state = SUPERVISOR_STATE_ENDED;
-			(void)fd_close(e->status_pipe[1]); /* its end says it, sooner than ours */
+			/* Wakes the owner sooner than our exit. */
+			(void)fd_close(e->status_pipe[1]);
 			break;
 		}
 		wait_until(&p, enforce(&p));

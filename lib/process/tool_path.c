@@ -1,5 +1,5 @@
 /*
- * The kernel knows where this program is, as long as there is a /proc.
+ * This program's own location comes from /proc/self/exe.
  */
 #include "process/tool_path.h"
 
