@@ -1,5 +1,5 @@
 /*
- * Texts to addresses of the kernel, and back.
+ * Converts between text and socket addresses.
  */
 #include "net/address.h"
 
@@ -16,13 +16,13 @@
 #include "base/banned.h"
 
 enum {
-	HOST_BYTES = 256 /* the longest name of DNS, and a NUL */
+	HOST_BYTES = 256 /* the longest DNS name, and a NUL */
 };
 
 static_assert(ADDRESS_BYTES >= sizeof(struct sockaddr_in6),
 	      "the buffer holds any IPv4 or IPv6 address");
 
-/* "host:port" to its parts; brackets around an address of IPv6 go. */
+/* Split "host:port", removing the brackets around an IPv6 address. */
 static bool cut_port(struct span text, char host[static HOST_BYTES], uint64_t *port_out)
 {
 	size_t colon = text.len;
@@ -88,7 +88,7 @@ void address_list_add(struct address_list *list, const struct address *address)
 
 int address_resolve(struct span text, struct address_list *list, struct err *err)
 {
-	/* One kind of socket, or each address would come once for streams and once for the rest. */
+	/* Request one socket type, or each address would be returned once per type. */
 	struct addrinfo hints = { .ai_socktype = SOCK_STREAM, .ai_flags = AI_NUMERICSERV };
 	struct addrinfo *found = NULL;
 	char host[HOST_BYTES], digits[NUM_TEXT_BYTES];
@@ -97,7 +97,7 @@ int address_resolve(struct span text, struct address_list *list, struct err *err
 	int r;
 
 	if (address_parse(text, &written)) {
-		address_list_add(list, &written); /* the resolver would take longer */
+		address_list_add(list, &written); /* faster than the resolver */
 		return 0;
 	}
 	if (!cut_port(text, host, &port))
@@ -142,7 +142,7 @@ bool address_is_loopback(const struct address *address)
 
 	if (address_sockaddr(address)->sa_family == AF_INET)
 		return ntohl(v4->sin_addr.s_addr) >> 24 == 127;
-	/* A socket for both kinds tells ::ffff:127.0.0.1 of who comes by IPv4. */
+	/* A dual-stack socket reports an IPv4 loopback client as ::ffff:127.0.0.1. */
 	if (IN6_IS_ADDR_V4MAPPED(&v6->sin6_addr))
 		return v6->sin6_addr.s6_addr[12] == 127;
 	return IN6_IS_ADDR_LOOPBACK(&v6->sin6_addr);
@@ -205,7 +205,7 @@ const char *address_text(const struct address *address, char text[static ADDRESS
 	int r = getnameinfo(address_sockaddr(address), address->size, host, sizeof(host), port,
 			    sizeof(port), NI_NUMERICHOST | NI_NUMERICSERV);
 
-	assert(r == 0); /* nobody is asked, and only our own addresses come here */
+	assert(r == 0); /* numeric conversion of a valid address cannot fail */
 	is_mapped = span_starts(span_str(host), mapped) && strchr(host, '.') != NULL;
 	(void)snprintf(text, ADDRESS_TEXT_BYTES,
 		       is_mapped || strchr(host, ':') == NULL ? "%s:%s" : "[%s]:%s",

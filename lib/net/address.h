@@ -1,13 +1,13 @@
 /*
- * Where something listens: "127.0.0.1:2379", "[::1]:2379", "host:2379", and "*:2379" for all
- * addresses of this host. A name may have several addresses, and which of them answers shows only
- * when they are tried:
+ * Parses, resolves and formats network addresses: "127.0.0.1:2379", "[::1]:2379", "host:2379", and
+ * "*:2379" for all addresses of this host. A name may resolve to several addresses, which the
+ * caller tries in turn:
  *
  *	struct address_list list = { .count = 0 };
  *
  *	r = address_resolve(SPAN_LITERAL("localhost:2380"), &list, &err);
  *	for (uint32_t i = 0; i < list.count; i++)
- *		...list.all[i], for a stream or for datagrams...
+ *		...use list.all[i], for TCP or UDP...
  */
 #ifndef NET_ADDRESS_H
 #define NET_ADDRESS_H
@@ -20,7 +20,7 @@
 #include "base/span.h"
 
 enum {
-	ADDRESS_BYTES = 28, /* of IPv4 or IPv6 */
+	ADDRESS_BYTES = 28, /* holds a sockaddr_in or sockaddr_in6 */
 	ADDRESS_TEXT_BYTES = 64,
 	ADDRESS_LIST_MAX = 16
 };
@@ -28,10 +28,10 @@ enum {
 struct address {
 	_Alignas(4) char bytes[ADDRESS_BYTES]; /* see address_sockaddr */
 	uint16_t size;
-	bool is_reserved; /* by socket_reserve: others of this user may listen there too */
+	bool is_reserved; /* from socket_reserve: listen with SO_REUSEPORT */
 };
 
-/* For calls of the kernel. */
+/* Return the address as a sockaddr, for system calls. */
 struct sockaddr;
 static inline const struct sockaddr *address_sockaddr(const struct address *address)
 {
@@ -43,54 +43,56 @@ struct address_list {
 	struct address all[ADDRESS_LIST_MAX];
 };
 
-/* Whether it has the form of one; nobody is asked for the name. */
+/* Return whether text has the form HOST:PORT. The name is not resolved. */
 bool address_is_valid(struct span text);
 
-/* False where it is not written as a number: nobody is asked. */
+/*
+ * Parse a numeric IPv4 or IPv6 address with a port. Return false for anything else, such as a name.
+ */
 bool address_parse(struct span text, struct address *out);
 
-/* Leaves out what is there already, or has no room. */
+/* Append an address, unless it is already in the list or the list is full. */
 void address_list_add(struct address_list *list, const struct address *address);
 
 /*
- * Adds all addresses of the name to the list, in the order in which this host prefers them. Asks
- * the resolver, which may take seconds: at the start, or in loop_background. -EINVAL for a text
- * that is no address, -ENOENT for a name that nobody knows.
+ * Append all addresses of HOST:PORT to the list, in this host's order of preference. This may block
+ * for seconds, so call it only at startup or through loop_background. Return 0, -EINVAL if text is
+ * malformed, or -ENOENT if the name cannot be resolved.
  */
 int address_resolve(struct span text, struct address_list *list, struct err *err)
 	__attribute__((warn_unused_result));
 
 /*
- * The same for a list with commas between them, each also as a URL: "http://a:2380,http://b:2380".
- * What is unknown is passed over where others are known.
+ * Like address_resolve, for a comma-separated list whose items may be URLs, such as
+ * "http://a:2380,http://b:2380". Items that fail are skipped, unless the list ends up empty.
  */
 int address_resolve_urls(struct span urls, struct address_list *list, struct err *err)
 	__attribute__((warn_unused_result));
 
-/* Whether only this host can reach it. */
+/* Return whether this is a loopback address, including an IPv4-mapped one. */
 bool address_is_loopback(const struct address *address);
 
 /*
- * The same for all addresses that one host can take as it likes: one of IPv4, 2^64 of IPv6. The
- * port does not count.
+ * Return a key for per-host limits: the IPv4 address, or the /64 prefix of an IPv6 address, since
+ * one host can use any address in its prefix. The port is ignored.
  */
 uint64_t address_network(const struct address *address);
 
-/* Whether it stands for every address of this host. */
+/* Return whether this is a wildcard address: 0.0.0.0 or [::]. */
 bool address_is_any(const struct address *address);
 
 bool address_equal(const struct address *a, const struct address *b);
 
-/* The same, whatever the ports; one of IPv4 may be written as one of IPv6. */
+/* Compare two addresses without their ports. An IPv4 address equals its IPv4-mapped IPv6 form. */
 bool address_is_same_host(const struct address *a, const struct address *b);
 
 /*
- * "127.0.0.1:2379" or "[::1]:2379"; one of IPv4 has the first form also where a socket of IPv6
- * tells it. Returns text.
+ * Format the address as "127.0.0.1:2379" or "[::1]:2379", and return text. An IPv4-mapped address
+ * is shown as IPv4.
  */
 const char *address_text(const struct address *address, char text[static ADDRESS_TEXT_BYTES]);
 
-/* The same of all of them, with commas in between. */
+/* Format all addresses, separated by commas, and return text. */
 const char *address_list_text(const struct address_list *list,
 			      char text[static ADDRESS_LIST_MAX * ADDRESS_TEXT_BYTES]);
 

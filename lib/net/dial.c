@@ -1,5 +1,5 @@
 /*
- * A walk over a list that begins where the last one ended.
+ * The position in the address list is kept from one round to the next.
  */
 #include "net/dial.h"
 

@@ -1,6 +1,6 @@
 /*
- * Connecting to a name: its addresses are tried one after the other, and what each of them came to
- * is kept for people. The next time begins with the one that was good.
+ * Connects to a host by trying its addresses in turn, and collects the errors into one message. The
+ * next round starts with the address that last succeeded.
  *
  *	dial_begin(&dial, &list);
  *	while ((fd = dial_next(&dial)) >= 0)
@@ -15,17 +15,21 @@
 
 struct dial {
 	struct address_list list;
-	uint32_t at; /* private: in the list */
+	uint32_t at; /* private: index of the current address */
 	uint32_t left; /* addresses that have not failed yet, including the current one */
-	struct err why; /* empty as long as nothing failed */
+	struct err why; /* empty until an address fails */
 };
 
+/* Start a round over a copy of list. d must be zeroed before its first use. */
 void dial_begin(struct dial *d, const struct address_list *list);
 
-/* A descriptor that is connecting, as socket_connect has it; -ENOENT when all were tried. */
+/*
+ * Start connecting to the current address. Return a descriptor as socket_connect does, or -ENOENT
+ * if all addresses have failed.
+ */
 int dial_next(struct dial *d);
 
-/* That of dial_next came to nothing; error is a negative errno. */
+/* Record that the current address failed with this negative errno, and advance to the next. */
 void dial_failed(struct dial *d, int error);
 
 #endif

@@ -1,5 +1,5 @@
 /*
- * Accepting sockets, and their rest when there is nothing to accept with.
+ * All sockets of a listener pause together when accept fails.
  */
 #include "net/listener.h"
 
@@ -12,7 +12,7 @@
 #include "base/banned.h"
 
 enum {
-	ACCEPTS_MAX = 64, /* at once, so that a flood of connections does not hold up the rest */
+	ACCEPTS_MAX = 64, /* per event, so that a connection flood cannot starve other work */
 	PAUSE_MS = 200
 };
 
@@ -29,7 +29,7 @@ struct listener {
 	struct listen_socket places[ADDRESS_LIST_MAX];
 	size_t count;
 	struct loop_timer *pause;
-	bool is_short; /* of descriptors or memory, as was told */
+	bool is_short; /* a failure has been reported, and no accept has succeeded since */
 };
 
 static void watch(struct listener *l, unsigned events)
@@ -96,7 +96,7 @@ static int add(struct listener *listener, const struct address *address, struct 
 		return fd;
 	r = listener_adopt(listener, fd);
 	if (r < 0)
-		(void)fd_close(fd); /* nothing was taken */
+		(void)fd_close(fd); /* no connection was accepted */
 	return r;
 }
 
@@ -140,7 +140,7 @@ void listener_free(struct listener *listener)
 		return;
 	for (size_t i = 0; i < listener->count; i++) {
 		loop_poll_free(listener->places[i].poll);
-		(void)fd_close(listener->places[i].fd); /* nothing was taken */
+		(void)fd_close(listener->places[i].fd); /* a listening socket holds no data */
 	}
 	loop_timer_free(listener->pause);
 	mem_free(listener);

@@ -1,8 +1,8 @@
 /*
- * Takes connections at one address or at several, on the loop. Where this process may open no more
- * descriptors, or the host has no memory for one, connections wait in the kernel and it asks again
- * a little later: a listening socket stays readable, and to be told so each turn would keep a
- * processor busy.
+ * Accepts connections on one or more sockets, on the event loop.
+ *
+ * When descriptors or memory run out, the listener pauses for 200 ms and connections wait in the
+ * kernel's backlog. Without the pause, the readable socket would make the loop spin.
  *
  *	listener = listener_new(loop, on_connection, me);
  *	r = listener_add(listener, &list, &bound, &err);
@@ -10,7 +10,7 @@
  *	static void on_connection(void *arg, int fd, const struct address *from)
  *	{
  *		if (fd < 0)
- *			...a negative errno: none can be taken for now, told once until one is...
+ *			...accept failed with this negative errno...
  */
 #ifndef NET_LISTENER_H
 #define NET_LISTENER_H
@@ -20,26 +20,30 @@
 
 struct listener;
 
-/* The descriptor is the callee's. */
+/*
+ * Receive a connection and take ownership of fd. If accepting fails, fd is a negative errno and
+ * from is NULL; this is reported only once until a connection is accepted again.
+ */
 typedef void listener_fn(void *arg, int fd, const struct address *from);
 
+/* Create a listener with no sockets. */
 struct listener *listener_new(struct loop *loop, listener_fn *on_connection, void *arg);
 
-/* Stops listening; not inside on_connection. NULL is fine. */
+/* Close all sockets and free the listener. Do not call it from on_connection. Accepts NULL. */
 void listener_free(struct listener *listener);
 
 /*
- * Listens at all of them that this host has: a name may also have one that it has not. *bound_out
- * has those that were bound, with their ports. -EADDRNOTAVAIL where it has none, and an error where
- * one is in use.
+ * Listen on each address in the list, skipping those that this host does not have. *bound_out
+ * receives the bound addresses with their actual ports. Return 0, -EADDRNOTAVAIL or -EAFNOSUPPORT
+ * if all were skipped, or the first other error, such as -EADDRINUSE.
  */
 int listener_add(struct listener *listener, const struct address_list *list,
 		 struct address_list *bound_out, struct err *err)
 	__attribute__((warn_unused_result));
 
 /*
- * The same for a descriptor that listens already, such as that of a unix socket. It is the
- * listener's from now on; or a negative errno.
+ * Add a socket that is already listening, such as a Unix socket. Return 0 and take ownership of fd,
+ * or return -ENOSPC and leave it with the caller.
  */
 int listener_adopt(struct listener *listener, int fd) __attribute__((warn_unused_result));
 

@@ -1,5 +1,5 @@
 /*
- * Background work of the loop for each question.
+ * Each lookup is one loop_background job.
  */
 #include "net/lookup.h"
 

@@ -1,11 +1,11 @@
 /*
- * The addresses of names, asked for in the thread pool of a loop: that may take seconds.
+ * Resolves host names asynchronously, in the event loop's thread pool.
  *
  *	lookup_begin(loop, SPAN_LITERAL("http://db1:2380"), 7, on_found, me);
  *
  *	static void on_found(void *arg, const struct lookup *found)
  *	{
- *		...found->id, found->list, or why there is none in found->err...
+ *		...found->id, and either found->list or the error in found->err...
  */
 #ifndef NET_LOOKUP_H
 #define NET_LOOKUP_H
@@ -14,15 +14,17 @@
 #include "net/loop.h"
 
 struct lookup {
-	uint64_t id; /* the caller's */
-	int result; /* as address_resolve_urls has it */
+	uint64_t id; /* as passed to lookup_begin */
+	int result; /* from address_resolve_urls */
 	struct address_list list;
 	struct err err;
 };
 
 typedef void lookup_fn(void *arg, const struct lookup *found);
 
-/* Calls on_found once, in a turn of the loop; it cannot be called off. */
+/*
+ * Start resolving urls, which is copied. on_found runs once, on the loop; it cannot be cancelled.
+ */
 void lookup_begin(struct loop *loop, struct span urls, uint64_t id, lookup_fn *on_found, void *arg);
 
 #endif

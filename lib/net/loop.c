@@ -1,11 +1,10 @@
 /*
- * libuv under words of our own. Its timers count a clock that stands still while the machine is
- * suspended and only know relative times, so ours are a heap, kept awake by one timerfd on
- * CLOCK_BOOTTIME. That is armed lazily: a deadline that moves back costs nothing until the old one
- * fires for nobody.
+ * A thin layer over libuv. libuv's timers are relative and stop during system suspend, so timers
+ * are kept in our own heap, and a single timerfd on CLOCK_BOOTTIME wakes the loop. The timerfd is
+ * armed lazily: postponing a deadline costs only one spurious wakeup.
  *
- * libuv closes handles with a callback in a later part of the turn, so each object is its handle
- * and dies in that callback.
+ * libuv closes handles asynchronously, so each object embeds its handle and is freed in the close
+ * callback.
  */
 #include "net/loop.h"
 
@@ -37,22 +36,22 @@ struct loop {
 	uv_prepare_t prepare;
 	uv_check_t check;
 	uint64_t now_ms;
-	bool is_time_old; /* the loop slept since now_ms was read */
+	bool is_time_old; /* the loop has slept since now_ms was read */
 	bool is_stopping;
 	bool is_in_timers;
 	struct sleep_hook hooks[LOOP_HOOKS_MAX];
 	size_t hook_count;
 	struct signal_watch signals[LOOP_SIGNALS_MAX];
 	size_t signal_count;
-	size_t work_count, background_count; /* under way */
+	size_t work_count, background_count; /* outstanding jobs */
 	struct timer_heap timers;
 	int alarm_fd; /* timerfd */
-	uint64_t alarm_ms; /* what it is set to; UINT64_MAX: nothing */
+	uint64_t alarm_ms; /* expiry of the timerfd; UINT64_MAX: disarmed */
 	struct loop_poll *alarm;
 };
 
 struct loop_timer {
-	struct deadline due; /* in milliseconds; it comes first: see run_timers */
+	struct deadline due; /* in milliseconds; must be first: see run_timers */
 	struct loop *loop;
 	struct sleep_hook hook;
 };
@@ -62,24 +61,24 @@ struct loop_poll {
 	struct loop *loop;
 	loop_poll_fn *on_event;
 	void *arg;
-	int wanted; /* events of libuv */
+	int wanted; /* libuv event mask */
 };
 
 struct work {
 	uv_work_t request;
 	struct loop *loop;
-	size_t *count; /* it is one of these */
+	size_t *count; /* the counter that includes this job */
 	loop_fn *work, *done;
 	void *arg;
 };
 
-/* Fails for want of memory or, at the start, of descriptors, or by our own mistake. */
+/* These calls fail only from a bug, a lack of memory or, at startup, a lack of descriptors. */
 static void assert_done(int r)
 {
 	assert(r == 0);
 }
 
-/* First thing in each callback. */
+/* Refresh the cached time after a sleep. Every callback calls this first. */
 static void wake(struct loop *loop)
 {
 	if (!loop->is_time_old)
@@ -107,7 +106,7 @@ void loop_timer_set(struct loop_timer *timer, uint64_t at_ms)
 {
 	struct loop *loop = timer->loop;
 
-	/* Timers that set each other to the past must not hold up the turn. */
+	/* Timers that keep rearming each other in the past must not stall the loop. */
 	if (loop->is_in_timers && at_ms <= loop->now_ms)
 		at_ms = loop->now_ms + 1;
 	timer_heap_set(&loop->timers, &timer->due, at_ms);
@@ -121,7 +120,7 @@ void loop_timer_free(struct loop_timer *timer)
 	mem_free(timer);
 }
 
-/* Makes the descriptor ripe at the earliest deadline, or earlier. */
+/* Arm the timerfd so that it fires no later than the earliest deadline. */
 static void arm_alarm(struct loop *loop)
 {
 	uint64_t at_ms = timer_heap_first_at(&loop->timers);
@@ -136,14 +135,14 @@ static void arm_alarm(struct loop *loop)
 	assert_done(timerfd_settime(loop->alarm_fd, TFD_TIMER_ABSTIME, &spec, NULL));
 }
 
-/* The timers themselves run at the end of the turn. */
+/* Only wake the loop; the timers run at the end of the iteration. */
 static void on_alarm(void *arg, unsigned events)
 {
 	struct loop *loop = arg;
 	uint64_t count;
 
 	(void)events;
-	/* It may have been set anew since it was ripe: then there is nothing to read. */
+	/* If the timerfd was rearmed after it fired, there is nothing to read. */
 	if (fd_read(loop->alarm_fd, &count, sizeof(count)) == (int64_t)sizeof(count))
 		loop->alarm_ms = UINT64_MAX;
 }
@@ -161,7 +160,7 @@ static void run_timers(struct loop *loop)
 	loop->is_in_timers = false;
 }
 
-/* --- The turn */
+/* --- Iterations */
 
 static void before_sleep(uv_prepare_t *handle)
 {
@@ -225,7 +224,7 @@ void loop_free(struct loop *loop)
 		return;
 	assert(loop->work_count == 0);
 	assert(loop->timers.count == 0);
-	loop->is_stopping = true; /* no hooks */
+	loop->is_stopping = true; /* suppresses the hooks */
 	while (loop->background_count > 0)
 		(void)uv_run(&loop->uv, UV_RUN_ONCE);
 	loop_poll_free(loop->alarm);
@@ -233,8 +232,8 @@ void loop_free(struct loop *loop)
 		uv_close((uv_handle_t *)&loop->signals[i].handle, NULL);
 	uv_close((uv_handle_t *)&loop->prepare, NULL);
 	uv_close((uv_handle_t *)&loop->check, NULL);
-	(void)uv_run(&loop->uv, UV_RUN_NOWAIT); /* does nothing after a late loop_stop */
-	(void)uv_run(&loop->uv, UV_RUN_NOWAIT); /* closed handles die at the end of a turn */
+	(void)uv_run(&loop->uv, UV_RUN_NOWAIT); /* returns immediately after a late loop_stop */
+	(void)uv_run(&loop->uv, UV_RUN_NOWAIT); /* runs the close callbacks */
 	assert_done(uv_loop_close(&loop->uv));
 	(void)fd_close(loop->alarm_fd); /* it holds no data */
 	timer_heap_release(&loop->timers);
@@ -244,7 +243,7 @@ void loop_free(struct loop *loop)
 int loop_run(struct loop *loop)
 {
 	while (!loop->is_stopping)
-		(void)uv_run(&loop->uv, UV_RUN_DEFAULT); /* says what is left, not an error */
+		(void)uv_run(&loop->uv, UV_RUN_DEFAULT); /* the result is not an error code */
 	while (loop->work_count > 0)
 		(void)uv_run(&loop->uv, UV_RUN_ONCE);
 	loop->is_stopping = false;
@@ -292,7 +291,7 @@ static void end_work(uv_work_t *request, int status)
 {
 	struct work *work = request->data;
 
-	assert(status == 0); /* nobody cancels */
+	assert(status == 0); /* jobs are never cancelled */
 	wake(work->loop);
 	(*work->count)--;
 	work->done(work->arg);
@@ -335,7 +334,7 @@ static void on_poll(uv_poll_t *handle, int status, int events)
 
 	wake(poll->loop);
 	if (status < 0) {
-		/* libuv stops here, but there may be more to read before the error. */
+		/* libuv stops polling on an error, but data may remain to be read before it. */
 		assert_done(uv_poll_start(handle, poll->wanted, on_poll));
 		what = LOOP_READABLE | LOOP_WRITABLE | LOOP_HANGUP;
 	}
@@ -370,7 +369,7 @@ struct loop_poll *loop_poll_new(struct loop *loop, int fd, loop_poll_fn *on_even
 	return poll;
 }
 
-/* Where nothing changes libuv would still take the descriptor away and add it again. */
+/* Skip unchanged masks, for which libuv would remove the descriptor and add it again. */
 void loop_poll_set(struct loop_poll *poll, unsigned events)
 {
 	int wanted = (events & LOOP_READABLE ? UV_READABLE : 0) |

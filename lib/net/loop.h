@@ -1,10 +1,12 @@
 /*
- * The event loop: one thread, everything on it. A turn goes like this:
+ * A single-threaded event loop. Each iteration has these steps:
  *
- *	1. hooks before the sleep, in the order of their registration
- *	2. sleep until a descriptor, a timer, a signal or finished work wants something
- *	3. descriptors, signals and finished work
- *	4. timers that are due, earliest first: whoever judges a silence has heard what arrived
+ *	1. Run the before-sleep hooks, in order of registration.
+ *	2. Sleep until a descriptor, a timer, a signal or completed work needs attention.
+ *	3. Run the callbacks of descriptors, signals and completed work.
+ *	4. Run the due timers, earliest first. A timeout thus sees the input that has arrived.
+ *
+ * Example:
  *
  *	struct loop *loop = loop_new();
  *	struct loop_timer *beat = loop_timer_new(loop, send_beat, me);
@@ -13,8 +15,8 @@
  *	loop_timer_free(beat);
  *	loop_free(loop);
  *
- * Everything may be made, set and freed in any callback, the object's own included; a freed object
- * is never called again. All objects of a loop are freed before it.
+ * Timers and polls may be created, set and freed in any callback, including their own. A freed
+ * object gets no further callbacks. Free all objects of a loop before the loop itself.
  */
 #ifndef NET_LOOP_H
 #define NET_LOOP_H
@@ -28,52 +30,60 @@ struct loop_poll;
 
 typedef void loop_fn(void *arg);
 
+/* Create a loop. Abort if descriptors or memory are exhausted. */
 struct loop *loop_new(void);
 
-/* Outside of loop_run only. Waits for background work that are under way. NULL is fine. */
+/* Wait for background work, and free the loop. Do not call it inside loop_run. Accepts NULL. */
 void loop_free(struct loop *loop);
 
 /*
- * Turns until loop_stop, also one that came before. Then it waits for work that is under way and
- * lets its `done` run, without the hooks: when this returns, no other thread touches anything,
- * background work aside. Returns 0.
+ * Run until loop_stop is called, even if that happened earlier. Then wait for outstanding loop_work
+ * jobs and run their `done` callbacks, without the hooks. On return, only background work can still
+ * be running in other threads. Always return 0.
  */
 int loop_run(struct loop *loop);
+
+/* Make loop_run return after the current iteration. */
 void loop_stop(struct loop *loop);
 
-/* CLOCK_BOOTTIME, read once a turn: the same for all that happens in it. */
+/* Return CLOCK_BOOTTIME in milliseconds. It is read once per iteration. */
 uint64_t loop_now_ms(const struct loop *loop);
 
-/* At most LOOP_HOOKS_MAX. One is taken away again outside of hooks. */
+/* Add or remove one of at most LOOP_HOOKS_MAX hooks. Do not remove a hook from inside a hook. */
 enum {
 	LOOP_HOOKS_MAX = 8
 };
 void loop_before_sleep(struct loop *loop, loop_fn *hook, void *arg);
 void loop_remove_hook(struct loop *loop, loop_fn *hook, void *arg);
 
-/* One absolute deadline, off at first. Suspended time counts. */
+/* Create a one-shot timer, initially disarmed. Time spent in system suspend counts. */
 struct loop_timer *loop_timer_new(struct loop *loop, loop_fn *on_time, void *arg);
 
 /*
- * Calls once when loop_now_ms has reached at_ms, at the end of the turn where that is now or past
- * (one that a timer sets waits for the next millisecond); UINT64_MAX is off. Cheap: no system call
- * where an earlier one is awaited anyway.
+ * Arm the timer for the absolute time at_ms (see loop_now_ms), or disarm it with UINT64_MAX. If
+ * that time has passed, the timer fires at the end of this iteration or, when set from a timer
+ * callback, in the next millisecond. No system call is needed if an earlier timer is pending.
  */
 void loop_timer_set(struct loop_timer *timer, uint64_t at_ms);
 void loop_timer_free(struct loop_timer *timer);
 
-/* Calls for each arrival of a signal; at most LOOP_SIGNALS_MAX, as long as the loop. */
+/*
+ * Call on_signal whenever the signal arrives, for the life of the loop. At most LOOP_SIGNALS_MAX.
+ */
 enum {
 	LOOP_SIGNALS_MAX = 8
 };
 void loop_signal(struct loop *loop, int number, loop_fn *on_signal, void *arg);
 
-/* `work` in another thread, several at a time; then `done` on the loop. */
+/*
+ * Run `work` in the thread pool, possibly in parallel with other jobs, and then `done` on the loop.
+ */
 void loop_work(struct loop *loop, loop_fn *work, loop_fn *done, void *arg);
 
 /*
- * Work that may hang for long and that nobody needs at the end, such as a question to a name
- * server. A process in a hurry ends by _exit as long as there is some: exit would wait for it.
+ * Like loop_work, but loop_run does not wait for the job. Use it for work that may block for a long
+ * time, such as a DNS query. exit(3) does wait, so a process that must exit promptly uses _exit(2)
+ * while loop_has_background is true.
  */
 void loop_background(struct loop *loop, loop_fn *work, loop_fn *done, void *arg);
 bool loop_has_background(const struct loop *loop);
@@ -81,19 +91,19 @@ bool loop_has_background(const struct loop *loop);
 enum loop_event {
 	LOOP_READABLE = 1,
 	LOOP_WRITABLE = 2,
-	LOOP_HANGUP = 4, /* the other side will send nothing more; comes ahead of unread bytes */
+	LOOP_HANGUP = 4, /* the peer will send no more; reported even if data is unread */
 };
 
-/* What happened: a sum of loop_event. After an error of the descriptor it is all of them. */
+/* Receive a bit mask of loop_event. After an error on the descriptor, all bits are set. */
 typedef void loop_poll_fn(void *arg, unsigned events);
 
 /*
- * Watches a socket or pipe, which becomes non-blocking and stays the caller's: free this, then
- * close it. Watches nothing at first. NULL where the system has no room for one more.
+ * Create a poll for a socket or pipe, initially with no events. fd becomes non-blocking and stays
+ * the caller's; free the poll before closing fd. Return NULL if the system cannot watch more.
  */
 struct loop_poll *loop_poll_new(struct loop *loop, int fd, loop_poll_fn *on_event, void *arg);
 
-/* Calls each turn as long as one of `events` holds; 0 is off. Cheap where that does not change. */
+/* Set the events to watch (level-triggered; 0: none). This is cheap if they do not change. */
 void loop_poll_set(struct loop_poll *poll, unsigned events);
 void loop_poll_free(struct loop_poll *poll);
 

@@ -1,5 +1,5 @@
 /*
- * Sockets of TCP over IPv4 and IPv6.
+ * TCP sockets over IPv4 and IPv6.
  */
 #include "net/socket.h"
 
@@ -16,13 +16,13 @@
 
 enum {
 	BACKLOG = 1024,
-	SILENT_S = 10, /* then the kernel asks whether the other host is there */
+	SILENT_S = 10, /* idle time before the first keepalive probe */
 	ASK_S = 5,
 	ASK_COUNT = 3,
-	UNANSWERED_MS = 30000 /* of data that is on its way */
+	UNANSWERED_MS = 30000 /* timeout for data in flight */
 };
 
-/* A bound descriptor, which may share its port with others that want to. */
+/* Return a bound socket. With is_shared, other SO_REUSEPORT sockets may bind the same port. */
 static int bind_to(const struct address *address, bool is_shared, struct address *bound_out)
 {
 	int fd = socket(address_sockaddr(address)->sa_family,
@@ -38,7 +38,7 @@ static int bind_to(const struct address *address, bool is_shared, struct address
 	    bind(fd, address_sockaddr(address), address->size) < 0 ||
 	    getsockname(fd, (struct sockaddr *)(void *)bound.bytes, &size) < 0) {
 		r = -errno;
-		(void)fd_close(fd); /* the first error is the one to tell */
+		(void)fd_close(fd); /* report the first error */
 		return r;
 	}
 	bound.size = (uint16_t)size;
@@ -58,16 +58,16 @@ int socket_listen(const struct address *address, struct address *bound_out)
 	if (fd < 0 || listen(fd, BACKLOG) == 0)
 		return fd;
 	r = -errno;
-	(void)fd_close(fd); /* the first error is the one to tell */
+	(void)fd_close(fd); /* report the first error */
 	return r;
 }
 
-/* Answers are small and wait for nothing: no delay. */
+/* Disable Nagle's algorithm, because messages are small and latency matters. */
 static void set_no_delay(int fd)
 {
 	int yes = 1;
 
-	(void)setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &yes, sizeof(yes)); /* slower, not wrong */
+	(void)setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &yes, sizeof(yes)); /* affects only speed */
 }
 
 int socket_accept(int listening, struct address *from_out)
@@ -83,7 +83,7 @@ int socket_accept(int listening, struct address *from_out)
 	} while (fd < 0 && (errno == EINTR || errno == ECONNABORTED));
 	if (fd < 0)
 		return -errno;
-	from.size = size > sizeof(from.bytes) ? 0 : (uint16_t)size; /* a path is no address */
+	from.size = size > sizeof(from.bytes) ? 0 : (uint16_t)size; /* too long for IP */
 	*from_out = from;
 	set_no_delay(fd);
 	return fd;
@@ -100,7 +100,7 @@ int socket_connect(const struct address *address)
 	set_no_delay(fd);
 	if (connect(fd, address_sockaddr(address), address->size) < 0 && errno != EINPROGRESS) {
 		r = -errno;
-		(void)fd_close(fd); /* the first error is the one to tell */
+		(void)fd_close(fd); /* report the first error */
 		return r;
 	}
 	return fd;
@@ -124,7 +124,7 @@ int socket_error(int fd)
 	return -error;
 }
 
-/* Those of IPv4 as they look to a socket of IPv6. */
+/* Return the host part as an IPv6 address, mapping IPv4 if necessary. */
 static struct in6_addr host_of(const struct sockaddr_storage *address)
 {
 	const struct sockaddr_in *v4 = (const void *)address;
@@ -144,7 +144,7 @@ bool socket_is_local_peer(int fd)
 
 	if (getsockname(fd, (struct sockaddr *)&own, &own_size) < 0 ||
 	    getpeername(fd, (struct sockaddr *)&other, &other_size) < 0)
-		return false; /* it is gone already */
+		return false; /* already disconnected */
 	here = host_of(&own);
 	there = host_of(&other);
 	return IN6_ARE_ADDR_EQUAL(&here, &there) || IN6_IS_ADDR_LOOPBACK(&there) ||
@@ -214,7 +214,7 @@ void socket_watch_host(int fd)
 				 sizeof(all[i].value));
 }
 
-/* TCP_USER_TIMEOUT would also end one whose reader has only stopped for a while. */
+/* TCP_USER_TIMEOUT is unsuitable: it also closes a connection whose reader is merely paused. */
 bool socket_is_unanswered(int fd)
 {
 	struct tcp_info info;
@@ -226,5 +226,5 @@ bool socket_is_unanswered(int fd)
 
 void socket_end(int fd)
 {
-	(void)shutdown(fd, SHUT_WR); /* one that is broken already needs no end */
+	(void)shutdown(fd, SHUT_WR); /* fails only if the connection is already broken */
 }

@@ -1,5 +1,6 @@
 /*
- * Stream sockets. What is read and written here never blocks and never raises SIGPIPE.
+ * Non-blocking TCP sockets. Reads and writes never raise SIGPIPE. The caller closes all descriptors
+ * that are returned.
  */
 #ifndef NET_SOCKET_H
 #define NET_SOCKET_H
@@ -11,56 +12,60 @@
 
 #include "net/address.h"
 
-/* A listening descriptor, or a negative errno. Port 0 takes a free one: *bound_out has it. */
+/* Return a listening socket or a negative errno. Port 0 picks a free port; see *bound_out. */
 int socket_listen(const struct address *address, struct address *bound_out);
 
 /*
- * Takes a free port of the address, for a process that is still to come: it may listen at
- * *bound_out as long as the returned descriptor is open. Nobody can connect before. Or a negative
- * errno.
+ * Reserve a port for a process that will start later. That process can listen on *bound_out while
+ * the returned descriptor is open; until then, connections are refused. Return the descriptor or a
+ * negative errno.
  */
 int socket_reserve(const struct address *address, struct address *bound_out);
 
-/* The next connection that waits and who it is from; or a negative errno: -EAGAIN for none. */
+/*
+ * Accept a connection and store the peer's address. Return it, -EAGAIN, or another negative errno.
+ */
 int socket_accept(int listening, struct address *from_out);
 
 /*
- * A descriptor that is connecting: it becomes writable when socket_error can tell how it went.
- * Closed by the caller. Or a negative errno.
+ * Start connecting. Return a descriptor or a negative errno. When the descriptor becomes writable,
+ * socket_error returns the outcome.
  */
 int socket_connect(const struct address *address);
 
-/* Whether it is connected already, as to a server on the same host. */
+/* Return whether the connection is established, which is usually immediate on the same host. */
 bool socket_is_connected(int fd);
 
-/* 0, or the negative errno that the connection has met. */
+/* Return and clear the socket's pending error, as a negative errno; 0 if there is none. */
 int socket_error(int fd);
 
-/* Whether the other end is on this host: it has a loopback address, or the same as this one. */
+/* Return whether the peer is on this host: its address is a loopback address or equals ours. */
 bool socket_is_local_peer(int fd);
 
-/* Where the other end has found this host; false if it is gone. */
+/* Store the local address of a connection. Return false on failure. */
 bool socket_own_address(int fd, struct address *out);
 
-/* How much went or came: 0 from a read is the end, -EAGAIN that it would block. */
+/* Read or write. Return the byte count (0: end of input), -EAGAIN, or another negative errno. */
 int64_t socket_read(int fd, void *bytes, size_t size) __attribute__((warn_unused_result));
 int64_t socket_write(int fd, const struct iovec *parts, size_t count);
 
-/* Bytes that were written and have not left this host yet. */
+/* Return the number of written bytes that the kernel has not sent yet. */
 size_t socket_unsent_bytes(int fd);
 
-/* Bytes that were written and that the other side has not taken. */
+/* Return the number of written bytes that the peer has not acknowledged yet. */
 uint64_t socket_unacked_bytes(int fd);
 
 /*
- * The kernel asks a silent host whether it is still there: where it is not, the socket breaks
- * within half a minute. Nobody asks while data is on its way: then socket_is_unanswered tells it,
- * to be asked now and then. Without effect on sockets of one host, where an end is always told.
+ * Enable TCP keepalive, so that the connection fails within 30 s if the peer's host disappears.
+ * Keepalive is inactive while data is in flight, so also call socket_is_unanswered periodically.
+ * This has no effect on Unix sockets.
  */
 void socket_watch_host(int fd);
+
+/* Return whether data is in flight and the peer has acknowledged nothing for 30 s. */
 bool socket_is_unanswered(int fd);
 
-/* Nothing more will be sent; what was, arrives. */
+/* Shut down the sending direction. Data that was already written is still delivered. */
 void socket_end(int fd);
 
 #endif

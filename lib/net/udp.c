@@ -1,5 +1,5 @@
 /*
- * Datagrams over IPv4 and IPv6.
+ * UDP sockets over IPv4 and IPv6.
  */
 #include "net/udp.h"
 
@@ -28,12 +28,12 @@ int udp_listen(const struct address *address, int buffer_bytes)
 		return fd;
 	if (bind(fd, address_sockaddr(address), address->size) < 0) {
 		r = -errno;
-		(void)fd_close(fd); /* the first error is the one to tell */
+		(void)fd_close(fd); /* report the first error */
 		return r;
 	}
 	(void)udp_set_buffer(fd, buffer_bytes);
-	(void)setsockopt(fd, SOL_SOCKET, SO_TIMESTAMPNS, &yes, sizeof(yes)); /* or none is known */
-	(void)setsockopt(fd, SOL_SOCKET, SO_RXQ_OVFL, &yes, sizeof(yes)); /* or it is not noticed */
+	(void)setsockopt(fd, SOL_SOCKET, SO_TIMESTAMPNS, &yes, sizeof(yes)); /* optional */
+	(void)setsockopt(fd, SOL_SOCKET, SO_RXQ_OVFL, &yes, sizeof(yes)); /* optional */
 	return fd;
 }
 
@@ -42,10 +42,10 @@ int udp_set_buffer(int fd, int buffer_bytes)
 	int size = 0;
 	socklen_t length = sizeof(size);
 
-	/* Root may have more than the system's maximum; without either the buffer is small. */
+	/* Root may exceed the system limit. If both calls fail, the default size remains. */
 	if (setsockopt(fd, SOL_SOCKET, SO_RCVBUFFORCE, &buffer_bytes, sizeof(buffer_bytes)) < 0)
 		(void)setsockopt(fd, SOL_SOCKET, SO_RCVBUF, &buffer_bytes, sizeof(buffer_bytes));
-	(void)getsockopt(fd, SOL_SOCKET, SO_RCVBUF, &size, &length); /* or 0 */
+	(void)getsockopt(fd, SOL_SOCKET, SO_RCVBUF, &size, &length); /* size stays 0 on failure */
 	return size;
 }
 
@@ -56,7 +56,7 @@ int udp_connect(const struct address *address)
 	if (fd < 0 || connect(fd, address_sockaddr(address), address->size) == 0)
 		return fd;
 	r = -errno;
-	(void)fd_close(fd); /* the first error is the one to tell */
+	(void)fd_close(fd); /* report the first error */
 	return r;
 }
 
@@ -64,7 +64,7 @@ enum {
 	NOTES_BYTES = CMSG_SPACE(sizeof(struct timespec)) + CMSG_SPACE(sizeof(uint32_t))
 };
 
-/* What the kernel says of a datagram. */
+/* Extract the arrival time and the drop counter from a datagram's ancillary data. */
 static void read_control_messages(struct msghdr *message, int index, struct udp_batch *out)
 {
 	struct timespec at;
@@ -110,7 +110,7 @@ int udp_receive(int fd, struct udp_batch *out)
 		out->from[i].size = (uint16_t)messages[i].msg_hdr.msg_namelen;
 		out->from[i].is_reserved = false;
 		read_control_messages(&messages[i].msg_hdr, i, out);
-		/* An empty one stands for what was left out, so that 0 always means none. */
+		/* Report an oversized datagram as empty, so that a count of 0 always means none. */
 		out->datagrams[i] = span_of(out->bytes[i], is_cut ? 0 : messages[i].msg_len);
 	}
 	return count;

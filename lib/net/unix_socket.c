@@ -41,7 +41,7 @@ static int connect_to(const char *path, int flags, struct err *err)
 	if (fd < 0 || connect(fd, (const struct sockaddr *)&name, sizeof(name)) == 0)
 		return fd;
 	r = err_set_errno(err, -errno);
-	(void)fd_close(fd); /* the first error is the one to tell */
+	(void)fd_close(fd); /* report the first error */
 	return err_wrap(err, r, "%s", path);
 }
 
@@ -65,7 +65,7 @@ static int bind_to(int fd, const struct sockaddr_un *name, mode_t mode)
 	return r;
 }
 
-/* Whether there is a socket that nobody listens at. */
+/* Return whether path is a socket on which no process is listening. */
 static bool is_stale_socket(const char *path)
 {
 	struct stat file;
@@ -75,7 +75,7 @@ static bool is_stale_socket(const char *path)
 		return false;
 	other = unix_socket_connect(path, NULL);
 	if (other >= 0)
-		(void)fd_close(other); /* it was only to see who is there */
+		(void)fd_close(other); /* the connection was only a probe */
 	return other == -ECONNREFUSED;
 }
 
@@ -93,7 +93,7 @@ static int listen_at(const char *path, mode_t mode, struct err *err)
 		r = -errno;
 	if (r == 0)
 		return fd;
-	(void)fd_close(fd); /* the first error is the one to tell */
+	(void)fd_close(fd); /* report the first error */
 	(void)err_set_errno(err, r);
 	return err_wrap(err, r, "cannot listen at %s", path);
 }

@@ -1,6 +1,6 @@
 /*
- * Sockets that are files: only processes of this host reach them, and the kernel says whose they
- * are.
+ * Unix domain stream sockets. Only local processes can connect, and the kernel identifies their
+ * user.
  */
 #ifndef NET_UNIX_SOCKET_H
 #define NET_UNIX_SOCKET_H
@@ -10,9 +10,9 @@
 #include "base/err.h"
 
 /*
- * A descriptor that listens at the path, for this user and root alone. A file that was left behind
- * by a process that is gone is replaced; -EADDRINUSE where one still listens. Whoever stops
- * listening removes the file.
+ * Listen on path, with mode 0600. A stale socket file is replaced. Return the descriptor,
+ * -EADDRINUSE if another process is listening, or another negative errno. The caller removes the
+ * file when it stops listening.
  */
 int unix_socket_listen(const char *path, struct err *err) __attribute__((warn_unused_result));
 
@@ -20,7 +20,7 @@ int unix_socket_listen(const char *path, struct err *err) __attribute__((warn_un
 int unix_socket_listen_public(const char *path, struct err *err)
 	__attribute__((warn_unused_result));
 
-/* A connected descriptor, or a negative errno. */
+/* Return a connected, blocking descriptor, which the caller owns, or a negative errno. */
 int unix_socket_connect(const char *path, struct err *err) __attribute__((warn_unused_result));
 
 /*

@@ -1,6 +1,6 @@
 /*
- * Two buffers: one is written while the other one fills. So what is added in the meantime leaves in
- * one write, and with one sync.
+ * Double buffering: one buffer fills while the other is written. Everything added during a write is
+ * therefore batched into one write, and into one sync if write_out syncs.
  */
 #include "net/writer.h"
 
@@ -17,7 +17,7 @@
 struct writer {
 	struct writer_config config;
 	bool is_terminal;
-	bool is_busy; /* the other thread has `leaving` and `error` */
+	bool is_busy; /* the other thread owns `leaving` and `error` */
 	struct buf waiting, leaving;
 	uint64_t added, written;
 	int error;
@@ -44,7 +44,7 @@ static void on_written(void *arg)
 	w->is_busy = false;
 	if (w->error == 0)
 		w->written += w->leaving.size;
-	buf_release(&w->leaving); /* it may have grown, and there are long pauses */
+	buf_release(&w->leaving); /* do not hold a large buffer while idle */
 	if (w->error == 0 && w->waiting.size > 0)
 		start(w);
 	w->config.on_done(w->config.arg);

@@ -1,12 +1,12 @@
 /*
- * Bytes on their way to a descriptor that may be slow: a pipe that nobody reads, or a busy disk.
- * Another thread writes them, so that the loop never waits; they queue up to a cap.
+ * Writes asynchronously to a descriptor that may block, such as a full pipe or a busy disk. Data is
+ * queued up to a limit and written by another thread, so the event loop never waits.
  *
  *	w = writer_new(&(struct writer_config){ .loop = loop, .fd = 1, .bytes_max = 1 << 20 });
  *	if (!writer_add(w, line))
- *		...there is no room: on_done tells when to try again...
- *	if (writer_free(w) < 0)
- *		...
+ *		...check writer_error, or try again in on_done...
+ *	...when no write is in progress...
+ *	writer_free(w);
  */
 #ifndef NET_WRITER_H
 #define NET_WRITER_H
@@ -16,31 +16,34 @@
 
 struct writer;
 
-/* Writes all of it, or returns a negative errno. In the other thread. */
+/* Write all bytes, and return 0 or a negative errno. This runs in the other thread. */
 typedef int writer_fn(void *arg, struct span bytes);
 
 struct writer_config {
 	struct loop *loop;
-	int fd; /* stays the caller's; a terminal gets control characters written out */
-	writer_fn *write_out; /* or NULL: they are written to fd */
-	size_t bytes_max; /* that wait */
-	loop_fn *on_done; /* something was written, or has failed (writer_error) */
-	void *arg; /* of both */
+	int fd; /* borrowed; on a terminal, control characters are escaped */
+	writer_fn *write_out; /* NULL: write to fd */
+	size_t bytes_max; /* limit of the queue */
+	loop_fn *on_done; /* a write has completed or failed (see writer_error) */
+	void *arg; /* passed to write_out and on_done */
 };
 
+/* Create a writer with an empty queue. */
 struct writer *writer_new(const struct writer_config *config);
 
-/* Not while it is busy: the loop has background work then. NULL is fine. */
+/* Free the writer. No write may be in progress (see loop_has_background). Accepts NULL. */
 void writer_free(struct writer *w);
 
-/* All of it or nothing: false where there is no room, or after an error. */
+/*
+ * Queue a copy of bytes. Return false and queue nothing if they do not fit or a write has failed.
+ */
 bool writer_add(struct writer *w, struct span bytes);
 
-/* How many bytes were added, and how many of them are written. */
+/* Return the total number of bytes queued, or written, so far. */
 uint64_t writer_added(const struct writer *w);
 uint64_t writer_written(const struct writer *w);
 
-/* 0, or the negative errno after which nothing more is written. */
+/* Return 0, or the negative errno of the failed write, after which nothing more is written. */
 int writer_error(const struct writer *w);
 
 #endif

@@ -1,5 +1,5 @@
 /*
- * curl_global_init may not run twice at once in older versions.
+ * curl_global_init is not thread-safe in older versions of libcurl, hence pthread_once.
  */
 #include "net/http/curl_library.h"
 

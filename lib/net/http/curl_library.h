@@ -1,6 +1,6 @@
 /*
- * The functions of libcurl that net/http/http_curl and net/http/download use. They are loaded when
- * the first request wants them: most calls need none.
+ * The libcurl functions used by net/http/http_curl and net/http/download. The library is loaded on
+ * first use, because most invocations do not need it.
  */
 #ifndef NET_HTTP_CURL_LIBRARY_H
 #define NET_HTTP_CURL_LIBRARY_H
@@ -10,7 +10,7 @@
 
 #include "os/dynlib.h"
 
-/* An X-macro, so that none can be forgotten. */
+/* One list generates both the function pointers and the symbol names. */
 #define CURL_FUNCTIONS(X) \
 	X(curl_global_init) \
 	X(curl_easy_init) \
@@ -34,7 +34,7 @@ struct curl_library {
 	CURL_FUNCTIONS(DYNLIB_MEMBER)
 };
 
-/* On any thread; NULL, with a reason, where it is not installed or cannot start. */
+/* Load and initialize libcurl. Thread-safe. Return NULL and set err if that fails. */
 const struct curl_library *curl_library_load(struct err *err);
 
 #endif

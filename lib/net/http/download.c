@@ -1,6 +1,6 @@
 /*
- * A thread for each transfer writes into a pipe. What broke off is continued only with If-Range
- * (RFC 9110, 13.1.5): a file that was replaced meanwhile must not be joined from two halves.
+ * Each transfer has a thread that writes into a pipe. A transfer is resumed only with If-Range (RFC
+ * 9110, 13.1.5), so that parts of two versions of a file are never joined.
  */
 #include "net/http/download.h"
 
@@ -24,23 +24,23 @@
 #include "base/banned.h"
 
 enum {
-	ATTEMPTS = 6, /* in vain, one after the other */
-	PAUSE_MS = 100, /* before the second one; each next one is twice as long */
+	ATTEMPTS = 6, /* consecutive attempts without progress */
+	PAUSE_MS = 100, /* before the second attempt; doubles with each further one */
 	REDIRECTS = 10,
 	CONNECT_MS = 30000,
-	SILENCE_S = 60 /* a transfer without a byte for so long has broken off */
+	SILENCE_S = 60 /* a transfer that stalls this long counts as interrupted */
 };
 
 struct download {
 	const struct curl_library *curl;
 	char *url;
-	uint64_t size_max, size; /* size: bytes that came */
-	bool is_resumed; /* this request is for the rest */
+	uint64_t size_max, size; /* size: bytes received */
+	bool is_resumed; /* the current request asks for the remainder */
 	pthread_t thread;
-	int ends[2]; /* of the pipe: the reader's, ours */
+	int ends[2]; /* the pipe: read end, write end */
 	CURL *easy;
-	struct buf version; /* the ETag or the date of the file; empty: the server names none */
-	bool is_left; /* nobody reads any more */
+	struct buf version; /* ETag or Last-Modified; empty if the server sent neither */
+	bool is_left; /* the reader has closed the pipe */
 	int error; /* the result */
 	struct err err;
 	char reason[CURL_ERROR_SIZE];
@@ -70,7 +70,7 @@ char *download_url(const char *directory, struct span name)
 	return buf_detach(&b, NULL);
 }
 
-/* --- On the thread. */
+/* --- The transfer thread. */
 
 static size_t on_header(char *data, size_t size, size_t count, void *arg)
 {
@@ -78,11 +78,13 @@ static size_t on_header(char *data, size_t size, size_t count, void *arg)
 	struct span line = span_of(data, size * count), name;
 
 	if (d->size > 0)
-		return line.len; /* it has been asked for this version */
+		return line.len; /* keep the version of the first part */
 	if (span_starts(line, SPAN_LITERAL("HTTP/")))
-		buf_reset(&d->version); /* of another answer, behind a redirect */
+		buf_reset(&d->version); /* a new response, after a redirect */
 	name = span_of(line.data, span_find(line, ':'));
-	/* A weak tag does not promise the same bytes; a date is better than none. */
+	/*
+	 * Prefer the ETag to the date, but not a weak ETag, which does not promise identical bytes.
+	 */
 	if ((name.len == 4 && strncasecmp(name.data, "ETag", 4) == 0) ||
 	    (name.len == 13 && strncasecmp(name.data, "Last-Modified", 13) == 0 &&
 	     d->version.size == 0)) {
@@ -99,7 +101,7 @@ static size_t on_header(char *data, size_t size, size_t count, void *arg)
 	return line.len;
 }
 
-/* For libcurl every status below 400 is a success: also a part of a file, or a list of files. */
+/* libcurl treats every status below 400 as success, including partial content and choice lists. */
 static bool is_file_status(struct download *d)
 {
 	long status = 0;
@@ -129,7 +131,7 @@ static size_t on_piece(char *data, size_t size, size_t count, void *arg)
 	return d->error < 0 || d->is_left ? 0 : piece.len;
 }
 
-/* One request, from where the last one ended. */
+/* Make one request for the bytes that have not arrived yet. */
 static CURLcode request_remainder(struct download *d)
 {
 	bool is_secure = strncasecmp(d->url, "https:", 6) == 0;
@@ -149,7 +151,7 @@ static CURLcode request_remainder(struct download *d)
 	d->curl->curl_easy_setopt(d->easy, CURLOPT_URL, d->url);
 	d->curl->curl_easy_setopt(d->easy, CURLOPT_HTTPHEADER, headers);
 	d->curl->curl_easy_setopt(d->easy, CURLOPT_RESUME_FROM_LARGE, (curl_off_t)d->size);
-	/* Older versions do not know this option, and would go anywhere. */
+	/* Older versions lack this option and would follow any redirect, so fail in that case. */
 	code = d->curl->curl_easy_setopt(d->easy, CURLOPT_REDIR_PROTOCOLS_STR,
 					 is_secure ? "https" : "http,https");
 	if (code == CURLE_OK)
@@ -178,7 +180,7 @@ static void set_options(struct download *d)
 	d->curl->curl_easy_setopt(easy, CURLOPT_WRITEDATA, d);
 }
 
-/* Whether another attempt may get further. */
+/* Return whether a retry might succeed. */
 static bool is_transient(const struct download *d, CURLcode code)
 {
 	static const CURLcode broken[] = { CURLE_COULDNT_CONNECT,    CURLE_PARTIAL_FILE,
@@ -187,7 +189,7 @@ static bool is_transient(const struct download *d, CURLcode code)
 	long status = 0;
 
 	if (d->size > 0 && d->version.size == 0)
-		return false; /* who knows whether it is still the same file */
+		return false; /* no way to verify that the file is unchanged */
 	for (size_t i = 0; i < sizeof(broken) / sizeof(broken[0]); i++)
 		if (code == broken[i])
 			return true;
@@ -234,16 +236,16 @@ static void *run(void *arg)
 	if (code != CURLE_OK && d->error == 0 && !d->is_left)
 		check_result(d, code);
 	if (code == CURLE_OK)
-		(void)is_file_status(d); /* it may have had no bytes; the error says it */
-	(void)fd_close(d->ends[1]); /* a pipe */
+		(void)is_file_status(d); /* also for an empty body; sets d->error */
+	(void)fd_close(d->ends[1]); /* signals the end of file */
 	return NULL;
 }
 
-/* --- For the reader. */
+/* --- The reader's side. */
 
 /*
- * A signal is for the thread that waits for it; and a pipe that nobody reads any more is no reason
- * to die.
+ * Start the thread with all signals blocked, so that they go to the main thread, and so that
+ * writing to a closed pipe cannot kill the process.
  */
 static int start(struct download *d)
 {
@@ -281,7 +283,7 @@ int download_open(struct download **out, const char *url, uint64_t size_max, str
 			*out = d;
 			return 0;
 		}
-		(void)fd_close(d->ends[0]); /* nobody has written yet */
+		(void)fd_close(d->ends[0]); /* nothing was written */
 		(void)fd_close(d->ends[1]);
 	}
 	d->curl->curl_easy_cleanup(d->easy);
@@ -301,8 +303,8 @@ int download_close(struct download *d, struct err *err)
 
 	if (d == NULL)
 		return 0;
-	(void)fd_close(d->ends[0]); /* the thread notices it */
-	(void)pthread_join(d->thread, NULL); /* it fails only for one that is none */
+	(void)fd_close(d->ends[0]); /* the thread's next write fails */
+	(void)pthread_join(d->thread, NULL); /* cannot fail for a valid thread */
 	r = d->error < 0 ? err_set(err, d->error, "%s", d->err.text) : 0;
 	d->curl->curl_easy_cleanup(d->easy);
 	buf_release(&d->version);

@@ -1,13 +1,13 @@
 /*
- * A file from a web server, as a descriptor that can be read like a pipe, by libcurl, which is
- * loaded for the first one. Redirects are followed, but not from https to http; a transfer that
- * breaks off goes on where it ended, as long as the server says that the file is still the same.
- * The proxies of the environment are used.
+ * Downloads a file over HTTP or HTTPS into a pipe, using libcurl, which is loaded on first use.
+ *
+ * Redirects are followed, except from https to http. An interrupted transfer is resumed if the
+ * server confirms that the file is unchanged. Proxy settings in the environment are honored.
  *
  *	r = download_open(&d, url, size_max, &err);
  *	while (r == 0 && fd_read(download_fd(d), ...) > 0)
  *		...
- *	r = download_close(d, &err);      // only now it is known that this was all of it
+ *	r = download_close(d, &err);      // only this confirms that the data was complete
  */
 #ifndef NET_HTTP_DOWNLOAD_H
 #define NET_HTTP_DOWNLOAD_H
@@ -20,28 +20,37 @@
 
 struct download;
 
-/* More than any file has: a transfer without an end comes to one. */
+/* A default size limit, so that an endless transfer eventually fails. */
 #define LIMIT_DOWNLOAD_BYTES ((uint64_t)1 << 40)
 
-/* Whether the text is an address for this module: http:// or https://. */
+/* Return whether text begins with http:// or https://. */
 bool download_is_url(const char *text);
 
 /*
- * The address of a file by its name below that of a folder, with all bytes escaped that may not
- * stand in one; mem_free it.
+ * Join a directory URL and a percent-encoded file name. The caller frees the result with mem_free.
  */
 char *download_url(const char *directory, struct span name);
 
-/* A file that is larger than size_max ends with an error. */
+/*
+ * Start a download, which fails if the file exceeds size_max bytes. Return 0, -ELIBACC if libcurl
+ * is unavailable, or another negative errno. download_close reports the errors of the transfer.
+ */
 int download_open(struct download **out, const char *url, uint64_t size_max, struct err *err)
 	__attribute__((warn_unused_result));
 
-/* Its end may also be that of a transfer that failed. */
+/*
+ * Return the read end of the pipe, which d owns. A failed transfer also looks like an end of file.
+ */
 int download_fd(const struct download *d);
 
 /*
- * Ends the transfer, also where it was not read to its end. 0 where all of it came; -ENOENT where
- * the server has no such file, or another error. NULL is fine.
+ * Stop the transfer and free d, which may be NULL. Return 0 if the transfer completed or the caller
+ * stopped reading early, or a negative errno:
+ *
+ *	-ENOENT	the server has no such file
+ *	-EFBIG	the file exceeds size_max
+ *	-EAGAIN	the transfer was interrupted and cannot be resumed
+ *	-EIO	any other failure
  */
 int download_close(struct download *d, struct err *err) __attribute__((warn_unused_result));
 

@@ -1,5 +1,5 @@
 /*
- * Counts by address, in chains by its hash.
+ * Sources are kept in a chained hash table, keyed by address_network.
  */
 #include "net/http/http_budget.h"
 
@@ -54,7 +54,7 @@ void http_budget_leave(struct http_budget *b, struct http_source *source)
 void http_budget_hold(struct http_budget *b, struct http_source *source, enum http_held kind,
 		      uint64_t *bytes, uint64_t bytes_now)
 {
-	b->bytes[kind] += bytes_now - *bytes; /* a difference below 0 wraps around, and back */
+	b->bytes[kind] += bytes_now - *bytes; /* unsigned wraparound handles a decrease */
 	if (source != NULL)
 		source->bytes[kind] += bytes_now - *bytes;
 	*bytes = bytes_now;

@@ -1,8 +1,9 @@
 /*
- * What the clients of a server hold of its memory: requests that are not whole yet, and answers
- * that they have not taken. No address may hold more than half of it all, nor of the connections;
- * this host itself may, for whoever is here has other ways to be a nuisance. Private to
- * net/http/http_server.
+ * Accounts for the memory that an HTTP server holds for its clients: incomplete requests and unsent
+ * responses. Private to net/http/http_server.
+ *
+ * A remote address may use at most half of each budget and of the connections. Loopback clients are
+ * exempt from that share, because a local user has other ways to exhaust resources.
  */
 #ifndef NET_HTTP_HTTP_BUDGET_H
 #define NET_HTTP_HTTP_BUDGET_H
@@ -15,7 +16,7 @@ enum http_held {
 	HTTP_HELD_KINDS
 };
 
-/* One address that clients come from, as long as there are some. */
+/* The usage of one client address. It exists while that address has connections. */
 struct http_source {
 	struct http_source *next; /* private */
 	uint64_t network; /* private */
@@ -29,18 +30,20 @@ enum {
 
 struct http_budget {
 	struct http_source *chains[HTTP_SOURCE_CHAINS]; /* private */
-	uint64_t bytes[HTTP_HELD_KINDS]; /* of all */
+	uint64_t bytes[HTTP_HELD_KINDS]; /* totals for all clients */
 };
 
-/* A connection comes, and goes. NULL: from this host. */
+/* Count a new connection and return its source, or NULL for a loopback address. */
 struct http_source *http_budget_enter(struct http_budget *b, const struct address *from);
+
+/* Uncount a connection, and free the source with its last one. source may be NULL. */
 void http_budget_leave(struct http_budget *b, struct http_source *source);
 
-/* What a connection holds becomes another size; *bytes is what was told of it last. */
+/* Change a connection's usage from *bytes to bytes_now, and update *bytes. */
 void http_budget_hold(struct http_budget *b, struct http_source *source, enum http_held kind,
 		      uint64_t *bytes, uint64_t bytes_now);
 
-/* Whether all hold too much together, or one address does. */
+/* Return whether the total exceeds the budget, or one source (may be NULL) exceeds half of it. */
 bool http_budget_is_over(const struct http_budget *b, enum http_held kind);
 bool http_source_is_over(const struct http_source *source, enum http_held kind);
 

@@ -1,6 +1,6 @@
 /*
- * Requests go one of two ways, and both wait in one epoll descriptor: the work of a turn grows with
- * the sockets that are ready, not with those that are open.
+ * Each request goes through http_direct or http_curl. Both share one epoll descriptor, so the cost
+ * of an iteration depends on the ready sockets, not on the open ones.
  */
 #include "net/http/http_client.h"
 
@@ -17,14 +17,14 @@
 #include "base/banned.h"
 
 enum {
-	READY_MAX = 64 /* descriptors looked at in one turn */
+	READY_MAX = 64 /* events handled per iteration */
 };
 
 struct http_client {
 	struct http_direct *direct;
 	struct http_curl *curl; /* NULL until it is needed */
 	int epoll_fd;
-	int wake_fd; /* somebody else's, in epoll_fd too, without a pointer; -1: none */
+	int wake_fd; /* borrowed; in epoll_fd with event data 0; -1: none */
 };
 
 struct http_exchange *http_client_start(struct http_client *client, const struct http_call *call)
@@ -109,7 +109,7 @@ void http_client_wake_on(struct http_client *client, int fd)
 		(void)epoll_ctl(client->epoll_fd, EPOLL_CTL_DEL, client->wake_fd, NULL);
 	if (fd >= 0)
 		r = epoll_ctl(client->epoll_fd, EPOLL_CTL_ADD, fd, &event);
-	assert(r == 0); /* a descriptor that can be waited for */
+	assert(r == 0); /* fd must be pollable */
 	client->wake_fd = fd;
 }
 

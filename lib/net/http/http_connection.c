@@ -1,7 +1,6 @@
 /*
- * A request mostly comes in one read: then it is parsed where it was read, in memory that all
- * connections share, and only what is left over is kept. While an answer is on its way the
- * connection is still read, because that is how a client that hangs up is noticed.
+ * Most requests arrive in one read and are parsed in the shared read buffer; only leftover bytes
+ * are copied. The socket is still read during a response, in order to detect a disconnect.
  */
 #include "net/http/http_connection.h"
 
@@ -15,9 +14,9 @@
 #include "base/banned.h"
 
 enum {
-	AHEAD_BYTES_MAX = 1 << 16, /* of requests that wait for the present one */
-	WRITE_BYTES_MAX = 1 << 20, /* in a turn, so that who takes much holds up nobody */
-	LEAST_BYTES_A_MS = 8 /* of a client that sends or takes more than fits into a moment */
+	AHEAD_BYTES_MAX = 1 << 16, /* stop reading when this much is pipelined */
+	WRITE_BYTES_MAX = 1 << 20, /* per iteration, so one client cannot starve the others */
+	LEAST_BYTES_A_MS = 8 /* minimum transfer rate of a client */
 };
 
 void http_connection_hold(struct http_connection *c)
@@ -48,7 +47,7 @@ void http_connection_close(struct http_connection *c)
 		return;
 	c->state = HTTP_CLOSED;
 	loop_poll_free(c->poll);
-	(void)fd_close(c->fd); /* nobody is left to tell */
+	(void)fd_close(c->fd); /* a failure could not be reported to the client */
 	c->owner->on_closed(c);
 	if (is_asked && c->request.on_gone != NULL)
 		c->request.on_gone(&c->request);
@@ -63,14 +62,14 @@ void http_connection_release(struct http_connection *c)
 	mem_free(c);
 }
 
-/* --- The pace of a client */
+/* --- Slow clients */
 
 static void start_pace(struct http_connection *c)
 {
 	c->due_ms = loop_now_ms(c->owner->loop) + c->owner->stall_ms;
 }
 
-/* Bytes buy time, at most as much as there was at first. */
+/* Extend the deadline for transferred bytes, to at most stall_ms from now. */
 static void extend_deadline(struct http_connection *c, uint64_t bytes)
 {
 	uint64_t last_ms = loop_now_ms(c->owner->loop) + c->owner->stall_ms;
@@ -80,7 +79,7 @@ static void extend_deadline(struct http_connection *c, uint64_t bytes)
 		c->due_ms = last_ms;
 }
 
-/* The first bytes wait for the client to take those that the kernel has. */
+/* Start the deadline for queued output. Progress is measured in acknowledged bytes. */
 static void start_stream_pace(struct http_connection *c)
 {
 	start_pace(c);
@@ -94,7 +93,7 @@ bool http_connection_is_stalled(const struct http_connection *c)
 
 bool http_connection_is_slow(struct http_connection *c)
 {
-	/* The kernel may have taken megabytes, and be writable again long after the client read. */
+	/* Count acknowledged bytes: a large socket buffer becomes writable long after a read. */
 	uint64_t taken =
 		c->out.size == 0 ? c->acked_bytes : c->written_bytes - socket_unacked_bytes(c->fd);
 
@@ -103,9 +102,9 @@ bool http_connection_is_slow(struct http_connection *c)
 	return loop_now_ms(c->owner->loop) > c->due_ms;
 }
 
-/* --- Out */
+/* --- Output */
 
-/* All is said. The rest of the input is read and forgotten, or its reset would eat the answer. */
+/* Start a lingering close. Input is read and discarded, or a reset could destroy the response. */
 static void linger(struct http_connection *c)
 {
 	c->state = HTTP_LINGERING;
@@ -113,7 +112,7 @@ static void linger(struct http_connection *c)
 		socket_end(c->fd);
 }
 
-/* Keeps what the client did not take. */
+/* Queue everything after the first `taken` bytes. */
 static void queue(struct http_connection *c, const struct iovec *parts, size_t count, size_t taken)
 {
 	if (c->out.size == 0)
@@ -130,7 +129,7 @@ static void queue(struct http_connection *c, const struct iovec *parts, size_t c
 		taken -= skipped;
 		buf_add(&c->out, span_from(part, skipped));
 	}
-	assert(buf_error(&c->out) == 0); /* callers look at the room first */
+	assert(buf_error(&c->out) == 0); /* callers check the limits first */
 	watch(c);
 }
 
@@ -139,7 +138,7 @@ static struct iovec next_part(char *data, size_t left)
 	return (struct iovec){ data, left < WRITE_BYTES_MAX ? left : WRITE_BYTES_MAX };
 }
 
-/* How much the client took at once; a connection that is gone takes everything. */
+/* Write without queuing, and return the byte count, or SIZE_MAX if the connection is broken. */
 static size_t write_now(struct http_connection *c, const struct iovec *parts, size_t count)
 {
 	int64_t n;
@@ -177,7 +176,7 @@ void http_connection_write_buf(struct http_connection *c, struct span head, stru
 				  next_part(body->data, body->size) };
 	size_t taken = write_now(c, parts, 2);
 
-	if (taken < head.len) { /* the kernel is full of answers before this one */
+	if (taken < head.len) { /* earlier responses have filled the socket buffer */
 		parts[1].iov_len = body->size;
 		queue(c, parts, 2, taken);
 	} else if (taken - head.len < body->size) {
@@ -188,7 +187,7 @@ void http_connection_write_buf(struct http_connection *c, struct span head, stru
 	}
 }
 
-/* The client takes again. What it has taken of a large answer is given back at once. */
+/* Send queued output. The sent pages of a large response are released immediately. */
 static void flush(struct http_connection *c)
 {
 	struct iovec next = next_part(c->out.data + c->out_sent, c->out.size - c->out_sent);
@@ -211,7 +210,7 @@ static void flush(struct http_connection *c)
 	c->out_sent = 0;
 	if (c->state == HTTP_LINGERING)
 		socket_end(c->fd);
-	start_pace(c); /* of a request that was on its way meanwhile */
+	start_pace(c); /* for a request that began to arrive meanwhile */
 	watch(c);
 	if (c->state == HTTP_STREAMING && c->request.on_drained != NULL)
 		c->request.on_drained(&c->request);
@@ -238,9 +237,9 @@ void http_connection_answered(struct http_connection *c)
 		c->owner->on_unfinished(c);
 }
 
-/* --- In */
+/* --- Input */
 
-/* Bytes that make no sense, or are too many: an answer, and the end. */
+/* Dispatch a malformed or oversized request for an error response, and then close. */
 static void refuse(struct http_connection *c)
 {
 	c->owner->on_busy(c);
@@ -285,7 +284,9 @@ static void send_continue(struct http_connection *c)
 	http_connection_write(c, &part, 1);
 }
 
-/* Hands over what is whole and returns how many bytes that was; *size may shrink. */
+/*
+ * Dispatch the complete requests, and return the bytes consumed. *size may shrink (see http_parse).
+ */
 static size_t parse_requests(struct http_connection *c, char *data, size_t *size)
 {
 	size_t used = 0, left;
@@ -312,7 +313,7 @@ static size_t parse_requests(struct http_connection *c, char *data, size_t *size
 	return used;
 }
 
-/* Its first bytes are here, and not all. */
+/* Start the deadline for a request that has arrived in part. */
 static void start_request(struct http_connection *c)
 {
 	if (c->state != HTTP_READING || c->out.size > 0)
@@ -343,7 +344,7 @@ void http_connection_resume(struct http_connection *c)
 	watch(c);
 }
 
-/* A read while nothing is kept. */
+/* Parse from the shared read buffer while `in` is empty, and keep the remainder. */
 static void parse_fresh(struct http_connection *c, char *data, size_t size)
 {
 	size_t used = parse_requests(c, data, &size);
@@ -361,7 +362,7 @@ static void read_more(struct http_connection *c)
 	char *room = is_fresh ? c->owner->room : buf_room(&c->in, HTTP_READ_BYTES);
 	int64_t n;
 
-	assert(room != NULL); /* the parser stops before the cap of `in` */
+	assert(room != NULL); /* the parser's limits are below that of `in` */
 	n = socket_read(c->fd, room, HTTP_READ_BYTES);
 	if (n == -EAGAIN)
 		return;

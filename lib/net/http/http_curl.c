@@ -1,10 +1,9 @@
 /*
- * libcurl's multi interface on the epoll descriptor of the client: the work of a turn grows with
- * the sockets that are ready, not with those that are open.
+ * Drives libcurl's multi interface from the client's epoll descriptor.
  *
- * Whether a request may have reached the server is decided by the moment at which libcurl starts to
- * send (its pre-request hook). The same hook stops what libcurl would do by itself: send a request
- * a second time when a kept connection dies under it.
+ * libcurl's pre-request callback marks the moment from which a request may have reached the server.
+ * The same callback prevents libcurl from automatically resending a request that is not repeatable
+ * when a reused connection dies.
  */
 #include "net/http/http_curl.h"
 
@@ -25,7 +24,7 @@
 #include "base/banned.h"
 
 struct request {
-	struct http_exchange x; /* the first member: one is the other */
+	struct http_exchange x; /* must be first: the two are cast to each other */
 	struct http_curl *owner;
 	const struct curl_library *curl;
 	CURL *easy;
@@ -39,10 +38,10 @@ struct http_curl {
 	CURLM *multi;
 	struct http_exchange *active;
 	int epoll_fd;
-	uint64_t timer_ms; /* when libcurl wants to be called; UINT64_MAX: not by time */
+	uint64_t timer_ms; /* when libcurl must be called next; UINT64_MAX: no timeout */
 };
 
-/* --- What libcurl calls. */
+/* --- Callbacks from libcurl. */
 
 static int on_socket(CURL *easy, curl_socket_t fd, int what, void *arg, void *known)
 {
@@ -52,7 +51,7 @@ static int on_socket(CURL *easy, curl_socket_t fd, int what, void *arg, void *kn
 
 	(void)easy;
 	if (what == CURL_POLL_REMOVE) {
-		/* The descriptor may be closed already, which took it out. */
+		/* If the descriptor is already closed, epoll has removed it. */
 		(void)epoll_ctl(c->epoll_fd, EPOLL_CTL_DEL, fd, NULL);
 		return 0;
 	}
@@ -84,14 +83,14 @@ static int on_send(void *arg, char *to, char *from, int to_port, int from_port)
 {
 	struct request *r = arg;
 
-	(void)to, (void)from, (void)to_port, (void)from_port; /* any server will do */
+	(void)to, (void)from, (void)to_port, (void)from_port; /* the addresses are not needed */
 	if (r->send_count > 0 && !r->x.call.is_repeatable)
 		return CURL_PREREQFUNC_ABORT;
 	r->send_count++;
 	return CURL_PREREQFUNC_OK;
 }
 
-/* Commands that a tool runs have no business with its connections. */
+/* Keep connections from leaking to child processes. */
 static int on_connect(void *arg, curl_socket_t fd, curlsocktype purpose)
 {
 	(void)arg;
@@ -103,7 +102,7 @@ static int on_connect(void *arg, curl_socket_t fd, curlsocktype purpose)
 
 static void add_header(struct request *r, struct buf *line)
 {
-	assert(buf_error(line) == 0); /* users of the client know their limits */
+	assert(buf_error(line) == 0); /* callers keep headers within the limit */
 	r->headers = r->curl->curl_slist_append(r->headers, line->data);
 	buf_reset(line);
 }
@@ -114,7 +113,7 @@ static void set_headers(struct request *r, const struct http_call *call)
 	struct span rest = span_str(call->headers == NULL ? "" : call->headers), header;
 
 	r->headers = r->curl->curl_slist_append(NULL, "Content-Type: application/json");
-	/* Without this a large body would wait for the server's leave. */
+	/* Otherwise libcurl would wait for "100 Continue" before sending a large body. */
 	r->headers = r->curl->curl_slist_append(r->headers, "Expect:");
 	if (call->authorization != NULL) {
 		buf_addf(&line, "Authorization: %s", call->authorization);
@@ -136,7 +135,7 @@ static void set_call(struct request *r, const struct http_call *call)
 	r->curl->curl_easy_setopt(easy, CURLOPT_URL, call->url);
 	r->curl->curl_easy_setopt(easy, CURLOPT_TIMEOUT_MS, (long)call->timeout_ms);
 	r->curl->curl_easy_setopt(easy, CURLOPT_CONNECTTIMEOUT_MS, (long)call->connect_timeout_ms);
-	/* The connection of a stream is lost with it: the kept ones are for others. */
+	/* A stream occupies its connection to the end, so leave the idle ones to other requests. */
 	r->curl->curl_easy_setopt(easy, CURLOPT_FRESH_CONNECT, (long)(call->on_body != NULL));
 	if (call->is_isolated) {
 		r->curl->curl_easy_setopt(easy, CURLOPT_FRESH_CONNECT, 1L);
@@ -164,7 +163,7 @@ static void set_options(struct request *r)
 	r->curl->curl_easy_setopt(easy, CURLOPT_PREREQDATA, r);
 	r->curl->curl_easy_setopt(easy, CURLOPT_SOCKOPTFUNCTION, on_connect);
 	r->curl->curl_easy_setopt(easy, CURLOPT_NOSIGNAL, 1L);
-	/* An exit does not wait for a silent name server. */
+	/* Do not wait for a pending name lookup during cleanup. */
 	r->curl->curl_easy_setopt(easy, CURLOPT_QUICK_EXIT, 1L);
 	r->curl->curl_easy_setopt(easy, CURLOPT_PROXY, "");
 	r->curl->curl_easy_setopt(easy, CURLOPT_HTTP_VERSION, (long)CURL_HTTP_VERSION_1_1);
@@ -183,7 +182,7 @@ struct http_exchange *http_curl_start(struct http_curl *c, const struct http_cal
 	r->x.call.url = r->x.call.authorization = r->x.call.headers = NULL;
 	buf_init(&r->x.body, LIMIT_REPLY_BYTES);
 	r->easy = c->curl->curl_easy_init();
-	assert(r->easy != NULL); /* only without memory */
+	assert(r->easy != NULL); /* fails only if out of memory */
 	set_options(r);
 	set_call(r, call);
 	LIST_PUSH(&c->active, &r->x);
@@ -192,7 +191,6 @@ struct http_exchange *http_curl_start(struct http_curl *c, const struct http_cal
 	return &r->x;
 }
 
-/* Takes it out of libcurl's hands. */
 void http_curl_cancel(struct http_exchange *x)
 {
 	struct request *r = (struct request *)x;
@@ -205,7 +203,7 @@ void http_curl_cancel(struct http_exchange *x)
 	mem_free(r);
 }
 
-/* --- The turn. */
+/* --- Events and completion. */
 
 static void finish(struct request *r, CURLcode result)
 {
@@ -264,7 +262,10 @@ uint64_t http_curl_due_ms(const struct http_curl *c)
 	return c->timer_ms;
 }
 
-/* It has a pair of sockets to be woken by, which get the two lowest numbers that are free. */
+/*
+ * libcurl creates a wakeup socket pair without close-on-exec. It gets the two lowest free
+ * descriptors, so find those first and set the flag afterwards.
+ */
 static CURLM *open_multi(const struct curl_library *curl, int any_fd)
 {
 	int pair[] = { fcntl(any_fd, F_DUPFD_CLOEXEC, 0), fcntl(any_fd, F_DUPFD_CLOEXEC, 0) };
@@ -274,7 +275,7 @@ static CURLM *open_multi(const struct curl_library *curl, int any_fd)
 	(void)fd_close(pair[1]);
 	multi = curl->curl_multi_init();
 	for (size_t i = 0; i < 2; i++)
-		(void)fcntl(pair[i], F_SETFD, FD_CLOEXEC); /* a libcurl without has none */
+		(void)fcntl(pair[i], F_SETFD, FD_CLOEXEC); /* fails if libcurl created no pair */
 	return multi;
 }
 
@@ -290,7 +291,7 @@ struct http_curl *http_curl_new(int epoll_fd)
 	c->epoll_fd = epoll_fd;
 	c->timer_ms = UINT64_MAX;
 	c->multi = open_multi(curl, epoll_fd);
-	assert(c->multi != NULL); /* only without memory */
+	assert(c->multi != NULL); /* fails only if out of memory */
 	c->curl->curl_multi_setopt(c->multi, CURLMOPT_SOCKETFUNCTION, on_socket);
 	c->curl->curl_multi_setopt(c->multi, CURLMOPT_SOCKETDATA, c);
 	c->curl->curl_multi_setopt(c->multi, CURLMOPT_TIMERFUNCTION, on_timer);

@@ -1,7 +1,6 @@
 /*
- * Requests that libcurl (of any flavour) is needed for: to servers with names, which it looks up
- * while others are served, and over TLS. Private to net/http/http_client, which says what the calls
- * mean.
+ * The libcurl backend of net/http/http_client, for host names, which it resolves asynchronously,
+ * and for TLS. Private to http_client, whose header defines the semantics.
  */
 #ifndef NET_HTTP_HTTP_CURL_H
 #define NET_HTTP_HTTP_CURL_H
@@ -11,24 +10,24 @@
 struct http_curl;
 
 /*
- * Descriptors are waited for in epoll_fd, with 2 * fd + 1 as the event's number, which no pointer
- * is. NULL where libcurl is not installed.
+ * Create the backend, or return NULL if libcurl is not installed. Its sockets are added to epoll_fd
+ * with the event data 2 * fd + 1, which is odd and so cannot be a pointer.
  */
 struct http_curl *http_curl_new(int epoll_fd);
 
-/* Drops what is under way without a word; NULL is fine. */
+/* Free the backend, and cancel its requests without callbacks. Accepts NULL. */
 void http_curl_free(struct http_curl *c);
 
 struct http_exchange *http_curl_start(struct http_curl *c, const struct http_call *call);
 void http_curl_cancel(struct http_exchange *x);
 
-/* Something has happened at a descriptor. Calls on_body alone. */
+/* Handle epoll events for a socket. This may call on_body, but not on_done. */
 void http_curl_event(struct http_curl *c, int fd, uint32_t events);
 
-/* Behind all events of a turn: calls on_done of what is over. */
+/* Handle timeouts and call on_done for finished requests. Call it after each batch of events. */
 void http_curl_report(struct http_curl *c);
 
-/* When http_curl_report has something to do, whatever happens; or earlier. */
+/* Return the latest time (clock_now_ms) at which http_curl_report must be called. */
 uint64_t http_curl_due_ms(const struct http_curl *c);
 
 #endif

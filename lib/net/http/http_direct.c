@@ -1,7 +1,7 @@
 /*
- * Every connection is in one of three lists: busy with a request, or its request is over, or it is
- * kept for the next one. What is over waits there until all events of the turn are seen, for its
- * on_done may end any other.
+ * Each connection is in one of three lists: busy, finished (`over`) or idle (`kept`). A finished
+ * request is reported only after the whole batch of events, because its on_done may cancel any
+ * other.
  */
 #include "net/http/http_direct.h"
 
@@ -24,10 +24,10 @@ enum {
 };
 
 struct http_direct {
-	int epoll_fd; /* the client's */
+	int epoll_fd; /* borrowed from the client */
 	struct http_exchange *busy, *over, *kept;
 	size_t kept_count;
-	uint64_t due_ms; /* nothing is late before */
+	uint64_t due_ms; /* no request times out before this */
 };
 
 static struct http_wire *wire_of(struct http_exchange *x)
@@ -94,7 +94,7 @@ static struct http_wire *reuse_kept(struct http_direct *d, const struct address 
 	return NULL;
 }
 
-/* --- The beginning of a request. */
+/* --- Starting a request. */
 
 static uint64_t limit_of(const struct http_wire *w)
 {
@@ -115,7 +115,7 @@ static void set_call(struct http_direct *d, struct http_wire *w, const struct ht
 	w->error = 0;
 	w->reason = NULL;
 	w->late_ms = call->timeout_ms == 0 ? UINT64_MAX : now_ms + call->timeout_ms;
-	/* Where a kept connection turns out dead the time has counted from here, not from there. */
+	/* A reused connection has no connect timeout, even if it has to be reopened. */
 	w->connect_late_ms = connect_ms == 0 || w->fd >= 0 ? UINT64_MAX : now_ms + connect_ms;
 	d->due_ms = limit_of(w) < d->due_ms ? limit_of(w) : d->due_ms;
 }
@@ -127,7 +127,7 @@ struct http_exchange *http_direct_start(struct http_direct *d, const struct http
 
 	if (!http_target_of(call->url, &to))
 		return NULL;
-	/* the connection of a stream is lost with it */
+	/* A stream occupies its connection to the end, so leave the idle ones to other requests. */
 	if (call->on_body == NULL && !call->is_isolated)
 		w = reuse_kept(d, &to.address);
 	if (w == NULL)
@@ -135,7 +135,7 @@ struct http_exchange *http_direct_start(struct http_direct *d, const struct http
 	w->address = to.address;
 	set_call(d, w, call);
 	http_target_write(&to, call, &w->head);
-	assert(buf_error(&w->head) == 0); /* users of the client know their limits */
+	assert(buf_error(&w->head) == 0); /* callers keep headers within the limit */
 	http_wire_start(w);
 	if (w->is_over)
 		move(w, &d->over);
@@ -158,14 +158,14 @@ void http_direct_cancel(struct http_direct *d, struct http_exchange *x)
 	free_wire(d, wire_of(x));
 }
 
-/* --- Its end. */
+/* --- Finishing a request. */
 
 void http_direct_event(struct http_direct *d, struct http_exchange *x, uint32_t events)
 {
 	struct http_wire *w = wire_of(x);
 
 	if (w->is_kept) {
-		free_wire(d, w); /* its server has ended it */
+		free_wire(d, w); /* the server closed the idle connection */
 		return;
 	}
 	http_wire_event(w, events);
@@ -186,7 +186,7 @@ static void expire_overdue(struct http_direct *d, uint64_t now_ms)
 			d->due_ms = limit_of(w) < d->due_ms ? limit_of(w) : d->due_ms;
 			continue;
 		}
-		http_wire_event(w, EPOLLIN); /* this process may be what was slow */
+		http_wire_event(w, EPOLLIN); /* the delay may have been in this process */
 		if (!w->is_over) {
 			w->is_late = true;
 			w->error = -ETIMEDOUT;
@@ -195,7 +195,7 @@ static void expire_overdue(struct http_direct *d, uint64_t now_ms)
 	}
 }
 
-/* First the connection is put away, for the next request may begin in on_done. */
+/* Return the connection to the pool before calling on_done, which may start the next request. */
 static void report_done(struct http_direct *d, struct http_wire *w)
 {
 	bool is_answered = w->outcome == HTTP_ANSWERED;
@@ -223,7 +223,9 @@ void http_direct_report(struct http_direct *d)
 
 	if (d->due_ms != UINT64_MAX && d->due_ms <= clock_now_ms())
 		expire_overdue(d, clock_now_ms());
-	/* What ends from now on is for the next turn, or this one might have no end. */
+	/*
+	 * Requests that finish from here on wait for the next call, so that this loop terminates.
+	 */
 	over = d->over;
 	d->over = NULL;
 	if (over != NULL)
@@ -237,7 +239,7 @@ uint64_t http_direct_due_ms(const struct http_direct *d)
 	return d->over != NULL ? 0 : d->due_ms;
 }
 
-/* --- Life. */
+/* --- Setup and cleanup. */
 
 struct http_direct *http_direct_new(int epoll_fd)
 {

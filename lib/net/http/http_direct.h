@@ -1,36 +1,37 @@
 /*
- * Requests over connections of our own, to servers that are named by a number and speak no TLS:
- * nearly all requests of the tools. Private to net/http/http_client, which says what the calls
- * mean.
+ * The built-in backend of net/http/http_client, for plain HTTP to a numeric address, which covers
+ * nearly all requests of the tools. Private to http_client, whose header defines the semantics.
  */
 #ifndef NET_HTTP_HTTP_DIRECT_H
 #define NET_HTTP_HTTP_DIRECT_H
 
 #include "net/http/http_exchange.h"
 
-struct http_direct; /* the connections of a client, used and kept */
+struct http_direct; /* a client's active and idle connections */
 
-/* Descriptors are waited for in epoll_fd, with their exchange as the event's pointer. */
+/* Create the backend. Its sockets are added to epoll_fd, with the exchange as the event data. */
 struct http_direct *http_direct_new(int epoll_fd);
 
-/* Drops what is under way without a word. */
+/* Free the backend, and cancel its requests without callbacks. */
 void http_direct_free(struct http_direct *d);
 
-/* NULL: that is no URL for us. */
+/* Start a request. Return NULL if the URL needs libcurl. */
 struct http_exchange *http_direct_start(struct http_direct *d, const struct http_call *call);
 
-/* A request that cannot even begin: on_done hears it as that of any other. reason: static. */
+/*
+ * Create a request that fails with HTTP_NOT_SENT through on_done. reason must be a static string.
+ */
 struct http_exchange *http_direct_refuse(struct http_direct *d, const struct http_call *call,
 					 const char *reason);
 void http_direct_cancel(struct http_direct *d, struct http_exchange *x);
 
-/* Something has happened at the descriptor. Calls on_body alone. */
+/* Handle epoll events for an exchange. This may call on_body, but not on_done. */
 void http_direct_event(struct http_direct *d, struct http_exchange *x, uint32_t events);
 
-/* Behind all events of a turn: calls on_done of what is over. */
+/* Handle timeouts and call on_done for finished requests. Call it after each batch of events. */
 void http_direct_report(struct http_direct *d);
 
-/* When http_direct_report has something to do, whatever happens; or earlier. */
+/* Return the latest time (clock_now_ms) at which http_direct_report must be called. */
 uint64_t http_direct_due_ms(const struct http_direct *d);
 
 #endif

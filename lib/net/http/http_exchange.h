@@ -1,6 +1,6 @@
 /*
- * What a request has under way, whichever way it goes. Private to net/http/http_client and its two
- * ways, net/http/http_direct and net/http/http_curl.
+ * The state of a request that is common to both backends. Private to net/http/http_client,
+ * net/http/http_direct and net/http/http_curl.
  */
 #ifndef NET_HTTP_HTTP_EXCHANGE_H
 #define NET_HTTP_HTTP_EXCHANGE_H
@@ -10,12 +10,12 @@
 
 struct http_exchange {
 	struct http_exchange *next, **prev_next;
-	struct http_call call; /* its texts were the caller's */
-	struct buf body; /* of the answer, where on_body does not take it */
+	struct http_call call; /* url, authorization and headers are set to NULL */
+	struct buf body; /* the response body, unless on_body is set */
 	bool is_direct;
 };
 
-/* A piece of the answer; false ends the exchange. */
+/* Deliver or collect a piece of the response body. Return false to abort the request. */
 static inline bool http_exchange_add(struct http_exchange *x, struct span piece)
 {
 	if (x->call.on_body != NULL)

@@ -1,6 +1,6 @@
 /*
- * The library behind net/http/http_parse and net/http/http_response: llhttp or, where the system
- * has none, http-parser, which it replaces. Their callbacks are the same. Private to these two.
+ * A common interface to llhttp and, on systems without it, its predecessor http-parser. The two
+ * have the same callbacks. Private to net/http/http_parse and net/http/http_response.
  */
 #ifndef NET_HTTP_HTTP_LIBRARY_H
 #define NET_HTTP_HTTP_LIBRARY_H
@@ -27,16 +27,16 @@ static inline void http_library_start(http_parser *parser, bool is_response,
 #ifdef HAVE_LLHTTP
 	llhttp_init(parser, is_response ? HTTP_RESPONSE : HTTP_REQUEST, settings);
 #else
-	(void)settings; /* given with the bytes */
+	(void)settings; /* passed to http_parser_execute instead */
 	http_parser_init(parser, is_response ? HTTP_RESPONSE : HTTP_REQUEST);
 #endif
 }
 
-/* What on_message_complete returns to leave the bytes behind the message alone. */
+/* Return the value with which on_message_complete stops the parser at the end of the message. */
 static inline int http_library_pause(http_parser *parser)
 {
 #ifdef HAVE_LLHTTP
-	(void)parser; /* the value says it */
+	(void)parser; /* the return value is sufficient */
 	return HPE_PAUSED;
 #else
 	http_parser_pause(parser, 1);
@@ -45,8 +45,8 @@ static inline int http_library_pause(http_parser *parser)
 }
 
 /*
- * Gives the parser bytes, none for the end of the connection, and cuts off those that it read.
- * HTTP_PARSE_DONE where a callback made it pause.
+ * Parse *bytes, and advance it past what was consumed. An empty span signals the end of the
+ * connection. Return HTTP_PARSE_DONE if a callback paused the parser.
  */
 static inline enum http_parse_result http_library_run(http_parser *parser,
 						      const http_parser_settings *settings,
@@ -57,7 +57,7 @@ static inline enum http_parse_result http_library_run(http_parser *parser,
 					       : llhttp_execute(parser, bytes->data, bytes->len);
 	size_t used = bytes->len;
 
-	(void)settings; /* given at the start */
+	(void)settings; /* passed to llhttp_init instead */
 	if (error != HPE_OK && used > 0)
 		used = (size_t)(llhttp_get_error_pos(parser) - bytes->data);
 #else

@@ -1,6 +1,6 @@
 /*
- * All descriptors of the client wait in one epoll descriptor, which the loop watches like a socket.
- * When something is due by time is asked before each sleep: any callback may have started a call.
+ * The loop polls the client's epoll descriptor. The timer is updated before each sleep, because any
+ * callback may have started a request.
  */
 #include "net/http/http_loop.h"
 
@@ -21,7 +21,7 @@ static void run(void *arg)
 {
 	const struct http_loop *l = arg;
 
-	(void)http_client_run(l->client, 0); /* it does not wait, so nothing can fail */
+	(void)http_client_run(l->client, 0); /* cannot fail without a wait */
 }
 
 static void on_event(void *arg, unsigned events)

@@ -1,6 +1,6 @@
 /*
- * The client of net/http/http_client on net/loop, for daemons that probe addresses and call
- * webhooks. It is in a file of its own, so that short tools do not load libuv.
+ * Runs net/http/http_client on net/loop, for daemons that probe URLs and call webhooks. It is a
+ * separate module so that short-lived tools need not load libuv.
  *
  *	http_loop_open(&http, loop, &err);
  *	http_client_start(http_loop_client(http),
@@ -16,14 +16,19 @@
 
 struct http_loop;
 
-/* One serves all calls of a loop: it uses one of the LOOP_HOOKS_MAX hooks. */
+/*
+ * Create the client of a loop, using one of its LOOP_HOOKS_MAX hooks. Return 0 or a negative errno.
+ */
 int http_loop_open(struct http_loop **out, struct loop *loop, struct err *err)
 	__attribute__((warn_unused_result));
 
-/* Drops what is under way without a word. Not for use in on_done and on_body; NULL is fine. */
+/*
+ * Free the client, and cancel its requests without callbacks. Do not call it from on_done or
+ * on_body. Accepts NULL.
+ */
 void http_loop_free(struct http_loop *l);
 
-/* Where calls are started and cancelled; the loop runs it, so http_client_run is not for it. */
+/* Return the client, for starting and cancelling requests. Do not call http_client_run on it. */
 struct http_client *http_loop_client(const struct http_loop *l);
 
 #endif

@@ -1,6 +1,6 @@
 /*
- * The library's parser behind places instead of pointers: a request that comes in
- * one read is never copied, one that comes in pieces lies in the caller's buffer, which may move.
+ * Wraps the parser library and records offsets instead of pointers. A request that arrives in one
+ * read is never copied, and one that arrives in pieces can live in a buffer that moves.
  */
 #include "net/http/http_parse.h"
 
@@ -19,7 +19,7 @@ static http_parser *parser_of(struct http_parse *p)
 	return (http_parser *)(void *)p->parser;
 }
 
-/* Pieces of one thing lie behind each other: only frames of a chunked body come between. */
+/* Extend a part by the next fragment. Fragments are contiguous, except in a chunked body. */
 static void extend(struct http_parse *p, struct http_part *part, const char *at, size_t size)
 {
 	uint32_t from = (uint32_t)(at - p->data);
@@ -42,7 +42,7 @@ static bool is_named(struct span name, const char *wanted)
 	return name.len == strlen(wanted) && strncasecmp(name.data, wanted, name.len) == 0;
 }
 
-/* Digits and a unit: H M S m u n. What is no time is none. */
+/* Parse a Grpc-Timeout value (digits and one of H M S m u n) into milliseconds; 0 if invalid. */
 static uint64_t read_timeout(struct span text)
 {
 	static const struct {
@@ -53,7 +53,7 @@ static uint64_t read_timeout(struct span text)
 	struct span digits = { .data = text.data, .len = text.len - (text.len > 0) };
 	uint64_t count;
 
-	/* Eight digits are all that gRPC allows, so no product is too large. */
+	/* gRPC allows at most eight digits, so the product cannot overflow. */
 	if (num_parse(digits, 0, 99999999, &count) < 0)
 		return 0;
 	for (size_t i = 0; i < sizeof(units) / sizeof(units[0]); i++)
@@ -62,7 +62,7 @@ static uint64_t read_timeout(struct span text)
 	return 0;
 }
 
-/* A whole header: its name and value lie in the request. */
+/* Process a complete header. */
 static void end_header(struct http_parse *p)
 {
 	struct span name = http_parse_span(p->data, p->name);
@@ -89,7 +89,7 @@ static int on_name(http_parser *parser, const char *at, size_t size)
 	struct http_parse *p = parser->data;
 
 	if (p->has_head)
-		return 0; /* a trailer: nobody asks for one */
+		return 0; /* trailers are ignored */
 	if (p->is_value)
 		end_header(p);
 	extend(p, &p->name, at, size);
@@ -107,7 +107,9 @@ static int on_value(http_parser *parser, const char *at, size_t size)
 	return 0;
 }
 
-/* The path of "/path?query", and of "http://host/path?query", which a proxy may be sent. */
+/*
+ * Extract the path and the query from "/path?query" or the absolute form "http://host/path?query".
+ */
 static void cut_url(struct http_parse *p)
 {
 	struct span url = http_parse_span(p->data, p->url), rest = url;
@@ -135,7 +137,7 @@ static int on_head(http_parser *parser)
 		end_header(p);
 	cut_url(p);
 	p->has_head = true;
-	parser->upgrade = 0; /* to other protocols: not asked for any more, and not answered */
+	parser->upgrade = 0; /* protocol upgrades are ignored */
 	if (parser->method == HTTP_CONNECT)
 		p->status = 400;
 	if (parser->content_length != UINT64_MAX && parser->content_length > LIMIT_HTTP_BODY_BYTES)
@@ -146,7 +148,7 @@ static int on_head(http_parser *parser)
 static int on_body(http_parser *parser, const char *at, size_t size)
 {
 	struct http_parse *p = parser->data;
-	/* Where the parser is lies behind all that it has read: closing gaps is safe. */
+	/* Only bytes that the parser has already passed are overwritten, so compacting is safe. */
 	char *data = (char *)(uintptr_t)p->data;
 
 	if (p->body.size == 0)
@@ -183,7 +185,7 @@ void http_parse_start(struct http_parse *p)
 	http_library_start(parser_of(p), false, &settings);
 }
 
-/* The method is the first word, whatever blank lines came before. */
+/* Locate the method, which is the first word after any empty lines. */
 static void find_method(struct http_parse *p)
 {
 	while (p->data[p->method.from] == '\r' || p->data[p->method.from] == '\n')
@@ -198,7 +200,7 @@ enum http_parse_result http_parse(struct http_parse *p, char *data, size_t *size
 	enum http_parse_result result;
 
 	if (new_bytes.len == 0)
-		return HTTP_PARSE_MORE; /* the parser would take it for the end of the connection */
+		return HTTP_PARSE_MORE; /* empty input would signal the end of the connection */
 	parser->data = p;
 	p->data = data;
 	result = http_library_run(parser, &settings, &new_bytes);

@@ -1,5 +1,5 @@
 /*
- * The library's parser tells the body from its frames.
+ * The parser library removes the framing from the body.
  */
 #include "net/http/http_response.h"
 
@@ -22,7 +22,7 @@ static int on_head(http_parser *parser)
 	struct http_response *r = parser->data;
 
 	if (parser->status_code == HTTP_STATUS_SWITCHING_PROTOCOLS)
-		return -1; /* nobody has asked for another one */
+		return -1; /* no upgrade was requested */
 	if (parser->status_code >= HTTP_STATUS_OK)
 		r->status = parser->status_code;
 	return 0;
@@ -40,7 +40,7 @@ static int on_end(http_parser *parser)
 	struct http_response *r = parser->data;
 
 	if (r->status == 0)
-		return 0; /* the answer is still to come */
+		return 0; /* an interim response */
 	r->is_kept = http_should_keep_alive(parser) != 0;
 	return http_library_pause(parser);
 }

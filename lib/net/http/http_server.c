@@ -1,7 +1,8 @@
 /*
- * Listeners, the list of connections, and what handlers call. A connection that closes may still be
- * in use further up the stack, so its memory goes at the end of the turn; at the same point those
- * go on whose next request had already arrived when the one before was answered.
+ * Listening, connection management and responses.
+ *
+ * A closed connection may still be in use further up the stack, so it is freed at the end of the
+ * loop iteration. Pipelined requests are resumed at the same point.
  *
  * The header and the body of a response are gathered into one write.
  */
@@ -25,7 +26,7 @@
 
 enum {
 	SWEEP_MS = 1000,
-	IDLE_MS = 1000, /* behind an answer */
+	IDLE_MS = 1000, /* time after a response before a connection may be evicted as idle */
 	HEAD_BYTES_MAX = 4096,
 };
 
@@ -33,8 +34,8 @@ struct http_server {
 	struct http_owner owner;
 	struct http_server_config config;
 	struct listener *listener;
-	struct http_connection *alive, *closed; /* lists */
-	struct http_connection *oldest, *newest; /* at rest, or with a request that is not whole */
+	struct http_connection *alive, *closed; /* linked lists */
+	struct http_connection *oldest, *newest; /* idle, or with an incomplete request */
 	struct http_budget budget;
 	size_t alive_count;
 	bool has_waiting;
@@ -43,7 +44,7 @@ struct http_server {
 
 static struct http_server *server_of(const struct http_connection *c)
 {
-	return (struct http_server *)c->owner; /* its first member */
+	return (struct http_server *)c->owner; /* owner is the first member */
 }
 
 size_t http_server_connections(const struct http_server *server)
@@ -60,7 +61,7 @@ size_t http_server_waiting(const struct http_server *server)
 	return count;
 }
 
-/* The entry of the configuration that allows it, or NULL. */
+/* Return the configured entry that allows this origin, or NULL. */
 static const char *allowed_origin(const struct http_server *s, struct span origin)
 {
 	const struct opt_texts *origins = s->config.origins;
@@ -94,7 +95,7 @@ static void on_request(struct http_connection *c, struct span origin)
 		config->handler(config->arg, &c->request);
 }
 
-/* --- Who gives way */
+/* --- Idle list and memory budget */
 
 static void on_busy(struct http_connection *c)
 {
@@ -120,7 +121,7 @@ static void on_idle(struct http_connection *c)
 	c->is_listed = true;
 }
 
-/* Of those that hold something: who has the least time left, for its client is the slowest. */
+/* Return the connection with the earliest deadline among those that hold memory of this kind. */
 static struct http_connection *slowest(const struct http_server *s, enum http_held kind,
 				       const struct http_source *source)
 {
@@ -150,7 +151,7 @@ static void hold(struct http_connection *c, enum http_held kind, uint64_t bytes)
 		bool is_source_limit = http_source_is_over(c->source, kind);
 		struct http_connection *ends = slowest(s, kind, is_source_limit ? c->source : NULL);
 
-		assert(ends != NULL); /* the sum is that of all connections */
+		assert(ends != NULL); /* the total is the sum over all connections */
 		http_budget_hold(&s->budget, ends->source, kind, &ends->held[kind], 0);
 		ends->is_broken = true;
 		on_unfinished(ends);
@@ -167,7 +168,7 @@ static void on_held(struct http_connection *c, uint64_t request_bytes, uint64_t 
 		hold(c, HTTP_ANSWERS, answer_bytes);
 }
 
-/* --- The list */
+/* --- Closing connections */
 
 static void on_closed(struct http_connection *c)
 {
@@ -217,7 +218,7 @@ static void on_later(void *arg)
 	release_closed(s);
 }
 
-/* Handlers may take all the time they like. */
+/* Return whether the client has timed out. Handlers have no time limit. */
 static bool is_overdue(struct http_connection *c, uint64_t now_ms)
 {
 	const struct http_server_config *config = &server_of(c)->config;
@@ -246,18 +247,18 @@ static void on_sweep(void *arg)
 
 /* --- Listening */
 
-/* One connection too many: it is told, and gone. */
+/* Send status 503 and close the socket. */
 static void reject_connection(int fd)
 {
 	static const char text[] = "HTTP/1.1 503 Service Unavailable\r\nConnection: close\r\n"
 				   "Content-Length: 0\r\n\r\n";
 	struct iovec part = { (char *)(uintptr_t)text, sizeof(text) - 1 };
 
-	(void)socket_write(fd, &part, 1); /* a courtesy */
+	(void)socket_write(fd, &part, 1); /* best effort */
 	(void)fd_close(fd);
 }
 
-/* One between two requests that follow each other is at work. */
+/* A connection in a short pause between two requests does not count as idle. */
 static bool is_idle(const struct http_connection *c)
 {
 	return !c->is_used || loop_now_ms(c->owner->loop) - c->since_ms >= IDLE_MS;
@@ -306,8 +307,9 @@ static void report_full(const struct http_server *s, const struct http_connectio
 }
 
 /*
- * Who has been without a request for the longest time gives way to who comes, where there is no
- * room for both, or where one address has taken its share. Who waits for a lock has a request.
+ * Evict a connection if the total limit or the newcomer's per-address limit is reached (see
+ * connections_max). Return false if none can be evicted. An authenticated client that is waiting
+ * for a response, such as for a lock, is never evicted.
  */
 static bool make_room(struct http_server *s, const struct http_connection *newcomer)
 {
@@ -387,7 +389,7 @@ void http_server_drain(struct http_server *server)
 	}
 }
 
-/* Half of the descriptors that this process may have stay for others: the log ends without one. */
+/* Leave half of the descriptors for other uses: a daemon that cannot open its log must exit. */
 uint32_t http_default_connections_max(void)
 {
 	struct rlimit files;
@@ -440,7 +442,7 @@ void http_server_free(struct http_server *server)
 
 /* --- Responses */
 
-/* The reason behind the number; clients go by the number. */
+/* Return the reason phrase, which is only informative. */
 static const char *reason_of(unsigned status)
 {
 	static const struct {
@@ -480,7 +482,7 @@ static void add_number(struct buf *b, uint64_t value)
 	buf_add(b, span_of(digits, num_put(value, digits)));
 }
 
-/* The status line, and the headers that all answers have. */
+/* Format the status line and the headers common to all responses. */
 static struct buf *start_head(struct http_connection *c, unsigned status, const char *content_type)
 {
 	struct buf *b = &c->owner->head;
@@ -514,7 +516,7 @@ static struct iovec part_of(struct span bytes)
 	return (struct iovec){ (char *)(uintptr_t)bytes.data, bytes.len };
 }
 
-/* All that stands before a body of that size. */
+/* Format the complete header section for a body of this size. */
 static struct span reply_head(struct http_connection *c, unsigned status, const char *content_type,
 			      size_t size)
 {
@@ -526,7 +528,7 @@ static struct span reply_head(struct http_connection *c, unsigned status, const 
 		buf_add_str(head, "\r\n");
 	}
 	buf_add_str(head, "\r\n");
-	assert(buf_error(head) == 0); /* headers are the program's own */
+	assert(buf_error(head) == 0); /* headers come from the program, not the client */
 	return buf_span(head);
 }
 
@@ -571,7 +573,7 @@ void http_stream_start(struct http_request *request, const char *content_type)
 	struct buf *head;
 
 	assert(c->state == HTTP_HANDLING);
-	c->is_last = c->is_last || c->is_bare; /* without chunks the end of all is the end */
+	c->is_last = c->is_last || c->is_bare; /* without chunks, closing ends the body */
 	head = start_head(c, 200, content_type);
 	buf_add_str(head, c->is_bare ? "\r\n" : "Transfer-Encoding: chunked\r\n\r\n");
 	assert(buf_error(head) == 0);
@@ -587,7 +589,7 @@ int http_stream_send(struct http_request *request, struct span chunk)
 	struct iovec parts[3];
 
 	assert(c->state == HTTP_STREAMING);
-	assert(chunk.len > 0); /* an empty one would be the last */
+	assert(chunk.len > 0); /* an empty chunk would end the stream */
 	if (chunk.len > LIMIT_HTTP_QUEUE_BYTES - http_stream_queued_bytes(request))
 		return -EMSGSIZE;
 	if (c->is_head)

@@ -1,8 +1,8 @@
 /*
- * A server of HTTP/1.1 on the loop, for answers that may take their time.
+ * An HTTP/1.1 server on the event loop, whose handlers may respond asynchronously.
  *
  *	server = http_server_new(&(struct http_server_config){ .loop = loop, .handler = ask });
- *	r = http_server_listen(server, &address, &bound);
+ *	r = http_server_listen(server, &list, &bound, &err);
  *
  *	static void ask(void *arg, struct http_request *request)
  *	{
@@ -12,10 +12,11 @@
  *	...any time later...
  *	http_reply(request, 200, "application/json", body);       // request ends here
  *
- * A connection has one request at a time; those that a client sends ahead wait. The request belongs
- * to the server: it lives from the call of the handler until it is answered, or until on_gone has
- * told that the client hung up, or until http_drop. One read and one write a request; a connection
- * at rest keeps no buffer. TCP's half-closed connections count as hung up.
+ * A connection handles one request at a time; pipelined requests wait. The server owns the request,
+ * which is valid from the call of the handler until the response is complete, on_gone reports a
+ * disconnect, or http_drop is called. A half-closed TCP connection counts as disconnected.
+ *
+ * A typical request costs one read and one write, and an idle connection holds no buffer.
  */
 #ifndef NET_HTTP_HTTP_SERVER_H
 #define NET_HTTP_HTTP_SERVER_H
@@ -38,7 +39,7 @@ struct http_request;
 typedef void http_handler(void *arg, struct http_request *request);
 typedef void http_gone_fn(struct http_request *request);
 
-/* No connection can be taken for now: a negative errno, once until one is. */
+/* Accepting failed with this negative errno. Reported once until a connection is accepted again. */
 typedef void http_warning_fn(void *arg, int error);
 
 /*
@@ -48,16 +49,18 @@ typedef void http_warning_fn(void *arg, int error);
 typedef void http_full_fn(void *arg, const struct address *address, bool is_evicted);
 
 struct http_request {
-	/* Views that are valid while the handler runs. Whatever the method, the body is whole. */
+	/* Views that are valid only while the handler runs. The body is always complete. */
 	struct span method, path, query, authorization, idempotency_key, body;
-	uint64_t timeout_ms; /* what the client allows (Grpc-Timeout); 0: nothing said */
+	uint64_t timeout_ms; /* the client's timeout (Grpc-Timeout); 0: none */
 	bool requires_leader; /* the client sent the gRPC metadata "hasleader: true" */
-	/* For the handler, before it answers: */
-	const char *headers; /* more lines of the answer, each with its "\r\n"; NULL: none */
+	/* The handler may set these before it responds: */
+	const char *headers; /* extra response headers, each ending in "\r\n"; or NULL */
 	bool is_anonymous; /* the client has not authenticated: see connections_max */
 	void *user;
-	http_gone_fn *on_gone; /* the client hung up: do not answer; never inside a call of yours */
-	http_gone_fn *on_drained; /* nothing of a stream waits any more; the same. May be NULL */
+	/* The client disconnected: do not respond. Never runs inside a call from the handler. */
+	http_gone_fn *on_gone;
+	/* A stream's queue has drained. Never runs inside a call from the handler. May be NULL. */
+	http_gone_fn *on_drained;
 	struct http_connection *connection; /* private */
 	uint64_t kept_bytes; /* private */
 };
@@ -65,16 +68,17 @@ struct http_request {
 struct http_server_config {
 	struct loop *loop;
 	http_handler *handler;
-	http_handler *on_too_large; /* answers instead where a body is; NULL: status 413 */
-	void *arg; /* of both */
+	http_handler *on_too_large; /* responds to an oversized body; NULL: status 413 */
+	void *arg; /* passed to both handlers */
 	http_warning_fn *on_warning; /* may be NULL */
 	void *warning_arg;
 	http_full_fn *on_full; /* may be NULL */
 	void *full_arg;
-	void (*forget_peer)(void *peer); /* of http_server_adopt; may be NULL */
+	void (*forget_peer)(void *peer); /* frees a peer of http_server_adopt; may be NULL */
 	/*
-	 * Websites whose pages may ask, such as "http://localhost:3000"; "*" is all. Others get
-	 * status 403: what a browser has open must not use a server that its user can reach.
+	 * Allowed values of the Origin header, such as "http://localhost:3000"; "*" allows all.
+	 * Other origins get status 403, so that a web page cannot use its visitor's access to the
+	 * server.
 	 */
 	const struct opt_texts *origins; /* NULL: none */
 	/*
@@ -84,84 +88,90 @@ struct http_server_config {
 	 * it gets status 503. 0: http_default_connections_max.
 	 */
 	uint32_t connections_max;
-	uint64_t idle_ms; /* a connection at rest is closed after this; 0: an hour */
-	uint64_t stall_ms; /* how far a request or answer may be behind 8 KB a second; 0: 30 s */
+	uint64_t idle_ms; /* timeout for idle connections; 0: one hour */
+	uint64_t stall_ms; /* how far a transfer may lag behind 8 KB/s; 0: 30 s */
 };
 
 /* Return half of the file descriptor limit, but at most LIMIT_HTTP_CONNECTIONS. */
 uint32_t http_default_connections_max(void);
 
+/* Create a server with no addresses. config is copied, but config->origins is borrowed. */
 struct http_server *http_server_new(const struct http_server_config *config);
 
-/* Everything ends at once; on_gone is called for what was not answered. NULL is fine. */
+/*
+ * Close all connections, call on_gone for unanswered requests, and free the server. Accepts NULL.
+ */
 void http_server_free(struct http_server *server);
 
-/* As listener_add does; until http_server_drain. */
+/* Listen on the addresses, as listener_add does. Do not call it after http_server_drain. */
 int http_server_listen(struct http_server *server, const struct address_list *list,
 		       struct address_list *bound_out, struct err *err)
 	__attribute__((warn_unused_result));
 
 /*
- * Serves a connection that somebody else has accepted; the descriptor is the server's. from is
- * NULL where it is this host, and the peer what is known of it, for http_peer_of.
+ * Serve a connection that was accepted elsewhere, and take ownership of fd. from is NULL for a
+ * local client. peer is returned by http_peer_of, and finally passed to forget_peer.
  */
 void http_server_adopt(struct http_server *server, int fd, const struct address *from, void *peer);
 
 /*
- * Takes no new connections, closes those at rest, and the others after their answer. Streams are
- * ended by who feeds them.
+ * Stop accepting, close the idle connections, and close the others after their current response.
+ * The application must end its streams itself.
  */
 void http_server_drain(struct http_server *server);
 
-/* Connections that are open, and those of them whose request waits for its answer. */
+/* Return the number of open connections, or of those whose response is pending or queued. */
 size_t http_server_connections(const struct http_server *server);
 size_t http_server_waiting(const struct http_server *server);
 
-/* Of http_server_adopt, or NULL. */
+/* Return the peer that was passed to http_server_adopt, or NULL. */
 void *http_peer_of(const struct http_request *request);
 
 /* Return the address of the client, valid as long as the request, or NULL if it is unknown. */
 const struct address *http_peer_address(const struct http_request *request);
 
-/* Whether it came from this host; asks the system. */
+/* Return whether the client is on this host. This makes system calls. */
 bool http_is_local_peer(const struct http_request *request);
 
-/* Where its client has found this host; false if that is gone. */
+/* Store the local address to which the client connected. Return false on failure. */
 bool http_own_address(const struct http_request *request, struct address *out);
 
-/* Answers; head and body leave in one write. The content type is NULL where there is no body. */
+/*
+ * Send a response and end the request. content_type may be NULL if there is no body. A body larger
+ * than LIMIT_HTTP_REPLY_BYTES is replaced by status 500.
+ */
 void http_reply(struct http_request *request, unsigned status, const char *content_type,
 		struct span body);
 
 /*
- * The same for a body that may be large: what the client does not take at once is not copied, for
- * the connection may take the buffer's memory over.
+ * Like http_reply, but avoid copying a large body: the connection may take over the buffer's
+ * memory. The caller still releases the buffer.
  */
 void http_reply_buf(struct http_request *request, unsigned status, const char *content_type,
 		    struct buf *body);
 
-/* An answer of many pieces: the head (status 200) now, then chunks. */
+/* Start a streaming response, with status 200. */
 void http_stream_start(struct http_request *request, const char *content_type);
 
 /*
- * Exactly one HTTP chunk, in one write where the client reads. 0, or -EMSGSIZE where it would have
- * to wait behind more than LIMIT_HTTP_QUEUE_BYTES: then nothing was added.
+ * Send a nonempty piece as exactly one HTTP chunk. Return 0, or -EMSGSIZE without sending anything
+ * if the queue would exceed LIMIT_HTTP_QUEUE_BYTES.
  */
 int http_stream_send(struct http_request *request, struct span chunk);
 
-/* The last chunk; the request ends here. */
+/* Finish a streaming response and end the request. */
 void http_stream_end(struct http_request *request);
 
-/* Bytes that the client has not taken yet. */
+/* Return the number of bytes queued for the client. */
 size_t http_stream_queued_bytes(const struct http_request *request);
 
 /*
- * How much memory is kept for the rest of the answer until it ends. It counts as an answer that the
- * client has not taken: where all of them are too large, the slowest client is given up.
+ * Declare how much memory the handler holds until this response ends. It counts as unsent output;
+ * when the budget for that is exceeded, the slowest client is disconnected.
  */
 void http_keep(struct http_request *request, uint64_t bytes);
 
-/* Closes the connection without another word; on_gone is not called. The request ends here. */
+/* Close the connection without a response and end the request. on_gone is not called. */
 void http_drop(struct http_request *request);
 
 #endif

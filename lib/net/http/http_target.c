@@ -1,5 +1,5 @@
 /*
- * What is not understood here is left to libcurl, which knows what to do or to say.
+ * Any URL that is not understood here is left to libcurl, which handles it or reports the error.
  */
 #include "net/http/http_target.h"
 

@@ -1,5 +1,5 @@
 /*
- * Where a request goes that needs no libcurl, and the head that it has: private to
+ * Parses the URLs that need no libcurl, and formats their request headers. Private to
  * net/http/http_direct.
  */
 #ifndef NET_HTTP_HTTP_TARGET_H
@@ -11,12 +11,16 @@
 
 struct http_target {
 	struct address address;
-	struct span host, path; /* parts of the URL */
+	struct span host, path; /* views of the URL */
 };
 
-/* "http://127.0.0.1:2379/path"; false for servers with names, and for all that is odd. */
+/*
+ * Parse a URL such as "http://127.0.0.1:2379/path". Return false for a host name, another scheme,
+ * or anything unusual.
+ */
 bool http_target_of(const char *url, struct http_target *out);
 
+/* Replace the contents of head with the request line and the headers. */
 void http_target_write(const struct http_target *to, const struct http_call *call,
 		       struct buf *head);
 

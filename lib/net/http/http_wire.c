@@ -1,9 +1,9 @@
 /*
- * The request is sent as soon as the connection is asked for: within a host it is there at once,
- * elsewhere the kernel says when.
+ * The request is written directly after connect(2): on the same host that succeeds immediately, and
+ * otherwise epoll reports when to continue.
  *
- * A kept connection may end while a request is on its way. What has not left, or may arrive twice,
- * goes over a new one, once.
+ * A reused connection may close during a request. If nothing was sent or the request is repeatable,
+ * it is sent once more on a new connection.
  */
 #include "net/http/http_wire.h"
 
@@ -31,7 +31,7 @@ static void fail(struct http_wire *w, int error)
 	w->is_over = true;
 }
 
-/* --- The way out. */
+/* --- Sending. */
 
 static void send_some(struct http_wire *w)
 {
@@ -48,7 +48,7 @@ static void send_some(struct http_wire *w)
 		w->sent += (size_t)n;
 		w->outcome = HTTP_UNKNOWN;
 	} else if (n != -EAGAIN) {
-		w->error = (int)n; /* it may still have an answer for us, to what was sent */
+		w->error = (int)n; /* a response to the part already sent may still arrive */
 	}
 }
 
@@ -83,9 +83,9 @@ void http_wire_start(struct http_wire *w)
 		send_request(w);
 }
 
-/* --- The way back. */
+/* --- Receiving. */
 
-/* The connection has ended, and the answer has not. */
+/* Handle a connection that closed before the response was complete. */
 static void on_disconnect(struct http_wire *w, int error)
 {
 	if (!w->is_used || w->has_received || (w->sent > 0 && !w->x.call.is_repeatable)) {
@@ -124,7 +124,7 @@ static void read_answer(struct http_wire *w)
 	if (result == HTTP_PARSE_DONE) {
 		w->outcome = HTTP_ANSWERED;
 		w->is_over = true;
-		/* Who says more than was asked, or too early, is not asked again. */
+		/* Do not reuse the connection after extra data or a premature response. */
 		w->response.is_kept = w->response.is_kept && rest.len == 0 && w->sent == size_of(w);
 	} else if (n <= 0) {
 		on_disconnect(w, (int)n);
@@ -143,9 +143,9 @@ void http_wire_event(struct http_wire *w, uint32_t events)
 		read_answer(w);
 }
 
-/* --- Before and after. */
+/* --- Between requests. */
 
-/* One that speaks unasked is not understood either. */
+/* Unsolicited data also makes the connection unusable. */
 bool http_wire_is_alive(const struct http_wire *w)
 {
 	char byte;
@@ -153,13 +153,13 @@ bool http_wire_is_alive(const struct http_wire *w)
 	return socket_read(w->fd, &byte, 1) == -EAGAIN;
 }
 
-/* A child that was forked may still have it open, so epoll does not forget it by itself. */
+/* Remove the socket from epoll explicitly, because a forked child may still hold it open. */
 void http_wire_close(struct http_wire *w)
 {
 	if (w->events != 0)
-		(void)epoll_ctl(w->epoll_fd, EPOLL_CTL_DEL, w->fd, NULL); /* it is there */
+		(void)epoll_ctl(w->epoll_fd, EPOLL_CTL_DEL, w->fd, NULL); /* cannot fail */
 	if (w->fd >= 0)
-		(void)fd_close(w->fd); /* all that came was read, or is not wanted */
+		(void)fd_close(w->fd); /* unread data is discarded */
 	w->fd = -1;
 	w->events = 0;
 }

@@ -1,6 +1,6 @@
 /*
- * A connection of our own to a server of HTTP, which has one request at a time. Private to
- * net/http/http_direct, which knows them all and what time it is.
+ * One connection to an HTTP server, which carries one request at a time. Private to
+ * net/http/http_direct, which manages the connection pool and the timeouts.
  */
 #ifndef NET_HTTP_HTTP_WIRE_H
 #define NET_HTTP_HTTP_WIRE_H
@@ -10,36 +10,36 @@
 #include "net/http/http_response.h"
 
 struct http_wire {
-	struct http_exchange x; /* the first member: one is the other */
+	struct http_exchange x; /* must be first: the two are cast to each other */
 	struct address address;
-	int epoll_fd, fd; /* fd: -1 where there is no connection */
-	uint32_t events; /* that are waited for; 0: not yet */
-	bool is_used; /* for a request before this one */
-	/* of the request */
+	int epoll_fd, fd; /* fd is -1 while disconnected */
+	uint32_t events; /* registered epoll events; 0: not registered */
+	bool is_used; /* it has carried an earlier request */
+	/* the current request */
 	struct buf head;
-	size_t sent; /* bytes of head and body */
-	bool has_received; /* something has come back */
+	size_t sent; /* bytes of the headers and body sent so far */
+	bool has_received; /* part of a response has arrived */
 	bool is_over;
-	enum http_outcome outcome; /* as things are */
+	enum http_outcome outcome; /* the outcome if the request ended now */
 	struct http_response response;
-	int error; /* the first that the connection has met */
-	const char *reason; /* what else has ended it */
-	/* net/http/http_direct's */
+	int error; /* the first socket error, as a negative errno */
+	const char *reason; /* message for any other failure, or NULL */
+	/* used by net/http/http_direct */
 	uint64_t late_ms, connect_late_ms;
 	bool is_late, is_kept;
 };
 
-/* Sends what can be sent at once of the request, over a new connection where there is none. */
+/* Connect if necessary, and send as much of the request as possible without blocking. */
 void http_wire_start(struct http_wire *w);
 
-/* Goes on when something has happened. Calls on_body alone. */
+/* Handle epoll events. This may call on_body, but not on_done. */
 void http_wire_event(struct http_wire *w, uint32_t events);
 
-/* Whether it can be used again: its server may have ended it. */
+/* Return whether an idle connection can be reused; the server may have closed it. */
 bool http_wire_is_alive(const struct http_wire *w);
 void http_wire_close(struct http_wire *w);
 
-/* Why there is no answer, for people. err has room for the text. */
+/* Return the error message of a failed request. err provides storage for the text. */
 const char *http_wire_reason(const struct http_wire *w, struct err *err);
 
 #endif

@@ -1,5 +1,5 @@
 /*
- * The check covers the number of the frame, its head and its payload.
+ * The check value covers the frame's sequence number, header and payload.
  */
 #include "net/peer/frame.h"
 
@@ -22,7 +22,7 @@ static size_t check_size(const struct frame_auth *auth)
 	return auth->hmac == NULL ? CRC_BYTES : MAC_BYTES;
 }
 
-/* The check of a frame, whose head is the first part. */
+/* Compute the check value of the next frame, and advance the sequence number. */
 static void compute_check(struct frame_auth *auth, struct span head, const struct span *parts,
 			  size_t count, uint8_t check[static HMAC_BYTES])
 {
@@ -119,7 +119,7 @@ int frame_hello_decode(struct frame_hello *out, struct span bytes)
 		wire_fail(&w);
 	hello.version = wire_u16(&w);
 	if (wire_error(&w) == 0 && hello.version != FRAME_VERSION) {
-		*out = hello; /* what follows is for others to know */
+		*out = hello; /* the rest has an unknown format */
 		return 0;
 	}
 	hello.cluster = wire_u64(&w);

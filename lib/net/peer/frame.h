@@ -1,7 +1,10 @@
 /*
- * Frames between members: a length, a type, the payload, and a check over all of it and over how
- * many frames came before. With a key the check is half an HMAC-SHA256, and nothing can be forged,
- * left out, repeated or put in another order; without one it is a CRC-32C against accidents.
+ * The framing between cluster members. A frame consists of a length, a type, the payload, and a
+ * check value that also covers the frame's sequence number.
+ *
+ * With a key, the check value is HMAC-SHA256 truncated to 16 bytes, so frames cannot be forged,
+ * dropped, replayed or reordered undetected. Without a key it is a CRC-32C, which detects only
+ * accidental corruption.
  *
  *	frame_write(&to, &out, type, parts, count);
  *	while ((result = frame_read(&from, bytes, &frame)) == FRAME_COMPLETE) {
@@ -9,8 +12,8 @@
  *		bytes = span_from(bytes, frame.size);
  *	}
  *
- * A session starts with a hello of both sides, not sealed by a key: who one is, whom one wants, and
- * bytes that never come again. The keys of the session are made of both hellos.
+ * Each side starts a session with an unauthenticated hello that contains its own ID, the expected
+ * peer's ID and a nonce. The session keys are derived from the shared key and both hellos.
  */
 #ifndef NET_PEER_FRAME_H
 #define NET_PEER_FRAME_H
@@ -24,41 +27,45 @@
 
 enum {
 	FRAME_HELLO = 1,
-	FRAME_READY = 2, /* proves the key; nothing else comes before it */
-	FRAME_PING = 3, /* with a time that FRAME_PONG says back, or with nothing */
-	FRAME_LOST = 4, /* the other side is not the member that was known: net/peer/peer */
-	FRAME_RECORDED = 5, /* this side has stored the incarnation of the other */
-	FRAME_BEGIN = 6, /* and takes part: what its users say may follow */
+	FRAME_READY = 2, /* first frame after the hello; proves knowledge of the key */
+	FRAME_PING = 3, /* empty, or with a timestamp that FRAME_PONG echoes */
+	FRAME_LOST = 4, /* the recipient's incarnation differs from the recorded one */
+	FRAME_RECORDED = 5, /* the sender has stored the recipient's incarnation */
+	FRAME_BEGIN = 6, /* the sender is participating; application frames may follow */
 	FRAME_PONG = 7,
-	FRAME_MOVING = 8, /* part of a large frame has come */
-	FRAME_OWN = 16, /* types from here on belong to the users of sessions */
+	FRAME_MOVING = 8, /* part of a large frame has been received */
+	FRAME_OWN = 16, /* this and higher types belong to the application */
 	FRAME_VERSION = 3,
 	FRAME_PROTOCOL_BYTES = 16,
 	FRAME_HELLO_BYTES_MAX = 128,
 };
 
-/* One direction of a session. Zeroed: no key, first frame. */
+/* The state of one direction of a session. Zero means no key, at the first frame. */
 struct frame_auth {
 	struct hmac *hmac; /* NULL: no key */
-	uint64_t number; /* of the next frame */
+	uint64_t number; /* sequence number of the next frame */
 };
 
 struct frame {
 	uint8_t type;
-	struct span payload; /* a view of the bytes */
-	size_t size; /* of the frame in the stream */
+	struct span payload; /* a view of the input */
+	size_t size; /* length of the whole frame */
 };
 
 enum frame_result {
-	FRAME_MORE, /* the frame is not whole yet */
+	FRAME_MORE, /* the frame is incomplete */
 	FRAME_COMPLETE,
-	FRAME_BAD, /* nothing behind it can be trusted */
+	FRAME_BAD, /* corrupt or forged; the rest of the stream cannot be trusted */
 };
 
-/* Appends a frame; the buffer tells where it has no room. */
+/*
+ * Append a frame whose payload is the concatenated parts, at most LIMIT_FRAME_BYTES in total.
+ * buf_error reports an overflow of `out`.
+ */
 void frame_write(struct frame_auth *auth, struct buf *out, uint8_t type, const struct span *parts,
 		 size_t count);
 
+/* Parse and verify the first frame in bytes. *out is set only for FRAME_COMPLETE. */
 enum frame_result frame_read(struct frame_auth *auth, struct span bytes, struct frame *out);
 
 struct frame_hello {
@@ -66,23 +73,25 @@ struct frame_hello {
 	uint64_t cluster, from, to;
 	bool has_key;
 	char protocol[FRAME_PROTOCOL_BYTES + 1];
-	uint64_t boot, session; /* together never the same again */
-	uint64_t incarnation; /* of the data folder */
+	uint64_t boot, session; /* together a nonce that never repeats */
+	uint64_t incarnation; /* identifies the sender's data directory */
 };
 
-/* Returns how many bytes. */
+/* Encode a hello and return its length. */
 size_t frame_hello_encode(const struct frame_hello *hello, uint8_t bytes[FRAME_HELLO_BYTES_MAX]);
 
-/* -EBADMSG where it is none. */
+/* Decode a hello. Return 0 or -EBADMSG. For an unknown version, only out->version is set. */
 int frame_hello_decode(struct frame_hello *out, struct span bytes)
 	__attribute__((warn_unused_result));
 
 /*
- * The key of one direction: of what the dialing side sends where is_dialer. Hellos are given as
- * their bytes. Frees what the seal had.
+ * Derive the session key for one direction from the shared key and both encoded hellos. is_dialer
+ * selects the direction from the connecting side. This resets auth, including its sequence number.
  */
 void frame_auth_derive_key(struct frame_auth *auth, struct span shared_key,
 			   struct span dialer_hello, struct span other_hello, bool is_dialer);
+
+/* Free the key and reset auth to zero. */
 void frame_auth_release(struct frame_auth *auth);
 
 #endif

@@ -1,9 +1,13 @@
 /*
- * Both sides send their hello at once. When a side has the other's, it makes the keys of the
- * session and sends READY, the first frame under them; a READY that can be read proves that the
- * other side knows the key and is no recording. MET answers it, and BEGIN follows when the side
- * takes part. A side that has both sent and read a BEGIN has a session; since each sends its own
- * before all that its users say, nothing of a session is missed.
+ * The handshake:
+ *
+ * - Both sides send HELLO immediately.
+ * - On receiving HELLO, a side derives the session keys and sends READY under them. A valid READY
+ *   proves that the peer knows the shared key and is not a replay.
+ * - RECORDED answers READY, and BEGIN follows when the side starts participating.
+ *
+ * A side has a session once it has both sent and received BEGIN. Each side sends BEGIN before any
+ * application frame, so no frame of a session is missed.
  */
 #include "net/peer/link.h"
 
@@ -20,11 +24,11 @@
 
 enum {
 	READ_BYTES = 1 << 18,
-	KEPT_BYTES_MAX = 1 << 20, /* a larger buffer goes when it is empty */
-	UNPROVEN_BYTES_MAX = 1024, /* of a frame that comes before the key is proven */
-	MOVING_MS = 20, /* between signs that a large frame is on its way */
-	ASK_MS = 500, /* between measurements of the round trip */
-	ASK_BYTES_MAX = 16 << 10 /* what waits in front of the question would be measured too */
+	KEPT_BYTES_MAX = 1 << 20, /* a larger buffer is released when empty */
+	UNPROVEN_BYTES_MAX = 1024, /* frame size limit before authentication */
+	MOVING_MS = 20, /* minimum interval between FRAME_MOVING reports */
+	ASK_MS = 500, /* interval between round-trip measurements */
+	ASK_BYTES_MAX = 16 << 10 /* skip the measurement if a longer queue would distort it */
 };
 
 void link_fail(struct link *l, const char *why)
@@ -52,7 +56,7 @@ static void clear_buffer(struct buf *b)
 		buf_reset(b);
 }
 
-/* --- Out */
+/* --- Output */
 
 void link_send(struct link *l, uint8_t type, const struct span *parts, size_t count)
 {
@@ -83,7 +87,7 @@ void link_flush(struct link *l)
 		l->out_sent = 0;
 		return;
 	}
-	/* What is sent goes when it is the larger part, so that moving costs little a byte. */
+	/* Compact only when more than half is sent, which keeps the amortized cost per byte low. */
 	if (l->out_sent > l->out.size / 2) {
 		l->out.size -= l->out_sent;
 		memmove(l->out.data, l->out.data + l->out_sent, l->out.size);
@@ -93,7 +97,7 @@ void link_flush(struct link *l)
 	watch(l);
 }
 
-/* --- In */
+/* --- Input */
 
 static void send_hello(struct link *l)
 {
@@ -115,7 +119,7 @@ static void send_hello(struct link *l)
 	link_send(l, FRAME_HELLO, &part, 1);
 }
 
-/* From here on both sides seal with keys that only this session has. */
+/* Derive the session keys, which authenticate all further frames. */
 static void make_keys(struct link *l, struct span their_hello)
 {
 	struct span ours = span_of(l->hello, l->hello_size), key = l->owner->config->key;
@@ -152,7 +156,7 @@ bool link_is_authenticated(const struct link *l)
 	return l->owner->config->key.len > 0 || l->is_dialer;
 }
 
-/* Now that the key is proven, for else a stranger could end a member. */
+/* Check the incarnation only after authentication, or an attacker could shut down a member. */
 static bool is_same_member(struct link *l)
 {
 	const struct peer_config *config = l->owner->config;
@@ -166,7 +170,7 @@ static bool is_same_member(struct link *l)
 	return false;
 }
 
-/* --- Sessions, as users see them */
+/* --- Sessions */
 
 static void report_session(struct link *l)
 {
@@ -195,7 +199,7 @@ void link_end(struct link *l)
 	config->on_link(config->arg, l->peer, l->session, false);
 }
 
-/* The times are those of who asked, and opaque here. */
+/* Answer a ping, or record the round trip of a pong. Timestamps use the pinging side's clock. */
 static void on_ping(struct link *l, const struct frame *frame)
 {
 	uint64_t now_ms = loop_now_ms(l->owner->config->loop);
@@ -212,7 +216,7 @@ static void on_ping(struct link *l, const struct frame *frame)
 	}
 }
 
-/* Users hear that the other side is alive while a slow link carries a large frame, either way. */
+/* Report that the peer is alive while a slow link carries a large frame in either direction. */
 static void report_moving(struct link *l)
 {
 	const struct peer_config *config = l->owner->config;
@@ -272,7 +276,7 @@ static void dispatch_frame(struct link *l, const struct frame *frame)
 	}
 }
 
-/* Whole frames in `in`, then what is left moves to the front. */
+/* Dispatch the complete frames in `in`, and move the remainder to the front. */
 static void read_frames(struct link *l)
 {
 	struct span rest = buf_span(&l->in);
@@ -309,7 +313,7 @@ static void read_more(struct link *l)
 	char *room = buf_room(&l->in, size);
 	int64_t n;
 
-	assert(room != NULL); /* frames that do not fit are refused by their head */
+	assert(room != NULL); /* oversized frames are rejected by their header */
 	n = socket_read(l->fd, room, size);
 	if (n == -EAGAIN)
 		return;
@@ -353,7 +357,7 @@ static void on_event(void *arg, unsigned events)
 		read_more(l);
 }
 
-/* --- Time */
+/* --- Timeouts and pings */
 
 static void send_ping(struct link *l, uint64_t now_ms)
 {
@@ -370,7 +374,7 @@ void link_tick(struct link *l, uint64_t now_ms)
 {
 	uint64_t silence_ms = l->owner->config->silence_ms;
 
-	/* Who speaks slowly has no more time than who says nothing. */
+	/* The handshake has a fixed deadline, which a trickle of bytes does not extend. */
 	if (l->state != LINK_UP && now_ms - l->begun_ms > silence_ms / 2) {
 		l->error = -ETIMEDOUT;
 		link_fail(l, l->is_dialer || l->state > LINK_UP ? NULL
@@ -393,7 +397,7 @@ void link_tick(struct link *l, uint64_t now_ms)
 	}
 }
 
-/* --- Life */
+/* --- Setup and cleanup */
 
 struct link *link_new(const struct link_owner *owner, int fd, uint64_t peer, uint64_t session)
 {
@@ -423,7 +427,7 @@ void link_close(struct link *l)
 		return;
 	l->state = LINK_CLOSED;
 	loop_poll_free(l->poll);
-	(void)fd_close(l->fd); /* the other side sees the end, whatever this says */
+	(void)fd_close(l->fd); /* the peer sees the close in any case */
 }
 
 void link_free(struct link *l)

@@ -1,10 +1,10 @@
 /*
- * Which links there should be. A member is dialled by those with higher ids, so that two seldom
- * dial each other; a link that comes up takes the place of an older one of the same member, which
- * has been started again before its old connection was seen to end.
+ * Decides which links should exist. Members connect to those with lower IDs, so two rarely connect
+ * to each other simultaneously. A new link replaces an older one to the same member, which may have
+ * restarted before its old connection was seen to close.
  *
- * Names are resolved in the thread pool at each attempt, because addresses move. All addresses of a
- * name are tried before the next attempt; one at which somebody else answers counts as a failure.
+ * Names are resolved in the thread pool for each attempt, because addresses can change. An attempt
+ * tries all addresses of a name; one where the wrong member answers counts as a failure.
  */
 #include "net/peer/peer.h"
 
@@ -27,39 +27,39 @@ enum {
 	RETRY_FIRST_MS = 50,
 	RETRY_LAST_MS = 1000,
 	SILENCE_MS = 5000,
-	UNLINKED_MS = 2000, /* without a link, before the one with the lower id dials too */
-	UNLINKED_FIRST_MS = 200, /* the same, for one that waits to meet the others */
-	MISSED_MS = 3000, /* without a link, before a person hears why */
-	RESOLVING_MAX = 2, /* names at once: each may hold a thread for many seconds */
+	UNLINKED_MS = 2000, /* time without a link before the lower ID connects too */
+	UNLINKED_FIRST_MS = 200, /* the same, before peer_net_begin */
+	MISSED_MS = 3000, /* time without a link before a warning */
+	RESOLVING_MAX = 2, /* concurrent lookups; each may hold a thread for many seconds */
 	UNKNOWN_LOG_MS = 1000,
-	UNLISTED_MAX = 16 /* links of members that are not known here */
+	UNLISTED_MAX = 16 /* limit on links to unlisted members */
 };
 
 struct remote_member {
 	struct remote_member *next;
 	uint64_t id;
-	char *address; /* NULL: it is not listed, and forgotten with its link */
-	struct link *link; /* up; NULL: none */
+	char *address; /* NULL: unlisted, and forgotten when its link ends */
+	struct link *link; /* the link that is up, or NULL */
 	bool is_dialling; /* resolving, connecting or greeting */
 	struct dial dial; /* its addresses */
-	bool is_troubled, is_missed; /* a person was told that it is refused, or does not answer */
+	bool is_troubled, is_missed; /* warned about a rejection; warned that it is unreachable */
 	uint64_t retry_ms, backoff_ms;
-	uint64_t unlinked_ms; /* since when there is no link */
+	uint64_t unlinked_ms; /* when it lost its link, or was added */
 };
 
 struct peer_net {
 	struct peer_config config;
-	struct link_owner owner; /* of the links */
+	struct link_owner owner; /* shared by all links */
 	char *protocol, *key;
 	struct remote_member *peers;
-	struct link *links; /* all, strangers too */
+	struct link *links; /* including unauthenticated ones */
 	struct loop_timer *tick, *later;
 	struct listener *listener;
 	uint64_t last_session;
-	uint64_t draws; /* of the retries */
-	uint64_t unknown_log_ms; /* when the next one may be told of */
+	uint64_t draws; /* random state for retry jitter */
+	uint64_t unknown_log_ms; /* earliest time for the next warning about an unknown peer */
 	size_t resolving;
-	bool is_over; /* freed, but for the names that are being resolved */
+	bool is_over; /* freed, except for what pending lookups still need */
 };
 
 static struct remote_member *find(const struct peer_net *net, uint64_t id)
@@ -78,7 +78,7 @@ static void report_warning(struct peer_net *net, uint64_t id, const char *what)
 
 	if (net->config.on_warning == NULL || (p != NULL && p->is_troubled))
 		return;
-	/* Strangers cannot fill the log. */
+	/* Rate-limit warnings about unknown peers, so that they cannot flood the log. */
 	if (p == NULL && now_ms < net->unknown_log_ms)
 		return;
 	if (p != NULL)
@@ -88,7 +88,7 @@ static void report_warning(struct peer_net *net, uint64_t id, const char *what)
 	net->config.on_warning(net->config.arg, id, what);
 }
 
-/* --- Links come and go */
+/* --- Link management */
 
 static void on_broken(struct peer_net *net)
 {
@@ -155,7 +155,7 @@ static void on_up(struct link *l)
 	struct link *old = p == NULL ? NULL : p->link;
 
 	if (p == NULL && (l->is_dialer || !has_room_for_unlisted(net))) {
-		/* Who was dialled was removed meanwhile. */
+		/* For an outgoing link, the member was removed in the meantime. */
 		link_fail(l, l->is_dialer ? NULL
 					  : "rejected: too many unlisted members are connected");
 		return;
@@ -174,7 +174,7 @@ static void on_up(struct link *l)
 		link_begin(l);
 }
 
-/* At random, for two members that lost each other would retry together. */
+/* Back off exponentially, with jitter so that two disconnected members do not retry in step. */
 static void retry_later(struct peer_net *net, struct remote_member *p)
 {
 	p->is_dialling = false;
@@ -205,7 +205,7 @@ static struct link *add_link(struct peer_net *net, int fd, uint64_t peer)
 	return l;
 }
 
-/* The next address of the member, or a pause when all were tried. */
+/* Try the member's next address, or schedule a retry if all have failed. */
 static void connect_next(struct peer_net *net, struct remote_member *p)
 {
 	int fd = p->address == NULL || p->link != NULL ? -ENOENT : dial_next(&p->dial);
@@ -216,12 +216,12 @@ static void connect_next(struct peer_net *net, struct remote_member *p)
 	    loop_now_ms(net->config.loop) - p->unlinked_ms >= MISSED_MS) {
 		report_warning(net, p->id, p->dial.why.text);
 		p->is_missed = true;
-		p->is_troubled = false; /* that it is refused would be news */
+		p->is_troubled = false; /* a later rejection still gets a warning */
 	}
 	retry_later(net, p);
 }
 
-/* After a link is off the list: what its end means for the member. */
+/* Free a link that has been removed from the list, and update its member. */
 static void end_link(struct peer_net *net, struct link *l)
 {
 	struct remote_member *p = find(net, l->peer);
@@ -239,7 +239,7 @@ static void end_link(struct peer_net *net, struct link *l)
 		connect_next(net, p);
 	}
 	link_end(l);
-	/* An unlisted peer goes with its link; the callback may have listed or removed it. */
+	/* Forget an unlisted peer with its link. The callback may have listed or removed it. */
 	p = was_up ? find(net, l->peer) : NULL;
 	if (p != NULL && p->address == NULL && p->link == NULL)
 		forget(net, p);
@@ -264,7 +264,7 @@ static void on_later(void *arg)
 	}
 }
 
-/* --- Dialling */
+/* --- Connecting */
 
 static void free_rest(struct peer_net *net)
 {
@@ -273,7 +273,7 @@ static void free_rest(struct peer_net *net)
 	mem_free(net);
 }
 
-/* One of two members connects; the other one does so after a while without a link. */
+/* The member with the higher ID connects; the other does so after a while without a link. */
 static bool must_dial(const struct peer_net *net, const struct remote_member *p)
 {
 	uint64_t unlinked_max_ms = net->config.begins_later ? UNLINKED_FIRST_MS : UNLINKED_MS;
@@ -295,7 +295,7 @@ static void on_found(void *arg, const struct lookup *found)
 		if (found->result < 0 || must_dial(net, p))
 			connect_next(net, p);
 		else
-			p->is_dialling = false; /* it was to know the hosts of members */
+			p->is_dialling = false; /* resolved only for has_member_at */
 	}
 	if (net->is_over && net->resolving == 0)
 		free_rest(net);
@@ -308,9 +308,9 @@ static void resolve_peer(struct peer_net *net, struct remote_member *p)
 	lookup_begin(net->config.loop, span_str(p->address), p->id, on_found, net);
 }
 
-/* --- Time */
+/* --- Periodic work */
 
-/* A name server may be silent for longer than anybody looks at a log. */
+/* Warn about a pending lookup, since an unresponsive name server can take very long to time out. */
 static void check_name(struct peer_net *net, struct remote_member *p, uint64_t now_ms)
 {
 	if (p->address == NULL || p->link != NULL || p->is_missed || p->dial.list.count > 0 ||
@@ -346,7 +346,7 @@ static void flush(void *arg)
 		link_flush(l);
 }
 
-/* --- What others call */
+/* --- Public interface */
 
 bool peer_is_authenticated(const struct peer_net *net, uint64_t peer)
 {
@@ -438,7 +438,8 @@ static void on_connection(void *arg, int fd, const struct address *from)
 int peer_net_listen(struct peer_net *net, const struct address_list *list,
 		    struct address_list *bound_out, struct err *err)
 {
-	loop_timer_set(net->tick, loop_now_ms(net->config.loop)); /* strangers have a time, too */
+	/* Starts the handshake timeouts. */
+	loop_timer_set(net->tick, loop_now_ms(net->config.loop));
 	return listener_add(net->listener, list, bound_out, err);
 }
 

@@ -1,5 +1,5 @@
 /*
- * A walk over the links, which are few.
+ * A linear scan is sufficient, because there are few links.
  */
 #include "net/peer/pending_auth.h"
 

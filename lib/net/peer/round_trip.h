@@ -1,6 +1,6 @@
 /*
- * How long the other side of a connection takes to answer: the smoothed round trip and its spread,
- * as RFC 6298 has them for the time-outs of TCP.
+ * Estimates the round-trip time of a connection from its smoothed mean and variation, as TCP does
+ * for its retransmission timeout (RFC 6298).
  *
  *	struct round_trip trip = { 0 };
  *	round_trip_add(&trip, now_ms - sent_ms);
@@ -11,15 +11,17 @@
 
 #include <stdint.h>
 
-/* Zeroed: nothing is known yet. Private: in eighths and quarters of a millisecond. */
+/* Initialize to zero. The members are private, in units of 1/8 ms and 1/4 ms. */
 struct round_trip {
 	uint64_t smoothed, spread;
 };
 
-/* One measured answer. More than two seconds count as two: the other side stood still. */
+/*
+ * Add a sample. Samples are capped at two seconds, since a longer one means that the peer stalled.
+ */
 void round_trip_add(struct round_trip *t, uint64_t took_ms);
 
-/* Few answers take longer than this; 0 where nothing is known. */
+/* Return SRTT + 4 * RTTVAR, which few round trips exceed, or 0 if there is no sample. */
 uint64_t round_trip_bound_ms(const struct round_trip *t);
 
 #endif

@@ -1,7 +1,7 @@
 /*
- * A session with a database server on an event loop: statements go in, rows and one answer come
- * out, and nothing blocks. A driver speaks the protocol of one kind of server, by its own library,
- * which is loaded when the driver is first checked.
+ * Non-blocking database sessions on the event loop. Each call sends SQL statements, and receives
+ * rows followed by one result. There is one driver per kind of server; its client library is loaded
+ * by the first call to `check`.
  *
  *	if (sql_postgres.check("host=/run/postgresql dbname=books", &err) < 0)
  *		...the library is not installed, or the address is malformed...
@@ -19,10 +19,10 @@
 #include "net/loop.h"
 
 enum sql_outcome {
-	SQL_DONE, /* all statements */
-	SQL_REFUSED, /* the server refused one of them, and ran none of those behind it */
-	SQL_UNREACHABLE, /* there is no session: nothing was sent */
-	SQL_LOST /* the session ended: what was sent may have happened, or may happen later */
+	SQL_DONE, /* all statements succeeded */
+	SQL_REFUSED, /* one statement failed, and those after it did not run */
+	SQL_UNREACHABLE, /* there is no connection; nothing was sent */
+	SQL_LOST /* disconnected: the statements may have run, or may still run */
 };
 
 enum {
@@ -31,28 +31,28 @@ enum {
 
 struct sql_answer {
 	enum sql_outcome outcome;
-	const char *state; /* SQLSTATE: five characters; "" where the server said nothing */
-	unsigned number; /* of the error, where the server numbers them; or 0 */
-	const char *text; /* why, in one line; "" with SQL_DONE */
-	size_t done; /* statements that the server has run, before the one that it refused */
-	/* Of PostgreSQL: it has committed or prepared, or is in no transaction after success. */
+	const char *state; /* five-character SQLSTATE, or "" if the server sent none */
+	unsigned number; /* the server's error number, or 0 */
+	const char *text; /* one-line error message; "" for SQL_DONE */
+	size_t done; /* number of statements that succeeded */
+	/*
+	 * PostgreSQL only: the call committed or prepared, or succeeded and left no transaction
+	 * open.
+	 */
 	bool has_left_transaction;
 };
 
-/* The values of a row as text; NULL is NULL. Valid during the call. */
+/* Receive up to 16 columns of a row as text, valid during the call. SQL NULL is a null pointer. */
 typedef void sql_row_fn(void *arg, const char *const *values, size_t count);
 
 struct sql_call {
 	/*
-	 * One statement or more, with ';' between them. NULL: the session becomes as a new one:
-	 * without settings, locks and temporary tables of those who had it before. Where that
-	 * is refused, another session is needed.
+	 * One or more statements, separated by ';'. NULL resets the session, discarding its
+	 * settings, locks and temporary tables. If the reset is refused, open a new session.
 	 */
 	const char *text;
-	sql_row_fn *on_row; /* rows of all statements; NULL: they are dropped */
-	/*
-	 * Once, behind all rows, in a turn of the loop. The session may be used and closed in it.
-	 */
+	sql_row_fn *on_row; /* receives the rows of all statements; NULL: discard them */
+	/* Called once from the loop, after all rows. It may use or disconnect the session. */
 	void (*on_answer)(void *arg, const struct sql_answer *answer);
 	void *arg;
 };
@@ -60,26 +60,32 @@ struct sql_call {
 struct sql_session;
 
 struct sql_driver {
-	/* -ELIBACC: the library is not installed; -EINVAL: no such address can be. */
+	/*
+	 * Load the library and validate the address. Return 0, -ELIBACC if the library is not
+	 * installed, -EINVAL for a malformed address, or the error from reading an option file.
+	 */
 	int (*check)(const char *address, struct err *err);
 
-	/* Begins to connect. The address was checked. */
+	/* Start connecting. The address must have passed `check`. */
 	struct sql_session *(*connect)(struct loop *loop, const char *address);
 
-	/* One call at a time, also before there is a connection. The text is copied. */
+	/* Start a call, possibly before the connection is up. One at a time; the text is copied. */
 	void (*run)(struct sql_session *s, const struct sql_call *call);
 
-	/* Whether it can take a call; false: its connection has ended. */
+	/* Return false if the connection has ended, so that calls can no longer succeed. */
 	bool (*is_open)(const struct sql_session *s);
 
-	/* Without an answer to what runs. The server rolls back what is open; NULL is fine. */
+	/*
+	 * Close and free the session, without a callback for a running call. The server rolls back
+	 * an open transaction. Accepts NULL.
+	 */
 	void (*disconnect)(struct sql_session *s);
 };
 
-/* The address is a connection string of libpq. */
+/* PostgreSQL. The address is a libpq connection string. */
 extern const struct sql_driver sql_postgres;
 
-/* The address is an option file, of which the groups [client] and [tpc-coord] are read. */
+/* MariaDB and MySQL. The address is an option file with a [client] or [tpc-coord] group. */
 extern const struct sql_driver sql_mariadb;
 
 #endif

@@ -1,7 +1,7 @@
 /*
- * MariaDB and MySQL by libmariadb, in its non-blocking mode: each function comes as a pair, x_start
- * and x_cont, which return what to wait for, or 0 when the result is there. All statements of a
- * call go out as one message; the server stops at the first that fails.
+ * The driver for MariaDB and MySQL, using libmariadb's non-blocking API. Each operation is a pair,
+ * x_start and x_cont, which return the events to wait for, or 0 when the result is ready. All
+ * statements of a call are sent as one message, and the server stops at the first that fails.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -18,7 +18,7 @@
 
 #include "base/banned.h"
 
-/* An X-macro, so that none can be forgotten. */
+/* One list generates both the function pointers and the symbol names. */
 #define MYSQL_FUNCTIONS(X) \
 	X(mysql_init) \
 	X(mysql_options) \
@@ -51,9 +51,8 @@ static const char *const functions[] = { MYSQL_FUNCTIONS(DYNLIB_NAME) NULL };
 static struct dynlib library = DYNLIB_INIT(functions, &my, "libmariadb3", "libmariadb.so.3");
 
 enum {
-	COLUMNS_MAX = 16, /* that on_row is given */
-	CLIENT_ERRORS =
-		2000, /* of the library, and not of the server: 2000 to 2999, 5000 to 5999 */
+	COLUMNS_MAX = 16, /* columns passed to on_row */
+	CLIENT_ERRORS = 2000, /* the library's own errors are 2000 to 2999 and 5000 to 5999 */
 	SERVER_ERRORS = 3000,
 	LIBRARY_ERRORS = 5000,
 	LIBRARY_ERRORS_END = 6000
@@ -68,19 +67,19 @@ enum step {
 };
 
 struct mariadb {
-	struct sql_session s; /* the first member: one is the other */
+	struct sql_session s; /* must be first: the two are cast to each other */
 	MYSQL *db, *connected;
 	MYSQL_RES *rows;
 	MYSQL_ROW row;
 	enum step step;
-	int failure; /* of RESET, QUERY and NEXT_RESULT */
-	char *database; /* that it was connected with, or NULL */
-	bool needs_login; /* for a reset: the database may be another one */
-	bool may_have_role; /* which even a login keeps: a reset is refused */
-	bool is_done; /* the first step, within run: the next turn goes on */
+	int failure; /* result of RESET, QUERY or NEXT_RESULT */
+	char *database; /* the initial database, or NULL */
+	bool needs_login; /* the database may have changed, so a reset must log in again */
+	bool may_have_role; /* a role survives even a new login, so a reset is refused */
+	bool is_done; /* the first step completed inside run; continue from the loop */
 };
 
-/* The library would take a file that is missing for an empty one. */
+/* Check that the option file is readable, because the library treats a missing file as empty. */
 static int check(const char *address, struct err *err)
 {
 	char first;
@@ -90,12 +89,15 @@ static int check(const char *address, struct err *err)
 	if (dynlib_load(&library, err) < 0)
 		return -ELIBACC;
 	fd = fd_open(address, O_RDONLY, 0);
-	r = fd < 0 ? fd : fd_read(fd, &first, sizeof(first)); /* a folder is none either */
+	r = fd < 0 ? fd : fd_read(fd, &first, sizeof(first)); /* also rejects a directory */
 	(void)fd_close(fd);
 	return r < 0 ? err_wrap(err, err_set_errno(err, (int)r), "%s", address) : 0;
 }
 
-/* A reset keeps the database and the role. EXECUTE runs what the text may not show. */
+/*
+ * Detect statements that may change the database or the role, both of which survive a reset.
+ * EXECUTE may run statements that the text does not show.
+ */
 static void note_lasting_settings(struct mariadb *m, struct span text)
 {
 	if (sql_text_has_word(text, "use") || sql_text_has_word(text, "execute"))
@@ -104,7 +106,7 @@ static void note_lasting_settings(struct mariadb *m, struct span text)
 		m->may_have_role = true;
 }
 
-/* A slower reset that also restores the database. Returns as act does. */
+/* Do a slower reset that also restores the database. Return the same as run_step. */
 static int reauthenticate(struct mariadb *m, int ready)
 {
 	my_bool has_failed = 0;
@@ -117,7 +119,7 @@ static int reauthenticate(struct mariadb *m, int ready)
 	return wanted;
 }
 
-/* Starts the step (ready is 0), or goes on with it. Returns what it waits for; 0: it is done. */
+/* Start the step (ready is 0) or continue it. Return the events to wait for, or 0 when done. */
 static int run_step(struct mariadb *m, int ready)
 {
 	const char *text = m->s.call.text;
@@ -153,7 +155,7 @@ static void end(struct mariadb *m)
 	sql_session_end(&m->s, my.mysql_error(m->db));
 }
 
-/* An error of the server ends the call, one of the library the session. */
+/* A server error ends the call; a library error ends the session. */
 static void fail(struct mariadb *m)
 {
 	unsigned number = my.mysql_errno(m->db);
@@ -181,7 +183,7 @@ static void pass_row(struct mariadb *m)
 	m->s.call.on_row(m->s.call.arg, values, count);
 }
 
-/* Behind a result that is used up. False: it was the last one, and the call is answered. */
+/* Move on from a consumed result. Return false if it was the last, and the call is answered. */
 static bool leave_result(struct mariadb *m)
 {
 	m->s.done++;
@@ -195,7 +197,7 @@ static bool leave_result(struct mariadb *m)
 
 static void wait_for(struct mariadb *m, int wanted);
 
-/* A step is done: which is the next? False: none, and the session may be gone. */
+/* Choose the step after a completed one. Return false if there is none; m may then be freed. */
 static bool advance(struct mariadb *m)
 {
 	switch (m->step) {
@@ -230,7 +232,7 @@ static bool advance(struct mariadb *m)
 			pass_row(m);
 			return true;
 		}
-		my.mysql_free_result(m->rows); /* all were read: nothing is waited for */
+		my.mysql_free_result(m->rows); /* all rows were read, so this does not block */
 		m->rows = NULL;
 		if (my.mysql_errno(m->db) == 0)
 			return leave_result(m);
@@ -243,7 +245,7 @@ static bool advance(struct mariadb *m)
 
 static void on_event(void *arg, unsigned events);
 
-/* Readable is always waited for: so an idle session hears that the server has ended it. */
+/* Always poll for input, so that an idle session notices when the server closes it. */
 static void wait_for(struct mariadb *m, int wanted)
 {
 	sql_session_wait(&m->s, my.mysql_get_socket(m->db),
@@ -251,7 +253,7 @@ static void wait_for(struct mariadb *m, int wanted)
 			 on_event);
 }
 
-/* Goes on until it has to wait. */
+/* Run steps until one has to wait. */
 static void resume(struct mariadb *m, int ready)
 {
 	int wanted;
@@ -293,8 +295,8 @@ static struct sql_session *connect_session(struct loop *loop, const char *addres
 
 	sql_session_init(&m->s, loop);
 	m->db = my.mysql_init(NULL);
-	assert(m->db != NULL); /* only without memory */
-	/* None of them can fail. What the file says counts: it is read later. */
+	assert(m->db != NULL); /* fails only if out of memory */
+	/* These calls cannot fail. The option file is read later, and overrides them. */
 	(void)my.mysql_options(m->db, MYSQL_OPT_NONBLOCK, NULL);
 	(void)my.mysql_options(m->db, MYSQL_SET_CHARSET_NAME, "utf8mb4");
 	(void)my.mysql_options(m->db, MYSQL_OPT_LOCAL_INFILE, &no);
@@ -306,8 +308,8 @@ static struct sql_session *connect_session(struct loop *loop, const char *addres
 }
 
 /*
- * The library looks for the answer right behind the question, and a fast server has it there. The
- * socket can be written to then, so that the next turn comes at once.
+ * The library reads directly after sending, so with a fast server the first step may complete here.
+ * In that case poll for writability, which continues immediately in the next loop iteration.
  */
 static void run(struct sql_session *s, const struct sql_call *call)
 {
@@ -317,7 +319,7 @@ static void run(struct sql_session *s, const struct sql_call *call)
 	if (call->text != NULL)
 		note_lasting_settings(m, span_str(call->text));
 	if (!sql_session_begin(s, call) || !s->is_connected) {
-		/* It is answered, or sent when there is a connection. */
+		/* The call has failed already, or will be sent once connected. */
 	} else if (call->text == NULL && m->may_have_role) {
 		sql_session_fail(s, "", 0, "a session with a role cannot be reset");
 		sql_session_answer(s);
@@ -326,14 +328,14 @@ static void run(struct sql_session *s, const struct sql_call *call)
 		wanted = run_step(m, 0);
 		m->is_done = wanted == 0 && m->failure == 0;
 		if (wanted == 0 && m->failure != 0)
-			(void)advance(m); /* there may be no socket any more */
+			(void)advance(m); /* the socket may be closed */
 		else
 			wait_for(m, m->is_done ? MYSQL_WAIT_WRITE : wanted);
 	}
 	s->is_starting = false;
 }
 
-/* To say goodbye could block where the server hangs: who does not listen hears the end. */
+/* A graceful close could block if the server hangs, so shut down a busy or failed socket first. */
 static void disconnect(struct sql_session *s)
 {
 	struct mariadb *m = (struct mariadb *)s;

@@ -1,8 +1,8 @@
 /*
- * PostgreSQL by libpq, in its non-blocking mode. All statements of a call go out as one message;
- * the server stops at the first that fails.
+ * The driver for PostgreSQL, using libpq in non-blocking mode. All statements of a call are sent as
+ * one message, and the server stops at the first that fails.
  *
- * Rows come one at a time, so that a large result needs no memory.
+ * Rows are fetched in single-row mode, so a large result needs little memory.
  */
 #include <errno.h>
 #include <libpq-fe.h>
@@ -15,7 +15,7 @@
 
 #include "base/banned.h"
 
-/* An X-macro, so that none can be forgotten. */
+/* One list generates both the function pointers and the symbol names. */
 #define PQ_FUNCTIONS(X) \
 	X(PQconninfoParse) \
 	X(PQconninfoFree) \
@@ -50,11 +50,11 @@ static const char *const functions[] = { PQ_FUNCTIONS(DYNLIB_NAME) NULL };
 static struct dynlib library = DYNLIB_INIT(functions, &pq, "libpq5", "libpq.so.5");
 
 enum {
-	COLUMNS_MAX = 16 /* that on_row is given */
+	COLUMNS_MAX = 16 /* columns passed to on_row */
 };
 
 struct postgres {
-	struct sql_session s; /* the first member: one is the other */
+	struct sql_session s; /* must be first: the two are cast to each other */
 	PGconn *db;
 };
 
@@ -130,7 +130,7 @@ static void note_error(struct postgres *p, const PGresult *result)
 		text = pq.PQerrorMessage(p->db);
 	(void)err_set(&both, -EIO, hint != NULL ? "%s (%s)" : "%s", text, hint);
 	sql_session_fail(&p->s, state, 0, both.text);
-	/* FATAL and PANIC: the server ends the session behind this. */
+	/* After FATAL or PANIC, the server closes the session. */
 	if (severity != NULL && strcmp(severity, "ERROR") != 0)
 		p->s.outcome = SQL_LOST;
 }
@@ -142,7 +142,7 @@ static bool is_commit_or_prepare(PGresult *result)
 	return strcmp(tag, "COMMIT") == 0 || strcmp(tag, "PREPARE TRANSACTION") == 0;
 }
 
-/* False: the session cannot go on. */
+/* Process and free one result. Return false if the session cannot continue. */
 static bool use_result(struct postgres *p, PGresult *result)
 {
 	bool can_go_on = true;
@@ -152,7 +152,7 @@ static bool use_result(struct postgres *p, PGresult *result)
 		pass_row(p, result);
 		break;
 	case PGRES_COMMAND_OK:
-	case PGRES_TUPLES_OK: /* behind the last row */
+	case PGRES_TUPLES_OK: /* after the last row */
 	case PGRES_EMPTY_QUERY:
 		p->s.done++;
 		if (is_commit_or_prepare(result))
@@ -169,7 +169,7 @@ static bool use_result(struct postgres *p, PGresult *result)
 	case PGRES_FATAL_ERROR:
 	case PGRES_PIPELINE_SYNC:
 	case PGRES_PIPELINE_ABORTED:
-	default: /* a later libpq may know more */
+	default: /* a newer libpq may have more statuses */
 		note_error(p, result);
 		break;
 	}
@@ -205,11 +205,11 @@ static void send_call(struct postgres *p)
 		end(p);
 		return;
 	}
-	(void)pq.PQsetSingleRowMode(p->db); /* right behind a query it cannot fail */
+	(void)pq.PQsetSingleRowMode(p->db); /* cannot fail directly after PQsendQuery */
 	send_rest(p);
 }
 
-/* Also hears that the server ends an idle session. */
+/* Process results. This also detects that the server has closed an idle session. */
 static void on_event(void *arg, unsigned events)
 {
 	struct postgres *p = arg;
@@ -243,7 +243,7 @@ static void on_connecting(void *arg, unsigned events)
 	struct postgres *p = arg;
 	PostgresPollingStatusType status;
 
-	(void)events; /* it waits for one at a time */
+	(void)events; /* only one event is polled at a time */
 	sql_session_unwatch(&p->s);
 	status = pq.PQconnectPoll(p->db);
 	if (status == PGRES_POLLING_READING || status == PGRES_POLLING_WRITING) {
@@ -266,10 +266,10 @@ static void on_connecting(void *arg, unsigned events)
 static void ignore_notice(void *arg, const PGresult *notice)
 {
 	(void)arg;
-	(void)notice; /* libpq would write it on stderr */
+	(void)notice; /* by default libpq prints notices to stderr */
 }
 
-/* What the address says counts: it comes behind the defaults. */
+/* The address comes last, so that its settings override the defaults. */
 static struct sql_session *connect_session(struct loop *loop, const char *address)
 {
 	static const char *const names[] = { "client_encoding", "fallback_application_name",
@@ -279,7 +279,7 @@ static struct sql_session *connect_session(struct loop *loop, const char *addres
 
 	sql_session_init(&p->s, loop);
 	p->db = pq.PQconnectStartParams(names, values, 1);
-	assert(p->db != NULL); /* only without memory */
+	assert(p->db != NULL); /* fails only if out of memory */
 	pq.PQsetNoticeReceiver(p->db, ignore_notice, NULL);
 	if (pq.PQstatus(p->db) == CONNECTION_BAD)
 		end(p);

@@ -1,6 +1,6 @@
 /*
- * The part of a session that does not depend on the protocol. An answer is given in a turn of the
- * loop and never inside of the call that asked, so that callers need not expect it there.
+ * The protocol-independent part of a session. on_answer always runs from the loop, never inside
+ * `run`, so callers need not handle reentrancy.
  */
 #include "net/sql/sql_session.h"
 
@@ -40,7 +40,7 @@ bool sql_session_is_open(const struct sql_session *s)
 void sql_session_wait(struct sql_session *s, int fd, unsigned events, loop_poll_fn *on_event)
 {
 	if (s->poll == NULL) {
-		/* Commands that this process starts have no business with the connection. */
+		/* Keep the connection from leaking to child processes. */
 		(void)fcntl(fd, F_SETFD, FD_CLOEXEC);
 		s->poll = loop_poll_new(s->loop, fd, on_event, s);
 	}
@@ -71,7 +71,7 @@ bool sql_session_begin(struct sql_session *s, const struct sql_call *call)
 		s->why.text[0] = '\0';
 		return true;
 	}
-	s->outcome = SQL_UNREACHABLE; /* with the reason of the end */
+	s->outcome = SQL_UNREACHABLE; /* s->why still explains why the session ended */
 	sql_session_answer(s);
 	return false;
 }

@@ -1,6 +1,6 @@
 /*
- * Four buffers between two sockets: what came from outside goes through libssl to the inner one,
- * and the other way round. Each direction stops reading while the other side does not take it.
+ * Relays between the outer (network) socket and the inner (plaintext) socket through libssl's
+ * memory BIOs. Each direction stops reading while its destination is backed up.
  */
 #include "net/tls/tls.h"
 
@@ -20,7 +20,7 @@
 
 enum {
 	HANDSHAKE_MS = 10000,
-	POLL_MS = 5000, /* whether the other host still answers */
+	POLL_MS = 5000, /* interval between checks that the peer's host responds */
 	PIECE_BYTES = 64 << 10,
 	FULL_BYTES = 256 << 10,
 	NAME_BYTES = 256
@@ -30,44 +30,44 @@ struct tls {
 	struct loop *loop;
 	const struct tls_library *lib;
 	struct tls_context context;
-	struct tls_connection *first; /* a list */
+	struct tls_connection *first; /* linked list */
 	char piece[PIECE_BYTES];
 };
 
-/* One side of a connection that is carried. */
+/* One of the two sockets of a connection. */
 struct side {
 	int fd;
 	struct loop_poll *poll;
-	struct buf out; /* for this socket */
+	struct buf out; /* queued for this socket */
 	size_t sent;
 	unsigned events;
-	bool has_ended; /* nothing more comes from there */
+	bool has_ended; /* the end of input was reached */
 };
 
 enum stage {
 	SHAKING,
-	OPEN, /* the user has his end */
-	REFUSED /* until the other side has read why */
+	OPEN, /* the caller has the plaintext socket */
+	REFUSED /* the handshake failed; waiting for the peer to close */
 };
 
 struct tls_connection {
 	struct tls_connection *next, **prev_next;
 	struct tls *tls;
 	SSL *ssl;
-	BIO *in, *out; /* of ssl, which owns them */
+	BIO *in, *out; /* owned by ssl */
 	struct side outer, inner;
-	struct loop_timer *timer; /* the end of the handshake; afterwards to look */
+	struct loop_timer *timer; /* the handshake timeout, then the periodic check */
 	tls_ready_fn *on_ready;
 	void *arg;
 	enum stage stage;
 	const char *refusal; /* static text: why the stage is REFUSED */
-	bool is_client, has_received; /* received: data, not only the handshake */
+	bool is_client, has_received; /* has_received: application data has arrived */
 };
 
 static void free_side(struct side *s)
 {
 	loop_poll_free(s->poll);
-	(void)fd_close(s->fd); /* what it had to get is there */
+	(void)fd_close(s->fd); /* a failure could not be reported */
 	buf_release(&s->out);
 }
 
@@ -81,14 +81,14 @@ static void free_carried(struct tls_connection *c)
 	mem_free(c);
 }
 
-/* --- The way out. */
+/* --- Output. */
 
 static size_t unsent_bytes(const struct side *s)
 {
 	return s->out.size - s->sent;
 }
 
-/* False: it takes nothing any more. */
+/* Write queued data. Return false if the socket has failed. */
 static bool send_out(struct side *s)
 {
 	struct iovec part = { .iov_base = s->out.data + s->sent, .iov_len = unsent_bytes(s) };
@@ -104,7 +104,7 @@ static bool send_out(struct side *s)
 	return true;
 }
 
-/* What libssl has for the outside. */
+/* Move libssl's pending output to the outer socket's queue. */
 static void read_ciphertext(struct tls_connection *c)
 {
 	int n;
@@ -179,7 +179,7 @@ static void find_name(const struct tls_connection *c, char name[static NAME_BYTE
 
 static void on_inner(void *arg, unsigned events);
 
-/* Opens the pair and hands one end out. False: the connection is gone. */
+/* Create the socket pair and pass one end to on_ready. On failure, free c and return false. */
 static bool begin(struct tls_connection *c)
 {
 	char name[NAME_BYTES];
@@ -192,7 +192,7 @@ static bool begin(struct tls_connection *c)
 	c->inner.fd = ends[0];
 	c->inner.poll = loop_poll_new(c->tls->loop, ends[0], on_inner, c);
 	if (c->inner.poll == NULL) {
-		(void)fd_close(ends[1]); /* nobody has it yet */
+		(void)fd_close(ends[1]); /* it was never used */
 		give_up(c, -ENOSPC, "too many open connections");
 		return false;
 	}
@@ -204,13 +204,13 @@ static bool begin(struct tls_connection *c)
 }
 
 /*
- * The other side may have sent more meanwhile. Its kernel would drop the reason if this end closed
- * before it has read that. A server reports the failure only when it closes the socket, so that its
+ * Send the alert and linger: closing with unread input would reset the connection, and the peer
+ * could lose the alert. A server reports the failure only when it closes the socket, so that its
  * limit on unauthenticated connections covers this stage too.
  */
 static void refuse(struct tls_connection *c)
 {
-	read_ciphertext(c); /* the reason */
+	read_ciphertext(c); /* the alert */
 	(void)send_out(&c->outer);
 	c->refusal = failure_reason(c);
 	if (c->is_client)
@@ -230,15 +230,15 @@ static void drop_input(struct tls_connection *c)
 }
 
 /*
- * libssl calls the key that both sides have a session to resume. Without it a server can still
- * finish the handshake by a certificate, which proves nothing here.
+ * libssl treats a pre-shared key as a resumed session. A server without the key could still
+ * complete the handshake with a certificate, which must not count as authentication.
  */
 static bool is_authenticated(const struct tls_connection *c)
 {
 	return !c->tls->context.has_key || c->tls->lib->SSL_session_reused(c->ssl) == 1;
 }
 
-/* False: nothing more can be carried. */
+/* Continue the handshake. Return false if it failed, in which case c may be freed. */
 static bool handshake(struct tls_connection *c)
 {
 	const struct tls_library *lib = c->tls->lib;
@@ -267,7 +267,7 @@ static void set_events(struct side *s, bool is_open)
 	s->events = events;
 }
 
-/* From outside to libssl. False: the connection broke. */
+/* Pass input from the network to libssl. Return false if the connection has failed. */
 static bool read_outer(struct tls_connection *c)
 {
 	int64_t n = socket_read(c->outer.fd, c->tls->piece, PIECE_BYTES);
@@ -279,8 +279,8 @@ static bool read_outer(struct tls_connection *c)
 }
 
 /*
- * With TLS 1.3 a client may send before the server has judged its certificate. The alert that it
- * was not accepted says that nothing of this has reached the server's program.
+ * In TLS 1.3 a client may send data before the server has verified its certificate. A rejection
+ * alert shows that none of this data has reached the server's application.
  */
 static void check_alert(const struct tls_connection *c)
 {
@@ -290,10 +290,11 @@ static void check_alert(const struct tls_connection *c)
 			  (alert >= SSL_AD_BAD_CERTIFICATE && alert <= SSL_AD_CERTIFICATE_UNKNOWN);
 
 	if (c->is_client && is_refusal && !c->has_received && poll(&user, 1, 0) == 0)
-		c->on_ready(c->arg, -EACCES, failure_reason(c)); /* its end is open: it listens */
+		/* The caller's end is still open. */
+		c->on_ready(c->arg, -EACCES, failure_reason(c));
 }
 
-/* From libssl to the inner socket. */
+/* Decrypt into the inner socket's queue. Return false on a TLS error. */
 static bool decrypt_input(struct tls_connection *c)
 {
 	const struct tls_library *lib = c->tls->lib;
@@ -315,7 +316,7 @@ static bool decrypt_input(struct tls_connection *c)
 	return n == SSL_ERROR_WANT_READ || n == SSL_ERROR_ZERO_RETURN;
 }
 
-/* From the inner socket to libssl. */
+/* Pass input from the inner socket to libssl. Return false on failure. */
 static bool read_inner(struct tls_connection *c)
 {
 	int64_t n = socket_read(c->inner.fd, c->tls->piece, PIECE_BYTES);
@@ -325,18 +326,18 @@ static bool read_inner(struct tls_connection *c)
 	if (n > 0)
 		return c->tls->lib->SSL_write(c->ssl, c->tls->piece, (int)n) == n;
 	c->inner.has_ended = true;
-	(void)c->tls->lib->SSL_shutdown(c->ssl); /* one word more, where there can be one */
+	(void)c->tls->lib->SSL_shutdown(c->ssl); /* best-effort close_notify */
 	return true;
 }
 
-/* Moves what can be moved, and ends the connection where one side has ended and the other knows. */
+/* Relay pending data. Close the connection when one side has ended and its data is delivered. */
 static void pump(struct tls_connection *c)
 {
 	bool is_whole = c->stage != OPEN || decrypt_input(c);
 
 	read_ciphertext(c);
 	is_whole = is_whole && send_out(&c->outer);
-	/* Who closed the inner socket wants nothing more, but may have left a last word in it. */
+	/* The caller has closed the inner socket, but data that it wrote may still be unread. */
 	if (c->stage == OPEN && !send_out(&c->inner)) {
 		buf_release(&c->inner.out);
 		c->inner.sent = 0;
@@ -390,7 +391,7 @@ static void on_time(void *arg)
 		give_up(c, -ETIMEDOUT, "the handshake timed out");
 }
 
-/* A socket that can be written to is connected: then the handshake begins. */
+/* Create a connection. The handshake starts when the socket becomes writable. */
 static struct tls_connection *add(struct tls *t, int fd, tls_ready_fn *on_ready, void *arg)
 {
 	struct tls_connection *c = mem_zalloc(1, sizeof(*c));
@@ -437,10 +438,10 @@ void tls_connect(struct tls *t, int fd, const char *host, tls_ready_fn *on_ready
 	c->is_client = true;
 	t->lib->SSL_set_connect_state(c->ssl);
 	if (!t->context.has_key && t->lib->X509_VERIFY_PARAM_set1_ip_asc(wanted, host) != 1)
-		(void)t->lib->X509_VERIFY_PARAM_set1_host(wanted, host, 0); /* else none fits */
+		(void)t->lib->X509_VERIFY_PARAM_set1_host(wanted, host, 0); /* not an IP address */
 }
 
-/* --- All of them. */
+/* --- Setup and cleanup. */
 
 int tls_open(struct tls **out, const struct tls_config *config, struct err *err)
 {

@@ -1,7 +1,7 @@
 /*
- * TLS 1.3 in front of modules that know nothing of it: they get one end of a pair of sockets, on
- * which the bytes are plain, and the loop carries them over. Both sides prove that they have the
- * same key, or have certificates.
+ * Adds TLS 1.3 to modules that only handle plain sockets. After the handshake the caller gets one
+ * end of a socket pair that carries plaintext, and the event loop relays between it and the
+ * network. Peers authenticate with a pre-shared key or with certificates.
  *
  *	r = tls_open(&tls, &(struct tls_config){ .loop = loop, .key_file = "rpc.key" }, &err);
  *	tls_accept(tls, fd, on_ready, me);
@@ -9,7 +9,7 @@
  *	static void on_ready(void *arg, int fd, const char *name)
  *	{
  *		if (fd < 0)
- *			...it came to nothing: name says why...
+ *			...the handshake failed, and name is the reason...
  */
 #ifndef NET_TLS_TLS_H
 #define NET_TLS_TLS_H
@@ -24,29 +24,31 @@ struct tls_connection;
 
 struct tls_config {
 	struct loop *loop;
-	const char *key_file; /* any text of 16 bytes or more; NULL: certificates */
-	const char *certificate, *certificate_key; /* files in PEM; or NULL */
+	const char *key_file; /* file with a key of at least 16 bytes; NULL: use certificates */
+	const char *certificate, *certificate_key; /* PEM files, or NULL */
 	/*
-	 * The certificates that others are proven by, a file in PEM. NULL: those of this host, for
-	 * a server's; a server then asks nobody for one.
+	 * PEM file of CA certificates for verifying peers. NULL: use the system's; a server then
+	 * does not require a client certificate.
 	 */
 	const char *authority;
 };
 
-/* -ELIBACC where libssl is not installed. */
+/*
+ * Load the credentials. Return 0, -ELIBACC if libssl is not installed, or another negative errno.
+ */
 int tls_open(struct tls **out, const struct tls_config *config, struct err *err)
 	__attribute__((warn_unused_result));
 
-/* Ends all that it carries; on_ready is not called any more. NULL is fine. */
+/* Close all connections without calling on_ready, and free t. Accepts NULL. */
 void tls_free(struct tls *t);
 
 /*
- * Once, never inside the call that gave it: the descriptor is the callee's, and the name that of
- * the other's certificate; both end with the call. Or fd is a negative errno, and the name says
- * what went wrong.
+ * Receive the result of a handshake; never called inside tls_accept or tls_connect. On success the
+ * callee owns fd, and name is the peer's name. On failure fd is a negative errno, and name is the
+ * reason. name is valid only during the call.
  *
- * The name is the common name in UTF-8. It is "" if a key was used, or unless the certificate has
- * exactly one common name of 1 to 255 bytes without control characters.
+ * The peer's name is its certificate's common name in UTF-8. It is "" if a key was used, or unless
+ * the certificate has exactly one common name of 1 to 255 bytes without control characters.
  */
 typedef void tls_ready_fn(void *arg, int fd, const char *name);
 
@@ -60,9 +62,11 @@ struct tls_connection *tls_accept(struct tls *t, int fd, tls_ready_fn *on_ready,
 void tls_abort(struct tls_connection *c);
 
 /*
- * The same for who connects. The certificate must be for the host, which may be an address. An
- * error may come after the descriptor too, as long as that is open: the server has not accepted our
- * certificate, and none of what was sent has reached its program.
+ * Start the client side of a handshake, and take ownership of the socket. The server's certificate
+ * must match host, which may be an IP address.
+ *
+ * on_ready may be called a second time, with -EACCES, while the plaintext descriptor is open: the
+ * server has rejected our certificate, and nothing that was sent has reached its application.
  */
 void tls_connect(struct tls *t, int fd, const char *host, tls_ready_fn *on_ready, void *arg);
 

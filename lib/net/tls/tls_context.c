@@ -1,5 +1,5 @@
 /*
- * A key is used as if both sides had met before and had agreed on it as the secret of a session.
+ * The shared key is used as a TLS 1.3 external pre-shared key, which libssl models as a session.
  */
 #include "net/tls/tls_context.h"
 
@@ -15,7 +15,7 @@
 
 static const char identity[] = "holdfast";
 
-/* The session that both sides would have if they had met before: its secret is the key. */
+/* Create the session that represents the pre-shared key, or return NULL. */
 static SSL_SESSION *session_of_key(const struct tls_context *t, SSL *ssl)
 {
 	static const unsigned char aes_128_gcm_sha256[] = { 0x13, 0x01 };
@@ -49,7 +49,7 @@ static int use_session(SSL *ssl, const EVP_MD *digest, const unsigned char **nam
 {
 	const struct tls_context *t = owner_of(tls_library_load(NULL), ssl);
 
-	(void)digest; /* the only cipher has its own */
+	(void)digest; /* only one cipher suite is enabled */
 	*name = (const unsigned char *)identity;
 	*size = strlen(identity);
 	*out = session_of_key(t, ssl);
@@ -102,7 +102,7 @@ static int set_certificates(const struct tls_context *t, const struct tls_config
 	for (size_t i = 0; i < sizeof(files) / sizeof(files[0]); i++) {
 		int r = files[i] == NULL ? 0 : file_refuse_named_pipe(files[i], err);
 
-		/* libssl does not say why it cannot open a file. */
+		/* libssl does not report why it cannot open a file. */
 		if (r == 0 && files[i] != NULL && access(files[i], R_OK) < 0)
 			r = err_set_errno(err, -errno);
 		if (r == 0 && files[i] != NULL && files[i] == c->certificate_key)
@@ -124,7 +124,7 @@ static int set_certificates(const struct tls_context *t, const struct tls_config
 	} else if (lib->SSL_CTX_set_default_verify_paths(t->ssl) != 1) {
 		return file_error(t, "the system's CA certificates", err);
 	}
-	/* A server asks for one where it can prove it; a client always does. */
+	/* A server requires a certificate only if it has an authority; a client always does. */
 	lib->SSL_CTX_set_verify(
 		t->ssl,
 		SSL_VERIFY_PEER | (c->authority == NULL ? 0 : SSL_VERIFY_FAIL_IF_NO_PEER_CERT),

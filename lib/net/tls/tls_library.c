@@ -1,5 +1,5 @@
 /*
- * libssl brings libcrypto with it.
+ * Loading libssl also loads libcrypto, on which it depends.
  */
 #include "net/tls/tls_library.h"
 

@@ -1,6 +1,6 @@
 /*
- * The functions of libssl, and of libcrypto beside it, that net/tls/tls uses. They are loaded when
- * the first connection wants them: most calls need none.
+ * The libssl and libcrypto functions used by net/tls/tls. The libraries are loaded on first use,
+ * because most invocations do not need them.
  */
 #ifndef NET_TLS_TLS_LIBRARY_H
 #define NET_TLS_TLS_LIBRARY_H
@@ -12,7 +12,7 @@
 
 #include "os/dynlib.h"
 
-/* An X-macro, so that none can be forgotten. */
+/* One list generates both the function pointers and the symbol names. */
 #define TLS_FUNCTIONS(X) \
 	X(ASN1_STRING_to_UTF8) \
 	X(BIO_ctrl) \
@@ -74,7 +74,7 @@ struct tls_library {
 	TLS_FUNCTIONS(DYNLIB_MEMBER)
 };
 
-/* NULL, with a reason, where libssl is not installed. */
+/* Load libssl. Return NULL and set err if it is not installed. */
 const struct tls_library *tls_library_load(struct err *err);
 
 #endif

@@ -419,7 +419,7 @@ static void on_retry_timer(void *arg)
 /* --- Deadline and cancellation. */
 
 /*
- * Stop trying. End at once if no server has the call; otherwise wait for the command's termination,
+ * Stop trying. End now if no server has the call; otherwise wait for the command's termination,
  * but only as long as the server responds.
  */
 static void stop(struct retry *a)
