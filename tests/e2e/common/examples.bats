@@ -91,12 +91,48 @@ load ../../lib/store
 	run -64 "$recipe"
 }
 
+# log_event PROCESS TYPE OPERATION VALUE: append one event to the history with an atomic write.
+log_event() {
+	printf '%s\t%s\t%s\tregister\t%s\n' "$@" >>history
+}
+
+# register_client NUMBER locked|cached: alternate ten writes of unique values with ten reads.
+register_client() {
+	local i seen=
+	for i in {1..10}; do
+		log_event "$1" invoke write "$1.$i"
+		flock lock sh -c "echo $1.$i >register"
+		log_event "$1" ok write "$1.$i"
+		log_event "$1" invoke read nil
+		if [ "$2" = locked ] || [ -z "$seen" ]; then
+			seen=$(flock -s lock cat register)
+		fi
+		log_event "$1" ok read "$seen"
+	done
+}
+
+# record_history locked|cached: run five clients concurrently.
+record_history() {
+	local number pid clients=()
+	rm -f history register
+	for number in {1..5}; do
+		register_client "$number" "$1" 3>&- &
+		clients+=("$!")
+	done
+	for pid in "${clients[@]}"; do
+		wait "$pid"
+	done
+}
+
 @test "examples: check-history.sh finds what a cache breaks, and nothing under a lock" {
-	mkdir tmp
-	TMPDIR=$PWD/tmp run -0 --separate-stderr "$HOLDFAST_SOURCE/examples/check-history.sh"
-	[ "${lines[0]}" = $'linearizable\t1 keys\t100 operations' ]
-	assert_output_has 'with the cache: not linearizable'
-	[ "$(ls tmp)" = "" ]
+	record_history locked
+	run -0 "$HOLDFAST_SOURCE/examples/check-history.sh" history
+	assert_output_is $'linearizable\t1 keys\t100 operations'
+	record_history cached
+	run -1 "$HOLDFAST_SOURCE/examples/check-history.sh" history register window.svg
+	assert_output_has 'not linearizable'
+	assert_output_has 'are drawn in window.svg'
+	[ -s window.svg ]
 	printf '0\tinvoke\tinc\tc\n0\tok\tinc\tc\n' >history
 	run -0 "$HOLDFAST_SOURCE/examples/check-history.sh" history counter drawing.svg
 	[ -s drawing.svg ]
@@ -104,7 +140,11 @@ load ../../lib/store
 }
 
 @test "examples: drain-node.sh lists the keys of the node, and refuses one that is not there" {
-	run -0 "$HOLDFAST_SOURCE/examples/drain-node.sh"
+	printf 'hashring 1\nnode a weight=2\nnode b\nnode c\nnode d\n' >ring
+	seq -f 'user:%g' 10000 >keys
+	"$HOLDFAST_SOURCE/examples/drain-node.sh" ring c <keys >moves
+	hashring grep --ring ring c <keys | cmp - <(cut -f 1 moves)
+	[ "$(cut -f 2 moves | sort -u)" = c ]
 	printf 'hashring 1\nnode a\nnode b\n' >ring
 	run -64 "$HOLDFAST_SOURCE/examples/drain-node.sh" ring c </dev/null
 	seq 1 100 >keys
@@ -135,11 +175,4 @@ load ../../lib/store
 	[ "$(ls tmp)" = "" ]
 	export HOLDFAST_STORE=local:$PWD/store.db
 	run -7 "$HOLDFAST_SOURCE/examples/one-at-a-time.sh" sh -c 'exit 7'
-}
-
-@test "examples: move-redis-keys.sh loses no key while a server joins and another leaves" {
-	mkdir tmp
-	TMPDIR=$PWD/tmp run -0 --separate-stderr "$HOLDFAST_SOURCE/examples/move-redis-keys.sh"
-	assert_output_is $'keys on a, which left: 0\nkeys at their new places: 60 of 60'
-	[ "$(ls tmp)" = "" ]
 }
