@@ -39,8 +39,8 @@ static void cut_returns(struct input_context *r, struct span *records, size_t co
 			records[i].len -= r->choice->is_crlf ? 1 : 0;
 		}
 	if (!r->is_begun && !r->choice->is_crlf && returns == count)
-		log_warning("lines end with a carriage return, which counts as part of the key; "
-			    "leave it out with --crlf");
+		log_warning("lines end with a carriage return, which counts as part of the "
+			    "key; hint: strip it with --crlf");
 	r->is_begun = true;
 }
 

@@ -26,7 +26,7 @@ size_t keys_cut(const struct key_choice *choice, const struct span *records, siz
 {
 	for (size_t i = 0; i < count; i++)
 		if (!cut_field(choice, records[i], &keys[i])) {
-			log_error("input line %llu: has no field %llu",
+			log_error("input line %llu: field %llu is missing",
 				  (unsigned long long)(number + i),
 				  (unsigned long long)choice->field);
 			return i;
@@ -60,7 +60,7 @@ bool keys_cut_bytes(struct span record, uint64_t number, struct span *key, uint6
 	*has_bytes = true;
 	if (num_parse(span_from(record, tab + 1), 0, UINT64_MAX, bytes) == 0)
 		return true;
-	log_error("input line %llu: what follows the tab is no number of bytes",
+	log_error("input line %llu: the text after the tab is not a number of bytes",
 		  (unsigned long long)number);
 	return false;
 }

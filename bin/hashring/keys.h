@@ -25,11 +25,11 @@ struct key_choice {
 	  .min = 1, \
 	  .max = 65535, \
 	  .offset = offsetof(struct config, key.field), \
-	  .help = "the key is this field of the record; the record is printed whole" }, \
+	  .help = "use this field as the key; the whole record is still printed" }, \
 	{ \
 		.name = "separator", .letter = 't', .kind = OPT_CHAR, .argument = "SEP", \
 		.offset = offsetof(struct config, key.separator), \
-		.help = "fields are separated by this character (default: tab)" \
+		.help = "field separator (default: tab)" \
 	}
 
 /*

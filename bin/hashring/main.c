@@ -10,15 +10,27 @@
 #include "base/banned.h"
 
 static const struct opt_verb *const verbs[] = {
-	&map_verb,  &grep_verb, &split_verb, &explain_verb,   &stats_verb,
-	&plan_verb, &node_verb, &lint_verb,  &import_verb,    &export_verb,
-	&tune_verb, &dump_verb, &plot_verb,  &self_test_verb, NULL,
+	&map_verb,    &grep_verb,   &split_verb,   &node_verb,      &plan_verb,
+	&import_verb, &export_verb, &explain_verb, &stats_verb,     &lint_verb,
+	&tune_verb,   &plot_verb,   &dump_verb,    &self_test_verb, NULL,
+};
+
+static const struct opt_group groups[] = {
+	{ .title = "Map keys", .first_verb = "map" },
+	{ .title = "Change a ring", .first_verb = "node" },
+	{ .title = "Convert configurations", .first_verb = "import" },
+	{ .title = "Inspect a ring", .first_verb = "explain" },
+	{ .title = NULL },
 };
 
 static const struct opt_tool tool = {
 	.name = "hashring",
-	.summary = "Maps keys to nodes by consistent hashing.",
+	.summary = "Map keys to nodes by consistent hashing.",
 	.verbs = verbs,
+	.groups = groups,
+	.examples = "hashring map -N a,b,c <keys\n"
+		    "hashring node --ring ring.conf --dry-run add cache-4:11211\n"
+		    "hashring import --from nginx nginx.conf >ring.conf\n",
 };
 
 int main(int argc, char **argv)

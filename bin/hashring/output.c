@@ -17,8 +17,9 @@
 
 const char *output_pattern_validate(const char *pattern)
 {
-	return strstr(pattern, "%n") == NULL ? "needs %n, so that each file has a name of its own"
-					     : NULL;
+	return strstr(pattern, "%n") == NULL
+		       ? "must contain %n, so that each file gets its own name"
+		       : NULL;
 }
 
 char *output_path(const char *pattern, const char *name)

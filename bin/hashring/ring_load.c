@@ -34,8 +34,9 @@ enum exit_code ring_load(const char *path, const char *nodes, int layout, struct
 
 	if ((path == NULL) == (nodes == NULL)) {
 		log_error("%s (see hashring map --help)",
-			  path == NULL ? "no ring: give --ring RING or -N NODES"
-				       : "two rings: give --ring RING or -N NODES, not both");
+			  path == NULL ? "no ring specified: use --ring RING or -N NODES"
+				       : "two rings specified: use --ring RING or -N NODES, "
+					 "not both");
 		return EXIT_USAGE;
 	}
 	if (path != NULL)
@@ -63,11 +64,13 @@ static enum exit_code build(const struct ring_spec *spec, const char *name, uint
 	for (uint32_t i = 0; i < spec->node_count; i++)
 		if (spec->nodes[i].weight > 0 && spec->nodes[i].state == RING_STATE_UP &&
 		    spec->layout != RING_LAYOUT_REDIS && ring_point_count(*out, i) == 0)
-			log_warning("%s: node %s is too light to get a point in layout %s", name,
-				    spec->nodes[i].address, ring_layout_names[spec->layout]);
+			log_warning("%s: the weight of node %s is too small to get a point in "
+				    "layout %s",
+				    name, spec->nodes[i].address, ring_layout_names[spec->layout]);
 	for (uint32_t i = 0; i < spec->node_count; i++)
 		if (spec->nodes[i].has_raised_weight)
-			log_warning("%s: node %s takes keys: libmemcached reads the weight 0 as 1",
+			log_warning("%s: node %s receives keys: libmemcached treats weight 0 "
+				    "as 1",
 				    name, spec->nodes[i].address);
 	return EXIT_YES;
 }
@@ -85,14 +88,15 @@ static enum exit_code open_ring(struct loaded_ring *l, const struct ring_choice 
 	enum exit_code code;
 
 	if (reads_keys && choice->path != NULL && strcmp(choice->path, "-") == 0) {
-		log_error("-: standard input is for the keys, not the ring");
+		log_error("cannot read the ring from standard input: it is used for the keys");
 		return EXIT_USAGE;
 	}
 	code = ring_load(choice->path, choice->nodes, choice->layout, &l->spec);
 	if (code != EXIT_YES)
 		return code;
 	if (choice->vnodes > 0 && l->spec.layout != RING_LAYOUT_RING) {
-		log_error("--vnodes: layout %s has none", ring_layout_names[l->spec.layout]);
+		log_error("--vnodes: not supported by layout %s",
+			  ring_layout_names[l->spec.layout]);
 		ring_spec_release(&l->spec);
 		return EXIT_USAGE;
 	}

@@ -33,24 +33,24 @@ struct record_choice {
 	  .argument = "RING", \
 	  .hint = OPT_HINT_FILE, \
 	  .offset = offsetof(struct config, ring.path), \
-	  .help = "read the ring from this file, or a bare list of ADDRESS [WEIGHT]" }, \
+	  .help = "read a ring file, or a server list of ADDRESS [WEIGHT] lines" }, \
 		{ .name = "nodes", \
 		  .letter = 'N', \
 		  .kind = OPT_TEXT, \
 		  .argument = "NODES", \
 		  .offset = offsetof(struct config, ring.nodes), \
-		  .help = "the ring as a list: n1,n2:weight,10.0.0.1:11211:weight" }, \
+		  .help = "specify the nodes inline: n1,n2:weight,10.0.0.1:11211:weight" }, \
 		{ .name = "vnodes", \
 		  .kind = OPT_NUMBER, \
 		  .argument = "N", \
 		  .min = 1, \
 		  .max = LIMIT_RING_VNODES, \
 		  .offset = offsetof(struct config, ring.vnodes), \
-		  .help = "points for each unit of weight, for layout ring (default: 160)" }, \
+		  .help = "virtual nodes per unit of weight, for layout ring (default: 160)" }, \
 	{ \
 		.name = "layout", .letter = 'l', .kind = OPT_CHOICE, .argument = "LAYOUT", \
 		.choices = ring_layout_names, .offset = offsetof(struct config, ring.layout), \
-		.help = "layout of a list or bare file (default: ring)" \
+		.help = "layout for -N or a server list (default: ring)" \
 	}
 
 /* `config` has a record_choice `records`. -z is what other tools call -0. */
@@ -60,7 +60,7 @@ struct record_choice {
 	  .kind = OPT_FLAG, \
 	  .value = 1, \
 	  .offset = offsetof(struct config, records.is_zero), \
-	  .help = "records end with NUL, in input and output" }, \
+	  .help = "use NUL instead of newline to terminate input and output records" }, \
 		{ .name = "null", \
 		  .letter = 'z', \
 		  .kind = OPT_FLAG, \
@@ -71,7 +71,7 @@ struct record_choice {
 	{ \
 		.name = "crlf", .kind = OPT_FLAG, .value = 1, \
 		.offset = offsetof(struct config, records.is_crlf), \
-		.help = "lines end with a carriage return, which is left out" \
+		.help = "strip a trailing carriage return from each line" \
 	}
 
 #endif

@@ -31,8 +31,8 @@ static bool number_zones(const struct loaded_ring *l, struct map *zones, uint32_
 		if (!takes_keys(l, i))
 			continue;
 		if (n->zone == NULL) {
-			log_error("--spread: node %s has no zone: add zone=NAME to its line in the "
-				  "ring file",
+			log_error("--spread: node %s has no zone; hint: add zone=NAME to its "
+				  "line in the ring file",
 				  n->address);
 			return false;
 		}
@@ -55,16 +55,19 @@ enum exit_code zones_spread(const struct loaded_ring *loaded, uint32_t replicas,
 	} else if (!number_zones(loaded, &zones, numbers)) {
 		/* It was said. */
 	} else if (zones.count < replicas && rule == ZONES_STRICT) {
-		log_error("--spread: %u replicas need as many zones, but only %zu take%s keys",
+		log_error("--spread: %u replicas need as many zones, but only %zu receive%s "
+			  "keys",
 			  replicas, zones.count, zones.count == 1 ? "s" : "");
 	} else if (ring_spread(loaded->ring, &loaded->spec, numbers, (uint32_t)zones.count) < 0) {
-		log_error("--spread: layout %s does not know zones; ring and balanced do",
+		log_error("--spread: not supported by layout %s; hint: use layout ring or "
+			  "balanced",
 			  ring_layout_names[loaded->spec.layout]);
 	} else {
 		code = EXIT_YES;
 		if (zones.count < replicas)
-			log_warning("only %zu zone%s for %u replicas: some share one", zones.count,
-				    zones.count == 1 ? "" : "s", replicas);
+			log_warning("only %zu zone%s for %u replicas: some replicas share a "
+				    "zone",
+				    zones.count, zones.count == 1 ? "" : "s", replicas);
 	}
 	map_release(&zones);
 	mem_free(numbers);

@@ -86,7 +86,7 @@ static void on_broken(struct check_context *c, const struct check_job *job)
 
 	report_broken(&c->report, job->part, &job->window);
 	if (!job->window.is_smallest)
-		log_warning("key %.*s: not the smallest window: out of time or memory",
+		log_warning("key %.*s: the window may not be minimal: out of time or memory",
 			    (int)name.len, name.data);
 	if (!c->has_broken && c->svg != NULL)
 		svg_draw_window(c->svg, c->history, job->part, &job->window);

@@ -185,8 +185,8 @@ static enum exit_code count_records(void *arg, struct span *records, size_t coun
 	count_keys(p, count);
 	if (buf_error(&p->held) == 0)
 		return EXIT_YES;
-	log_error("--max-move: the moves do not fit in 1 GiB: check it with --keys, then list them "
-		  "without it");
+	log_error("--max-move: cannot buffer more than 1 GiB of moves; hint: check the limit "
+		  "with --keys, then run --moves without --max-move");
 	return EXIT_MALFORMED;
 }
 
@@ -247,15 +247,16 @@ static void print_sums(const struct comparison_context *p, double moved, double 
 {
 	uint64_t bytes = 0;
 	char size[NUM_TEXT_BYTES], time[NUM_TEXT_BYTES];
-	const char *how = p->keys > 0 && !p->config->reads_keys ? " (by random keys)" : "";
+	const char *how =
+		p->keys > 0 && !p->config->reads_keys ? " (estimated from random keys)" : "";
 
 	if (p->config->step > 0) {
 		log_error("step %llu: %.2f %% of the keys move%s, %.2f %% would be ideal",
 			  (unsigned long long)p->config->step, moved * 100, how, ideal(p) * 100);
 		return;
 	}
-	log_error("%.2f %% of the keys move%s, %.2f %% would be ideal; %.2f %% move between nodes "
-		  "that stay as they are",
+	log_error("%.2f %% of the keys move%s, %.2f %% would be ideal; %.2f %% move between "
+		  "unchanged nodes",
 		  moved * 100, how, ideal(p) * 100, needless * 100);
 	if (p->new.spec->layout != RING_LAYOUT_MODULO)
 		log_error("modulo would move %.2f %%",
@@ -271,7 +272,8 @@ static void print_sums(const struct comparison_context *p, double moved, double 
 	else if (p->has_bytes)
 		log_error("%s move", num_format_size(bytes, size));
 	else if (p->config->rate > 0)
-		log_warning("--bandwidth: the keys have no bytes behind a tab");
+		log_warning("--bandwidth: the input has no sizes; hint: use lines of the form "
+			    "KEY TAB BYTES");
 }
 
 static enum exit_code report_verdict(struct comparison_context *p)
@@ -299,7 +301,7 @@ static enum exit_code report_verdict(struct comparison_context *p)
 	print_sums(p, moved, needless);
 	if (is_allowed)
 		return EXIT_YES;
-	log_error("that is more than --max-move %g", allowed);
+	log_error("the change exceeds --max-move %g", allowed);
 	return EXIT_NO;
 }
 

@@ -46,7 +46,7 @@ static const char *name_validate(const char *name)
 		"abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_.-";
 
 	return name[0] == '\0' || name[0] == '-' || name[strspn(name, allowed)] != '\0'
-		       ? "must be letters, digits, _ and dots, or - between them"
+		       ? "must consist of letters, digits, _, . and -, and not start with -"
 		       : NULL;
 }
 
@@ -61,13 +61,13 @@ static struct export_config config = { .name = "cache", .layout = -1 };
 static const struct opt options[] = {
 	{ .name = "layout", .letter = 'l', .kind = OPT_CHOICE, .argument = "LAYOUT",
 	  .choices = ring_layout_names, .offset = offsetof(struct export_config, layout),
-	  .help = "layout of a bare list (default: ring)" },
+	  .help = "layout for a server list (default: ring)" },
 	{ .name = "section", .kind = OPT_TEXT, .argument = "NAME", .validate = name_validate,
 	  .offset = offsetof(struct export_config, name),
-	  .help = "of the upstream, backend, pool or datacenter (default: cache)" },
+	  .help = "name of the upstream, backend, pool or datacenter (default: cache)" },
 	{ .name = "hash-key", .kind = OPT_TEXT, .argument = "EXPRESSION", .validate = key_validate,
 	  .offset = offsetof(struct export_config, key),
-	  .help = "what nginx hashes (default: $request_uri), or the balance of haproxy (uri)" },
+	  .help = "nginx hash key (default: $request_uri) or haproxy balance method (uri)" },
 	{ .name = NULL },
 };
 /* clang-format on */
@@ -282,13 +282,13 @@ static const char *node_validate(enum ring_layout layout, const struct ring_node
 			  (writer == write_twemproxy && n->address[0] != '/');
 
 	if (!is_plain(n->address, ";{}#'$,@") || !is_plain(n->label, "#"))
-		return "the peer cannot read this name";
+		return "the target format does not allow this name";
 	if (n->weight == 0 && writer != write_haproxy)
-		return "the peer has no weight=0: remove the node";
+		return "the target format does not support weight=0; hint: remove the node";
 	if (n->state != RING_STATE_UP && !has_states)
-		return "the peer has no state=";
+		return "the target format does not support state=";
 	if (needs_port && port_of(n->address) == 0)
-		return "the peer needs HOST:PORT";
+		return "the target format requires HOST:PORT";
 	return NULL;
 }
 
@@ -301,14 +301,14 @@ static bool can_hash_key(const struct export_config *c, const struct ring_spec *
 		return true;
 	(void)balance_parse(span_str(c->key), &given); /* other methods hash the whole key */
 	if (s->layout != RING_LAYOUT_HAPROXY)
-		log_error("--hash-key: only nginx and haproxy have one");
+		log_error("--hash-key: supported only for nginx and haproxy");
 	else if (!haproxy_is_hashing(span_str(c->key)))
-		log_error("--hash-key %s: haproxy needs a balance that hashes, such as "
+		log_error("--hash-key %s: haproxy needs a hashing balance method, such as "
 			  "'url_param id'",
 			  c->key);
 	else if (!balance_equal(&given, &s->balance))
 		log_error("--hash-key %s: haproxy would place keys differently from this ring; "
-			  "set source or uri with a balance line in the ring file",
+			  "hint: set source or uri with a balance line in the ring file",
 			  c->key);
 	else
 		return true;
@@ -323,20 +323,23 @@ static bool can_export(const struct export_config *c, const struct ring_spec *s,
 	bool has_tags = s->layout == RING_LAYOUT_TWEMPROXY || s->layout == RING_LAYOUT_REDIS;
 
 	if (writers[s->layout] == NULL) {
-		log_error("%s: layout %s has no configuration that export can write%s", path,
-			  layout,
-			  s->is_bare && c->layout < 0 ? "; name that of the peer with -l" : "");
+		log_error("cannot export %s: layout %s has no export format%s", path, layout,
+			  s->is_bare && c->layout < 0 ? "; hint: select the target's layout with -l"
+						      : "");
 		return false;
 	}
 	if (tag[0] != '\0' && (!has_tags || !is_plain(tag, ""))) {
-		log_error("%s: the peer of layout %s cannot have the tag %s", path, layout, tag);
+		log_error("cannot export %s: the format for layout %s does not support the tag "
+			  "%s",
+			  path, layout, tag);
 		return false;
 	}
 	for (uint32_t i = 0; i < s->node_count; i++) {
 		const char *problem = node_validate(s->layout, &s->nodes[i]);
 
 		if (problem != NULL) {
-			log_error("%s: node %s: %s", path, s->nodes[i].address, problem);
+			log_error("cannot export %s: node %s: %s", path, s->nodes[i].address,
+				  problem);
 			return false;
 		}
 	}
@@ -361,7 +364,7 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 
 const struct opt_verb export_verb = {
 	.name = "export",
-	.summary = "Prints the configuration of the peer that places keys as the ring does.",
+	.summary = "Convert a ring file to the configuration of a proxy or client.",
 	.operands = "RING",
 	.hint = OPT_HINT_FILE,
 	.operands_min = 1,

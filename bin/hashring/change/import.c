@@ -28,8 +28,8 @@ static enum exit_code import_run(const void *config, struct opt_operands operand
 	int r;
 
 	if (c->format < 0) {
-		log_error("no format: give --from nginx, haproxy, twemproxy, redis, cassandra or "
-			  "ketama");
+		log_error("no format specified: use --from nginx, haproxy, twemproxy, redis, "
+			  "cassandra or ketama");
 		return EXIT_USAGE;
 	}
 	r = file_read(path, &text, &err);
@@ -41,13 +41,14 @@ static enum exit_code import_run(const void *config, struct opt_operands operand
 	else
 		log_error("%s: %s", path, err.text);
 	if (r == 0 && c->section[0] == '\0' && section.skipped > 0)
-		log_warning("%s: took section %.*s, and skipped %u other%s that no ring describes",
+		log_warning("%s: imported section %.*s, and skipped %u other%s that no ring "
+			    "describes",
 			    path, (int)section.name.len, section.name.data, section.skipped,
 			    section.skipped == 1 ? "" : "s");
 	if (r == 0 && section.key.len > 0)
-		log_warning(
-			"%s: the peer hashes only \"%.*s\"; give hashring that value as the key",
-			path, (int)section.key.len, section.key.data);
+		log_warning("%s: the configuration hashes only \"%.*s\"; hint: give hashring that "
+			    "value as the key",
+			    path, (int)section.key.len, section.key.data);
 	if (r == 0 && section.warning != NULL)
 		log_warning("%s: %s", path, section.warning);
 	buf_release(&text);
@@ -61,17 +62,17 @@ static struct import_config import_config = { .format = -1, .section = "" };
 static const struct opt import_options[] = {
 	{ .name = "from", .kind = OPT_CHOICE, .argument = "FORMAT", .choices = ring_import_names,
 	  .offset = offsetof(struct import_config, format),
-	  .help = "whose it is: nginx, haproxy, twemproxy, redis, cassandra or ketama" },
+	  .help = "input format: nginx, haproxy, twemproxy, redis, cassandra or ketama" },
 	{ .name = "section", .kind = OPT_TEXT, .argument = "NAME",
 	  .offset = offsetof(struct import_config, section),
-	  .help = "the upstream, backend, pool or datacenter, where there are several" },
+	  .help = "upstream, backend, pool or datacenter to import, if there are several" },
 	{ .name = NULL },
 };
 /* clang-format on */
 
 const struct opt_verb import_verb = {
 	.name = "import",
-	.summary = "Prints the ring file that places keys as the configuration of a peer does.",
+	.summary = "Convert the configuration of a proxy or cluster to a ring file.",
 	.operands = "[FILE]",
 	.hint = OPT_HINT_FILE,
 	.operands_max = 1,

@@ -63,7 +63,7 @@ static const struct action *find_action(struct opt_operands operands)
 			continue;
 		if (a->kind == ACTION_ADD || operands.count == (needs_value ? 3 : 2))
 			return a;
-		log_error("node %s: needs a node%s", name,
+		log_error("node %s: expected a node%s", name,
 			  needs_value ? " and a value" : " and nothing else");
 		return NULL;
 	}
@@ -171,15 +171,17 @@ static enum exit_code change_file(const struct node_config *c, const struct acti
 		log_error("%s: %s", c->path, err.text);
 		code = exit_from_errno(r);
 	} else if (!is_ring_file(buf_span(&old))) {
-		log_error("%s: is a bare list: make it a ring file, whose first line is hashring 1 "
-			  "and whose nodes are lines such as node ADDRESS weight=2",
+		log_error("cannot edit %s: it is a server list, not a ring file; hint: start "
+			  "it with the line 'hashring 1', and write each node as 'node ADDRESS "
+			  "weight=2'",
 			  c->path);
 		code = EXIT_MALFORMED;
 	} else if (change_text(action, operands, buf_span(&old), &new) < 0) {
-		log_error("%s: has no node %s", c->path, operands.items[1]);
+		log_error("%s: no such node: %s", c->path, operands.items[1]);
 		code = EXIT_USAGE;
 	} else if (buf_error(&new) < 0) {
-		log_error("%s: would be longer than %d bytes", c->path, LIMIT_CONFIG_BYTES);
+		log_error("cannot edit %s: the result would exceed %d bytes", c->path,
+			  LIMIT_CONFIG_BYTES);
 		code = EXIT_MALFORMED;
 	}
 	if (code == EXIT_YES)
@@ -189,7 +191,7 @@ static enum exit_code change_file(const struct node_config *c, const struct acti
 	if (code == EXIT_YES && !c->is_trial)
 		code = output_replace(c->path, buf_span(&new));
 	else if (code != EXIT_YES)
-		log_error("%s: stays as it is", c->path);
+		log_error("%s: not modified", c->path);
 	buf_release(&old);
 	buf_release(&new);
 	return code;
@@ -202,16 +204,18 @@ static const char *operand_validate(const struct action *a, struct span word, si
 		return "cannot be empty";
 	for (size_t k = 0; k < word.len; k++)
 		if ((unsigned char)word.data[k] <= ' ')
-			return "cannot have a blank or a control character";
+			return "cannot contain a space or a control character";
 	if (a->kind != ACTION_ADD)
 		return NULL;
 	if (word.data[0] == '#')
 		return "cannot begin with #";
 	if (i > 1)
-		return span_find(word, '=') == word.len - 1 ? "needs something behind =" : NULL;
+		return span_find(word, '=') == word.len - 1 ? "needs text after =" : NULL;
 	if (span_find(word, '=') < word.len)
-		return "cannot have =: write NODE weight=2";
-	return span_find(word, ',') < word.len ? "cannot have a comma: add one at a time" : NULL;
+		return "cannot contain =; hint: write NODE weight=2";
+	return span_find(word, ',') < word.len
+		       ? "cannot contain a comma; hint: add one node at a time"
+		       : NULL;
 }
 
 static bool check_operands(const struct action *a, struct opt_operands operands)
@@ -238,7 +242,7 @@ static enum exit_code node_run(const void *config, struct opt_operands operands,
 	if (action == NULL)
 		return EXIT_USAGE;
 	if (c->path == NULL || strcmp(c->path, "-") == 0) {
-		log_error("no ring file: give --ring RING");
+		log_error("no ring file specified: use --ring RING");
 		return EXIT_USAGE;
 	}
 	if (!check_operands(action, operands))
@@ -259,13 +263,13 @@ static struct node_config node_config = { .comparison = { .max_move = COMPARISON
 /* clang-format off */
 static const struct opt node_options[] = {
 	{ .name = "ring", .kind = OPT_TEXT, .argument = "RING", .hint = OPT_HINT_FILE,
-	  .offset = offsetof(struct node_config, path), .help = "the ring file to change" },
+	  .offset = offsetof(struct node_config, path), .help = "ring file to edit" },
 	{ .name = "dry-run", .kind = OPT_FLAG, .value = 1,
 	  .offset = offsetof(struct node_config, is_trial),
-	  .help = "print what would move, and change nothing" },
+	  .help = "print what would move without changing the file" },
 	{ .name = "max-move", .kind = OPT_DECIMAL, .argument = "PERCENT", .max = COMPARISON_ALL,
 	  .offset = offsetof(struct node_config, comparison.max_move),
-	  .help = "change nothing and exit with 1 when more than this moves" },
+	  .help = "refuse the change (status 1) if more than this share of keys moves" },
 	{ .name = "json", .kind = OPT_FLAG, .value = 1,
 	  .offset = offsetof(struct node_config, comparison.is_json),
 	  .help = "print pairs of nodes as JSON objects" },
@@ -275,7 +279,7 @@ static const struct opt node_options[] = {
 
 const struct opt_verb node_verb = {
 	.name = "node",
-	.summary = "Changes one node of a ring file, and prints what moves.",
+	.summary = "Add, remove or change one node in a ring file, and print what moves.",
 	.operands = "add|rm|weight|zone|drain|down|up NODE [VALUE...]",
 	.operands_min = 2,
 	.operands_max = SIZE_MAX,

@@ -68,7 +68,8 @@ static enum exit_code plan_run(const void *config, struct opt_operands operands,
 	code = loaded_ring_open(&new, &choice, comparison.reads_keys, 1);
 	if (code == EXIT_YES) {
 		if (!comparison.reads_keys && c->steps == 0 && input_may_have_records())
-			log_warning("standard input is not read: give --keys if it has keys");
+			log_warning("standard input is ignored; hint: use --keys to read keys "
+				    "from it");
 		code = compare(c, &comparison, &old, &new, out);
 		loaded_ring_release(&new);
 	}
@@ -83,27 +84,27 @@ static struct plan_config plan_config = { .layout = -1,
 static const struct opt plan_options[] = {
 	{ .name = "layout", .letter = 'l', .kind = OPT_CHOICE, .argument = "LAYOUT",
 	  .choices = ring_layout_names, .offset = offsetof(struct plan_config, layout),
-	  .help = "layout of bare lists (default: ring)" },
+	  .help = "layout for server lists (default: ring)" },
 	{ .name = "keys", .kind = OPT_FLAG, .value = 1,
 	  .offset = offsetof(struct plan_config, comparison.reads_keys),
-	  .help = "count the keys of standard input: KEY or KEY TAB BYTES a line" },
+	  .help = "count the keys on standard input: KEY or KEY TAB BYTES per line" },
 	{ .name = "moves", .kind = OPT_FLAG, .value = 1,
 	  .offset = offsetof(struct plan_config, comparison.lists_keys),
-	  .help = "as --keys, and print each key that moves: KEY, OLD NODE, NEW NODE, BYTES" },
+	  .help = "like --keys, but print each key that moves: KEY, OLD NODE, NEW NODE, BYTES" },
 	{ .name = "steps", .kind = OPT_NUMBER, .argument = "N", .min = 2, .max = LIMIT_RING_STEPS,
 	  .conflicts = "keys moves",
 	  .offset = offsetof(struct plan_config, steps),
-	  .help = "go there in this many steps, and print the weights of each" },
+	  .help = "split the change into N steps, and print the weights for each" },
 	{ .name = "output", .letter = 'o', .kind = OPT_TEXT, .argument = "PATTERN",
 	  .hint = OPT_HINT_FILE, .validate = output_pattern_validate,
 	  .offset = offsetof(struct plan_config, output),
-	  .help = "write the ring file of each step; %n stands for its number" },
+	  .help = "write a ring file for each step; %n is replaced by the step number" },
 	{ .name = "max-move", .kind = OPT_DECIMAL, .argument = "PERCENT", .max = COMPARISON_ALL,
 	  .offset = offsetof(struct plan_config, comparison.max_move),
-	  .help = "exit with 1 when more than this moves, in one step if there are several" },
+	  .help = "exit with status 1 if more than this share of keys moves (per step)" },
 	{ .name = "bandwidth", .kind = OPT_SIZE, .argument = "BYTES", .min = 1, .max = UINT64_MAX,
 	  .offset = offsetof(struct plan_config, comparison.rate),
-	  .help = "say how long the move takes at this many bytes a second" },
+	  .help = "estimate the transfer time at this many bytes per second" },
 	{ .name = "json", .kind = OPT_FLAG, .value = 1,
 	  .offset = offsetof(struct plan_config, comparison.is_json),
 	  .help = "print pairs of nodes as JSON objects" },
@@ -114,7 +115,7 @@ static const struct opt plan_options[] = {
 
 const struct opt_verb plan_verb = {
 	.name = "plan",
-	.summary = "Prints how much a change of the ring would move, from which node to which.",
+	.summary = "Show how many keys a ring change would move, and between which nodes.",
 	.operands = "OLD NEW",
 	.hint = OPT_HINT_FILE,
 	.operands_min = 2,

@@ -132,8 +132,8 @@ static enum exit_code build_step(struct steps *s, uint64_t step, struct loaded_r
 		if (m->weight == 0 && (m->old == NULL || m->new == NULL))
 			continue; /* not there yet, or not any more */
 		if (m->weight > LIMIT_RING_WEIGHT) {
-			log_error("%s: node %s would need the weight %llu, above %d: take fewer "
-				  "steps",
+			log_error("%s: node %s would need weight %llu, but the maximum is %d; "
+				  "hint: use fewer steps",
 				  name, (m->new != NULL ? m->new : m->old)->address,
 				  (unsigned long long)m->weight, LIMIT_RING_WEIGHT);
 			mem_free(l->spec.nodes);
@@ -321,15 +321,15 @@ static const char *steps_validate(const struct steps *s)
 	if (s->staging == STAGING_NONE)
 		return "the layout has no weights";
 	if (has_successor(s))
-		return "a node has the name= of another one, and so its keys: no steps are needed";
+		return "a node takes over another node's name= and keys, so no steps are needed";
 	for (uint32_t i = 0; i < s->member_count; i++) {
 		const struct step_node *m = &s->members[i];
 
 		if (old->layout == RING_LAYOUT_HAPROXY &&
 		    !(m->new != NULL ? m->new : m->old)->has_own_id)
-			return "each server of haproxy needs an id=, or a change renumbers it";
+			return "each haproxy server needs an id=, or a change renumbers it";
 		if (m->old != NULL && m->new != NULL &&strcmp(m->old->label, m->new->label) != 0)
-			return "a node has another name= in the new ring";
+			return "a node has a different name= in the new ring";
 	}
 	return NULL;
 }

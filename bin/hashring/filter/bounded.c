@@ -43,7 +43,8 @@ enum exit_code bounded_new(struct bounded **out, struct loaded_ring *loaded, uin
 
 	*out = NULL;
 	if (spec->layout == RING_LAYOUT_REDIS) {
-		log_error("--cap: only its own master of a redis cluster takes a key");
+		log_error("--cap: not supported by layout redis, where only the slot's master "
+			  "can hold a key");
 		return EXIT_USAGE;
 	}
 	b = mem_zalloc(1, sizeof(*b));
@@ -148,14 +149,16 @@ void bounded_report(const struct bounded *b)
 	double load = highest_load(b);
 
 	if (b->moved > 0)
-		log_error("%llu of %llu %s went on to another node, because theirs had %.2f times "
-			  "its part",
+		log_error("%llu of %llu %s were redirected because their node had reached %.2f "
+			  "times its fair share",
 			  (unsigned long long)b->moved, (unsigned long long)b->total,
 			  b->replicas == 1 ? "keys" : "copies", b->cap);
 	if (b->spilled > 0)
-		log_error("%llu of them went to the least loaded, as the next ones were full too",
+		log_error("%llu of them went to the least loaded node because the next nodes "
+			  "were full too",
 			  (unsigned long long)b->spilled);
 	if (load > b->cap)
-		log_error("--cap: a node has %.2f times its part, as %u copies need as many nodes",
+		log_error("--cap: a node has %.2f times its fair share because %u copies need "
+			  "distinct nodes",
 			  load, b->replicas);
 }

@@ -61,7 +61,7 @@ static enum exit_code grep_run(const void *config, struct opt_operands operands,
 	       strcmp(loaded.spec.nodes[node].address, operands.items[0]) != 0)
 		node++;
 	if (node == loaded.spec.node_count) {
-		log_error("%s: the ring has no such node", operands.items[0]);
+		log_error("%s: no such node in the ring", operands.items[0]);
 		loaded_ring_release(&loaded);
 		return EXIT_USAGE;
 	}
@@ -94,7 +94,7 @@ static const struct opt grep_options[] = {
 
 const struct opt_verb grep_verb = {
 	.name = "grep",
-	.summary = "Prints the records of standard input whose key belongs to a node.",
+	.summary = "Print the input records that belong to one node.",
 	.operands = "NODE",
 	.operands_min = 1,
 	.operands_max = 1,

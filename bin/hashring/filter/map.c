@@ -166,7 +166,8 @@ static enum exit_code prepare(struct map_context *m, struct loaded_ring *loaded)
 	const struct map_config *c = m->config;
 
 	if (c->cap > 0 && c->spread >= 0) {
-		log_error("--cap: a node with room may be in any zone: leave out --spread");
+		log_error("--cap cannot be combined with --spread: a redirected key may land "
+			  "in any zone");
 		return EXIT_USAGE;
 	}
 	if (c->cap > 0)
@@ -225,13 +226,13 @@ static const struct opt map_options[] = {
 	KEY_OPTIONS(map_config),
 	{ .name = "replicas", .letter = 'R', .kind = OPT_NUMBER, .argument = "R", .min = 1,
 	  .max = LIMIT_RING_REPLICAS, .offset = offsetof(struct map_config, replicas),
-	  .help = "print this many different nodes for each key, the owner first" },
+	  .help = "print R distinct nodes per key, the owner first" },
 	{ .name = "spread", .kind = OPT_CHOICE, .argument = "RULE", .choices = zones_rule_names,
 	  .offset = offsetof(struct map_config, spread),
-	  .help = "replicas in different zones; zone=strict: or none at all" },
+	  .help = "put replicas in different zones: zone (best effort) or zone=strict" },
 	{ .name = "cap", .kind = OPT_DECIMAL, .argument = "FACTOR", .min = 1010, .max = 1000000,
 	  .offset = offsetof(struct map_config, cap),
-	  .help = "no node gets more than its part of the keys times this, such as 1.25" },
+	  .help = "limit each node to FACTOR times its fair share of keys, such as 1.25" },
 	RECORD_OPTIONS(map_config),
 	{ .name = NULL },
 };
@@ -239,7 +240,7 @@ static const struct opt map_options[] = {
 
 const struct opt_verb map_verb = {
 	.name = "map",
-	.summary = "Prints each record of standard input with the node that its key belongs to.",
+	.summary = "Print each input record with the node that owns its key.",
 	.operands = "",
 	.instead = "keys come from standard input, the ring from --ring or -N",
 	.options = map_options,

@@ -52,14 +52,17 @@ static enum exit_code open_parts(struct split *s, const struct ring_spec *spec)
 		int r;
 
 		if (strchr(spec->nodes[i].address, '/') != NULL) {
-			log_error("%s: a node with / cannot name a file", spec->nodes[i].address);
+			log_error("cannot use node %s in a file name: it contains /",
+				  spec->nodes[i].address);
 			return EXIT_USAGE;
 		}
 		part->path = output_path(s->config->output, spec->nodes[i].address);
 		r = file_replace_open(&part->file, part->path, &err);
 		if (r < 0) {
 			log_error("%s: %s%s", part->path, err.text,
-				  r == -EMFILE ? " (one for each node; see ulimit -n)" : "");
+				  r == -EMFILE ? "; hint: each node needs an open file, so "
+						 "raise ulimit -n"
+					       : "");
 			return exit_not_written(r);
 		}
 		out_open(&part->out, part->file.fd);
@@ -134,7 +137,7 @@ static enum exit_code split_run(const void *config, struct opt_operands operands
 
 	(void)operands; /* the verb takes none */
 	if (c->output == NULL) {
-		log_error("no files: give -o PATTERN, such as -o 'keys-%%n.txt'");
+		log_error("no output files specified: use -o PATTERN, such as -o 'keys-%%n.txt'");
 		return EXIT_USAGE;
 	}
 	code = loaded_ring_open(&loaded, &c->ring, true, 1);
@@ -163,7 +166,7 @@ static const struct opt split_options[] = {
 	{ .name = "output", .letter = 'o', .kind = OPT_TEXT, .argument = "PATTERN",
 	  .hint = OPT_HINT_FILE, .validate = output_pattern_validate,
 	  .offset = offsetof(struct split_config, output),
-	  .help = "write to these files; %n stands for the node" },
+	  .help = "output file names; %n is replaced by the node" },
 	KEY_OPTIONS(split_config),
 	RECORD_OPTIONS(split_config),
 	{ .name = NULL },
@@ -172,7 +175,7 @@ static const struct opt split_options[] = {
 
 const struct opt_verb split_verb = {
 	.name = "split",
-	.summary = "Writes the records of standard input to a file for each node.",
+	.summary = "Write the input records to one file per node.",
 	.operands = "",
 	.instead = "keys come from standard input, the ring from --ring or -N",
 	.options = split_options,

@@ -33,7 +33,7 @@ static enum exit_code dump_run(const void *config, struct opt_operands operands,
 	count = ring_arc_count(loaded.ring);
 	shifted = shifted_points(&loaded.spec, &count);
 	if (count == 0) {
-		log_error("layout %s computes the node of a key: it has no points",
+		log_error("cannot dump layout %s: it has no points",
 			  ring_layout_names[loaded.spec.layout]);
 		code = EXIT_USAGE;
 	}
@@ -69,7 +69,7 @@ static const struct opt dump_options[] = {
 
 const struct opt_verb dump_verb = {
 	.name = "dump",
-	.summary = "Prints the points of the ring, each with its node.",
+	.summary = "Print the points of the ring with their nodes.",
 	.operands = "",
 	.instead = "the ring comes from --ring or -N",
 	.options = dump_options,

@@ -182,10 +182,10 @@ static const struct opt explain_options[] = {
 	RING_OPTIONS(explain_config),
 	{ .name = "replicas", .letter = 'R', .kind = OPT_NUMBER, .argument = "R", .min = 1,
 	  .max = LIMIT_RING_REPLICAS, .offset = offsetof(struct explain_config, replicas),
-	  .help = "print this many different nodes too, the owner first" },
+	  .help = "also print R distinct replica nodes, the owner first" },
 	{ .name = "spread", .kind = OPT_CHOICE, .argument = "RULE", .choices = zones_rule_names,
 	  .offset = offsetof(struct explain_config, spread),
-	  .help = "replicas in different zones; print the nodes that are skipped for that" },
+	  .help = "put replicas in different zones, and print the nodes that are skipped" },
 	{ .name = "json", .kind = OPT_FLAG, .value = 1,
 	  .offset = offsetof(struct explain_config, is_json),
 	  .help = "print a JSON object for each key" },
@@ -195,7 +195,7 @@ static const struct opt explain_options[] = {
 
 const struct opt_verb explain_verb = {
 	.name = "explain",
-	.summary = "Prints how a key is placed: its hash, its point, its node, and the next one.",
+	.summary = "Show a key's hash, point, node and failover node.",
 	.operands = "KEY...",
 	.operands_min = 1,
 	.operands_max = SIZE_MAX,

@@ -122,20 +122,21 @@ static void check_counts(struct lint *l)
 	points = points_of_equals(s, count);
 	if (!has_equal_weights(s))
 		find(l, "weights", NULL,
-		     "with unequal weights this layout moves keys between nodes that stay, "
-		     "whenever one changes: see hashring plan");
+		     "with unequal weights, any change in this layout also moves keys between "
+		     "unchanged nodes; see hashring plan");
 	else if ((count > 1 && points_of_equals(s, count + 1) != points) ||
 		 (count > 2 && points_of_equals(s, count - 1) != points))
 		find(l, "rounding", NULL,
-		     "with one node more or less each node has another number of points, so that "
-		     "keys move between nodes that stay: see hashring plan");
+		     "adding or removing one node changes every node's number of points, which "
+		     "moves keys between unchanged nodes; see hashring plan");
 	for (uint32_t i = 0; has_floats && i < s->node_count; i++)
 		if (s->nodes[i].state == RING_STATE_UP &&
 		    ring_point_count(l->loaded->ring, i) !=
 			    (uint64_t)KETAMA_HASHES * count * s->nodes[i].weight / weights * 4) {
 			find(l, "float", s->nodes[i].address,
-			     "a float rounds the number of its points, so that clients which "
-			     "compute exactly place some keys elsewhere; use one kind of client");
+			     "floating-point rounding changes its number of points, so clients "
+			     "that compute exactly place some keys differently; use one kind "
+			     "of client");
 			break;
 		}
 }
@@ -162,12 +163,12 @@ static void check_layout(struct lint *l)
 		     "'hash KEY consistent'");
 	if (s->is_bare && l->config->ring.layout < 0 && has_memcached_servers(s))
 		find(l, "ketama", NULL,
-		     "servers as in a list for memcached clients, which place keys by another "
-		     "layout than ring: name theirs, such as -l ketama");
+		     "this looks like a memcached server list, but memcached clients do not "
+		     "use layout ring; select their layout, such as -l ketama");
 	if (s->layout == RING_LAYOUT_JUMP)
 		find(l, "order", NULL,
-		     "nodes can be added and removed only at the end of the list; use state=down "
-		     "for another one");
+		     "nodes can be added and removed only at the end of the list; use "
+		     "state=down for any other node");
 	if (s->layout == RING_LAYOUT_CARBON_JUMP)
 		find(l, "order", NULL,
 		     "nodes with name= come first, sorted by it, then the others in the order of "
@@ -176,8 +177,8 @@ static void check_layout(struct lint *l)
 	if ((s->layout == RING_LAYOUT_NGINX || s->layout == RING_LAYOUT_NGINX_CONSISTENT) &&
 	    is_mostly_down(s))
 		find(l, "tries", NULL,
-		     "most of the weight is down, and after 20 tries nginx gives a key to its "
-		     "servers in turn; remove the servers that are down");
+		     "most of the weight is down, and after 20 tries nginx falls back to round "
+		     "robin; remove the servers that are down");
 	if (s->layout == RING_LAYOUT_DALLI && is_mostly_down(s))
 		find(l, "tries", NULL,
 		     "most of the weight is down, and dalli fails a request after 20 tries; remove "
@@ -185,12 +186,12 @@ static void check_layout(struct lint *l)
 	if (s->hash == RING_HASH_NUMBER)
 		find(l, "none", NULL,
 		     s->is_avalanched
-			     ? "keys that do not begin with a number all share a node; take sdbm"
+			     ? "keys that do not begin with a number all share a node; use sdbm"
 			     : "small numbers, and keys that do not begin with a number, all "
-			       "share a node; take sdbm with avalanche");
+			       "share a node; use sdbm with avalanche");
 	if (s->layout == RING_LAYOUT_TWEMPROXY && s->hash == RING_HASH_CRC32_MIDDLE)
 		find(l, "crc32", NULL,
-		     "this hash has 15 bits of 32, so that one node gets nearly all keys; take "
+		     "this hash uses only 15 of 32 bits, so one node gets nearly all keys; use "
 		     "crc32a");
 	if (!s->is_avalanched && leaves_suffixes_together(s->hash))
 		find(l, "suffixes", NULL,
@@ -211,22 +212,21 @@ static void check_clients(struct lint *l)
 
 	if (s->layout == RING_LAYOUT_TWEMPROXY && is_signed)
 		find(l, "signed", NULL,
-		     "a key with a byte from 0x80 on is elsewhere for a twemproxy on ARM; md5 and "
-		     "murmur are the same everywhere");
+		     "twemproxy on ARM places keys with non-ASCII bytes differently; md5 and "
+		     "murmur are portable");
 	if (s->layout == RING_LAYOUT_ENVOY && ring_arc_count(l->loaded->ring) > GRPC_POINTS_MAX)
 		find(l, "grpc", NULL,
-		     "the ring has more than 4096 points, which gRPC clients do not make, so that "
-		     "they place keys elsewhere");
+		     "the ring exceeds the 4096 points that gRPC clients create, so they place "
+		     "keys differently");
 	if (s->layout == RING_LAYOUT_LIBMEMCACHED_SPY)
 		find(l, "slash", NULL,
-		     "libmemcached writes a / before each address, spymemcached itself does "
-		     "not: Java clients place keys as layout ketama, and hash a name as "
-		     "name/10.0.0.1:11211");
+		     "libmemcached prefixes each address with /, but spymemcached does not: "
+		     "Java clients use layout ketama, and hash a name as name/10.0.0.1:11211");
 	for (uint32_t i = 0; s->layout == RING_LAYOUT_TWEMPROXY && i < s->node_count; i++)
 		if (s->nodes[i].weight != 1 && s->nodes[i].has_name) {
 			find(l, "named", s->nodes[i].address,
-			     "twemproxy uses the weight of a server with a name too, though its "
-			     "documentation denies it");
+			     "twemproxy applies the weight of a named server too, contrary to "
+			     "its documentation");
 			break;
 		}
 }
@@ -265,8 +265,8 @@ static void check_points(struct lint *l)
 		if (i > 0 && end == last && node != last_node &&
 		    !is_same_instance(s, node, last_node)) {
 			find(l, "collision", s->nodes[node].address,
-			     "it has a point in common with another node, and the order of their "
-			     "lines decides who gets the keys: keep it everywhere");
+			     "it shares a point with another node, and line order decides "
+			     "which gets the keys; use the same order everywhere");
 			return;
 		}
 		last = end;
@@ -276,8 +276,8 @@ static void check_points(struct lint *l)
 		made += ring_point_count(l->loaded->ring, i);
 	if (s->layout == RING_LAYOUT_NGINX_CONSISTENT && made > ring_arc_count(l->loaded->ring))
 		find(l, "collision", NULL,
-		     "two nodes have a point in common, and the order of their lines decides who "
-		     "gets the keys: keep it everywhere");
+		     "two nodes share a point, and line order decides which gets the keys; use "
+		     "the same order everywhere");
 }
 
 /* A host name, not an IP address or a socket. */
@@ -300,12 +300,12 @@ static void check_name(struct lint *l, const struct ring_node *n)
 		return;
 	if (layout == RING_LAYOUT_NGINX_CONSISTENT)
 		find(l, "name", n->address,
-		     "if this name has several addresses, nginx gives each of its keys to all of "
-		     "them in turn; write the addresses instead");
+		     "if this name has several addresses, nginx distributes its keys among "
+		     "them by round robin; list the addresses instead");
 	if (layout == RING_LAYOUT_ENVOY || layout == RING_LAYOUT_ENVOY_MAGLEV)
 		find(l, "name", n->address,
-		     "envoy hashes the address that it finds for this name, unless it has "
-		     "use_hostname_for_hashing");
+		     "envoy hashes the resolved address of this name, unless "
+		     "use_hostname_for_hashing is set");
 }
 
 static void check_node(struct lint *l, uint32_t node, double load)
@@ -316,8 +316,8 @@ static void check_node(struct lint *l, uint32_t node, double load)
 	check_name(l, n);
 	if (s->layout == RING_LAYOUT_HAPROXY && !n->has_own_id)
 		find(l, "id", n->address,
-		     "haproxy numbers this server by its position, so that a removal before it "
-		     "moves its keys; give it an id");
+		     "haproxy numbers this server by its position, so removing an earlier "
+		     "server moves its keys; give it an id");
 	if (s->layout == RING_LAYOUT_KETAMA &&
 	    span_ends(span_str(n->address), SPAN_LITERAL(":11211")))
 		find(l, "port", n->address,
@@ -335,16 +335,16 @@ static void check_node(struct lint *l, uint32_t node, double load)
 		     "keys; give each its instance as name=");
 	else if (n->weight > 0 && n->state == RING_STATE_UP && load <= 0)
 		find(l, "light", n->address,
-		     "its weight is too small against the others: it gets no keys");
+		     "its weight is too small relative to the others, so it gets no keys");
 	if (load > LOAD_MAX)
 		find(l, "busy", n->address,
 		     shares_can_have_more_points(s->layout)
-			     ? "it has over 1.25 times its part of the keys; see what hashring "
-			       "tune says"
+			     ? "it has over 1.25 times its fair share of keys; run hashring "
+			       "tune"
 		     : s->layout == RING_LAYOUT_CASSANDRA
-			     ? "it has over 1.25 times its part of the keys; more tokens for each "
-			       "node (num_tokens) share them out more evenly"
-			     : "it has over 1.25 times its part of the keys; the layout balanced "
+			     ? "it has over 1.25 times its fair share of keys; more tokens per "
+			       "node (num_tokens) distribute them more evenly"
+			     : "it has over 1.25 times its fair share of keys; layout balanced "
 			       "is more even");
 }
 
@@ -357,7 +357,7 @@ static void check_zones(struct lint *l)
 		with += s->nodes[i].zone != NULL;
 	for (uint32_t i = 0; with > 0 && i < s->node_count; i++)
 		if (s->nodes[i].zone == NULL)
-			find(l, "zone", s->nodes[i].address, "it has no zone, and others have one");
+			find(l, "zone", s->nodes[i].address, "it has no zone, but other nodes do");
 }
 
 static enum exit_code lint_run(const void *config, struct opt_operands operands, struct out *out)
@@ -400,7 +400,7 @@ static const struct opt lint_options[] = {
 
 const struct opt_verb lint_verb = {
 	.name = "lint",
-	.summary = "Prints the traps of a ring, each with what to do.",
+	.summary = "Check a ring for common pitfalls and suggest remedies.",
 	.operands = "",
 	.instead = "the ring comes from --ring or -N",
 	.options = lint_options,

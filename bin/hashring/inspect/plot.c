@@ -300,7 +300,7 @@ static void draw(struct plot *p)
 		 p->rings[1]->spec.node_count == 1 ? "" : "s");
 	svg_text(&p->svg, NAMES, 30, "text-anchor=\"end\"", "Load");
 	svg_text(&p->svg, BARS, 30, "fill=\"#555555\"",
-		 p->has_two ? "1 is the part by weight; grey: before" : "1 is the part by weight");
+		 p->has_two ? "1 is the fair share; grey: before" : "1 is the fair share");
 	if (count < p->pair_count)
 		buf_addf(&p->svg,
 			 "<text x=\"%d\" y=\"48\" fill=\"#555555\">the %u of %u nodes that "
@@ -374,7 +374,7 @@ static const struct opt plot_options[] = {
 
 const struct opt_verb plot_verb = {
 	.name = "plot",
-	.summary = "Draws the ring and the load of its nodes as SVG; with NEW, before and after.",
+	.summary = "Draw the ring and its node loads as SVG, or compare two rings.",
 	.operands = "[OLD [NEW]]",
 	.hint = OPT_HINT_FILE,
 	.operands_max = 2,

@@ -131,8 +131,8 @@ static enum exit_code self_test_run(const void *config, struct opt_operands oper
 	}
 	if (failures == 0)
 		return EXIT_YES;
-	log_error("%u layout%s do%s not place keys as elsewhere: do not use this build", failures,
-		  failures == 1 ? "" : "s", failures == 1 ? "es" : "");
+	log_error("%u layout%s do%s not match the reference results: do not use this build",
+		  failures, failures == 1 ? "" : "s", failures == 1 ? "es" : "");
 	return EXIT_NO;
 }
 
@@ -140,7 +140,7 @@ static const struct opt self_test_options[] = { { .name = NULL } };
 
 const struct opt_verb self_test_verb = {
 	.name = "self-test",
-	.summary = "Checks that this build places keys as the peers of each layout do.",
+	.summary = "Check this build's key placement against reference results.",
 	.operands = "",
 	.options = self_test_options,
 	.run = self_test_run,

@@ -151,9 +151,10 @@ static void print_zone_loss(const struct stats *s, const char *zone)
 	double load = load_without(s, NULL, zone);
 
 	if (load > 0)
-		log_error("without zone %s the busiest node has %.2f times that", zone, load);
+		log_error("without zone %s the busiest node has %.2f times its fair share", zone,
+			  load);
 	else
-		log_error("without zone %s no node takes keys", zone);
+		log_error("without zone %s no node can receive keys", zone);
 }
 
 static void print_sums(const struct stats *s)
@@ -174,10 +175,10 @@ static void print_sums(const struct stats *s)
 			busiest = i;
 		}
 	}
-	log_error("the busiest node, %s, has %.2f times what it should have%s; standard deviation "
+	log_error("the busiest node, %s, has %.2f times its fair share%s; standard deviation "
 		  "%.1f %%",
 		  spec->nodes[busiest].address, most,
-		  s->is_exact || s->config->reads_keys ? "" : " (by random keys)",
+		  s->is_exact || s->config->reads_keys ? "" : " (estimated from random keys)",
 		  100 * sqrt(squares / takers));
 	for (uint32_t i = 0; s->config->has_losses && i < spec->node_count; i++)
 		if (is_first_of_zone(spec, i))
@@ -214,7 +215,8 @@ static enum exit_code stats_run(const void *config, struct opt_operands operands
 	if (code != EXIT_YES)
 		return code;
 	if (c->has_losses && loaded.spec.layout == RING_LAYOUT_REDIS) {
-		log_error("--loss: nobody takes over the slots of a redis master");
+		log_error("--loss: not supported by layout redis, where no other master takes "
+			  "over the slots");
 		loaded_ring_release(&loaded);
 		return EXIT_USAGE;
 	}
@@ -252,9 +254,10 @@ static struct stats_config stats_config = { .ring = { .layout = -1 } };
 /* clang-format off */
 static const struct opt stats_options[] = {
 	RING_OPTIONS(stats_config),
-	FLAG("keys", reads_keys, "count the keys of standard input: KEY or KEY TAB BYTES a line"),
-	FLAG("loss", has_losses, "add the highest load of another node while this one is lost"),
-	FLAG("bars", has_bars, "add a bar, whose length is 10 for a node that has its part"),
+	FLAG("keys", reads_keys, "count the keys on standard input: KEY or KEY TAB BYTES per "
+	                         "line"),
+	FLAG("loss", has_losses, "add the highest load on any other node if this node fails"),
+	FLAG("bars", has_bars, "add a bar chart; a fair share is 10 characters long"),
 	FLAG("json", is_json, "print a JSON object for each node"),
 	RECORD_OPTIONS(stats_config),
 	{ .name = NULL },
@@ -263,7 +266,7 @@ static const struct opt stats_options[] = {
 
 const struct opt_verb stats_verb = {
 	.name = "stats",
-	.summary = "Prints the part of the keys that each node has.",
+	.summary = "Show each node's share of the keys.",
 	.operands = "",
 	.instead = "the ring comes from --ring or -N",
 	.options = stats_options,

@@ -98,8 +98,8 @@ static enum exit_code tune(const struct tune_config *c, struct ring_spec *spec, 
 	mem_free(wanted);
 	if (is_enough)
 		return EXIT_YES;
-	log_error("no number of points is enough: allow more with --above, or take the layout "
-		  "balanced");
+	log_error("cannot reach the target with any number of points; hint: raise --above, or "
+		  "use layout balanced");
 	return EXIT_NO;
 }
 
@@ -118,9 +118,9 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 		bool is_even =
 			!ring_has_points(loaded.ring) || loaded.spec.layout == RING_LAYOUT_BALANCED;
 
-		log_error(is_even ? "layout %s is even as it is"
-				  : "layout %s cannot have more points; balanced is even without "
-				    "them",
+		log_error(is_even ? "layout %s is already even and needs no tuning"
+				  : "layout %s cannot have more points; hint: layout balanced "
+				    "is even without them",
 			  ring_layout_names[loaded.spec.layout]);
 		code = EXIT_USAGE;
 	}
@@ -133,7 +133,7 @@ static const struct opt options[] = {
 	RING_OPTIONS(tune_config),
 	{ .name = "above", .kind = OPT_NUMBER, .argument = "PERCENT", .min = 1, .max = 1000,
 	  .offset = offsetof(struct tune_config, percent),
-	  .help = "how much more than its part a node may have (default: 10)" },
+	  .help = "how far a node may exceed its fair share (default: 10)" },
 	{ .name = "json", .kind = OPT_FLAG, .value = 1,
 	  .offset = offsetof(struct tune_config, is_json), .help = "print JSON objects" },
 	{ .name = NULL },
@@ -142,7 +142,7 @@ static const struct opt options[] = {
 
 const struct opt_verb tune_verb = {
 	.name = "tune",
-	.summary = "Finds how many points share the keys out evenly enough.",
+	.summary = "Find how many virtual nodes distribute the keys evenly enough.",
 	.operands = "",
 	.instead = "the ring comes from --ring or -N",
 	.options = options,

@@ -169,5 +169,5 @@ int history_event_end(const struct history_event_reader *r, struct err *why)
 {
 	if (json_split_is_complete(&r->objects))
 		return 0;
-	return err_set(why, -EBADMSG, "cut off: an object or array has no end");
+	return err_set(why, -EBADMSG, "truncated input: unterminated object or array");
 }

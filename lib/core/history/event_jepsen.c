@@ -149,8 +149,8 @@ static enum history_event_outcome parse_value(struct history_event_reader *r, st
 	(void)buf_room(&r->text, value.len); /* words are views: it must not move any more */
 	if (read_value(&r->text, value, out))
 		return HISTORY_EVENT_READ;
-	(void)err_set(why, -EBADMSG, "value %.*s is no word, [a b] or [key value]", (int)value.len,
-		      value.data);
+	(void)err_set(why, -EBADMSG, "value %.*s is not a scalar, [a b] or [key value]",
+		      (int)value.len, value.data);
 	return HISTORY_EVENT_MALFORMED;
 }
 
@@ -170,7 +170,7 @@ static enum history_event_outcome read_log_line(struct history_event_reader *r, 
 	if (!is_found)
 		return HISTORY_EVENT_NOTHING;
 	if (!span_word(&line, &word)) {
-		(void)err_set(why, -EBADMSG, "no operation behind the type");
+		(void)err_set(why, -EBADMSG, "missing operation after the type");
 		return HISTORY_EVENT_MALFORMED;
 	}
 	out->op = name_of(word);
@@ -233,7 +233,7 @@ static enum history_event_outcome read_map(struct history_event_reader *r, struc
 		return HISTORY_EVENT_NOTHING; /* the nemesis */
 	if (is_good && has_type && is_number(out->process) && out->op.len > 0)
 		return parse_value(r, value, out, why);
-	(void)err_set(why, -EBADMSG, "no map with :process, :type, :f and :value");
+	(void)err_set(why, -EBADMSG, "expected a map with :process, :type, :f and :value");
 	return HISTORY_EVENT_MALFORMED;
 }
 

@@ -149,21 +149,21 @@ enum history_event_outcome history_event_read_json(struct history_event_reader *
 		return HISTORY_EVENT_MALFORMED;
 	out->op = read_string(r, members[members[OP].len > 0 ? OP : F]);
 	if (!read_word(r, members[PROCESS], &process) || process.is_nil)
-		(void)err_set(why, -EBADMSG, "no \"process\", or it is no number or string");
+		(void)err_set(why, -EBADMSG, "\"process\" is missing or not a number or string");
 	else if (!history_event_type_of(read_string(r, members[TYPE]), &out->type))
-		(void)err_set(why, -EBADMSG, "no \"type\", or it is not invoke, ok, fail or info");
+		(void)err_set(why, -EBADMSG, "\"type\" is missing or not invoke, ok, fail or info");
 	else if (span_equal(process.text, SPAN_LITERAL("nemesis")))
 		return HISTORY_EVENT_NOTHING;
 	else if (out->op.len == 0)
-		(void)err_set(why, -EBADMSG, "no \"op\" or \"f\", or it is no string");
+		(void)err_set(why, -EBADMSG, "\"op\" or \"f\" is missing or not a string");
 	else if (!read_word(r, members[KEY], &out->key))
-		(void)err_set(why, -EBADMSG, "\"key\" is no number or string");
+		(void)err_set(why, -EBADMSG, "\"key\" is not a number or string");
 	else if (!read_time(r, members[TIME], out))
-		(void)err_set(why, -EBADMSG, "\"time\" is no whole number");
+		(void)err_set(why, -EBADMSG, "\"time\" is not a whole number");
 	else if (!read_words(r, members[VALUE], out) &&
 		 (out->type == HISTORY_EVENT_INVOKE || out->type == HISTORY_EVENT_OK))
 		(void)err_set(why, -EBADMSG,
-			      "\"value\" is no number, string, null or [old, new] of them");
+			      "\"value\" is not a number, string, null or [old, new] pair");
 	else {
 		(void)read_number(r, members[REVISION], &out->revision); /* else it is 0 */
 		(void)read_number(r, members[CHANGED], &out->changed);

@@ -135,9 +135,10 @@ enum history_event_outcome history_event_read_tsv(struct history_event_reader *r
 		fields[i] = SPAN_LITERAL("");
 	count = cut_fields(line, fields);
 	if (count == -EINVAL)
-		(void)err_set(why, -EBADMSG, "blanks that may hide an empty field: use tabs");
+		(void)err_set(why, -EBADMSG,
+			      "ambiguous spaces may hide an empty field; hint: use tabs");
 	else if (unescape(&r->text, line.len, fields) < 0)
-		(void)err_set(why, -EBADMSG, "a backslash that begins no \\t, \\n, \\r or \\\\");
+		(void)err_set(why, -EBADMSG, "invalid escape: expected \\t, \\n, \\r or \\\\");
 	else if (count < KEY || count > FIELDS)
 		(void)err_set(why, -EBADMSG,
 			      "%d fields instead of PROCESS TYPE OPERATION KEY VALUE [TIME]",
@@ -146,8 +147,8 @@ enum history_event_outcome history_event_read_tsv(struct history_event_reader *r
 		(void)err_set(why, -EBADMSG, "type %.*s is not invoke, ok, fail or info",
 			      (int)fields[TYPE].len, fields[TYPE].data);
 	else if (fields[TIME].len > 0 && num_parse(fields[TIME], 0, UINT64_MAX, &out->time) < 0)
-		(void)err_set(why, -EBADMSG, "time %.*s is no whole number", (int)fields[TIME].len,
-			      fields[TIME].data);
+		(void)err_set(why, -EBADMSG, "time %.*s is not a whole number",
+			      (int)fields[TIME].len, fields[TIME].data);
 	else {
 		value = fields[VALUE];
 		out->has_time = fields[TIME].len > 0;
@@ -160,7 +161,7 @@ enum history_event_outcome history_event_read_tsv(struct history_event_reader *r
 		}
 		if (read_pair(span_of(value.data + 1, value.len - 2), out))
 			return HISTORY_EVENT_READ;
-		(void)err_set(why, -EBADMSG, "value %.*s is no pair [OLD NEW]", (int)value.len,
+		(void)err_set(why, -EBADMSG, "value %.*s is not a pair [OLD NEW]", (int)value.len,
 			      value.data);
 	}
 	return HISTORY_EVENT_MALFORMED;

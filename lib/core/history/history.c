@@ -110,7 +110,7 @@ static int read_number(struct history_event_word word, uint64_t *out, struct err
 
 	if (word.is_nil || num_parse(span_from(word.text, is_negative), 0,
 				     is_negative ? (uint64_t)1 << 63 : INT64_MAX, &size) < 0)
-		return err_set(err, -EBADMSG, "value %.*s is no whole number of 64 bits",
+		return err_set(err, -EBADMSG, "value %.*s is not a 64-bit integer",
 			       word.is_nil ? 3 : (int)word.text.len,
 			       word.is_nil ? "nil" : word.text.data);
 	*out = is_negative ? 0 - size : size;
@@ -130,7 +130,7 @@ int history_set_initial(struct history *h, struct history_event_word value, stru
 	case HISTORY_LOCK:
 		break;
 	}
-	return err_set(err, -EBADMSG, "a lock is free at the start");
+	return err_set(err, -EBADMSG, "a lock always starts unlocked");
 }
 
 /* The values of a call. */
@@ -181,7 +181,7 @@ static int read_result(struct history *h, const struct history_event *e, struct 
 	case HISTORY_READ:
 	case HISTORY_COUNT:
 		if (e->is_pair)
-			return err_set(err, -EBADMSG, "%s gives one value", r->verb->name);
+			return err_set(err, -EBADMSG, "%s must return one value", r->verb->name);
 		if (r->verb->kind == HISTORY_COUNT)
 			return read_number(e->value, &r->value, err);
 		r->value = word_number(&h->values, e->value);
@@ -190,7 +190,7 @@ static int read_result(struct history *h, const struct history_event *e, struct 
 		if (!r->has_value)
 			return 0;
 		if (e->is_pair || read_number(e->value, &r->value, err) < 0 || r->value > INT64_MAX)
-			return err_set(err, -EBADMSG, "a token is a number from 0 on");
+			return err_set(err, -EBADMSG, "a token must be a non-negative integer");
 		return 0;
 	case HISTORY_WRITE:
 	case HISTORY_SWAP:
@@ -250,10 +250,10 @@ static int complete(const struct history *h, struct history_op *op, const struct
 	unsigned long long line = op->invoke_line;
 
 	if (r->verb != op->verb)
-		return err_set(err, -EBADMSG, "%s ends, but line %llu calls %s", r->verb->name,
+		return err_set(err, -EBADMSG, "%s returns, but line %llu calls %s", r->verb->name,
 			       line, op->verb->name);
 	if (r->key != op->key && r->key != NIL)
-		return err_set(err, -EBADMSG, "another key than in line %llu", line);
+		return err_set(err, -EBADMSG, "the key differs from line %llu", line);
 	op->return_line = r->line;
 	if (r->type != HISTORY_EVENT_OK)
 		return 0;
@@ -273,7 +273,7 @@ static int complete(const struct history *h, struct history_op *op, const struct
 		break;
 	}
 	if (r->has_value && (r->value != op->in || r->second != op->second))
-		return err_set(err, -EBADMSG, "another value than in line %llu", line);
+		return err_set(err, -EBADMSG, "the value differs from line %llu", line);
 	return 0;
 }
 
@@ -293,7 +293,8 @@ static int pair(struct history *h, struct history_op *ops, size_t *count_out,
 
 		if (r->type == HISTORY_EVENT_INVOKE && op != NULL) {
 			code = err_set(err, -EBADMSG,
-				       "process %.*s calls while its call of line %llu runs",
+				       "process %.*s starts a call while its call in line %llu "
+				       "is pending",
 				       (int)name.len, name.data,
 				       (unsigned long long)op->invoke_line);
 		} else if (r->type == HISTORY_EVENT_INVOKE) {
@@ -309,7 +310,7 @@ static int pair(struct history *h, struct history_op *ops, size_t *count_out,
 			};
 			running[r->process] = (uint32_t)++count;
 		} else if (op == NULL) {
-			code = err_set(err, -EBADMSG, "process %.*s has no call that could end",
+			code = err_set(err, -EBADMSG, "process %.*s returns without a pending call",
 				       (int)name.len, name.data);
 		} else {
 			code = complete(h, op, r, err);

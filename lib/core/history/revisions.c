@@ -131,7 +131,7 @@ static bool resolve(struct revision_check *c)
 			continue;
 		seen = unknown_of(c, op->out, op->changed, op);
 		if (seen == NULL)
-			return fail(c->fault, "reads what nobody has written", op, NULL);
+			return fail(c->fault, "reads a value that was never written", op, NULL);
 		seen->revision = op->changed;
 	}
 	collect(c);
@@ -146,11 +146,11 @@ static bool check_read(const struct revision_check *c, const struct mark *m)
 
 	if (last == NULL)
 		return out == NIL ||
-		       fail(c->fault, "reads a value before there was one", m->op, NULL);
+		       fail(c->fault, "reads a value before the first write", m->op, NULL);
 	if (out != NIL && last->revision != m->op->changed)
 		return fail(c->fault, "misses a change", m->op, last->op);
 	return out == last->value ||
-	       fail(c->fault, "reads another value than the last one", m->op, last->op);
+	       fail(c->fault, "reads a value other than the latest", m->op, last->op);
 }
 
 /* The change before it left the value that the swap expected, or one that nobody read did. */
@@ -162,7 +162,7 @@ static bool check_swap(const struct revision_check *c, const struct mark *m)
 	if ((last == NULL ? NIL : last->value) == m->op->in)
 		return true;
 	return unknown_of(c, m->op->in, 0, m->op) != NULL ||
-	       fail(c->fault, "swaps another value than the one that was there", m->op,
+	       fail(c->fault, "swaps a value other than the current one", m->op,
 		    last == NULL ? NULL : last->op);
 }
 
@@ -224,7 +224,7 @@ static bool check_time(struct mark *marks, size_t count, struct history_violatio
 			continue;
 		if (m->revision < newest->revision ||
 		    (m->is_change && m->revision == newest->revision))
-			holds = fail(fault, "is older than an answer that came before its call",
+			holds = fail(fault, "is older than a response that preceded its call",
 				     m->op, newest->op);
 	}
 	mem_free(returns);

@@ -226,8 +226,7 @@ static int check_node(const struct ring_spec *spec, const struct ring_node *n, s
 		return err_set(err, -EBADMSG, "layout %s has no weights: node %s%s", layout,
 			       n->address,
 			       spec->layout == RING_LAYOUT_LIBMEMCACHED_EQUAL
-				       ? " (with one, libmemcached places keys as layout "
-					 "libmemcached)"
+				       ? " (with weights, use layout libmemcached)"
 				       : "");
 	if (!t->has_names && n->has_name)
 		return err_set(err, -EBADMSG, "layout %s does not use name=: node %s", layout,
@@ -243,7 +242,7 @@ static int check_node(const struct ring_spec *spec, const struct ring_node *n, s
 		return err_set(err, -EBADMSG, "layout %s does not use state=backup: node %s",
 			       layout, n->address);
 	if (spec->layout == RING_LAYOUT_HAPROXY && n->weight > LIMIT_HAPROXY_WEIGHT)
-		return err_set(err, -EBADMSG, "layout haproxy has weights up to %d: node %s",
+		return err_set(err, -EBADMSG, "layout haproxy allows weights up to %d: node %s",
 			       LIMIT_HAPROXY_WEIGHT, n->address);
 	return 0;
 }
@@ -272,9 +271,9 @@ static int number_servers(struct ring_spec *spec, struct err *err)
 	map_init(&ids, 0);
 	for (uint32_t i = 0; r == 0 && i < spec->node_count; i++)
 		if (spec->nodes[i].id != 0 && !map_add(&ids, id_bytes(&spec->nodes[i].id), i))
-			r = in_line(spec->nodes[i].line, err,
-				    err_set(err, -EBADMSG, "a second node with id=%u",
-					    spec->nodes[i].id));
+			r = in_line(
+				spec->nodes[i].line, err,
+				err_set(err, -EBADMSG, "duplicate node id=%u", spec->nodes[i].id));
 	for (uint32_t i = 0; r == 0 && i < spec->node_count; i++) {
 		next++;
 		spec->nodes[i].has_own_id = spec->nodes[i].id != 0;
@@ -347,7 +346,7 @@ int layout_settle(struct ring_spec *spec, const struct layout_given *given, stru
 		takes_keys = takes_keys || (n->weight > 0 && n->state == RING_STATE_UP);
 	}
 	if (!takes_keys)
-		return err_set(err, -EBADMSG, "no node takes keys");
+		return err_set(err, -EBADMSG, "no node can receive keys");
 	if (spec->layout == RING_LAYOUT_HAPROXY)
 		return number_servers(spec, err);
 	if (spec->layout == RING_LAYOUT_CASSANDRA)

@@ -42,7 +42,7 @@ static int refuse_count(const struct ring_spec *spec, struct err *err)
 	for (uint32_t i = 1; i < spec->node_count; i++)
 		if (spec->nodes[i].weight > n->weight)
 			n = &spec->nodes[i];
-	err_set(err, -EBADMSG, "weights and vnodes make more than %d points", LIMIT_RING_POINTS);
+	err_set(err, -EBADMSG, "weights and vnodes produce more than %d points", LIMIT_RING_POINTS);
 	return n->line > 0 ? err_wrap(err, -EBADMSG, "line %u", n->line) : -EBADMSG;
 }
 

@@ -181,8 +181,9 @@ static int check_replicas(const struct ring *ring, const struct ring_spec *spec,
 	if (replicas > 1 && takers >= replicas && graphite_is_c_relay(ring->layout))
 		takers = count_point_owners(ring, spec);
 	if (takers < replicas)
-		return err_set(err, -EBADMSG, "%u replicas wanted, but only %u node%s take%s keys",
-			       replicas, takers, takers == 1 ? "" : "s", takers == 1 ? "s" : "");
+		return err_set(err, -EBADMSG,
+			       "%u replicas requested, but only %u node%s receive%s keys", replicas,
+			       takers, takers == 1 ? "" : "s", takers == 1 ? "s" : "");
 	if (ring->points > LIMIT_RING_TABLE / replicas)
 		return err_set(err, -EBADMSG, "%zu points with %u replicas are too many",
 			       ring->points, replicas);
@@ -190,7 +191,7 @@ static int check_replicas(const struct ring *ring, const struct ring_spec *spec,
 		return err_set(err, -EBADMSG, "layout redis gives a key one master, not %u nodes",
 			       replicas);
 	if (ring->layout == RING_LAYOUT_CARBON_JUMP && replicas > 1)
-		return err_set(err, -EBADMSG, "layout jump_fnv1a_ch is known here for one replica");
+		return err_set(err, -EBADMSG, "layout jump_fnv1a_ch supports only one replica");
 	return 0;
 }
 

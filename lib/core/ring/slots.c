@@ -32,12 +32,12 @@ int ring_slots_add(struct ring_spec *spec, struct span text, uint32_t node, stru
 		if (num_parse(first_text, 0, RING_SLOTS - 1, &first) < 0 ||
 		    num_parse(last_text, first, RING_SLOTS - 1, &last) < 0)
 			return err_set(err, -EBADMSG,
-				       "slots are numbers and ranges from 0 to %d, not %.*s",
+				       "slots must be numbers and ranges from 0 to %d, not %.*s",
 				       RING_SLOTS - 1, (int)(range.len > 40 ? 40 : range.len),
 				       range.data);
 		for (uint64_t i = first; i <= last; i++) {
 			if (spec->slots[i] != RING_SLOT_FREE)
-				return err_set(err, -EBADMSG, "slot %u has an owner already",
+				return err_set(err, -EBADMSG, "slot %u already has an owner",
 					       (unsigned)i);
 			spec->slots[i] = (int32_t)node;
 		}

@@ -58,7 +58,8 @@ static int check_name(struct spec_parser *r, struct span name)
 			       LIMIT_NAME_BYTES);
 	for (size_t i = 0; i < name.len; i++)
 		if ((unsigned char)name.data[i] <= ' ' || name.data[i] == 0x7f)
-			return err_set(r->err, -EBADMSG, "a name has a blank or control character");
+			return err_set(r->err, -EBADMSG,
+				       "a name contains a space or control character");
 	return 0;
 }
 
@@ -104,9 +105,9 @@ static int add_node(struct spec_parser *r, const struct node_attributes *f)
 	if (s->node_count == LIMIT_RING_NODES)
 		return err_set(r->err, -EBADMSG, "more than %d nodes", LIMIT_RING_NODES);
 	if (!key_table_add(&r->addresses, address_of, s->nodes, f->address))
-		return bad(r, "a second node", f->address);
+		return bad(r, "duplicate node", f->address);
 	if (!add_label(r, f))
-		return bad(r, "a second node with the name", f->label);
+		return bad(r, "duplicate node name", f->label);
 	s->nodes = mem_room(s->nodes, s->node_count, &s->nodes_cap, sizeof(s->nodes[0]));
 	address = mem_copy(f->address.data, f->address.len);
 	s->nodes[s->node_count++] = (struct ring_node){
@@ -163,7 +164,7 @@ static int read_attribute(struct spec_parser *r, struct node_attributes *f, stru
 	}
 	if (span_equal(key, SPAN_LITERAL("id")))
 		return num_parse(value, 1, INT32_MAX, &f->id) < 0
-			       ? bad(r, "id must be a number from 1 on, not", value)
+			       ? bad(r, "id must be a positive number, not", value)
 			       : 0;
 	if (span_equal(key, SPAN_LITERAL("slots"))) {
 		r->given.slots_line = r->line;
@@ -213,7 +214,7 @@ static int read_setting(struct spec_parser *r, struct span key, struct span valu
 	int result = 0, name;
 
 	if (s->node_count > 0)
-		return bad(r, "settings stand before the first node:", key);
+		return bad(r, "settings must precede the first node:", key);
 	if (!map_add(&r->settings, key, 0))
 		return bad(r, "given twice:", key);
 	if (span_equal(key, SPAN_LITERAL("layout"))) {
@@ -283,9 +284,9 @@ static int read_bare_line(struct spec_parser *r, struct span line)
 		return 0;
 	/* A list as --nodes has it would be one node, which gets all keys. */
 	if (span_find(address, ',') < address.len)
-		return err_set(r->err, -EBADMSG, "a file has a node a line, and no commas");
+		return err_set(r->err, -EBADMSG, "expected one node per line, without commas");
 	if (ends_in_number(address))
-		return err_set(r->err, -EBADMSG, "a weight stands behind a blank, not =");
+		return err_set(r->err, -EBADMSG, "the weight must follow a space, not =");
 	if (span_word(&line, &weight_text) && read_weight(r, weight_text, &weight) < 0)
 		return span_equal(address, SPAN_LITERAL("node"))
 			       ? err_set(r->err, -EBADMSG, "a ring file starts with: hashring 1")
@@ -363,8 +364,9 @@ int ring_spec_parse(struct ring_spec *spec, struct span text, int layout, struct
 			spec->layout = RING_LAYOUT_RING;
 			if (layout >= 0)
 				result = err_set(err, -EBADMSG,
-						 "a ring file has its own layout: "
-						 "-l is for lists");
+						 "-l cannot be used with a "
+						 "ring file, which sets its "
+						 "own layout");
 			else if (!span_equal(version, SPAN_LITERAL("1")))
 				result = err_set(err, -EBADMSG, "version must be 1");
 		} else {
@@ -402,7 +404,7 @@ static int read_list_item(struct spec_parser *r, struct span item)
 	if (ends_in_number(item)) {
 		size_t at = span_find(item, '=');
 
-		return err_set(r->err, -EBADMSG, "%.*s: a weight stands behind a colon: %.*s:%.*s",
+		return err_set(r->err, -EBADMSG, "%.*s: the weight must follow a colon: %.*s:%.*s",
 			       (int)item.len, item.data, (int)at, item.data,
 			       (int)(item.len - at - 1), item.data + at + 1);
 	}
@@ -411,12 +413,12 @@ static int read_list_item(struct spec_parser *r, struct span item)
 	if (colon > 0 && !span_ends(item, SPAN_LITERAL("]"))) {
 		name = span_of(item.data, colon - 1);
 		if (span_ends(name, SPAN_LITERAL(":")))
-			return bad(r, "an IPv6 address stands in brackets, not", item);
+			return bad(r, "an IPv6 address must be in brackets, not", item);
 		if (looks_portless(name) ||
 		    num_parse(span_from(item, colon), 0, LIST_WEIGHT_MAX, &weight) < 0)
 			return err_set(r->err, -EBADMSG,
-				       "%.*s: a weight is 0 to %d, and a port needs one behind "
-				       "it: %.*s:1",
+				       "%.*s: a weight must be 0 to %d, and a port must be "
+				       "followed by a weight: %.*s:1",
 				       (int)item.len, item.data, LIST_WEIGHT_MAX, (int)item.len,
 				       item.data);
 	}
@@ -451,8 +453,8 @@ int ring_spec_list(struct ring_spec *spec, struct span list, int layout, struct 
 		result = read_list_item(&r, item);
 	if (result == 0 && has_only_ports(spec))
 		result = err_set(err, -EBADMSG,
-				 "the weights may be ports: a port needs a weight behind it, as in "
-				 "web:80:1; such weights need a file");
+				 "the weights look like ports; hint: add a weight after each "
+				 "port, as in web:80:1, or put such weights in a file");
 	return reader_finish(&r, result);
 }
 

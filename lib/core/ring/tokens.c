@@ -41,10 +41,10 @@ int ring_tokens_add(struct ring_spec *spec, struct span text, uint32_t node, str
 
 		if (!read_token(word, &at))
 			return err_set(err, -EBADMSG,
-				       "tokens are numbers from -2^63 to 2^63 - 1, not %.*s", shown,
-				       word.data);
+				       "tokens must be numbers from -2^63 to 2^63 - 1, not %.*s",
+				       shown, word.data);
 		if (!map_add(known, span_of(&at, sizeof(at)), node))
-			return err_set(err, -EBADMSG, "token %.*s has an owner already", shown,
+			return err_set(err, -EBADMSG, "token %.*s already has an owner", shown,
 				       word.data);
 		if (spec->token_count == LIMIT_RING_POINTS)
 			return err_set(err, -EBADMSG, "more than %d tokens", LIMIT_RING_POINTS);

@@ -51,7 +51,7 @@ setup() {
 	sed '$d' old >new
 	run -0 hashring plan --max-move 0.5 old new
 	run -1 hashring node --ring ring rm n300 --max-move 0.125%
-	assert_output_has 'that is more than --max-move 0.125'
+	assert_output_has 'the change exceeds --max-move 0.125'
 }
 
 @test "hashring plan --moves: no key is printed when --max-move refuses, and all when not" {
@@ -70,7 +70,7 @@ setup() {
 		printf 'hashring 1\nlayout %s\nnode a %s\nnode b %s\n' "$layout" "$other_a" \
 			"$other_b" >new
 		run -1 hashring plan --max-move 1 old new </dev/null
-		assert_output_has '; 0.00 % move between nodes that stay as they are'
+		assert_output_has '; 0.00 % move between unchanged nodes'
 	done <<-END
 		cassandra tokens=0 tokens=5 tokens=0 tokens=4611686018427387904
 		tree zone=x zone=y zone=x zone=z
@@ -94,10 +94,10 @@ setup() {
 @test "hashring plan: keys without --keys get a warning, and are left to the next reader" {
 	seq 3 >keys
 	{ hashring plan old new >/dev/null 2>err && cmp - <(seq 3); } <keys
-	grep -q 'standard input is not read: give --keys' err
+	grep -q 'standard input is ignored' err
 	mkfifo idle
 	run -0 hashring plan old new <>idle
-	assert_output_has 'standard input is not read'
+	assert_output_has 'standard input is ignored'
 	run -0 hashring plan old - < <(cat new)
 	[[ $output != *warning* ]]
 }

@@ -14,7 +14,7 @@ ring_of() {
 	echo 'upstream a { server x; } upstream b { hash k; server y; }' >conf
 	run_tool hashring import --from nginx conf
 	assert_status 0
-	assert_stderr_has 'conf: took section b, and skipped 1 other '
+	assert_stderr_has 'conf: imported section b, and skipped 1 other '
 	run_tool hashring import --from nginx --section b conf
 	[[ $stderr != *skipped* ]]
 	run_tool hashring import --from nginx <<<'upstream b { hash k; server y; }'
@@ -45,7 +45,7 @@ ring_of() {
 		run_tool hashring export ring
 		assert_status 64
 		assert_output_is ''
-		assert_stderr_has "ring: node ${node%% *}: the peer "
+		assert_stderr_has "ring: node ${node%% *}: the target format "
 	done <<-END
 		nginx b:1 weight=0
 		nginx-consistent b:1 weight=0
@@ -123,7 +123,7 @@ ring_of() {
 	run -65 hashring explain --ring ring web1
 	backend 'url_param id'
 	run -0 hashring import --from haproxy conf
-	assert_output_has 'the peer hashes only "url_param id"'
+	assert_output_has 'the configuration hashes only "url_param id"'
 	for method in 'hdr(host) use_domain_only' 'hash src' 'uri len x'; do
 		backend "$method"
 		run -65 hashring import --from haproxy conf
@@ -155,7 +155,7 @@ ring_of() {
 @test "hashring: a carbon_ch node that has lost all its points is not counted as a replica" {
 	nodes=127.0.0.1:2003:1,127.0.0.1:2103:1
 	run -64 hashring map -l carbon_ch -N "$nodes" -R 2 <<<key
-	assert_output_has 'only 1 node takes keys'
+	assert_output_has 'only 1 node receives keys'
 	run -0 hashring map -l carbon_ch -N "$nodes" --cap 1.2 <<<key
 	run -0 hashring map -l carbon_ch -N "$nodes,127.0.0.2:2003:1" -R 2 <<<key
 }

@@ -96,7 +96,7 @@ golden_ring() {
 @test "hashring: a record without the field is 65, and those before it are answered" {
 	run -65 --separate-stderr hashring map -k 2 -t , -N a <<<$'k,1\nshort\nk,2'
 	[ "$output" = $'k,1\ta' ]
-	[ "$stderr" = "hashring: input line 2: has no field 2" ]
+	[ "$stderr" = "hashring: input line 2: field 2 is missing" ]
 }
 
 @test "hashring: -0 carries newlines and empty keys" {
@@ -189,14 +189,14 @@ golden_ring() {
 
 @test "hashring: more replicas than nodes is refused" {
 	run -64 hashring map -N a,b -R 3 </dev/null
-	[ "$output" = "hashring: -N: 3 replicas wanted, but only 2 nodes take keys" ]
+	[ "$output" = "hashring: -N: 3 replicas requested, but only 2 nodes receive keys" ]
 }
 
 @test "hashring: a node too light for a point is told" {
 	printf 'a 1\nb 100000\n' >servers
 	run -0 --separate-stderr hashring map -l ketama --ring servers <<<x
 	[ "$output" = $'x\tb' ]
-	[[ "$stderr" == *"node a is too light to get a point in layout ketama" ]]
+	[[ "$stderr" == *"the weight of node a is too small to get a point in layout ketama" ]]
 }
 
 @test "hashring: standard input is for the keys" {
@@ -230,7 +230,7 @@ golden_ring() {
 	run -0 --separate-stderr hashring plan old new
 	[ "$output" = $'a\td\t5.833\nb\td\t10.151\nc\td\t9.507' ]
 	[ "$stderr" = "hashring: 25.49 % of the keys move, 25.00 % would be ideal;\
- 0.00 % move between nodes that stay as they are
+ 0.00 % move between unchanged nodes
 hashring: modulo would move 75.00 %" ]
 	seq 1 5000 | hashring map --ring old >before
 	seq 1 5000 | hashring map -n --ring new | paste before - | awk -F '\t' '$2 != $3' >wanted
@@ -249,7 +249,7 @@ hashring: modulo would move 75.00 %" ]
 	[ "${stderr##*$'\n'}" = "hashring: 2.0 MiB move, which takes 0:02" ]
 	run -1 --separate-stderr hashring plan --json --max-move 99 old new
 	[ "$output" = '{"from":"a","to":"b","percent":100.000}' ]
-	[ "${stderr##*$'\n'}" = "hashring: that is more than --max-move 99" ]
+	[ "${stderr##*$'\n'}" = "hashring: the change exceeds --max-move 99" ]
 	run -0 hashring plan --max-move 0 old old
 }
 
@@ -257,15 +257,16 @@ hashring: modulo would move 75.00 %" ]
 	printf 'a\nb\nc\n' >old
 	printf 'a\nb\nc\nd\n' >new
 	run -0 hashring plan -l modulo old new
-	[[ "$output" == *" % of the keys move (by random keys), 25.00 % would be ideal; "* ]]
+	[[ "$output" == \
+		*" % of the keys move (estimated from random keys), 25.00 % would be ideal; "* ]]
 	# Three of four keys move, one of them for the new node: within half a per cent.
-	awk '/ideal/ { exit !($2 > 74.5 && $2 < 75.5 && $16 > 49.5 && $16 < 50.5) }' <<<"$output"
+	awk '/ideal/ { exit !($2 > 74.5 && $2 < 75.5 && $17 > 49.5 && $17 < 50.5) }' <<<"$output"
 }
 
 @test "hashring plan: bad input is told by its line" {
 	printf 'a\n' >old
 	run -65 hashring plan --keys old old <<<$'k\t1\nk\tmany'
-	[ "$output" = "hashring: input line 2: what follows the tab is no number of bytes" ]
+	[ "$output" = "hashring: input line 2: the text after the tab is not a number of bytes" ]
 	run -66 hashring plan old gone
 	run -64 hashring plan old
 	run -64 hashring plan --keys old - </dev/null
@@ -288,7 +289,7 @@ hashring: modulo would move 75.00 %" ]
 	[ "$(hashring map -n -k 2 -t , -N a,b,c <mine | sort -u)" = b ]
 	run -1 hashring grep b -N a,b,c </dev/null
 	run -64 hashring grep d -N a,b,c </dev/null
-	[ "$output" = "hashring: d: the ring has no such node" ]
+	[ "$output" = "hashring: d: no such node in the ring" ]
 	every_option_works hashring grep a -N a
 }
 
@@ -302,7 +303,8 @@ hashring: modulo would move 75.00 %" ]
 	hashring grep a -N a,b,10.0.0.1:80:1 <keys | cmp - keys-a.txt
 	run -64 hashring split -o keys -N a </dev/null
 	run -64 hashring split -N a </dev/null
-	[ "$output" = "hashring: no files: give -o PATTERN, such as -o 'keys-%n.txt'" ]
+	[ "$output" = \
+		"hashring: no output files specified: use -o PATTERN, such as -o 'keys-%n.txt'" ]
 	run -64 hashring split -o '%n' -N /tmp/socket </dev/null
 }
 
@@ -324,9 +326,10 @@ hashring: modulo would move 75.00 %" ]
 	printf 'hashring 1\nnode a zone=x\nnode b zone=x\nnode c zone=y\n' >ring
 	run -0 --separate-stderr hashring stats --loss --bars --ring ring
 	[ "${lines[0]}" = $'a\t26.917\t0.807\t1.607\t########' ]
-	[ "${stderr_lines[0]}" = "hashring: the busiest node, c, has 1.12 times what it should\
- have; standard deviation 13.7 %" ]
-	[ "${stderr_lines[1]}" = "hashring: without zone x the busiest node has 3.00 times that" ]
+	[ "${stderr_lines[0]}" = "hashring: the busiest node, c, has 1.12 times its fair\
+ share; standard deviation 13.7 %" ]
+	[ "${stderr_lines[1]}" = \
+		"hashring: without zone x the busiest node has 3.00 times its fair share" ]
 	seq 1 1000 | sed 's/$/\t10/' | hashring stats --keys --ring ring 2>err >counted
 	[ "$(awk '{ keys += $4; bytes += $5 } END { print keys, bytes }' counted)" = "1000 10000" ]
 	run -65 hashring stats --keys --ring ring </dev/null
@@ -353,11 +356,11 @@ hashring: modulo would move 75.00 %" ]
 	cp ring before
 	hashring node rm a --dry-run --ring ring
 	run -1 hashring node rm a --max-move 10 --ring ring
-	[ "${lines[-1]}" = "hashring: ring: stays as it is" ]
+	[ "${lines[-1]}" = "hashring: ring: not modified" ]
 	run -65 hashring node weight a many --ring ring
 	run -65 hashring node add a --ring ring
 	run -64 hashring node rm c --ring ring
-	[ "${lines[0]}" = "hashring: ring: has no node c" ]
+	[ "${lines[0]}" = "hashring: ring: no such node: c" ]
 	run -64 hashring node move a --ring ring
 	run -64 hashring node weight a --ring ring
 	run -64 hashring node up a 3 --ring ring
@@ -366,7 +369,7 @@ hashring: modulo would move 75.00 %" ]
 	cmp ring before
 	printf 'a\nb\n' >bare
 	run -65 hashring node rm a --ring bare
-	[[ "$output" == *"is a bare list: make it a ring file"* ]]
+	[[ "$output" == *"it is a server list, not a ring file"* ]]
 }
 
 @test "hashring node: changes at the same time are all kept" {
@@ -408,7 +411,7 @@ hashring: modulo would move 75.00 %" ]
 	[ "$(hashring explain --ring ring 123 | cut -f 2 | tail -n 4 | paste -s -d ' ')" = \
 		"-7468325962851647638 -1 10.0.0.1 10.0.0.2" ]
 	run -65 hashring import --from haproxy conf
-	assert_output_has 'conf: no backend with hash-type consistent and a balance that hashes'
+	assert_output_has 'conf: no backend with hash-type consistent and a hashing balance method'
 	run -64 hashring import conf
 	run -66 hashring import --from redis gone
 	every_option_works hashring import conf
@@ -438,13 +441,15 @@ hashring: modulo would move 75.00 %" ]
 	seq 999 | hashring map --ring again | cmp - wanted
 	printf 'hashring 1\nlayout ketama\nnode a\nnode b state=down\n' >ring
 	run -64 hashring export ring
-	[ "$output" = "hashring: ring: node b: the peer has no state=" ]
+	[ "$output" = \
+		"hashring: cannot export ring: node b: the target format does not support state=" ]
 	printf 'hashring 1\nlayout nginx\ntag {}\nnode a\n' >ring
 	run -64 hashring export ring
-	[ "$output" = "hashring: ring: the peer of layout nginx cannot have the tag {}" ]
+	[ "$output" = "hashring: cannot export ring: the format for layout nginx\
+ does not support the tag {}" ]
 	run_tool hashring export list
 	assert_status 64
-	[[ $stderr == *'layout ring has no configuration'*' with -l' ]]
+	[[ $stderr == *'layout ring has no export format'*' with -l' ]]
 }
 
 @test "hashring tune: finds a number of virtual nodes that is enough" {
@@ -471,7 +476,7 @@ hashring: modulo would move 75.00 %" ]
 	[ "$(seq 999 | hashring map --ring ring | md5sum)" = \
 		"$(seq 999 | hashring map --vnodes 1000 -N a,b | md5sum)" ]
 	run -64 hashring map --vnodes 10 -l ketama -N a </dev/null
-	[ "$output" = "hashring: --vnodes: layout ketama has none" ]
+	[ "$output" = "hashring: --vnodes: not supported by layout ketama" ]
 }
 
 @test "hashring: HOLDFAST_CPU forces a kernel, and the answers stay the same" {

@@ -17,7 +17,8 @@ zoned_ring() {
 	# With more replicas than zones each zone has one before another has two.
 	run_tool hashring map -n -R 4 --spread zone --ring ring <<<key
 	assert_status 0
-	assert_stderr_is "hashring: warning: only 3 zones for 4 replicas: some share one"
+	assert_stderr_is \
+		"hashring: warning: only 3 zones for 4 replicas: some replicas share a zone"
 	[ "$(cut -f 1-3 <<<"$output" | tr '\t' '\n' | sed 's/[abc]/x/' | sort -u | wc -l)" = 3 ]
 }
 
@@ -25,14 +26,17 @@ zoned_ring() {
 	zoned_ring >ring
 	run_tool hashring map -R 4 --spread zone=strict --ring ring </dev/null
 	assert_status 64
-	assert_stderr_is "hashring: --spread: 4 replicas need as many zones, but only 3 take keys"
+	assert_stderr_is \
+		"hashring: --spread: 4 replicas need as many zones, but only 3 receive keys"
 	run -64 hashring map --spread zone --ring ring </dev/null
 	run -64 hashring map -R 2 --spread zone -N a,b </dev/null
-	[ "$output" = "hashring: --spread: node a has no zone: add zone=NAME to its line in the\
+	[ "$output" = "hashring: --spread: node a has no zone
+hint: add zone=NAME to its line in the\
  ring file" ]
 	sed 's/hashring 1/&\nlayout jump/' ring >jump
 	run -64 hashring map -R 2 --spread zone --ring jump </dev/null
-	[ "$output" = "hashring: --spread: layout jump does not know zones; ring and balanced do" ]
+	[ "$output" = "hashring: --spread: not supported by layout jump
+hint: use layout ring or balanced" ]
 }
 
 @test "hashring map --cap: no node gets more than its part times the cap, and most keys stay" {
@@ -40,7 +44,7 @@ zoned_ring() {
 	hashring map -N a:2,b,c,d,e <keys >free
 	run_tool hashring map --cap 1.05 -N a:2,b,c,d,e <keys
 	assert_status 0
-	[[ $stderr == "hashring: "*" of 20000 keys went on to another node"* ]]
+	[[ $stderr == "hashring: "*" of 20000 keys were redirected"* ]]
 	[ "$(cut -f 1 <<<"$output" | cmp - keys)" = "" ]
 	cut -f 2 <<<"$output" | sort | uniq -c |
 		awk '$1 > 20000 / 6 * 1.05 * ($2 == "a" ? 2 : 1) + 1 { exit 1 }'
@@ -53,7 +57,7 @@ zoned_ring() {
 	seq 1 20000 >keys
 	run_tool hashring map -n -R 2 --cap 1.05 -N a:2,b,c,d,e <keys
 	assert_status 0
-	[[ $stderr == "hashring: "*" of 40000 copies went on to another node"* ]]
+	[[ $stderr == "hashring: "*" of 40000 copies were redirected"* ]]
 	[[ $stderr != *"--cap"* ]]
 	awk -F '\t' 'NF != 2 || $1 == $2 { exit 1 }' <<<"$output"
 	tr '\t' '\n' <<<"$output" | sort | uniq -c |
@@ -64,10 +68,12 @@ zoned_ring() {
 	# The heaviest can have no key twice, so the others have more than their parts.
 	run_tool hashring map -n -R 2 --cap 1.1 -N a:3,b,c <keys
 	assert_status 0
-	[[ $stderr == *"--cap: a node has 1.25 times its part, as 2 copies need as many nodes" ]]
+	[[ $stderr == *"--cap: a node has 1.25 times its fair share because 2\
+ copies need distinct nodes" ]]
 	zoned_ring >ring
 	run -64 hashring map -R 2 --cap 1.2 --spread zone --ring ring </dev/null
-	[ "$output" = "hashring: --cap: a node with room may be in any zone: leave out --spread" ]
+	[ "$output" = "hashring: --cap cannot be combined with --spread: a\
+ redirected key may land in any zone" ]
 }
 
 @test "hashring map --cap: it always answers, and says when the least loaded node had to help" {
@@ -206,7 +212,7 @@ zoned_ring() {
 @test "hashring node: a value cannot begin a line of its own" {
 	printf 'hashring 1\nnode a\n' | tee ring >before
 	run -64 hashring node --ring ring add x $'weight=2\nnode y'
-	[ "$output" = "hashring: node add: a value cannot have a blank or a control character" ]
+	[ "$output" = "hashring: node add: a value cannot contain a space or a control character" ]
 	run -64 hashring node --ring ring add $'x\nnode y'
 	run -64 hashring node --ring ring zone a $'r\nnode y'
 	cmp ring before
@@ -217,7 +223,7 @@ zoned_ring() {
 	head -c $((64 * 1024 * 1024 - 30)) /dev/zero | tr '\0' x >>ring
 	printf '\nnode b\n' >>ring
 	run -65 hashring node --ring ring weight a 1000
-	[ "${lines[0]}" = "hashring: ring: would be longer than 67108864 bytes" ]
+	[ "${lines[0]}" = "hashring: cannot edit ring: the result would exceed 67108864 bytes" ]
 	[ "$(tail -n 1 ring)" = 'node b' ]
 }
 
@@ -253,7 +259,7 @@ zoned_ring() {
 @test "hashring: libmemcached reads the weight 0 as 1, which is told" {
 	run_tool hashring map -l libmemcached -N a:0,b:2 < <(seq 50)
 	assert_output_is "$(seq 50 | hashring map -l libmemcached -N a:1,b:2)"
-	assert_stderr_has 'node a takes keys: libmemcached reads the weight 0 as 1'
+	assert_stderr_has 'node a receives keys: libmemcached treats weight 0 as 1'
 }
 
 @test "hashring dump and explain: points of haproxy, dalli and hash_ring are the peer's own" {
@@ -285,7 +291,7 @@ zoned_ring() {
 @test "hashring: -N refuses weights that all look like ports of web servers" {
 	for list in web1:80,web2:443 web:80,web:81:1 a:80,b:81; do
 		run -64 hashring map -N "$list" <<<key
-		assert_output_has 'a port needs a weight behind it'
+		assert_output_has 'add a weight after each port'
 	done
 	run -0 hashring map -N a:80,b:20 <<<key
 	run -0 hashring map -N a:80:80,b:443:1 <<<key
@@ -294,14 +300,14 @@ zoned_ring() {
 @test "hashring: too many points are told with the line of the heaviest node" {
 	printf 'hashring 1\nnode a\nnode b weight=1000000\nnode c\n' >ring
 	run -65 hashring map --ring ring <<<key
-	assert_output_has 'ring: line 3: weights and vnodes make more than'
+	assert_output_has 'ring: line 3: weights and vnodes produce more than'
 }
 
 @test "hashring stats --loss: the loss of all nodes is no load of 0" {
 	printf 'hashring 1\nnode a zone=x\n' >ring
 	run_tool hashring stats --loss --ring ring
 	assert_output_is $'a\t100.000\t1.000\t-'
-	assert_stderr_has 'without zone x no node takes keys'
+	assert_stderr_has 'without zone x no node can receive keys'
 }
 
 @test "hashring map --cap: a layout that knows no next node spills to the least loaded" {

@@ -168,7 +168,7 @@ endless()
 	run -0 lincheck -m counter -i 7 history
 	run -1 lincheck -m counter history
 	run -64 --separate-stderr lincheck -m counter -i x history
-	assert_stderr_is "lincheck: --init x: value x is no whole number of 64 bits"
+	assert_stderr_is "lincheck: --init x: value x is not a 64-bit integer"
 	run -64 lincheck -m lock -i x history
 }
 
@@ -216,13 +216,14 @@ END
 @test "lincheck: malformed input is 65 with file and line" {
 	tsv '0 invoke read x' '0 invoke read x' >a
 	run -65 --separate-stderr lincheck a
-	assert_stderr_is 'lincheck: a: line 2: process 0 calls while its call of line 1 runs'
+	assert_stderr_is \
+		'lincheck: a: line 2: process 0 starts a call while its call in line 1 is pending'
 	printf '\n# comment\n0\tinvoke\tread\tx\n0\tmaybe\tread\tx\n' >b
 	run -65 --separate-stderr lincheck b
 	assert_stderr_is 'lincheck: b: line 4: type maybe is not invoke, ok, fail or info'
 	echo '{"process":0,' >c
 	run -65 --separate-stderr lincheck c
-	assert_stderr_is 'lincheck: c: line 1: cut off: an object or array has no end'
+	assert_stderr_is 'lincheck: c: line 1: truncated input: unterminated object or array'
 	echo '{"process":0 1}' >c
 	run -65 --separate-stderr lincheck c
 	[[ "$stderr" == 'lincheck: c: line 1: not JSON: '* ]]

@@ -118,7 +118,7 @@ static void add_server(struct haproxy_parser *r, struct span keyword, struct spa
 	}
 	read_server_words(&s, rest);
 	if (s.hash_key.len > 0 && !is_one_of(s.hash_key, "id"))
-		sections_refuse(m, s.hash_key, "only hash-key id is known here");
+		sections_refuse(m, s.hash_key, "only hash-key id is supported");
 	sections_begin_node(m, address);
 	if (s.weight.len > 0)
 		sections_add_fact(m, "weight", s.weight);
@@ -163,14 +163,14 @@ static void set_key(struct sections *m, struct span balance)
 		return;
 	m->key = balance;
 	if (is_one_of(method, "source uri"))
-		sections_refuse(m, balance, "an option of balance is not understood");
+		sections_refuse(m, balance, "unknown balance option");
 	while (cut_word(&rest, &word))
 		if (is_one_of(word, "use_domain_only"))
 			sections_refuse(m, balance, "use_domain_only is not supported");
 		else if (is_one_of(method, "hash") && is_one_of(word, "src dst"))
 			sections_refuse(m, balance,
-					"an address is hashed in binary form, which only "
-					"balance source is supported for");
+					"hashing a binary address is supported only for "
+					"balance source");
 }
 
 static void read_setting(struct settings *s, struct span keyword, struct span rest)
@@ -242,7 +242,7 @@ static void end_section(struct haproxy_parser *r)
 		sections_add_unread(m, s->unread);
 	if (s->factor.data != NULL)
 		sections_refuse(m, s->factor,
-				"keys move with the load, as with map --cap; import a copy "
+				"placement depends on load, as with map --cap; import a copy "
 				"without this line");
 	if (s->use_server.data != NULL)
 		sections_refuse(m, s->use_server,
@@ -298,10 +298,10 @@ void haproxy_read(struct sections *m, struct span text)
 	end_section(&r);
 	if (m->taken_balance.method == BALANCE_SOURCE && r.has_dual_stack)
 		m->warning = "haproxy hashes an IPv4 client of a dual-stack bind line as "
-			     "::ffff:A.B.C.D; give hashring such addresses in that form";
+			     "::ffff:A.B.C.D; hint: give hashring such addresses in that form";
 	if (m->taken_balance.method == BALANCE_URI && r.has_uri_rewrite)
 		m->warning = "haproxy hashes a URI after http-request rules have rewritten it; "
-			     "give hashring the rewritten URI";
+			     "hint: give hashring the rewritten URI";
 	map_release(&r.places);
 	mem_free(r.defaults);
 }

@@ -295,7 +295,7 @@ static int refuse_sections(const struct sections *m, enum ring_import_format for
 {
 	static const char *const kinds[][2] = {
 		{ "upstream", " with a hash directive" },
-		{ "backend", " with hash-type consistent and a balance that hashes" },
+		{ "backend", " with hash-type consistent and a hashing balance method" },
 		{ "pool", " with distribution: ketama" },
 		{ "master", " as 'redis-cli cluster nodes' prints them" },
 		{ "datacenter", " with tokens as 'nodetool ring' prints them" },
@@ -306,7 +306,7 @@ static int refuse_sections(const struct sections *m, enum ring_import_format for
 	return err_set(err, -EBADMSG, "%s %s%s%.*s%s%s", m->found == 0 ? "no" : "more than one",
 		       kinds[format][0], len > 0 ? " " : "", len, len > 0 ? m->wanted.data : "",
 		       kinds[format][1],
-		       m->found > 0 && len == 0 ? ": name one with --section" : "");
+		       m->found > 0 && len == 0 ? "; hint: select one with --section" : "");
 }
 
 /* Names the line of the fault. */
@@ -362,7 +362,7 @@ int ring_import(enum ring_import_format format, struct span text,
 		return err_set(err, -EBADMSG, "too large");
 	r = ring_spec_parse(&spec, buf_span(to), -1, err);
 	if (r < 0)
-		return err_wrap(err, r, "what it makes is no ring");
+		return err_wrap(err, r, "the result is not a valid ring");
 	ring_spec_release(&spec);
 	*section = (struct ring_import_section){
 		.name = m.taken, .key = m.taken_key, .warning = m.warning, .skipped = m.count - 1

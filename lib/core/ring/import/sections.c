@@ -23,7 +23,7 @@ void sections_refuse(struct sections *m, struct span from, const char *why)
 
 void sections_add_unread(struct sections *m, struct span from)
 {
-	sections_refuse(m, from, "may name nodes, and is not understood");
+	sections_refuse(m, from, "unsupported line that may define nodes");
 }
 
 void sections_end(struct sections *m)

@@ -100,11 +100,11 @@ static void test_event__tsv_pairs_are_separated_by_a_comma_or_spaces(void **stat
 		assert_span(e.value.text, "3");
 		assert_true(e.second.is_nil);
 	}
-	refuse(HISTORY_EVENT_TSV, "0\tinvoke\tcas\tx\t[1]", "value [1] is no pair [OLD NEW]");
+	refuse(HISTORY_EVENT_TSV, "0\tinvoke\tcas\tx\t[1]", "value [1] is not a pair [OLD NEW]");
 	refuse(HISTORY_EVENT_TSV, "0\tinvoke\tcas\tx\t[1 2 3]",
-	       "value [1 2 3] is no pair [OLD NEW]");
+	       "value [1 2 3] is not a pair [OLD NEW]");
 	refuse(HISTORY_EVENT_TSV, "0\tinvoke\tcas\tx\t[1,2,3]",
-	       "value [1,2,3] is no pair [OLD NEW]");
+	       "value [1,2,3] is not a pair [OLD NEW]");
 }
 
 static void test_event__malformed_tsv_is_reported(void **state)
@@ -116,9 +116,9 @@ static void test_event__malformed_tsv_is_reported(void **state)
 	       "7 fields instead of PROCESS TYPE OPERATION KEY VALUE [TIME]");
 	refuse(HISTORY_EVENT_TSV, "0\tcall\tread\tx\t1",
 	       "type call is not invoke, ok, fail or info");
-	refuse(HISTORY_EVENT_TSV, "0\tok\tread\tx\t1\tnoon", "time noon is no whole number");
+	refuse(HISTORY_EVENT_TSV, "0\tok\tread\tx\t1\tnoon", "time noon is not a whole number");
 	refuse(HISTORY_EVENT_TSV, "0\tok\tread\ta\\x\t1",
-	       "a backslash that begins no \\t, \\n, \\r or \\\\");
+	       "invalid escape: expected \\t, \\n, \\r or \\\\");
 }
 
 static void test_event__empty_lines_and_comments_are_skipped(void **state)
@@ -172,18 +172,18 @@ static void test_event__malformed_json_is_reported(void **state)
 {
 	(void)state;
 	refuse(HISTORY_EVENT_JSON, "{\"type\":\"ok\",\"op\":\"r\"}",
-	       "no \"process\", or it is no number or string");
+	       "\"process\" is missing or not a number or string");
 	refuse(HISTORY_EVENT_JSON, "{\"process\":1,\"type\":\"call\",\"op\":\"r\"}",
-	       "no \"type\", or it is not invoke, ok, fail or info");
+	       "\"type\" is missing or not invoke, ok, fail or info");
 	refuse(HISTORY_EVENT_JSON, "{\"process\":1,\"type\":\"ok\",\"op\":7}",
-	       "no \"op\" or \"f\", or it is no string");
+	       "\"op\" or \"f\" is missing or not a string");
 	refuse(HISTORY_EVENT_JSON, "{\"process\":1,\"type\":\"ok\",\"op\":\"r\",\"key\":[]}",
-	       "\"key\" is no number or string");
+	       "\"key\" is not a number or string");
 	refuse(HISTORY_EVENT_JSON, "{\"process\":1,\"type\":\"ok\",\"op\":\"r\",\"time\":1.5}",
-	       "\"time\" is no whole number");
+	       "\"time\" is not a whole number");
 	refuse(HISTORY_EVENT_JSON, "{\"process\":1,\"type\":\"ok\",\"op\":\"r\",\"value\":[1,2,3]}",
-	       "\"value\" is no number, string, null or [old, new] of them");
-	refuse(HISTORY_EVENT_JSON, "[1]", "no \"process\", or it is no number or string");
+	       "\"value\" is not a number, string, null or [old, new] pair");
+	refuse(HISTORY_EVENT_JSON, "[1]", "\"process\" is missing or not a number or string");
 }
 
 static void test_event__json_nemesis_events_and_error_details_are_ignored(void **state)
@@ -278,8 +278,8 @@ static void test_event__malformed_jepsen_values_are_reported(void **state)
 		char line[64], wanted[128];
 
 		(void)snprintf(line, sizeof(line), "0\t:ok\t:read\t%s", values[i]);
-		(void)snprintf(wanted, sizeof(wanted), "value %s is no word, [a b] or [key value]",
-			       values[i]);
+		(void)snprintf(wanted, sizeof(wanted),
+			       "value %s is not a scalar, [a b] or [key value]", values[i]);
 		refuse(HISTORY_EVENT_JEPSEN, line, wanted);
 	}
 }
@@ -303,9 +303,9 @@ static void test_event__jepsen_maps_are_events(void **state)
 	assert_true(e.value.is_nil);
 	pass_over(HISTORY_EVENT_JEPSEN, "{:process :nemesis, :type :info, :f :start}");
 	refuse(HISTORY_EVENT_JEPSEN, "{:process 1, :f :read}",
-	       "no map with :process, :type, :f and :value");
+	       "expected a map with :process, :type, :f and :value");
 	refuse(HISTORY_EVENT_JEPSEN, "{:process 1, :f}",
-	       "no map with :process, :type, :f and :value");
+	       "expected a map with :process, :type, :f and :value");
 }
 
 /* --- Spaces instead of tabs */
@@ -325,11 +325,11 @@ static void test_event__spaces_separate_fields_in_a_line_without_tabs(void **sta
 	assert_span(e.key.text, "x");
 	assert_span(e.value.text, "1");
 	refuse(HISTORY_EVENT_AUTO, "0       invoke  add             5",
-	       "blanks that may hide an empty field: use tabs");
+	       "ambiguous spaces may hide an empty field; hint: use tabs");
 	e = accept(HISTORY_EVENT_JEPSEN, "INFO  jepsen.util - 3 :ok :cas [1 2]");
 	assert_span(e.process, "3");
 	assert_span(e.second.text, "2");
-	refuse(HISTORY_EVENT_JEPSEN, "3 :ok", "no operation behind the type");
+	refuse(HISTORY_EVENT_JEPSEN, "3 :ok", "missing operation after the type");
 }
 
 /* --- Several events on one line, and events that span lines */

@@ -152,20 +152,20 @@ static void test_history__unpaired_events_are_reported_with_their_line(void **st
 {
 	(void)state;
 	refuse(HISTORY_REGISTER, "0 invoke read x\n0 invoke read x\n", 2,
-	       "process 0 calls while its call of line 1 runs");
-	refuse(HISTORY_REGISTER, "0 ok read x 1\n", 1, "process 0 has no call that could end");
+	       "process 0 starts a call while its call in line 1 is pending");
+	refuse(HISTORY_REGISTER, "0 ok read x 1\n", 1, "process 0 returns without a pending call");
 	refuse(HISTORY_REGISTER, "0 invoke read x\n0 info read x\n0 ok read x 1\n", 3,
-	       "process 0 has no call that could end");
+	       "process 0 returns without a pending call");
 	refuse(HISTORY_REGISTER, "0 invoke read x\n0 ok write x 1\n", 2,
-	       "write ends, but line 1 calls read");
+	       "write returns, but line 1 calls read");
 	refuse(HISTORY_REGISTER, "0 invoke read x\n0 ok read y 1\n", 2,
-	       "another key than in line 1");
+	       "the key differs from line 1");
 	refuse(HISTORY_REGISTER, "0 invoke write x 1\n0 ok write x 2\n", 2,
-	       "another value than in line 1");
+	       "the value differs from line 1");
 	refuse(HISTORY_CAS, "0 invoke cas x [1 2]\n0 ok cas x [1 3]\n", 2,
-	       "another value than in line 1");
+	       "the value differs from line 1");
 	refuse(HISTORY_COUNTER, "0 invoke add x 1\n0 ok add x 2\n", 2,
-	       "another value than in line 1");
+	       "the value differs from line 1");
 }
 
 static void test_history__operations_and_values_that_a_model_lacks_are_refused(void **state)
@@ -176,15 +176,15 @@ static void test_history__operations_and_values_that_a_model_lacks_are_refused(v
 	refuse(HISTORY_CAS, "0 invoke cas x 2\n", 1, "cas takes a pair [OLD NEW]");
 	refuse(HISTORY_CAS, "0 invoke write x [1 2]\n", 1, "write takes one value");
 	refuse(HISTORY_CAS, "0 invoke write x\n", 1, "write takes one value");
-	refuse(HISTORY_CAS, "0 ok read x [1 2]\n", 1, "read gives one value");
+	refuse(HISTORY_CAS, "0 ok read x [1 2]\n", 1, "read must return one value");
 	refuse(HISTORY_KV, "0 invoke delete x 1\n", 1, "delete takes no value");
-	refuse(HISTORY_COUNTER, "0 invoke add x y\n", 1, "value y is no whole number of 64 bits");
+	refuse(HISTORY_COUNTER, "0 invoke add x y\n", 1, "value y is not a 64-bit integer");
 	refuse(HISTORY_COUNTER, "0 invoke add x [1 2]\n", 1, "add takes one number");
-	refuse(HISTORY_COUNTER, "0 ok read x\n", 1, "value nil is no whole number of 64 bits");
+	refuse(HISTORY_COUNTER, "0 ok read x\n", 1, "value nil is not a 64-bit integer");
 	refuse(HISTORY_COUNTER, "0 ok read x 9223372036854775808\n", 1,
-	       "value 9223372036854775808 is no whole number of 64 bits");
+	       "value 9223372036854775808 is not a 64-bit integer");
 	refuse(HISTORY_LOCK, "0 invoke acquire x 1\n", 1, "acquire takes no value");
-	refuse(HISTORY_LOCK, "0 ok acquire x -1\n", 1, "a token is a number from 0 on");
+	refuse(HISTORY_LOCK, "0 ok acquire x -1\n", 1, "a token must be a non-negative integer");
 	refuse(HISTORY_LOCK, "0 ok release x 1\n", 1, "release takes no value");
 }
 

@@ -227,13 +227,13 @@ static void expect_refused(const char *text, uint32_t replicas, const char *want
 static void test_ring_rules__more_replicas_than_nodes_that_take_keys_are_refused(void **state)
 {
 	(void)state;
-	expect_refused("a\nb\n", 3, "3 replicas wanted, but only 2 nodes take keys");
+	expect_refused("a\nb\n", 3, "3 replicas requested, but only 2 nodes receive keys");
 	expect_refused("hashring 1\nnode a\nnode b weight=0\n", 2,
-		       "2 replicas wanted, but only 1 node takes keys");
+		       "2 replicas requested, but only 1 node receives keys");
 	expect_refused("hashring 1\nlayout jump\nnode a\nnode b state=drain\n", 2,
-		       "2 replicas wanted, but only 1 node takes keys");
+		       "2 replicas requested, but only 1 node receives keys");
 	expect_refused("hashring 1\nlayout ketama\nnode a\nnode b weight=1000\n", 2,
-		       "2 replicas wanted, but only 1 node takes keys");
+		       "2 replicas requested, but only 1 node receives keys");
 }
 
 static void test_ring_rules__more_points_than_the_cap_are_refused(void **state)
@@ -246,9 +246,9 @@ static void test_ring_rules__more_points_than_the_cap_are_refused(void **state)
 		       "node i weight=1000000\nnode j weight=1000000\nnode k weight=1000000\n"
 		       "node l weight=1000000\nnode m weight=1000000\nnode n weight=1000000\n"
 		       "node o weight=1000000\nnode p weight=1000000\nnode q weight=777217\n",
-		       1, "line 3: weights and vnodes make more than 16777216 points");
+		       1, "line 3: weights and vnodes produce more than 16777216 points");
 	expect_refused("hashring 1\nvnodes 65536\nnode a weight=1000000\n", 1,
-		       "line 3: weights and vnodes make more than 16777216 points");
+		       "line 3: weights and vnodes produce more than 16777216 points");
 }
 
 static void test_ring_rules__points_times_replicas_have_a_cap_too(void **state)

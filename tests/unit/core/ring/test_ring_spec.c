@@ -186,11 +186,12 @@ static void test_ring_spec__what_may_be_a_port_is_refused_with_the_way_to_write_
 		assert_int_equal(ring_spec_list(&spec, span_str(items[i]), RING_LAYOUT_RING, &err),
 				 -EBADMSG);
 		(void)snprintf(wanted, sizeof(wanted),
-			       "%s: a weight is 0 to 1000, and a port needs one behind it: %s:1",
+			       "%s: a weight must be 0 to 1000, "
+			       "and a port must be followed by a weight: %s:1",
 			       items[i], items[i]);
 		if (strstr(items[i], "::1") == items[i] + 4) /* fe80::1: no port would help */
 			(void)snprintf(wanted, sizeof(wanted),
-				       "an IPv6 address stands in brackets, not %s", items[i]);
+				       "an IPv6 address must be in brackets, not %s", items[i]);
 		assert_string_equal(err.text, wanted);
 	}
 }
@@ -204,10 +205,10 @@ static void test_ring_spec__lists_with_empty_or_repeated_names_are_refused(void 
 		{ "a,,b", "a name must have 1 to 255 bytes" },
 		{ "a,", "a name must have 1 to 255 bytes" },
 		{ ":1", "a name must have 1 to 255 bytes" },
-		{ "a,b:2,a:3", "a second node a" },
-		{ "a b", "a name has a blank or control character" },
-		{ "a,b\n", "a name has a blank or control character" },
-		{ "a:0,b:0", "no node takes keys" },
+		{ "a,b:2,a:3", "duplicate node a" },
+		{ "a b", "a name contains a space or control character" },
+		{ "a,b\n", "a name contains a space or control character" },
+		{ "a:0,b:0", "no node can receive keys" },
 	};
 	struct ring_spec spec;
 	struct err err;
@@ -244,7 +245,7 @@ static void test_ring_spec__bad_lines_of_a_file_are_named_by_number(void **state
 		{ HEAD "vnodes\n", "line 4: needs exactly one value: vnodes" },
 		{ HEAD "vnodes 1 2\n", "line 4: needs exactly one value: vnodes" },
 		{ HEAD "node a\nvnodes 4\n",
-		  "line 5: settings stand before the first node: vnodes" },
+		  "line 5: settings must precede the first node: vnodes" },
 		{ HEAD "node\n", "line 4: node needs an address" },
 		{ HEAD "node a weight\n", "line 4: not KEY=VALUE: weight" },
 		{ HEAD "node a weight=x\n",
@@ -255,10 +256,10 @@ static void test_ring_spec__bad_lines_of_a_file_are_named_by_number(void **state
 		  "line 4: state must be up, drain, down or backup, not gone" },
 		{ HEAD "node a colour=red\n", "line 4: unknown key colour" },
 		{ HEAD "node a name=\n", "line 4: a name must have 1 to 255 bytes" },
-		{ HEAD "node a\nnode a\n", "line 5: a second node a" },
-		{ HEAD "node a name=x\nnode b name=x\n", "line 5: a second node with the name x" },
-		{ HEAD "node a\nnode b name=a\n", "line 5: a second node with the name a" },
-		{ HEAD "node a name=x\nnode x\n", "line 5: a second node with the name x" },
+		{ HEAD "node a\nnode a\n", "line 5: duplicate node a" },
+		{ HEAD "node a name=x\nnode b name=x\n", "line 5: duplicate node name x" },
+		{ HEAD "node a\nnode b name=a\n", "line 5: duplicate node name a" },
+		{ HEAD "node a name=x\nnode x\n", "line 5: duplicate node name x" },
 	};
 
 	(void)state;
@@ -285,9 +286,9 @@ static void test_ring_spec__what_the_layout_cannot_honour_is_refused(void **stat
 		  "line 3: layout jump does not use name=: node a" },
 		{ "layout ketama\nnode a name=x\n",
 		  "line 3: layout ketama does not use name=: node a" },
-		{ "", "no node takes keys" },
-		{ "node a weight=0\n", "no node takes keys" },
-		{ "node a state=down\nnode b state=drain\n", "no node takes keys" },
+		{ "", "no node can receive keys" },
+		{ "node a weight=0\n", "no node can receive keys" },
+		{ "node a state=down\nnode b state=drain\n", "no node can receive keys" },
 	};
 	char text[200];
 
@@ -307,11 +308,11 @@ static void test_ring_spec__bad_lines_of_a_bare_list_are_named_by_number(void **
 		{ "a\n\nb x\n", "line 3: weight x: not a whole number from 0 to 1000000" },
 		{ "a\nb 1 2\n",
 		  "line 2: more than ADDRESS and WEIGHT (a ring file starts with: hashring 1)" },
-		{ "a 1\nb 2\na 3\n", "line 3: a second node a" },
-		{ "a\001b\n", "line 1: a name has a blank or control character" },
-		{ "", "no node takes keys" },
-		{ "# nothing\n", "no node takes keys" },
-		{ "a,b\n", "line 1: a file has a node a line, and no commas" },
+		{ "a 1\nb 2\na 3\n", "line 3: duplicate node a" },
+		{ "a\001b\n", "line 1: a name contains a space or control character" },
+		{ "", "no node can receive keys" },
+		{ "# nothing\n", "no node can receive keys" },
+		{ "a,b\n", "line 1: expected one node per line, without commas" },
 	};
 
 	(void)state;
@@ -388,6 +389,6 @@ static void test_ring_spec__a_weight_behind_an_equals_sign_is_refused(void **sta
 
 	(void)state;
 	assert_int_equal(ring_spec_list(&spec, SPAN_LITERAL("a=2,b"), -1, &err), -EBADMSG);
-	assert_string_equal(err.text, "a=2: a weight stands behind a colon: a:2");
-	expect_refused("a=2\n", RING_LAYOUT_RING, "line 1: a weight stands behind a blank, not =");
+	assert_string_equal(err.text, "a=2: the weight must follow a colon: a:2");
+	expect_refused("a=2\n", RING_LAYOUT_RING, "line 1: the weight must follow a space, not =");
 }

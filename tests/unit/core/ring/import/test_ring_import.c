@@ -56,8 +56,9 @@ static void test_ring_import__an_upstream_of_nginx(void **state)
 		    "hashring 1\nlayout nginx-consistent\nnode 10.0.0.1:80 weight=2\n"
 		    "node b.example state=down\nnode unix:/run/x\n");
 	expect_ring(RING_IMPORT_NGINX, text, "two", "hashring 1\nlayout nginx\nnode c\n");
-	expect_refused(RING_IMPORT_NGINX, text,
-		       "more than one upstream with a hash directive: name one with --section");
+	expect_refused(
+		RING_IMPORT_NGINX, text,
+		"more than one upstream with a hash directive; hint: select one with --section");
 	expect_refused(RING_IMPORT_NGINX, "upstream a { server b; }",
 		       "no upstream with a hash directive");
 }
@@ -96,7 +97,7 @@ static void test_ring_import__a_backend_of_haproxy(void **state)
 		"node 10.0.0.2:80 weight=5\n");
 	expect_refused(RING_IMPORT_HAPROXY,
 		       "backend a\n balance uri\n hash-type consistent md4\n server x y\n",
-		       "what it makes is no ring: line 3: unknown hash md4");
+		       "the result is not a valid ring: line 3: unknown hash md4");
 }
 
 #define HASHING " balance hdr(host)\n hash-type consistent\n"
@@ -132,7 +133,8 @@ static void test_ring_import__a_value_of_a_server_is_no_keyword(void **state)
 
 static void test_ring_import__a_backend_that_places_keys_otherwise_is_refused(void **state)
 {
-	static const char none[] = "no backend with hash-type consistent and a balance that hashes";
+	static const char none[] =
+		"no backend with hash-type consistent and a hashing balance method";
 
 	(void)state;
 	expect_refused(RING_IMPORT_HAPROXY, "backend a\n hash-type consistent\n server x x\n",
@@ -140,13 +142,13 @@ static void test_ring_import__a_backend_that_places_keys_otherwise_is_refused(vo
 	expect_refused(RING_IMPORT_HAPROXY, "backend a\n" HASHING " balance random\n", none);
 	expect_refused(RING_IMPORT_HAPROXY, "backend a\n" HASHING " hash-type map-based\n", none);
 	expect_refused(RING_IMPORT_HAPROXY, "backend a\n" HASHING " server x x hash-key addr\n",
-		       "line 4: only hash-key id is known here: server x x hash-key addr");
-	expect_refused(RING_IMPORT_HAPROXY,
-		       "defaults\n hash-balance-factor 150\nlisten a\n" HASHING,
-		       "line 2: keys move with the load, as with map --cap; import a copy without "
-		       "this line: hash-balance-factor 150");
+		       "line 4: only hash-key id is supported: server x x hash-key addr");
+	expect_refused(
+		RING_IMPORT_HAPROXY, "defaults\n hash-balance-factor 150\nlisten a\n" HASHING,
+		"line 2: placement depends on load, as with map --cap; import a copy without "
+		"this line: hash-balance-factor 150");
 	expect_refused(RING_IMPORT_HAPROXY, "backend a from b\n" HASHING " server x x\n",
-		       "line 1: may name nodes, and is not understood: backend a from b");
+		       "line 1: unsupported line that may define nodes: backend a from b");
 }
 
 static void test_ring_import__a_pool_of_twemproxy(void **state)
@@ -177,7 +179,7 @@ static void test_ring_import__the_nodes_of_a_redis_cluster(void **state)
 		    "hashring 1\nlayout redis\nnode 127.0.0.1:2 slots=5461-16383\n"
 		    "node 127.0.0.1:1 slots=0-5459,5460\n");
 	expect_refused(RING_IMPORT_REDIS, "67ed 127.0.0.1:2@12 master - 0 1 2 connected 1-16383\n",
-		       "what it makes is no ring: slot 0 has no owner");
+		       "the result is not a valid ring: slot 0 has no owner");
 }
 
 /* A master that fails has its slots until a replica takes them; the old one is then remembered. */
@@ -219,8 +221,8 @@ static void test_ring_import__the_tokens_of_a_datacenter(void **state)
 		    "node 10.0.0.1 zone=r1 tokens=-9223372036854775808,9000\n"
 		    "node 10.0.0.2 zone=r2 tokens=-5\n");
 	expect_refused(RING_IMPORT_CASSANDRA, text,
-		       "more than one datacenter with tokens as 'nodetool ring' prints them: "
-		       "name one with --section");
+		       "more than one datacenter with tokens as 'nodetool ring' prints them; "
+		       "hint: select one with --section");
 }
 
 /* nodetool pads a rack to 12 characters, and puts no blank behind a longer one. */
@@ -248,25 +250,26 @@ static void test_ring_import__every_node_of_a_datacenter_whatever_its_rack(void 
 static void test_ring_import__what_may_name_nodes_is_never_left_out(void **state)
 {
 	(void)state;
-	expect_refused(RING_IMPORT_CASSANDRA,
-		       "Datacenter: a\n1.1.1.1 r Up Normal 1 KiB ? 1\n1.1.1.2 r Up Odd 1 KiB ? 2\n",
-		       "line 3: may name nodes, and is not understood: 1.1.1.2 r Up Odd 1 KiB ? 2");
+	expect_refused(
+		RING_IMPORT_CASSANDRA,
+		"Datacenter: a\n1.1.1.1 r Up Normal 1 KiB ? 1\n1.1.1.2 r Up Odd 1 KiB ? 2\n",
+		"line 3: unsupported line that may define nodes: 1.1.1.2 r Up Odd 1 KiB ? 2");
 	expect_refused(RING_IMPORT_NGINX,
 		       "upstream a { include x; }\nupstream b { hash $uri; server c;\n"
 		       " include more.conf;\n}\n",
-		       "line 3: may name nodes, and is not understood: include more.conf;");
+		       "line 3: unsupported line that may define nodes: include more.conf;");
 	expect_refused(RING_IMPORT_NGINX, "upstream b { hash $uri; server 'c\nnode d'; }",
-		       "line 1: may name nodes, and is not understood: "
+		       "line 1: unsupported line that may define nodes: "
 		       "upstream b { hash $uri; server 'c");
 	expect_refused(
 		RING_IMPORT_NGINX,
 		"upstream b { hash $uri;\n server c 2 3 4 5 6 7 8 9 10 11 12 13 14 15 down; }",
-		"line 2: may name nodes, and is not understood: "
+		"line 2: unsupported line that may define nodes: "
 		"server c 2 3 4 5 6 7 8 9 10 11 12 13 14 15 down; }");
 	expect_refused(RING_IMPORT_HAPROXY,
 		       "backend b\n hash-type consistent\n server a 10.0.0.1:80\n"
 		       " server-template w 1-3 10.0.1.1:80\n",
-		       "line 4: may name nodes, and is not understood: "
+		       "line 4: unsupported line that may define nodes: "
 		       "server-template w 1-3 10.0.1.1:80");
 }
 
