@@ -1,4 +1,5 @@
-# ckcheck as its user meets it: formats of others, odd names, damage, errors, interruption.
+# ckcheck sum and check: compatibility with other tools, unusual file names, corruption, errors and
+# signals.
 # shellcheck disable=SC2154 # status, output and stderr are set by run
 
 bats_require_minimum_version 1.5.0
@@ -13,7 +14,7 @@ odd_names() {
 	: >odd/empty
 }
 
-@test "ckcheck: sum writes byte for byte what the tools of coreutils write" {
+@test "ckcheck: the output of sum is identical to the output of coreutils" {
 	odd_names
 	cd odd
 	for alg in sha256 sha512 sha1 md5; do
@@ -27,7 +28,7 @@ odd_names() {
 	! command -v b3sum >/dev/null || ckcheck sum -a blake3 plain empty | b3sum -c --quiet
 }
 
-@test "ckcheck: what sum writes, the tools of coreutils check" {
+@test "ckcheck: coreutils can verify the output of sum" {
 	odd_names
 	ckcheck sum odd/* | sha256sum -c --strict --status
 	ckcheck sum --tag odd/* | sha256sum -c --strict --status
@@ -35,7 +36,7 @@ odd_names() {
 	ckcheck sum -a md5 odd/* | md5sum -c --strict --status
 }
 
-@test "ckcheck: check reads what the tools of others write" {
+@test "ckcheck: check reads the output of coreutils, openssl, xxhsum and b3sum" {
 	odd_names
 	for tool in sha{1,224,256,384,512}sum md5sum b2sum; do
 		$tool odd/* | ckcheck check -s
@@ -51,7 +52,7 @@ odd_names() {
 	sed 's/  \(.*\)/  \L\1/; s/$/\r/' upper | ckcheck check -s
 }
 
-@test "ckcheck: every algorithm makes manifests that it checks itself, in every form" {
+@test "ckcheck: check verifies the output of sum for every algorithm and format" {
 	odd_names
 	for alg in sha{1,224,256,384,512} md5 blake2b blake3 crc32 crc32c xxh{3,32,64,128}; do
 		for form in "" --tag -z; do
@@ -64,11 +65,11 @@ odd_names() {
 	done
 }
 
-@test "ckcheck: known answers" {
+@test "ckcheck: checksums match known test vectors" {
 	printf '123456789' >nine
 	[ "$(ckcheck sum -a crc32 nine)" = "cbf43926  nine" ]
 	[ "$(ckcheck sum -a crc32c nine)" = "e3069283  nine" ]
-	# Long ones are summed by ISA-L, where it is installed.
+	# Long inputs use ISA-L if it is installed.
 	head -c 300000 "$(command -v ckcheck)" >long
 	mkdir none
 	: >none/libisal.so.2
@@ -82,7 +83,7 @@ odd_names() {
 		"e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855  empty" ]
 }
 
-@test "ckcheck: one flipped bit in a tree is found, and nothing else" {
+@test "ckcheck: check reports only the file that has a corrupt byte" {
 	mkdir -p tree/sub
 	for i in 1 2 3 4 5 6 7 8 9; do seq 1 $((i * 500)) >"tree/sub/$i"; done
 	ckcheck sum -r -o SUMS tree
@@ -91,17 +92,17 @@ odd_names() {
 	[ "$output" = $'FAILED\ttree/sub/5' ]
 	[[ "$stderr" == "ckcheck: SUMS: 9 files: 8 OK, 1 FAILED" ]]
 	ckcheck check -q SUMS >both 2>&1 || true
-	[[ "$(tail -n 1 both)" == "$stderr" ]] # the sum stands behind what it sums up
+	[[ "$(tail -n 1 both)" == "$stderr" ]] # the summary follows the results
 	run -1 --separate-stderr ckcheck check SUMS
 	assert_stderr_is 'ckcheck: SUMS: 9 files: 8 OK, 1 FAILED: tree/sub/5'
 	sum=$(head -n 1 SUMS | cut -c -66)
 	long=$(printf './%.0s' $(seq 900))
-	printf '%s\n' "$sum$long"{1,2} >>SUMS # two names that do not fit into one line
+	printf '%s\n' "$sum$long"{1,2} >>SUMS # two names too long for one line
 	run -1 --separate-stderr ckcheck check SUMS
 	assert_stderr_has "1 FAILED, 2 MISSING: tree/sub/5, ${long}1 and more"
 }
 
-@test "ckcheck: verdicts come in the order of the manifest, one a line, names escaped" {
+@test "ckcheck: check prints one verdict per line, in manifest order, with escaped names" {
 	odd_names
 	ckcheck sum odd/* >SUMS
 	rm 'odd/two words'
@@ -137,7 +138,7 @@ odd_names() {
 	assert_stderr_has "ckcheck: SUMS: no file was verified"
 }
 
-@test "ckcheck: malformed lines are 65 and named by number; --lenient passes over them" {
+@test "ckcheck: a malformed line exits 65 with its line number; --lenient skips it" {
 	echo a >a
 	{ echo "# a comment"; echo; ckcheck sum a; echo "not a line"; } >SUMS
 	run -65 --separate-stderr ckcheck check SUMS
@@ -152,7 +153,7 @@ odd_names() {
 	[ "$(wc -l <<<"$stderr")" -lt 30 ]
 }
 
-@test "ckcheck: a manifest that lists nothing is 65, also for --quiet and --status" {
+@test "ckcheck: an empty manifest exits 65, even with --quiet or --status" {
 	: >empty
 	for option in "" -q -s --lenient --ignore-missing; do
 		# shellcheck disable=SC2086
@@ -161,7 +162,7 @@ odd_names() {
 	run -65 ckcheck check </dev/null
 }
 
-@test "ckcheck: a -z manifest is checked whole, also without -z" {
+@test "ckcheck: a NUL-terminated manifest is checked completely even without -z" {
 	echo a >a
 	echo b >b
 	ckcheck sum -z a b >SUMS
@@ -171,18 +172,18 @@ odd_names() {
 	run -1 ckcheck check SUMS
 }
 
-@test "ckcheck: 128 digits are tried as sha512 and blake2b, and -a decides" {
+@test "ckcheck: a 128-digit checksum is tried as sha512 and blake2b unless -a selects one" {
 	echo a >a
 	b2sum a >SUMS
 	run -0 ckcheck check SUMS
 	run -0 ckcheck check -a blake2b SUMS
 	run -1 ckcheck check -a sha512 SUMS
 	cp SUMS SHA512SUMS
-	run -0 ckcheck check SHA512SUMS # the name only says what is tried first
+	run -0 ckcheck check SHA512SUMS # the name only selects the first guess
 	run -65 ckcheck check -a sha256 SUMS
 }
 
-@test "ckcheck: a missing operand is 66, an unreadable one 74, and the others are summed" {
+@test "ckcheck: a missing operand exits 66, an unreadable one 74; the rest are still hashed" {
 	echo a >a
 	run -66 --separate-stderr ckcheck sum gone a
 	[ "$output" = "$(sha256sum a)" ]
@@ -195,14 +196,14 @@ odd_names() {
 	run -74 ckcheck check folder
 }
 
-@test "ckcheck: what may not be read is UNREADABLE and 74" {
+@test "ckcheck: a file without read permission is UNREADABLE and exits 74" {
 	echo a >a
 	echo b >b
 	ckcheck sum a b >SUMS
 	chmod 0 a
 	if [ "$(id -u)" = 0 ]; then
 		rm a
-		mkdir a # root may read everything; a folder it cannot hash
+		mkdir a # root can read any file, but cannot hash a directory
 	fi
 	run -74 --separate-stderr ckcheck check SUMS
 	[ "$output" = $'UNREADABLE\ta\nOK\tb' ]
@@ -215,7 +216,7 @@ odd_names() {
 	[ "$output" = $'UNREADABLE\tpipe' ]
 }
 
-@test "ckcheck: -o replaces only on success, keeps the mode, and follows a link" {
+@test "ckcheck: -o replaces the file only on success, keeps its mode and follows a symlink" {
 	echo a >a
 	echo old >real
 	chmod 640 real
@@ -229,7 +230,7 @@ odd_names() {
 	[ "$(find . -name '.holdfast*')" = "" ]
 }
 
-@test "ckcheck: -o works where no file can be named through /proc, and leaves nothing behind" {
+@test "ckcheck: -o works without /proc and leaves no temporary file" {
 	[ "$HOLDFAST_MODE" = release ] || skip "sanitizers need /proc, and cannot be traced"
 	unshare -m sh -c 'mount -t tmpfs none /proc' 2>/dev/null || skip "no mount namespace here"
 	echo a >a
@@ -254,7 +255,7 @@ odd_names() {
 	[ "$(find . -name '.holdfast*')" = "" ]
 }
 
-@test "ckcheck: -o never hands on set-user-ID bits, and keeps the owner where it may" {
+@test "ckcheck: -o clears the set-user-ID bit and keeps the owner if permitted" {
 	echo a >a
 	echo x >SUMS
 	chmod 4757 SUMS
@@ -266,7 +267,7 @@ odd_names() {
 	[ "$(stat -c %u:%g SUMS)" = 12345:12345 ]
 }
 
-@test "ckcheck: -o leaves the output out of itself, and never replaces it by nothing" {
+@test "ckcheck: -o excludes the output file and never replaces it with an empty manifest" {
 	echo a >a
 	ckcheck sum -o SUMS a
 	run -0 --separate-stderr ckcheck sum -o SUMS a SUMS
@@ -282,7 +283,7 @@ odd_names() {
 	[ -L loop ]
 }
 
-@test "ckcheck: with -o, signals end it while a reader waits for ever" {
+@test "ckcheck: SIGTERM terminates sum -o while a read is blocked" {
 	mkfifo pipe
 	for jobs in 1 2; do
 		set -m
@@ -290,7 +291,7 @@ odd_names() {
 		pid=$!
 		set +m
 		wait_until 10 test -e "/proc/$pid/task"
-		# The writer's end opens only once the reader is there.
+		# Opening the FIFO for writing blocks until ckcheck has opened it.
 		exec 9>pipe
 		kill -TERM "$pid"
 		code=0
@@ -301,7 +302,7 @@ odd_names() {
 	done
 }
 
-@test "ckcheck: a pipe in a manifest is not even opened" {
+@test "ckcheck: a FIFO listed in a manifest is never opened" {
 	mkfifo pipe
 	printf '%064d  pipe\n' 0 >SUMS
 	(trap '' PIPE; echo data >pipe) 2>err &
@@ -317,7 +318,7 @@ odd_names() {
 	run -74 bash -c 'hashring map -N a <&-'
 }
 
-@test "ckcheck: results come while the rest is still under way" {
+@test "ckcheck: results are printed while other input is still being read" {
 	echo a >a
 	mkfifo pipe
 	ckcheck sum -j 2 a pipe >out &
@@ -336,7 +337,7 @@ odd_names() {
 	wait "$pid"
 }
 
-@test "ckcheck: few descriptors mean fewer threads, not failures" {
+@test "ckcheck: a low descriptor limit reduces the number of threads and causes no failure" {
 	mkdir many
 	for i in $(seq 1 100); do echo "$i" >"many/$i"; done
 	run -0 bash -c 'ulimit -n 12; ckcheck sum -j 256 -r many'
@@ -348,7 +349,7 @@ odd_names() {
 	for i in $(seq 1 40); do truncate -s 64M "tree/$i"; done
 	echo old >SUMS
 	for signal in INT TERM; do
-		# Job control: a background job of a shell without it ignores SIGINT.
+		# Without job control, background jobs ignore SIGINT.
 		set -m
 		ckcheck sum -r --progress -o SUMS tree 2>progress &
 		pid=$!
@@ -375,11 +376,11 @@ odd_names() {
 	[ "$(find . -name '.holdfast*')" = "" ]
 }
 
-@test "ckcheck: a file that grows while it is read is UNSTABLE and 74" {
+@test "ckcheck: a file that grows while it is read gets no checksum and exits 74" {
 	truncate -s 512M growing
 	ckcheck sum growing >SUMS &
 	sum=$!
-	# Touch it until the reader is done: no reading of it can be quiet.
+	# Append until ckcheck exits, so that every read attempt sees a change.
 	while kill -0 "$sum" 2>/dev/null; do printf x >>growing; done
 	code=0
 	wait "$sum" || code=$?
@@ -387,12 +388,12 @@ odd_names() {
 	[ ! -s SUMS ]
 }
 
-@test "ckcheck: files of proc and sysfs are read, though their sizes lie" {
+@test "ckcheck: a file in /proc is read completely although its reported size is wrong" {
 	run -0 ckcheck sum /proc/version
 	[ "$output" = "$(sha256sum /proc/version)" ]
 }
 
-@test "ckcheck: standard input, as the default and by name" {
+@test "ckcheck: standard input is read by default and for the operand -" {
 	[ "$(printf x | ckcheck sum)" = "$(printf x | sha256sum)" ]
 	[ "$(printf x | ckcheck sum -)" = "$(printf x | sha256sum -)" ]
 	printf x | ckcheck sum >SUMS
@@ -408,7 +409,7 @@ odd_names() {
 	ckcheck check -j 2 -s SUMS <in
 }
 
-@test "ckcheck: --json is one object a line, and names that are not UTF-8 are in hexadecimal" {
+@test "ckcheck: --json prints one object per line, with non-UTF-8 names in hexadecimal" {
 	odd_names
 	ckcheck sum --json odd/* | jq -e . >objects
 	[ "$(ckcheck sum --json odd/plain | jq -r '.digest, .size, .alg, .path' | tr '\n' ' ')" = \
@@ -424,7 +425,7 @@ odd_names() {
 		"no such file or directory" ]
 }
 
-@test "ckcheck: a full disk is 74, on standard output and with -o" {
+@test "ckcheck: a write error exits 74, on standard output and with -o" {
 	echo a >a
 	run -74 bash -c 'ckcheck sum a >/dev/full'
 	[ "$output" = "ckcheck: cannot write output: no space left on device" ]
@@ -432,7 +433,7 @@ odd_names() {
 	run -74 ckcheck sum -o /dev/full a
 }
 
-@test "ckcheck: into head it ends quietly" {
+@test "ckcheck: a broken pipe produces no error message" {
 	mkdir many
 	for i in $(seq 1 200); do echo "$i" >"many/$i"; done
 	# shellcheck disable=SC2046
@@ -447,7 +448,7 @@ odd_names() {
 	[ "$(cat a)" = a ]
 }
 
-@test "ckcheck: usage errors are 64 with one line on stderr" {
+@test "ckcheck: a usage error exits 64 and prints one line on stderr" {
 	for args in "sum --nope" "sum -a sha3" "sum -j 0" "sum -j x" "sum -o" "check --nope" \
 		"check -a nope" "nope" "" "-x"; do
 		# shellcheck disable=SC2086
@@ -458,7 +459,7 @@ odd_names() {
 	done
 }
 
-@test "ckcheck: a name in a manifest cannot forge a line or drive the terminal" {
+@test "ckcheck: a name in a manifest cannot inject lines or terminal escape sequences" {
 	printf '%064d  gone\\r\\ngone\033[2J\n' 0 | sed 's/^/\\/' >SUMS
 	run -1 --separate-stderr ckcheck check SUMS
 	[ "$(wc -l <<<"$output")" = 1 ]
@@ -473,7 +474,7 @@ odd_names() {
 	every_option_works ckcheck check
 }
 
-@test "ckcheck: checksums of devices and protocols are summed by name or parameters, and checked" {
+@test "ckcheck: device and protocol checksums can be selected by name or by parameters" {
 	printf 123456789 >digits
 	run -0 ckcheck sum -a crc:CRC-16/MODBUS digits
 	[ "$output" = 'CRC-16/MODBUS (digits) = 4b37' ]
@@ -486,7 +487,7 @@ odd_names() {
 	[ "$(grep -c OK <<<"$output")" = 5 ]
 	printf 341256789 >digits
 	run -1 --separate-stderr ckcheck check SUMS
-	[ "$(grep -c FAILED <<<"$output")" = 3 ] # inet and parity see no order of words
+	[ "$(grep -c FAILED <<<"$output")" = 3 ] # inet and parity ignore word order
 	run -64 --separate-stderr ckcheck sum -a crc:width=16 digits
 	assert_stderr_has 'width=BITS,poly=0xHEX'
 }

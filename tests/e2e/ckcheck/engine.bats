@@ -1,4 +1,4 @@
-# How ckcheck computes: kernels, threads, caches. The results never depend on it.
+# The hashing engine of ckcheck: CPU kernels, threads and caches. None of them may affect results.
 # shellcheck disable=SC2154 # status, output and stderr are set by run
 
 bats_require_minimum_version 1.5.0
@@ -38,7 +38,7 @@ load ../../lib/common
 	assert_stderr_has "use -a crc32"
 }
 
-@test "ckcheck: what xxhsum writes is checked, and the other way round" {
+@test "ckcheck: xxHash manifests are interoperable with xxhsum" {
 	seq 100000 >data
 	ckcheck sum -a xxh32,xxh64,xxh128,xxh3 data | xxhsum -c --quiet
 	for kind in 0:xxh32 1:xxh64; do
@@ -47,16 +47,16 @@ load ../../lib/common
 	done
 	xxhsum -q -H2 data >sums.xxh
 	ckcheck check -s sums.xxh
-	# Its length is that of md5, for which nobody may slip in an XXH128.
+	# XXH128 is as long as MD5, but must never be accepted in its place.
 	run -1 ckcheck check - <sums.xxh
 }
 
-@test "ckcheck: a large file is hashed by several threads, and gives what a pipe gives" {
+@test "ckcheck: a large file hashed by several threads has the same digest as from a pipe" {
 	algs=sha256,sha1,md5,sha512,blake2b,blake3,crc32,crc32c,xxh3,xxh32,xxh64,xxh128,lrc
 	seq 900000 >large
 	for size in 4194304 5000001; do
 		head -c "$size" large >part
-		# All but the first need no order.
+		# The algorithms in all lists but the first can hash chunks in any order.
 		for list in "$algs" blake3,crc32,crc32c,cksum crc:64/xz crc:82/darc; do
 			ckcheck sum -j 4 -a "$list" part >got
 			ckcheck sum -a "$list" - <part | sed 's/(-)/(part)/' | cmp - got
@@ -68,7 +68,7 @@ load ../../lib/common
 	ckcheck check -s got
 }
 
-# How much of a file the page cache has: a number of bytes.
+# cached FILE: print how many bytes of FILE are in the page cache.
 cached() {
 	fincore -b -n -o RES "$1" | tr -d ' '
 }
@@ -90,11 +90,11 @@ cached() {
 	ckcheck check -s SUMS
 	[ "$(cached large)" != 0 ]
 	before=$(cached large)
-	ckcheck check -s --nocache SUMS # what others had there stays
+	ckcheck check -s --nocache SUMS # pages that were already cached stay cached
 	[ "$(cached large)" = "$before" ]
 }
 
-@test "ckcheck: files that are on a disk are asked for before their turn" {
+@test "ckcheck: files that are not cached are prefetched" {
 	[ "$HOLDFAST_MODE" = release ] || skip 'sanitizers do not want to be traced'
 	command -v fincore >/dev/null || skip "fincore is not installed"
 	[ "$(stat -f -c %T .)" != tmpfs ] || skip "there is no disk here"
@@ -109,13 +109,13 @@ cached() {
 	sha256sum tree/* | cmp - SUMS
 }
 
-@test "ckcheck: --from-disk says where there is no disk" {
+@test "ckcheck: --from-disk reports a file that is not stored on a disk" {
 	run -74 --separate-stderr ckcheck sum --from-disk /proc/self/status
 	assert_stderr_has "/proc/self/status: cannot read from disk: the file is not stored on one"
 	echo x | run -74 ckcheck sum --from-disk
 }
 
-# long_files: 60 of them in tree, around the sizes of a piece and of a small file.
+# Create 60 files in tree, with sizes around the chunk size and the small-file threshold.
 long_files()
 {
 	local i
@@ -127,7 +127,7 @@ long_files()
 	done
 }
 
-@test "ckcheck: long files that are hashed side by side have their own digests" {
+@test "ckcheck: long files that are hashed in parallel each get the correct digest" {
 	long_files
 	for alg in sha256 sha1 md5; do
 		"${alg}sum" tree/* >want
@@ -142,7 +142,7 @@ long_files()
 	assert_output_is $'FAILED\ttree/55'
 }
 
-@test "ckcheck: a file that cannot be read to its end gets no digest, and is UNREADABLE" {
+@test "ckcheck: a file with a read error gets no digest and is UNREADABLE" {
 	compile_preload during_read
 	long_files
 	head -c 600000 /dev/urandom >tree/55
@@ -158,7 +158,7 @@ long_files()
 	done
 }
 
-@test "ckcheck: a file that is cut, grown or replaced while it is read is read again" {
+@test "ckcheck: a file that is truncated, extended or replaced during a read is read again" {
 	compile_preload during_read
 	long_files
 	for change in 'truncate -s 70000 tree/55' 'cat bytes >>tree/55' \
@@ -176,7 +176,7 @@ long_files()
 	done
 }
 
-@test "ckcheck: a spinning disk has one large file read at a time" {
+@test "ckcheck: large files on a rotational disk are read one at a time" {
 	compile_preload during_read
 	unshare -m true || skip 'no mounts of its own'
 	[ "$(nproc)" -gt 1 ] || skip 'there is one processor'
@@ -193,7 +193,7 @@ long_files()
 	[ "$(uniq order | wc -l)" -eq 6 ]
 }
 
-@test "ckcheck: BLAKE3 of every kernel is that of b3sum, for short texts and around each part" {
+@test "ckcheck: every BLAKE3 kernel matches b3sum for short inputs and at chunk boundaries" {
 	command -v b3sum >/dev/null || skip 'b3sum is not installed'
 	mkdir tree
 	head -c 5M /dev/urandom >bytes
@@ -207,7 +207,7 @@ long_files()
 	done
 }
 
-@test "ckcheck: descriptors that it was given count against its limit" {
+@test "ckcheck: inherited descriptors count against the descriptor limit" {
 	mkdir tree
 	head -c 20000000 /dev/urandom | split -b 200000 - tree/
 	(

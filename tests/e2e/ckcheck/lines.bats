@@ -1,18 +1,18 @@
-# Manifests in which a file has several lines, or a name that is not that on the disk; and what
-# update takes for a change.
+# Manifests that have several entries for one file or spell its name differently, and what ckcheck
+# update treats as a change.
 # shellcheck disable=SC2154 # status, output and stderr are set by run
 
 bats_require_minimum_version 1.5.0
 load ../../lib/common
 
-# put TEXT FILE: written long ago.
+# put TEXT FILE: write TEXT to FILE and set an old mtime.
 put()
 {
 	printf %s "$1" >"$2"
 	touch -d '2020-01-01 12:00:00.5' "$2"
 }
 
-# SUMS has two lines of x, which is damaged so that its CRC-32 has stayed.
+# make_collision ALGORITHMS: list x and y in SUMS, then corrupt x without changing its CRC-32.
 make_collision()
 {
 	put plumless x
@@ -21,7 +21,7 @@ make_collision()
 	put buckeroo x
 }
 
-@test "ckcheck pipe: the input must fit all lines of its name" {
+@test "ckcheck pipe: the input must match every entry for its name" {
 	for algs in crc32,sha256 sha256,crc32 crc:32/iso-hdlc,md5; do
 		make_collision "$algs"
 		run -1 --separate-stderr ckcheck pipe --manifest SUMS x < <(cat x)
@@ -32,7 +32,7 @@ make_collision()
 	run -65 ckcheck pipe --manifest SUMS x </dev/null
 }
 
-@test "ckcheck update: any line of a file tells that it is damaged or changed, once" {
+@test "ckcheck update: a mismatch in any entry of a file is detected and reported once" {
 	for algs in crc32,sha256 md5,sha256; do
 		make_collision "$algs"
 		run -1 --separate-stderr ckcheck update SUMS
@@ -43,7 +43,7 @@ make_collision()
 	done
 }
 
-@test "ckcheck scrub: a file is damaged until all of its lines fit" {
+@test "ckcheck scrub: a file counts as damaged until all of its entries match" {
 	for algs in crc32,sha256 sha256,crc32; do
 		make_collision "$algs"
 		run -1 ckcheck scrub SUMS
@@ -57,7 +57,7 @@ make_collision()
 	done
 }
 
-@test "ckcheck: with -z a manifest of lines is still read as one" {
+@test "ckcheck: a newline-terminated manifest is read correctly with -z" {
 	mkdir d
 	put one d/a
 	put two d/b
@@ -69,7 +69,7 @@ make_collision()
 	[ "$(ckcheck check -z -q <SUMS | tr '\0' /)" = $'FAILED\td/a/' ]
 }
 
-@test "ckcheck update: damage is seen in a copy, also where that has coarser times" {
+@test "ckcheck update: corruption is detected in a copy, even with coarser timestamps" {
 	mkdir d
 	put 'all of it' d/cut
 	put 'all of it' d/coarse
@@ -82,7 +82,7 @@ make_collision()
 	assert_output_is $'FAILED\td/coarse\nFAILED\td/cut'
 }
 
-@test "ckcheck update --delete: an empty folder is refused however it is spelled" {
+@test "ckcheck update --delete: an empty directory is refused under any spelling of its path" {
 	mkdir d e
 	put a d/a
 	put e e/e
@@ -98,7 +98,7 @@ make_collision()
 	done
 }
 
-@test "ckcheck: in the manifest of a bag, names are as BagIt has them; elsewhere as they stand" {
+@test "ckcheck: names are percent-encoded in BagIt manifests only" {
 	mkdir data
 	put same 'data/x%'
 	put same 'data/x%25'
@@ -119,7 +119,7 @@ make_collision()
 	ckcheck sum --format bagit -r data | cmp - manifest-sha512.txt
 }
 
-@test "ckcheck update: a guess of the algorithm is told; of its own manifest it needs none" {
+@test "ckcheck update: warns about a guessed algorithm, except for a manifest that it created" {
 	mkdir d
 	put a d/a
 	xxhsum -q -H2 d/a >SUMS
@@ -135,7 +135,7 @@ make_collision()
 	assert_stderr_is ''
 }
 
-@test "ckcheck update: neither standard input nor its own state gets into the manifest" {
+@test "ckcheck update: neither standard input nor the state file is added to the manifest" {
 	mkdir d
 	put a d/a
 	run -64 ckcheck update --state NEW ./NEW d
@@ -151,7 +151,7 @@ make_collision()
 	grep -q d/a SUMS
 }
 
-@test "ckcheck: a file has moved only if the longest of its digests says so" {
+@test "ckcheck: a file counts as moved only if its longest digest matches" {
 	for algs in crc32,sha256 sha256,crc32; do
 		make_collision "$algs"
 		mv x forged
@@ -164,7 +164,7 @@ make_collision()
 	done
 }
 
-@test "ckcheck: a file that is listed is not NEW by another spelling of its folder" {
+@test "ckcheck: a listed file is not NEW under another spelling of its directory" {
 	mkdir d
 	put a d/a
 	ckcheck sum -r -o SUMS d
@@ -179,7 +179,7 @@ make_collision()
 	done
 }
 
-@test "ckcheck: zeros in a manifest of lines do not make the rest of it one name" {
+@test "ckcheck: a stray NUL does not turn the rest of a manifest into one file name" {
 	for name in a b c d; do put "$name" "$name"; done
 	ckcheck sum -o SUMS a b c d
 	put bad c
@@ -192,7 +192,7 @@ make_collision()
 	run -1 ckcheck check --ignore-missing SUMS
 }
 
-@test "ckcheck: -z is no reason not to see UTF-16, and --basename makes no standard input" {
+@test "ckcheck: -z still detects UTF-16, and --basename never selects standard input" {
 	put a a
 	sha256sum a | iconv -t UTF-16 >SUMS
 	ckcheck check -z -s SUMS
@@ -200,7 +200,7 @@ make_collision()
 	run -1 ckcheck check --basename SUMS </dev/null
 }
 
-@test "ckcheck sum: the output is not the key" {
+@test "ckcheck sum: refuses to overwrite the HMAC key with its output" {
 	put a a
 	make_key key
 	cp key old
@@ -208,14 +208,14 @@ make_collision()
 	cmp key old
 }
 
-@test "ckcheck check -z: the first piece from a pipe may end behind a newline in a name" {
+@test "ckcheck check -z: the first read from a pipe may end after a newline in a name" {
 	put a $'a\nb'
 	sha256sum -z $'a\nb' >SUMS
 	mkfifo pipe
 	ckcheck check -z -s <pipe &
 	exec 9>pipe
 	head -c 68 SUMS >&9
-	# shellcheck disable=SC2016 # it is for perl
+	# shellcheck disable=SC2016 # perl expands the variable
 	wait_until 10 perl -e 'ioctl STDIN, 0x541b, $n = "none"; exit unpack "i", $n' <&9 # FIONREAD
 	tail -c +69 SUMS >&9
 	exec 9>&-

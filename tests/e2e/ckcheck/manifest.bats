@@ -1,10 +1,10 @@
-# ckcheck check: manifests as others write, sign, name and encode them.
+# ckcheck check with manifests in other tools' formats, signatures, file names and encodings.
 # shellcheck disable=SC2154,SC2094 # run sets status, output and stderr; files are only read
 
 bats_require_minimum_version 1.5.0
 load ../../lib/common
 
-@test "ckcheck: the name of a manifest does not decide what its lines are" {
+@test "ckcheck: the file name of a manifest does not dictate its algorithm" {
 	echo a >a
 	echo b >b
 	sha512sum a b >blake2-1.0.sums
@@ -16,7 +16,7 @@ load ../../lib/common
 	[ "$output" = $'OK\ta\nFAILED\tb\nOK\ta\nFAILED\tb' ]
 }
 
-@test "ckcheck: an algorithm that is not supported is named, and no file is called FAILED" {
+@test "ckcheck: an unsupported algorithm is reported, and its files are not marked FAILED" {
 	echo a >a
 	openssl dgst -sha3-256 -r a >SHA3SUMS
 	run -69 --separate-stderr ckcheck check SHA3SUMS
@@ -55,7 +55,7 @@ ckcheck: SHA3SUMS: 1 files: 1 UNKNOWN"
 	cmp SUMS old
 }
 
-@test "ckcheck: a manifest that Windows wrote is read" {
+@test "ckcheck: Windows manifests with a BOM, CRLF, backslashes or UTF-16 are read" {
 	mkdir sub
 	echo a >a
 	echo b >sub/b
@@ -73,7 +73,7 @@ ckcheck: SHA3SUMS: 1 files: 1 UNKNOWN"
 	run -1 ckcheck check SUMS.16
 }
 
-@test "ckcheck: a manifest that is packed by gzip is read, also from a pipe" {
+@test "ckcheck: a gzip-compressed manifest is read, also from a pipe" {
 	seq 3000 | split -l 10 - x
 	sha256sum x* >SUMS
 	gzip SUMS
@@ -87,14 +87,14 @@ ckcheck: SHA3SUMS: 1 files: 1 UNKNOWN"
 	assert_stderr_is 'ckcheck: SUMS.gz: corrupt gzip data'
 }
 
-@test "ckcheck: a manifest of Windows may be packed, too" {
+@test "ckcheck: a UTF-16 manifest may be compressed" {
 	echo a >a
 	sha256sum a | iconv -t UTF-16 | gzip >SUMS.gz
 	run -0 ckcheck check SUMS.gz
 	assert_output_is $'OK\ta'
 }
 
-@test "ckcheck: a file that has not the size of its line is FAILED, whatever its checksum" {
+@test "ckcheck: a file whose size differs from its entry is FAILED despite a correct checksum" {
 	echo abc >a
 	for format in cksum hashdeep; do
 		ckcheck sum --format "$format" a >right
@@ -133,7 +133,7 @@ ckcheck: SHA3SUMS: 1 files: 1 UNKNOWN"
 	[ ! -e deep ] || run -1 ckcheck check deep
 }
 
-@test "ckcheck: manifests in the formats of others are written, and read by them" {
+@test "ckcheck: manifests written with --format are accepted by the corresponding tools" {
 	mkdir d
 	echo a >d/a
 	echo b >'d/b c'
@@ -153,7 +153,7 @@ ckcheck: SHA3SUMS: 1 files: 1 UNKNOWN"
 	assert_stderr_is $'ckcheck: --format sfv does not support md5\nhint: use -a crc32'
 }
 
-@test "ckcheck: a name that a format cannot hold is left out, and said" {
+@test "ckcheck: a name that the format cannot represent is omitted and reported" {
 	mkdir d
 	echo a >d/a
 	echo b >$'d/b\n2,'"$(sha256sum d/a | cut -c -64),forged"
@@ -174,7 +174,7 @@ ckcheck: SHA3SUMS: 1 files: 1 UNKNOWN"
 	[ "${#lines[@]}" = 3 ]
 }
 
-@test "ckcheck: what rhash, busybox, cksfv and xxhsum write is read, and the other way round" {
+@test "ckcheck: manifests are interoperable with rhash, busybox, cksfv and xxhsum" {
 	mkdir d
 	echo a >d/a
 	echo b >'d/b c'
@@ -206,7 +206,7 @@ ckcheck: SHA3SUMS: 1 files: 1 UNKNOWN"
 	assert_stderr_has 'if xxhsum wrote them, use -a xxh128'
 }
 
-@test "ckcheck --hmac: a manifest that somebody else has changed is not used" {
+@test "ckcheck --hmac: a tampered manifest is rejected" {
 	make_key key
 	echo a >a
 	echo b >b
@@ -254,7 +254,7 @@ ckcheck: SHA3SUMS: 1 files: 1 UNKNOWN"
 	run -65 ckcheck sum --hmac other -o x a
 }
 
-@test "ckcheck: a signed manifest is checked, and that its signature was not is said" {
+@test "ckcheck: a signed manifest is checked, with a warning that the signature is not" {
 	echo a >a
 	{
 		printf '%s\n' '-----BEGIN PGP SIGNED MESSAGE-----' 'Hash: SHA512' ''
@@ -270,7 +270,7 @@ ckcheck: SHA3SUMS: 1 files: 1 UNKNOWN"
 	assert_stderr_is "$warning"
 }
 
-@test "ckcheck: published manifests as reports of bugs have them" {
+@test "ckcheck: irregular published manifests, taken from bug reports, are read" {
 	echo a >a.iso
 	echo b >'b (1).mp3'
 	hash=$(sha256sum a.iso | cut -c 1-64)
@@ -289,7 +289,7 @@ ckcheck: SHA3SUMS: 1 files: 1 UNKNOWN"
 }
 
 # shellcheck disable=SC2094 # the file is only read
-@test "ckcheck pipe: passes its input on only if it is the right one" {
+@test "ckcheck pipe: forwards its input only if the checksum matches" {
 	seq 100000 >data
 	sum=$(sha256sum <data | cut -c -64)
 	ckcheck pipe "$sum" <data | cmp - data
@@ -326,19 +326,19 @@ ckcheck: SHA3SUMS: 1 files: 1 UNKNOWN"
 	assert_stderr_has 'cannot buffer the input in TMPDIR (default: /tmp): no such file'
 }
 
-@test "ckcheck pipe: says when it cannot pass on all of its input" {
+@test "ckcheck pipe: reports an error that truncates its output" {
 	[ "$HOLDFAST_MODE" = release ] || skip 'sanitizers do not want to be traced'
 	strace -o trace true 2>/dev/null || skip 'nothing can be traced here'
 	seq 100000 >data
 	sum=$(sha256sum <data | cut -c -64)
 	strace -e trace=pread64 -o trace ckcheck pipe "$sum" <data >/dev/null
-	last=$(($(grep -c pread64 trace) - 1)) # the last one finds the end
+	last=$(($(grep -c pread64 trace) - 1)) # the last call only detects end of file
 	run_tool strace -o trace -e "inject=pread64:error=EIO:when=$last" ckcheck pipe "$sum" <data
 	assert_status 74
 	assert_stderr_has 'so the output is incomplete: input/output error'
 }
 
-@test "ckcheck --hmac: no set of parity passes for a manifest, and no weak digest gets an HMAC" {
+@test "ckcheck --hmac: recovery sets and weak algorithms are rejected" {
 	make_key key
 	echo a >a
 	echo b >b
@@ -381,7 +381,7 @@ ckcheck: SHA3SUMS: 1 files: 1 UNKNOWN"
 	done
 }
 
-@test "ckcheck: in an SFV file names may begin as a comment or as a checksum" {
+@test "ckcheck: a name in an SFV file may start like a comment or a checksum" {
 	echo a >'#1 hit.mp3'
 	echo a >'20240101 trip.jpg'
 	printf '%s DDEAA107\n' '#1 hit.mp3' '20240101 trip.jpg' >x.sfv

@@ -5,8 +5,8 @@ bats_require_minimum_version 1.5.0
 load ../../lib/common
 load ../../lib/rot
 
-# Files of all sizes where something changes: 1 and around the 16 KiB that have their own hash, and
-# whole multiples of a block.
+# Create files with boundary sizes: 1 byte, around 16 KiB (PAR2 hashes that prefix separately), and
+# an exact multiple of the block size. Keep a copy in $good.
 make_files()
 {
 	local size
@@ -66,15 +66,15 @@ $PWD/sub/large.damaged; remove it when you no longer need it"
 	run -0 ckcheck check -q set.par2
 }
 
-@test "ckcheck: repair restores as many blocks as there are recovery blocks, and not one more" {
+@test "ckcheck: repair restores as many blocks as there are recovery blocks, and no more" {
 	head -c 409600 /dev/urandom >data
 	cp data good
-	ckcheck protect --block-size 4096 data # 100 blocks and 5 for recovery
-	overwrite data 100000 16385 # 5 of them
+	ckcheck protect --block-size 4096 data # 100 data blocks and 5 recovery blocks
+	overwrite data 100000 16385 # 5 blocks
 	run -0 ckcheck repair --purge data.par2
 	cmp data good
 	[ ! -e data.damaged ]
-	overwrite data 100000 20481 # 6 of them
+	overwrite data 100000 20481 # 6 blocks
 	cp data damaged
 	run -1 --separate-stderr ckcheck check data.par2
 	assert_stderr_has "1 too few for a repair"
@@ -85,7 +85,7 @@ $PWD/sub/large.damaged; remove it when you no longer need it"
 	cmp data damaged
 }
 
-@test "ckcheck: repair says FAILED, not LOST, where it cannot write" {
+@test "ckcheck: repair reports FAILED, not LOST, if it cannot write" {
 	mkdir disk
 	unshare -m mount -t tmpfs none disk 2>/dev/null || skip 'nothing can be mounted'
 	run_tool unshare -m sh -c 'mount -t tmpfs -o size=1M none disk && seq 50000 >disk/x &&
@@ -103,7 +103,7 @@ $PWD/sub/large.damaged; remove it when you no longer need it"
 	assert_stderr_has 'cannot repair from disk/x.par2: read-only file system'
 }
 
-@test "ckcheck: repair says why it cannot remove a damaged file" {
+@test "ckcheck: repair reports why it cannot remove a damaged file" {
 	[ "$HOLDFAST_MODE" = release ] || skip 'sanitizers do not want to be traced'
 	strace -o trace true 2>/dev/null || skip 'nothing can be traced here'
 	seq 1000 >data
@@ -115,7 +115,7 @@ $PWD/sub/large.damaged; remove it when you no longer need it"
 	[[ $stderr == *'cannot remove '*'data.damaged: device or resource busy'* ]]
 }
 
-@test "ckcheck: repair --purge writes only what is lost, where the rest is in its place" {
+@test "ckcheck: repair --purge repairs in place if the intact blocks have not moved" {
 	make_files
 	ckcheck protect -r -o set --block-size 4096 --redundancy 10 .
 	ln sub/large link
@@ -135,9 +135,9 @@ $PWD/sub/large.damaged; remove it when you no longer need it"
 	[ sub/large -ef link ]
 }
 
-@test "ckcheck: repair follows no link to a file that is another one" {
+@test "ckcheck: repair does not overwrite a different file through a link" {
 	seq 1 9000 >a
-	seq 1 8999 >b # has most blocks of a
+	seq 1 8999 >b # shares most blocks with a
 	seq 500000 510000 >other
 	mkdir good
 	touch -d 2020-01-01 other
@@ -147,13 +147,13 @@ $PWD/sub/large.damaged; remove it when you no longer need it"
 		cp good/a good/b .
 		ckcheck protect -o set --block-size 4096 --redundancy 100 a b
 		ln -f a b
-		# shellcheck disable=SC2086 # an option or none
+		# shellcheck disable=SC2086 # the option may be empty
 		run -0 ckcheck repair $purge set.par2
 		cmp a good/a
 		cmp b good/b
 		for target in a other; do
 			ln -sf "$target" b
-			# shellcheck disable=SC2086 # as above
+			# shellcheck disable=SC2086 # the option may be empty
 			run -74 --separate-stderr ckcheck repair -q $purge set.par2
 			[ "$output" = $'FAILED\tb' ]
 			assert_stderr_has 'remove the link'
@@ -181,7 +181,7 @@ $PWD/sub/large.damaged; remove it when you no longer need it"
 	cmp a.damaged damaged
 }
 
-@test "ckcheck: repair --purge keeps a file of the set that is named as a copy" {
+@test "ckcheck: repair --purge keeps a member of the set whose name ends in .damaged" {
 	seq 9000 >a
 	seq 8000 >a.damaged
 	mkdir good
@@ -194,7 +194,7 @@ $PWD/sub/large.damaged; remove it when you no longer need it"
 	cmp a.damaged good/a.damaged
 }
 
-@test "ckcheck: repair --purge keeps the file that a symbolic link leads to" {
+@test "ckcheck: repair --purge keeps the target of a symbolic link" {
 	seq 20000 >v2
 	ln -s v2 current
 	ckcheck protect --block-size 4096 --redundancy 20 current
@@ -208,7 +208,7 @@ $PWD/sub/large.damaged; remove it when you no longer need it"
 	cmp current v2
 }
 
-@test "ckcheck: repair finds blocks behind inserted bytes and under other names" {
+@test "ckcheck: repair finds blocks after inserted bytes and in renamed files" {
 	make_files
 	ckcheck protect -r -o set.par2 --block-size 4096 --redundancy 1 .
 	{ head -c 8192 sub/large; echo inserted; tail -c +8193 sub/large; } >new
@@ -220,7 +220,7 @@ $PWD/sub/large.damaged; remove it when you no longer need it"
 	all_are_good
 }
 
-@test "ckcheck: repair uses what is left of volumes that are damaged or cut off" {
+@test "ckcheck: repair uses the intact packets of corrupt or truncated volumes" {
 	head -c 409600 /dev/urandom >data
 	cp data good
 	ckcheck protect --block-size 4096 --redundancy 15 data
@@ -233,9 +233,9 @@ $PWD/sub/large.damaged; remove it when you no longer need it"
 	cmp data good
 }
 
-@test "ckcheck: check names volumes that are damaged, and does without the first file" {
+@test "ckcheck: damaged volumes are reported, and the index file is not required" {
 	head -c 409600 /dev/urandom >data
-	ckcheck protect -o data.volume --block-size 4096 data # no volume of the next set
+	ckcheck protect -o data.volume --block-size 4096 data # must not match data.vol*
 	ckcheck protect --block-size 4096 --redundancy 15 data
 	run -0 --separate-stderr ckcheck check data.par2
 	assert_stderr_is ''
@@ -248,7 +248,7 @@ $PWD/sub/large.damaged; remove it when you no longer need it"
 	assert_stderr_has 'data.par2: no such file; using the other volumes of the set'
 }
 
-@test "ckcheck: a bad sector in a volume costs the packet that is on it, not those behind it" {
+@test "ckcheck: a bad sector in a volume loses only the packet that it contains" {
 	compile_preload during_read
 	head -c 409600 /dev/urandom >data
 	cp data good
@@ -261,7 +261,7 @@ $PWD/sub/large.damaged; remove it when you no longer need it"
 	cmp data good
 }
 
-@test "ckcheck: repair reads a set of 20000 blocks, which volumes describe again and again" {
+@test "ckcheck: repair reads a set of 20000 blocks whose volumes repeat the metadata" {
 	head -c 80000 /dev/urandom >data
 	cp data good
 	ckcheck protect --block-size 4 --redundancy 1 data
@@ -271,7 +271,7 @@ $PWD/sub/large.damaged; remove it when you no longer need it"
 	cmp data good
 }
 
-@test "ckcheck: protect writes nothing over a set, nor outside of its folder" {
+@test "ckcheck: protect refuses an existing set and files outside the base directory" {
 	mkdir in out
 	echo a >in/a
 	: >in/empty
@@ -294,7 +294,7 @@ $PWD/sub/large.damaged; remove it when you no longer need it"
 	assert_stderr_is 'ckcheck: in/a: no valid PAR2 packets found'
 }
 
-# The packets of all volumes of a set, as sorted lines, but for who made them.
+# packets SET: print the distinct packets of all volumes, sorted, except for the creator packet.
 packets()
 {
 	local f
@@ -304,10 +304,10 @@ packets()
 	done | grep -v 43726561746f7200 | sort -u
 }
 
-@test "ckcheck: par2cmdline writes the same packets, and each repairs by the other's" {
+@test "ckcheck: par2cmdline writes identical packets, and each tool uses the other's sets" {
 	command -v par2 >/dev/null || skip 'par2 is not installed'
 	make_files
-	: >f0 # neither has blocks for it
+	: >f0 # neither tool protects an empty file
 	files='f0 f1 f16383 f16384 f16385 f40960 sub/large'
 	# shellcheck disable=SC2086 # a list of words
 	par2 create -q -s4096 -r7 theirs.par2 $files
@@ -317,7 +317,7 @@ packets()
 	packets theirs >theirs.txt
 	[ "$(wc -l <ours.txt)" -gt 15 ]
 	cmp ours.txt theirs.txt
-	head -c 5000000 /dev/urandom >big # of blocks that are read in several parts
+	head -c 5000000 /dev/urandom >big # its blocks take several reads each
 	par2 create -q -s1500000 -r50 their-big.par2 big
 	ckcheck protect -o our-big.par2 --block-size 1500000 --redundancy 50 big
 	cmp <(packets our-big) <(packets their-big)
@@ -327,14 +327,15 @@ packets()
 	overwrite sub/large 70000 10000
 	run -0 par2 repair -q ours.par2
 	all_are_good
-	echo one >a # par2 0.8.1 makes no set of such a short name, but reads it
+	echo one >a # par2 0.8.1 can read a set with such a short name, but not create it
 	ckcheck protect a
 	overwrite a 0 3
 	run -0 par2 repair -q a.par2
 	[ "$(cat a)" = one ]
 }
 
-# harm KIND: does it to the files and the set in this folder; 8 of 98 blocks can be restored.
+# harm KIND: damage the files or the set in the current directory. The set can restore 8 of its 98
+# blocks.
 harm()
 {
 	case $1 in
@@ -357,7 +358,7 @@ harm()
 	esac
 }
 
-@test "ckcheck: it and par2cmdline restore the same from each other's sets" {
+@test "ckcheck: ckcheck and par2cmdline repair the same damage from each other's sets" {
 	command -v par2 >/dev/null || skip 'par2 is not installed'
 	make_files
 	mkdir ours theirs
@@ -389,7 +390,7 @@ harm()
 	done
 }
 
-@test "ckcheck: protect names a file that it cannot read, and leaves nothing" {
+@test "ckcheck: protect reports an unreadable file and leaves no output" {
 	[ "$HOLDFAST_MODE" = release ] || skip "sanitizers need /proc, and cannot be traced"
 	command -v strace >/dev/null || skip "strace is not installed"
 	strace -o trace true 2>/dev/null || skip "nothing may be traced here"
@@ -414,7 +415,7 @@ harm()
 		code=0
 		DIE_AT=$step LD_PRELOAD=$PWD/die_at.so \
 			ckcheck protect --redundancy 20 -o set data sub/small || code=$?
-		for volume in set*; do # what has a name is whole
+		for volume in set*; do # every visible volume must be complete
 			[ ! -e "$volume" ] || ckcheck check -s "$volume"
 		done
 	done
@@ -426,10 +427,10 @@ harm()
 			touch -d 2020-01-01 data
 			rm -rf sub data.damaged*
 			code=0
-			# shellcheck disable=SC2086 # an option or none
+			# shellcheck disable=SC2086 # the option may be empty
 			DIE_AT=$step LD_PRELOAD=$PWD/die_at.so ckcheck repair $purge set.par2 ||
 				code=$?
-			# Writing into the file itself has changed its mtime.
+			# An in-place repair has changed the mtime of the file.
 			ckcheck repair -q --purge ${purge:+--overwrite-newer} set.par2
 			cmp data good/data
 			cmp sub/small good/sub/small
@@ -439,7 +440,7 @@ harm()
 	((step > 5))
 }
 
-@test "ckcheck: repair keeps what a linked folder has, and follows no link of another user" {
+@test "ckcheck: repair keeps files in a symlinked directory and refuses other users' symlinks" {
 	mkdir set out set/sub
 	seq 9000 >set/sub/a
 	cd set
@@ -461,7 +462,7 @@ harm()
 	assert_stderr_has 'theirs is a symbolic link owned by another user'
 }
 
-@test "ckcheck: neither a set nor a repair opens a file to more users" {
+@test "ckcheck: neither a recovery set nor a repair widens access to a file" {
 	umask 022
 	seq 100 >secret
 	seq 200 >public
@@ -484,7 +485,7 @@ harm()
 	[ "$(getfattr --only-values -n user.colour public)" = red ]
 }
 
-@test "ckcheck: a file that only begins as a lost one does not give it its mode" {
+@test "ckcheck: a restored file does not inherit the mode of a merely similar file" {
 	seq 90000 >secret
 	chmod 600 secret
 	ckcheck protect --redundancy 100 -o set secret

@@ -1,11 +1,12 @@
-# ckcheck parity: parity over files on different disks, made, checked and used.
+# ckcheck parity: creating parity over files on different disks, checking it and repairing from it.
 # shellcheck disable=SC2154 # status, output and stderr are set by run
 
 bats_require_minimum_version 1.5.0
 load ../../lib/common
 load ../../lib/rot
 
-# Files of different sizes on "disks" d1 to d4, and a copy of all in ../good.N.
+# Create files of different sizes on the "disks" d1 to d4 and parity on d5 and d6. Keep a copy of
+# everything in $good.
 make_disks()
 {
 	mkdir d1 d2 d3 d4 d5 d6
@@ -27,13 +28,13 @@ all_are_good()
 	done
 }
 
-# damage FILE BLOCK: one byte of that block.
+# damage FILE BLOCK: flip one bit in that 64 KiB block.
 damage()
 {
 	local byte
 
 	byte=$(od -An -tu1 -j $(($2 * 65536)) -N1 "$1")
-	# shellcheck disable=SC2059 # the byte is the format
+	# shellcheck disable=SC2059 # the format is the byte to print
 	printf "\\$(printf %03o $((byte ^ 1)))" |
 		keep_mtime "$1" dd of="$1" bs=64K seek="$2" conv=notrunc status=none
 }
@@ -56,12 +57,12 @@ damage()
 	all_are_good
 }
 
-@test "ckcheck: parity names what is damaged, and restores as much as is possible and no more" {
+@test "ckcheck: parity identifies damaged files and restores up to two per block" {
 	make_disks
 	damage d1/a 0
-	damage d2/b 0 # two in one block
+	damage d2/b 0 # two files damaged in block 0
 	damage d4/d 3
-	damage d5/p 3 # and two in another one
+	damage d5/p 3 # two files damaged in block 3
 	keep_mtime d3/c truncate -s +1000 d3/c
 	touch -d 2020-01-01 d4/d
 	run_tool ckcheck check d5/p
@@ -90,7 +91,7 @@ damage()
 	cmp d4/d damaged
 }
 
-@test "ckcheck: parity is found by either of its tables, and replaced only when asked" {
+@test "ckcheck: parity survives a lost first table, and is replaced only with --replace" {
 	make_disks
 	head -c 100 /dev/zero | dd of=d5/p conv=notrunc status=none
 	damage d1/a 1
@@ -103,7 +104,7 @@ damage()
 	run -0 ckcheck check -s d5/p
 }
 
-@test "ckcheck: parity has names below one folder, and refuses what cannot be protected" {
+@test "ckcheck: parity stores names relative to a base directory and refuses invalid operands" {
 	make_disks
 	mkdir elsewhere
 	rm d2/b
@@ -141,7 +142,7 @@ damage()
 	[ "$(tail -n 1 b)" = 8000 ]
 }
 
-@test "ckcheck: repair from parity destroys nothing that a symbolic link leads to" {
+@test "ckcheck: repair from parity never destroys the target of a symbolic link" {
 	mkdir set out set/sub
 	seq 9000 >set/a
 	seq 8000 >set/sub/b
@@ -155,12 +156,12 @@ damage()
 	rm a
 	ckcheck repair P
 	rm -r sub
-	ln -s ../out sub # as to the disk that it is on
+	ln -s ../out sub # like a link to another disk
 	run -0 ckcheck repair --purge P
 	assert_file_is ../out/b.damaged precious
 }
 
-@test "ckcheck: parity --replace replaces nothing but parity" {
+@test "ckcheck: parity --replace overwrites only parity files" {
 	make_disks
 	ln -s d5 link
 	run -1 ckcheck parity --replace -o d1/a d2/b d3/c
@@ -168,7 +169,7 @@ damage()
 	all_are_good
 }
 
-@test "ckcheck: after kill -9 of parity, an old parity file takes no change back" {
+@test "ckcheck: after kill -9 of parity --replace, a stale parity file cannot revert an edit" {
 	compile_preload die_at
 	seq 8000 >b
 	mixed=0

@@ -1,12 +1,13 @@
-# What ckcheck repair does to a file beside its bytes, and what protect and parity say that they
-# wrote.
+# How ckcheck repair treats file metadata and concurrent writers, and how protect and parity report
+# their output files.
 # shellcheck disable=SC2154 # status, output and stderr are set by run
 
 bats_require_minimum_version 1.5.0
 load ../../lib/common
 load ../../lib/rot
 
-# data, which is damaged; good; and data.par2 and parity, by each of which it can be restored.
+# Create a corrupt file data, its intact copy good, and two sets that can each restore it: data.par2
+# and parity.
 make_damaged()
 {
 	head -c 300000 /dev/urandom >data
@@ -40,12 +41,12 @@ needs_leases()
 		done
 	done
 	exec 8>&-
-	run -0 ckcheck repair --purge data.par2 # who only reads is no reason
+	run -0 ckcheck repair --purge data.par2 # a reader does not prevent the repair
 	cmp good - <&9
 }
 
-# while_repairing COMMAND [SET CALL FILE]: runs it behind the first such call on that file, by
-# default when a block is written into data; sets code.
+# while_repairing COMMAND [SET CALL FILE]: pause a repair after its first system call CALL on FILE
+# (by default, the first write to data) and run COMMAND. Store the repair's exit status in $code.
 while_repairing()
 {
 	ASAN_OPTIONS=detect_leaks=0 \
@@ -62,7 +63,7 @@ while_repairing()
 	rm trace
 }
 
-@test "ckcheck repair --purge: what another program writes meanwhile is neither cut nor hidden" {
+@test "ckcheck repair --purge: a concurrent write is neither truncated nor hidden" {
 	make_damaged
 	touch -d '1 day ago' data before
 	exec 9<data
@@ -73,7 +74,7 @@ while_repairing()
 	echo later | cat good - | cmp - data
 }
 
-@test "ckcheck repair --purge: a file that is cut or replaced meanwhile keeps its new time" {
+@test "ckcheck repair --purge: a file truncated or replaced concurrently keeps its new mtime" {
 	touch -d '1 day ago' before
 	for change in 'perl -e "truncate q(data), 100"' 'echo new >new; mv new data'; do
 		rm -f data* parity
@@ -85,7 +86,7 @@ while_repairing()
 	done
 }
 
-@test "ckcheck repair: a file of a parity set that is written behind its check is left alone" {
+@test "ckcheck repair: a file of a parity set that is modified after its check is left alone" {
 	make_damaged
 	while_repairing 'echo precious >>data' parity fadvise64 other
 	[ "$code" = 74 ]
@@ -93,7 +94,7 @@ while_repairing()
 	tail -c 9 data | grep -q precious
 }
 
-@test "ckcheck repair --purge: others can read the file meanwhile" {
+@test "ckcheck repair --purge: other processes can read the file during the repair" {
 	make_damaged
 	touch -d '1 day ago' data before
 	while_repairing 'ckcheck sum -r . >sums'
@@ -102,7 +103,7 @@ while_repairing()
 	cmp data good
 }
 
-@test "ckcheck repair: a file that may only be read keeps its extended attributes" {
+@test "ckcheck repair: a read-only file keeps its extended attributes" {
 	make_damaged
 	setfattr -n user.origin -v camera data || skip "no extended attributes here"
 	chmod 444 data
@@ -126,7 +127,7 @@ while_repairing()
 	[ "$(jq -r '"\(.size) \(.path)"' <<<"$output")" = "$(stat -c '%s %n' p q)" ]
 }
 
-@test "ckcheck repair: volumes are found that other programs call .vol-01" {
+@test "ckcheck repair: volumes named .vol-01 by other programs are found" {
 	make_damaged
 	number=0
 	for volume in data.vol*; do
@@ -136,7 +137,7 @@ while_repairing()
 	cmp data good
 }
 
-@test "ckcheck repair: a name may be as long as a name can be" {
+@test "ckcheck repair: a file name of the maximum length is supported" {
 	name=$(printf 'é%.0s' $(seq 127))
 	seq 9000 >"$name"
 	ckcheck protect -o set "$name"
@@ -147,7 +148,7 @@ while_repairing()
 	[ "$(head -n 1 ./*.damaged)" = inserted ]
 }
 
-@test "ckcheck repair: a file of a parity set that cannot be written keeps no other from it" {
+@test "ckcheck repair: an unwritable file in a parity set does not block other repairs" {
 	seq 9000 >a
 	seq 2 9000 >b
 	ckcheck parity -o p -o q a b

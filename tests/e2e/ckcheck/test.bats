@@ -1,16 +1,16 @@
-# ckcheck test: files that carry checksums of what is in them.
+# ckcheck test: verifying file formats that have embedded checksums.
 # shellcheck disable=SC2154 # status, output and stderr are set by run
 
 bats_require_minimum_version 1.5.0
 load ../../lib/common
 
-# change FILE OFFSET: one byte becomes another one.
+# change FILE OFFSET: overwrite one byte with 0xff.
 change()
 {
 	printf '\377' | dd of="$1" bs=1 seek="$2" conv=notrunc status=none
 }
 
-@test "ckcheck: test finds what is damaged, cut off and followed by garbage" {
+@test "ckcheck: test detects corruption, truncation and trailing garbage" {
 	seq 100000 | gzip >good.gz
 	cp good.gz damaged.gz
 	change damaged.gz 50000
@@ -19,7 +19,7 @@ change()
 	{ cat good.gz; echo garbage; } >garbage.gz
 	echo text >text
 	run_tool ckcheck test good.gz damaged.gz cut.gz padded.gz garbage.gz text
-	assert_status 1 # of what is damaged, not 69 of the text
+	assert_status 1 # corruption takes precedence over the unknown format (69)
 	assert_output_is "$(printf '%s\t%s\n' OK good.gz FAILED damaged.gz FAILED cut.gz \
 		OK padded.gz TRAILING garbage.gz UNKNOWN text)"
 	assert_stderr_has 'cut.gz: the compressed data is truncated'
@@ -40,7 +40,7 @@ change()
 	run -1 ckcheck test < <(cat cut.gz)
 }
 
-@test "ckcheck: test reads a file that changes once more, and is 74 if it changes again" {
+@test "ckcheck: test rereads a file that changes, and exits 74 if it changes again" {
 	head -c 50M /dev/zero | gzip -1 >part.gz
 	for _ in $(seq 12); do cat part.gz; done >large.gz
 	ckcheck test large.gz >out &
@@ -55,7 +55,7 @@ change()
 	[ "$code $(cat out)" = $'74 UNSTABLE\tlarge.gz' ]
 }
 
-@test "ckcheck: nothing but sum waits for a named pipe" {
+@test "ckcheck: no verb except sum blocks on a named pipe" {
 	mkfifo pipe
 	seq 9 | gzip >a.gz
 	run_tool timeout 20 ckcheck test pipe a.gz
@@ -71,7 +71,7 @@ change()
 	run -0 timeout 20 ckcheck check <(sha256sum a.gz)
 }
 
-@test "ckcheck: test -r takes what can be tested, and counts the rest" {
+@test "ckcheck: test -r tests the supported files and counts the rest" {
 	mkdir -p d/e
 	seq 1000 | gzip >d/e/a.gz
 	echo 'x^2 + 1' >d/text
@@ -94,12 +94,12 @@ change()
 	assert_stderr_has 'gone.gz: no such file'
 }
 
-@test "ckcheck: test knows the archives of zip, and names the damaged entry" {
+@test "ckcheck: test reads archives made by zip and names the damaged entry" {
 	command -v zip >/dev/null || skip 'zip is not installed'
 	seq 100000 >packed
 	head -c 1000 /dev/urandom >stored
 	zip -q plain.zip packed stored
-	zip -q large.zip - <packed # zip64: the size is not known
+	zip -q large.zip - <packed # an input of unknown size produces zip64
 	zip -q -P secret encrypted.zip packed
 	run -0 ckcheck test plain.zip large.zip
 	change plain.zip 5000
@@ -109,7 +109,7 @@ change()
 	assert_stderr_has 'encrypted.zip: packed: the entry is encrypted'
 }
 
-@test "ckcheck: test takes no remains of a zip archive for a whole one" {
+@test "ckcheck: test does not mistake part of a zip archive for a complete one" {
 	command -v zip >/dev/null || skip 'zip is not installed'
 	seq 20000 >a
 	zip -q inner.zip a

@@ -1,11 +1,11 @@
-# ckcheck sum of whole trees: symbolic links, and what becomes of a manifest that lacks files.
+# ckcheck on directory trees: symbolic links, exclusions, progress and incomplete manifests.
 # shellcheck disable=SC2154 # status, output and stderr are set by run
 
 bats_require_minimum_version 1.5.0
 load ../../lib/common
 load ../../lib/rot
 
-@test "ckcheck: -r takes regular files only, in byte order, and says what it skips" {
+@test "ckcheck: -r hashes only regular files, in byte order, and reports what it skips" {
 	mkdir -p tree/b tree/a
 	echo 1 >tree/b/x
 	echo 2 >tree/a/y
@@ -23,7 +23,7 @@ ckcheck: warning: symbolic links skipped: 2 (use -L to follow them)" ]
 	[ "$(cut -c 67- <<<"$output")" = $'./Z\n./a/y\n./b/x' ]
 }
 
-@test "ckcheck: a manifest written into the tree leaves itself out" {
+@test "ckcheck: a manifest written into the tree does not list itself" {
 	mkdir tree
 	echo 1 >tree/x
 	cd tree
@@ -35,10 +35,10 @@ ckcheck: warning: symbolic links skipped: 2 (use -L to follow them)" ]
 	[ "$(cat ../note)" = "ckcheck: warning: ./SUMS: skipped: it is the output file" ]
 	ckcheck scrub -q SUMS
 	ckcheck sum -r . >SUMS
-	[ "$(cut -c 67- SUMS)" = "./x" ] # and not what scrub remembers
+	[ "$(cut -c 67- SUMS)" = "./x" ] # the scrub state file is excluded too
 }
 
-@test "ckcheck: a folder that cannot be read to its end is 74" {
+@test "ckcheck: an error while reading a directory exits 74" {
 	[ "$HOLDFAST_MODE" = release ] || skip "sanitizers need /proc, and cannot be traced"
 	command -v strace >/dev/null || skip "strace is not installed"
 	mkdir many
@@ -49,7 +49,7 @@ ckcheck: warning: symbolic links skipped: 2 (use -L to follow them)" ]
 	[[ "$output" == *"ckcheck: many: "*"S is incomplete"* ]]
 }
 
-@test "ckcheck: -L sums what is behind links, once around a loop, and damage there is seen" {
+@test "ckcheck: -L follows symbolic links, skips loops and detects changes in link targets" {
 	mkdir -p tree/sub outside/deep
 	echo 1 >tree/a
 	echo 2 >outside/deep/x
@@ -69,7 +69,7 @@ ckcheck: warning: symbolic links skipped: 2 (use -L to follow them)" ]
 	run -1 ckcheck check -q SUMS
 }
 
-@test "ckcheck: -L takes each folder once, by its own name where it has one" {
+@test "ckcheck: -L reads each directory once, preferring its real name" {
 	mkdir -p tree/real outside/deep
 	echo 1 >tree/real/x
 	echo 2 >outside/deep/y
@@ -83,7 +83,7 @@ ckcheck: warning: symbolic links skipped: 2 (use -L to follow them)" ]
 ckcheck: warning: tree/alias: skipped: symbolic link to a directory that is read under its own name
 ckcheck: warning: tree/c/deep: skipped: directory already read under another name
 ckcheck: warning: tree/d: skipped: directory already read under another name"
-	# Folders that link to each other would have 2^30 paths.
+	# Without deduplication, these links would yield 2^30 paths.
 	mkdir many outside/31
 	for i in $(seq 30); do
 		mkdir "outside/$i"
@@ -94,7 +94,7 @@ ckcheck: warning: tree/d: skipped: directory already read under another name"
 	run -0 timeout 20 ckcheck sum -r -L many
 }
 
-@test "ckcheck: with -L a link to nothing is told" {
+@test "ckcheck: -L reports a dangling symbolic link" {
 	mkdir tree
 	echo 1 >tree/a
 	ln -s nowhere tree/link
@@ -103,7 +103,7 @@ ckcheck: warning: tree/d: skipped: directory already read under another name"
 	[ "$stderr" = "ckcheck: tree/link: no such file or directory" ]
 }
 
-@test "ckcheck: -o writes the rest where something cannot be read, names it, and is 74" {
+@test "ckcheck: -o reports an unreadable file, writes the other entries and exits 74" {
 	mkdir tree
 	echo 1 >tree/a
 	echo 2 >tree/c
@@ -118,7 +118,7 @@ ckcheck: SUMS is incomplete: files omitted because of the errors above: 1"
 	[ "$(wc -l <SUMS)" = 2 ]
 }
 
-@test "ckcheck: every verb that reads for long says how far it is" {
+@test "ckcheck: every long-running verb supports --progress" {
 	compile_preload slow_disk
 	mkdir tree
 	head -c 5000000 /dev/urandom >tree/a
@@ -126,7 +126,7 @@ ckcheck: SUMS is incomplete: files omitted because of the errors above: 1"
 	gzip -c tree/b >tree/c.gz
 	ckcheck sum -r -o SUMS tree
 	while read -r call; do
-		# shellcheck disable=SC2086,SC2094 # words; the disk waits for what is written there
+		# shellcheck disable=SC2086,SC2094 # split into words; slow_disk only reads err
 		SLOW_DISK=err LD_PRELOAD=$PWD/slow_disk.so ckcheck $call --progress 2>err
 		grep -q ' of .*B/s' err
 	done <<-'END'
@@ -164,7 +164,7 @@ ckcheck: SUMS is incomplete: files omitted because of the errors above: 1"
 	[ "$(wc -l <SUMS)" = 1 ]
 }
 
-@test "ckcheck: names start at the current folder, or with -C at another" {
+@test "ckcheck: names are relative to the current directory, or to the one given with -C" {
 	mkdir -p data/sub
 	echo 1 >data/sub/x
 	ckcheck sum -C data -r -o data/SUMS sub
@@ -177,7 +177,7 @@ ckcheck: SUMS is incomplete: files omitted because of the errors above: 1"
 	[ ! -e new ]
 }
 
-@test "ckcheck: audit tells what is damaged, missing, moved and new" {
+@test "ckcheck: audit reports damaged, missing, moved and new files" {
 	mkdir -p tree/sub
 	for f in same damaged gone old sub/twin; do echo "$f" >"tree/$f"; done
 	ckcheck sum -r -o SUMS tree
@@ -210,7 +210,7 @@ NEW\ttree/sub/newer'
 	assert_output_has $'MISSING\ttree/gone'
 }
 
-@test "ckcheck: --exclude leaves out names, paths and folders, in every verb that walks" {
+@test "ckcheck: --exclude matches names, paths and directories in every recursive verb" {
 	mkdir -p tree/cache tree/sub/cache
 	touch tree/{a,b.log,cache/x,sub/c.log,sub/cache/y,sub/d}
 	run -0 ckcheck sum -r --exclude '*.log' --exclude cache/ tree
@@ -229,7 +229,7 @@ NEW\ttree/sub/newer'
 	[ "${lines[0]}" = $'OK\ttree/a.gz' ]
 }
 
-@test "ckcheck: --one-file-system does not enter what is mounted" {
+@test "ckcheck: --one-file-system does not cross mount points" {
 	mkdir -p tree/proc
 	touch tree/a
 	unshare -m mount -t tmpfs none tree/proc 2>/dev/null || skip 'nothing can be mounted'
@@ -238,7 +238,7 @@ NEW\ttree/sub/newer'
 	[ "$(cut -c 67- <<<"$output")" = $'tree/a\n\ntree/a\ntree/proc/b' ]
 }
 
-@test "ckcheck: --json of the verbs that know PAR2" {
+@test "ckcheck: list and repair support --json for PAR2 sets" {
 	seq 1000 >x
 	ckcheck protect x
 	run -0 ckcheck list --json x.par2

@@ -1,10 +1,11 @@
-# ckcheck update and scrub: a manifest over the years, with files that come, go, change and rot.
+# ckcheck update and scrub: maintaining a manifest while files are added, removed, edited and
+# corrupted.
 # shellcheck disable=SC2154 # status, output and stderr are set by run
 
 bats_require_minimum_version 1.5.0
 load ../../lib/common
 
-# A tree of files that were written an hour ago, and its manifest.
+# Create a tree of files that were modified an hour ago, and its manifest SUMS.
 make_tree()
 {
 	mkdir -p tree/sub
@@ -15,7 +16,7 @@ make_tree()
 	ckcheck sum -r -o SUMS tree
 }
 
-# damage FILE: its bytes change, its times do not.
+# damage FILE: change one byte and keep the timestamps.
 damage()
 {
 	touch -r "$1" times
@@ -23,7 +24,7 @@ damage()
 	touch -r times "$1"
 }
 
-@test "ckcheck update: what is new, changed, moved and gone" {
+@test "ckcheck update: reports new, changed, moved and missing files" {
 	make_tree
 	sed -i '1i # of the archive' SUMS
 	run_tool ckcheck update SUMS tree
@@ -56,7 +57,7 @@ hint: their entries are kept; use --delete to remove them'
 	assert_status 0
 }
 
-@test "ckcheck update: only files that were written since are read" {
+@test "ckcheck update: reads only the files that were modified since the last update" {
 	[ "$HOLDFAST_MODE" = release ] || skip 'sanitizers do not want to be traced'
 	strace -o trace true 2>/dev/null || skip 'nothing can be traced here'
 	make_tree
@@ -66,7 +67,7 @@ hint: their entries are kept; use --delete to remove them'
 	[ "$(grep -o 'tree/[a-d]"\|sub/d"' trace)" = 'tree/b"' ]
 }
 
-@test "ckcheck update: what differs but was not written is damaged, and its line stays" {
+@test "ckcheck update: a file that differs without a new mtime is FAILED and keeps its entry" {
 	make_tree
 	cp SUMS old
 	damage tree/a
@@ -99,7 +100,7 @@ hint: their entries are kept; use --delete to remove them'
 	assert_output_is $'CHANGED\ttree/a'
 }
 
-@test "ckcheck update: a manifest that is not there is made, as sum -r makes it" {
+@test "ckcheck update: creates a missing manifest with the same content as sum -r" {
 	make_tree
 	cd tree
 	run_tool ckcheck update NEW
@@ -118,7 +119,7 @@ hint: their entries are kept; use --delete to remove them'
 	[ ! -e SUMS ]
 }
 
-@test "ckcheck update: a disk that is not mounted changes nothing" {
+@test "ckcheck update: an unmounted disk leaves the manifest unchanged" {
 	make_tree
 	cp SUMS old
 	mv tree mounted
@@ -130,17 +131,17 @@ hint: their entries are kept; use --delete to remove them'
 	run_tool ckcheck update --delete SUMS tree
 	assert_status 1
 	cmp SUMS old
-	run_tool ckcheck update SUMS tree # here no line is lost
+	run_tool ckcheck update SUMS tree # without --delete, no entry is lost
 	[ "$(head -n 4 SUMS)" = "$(cat old)" ]
 	cp old SUMS
-	# A folder with another name is something else.
+	# A renamed directory is not mistaken for an unmounted disk.
 	rm -r tree
 	run_tool ckcheck update SUMS mounted
 	assert_status 0
 	[ "$(grep -c MOVED <<<"$output")" = 4 ]
 }
 
-@test "ckcheck update: lines keep the form and the digest that they have" {
+@test "ckcheck update: entries keep their format and algorithm" {
 	make_tree
 	for tool in 'sha512sum --tag' b2sum 'openssl dgst -sha1 -r' 'cksfv -q'; do
 		command -v "${tool%% *}" >/dev/null || continue
@@ -156,7 +157,7 @@ hint: their entries are kept; use --delete to remove them'
 	done
 }
 
-@test "ckcheck update: a file with two lines moves once, and a copy of it is new" {
+@test "ckcheck update: a file with two entries is MOVED once, and a copy of it is NEW" {
 	make_tree
 	ckcheck sum -a sha256,md5 -o SUMS tree/a tree/b
 	mv tree/a tree/x
@@ -168,7 +169,7 @@ hint: their entries are kept; use --delete to remove them'
 	[ "$(grep -c . SUMS)" = 6 ]
 }
 
-@test "ckcheck update: a file that became a folder is gone" {
+@test "ckcheck update: a file that was replaced by a directory is MISSING" {
 	make_tree
 	rm tree/a
 	mkdir tree/a
@@ -194,7 +195,7 @@ hint: their entries are kept; use --delete to remove them'
 	run -0 ckcheck check one
 }
 
-@test "ckcheck update: a manifest that cannot be written is said to be so" {
+@test "ckcheck update: reports a manifest or state file that it cannot write" {
 	make_tree
 	for manifest in http://localhost:1/SUMS -; do
 		run_tool ckcheck update "$manifest" tree <SUMS
@@ -217,7 +218,7 @@ hint: choose another location with --state FILE"
 	assert_stderr_is 'ckcheck: cannot write /dev/full: not a regular file'
 }
 
-@test "ckcheck update: what is not plain text is not replaced by it" {
+@test "ckcheck update: refuses to rewrite a compressed or UTF-16 manifest" {
 	make_tree
 	gzip -k SUMS
 	iconv -f UTF-8 -t UTF-16 SUMS >wide
@@ -235,7 +236,7 @@ hint: choose another location with --state FILE"
 	assert_output_is $'NEW\ttree/new'
 }
 
-@test "ckcheck update: a manifest of -z stays one" {
+@test "ckcheck update: a NUL-terminated manifest stays NUL-terminated" {
 	mkdir tree
 	touch -d '1 hour ago' $'tree/a\nb'
 	sha256sum -z tree/* >SUMS
@@ -274,7 +275,7 @@ hint: choose another location with --state FILE"
 	done
 }
 
-@test "ckcheck scrub: a part each time, what was read longest ago first" {
+@test "ckcheck scrub: --budget reads the least recently verified files first" {
 	make_tree
 	cp SUMS old
 	for wanted in a b c sub/d a; do
@@ -293,7 +294,7 @@ hint: choose another location with --state FILE"
 	assert_status 64
 }
 
-@test "ckcheck scrub: a damaged file is told each time until it is OK" {
+@test "ckcheck scrub: a damaged file is reported in every run until it is OK" {
 	make_tree
 	damage tree/a
 	for wanted in $'FAILED\ttree/a' $'FAILED\ttree/a' $'FAILED\ttree/a'; do
@@ -313,7 +314,7 @@ hint: choose another location with --state FILE"
 	assert_output_is ''
 }
 
-@test "ckcheck scrub: a name that is listed twice keeps no file from being read" {
+@test "ckcheck scrub: a duplicate entry does not starve other files" {
 	make_tree
 	ckcheck sum -r -o SUMS tree tree/a
 	for _ in 1 2 3 4 5 6; do
@@ -322,7 +323,7 @@ hint: choose another location with --state FILE"
 	assert_file_is rows "$(printf 'OK\ttree/%s\n' a b c sub/d a a)"
 }
 
-@test "ckcheck update: other sizes and times do not make a change of damage" {
+@test "ckcheck update: a different size or an odd mtime does not turn corruption into an edit" {
 	make_tree
 	ckcheck update SUMS tree
 	touch -r tree/a times
@@ -331,7 +332,7 @@ hint: choose another location with --state FILE"
 	run -1 ckcheck update SUMS tree
 	assert_output_has $'FAILED\ttree/a'
 
-	touch -d 2021-01-01 tree/b # before a new manifest, behind the last update
+	touch -d 2021-01-01 tree/b # differs from the state, but predates the new manifest
 	ckcheck sum -r -o SUMS tree
 	damage tree/b
 	run -1 ckcheck update SUMS tree
@@ -340,12 +341,12 @@ hint: choose another location with --state FILE"
 	touch -d tomorrow tree/c
 	ckcheck sum -o ONE tree/c
 	damage tree/c
-	touch -d '1 minute' ONE # a disk that rots changes no time of an inode
+	touch -d '1 minute' ONE # real bit rot would not change the ctime
 	run -1 ckcheck update ONE
 	assert_output_has $'FAILED\ttree/c'
 }
 
-@test "ckcheck update: --delete spares the lines of one disk of several that is not mounted" {
+@test "ckcheck update: --delete keeps the entries of one unmounted disk among several" {
 	make_tree
 	mkdir other
 	echo x >other/x
@@ -359,7 +360,7 @@ hint: choose another location with --state FILE"
 	assert_output_is $'REMOVED\tother/x'
 }
 
-@test "ckcheck update: a guess of the algorithm is told, and a file called - is no input" {
+@test "ckcheck update: warns about a guessed algorithm; a file named - is not standard input" {
 	echo a >a
 	touch -d '1 hour ago' a
 	ckcheck sum -a blake3 -o SUMS a
@@ -370,7 +371,7 @@ hint: choose another location with --state FILE"
 	sha256sum -c SUMS </dev/null
 }
 
-@test "ckcheck: --state replaces no other kind of file" {
+@test "ckcheck: --state does not overwrite a file that is not a state file" {
 	make_tree
 	cp SUMS old
 	for verb in update scrub; do
@@ -381,7 +382,7 @@ hint: choose another location with --state FILE"
 	cmp SUMS old
 }
 
-@test "ckcheck update: one line that it cannot write anew keeps it from all" {
+@test "ckcheck update: refuses a manifest with any entry that it cannot rewrite" {
 	mkdir d
 	echo a >d/a
 	echo b >d/b
@@ -398,7 +399,7 @@ hint: recreate the manifest with 'ckcheck sum'"
 	done
 }
 
-@test "ckcheck update: a manifest of an algorithm that is not supported stays as it is" {
+@test "ckcheck update: a manifest with an unsupported algorithm is left unchanged" {
 	mkdir d
 	echo a >d/a
 	for kind in sha3-256:SHA3SUMS sha3-384:SHA3-384SUMS sha512-224:SHA512-224SUMS; do
@@ -412,6 +413,6 @@ hint: recreate the manifest with 'ckcheck sum'"
 		cmp "${kind#*:}" old
 		run -69 ckcheck check "${kind#*:}"
 	done
-	sha256sum d/a >sha3-sources.sums # only the name of what it is of
+	sha256sum d/a >sha3-sources.sums # here sha3 names the content, not the algorithm
 	run -0 ckcheck update sha3-sources.sums d
 }

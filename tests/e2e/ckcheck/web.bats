@@ -46,7 +46,7 @@ hint: use --base $url/ to download them"
 	run -0 ckcheck check -C ../served --ignore-missing "$url/SHA256SUMS"
 }
 
-@test "ckcheck: what sum wrote of addresses is checked with --base" {
+@test "ckcheck: a manifest of URLs written by sum is checked with --base" {
 	ckcheck sum "$url/large" "$url/sub/a%20name%2B%25" >SUMS
 	run_tool ckcheck check SUMS
 	assert_status 1
@@ -64,7 +64,7 @@ hint: use --base $url/ to download the files"
 	done
 }
 
-@test "ckcheck: names in a fetched manifest do not lead out of the folder" {
+@test "ckcheck: names in a downloaded manifest cannot escape the base directory" {
 	sum=$(sha256sum <../served/large)
 	for name in /etc/passwd ../served/large ./a/../../b; do
 		echo "${sum%-}$name"
@@ -78,7 +78,7 @@ hint: use --base $url/ to download the files"
 	assert_output_is ''
 }
 
-@test "ckcheck: a download goes on where it broke off, and ends where it is too large" {
+@test "ckcheck: an interrupted download is resumed, and --max-size stops an endless one" {
 	sum=$(sha256sum <../served/large)
 	run_tool ckcheck sum "$url/to/cut/large"
 	assert_status 0
@@ -95,7 +95,7 @@ hint: use --base $url/ to download the files"
 	assert_stderr_has 'larger than 1M'
 }
 
-@test "ckcheck: a redirect does not lead from https to http" {
+@test "ckcheck: a redirect from https to http is refused" {
 	local all=/etc/ssl/certs/ca-certificates.crt secure pid
 
 	openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 2 \
@@ -119,7 +119,7 @@ hint: use --base $url/ to download the files"
 	assert_stderr_has 'cannot follow a redirect to another protocol'
 }
 
-@test "ckcheck: an answer that is not the file gets no digest" {
+@test "ckcheck: an HTTP response that is not the complete file gets no digest" {
 	for code in 204 206 300 302 304; do
 		run -74 --separate-stderr ckcheck sum "$url/status/$code"
 		assert_output_is ''
@@ -127,7 +127,7 @@ hint: use --base $url/ to download the files"
 	done
 }
 
-@test "ckcheck: a fetched manifest names neither standard input nor escaped dots" {
+@test "ckcheck: a downloaded manifest cannot name standard input, and encoded .. is refused" {
 	sha256sum </dev/null >../served/STDIN
 	run -65 ckcheck check "$url/STDIN" </dev/null
 	ckcheck sum "$url/sub/%2e%2e/large" >SUMS

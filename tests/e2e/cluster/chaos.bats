@@ -1,9 +1,9 @@
 #!/usr/bin/env bats
-# Members of paxosd are killed, frozen and cut off at any time while clients read, write and swap.
-# What the clients saw must fit one store, and the same run with reads of whatever a member has must
-# not: else it would have proven nothing.
+# Kills, pauses and partitions paxosd members at random while clients read, write and
+# compare-and-swap. The history must be linearizable. As a control, the same run with stale reads
+# must not be.
 #
-#	make chaos PROTOCOL=raft SECONDS=600     one protocol, longer
+#	make chaos PROTOCOL=raft SECONDS=600     run one protocol for longer
 # Takes long: starts first.
 # shellcheck disable=SC2154 # status, output and stderr are set by run
 
@@ -24,7 +24,7 @@ teardown()
 	stop_cluster
 }
 
-# judge PROTOCOL OPERATIONS: the history of a run, by revisions and by search.
+# judge PROTOCOL OPERATIONS: check the history of a run, both by revisions and by search.
 judge()
 {
 	local ok called
@@ -35,11 +35,12 @@ judge()
 	echo "# $1: $called operations, $ok ok, $(leader_changes) changes of leaders," \
 		"$(grep -c 'member died' log) deaths" >&3
 	assert_linearizable
-	# Fewer: the machine was so busy that time ran out.
+	# A run with fewer operations timed out on a busy machine, so its success rate is ignored.
 	((called < $2 || ok * 100 >= called * 80)) || fail "of $called operations only $ok are ok"
 }
 
-# hold PROTOCOL OPERATIONS CHANGES: a run and its verdict. One that was asked for does all.
+# hold PROTOCOL OPERATIONS CHANGES: run and check one protocol. If CHAOS_PROTOCOL selects it, the
+# run has the full size.
 hold()
 {
 	local operations=$2 changes=$3
@@ -54,23 +55,23 @@ hold()
 	judge "$1" "$operations"
 }
 
-@test "chaos: paxos is one store to its clients" {
+@test "chaos: paxos is linearizable under faults" {
 	hold paxos 20000 3
 }
 
-@test "chaos: raft is one store to its clients" {
+@test "chaos: raft is linearizable under faults" {
 	hold raft 3000 1
 }
 
-@test "chaos: zab is one store to its clients" {
+@test "chaos: zab is linearizable under faults" {
 	hold zab 3000 1
 }
 
-@test "chaos: reads of whatever a member has are found out, so the verdicts above mean something" {
+@test "chaos: the checker detects stale reads, so the tests above are not vacuous" {
 	local operations
 
 	start_network --protocol "${CHAOS_PROTOCOL:-paxos}"
-	# The first run does, unless the members were never apart.
+	# The first run is enough, unless the members never diverged.
 	for operations in 2000 20000 20000; do
 		survive "$operations" 0 0 --stale
 		run_tool lincheck --model kv --timeout 60s history

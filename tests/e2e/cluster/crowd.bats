@@ -1,6 +1,6 @@
 #!/usr/bin/env bats
-# Many watches and leases while the leader dies three times: see tests/lib/crowd.c for what must
-# hold.
+# Runs many watches and leases while the leader is killed three times. tests/lib/crowd.c checks the
+# invariants.
 #
 #	CROWD="1000 5000 20" bats tests/e2e/cluster/crowd.bats    watches, leases, seconds
 # Takes long: starts first.
@@ -38,7 +38,7 @@ survive_deaths()
 	echo "# $1: $(tail -n 1 seen)" >&3
 }
 
-@test "crowd: no watch has a gap, no lease ends early or stays, through three deaths of leaders" {
+@test "crowd: watches have no gaps and leases expire on time across three leader crashes" {
 	local protocol
 
 	for protocol in $(protocols_here); do

@@ -1,9 +1,9 @@
 #!/usr/bin/env bats
-# What can happen to the disk of one member while the others serve: it is full, it fails, bytes of
-# it change, files are gone. Nothing that was acknowledged is lost, no answer is wrong, and the
-# member serves again or says what to do.
+# Disk faults in a cluster: a full disk, I/O errors, corrupt bytes and missing files. No
+# acknowledged write may be lost, no response may be wrong, and the member must either recover or
+# report how to repair it.
 #
-#	DISK_FLIPS=500 bats tests/e2e/cluster/disk.bats -f byte     more changed bytes
+#	DISK_FLIPS=500 bats tests/e2e/cluster/disk.bats -f byte     corrupt more bytes
 # shellcheck disable=SC2154 # status, output, stderr, net and the pids are set elsewhere
 
 bats_require_minimum_version 1.5.0
@@ -24,13 +24,13 @@ try_put()
 	paxosctl put -t 5s "$1" "$2"
 }
 
-# The two that have a good disk go on.
+# serves KEY: wait until the cluster accepts a write of KEY.
 serves()
 {
 	wait_until 120 try_put "$1" "$1"
 }
 
-# has KEY...: the third member has what was written while it was away.
+# has KEY...: wait until the third member returns these keys.
 has()
 {
 	local key
@@ -40,7 +40,8 @@ has()
 	done
 }
 
-# start_again NAME HOST ARG...: launch, but it may refuse; sets status, 0 where it is ready.
+# start_again NAME HOST ARG...: like launch, but the member may refuse to start. Set $status to its
+# exit status, or to 0 if it is ready.
 start_again()
 {
 	local name=$1 host=$2 pid
@@ -61,7 +62,7 @@ start_third()
 	start_again c 3 "$@"
 }
 
-@test "disk: a member whose disk is full ends, and comes back when there is room" {
+@test "disk: a member exits when its disk is full, and recovers once there is space" {
 	local list key=0
 
 	mkdir small
@@ -85,7 +86,7 @@ start_third()
 	grep -q 'restart the member' c.log
 	serves second
 
-	# As long as there is no room it says so; then it has everything.
+	# The member fails until there is space, and then catches up.
 	start_third --data small/c
 	if [ "$status" = 0 ]; then
 		ended c
@@ -99,7 +100,7 @@ start_third()
 	has third
 }
 
-@test "disk: a member whose disk fails to sync ends at once, and has lost nothing" {
+@test "disk: a member exits immediately when a sync fails, and loses nothing" {
 	compile_preload bad_disk
 	launch_three
 	export HOLDFAST_STORE=http://$net.1:2379,http://$net.2:2379
@@ -118,7 +119,7 @@ start_third()
 	has first second
 }
 
-# flip FILE OFFSET: changes one byte.
+# flip FILE OFFSET: invert one byte.
 flip()
 {
 	local byte
@@ -128,7 +129,7 @@ flip()
 		dd of="$1" bs=1 seek="$2" conv=notrunc status=none
 }
 
-# choose_byte FOLDER [FILES]: a place that is in use, in any file of it; sets file and offset.
+# choose_byte DIRECTORY [PATTERN]: set $file and $offset to a random byte that holds data.
 choose_byte()
 {
 	local files near
@@ -137,7 +138,7 @@ choose_byte()
 	while true; do
 		file=${files[RANDOM % ${#files[@]}]}
 		offset=$(((RANDOM << 15 | RANDOM) % $(stat -c %s "$file")))
-		# Near the ends of a file of the log, where it has something.
+		# A log file has its data near the start and the end.
 		if [[ $file == *.wal ]] && ((RANDOM % 2)); then
 			offset=$((offset % 4096))
 		elif [[ $file == *.wal ]]; then
@@ -148,7 +149,7 @@ choose_byte()
 	done
 }
 
-@test "disk: a changed byte is healed or told" {
+@test "disk: a member repairs a corrupt byte in any of its files" {
 	local round refused=0
 
 	launch_three
@@ -172,11 +173,11 @@ choose_byte()
 		fi
 		has before "k$round"
 	done
-	# There are two copies of all that others cannot give back.
+	# Everything that other members cannot supply is stored twice.
 	[ "$refused" = 0 ]
 }
 
-@test "disk: a member says that records of its log are damaged, and gets them" {
+@test "disk: a member reports corrupt log records and fetches them from its peers" {
 	local log place
 
 	launch_three
@@ -193,8 +194,8 @@ choose_byte()
 	has easy-to-find
 }
 
-# Alone it would lead itself, as a cluster of the same name.
-@test "disk: a member that lost a file beside its log never stands for itself" {
+# Otherwise it would lead a one-member cluster with the same name.
+@test "disk: a member that lost a metadata file never forms a cluster of its own" {
 	local file
 
 	launch_three
@@ -222,7 +223,7 @@ choose_byte()
 			stop_member c
 		done
 	done
-	# The list is the one that the cluster began with, or it is refused.
+	# Only the cluster's original member list is accepted.
 	rm -r c.paxosd
 	mv whole c.paxosd
 	rm c.paxosd/members
@@ -235,7 +236,7 @@ choose_byte()
 	has first
 }
 
-# Three members whose folders have a snapshot as well, all of them stopped.
+# make_folders PROTOCOL: create data directories for three members, each with a snapshot.
 make_folders()
 {
 	local name
@@ -254,7 +255,8 @@ make_folders()
 	rm -r folders one.paxosd saved
 }
 
-# repair NAME HOST: one that refused gets back what it had; sets refused.
+# repair NAME HOST: if the member refused to start, restore its file, start it again and increment
+# $refused.
 repair()
 {
 	[ "$status" != 0 ] || return 0
@@ -265,7 +267,8 @@ repair()
 	assert_status 0
 }
 
-# The two whose disks are bad, alone: they may say nothing, or what is true.
+# says_nothing_wrong KEY: assert that the two corrupt members, on their own, return either an error
+# or the correct value.
 says_nothing_wrong()
 {
 	local said
@@ -275,7 +278,7 @@ says_nothing_wrong()
 	[[ $said == "$1" || $said == paxosctl:* ]] || fail "$1 is $said"
 }
 
-# read_all KEY...: each member has them.
+# read_all KEY...: wait until every member returns these keys.
 read_all()
 {
 	local host key
@@ -287,7 +290,7 @@ read_all()
 	done
 }
 
-@test "disk: the same changed byte on two of three members loses nothing" {
+@test "disk: the same corrupt byte on two of three members loses nothing" {
 	local protocol round last=before refused=0 name
 	local -a kinds=('*.wal' 'snapshot.*' '*.wal' meta) protocols
 
@@ -301,7 +304,7 @@ read_all()
 	for ((round = 0; round < ${DISK_FLIPS:-4}; round++)); do
 		wait_until 120 try_put "k$round" "k$round"
 		last=k$round
-		read_all "$last" # else the two may be all who have it, and nothing helps
+		read_all "$last" # otherwise the two corrupt members might have the only copies
 		stop_member a
 		stop_member b
 		stop_member c
@@ -325,8 +328,9 @@ read_all()
 	echo "refused: $refused"
 }
 
-# After a start it knows nothing to be decided, and a snapshot of it may be empty.
-@test "disk: the folder of the last member that is left has everything" {
+# After a restart, a member does not know which entries are committed, and its snapshot may be
+# empty.
+@test "disk: the data directory of the last surviving member restores all data" {
 	local protocol
 
 	for protocol in $(protocols_here); do
@@ -352,8 +356,9 @@ read_all()
 	done
 }
 
-# Writes of a leader that was alone stay in its log behind those that took their place.
-@test "disk: what a cluster has cut does not come back with the folder of a member" {
+# The uncommitted writes of an isolated leader remain in its log, after the entries that replaced
+# them.
+@test "disk: restoring from a data directory does not revive truncated log entries" {
 	local protocol host i names=(. a b c)
 
 	for protocol in raft zab; do
@@ -396,7 +401,7 @@ has_no_jobs_of()
 	! jobs -r | grep -q "paxosctl $1"
 }
 
-@test "disk: a member that lost more than others can give back says what to do, and it works" {
+@test "disk: a member that cannot recover prints a replace command that works" {
 	local command
 
 	launch_three

@@ -1,10 +1,9 @@
 #!/usr/bin/env bats
-# What went wrong in etcd, by the table of correctness issues that its robustness tests keep: a test
-# for each that could happen here, named after the issue.
+# Regression tests for the correctness issues that etcd lists with its robustness tests. Each issue
+# that could apply to paxosd has a test, named after the issue and its symptom.
 #
-# 15271 is also in cluster/crowd.bats, where watches go on at other members. Two cannot happen here:
-# 14685 and 20271 come from a defragmentation that moves pages of the store while it is in use, and
-# there are no pages.
+# cluster/crowd.bats also covers 15271, by resuming watches on other members. 14685 and 20271 do not
+# apply: they are caused by online defragmentation of pages, and paxosd has no pages.
 # shellcheck disable=SC2154 # status, output and stderr are set by run
 
 bats_require_minimum_version 1.5.0
@@ -32,7 +31,7 @@ again()
 	wait_until 120 paxosctl get -t 5s ready
 }
 
-# post PATH BODY: to the first server; keys and values are in base64.
+# post PATH BODY: send a request to the first server. Keys and values are in base64.
 post()
 {
 	curl -sS -m 60 "${HOLDFAST_STORE%%,*}$1" -d "$2"
@@ -43,7 +42,7 @@ revision()
 	post /v3/kv/range '{"key":"YQ=="}' | jq -r .header.revision
 }
 
-# open_watch REVISION [MESSAGE]: of all keys, from there on, with another message on the stream.
+# open_watch REVISION [MESSAGE]: watch all keys from REVISION, and send MESSAGE on the same stream.
 open_watch()
 {
 	: >events
@@ -54,8 +53,8 @@ open_watch()
 	wait_until 60 grep -q -e created -e canceled events
 }
 
-# close_watch COUNT: when it was told so much; `seen` has a line for each event: what it was, the
-# revision and the key.
+# close_watch COUNT: wait for COUNT events and close the watch. Write the type, revision and key of
+# each event to the file `seen`.
 close_watch()
 {
 	wait_until 60 has_seen "$1"
@@ -74,7 +73,7 @@ tell_events()
 	jq -r '.result.events[]? | [.type // "PUT", .kv.mod_revision, .kv.key] | @tsv' events
 }
 
-# agree [TOKEN]: whether the stores of all members have the same hash and revision.
+# agree [TOKEN]: succeed if all members report the same hash and revision.
 agree()
 {
 	local url seen='' user="Authorization: ${1:-}"
@@ -108,7 +107,7 @@ agree()
 	done
 }
 
-@test "known bugs: 14370 a lone member loses a write in a crash" {
+@test "known bugs: 14370 a single-member cluster loses a write in a crash" {
 	local load
 
 	start_one
@@ -127,7 +126,7 @@ agree()
 	done
 }
 
-@test "known bugs: 14571 members differ after users were switched on and one was away" {
+@test "known bugs: 14571 members diverge if authentication is enabled while one is down" {
 	local user token root=''
 
 	launch_three
@@ -153,7 +152,7 @@ agree()
 	wait_until 120 agree "$root"
 }
 
-@test "known bugs: 17780 the revision goes back after a crash in a compaction" {
+@test "known bugs: 17780 the revision decreases after a crash during compaction" {
 	local before
 
 	start_one
@@ -161,7 +160,7 @@ agree()
 		paxosctl put -t 1m a 1
 		paxosctl del -t 1m a
 		before=$(revision)
-		# The last of all changes is a deletion, and nothing is left of it.
+		# The last change is a deletion, so the compaction leaves no trace of it.
 		paxosctl compact -t 1m "$before"
 		again
 		[ "$(revision)" = "$before" ]
@@ -177,7 +176,7 @@ agree()
 	at=$(revision)
 	paxosctl compact -t 1m "$at"
 	paxosctl put -t 1m b 1
-	# All from there on, or a word that it is gone.
+	# The watch must deliver every event from that revision, or be canceled.
 	open_watch "$at"
 	close_watch 2
 	grep -q canceled events || [ "$(cut -f 1 seen | paste -s -d ,)" = DELETE,PUT ]
@@ -186,7 +185,7 @@ agree()
 	[ "$(cat seen)" = "PUT	$((at + 1))	Yg==" ]
 }
 
-@test "known bugs: 18667 a transaction that reads a compacted revision is done by half" {
+@test "known bugs: 18667 a transaction that reads a compacted revision is partly applied" {
 	local old
 
 	start_one
@@ -205,7 +204,7 @@ agree()
 	assert_status 1
 }
 
-@test "known bugs: 17247 a change of a transaction is told twice" {
+@test "known bugs: 17247 an event of a transaction is delivered twice" {
 	local at
 
 	start_one
@@ -219,7 +218,7 @@ agree()
 	[ "$(cut -f 3 seen | paste -s -d ,)" = YQ==,Yg==,Yw== ]
 }
 
-@test "known bugs: 15220 a watch tells a progress that its events have not made" {
+@test "known bugs: 15220 a progress notification overtakes the events of a watch" {
 	local at
 
 	start_one
@@ -227,7 +226,7 @@ agree()
 	paxosctl bench put --clients 8 --count 3000 --no-progress
 	open_watch $((at + 1)) '{"progress_request":{}}'
 	close_watch 3000
-	# A line without events says: all up to here was told.
+	# A response without events promises that all events up to its revision were delivered.
 	jq -r '.result | if .events then .events[].kv.mod_revision else
 		"told \(if .created then 0 else .header.revision end)" end' events |
 		awk '$1 == "told" { if ($2 + 0 > told) told = $2 + 0; next } $1 <= told { exit 1 }'
@@ -246,7 +245,7 @@ agree()
 	done
 	kill -CONT "$watcher"
 	paxosctl put -t 1m a last
-	# It may be cut off, which a client sees; what it was told has no gap.
+	# The server may disconnect the client, but the delivered events must have no gap.
 	wait_until 120 has_caught_up "$watcher"
 	jq -r '.result.events[]?.kv.mod_revision' events >seen 2>errors || true
 	[ "$(head -n 1 seen)" = $((at + 1)) ]
@@ -258,7 +257,7 @@ has_caught_up()
 	grep -q bGFzdA== events || ! kill -0 "$1"
 }
 
-@test "known bugs: 20221 and 15271 a watch of what is to come is told of what was" {
+@test "known bugs: 20221 and 15271 a watch on a future revision receives earlier events" {
 	local at number
 
 	start_one
@@ -271,7 +270,7 @@ has_caught_up()
 	[ "$(cut -f 2 seen | paste -s -d ,)" = "$((at + 4)),$((at + 5))" ]
 }
 
-@test "known bugs: 20418 a leader that stood still answers with what was" {
+@test "known bugs: 20418 a paused leader serves a stale read" {
 	local protocol name pid host
 
 	for protocol in $(protocols_here); do
@@ -282,7 +281,7 @@ has_caught_up()
 		pid=pid_$name
 		host=$(($(printf %d "'$name") - 96))
 		kill -STOP "${!pid}"
-		# The one that stands still takes connections and says nothing.
+		# The stopped member accepts connections but never responds, so exclude it.
 		HOLDFAST_STORE=$(tr , '\n' <<<"$HOLDFAST_STORE" | grep -v "$net.$host:" |
 			paste -s -d ,)
 		wait_until 120 paxosctl put -t 5s color new
@@ -290,7 +289,7 @@ has_caught_up()
 			3>&- 4>&- &
 		kill -CONT "${!pid}"
 		wait "$!"
-		# An error is fine, the old value is not.
+		# An error is acceptable, but the old value is not.
 		! grep -q "$(printf old | base64)" said || fail "$protocol: $(cat said)"
 		wait_until 120 reads "http://$net.$host:2379" color new
 		stop_members

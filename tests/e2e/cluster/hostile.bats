@@ -1,7 +1,7 @@
 #!/usr/bin/env bats
-# Strangers without a password do what they can, while others work.
+# Unauthenticated clients attack a cluster while legitimate clients use it.
 #
-#	make hostile MINUTES=5     longer, and at random
+#	make hostile MINUTES=5     run longer, with attacks in random order
 # Takes long: starts first.
 # shellcheck disable=SC2154 # set by the files that are loaded
 
@@ -17,13 +17,13 @@ teardown()
 	stop_cluster
 }
 
-# Microseconds in which 99 of 100 writes are answered.
+# wait_of_others DURATION: print the 99th percentile of the write latency, in microseconds.
 wait_of_others()
 {
 	paxosctl bench put --clients 4 --duration "$1" --no-progress | sed -n 's/^p99_us\t//p'
 }
 
-# The kinds of attack one after the other, or at random.
+# next_attack N: print the Nth kind of attack, or a random one if HOSTILE_SECONDS is set.
 next_attack()
 {
 	local all
@@ -36,7 +36,7 @@ next_attack()
 	fi
 }
 
-# endures ATTACK QUIET: others wait at most five times as long as without it.
+# endures ATTACK BASELINE: succeed if the latency under ATTACK is at most five times BASELINE.
 endures()
 {
 	local waited
@@ -48,7 +48,7 @@ endures()
 	((waited <= 5 * $2))
 }
 
-# The most memory that a member has had, in MB.
+# Print the highest peak memory usage of any member, in MiB.
 memory_max()
 {
 	local name
@@ -58,7 +58,7 @@ memory_max()
 	done | sort -n | tail -n 1
 }
 
-@test "hostile: strangers stop nobody's work, and nothing acknowledged is lost" {
+@test "hostile: attackers cannot block other clients, and no acknowledged write is lost" {
 	local i=0 end quiet name kinds
 
 	[ "$HOLDFAST_MODE" = release ] || skip 'nothing here is new to a sanitizer'
@@ -75,7 +75,7 @@ memory_max()
 	end=$((SECONDS + ${HOSTILE_SECONDS:-0}))
 	for ((i = 0; i < kinds || SECONDS < end; i++)); do
 		name=$(next_attack "$i")
-		# A busy machine makes some wait longer, but not each time.
+		# A busy machine can raise the latency occasionally, so retry.
 		wait_until 60 endures "$name" "$quiet" || fail "$(cat waits)"
 	done
 	echo "# $i attacks; the largest member had $(memory_max) MB" >&3

@@ -1,5 +1,5 @@
 #!/usr/bin/env bats
-# Values of a megabyte: what is kept of them in memory has an end, whatever others do not read.
+# With 1 MB values, memory usage must stay bounded even if followers or watchers fall behind.
 # shellcheck disable=SC2154 # status, net and the pids are set elsewhere
 
 bats_require_minimum_version 1.5.0
@@ -12,7 +12,7 @@ teardown()
 	stop_members
 }
 
-# The most memory that a member has had, in MiB.
+# peak NAME: print the peak memory usage of the process, in MiB.
 peak()
 {
 	local pid=pid_$1
@@ -20,14 +20,14 @@ peak()
 	awk '/^VmHWM/ { print int($2 / 1024) }' "/proc/${!pid}/status"
 }
 
-# put_large COUNT: values of a megabyte under three keys, which are deleted in the end.
+# put_large COUNT: write COUNT values of 1 MB to three keys, which are deleted afterward.
 put_large()
 {
 	paxosctl bench put -t 1m --clients 1 --count "$1" --key-count 3 --value-size 1000000 \
 		--no-progress
 }
 
-# Small ones until all_were_put, by clients that go to another member when one refuses.
+# Write small values until all_were_put is called. The clients fail over if a member refuses them.
 put_small()
 {
 	paxosctl bench put -t 1m --clients 6 --rate 100 --duration 1h --value-size 100 \
@@ -49,14 +49,14 @@ epoch()
 	curl -sS "http://$net.1:2379/metrics" | sed -n 's/^paxosd_epoch //p'
 }
 
-@test "large: the log in memory has an end, and who catches up stands in no way" {
+@test "large: the in-memory log is bounded, and a member that catches up blocks no writes" {
 	local protocol before putter
 
 	for protocol in $(protocols_here); do
-		# Nothing but the log grows, and nobody is replaced because the machine is busy.
+		# Only the log grows, and a busy machine causes no election.
 		launch_three --protocol "$protocol" --keep-revisions 4 --election 5s
 		wait_until 120 paxosctl put -t 5s first yes
-		stop_member c # which may lead
+		stop_member c # it may be the leader
 		paxosctl put -t 1m second yes
 		before=$(epoch)
 		put_large 100
@@ -73,7 +73,7 @@ epoch()
 	done
 }
 
-# open_watchers COUNT REVISION: clients that take nothing more once they know that they watch.
+# open_watchers COUNT REVISION: start clients that stop reading once their watch is created.
 open_watchers()
 {
 	local number
@@ -100,7 +100,7 @@ all_are_seen()
 	[ "$(wc -l <all)" = 24 ]
 }
 
-@test "large: watchers that stop reading are cut off, and go on by revision" {
+@test "large: watchers that stop reading are disconnected and can resume by revision" {
 	local -a watchers
 	local at last number
 
@@ -114,7 +114,7 @@ all_are_seen()
 	for number in $(seq 24); do
 		paxosctl put -t 1m "k$number" <large
 	done
-	# Who reads is told at once, and keeps nothing of what it has said.
+	# A client that reads gets every event promptly and does not retain what it has printed.
 	paxosctl watch --from-rev $((at + 1)) -p '' >all 3>&- 4>&- &
 	pid_reader=$!
 	echo "$!" >>pids
@@ -124,7 +124,7 @@ all_are_seen()
 	kill "$pid_reader"
 	cut -f 1 all >seen
 	cmp seen <(seq $((at + 1)) $((at + 24)))
-	# The store has 24 MB, and for each of them there were 32 to say.
+	# The store holds 24 MB, and each watcher had 32 MB of events to receive.
 	echo "$(peak one) MiB"
 	(($(peak one) < 150))
 	wait_until 120 watches 0

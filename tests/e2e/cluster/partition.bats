@@ -1,5 +1,5 @@
 #!/usr/bin/env bats
-# What becomes of a cluster whose network is cut: both ways, one way, again and again.
+# A cluster under network faults: full, one-way and repeated partitions, and slow links.
 # Takes long: starts first.
 # shellcheck disable=SC2154 # status, output and stderr are set by run
 
@@ -15,7 +15,8 @@ setup()
 	[ "$HOLDFAST_MODE" = release ] || skip 'nothing here is new to a sanitizer'
 }
 
-# for_each_protocol FUNCTION [PROTOCOL]: all at once, for most of the time is spent waiting.
+# for_each_protocol FUNCTION [PROTOCOL]: run FUNCTION on one cluster per protocol. The clusters run
+# in parallel, because the tests mostly wait.
 for_each_protocol()
 {
 	local protocol pid failed='' pids=()
@@ -35,7 +36,7 @@ on_cluster()
 	trap stop_cluster EXIT
 	mkdir "$1"
 	cd "$1"
-	# The last lines tell what failed, without what bats does at each command.
+	# Trace the commands without the traps of bats, so that the last lines show what failed.
 	set +T
 	trap - DEBUG ERR
 	set -ex
@@ -45,13 +46,13 @@ on_cluster()
 	assert_sound
 }
 
-# takes URL VALUE: the servers do a write.
+# takes URL VALUE: succeed if the servers accept a write.
 takes()
 {
 	paxosctl put -t 2s -s "$1" key "$2"
 }
 
-# has URL VALUE: as all have it.
+# has URL VALUE: succeed if a linearizable read returns VALUE.
 has()
 {
 	[ "$(paxosctl get -t 2s -s "$1" key)" = "$2" ]
@@ -62,7 +63,7 @@ leads()
 	[ -n "$(cluster_leader)" ]
 }
 
-# It says why it does nothing, and not only that time is over.
+# Succeed if the member reports that there is no leader, rather than only a timeout.
 says_no_leader()
 {
 	paxosctl put -t 2s -s "$1" key never 2>&1 | grep -q 'no leader'
@@ -81,15 +82,15 @@ leader_cut_off()
 	network cut "$old" '*'
 	wait_until 60 takes "$others" after
 
-	# Who was left alone gives the old value only to those who do not mind, and takes no other.
+	# The isolated member returns the old value only with --stale, and accepts no writes.
 	run_tool paxosctl get -t 500ms -s "$url" key
 	assert_status 69
 	[ "$(paxosctl get --stale -s "$url" key)" = before ]
 	wait_until 60 says_no_leader "$url"
-	# 120 where the time was over in the middle of an answer.
+	# The status is 120 if the timeout expired in the middle of a response.
 	run_tool paxosctl put -t 500ms -s "$url" key never
 	[ "$status" = 120 ] || assert_status 69
-	# Its clients find the others by themselves.
+	# Clients fail over to the other members.
 	[ "$(paxosctl get -t 1m -s "$url,$others" key)" = after ]
 
 	network heal '*' '*'
@@ -99,7 +100,7 @@ leader_cut_off()
 	assert_linearizable
 }
 
-@test "partition: a leader that is cut off is replaced, says nothing old, and follows later" {
+@test "partition: an isolated leader is replaced, serves no stale data and later rejoins" {
 	for_each_protocol leader_cut_off
 }
 
@@ -108,7 +109,7 @@ lists()
 	paxosctl member -t 5s -s "$1" | grep -q "$2"
 }
 
-# Who was left alone has missed who came, and does not say that there is nobody.
+# An isolated member has missed the new member, so it must not present its list as current.
 newcomer_is_known()
 {
 	local new=http://${network_members[10]} alone
@@ -126,11 +127,11 @@ newcomer_is_known()
 	wait_until 60 lists "$alone" "$new"
 }
 
-@test "partition: a member that was cut off does not say who takes part" {
+@test "partition: an isolated member warns that its member list may be stale" {
 	for_each_protocol newcomer_is_known raft
 }
 
-# Heartbeats that arrive while no answer comes back must not keep a cluster waiting.
+# A leader that can send heartbeats but receives no responses must not stall the cluster.
 leader_half_cut_off()
 {
 	local old
@@ -150,11 +151,11 @@ leader_half_cut_off()
 	wait_until 60 has "$(url_of "$old")" third
 }
 
-@test "partition: a leader that is not heard, or does not hear, is replaced" {
+@test "partition: a leader that cannot send or cannot receive is replaced" {
 	for_each_protocol leader_half_cut_off
 }
 
-# URL and epoch of who says that it leads.
+# Print the URL and epoch of each member that claims to be the leader.
 leadership()
 {
 	paxosctl status | awk -F '\t' '$2 == "leader" { print $1, $6 }'
@@ -165,7 +166,7 @@ is_settled()
 	[ "$(leadership | wc -l)" = 1 ]
 }
 
-# It comes back full of hope each time, and stays a follower.
+# Partition a follower in three ways. Each time it must rejoin without causing an election.
 stays_in_office()
 {
 	local before other way
@@ -189,15 +190,15 @@ stays_in_office()
 member_flaps()
 {
 	wait_until 60 takes "$HOLDFAST_STORE" first
-	# A busy machine may depose a leader without any help, but not each time.
+	# A busy machine can cause an occasional election, so retry.
 	wait_until 90 stays_in_office
 }
 
-@test "partition: a member that comes and goes does not depose a leader that works" {
+@test "partition: a flapping member does not depose a healthy leader" {
 	for_each_protocol member_flaps
 }
 
-# Both by who leads and by who hands it on.
+# Write a large value through the leader, then through a follower that forwards it.
 large_put_keeps_leader()
 {
 	local before
@@ -209,7 +210,7 @@ large_put_keeps_leader()
 	[ "$(leadership)" = "$before" ]
 }
 
-# A megabyte needs almost a second, which is longer than members wait for a leader that is silent.
+# Sending a megabyte takes almost a second, which is longer than the election timeout.
 large_puts()
 {
 	wait_until 60 takes "$HOLDFAST_STORE" first
@@ -218,7 +219,7 @@ large_puts()
 	wait_until 90 large_put_keeps_leader
 }
 
-@test "partition: a large value over slow links is written, and deposes nobody" {
+@test "partition: a large value is written over slow links without causing an election" {
 	for_each_protocol large_puts
 }
 
@@ -235,7 +236,7 @@ stays_far_away()
 	[ "$(leadership)" = "$before" ]
 }
 
-# The other side of the earth over a bad line, with the times that members have by themselves.
+# Simulate lossy intercontinental links, with the default timeouts.
 far_members()
 {
 	wait_until 60 takes "$HOLDFAST_STORE" first
@@ -243,6 +244,6 @@ far_members()
 	wait_until 120 stays_far_away
 }
 
-@test "partition: members far from each other keep their leader, though much is lost" {
+@test "partition: distant members keep their leader despite heavy packet loss" {
 	for_each_protocol far_members
 }

@@ -1,7 +1,7 @@
 #!/usr/bin/env bats
-# Members join and leave a cluster whose others die, freeze and are cut off, under load.
+# Adds and removes members under load while the other members are killed, paused and partitioned.
 #
-#	make soak MINUTES=10     longer
+#	make soak MINUTES=10     run longer
 # Takes long: starts first.
 # shellcheck disable=SC2154 # status, output and stderr are set by run
 
@@ -26,7 +26,7 @@ soak()
 	guests >guests.log 2>&1 3>&- 4>&- &
 	all=$!
 	survive 1000 1 "$2"
-	# Without faults one comes through on the busiest machine.
+	# Without faults, one join and leave completes even on a very busy machine.
 	wait_until 240 test -s guests || fail "$(tail -n 20 guests.log)"
 	kill "$all" || fail "$(tail -n 20 guests.log)"
 	wait "$all" || true # it was killed
@@ -37,7 +37,7 @@ soak()
 		"$(grep -c . guests) guests" >&3
 }
 
-@test "soak: members come and go while others die, and all is one store to its clients" {
+@test "soak: the cluster stays linearizable through membership changes and faults" {
 	local protocol all
 
 	[ "$HOLDFAST_MODE" = release ] || skip 'nothing here is new to a sanitizer'

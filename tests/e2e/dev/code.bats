@@ -1,6 +1,6 @@
 #!/usr/bin/env bats
-# The rules about sources, each proven by a copy of the tree that breaks it: dev/check-layers,
-# dev/check-pure, dev/check-headers, base/banned.h, dev/tidy, dev/lint.
+# Tests the source checks: dev/check-layers, dev/check-pure, dev/check-headers, base/banned.h,
+# dev/tidy and dev/lint. Each test violates a rule in a copy of the tree.
 
 load ../../lib/dev
 
@@ -19,7 +19,7 @@ layers_tree()
 	copy_tree lib bin dev
 }
 
-@test "layers: the tree as it is passes" {
+@test "layers: the unmodified tree passes" {
 	layers_tree
 	accepts dev/check-layers
 }
@@ -30,7 +30,7 @@ layers_tree()
 	refuses 'lib/base/num.h:1: base may not include "codec/hex.h"' dev/check-layers
 }
 
-@test "layers: core may not include net, and net not client" {
+@test "layers: core may not include net, and net may not include client" {
 	layers_tree
 	mkdir -p lib/net lib/client
 	touch lib/net/udp.h lib/client/store.h
@@ -58,25 +58,25 @@ layers_tree()
 	refuses 'bin/lincheck/load.h:2: "ckcheck/crew.h": ckcheck is no layer' dev/check-layers
 }
 
-@test "layers: a name without a slash is a file of the same folder" {
+@test "layers: an include without a slash must be in the same directory" {
 	layers_tree
 	prepend lib/codec/hex.h '#include "num.h"'
 	refuses 'lib/codec/hex.h:1: "num.h" is not in lib/codec/' dev/check-layers
 }
 
-@test "layers: a third-party header stays in its files" {
+@test "layers: a third-party header may be included only by its designated files" {
 	layers_tree
 	prepend lib/codec/hex.h '#include <openssl/evp.h>'
 	refuses 'lib/codec/hex.h:1: <openssl/evp.h> belongs to the files' dev/check-layers
 }
 
-@test "layers: a library that nobody listed is refused" {
+@test "layers: an unlisted library is refused" {
 	layers_tree
 	prepend bin/lincheck/load.h '#include <zmq.h>'
 	refuses 'bin/lincheck/load.h:1: <zmq.h> is neither' dev/check-layers
 }
 
-@test "layers: base/banned.h is the last include, the own header the first" {
+@test "layers: a file includes its own header first and base/banned.h last" {
 	layers_tree
 	append lib/base/num.c '#include <errno.h>'
 	prepend lib/collections/map.c '#include <errno.h>'
@@ -118,7 +118,7 @@ layers_tree()
 
 # --- dev/check-pure
 
-# A build folder as the Makefile makes it, to recompile single files in.
+# Copy the sources and their objects, so that single files can be recompiled.
 pure_tree()
 {
 	copy_tree lib dev
@@ -126,18 +126,18 @@ pure_tree()
 	cp -r "$HOLDFAST_BUILD/lib" build/release/lib
 }
 
-# compile FILE.c: into the build folder.
+# compile FILE.c: compile the file into the build directory.
 compile()
 {
 	gcc "${cc_flags[@]}" -c -o "build/release/${1%.c}.o" "$1"
 }
 
-@test "pure: the objects as they are pass" {
+@test "pure: the unmodified objects pass" {
 	pure_tree
 	accepts dev/check-pure build/release
 }
 
-@test "pure: lib/core may not ask for the time" {
+@test "pure: lib/core may not read the clock" {
 	pure_tree
 	append lib/core/ring/points.c 'uint64_t points_now(void);' \
 		'uint64_t points_now(void) { return (uint64_t)time(NULL); }'
@@ -145,7 +145,7 @@ compile()
 	refuses 'lib/core/ring/points.c: calls time' dev/check-pure build/release
 }
 
-@test "pure: lib/core may not log, read files or ask the environment" {
+@test "pure: lib/core may not log, read files or read the environment" {
 	pure_tree
 	mkdir -p lib/core/detect build/release/lib/core/detect
 	printf '%s\n' '#include <stdlib.h>' '#include "os/file.h"' '#include "os/log.h"' \
@@ -165,11 +165,11 @@ compile()
 	mv lib/core/kv/bag.c lib/core/consensus/bag.c
 	compile lib/core/consensus/bag.c
 	refuses 'lib/core/consensus/bag.c: calls mem_zalloc' dev/check-pure build/release
-	rm lib/core/consensus/bag.c # what is left of it in the build folder does not count
+	rm lib/core/consensus/bag.c # its stale object file must be ignored
 	accepts dev/check-pure build/release
 }
 
-@test "pure: lib/ has no variable that can change, static in a function or of the file" {
+@test "pure: lib/ may not have mutable static variables at file or function scope" {
 	pure_tree
 	append lib/base/num.c 'int num_next(void);' \
 		'static int counter;' \
@@ -179,7 +179,7 @@ compile()
 	refuses 'lib/base/num.c: the variable calls can change (.data)' dev/check-pure build/release
 }
 
-@test "pure: tables of constant pointers are no variables" {
+@test "pure: a table of constant pointers does not count as mutable" {
 	pure_tree
 	append lib/base/num.c 'extern const char *const num_names[2];' \
 		'const char *const num_names[2] = { "a", "b" };'
@@ -187,14 +187,14 @@ compile()
 	accepts dev/check-pure build/release
 }
 
-@test "pure: a build folder without objects fails" {
+@test "pure: a build directory without objects fails" {
 	pure_tree
 	refuses 'there is no object' dev/check-pure build/none
 }
 
 # --- dev/check-headers
 
-@test "headers: a header that leaves out an include is named" {
+@test "headers: a header with a missing include is reported" {
 	copy_tree lib dev
 	printf '%s\n' '/* x */' '#ifndef BASE_LEAN_H' '#define BASE_LEAN_H' 'uint64_t lean(void);' \
 		'#endif' >lib/base/lean.h
@@ -203,7 +203,7 @@ compile()
 		dev/check-headers gcc "${cc_flags[@]}" -- lib/base/num.h lib/base/lean.h
 }
 
-@test "headers: a guard that is missing or misnamed is named" {
+@test "headers: a missing or misnamed include guard is reported" {
 	copy_tree lib bin dev
 	printf '%s\n' '/* x */' '#include <stddef.h>' >lib/base/bare.h
 	sed -i 's/LINCHECK_LOAD_H/LOAD_H/' bin/lincheck/load.h
@@ -227,7 +227,7 @@ compile()
 	[[ $output == *'bin/hashring/filter/map.c'*'poisoned "malloc"'* ]]
 }
 
-# --- dev/tidy. Its own words are put together, so that it does not find them here.
+# --- dev/tidy. Banned words are assembled from pieces, so that tidy does not flag this file.
 
 tidy_tree()
 {
@@ -244,7 +244,7 @@ lines()
 	done
 }
 
-@test "tidy: 100 columns pass, 101 do not, a tab counts up to 8, a letter of two bytes 1" {
+@test "tidy: lines are limited to 100 columns, counting tab stops and UTF-8 characters" {
 	tidy_tree
 	{
 		echo '/* x */'
@@ -257,7 +257,7 @@ lines()
 	refuses 'lib/base/a.c:5: 101 columns' dev/tidy lib/base/a.c
 }
 
-@test "tidy: a function of 71 lines" {
+@test "tidy: a function is limited to 70 lines" {
 	tidy_tree
 	{ echo '/* x */'; echo 'int f(void)'; echo '{'; lines 68 ';'; echo '}'; } >lib/base/a.c
 	accepts dev/tidy lib/base/a.c
@@ -267,7 +267,7 @@ lines()
 	refuses 'tests/e2e/a.bash:3: a function of 71 lines' dev/tidy tests/e2e/a.bash
 }
 
-@test "tidy: a function called take or tell" {
+@test "tidy: a function may not be named take or tell" {
 	tidy_tree
 	printf '/* x */\nint a_mistake(void);\nvoid take_over(void);\n' >lib/base/a.c
 	accepts dev/tidy lib/base/a.c
@@ -275,7 +275,7 @@ lines()
 	refuses 'lib/base/a.c:4: take and tell' dev/tidy lib/base/a.c
 }
 
-@test "tidy: a file of 1001 lines, a main of 151" {
+@test "tidy: a file is limited to 1000 lines, and a tool's main.c to 150" {
 	tidy_tree
 	{ echo '/* x */'; lines 999 ';'; } >lib/base/a.c
 	accepts dev/tidy lib/base/a.c
@@ -285,7 +285,7 @@ lines()
 	refuses 'bin/demo/main.c:151: 151 lines, 150 allowed' dev/tidy bin/demo/main.c
 }
 
-@test "tidy: a note of work to do has the number of its issue" {
+@test "tidy: a to-do note needs an issue number" {
 	tidy_tree
 	printf '/* x */\n/* %s #12: later */\n/* mktemp XX%s */\n' 'TO''DO' 'XX' >lib/base/a.c
 	accepts dev/tidy lib/base/a.c
@@ -301,7 +301,7 @@ lines()
 	refuses 'tests/e2e/a.bats:1: no comment at the head' dev/tidy
 }
 
-@test "tidy: trailing whitespace, no newline at the end of a file, // comments" {
+@test "tidy: trailing whitespace, a missing final newline and // comments are refused" {
 	tidy_tree
 	printf '/* http://x */\nchar *u = "http://x"; \nint a; // no\nint b;' >lib/base/a.c
 	refuses 'lib/base/a.c:2: trailing whitespace' dev/tidy lib/base/a.c
@@ -310,7 +310,7 @@ lines()
 	[[ $output != *a.c:1:* && $output != *'a.c:2: a //'* ]]
 }
 
-@test "tidy: a test waits with wait_until alone" {
+@test "tidy: a test may wait only with wait_until" {
 	tidy_tree
 	printf '# x\nwait_until()\n{\n\tsle%s 1\n}\n' ep >tests/e2e/a.bash
 	accepts dev/tidy tests/e2e/a.bash
@@ -318,7 +318,7 @@ lines()
 	refuses 'tests/e2e/a.bash:4: a sle''ep in a test' dev/tidy tests/e2e/a.bash
 }
 
-@test "tidy: calls that base/banned.h does not see in tests and shell" {
+@test "tidy: banned calls are refused in tests and scripts, which base/banned.h does not cover" {
 	tidy_tree
 	printf '/* x */\nint f(void) { return sys%s("x"); }\n' tem >tests/unit/a.c
 	printf '# x\npk%s hashring\n' ill >tests/e2e/a.bash
@@ -328,11 +328,11 @@ lines()
 
 # --- dev/lint
 
-@test "lint: names the file and line of what each tool finds" {
+@test "lint: reports the file and line of each finding" {
 	copy_tree dev .clang-format
 	mkdir -p lib/base bin tests man
 	printf '/* x */\nint f(void) { int a[2]; a[2] = 1; return a[2]; }\n' >lib/base/a.c
-	# shellcheck disable=SC2016 # as it stands in the script
+	# shellcheck disable=SC2016 # the quoted text is a script
 	printf '#!/bin/sh\n# x\necho $1\n' >dev/bad
 	refuses 'clang-format' dev/lint
 	grep -F 'lib/base/a.c:2' <<<"$output"
@@ -341,7 +341,7 @@ lines()
 	grep -F 'dev/bad line 3' <<<"$output"
 }
 
-@test "lint: a tool that is not installed is skipped and says so" {
+@test "lint: a tool that is not installed is reported as skipped" {
 	copy_tree dev/lint dev/tidy
 	mkdir -p lib/base bin tests path
 	printf '/* x */\n' >lib/base/a.c

@@ -1,10 +1,10 @@
 #!/usr/bin/env bats
-# What keeps documents true, each rule proven by breaking it: dev/check-docs, dev/gen-completions,
-# dev/man-examples. The tool they look at is a small one of their own.
+# Tests the documentation tools: dev/check-docs, dev/gen-completions and dev/man-examples. Each test
+# violates a rule in the files of a small demo tool.
 
 load ../../lib/dev
 
-# A tree with one tool, demo, whose option table is the file `table`.
+# Create a tree with one tool, demo, whose option table is the file `table`.
 setup()
 {
 	setup_folder
@@ -124,17 +124,17 @@ holdfast_page()
 	echo .El
 }
 
-@test "docs: a tool with all its companions passes" {
+@test "docs: a tool with a page, a test, an example and completions passes" {
 	accepts dev/check-docs
 	run ! grep -q SKIP <<<"$output"
 }
 
-@test "docs: an option that the page lacks" {
+@test "docs: an option missing from the man page fails" {
 	sed -i '/Fl -output/,+1d' man/demo.1
 	refuses 'man/demo.1: --output of go is missing' dev/check-docs
 }
 
-@test "docs: an option of the page that the table lacks, or has for another verb" {
+@test "docs: a documented option that the verb does not have fails" {
 	sed -i 's/Fl -output/Fl -outptu/' man/demo.1
 	refuses 'man/demo.1:20: --outptu of go is no option of demo' dev/check-docs
 	demo_page | sed 's/^.It Fl g , Fl -tag/.It Fl k , Fl -key Ar FIELD/' >man/demo.1
@@ -142,14 +142,14 @@ holdfast_page()
 	grep -F -e '--tag of stay is missing' <<<"$output"
 }
 
-@test "docs: a wrong argument name, a missing one, a wrong letter" {
+@test "docs: a wrong or missing argument name, or a wrong letter, fails" {
 	sed -i 's/-key Ar FIELD/-key Ar N/; s/-output Ar FILE/-output/; s/Fl l ,/Fl L ,/' man/demo.1
 	refuses '--key of go takes FIELD, the page says N' dev/check-docs
 	refuses '--output of go takes FILE, the page says -' dev/check-docs
 	refuses '--layout of go has the letter l, the page says L' dev/check-docs
 }
 
-@test "docs: a letter that means something else in another verb or tool" {
+@test "docs: a letter with a different meaning in another verb or tool fails" {
 	sed -i 's/layout\tl/layout\tg/' table
 	refuses 'demo stay: -g is --tag, elsewhere --layout' dev/check-docs
 }
@@ -182,18 +182,18 @@ check_options()
 	refuses '--wait takes -, dev/options.txt says TIME' check_options 'once wait - -'
 }
 
-@test "docs: hidden options stay hidden" {
+@test "docs: a hidden option may not be documented" {
 	sed -i 's/^.It Fl -tag$/.It Fl -fail-after Ar N\nHook.\n&/' man/demo.1
 	refuses '--fail-after of go is hidden' dev/check-docs
 }
 
-@test "docs: a verb without its section, a section without its verb" {
+@test "docs: a verb without a section, or a section without a verb, fails" {
 	sed -i 's/^.Ss stay/.Ss stand/' man/demo.1
 	refuses '.Sh OPTIONS has no .Ss stay' dev/check-docs
 	refuses '.Ss stand: demo has no such verb' dev/check-docs
 }
 
-@test "docs: an exit status that is not in exit.h, or out of order" {
+@test "docs: an exit status that is not in exit.h, or is out of order, fails" {
 	sed -i 's/^.It 64/.It 63/' man/demo.1
 	refuses 'man/demo.1:41: exit status 63 is not in lib/base/exit.h' dev/check-docs
 	demo_page | sed 's/^.It 0/.It 65/' >man/demo.1
@@ -205,7 +205,7 @@ check_options()
 	refuses 'man/holdfast.7: exit status 75 of lib/base/exit.h is missing' dev/check-docs
 }
 
-@test "docs: a page, a section, a test, an example or a mention that is missing" {
+@test "docs: a missing page, section, test, example or README entry fails" {
 	sed -i 's/^.Sh EXAMPLES/.Sh HISTORY/' man/demo.1
 	rm tests/e2e/demo/demo.bats examples/demo.sh
 	echo nothing >README.md
@@ -216,17 +216,17 @@ check_options()
 	refuses 'demo has no page man/demo.1' dev/check-docs
 }
 
-@test "docs: a package that the build needs, and INSTALL does not name" {
+@test "docs: a build dependency missing from INSTALL fails" {
 	echo gcc >INSTALL
 	refuses 'INSTALL does not name libisal-dev' dev/check-docs
 }
 
-@test "docs: mdoc that mandoc warns about" {
+@test "docs: a mandoc warning fails" {
 	sed -i 's/^.Nd show things/.Nd show things./; s/^.Xr holdfast 7/.Fo/' man/demo.1
 	refuses 'man/demo.1' dev/check-docs
 }
 
-@test "docs: an edited completion, and a missing one" {
+@test "docs: an edited or missing completion file fails" {
 	sed -i 's/--layout/--lay-out/' completions/bash/demo
 	rm completions/zsh/_demo
 	refuses 'completions/bash/demo is not what the option table says' dev/check-docs
@@ -235,7 +235,7 @@ check_options()
 
 # --- completions
 
-# complete_bash WORD...: what bash offers for the last word.
+# complete_bash WORD...: print the completions that bash offers for the last word.
 complete_bash()
 {
 	(
@@ -248,7 +248,7 @@ complete_bash()
 	)
 }
 
-@test "completions: the generated files say so, hide test hooks, and are clean" {
+@test "completions: the files are marked as generated, omit test hooks and pass syntax checks" {
 	for file in completions/bash/demo completions/zsh/_demo completions/fish/demo.fish; do
 		head -n 2 "$file" | grep -qF 'dev/gen-completions --write'
 		run ! grep -F fail-after "$file"
@@ -312,13 +312,13 @@ complete_bash()
 	[ "$output" = completed ]
 }
 
-@test "docs: an option that the synopsis lacks fails" {
+@test "docs: an option missing from the synopsis fails" {
 	sed -i '/^\.Cm go/s/ Fl -tag//' man/demo.1
 	refuses 'the synopsis lacks go --tag' dev/check-docs
 }
 
-# shellcheck disable=SC2016 # the name of a lock that would do something if it were expanded
-@test "completions: names come from the tool, and behind them commands and what is theirs" {
+# shellcheck disable=SC2016 # the lock name would run a command if it were expanded
+@test "completions: names come from the tool, followed by a command and its arguments" {
 	sed -i 's/^verb\tstay\t-\t-/verb\tstay\tNAME -- COMMAND [ARG...]\tname/
 		1a default\tstay' table
 	dev/gen-completions --write
@@ -336,7 +336,7 @@ complete_bash()
 		'deploy \$\(touch\ ran\) go stay --help --version' ]
 	[ "$(complete_bash demo stay de)" = deploy ]
 	[ "$(complete_bash demo stay -g deploy -- ./dem)" = ./demo ]
-	[ "$(complete_bash demo a : b ./dem)" = ./demo ] # one word to the tool, three to bash
+	[ "$(complete_bash demo a : b ./dem)" = ./demo ] # bash splits the name a:b into three words
 	[ "$(complete_bash demo stay deploy cat fil)" = file2 ]
 	[ "$(complete_bash demo stay deploy cat -)" = '' ]
 	offers() {
@@ -350,7 +350,7 @@ complete_bash()
 	[ ! -e ran ]
 }
 
-@test "completions: of a default verb they begin at the first word, in all shells" {
+@test "completions: the options of a default verb complete from the first word" {
 	sed -i '1a default\tgo' table
 	dev/gen-completions --write
 	accepts dev/check-docs
@@ -397,19 +397,19 @@ complete_bash()
 
 # --- examples
 
-@test "examples: each command is compared with what the page says" {
+@test "examples: the output of each command is compared with the man page" {
 	accepts dev/man-examples man/demo.1
 	[ "$(grep -c '^ok' <<<"$output")" = 3 ]
 }
 
-@test "examples: other output fails with a diff" {
+@test "examples: different output fails with a diff" {
 	sed -i 's/^two$/three/' man/demo.1
 	refuses "man/demo.1:47: printf '%s\\n' one two" dev/man-examples man/demo.1
 	assert_output_has '#   -three'
 	assert_output_has '#   +two'
 }
 
-@test "examples: another exit status fails" {
+@test "examples: a different exit status fails" {
 	sed -i 's/^(exit 1)$/(exit 2)/' man/demo.1
 	refuses 'false' dev/man-examples man/demo.1
 	assert_output_has 'exit status 1, the page says 2'

@@ -1,8 +1,8 @@
 #!/usr/bin/env bats
-# The programs that run the tests and install what they need: dev/stages, dev/run-programs,
-# dev/unit-main, dev/run-fuzz, dev/packages, .ci/run, dev/help; and make install. A test that fails,
-# dies or never runs must be seen.
-# shellcheck disable=SC2016 # fixtures hold shell as text
+# Tests the scripts that run tests and install dependencies (dev/stages, dev/run-programs,
+# dev/unit-main, dev/run-fuzz, dev/packages, .ci/run and dev/help), and make install. A test that
+# fails, crashes or never runs must be reported.
+# shellcheck disable=SC2016 # the fixtures contain shell code
 
 load ../../lib/dev
 
@@ -16,13 +16,13 @@ setup()
 
 # --- dev/stages
 
-# stages_make RULE...: a Makefile whose `all` succeeds; each argument is a line.
+# stages_make LINE...: write a Makefile with these lines and a target `all` that succeeds.
 stages_make()
 {
 	printf '%s\n' 'all:' '	@echo compiled' "$@" >Makefile
 }
 
-@test "stages: passed and failed tests are counted at any indentation, skipped ones apart" {
+@test "stages: passed, failed and skipped tests are counted at any indentation" {
 	printf '%s\n' 'ok 1 - a' '  ok 2 - b' 'not ok 3 - c' '# why' 'ok 4 # skip d' >tap
 	stages_make 'check-unit:' '	@cat tap; exit 1' 'lint:' '	@echo ok - clean'
 	run "$dev/stages" check-unit lint
@@ -37,7 +37,7 @@ stages_make()
 	grep -q 'not ok 3' build/log/check-unit.log
 }
 
-@test "stages: all passed ends with 0" {
+@test "stages: exits 0 if all tests pass" {
 	stages_make 'check-pure:' '	@echo ok - a'
 	run "$dev/stages" check-pure
 	assert_status 0
@@ -60,7 +60,7 @@ stages_make()
 	[ "${lines[-1]}" = '2 passed, 3 failed' ]
 }
 
-@test "stages: a stage that dies without a word counts as failed, and the next one runs" {
+@test "stages: a stage that fails silently counts as failed, and the next one runs" {
 	stages_make 'check-e2e:' '	@echo ok 1; exit 3' 'lint:' '	@echo ok 1'
 	run "$dev/stages" check-e2e lint
 	assert_status 1
@@ -68,7 +68,7 @@ stages_make()
 	[ "${lines[-1]}" = '3 passed, 1 failed' ]
 }
 
-@test "stages: a stage that hangs is ended, and what still runs is named" {
+@test "stages: a stage that hangs is terminated, and its remaining processes are listed" {
 	stages_make 'check-e2e:' '	@echo ok 1; tail -f /dev/null & echo $$! >pid; wait' \
 		'lint:' '	@echo ok 1'
 	STAGE_SECONDS=1 run "$dev/stages" check-e2e lint
@@ -79,14 +79,14 @@ stages_make()
 	[ "${lines[-1]}" = '3 passed, 1 failed' ]
 }
 
-@test "stages: a compile error is the failure of the stage build" {
+@test "stages: a compile error fails the build stage" {
 	printf '%s\n' 'all:' '	@echo "a.c:1: error: x" >&2; exit 1' >Makefile
 	run "$dev/stages" all
 	[[ ${lines[0]} == 'build: 0 passed, 1 failed, '* ]]
 	assert_output_has 'a.c:1: error: x'
 }
 
-@test "stages: make gets the mode and the variables of the user, but not his job server" {
+@test "stages: make inherits the mode and the user's variables, but not the jobserver" {
 	stages_make 'show:' '	@echo "ok - $(MODE) $(CC) $(MAKELEVEL)"' \
 		'check:' '	@"$(DEV)/stages" MODE=asan:show'
 	run make -j2 DEV="$dev" CC='my cc' check
@@ -98,7 +98,7 @@ stages_make()
 
 # --- dev/unit-main and dev/run-programs
 
-# unit_test NAME: compiles tests/unit/NAME.c from stdin.
+# unit_test NAME: write standard input to tests/unit/NAME.c and compile it.
 unit_test()
 {
 	mkdir -p tests/unit bin
@@ -107,7 +107,7 @@ unit_test()
 	gcc -D_GNU_SOURCE -I. -o "bin/$1" "$1.main.c" -lcmocka
 }
 
-@test "unit: every test of a file runs, between its setup and its teardown, failures are counted" {
+@test "unit: all tests of a file run between its setup and teardown, and failures are counted" {
 	unit_test test_two <<-'END'
 		static int setup_all(void **state)
 		{
@@ -138,7 +138,7 @@ unit_test()
 	[ "$(grep -c '^not ok' <<<"$output")" = 1 ]
 }
 
-@test "unit: a program that aborts is a failure with its last lines" {
+@test "unit: a program that aborts fails, and its last output is shown" {
 	unit_test test_dies <<-'END'
 		#include <stdlib.h>
 		static void test_dies__never(void **state)
@@ -154,7 +154,7 @@ unit_test()
 	assert_output_has 'last words'
 }
 
-@test "unit: a sanitizer's exit behind passing tests, and a missing program, are failures" {
+@test "unit: a sanitizer error after passing tests, or a missing program, is a failure" {
 	printf '#!/bin/sh\nprintf "1..1\\nok 1 - a\\n"; echo LeakSanitizer; exit 23\n' >leaks
 	chmod +x leaks
 	run "$dev/run-programs" ./leaks ./missing
@@ -163,7 +163,7 @@ unit_test()
 	assert_output_has 'not ok - missing ended with status 127'
 }
 
-@test "unit: results that the plan promised and that did not come are a failure" {
+@test "unit: fewer results than the TAP plan announced are a failure" {
 	printf '#!/bin/sh\nprintf "1..2\\nok 1 - a\\n"\n' >short
 	chmod +x short
 	run "$dev/run-programs" ./short
@@ -172,7 +172,7 @@ unit_test()
 	assert_output_has '1 of 2 results'
 }
 
-@test "unit: a program that hangs is ended" {
+@test "unit: a program that hangs is terminated" {
 	printf '#!/bin/sh\nread -r x <fifo\n' >hangs
 	chmod +x hangs
 	mkfifo fifo
@@ -191,7 +191,7 @@ unit_test()
 	assert_output_has 'a test must be static: test_b'
 }
 
-@test "unit and e2e: no program to run is a failure" {
+@test "unit and e2e: having nothing to run is a failure" {
 	run "$dev/run-programs"
 	assert_status 1
 	run "$dev/run-bats"
@@ -205,7 +205,7 @@ unit_test()
 
 # --- dev/run-fuzz
 
-@test "fuzz: inputs are replayed and counted; none, or a program that fails, is a failure" {
+@test "fuzz: inputs are replayed and counted; an empty corpus or a failing program fails" {
 	mkdir -p tests/fuzz/corpus/line tests/fuzz/corpus/num
 	touch tests/fuzz/corpus/line/1 tests/fuzz/corpus/line/'2 b'
 	printf '#!/bin/sh\n[ $# -eq 2 ] && [ -f "$2" ]\n' >fuzz_line
@@ -242,7 +242,7 @@ packages_tree()
 	stub apt-cache '[ "$2" != rare ]'
 }
 
-# stub NAME LINE...: a program in path/.
+# stub NAME LINE...: create a script in path/ with these lines.
 stub()
 {
 	printf '%s\n' '#!/bin/sh' "${@:2}" >"path/$1"
@@ -254,7 +254,7 @@ packages()
 	run env -u DEBIAN_FRONTEND PATH="$PWD/path" FAKE_USER="$1" "$dev/packages" "${@:2}"
 }
 
-@test "packages: --check names what is missing, with the package that brings it" {
+@test "packages: --check lists each missing dependency with its package" {
 	packages_tree
 	packages 1000 --check build test
 	assert_status 69
@@ -264,7 +264,7 @@ packages()
 	[ ! -e log ]
 }
 
-@test "packages: --check is silent when all is there, and an optional thing stops nobody" {
+@test "packages: --check is silent if nothing is missing; optional packages only warn" {
 	packages_tree
 	ln -s env path/gizmo
 	stub pkg-config 'exit 0'
@@ -276,7 +276,7 @@ packages()
 	assert_output_has 'rare'
 }
 
-@test "packages: root installs without sudo, prints the line first, removes nothing" {
+@test "packages: root installs without sudo, prints each command first and removes nothing" {
 	packages_tree
 	packages 0 --install build test
 	assert_status 0
@@ -298,7 +298,7 @@ packages()
 	[ "$(grep -c '^sudo' log)" = 2 ]
 }
 
-@test "packages: a user without sudo is told what root should run" {
+@test "packages: without sudo, the commands for root are printed" {
 	packages_tree
 	rm path/sudo
 	packages 1000 --install build
@@ -308,7 +308,7 @@ packages()
 	[ ! -e log ]
 }
 
-@test "packages: what is still missing after the installation fails; a failing update does not" {
+@test "packages: a dependency still missing after installation is fatal; a failed update is not" {
 	packages_tree
 	stub apt-get '[ "$1" != update ]'
 	packages 0 --install build
@@ -317,7 +317,7 @@ packages()
 	assert_output_has 'holdfast: missing: gizmo'
 }
 
-@test "packages: nothing to install starts no apt-get" {
+@test "packages: apt-get is not run if nothing is missing" {
 	packages_tree
 	ln -s env path/gizmo
 	stub pkg-config 'exit 0'
@@ -326,7 +326,7 @@ packages()
 	[ ! -e log ]
 }
 
-@test "packages: every group of the table is known, every line has its columns" {
+@test "packages: every line of the table has a known group and the right columns" {
 	awk '/^#/ || NF == 0 { next }
 		$1 !~ /^(build|test|bench)$/ || $2 !~ /^(cmd|pkg|file)$/ || NF < 4 || NF > 5 ||
 			(NF == 5 && $5 != "optional") { print FILENAME ":" FNR ": " $0; bad++ }
@@ -335,7 +335,7 @@ packages()
 
 # --- make install
 
-# into_root TARGET: with the tools that are there, into a folder with a blank in its name.
+# into_root TARGET: run make TARGET without rebuilding, with a space in DESTDIR.
 into_root()
 {
 	root=$PWD/'a root'
@@ -343,7 +343,7 @@ into_root()
 	make -s -C "$HOLDFAST_SOURCE" -o all "$1" DESTDIR="$root" PREFIX=/usr
 }
 
-@test "install: the links of the installed documents lead somewhere" {
+@test "install: the installed documents have no broken links" {
 	into_root install
 	(cd "$docs" && grep -roE --include='*.md' '\]\([^)]+\)' .) |
 		sed -n '/:\/\//d; s/:](/ /; s/)$//p' >links
@@ -360,7 +360,7 @@ into_root()
 	assert_status 0
 }
 
-@test "uninstall: takes away what install has put there, and no more" {
+@test "uninstall: removes exactly the installed files" {
 	into_root install
 	echo mine >"$docs/examples/mine"
 	into_root uninstall
@@ -391,7 +391,7 @@ into_root()
 apt-get install -y --no-install-recommends --no-remove make'
 }
 
-@test "help: names every target of the Makefile, and no other" {
+@test "help: lists exactly the targets of the Makefile" {
 	unset HOLDFAST_ROOT
 	"$dev/help" | sed -n 's/^make \([a-z0-9-]*\) .*/\1/p' | sort -u | grep . >named
 	sed -n 's/^\.PHONY: //p' "$HOLDFAST_SOURCE/Makefile" | tr ' ' '\n' |

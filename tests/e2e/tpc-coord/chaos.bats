@@ -1,6 +1,6 @@
 #!/usr/bin/env bats
-# Random kill -9 of coordinators and databases while they move money, four transactions at a time.
-# `make tpc-chaos TRANSACTIONS=500` does more of it; TPC_SEED repeats the choices.
+# Kills coordinators and databases at random while they run transfers, four at a time. For a longer
+# run, use `make tpc-chaos TRANSACTIONS=500`. Set TPC_SEED to repeat the random choices.
 # shellcheck disable=SC2154 # set by run and by databases.bash
 
 bats_require_minimum_version 1.5.0
@@ -23,7 +23,7 @@ teardown_file()
 	stop_databases
 }
 
-# write_plan N: each transaction also leaves its name in both databases.
+# write_plan N: write the plan of transfer N, which also records its ID in both databases.
 write_plan()
 {
 	printf '%s\n\tupdate %s set balance = balance %s 1 where id = %d;\n\t%s\n' \
@@ -32,7 +32,7 @@ write_plan()
 		"insert into books.moved values ('t$1')" >"plan-$1"
 }
 
-# transact N: its status goes into a file.
+# transact N: run transfer N and write its exit status to status-N.
 transact()
 {
 	local code=0
@@ -62,7 +62,7 @@ is_recovered()
 	tpc-coord recover -t 5s --log log
 }
 
-@test "tpc-coord: whatever is killed, money moves once or not at all" {
+@test "tpc-coord: every transfer is applied once or not at all under random kills" {
 	local i code count=${TPC_TRANSACTIONS:-50}
 
 	RANDOM=${TPC_SEED:-$$}
@@ -79,7 +79,7 @@ is_recovered()
 	wait_until 60 is_recovered
 	for ((i = 1; i <= count; i++)); do
 		code=$(cat "status-$i")
-		# Of one that was killed the next process tells the outcome, or runs it.
+		# If the outcome is unknown, a retry reports it or runs the transaction.
 		[[ $code == [01] || $code == 124 ]] || transact "$i"
 		[ "$(cat "status-$i")" != 0 ] || echo "t$i"
 	done | sort >committed

@@ -1,6 +1,6 @@
 #!/usr/bin/env bats
-# Transactions over a folder and two hooks, while somebody dies or hangs: all of it happens or
-# nothing, and the exit status says which.
+# Transactions over a directory and two hooks while a process crashes or hangs. Each transaction
+# must be atomic, and the exit status must report its outcome.
 # shellcheck disable=SC2154 # set by run
 
 bats_require_minimum_version 1.5.0
@@ -18,7 +18,7 @@ setup()
 		'two exec:./hook' ' world' >plan
 }
 
-# outcome GID: what the participants have; a mixture is a failure.
+# outcome GID: print the outcome at the participants and reset them. Fail if they disagree.
 outcome()
 {
 	local there
@@ -32,7 +32,7 @@ outcome()
 	rm -f state/* papers/page
 }
 
-# recovers GID OUTCOME: what is left after a crash ends so, and a second recovery finds nothing.
+# recovers GID OUTCOME: assert that recovery yields OUTCOME and that a second one finds nothing.
 recovers()
 {
 	run_tool tpc-coord recover --log log
@@ -43,16 +43,16 @@ recovers()
 	assert_output_is ''
 }
 
-# run_with FAULT GID: under HOOK_FAULT
+# run_with FAULT=WHERE GID: run the plan with the variable HOOK_FAULT set to WHERE.
 run_with()
 {
 	run_tool env "HOOK_$1" tpc-coord run --log log --gid "$2" plan
 }
 
-@test "tpc-coord: a coordinator that dies leaves all or nothing, wherever that is" {
+@test "tpc-coord: a transaction is atomic if the coordinator dies in any phase" {
 	local fault gid
 
-	tpc-coord run --log log --gid first plan # from now on the log knows the participants
+	tpc-coord run --log log --gid first plan # registers the participants in the log
 	[ "$(outcome first)" = committed ]
 	for fault in KILL=prepare:one KILL=list: LAST=prepare:two \
 		KILL=commit:one LAST=commit:two; do
@@ -64,14 +64,15 @@ run_with()
 		*) recovers "$gid" aborted ;;
 		esac
 	done
-	# And one that dies while it recovers.
+	# The coordinator dies during recovery.
 	run_with KILL=commit:one again
 	run_tool env HOOK_KILL=commit:two tpc-coord recover --log log
 	assert_status 137
 	recovers again committed
 }
 
-# has_all COUNT: the hooks have done it so often, and the folder if the last one has committed.
+# has_all COUNT: assert that each hook has committed COUNT times, and that the directory has the
+# file only if the last transaction committed.
 has_all()
 {
 	local page=
@@ -84,11 +85,11 @@ has_all()
 	rm -f papers/page
 }
 
-@test "tpc-coord: killed at any moment, a folder and two hooks agree" {
+@test "tpc-coord: a directory and two hooks agree after a kill at any step" {
 	dies_everywhere 5 x has_all
 }
 
-@test "tpc-coord: a decision that was written and not synced counts if it is whole" {
+@test "tpc-coord: an unsynced commit record counts unless it is torn" {
 	strace -o trace true 2>/dev/null || skip 'nothing can be traced here'
 	[ "$HOLDFAST_MODE" = release ] || skip 'sanitizers do not want to be traced'
 	tpc-coord run --log log --gid first plan
@@ -103,7 +104,7 @@ has_all()
 	recovers torn aborted
 }
 
-@test "tpc-coord: a vote that is lost is none, and a commit is asked for until it is done" {
+@test "tpc-coord: a lost vote aborts, and a commit is retried until it succeeds" {
 	run_with LOSE=prepare:two vote
 	assert_status 1
 	[ "$(outcome vote)" = aborted ]
@@ -121,7 +122,7 @@ has_all()
 	recovers down committed
 }
 
-@test "tpc-coord: what a participant has lost behind its vote is a mixed outcome" {
+@test "tpc-coord: a participant that loses its branch after voting causes a mixed outcome" {
 	printf '#!/bin/sh\nrm papers/.tpc/tpc.*\n' >thief
 	chmod +x thief
 	printf 'thief saga:./thief\n x\n' >>plan
@@ -130,7 +131,7 @@ has_all()
 	assert_stderr_has 'did not follow the decision: papers'
 }
 
-# start_one N: a transaction with names of its own, killed after a random time or never.
+# start_one N: start a transaction on its own files, and kill it after a random delay.
 start_one()
 {
 	local code=0 after
@@ -144,8 +145,8 @@ start_one()
 	} >"out.$1" 2>&1 &
 }
 
-# COUNT=500 runs more of them, and SEED repeats the times.
-@test "tpc-coord: coordinators that are killed at any time leave no mixture" {
+# Set COUNT for more transactions and SEED to repeat the delays.
+@test "tpc-coord: coordinators killed at random times leave no mixed outcome" {
 	local count=${COUNT:-30} i there
 
 	RANDOM=${SEED:-$$}
@@ -168,7 +169,7 @@ start_one()
 	assert_status 0
 }
 
-@test "tpc-coord: the next transaction finishes what a dead process has left" {
+@test "tpc-coord: the next transaction recovers the transactions of a dead process" {
 	run_with KILL=commit:one left
 	assert_status 137
 	rm -f papers/page
@@ -178,13 +179,13 @@ start_one()
 	[ "$(ls state)" = $'one.left\none.next\ntwo.left\ntwo.next' ] || fail "$(ls state)"
 }
 
-@test "tpc-coord: a terminal shows who is waited for" {
+@test "tpc-coord: a terminal shows which participant the coordinator is waiting for" {
 	touch state/down
 	script -qec 'tpc-coord run --log log --gid slow -t 1.2 plan' /dev/null >shown </dev/null
 	grep -q 'slow: waiting for .*one commit' shown || fail "$(cat -v shown)"
 }
 
-# with_clock COMMAND...: its clock stands an hour earlier once the file `old` exists.
+# with_clock COMMAND...: run COMMAND with a clock that goes back an hour once the file `old` exists.
 with_clock()
 {
 	OLD_CLOCK=$PWD/old LD_PRELOAD=$PWD/old_clock.so run_tool "$@"
@@ -202,7 +203,7 @@ with_clock()
 	[ "$(outcome x)" = committed ]
 	with_clock tpc-coord run --log log --gid x plan
 	assert_output_is $'x\tcommitted\t-'
-	# And in the middle of a transaction.
+	# Set the clock back in the middle of a transaction.
 	rm old
 	printf '#!/bin/sh\ntouch old\n' >set_back
 	chmod +x set_back
@@ -213,7 +214,7 @@ with_clock()
 	[ "$(outcome y)" = committed ]
 }
 
-@test "tpc-coord: a hook that knows what became of its part is believed after a crash" {
+@test "tpc-coord: recovery uses the outcome that a hook reports for its branch" {
 	run_with KILL=commit:one x
 	rm state/tpc.*.0.x
 	echo aborted >state/said.one

@@ -1,6 +1,6 @@
 #!/usr/bin/env bats
-# Transactions over PostgreSQL and MariaDB. Both have an account; whatever happens, the sum of the
-# money stays, nothing prepared is left, and the exit status says what has happened.
+# Transfers between an account in PostgreSQL and one in MariaDB. The tests check that the total is
+# conserved, that no branch stays prepared, and that the exit status reports the outcome.
 # shellcheck disable=SC2154 # set by run and by databases.bash
 
 bats_require_minimum_version 1.5.0
@@ -24,7 +24,7 @@ teardown_file()
 setup()
 {
 	setup_folder
-	if compgen -G "$db_dir/*.hold" >/dev/null; then # of a test that failed
+	if compgen -G "$db_dir/*.hold" >/dev/null; then # left by a failed test
 		resume pg my
 		wait_for pg my
 	fi
@@ -41,14 +41,14 @@ plan()
 	done >plan
 }
 
-# transfer [AMOUNT]: from PostgreSQL to MariaDB
+# transfer [AMOUNT]: write a plan that moves AMOUNT from PostgreSQL to MariaDB.
 transfer()
 {
 	plan ledger "$pg_address" "update account set balance = balance - ${1:-10} where id = 1" \
 		shop "$my_address" "update books.account set balance = balance + ${1:-10}"
 }
 
-# has LEDGER SHOP: so much money, and nothing in doubt.
+# has LEDGER SHOP: assert these balances, and that no branch is prepared.
 has()
 {
 	local money
@@ -71,7 +71,7 @@ run_plan()
 	has 990 1010
 }
 
-@test "tpc-coord: what one database refuses the other does not keep" {
+@test "tpc-coord: an error in one database rolls back the other" {
 	transfer 1001
 	run_plan
 	assert_status 1
@@ -88,7 +88,7 @@ run_plan()
 	has 1000 1000
 }
 
-@test "tpc-coord: a constraint that PostgreSQL checks at the end is a no" {
+@test "tpc-coord: a violated deferred constraint in PostgreSQL is a no vote" {
 	pg 'create table reserve(id int references account deferrable initially deferred)'
 	plan ledger "$pg_address" 'insert into reserve values (2)' \
 		shop "$my_address" 'update books.account set balance = balance + 1'
@@ -121,7 +121,7 @@ run_plan()
 	has 1000 1000
 }
 
-@test "tpc-coord: who only reads votes, and is left alone then" {
+@test "tpc-coord: a transaction whose participants are all read-only commits" {
 	plan ledger "$pg_address" 'select * from account -- all' \
 		shop "$my_address" 'update books.account set balance = balance; /* the same */'
 	run_plan
@@ -129,9 +129,9 @@ run_plan()
 	has 1000 1000
 }
 
-# The question for its changes is the last thing in the text that goes to the server. Without it the
-# work would pass for one that only reads.
-@test "tpc-coord: work that leaves no room for the last question is refused" {
+# The coordinator appends a query that asks whether the work changed anything. If that query were
+# truncated, the branch would appear to be read-only.
+@test "tpc-coord: work that leaves no room for the appended query is refused" {
 	local gid work='update account set balance = 0 /*' size=$(((16 << 20) - 110))
 
 	gid=$(printf 'g%.0s' {1..64})
@@ -146,7 +146,7 @@ run_plan()
 	has 1000 1000
 }
 
-@test "tpc-coord: a server that is not there is a no, and says why" {
+@test "tpc-coord: an unreachable server is a no vote, and the reason is reported" {
 	plan ledger "pg:host=$PWD" 'select 1' \
 		shop "$my_address" 'update books.account set balance = 0'
 	run_plan
@@ -161,7 +161,7 @@ run_plan()
 	has 1000 1000
 }
 
-@test "tpc-coord: a wrong database, and a user without rights, are a no" {
+@test "tpc-coord: a wrong database or a user without privileges is a no vote" {
 	local id=tpc.0123456789abcdef.1.1.0.x other=${pg_address/dbname=postgres/dbname=template1}
 	local work='update account set balance = 0'
 
@@ -178,7 +178,7 @@ run_plan()
 	run_plan
 	assert_status 1
 	assert_stderr_has 'ledger: permission denied for table account'
-	# What is prepared stays, and its operator hears why.
+	# A prepared branch stays prepared, and resolve reports why.
 	pg "begin; $work; prepare transaction '$id'"
 	run_tool tpc-coord resolve "$id" abort --reason test --at "$other"
 	assert_status 120
@@ -191,7 +191,7 @@ run_plan()
 	has 1000 1000
 }
 
-@test "tpc-coord: PostgreSQL without prepared transactions, or without room for one more" {
+@test "tpc-coord: a disabled or exhausted max_prepared_transactions is a no vote" {
 	transfer
 	pg 'alter system set max_prepared_transactions = 0'
 	restart pg
@@ -218,10 +218,10 @@ has_moved()
 	has "$((1000 - $1))" "$((1000 + $1))"
 }
 
-@test "tpc-coord: killed at any moment, it has moved the money or not" {
+@test "tpc-coord: PostgreSQL and MariaDB agree after a kill at any step" {
 	local name
 
-	name=$(printf 'n%.0s' {1..61}) # MariaDB has such a one in two parts
+	name=$(printf 'n%.0s' {1..61}) # MariaDB stores such a long name in two parts
 	transfer 1
 	dies_everywhere 1 "$name" has_moved
 }
@@ -233,7 +233,7 @@ has_hook_moved()
 	[ -z "$(find state -name 'tpc.*')" ]
 }
 
-@test "tpc-coord: killed at any moment, PostgreSQL and a hook agree, also when answers are lost" {
+@test "tpc-coord: PostgreSQL and a hook agree after lost responses or a kill at any step" {
 	mkdir state
 	export HOOK_DIR=$PWD/state
 	cp "$HOLDFAST_SOURCE/tests/lib/participant.sh" hook
@@ -266,7 +266,7 @@ lite_has()
 		fail "expected $1 $2" "$(show_run)"
 }
 
-@test "tpc-coord: a file of SQLite commits last" {
+@test "tpc-coord: an SQLite database commits last" {
 	start_lite
 	run_plan
 	assert_status 0
@@ -290,7 +290,7 @@ has_lite_moved()
 	lite_has "$((1000 - $1))" "$((1000 + $1))"
 }
 
-@test "tpc-coord: killed at any moment, SQLite and PostgreSQL agree" {
+@test "tpc-coord: SQLite and PostgreSQL agree after a kill at any step" {
 	start_lite
 	dies_everywhere 3 x has_lite_moved
 }
@@ -319,15 +319,16 @@ has_ledger_moved()
 	has "$((1000 - $1))" 1000
 }
 
-# The only one with changes commits without a prepare.
-@test "tpc-coord: killed at any moment, PostgreSQL alone has committed or not" {
+# The only participant with changes commits in one phase.
+@test "tpc-coord: a one-phase commit in PostgreSQL is resolved after a kill at any step" {
 	plan reader "$pg_address connect_timeout=9" 'select 1' \
 		ledger "$pg_address" 'update account set balance = balance - 1'
 	dies_everywhere 3 x has_ledger_moved
 	tpc-coord dump --log log | cut -f 3,4 | grep $'^agent\tx'
 }
 
-# end_session CONDITION: that of the transaction in `plan`, once pg_stat_activity shows it so
+# end_session CONDITION: run the plan, and terminate its session once its row in pg_stat_activity
+# matches CONDITION.
 end_session()
 {
 	tpc-coord run --log log plan 3>&- 4>&- &
@@ -340,9 +341,9 @@ has_ended()
 	[ -n "$(pg "select pg_terminate_backend(pid) from pg_stat_activity where $1")" ]
 }
 
-@test "tpc-coord: PostgreSQL says what became of a commit that nobody has heard of" {
+@test "tpc-coord: the outcome of an unacknowledged commit is queried from PostgreSQL" {
 	plan ledger "$pg_address" 'update account set balance = balance - 1'
-	# It has committed, and waits for a standby that there is not.
+	# The server commits locally, then waits for a standby that does not exist.
 	pg "alter system set synchronous_standby_names = 'nobody'"
 	pg 'select pg_reload_conf()'
 	status=0
@@ -351,15 +352,15 @@ has_ended()
 	pg 'select pg_reload_conf()'
 	assert_status 0
 	has 999 1000
-	hold_prepare # and now it has not
+	hold_prepare # this time the session ends before the commit
 	end_session "wait_event = 'advisory'" || status=$?
 	let_go
 	assert_status 1
 	has 999 1000
 }
 
-# After a crash the server gives the number of a transaction that was lost to the next one.
-@test "tpc-coord: PostgreSQL that has crashed does not take another commit for ours" {
+# After a crash, the server reuses the ID of a lost transaction.
+@test "tpc-coord: a transaction ID that PostgreSQL reuses after a crash is not trusted" {
 	plan ledger "$pg_address" 'update account set balance = balance - 1'
 	hold_prepare
 	tpc-coord run --log log --gid move plan 3>&- 4>&- &
@@ -379,8 +380,9 @@ has_ended()
 	has 1000 1000
 }
 
-# begin [OPTION...]: the transfer runs until all databases have prepared it, and goes on when
-# somebody writes to the pipe go. Its line will be in the file out, and its status in code.
+# begin [OPTION...]: start the transfer and return once both databases have prepared it. It
+# continues when a line is written to the FIFO go. Its output goes to the file out, and its exit
+# status to code.
 begin()
 {
 	cat >hook <<-'END'
@@ -408,7 +410,7 @@ is_prepared()
 	[ -n "$in_ledger" ] && [ -n "$in_shop" ]
 }
 
-# finish STATUS: of what has begun
+# finish STATUS: let the transfer from begin complete, and assert its exit status.
 finish()
 {
 	[ -n "${is_told:-}" ] || echo >go
@@ -416,7 +418,7 @@ finish()
 	[ "$(cat code)" = "$1" ] || fail "status $(cat code): $(cat out err)"
 }
 
-@test "tpc-coord: who ends a prepared transaction by hand is found out" {
+@test "tpc-coord: a branch that is resolved manually against the decision is detected" {
 	begin --gid move
 	pg "rollback prepared '$in_ledger'"
 	finish 123
@@ -425,13 +427,13 @@ finish()
 	grep 'ledger' err
 	rm code
 
-	begin # and the same as was decided
+	begin # a manual resolution that matches the decision is harmless
 	pg "commit prepared '$in_ledger'"
 	finish 0
 	has 990 1020
 	rm code
 
-	begin # MariaDB lets nobody do it before the session has ended
+	begin # MariaDB allows a manual rollback only after the session has ended
 	crash my
 	wait_for my
 	my "xa rollback '$in_shop'"
@@ -440,7 +442,7 @@ finish()
 	grep 'shop' err
 }
 
-# next_id BRANCH GID: the name that this branch will have in the next run_frozen
+# next_id BRANCH GID: print the name that this branch will have in the next run_frozen.
 next_id()
 {
 	local -a part
@@ -460,7 +462,7 @@ is_asleep()
 	[ -n "$(my "select id from information_schema.processlist where state = 'User sleep'")" ]
 }
 
-@test "tpc-coord: a branch whose name is taken already is a no, and the other one stays" {
+@test "tpc-coord: a branch name that is in use is a no vote, and the existing branch is kept" {
 	compile_preload fixed_clock
 	begin --gid move
 	finish 0
@@ -489,9 +491,9 @@ is_asleep()
 	has 990 1010
 }
 
-# The session of a coordinator that stands still has the branch: MariaDB tells others that there is
-# none.
-@test "tpc-coord: a branch that is attached to a session is not taken for one that is gone" {
+# While the session of a stopped coordinator holds the branch, MariaDB reports to other sessions
+# that the branch does not exist.
+@test "tpc-coord: a branch that is attached to a session is not mistaken for a finished one" {
 	begin --gid move
 	kill -STOP "$(cat pid)"
 	tpc-coord resolve "$in_shop" commit --reason test --at "$my_address"
@@ -507,7 +509,7 @@ start_serve()
 	read -r _ <ready
 }
 
-@test "tpc-coord: what is prepared but cannot be listed is no vote, and does not stay" {
+@test "tpc-coord: a prepared branch that cannot be listed is a no vote and is rolled back" {
 	start_serve
 	pg 'create role guest login; grant all on account to guest'
 	transfer
@@ -524,7 +526,7 @@ start_serve()
 	has 1000 1000
 }
 
-@test "tpc-coord: a server that dies between the work and the vote is a no" {
+@test "tpc-coord: a server that crashes between the work and the vote causes an abort" {
 	start_serve
 	transfer
 	tpc-coord begin --log log --gid move plan
@@ -538,13 +540,13 @@ start_serve()
 	has 1000 1000
 }
 
-@test "tpc-coord: databases that die after their vote commit when they are back" {
+@test "tpc-coord: databases that crash after voting commit after their restart" {
 	begin --gid move
 	crash_and_hold pg my
 	echo >go
 	is_told=yes
 	wait_until 20 is_committed
-	kill "$(cat pid)" # it would wait for them
+	kill "$(cat pid)" # otherwise it would wait for the databases
 	finish 0
 	[ "$(cat out)" = $'move\tcommitted\tpending:ledger,shop' ]
 	run_tool tpc-coord recover --log log -t 1s
@@ -557,7 +559,7 @@ start_serve()
 	has 990 1010
 }
 
-@test "tpc-coord: PostgreSQL tells a later process what somebody did by hand" {
+@test "tpc-coord: recovery detects a manual rollback in PostgreSQL" {
 	begin --gid move
 	crash_and_hold pg my
 	echo >go
@@ -578,7 +580,7 @@ is_committed()
 	tpc-coord dump --log log | cut -f 3 | grep commit
 }
 
-# Constraints are checked at the end. From now on that takes until let_go.
+# Add a deferred constraint that blocks PREPARE and COMMIT until let_go is called.
 hold_prepare()
 {
 	pg 'create function wait() returns trigger language plpgsql as
@@ -588,7 +590,7 @@ hold_prepare()
 	hold_lock 'select pg_advisory_lock(7)'
 }
 
-# hold_lock STATEMENT: until let_go
+# hold_lock STATEMENT: run STATEMENT and hold its locks until let_go is called.
 hold_lock()
 {
 	pg "begin; $1; select pg_sleep(60)" 3>&- 4>&- &
@@ -611,7 +613,7 @@ is_preparing()
 	[ "$(pg "select count(*) from pg_locks where locktype = 'advisory' and not granted")" = 1 ]
 }
 
-@test "tpc-coord: a prepare that hangs in a server does not appear after the abort" {
+@test "tpc-coord: a blocked PREPARE cannot complete after the abort" {
 	hold_prepare
 	transfer
 	tpc-coord run --log log --gid move plan 3>&- 4>&- &
@@ -625,7 +627,7 @@ is_preparing()
 	has 1000 1000
 }
 
-@test "tpc-coord: a server that dies while it prepares is no vote" {
+@test "tpc-coord: a server that crashes during PREPARE causes an abort" {
 	hold_prepare
 	transfer
 	tpc-coord run --log log --gid move plan 3>&- 4>&- &
@@ -638,7 +640,7 @@ is_preparing()
 	has 1000 1000
 }
 
-@test "tpc-coord: work that waits for a lock ends with the deadline" {
+@test "tpc-coord: work that waits for a lock times out at the deadline" {
 	hold_lock 'select 1 from account for update'
 	transfer
 	run_plan -t 1s
@@ -647,7 +649,7 @@ is_preparing()
 	has 1000 1000
 }
 
-@test "tpc-coord: transactions over the same rows wait for each other, and not in a circle" {
+@test "tpc-coord: transactions on the same rows are serialized without deadlock" {
 	local i
 
 	transfer 1
@@ -659,8 +661,8 @@ is_preparing()
 	has 992 1008
 }
 
-# Whoever finds a setting of another transaction moves nothing.
-@test "tpc-coord: a session is as a new one for each transaction, also when it was ended" {
+# A transaction that sees a setting left by an earlier one moves no money.
+@test "tpc-coord: a session is reset for each transaction and replaced if it was terminated" {
 	start_serve
 	plan ledger "$pg_address" "update account set balance = balance - 1
 		where coalesce(current_setting('tpc.was_here', true), '') = '';
@@ -679,7 +681,7 @@ is_preparing()
 	has 995 1005
 }
 
-# PostgreSQL is down, and the coordinator has decided and died.
+# Crash PostgreSQL after its vote, and kill the coordinator after its commit decision.
 lose_both()
 {
 	begin --gid move
@@ -689,7 +691,7 @@ lose_both()
 	kill -KILL "$(cat pid)"
 }
 
-@test "tpc-coord: a database that was restored from a backup has not committed" {
+@test "tpc-coord: a database restored from an older backup is a mixed outcome" {
 	crash_and_hold pg
 	cp -a "$db_dir/pg" "$db_dir/pg.backup"
 	resume pg
@@ -705,7 +707,7 @@ lose_both()
 	has 1000 1010
 }
 
-@test "tpc-coord: another server at the same address is not believed" {
+@test "tpc-coord: a different server at the same address is not trusted" {
 	lose_both
 	mv "$db_dir/pg" "$db_dir/pg.old"
 	make_pg
@@ -724,8 +726,8 @@ lose_both()
 	has 990 1010
 }
 
-# PostgreSQL takes 100 sessions, and each of these logs has work for more than a third of them.
-@test "tpc-coord: recovery of many logs does not use up the sessions of a server" {
+# PostgreSQL allows 100 sessions, and each of the three logs has 40 branches to recover.
+@test "tpc-coord: recovering many logs does not exhaust the sessions of a server" {
 	local i j id
 
 	mkdir logs

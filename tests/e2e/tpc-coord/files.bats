@@ -14,7 +14,7 @@ setup()
 	chmod 640 papers/invoice
 	echo new >source
 	chmod 755 source
-	# It refuses, or kills the coordinator in the phase that CRASH names.
+	# The hook refuses if CRASH is "no", or kills the coordinator in the phase that CRASH names.
 	cat >hook <<-'END'
 		#!/bin/sh
 		if [ "$1" = "$CRASH" ]; then kill -KILL $PPID; fi
@@ -34,7 +34,7 @@ teardown()
 	fi
 }
 
-# plan LINE...: changes in papers, and a hook
+# plan LINE...: write a plan with these changes to papers, plus the hook.
 plan()
 {
 	{
@@ -44,7 +44,8 @@ plan()
 	} >plan
 }
 
-# decide_and_die LINE...: the transaction x is decided, and papers has not heard of it.
+# decide_and_die LINE...: leave transaction x with a commit decision that has not been applied to
+# papers.
 decide_and_die()
 {
 	local step
@@ -67,14 +68,14 @@ decide_and_die()
 	fail 'it was never left decided'
 }
 
-# The folder, as text.
+# Print the names, modes and link targets in papers, and the content of the invoice.
 shown()
 {
 	(cd papers && find . -mindepth 1 -name .tpc -prune -o -printf '%P %m %l\n' | LC_ALL=C sort)
 	cat papers/invoice
 }
 
-@test "tpc-coord: files are put, linked and deleted together" {
+@test "tpc-coord: files are written, linked and deleted in one transaction" {
 	plan 'put invoice source' 'put a\ b\nc source' 'delete draft' 'link current invoice'
 	run_tool tpc-coord run --log log plan
 	assert_status 0
@@ -86,7 +87,7 @@ shown()
 	[ "$(find papers -name '.tpc?*')" = "" ]
 }
 
-@test "tpc-coord: files stay as they are after a refusal, and a crash before the decision" {
+@test "tpc-coord: files are unchanged after a no vote or a crash before the decision" {
 	plan 'put invoice source' 'delete draft' 'link current invoice'
 	before=$(shown)
 	for crash in no prepare; do
@@ -103,7 +104,7 @@ shown()
 	[ ! -e papers/draft ]
 }
 
-@test "tpc-coord: changes that cannot be made are refused before anything happens" {
+@test "tpc-coord: an impossible file change is refused before anything is modified" {
 	before=$(shown)
 	for change in 'put x missing' 'delete missing' 'put ../x source' 'put .tpc source'; do
 		plan 'put invoice source' "$change"
@@ -117,7 +118,7 @@ shown()
 	[[ $stderr == *'papers: invoice: the file appears twice in the work' ]] || fail "$stderr"
 }
 
-@test "tpc-coord: a full disk refuses, and leaves nothing behind" {
+@test "tpc-coord: a full disk is a no vote and leaves no staged files" {
 	mkdir small
 	mount -t tmpfs -o size=64k none small 2>/dev/null || skip 'nothing can be mounted here'
 	head -c 100000 /dev/zero >large
@@ -130,7 +131,7 @@ shown()
 	[ "$(find small -type f -o -type l)" = "" ]
 }
 
-@test "tpc-coord: a folder whose disk is not mounted has not committed" {
+@test "tpc-coord: a commit stays pending while the directory's disk is not mounted" {
 	compile_preload die_at
 	printf 'papers file:papers\n\tput invoice source\n' >plan
 	waited=0
@@ -155,7 +156,7 @@ shown()
 	((waited > 0))
 }
 
-@test "tpc-coord: a source that is a pipe is read, but not waited for behind the deadline" {
+@test "tpc-coord: a source may be a pipe, but is not waited for past the deadline" {
 	mkfifo pipe
 	plan 'put invoice pipe'
 	run -124 timeout -s KILL 60 tpc-coord run --log log -t 0.2 plan
@@ -173,7 +174,7 @@ shown()
 	[ "$(find papers -name '.tpc?*')" = "" ]
 }
 
-@test "tpc-coord: a folder that was moved keeps its locks, and commits" {
+@test "tpc-coord: a renamed directory keeps its locks and still commits" {
 	decide_and_die 'put invoice source'
 	mv papers moved
 	printf 'papers file:moved\n\tdelete invoice\n' >other
@@ -185,7 +186,7 @@ shown()
 	[ "$(find moved -name '.tpc?*')" = "" ]
 }
 
-@test "tpc-coord: a commit waits for a folder below that is not there" {
+@test "tpc-coord: a commit stays pending while a subdirectory is unavailable" {
 	mkdir papers/sub
 	decide_and_die 'put invoice source' 'put sub/page source'
 	mv papers/sub disk
@@ -203,7 +204,7 @@ shown()
 	[ "$(find papers -name '.tpc?*' -o -name 'tpc.*')" = "" ]
 }
 
-@test "tpc-coord: a commit of several files ends, wherever its coordinator dies" {
+@test "tpc-coord: a change to several files is atomic after a kill at any step" {
 	compile_preload die_at
 	mkdir papers/sub
 	printf 'papers file:papers\n\tput invoice source\n\tput sub/page source\n' >plan
@@ -218,7 +219,7 @@ shown()
 	assert_file_is papers/invoice new
 }
 
-@test "tpc-coord: the files of the coordinator cannot be changed" {
+@test "tpc-coord: a transaction cannot change the coordinator's .tpc files" {
 	mkdir papers/sub
 	plan 'put invoice source'
 	tpc-coord run --log log plan
@@ -231,7 +232,7 @@ shown()
 	[ -L papers/.tpc/.name ]
 }
 
-@test "tpc-coord: a name does not lead through a symbolic link" {
+@test "tpc-coord: a path through a symbolic link is refused" {
 	mkdir outside papers/v1 papers/v2
 	ln -s ../../outside papers/v1/out
 	ln -s v1 papers/current

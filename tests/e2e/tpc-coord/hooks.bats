@@ -71,7 +71,7 @@ assert_calls()
 	done
 }
 
-@test "tpc-coord: a failed list is an outage, not a hook that cannot list" {
+@test "tpc-coord: a failed list is treated as an outage, not as an unsupported verb" {
 	run_with exec
 	for code in 1 2 64; do
 		echo "exit $code" >on-list
@@ -123,7 +123,7 @@ assert_calls()
 	assert_file_is files/data old
 }
 
-@test "tpc-coord: run, recover and list say why a participant is pending" {
+@test "tpc-coord: run, recover and list report why a participant is pending" {
 	echo 'exit 7' >on-commit
 	run_with exec --gid stuck -t 3s
 	assert_output_is $'stuck\tcommitted\tpending:subject'
@@ -139,7 +139,7 @@ assert_calls()
 	[ -z "$(ls log/pending)" ]
 }
 
-@test "tpc-coord: serve and commit say why a participant is pending" {
+@test "tpc-coord: serve and commit report why a participant is pending" {
 	echo 'exit 7' >on-commit
 	mkfifo ready
 	tpc-coord serve --log log --ready-fd 9 9>ready 2>serve.log 3>&- 4>&- &

@@ -1,5 +1,5 @@
 #!/usr/bin/env bats
-# The decision log of tpc-coord: damage, full disks, and several processes at once.
+# The decision log of tpc-coord: corruption, full disks and concurrent processes.
 # shellcheck disable=SC2154 # set by run
 
 bats_require_minimum_version 1.5.0
@@ -22,7 +22,7 @@ teardown()
 	fi
 }
 
-# flip TEXT N: changes a byte of the Nth place where the log has this text.
+# flip TEXT N: corrupt one byte of the Nth occurrence of TEXT in the log.
 flip()
 {
 	local at
@@ -31,14 +31,14 @@ flip()
 	printf '#' | dd of="$(echo log/0/log/*.wal)" bs=1 seek="$at" conv=notrunc status=none
 }
 
-@test "tpc-coord: a damaged record loses no decision, and damage to all of them undoes none" {
+@test "tpc-coord: a decision survives one corrupt record; losing both causes no rollback" {
 	HOOK_KILL=commit:one run_tool tpc-coord run --log log --gid flipped plan
 	flip flipped 1
 	run_tool tpc-coord check --log log
 	assert_status 65
 	[[ $output == 0$'\tdamaged\t'* ]] || fail "$output"
 	cp -r log copy
-	flip flipped 1 # the first one does not match any more
+	flip flipped 1 # the corrupted first occurrence no longer matches
 	run_tool tpc-coord recover --log log
 	assert_status 65
 	[ "$(find state -name 'tpc.*')" != '' ] || fail "$(ls state)" "$(show_run)"
@@ -49,8 +49,8 @@ flip()
 	[ "$(ls state)" = $'one.flipped\ntwo.flipped' ]
 }
 
-# shellcheck disable=SC2016 # a script as text
-@test "tpc-coord: a forgotten name is still used when the log was written again" {
+# shellcheck disable=SC2016 # the quoted text is a script
+@test "tpc-coord: the name of a forgotten transaction stays in use after compaction" {
 	local i hook
 
 	HOOK_KILL=prepare:two run_tool tpc-coord run --log log --gid payment plan
@@ -59,17 +59,17 @@ flip()
 		'echo "tpc-answer: ${a:-read-only}"' >reader
 	chmod +x reader
 	hook=$(printf './%.0s' {1..1900})reader
-	printf "p%s exec:$hook\n\tx\n" {1..64} >large # half a megabyte in the log
+	printf "p%s exec:$hook\n\tx\n" {1..64} >large # takes half a megabyte in the log
 	for i in {1..10}; do
 		tpc-coord run --log log large >/dev/null
 	done
-	[ ! -e log/0/log/0000000000000001.wal ] # it was written again
+	[ ! -e log/0/log/0000000000000001.wal ] # the log was compacted
 	rm -f state/*
 	run_tool tpc-coord run --log log --gid payment plan
 	[ "$(ls state)" = '' ] || fail "it has run again" "$(show_run)"
 }
 
-@test "tpc-coord: transactions run side by side in one log folder" {
+@test "tpc-coord: transactions run concurrently in one log directory" {
 	local pids=()
 
 	for i in 1 2 3; do
@@ -84,7 +84,7 @@ flip()
 	assert_output_is ''
 }
 
-@test "tpc-coord: a log that cannot be written changes nothing" {
+@test "tpc-coord: no participant is changed if the log cannot be written" {
 	mkdir small
 	mount -t tmpfs -o size=2m none small 2>/dev/null || skip 'nothing can be mounted here'
 	run_tool tpc-coord run --log small/log plan
@@ -95,7 +95,7 @@ flip()
 	assert_status 74
 	[[ $stderr == *'no space left on device'* ]] || fail "$stderr"
 	[ "$(ls state)" = '' ]
-	run_tool tpc-coord run --log small/log plan # a log has its room before it needs it
+	run_tool tpc-coord run --log small/log plan # an existing log has preallocated space
 	assert_status 0
 	rm state/*
 	mount -o remount,ro small
@@ -108,7 +108,7 @@ flip()
 	assert_status 0
 }
 
-@test "tpc-coord: a transaction syncs its decision, and nothing to open the log" {
+@test "tpc-coord: a transaction needs one sync, and opening the log needs none" {
 	[ "$HOLDFAST_MODE" = release ] || skip 'sanitizers do not want to be traced'
 	strace -o trace true 2>/dev/null || skip 'nothing can be traced here'
 	tpc-coord run --log log plan
@@ -116,8 +116,8 @@ flip()
 	[ "$(grep -c 'sync(' trace)" = 1 ] || fail "$(grep 'sync(' trace)"
 }
 
-# The sync of the decision fails: nobody knows, until the next process has read the log.
-@test "tpc-coord: a sync that fails leaves an unknown outcome, which recovery finds" {
+# If the sync of the decision fails, the outcome is unknown until another process reads the log.
+@test "tpc-coord: a failed sync leaves an unknown outcome, which recovery resolves" {
 	[ "$HOLDFAST_MODE" = release ] || skip 'sanitizers do not want to be traced'
 	strace -o trace true 2>/dev/null || skip 'nothing can be traced here'
 	tpc-coord run --log log plan
@@ -134,7 +134,7 @@ flip()
 	esac
 }
 
-# write_large: a plan that needs half a megabyte of log.
+# Write the plan `large`, which takes half a megabyte in the log.
 write_large()
 {
 	local dots i
@@ -145,7 +145,7 @@ write_large()
 	done >large
 }
 
-@test "tpc-coord: old files of the log are given up, but no name that is kept" {
+@test "tpc-coord: compaction deletes old log files but keeps the retained names" {
 	write_large
 	for i in $(seq 11); do
 		tpc-coord run --log log --gid "g$i" large >/dev/null
@@ -157,7 +157,7 @@ write_large()
 	[ "$(tpc-coord list --all --log log | wc -l)" = 11 ]
 }
 
-@test "tpc-coord: a crash while the log is written anew loses nothing" {
+@test "tpc-coord: a crash during compaction loses nothing" {
 	[ "$HOLDFAST_MODE" = release ] || skip 'sanitizers do not want to be traced'
 	strace -o trace true 2>/dev/null || skip 'nothing can be traced here'
 	write_large
@@ -174,13 +174,13 @@ write_large()
 	assert_status 0
 	run_tool tpc-coord check --log log
 	assert_status 0
-	# Those that were killed may have met it before their decision.
+	# A killed process may have started the compaction before its decision.
 	tpc-coord list --all --log log | grep '^g[0-9]*.committed' >committed
 	[ "$(grep -c '^g[1-6]	' committed)" = 6 ]
 	[ "$(find state -name '*.g*' | wc -l)" = $((2 * $(wc -l <committed) - 12)) ]
 }
 
-@test "tpc-coord: a log that was moved still knows its branches" {
+@test "tpc-coord: a log that was moved still recognizes its branches" {
 	HOOK_KILL=commit:one run_tool tpc-coord run --log log --gid x plan
 	mv log moved
 	run_tool tpc-coord recover --log moved
@@ -193,7 +193,7 @@ is_running()
 	tpc-coord list --log log -t 0 | grep -q '^long.running'
 }
 
-@test "tpc-coord: a first outcome can be heard while its log is in use" {
+@test "tpc-coord: an earlier outcome can be read while another process uses its log" {
 	tpc-coord run --log log --gid first plan
 	HOOK_MEET=9 tpc-coord run --log log --gid long plan >/dev/null 2>&1 &
 	wait_until 60 is_running
@@ -203,7 +203,8 @@ is_running()
 	assert_output_is $'first\tcommitted\t-'
 }
 
-# leave_prepared COUNT: branches of the first participant, beside that of transaction x
+# leave_prepared COUNT: add COUNT orphaned branches of the first participant, modeled on its branch
+# in transaction x.
 leave_prepared()
 {
 	local branch i
@@ -214,8 +215,8 @@ leave_prepared()
 	done
 }
 
-# A power cut may take the record of a beginning, while the participants keep what they promised.
-@test "tpc-coord: what is prepared without a transaction is rolled back, in one line" {
+# A power failure can lose a begin record while the participants keep their prepared branches.
+@test "tpc-coord: orphaned branches are rolled back and reported in one line" {
 	HOOK_KILL=commit:one run_tool tpc-coord run --log log --gid x plan
 	leave_prepared 20
 	run_tool tpc-coord recover --log log
@@ -226,7 +227,7 @@ leave_prepared()
 	[ "$(ls state)" = $'one.x\ntwo.x' ]
 }
 
-@test "tpc-coord: a hook that can do many at once is started for many, and for what it leaves out" {
+@test "tpc-coord: recovery uses rollback-many, and rollback for the branches that it skips" {
 	mv hook single
 	cat >hook <<-'END'
 		#!/bin/sh
@@ -249,8 +250,8 @@ leave_prepared()
 	[ "$(wc -l <calls)" -lt 30 ] || fail "$(sort calls | uniq -c)"
 }
 
-# The transaction asks a file that is gone how it ended.
-@test "tpc-coord: an operator decides and forgets while tpc-coord serve works with the log" {
+# The outcome of transaction x depends on an SQLite file that has been deleted.
+@test "tpc-coord: resolve and forget work while serve is using the log" {
 	[ "$HOLDFAST_MODE" = release ] || skip 'sanitizers do not want to be traced'
 	strace -o trace true 2>/dev/null || skip 'nothing can be traced here'
 	printf 'one exec:./hook\n\thello\nlite sqlite:lite.db\n\tselect 1\n' >asking
@@ -288,10 +289,10 @@ leave_prepared()
 	assert_output_is ''
 }
 
-@test "tpc-coord: what may stand in a log that cannot be read does not run again" {
+@test "tpc-coord: a name that an unreadable log might contain is not run again" {
 	HOOK_MEET=9 tpc-coord run --log log --gid long plan >/dev/null 2>&1 &
 	wait_until 60 is_running
-	tpc-coord run --log log --gid second plan # the other log is in use
+	tpc-coord run --log log --gid second plan # uses log 1, because log 0 is busy
 	kill "$!"
 	wait "$!" || :
 	mv log/1/log kept
@@ -301,7 +302,7 @@ leave_prepared()
 	[ "$status" = 66 ]
 	run_tool tpc-coord resolve --log log --reason test second commit
 	[[ $stderr == *'cannot search log 1: '* ]] || fail "$(show_run)"
-	tpc-coord run --log log plan # a name that is made up is new
+	tpc-coord run --log log plan # a generated name cannot be in use
 	rm log/1/log
 	mv kept log/1/log
 	run_tool tpc-coord run --log log --gid second plan
@@ -309,7 +310,7 @@ leave_prepared()
 	[[ $stderr == *'the transaction already ran'* ]]
 }
 
-@test "tpc-coord: an old copy of the log rolls nothing back, however often it is used" {
+@test "tpc-coord: a stale copy of the log rolls nothing back, however often it is used" {
 	tpc-coord run --log log --gid a plan
 	cp -a log old
 	tpc-coord run --log log --gid b plan
@@ -333,7 +334,7 @@ leave_prepared()
 	tpc-coord run --log old plan
 }
 
-@test "tpc-coord: serve and recover --every roll back what a power cut has left" {
+@test "tpc-coord: serve and recover --every roll back the orphans of a power failure" {
 	HOOK_KILL=commit:one run_tool tpc-coord run --log log --gid x plan
 	leave_prepared 3
 	tpc-coord serve --log log 3>&- &
@@ -353,7 +354,7 @@ leave_prepared()
 	wait_until 20 is_all_ended
 }
 
-@test "tpc-coord: serve rolls back the branches of a start that a power cut has taken" {
+@test "tpc-coord: serve rolls back the branches of an epoch that a power failure has lost" {
 	tpc-coord run --log log plan
 	cp -a log synced
 	HOOK_KILL=commit:one run_tool tpc-coord run --log log --gid x plan
@@ -365,7 +366,7 @@ leave_prepared()
 	tpc-coord commit --log synced y
 }
 
-# shellcheck disable=SC2016 # a script as text
+# shellcheck disable=SC2016 # the quoted text is a script
 @test "tpc-coord: a process that syncs no decision syncs its epoch" {
 	[ "$HOLDFAST_MODE" = release ] || skip 'sanitizers do not want to be traced'
 	strace -o trace true 2>/dev/null || skip 'nothing can be traced here'

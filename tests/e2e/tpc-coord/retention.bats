@@ -72,7 +72,7 @@ assert_orphan()
 	assert_output_has "$branch"
 }
 
-@test "tpc-coord: a commit decision outlives compaction, and a lost one is not taken for an abort" {
+@test "tpc-coord: a commit decision outlives compaction; a lost one is not presumed aborted" {
 	tpc-coord run --log log plan
 	compact_log
 	reappear
@@ -93,7 +93,7 @@ assert_orphan()
 	tpc-coord check --log log
 }
 
-@test "tpc-coord: a name outlives compaction outside the log, and a lost one does not run again" {
+@test "tpc-coord: a name is archived by compaction, and does not run again if that is corrupt" {
 	tpc-coord run --log log --gid paid plan
 	printf 'one exec:false\n\tx\n' >failing
 	run -1 tpc-coord run --log log --gid refused failing

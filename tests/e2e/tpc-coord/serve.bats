@@ -37,14 +37,16 @@ stop_serve()
 	wait "$server"
 }
 
-# The transaction x is committed, but the hook of the participant two has not heard it, and is gone.
+# Leave transaction x committed but pending: the hook of participant "two" has not committed and is
+# missing.
 leave_pending()
 {
 	HOOK_KILL=commit:two run -137 tpc-coord run --log log --gid x plan
 	mv other away
 }
 
-# The store decides the transaction x, and does not answer. serve has taken up x.
+# Leave transaction x undecided, with its decision in a store that does not respond, and start
+# serve, which adopts x.
 leave_undecided()
 {
 	start_store paxosd
@@ -62,14 +64,14 @@ leave_undecided()
 	stop_serve
 }
 
-@test "tpc-coord: serve does not forget what a dead process left undecided" {
+@test "tpc-coord: serve refuses to forget a transaction that a dead process left undecided" {
 	leave_undecided
 	run_tool tpc-coord forget --unfinished --log log x
 	assert_status 1
 	assert_stderr_has 'the transaction is undecided'
 }
 
-@test "tpc-coord: begin and exec say that their work has failed" {
+@test "tpc-coord: begin and exec report failed work" {
 	: >lite.db
 	printf 'lite sqlite:lite.db\n' >empty
 	printf 'lite sqlite:lite.db\n\tselect * from missing\n' >failing
@@ -85,10 +87,10 @@ leave_undecided()
 	done
 }
 
-@test "tpc-coord: commit does not wait for ever for a silent store" {
+@test "tpc-coord: commit times out if the store does not respond" {
 	start_store paxosd
-	# The store has the beginning when a participant prepares, and falls silent then.
-	# shellcheck disable=SC2016 # a script as text
+	# Stop the store during the prepare phase, after it has recorded the start.
+	# shellcheck disable=SC2016 # the quoted text is a script
 	printf '#!/bin/sh\n[ "$1" != prepare ] || kill -STOP %s\nexec ./hook "$@"\n' \
 		"$store_pid" >other
 	start_serve --store "$store_url"
@@ -99,7 +101,7 @@ leave_undecided()
 	tpc-coord commit --log log x
 }
 
-@test "tpc-coord: commit says what a dead process has committed" {
+@test "tpc-coord: commit reports a transaction that a dead process has committed" {
 	leave_pending
 	start_serve
 	run_tool tpc-coord commit --log log x
@@ -109,13 +111,13 @@ leave_undecided()
 	run -122 tpc-coord exec --log log x one more
 }
 
-@test "tpc-coord: what a dead process left undecided is unknown, and takes no work" {
+@test "tpc-coord: an undecided transaction of a dead process is unknown and accepts no work" {
 	leave_undecided
 	run -120 timeout 30 tpc-coord commit --log log x
 	run -122 timeout 30 tpc-coord exec --log log x one more
 }
 
-@test "tpc-coord: commit finds a transaction in another log of the folder" {
+@test "tpc-coord: commit finds a transaction in another log of the directory" {
 	start_serve
 	tpc-coord run --log log --gid ended plan
 	leave_pending
@@ -128,7 +130,7 @@ leave_undecided()
 	run -66 tpc-coord commit --log log never
 }
 
-@test "tpc-coord: commit does not know the outcome of what another process runs" {
+@test "tpc-coord: commit reports an unknown outcome while another process runs the name" {
 	start_serve
 	HOOK_MEET=3 tpc-coord run --log log --gid x plan 3>&- &
 	wait_until 30 test -d prepared
@@ -138,7 +140,7 @@ leave_undecided()
 	run -122 tpc-coord exec --log log x one more
 }
 
-@test "tpc-coord: serve tells a participant that was missing when it started" {
+@test "tpc-coord: serve commits a pending participant that was missing at startup" {
 	leave_pending
 	start_serve
 	run -69 tpc-coord begin --log log plan
@@ -146,7 +148,7 @@ leave_undecided()
 	wait_until 30 test -e state/two.x
 }
 
-@test "tpc-coord: serve begins transactions with a participant that is back" {
+@test "tpc-coord: serve begins transactions with a participant that has returned" {
 	leave_pending
 	start_serve
 	mv away other
@@ -155,7 +157,7 @@ leave_undecided()
 	assert_file_is state/two.y world
 }
 
-@test "tpc-coord: a relative source starts at the folder of the script" {
+@test "tpc-coord: a relative source path is resolved in the client's working directory" {
 	local log=$PWD/log
 
 	mkdir papers $'a b\\c\nd'

@@ -1,6 +1,6 @@
 #!/usr/bin/env bats
-# Work that could get past its transaction: by the way it is written, by what it sets, or by what
-# it reaches. The outcome that is reported is still the one that the data has.
+# SQL work that could escape its transaction through its syntax, its settings or the objects that it
+# accesses. The reported outcome must always match the data.
 # shellcheck disable=SC2154 # set by run and by databases.bash
 
 bats_require_minimum_version 1.5.0
@@ -26,7 +26,7 @@ setup()
 	pg 'delete from account; insert into account values (1000)'
 	my 'delete from books.note; delete from other.note'
 	sqlite3 lite.db 'create table account(balance int); insert into account values (1000)'
-	# It votes as its work says.
+	# A hook whose prepare exits with the status given as its work.
 	cat >voter <<-'END'
 		#!/bin/sh
 		case $1 in
@@ -85,7 +85,7 @@ stop_serve()
 	wait "$serve_pid"
 }
 
-@test "tpc-coord: the work of SQLite cannot reach another file" {
+@test "tpc-coord: SQLite work cannot attach another file" {
 	cp lite.db other.db
 	plan lite sqlite:lite.db "update account set balance = balance - 10;
 		attach 'other.db' as o; update o.account set balance = balance + 10"
@@ -95,7 +95,7 @@ stop_serve()
 	gives lite 'select balance from account' 1000
 }
 
-@test "tpc-coord: the work of SQLite cannot switch off its journal or its syncs" {
+@test "tpc-coord: SQLite work cannot disable the journal or syncs" {
 	for pragma in journal_mode=off 'main."Journal_Mode"(memory)' synchronous=0 \
 		writable_schema=1; do
 		plan lite sqlite:lite.db "pragma $pragma; update account set balance = 0"
@@ -109,7 +109,7 @@ stop_serve()
 	gives lite 'select balance from account; pragma user_version' $'1000\n7'
 }
 
-@test "tpc-coord: SQLite that had to wait for its file works once, and with all syncs" {
+@test "tpc-coord: after waiting for a lock, SQLite runs the work once and with full syncs" {
 	mkfifo statements
 	sqlite3 lite.db <statements 3>&- 4>&- &
 	exec 8>statements
@@ -124,7 +124,7 @@ stop_serve()
 	gives lite 'select balance from account' 1003
 }
 
-@test "tpc-coord: work that comes too late is not done" {
+@test "tpc-coord: work that arrives after the commit has started is refused" {
 	cat >slow <<-'END'
 		#!/bin/sh
 		case $1 in
@@ -162,7 +162,7 @@ stop_serve()
 	gives lite 'select balance from account' 1000
 }
 
-@test "tpc-coord: a string that goes on in the next line hides no commit" {
+@test "tpc-coord: a string literal continued on the next line cannot hide a COMMIT" {
 	plan ledger "$pg_address" "update account set balance = 0; select E'a'
 		'\\''; commit; -- '" no exec:./voter 2
 	run_plan
@@ -171,7 +171,7 @@ stop_serve()
 	gives pg 'select balance from account' 1000
 }
 
-@test "tpc-coord: the end of a function is not that of the transaction" {
+@test "tpc-coord: the END of a function body is not mistaken for transaction control" {
 	local create='create function one() returns int begin atomic select 1; end'
 
 	plan ledger "$pg_address" "$create; end"
@@ -183,7 +183,7 @@ stop_serve()
 	gives pg 'select balance from account' 1
 }
 
-@test "tpc-coord: MariaDB gets strings as they were written, whatever its sql_mode" {
+@test "tpc-coord: MariaDB receives string literals unchanged in any sql_mode" {
 	plan shop "$my_address" "set sql_mode = 'NO_BACKSLASH_ESCAPES';; -- from here on
 		insert into books.note values ('C:\\', 'a;b;;c; -- d'); -- the end"
 	run_plan
@@ -195,7 +195,7 @@ stop_serve()
 	gives my 'select b from books.note' "it's;;"
 }
 
-@test "tpc-coord: work without a statement keeps what MariaDB has done before" {
+@test "tpc-coord: work without a statement keeps the earlier changes in MariaDB" {
 	start_serve
 	plan shop "$my_address" "insert into books.note values ('a', 'b')"
 	tpc-coord begin --log log --gid empty plan
@@ -205,7 +205,7 @@ stop_serve()
 	gives my 'select b from books.note' b
 }
 
-@test "tpc-coord: without standard_conforming_strings a backslash hides no commit" {
+@test "tpc-coord: without standard_conforming_strings, a backslash cannot hide a COMMIT" {
 	local old="$pg_address options=-cstandard_conforming_strings=off"
 
 	plan ledger "$old" "update account set balance = 0; select 'it\\'s'; commit" \
@@ -220,8 +220,8 @@ stop_serve()
 	gives pg 'select balance from account' 11
 }
 
-# In SJIS the second byte of this letter is that of a backslash.
-@test "tpc-coord: work that has committed by itself is not reported as aborted" {
+# In SJIS, the second byte of this character equals a backslash.
+@test "tpc-coord: work that has committed on its own is not reported as aborted" {
 	for rest in '' '; begin' '; select 1/0'; do
 		plan ledger "$pg_address client_encoding=SJIS" \
 			"update account set balance = 0; select E'"$'\x95\x5c'"'; commit$rest -- '"
@@ -231,7 +231,7 @@ stop_serve()
 	done
 }
 
-@test "tpc-coord: the database and the role that one transaction chooses do not reach the next" {
+@test "tpc-coord: a transaction's choice of database and role does not leak into the next" {
 	local look="insert into books.note values (database(), current_role())"
 
 	my "create role clerk; create user teller@localhost identified by 'secret';
@@ -250,7 +250,7 @@ stop_serve()
 		$'NULL\tNULL\t3\nbooks\tNULL\t3'
 }
 
-@test "tpc-coord: a change of a foreign table does not pass for reading" {
+@test "tpc-coord: a change to a foreign table is not treated as read-only" {
 	pg "create extension postgres_fdw; create server far foreign data wrapper postgres_fdw
 		options (host '$db_dir', port '5439', dbname 'postgres');
 		create user mapping for test server far options (user 'test');
@@ -269,19 +269,19 @@ stop_serve()
 	assert_status 0
 }
 
-@test "tpc-coord: a notification does not pass for reading" {
+@test "tpc-coord: NOTIFY is not treated as read-only" {
 	for work in 'NOTIFY paid' "select pg_notify('paid', '')"; do
 		plan ledger "$pg_address" "$work" yes exec:./voter 0
 		run_plan
 		assert_status 1
 		assert_stderr_has 'ledger: cannot PREPARE a transaction that has executed LISTEN'
-		plan ledger "$pg_address" "$work" # its own commit is the decision
+		plan ledger "$pg_address" "$work" # a single participant commits in one phase
 		run_plan
 		assert_status 0
 	done
 }
 
-@test "tpc-coord: a hook with the lines of the man page does not act after its undo" {
+@test "tpc-coord: a hook that uses the guard from the man page does not run after its undo" {
 	{
 		printf '#!/bin/sh\nstate=%s\n' "$PWD"
 		sed -n '/^case .1 in prepare | run/,/^\.Ed/p' \

@@ -1,7 +1,7 @@
 #!/usr/bin/env bats
-# Transactions whose decisions are in a store, so that another host finishes what a dead coordinator
-# began. The other host is another log here. Coordinators have a clock that is an hour late: by the
-# clock of the other one their time is over.
+# Transactions whose decisions are kept in a store, so that another host can recover them after the
+# coordinator dies. A second log stands in for the other host. Coordinators run with a clock that is
+# an hour slow, so the other host sees their deadlines as expired.
 # shellcheck disable=SC2154 # set by run, store.bash and databases.bash
 
 bats_require_minimum_version 1.5.0
@@ -47,7 +47,7 @@ coordinator()
 		run_tool tpc-coord run --store "$store_url" --log log "$@" plan
 }
 
-# has LEDGER SHOP: so much money, and nothing in doubt.
+# has LEDGER SHOP: assert these balances, and that no branch is prepared.
 has()
 {
 	local money
@@ -57,7 +57,7 @@ has()
 	[ "$money" = "$1/$2" ] || fail "expected $1/$2, but there is: $money" "$(show_run)"
 }
 
-@test "tpc-coord --store: another host finishes what a dead coordinator began" {
+@test "tpc-coord --store: another host recovers the transaction of a dead coordinator" {
 	local at first moved=0 committed=0
 
 	for ((at = 12; at < 100; at += 2)); do
@@ -67,7 +67,8 @@ has()
 		assert_status 0
 		moved=$(pg 'select 1000 - balance from account')
 		has "$((1000 - moved))" "$((1000 + moved))"
-		# Its own host comes back, and hears the same; or runs it, if it had not begun.
+		# A retry on the original host gets the same outcome, or runs the transaction if it
+		# had not started.
 		coordinator --gid "at-$at"
 		first=$status
 		coordinator --gid "at-$at"
@@ -80,10 +81,10 @@ has()
 	run -1 paxosctl get -s "$store_url" --prefix holdfast/tpc/begun
 }
 
-@test "tpc-coord --store: a coordinator that stood still cannot commit what was rolled back" {
+@test "tpc-coord --store: a paused coordinator cannot commit after another host has aborted" {
 	local code=0
 
-	# The shop works first, and is prepared while the ledger waits.
+	# The shop runs first and is prepared while the ledger waits for a lock.
 	printf '%s\n\tupdate %s set balance = balance %s 1\n' "shop $my_address" books.account + \
 		"ledger $pg_address" account - >plan
 	pg 'begin; select 1 from account for update; select pg_sleep(60)' 3>&- 4>&- &
@@ -112,14 +113,14 @@ shop_has_prepared()
 	[ -n "$(my 'xa recover')" ]
 }
 
-@test "tpc-coord --store: the log has a commit on disk before the store forgets it" {
+@test "tpc-coord --store: a commit is durable in the log before the store forgets it" {
 	[ "$HOLDFAST_MODE" = release ] || skip 'sanitizers do not want to be traced'
 	strace -o trace true 2>/dev/null || skip 'nothing can be traced here'
 	strace -f -s 200 -o trace tpc-coord run --store "$store_url" --log log plan
 	sed -n '/COMMIT PREPARED/,$p' trace | grep -q fdatasync
 }
 
-@test "tpc-coord --store: without the store nothing is promised, and it is never a default" {
+@test "tpc-coord --store: an unreachable store aborts, and no store is used by default" {
 	stop_store "$store_pid"
 	coordinator
 	assert_status 1
@@ -192,7 +193,7 @@ has_no_unfinished()
 	has 998 1002
 }
 
-@test "tpc-coord --store: without the store the outcome of a name is not guessed" {
+@test "tpc-coord --store: the outcome of a name is not guessed while the store is down" {
 	on A run --gid invoice plan
 	stop_store "$store_pid"
 	on B run --gid invoice plan
@@ -215,21 +216,21 @@ has_no_unfinished()
 	assert_stderr_has 'the transaction already ran'
 }
 
-# hook_plan ACTION: a plan with a hook that runs ACTION when it is told to commit.
+# hook_plan ACTION: add a hook to the plan that runs ACTION on commit.
 hook_plan()
 {
-	# shellcheck disable=SC2016 # a script as text
+	# shellcheck disable=SC2016 # the quoted text is a script
 	printf '#!/bin/sh\ncase $1 in list | status) %s ;; commit) %s ;; esac\n' \
 		'echo tpc-answer: unsupported' "$1" >hook
 	chmod +x hook
 	printf 'mail exec:./hook\n\tx\n' >>plan
 }
 
-@test "tpc-coord --store: recover ends what the store still has after the log has ended it" {
+@test "tpc-coord --store: recover ends a transaction in the store that the log has ended" {
 	hook_plan "[ -e stopped ] || { kill -STOP $store_pid; touch stopped; }"
 	tpc-coord run --store "$store_url" --log log plan 3>&- 4>&- &
 	wait_until 60 sh -c 'tpc-coord dump --log log | grep -qw end'
-	kill -KILL "$!" || : # or it has given up on the store
+	kill -KILL "$!" || : # it may already have given up on the store
 	wait "$!" || :
 	kill -CONT "$store_pid"
 	paxosctl get -s "$store_url" --prefix holdfast/tpc/begun >/dev/null
@@ -240,7 +241,7 @@ hook_plan()
 }
 
 @test "tpc-coord --store: forget --unfinished ends the transaction in the store too" {
-	# shellcheck disable=SC2016 # a script as text
+	# shellcheck disable=SC2016 # the quoted text is a script
 	hook_plan 'kill -KILL $PPID'
 	coordinator --gid abandoned
 	assert_status 137
@@ -276,9 +277,9 @@ hook_plan()
 	[ ! -e ran ]
 }
 
-@test "tpc-coord --store: an expired decision is not taken for an abort" {
+@test "tpc-coord --store: an expired decision is not presumed aborted" {
 	compile_preload fixed_clock
-	# shellcheck disable=SC2016 # a script as text
+	# shellcheck disable=SC2016 # the quoted text is a script
 	printf '#!/bin/sh\n[ "$1" != prepare ] || kill -KILL $PPID\n' >hook
 	chmod +x hook
 	printf 'mail exec:./hook\n\tx\n' >plan

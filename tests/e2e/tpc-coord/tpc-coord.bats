@@ -1,12 +1,13 @@
 #!/usr/bin/env bats
-# Transactions over hooks.
+# Basic tpc-coord transactions whose participants are hooks.
 # shellcheck disable=SC2154 # set by run
 # shellcheck disable=SC2016 # hook scripts and SQL contain literal dollar signs
 
 bats_require_minimum_version 1.5.0
 load ../../lib/common
 
-# A participant that keeps what is prepared in files: $HOOK_DIR/ID, and once committed in NAME.
+# The hook keeps a prepared branch in the file $HOOK_DIR/ID, and renames it to the participant's
+# name on commit.
 setup()
 {
 	setup_folder
@@ -51,7 +52,7 @@ plan()
 	tpc-coord run --log log plan >/dev/full
 }
 
-@test "tpc-coord: one that refuses rolls back all others" {
+@test "tpc-coord: one no vote rolls back all other participants" {
 	printf '#!/bin/sh\n[ "$1" != prepare ] || echo tpc-answer: refused\n' >refuse
 	chmod +x refuse
 	plan one exec:./hook hello two exec:./refuse world
@@ -71,7 +72,7 @@ plan()
 		fail "$stderr"
 }
 
-@test "tpc-coord: the same name runs once, and gives the first outcome again" {
+@test "tpc-coord: a name runs once, and a retry returns the first outcome" {
 	plan one exec:./hook hello two exec:./hook world
 	tpc-coord run --log log --gid greeting plan
 	rm state/*
@@ -84,8 +85,8 @@ plan()
 	assert_status 122
 }
 
-# What the hooks saw when the coordinator died decides, wherever that was.
-@test "tpc-coord: a crash at any point leaves all or nothing" {
+# The outcome depends on the phase in which the coordinator died.
+@test "tpc-coord: a transaction is atomic after a crash in either phase" {
 	plan one exec:./hook hello two exec:./hook world
 	for point in prepare:one prepare:two commit:one commit:two; do
 		HOOK_KILL=$point run_tool tpc-coord run --log log --gid "$point" plan
@@ -108,7 +109,7 @@ plan()
 	done
 }
 
-@test "tpc-coord: an outcome against the decision has a name and a status until it is forgotten" {
+@test "tpc-coord: a heuristic outcome is reported as mixed until it is forgotten" {
 	cat >rebel <<-'END'
 		#!/bin/sh
 		[ "$1" != commit ] ||
@@ -133,7 +134,7 @@ plan()
 	assert_status 0
 }
 
-@test "tpc-coord: a log that was lost is noticed, and its branches can be resolved" {
+@test "tpc-coord: a lost log is detected, and its branches can be resolved" {
 	plan one exec:./hook hello two exec:./hook world
 	HOOK_KILL=commit:one run_tool tpc-coord run --log log --gid x plan
 	mv log/0 lost
@@ -151,7 +152,7 @@ plan()
 	assert_status 0
 }
 
-@test "tpc-coord: what a forgotten commit has left prepared stays, and is reported" {
+@test "tpc-coord: the prepared branch of a forgotten commit is kept and reported" {
 	cat >late <<-'END'
 		#!/bin/sh
 		[ "$1" != commit ] || [ -e up ] || exit 1
@@ -175,7 +176,7 @@ plan()
 	tpc-coord orphans --older 0s --log log
 }
 
-@test "tpc-coord: a participant that is gone for ever is forgotten, but not while it is needed" {
+@test "tpc-coord: a removed participant can be forgotten once no transaction needs it" {
 	cp hook gone
 	plan one exec:./hook hello two exec:./gone world
 	HOOK_KILL=commit:one run_tool tpc-coord run --log log plan
@@ -195,7 +196,7 @@ plan()
 	assert_status 0
 }
 
-@test "tpc-coord: with an old copy of the log nothing is prepared" {
+@test "tpc-coord: nothing is prepared with a stale copy of the log" {
 	cat >stubborn <<-'END'
 		#!/bin/sh
 		echo "$1" >>"$HOOK_DIR/calls"
@@ -220,7 +221,7 @@ plan()
 	[ "$(ls state)" = "$before" ]
 }
 
-@test "tpc-coord: the operator cannot commit where a vote is not known" {
+@test "tpc-coord: resolve cannot commit while a vote is unknown" {
 	cat >other <<-'END'
 		#!/bin/sh
 		[ ! -e down ] || exit 1
@@ -240,7 +241,7 @@ plan()
 	done
 }
 
-@test "tpc-coord: the operator decides only what is not decided and can be done" {
+@test "tpc-coord: resolve refuses to reverse a decision or to commit an unprepared branch" {
 	plan one exec:./hook hello two exec:./hook world
 	HOOK_KILL=prepare:two run_tool tpc-coord run --log log --gid x plan
 	run_tool tpc-coord resolve x abort --log log
@@ -260,16 +261,16 @@ plan()
 	[[ $stderr == *'x: the transaction is already aborted' ]] || fail "$stderr"
 }
 
-@test "tpc-coord: only what begins transactions makes the folder of a log" {
+@test "tpc-coord: only verbs that start transactions create the log directory" {
 	for verb in recover list check dump 'forget x' 'resolve x abort --reason y'; do
-		# shellcheck disable=SC2086 # words
+		# shellcheck disable=SC2086 # split into words
 		run_tool tpc-coord $verb --log typo
 		assert_status 66
 		[ ! -e typo ]
 	done
 }
 
-@test "tpc-coord: participants that cannot promise are undone in reverse order" {
+@test "tpc-coord: saga steps are undone in reverse order" {
 	cat >step <<-'END'
 		#!/bin/sh
 		echo "$1 $TPC_BRANCH" >>"$HOOK_DIR/calls"
@@ -292,7 +293,7 @@ plan()
 	[ "$(cat state/calls)" = $'run one\nundo one' ]
 }
 
-@test "tpc-coord: scripts work step by step, and what is not committed in time is aborted" {
+@test "tpc-coord: an interactive transaction commits, or aborts at its deadline" {
 	mkfifo ready
 	tpc-coord serve --log log --ready-fd 9 9>ready 3>&- &
 	server=$!
@@ -328,7 +329,7 @@ plan()
 	[ ! -e log/socket ]
 }
 
-@test "tpc-coord: hooks that hang, leave processes behind or print megabytes hold up nobody" {
+@test "tpc-coord: hooks that hang, leave children or print megabytes do not block it" {
 	cat >odd <<-'END'
 		#!/bin/sh
 		case $1:$TPC_BRANCH in
@@ -348,12 +349,12 @@ plan()
 	run_tool tpc-coord run --log log -t 0.3 plan
 	assert_status 124
 	[[ $stderr == *'aborted: the deadline has passed' ]] || fail "$stderr"
-	# On a busy machine the deadline may pass before the hook has begun.
+	# On a busy machine, the deadline may pass before the hook has started.
 	[ ! -e state/pid ] || wait_until 10 test ! -e "/proc/$(cat state/pid)"
 	[ "$(ls state)" = pid ] || [ "$(ls state)" = '' ]
 }
 
-@test "tpc-coord: a plan with an unknown kind of participant is malformed, and says where" {
+@test "tpc-coord: an unknown participant type is a plan error with a line number" {
 	plan one exec:./hook hello two mail:root world
 	run_tool tpc-coord run --log log plan
 	assert_status 65
