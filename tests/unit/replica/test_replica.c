@@ -1,5 +1,5 @@
 /*
- * Replicas: what is answered is kept, by one member and by three, through every protocol.
+ * Tests for replicas in clusters of one and three members: acknowledged writes are never lost.
  */
 #include "replica/replica.h"
 #include "replica/writes.h"
@@ -8,7 +8,7 @@
 
 #include "unit/replicas.h"
 
-/* Writes and reads that wait, and what came of them. */
+/* Counts of the submitted reads and writes, and of their results. */
 struct tally {
 	uint32_t asked, done, other;
 	uint64_t revision;
@@ -53,7 +53,7 @@ static void read_at(struct replicas *c, uint32_t at)
 	replica_read(c->members[at].replica, REPLICAS_PATIENCE_MS, count, t);
 }
 
-/* The value of a key as a member has it now. */
+/* Return the value of a key in a member's local store. */
 static const char *value_of(struct replicas *c, uint32_t at, const char *key,
 			    struct kv_reply *reply)
 {
@@ -104,11 +104,11 @@ static bool has_leader(struct replicas *c)
 	return replicas_leader(c) < c->count;
 }
 
-/* Clients of one member who write again when they are answered, until they have done enough. */
+/* Closed-loop clients of one member, which keep writing until they reach the wanted count. */
 struct crowd {
 	struct replicas *cluster;
 	uint32_t written, wanted, done;
-	uint64_t compacted, step_max; /* how far the history was cut at once */
+	uint64_t compacted, step_max; /* step_max: largest single compaction, in revisions */
 };
 
 static void write_again(void *arg, enum replica_result result, const struct kv_reply *reply)
@@ -167,12 +167,12 @@ static void run_three(const char *protocol)
 	kv_reply_init(&reply);
 	replicas_make(&c, protocol, 3);
 	c.user = &t;
-	/* Before anybody leads, and at every member. */
+	/* Write to every member before a leader is elected. */
 	for (uint32_t i = 0; i < 300; i++)
 		put(&c, i % 3, i % 2 == 0 ? "even" : "odd", "1");
 	replicas_until(&c, all_answered);
 	assert_int_equal(t.other, 0);
-	/* What was answered at one member is read at each. */
+	/* A write acknowledged by one member is visible on the next. */
 	for (uint32_t i = 0; i < 3; i++) {
 		put(&c, i, "last", i == 0 ? "x" : i == 1 ? "y" : "z");
 		replicas_until(&c, all_answered);
@@ -182,7 +182,9 @@ static void run_three(const char *protocol)
 									       : i == 1 ? "y"
 											: "z");
 	}
-	/* The leader goes with writes on their way: those at the others are answered as well. */
+	/*
+	 * Stop the leader with writes in flight. Those submitted to the followers still complete.
+	 */
 	leader = replicas_leader(&c);
 	for (uint32_t i = 0; i < 100; i++)
 		put(&c, (leader + 1 + i % 2) % 3, "after", "2");
@@ -203,7 +205,7 @@ static void test_replica__three_members_answer_through_a_change_of_leaders(void 
 		run_three(core_protocols[i]->name);
 }
 
-/* Looks meanwhile whether somebody misses the leader. */
+/* Return whether until_ms has passed. Also count, in t->other, the members without a leader. */
 static bool is_late(struct replicas *c)
 {
 	struct tally *t = c->user;
@@ -216,7 +218,7 @@ static bool is_late(struct replicas *c)
 	return clock_now_ms() >= t->until_ms;
 }
 
-/* For longer than any election takes nobody here spoke, and nobody listened. */
+/* Stall the whole process, and so every member, for longer than the election timeout. */
 static void stand_still(const char *protocol)
 {
 	struct replicas c = { 0 };
@@ -276,7 +278,7 @@ static bool has_many_batches(struct replicas *c)
 	return count > 2 * REPLICA_BATCHES_IN_FLIGHT;
 }
 
-/* Else a write would wait for the round trip of another one, and then for its own. */
+/* Otherwise a write would wait for the previous batch's round trip as well as its own. */
 static void test_replica__batches_do_not_wait_for_the_answers_to_others(void **state)
 {
 	const struct replica_writes *writes;
@@ -299,7 +301,7 @@ static void test_replica__batches_do_not_wait_for_the_answers_to_others(void **s
 	replicas_end(&c);
 }
 
-/* It would answer once it has caught up, and the others answer at once. */
+/* A lagging member could respond only after catching up, while the others can respond now. */
 static void test_replica__who_catches_up_sends_others_away(void **state)
 {
 	struct replicas c = { 0 };
@@ -332,7 +334,7 @@ static void test_replica__who_catches_up_sends_others_away(void **state)
 	replicas_end(&c);
 }
 
-/* Most of the others are gone for good: nobody shall wait for all of the time that is allowed. */
+/* With the majority gone, requests fail after leader_wait_ms instead of their full timeout. */
 static void test_replica__nobody_waits_long_where_no_leader_comes(void **state)
 {
 	const uint64_t long_ms = 10 * (uint64_t)REPLICAS_PATIENCE_MS;
@@ -352,7 +354,7 @@ static void test_replica__nobody_waits_long_where_no_leader_comes(void **state)
 	replica_read(c.members[2].replica, long_ms, count, &t);
 	replicas_until(&c, all_answered);
 	assert_int_equal(t.other, 2);
-	/* Who comes later hears it at once. */
+	/* Later requests fail immediately. */
 	t.asked = 4;
 	replica_write(c.members[2].replica, &entry, long_ms, count, &t);
 	replica_read(c.members[2].replica, long_ms, count, &t);
@@ -421,7 +423,7 @@ static void test_replica__who_was_away_too_long_gets_a_snapshot(void **state)
 	c.user = &t;
 	replicas_until(&c, has_leader);
 	replicas_stop(&c, 2);
-	/* More entries than the core keeps, one batch each. */
+	/* Write more entries than the core retains, with one write per batch. */
 	for (int i = 0; i < 6000; i++) {
 		(void)snprintf(key, sizeof(key), "k%d", i % 1000);
 		put(&c, (uint32_t)i % 2, key, "value");
@@ -437,7 +439,7 @@ static void test_replica__who_was_away_too_long_gets_a_snapshot(void **state)
 	assert_string_equal(value_of(&c, 2, "back", &reply), "yes");
 	replica_status(c.members[2].replica, &status);
 	assert_true(status.snapshot_index > 0);
-	/* And after a start from its own files. */
+	/* The member can also restart from its own files. */
 	replicas_stop(&c, 2);
 	assert_int_equal(replicas_start(&c, 2, NULL), 0);
 	replicas_until(&c, replicas_are_level);
@@ -445,7 +447,7 @@ static void test_replica__who_was_away_too_long_gets_a_snapshot(void **state)
 	replicas_end(&c);
 }
 
-/* Ends the loop as soon as a snapshot is begun, without waiting for the rest of it. */
+/* As soon as a snapshot has been started, abandon it and return true. */
 static bool is_snapshot_given_up(struct replicas *c)
 {
 	char name[32];

@@ -1,6 +1,6 @@
 /*
- * Bytes that change on the disks of members: never a wrong answer, never a lost one. A member
- * either comes back with all there was, or refuses to start and says so.
+ * Tests for corruption on the members' disks, which must never cause a wrong or lost result. A
+ * member either recovers all its data or refuses to start with an error.
  */
 #include <dirent.h>
 #include <errno.h>
@@ -22,7 +22,7 @@ enum {
 
 struct writer {
 	uint32_t left;
-	uint64_t number; /* the last one that was answered */
+	uint64_t number; /* the latest round of writes */
 };
 
 static void written(void *arg, enum replica_result result, const struct kv_reply *reply)
@@ -39,7 +39,7 @@ static bool is_written(struct replicas *c)
 	return ((struct writer *)c->user)->left == 0;
 }
 
-/* Some writes, the last of which says the number of the round. */
+/* Write one round of keys, each with the round's number as its value. The last key is "last". */
 static void write_some(struct replicas *c, uint32_t at)
 {
 	struct writer *w = c->user;
@@ -69,7 +69,7 @@ static void readable(void *arg, enum replica_result result, const struct kv_repl
 	w->left--;
 }
 
-/* What every member reads, as soon as it may. */
+/* Check that a linearizable read on every member sees the latest round. */
 static void check_last(struct replicas *c)
 {
 	struct kv_range range = { .keys.key = SPAN_LITERAL("last") };
@@ -92,10 +92,10 @@ static void check_last(struct replicas *c)
 	kv_reply_release(&reply);
 }
 
-/* --- files */
+/* --- Files */
 
 struct place {
-	char name[80]; /* below the folder */
+	char name[80]; /* relative to the data directory */
 	uint64_t offset;
 };
 
@@ -126,7 +126,7 @@ static int open_file(const struct unit_dir *dir, const struct place *place)
 	return fd_open(path, O_RDWR, 0);
 }
 
-/* A byte that is in use, in any file. */
+/* Choose a random byte in the used part of a log or snapshot file. */
 static struct place choose(const struct unit_dir *dir, uint64_t *seed)
 {
 	struct place files[FILES_MAX];
@@ -153,7 +153,7 @@ static struct place choose(const struct unit_dir *dir, uint64_t *seed)
 	}
 }
 
-/* Changes the byte; the same again puts it back. False where there is no such place. */
+/* Corrupt the byte, or restore it if called again. Return false if the byte does not exist. */
 static bool flip(const struct unit_dir *dir, const struct place *place)
 {
 	int fd = open_file(dir, place);
@@ -175,7 +175,7 @@ static void make(struct replicas *c, struct writer *w, const char *protocol)
 	c->user = w;
 }
 
-/* Starts a member; one that refuses gets its byte back, and must start then. */
+/* Start a member. If it refuses, restore the byte, start it again and return false. */
 static bool start(struct replicas *c, uint32_t at, const struct place *place)
 {
 	struct err err = { "" };
@@ -212,7 +212,7 @@ static void damage_one(const char *protocol)
 		replicas_until(&c, replicas_are_level);
 		check_last(&c);
 	}
-	/* A snapshot that has just come from another member has no older one beside it. */
+	/* Some refusals are expected: a snapshot just received has no older one to fall back on. */
 	assert_true(refused < ROUNDS_OF_ONE / 2);
 	replicas_end(&c);
 }
@@ -258,7 +258,7 @@ static void test_replica_damage__the_same_bad_byte_on_two_loses_nothing(void **s
 		damage_two(core_protocols[i]->name);
 }
 
-/* Moves a file, or the log, away and back. */
+/* Rename a file or directory within the data directory. */
 static void move(const struct unit_dir *dir, const char *from, const char *to)
 {
 	char old[UNIT_PATH_BYTES + 100], new[UNIT_PATH_BYTES + 100];
@@ -269,8 +269,9 @@ static void move(const struct unit_dir *dir, const char *from, const char *to)
 }
 
 /*
- * A member that lost its whole log, or the file of that number, refuses, and so it does when it is
- * started again; or others give it back what it lost. With the file it is as before.
+ * Remove a member's whole log (number 0) or one log file. The member must either recover the data
+ * from its peers, or refuse to start every time until the file is put back. Return whether it
+ * refused.
  */
 static bool lose(struct replicas *c, uint32_t at, size_t number)
 {
@@ -307,7 +308,7 @@ static void test_replica_damage__a_lost_file_is_not_forgotten(void **state)
 	(void)state;
 	make(&c, &w, "raft");
 	write_some(&c, 0);
-	assert_true(lose(&c, 1, 0)); /* before there is a snapshot */
+	assert_true(lose(&c, 1, 0)); /* before the first snapshot */
 	for (int i = 0; i < 6; i++)
 		write_some(&c, 0);
 	assert_true(lose(&c, 1, 0));
@@ -316,7 +317,7 @@ static void test_replica_damage__a_lost_file_is_not_forgotten(void **state)
 	replicas_end(&c);
 }
 
-/* A log that is whole, and has entries of an epoch that it never promised. */
+/* Replace the log with a well-formed one that has an entry from an epoch it never promised. */
 static void forget_promises(const struct unit_dir *dir, uint64_t secret)
 {
 	struct wal_record entry = { .type = WAL_ENTRY,

@@ -1,5 +1,5 @@
 /*
- * Members whose stores differ from the start: who is wrong ends, and is named to the others.
+ * Tests for detecting divergent stores. The divergent member stops, and the others report it.
  */
 #include "replica/replica.h"
 
@@ -32,7 +32,7 @@ static void seed(struct replicas *c, uint32_t at, const char *value)
 	kvs_release(&s);
 }
 
-/* The first member has another value than the others. So many are started. */
+/* Create a cluster in which only the first member's value differs, and start `started` members. */
 static void make(struct replicas *c, uint32_t count, uint32_t started)
 {
 	replicas_make(c, "raft", count);
@@ -113,7 +113,7 @@ static void test_replica_hash_check__a_majority_that_is_found_later_acquits(void
 	replicas_end(&c);
 }
 
-/* Questions of the second member to the third, of whom nobody hears anything. */
+/* The number of dropped hash queries from the second member to the third. */
 static unsigned lost;
 
 static bool loses_answers(struct replicas *c, const struct replicas_frame *f)
@@ -134,7 +134,10 @@ static void written(void *arg, enum replica_result result, const struct kv_reply
 	*is_writing = false;
 }
 
-/* Each write of the second member has the hash of its store; two trials are over by then. */
+/*
+ * Keep writing through the second member, whose writes carry its store's hash, until three queries
+ * have been dropped. Two rounds of the check have finished by then.
+ */
 static bool three_are_lost(struct replicas *c)
 {
 	bool *is_writing = c->user;

@@ -1,5 +1,5 @@
 /*
- * What keeps a replica small: limits of its history, of its log and of single requests.
+ * Tests for a replica's limits on its history, its log and the work of a single request.
  */
 #include "replica/replica.h"
 #include "replica/node.h"
@@ -79,7 +79,7 @@ static void test_replica_limit__history_is_limited_by_its_size(void **state)
 	replicas_until(&c, all_answered);
 	assert_true(history_bytes(&c) > KEPT_BYTES);
 	replicas_until(&c, has_little_past);
-	assert_true(history_bytes(&c) > KEPT_BYTES / 2); /* the rest is kept */
+	assert_true(history_bytes(&c) > KEPT_BYTES / 2); /* compaction is not excessive */
 	replicas_end(&c);
 }
 
@@ -96,7 +96,9 @@ static bool has_small_log(struct replicas *c)
 	return status.log_bytes < LARGE_VALUES * LARGE_BYTES / 2;
 }
 
-/* They are fewer than are kept of small ones for members that are behind. */
+/*
+ * The log is trimmed by size, although it has fewer entries than are retained for lagging members.
+ */
 static void test_replica_limit__a_few_large_entries_leave_the_log_too(void **state)
 {
 	char *value = calloc(1, LARGE_BYTES + 1);
@@ -123,7 +125,7 @@ static void test_replica_limit__a_few_large_entries_leave_the_log_too(void **sta
 	free(value);
 }
 
-/* Members of an older version do not say what they can read; whoever leads knows that of itself. */
+/* Simulate older members by dropping the frames that announce which entry types they support. */
 static bool is_old(struct replicas *c, const struct replicas_frame *f)
 {
 	(void)c;
@@ -143,7 +145,7 @@ static bool has_limit(struct replicas *c)
 	return work_max(c, 0) != 0 && work_max(c, 1) != 0 && work_max(c, 2) != 0;
 }
 
-/* Longer than the leader waits to look again. */
+/* Return whether until_ms, which is set beyond the leader's next check, has passed. */
 static bool has_looked(struct replicas *c)
 {
 	const struct tally *t = c->user;
@@ -164,7 +166,7 @@ static void test_replica_limit__that_of_requests_waits_for_older_members(void **
 	replicas_until(&c, has_looked);
 	for (uint32_t at = 0; at < 3; at++)
 		assert_int_equal(work_max(&c, at), 0);
-	c.loses = NULL; /* they are upgraded, one after the other */
+	c.loses = NULL; /* perform a rolling upgrade */
 	for (uint32_t at = 0; at < 3; at++) {
 		replicas_stop(&c, at);
 		assert_int_equal(replicas_start(&c, at, NULL), 0);

@@ -1,6 +1,6 @@
 /*
- * A snapshot that goes to a member which was away too long: what arrived before a link broke is not
- * sent again, and nobody takes a new one meanwhile, or who catches up would never be done.
+ * Tests for sending a snapshot to a member that is far behind. The transfer resumes after a broken
+ * link. The sender takes no new snapshot meanwhile, or the receiver might never catch up.
  */
 #include "replica/replica.h"
 
@@ -15,19 +15,19 @@
 enum {
 	LARGE_VALUES = 8,
 	LARGE_BYTES = 400 << 10,
-	SMALL_VALUES = 1300, /* more entries than a core keeps behind a snapshot */
-	CHUNK_BYTES = 512 << 10, /* of a transfer */
+	SMALL_VALUES = 1300, /* more than a core retains after a snapshot */
+	CHUNK_BYTES = 512 << 10, /* chunk size of a transfer */
 	CHUNKS_BEFORE_CUT = 3,
 	HOLD_MS = 500,
 	AWAY = 2
 };
 
 struct transfer {
-	uint32_t left; /* writes without an answer */
-	uint32_t chunks; /* that were sent to who was away */
-	uint32_t from; /* who sent them */
-	uint64_t applied; /* there, at the first one */
-	struct replicas_frame *held; /* the first one, for a while */
+	uint32_t left; /* unacknowledged writes */
+	uint32_t chunks; /* chunks sent to the lagging member */
+	uint32_t from; /* index of the sending member */
+	uint64_t applied; /* the sender's applied index at the first chunk */
+	struct replicas_frame *held; /* the first chunk, while it is delayed */
 	uint64_t held_until_ms;
 	bool was_cut;
 };
@@ -62,7 +62,7 @@ static void put(struct replicas *c, const char *key, struct span value)
 	replicas_until(c, is_written);
 }
 
-/* A store whose snapshot is some chunks long, for its values cannot be packed. */
+/* Fill the store with incompressible values, so that its snapshot spans several chunks. */
 static void fill(struct replicas *c)
 {
 	uint64_t seed = 7;
@@ -83,8 +83,8 @@ static void fill(struct replicas *c)
 }
 
 /*
- * One more chunk is on its way. The first one takes long, while there are writes enough for some
- * snapshots: none may be taken, or the log that must follow this one would go.
+ * Handle a chunk in transit. Delay the first one while writing enough to trigger new snapshots. The
+ * sender must not take one, because that would trim the log that follows the snapshot in transit.
  */
 static void see_chunk(struct replicas *c, struct replicas_frame **at)
 {
@@ -121,7 +121,7 @@ static void let_go(struct replicas *c)
 	t->held = NULL;
 }
 
-/* Watches the transfer, and cuts the link once. */
+/* Observe the transfer and cut the link once. Return whether the member has caught up. */
 static bool is_level(struct replicas *c)
 {
 	struct transfer *t = c->user;
@@ -140,7 +140,7 @@ static bool is_level(struct replicas *c)
 	return t->left == 0 && replicas_are_level(c);
 }
 
-/* Whether nobody is taking a snapshot, so that the one that will be sent is the last. */
+/* Return whether no member is taking a snapshot, so that the latest one will be sent. */
 static bool is_still(struct replicas *c)
 {
 	for (uint32_t i = 0; i < c->count; i++) {
@@ -179,7 +179,7 @@ static void catch_up(const char *protocol)
 	replica_status(c.members[AWAY].replica, &status);
 	assert_true(status.snapshot_index > 0);
 	assert_true(t.was_cut);
-	/* The chunk that was under way is sent again, and no other. */
+	/* Only the chunk that was in flight is sent again. */
 	assert_in_range(t.chunks, LARGE_VALUES * LARGE_BYTES / CHUNK_BYTES,
 			LARGE_VALUES * LARGE_BYTES / CHUNK_BYTES + 2);
 	replicas_end(&c);

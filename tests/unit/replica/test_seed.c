@@ -1,5 +1,5 @@
 /*
- * Clusters that start from a store: through every protocol the members agree on it and go on.
+ * Tests for starting a cluster from an existing store, under every protocol.
  */
 #include "replica/seed.h"
 
@@ -24,7 +24,7 @@ static bool is_written(struct replicas *c)
 	return *(uint64_t *)c->user != 0;
 }
 
-/* In the place of the members' own data. */
+/* Replace each member's data directory with one seeded from kv. */
 static void seed_all(struct replicas *c, struct kv *kv)
 {
 	struct seed seed = { .cluster = 77,
@@ -61,7 +61,7 @@ static void run(const char *protocol, uint32_t count)
 	replicas_make(&c, protocol, count);
 	c.user = &revision;
 	seed_all(&c, s.kv);
-	/* The second time they have a log of their own behind it. */
+	/* On the second boot, the members also have their own log after the seed. */
 	for (uint64_t boot = 1; boot <= 2; boot++) {
 		for (uint32_t i = 0; i < count; i++)
 			assert_int_equal(replicas_start(&c, i, NULL), 0);

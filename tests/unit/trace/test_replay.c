@@ -1,6 +1,6 @@
 /*
- * Traces of the consensus core: what was done is done again, and what differs, or is damaged, is
- * found.
+ * Tests for recording and replaying traces of a consensus core. A replay reproduces the run and
+ * detects both divergence and corruption.
  */
 #include "trace/replay.h"
 
@@ -25,11 +25,11 @@
 enum {
 	WINDOW = 256,
 	PROPOSALS = 20,
-	DEADLY = 17, /* the proposal that ends the process */
+	DEADLY = 17, /* the proposal that aborts the process */
 	ROOM = 1 << 20
 };
 
-/* A core that can be broken while the test runs: it tells of a wrong commit, or fails. */
+/* Fault injection for the Raft core: report a wrong commit index, or fail an assertion. */
 static bool is_broken, is_deadly;
 
 static void step_broken(void *self, const struct core_event *event, struct core_out *out)
@@ -42,7 +42,7 @@ static void step_broken(void *self, const struct core_event *event, struct core_
 
 static struct core_ops breakable;
 
-/* In the place of the table of the library. */
+/* This overrides the library's table. */
 const struct core_ops *const core_protocols[] = { &paxos_ops, &breakable, &zab_ops, NULL };
 
 struct host {
@@ -53,7 +53,7 @@ struct host {
 	uint64_t now_ms, seq, commit;
 };
 
-/* One event, with a disk that is durable at once and a state machine that keeps up. */
+/* Process one event. Writes become durable and committed entries are applied immediately. */
 static void step(struct host *h, struct core_event event)
 {
 	uint64_t seq = h->seq, commit = h->commit;
@@ -98,7 +98,7 @@ static void propose_all(struct host *h)
 		blob_unref(blobs[i]);
 }
 
-/* A member that is alone writes a trace; gives the path of its file, freed with free. */
+/* Record a trace of a single member. Return its path, which the caller frees with free(). */
 static char *record(const struct unit_dir *dir, const struct core_ops *ops, uint64_t bytes_max)
 {
 	struct trace_boot boot = {
@@ -134,7 +134,9 @@ static char *record(const struct unit_dir *dir, const struct core_ops *ops, uint
 	return written;
 }
 
-/* How many events were the same; -EBADMSG where it is damaged, -EILSEQ where it differs. */
+/*
+ * Replay a trace. Return the number of events, -EBADMSG if it is corrupt or -EILSEQ on divergence.
+ */
 static int play(const char *path)
 {
 	const struct core_event *event;
@@ -173,7 +175,7 @@ static void test_replay__what_was_done_is_done_again(void **state)
 		assert_true(play(path) > PROPOSALS);
 		free(path);
 	}
-	assert_int_equal(unit_dir_entries(&dir, false), 3); /* a file each */
+	assert_int_equal(unit_dir_entries(&dir, false), 3); /* one file per protocol */
 	unit_dir_remove(&dir);
 }
 
@@ -198,7 +200,7 @@ static void record_in(void *dir)
 
 static void play_in(void *path)
 {
-	(void)play(path); /* it does not come back */
+	(void)play(path); /* does not return */
 }
 
 static void test_replay__what_ended_the_process_ends_it_again(void **state)
@@ -215,7 +217,7 @@ static void test_replay__what_ended_the_process_ends_it_again(void **state)
 	unit_fork(&child, play_in, path);
 	assert_int_equal(unit_exit_code(&child), EXIT_INTERNAL);
 	assert_non_null(strstr(child.said, "is_deadly"));
-	/* With the fault mended all goes well up to there, and on. */
+	/* With the fault fixed, the replay reaches the fatal event without failing. */
 	is_deadly = false;
 	assert_true(play(path) > DEADLY);
 	free(path);
@@ -242,7 +244,7 @@ static void test_replay__every_byte_that_is_changed_is_found(void **state)
 		assert_int_equal(fd_close(fd), 0);
 	}
 	assert_true(play(path) > 0);
-	/* A member that was killed leaves a part of its last write. */
+	/* A killed member can leave its last write incomplete. */
 	assert_int_equal(truncate(path, (off_t)b.size - 1), 0);
 	assert_true(play(path) < 1);
 	buf_release(&b);

@@ -1,6 +1,7 @@
 /*
- * Layouts of peers: digests of the placements that memcached clients, proxies and redis give. Each
- * was computed by another implementation, which was compared with the peer itself.
+ * Tests for the layouts that are compatible with memcached clients, proxies and Redis. Each
+ * expected digest comes from a separate implementation that was verified against the original
+ * program.
  */
 #include "core/ring/ring.h"
 
@@ -30,7 +31,7 @@ static void expect_digest(struct digest *d, const char *wanted)
 	digest_free(d);
 }
 
-/* MD5 over "KEY TAB NODE NEWLINE" of the keys 0 to 99999. */
+/* Check the MD5 of the lines "KEY\tNODE\n" for the keys 0 to 99999. */
 static void expect_placements(const char *text, enum ring_layout layout, const char *wanted)
 {
 	struct ring_spec spec = rings_spec(text, layout);
@@ -54,7 +55,7 @@ static void expect_placements(const char *text, enum ring_layout layout, const c
 	ring_spec_release(&spec);
 }
 
-/* A hundred thousand keys of hash_ring itself, and three thousand of carbon-c-relay, agreed. */
+/* These placements were verified with 100,000 keys in hash_ring and 3,000 in carbon-c-relay. */
 static void test_ring_peers__placements_are_those_of_scripts_and_of_graphite(void **state)
 {
 	static const char rising[] = "0.0.0.1 1\n0.0.0.2 2\n0.0.0.3 3\n0.0.0.4 4\n0.0.0.5 5\n";
@@ -117,7 +118,7 @@ static void test_ring_peers__haproxy_with_another_hash(void **state)
 			  RING_LAYOUT_HAPROXY, "51557a8dac1349d470474542102d0cc2");
 }
 
-/* From haproxy 2.6: servers n0 to n4, of which n1 has id 10 and n4 id 1. */
+/* The expected IDs come from HAProxy 2.6, with the explicit IDs 10 for n1 and 1 for n4. */
 static void test_ring_peers__haproxy_numbers_servers_past_the_ids_of_others(void **state)
 {
 	struct ring_spec spec = rings_spec("hashring 1\nlayout haproxy\nnode n0\nnode n1 id=10\n"
@@ -173,7 +174,7 @@ static void test_ring_peers__slots_are_those_of_cluster_keyslot(void **state)
 	ring_free(ring);
 }
 
-/* Vectors of the tests of cassandra's drivers, and a digest of "KEY TAB TOKEN NEWLINE". */
+/* Check vectors from the tests of Cassandra's drivers, and a digest of "KEY\tTOKEN\n" lines. */
 static void test_ring_peers__tokens_are_those_of_cassandra(void **state)
 {
 	static const char high[] = "\xfe\xfe\xfe\xfe\xfe\xfe\xfe\xfe", low[] = "\x10\x10\x10\x10"
@@ -214,7 +215,7 @@ static void test_ring_peers__tokens_are_those_of_cassandra(void **state)
 	rings_keys_release(&keys);
 }
 
-/* A token belongs to the node that has it, and what lies behind the last one to the first. */
+/* A node owns the range that ends at each of its tokens, including the token itself. */
 static void test_ring_peers__a_node_has_what_lies_before_its_tokens(void **state)
 {
 	static const char text[] = "hashring 1\nlayout cassandra\n"
@@ -239,7 +240,7 @@ static void test_ring_peers__a_node_has_what_lies_before_its_tokens(void **state
 	ring_free(ring);
 }
 
-/* Four thousand tokens side by side, the greatest first: what no hash makes, but a person may. */
+/* Use 4,000 closely spaced tokens in descending order, as only manual assignment would produce. */
 static void test_ring_peers__tokens_may_stand_in_any_order(void **state)
 {
 	enum {
@@ -261,7 +262,7 @@ static void test_ring_peers__tokens_may_stand_in_any_order(void **state)
 	buf_release(&text);
 }
 
-/* redis-cli --cluster create gives three masters 0-5460, 5461-10922 and 10923-16383. */
+/* `redis-cli --cluster create` assigns 0-5460, 5461-10922 and 10923-16383 to three masters. */
 static void test_ring_peers__slots_are_shared_out_as_redis_cli_does(void **state)
 {
 	struct ring *ring = rings_parse("a\nb\nc\n", RING_LAYOUT_REDIS, 1);
@@ -273,7 +274,7 @@ static void test_ring_peers__slots_are_shared_out_as_redis_cli_does(void **state
 	ring_free(ring);
 }
 
-/* A server that twemproxy ejects leaves the ring, as if the file had never named it. */
+/* When twemproxy ejects a server, it rebuilds the ring as if the server were not configured. */
 static void test_ring_peers__twemproxy_counts_servers_that_are_up(void **state)
 {
 	struct rings_keys keys = rings_keys_make(20000);

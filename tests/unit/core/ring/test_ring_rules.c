@@ -1,6 +1,5 @@
 /*
- * What a ring file may say beside its nodes - tag, seed, hash, name - and the caps that a ring
- * refuses to pass.
+ * Tests for the settings of a ring file (tag, seed, hash and name) and for a ring's size limits.
  */
 #include "core/ring/ring.h"
 
@@ -18,7 +17,7 @@ enum {
 
 static const char three_nodes[] = "node a\nnode b\nnode c\n";
 
-/* A ring file of some settings and three nodes. */
+/* Build a ring of three nodes with the given settings. */
 static struct ring *ring_with(const char *settings)
 {
 	char text[300];
@@ -94,7 +93,7 @@ static void test_ring_rules__tagged_keys_map_as_their_tags_in_batches_too(void *
 	ring_free(ring);
 }
 
-/* How many of the keys two rings place differently. */
+/* Count the keys that two rings place differently. */
 static size_t differences(const char *settings, const char *other_settings)
 {
 	struct rings_keys keys = rings_keys_make(KEYS);
@@ -121,7 +120,7 @@ static void test_ring_rules__seed_and_hash_change_the_placement(void **state)
 			KEYS * 5 / 6);
 }
 
-/* The numbers are those of other programs: md5sum, sha1sum, and the reference code of murmur3. */
+/* The expected values come from md5sum, sha1sum and the reference code of MurmurHash3. */
 static void test_ring_rules__each_hash_is_what_its_name_says(void **state)
 {
 	static const struct {
@@ -141,7 +140,7 @@ static void test_ring_rules__each_hash_is_what_its_name_says(void **state)
 	}
 }
 
-/* A hundred nodes of 160 points, and keys that differ in their last digits alone. */
+/* Use 100 nodes with 160 points each, and keys that differ only in their last digits. */
 static void test_ring_rules__every_hash_spreads_points_and_keys(void **state)
 {
 	static const char *const hashes[] = { "xxh3", "xxh64", "murmur3", "md5",

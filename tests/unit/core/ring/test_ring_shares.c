@@ -1,5 +1,5 @@
 /*
- * How even layouts are, and how they use zones.
+ * Tests for how evenly layouts distribute load, and for how they use zones.
  */
 #include "core/ring/ring.h"
 
@@ -21,7 +21,7 @@ static void add_share(void *arg, uint32_t node, uint32_t same, double share)
 	shares[node] += share;
 }
 
-/* The part of the busiest of a hundred nodes over the mean, exactly. */
+/* Return the exact peak-to-mean load ratio of a ring of 100 nodes. */
 static double busiest(const char *settings, const char *name)
 {
 	struct buf text = BUF_INIT(LIMIT_CONFIG_BYTES);
@@ -54,7 +54,7 @@ static void test_ring_shares__balanced_gives_no_node_six_per_cent_too_much(void 
 	}
 }
 
-/* Nine nodes in three zones, one of which has racks; a tree's replicas are spread over them. */
+/* The tree has nine nodes in three zones, and zone a is divided into racks. */
 static void test_ring_shares__a_tree_repeats_no_zone_while_another_is_left(void **state)
 {
 	static const char text[] = "hashring 1\nlayout tree\n"
@@ -73,7 +73,10 @@ static void test_ring_shares__a_tree_repeats_no_zone_while_another_is_left(void 
 				1 << n[half] / 3 | 1 << n[half + 1] / 3 | 1 << n[half + 2] / 3, 7);
 		for (size_t j = 0; j < 6; j++)
 			for (size_t k = 0; k < j; k++)
-				/* Of two nodes in a one is a0, which has a rack of its own. */
+				/*
+				 * Two replicas in zone a must include a0, which is alone in its
+				 * rack.
+				 */
 				assert_true(n[j] / 3 != 0 || n[k] / 3 != 0 || n[j] * n[k] == 0);
 	}
 	free(nodes);

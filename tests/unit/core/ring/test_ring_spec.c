@@ -1,5 +1,5 @@
 /*
- * Text forms of a ring: what is read, and every refusal with its line and its words.
+ * Tests for parsing the text forms of a ring, including the line and message of each error.
  */
 #include "core/ring/spec.h"
 

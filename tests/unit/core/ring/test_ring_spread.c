@@ -1,6 +1,6 @@
 /*
- * Replicas over zones, against the definition: walk along the nodes of the key, and take the first
- * of each zone, then the second of each, and so on.
+ * Tests for spreading replicas across zones, against the definition: in the key's node order, take
+ * the first node of each zone, then the second of each, and so on.
  */
 #include "core/ring/ring.h"
 
@@ -15,7 +15,7 @@ enum {
 	KEYS = 3000
 };
 
-/* Node d takes no keys, and zone 2 has one node only. */
+/* Node d is down, and zone 2 has only one node. */
 static const char nodes_up[] = "node a weight=3\nnode b\nnode c weight=2\n"
 			       "node d state=down\nnode e\nnode f weight=2\nnode g\n";
 static const uint32_t zones[NODES] = { 0, 0, 1, 1, 1, 0, 2 };
@@ -42,7 +42,10 @@ static struct ring *spread_in(const char *layout, const char *nodes, uint32_t re
 	return ring;
 }
 
-/* The zones in the order of their first node; then from each in turn its next node. */
+/*
+ * Compute the expected replicas: order the zones by their first node, then take their nodes
+ * round-robin.
+ */
 static void choose(const uint32_t *order, uint32_t count, uint32_t replicas, uint32_t *chosen)
 {
 	uint32_t zone_order[ZONES], zone_count = 0, found = 0;
@@ -95,7 +98,7 @@ static void test_ring_spread__no_zone_repeats_while_there_are_others(void **stat
 	for (size_t i = 0; i < sizeof(layouts) / sizeof(layouts[0]); i++)
 		for (uint32_t replicas = 1; replicas < NODES; replicas++)
 			expect_spread(layouts[i], replicas);
-	/* Behind the first of each zone these take the next in their own order. */
+	/* Beyond one replica per zone, these layouts use their own order. */
 	expect_spread("balanced", ZONES);
 	expect_spread("rendezvous", ZONES);
 }
@@ -174,7 +177,7 @@ static void test_ring_spread__a_layout_that_cannot_says_so(void **state)
 	ring_free(ring);
 }
 
-/* Arcs are what lookups see. */
+/* The arcs that the ring reports agree with its lookups. */
 static void test_ring_spread__arcs_are_those_that_keys_fall_on(void **state)
 {
 	struct ring *ring = ring_in("nginx-consistent", nodes_up, 1);

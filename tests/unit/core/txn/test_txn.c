@@ -1,5 +1,5 @@
 /*
- * The coordinator of a transaction: every order of events in a small model is in test_txn_model.c.
+ * Tests for the transaction coordinator. test_txn_model.c checks all event orders in small models.
  */
 #include "core/txn/txn.h"
 
@@ -12,7 +12,7 @@ enum {
 	SAGA = TXN_CAN_COMPENSATE
 };
 
-/* All that it wants now, as text: "0:work 1:work begin". Forced records end with "!". */
+/* Drain the pending effects and format them as "begin 0:work". A forced record ends with "!". */
 static const char *wants(struct txn *t)
 {
 	static const char *const records[] = { "begin", "step",  "agent", "commit",
@@ -59,7 +59,7 @@ static void test_txn__commits_after_all_votes_and_a_durable_decision(void **stat
 	start(&t, capabilities, 2, false);
 	assert_string_equal(wants(&t), "begin 0:work");
 	txn_answer(&t, 0, TXN_WORK, TXN_DONE);
-	assert_string_equal(wants(&t), "1:work 0:prepare"); /* locks in the order of the plan */
+	assert_string_equal(wants(&t), "1:work 0:prepare"); /* locks are taken in plan order */
 	txn_answer(&t, 1, TXN_WORK, TXN_DONE);
 	txn_answer(&t, 0, TXN_PREPARE, TXN_DONE);
 	assert_string_equal(wants(&t), "1:prepare");
@@ -96,7 +96,7 @@ static void test_txn__a_refusal_rolls_back_all_others_also_those_that_still_prep
 	txn_answer(&t, 2, TXN_WORK, TXN_REFUSED);
 	assert_string_equal(wants(&t), "abort! 1:rollback 0:rollback");
 	assert_false(txn_is_decided(&t));
-	txn_answer(&t, 1, TXN_PREPARE, TXN_DONE); /* overtaken */
+	txn_answer(&t, 1, TXN_PREPARE, TXN_DONE); /* superseded by the rollback */
 	recorded(&t, TXN_RECORD_ABORT, 0);
 	txn_answer(&t, 0, TXN_ROLLBACK, TXN_DONE);
 	assert_string_equal(wants(&t), "");
@@ -178,7 +178,10 @@ static void test_txn__an_operator_decides_for_an_agent_that_is_gone(void **state
 		txn_restore(&t, TXN_RECORD_AGENT, 1);
 		assert_string_equal(wants(&t), "1:inquire");
 		assert_true(txn_resolve(&t, is_commit != 0));
-		/* Nobody hears of it before it is durable, and the agent comes too late. */
+		/*
+		 * No participant learns the decision before it is durable, and the agent's late
+		 * answer is ignored.
+		 */
 		assert_string_equal(wants(&t), is_commit ? "commit!" : "abort!");
 		txn_answer(&t, 1, TXN_INQUIRE, is_commit ? TXN_REFUSED : TXN_DONE);
 		assert_string_equal(wants(&t), "");

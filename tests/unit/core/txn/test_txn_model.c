@@ -1,9 +1,14 @@
 /*
- * All orders of events in small transactions: each answer that each participant can give, each
- * record that reaches the disk or not, an abort by the user, and a crash of the coordinator with
- * its recovery. The laws: a transaction is committed if and only if every vote was yes or
- * read-only; in the end each participant has done what was decided; and what the user has heard
- * stays true.
+ * Model-checks the coordinator on small transactions. It explores every order of events: each
+ * possible answer from each participant, each record reaching the disk or not, an abort by the
+ * user, and a coordinator crash followed by recovery.
+ *
+ * The invariants are:
+ *
+ * - A transaction commits only if every vote was yes or read-only. Without a crash or an abort, it
+ *   then always commits.
+ * - Every participant eventually carries out the decision.
+ * - An outcome that was reported to the user never changes.
  */
 #include "collections/map.h"
 #include "core/txn/txn.h"
@@ -13,16 +18,16 @@
 enum {
 	BRANCHES = 5,
 	PREPARES = TXN_CAN_PREPARE | TXN_CAN_LIST,
-	HIDES = TXN_CAN_PREPARE, /* it cannot list */
+	HIDES = TXN_CAN_PREPARE, /* cannot list its prepared transactions */
 	AGENT = TXN_CAN_COMMIT_ALONE,
 	BOTH = PREPARES | AGENT,
 	SAGA = TXN_CAN_COMPENSATE
 };
 
-/* What a participant really has. */
+/* The actual state of a participant. */
 enum truth {
 	NOTHING,
-	WORK, /* in a session, which ends with the coordinator */
+	WORK, /* uncommitted work, which is lost if the coordinator crashes */
 	PREPARED,
 	DONE
 };
@@ -32,15 +37,17 @@ struct world {
 	uint8_t count, truth[BRANCHES];
 	bool has_call[BRANCHES];
 	uint8_t verb[BRANCHES];
-	bool is_writing[TXN_RECORDS], is_stepping[BRANCHES]; /* forced records under way */
-	/* The log: what is durable for certain, and what a crash may leave or take. */
+	bool is_writing[TXN_RECORDS], is_stepping[BRANCHES]; /* forced writes in progress */
+	/*
+	 * The log: records known to be durable, and written records that a crash may keep or lose.
+	 */
 	uint8_t durable, written, durable_steps, written_steps, agent;
-	bool has_no_vote; /* somebody did not say yes */
-	bool is_disturbed; /* by the user, by a crash, by the log */
-	uint8_t told; /* the user heard: 1 committed, 2 aborted */
+	bool has_no_vote; /* a participant did not vote yes */
+	bool is_disturbed; /* by an abort, a crash or another host's recovery */
+	uint8_t told; /* outcome reported to the user: 1 committed, 2 aborted */
 	uint8_t crashes, crashes_max;
 	bool is_named;
-	/* The decision is a key in a store, and another host may write it first. */
+	/* The decision is a key in a store, which another host may write first. */
 	bool has_key;
 	uint8_t key;
 };
@@ -52,7 +59,7 @@ enum {
 static struct map seen;
 static size_t ends[2];
 
-/* Random walks count what may happen, and then take one of it. */
+/* A random walk first counts the possible next states, then picks one of them. */
 static bool is_random;
 static size_t choices, chosen;
 static struct world next;
@@ -67,17 +74,19 @@ static void visit(const struct world *w)
 		next = *w;
 }
 
-/* --- The coordinator takes its turn. */
+/* --- The coordinator's turn */
 
 static void begin_call(struct world *w, const struct txn_effect *e)
 {
 	uint32_t i = e->branch;
 
-	if (w->has_call[i]) { /* overtaken: its answer comes too late, whatever it is */
+	if (w->has_call[i]) { /* the superseded call's answer must be ignored */
 		assert_int_equal(e->verb, TXN_ROLLBACK);
 		txn_answer(&w->t, i, (enum txn_verb)w->verb[i], TXN_DONE);
 	}
-	/* No participant commits before the decision is durable, or is rolled back afterwards. */
+	/*
+	 * No participant commits before the commit decision is durable, or rolls back after that.
+	 */
 	if (e->verb == TXN_COMMIT)
 		assert_true(w->durable == TXN_RECORD_COMMIT ||
 			    w->truth[w->t.agent % BRANCHES] == DONE);
@@ -125,7 +134,7 @@ static void turn(struct world *w)
 	if (!txn_is_decided(&w->t))
 		return;
 	outcome = w->t.is_committed ? 1 : 2;
-	/* Who only read, and has no name to ask for, may be forgotten. */
+	/* An unnamed transaction that changed nothing may be forgotten. */
 	assert_true(w->told == 0 || w->told == outcome || (!w->is_named && has_nothing(w)));
 	w->told = outcome;
 	if (outcome == 1)
@@ -141,7 +150,7 @@ static void turn(struct world *w)
 	assert_true(w->is_disturbed || outcome == (w->has_no_vote ? 2 : 1));
 }
 
-/* --- What may happen. */
+/* --- Possible events */
 
 static void answer(const struct world *from, uint32_t i, enum txn_answer a, enum truth truth)
 {
@@ -209,7 +218,7 @@ static void answer_all(const struct world *w, uint32_t i)
 	}
 }
 
-/* All that was written before is durable too. */
+/* Complete a forced write, which also makes all earlier records durable. */
 static void make_durable(const struct world *from, enum txn_record record, uint32_t step)
 {
 	struct txn_effect e = { .is_record = true, .record = record, .branch = step };
@@ -224,13 +233,13 @@ static void make_durable(const struct world *from, enum txn_record record, uint3
 	if (record == TXN_RECORD_COMMIT && w.key == NO_RECORD)
 		w.key = TXN_RECORD_COMMIT;
 	if (record == TXN_RECORD_COMMIT && w.key != TXN_RECORD_COMMIT)
-		w.durable = TXN_RECORD_BEGIN; /* the key is asked before the log is written */
+		w.durable = TXN_RECORD_BEGIN; /* the key is written before the log */
 	txn_recorded(&w.t, &e, record == TXN_RECORD_COMMIT && w.key != TXN_RECORD_COMMIT);
 	turn(&w);
 	visit(&w);
 }
 
-/* The coordinator dies, with what was not durable or without; then it recovers. */
+/* Crash the coordinator, keeping or losing the records that were not durable, and recover. */
 static void crash(const struct world *from, bool keeps_all)
 {
 	struct world w = *from;
@@ -254,8 +263,9 @@ static void crash(const struct world *from, bool keeps_all)
 	}
 	if (w.durable == NO_RECORD) {
 		/*
-		 * Nobody knows it any more: whoever is prepared can list it, and is rolled back;
-		 * and an agent may have committed alone.
+		 * The log has no record of the transaction. Any prepared participant must be able
+		 * to list it, so that it is rolled back (presumed abort). An agent may have
+		 * committed alone.
 		 */
 		for (uint32_t i = 0; i < w.count; i++) {
 			assert_true(w.truth[i] != DONE || w.truth[1 - i] == NOTHING);
@@ -265,7 +275,7 @@ static void crash(const struct world *from, bool keeps_all)
 		assert_true(w.told != 1 || !w.is_named);
 		return;
 	}
-	if (w.has_key) { /* it decides, whatever the log says */
+	if (w.has_key) { /* the key overrides the log */
 		if (w.key == NO_RECORD)
 			w.key = TXN_RECORD_ABORT;
 		w.durable = w.written = w.key;
@@ -297,7 +307,9 @@ static bool is_new(const struct world *w)
 	return map_add(&seen, span_of(bytes, size), 0);
 }
 
-/* Another host takes the coordinator for dead, and finishes by the key that is written once. */
+/*
+ * Another host presumes the coordinator dead, and resolves the transaction by the write-once key.
+ */
 static void recover_elsewhere(const struct world *from)
 {
 	struct world w = *from;
@@ -333,7 +345,7 @@ static void visit_all(const struct world *w)
 	if (w->has_key)
 		recover_elsewhere(w);
 	if (w->has_key && w->is_writing[TXN_RECORD_COMMIT] && w->key == NO_RECORD) {
-		other = *w; /* the key is written, and the coordinator has not heard it yet */
+		other = *w; /* the key is written, but the response is still pending */
 		other.key = TXN_RECORD_COMMIT;
 		visit(&other);
 	}
@@ -360,7 +372,7 @@ static void explore(const struct world *w)
 
 static void start(struct world *w, const unsigned *capabilities, uint8_t count, bool is_named)
 {
-	memset(w, 0, sizeof(*w)); /* its padding is a part of the key */
+	memset(w, 0, sizeof(*w)); /* the padding is part of the map key */
 	w->count = count;
 	w->crashes_max = 2;
 	w->agent = TXN_NO_BRANCH;
@@ -429,7 +441,7 @@ static void test_txn_model__compensations(void **state)
 	check_all(capabilities + 1, 2, false);
 }
 
-/* More participants and crashes than all orders can be tried for. */
+/* Random walks cover transactions with too many participants for an exhaustive search. */
 static void test_txn_model__random_walks(void **state)
 {
 	static const unsigned kinds[] = { PREPARES, HIDES, SAGA, BOTH };
@@ -442,7 +454,10 @@ static void test_txn_model__random_walks(void **state)
 		bool has_key = walk % 3 == 0;
 		struct world w;
 
-		/* With a store all prepare, and the beginning is durable as if none could list. */
+		/*
+		 * With a store, all participants prepare and the begin record is forced, as for
+		 * HIDES.
+		 */
 		for (uint8_t i = 0; i < count; i++)
 			capabilities[i] = has_key ? HIDES : kinds[unit_below(&random, 4)];
 		if (!has_key && unit_below(&random, 4) == 0)

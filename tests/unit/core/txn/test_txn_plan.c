@@ -1,5 +1,5 @@
 /*
- * Plans as people write them, and what is wrong with others.
+ * Tests for parsing transaction plans and lists of file changes.
  */
 #include "core/txn/plan.h"
 

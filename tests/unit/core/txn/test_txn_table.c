@@ -1,5 +1,5 @@
 /*
- * A log that has grown is written again: what it says must stay the same.
+ * Tests that rewriting a transaction log to compact it preserves its contents.
  */
 #include "codec/wire_buf.h"
 #include "core/txn/txn_table.h"

@@ -1,5 +1,5 @@
 /*
- * Configurations of peers become ring files.
+ * Tests for converting the configurations of other programs to ring files.
  */
 #include "core/ring/import/import.h"
 
@@ -85,7 +85,10 @@ static void test_ring_import__a_backend_of_haproxy(void **state)
 		    "hashring 1\nlayout haproxy\nhash djb2+avalanche\nbalance uri\n"
 		    "node 10.0.0.1:80 weight=2 id=7\nnode 10.0.0.2:80 weight=4\n"
 		    "node 10.0.0.3:80 weight=4 state=backup\n");
-	/* Each default-server changes what it names; those of "defaults" are for all sections. */
+	/*
+	 * A default-server line changes only the options it names; "defaults" applies to every
+	 * section.
+	 */
 	expect_ring(
 		RING_IMPORT_HAPROXY,
 		"defaults\n balance source\n default-server weight 3\n default-server inter 2s\n"
@@ -161,7 +164,7 @@ static void test_ring_import__a_pool_of_twemproxy(void **state)
 		    "",
 		    "hashring 1\nlayout twemproxy\nhash murmur\ntag {}\n"
 		    "node 127.0.0.1:11211 weight=1 name=server1\nnode 127.0.0.1:11212 weight=2\n");
-	/* ketama is what a pool has that names no distribution. */
+	/* The default distribution is ketama. */
 	expect_ring(RING_IMPORT_TWEMPROXY, "a:\n  servers:\n  - 127.0.0.1:1:1\n", "",
 		    "hashring 1\nlayout twemproxy\nnode 127.0.0.1:1 weight=1\n");
 	expect_refused(RING_IMPORT_TWEMPROXY, "a:\n  distribution: random\n",
@@ -182,7 +185,7 @@ static void test_ring_import__the_nodes_of_a_redis_cluster(void **state)
 		       "the result is not a valid ring: slot 0 has no owner");
 }
 
-/* A master that fails has its slots until a replica takes them; the old one is then remembered. */
+/* A failed master keeps its slots until a replica takes over, and then stays listed without any. */
 static void test_ring_import__masters_of_a_redis_cluster_that_fail(void **state)
 {
 	(void)state;
@@ -198,7 +201,7 @@ static void test_ring_import__masters_of_a_redis_cluster_that_fail(void **state)
 		    "node 127.0.0.1:1 slots=10-99\nnode 127.0.0.1:3 slots=100-16383\n");
 }
 
-/* Virtual nodes: the tokens of a node stand between those of others. */
+/* With virtual nodes, the tokens of different nodes are interleaved. */
 static void test_ring_import__the_tokens_of_a_datacenter(void **state)
 {
 	static const char text[] =
@@ -225,7 +228,7 @@ static void test_ring_import__the_tokens_of_a_datacenter(void **state)
 		       "hint: select one with --section");
 }
 
-/* nodetool pads a rack to 12 characters, and puts no blank behind a longer one. */
+/* nodetool pads a rack name to 12 characters and prints no space after a longer one. */
 static void test_ring_import__every_node_of_a_datacenter_whatever_its_rack(void **state)
 {
 	static const char text[] =
