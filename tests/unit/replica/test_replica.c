@@ -68,7 +68,7 @@ static const char *value_of(struct replicas *c, uint32_t at, const char *key,
 	return value;
 }
 
-static void test_replica__one_member_keeps_what_it_answered(void **state)
+static void test_replica__a_single_member_keeps_acknowledged_writes(void **state)
 {
 	struct replicas c = { 0 };
 	struct tally t = { 0 };
@@ -141,7 +141,7 @@ static bool is_crowd_done(struct replicas *c)
 	return crowd->done == crowd->wanted;
 }
 
-static void test_replica__history_is_cut_in_small_steps(void **state)
+static void test_replica__history_is_compacted_in_small_steps(void **state)
 {
 	struct replicas c = { .config.keep_revisions = 10000 };
 	struct crowd crowd = { .cluster = &c, .wanted = 60000 };
@@ -198,7 +198,7 @@ static void run_three(const char *protocol)
 	replicas_end(&c);
 }
 
-static void test_replica__three_members_answer_through_a_change_of_leaders(void **state)
+static void test_replica__requests_complete_across_a_leader_change(void **state)
 {
 	(void)state;
 	for (size_t i = 0; core_protocols[i] != NULL; i++)
@@ -238,14 +238,14 @@ static void stand_still(const char *protocol)
 	replicas_end(&c);
 }
 
-static void test_replica__who_stood_still_deposes_nobody(void **state)
+static void test_replica__a_process_stall_does_not_depose_the_leader(void **state)
 {
 	(void)state;
 	for (size_t i = 0; core_protocols[i] != NULL; i++)
 		stand_still(core_protocols[i]->name);
 }
 
-static void test_replica__who_is_cut_off_says_that_nobody_leads(void **state)
+static void test_replica__requests_fail_without_a_quorum(void **state)
 {
 	struct replicas c = { 0 };
 	struct tally t = { 0 };
@@ -279,7 +279,7 @@ static bool has_many_batches(struct replicas *c)
 }
 
 /* Otherwise a write would wait for the previous batch's round trip as well as its own. */
-static void test_replica__batches_do_not_wait_for_the_answers_to_others(void **state)
+static void test_replica__batches_are_pipelined(void **state)
 {
 	const struct replica_writes *writes;
 	struct replicas c = { 0 };
@@ -302,7 +302,7 @@ static void test_replica__batches_do_not_wait_for_the_answers_to_others(void **s
 }
 
 /* A lagging member could respond only after catching up, while the others can respond now. */
-static void test_replica__who_catches_up_sends_others_away(void **state)
+static void test_replica__a_lagging_member_rejects_requests(void **state)
 {
 	struct replicas c = { 0 };
 	struct tally t = { 0 };
@@ -335,7 +335,7 @@ static void test_replica__who_catches_up_sends_others_away(void **state)
 }
 
 /* With the majority gone, requests fail after leader_wait_ms instead of their full timeout. */
-static void test_replica__nobody_waits_long_where_no_leader_comes(void **state)
+static void test_replica__requests_fail_fast_without_a_leader(void **state)
 {
 	const uint64_t long_ms = 10 * (uint64_t)REPLICAS_PATIENCE_MS;
 	struct replicas c = { .config.leader_wait_ms = 1000 };
@@ -367,7 +367,7 @@ static bool lease_is_over(struct replicas *c)
 	return kv_lease_find(replica_kv(c->members[1].replica), 5) == NULL;
 }
 
-static void test_replica__leases_end_by_themselves_and_take_their_keys(void **state)
+static void test_replica__an_expired_lease_deletes_its_keys(void **state)
 {
 	struct replicas c = { 0 };
 	struct tally t = { .asked = 1 };
@@ -409,7 +409,7 @@ static bool has_snapshots(struct replicas *c)
 	return true;
 }
 
-static void test_replica__who_was_away_too_long_gets_a_snapshot(void **state)
+static void test_replica__a_member_far_behind_receives_a_snapshot(void **state)
 {
 	struct replicas c = { .config.snapshot_log_bytes = 1 << 18 };
 	struct tally t = { 0 };
@@ -466,7 +466,7 @@ static bool is_snapshot_given_up(struct replicas *c)
 	return is_begun;
 }
 
-static void test_replica__who_ends_does_not_wait_for_a_snapshot(void **state)
+static void test_replica__shutdown_does_not_wait_for_a_snapshot(void **state)
 {
 	struct replicas c = { .config.snapshot_log_bytes = 1 << 20 };
 	struct replica_status status;

@@ -217,7 +217,7 @@ static void damage_one(const char *protocol)
 	replicas_end(&c);
 }
 
-static void test_replica_damage__one_bad_byte_is_healed(void **state)
+static void test_replica_damage__one_corrupt_byte_is_repaired(void **state)
 {
 	(void)state;
 	for (size_t i = 0; core_protocols[i] != NULL; i++)
@@ -251,7 +251,7 @@ static void damage_two(const char *protocol)
 	replicas_end(&c);
 }
 
-static void test_replica_damage__the_same_bad_byte_on_two_loses_nothing(void **state)
+static void test_replica_damage__the_same_corruption_on_two_members_loses_nothing(void **state)
 {
 	(void)state;
 	for (size_t i = 0; core_protocols[i] != NULL; i++)
@@ -300,7 +300,7 @@ static bool lose(struct replicas *c, uint32_t at, size_t number)
 	return refusals > 0;
 }
 
-static void test_replica_damage__a_lost_file_is_not_forgotten(void **state)
+static void test_replica_damage__a_missing_log_file_is_detected(void **state)
 {
 	struct replicas c = { 0 };
 	struct writer w = { 0 };
@@ -343,7 +343,7 @@ static void forget_promises(const struct unit_dir *dir, uint64_t secret)
 	wal_close(wal);
 }
 
-static void test_replica_damage__who_forgot_a_promise_does_not_start(void **state)
+static void test_replica_damage__a_member_that_lost_a_promise_does_not_start(void **state)
 {
 	static const char *const protocols[] = { "raft", "zab" };
 

@@ -66,7 +66,7 @@ static bool both_are_named(struct replicas *c)
 	       is_accused(c, 1, 2);
 }
 
-static void test_replica_hash_check__who_has_another_store_than_most_ends_and_is_named(void **state)
+static void test_replica_hash_check__a_divergent_member_stops_and_is_reported(void **state)
 {
 	struct replicas c = { 0 };
 
@@ -82,7 +82,7 @@ static void test_replica_hash_check__who_has_another_store_than_most_ends_and_is
 	replicas_end(&c);
 }
 
-static void test_replica_hash_check__where_no_majority_is_alike_nobody_ends(void **state)
+static void test_replica_hash_check__no_member_stops_without_a_matching_majority(void **state)
 {
 	struct replicas c = { 0 };
 
@@ -99,7 +99,7 @@ static bool only_first_is_named(struct replicas *c)
 	return first_is_named(c) && !is_accused(c, 1, 2) && !is_accused(c, 2, 2);
 }
 
-static void test_replica_hash_check__a_majority_that_is_found_later_acquits(void **state)
+static void test_replica_hash_check__a_later_majority_clears_a_false_alarm(void **state)
 {
 	struct replicas c = { 0 };
 

@@ -99,7 +99,7 @@ static bool has_small_log(struct replicas *c)
 /*
  * The log is trimmed by size, although it has fewer entries than are retained for lagging members.
  */
-static void test_replica_limit__a_few_large_entries_leave_the_log_too(void **state)
+static void test_replica_limit__a_few_large_entries_are_trimmed_from_the_log(void **state)
 {
 	char *value = calloc(1, LARGE_BYTES + 1);
 
@@ -153,7 +153,7 @@ static bool has_looked(struct replicas *c)
 	return clock_now_ms() >= t->until_ms;
 }
 
-static void test_replica_limit__that_of_requests_waits_for_older_members(void **state)
+static void test_replica_limit__the_work_limit_waits_for_all_members_to_upgrade(void **state)
 {
 	struct replicas c = { .loses = is_old };
 	struct tally t = { 0 };

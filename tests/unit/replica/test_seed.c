@@ -78,7 +78,7 @@ static void run(const char *protocol, uint32_t count)
 	kvs_release(&s);
 }
 
-static void test_seed__members_agree_on_the_store_and_go_on(void **state)
+static void test_seed__members_agree_on_the_seed_and_accept_writes(void **state)
 {
 	(void)state;
 	for (size_t i = 0; core_protocols[i] != NULL; i++) {

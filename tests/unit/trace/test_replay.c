@@ -163,7 +163,7 @@ static void open_table(void)
 	is_broken = is_deadly = false;
 }
 
-static void test_replay__what_was_done_is_done_again(void **state)
+static void test_replay__a_recorded_run_replays_identically(void **state)
 {
 	struct unit_dir dir = unit_dir_make_fast();
 
@@ -179,7 +179,7 @@ static void test_replay__what_was_done_is_done_again(void **state)
 	unit_dir_remove(&dir);
 }
 
-static void test_replay__another_core_differs(void **state)
+static void test_replay__a_changed_core_diverges(void **state)
 {
 	struct unit_dir dir = unit_dir_make_fast();
 	char *path;
@@ -203,7 +203,7 @@ static void play_in(void *path)
 	(void)play(path); /* does not return */
 }
 
-static void test_replay__what_ended_the_process_ends_it_again(void **state)
+static void test_replay__a_crash_is_reproduced(void **state)
 {
 	struct unit_dir dir = unit_dir_make_fast();
 	char *path = unit_path(&dir, "trace");
@@ -224,7 +224,7 @@ static void test_replay__what_ended_the_process_ends_it_again(void **state)
 	unit_dir_remove(&dir);
 }
 
-static void test_replay__every_byte_that_is_changed_is_found(void **state)
+static void test_replay__corrupt_bytes_are_detected(void **state)
 {
 	struct unit_dir dir = unit_dir_make_fast();
 	struct buf b = BUF_INIT(ROOM);
@@ -252,7 +252,7 @@ static void test_replay__every_byte_that_is_changed_is_found(void **state)
 	unit_dir_remove(&dir);
 }
 
-static void test_replay__traces_of_all_starts_keep_to_their_room(void **state)
+static void test_replay__traces_of_all_boots_share_one_size_limit(void **state)
 {
 	struct unit_dir dir = unit_dir_make_fast();
 	struct loop *loop = loop_new();

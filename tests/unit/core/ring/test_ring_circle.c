@@ -69,7 +69,7 @@ static void expect_found_among(size_t count, unsigned zeros, unsigned empty)
 	free(points);
 }
 
-static void test_ring_circle__points_that_a_hash_spreads(void **state)
+static void test_ring_circle__finds_arcs_among_uniform_points(void **state)
 {
 	(void)state;
 	expect_found_among(1, 0, 0);

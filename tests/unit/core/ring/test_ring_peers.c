@@ -56,7 +56,7 @@ static void expect_placements(const char *text, enum ring_layout layout, const c
 }
 
 /* These placements were verified with 100,000 keys in hash_ring and 3,000 in carbon-c-relay. */
-static void test_ring_peers__placements_are_those_of_scripts_and_of_graphite(void **state)
+static void test_ring_peers__placements_match_hash_ring_and_graphite(void **state)
 {
 	static const char rising[] = "0.0.0.1 1\n0.0.0.2 2\n0.0.0.3 3\n0.0.0.4 4\n0.0.0.5 5\n";
 	static const char plain[] = "10.0.0.1:2003\n10.0.0.1:2004\n10.0.0.2:2003\n10.0.0.3:2003\n";
@@ -86,7 +86,7 @@ static void test_ring_peers__placements_are_those_of_scripts_and_of_graphite(voi
 	}
 }
 
-static void test_ring_peers__placements_are_those_of_the_peer(void **state)
+static void test_ring_peers__placements_match_the_original_programs(void **state)
 {
 	static const struct {
 		enum ring_layout layout;
@@ -109,7 +109,7 @@ static void test_ring_peers__placements_are_those_of_the_peer(void **state)
 		expect_placements(cases[i].nodes, cases[i].layout, cases[i].md5);
 }
 
-static void test_ring_peers__haproxy_with_another_hash(void **state)
+static void test_ring_peers__haproxy_supports_other_hash_functions(void **state)
 {
 	(void)state;
 	expect_placements("hashring 1\nlayout haproxy\nhash crc32\nnode 10.0.0.1:11211\n"
@@ -119,7 +119,7 @@ static void test_ring_peers__haproxy_with_another_hash(void **state)
 }
 
 /* The expected IDs come from HAProxy 2.6, with the explicit IDs 10 for n1 and 1 for n4. */
-static void test_ring_peers__haproxy_numbers_servers_past_the_ids_of_others(void **state)
+static void test_ring_peers__haproxy_automatic_ids_skip_explicit_ones(void **state)
 {
 	struct ring_spec spec = rings_spec("hashring 1\nlayout haproxy\nnode n0\nnode n1 id=10\n"
 					   "node n2\nnode n3\nnode n4 id=1\n",
@@ -132,7 +132,7 @@ static void test_ring_peers__haproxy_numbers_servers_past_the_ids_of_others(void
 	ring_spec_release(&spec);
 }
 
-static void test_ring_peers__counts_of_memcached_clients_are_not_those_of_libketama(void **state)
+static void test_ring_peers__client_point_counts_differ_from_libketama(void **state)
 {
 	static const enum ring_layout layouts[] = { RING_LAYOUT_LIBMEMCACHED,
 						    RING_LAYOUT_TWEMPROXY };
@@ -149,7 +149,7 @@ static void test_ring_peers__counts_of_memcached_clients_are_not_those_of_libket
 	}
 }
 
-static void test_ring_peers__slots_are_those_of_cluster_keyslot(void **state)
+static void test_ring_peers__slots_match_cluster_keyslot(void **state)
 {
 	static const struct {
 		const char *key;
@@ -175,7 +175,7 @@ static void test_ring_peers__slots_are_those_of_cluster_keyslot(void **state)
 }
 
 /* Check vectors from the tests of Cassandra's drivers, and a digest of "KEY\tTOKEN\n" lines. */
-static void test_ring_peers__tokens_are_those_of_cassandra(void **state)
+static void test_ring_peers__tokens_match_cassandra(void **state)
 {
 	static const char high[] = "\xfe\xfe\xfe\xfe\xfe\xfe\xfe\xfe", low[] = "\x10\x10\x10\x10"
 									       "\x10\x10\x10\x10";
@@ -216,7 +216,7 @@ static void test_ring_peers__tokens_are_those_of_cassandra(void **state)
 }
 
 /* A node owns the range that ends at each of its tokens, including the token itself. */
-static void test_ring_peers__a_node_has_what_lies_before_its_tokens(void **state)
+static void test_ring_peers__a_node_owns_the_range_up_to_each_of_its_tokens(void **state)
 {
 	static const char text[] = "hashring 1\nlayout cassandra\n"
 				   "node a tokens=-7468325962851647638,7162290910810015547\n"
@@ -241,7 +241,7 @@ static void test_ring_peers__a_node_has_what_lies_before_its_tokens(void **state
 }
 
 /* Use 4,000 closely spaced tokens in descending order, as only manual assignment would produce. */
-static void test_ring_peers__tokens_may_stand_in_any_order(void **state)
+static void test_ring_peers__tokens_may_be_in_any_order(void **state)
 {
 	enum {
 		TOKENS = 4000
@@ -263,7 +263,7 @@ static void test_ring_peers__tokens_may_stand_in_any_order(void **state)
 }
 
 /* `redis-cli --cluster create` assigns 0-5460, 5461-10922 and 10923-16383 to three masters. */
-static void test_ring_peers__slots_are_shared_out_as_redis_cli_does(void **state)
+static void test_ring_peers__slots_are_assigned_as_by_redis_cli(void **state)
 {
 	struct ring *ring = rings_parse("a\nb\nc\n", RING_LAYOUT_REDIS, 1);
 
@@ -290,7 +290,7 @@ static void test_ring_peers__twemproxy_counts_servers_that_are_up(void **state)
 	rings_keys_release(&keys);
 }
 
-static void test_ring_peers__replicas_are_different_nodes_that_take_keys(void **state)
+static void test_ring_peers__replicas_are_distinct_active_nodes(void **state)
 {
 	static const char *const layouts[] = { "nginx",  "nginx-consistent", "haproxy",
 					       "modulo", "twemproxy",        "libmemcached",
@@ -318,7 +318,7 @@ static void test_ring_peers__replicas_are_different_nodes_that_take_keys(void **
 	rings_keys_release(&keys);
 }
 
-static void test_ring_peers__what_a_peer_does_not_have_is_refused(void **state)
+static void test_ring_peers__settings_invalid_for_the_layout_are_rejected(void **state)
 {
 	static const struct {
 		const char *text, *why;

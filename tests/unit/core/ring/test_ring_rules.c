@@ -31,7 +31,7 @@ static bool hash_same(const struct ring *ring, const char *a, const char *b)
 	return ring_hash_key(ring, span_str(a)) == ring_hash_key(ring, span_str(b));
 }
 
-static void test_ring_rules__a_tag_is_what_is_hashed(void **state)
+static void test_ring_rules__only_the_tag_is_hashed(void **state)
 {
 	static const char *const settings[] = { "tag {}\n", "layout jump\ntag {}\n",
 						"layout ketama\ntag {}\n" };
@@ -47,7 +47,7 @@ static void test_ring_rules__a_tag_is_what_is_hashed(void **state)
 	}
 }
 
-static void test_ring_rules__a_tag_that_is_empty_or_open_is_none(void **state)
+static void test_ring_rules__an_empty_or_unclosed_tag_is_ignored(void **state)
 {
 	struct ring *ring = ring_with("tag {}\n"), *plain = ring_with("");
 	static const char *const keys[] = {
@@ -62,7 +62,7 @@ static void test_ring_rules__a_tag_that_is_empty_or_open_is_none(void **state)
 	ring_free(plain);
 }
 
-static void test_ring_rules__a_tag_may_open_and_close_alike(void **state)
+static void test_ring_rules__both_tag_delimiters_may_be_the_same(void **state)
 {
 	struct ring *ring = ring_with("tag ||\n");
 
@@ -121,7 +121,7 @@ static void test_ring_rules__seed_and_hash_change_the_placement(void **state)
 }
 
 /* The expected values come from md5sum, sha1sum and the reference code of MurmurHash3. */
-static void test_ring_rules__each_hash_is_what_its_name_says(void **state)
+static void test_ring_rules__each_hash_matches_its_reference_value(void **state)
 {
 	static const struct {
 		const char *settings;
@@ -168,7 +168,7 @@ static void test_ring_rules__every_hash_spreads_points_and_keys(void **state)
 	rings_keys_release(&keys);
 }
 
-static void test_ring_rules__the_defaults_may_be_spelt_out(void **state)
+static void test_ring_rules__explicit_defaults_change_nothing(void **state)
 {
 	(void)state;
 	assert_int_equal(differences("", "layout ring\nhash xxh3\nseed 0\nvnodes 160\n"), 0);
@@ -223,7 +223,7 @@ static void expect_refused(const char *text, uint32_t replicas, const char *want
 	ring_spec_release(&spec);
 }
 
-static void test_ring_rules__more_replicas_than_nodes_that_take_keys_are_refused(void **state)
+static void test_ring_rules__more_replicas_than_active_nodes_are_refused(void **state)
 {
 	(void)state;
 	expect_refused("a\nb\n", 3, "3 replicas requested, but only 2 nodes receive keys");
@@ -264,7 +264,7 @@ static void test_ring_rules__points_times_replicas_have_a_cap_too(void **state)
 	buf_release(&text);
 }
 
-static void test_ring_rules__freeing_none_is_fine_and_mapping_nothing_writes_nothing(void **state)
+static void test_ring_rules__freeing_null_and_mapping_no_keys_do_nothing(void **state)
 {
 	struct ring *ring = ring_with("");
 	uint32_t node = 42;

@@ -40,7 +40,7 @@ static double busiest(const char *settings, const char *name)
 	return most * NODES;
 }
 
-static void test_ring_shares__balanced_gives_no_node_six_per_cent_too_much(void **state)
+static void test_ring_shares__balanced_stays_within_six_percent_of_the_mean(void **state)
 {
 	static const char *const names[] = { "n",           "10.0.0.", "cache-", "node",
 					     "redis.eu-1.", "a",       "x/",     "10.20.30.40:70" };

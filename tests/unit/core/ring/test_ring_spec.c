@@ -56,7 +56,7 @@ static void expect_node(const struct ring_node *n, const char *address, const ch
 	assert_int_equal(n->weight, weight);
 }
 
-static void test_ring_spec__a_ring_file_is_read_whole(void **state)
+static void test_ring_spec__every_field_of_a_ring_file_is_parsed(void **state)
 {
 	struct ring_spec s = parse("# our ring\n"
 				   "hashring 1\n"
@@ -103,7 +103,7 @@ static void test_ring_spec__a_file_without_settings_has_the_defaults(void **stat
 	ring_spec_release(&s);
 }
 
-static void test_ring_spec__each_layout_has_its_hash(void **state)
+static void test_ring_spec__each_layout_has_a_default_hash(void **state)
 {
 	static const enum ring_hash wanted[] = {
 		[RING_LAYOUT_RING] = RING_HASH_XXH3,
@@ -139,7 +139,7 @@ static void test_ring_spec__a_bare_list_has_addresses_and_weights(void **state)
 	ring_spec_release(&s);
 }
 
-static void test_ring_spec__a_host_may_be_called_as_the_head_of_a_file_starts(void **state)
+static void test_ring_spec__a_host_name_may_start_with_hashring(void **state)
 {
 	struct ring_spec s = parse("hashring1.example:11211 5\nb 2\n", RING_LAYOUT_RING);
 
@@ -152,7 +152,7 @@ static void test_ring_spec__a_host_may_be_called_as_the_head_of_a_file_starts(vo
 	ring_spec_release(&s);
 }
 
-static void test_ring_spec__a_list_has_weights_behind_colons(void **state)
+static void test_ring_spec__a_list_has_weights_after_colons(void **state)
 {
 	struct ring_spec s =
 		parse_list("n1,n2:3,10.0.0.1:11211:2,[::1]:11211:4,[::2],n3:0,n4:1000");
@@ -169,7 +169,7 @@ static void test_ring_spec__a_list_has_weights_behind_colons(void **state)
 	ring_spec_release(&s);
 }
 
-static void test_ring_spec__what_may_be_a_port_is_refused_with_the_way_to_write_it(void **state)
+static void test_ring_spec__an_ambiguous_port_is_refused_with_a_hint(void **state)
 {
 	static const char *const items[] = {
 		"10.0.0.1:11211", "localhost:11211",      "[::1]:11211", "cache.example:80",
@@ -226,7 +226,7 @@ static void test_ring_spec__lists_with_empty_or_repeated_names_are_refused(void 
 
 #define HEAD "hashring 1\n\n# third line\n"
 
-static void test_ring_spec__bad_lines_of_a_file_are_named_by_number(void **state)
+static void test_ring_spec__errors_in_a_ring_file_report_the_line_number(void **state)
 {
 	static const struct {
 		const char *text, *why;
@@ -267,7 +267,7 @@ static void test_ring_spec__bad_lines_of_a_file_are_named_by_number(void **state
 		expect_refused(bad[i].text, RING_LAYOUT_RING, bad[i].why);
 }
 
-static void test_ring_spec__what_the_layout_cannot_honour_is_refused(void **state)
+static void test_ring_spec__settings_that_the_layout_lacks_are_refused(void **state)
 {
 	static const struct {
 		const char *text, *why;
@@ -299,7 +299,7 @@ static void test_ring_spec__what_the_layout_cannot_honour_is_refused(void **stat
 	}
 }
 
-static void test_ring_spec__bad_lines_of_a_bare_list_are_named_by_number(void **state)
+static void test_ring_spec__errors_in_a_bare_list_report_the_line_number(void **state)
 {
 	static const struct {
 		const char *text, *why;
@@ -353,7 +353,7 @@ static void test_ring_spec__there_are_at_most_65536_nodes(void **state)
 	buf_release(&text);
 }
 
-static void test_ring_spec__bytes_of_a_bad_value_cannot_forge_a_line(void **state)
+static void test_ring_spec__control_characters_in_errors_are_escaped(void **state)
 {
 	struct ring_spec spec;
 	struct err err;
@@ -365,7 +365,7 @@ static void test_ring_spec__bytes_of_a_bad_value_cannot_forge_a_line(void **stat
 	assert_string_equal(err.text, "line 2: unknown layout a\\x1b[2J");
 }
 
-static void test_ring_spec__a_byte_order_mark_is_no_part_of_the_first_line(void **state)
+static void test_ring_spec__a_byte_order_mark_is_skipped(void **state)
 {
 	struct ring_spec spec = parse("\xef\xbb\xbfhashring 1\nnode a\n", RING_LAYOUT_RING);
 	struct err err;
@@ -382,7 +382,7 @@ static void test_ring_spec__a_byte_order_mark_is_no_part_of_the_first_line(void 
 	assert_string_equal(err.text, "UTF-16, not UTF-8");
 }
 
-static void test_ring_spec__a_weight_behind_an_equals_sign_is_refused(void **state)
+static void test_ring_spec__a_weight_after_an_equals_sign_is_refused(void **state)
 {
 	struct ring_spec spec;
 	struct err err;

@@ -103,7 +103,7 @@ static void test_ring_spread__no_zone_repeats_while_there_are_others(void **stat
 	expect_spread("rendezvous", ZONES);
 }
 
-static void test_ring_spread__zones_share_what_is_more_than_one_for_each(void **state)
+static void test_ring_spread__extra_replicas_are_spread_evenly_across_zones(void **state)
 {
 	static const char *const layouts[] = { "ring", "balanced", "rendezvous" };
 	struct rings_keys keys = rings_keys_make(KEYS);
@@ -166,7 +166,7 @@ static void test_ring_spread__a_removed_node_changes_only_the_keys_that_had_it(v
 	expect_few_changes("rendezvous");
 }
 
-static void test_ring_spread__a_layout_that_cannot_says_so(void **state)
+static void test_ring_spread__an_unsupported_layout_returns_enotsup(void **state)
 {
 	struct ring_spec spec = rings_spec("a\nb\n", RING_LAYOUT_JUMP);
 	struct ring *ring = rings_ring(&spec, 2);
@@ -178,7 +178,7 @@ static void test_ring_spread__a_layout_that_cannot_says_so(void **state)
 }
 
 /* The arcs that the ring reports agree with its lookups. */
-static void test_ring_spread__arcs_are_those_that_keys_fall_on(void **state)
+static void test_ring_spread__arcs_agree_with_lookups(void **state)
 {
 	struct ring *ring = ring_in("nginx-consistent", nodes_up, 1);
 	struct rings_keys keys = rings_keys_make(KEYS);

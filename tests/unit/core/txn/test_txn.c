@@ -80,7 +80,7 @@ static void test_txn__commits_after_all_votes_and_a_durable_decision(void **stat
 	assert_true(t.is_committed && t.state == TXN_ENDED);
 }
 
-static void test_txn__a_refusal_rolls_back_all_others_also_those_that_still_prepare(void **state)
+static void test_txn__a_no_vote_also_rolls_back_branches_still_preparing(void **state)
 {
 	const unsigned capabilities[] = { DATABASE, DATABASE, DATABASE };
 	struct txn t;
@@ -132,7 +132,7 @@ static void test_txn__the_last_agent_decides(void **state)
 	assert_string_equal(wants(&t), "commit 1:commit");
 }
 
-static void test_txn__who_changed_alone_needs_no_prepare_and_readers_no_decision(void **state)
+static void test_txn__a_sole_writer_skips_prepare_and_readers_need_no_decision(void **state)
 {
 	const unsigned capabilities[] = { DATABASE | AGENT, DATABASE | AGENT };
 	struct txn t;
@@ -166,7 +166,7 @@ static void test_txn__who_changed_alone_needs_no_prepare_and_readers_no_decision
 	assert_string_equal(wants(&t), "commit end");
 }
 
-static void test_txn__an_operator_decides_for_an_agent_that_is_gone(void **state)
+static void test_txn__an_operator_can_decide_for_an_unreachable_agent(void **state)
 {
 	const unsigned capabilities[] = { DATABASE, AGENT, DATABASE };
 
@@ -196,7 +196,7 @@ static void test_txn__an_operator_decides_for_an_agent_that_is_gone(void **state
 	}
 }
 
-static void test_txn__steps_are_journaled_and_undone_in_reverse_order(void **state)
+static void test_txn__saga_steps_are_logged_and_compensated_in_reverse_order(void **state)
 {
 	const unsigned capabilities[] = { SAGA, DATABASE, SAGA, SAGA };
 	struct txn t;
@@ -222,7 +222,7 @@ static void test_txn__steps_are_journaled_and_undone_in_reverse_order(void **sta
 	assert_string_equal(wants(&t), "0:rollback");
 }
 
-static void test_txn__after_a_crash_the_last_record_counts(void **state)
+static void test_txn__recovery_resumes_from_the_last_record(void **state)
 {
 	const unsigned capabilities[] = { DATABASE, SAGA, AGENT };
 	struct txn t;
@@ -248,7 +248,7 @@ static void test_txn__after_a_crash_the_last_record_counts(void **state)
 	assert_string_equal(wants(&t), "abort 0:rollback");
 }
 
-static void test_txn__a_heuristic_outcome_is_kept_where_it_is_another_one(void **state)
+static void test_txn__only_a_conflicting_heuristic_outcome_is_retained(void **state)
 {
 	const unsigned capabilities[] = { DATABASE, DATABASE };
 	struct txn t;
@@ -266,7 +266,7 @@ static void test_txn__a_heuristic_outcome_is_kept_where_it_is_another_one(void *
 	assert_string_equal(wants(&t), "mixed");
 }
 
-static void test_branch_id__is_read_as_it_was_written_and_in_no_other_form(void **state)
+static void test_branch_id__only_the_canonical_form_is_parsed(void **state)
 {
 	struct branch_id id = { .coordinator = 0x1a2b,
 				.epoch = 12,

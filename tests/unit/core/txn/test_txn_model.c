@@ -403,7 +403,7 @@ static void check_all(const unsigned *capabilities, uint8_t count, bool has_key)
 	}
 }
 
-static void test_txn_model__participants_that_prepare(void **state)
+static void test_txn_model__invariants_hold_for_participants_that_prepare(void **state)
 {
 	const unsigned capabilities[] = { PREPARES, HIDES };
 
@@ -412,7 +412,7 @@ static void test_txn_model__participants_that_prepare(void **state)
 	check_all(capabilities, 2, true);
 }
 
-static void test_txn_model__a_last_agent(void **state)
+static void test_txn_model__invariants_hold_with_a_last_agent(void **state)
 {
 	const unsigned capabilities[] = { PREPARES, AGENT };
 
@@ -421,7 +421,7 @@ static void test_txn_model__a_last_agent(void **state)
 	check_all(capabilities + 1, 1, false);
 }
 
-static void test_txn_model__one_that_can_prepare_or_commit_alone(void **state)
+static void test_txn_model__invariants_hold_when_one_phase_commit_is_optional(void **state)
 {
 	const unsigned capabilities[] = { BOTH, BOTH, AGENT, BOTH, HIDES };
 
@@ -432,7 +432,7 @@ static void test_txn_model__one_that_can_prepare_or_commit_alone(void **state)
 	check_all(capabilities + 3, 2, false);
 }
 
-static void test_txn_model__compensations(void **state)
+static void test_txn_model__invariants_hold_for_sagas(void **state)
 {
 	const unsigned capabilities[] = { SAGA, SAGA, PREPARES };
 
@@ -442,7 +442,7 @@ static void test_txn_model__compensations(void **state)
 }
 
 /* Random walks cover transactions with too many participants for an exhaustive search. */
-static void test_txn_model__random_walks(void **state)
+static void test_txn_model__invariants_hold_on_random_walks(void **state)
 {
 	static const unsigned kinds[] = { PREPARES, HIDES, SAGA, BOTH };
 	uint64_t random = unit_seed(17);

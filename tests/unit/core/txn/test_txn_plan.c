@@ -35,7 +35,7 @@ static void test_plan__work_is_indented_below_its_participant(void **state)
 	arena_release(&arena);
 }
 
-static void test_plan__names_the_line_that_is_wrong(void **state)
+static void test_plan__errors_report_the_line_number(void **state)
 {
 	static const struct {
 		const char *text, *why;
@@ -82,7 +82,7 @@ static void test_file_changes__names_may_have_any_character(void **state)
 	arena_release(&arena);
 }
 
-static void test_file_changes__stay_in_their_folder(void **state)
+static void test_file_changes__paths_cannot_escape_the_directory(void **state)
 {
 	static const char *const bad[] = { "delete /x",  "delete ..",      "delete a/../../x",
 					   "delete a/",  "delete sub/.",   "delete",

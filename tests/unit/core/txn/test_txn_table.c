@@ -72,7 +72,7 @@ static void expect_same(const struct txn_entry *a, const struct txn_entry *b)
 			    b->reason == NULL ? "-" : b->reason);
 }
 
-static void test_txn_table__a_copy_says_the_same(void **state)
+static void test_txn_table__a_copy_preserves_every_entry(void **state)
 {
 	uint8_t room[TXN_LOG_TIME_BYTES];
 	struct txn_table j, again;

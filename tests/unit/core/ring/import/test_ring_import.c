@@ -40,7 +40,7 @@ static void expect_refused(enum ring_import_format format, const char *text, con
 	buf_release(&to);
 }
 
-static void test_ring_import__an_upstream_of_nginx(void **state)
+static void test_ring_import__imports_an_nginx_upstream(void **state)
 {
 	static const char text[] =
 		"http { # upstream no { hash $uri; server z; }\n"
@@ -63,7 +63,7 @@ static void test_ring_import__an_upstream_of_nginx(void **state)
 		       "no upstream with a hash directive");
 }
 
-static void test_ring_import__the_last_method_of_an_upstream_counts(void **state)
+static void test_ring_import__the_last_method_of_an_upstream_wins(void **state)
 {
 	(void)state;
 	expect_refused(RING_IMPORT_NGINX, "upstream a { hash $uri; least_conn; server b; }",
@@ -72,7 +72,7 @@ static void test_ring_import__the_last_method_of_an_upstream_counts(void **state
 		    "hashring 1\nlayout nginx\nnode b\n");
 }
 
-static void test_ring_import__a_backend_of_haproxy(void **state)
+static void test_ring_import__imports_a_haproxy_backend(void **state)
 {
 	(void)state;
 	expect_ring(RING_IMPORT_HAPROXY,
@@ -124,7 +124,7 @@ static void test_ring_import__a_backend_inherits_from_its_defaults(void **state)
 	expect_ring(RING_IMPORT_HAPROXY, text, "c", HAPROXY "node x\n");
 }
 
-static void test_ring_import__a_value_of_a_server_is_no_keyword(void **state)
+static void test_ring_import__a_server_option_value_is_not_read_as_a_keyword(void **state)
 {
 	(void)state;
 	expect_ring(RING_IMPORT_HAPROXY,
@@ -134,7 +134,7 @@ static void test_ring_import__a_value_of_a_server_is_no_keyword(void **state)
 		    "", HAPROXY "node x weight=2\nnode y weight=3\nnode z state=backup\n");
 }
 
-static void test_ring_import__a_backend_that_places_keys_otherwise_is_refused(void **state)
+static void test_ring_import__unsupported_balancing_is_refused(void **state)
 {
 	static const char none[] =
 		"no backend with hash-type consistent and a hashing balance method";
@@ -154,7 +154,7 @@ static void test_ring_import__a_backend_that_places_keys_otherwise_is_refused(vo
 		       "line 1: unsupported line that may define nodes: backend a from b");
 }
 
-static void test_ring_import__a_pool_of_twemproxy(void **state)
+static void test_ring_import__imports_a_twemproxy_pool(void **state)
 {
 	(void)state;
 	expect_ring(RING_IMPORT_TWEMPROXY,
@@ -171,7 +171,7 @@ static void test_ring_import__a_pool_of_twemproxy(void **state)
 		       "no pool with distribution: ketama");
 }
 
-static void test_ring_import__the_nodes_of_a_redis_cluster(void **state)
+static void test_ring_import__imports_the_nodes_of_a_redis_cluster(void **state)
 {
 	(void)state;
 	expect_ring(RING_IMPORT_REDIS,
@@ -186,7 +186,7 @@ static void test_ring_import__the_nodes_of_a_redis_cluster(void **state)
 }
 
 /* A failed master keeps its slots until a replica takes over, and then stays listed without any. */
-static void test_ring_import__masters_of_a_redis_cluster_that_fail(void **state)
+static void test_ring_import__a_failed_redis_master_keeps_its_slots(void **state)
 {
 	(void)state;
 	expect_ring(RING_IMPORT_REDIS,
@@ -202,7 +202,7 @@ static void test_ring_import__masters_of_a_redis_cluster_that_fail(void **state)
 }
 
 /* With virtual nodes, the tokens of different nodes are interleaved. */
-static void test_ring_import__the_tokens_of_a_datacenter(void **state)
+static void test_ring_import__imports_the_tokens_of_a_cassandra_datacenter(void **state)
 {
 	static const char text[] =
 		"\nDatacenter: east\n==========\n"
@@ -229,7 +229,7 @@ static void test_ring_import__the_tokens_of_a_datacenter(void **state)
 }
 
 /* nodetool pads a rack name to 12 characters and prints no space after a longer one. */
-static void test_ring_import__every_node_of_a_datacenter_whatever_its_rack(void **state)
+static void test_ring_import__unusual_rack_names_are_parsed(void **state)
 {
 	static const char text[] =
 		"Datacenter: DC 1\n==========\n"
@@ -250,7 +250,7 @@ static void test_ring_import__every_node_of_a_datacenter_whatever_its_rack(void 
 		    "node ::1 zone=Up tokens=5\n");
 }
 
-static void test_ring_import__what_may_name_nodes_is_never_left_out(void **state)
+static void test_ring_import__an_unknown_line_that_may_define_nodes_is_an_error(void **state)
 {
 	(void)state;
 	expect_refused(
@@ -276,7 +276,7 @@ static void test_ring_import__what_may_name_nodes_is_never_left_out(void **state
 		       "server-template w 1-3 10.0.1.1:80");
 }
 
-static void test_ring_import__the_output_of_another_command(void **state)
+static void test_ring_import__the_output_of_the_wrong_command_is_refused(void **state)
 {
 	(void)state;
 	expect_refused(RING_IMPORT_REDIS, "cluster_state:ok\ncluster_slots_assigned:16384\n",
@@ -288,7 +288,7 @@ static void test_ring_import__the_output_of_another_command(void **state)
 		       "no datacenter with tokens as 'nodetool ring' prints them");
 }
 
-static void test_ring_import__a_section_that_is_missing_is_named(void **state)
+static void test_ring_import__a_missing_section_is_reported(void **state)
 {
 	struct buf to = BUF_INIT(LIMIT_CONFIG_BYTES);
 	struct err err;
