@@ -1,5 +1,5 @@
 /*
- * Arenas: pieces are apart and aligned, a reset keeps one ordinary block.
+ * Tests of arenas: allocations are aligned and distinct, and a reset keeps one block for reuse.
  */
 #include "base/arena.h"
 

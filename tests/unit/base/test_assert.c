@@ -1,5 +1,5 @@
 /*
- * A broken invariant ends the process with 70 and says which one.
+ * Tests that a failed assertion prints its condition and exits with status 70.
  */
 #include "base/assert.h"
 
@@ -49,7 +49,7 @@ static void test_assert__a_condition_that_holds_says_nothing(void **state)
 
 static void say(void *arg)
 {
-	check(arg); /* its own failure is the end */
+	check(arg); /* a failure inside the hook must exit, not recurse */
 }
 
 static void test_assert__the_abort_hook_runs_once(void **state)

@@ -1,5 +1,5 @@
 /*
- * The delay doubles up to its limit, and never overflows.
+ * Tests that the backoff delay doubles up to its limit and never overflows.
  */
 #include "base/backoff.h"
 

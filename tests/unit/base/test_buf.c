@@ -1,5 +1,5 @@
 /*
- * Growable bytes: the cap, the sticky error, and the NUL behind the contents.
+ * Tests of growable buffers: the size cap, the sticky error and the terminating NUL.
  */
 #include "base/buf.h"
 
@@ -198,7 +198,7 @@ static void test_buf__bytes_are_taken_over_without_a_copy(void **state)
 	assert_int_equal(from.size, 0);
 	buf_add_char(&b, 'd');
 	assert_span(buf_span(&b), "abcd");
-	buf_add_char(&b, '!'); /* its cap is its own */
+	buf_add_char(&b, '!'); /* b keeps its own cap */
 	assert_int_equal(buf_error(&b), -EMSGSIZE);
 	buf_add_str(&from, "again");
 	assert_span(buf_span(&from), "again");

@@ -1,5 +1,5 @@
 /*
- * Errors in words: one line, from the inside out, never too long.
+ * Tests of error messages: wrapping in context, escaping to a single line, and truncation.
  */
 #include "base/err.h"
 

@@ -1,5 +1,5 @@
 /*
- * Exit codes: the numbers are an interface, and so is which of two wins.
+ * Tests of exit statuses. Both their values and their precedence are a public interface.
  */
 #include "base/exit.h"
 

@@ -1,5 +1,5 @@
 /*
- * Memory: what comes back, and the end of a process that cannot have any.
+ * Tests of the allocation wrappers, including the exit when memory is exhausted.
  */
 #include "base/mem.h"
 
@@ -155,7 +155,7 @@ static void test_mem__aligned_memory_is_aligned(void **state)
 	}
 }
 
-/* Below and above the size from which on a table lies in large pages. */
+/* The sizes lie on both sides of the threshold for huge pages. */
 static void test_mem__a_table_can_be_written_to_its_end(void **state)
 {
 	static const size_t counts[] = { 0, 1, 3, (1 << 18) - 1, 1 << 18, (1 << 18) + 1 };

@@ -1,5 +1,5 @@
 /*
- * Checked numbers: what is refused matters more than what is read.
+ * Tests of parsing and formatting numbers, with emphasis on rejecting invalid input.
  */
 #include "base/num.h"
 

@@ -1,6 +1,6 @@
 /*
- * Things that are found by keys of their own. tests/unit/collections/test_map.c asks the same table
- * for more.
+ * Tests of the hash table for items that contain their own keys. test_map.c tests the same table
+ * further, through the map.
  */
 #include "collections/key_table.h"
 

@@ -1,5 +1,5 @@
 /*
- * The hash map: keys of any bytes, values that stay, order of insertion.
+ * Tests of the hash map: binary keys, stored values and insertion order.
  */
 #include "collections/map.h"
 
@@ -145,7 +145,7 @@ static void test_map__entries_stand_in_the_order_of_insertion(void **state)
 	map_init(&m, 42);
 	for (unsigned i = 0; i < 5000; i++)
 		(void)map_add(&m, numbered_key((i * 7919) % 5000, text),
-			      i); /* 7919 is prime: all new */
+			      i); /* 7919 is prime, so the keys are distinct */
 	assert_int_equal(m.count, 5000);
 	for (unsigned i = 0; i < 5000; i++) {
 		assert_int_equal(m.entries[i].value, i);

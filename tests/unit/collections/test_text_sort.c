@@ -1,5 +1,5 @@
 /*
- * The order is that of strcmp, whatever the strings have in common.
+ * Tests that text_sort() orders strings as strcmp() does, however long their common prefix is.
  */
 #include "collections/text_sort.h"
 
@@ -18,7 +18,10 @@ static int by_text_and_place(const void *a, const void *b, void *texts)
 	return order != 0 ? order : (first > second) - (first < second);
 }
 
-/* Strings that begin with `common` equal bytes; their others are among the `kinds` highest. */
+/*
+ * Sort count random strings that share a prefix of common bytes. Their other bytes are drawn from
+ * the kinds highest byte values.
+ */
 static void try_texts(uint32_t count, size_t common, unsigned kinds, uint64_t *seed)
 {
 	static char texts[COUNT_MAX * TEXT_BYTES];

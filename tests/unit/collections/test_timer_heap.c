@@ -1,5 +1,5 @@
 /*
- * Deadlines that move, against a search through all of them.
+ * Tests of the timer heap under random updates, compared with a linear search.
  */
 #include "collections/timer_heap.h"
 

@@ -1,5 +1,5 @@
 /*
- * The ordered map, against a sorted array.
+ * Tests of the ordered map, including a comparison with a sorted array.
  */
 #include "collections/tree.h"
 
@@ -7,7 +7,7 @@
 
 enum {
 	OPERATIONS = 100000,
-	KEYS = 2000, /* different keys of the random test */
+	KEYS = 2000, /* distinct keys in the random test */
 	KEY_BYTES = 12
 };
 
@@ -182,7 +182,7 @@ static void random_step(struct tree *t, struct oracle *o, uint64_t *random)
 	struct span key = span_of(bytes, 0);
 	size_t number = unit_below(random, KEYS), at;
 
-	/* Keys of several lengths that begin alike. */
+	/* Use keys of varying length with common prefixes. */
 	key.len = (size_t)snprintf(bytes, sizeof(bytes), "%zu/%zu", number % 7, number);
 	at = oracle_place(o, key);
 	assert_ptr_equal(tree_first_from(t, key), at < o->count ? o->nodes[at] : NULL);

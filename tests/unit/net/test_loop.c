@@ -1,5 +1,5 @@
 /*
- * The event loop: what happens in a turn, and in which order.
+ * Tests of the event loop: which callbacks run in an iteration, and in what order.
  */
 #include "net/loop.h"
 
@@ -14,7 +14,9 @@ enum {
 	TIMERS = 200
 };
 
-/* What callbacks leave behind: letters in the order of the calls. */
+/*
+ * Shared test state. Each callback appends a letter to said, which records the order of the calls.
+ */
 struct story {
 	struct loop *loop;
 	struct loop_timer *timers[TIMERS];
@@ -116,7 +118,7 @@ static void test_loop__timers_run_in_the_order_of_their_time(void **state)
 	for (size_t i = 0; i < TIMERS; i++) {
 		ordered[i].story = &s;
 		s.timers[i] = loop_timer_new(s.loop, expect_order, &ordered[i]);
-		/* Each is set twice, so that the heap moves both ways. */
+		/* Each timer is set twice, so that heap entries move both up and down. */
 		loop_timer_set(s.timers[i], now_ms + unit_below(&random, 50));
 	}
 	for (size_t i = 0; i < TIMERS; i++) {
@@ -255,7 +257,7 @@ static void test_loop__what_came_before_an_error_is_read_to_its_end(void **state
 	assert_int_equal(socketpair(AF_UNIX, SOCK_STREAM, 0, s.pipe), 0);
 	assert_int_equal(write(s.pipe[1], "xyz", 3), 3);
 	assert_int_equal(write(s.pipe[0], "unread", 6), 6);
-	close(s.pipe[1]); /* an error, since it has not read all */
+	close(s.pipe[1]); /* closing with unread data causes ECONNRESET */
 	s.poll = loop_poll_new(s.loop, s.pipe[0], say_event, &s);
 	loop_poll_set(s.poll, LOOP_READABLE);
 	s.timers[0] = loop_timer_new(s.loop, stop, &s);

@@ -1,5 +1,5 @@
 /*
- * Descriptors that connect.
+ * Tests of reserving, listening on and connecting to TCP ports.
  */
 #include "net/socket.h"
 
@@ -12,7 +12,7 @@ enum {
 	NOTICE_MS = 60000
 };
 
-/* Whether a connection to it is refused. */
+/* Return whether a connection to address is refused. */
 static bool is_refused(const struct address *address)
 {
 	int fd = socket_connect(address);

@@ -1,5 +1,5 @@
 /*
- * Datagrams between two sockets of this host.
+ * Tests of UDP sockets over loopback.
  */
 #include "net/udp.h"
 

@@ -1,5 +1,5 @@
 /*
- * Sockets that are files, and whose process is at the other end.
+ * Tests of Unix domain sockets and peer credentials.
  */
 #include "net/unix_socket.h"
 

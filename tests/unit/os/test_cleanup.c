@@ -1,5 +1,5 @@
 /*
- * A signal takes the half-made file away, and the process still dies by it.
+ * Tests that a fatal signal removes the registered temporary files and still kills the process.
  */
 #include "os/cleanup.h"
 
@@ -18,7 +18,7 @@ struct plan {
 	bool is_cleared, is_ignored;
 };
 
-/* The runner of the tests may ignore some signals, as every background job of a shell does. */
+/* Set the disposition explicitly: the test runner may ignore signals, as background jobs do. */
 static void set_and_raise(void *arg)
 {
 	const struct plan *plan = arg;

@@ -1,5 +1,6 @@
 /*
- * Descriptors: short reads and writes end here, and errors are negative numbers.
+ * Tests of the descriptor wrappers, which handle short reads and writes and return negative errno
+ * values.
  */
 #include "os/fd.h"
 
@@ -75,7 +76,7 @@ static void give_lease_back(int number)
 	(void)fcntl(leased, F_SETLEASE, F_UNLCK);
 }
 
-/* Samba and the NFS server hold leases for their clients. */
+/* Samba and the NFS server hold file leases on behalf of their clients. */
 static void test_fd__open_that_waits_for_no_pipe_does_wait_for_a_lease(void **state)
 {
 	struct sigaction giving = { .sa_handler = give_lease_back }, before;
@@ -96,7 +97,7 @@ static void test_fd__open_that_waits_for_no_pipe_does_wait_for_a_lease(void **st
 	free(path);
 	unit_dir_remove(&dir);
 	if (!has_lease)
-		skip(); /* not every file system has them */
+		skip(); /* not every file system supports leases */
 }
 
 static void test_fd__open_of_what_is_not_there_says_so(void **state)
@@ -152,7 +153,7 @@ static void test_fd__closing_none_does_nothing(void **state)
 	assert_int_equal(fd_close(-1), 0);
 }
 
-/* Takes nothing before the pipe is full, so that its writer has to wait. */
+/* Start reading only when the pipe is full, so that the writer has to wait. */
 static void *read_late(void *arg)
 {
 	const int *ends = arg;

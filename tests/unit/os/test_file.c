@@ -1,5 +1,6 @@
 /*
- * Whole files: a reader sees the old or the new contents, whatever fails on the way.
+ * Tests of reading and atomically replacing whole files. Whichever step fails, a reader sees either
+ * the old or the new contents.
  */
 #include "os/file.h"
 
@@ -14,7 +15,7 @@
 
 #include "unit/unit.h"
 
-/* The contents of a file; released by the caller. */
+/* Return the contents of a file. The caller releases the buffer. */
 static struct buf contents(const char *path)
 {
 	struct buf b = BUF_INIT(LIMIT_CONFIG_BYTES);
@@ -40,7 +41,7 @@ static void put(const char *path, struct span bytes)
 	assert_int_equal(fd_close(fd), 0);
 }
 
-/* The whole way of a replacement; 0 or the first error. */
+/* Replace the file's contents with text. Return 0 or the first error. */
 static int replace(const char *path, const char *text)
 {
 	struct file_replace f = FILE_REPLACE_INIT;
@@ -337,7 +338,7 @@ static void test_file__an_open_reader_keeps_the_old_contents(void **state)
 	unit_dir_remove(&dir);
 }
 
-/* What can fail: the write, the sync of the file, the sync of the folder behind the rename. */
+/* Three steps can fail: the write, the file's fsync, and the directory's fsync after the rename. */
 static void test_file__whichever_step_fails_the_file_is_whole_and_alone(void **state)
 {
 	struct unit_dir dir = unit_dir_make();

@@ -1,5 +1,5 @@
 /*
- * Keys that hosts share: what they are read from, and that nothing waits for ever.
+ * Tests of the sources that a shared key may be read from. Reading must never block indefinitely.
  */
 #include "os/key_file.h"
 
@@ -22,7 +22,7 @@ static void test_key_file__a_key_may_come_from_a_command_but_not_from_a_named_pi
 	(void)state;
 	assert_int_equal(mkfifo(named, 0600), 0);
 	assert_int_equal(key_file_read(named, KEY_FILE_BYTES_MIN, &key, NULL), -ESPIPE);
-	assert_int_equal(pipe2(ends, O_CLOEXEC), 0); /* what <(...) is */
+	assert_int_equal(pipe2(ends, O_CLOEXEC), 0); /* like the shell's <(...) */
 	assert_int_equal(write(ends[1], KEY "\n", sizeof(KEY)), sizeof(KEY));
 	assert_int_equal(close(ends[1]), 0);
 	(void)snprintf(path, sizeof(path), "/proc/self/fd/%d", ends[0]);

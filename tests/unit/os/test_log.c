@@ -1,5 +1,5 @@
 /*
- * Lines for people: one line a message whatever is in it.
+ * Tests of diagnostics on stderr. The text of a message cannot inject extra lines.
  */
 #include "os/log.h"
 
@@ -119,7 +119,7 @@ static void say_progress_and_answer(void *arg)
 	log_open("tool");
 	log_progress("1 %%");
 	assert_int_equal(log_answer(STDERR_FILENO, SPAN_LITERAL("a\nb")), 0);
-	log_progress("2 %%"); /* it would stand behind the b, and erase it */
+	log_progress("2 %%"); /* suppressed: erasing it would also erase the b */
 	assert_int_equal(log_answer(STDERR_FILENO, SPAN_LITERAL("\n")), 0);
 	log_progress("3 %%");
 }

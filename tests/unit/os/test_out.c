@@ -1,5 +1,5 @@
 /*
- * Buffered output: order of bytes, and errors that cannot be missed.
+ * Tests of buffered output: bytes stay in order, and write errors are always reported.
  */
 #include "os/out.h"
 
@@ -12,7 +12,7 @@
 
 #include "unit/unit.h"
 
-/* A file without a name. */
+/* Create an anonymous in-memory file. */
 static int memory_file(void)
 {
 	int fd = memfd_create("test_out", 0);
@@ -21,7 +21,7 @@ static int memory_file(void)
 	return fd;
 }
 
-/* Whether the file holds count bytes, byte i being i % 251; closes it. */
+/* Check that the file has count bytes and that byte i is i % 251, then close it. */
 static void expect_pattern(int fd, size_t count)
 {
 	unsigned char *bytes = malloc(count + 1);

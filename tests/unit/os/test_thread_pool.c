@@ -1,5 +1,6 @@
 /*
- * Parallel work with results in order. The laws hold for every number of threads and every window.
+ * Tests of the thread pool, which runs jobs in parallel and delivers results in order, for any
+ * number of threads and any window size.
  */
 #include "os/thread_pool.h"
 
@@ -19,7 +20,7 @@ struct job {
 	unsigned spins;
 };
 
-/* What the callbacks see; filled by the caller's thread but for the atomics. */
+/* Observations of the callbacks. Worker threads write only the atomic members. */
 struct seen {
 	pthread_t caller;
 	uint64_t delivered;
@@ -263,19 +264,19 @@ struct several {
 	atomic_bool has_wrong_ahead;
 };
 
-/* Looks at those that are behind the one with this number, as long as there are some. */
+/* Peek at the upcoming jobs until none is left, and check that each comes after number. */
 static void see_ahead(struct several *several, uint64_t number)
 {
 	const struct job *job;
 
 	while ((job = thread_pool_peek_ahead(several->pool, AHEAD)) != NULL) {
 		several->seen_ahead++;
-		if (job->number <= number) /* 0 once it was delivered */
+		if (job->number <= number) /* a delivered job has number 0 */
 			several->has_wrong_ahead = true;
 	}
 }
 
-/* As many jobs as there are at the moment, the last one first. */
+/* Take up to TOGETHER available jobs and finish them in reverse order. */
 static void square_several(void *context, void *item, unsigned thread)
 {
 	struct several *several = context;
@@ -326,6 +327,6 @@ static void test_thread_pool__work_may_do_several_jobs_together(void **state)
 		assert_true(several.seen.is_right);
 		assert_int_equal(several.seen.delivered, 1000);
 		assert_false(several.has_wrong_ahead);
-		assert_in_range(several.seen_ahead, 0, 1000); /* each one once at most */
+		assert_in_range(several.seen_ahead, 0, 1000); /* each job at most once */
 	}
 }

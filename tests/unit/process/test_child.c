@@ -1,6 +1,8 @@
 /*
- * Commands, one at a time and many on a loop. What is left of one is seen by a pipe that all of its
- * processes hold open: it ends when the last of them has.
+ * Tests of running child processes, synchronously and concurrently on an event loop.
+ *
+ * All processes of a command inherit the write end of a pipe, so end of file on that pipe shows
+ * that the last of them has exited.
  */
 #include <fcntl.h>
 #include <signal.h>
@@ -14,15 +16,15 @@
 #include "process/child_run.h"
 
 enum {
-	MARK = 9 /* the descriptor by which processes are seen */
+	MARK = 9 /* descriptor of the inherited pipe */
 };
 
-/* --- One at a time. */
+/* --- Synchronous commands. */
 
 struct output {
 	struct buf out, err;
 	struct child_result result;
-	int mark; /* reads what the command writes on MARK */
+	int mark; /* read end of the pipe on MARK */
 };
 
 static void open_mark(struct output *o)
@@ -36,7 +38,7 @@ static void open_mark(struct output *o)
 	(void)close(ends[0]);
 }
 
-/* Whether nobody holds MARK any more; waits for it. */
+/* Wait until no process has MARK open. */
 static void assert_all_ended(struct output *o)
 {
 	char byte;
@@ -47,7 +49,7 @@ static void assert_all_ended(struct output *o)
 	(void)close(o->mark);
 }
 
-/* Its output does not go to that of the test. */
+/* Run a command and capture its output, keeping it out of the test's own output. */
 static void run(struct output *o, struct child_run run)
 {
 	int saved[] = { dup(1), dup(2) }, null = open("/dev/null", O_WRONLY);
@@ -118,7 +120,7 @@ static void test_child__more_than_the_cap_is_passed_on_but_not_kept(void **state
 	release(&o);
 }
 
-/* One that is left writes for ever into the pipe that it has inherited, the other keeps it. */
+/* One background process writes endlessly to the inherited stdout; the other just holds it open. */
 static void test_child__nobody_waits_for_what_it_leaves_behind(void **state)
 {
 	struct output o;
@@ -136,7 +138,7 @@ static void test_child__nobody_waits_for_what_it_leaves_behind(void **state)
 	release(&o);
 }
 
-/* Starts a command, and ends it when it says that it has begun. */
+/* Start a command, wait until it writes to MARK, and stop it. */
 static struct child_result stop_begun(const char *shell, uint64_t grace_ms)
 {
 	const struct child_config config = { .shell = shell,
@@ -162,7 +164,7 @@ static struct child_result stop_begun(const char *shell, uint64_t grace_ms)
 
 static void test_child__when_the_time_is_over_all_of_it_ends(void **state)
 {
-	/* One in a session of its own, one without a parent, and all deaf to SIGTERM. */
+	/* One process has its own session, one is an orphan, and all ignore SIGTERM. */
 	struct child_result result = stop_begun("trap '' TERM; setsid tail -f /dev/null & "
 						"(tail -f /dev/null &); echo >&9; wait",
 						50);
@@ -172,7 +174,7 @@ static void test_child__when_the_time_is_over_all_of_it_ends(void **state)
 	assert_int_equal(result.killed_by, SIGKILL);
 }
 
-/* The parent is gone when the time of grace is over; its child is still known. */
+/* The parent exits before the grace period ends, but its child must still be killed. */
 static void test_child__no_child_outlives_the_time_of_grace(void **state)
 {
 	struct child_result result = stop_begun("trap 'exit 5' TERM; "
@@ -220,7 +222,7 @@ static void test_child__what_is_ignored_here_is_ignored_there(void **state)
 	assert_int_equal(unit_exit_code(&child), 6);
 }
 
-/* --- Many at once. */
+/* --- Concurrent commands. */
 
 struct task {
 	struct loop *loop;
@@ -314,7 +316,9 @@ static void resume(void *arg)
 	child_task_resume(t->task, 1);
 }
 
-/* Both write more than a pipe holds: one until its time is over, one until somebody reads. */
+/*
+ * Both commands fill their pipe and block: one until its timeout, the other until reading resumes.
+ */
 static void test_child_loop__who_writes_waits_for_who_reads(void **state)
 {
 	struct loop *loop = loop_new();
@@ -347,7 +351,7 @@ static void test_child_loop__daemons_are_left_and_stopped_ones_end(void **state)
 
 	(void)state;
 	start(l, &left, (struct child_config){ .shell = "yes & echo; exit 8" });
-	stopped.is_unwanted = true; /* from its first output on */
+	stopped.is_unwanted = true; /* stop it at its first output */
 	start(l, &stopped,
 	      (struct child_config){ .shell = "trap '' TERM; echo; tail -f /dev/null" });
 	killed.running = &none;
@@ -357,6 +361,6 @@ static void test_child_loop__daemons_are_left_and_stopped_ones_end(void **state)
 	assert_int_equal(stopped.result.killed_by, SIGKILL);
 	assert_false(killed.has_ended);
 	child_loop_free(l);
-	assert_int_equal(waitpid(-1, NULL, WNOHANG), -1); /* nobody is left */
+	assert_int_equal(waitpid(-1, NULL, WNOHANG), -1); /* no children remain */
 	loop_free(loop);
 }

@@ -1,6 +1,6 @@
 /*
- * Commands that cannot be started. Not for valgrind and ThreadSanitizer, under which vfork copies
- * the memory in which the new process tells its error.
+ * Tests of commands that cannot be started. They do not work under valgrind or ThreadSanitizer,
+ * where a vfork child does not share the memory through which it reports its error.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -36,7 +36,7 @@ static int error_of(const char *name)
 	return child_run(&(struct child_run){ .command.argv = argv }, &result);
 }
 
-/* A shell would run an empty file, and say that all is well. */
+/* A shell would run an empty file and report success. */
 static void test_child_missing__in_the_folders_of_path(void **state)
 {
 	char folder[] = "/tmp/holdfast-child.XXXXXX", path[64], folders[128];

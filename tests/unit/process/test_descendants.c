@@ -1,5 +1,5 @@
 /*
- * Process trees that grow while they are killed.
+ * Tests of killing a process tree that is still forking.
  */
 #include "process/descendants.h"
 
@@ -19,7 +19,7 @@ enum {
 	DEAD_WITHIN_MS = 5000
 };
 
-/* Starts one process after the other, each the leader of its own group. All hold the pipe. */
+/* Fork repeatedly. Each child leads its own process group and inherits the pipe. */
 static void bear(int ready)
 {
 	const char byte = 0;
@@ -55,7 +55,7 @@ static void test_descendants__none_that_is_born_meanwhile_stays(void **state)
 		assert_int_equal(fd_read(pipes[0], &byte, 1), 1);
 		assert_true(descendants_signal_tree(&tree, pid, SIGKILL) > 5);
 		assert_int_equal(waitpid(pid, NULL, 0), pid);
-		/* The pipe ends with the last of them. */
+		/* The pipe reaches end of file when the last process exits. */
 		end = (struct pollfd){ .fd = pipes[0], .events = POLLIN };
 		assert_int_equal(poll(&end, 1, DEAD_WITHIN_MS), 1);
 		assert_int_equal(fd_read(pipes[0], &byte, 1), 0);

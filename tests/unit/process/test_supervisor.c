@@ -1,6 +1,6 @@
 /*
- * Commands on a supervisor. What happens when its processes are killed is in
- * tests/e2e/dlock/dlock.bats.
+ * Tests of running commands under a supervisor. tests/e2e/dlock/dlock.bats covers the cases in
+ * which the supervisor's own processes are killed.
  */
 #include "process/supervisor.h"
 
@@ -89,18 +89,21 @@ static void test_supervisor__when_the_time_is_over_all_of_it_ends(void **state)
 	now_ms = clock_now_ms();
 	supervisor_extend(l, now_ms, now_ms + 100);
 	assert_int_equal(wait_for_end(l).end, SUPERVISOR_EXPIRED);
-	/* Nobody has the pipe any more. */
+	/* End of file shows that no process has the pipe open. */
 	(void)close(ends[1]);
 	(void)close(9);
 	assert_int_equal(read(ends[0], &byte, 1), 0);
 	(void)close(ends[0]);
 }
 
-/* What a command that ended with 3 has left behind: it holds one end of a pipe, we the other. */
+/*
+ * A background process left by a command that exited with status 3. It holds the write end of a
+ * pipe, and the test holds the read end.
+ */
 struct leftover {
 	struct supervisor *supervisor;
 	int pipe;
-	char name[32]; /* as a supervisor calls it */
+	char name[32]; /* " (PID)", as the supervisor reports it */
 	pid_t pid;
 };
 
@@ -162,8 +165,7 @@ static void test_supervisor__what_a_command_leaves_is_waited_for_and_named(void 
 		assert_non_null(strstr(names, left.name));
 		assert_null(supervisor_awaited_names(left.supervisor));
 		assert_true(is_alive(&left));
-		supervisor_signal(left.supervisor, SIGINT,
-				  true); /* which it ignores, in the background */
+		supervisor_signal(left.supervisor, SIGINT, true); /* ignored by a background job */
 		result = wait_for_end(left.supervisor);
 		assert_int_equal(result.end, SUPERVISOR_DONE);
 		assert_int_equal(result.code, 3);

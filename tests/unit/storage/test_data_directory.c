@@ -1,5 +1,6 @@
 /*
- * The data folder: one user at a time, who is the one that it belongs to.
+ * Tests of the data directory. Only one process can use it at a time, and only with the cluster,
+ * member and protocol that created it.
  */
 #include "storage/data_directory.h"
 
@@ -48,7 +49,7 @@ static void test_data_directory__it_counts_its_starts_and_never_repeats_a_name(v
 		data_directory_release(&f);
 	}
 	assert_true(boots[0] != boots[1] && boots[1] != boots[2] && boots[0] != boots[2]);
-	/* Made anew it is another one. */
+	/* A recreated directory has a new boot ID and secret. */
 	(void)unit_dir_entries(&dir, true);
 	assert_int_equal(data_directory_open(&f, dir.path, &identity, NULL), 0);
 	assert_true(f.boot != boots[0] && f.secret != secret);
@@ -159,7 +160,10 @@ static void test_data_directory__a_log_without_its_meta_file_is_not_taken_for_ne
 	unit_dir_remove(&dir);
 }
 
-/* Two sectors of: sum, "HFM1", format, cluster, member, secret, boots, protocol, has_log. */
+/*
+ * The old format is two identical sectors, each with: checksum, "HFM1", format, cluster, member,
+ * secret, boots, protocol, has_log.
+ */
 static void test_data_directory__one_of_an_earlier_version_is_read(void **state)
 {
 	struct unit_dir dir = unit_dir_make_fast();

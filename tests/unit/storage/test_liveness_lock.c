@@ -1,5 +1,5 @@
 /*
- * Who lives, as others see it.
+ * Tests of liveness locks, which show other processes whether their owner is still running.
  */
 #include "storage/liveness_lock.h"
 
@@ -31,7 +31,7 @@ static void test_liveness_lock__ends_with_the_last_who_shares_the_descriptor(voi
 
 	(void)state;
 	assert_int_equal(liveness_lock_hold(&ours, 7), 0);
-	assert_false(liveness_lock_is_free(&ours, ours.file, 7)); /* seen by who holds it too */
+	assert_false(liveness_lock_is_free(&ours, ours.file, 7)); /* even for the holder */
 	assert_false(liveness_lock_is_free(&theirs, ours.file, 7));
 	assert_true(liveness_lock_is_free(&theirs, ours.file, 8));
 	assert_int_equal(pipe(wake), 0);
@@ -52,7 +52,7 @@ static void test_liveness_lock__ends_with_the_last_who_shares_the_descriptor(voi
 	unit_dir_remove(&dir);
 }
 
-/* Somebody has removed the file, and another stands in its place. */
+/* The lock file has been deleted and recreated. */
 static void test_liveness_lock__of_an_owner_with_another_file_nothing_is_known(void **state)
 {
 	struct unit_dir dir = unit_dir_make_fast();

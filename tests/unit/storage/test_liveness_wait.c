@@ -1,6 +1,6 @@
 /*
- * Waiting for the end of who lives. Not run under valgrind, which lets no other thread go on while
- * one waits for the lock of a file.
+ * Tests of waiting for a liveness lock to be released. They do not run under valgrind, which blocks
+ * all threads while one waits for a file lock.
  */
 #include "storage/liveness_lock.h"
 
@@ -26,7 +26,7 @@ static struct liveness_lock open_lock(const char *path)
 	return l;
 }
 
-/* Holds a byte in a process of its own until the other end of the pipe is closed. */
+/* Fork a process that holds lock number until *wake_out is closed. */
 static pid_t hold_elsewhere(const char *path, uint64_t number, int *wake_out)
 {
 	int wake[2], ready[2];
@@ -64,7 +64,7 @@ static void test_liveness_wait__who_waits_hears_of_the_end_or_is_woken(void **st
 	(void)state;
 	assert_int_equal(pipe(ready), 0);
 	assert_false(liveness_lock_wait(&l, 7, 1, ready[0]));
-	assert_false(liveness_lock_is_free(&l, l.file, 7)); /* who waited holds nothing now */
+	assert_false(liveness_lock_is_free(&l, l.file, 7)); /* waiting does not take the lock */
 	assert_int_equal(write(ready[1], "", 1), 1);
 	assert_true(liveness_lock_wait(&l, 7, LONG_MS, ready[0]));
 	close(wake);
@@ -90,7 +90,7 @@ static void test_liveness_wait__a_turn_is_waited_for_as_long_as_was_said(void **
 	assert_int_equal(liveness_lock_hold_within(&l, 0, 1), -EBUSY);
 	close(wake);
 	assert_int_equal(liveness_lock_hold_within(&l, 0, LONG_MS), 0);
-	assert_int_equal(liveness_lock_hold_within(&l, 0, 0), 0); /* it is ours */
+	assert_int_equal(liveness_lock_hold_within(&l, 0, 0), 0); /* already held */
 	liveness_lock_drop(&l, 0);
 	assert_true(liveness_lock_is_free(&l, l.file, 0));
 	assert_int_equal(waitpid(pid, NULL, 0), pid);

@@ -1,5 +1,6 @@
 /*
- * Small files with two copies: a bad byte or a bad sector costs nothing, more is refused.
+ * Tests of small files stored as two copies. Corruption of one copy is tolerated, and corruption of
+ * both is detected.
  */
 #include "storage/mirrored_file.h"
 
@@ -14,7 +15,9 @@ enum {
 	FILE_BYTES = 8192
 };
 
-/* What comes back after some bytes of the file were replaced; they are put back. */
+/*
+ * Corrupt size bytes at offset at, load the file, and restore the bytes. Return the load's result.
+ */
 static int load_hurt(const struct unit_dir *dir, const char *bytes, size_t at, size_t size,
 		     struct buf *out)
 {

@@ -1,5 +1,6 @@
 /*
- * The file of rows: while others are in it, and where it is not one of ours.
+ * Tests of opening the row database while another process has it locked, or when its format is
+ * foreign.
  */
 #include "storage/rows.h"
 
@@ -36,7 +37,7 @@ static void *open_log(void *arg)
 	return NULL;
 }
 
-/* Several processes find no store at the same time, and each begins it. */
+/* Several processes may find the store missing and try to create it concurrently. */
 static void test_rows__a_new_file_that_somebody_else_begins_is_waited_for(void **state)
 {
 	struct unit_dir dir = unit_dir_make_fast();
@@ -52,7 +53,7 @@ static void test_rows__a_new_file_that_somebody_else_begins_is_waited_for(void *
 	assert_int_equal(sqlite3_exec(other, "BEGIN IMMEDIATE", NULL, NULL, NULL), SQLITE_OK);
 	assert_int_equal(pthread_create(&thread, NULL, open_log, &o), 0);
 	for (unsigned i = 0; i < LOOKS && !atomic_load(&o.is_back); i++)
-		clock_pause(LOOK_MS); /* whoever does not wait is back by then */
+		clock_pause(LOOK_MS); /* long enough for an open that does not wait to fail */
 	assert_int_equal(sqlite3_exec(other, "ROLLBACK", NULL, NULL, NULL), SQLITE_OK);
 	assert_int_equal(pthread_join(thread, NULL), 0);
 	if (o.result < 0)
@@ -86,7 +87,7 @@ static void test_rows__a_writer_that_does_not_go_on_is_named_as_the_cause(void *
 	unit_dir_remove(&dir);
 }
 
-/* Not begun anew: what it holds are locks and counters. */
+/* Such a file must not be reinitialized, because it may hold locks and counters. */
 static void test_rows__a_file_of_another_version_or_program_is_refused(void **state)
 {
 	static const struct {

@@ -1,5 +1,5 @@
 /*
- * One file is one store, by whatever name it is found.
+ * Tests that a store file has a single identity, whichever path is used to reach it.
  */
 #include "storage/shared_file.h"
 
@@ -20,7 +20,7 @@ static void test_shared_file__what_belongs_to_it_is_beside_the_file_and_not_a_li
 	(void)state;
 	assert_int_equal(symlink("file", near), 0);
 	assert_int_equal(symlink(near, far), 0);
-	for (int i = 0; i < 2; i++) { /* the file is not there at first */
+	for (int i = 0; i < 2; i++) { /* the first pass creates the file */
 		beside = shared_file_sibling_path(far, "");
 		assert_string_equal(beside, file);
 		mem_free(beside);

@@ -1,5 +1,5 @@
 /*
- * Snapshot files: pieces come back as they were written, and damage never does.
+ * Tests of snapshot files: chunks round-trip, and corruption is always detected.
  */
 #include "storage/snapshot_file.h"
 
@@ -24,7 +24,7 @@ static void write_three(const struct unit_dir *dir, uint64_t index)
 	snapshot_write_release(&w);
 }
 
-/* How many pieces can be read, or the error that ends them. */
+/* Read a snapshot and return its number of chunks, or the first error. */
 static int read_all(const char *path)
 {
 	static const char *const pieces[] = { "one", "two", "three" };
@@ -91,7 +91,7 @@ static void test_snapshot_file__only_what_ended_has_the_name(void **state)
 	assert_int_equal(snapshot_accept(dir.path, 12), 0);
 	assert_int_equal(snapshot_find(dir.path, UINT64_MAX), 12);
 	write_three(&dir, 9);
-	assert_int_equal(rename(path, left), 0); /* as a killed writer leaves it */
+	assert_int_equal(rename(path, left), 0); /* as left by a killed writer */
 	snapshot_clean(dir.path, 12);
 	assert_int_equal(unit_dir_entries(&dir, false), 2);
 	snapshot_sweep(dir.path);

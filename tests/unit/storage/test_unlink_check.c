@@ -1,5 +1,5 @@
 /*
- * Whether the names of open files still mean them.
+ * Tests of detecting that an open file has been deleted or replaced.
  */
 #include "storage/unlink_check.h"
 

@@ -1,6 +1,7 @@
 /*
- * The log on disk: what was synced comes back whatever happens to one byte of it, what was not may
- * be cut, and nothing is ever made up.
+ * Tests of the write-ahead log. Synced records are recovered after any single-byte corruption,
+ * although one may lose its body. Unsynced records may be truncated. Recovery never invents a
+ * record.
  */
 #include "storage/wal.h"
 
@@ -25,7 +26,7 @@ struct seen {
 	char body[16];
 };
 
-/* A log and what its last opening handed out. */
+/* A log and the records that were replayed when it was last opened. */
 struct log {
 	struct unit_dir dir;
 	struct wal *wal;
@@ -76,7 +77,7 @@ static int sync_log(struct log *l)
 	return r;
 }
 
-/* An entry whose body says which one it is. */
+/* Append an entry whose body is "INDEX.EPOCH". */
 static int add_entry(struct log *l, uint64_t index, uint64_t epoch)
 {
 	char body[16];
@@ -97,7 +98,7 @@ static int add_state(struct log *l, const char *text)
 			  1);
 }
 
-/* Whether an entry has its own body or is known to have lost it. */
+/* Return whether an entry has the right body or is marked as lost. State records always pass. */
 static bool is_true(const struct seen *s)
 {
 	char body[16];
@@ -118,7 +119,7 @@ static void test_wal__what_was_appended_comes_back_in_order(void **state)
 		for (size_t i = 0; i < l.count; i++)
 			assert_true(is_true(&l.seen[i]) && !l.seen[i].is_lost);
 		assert_int_equal(add_state(&l, "vote"), 0);
-		/* Out of order, and each index in every boot. */
+		/* Append out of order, and reuse the same indexes in every boot. */
 		for (uint64_t i = 0; i < 100; i++)
 			assert_int_equal(add_entry(&l, 1 + (i ^ 1), boot + 1), 0);
 		assert_int_equal(sync_log(&l), 0);
@@ -146,7 +147,7 @@ static void test_wal__old_entries_can_be_read_until_they_are_trimmed(void **stat
 	assert_int_equal(wal_read(l.wal, 7, &record, &body), 0);
 	assert_span(record.body, "7.1");
 	assert_int_equal(wal_read(l.wal, 501, &record, &body), -ENOENT);
-	/* A state that is not on disk yet keeps the old one. */
+	/* The segment with the old state is kept until the new state is durable. */
 	before = wal_bytes(l.wal);
 	assert_int_equal(add_state(&l, "second"), 0);
 	wal_trim(l.wal, 450);
@@ -156,7 +157,7 @@ static void test_wal__old_entries_can_be_read_until_they_are_trimmed(void **stat
 	assert_int_equal(wal_read(l.wal, 7, &record, &body), -ENOENT);
 	assert_int_equal(wal_read(l.wal, 451, &record, &body), 0);
 	wal_close(l.wal);
-	/* Nobody has the entries that were trimmed but a snapshot. */
+	/* Trimmed entries count as lost unless a snapshot covers them. */
 	assert_int_equal(open_log(&l, SMALL), 0);
 	assert_true(l.report.is_forgetful);
 	wal_close(l.wal);
@@ -170,7 +171,7 @@ static void test_wal__old_entries_can_be_read_until_they_are_trimmed(void **stat
 	unit_dir_remove(&l.dir);
 }
 
-/* --- damage */
+/* --- Corruption. */
 
 static char *file_of(const struct log *l, unsigned number)
 {
@@ -198,7 +199,7 @@ static void save(const char *path, const uint8_t *bytes, size_t size)
 	fd_close(fd);
 }
 
-/* Ten entries and two states in one file, all synced. */
+/* Write and sync ten entries and two state records in one segment. */
 static void fill_small(struct log *l)
 {
 	assert_int_equal(open_log(l, SMALL), 0);
@@ -286,7 +287,10 @@ static void test_wal__a_lost_file_is_confessed(void **state)
 		wal_close(l.wal);
 		assert_int_equal(unlink(path), 0);
 		assert_int_equal(open_log(&l, SMALL), 0);
-		/* The vote was in the first one. Its entries could have been trimmed. */
+		/*
+		 * The first segment held the vote. Its entries alone might merely have been
+		 * trimmed.
+		 */
 		assert_true(l.report.is_forgetful);
 		assert_int_equal(l.report.gone_index > 0, gone == 1);
 		wal_close(l.wal);
@@ -310,7 +314,7 @@ static void test_wal__a_torn_end_is_cut_and_the_log_goes_on(void **state)
 		assert_int_equal(add_entry(&l, i, 1), 0);
 	wal_close(l.wal);
 	size = load(path, bytes, sizeof(bytes));
-	/* The power went: a part of what was not synced is there, front or back. */
+	/* Simulate a power failure in which only part of the unsynced data reached the disk. */
 	for (size_t at = 64 + 12 * 72; at < size - 64; at++) {
 		size_t synced_copies = size - 64 - 13 * 64;
 
@@ -387,7 +391,7 @@ static void test_wal__the_next_file_is_made_ahead(void **state)
 	for (uint64_t i = 21; i <= 60; i++)
 		assert_int_equal(add_entry(&l, i, 1), 0);
 	assert_int_equal(sync_log(&l), 0);
-	assert_int_equal(access(path, F_OK), -1); /* it has the name of a segment now */
+	assert_int_equal(access(path, F_OK), -1); /* renamed to a segment */
 	wal_close(l.wal);
 	assert_int_equal(open_log(&l, SMALL), 0);
 	assert_int_equal(l.count, 60);
@@ -405,7 +409,7 @@ static void test_wal__the_next_file_is_zeroed_in_steps_that_keep_pace(void **sta
 
 	(void)state;
 	assert_int_equal(open_log(&l, 4 << 20), 0);
-	for (uint64_t i = 1; i <= 60; i++) { /* most of the first file, which has a megabyte */
+	for (uint64_t i = 1; i <= 60; i++) { /* fills most of the first 1 MiB segment */
 		struct wal_record record = { .type = WAL_ENTRY,
 					     .index = i,
 					     .body = span_of(body, sizeof(body)) };
@@ -451,7 +455,7 @@ static void test_wal__what_was_trimmed_is_removed_where_nobody_waits(void **stat
 	unit_dir_remove(&l.dir);
 }
 
-/* Runs the chores that there are; their number. */
+/* Run all pending maintenance tasks and return their number. */
 static unsigned do_chores(struct log *l)
 {
 	struct wal_maintenance chore;
@@ -475,11 +479,11 @@ static void test_wal__a_trimmed_file_that_stays_is_no_gap(void **state)
 		assert_int_equal(add_entry(&l, i, 1), 0);
 	assert_int_equal(add_state(&l, "latest"), 0);
 	assert_int_equal(sync_log(&l), 0);
-	/* A folder cannot be unlinked. */
+	/* Make unlink() fail by replacing the segment with a directory. */
 	assert_int_equal(rename(second, aside), 0);
 	assert_int_equal(mkdir(second, 0700), 0);
 	wal_trim(l.wal, 400);
-	assert_int_equal(do_chores(&l), 1); /* not again and again */
+	assert_int_equal(do_chores(&l), 1); /* the failure is not retried in a loop */
 	wal_trim(l.wal, 450);
 	assert_int_equal(do_chores(&l), 1);
 	assert_int_equal(access(third, F_OK), 0);

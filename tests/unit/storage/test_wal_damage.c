@@ -1,7 +1,6 @@
 /*
- * Every byte of a log of several files, changed in turn: all records come back as they were, or are
- * known to be damaged, or the log confesses that it forgot something. It is never shorter without a
- * word.
+ * Tests that corrupt each byte of a multi-segment log in turn. Either every record is recovered
+ * intact or marked as lost, or the log reports data loss. It never loses records silently.
  */
 #include "storage/wal.h"
 
@@ -52,7 +51,7 @@ static void see(void *arg, const struct wal_record *record)
 		memcpy(s->body, record->body.data, record->body.len);
 }
 
-/* There is a snapshot of all that was trimmed. */
+/* Open the log as if a snapshot covered all trimmed entries. */
 static struct wal *open_log(struct log *l, bool is_read_only)
 {
 	struct wal_config config = { .dir = l->dir.path,
@@ -80,7 +79,7 @@ static void sync_log(struct wal *wal)
 	}
 }
 
-/* States, entries and a base, in files of which the first ones are gone. */
+/* Write state, entry and base records across several segments, then trim the first segments. */
 static void fill(struct log *l)
 {
 	struct wal *wal = open_log(l, false);
@@ -112,7 +111,7 @@ static void fill(struct log *l)
 	wal_close(wal);
 }
 
-/* Whether what comes back is true; a record may have lost its body. */
+/* Check that now has the same records as whole, apart from lost bodies, or reports data loss. */
 static void compare(const struct log *now, const struct log *whole)
 {
 	size_t lost = 0;
@@ -131,7 +130,10 @@ static void compare(const struct log *now, const struct log *whole)
 	assert_int_equal(now->report.lost_bodies, lost);
 }
 
-/* Changes each piece of a file in turn; false where there is no such file. */
+/*
+ * Corrupt each block of piece bytes in a segment in turn. Return false if the segment does not
+ * exist.
+ */
 static bool hurt_file(const struct log *whole, unsigned number, size_t piece, size_t *forgetful)
 {
 	struct log now = { .dir = whole->dir };
@@ -180,16 +182,19 @@ static void test_wal_damage__nothing_shortens_a_log_without_a_word(void **state)
 	wal_close(open_log(&whole, true));
 	assert_true(whole.report.gone_index > 0);
 	assert_true(whole.count > ENTRIES - TRIMMED);
-	/* Of what counts there are two copies, which no single byte can hit. */
+	/* Essential data is stored twice, so a single corrupt byte cannot destroy it. */
 	assert_int_equal(hurt_all(&whole, 1), 0);
-	/* A sector of zeros can, where a file is as small as these. */
+	/* In segments this small, a zeroed sector can hit both copies. */
 	(void)hurt_all(&whole, 512);
 	(void)hurt_all(&whole, SMALL / 2);
 	assert_int_not_equal(hurt_all(&whole, SMALL), 0);
 	unit_dir_remove(&whole.dir);
 }
 
-/* More files than one sync takes, each with a header that only its copy remembers. */
+/*
+ * Corrupt one record header in each of more segments than a single sync covers. The headers are
+ * repaired from their copies.
+ */
 static void test_wal_damage__many_mended_files_are_synced(void **state)
 {
 	static const char body[] = "a body as long as can be";
@@ -237,7 +242,9 @@ static void test_wal_damage__many_mended_files_are_synced(void **state)
 	unit_dir_remove(&l.dir);
 }
 
-/* A member that refuses to start is started again by whoever looks after it. */
+/*
+ * A service manager restarts a member that fails to start, so the loss must be reported every time.
+ */
 static void test_wal_damage__what_was_forgotten_stays_forgotten(void **state)
 {
 	char name[32], away[] = "away";
@@ -258,7 +265,7 @@ static void test_wal_damage__what_was_forgotten_stays_forgotten(void **state)
 				wal_close(open_log(&l, false));
 				assert_true(l.report.is_forgetful);
 			}
-			/* Who finds the file again has lost nothing. */
+			/* Once the segment is restored, nothing is lost. */
 			assert_int_equal(rename(aside, path), 0);
 			wal_close(open_log(&l, false));
 			assert_false(l.report.is_forgetful);

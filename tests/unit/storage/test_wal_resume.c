@@ -1,6 +1,6 @@
 /*
- * A log that goes on without a sync where it was left, as after kill -9: the page cache has all of
- * it, and only the log knows what is on disk.
+ * Tests of reopening a log that has unsynced records, as after kill -9. The page cache has all
+ * records, so the log itself must track which are durable.
  */
 #include "storage/wal.h"
 
@@ -31,7 +31,7 @@ static struct wal *open_log(const struct unit_dir *dir, size_t *seen)
 	return wal;
 }
 
-/* How many records that covered; 0: there was nothing to do. */
+/* Sync the log and return the number of durable records, or 0 if there was nothing to sync. */
 static uint64_t sync_log(struct wal *wal)
 {
 	struct wal_sync sync;
@@ -58,7 +58,8 @@ static void test_wal_resume__it_knows_what_was_synced(void **state)
 		uint64_t bytes = wal_bytes(wal);
 
 		assert_int_equal(wal_append(wal, &record, 1), 0);
-		if (i % 3 == 0 || wal_bytes(wal) != bytes) /* a new file has no name before */
+		/* A new segment is named only by a sync. */
+		if (i % 3 == 0 || wal_bytes(wal) != bytes)
 			synced = sync_log(wal);
 		if (i % 7 != 0)
 			continue;

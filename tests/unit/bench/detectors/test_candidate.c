@@ -1,5 +1,5 @@
 /*
- * The deadline of each detector where its formula can be worked out by hand.
+ * Tests of each failure detector's deadline, in cases that can be calculated by hand.
  */
 #include "bench/detectors/candidate.h"
 
@@ -20,8 +20,8 @@ static struct candidate *candidate(const char *text)
 }
 
 /*
- * Seconds from the last arrival to the deadline after so many beats, one a second, of which every
- * second one is late.
+ * Feed the detector one heartbeat per second, with every other one delayed by late_us. Return the
+ * seconds from the last arrival to the deadline.
  */
 static double silence_after(const char *text, uint64_t beats, uint64_t late_us)
 {
@@ -56,7 +56,7 @@ static void test_candidate__punctual_beats_give_the_plain_numbers(void **state)
 	assert_near(silence_after("bertier", 2000, 0), 1);
 }
 
-/* Every second gap is 0.9 s, the others 1.1 s: the deviation is 0.1 s. */
+/* The gaps alternate between 0.9 s and 1.1 s, so the standard deviation is 0.1 s. */
 static void test_candidate__phi_has_the_exact_tail(void **state)
 {
 	(void)state;
@@ -64,7 +64,7 @@ static void test_candidate__phi_has_the_exact_tail(void **state)
 	assert_near(silence_after("phi:12", 2000, SECOND / 10), 1 + 0.70345);
 }
 
-/* Akka approximates the tail: at 5.22599 deviations its formula gives 8. */
+/* Akka approximates the normal tail: its formula gives phi = 8 at 5.22599 standard deviations. */
 static void test_candidate__akka_has_its_own_tail(void **state)
 {
 	double y = 5.22599, e = exp(-y * (1.5976 + 0.070566 * y * y));
@@ -78,7 +78,7 @@ static void test_candidate__bertier_learns_from_an_error(void **state)
 {
 	struct candidate *c = candidate("bertier");
 	struct detector_beat beat = { .number = 1, .sent_us = SECOND, .interval_us = SECOND };
-	double mean = 0.05; /* of the delays 0 and 0.1 s */
+	double mean = 0.05; /* mean of the delays 0 and 0.1 s */
 
 	(void)state;
 	candidate_beat(c, &beat, SECOND);

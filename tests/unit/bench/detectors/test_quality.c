@@ -1,5 +1,6 @@
 /*
- * Measured quality of service, against what the theory says of the same model.
+ * Tests that compare the measured quality of service of failure detectors with the theoretical
+ * values for the same model.
  */
 #include "bench/detectors/quality.h"
 
@@ -32,14 +33,17 @@ static void measure(const struct arrivals_model *model, const char *detector, si
 	quality_free(q);
 }
 
-/* --- Theorem 5 of Chen, Toueg and Aguilera, for exponential delays and beats each second. */
+/*
+ * --- Theorem 5 of Chen, Toueg and Aguilera, for exponential delays and one heartbeat per second.
+ */
 
 struct theory {
-	double loss, delay, margin; /* margin: from one beat's sending to its freshness point */
+	/* margin: from a heartbeat's send time to its freshness point. */
+	double loss, delay, margin;
 	double every, duration, suspected;
 };
 
-/* The probability that no beat which would do has come x seconds after a freshness point. */
+/* Return the probability that no fresh heartbeat has arrived x seconds after a freshness point. */
 static double none_came(const struct theory *t, double x)
 {
 	double result = 1;
@@ -65,7 +69,9 @@ static void solve(struct theory *t)
 	t->suspected = sum;
 }
 
-/* 95 % of all results are within the error; but a test must not fail once in twenty times. */
+/*
+ * error is a 95% confidence interval. Allow three times that, so the test does not fail by chance.
+ */
 static bool agrees(struct quality_mean actual, double expected)
 {
 	if (fabs(actual.value - expected) <= 3 * actual.error)
@@ -104,7 +110,7 @@ static void test_quality__it_is_that_of_the_theory(void **state)
 	}
 }
 
-/* The published point of the paper: a mean of 1.01e4 s at 2.25 s. */
+/* The paper gives a mean time between mistakes of 1.01e4 s for a detection time of 2.25 s. */
 static void test_quality__the_theory_is_that_of_the_paper(void **state)
 {
 	struct theory t = { .loss = 0.01, .delay = 0.02, .margin = 1.25 };
@@ -115,9 +121,9 @@ static void test_quality__the_theory_is_that_of_the_paper(void **state)
 }
 
 /*
- * At the longest detection time that phi accrual has with its usual threshold, the detector of a
- * monitor makes a mistake fifty times as rarely: phi takes a lost beat for a failure, and each long
- * silence makes it wait longer for the next thousand beats.
+ * Given the same worst-case detection time as phi accrual with its usual threshold, the monitor's
+ * detector makes at most 1/50 as many mistakes. Phi mistakes a lost heartbeat for a failure, and
+ * each long silence raises its timeout for the next thousand heartbeats.
  */
 static void test_quality__it_is_fifty_times_as_good_as_phi(void **state)
 {
@@ -166,7 +172,7 @@ static void test_quality__what_lies_between_two_processes_does_not_count(void **
 		quality_add(q, beats, 100);
 	}
 	quality_result(q, &r);
-	assert_int_equal(r.mistakes, 3); /* one beat in a hundred is a second late */
+	assert_int_equal(r.mistakes, 3); /* one delay of a second in each of the three runs */
 	assert_true(fabs(r.time - 300) < 1e-6);
 	assert_true(fabs(r.every.value - 100) < 1e-6);
 	assert_true(fabs(r.duration.value - 0.5) < 1e-6);

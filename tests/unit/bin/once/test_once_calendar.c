@@ -1,6 +1,6 @@
 /*
- * The keys of --slot where clocks are changed. Times are those of Berlin, whose rule is written
- * out, so that no data about time zones is needed.
+ * Tests of --slot keys across daylight saving time changes. They use Berlin's rule, spelled out in
+ * TZ so that no time zone database is needed.
  */
 #define BANNED_HOME_OF_ENVIRONMENT
 #include <stdlib.h>
@@ -29,12 +29,12 @@ static void key_is(const char *slot, uint64_t time_s, const char *key)
 
 static void test_once_calendar__each_night_has_its_day_when_summer_time_begins(void **state)
 {
-	const uint64_t before = 1774744200; /* 2026-03-29 01:30 in Berlin, half an hour before */
+	const uint64_t before = 1774744200; /* 2026-03-29 01:30, 30 minutes before the change */
 
 	(void)state;
 	key_is("day", before, "job.2026-03-29");
 	key_is("day", before + 23 * HOUR_S, "job.2026-03-30"); /* 01:30 again */
-	/* Days of UTC put the two nights into one. */
+	/* With 24-hour slots, which follow UTC, both times fall into the same slot. */
 	key_is("24h", before, "job.1774742400");
 	key_is("24h", before + 23 * HOUR_S, "job.1774742400");
 }
@@ -50,7 +50,7 @@ static void test_once_calendar__a_long_day_is_one(void **state)
 	key_is("day", midnight + 25 * HOUR_S - 1, "job.2026-10-25");
 	key_is("day", midnight + 25 * HOUR_S, "job.2026-10-26");
 	assert_true(slot_parse("day", &day));
-	assert_int_equal(day.span_ms, 25 * HOUR_S * 1000); /* a result is kept as long */
+	assert_int_equal(day.span_ms, 25 * HOUR_S * 1000); /* the retention of a result */
 }
 
 static void test_once_calendar__weeks_and_months_have_names_too(void **state)

@@ -1,10 +1,13 @@
 /*
- * Which addresses of a member others hear of.
+ * Tests of the client URLs that a member advertises.
  */
 #include "bin/paxosd/advertise.h"
 #include "unit/unit.h"
 
-/* One member, whose peers connect at `peer`, and where it listens to clients. */
+/*
+ * Check the URLs advertised for a given peer address, cluster list and space-separated client
+ * listen addresses. Also check that an explicit setting overrides them.
+ */
 static void expect(const char *peer, const char *cluster, const char *clients, const char *urls)
 {
 	struct run_config config = { .name = "a" };
@@ -53,7 +56,7 @@ static void test_advertise__a_list_helps_where_sockets_do_not_tell(void **state)
 	(void)state;
 	expect("10.0.0.1:2380", list, "0.0.0.0:2379", "http://192.0.2.1:2379");
 	expect("10.0.0.1:2380", list, "127.0.0.1:2379", "http://192.0.2.1:2379");
-	/* What was changed since counts. */
+	/* A listen address that no longer matches the cluster list takes precedence. */
 	expect("10.0.0.1:2380", list, "0.0.0.0:2479", "http://10.0.0.1:2479");
 	expect("10.0.0.1:2380", list, "10.0.0.1:2479", "http://10.0.0.1:2479");
 }

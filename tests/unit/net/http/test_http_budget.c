@@ -1,5 +1,5 @@
 /*
- * What clients hold, by address.
+ * Tests of the HTTP server's accounting of connections and memory per client address.
  */
 #include "net/http/http_budget.h"
 

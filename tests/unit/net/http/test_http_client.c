@@ -1,7 +1,7 @@
 /*
- * The HTTP client against a server that does what a script says: what is known of a request whose
- * answer did not come, and that nothing is sent twice without leave. All of it holds for servers
- * with a name too, which are libcurl's.
+ * Tests of the HTTP client against a scripted server. They check the outcome reported for a request
+ * without a response, and that only repeatable requests are resent. Most also run with a host name
+ * in the URL, which makes the client use libcurl.
  */
 #include "net/http/http_client.h"
 
@@ -13,8 +13,8 @@
 
 enum {
 	SHORT_MS = 50,
-	MANY = 100, /* more than the client looks at in one turn */
-	LARGE_BYTES = 16 << 20 /* no socket holds so much */
+	MANY = 100, /* more than the client handles in one iteration */
+	LARGE_BYTES = 16 << 20 /* larger than any socket buffer */
 };
 
 struct result {
@@ -107,7 +107,7 @@ static void test_http_client__where_nobody_listens_nothing_was_sent(void **state
 
 static void test_http_client__without_an_answer_the_outcome_is_unknown(void **state)
 {
-	/* The second connection is kept from the request before: libcurl would send again. */
+	/* The two-letter scripts reuse a connection, on which libcurl would resend by default. */
 	static const char *const scripts[] = { "c", "ac", "h", "ah" };
 
 	(void)state;
@@ -153,7 +153,7 @@ static void test_http_client__a_silent_server_ends_with_the_time(void **state)
 	assert_int_equal(server_end(&server), 1);
 }
 
-/* The server sends the second piece when the first has arrived, so none can wait for another. */
+/* The server sends the second chunk only after the first was delivered, so buffering would hang. */
 static bool on_piece(void *arg, struct span piece)
 {
 	struct result *r = arg;
@@ -219,7 +219,7 @@ static void test_http_client__an_answer_may_come_in_any_pieces(void **state)
 	server_texts = texts;
 	server = server_start("ttt");
 	for (size_t i = 0; i < sizeof(texts) / sizeof(texts[0]); i++) {
-		/* The server may be about to close the connection of the one before. */
+		/* The server may be about to close the previous connection, so allow a resend. */
 		struct result r = post(client, server.url, true);
 
 		assert_int_equal(r.outcome, HTTP_ANSWERED);
@@ -302,7 +302,7 @@ static void test_http_client__a_kept_connection_that_has_ended_is_not_used(void 
 	http_client_free(client);
 }
 
-/* So a tool that was stopped and goes on does not take all its servers for dead. */
+/* Otherwise a tool that is suspended and resumed would consider all its servers dead. */
 static void test_http_client__an_answer_is_not_late_that_waits_to_be_read(void **state)
 {
 	struct http_client *client = open_client();
@@ -331,7 +331,7 @@ static void test_http_client__an_answer_is_not_late_that_waits_to_be_read(void *
 	http_client_free(client);
 }
 
-/* A port whose queue is full, so that connections neither come about nor fail. */
+/* A port whose accept queue is full, so that connection attempts hang. */
 struct full_port {
 	int fds[5];
 	char url[64];
@@ -377,14 +377,14 @@ static void test_http_client__a_connection_has_a_time_limit_of_its_own(void **st
 	close_port(&port);
 }
 
-/* One that may have seen nothing. */
+/* Stop a server that may not have received any request. */
 static void kill_server(const struct http_server_child *server)
 {
 	kill(server->pid, SIGKILL);
 	(void)server_end(server);
 }
 
-/* Before its connection has come about, before its answer has, and before its failure was told. */
+/* Cancel while connecting, while awaiting the response, and before a failure is reported. */
 static void test_http_client__a_request_can_be_cancelled_at_any_time(void **state)
 {
 	struct http_server_child server = server_start("a"), silent = server_start("ss"),
@@ -482,7 +482,7 @@ static void test_http_client__an_address_may_be_of_ipv6(void **state)
 	int fd = address_parse(SPAN_LITERAL("[::1]:0"), &any) ? socket_listen(&any, &any) : -1;
 
 	if (fd < 0)
-		skip(); /* a host without it */
+		skip(); /* this host has no IPv6 */
 	close(fd);
 	server_host = "[::1]";
 	test_http_client__a_connection_serves_one_request_after_the_other(state);

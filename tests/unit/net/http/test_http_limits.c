@@ -1,5 +1,6 @@
 /*
- * What the HTTP server does about clients that want too much, or nothing.
+ * Tests of the HTTP server's defenses against cross-origin requests and against idle, slow or
+ * greedy clients.
  */
 #include "net/limit.h"
 #include "unit/http_world.h"
@@ -8,7 +9,7 @@ static const char from_page[] =
 	"POST /echo HTTP/1.1\r\nHost: localhost\r\nEmpty:\r\nOrigin: http://a.example"
 	"\r\nContent-Length: 2\r\n" LAST "\r\nhi";
 
-/* What the server says to a page of http://a.example. */
+/* Check that the response to a request with Origin http://a.example contains answer. */
 static void expect_page(const struct opt_texts *origins, const char *answer)
 {
 	struct world w;
@@ -34,7 +35,7 @@ static void test_http_limits__pages_of_websites_ask_only_where_they_may(void **s
 
 static const char once_more[] = "GET /echo HTTP/1.1\r\n" LAST "\r\n";
 
-/* One is there, with what it has sent; then another comes. */
+/* Connect a first client and send w->text, then make a request from a second client. */
 static void client_and_another(struct world *w)
 {
 	int first = client_connect(w), second;
@@ -50,7 +51,7 @@ static void client_and_another(struct world *w)
 	close(second);
 }
 
-/* The status of what the other one is told. */
+/* Send first on one connection and check the status line that a second client receives. */
 static void expect_other(struct world *w, const char *first, const char *status)
 {
 	world_run(w, client_and_another, first);
@@ -79,7 +80,7 @@ static void test_http_limits__who_waits_or_has_just_asked_stays(void **state)
 	world_close(&w);
 }
 
-/* Its answer is some time ago when the other one is let in. */
+/* Complete a request on one connection, then retry from a second until the first is evicted. */
 static void client_until_let_in(struct world *w)
 {
 	int first = client_connect(w);
@@ -156,7 +157,7 @@ enum {
 	SHORT_MS = 100
 };
 
-/* Until so many connections are open at most. */
+/* Wait until at most count connections are open. */
 static void await_open(struct world *w, size_t count)
 {
 	for (int i = 0; i < PATIENCE_S * 1000 && w->open > count; i++)
@@ -164,7 +165,7 @@ static void await_open(struct world *w, size_t count)
 	assert_in_range(w->open, 0, count);
 }
 
-/* Many send nearly all of a large body, and nothing more; then another one asks. */
+/* Send all but the last byte of a large body on many connections, then make a normal request. */
 static void client_bodies(struct world *w)
 {
 	char *body = mem_zalloc(1, BODY_BYTES);
@@ -195,7 +196,7 @@ static void test_http_limits__requests_that_are_not_whole_have_a_budget(void **s
 	world_close(&w);
 }
 
-/* A byte now and then, for as long as the server takes it. */
+/* Send one byte every 10 ms until the server responds or closes the connection. */
 static void client_trickle(struct world *w)
 {
 	int fd = client_connect(w), i = 0;
@@ -210,7 +211,7 @@ static void client_trickle(struct world *w)
 	close(fd);
 }
 
-/* Asks, and takes nothing. */
+/* Send a request and never read the response. */
 static void client_idle(struct world *w)
 {
 	int fd = client_connect(w);

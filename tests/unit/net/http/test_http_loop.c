@@ -1,5 +1,6 @@
 /*
- * Requests on an event loop, to servers named by a number and by a name, which is libcurl's part.
+ * Tests of HTTP requests on an event loop, both to a numeric address and to a host name (which uses
+ * libcurl).
  */
 #include "net/http/http_loop.h"
 
@@ -15,8 +16,8 @@ struct probe {
 	struct http_loop *http;
 	struct loop *loop;
 	struct http_server_child server;
-	struct http_answer answers[CALLS]; /* without their texts */
-	char body[64]; /* of the last one */
+	struct http_answer answers[CALLS]; /* only the scalar fields stay valid */
+	char body[64]; /* body of the last response */
 	size_t count;
 	uint64_t timeout_ms;
 	bool is_post;
@@ -24,7 +25,7 @@ struct probe {
 
 static void ask(struct probe *p);
 
-/* The next one starts in the answer to the one before. */
+/* Record the response and start the next request from within the callback. */
 static void on_done(void *arg, const struct http_answer *answer)
 {
 	struct probe *p = arg;
@@ -58,7 +59,7 @@ static void run_probe(struct probe *p, const char *script)
 	for (size_t i = 0; i < 2; i++) {
 		server_host = hosts[i];
 		p->server = server_start(script);
-		if (script[0] == '\0') /* then nobody listens */
+		if (script[0] == '\0') /* an empty script means a closed port */
 			assert_int_equal(server_end(&p->server), 0);
 		p->loop = loop_new();
 		p->count = 0;
@@ -87,7 +88,7 @@ static void test_http_loop__one_call_follows_the_other(void **state)
 	}
 }
 
-/* Nothing happens at a descriptor: time alone ends them. */
+/* There is no I/O event, so only the timeout can end the requests. */
 static void test_http_loop__a_silent_server_has_its_time(void **state)
 {
 	struct probe p = { .timeout_ms = SHORT_MS };

@@ -1,5 +1,5 @@
 /*
- * Answers of HTTP in pieces of every size: the same must come out of all.
+ * Tests of the HTTP response parser. The result must not depend on how the input is split.
  */
 #include "net/http/http_response.h"
 
@@ -7,7 +7,7 @@
 #include "unit/unit.h"
 
 struct answer {
-	const char *text, *body, *behind; /* behind: what is left of the text */
+	const char *text, *body, *behind; /* behind is the input left after the response */
 	enum http_parse_result result;
 	unsigned status;
 	bool is_kept;

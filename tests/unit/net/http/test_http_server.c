@@ -1,5 +1,5 @@
 /*
- * The HTTP server: requests in, answers out.
+ * Tests of request handling in the HTTP server.
  */
 #include "net/limit.h"
 #include "unit/http_world.h"
@@ -83,7 +83,7 @@ static void test_http_server__a_body_above_the_cap_is_refused(void **state)
 	       "Content-Length: 21\r\n\r\nrequest is too large\n");
 }
 
-/* An answer that begins with `start`, to a request with `size` bytes of `filling` in it. */
+/* Send before, size copies of filling, and after. Check that the response begins with start. */
 static void expect_start(const char *before, char filling, size_t size, const char *after,
 			 const char *start)
 {
@@ -118,13 +118,13 @@ static void test_http_server__a_body_below_the_cap_is_whole(void **state)
 	expect_start(before, 'x', LIMIT_HTTP_BODY_BYTES, "", "HTTP/1.1 200 OK\r\n");
 }
 
-/* Asks, waits until the server has it, and hangs up. */
+/* Send a request, wait until the server has read it, and disconnect. */
 static void client_hang_up(struct world *w)
 {
 	int fd = client_connect(w);
 
 	client_send(fd, w->text);
-	/* An answer to the second connection proves that the first request was read. */
+	/* A response on a second connection proves that the first request was read. */
 	w->text = SPAN_LITERAL("GET /echo HTTP/1.1\r\n" LAST "\r\n");
 	client_ask(w);
 	close(fd);
@@ -149,7 +149,7 @@ static void client_sleep(struct world *w)
 	int fd = client_connect(w);
 
 	client_send(fd, w->text);
-	/* Reads nothing: the server drops it. */
+	/* Read nothing, so that the server drops the connection. */
 	for (int i = 0; i < PATIENCE_S * 1000 && w->queued_max == 0; i++)
 		poll(NULL, 0, 1);
 	close(fd);
@@ -166,7 +166,7 @@ static void test_http_server__what_a_slow_reader_leaves_is_measured_and_capped(v
 	world_close(&w);
 }
 
-/* Of letters x in a row it keeps one, and counts the others. */
+/* Read the response, collapsing each run of 'x' to one and counting the rest in w->squeezed. */
 static void client_squeeze(struct world *w)
 {
 	int fd = client_connect(w);
@@ -203,7 +203,7 @@ static void test_http_server__a_connection_at_rest_is_closed_in_time(void **stat
 
 	(void)state;
 	world_open(&w, &(struct http_server_config){ .idle_ms = 100, .stall_ms = 100 });
-	/* A client that is held up before it asks is closed in time, too: it asks again. */
+	/* If the client is delayed before it sends, the server times it out too, so retry. */
 	do {
 		world_run(&w, client_ask, "GET /echo HTTP/1.1\r\n\r\n");
 	} while (w.size == 0);

@@ -1,5 +1,5 @@
 /*
- * Frames: what is written comes out, and nothing else does.
+ * Tests of peer frames: valid frames round-trip, and corrupt or replayed ones are rejected.
  */
 #include "net/peer/frame.h"
 
@@ -7,7 +7,7 @@
 
 #include "unit/unit.h"
 
-/* Seals of both ends of one direction, with a key or without. */
+/* The sender's and receiver's authentication state for one direction, with or without a key. */
 struct ends {
 	struct frame_auth to, from;
 	struct buf bytes;

@@ -1,5 +1,5 @@
 /*
- * Two members in one process, over real sockets on one loop.
+ * Tests of peer links between two members that share one process and event loop, over real sockets.
  */
 #include "net/peer/peer.h"
 
@@ -19,19 +19,19 @@ struct member {
 	struct peer_net *net;
 	struct address address;
 	uint64_t session; /* 0: no link */
-	uint64_t links; /* how many came up */
-	uint64_t frames; /* that came, in order */
-	size_t bytes_max; /* of the largest */
+	uint64_t links; /* number of sessions established */
+	uint64_t frames; /* frames received in this session */
+	size_t bytes_max; /* size of the largest payload */
 	char trouble[128];
-	uint64_t first; /* the incarnation of the other; 0: none yet */
-	bool is_lost; /* the other says so */
-	bool was_recorded; /* the same */
-	uint64_t moved; /* how often a large frame was on its way */
+	uint64_t first; /* the peer's first incarnation, or 0 */
+	bool is_lost; /* on_lost was called */
+	bool was_recorded; /* on_recorded was called */
+	uint64_t moved; /* number of on_moving calls */
 };
 
 struct world {
 	struct loop *loop;
-	struct member members[3]; /* 1 and 2 */
+	struct member members[3]; /* indexed by ID: 1 and 2 */
 	bool (*is_done)(struct world *);
 	struct loop_timer *patience;
 };
@@ -113,7 +113,7 @@ static void open_member(struct world *w, uint64_t id, const struct peer_config *
 
 	*m = (struct member){ .world = w };
 	full.loop = w->loop;
-	full.silence_ms = NOTICE_MS; /* a slow machine ends no session */
+	full.silence_ms = NOTICE_MS; /* no session may time out on a slow machine */
 	full.self = id;
 	full.cluster = config->cluster == 0 ? 7 : config->cluster;
 	full.protocol = config->protocol == NULL ? "paxos" : config->protocol;
@@ -355,7 +355,7 @@ static void test_peer__no_session_is_up_before_both_sides_begin(void **state)
 		world_run(&w, have_recorded);
 		peer_net_begin(w.members[first].net);
 		assert_false(peer_is_linked(w.members[first].net, other));
-		/* Another link of the same two, and still no session. */
+		/* A new connection between the same members must not start a session either. */
 		peer_net_free(w.members[first].net);
 		w.members[other].was_recorded = false;
 		open_member(&w, first, &plain);
@@ -411,7 +411,7 @@ static void test_peer__a_member_that_is_removed_may_ask_why(void **state)
 	world_run(&w, is_linked);
 	peer_net_remove(w.members[1].net, 2);
 	assert_int_equal(w.members[1].session, 0);
-	/* It comes back as a guest: what it hears is the matter of others. */
+	/* The removed member reconnects as a guest. Higher layers decide how to respond. */
 	world_run(&w, is_linked_again);
 	world_close(&w);
 }

@@ -1,5 +1,5 @@
 /*
- * Connections of those who do not prove who they are, beside members that want to meet.
+ * Tests that unauthenticated connections cannot keep members from connecting to each other.
  */
 #include "net/peer/pending_auth.h"
 
@@ -40,7 +40,7 @@ static void test_pending_auth__evicts_the_oldest_within_each_quota(void **state)
 	assert_null(pending_auth_select_victim(&links[1], &links[1]));
 	assert_null(pending_auth_select_victim(&member, &member));
 
-	/* Nor can one member take those of another. */
+	/* One member's host cannot use up another's quota either. */
 	for (size_t i = 0; i < PENDING_AUTH_MAX + 1; i++)
 		links[i].is_expected = true;
 	assert_null(pending_auth_select_victim(&member, &member));
@@ -49,12 +49,12 @@ static void test_pending_auth__evicts_the_oldest_within_each_quota(void **state)
 
 struct world {
 	struct loop *loop;
-	struct peer_net *nets[3]; /* 1 and 2 */
-	struct address address; /* of 1 */
+	struct peer_net *nets[3]; /* indexed by ID: 1 and 2 */
+	struct address address; /* address of member 1 */
 	struct loop_timer *step, *patience;
 	bool links[3];
 	int stranger;
-	unsigned said; /* bytes */
+	unsigned said; /* bytes sent by the stranger */
 	char trouble[128];
 };
 
@@ -81,7 +81,7 @@ static void on_warning(void *arg, uint64_t peer, const char *what)
 {
 	struct world *w = arg;
 
-	if (peer == 0) /* on a slow machine a member is missed as well */
+	if (peer == 0) /* a slow machine also causes warnings about members */
 		(void)snprintf(w->trouble, sizeof(w->trouble), "%s", what);
 }
 
@@ -150,7 +150,7 @@ static void test_pending_auth__who_says_nothing_keeps_no_members_apart(void **st
 	world_close(&w);
 }
 
-/* A frame that never ends, byte by byte: it is never silent. */
+/* Send the next byte of a frame that is never completed, so that the link is never idle. */
 static void speak(void *arg)
 {
 	struct world *w = arg;
@@ -160,7 +160,7 @@ static void speak(void *arg)
 		loop_stop(w->loop);
 		return;
 	}
-	(void)!write(w->stranger, w->said++ == 2 ? "\3" : "", 1); /* its size is 768 */
+	(void)!write(w->stranger, w->said++ == 2 ? "\3" : "", 1); /* frame size 768 */
 	loop_timer_set(w->step, loop_now_ms(w->loop) + STEP_MS);
 }
 

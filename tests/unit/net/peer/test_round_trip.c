@@ -1,5 +1,5 @@
 /*
- * The bound on round trips, as RFC 6298 has it.
+ * Tests of the round-trip time bound of RFC 6298.
  */
 #include "net/peer/round_trip.h"
 
@@ -11,7 +11,7 @@ static void test_round_trip__nothing_is_known_at_first(void **state)
 
 	(void)state;
 	assert_int_equal(round_trip_bound_ms(&t), 0);
-	round_trip_add(&t, 0); /* an answer in less than a millisecond */
+	round_trip_add(&t, 0); /* a response in under a millisecond */
 	assert_int_equal(round_trip_bound_ms(&t), 0);
 }
 
@@ -22,8 +22,7 @@ static void test_round_trip__follows_the_standard(void **state)
 	(void)state;
 	round_trip_add(&t, 200);
 	assert_int_equal(round_trip_bound_ms(&t), 200 + 4 * 100);
-	round_trip_add(&t,
-		       280); /* spread: 3/4 of 100 and 1/4 of 80; trip: 7/8 of 200, 1/8 of 280 */
+	round_trip_add(&t, 280); /* RTTVAR = 3/4 * 100 + 1/4 * 80; SRTT = 7/8 * 200 + 1/8 * 280 */
 	assert_int_equal(round_trip_bound_ms(&t), 210 + 4 * 95);
 }
 

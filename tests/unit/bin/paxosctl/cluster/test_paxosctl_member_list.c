@@ -1,5 +1,5 @@
 /*
- * A member as a row, however many addresses it has.
+ * Tests that a member's row is complete however many URLs it has.
  */
 #include "bin/paxosctl/cluster/member_list.h"
 
