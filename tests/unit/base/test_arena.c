@@ -8,7 +8,7 @@
 
 #include "unit/unit.h"
 
-static void test_arena__pieces_are_aligned_and_apart(void **state)
+static void test_arena__allocations_are_aligned_and_distinct(void **state)
 {
 	struct arena a = ARENA_INIT;
 	char *last = NULL;
@@ -43,7 +43,7 @@ static void test_arena__zalloc_is_zero_after_a_reset_too(void **state)
 	arena_release(&a);
 }
 
-static void test_arena__after_a_reset_the_same_memory_serves(void **state)
+static void test_arena__memory_is_reused_after_a_reset(void **state)
 {
 	struct arena a = ARENA_INIT;
 	void *first = arena_alloc(&a, 1, 100);

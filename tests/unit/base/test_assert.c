@@ -15,7 +15,7 @@ static void check(void *arg)
 	assert(value == 1);
 }
 
-static void test_assert__a_broken_condition_ends_the_process_with_70(void **state)
+static void test_assert__a_failed_assertion_exits_with_70(void **state)
 {
 	struct unit_child child;
 	int value = 2;
@@ -36,7 +36,7 @@ static void test_assert__the_line_names_condition_file_and_function(void **state
 	assert_non_null(strstr(child.said, ": check: assertion failed: value == 1\n"));
 }
 
-static void test_assert__a_condition_that_holds_says_nothing(void **state)
+static void test_assert__a_passing_assertion_prints_nothing(void **state)
 {
 	struct unit_child child;
 	int value = 1;

@@ -49,7 +49,7 @@ static void test_buf__the_error_sticks_until_reset(void **state)
 	buf_release(&b);
 }
 
-static void test_buf__a_cap_of_nothing_takes_nothing(void **state)
+static void test_buf__a_zero_cap_accepts_no_bytes(void **state)
 {
 	struct buf b = BUF_INIT(0);
 
@@ -61,7 +61,7 @@ static void test_buf__a_cap_of_nothing_takes_nothing(void **state)
 	buf_release(&b);
 }
 
-static void test_buf__what_is_left_under_the_cap_is_known(void **state)
+static void test_buf__left_returns_the_space_under_the_cap(void **state)
 {
 	struct buf b = BUF_INIT(5);
 
@@ -109,7 +109,7 @@ static void test_buf__bytes_may_be_nul(void **state)
 	buf_release(&b);
 }
 
-static void test_buf__formatted_text_is_added_whole_or_not(void **state)
+static void test_buf__formatted_text_is_added_completely_or_not_at_all(void **state)
 {
 	struct buf b = BUF_INIT(8);
 
@@ -137,7 +137,7 @@ static void test_buf__room_is_writable_and_counts_when_committed(void **state)
 	buf_release(&b);
 }
 
-static void test_buf__room_past_the_cap_is_refused(void **state)
+static void test_buf__reserving_past_the_cap_fails(void **state)
 {
 	struct buf b = BUF_INIT(1000);
 
@@ -157,7 +157,7 @@ static void test_buf__an_empty_buffer_views_as_an_empty_string(void **state)
 	assert_span(buf_span(&b), "");
 }
 
-static void test_buf__detach_hands_the_bytes_out_and_empties(void **state)
+static void test_buf__detach_returns_the_bytes_and_empties_the_buffer(void **state)
 {
 	struct buf b = BUF_INIT(10);
 	size_t size = 99;
@@ -184,7 +184,7 @@ static void test_buf__detach_of_nothing_is_an_empty_string(void **state)
 	mem_free(text);
 }
 
-static void test_buf__bytes_are_taken_over_without_a_copy(void **state)
+static void test_buf__move_transfers_the_bytes_without_a_copy(void **state)
 {
 	struct buf b = BUF_INIT(4), from = BUF_INIT(10);
 	const char *data;
@@ -206,7 +206,7 @@ static void test_buf__bytes_are_taken_over_without_a_copy(void **state)
 	buf_release(&from);
 }
 
-static void test_buf__a_released_buffer_works_again_under_its_cap(void **state)
+static void test_buf__a_released_buffer_is_reusable_with_the_same_cap(void **state)
 {
 	struct buf b = BUF_INIT(3);
 
@@ -221,7 +221,7 @@ static void test_buf__a_released_buffer_works_again_under_its_cap(void **state)
 	buf_release(&b);
 }
 
-static void test_buf__lines_are_cut_however_the_bytes_come(void **state)
+static void test_buf__lines_are_split_regardless_of_fragmentation(void **state)
 {
 	static const char text[] = "one\n\ntwo\nthree";
 	struct buf b = BUF_INIT(64), all = BUF_INIT(64);

@@ -7,7 +7,7 @@
 
 #include "unit/unit.h"
 
-static void test_err__set_gives_back_the_number(void **state)
+static void test_err__set_returns_the_error_code(void **state)
 {
 	struct err err;
 
@@ -16,7 +16,7 @@ static void test_err__set_gives_back_the_number(void **state)
 	assert_string_equal(err.text, "line 7");
 }
 
-static void test_err__wrap_puts_the_outer_words_first(void **state)
+static void test_err__wrap_prepends_the_context(void **state)
 {
 	struct err err;
 
@@ -26,7 +26,7 @@ static void test_err__wrap_puts_the_outer_words_first(void **state)
 	assert_string_equal(err.text, "cannot read x.conf: no such file");
 }
 
-static void test_err__nobody_need_listen(void **state)
+static void test_err__a_null_err_is_allowed(void **state)
 {
 	(void)state;
 	assert_int_equal(err_set(NULL, -EIO, "x"), -EIO);
@@ -45,7 +45,7 @@ static void test_err__system_errors_are_in_lower_case(void **state)
 	assert_string_equal(err.text, "no space left on device");
 }
 
-static void test_err__a_limit_of_the_process_is_told_as_one(void **state)
+static void test_err__a_resource_limit_error_mentions_ulimit(void **state)
 {
 	struct err err;
 
@@ -65,7 +65,7 @@ static void test_err__control_characters_cannot_forge_a_line(void **state)
 	assert_string_equal(err.text, "name a\\nb\\x1b[2J\\x7f\\tc");
 }
 
-static void test_err__bytes_above_ascii_stay(void **state)
+static void test_err__non_ascii_bytes_are_preserved(void **state)
 {
 	struct err err;
 
@@ -74,7 +74,7 @@ static void test_err__bytes_above_ascii_stay(void **state)
 	assert_string_equal(err.text, "gr\xc3\xbc\xc3\x9f");
 }
 
-static void test_err__text_is_cut_at_the_limit(void **state)
+static void test_err__text_is_truncated_at_the_limit(void **state)
 {
 	char text[2 * LIMIT_ERR_BYTES];
 	struct err err;
@@ -86,7 +86,7 @@ static void test_err__text_is_cut_at_the_limit(void **state)
 	assert_int_equal(strlen(err.text), LIMIT_ERR_BYTES - 1);
 }
 
-static void test_err__wrapping_cuts_the_inside_and_keeps_the_outside(void **state)
+static void test_err__wrap_truncates_the_cause_and_keeps_the_context(void **state)
 {
 	char text[LIMIT_ERR_BYTES];
 	struct err err;

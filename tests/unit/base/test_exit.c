@@ -24,7 +24,7 @@ static void test_exit__numbers_never_change(void **state)
 		assert_int_equal(numbers[i], wanted[i]);
 }
 
-static void test_exit__the_worse_of_two_is_heard_whatever_their_order(void **state)
+static void test_exit__the_worse_status_wins_in_either_order(void **state)
 {
 	static const enum exit_code rising[] = { EXIT_YES,       EXIT_UNAVAILABLE, EXIT_NO,
 						 EXIT_MALFORMED, EXIT_NO_INPUT,    EXIT_DENIED,
@@ -50,7 +50,7 @@ static void test_exit__codes_outside_the_order_rank_below_an_internal_failure(vo
 	assert_int_equal(exit_worse(EXIT_USAGE, EXIT_DEADLINE), EXIT_DEADLINE);
 }
 
-static void test_exit__errors_have_their_codes(void **state)
+static void test_exit__errno_values_map_to_exit_statuses(void **state)
 {
 	(void)state;
 	assert_int_equal(exit_from_errno(-ENOENT), EXIT_NO_INPUT);

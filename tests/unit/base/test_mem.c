@@ -45,7 +45,7 @@ static void exhaust(void *arg)
 	mem_free(want(*(enum wanted *)arg));
 }
 
-static void test_mem__exhaustion_ends_the_process_with_74_and_one_line(void **state)
+static void test_mem__exhaustion_prints_one_line_and_exits_with_74(void **state)
 {
 	struct unit_child child;
 
@@ -64,7 +64,7 @@ static void overflow(void *arg)
 	mem_free(mem_resize(NULL, SIZE_MAX / 2 + 1, 2));
 }
 
-static void test_mem__a_product_that_overflows_is_exhaustion(void **state)
+static void test_mem__a_size_overflow_counts_as_exhaustion(void **state)
 {
 	struct unit_child child;
 
@@ -88,7 +88,7 @@ static void test_mem__an_array_keeps_its_elements_while_it_grows(void **state)
 	mem_free(items);
 }
 
-static void test_mem__the_hook_can_be_switched_off(void **state)
+static void test_mem__the_failure_hook_can_be_disabled(void **state)
 {
 	(void)state;
 	mem_test_fail_after(1);
@@ -96,7 +96,7 @@ static void test_mem__the_hook_can_be_switched_off(void **state)
 	mem_free(mem_alloc(1));
 }
 
-static void test_mem__nothing_is_a_pointer_that_can_be_freed(void **state)
+static void test_mem__a_zero_size_allocation_is_non_null_and_can_be_freed(void **state)
 {
 	void *nothing[] = { mem_alloc(0), mem_zalloc(0, 8), mem_zalloc(8, 0),
 			    mem_resize(NULL, 0, 8), mem_alloc_aligned(64, 0) };
@@ -129,7 +129,7 @@ static void test_mem__resize_keeps_contents(void **state)
 	mem_free(text);
 }
 
-static void test_mem__what_is_forgotten_takes_nothing_else_with_it(void **state)
+static void test_mem__discarding_pages_preserves_adjacent_bytes(void **state)
 {
 	const size_t size = 1 << 20, start = 5000, end = size - 5000;
 	char *bytes = mem_alloc(size);

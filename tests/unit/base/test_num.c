@@ -17,7 +17,7 @@ static int parse(const char *text, uint64_t *value)
 	return num_parse(span_str(text), 0, UINT64_MAX, value);
 }
 
-static void test_num__digits_are_read_to_the_last_of_64_bits(void **state)
+static void test_num__the_full_64_bit_range_is_parsed(void **state)
 {
 	uint64_t value;
 
@@ -40,7 +40,7 @@ static void test_num__one_more_than_64_bits_is_out_of_range(void **state)
 	assert_int_equal(value, UNTOUCHED);
 }
 
-static void test_num__anything_but_digits_is_refused(void **state)
+static void test_num__non_digits_are_rejected(void **state)
 {
 	static const char *const wrong[] = {
 		"",    " 1", "1 ",  "+1",  "-1",    "0x10", "1.0",
@@ -56,7 +56,7 @@ static void test_num__anything_but_digits_is_refused(void **state)
 	}
 }
 
-static void test_num__a_nul_byte_is_no_end(void **state)
+static void test_num__a_nul_byte_is_not_a_terminator(void **state)
 {
 	uint64_t value = UNTOUCHED;
 
@@ -65,7 +65,7 @@ static void test_num__a_nul_byte_is_no_end(void **state)
 	assert_int_equal(value, UNTOUCHED);
 }
 
-static void test_num__both_bounds_belong_to_the_range(void **state)
+static void test_num__both_bounds_are_inclusive(void **state)
 {
 	uint64_t value;
 
@@ -112,7 +112,7 @@ static void test_num__a_size_past_64_bits_is_out_of_range(void **state)
 	assert_int_equal(value, UNTOUCHED);
 }
 
-static void test_num__other_size_units_are_refused(void **state)
+static void test_num__unknown_size_units_are_rejected(void **state)
 {
 	static const char *const wrong[] = {
 		"", "K", "1k", "1KB", "1 K", "1KK", "1.5K", "-1K", "1E"
@@ -209,7 +209,7 @@ static void test_num__a_bare_zero_respects_the_minimum(void **state)
 	assert_int_equal(value, UNTOUCHED);
 }
 
-static void test_num__sums_and_products_tell_when_they_do_not_fit(void **state)
+static void test_num__add_and_mul_report_overflow(void **state)
 {
 	uint64_t value = UNTOUCHED;
 
@@ -244,7 +244,7 @@ static void test_num__sizes_are_shown_in_the_largest_unit_below_1024(void **stat
 		assert_string_equal(num_format_size(shown[i].bytes, text), shown[i].text);
 }
 
-static void test_num__times_are_shown_as_a_clock_does(void **state)
+static void test_num__times_are_formatted_as_h_mm_ss(void **state)
 {
 	static const struct {
 		uint64_t ms;
@@ -265,7 +265,7 @@ static void test_num__times_are_shown_as_a_clock_does(void **state)
 		assert_string_equal(num_format_time(shown[i].ms, text), shown[i].text);
 }
 
-static void test_num__sizes_and_durations_are_written_as_they_are_read(void **state)
+static void test_num__sizes_and_durations_are_formatted_in_input_syntax(void **state)
 {
 	char text[NUM_TEXT_BYTES];
 

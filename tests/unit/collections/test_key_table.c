@@ -22,7 +22,7 @@ static struct span name_of(const void *things, size_t place)
 	return span_str(((const struct thing *)things)[place].name);
 }
 
-static void test_key_table__each_thing_is_found_by_its_own_key(void **state)
+static void test_key_table__each_item_is_found_by_its_key(void **state)
 {
 	static struct thing things[THINGS];
 	struct key_table t = { .seed = 7 };

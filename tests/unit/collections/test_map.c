@@ -26,7 +26,7 @@ static void test_map__an_empty_map_finds_nothing(void **state)
 	map_release(&m);
 }
 
-static void test_map__what_was_added_is_found(void **state)
+static void test_map__an_added_key_is_found(void **state)
 {
 	struct map m;
 
@@ -75,7 +75,7 @@ static void test_map__the_empty_key_is_a_key(void **state)
 	map_release(&m);
 }
 
-static void test_map__keys_differ_by_bytes_behind_a_nul(void **state)
+static void test_map__bytes_after_a_nul_are_part_of_the_key(void **state)
 {
 	struct map m;
 
@@ -122,7 +122,7 @@ static void test_map__every_one_of_many_keys_is_found(void **state)
 	map_release(&m);
 }
 
-static void test_map__a_key_that_is_not_there_is_missed_at_every_size(void **state)
+static void test_map__an_absent_key_is_not_found_at_any_size(void **state)
 {
 	struct map m;
 	char text[16];
@@ -136,7 +136,7 @@ static void test_map__a_key_that_is_not_there_is_missed_at_every_size(void **sta
 	map_release(&m);
 }
 
-static void test_map__entries_stand_in_the_order_of_insertion(void **state)
+static void test_map__entries_are_in_insertion_order(void **state)
 {
 	struct map m;
 	char text[16];
@@ -154,7 +154,7 @@ static void test_map__entries_stand_in_the_order_of_insertion(void **state)
 	map_release(&m);
 }
 
-static void test_map__lengths_around_a_word_are_told_apart(void **state)
+static void test_map__keys_that_differ_only_in_length_are_distinct(void **state)
 {
 	static const char zeros[40];
 	struct map m;
@@ -168,7 +168,7 @@ static void test_map__lengths_around_a_word_are_told_apart(void **state)
 	map_release(&m);
 }
 
-static void test_map__a_released_map_is_empty_and_works_again(void **state)
+static void test_map__a_released_map_is_empty_and_reusable(void **state)
 {
 	struct map m;
 

@@ -19,7 +19,7 @@ static uint64_t earliest(const struct deadline *all)
 	return first;
 }
 
-static void test_timer_heap__the_first_one_is_the_earliest_of_all(void **state)
+static void test_timer_heap__the_top_is_always_the_earliest_deadline(void **state)
 {
 	struct deadline all[DEADLINES] = { { .at = 0 } };
 	struct timer_heap d = { .count = 0 };

@@ -28,7 +28,7 @@ static void test_tree__an_empty_tree_has_nothing(void **state)
 	tree_release(&t);
 }
 
-static void test_tree__a_new_node_has_no_value_and_an_old_one_keeps_its(void **state)
+static void test_tree__add_keeps_the_value_of_an_existing_node(void **state)
 {
 	struct tree t = TREE_INIT;
 	int value;
@@ -43,7 +43,7 @@ static void test_tree__a_new_node_has_no_value_and_an_old_one_keeps_its(void **s
 	tree_release(&t);
 }
 
-static void test_tree__keys_stand_in_byte_order_with_prefixes_first(void **state)
+static void test_tree__keys_are_in_byte_order_with_prefixes_first(void **state)
 {
 	static const struct {
 		const char *data;
@@ -70,7 +70,7 @@ static void test_tree__keys_stand_in_byte_order_with_prefixes_first(void **state
 	tree_release(&t);
 }
 
-static void test_tree__first_from_finds_the_key_or_the_one_behind_it(void **state)
+static void test_tree__first_from_finds_the_key_or_its_successor(void **state)
 {
 	struct tree t = TREE_INIT;
 
@@ -86,7 +86,7 @@ static void test_tree__first_from_finds_the_key_or_the_one_behind_it(void **stat
 	tree_release(&t);
 }
 
-static void test_tree__an_iterator_outlives_changes_around_it(void **state)
+static void test_tree__an_iterator_survives_changes_to_other_nodes(void **state)
 {
 	struct tree t = TREE_INIT;
 	struct tree_node *kept;
@@ -110,7 +110,7 @@ static void test_tree__an_iterator_outlives_changes_around_it(void **state)
 	tree_release(&t);
 }
 
-static void test_tree__keys_added_in_order_make_no_list(void **state)
+static void test_tree__sorted_insertion_keeps_the_tree_balanced(void **state)
 {
 	struct tree t = TREE_INIT;
 	char key[16];

@@ -53,7 +53,7 @@ static void say_b(void *arg)
 	say(arg, 'b');
 }
 
-static void test_loop__a_timer_calls_once_and_never_early(void **state)
+static void test_loop__a_timer_fires_once_and_never_early(void **state)
 {
 	struct story s = { .loop = loop_new() };
 	uint64_t at_ms = loop_now_ms(s.loop) + 20;
@@ -71,7 +71,7 @@ static void test_loop__a_timer_calls_once_and_never_early(void **state)
 	loop_free(s.loop);
 }
 
-static void test_loop__a_timer_can_be_put_off_put_forward_and_switched_off(void **state)
+static void test_loop__a_timer_can_be_postponed_advanced_and_disabled(void **state)
 {
 	struct story s = { .loop = loop_new() };
 	uint64_t now_ms = loop_now_ms(s.loop);
@@ -107,7 +107,7 @@ static void expect_order(void *arg)
 	say(o->story, 't');
 }
 
-static void test_loop__timers_run_in_the_order_of_their_time(void **state)
+static void test_loop__timers_fire_in_deadline_order(void **state)
 {
 	struct story s = { .loop = loop_new() };
 	struct ordered ordered[TIMERS];
@@ -169,7 +169,7 @@ static void set_to_past(void *arg)
 		loop_stop(s->loop);
 }
 
-static void test_loop__a_timer_that_sets_itself_to_the_past_does_not_hold_the_loop(void **state)
+static void test_loop__a_timer_rearmed_in_the_past_does_not_starve_the_loop(void **state)
 {
 	struct story s = { .loop = loop_new() };
 
@@ -212,7 +212,7 @@ static void say_event(void *arg, unsigned events)
 	loop_stop(s->loop);
 }
 
-static void test_loop__a_descriptor_is_heard_before_timers_that_are_due(void **state)
+static void test_loop__io_callbacks_run_before_due_timers(void **state)
 {
 	struct story s = { .loop = loop_new() };
 
@@ -232,7 +232,7 @@ static void test_loop__a_descriptor_is_heard_before_timers_that_are_due(void **s
 	close(s.pipe[1]);
 }
 
-static void test_loop__the_end_of_the_other_side_is_an_event(void **state)
+static void test_loop__a_hangup_is_reported_as_an_event(void **state)
 {
 	struct story s = { .loop = loop_new() };
 
@@ -249,7 +249,7 @@ static void test_loop__the_end_of_the_other_side_is_an_event(void **state)
 	close(s.pipe[0]);
 }
 
-static void test_loop__what_came_before_an_error_is_read_to_its_end(void **state)
+static void test_loop__data_received_before_an_error_is_fully_read(void **state)
 {
 	struct story s = { .loop = loop_new() };
 
@@ -276,7 +276,7 @@ static void note_thread(void *arg)
 	s->thread = pthread_self();
 }
 
-static void test_loop__work_runs_elsewhere_and_ends_here(void **state)
+static void test_loop__work_runs_on_a_thread_and_completes_on_the_loop(void **state)
 {
 	struct story s = { .loop = loop_new(), .thread = pthread_self() };
 

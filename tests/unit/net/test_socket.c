@@ -28,7 +28,7 @@ static bool is_refused(const struct address *address)
 	return error == -ECONNREFUSED;
 }
 
-static void test_socket__a_reserved_port_waits_for_who_listens_there(void **state)
+static void test_socket__a_reserved_port_refuses_connections_until_it_is_listened_on(void **state)
 {
 	struct address any, reserved, bound;
 	int holder, listener;
@@ -48,7 +48,7 @@ static void test_socket__a_reserved_port_waits_for_who_listens_there(void **stat
 	close(holder);
 }
 
-static void test_socket__a_port_in_use_is_refused(void **state)
+static void test_socket__listening_on_a_port_in_use_fails(void **state)
 {
 	struct address any, bound, again;
 	int listener;

@@ -28,7 +28,7 @@ static int receive(int fd, struct udp_batch *batch)
 	return udp_receive(fd, batch);
 }
 
-static void test_udp__datagrams_come_with_their_sender_and_can_be_answered(void **state)
+static void test_udp__datagrams_carry_a_source_address_for_replies(void **state)
 {
 	struct udp_batch *batch = malloc(sizeof(*batch));
 	char long_one[UDP_BYTES + 1] = { 0 };
@@ -59,7 +59,7 @@ static void test_udp__datagrams_come_with_their_sender_and_can_be_answered(void 
 	free(batch);
 }
 
-static void test_udp__a_closed_port_is_told(void **state)
+static void test_udp__a_closed_port_is_reported(void **state)
 {
 	struct address any, here;
 	int listening, sending;
@@ -78,7 +78,7 @@ static void test_udp__a_closed_port_is_told(void **state)
 	close(sending);
 }
 
-static void test_udp__what_the_buffer_had_no_room_for_is_counted(void **state)
+static void test_udp__datagrams_dropped_by_a_full_buffer_are_counted(void **state)
 {
 	struct udp_batch *batch = calloc(1, sizeof(*batch));
 	struct address any, here;

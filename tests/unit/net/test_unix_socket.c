@@ -12,7 +12,7 @@
 #include "net/socket.h"
 #include "unit/unit.h"
 
-static void test_unix_socket__is_for_this_user_and_says_who_connects(void **state)
+static void test_unix_socket__has_mode_0600_and_reports_the_peer_uid(void **state)
 {
 	struct unit_dir dir = unit_dir_make();
 	char *path = unit_path(&dir, "socket");
@@ -37,7 +37,7 @@ static void test_unix_socket__is_for_this_user_and_says_who_connects(void **stat
 	unit_dir_remove(&dir);
 }
 
-static void test_unix_socket__takes_the_place_of_one_that_died_and_of_no_other(void **state)
+static void test_unix_socket__replaces_only_a_stale_socket(void **state)
 {
 	struct unit_dir dir = unit_dir_make();
 	char *path = unit_path(&dir, "socket"), *plain = unit_path(&dir, "plain");

@@ -68,7 +68,7 @@ static void test_cleanup__each_signal_removes_the_file_and_ends_the_process(void
 	unit_dir_remove(&dir);
 }
 
-static void test_cleanup__what_was_given_back_stays(void **state)
+static void test_cleanup__an_unregistered_file_is_kept(void **state)
 {
 	struct unit_dir dir = unit_dir_make();
 	char *path = unit_path(&dir, "whole");
@@ -84,7 +84,7 @@ static void test_cleanup__what_was_given_back_stays(void **state)
 	unit_dir_remove(&dir);
 }
 
-static void test_cleanup__all_files_but_those_given_back_are_removed(void **state)
+static void test_cleanup__all_files_still_registered_are_removed(void **state)
 {
 	struct unit_dir dir = unit_dir_make();
 	char *path = unit_path(&dir, "whole"), *other = unit_path(&dir, "half-made");

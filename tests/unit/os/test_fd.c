@@ -20,7 +20,7 @@ enum {
 	PIPED_BYTES = 1 << 20
 };
 
-static void test_fd__what_is_private_no_command_has(void **state)
+static void test_fd__a_private_descriptor_is_close_on_exec(void **state)
 {
 	int high = fcntl(1, F_DUPFD, 9), copy = fd_keep_private(1);
 
@@ -35,7 +35,7 @@ static void test_fd__what_is_private_no_command_has(void **state)
 	assert_int_equal(fd_keep_private(high), -EBADF);
 }
 
-static void test_fd__full_read_joins_what_a_pipe_gives_in_pieces(void **state)
+static void test_fd__read_full_joins_partial_reads_from_a_pipe(void **state)
 {
 	char bytes[10];
 	int ends[2];
@@ -52,7 +52,7 @@ static void test_fd__full_read_joins_what_a_pipe_gives_in_pieces(void **state)
 	fd_close(ends[0]);
 }
 
-static void test_fd__stat_says_what_libc_says(void **state)
+static void test_fd__stat_agrees_with_libc(void **state)
 {
 	int fd = fd_open("/proc/self/exe", O_RDONLY, 0);
 	struct stat ours, wanted;
@@ -77,7 +77,7 @@ static void give_lease_back(int number)
 }
 
 /* Samba and the NFS server hold file leases on behalf of their clients. */
-static void test_fd__open_that_waits_for_no_pipe_does_wait_for_a_lease(void **state)
+static void test_fd__a_non_blocking_open_waits_for_a_lease_break(void **state)
 {
 	struct sigaction giving = { .sa_handler = give_lease_back }, before;
 	struct unit_dir dir = unit_dir_make();
@@ -100,7 +100,7 @@ static void test_fd__open_that_waits_for_no_pipe_does_wait_for_a_lease(void **st
 		skip(); /* not every file system supports leases */
 }
 
-static void test_fd__open_of_what_is_not_there_says_so(void **state)
+static void test_fd__open_of_a_missing_file_returns_enoent(void **state)
 {
 	struct unit_dir dir = unit_dir_make();
 	char *path = unit_path(&dir, "none");
@@ -111,7 +111,7 @@ static void test_fd__open_of_what_is_not_there_says_so(void **state)
 	unit_dir_remove(&dir);
 }
 
-static void test_fd__descriptors_do_not_pass_to_other_programs(void **state)
+static void test_fd__descriptors_are_opened_close_on_exec(void **state)
 {
 	int fd = fd_open("/dev/null", O_RDONLY, 0);
 
@@ -121,7 +121,7 @@ static void test_fd__descriptors_do_not_pass_to_other_programs(void **state)
 	fd_close(fd);
 }
 
-static void test_fd__a_write_tells_of_a_full_device(void **state)
+static void test_fd__a_write_to_a_full_device_returns_enospc(void **state)
 {
 	int fd = fd_open("/dev/full", O_WRONLY, 0);
 
@@ -131,7 +131,7 @@ static void test_fd__a_write_tells_of_a_full_device(void **state)
 	fd_close(fd);
 }
 
-static void test_fd__writing_nothing_succeeds_anywhere(void **state)
+static void test_fd__an_empty_write_succeeds_on_any_descriptor(void **state)
 {
 	(void)state;
 	assert_int_equal(fd_write(-1, SPAN_LITERAL("")), 0);
@@ -147,7 +147,7 @@ static void test_fd__a_closed_descriptor_is_an_error(void **state)
 	assert_int_equal(fd_sync(-1), -EBADF);
 }
 
-static void test_fd__closing_none_does_nothing(void **state)
+static void test_fd__closing_minus_one_does_nothing(void **state)
 {
 	(void)state;
 	assert_int_equal(fd_close(-1), 0);
@@ -222,7 +222,7 @@ static void test_fd__a_read_waits_for_a_non_blocking_standard_input(void **state
 	assert_int_equal(unit_exit_code(&child), 0);
 }
 
-static void test_fd__the_hook_fails_the_write_it_counts_to(void **state)
+static void test_fd__the_test_hook_fails_the_nth_write(void **state)
 {
 	int fd = fd_open("/dev/null", O_WRONLY, 0);
 
@@ -253,7 +253,7 @@ static void open_without_standard(void *arg)
 	_exit(fd > STDERR_FILENO ? 0 : 1);
 }
 
-static void test_fd__the_guard_keeps_files_off_the_standard_numbers(void **state)
+static void test_fd__the_guard_keeps_files_off_descriptors_0_to_2(void **state)
 {
 	struct unit_dir dir = unit_dir_make();
 	struct unit_child child;
@@ -273,7 +273,7 @@ static void write_past_the_guard(void *arg)
 	_exit(fd_write(STDOUT_FILENO, SPAN_LITERAL("x")) == -EBADF ? 0 : 1);
 }
 
-static void test_fd__an_answer_into_a_closed_stdout_is_an_error(void **state)
+static void test_fd__writing_to_a_closed_stdout_is_an_error(void **state)
 {
 	struct unit_child child;
 
@@ -282,7 +282,7 @@ static void test_fd__an_answer_into_a_closed_stdout_is_an_error(void **state)
 	assert_int_equal(unit_exit_code(&child), 0);
 }
 
-static void test_fd__the_guard_leaves_open_ones_alone(void **state)
+static void test_fd__the_guard_leaves_open_descriptors_alone(void **state)
 {
 	int before = fd_open("/dev/null", O_RDONLY, 0), after;
 
@@ -294,7 +294,7 @@ static void test_fd__the_guard_leaves_open_ones_alone(void **state)
 	fd_close(after);
 }
 
-static void test_fd__pieces_are_written_one_behind_the_other(void **state)
+static void test_fd__a_vectored_write_is_contiguous(void **state)
 {
 	struct unit_dir dir = unit_dir_make();
 	char *path = unit_path(&dir, "file"), bytes[8];
@@ -312,7 +312,7 @@ static void test_fd__pieces_are_written_one_behind_the_other(void **state)
 	unit_dir_remove(&dir);
 }
 
-static void test_fd__reads_at_a_place_end_where_the_file_does(void **state)
+static void test_fd__positional_reads_stop_at_end_of_file(void **state)
 {
 	struct unit_dir dir = unit_dir_make_fast();
 	char *path = unit_path(&dir, "file");

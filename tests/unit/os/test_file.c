@@ -56,7 +56,7 @@ static int replace(const char *path, const char *text)
 	return r;
 }
 
-static void test_file__read_gives_the_bytes(void **state)
+static void test_file__read_returns_the_contents(void **state)
 {
 	struct unit_dir dir = unit_dir_make();
 	char *path = unit_path(&dir, "f");
@@ -93,7 +93,7 @@ static void test_file__read_joins_many_blocks(void **state)
 	unit_dir_remove(&dir);
 }
 
-static void test_file__read_takes_exactly_the_cap_and_not_a_byte_more(void **state)
+static void test_file__read_accepts_the_cap_but_not_one_byte_more(void **state)
 {
 	struct unit_dir dir = unit_dir_make();
 	char *path = unit_path(&dir, "f");
@@ -112,7 +112,7 @@ static void test_file__read_takes_exactly_the_cap_and_not_a_byte_more(void **sta
 	unit_dir_remove(&dir);
 }
 
-static void test_file__read_appends_to_what_is_there(void **state)
+static void test_file__read_appends_to_the_buffer(void **state)
 {
 	struct unit_dir dir = unit_dir_make();
 	char *path = unit_path(&dir, "f");
@@ -128,7 +128,7 @@ static void test_file__read_appends_to_what_is_there(void **state)
 	unit_dir_remove(&dir);
 }
 
-static void test_file__read_of_what_is_not_there_says_why(void **state)
+static void test_file__a_failed_read_reports_the_reason(void **state)
 {
 	struct unit_dir dir = unit_dir_make();
 	char *path = unit_path(&dir, "none");
@@ -169,7 +169,7 @@ static void test_file__read_of_a_dash_is_stdin(void **state)
 	unit_dir_remove(&dir);
 }
 
-static void test_file__commit_puts_the_new_contents_there(void **state)
+static void test_file__commit_installs_the_new_contents(void **state)
 {
 	struct unit_dir dir = unit_dir_make();
 	char *path = unit_path(&dir, "f");
@@ -183,7 +183,7 @@ static void test_file__commit_puts_the_new_contents_there(void **state)
 	unit_dir_remove(&dir);
 }
 
-static void test_file__replace_makes_a_file_that_was_not_there(void **state)
+static void test_file__replace_creates_a_missing_file(void **state)
 {
 	struct unit_dir dir = unit_dir_make();
 	char *path = unit_path(&dir, "f");
@@ -252,7 +252,7 @@ static void test_file__replace_follows_a_symbolic_link(void **state)
 	unit_dir_remove(&dir);
 }
 
-static void test_file__a_link_that_leads_nowhere_is_refused_and_stays(void **state)
+static void test_file__a_dangling_symlink_is_rejected_and_kept(void **state)
 {
 	struct unit_dir dir = unit_dir_make();
 	char *link = unit_path(&dir, "link");
@@ -269,7 +269,7 @@ static void test_file__a_link_that_leads_nowhere_is_refused_and_stays(void **sta
 	unit_dir_remove(&dir);
 }
 
-static void test_file__what_is_not_a_file_is_not_replaced(void **state)
+static void test_file__only_regular_files_are_replaced(void **state)
 {
 	struct unit_dir dir = unit_dir_make();
 	struct file_replace f;
@@ -309,7 +309,7 @@ static void test_file__standard_output_is_not_replaced(void **state)
 	unit_dir_remove(&dir);
 }
 
-static void test_file__a_folder_that_is_not_there_is_told(void **state)
+static void test_file__a_missing_directory_is_reported(void **state)
 {
 	struct unit_dir dir = unit_dir_make();
 	char *path = unit_path(&dir, "none/f");
@@ -339,7 +339,7 @@ static void test_file__an_open_reader_keeps_the_old_contents(void **state)
 }
 
 /* Three steps can fail: the write, the file's fsync, and the directory's fsync after the rename. */
-static void test_file__whichever_step_fails_the_file_is_whole_and_alone(void **state)
+static void test_file__any_failure_leaves_a_complete_file_and_no_temporary(void **state)
 {
 	struct unit_dir dir = unit_dir_make();
 	char *path = unit_path(&dir, "f");
@@ -360,7 +360,7 @@ static void test_file__whichever_step_fails_the_file_is_whole_and_alone(void **s
 	unit_dir_remove(&dir);
 }
 
-static void test_file__release_of_what_was_never_opened_does_nothing(void **state)
+static void test_file__release_without_open_does_nothing(void **state)
 {
 	struct file_replace f = FILE_REPLACE_INIT;
 

@@ -12,7 +12,7 @@
 
 #define KEY "0123456789abcdef"
 
-static void test_key_file__a_key_may_come_from_a_command_but_not_from_a_named_pipe(void **state)
+static void test_key_file__an_anonymous_pipe_is_accepted_but_a_fifo_is_not(void **state)
 {
 	struct buf key = BUF_INIT(LIMIT_KEY_FILE_BYTES);
 	struct unit_dir dir = unit_dir_make();

@@ -38,7 +38,7 @@ static void test_log__a_hint_has_a_line_of_its_own(void **state)
 	expect_said(say_error, text, "tool: cannot read x: locked\nhint: run y\n");
 }
 
-static void test_log__control_characters_become_question_marks(void **state)
+static void test_log__control_characters_are_escaped(void **state)
 {
 	char text[] = "a\nb\rc\033[31m\t\x7f";
 
@@ -46,7 +46,7 @@ static void test_log__control_characters_become_question_marks(void **state)
 	expect_said(say_error, text, "tool: a\\nb\\rc\\x1b[31m\\t\\x7f\n");
 }
 
-static void test_log__bytes_above_ascii_stay(void **state)
+static void test_log__non_ascii_bytes_are_preserved(void **state)
 {
 	char text[] = "gr\xc3\xbc\xc3\x9f";
 
@@ -54,7 +54,7 @@ static void test_log__bytes_above_ascii_stay(void **state)
 	expect_said(say_error, text, "tool: gr\xc3\xbc\xc3\x9f\n");
 }
 
-static void test_log__a_long_line_is_cut_and_still_ends(void **state)
+static void test_log__a_long_line_is_truncated_and_ends_with_a_newline(void **state)
 {
 	static char text[2 * LIMIT_LOG_LINE_BYTES];
 	struct unit_child child;
@@ -74,7 +74,7 @@ static void say_warning(void *arg)
 	log_warning("%d of %d", 1, 2);
 }
 
-static void test_log__a_warning_says_that_it_is_one(void **state)
+static void test_log__a_warning_has_a_prefix(void **state)
 {
 	(void)state;
 	expect_said(say_warning, NULL, "tool: warning: 1 of 2\n");
@@ -124,7 +124,7 @@ static void say_progress_and_answer(void *arg)
 	log_progress("3 %%");
 }
 
-static void test_log__progress_makes_room_for_the_answer(void **state)
+static void test_log__progress_is_erased_before_normal_output(void **state)
 {
 	(void)state;
 	expect_said(say_progress_and_answer, NULL, "tool: 1 %\r\033[Ka\nb\ntool: 3 %");

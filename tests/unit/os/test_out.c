@@ -86,7 +86,7 @@ static void test_out__pieces_of_any_size_keep_their_order(void **state)
 	free(bytes);
 }
 
-static void test_out__room_takes_a_whole_block_at_any_fill(void **state)
+static void test_out__a_whole_block_can_be_reserved_at_any_fill_level(void **state)
 {
 	size_t count = 0;
 	int fd = memory_file();
@@ -123,7 +123,7 @@ static void test_out__nothing_is_written_before_a_flush(void **state)
 	fd_close(fd);
 }
 
-static void test_out__a_full_device_is_told_at_the_end(void **state)
+static void test_out__a_full_device_is_reported_by_finish(void **state)
 {
 	int fd = fd_open("/dev/full", O_WRONLY, 0);
 	struct out out;
@@ -136,7 +136,7 @@ static void test_out__a_full_device_is_told_at_the_end(void **state)
 	fd_close(fd);
 }
 
-static void test_out__the_first_error_sticks(void **state)
+static void test_out__the_first_error_is_sticky(void **state)
 {
 	int fd = memory_file();
 	struct out out;

@@ -95,7 +95,7 @@ static void run_jobs(struct seen *seen, unsigned threads, size_t window, uint64_
 	thread_pool_free(pool);
 }
 
-static void test_thread_pool__threads_are_those_asked_for_or_one_a_processor(void **state)
+static void test_thread_pool__the_thread_count_defaults_to_one_per_processor(void **state)
 {
 	(void)state;
 	assert_int_equal(thread_pool_threads(3), 3);
@@ -116,7 +116,7 @@ static void test_thread_pool__results_come_in_the_order_of_submission(void **sta
 	}
 }
 
-static void test_thread_pool__every_job_is_worked_on(void **state)
+static void test_thread_pool__every_job_is_run(void **state)
 {
 	uint64_t random = unit_seed(12);
 	struct seen seen;
@@ -177,7 +177,7 @@ static void test_thread_pool__many_small_jobs_all_arrive(void **state)
 	assert_true(seen.is_right);
 }
 
-static void test_thread_pool__one_thread_is_the_callers_own(void **state)
+static void test_thread_pool__a_single_thread_pool_runs_jobs_in_the_caller(void **state)
 {
 	struct seen seen;
 	struct thread_pool *pool = open_pool(&seen, 1, 64);
@@ -188,7 +188,7 @@ static void test_thread_pool__one_thread_is_the_callers_own(void **state)
 	thread_pool_free(pool);
 }
 
-static void test_thread_pool__drain_delivers_all_and_work_may_go_on(void **state)
+static void test_thread_pool__drain_delivers_all_and_the_pool_stays_usable(void **state)
 {
 	struct seen seen;
 	struct thread_pool *pool = open_pool(&seen, 3, 64);
@@ -204,7 +204,7 @@ static void test_thread_pool__drain_delivers_all_and_work_may_go_on(void **state
 	thread_pool_free(pool);
 }
 
-static void test_thread_pool__jobs_are_zero_at_first_and_then_as_done_left_them(void **state)
+static void test_thread_pool__jobs_start_zeroed_and_are_reused_as_done_left_them(void **state)
 {
 	struct seen seen;
 	struct thread_pool *pool = open_pool(&seen, 2, 4);
@@ -300,7 +300,7 @@ static void note_several(void *context, void *item)
 	note_result(&several->seen, item);
 }
 
-static void test_thread_pool__work_may_do_several_jobs_together(void **state)
+static void test_thread_pool__a_worker_may_process_several_jobs_together(void **state)
 {
 	uint64_t random = unit_seed(14);
 

@@ -97,7 +97,7 @@ static void test_child__a_command_has_its_streams_variables_and_status(void **st
 	release(&o);
 }
 
-static void test_child__a_signal_that_ends_it_is_told(void **state)
+static void test_child__a_fatal_signal_is_reported(void **state)
 {
 	struct output o;
 
@@ -108,7 +108,7 @@ static void test_child__a_signal_that_ends_it_is_told(void **state)
 	release(&o);
 }
 
-static void test_child__more_than_the_cap_is_passed_on_but_not_kept(void **state)
+static void test_child__output_beyond_the_cap_is_forwarded_but_not_captured(void **state)
 {
 	struct output o;
 
@@ -121,7 +121,7 @@ static void test_child__more_than_the_cap_is_passed_on_but_not_kept(void **state
 }
 
 /* One background process writes endlessly to the inherited stdout; the other just holds it open. */
-static void test_child__nobody_waits_for_what_it_leaves_behind(void **state)
+static void test_child__background_processes_do_not_delay_completion(void **state)
 {
 	struct output o;
 	char pid[16] = "";
@@ -162,7 +162,7 @@ static struct child_result stop_begun(const char *shell, uint64_t grace_ms)
 	return result;
 }
 
-static void test_child__when_the_time_is_over_all_of_it_ends(void **state)
+static void test_child__stop_kills_all_descendants(void **state)
 {
 	/* One process has its own session, one is an orphan, and all ignore SIGTERM. */
 	struct child_result result = stop_begun("trap '' TERM; setsid tail -f /dev/null & "
@@ -175,7 +175,7 @@ static void test_child__when_the_time_is_over_all_of_it_ends(void **state)
 }
 
 /* The parent exits before the grace period ends, but its child must still be killed. */
-static void test_child__no_child_outlives_the_time_of_grace(void **state)
+static void test_child__no_descendant_outlives_the_grace_period(void **state)
 {
 	struct child_result result = stop_begun("trap 'exit 5' TERM; "
 						"setsid sh -c 'trap \"\" TERM; echo >&9; "
@@ -188,7 +188,7 @@ static void test_child__no_child_outlives_the_time_of_grace(void **state)
 	assert_int_equal(result.code, 5);
 }
 
-static void test_child__a_command_has_its_time(void **state)
+static void test_child__a_command_is_killed_at_its_timeout(void **state)
 {
 	struct output o;
 
@@ -213,7 +213,7 @@ static void tell_ignored(void *arg)
 	_exit((int)result.code + result.end_signal);
 }
 
-static void test_child__what_is_ignored_here_is_ignored_there(void **state)
+static void test_child__ignored_signals_are_inherited(void **state)
 {
 	struct unit_child child;
 
@@ -287,7 +287,7 @@ static void start(struct child_loop *l, struct task *t, struct child_config conf
 	write_more(t);
 }
 
-static void test_child_loop__many_run_at_once(void **state)
+static void test_child_loop__many_commands_run_concurrently(void **state)
 {
 	struct loop *loop = loop_new();
 	struct child_loop *l = child_loop_new(loop);
@@ -319,7 +319,7 @@ static void resume(void *arg)
 /*
  * Both commands fill their pipe and block: one until its timeout, the other until reading resumes.
  */
-static void test_child_loop__who_writes_waits_for_who_reads(void **state)
+static void test_child_loop__a_slow_reader_applies_backpressure(void **state)
 {
 	struct loop *loop = loop_new();
 	struct child_loop *l = child_loop_new(loop);
@@ -341,7 +341,7 @@ static void test_child_loop__who_writes_waits_for_who_reads(void **state)
 	loop_free(loop);
 }
 
-static void test_child_loop__daemons_are_left_and_stopped_ones_end(void **state)
+static void test_child_loop__daemons_are_not_awaited_and_stopped_commands_die(void **state)
 {
 	struct loop *loop = loop_new();
 	struct child_loop *l = child_loop_new(loop);

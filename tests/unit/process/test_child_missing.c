@@ -12,7 +12,7 @@
 #include "process/child_loop.h"
 #include "process/child_run.h"
 
-static void test_child_missing__without_a_loop(void **state)
+static void test_child_missing__a_synchronous_run_returns_the_exec_error(void **state)
 {
 	static char missing[] = "/there/is/none", folder[] = "/";
 	struct child_result result;
@@ -37,7 +37,7 @@ static int error_of(const char *name)
 }
 
 /* A shell would run an empty file and report success. */
-static void test_child_missing__in_the_folders_of_path(void **state)
+static void test_child_missing__path_search_reports_the_right_error(void **state)
 {
 	char folder[] = "/tmp/holdfast-child.XXXXXX", path[64], folders[128];
 	char *before = strdup(getenv("PATH"));
@@ -62,7 +62,7 @@ static void test_child_missing__in_the_folders_of_path(void **state)
 	free(before);
 }
 
-static void test_child_missing__on_a_loop(void **state)
+static void test_child_missing__a_start_on_a_loop_returns_the_exec_error(void **state)
 {
 	static char missing[] = "/there/is/none";
 	struct loop *loop = loop_new();

@@ -37,7 +37,7 @@ static void bear(int ready)
 		(void)pause();
 }
 
-static void test_descendants__none_that_is_born_meanwhile_stays(void **state)
+static void test_descendants__processes_forked_during_the_kill_do_not_survive(void **state)
 {
 	(void)state;
 	for (unsigned round = 0; round < ROUNDS; round++) {

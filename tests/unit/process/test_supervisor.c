@@ -60,7 +60,7 @@ static struct supervisor_result run(const char *script, uint64_t time_ms, uint64
 	return wait_for_end(l);
 }
 
-static void test_supervisor__a_command_that_ends_in_time_has_its_status(void **state)
+static void test_supervisor__a_timely_command_returns_its_exit_status(void **state)
 {
 	struct supervisor_result result = run("exit $((A + B))", LONG_MS, LONG_MS);
 
@@ -70,7 +70,7 @@ static void test_supervisor__a_command_that_ends_in_time_has_its_status(void **s
 	assert_int_equal(result.left, 0);
 }
 
-static void test_supervisor__when_the_time_is_over_all_of_it_ends(void **state)
+static void test_supervisor__expiry_kills_all_descendants(void **state)
 {
 	uint64_t now_ms = clock_now_ms();
 	struct supervisor *l;
@@ -146,7 +146,7 @@ static void wait_until_dead(const struct leftover *left)
 	(void)close(left->pipe);
 }
 
-static void test_supervisor__what_a_command_leaves_is_waited_for_and_named(void **state)
+static void test_supervisor__leftover_processes_are_awaited_and_reported(void **state)
 {
 	const enum supervisor_leftovers modes[] = { SUPERVISOR_LEAVE_DAEMONS, SUPERVISOR_WAIT };
 
@@ -174,7 +174,7 @@ static void test_supervisor__what_a_command_leaves_is_waited_for_and_named(void 
 	}
 }
 
-static void test_supervisor__a_daemon_is_left_alone_and_named(void **state)
+static void test_supervisor__a_daemon_is_left_running_and_reported(void **state)
 {
 	struct leftover left = leave_behind("setsid", SUPERVISOR_LEAVE_DAEMONS);
 	struct supervisor_result result = wait_for_end(left.supervisor);
@@ -189,7 +189,7 @@ static void test_supervisor__a_daemon_is_left_alone_and_named(void **state)
 	wait_until_dead(&left);
 }
 
-static void test_supervisor__all_that_a_command_leaves_may_stay_or_end(void **state)
+static void test_supervisor__leftover_processes_can_be_kept_or_killed(void **state)
 {
 	struct leftover left = leave_behind("", SUPERVISOR_LEAVE);
 	struct supervisor_result result = wait_for_end(left.supervisor);
@@ -207,7 +207,7 @@ static void test_supervisor__all_that_a_command_leaves_may_stay_or_end(void **st
 	wait_until_dead(&left);
 }
 
-static void test_supervisor__who_waits_for_leftovers_ends_them_with_the_time(void **state)
+static void test_supervisor__awaited_leftovers_are_killed_on_expiry(void **state)
 {
 	struct leftover left = leave_behind("trap '' TERM; setsid", SUPERVISOR_WAIT);
 	uint64_t now_ms = clock_now_ms();
@@ -218,7 +218,7 @@ static void test_supervisor__who_waits_for_leftovers_ends_them_with_the_time(voi
 	wait_until_dead(&left);
 }
 
-static void test_supervisor__who_comes_too_late_does_not_run(void **state)
+static void test_supervisor__a_command_is_not_started_after_its_deadline(void **state)
 {
 	struct supervisor_result result = run("exit 3", 0, 0);
 
@@ -226,7 +226,7 @@ static void test_supervisor__who_comes_too_late_does_not_run(void **state)
 	assert_int_equal(result.end, SUPERVISOR_EXPIRED);
 }
 
-static void test_supervisor__a_command_may_never_be_run(void **state)
+static void test_supervisor__it_can_be_freed_without_running_the_command(void **state)
 {
 	(void)state;
 	supervisor_free(open_supervisor("exit 3", LONG_MS));

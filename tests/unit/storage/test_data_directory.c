@@ -32,7 +32,7 @@ static int open_as(const struct unit_dir *dir, uint64_t cluster, uint64_t member
 	return r;
 }
 
-static void test_data_directory__it_counts_its_starts_and_never_repeats_a_name(void **state)
+static void test_data_directory__boots_are_counted_and_boot_ids_are_unique(void **state)
 {
 	struct unit_dir dir = unit_dir_make_fast();
 	uint64_t boots[3], secret = 0;
@@ -57,7 +57,7 @@ static void test_data_directory__it_counts_its_starts_and_never_repeats_a_name(v
 	unit_dir_remove(&dir);
 }
 
-static void test_data_directory__an_owner_that_counts_has_nothing_written(void **state)
+static void test_data_directory__has_own_count_disables_the_boot_counter(void **state)
 {
 	const struct data_directory_identity own = {
 		.cluster = 1, .member = 2, .protocol = "tpc", .has_own_count = true
@@ -74,7 +74,7 @@ static void test_data_directory__an_owner_that_counts_has_nothing_written(void *
 	unit_dir_remove(&dir);
 }
 
-static void test_data_directory__it_is_refused_to_all_others(void **state)
+static void test_data_directory__concurrent_use_or_a_wrong_identity_is_rejected(void **state)
 {
 	struct unit_dir dir = unit_dir_make_fast();
 	struct data_directory f, second;
@@ -99,7 +99,7 @@ static void test_data_directory__it_is_refused_to_all_others(void **state)
 	unit_dir_remove(&dir);
 }
 
-static void test_data_directory__one_bad_byte_changes_nothing(void **state)
+static void test_data_directory__any_single_corrupt_byte_is_tolerated(void **state)
 {
 	struct unit_dir dir = unit_dir_make_fast();
 	char *path = unit_path(&dir, "meta"), bytes[9000];
@@ -125,7 +125,7 @@ static void test_data_directory__one_bad_byte_changes_nothing(void **state)
 	unit_dir_remove(&dir);
 }
 
-static void test_data_directory__a_lock_file_that_was_deleted_changes_nothing(void **state)
+static void test_data_directory__a_deleted_lock_file_is_harmless(void **state)
 {
 	struct unit_dir dir = unit_dir_make_fast();
 	char *lock = unit_path(&dir, "lock");
@@ -142,7 +142,7 @@ static void test_data_directory__a_lock_file_that_was_deleted_changes_nothing(vo
 	unit_dir_remove(&dir);
 }
 
-static void test_data_directory__a_log_without_its_meta_file_is_not_taken_for_new(void **state)
+static void test_data_directory__a_log_without_a_meta_file_is_corrupt_not_new(void **state)
 {
 	struct unit_dir dir = unit_dir_make_fast();
 	char *log = unit_path(&dir, "log");
@@ -164,7 +164,7 @@ static void test_data_directory__a_log_without_its_meta_file_is_not_taken_for_ne
  * The old format is two identical sectors, each with: checksum, "HFM1", format, cluster, member,
  * secret, boots, protocol, has_log.
  */
-static void test_data_directory__one_of_an_earlier_version_is_read(void **state)
+static void test_data_directory__the_previous_meta_format_is_readable(void **state)
 {
 	struct unit_dir dir = unit_dir_make_fast();
 	char *path = unit_path(&dir, "meta"), sector[4096] = "....HFM1";

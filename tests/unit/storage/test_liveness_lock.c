@@ -20,7 +20,7 @@ static struct liveness_lock open_lock(const char *path)
 	return l;
 }
 
-static void test_liveness_lock__ends_with_the_last_who_shares_the_descriptor(void **state)
+static void test_liveness_lock__is_released_when_the_last_descriptor_is_closed(void **state)
 {
 	struct unit_dir dir = unit_dir_make_fast();
 	char *path = unit_path(&dir, "liveness");
@@ -53,7 +53,7 @@ static void test_liveness_lock__ends_with_the_last_who_shares_the_descriptor(voi
 }
 
 /* The lock file has been deleted and recreated. */
-static void test_liveness_lock__of_an_owner_with_another_file_nothing_is_known(void **state)
+static void test_liveness_lock__a_lock_in_a_replaced_file_is_never_reported_free(void **state)
 {
 	struct unit_dir dir = unit_dir_make_fast();
 	char *path = unit_path(&dir, "liveness");

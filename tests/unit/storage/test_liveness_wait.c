@@ -53,7 +53,7 @@ static pid_t hold_elsewhere(const char *path, uint64_t number, int *wake_out)
 	return pid;
 }
 
-static void test_liveness_wait__who_waits_hears_of_the_end_or_is_woken(void **state)
+static void test_liveness_wait__a_wait_ends_on_release_timeout_or_wakeup(void **state)
 {
 	struct unit_dir dir = unit_dir_make_fast();
 	char *path = unit_path(&dir, "liveness");
@@ -78,7 +78,7 @@ static void test_liveness_wait__who_waits_hears_of_the_end_or_is_woken(void **st
 	unit_dir_remove(&dir);
 }
 
-static void test_liveness_wait__a_turn_is_waited_for_as_long_as_was_said(void **state)
+static void test_liveness_wait__acquisition_waits_up_to_its_timeout(void **state)
 {
 	struct unit_dir dir = unit_dir_make_fast();
 	char *path = unit_path(&dir, "liveness");

@@ -65,7 +65,7 @@ static void test_mirrored_file__one_copy_is_enough(void **state)
 	unit_dir_remove(&dir);
 }
 
-static void test_mirrored_file__a_cut_file_is_refused_or_whole(void **state)
+static void test_mirrored_file__a_truncated_file_is_rejected_or_read_intact(void **state)
 {
 	struct unit_dir dir = unit_dir_make_fast();
 	char *path = unit_path(&dir, "file");

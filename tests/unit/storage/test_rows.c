@@ -38,7 +38,7 @@ static void *open_log(void *arg)
 }
 
 /* Several processes may find the store missing and try to create it concurrently. */
-static void test_rows__a_new_file_that_somebody_else_begins_is_waited_for(void **state)
+static void test_rows__open_waits_for_a_concurrent_creator(void **state)
 {
 	struct unit_dir dir = unit_dir_make_fast();
 	char *path = unit_path(&dir, "log.db");
@@ -64,7 +64,7 @@ static void test_rows__a_new_file_that_somebody_else_begins_is_waited_for(void *
 	unit_dir_remove(&dir);
 }
 
-static void test_rows__a_writer_that_does_not_go_on_is_named_as_the_cause(void **state)
+static void test_rows__a_stalled_writer_is_reported_as_the_cause(void **state)
 {
 	struct unit_dir dir = unit_dir_make_fast();
 	char *path = unit_path(&dir, "log.db");
@@ -88,7 +88,7 @@ static void test_rows__a_writer_that_does_not_go_on_is_named_as_the_cause(void *
 }
 
 /* Such a file must not be reinitialized, because it may hold locks and counters. */
-static void test_rows__a_file_of_another_version_or_program_is_refused(void **state)
+static void test_rows__a_file_of_another_version_or_program_is_rejected(void **state)
 {
 	static const struct {
 		const char *sql, *text;

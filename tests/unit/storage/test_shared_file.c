@@ -11,7 +11,7 @@
 
 #include "unit/unit.h"
 
-static void test_shared_file__what_belongs_to_it_is_beside_the_file_and_not_a_link(void **state)
+static void test_shared_file__sibling_paths_are_derived_from_the_symlink_target(void **state)
 {
 	struct unit_dir dir = unit_dir_make_fast();
 	char *file = unit_path(&dir, "file"), *near = unit_path(&dir, "near");
@@ -33,7 +33,7 @@ static void test_shared_file__what_belongs_to_it_is_beside_the_file_and_not_a_li
 	unit_dir_remove(&dir);
 }
 
-static void test_shared_file__a_second_name_is_refused(void **state)
+static void test_shared_file__a_hard_linked_file_is_rejected(void **state)
 {
 	struct unit_dir dir = unit_dir_make_fast();
 	char *file = unit_path(&dir, "file"), *other = unit_path(&dir, "other");
@@ -52,7 +52,7 @@ static void test_shared_file__a_second_name_is_refused(void **state)
 	unit_dir_remove(&dir);
 }
 
-static void test_shared_file__who_may_use_it_may_use_its_note(void **state)
+static void test_shared_file__the_marker_file_has_the_same_permissions(void **state)
 {
 	struct unit_dir dir = unit_dir_make_fast();
 	char *file = unit_path(&dir, "file"), *note = unit_path(&dir, "file-made");

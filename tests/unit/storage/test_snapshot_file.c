@@ -42,7 +42,7 @@ static int read_all(const char *path)
 	return r < 0 ? r : count;
 }
 
-static void test_snapshot_file__no_bad_byte_and_no_cut_goes_unseen(void **state)
+static void test_snapshot_file__corruption_and_truncation_are_always_detected(void **state)
 {
 	struct unit_dir dir = unit_dir_make_fast();
 	char bytes[1000], *path = snapshot_path(dir.path, 7);
@@ -70,7 +70,7 @@ static void test_snapshot_file__no_bad_byte_and_no_cut_goes_unseen(void **state)
 	unit_dir_remove(&dir);
 }
 
-static void test_snapshot_file__only_what_ended_has_the_name(void **state)
+static void test_snapshot_file__only_a_complete_snapshot_gets_its_final_name(void **state)
 {
 	struct unit_dir dir = unit_dir_make_fast();
 	struct snapshot_writer w;
@@ -102,7 +102,7 @@ static void test_snapshot_file__only_what_ended_has_the_name(void **state)
 	unit_dir_remove(&dir);
 }
 
-static void test_snapshot_file__a_full_disk_leaves_the_old_one(void **state)
+static void test_snapshot_file__a_full_disk_preserves_the_previous_snapshot(void **state)
 {
 	(void)state;
 	for (uint64_t fail = 1; fail <= 6; fail++) {

@@ -18,7 +18,7 @@ static void touch(const char *path)
 	fclose(file);
 }
 
-static void test_unlink_check__a_file_that_was_removed_or_replaced_is_seen(void **state)
+static void test_unlink_check__a_removed_or_replaced_file_is_detected(void **state)
 {
 	struct unit_dir dir = unit_dir_make_fast();
 	char *path = unit_path(&dir, "a"), *other = unit_path(&dir, "b");
@@ -42,7 +42,7 @@ static void test_unlink_check__a_file_that_was_removed_or_replaced_is_seen(void 
 	unit_dir_remove(&dir);
 }
 
-static void test_unlink_check__a_private_folder_below_tmp_is_not_expected_to_last(void **state)
+static void test_unlink_check__a_private_directory_in_tmp_is_exempt(void **state)
 {
 	char private[] = "/tmp/holdfast-unit-XXXXXX", path[64];
 

@@ -108,7 +108,7 @@ static bool is_true(const struct seen *s)
 	return s->type == WAL_STATE || s->is_lost || strcmp(s->body, body) == 0;
 }
 
-static void test_wal__what_was_appended_comes_back_in_order(void **state)
+static void test_wal__appended_records_are_replayed_in_order(void **state)
 {
 	struct log l = { .dir = unit_dir_make_fast() };
 
@@ -246,7 +246,7 @@ static void test_wal__one_bad_byte_costs_at_most_the_body_of_one_record(void **s
 	unit_dir_remove(&l.dir);
 }
 
-static void test_wal__a_bad_sector_leaves_identities_or_a_confession(void **state)
+static void test_wal__a_bad_sector_keeps_all_headers_or_is_reported_as_loss(void **state)
 {
 	struct log l = { .dir = unit_dir_make_fast() };
 	uint8_t bytes[SMALL], hurt[SMALL];
@@ -272,7 +272,7 @@ static void test_wal__a_bad_sector_leaves_identities_or_a_confession(void **stat
 	unit_dir_remove(&l.dir);
 }
 
-static void test_wal__a_lost_file_is_confessed(void **state)
+static void test_wal__a_missing_segment_is_reported_as_data_loss(void **state)
 {
 	(void)state;
 	for (unsigned gone = 1; gone <= 3; gone++) {
@@ -299,7 +299,7 @@ static void test_wal__a_lost_file_is_confessed(void **state)
 	}
 }
 
-static void test_wal__a_torn_end_is_cut_and_the_log_goes_on(void **state)
+static void test_wal__a_torn_tail_is_truncated_and_appends_continue(void **state)
 {
 	struct log l = { .dir = unit_dir_make_fast() };
 	uint8_t bytes[SMALL], torn[SMALL];
@@ -340,7 +340,7 @@ static void test_wal__a_torn_end_is_cut_and_the_log_goes_on(void **state)
 	unit_dir_remove(&l.dir);
 }
 
-static void test_wal__a_full_disk_takes_nothing_that_was_promised(void **state)
+static void test_wal__a_full_disk_loses_no_synced_record(void **state)
 {
 	bool is_over = false;
 
@@ -372,7 +372,7 @@ static void test_wal__a_full_disk_takes_nothing_that_was_promised(void **state)
 	}
 }
 
-static void test_wal__the_next_file_is_made_ahead(void **state)
+static void test_wal__the_next_segment_is_preallocated(void **state)
 {
 	struct log l = { .dir = unit_dir_make_fast() };
 	struct wal_maintenance chore;
@@ -400,7 +400,7 @@ static void test_wal__the_next_file_is_made_ahead(void **state)
 	unit_dir_remove(&l.dir);
 }
 
-static void test_wal__the_next_file_is_zeroed_in_steps_that_keep_pace(void **state)
+static void test_wal__the_next_segment_is_zeroed_incrementally(void **state)
 {
 	struct log l = { .dir = unit_dir_make_fast() };
 	static char body[16 << 10];
@@ -431,7 +431,7 @@ static void test_wal__the_next_file_is_zeroed_in_steps_that_keep_pace(void **sta
 	unit_dir_remove(&l.dir);
 }
 
-static void test_wal__what_was_trimmed_is_removed_where_nobody_waits(void **state)
+static void test_wal__trimmed_segments_are_deleted_by_maintenance(void **state)
 {
 	struct log l = { .dir = unit_dir_make_fast() };
 	char *first = file_of(&l, 1);
@@ -468,7 +468,7 @@ static unsigned do_chores(struct log *l)
 	return count;
 }
 
-static void test_wal__a_trimmed_file_that_stays_is_no_gap(void **state)
+static void test_wal__a_failed_segment_deletion_leaves_no_gap(void **state)
 {
 	struct log l = { .dir = unit_dir_make_fast() };
 	char *second = file_of(&l, 2), *third = file_of(&l, 3), *aside = unit_path(&l.dir, "aside");

@@ -173,7 +173,7 @@ static size_t hurt_all(const struct log *whole, size_t piece)
 	return forgetful;
 }
 
-static void test_wal_damage__nothing_shortens_a_log_without_a_word(void **state)
+static void test_wal_damage__corruption_never_shortens_a_log_silently(void **state)
 {
 	struct log whole = { .dir = unit_dir_make_fast() };
 
@@ -195,7 +195,7 @@ static void test_wal_damage__nothing_shortens_a_log_without_a_word(void **state)
  * Corrupt one record header in each of more segments than a single sync covers. The headers are
  * repaired from their copies.
  */
-static void test_wal_damage__many_mended_files_are_synced(void **state)
+static void test_wal_damage__repairs_to_many_segments_are_all_synced(void **state)
 {
 	static const char body[] = "a body as long as can be";
 	struct log l = { .dir = unit_dir_make_fast() };
@@ -245,7 +245,7 @@ static void test_wal_damage__many_mended_files_are_synced(void **state)
 /*
  * A service manager restarts a member that fails to start, so the loss must be reported every time.
  */
-static void test_wal_damage__what_was_forgotten_stays_forgotten(void **state)
+static void test_wal_damage__data_loss_is_reported_on_every_restart(void **state)
 {
 	char name[32], away[] = "away";
 	unsigned files = 0;

@@ -43,7 +43,7 @@ static uint64_t sync_log(struct wal *wal)
 	return sync.number;
 }
 
-static void test_wal_resume__it_knows_what_was_synced(void **state)
+static void test_wal_resume__a_reopened_log_knows_which_records_are_durable(void **state)
 {
 	struct unit_dir dir = unit_dir_make_fast();
 	uint64_t synced = 0;

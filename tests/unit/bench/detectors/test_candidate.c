@@ -44,7 +44,7 @@ static double silence_after(const char *text, uint64_t beats, uint64_t late_us)
 
 #define assert_near(actual, expected) assert_true(fabs((actual) - (expected)) < 1e-4)
 
-static void test_candidate__punctual_beats_give_the_plain_numbers(void **state)
+static void test_candidate__punctual_heartbeats_give_the_nominal_timeouts(void **state)
 {
 	(void)state;
 	assert_near(silence_after("nfde:1500ms", 2000, 0), 1.5);
@@ -65,7 +65,7 @@ static void test_candidate__phi_has_the_exact_tail(void **state)
 }
 
 /* Akka approximates the normal tail: its formula gives phi = 8 at 5.22599 standard deviations. */
-static void test_candidate__akka_has_its_own_tail(void **state)
+static void test_candidate__akka_uses_its_approximation_of_the_tail(void **state)
 {
 	double y = 5.22599, e = exp(-y * (1.5976 + 0.070566 * y * y));
 
@@ -89,7 +89,7 @@ static void test_candidate__bertier_learns_from_an_error(void **state)
 	candidate_free(c);
 }
 
-static void test_candidate__a_beat_that_was_overtaken_proves_nothing(void **state)
+static void test_candidate__a_reordered_heartbeat_is_ignored(void **state)
 {
 	(void)state;
 	for (int i = 0; i < CANDIDATE_KINDS; i++) {
@@ -108,7 +108,7 @@ static void test_candidate__a_beat_that_was_overtaken_proves_nothing(void **stat
 	}
 }
 
-static void test_candidate__what_names_none_is_refused(void **state)
+static void test_candidate__an_invalid_detector_name_is_rejected(void **state)
 {
 	static const char *const wrong[] = { "",       "nfd",    "phi:",    "phi:0", "phi:3s",
 					     "nfde:3", "fixed:", "phi:8:8", "Phi" };

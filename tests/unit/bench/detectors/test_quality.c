@@ -80,7 +80,7 @@ static bool agrees(struct quality_mean actual, double expected)
 	return false;
 }
 
-static void test_quality__it_is_that_of_the_theory(void **state)
+static void test_quality__measurements_match_the_theory(void **state)
 {
 	static const struct {
 		const char *detector;
@@ -111,7 +111,7 @@ static void test_quality__it_is_that_of_the_theory(void **state)
 }
 
 /* The paper gives a mean time between mistakes of 1.01e4 s for a detection time of 2.25 s. */
-static void test_quality__the_theory_is_that_of_the_paper(void **state)
+static void test_quality__the_formula_reproduces_the_published_result(void **state)
 {
 	struct theory t = { .loss = 0.01, .delay = 0.02, .margin = 1.25 };
 
@@ -125,7 +125,7 @@ static void test_quality__the_theory_is_that_of_the_paper(void **state)
  * detector makes at most 1/50 as many mistakes. Phi mistakes a lost heartbeat for a failure, and
  * each long silence raises its timeout for the next thousand heartbeats.
  */
-static void test_quality__it_is_fifty_times_as_good_as_phi(void **state)
+static void test_quality__nfde_makes_fifty_times_fewer_mistakes_than_phi(void **state)
 {
 	static const struct arrivals_model bursts = { .interval = 0.1,
 						      .delay = 0.01,
@@ -153,7 +153,7 @@ static void test_quality__it_is_fifty_times_as_good_as_phi(void **state)
 	}
 }
 
-static void test_quality__what_lies_between_two_processes_does_not_count(void **state)
+static void test_quality__time_between_sender_restarts_is_not_counted(void **state)
 {
 	struct candidate_rule rule = { .kind = CANDIDATE_FIXED, .setting = 1.5 };
 	struct quality *q = quality_new(&rule);

@@ -27,7 +27,7 @@ static void key_is(const char *slot, uint64_t time_s, const char *key)
 	buf_release(&b);
 }
 
-static void test_once_calendar__each_night_has_its_day_when_summer_time_begins(void **state)
+static void test_once_calendar__days_stay_distinct_when_dst_begins(void **state)
 {
 	const uint64_t before = 1774744200; /* 2026-03-29 01:30, 30 minutes before the change */
 
@@ -39,7 +39,7 @@ static void test_once_calendar__each_night_has_its_day_when_summer_time_begins(v
 	key_is("24h", before + 23 * HOUR_S, "job.1774742400");
 }
 
-static void test_once_calendar__a_long_day_is_one(void **state)
+static void test_once_calendar__a_25_hour_day_is_one_slot(void **state)
 {
 	const uint64_t midnight = 1792879200; /* 2026-10-25 00:00 in Berlin */
 	struct slot day;
@@ -53,7 +53,7 @@ static void test_once_calendar__a_long_day_is_one(void **state)
 	assert_int_equal(day.span_ms, 25 * HOUR_S * 1000); /* the retention of a result */
 }
 
-static void test_once_calendar__weeks_and_months_have_names_too(void **state)
+static void test_once_calendar__weeks_and_months_have_calendar_keys(void **state)
 {
 	(void)state;
 	key_is("week", 1798758000, "job.2026-W53"); /* 2027-01-01 */
@@ -61,7 +61,7 @@ static void test_once_calendar__weeks_and_months_have_names_too(void **state)
 	key_is("month", 1798758000 - 1, "job.2026-12");
 }
 
-static void test_once_calendar__other_words_are_refused(void **state)
+static void test_once_calendar__invalid_slot_names_are_rejected(void **state)
 {
 	struct slot s;
 

@@ -30,7 +30,7 @@ static void expect(const char *peer, const char *cluster, const char *clients, c
 	assert_string_equal(out, "http://db1:80,http://db2:80");
 }
 
-static void test_advertise__the_loopback_is_for_members_of_one_host(void **state)
+static void test_advertise__loopback_is_advertised_only_in_a_single_host_cluster(void **state)
 {
 	(void)state;
 	expect("", "", "127.0.0.1:2379", "http://127.0.0.1:2379");
@@ -41,7 +41,7 @@ static void test_advertise__the_loopback_is_for_members_of_one_host(void **state
 	expect("10.0.0.1:2380", "", "127.0.0.1:2379 10.0.0.1:2379", "http://10.0.0.1:2379");
 }
 
-static void test_advertise__every_address_is_that_at_which_members_connect(void **state)
+static void test_advertise__a_wildcard_address_is_replaced_by_the_peer_host(void **state)
 {
 	(void)state;
 	expect("10.0.0.1:2380", "", "0.0.0.0:2379", "http://10.0.0.1:2379");
@@ -49,7 +49,7 @@ static void test_advertise__every_address_is_that_at_which_members_connect(void 
 	expect("", "", "0.0.0.0:2379", "http://127.0.0.1:2379");
 }
 
-static void test_advertise__a_list_helps_where_sockets_do_not_tell(void **state)
+static void test_advertise__the_cluster_list_is_the_fallback_for_client_urls(void **state)
 {
 	const char *list = "a=10.0.0.1:2380/192.0.2.1:2379";
 
@@ -61,7 +61,7 @@ static void test_advertise__a_list_helps_where_sockets_do_not_tell(void **state)
 	expect("10.0.0.1:2380", list, "10.0.0.1:2479", "http://10.0.0.1:2479");
 }
 
-static void test_advertise__what_has_no_room_is_left_out(void **state)
+static void test_advertise__urls_that_do_not_fit_are_omitted(void **state)
 {
 	struct run_config config = { .advertise.count = OPT_TEXTS_MAX };
 	struct settings settings = { .config = &config };

@@ -14,7 +14,7 @@ static struct http_source *enter(struct http_budget *b, const char *from)
 	return http_budget_enter(b, &address);
 }
 
-static void test_http_budget__a_host_is_one_whatever_its_ports_and_addresses(void **state)
+static void test_http_budget__the_ports_and_addresses_of_a_host_share_a_budget(void **state)
 {
 	struct http_budget b = { .bytes = { 0 } };
 	struct http_source *four = enter(&b, "10.0.0.1:1"), *six = enter(&b, "[2001:db8::1]:1");
@@ -36,7 +36,7 @@ static void test_http_budget__a_host_is_one_whatever_its_ports_and_addresses(voi
 		assert_null(b.chains[i]);
 }
 
-static void test_http_budget__an_address_has_half_and_this_host_all(void **state)
+static void test_http_budget__a_remote_host_gets_half_the_budget_and_loopback_all(void **state)
 {
 	const uint64_t most = LIMIT_HTTP_REQUESTS_BYTES;
 	struct http_budget b = { .bytes = { 0 } };

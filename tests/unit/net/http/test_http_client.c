@@ -73,7 +73,7 @@ static struct result post(struct http_client *client, const char *url, bool is_r
 	return r;
 }
 
-static void test_http_client__a_connection_serves_one_request_after_the_other(void **state)
+static void test_http_client__a_connection_is_reused_for_sequential_requests(void **state)
 {
 	struct http_server_child server = server_start("aaa");
 	struct http_client *client = open_client();
@@ -92,7 +92,7 @@ static void test_http_client__a_connection_serves_one_request_after_the_other(vo
 	assert_int_equal(server_end(&server), 3);
 }
 
-static void test_http_client__where_nobody_listens_nothing_was_sent(void **state)
+static void test_http_client__a_refused_connection_gives_not_sent(void **state)
 {
 	struct http_server_child server = server_start("");
 	struct http_client *client = open_client();
@@ -105,7 +105,7 @@ static void test_http_client__where_nobody_listens_nothing_was_sent(void **state
 	http_client_free(client);
 }
 
-static void test_http_client__without_an_answer_the_outcome_is_unknown(void **state)
+static void test_http_client__a_missing_response_gives_an_unknown_outcome(void **state)
 {
 	/* The two-letter scripts reuse a connection, on which libcurl would resend by default. */
 	static const char *const scripts[] = { "c", "ac", "h", "ah" };
@@ -123,7 +123,7 @@ static void test_http_client__without_an_answer_the_outcome_is_unknown(void **st
 	}
 }
 
-static void test_http_client__what_may_be_repeated_is_sent_again_on_a_new_connection(void **state)
+static void test_http_client__a_repeatable_request_is_resent_on_a_new_connection(void **state)
 {
 	struct http_server_child server = server_start("aca");
 	struct http_client *client = open_client();
@@ -135,7 +135,7 @@ static void test_http_client__what_may_be_repeated_is_sent_again_on_a_new_connec
 	assert_int_equal(server_end(&server), 3);
 }
 
-static void test_http_client__a_silent_server_ends_with_the_time(void **state)
+static void test_http_client__a_silent_server_causes_a_timeout(void **state)
 {
 	struct http_server_child server = server_start("s");
 	struct http_client *client = open_client();
@@ -164,7 +164,7 @@ static bool on_piece(void *arg, struct span piece)
 	return true;
 }
 
-static void test_http_client__a_piece_is_handed_over_before_the_next_one_is_sent(void **state)
+static void test_http_client__each_chunk_is_delivered_as_it_arrives(void **state)
 {
 	struct http_server_child server = server_start("p");
 	struct http_client *client = open_client();
@@ -182,7 +182,7 @@ static void test_http_client__a_piece_is_handed_over_before_the_next_one_is_sent
 	assert_int_equal(server_end(&server), 1);
 }
 
-static void test_http_client__what_is_cancelled_says_nothing_more(void **state)
+static void test_http_client__a_cancelled_request_makes_no_more_callbacks(void **state)
 {
 	struct http_server_child server = server_start("pa");
 	struct http_client *client = open_client();
@@ -204,7 +204,7 @@ static void test_http_client__what_is_cancelled_says_nothing_more(void **state)
 	assert_int_equal(server_end(&server), 2);
 }
 
-static void test_http_client__an_answer_may_come_in_any_pieces(void **state)
+static void test_http_client__a_response_may_be_fragmented_arbitrarily(void **state)
 {
 	static const char *const texts[] = {
 		"HTTP/1.1 200 OK\r\nContent-Length: 3\r\n\r\nabc",
@@ -230,7 +230,7 @@ static void test_http_client__an_answer_may_come_in_any_pieces(void **state)
 	assert_int_equal(server_end(&server), 3);
 }
 
-static void test_http_client__what_speaks_no_http_is_told(void **state)
+static void test_http_client__a_non_http_response_is_reported(void **state)
 {
 	static const char *const texts[] = { "SSH-2.0-OpenSSH_9.2p1 Debian-2\r\n" };
 	struct http_server_child server;
@@ -263,7 +263,7 @@ static struct result post_large(struct http_client *client, const char *url)
 	return r;
 }
 
-static void test_http_client__a_large_body_goes_in_parts(void **state)
+static void test_http_client__a_large_body_is_sent_in_several_writes(void **state)
 {
 	struct http_server_child server = server_start("la");
 	struct http_client *client = open_client();
@@ -275,7 +275,7 @@ static void test_http_client__a_large_body_goes_in_parts(void **state)
 	assert_int_equal(server_end(&server), 2);
 }
 
-static void test_http_client__an_answer_may_come_before_all_is_sent(void **state)
+static void test_http_client__a_response_may_arrive_before_the_body_is_sent(void **state)
 {
 	struct http_server_child server = server_start("xa");
 	struct http_client *client = open_client();
@@ -290,7 +290,7 @@ static void test_http_client__an_answer_may_come_before_all_is_sent(void **state
 	assert_int_equal(server_end(&server), 2);
 }
 
-static void test_http_client__a_kept_connection_that_has_ended_is_not_used(void **state)
+static void test_http_client__a_closed_keep_alive_connection_is_not_reused(void **state)
 {
 	struct http_server_child server = server_start("a");
 	struct http_client *client = open_client();
@@ -303,7 +303,7 @@ static void test_http_client__a_kept_connection_that_has_ended_is_not_used(void 
 }
 
 /* Otherwise a tool that is suspended and resumed would consider all its servers dead. */
-static void test_http_client__an_answer_is_not_late_that_waits_to_be_read(void **state)
+static void test_http_client__a_received_but_unread_response_is_not_a_timeout(void **state)
 {
 	struct http_client *client = open_client();
 	struct http_server_child server;
@@ -359,7 +359,7 @@ static void close_port(const struct full_port *port)
 		close(port->fds[i]);
 }
 
-static void test_http_client__a_connection_has_a_time_limit_of_its_own(void **state)
+static void test_http_client__connecting_has_its_own_timeout(void **state)
 {
 	struct http_client *client = open_client();
 	struct full_port port = fill_port();
@@ -429,7 +429,7 @@ static void on_win(void *arg, const struct http_answer *answer)
 	http_client_cancel(r->client, r->other->exchange);
 }
 
-static void test_http_client__the_end_of_one_request_may_cancel_another(void **state)
+static void test_http_client__a_completion_callback_may_cancel_another_request(void **state)
 {
 	struct http_server_child servers[] = { server_start("a"), server_start("a") };
 	struct http_client *client = open_client();
@@ -452,31 +452,31 @@ static void test_http_client__the_end_of_one_request_may_cancel_another(void **s
 
 static void run_all(void **state)
 {
-	test_http_client__a_connection_serves_one_request_after_the_other(state);
-	test_http_client__where_nobody_listens_nothing_was_sent(state);
-	test_http_client__without_an_answer_the_outcome_is_unknown(state);
-	test_http_client__what_may_be_repeated_is_sent_again_on_a_new_connection(state);
-	test_http_client__a_silent_server_ends_with_the_time(state);
-	test_http_client__a_piece_is_handed_over_before_the_next_one_is_sent(state);
-	test_http_client__what_is_cancelled_says_nothing_more(state);
-	test_http_client__an_answer_may_come_in_any_pieces(state);
-	test_http_client__what_speaks_no_http_is_told(state);
-	test_http_client__a_large_body_goes_in_parts(state);
-	test_http_client__an_answer_may_come_before_all_is_sent(state);
-	test_http_client__a_kept_connection_that_has_ended_is_not_used(state);
-	test_http_client__a_connection_has_a_time_limit_of_its_own(state);
+	test_http_client__a_connection_is_reused_for_sequential_requests(state);
+	test_http_client__a_refused_connection_gives_not_sent(state);
+	test_http_client__a_missing_response_gives_an_unknown_outcome(state);
+	test_http_client__a_repeatable_request_is_resent_on_a_new_connection(state);
+	test_http_client__a_silent_server_causes_a_timeout(state);
+	test_http_client__each_chunk_is_delivered_as_it_arrives(state);
+	test_http_client__a_cancelled_request_makes_no_more_callbacks(state);
+	test_http_client__a_response_may_be_fragmented_arbitrarily(state);
+	test_http_client__a_non_http_response_is_reported(state);
+	test_http_client__a_large_body_is_sent_in_several_writes(state);
+	test_http_client__a_response_may_arrive_before_the_body_is_sent(state);
+	test_http_client__a_closed_keep_alive_connection_is_not_reused(state);
+	test_http_client__connecting_has_its_own_timeout(state);
 	test_http_client__a_request_can_be_cancelled_at_any_time(state);
-	test_http_client__the_end_of_one_request_may_cancel_another(state);
+	test_http_client__a_completion_callback_may_cancel_another_request(state);
 }
 
-static void test_http_client__a_server_with_a_name_is_asked_in_the_same_way(void **state)
+static void test_http_client__a_host_name_behaves_like_a_numeric_address(void **state)
 {
 	server_host = "localhost";
 	run_all(state);
 	server_host = "127.0.0.1";
 }
 
-static void test_http_client__an_address_may_be_of_ipv6(void **state)
+static void test_http_client__an_ipv6_address_is_supported(void **state)
 {
 	struct address any;
 	int fd = address_parse(SPAN_LITERAL("[::1]:0"), &any) ? socket_listen(&any, &any) : -1;
@@ -485,7 +485,7 @@ static void test_http_client__an_address_may_be_of_ipv6(void **state)
 		skip(); /* this host has no IPv6 */
 	close(fd);
 	server_host = "[::1]";
-	test_http_client__a_connection_serves_one_request_after_the_other(state);
-	test_http_client__where_nobody_listens_nothing_was_sent(state);
+	test_http_client__a_connection_is_reused_for_sequential_requests(state);
+	test_http_client__a_refused_connection_gives_not_sent(state);
 	server_host = "127.0.0.1";
 }

@@ -5,7 +5,7 @@
 
 #include "unit/unit.h"
 
-static void test_http_exchange__an_answer_has_a_largest_size(void **state)
+static void test_http_exchange__the_response_size_is_limited(void **state)
 {
 	struct http_exchange x = { .body = BUF_INIT(4) };
 

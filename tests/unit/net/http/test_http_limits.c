@@ -21,7 +21,7 @@ static void expect_page(const struct opt_texts *origins, const char *answer)
 	world_close(&w);
 }
 
-static void test_http_limits__pages_of_websites_ask_only_where_they_may(void **state)
+static void test_http_limits__cross_origin_requests_need_an_allowed_origin(void **state)
 {
 	static const struct opt_texts other = { 1, { "http://b.example" } }, all = { 1, { "*" } },
 				      both = { 2, { "http://b.example", "http://a.example" } };
@@ -60,7 +60,7 @@ static void expect_other(struct world *w, const char *first, const char *status)
 
 #define ANSWERED "GET /echo HTTP/1.1\r\nContent-Length: 1\r\n\r\n!"
 
-static void test_http_limits__who_has_no_request_gives_way_to_who_comes(void **state)
+static void test_http_limits__a_connection_without_a_request_is_evicted_when_full(void **state)
 {
 	struct world w;
 
@@ -70,7 +70,7 @@ static void test_http_limits__who_has_no_request_gives_way_to_who_comes(void **s
 	world_close(&w);
 }
 
-static void test_http_limits__who_waits_or_has_just_asked_stays(void **state)
+static void test_http_limits__a_waiting_or_recently_active_client_is_not_evicted(void **state)
 {
 	struct world w;
 
@@ -99,7 +99,7 @@ static void client_until_let_in(struct world *w)
 	close(first);
 }
 
-static void test_http_limits__who_asked_some_time_ago_gives_way(void **state)
+static void test_http_limits__an_idle_keep_alive_connection_is_evicted_when_full(void **state)
 {
 	struct world w;
 
@@ -185,7 +185,7 @@ static void client_bodies(struct world *w)
 	mem_free(body);
 }
 
-static void test_http_limits__requests_that_are_not_whole_have_a_budget(void **state)
+static void test_http_limits__incomplete_requests_have_a_memory_budget(void **state)
 {
 	struct world w;
 
@@ -223,7 +223,7 @@ static void client_idle(struct world *w)
 	close(fd);
 }
 
-static void test_http_limits__who_sends_or_takes_too_slowly_is_cut_off(void **state)
+static void test_http_limits__slow_senders_and_readers_are_disconnected(void **state)
 {
 	struct world w;
 

@@ -74,7 +74,7 @@ static void run_probe(struct probe *p, const char *script)
 	}
 }
 
-static void test_http_loop__one_call_follows_the_other(void **state)
+static void test_http_loop__a_callback_can_start_the_next_request(void **state)
 {
 	struct probe p = { .timeout_ms = 60000 };
 
@@ -89,7 +89,7 @@ static void test_http_loop__one_call_follows_the_other(void **state)
 }
 
 /* There is no I/O event, so only the timeout can end the requests. */
-static void test_http_loop__a_silent_server_has_its_time(void **state)
+static void test_http_loop__a_silent_server_causes_a_timeout(void **state)
 {
 	struct probe p = { .timeout_ms = SHORT_MS };
 
@@ -101,7 +101,7 @@ static void test_http_loop__a_silent_server_has_its_time(void **state)
 	}
 }
 
-static void test_http_loop__where_nobody_listens_it_is_told(void **state)
+static void test_http_loop__a_refused_connection_gives_not_sent(void **state)
 {
 	struct probe p = { .timeout_ms = 60000 };
 

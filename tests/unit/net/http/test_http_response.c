@@ -51,7 +51,7 @@ static void check_all(const struct answer *answers, size_t count)
 			check(&answers[i], step);
 }
 
-static void test_http_response__the_head_says_how_long_the_body_is(void **state)
+static void test_http_response__the_headers_determine_the_body_length(void **state)
 {
 	static const struct answer answers[] = {
 		{ "HTTP/1.1 200 OK\r\nContent-Length: 3\r\n\r\nabcHTTP", "abc", "HTTP",
@@ -71,7 +71,7 @@ static void test_http_response__the_head_says_how_long_the_body_is(void **state)
 	check_all(answers, sizeof(answers) / sizeof(answers[0]));
 }
 
-static void test_http_response__what_is_no_answer_is_refused(void **state)
+static void test_http_response__a_malformed_response_is_rejected(void **state)
 {
 	static const struct answer answers[] = {
 		{ "SSH-2.0-OpenSSH_9.2\r\n", "", "", HTTP_PARSE_BAD, 0, false },
@@ -99,7 +99,7 @@ static bool refuse(void *arg, struct span piece)
 	return false;
 }
 
-static void test_http_response__who_takes_the_body_can_end_it(void **state)
+static void test_http_response__the_body_callback_can_abort_parsing(void **state)
 {
 	struct span text = SPAN_LITERAL("HTTP/1.1 200 OK\r\nContent-Length: 3\r\n\r\nabc");
 	struct http_response r;
@@ -111,7 +111,7 @@ static void test_http_response__who_takes_the_body_can_end_it(void **state)
 	assert_int_equal(pieces, 1);
 }
 
-static void test_http_response__a_head_without_end_is_refused(void **state)
+static void test_http_response__endless_headers_are_rejected(void **state)
 {
 	enum http_parse_result result = HTTP_PARSE_MORE;
 	struct span piece = SPAN_LITERAL("HTTP/1.1 200 OK\r\n");

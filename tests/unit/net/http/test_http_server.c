@@ -4,14 +4,14 @@
 #include "net/limit.h"
 #include "unit/http_world.h"
 
-static void test_http_server__a_body_comes_back(void **state)
+static void test_http_server__a_request_body_reaches_the_handler(void **state)
 {
 	(void)state;
 	expect(client_ask, "POST /echo HTTP/1.1\r\nContent-Length: 2\r\n" LAST "\r\nhi",
 	       ECHO(LAST, "2", "hi"));
 }
 
-static void test_http_server__requests_sent_ahead_are_answered_in_order(void **state)
+static void test_http_server__pipelined_requests_are_answered_in_order(void **state)
 {
 	(void)state;
 	expect(client_ask,
@@ -23,7 +23,7 @@ static void test_http_server__requests_sent_ahead_are_answered_in_order(void **s
 				  "Content-Length: 4\r\n\r\nlate" ECHO(LAST, "3", "bcd"));
 }
 
-static void test_http_server__requests_in_single_bytes_are_the_same(void **state)
+static void test_http_server__requests_may_arrive_one_byte_at_a_time(void **state)
 {
 	(void)state;
 	expect(client_drip,
@@ -33,7 +33,7 @@ static void test_http_server__requests_in_single_bytes_are_the_same(void **state
 	       ECHO("", "1", "a") ECHO(LAST, "3", "bcd"));
 }
 
-static void test_http_server__a_stream_has_one_chunk_a_piece(void **state)
+static void test_http_server__a_stream_sends_one_chunk_per_write(void **state)
 {
 	(void)state;
 	expect(client_ask, "POST /stream HTTP/1.1\r\n" LAST "\r\n",
@@ -41,7 +41,7 @@ static void test_http_server__a_stream_has_one_chunk_a_piece(void **state)
 	       "Transfer-Encoding: chunked\r\n\r\n4\r\none\n\r\n8\r\nand two\n\r\n0\r\n\r\n");
 }
 
-static void test_http_server__an_old_client_gets_a_stream_without_chunks(void **state)
+static void test_http_server__an_http_1_0_client_gets_an_unchunked_stream(void **state)
 {
 	(void)state;
 	expect(client_ask, "POST /stream HTTP/1.0\r\n\r\n",
@@ -55,7 +55,7 @@ static void test_http_server__head_is_answered_without_a_body(void **state)
 	       ECHO(LAST, "2", ""));
 }
 
-static void test_http_server__a_client_that_waits_for_leave_gets_it(void **state)
+static void test_http_server__expect_100_continue_is_honored(void **state)
 {
 	(void)state;
 	expect(client_obey,
@@ -63,7 +63,7 @@ static void test_http_server__a_client_that_waits_for_leave_gets_it(void **state
 	       "HTTP/1.1 100 Continue\r\n\r\n" ECHO(LAST, "1", "a"));
 }
 
-static void test_http_server__nonsense_is_refused(void **state)
+static void test_http_server__a_malformed_request_gets_400(void **state)
 {
 	(void)state;
 	expect(client_ask, "nonsense\r\n\r\n",
@@ -71,7 +71,7 @@ static void test_http_server__nonsense_is_refused(void **state)
 	       "Content-Length: 18\r\n\r\nmalformed request\n");
 }
 
-static void test_http_server__a_body_above_the_cap_is_refused(void **state)
+static void test_http_server__an_oversized_body_gets_413(void **state)
 {
 	char text[128];
 
@@ -100,14 +100,14 @@ static void expect_start(const char *before, char filling, size_t size, const ch
 	mem_free(text);
 }
 
-static void test_http_server__headers_above_the_cap_are_refused(void **state)
+static void test_http_server__oversized_headers_get_431(void **state)
 {
 	(void)state;
 	expect_start("GET /echo HTTP/1.1\r\nX: ", 'x', 2 * LIMIT_HTTP_HEAD_BYTES, "",
 		     "HTTP/1.1 431 ");
 }
 
-static void test_http_server__a_body_below_the_cap_is_whole(void **state)
+static void test_http_server__a_body_at_the_size_limit_is_accepted(void **state)
 {
 	char before[128];
 
@@ -132,7 +132,7 @@ static void client_hang_up(struct world *w)
 		poll(NULL, 0, 1);
 }
 
-static void test_http_server__a_client_that_hangs_up_while_it_waits_is_noticed(void **state)
+static void test_http_server__a_disconnect_during_a_pending_request_is_detected(void **state)
 {
 	struct world w;
 
@@ -155,7 +155,7 @@ static void client_sleep(struct world *w)
 	close(fd);
 }
 
-static void test_http_server__what_a_slow_reader_leaves_is_measured_and_capped(void **state)
+static void test_http_server__the_output_queue_of_a_slow_reader_is_bounded(void **state)
 {
 	struct world w;
 
@@ -183,7 +183,7 @@ static void client_squeeze(struct world *w)
 	close(fd);
 }
 
-static void test_http_server__large_bodies_that_are_taken_over_arrive_whole(void **state)
+static void test_http_server__large_bodies_passed_without_a_copy_arrive_intact(void **state)
 {
 	struct world w;
 
@@ -197,7 +197,7 @@ static void test_http_server__large_bodies_that_are_taken_over_arrive_whole(void
 	world_close(&w);
 }
 
-static void test_http_server__a_connection_at_rest_is_closed_in_time(void **state)
+static void test_http_server__an_idle_connection_times_out(void **state)
 {
 	struct world w;
 
@@ -227,7 +227,7 @@ static void client_and_drain(struct world *w)
 	client_ask(w);
 }
 
-static void test_http_server__draining_answers_what_is_open_and_closes(void **state)
+static void test_http_server__draining_finishes_pending_requests_and_closes(void **state)
 {
 	struct world w;
 

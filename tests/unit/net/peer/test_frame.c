@@ -41,7 +41,7 @@ static void put(struct ends *e, uint8_t type, const char *text)
 	assert_int_equal(buf_error(&e->bytes), 0);
 }
 
-static void test_frame__what_is_written_comes_out(void **state)
+static void test_frame__frames_round_trip(void **state)
 {
 	(void)state;
 	for (int has_key = 0; has_key < 2; has_key++) {
@@ -66,7 +66,7 @@ static void test_frame__what_is_written_comes_out(void **state)
 	}
 }
 
-static void test_frame__a_changed_bit_is_never_a_frame(void **state)
+static void test_frame__a_flipped_bit_never_yields_a_valid_frame(void **state)
 {
 	(void)state;
 	for (int has_key = 0; has_key < 2; has_key++) {
@@ -87,7 +87,7 @@ static void test_frame__a_changed_bit_is_never_a_frame(void **state)
 	}
 }
 
-static void test_frame__a_repeated_or_skipped_frame_is_refused(void **state)
+static void test_frame__a_replayed_or_skipped_frame_is_rejected(void **state)
 {
 	(void)state;
 	for (int has_key = 0; has_key < 2; has_key++) {
@@ -122,7 +122,7 @@ static void test_frame__each_session_and_direction_has_its_own_key(void **state)
 	ends_close(&e);
 }
 
-static void test_frame__a_hello_comes_back_and_ends_where_it_ends(void **state)
+static void test_frame__a_hello_round_trips_and_must_have_its_exact_size(void **state)
 {
 	struct frame_hello hello = { .version = FRAME_VERSION,
 				     .cluster = 1,

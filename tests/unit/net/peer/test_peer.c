@@ -268,7 +268,7 @@ static void expect_trouble(const struct peer_config *one, const struct peer_conf
 	world_close(&w);
 }
 
-static void test_peer__another_key_cluster_or_protocol_is_no_link(void **state)
+static void test_peer__a_key_cluster_or_protocol_mismatch_prevents_a_link(void **state)
 {
 	static const struct peer_config other_cluster = { .boot = 1, .cluster = 8 };
 	static const struct peer_config other_protocol = { .boot = 1, .protocol = "raft" };
@@ -285,7 +285,7 @@ static bool is_linked_again(struct world *w)
 	return w->members[1].links == 2 && is_linked(w);
 }
 
-static void test_peer__a_member_that_comes_back_gets_a_new_session(void **state)
+static void test_peer__a_restarted_member_gets_a_new_session(void **state)
 {
 	struct world w;
 	uint64_t before;
@@ -313,7 +313,7 @@ static bool is_lost(struct world *w)
 	return w->members[1].is_lost || w->members[2].is_lost;
 }
 
-static void test_peer__a_member_with_another_data_folder_is_told_and_gets_no_link(void **state)
+static void test_peer__a_member_that_lost_its_data_is_notified_and_rejected(void **state)
 {
 	static const struct peer_config old = { .boot = 1, .incarnation = 1 };
 	static const struct peer_config new = { .boot = 2, .incarnation = 2 };
@@ -371,7 +371,7 @@ static void test_peer__no_session_is_up_before_both_sides_begin(void **state)
 	}
 }
 
-static void test_peer__a_queue_that_is_too_long_ends_the_session(void **state)
+static void test_peer__a_send_queue_overflow_ends_the_session(void **state)
 {
 	struct world w;
 
@@ -390,7 +390,7 @@ static bool has_moved(struct world *w)
 	return w->members[1].moved > 0 && w->members[2].moved > 0 && w->members[2].frames == 3;
 }
 
-static void test_peer__both_sides_hear_of_a_large_frame_before_it_is_whole(void **state)
+static void test_peer__both_sides_report_progress_during_a_large_frame(void **state)
 {
 	struct world w;
 
@@ -402,7 +402,7 @@ static void test_peer__both_sides_hear_of_a_large_frame_before_it_is_whole(void 
 	world_close(&w);
 }
 
-static void test_peer__a_member_that_is_removed_may_ask_why(void **state)
+static void test_peer__a_removed_member_can_reconnect_as_a_guest(void **state)
 {
 	struct world w;
 
@@ -416,7 +416,7 @@ static void test_peer__a_member_that_is_removed_may_ask_why(void **state)
 	world_close(&w);
 }
 
-static void test_peer__one_that_knows_the_other_is_enough_for_a_link(void **state)
+static void test_peer__a_link_needs_only_one_side_to_know_the_address(void **state)
 {
 	struct world w;
 

@@ -129,7 +129,7 @@ static void world_close(struct world *w)
 	loop_free(w->loop);
 }
 
-static void test_pending_auth__who_says_nothing_keeps_no_members_apart(void **state)
+static void test_pending_auth__silent_connections_cannot_block_members(void **state)
 {
 	char text[ADDRESS_TEXT_BYTES];
 	int strangers[FLOOD];
@@ -164,7 +164,7 @@ static void speak(void *arg)
 	loop_timer_set(w->step, loop_now_ms(w->loop) + STEP_MS);
 }
 
-static void test_pending_auth__who_speaks_slowly_has_no_more_time(void **state)
+static void test_pending_auth__a_slow_sender_cannot_extend_the_auth_timeout(void **state)
 {
 	struct world w;
 

@@ -5,7 +5,7 @@
 
 #include "unit/unit.h"
 
-static void test_round_trip__nothing_is_known_at_first(void **state)
+static void test_round_trip__the_bound_is_initially_zero(void **state)
 {
 	struct round_trip t = { 0 };
 
@@ -15,7 +15,7 @@ static void test_round_trip__nothing_is_known_at_first(void **state)
 	assert_int_equal(round_trip_bound_ms(&t), 0);
 }
 
-static void test_round_trip__follows_the_standard(void **state)
+static void test_round_trip__follows_rfc_6298(void **state)
 {
 	struct round_trip t = { 0 };
 
@@ -26,7 +26,7 @@ static void test_round_trip__follows_the_standard(void **state)
 	assert_int_equal(round_trip_bound_ms(&t), 210 + 4 * 95);
 }
 
-static void test_round_trip__a_steady_link_has_no_spread(void **state)
+static void test_round_trip__the_variance_of_a_steady_link_approaches_zero(void **state)
 {
 	struct round_trip t = { 0 };
 
@@ -36,7 +36,7 @@ static void test_round_trip__a_steady_link_has_no_spread(void **state)
 	assert_in_range(round_trip_bound_ms(&t), 80, 84);
 }
 
-static void test_round_trip__one_who_stood_still_is_forgotten_soon(void **state)
+static void test_round_trip__an_outlier_is_capped_and_decays_quickly(void **state)
 {
 	struct round_trip t = { 0 };
 
