@@ -52,7 +52,7 @@ static char **environment_with(char *const *inherited, const struct child_variab
 	while (variables[added].name != NULL)
 		added++;
 	all = arena_alloc(a, count + added + 1, sizeof(all[0]));
-	for (size_t i = 0; i < count; i++)
+	for (size_t i = 0; inherited != NULL && i < count; i++)
 		if (!is_replaced(inherited[i], variables))
 			all[used++] = inherited[i];
 	for (size_t i = 0; i < added; i++) {

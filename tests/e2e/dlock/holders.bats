@@ -130,7 +130,8 @@ is_told()
 	export HOLDFAST_STORE=$store_url
 	run -0 --separate-stderr dlock --timeout 500ms -T 20s "$k" -- kill -STOP "$store_pid"
 	stop_store "$store_pid"
-	assert_stderr_has "cannot release $k: $store_url: timed out waiting for a response; it expires in "
+	assert_stderr_has "cannot release $k: $store_url: timed out waiting for a response;"
+	assert_stderr_has "; it expires in "
 }
 
 broken_before()

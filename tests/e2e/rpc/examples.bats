@@ -18,7 +18,8 @@ load ../../lib/rpc
 
 	# The first run reaches only two hosts.
 	head -n 2 hosts | RUN=today "$HOLDFAST_SOURCE/examples/run-on-fleet.sh" restart
-	RUN=today run -0 --separate-stderr "$HOLDFAST_SOURCE/examples/run-on-fleet.sh" restart <hosts
+	RUN=today run -0 --separate-stderr \
+		"$HOLDFAST_SOURCE/examples/run-on-fleet.sh" restart <hosts
 	[ "$(cut -f 3 <<<"$output")" = "$(printf 'restarted web%s\n' 1 2 3 4)" ]
 	[ "$(sort runs | xargs)" = 'web1 web2 web3 web4' ]
 }
@@ -26,9 +27,10 @@ load ../../lib/rpc
 @test "examples: deploy-once.sh deploys once, even if the client and the server are killed" {
 	cat >deploy <<-'END'
 		echo "$1" >>runs
-		sleep 1
+		read -r _ <proceed
 		echo "deployed $1"
 	END
+	mkfifo proceed
 	server=unix:socket
 	serve -m 'deploy,args=1=sh deploy'
 	rpc call --no-input --id deploy-v17 "$server" deploy v17 2>/dev/null 3>&- &
@@ -36,6 +38,7 @@ load ../../lib/rpc
 	wait_until 30 test -s runs
 	kill -9 "$client" "$served"
 	wait "$client" "$served" 2>/dev/null || :
+	echo | timeout 30 tee proceed
 
 	serve -m 'deploy,args=1=sh deploy'
 	run -0 --separate-stderr "$HOLDFAST_SOURCE/examples/deploy-once.sh" "$server" v17

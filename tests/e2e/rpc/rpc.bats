@@ -166,7 +166,8 @@ load ../../lib/rpc
 	wait_until 30 test -s runs
 	kill -9 "$served"
 	wait "$call" || [ "$?" = 120 ]
-	[[ $(cat lost) == 'rpc: job: the command may have run, and the retry failed: '*'connection refused' ]]
+	[[ $(cat lost) == 'rpc: job: the command may have run, and the retry failed: '* ]]
+	[[ $(cat lost) == *'connection refused' ]]
 	serve -m job='sh job'
 	[ "$(rpc call --no-input --quiet -i a "$server" job)" = 'done' ]
 	[ "$(wc -l <runs)" = 1 ]
