@@ -39,7 +39,7 @@ rm -r "$bench_dir/long"
 if [ "$mode" = --write ] && [ -w /proc/sys/vm/drop_caches ]; then
 	empty_cache='echo 3 >/proc/sys/vm/drop_caches'
 	sync
-	row wall 4 "$small, not in memory" \
+	row wall 4 "$small, cold page cache" \
 		"$empty_cache; ckcheck sum -r $tree" "find, xargs, sha256sum" \
 		"$empty_cache; find $tree -type f -print0 | xargs -0 sha256sum"
 fi
@@ -69,7 +69,7 @@ for crc in CRC-64/XZ CRC-64/NVME; do
 		"ckcheck sum -a $crc $big" "ckcheck sum -j 1" "ckcheck sum -j 1 -a $crc $big"
 done
 head -c $((bench_bytes / 32)) "$big" | od -An -v -tx4 | gzip -1 >"$big.gz"
-row wall 3 "test, text packed by gzip" "ckcheck test $big.gz" "gzip -t" "gzip -t $big.gz"
+row wall 3 "test, gzip-compressed text" "ckcheck test $big.gz" "gzip -t" "gzip -t $big.gz"
 
 : >"$bench_dir/empty"
 row wall 1 '20 sums of an empty file' \
@@ -94,7 +94,7 @@ if [ "$mode" = --write ] && [ -x /usr/bin/time ]; then
 	seq -f "$bench_dir/million/a-picture-of-a-holiday-%07.0f.jpeg" 1000000 | xargs touch
 	memory_of 'sum -r of a million files, MB' ckcheck sum -r "$bench_dir/million"
 	mv "$bench_dir/sums" "$bench_dir/million.sums"
-	memory_of 'check of them, MB' ckcheck check "$bench_dir/million.sums"
+	memory_of 'check of a million files, MB' ckcheck check "$bench_dir/million.sums"
 	rm -r "$bench_dir/million"
 fi
 
@@ -108,18 +108,18 @@ if [ "$mode" = --write ] && command -v par2 >/dev/null 2>&1; then
 		'par2 create' "rm -f $set/*.par2; par2 create -qq -r5 $set/data.par2 $set/data"
 	rm "$set"/*.par2
 	ckcheck protect -o "$set/data.par2" "$set/data"
-	row wall "$par2_verify" 'check of the same, whole' \
+	row wall "$par2_verify" 'check of the same, undamaged' \
 		"ckcheck check $set/data.par2" 'par2 verify' "par2 verify -qq $set/data.par2"
 	# Each has its own files: par2 syncs nothing, and the next sync of a file waits for that.
 	cp -r "$set" "$bench_dir/peer"
 	damage='dd if=/dev/zero bs=1M seek=100 count=13 conv=notrunc 2>/dev/null of'
 	par2_repair="$damage=$bench_dir/peer/data; par2 repair -qq $bench_dir/peer/data.par2
 		rm -f $bench_dir/peer/data.[0-9]*"
-	row wall 10 'repair of 13 MiB in it, into the file itself' \
+	row wall 10 'repair of 13 MiB of it, in place' \
 		"$damage=$set/data
 			ckcheck repair --overwrite-newer --purge $set/data.par2" \
 		'par2 repair' "$par2_repair"
-	row wall 10 'the same, the damaged file is kept' \
+	row wall 10 'the same, keeping the damaged file' \
 		"$damage=$set/data
 			ckcheck repair --overwrite-newer $set/data.par2 2>/dev/null
 			rm $set/data.damaged" \

@@ -9,7 +9,7 @@ cc -std=c11 -D_GNU_SOURCE -O2 -Ilib -o "$consensus" tests/bench/consensus.c \
 for protocol in raft paxos zab; do
 	claim=-
 	[ "$protocol" != raft ] || claim=1
-	row cpu "$claim" "three cores of $protocol, 200000 commits of 256 bytes, 256 under way" \
+	row cpu "$claim" "three cores of $protocol, 200000 commits of 256 bytes, 256 in flight" \
 		"$consensus $protocol 200000" \
-		'400,000 a second' "${HOLDFAST_BUILD:-build/release}/tests/lib/pace 0.5"
+		'400,000 per second' "${HOLDFAST_BUILD:-build/release}/tests/lib/pace 0.5"
 done

@@ -35,12 +35,12 @@ if command -v etcdctl >/dev/null 2>&1 && command -v etcd >/dev/null 2>&1; then
 	[ "$mode" = --write ] || crowd=4
 	if paxosctl put -s "$count_url" -t 60s count 0 >/dev/null 2>&1 &&
 		paxosctl put -s "$etcd_url" -t 60s count 0 >/dev/null 2>&1; then
-		row wall 2.5 "$crowd processes add to one counter at once" \
+		row wall 2.5 "$crowd processes increment one counter concurrently" \
 			"for i in \$(seq $crowd); do dcount incr -s $count_url -t 60s c & done
 			wait" 'etcdctl, compare and swap' \
 			"for i in \$(seq $crowd); do sh $bench_dir/count.sh $etcd_url & done; wait"
 	else
-		echo 'ok - dcount beside etcdctl # SKIP a store does not answer here'
+		echo 'ok - dcount against etcdctl # SKIP a store does not respond'
 	fi
 	# shellcheck disable=SC2086 # a list of words
 	kill $count_pids 2>/dev/null || true

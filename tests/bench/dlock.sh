@@ -112,7 +112,7 @@ if command -v etcdctl >/dev/null 2>&1 && command -v etcd >/dev/null 2>&1; then
 			"export ETCDCTL_API=3
 			$lock_loop etcdctl --endpoints $peer_url lock bench /bin/true; done"
 	else
-		echo 'ok - dlock beside etcdctl # SKIP a store does not answer here'
+		echo 'ok - dlock against etcdctl # SKIP a store does not respond'
 	fi
 	if [ -n "${lock_url:-}" ] && [ "$mode" = --write ]; then
 		put_us=$(paxosctl bench put -s "$lock_url" --clients 1 --count 1000 |
@@ -123,9 +123,10 @@ if command -v etcdctl >/dev/null 2>&1 && command -v etcd >/dev/null 2>&1; then
 		passed "$since" 100
 		limit=$(awk -v us="$put_us" '{ print $1 + 5 * us / 1000000 }' "$bench_dir/times")
 		measure_handover
-		limited 'a command in a queue, and the handover' 'the command and 5 puts' "$limit"
+		limited 'a queued command, including the handover of the lock' \
+			'the command and 5 puts' "$limit"
 		measure_takeover
-		limited 'after kill -9 of a holder with --ttl 2s' 'its TTL and a second' 3
+		limited 'takeover after kill -9 of a holder with --ttl 2s' 'the TTL plus 1 s' 3
 	fi
 	stop_store
 	# shellcheck disable=SC2086

@@ -228,7 +228,7 @@ compare_mistakes() {
 	compared "$hbmon_title" 'phi accrual' mistakes 50
 }
 
-hbmon_kill='kill -9 of a sender: told after'
+hbmon_kill='time to report kill -9 of a sender'
 start_monitor kill
 memory "$hbmon_pid" >"$hbmon_dir/memory"
 kill_senders
@@ -238,13 +238,13 @@ compared "$hbmon_kill" 'a limit of 50 ms' wall 1
 kill "$hbmon_pid"
 "$hbmon_helpers/beat_cost" | tee "$hbmon_dir/cost" | cut -f 1 >"$hbmon_dir/ours"
 echo 1 >"$hbmon_dir/peer"
-compared 'an authenticated heartbeat, us' 'a limit of 1 us' cpu 1
+compared 'verifying an authenticated heartbeat, us' 'a limit of 1 us' cpu 1
 cut -f 2 "$hbmon_dir/cost" >"$hbmon_dir/ours"
 echo 2 >"$hbmon_dir/peer"
 compared 'the same without SHA instructions, us' 'a limit of 2 us' cpu 1
 
-compare_mistakes 'mistakes a day, outages of the network' -i 100ms --outage-every 350s
-compare_mistakes 'mistakes a day, pauses of the sender' -i 500ms --pause-every 500s
+compare_mistakes 'false alarms per day, with network outages' -i 100ms --outage-every 350s
+compare_mistakes 'false alarms per day, with sender pauses' -i 500ms --pause-every 500s
 
 if [ "$mode" = --write ]; then
 	memory_of 9000 # two descriptors each: 20,000 are allowed, mostly
@@ -253,10 +253,10 @@ if [ "$mode" = --write ]; then
 	for hbmon_count in 8 1000; do
 		silence "$hbmon_count" suspect
 		echo 1.2 >"$hbmon_dir/peer"
-		compared "a host vanishes, of $hbmon_count: suspect" 'the plan, 1.2 s' wall -
+		compared "one of $hbmon_count hosts vanishes: suspect" 'the planned 1.2 s' wall -
 		silence "$hbmon_count" down
 		echo 3 >"$hbmon_dir/peer"
-		compared "a host vanishes, of $hbmon_count: down" 'the plan, 3 s' wall -
+		compared "one of $hbmon_count hosts vanishes: down" 'the planned 3 s' wall -
 	done
 fi
 if [ "$mode" = --write ] && command -v serf >/dev/null; then
@@ -270,5 +270,5 @@ fi
 if [ "$mode" = --write ] && command -v keepalived >/dev/null && unshare -n true 2>/dev/null; then
 	kill_keepalived
 	cp "$hbmon_dir/killed" "$hbmon_dir/ours"
-	compared "$hbmon_kill" 'keepalived, its default' wall 50
+	compared "$hbmon_kill" 'keepalived with defaults' wall 50
 fi

@@ -9,7 +9,7 @@ if command -v flock >/dev/null 2>&1; then
 	once -q -s "$once_store" known -- true
 	loop='for i in 1 2 3 4 5 6 7 8 9 10 11 12 13 14 15 16 17 18 19 20; do'
 
-	row wall 1 '20 answers of once for a known key' \
+	row wall 1 '20 runs of once with a stored result' \
 		"$loop once -q -s $once_store known -- true; done" '40 calls of flock' \
 		"$loop flock $bench_dir/lock /bin/true; flock $bench_dir/lock /bin/true; done"
 	# It is too close for the small run.

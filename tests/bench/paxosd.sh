@@ -150,7 +150,7 @@ measure_stores() {
 	for round in $(seq "$store_rounds"); do
 		for one in etcd $protocols; do
 			if ! measure_store "$one" "$round"; then
-				echo "ok - paxosd beside etcd # SKIP $one does not answer here"
+				echo "ok - paxosd against etcd # SKIP $one does not respond"
 				return
 			fi
 		done
@@ -158,8 +158,8 @@ measure_stores() {
 	if [ "$mode" = --write ]; then
 		figures
 	else
-		figure 'puts a second, 64 clients' put64 median '>1'
-		figure 'linearizable reads a second, 64 clients' get64 median '>1'
+		figure 'puts per second, 64 clients' put64 median '>1'
+		figure 'linearizable reads per second, 64 clients' get64 median '>1'
 	fi
 }
 
@@ -189,28 +189,28 @@ figure() {
 	*) claim="at most ${4#=}" ;;
 	esac
 	printf '| %s | %s |%s %s |\n' "$1" "${etcd:--}" "$row" "$claim" >>"$bench_dir/store_table"
-	echo "${is_missed}ok - $1: etcd ${etcd:--}, $protocols |$row to reach: $claim"
+	echo "${is_missed}ok - $1: etcd ${etcd:--}, $protocols |$row target: $claim"
 }
 
 figures() {
-	figure 'puts a second, 64 clients' put64 median '>6'
-	figure 'their 99th percentile, ms' put64-p99 median '<0.33'
-	figure 'puts a second, 256 clients' put256 median '>6'
-	figure 'their 99th percentile, ms' put256-p99 median '<0.33'
-	figure 'linearizable reads a second, 64 clients' get64 median '>6'
+	figure 'puts per second, 64 clients' put64 median '>6'
+	figure '99th percentile of their latency, ms' put64-p99 median '<0.33'
+	figure 'puts per second, 256 clients' put256 median '>6'
+	figure '99th percentile of their latency, ms' put256-p99 median '<0.33'
+	figure 'linearizable reads per second, 64 clients' get64 median '>6'
 	figure 'one client: median put, ms' put1 median '<0.7'
-	figure 'requests that failed' errors worst '=0'
-	figure 'elections meanwhile' elections worst '=0'
+	figure 'failed requests' errors worst '=0'
+	figure 'elections under load' elections worst '=0'
 	figure 'memory of a member, 100,000 keys, 256 clients, kB' memory median '<0.33'
-	figure 'more of it for 1000 idle watchers, kB' watchers median '=16384'
+	figure 'additional memory for 1000 idle watchers, kB' watchers median '=16384'
 	figure 'kill -9 of the leader: ms to the next write, median' failover median '=500'
-	figure 'the worst' failover worst '=1500'
-	figure 'writes read from the log a second and core' replay median '+300000'
-	figure 'start of a member after all this, ms, the slowest' start worst '=1000'
+	figure 'the same, worst case' failover worst '=1500'
+	figure 'log entries replayed per second of CPU time' replay median '+300000'
+	figure 'slowest restart of a member after these runs, ms' start worst '=1000'
 }
 
 if ! command -v etcd >/dev/null 2>&1 || ! command -v wrk >/dev/null 2>&1; then
-	echo 'ok - paxosd beside etcd # SKIP etcd or wrk is not installed'
+	echo 'ok - paxosd against etcd # SKIP etcd or wrk is not installed'
 else
 	trap 'stop_store; rm -rf "$bench_dir"' EXIT
 	measure_stores

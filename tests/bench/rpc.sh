@@ -75,7 +75,7 @@ if command -v socat >/dev/null 2>&1; then
 		[ -z "$rpc_ssh" ] || row wall 10 '20 calls of /bin/true' \
 			"$rpc_loop $rpc_call; done" '20 times ssh' "$rpc_loop $rpc_ssh; done"
 		row wall 1 '20 calls of /bin/true' "$rpc_loop $rpc_call; done" \
-			'60 starts of it' \
+			'60 runs of /bin/true' \
 			"$rpc_loop /bin/true; /bin/true; /bin/true; done"
 		# Most of a short call is the start of its command: a static one starts sooner.
 		rpc_map="seq 2000 | rpc map --jobs 32 --via 127.0.0.1:$rpc_port"
@@ -83,9 +83,9 @@ if command -v socat >/dev/null 2>&1; then
 		rpc_second='timeout 1 tail -f /dev/null || :'
 		row wall 1 "$rpc_title" "$rpc_map true >/dev/null" 'xargs -P 8, on this host' \
 			'seq 2000 | xargs -n 1 -P 8 /bin/true'
-		row wall 1 "$rpc_title" "$rpc_map true >/dev/null" 'a second' "$rpc_second"
+		row wall 1 "$rpc_title" "$rpc_map true >/dev/null" 'one second' "$rpc_second"
 		row wall 1 "$rpc_title, of a static program" "$rpc_map static >/dev/null" \
-			'a second' "$rpc_second"
+			'one second' "$rpc_second"
 	fi
 	row wall 0.7 "a stream of $bench_size through cat and back, unix socket" \
 		"head -c $bench_bytes /dev/zero | rpc call unix:$bench_dir/rpc cat >/dev/null" \

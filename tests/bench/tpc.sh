@@ -58,11 +58,11 @@ if command -v bash >/dev/null 2>&1 && [ -x /usr/sbin/mariadbd ] &&
 		echo 'timeout 0.02 tail -f /dev/null; exit 0' >>"$bench_dir/slow"
 		tpc_quick="$bench_dir/quick x </dev/null"
 		row wall 0.77 '100 transactions over two hooks' "$tpc_served/quick.plan 100 1" \
-			'400 starts of them and 100 syncs' \
+			'400 hook runs and 100 syncs' \
 			"$tpc_loop $tpc_loop $tpc_quick; $tpc_quick; $tpc_quick; $tpc_quick
 				$syncs $bench_dir/syncs 1; done; done"
-		row wall 3 '80 transactions over two hooks that wait 20 ms, 8 at once' \
-			"$tpc_served/slow.plan 80 8" 'one after the other' \
+		row wall 3 '80 transactions over two hooks that wait 20 ms, 8 in parallel' \
+			"$tpc_served/slow.plan 80 8" 'one at a time' \
 			"$tpc_served/slow.plan 80 1"
 		kill "$tpc_serve"
 		wait "$tpc_serve"
@@ -87,7 +87,7 @@ if command -v bash >/dev/null 2>&1 && [ -x /usr/sbin/mariadbd ] &&
 		printf '%s\n\tINSERT INTO moved VALUES (\047%%\047)\n' "ledger pg:$tpc_address" \
 			"shop mysql:$tpc_dir/my.cnf" >"$bench_dir/inserts.plan"
 		bash tests/bench/leave.bash "$bench_dir/files" "$bench_dir/files.plan" 10 1000
-		limit 'recovery of 10,000 transactions over a folder and a hook' 10 \
+		limit 'recovery of 10,000 transactions over a directory and a hook' 10 \
 			"tpc-coord recover --log $bench_dir/files/left"
 		bash tests/bench/leave.bash "$bench_dir/inserts" "$bench_dir/inserts.plan" 32 32
 		limit 'recovery of 1,024 transactions over PostgreSQL and MariaDB' 10 \
