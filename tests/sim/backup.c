@@ -1,7 +1,9 @@
 /*
- * Every state that a member saves is taken for a backup, too: it gets users, goes through a
- * snapshot into a store with a life of its own, and that must serve. What a store does by itself,
- * to end leases and to compact, it does in the name of nobody.
+ * Checks that every snapshot a member takes also works as a backup.
+ *
+ * The check adds users to the saved store, saves and restores it with a revision bump, and verifies
+ * that the result serves requests. The store's own entries, lease expiry and compaction, carry no
+ * user and must succeed although authentication is enabled.
  */
 #include <stdlib.h>
 
@@ -77,7 +79,10 @@ static void put(struct sim *s, struct kv *kv)
 	kv_program_release(&entry.program);
 }
 
-/* One that went on where it was would take other changes for those that it has not seen. */
+/*
+ * A watch from before the restore must be cancelled, or it would mistake new changes for the ones
+ * that it missed.
+ */
 static void check_watch(struct sim *s, const struct kv *kv)
 {
 	struct kv_watch old = { .keys = { .key = op_key(0) }, .next_revision = 1 };

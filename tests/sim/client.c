@@ -1,5 +1,5 @@
 /*
- * How clients ask, wait, ask again and give up; and what workers want.
+ * Sends, retries and abandons client requests, and generates the workers' operations.
  */
 #include <string.h>
 
@@ -10,7 +10,7 @@ enum {
 	TRIES_MAX = 12
 };
 
-/* Numbers are given in the order of sending, one at a time. */
+/* The sequence number is assigned later, when the operation is first sent. */
 struct sim_op *client_op(struct sim *s, uint32_t at, enum op_type type)
 {
 	struct sim_op *op = sim_keep(s, sizeof(*op));
@@ -25,7 +25,10 @@ static struct sim_op *worker_next(struct sim *s, uint32_t at)
 		OP_GET,  OP_GET,  OP_GET,  OP_GET,    OP_GET,  OP_PUT,  OP_PUT,  OP_PUT,
 		OP_SWAP, OP_SWAP, OP_SWAP, OP_DELETE, OP_PAIR, OP_PAIR, OP_LIST, OP_LIST,
 	};
-	/* Never too much, it depends on the keys, and always. */
+	/*
+	 * These counts exceed the work limit never (0, 1), depending on the keys (8), or always
+	 * (100).
+	 */
 	static const uint64_t counts[] = { 0, 0, 0, 0, 1, 8, 8, 100 };
 	struct sim_client *c = &s->clients[at];
 	struct sim_op *op = client_op(s, at, often[sim_random(s, 16)]);
@@ -44,13 +47,13 @@ static struct sim_op *worker_next(struct sim *s, uint32_t at)
 	return op;
 }
 
-/* Asks one member, and looks again later. */
+/* Send the current operation to one member, and start the timeout for this attempt. */
 static void ask(struct sim *s, uint32_t at)
 {
 	struct sim_client *c = &s->clients[at];
 	uint32_t member = (uint32_t)sim_random(s, s->member_count);
 
-	/* It goes where it was sent, or where it was, or elsewhere. */
+	/* Follow the leader hint if there is one. Otherwise use the previous or a random member. */
 	if (c->hint != 0)
 		member = (uint32_t)c->hint - 1;
 	else if (c->tries == 0 && sim_happens(s, 0.6))
@@ -95,7 +98,7 @@ static void begin(struct sim *s, uint32_t at)
 	ask(s, at);
 }
 
-/* a: the time that the client gives this try is up; 0: it has slept enough. */
+/* event->a is the cookie of the attempt that timed out, or 0 at the end of a sleep. */
 void client_wake(struct sim *s, const struct sim_event *event)
 {
 	struct sim_client *c = &s->clients[event->to];
@@ -107,7 +110,7 @@ void client_wake(struct sim *s, const struct sim_event *event)
 		begin(s, event->to);
 		return;
 	}
-	/* The first number opens the session: it must get through. */
+	/* Never abandon sequence number 1, which opens the session. */
 	if (c->tries >= TRIES_MAX && event->to < CLIENT_WORKERS && c->op->sequence != 1 &&
 	    sim_happens(s, 0.3)) {
 		s->stats.unknown++;

@@ -1,7 +1,8 @@
 /*
- * The disk of a member: a list of records, of which the front is durable. A crash takes a part of
- * the rest; records may turn out to be damaged, which a checksum tells, while their header is known
- * from a second place.
+ * A member's simulated disk: a list of records, of which a prefix is durable.
+ *
+ * A crash loses some of the records that are not durable. A record can also become corrupt. As in
+ * the real log, a checksum detects that, and the record's header survives in a second copy.
  */
 #include <stdlib.h>
 #include <string.h>
@@ -13,7 +14,6 @@ enum {
 	MIRROR_FIRST = 1024
 };
 
-/* The place of an index among the entries that the disk has. */
 struct core_entry *disk_entry(struct sim *s, uint32_t at, uint64_t index)
 {
 	struct sim_member *m = &s->members[at];
@@ -57,7 +57,7 @@ void disk_sync(struct sim *s, uint32_t at)
 	if (sim_happens(s, 0.02))
 		delay_us *= 50;
 	delay_us = (uint64_t)((double)delay_us * m->disk_slow);
-	/* Without space nothing becomes durable until somebody makes some. */
+	/* On a full disk, nothing becomes durable until space is freed. */
 	if (m->full_until_us > s->now_us)
 		delay_us += m->full_until_us - s->now_us;
 	sim_push(s,
@@ -68,14 +68,14 @@ void disk_sync(struct sim *s, uint32_t at)
 		 delay_us);
 }
 
-/* The fsync that began at record b is over. */
+/* The fsync has finished. It covers the records up to sequence number event->b. */
 void disk_synced(struct sim *s, uint32_t at, const struct sim_event *event)
 {
 	struct sim_member *m = &s->members[at];
 
 	m->is_syncing = false;
 	if (m->is_sick) {
-		/* EIO: what is on the disk now, nobody knows; the process ends. */
+		/* After EIO the contents of the disk are unknown, so the process exits. */
 		m->is_sick = false;
 		s->stats.disk_errors++;
 		member_crash(s, at);
@@ -96,7 +96,9 @@ void disk_persist(struct sim *s, uint32_t at, const struct core_effect *e)
 
 		memcpy(record->state, e->head, e->head_size);
 		record->state_size = e->head_size;
-		/* A promise that was just made is what a crash may lose. */
+		/*
+		 * Fail the next fsync, to crash the member while a new promise is not yet durable.
+		 */
 		if (s->now_us < s->churn_until_us && sim_happens(s, 0.1))
 			m->is_sick = true;
 	}
@@ -115,7 +117,6 @@ void disk_persist(struct sim *s, uint32_t at, const struct core_effect *e)
 	disk_sync(s, at);
 }
 
-/* Records up to an index go; so do all states but the last durable one. */
 void disk_trim(struct sim *s, uint32_t at, uint64_t index)
 {
 	struct sim_member *m = &s->members[at];
@@ -164,7 +165,7 @@ void disk_load(struct sim *s, uint32_t at, const struct core_effect *e)
 		 100 + sim_random(s, 1000));
 }
 
-/* A part of what was not synced may have reached the disk all the same, from the front. */
+/* A prefix of the unsynced records may have reached the disk anyway. */
 void disk_crash(struct sim *s, uint32_t at)
 {
 	struct sim_member *m = &s->members[at];
@@ -204,7 +205,7 @@ void disk_replay(struct sim *s, uint32_t at)
 			record.entry = r->entry;
 			if (r->is_damaged)
 				record.entry.blob = NULL;
-			/* A body that an earlier record has kept is as good as the lost one. */
+			/* If an earlier record has the same entry, keep its intact body. */
 			if (held->index == 0 || held->epoch != r->entry.epoch || !r->is_damaged)
 				*held = record.entry;
 		}

@@ -1,5 +1,5 @@
 /*
- * What a core wants done, and when it may be done: an effect waits until the record that it rests
+ * Carries out the effects that a core requests. An effect is held until the record that it depends
  * on is durable.
  */
 #include <string.h>
@@ -95,7 +95,7 @@ bool effect_is_held(const struct sim_member *m, enum core_effect_type type)
 	return false;
 }
 
-/* Carrying out an effect holds none and steps no core, so the list stays as it is meanwhile. */
+/* Carrying out an effect neither holds another nor steps the core, so the list is stable here. */
 void effect_release(struct sim *s, uint32_t at)
 {
 	struct sim_member *m = &s->members[at];

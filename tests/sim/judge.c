@@ -1,6 +1,7 @@
 /*
- * What must hold, each with the word by which a failure is known: agreement, state hash, reply,
- * lost write, real time, read, lease, lock, progress.
+ * Checks the invariants of a run. Each failure message starts with the name of the violated
+ * property: agreement, state hash, leaders, reply, lost write, real time, read, lease, lock,
+ * progress, or broken (a store's internal invariants).
  */
 #include "sim/judge.h"
 
@@ -25,7 +26,7 @@ static uint64_t hash_of(const struct sim_member *m)
 	return hash;
 }
 
-/* The lease is over: nobody who renewed it in time may count on it any more. */
+/* A lease must not expire while a client that renewed it in time still relies on it. */
 static void check_expiry(struct sim *s, const struct sim_op *op)
 {
 	if (op->result.error != KV_OK)
@@ -38,7 +39,7 @@ static void check_expiry(struct sim *s, const struct sim_op *op)
 				 (unsigned long long)op->lease, i + 1);
 }
 
-/* The first time that the entry is applied anywhere: the model tells what comes of it. */
+/* Handle an entry that is applied for the first time: compare the reply with the model's result. */
 static void decide(struct sim *s, uint32_t at, const struct core_entry *entry)
 {
 	const struct sim_blob *blob = (const struct sim_blob *)(const void *)entry->blob;
@@ -183,7 +184,10 @@ void judge_locked(struct sim *s, uint32_t client)
 	const struct sim_client *c = &s->clients[client];
 
 	s->stats.locks++;
-	/* An answer may be late: then the client knows by its clock that the lock is gone. */
+	/*
+	 * A late response may have a stale token, but then the client's lease has run out by its
+	 * clock.
+	 */
 	if (c->token <= s->judge.last_token && s->now_us < c->valid_until_us && !s->has_jumps)
 		sim_fail(s, "lock: token %llu comes after %llu", (unsigned long long)c->token,
 			 (unsigned long long)s->judge.last_token);
@@ -204,7 +208,10 @@ void judge_lost_lease(struct sim *s, uint32_t client)
 		sim_fail(s, "lease: client %u lost it while it counted on it", client + 1);
 }
 
-/* Whoever takes part has come to the end; a change may take up to a window of entries. */
+/*
+ * Check that every active member has applied the whole log. A membership change can take up to a
+ * window of entries to take effect.
+ */
 static void check_members(struct sim *s, const struct core_membership *latest)
 {
 	for (uint32_t i = 0; i < latest->now.count; i++) {

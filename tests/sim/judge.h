@@ -1,8 +1,9 @@
 /*
- * The judge knows everything: what each member applied, and what each client was told. It keeps the
- * log as it was decided first, and a model of the store that goes with it. Answers name the index
- * or the revision that they come from, so they are checked at once, without any search; search.c
- * asks a second time, knowing nothing but calls and returns.
+ * The judge, a checker that sees what every member applies and every response that a client gets.
+ *
+ * It records the log as it was first applied, and maintains a reference model of the store. Each
+ * response carries its log index or revision, so the judge can check it immediately, without a
+ * search. As an independent check, search.c tests linearizability from only the calls and returns.
  */
 #ifndef SIM_JUDGE_H
 #define SIM_JUDGE_H
@@ -26,55 +27,64 @@ struct judge_leader {
 
 struct judge_slot {
 	struct core_entry entry;
-	uint64_t hash; /* of the state behind it */
+	uint64_t hash; /* state hash after the entry */
 };
 
-/* A call or a return of a worker, for the search. */
+/* A worker's call or return, recorded for the linearizability check. */
 struct search_event {
 	uint8_t type, op, client, key;
 	uint64_t value, expected;
 };
 
 struct judge {
-	struct judge_slot *slots; /* by index, as first applied by anyone */
+	struct judge_slot *slots; /* by index, as first applied by any member */
 	uint64_t last, cap;
 	struct model model;
-	uint64_t highest; /* index that an answer has named */
-	uint64_t last_token; /* of the lock */
-	struct judge_leader leaders[JUDGE_LEADERS]; /* a ring of the latest */
+	uint64_t highest; /* highest index in any response so far */
+	uint64_t last_token; /* highest fencing token of the lock */
+	struct judge_leader leaders[JUDGE_LEADERS]; /* ring buffer of recent leaders */
 	uint32_t leader_count;
 	struct search_event *events;
 	uint32_t event_count, event_cap;
 };
 
-/* Entries are the same when kind and payload are. Epochs may differ: leaders propose old ones. */
+/*
+ * Return whether two entries have the same kind and payload. Their epochs may differ, because a new
+ * leader can propose an old entry again.
+ */
 bool judge_same(const struct core_entry *a, const struct core_entry *b);
 
-/* A member has applied an entry; the reply of its store is in s->reply. */
+/* Check an entry that a member has just applied. The store's reply must be in s->reply. */
 void judge_applied(struct sim *s, uint32_t at, const struct core_entry *entry);
 
-/* A member has put a snapshot in place. */
+/* Check a member's state after it has restored a snapshot. */
 void judge_restored(struct sim *s, uint32_t at);
 
-/* A member leads now: nobody else may do so in the same epoch. */
+/* Record a new leader, and check that no other member has led in the same epoch. */
 void judge_leads(struct sim *s, uint32_t at, uint64_t epoch);
 
-/* A member answers a read with this. */
+/* Check a member's reply to a read against the model. */
 void judge_read(struct sim *s, uint32_t at, const struct sim_op *op, const struct kv_reply *reply);
 
-/* A client has its answer. */
+/* Check the response that a client received, including its real-time order. */
 void judge_answered(struct sim *s, const struct sim_op *op, const struct client_answer *answer);
 
-/* A locker has the lock; or it hears that it has not, or that its lease is gone. */
+/* Check mutual exclusion and the order of fencing tokens after a locker acquires the lock. */
 void judge_locked(struct sim *s, uint32_t client);
+
+/* Check that a locker that lost its lease or the lock was no longer relying on it. */
 void judge_lost_lease(struct sim *s, uint32_t client);
 
-/* All is over: everyone must have come to the same. */
+/* Check at the end of the run that all members have converged and all leases have ended. */
 void judge_end(struct sim *s);
 
-/* search.c: answer NULL is an unknown outcome */
+/* Record a call for the linearizability check in search.c. */
 void search_invoked(struct sim *s, const struct sim_op *op);
+
+/* Record a return. A NULL answer means that the outcome is unknown. */
 void search_returned(struct sim *s, const struct sim_op *op, const struct client_answer *answer);
+
+/* Check that the recorded history is linearizable. */
 void search_end(struct sim *s);
 
 #endif

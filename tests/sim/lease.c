@@ -1,7 +1,9 @@
 /*
- * Leases at the host of the leader. It looks at the store now and then: a lease whose renewal it
- * has not seen before runs from now on, so a new leader counts all as just renewed. One that has
- * run out is proposed to expire, together with the renewal that this rests on.
+ * Lease expiry on the leader.
+ *
+ * The leader scans the store periodically. A lease's TTL starts when the leader first sees its
+ * latest renewal, so a new leader treats all leases as just renewed. When a lease runs out, the
+ * leader proposes an expiry that names the renewal it is based on.
  */
 #include "base/mem.h"
 #include "core/kv/lease.h"
@@ -70,7 +72,7 @@ static void expire(struct sim *s, uint32_t at, const struct sim_lease *l)
 	propose(s, at, op);
 }
 
-/* As when the last member has a version that knows of it. */
+/* Propose the work limit, as a real leader does once every member supports it. */
 static void set_limit(struct sim *s, uint32_t at)
 {
 	struct sim_op *op = sim_keep(s, sizeof(*op));
@@ -79,7 +81,7 @@ static void set_limit(struct sim *s, uint32_t at)
 	propose(s, at, op);
 }
 
-/* A process that stood still reads its sockets first: renewals may wait there. */
+/* Skip expiry on the first tick after a stall, because renewals may be waiting in the sockets. */
 void lease_tick(struct sim *s, uint32_t at)
 {
 	struct sim_member *m = &s->members[at];
@@ -103,7 +105,7 @@ void lease_tick(struct sim *s, uint32_t at)
 		l->asked_ms = now_ms;
 		due[due_count++] = *l;
 	}
-	/* The store may change with each step. */
+	/* Propose only after the scan, because each step may change the store. */
 	for (uint32_t i = 0; i < due_count && m->generation == generation; i++)
 		expire(s, at, &due[i]);
 	if (m->generation == generation && m->is_leader && !s->is_calm && sim_happens(s, 0.02))

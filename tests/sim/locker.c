@@ -1,7 +1,7 @@
 /*
- * Lockers: each gets a lease, takes the lock with it, writes under the lock while it holds it,
- * renews, lets go, or dies and leaves its lease to run out. By its own clock it counts on a lease
- * for a little less than was granted, from the moment at which it asked.
+ * Lockers: clients that obtain a lease, acquire the lock with it, and write while they hold the
+ * lock. A locker renews its lease, and eventually releases the lock or dies and lets the lease
+ * expire. It relies on a lease for 90% of the TTL, counted from when it sent the request.
  */
 #include "sim/sim.h"
 
@@ -31,7 +31,7 @@ static struct sim_op *holder_next(struct sim *s, uint32_t at, uint64_t *sleep_us
 		return leased(s, at, OP_GUARDED);
 	if (what < 18) {
 		op = leased(s, at, what < 17 ? OP_UNLOCK : OP_REVOKE);
-		c->token = 0; /* from now on it does not count on the lock */
+		c->token = 0; /* the client no longer relies on the lock */
 		if (op->type == OP_REVOKE)
 			c->valid_until_us = 0;
 		return op;
@@ -41,7 +41,7 @@ static struct sim_op *holder_next(struct sim *s, uint32_t at, uint64_t *sleep_us
 	return NULL;
 }
 
-/* Another locker's turn: what is left of the lease is for nobody. */
+/* Start over as a new locker, abandoning the old lease. */
 static void start_anew(struct sim_client *c)
 {
 	c->phase = LOCKER_NEW;
@@ -77,7 +77,7 @@ void locker_answered(struct sim *s, uint32_t at, const struct sim_op *op,
 {
 	struct sim_client *c = &s->clients[at];
 
-	/* A lease that is not there any more, or a lock that is not the same. */
+	/* The lease is gone, or the lock has changed hands. */
 	if (a->result.error != KV_OK || (op->type == OP_GUARDED && !a->result.succeeded)) {
 		judge_lost_lease(s, at);
 		start_anew(c);

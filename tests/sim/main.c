@@ -1,12 +1,15 @@
 /*
- * sim: runs seeds and says what happened.
+ * sim: runs the simulator on a range of seeds and reports the results.
  *
  *	sim [--protocol NAME] [--seed FIRST] [--seeds COUNT] [--break NAME] [--show] [--shrink]
  *	    [--seconds N] [--operations N] [--troubles HEX] [--habits HEX]
  *	sim --protocols
  *
- * The second line makes a seed smaller; --shrink finds out how far. Exit 0: all seeds are clean. 1:
- * one failed; why, and the command that runs it again, are printed.
+ * The options on the second line reduce a run, and --shrink searches for the smallest run that
+ * still fails.
+ *
+ * The exit status is 0 if all seeds pass. It is 1 if a seed fails, in which case sim prints the
+ * reason and a command that reproduces the failure.
  */
 #include <inttypes.h>
 #include <stdio.h>

@@ -1,5 +1,5 @@
 /*
- * The life of a member: boot, steps, crash.
+ * A member's life cycle: booting, stepping the core, and crashing.
  */
 #include <string.h>
 
@@ -7,7 +7,7 @@
 #include "sim/sim.h"
 
 enum {
-	/* What a member may hold: bounds, far above what is common. */
+	/* Limits that detect unbounded growth; they are far above normal use. */
 	HELD_MAX = 4096,
 	WAITS_MAX = 1024
 };
@@ -18,7 +18,7 @@ uint64_t member_clock_ms(struct sim *s, uint32_t at)
 	int64_t us = (int64_t)((double)s->now_us * m->clock_rate) + m->clock_offset_us;
 	uint64_t ms = us < 0 ? 0 : (uint64_t)us / 1000;
 
-	/* The clock that hosts use never goes back, whatever the wall clock does. */
+	/* Hosts use a monotonic clock, so never let it go backward. */
 	if (ms > m->clock_last_ms)
 		m->clock_last_ms = ms;
 	return m->clock_last_ms;
@@ -73,7 +73,7 @@ static void set_timer(struct sim *s, uint32_t at)
 		 wait_us);
 }
 
-/* One step and its effects, each of which may be the last. */
+/* Step the core once and carry out its effects. The member may crash before any of them. */
 static void step_once(struct sim *s, uint32_t at, const struct core_event *event)
 {
 	struct sim_member *m = &s->members[at];
@@ -138,7 +138,7 @@ void member_synced(struct sim *s, uint32_t at, const struct sim_event *event)
 		disk_sync(s, at);
 }
 
-/* --- life and death */
+/* --- Crash and boot */
 
 static void forget(struct sim_member *m)
 {
@@ -214,7 +214,6 @@ void member_boot(struct sim *s, uint32_t at)
 			net_connect(s, at, other);
 }
 
-/* Of a run that is over; the memory that the next one can use stays. */
 void member_release(struct sim_member *m)
 {
 	forget(m);

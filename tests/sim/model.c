@@ -1,5 +1,5 @@
 /*
- * The store by the book: small numbers in arrays, no versions to manage, no bytes.
+ * Implements the reference model with arrays of integers, without multiversioning or encoding.
  */
 #include "sim/model.h"
 
@@ -118,7 +118,10 @@ static bool condition_holds(const struct model *m, const struct sim_op *op)
 	return lock->create == op->token;
 }
 
-/* The least and the most that it costs to count the keys, the two new ones among them. */
+/*
+ * Return whether op exceeds the work limit, using bounds on the cost of counting all keys,
+ * including the two that op writes.
+ */
 static bool is_too_much(const struct model *m, const struct sim_op *op)
 {
 	const uint64_t key = 64, least = op->count * 2 * key,

@@ -1,6 +1,6 @@
 /*
- * A second store, as simple as can be, that the judge alone has: it applies each operation when it
- * is decided, says what the answer must be, and remembers every change for ever.
+ * The judge's reference model of the store. It applies each operation when it is first committed,
+ * computes the expected result, and keeps the complete history of changes.
  */
 #ifndef SIM_MODEL_H
 #define SIM_MODEL_H
@@ -8,7 +8,7 @@
 #include "sim/op.h"
 
 struct model_cell {
-	uint64_t value, create, mod, version, lease; /* create 0: not there */
+	uint64_t value, create, mod, version, lease; /* create is 0 if the key does not exist */
 };
 
 struct model_change {
@@ -24,26 +24,27 @@ struct model {
 	uint64_t work_max; /* 0: no limit */
 	uint64_t revision, compact;
 	struct model_cell cells[SIM_KEYS];
-	struct model_change *changes; /* in the order of revisions, then of keys */
+	struct model_change *changes; /* ordered by revision, then by key */
 	uint32_t change_count, change_cap;
-	struct model_lease *leases; /* those that there are, in no order */
+	struct model_lease *leases; /* the live leases, unordered */
 	uint32_t lease_count, lease_cap;
 };
 
-void model_init(struct model *m); /* keeps the memory of a used one */
+/* Initialize a zeroed model, or reset a used one while keeping its memory. */
+void model_init(struct model *m);
 void model_release(struct model *m);
 
 /*
- * Applies a decided operation for the first time and fills its result. Whether it is too much work
- * may depend on deleted keys, which the model does not follow: then what op->was_too_much says is
- * taken for right.
+ * Apply a newly committed operation and fill in op->result. Whether it exceeds the work limit can
+ * depend on deleted keys, which the model does not track. In that case the model trusts
+ * op->was_too_much.
  */
 void model_apply(struct model *m, struct sim_op *op, uint64_t index);
 
-/* A key as it was at a revision. */
+/* Return a key's state at a revision. */
 struct model_cell model_at(const struct model *m, uint64_t key, uint64_t revision);
 
-/* Number of the first change of that revision or a later one. */
+/* Return the index in m->changes of the first change at or after a revision. */
 uint32_t model_from(const struct model *m, uint64_t revision);
 
 #endif

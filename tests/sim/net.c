@@ -1,7 +1,10 @@
 /*
- * What a core is promised: messages of one session arrive in order, or the session ends. So a lost
- * message ends its session, visibly at both ends but not at once, and a new one follows; what was
- * under way in the old one may still arrive, late or twice, and must be ignored.
+ * Implements the transport guarantee that cores rely on: the messages of a session arrive in order,
+ * or the session ends.
+ *
+ * A lost message therefore ends its session. Both ends learn that after a delay, and a new session
+ * follows. Messages of the old session may still arrive, late or duplicated, and the core must
+ * ignore them.
  */
 #include "sim/net.h"
 
@@ -16,7 +19,7 @@ static uint64_t delay_us(struct sim *s)
 	       (sim_happens(s, 0.02) ? sim_random(s, 40000) : 0);
 }
 
-/* Tells one end what became of a session. */
+/* Notify one end, after a delay, that the session has started or ended. */
 static void tell(struct sim *s, uint32_t at, uint32_t other, bool is_up, uint64_t after_us)
 {
 	sim_push(s,
@@ -43,7 +46,7 @@ void net_connect(struct sim *s, uint32_t a, uint32_t b)
 	to_b_us = delay_us(s);
 	tell(s, a, b, true, to_a_us);
 	tell(s, b, a, true, to_b_us);
-	/* Nothing arrives before the end that it arrives at knows of the session. */
+	/* No message arrives before its receiver knows of the session. */
 	there->arrive_us = s->now_us + to_b_us;
 	back->arrive_us = s->now_us + to_a_us;
 }
@@ -55,7 +58,7 @@ static void disconnect(struct sim *s, uint32_t a, uint32_t b)
 	s->links[a][b].is_up = s->links[b][a].is_up = false;
 	tell(s, a, b, false, 1000 + sim_random(s, 200000));
 	tell(s, b, a, false, 1000 + sim_random(s, 200000));
-	/* Both try again until it works. */
+	/* Keep trying to reconnect. */
 	sim_push(s, (struct sim_event){ .type = EVENT_RETRY, .to = a, .from = b },
 		 sim_random(s, s->reconnect_us));
 }
@@ -75,7 +78,7 @@ void net_retry(struct sim *s, const struct sim_event *event)
 		sim_push(s, *event, 100000 + s->reconnect_us);
 }
 
-/* A session that another has replaced meanwhile does not begin any more. */
+/* Do not announce the start of a session that has already been replaced. */
 void net_told(struct sim *s, const struct sim_event *event)
 {
 	if (event->a != 0 && s->links[event->to][event->from].session != event->session)
@@ -129,8 +132,8 @@ void net_send(struct sim *s, uint32_t from, const struct core_effect *e)
 }
 
 /*
- * Links are slow and fast by turns: hosts tell cores that something is on its way, and how long
- * answers take.
+ * Occasionally report partial data or change the election timeout, as a real host does when a
+ * link's speed varies.
  */
 static void step_pace(struct sim *s, const struct sim_event *event)
 {
@@ -146,7 +149,7 @@ static void step_pace(struct sim *s, const struct sim_event *event)
 								(1 + sim_random(s, 4)) });
 }
 
-/* A ghost, which is one that comes a second time, does so in a later session alone. */
+/* A ghost (a duplicate message, marked by event->a) is delivered only in a later session. */
 void net_deliver(struct sim *s, const struct sim_event *event)
 {
 	const struct net_packet *p = event->data;
@@ -164,7 +167,7 @@ void net_deliver(struct sim *s, const struct sim_event *event)
 		blobs[i] = p->entries[i].blob;
 	step_pace(s, event);
 	if (!s->members[event->to].is_up)
-		return; /* that was its last step */
+		return; /* the member crashed in step_pace() */
 	member_step(s, event->to,
 		    (struct core_event){ .type = CORE_RECV,
 					 .peer = event->from + 1,
@@ -176,8 +179,8 @@ void net_deliver(struct sim *s, const struct sim_event *event)
 }
 
 /*
- * Snapshots travel beside the messages. b says whether all of it gets through. Where the latest is
- * old, a new one is taken for the next time: it may be what is missing.
+ * Snapshots travel separately from messages; the event's b is whether the transfer completes. The
+ * sender also takes a new snapshot soon, in case the current one is too old for the peer.
  */
 void net_send_snapshot(struct sim *s, uint32_t from, const struct core_effect *e)
 {

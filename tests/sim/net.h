@@ -1,5 +1,5 @@
 /*
- * Links between members, and the messages on them.
+ * The simulated network: links between members, and the messages on them.
  */
 #ifndef SIM_NET_H
 #define SIM_NET_H
@@ -12,28 +12,33 @@
 struct sim;
 struct sim_event;
 
-/* From one member to another. */
+/* One direction of the connection between two members. */
 struct net_link {
 	uint64_t session;
 	bool is_up;
-	uint64_t arrive_us; /* of the last message: they do not overtake each other */
-	uint32_t cuts; /* how many troubles cut it: while there are any, nothing arrives */
+	uint64_t arrive_us; /* arrival time of the last message, to keep the order */
+	uint32_t cuts; /* partitions that cut this link; nothing arrives unless 0 */
 };
 
-/* A message: the entries, and behind them the head. */
+/* A message: its entries, followed by its head. */
 struct net_packet {
 	uint32_t head_size, entry_count;
 	struct core_entry entries[];
 };
 
+/* Send a message. If the message is lost, its session ends. */
 void net_send(struct sim *s, uint32_t from, const struct core_effect *effect);
+
+/* Send the member's latest snapshot to a peer. The transfer may fail. */
 void net_send_snapshot(struct sim *s, uint32_t from, const struct core_effect *effect);
 
-/* Begins a session, if both are up and nothing is cut. */
+/* Start a session if both members are up, and neither connected nor partitioned. */
 void net_connect(struct sim *s, uint32_t a, uint32_t b);
+
+/* End all sessions of a member. */
 void net_break_all(struct sim *s, uint32_t a);
 
-/* Events. */
+/* Handle EVENT_MESSAGE, EVENT_RETRY, EVENT_LINK and the two snapshot events, respectively. */
 void net_deliver(struct sim *s, const struct sim_event *event);
 void net_retry(struct sim *s, const struct sim_event *event);
 void net_told(struct sim *s, const struct sim_event *event);

@@ -1,5 +1,5 @@
 /*
- * Operations as programs of the store, and as bytes.
+ * Converts operations to programs of the store, and encodes them.
  */
 #include "sim/op.h"
 
@@ -10,7 +10,7 @@
 #include "sim/sim.h"
 
 enum {
-	VALUE_BYTES = 16 /* decimal digits, so that a value is text too */
+	VALUE_BYTES = 16 /* values are stored as decimal digits */
 };
 
 struct op_text {
@@ -54,7 +54,7 @@ static struct kv_op removal(uint64_t key)
 	return (struct kv_op){ .type = KV_OP_DELETE, .del = { .keys = { .key = op_key(key) } } };
 }
 
-/* "If it is the same as then": by creation for locks, by value for a swap; 0: not there. */
+/* Build the guard: a lock's create revision, or a swap's expected value. 0 means "absent". */
 static struct kv_compare condition(const struct sim_op *op, struct op_text *text)
 {
 	struct kv_compare c = { .keys = { .key = op_key(KEY_LOCK) },
@@ -165,5 +165,5 @@ void op_read(const struct kv *kv, const struct sim_op *op, struct kv_reply *repl
 
 	if (op->type == OP_LIST)
 		range.keys = (struct kv_keys){ .key = op_key(0), .end = SPAN_LITERAL("\0") };
-	(void)kv_range(kv, &range, reply); /* the error stands in the reply */
+	(void)kv_range(kv, &range, reply); /* the error is in the reply */
 }

@@ -1,6 +1,6 @@
 /*
- * The first troubles come by rule, so that no seed is too easy: two crashes and a cut. The rest
- * comes by the odds of the seed.
+ * Generates fault plans. Every plan starts with a partition and two crashes, so that no seed is
+ * trivial. The remaining troubles are random.
  */
 #include "sim/plan.h"
 
@@ -48,7 +48,7 @@ static struct plan_trouble draw_trouble(uint64_t seed, uint32_t number, const st
 	return t;
 }
 
-/* The odds of the habits, in their order. */
+/* Choose the habits. odds[] is in the order of enum plan_habit. */
 static uint64_t draw_habits(struct random *r)
 {
 	static const double odds[HABITS] = { 0.5,  0.5, 0.3,  0.8, 0.3, 0.4,

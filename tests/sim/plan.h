@@ -1,7 +1,9 @@
 /*
- * What a seed has in store, drawn before it begins: the world's habits, and troubles with their
- * times. Each trouble is drawn apart from the others, so any of them can be left out and the rest
- * stay what they were: that is how a failing seed is made smaller.
+ * The fault plan of a seed, which is generated before the run starts. It consists of habits
+ * (conditions that last for the whole run) and troubles (faults at specific times).
+ *
+ * Each trouble has its own random stream, so removing one leaves the others unchanged. Shrinking a
+ * failing seed depends on that.
  */
 #ifndef SIM_PLAN_H
 #define SIM_PLAN_H
@@ -14,45 +16,45 @@ enum {
 };
 
 enum trouble_type {
-	TROUBLE_CRASH, /* of one member, behind some effect */
-	TROUBLE_POWER, /* of all */
-	TROUBLE_CUT, /* both ways, or one way */
-	TROUBLE_PAUSE, /* a process stands still */
-	TROUBLE_JUMP, /* a clock leaps */
-	TROUBLE_FULL, /* a disk has no space */
+	TROUBLE_CRASH, /* one member crashes between two effects */
+	TROUBLE_POWER, /* all members crash */
+	TROUBLE_CUT, /* a two-way or one-way partition */
+	TROUBLE_PAUSE, /* a process is paused */
+	TROUBLE_JUMP, /* a clock jumps forward */
+	TROUBLE_FULL, /* a disk is full */
 	TROUBLE_SICK, /* the next fsync fails */
 	TROUBLE_CHURN, /* each new leader crashes soon */
-	TROUBLE_TRANSFER, /* leadership is handed on */
+	TROUBLE_TRANSFER, /* leadership is transferred */
 };
 
 struct plan_trouble {
 	enum trouble_type type;
 	uint64_t at_us, lasts_us;
 	bool hits_leader;
-	uint64_t number; /* random, for the details */
+	uint64_t number; /* random value that selects the details */
 };
 
-/* Habits of a world. */
+/* Conditions that last for the whole run. */
 enum plan_habit {
-	HABIT_LOSS = 1 << 0, /* messages vanish, and their session with them */
-	HABIT_GHOSTS = 1 << 1, /* messages come again in a later session */
+	HABIT_LOSS = 1 << 0, /* messages are lost, which ends their session */
+	HABIT_GHOSTS = 1 << 1, /* messages are duplicated into a later session */
 	HABIT_SLOW = 1 << 2, /* some disks are slow */
-	HABIT_SKEW = 1 << 3, /* clocks run at different speeds */
-	HABIT_JUMPS = 1 << 4, /* and leap */
-	HABIT_DAMAGE = 1 << 5, /* one member finds records damaged */
-	HABIT_MEMBERS = 1 << 6, /* members come and go */
-	HABIT_SMALL_BATCHES = 1 << 7, /* a message carries one entry or two */
-	HABIT_RARE_SNAPSHOTS = 1 << 8, /* so that old entries are read from disk */
+	HABIT_SKEW = 1 << 3, /* clocks run at different rates */
+	HABIT_JUMPS = 1 << 4, /* clocks jump, and some run very slowly */
+	HABIT_DAMAGE = 1 << 5, /* one member's log records become corrupt */
+	HABIT_MEMBERS = 1 << 6, /* members are added and removed */
+	HABIT_SMALL_BATCHES = 1 << 7, /* a message carries only one or two entries */
+	HABIT_RARE_SNAPSHOTS = 1 << 8, /* old entries must be read from disk */
 	HABIT_LOST_REPLIES = 1 << 9,
-	HABIT_FAR = 1 << 10, /* messages take long, so that elections overlap */
-	HABIT_CHURN = 1 << 11, /* leaders do not live long: votes and takeovers without end */
+	HABIT_FAR = 1 << 10, /* latency is high, so elections overlap */
+	HABIT_CHURN = 1 << 11, /* leaders keep crashing, so elections never stop */
 	HABITS = 12
 };
 
-/* How much of it happens; shrinking makes these smaller. */
+/* The size of a run, which shrinking reduces. */
 struct plan_size {
-	uint64_t seconds, operations; /* of trouble; at least; afterwards there is calm */
-	uint64_t troubles, habits; /* bits: which may happen */
+	uint64_t seconds, operations; /* length of the fault phase; minimum operation count */
+	uint64_t troubles, habits; /* bit masks of those that are enabled */
 };
 
 struct plan {
@@ -63,9 +65,10 @@ struct plan {
 	uint32_t trouble_count;
 };
 
-/* What a seed is by rule. */
+/* Return the size of a full run, with all troubles and habits enabled. */
 struct plan_size plan_size_whole(void);
 
+/* Generate the plan for a seed, restricted to the given size. */
 void plan_draw(struct plan *p, uint64_t seed, const struct plan_size *size);
 
 #endif

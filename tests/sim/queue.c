@@ -1,5 +1,5 @@
 /*
- * The queue of events, a binary heap by time and then by order of birth, and the memory of a run.
+ * The event queue, a binary heap ordered by time and then by insertion, and a run's memory arena.
  */
 #include <string.h>
 
@@ -38,7 +38,6 @@ void sim_push(struct sim *s, struct sim_event event, uint64_t delay_us)
 	s->heap[at] = slot;
 }
 
-/* The next event up to end_us, at whose time it is then; false where there is none. */
 bool sim_pop(struct sim *s, uint64_t end_us, struct sim_event *out)
 {
 	struct sim_slot first, last;
@@ -71,7 +70,9 @@ void *sim_keep(struct sim *s, size_t size)
 	if (size > sizeof(s->chunk->bytes)) {
 		struct sim_chunk *large = mem_alloc(sizeof(*large) + size);
 
-		/* In front of the first: nobody will look for room in it. */
+		/*
+		 * Give the allocation its own chunk, marked as full so that it is not used again.
+		 */
 		large->next = s->chunks;
 		large->used = sizeof(large->bytes);
 		s->chunks = large;

@@ -1,6 +1,6 @@
 /*
- * Streams of numbers from a seed. Different purposes take different streams, so that one does not
- * disturb the other.
+ * Pseudorandom streams derived from a seed. Each purpose has its own stream, so that drawing from
+ * one does not affect the others.
  */
 #ifndef SIM_RANDOM_H
 #define SIM_RANDOM_H
@@ -19,7 +19,7 @@ static inline uint64_t random_next(struct random *r)
 	return splitmix_next(&r->state);
 }
 
-/* Of a bound of at most 32 bits. Not perfectly even, which does not matter here. */
+/* Return a number below a bound of at most 32 bits. The slight bias does not matter here. */
 static inline uint64_t random_below(struct random *r, uint64_t below)
 {
 	return (random_next(r) >> 32) * below >> 32;

@@ -1,6 +1,7 @@
 /*
- * Requests at the member that was asked: proposed or confirmed by the core, and answered from the
- * store once that has got so far. A proposal is known by its payload.
+ * Handles client requests on the member that receives them. The core commits a write or confirms a
+ * read, and the member responds once its store has reached that index. A proposal is identified by
+ * its payload.
  */
 #include <string.h>
 
@@ -21,7 +22,7 @@ static void drop_wait(struct sim_member *m, uint32_t number)
 	m->waits[number] = m->waits[--m->wait_count];
 }
 
-/* What a reply of the store says, as the judge has it. */
+/* Convert the store's reply to the response that the client and the judge see. */
 static struct client_answer answer_of(const struct kv_reply *reply, uint64_t index)
 {
 	struct client_answer a = { .outcome = CORE_ACCEPTED, .index = index };
@@ -65,7 +66,7 @@ void request_arrives(struct sim *s, uint32_t at, struct sim_op *op, uint64_t coo
 	member_step(s, at, event);
 }
 
-/* An outcome may come again, when a proposal moves to another place. */
+/* An outcome can be reported again if the proposal moves to another index. */
 void request_outcome(struct sim *s, uint32_t at, const struct core_effect *e)
 {
 	struct sim_member *m = &s->members[at];
@@ -89,7 +90,7 @@ void request_read_ok(struct sim *s, uint32_t at, const struct core_effect *e)
 {
 	struct sim_member *m = &s->members[at];
 
-	(void)s; /* answered with the rest, once applied */
+	(void)s; /* request_answer_reads() sends the response */
 	for (uint32_t i = 0; i < m->wait_count; i++)
 		if (m->waits[i].cookie == e->cookie) {
 			m->waits[i].is_ready = true;
@@ -103,7 +104,6 @@ static bool is_payload(const struct core_blob *a, const struct core_blob *b)
 			  memcmp(a->data, b->data, a->size) == 0);
 }
 
-/* The entry was applied just now, and the reply is that of the store. */
 void request_applied(struct sim *s, uint32_t at, const struct core_entry *entry)
 {
 	struct sim_member *m = &s->members[at];

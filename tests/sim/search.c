@@ -1,6 +1,6 @@
 /*
- * The second opinion: core/history sees the calls and returns of the workers alone, and searches
- * for an order that explains them. Locks, pairs and lists are left out, as they are of no one key.
+ * Checks linearizability with core/history, independently of the judge. The check sees only the
+ * workers' calls and returns, and omits locks, pairs and lists, which involve several keys.
  */
 #include <string.h>
 
@@ -52,7 +52,7 @@ void search_returned(struct sim *s, const struct sim_op *op, const struct client
 		remember(s, type, op, op->type == OP_GET && a != NULL ? a->value : op->value);
 }
 
-/* A value as a word; 0 is none. */
+/* Convert a value to a history word. 0 becomes nil. */
 static struct history_event_word word(const uint64_t *value)
 {
 	return *value == 0 ? (struct history_event_word){ .is_nil = true }

@@ -1,7 +1,6 @@
 /*
- * Makes a failing run smaller: fewer habits, fewer troubles, less time, as long as it still fails
- * for the same reason. Whatever is left out changes everything that comes after it, so this is a
- * search by trial, not a proof that the rest is needed.
+ * Shrinks a failing run by removing habits, troubles and time for as long as it still fails for the
+ * same reason. Each removal changes all later events, so the result is not necessarily minimal.
  */
 #include <stdio.h>
 #include <string.h>
@@ -15,7 +14,7 @@ enum {
 struct search {
 	struct sim *s;
 	struct sim_run *run;
-	char word[32]; /* of the reason */
+	char word[32]; /* the failure message up to its colon */
 	uint32_t runs;
 };
 
@@ -26,7 +25,7 @@ static void take_word(const char *failure, char *word, size_t size)
 	(void)snprintf(word, size, "%.*s", (int)length, failure);
 }
 
-/* Keeps the size if the run still fails with it. */
+/* Run with the given size, and adopt that size if the run still fails for the same reason. */
 static bool try(struct search *search, struct plan_size size)
 {
 	struct sim_run run = *search->run;
@@ -47,7 +46,7 @@ static bool try(struct search *search, struct plan_size size)
 	return true;
 }
 
-/* Leaves out as many of the bits as it can, many at a time first. */
+/* Clear as many bits as possible, trying large groups first. Return whether any were cleared. */
 static bool clear_bits(struct search *search, uint64_t *bits, uint32_t count)
 {
 	bool has_changed = false;
@@ -76,7 +75,7 @@ void shrink(struct sim *s, struct sim_run *run)
 
 	take_word(s->failure, search.word, sizeof(search.word));
 	run->shows = false;
-	/* What is never used need not be left out. */
+	/* Start by dropping what is rarely or never used. */
 	size.troubles &= ((uint64_t)1 << PLAN_TROUBLES_MAX / 2) - 1;
 	(void)try(&search, size);
 	size = run->size;
@@ -91,5 +90,5 @@ void shrink(struct sim *s, struct sim_run *run)
 		goes_on = (size.seconds > 0 && try(&search, size)) || goes_on;
 	}
 	run->shows = shows;
-	(void)sim_run(s, run); /* so that the failure is that of the smallest */
+	(void)sim_run(s, run); /* leave the smallest run's failure in s */
 }

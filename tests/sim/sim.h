@@ -1,16 +1,17 @@
 /*
- * The simulator: a second host of the consensus core and of the store. A seed makes a world of
- * members, links, disks, clocks and clients, and everything that happens in it; the same seed makes
- * the same world. No thread, no clock, no file.
+ * A deterministic simulator for the consensus cores and the store.
  *
- * Time is in microseconds of one true clock that no member can see: each has a clock of its own.
+ * A seed determines the members, links, disks, clocks and clients, and everything that happens to
+ * them. The simulator uses no threads, real clocks or files. Time is in microseconds on a global
+ * clock, which members cannot see: each has its own.
  *
- *	plan     what is in store       trouble  as it comes and goes
- *	net      links, sessions        disk     records, durable or not
- *	member   boot, step, crash      effect, request, snapshot, lease: its daily work
- *	client   workers                locker, watcher
- *	backup   what was saved, with users, in a life of its own
- *	judge    what must hold         model, search: the store by the book; any order at all
+ *	plan, trouble    generate and inject faults
+ *	net, disk        simulate links, sessions and durable records
+ *	member           boots, steps and crashes a member (with effect, request, snapshot, lease)
+ *	client           runs the workers (with locker and watcher)
+ *	backup           checks that each snapshot works as a backup
+ *	judge            checks the invariants against the reference model (model)
+ *	search           checks linearizability
  */
 #ifndef SIM_SIM_H
 #define SIM_SIM_H
@@ -32,50 +33,50 @@ enum {
 	SIM_MEMBERS_MAX = 9,
 };
 
-/* What is deliberately broken, one at a time: rules of every host. */
+/* Host bugs that can be injected, one at a time, to test the checkers. */
 enum sim_break {
 	BREAK_NONE,
-	BREAK_BARRIER, /* messages leave before their records are durable */
-	BREAK_VOTE, /* the hard state is forgotten at a crash */
-	BREAK_STALE_READ, /* reads are answered from the state at hand */
-	BREAK_DOUBLE_APPLY, /* a request that comes again has no number */
-	BREAK_MEMBERS, /* a snapshot forgets its configuration */
-	BREAK_TORN, /* the last durable record is lost at a crash */
-	BREAK_DAMAGE, /* a damaged entry is taken for a torn one and cut off */
-	BREAK_EARLY_ACK, /* a write is answered when it is accepted, not when it is committed */
-	BREAK_SNAPSHOT, /* a snapshot says that it has one entry more than it has */
-	BREAK_SESSIONS, /* a message of an old session is taken for one of the latest */
-	BREAK_LEASE_RENEWAL, /* the host of the leader does not see renewals */
-	BREAK_LEASE_INDEX, /* an expiry does not say which renewal it rests on */
-	BREAK_LEASE_TAKEOVER, /* a new leader does not count leases as just renewed */
+	BREAK_BARRIER, /* messages are sent before their records are durable */
+	BREAK_VOTE, /* the hard state is lost in a crash */
+	BREAK_STALE_READ, /* reads are answered from local state, without the core */
+	BREAK_DOUBLE_APPLY, /* requests have no client ID, so retries apply again */
+	BREAK_MEMBERS, /* a snapshot loses its configuration */
+	BREAK_TORN, /* the last durable record is lost in a crash */
+	BREAK_DAMAGE, /* a corrupt entry is treated as a torn write and truncated */
+	BREAK_EARLY_ACK, /* a write is acknowledged before it is committed */
+	BREAK_SNAPSHOT, /* a snapshot claims one more entry than it contains */
+	BREAK_SESSIONS, /* a message of an old session passes as a current one */
+	BREAK_LEASE_RENEWAL, /* the leader ignores renewals */
+	BREAK_LEASE_INDEX, /* an expiry does not name the renewal it is based on */
+	BREAK_LEASE_TAKEOVER, /* a new leader does not treat leases as just renewed */
 };
 
-/* Each must happen in 200 seeds, or the checkers have nothing to check. */
+/* Coverage counters. Each must be nonzero over 200 seeds, or the checks would be vacuous. */
 struct sim_stats {
 	uint64_t steps, messages, applied, operations, retries, repeated, unknown;
 	uint64_t leaders, crashes, cuts, pauses, disk_errors, full_disks, ghosts;
 	uint64_t truncations, snapshots, installs, repairs, loads, configs;
 	uint64_t expiries, locks, watched, watches_resumed, watches_cancelled, too_much;
 	uint64_t restored_leases;
-	uint64_t undecided; /* searches without an answer: this one must not happen */
+	uint64_t undecided; /* inconclusive linearizability checks; this one must stay 0 */
 };
 
 enum sim_event_type {
-	/* of a member in its present life */
+	/* Events for one boot (generation) of a member. */
 	EVENT_TIMER,
 	EVENT_SYNCED,
 	EVENT_LOADED,
-	EVENT_PIECE, /* of a snapshot */
+	EVENT_PIECE, /* save the next chunk of a snapshot */
 	EVENT_INSTALLED,
 	EVENT_TICK,
 	EVENT_LINK,
 	EVENT_SNAPSHOT_SENT,
 	EVENT_RESUME,
-	/* of a member that is up */
+	/* Events for a member that is up, in any generation. */
 	EVENT_MESSAGE,
 	EVENT_REQUEST,
 	EVENT_SNAPSHOT_ARRIVES,
-	/* of the world */
+	/* Global events. */
 	EVENT_RESTART,
 	EVENT_RETRY,
 	EVENT_CLIENT,
@@ -88,20 +89,20 @@ enum sim_event_type {
 
 struct sim_event {
 	enum sim_event_type type;
-	uint32_t to, from; /* positions of members, clients or watchers */
+	uint32_t to, from; /* indexes of members, clients or watchers */
 	uint64_t generation, session, a, b;
 	struct sim_op *op;
 	const struct sim_snapshot *snapshot;
-	void *data; /* goes with the event: net_packet or client_answer */
+	void *data; /* a net_packet or client_answer, owned by the event */
 };
 
-/* A place in the queue; the events themselves do not move. */
+/* A heap element. It refers to its event by index, so that events do not move. */
 struct sim_slot {
 	uint64_t at_us, order;
 	uint32_t event;
 };
 
-/* Memory that lives as long as the run. */
+/* A chunk of the arena that lives until the end of the run. */
 struct sim_chunk {
 	struct sim_chunk *next;
 	size_t used;
@@ -125,18 +126,18 @@ struct sim {
 	struct sim_event *events;
 	uint32_t *unused;
 	uint32_t heap_count, event_count, event_cap, unused_count;
-	/* habits of this seed */
+	/* Parameters derived from this seed's habits. */
 	double loss;
 	uint64_t delay_us, reconnect_us, restart_us, think_us, snapshot_every;
 	uint32_t records_max;
 	bool has_ghosts, has_jumps, loses_replies, is_calm, is_over, shows;
-	uint64_t damaged_member; /* the only one whose records go bad */
-	uint64_t churn_until_us; /* until then new leaders do not live long */
+	uint64_t damaged_member; /* ID of the only member whose records become corrupt */
+	uint64_t churn_until_us; /* until then, new leaders crash quickly */
 	uint64_t next_session, next_cookie, next_value, next_lease;
 	struct judge judge;
 	struct sim_stats stats;
 	char failure[256];
-	/* used over and over */
+	/* The arena, and reusable scratch space. */
 	struct sim_chunk *chunks, *chunk;
 	struct kv_reply reply;
 	struct kv_events events_read;
@@ -144,13 +145,23 @@ struct sim {
 	struct buf scratch;
 };
 
-/* queue.c */
+/* --- queue.c */
+
+/* Schedule an event delay_us from now. The queue takes ownership of event.data. */
 void sim_push(struct sim *s, struct sim_event event, uint64_t delay_us);
+
+/* Remove the next event and advance the clock to it. Return false if none is due by end_us. */
 bool sim_pop(struct sim *s, uint64_t end_us, struct sim_event *out);
+
+/* Allocate uninitialized memory that is freed at the end of the run. */
 void *sim_keep(struct sim *s, size_t size);
 
-/* world.c */
+/* --- world.c */
+
+/* Fail the run. Only the first failure is kept; its message has the form "property: details". */
 void sim_fail(struct sim *s, const char *format, ...) __attribute__((format(printf, 2, 3)));
+
+/* Print a timestamped line if --show was given. */
 void sim_note(struct sim *s, const char *format, ...) __attribute__((format(printf, 2, 3)));
 
 struct sim_run {
@@ -161,18 +172,27 @@ struct sim_run {
 	bool shows;
 };
 
-/* Runs a seed in a zeroed struct; true when nothing failed. Then releases all but the results. */
+/*
+ * Run one seed, overwriting *s, and return whether it passed. All memory is then released, and only
+ * the results in *s (such as failure, stats and trace) remain valid.
+ */
 bool sim_run(struct sim *s, const struct sim_run *run);
 
-/* trouble.c */
+/* --- trouble.c */
+
+/* Inject the trouble that has this index in the plan. */
 void trouble_begins(struct sim *s, uint32_t number);
+
+/* Heal the partition that the trouble caused. */
 void trouble_ends(struct sim *s, uint32_t number);
+
+/* Propose one to three successive membership changes to each member that believes it leads. */
 void trouble_members(struct sim *s);
 
-/* backup.c: whether what a member has saved can be restored, and serves. */
+/* Check that a snapshot can be restored as a backup that serves requests (backup.c). */
 void backup_check(struct sim *s, const struct sim_snapshot *saved);
 
-/* shrink.c: makes a failing run smaller and prints how to see it. */
+/* Reduce run->size as far as the run still fails, and leave that run's failure in *s (shrink.c). */
 void shrink(struct sim *s, struct sim_run *run);
 
 static inline uint64_t sim_random(struct sim *s, uint64_t below)

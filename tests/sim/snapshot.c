@@ -1,6 +1,6 @@
 /*
- * Snapshots of a member: read out of the store in pieces while it goes on, received whole from
- * others, put in place of the store, and the first thing at a boot.
+ * A member's snapshots: saving one in chunks while the store keeps changing, installing one that a
+ * peer sent, and restoring the latest at boot.
  */
 #include <stdlib.h>
 #include <string.h>
@@ -80,11 +80,11 @@ void snapshot_piece(struct sim *s, uint32_t at)
 	s->stats.snapshots++;
 	backup_check(s, snapshot);
 	event = event_of(CORE_SNAPSHOT_TAKEN, snapshot);
-	event.seq = sim_happens(s, 0.3) ? before : 0; /* as if the entries were large */
+	event.seq = sim_happens(s, 0.3) ? before : 0; /* trim as if entries were large */
 	member_step(s, at, event);
 }
 
-/* The store of a snapshot takes the place of what was there. */
+/* Replace the member's store with the contents of a snapshot. */
 static void restore(struct sim *s, uint32_t at, const struct sim_snapshot *snapshot)
 {
 	struct sim_member *m = &s->members[at];

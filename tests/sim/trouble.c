@@ -1,5 +1,5 @@
 /*
- * Troubles as they come and go, and changes of the membership.
+ * Injects the planned faults and random membership changes.
  */
 #include "sim/sim.h"
 
@@ -7,7 +7,10 @@ enum {
 	SECOND = 1000000
 };
 
-/* The member that suffers: the leader, or any; one that is up if there is one. */
+/*
+ * Choose the affected member: the leader if the trouble targets it, otherwise preferably a member
+ * that is up.
+ */
 static uint32_t victim(const struct sim *s, const struct plan_trouble *t)
 {
 	uint32_t at = (uint32_t)(t->number % s->member_count);
@@ -21,8 +24,8 @@ static uint32_t victim(const struct sim *s, const struct plan_trouble *t)
 }
 
 /*
- * One side does not reach the other; one way, the other reaches it still. Clients may be on one
- * side too.
+ * Start or end a partition into two sides. It may be one-way, and may also cut off one side from
+ * the clients.
  */
 static void cut(struct sim *s, const struct plan_trouble *t, bool ends)
 {
@@ -123,7 +126,7 @@ void trouble_ends(struct sim *s, uint32_t number)
 		cut(s, t, true);
 }
 
-/* --- one voter more, one less, or a learner */
+/* Change one member: remove a voter, promote a learner, or add a non-member. */
 
 static void change(const struct sim *s, struct core_members *members, uint64_t id)
 {
@@ -146,8 +149,6 @@ static void change(const struct sim *s, struct core_members *members, uint64_t i
 	*members = next;
 }
 
-/* Each leader that believes to be one is asked for a change or two, the second on top of the first.
- */
 void trouble_members(struct sim *s)
 {
 	for (uint32_t i = 0; i < s->member_count; i++) {

@@ -1,8 +1,10 @@
 /*
- * Watchers read the changes of some keys from a member's store, move on to another member when it
- * is gone, and resume where they were. What they get is held against the model: every change that
- * they want, in order, once, whole revisions, with the right value before; and the place to resume
- * from is never ahead of what was seen.
+ * Watchers read the changes to a key range from a member's store, and resume on another member if
+ * that one fails.
+ *
+ * The events are checked against the model. Every matching change must arrive exactly once, in
+ * order, in whole revisions and with the correct previous value. The resume revision must never
+ * skip an event.
  */
 #include "sim/sim.h"
 
@@ -54,7 +56,10 @@ static const char *compare(const struct sim *s, const struct sim_watcher *w,
 	return NULL;
 }
 
-/* The events of one read against the changes from `place` on. */
+/*
+ * Compare one batch of events with the model's changes from w->place on. Return NULL if they match,
+ * or a description of the error.
+ */
 static const char *check(struct sim *s, struct sim_watcher *w, const struct kv_events *events)
 {
 	const struct model *m = &s->judge.model;
@@ -78,7 +83,7 @@ static const char *check(struct sim *s, struct sim_watcher *w, const struct kv_e
 	return why;
 }
 
-/* The watch is over: what it was to read next is compacted. It begins anew where it can. */
+/* Handle a watch whose next revision was compacted, by restarting it at the compact revision. */
 static const char *cancel(struct sim *s, struct sim_watcher *w, const struct kv_events *events)
 {
 	if (events->compact_revision <= w->watch.next_revision ||
@@ -91,7 +96,7 @@ static const char *cancel(struct sim *s, struct sim_watcher *w, const struct kv_
 	return NULL;
 }
 
-/* Reads up to `reads` times; true when there may be more. */
+/* Read up to `reads` batches. Return true if there may be more. */
 static bool read_on(struct sim *s, struct sim_watcher *w, uint32_t reads)
 {
 	const struct kv *kv = s->members[w->at].kv;
@@ -124,17 +129,17 @@ void watcher_wake(struct sim *s, uint32_t number)
 
 	if (!m->is_up || m->paused_until_us > s->now_us || sim_happens(s, 0.05)) {
 		w->at = (uint32_t)sim_random(s, s->member_count);
-		w->watch.next_sub = 0; /* pieces of a revision are not resumed but read again */
+		w->watch.next_sub = 0; /* a partly read revision is read again */
 		w->place = model_from(&s->judge.model, w->watch.next_revision);
 		s->stats.watches_resumed++;
 	}
 	if (s->members[w->at].is_up && s->members[w->at].paused_until_us <= s->now_us)
-		(void)read_on(s, w, 1 + (uint32_t)sim_random(s, 8)); /* the rest comes later */
+		/* Any remaining events are read later. */
+		(void)read_on(s, w, 1 + (uint32_t)sim_random(s, 8));
 	sim_push(s, (struct sim_event){ .type = EVENT_WATCH, .to = number },
 		 10000 + sim_random(s, 400000));
 }
 
-/* In the end every watcher has seen everything. */
 void watcher_end(struct sim *s, uint32_t number)
 {
 	struct sim_watcher *w = &s->watchers[number];

@@ -1,6 +1,6 @@
 /*
- * The world of a seed: it is made, events happen in it for a while, and then comes a calm in which
- * whatever was broken must come back to work.
+ * Runs one seed: builds the cluster, runs the fault phase, and then runs a calm phase without
+ * faults, in which the cluster must recover.
  */
 #include <stdarg.h>
 #include <stdio.h>
@@ -13,7 +13,7 @@ enum {
 	SECOND = 1000000,
 	CALM_SECONDS = 10,
 	CALM_SECONDS_MAX = 60,
-	LAST_SECONDS = 7, /* without new operations: all catch up, leases run out */
+	LAST_SECONDS = 7, /* no new operations: members catch up and leases expire */
 };
 
 void sim_fail(struct sim *s, const char *format, ...)
@@ -40,7 +40,7 @@ void sim_note(struct sim *s, const char *format, ...)
 	putchar('\n');
 }
 
-/* --- events */
+/* --- Events */
 
 static void member_event(struct sim *s, const struct sim_event *e)
 {
@@ -50,7 +50,7 @@ static void member_event(struct sim *s, const struct sim_event *e)
 	switch ((int)e->type) {
 	case EVENT_TIMER:
 		if (m->timer_us == 0 || s->now_us < m->timer_us)
-			break; /* a later step has replaced it */
+			break; /* a later step replaced this timer */
 		m->timer_us = 0;
 		member_step(s, e->to, (struct core_event){ .type = CORE_TIMEOUT });
 		break;
@@ -91,7 +91,7 @@ static void member_event(struct sim *s, const struct sim_event *e)
 	}
 }
 
-/* A process that stands still does nothing; what comes for it waits in order. */
+/* If the member is paused, append the event to its backlog and return true. */
 static bool is_postponed(struct sim *s, struct sim_event *e)
 {
 	struct sim_member *m = &s->members[e->to];
@@ -166,7 +166,7 @@ static void happen(struct sim *s, struct sim_event *e)
 	if (e->type > EVENT_SNAPSHOT_ARRIVES)
 		world_event(s, e);
 	else if (e->type == EVENT_SNAPSHOT_ARRIVES && !m->is_up)
-		net_snapshot_arrives(s, e); /* the sender must know all the same */
+		net_snapshot_arrives(s, e); /* the sender must learn of the failure */
 	else if (!m->is_up || (e->type <= EVENT_RESUME && m->generation != e->generation))
 		return;
 	else if (e->type == EVENT_RESUME)
@@ -188,7 +188,7 @@ static void run_until(struct sim *s, uint64_t end_us)
 		s->now_us = end_us;
 }
 
-/* --- beginning and end */
+/* --- Setup and teardown */
 
 static void draw_habits(struct sim *s)
 {
@@ -203,7 +203,10 @@ static void draw_habits(struct sim *s)
 	s->restart_us = sim_happens(s, 0.5) ? 100000 : 3 * SECOND;
 	s->think_us = 900000;
 	s->snapshot_every = 30;
-	/* Each leader writes what it finds open again, and where all must accept it stays so. */
+	/*
+	 * Each leader rewrites uncommitted entries, and a large commit quorum keeps them
+	 * uncommitted.
+	 */
 	s->records_max = s->config.quorum_commit != 0 ? 8000 : 2000;
 	if ((habits & HABIT_RARE_SNAPSHOTS) != 0) {
 		s->snapshot_every = 600;
@@ -216,21 +219,24 @@ static void draw_habits(struct sim *s)
 		s->reconnect_us = 20000;
 		s->think_us = 100000;
 		s->config.batch_bytes = 1;
-		/* Each new leader may write again what is under way, and little gets done. */
+		/* Each new leader may rewrite the pending entries, and few of them commit. */
 		s->records_max = 16000;
-		/* Who lost a body may get all that follows it anew, at each of its many starts. */
+		/* A member with a corrupt entry may refetch all later entries at every restart. */
 		if ((habits & HABIT_DAMAGE) != 0)
 			s->records_max = 64000;
 	}
-	/* At least two good copies stay in every configuration. */
+	/* Inject corruption only if at least two intact copies always remain. */
 	if ((habits & HABIT_DAMAGE) != 0 && s->first_count > 2 && (habits & HABIT_MEMBERS) == 0)
 		s->damaged_member = 1 + sim_random(s, s->first_count);
-	/* A world that lasts longer than the usual one has more to remember. */
+	/* A longer run needs a proportionally higher limit. */
 	if (s->plan.size.seconds > plan_size_whole().seconds)
 		s->records_max *= (uint32_t)(s->plan.size.seconds / plan_size_whole().seconds + 1);
 }
 
-/* Quorums of other sizes, for protocols that take them; no draw: the world stays the same. */
+/*
+ * Use flexible quorums for one seed in five, if the protocol supports them. This draws no random
+ * numbers, so the rest of the run is the same for every protocol.
+ */
 static void set_quorums(struct sim *s)
 {
 	if (s->seed % 5 != 0 || (s->plan.habits & HABIT_DAMAGE) != 0)
@@ -241,7 +247,7 @@ static void set_quorums(struct sim *s)
 		s->config.quorum_elect = s->config.quorum_commit = 0;
 }
 
-/* Where clocks leap, nobody can rely on time at all: some go much too slowly. */
+/* Choose a clock rate. With HABIT_JUMPS, clocks are unreliable and some run far too slowly. */
 static double clock_rate(struct sim *s)
 {
 	if ((s->plan.habits & HABIT_JUMPS) != 0 && sim_happens(s, 0.5))
@@ -301,7 +307,7 @@ static void begin(struct sim *s)
 		sim_push(s, (struct sim_event){ .type = EVENT_MEMBERS }, 2 * SECOND);
 }
 
-/* Everything works again, and everyone is there. */
+/* Remove all faults and restart every member that is down. */
 static void calm_down(struct sim *s)
 {
 	s->is_calm = true;
@@ -350,7 +356,10 @@ static void release(struct sim *s)
 	buf_release(&s->scratch);
 }
 
-/* A calm of some seconds, in which much must be done, and longer where the rule wants more. */
+/*
+ * Run the calm phase and require progress in it. Extend it until the minimum operation count is
+ * reached, then let the cluster settle.
+ */
 static void run_calm(struct sim *s)
 {
 	uint64_t calm_us = s->now_us, before;
@@ -385,7 +394,7 @@ bool sim_run(struct sim *s, const struct sim_run *run)
 	plan_draw(&s->plan, run->seed, &run->size);
 	begin(s);
 	run_until(s, run->size.seconds * SECOND);
-	/* By rule there are two crashes with a restart, if their time did not come. */
+	/* A full run has at least two crashes, so add them if the planned ones did not happen. */
 	for (uint32_t i = 0; i < 2 && s->stats.crashes < 2 && s->failure[0] == '\0' &&
 			     run->size.troubles == UINT64_MAX;
 	     i++)
