@@ -1,6 +1,7 @@
 /*
- * figures: what each protocol costs, as a table for docs/PROTOCOLS.md. Same load, same seeds, same
- * faults for all; integers only, so every machine prints the same.
+ * figures: prints the cost of each protocol, as a table for docs/PROTOCOLS.md. All protocols get
+ * the same load, seeds and faults. The arithmetic is integer-only, so every machine prints the same
+ * table.
  */
 #include <inttypes.h>
 #include <stdio.h>
@@ -17,7 +18,7 @@ enum {
 };
 
 struct cost {
-	uint64_t latency, messages, forced_writes; /* for one operation, in hundredths */
+	uint64_t latency, messages, forced_writes; /* per operation, in hundredths */
 };
 
 static struct cost cost_of(const struct core_ops *ops, uint32_t members, uint32_t clients,
@@ -45,7 +46,7 @@ enum fault {
 	FAULT_FOLLOWER
 };
 
-/* How long no write is answered, from the fault on. */
+/* Return the time from the fault until the next write is acknowledged. */
 static uint64_t downtime_us(const struct core_ops *ops, uint64_t seed, enum fault fault)
 {
 	struct world *w = world_new(ops, 3, seed);
@@ -64,7 +65,7 @@ static uint64_t downtime_us(const struct core_ops *ops, uint64_t seed, enum faul
 		world_crash(w, leader, fault == FAULT_SILENCE);
 	since_us = w->now_us;
 	if (fault == FAULT_TRANSFER)
-		world_run(w, 2 * HOP_US + 2 * DISK_US); /* what was under way is answered */
+		world_run(w, 2 * HOP_US + 2 * DISK_US); /* let writes in flight complete */
 	world_count(w);
 	while (w->done == 0 && w->now_us < since_us + DOWNTIME_MAX_US)
 		world_run(w, HOP_US / 10);

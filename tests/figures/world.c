@@ -1,6 +1,6 @@
 /*
- * The hosts of a measuring world. What a host owes to its core beyond messages and records, it
- * gives at once; snapshots and old entries are never needed, for the runs are short.
+ * The hosts of the measurement simulation. They apply committed entries immediately. The runs are
+ * short, so snapshots and loads of old entries are never needed.
  */
 #include "figures/world.h"
 
@@ -11,7 +11,7 @@
 #include "base/mem.h"
 
 enum event_type {
-	EVENT_EFFECT, /* held back */
+	EVENT_EFFECT, /* an effect that waits for the disk */
 	EVENT_MESSAGE,
 	EVENT_SYNCED,
 	EVENT_TIMER,
@@ -25,7 +25,7 @@ struct event {
 	struct host *to;
 	uint64_t peer;
 	bool is_up;
-	struct core_effect effect; /* its bytes and entries follow */
+	struct core_effect effect; /* points into head and entries below */
 	uint8_t head[CORE_HEAD_BYTES_MAX];
 	struct core_entry entries[CORE_BATCH_ENTRIES_MAX];
 };
@@ -67,7 +67,7 @@ static void push(struct world *w, struct event *e, enum event_type type, struct 
 
 static void step(struct world *w, struct host *h, struct core_event event);
 
-/* --- clients */
+/* --- Clients */
 
 static void ask(struct world *w, struct client *c, struct host *leader)
 {
@@ -95,7 +95,7 @@ static void answer(struct world *w, const struct host *h)
 	}
 }
 
-/* Who has nothing under way asks whoever leads. */
+/* Make every idle client send a request to the leader. */
 static void ask_all(struct world *w)
 {
 	for (uint32_t i = 0; i < w->client_count; i++) {
@@ -113,11 +113,11 @@ static void on_answer(struct world *w, const struct core_effect *e)
 			if (e->type == CORE_READ_OK || e->outcome == CORE_ACCEPTED)
 				w->clients[i].index = e->index;
 			else
-				w->clients[i].cookie = 0; /* it asks again */
+				w->clients[i].cookie = 0; /* the client retries */
 		}
 }
 
-/* --- hosts */
+/* --- Hosts */
 
 static void force(struct world *w, struct host *h)
 {
@@ -285,7 +285,7 @@ void world_run(struct world *w, uint64_t for_us)
 	w->now_us = end_us;
 }
 
-/* --- the world */
+/* --- The world */
 
 static void link_hosts(struct world *w, const struct host *from, struct host *to, bool is_up)
 {
@@ -377,7 +377,7 @@ void world_count(struct world *w)
 	w->done = w->waited_us = w->messages = w->forced_writes = 0;
 }
 
-/* What was asked of the old leader is asked again, of the next. */
+/* Drop the requests pending at the old leader, so that the clients retry with the next one. */
 static void forget(struct world *w)
 {
 	for (uint32_t i = 0; i < w->client_count; i++)

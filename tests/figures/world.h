@@ -1,7 +1,9 @@
 /*
- * A small world to measure in: a message takes HOP_US, a forced write DISK_US, and nothing else
- * takes any time; so latencies read as hops and writes. Every core gets the same load and the same
- * faults. Members that crash stay away: each crash has a world of its own, drawn from a seed.
+ * A minimal simulation for measuring the consensus cores.
+ *
+ * A message takes HOP_US, a forced write takes DISK_US, and everything else is instantaneous, so
+ * latencies can be read as counts of hops and writes. Crashed members never restart: each crash is
+ * measured in a new world with its own seed.
  */
 #ifndef FIGURES_WORLD_H
 #define FIGURES_WORLD_H
@@ -20,15 +22,15 @@ enum {
 	CLIENTS_MAX = 64,
 };
 
-/* What a client does, one after the other, at whoever leads. */
+/* The kind of request that each client sends to the leader, one at a time. */
 enum work {
 	WORK_WRITES,
 	WORK_READS
 };
 
 struct client {
-	uint64_t cookie, since_us; /* of what is under way; cookie 0: nothing */
-	uint64_t index; /* that must be applied for an answer; 0: not known yet */
+	uint64_t cookie, since_us; /* the pending request; cookie is 0 if there is none */
+	uint64_t index; /* the response waits for this index; 0: not known yet */
 };
 
 struct host {
@@ -45,32 +47,34 @@ struct world {
 	uint32_t member_count, client_count;
 	enum work work;
 	uint64_t now_us, order, next_cookie;
-	struct event *queue; /* by time */
+	struct event *queue; /* ordered by time */
 	struct host hosts[MEMBERS_MAX];
 	struct client clients[CLIENTS_MAX];
-	/* sums since the last world_count */
+	/* Totals since the last call of world_count(). */
 	uint64_t done, waited_us, messages, forced_writes;
 	uint64_t last_done_us;
 };
 
-/* A cluster that has a leader, and no clients yet. */
+/* Create a cluster without clients and run it until it has a leader. Free it with world_free(). */
 struct world *world_new(const struct core_ops *ops, uint32_t members, uint64_t seed);
 void world_free(struct world *w);
 
-/* From now on so many clients do this. */
+/* Set the number of clients and their workload. */
 void world_load(struct world *w, uint32_t clients, enum work work);
 
+/* Advance the simulation by for_us. */
 void world_run(struct world *w, uint64_t for_us);
 
-/* Starts the sums anew. */
+/* Reset the totals. */
 void world_count(struct world *w);
 
+/* Return the running leader, or NULL if there is none. */
 struct host *world_leader(struct world *w);
 
-/* Ends a process; the others notice by a session that ends, or by silence alone. */
+/* Crash a member. The other members see their sessions end, unless is_silent is set. */
 void world_crash(struct world *w, struct host *host, bool is_silent);
 
-/* Hands leadership on. */
+/* Transfer leadership to the next member. */
 void world_transfer(struct world *w);
 
 #endif

@@ -1,28 +1,28 @@
 /*
- * The commands of scenario files. A, B, ID are members 1 to 9; [ ] may be left out.
+ * The commands of scenario files. A, B and ID are member IDs from 1 to 9.
  *
- *	members ID... [learners ID...]      who is in the cluster at first
- *	quorums ELECT COMMIT                members that elect a leader, and that commit an entry
- *	start [ID...]                       boot them (or all), with what their disks have
- *	crash ID                            what is not durable is lost
- *	timeout ID                          time passes until its deadline, short of the others'
- *	elect ID                            timeouts, and what is to or from it until it leads
- *	wait MS [ID...]                     time passes (for them alone); who is due wakes up
- *	propose ID WORD [COUNT]             a write, or COUNT of them: WORD1 WORD2 ...
- *	config ID ID... [learners ID...]    a change of members, proposed to the first
- *	read ID                             a linearizable read
- *	transfer A B                        A hands the lead to B
- *	deliver [A>B] [COUNT]               what is under way now; * is any member
- *	stabilize                           deliver until nothing is under way
- *	drop A>B                            those messages are lost, and the session with them
- *	split ID... / heal                  those on one side, the rest on the other / all together
- *	hold ID / release ID                writes and installs wait for a command / happen at once
- *	persist ID [COUNT]                  the next writes of a member on hold are durable
- *	install ID                          the snapshot of a member on hold is in place
- *	damage ID INDEX                     the disk loses the body of an entry; a start tells
- *	snapshot ID                         of what it has applied
- *	log [ID...]                         what it has applied, and what its disk has
- *	quiet COMMAND                       without a trace
+ *	members ID... [learners ID...]    set the initial membership
+ *	quorums ELECT COMMIT              set the sizes of the election and commit quorums
+ *	start [ID...]                     boot these members (default: all) from their disks
+ *	crash ID                          crash a member, losing what is not durable
+ *	timeout ID                        advance time to its deadline; no other member times out
+ *	elect ID                          time it out and deliver its traffic until it leads
+ *	wait MS [ID...]                   advance these clocks (default: all) and run due timers
+ *	propose ID WORD [COUNT]           propose a write, or COUNT writes: WORD1 WORD2 ...
+ *	config ID ID... [learners ID...]  propose a new membership to the first ID
+ *	read ID                           start a linearizable read
+ *	transfer A B                      transfer leadership from A to B
+ *	deliver [A>B] [COUNT]             deliver the messages now in flight; * is any member
+ *	stabilize                         deliver messages until none is in flight
+ *	drop A>B                          end their session, losing its messages, and reconnect
+ *	split ID... / heal                partition these members from the rest / undo that
+ *	hold ID / release ID              defer its writes and installs / stop deferring them
+ *	persist ID [COUNT]                make the next deferred writes (default: all) durable
+ *	install ID                        complete a deferred snapshot installation
+ *	damage ID INDEX                   corrupt an entry's body; the next start detects it
+ *	snapshot ID                       take a snapshot of the applied state
+ *	log [ID...]                       print the applied index and the log
+ *	quiet COMMAND                     run a command without a trace
  */
 #include <stdio.h>
 #include <stdlib.h>
@@ -32,8 +32,8 @@
 
 enum {
 	WORDS_MAX = 24,
-	TRIES_MAX = 10, /* timeouts until somebody must lead */
-	MESSAGES_MAX = 100000 /* of one stabilize: more is a cluster that never settles */
+	TRIES_MAX = 10, /* timeouts before elect gives up */
+	MESSAGES_MAX = 100000 /* per stabilize; more means that the cluster never settles */
 };
 
 struct words {
@@ -56,7 +56,7 @@ static uint64_t number(const struct words *words, int at, uint64_t standard)
 	return at < words->count ? strtoull(words->all[at], NULL, 10) : standard;
 }
 
-/* The member that a word names, made at its first mention; NULL: none. */
+/* Return the member that word `at` names, creating it on first use, or NULL for an invalid ID. */
 static struct member *member_at(struct world *w, const struct words *words, int at)
 {
 	uint64_t id = number(words, at, 0);
@@ -106,7 +106,7 @@ static void propose(struct world *w, struct member *m, enum core_kind kind, cons
 			    .type = CORE_PROPOSE, .kind = kind, .blob = blob_new(w, bytes, size) });
 }
 
-/* --- time */
+/* --- Time */
 
 static bool is_named(const struct words *words, int from, uint64_t id)
 {
@@ -159,7 +159,7 @@ static bool run_wait(struct world *w, const struct words *words)
 	return passed > 0;
 }
 
-/* --- life */
+/* --- Setup, boot and corruption */
 
 static bool run_members(struct world *w, const struct words *words)
 {
@@ -202,7 +202,7 @@ static bool run_damage(struct world *w, const struct words *words)
 	return is_done;
 }
 
-/* --- the network */
+/* --- Network */
 
 static bool ends_of(const struct words *words, int at, uint64_t *from, uint64_t *to)
 {
@@ -229,7 +229,7 @@ static bool run_deliver(struct world *w, const struct words *words)
 
 static bool run_stabilize(struct world *w, const struct words *words)
 {
-	(void)words; /* it has none */
+	(void)words; /* takes no arguments */
 	if (network_deliver(w, 0, 0, MESSAGES_MAX) == MESSAGES_MAX)
 		say_broken(w, " the cluster does not settle");
 	return true;
@@ -258,7 +258,9 @@ static bool run_split(struct world *w, const struct words *words)
 	return true;
 }
 
-/* Delivers the messages of one member alone; it may have to learn of a later epoch first. */
+/*
+ * Deliver only this member's traffic. Retry, because it may first have to learn of a later epoch.
+ */
 static bool run_elect(struct world *w, const struct words *words)
 {
 	const struct member *m = member_at(w, words, 1);
@@ -275,7 +277,7 @@ static bool run_elect(struct world *w, const struct words *words)
 	return false;
 }
 
-/* --- what is asked of a member that is up */
+/* --- Requests to a running member */
 
 static bool run_config(struct world *w, const struct words *words)
 {
@@ -301,7 +303,10 @@ static bool run_propose(struct world *w, const struct words *words)
 				    (unsigned long long)i);
 
 		propose(w, member_at(w, words, 1), CORE_DATA, word, (size_t)size);
-		/* One by one: nothing is refused because too much is under way. */
+		/*
+		 * Settle after each proposal, so that none is rejected because too many are
+		 * pending.
+		 */
 		(void)run_stabilize(w, words);
 	}
 	return true;

@@ -1,13 +1,15 @@
 /*
- * scenario: plays a file of commands and prints it again, with the trace behind each command.
+ * scenario: runs a file of commands and prints the file again, with a trace after each command.
  *
  *	scenario PROTOCOL FILE
  *
- * Lines that start with a tab are the trace, which is made anew; lines that start with # and empty
- * ones stay; every other line is a command (command.c). So the output is the file itself as long as
- * the protocol does what it did. dev/scenario compares or rewrites.
+ * Lines that start with a tab are the old trace, which is regenerated. Empty lines and lines that
+ * start with # are copied. Every other line is a command (see command.c). The output therefore
+ * equals the file as long as the protocol's behavior is unchanged. dev/scenario compares the two or
+ * updates the file.
  *
- * Exit 0: played to its end, 1: an invariant broke, 64: not a protocol, no such file, no command.
+ * The exit status is 0 on success, 1 if an invariant was violated, and 64 for an unknown protocol,
+ * an unreadable file or a command that cannot be run.
  */
 #include <stdio.h>
 #include <stdlib.h>

@@ -1,15 +1,15 @@
 /*
- * A member: one core with its disk and its state machine, as a daemon would have them.
+ * A member in a scenario: one consensus core with its disk and state machine.
  */
 #include <assert.h>
 #include <string.h>
 
 #include "scenario/world.h"
 
-/* Long enough numbers for printf, in few letters. */
+/* A short name for the casts in printf arguments. */
 typedef unsigned long long ull;
 
-/* --- effects */
+/* --- Effects */
 
 static void persist(struct world *w, struct member *m, const struct core_effect *e)
 {
@@ -34,7 +34,10 @@ static void persist(struct world *w, struct member *m, const struct core_effect 
 		m->records[m->record_count++] = (struct record){ .type = CORE_RECORD_ENTRY,
 								 .seq = e->seq,
 								 .entry = *entry };
-		/* A later record for an index replaces it and, in another epoch, what follows. */
+		/*
+		 * A later record replaces the entry at its index. In another epoch, it also
+		 * supersedes the following entries.
+		 */
 		m->log[entry->index] = *entry;
 		say(w, "%llu: writes %s", (ull)m->id, entry_text(entry, text, sizeof(text)));
 	}
@@ -133,7 +136,7 @@ static void act(struct world *w, struct member *m, const struct core_effect *e)
 	}
 }
 
-/* Keeps an effect, with what it points to, until its record is durable. */
+/* Keep a deep copy of an effect until its record is durable. */
 static void hold(struct world *w, struct member *m, const struct core_effect *e)
 {
 	struct core_effect *held;
@@ -169,7 +172,7 @@ static void release_held(struct world *w, struct member *m)
 	m->held_count = kept;
 }
 
-/* --- what a host owes to its core */
+/* --- The host's obligations to the core */
 
 static void apply(struct world *w, struct member *m)
 {
@@ -264,7 +267,7 @@ static struct core_event persisted(struct world *w, struct member *m, uint64_t c
 	return (struct core_event){ .type = CORE_PERSISTED, .seq = m->persisted_seq };
 }
 
-/* --- steps */
+/* --- Steps */
 
 static void step_once(struct world *w, struct member *m, struct core_event event)
 {
@@ -333,9 +336,9 @@ void member_snapshot(struct world *w, struct member *m)
 					 .membership = &m->snapshot.membership });
 }
 
-/* --- life and death */
+/* --- Crash and boot */
 
-/* What the records say of each index. */
+/* Rebuild m->log from the records on disk. */
 static void read_disk(struct member *m)
 {
 	memset(m->log, 0, sizeof(m->log));
@@ -343,7 +346,7 @@ static void read_disk(struct member *m)
 		const struct core_entry *entry = &m->records[i].entry;
 		struct core_entry *held = &m->log[entry->index];
 
-		/* A body that an earlier record has kept is as good as the lost one. */
+		/* If an earlier record has the same entry, keep its intact body. */
 		if (m->records[i].type == CORE_RECORD_ENTRY &&
 		    (held->index == 0 || held->epoch != entry->epoch || entry->blob != NULL))
 			*held = *entry;

@@ -1,6 +1,6 @@
 /*
- * Messages under way, in the order in which they left. Of one session they arrive in order or the
- * session ends: who loses one loses the session, and hears of it.
+ * The messages in flight, in the order in which they were sent. The messages of a session arrive in
+ * order. Losing one ends the session, and both members are notified.
  */
 #include <string.h>
 
@@ -144,7 +144,7 @@ static void deliver(struct world *w, const struct packet *p)
 					 .blob_count = p->entry_count });
 }
 
-/* Takes the oldest message that matches. */
+/* Dequeue the oldest matching message. */
 static struct packet *take(struct world *w, uint64_t from, uint64_t to)
 {
 	for (struct packet **at = &w->packets; *at != NULL; at = &(*at)->next) {

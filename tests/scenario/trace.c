@@ -1,5 +1,5 @@
 /*
- * The trace: one line behind a tab for everything that a member does.
+ * Prints the trace: one tab-indented line for each action of a member.
  */
 #include <stdarg.h>
 #include <stdio.h>
@@ -99,7 +99,10 @@ void say_log(struct world *w, const struct member *m)
 		printf(" [snapshot %llu/%llu]", (unsigned long long)m->snapshot.index,
 		       (unsigned long long)m->snapshot.epoch);
 	for (uint64_t i = first; i < WORLD_LOG_MAX && m->log[i].index == i; i++) {
-		/* Records are never taken back: what was cut off is still there. */
+		/*
+		 * Records are never removed, so entries that were logically truncated are still
+		 * there.
+		 */
 		bool is_old = i > m->state.index && m->log[i].epoch < epoch;
 
 		printf("%s %s%s", i == first ? "" : ",", entry_text(&m->log[i], text, sizeof(text)),

@@ -1,19 +1,19 @@
 /*
- * The commands of a case. A transaction stands there as paxosctl txn takes it, with semicolons
- * between its lines; all else has a verb of its own:
+ * The commands of a test case. A transaction uses the syntax of `paxosctl txn`, with semicolons
+ * instead of newlines. Every other command starts with a verb:
  *
  *	range [full|keys|count|from|prefix|stale] [end=KEY] [limit=N] [rev=+N] [sort=WHAT] [desc]
  *		[min-mod=+N] [max-mod=+N] [min-create=+N] [max-create=+N] KEY
  *	write [prev|same-value|same-lease] [lease=NAME] KEY [VALUE]
  *	delete [prev|from|prefix] [end=KEY] KEY
- *	nested TRANSACTION		the same one inside of another
- *	rev				the revision of the store
+ *	nested TRANSACTION			run the transaction inside another one
+ *	rev					print the store's revision
  *	compact +N
- *	grant, renew, revoke, lapse, renewed	in lease.c
- *	watch, next, quiet, close	in watch.c
+ *	grant, renew, revoke, lapse, renewed	see lease.c
+ *	watch, next, quiet, close		see watch.c
  *
- * Revisions count from the start of the group. A key or value may be *N, a pattern of N bytes, and
- * hex:00ff.
+ * Revisions are relative to the start of the group. A key or value can also be written as *N, for a
+ * pattern of N bytes, or in hexadecimal, as in hex:00ff.
  */
 #include <stdio.h>
 #include <string.h>
@@ -96,7 +96,6 @@ static char lease_name(const struct world *w, uint64_t lease)
 	return '?';
 }
 
-/* With is_full: created and changed at, how many versions, and the lease. */
 void say_item(struct world *w, const struct kv_item *item, bool is_full)
 {
 	say_bytes(&w->answer, item->key);
@@ -142,7 +141,7 @@ void say_result(struct world *w, enum store_result result)
 		buf_addf(&w->answer, ": %.*s", (int)reason.len, reason.data);
 }
 
-/* --- Transactions. */
+/* --- Transactions */
 
 static void say_branch(struct world *w)
 {
@@ -194,9 +193,9 @@ static void run_txn(struct world *w, struct span text, bool is_nested)
 	mem_free(lines);
 }
 
-/* --- Lone operations. */
+/* --- Single operations */
 
-/* Splits "name=value"; a word without a value is a flag, and whoever wants one asks for it. */
+/* Return whether word is "name" or "name=value". *value is empty in the first case. */
 static bool is_option(struct span word, const char *name, struct span *value)
 {
 	size_t at = span_find(word, '=');
@@ -216,7 +215,7 @@ static bool read_keys_option(struct world *w, struct span word, struct kv_keys *
 	else if (is_option(word, "from", &value))
 		keys->end = SPAN_LITERAL("\0");
 	else if (is_option(word, "prefix", &value))
-		keys->end = SPAN_LITERAL("prefix"); /* until the key is known */
+		keys->end = SPAN_LITERAL("prefix"); /* placeholder until the key is known */
 	else
 		return false;
 	return true;
@@ -295,7 +294,7 @@ static void run_range(struct world *w, struct span rest)
 		if (span_equal(word, SPAN_LITERAL("full")))
 			is_full = true;
 		else if (span_equal(word, SPAN_LITERAL("stale")))
-			store_allow_stale(w->s); /* for good */
+			store_allow_stale(w->s); /* for the rest of the run */
 		else if (!read_range_option(w, word, &op.range))
 			break;
 	read_key(w, word, &op.range.keys);
@@ -348,7 +347,7 @@ static void run_delete(struct world *w, struct span rest)
 	say_outcome(w, result);
 }
 
-/* --- All of them. */
+/* --- Dispatch */
 
 static void run_revision(struct world *w)
 {
@@ -376,7 +375,7 @@ void command_run(struct world *w, struct span text)
 	struct span rest = text, verb = { .data = "", .len = 0 };
 
 	w->s = w->clients[0];
-	(void)span_word(&rest, &verb); /* none is no verb either */
+	(void)span_word(&rest, &verb); /* an empty verb matches nothing below */
 	if (span_equal(verb, SPAN_LITERAL("@2"))) {
 		w->s = w->clients[1];
 		text = rest;

@@ -1,17 +1,17 @@
 /*
- * Leases in cases:
+ * The lease commands of a test case:
  *
  *	grant NAME SECONDS, renew NAME, revoke NAME
- *	lapse KEY		puts it with a short lease, and waits until that has ended
- *	renewed KEY		puts it with one that is renewed for longer than its time
+ *	lapse KEY	put the key with a short lease, and wait for it to expire
+ *	renewed KEY	put the key with a short lease, and keep renewing that beyond its TTL
  */
 #include "base/num.h"
 #include "os/clock.h"
 #include "stores/world.h"
 
 enum {
-	GONE_MS = 60000, /* a busy machine may be late */
-	LAPSE_S = 2, /* the least that etcd gives */
+	GONE_MS = 60000, /* allow for a heavily loaded host */
+	LAPSE_S = 2, /* etcd's minimum TTL */
 	LOOK_MS = 20
 };
 
@@ -22,14 +22,16 @@ uint64_t *lease_of(struct world *w, struct span name)
 	return &w->leases[name.data[0] - 'A'];
 }
 
-/* The least that any store gives may be more than was asked for, so that is told apart alone. */
+/*
+ * A store may round a TTL up to its minimum, so report only a TTL that is shorter than requested.
+ */
 static void run_call(struct world *w, struct span verb, struct span rest)
 {
 	struct span name = { .data = "", .len = 0 };
 	uint64_t *lease, ttl_s = 0, asked_s;
 	enum store_result result;
 
-	(void)span_word(&rest, &name); /* none is no name either */
+	(void)span_word(&rest, &name); /* lease_of() rejects an empty name */
 	lease = lease_of(w, name);
 	kv_reply_reset(&w->reply);
 	if (span_equal(verb, SPAN_LITERAL("revoke"))) {
@@ -67,7 +69,7 @@ static bool is_there(struct world *w, struct span key)
 	return w->reply.item_count > 0;
 }
 
-/* Where the machine stood still the lease may be over before its key is there: then once more. */
+/* If the host stalls, the lease can expire before the put. Retry in that case. */
 static void run_lapse(struct world *w, struct span key)
 {
 	uint64_t end_ms = clock_now_ms() + GONE_MS, ttl_s, lease;
@@ -89,8 +91,8 @@ static void run_lapse(struct world *w, struct span key)
 }
 
 /*
- * Renews a lease for longer than it was granted. It says something only if no renewal came late;
- * *is_telling_out is whether it did.
+ * Keep renewing a lease beyond its TTL, and return whether its key survived. *is_telling_out is set
+ * to false if a renewal was late, which makes the result inconclusive.
  */
 static bool outlives(struct world *w, struct span key, bool *is_telling_out)
 {
@@ -99,7 +101,7 @@ static bool outlives(struct world *w, struct span key, bool *is_telling_out)
 	*is_telling_out = true;
 	if (store_lease_grant(w->s, &ttl_s, &lease, &w->err) != STORE_DONE)
 		fail("%s", w->err.text);
-	(void)put_with_lease(w, key, lease); /* what is there is looked at */
+	(void)put_with_lease(w, key, lease); /* is_there() checks the result */
 	while (clock_now_ms() - start_ms < (LAPSE_S * 2 + 1) * 1000) {
 		uint64_t before_ms = clock_now_ms();
 

@@ -1,6 +1,7 @@
 /*
- * Reads the cases, a line each: the command, " => ", and the answer that every store gives. A line
- * that begins with == starts a group, on an empty store. Prints TAP.
+ * Runs a file of test cases and prints the results as TAP. Each case is one line: a command, " =>
+ * ", and the answer that every store must give. A line that begins with == starts a new group on an
+ * empty store.
  */
 #include <stdarg.h>
 #include <stdio.h>
@@ -12,7 +13,7 @@
 
 enum {
 	TIMEOUT_MS = 60000,
-	COMMAND_BYTES = 16 << 20 /* of keys and values */
+	COMMAND_BYTES = 16 << 20 /* for the keys and values of one command */
 };
 
 void fail(const char *format, ...)
@@ -35,7 +36,7 @@ static void start_group(struct world *w)
 	for (size_t i = 0; i < NAMES; i++) {
 		store_watch_free(w->watches[i]);
 		w->watches[i] = NULL;
-		w->leases[i] = i + 1; /* there is none yet */
+		w->leases[i] = i + 1; /* an ID that has not been granted */
 	}
 	if (store_run_op(w->clients[0], all, &w->reply, &w->err) != STORE_DONE)
 		fail("%s", w->err.text);
@@ -77,7 +78,7 @@ int main(int argc, char **argv)
 		fail("usage: stores URL CASES");
 	setvbuf(stdout, NULL, _IOLBF, 0);
 	kv_reply_init(&w.reply);
-	(void)buf_room(&w.bytes, COMMAND_BYTES); /* so that views of it stay */
+	(void)buf_room(&w.bytes, COMMAND_BYTES); /* preallocate, so spans into it stay valid */
 	for (size_t i = 0; i < CLIENTS; i++)
 		if (store_open(&w.clients[i], argv[1], TIMEOUT_MS, &w.err) < 0)
 			fail("%s", w.err.text);

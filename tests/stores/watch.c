@@ -1,9 +1,9 @@
 /*
- * Watches in cases:
+ * The watch commands of a test case:
  *
  *	watch NAME [prev|prefix|from] [end=KEY] [rev=+N] KEY
- *	next NAME N		waits for N changes, and shows each with its revision
- *	quiet NAME		there is no change to be seen
+ *	next NAME N	wait for N events, and print each with its revision
+ *	quiet NAME	check that no event is pending
  *	close NAME
  */
 #include <string.h>
@@ -70,7 +70,7 @@ static void follow(struct world *w, struct store_watch *watch, uint64_t wanted, 
 		for (size_t i = 0; result == STORE_DONE && i < events.count; i++, count++)
 			say_event(w, &events.items[i]);
 	}
-	w->err.text[0] = '\0'; /* it names a revision */
+	w->err.text[0] = '\0'; /* the text contains an absolute revision */
 	if (result != STORE_DONE)
 		say_result(w, result);
 	else if (count == 0)
