@@ -1,4 +1,4 @@
-# hashring node and plan: what is refused leaves no trace, and what is said is true.
+# hashring node and plan: a refused change leaves the ring file untouched, and reports are accurate.
 # shellcheck disable=SC2154 # status, output and stderr are set by run
 
 bats_require_minimum_version 1.5.0
@@ -10,7 +10,7 @@ setup() {
 	cat old - <<<'node d' >new
 }
 
-@test "hashring node: an operand that the file would read otherwise is refused" {
+@test "hashring node: an operand that would be parsed differently in the file is refused" {
 	run -64 hashring node --ring ring weight b ''
 	run -64 hashring node --ring ring weight b '2 state=down'
 	run -64 hashring node --ring ring zone a 'rack #1'
@@ -22,12 +22,12 @@ setup() {
 	cmp ring old
 }
 
-@test "hashring node: if the plan cannot be written, the file stays as it is" {
+@test "hashring node: the file is unchanged if the plan cannot be printed" {
 	run -74 bash -c 'hashring node --ring ring add d >/dev/full'
 	cmp ring old
 }
 
-@test "hashring node: a byte order mark or a first empty line of Windows makes no bare list" {
+@test "hashring node: a ring file may start with a byte order mark or an empty CRLF line" {
 	for start in $'\xef\xbb\xbf' $'\r\n'; do
 		cat <(printf %s "$start") old >ring
 		hashring node --ring ring add d
@@ -35,7 +35,7 @@ setup() {
 	done
 }
 
-@test "hashring node: slots and tokens are not shared out anew" {
+@test "hashring node: slots and tokens are not redistributed" {
 	printf 'hashring 1\nlayout redis\nnode a # first\nnode b\n' >ring
 	run -65 hashring node --ring ring rm b
 	hashring node --ring ring add c --max-move 0
@@ -54,7 +54,7 @@ setup() {
 	assert_output_has 'the change exceeds --max-move 0.125'
 }
 
-@test "hashring plan --moves: no key is printed when --max-move refuses, and all when not" {
+@test "hashring plan --moves: prints no keys if --max-move is exceeded, and all otherwise" {
 	seq -f $'%g\t7' 5000 >keys
 	run_tool hashring plan --moves --max-move 1 old new <keys
 	assert_status 1
@@ -64,7 +64,7 @@ setup() {
 	[ -s wanted ]
 }
 
-@test "hashring plan: a node with another token, zone, name, id or slot does not stay as it is" {
+@test "hashring plan: a different token, zone, name, id or slot makes a node count as changed" {
 	while read -r layout a b other_a other_b; do
 		printf 'hashring 1\nlayout %s\nnode a %s\nnode b %s\n' "$layout" "$a" "$b" >old
 		printf 'hashring 1\nlayout %s\nnode a %s\nnode b %s\n' "$layout" "$other_a" \
@@ -80,7 +80,7 @@ setup() {
 	END
 }
 
-@test "hashring plan: what it says of modulo is what that layout moves" {
+@test "hashring plan: the modulo comparison matches what layout modulo moves" {
 	for change in a:1,b:1/a:1,b:1,c:1,d:1 a:3,b:5,c:4/c:2,a:7,b:9 a:5,b:2,c:7/b:4,c:3 \
 		a:1,b:8,c:1/b:9,a:1 a:2,b:3/a:2,b:3; do
 		tr ',:' '\n ' <<<"${change%/*}" >old
@@ -91,7 +91,7 @@ setup() {
 	done
 }
 
-@test "hashring plan: keys without --keys get a warning, and are left to the next reader" {
+@test "hashring plan: input without --keys causes a warning and is not consumed" {
 	seq 3 >keys
 	{ hashring plan old new >/dev/null 2>err && cmp - <(seq 3); } <keys
 	grep -q 'standard input is ignored' err

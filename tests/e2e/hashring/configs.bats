@@ -1,16 +1,16 @@
-# hashring import and export: what a peer would do otherwise is refused or said.
+# hashring import and export: anything that the peer would treat differently is refused or reported.
 # shellcheck disable=SC2154 # status, output and stderr are set by run
 
 bats_require_minimum_version 1.5.0
 load ../../lib/common
 
-# ring_of LAYOUT NODE...: writes the file `ring`.
+# ring_of LAYOUT NODE...: write the file `ring`.
 ring_of() {
 	printf 'hashring 1\nlayout %s\n' "$1" >ring
 	printf 'node %s\n' "${@:2}" >>ring
 }
 
-@test "hashring import: it says which section it took, if it skipped others" {
+@test "hashring import: reports which section it imported if it skipped others" {
 	echo 'upstream a { server x; } upstream b { hash k; server y; }' >conf
 	run_tool hashring import --from nginx conf
 	assert_status 0
@@ -21,7 +21,7 @@ ring_of() {
 	[[ $stderr != *skipped* ]]
 }
 
-@test "hashring import: the list of libketama becomes a ring file with its layout" {
+@test "hashring import: a libketama server list becomes a ring file with layout ketama" {
 	printf '# Server Mem\n10.0.1.1:11211\t600\n10.0.1.2:11211 300\n' >servers
 	ring_of ketama '10.0.1.1:11211 weight=600' '10.0.1.2:11211 weight=300'
 	hashring import --from ketama servers | cmp - ring
@@ -29,7 +29,7 @@ ring_of() {
 	assert_output_has 'line 2: weight many'
 }
 
-@test "hashring export: a backup server of haproxy stays one" {
+@test "hashring export: a haproxy backup server survives import and export" {
 	printf 'backend b\nbalance uri\nhash-type consistent\nserver a a:1\n' >conf
 	echo 'server b b:1 backup' >>conf
 	hashring import --from haproxy conf >ring
@@ -39,7 +39,7 @@ ring_of() {
 	run -65 hashring export ring
 }
 
-@test "hashring export: what the peer would not read is refused, and nothing is printed" {
+@test "hashring export: a node that the peer cannot parse is refused, with no output" {
 	while read -r layout node; do
 		ring_of "$layout" a:1 "$node"
 		run_tool hashring export ring
@@ -71,7 +71,7 @@ ring_of() {
 	run -64 hashring export --hash-key a ring
 }
 
-@test "hashring export: a server of twemproxy that is down does not vanish in silence" {
+@test "hashring export: a twemproxy server that is down becomes a comment, with a warning" {
 	ring_of twemproxy a:1 'b:1 state=down'
 	run_tool hashring export ring
 	assert_status 0
@@ -79,7 +79,7 @@ ring_of() {
 	assert_stderr_has 'node b:1 is written as a comment'
 }
 
-@test "hashring export: import reads the slots of redis and the tokens of Cassandra again" {
+@test "hashring export: Redis slots and Cassandra tokens round-trip through import" {
 	ring_of redis 'a:1 slots=0-99,200' 'b:2 slots=100-199,201-16383' c:3
 	hashring export ring | hashring import --from redis | cmp - ring
 	ring_of cassandra 'a zone=a-very-long-rack tokens=-9223372036854775808,5' \
@@ -95,7 +95,7 @@ ring_of() {
 	run -64 hashring export ring
 }
 
-@test "hashring export: each memcached client has its list" {
+@test "hashring export: each memcached client gets its own list format" {
 	printf '%s\n' a:1 b:2 >list
 	for layout in libmemcached-unweighted libmemcached-spy hash_ring; do
 		[ "$(hashring export -l "$layout" list)" = $'a:1\t1\nb:2\t1' ]
@@ -104,7 +104,7 @@ ring_of() {
 	[ "$(hashring export ring)" = a:1:3,b:2:1 ]
 }
 
-@test "hashring import: what the peer hashes is applied, reported or refused" {
+@test "hashring import: the peer's choice of hash key is applied, reported or refused" {
 	backend() {
 		printf 'backend b\nbalance %s\nhash-type consistent\nserver a a:1\n' "$1" >conf
 	}
@@ -115,7 +115,7 @@ ring_of() {
 	backend source
 	hashring import --from haproxy conf >ring
 	for verb in map 'stats --keys' 'grep a:1'; do
-		# shellcheck disable=SC2086 # words
+		# shellcheck disable=SC2086 # split into words
 		run -65 hashring $verb --ring ring <<<$'10.0.0.1\nweb1'
 		assert_output_has 'input line 2: the key is not an IP address'
 	done
@@ -128,7 +128,7 @@ ring_of() {
 		backend "$method"
 		run -65 hashring import --from haproxy conf
 	done
-	# shellcheck disable=SC2016 # a variable of nginx
+	# shellcheck disable=SC2016 # an nginx variable
 	run -65 hashring import --from nginx <<<'upstream u { hash $binary_remote_addr; server a; }'
 }
 

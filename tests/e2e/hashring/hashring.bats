@@ -1,4 +1,4 @@
-# hashring as its user meets it: answers, errors, pipes, odd records.
+# The verbs of hashring: results, errors, pipes and unusual records.
 # shellcheck disable=SC2154 # status, output and stderr are set by run
 
 bats_require_minimum_version 1.5.0
@@ -25,7 +25,7 @@ golden_ring() {
 		"177553e8f93af2da32e64cc2803d04ed  -" ]
 }
 
-@test "hashring: peers have the layout that their own configuration names" {
+@test "hashring: layouts nginx-consistent and redis give known results" {
 	golden_ring | sed 's/ketama/nginx-consistent/' >ring
 	[ "$(seq 0 99999 | hashring map --ring ring | md5sum)" = \
 		"b9ae0acd1798c9649017280b2e8416f5  -" ]
@@ -40,7 +40,7 @@ golden_ring() {
 		"6ff722e6006b93a31bf7137f40d0e341  -" ]
 }
 
-@test "hashring: taking a node out moves only its keys" {
+@test "hashring: removing a node moves only its keys" {
 	seq 1 20000 | hashring map -N a,b:3,c,d >with
 	seq 1 20000 | hashring map -N a,b:3,d >without
 	paste with without | awk '
@@ -59,7 +59,7 @@ golden_ring() {
 	awk '{ n[$1]++ } END { r = n["heavy"] / n["light"]; exit !(r > 2.2 && r < 4) }' nodes
 }
 
-@test "hashring: replicas are different nodes and the first is the owner" {
+@test "hashring: replicas are distinct nodes, and the first is the owner" {
 	seq 1 1000 | hashring map -N a,b,c,d -R 3 >three
 	[ "$(cut -f 1,2 three | md5sum)" = "$(seq 1 1000 | hashring map -N a,b,c,d | md5sum)" ]
 	awk -F '\t' 'NF != 4 || $2 == $3 || $2 == $4 || $3 == $4 { exit 1 }' three
@@ -86,33 +86,33 @@ golden_ring() {
 	[ "$(seq -f '{}.%g' 1 100 | hashring map -n --ring ring | sort -u | wc -l)" = 3 ]
 }
 
-@test "hashring: -k takes the key from a field and prints the whole record" {
+@test "hashring: -k selects the key field and prints the whole record" {
 	run -0 hashring map -k 2 -t : -N a,b,c <<<"x:k1:y"
 	[ "$output" = "x:k1:y"$'\t'"$(echo k1 | hashring map -n -N a,b,c)" ]
 	printf '1\tk1\n' | hashring map -k 2 -N a,b,c >tab
 	[ "$(cut -f 3 tab)" = "$(echo k1 | hashring map -n -N a,b,c)" ]
 }
 
-@test "hashring: a record without the field is 65, and those before it are answered" {
+@test "hashring: a record without the key field exits 65, after earlier records are printed" {
 	run -65 --separate-stderr hashring map -k 2 -t , -N a <<<$'k,1\nshort\nk,2'
 	[ "$output" = $'k,1\ta' ]
 	[ "$stderr" = "hashring: input line 2: field 2 is missing" ]
 }
 
-@test "hashring: -0 carries newlines and empty keys" {
+@test "hashring: -0 allows newlines in keys, and empty keys" {
 	printf 'a\nb\0\0c' | hashring map -0 -N only >out
 	printf 'a\nb\0\0c' | hashring map -z -N only | cmp - out
 	printf 'a\nb\tonly\0\tonly\0c\tonly\0' | cmp - out
 }
 
-@test "hashring: empty input gives empty output, a last line without newline counts" {
+@test "hashring: empty input gives empty output, and the last newline is optional" {
 	run -0 hashring map -N a </dev/null
 	[ "$output" = "" ]
 	printf 'x' | hashring map -N a >out
 	printf 'x\ta\n' | cmp - out
 }
 
-@test "hashring: records longer than a block pass whole" {
+@test "hashring: records longer than a block are passed intact" {
 	head -c 3000000 /dev/zero | tr '\0' 'x' >long
 	echo >>long
 	echo short >>long
@@ -121,20 +121,20 @@ golden_ring() {
 	hashring map -n -R 2 -N a,b <long | grep -c '^[ab]	[ab]$' | grep -qx 2
 }
 
-@test "hashring: a record above the cap is 65 with its number" {
+@test "hashring: a record over the size limit exits 65 with its line number" {
 	{ echo ok; head -c 17000000 /dev/zero | tr '\0' x; } >long
 	run -65 --separate-stderr hashring map -N a <long
 	[ "$output" = $'ok\ta' ]
 	[ "$stderr" = "hashring: input line 2: longer than 16777216 bytes" ]
 }
 
-@test "hashring: into head it ends quietly" {
+@test "hashring: a broken pipe produces no error message" {
 	yes key | hashring map -N a,b 2>err | head -n 1 >out
 	[ "$(wc -l <out)" = 1 ]
 	[ ! -s err ]
 }
 
-@test "hashring: as a coprocess it answers each key as it comes" {
+@test "hashring: as a coprocess, it answers each key immediately" {
 	coproc hashring map -N a,b,c
 	for key in one two three; do
 		echo "$key" >&"${COPROC[1]}"
@@ -143,12 +143,12 @@ golden_ring() {
 	done
 }
 
-@test "hashring: a full disk is 74" {
+@test "hashring: a write error exits 74" {
 	run -74 bash -c 'echo x | hashring map -N a >/dev/full'
 	[ "$output" = "hashring: cannot write output: no space left on device" ]
 }
 
-@test "hashring: usage errors are 64 with one line on stderr" {
+@test "hashring: a usage error exits 64 and prints one line on stderr" {
 	for args in "--nope -N a" "-N" "--replicas 0 -N a" "--replicas x -N a" "-l moon -N a" \
 		"-t ab -N a" "" "-N a -r b" "-N 10.0.0.1:11211" "-N localhost:11211" "-N a,a" \
 		"-N a,," "-N a operand" "--node-only=1 -N a"; do
@@ -163,14 +163,14 @@ golden_ring() {
 	run -64 hashring --nope
 }
 
-@test "hashring: a typo is met with the option that was meant" {
+@test "hashring: a misspelled option gets a suggestion" {
 	run -64 hashring map --replcas 2
 	[[ "$output" == *"did you mean --replicas"* ]]
 	run -64 hashring map ring key
 	[[ "$output" == *"keys come from standard input, the ring from --ring or -N"* ]]
 }
 
-@test "hashring: a bad ring is 65 with its line, a missing one 66, a folder 74" {
+@test "hashring: an invalid ring exits 65, a missing one 66, and a directory 74" {
 	printf 'hashring 1\nnode a\nnode b weight=x\n' >bad
 	run -65 hashring map --ring bad </dev/null
 	[ "$output" = "hashring: bad: line 3: weight x: not a whole number from 0 to 1000000" ]
@@ -187,23 +187,23 @@ golden_ring() {
 	run -65 hashring map --ring empty </dev/null
 }
 
-@test "hashring: more replicas than nodes is refused" {
+@test "hashring: more replicas than nodes are refused" {
 	run -64 hashring map -N a,b -R 3 </dev/null
 	[ "$output" = "hashring: -N: 3 replicas requested, but only 2 nodes receive keys" ]
 }
 
-@test "hashring: a node too light for a point is told" {
+@test "hashring: a node whose weight is too small for a point is reported" {
 	printf 'a 1\nb 100000\n' >servers
 	run -0 --separate-stderr hashring map -l ketama --ring servers <<<x
 	[ "$output" = $'x\tb' ]
 	[[ "$stderr" == *"the weight of node a is too small to get a point in layout ketama" ]]
 }
 
-@test "hashring: standard input is for the keys" {
+@test "hashring: the ring cannot come from standard input, which carries the keys" {
 	run -64 hashring map --ring - </dev/null
 }
 
-@test "hashring: what would be ignored is refused" {
+@test "hashring: a setting that would be ignored is refused" {
 	printf 'hashring 1\nnode a\n' >ring
 	run -65 hashring map -l ketama --ring ring </dev/null
 	printf 'hashring 1\nvnodes 10\nvnodes 20\nnode a\n' >ring
@@ -240,7 +240,7 @@ hashring: modulo would move 75.00 %" ]
 	[ "$(cat json)" = '{"key":"7","from":"c","to":"d","bytes":30}' ]
 }
 
-@test "hashring plan: bytes and time are summed up, and --max-move is 1" {
+@test "hashring plan: totals bytes and transfer time; exceeding --max-move exits 1" {
 	printf 'a\n' >old
 	printf 'b\n' >new
 	printf 'k1\t1048576\nk2\t1048576\nk3\n' >keys
@@ -253,17 +253,17 @@ hashring: modulo would move 75.00 %" ]
 	run -0 hashring plan --max-move 0 old old
 }
 
-@test "hashring plan: modulo moves keys between nodes that stay, and says that it estimates" {
+@test "hashring plan: modulo moves keys between unchanged nodes, reported as an estimate" {
 	printf 'a\nb\nc\n' >old
 	printf 'a\nb\nc\nd\n' >new
 	run -0 hashring plan -l modulo old new
 	[[ "$output" == \
 		*" % of the keys move (estimated from random keys), 25.00 % would be ideal; "* ]]
-	# Three of four keys move, one of them for the new node: within half a per cent.
+	# 75% of the keys move, 50% between unchanged nodes. Allow half a percentage point.
 	awk '/ideal/ { exit !($2 > 74.5 && $2 < 75.5 && $17 > 49.5 && $17 < 50.5) }' <<<"$output"
 }
 
-@test "hashring plan: bad input is told by its line" {
+@test "hashring plan: invalid input is reported with its line number" {
 	printf 'a\n' >old
 	run -65 hashring plan --keys old old <<<$'k\t1\nk\tmany'
 	[ "$output" = "hashring: input line 2: the text after the tab is not a number of bytes" ]
@@ -273,7 +273,7 @@ hashring: modulo would move 75.00 %" ]
 	every_option_works hashring plan old old
 }
 
-@test "hashring: carriage returns are told once, and left out with --crlf" {
+@test "hashring: carriage returns cause one warning, and --crlf strips them" {
 	printf 'k1\r\nk2\r\n' >keys
 	run -0 --separate-stderr hashring map -n -N a,b <keys
 	[[ "$stderr" == "hashring: warning: lines end with a carriage return, "*" --crlf" ]]
@@ -281,7 +281,7 @@ hashring: modulo would move 75.00 %" ]
 	[ ! -s err ]
 }
 
-@test "hashring grep: the records of a node and those of the others are all, in order" {
+@test "hashring grep: the output with and without -v partitions the input" {
 	seq 1 2000 | sed 's/^/x,/' >keys
 	hashring grep -k 2 -t , b -N a,b,c <keys >mine
 	hashring grep -v -k 2 -t , b -N a,b,c <keys >others
@@ -293,7 +293,7 @@ hashring: modulo would move 75.00 %" ]
 	every_option_works hashring grep a -N a
 }
 
-@test "hashring split: each node has its file, and bad input leaves the old ones" {
+@test "hashring split: writes one file per node, and keeps the old files on invalid input" {
 	seq 1 2000 >keys
 	hashring split -o 'keys-%n.txt' -N a,b,10.0.0.1:80:1 <keys
 	for node in a b 10.0.0.1:80; do
@@ -308,7 +308,7 @@ hashring: modulo would move 75.00 %" ]
 	run -64 hashring split -o '%n' -N /tmp/socket </dev/null
 }
 
-@test "hashring explain: hash, point, node, and who has the key when it is down" {
+@test "hashring explain: shows the hash, the point, the node and the fallback node" {
 	printf '10.0.0.1:11211 1\n10.0.0.3:11211\n' >servers
 	run -0 hashring explain -l ketama --ring servers test
 	[ "${lines[3]}" = $'hash\t3446378249' ]
@@ -322,7 +322,7 @@ hashring: modulo would move 75.00 %" ]
 	every_option_works hashring explain x -N a
 }
 
-@test "hashring stats: parts are exact, keys are counted, and losses name zones" {
+@test "hashring stats: shows exact shares, key counts and the effect of losing a zone" {
 	printf 'hashring 1\nnode a zone=x\nnode b zone=x\nnode c zone=y\n' >ring
 	run -0 --separate-stderr hashring stats --loss --bars --ring ring
 	[ "${lines[0]}" = $'a\t26.917\t0.807\t1.607\t########' ]
@@ -337,7 +337,7 @@ hashring: modulo would move 75.00 %" ]
 	every_option_works hashring stats -N a
 }
 
-@test "hashring node: the file changes by one node, and the rest of it stays" {
+@test "hashring node: edits one node and preserves the rest of the file" {
 	printf 'hashring 1\n# ours\nnode a # first\nnode b\n' >ring
 	cp ring before
 	run -0 --separate-stderr hashring node add c weight=2 zone=x --ring ring
@@ -351,7 +351,7 @@ hashring: modulo would move 75.00 %" ]
 	[ "$(cat ring)" = $'hashring 1\n# ours\nnode a weight=3 # first\nnode b' ]
 }
 
-@test "hashring node: what is refused, or was only tried, changes nothing" {
+@test "hashring node: a refused change or a dry run modifies nothing" {
 	printf 'hashring 1\nnode a\nnode b\n' >ring
 	cp ring before
 	hashring node rm a --dry-run --ring ring
@@ -372,7 +372,7 @@ hashring: modulo would move 75.00 %" ]
 	[[ "$output" == *"it is a server list, not a ring file"* ]]
 }
 
-@test "hashring node: changes at the same time are all kept" {
+@test "hashring node: concurrent changes are all kept" {
 	printf 'hashring 1\nnode a\n' >ring
 	for i in 1 2 3 4 5 6 7 8; do
 		hashring node add "n$i" --ring ring >/dev/null 2>&1 &
@@ -381,7 +381,7 @@ hashring: modulo would move 75.00 %" ]
 	[ "$(grep -c '^node n' ring)" = 8 ]
 }
 
-@test "hashring lint: each trap has a line, and a good ring has none" {
+@test "hashring lint: prints one line per finding, and nothing for a good ring" {
 	run -0 hashring lint -N a,b,c
 	[ "$output" = "" ]
 	printf '10.0.0.1:11211 2\n10.0.0.2:11212\n' >servers
@@ -399,7 +399,7 @@ hashring: modulo would move 75.00 %" ]
 }
 
 @test "hashring import: a configuration becomes a ring that other verbs read" {
-	# shellcheck disable=SC2016 # a variable of nginx
+	# shellcheck disable=SC2016 # an nginx variable
 	printf 'upstream u { hash $uri consistent; server a:80 weight=2; server b:80; }\n' >conf
 	hashring import --from nginx conf >ring
 	[ "$(seq 99 | hashring map --ring ring | md5sum)" = \
@@ -417,7 +417,7 @@ hashring: modulo would move 75.00 %" ]
 	every_option_works hashring import conf
 }
 
-@test "hashring export: import reads the same ring again" {
+@test "hashring export: a ring round-trips through import" {
 	nodes=$'node a:80 weight=3\nnode b:81\nnode c:82 state=down\n'
 	for layout in nginx nginx-consistent haproxy twemproxy; do
 		printf 'hashring 1\nlayout %s\n%s' "$layout" "${nodes/ state=down/}" >ring
@@ -434,7 +434,7 @@ hashring: modulo would move 75.00 %" ]
 	hashring export ring | grep -qx '   - a:1:2 x'
 	printf 'a:1 2\nb:1\n' >list
 	[ "$(hashring export -l ketama list)" = $'a:1\t2\nb:1\t1' ]
-	# twemproxy counts only the servers that are there: one that is out is left out.
+	# twemproxy builds its ring from live servers only, so a server that is down is omitted.
 	printf 'hashring 1\nlayout twemproxy\n%s' "$nodes" >ring
 	hashring export ring | hashring import --from twemproxy >again
 	seq 999 | hashring map --ring ring >wanted
@@ -452,7 +452,7 @@ hashring: modulo would move 75.00 %" ]
 	[[ $stderr == *'layout ring has no export format'*' with -l' ]]
 }
 
-@test "hashring tune: finds a number of virtual nodes that is enough" {
+@test "hashring tune: finds a sufficient number of virtual nodes" {
 	nodes=$(seq -s, -f n%g 100)
 	hashring tune -N "$nodes" --above 20 >rows
 	vnodes=$(tail -n 1 rows | cut -f 1)
@@ -471,7 +471,7 @@ hashring: modulo would move 75.00 %" ]
 	assert_status 1
 }
 
-@test "hashring: --vnodes is what the ring file would say" {
+@test "hashring: --vnodes is equivalent to vnodes in the ring file" {
 	printf 'hashring 1\nvnodes 1000\nnode a\nnode b\n' >ring
 	[ "$(seq 999 | hashring map --ring ring | md5sum)" = \
 		"$(seq 999 | hashring map --vnodes 1000 -N a,b | md5sum)" ]
@@ -480,7 +480,7 @@ hashring: modulo would move 75.00 %" ]
 }
 
 @test "hashring: HOLDFAST_CPU forces a kernel, and the answers stay the same" {
-	# Every length from 0 to 300, with bytes from 0x80 on.
+	# Keys of every length from 0 to 300, including bytes above 0x7f.
 	awk 'BEGIN {
 		for (i = 0; i <= 300; i++) {
 			print k

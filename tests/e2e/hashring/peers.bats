@@ -1,6 +1,6 @@
-# The peers themselves: keys go through nginx, haproxy, twemproxy and libmemcached, and are then
-# where hashring says. Each test has loopback addresses of its own, so that the default port of
-# memcached is free there; some clients treat it apart.
+# Sends keys through real peers such as nginx, haproxy, twemproxy and libmemcached, and checks that
+# they arrive where hashring predicts. Each test uses its own loopback addresses so that it can bind
+# the default memcached port, which some clients treat specially.
 # shellcheck disable=SC2154 # status, output and stderr are set by run
 
 bats_require_minimum_version 1.5.0
@@ -31,12 +31,12 @@ can_connect() {
 	(exec 4<>"/dev/tcp/${1%:*}/${1##*:}") 2>/dev/null
 }
 
-# has_begun ADDRESS PID: listens there, or has ended.
+# has_begun ADDRESS PID: succeed if the process listens at ADDRESS or has exited.
 has_begun() {
 	can_connect "$1" || ! kill -0 "$2"
 }
 
-# start ADDRESS COMMAND...: a server, until it listens there.
+# start ADDRESS COMMAND...: start a server and wait until it listens at ADDRESS.
 start() {
 	"${@:2}" </dev/null >>log 2>&1 3>&- &
 	started+=("$!")
@@ -44,7 +44,7 @@ start() {
 	can_connect "$1" || fail "$(tail -n 5 log)"
 }
 
-# memcached_keys ADDRESS <KEYS: those that the server has.
+# memcached_keys ADDRESS <KEYS: print the keys that the server has.
 memcached_keys() {
 	exec 4<>"/dev/tcp/${1%:*}/${1##*:}"
 	{
@@ -56,7 +56,7 @@ memcached_keys() {
 	exec 4>&-
 }
 
-@test "hashring and libmemcached: 3,000 keys are where they should be, on the default port too" {
+@test "hashring and libmemcached agree on 3,000 keys, also on the default port" {
 	needs memcached cc pkg-config
 	pkg-config --exists libmemcached || skip 'libmemcached-dev is not installed'
 	cc -o put "$HOLDFAST_SOURCE/tests/peers/memcached_put.c" -lmemcached
@@ -72,7 +72,7 @@ memcached_keys() {
 	done | sort | cmp - <(sort keys)
 }
 
-@test "hashring and twemproxy: 3,000 keys are where they should be, on the default port too" {
+@test "hashring and twemproxy agree on 3,000 keys, also on the default port" {
 	needs nutcracker redis-server redis-cli
 	cat >conf <<-END
 		pool:
@@ -99,7 +99,7 @@ memcached_keys() {
 	done | sort | cmp - <(hashring map --ring ring <keys | sort)
 }
 
-@test "hashring and twemproxy: sockets, and a name that is the address" {
+@test "hashring and twemproxy agree on Unix sockets and on names equal to the address" {
 	needs nutcracker redis-server redis-cli
 	cat >conf <<-END
 		pool:
@@ -124,7 +124,7 @@ memcached_keys() {
 	done | sort | cmp - <(hashring map --ring ring <keys | sort)
 }
 
-@test "hashring, nginx and haproxy: 3,000 requests come where they should, through each" {
+@test "hashring agrees with nginx and with haproxy on 3,000 requests" {
 	needs nginx haproxy curl
 	seq -f 'user:%g' 3000 >keys
 	cat >nginx.conf <<-END
@@ -202,7 +202,7 @@ memcached_keys() {
 	{
 		echo "pid $PWD/pid; events { } http { access_log off;"
 		printf '%s_temp_path t;\n' client_body proxy fastcgi uwsgi scgi
-		# shellcheck disable=SC2016 # variables of nginx
+		# shellcheck disable=SC2016 # nginx variables
 		ring_of nginx-consistent | hashring export --hash-key '${host} $uri' -
 		echo '}'
 	} >conf

@@ -1,4 +1,4 @@
-# hashring: replicas over zones, bounded load, changes in steps, pictures and points.
+# hashring: zone-aware replicas, bounded load, stepwise changes, plots and ring points.
 # shellcheck disable=SC2154 # status, output and stderr are set by run
 
 bats_require_minimum_version 1.5.0
@@ -9,12 +9,12 @@ zoned_ring() {
 	printf 'node %s zone=%s\n' a x b x c x d y e z
 }
 
-@test "hashring map --spread: no zone repeats while there are others, and owners stay" {
+@test "hashring map --spread: replicas use distinct zones first, and owners do not change" {
 	zoned_ring >ring
 	seq 1 2000 | hashring map -n -R 3 --spread zone --ring ring >three
 	sed 's/[abc]/x/g' three | awk -F '\t' '$1 == $2 || $1 == $3 || $2 == $3 { exit 1 }'
 	seq 1 2000 | hashring map -n --ring ring | cmp - <(cut -f 1 three)
-	# With more replicas than zones each zone has one before another has two.
+	# With more replicas than zones, every zone gets one before any gets a second.
 	run_tool hashring map -n -R 4 --spread zone --ring ring <<<key
 	assert_status 0
 	assert_stderr_is \
@@ -22,7 +22,7 @@ zoned_ring() {
 	[ "$(cut -f 1-3 <<<"$output" | tr '\t' '\n' | sed 's/[abc]/x/' | sort -u | wc -l)" = 3 ]
 }
 
-@test "hashring map --spread: what cannot be kept is refused" {
+@test "hashring map --spread: an impossible constraint is refused" {
 	zoned_ring >ring
 	run_tool hashring map -R 4 --spread zone=strict --ring ring </dev/null
 	assert_status 64
@@ -39,7 +39,7 @@ hint: add zone=NAME to its line in the\
 hint: use layout ring or balanced" ]
 }
 
-@test "hashring map --cap: no node gets more than its part times the cap, and most keys stay" {
+@test "hashring map --cap: no node exceeds its share times the cap, and most keys stay" {
 	seq 1 20000 >keys
 	hashring map -N a:2,b,c,d,e <keys >free
 	run_tool hashring map --cap 1.05 -N a:2,b,c,d,e <keys
@@ -53,7 +53,7 @@ hint: use layout ring or balanced" ]
 	[[ $stderr == "hashring: $moved of "* ]]
 }
 
-@test "hashring map --cap: replicas are different nodes, of which none has too many copies" {
+@test "hashring map --cap: replicas are distinct nodes, and no node exceeds the cap" {
 	seq 1 20000 >keys
 	run_tool hashring map -n -R 2 --cap 1.05 -N a:2,b,c,d,e <keys
 	assert_status 0
@@ -62,10 +62,10 @@ hint: use layout ring or balanced" ]
 	awk -F '\t' 'NF != 2 || $1 == $2 { exit 1 }' <<<"$output"
 	tr '\t' '\n' <<<"$output" | sort | uniq -c |
 		awk '$1 > 40000 / 6 * 1.05 * ($2 == "a" ? 2 : 1) + 1 { exit 1 }'
-	# With as many replicas as nodes each has every key, whatever the cap.
+	# With as many replicas as nodes, every node has every key regardless of the cap.
 	hashring map -n -R 3 --cap 1.01 -N a,b,c <keys >all
 	awk -F '\t' '$1 == $2 || $1 == $3 || $2 == $3 { exit 1 }' all
-	# The heaviest can have no key twice, so the others have more than their parts.
+	# The heaviest node cannot hold a key twice, so the others exceed their shares.
 	run_tool hashring map -n -R 2 --cap 1.1 -N a:3,b,c <keys
 	assert_status 0
 	[[ $stderr == *"--cap: a node has 1.25 times its fair share because 2\
@@ -76,8 +76,8 @@ hint: use layout ring or balanced" ]
  redirected key may land in any zone" ]
 }
 
-@test "hashring map --cap: it always answers, and says when the least loaded node had to help" {
-	# All keys have the same first eight nodes; the others take what these cannot.
+@test "hashring map --cap: falls back to the least loaded node, and reports it" {
+	# All keys are equal, so they overflow the same first eight candidate nodes.
 	run_tool hashring map -n --cap 1.1 -N "$(seq -s, -f n%g 40)" < <(yes key | head -n 4000)
 	assert_status 0
 	[ "$(wc -l <<<"$output")" = 4000 ]
@@ -90,7 +90,7 @@ hint: use layout ring or balanced" ]
 	[ "$output" = $'x\ta' ]
 }
 
-@test "hashring plan --steps: weights go there in equal parts, and the last ring is the new one" {
+@test "hashring plan --steps: weights change in equal steps, and the last ring is the new one" {
 	printf 'hashring 1\nnode a\nnode b\nnode c\n' >old
 	printf 'hashring 1\nnode b\nnode c weight=3\nnode d\n' >new
 	run_tool hashring plan --steps 4 -o 'step-%n' old new
@@ -103,7 +103,7 @@ hint: use layout ring or balanced" ]
 	seq 1 5000 >keys
 	hashring map --ring new <keys >wanted
 	hashring map --ring step-4 <keys | cmp - wanted
-	# While one node joins, a key moves once at most.
+	# While one node joins, no key moves more than once.
 	printf 'hashring 1\nnode a\nnode b\nnode c\nnode d\n' >new
 	hashring plan --steps 4 -o 'step-%n' old new
 	for ring in old step-1 step-2 step-3 step-4; do
@@ -118,7 +118,7 @@ hint: use layout ring or balanced" ]
 	[ "$(cat moves)" = "0 1" ]
 }
 
-@test "hashring plan --steps: peers with parts have them too, and each step obeys --max-move" {
+@test "hashring plan --steps: works for weighted peer layouts; --max-move applies per step" {
 	printf 'a:1\nb:1\nc:1\n' >old
 	printf 'a:1\nb:1\nc:1\nd:1\n' >new
 	for layout in ketama libmemcached twemproxy envoy balanced; do
@@ -141,7 +141,7 @@ hint: use layout ring or balanced" ]
 	run -64 hashring plan --bandwidth 1M old new
 }
 
-@test "hashring dump: points are those of the peer, in order" {
+@test "hashring dump: prints the peer's points in order" {
 	run_tool hashring dump -l ketama -N 127.0.0.1:11211:600,127.0.0.1:11212:400
 	assert_status 0
 	[ "$(wc -l <<<"$output")" = 320 ]
@@ -152,7 +152,7 @@ hint: use layout ring or balanced" ]
 	every_option_works hashring dump -N a
 }
 
-@test "hashring plot: a picture of the ring, and of a change" {
+@test "hashring plot: draws a ring, or the change between two rings" {
 	printf 'hashring 1\nnode a\nnode b<&>\nnode c\n' >old
 	printf 'hashring 1\nnode a\nnode b<&>\nnode d\n' >new
 	hashring plot --ring old >old.svg
@@ -173,12 +173,12 @@ hint: use layout ring or balanced" ]
 	every_option_works hashring plot -N a
 }
 
-@test "hashring self-test: each layout places keys as elsewhere" {
+@test "hashring self-test: every layout passes" {
 	run -0 hashring self-test
 	[ "$(cut -f 1 <<<"$output" | sort -u)" = OK ]
 }
 
-@test "hashring lint: traps of clients, of names, and of points in common" {
+@test "hashring lint: reports client quirks, host names and point collisions" {
 	run -1 hashring lint -l ketama -N 172.31.1.125,172.31.1.202
 	[[ $output == $'collision\t172.31.1.'* ]]
 	run -1 hashring lint -l nginx-consistent -N a.example:80:1
@@ -196,20 +196,20 @@ hint: use layout ring or balanced" ]
 	[ "$(cut -f 1,2 <<<"$output")" = $'slash\t-' ]
 }
 
-@test "hashring plan --keys: no keys are 65, whatever --max-move says" {
+@test "hashring plan --keys: empty input exits 65 regardless of --max-move" {
 	run -65 hashring plan --keys --max-move 1 <(echo a) <(echo b) </dev/null
 	[ "$output" = "hashring: standard input has no keys" ]
 	run -65 hashring plan --moves <(echo a) <(echo b) </dev/null
 }
 
-@test "hashring: a file that cannot be written is 74" {
+@test "hashring: an output file that cannot be written exits 74" {
 	echo k | run -74 hashring split -N a -o 'missing/%n'
 	printf 'a 2\nb 2\n' >old
 	printf 'a 2\nb 4\n' >new
 	run -74 hashring plan --steps 2 -o 'missing/%n' old new
 }
 
-@test "hashring node: a value cannot begin a line of its own" {
+@test "hashring node: a value cannot inject a line into the ring file" {
 	printf 'hashring 1\nnode a\n' | tee ring >before
 	run -64 hashring node --ring ring add x $'weight=2\nnode y'
 	[ "$output" = "hashring: node add: a value cannot contain a space or a control character" ]
@@ -218,7 +218,7 @@ hint: use layout ring or balanced" ]
 	cmp ring before
 }
 
-@test "hashring node: a file that would become too large stays as it is" {
+@test "hashring node: an edit that would exceed the file size limit is refused" {
 	printf 'hashring 1\nnode a\n#' >ring
 	head -c $((64 * 1024 * 1024 - 30)) /dev/zero | tr '\0' x >>ring
 	printf '\nnode b\n' >>ring
@@ -227,7 +227,7 @@ hint: use layout ring or balanced" ]
 	[ "$(tail -n 1 ring)" = 'node b' ]
 }
 
-@test "hashring lint: what it advises is possible in the layout" {
+@test "hashring lint: its advice applies to the layout in use" {
 	printf 'hashring 1\nlayout cassandra\nnode a tokens=0\nnode b tokens=1\n' >ring
 	run -1 hashring lint --ring ring
 	[[ "$output" == $'busy\ta\t'*num_tokens* ]]
@@ -256,19 +256,19 @@ hint: use layout ring or balanced" ]
 	seq 500 | hashring map -n --ring ring | cmp - owners
 }
 
-@test "hashring: libmemcached reads the weight 0 as 1, which is told" {
+@test "hashring: layout libmemcached treats weight 0 as 1, with a warning" {
 	run_tool hashring map -l libmemcached -N a:0,b:2 < <(seq 50)
 	assert_output_is "$(seq 50 | hashring map -l libmemcached -N a:1,b:2)"
 	assert_stderr_has 'node a receives keys: libmemcached treats weight 0 as 1'
 }
 
-@test "hashring dump and explain: points of haproxy, dalli and hash_ring are the peer's own" {
+@test "hashring dump and explain: the points of haproxy, dalli and hash_ring match the peers" {
 	sum=$(printf a:1:0 | sha1sum)
 	hashring dump -l dalli -N a:1:1,b:1:1 | grep -qx "$((16#${sum:0:8}))	a:1"
 	sum=$(printf a-0 | md5sum)
 	hashring dump -l hash_ring -N a,b |
 		grep -qx "$((16#${sum:6:2}${sum:4:2}${sum:2:2}${sum:0:2}))	a"
-	# The first point of the server with id 1 is the avalanche of 4096.
+	# The first point of the server with id 1 is the avalanche hash of 4096.
 	printf 'hashring 1\nlayout haproxy\nhash none+avalanche\nnode a\nnode b\n' >ring
 	point=$(hashring explain --ring ring 4096 | sed -n 's/^hash\t//p')
 	hashring dump --ring ring | grep -qx "$point	a"
@@ -297,27 +297,27 @@ hint: use layout ring or balanced" ]
 	run -0 hashring map -N a:80:80,b:443:1 <<<key
 }
 
-@test "hashring: too many points are told with the line of the heaviest node" {
+@test "hashring: the error for too many points names the line of the heaviest node" {
 	printf 'hashring 1\nnode a\nnode b weight=1000000\nnode c\n' >ring
 	run -65 hashring map --ring ring <<<key
 	assert_output_has 'ring: line 3: weights and vnodes produce more than'
 }
 
-@test "hashring stats --loss: the loss of all nodes is no load of 0" {
+@test "hashring stats --loss: losing all nodes is not shown as a load of 0" {
 	printf 'hashring 1\nnode a zone=x\n' >ring
 	run_tool hashring stats --loss --ring ring
 	assert_output_is $'a\t100.000\t1.000\t-'
 	assert_stderr_has 'without zone x no node can receive keys'
 }
 
-@test "hashring map --cap: a layout that knows no next node spills to the least loaded" {
+@test "hashring map --cap: a layout without a node order spills to the least loaded node" {
 	run_tool hashring map -n --cap 1.1 -l jump_fnv1a_ch -N a,b,c < <(yes key | head -n 300)
 	assert_status 0
 	assert_stderr_has 'went to the least loaded'
 	sort <<<"$output" | uniq -c | awk '$1 > 111 { exit 1 }'
 }
 
-@test "hashring explain: replicas are those of map, and a node that is skipped has a reason" {
+@test "hashring explain: shows the same replicas as map, and why a node is skipped" {
 	printf 'hashring 1\nnode a zone=x\nnode b zone=y\nnode c zone=y\n' >ring
 	[ "$(hashring explain --ring ring -R 3 alice | tail -n 1)" = $'replicas\tb c a' ]
 	[ "$(hashring explain --ring ring -R 2 --spread zone alice | tail -n 2)" = \
@@ -328,7 +328,7 @@ hint: use layout ring or balanced" ]
 	seq 50 | hashring map -n --ring ring -R 4 --spread zone | tr '\t' ' ' | cmp - said
 }
 
-@test "hashring: a NUL in a key is hashed and printed as any other byte" {
+@test "hashring: a NUL in a key is hashed and printed like any other byte" {
 	seq -f 'k_%g' 200 | tr _ '\0' >keys
 	for layout in ring ketama nginx haproxy redis cassandra; do
 		hashring map -l "$layout" -N a,b,c <keys >placed
@@ -341,19 +341,19 @@ hint: use layout ring or balanced" ]
 	cmp found keys
 }
 
-@test "hashring: under carbon_ch each host may have an instance of the same name" {
+@test "hashring: carbon_ch allows the same instance name on different hosts" {
 	printf 'hashring 1\nlayout carbon_ch\nnode a:1 name=x\nnode b:1 name=x\n' >ring
 	[ "$(seq 99 | hashring map -n --ring ring | sort -u)" = $'a:1\nb:1' ]
 	sed -i s/carbon_ch/fnv1a_ch/ ring
 	run -65 hashring map --ring ring <<<key
 }
 
-# traps ARGUMENT...: their names, on one line.
+# traps ARGUMENT...: print the names of the lint findings, except "busy", on one line.
 traps() {
 	hashring lint "$@" | cut -f 1 | grep -vx busy | paste -s -d ' '
 }
 
-@test "hashring lint: rounding moves keys even with equal weights" {
+@test "hashring lint: reports that rounding moves keys even with equal weights" {
 	[ "$(traps -l libmemcached -N "$(seq -s, -f n%g 10)")" = '' ]
 	[ "$(traps -l libmemcached -N "$(seq -s, -f n%g 24)")" = rounding ]
 	[ "$(traps -l libmemcached -N "$(seq -s, -f n%g 25)")" = 'rounding float' ]
@@ -361,7 +361,7 @@ traps() {
 	[ "$(traps -l libmemcached -N a,b,c:58)" = 'weights float' ]
 }
 
-@test "hashring lint: traps of hashes, of Graphite, and of servers that are down" {
+@test "hashring lint: reports weak hashes, Graphite quirks and servers that are down" {
 	while read -r wanted text; do
 		printf 'hashring 1\nlayout %b\n' "$text" >ring
 		[ "$(traps --ring ring)" = "$wanted" ] || fail "$text: $(traps --ring ring)"

@@ -62,7 +62,7 @@ teardown() {
 	[ "$(redis-cli -s a get key)" = right ]
 }
 
-@test "move-redis-keys.sh: two different values both stay, and an equal copy counts as moved" {
+@test "move-redis-keys.sh: conflicting values are both kept, and an equal copy counts as moved" {
 	redis-cli -s b set key stale
 	run -123 "$move" on-a on-b <<<key
 	assert_output_has 'key: a and b have different values'
@@ -72,17 +72,17 @@ teardown() {
 	[ "$(redis-cli -s a exists key) $(redis-cli -s b get key)" = '0 right' ]
 }
 
-@test "move-redis-keys.sh: a plan that fails moves nothing, and is a failure" {
+@test "move-redis-keys.sh: if the plan fails, the script fails and moves nothing" {
 	run -65 "$move" on-a on-b < <(echo key && seq 2000 && printf 'last\tmany\n')
 	[ "$(redis-cli -s a get key)" = right ]
 }
 
-@test "move-redis-keys.sh: a server that is not there is a failure, and the key stays" {
+@test "move-redis-keys.sh: an unreachable server is a failure, and the key stays" {
 	echo gone >on-gone
 	run -123 "$move" on-a on-gone <<<key
 	[ "$(redis-cli -s a get key)" = right ]
 }
 
-@test "move-redis-keys.sh: nothing to move is a success" {
+@test "move-redis-keys.sh: succeeds if there is nothing to move" {
 	run -0 "$move" on-a on-a <<<key
 }

@@ -1,7 +1,7 @@
 #!/usr/bin/env bats
-# What a monitor does when a sender fails, and what it still knows after a restart.
-# shellcheck disable=SC2154,SC2030,SC2031 # set by run; each test has pids of its own
-# shellcheck disable=SC2016 # variables of hooks are for the hooks
+# The actions of a monitor when a sender fails, and the state that it keeps across a restart.
+# shellcheck disable=SC2154,SC2030,SC2031 # set by run; each test has its own pids
+# shellcheck disable=SC2016 # the variables of hooks are expanded by their own shell
 
 bats_require_minimum_version 1.5.0
 load ../../lib/common
@@ -12,7 +12,7 @@ has_no_zombie()
 	[[ $(ps -o stat= --ppid "$1") != *Z* ]]
 }
 
-@test "hbmon: hooks of a sender run in order, and end in time" {
+@test "hbmon: the hooks of a sender run in order and are terminated at their timeout" {
 	watch --hook-timeout 200ms --hook '
 		echo "$HBMON_NAME $HBMON_STATE $HBMON_CAUSE" >>hooks
 		[ "$HBMON_STATE" != up ] || tail -f /dev/null'
@@ -24,7 +24,7 @@ has_no_zombie()
 	wait_until 20 has_no_zombie "$watcher"
 }
 
-@test "hbmon: what a hook writes is told, and it may ask to be run again" {
+@test "hbmon: a hook's output is reported, and exit status 75 requests a retry" {
 	watch --hook 'echo "$(jq -r .state) $HBMON_ATTEMPT"; [ "$HBMON_ATTEMPT" != 1 ] || exit 75'
 	hbmon run -n job --to "$monitor" --every 1h -- true
 	wait_until 60 has_lines 3 events
@@ -32,7 +32,7 @@ has_no_zombie()
 		$'job\tup\texit:75\tup 1\\n job\tup\texit:0\tup 2\\n' ]
 }
 
-@test "hbmon: a webhook is signed, and comes again with the same id until it is taken" {
+@test "hbmon: a webhook is signed, and retried with the same ID until it is accepted" {
 	local port secret
 
 	port=$(free_port)
@@ -53,7 +53,7 @@ has_no_zombie()
 		tail -n 1 requests
 	} | openssl dgst -sha256 -hmac "$secret" -binary | base64 >expected
 	[ "$(header webhook-signature)" = "v1,$(cat expected)" ]
-	# A server with a name is another way, through libcurl.
+	# A URL with a host name takes a different code path, through libcurl.
 	kill "$watcher"
 	wait "$watcher"
 	rm ready
@@ -64,7 +64,7 @@ has_no_zombie()
 	[ "$(grep -ac '^webhook-signature: v1,' requests)" = 3 ]
 }
 
-@test "hbmon: a failure that lasts is announced again, escalated, and ended by a restart" {
+@test "hbmon: a lasting failure is repeated and escalated, and --restart ends it" {
 	export monitor
 	watch --repeat 1s --escalate '0s:echo first, here,1s:echo second' --restart '
 		hbmon send -n "$HBMON_NAME" "$monitor" -- tail -f /dev/null &
@@ -81,7 +81,7 @@ has_no_zombie()
 	wait_until 60 grep -q $'backup\tdown\tdown' events
 }
 
-@test "hbmon: escalation goes on when the clock is set back" {
+@test "hbmon: escalation continues when the clock is set back" {
 	compile_preload old_clock
 	LD_PRELOAD=$PWD/old_clock.so OLD_CLOCK=$PWD/back watch --escalate '0s:true,2s:true'
 	job false || :
@@ -90,7 +90,7 @@ has_no_zombie()
 	wait_until 60 has backup escalate:2 exit:0
 }
 
-@test "hbmon: in maintenance no hook runs, also after a restart, and then for what is new" {
+@test "hbmon: maintenance suppresses hooks across a restart; they resume when it ends" {
 	mkdir state
 	set -- --state state --repeat 1s --hook 'echo "$HBMON_NAME $HBMON_STATE" >>hooks'
 	watch "$@"
@@ -106,7 +106,7 @@ has_no_zombie()
 	[ "$(hbmon status --listen "$monitor" | cut -f 2,8)" = $'down\tmaintenance' ]
 	has_lines 1 hooks
 	hbmon set --listen "$monitor" a maintenance=off
-	wait_until 60 has_lines 3 hooks # with a reminder
+	wait_until 60 has_lines 3 hooks # includes a reminder
 	hbmon ack --listen "$monitor" a
 	wait_until 60 has a down acknowledged
 	grep -qx 'a down' hooks
@@ -119,7 +119,7 @@ has_no_zombie()
 	assert_status 64
 }
 
-@test "hbmon: a monitor that was killed goes on where it was" {
+@test "hbmon: a monitor that was killed resumes from its saved state" {
 	mkdir state
 	watch --state state --detect 500ms
 	send a --interval 100ms
@@ -138,7 +138,7 @@ has_no_zombie()
 	assert_stderr_has 'in use by another monitor'
 }
 
-# transitions COUNT: senders that come and leave, ten at a time
+# transitions COUNT: run COUNT senders that start and leave, ten at a time.
 transitions()
 {
 	local i senders=()
@@ -150,7 +150,7 @@ transitions()
 	done
 }
 
-@test "hbmon: no hook is lost when the monitor is killed, and repeated ones say so" {
+@test "hbmon: no hook is lost when the monitor is killed, and repeats are marked as such" {
 	local count=${HBMON_SENDERS:-40}
 
 	mkdir state
@@ -166,7 +166,7 @@ transitions()
 	transitions "$count"
 	kill "$watcher"
 	wait "$watcher"
-	# All that was kept has had its hook, and nothing else.
+	# A hook has run for every saved event, and for no other.
 	grep -hao 'E.*' state/events | awk -F '\t' '$3 != "hook" && $3 != "suspect" { print $7 }' |
 		sort -u >expected
 	cut -d ' ' -f 2 hooks | sort -u | diff expected -
@@ -174,7 +174,7 @@ transitions()
 	awk '$2 <= last[$1] && $3 == 1 { bad++ } { last[$1] = $2 } END { exit bad > 0 }' hooks
 }
 
-@test "hbmon: who does not read its output holds nothing up" {
+@test "hbmon: a reader that stops reading the events does not block the monitor" {
 	mkfifo full
 	exec 8<>full
 	head -c 65536 /dev/zero >&8
@@ -193,7 +193,7 @@ transitions()
 	exec 8>&-
 }
 
-@test "hbmon: the status page shows all senders in a browser, and is harmless" {
+@test "hbmon: the status page shows all senders in a browser and escapes their names" {
 	local page name="<script>alert('1')</script>&amp;"
 
 	page=127.0.0.1:$(free_port)
@@ -245,7 +245,7 @@ transitions()
 	grep -q '2 up' screen
 }
 
-# ended_with STATE FILE...: whether the last hook of each monitor was for this state
+# ended_with STATE FILE...: succeed if the last event in each file is a hook for STATE.
 ended_with()
 {
 	local file
@@ -277,7 +277,7 @@ ended_with()
 	grep -hq 'has already handled this incident' events others
 }
 
-@test "hbmon: a command under send or run has the descriptors that it was given" {
+@test "hbmon: a command under send or run inherits the caller's descriptors" {
 	watch
 	echo given >file
 	[ "$(hbmon send -n a "$monitor" -- sh -c 'cat <&7' 7<file)" = given ]

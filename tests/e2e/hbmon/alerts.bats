@@ -1,6 +1,6 @@
 #!/usr/bin/env bats
-# Alerts name the process that failed, are neither lost nor held up, and never call a dead service
-# healthy.
+# Alerts must identify the process that failed, must not be lost or delayed, and must never report a
+# dead service as healthy.
 # shellcheck disable=SC2154,SC2030,SC2031 # set by run; each test has its own pids
 # shellcheck disable=SC2016 # the variables of hooks are expanded by their own shell
 
@@ -75,7 +75,8 @@ load ../../lib/hbmon
 	assert_file_is statuses $'143\n130\n143\n3'
 }
 
-# start_receiver STATUS...: a webhook receiver at $url that answers with these statuses in turn
+# start_receiver STATUS...: start a webhook receiver at $url that responds with these statuses in
+# turn.
 start_receiver()
 {
 	local port
@@ -87,7 +88,7 @@ start_receiver()
 	wait_until 60 curl -sf -d ready "$url"
 }
 
-# deliveries: the state and the result of each webhook request that was answered
+# Print the state and the result of each webhook request that got a response.
 deliveries()
 {
 	awk -F '\t' '$3 == "webhook" && $5 != "unreachable" { print $4, $5 }' events | paste -s -d ,
@@ -112,7 +113,7 @@ deliveries()
 	wait_until 30 grep -q $'web\thook\tdown' events
 }
 
-@test "hbmon: a pending restart does not hit a sender that has recovered" {
+@test "hbmon: a pending restart is cancelled when the sender recovers" {
 	watch --restart 'exit 75'
 	hbmon send -n web "$monitor" -- false || :
 	wait_until 60 has web restart exit:75

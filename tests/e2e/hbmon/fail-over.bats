@@ -35,7 +35,8 @@ start_node()
 	echo "$!" >"$1/node"
 }
 
-# all_saw PATTERN: whether each monitor has an event that matches: name, state, previous, cause
+# all_saw PATTERN: succeed if every monitor has an event whose name, state, previous state and cause
+# match PATTERN.
 all_saw()
 {
 	local i
@@ -120,7 +121,7 @@ process_tree()
 	assert_failover down
 }
 
-@test "examples: fail-over.sh replaces a node that is frozen, which ends when it wakes up" {
+@test "examples: fail-over.sh replaces a frozen node, which exits when it resumes" {
 	node_ttl=3s start_failover
 	mapfile -t frozen < <(process_tree "$(cat a/node)")
 	kill -STOP "${frozen[@]}"

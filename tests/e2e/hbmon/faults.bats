@@ -1,9 +1,9 @@
 #!/usr/bin/env bats
-# Faults of processes, hosts, links and monitors, as three observers see them: each must name what
-# has failed, and nothing else.
+# Faults of processes, hosts, links and monitors, seen by three observers. Each observer must blame
+# the component that failed, and no other.
 # Takes long: starts first.
-# shellcheck disable=SC2154,SC2030,SC2031 # set by run; each test has pids of its own
-# shellcheck disable=SC2094 # name is no file that is read
+# shellcheck disable=SC2154,SC2030,SC2031 # set by run; each test has its own pids
+# shellcheck disable=SC2094 # $name is not a file that is read
 
 bats_require_minimum_version 1.5.0
 load ../../lib/common
@@ -24,7 +24,7 @@ teardown()
 	end_jobs
 }
 
-# observe [OPTION...]: a monitor on mon1, mon2 and mon3 each
+# observe [OPTION...]: start a monitor on each of mon1, mon2 and mon3.
 observe()
 {
 	local name
@@ -39,7 +39,7 @@ observe()
 	done
 }
 
-# send NAME [-- COMMAND...]: from the host of that name; $option comes before the monitors
+# send NAME [-- COMMAND...]: start a sender on the host NAME, with the extra option $option.
 send()
 {
 	hbmon key -k master "$1" >"$1.key"
@@ -50,7 +50,7 @@ send()
 	sender=$!
 }
 
-# send_from NAME...: all of them, until all monitors hear them
+# send_from NAME...: start these senders, and wait until every monitor reports them as up.
 send_from()
 {
 	local name
@@ -64,7 +64,7 @@ send_from()
 	done
 }
 
-# ends_with_up MONITOR NAME...: whether the last that it says of each of them is that it is up
+# ends_with_up MONITOR NAME...: succeed if the monitor's last event for each NAME is "up".
 ends_with_up()
 {
 	local name
@@ -85,7 +85,7 @@ is_later()
 	((SECONDS >= $1))
 }
 
-# sees MONITOR NAME STATE CAUSE BLAME: whether it has written that
+# sees MONITOR NAME STATE CAUSE BLAME: succeed if the monitor has written this event.
 sees()
 {
 	cut -f 2,3,5,10 "$1" | grep -qxF "$2	$3	$4	$5"
@@ -97,7 +97,7 @@ all_see()
 	sees mon1 "$@" && sees mon2 "$@" && sees mon3 "$@"
 }
 
-@test "hbmon: processes, hosts and links that fail" {
+@test "hbmon: observers distinguish failed processes, hosts and links" {
 	start_hosts mon1 mon2 mon3 killed stopped cut deaf apart fine good well mute walled lone
 	on walled nft add rule inet t out meta l4proto udp counter drop
 	observe
@@ -120,18 +120,18 @@ all_see()
 	wait_until 10 all_see stopped down hung process
 	wait_until 10 all_see mute down hung process
 	wait_until 10 grep -q 'lone is silent but stays suspect: .* never received its' mon1.log
-	# By its own word, not by silence.
+	# The sender reported the hang itself; it was not inferred from silence.
 	cut -f 2-5 mon1 mon2 mon3 | grep -qx $'mute\tdown\tup\thung'
 	wait_until 10 all_see cut down silent host
 	wait_until 10 sees mon1 deaf suspect unreachable 'link:deaf>mon1'
 	wait_until 10 sees mon1 apart suspect unreachable link:apart-mon1
-	send good # another process, before the first one has ended
+	send good # a second process, while the first is still running
 	wait_until 10 all_see good up restarted process
 	run -1 grep -hE $'\t(fine|good|well|deaf|apart|walled)\tdown\t' mon1 mon2 mon3
 	wait_until 10 grep -q 'walled: responds over TCP, but its heartbeats do not' mon1.log
 }
 
-@test "hbmon: a zone or a monitor that is cut off" {
+@test "hbmon: a partitioned zone or monitor is identified as the cause" {
 	printf '%s\n' 'mon1 zone=west' 'mon2 zone=west' 'mon3 zone=east' 'w1 zone=west' \
 		'w2 zone=west' 'e1 zone=east' 'e2 zone=east' >peers
 	start_hosts mon1 mon2 mon3 w1 w2 e1 e2
@@ -163,9 +163,9 @@ all_see()
 	run -1 grep -E $'\tw[12]\tdown\t' mon1
 }
 
-@test "hbmon: pauses, losses and clocks that are no failures" {
+@test "hbmon: monitor pauses, packet loss and clock changes cause no false failures" {
 	preload=
-	if [ "$HOLDFAST_MODE" = release ]; then # sanitizers want to be loaded first
+	if [ "$HOLDFAST_MODE" = release ]; then # sanitizers must be loaded first
 		compile_preload old_clock
 		preload=$PWD/old_clock.so
 	fi
@@ -198,10 +198,10 @@ all_see()
 	run -1 grep -E $'\tpaused\tdown\t' mon3
 }
 
-@test "hbmon: a monitor that stood still misses nobody among many, and then still finds who fails" {
+@test "hbmon: a paused monitor raises no false alarms for 300 senders, and then finds a real one" {
 	start_hosts mon1
 	mkfifo ready
-	# shellcheck disable=SC2016 # for the hook
+	# shellcheck disable=SC2016 # expanded by the hook
 	exec_on mon1 hbmon watch --detect 900ms --ready-fd 9 --hook 'echo "$HBMON_STATE" >>hooks' \
 		9>ready >events 2>log 3>&- 4>&- &
 	watcher=$!
@@ -220,7 +220,7 @@ all_see()
 	[ "$(grep -c down hooks)" -le 1 ]
 }
 
-@test "hbmon: a quorum that cannot be reached is told" {
+@test "hbmon: a quorum that cannot be reached is reported" {
 	run_tool hbmon watch --quorum 2
 	assert_status 64
 	run_tool hbmon watch --observers 127.0.0.1:7788 --quorum 3
@@ -239,7 +239,7 @@ all_see()
 	run -1 grep -w down events
 }
 
-@test "hbmon: when all are silent at once, a canary tells whether the monitor is cut off" {
+@test "hbmon: if all senders go silent together, a canary shows whether the monitor is isolated" {
 	for name in alone sure; do
 		mkfifo "$name.ready"
 		port=$(free_port)

@@ -1,13 +1,13 @@
 #!/usr/bin/env bats
-# Heartbeats between processes of this host.
-# shellcheck disable=SC2154,SC2030,SC2031 # set by run; each test has pids of its own
+# Heartbeats between processes on one host.
+# shellcheck disable=SC2154,SC2030,SC2031 # set by run; each test has its own pids
 
 bats_require_minimum_version 1.5.0
 load ../../lib/common
 load ../../lib/store
 load ../../lib/hbmon
 
-@test "hbmon: the end of a process is seen at once, however long a silence may last" {
+@test "hbmon: the death of a process is detected immediately, regardless of --detect" {
 	watch --detect 10m
 	send web1
 	wait_until 60 has web1 up heard
@@ -20,20 +20,20 @@ load ../../lib/hbmon
 	[ "$(cut -f 7 events | paste -s -d ' ')" = '1 2 3 4 5' ]
 }
 
-@test "hbmon: a sender ends with its command, and says how" {
+@test "hbmon: a sender exits with its command and reports the exit status" {
 	watch
 	run -3 hbmon send -n bad "$monitor" -- sh -c 'exit 3'
 	run -0 hbmon send -n good "$monitor" -- echo 'it ran'
 	assert_output_is 'it ran'
 	run -127 hbmon send -n none "$monitor" -- ./none
-	run_tool hbmon send nowhere.invalid:7788 -- true # over before the name was looked up
+	run_tool hbmon send nowhere.invalid:7788 -- true # the command exits before the lookup ends
 	assert_status 0
 	assert_stderr_has 'nowhere.invalid:7788: '
 	wait_until 60 has good left exit:0
 	wait_until 60 has bad down exit:3
 }
 
-@test "hbmon: a host without a network sends later, and blames nobody" {
+@test "hbmon: without a network, a sender retries and a probe is inconclusive" {
 	unshare -n true 2>/dev/null || skip 'no network namespaces here'
 	run_tool unshare -n "$(command -v hbmon)" send -n early "$monitor" -- echo 'it ran'
 	assert_status 0
@@ -41,11 +41,11 @@ load ../../lib/hbmon
 	assert_stderr_has "$monitor: network is unreachable; retrying every second"
 	for target in "tcp://$monitor" "http://$monitor/" icmp://127.0.0.1; do
 		run_tool unshare -n "$(command -v hbmon)" probe --once "$target"
-		assert_status 3 # it says nothing of the service
+		assert_status 3 # UNKNOWN: the state of the service is not known
 	done
 }
 
-@test "hbmon: a process that is watched by its number fails with it" {
+@test "hbmon: a sender with --pid is down when that process exits" {
 	watch --detect 10m
 	tail -f /dev/null 3>&- 4>&- &
 	pids+=("$!")
@@ -57,7 +57,7 @@ load ../../lib/hbmon
 	assert_status 66
 }
 
-@test "hbmon: who is silent is suspected, then down, and comes back" {
+@test "hbmon: a silent sender becomes suspect, then down, and can recover" {
 	watch --detect 500ms
 	send web1 --interval 100ms
 	wait_until 60 has web1 up heard
@@ -68,7 +68,7 @@ load ../../lib/hbmon
 	wait_until 60 is_back web1
 }
 
-@test "hbmon: a monitor that stood still blames nobody" {
+@test "hbmon: a monitor that was paused declares no sender down" {
 	watch --detect 500ms
 	for name in a b c; do
 		send "$name" --interval 50ms
@@ -81,7 +81,7 @@ load ../../lib/hbmon
 	run -1 grep -w down events
 }
 
-@test "hbmon: with a key nobody speaks for another" {
+@test "hbmon: with keys, one sender cannot impersonate another" {
 	make_key master
 	hbmon key -k master web1 >web1.key
 	hbmon key -k master web2 >web2.key
@@ -105,7 +105,7 @@ load ../../lib/hbmon
 	assert_status 65
 }
 
-@test "hbmon: two keys are good while one replaces the other" {
+@test "hbmon: the old and the new key are both accepted during key rotation" {
 	make_key old
 	make_key new
 	hbmon key -k old web1 >web1.key
@@ -120,7 +120,7 @@ load ../../lib/hbmon
 	assert_status 64
 }
 
-@test "hbmon: other hosts need a key, and a busy port is told" {
+@test "hbmon: a non-loopback address requires a key, and a busy port is reported" {
 	run_tool hbmon watch --listen 0.0.0.0:0
 	assert_status 64
 	assert_stderr_has 'requires --key-file or --insecure'
@@ -135,7 +135,7 @@ load ../../lib/hbmon
 	[ "$(jq -r '[.name, .state, .cause] | join(" ")' events)" = 'web1 up heard' ]
 }
 
-@test "hbmon: status says how all senders are, also to Nagios" {
+@test "hbmon: status shows the state of all senders, also as a Nagios check" {
 	run_tool hbmon status --listen "$monitor"
 	assert_status 69
 	run_tool hbmon status --listen "$monitor" --exit-code
@@ -159,7 +159,7 @@ load ../../lib/hbmon
 	[ "$(hbmon set --listen "$monitor" 'lan\a' degraded=on)" = 'lan\a' ]
 }
 
-@test "hbmon: what cannot work is refused at the start, not at the first failure" {
+@test "hbmon: an invalid option is refused at startup, not at the first failure" {
 	for option in --hook= --restart= --webhook=web1 --webhook= --escalate=now --canary=web1; do
 		run_tool hbmon watch --listen "$monitor" "$option"
 		assert_status 64
@@ -185,7 +185,7 @@ load ../../lib/hbmon
 	every_option_works hbmon gossip --listen '?'
 }
 
-@test "hbmon: a job that fails or stays away is noticed, also by a monitor that was away" {
+@test "hbmon: a failed or missed job is detected, even if the monitor was down" {
 	run_tool sh -c "hbmon run -n full --to $monitor --every 1h --spool . -- echo hi >/dev/full"
 	assert_status 74
 	assert_stderr_has 'cannot write output: no space left on device'
@@ -212,7 +212,7 @@ load ../../lib/hbmon
 	[ "$(hbmon status --listen "$monitor" backup | cut -f 3)" = missed ]
 }
 
-@test "hbmon: probe looks once for Nagios, and again and again for itself" {
+@test "hbmon: probe runs once as a Nagios check, or repeatedly to report changes" {
 	watch
 	run_tool hbmon probe --once "tcp://$monitor"
 	assert_status 0
@@ -235,7 +235,7 @@ load ../../lib/hbmon
 	assert_status 3
 	run_tool hbmon probe --once http://nowhere.invalid/
 	assert_status 3
-	# However long the name: half a line, or none, would be taken for an answer.
+	# A long target must not truncate the line, which Nagios would accept as the result.
 	run_tool hbmon probe --once "exec:true '$(printf '%5000s' '|')'"
 	assert_status 0
 	assert_output_has ': exit status 0 | time='
@@ -255,10 +255,10 @@ load ../../lib/hbmon
 	wait_until 60 grep -q $'down\tunknown' unknown
 }
 
-@test "hbmon: a sender sends as often as the monitor needs" {
+@test "hbmon: a sender shortens its interval to what the monitor needs" {
 	mkdir state
 	watch --detect 1s --mistake-every 30d --state state
-	# The event log has the interval, in microseconds, at which a sender was last heard.
+	# The event log records each sender's last heartbeat interval, in microseconds.
 	has_sped_up()
 	{
 		send "web${#pids[@]}" --interval 500ms
@@ -271,7 +271,7 @@ load ../../lib/hbmon
 	run ! grep web log
 }
 
-@test "hbmon: a service says when it is ready, and hangs when it no longer says that it is alive" {
+@test "hbmon: an sd_notify service is up once ready, and hung when its watchdog pings stop" {
 	watch
 	WATCHDOG_USEC=400000 hbmon send -n web --interval 50ms --sd-notify "$monitor" -- \
 		perl "$HOLDFAST_SOURCE/tests/lib/service.pl" 3>&- 4>&- &
@@ -288,7 +288,7 @@ load ../../lib/hbmon
 	assert_status 64
 }
 
-@test "hbmon: a monitor tells systemd when senders can connect" {
+@test "hbmon: a monitor notifies systemd when senders can connect" {
 	watch
 	hbmon send -n inner --interval 50ms --sd-notify "$monitor" -- \
 		hbmon watch -l 127.0.0.1:0 >/dev/null 2>&1 3>&- 4>&- &
@@ -296,7 +296,7 @@ load ../../lib/hbmon
 	wait_until 60 has inner up heard
 }
 
-# member NAME PORT [OPTION...]: one of a group, that writes to NAME.events
+# member NAME PORT [OPTION...]: start a gossip member that writes to NAME.events.
 member()
 {
 	hbmon gossip --name "$1" --listen "127.0.0.1:$2" --interval 100ms "${@:3}" \
@@ -304,21 +304,21 @@ member()
 	pids+=("$!")
 }
 
-# knows NAME EVENT: whether that member has written such an event
+# knows NAME EVENT: succeed if that member has written this event.
 knows()
 {
 	cut -f 2,3 "$1.events" | grep -qx "$2"
 }
 
-@test "hbmon: members of a group find each other, and notice who fails and who leaves" {
+@test "hbmon: gossip members discover each other, and detect failures and departures" {
 	a=$(free_port) b=$(free_port) c=$(free_port)
 	make_key key
 	make_key other
 	member b "$b" -k key --join "127.0.0.1:$a"
 	member c "$c" -k key --join "127.0.0.1:$b"
 	wait_until 60 knows b 'c	up'
-	# Whom b was told to ask comes only now.
-	# shellcheck disable=SC2016 # for the hook
+	# The member that b was configured to join starts only now.
+	# shellcheck disable=SC2016 # expanded by the hook
 	member a "$a" -k key --join "127.0.0.1:$a" --hook 'echo "$HBMON_NAME $HBMON_STATE" >>hooks'
 	member stranger "$(free_port)" -k other --join "127.0.0.1:$a"
 	for name in a b c; do

@@ -32,7 +32,7 @@ exec_with_names()
 		exec "$@"' sh "${@:2}"
 }
 
-# start_monitor HOST [OPTION...]: its events go to the file HOST.
+# start_monitor HOST [OPTION...]: start a monitor that writes its events to the file HOST.
 start_monitor()
 {
 	mkfifo "$1.ready"

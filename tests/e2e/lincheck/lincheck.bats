@@ -1,6 +1,6 @@
 #!/usr/bin/env bats
-# lincheck as its user meets it: formats, models, verdicts and their windows, limits, drawings,
-# errors, interruption.
+# lincheck: input formats, models, verdicts and counterexamples, limits, drawings, errors and
+# signals.
 # shellcheck disable=SC2154 # status, output and stderr are set by run
 
 bats_require_minimum_version 1.5.0
@@ -11,20 +11,21 @@ make_history()
 	"$HOLDFAST_BUILD/tests/lib/make_history" "$@"
 }
 
-# tsv LINE...: events with blanks for tabs; the fifth field may hold blanks.
+# tsv LINE...: print events, turning the first four spaces of each line into tabs.
 tsv()
 {
 	printf '%s\n' "$@" | sed 's/ /\t/; s/ /\t/; s/ /\t/; s/ /\t/'
 }
 
-# A read that misses a write which had returned.
+# Print a history in which a read misses a completed write.
 stale()
 {
 	tsv '0 invoke write x 1' '0 ok write x 1' '0 invoke write x 2' '0 ok write x 2' \
 		'1 invoke read x nil' '1 ok read x 1'
 }
 
-# One whose search does not end while anybody waits: sums of unknown additions, none of which fits.
+# Print a history whose search takes practically forever: no subset of the additions with unknown
+# outcomes sums to the value that is read.
 endless()
 {
 	awk 'BEGIN {
@@ -34,7 +35,7 @@ endless()
 	}'
 }
 
-@test "lincheck: what a real register did is linearizable, on all keys" {
+@test "lincheck: the history of a correct register is linearizable on all keys" {
 	make_history clients=8 keys=5 ops=2000 cas=20 info=3 >history
 	run -0 --separate-stderr lincheck --model cas history
 	assert_output_is $'linearizable\t5 keys\t2000 operations'
@@ -50,7 +51,7 @@ endless()
 	[ -z "$stderr" ]
 }
 
-@test "lincheck: every key that fails is told, in the order of the history" {
+@test "lincheck: every failing key is reported, in the order of the history" {
 	{
 		stale | sed 's/x/b/'
 		stale | sed 's/x/ok/; s/1$/2/'
@@ -63,7 +64,7 @@ endless()
 	done
 }
 
-@test "lincheck: the verb may be named or left out, the history come from a file or stdin" {
+@test "lincheck: the verb is optional, and the history may come from a file or stdin" {
 	stale >history
 	want=$(lincheck check history) || [ $? = 1 ]
 	for words in history 'check -' '' - '-m register' '--model=cas history' 'history -j 1'; do
@@ -76,7 +77,7 @@ endless()
 	assert_output_is "$want"
 }
 
-@test "lincheck: the three formats say the same, by option and by themselves" {
+@test "lincheck: all input formats give the same result, whether specified or detected" {
 	stale >tsv
 	awk -F '\t' '{
 		printf "{\"process\":%s,\"type\":\"%s\",\"f\":\"%s\",", $1, $2, $3
@@ -111,7 +112,7 @@ endless()
 	run -65 lincheck -f tsv jepsen
 }
 
-@test "lincheck: a log of Jepsen with free text, a nemesis and timeouts" {
+@test "lincheck: a Jepsen log may contain free text, a nemesis and timeouts" {
 	{
 		echo 'INFO  jepsen.core - Running test'
 		printf 'INFO  jepsen.util - %s\t%s\t%s\t%s\n' 0 :invoke :write 1 \
@@ -130,7 +131,7 @@ endless()
 	[ "$(head -n 1 <<<"$output" | cut -f 1,2)" = $'not linearizable\t-' ]
 }
 
-@test "lincheck: each model knows its operations" {
+@test "lincheck: each model checks its own operations and rejects others" {
 	tsv '0 invoke put k 1' '0 ok put k' '0 invoke cas k [1 2]' '0 ok cas k' '0 invoke del k' \
 		'0 ok del k' '0 invoke get k' '0 ok get k nil' >kv
 	run -0 lincheck -m kv kv
@@ -150,7 +151,7 @@ endless()
 	assert_stderr_is "lincheck: kv: line 1: model register has no operation put"
 }
 
-@test "lincheck: unknown outcomes may happen, or not, but not twice" {
+@test "lincheck: an operation with an unknown outcome takes effect at most once" {
 	tsv '0 invoke write x 1' '0 info write x' '1 invoke write x 2' '1 ok write x' \
 		'1 invoke read x' '1 ok read x 1' >once
 	run -0 lincheck once
@@ -160,7 +161,7 @@ endless()
 	run -0 lincheck never
 }
 
-@test "lincheck: --init is the value at the start" {
+@test "lincheck: --init sets the initial value" {
 	tsv '0 invoke read x' '0 ok read x 7' >history
 	run -1 lincheck history
 	[ "$(head -n 1 <<<"$output")" = $'not linearizable\tx\t1\tinitial\t0' ]
@@ -172,15 +173,15 @@ endless()
 	run -64 lincheck -m lock -i x history
 }
 
-@test "lincheck: times order the events, where all have one" {
+@test "lincheck: events are ordered by timestamp if all of them have one" {
 	stale | awk '{ print $0 "\t" NR }' | tac >timed
 	run -1 lincheck timed
 	[ "$(grep -c . <<<"$output")" = 3 ]
 	sed '1s/\t[0-9]*$//' timed >most
-	run -65 lincheck most # by lines, returns come before their calls
+	run -65 lincheck most # in line order, returns precede their calls
 }
 
-@test "lincheck: --json is one object a line" {
+@test "lincheck: --json prints one object per line" {
 	tsv '0 invoke write x 1' '0 ok write x' '1 invoke cas x [1 nil]' '1 ok cas x' \
 		'0 invoke read x' '0 ok read x 1' '0 invoke write "é 3' >history
 	run -1 --separate-stderr lincheck --json -m cas history
@@ -197,7 +198,7 @@ END
 	}
 }
 
-@test "lincheck: out of time or memory it is undecided and 124, and says which" {
+@test "lincheck: running out of time or memory exits 124 as undecided, with the reason" {
 	endless >history
 	run -124 --separate-stderr lincheck -m counter --timeout 100ms history
 	assert_output_is $'undecided\tc\ttime'
@@ -207,13 +208,13 @@ END
 	assert_stderr_is 'lincheck: key c: undecided: out of memory (--mem)'
 }
 
-@test "lincheck: a key that fails decides, whatever becomes of the others" {
+@test "lincheck: one failing key exits 1 even if others are undecided" {
 	{ endless; tsv 'z invoke read d' 'z ok read d 9'; } >history
 	run -1 --separate-stderr lincheck -m counter --mem 2M history
 	[ "$(cut -f 1,2 <<<"$output" | head -n 2)" = $'undecided\tc\nnot linearizable\td' ]
 }
 
-@test "lincheck: malformed input is 65 with file and line" {
+@test "lincheck: malformed input exits 65 with the file and line" {
 	tsv '0 invoke read x' '0 invoke read x' >a
 	run -65 --separate-stderr lincheck a
 	assert_stderr_is \
@@ -236,14 +237,14 @@ END
 	assert_stderr_is 'lincheck: long: line 1: longer than 16777216 bytes'
 }
 
-@test "lincheck: no such file is 66, an unreadable one 74" {
+@test "lincheck: a missing file exits 66, and an unreadable one 74" {
 	run -66 --separate-stderr lincheck gone
 	assert_stderr_is 'lincheck: gone: no such file or directory'
 	run -74 --separate-stderr lincheck .
 	assert_stderr_is 'lincheck: .: is a directory'
 }
 
-@test "lincheck: usage errors are 64 with one line on stderr" {
+@test "lincheck: a usage error exits 64 and prints one line on stderr" {
 	for args in --nope '--model nope' '-f xml' '-j 0' '-t 0' '--mem 1K' 'a b' '--init' \
 		'check --nope'; do
 		# shellcheck disable=SC2086
@@ -254,7 +255,7 @@ END
 	done
 }
 
-@test "lincheck: --svg draws the window, or an order, as XML of bars and marks" {
+@test "lincheck: --svg draws the counterexample or a valid linearization" {
 	make_history clients=4 ops=60 info=8 >good
 	run -0 lincheck --svg good.svg good
 	[ "$(grep -c '<circle' good.svg)" -ge 20 ]
@@ -269,7 +270,7 @@ END
 	run ! grep -q '<circle' bad.svg
 }
 
-@test "lincheck: a drawing holds at most 200 operations, and names of any kind" {
+@test "lincheck: a drawing shows at most 200 operations and escapes any name" {
 	make_history ops=3000 values=3 info=0 clients=3 >long
 	run -0 lincheck --svg long.svg long
 	[ "$(grep -c '<path' long.svg)" = 200 ]
@@ -280,7 +281,7 @@ END
 	iconv -f UTF-8 -t UTF-8 odd.svg >/dev/null
 }
 
-@test "lincheck: --svg replaces the file whole, or leaves it as it was" {
+@test "lincheck: --svg replaces the file atomically or leaves it unchanged" {
 	stale >history
 	echo old >drawing
 	chmod 640 drawing
@@ -298,19 +299,19 @@ END
 	[ "$(find . -name '.holdfast*')" = "" ]
 }
 
-@test "lincheck: SIGINT and SIGTERM end a search at once, and leave no drawing" {
+@test "lincheck: SIGINT and SIGTERM stop a search immediately and leave no drawing" {
 	endless >hard
 	echo old >drawing
 	mkfifo pipe
 	for signal in INT TERM; do
 		for svg in '' '--svg drawing'; do
-			# Job control: a background job of a shell without it ignores SIGINT.
+			# Without job control, background jobs ignore SIGINT.
 			set -m
 			# shellcheck disable=SC2086
 			lincheck -m counter --mem 1T $svg pipe >out 2>err &
 			pid=$!
 			set +m
-			cat hard >pipe # comes back when all is read
+			cat hard >pipe # returns once lincheck has opened the pipe
 			kill -"$signal" "$pid"
 			code=0
 			wait "$pid" || code=$?
@@ -322,7 +323,7 @@ END
 	done
 }
 
-@test "lincheck: a full disk is 74, a closed stdout too, and into head it ends quietly" {
+@test "lincheck: a full disk or a closed stdout exits 74, and a broken pipe is silent" {
 	stale >history
 	run -74 bash -c 'lincheck history >/dev/full'
 	assert_output_is 'lincheck: cannot write output: no space left on device'
@@ -341,7 +342,7 @@ END
 	[ ! -s err ]
 }
 
-@test "lincheck: names cannot forge a line or a field" {
+@test "lincheck: names cannot inject a line or a field into the output" {
 	tsv 'p\tq invoke write a\nb v\\w' 'p\tq ok write a\nb' 'r invoke read a\nb' \
 		'r ok read a\nb v' >history
 	run -1 lincheck history

@@ -69,7 +69,7 @@ assert_not_sent()
 	assert_output_is hello
 }
 
-@test "rpc: --via passes over servers that are silent or down, however many there are" {
+@test "rpc: --via skips any number of servers that are silent or down" {
 	silent=127.0.0.1:$(free_port)
 	full_listener "$silent"
 	frozen_server

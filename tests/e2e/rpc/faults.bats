@@ -1,13 +1,15 @@
 #!/usr/bin/env bats
-# Calls while a program dies, the server lacks something, or somebody asks for too much.
-# shellcheck disable=SC2154,SC2030,SC2031 # set by run; each test has pids of its own
+# Calls during which a process crashes, the server runs out of resources, or a client exceeds a
+# limit.
+# shellcheck disable=SC2154,SC2030,SC2031 # set by run; each test has its own pids
 # shellcheck disable=SC2016,SC2094,SC2317 # eval expands; files are only read; serve calls rpc
 
 bats_require_minimum_version 1.5.0
 load ../../lib/common
 load ../../lib/rpc
 
-# From then on DIE_AT=N DIE_OF=PROGRAM COMMAND... dies before its Nth message, write or sync.
+# Enable fault injection: after this, `DIE_AT=N DIE_OF=PROGRAM COMMAND...` dies before its Nth
+# message, write or sync.
 need_die_at()
 {
 	compile_preload die_at
@@ -17,7 +19,7 @@ need_die_at()
 
 kill_server()
 {
-	kill -9 "$served" 2>/dev/null || : # it may have died by itself
+	kill -9 "$served" 2>/dev/null || : # it may already have died
 	wait "$served" || :
 }
 
@@ -28,7 +30,7 @@ has_run()
 	[ "$(grep -cx "$1" runs)" = "$2" ] || fail "expected $2 runs of $1" "$(show_run)"
 }
 
-@test "rpc: a server that is killed at any step has run a command once, or says that it may have" {
+@test "rpc: if the server is killed at any step, a command runs at most once" {
 	need_die_at
 	for ((at = 1; at < 50; at++)); do
 		DIE_AT=$at DIE_OF=rpc serve -m job,args=1='sh job'
@@ -45,7 +47,7 @@ has_run()
 		first=$status
 		kill_server
 		serve -m job,args=1='sh job'
-		# Its input may have been cut off: then the watchdog has terminated it.
+		# If the input was truncated, the watchdog has terminated the command.
 		run_tool rpc call --quiet -i "key-$at" "$server" job "key-$at" <job
 		if [ "$status" = 0 ]; then
 			assert_output_is "done key-$at"
@@ -62,7 +64,7 @@ has_run()
 	[ "$(sort runs | uniq -d)" = '' ]
 }
 
-@test "rpc: a caller that is killed at any step leaves nothing behind, and can ask again" {
+@test "rpc: a client that is killed at any step leaves no command running and can retry" {
 	need_die_at
 	serve -m job,args=1='sh job'
 	for ((at = 1; at < 50; at++)); do
@@ -81,7 +83,7 @@ has_run()
 	[ "$(sort runs | uniq -d)" = '' ]
 }
 
-@test "rpc: a server without a free descriptor refuses for now, not for good" {
+@test "rpc: a server that is out of descriptors refuses calls with a temporary error" {
 	serve -m hello='echo hello'
 	prlimit --nofile=40:40 --pid "$served" || skip 'the limit cannot be set'
 	for ((held = 0; held < 40; held++)); do
@@ -95,7 +97,7 @@ has_run()
 	grep -q 'cannot start commands for now: too many open files.*ulimit' log
 }
 
-@test "rpc: what no server would take is refused before it is sent" {
+@test "rpc: oversized requests and invalid method definitions are refused" {
 	serve -m hello='echo hello' --max-in 100K -m cat=cat
 	run_tool rpc call --no-input "$server" "$(printf 'x%.0s' {1..200})"
 	assert_status 65
@@ -114,7 +116,7 @@ has_run()
 	assert_stderr_is 'rpc: --method x,idem=false: duplicate method name'
 }
 
-@test "rpc: each host has its share of the places, and who waits too long never runs" {
+@test "rpc: --per-peer limits each host, and a call that expires in the queue never runs" {
 	echo 'echo run >>runs; until [ -e go ]; do timeout 0.05 tail -f /dev/null; done' >job
 	serve -N 1 --queue 5 --per-peer 2 -m job='sh job'
 	rpc call --no-input "$server" job &
@@ -129,7 +131,7 @@ has_run()
 	touch go
 	wait_until 30 has_count running 0
 	[ "$(wc -l <runs)" = 2 ]
-	# A client of HTTP that leaves ends its command too.
+	# The command is also terminated when an HTTP client disconnects.
 	rm go
 	curl -s -d '{"jsonrpc":"2.0","method":"job","id":1}' "http://$server" &
 	wait_until 30 has_count running 1
@@ -137,13 +139,13 @@ has_run()
 	wait_until 30 has_count running 0
 }
 
-# memory_kib: of the server
+# memory_kib FIELD: print this field of the server's /proc/PID/status, in KiB.
 memory_kib()
 {
 	sed -n "s/$1:[^0-9]*\([0-9]*\).*/\1/p" "/proc/$served/status"
 }
 
-@test "rpc: 1,000 silent connections and a reader that has stopped cost little" {
+@test "rpc: 1,000 idle connections and a stalled reader use little memory" {
 	[ "$HOLDFAST_MODE" = release ] || skip 'sanitizers need memory of their own'
 	ulimit -n 1200 || skip 'there are not enough descriptors'
 	serve -m hello='echo hello' -m yes=yes
@@ -166,9 +168,9 @@ memory_kib()
 	((after - before < 12000)) || fail "$before KiB before, $after KiB after"
 }
 
-@test "rpc: what a server has inherited stays with it, and what its commands leave is cleared up" {
+@test "rpc: commands inherit no descriptors, and the server reaps orphans when it is PID 1" {
 	serve -m files='ls /proc/self/fd' 7</dev/null 8>lock
-	# The fourth is the folder that ls reads.
+	# The fourth descriptor is the directory that ls reads.
 	[ "$(rpc call --no-input "$server" files | wc -l)" = 4 ]
 	unshare -fp true 2>/dev/null || skip 'only root has a name space of processes'
 	echo 'timeout 0.05 tail -f /dev/null & :' >leave
@@ -176,7 +178,7 @@ memory_kib()
 	rpc() { exec unshare -fp --kill-child rpc "$@"; }
 	serve -m leave='sh leave'
 	unset -f rpc
-	first=$(pgrep -P "$served") # unshare does not end before it
+	first=$(pgrep -P "$served") # unshare waits for this process
 	pids+=("$first")
 	for _ in 1 2 3; do
 		rpc call --no-input "$server" leave

@@ -110,7 +110,7 @@ assert_runs()
 	assert_stderr_has '--group requires a store'
 }
 
-@test "rpc: map tells long keys apart, and --id auto never replays" {
+@test "rpc: map distinguishes long keys, and --id auto never replays" {
 	start A
 	long=$(printf 'k%.0s' {1..110})
 	for key in "$long-1" "$long-2" "$long-1" auto auto; do

@@ -1,13 +1,13 @@
 #!/usr/bin/env bats
-# Commands of another host, called through real sockets.
-# shellcheck disable=SC2154,SC2030,SC2031 # set by run; each test has pids of its own
+# Remote commands, called through real sockets.
+# shellcheck disable=SC2154,SC2030,SC2031 # set by run; each test has its own pids
 # shellcheck disable=SC2016,SC2094 # eval expands; files are only read
 
 bats_require_minimum_version 1.5.0
 load ../../lib/common
 load ../../lib/rpc
 
-@test "rpc: arguments, streams and exit status are those of the command" {
+@test "rpc: arguments, streams and the exit status pass through unchanged" {
 	cat >all <<-'END'
 		printf '%s|' "$@"
 		cat
@@ -30,12 +30,12 @@ load ../../lib/rpc
 		assert_status 74
 		[[ $stderr == *': no space left on device' ]]
 	done
-	# Input may come when the command has ended.
+	# Input may still arrive after the command has exited.
 	for _ in {1..20}; do
 		head -c 2000000 /dev/zero | rpc call "$server" hello || [ "$?" = 141 ]
 	done | uniq -c >answers
 	[ "$(cat answers)" = '     20 hello' ]
-	# A command that is killed there looks as if it was killed here.
+	# A remote command that is killed gives the same status as a local one.
 	echo 'kill -9 $$' >die
 	stop_server
 	serve -m die='sh die'
@@ -43,12 +43,12 @@ load ../../lib/rpc
 	assert_status 137
 }
 
-@test "rpc: large streams pass unharmed in both directions, and end where their reader does" {
+@test "rpc: large streams pass intact in both directions, and stop when the reader exits" {
 	echo 'IFS=" "; echo "$*" | wc -c' >count
 	serve -m cat=cat -m yes=yes -m sum='sha256sum' -m count,args=any='sh count'
 	head -c 20000000 /dev/urandom >data
 	rpc call "$server" cat <data | cmp - data
-	# Nothing was piled up on the way.
+	# The server did not buffer the stream.
 	[ "$HOLDFAST_MODE" != release ] || [ "$(sed -n 's/VmHWM:[^0-9]*\([0-9]*\).*/\1/p' \
 		"/proc/$served/status")" -lt 15000 ]
 	[ "$(rpc call "$server" sum <data)" = "$(sha256sum <data)" ]
@@ -62,7 +62,7 @@ load ../../lib/rpc
 	[ "$(rpc call --no-input "$server" count "${words[@]}")" = 1000010 ]
 }
 
-@test "rpc: a folder offers its executables, and methods run as the user that they name" {
+@test "rpc: --dir offers executables as methods, and user= runs a method as that user" {
 	mkdir methods
 	printf '#!/bin/sh\necho "$RPC_METHOD $RPC_CALLER"\n' >methods/one
 	chmod +x methods/one
@@ -80,7 +80,7 @@ load ../../lib/rpc
 	[ "$(rpc call --no-input "$server" id)" = nobody ]
 }
 
-@test "rpc: in a loop that reads standard input, --no-input leaves it alone" {
+@test "rpc: --no-input does not consume the standard input of an enclosing loop" {
 	serve -m hello,args=1='echo hello'
 	printf 'a\nb\n' | while read -r name; do
 		rpc call --no-input "$server" hello "$name"
@@ -88,14 +88,14 @@ load ../../lib/rpc
 	[ "$(cat names)" = $'hello a\nhello b' ]
 }
 
-@test "rpc: a command ends with all that it started: by deadline, by signal, with its caller" {
+@test "rpc: a deadline, a signal or the client's death terminates the whole process tree" {
 	echo 'tail -f /dev/null & echo $! >child; wait' >tree
 	serve -m tree='sh tree' -m late,timeout=300ms='sh tree' -m stubborn='sh stubborn' \
 		-m outer="rpc call --no-input $server inner" -m inner='printenv RPC_DEADLINE'
-	# It holds for what the command calls itself, too.
+	# The deadline propagates to nested calls.
 	[ "$(rpc call --no-input "$server" outer)" = '' ]
 	[ "$(rpc call --no-input -t 60 "$server" outer)" -gt 0 ]
-	# A zombie has ended: it only waits for init.
+	# A zombie counts as exited.
 	gone()
 	{
 		wait_until 30 eval \
@@ -129,7 +129,7 @@ load ../../lib/rpc
 	wait "$!" || [ "$?" = 143 ]
 }
 
-@test "rpc: with a key a command runs once, whatever happens to its caller" {
+@test "rpc: a keyed command runs once, even if its client is killed" {
 	cat >job <<-'END'
 		echo run >>runs
 		cat
@@ -158,7 +158,7 @@ load ../../lib/rpc
 	[ "$(wc -l <runs)" = 2 ]
 }
 
-@test "rpc: with a key a command survives the death of the server too" {
+@test "rpc: a keyed command survives the death of the server" {
 	echo 'echo run >>runs; timeout 1 tail -f /dev/null; echo done' >job
 	serve -m job='sh job'
 	rpc call --no-input -r 1 -i a "$server" job 2>lost &
@@ -173,7 +173,7 @@ load ../../lib/rpc
 	[ "$(wc -l <runs)" = 1 ]
 }
 
-@test "rpc: what may have run is run again only where that is allowed" {
+@test "rpc: a call that may have run is retried only if the method is idempotent" {
 	echo 'echo run >>runs; test -e second || { : >second; kill -9 $PPID; }; echo done' >job
 	all=
 	for _ in 1 2 3; do
@@ -219,7 +219,7 @@ load ../../lib/rpc
 	rpc call -k key "$server" cat <data | cmp - data
 }
 
-@test "rpc: a server that is full says so, and one that leaves lets its commands end" {
+@test "rpc: a full server reports that it is busy, and a draining one finishes its calls" {
 	cat >job <<-'END'
 		echo $$ >>started
 		until [ -e go ]; do timeout 0.05 tail -f /dev/null; done
@@ -262,14 +262,14 @@ load ../../lib/rpc
 	one=$server
 	server=127.0.0.1:$(free_port)
 	serve -m large='sh large' --group g
-	# Of a large output only a part is kept for another try: that is no success.
+	# Only part of a large output is stored for replay, so the retry must fail.
 	run -74 --separate-stderr rpc call --no-input -i a --via "$one,$server" large
 	[[ $stderr == *'the stored output is truncated' ]]
 	ask=(-d '{"jsonrpc":"2.0","method":"large","id":1}' -H 'Idempotency-Key: a')
 	[[ $(curl -s "${ask[@]}" "http://$server") == *-32603*'stored output is truncated'* ]]
 }
 
-@test "rpc: map makes a call for each line, and answers in their order" {
+@test "rpc: map makes one call per line and prints the results in input order" {
 	cat >work <<-'END'
 		[ "$1" != bad ] || exit 3
 		timeout "0.$((RANDOM % 3))1" tail -f /dev/null
@@ -289,7 +289,7 @@ load ../../lib/rpc
 	assert_status 0
 }
 
-@test "rpc: map takes no output of which the end is missing for all of it" {
+@test "rpc: map reports truncated output as a failure" {
 	serve -m large='head -c 70000000 /dev/zero'
 	code=0
 	rpc map large <<<"$server" >out 2>err || code=$?
@@ -298,7 +298,7 @@ load ../../lib/rpc
 	[ "$(cat err)" = "rpc: 1 of 1 calls failed: $server (74)" ]
 }
 
-@test "rpc: JSON-RPC 2.0 by HTTP, on the same port" {
+@test "rpc: JSON-RPC 2.0 over HTTP is served on the same port" {
 	cat >subtract <<-'END'
 		for word; do
 			case $word in
@@ -333,14 +333,14 @@ load ../../lib/rpc
 	[ "$count" -ge 12 ]
 	[ "$(ask '{"jsonrpc":"2.0","method":"update"}' -w '%{http_code}')" = 204 ]
 	wait_until 30 test -e hello
-	# Many parameters do not hold up everybody else.
+	# A request with many parameters does not stall the server.
 	jq -nc '[range(60000) | {key: "a\(.)", value: 0}] | from_entries |
 		{jsonrpc: "2.0", method: "update", params: ., id: 1}' >many
 	[ "$(ask @many -m 5)" = '{"jsonrpc": "2.0", "result": "", "id": 1}' ]
 	ask '{"jsonrpc":"2.0","method":"fail","id":7}' | jq -c .error.code,.error.data >failure
 	[ "$(cat failure)" = '9'$'\n''{"output_base64":"Yf8=","errors":"no\n"}' ]
 
-	# A key: the first result again, and nothing else for it.
+	# An idempotency key replays the first result and rejects a different request.
 	key=(-H 'Idempotency-Key: "8e03978e"' -w ' %{http_code}')
 	first='{"jsonrpc": "2.0", "result": 1, "id": 1} 200'
 	subtract()
@@ -363,7 +363,7 @@ load ../../lib/rpc
 	curl -s "http://$server/metrics" | grep -qx 'rpc_running 0'
 }
 
-@test "rpc: certificates prove both sides, and say who calls" {
+@test "rpc: certificates authenticate both sides and identify the caller" {
 	curve=(-newkey ec -pkeyopt ec_paramgen_curve:P-256)
 	new()
 	{
@@ -398,7 +398,7 @@ load ../../lib/rpc
 	[[ $stderr == *certificate* ]]
 	curl -s --cacert ca.pem --cert alice.pem --key alice.key "https://$server/healthz" >health
 	[ "$(cat health)" = ok ]
-	# A certificate proves nothing to who has a key.
+	# A client that uses a shared key does not accept a certificate instead.
 	make_key key
 	server=127.0.0.1:$(free_port)
 	openssl s_server -accept "$server" -cert server.pem -key server.key -quiet \
@@ -412,7 +412,7 @@ load ../../lib/rpc
 	[ ! -s heard ]
 }
 
-@test "rpc: --hash asks the server that hashring gives the key to" {
+@test "rpc: --hash selects the same server as hashring" {
 	serve -m who="echo $server"
 	one=$server
 	server=127.0.0.1:$(free_port)
@@ -425,7 +425,7 @@ load ../../lib/rpc
 	printf '%s\n' a a b b c c d d e e f f | hashring map --ring ring | cut -f 2 | cmp - answers
 }
 
-@test "rpc: a method takes part in a transaction of tpc-coord" {
+@test "rpc: a method can be a participant in a tpc-coord transaction" {
 	mkdir prepared committed
 	cat >hook <<-'END'
 		case $1 in

@@ -1,6 +1,6 @@
 #!/usr/bin/env bats
 # Authentication and authorization in rpc serve, and what its commands inherit.
-# shellcheck disable=SC2154,SC2030,SC2031 # set by run; each test has pids of its own
+# shellcheck disable=SC2154,SC2030,SC2031 # set by run; each test has its own pids
 # shellcheck disable=SC2016 # expanded by eval or by the method's shell
 
 bats_require_minimum_version 1.5.0
@@ -310,7 +310,7 @@ has_exited()
 	! grep -q '^State:.[^Z]' "/proc/$(cat "$1")/status"
 }
 
-@test "rpc: after SIGKILL of the server, only keyed commands go on, until their deadline" {
+@test "rpc: after SIGKILL of the server, only keyed commands continue, until their deadline" {
 	# timeout(1) moves to a process group of its own.
 	echo 'timeout 100 tail -f /dev/null & echo $! >"$1"; wait' >job
 	echo 'trap "" TERM; echo $$ >stubborn; exec tail -f /dev/null' >ignore
