@@ -1,4 +1,4 @@
-# Rows of the ckcheck bench; read by dev/bench, which defines row and says how large things may be.
+# Benchmarks of ckcheck. Sourced by dev/bench, which defines row and the input sizes.
 # shellcheck shell=sh disable=SC2154
 
 big=$bench_dir/big
@@ -14,7 +14,7 @@ row wall 1 "sum -a sha256, one file of $bench_size" \
 	"ckcheck sum -a sha256 $big" "openssl dgst -sha256" "openssl dgst -sha256 $big"
 row wall 1.7 "sum -a sha256, two files of $bench_size" \
 	"ckcheck sum $big $big.2" "ckcheck sum -j 1" "ckcheck sum -j 1 $big $big.2"
-# What is to be reached depends on the vectors of the processor.
+# The targets depend on the processor's vector extensions.
 if grep -qw avx512f /proc/cpuinfo; then
 	small_sha256sum=10 small_openssl=3 small_b3sum=1.5 par2_verify=35
 else
@@ -35,7 +35,7 @@ for alg in sha256 md5; do
 		"openssl dgst -$alg" "openssl dgst -$alg $bench_dir/long/*"
 done
 rm -r "$bench_dir/long"
-# Emptying the page cache needs root, and slows down all other work.
+# Dropping the page cache requires root and slows down everything else on the host.
 if [ "$mode" = --write ] && [ -w /proc/sys/vm/drop_caches ]; then
 	empty_cache='echo 3 >/proc/sys/vm/drop_caches'
 	sync
@@ -76,7 +76,7 @@ row wall 1 '20 sums of an empty file' \
 	"for i in \$(seq 20); do ckcheck sum $bench_dir/empty; done" \
 	'30 starts of sha256sum' "for i in \$(seq 30); do sha256sum $bench_dir/empty; done"
 
-# memory_of TITLE COMMAND...: a row of the most memory that it needs, in MB.
+# memory_of TITLE COMMAND...: add a row with the peak memory usage of COMMAND, in MiB.
 memory_of() {
 	title=$1
 	shift
@@ -110,7 +110,8 @@ if [ "$mode" = --write ] && command -v par2 >/dev/null 2>&1; then
 	ckcheck protect -o "$set/data.par2" "$set/data"
 	row wall "$par2_verify" 'check of the same, undamaged' \
 		"ckcheck check $set/data.par2" 'par2 verify' "par2 verify -qq $set/data.par2"
-	# Each has its own files: par2 syncs nothing, and the next sync of a file waits for that.
+	# Each tool gets its own files. par2 does not sync, so the next sync of a shared file would
+	# wait for its writes.
 	cp -r "$set" "$bench_dir/peer"
 	damage='dd if=/dev/zero bs=1M seek=100 count=13 conv=notrunc 2>/dev/null of'
 	par2_repair="$damage=$bench_dir/peer/data; par2 repair -qq $bench_dir/peer/data.par2

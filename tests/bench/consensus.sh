@@ -1,11 +1,11 @@
-# Rows of the consensus bench; read by dev/bench, which defines row. No program of Debian has cores
-# to compare with: the peer is the pace that is wanted, 400,000 commits a second on one processor.
+# Benchmarks of the consensus cores. Sourced by dev/bench, which defines row. Debian has no
+# comparable program, so the baseline is the target rate: 400,000 commits per second on one CPU.
 # shellcheck shell=sh disable=SC2154
 
 consensus=$bench_dir/consensus
 cc -std=c11 -D_GNU_SOURCE -O2 -Ilib -o "$consensus" tests/bench/consensus.c \
 	"${HOLDFAST_BUILD:-build/release}/libholdfast.a"
-# Raft has a claim; the margin of the others is smaller than what a busy machine may take away.
+# Only Raft has a target. The margin of the other protocols is too small for a busy machine.
 for protocol in raft paxos zab; do
 	claim=-
 	[ "$protocol" != raft ] || claim=1

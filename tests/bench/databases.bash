@@ -1,13 +1,17 @@
 #!/bin/bash
-# Both databases with an account and an empty table each, for as long as the benchmark runs.
+# Runs PostgreSQL and MariaDB for the duration of a benchmark, each with one account and an empty
+# table.
 #
-#	databases.bash READY STOP     two pipes: writes where the clients and sockets are; reads
+#	databases.bash READY STOP
+#
+# READY and STOP are FIFOs. The script writes the directories of the PostgreSQL programs and of the
+# sockets to READY, and exits when it reads a line from STOP.
 # shellcheck disable=SC2154 # set by start_databases
 set -eu
 
 bats_require_minimum_version()
 {
-	: # these are no tests
+	: # this script does not run under bats
 }
 # shellcheck source=/dev/null
 . tests/lib/common.bash

@@ -1,6 +1,6 @@
-# Rows of the dcount bench; read by dev/bench, which defines row. Many processes add to one counter
-# at once, on one member of paxosd. The peer is the loop that people write with etcdctl, on one
-# etcd: read the value, and put the next one if nobody was faster.
+# Benchmarks of dcount. Sourced by dev/bench, which defines row. Many processes increment one
+# counter concurrently on a single paxosd member. The baseline is the usual compare-and-swap loop
+# with etcdctl on a single etcd member.
 # shellcheck shell=sh disable=SC2154
 
 if command -v etcdctl >/dev/null 2>&1 && command -v etcd >/dev/null 2>&1; then
@@ -30,7 +30,7 @@ if command -v etcdctl >/dev/null 2>&1 && command -v etcd >/dev/null 2>&1; then
 			:
 		done
 	END
-	# The peer's time grows with the square: 64 of them take minutes, ours seconds.
+	# The baseline takes quadratic time: minutes for 64 processes, where dcount takes seconds.
 	crowd=16
 	[ "$mode" = --write ] || crowd=4
 	if paxosctl put -s "$count_url" -t 60s count 0 >/dev/null 2>&1 &&

@@ -1,12 +1,13 @@
-# Rows of the dlock bench; read by dev/bench, which defines row. On one host flock(1) is the peer,
-# and what counts is the time that a lock adds to a command. On three members of a store it is
-# etcdctl lock. A handover and the end of a dead holder have limits instead of peers.
+# Benchmarks of dlock. Sourced by dev/bench, which defines row. On one host, the time that a lock
+# adds to a command is compared with flock(1). On a three-member store, the baseline is etcdctl
+# lock. Handover and takeover from a dead holder are compared with fixed limits.
 # shellcheck shell=sh disable=SC2154
 
 # shellcheck source=/dev/null
 . ./tests/bench/store/cluster.sh
 
-# limited TITLE LIMIT SECONDS: a row of the times in $bench_dir/times, which may take so long.
+# limited TITLE LIMIT SECONDS: add a row that compares the median of $bench_dir/times with SECONDS.
+# LIMIT describes that limit.
 limited() {
 	sort -g "$bench_dir/times" | awk -v title="$1" -v limit="$2" -v seconds="$3" '
 		{ v[NR] = $1 }
@@ -24,13 +25,13 @@ now_s() {
 	date +%s.%N
 }
 
-# passed SINCE [PARTS]: a part of the seconds since then goes to the times.
+# passed SINCE [PARTS]: append the seconds since SINCE, divided by PARTS, to the times.
 passed() {
 	awk -v since="$1" -v now="$(now_s)" -v parts="${2:-1}" \
 		'BEGIN { printf("%.6f\n", (now - since) / parts) }' >>"$bench_dir/times"
 }
 
-# queue_is COUNT: waits until so many have a place in the queue, or hold the lock.
+# queue_is COUNT: wait until COUNT processes hold the lock or wait for it.
 queue_is() {
 	prefix='holdfast/lock/bench	'
 	until [ "$(paxosctl get -s "$lock_url" --count-only --prefix "$prefix")" = "$1" ]; do
@@ -38,7 +39,7 @@ queue_is() {
 	done
 }
 
-# Twenty wait in a queue; the one before them ends, and their commands run one after the other.
+# Queue 20 waiters, release the lock, and measure the time per waiter until all have run.
 measure_handover() {
 	: >"$bench_dir/times"
 	for _ in $(seq "$rounds"); do
@@ -60,7 +61,7 @@ measure_handover() {
 	done
 }
 
-# Everything that belongs to the holder dies at once.
+# Kill all processes of the holder together, and measure how long the next waiter needs.
 measure_takeover() {
 	: >"$bench_dir/times"
 	for _ in $(seq "$rounds"); do
@@ -81,9 +82,10 @@ measure_takeover() {
 
 lock_loop='for i in 1 2 3 4 5 6 7 8 9 10; do'
 
-# The commands without a lock are those that the peer runs more often: two locks of ours may add
-# what five of flock add. It is too close for the small run. The claim is for a locale as systems
-# have it, which flock and the command load and dlock does not; without one flock is faster.
+# Two locks by dlock may add as much time as five by flock. The unlocked commands make both sides
+# run /bin/true equally often. The margin is too small for the short run. The target assumes a
+# typical locale, which flock and the command load but dlock does not. In the C locale, flock is
+# faster.
 lock_row() {
 	lock="dlock --store local:$bench_dir/lock.db bench -- /bin/true"
 	row wall "$2" "20 commands under dlock, on one host, LC_ALL=$1" \
@@ -98,7 +100,7 @@ if [ "$mode" = --write ] && command -v flock >/dev/null 2>&1; then
 fi
 
 if command -v etcdctl >/dev/null 2>&1 && command -v etcd >/dev/null 2>&1; then
-	# Both run all the time, so that they can take turns.
+	# Keep both stores running, so that the measurements can alternate.
 	lock_peers=''
 	trap 'stop_store; kill $lock_peers 2>/dev/null || true; rm -rf "$bench_dir"' EXIT
 	if start_store etcd; then

@@ -1,4 +1,4 @@
-# Rows of the hashring bench; read by dev/bench, which defines row and says how large things may be.
+# Benchmarks of hashring. Sourced by dev/bench, which defines row and the input sizes.
 # shellcheck shell=sh disable=SC2154
 
 keys=$bench_dir/keys

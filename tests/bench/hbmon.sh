@@ -1,5 +1,6 @@
-# Rows of the hbmon bench; read by dev/bench. How soon a failure is told, beside serf and
-# keepalived, and what a monitor costs. Each of them says on its own when it has noticed.
+# Benchmarks of hbmon. Sourced by dev/bench. They measure the failure detection time, compared with
+# serf and keepalived, and the resources that a monitor uses. Each program records its own time of
+# detection.
 # shellcheck shell=sh disable=SC2154,SC2016
 
 hbmon_helpers=${HOLDFAST_BUILD:-build/release}/tests/lib
@@ -7,7 +8,7 @@ hbmon_detectors=${HOLDFAST_BUILD:-build/release}/tests/bench/detectors/detectors
 hbmon_dir=$bench_dir/hbmon
 mkdir "$hbmon_dir"
 
-# compared TITLE PEER METRIC CLAIM: a row of the values in ours and peer.
+# compared TITLE PEER METRIC CLAIM: add a row from the values in the files ours and peer.
 compared() {
 	for side in ours peer; do
 		sort -g "$hbmon_dir/$side" | awk -v side="$side" '{ v[NR] = $1 }
@@ -39,7 +40,7 @@ until_there() {
 	wait_until grep -q "$1" "$2"
 }
 
-# has COUNT COMMAND...: whether that writes so many
+# has COUNT COMMAND...: succeed if COMMAND prints COUNT.
 has() {
 	has_count=$1
 	shift
@@ -50,12 +51,12 @@ now_s() {
 	date +%s.%N
 }
 
-# passed SINCE UNTIL FILE: in seconds, both since 1970
+# passed SINCE UNTIL FILE: append the seconds between two Unix times to FILE.
 passed() {
 	awk -v since="$1" -v end="$2" 'BEGIN { printf("%.4f\n", end - since) }' >>"$hbmon_dir/$3"
 }
 
-# when NAME STATE: the time of that event, which tells milliseconds: the last moment that it can be
+# when NAME STATE: wait for that event and print its time, rounded up to the end of its millisecond.
 when() {
 	until_there "	$1	$2	" "$hbmon_dir/events"
 	hbmon_stamp=$(grep "	$1	$2	" "$hbmon_dir/events" | cut -f 1 | tail -n 1)
@@ -72,7 +73,7 @@ start_monitor() {
 	read -r _ <"$hbmon_dir/ready.$1"
 }
 
-# memory PID: in MB
+# memory PID: print the resident memory of the process, in MiB.
 memory() {
 	awk '/^VmRSS/ { printf("%.2f\n", $2 / 1024) }' "/proc/$1/status"
 }
@@ -92,7 +93,7 @@ count_alive() {
 	serf members | grep -c alive
 }
 
-# Eight agents; the handler of the first one notes when another has failed.
+# Start eight agents and kill three in turn. The first agent's handler records each failure.
 kill_serf_agents() {
 	printf '#!/bin/sh\n[ "$SERF_EVENT" != member-failed ] || date +%%s.%%N >>%s\n' \
 		"$hbmon_dir/failed" >"$hbmon_dir/handler"
@@ -121,12 +122,12 @@ start_keepalived() {
 		-r "$hbmon_dir/r$1" >>"$hbmon_dir/keepalived.$1" 2>&1
 }
 
-# Whether this process has a network namespace of its own.
+# Succeed if the process is in a different network namespace.
 is_apart() {
 	[ "$(readlink "/proc/$1/ns/net")" != "$(readlink /proc/self/ns/net)" ]
 }
 
-# Two routers in network namespaces; the second one notes when it takes over.
+# Run two routers in network namespaces. The second one records when it takes over.
 kill_keepalived() {
 	printf '#!/bin/sh\n[ "$3" != MASTER ] || date +%%s.%%N >>%s\n' "$hbmon_dir/master" \
 		>"$hbmon_dir/notify"
@@ -176,7 +177,8 @@ kill_keepalived() {
 	kill -KILL "$host_1" "$host_2"
 }
 
-# A host vanishes: one of COUNT senders is silent, and nothing else tells.
+# silence COUNT STATE: simulate a vanished host. One of COUNT senders goes silent, with no other
+# sign of failure. Measure the time until it is in STATE.
 silence() {
 	start_monitor "$1"
 	"$hbmon_helpers/senders" "$1" 500 "127.0.0.1:$hbmon_port" >"$hbmon_dir/quiet" &
@@ -190,12 +192,12 @@ silence() {
 	wait "$hbmon_pid" || :
 }
 
-# What it has allocated, without the program and its libraries: in bytes.
+# allocated PID: print the anonymous resident memory of the process, in bytes.
 allocated() {
 	awk '/^RssAnon/ { print $2 * 1024 }' "/proc/$1/status"
 }
 
-# memory_of COUNT: bytes for each of so many senders, with their connections
+# memory_of COUNT: measure the bytes per sender with COUNT connected senders.
 memory_of() {
 	start_monitor memory
 	hbmon_idle=$(allocated "$hbmon_pid")
@@ -207,8 +209,8 @@ memory_of() {
 	wait "$hbmon_pid" || :
 }
 
-# mistakes DETECTOR FILE [OPTION...]: how many a day, on a model; writes the longest detection time
-# in milliseconds
+# mistakes DETECTOR FILE [OPTION...]: simulate the detector, append its false suspicions per day to
+# FILE, and print its longest detection time in milliseconds.
 mistakes() {
 	hbmon_detector=$1
 	hbmon_side=$2
@@ -219,7 +221,7 @@ mistakes() {
 	awk '{ printf("%d\n", $3 * 1000) }' "$hbmon_dir/quality"
 }
 
-# Both see every failure within the same time: the longest one that phi accrual has.
+# Give both detectors the same detection time: the longest one of phi accrual.
 compare_mistakes() {
 	hbmon_title=$1
 	shift
@@ -247,7 +249,7 @@ compare_mistakes 'false alarms per day, with network outages' -i 100ms --outage-
 compare_mistakes 'false alarms per day, with sender pauses' -i 500ms --pause-every 500s
 
 if [ "$mode" = --write ]; then
-	memory_of 9000 # two descriptors each: 20,000 are allowed, mostly
+	memory_of 9000 # two descriptors each, and the limit is usually 20,000
 	echo 512 >"$hbmon_dir/peer"
 	compared 'memory of each of 9,000 connected senders, bytes' 'a limit of 512 bytes' memory 1
 	for hbmon_count in 8 1000; do

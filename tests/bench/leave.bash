@@ -1,8 +1,8 @@
 #!/bin/bash
-# Transactions that are decided, while no participant has heard of it: the sync of the decisions
-# hangs, and then their coordinator is killed.
+# Creates transactions that have a commit decision but that no participant has committed yet. The
+# script blocks the sync of the decisions and then kills the coordinator.
 #
-#	leave.bash FOLDER PLAN LOGS COUNT     COUNT transactions in each log of FOLDER/left
+#	leave.bash DIR PLAN LOGS COUNT     leave COUNT transactions in each log in DIR/left
 set -eu
 
 folder=$1 plan=$2 logs=$3 count=$4
@@ -20,7 +20,7 @@ for ((i = 0; i < logs; i++)); do
 	log=$folder/log.$i
 	rm -f "$folder/bad"
 	sed 's/%/first/' "$plan" >"$folder/first"
-	tpc-coord run --log "$log" "$folder/first" >/dev/null # the log knows the participants now
+	tpc-coord run --log "$log" "$folder/first" >/dev/null # registers the participants
 	BAD_DISK=$folder/bad LD_PRELOAD=$folder/bad_disk.so \
 		tpc-coord serve --log "$log" --ready-fd 3 3>"$folder/ready" &
 	server=$!

@@ -1,5 +1,5 @@
-# Rows of the lincheck bench; read by dev/bench, which defines row. No package of Debian checks
-# histories: the peer is the time that a check may take, or what reading the same lines costs.
+# Benchmarks of lincheck. Sourced by dev/bench, which defines row. Debian has no history checker, so
+# the baseline is either a time limit or the time that it takes to read the same lines.
 # shellcheck shell=sh disable=SC2154
 
 make_history=${HOLDFAST_BUILD:-build/release}/tests/lib/make_history

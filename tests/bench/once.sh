@@ -1,6 +1,6 @@
-# Rows of the once bench; read by dev/bench, which defines row. flock(1) takes a lock and forgets;
-# once keeps what it knows of a key on disk. So the first run may cost three times what flock adds
-# to a command, and three forced writes; the answer of a run that was costs two calls of flock.
+# Benchmarks of once. Sourced by dev/bench, which defines row. The baseline is flock(1), which,
+# unlike once, stores nothing on disk. A first run may therefore cost three times the overhead of
+# flock plus three syncs. A replay may cost two calls of flock.
 # shellcheck shell=sh disable=SC2154
 
 if command -v flock >/dev/null 2>&1; then
@@ -12,9 +12,9 @@ if command -v flock >/dev/null 2>&1; then
 	row wall 1 '20 runs of once with a stored result' \
 		"$loop once -q -s $once_store known -- true; done" '40 calls of flock' \
 		"$loop flock $bench_dir/lock /bin/true; flock $bench_dir/lock /bin/true; done"
-	# It is too close for the small run.
+	# The margin is too small for the short run.
 	if [ "$mode" = --write ]; then
-		# /bin/true makes up for commands that the peer runs more often.
+		# The extra /bin/true calls make both sides run the same number of commands.
 		# shellcheck disable=SC2016
 		row wall 1 '20 first runs of once' \
 			"$loop once -q -s $once_store \$\$.\$i -- /bin/true

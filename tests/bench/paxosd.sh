@@ -1,7 +1,7 @@
-# The paxosd bench; read by dev/bench. Three members on this host with each protocol, against three
-# of Debian's etcd, all loaded by wrk in the same way and in turn. Measures go to $bench_dir/stores,
-# a line each: store, what, value; figure makes rows of their medians. Nothing is measured where
-# etcd or wrk is not installed.
+# Benchmarks of paxosd. Sourced by dev/bench. Three local members with each protocol are compared
+# with three members of Debian's etcd, under the same load from wrk. Each measurement is a line in
+# $bench_dir/stores (store, metric, value), and figure turns them into rows. The benchmark is
+# skipped if etcd or wrk is not installed.
 # shellcheck shell=sh disable=SC2154
 
 # shellcheck source=/dev/null
@@ -19,7 +19,7 @@ load() {
 	[ "$3" = watch ] || note errors "$errors"
 }
 
-# What was noted of a store, the smallest first.
+# noted STORE METRIC: print the recorded values in ascending order.
 noted() {
 	awk -F '\t' -v store="$1" -v what="$2" '$1 == store && $2 == what { print $3 }' \
 		"$bench_dir/stores" | sort -g
@@ -49,7 +49,7 @@ measure_speed() {
 	note elections "$((epoch - first_epoch))"
 }
 
-# load ARG...: and sets peak_kb, the most memory that a member had meanwhile.
+# Like load, but also set peak_kb to the highest memory usage of any member during the load.
 load_and_weigh() {
 	: >"$store_dir/busy"
 	while [ -e "$store_dir/busy" ]; do
@@ -62,8 +62,8 @@ load_and_weigh() {
 	peak_kb=$(sort -n "$store_dir/weights" | tail -n 1)
 }
 
-# 100,000 keys, each written once however fast the store is, then 256 clients who read, then 1000
-# who watch and hear nothing.
+# Write exactly 100,000 keys, however fast the store is. Then measure memory with 256 readers, and
+# with 1,000 idle watchers.
 measure_memory() {
 	filled=0
 	while [ "$filled" -lt 100000 ]; do
@@ -81,7 +81,7 @@ now_ms() {
 	date +%s%3N
 }
 
-# Kills the leader, writes to another member until one write succeeds, and starts the dead one anew.
+# Kill the leader, retry a write on another member until it succeeds, and restart the old leader.
 measure_failover() {
 	for _ in $(seq "$kills"); do
 		answers
@@ -105,8 +105,8 @@ member_ticks() {
 	awk '{ print $14 + $15 }' "/proc/$pid1/stat"
 }
 
-# One member alone, killed while all it took is in its log: writes that it reads again a second of
-# processor time, beside what an empty start takes.
+# Kill a single member while all its writes are still in its log. Measure how many writes it replays
+# per second of CPU time, excluding the cost of an empty start.
 measure_replay() {
 	store_dir=$bench_dir/replay client1=http://127.0.0.1:$("$free_port")
 	peer1=http://127.0.0.1:$("$free_port")
@@ -128,7 +128,7 @@ measure_replay() {
 }
 
 measure_store() {
-	sync # what the one before has left to the disk is not for this one
+	sync # flush the previous store's writes, so that they do not slow down this one
 	if ! start_store "$1" || ! find_leader; then
 		stop_store
 		return 1
@@ -143,7 +143,7 @@ measure_store() {
 	[ "$mode" != --write ] || [ "$1" = etcd ] || measure_replay
 }
 
-# The stores in turn, so that a machine that slows down slows all.
+# Alternate between the stores, so that a slowdown of the machine affects all of them.
 measure_stores() {
 	protocols='paxos raft zab' store_rounds=3 store_seconds=5 kills=20
 	[ "$mode" = --write ] || protocols=raft store_rounds=1 store_seconds=2
@@ -163,8 +163,11 @@ measure_stores() {
 	fi
 }
 
-# figure TITLE WHAT median|worst CLAIM: a row of the page. CLAIM is >N (ours is N times etcd's), <N
-# (at most N of it), =N (at most N), or +N (at least N).
+# figure TITLE METRIC median|worst CLAIM: add a row to the results page. CLAIM is one of:
+#	>N   at least N times the value of etcd
+#	<N   at most N times the value of etcd
+#	=N   at most N
+#	+N   at least N
 figure() {
 	etcd=$("$3" etcd "$2") row='' is_missed=''
 	for store in $protocols; do

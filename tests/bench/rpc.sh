@@ -1,10 +1,10 @@
-# Rows of the rpc bench; read by dev/bench, which defines row. tcpserver(1) and socat(1) start a
-# command for each connection too, but lose its exit status and standard error; sshd keeps them. A
-# call may take as long as three starts of its command.
+# Benchmarks of rpc. Sourced by dev/bench, which defines row. tcpserver(1) and socat(1) also start a
+# command per connection, but lose its exit status and standard error; sshd keeps them. A call may
+# take as long as three starts of its command.
 # shellcheck shell=sh disable=SC2154,SC2034
 
-# An sshd of our own, with its own keys, that lets this user in. Sets rpc_ssh, a call of /bin/true;
-# empty where sshd is not installed or does not let him in.
+# Start a private sshd with its own keys that accepts the current user. Set rpc_ssh to a command
+# that runs /bin/true through it, or to the empty string if sshd is missing or refuses the login.
 start_sshd()
 {
 	rpc_ssh=
@@ -12,7 +12,7 @@ start_sshd()
 	rpc_ssh_port=$("${HOLDFAST_BUILD:-build/release}/tests/lib/free_port")
 	ssh-keygen -q -t ed25519 -N '' -f "$bench_dir/host_key"
 	ssh-keygen -q -t ed25519 -N '' -f "$bench_dir/user_key"
-	[ "$(id -u)" != 0 ] || mkdir -p /run/sshd # it does not start without this
+	[ "$(id -u)" != 0 ] || mkdir -p /run/sshd # sshd requires this directory
 	/usr/sbin/sshd -D -f /dev/null -p "$rpc_ssh_port" -h "$bench_dir/host_key" \
 		-o ListenAddress=127.0.0.1 -o PidFile=none -o StrictModes=no -o UsePAM=no \
 		-o "AuthorizedKeysFile=$bench_dir/user_key.pub" 2>"$bench_dir/sshd.log" &
@@ -77,7 +77,7 @@ if command -v socat >/dev/null 2>&1; then
 		row wall 1 '20 calls of /bin/true' "$rpc_loop $rpc_call; done" \
 			'60 runs of /bin/true' \
 			"$rpc_loop /bin/true; /bin/true; /bin/true; done"
-		# Most of a short call is the start of its command: a static one starts sooner.
+		# Starting the command dominates a short call, and a static program starts faster.
 		rpc_map="seq 2000 | rpc map --jobs 32 --via 127.0.0.1:$rpc_port"
 		rpc_title='2,000 calls by rpc map, over one connection'
 		rpc_second='timeout 1 tail -f /dev/null || :'

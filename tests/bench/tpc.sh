@@ -1,6 +1,6 @@
-# Rows of the tpc bench; read by dev/bench, which defines row. The peers are the same statements
-# without a coordinator: by the clients of both databases in a script, and to sessions that stay
-# open. The databases sync what they commit.
+# Benchmarks of tpc-coord. Sourced by dev/bench, which defines row. The baselines run the same
+# statements without a coordinator, either through the database clients in a script or on persistent
+# sessions. The databases sync their commits.
 # shellcheck shell=sh disable=SC2154
 
 if command -v bash >/dev/null 2>&1 && [ -x /usr/sbin/mariadbd ] &&
@@ -14,7 +14,8 @@ if command -v bash >/dev/null 2>&1 && [ -x /usr/sbin/mariadbd ] &&
 		"ledger pg:$tpc_address" - "shop mysql:$tpc_dir/my.cnf" + >"$bench_dir/tpc.plan"
 	tpc_loop='for i in 1 2 3 4 5 6 7 8 9 10; do'
 
-	# What a script has to do for the same: prepare, see that it is listed, decide, commit.
+	# The equivalent script: prepare, verify that the branch is listed, log the decision,
+	# commit.
 	cat >"$bench_dir/tpc.script" <<-END
 		psql="$tpc_pg/psql -XqAt -v ON_ERROR_STOP=1"
 		mariadb="mariadb --defaults-file=$tpc_dir/my.cnf -N -B"
@@ -39,13 +40,13 @@ if command -v bash >/dev/null 2>&1 && [ -x /usr/sbin/mariadbd ] &&
 		tpc="${HOLDFAST_BUILD:-build/release}/tests/lib/transactions"
 		tpc_served="$tpc serve $bench_dir/tpc/socket $bench_dir"
 		tpc_by_hand="'$tpc_address' $tpc_dir/my.cnf 500"
-		# 15 % more, and twice as long.
+		# The limits are 15% more time than the first baseline, and twice the second.
 		row wall 0.87 '500 transactions by tpc-coord serve' "$tpc_served/tpc.plan 500 1" \
 			'the same statements, to open sessions in turn' "$tpc bare $tpc_by_hand"
 		row wall 0.5 '500 transactions by tpc-coord serve' "$tpc_served/tpc.plan 500 1" \
 			'a plain commit in each database' "$tpc plain $tpc_by_hand"
 
-		# Hooks that do nothing, and hooks that wait for somebody, as those of services do.
+		# The quick hooks do nothing. The slow hooks wait, like hooks that call a service.
 		syncs=${HOLDFAST_BUILD:-build/release}/tests/lib/syncs
 		for tpc_hook in quick slow; do
 			# shellcheck disable=SC2016
@@ -67,7 +68,7 @@ if command -v bash >/dev/null 2>&1 && [ -x /usr/sbin/mariadbd ] &&
 		kill "$tpc_serve"
 		wait "$tpc_serve"
 
-		# What a coordinator leaves that is killed.
+		# Measure the recovery after a coordinator was killed.
 		mkdir "$bench_dir/papers" "$bench_dir/hook" "$bench_dir/files" "$bench_dir/inserts"
 		cat >"$bench_dir/keeper" <<-END
 			#!/bin/sh

@@ -1,28 +1,31 @@
 # shellcheck shell=bash
-# Asks a server of the store's API what a table says and prints the table again with its answers, so
-# that a diff shows what differs.
+# Sends the requests in a table to an API server and prints the table with the actual responses, so
+# that diff shows any deviation.
 #
 #	api_ask paxosd http://127.0.0.1:2379 <table | api_shorten >answers
 #	api_expected paxosd <table | diff - answers
 #
-# Lines of a table:
+# A table has these kinds of lines:
 #	> POST /v3/kv/put BODY        a request
-#	< STATUS ANSWER               what both servers say to it
-#	> WATCH 2 BODY                a watch, closed when it has said so many lines
-#	> STREAM 2 /v3/x/y BODY       the same of another stream
-#	>paxosd, <paxosd, <etcd       the same for one of them alone
+#	< STATUS RESPONSE             the response that both servers must give
+#	> WATCH 2 BODY                a watch, closed after this many lines
+#	> STREAM 2 /v3/x/y BODY       another stream, closed after this many lines
+#	>paxosd, <paxosd, <etcd       a line that applies to only one server
 #
-# Answers are written short: {H5} has a header with revision 5, {H} one without; E3 TEXT is an
-# error of code 3; N is what differs from one server to the next, METRICS a page of them.
+# Responses are abbreviated:
+#	{H5}, {H}                     a header with revision 5, or without a revision
+#	E3 TEXT                       an error with code 3
+#	N                             a value that differs between servers
+#	METRICS                       a page of metrics
 
-# The table as one server is to answer it.
+# api_expected SERVER: print the lines of the table that apply to SERVER.
 api_expected()
 {
 	sed -nE "s/^([<>])($1)? /\1 /p"
 }
 
-# What differs between clusters goes, and what says the same twice. Debian's etcd has status 412
-# where etcd from its makers has 400.
+# Abbreviate responses by removing cluster-specific and redundant values. Debian's etcd returns
+# status 412 where upstream etcd returns 400.
 api_shorten()
 {
 	sed -E -e 's/"cluster_id":"[0-9]+","member_id":"[0-9]+",/IDS /g' \
@@ -53,8 +56,8 @@ api_stream()
 	exec {answers}<&-
 }
 
-# One request of many in a configuration file of curl: the next program start costs more than all
-# that it asks.
+# Print one request as an entry of a curl configuration file. Requests are batched because starting
+# curl takes longer than all of them together.
 api_config()
 {
 	local method=$1 url=$2 body=$3 socket=$4
@@ -67,7 +70,8 @@ api_config()
 	[ -z "$socket" ] || printf 'unix-socket = "%s"\n' "$socket"
 }
 
-# The answers to many requests, each with its own question in front: the questions come first.
+# api_lines REQUESTS: print each line of the file REQUESTS, followed by its response from the curl
+# output on standard input.
 api_lines()
 {
 	awk '
@@ -89,7 +93,7 @@ api_lines()
 	' "$1" -
 }
 
-# Asks what was gathered.
+# Send the batched requests.
 api_flush()
 {
 	[ ! -s requests ] || curl -s -K requests </dev/null | api_lines questions
@@ -97,7 +101,8 @@ api_flush()
 	: >requests
 }
 
-# api_ask SERVER URL [SOCKET]: in a folder of its own.
+# api_ask SERVER URL [SOCKET]: run the table on standard input. Creates scratch files in the current
+# directory.
 api_ask()
 {
 	local server=$1 url=$2 socket=${3-} mark method path body

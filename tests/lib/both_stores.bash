@@ -1,6 +1,6 @@
 # shellcheck shell=bash
-# For tests that run on a file of this host and on a server of the API if there is one:
-# `load ../../lib/both_stores` behind common and store. The server is there for all tests of a file.
+# Runs test cases on a local store and, if one is available, on an API server that all tests of a
+# file share. Load it after common and store: `load ../../lib/both_stores`.
 # shellcheck disable=SC2154 # store_url and store_pid are set by start_store
 
 setup_file()
@@ -18,7 +18,8 @@ teardown_file()
 	[ -z "$STORE_PID" ] || stop_store "$STORE_PID"
 }
 
-# on_each_store FUNCTION: runs the case on both, in a folder of its own. What fails says where.
+# on_each_store FUNCTION: run the case on each store, in a separate directory. The output names the
+# store, so that a failure can be attributed.
 on_each_store()
 {
 	for HOLDFAST_STORE in "local:$BATS_TEST_TMPDIR/store.db" $STORE; do

@@ -1,15 +1,15 @@
 # shellcheck shell=bash
-# Clients at work while members of their cluster die, stand still and are cut off: `load
-# ../lib/chaos` behind common, cluster and network. What the clients saw is in `history`, and one
-# watches all changes.
+# Runs clients while the members of their cluster are killed, paused and partitioned. The clients
+# record their operations in the file `history`, and one client watches all changes. Load it after
+# common, cluster and network: `load ../lib/chaos`.
 #
 #	start_network --protocol raft
 #	survive 20000 3 0 [OPTION of bench mix...]
 #	stop_cluster
 
-# survive OPERATIONS CHANGES SECONDS: until there were so many operations and changes of leaders,
-# the time is over, and where changes are asked for each kind of fault was there. Gives up after two
-# minutes more, with less to judge: the machine is busy.
+# survive OPERATIONS CHANGES SECONDS: inject faults until there have been OPERATIONS operations and
+# CHANGES leader changes, and SECONDS have passed. If CHANGES is not 0, every kind of fault must
+# also have occurred. On a busy machine, give up two minutes after SECONDS with a shorter history.
 survive()
 {
 	local operations=$1 changes=$2 seconds=$3 faults=0 end
@@ -20,7 +20,8 @@ survive()
 	end=$((seconds + 120))
 	until ((SECONDS >= end)) || has_survived "$operations" "$changes" "$seconds" "$faults"; do
 		strike $((++faults))
-		# What is left to do then is to work, which a busy machine can only in peace.
+		# If only operations are missing, pause the faults so that a busy machine can make
+		# progress.
 		((faults < 6 || SECONDS < seconds)) || wait_until 5 has_called "$operations" || true
 	done
 	network heal '*' '*'
@@ -28,7 +29,7 @@ survive()
 	stop_watcher
 }
 
-# start_load [OPTION of bench mix...]: until stop_load.
+# start_load [OPTION of bench mix...]: run clients until stop_load is called.
 start_load()
 {
 	wait_until 60 paxosctl put -t 5s ready yes || fail "$(tail -n 40 log)" || return 1
@@ -43,7 +44,7 @@ stop_load()
 	wait "$load" || fail "$(cat bench.log)"
 }
 
-# start_watcher: writes all changes to `seen`, until stop_watcher.
+# Write all changes to the file `seen` until stop_watcher is called.
 start_watcher()
 {
 	setpriv --pdeathsig KILL paxosctl watch --prefix '' >seen 2>watch.log 3>&- 4>&- &
@@ -57,7 +58,8 @@ watcher_sees()
 	grep -q "	watched	$1\$" seen
 }
 
-# Each revision has come, once, in order: those of a deletion are several changes.
+# Stop the watcher, and assert that it saw every revision once and in order. One deletion can
+# produce several events with the same revision.
 stop_watcher()
 {
 	wait_until 60 watcher_sees end || fail "$(cat watch.log)" || return 1
@@ -69,9 +71,9 @@ stop_watcher()
 		{ last = $1; key = $3 }' seen
 }
 
-# In a process of its own: a fourth member joins, becomes a voter, is removed, and comes anew, until
-# the process is killed. `guests` has a line for each time.
-# shellcheck disable=SC2154 # network_members is of network.bash
+# Repeatedly add a fourth member, wait until it is a voter, and remove it. Append a line to the file
+# `guests` for each round. Run this in the background; it continues until it is killed.
+# shellcheck disable=SC2154 # network_members is set by network.bash
 guests()
 {
 	local url guest status
@@ -103,7 +105,8 @@ guest_is_added()
 	[ -n "$(guest_row "$1")" ]
 }
 
-# It gives up where nobody answers when it asks who it is.
+# Succeed if the guest is a voter. Restart it if necessary: it exits if no member responds when it
+# joins.
 guest_votes()
 {
 	if [ -z "$guest" ] || ! kill -0 "$guest" 2>/dev/null; then
@@ -119,7 +122,7 @@ guest_is_removed()
 	paxosctl member -t 5s >list && ! grep -q "$1" list
 }
 
-# assert_linearizable: by revisions and by search.
+# Assert that the history is linearizable, both by revisions and by search.
 # shellcheck disable=SC2154 # set by run_tool
 assert_linearizable()
 {
@@ -144,20 +147,20 @@ has_called()
 	(($(count invoke) >= $1))
 }
 
-# Lines of a type in the history so far.
+# count TYPE: print the number of events of this type in the history so far.
 count()
 {
 	grep -s "\"type\":\"$1\"" history | grep -c . || true
 }
 
-# How often somebody else led than before.
+# Print how often the leader has changed to a different member.
 leader_changes()
 {
 	sed -n 's/.* leader member=\([^ ]*\) epoch=\([0-9]*\).*/\2 \1/p' log | sort -un |
 		cut -d ' ' -f 2 | uniq | sed 1d | grep -c . || true
 }
 
-# Whoever leads is cut off until somebody else does. The log may name one that does no more.
+# Isolate the leader until another member leads. Retry, because the log may name a former leader.
 depose()
 {
 	local before name
@@ -177,7 +180,7 @@ another_leads()
 	(($(leader_changes) > $1))
 }
 
-# A member or, every other time, the leader.
+# Print the leader or, half of the time, a random member.
 victim()
 {
 	local name=n$((RANDOM % 3 + 1))
@@ -186,7 +189,7 @@ victim()
 	echo "${name:-n1}"
 }
 
-# Lets up to a second go by, most often less.
+# Wait for a random time of up to a second, usually much less.
 moment()
 {
 	wait_until 10 is_past $((${EPOCHREALTIME/./} + RANDOM % 1000 * (RANDOM % 1000)))
@@ -197,7 +200,7 @@ is_past()
 	((${EPOCHREALTIME/./} >= $1))
 }
 
-# strike N: a fault, one kind after the other, and some time to get over it.
+# strike N: inject the Nth fault, cycling through the kinds, and allow some time to recover.
 strike()
 {
 	local name

@@ -1,11 +1,11 @@
 # shellcheck shell=bash
-# A cluster of paxosd for tests: `load ../../lib/cluster` behind common. Members are n1, n2 and n3;
-# one that dies starts again by itself.
+# A paxosd cluster for tests, with the members n1, n2 and n3. A member that dies is restarted
+# automatically. Load it after common: `load ../../lib/cluster`.
 #
-#	start_cluster --protocol raft     sets cluster_pid and HOLDFAST_STORE; lines are in log
+#	start_cluster --protocol raft     sets cluster_pid and HOLDFAST_STORE; logs to `log`
 #	signal_member KILL "$(cluster_leader)"
-#	stop_cluster                      fine at any time
-#	assert_sound                      no member ended by a fault of its own
+#	stop_cluster                      safe to call at any time
+#	assert_sound                      asserts that no member crashed on its own
 
 start_cluster()
 {
@@ -18,7 +18,7 @@ start_cluster()
 	export HOLDFAST_STORE
 }
 
-# A member that failed an assertion or a sanitizer has started again as if it had been killed.
+# Search the log for crashes, because the automatic restart hides assertion and sanitizer failures.
 assert_sound()
 {
 	! grep -A 20 -e 'assertion failed' -e Sanitizer -e 'runtime error' -e 'storage failure' log
@@ -29,7 +29,7 @@ cluster_answers()
 	[ -s members ] || ! kill -0 "$cluster_pid"
 }
 
-# Its members end with it; one that stands still must go on to see that.
+# Stop the cluster and its members. Resume paused members first, so that they can exit.
 stop_cluster()
 {
 	local name
@@ -43,7 +43,7 @@ stop_cluster()
 	cluster_pid=
 }
 
-# The process of a member; fails where it is not there.
+# member_pid NAME: print the process ID of the member, or fail if it is not running.
 member_pid()
 {
 	pgrep -P "$cluster_pid" -x "$1"
@@ -53,24 +53,24 @@ signal_member()
 {
 	local pid
 
-	pid=$(member_pid "$2") || return 0 # it is dead already
+	pid=$(member_pid "$2") || return 0 # it is already dead
 	kill "-$1" "$pid" 2>/dev/null || true
 }
 
-# The member that was last said to lead.
+# Print the most recent leader according to the log.
 cluster_leader()
 {
 	sed -n 's/.* leader member=\([^ ]*\).*/\1/p' log | tail -n 1
 }
 
-# The protocols that this build has.
+# Print the protocols that this build supports.
 protocols()
 {
 	sed -n '/core_protocols\[\] = /s/[^&]*&\([a-z]*\)_ops/\1 /gp' \
 		"$HOLDFAST_SOURCE/lib/core/consensus/protocols.c" | tr -d ',NUL};'
 }
 
-# Those that a test goes through; with sanitizers, which are slow and look for something else, one.
+# Print the protocols to test. Sanitizer builds are slow and look for other bugs, so they use one.
 protocols_here()
 {
 	if [ "$HOLDFAST_MODE" = release ]; then

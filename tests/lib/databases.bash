@@ -1,23 +1,24 @@
 # shellcheck shell=bash
-# PostgreSQL and MariaDB for tests, as a user without rights: `load ../../lib/databases` behind
-# common. One pair serves all tests of a file. A server that is killed starts again by itself.
+# PostgreSQL and MariaDB servers for tests, run as an unprivileged user. All tests of a file share
+# one pair. A server that is killed is restarted automatically. Load it after common: `load
+# ../../lib/databases`.
 #
 #	setup_file() { start_databases; }
 #	teardown_file() { stop_databases; }
 #
-#	pg 'select 1'; my 'select 1'       one statement or more; prints values, tabs between them
-#	$pg_address, $my_address           the participants pg: and mysql:
-#	crash pg my                        kill -9; they start again
-#	restart pg                         the same with an orderly end
-#	crash_and_hold pg                  ... only when told to:
+#	pg 'select 1'; my 'select 1'       run statements and print tab-separated values
+#	$pg_address, $my_address           the participant addresses (pg: and mysql:)
+#	crash pg my                        kill -9 the servers, which then restart
+#	restart pg                         shut down cleanly and restart
+#	crash_and_hold pg                  kill -9, and do not restart until resume
 #	resume pg
-#	wait_for pg my                     until they answer
+#	wait_for pg my                     wait until the servers respond
 
 start_databases()
 {
 	local bin
 
-	# Short, since the paths of sockets are; and open to the user of the servers.
+	# The path must be short enough for a socket and accessible to the servers' user.
 	db_dir=$(mktemp -d /tmp/holdfast-db.XXXXXX)
 	bin=$(echo /usr/lib/postgresql/*/bin/postgres)
 	pg_bin=${bin##* }
@@ -32,8 +33,8 @@ start_databases()
 	(as_server mariadb-install-db --no-defaults --datadir="$db_dir/my" --skip-test-db \
 		--auth-root-authentication-method=normal) >"$db_dir/my.log" 2>&1 3>&- 4>&-
 	wait "$!"
-	# A crash of the server loses nothing that it has given to the system, so that no test needs
-	# to wait for the disk.
+	# Syncs are off by default for speed. A server crash does not lose data that is already in
+	# the page cache.
 	keep_running pg "$pg_bin/postgres" -D "$db_dir/pg" -c listen_addresses= \
 		-c unix_socket_directories="$db_dir" -c port=5439 -c fsync="${db_sync:-off}" \
 		-c shared_buffers=32MB
@@ -58,7 +59,8 @@ as_server()
 	HOME=$db_dir LC_ALL=C PATH=$PATH:/usr/sbin exec "$@"
 }
 
-# keep_running NAME COMMAND...: until stop_databases, except while the file NAME.hold is there.
+# keep_running NAME COMMAND...: restart COMMAND whenever it exits, until stop_databases is called.
+# The file NAME.hold delays the restart.
 keep_running()
 {
 	local name=$1
@@ -69,7 +71,7 @@ keep_running()
 		while wait_until 600 may_run "$name" && [ ! -e "$db_dir/stop" ]; do
 			(as_server "$@") &
 			echo "$!" >"$db_dir/$name.pid"
-			[ ! -e "$db_dir/stop" ] || kill -KILL "$!" # it came meanwhile
+			[ ! -e "$db_dir/stop" ] || kill -KILL "$!" # stopped in the meantime
 			wait "$!" || true
 		done
 	) >>"$db_dir/$name.log" 2>&1 </dev/null 3>&- 4>&- &
@@ -84,7 +86,7 @@ stop_databases()
 {
 	[ -d "${db_dir:-}" ] || return 0
 	touch "$db_dir/stop"
-	kill -QUIT "$(cat "$db_dir/pg.pid")" 2>/dev/null || true # its children end with it
+	kill -QUIT "$(cat "$db_dir/pg.pid")" 2>/dev/null || true # its children exit with it
 	kill -KILL "$(cat "$db_dir/my.pid")" 2>/dev/null || true
 	wait
 	rm -rf "$db_dir"
@@ -99,13 +101,13 @@ crash()
 	done
 }
 
-# An orderly end, and a new start.
+# Shut the server down cleanly; keep_running restarts it.
 restart()
 {
 	end_server "$1" INT
 }
 
-# Returns when it takes no connections any more.
+# end_server NAME SIGNAL: signal the server and wait until it has exited.
 end_server()
 {
 	local pid

@@ -1,6 +1,6 @@
 # shellcheck shell=bash
-# For the tests of dev/: a copy of the tree to break, and helpers that say how a checker answered.
-# The rules do not depend on how the tools were built, so they are tested in one mode.
+# Helpers for the tests of dev/: a copy of the tree to modify, and assertions on a checker's output.
+# The checks do not depend on the build mode, so they are tested only in release mode.
 
 # shellcheck disable=SC2154 # status and output are set by run
 load ../../lib/common
@@ -10,7 +10,7 @@ only_in_release()
 	[ "$HOLDFAST_MODE" = release ] || skip 'the rules are tested in mode release'
 }
 
-# copy_tree FOLDER...: copies them from the checkout into ./tree and stands in it.
+# copy_tree PATH...: copy these paths from the checkout into ./tree, and change to that directory.
 copy_tree()
 {
 	local folder
@@ -24,7 +24,7 @@ copy_tree()
 	unset HOLDFAST_ROOT
 }
 
-# Lines in front of line 1 of a file, or at its end.
+# prepend FILE LINE...: insert lines at the start of FILE.
 prepend()
 {
 	printf '%s\n' "${@:2}" | cat - "$1" >"$1.new"
@@ -36,7 +36,7 @@ append()
 	printf '%s\n' "${@:2}" >>"$1"
 }
 
-# refuses TEXT COMMAND...: the checker fails, and a `not ok` line holds TEXT.
+# refuses TEXT COMMAND...: assert that the checker fails with a `not ok` line that contains TEXT.
 refuses()
 {
 	run "${@:2}"
@@ -44,7 +44,7 @@ refuses()
 	grep '^not ok' <<<"$output" | grep -qF -e "$1" || fail "no 'not ok' line with: $1" "$output"
 }
 
-# accepts COMMAND...: the checker passes and says so in TAP.
+# accepts COMMAND...: assert that the checker succeeds and prints only passing TAP results.
 accepts()
 {
 	run "$@"

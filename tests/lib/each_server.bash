@@ -1,6 +1,6 @@
-# shellcheck shell=bash disable=SC2030,SC2031,SC2034 # variables are for the tests
-# The same cases against every server of the API that is there. Keys begin with the number of the
-# test, so that tests share a server and not their keys. Load it behind store.
+# shellcheck shell=bash disable=SC2030,SC2031,SC2034 # the tests read the variables
+# Runs the same cases against every available API server. Tests share the servers, so each prefixes
+# its keys with its test number, $k. Load it after store.
 
 setup_file()
 {
@@ -30,14 +30,15 @@ setup()
 	k=$BATS_TEST_NUMBER
 }
 
-# on_each_server FUNCTION: runs the case once for each server. What fails says where.
+# on_each_server FUNCTION: run the case once per server. The output names the server, so that a
+# failure can be attributed.
 on_each_server()
 {
 	[ -n "$STORES" ] || skip 'there is no server of the API: etcd is not installed'
 	on_each_of "$STORES" "$@"
 }
 
-# on_each_store FUNCTION: likewise, and on a file of this host.
+# on_each_store FUNCTION: like on_each_server, but also run the case on a local store.
 on_each_store()
 {
 	on_each_of "$STORES local:$BATS_TEST_TMPDIR/store.db" "$@"

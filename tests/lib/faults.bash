@@ -1,15 +1,16 @@
 # shellcheck shell=bash
-# Faults of who holds a lock: `load ../../lib/faults` behind common, with stubborn in the PATH and a
-# store in HOLDFAST_STORE.
+# Kills and pauses the processes of a lock holder. Requires the stubborn helper in PATH and a store
+# in HOLDFAST_STORE. Load it after common: `load ../../lib/faults`.
 #
-#	some_faults 20    so many, each with a lock of its own; fails where two held one at once
+#	some_faults 20    inject 20 faults, each on its own lock; fail if holders overlap
 
-# Roles of the processes of a holder: the one that the user started, its child, and that one's.
+# signal_roles SIGNAL PID ROLES: signal some processes of a holder. The roles are owner (the process
+# that the user started), guard (its child) and parent (the guard's child).
 signal_roles()
 {
 	local role owner=$2 guard parent targets=()
 
-	# On a very slow host it may have lost the lock before: no two hold it even then.
+	# On a very slow host, the holder may already have lost the lock. Exclusion must still hold.
 	# shellcheck disable=SC2034 # used by name
 	guard=$(pgrep -P "$owner") && parent=$(pgrep -P "$guard") || return 0
 	for role in ${3//,/ }; do
@@ -18,20 +19,21 @@ signal_roles()
 	kill "-$1" "${targets[@]}" || true
 }
 
-# On a very slow host the time may be over before the command has written a line.
+# On a very slow host, the lease may expire before the command has written a line.
 began_or_lost()
 {
 	[ -s "$1" ] || ! kill -0 "$2" 2>/dev/null
 }
 
-# one_fault SIGNAL ROLES NUMBER: the next holder writes to the same log, in which tokens must not
-# fall. A holder whose owner and parent stay finishes its work; for the others it is too long.
+# one_fault SIGNAL ROLES NUMBER: signal a holder and start the next one. Both write their tokens to
+# one log, where the tokens must never decrease. If the owner is signaled, the first command runs
+# too long to finish on its own.
 one_fault()
 {
 	local name=$1-$2-$3 holder time_ms=5000 code=0
 
 	[[ $2 != *owner* ]] || time_ms=60000
-	# Each has a file of its own: they do not wait for each other's.
+	# Use a separate local store, so that concurrent faults do not block each other.
 	[[ $HOLDFAST_STORE != local:* ]] || HOLDFAST_STORE=local:$PWD/$name.db
 	while [ ! -s "log-$name" ]; do
 		dlock -T 3s --leftovers wait "$name" -- \
@@ -50,7 +52,7 @@ one_fault()
 	echo "$name: status $code after $SECONDS s"
 }
 
-# All kinds at once, and again.
+# some_faults COUNT: inject COUNT faults, in concurrent batches of one of each kind.
 some_faults()
 {
 	local round pid code=0

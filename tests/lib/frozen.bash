@@ -1,13 +1,13 @@
 # shellcheck shell=bash
-# A holder that stands still as a whole, as on a host that is paused: `load ../../lib/frozen` behind
-# common. Root has a control group for it, in which everything stops in the same moment; where none
-# can be made each process gets a signal, and the first ones wait for the last.
+# Freezes a lock holder and its descendants, as if their host were paused. With a cgroup, which
+# needs root, all processes stop at the same instant. Otherwise they are sent SIGSTOP, so some stop
+# slightly earlier than others. Load it after common: `load ../../lib/frozen`.
 #
 #	freezer_open
 #	(freezer_enter; exec dlock ...) & owner=$!
 #	freeze "$owner"
 #	thaw
-#	freezer_close			in teardown: ends what is left in it
+#	freezer_close			in teardown: kills the remaining processes
 
 freezer_open()
 {
@@ -25,7 +25,7 @@ freezer_enter()
 	[ -z "$freezer" ] || echo "$BASHPID" >"$freezer/cgroup.procs"
 }
 
-# The process and its descendants, if each has one child at most.
+# line_from PID: print the process and its descendants. Each must have at most one child.
 line_from()
 {
 	local pid=$1
@@ -43,7 +43,7 @@ freeze()
 		wait_until 60 grep -qx 'frozen 1' "$freezer/cgroup.events"
 	else
 		frozen=$(line_from "$1")
-		# shellcheck disable=SC2086 # a list
+		# shellcheck disable=SC2086 # a list of words
 		kill -STOP $frozen
 	fi
 }

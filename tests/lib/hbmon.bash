@@ -1,5 +1,5 @@
-# shellcheck shell=bash disable=SC2034 # variables are for the tests
-# A monitor and its senders: each test has some of its own.
+# shellcheck shell=bash disable=SC2034 # the tests read the variables
+# Starts an hbmon monitor and senders for each test.
 
 setup()
 {
@@ -13,7 +13,7 @@ teardown()
 	end_jobs "${pids[@]}"
 }
 
-# watch [OPTION...]: a monitor that writes to `events` and `log`
+# watch [OPTION...]: start a monitor that writes to the files `events` and `log`.
 watch()
 {
 	mkfifo ready
@@ -31,13 +31,14 @@ send()
 	pids+=("$sender")
 }
 
-# has NAME STATE CAUSE: whether there was such an event
+# has NAME STATE CAUSE: succeed if the monitor has written this event.
 has()
 {
 	cut -f 2,3,5 events | grep -qx "$1	$2	$3"
 }
 
-# is_back NAME: whether it was down, and came up again; it may be suspect since, on a busy machine
+# is_back NAME: succeed if the sender has gone from down to up. On a busy machine, it may have
+# become suspect since.
 is_back()
 {
 	cut -f 2-4 events | grep -qx "$1	up	down"
@@ -48,14 +49,14 @@ has_lines()
 	[ "$(wc -l <"$2")" = "$1" ]
 }
 
-# pass SECONDS: time in which nothing is to happen
+# pass SECONDS: wait, for tests that check that nothing happens.
 pass()
 {
 	[ -p never ] || mkfifo never
 	read -r -t "$1" _ <>never || :
 }
 
-# job COMMAND...: a run of one that is due each second
+# job COMMAND...: run COMMAND as the job "backup", which is due every second.
 job()
 {
 	hbmon run -n backup --to "$monitor" --every 1s --max-late 1s --spool . -- "$@"

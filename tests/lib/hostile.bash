@@ -1,15 +1,16 @@
 # shellcheck shell=bash
-# What strangers do to a cluster: `load ../../lib/hostile` behind common, cluster, network and
-# chaos. Each attack goes on until end_attack, against all members at once.
+# Attacks on a cluster by unauthenticated clients. Each attack targets all members concurrently and
+# lasts until end_attack. Load it after common, cluster, network and chaos: `load
+# ../../lib/hostile`.
 #
 #	attack idle
 #	end_attack
-# shellcheck disable=SC2154 # network_members is of network.bash
+# shellcheck disable=SC2154 # network_members is set by network.bash
 
-# In JSON and base64, as the API has it.
+# The range of all keys, in the JSON and base64 encoding of the API.
 all_keys='"key":"AA==","range_end":"AA=="'
 
-# Names of all attacks.
+# Print the names of all attacks.
 attacks()
 {
 	declare -F | sed -n 's/^declare -f attack_//p'
@@ -27,7 +28,7 @@ end_attack()
 	wait "${attackers[@]}" || true # they were killed
 }
 
-# each CONNECTIONS SPEED <WORDS: as a client of each member.
+# each CONNECTIONS SPEED <DATA: send DATA to the client port of every member.
 each()
 {
 	local name stranger=$HOLDFAST_BUILD/tests/lib/stranger
@@ -39,7 +40,7 @@ each()
 	done
 }
 
-# The same where members speak to each other.
+# Like each, but on the peer ports.
 each_peer()
 {
 	local i stranger=$HOLDFAST_BUILD/tests/lib/stranger
@@ -51,13 +52,13 @@ each_peer()
 	done
 }
 
-# request PATH SIZE: the head of a request.
+# request PATH SIZE: print the header of a request.
 request()
 {
 	printf 'POST %s HTTP/1.1\r\nHost: localhost\r\nContent-Length: %d\r\n\r\n' "$1" "$2"
 }
 
-# ask PATH <BODY: a whole request.
+# ask PATH <BODY: print a complete request.
 ask()
 {
 	cat >body
@@ -65,7 +66,7 @@ ask()
 	cat body
 }
 
-# repeat COUNT TEXT: with commas between them.
+# repeat COUNT TEXT: print COUNT copies of TEXT, separated by commas.
 repeat()
 {
 	yes "$2" | head -n "$1" | paste -s -d ,
@@ -109,7 +110,7 @@ attack_comparisons()
 {
 	local compares
 
-	# Each is true, and so looks at all keys.
+	# Every comparison is true, so each has to examine all keys.
 	compares=$(repeat 120 "{$all_keys,\"target\":\"VERSION\",\"result\":\"GREATER\"}")
 	compares=$(repeat 8 "{\"request_txn\":{\"compare\":[$compares]}}")
 	each 5 0 < <(ask /v3/kv/txn <<<"{\"success\":[$compares]}")

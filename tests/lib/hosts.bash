@@ -1,15 +1,16 @@
 # shellcheck shell=bash
-# Hosts in network namespaces, joined by a switch: `load ../../lib/hosts` behind common. Needs root.
+# Simulates hosts as network namespaces connected by a bridge. Requires root. Load it after common:
+# `load ../../lib/hosts`.
 #
-#	start_hosts mon1 mon2 web1	10.0.0.1, 10.0.0.2, ...; skips where there are no namespaces
-#	on web1 COMMAND...		runs it there
-#	exec_on web1 COMMAND... &	the same; $! is the command itself
-#	block web1 mon1			nothing of web1 reaches mon1; the other way stays open
-#	block web1			nothing leaves web1
-#	cut_off web1			nothing reaches it, either
-#	part 'web1 web2' 'mon1 db1'	nothing passes between any two of different sides
-#	lose 30 web1			so many of a hundred packets are lost, in both directions
-#	heal web1			all reaches it again
+#	start_hosts mon1 mon2 web1	create 10.0.0.1, 10.0.0.2, ..., or skip the test
+#	on web1 COMMAND...		run COMMAND on web1
+#	exec_on web1 COMMAND... &	the same, but $! is the command itself
+#	block web1 mon1			drop packets from web1 to mon1, in one direction
+#	block web1			drop all packets from web1
+#	cut_off web1			drop all packets from and to web1
+#	part 'web1 web2' 'mon1 db1'	partition the two groups from each other
+#	lose 30 web1			drop 30% of its packets in each direction
+#	heal web1			remove all filter rules on web1
 #	stop_hosts
 
 declare -gA host_pid host_address
@@ -69,7 +70,7 @@ set_up()
 	}'
 }
 
-# Whether the process of this host has left our namespace.
+# Succeed if the process of this host has entered its own network namespace.
 are_apart()
 {
 	[ "$(readlink "/proc/${host_pid[$1]}/ns/net")" != "$(readlink /proc/self/ns/net)" ]
@@ -97,7 +98,7 @@ part()
 	done
 }
 
-# addresses 'NAME...': with commas in between
+# addresses 'NAME...': print the addresses of these hosts, separated by commas.
 addresses()
 {
 	local name list=
@@ -119,7 +120,7 @@ heal()
 	on "$1" nft flush table inet t
 }
 
-# A namespace ends with its last process.
+# A namespace is destroyed when its last process exits.
 stop_hosts()
 {
 	((${#host_pid[@]} == 0)) || kill -KILL "${host_pid[@]}" 2>/dev/null || :

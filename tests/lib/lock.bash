@@ -1,7 +1,7 @@
 # shellcheck shell=bash
-# What tests of locks share: `load ../../lib/lock` behind common, store and both_stores. Each test
-# has a lock $k of its own.
-# shellcheck disable=SC2016 # the command reads its variables
+# Helpers for lock tests. Each test has its own lock, named $k. Load it after common, store and
+# both_stores: `load ../../lib/lock`.
+# shellcheck disable=SC2016 # the command expands its own variables
 
 setup()
 {
@@ -10,7 +10,7 @@ setup()
 	k=lock$BATS_TEST_NUMBER
 }
 
-# How many have a place in the queue, or hold the lock.
+# Print the number of processes that hold the lock or wait for it.
 places()
 {
 	paxosctl get --prefix "holdfast/lock/$k"$'\t' | grep -c . || true
@@ -21,7 +21,7 @@ places_are()
 	[ "$(places)" = "$1" ]
 }
 
-# Somebody else holds the lock until let_go.
+# Hold the lock in another process until let_go is called.
 hold()
 {
 	mkfifo wake

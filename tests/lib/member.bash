@@ -1,12 +1,12 @@
 # shellcheck shell=bash
-# shellcheck disable=SC2034 # status is for the caller
-# Single members of paxosd on free ports: `load ../../lib/member` behind common.
+# shellcheck disable=SC2034 # the caller reads status
+# Runs single paxosd members on free ports. Load it after common: `load ../../lib/member`.
 #
-#	start --data d     ready for clients; sets pid and HOLDFAST_STORE
-#	finish             SIGTERM, and its exit status is 0
-#	kill_all           for the teardown; fine at any time
+#	start --data d     start a member and wait for it; sets pid and HOLDFAST_STORE
+#	finish             send SIGTERM and assert exit status 0
+#	kill_all           for teardown; safe to call at any time
 #
-# All their lines are in `log`.
+# All members log to the file `log`.
 
 start()
 {
@@ -14,7 +14,7 @@ start()
 	paxosd --new -l 127.0.0.1:0 --ready-fd 9 "$@" 9>ready 2>>log 3>&- 4>&- &
 	pid=$!
 	echo "$pid" >>pids
-	# The end of the daemon ends the wait, too.
+	# The read also returns if the daemon exits.
 	read -r -t 60 <ready || fail "it does not start" "$(cat log)" || return 1
 	HOLDFAST_STORE=http://$(sed -n 's/.* ready .*clients=\([^ ]*\).*/\1/p' log | tail -n 1)
 	export HOLDFAST_STORE

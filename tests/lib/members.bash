@@ -1,22 +1,23 @@
 # shellcheck shell=bash
-# Members of paxosd one by one, which join and leave: `load ../../lib/members` behind common. Each
-# has a host of its own (every address of 127.0.0.0/8 is on the loopback), so that no port is taken.
+# Starts and stops individual paxosd members, for membership tests. Each member has its own loopback
+# address in 127.0.0.0/8, so ports cannot conflict. Load it after common: `load ../../lib/members`.
 #
-#	choose_net			sets net
-#	launch a 1 --cluster "$(list_of a b c)"		member a on host 1, ready for clients
-#	stop_member a; end_member a	KILL; TERM, and its status is in `status`
-#	stop_members			all that are left; fine at any time
-#	start_load; let_work 100; end_load	clients, and a verdict on what they saw
+#	choose_net			set net to a random subnet
+#	launch a 1 --cluster "$(list_of a b c)"		start member a on host 1
+#	stop_member a			send SIGKILL
+#	end_member a			send SIGTERM and set status to the exit status
+#	stop_members			kill all members; safe to call at any time
+#	start_load; let_work 100; end_load	run clients, then check their history
 #
-# The data of a member is in NAME.paxosd, its lines are in NAME.log, its process in pid_NAME.
-# shellcheck disable=SC2034,SC2154 # for the caller, and set by choose_net
+# A member keeps its data in NAME.paxosd and logs to NAME.log. Its process ID is in $pid_NAME.
+# shellcheck disable=SC2034,SC2154 # read by the caller, or set by choose_net
 
 choose_net()
 {
 	net=127.$((RANDOM % 254 + 1)).$((RANDOM % 254 + 1))
 }
 
-# list_of NAME...: hosts 1, 2, ... as --cluster has them.
+# list_of NAME...: print a --cluster list that puts these members on hosts 1, 2, ...
 list_of()
 {
 	local name host=0 list=
@@ -41,7 +42,7 @@ launch()
 	grep -q ' ready ' "$name.log" || fail "$(cat "$name.log")"
 }
 
-# A new cluster of a, b and c, with options that all get; sets HOLDFAST_STORE.
+# launch_three [OPTION...]: start a new cluster of a, b and c, and set HOLDFAST_STORE.
 launch_three()
 {
 	local list
@@ -60,7 +61,7 @@ has_launched()
 	grep -q ' ready ' "$1.log" || ! kill -0 "$2"
 }
 
-# ended NAME: waits for a member that ends by itself, or was told to; sets status.
+# ended NAME: wait until the member exits, and set status to its exit status.
 ended()
 {
 	local pid=pid_$1
@@ -98,7 +99,7 @@ stop_members()
 	rm -f pids
 }
 
-# NAME of the member that leads, as the members of HOLDFAST_STORE say; fails where none does.
+# Print the name of the leader according to HOLDFAST_STORE, or fail if there is no leader.
 leader()
 {
 	local id
@@ -109,7 +110,7 @@ leader()
 		awk -F '\t' -v id="$id" '$1 == id { print $2 }' | grep .
 }
 
-# For wait_until: sets `leading`.
+# Store the name of the leader in $leading. Intended for wait_until.
 find_leader()
 {
 	leading=$(leader)
@@ -121,7 +122,7 @@ reads()
 	[ "$(paxosctl get -t 1m -s "$1" "$2")" = "$3" ]
 }
 
-# The names of the members and what they are, one a line.
+# Print the name and role of each member, one per line.
 roles()
 {
 	paxosctl member -t 1m | cut -f 2,3 | sort
@@ -132,18 +133,18 @@ is_voter()
 	roles | grep -qx "$1"$'\tvoter'
 }
 
-# Clients at work until end_load; what they called and saw is in `history`.
+# Run clients until end_load is called. They record their operations in the file `history`.
 start_load()
 {
 	wait_until 120 paxosctl put -t 5s ready yes
-	: >history # not that of the load before
+	: >history # discard the history of an earlier load
 	paxosctl bench mix --clients 10 --rate 200 --duration 1h --history history --no-progress \
 		>result 2>bench.log 3>&- 4>&- &
 	load=$!
 	echo "$load" >>pids
 }
 
-# And what they saw must fit one store.
+# Stop the clients and assert that their history is linearizable.
 end_load()
 {
 	kill -TERM "$load"
@@ -151,7 +152,7 @@ end_load()
 	run_tool paxosctl check-history history
 	assert_status 0
 	run_tool lincheck --model kv --timeout 60s history
-	# 124: it gave up, and has found nothing.
+	# Status 124 means that lincheck gave up without finding a violation.
 	[ "$status" = 124 ] || assert_status 0
 }
 
@@ -160,13 +161,13 @@ has_answers()
 	(($(grep -c '"type":"ok"' history) >= $1))
 }
 
-# More answers than before, so that each step happens under load.
+# let_work COUNT: wait for COUNT more successful operations, so that each step runs under load.
 let_work()
 {
 	wait_until 120 has_answers $(($(grep -c '"type":"ok"' history) + $1))
 }
 
-# join NAME HOST PROTOCOL: a new member, which becomes a voter by itself.
+# join NAME HOST PROTOCOL: add and start a new member, and promote it to a voter.
 join()
 {
 	paxosctl member add -t 2m "$1" "http://$net.$2:2380"

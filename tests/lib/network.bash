@@ -1,22 +1,22 @@
 # shellcheck shell=bash
-# A cluster of paxosd whose members can be cut off from each other: `load ../../lib/network` behind
-# common and cluster. Clients reach all of them at any time. What cluster.bash has works here too,
-# and a member that dies starts again by itself.
+# A paxosd cluster whose members can be partitioned from each other. Clients can always reach every
+# member. The functions of cluster.bash also work here, and a member that dies is restarted
+# automatically. Load it after common and cluster: `load ../../lib/network`.
 #
 #	start_network --protocol raft
-#	network cut n1 '*'		nothing passes between n1 and the others
-#	network mute n1 n2		what n1 says does not reach n2
+#	network cut n1 '*'		drop all traffic between n1 and the other members
+#	network mute n1 n2		drop traffic from n1 to n2
 #	network heal '*' '*'
 #	stop_cluster
 #
-# The network has room for a fourth member, n4, which a test may add: see guests in chaos.bash.
+# A test may add a fourth member, n4. See guests in chaos.bash.
 # shellcheck disable=SC2034 # cluster_pid is read by cluster.bash
 
 start_network()
 {
 	local name list='' net number
 
-	# Hosts of the loopback that nobody else has, so no port is taken.
+	# Use a random loopback subnet, so that ports do not conflict.
 	net=127.$((RANDOM % 254 + 1)).$((RANDOM % 254 + 1))
 	network_members=()
 	network_options=("$@")
@@ -24,7 +24,7 @@ start_network()
 	mkdir -p programs
 	for number in 1 2 3 4; do
 		name=n$number
-		# A process is called after its file.
+		# The name of the link becomes the process name.
 		ln -sf "$HOLDFAST_BIN/paxosd" "programs/$name"
 		network_members+=("$name" "$net.$number:2380" "$net.1$number:2380")
 		((number < 4)) || break
@@ -45,7 +45,8 @@ members_are_ready()
 	[ "$(grep -c ' ready ' log)" -ge 3 ]
 }
 
-# In a process of its own, whose children the members are. It ends with the test, however that ends.
+# Run the members as child processes and restart any that dies. Run this in the background; it exits
+# when the test does.
 watch_over_members()
 {
 	local name ended test number=0
@@ -70,7 +71,7 @@ watch_over_members()
 	done
 }
 
-# be_member NAME ARG...: in a process of its own, which becomes the member.
+# be_member NAME ARG...: replace the current process with the member.
 be_member()
 {
 	exec setpriv --pdeathsig KILL "programs/$1" "${network_options[@]}" --name "$@" \
@@ -78,7 +79,7 @@ be_member()
 		--listen-peer "${network_members[3 * ${1#n} - 1]}"
 }
 
-# Where clients find a member, or all but one.
+# url_of NAME: print the client URL of the member.
 url_of()
 {
 	echo "http://$(client_of "$1")"
@@ -89,7 +90,7 @@ urls_without()
 	sed "s,$(url_of "$1")\\(\\,\\|\$\\),,; s/,$//" <<<"$HOLDFAST_STORE"
 }
 
-# host:port
+# client_of NAME: print the client address of the member as HOST:PORT.
 client_of()
 {
 	local public=${network_members[3 * ${1#n} - 2]}

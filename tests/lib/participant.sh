@@ -1,11 +1,11 @@
 #!/bin/sh
-# A hook of tpc-coord for tests. What is prepared is the file $HOOK_DIR/ID, and once it is committed
-# $HOOK_DIR/NAME.GID. Faults, each for one VERB:NAME, such as commit:two:
-#	HOOK_KILL	the coordinator dies before anything is done
-#	HOOK_LOSE	it is done, but the answer is lost, once: the hook dies
-#	HOOK_LAST	it is done, and then the coordinator dies
-#	HOOK_TRACE	the coordinator meets this fault in each fdatasync from now on
-# A list has its faults once something is prepared. As long as $HOOK_DIR/down exists, commits hang.
+# A tpc-coord hook for tests. A prepared branch is the file $HOOK_DIR/ID, which a commit renames to
+# $HOOK_DIR/NAME.GID. Each of these variables injects a fault at one VERB:NAME, such as commit:two:
+#	HOOK_KILL	kill the coordinator before the action
+#	HOOK_LOSE	perform the action, then kill the hook so that its response is lost (once)
+#	HOOK_LAST	perform the action, then kill the coordinator
+#	HOOK_TRACE	inject the strace fault after VERB:NAME into every later fdatasync
+# Faults apply to list only once a branch is prepared. Commits block while $HOOK_DIR/down exists.
 cd "$HOOK_DIR" || exit 1
 at="$1:$TPC_BRANCH"
 [ "$at" != list: ] || [ -n "$(find tpc.* 2>/dev/null)" ] || at=empty
@@ -22,7 +22,7 @@ fi
 case $1 in
 prepare)
 	cat >"$2"
-	# With HOOK_MEET each waits until so many were prepared.
+	# With HOOK_MEET=N, wait until N branches have been prepared.
 	mkdir -p ../prepared
 	: >"../prepared/$2"
 	while [ "$(find ../prepared -type f | wc -l)" -lt "${HOOK_MEET:-0}" ]; do

@@ -1,5 +1,5 @@
-# shellcheck shell=bash disable=SC2034 # variables are for the tests
-# Servers of rpc; each test has its own.
+# shellcheck shell=bash disable=SC2034 # the tests read the variables
+# Starts rpc servers for each test.
 
 setup()
 {
@@ -38,7 +38,7 @@ stop_server()
 	wait "$served"
 }
 
-# has_count NAME VALUE: what rpc stat says of the server
+# has_count NAME VALUE: succeed if rpc stat reports this value for the server.
 has_count()
 {
 	rpc stat "$server" | grep -qx "$1	$2"

@@ -1,6 +1,6 @@
 #!/usr/bin/perl
-# A service that says to systemd that it is ready and alive, as long as the file `alive` is there.
-# It ends with its parent. NOTIFY_EXTRA is appended to each message.
+# A service that sends systemd readiness and watchdog notifications while the file `alive` exists.
+# It exits with its parent. NOTIFY_EXTRA is appended to each message.
 use strict;
 use warnings;
 use Socket;

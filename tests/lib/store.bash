@@ -1,10 +1,9 @@
 # shellcheck shell=bash
-# Servers of the store's API for tests: `load ../../lib/store` behind common. A test asks for a kind
-# and skips where it is not there.
+# Starts API servers for tests. Load it after common: `load ../../lib/store`.
 #
-#	stores                         the kinds that can be started here: paxosd, etcd
-#	start_store KIND [OPTION...]   sets store_url and store_pid; has a folder of its own
-#	restart_store                  the last one, with a crash in between
+#	stores                         print the kinds that are available: paxosd, etcd
+#	start_store KIND [OPTION...]   start a server; sets store_url and store_pid
+#	restart_store                  kill the last server and start it again
 #	stop_store PID
 # shellcheck disable=SC2034 # store_url and store_pid are read by the caller
 
@@ -13,13 +12,13 @@ stores()
 	if command -v paxosd >/dev/null 2>&1; then
 		echo paxosd
 	fi
-	# Sanitizers see nothing more of our tools with it, and make every call slow.
+	# Under sanitizers, etcd adds no coverage and only slows the tests down.
 	if [ "$HOLDFAST_MODE" = release ] && command -v etcd >/dev/null 2>&1; then
 		echo etcd
 	fi
 }
 
-# One server on free ports; a port that was taken in the meantime ends it, and another is tried.
+# Start one server on free ports, in its own directory. Retry if another process takes a port first.
 start_store()
 {
 	local kind=$1 folder peer try

@@ -1,11 +1,11 @@
-# Three members of a store on this host, for tests/bench/paxosd.sh: etcd, or paxosd with one of its
-# protocols. fsync is on, all settings are the defaults, and data lies in $bench_dir.
+# Runs a three-member store on this host for the benchmarks: etcd, or paxosd with one of its
+# protocols. All settings are the defaults, fsync is on, and the data is in $bench_dir.
 # shellcheck shell=sh disable=SC2034,SC2154
 
 free_port=${HOLDFAST_BUILD:-build/release}/tests/lib/free_port
 store='' pid1='' pid2='' pid3=''
 
-# start_member I [OPTION-OF-PAXOSD]: returns when it takes connections (paxosd) or at once (etcd).
+# start_member I [PAXOSD-OPTION]: start member I. For paxosd, wait until it accepts connections.
 start_member() {
 	eval "client=\$client$1 peer=\$peer$1"
 	if [ "$store" = etcd ]; then
@@ -34,7 +34,7 @@ stop_store() {
 	[ -z "$store" ] || rm -rf "$store_dir"
 }
 
-# start_store etcd|PROTOCOL: fails where it has not taken a write after a minute.
+# start_store etcd|PROTOCOL: start the cluster. Fail if it accepts no write within a minute.
 start_store() {
 	store=$1 store_dir=$bench_dir/$1 etcd_members='' paxosd_members=''
 	mkdir "$store_dir"
@@ -59,8 +59,8 @@ answers() {
 	return 1
 }
 
-# Waits until all three are there, for a minute. Sets epoch, leader and survivor (numbers of
-# members), and the URLs of these two.
+# Wait up to a minute for all three members. Set epoch, the member numbers leader and survivor, and
+# leader_url and survivor_url.
 find_leader() {
 	leader_url='' last_s=$(($(date +%s) + 60))
 	while [ -z "$leader_url" ]; do
@@ -79,7 +79,7 @@ find_leader() {
 	eval "survivor_url=\$client$survivor"
 }
 
-# The largest member's resident memory in kB.
+# Print the resident memory of the largest member, in KiB.
 resident_kb() {
 	ps -o rss= -p "$pid1,$pid2,$pid3" | sort -n | tail -n 1
 }

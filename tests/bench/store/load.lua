@@ -1,11 +1,16 @@
--- The load of wrk on the JSON API of etcd:  wrk ... -s load.lua URL -- KIND FIRST COUNT
--- KIND is put (256 bytes into the keys FIRST ... FIRST + COUNT - 1, in turn), fill (into each of
--- them once, then it only reads), get (one of them) or watch (an answer that never ends). The last
--- line of output has requests a second, the median and the 99th percentile of their latency in ms,
--- requests, and errors.
+-- A wrk script that loads the JSON API of etcd:  wrk ... -s load.lua URL -- KIND FIRST COUNT
+--
+-- KIND is one of:
+--   put    write 256 bytes to the keys FIRST to FIRST + COUNT - 1, in rotation
+--   fill   write each of these keys once, and then only read
+--   get    read one of these keys
+--   watch  open a watch, whose response never ends
+--
+-- The last line of output has the requests per second, the median and 99th percentile of the
+-- latency in milliseconds, the number of requests, and the number of errors.
 local digits = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/"
 
--- Base64 of a text whose length is a multiple of three.
+-- Return the base64 encoding of a string whose length is a multiple of three.
 local function base64(text)
 	local out = {}
 	for i = 1, #text, 3 do
@@ -29,7 +34,7 @@ local function value()
 	return base64(table.concat(text)) .. "AA=="
 end
 
-local requests, at, again = {}, 0, 1 -- again: where the next turn begins
+local requests, at, again = {}, 0, 1 -- again: index at which the next round starts
 
 init = function(args)
 	local kind, first, count = args[1], tonumber(args[2]), tonumber(args[3])
