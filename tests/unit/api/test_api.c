@@ -1,5 +1,6 @@
 /*
- * Messages of the API between JSON and structs. Replies and refusals are the bytes of etcd 3.4.23.
+ * Tests of converting API messages between JSON and structs. The expected responses and errors
+ * match etcd 3.4.23 byte for byte.
  */
 #include "codec/protocol/message.h"
 

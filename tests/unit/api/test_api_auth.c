@@ -1,5 +1,6 @@
 /*
- * Users, tokens and what they open: the answers of etcd 3.4.23, but for the text of tokens.
+ * Tests of authentication and authorization. The expected responses are those of etcd 3.4.23,
+ * except for the format of tokens.
  */
 #include "api/api.h"
 
@@ -42,7 +43,9 @@ static void log_in(const char *name, char token[static 1024])
 	*strchr(token, '"') = '\0';
 }
 
-/* root, and u, who may do everything with a. */
+/*
+ * Create root and a user u with read-write access to key a, enable authentication, and log both in.
+ */
 static void add_users(void)
 {
 	ask("/v3/auth/authenticate", "{\"name\":\"u\"}", 400,
@@ -282,12 +285,12 @@ static void test_api_auth__streams_are_limited_per_address_per_user_and_in_total
 }
 
 /*
- * Who may use each route, on a store that others use: nobody, a user without a role, and root. A
- * route that has no row here fails the test.
+ * Who may use each route on a store that holds other users' data. A route without a row here fails
+ * the test.
  */
 static const struct {
 	const char *path, *body;
-	const char *may; /* of each of the three whether it is let in */
+	const char *may; /* 'y' or 'n' for each of: anonymous, a user without a role, root */
 } rights[] = {
 	{ "/kv/put", "{\"key\":\"YQ==\"}", "nny" },
 	{ "/kv/range", "{\"key\":\"YQ==\"}", "nny" },
@@ -303,7 +306,7 @@ static const struct {
 	{ "/kv/lease/revoke", "{\"ID\":\"7\"}", "nny" },
 	{ "/lease/timetolive", "{\"ID\":\"7\"}", "nny" },
 	{ "/kv/lease/timetolive", "{\"ID\":\"7\",\"keys\":true}", "nny" },
-	{ "/lease/leases", "", "nyy" }, /* of their own */
+	{ "/lease/leases", "", "nyy" }, /* lists only the user's own leases */
 	{ "/kv/lease/leases", "", "nyy" },
 	{ "/lock/lock", "{\"name\":\"YQ==\",\"lease\":\"7\"}", "nny" },
 	{ "/lock/unlock", "{\"key\":\"YQ==\"}", "nny" },
@@ -429,7 +432,7 @@ static void test_api_auth__each_route_has_a_row(void **state)
 	}
 }
 
-/* Who could enable authentication from there would have the store. */
+/* A remote client that could enable authentication could take over the store. */
 static void test_api_auth__other_hosts_wait_for_passwords(void **state)
 {
 	static const char refusal[] =

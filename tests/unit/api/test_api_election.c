@@ -1,5 +1,6 @@
 /*
- * Locks and elections: whose turn it is, and that who leaves or dies leaves no key.
+ * Tests of the lock and election routes: the order of waiters, and that a client that disconnects
+ * or loses its lease leaves no key.
  */
 #include "api/api.h"
 
@@ -18,7 +19,7 @@ static void open_with_leases(void)
 		change("/v3/lease/grant", leases[i]);
 }
 
-/* A request that has to wait. */
+/* Send a request and check that it blocks. */
 static void wait_for(struct http_request *request, const char *path, const char *body)
 {
 	*request = request_of("POST", path, body);
@@ -47,7 +48,7 @@ static void test_api_election__a_lock_goes_from_hand_to_hand(void **state)
 	wait_for(&second, "/v3/lock/lock", "{\"name\":\"bA==\",\"lease\":\"8\"}");
 	change("/v3/kv/put", "{\"key\":\"eA==\"}");
 	assert_false(host.is_ended);
-	/* What is said last is the answer to the second. */
+	/* The last response recorded is the one to the second waiter. */
 	ask("/v3/lock/unlock", "{\"key\":\"bC83\"}", 200,
 	    "{" HEADER("5") ",\"key\":\"bC84\",\"create_revision\":\"3\"}");
 	close_api();
@@ -78,7 +79,7 @@ static void test_api_election__who_hangs_up_leaves_no_key(void **state)
 	assert_int_equal(key_count(), 2);
 	second.on_gone(&second);
 	assert_int_equal(key_count(), 1);
-	/* Its key is still on the way when it goes. */
+	/* The client disconnects while the write of its key is still in flight. */
 	host.is_silent = true;
 	wait_for(&second, "/v3/lock/lock", "{\"name\":\"bA==\",\"lease\":\"8\"}");
 	second.on_gone(&second);

@@ -1,5 +1,5 @@
 /*
- * Ranges that are too large to be answered in one turn.
+ * Tests of range requests that are too large to serve in one event loop iteration.
  */
 #include "api/api.h"
 
@@ -11,7 +11,7 @@ enum {
 	LARGE_KEYS = 20
 };
 
-/* All of them as they are answered whole, `header` first; of revision 21. */
+/* Append the expected response for all large keys, as of revision 21, with the given header. */
 static void add_all_large(struct buf *wanted, const char *header)
 {
 	buf_addf(wanted, "{%s,\"kvs\":[", header);
@@ -27,7 +27,7 @@ static void add_all_large(struct buf *wanted, const char *header)
 	buf_addf(wanted, "],\"count\":\"%d\"}", LARGE_KEYS);
 }
 
-/* Turns until something is answered; between them others are served. */
+/* Run the event loop until a response is complete. */
 static void turn_until_answered(void)
 {
 	for (int i = 0; i < 1000 && !host.is_ended; i++)
@@ -50,7 +50,8 @@ static void test_api_range__others_are_answered_while_a_large_range_is_read(void
 	assert_false(host.is_ended);
 	host_turn();
 	assert_false(host.is_ended);
-	ask("/v3/kv/put", "{\"key\":\"YWFs\"}", 200, "{" HEADER("22") "}"); /* not read yet */
+	/* A key that the range has not reached yet. */
+	ask("/v3/kv/put", "{\"key\":\"YWFs\"}", 200, "{" HEADER("22") "}");
 	ask("/v3/kv/range", "{\"key\":\"YWFs\"}", 200,
 	    "{" HEADER("22") ",\"kvs\":[{\"key\":\"YWFs\",\"create_revision\":\"20\","
 			     "\"mod_revision\":\"22\",\"version\":\"2\"}],\"count\":\"1\"}");
@@ -63,7 +64,7 @@ static void test_api_range__others_are_answered_while_a_large_range_is_read(void
 	close_api();
 }
 
-/* Two revisions in which nothing stays, and a compaction that leaves no other. */
+/* Add two revisions that leave the keys unchanged, then compact up to revision. */
 static void forget_before(const char *revision)
 {
 	char body[64];
@@ -74,7 +75,7 @@ static void forget_before(const char *revision)
 	change("/v3/kv/compaction", body);
 }
 
-/* Each key was put after the one before, and its value is the same. */
+/* The keys were written in order and have equal values, so both sort targets give key order. */
 static void test_api_range__a_large_range_in_another_order_is_read_in_pieces_too(void **state)
 {
 	static const char *const bodies[] = {
@@ -152,7 +153,7 @@ static void test_api_range__a_large_range_whose_revision_goes_begins_anew(void *
 	send(&now);
 	forget_before("25");
 	assert_false(host.is_ended);
-	forget_before("27"); /* a third time it is not put off */
+	forget_before("27"); /* the third attempt does not yield */
 	assert_true(host.is_ended);
 	add_all_large(&wanted, HEADER("27"));
 	expect_said(wanted.data);
@@ -177,7 +178,7 @@ static void test_api_range__a_large_range_ends_with_who_asked(void **state)
 	close_api();
 }
 
-/* Its first half is sent, and the client takes nothing. */
+/* Start a range request whose client stops reading partway through the response. */
 static void send_half(struct http_request *request)
 {
 	open_api();
@@ -245,7 +246,7 @@ static void test_api_range__a_reading_hurries_before_its_revision_is_old(void **
 	close_api();
 }
 
-/* Behind the limit there are pieces in which keys are counted, and nothing is sent. */
+/* The steps after the limit is reached only count keys and send nothing. */
 static void test_api_range__what_a_large_range_leaves_out_is_counted(void **state)
 {
 	struct http_request request = request_of(

@@ -1,6 +1,6 @@
 /*
- * The routes of the API from request to answer, on a store without a cluster. Answers are the
- * bytes of etcd 3.4.23, but for the ids in headers.
+ * Tests of the API routes from request to response, on a store without a cluster. The expected
+ * responses match etcd 3.4.23 byte for byte, except for the IDs in headers.
  */
 #include "api/api.h"
 
@@ -160,7 +160,7 @@ static void expect_client_urls(const char *urls)
 	ask("/v3/cluster/member/list", "", 200, wanted);
 }
 
-/* For a client elsewhere it would be its own host, where another store may listen. */
+/* For a remote client, a loopback URL would mean its own host, which may run a different store. */
 static void test_api_server__other_hosts_hear_of_no_loopback(void **state)
 {
 	char *urls = host.members.all[0].client_urls;
@@ -202,7 +202,7 @@ static void test_api_server__the_cluster(void **state)
 	close_api();
 }
 
-/* The pieces of a backup, put together, are a snapshot of the store. */
+/* The concatenated chunks of a backup form a valid snapshot of the store. */
 static void test_api_server__a_backup_can_be_restored(void **state)
 {
 	struct http_request request = request_of("POST", "/v3/maintenance/snapshot", "");
@@ -473,13 +473,14 @@ static void test_api_server__a_quiet_watch_reports_its_progress(void **state)
 	host_pass(60000);
 	expect_said(RESULT(HEADER("2")));
 	change("/v3/kv/put", "{\"key\":\"Yg==\"}");
-	change("/v3/kv/compaction", "{\"revision\":\"3\"}"); /* it has to resume behind that */
+	/* The watch must be able to resume after this. */
+	change("/v3/kv/compaction", "{\"revision\":\"3\"}");
 	expect_said(RESULT(HEADER("3")));
 	request.on_gone(&request);
 	close_api();
 }
 
-/* Large revisions come in pieces where the client can put them together, else whole. */
+/* A large revision is split into fragments only if the client requests that. */
 static void test_api_server__large_revisions_are_cut_on_demand(void **state)
 {
 	struct buf body = BUF_INIT(16 << 20);

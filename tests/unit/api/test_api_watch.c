@@ -1,5 +1,6 @@
 /*
- * Watches that are much work: nobody else waits for all of it.
+ * Tests of watches: progress notifications, limits, and that expensive watches do not block other
+ * clients.
  */
 #include "api/api.h"
 
@@ -55,7 +56,7 @@ static void test_api_watch__a_long_past_is_looked_through_in_pieces(void **state
 	close_api();
 }
 
-/* One that waits for its turn may miss what is compacted meanwhile. */
+/* A watch that had to wait could miss revisions that are compacted in the meantime. */
 static void test_api_watch__a_new_one_does_not_wait_for_those_with_a_long_past(void **state)
 {
 	struct buf body = BUF_INIT(1 << 20);

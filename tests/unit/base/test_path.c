@@ -1,5 +1,5 @@
 /*
- * Paths as text.
+ * Tests of lexical path manipulation.
  */
 #include "base/path.h"
 

@@ -1,5 +1,5 @@
 /*
- * What may go to a terminal as it is, and how the rest is written out.
+ * Tests of escaping text for safe output to a terminal.
  */
 #include "base/printable.h"
 #include "os/terminal.h"
@@ -36,10 +36,10 @@ static void test_printable__what_drives_a_terminal_is_written_out(void **state)
 	expect(SPAN_LITERAL("\0\x7f\r"), true, "\\x00\\x7f\\r");
 	expect(SPAN_LITERAL("\xc2\x9b"
 			    "2J"),
-	       true, "\\xc2\\x9b2J"); /* ESC [ in one character */
+	       true, "\\xc2\\x9b2J"); /* CSI in UTF-8 */
 	expect(SPAN_LITERAL("\x9b"
 			    "2J \xc3"),
-	       true, "\\x9b2J \\xc3"); /* and as a single byte */
+	       true, "\\x9b2J \\xc3"); /* CSI as a raw byte */
 	expect(SPAN_LITERAL("\xe2\x80\xae"
 			    "gpj"),
 	       true, "\\xe2\\x80\\xaegpj");

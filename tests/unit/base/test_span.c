@@ -1,5 +1,5 @@
 /*
- * Views of bytes: what the cutting functions promise at their edges.
+ * Tests of byte spans, with emphasis on boundary cases.
  */
 #include "base/span.h"
 

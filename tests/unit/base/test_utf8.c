@@ -1,5 +1,6 @@
 /*
- * UTF-8 by the table of RFC 3629, at its boundaries and against a decoder written another way.
+ * Tests of UTF-8 validation at the boundaries of the table in RFC 3629 and against an independent
+ * decoder, and of conversion from UTF-16.
  */
 #include "base/utf8.h"
 
@@ -74,7 +75,7 @@ static void test_utf8__a_lone_continuation_is_refused(void **state)
 				   "b"));
 }
 
-/* Whether three bytes are one character, by decoding and encoding instead of by table. */
+/* Return whether three bytes encode one character. This decodes them instead of using the table. */
 static bool is_one_of_three(const unsigned char *b)
 {
 	unsigned code = (b[0] & 0x0fu) << 12 | (b[1] & 0x3fu) << 6 | (b[2] & 0x3fu);

@@ -1,5 +1,6 @@
 /*
- * Base64: the vectors of RFC 4648, every length both ways, and faults at the places that Go names.
+ * Tests of base64: the RFC 4648 vectors, round trips at every length, and error offsets that match
+ * Go's decoder.
  */
 #include "codec/base64.h"
 
@@ -54,7 +55,7 @@ static void test_base64__every_byte_at_every_length_comes_back(void **state)
 	}
 }
 
-/* As measured with etcd 3.4.23. */
+/* The expected offsets were observed with etcd 3.4.23. */
 static void test_base64__faults_have_the_places_of_go(void **state)
 {
 	static const struct {

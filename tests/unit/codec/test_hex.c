@@ -1,5 +1,5 @@
 /*
- * Hexadecimal digits.
+ * Tests of hexadecimal encoding and decoding.
  */
 #include "codec/hex.h"
 

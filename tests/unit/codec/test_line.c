@@ -1,6 +1,6 @@
 /*
- * Records out of blocks. The law: however the input is cut into blocks and the records into
- * batches, they are those that a loop over single bytes finds.
+ * Tests of splitting input into records. For any block size and batch size, the records must equal
+ * those found by a simple byte-by-byte loop.
  */
 #include "codec/line.h"
 
@@ -11,7 +11,7 @@ enum {
 	CAP = 1 << 20
 };
 
-/* A copy of what came out. */
+/* A copy of the records that were found. */
 struct found {
 	char *bytes;
 	size_t size;
@@ -52,8 +52,8 @@ static void split_slowly(struct found *f, struct span input, char separator)
 
 struct way {
 	char separator;
-	size_t block; /* bytes a read gives at most */
-	size_t batch; /* records a call takes at most */
+	size_t block; /* maximum bytes per read */
+	size_t batch; /* maximum records per call */
 	size_t record_max;
 };
 
@@ -98,7 +98,7 @@ static void expect_same(const struct found *a, const struct found *b)
 		assert_true(unit_same(found_at(a, i), found_at(b, i)));
 }
 
-/* Splits both ways and compares. */
+/* Check that the splitter agrees with the byte-by-byte reference. */
 static void check(struct span input, struct way way)
 {
 	struct found slow, fast;
@@ -111,7 +111,7 @@ static void check(struct span input, struct way way)
 	free(fast.bytes);
 }
 
-/* Text in which records are short or long, empty in rows, and may end without a separator. */
+/* Generate random text with short, long and empty records. The last may lack a separator. */
 static struct span make_input(char *bytes, size_t size, char separator, uint64_t *random)
 {
 	for (size_t i = 0; i < size;) {
@@ -216,7 +216,7 @@ static void test_line__nul_separated_records_may_hold_newlines(void **state)
 	free(f.bytes);
 }
 
-/* One record of len bytes, with or without a separator and another record behind it. */
+/* Split a record of len bytes, followed by another unless is_alone, with a cap of 1000 bytes. */
 static void expect_cap(size_t len, size_t block, bool is_alone, bool is_refused)
 {
 	size_t size = len + (is_alone ? 0 : 2);
@@ -303,7 +303,7 @@ static void test_line__behind_every_record_there_is_slack_to_read(void **state)
 	line_fed(&l, room);
 	assert_int_equal(line_batch(&l, &record, 1), 1);
 	for (size_t i = 0; i < LINE_SLACK; i++)
-		sum += (unsigned char)record.data[record.len + i]; /* ASan watches */
+		sum += (unsigned char)record.data[record.len + i]; /* checked by ASan */
 	assert_int_equal(record.data[record.len], '\n');
 	assert_true(sum >= '\n');
 	line_release(&l);

@@ -1,5 +1,5 @@
 /*
- * Statements of SQL: where they end, by the rules of both servers.
+ * Tests of splitting SQL into statements, under the rules of PostgreSQL and MariaDB.
  */
 #include "codec/sql_text.h"
 
@@ -8,7 +8,7 @@
 #include "base/buf.h"
 #include "unit/unit.h"
 
-/* The statements, each in brackets. */
+/* Split text and compare the statements, each enclosed in brackets, with expected. */
 static void assert_cut(const char *text, enum sql_text_kind kind, const char *expected)
 {
 	struct span rest = span_str(text), statement;

@@ -1,5 +1,5 @@
 /*
- * Fields of tab-separated output.
+ * Tests of escaping and parsing tab-separated fields.
  */
 #include "codec/tsv.h"
 

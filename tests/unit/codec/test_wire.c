@@ -1,5 +1,5 @@
 /*
- * The cursors of codec/wire: bytes that stay as they are, and failures that stick.
+ * Tests of the binary reader and writer: the encoding is stable, and errors are sticky.
  */
 #include "codec/wire.h"
 
@@ -9,7 +9,7 @@
 #include "codec/wire_buf.h"
 #include "unit/unit.h"
 
-/* One message with a field of each kind, and its bytes for ever. */
+/* The encoding of a message with one field of each type. It must never change. */
 #define GOLDEN_HEX \
 	"01" \
 	"0203" \
@@ -171,7 +171,7 @@ static void test_wire__a_room_that_is_too_small_fails_and_is_not_left(void **sta
 {
 	(void)state;
 	for (size_t size = 0; size < GOLDEN_BYTES; size++) {
-		char *room = malloc(size == 0 ? 1 : size); /* of that size, for the sanitizer */
+		char *room = malloc(size == 0 ? 1 : size); /* exact size, so ASan sees overruns */
 		struct wire_writer w = wire_writer(room, size);
 
 		put_message(&w);

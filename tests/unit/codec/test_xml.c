@@ -1,5 +1,5 @@
 /*
- * Text in XML: nothing in it ends the element or the quotes around it.
+ * Tests of XML escaping. No text can break out of its element or attribute value.
  */
 #include "codec/xml.h"
 

@@ -1,6 +1,6 @@
 /*
- * Files that carry checksums: whole ones pass, and a change of any byte that a checksum covers is
- * found, by zlib and by ISA-L.
+ * Tests of verifying gzip, zip and PNG files, with both zlib and ISA-L. Intact files pass, and a
+ * change to any byte that a checksum covers is detected.
  */
 #include "codec/archive/container.h"
 
@@ -15,7 +15,7 @@
 
 enum {
 	FILE_BYTES_MAX = 1 << 20,
-	GZIP_HEAD_BYTES = 10, /* of it only the first four bytes are fixed */
+	GZIP_HEAD_BYTES = 10, /* only its first four bytes are validated */
 	GZIP_TAIL_BYTES = 8
 };
 
@@ -24,7 +24,7 @@ static int64_t test_buf(enum container_kind kind, const struct buf *b, bool is_p
 	return read_container(kind, buf_span(b), is_pipe);
 }
 
-/* Text that can be packed, of about this size. */
+/* Fill b with compressible text up to about size bytes. */
 static void add_text(struct buf *b, size_t size)
 {
 	uint64_t state = 1;
@@ -72,7 +72,7 @@ static void test_container__every_change_and_every_cut_of_gzip_is_found(void **s
 	for (int is_pipe = 0; is_pipe < 2; is_pipe++) {
 		for (size_t at = 0; at < b.size; at += unit_is_few() ? 97 : 1) {
 			if (at >= 4 && at < GZIP_HEAD_BYTES)
-				continue; /* time and system: nothing covers them */
+				continue; /* no checksum covers MTIME, XFL and OS */
 			b.data[at] = (char)(b.data[at] ^ 0x10);
 			assert_int_equal(test_buf(CONTAINER_GZIP, &b, is_pipe), -EBADMSG);
 			b.data[at] = (char)(b.data[at] ^ 0x10);
@@ -84,7 +84,7 @@ static void test_container__every_change_and_every_cut_of_gzip_is_found(void **s
 	buf_release(&b);
 }
 
-/* Members whose headers have all that there is, so that some are cut in two by any reader. */
+/* Use many members with every optional header field, so that some headers span two reads. */
 static void test_container__headers_of_gzip_may_lie_anywhere(void **state)
 {
 	const struct span head = SPAN_LITERAL("\x1f\x8b\x08\x1e\0\0\0\0\0\3\3\0abcname\0comment\0");
@@ -101,7 +101,7 @@ static void test_container__headers_of_gzip_may_lie_anywhere(void **state)
 	}
 	assert_int_equal(test_buf(CONTAINER_GZIP, &b, false), 0);
 	assert_int_equal(test_buf(CONTAINER_GZIP, &b, true), 0);
-	b.data[13] ^= 1; /* of the extra field */
+	b.data[13] ^= 1; /* a byte of the extra field */
 	assert_int_equal(test_buf(CONTAINER_GZIP, &b, true), -EBADMSG);
 	buf_release(&member);
 	buf_release(&b);
@@ -142,7 +142,7 @@ static void add_record(struct zip *z, uint64_t offset, struct span packed, uint6
 	add_number(d, crc, 4);
 	add_number(d, z->is_zip64 ? UINT32_MAX : packed.len, 4);
 	add_number(d, z->is_zip64 ? UINT32_MAX : size, 4);
-	add_number(d, 1, 2); /* the name */
+	add_number(d, 1, 2); /* name length */
 	add_number(d, z->is_zip64 ? 28 : 0, 2);
 	add_number(d, 0, 2 + 2 + 2 + 4);
 	add_number(d, z->is_zip64 ? UINT32_MAX : offset, 4);
@@ -156,7 +156,9 @@ static void add_record(struct zip *z, uint64_t offset, struct span packed, uint6
 	z->count++;
 }
 
-/* An entry that is stored, or packed by deflate where `packed` is another size. */
+/*
+ * Add an entry. It is marked as deflated if packed.len differs from size, and otherwise as stored.
+ */
 static void add_entry(struct zip *z, struct span packed, uint64_t size, uint32_t crc)
 {
 	uint64_t offset = z->bytes.size;
@@ -203,7 +205,7 @@ static void zip_close(struct zip *z)
 	buf_release(&z->directory);
 }
 
-/* An archive with a stored entry and a packed one. */
+/* Build an archive with one stored and one deflated entry. */
 static void make_zip(struct zip *z, bool is_zip64)
 {
 	struct buf text = BUF_INIT(FILE_BYTES_MAX), gzip = BUF_INIT(FILE_BYTES_MAX);
@@ -258,7 +260,7 @@ static void test_container__every_change_of_packed_data_in_zip_is_found(void **s
 	buf_release(&z.bytes);
 }
 
-/* The end record says how many entries there are: a smaller number must not hide any. */
+/* Lowering the entry count in the end record must not hide entries from verification. */
 static void test_container__entries_that_the_directory_does_not_count_are_found(void **state)
 {
 	struct zip z;
@@ -292,7 +294,7 @@ static void test_container__entries_that_share_their_data_are_refused(void **sta
 
 /* --- PNG */
 
-/* One grey pixel. */
+/* An image with a single gray pixel. */
 static const uint8_t image[] = {
 	0x89, 'P',  'N',  'G',  '\r', '\n', 0x1a, '\n', 0,    0,    0,    '\r', 'I',  'H',
 	'D',  'R',  0,    0,    0,    1,    0,    0,    0,    1,    8,    0,    0,    0,

@@ -1,5 +1,5 @@
 /*
- * gzip in memory: what was packed comes back, and damage does not.
+ * Tests of in-memory gzip: data round-trips, and corruption is detected.
  */
 #include "codec/archive/gz.h"
 
@@ -90,7 +90,7 @@ static void test_gz__members_of_any_size_are_unpacked_one_after_the_other(void *
 	assert_int_equal(out.size, 2 * in.size);
 	assert_memory_equal(out.data + in.size, in.data, in.size);
 	buf_reset(&out);
-	buf_add(&packed, SPAN_LITERAL("\0\0\0")); /* padding, as tapes have it */
+	buf_add(&packed, SPAN_LITERAL("\0\0\0")); /* zero padding, as on tapes */
 	assert_int_equal(gz_decompress_all(buf_span(&packed), &out), 0);
 	assert_int_equal(out.size, 2 * in.size);
 	buf_reset(&out);

@@ -1,6 +1,6 @@
 /*
- * Checksums of devices and protocols: the check value of each CRC in the catalogue, known answers
- * of the simple sums, pieces of any size, and parameters that are wrong.
+ * Tests of the checksums used by devices and protocols: the check value of every CRC in the
+ * catalog, known answers for the simple sums, incremental use, and invalid parameters.
  */
 #include "codec/crc/checksum.h"
 
@@ -13,7 +13,7 @@ struct known {
 	const char *name, *sum;
 };
 
-/* Of "123456789"; those of the catalogue were also recomputed bit by bit. */
+/* Checksums of "123456789". The catalog's check values were also recomputed bit by bit. */
 static const struct known digits[] = {
 	{ "PARITY-EVEN", "01" },
 	{ "PARITY-ODD", "00" },
@@ -137,7 +137,7 @@ static const struct known digits[] = {
 	{ "CRC-82/DARC", "009ea83f625023801fd612" },
 };
 
-/* Of "abcde"; the usual examples. */
+/* Checksums of "abcde", the usual example for Fletcher's checksum. */
 static const struct known letters[] = {
 	{ "FLETCHER16", "c8f0" },
 	{ "FLETCHER32", "f04fc729" },
@@ -211,7 +211,7 @@ static void test_checksum__a_crc_is_made_from_its_parameters(void **state)
 	expect_all(made, sizeof(made) / sizeof(made[0]), SPAN_LITERAL("123456789"));
 }
 
-/* --- Long texts, against the definitions. */
+/* --- Long inputs, compared with reference implementations. */
 
 static crc_word crc_by_bits(const struct checksum *c, struct span text)
 {
@@ -265,7 +265,10 @@ static crc_word by_definition(const struct checksum *c, struct span text)
 					 : ~carried & 0xffff;
 }
 
-/* In pieces of any size, the first of which is large enough for ISA-L; some of them as parts. */
+/*
+ * Compare an incremental checksum with the reference. The first piece is large enough to use ISA-L.
+ * Some pieces are summed separately and then combined.
+ */
 static void expect_defined(const struct checksum *c, struct span text, uint64_t *seed)
 {
 	static struct checksum_run run;

@@ -1,5 +1,5 @@
 /*
- * Cyclic redundancy checks: known values, and sums continued over pieces.
+ * Tests of CRC-32 and CRC-32C: known values, incremental use, batches and combining.
  */
 #include "codec/crc/crc.h"
 
@@ -26,7 +26,7 @@ static void test_crc__known_values_of_crc32c(void **state)
 	assert_int_equal(crc32c(0, span_of(ones, sizeof(ones))), 0x62a8ab43); /* RFC 3720, B.4 */
 }
 
-/* One bit at a time, as the definition has it. */
+/* Compute the CRC one bit at a time, directly from its definition. */
 static uint32_t slow(uint32_t polynomial, struct span bytes)
 {
 	uint32_t sum = 0xffffffff;
@@ -55,7 +55,7 @@ static void test_crc__every_length_agrees_with_the_definition(void **state)
 	fill(bytes, sizeof(bytes), seed);
 	for (size_t k = 0; k < 2; k++) {
 		if (cpu_restrict(span_str(kernels[k]), NULL) < 0)
-			continue; /* this processor has none */
+			continue; /* not supported by this CPU */
 		for (size_t len = 0; len <= sizeof(bytes); len++) {
 			struct span s = span_of(bytes, len), text = s;
 			uint32_t sum;
@@ -84,7 +84,7 @@ static void test_crc__pieces_give_the_sum_of_the_whole(void **state)
 	}
 }
 
-/* So many that the library is loaded on the way, where there is one. */
+/* The input is large enough to trigger loading the accelerated library, if it is installed. */
 static void test_crc__a_batch_has_the_sum_of_each_text(void **state)
 {
 	enum {

@@ -1,6 +1,6 @@
 /*
- * Digests by name: known answers, pieces, and reuse. The answers are those of coreutils, xxhsum
- * and the RFCs.
+ * Tests of the digest interface: known answers, incremental use and reuse. The expected values come
+ * from coreutils, xxhsum and the RFCs.
  */
 #include "codec/digest/digest.h"
 
@@ -91,7 +91,7 @@ static struct digest *open_digest(enum digest_id id)
 	return d;
 }
 
-/* Ends the digest, whose value must be the one given in hexadecimal. */
+/* Finish the digest and compare it with the hexadecimal string wanted. */
 static void expect_end(struct digest *d, enum digest_id id, const char *wanted)
 {
 	uint8_t result[LIMIT_DIGEST_BYTES];

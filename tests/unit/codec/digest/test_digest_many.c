@@ -1,6 +1,5 @@
 /*
- * Digests of many texts at once are those of libcrypto, with each set of instructions that this
- * processor has.
+ * Tests that multi-buffer digests match libcrypto for every instruction set that this CPU supports.
  */
 #include "codec/digest/digest_many.h"
 
@@ -20,7 +19,7 @@ enum {
 
 static const enum digest_id ids[] = { DIGEST_SHA256, DIGEST_SHA1, DIGEST_MD5 };
 
-/* What HOLDFAST_CPU may name; the last one is what the processor has. */
+/* Values of HOLDFAST_CPU to test. Those that the CPU does not support are skipped. */
 static const char *const sets[] = { "generic", "sha", "avx2", "avx512", "avx512,sha", "sha,avx2" };
 
 struct texts {
@@ -41,7 +40,7 @@ static struct texts *make_texts(uint64_t seed)
 	return t;
 }
 
-/* Text n comes in pieces of 64 * (n % 4) bytes; 0: in one. */
+/* Hash text n in pieces of 64 * (n % 4) bytes, or in one piece if that is 0. */
 static void hash_in_pieces(enum digest_id id, struct texts *t, size_t count)
 {
 	struct digest_stream streams[COUNT_MAX] = { 0 };
@@ -68,7 +67,7 @@ static void hash_in_pieces(enum digest_id id, struct texts *t, size_t count)
 	} while (piece_count > 0);
 }
 
-/* The first `count` texts by the kernels of this set, each against libcrypto. */
+/* Hash the first count texts and compare each result with libcrypto. set is only for messages. */
 static void expect_right(struct texts *t, size_t count, const char *set)
 {
 	static const char *const names[DIGEST_COUNT] = {
@@ -92,7 +91,7 @@ static void expect_right(struct texts *t, size_t count, const char *set)
 	}
 }
 
-/* Every length in every lane: text n has n bytes more than the first. */
+/* Test every length in every lane, with both staggered and equal lengths. */
 static void try_lengths(struct texts *t, const char *set)
 {
 	for (size_t length = 0; length <= LENGTH_MAX; length++) {
@@ -114,7 +113,7 @@ static void try_counts(struct texts *t, const char *set, uint64_t *seed)
 	}
 }
 
-/* A processor chooses one of the two, and each of them must be right on all. */
+/* Each CPU uses only one of the two kernels, so test both explicitly. */
 static void test_digest_many__both_wide_kernels_of_sha256_agree_with_the_portable_one(void **state)
 {
 	const struct lanes_kernel *k = lanes_kernel(0);

@@ -6,7 +6,7 @@
 #include "codec/hex.h"
 #include "unit/unit.h"
 
-/* The sum of `text`, given in two pieces, twice with one key. */
+/* Check the HMAC of text, added in two pieces. Do it twice to test reuse of the key. */
 static void expect_sum(struct span key, struct span text, const char *wanted)
 {
 	uint8_t sum[HMAC_BYTES];

@@ -1,5 +1,5 @@
 /*
- * Stored passwords: right and wrong ones, and the same key as from openssl.
+ * Tests of password hashing: correct and wrong passwords, and agreement with openssl.
  */
 #include "codec/digest/password.h"
 

@@ -1,5 +1,5 @@
 /*
- * BLAKE3 by each kernel, against the official test vectors: byte i is i modulo 251.
+ * Tests of each BLAKE3 kernel against the official test vectors, in which byte i is i % 251.
  */
 #include "codec/hash/blake3.h"
 

@@ -1,6 +1,6 @@
 /*
- * MD5 in lanes: every kernel against libcrypto, for every length around a block and every count
- * around a batch.
+ * Tests of multi-lane MD5. Every kernel is compared with libcrypto, for all lengths around the
+ * block size and all counts around the batch size.
  */
 #include "codec/hash/md5.h"
 
@@ -15,7 +15,7 @@ enum {
 	COUNT_MAX = 40
 };
 
-/* Bytes of which half are above 0x7f. */
+/* Random bytes, about half of which are above 0x7f. */
 struct text {
 	char bytes[COUNT_MAX][LENGTH_MAX];
 };

@@ -1,5 +1,5 @@
 /*
- * SHA-1 of our own gives what libcrypto gives.
+ * Tests of the built-in SHA-1 against libcrypto.
  */
 #include "codec/hash/sha1.h"
 

@@ -1,5 +1,5 @@
 /*
- * SHA-256 against libcrypto, with the instructions of this processor and without.
+ * Tests of the portable and the hardware-accelerated SHA-256 against libcrypto.
  */
 #include "codec/hash/sha256.h"
 

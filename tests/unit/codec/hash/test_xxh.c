@@ -1,5 +1,5 @@
 /*
- * xxHash: known values, batches and pieces.
+ * Tests of xxHash: known values, batches and streaming.
  */
 #include "codec/hash/xxh.h"
 

@@ -1,5 +1,5 @@
 /*
- * JSON in one pass: values, names, escapes, what is skipped, and every way to be wrong.
+ * Tests of the JSON pull parser: values, member names, escapes, skipping and syntax errors.
  */
 #include "codec/json/json_pull.h"
 
@@ -167,7 +167,7 @@ static void test_json_pull__a_string_ends_where_it_should_at_each_place(void **s
 			memset(text, plain[i / sizeof(ends)], sizeof(text));
 			text[0] = '"';
 			text[1 + at] = end;
-			text[2 + at] = '"'; /* is escaped by a backslash */
+			text[2 + at] = '"'; /* escaped if end is a backslash */
 			text[sizeof(text) - 1] = '"';
 			json_pull_init(&p, span_of(text, sizeof(text)));
 			assert_int_equal(json_pull_value(&p, &raw), end == '"' || end == '\\'

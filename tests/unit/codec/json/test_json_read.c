@@ -1,5 +1,5 @@
 /*
- * JSON from outside: values of every kind, what is not there, and the caps.
+ * Tests of parsing untrusted JSON into a tree: value types, missing members and limits.
  */
 #include "codec/json/json_read.h"
 

@@ -1,5 +1,5 @@
 /*
- * JSON objects, one a line.
+ * Tests of writing JSON objects, one per line.
  */
 #include "codec/json/json_write.h"
 

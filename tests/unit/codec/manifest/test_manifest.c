@@ -1,6 +1,6 @@
 /*
- * Lines of manifests: what is read as what, what is refused and why, and that all that is written
- * is read again.
+ * Tests of parsing manifest lines: the accepted formats, algorithm detection, and the error
+ * reported for each kind of malformed line.
  */
 #include "codec/manifest/manifest.h"
 
@@ -25,7 +25,7 @@ enum {
 	NAME_MAX_BYTES = 4096,
 };
 
-/* A line that must be an entry of these algorithms with this name. */
+/* Check that line parses as an entry with the given name and candidate algorithms. */
 static void expect_entry(struct manifest_reader reader, struct span line, uint32_t algs,
 			 struct span name)
 {
@@ -202,7 +202,7 @@ static void test_manifest__a_name_past_the_cap_is_refused(void **state)
 	buf_release(&names);
 }
 
-/* Two lines in a row under one reader; whether the second is an entry, and its name. */
+/* Parse two lines with one reader and check the second's name. NULL expects it to be malformed. */
 static void expect_second(const char *first, const char *second, const char *wanted_name)
 {
 	struct manifest_reader reader = plain;
@@ -315,7 +315,7 @@ static void test_manifest__an_unsupported_algorithm_is_told_by_the_name_and_the_
 	expect_malformed(plain, SPAN_LITERAL("see the notes (x) = 00"), "not a checksum line");
 }
 
-/* Gives the lines to one reader; returns how many are entries, and fails for a malformed one. */
+/* Parse the lines with one reader and return the number of entries. Fail if a line is malformed. */
 static unsigned count_entries(struct manifest_reader *reader, const char *const *lines)
 {
 	struct buf names = BUF_INIT(NAME_MAX_BYTES);

@@ -1,5 +1,5 @@
 /*
- * Written manifests: byte for byte as coreutils, and read again as what was written.
+ * Tests that written manifests match coreutils byte for byte and parse back to the same entries.
  */
 #include "codec/manifest/manifest.h"
 
@@ -87,7 +87,7 @@ static const char *const odd_names[] = {
 	"900150983cd24fb0d6963f7d28e17f72  x",
 };
 
-/* Writes the name, reads it in a new reader and in one that has seen its own style before. */
+/* Write an entry and parse it twice: with a new reader, then with one that has seen its style. */
 static void expect_round_trip(enum manifest_style style, bool is_zero, enum digest_id id,
 			      struct span name)
 {

@@ -1,6 +1,6 @@
 /*
- * PAR2 packets: what is written is read again in any order; what is not allowed is refused by name.
- * That the bytes are those of par2cmdline is for tests/e2e.
+ * Tests of PAR2 packets. A set can be read from its packets in any order, and invalid packets are
+ * rejected with a reason. tests/e2e checks compatibility with par2cmdline.
  */
 #include "codec/manifest/par2.h"
 
@@ -39,7 +39,7 @@ static struct par2_set *make_set(const char *first, const char *second)
 	return set;
 }
 
-/* Adds the packets in `bytes` to a new set, the last one first, and each twice. */
+/* Add the packets in bytes to a new set, in reverse order and each twice. */
 static struct par2_set *read_back(struct span bytes)
 {
 	struct par2_set *set = par2_new();
@@ -127,7 +127,9 @@ static void test_par2__what_is_missing_is_named(void **state)
 
 static void test_par2__a_main_packet_keeps_to_its_limits(void **state)
 {
-	/* Block sizes 0, 6 and 2^40; no file; more files than there are ids. */
+	/*
+	 * Invalid cases: block sizes 0, 6 and 2^40; no files; a file count above the number of IDs.
+	 */
 	static const char bodies[][12 + 16] = {
 		{ 0, [8] = 1 }, { 6, [8] = 1 }, { [5] = 1, [8] = 1 }, { 8 }, { 8, [8] = 2 },
 	};

@@ -1,5 +1,6 @@
 /*
- * The table of a parity set: read as it was written; damage and names that lead out are refused.
+ * Tests of the table of a parity set. It round-trips, and corrupt tables and names that escape the
+ * directory are rejected.
  */
 #include "codec/manifest/parity.h"
 

@@ -1,5 +1,5 @@
 /*
- * The frames of calls, and two ends that speak them.
+ * Tests of the RPC frame encoding, and of two links that exchange frames.
  */
 #include "codec/protocol/call.h"
 
@@ -111,9 +111,9 @@ struct side {
 	struct loop *loop;
 	struct call_link *link, **other;
 	size_t got, frames;
-	int end; /* 1: none yet */
+	int end; /* the error passed to on_end; 1 until then */
 	bool answers;
-	size_t rooms; /* how often it was told of room */
+	size_t rooms; /* number of on_room calls */
 };
 
 static int on_frame(void *arg, const struct call_frame *frame)
@@ -181,7 +181,7 @@ static void test_call__links_carry_what_is_larger_than_their_buffers(void **stat
 	loop_free(loop);
 }
 
-/* Somebody may have been refused room, and waits for it. */
+/* A writer that found the link full may be waiting for on_room. */
 static void test_call__a_full_link_tells_of_room_even_if_all_leaves_at_once(void **state)
 {
 	static char piece[CALL_DATA_BYTES_MAX];
@@ -192,7 +192,7 @@ static void test_call__a_full_link_tells_of_room_even_if_all_leaves_at_once(void
 	(void)state;
 	assert_int_equal(socketpair(AF_UNIX, SOCK_STREAM, 0, ends), 0);
 	if (setsockopt(ends[0], SOL_SOCKET, SO_SNDBUFFORCE, &size, sizeof(size)) < 0)
-		size = 0; /* then it leaves in parts */
+		size = 0; /* without the privilege, the data drains in several writes */
 	open_side(&a, ends[0], &b);
 	open_side(&b, ends[1], &a);
 	for (int i = 0; i < 20; i++)

@@ -1,5 +1,5 @@
 /*
- * The bytes of messages between members, which other versions must read.
+ * Tests of the gossip wire format, which must stay compatible between versions.
  */
 #include "codec/protocol/gossip.h"
 
@@ -7,7 +7,7 @@
 
 static const uint8_t golden[] = {
 	3, /* GOSSIP_PING_REQUEST */
-	1,    2,    3,    4,    5,   6,    7,    8, /* its number */
+	1,    2,    3,    4,    5,   6,    7,    8, /* message number */
 	4,    'w',  'e',  'b',  '1', /* about */
 	1, /* GOSSIP_SUSPECT */
 	0,    6,    5,    4,    3,   2,    1,    0, /* incarnation */
