@@ -60,7 +60,7 @@ static void expect_written(struct fixture *f, const void *message, const char *w
 	assert_true(unit_same(buf_span(&f->out), span_str(wanted)));
 }
 
-static void test_api__names_are_taken_in_both_forms(void **state)
+static void test_api__snake_case_and_camel_case_names_are_accepted(void **state)
 {
 	struct fixture *f = open_fixture(state);
 	const Api__PutRequest *put;
@@ -83,7 +83,7 @@ static void test_api__names_are_taken_in_both_forms(void **state)
 	close_fixture(f);
 }
 
-static void test_api__numbers_and_enums_in_every_form(void **state)
+static void test_api__numbers_and_enums_are_accepted_in_every_form(void **state)
 {
 	struct fixture *f = open_fixture(state);
 	const Api__RangeRequest *range;
@@ -102,7 +102,7 @@ static void test_api__numbers_and_enums_in_every_form(void **state)
 	close_fixture(f);
 }
 
-static void test_api__a_transaction_in_a_transaction(void **state)
+static void test_api__transactions_can_be_nested(void **state)
 {
 	struct fixture *f = open_fixture(state);
 	const Api__TxnRequest *txn, *inner;
@@ -122,7 +122,7 @@ static void test_api__a_transaction_in_a_transaction(void **state)
 	close_fixture(f);
 }
 
-static void test_api__refusals_have_the_words_of_the_gateway(void **state)
+static void test_api__errors_match_the_text_of_the_etcd_gateway(void **state)
 {
 	static const char *refusals[][2] = {
 		{ "{\"key\":\"Zm9v_-\"}", "illegal base64 data at input byte 4" },
@@ -157,7 +157,7 @@ static void test_api__refusals_have_the_words_of_the_gateway(void **state)
 	close_fixture(f);
 }
 
-static void test_api__several_messages_in_a_body(void **state)
+static void test_api__a_body_may_contain_several_messages(void **state)
 {
 	struct fixture *f = open_fixture(state);
 	struct span body = SPAN_LITERAL("{\"create_request\":{\"key\":\"YQ==\"}}\n"
@@ -179,7 +179,7 @@ static void test_api__several_messages_in_a_body(void **state)
 	close_fixture(f);
 }
 
-static void test_api__a_list_has_its_cap(void **state)
+static void test_api__list_length_is_limited(void **state)
 {
 	struct fixture *f = open_fixture(state);
 	struct buf text = BUF_INIT(1 << 20);
@@ -198,7 +198,7 @@ static void test_api__a_list_has_its_cap(void **state)
 	close_fixture(f);
 }
 
-static void test_api__a_reply_to_a_put(void **state)
+static void test_api__a_put_response_matches_etcd(void **state)
 {
 	struct fixture *f = open_fixture(state);
 	Api__ResponseHeader header = API__RESPONSE_HEADER__INIT;
@@ -249,7 +249,7 @@ static void test_api__defaults_are_not_written(void **state)
 	close_fixture(f);
 }
 
-static void test_api__keys_and_values_are_written_as_all_messages_are(void **state)
+static void test_api__key_value_pairs_follow_the_general_encoding_rules(void **state)
 {
 	struct fixture *f = open_fixture(state);
 	Api__KeyValue kv = API__KEY_VALUE__INIT;

@@ -76,7 +76,7 @@ static void open_with_users(void)
 	add_users();
 }
 
-static void test_api_auth__a_token_opens_what_its_user_may(void **state)
+static void test_api_auth__a_token_grants_the_permissions_of_its_user(void **state)
 {
 	(void)state;
 	open_with_users();
@@ -96,7 +96,7 @@ static void test_api_auth__a_token_opens_what_its_user_may(void **state)
 	close_api();
 }
 
-static void test_api_auth__questions_about_users(void **state)
+static void test_api_auth__user_and_role_queries_are_access_controlled(void **state)
 {
 	(void)state;
 	open_with_users();
@@ -118,7 +118,7 @@ static void test_api_auth__questions_about_users(void **state)
 	close_api();
 }
 
-static void test_api_auth__tokens_end(void **state)
+static void test_api_auth__forged_and_outdated_tokens_are_rejected(void **state)
 {
 	char forged[1024];
 
@@ -155,7 +155,7 @@ static void test_api_auth__a_password_cannot_be_set_to_the_empty_string(void **s
 	close_api();
 }
 
-static void test_api_auth__watches_and_locks_need_rights_too(void **state)
+static void test_api_auth__watches_and_locks_require_permissions(void **state)
 {
 	struct http_request request =
 		request_of("POST", "/v3/watch", "{\"create_request\":{\"key\":\"Yg==\"}}");
@@ -372,7 +372,7 @@ static bool is_let_in(const char *token, const char *path, const char *body)
 	return !is_refused;
 }
 
-static void test_api_auth__each_route_is_for_whom_the_table_says(void **state)
+static void test_api_auth__each_route_enforces_its_access_rule(void **state)
 {
 	char other_token[1024];
 
@@ -403,7 +403,7 @@ static void test_api_auth__each_route_is_for_whom_the_table_says(void **state)
 	}
 }
 
-static void test_api_auth__monitors_need_no_name(void **state)
+static void test_api_auth__monitoring_endpoints_need_no_authentication(void **state)
 {
 	static const char *const paths[] = { "/version", "/health", "/metrics" };
 
@@ -418,7 +418,7 @@ static void test_api_auth__monitors_need_no_name(void **state)
 	close_api();
 }
 
-static void test_api_auth__each_route_has_a_row(void **state)
+static void test_api_auth__each_route_has_an_access_rule(void **state)
 {
 	size_t count, rows = sizeof(rights) / sizeof(rights[0]), row;
 	const struct api_route *routes = api_routes(&count);
@@ -433,7 +433,7 @@ static void test_api_auth__each_route_has_a_row(void **state)
 }
 
 /* A remote client that could enable authentication could take over the store. */
-static void test_api_auth__other_hosts_wait_for_passwords(void **state)
+static void test_api_auth__remote_clients_are_denied_until_auth_is_enabled(void **state)
 {
 	static const char refusal[] =
 		ERROR("holdfast: remote clients are refused unless authentication is "

@@ -35,7 +35,7 @@ static uint64_t key_count(void)
 	return status.key_count;
 }
 
-static void test_api_election__a_lock_goes_from_hand_to_hand(void **state)
+static void test_api_election__unlock_passes_the_lock_to_the_next_waiter(void **state)
 {
 	struct http_request second;
 
@@ -54,7 +54,7 @@ static void test_api_election__a_lock_goes_from_hand_to_hand(void **state)
 	close_api();
 }
 
-static void test_api_election__refusals(void **state)
+static void test_api_election__invalid_requests_return_the_errors_of_etcd(void **state)
 {
 	(void)state;
 	open_with_leases();
@@ -68,7 +68,7 @@ static void test_api_election__refusals(void **state)
 	close_api();
 }
 
-static void test_api_election__who_hangs_up_leaves_no_key(void **state)
+static void test_api_election__a_disconnected_waiter_leaves_no_key(void **state)
 {
 	struct http_request second;
 
@@ -90,7 +90,7 @@ static void test_api_election__who_hangs_up_leaves_no_key(void **state)
 	close_api();
 }
 
-static void test_api_election__a_key_that_never_came_holds_nothing_at_the_end(void **state)
+static void test_api_election__shutdown_frees_a_waiter_with_a_write_in_flight(void **state)
 {
 	struct http_request request;
 
@@ -102,7 +102,7 @@ static void test_api_election__a_key_that_never_came_holds_nothing_at_the_end(vo
 	close_api();
 }
 
-static void test_api_election__time_runs_out(void **state)
+static void test_api_election__a_waiter_times_out_and_leaves_no_key(void **state)
 {
 	struct http_request second =
 		request_of("POST", "/v3/lock/lock", "{\"name\":\"bA==\",\"lease\":\"8\"}");
@@ -121,7 +121,7 @@ static void test_api_election__time_runs_out(void **state)
 	close_api();
 }
 
-static void test_api_election__a_dead_lease_never_has_its_turn(void **state)
+static void test_api_election__a_waiter_fails_when_its_lease_is_revoked(void **state)
 {
 	struct http_request second;
 
@@ -135,7 +135,7 @@ static void test_api_election__a_dead_lease_never_has_its_turn(void **state)
 	close_api();
 }
 
-static void test_api_election__without_a_lease_there_is_one_of_a_minute(void **state)
+static void test_api_election__the_default_lease_lasts_a_minute(void **state)
 {
 	const struct kv_lease *lease;
 
@@ -149,7 +149,7 @@ static void test_api_election__without_a_lease_there_is_one_of_a_minute(void **s
 	close_api();
 }
 
-static void test_api_election__a_reign(void **state)
+static void test_api_election__a_leader_can_campaign_proclaim_and_resign(void **state)
 {
 	static const char leader[] = "{\"name\":\"ZQ==\",\"key\":\"ZS83\","
 				     "\"rev\":\"2\",\"lease\":\"7\"}";

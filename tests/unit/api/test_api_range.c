@@ -37,7 +37,7 @@ static void turn_until_answered(void)
 
 static const char all_keys[] = "{\"key\":\"AA==\",\"range_end\":\"AA==\"}";
 
-static void test_api_range__others_are_answered_while_a_large_range_is_read(void **state)
+static void test_api_range__other_requests_are_served_during_a_large_range(void **state)
 {
 	struct http_request large = request_of("POST", "/v3/kv/range", all_keys);
 	struct buf wanted = BUF_INIT(16 << 20);
@@ -76,7 +76,7 @@ static void forget_before(const char *revision)
 }
 
 /* The keys were written in order and have equal values, so both sort targets give key order. */
-static void test_api_range__a_large_range_in_another_order_is_read_in_pieces_too(void **state)
+static void test_api_range__a_sorted_large_range_is_also_read_incrementally(void **state)
 {
 	static const char *const bodies[] = {
 		"{\"key\":\"AA==\",\"range_end\":\"AA==\",\"sort_target\":\"MOD\"}",
@@ -107,7 +107,7 @@ static void test_api_range__a_large_range_in_another_order_is_read_in_pieces_too
 	close_api();
 }
 
-static void test_api_range__the_last_attempt_at_an_overtaken_range_is_bounded(void **state)
+static void test_api_range__the_last_retry_after_a_compaction_is_bounded(void **state)
 {
 	struct http_request request = request_of(
 		"POST", "/v3/kv/range",
@@ -134,7 +134,7 @@ static void test_api_range__the_last_attempt_at_an_overtaken_range_is_bounded(vo
 	close_api();
 }
 
-static void test_api_range__a_large_range_whose_revision_goes_begins_anew(void **state)
+static void test_api_range__a_large_range_restarts_after_a_compaction(void **state)
 {
 	static const char past[] = "{\"key\":\"AA==\",\"range_end\":\"AA==\",\"revision\":21}";
 	struct http_request now = request_of("POST", "/v3/kv/range", all_keys),
@@ -161,7 +161,7 @@ static void test_api_range__a_large_range_whose_revision_goes_begins_anew(void *
 	close_api();
 }
 
-static void test_api_range__a_large_range_ends_with_who_asked(void **state)
+static void test_api_range__a_large_range_is_cancelled_on_disconnect(void **state)
 {
 	struct http_request first = request_of("POST", "/v3/kv/range", all_keys), second = first;
 
@@ -192,7 +192,7 @@ static void send_half(struct http_request *request)
 	assert_in_range(host.said.size, 4 << 20, 5 << 20);
 }
 
-static void test_api_range__a_very_large_range_is_read_as_fast_as_it_is_taken(void **state)
+static void test_api_range__a_very_large_range_is_paced_by_the_client(void **state)
 {
 	struct http_request request = request_of("POST", "/v3/kv/range", all_keys);
 	struct buf wanted = BUF_INIT(16 << 20);
@@ -214,7 +214,7 @@ static void test_api_range__a_very_large_range_is_read_as_fast_as_it_is_taken(vo
 	close_api();
 }
 
-static void test_api_range__what_a_compaction_takes_from_half_an_answer_breaks_it_off(void **state)
+static void test_api_range__a_compaction_aborts_a_partly_sent_response(void **state)
 {
 	struct http_request request = request_of("POST", "/v3/kv/range", all_keys);
 
@@ -229,7 +229,7 @@ static void test_api_range__what_a_compaction_takes_from_half_an_answer_breaks_i
 	close_api();
 }
 
-static void test_api_range__a_reading_hurries_before_its_revision_is_old(void **state)
+static void test_api_range__a_slow_read_speeds_up_before_it_is_compacted(void **state)
 {
 	struct http_request request = request_of("POST", "/v3/kv/range", all_keys);
 
@@ -247,7 +247,7 @@ static void test_api_range__a_reading_hurries_before_its_revision_is_old(void **
 }
 
 /* The steps after the limit is reached only count keys and send nothing. */
-static void test_api_range__what_a_large_range_leaves_out_is_counted(void **state)
+static void test_api_range__keys_beyond_the_limit_are_counted(void **state)
 {
 	struct http_request request = request_of(
 		"POST", "/v3/kv/range", "{\"key\":\"AA==\",\"range_end\":\"AA==\",\"limit\":20}");

@@ -14,7 +14,7 @@
 
 #include "unit/api_ask.h"
 
-static void test_api_server__keys(void **state)
+static void test_api_server__put_range_and_delete_match_etcd(void **state)
 {
 	(void)state;
 	open_api();
@@ -42,7 +42,7 @@ static void test_api_server__keys(void **state)
 	close_api();
 }
 
-static void test_api_server__transactions(void **state)
+static void test_api_server__transactions_match_etcd(void **state)
 {
 	(void)state;
 	open_api();
@@ -77,7 +77,7 @@ static void test_api_server__transactions(void **state)
 	close_api();
 }
 
-static void test_api_server__compaction(void **state)
+static void test_api_server__compaction_matches_etcd(void **state)
 {
 	(void)state;
 	open_api();
@@ -97,7 +97,7 @@ static void test_api_server__compaction(void **state)
 	close_api();
 }
 
-static void test_api_server__leases(void **state)
+static void test_api_server__lease_routes_match_etcd(void **state)
 {
 	(void)state;
 	open_api();
@@ -131,7 +131,7 @@ static void test_api_server__leases(void **state)
 	close_api();
 }
 
-static void test_api_server__lease_ids_are_chosen_and_differ(void **state)
+static void test_api_server__generated_lease_ids_are_positive_and_unique(void **state)
 {
 	const struct kv_lease *lease;
 	struct http_request request = request_of("POST", "/v3/lease/grant", "{}");
@@ -161,7 +161,7 @@ static void expect_client_urls(const char *urls)
 }
 
 /* For a remote client, a loopback URL would mean its own host, which may run a different store. */
-static void test_api_server__other_hosts_hear_of_no_loopback(void **state)
+static void test_api_server__loopback_urls_are_hidden_from_remote_clients(void **state)
 {
 	char *urls = host.members.all[0].client_urls;
 
@@ -176,7 +176,7 @@ static void test_api_server__other_hosts_hear_of_no_loopback(void **state)
 	close_api();
 }
 
-static void test_api_server__the_cluster(void **state)
+static void test_api_server__member_list_alarms_and_status_are_reported(void **state)
 {
 	(void)state;
 	open_api();
@@ -239,7 +239,7 @@ static void test_api_server__a_backup_can_be_restored(void **state)
 	close_api();
 }
 
-static void test_api_server__leadership_goes_to_who_can_have_it(void **state)
+static void test_api_server__leadership_transfer_needs_a_valid_target(void **state)
 {
 	(void)state;
 	open_api();
@@ -249,7 +249,7 @@ static void test_api_server__leadership_goes_to_who_can_have_it(void **state)
 	close_api();
 }
 
-static void test_api_server__methods_and_paths(void **state)
+static void test_api_server__requests_are_routed_by_method_and_path(void **state)
 {
 	struct http_request request = request_of("GET", "/v3/kv/range", "");
 
@@ -279,7 +279,7 @@ static void test_api_server__methods_and_paths(void **state)
 	close_api();
 }
 
-static void test_api_server__what_the_replica_refuses(void **state)
+static void test_api_server__replica_errors_map_to_etcd_errors(void **state)
 {
 	struct http_request request = request_of("POST", "/v3/kv/put", "{\"key\":\"YQ==\"}");
 
@@ -301,7 +301,7 @@ static void test_api_server__what_the_replica_refuses(void **state)
 	close_api();
 }
 
-static void test_api_server__who_hangs_up_frees_what_it_held(void **state)
+static void test_api_server__a_disconnect_cancels_the_pending_request(void **state)
 {
 	static const char *calls[][2] = { { "/v3/kv/put", "{\"key\":\"YQ==\"}" },
 					  { "/v3/kv/range", "{\"key\":\"YQ==\"}" },
@@ -349,7 +349,7 @@ static void watch(struct http_request *request, const char *body)
 
 #define CREATED(revision) RESULT(HEADER(revision) ",\"created\":true")
 
-static void test_api_server__a_watch_begins_in_the_past_and_goes_on(void **state)
+static void test_api_server__a_watch_replays_history_and_then_follows_changes(void **state)
 {
 	struct http_request request;
 
@@ -379,7 +379,7 @@ static void test_api_server__a_watch_begins_in_the_past_and_goes_on(void **state
 	close_api();
 }
 
-static void test_api_server__several_watches_in_a_stream(void **state)
+static void test_api_server__one_stream_can_carry_several_watches(void **state)
 {
 	struct http_request request;
 
@@ -413,7 +413,7 @@ static void test_api_server__several_watches_in_a_stream(void **state)
 	close_api();
 }
 
-static void test_api_server__a_watch_of_what_was_compacted_is_cancelled(void **state)
+static void test_api_server__a_watch_from_a_compacted_revision_is_cancelled(void **state)
 {
 	struct http_request request;
 
@@ -432,7 +432,7 @@ static void test_api_server__a_watch_of_what_was_compacted_is_cancelled(void **s
 	close_api();
 }
 
-static void test_api_server__who_reads_slowly_gets_the_rest_later(void **state)
+static void test_api_server__a_slow_watcher_catches_up_later(void **state)
 {
 	struct http_request request;
 
@@ -457,7 +457,7 @@ static void test_api_server__who_reads_slowly_gets_the_rest_later(void **state)
 	close_api();
 }
 
-static void test_api_server__a_quiet_watch_reports_its_progress(void **state)
+static void test_api_server__an_idle_watch_reports_progress(void **state)
 {
 	struct http_request request;
 
@@ -481,7 +481,7 @@ static void test_api_server__a_quiet_watch_reports_its_progress(void **state)
 }
 
 /* A large revision is split into fragments only if the client requests that. */
-static void test_api_server__large_revisions_are_cut_on_demand(void **state)
+static void test_api_server__large_revisions_are_fragmented_on_request(void **state)
 {
 	struct buf body = BUF_INIT(16 << 20);
 	struct http_request request;

@@ -32,7 +32,7 @@ static size_t said_count(const char *text)
 	return count;
 }
 
-static void test_api_watch__a_long_past_is_looked_through_in_pieces(void **state)
+static void test_api_watch__a_long_history_is_scanned_incrementally(void **state)
 {
 	struct buf body = BUF_INIT(1 << 20);
 	struct http_request request;
@@ -57,7 +57,7 @@ static void test_api_watch__a_long_past_is_looked_through_in_pieces(void **state
 }
 
 /* A watch that had to wait could miss revisions that are compacted in the meantime. */
-static void test_api_watch__a_new_one_does_not_wait_for_those_with_a_long_past(void **state)
+static void test_api_watch__a_new_watch_does_not_wait_for_watches_catching_up(void **state)
 {
 	struct buf body = BUF_INIT(1 << 20);
 	struct http_request request, late;
@@ -79,7 +79,7 @@ static void test_api_watch__a_new_one_does_not_wait_for_those_with_a_long_past(v
 	close_api();
 }
 
-static void test_api_watch__too_many_watches_at_once_are_refused(void **state)
+static void test_api_watch__watches_per_request_are_limited(void **state)
 {
 	struct buf body = BUF_INIT(1 << 20);
 	struct http_request request;

@@ -32,13 +32,13 @@ static void test_path__join_puts_one_slash_between(void **state)
 	expect_join("a/b", "c/d", "a/b/c/d");
 }
 
-static void test_path__join_with_no_folder_is_the_name(void **state)
+static void test_path__join_with_an_empty_directory_returns_the_name(void **state)
 {
 	(void)state;
 	expect_join("", "b", "b");
 }
 
-static void test_path__dir_is_what_holds_the_path(void **state)
+static void test_path__dir_returns_the_parent_directory(void **state)
 {
 	(void)state;
 	expect_dir("x", ".");
@@ -57,7 +57,7 @@ static void test_path__dir_drops_repeated_slashes(void **state)
 	expect_dir("//x", "/");
 }
 
-static void test_path__name_is_behind_the_last_slash(void **state)
+static void test_path__name_is_the_part_after_the_last_slash(void **state)
 {
 	(void)state;
 	assert_string_equal(path_name("x"), "x");
@@ -79,7 +79,7 @@ static void test_path__dir_and_name_joined_name_the_same_file(void **state)
 	}
 }
 
-static void test_path__a_long_name_is_joined_whole(void **state)
+static void test_path__a_long_name_is_not_truncated(void **state)
 {
 	static char name[1 << 20];
 	char *path;
@@ -91,7 +91,7 @@ static void test_path__a_long_name_is_joined_whole(void **state)
 	mem_free(path);
 }
 
-static void test_path__plain_names_start_without_a_dot(void **state)
+static void test_path__strip_dot_removes_leading_dot_components(void **state)
 {
 	static const struct {
 		const char *path, *plain;
@@ -111,7 +111,7 @@ static void test_path__plain_names_start_without_a_dot(void **state)
 		assert_span(path_strip_dot(cases[i].path), cases[i].plain);
 }
 
-static void test_path__names_that_may_lead_out_are_not_inside(void **state)
+static void test_path__names_that_may_escape_are_not_inside(void **state)
 {
 	static const char *const inside[] = { "a", "a/b", "..a/b..", "...", " " };
 	static const char *const others[] = { "",     "/",      "/a",  ".",     "..",   "../a",

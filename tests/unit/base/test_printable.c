@@ -21,7 +21,7 @@ static void expect(struct span text, bool keeps_lines, const char *wanted)
 	assert_string_equal(shown, wanted);
 }
 
-static void test_printable__text_of_any_language_stays(void **state)
+static void test_printable__valid_utf8_text_is_unchanged(void **state)
 {
 	static const char text[] = "a~ \xc3\xa9 \xe2\x82\xac \xf0\x9f\x98\x80 \\x1b";
 
@@ -29,7 +29,7 @@ static void test_printable__text_of_any_language_stays(void **state)
 	expect(span_str(text), false, text);
 }
 
-static void test_printable__what_drives_a_terminal_is_written_out(void **state)
+static void test_printable__terminal_control_characters_are_escaped(void **state)
 {
 	(void)state;
 	expect(SPAN_LITERAL("\033]0;x\007"), true, "\\x1b]0;x\\x07");
@@ -46,14 +46,14 @@ static void test_printable__what_drives_a_terminal_is_written_out(void **state)
 	expect(SPAN_LITERAL("\xe2\x81\xa6"), true, "\\xe2\\x81\\xa6");
 }
 
-static void test_printable__newlines_and_tabs_stay_only_in_answers(void **state)
+static void test_printable__newlines_and_tabs_are_kept_only_on_request(void **state)
 {
 	(void)state;
 	expect(SPAN_LITERAL("a\tb\n"), true, "a\tb\n");
 	expect(SPAN_LITERAL("a\tb\n"), false, "a\\tb\\n");
 }
 
-static void test_printable__a_copy_that_does_not_fit_goes_on_where_it_stopped(void **state)
+static void test_printable__a_partial_copy_resumes_where_it_stopped(void **state)
 {
 	struct span text = SPAN_LITERAL("\033\033ab");
 	char shown[7];
@@ -66,7 +66,7 @@ static void test_printable__a_copy_that_does_not_fit_goes_on_where_it_stopped(vo
 	assert_int_equal(text.len, 0);
 }
 
-static void test_printable__a_long_text_is_written_whole(void **state)
+static void test_printable__a_long_text_is_written_completely(void **state)
 {
 	char text[10000], shown[3 * sizeof(text)];
 	int fd = memfd_create("test_printable", 0);

@@ -13,7 +13,7 @@ static void test_span__from_past_the_end_is_empty(void **state)
 	assert_span(span_from(SPAN_LITERAL("abc"), 4), "");
 }
 
-static void test_span__a_null_view_is_an_empty_one(void **state)
+static void test_span__a_null_span_is_empty(void **state)
 {
 	struct span nothing = span_of(NULL, 0);
 
@@ -25,7 +25,7 @@ static void test_span__a_null_view_is_an_empty_one(void **state)
 	assert_int_equal(span_from(nothing, 0).len, 0);
 }
 
-static void test_span__equality_counts_bytes_behind_a_nul(void **state)
+static void test_span__equality_compares_bytes_after_a_nul(void **state)
 {
 	(void)state;
 	assert_true(span_equal(SPAN_LITERAL("a\0b"), SPAN_LITERAL("a\0b")));
@@ -33,7 +33,7 @@ static void test_span__equality_counts_bytes_behind_a_nul(void **state)
 	assert_false(span_equal(SPAN_LITERAL("a"), SPAN_LITERAL("a\0")));
 }
 
-static void test_span__starts_and_ends_never_look_behind_the_end(void **state)
+static void test_span__starts_and_ends_never_read_past_the_end(void **state)
 {
 	struct span s = span_of("abcdef", 3);
 
@@ -46,7 +46,7 @@ static void test_span__starts_and_ends_never_look_behind_the_end(void **state)
 	assert_true(span_ends(s, SPAN_LITERAL("")));
 }
 
-static void test_span__order_is_that_of_unsigned_bytes(void **state)
+static void test_span__comparison_uses_unsigned_bytes(void **state)
 {
 	(void)state;
 	assert_true(span_compare(SPAN_LITERAL("a"), SPAN_LITERAL("b")) < 0);
@@ -54,7 +54,7 @@ static void test_span__order_is_that_of_unsigned_bytes(void **state)
 	assert_int_equal(span_compare(SPAN_LITERAL("ab"), SPAN_LITERAL("ab")), 0);
 }
 
-static void test_span__a_prefix_comes_before_what_it_begins(void **state)
+static void test_span__a_prefix_sorts_first(void **state)
 {
 	(void)state;
 	assert_true(span_compare(SPAN_LITERAL("ab"), SPAN_LITERAL("abc")) < 0);
@@ -62,7 +62,7 @@ static void test_span__a_prefix_comes_before_what_it_begins(void **state)
 	assert_true(span_compare(SPAN_LITERAL(""), SPAN_LITERAL("a")) < 0);
 }
 
-static void test_span__find_gives_the_first_or_the_length(void **state)
+static void test_span__find_returns_the_first_index_or_the_length(void **state)
 {
 	(void)state;
 	assert_int_equal(span_find(SPAN_LITERAL("a=b=c"), '='), 1);
@@ -71,7 +71,7 @@ static void test_span__find_gives_the_first_or_the_length(void **state)
 	assert_int_equal(span_find(SPAN_LITERAL("ab\0"), '\0'), 2);
 }
 
-static void test_span__trim_takes_blanks_tabs_and_returns_off_both_ends(void **state)
+static void test_span__trim_removes_spaces_tabs_and_carriage_returns(void **state)
 {
 	(void)state;
 	assert_span(span_trim(SPAN_LITERAL(" \t a b\t\r")), "a b");
@@ -105,7 +105,7 @@ static void test_span__cut_of_an_empty_text_gives_one_empty_part(void **state)
 	assert_false(span_cut(&rest, ',', &part));
 }
 
-static void test_span__words_are_what_stands_between_blanks(void **state)
+static void test_span__words_are_separated_by_whitespace(void **state)
 {
 	struct span rest = SPAN_LITERAL("  one\ttwo \r\t three\r"), word;
 

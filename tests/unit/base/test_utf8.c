@@ -14,7 +14,7 @@ static void expect(bool is_valid, struct span text)
 	assert_true(utf8_is_valid(text) == is_valid);
 }
 
-static void test_utf8__ascii_and_nothing_are_valid(void **state)
+static void test_utf8__ascii_and_empty_input_are_valid(void **state)
 {
 	(void)state;
 	expect(true, SPAN_LITERAL(""));
@@ -34,7 +34,7 @@ static void test_utf8__the_ends_of_every_row_of_the_table_are_valid(void **state
 	expect(true, SPAN_LITERAL("\xf4\x80\x80\x80\xf4\x8f\xbf\xbf"));
 }
 
-static void test_utf8__overlong_forms_are_refused(void **state)
+static void test_utf8__overlong_forms_are_rejected(void **state)
 {
 	(void)state;
 	expect(false, SPAN_LITERAL("\xc0\x80"));
@@ -43,14 +43,14 @@ static void test_utf8__overlong_forms_are_refused(void **state)
 	expect(false, SPAN_LITERAL("\xf0\x8f\xbf\xbf"));
 }
 
-static void test_utf8__surrogates_are_refused(void **state)
+static void test_utf8__surrogates_are_rejected(void **state)
 {
 	(void)state;
 	expect(false, SPAN_LITERAL("\xed\xa0\x80"));
 	expect(false, SPAN_LITERAL("\xed\xbf\xbf"));
 }
 
-static void test_utf8__numbers_above_the_last_are_refused(void **state)
+static void test_utf8__code_points_above_10ffff_are_rejected(void **state)
 {
 	(void)state;
 	expect(false, SPAN_LITERAL("\xf4\x90\x80\x80"));
@@ -58,7 +58,7 @@ static void test_utf8__numbers_above_the_last_are_refused(void **state)
 	expect(false, SPAN_LITERAL("\xff"));
 }
 
-static void test_utf8__a_cut_character_is_refused(void **state)
+static void test_utf8__a_truncated_character_is_rejected(void **state)
 {
 	(void)state;
 	expect(false, span_of("\xc3\xbc", 1));
@@ -67,7 +67,7 @@ static void test_utf8__a_cut_character_is_refused(void **state)
 	expect(false, SPAN_LITERAL("\xe2\x82 "));
 }
 
-static void test_utf8__a_lone_continuation_is_refused(void **state)
+static void test_utf8__a_lone_continuation_byte_is_rejected(void **state)
 {
 	(void)state;
 	expect(false, SPAN_LITERAL("\x80"));
@@ -123,7 +123,7 @@ static void test_utf8__utf16_of_either_order_becomes_utf8(void **state)
 		     "\u00fc\u20ac\U0001f600");
 }
 
-static void test_utf8__half_characters_of_utf16_are_replaced(void **state)
+static void test_utf8__unpaired_utf16_surrogates_are_replaced(void **state)
 {
 	(void)state;
 	expect_utf16(SPAN_LITERAL("\xff\xfe\x3d\xd8"

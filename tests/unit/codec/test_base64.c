@@ -10,7 +10,7 @@
 
 #include "unit/unit.h"
 
-static void test_base64__vectors_of_the_rfc(void **state)
+static void test_base64__matches_the_rfc_4648_vectors(void **state)
 {
 	static const char *vectors[][2] = {
 		{ "", "" },
@@ -36,7 +36,7 @@ static void test_base64__vectors_of_the_rfc(void **state)
 	}
 }
 
-static void test_base64__every_byte_at_every_length_comes_back(void **state)
+static void test_base64__every_length_round_trips(void **state)
 {
 	uint8_t bytes[300], back[302];
 	char text[404];
@@ -56,7 +56,7 @@ static void test_base64__every_byte_at_every_length_comes_back(void **state)
 }
 
 /* The expected offsets were observed with etcd 3.4.23. */
-static void test_base64__faults_have_the_places_of_go(void **state)
+static void test_base64__error_offsets_match_go(void **state)
 {
 	static const struct {
 		const char *text;

@@ -7,7 +7,7 @@
 
 #include "unit/unit.h"
 
-static void test_hex__every_byte_comes_back(void **state)
+static void test_hex__every_byte_round_trips(void **state)
 {
 	char digits[2];
 	unsigned char back;
@@ -40,7 +40,7 @@ static void test_hex__digits_of_either_case_are_read(void **state)
 	assert_memory_equal(bytes, "\xab\xcd", 2);
 }
 
-static void test_hex__an_odd_count_is_refused(void **state)
+static void test_hex__an_odd_length_is_rejected(void **state)
 {
 	char bytes[4];
 
@@ -48,7 +48,7 @@ static void test_hex__an_odd_count_is_refused(void **state)
 	assert_int_equal(hex_decode(SPAN_LITERAL("abc"), bytes), -EINVAL);
 }
 
-static void test_hex__every_other_character_is_refused(void **state)
+static void test_hex__non_hex_characters_are_rejected(void **state)
 {
 	char bytes[1];
 
@@ -64,7 +64,7 @@ static void test_hex__every_other_character_is_refused(void **state)
 	}
 }
 
-static void test_hex__nothing_is_nothing(void **state)
+static void test_hex__empty_input_gives_empty_output(void **state)
 {
 	char bytes[1] = { 'x' };
 

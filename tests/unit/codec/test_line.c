@@ -166,7 +166,7 @@ static void test_line__any_byte_can_be_the_separator(void **state)
 	}
 }
 
-static void test_line__rows_of_empty_records_are_counted(void **state)
+static void test_line__consecutive_empty_records_are_counted(void **state)
 {
 	char bytes[300];
 	struct found f;
@@ -192,7 +192,7 @@ static void test_line__a_last_record_needs_no_separator(void **state)
 	free(f.bytes);
 }
 
-static void test_line__behind_a_last_separator_there_is_no_record(void **state)
+static void test_line__a_trailing_separator_adds_no_record(void **state)
 {
 	struct found f;
 
@@ -234,7 +234,7 @@ static void expect_cap(size_t len, size_t block, bool is_alone, bool is_refused)
 	free(bytes);
 }
 
-static void test_line__a_record_of_the_cap_passes_for_every_block_size(void **state)
+static void test_line__a_record_at_the_cap_is_accepted_for_every_block_size(void **state)
 {
 	static const size_t blocks[] = { 1, 7, 999, 1000, 1001, 1002, 5000 };
 
@@ -245,7 +245,7 @@ static void test_line__a_record_of_the_cap_passes_for_every_block_size(void **st
 	}
 }
 
-static void test_line__a_record_past_the_cap_is_refused_for_every_block_size(void **state)
+static void test_line__a_record_past_the_cap_is_rejected_for_every_block_size(void **state)
 {
 	static const size_t blocks[] = { 1, 7, 999, 1000, 1001, 1002, 5000 };
 
@@ -257,7 +257,7 @@ static void test_line__a_record_past_the_cap_is_refused_for_every_block_size(voi
 	}
 }
 
-static void test_line__records_before_one_that_is_too_long_come_out(void **state)
+static void test_line__records_before_an_oversized_one_are_returned(void **state)
 {
 	struct found f;
 
@@ -268,7 +268,7 @@ static void test_line__records_before_one_that_is_too_long_come_out(void **state
 	free(f.bytes);
 }
 
-static void test_line__a_record_larger_than_the_first_buffer_is_whole(void **state)
+static void test_line__the_buffer_grows_for_a_large_record(void **state)
 {
 	size_t size = 900 << 10;
 	char *bytes = malloc(size);
@@ -284,7 +284,7 @@ static void test_line__a_record_larger_than_the_first_buffer_is_whole(void **sta
 	free(bytes);
 }
 
-static void test_line__behind_every_record_there_is_slack_to_read(void **state)
+static void test_line__every_record_is_followed_by_readable_slack(void **state)
 {
 	struct span record;
 	struct line l;
@@ -309,7 +309,7 @@ static void test_line__behind_every_record_there_is_slack_to_read(void **state)
 	line_release(&l);
 }
 
-static void test_line__every_batch_knows_the_number_of_its_first_record(void **state)
+static void test_line__a_batch_has_the_number_of_its_first_record(void **state)
 {
 	struct span records[2];
 	struct line l;

@@ -30,7 +30,7 @@ static void assert_cut_by_both(const char *text, const char *expected)
 	assert_cut(text, SQL_TEXT_MARIADB, expected);
 }
 
-static void test_sql_text__pieces_without_a_statement_are_left_out(void **state)
+static void test_sql_text__empty_statements_are_omitted(void **state)
 {
 	(void)state;
 	assert_cut_by_both("", "");
@@ -52,7 +52,7 @@ static void test_sql_text__strings_names_and_comments_hide_semicolons(void **sta
 	assert_cut_by_both("a /* ;", "[a /* ;]");
 }
 
-static void test_sql_text__the_servers_differ(void **state)
+static void test_sql_text__each_dialect_has_its_own_lexical_rules(void **state)
 {
 	(void)state;
 	assert_cut("'\\';b", SQL_TEXT_POSTGRES, "['\\'][b]");
@@ -70,7 +70,7 @@ static void test_sql_text__the_servers_differ(void **state)
 	assert_cut("/*! a */;/* b */", SQL_TEXT_MARIADB, "[/*! a */]");
 }
 
-static void test_sql_text__knows_what_ends_a_transaction(void **state)
+static void test_sql_text__transaction_control_statements_are_recognized(void **state)
 {
 	static const char *const yes[] = {
 		"begin",         " COMMIT work",      "End",

@@ -17,14 +17,14 @@ static void expect_field(struct span field, const char *wanted)
 	assert_span(written_end(&w), wanted);
 }
 
-static void test_tsv__a_plain_field_is_written_as_it_is(void **state)
+static void test_tsv__a_plain_field_is_unchanged(void **state)
 {
 	(void)state;
 	expect_field(SPAN_LITERAL("a b \"c\" \xff"), "a b \"c\" \xff");
 	expect_field(SPAN_LITERAL(""), "");
 }
 
-static void test_tsv__what_would_end_a_field_or_record_is_escaped(void **state)
+static void test_tsv__separators_and_backslashes_are_escaped(void **state)
 {
 	(void)state;
 	expect_field(SPAN_LITERAL("a\tb"), "a\\tb");
@@ -33,7 +33,7 @@ static void test_tsv__what_would_end_a_field_or_record_is_escaped(void **state)
 	expect_field(SPAN_LITERAL("a\\b"), "a\\\\b");
 }
 
-static void test_tsv__escapes_may_stand_anywhere(void **state)
+static void test_tsv__escapes_work_at_any_position(void **state)
 {
 	(void)state;
 	expect_field(SPAN_LITERAL("\t\t"), "\\t\\t");
@@ -41,7 +41,7 @@ static void test_tsv__escapes_may_stand_anywhere(void **state)
 	expect_field(SPAN_LITERAL("\na\t"), "\\na\\t");
 }
 
-static void test_tsv__a_nul_is_no_end(void **state)
+static void test_tsv__a_nul_is_not_a_terminator(void **state)
 {
 	struct written w;
 
@@ -87,7 +87,7 @@ static void test_tsv__parsing_undoes_the_four_escapes(void **state)
 	expect_parsed(SPAN_LITERAL("\\\\n"), SPAN_LITERAL("\\n"));
 }
 
-static void test_tsv__a_backslash_before_anything_else_is_refused(void **state)
+static void test_tsv__an_unknown_escape_is_rejected(void **state)
 {
 	struct buf b = BUF_INIT(256);
 
@@ -99,7 +99,7 @@ static void test_tsv__a_backslash_before_anything_else_is_refused(void **state)
 	buf_release(&b);
 }
 
-static void test_tsv__every_field_that_was_written_is_read_again(void **state)
+static void test_tsv__random_fields_round_trip(void **state)
 {
 	uint64_t random = unit_seed(5);
 

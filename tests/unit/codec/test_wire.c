@@ -79,7 +79,7 @@ static void test_wire__a_growing_buffer_gets_the_same_bytes(void **state)
 	buf_release(&b);
 }
 
-static void test_wire__what_was_written_is_read(void **state)
+static void test_wire__every_field_type_is_decoded(void **state)
 {
 	char room[64];
 	struct wire w = wire_reader(golden(room));
@@ -96,7 +96,7 @@ static void test_wire__what_was_written_is_read(void **state)
 	assert_int_equal(wire_done(&w), 0);
 }
 
-static void test_wire__bytes_left_over_are_refused(void **state)
+static void test_wire__trailing_bytes_are_rejected(void **state)
 {
 	struct wire w = wire_reader(SPAN_LITERAL("\1\2"));
 
@@ -106,7 +106,7 @@ static void test_wire__bytes_left_over_are_refused(void **state)
 	assert_int_equal(wire_done(&w), -EBADMSG);
 }
 
-static void test_wire__a_failure_sticks(void **state)
+static void test_wire__an_error_is_sticky(void **state)
 {
 	struct wire w = wire_reader(SPAN_LITERAL("\1\2\3"));
 
@@ -118,7 +118,7 @@ static void test_wire__a_failure_sticks(void **state)
 	assert_int_equal(wire_done(&w), -EBADMSG);
 }
 
-static void test_wire__every_cut_of_a_message_fails(void **state)
+static void test_wire__every_truncation_of_a_message_fails(void **state)
 {
 	char room[64];
 	struct span whole = golden(room);
@@ -148,7 +148,7 @@ static void test_wire__bytes_above_their_cap_fail(void **state)
 	assert_int_equal(wire_error(&w), -EBADMSG);
 }
 
-static void test_wire__a_length_that_lies_fails(void **state)
+static void test_wire__a_length_beyond_the_input_fails(void **state)
 {
 	struct wire w = wire_reader(SPAN_LITERAL("\xff\xff\xff\xff"
 						 "abc"));
@@ -167,7 +167,7 @@ static void test_wire__a_boolean_is_0_or_1(void **state)
 	assert_int_equal(wire_error(&w), -EBADMSG);
 }
 
-static void test_wire__a_room_that_is_too_small_fails_and_is_not_left(void **state)
+static void test_wire__a_short_buffer_fails_without_an_overrun(void **state)
 {
 	(void)state;
 	for (size_t size = 0; size < GOLDEN_BYTES; size++) {
@@ -182,7 +182,7 @@ static void test_wire__a_room_that_is_too_small_fails_and_is_not_left(void **sta
 	}
 }
 
-static void test_wire__a_buffer_that_meets_its_cap_fails(void **state)
+static void test_wire__exceeding_the_cap_of_a_buffer_fails(void **state)
 {
 	struct buf b = BUF_INIT(GOLDEN_BYTES);
 	struct wire_writer w = wire_buf(&b);

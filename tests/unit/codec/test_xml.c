@@ -14,14 +14,14 @@ static void expect(struct span text, size_t bytes_max, const char *wanted)
 	buf_release(&b);
 }
 
-static void test_xml__what_has_a_meaning_is_escaped(void **state)
+static void test_xml__special_characters_are_escaped(void **state)
 {
 	(void)state;
 	expect(SPAN_LITERAL("<a b=\"c\" d='e'>&amp;"), 100,
 	       "&lt;a b=&quot;c&quot; d=&#39;e&#39;&gt;&amp;amp;");
 }
 
-static void test_xml__what_it_cannot_hold_is_a_question_mark(void **state)
+static void test_xml__invalid_characters_become_question_marks(void **state)
 {
 	(void)state;
 	expect(SPAN_LITERAL("a\0b\x1b\x7f"), 100, "a?b??");
@@ -29,7 +29,7 @@ static void test_xml__what_it_cannot_hold_is_a_question_mark(void **state)
 	expect(SPAN_LITERAL("gr\xfc\xdf"), 100, "gr??");
 }
 
-static void test_xml__a_label_is_cut_between_characters(void **state)
+static void test_xml__a_label_is_truncated_at_a_character_boundary(void **state)
 {
 	(void)state;
 	expect(SPAN_LITERAL("abc"), 3, "abc");

@@ -42,7 +42,7 @@ static void add_gzip(struct buf *b, size_t size)
 	buf_release(&text);
 }
 
-static void test_container__gzip_is_whole_with_several_members_and_padding(void **state)
+static void test_container__gzip_may_have_several_members_and_padding(void **state)
 {
 	struct buf b = BUF_INIT(FILE_BYTES_MAX);
 
@@ -63,7 +63,7 @@ static void test_container__gzip_is_whole_with_several_members_and_padding(void 
 	buf_release(&b);
 }
 
-static void test_container__every_change_and_every_cut_of_gzip_is_found(void **state)
+static void test_container__gzip_corruption_and_truncation_are_detected(void **state)
 {
 	struct buf b = BUF_INIT(FILE_BYTES_MAX);
 
@@ -85,7 +85,7 @@ static void test_container__every_change_and_every_cut_of_gzip_is_found(void **s
 }
 
 /* Use many members with every optional header field, so that some headers span two reads. */
-static void test_container__headers_of_gzip_may_lie_anywhere(void **state)
+static void test_container__gzip_headers_may_span_reads(void **state)
 {
 	const struct span head = SPAN_LITERAL("\x1f\x8b\x08\x1e\0\0\0\0\0\3\3\0abcname\0comment\0");
 	struct buf b = BUF_INIT(2 * FILE_BYTES_MAX), member = BUF_INIT(FILE_BYTES_MAX);
@@ -223,7 +223,7 @@ static void make_zip(struct zip *z, bool is_zip64)
 	buf_release(&gzip);
 }
 
-static void test_container__zip_and_zip64_are_whole_behind_other_bytes_too(void **state)
+static void test_container__zip_and_zip64_may_have_leading_bytes(void **state)
 {
 	(void)state;
 	for (int is_zip64 = 0; is_zip64 < 2; is_zip64++) {
@@ -243,7 +243,7 @@ static void test_container__zip_and_zip64_are_whole_behind_other_bytes_too(void 
 	}
 }
 
-static void test_container__every_change_of_packed_data_in_zip_is_found(void **state)
+static void test_container__zip_corruption_and_truncation_are_detected(void **state)
 {
 	struct zip z;
 
@@ -261,7 +261,7 @@ static void test_container__every_change_of_packed_data_in_zip_is_found(void **s
 }
 
 /* Lowering the entry count in the end record must not hide entries from verification. */
-static void test_container__entries_that_the_directory_does_not_count_are_found(void **state)
+static void test_container__a_wrong_zip_entry_count_is_detected(void **state)
 {
 	struct zip z;
 
@@ -275,7 +275,7 @@ static void test_container__entries_that_the_directory_does_not_count_are_found(
 	buf_release(&z.bytes);
 }
 
-static void test_container__entries_that_share_their_data_are_refused(void **state)
+static void test_container__overlapping_zip_entries_are_rejected(void **state)
 {
 	struct buf text = BUF_INIT(FILE_BYTES_MAX);
 	struct zip z;
@@ -303,7 +303,7 @@ static const uint8_t image[] = {
 	0,    0,    0,    'I',  'E',  'N',  'D',  0xae, 'B',  0x60, 0x82,
 };
 
-static void test_container__every_change_and_every_cut_of_png_is_found(void **state)
+static void test_container__png_corruption_and_truncation_are_detected(void **state)
 {
 	uint8_t changed[sizeof(image) + 1] = { 0 };
 
@@ -327,7 +327,7 @@ static void test_container__every_change_and_every_cut_of_png_is_found(void **st
 	}
 }
 
-static void test_container__kinds_are_known_by_bytes_or_else_by_name(void **state)
+static void test_container__the_format_is_detected_by_magic_and_then_by_name(void **state)
 {
 	static const struct {
 		const char *name, *first;

@@ -20,7 +20,7 @@ static struct buf text(void)
 	return b;
 }
 
-static void test_gz__what_was_packed_comes_back(void **state)
+static void test_gz__data_round_trips_and_corruption_is_detected(void **state)
 {
 	struct buf in = text(), packed = BUF_INIT(1 << 20), out = BUF_INIT(1 << 20);
 
@@ -38,7 +38,7 @@ static void test_gz__what_was_packed_comes_back(void **state)
 	buf_release(&out);
 }
 
-static void test_gz__nothing_packs_too_and_a_full_buffer_says_so(void **state)
+static void test_gz__empty_input_works_and_a_full_buffer_is_reported(void **state)
 {
 	struct buf in = text(), packed = BUF_INIT(2000), out = BUF_INIT(100);
 
@@ -54,7 +54,7 @@ static void test_gz__nothing_packs_too_and_a_full_buffer_says_so(void **state)
 	buf_release(&out);
 }
 
-static void test_gz__noise_of_any_size_grows_by_a_little(void **state)
+static void test_gz__incompressible_data_expands_only_slightly(void **state)
 {
 	static const size_t sizes[] = { 1, 100, 32768, 65535, 65537, 1000003, 4 << 20 };
 	struct buf in = BUF_INIT(4 << 20), packed = BUF_INIT(5 << 20), out = BUF_INIT(5 << 20);
@@ -79,7 +79,7 @@ static void test_gz__noise_of_any_size_grows_by_a_little(void **state)
 	buf_release(&out);
 }
 
-static void test_gz__members_of_any_size_are_unpacked_one_after_the_other(void **state)
+static void test_gz__concatenated_members_are_decompressed_in_order(void **state)
 {
 	struct buf in = text(), packed = BUF_INIT(1 << 20), out = BUF_INIT(3 * in.size);
 

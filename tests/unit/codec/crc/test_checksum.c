@@ -184,7 +184,7 @@ static void test_checksum__each_has_its_known_answer(void **state)
 	assert_int_equal(count, (sizeof(digits) + sizeof(letters)) / sizeof(digits[0]));
 }
 
-static void test_checksum__names_have_any_case_and_may_lack_their_start(void **state)
+static void test_checksum__names_ignore_case_and_may_omit_the_prefix(void **state)
 {
 	static const char *const names[] = { "crc:CRC-16/MODBUS", "crc:16/modbus",
 					     "CRC-16/Modbus" };
@@ -199,7 +199,7 @@ static void test_checksum__names_have_any_case_and_may_lack_their_start(void **s
 	}
 }
 
-static void test_checksum__a_crc_is_made_from_its_parameters(void **state)
+static void test_checksum__a_crc_can_be_defined_by_its_parameters(void **state)
 {
 	static const struct known made[] = {
 		{ "crc:width=16,poly=0x8005,init=0xffff,refin,refout,xorout=0x0", "4b37" },
@@ -299,7 +299,7 @@ static crc_word random_bits(uint64_t *seed, unsigned count)
 	return (high << 64 | unit_random(seed)) >> (CRC_WORD_BITS - count);
 }
 
-static void test_checksum__long_texts_in_any_pieces_give_what_is_defined(void **state)
+static void test_checksum__incremental_sums_of_long_inputs_match_the_reference(void **state)
 {
 	static char bytes[80003], highest[3 << 20];
 	uint64_t seed = unit_seed(64);
@@ -327,7 +327,7 @@ static void test_checksum__long_texts_in_any_pieces_give_what_is_defined(void **
 	}
 }
 
-static void test_checksum__wrong_parameters_are_refused(void **state)
+static void test_checksum__invalid_parameters_are_rejected(void **state)
 {
 	static const char *const wrong[] = {
 		"",

@@ -68,7 +68,7 @@ static void test_crc__every_length_agrees_with_the_definition(void **state)
 	}
 }
 
-static void test_crc__pieces_give_the_sum_of_the_whole(void **state)
+static void test_crc__an_incremental_crc_equals_the_one_shot_crc(void **state)
 {
 	uint64_t seed = unit_seed(22);
 	char bytes[300];
@@ -105,7 +105,7 @@ static void test_crc__a_batch_has_the_sum_of_each_text(void **state)
 	}
 }
 
-static void test_crc__the_sums_of_two_texts_are_joined(void **state)
+static void test_crc__the_crcs_of_two_inputs_can_be_combined(void **state)
 {
 	static char bytes[5000];
 	struct span all = span_of(bytes, sizeof(bytes));

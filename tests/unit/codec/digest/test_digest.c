@@ -113,7 +113,7 @@ static char *make_mib(void)
 	return bytes;
 }
 
-static void test_digest__known_answers_for_nothing_and_abc(void **state)
+static void test_digest__known_answers_for_empty_input_and_abc(void **state)
 {
 	(void)state;
 	for (enum digest_id id = 0; id < DIGEST_COUNT; id++) {
@@ -141,7 +141,7 @@ static void test_digest__known_answers_for_a_mebibyte(void **state)
 	free(bytes);
 }
 
-static void test_digest__pieces_of_a_mebibyte_give_the_same(void **state)
+static void test_digest__incremental_hashing_gives_the_same_digest(void **state)
 {
 	uint64_t random = unit_seed(51);
 	char *bytes = make_mib();
@@ -164,7 +164,7 @@ static void test_digest__pieces_of_a_mebibyte_give_the_same(void **state)
 	free(bytes);
 }
 
-static void test_digest__a_cut_anywhere_changes_nothing(void **state)
+static void test_digest__the_split_point_does_not_affect_the_digest(void **state)
 {
 	struct span all = span_of(known[DIGEST_SHA512].of_mib, 128);
 	uint8_t whole[LIMIT_DIGEST_BYTES], cut[LIMIT_DIGEST_BYTES];
@@ -185,7 +185,7 @@ static void test_digest__a_cut_anywhere_changes_nothing(void **state)
 	}
 }
 
-static void test_digest__reset_forgets_what_was_added(void **state)
+static void test_digest__reset_discards_previous_input(void **state)
 {
 	(void)state;
 	for (enum digest_id id = 0; id < DIGEST_COUNT; id++) {
@@ -199,7 +199,7 @@ static void test_digest__reset_forgets_what_was_added(void **state)
 	}
 }
 
-static void test_digest__two_of_a_kind_do_not_disturb_each_other(void **state)
+static void test_digest__instances_are_independent(void **state)
 {
 	(void)state;
 	for (enum digest_id id = 0; id < DIGEST_COUNT; id++) {
@@ -214,7 +214,7 @@ static void test_digest__two_of_a_kind_do_not_disturb_each_other(void **state)
 	}
 }
 
-static void test_digest__names_stand_in_the_order_of_the_ids(void **state)
+static void test_digest__names_are_in_id_order(void **state)
 {
 	(void)state;
 	for (enum digest_id id = 0; id < DIGEST_COUNT; id++) {
@@ -224,7 +224,7 @@ static void test_digest__names_stand_in_the_order_of_the_ids(void **state)
 	assert_null(digest_names[DIGEST_COUNT]);
 }
 
-static void test_digest__parts_of_a_large_text_give_its_digest(void **state)
+static void test_digest__separately_prepared_parts_give_the_same_digest(void **state)
 {
 	enum {
 		PARTS = 4

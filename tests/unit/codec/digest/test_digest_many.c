@@ -163,7 +163,7 @@ static void test_digest_many__each_kernel_agrees_with_libcrypto(void **state)
 	free(t);
 }
 
-static void test_digest_many__a_set_of_instructions_must_be_known(void **state)
+static void test_digest_many__an_unknown_instruction_set_is_rejected(void **state)
 {
 	struct err err;
 

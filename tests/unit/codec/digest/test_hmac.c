@@ -23,7 +23,7 @@ static void expect_sum(struct span key, struct span text, const char *wanted)
 	hmac_free(h);
 }
 
-static void test_hmac__a_short_key_gives_the_sum_of_the_standard(void **state)
+static void test_hmac__a_short_key_matches_rfc_4231(void **state)
 {
 	(void)state;
 	expect_sum(SPAN_LITERAL("Jefe"), SPAN_LITERAL("what do ya want for nothing?"),
@@ -41,7 +41,7 @@ static void test_hmac__a_key_longer_than_a_block_is_digested_first(void **state)
 		   "60e431591ee0b67f0d8a26aacbf5b77f8e0bc6213728c5140546040f0ee37f54");
 }
 
-static void test_hmac__sums_are_equal_where_every_byte_is(void **state)
+static void test_hmac__equal_compares_every_byte(void **state)
 {
 	uint8_t a[4] = { 1, 2, 3, 4 }, b[4] = { 1, 2, 3, 5 };
 
@@ -50,7 +50,7 @@ static void test_hmac__sums_are_equal_where_every_byte_is(void **state)
 	assert_false(hmac_equal(a, b, 4));
 }
 
-static void test_hmac__nothing_may_be_added_from_nowhere(void **state)
+static void test_hmac__adding_a_null_span_has_no_effect(void **state)
 {
 	struct hmac *h = hmac_new(SPAN_LITERAL("key"));
 	uint8_t with[HMAC_BYTES], without[HMAC_BYTES];

@@ -9,7 +9,7 @@
 
 #include "unit/unit.h"
 
-static void test_password__the_right_one_is_known_again(void **state)
+static void test_password__only_the_correct_password_is_accepted(void **state)
 {
 	static const uint8_t salt[PASSWORD_SALT_BYTES] = "salt and pepper";
 	uint8_t stored[PASSWORD_STORED_BYTES], other[PASSWORD_STORED_BYTES];
@@ -42,7 +42,7 @@ static void test_password__openssl_agrees(void **state)
 			 1);
 }
 
-static void test_password__what_is_none_is_refused(void **state)
+static void test_password__a_malformed_hash_is_rejected(void **state)
 {
 	static const char zeros[PASSWORD_STORED_BYTES];
 

@@ -76,7 +76,7 @@ static void test_blake3__each_kernel_gives_the_official_digests(void **state)
 	}
 }
 
-static void test_blake3__pieces_of_any_size_make_the_same(void **state)
+static void test_blake3__incremental_hashing_gives_the_same_digest(void **state)
 {
 	static char text[300000];
 	uint64_t seed = unit_seed(3);

@@ -167,7 +167,7 @@ static void test_md5__there_is_a_kernel_for_any_processor(void **state)
 	assert_string_equal(lanes_kernel(count - 1)->name, "generic");
 }
 
-static void test_md5__rows_are_hashed_by_pieces(void **state)
+static void test_md5__rows_can_be_hashed_incrementally(void **state)
 {
 	struct text *t = make_text(5);
 	const char *rows[MD5_ROWS], *ends[MD5_ROWS];

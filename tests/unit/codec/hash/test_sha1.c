@@ -8,7 +8,7 @@
 
 #include "unit/unit.h"
 
-static void test_sha1__is_the_same_as_that_of_libcrypto(void **state)
+static void test_sha1__matches_libcrypto(void **state)
 {
 	char text[200];
 	struct digest *d;

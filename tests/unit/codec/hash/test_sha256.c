@@ -11,7 +11,7 @@ enum {
 	BYTES = 300
 };
 
-static void test_sha256__is_that_of_libcrypto_for_every_length_in_any_pieces(void **state)
+static void test_sha256__matches_libcrypto_for_every_length_and_split(void **state)
 {
 	sha256_fn *const kernels[] = { sha256_portable, sha256_kernel() };
 	uint64_t random = unit_seed(256);

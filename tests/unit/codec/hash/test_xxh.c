@@ -24,7 +24,7 @@ static void test_xxh__the_seed_changes_every_hash(void **state)
 	assert_true(xxh3(SPAN_LITERAL(""), 1) != xxh3(SPAN_LITERAL(""), 0));
 }
 
-static void test_xxh__a_null_view_hashes_as_nothing(void **state)
+static void test_xxh__a_null_span_hashes_as_empty_input(void **state)
 {
 	(void)state;
 	assert_true(xxh64(span_of(NULL, 0), 7) == xxh64(SPAN_LITERAL(""), 7));
@@ -85,7 +85,7 @@ static void test_xxh__an_empty_batch_writes_nothing(void **state)
 	assert_int_equal(hash, 42);
 }
 
-static void test_xxh__pieces_give_the_hash_of_the_whole_by_each_kernel(void **state)
+static void test_xxh__streaming_matches_one_shot_for_each_kernel(void **state)
 {
 	static const char *const kernels[] = { "generic", "avx2", "avx512" };
 	char bytes[2000];
@@ -112,7 +112,7 @@ static void test_xxh__pieces_give_the_hash_of_the_whole_by_each_kernel(void **st
 	}
 }
 
-static void test_xxh__a_new_state_has_the_hash_of_nothing(void **state)
+static void test_xxh__a_new_state_has_the_hash_of_empty_input(void **state)
 {
 	struct xxh *x = xxh_new(XXH_3);
 

@@ -11,7 +11,7 @@
 
 #include "unit/unit.h"
 
-static void test_json_pull__values_come_one_by_one(void **state)
+static void test_json_pull__values_are_returned_in_order(void **state)
 {
 	struct json_pull p;
 	struct span raw, name;
@@ -42,7 +42,7 @@ static void test_json_pull__values_come_one_by_one(void **state)
 	assert_int_equal(p.error, 0);
 }
 
-static void test_json_pull__what_is_skipped_is_skipped_whole(void **state)
+static void test_json_pull__skip_consumes_a_whole_nested_value(void **state)
 {
 	static const char *texts[] = { "1",
 				       "\"]\"",
@@ -71,7 +71,7 @@ static void test_json_pull__what_is_skipped_is_skipped_whole(void **state)
 	}
 }
 
-static void test_json_pull__escapes_become_what_they_stand_for(void **state)
+static void test_json_pull__escapes_are_decoded(void **state)
 {
 	struct arena arena = ARENA_INIT;
 
@@ -87,7 +87,7 @@ static void test_json_pull__escapes_become_what_they_stand_for(void **state)
 	arena_release(&arena);
 }
 
-static void test_json_pull__faults_are_named(void **state)
+static void test_json_pull__syntax_errors_are_described(void **state)
 {
 	static const char *faults[][2] = {
 		{ "", "unexpected EOF" },
@@ -124,7 +124,7 @@ static void test_json_pull__faults_are_named(void **state)
 	}
 }
 
-static void test_json_pull__a_text_that_is_cut_is_none(void **state)
+static void test_json_pull__a_truncated_string_is_an_error(void **state)
 {
 	struct json_pull p;
 	struct span raw;
@@ -136,7 +136,7 @@ static void test_json_pull__a_text_that_is_cut_is_none(void **state)
 	assert_int_equal(p.error, -EBADMSG);
 }
 
-static void test_json_pull__nesting_has_its_cap(void **state)
+static void test_json_pull__nesting_depth_is_limited(void **state)
 {
 	char text[LIMIT_JSON_DEPTH * 2 + 2];
 	struct json_pull p;
@@ -151,7 +151,7 @@ static void test_json_pull__nesting_has_its_cap(void **state)
 	}
 }
 
-static void test_json_pull__a_string_ends_where_it_should_at_each_place(void **state)
+static void test_json_pull__the_end_of_a_string_is_found_at_every_offset(void **state)
 {
 	static const char ends[] = { '"', '\\', '\0', '\n', 0x1f };
 	static const char plain[] = { ' ',    '!',    '#',    '[',    ']',

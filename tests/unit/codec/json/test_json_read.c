@@ -47,7 +47,7 @@ static void test_json_read__values_have_their_kinds(void **state)
 	json_read_free(root);
 }
 
-static void test_json_read__what_is_not_there_may_be_asked(void **state)
+static void test_json_read__accessors_accept_missing_values(void **state)
 {
 	struct json_value *root = open_text("{\"a\":1}");
 	const struct json_value *none = json_read_member(root, "b");
@@ -75,7 +75,7 @@ static void test_json_read__strings_are_unescaped_and_may_hold_nul(void **state)
 	json_read_free(root);
 }
 
-static void test_json_read__broken_text_is_refused_with_a_reason(void **state)
+static void test_json_read__invalid_json_is_rejected_with_a_reason(void **state)
 {
 	(void)state;
 	refuse(SPAN_LITERAL(""), "not JSON");
@@ -86,7 +86,7 @@ static void test_json_read__broken_text_is_refused_with_a_reason(void **state)
 	refuse(SPAN_LITERAL("[99999999999999999999]"), "big");
 }
 
-static void test_json_read__nesting_stops_at_its_cap(void **state)
+static void test_json_read__nesting_depth_is_limited(void **state)
 {
 	char text[4 * LIMIT_JSON_DEPTH];
 	struct json_value *root;

@@ -78,14 +78,14 @@ static void test_json_write__keys_are_escaped_too(void **state)
 	assert_span(written_end(&w), "{\"a\\\"b\":0}\n");
 }
 
-static void test_json_write__utf8_stays_as_it_is(void **state)
+static void test_json_write__valid_utf8_is_unchanged(void **state)
 {
 	(void)state;
 	expect_text(SPAN_LITERAL("gr\xc3\xbc\xe2\x82\xac\xf0\x9f\x98\x80"),
 		    "{\"k\":\"gr\xc3\xbc\xe2\x82\xac\xf0\x9f\x98\x80\"}\n");
 }
 
-static void test_json_write__other_bytes_go_under_a_hex_key(void **state)
+static void test_json_write__invalid_utf8_is_written_under_a_hex_key(void **state)
 {
 	(void)state;
 	expect_text(SPAN_LITERAL("a\xff\n"), "{\"k_hex\":\"61ff0a\"}\n");

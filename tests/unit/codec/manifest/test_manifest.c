@@ -58,7 +58,7 @@ static void expect_malformed(struct manifest_reader reader, struct span line, co
 static const struct manifest_reader plain = { .is_zero = false };
 static const struct manifest_reader zero = { .is_zero = true };
 
-static void test_manifest__good_lines_are_read_in_every_form(void **state)
+static void test_manifest__every_supported_line_format_is_parsed(void **state)
 {
 	static const struct {
 		const char *line;
@@ -105,7 +105,7 @@ static void test_manifest__good_lines_are_read_in_every_form(void **state)
 		expect_entry(plain, span_str(good[i].line), good[i].algs, span_str(good[i].name));
 }
 
-static void test_manifest__malformed_lines_say_why(void **state)
+static void test_manifest__malformed_lines_report_a_reason(void **state)
 {
 	static const struct {
 		const char *line, *why;
@@ -136,7 +136,7 @@ static void test_manifest__malformed_lines_say_why(void **state)
 		expect_malformed(plain, span_str(bad[i].line), bad[i].why);
 }
 
-static void test_manifest__the_digest_is_read_whole(void **state)
+static void test_manifest__all_digest_bytes_are_decoded(void **state)
 {
 	static const uint8_t wanted[] = { 0x36, 0x4b, 0x3f, 0xb7 };
 	struct manifest_reader reader = plain;
@@ -153,7 +153,7 @@ static void test_manifest__the_digest_is_read_whole(void **state)
 	buf_release(&names);
 }
 
-static void test_manifest__comments_and_empty_lines_are_nothing(void **state)
+static void test_manifest__comments_and_empty_lines_are_ignored(void **state)
 {
 	static const char *const lines[] = { "", "# comment", "#", "\r" };
 	struct manifest_reader reader = plain;
@@ -168,7 +168,7 @@ static void test_manifest__comments_and_empty_lines_are_nothing(void **state)
 	buf_release(&names);
 }
 
-static void test_manifest__a_nul_in_a_name_is_refused(void **state)
+static void test_manifest__a_nul_in_a_name_is_rejected(void **state)
 {
 	(void)state;
 	expect_malformed(
@@ -185,7 +185,7 @@ static void test_manifest__names_in_a_nul_terminated_manifest_are_never_escaped(
 			 "\\SHA256 is not supported");
 }
 
-static void test_manifest__a_name_past_the_cap_is_refused(void **state)
+static void test_manifest__a_name_past_the_cap_is_rejected(void **state)
 {
 	struct manifest_reader reader = plain;
 	struct buf names = BUF_INIT(3);
@@ -227,14 +227,14 @@ static void test_manifest__the_reversed_form_may_not_follow_the_standard_one(voi
 	expect_second(MD5_ABC "  a", MD5_ABC " *b", "b");
 }
 
-static void test_manifest__after_a_reversed_line_blanks_belong_to_names(void **state)
+static void test_manifest__after_a_reversed_line_spaces_belong_to_names(void **state)
 {
 	(void)state;
 	expect_second(MD5_ABC " a", MD5_ABC "  b", " b");
 	expect_second(MD5_ABC " a", MD5_ABC " *b", "*b");
 }
 
-static void test_manifest__a_hint_says_what_is_tried_first(void **state)
+static void test_manifest__a_hint_selects_the_algorithm_to_try_first(void **state)
 {
 	struct manifest_reader reader = { .algs_hint = BLAKE2B };
 	struct buf names = BUF_INIT(NAME_MAX_BYTES);
@@ -264,7 +264,7 @@ static void test_manifest__a_hint_never_overrules_the_line(void **state)
 		     SPAN_LITERAL("BLAKE2b (x) = " SHA512_ABC), BLAKE2B, SPAN_LITERAL("x"));
 }
 
-static void test_manifest__only_the_algorithm_asked_for_is_accepted(void **state)
+static void test_manifest__only_the_requested_algorithm_is_accepted(void **state)
 {
 	struct manifest_reader only = { .algs_only = BLAKE2B };
 
@@ -277,7 +277,7 @@ static void test_manifest__only_the_algorithm_asked_for_is_accepted(void **state
 		     SPAN_LITERAL("2d06800538d394c2  x"), XXH3, SPAN_LITERAL("x"));
 }
 
-static void test_manifest__the_name_of_a_manifest_tells_its_algorithm(void **state)
+static void test_manifest__the_file_name_implies_the_algorithm(void **state)
 {
 	static const struct {
 		const char *name;
@@ -299,7 +299,7 @@ static void test_manifest__the_name_of_a_manifest_tells_its_algorithm(void **sta
 	}
 }
 
-static void test_manifest__an_unsupported_algorithm_is_told_by_the_name_and_the_length(void **state)
+static void test_manifest__unsupported_algorithms_are_detected_by_name_and_length(void **state)
 {
 	(void)state;
 	assert_string_equal(manifest_unsupported(SPAN_LITERAL("SHA3SUMS"), 32), "SHA-3");
@@ -335,7 +335,7 @@ static unsigned count_entries(struct manifest_reader *reader, const char *const 
 	return count;
 }
 
-static void test_manifest__signatures_comments_and_a_byte_order_mark_are_passed_over(void **state)
+static void test_manifest__signatures_comments_and_a_bom_are_skipped(void **state)
 {
 	static const char *const clearsigned[] = {
 		"\xef\xbb\xbf-----BEGIN PGP SIGNED MESSAGE-----",
@@ -371,7 +371,7 @@ static void test_manifest__signatures_comments_and_a_byte_order_mark_are_passed_
 	assert_false(reader.is_signed);
 }
 
-static void test_manifest__a_tab_behind_the_digest_is_a_blank(void **state)
+static void test_manifest__a_tab_after_the_digest_counts_as_a_space(void **state)
 {
 	(void)state;
 	expect_entry(plain, SPAN_LITERAL(MD5_ABC "\t x"), MD5, SPAN_LITERAL("x"));
@@ -379,7 +379,7 @@ static void test_manifest__a_tab_behind_the_digest_is_a_blank(void **state)
 	expect_entry(plain, SPAN_LITERAL(MD5_ABC "\tx"), MD5, SPAN_LITERAL("x"));
 }
 
-static void test_manifest__lines_of_hashdeep_have_the_columns_of_their_header(void **state)
+static void test_manifest__hashdeep_lines_follow_the_columns_of_their_header(void **state)
 {
 	static const struct {
 		const char *header, *line;
@@ -421,7 +421,7 @@ static void test_manifest__lines_of_hashdeep_have_the_columns_of_their_header(vo
 	}
 }
 
-static void test_manifest__lines_of_cksum_are_not_taken_for_reversed_ones(void **state)
+static void test_manifest__cksum_lines_are_not_mistaken_for_reversed_lines(void **state)
 {
 	(void)state;
 	expect_entry(plain, SPAN_LITERAL("930766865 9 a b"), 0, SPAN_LITERAL("a b"));
@@ -430,7 +430,7 @@ static void test_manifest__lines_of_cksum_are_not_taken_for_reversed_ones(void *
 	expect_second("1234567a b", "12345678 9 a", "9 a");
 }
 
-static void test_manifest__a_digest_may_stand_behind_the_name_or_alone(void **state)
+static void test_manifest__a_digest_may_follow_the_name_or_appear_alone(void **state)
 {
 	struct manifest_reader reader = { .subject = SPAN_LITERAL("x.iso") };
 

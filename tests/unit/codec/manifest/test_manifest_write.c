@@ -20,21 +20,21 @@ static void expect(enum manifest_style style, bool is_zero, enum digest_id id, c
 	assert_true(unit_same(written_end(&w), wanted));
 }
 
-static void test_manifest_write__untagged_as_coreutils(void **state)
+static void test_manifest_write__the_untagged_style_matches_coreutils(void **state)
 {
 	(void)state;
 	expect(MANIFEST_UNTAGGED, false, DIGEST_MD5, "a b",
 	       SPAN_LITERAL("900150983cd24fb0d6963f7d28e17f72  a b\n"));
 }
 
-static void test_manifest_write__tagged_as_coreutils(void **state)
+static void test_manifest_write__the_tagged_style_matches_coreutils(void **state)
 {
 	(void)state;
 	expect(MANIFEST_TAGGED, false, DIGEST_MD5, "a b",
 	       SPAN_LITERAL("MD5 (a b) = 900150983cd24fb0d6963f7d28e17f72\n"));
 }
 
-static void test_manifest_write__a_name_that_needs_it_is_escaped(void **state)
+static void test_manifest_write__special_characters_in_names_are_escaped(void **state)
 {
 	(void)state;
 	expect(MANIFEST_UNTAGGED, false, DIGEST_CRC32, "a\nb\\c\rd",
@@ -43,7 +43,7 @@ static void test_manifest_write__a_name_that_needs_it_is_escaped(void **state)
 	       SPAN_LITERAL("\\CRC32 (a\\nb) = 90015098\n"));
 }
 
-static void test_manifest_write__nul_ended_records_escape_nothing(void **state)
+static void test_manifest_write__nul_terminated_records_are_not_escaped(void **state)
 {
 	(void)state;
 	expect(MANIFEST_UNTAGGED, true, DIGEST_CRC32, "a\nb\\", SPAN_LITERAL("90015098  a\nb\\\0"));
@@ -114,7 +114,7 @@ static void expect_round_trip(enum manifest_style style, bool is_zero, enum dige
 	buf_release(&names);
 }
 
-static void test_manifest_write__odd_names_are_read_again_in_every_style(void **state)
+static void test_manifest_write__odd_names_round_trip_in_every_style(void **state)
 {
 	(void)state;
 	for (size_t i = 0; i < sizeof(odd_names) / sizeof(odd_names[0]); i++)
@@ -127,7 +127,7 @@ static void test_manifest_write__odd_names_are_read_again_in_every_style(void **
 			}
 }
 
-static void test_manifest_write__what_an_sfv_line_can_name_is_read_again(void **state)
+static void test_manifest_write__names_allowed_in_sfv_round_trip(void **state)
 {
 	static const char *const refused[] = { "x ", " x", "#x", ";x", "deadbeef", "1 2" };
 	static const char *const held[] = { "x", "a b", "a\nb", "x\r", "\\x", "./ x", "1.iso" };
@@ -143,7 +143,7 @@ static void test_manifest_write__what_an_sfv_line_can_name_is_read_again(void **
 					  span_str(odd_names[i]));
 }
 
-static void test_manifest_write__names_of_any_byte_are_read_again(void **state)
+static void test_manifest_write__names_with_any_byte_round_trip(void **state)
 {
 	(void)state;
 	for (unsigned c = 1; c < 256; c++) {

@@ -90,7 +90,7 @@ static void test_par2__a_set_is_read_from_packets_in_any_order(void **state)
 	par2_free(set);
 }
 
-static void test_par2__names_that_lead_out_of_the_folder_are_refused(void **state)
+static void test_par2__names_that_escape_the_directory_are_rejected(void **state)
 {
 	static const char *const names[] = { "/etc/passwd", "../x", "a/../../x", "a//b", "./a" };
 
@@ -110,7 +110,7 @@ static void test_par2__names_that_lead_out_of_the_folder_are_refused(void **stat
 	}
 }
 
-static void test_par2__what_is_missing_is_named(void **state)
+static void test_par2__a_missing_packet_is_reported(void **state)
 {
 	struct par2_set *set = par2_new();
 	char body[12 + 16] = { 8, [8] = 1 };
@@ -125,7 +125,7 @@ static void test_par2__what_is_missing_is_named(void **state)
 	par2_free(set);
 }
 
-static void test_par2__a_main_packet_keeps_to_its_limits(void **state)
+static void test_par2__an_invalid_main_packet_is_rejected(void **state)
 {
 	/*
 	 * Invalid cases: block sizes 0, 6 and 2^40; no files; a file count above the number of IDs.
@@ -145,7 +145,7 @@ static void test_par2__a_main_packet_keeps_to_its_limits(void **state)
 	par2_free(set);
 }
 
-static void test_par2__more_blocks_than_the_format_has_are_refused(void **state)
+static void test_par2__too_many_blocks_are_rejected(void **state)
 {
 	struct par2_set *set = par2_new();
 	size_t size = 16 + 20 * (PAR2_SLICES_MAX / 2 + 1);
@@ -160,7 +160,7 @@ static void test_par2__more_blocks_than_the_format_has_are_refused(void **state)
 	par2_free(set);
 }
 
-static void test_par2__more_files_than_the_limit_are_refused(void **state)
+static void test_par2__too_many_files_are_rejected(void **state)
 {
 	struct par2_set *set = par2_new();
 	char body[56 + 4] = { [56] = 'a' };

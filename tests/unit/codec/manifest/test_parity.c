@@ -27,7 +27,7 @@ static void write_set(const char *name, struct buf *table)
 	parity_free(set);
 }
 
-static void test_parity__a_table_is_read_as_it_was_written(void **state)
+static void test_parity__a_table_round_trips(void **state)
 {
 	struct buf table = BUF_INIT(TABLE_BYTES_MAX);
 	struct parity_set *set = parity_new();
@@ -46,7 +46,7 @@ static void test_parity__a_table_is_read_as_it_was_written(void **state)
 	buf_release(&table);
 }
 
-static void test_parity__names_that_lead_out_and_cut_tables_are_refused(void **state)
+static void test_parity__escaping_names_and_truncated_tables_are_rejected(void **state)
 {
 	static const char *const names[] = { "/etc/passwd", "../x", "a/../../x", "./a" };
 	struct buf table = BUF_INIT(TABLE_BYTES_MAX);
@@ -70,7 +70,7 @@ static void test_parity__names_that_lead_out_and_cut_tables_are_refused(void **s
 	buf_release(&table);
 }
 
-static void test_parity__a_head_fits_its_table_alone(void **state)
+static void test_parity__a_header_matches_only_its_own_table(void **state)
 {
 	struct buf table = BUF_INIT(TABLE_BYTES_MAX);
 	char head[PARITY_HEAD_BYTES];

@@ -19,7 +19,7 @@ static void assert_bytes(const struct buf *b, const char *expected)
 	assert_span(span_of(text, b->size * 2), expected);
 }
 
-static void test_call__frames_have_these_bytes(void **state)
+static void test_call__the_frame_encoding_is_stable(void **state)
 {
 	struct buf b = BUF_INIT(1000);
 	const char *const arguments[] = { "a b", "" };
@@ -67,7 +67,7 @@ static void test_call__frames_have_these_bytes(void **state)
 	buf_release(&b);
 }
 
-static void test_call__arguments_come_back_as_they_were(void **state)
+static void test_call__arguments_round_trip(void **state)
 {
 	struct buf b = BUF_INIT(1 << 20);
 	const char *const arguments[] = { "", "\n\xff", "--", "" };
@@ -89,7 +89,7 @@ static void test_call__arguments_come_back_as_they_were(void **state)
 	buf_release(&b);
 }
 
-static void test_call__what_is_too_large_or_unknown_is_refused(void **state)
+static void test_call__oversized_and_unknown_frames_are_rejected(void **state)
 {
 	static const char *const bad[] = {
 		"\0",
@@ -160,7 +160,7 @@ static void open_side(struct side *s, int fd, struct side *other)
 	assert_non_null(s->link);
 }
 
-static void test_call__links_carry_what_is_larger_than_their_buffers(void **state)
+static void test_call__links_transfer_more_data_than_their_buffers_hold(void **state)
 {
 	static char piece[CALL_DATA_BYTES_MAX];
 	struct loop *loop = loop_new();
@@ -182,7 +182,7 @@ static void test_call__links_carry_what_is_larger_than_their_buffers(void **stat
 }
 
 /* A writer that found the link full may be waiting for on_room. */
-static void test_call__a_full_link_tells_of_room_even_if_all_leaves_at_once(void **state)
+static void test_call__a_full_link_calls_on_room_even_if_one_write_drains_it(void **state)
 {
 	static char piece[CALL_DATA_BYTES_MAX];
 	struct loop *loop = loop_new();
@@ -204,7 +204,7 @@ static void test_call__a_full_link_tells_of_room_even_if_all_leaves_at_once(void
 	loop_free(loop);
 }
 
-static void test_call__a_link_ends_where_the_other_side_speaks_something_else(void **state)
+static void test_call__a_link_closes_on_a_foreign_protocol(void **state)
 {
 	struct loop *loop = loop_new();
 	struct side a = { .loop = loop }, none = { .loop = loop };

@@ -16,7 +16,7 @@ static const uint8_t golden[] = {
 	2,    'd',  'b', /* name */
 };
 
-static void test_gossip__the_bytes_stay_the_same(void **state)
+static void test_gossip__the_encoding_is_stable(void **state)
 {
 	struct gossip_message m = { .type = GOSSIP_PING_REQUEST,
 				    .number = 0x0102030405060708,
@@ -50,7 +50,7 @@ static void test_gossip__the_bytes_stay_the_same(void **state)
 	assert_false(gossip_next(&updates, &u));
 }
 
-static void test_gossip__a_message_has_a_largest_size(void **state)
+static void test_gossip__the_message_size_is_limited(void **state)
 {
 	struct gossip_message m = { .type = GOSSIP_NEWS };
 	struct gossip_update u = { .name = SPAN_LITERAL("a-name-of-some-length") };
