@@ -1,15 +1,19 @@
 #!/bin/sh
-# The first look at holdfast. Three members keep a store; their leader is killed while a job runs
-# and clients count, and the job has run once and no count is lost. Then checksum a real tree,
-# damage a copy of one file, find it; spread every path over five nodes, take one node out, and see
-# that only its share moved. Usage: quickstart.sh [TREE]
+# A short demonstration of holdfast on one host.
+#
+#	quickstart.sh [TREE]
+#
+# - Start a three-member store and kill its leader while a job runs and clients update a counter.
+#   The job still runs exactly once, and no update is lost.
+# - Checksum a directory tree, corrupt a copy of one file, and detect the corruption.
+# - Map the tree's paths to five nodes and remove one node. Only that node's keys move.
 set -eu
 
 tree=${1:-/usr/share/doc}
 here=$(cd "$(dirname "$0")/.." && pwd)
 PATH=${HOLDFAST_BIN:-$here/build/bin}:$PATH
 work=$(mktemp -d "${TMPDIR:-/tmp}/holdfast-quickstart.XXXXXX")
-started= # what runs in the background, the cluster first
+started= # IDs of the background processes; the first is the cluster
 finish() {
 	for pid in $started; do
 		kill "$pid" 2>/dev/null || true
@@ -20,9 +24,9 @@ finish() {
 trap finish EXIT
 trap 'exit 130' INT
 trap 'exit 143' TERM
-trap 'exit 141' PIPE # without it a reader that goes away leaves the cluster
+trap 'exit 141' PIPE # stop the cluster even if the reader of our output exits
 
-exec 3>&1 # the screen, also where a step's output goes into a file
+exec 3>&1 # lets run() show a command whose output is redirected
 
 say() {
 	if [ -t 1 ]; then
@@ -47,13 +51,13 @@ if [ ! -d "$tree" ]; then
 	exit 66
 fi
 
-say "1. A replicated store: three members on this host"
+say "1. Start a replicated store with three members on this host"
 echo '  $ paxosd --dev 3 &'
 TMPDIR=$work paxosd --dev 3 >"$work/members" 2>"$work/log" &
 cluster=$!
 started=$cluster
 until [ -s "$work/members" ]; do
-	kill -0 "$cluster" 2>/dev/null || fail "no cluster: $(tail -n 1 "$work/log")"
+	kill -0 "$cluster" 2>/dev/null || fail "cannot start the cluster: $(tail -n 1 "$work/log")"
 	sleep 0.05
 done
 sed 's/^/    /' "$work/members"
@@ -67,7 +71,7 @@ for host in a b c; do
 		sh -c "echo >>'$work/runs'; sleep 2; echo report written" >"$work/answer.$host" &
 	started="$started $!"
 done
-# A change with a name can be asked for until it is answered, and counts once.
+# With an idempotency key, a client can retry until it succeeds and is counted only once.
 echo '  $ until dcount incr --id NAME hits; do sleep 0.1; done &    # fifty times'
 for client in 1 2 3 4 5; do
 	for i in $(seq 1 10); do
@@ -78,7 +82,7 @@ for client in 1 2 3 4 5; do
 	started="$started $!"
 done
 until [ -s "$work/runs" ]; do
-	kill -0 "$cluster" 2>/dev/null || fail "the cluster ended: $(tail -n 1 "$work/log")"
+	kill -0 "$cluster" 2>/dev/null || fail "the cluster exited: $(tail -n 1 "$work/log")"
 	sleep 0.05
 done
 leader=
@@ -92,15 +96,15 @@ done
 started=$cluster
 answers=$(cat "$work"/answer.* | grep -c '^report written$')
 runs=$(grep -c '' "$work/runs")
-echo "  the job ran $runs time; hosts that have its answer: $answers"
+echo "  the job ran $runs time; hosts that have its result: $answers"
 hits=$(run dcount get hits)
 echo "  $hits"
-[ "$answers $runs $hits" = "3 1 50" ] || fail "something was lost, or done twice"
+[ "$answers $runs $hits" = "3 1 50" ] || fail "an update was lost or duplicated"
 kill "$cluster"
-wait "$cluster" || fail "the cluster did not end well (status $?)"
+wait "$cluster" || fail "the cluster did not shut down cleanly (status $?)"
 started=
 
-say "3. Checksums of every file below $tree"
+say "3. Checksum every file under $tree"
 run ckcheck sum -r -o "$work/SHA256SUMS" "$tree"
 files=$(wc -l <"$work/SHA256SUMS")
 echo "  $files files; the first two lines of the manifest:"
@@ -108,14 +112,14 @@ head -n 2 "$work/SHA256SUMS" | cut -c 1-100 | sed 's/^/    /'
 run ckcheck check -q "$work/SHA256SUMS" >&3 || fail "an untouched tree must be OK"
 echo "  every file is OK"
 
-say "4. A copy of one file, with one byte changed"
+say "4. Change one byte in a copy of a file"
 victim=$(find "$tree" -type f -size +0c | LC_ALL=C sort | head -n 1)
-[ -n "$victim" ] || fail "every file below $tree is empty"
+[ -n "$victim" ] || fail "every file under $tree is empty"
 cp "$victim" "$work/copy"
 cp "$victim" "$work/intact"
 (cd "$work" && ckcheck sum copy intact >COPIES)
 printf '\377' | dd of="$work/copy" bs=1 conv=notrunc 2>/dev/null
-if cmp -s "$work/copy" "$work/intact"; then # that byte was there already
+if cmp -s "$work/copy" "$work/intact"; then # the first byte already had that value
 	printf '\376' | dd of="$work/copy" bs=1 conv=notrunc 2>/dev/null
 fi
 code=0
@@ -123,11 +127,11 @@ code=0
 sed 's/^/  /' "$work/verdicts"
 if [ "$code" != 1 ] || [ "$(cat "$work/verdicts")" != 'FAILED	copy
 OK	intact' ]; then
-	fail "the damage was not found (status $code)"
+	fail "the corruption was not detected (status $code)"
 fi
-echo "  exactly the damaged file is named, and the exit status is 1"
+echo "  only the corrupt file is reported, and the exit status is 1"
 
-say "5. Every path mapped to one of five nodes"
+say "5. Map every path to one of five nodes"
 ckcheck sum -r -z -a crc32c "$tree" | cut -z -c 11- >"$work/paths"
 run hashring map -0 -N n1,n2,n3,n4,n5 <"$work/paths" >"$work/five"
 tr '\n\0' ' \n' <"$work/five" | awk -F '\t' '{ count[$NF]++; all++ }
@@ -136,7 +140,7 @@ tr '\n\0' ' \n' <"$work/five" | awk -F '\t' '{ count[$NF]++; all++ }
 			printf "    %s  %6d keys  %4.1f %%\n", n, count[n], 100 * count[n] / all
 	}' | sort
 
-say "6. Node n3 is taken out"
+say "6. Remove node n3"
 run hashring map -0 -N n1,n2,n4,n5 <"$work/paths" >"$work/four"
 paste -z "$work/five" "$work/four" | tr '\n\0' ' \n' | awk -F '\t' '
 	{ old = $(NF / 2); new = $NF; all++ }
@@ -146,6 +150,6 @@ paste -z "$work/five" "$work/four" | tr '\n\0' ' \n' | awk -F '\t' '
 		printf "  %d of %d keys moved; n3 had %d; ", moved, all, share
 		printf "keys that moved between other nodes: %d\n", wrong
 		exit moved != share || wrong > 0
-	}' || fail "a key moved that did not have to"
+	}' || fail "a key moved unnecessarily"
 
 say "Next: man $here/man/holdfast.7, man $here/man/paxosd.1, $here/examples"

@@ -1,39 +1,35 @@
 #!/bin/sh
-# Runbook: restart a service on all hosts, at most two at a time, and go on when all are done. Each
-# host runs: rolling-restart.sh COMMAND..., with the shared store in HOLDFAST_STORE. Without
-# arguments it shows itself: five hosts, two places. A host that dies meanwhile keeps its place
-# until somebody calls `dcount decr restarting`; `dlock --slots 2` gives it back by itself.
+# Restart a service on all hosts, at most two at a time.
+#
+#	rolling-restart.sh COMMAND [ARG...]	on each host
+#	dcount watch --until 'ge N' restarted	anywhere, to wait until N hosts have finished
+#
+# Environment:
+#	HOLDFAST_STORE	the store, which all hosts share
+#
+# A host that dies during its restart keeps its slot until an operator runs
+# `dcount decr restarting`. To release such a slot automatically, use `dlock --slots 2` instead.
 set -eu
 
 PATH=${HOLDFAST_BIN:-$(cd "$(dirname "$0")/.." && pwd)/build/bin}:$PATH
-work=$(mktemp -d "${TMPDIR:-/tmp}/rolling-restart.XXXXXX")
-has_place= # given back when this is interrupted, or nobody would ever get it again
-trap '[ -z "$has_place" ] || dcount decr restarting >/dev/null; rm -rf "$work"' EXIT
-trap 'exit 130' INT TERM
 
-restart() {
-	until dcount limit restarting 2 >/dev/null; do
-		dcount watch --until 'lt 2' restarting >/dev/null
-	done
-	has_place=yes
-	status=0
-	"$@" || status=$?
-	has_place=
-	dcount decr restarting >/dev/null
-	dcount incr restarted >/dev/null
-	return "$status"
-}
-
-if [ $# -gt 0 ]; then
-	restart "$@"
-	exit
+if [ $# -eq 0 ]; then
+	echo "usage: ${0##*/} COMMAND [ARG...]" >&2
+	exit 64
 fi
 
-HOLDFAST_STORE=local:$work/store.db
-export HOLDFAST_STORE
-for host in a b c d e; do
-	restart dcount get restarting >"$work/$host" &
+# Release the slot if the script is interrupted.
+has_slot=
+trap '[ -z "$has_slot" ] || dcount decr restarting >/dev/null' EXIT
+trap 'exit 130' INT TERM
+
+until dcount limit restarting 2 >/dev/null; do
+	dcount watch --until 'lt 2' restarting >/dev/null
 done
-dcount watch --until 'ge 5' restarted | tail -n 1
-wait
-echo "at once: at most $(sort -n "$work"/? | tail -n 1)"
+has_slot=yes
+status=0
+"$@" || status=$?
+has_slot=
+dcount decr restarting >/dev/null
+dcount incr restarted >/dev/null
+exit "$status"

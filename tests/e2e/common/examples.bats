@@ -16,7 +16,7 @@ load ../../lib/store
 	for i in $(seq 1 60); do echo "$i" >"tree/sub/$i"; done
 	mkdir tmp
 	TMPDIR=$PWD/tmp run -0 "$HOLDFAST_SOURCE/examples/quickstart.sh" tree
-	assert_output_has 'the job ran 1 time; hosts that have its answer: 3'
+	assert_output_has 'the job ran 1 time; hosts that have its result: 3'
 	assert_output_has $'FAILED\tcopy'
 	assert_output_has "keys that moved between other nodes: 0"
 	[ "$(ls tmp)" = "" ]
@@ -152,27 +152,39 @@ record_history() {
 	[ "$(cut -f 2,3 <<<"$output" | sort -u)" = $'a\tb' ]
 }
 
-@test "examples: rolling-restart.sh never has more than two at once" {
-	mkdir tmp
-	TMPDIR=$PWD/tmp run -0 --separate-stderr "$HOLDFAST_SOURCE/examples/rolling-restart.sh"
-	[ "${lines[0]}" = 5 ]
-	[[ ${lines[1]} == 'at once: at most '[12] ]]
-	[ "$(ls tmp)" = "" ]
+@test "examples: rolling-restart.sh runs on at most two hosts at a time" {
+	local recipe=$HOLDFAST_SOURCE/examples/rolling-restart.sh pids=()
+	export HOLDFAST_STORE=local:$PWD/five.db
+	for host in a b c d e; do
+		"$recipe" dcount get restarting >"seen.$host" &
+		pids+=($!)
+	done
+	[ "$(dcount watch --wait 1m --until 'ge 5' restarted | tail -n 1)" = 5 ]
+	for pid in "${pids[@]}"; do wait "$pid"; done
+	[ "$(cat seen.* | grep -cx '[12]')" = 5 ]
 	export HOLDFAST_STORE=local:$PWD/store.db
-	run -7 "$HOLDFAST_SOURCE/examples/rolling-restart.sh" sh -c 'exit 7'
+	run -7 "$recipe" sh -c 'exit 7'
 	[ "$(dcount get restarting)$(dcount get restarted)" = 01 ]
-	# Who is interrupted gives its place back.
-	export HOLDFAST_STORE=local:$PWD/places.db
+	# An interrupted host releases its slot.
+	export HOLDFAST_STORE=local:$PWD/slots.db
 	# shellcheck disable=SC2016
-	run -130 "$HOLDFAST_SOURCE/examples/rolling-restart.sh" sh -c 'kill -TERM "$PPID"'
+	run -130 "$recipe" sh -c 'kill -TERM "$PPID"'
 	[ "$(dcount get restarting)" = 0 ]
 }
 
-@test "examples: one-at-a-time.sh goes on when a host dies while it deploys" {
-	mkdir tmp
-	TMPDIR=$PWD/tmp run -0 --separate-stderr "$HOLDFAST_SOURCE/examples/one-at-a-time.sh"
-	assert_output_is 'host a died; the others: deployed deployed'
-	[ "$(ls tmp)" = "" ]
+@test "examples: one-at-a-time.sh continues when a host dies while it deploys" {
+	local recipe=$HOLDFAST_SOURCE/examples/one-at-a-time.sh pids=() dying
 	export HOLDFAST_STORE=local:$PWD/store.db
-	run -7 "$HOLDFAST_SOURCE/examples/one-at-a-time.sh" sh -c 'exit 7'
+	"$recipe" sh -c ': >started; exec tail -f /dev/null' 2>/dev/null 3>&- &
+	dying=$!
+	wait_until 60 test -e started
+	for host in b c; do
+		# mkdir fails if another host is deploying.
+		"$recipe" sh -c 'mkdir busy && rmdir busy && echo deployed' >"$host" &
+		pids+=($!)
+	done
+	kill -KILL "$dying"
+	for pid in "${pids[@]}"; do wait "$pid"; done
+	[ "$(cat b c)" = $'deployed\ndeployed' ]
+	run -7 "$recipe" sh -c 'exit 7'
 }
