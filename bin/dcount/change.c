@@ -31,11 +31,11 @@ static struct change_config del_config = CHANGE_DEFAULTS;
 #define CALL_OPTIONS \
 	{ .name = "id", .letter = 'i', .kind = OPT_TEXT, .argument = "KEY", \
 	  .offset = offsetof(struct change_config, call), \
-	  .help = "a name for this change: with the same one it is done once" }, \
+	  .help = "idempotency key: apply the change only once per KEY" }, \
 	{ .name = "keep-for", .kind = OPT_DURATION, .argument = "TIME", \
 	  .max = (uint64_t)LIMIT_LEASE_S * 1000, \
 	  .offset = offsetof(struct change_config, kept_ms), \
-	  .help = "remember the name for this time (default: 24h; 0: for ever)" }
+	  .help = "how long to remember KEY (default: 24h; 0: forever)" }
 #define TTL_OPTION \
 	{ .name = "ttl", .letter = 'T', .kind = OPT_SECONDS, .argument = "TIME", .min = 1000, \
 	  .max = (uint64_t)LIMIT_LEASE_S * 1000, .offset = offsetof(struct change_config, ttl_ms), \
@@ -47,7 +47,7 @@ static const struct opt sum_options[] = {
 	CALL_OPTIONS,
 	{ .name = "shards", .kind = OPT_NUMBER, .argument = "N", .min = 1, .max = 1000,
 	  .offset = offsetof(struct change_config, shards),
-	  .help = "spread the counter over N keys, for many who count at once" },
+	  .help = "spread the counter over N keys to reduce contention" },
 	TTL_OPTION,
 	COMMON_OPTIONS,
 	{ .name = NULL },
@@ -59,7 +59,7 @@ static const struct opt limit_options[] = {
 	CALL_OPTIONS,
 	{ .name = "per", .kind = OPT_DURATION, .argument = "TIME", .min = 1000,
 	  .max = (uint64_t)LIMIT_LEASE_S * 1000, .offset = offsetof(struct change_config, per_ms),
-	  .help = "MAX within any such time: what was added counts so long" },
+	  .help = "limit the rate to MAX in any window of this length" },
 	COMMON_OPTIONS,
 	{ .name = NULL },
 };
@@ -112,7 +112,7 @@ static enum exit_code run_sum(const void *given, struct opt_operands operands, s
 		return EXIT_USAGE;
 	if (given == &decr_config &&
 	    __builtin_sub_overflow((int64_t)0, rule.amount, &rule.amount)) {
-		log_error("%s: cannot be subtracted", operands.items[1]);
+		log_error("cannot subtract %s: 64-bit overflow", operands.items[1]);
 		return EXIT_USAGE;
 	}
 	return change(given, operands.items[0], rule, out);
@@ -175,7 +175,7 @@ static enum exit_code run_del(const void *given, struct opt_operands operands, s
 	if (code == EXIT_YES)
 		code = counter_delete(s, operands.items[0]);
 	if (code == EXIT_NO)
-		log_error("%s: there is no such counter", operands.items[0]);
+		log_error("%s: no such counter", operands.items[0]);
 	store_free(s);
 	return code;
 }
@@ -191,16 +191,14 @@ static enum exit_code run_del(const void *given, struct opt_operands operands, s
 					      .config = &verb##_config, \
 					      .run = function }
 
-CHANGE_VERB(incr, "Adds 1, or N, and writes the new value.", "NAME [N]", 1, 2, sum_options,
+CHANGE_VERB(incr, "Add 1 or N and print the new value.", "NAME [N]", 1, 2, sum_options, run_sum);
+CHANGE_VERB(decr, "Subtract 1 or N and print the new value.", "NAME [N]", 1, 2, sum_options,
 	    run_sum);
-CHANGE_VERB(decr, "Subtracts 1, or N, and writes the new value.", "NAME [N]", 1, 2, sum_options,
-	    run_sum);
-CHANGE_VERB(set, "Gives a counter a value.", "NAME VALUE", 2, 2, set_options, run_set);
-CHANGE_VERB(cas, "Gives a counter a value if it still has another one.", "NAME OLD NEW", 3, 3,
-	    options, run_cas);
-CHANGE_VERB(limit, "Adds 1, or N, unless the sum would be above MAX.", "NAME MAX [N]", 2, 3,
+CHANGE_VERB(set, "Set a counter to a value.", "NAME VALUE", 2, 2, set_options, run_set);
+CHANGE_VERB(cas, "Set a counter to NEW if its value is OLD.", "NAME OLD NEW", 3, 3, options,
+	    run_cas);
+CHANGE_VERB(limit, "Add 1 or N unless the result would exceed MAX.", "NAME MAX [N]", 2, 3,
 	    limit_options, run_limit);
-CHANGE_VERB(reset, "Sets a counter to 0 and writes the value that it had.", "NAME", 1, 1, options,
+CHANGE_VERB(reset, "Set a counter to 0 and print its previous value.", "NAME", 1, 1, options,
 	    run_reset);
-CHANGE_VERB(del, "Deletes a counter, with the names of its changes.", "NAME", 1, 1, options,
-	    run_del);
+CHANGE_VERB(del, "Delete a counter and its idempotency keys.", "NAME", 1, 1, options, run_del);

@@ -14,7 +14,7 @@
 enum exit_code common_open(const struct dcount_options *c, const char *name, struct store **out)
 {
 	if (name[0] == '\0' || strlen(name) > LIMIT_NAME_BYTES) {
-		log_error("a counter has a name of 1 to %d bytes", LIMIT_NAME_BYTES);
+		log_error("invalid counter name: must be 1 to %d bytes", LIMIT_NAME_BYTES);
 		return EXIT_USAGE;
 	}
 	return store_open_or_log(out, &c->store, STORE_DEFAULT_LOCAL);
@@ -24,7 +24,7 @@ bool common_check_call_id(const char *call)
 {
 	if (call == NULL || (call[0] != '\0' && strlen(call) <= LIMIT_NAME_BYTES))
 		return true;
-	log_error("--id: 1 to %d bytes", LIMIT_NAME_BYTES);
+	log_error("--id: must be 1 to %d bytes", LIMIT_NAME_BYTES);
 	return false;
 }
 
@@ -32,7 +32,7 @@ bool common_parse_number(const char *text, int64_t *out)
 {
 	if (counter_parse(span_str(text), out))
 		return true;
-	log_error("%s: not a whole number of 64 bits", text);
+	log_error("%s: not a 64-bit integer", text);
 	return false;
 }
 

@@ -79,7 +79,7 @@ bool counter_value(struct span value, int64_t *out)
 {
 	if (counter_parse(span_of(value.data, span_find(value, ' ')), out))
 		return true;
-	log_error("the key has a value that is no counter: %.*s",
+	log_error("malformed counter value in the store: %.*s",
 		  (int)(value.len < 40 ? value.len : 40), value.data);
 	return false;
 }
@@ -92,7 +92,7 @@ bool counter_sum(const struct kv_reply *reply, const struct kv_result *result, i
 		if (!counter_value(reply->items[result->first_item + i].value, &value))
 			return false;
 		if (__builtin_add_overflow(sum, value, &sum)) {
-			log_error("the shards of the counter are more than 64 bits hold");
+			log_error("cannot sum the shards of the counter: 64-bit overflow");
 			return false;
 		}
 	}

@@ -9,14 +9,25 @@
 #include "base/banned.h"
 
 static const struct opt_verb *const verbs[] = {
-	&incr_verb,  &decr_verb,  &get_verb,   &set_verb,  &cas_verb, &next_verb,
-	&limit_verb, &watch_verb, &reset_verb, &list_verb, &del_verb, NULL,
+	&incr_verb,  &decr_verb,  &get_verb,  &set_verb,   &cas_verb, &next_verb,
+	&limit_verb, &watch_verb, &list_verb, &reset_verb, &del_verb, NULL,
+};
+
+static const struct opt_group groups[] = {
+	{ "Count", "incr" },
+	{ "Coordinate", "next" },
+	{ "Manage counters", "list" },
+	{ NULL, NULL },
 };
 
 static const struct opt_tool tool = {
 	.name = "dcount",
-	.summary = "Counts, hands out numbers and waits for them, across processes and hosts.",
+	.summary = "Share counters, sequences and limits between processes and hosts.",
 	.verbs = verbs,
+	.groups = groups,
+	.examples = "dcount incr visits\n"
+		    "dcount next --id order-17 invoice\n"
+		    "dcount limit --per 1m mail 2 && ./send-mail\n",
 };
 
 int main(int argc, char **argv)

@@ -40,16 +40,16 @@ static struct next_config config = { .common = COMMON_DEFAULTS, .block = 100, .k
 static const struct opt options[] = {
 	{ .name = "file", .letter = 'f', .kind = OPT_TEXT, .argument = "FILE",
 	  .hint = OPT_HINT_FILE, .offset = offsetof(struct next_config, file),
-	  .help = "keep a block of numbers in FILE, and ask the store only for new ones" },
+	  .help = "cache a block of numbers in FILE" },
 	{ .name = "block", .letter = 'b', .kind = OPT_NUMBER, .argument = "N", .min = 1,
 	  .max = INT32_MAX, .offset = offsetof(struct next_config, block),
-	  .help = "take N numbers at once (default: 100)" },
+	  .help = "numbers to reserve per block (default: 100)" },
 	{ .name = "id", .letter = 'i', .kind = OPT_TEXT, .argument = "KEY",
 	  .offset = offsetof(struct next_config, call),
-	  .help = "what the number is for: with the same KEY it is the same number" },
+	  .help = "idempotency key: the same KEY gets the same number" },
 	{ .name = "keep-for", .kind = OPT_DURATION, .argument = "TIME",
 	  .max = (uint64_t)LIMIT_LEASE_S * 1000, .offset = offsetof(struct next_config, kept_ms),
-	  .help = "remember KEY for this time (default: 24h; 0: for ever)" },
+	  .help = "how long to remember KEY (default: 24h; 0: forever)" },
 	COMMON_OPTIONS,
 	{ .name = NULL },
 };
@@ -139,12 +139,12 @@ static enum exit_code load(const char *path, const struct buf *file, const char 
 	const char *owner = file->size == 0 ? name : read_state(file, out);
 
 	if (owner == NULL) {
-		log_error("%s: not a file of dcount next", path);
+		log_error("%s: corrupt, or not a dcount block file", path);
 		return EXIT_MALFORMED;
 	}
 	if (owner[0] == '\0' || strcmp(owner, name) == 0)
 		return EXIT_YES;
-	log_error("%s: has the numbers of another counter, %s", path, owner);
+	log_error("%s: block file belongs to another counter, %s", path, owner);
 	return EXIT_MALFORMED;
 }
 
@@ -182,7 +182,7 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 	enum exit_code code = EXIT_USAGE;
 
 	if (c->file != NULL && c->call != NULL)
-		log_error("--file and --id: only one of them; the file does not know who had what");
+		log_error("--file cannot be used with --id");
 	else if (common_check_call_id(c->call))
 		code = c->file == NULL ? reserve_block(c, name, 1, &state)
 				       : next_of_file(c, name, &state.next);
@@ -193,7 +193,7 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 
 const struct opt_verb next_verb = {
 	.name = "next",
-	.summary = "Writes a number that nobody else gets.",
+	.summary = "Print the next unique number of a sequence.",
 	.operands = "NAME",
 	.hint = OPT_HINT_NAME,
 	.operands_min = 1,

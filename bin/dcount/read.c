@@ -26,7 +26,7 @@ static struct read_config watch_config = { .common = COMMON_DEFAULTS };
 static const struct opt read_options[] = {
 	{ .name = "stale", .kind = OPT_FLAG, .value = 1,
 	  .offset = offsetof(struct read_config, is_stale),
-	  .help = "let the server answer from what it has, which may be old" },
+	  .help = "allow a possibly stale response from a single server" },
 	COMMON_OPTIONS,
 	{ .name = NULL },
 };
@@ -36,10 +36,10 @@ static const struct opt read_options[] = {
 static const struct opt watch_options[] = {
 	{ .name = "until", .letter = 'u', .kind = OPT_TEXT, .argument = "CONDITION",
 	  .offset = offsetof(struct read_config, until),
-	  .help = "end when it holds: eq, ne, lt, le, gt or ge, a blank, and a number" },
+	  .help = "exit when the condition holds, as in 'ge 3' (eq, ne, lt, le, gt or ge)" },
 	{ .name = "wait", .letter = 'w', .kind = OPT_SECONDS, .argument = "TIME", .min = 1,
 	  .max = (uint64_t)1 << 40, .offset = offsetof(struct read_config, wait_ms),
-	  .help = "end with status 124 after this time" },
+	  .help = "exit with status 124 after this time" },
 	COMMON_OPTIONS,
 	{ .name = NULL },
 };
@@ -285,7 +285,7 @@ static enum exit_code run_watch(const void *given, struct opt_operands operands,
 
 const struct opt_verb get_verb = {
 	.name = "get",
-	.summary = "Writes the value of a counter; one that does not exist is 0.",
+	.summary = "Print a counter's value, or 0 if it is missing.",
 	.operands = "NAME",
 	.hint = OPT_HINT_NAME,
 	.operands_min = 1,
@@ -297,7 +297,7 @@ const struct opt_verb get_verb = {
 
 const struct opt_verb list_verb = {
 	.name = "list",
-	.summary = "Writes the names and values of all counters, or of some.",
+	.summary = "List counters and their values.",
 	.operands = "[PREFIX]",
 	.hint = OPT_HINT_NAME,
 	.operands_max = 1,
@@ -308,7 +308,7 @@ const struct opt_verb list_verb = {
 
 const struct opt_verb watch_verb = {
 	.name = "watch",
-	.summary = "Writes the value, and again after each change.",
+	.summary = "Print a counter's value whenever it changes.",
 	.operands = "NAME",
 	.hint = OPT_HINT_NAME,
 	.operands_min = 1,

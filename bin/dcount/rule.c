@@ -107,8 +107,7 @@ static enum exit_code compute_new(struct change_context *c, int64_t *out)
 		return EXIT_NO;
 	if (rule->is_sum && (__builtin_add_overflow(c->now, rule->amount, out) ||
 			     __builtin_add_overflow(c->own, rule->amount, &c->own_after))) {
-		log_error("%" PRId64 " and %" PRId64 " are more than 64 bits hold", c->now,
-			  rule->amount);
+		log_error("%" PRId64 " + %" PRId64 ": 64-bit overflow", c->now, rule->amount);
 		return EXIT_MALFORMED;
 	}
 	return rule->has_most && *out > rule->most ? EXIT_NO : EXIT_YES;
@@ -241,7 +240,7 @@ static enum exit_code find_own_change(struct change_context *c, int64_t *value_o
 	if (result == STORE_DONE && until > c->unsure_from)
 		return EXIT_NO;
 	if (until <= c->unsure_from)
-		err_set(&c->err, 0, "the counter was deleted in the meantime");
+		err_set(&c->err, 0, "the counter was deleted concurrently");
 	return store_report(STORE_UNKNOWN, &c->err);
 }
 

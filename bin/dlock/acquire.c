@@ -39,7 +39,7 @@ static const struct opt acquire_options[] = {
 	{ .name = "ttl", .letter = 'T', .kind = OPT_SECONDS,
 	  .argument = "TIME", .min = 1000, .max = 86400000,
 	  .offset = offsetof(struct acquire_config, ttl_ms),
-	  .help = "the lock is free after this time, unless it is renewed (default: 60s)" },
+	  .help = "time until the lock expires unless it is renewed (default: 60s)" },
 	STORE_OPTIONS,
 	{ .name = NULL },
 };
@@ -175,7 +175,7 @@ static enum exit_code release(const void *given, struct opt_operands operands, s
 
 const struct opt_verb acquire_verb = {
 	.name = "acquire",
-	.summary = "Waits for a lock, takes it for a time, and writes its token.",
+	.summary = "Acquire a lock and print its fencing token.",
 	.operands = "NAME",
 	.hint = OPT_HINT_NAME,
 	.operands_min = 1,
@@ -187,7 +187,7 @@ const struct opt_verb acquire_verb = {
 
 const struct opt_verb renew_verb = {
 	.name = "renew",
-	.summary = "Begins the time of a lock that was acquired anew.",
+	.summary = "Renew an acquired lock for another TTL.",
 	.operands = "NAME TOKEN",
 	.hint = OPT_HINT_NAME,
 	.operands_min = 2,
@@ -199,7 +199,7 @@ const struct opt_verb renew_verb = {
 
 const struct opt_verb release_verb = {
 	.name = "release",
-	.summary = "Gives a lock back that was acquired.",
+	.summary = "Release an acquired lock.",
 	.operands = "NAME TOKEN",
 	.hint = OPT_HINT_NAME,
 	.operands_min = 2,

@@ -140,7 +140,8 @@ static enum exit_code break_all(struct break_context *b, const char *name, uint6
 			result = wait_for_end(b);
 		if (result == STORE_UNAVAILABLE || result == STORE_UNKNOWN) {
 			result = STORE_UNKNOWN;
-			err_wrap(&b->err, 0, "%s: nobody knows whether the holder has ended", name);
+			err_wrap(&b->err, 0, "cannot confirm that the holder of %s has terminated",
+				 name);
 		}
 		code = store_report(result, &b->err);
 		if (code == EXIT_YES)
@@ -176,7 +177,7 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 
 const struct opt_verb break_verb = {
 	.name = "break",
-	.summary = "Ends the command that has a lock, and returns when it is free.",
+	.summary = "Terminate the command that holds a lock.",
 	.operands = "NAME",
 	.hint = OPT_HINT_NAME,
 	.operands_min = 1,

@@ -14,7 +14,7 @@ bool common_check_name(const char *name)
 {
 	if (lock_name_is_valid(name))
 		return true;
-	log_error("a lock has a name of 1 to %d bytes without control characters",
+	log_error("invalid lock name: must be 1 to %d bytes without control characters",
 		  LIMIT_NAME_BYTES);
 	return false;
 }
@@ -23,6 +23,6 @@ bool common_parse_token(const char *text, uint64_t *out)
 {
 	if (num_parse(span_str(text), 1, INT64_MAX, out) == 0)
 		return true;
-	log_error("%s: not a token", text);
+	log_error("%s: invalid fencing token", text);
 	return false;
 }

@@ -21,7 +21,7 @@ extern const struct opt_verb acquire_verb, renew_verb, release_verb;
 	{ .name = long_name, .letter = short_name, .kind = OPT_FLAG, .value = 1, \
 	  .offset = offsetof(struct config, is_try), .is_hidden = hides, \
 	  .conflicts = "wait", \
-	  .help = "do not wait: if somebody has the lock, exit with status 75" }
+	  .help = "exit with status 75 if the lock is held" }
 #define NO_WAIT_OPTIONS(config) \
 	NO_WAIT_OPTION(config, "no-wait", 'n', false), \
 	NO_WAIT_OPTION(config, "nonblock", 0, true), \

@@ -82,7 +82,7 @@ static enum exit_code refuse(const char *what, int error)
 	struct err err;
 
 	if (error == -EBADMSG || error == -EINVAL || error == -ERANGE)
-		err_set(&err, error, "is damaged, or no file of a guard");
+		err_set(&err, error, "corrupt, or not a guard file");
 	else
 		err_set_errno(&err, error);
 	log_error("%s: %s", what, err.text);
@@ -117,8 +117,9 @@ static enum exit_code run(const void *config, struct opt_operands operands, stru
 	if (r == 0 && highest == 0)
 		unlink_check_warn_temporary(path);
 	if (r == 0 && token < highest) {
-		log_error("%s: token %" PRIu64 " is too old: %" PRIu64 " was here", path, token,
-			  highest);
+		log_error("%s: fencing token %" PRIu64 " is stale: token %" PRIu64
+			  " has already been used",
+			  path, token, highest);
 		return EXIT_LOST;
 	}
 	if (r == 0 && token > highest)
@@ -131,7 +132,7 @@ static enum exit_code run(const void *config, struct opt_operands operands, stru
 
 const struct opt_verb guard_verb = {
 	.name = "guard",
-	.summary = "Runs a command unless the holder of a higher token was here before.",
+	.summary = "Run a command unless its fencing token is stale.",
 	.operands = "FILE TOKEN -- COMMAND [ARG...]",
 	.hint = OPT_HINT_FILE,
 	.operands_min = 3,

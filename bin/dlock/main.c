@@ -9,14 +9,26 @@
 #include "base/banned.h"
 
 static const struct opt_verb *const verbs[] = {
-	&run_verb,   &guard_verb,   &who_verb,   &list_verb,    &check_verb,
-	&break_verb, &acquire_verb, &renew_verb, &release_verb, NULL,
+	&run_verb, &guard_verb, &acquire_verb, &renew_verb, &release_verb,
+	&who_verb, &list_verb,  &check_verb,   &break_verb, NULL,
+};
+
+static const struct opt_group groups[] = {
+	{ "Run commands", "run" },
+	{ "Hold a lock across several commands", "acquire" },
+	{ "Inspect and recover", "who" },
+	{ NULL, NULL },
 };
 
 static const struct opt_tool tool = {
 	.name = "dlock",
-	.summary = "Runs a command under a lock, on one host or many.",
+	.summary = "Run a command under a lock, on one host or many.",
 	.verbs = verbs,
+	.shows_default_options = true,
+	.groups = groups,
+	.examples = "dlock deploy -- ./deploy.sh\n"
+		    "dlock --no-wait report -- ./report.sh\n"
+		    "dlock --slots 2 --wait 1h restart -- systemctl restart web\n",
 	.default_verb = "run",
 };
 

@@ -115,7 +115,7 @@ static enum exit_code check(const void *given, struct opt_operands operands, str
 
 const struct opt_verb who_verb = {
 	.name = "who",
-	.summary = "Writes who has a lock.",
+	.summary = "Show the holders of a lock.",
 	.operands = "NAME",
 	.hint = OPT_HINT_NAME,
 	.operands_min = 1,
@@ -127,7 +127,7 @@ const struct opt_verb who_verb = {
 
 const struct opt_verb list_verb = {
 	.name = "list",
-	.summary = "Writes who has a lock and who waits for it, of one lock or of all.",
+	.summary = "List the holders and waiters of one or all locks.",
 	.operands = "[NAME]",
 	.hint = OPT_HINT_NAME,
 	.operands_max = 1,
@@ -138,7 +138,7 @@ const struct opt_verb list_verb = {
 
 const struct opt_verb check_verb = {
 	.name = "check",
-	.summary = "Says by its exit status whether the holder with this token has the lock.",
+	.summary = "Test whether a token belongs to a current holder.",
 	.operands = "NAME TOKEN",
 	.hint = OPT_HINT_NAME,
 	.operands_min = 2,

@@ -39,48 +39,48 @@ static const struct opt options[] = {
 	NO_WAIT_OPTIONS(run_config),
 	{ .name = "shared", .kind = OPT_FLAG, .value = LOCK_SHARED,
 	  .offset = offsetof(struct run_config, mode),
-	  .help = "hold the lock beside others who want it shared" },
+	  .help = "take a shared lock" },
 	{ .name = "exclusive", .letter = 'x', .kind = OPT_FLAG, .value = LOCK_EXCLUSIVE,
-	  .offset = offsetof(struct run_config, mode), .help = "hold it alone (default)" },
+	  .offset = offsetof(struct run_config, mode), .help = "take an exclusive lock (default)" },
 	{ .name = "command", .letter = 'c', .kind = OPT_TEXT, .argument = "TEXT",
 	  .offset = offsetof(struct run_config, command),
-	  .help = "run this text by /bin/sh, as flock does" },
+	  .help = "run TEXT with /bin/sh -c" },
 	{ .name = "slots", .letter = 'N', .kind = OPT_NUMBER, .argument = "N", .min = 1,
 	  .max = 65536, .offset = offsetof(struct run_config, slots),
-	  .conflicts = "shared exclusive", .help = "let so many hold it at once" },
+	  .conflicts = "shared exclusive", .help = "allow up to N concurrent holders" },
 	{ .name = "wait", .letter = 'w', .kind = OPT_SECONDS, .argument = "TIME",
 	  .max = (uint64_t)1 << 40, .offset = offsetof(struct run_config, wait_ms),
 	  .help = "maximum wait for the lock and for an unavailable store" },
 	{ .name = "ttl", .letter = 'T', .kind = OPT_SECONDS,
 	  .argument = "TIME", .min = 1000, .max = 86400000,
 	  .offset = offsetof(struct run_config, ttl_ms),
-	  .help = "without a word from this host the lock is free after this time (default: 15s)" },
+	  .help = "time until the lock expires if this host fails (default: 15s)" },
 	{ .name = "conflict-exit-code", .letter = 'E', .kind = OPT_NUMBER, .argument = "N",
 	  .max = 255, .offset = offsetof(struct run_config, busy_code),
-	  .help = "exit with this status where the lock was not to be had (default: 75)" },
+	  .help = "exit status if the lock is held (default: 75)" },
 	{ .name = "grace", .kind = OPT_DURATION, .argument = "TIME", .max = 86400000,
 	  .offset = offsetof(struct run_config, grace_ms),
-	  .help = "the time between SIGTERM and SIGKILL (default: 3s, less with a short --ttl)" },
+	  .help = "time between SIGTERM and SIGKILL (default: 3s, less with a short --ttl)" },
 	{ .name = "leftovers", .kind = OPT_CHOICE, .argument = "WHAT",
 	  .choices = locked_run_leftovers,
 	  .offset = offsetof(struct run_config, leftovers),
-	  .help = "for processes that outlive the command: wait, leave them, or kill them "
-		  "(default: leave daemons, wait for others)" },
+	  .help = "wait, leave or kill: how to treat processes that outlive the command "
+	          "(default: leave daemons, wait for others)" },
 	{ .name = "delay", .kind = OPT_DURATION, .argument = "TIME", .max = 86400000,
 	  .offset = offsetof(struct run_config, delay_ms),
-	  .help = "if this host does not give it back, keep it locked so much longer" },
+	  .help = "extra time to keep the lock if this host fails to release it" },
 	{ .name = "min-hold", .kind = OPT_DURATION, .argument = "TIME", .max = 86400000,
 	  .offset = offsetof(struct run_config, least_ms),
-	  .help = "keep it locked for this time, even if the command is faster" },
+	  .help = "minimum time to keep the lock" },
 	{ .name = "on-lost", .kind = OPT_TEXT, .argument = "COMMAND",
 	  .offset = offsetof(struct run_config, on_lost),
-	  .help = "run this shell command when the lock was lost" },
+	  .help = "shell command to run if the lock is lost" },
 	{ .name = "reentrant", .kind = OPT_FLAG, .value = 1,
 	  .offset = offsetof(struct run_config, is_reentrant),
-	  .help = "run the command at once where it is part of one that has the lock" },
+	  .help = "do not acquire the lock if an enclosing dlock already holds it" },
 	{ .name = "status-fd", .kind = OPT_FD, .argument = "N",
 	  .offset = offsetof(struct run_config, status_fd),
-	  .help = "write what happened to this descriptor, as a JSON object" },
+	  .help = "write the outcome to this descriptor as JSON" },
 	STORE_PASS_CREDENTIALS_OPTION,
 	STORE_OPTIONS,
 	{ .name = NULL },
@@ -110,7 +110,7 @@ static void write_status(const struct run_config *c, const char *name, const cha
 	json_number(&j, "token", result->token);
 	json_close(&j);
 	if (out_finish(&out) < 0)
-		log_warning("--status-fd: cannot be written");
+		log_warning("cannot write to --status-fd");
 }
 
 static uint64_t number_of(const char *variable)
@@ -171,7 +171,7 @@ static void run_on_lost(const char *command, const char *name, uint64_t token)
 		err_set_errno(&err, r);
 		log_warning("--on-lost: cannot run the command: %s", err.text);
 	} else if (result.code != 0) {
-		log_warning("--on-lost: the command ended with status %u", result.code);
+		log_warning("--on-lost: the command exited with status %u", result.code);
 	}
 }
 
@@ -205,10 +205,10 @@ static bool has_command(const struct run_config *c, struct opt_operands operands
 	const char *name = operands.items[0];
 
 	if (c->command != NULL && operands.count > 1)
-		log_error("%s: has two commands: --command and %s", name, operands.items[1]);
+		log_error("%s: cannot run both --command and %s", name, operands.items[1]);
 	else if (c->command == NULL && operands.count == 1)
-		log_error("%s: needs a command: dlock NAME -- COMMAND; scripts without one use "
-			  "dlock acquire",
+		log_error("%s: missing command; hint: use dlock NAME -- COMMAND, or dlock "
+			  "acquire NAME in a script",
 			  name);
 	else
 		return true;
@@ -245,7 +245,7 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 
 const struct opt_verb run_verb = {
 	.name = "run",
-	.summary = "Waits for a lock, and runs a command that ends before the lock does.",
+	.summary = "Run a command while holding a lock.",
 	.operands = "NAME -- COMMAND [ARG...]",
 	.hint = OPT_HINT_NAME,
 	.operands_min = 1, /* with --command */

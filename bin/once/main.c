@@ -29,10 +29,10 @@ static const struct opt records_options[] = {
 static const struct opt gc_options[] = {
 	{ .name = "older", .kind = OPT_DURATION, .argument = "TIME", .max = (uint64_t)1 << 40,
 	  .offset = offsetof(struct gc_config, older_ms),
-	  .help = "those that are older than this (default: 30d)" },
+	  .help = "minimum age of the results to delete (default: 30d)" },
 	{ .name = "crashed", .kind = OPT_FLAG, .value = 1,
 	  .offset = offsetof(struct gc_config, takes_crashed),
-	  .help = "runs that died too: their commands may run again" },
+	  .help = "also delete crashed runs, so that their commands can run again" },
 	STORE_OPTIONS,
 	{ .name = NULL },
 };
@@ -51,44 +51,56 @@ static const struct opt plain_options[] = {
 };
 
 static const struct opt_verb status_verb = {
-	.name = "status", .summary = "Writes a key, its state, exit status and time.",
+	.name = "status", .summary = "Show the state and exit status of a key.",
 	.hint = OPT_HINT_NAME, .operands = "KEY", .operands_min = 1, .operands_max = 1,
 	.options = records_options, .config = &records_config, .run = status_run,
 };
 
 static const struct opt_verb show_verb = {
-	.name = "show", .summary = "Writes what the command of a key wrote.",
+	.name = "show", .summary = "Print the stored output of a key.",
 	.hint = OPT_HINT_NAME, .operands = "KEY", .operands_min = 1, .operands_max = 1,
 	.options = plain_options, .config = &records_config, .run = show_run,
 };
 
 static const struct opt_verb list_verb = {
-	.name = "list", .summary = "Writes all keys, or those that start with PREFIX.",
+	.name = "list", .summary = "List all keys, or those that start with PREFIX.",
 	.hint = OPT_HINT_NAME, .operands = "[PREFIX]", .operands_max = 1,
 	.options = records_options, .config = &records_config, .run = list_run,
 };
 
 static const struct opt_verb gc_verb = {
-	.name = "gc", .summary = "Forgets old results, and writes their keys.",
+	.name = "gc", .summary = "Delete old results and print their keys.",
 	.hint = OPT_HINT_NAME, .operands = "[PREFIX]", .operands_max = 1,
 	.options = gc_options, .config = &clean_config, .run = gc_run,
 };
 
 static const struct opt_verb forget_verb = {
-	.name = "forget", .summary = "Forgets a key, so that its command runs again.",
+	.name = "forget", .summary = "Delete a key, so that its command can run again.",
 	.hint = OPT_HINT_NAME, .operands = "KEY", .operands_min = 1, .operands_max = 1,
 	.options = forget_options, .config = &forget_config, .run = forget_run,
 };
 
 static const struct opt_verb *const verbs[] = {
-	&run_verb, &status_verb, &show_verb, &list_verb, &gc_verb, &forget_verb, NULL,
+	&run_verb, &status_verb, &show_verb, &list_verb, &forget_verb, &gc_verb, NULL,
 };
 /* clang-format on */
 
+static const struct opt_group groups[] = {
+	{ "Run commands", "run" },
+	{ "Inspect results", "status" },
+	{ "Delete results", "forget" },
+	{ NULL, NULL },
+};
+
 static const struct opt_tool tool = {
 	.name = "once",
-	.summary = "Runs a command once for each key, on one host or many.",
+	.summary = "Run a command once per key, on one host or many.",
 	.verbs = verbs,
+	.shows_default_options = true,
+	.groups = groups,
+	.examples = "once invoice-17 -- ./send-invoice 17\n"
+		    "once --slot day --retries 2 nightly -- ./backup.sh\n"
+		    "once list nightly\n",
 	.default_verb = "run",
 };
 

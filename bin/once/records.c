@@ -36,7 +36,7 @@ static void print(const struct once_options *c, const char *key,
 
 static enum exit_code refuse_unknown(const char *key)
 {
-	log_error("%s: nothing is known of it; 'once list %s' has the keys of its slots", key, key);
+	log_error("%s: no such key; hint: if it was run with --slot, try: once list %s", key, key);
 	return EXIT_NO;
 }
 
@@ -76,7 +76,8 @@ static enum exit_code print_output(const struct once_options *c, const char *key
 {
 	(void)c; /* it is written as it was */
 	if (!request_record_has_result(r)) {
-		log_error("%s: has no result: %s", key, request_state_names[r->state]);
+		log_error("%s: no result is stored (state: %s)", key,
+			  request_state_names[r->state]);
 		return EXIT_NO;
 	}
 	out_add(out, buf_span(&r->out));
@@ -98,7 +99,7 @@ static enum exit_code forget(const struct once_options *c, const char *key,
 		return EXIT_NO;
 	}
 	if (r->state == REQUEST_RUNNING) {
-		log_error("%s: is running (%s)", key, r->where);
+		log_error("cannot forget %s: still running (%s)", key, r->where);
 		return EXIT_RETRY;
 	}
 	code = store_report(request_record_forget(r, &is_ours), &r->why);

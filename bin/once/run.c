@@ -60,7 +60,7 @@ struct run_context {
 enum exit_code once_open(const struct once_options *c, const char *key, struct store **out)
 {
 	if (key[0] == '\0' || strlen(key) > LIMIT_NAME_BYTES) {
-		log_error("a key has 1 to %d bytes", LIMIT_NAME_BYTES);
+		log_error("invalid key: must be 1 to %d bytes", LIMIT_NAME_BYTES);
 		return EXIT_USAGE;
 	}
 	return store_open_or_log(out, &c->store, STORE_DEFAULT_LOCAL);
@@ -72,7 +72,7 @@ enum exit_code once_read_record(struct request_record *r, const char *key, bool 
 
 	if (code != EXIT_YES || r->state != REQUEST_FOREIGN)
 		return code;
-	log_error("%s: its key in the store holds something else", key);
+	log_error("%s: malformed record in the store", key);
 	return EXIT_MALFORMED;
 }
 
@@ -130,7 +130,7 @@ static void report_replay(const struct run_context *r)
 	char age[NUM_TEXT_BYTES];
 
 	if (r->record.until_s == 0)
-		buf_add_str(&until, "for ever");
+		buf_add_str(&until, "forever");
 	else
 		buf_add_str(&until, "until ");
 	if (r->record.until_s != 0)
@@ -151,7 +151,7 @@ static enum exit_code replay(struct run_context *r, struct out *out)
 		return EXIT_IO;
 	r->is_part = r->record.is_cut;
 	if (r->is_part)
-		log_warning("%s: more was written than is kept", r->key);
+		log_warning("%s: the stored output is truncated", r->key);
 	if (!r->config->is_quiet)
 		report_replay(r);
 	return (enum exit_code)r->code;
@@ -201,8 +201,8 @@ static enum exit_code finish(struct run_context *r, const struct child_result *r
 	}
 	if (code == EXIT_YES)
 		return (enum exit_code)result->code;
-	log_error("%s: the command has ended with status %u, but that could not be kept", r->key,
-		  result->code);
+	log_error("%s: the command exited with status %u, but the result could not be stored",
+		  r->key, result->code);
 	return EXIT_UNKNOWN;
 }
 
@@ -266,7 +266,7 @@ static bool is_retried(struct run_context *r, uint64_t retry, struct child_resul
 
 	if (result->code == 0 || result->end_signal != 0 || retry >= r->config->retries)
 		return false;
-	log_warning("%s: ended with status %u; retry %" PRIu64 " of %" PRIu64 " in %" PRIu64 "s",
+	log_warning("%s: exited with status %u; retry %" PRIu64 " of %" PRIu64 " in %" PRIu64 "s",
 		    r->key, result->code, retry + 1, r->config->retries, pause_ms / 1000);
 	signal_number = child_pause(pause_ms, renew_lease, r);
 	if (signal_number != 0)
@@ -306,7 +306,8 @@ static enum exit_code run_probe(struct run_context *r, const char *command)
 	enum exit_code code = run_command(r, command, &out, &err, &result);
 
 	if (code != EXIT_YES || result.code > 1) {
-		log_error("%s: the run before this one died, and its probe does not know more",
+		log_error("%s: the previous run crashed, and the --on-crash probe was "
+			  "inconclusive",
 			  r->key);
 		return EXIT_UNKNOWN;
 	}
@@ -331,8 +332,8 @@ static enum exit_code after_crash(struct run_context *r)
 			return finish(r, &done);
 		return code;
 	}
-	log_error("%s: the run before this one died; whether it did its work is unknown "
-		  "(see --on-crash)",
+	log_error("%s: the previous run crashed, and its outcome is unknown; hint: check "
+		  "whether it took effect, then see --on-crash or once forget",
 		  r->key);
 	r->told = "crashed";
 	return EXIT_UNKNOWN;
@@ -370,8 +371,8 @@ static enum exit_code run(struct run_context *r, struct out *out)
 			return code;
 		if (r->record.state != REQUEST_NONE && r->record.state != REQUEST_FAILED &&
 		    r->record.print != fingerprint(r->argv, r->config->match)) {
-			log_error("%s: was used for another command: take another key, or let "
-				  "`once forget` free this one",
+			log_error("%s: key was used for a different command; hint: choose "
+				  "another key, or free this one with once forget",
 				  r->key);
 			r->told = "reused";
 			return EXIT_KEY_REUSED;
@@ -382,7 +383,7 @@ static enum exit_code run(struct run_context *r, struct out *out)
 		if (code != EXIT_RETRY || r->told != NULL)
 			return code;
 		if (now_ms >= end_ms) {
-			log_error("%s: is running (%s)", r->key, r->record.where);
+			log_error("%s: already running (%s)", r->key, r->record.where);
 			r->told = "busy";
 			return EXIT_RETRY;
 		}
@@ -412,7 +413,7 @@ static void write_status(const struct run_context *r)
 		json_raw(&j, "cut", SPAN_LITERAL("true"));
 	json_close(&j);
 	if (out_finish(&out) < 0)
-		log_warning("--status-fd: cannot be written");
+		log_warning("cannot write to --status-fd");
 }
 
 /* What the tables of options cannot check. */
@@ -479,48 +480,49 @@ static struct run_config run_config = { .common = { .store = STORE_OPTIONS_DEFAU
 static const struct opt run_options[] = {
 	{ .name = "keep-for", .kind = OPT_DURATION, .argument = "TIME",
 	  .max = (uint64_t)LIMIT_LEASE_S * 1000, .offset = offsetof(struct run_config, kept_ms),
-	  .help = "keep the result for this time (default: 24h; 0: for ever)" },
+	  .help = "how long to keep the result (default: 24h; 0: forever)" },
 	{ .name = "wait", .letter = 'w', .kind = OPT_SECONDS, .argument = "TIME",
 	  .max = (uint64_t)1 << 40, .offset = offsetof(struct run_config, wait_ms),
 	  .help = "maximum wait for a concurrent run and for an unavailable store (default: 0)" },
 	{ .name = "no-wait", .letter = 'n', .kind = OPT_FLAG, .value = 1,
 	  .conflicts = "wait",
 	  .offset = offsetof(struct run_config, never_waits),
-	  .help = "end with status 75 at once when a run is under way" },
+	  .help = "exit with status 75 if the command is already running (default)" },
 	{ .name = "slot", .kind = OPT_TEXT, .argument = "PART",
 	  .offset = offsetof(struct run_config, slot),
-	  .help = "once for each day, week or month here, or for each such TIME in UTC" },
+	  .help = "run once per local day, week or month, or per fixed period such as 1h" },
 	{ .name = "retries", .kind = OPT_NUMBER, .argument = "N", .max = 1000,
 	  .offset = offsetof(struct run_config, retries),
-	  .help = "run a command that fails up to N times more (default: 0)" },
+	  .help = "retry a failed command up to N times, with backoff (default: 0)" },
 	TIME(lost_ms, "lost-after", 1000,
-	     "a run whose host is silent for this time counts as dead (default: 15s)"),
+	     "time until an unresponsive run counts as crashed (default: 15s)"),
 	{ .name = "on-crash", .kind = OPT_TEXT, .argument = "POLICY",
 	  .offset = offsetof(struct run_config, on_crash),
-	  .help = "when the run before died: refuse (default), rerun, or ask:COMMAND" },
+	  .help = "what to do if the previous run crashed: refuse (default), rerun or "
+	          "ask:COMMAND" },
 	{ .name = "keep", .kind = OPT_CHOICE, .argument = "WHICH",
 	  .choices = (const char *const[]){ "ok", "always", NULL },
 	  .offset = offsetof(struct run_config, keeps_all),
-	  .help = "give again what ended with status 0 (ok, the default), or all (always)" },
+	  .help = "results to replay: ok (status 0 only, the default) or always" },
 	{ .name = "match", .kind = OPT_TEXT, .argument = "TEXT",
 	  .offset = offsetof(struct run_config, match),
-	  .help = "what must be the same for a key, beside the command" },
+	  .help = "text that must match the first call's, in addition to the command" },
 	{ .name = "max-out", .kind = OPT_SIZE, .argument = "SIZE", .max = 700 << 10,
 	  .offset = offsetof(struct run_config, output_max),
-	  .help = "keep so much of each output (default: 256K)" },
+	  .help = "maximum stored size of each output stream (default: 256K)" },
 	{ .name = "quiet", .letter = 'q', .kind = OPT_FLAG, .value = 1,
 	  .offset = offsetof(struct run_config, is_quiet),
-	  .help = "do not say that a result is an earlier one" },
+	  .help = "do not report that a result is replayed" },
 	{ .name = "status-fd", .kind = OPT_FD, .argument = "N",
 	  .offset = offsetof(struct run_config, status_fd),
-	  .help = "write what happened to this descriptor, as a JSON object" },
+	  .help = "write the outcome to this descriptor as JSON" },
 	{ .name = "no-store-wait", .kind = OPT_FLAG, .value = 1, .is_hidden = true,
 	  .offset = offsetof(struct run_config, skips_store_wait),
-	  .help = "for rpc: fail at once if the store is down before the command has run" },
+	  .help = "for rpc: fail immediately if the store is down before the command has run" },
 	{ .name = "crash-at", .kind = OPT_CHOICE, .argument = "STEP", .is_hidden = true,
 	  .choices = (const char *const[]){ "nowhere", "leased", "claimed", "running", "ran",
 					      "kept", NULL },
-	  .offset = offsetof(struct run_config, crash_at), .help = "die there, for tests" },
+	  .offset = offsetof(struct run_config, crash_at), .help = "for tests: crash here" },
 	STORE_PASS_CREDENTIALS_OPTION,
 	STORE_OPTIONS,
 	{ .name = NULL },
@@ -529,7 +531,7 @@ static const struct opt run_options[] = {
 
 const struct opt_verb run_verb = {
 	.name = "run",
-	.summary = "Runs a command once for a key, or gives its result again.",
+	.summary = "Run a command, or replay its stored result.",
 	.hint = OPT_HINT_NAME,
 	.operands = "KEY -- COMMAND [ARG...]",
 	.operands_min = 2,

@@ -154,15 +154,15 @@ static enum exit_code refuse_value(const struct opt *o, int error, const char *t
 	static const char *const wanted[] = {
 		[OPT_FLAG] = "nothing",
 		[OPT_TEXT] = "text",
-		[OPT_CHAR] = "one character",
+		[OPT_CHAR] = "a single character",
 		[OPT_NUMBER] = "a number",
 		[OPT_DECIMAL] = "a number with up to three decimals",
 		[OPT_SIZE] = "a size such as 64K or 2G",
 		[OPT_DURATION] = "a duration such as 500ms or 10s",
 		[OPT_SECONDS] = "a duration such as 500ms or 10s",
 		[OPT_CHOICE] = "a known name",
-		[OPT_FD] = "an open descriptor",
-		[OPT_TEXTS] = "taken: it is given too often",
+		[OPT_FD] = "an open file descriptor",
+		[OPT_TEXTS] = "accepted: the option is repeated too often",
 	};
 	char names[LIMIT_ERR_BYTES] = "", min[NUM_TEXT_BYTES], max[NUM_TEXT_BYTES];
 	size_t used = 0;
@@ -203,7 +203,7 @@ static enum exit_code parse_argument(const struct opt_verb *verb, const struct o
 		text = NULL;
 	else if (text == NULL) {
 		if (c->at >= c->argc) {
-			err_set(err, -EINVAL, "--%s: needs an argument %s", o->name, o->argument);
+			err_set(err, -EINVAL, "--%s: missing argument %s", o->name, o->argument);
 			return EXIT_USAGE;
 		}
 		text = c->argv[c->at++];
@@ -271,7 +271,7 @@ static enum exit_code check_end(const struct opt_verb *verb, size_t count, struc
 {
 	if (count == 0 || count + 1 >= verb->command_at)
 		return EXIT_YES;
-	err_set(err, -EINVAL, "needs an operand before --: %s", verb->operands);
+	err_set(err, -EINVAL, "missing operand before --: expected %s", verb->operands);
 	return EXIT_USAGE;
 }
 
@@ -289,8 +289,8 @@ static enum exit_code check_operand_count(const struct opt_verb *verb, size_t co
 	if (count >= verb->operands_min && count <= verb->operands_max)
 		return EXIT_YES;
 	err_set(err, -EINVAL,
-		count < verb->operands_min ? "needs an operand: %s%s%s"
-					   : "too many operands: takes %s%s%s",
+		count < verb->operands_min ? "missing operand: expected %s%s%s"
+					   : "too many operands: expected %s%s%s",
 		verb->operands[0] == '\0' ? "none" : verb->operands,
 		verb->instead != NULL ? ": " : "", verb->instead != NULL ? verb->instead : "");
 	return EXIT_USAGE;

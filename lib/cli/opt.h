@@ -95,7 +95,7 @@ struct opt {
 /* clang-format off */
 #define OPT_JSON(config) \
 	{ .name = "json", .letter = 'j', .kind = OPT_FLAG, .value = 1, \
-	  .offset = offsetof(struct config, is_json), .help = "write one JSON object a line" }
+	  .offset = offsetof(struct config, is_json), .help = "print one JSON object per line" }
 /* clang-format on */
 
 struct opt_verb {

@@ -85,8 +85,8 @@ static enum exit_code run_verb(const struct opt_tool *tool, const struct opt_ver
 		return asked->answer(verb->config, operands, out);
 	/* What was meant for a verb must not be run as a command. */
 	if (!is_named && verb->command_at != 0 && find_verb(tool, operands.items[0]) != NULL) {
-		log_error("%s: a verb stands before all options (see %s --help)", operands.items[0],
-			  tool->name);
+		log_error("%s: the verb must precede all options (see %s --help)",
+			  operands.items[0], tool->name);
 		return EXIT_USAGE;
 	}
 	code = verb->run(verb->config, operands, out);
@@ -142,7 +142,7 @@ static enum exit_code refuse_verb(const struct opt_tool *tool, int argc, char **
 		log_error("%s: the verb comes first, as in: %s %s %s (see %s --help)", argv[0],
 			  tool->name, with->name, argv[0], tool->name);
 	else if (argv[0][0] == '-')
-		log_error("%s: a verb stands before all options (see %s --help)", argv[0],
+		log_error("%s: the verb must precede all options (see %s --help)", argv[0],
 			  tool->name);
 	else
 		log_error("unknown verb %s%s%s (see %s --help)", argv[0],

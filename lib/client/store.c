@@ -47,7 +47,7 @@ void store_free(struct store *s)
 int store_require_cluster(struct store *s, uint64_t cluster, struct err *err)
 {
 	if (s->backend->require == NULL)
-		return err_set(err, -EINVAL, "a store on this host is of no cluster");
+		return err_set(err, -EINVAL, "a local store does not belong to a cluster");
 	s->backend->require(s, cluster);
 	return 0;
 }

@@ -46,7 +46,8 @@ static int reserve_bytes(struct txn_parser *r, struct span field, struct span *o
 			memcpy(to, t->scratch.data, t->scratch.size);
 	}
 	if (error < 0)
-		return err_set(r->err, -EBADMSG, r->is_hex ? "not hexadecimal" : "a wrong escape");
+		return err_set(r->err, -EBADMSG,
+			       r->is_hex ? "not hexadecimal" : "invalid escape sequence");
 	t->size += out->len;
 	return 0;
 }
@@ -56,7 +57,7 @@ static int read_key(struct txn_parser *r, struct span *out)
 	struct span word;
 
 	if (!next_word(r, &word) || word.len == 0)
-		return err_set(r->err, -EBADMSG, "a key is missing");
+		return err_set(r->err, -EBADMSG, "missing key");
 	return reserve_bytes(r, word, out);
 }
 
@@ -71,7 +72,7 @@ static int read_last_key(struct txn_parser *r, struct span *out)
 {
 	int error = read_rest(r, out);
 
-	return error == 0 && out->len == 0 ? err_set(r->err, -EBADMSG, "a key is missing") : error;
+	return error == 0 && out->len == 0 ? err_set(r->err, -EBADMSG, "missing key") : error;
 }
 
 static int read_operator(struct txn_parser *r, enum kv_compare_result *out)
@@ -90,7 +91,7 @@ static int read_operator(struct txn_parser *r, enum kv_compare_result *out)
 			*out = (enum kv_compare_result)i;
 			return 0;
 		}
-	return err_set(r->err, -EBADMSG, "behind the key stands one of = != < >");
+	return err_set(r->err, -EBADMSG, "expected one of = != < > after the key");
 }
 
 static int read_compared(struct txn_parser *r, struct kv_compare *compare)
@@ -135,8 +136,8 @@ static int read_condition(struct txn_parser *r)
 		kind++;
 	if (kind == kind_count)
 		return err_set(r->err, -EBADMSG,
-			       "no such condition: %.*s (there are absent, exists, value, rev, "
-			       "created, version, lease)",
+			       "unknown condition: %.*s (expected absent, exists, value, rev, "
+			       "created, version or lease)",
 			       (int)word.len, word.data);
 	compare.target = kinds[kind].target;
 	compare.result = kinds[kind].result;
@@ -169,7 +170,7 @@ static int read_operation(struct txn_parser *r, struct span word)
 		op.type = KV_OP_DELETE;
 	else
 		return err_set(r->err, -EBADMSG,
-			       "no such operation: %.*s (there are put, get, del, get-prefix, "
+			       "unknown operation: %.*s (expected put, get, del, get-prefix or "
 			       "del-prefix)",
 			       (int)word.len, word.data);
 	error = op.type == KV_OP_PUT ? read_key(r, &keys.key) : read_last_key(r, &keys.key);
@@ -201,14 +202,14 @@ static int read_line(struct txn_parser *r, struct span line)
 		return 0;
 	if (span_equal(word, SPAN_LITERAL("else"))) {
 		if (r->is_else)
-			return err_set(r->err, -EBADMSG, "a second else");
+			return err_set(r->err, -EBADMSG, "duplicate else");
 		r->is_else = true;
 		return 0;
 	}
 	if (!span_equal(word, SPAN_LITERAL("if")))
 		return read_operation(r, word);
 	if (r->t->program.op_count > 1 || r->is_else)
-		return err_set(r->err, -EBADMSG, "conditions stand before the operations");
+		return err_set(r->err, -EBADMSG, "conditions must precede operations");
 	return read_condition(r);
 }
 
@@ -233,7 +234,7 @@ int txn_text_read(struct txn_text *t, struct span text, bool is_hex, struct err 
 	if (error < 0)
 		return err_wrap(err, error, "line %u", number);
 	if (t->program.op_count == 1)
-		return err_set(err, -EBADMSG, "there is no operation");
+		return err_set(err, -EBADMSG, "the transaction has no operations");
 	return 0;
 }
 

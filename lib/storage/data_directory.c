@@ -48,7 +48,7 @@ static int decode(struct data_directory *f, struct span bytes, struct err *err)
 	struct span protocol;
 
 	if (format != FORMAT)
-		return err_set(err, -EINVAL, "it has format %u, and this program reads format %u",
+		return err_set(err, -EINVAL, "unsupported format %u (this program reads format %u)",
 			       format, FORMAT);
 	f->cluster = wire_u64(&w);
 	f->member = wire_u64(&w);
@@ -57,7 +57,7 @@ static int decode(struct data_directory *f, struct span bytes, struct err *err)
 	protocol = wire_raw(&w, sizeof(f->protocol));
 	f->has_log = wire_bool(&w);
 	if (wire_error(&w) < 0)
-		return err_set(err, -EBADMSG, "its meta file is damaged");
+		return err_set(err, -EBADMSG, "the meta file is corrupt");
 	memcpy(f->protocol, protocol.data, sizeof(f->protocol));
 	f->protocol[sizeof(f->protocol) - 1] = '\0';
 	return 0;
@@ -86,7 +86,7 @@ static int lock(struct data_directory *f, const char *dir, int flags, struct err
 		return err_set_errno(err, fd);
 	f->lock_fd = fd;
 	if (flock(fd, LOCK_EX | LOCK_NB) < 0)
-		return errno == EWOULDBLOCK ? err_set(err, -EBUSY, "another process uses it")
+		return errno == EWOULDBLOCK ? err_set(err, -EBUSY, "in use by another process")
 					    : err_set_errno(err, -errno);
 	return 0;
 }
@@ -107,7 +107,7 @@ static bool has_file(const char *dir, const char *name)
  */
 static int check_new_directory(const char *dir, struct err *err)
 {
-	return has_file(dir, "log") ? err_set(err, -EBADMSG, "its meta file is gone") : -ENOENT;
+	return has_file(dir, "log") ? err_set(err, -EBADMSG, "the meta file is missing") : -ENOENT;
 }
 
 /* Initialize the identity and the secret of a new directory. */
@@ -127,14 +127,14 @@ static int compare(const struct data_directory *f, const struct data_directory_i
 		   struct err *err)
 {
 	if (identity->protocol != NULL && strcmp(f->protocol, identity->protocol) != 0)
-		return err_set(err, -EINVAL, "it is of protocol %s, not %s", f->protocol,
+		return err_set(err, -EINVAL, "created for protocol %s, not %s", f->protocol,
 			       identity->protocol);
 	if (identity->cluster != 0 && f->cluster != identity->cluster)
-		return err_set(err, -EINVAL, "it is of cluster %016llx, not %016llx",
+		return err_set(err, -EINVAL, "belongs to cluster %016llx, not %016llx",
 			       (unsigned long long)f->cluster,
 			       (unsigned long long)identity->cluster);
 	if (identity->member != 0 && f->member != identity->member)
-		return err_set(err, -EINVAL, "it is of member %016llx, not %016llx",
+		return err_set(err, -EINVAL, "belongs to member %016llx, not %016llx",
 			       (unsigned long long)f->member, (unsigned long long)identity->member);
 	return 0;
 }
@@ -175,7 +175,7 @@ int data_directory_open(struct data_directory *f, const char *dir,
 	}
 	if (r < 0) {
 		data_directory_release(f);
-		return err_wrap(err, r, "cannot use the folder %s", dir);
+		return err_wrap(err, r, "cannot use data directory %s", dir);
 	}
 	return 0;
 }
@@ -187,7 +187,7 @@ int data_directory_mark_log_created(struct data_directory *f, const char *dir, s
 	assert(f->lock_fd >= 0);
 	f->has_log = true;
 	r = write_meta(f, dir, err);
-	return r < 0 ? err_wrap(err, r, "cannot use the folder %s", dir) : 0;
+	return r < 0 ? err_wrap(err, r, "cannot use data directory %s", dir) : 0;
 }
 
 /* Read the meta file unless r is already an error. Release f on failure. */
@@ -198,10 +198,10 @@ static int inspect(struct data_directory *f, const char *dir, int r, struct err 
 		r = r == -ENOENT ? check_new_directory(dir, err) : r;
 	}
 	if (r == -ENOENT && access(dir, F_OK) == 0)
-		err_set(err, r, "it is not of a member of paxosd");
+		err_set(err, r, "not a paxosd data directory");
 	if (r < 0) {
 		data_directory_release(f);
-		return err_wrap(err, r, "cannot read the folder %s", dir);
+		return err_wrap(err, r, "cannot read data directory %s", dir);
 	}
 	f->incarnation = derive_boot_id(f, 0);
 	return 0;

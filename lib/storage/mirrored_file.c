@@ -61,7 +61,7 @@ int mirrored_file_load(const char *dir, const char *name, struct buf *out, struc
 			buf_add(out, has_first ? first : second);
 		r = has_first && has_second ? 0 : 1;
 		if (!has_first && !has_second)
-			r = err_set(err, -EBADMSG, "it is damaged");
+			r = err_set(err, -EBADMSG, "the file is corrupt");
 	}
 	if (r < 0)
 		(void)err_wrap(err, r, "cannot read %s", path);

@@ -96,9 +96,9 @@ static bool is_full(const struct rows *rows, int code, int cause)
 /* A change takes only milliseconds, so a holder that causes a timeout is probably stopped. */
 static int fail_locked(struct err *err)
 {
-	return err_set(
-		err, -EBUSY,
-		"another process keeps the store locked: if it is stopped, continue or end it");
+	return err_set(err, -EBUSY,
+		       "the store is locked by another process; hint: if that process is stopped, "
+		       "resume or terminate it");
 }
 
 /* Convert an SQLite result code to a negative errno, and set err. */
@@ -312,8 +312,7 @@ int rows_read(struct rows *rows, int64_t first, int64_t last, rows_fn *each, voi
 		if (sqlite3_column_int64(s, 1) == sum_of(id, bytes))
 			each(arg, id, bytes);
 		else
-			r = err_set(err, -EBADMSG, "row %lld is not as it was written",
-				    (long long)id);
+			r = err_set(err, -EBADMSG, "checksum mismatch in row %lld", (long long)id);
 	}
 	if (r == 0 && code != SQLITE_DONE)
 		r = rows_fail(rows, code, err);
@@ -449,15 +448,16 @@ static int check_file(struct rows *rows, const struct rows_config *config, struc
 		return rows_fail(rows, code, err);
 	r = read_format(rows, &format, err);
 	if (r == 0 && format == 0 && had_rows)
-		r = err_set(err, -EBADMSG, "all that was in it is gone");
+		r = err_set(err, -EBADMSG, "the database has lost all its contents");
 	else if (r == 0 && format == 0)
 		r = begin_file(rows, config, err);
 	else if (r == 0 && format < 0)
-		r = err_set(err, -EPROTO, "is the database of another program");
+		r = err_set(err, -EPROTO, "not a holdfast database");
 	else if (r == 0 && format != FORMAT)
-		r = err_set(err, -EPROTO, "was written by %s",
-			    format < FORMAT ? "an earlier version of holdfast; move it away, and "
-					      "the next call says how to begin a new one"
+		r = err_set(err, -EPROTO, "written by %s",
+			    format < FORMAT ? "an earlier version of holdfast; hint: move the "
+					      "file away and run the command again for "
+					      "instructions"
 					    : "a later version of holdfast");
 	return r;
 }

@@ -46,7 +46,7 @@ int shared_file_make_parents(const char *path, struct err *err)
 	if (r == 1 && mkdir(dir, 0700) < 0 && errno != EEXIST)
 		r = -errno;
 	if (r < 0)
-		r = err_wrap(err, err_set_errno(err, r), "cannot make %s", dir);
+		r = err_wrap(err, err_set_errno(err, r), "cannot create %s", dir);
 	mem_free(dir);
 	return r < 0 ? r : 0;
 }
@@ -62,7 +62,7 @@ static int check_file_system(const char *path, struct err *err)
 		return err_set_errno(err, -errno);
 	for (size_t i = 0; i < sizeof(refused) / sizeof(refused[0]); i++)
 		if ((uint32_t)info.f_type == refused[i])
-			return err_set(err, -EMEDIUMTYPE, "is on a network file system");
+			return err_set(err, -EMEDIUMTYPE, "network file systems are not supported");
 	return 0;
 }
 
@@ -79,11 +79,13 @@ static int check_names(const char *path, struct err *err)
 		return 0;
 	if (info.stx_nlink > 1)
 		return err_set(err, -EMLINK,
-			       "has several names (hard links), whose users would not see each "
-			       "other's locks; leave one, and make symbolic links of the others");
+			       "the file has multiple hard links, whose users would not see "
+			       "each other's locks; hint: replace all but one with symbolic "
+			       "links");
 	if ((info.stx_attributes & STATX_ATTR_MOUNT_ROOT) != 0)
 		return err_set(err, -EMLINK,
-			       "is mounted without its folder, where its log is; mount the folder");
+			       "the file is mounted without the directory that holds its log; "
+			       "hint: mount the directory instead");
 	return 0;
 }
 
@@ -155,7 +157,10 @@ static void explain_missing_dir(const char *path, struct err *err)
 {
 	char *dir = path_dir(path);
 
-	err_set(err, 0, "there is no folder %s; make it first, unless it is misspelt", dir);
+	err_set(err, 0,
+		"directory %s does not exist; hint: check the spelling, or create the "
+		"directory",
+		dir);
 	mem_free(dir);
 }
 
@@ -171,8 +176,8 @@ int shared_file_find(const char *path, bool may_replace, struct err *err)
 		r = errno == ENOENT ? 1 : err_set_errno(err, -errno);
 	if (r == 1 && !may_replace && access(note, F_OK) == 0)
 		r = err_set(err, -ENOENT,
-			    "the file is lost; this begins a new one: "
-			    "dcount list --new-store -s 'local:%s'",
+			    "the file is missing; hint: create a new store with: dcount list "
+			    "--new-store -s 'local:%s'",
 			    path);
 	if (r == 1) {
 		r = make_file(&at, err);
@@ -204,7 +209,8 @@ int shared_file_set_aside(const char *path, struct err *err)
 	if ((rename(log, log_aside) < 0 && errno != ENOENT) || rename(file, aside) < 0)
 		r = err_set_errno(err, -errno);
 	else
-		log_warning("%s begins anew; the damaged one is %s now", path, aside);
+		log_warning("created a new store at %s; the corrupt file was moved to %s", path,
+			    aside);
 	mem_free(file);
 	mem_free(log);
 	mem_free(aside);

@@ -91,7 +91,8 @@ int shared_log_head(struct rows *log, struct shared_log_head *out, struct err *e
 	int r = rows_read(log, 0, 0, read_head, &found, err);
 
 	*out = found.head;
-	return r == 0 && found.is_damaged ? err_set(err, -EBADMSG, "its head makes no sense") : r;
+	return r == 0 && found.is_damaged ? err_set(err, -EBADMSG, "the log header is malformed")
+					  : r;
 }
 
 static int write_head(struct rows *log, const struct shared_log_head *head, struct err *err)
@@ -118,8 +119,8 @@ static int read_boot(char out[SHARED_LOG_BOOT_BYTES], struct err *err)
 	buf_release(&boot);
 	return r != -ENOENT ? r
 			    : err_set(err, r,
-				      "/proc is not mounted here, and only there a store "
-				      "sees whether the host was started anew; mount it");
+				      "cannot detect reboots: /proc is not mounted; hint: "
+				      "mount /proc");
 }
 
 int shared_log_is_current_boot(const struct shared_log_head *head, struct err *err)
@@ -197,7 +198,7 @@ static int read_mark(int fd, struct shared_log_mark *out, struct err *err)
 		return err_set_errno(err, (int)size);
 	for (int64_t at = 0; at + MARK_BYTES <= size && !is_whole; at += MARK_BYTES)
 		*out = decode_mark(span_of(room + at, MARK_BYTES), &is_whole);
-	return is_whole ? 0 : err_set(err, -EBADMSG, "the note of its last commit is damaged");
+	return is_whole ? 0 : err_set(err, -EBADMSG, "the record of the last commit is corrupt");
 }
 
 int shared_log_mark(struct rows *log, struct shared_log_mark *out, struct err *err)

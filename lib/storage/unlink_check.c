@@ -48,8 +48,7 @@ int unlink_check_verify(const struct unlink_check *n, struct err *err)
 		uint64_t file = file_at(n->paths[i]);
 
 		if (file == 0 || file != n->files[i])
-			return err_set(err, -ESTALE,
-				       "%s was %s while it was in use: the locks in it are lost",
+			return err_set(err, -ESTALE, "%s was %s while in use: its locks are lost",
 				       n->paths[i], file == 0 ? "removed" : "replaced");
 	}
 	return 0;
@@ -104,7 +103,7 @@ void unlink_check_warn_temporary(const char *path)
 	const char *cleaned = unlink_check_temporary_dir(path);
 
 	if (cleaned != NULL)
-		log_warning("%s: the system empties %s now and then, and what this new file knows "
-			    "is lost then; take a folder below /var/lib",
+		log_warning("%s: the system cleans %s periodically, which would delete this "
+			    "new file; hint: use a directory under /var/lib",
 			    path, cleaned);
 }

@@ -177,7 +177,7 @@ every_option_works()
 		*) value='file' ;;
 		esac
 		run "$tool" "$verb" "$@" "--$name" ${value:+"$value"} </dev/null
-		[[ $output != *"unknown option"* && $output != *"needs an argument"* ]] ||
+		[[ $output != *"unknown option"* && $output != *"missing argument"* ]] ||
 			fail "--$name is refused" "$(show_run)" || return 1
 		[ "$letter" = - ] && continue
 		run "$tool" "$verb" "$@" "-$letter${value:+$value}" </dev/null

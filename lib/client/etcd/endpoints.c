@@ -67,8 +67,8 @@ struct attempt {
 
 const char *endpoints_hint(const struct endpoints *c)
 {
-	return c->is_standard ? "; this is the standard store, a paxosd on this host: start it, or "
-				"name another with --store or HOLDFAST_STORE"
+	return c->is_standard ? "; hint: this is the default store; start paxosd on this host, "
+				"or specify another store with --store or HOLDFAST_STORE"
 			      : "";
 }
 
@@ -99,7 +99,7 @@ static void refuse_foreign(struct attempt *a)
 {
 	a->result = STORE_UNAVAILABLE;
 	a->may_go_on = a->is_foreign = true;
-	(void)snprintf(a->reason, sizeof(a->reason), "is of another cluster than the others");
+	(void)snprintf(a->reason, sizeof(a->reason), "server belongs to a different cluster");
 }
 
 /* A change whose answer cannot be read was made: nothing that could be told as a no. */
@@ -111,7 +111,7 @@ static void read_answer(struct attempt *a, struct span body)
 	if (a->answer == NULL) {
 		a->result = a->call->kind == ETCD_READ ? STORE_UNAVAILABLE : STORE_UNKNOWN;
 		a->is_reply_lost = true;
-		err_wrap(&err, 0, "cannot read the answer");
+		err_wrap(&err, 0, "cannot parse the response");
 		(void)snprintf(a->reason, sizeof(a->reason), "%s", err.text);
 	} else if (!endpoints_is_same_cluster(a->cluster, etcd_header(a->answer))) {
 		refuse_foreign(a); /* what it did there is nothing here */
@@ -220,7 +220,8 @@ static bool log_in(struct endpoints *c, uint64_t timeout_ms, struct attempt *a)
 		a->result = STORE_UNAVAILABLE;
 	if (a->result == STORE_DONE && !user_save_token(&c->user, a->answer)) {
 		a->result = STORE_DENIED;
-		(void)snprintf(a->reason, sizeof(a->reason), "the server gives no token");
+		(void)snprintf(a->reason, sizeof(a->reason),
+			       "the server returned no authentication token");
 	}
 	arena_release(&arena);
 	return a->result == STORE_DONE;
@@ -254,7 +255,7 @@ enum store_result endpoints_log_in(struct endpoints *c, struct err *err)
 	struct attempt a;
 
 	if (c->user.login == NULL) {
-		err_set(err, 0, "neither HOLDFAST_USER nor a configuration file names a user");
+		err_set(err, 0, "no user is set in HOLDFAST_USER or a configuration file");
 		return STORE_REFUSED;
 	}
 	if (!log_in(c, c->timeout_ms, &a))
@@ -308,7 +309,7 @@ static enum store_result identify_until(struct endpoints *c, uint64_t deadline, 
 	}
 	c->is_split = result == IDENTITY_MISMATCH;
 	if (result != IDENTITY_FOUND) {
-		err_set(err, 0, "%s", who.reason[0] == '\0' ? "no time is left" : who.reason);
+		err_set(err, 0, "%s", who.reason[0] == '\0' ? "timed out" : who.reason);
 		return STORE_UNAVAILABLE;
 	}
 	c->is_identified = true;
@@ -419,7 +420,7 @@ enum store_result endpoints_request(struct endpoints *c, const struct etcd_call 
 	*out = (struct endpoints_response){ .message = NULL };
 	if (identify_until(c, deadline, err) != STORE_DONE)
 		return STORE_UNAVAILABLE;
-	err_set(err, 0, "no time is left");
+	err_set(err, 0, "timed out");
 	if (call->kind == ETCD_WRITE && c->urls.count > 1 && !c->has_answered) {
 		struct etcd_call first = etcd_call_of(&question, false, call->arena);
 

@@ -299,6 +299,6 @@ int etcd_reply(struct kv_reply *reply, const ProtobufCMessage *answer, struct er
 		is_whole = add_txn(reply, (const Api__TxnResponse *)answer);
 	reply->revision = reply->results[0].revision;
 	if (!is_whole || reply->revision == 0)
-		return err_set(err, -EBADMSG, "not an answer of the etcd v3 API");
+		return err_set(err, -EBADMSG, "not an etcd v3 API response");
 	return 0;
 }

@@ -29,14 +29,16 @@ static const char *advice(struct span text)
 		const char *end, *advice;
 	} all[] = {
 		/* It does not take writes again by itself. */
-		{ "database space exceeded", ": delete keys, then run `paxosctl alarm disarm`" },
+		{ "database space exceeded",
+		  "; hint: delete keys, then run `paxosctl alarm disarm`" },
 		{ "user name is empty",
-		  ": set HOLDFAST_USER=NAME:PASSWORD, or `user` in /etc/holdfast.conf; a nested "
-		  "call needs --pass-credentials on the outer command" },
+		  "; hint: set HOLDFAST_USER=NAME:PASSWORD, or `user` in /etc/holdfast.conf; a "
+		  "nested call needs --pass-credentials on the outer command" },
 		{ "invalid user ID or password",
-		  ": check HOLDFAST_USER, or `user` in the configuration file" },
+		  "; hint: check HOLDFAST_USER, or `user` in the configuration file" },
 		{ "etcdserver: no leader",
-		  ": a majority of the members must run; `paxosctl status` shows each" },
+		  "; hint: a majority of the members must be running; check them with "
+		  "`paxosctl status`" },
 	};
 
 	for (size_t i = 0; i < sizeof(all) / sizeof(all[0]); i++)
@@ -172,9 +174,8 @@ void etcd_refusal_of(struct etcd_refusal *out, unsigned status, struct span body
 	if (text.len > 0)
 		etcd_refusal_text(out->text, text);
 	else
-		(void)snprintf(out->text, sizeof(out->text), "%sstatus %u of HTTP",
-			       status == 404 ? "it is no store, or does not know this request: "
-					     : "",
+		(void)snprintf(out->text, sizeof(out->text), "%sHTTP status %u",
+			       status == 404 ? "not a store, or the request is unsupported: " : "",
 			       status);
 	arena_release(&arena);
 }

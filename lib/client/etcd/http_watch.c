@@ -118,7 +118,8 @@ static void on_end(void *arg, const struct http_answer *answer)
 		(void)snprintf(w->reason, sizeof(w->reason), "%s%s", answer->reason,
 			       endpoints_hint(w->store->cluster));
 	} else {
-		set_reason(w, answer->reason == NULL ? "the server ended it" : answer->reason);
+		set_reason(w,
+			   answer->reason == NULL ? "the server closed the watch" : answer->reason);
 	}
 }
 
@@ -130,7 +131,7 @@ static void on_probe(void *arg, const struct http_answer *answer)
 	w->received_ms = clock_now_ms();
 	if (answer->outcome == HTTP_ANSWERED && answer->status == 200)
 		return;
-	set_reason(w, "the server does not answer");
+	set_reason(w, "the server is not responding");
 	cancel_stream(w);
 }
 
@@ -271,8 +272,8 @@ static void read_end(struct http_watch *w, const Api__WatchResponse *message)
 
 	if (message->compact_revision > 0)
 		(void)snprintf(w->reason, sizeof(w->reason),
-			       "changes before revision %lld are gone (compacted, or restored): "
-			       "read the keys anew, and watch from then on",
+			       "changes before revision %lld are no longer available "
+			       "(compacted or restored)",
 			       (long long)message->compact_revision);
 	else
 		etcd_refusal_text(w->reason, why);
@@ -298,11 +299,10 @@ static void read_message(struct http_watch *w, struct span line, struct store_ev
 	}
 	w->fragment_bytes += line.len;
 	if (w->fragment_bytes > LIMIT_REPLY_BYTES) {
-		(void)snprintf(
-			w->reason, sizeof(w->reason),
-			"the changes of one revision exceed %d MB: watch fewer keys, or omit "
-			"the previous values",
-			LIMIT_REPLY_BYTES >> 20);
+		(void)snprintf(w->reason, sizeof(w->reason),
+			       "the changes of one revision exceed %d MB (watch fewer keys, or "
+			       "omit the previous values)",
+			       LIMIT_REPLY_BYTES >> 20);
 		refuse(w, STORE_REFUSED);
 		abandon_stream(w);
 		return;
@@ -317,7 +317,7 @@ static void read_message(struct http_watch *w, struct span line, struct store_ev
 		return;
 	}
 	if (!endpoints_is_same_cluster(w->store->cluster, message->header)) {
-		set_reason(w, "is of another cluster than the others");
+		set_reason(w, "server belongs to a different cluster");
 		endpoints_identify_again(w->store->cluster);
 		abandon_stream(w);
 		return;
@@ -381,7 +381,7 @@ static uint64_t run_due(struct http_watch *w, uint64_t now)
 	if (silent_ms < silence_max_ms(w))
 		return silence_max_ms(w) - silent_ms;
 	if (!w->is_created && endpoints_count(w->store->cluster) > 1) {
-		set_reason(w, "the server does not answer");
+		set_reason(w, "the server is not responding");
 		cancel_stream(w);
 		return 0;
 	}
@@ -454,7 +454,7 @@ enum store_result http_watch_open(struct store *s, const struct store_watch_opti
 	if (result == STORE_DONE)
 		result = wait_for(w, endpoints_timeout_ms(w->store->cluster), true, &events, err);
 	if (result == STORE_DONE && !w->is_created) {
-		err_set(err, 0, "%s", w->reason[0] == '\0' ? "no answer in time" : w->reason);
+		err_set(err, 0, "%s", w->reason[0] == '\0' ? "timed out" : w->reason);
 		result = STORE_UNAVAILABLE;
 	}
 	if (result != STORE_DONE)

@@ -144,9 +144,10 @@ static enum identity_result refuse(const struct discovery *a, uint64_t cluster,
 		i++;
 	(void)snprintf(out->reason, sizeof(out->reason),
 		       a->question->cluster != 0
-			       ? "%s is of cluster %016llx, and %016llx is wanted"
-			       : "%s is of cluster %016llx, and others of %016llx: they are no one "
-				 "store; see `paxosctl health`",
+			       ? "%s belongs to cluster %016llx, but cluster %016llx is "
+				 "required"
+			       : "%s belongs to cluster %016llx, but other servers belong to "
+				 "%016llx; hint: run `paxosctl health`",
 		       a->question->urls[i], (unsigned long long)a->servers[i].cluster,
 		       (unsigned long long)cluster);
 	return IDENTITY_MISMATCH;
@@ -167,7 +168,7 @@ static enum identity_result evaluate_responses(const struct discovery *a, struct
 		if (!s->has_answered && (out->reason[0] == '\0' || s->is_connected))
 			(void)snprintf(out->reason, sizeof(out->reason), "%s: %s",
 				       a->question->urls[i],
-				       s->reason[0] == '\0' ? "no answer" : s->reason);
+				       s->reason[0] == '\0' ? "no response" : s->reason);
 	}
 	if (answers == 0)
 		return IDENTITY_NO_RESPONSE;
@@ -175,7 +176,7 @@ static enum identity_result evaluate_responses(const struct discovery *a, struct
 		return refuse(a, cluster, out);
 	if (wanted != 0 && count_of(a, wanted) == 0) {
 		(void)snprintf(out->reason, sizeof(out->reason),
-			       "no server says that it is of cluster %016llx, which is wanted",
+			       "no server reports the required cluster ID %016llx",
 			       (unsigned long long)wanted);
 		return IDENTITY_MISMATCH;
 	}

@@ -55,14 +55,13 @@ static int add_url(struct server_urls *out, struct span *scheme, struct span par
 	while (span_ends(host, SPAN_LITERAL("/")))
 		host.len--;
 	if (host.len == 0 || out->count == LIMIT_ENDPOINTS)
-		return err_set(err, -EINVAL,
-			       host.len == 0 ? "a host is missing" : "too many hosts");
+		return err_set(err, -EINVAL, host.len == 0 ? "missing host" : "too many hosts");
 	if (!is_authority(host))
 		return err_set(err, -EINVAL, "%.*s is not HOST:PORT", (int)host.len, host.data);
 	buf_add(&url, *scheme);
 	buf_add(&url, host);
 	if (buf_error(&url) < 0)
-		return err_set(err, -EINVAL, "a name is too long");
+		return err_set(err, -EINVAL, "URL is too long");
 	out->all[out->count++] = buf_detach(&url, NULL);
 	return 0;
 }
@@ -76,7 +75,8 @@ int server_urls_read(struct server_urls *out, const char *urls, struct err *err)
 	if (span_find(rest, '@') < rest.len)
 		return err_set(
 			err, -EINVAL,
-			"store %s: a URL cannot contain credentials; set HOLDFAST_USER instead",
+			"store %s: a URL cannot contain credentials; hint: set HOLDFAST_USER "
+			"instead",
 			redact_address(rest).text);
 	while (r == 0 && span_cut(&rest, ',', &part))
 		r = add_url(out, &scheme, span_trim(part), err);

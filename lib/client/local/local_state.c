@@ -97,9 +97,9 @@ static void apply_old(void *arg, uint64_t index, struct span entry)
 static int check_end(struct local_state *l, struct err *err)
 {
 	if (l->applied > 0 && l->head.reserved == 0 && !l->may_repair)
-		return err_set(err, -EBADMSG, "its head is missing");
+		return err_set(err, -EBADMSG, "the log header is missing");
 	if (l->applied < l->mark.synced && !l->may_repair)
-		return err_set(err, -EBADMSG, "its last %llu changes are missing",
+		return err_set(err, -EBADMSG, "the last %llu changes are missing",
 			       (unsigned long long)(l->mark.synced - l->applied));
 	l->is_short = l->is_truncated || l->applied < l->mark.last;
 	l->is_checked = true;
@@ -123,7 +123,7 @@ static int read_entries(struct local_state *l, struct err *err)
 	if (r == 0)
 		r = shared_log_read(l->log, l->applied + 1, apply_old, l, err);
 	if (r == 0 && l->is_damaged)
-		r = err_set(err, -EBADMSG, "a change is missing, or is none");
+		r = err_set(err, -EBADMSG, "a log entry is missing or malformed");
 	if (r == -EBADMSG && l->kv != NULL && l->may_repair && (l->is_short || !l->is_checked)) {
 		l->is_damaged = false;
 		l->is_truncated = true;
@@ -410,8 +410,8 @@ static int truncate_damaged(struct local_state *l, struct err *err)
 						       .span_ms = lease->ttl_s * 1000 },
 			err);
 	if (r == 0)
-		log_warning("%s: %llu of %llu changes are kept; numbers and results of the others "
-			    "may come again",
+		log_warning("%s: recovered %llu of %llu changes; numbers may be reissued and "
+			    "commands may run again",
 			    l->path, (unsigned long long)l->applied,
 			    (unsigned long long)l->mark.last);
 	l->is_truncated = false;
@@ -469,7 +469,7 @@ static int find_due(struct local_state *l, const struct liveness_lock *liveness,
 	kv_status(l->kv, &status);
 	r = find_expired(l, liveness, l->refreshed_ms, due, err);
 	if (r == 0 && due->count < status.lease_count)
-		r = err_set(err, -EBADMSG, "deadlines of its leases are missing");
+		r = err_set(err, -EBADMSG, "lease deadlines are missing");
 	l->is_short = r == -EBADMSG && l->may_repair;
 	return l->is_short ? 0 : r;
 }
@@ -510,8 +510,8 @@ static int explain_damage(const struct local_state *l, int error, struct err *er
 		return error;
 	why = *err;
 	return err_set(err, error,
-		       "damaged: %s; put back a copy of its files, or go on with what is whole: "
-		       "dcount list --new-store -s 'local:%s'",
+		       "corrupt: %s; hint: restore its files from a backup, or keep the intact "
+		       "part with: dcount list --new-store -s 'local:%s'",
 		       why.text, l->path);
 }
 

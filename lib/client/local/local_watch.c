@@ -112,8 +112,8 @@ enum store_result local_watch_next(struct store_watch *watch, uint64_t timeout_m
 			if (local_state_request_history(&l->state))
 				continue;
 			err_set(err, 0,
-				"changes before revision %llu are gone (compacted, or restored): "
-				"read the keys anew, and watch from then on",
+				"changes before revision %llu are no longer available "
+				"(compacted or restored)",
 				(unsigned long long)w->events.compact_revision);
 			return STORE_REFUSED;
 		}

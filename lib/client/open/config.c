@@ -35,19 +35,20 @@ static const char *check_value(enum config_name name, struct span value)
 	const struct span local = SPAN_LITERAL("local:");
 
 	if (value.len == 0 || memchr(value.data, '\0', value.len) != NULL)
-		return "needs a value";
+		return "requires a value";
 	switch (name) {
 	case CONFIG_STORE:
 		return span_starts(value, local) && value.len > local.len &&
 				       value.data[local.len] != '/'
-			       ? "must be an absolute path, or each folder would have its own store"
+			       ? "must be an absolute path, or each working directory would "
+				 "have its own store"
 			       : NULL;
 	case CONFIG_CLUSTER:
 		return hex_number(value, &(uint64_t){ 0 }) == 0
 			       ? NULL
-			       : "is not the id of a cluster, 16 digits 0-9a-f";
+			       : "must be a cluster ID of 16 hexadecimal digits";
 	case CONFIG_USER:
-		return span_find(value, ':') < value.len ? NULL : "is not NAME:PASSWORD";
+		return span_find(value, ':') < value.len ? NULL : "must be NAME:PASSWORD";
 	case CONFIG_KEY_FILE:
 		return value.data[0] == '/' ? NULL : "must be an absolute path";
 	case CONFIG_NAMES:
@@ -68,10 +69,10 @@ static int parse_line(struct config_file *c, struct span line, struct err *err)
 		at++;
 	if (at == CONFIG_NAMES)
 		return err_set(err, -EINVAL,
-			       "%.*s: not one of store, cluster, user and key-file, as in "
-			       "store = http://HOST:2379",
+			       "%.*s: unknown setting (expected store, cluster, user or "
+			       "key-file, as in store = http://HOST:2379)",
 			       (int)(name.len < 40 ? name.len : 40), name.data);
-	wrong = c->values[at] != NULL ? "stands twice" : check_value((enum config_name)at, value);
+	wrong = c->values[at] != NULL ? "is set twice" : check_value((enum config_name)at, value);
 	if (wrong != NULL)
 		return err_set(err, -EINVAL, "%s %s", names[at], wrong);
 	c->values[at] = mem_copy(value.data, value.len);
@@ -92,7 +93,7 @@ int config_parse(struct config_file *out, struct span text, struct err *err)
 			(void)err_wrap(err, r, "line %u", number); /* it stays the same error */
 	}
 	if (r == 0 && out->values[CONFIG_CLUSTER] != NULL && out->values[CONFIG_STORE] == NULL)
-		r = err_set(err, -EINVAL, "cluster needs the store in the same file");
+		r = err_set(err, -EINVAL, "cluster requires a store setting in the same file");
 	if (r < 0)
 		config_release(out);
 	return r;
@@ -110,8 +111,8 @@ static int check_owner(int fd, struct err *err)
 	if (info.st_uid == 0 && (info.st_mode & 022) == 0)
 		return 0;
 	return err_set(err, -EPERM,
-		       "root does not read a file that others can write; chown it to root and "
-		       "chmod go-w, or name the store with --store");
+		       "root cannot use a file that other users can write; hint: chown it to "
+		       "root and chmod go-w, or specify the store with --store");
 }
 
 int config_load(struct config_file *out, const char *path, struct err *err)
@@ -130,7 +131,7 @@ int config_load(struct config_file *out, const char *path, struct err *err)
 		if (size < 0)
 			r = err_set_errno(err, (int)size);
 		else if (size == FILE_BYTES_MAX)
-			r = err_set(err, -EINVAL, "is too large");
+			r = err_set(err, -EINVAL, "file is too large");
 		else
 			r = config_parse(out, span_of(text.data, (size_t)size), err);
 	}

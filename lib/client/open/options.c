@@ -246,11 +246,12 @@ static int open_own(const struct store_choice *choice, struct err *err)
 	int r = shared_file_make_parents(choice->url + strlen(STORE_DEFAULT_LOCAL), err);
 
 	if (r < 0) /* as for users of services, whose home is nowhere */
-		return err_wrap(err, r, "no store of this user; --store local:PATH names another");
+		return err_wrap(err, r, "cannot create the default store (see --store)");
 	if (choice->named_by == NULL)
-		log_warning("no store is named, so this is %s, which other users and hosts do not "
-			    "see; --store " STORE_DEFAULT_LOCAL " says that it is meant",
-			    choice->url);
+		log_warning(
+			"no store specified; using %s, which other users and hosts cannot "
+			"see; hint: to suppress this warning, pass --store " STORE_DEFAULT_LOCAL,
+			choice->url);
 	return 0;
 }
 

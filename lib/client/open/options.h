@@ -37,13 +37,13 @@ struct store_options {
 	  .help = "http://HOST:2379,... or local:PATH (default: HOLDFAST_STORE, or this host)" }, \
 	{ .name = "timeout", .letter = 't', .kind = OPT_SECONDS, .argument = "TIME", \
 	  .min = 1, .max = 86400000, .offset = offsetof(struct store_options, timeout_ms), \
-	  .help = "how long a request may take (default: 5s)" }, \
+	  .help = "timeout for each store request (default: 5s)" }, \
 	{ .name = "new-store", .kind = OPT_FLAG, .value = 1, \
 	  .offset = offsetof(struct store_options, is_new), \
-	  .help = "go on where the file of local:PATH is lost or damaged" }, \
+	  .help = "continue if the file of local:PATH is missing or corrupt" }, \
 	{ .name = "show-store", .kind = OPT_FLAG, .value = 1, \
 	  .offset = offsetof(struct store_options, is_shown), .answer = store_options_show, \
-	  .help = "only show which store is used, and where it is named" }
+	  .help = "print the selected store and its source, then exit" }
 
 /* For verbs that run a command; see store_options_hide_credentials. */
 #define STORE_PASS_CREDENTIALS_OPTION \

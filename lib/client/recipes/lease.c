@@ -55,7 +55,7 @@ static enum store_result renew(struct lease *l, struct err *err)
 
 	if (result == STORE_DONE && ttl_s == 0) {
 		l->deadline_ms = 0;
-		err_set(err, 0, "the lease has ended");
+		err_set(err, 0, "the lease has expired or was revoked");
 		return STORE_REFUSED;
 	}
 	if (result == STORE_DONE) {

@@ -381,7 +381,7 @@ enum store_result lock_detach(struct lock *l, uint64_t time_s, struct err *err)
 	buf_release(&value);
 	if (result == STORE_DONE && !l->reply.results[0].succeeded) {
 		(void)store_lease_revoke(l->store, lease, NULL); /* it has no key */
-		err_set(err, 0, "the lease has ended");
+		err_set(err, 0, "the lease has expired or was revoked");
 		result = STORE_REFUSED;
 	}
 	if (result == STORE_DONE)

@@ -28,7 +28,7 @@ static void name_leader(struct lock *l, struct kv_reply *reply)
 					   .limit = 1 } };
 
 	if (store_run_op(l->store, oldest, reply, NULL) == STORE_DONE && reply->item_count > 0)
-		log_warning("%s: waits while %.*s leads", l->options.name,
+		log_warning("%s: waiting for the current leader, %.*s", l->options.name,
 			    (int)reply->items[0].value.len, reply->items[0].value.data);
 }
 
@@ -47,7 +47,7 @@ static void name_holder(struct lock *l, struct kv_reply *reply)
 	}
 	/* Clocks of hosts differ. */
 	num_format_time(entries[0].since_s < now_s ? (now_s - entries[0].since_s) * 1000 : 0, time);
-	log_warning("%s: waits for process %" PRIu64 " on %.*s, which came %s ago: %.*s",
+	log_warning("%s: waiting for process %" PRIu64 " on %.*s, started %s ago: %.*s",
 		    l->options.name, entries[0].pid, (int)entries[0].host.len, entries[0].host.data,
 		    time, (int)entries[0].command.len, entries[0].command.data);
 	mem_free(entries);

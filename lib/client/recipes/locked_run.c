@@ -317,8 +317,9 @@ static void follow_command(struct run_context *h, struct supervisor_result *ende
 		const char *names = supervisor_awaited_names(h->supervisor);
 
 		if (names != NULL)
-			log_warning("%s: waits for processes that the command left: %s "
-				    "(--leftovers leave goes on without them)",
+			log_warning("%s: waiting for processes that the command left running: "
+				    "%s; hint: use --leftovers leave to release the lock "
+				    "without waiting",
 				    h->options->lock.name, names);
 
 		while ((number = next_signal(h, &is_typed)) != 0)
@@ -415,15 +416,15 @@ enum exit_code locked_run_report(const struct locked_run_options *options,
 	struct err err;
 
 	if (!result->is_released)
-		log_warning("cannot release %s: %s; it expires in %" PRIu64 " s", name,
-			    result->kept_err.text, (result->expires_ms + 999) / 1000);
+		log_warning("cannot release %s, which expires in %" PRIu64 " s: %s", name,
+			    (result->expires_ms + 999) / 1000, result->kept_err.text);
 	switch (result->end) {
 	case LOCKED_RUN_RAN:
 		if (result->left > 0 && result->names[0] != '\0')
 			log_warning("%s: the command left running: %s", name, result->names);
 		else if (result->left > 0)
-			log_warning("%s: the command left %u processes behind, which were ended",
-				    name, result->left);
+			log_warning("%s: killed %u processes that the command left running", name,
+				    result->left);
 		return (enum exit_code)result->code;
 	case LOCKED_RUN_STOPPED:
 		return (enum exit_code)result->code;
@@ -441,8 +442,8 @@ enum exit_code locked_run_report(const struct locked_run_options *options,
 		return exit_not_run(result->error);
 	case LOCKED_RUN_LOST:
 		log_error("%s: the %s was lost, and the command %s%s%s", name,
-			  options->lock.is_election ? "lead" : "lock",
-			  result->token == 0 ? "was not run" : "ended",
+			  options->lock.is_election ? "leadership" : "lock",
+			  result->token == 0 ? "was not run" : "was terminated",
 			  result->token == 0 || result->err.text[0] == '\0' ? "" : ": ",
 			  result->token == 0 ? "" : result->err.text);
 		return EXIT_LOST;

@@ -68,11 +68,11 @@ refuses()
 }
 
 @test "config: what could mean another store is refused with its line" {
-	refuses 'stor = local:/x' 'line 2: stor: not one of store, cluster, user and key-file'
+	refuses 'stor = local:/x' 'line 2: stor: unknown setting (expected store, cluster,'
 	refuses 'store = local:x' 'line 2: store must be an absolute path'
-	refuses 'store =' 'line 2: store needs a value'
-	refuses 'store = http://a\nstore = http://b' 'line 3: store stands twice'
-	refuses 'cluster = 12' 'cluster needs the store in the same file'
+	refuses 'store =' 'line 2: store requires a value'
+	refuses 'store = http://a\nstore = http://b' 'line 3: store is set twice'
+	refuses 'cluster = 12' 'cluster requires a store setting in the same file'
 }
 
 @test "config: root does not read what others can write" {
@@ -81,7 +81,7 @@ refuses()
 	chmod 666 user/holdfast.conf
 	run_tool dcount incr x
 	assert_status 77
-	assert_stderr_has "$PWD/user/holdfast.conf: root does not read a file that others can write"
+	assert_stderr_has "$PWD/user/holdfast.conf: root cannot use a file that other users"
 	chmod 644 user/holdfast.conf
 	chown 65534 user/holdfast.conf
 	run -77 dcount incr x
@@ -99,8 +99,8 @@ refuses()
 		# shellcheck disable=SC2086
 		run_tool "${here[@]}" $call
 		assert_status 0
-		assert_stderr_has 'no store is named'
-		[ "$(wc -l <<<"$stderr")" = 1 ]
+		assert_stderr_has 'no store specified'
+		[ "$(wc -l <<<"$stderr")" = 2 ] # the warning and its hint
 		# shellcheck disable=SC2086
 		HOLDFAST_STORE=local: run_tool "${here[@]}" $call
 		assert_stderr_is ''
@@ -131,7 +131,7 @@ refuses()
 	unshare -n true 2>/dev/null || skip 'needs a network of its own'
 	for verb in get watch; do
 		run -69 unshare -n "$HOLDFAST_BIN/paxosctl" "$verb" x
-		[[ $output == *'127.0.0.1:2379: '*'name another with --store or HOLDFAST_STORE' ]]
+		[[ $output == *'127.0.0.1:2379: '*'another store with --store or HOLDFAST_STORE' ]]
 	done
 	run -69 unshare -n "$HOLDFAST_BIN/paxosctl" get x -s http://127.0.0.1:1
 	[[ $output != *HOLDFAST_STORE* ]]

@@ -55,5 +55,5 @@ says_under()
 	fi
 	run_tool unshare -m sh -c 'umount -l /proc && exec dcount incr x'
 	assert_status 69
-	assert_stderr_has '/proc is not mounted here'
+	assert_stderr_has '/proc is not mounted'
 }

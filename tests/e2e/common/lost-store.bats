@@ -48,7 +48,7 @@ has_ended()
 		holder
 		rm "$file"
 		ends "$holder" 121
-		grep -q "the lock was lost, and the command ended: $PWD/$file was removed" err
+		grep -q "lock was lost, and the command was terminated: $PWD/$file was removed" err
 	done
 }
 
@@ -61,7 +61,7 @@ has_ended()
 	mv store.db* old
 	ends "$pid" 74
 	[ ! -e entered ]
-	grep -q 'store.db was removed while it was in use' waiter
+	grep -q 'store.db was removed while in use' waiter
 	ends "$holder" 121
 }
 
@@ -72,7 +72,7 @@ has_ended()
 	run_tool dcount incr -s "local:$dir/store.db" x
 	rm -r "$dir"
 	assert_status 0
-	assert_stderr_has 'the system empties /tmp now and then'
+	assert_stderr_has 'the system cleans /tmp periodically'
 	run_tool dcount incr x
 	assert_stderr_is ''
 }
@@ -128,9 +128,9 @@ flip()
 		assert_status 74
 		run_tool dcount incr x
 		assert_status 74
-		assert_stderr_has 'damaged: '
+		assert_stderr_has 'corrupt: '
 		[ ! -e ran ]
-		eval "${stderr##*whole: }"
+		eval "${stderr##*part with: }"
 		dcount incr x
 	done
 }
@@ -140,7 +140,7 @@ flip()
 	flip seen 19
 	run_tool dlock guard seen 5 -- touch ran
 	assert_status 65
-	assert_stderr_has 'is damaged'
+	assert_stderr_has 'corrupt'
 	[ ! -e ran ]
 	printf '%020d\n' 7 >seen # as it was written before it had a sum
 	run -121 dlock guard seen 6 -- touch ran

@@ -54,8 +54,8 @@ on_terminal()
 	on_terminal paxosctl elect -w 1.5 mailer db2 -- true >election &
 	run -75 dlock -w 1.5 job -- true
 	[ -z "$output" ]
-	wait_until 60 grep -q "job: waits for process .* on $(uname -n), .* ago: sh -c" lock
-	wait_until 60 grep -q 'mailer: waits while db1 leads' election
+	wait_until 60 grep -q "job: waiting for process .* on $(uname -n), .* ago: sh -c" lock
+	wait_until 60 grep -q 'mailer: waiting for the current leader, db1' election
 	# shellcheck disable=SC2086 # two
 	kill $holders
 	wait

@@ -378,7 +378,7 @@ lines_are()
 @test "dcount: the folder of the store of this user is made, and no other" {
 	run_tool dcount incr -s "local:$PWD/mispelt/store.db" "$c"
 	assert_status 69
-	assert_stderr_has "there is no folder $PWD/mispelt; make it first"
+	assert_stderr_has "directory $PWD/mispelt does not exist"
 	[ ! -e mispelt ]
 	if [ "$(id -u)" = 0 ]; then
 		unshare -m true 2>/dev/null || skip 'no mount namespace here'
@@ -398,7 +398,7 @@ lines_are()
 		other=(setpriv --reuid=65534 --clear-groups)
 	fi
 	run -77 --separate-stderr "${other[@]}" env XDG_STATE_HOME=/etc dcount incr -s local: "$c"
-	assert_stderr_has '--store local:PATH'
+	assert_stderr_has 'cannot create the default store (see --store)'
 }
 
 @test "dcount: who finds a store of this host lost reads the command that begins a new one" {
@@ -406,7 +406,7 @@ lines_are()
 	dlock "$c" true
 	rm store.db
 	run -69 --separate-stderr dlock "$c" true
-	eval "${stderr#*new one: }"
+	eval "${stderr#*new store with: }"
 	dlock "$c" true
 }
 

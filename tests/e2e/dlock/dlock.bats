@@ -219,7 +219,7 @@ busy()
 		$tool --status-fd 5 "$k-2" -- sh -c '! { true >&5; } 2>/dev/null' 5>status
 		[ "$(jq -r .result status)" = ran ]
 		run -64 $tool --status-fd 5 "$k-3" -- touch ran 5>&-
-		[[ $output == *"--status-fd 5: not an open descriptor"* ]]
+		[[ $output == *"--status-fd 5: not an open file descriptor"* ]]
 	done
 	[ ! -e ran ]
 }
@@ -285,7 +285,7 @@ revoked()
 	revoke_last
 	wait "$!" || status=$?
 	assert_status 121
-	assert_file_is said "dlock: $k: the lock was lost, and the command ended"
+	assert_file_is said "dlock: $k: the lock was lost, and the command was terminated"
 	! pgrep -f "stubborn $PWD/log" # others run such a thing at the same time
 }
 
@@ -313,7 +313,7 @@ left_behind()
 	dlock --leftovers kill --grace 100ms "$k" -- sh -c 'stubborn log 60000 & wait_for=log
 		until [ -s log ]; do :; done; exit 3' 2>said || status=$?
 	assert_status 3
-	grep -q 'left 3 processes behind' said
+	grep -q 'killed 3 processes' said
 	places_are 0
 }
 
@@ -325,7 +325,7 @@ left_behind()
 	export HOLDFAST_STORE=local:$PWD/store.db
 	mkfifo go
 	dlock "$k" -- sh -c 'setsid tail -f /dev/null & cat go & exit 3' 2>said &
-	wait_until 60 grep -q 'waits for processes that the command left: cat' said
+	wait_until 60 grep -q 'waiting for processes that the command left running: cat' said
 	run -75 dlock -n "$k" -- true
 	echo >go
 	wait "$!" || [ $? = 3 ]
@@ -336,7 +336,7 @@ left_behind()
 
 @test "dlock: a verb behind options is no lock whose command is the next word" {
 	run -64 --separate-stderr dlock --store "local:$PWD/store.db" who touch ran
-	assert_stderr_is 'dlock: who: a verb stands before all options (see dlock --help)'
+	assert_stderr_is 'dlock: who: the verb must precede all options (see dlock --help)'
 	run -0 dlock run --store "local:$PWD/store.db" who touch ran
 	[ -e ran ]
 }

@@ -107,7 +107,7 @@ is_told()
 	kill -STOP "$holder"
 	mkfifo bad # it answers questions, but can write nothing
 	run -120 --separate-stderr timeout 60 dlock break --timeout 1s "$k"
-	assert_stderr_has "$k: nobody knows whether the holder has ended"
+	assert_stderr_has "cannot confirm that the holder of $k has terminated"
 	exec 5>bad
 	rm bad
 	echo 'all goes on' >&5
@@ -122,7 +122,7 @@ is_told()
 	stop_store "$store_pid"
 	kill -KILL "$holder"
 	assert_status 120
-	grep -q "$k: nobody knows whether the holder has ended" said
+	grep -q "cannot confirm that the holder of $k has terminated" said
 }
 
 @test "dlock: a lock that cannot be released is named, with the reason and when it expires" {
@@ -130,8 +130,8 @@ is_told()
 	export HOLDFAST_STORE=$store_url
 	run -0 --separate-stderr dlock --timeout 500ms -T 20s "$k" -- kill -STOP "$store_pid"
 	stop_store "$store_pid"
-	assert_stderr_has "cannot release $k: $store_url: timed out waiting for a response;"
-	assert_stderr_has "; it expires in "
+	assert_stderr_has "cannot release $k, which expires in "
+	assert_stderr_has " s: $store_url: timed out waiting for a response"
 }
 
 broken_before()
@@ -166,7 +166,7 @@ broken_before()
 	dlock guard seen 5 -- true
 	dlock guard seen 7 cat <<<text | grep -q text
 	run -121 --separate-stderr dlock guard seen 5 -- touch ran
-	assert_stderr_is 'dlock: seen: token 5 is too old: 7 was here'
+	assert_stderr_is 'dlock: seen: fencing token 5 is stale: token 7 has already been used'
 	run -64 dlock guard seen x -- touch ran
 	run -66 dlock guard none/seen 1 -- touch ran
 	echo text >other
@@ -269,7 +269,7 @@ here()
 	unshare -m mount --bind store.db alone.db 2>/dev/null || skip 'nothing can be mounted here'
 	run -69 unshare -m sh -c \
 		'mount --bind store.db alone.db && dlock --store local:alone.db a true'
-	assert_output_has 'mount the folder'
+	assert_output_has 'mount the directory'
 }
 
 # The clock goes back while the lock is held: nobody else enters, and who waits for a holder that is
@@ -435,7 +435,7 @@ holds_on()
 	wait "$!" || status=$?
 	assert_status 121
 	[ "$(cat lost)" = "$(head -n 1 log)" ]
-	grep -q -- '--on-lost: the command ended with status 3' said
+	grep -q -- '--on-lost: the command exited with status 3' said
 	run -75 dlock -w 1s "$k" -- touch ran
 	[ ! -e ran ]
 }

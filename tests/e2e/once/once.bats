@@ -250,7 +250,7 @@ busy()
 	# shellcheck disable=SC2016
 	run -0 --separate-stderr once "$k" -- sh -c 'cat; echo "$ONCE_KEY"'
 	assert_output_is in
-	assert_stderr_has 'more was written than is kept'
+	assert_stderr_has 'the stored output is truncated'
 }
 
 open_files()

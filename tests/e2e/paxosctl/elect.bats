@@ -167,7 +167,7 @@ post()
 	export HOLDFAST_STORE=local:$PWD/store.db
 	run -64 paxosctl elect "$k" value
 	run -64 --separate-stderr paxosctl elect "$k" -- touch touch ran
-	assert_stderr_has 'needs an operand before --: NAME [VALUE -- COMMAND [ARG...]]'
+	assert_stderr_has 'missing operand before --: expected NAME [VALUE -- COMMAND [ARG...]]'
 	[ ! -e ran ]
 	run -64 paxosctl elect '' value -- true
 	run -64 paxosctl elect $'a\tb'

@@ -155,7 +155,7 @@ start_with_users()
 	run -74 --separate-stderr paxosctl restore file there
 	assert_stderr_has 'there already exists'
 	run -66 --separate-stderr paxosctl verify there
-	assert_stderr_has 'the folder there: it is not of a member'
+	assert_stderr_has 'data directory there: not a paxosd data directory'
 	run -64 paxosctl restore --cluster a file new
 	run -64 paxosctl restore --cluster ../a=127.0.0.1:1 file new
 	run -64 paxosctl restore --cluster '' file new

@@ -174,15 +174,15 @@ transactions()
 		run -65 --separate-stderr paxosctl txn <<<"${text//;/$'\n'}"
 		assert_stderr_has "paxosctl: standard input: $why"
 	done <<-'END'
-		puts a 1|line 1: no such operation: puts (there are put,
-		# note;if a b|line 2: no such condition: a (there are absent,
-		if value a 1;get a|line 1: behind the key stands one of = != < >
+		puts a 1|line 1: unknown operation: puts (expected put,
+		# note;if a b|line 2: unknown condition: a (expected absent,
+		if value a 1;get a|line 1: expected one of = != < > after the key
 		if rev a = x;get a|line 1: not a number:  x
-		get a;if absent b|line 2: conditions stand before the operations
-		get a;else;else|line 3: a second else
-		put a \q|line 1: a wrong escape
-		get|line 1: a key is missing
-		# nothing|there is no operation
+		get a;if absent b|line 2: conditions must precede operations
+		get a;else;else|line 3: duplicate else
+		put a \q|line 1: invalid escape sequence
+		get|line 1: missing key
+		# nothing|the transaction has no operations
 	END
 	run -66 paxosctl txn missing
 }
@@ -280,7 +280,7 @@ compacted()
 	assert_stderr_has 'required revision has been compacted'
 	ctl watch --from-rev "$first" "$k"
 	assert_status 1
-	assert_stderr_has 'read the keys anew, and watch from then on'
+	assert_stderr_has 'are no longer available (compacted or restored)'
 	assert_stderr_has 'hint: use --now'
 	ctl get -R "$last" "$k"
 	assert_output_is 2

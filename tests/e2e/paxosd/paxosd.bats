@@ -93,7 +93,7 @@ is_compacted()
 	assert_stderr_has 'cannot be combined with --listen-client'
 	run_tool paxosd -l 127.0.0.1:0 --ready-fd 77
 	assert_status 64
-	assert_stderr_has '--ready-fd 77: not an open descriptor'
+	assert_stderr_has '--ready-fd 77: not an open file descriptor'
 	start --data d --election 60ms
 	paxosctl put -t 1m a 1
 	finish

@@ -128,7 +128,7 @@ cluster_of()
 		# shellcheck disable=SC2086 # words
 		run_tool paxosctl $verb -s "$first,$second"
 		assert_status 69
-		assert_stderr_has 'they are no one store'
+		assert_stderr_has 'but other servers belong to'
 	done
 	run_tool dlock --store "$second,$first" color true
 	assert_status 69
@@ -147,7 +147,7 @@ cluster_of()
 	printf 'store = %s\ncluster = %s\n' "$first" "$cluster" >holdfast.conf
 	run_tool paxosctl put color blue
 	assert_status 69
-	assert_stderr_has 'is wanted'
+	assert_stderr_has 'is required'
 	run_tool paxosctl health
 	assert_status 1
 	[ "$(paxosctl get -s "$first" color)" = red ]

@@ -252,7 +252,7 @@ static void test_opt__repeated_texts_are_collected_up_to_a_limit(void **state)
 	for (size_t i = 0; i <= OPT_TEXTS_MAX; i++)
 		words[i] = "-ax";
 	assert_int_equal(parse(words, &operands, &err), EXIT_USAGE);
-	assert_string_equal(err.text, "--also x: not taken: it is given too often");
+	assert_string_equal(err.text, "--also x: not accepted: the option is repeated too often");
 }
 
 static void test_opt__a_character_is_one_byte_or_an_escape_sequence(void **state)
@@ -268,8 +268,8 @@ static void test_opt__a_character_is_one_byte_or_an_escape_sequence(void **state
 	assert_int_equal(config.separator, '\n');
 	accept("-s\\");
 	assert_int_equal(config.separator, '\\');
-	refuse("--separator ab: not one character", "-s", "ab");
-	refuse("--separator : not one character", "--separator=");
+	refuse("--separator ab: not a single character", "-s", "ab");
+	refuse("--separator : not a single character", "--separator=");
 }
 
 static void test_opt__numbers_sizes_and_durations_are_parsed(void **state)
@@ -404,7 +404,7 @@ static void test_opt__arguments_after_a_command_belong_to_the_command(void **sta
 static void test_opt__too_many_operands_are_rejected(void **state)
 {
 	(void)state;
-	refuse("too many operands: takes FILE...", "a", "b", "c", "d", "e");
+	refuse("too many operands: expected FILE...", "a", "b", "c", "d", "e");
 }
 
 static void test_opt__too_few_operands_are_rejected(void **state)
@@ -417,7 +417,7 @@ static void test_opt__too_few_operands_are_rejected(void **state)
 	(void)state;
 	needy.operands_min = 1;
 	assert_int_equal(opt_parse(&needy, 0, argv, &operands, &err), EXIT_USAGE);
-	assert_string_equal(err.text, "needs an operand: FILE...");
+	assert_string_equal(err.text, "missing operand: expected FILE...");
 }
 
 static void test_opt__a_similar_name_is_suggested(void **state)
@@ -473,9 +473,9 @@ static void test_opt__an_unknown_short_option_is_named_in_the_error(void **state
 static void test_opt__a_missing_argument_is_named_in_the_error(void **state)
 {
 	(void)state;
-	refuse("--text: needs an argument TEXT", "--text");
-	refuse("--text: needs an argument TEXT", "-ft");
-	refuse("--number: needs an argument N", "-n");
+	refuse("--text: missing argument TEXT", "--text");
+	refuse("--text: missing argument TEXT", "-ft");
+	refuse("--number: missing argument N", "-n");
 }
 
 static void test_opt__a_flag_takes_no_argument(void **state)

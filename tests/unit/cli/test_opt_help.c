@@ -162,7 +162,7 @@ static void test_opt_help__a_usage_error_prints_one_line_and_exits_with_64(void 
 	expect_complaint((struct call){ .words = { "conut" } }, EXIT_USAGE,
 			 "demo: unknown verb conut: did you mean count (see demo --help)\n");
 	expect_complaint((struct call){ .words = { "--nix" } }, EXIT_USAGE,
-			 "demo: --nix: a verb stands before all options (see demo --help)\n");
+			 "demo: --nix: the verb must precede all options (see demo --help)\n");
 	expect_complaint((struct call){ .words = { "--text=a" } }, EXIT_USAGE,
 			 "demo: --text=a: the verb comes first, as in: demo count --text=a "
 			 "(see demo --help)\n");

@@ -84,15 +84,15 @@ static void test_data_directory__concurrent_use_or_a_wrong_identity_is_rejected(
 	assert_int_equal(data_directory_inspect(&f, dir.path, &err), -ENOENT);
 	assert_int_equal(data_directory_open(&f, dir.path, &identity, NULL), 0);
 	assert_int_equal(data_directory_open(&second, dir.path, &identity, &err), -EBUSY);
-	assert_non_null(strstr(err.text, "another process uses it"));
+	assert_non_null(strstr(err.text, "in use by another process"));
 	assert_int_equal(data_directory_inspect(&second, dir.path, &err), -EBUSY);
 	data_directory_release(&f);
 	assert_int_equal(open_as(&dir, 3, 2, "raft", &err), -EINVAL);
-	assert_non_null(strstr(err.text, "of cluster 0000000000000001, not 0000000000000003"));
+	assert_non_null(strstr(err.text, "to cluster 0000000000000001, not 0000000000000003"));
 	assert_int_equal(open_as(&dir, 1, 4, "raft", &err), -EINVAL);
-	assert_non_null(strstr(err.text, "of member 0000000000000002, not 0000000000000004"));
+	assert_non_null(strstr(err.text, "to member 0000000000000002, not 0000000000000004"));
 	assert_int_equal(open_as(&dir, 1, 2, "paxos", &err), -EINVAL);
-	assert_non_null(strstr(err.text, "it is of protocol raft, not paxos"));
+	assert_non_null(strstr(err.text, "created for protocol raft, not paxos"));
 	assert_int_equal(data_directory_inspect(&f, dir.path, NULL), 0);
 	assert_string_equal(f.protocol, "raft");
 	data_directory_release(&f);
@@ -152,7 +152,7 @@ static void test_data_directory__a_log_without_a_meta_file_is_corrupt_not_new(vo
 	(void)state;
 	assert_int_equal(mkdir(log, 0700), 0);
 	assert_int_equal(open_as(&dir, 1, 2, "raft", &err), -EBADMSG);
-	assert_non_null(strstr(err.text, "its meta file is gone"));
+	assert_non_null(strstr(err.text, "the meta file is missing"));
 	assert_int_equal(data_directory_inspect(&f, dir.path, NULL), -EBADMSG);
 	assert_int_equal(rmdir(log), 0);
 	assert_int_equal(data_directory_inspect(&f, dir.path, NULL), -ENOENT);

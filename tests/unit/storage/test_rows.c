@@ -78,7 +78,7 @@ static void test_rows__a_stalled_writer_is_reported_as_the_cause(void **state)
 	assert_int_equal(sqlite3_open(path, &other), SQLITE_OK);
 	assert_int_equal(sqlite3_exec(other, "BEGIN IMMEDIATE", NULL, NULL, NULL), SQLITE_OK);
 	assert_int_equal(rows_begin(rows, ROWS_WRITE, &err), -EBUSY);
-	assert_non_null(strstr(err.text, "another process keeps the store locked"));
+	assert_non_null(strstr(err.text, "the store is locked by another process"));
 	sqlite3_close_v2(other);
 	assert_int_equal(rows_begin(rows, ROWS_WRITE, &err), 0);
 	rows_end(rows);
@@ -93,7 +93,7 @@ static void test_rows__a_file_of_another_version_or_program_is_rejected(void **s
 	static const struct {
 		const char *sql, *text;
 	} others[] = {
-		{ "CREATE TABLE page (id INTEGER)", "another program" },
+		{ "CREATE TABLE page (id INTEGER)", "not a holdfast database" },
 		{ "CREATE TABLE entry (id INTEGER); PRAGMA user_version=2", "an earlier version" },
 		{ "CREATE TABLE next (id INTEGER); PRAGMA user_version=4", "a later version" },
 	};

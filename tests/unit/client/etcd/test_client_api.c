@@ -196,15 +196,16 @@ static void test_client_api__error_messages_include_a_remedy(void **state)
 	static const struct {
 		const char *text, *shown;
 	} cases[] = {
-		{ "etcdserver: user name is empty", "user name is empty: set HOLDFAST_USER=" },
-		{ "auth: user name is empty", "user name is empty: set HOLDFAST_USER=" },
+		{ "etcdserver: user name is empty",
+		  "user name is empty; hint: set HOLDFAST_USER=" },
+		{ "auth: user name is empty", "user name is empty; hint: set HOLDFAST_USER=" },
 		{ "rpc error: code = InvalidArgument desc = etcdserver: user name is empty",
-		  "user name is empty: set HOLDFAST_USER=" },
+		  "user name is empty; hint: set HOLDFAST_USER=" },
 		{ "etcdserver: authentication failed, invalid user ID or password",
-		  "authentication failed, invalid user ID or password: check HOLDFAST_USER" },
-		{ "etcdserver: no leader", "no leader: a majority of the members must run" },
+		  "authentication failed, invalid user ID or password; hint: check HOLDFAST_USER" },
+		{ "etcdserver: no leader", "no leader; hint: a majority of the members must" },
 		{ "etcdserver: mvcc: database space exceeded",
-		  "mvcc: database space exceeded: delete keys" },
+		  "mvcc: database space exceeded; hint: delete keys" },
 		{ "etcdserver: permission denied", "permission denied" },
 	};
 

@@ -78,7 +78,7 @@ static void test_identity__servers_without_a_majority_cluster_are_rejected(void 
 
 	(void)state;
 	assert_int_equal(asks((const int[SERVERS_MAX]){ 7, 8 }, 0, &err), 0);
-	assert_non_null(strstr(err.text, "is of cluster 000000000000000"));
+	assert_non_null(strstr(err.text, "belongs to cluster 000000000000000"));
 	assert_int_equal(asks((const int[SERVERS_MAX]){ 7, 8, 9 }, 0, &err), 0);
 	assert_int_equal(asks((const int[SERVERS_MAX]){ 7, 7 }, 0, &err), 7);
 }
@@ -99,7 +99,7 @@ static void test_identity__only_the_required_cluster_is_accepted(void **state)
 	(void)state;
 	assert_int_equal(asks((const int[SERVERS_MAX]){ 7 }, 7, &err), 7);
 	assert_int_equal(asks((const int[SERVERS_MAX]){ 7 }, 8, &err), 0);
-	assert_non_null(strstr(err.text, "0000000000000008 is wanted"));
+	assert_non_null(strstr(err.text, "0000000000000008 is required"));
 	assert_int_equal(asks((const int[SERVERS_MAX]){ 7, 7, 8 }, 8, &err), 8);
 }
 

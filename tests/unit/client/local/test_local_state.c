@@ -96,7 +96,7 @@ static void test_local_state__a_log_with_a_gap_is_rejected(void **state)
 	assert_int_equal(rows_commit(l.log, &err), 0);
 	assert_int_equal(local_state_open(&later, &config, &err), 0);
 	assert_int_equal(local_state_refresh(&later, &err), -EBADMSG);
-	assert_non_null(strstr(err.text, "damaged: a change is missing"));
+	assert_non_null(strstr(err.text, "corrupt: a log entry is missing"));
 	local_state_release(&l);
 	local_state_release(&later);
 	mem_free(path);

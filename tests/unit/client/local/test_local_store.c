@@ -416,7 +416,7 @@ static void test_local_store__a_missing_directory_is_reported_and_not_created(vo
 	(void)state;
 	(void)snprintf(url, sizeof(url), "local:%s/mispelt/store.db", shared.dir.path);
 	assert_int_equal(store_open(&s, url, TIMEOUT_MS, &err), -ENOENT);
-	assert_non_null(strstr(err.text, "/mispelt; make it first"));
+	assert_non_null(strstr(err.text, "/mispelt does not exist"));
 	assert_int_equal(store_open_or_recreate(&s, url, TIMEOUT_MS, &err), -ENOENT);
 	unit_dir_remove(&shared.dir);
 }

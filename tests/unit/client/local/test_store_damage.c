@@ -238,7 +238,7 @@ static void test_store_damage__writes_fail_if_a_lease_has_no_deadline(void **sta
 		kv_reply_init(&reply);
 		if (store_run_op(s, op, &reply, &err) != STORE_LOST)
 			fail_msg("damage %zu was not noticed", i);
-		assert_non_null(strstr(err.text, "deadlines of its leases are missing"));
+		assert_non_null(strstr(err.text, "lease deadlines are missing"));
 		kv_reply_release(&reply);
 		store_free(s);
 		unit_dir_remove(&dir);
