@@ -1,6 +1,6 @@
 # shellcheck shell=bash
-# What every end-to-end test uses: `load ../../lib/common` at the top of a .bats file. Each test
-# starts in an empty folder of its own, with the built tools first in PATH.
+# Helpers for all end-to-end tests. Put `load ../../lib/common` at the top of a .bats file. Each
+# test starts in its own empty directory, with the built tools first in PATH.
 #
 #	run_tool hashring map --nodes a,b <keys    sets status, output (stdout), stderr
 #	assert_status 0
@@ -8,8 +8,8 @@
 #	wait_until 10 test -s ready
 #	port=$(free_port)
 #
-# Set by dev/run-bats from the Makefile: HOLDFAST_BIN, HOLDFAST_BUILD, HOLDFAST_MODE,
-# HOLDFAST_SOURCE. Without it the files run under plain bats too, on the release build.
+# dev/run-bats sets HOLDFAST_BIN, HOLDFAST_BUILD, HOLDFAST_MODE and HOLDFAST_SOURCE from the
+# Makefile. Under plain bats, they default to the release build.
 # shellcheck disable=SC2154 # status, output and stderr are set by run
 
 bats_require_minimum_version 1.5.0
@@ -21,20 +21,20 @@ bats_require_minimum_version 1.5.0
 export HOLDFAST_SOURCE HOLDFAST_BIN HOLDFAST_BUILD HOLDFAST_MODE
 export PATH="$HOLDFAST_BIN:$PATH"
 
-# `wait` does not wait for the process that ends a test which takes too long.
+# Change to the test's directory. Disown the timeout process of bats, so that `wait` ignores it.
 setup_folder()
 {
 	[ -z "${BATS_TEST_TIMEOUT:-}" ] || disown -a
 	cd "$BATS_TEST_TMPDIR" || return 1
 }
 
-# A file with a setup of its own calls setup_folder first.
+# A file that defines its own setup must call setup_folder first.
 setup()
 {
 	setup_folder
 }
 
-# run_tool COMMAND...: run, with stderr apart.
+# run_tool COMMAND...: like run, but keep standard error separately in $stderr.
 run_tool()
 {
 	run --separate-stderr "$@"
@@ -46,7 +46,7 @@ fail()
 	return 1
 }
 
-# What the last command said, for a failure.
+# Print the status and output of the last command, for a failure message.
 show_run()
 {
 	printf 'status: %s\n' "$status"
@@ -61,7 +61,7 @@ assert_status()
 	[ "$status" -eq "$1" ] || fail "expected exit status $1" "$(show_run)"
 }
 
-# assert_output_is TEXT: stdout is TEXT, whose last newline is left away.
+# assert_output_is TEXT: assert that stdout equals TEXT, ignoring trailing newlines.
 assert_output_is()
 {
 	[ "$output" = "$1" ] && return 0
@@ -92,26 +92,26 @@ assert_file_is()
 	diff -u <(printf '%s\n' "$2") "$1" || fail "$1 differs"
 }
 
-# make_key FILE: creates a random key that only its owner can read.
+# make_key FILE: create a random key that only its owner can read.
 make_key()
 {
 	(umask 077 && openssl rand -hex 32 >"$1")
 }
 
-# A TCP port of the loopback that nothing uses at this moment.
+# Print a loopback TCP port that is currently unused.
 free_port()
 {
 	"$HOLDFAST_BUILD/tests/lib/free_port"
 }
 
-# others_can_run TOOL: whether a user without rights can, for a folder above it may be closed. The
-# first program that setpriv starts still is found with the rights of root.
+# others_can_run TOOL: succeed if an unprivileged user can run TOOL, whose directory may be
+# inaccessible. env is needed because setpriv looks up its own command with root's privileges.
 others_can_run()
 {
 	setpriv --reuid=65534 --clear-groups env "$1" --version
 }
 
-# compile_preload NAME: makes NAME.so in the current folder, for LD_PRELOAD.
+# compile_preload NAME: build NAME.so in the current directory, for LD_PRELOAD.
 compile_preload()
 {
 	[ "$HOLDFAST_MODE" = release ] || skip 'sanitizers want to be loaded first'
@@ -119,13 +119,14 @@ compile_preload()
 	cc -D_GNU_SOURCE -shared -fPIC -o "$1.so" "$HOLDFAST_SOURCE/tests/lib/preload/$1.c"
 }
 
-# during_read PATH SCRIPT COMMAND...: behind compile_preload during_read, which says what it does.
+# during_read PATH SCRIPT COMMAND...: run COMMAND with preload/during_read.c, which describes the
+# arguments. Call `compile_preload during_read` first.
 during_read()
 {
 	LD_PRELOAD=$PWD/during_read.so DURING_PATH=$1 DURING_COMMAND=$2 "${@:3}"
 }
 
-# wait_until SECONDS COMMAND...: runs it again and again until it succeeds; fails when time is up.
+# wait_until SECONDS COMMAND...: retry COMMAND until it succeeds, or fail after SECONDS.
 wait_until()
 {
 	local deadline=$((SECONDS + $1)) text
@@ -138,8 +139,8 @@ wait_until()
 	done
 }
 
-# end_jobs [PID...]: for a teardown. What a test has left behind when it failed may wait for
-# something that never comes, so nothing here waits for it without an end.
+# end_jobs [PID...]: terminate all background jobs and these processes, for use in teardown. The
+# jobs of a failed test may be blocked, so they are killed after 10 seconds.
 end_jobs()
 {
 	local all
@@ -151,7 +152,8 @@ end_jobs()
 	wait_until 10 no_job_runs "${all[@]}" || kill -KILL "${all[@]}" 2>/dev/null || :
 }
 
-# Daemons that were told to end twice do not wait for others.
+# Succeed if no job is running. Otherwise send a second signal, which makes daemons exit
+# immediately.
 no_job_runs()
 {
 	[ -n "$(jobs -r)" ] || return 0
@@ -159,8 +161,8 @@ no_job_runs()
 	return 1
 }
 
-# every_option_works TOOL VERB [ARG...]: each option of the table is in --help, and accepted with a
-# value of its kind.
+# every_option_works TOOL VERB [ARG...]: assert that each option in the verb's table appears in
+# --help and is accepted with a value of its type.
 every_option_works()
 {
 	local tool=$1 verb=$2 name letter choices value

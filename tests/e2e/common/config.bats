@@ -1,6 +1,7 @@
 #!/usr/bin/env bats
-# Which store is meant: options, variables and configuration files, alike in all tools on a store.
-# shellcheck disable=SC2154,SC2030,SC2031 # set by run, in the shell that reads them
+# How all tools select a store and read secrets: options, environment variables and configuration
+# files.
+# shellcheck disable=SC2154,SC2030,SC2031 # set by run, in the same shell
 
 bats_require_minimum_version 1.5.0
 load ../../lib/common
@@ -18,7 +19,7 @@ teardown()
 	[ -z "${shared:-}" ] || rm -r "$shared"
 }
 
-# A command in a name space whose /etc/holdfast.conf is the file `host`.
+# on_host COMMAND...: run COMMAND in a namespace whose /etc/holdfast.conf is the file `host`.
 on_host()
 {
 	mkdir -p etc
@@ -32,7 +33,7 @@ has_hosts()
 	[ "$(id -u)" = 0 ] && unshare -m mount --bind . /mnt 2>/dev/null
 }
 
-@test "config: option, variable, the user's file and the host's name the store, in this order" {
+@test "config: the store comes from the option, the variable, the user's file or the host's" {
 	has_hosts || skip 'nothing can be mounted here'
 	printf '# ours\n\nstore = http://host:2379\nuser = a:b=c\n' >host
 	chmod 600 host
@@ -50,7 +51,7 @@ has_hosts()
 	assert_output_is $'local:x\t--store'
 }
 
-@test "config: a lock under an emptied environment is that of the configuration" {
+@test "config: with a cleared environment, a lock uses the configured store" {
 	echo "store = local:$PWD/store.db" >user/holdfast.conf
 	HOLDFAST_STORE=local:$PWD/store.db dlock x -- \
 		env -i PATH="$PATH" XDG_CONFIG_HOME="$XDG_CONFIG_HOME" sh -c \
@@ -67,7 +68,7 @@ refuses()
 	assert_stderr_has "dcount: $PWD/user/holdfast.conf: $2"
 }
 
-@test "config: what could mean another store is refused with its line" {
+@test "config: an ambiguous or invalid setting is refused with its line number" {
 	refuses 'stor = local:/x' 'line 2: stor: unknown setting (expected store, cluster,'
 	refuses 'store = local:x' 'line 2: store must be an absolute path'
 	refuses 'store =' 'line 2: store requires a value'
@@ -75,7 +76,7 @@ refuses()
 	refuses 'cluster = 12' 'cluster requires a store setting in the same file'
 }
 
-@test "config: root does not read what others can write" {
+@test "config: root refuses a file that other users can write" {
 	[ "$(id -u)" = 0 ] || skip 'needs root'
 	echo 'store = http://trap:1' >user/holdfast.conf
 	chmod 666 user/holdfast.conf
@@ -88,7 +89,7 @@ refuses()
 	dcount incr -s "local:$PWD/store.db" x
 }
 
-@test "config: who falls back to the file of this user reads it once, unless it is named" {
+@test "config: falling back to the default store warns once, unless it is named explicitly" {
 	local -a here=(env XDG_STATE_HOME="$PWD/state")
 
 	if [ "$(id -u)" = 0 ]; then
@@ -107,7 +108,7 @@ refuses()
 	done
 }
 
-@test "config: the users of a group share a store in a folder of theirs" {
+@test "config: the members of a group can share a store in a group-writable directory" {
 	[ "$(id -u)" = 0 ] || skip 'needs root'
 	local -a a=(setpriv --reuid=65533 --regid=65533 --groups=65500)
 	local -a b=(setpriv --reuid=65534 --regid=65534 --groups=65500)
@@ -127,7 +128,7 @@ refuses()
 	run -77 setpriv --reuid=65533 --regid=65533 --clear-groups dcount get x
 }
 
-@test "config: if no store is named and no server is here, the message says how to name one" {
+@test "config: if no store is configured or running, the error explains how to name one" {
 	unshare -n true 2>/dev/null || skip 'needs a network of its own'
 	for verb in get watch; do
 		run -69 unshare -n "$HOLDFAST_BIN/paxosctl" "$verb" x
@@ -137,14 +138,14 @@ refuses()
 	[[ $output != *HOLDFAST_STORE* ]]
 }
 
-@test "config: a key from a command is read, and no tool waits for one from a named pipe" {
+@test "config: a key can come from process substitution, but no tool blocks on a named pipe" {
 	mkfifo named
 	make_key key
 	echo a >a
 	ckcheck sum --hmac key -o SUMS a
 	ckcheck check --hmac <(cat key) SUMS
 	while read -r call; do
-		# shellcheck disable=SC2086 # words
+		# shellcheck disable=SC2086 # split into words
 		run -74 timeout 20 $call </dev/null
 		[[ $output == *"named: named pipes are read only as standard input" ]]
 	done <<-'END'
@@ -164,7 +165,7 @@ refuses()
 	for mode in 644 620 602; do
 		chmod "$mode" key tls.key
 		while read -r call; do
-			# shellcheck disable=SC2086 # words
+			# shellcheck disable=SC2086 # split into words
 			run -77 timeout 60 $call </dev/null
 			assert_output_has "(mode 0$mode)"$'\n'"hint: chmod g-w,o-rw "
 		done <<-'END'
@@ -186,7 +187,7 @@ refuses()
 @test "config: hbmon refuses a key together with --insecure" {
 	make_key key
 	for call in 'watch -l 127.0.0.1:0' 'send 127.0.0.1:1' 'gossip -l 127.0.0.1:0' run; do
-		# shellcheck disable=SC2086 # words
+		# shellcheck disable=SC2086 # split into words
 		run -64 timeout 60 hbmon $call --insecure -k key </dev/null
 		assert_output_has '--insecure cannot be used with --key-file'
 	done
@@ -208,10 +209,10 @@ refuses()
 	dcount incr x
 }
 
-@test "config: a file that may not be read or written is 77 in every tool" {
+@test "config: every tool exits 77 if permission to a file is denied" {
 	local -a bound=()
 
-	# Root may read everything, unless it is not allowed to.
+	# Root must drop the capabilities that override file permissions.
 	[ "$(id -u)" != 0 ] || bound=(setpriv "--bounding-set=-dac_override,-dac_read_search")
 	"${bound[@]}" ckcheck --version || skip 'rights cannot be given up here'
 	export HOLDFAST_STORE=local:$PWD/store
@@ -219,7 +220,7 @@ refuses()
 	mkdir closed
 	chmod 0 secret closed
 	while read -r call; do
-		# shellcheck disable=SC2086 # words
+		# shellcheck disable=SC2086 # split into words
 		run -77 "${bound[@]}" timeout 20 $call </dev/null
 		[[ $output == *"permission denied" ]]
 	done <<-'END'

@@ -1,4 +1,5 @@
-# The runbooks in examples/ run as they are, and end with 0. A new one needs a line here.
+# Runs the recipes in examples/ that have no test elsewhere, and checks that every recipe has a
+# test.
 
 bats_require_minimum_version 1.5.0
 load ../../lib/common
@@ -11,7 +12,7 @@ load ../../lib/store
 	done
 }
 
-@test "examples: quickstart.sh runs a job once, finds damage, moves only what must move" {
+@test "examples: quickstart.sh runs a job once, finds damage, and moves no keys needlessly" {
 	mkdir -p tree/sub
 	for i in $(seq 1 60); do echo "$i" >"tree/sub/$i"; done
 	mkdir tmp
@@ -22,7 +23,7 @@ load ../../lib/store
 	[ "$(ls tmp)" = "" ]
 }
 
-@test "examples: quickstart.sh clears up when its reader goes away" {
+@test "examples: quickstart.sh cleans up when its reader exits" {
 	mkdir tmp
 	exec 5> >(true)
 	wait "$!"
@@ -31,7 +32,7 @@ load ../../lib/store
 	[ "$(ls tmp)" = "" ]
 }
 
-@test "examples: quickstart.sh says what is wrong with its argument" {
+@test "examples: quickstart.sh refuses a missing or empty directory" {
 	run -66 "$HOLDFAST_SOURCE/examples/quickstart.sh" gone
 	mkdir empty
 	run -66 "$HOLDFAST_SOURCE/examples/quickstart.sh" empty
@@ -124,7 +125,7 @@ record_history() {
 	done
 }
 
-@test "examples: check-history.sh finds what a cache breaks, and nothing under a lock" {
+@test "examples: check-history.sh detects stale cached reads, and accepts locked reads" {
 	record_history locked
 	run -0 "$HOLDFAST_SOURCE/examples/check-history.sh" history
 	assert_output_is $'linearizable\t1 keys\t100 operations'
@@ -139,7 +140,7 @@ record_history() {
 	run -65 "$HOLDFAST_SOURCE/examples/check-history.sh" history
 }
 
-@test "examples: drain-node.sh lists the keys of the node, and refuses one that is not there" {
+@test "examples: drain-node.sh lists the keys of the node, and refuses an unknown node" {
 	printf 'hashring 1\nnode a weight=2\nnode b\nnode c\nnode d\n' >ring
 	seq -f 'user:%g' 10000 >keys
 	"$HOLDFAST_SOURCE/examples/drain-node.sh" ring c <keys >moves

@@ -1,6 +1,6 @@
 #!/usr/bin/env bats
-# A store in a file of this host whose disk is full: what adds something is refused as what it is,
-# and what gives something back is done.
+# A local store on a full disk. Operations that add data must fail with a clear error, and
+# operations that free space must succeed.
 # shellcheck disable=SC2154 # set by run
 
 bats_require_minimum_version 1.5.0
@@ -26,7 +26,7 @@ fill()
 	! cat /dev/zero >small/rest 2>/dev/null
 }
 
-# Until nothing more is taken: what is left of a block of the disk may have room for a few.
+# Fill the disk, then write until the store refuses. The last block may have room for a few writes.
 fill_store()
 {
 	local count=0
@@ -37,7 +37,7 @@ fill_store()
 	done
 }
 
-@test "full: what adds something ends with status 74, and nothing has happened" {
+@test "full: an operation that adds data exits 74 and has no effect" {
 	paxosctl put color red
 	fill_store
 	for _ in 1 2 3; do
@@ -58,7 +58,8 @@ fill_store()
 	[ "$(cut -f 4 seen | paste -s)" = $'red\tgreen' ]
 }
 
-# fails_as_full FILE ERROR: a write to that file of the store ends so.
+# fails_as_full FILE ERROR: inject ERROR into writes to this file of the store, and assert that it
+# is reported as a full disk.
 fails_as_full()
 {
 	[ "$HOLDFAST_MODE" = release ] || skip 'sanitizers do not want to be traced'
@@ -70,17 +71,17 @@ fails_as_full()
 	assert_stderr_has 'no space left on device'
 }
 
-@test "full: the end of a quota is a full disk" {
+@test "full: an exceeded quota is reported as a full disk" {
 	fails_as_full store.db-wal EDQUOT
 	[ "$(paxosctl get color)" = red ]
 }
 
-# Whatever fills it is faster than SQLite, which makes the index of its log anew.
-@test "full: a disk that has no space for an index either is told as a full disk" {
+# Another process can fill the disk before SQLite has recreated its WAL index.
+@test "full: no space for the WAL index is reported as a full disk" {
 	fails_as_full store.db-shm ENOSPC
 }
 
-@test "full: a store that cannot begin, or may not be written, says which" {
+@test "full: creating a store exits 74 on a full disk, and 77 on a read-only one" {
 	local tool
 
 	for tool in 'paxosctl get a' 'dcount incr a' 'dlock a -- true' 'dlock who a' \
@@ -99,7 +100,7 @@ fails_as_full()
 	done
 }
 
-@test "full: keys, locks and results can be given back" {
+@test "full: keys, locks and results can still be deleted" {
 	local key token
 
 	for key in $(seq 40); do
@@ -117,12 +118,12 @@ fails_as_full()
 	[ -z "$(paxosctl get --prefix k)" ]
 }
 
-@test "full: what the disk does not take in the end has not happened either" {
+@test "full: a deletion that finally fails for lack of space has no effect" {
 	local count=0 status=0
 
 	paxosctl put color red
 	fill_store
-	while [ "$status" -le 1 ]; do # 1: there is no such key
+	while [ "$status" -le 1 ]; do # status 1 means that the key does not exist
 		((++count < 5000)) || fail 'it takes everything' || return 1
 		status=0
 		paxosctl del none 2>said || status=$?
@@ -136,7 +137,7 @@ fails_as_full()
 	[ "$(paxosctl del color)" = 1 ]
 }
 
-@test "full: what is too large leaves room for what is not" {
+@test "full: a small write succeeds after a large one has failed" {
 	head -c 1000000 /dev/zero | tr '\0' x >large
 	paxosctl put color red
 	head -c 900000 /dev/zero >small/rest
@@ -145,8 +146,8 @@ fails_as_full()
 	paxosctl put color blue
 }
 
-# What comes with it, as an image of the store, is too much; the rest goes on.
-@test "full: a store that is larger than what is left takes what fits" {
+# There is no space for the image of the store that accompanies a write, but the write must succeed.
+@test "full: a store that is larger than the free space accepts the writes that fit" {
 	local key
 
 	head -c 100000 /dev/urandom | base64 -w 0 >large

@@ -1,6 +1,6 @@
 #!/usr/bin/env bats
-# Limits of the process and of its surroundings, in every tool: told as what they are.
-# shellcheck disable=SC2154,SC2030,SC2031 # set by run, in the shell that reads them
+# Every tool reports resource limits and a restricted environment as the cause of a failure.
+# shellcheck disable=SC2154,SC2030,SC2031 # set by run, in the same shell
 
 bats_require_minimum_version 1.5.0
 load ../../lib/common
@@ -12,9 +12,10 @@ setup()
 	dcount incr x
 }
 
-closed='3>&- 4>&- 5>&- 6>&- 7>&- 8>&- 9>&-' # what bats has open
+closed='3>&- 4>&- 5>&- 6>&- 7>&- 8>&- 9>&-' # the descriptors of bats
 
-# says_under LIMIT N TEXT COMMAND...: status 74 and a line with the text.
+# says_under LIMIT N TEXT COMMAND...: assert that under this ulimit, COMMAND exits 74 and prints
+# TEXT.
 says_under()
 {
 	run_tool sh -c "exec $closed; ulimit $1 $2 && exec \"\$@\"" sh "${@:4}"
@@ -22,7 +23,7 @@ says_under()
 	assert_stderr_has "$3"
 }
 
-@test "limits: too few descriptors are no fault of the store" {
+@test "limits: too few descriptors are reported as such, not as a store failure" {
 	local count
 
 	for count in 6 12; do
@@ -34,7 +35,7 @@ says_under()
 	[ "$(dcount incr x)" = 2 ]
 }
 
-@test "limits: where ulimit -f ends a file the call fails, and has not happened" {
+@test "limits: a call that exceeds ulimit -f fails and has no effect" {
 	says_under -f 8 'ulimit -f' dcount incr x
 	says_under -f 8 'ulimit -f' dlock x true
 	says_under -f 8 'ulimit -f' once x true
@@ -43,12 +44,12 @@ says_under()
 	says_under -f 8 'ulimit -f' sh -c 'hashring map -N a,b <many >out'
 	says_under -f 8 'ulimit -f' sh -c "ckcheck sum -r '$HOLDFAST_SOURCE/lib' >out"
 	[ "$(dcount incr x)" = 2 ]
-	# The command under a lock has the signal as it was.
+	# A command under a lock keeps the default action for SIGXFSZ.
 	run sh -c 'ulimit -f 100 && exec dlock x -- sh -c "cat /dev/zero >large"'
 	[ "$status" = $((128 + $(kill -l XFSZ))) ]
 }
 
-@test "limits: without /proc a store of this host says what is missing" {
+@test "limits: a local store reports that /proc is not mounted" {
 	[ "$HOLDFAST_MODE" = release ] || skip 'sanitizers need /proc themselves'
 	if [ "$(id -u)" != 0 ] || ! unshare -m umount -l /proc 2>/dev/null; then
 		skip 'it cannot be taken away'

@@ -1,6 +1,7 @@
 #!/usr/bin/env bats
-# What is held open and found by its name: somebody removes or replaces it, as cleaners of /tmp do.
-# shellcheck disable=SC2154,SC2030,SC2031 # set by run, in the shell that reads them
+# Files that are removed, replaced or corrupted while they are in use, for example by a /tmp
+# cleaner.
+# shellcheck disable=SC2154,SC2030,SC2031 # set by run, in the same shell
 
 bats_require_minimum_version 1.5.0
 load ../../lib/common
@@ -17,7 +18,7 @@ setup()
 	export HOLDFAST_STORE=local:$PWD/store.db
 }
 
-# holder: takes the lock x, and goes on until it is ended.
+# Hold the lock x with a command that runs until it is terminated.
 holder()
 {
 	dlock x -- sh -c 'echo >held; exec tail -f /dev/null' 2>err &
@@ -25,7 +26,7 @@ holder()
 	wait_until 10 test -s held
 }
 
-# ends PID STATUS: soon, and so.
+# ends PID STATUS: assert that the process soon exits with STATUS.
 ends()
 {
 	local code=0
@@ -40,7 +41,7 @@ has_ended()
 	! kill -0 "$1" 2>/dev/null
 }
 
-@test "lost store: whoever holds a lock ends its command when a file of the store is removed" {
+@test "lost store: a lock holder terminates its command when a store file is removed" {
 	local file
 
 	for file in store.db store.db-wal store.db-shm store.db-made; do
@@ -52,7 +53,7 @@ has_ended()
 	done
 }
 
-@test "lost store: who waits for a lock does not enter, and says why" {
+@test "lost store: a waiter does not get the lock, and reports why" {
 	holder
 	dlock x -- touch entered 2>waiter &
 	pid=$!
@@ -65,7 +66,7 @@ has_ended()
 	ends "$holder" 121
 }
 
-@test "lost store: one that is made in a folder that the system empties gets a warning" {
+@test "lost store: creating a store in a directory that the system cleans causes a warning" {
 	local dir=/tmp/holdfast-test-$BASHPID
 
 	mkdir -m 755 "$dir"
@@ -77,14 +78,14 @@ has_ended()
 	assert_stderr_is ''
 }
 
-@test "lost store: a guard that waited for a removed file takes the new one" {
+@test "lost store: a guard that waited on a removed file switches to the new file" {
 	mkfifo go
 	dlock guard seen 5 -- sh -c 'echo >held; cat go' &
 	pid=$!
 	wait_until 10 test -s held
 	dlock guard seen 6 -- true &
 	other=$!
-	# It sleeps in flock(2): the file is locked, and somebody waits.
+	# Wait until the second guard is blocked in flock(2).
 	wait_until 10 grep -q -- '-> FLOCK .*'" $other " /proc/locks
 	rm seen
 	echo >go
@@ -93,24 +94,24 @@ has_ended()
 	run -121 dlock guard seen 5 -- true
 }
 
-@test "lost store: a member whose folder was moved away ends" {
+@test "lost store: a member exits if its data directory is moved away" {
 	start -d data
 	mv data old
 	ends "$pid" 74
 	grep -q 'the data directory was removed or replaced' log
 }
 
-# flip FILE BYTE: its lowest bit.
+# flip FILE OFFSET: flip the lowest bit of one byte.
 flip()
 {
 	local old
 
 	old=$(od -An -tu1 -j "$2" -N 1 "$1")
-	# shellcheck disable=SC2059 # the format is the byte
+	# shellcheck disable=SC2059 # the format is the byte to print
 	printf "\\x$(printf %x $((old ^ 1)))" | dd of="$1" bs=1 seek="$2" conv=notrunc status=none
 }
 
-@test "lost store: a damaged one is refused until its command mends it" {
+@test "lost store: a corrupt store is refused until the suggested command repairs it" {
 	local file
 
 	for file in store.db-wal store.db; do
@@ -142,7 +143,7 @@ flip()
 	assert_status 65
 	assert_stderr_has 'corrupt'
 	[ ! -e ran ]
-	printf '%020d\n' 7 >seen # as it was written before it had a sum
+	printf '%020d\n' 7 >seen # the older format, without a checksum
 	run -121 dlock guard seen 6 -- touch ran
 	dlock guard seen 7 -- true
 }

@@ -1,20 +1,20 @@
 #!/usr/bin/env bats
-# The manual as it is: the examples of every page do what the page says, and the committed
-# completions are read by their shells. Options and exit codes are compared by dev/check-docs.
+# Checks that the examples in every man page produce the documented output, and that the committed
+# completions are valid for their shells. dev/check-docs checks options and exit statuses.
 
 load ../../lib/common
 load ../../lib/store
 
-@test "man: the examples of every page do what it says" {
+@test "man: the examples of every page produce the documented output" {
 	cd "$HOLDFAST_SOURCE"
 	for page in man/*.[1-8]; do
 		grep -q '^\.Sh EXAMPLES' "$page" || continue
-		[[ $page != man/paxosctl*.1 ]] || continue # below: it needs a server
+		[[ $page != man/paxosctl*.1 ]] || continue # needs a server; see below
 		dev/man-examples "$page" "$BATS_TEST_TMPDIR/${page##*/}"
 	done
 }
 
-@test "man: the committed completions are clean for their shells" {
+@test "man: the committed completions pass the syntax checks of their shells" {
 	cd "$HOLDFAST_SOURCE/completions"
 	for file in bash/*; do
 		bash -n "$file"
@@ -27,7 +27,7 @@ load ../../lib/store
 	done
 }
 
-@test "man: the examples of paxosctl do what its page says, on each kind of server" {
+@test "man: the examples of paxosctl produce the documented output on each kind of server" {
 	[ -n "$(stores)" ] || skip 'there is no server of the API: etcd is not installed'
 	cd "$HOLDFAST_SOURCE"
 	for kind in $(stores); do

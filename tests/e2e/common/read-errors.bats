@@ -1,5 +1,5 @@
 #!/usr/bin/env bats
-# No tool takes a read error for the end of its input.
+# No tool may mistake a read error for the end of its input.
 # shellcheck disable=SC2154,SC2030,SC2031,SC2016 # set by run; pids are per test; eval expands
 
 bats_require_minimum_version 1.5.0
@@ -47,7 +47,7 @@ load ../../lib/rpc
 	has_count started 1
 }
 
-@test "rpc: a command whose server is killed does not take partial input for all of it" {
+@test "rpc: a command whose server is killed does not treat partial input as complete" {
 	echo 'trap "" TERM; echo $$ >pid; cat >partial && mv partial target' >save
 	mkfifo input
 	for key in '' key; do

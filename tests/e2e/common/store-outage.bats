@@ -43,8 +43,8 @@ start_restartable()
 	start --data d -l "$address"
 }
 
-# on_terminal NAME COMMAND: runs a shell command in the background with a terminal, so that it says
-# what it waits for. Its output goes to NAME.out and its exit status to NAME.status.
+# on_terminal NAME COMMAND: run a shell command in the background with a terminal, so that it
+# reports what it waits for. Its output goes to NAME.out and its exit status to NAME.status.
 on_terminal()
 {
 	script -qfc "$2; echo \$? >$1.status" /dev/null >"$1.out" </dev/null 3>&- 4>&- &

@@ -1,6 +1,6 @@
 #!/usr/bin/env bats
-# One store is like another: every backend gives the answers of tests/stores/cases, all of them.
-# They are asked at the same time, since most of the time is that of leases.
+# Every store backend must pass all conformance cases in tests/stores/cases. The backends run
+# concurrently, because most of the time is spent waiting for leases.
 # shellcheck disable=SC2154 # status, output and stderr are set by run
 
 bats_require_minimum_version 1.5.0
@@ -24,7 +24,7 @@ setup_file()
 	done
 }
 
-# ask NAME URL: its answers are in NAME.tap when there is NAME.status.
+# ask NAME URL: run the cases in the background. NAME.tap is complete once NAME.status exists.
 ask()
 {
 	store_pid=${store_pid:-}
@@ -47,7 +47,7 @@ teardown_file()
 	done
 }
 
-# Every case has a line in the answers, and none is a failure.
+# answers_all NAME: assert that every case has a result and that none has failed.
 answers_all()
 {
 	cd "$BATS_FILE_TMPDIR" || return 1
@@ -61,27 +61,27 @@ answers_all()
 	[ "$(grep -c ' => ' "$HOLDFAST_SOURCE/tests/stores/cases")" -ge 120 ]
 }
 
-@test "stores: a file of this host answers as the cases say" {
+@test "stores: a local store passes all cases" {
 	answers_all local
 }
 
-@test "stores: paxosd with Multi-Paxos answers as the cases say" {
+@test "stores: paxosd with Multi-Paxos passes all cases" {
 	answers_all paxos
 }
 
-@test "stores: paxosd with Raft answers as the cases say" {
+@test "stores: paxosd with Raft passes all cases" {
 	answers_all raft
 }
 
-@test "stores: paxosd with Zab answers as the cases say" {
+@test "stores: paxosd with Zab passes all cases" {
 	answers_all zab
 }
 
-@test "stores: a server that has a name answers as the cases say" {
+@test "stores: a server addressed by host name passes all cases" {
 	answers_all name
 }
 
-@test "stores: a real etcd answers as the cases say" {
+@test "stores: a real etcd passes all cases" {
 	stores | grep -q etcd || skip 'etcd is not installed, or this is no build of the release'
 	answers_all etcd
 }

@@ -1,18 +1,19 @@
-# What tools say to a terminal: names, keys and values cannot drive it. In a pipe they are exact.
+# Output to a terminal: names, keys and values cannot inject escape sequences. In a pipe, they are
+# printed unchanged.
 # shellcheck disable=SC2154 # status, output and stderr are set by run
 
 bats_require_minimum_version 1.5.0
 load ../../lib/common
 
-# on_terminal COMMAND...: what it shows there, standard error included. script(1) starts $SHELL,
-# and only bash reads every word that printf %q writes.
+# on_terminal COMMAND...: print what COMMAND shows on a terminal, including standard error.
+# script(1) starts $SHELL, and only bash can parse everything that printf %q writes.
 on_terminal()
 {
 	SHELL=$(command -v bash) script -qec "$(printf '%q ' "$@")" /dev/null </dev/null |
-		sed $'s/.*\r\033\\[K//' | tr -d '\r' # less what was drawn over
+		sed $'s/.*\r\033\\[K//' | tr -d '\r' # drop overwritten text
 }
 
-@test "terminal: control characters of names, keys and values are written out, and exact in pipes" {
+@test "terminal: control characters in names, keys and values are escaped, except in pipes" {
 	export HOLDFAST_STORE="local:$PWD/store"
 	name=$'bad\033[2Jname'
 	shown='bad\x1b[2Jname'
@@ -43,7 +44,7 @@ on_terminal()
 	[[ "$(on_terminal hashring stats -N a,b)" == 'NODE  PERCENT  LOAD'*'the busiest node'* ]]
 }
 
-@test "terminal: who waits for a lock or an election hears after a second for whom" {
+@test "terminal: after a second, a waiter is shown who holds the lock or leads the election" {
 	export HOLDFAST_STORE="local:$PWD/store"
 	dlock job -- sh -c 'echo >held; exec tail -f /dev/null' &
 	holders=$!
@@ -56,12 +57,12 @@ on_terminal()
 	[ -z "$output" ]
 	wait_until 60 grep -q "job: waiting for process .* on $(uname -n), .* ago: sh -c" lock
 	wait_until 60 grep -q 'mailer: waiting for the current leader, db1' election
-	# shellcheck disable=SC2086 # two
+	# shellcheck disable=SC2086 # two process IDs
 	kill $holders
 	wait
 }
 
-# start_daemon COMMAND...: its output goes to the file "daemon", and it ends with the test.
+# start_daemon COMMAND...: run COMMAND until the test ends, with its output in the file "daemon".
 start_daemon()
 {
 	mkfifo ready

@@ -1,6 +1,6 @@
 #!/usr/bin/env bats
-# dcount as its user meets it, on a file of this host and on every server of the API that is there.
-# shellcheck disable=SC2154,SC2030,SC2031 # set by run, in the shell that reads them
+# The verbs of dcount, on a local store and, if one is available, on an API server.
+# shellcheck disable=SC2154,SC2030,SC2031 # set by run, in the same shell
 
 bats_require_minimum_version 1.5.0
 load ../../lib/common
@@ -50,7 +50,7 @@ changes()
 	says 0 9223372036854775807 get "$c"
 }
 
-@test "dcount: every change does what its rule says, or nothing" {
+@test "dcount: each operation applies its change, or has no effect if it is refused" {
 	on_each_store changes
 }
 
@@ -64,10 +64,10 @@ same_call()
 	says 0 2 limit --id second "$c" 2 0
 	says 0 3 get "$c"
 	says 0 5 incr --id b/c "$c/a" 5
-	says 0 7 incr --id c "$c/a/b" 7 # another name of another counter
+	says 0 7 incr --id c "$c/a/b" 7 # a different counter and ID
 }
 
-@test "dcount: a change with a name is done once and answered alike" {
+@test "dcount: a change with --id is idempotent and returns the same result" {
 	on_each_store same_call
 }
 
@@ -80,10 +80,10 @@ numbers_of_orders()
 	says 64 '' next --id a17 --file block "$c"
 	says 0 '' del "$c"
 	says 1 '' del "$c"
-	says 0 1 next --id a18 "$c" # of a new counter
+	says 0 1 next --id a18 "$c" # the counter is new
 }
 
-@test "dcount: who asks for a number again gets it again, until the counter is deleted" {
+@test "dcount: next --id returns the same number until the counter is deleted" {
 	on_each_store numbers_of_orders
 }
 
@@ -97,7 +97,7 @@ times()
 	says 0 1 limit --per 3s "$c-rate" 2
 	says 0 2 limit --per 1h "$c-rate" 2
 	says 1 '' limit --per 1h "$c-rate" 2
-	dcount watch --wait 60s --until 'eq 1' "$c-rate" # the first one is over
+	dcount watch --wait 60s --until 'eq 1' "$c-rate" # the first change has expired
 	dcount watch --wait 60s --until 'eq 0' "$c-shards"
 	dcount watch --wait 60s --until 'eq 0' "$c-set"
 	dcount watch --wait 60s --until 'eq 0' "$c"
@@ -105,7 +105,7 @@ times()
 	says 0 "$c-rate"$'\t2' list "$c"
 }
 
-@test "dcount: a counter ends with its time, and of a rate each change does" {
+@test "dcount: a counter expires with --ttl, and each change expires with --per" {
 	on_each_store times
 }
 
@@ -114,8 +114,8 @@ leases()
 	curl -sS "$HOLDFAST_STORE/v3/lease/leases" -d '{}' | jq '.leases | length'
 }
 
-@test "dcount, dlock, once, paxosctl: what is refused or forgotten leaves no lease behind" {
-	start_store paxosd # where no lease of another test ends
+@test "dcount, dlock, once, paxosctl: refused or deleted entries leak no leases" {
+	start_store paxosd # a private server, without the leases of other tests
 	echo "$store_pid" >>pids
 	export HOLDFAST_STORE=$store_url
 	says 1 '' limit --id x "$c" 0
@@ -148,7 +148,7 @@ crowd()
 	rm seen?
 }
 
-@test "dcount: of many who count at once each gets a number of its own" {
+@test "dcount: concurrent increments return distinct values" {
 	on_each_store crowd
 }
 
@@ -178,7 +178,7 @@ shards()
 	says 0 0 get "$c"
 }
 
-@test "dcount: a counter of many shards counts like one" {
+@test "dcount: a sharded counter behaves like a single counter" {
 	on_each_store shards
 }
 
@@ -196,7 +196,7 @@ watched_shards()
 	sort -n seen | uniq | cmp - seen
 }
 
-@test "dcount: a watch adds the shards up" {
+@test "dcount: a watch reports the sum of the shards" {
 	on_each_store watched_shards
 }
 
@@ -208,24 +208,24 @@ numbers()
 	done >numbers
 	[ "$(paste -sd ' ' numbers)" = '2 3 4 5 6 7 8' ]
 	says 0 11 next "$c"
-	# What is left in the file needs no store.
+	# The rest of the block in the file is available without a store.
 	HOLDFAST_STORE=http://127.0.0.1:1 says 0 9 next -f "state$1" "$c"
 	sed -i 's/1/2/' "state$1"
 	run -65 dcount next -f "state$1" "$c"
 	rm "state$1"
 }
 
-@test "dcount: numbers come out of a block without a gap, and nobody else gets them" {
+@test "dcount: a reserved block yields consecutive numbers that no other caller gets" {
 	on_each_store numbers ''
 }
 
-@test "dcount: a file with the numbers of one counter has none for another" {
+@test "dcount: the block file of one counter is refused for another" {
 	export HOLDFAST_STORE=local:$PWD/store.db
 	says 0 1 next -f block invoice
 	run -65 --separate-stderr dcount next -f block order
 	[[ $stderr == *'another counter, invoice' ]]
 	says 0 2 next -f block invoice
-	# One of an earlier version, without a name.
+	# A file in the older format, which has no counter name.
 	printf '%020d %020d e9e484c5\n' 5 102 >old
 	says 0 5 next -f old invoice
 	run -65 dcount next -f old order
@@ -253,15 +253,15 @@ watched_by_head()
 	assert_file_is lines 0
 }
 
-@test "dcount: a watch ends when its reader does" {
+@test "dcount: a watch exits when its reader does" {
 	on_each_store watched_by_head
 }
 
-@test "dcount: a watch ends when its condition holds" {
+@test "dcount: a watch exits when its condition holds" {
 	on_each_store barrier
 }
 
-# count_through_stalls N: adds to the files done and unknown.
+# count_through_stalls N: increment N times, and record each outcome in the file done or unknown.
 count_through_stalls()
 {
 	local status
@@ -278,7 +278,7 @@ count_through_stalls()
 	done >/dev/null
 }
 
-@test "dcount: answers that are lost while the server stands still count once, or are unknown" {
+@test "dcount: while the server stalls, each increment counts once or is reported as unknown" {
 	[ -n "$STORE" ] || skip 'there is no server of the API: etcd is not installed'
 	export HOLDFAST_STORE=$STORE
 	touch 'done' unknown
@@ -288,7 +288,7 @@ count_through_stalls()
 	done
 	for stall in 1 2 3; do
 		kill -STOP "$STORE_PID"
-		# Time passes by a watch that sees nothing.
+		# A watch that times out serves as a delay.
 		dcount watch -s "local:$PWD/clock.db" --wait 500ms x >/dev/null || true
 		kill -CONT "$STORE_PID"
 		dcount watch -s "local:$PWD/clock.db" --wait 200ms x >/dev/null || true
@@ -303,7 +303,8 @@ count_through_stalls()
 	[ "$sum" -le $((sure + open)) ]
 }
 
-# Half of them have a name for their change, and try until it is made.
+# count_in_a_crowd ROUND COUNT: start COUNT increments. Half of them use --id and retry until they
+# succeed.
 count_in_a_crowd()
 {
 	local i
@@ -324,10 +325,10 @@ count_in_a_crowd()
 	done
 }
 
-@test "dcount: 64 processes count through the deaths of leaders, and the sum is exact" {
+@test "dcount: 64 processes increment across leader crashes, and the sum is consistent" {
 	local crowd=64 sum sure unknown
 
-	[ "$HOLDFAST_MODE" = release ] || crowd=8 # they are slow to start
+	[ "$HOLDFAST_MODE" = release ] || crowd=8 # sanitizer builds start slowly
 	start_cluster --protocol raft
 	wait_until 120 dcount set -t 5s "$c" 0
 	for round in 1 2; do
@@ -347,13 +348,13 @@ count_in_a_crowd()
 	assert_sound
 }
 
-# lines_are FILE N: there are that many, or more.
+# lines_are FILE N: succeed if FILE has at least N lines.
 lines_are()
 {
 	[ "$(wc -l <"$1")" -ge "$2" ]
 }
 
-@test "dcount: usage is checked before a store is asked" {
+@test "dcount: usage is checked before the store is contacted" {
 	export HOLDFAST_STORE=http://127.0.0.1:1
 	for words in 'incr' 'incr a x' 'incr a 99999999999999999999' 'set a' 'cas a 1' 'limit a' \
 		'watch -u ge a' 'watch -u xx_3 a' 'list a b' 'next -b 0 a' 'limit --per 1ms a 1' \
@@ -366,7 +367,7 @@ lines_are()
 	run -69 dcount incr a
 }
 
-@test "dcount: a key that is no counter is refused" {
+@test "dcount: a key that is not a counter is refused" {
 	export HOLDFAST_STORE=local:$PWD/store.db
 	paxosctl put "holdfast/count/$c" many
 	for words in "get $c" "incr $c" "list $c" "watch $c"; do
@@ -375,7 +376,7 @@ lines_are()
 	done
 }
 
-@test "dcount: the folder of the store of this user is made, and no other" {
+@test "dcount: only the directory of the default store is created automatically" {
 	run_tool dcount incr -s "local:$PWD/mispelt/store.db" "$c"
 	assert_status 69
 	assert_stderr_has "directory $PWD/mispelt does not exist"
@@ -390,7 +391,7 @@ lines_are()
 	[ "$("$@" dcount incr -s local: "$c")" -ge 1 ]
 }
 
-@test "dcount: a user who cannot have a store reads how to name one" {
+@test "dcount: if the default store cannot be created, the error explains how to name one" {
 	local -a other=()
 
 	if [ "$(id -u)" = 0 ]; then
@@ -401,7 +402,7 @@ lines_are()
 	assert_stderr_has 'cannot create the default store (see --store)'
 }
 
-@test "dcount: who finds a store of this host lost reads the command that begins a new one" {
+@test "dcount: the error for a lost local store gives a command that creates a new one" {
 	export HOLDFAST_STORE=local:$PWD/store.db
 	dlock "$c" true
 	rm store.db
@@ -411,14 +412,14 @@ lines_are()
 }
 
 @test "dcount: every option of the table is accepted" {
-	export HOLDFAST_STORE=local:$PWD/none/store.db # which fails at once
+	export HOLDFAST_STORE=local:$PWD/none/store.db # fails immediately
 	for verb in get incr limit next set watch; do
 		every_option_works dcount "$verb" a
 	done
 	every_option_works dcount list
 }
 
-@test "dcount: who watches a quiet counter does not mind a restart behind a compaction" {
+@test "dcount: a watch on an idle counter survives a restart after a compaction" {
 	local watcher
 
 	choose_net

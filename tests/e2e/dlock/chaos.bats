@@ -1,8 +1,8 @@
 #!/usr/bin/env bats
-# Twenty clients fight for three locks while leaders of the store are killed and paused. What they
-# saw must be what locks do: one holder at a time, and tokens that rise.
+# Twenty clients compete for three locks while the store's leaders are killed and paused. The
+# history must show one holder at a time, with increasing fencing tokens.
 #
-#	ROUNDS=100 FAULTS=200 dev/run-bats dlock-chaos      longer
+#	ROUNDS=100 FAULTS=200 dev/run-bats dlock/chaos      run longer
 # shellcheck disable=SC2016 # expanded by the shell that the lock guards
 
 bats_require_minimum_version 1.5.0
@@ -15,8 +15,8 @@ teardown()
 	stop_cluster
 }
 
-# client NUMBER ROUNDS: a line for each call, and one for each return, in the order of the file. Who
-# loses a lock says so while it still has it.
+# client NUMBER ROUNDS: take locks, and append each call and return to the history. A client that
+# loses a lock records the release while it still holds the lock.
 client()
 {
 	local lock round code
@@ -43,10 +43,10 @@ held_more_than()
 	[ "$(grep -c ok history)" -gt "$1" ]
 }
 
-@test "dlock: while leaders die or pause one client at a time has the lock, and tokens rise" {
+@test "dlock: locks stay exclusive and tokens increase while leaders crash or pause" {
 	local number leader pids='' rounds=${ROUNDS:-4}
 
-	[ "$HOLDFAST_MODE" = release ] || rounds=2 # everything takes longer
+	[ "$HOLDFAST_MODE" = release ] || rounds=2 # sanitizer builds are slow
 	start_cluster
 	for number in $(seq 1 20); do
 		client "$number" "$rounds" &
@@ -65,14 +65,14 @@ held_more_than()
 	run_tool lincheck --model lock history
 	assert_status 0
 	assert_sound
-	# Clients do not give up because a leader is missing.
+	# Clients must not give up because there is no leader.
 	[ "$(grep -c $'ok\tacquire' history)" -ge $((rounds * 18)) ] ||
 		fail "$(sort errors | uniq -c)"
 	sed 's/\(acquire\t[^\t]*\t\)[0-9]*$/\17/' history >altered
 	run -1 lincheck --model lock altered
 }
 
-@test "dlock: on three members no two hold a lock, whoever is killed or stopped of its holders" {
+@test "dlock: on three members, a lock stays exclusive whichever holder process is signaled" {
 	[ "$HOLDFAST_MODE" = release ] || skip 'its times are too short for sanitizers'
 	PATH=$HOLDFAST_BUILD/tests/lib:$PATH
 	start_cluster

@@ -1,7 +1,7 @@
 #!/usr/bin/env bats
-# dlock as its user meets it, on a file of this host and on a server of the API if there is one. The
-# first tests are the complaints about other tools of its kind.
-# shellcheck disable=SC2154,SC2030,SC2031,SC2016 # set by run, in the shell that reads them
+# Running commands under dlock, on a local store and, if one is available, on an API server. The
+# first tests cover common complaints about similar tools.
+# shellcheck disable=SC2154,SC2030,SC2031,SC2016 # set by run, in the same shell
 
 bats_require_minimum_version 1.5.0
 load ../../lib/common
@@ -25,20 +25,20 @@ statuses()
 	places_are 0
 }
 
-@test "dlock: the exit status is that of the command, or 128 and its signal" {
+@test "dlock: exits with the command's status, or 128 plus its signal" {
 	on_each_store statuses
 }
 
-# Some services ignore the ends of their children, and what they start does too.
-@test "dlock, once: the exit status is heard where the caller wants to hear none" {
+# Some services ignore SIGCHLD, and their children inherit that.
+@test "dlock, once: the exit status is correct even if the caller ignores SIGCHLD" {
 	export HOLDFAST_STORE=local:$PWD/store.db
 	for tool in dlock once; do
 		run -7 timeout -s KILL 60 env --ignore-signal=CHLD "$tool" a -- sh -c 'exit 7'
 	done
 }
 
-# STEP=1 takes all 256.
-@test "dlock: every status that has a meaning of its own passes, and others" {
+# Set STEP=1 to test all 256 statuses.
+@test "dlock: any exit status passes through, including the ones that dlock itself uses" {
 	export HOLDFAST_STORE=local:$PWD/store.db
 	for code in $(seq 0 "${STEP:-17}" 255) 65 66 69 70 74 77 120 122 124 127; do
 		got=0
@@ -47,7 +47,7 @@ statuses()
 	done
 }
 
-@test "dlock: stdin, stdout and stderr are the command's, and so are its options" {
+@test "dlock: the command gets stdin, stdout, stderr and its own options" {
 	export HOLDFAST_STORE=local:$PWD/store.db
 	run -0 --separate-stderr dlock "$k" sh -c 'cat; echo err >&2' < <(printf 'a\nb')
 	assert_output_is $'a\nb'
@@ -58,7 +58,7 @@ statuses()
 	[ "$(wc -c <out)$(wc -c <seen)" = 00 ]
 }
 
-@test "dlock: a reader sees the end when the command closes its output, not when it ends" {
+@test "dlock: a reader sees end of file as soon as the command closes its output" {
 	export HOLDFAST_STORE=local:$PWD/store.db
 	mkfifo go
 	dlock "$k" -- sh -c 'echo out; exec >&-; read -r x <go; echo >ended' |
@@ -83,8 +83,9 @@ nested()
 	[ "$inner_token" -gt "$token" ]
 }
 
-# Its guards close what they inherit, and must not keep the pipe whose end tells of the command's.
-@test "dlock: the end of a command is heard on a kernel that cannot close a range" {
+# The guard processes close inherited descriptors. They must not keep the pipe that signals the
+# command's exit.
+@test "dlock: the command's exit is detected on a kernel without close_range" {
 	local without='inject=close_range:error=ENOSYS'
 
 	[ "$HOLDFAST_MODE" = release ] || skip 'sanitizers do not want to be traced'
@@ -96,7 +97,7 @@ nested()
 	grep -q INJECTED trace
 }
 
-@test "dlock: of nested locks the command sees the innermost" {
+@test "dlock: with nested locks, the command sees the name and token of the innermost" {
 	on_each_store nested
 }
 
@@ -120,7 +121,7 @@ signals()
 	places_are 0
 }
 
-@test "dlock: signals go to the command" {
+@test "dlock: signals are forwarded to the command" {
 	on_each_store signals
 }
 
@@ -143,7 +144,7 @@ stopped_before()
 	[ ! -e ran ]
 }
 
-@test "dlock: a signal ends the wait for the lock, and the place in the queue" {
+@test "dlock: a signal cancels the wait and removes the queue entry" {
 	on_each_store stopped_before
 }
 
@@ -164,7 +165,7 @@ killed_before()
 	[ ! -e ran ]
 }
 
-@test "dlock: who lost a process while it waited runs nothing, and does not say that it did" {
+@test "dlock: if a helper process is killed during the wait, nothing runs or is reported" {
 	on_each_store killed_before
 }
 
@@ -172,7 +173,7 @@ busy()
 {
 	hold
 	run -75 --separate-stderr dlock -n "$k" -- touch ran
-	run -75 dlock -w 0.1 "$k" -- touch ran # as flock has it
+	run -75 dlock -w 0.1 "$k" -- touch ran # as in flock(1)
 	run -9 dlock -E 9 -n "$k" -- touch ran
 	run -75 --separate-stderr dlock -w 0 --status-fd 3 "$k" -- touch ran 3>status
 	[ "$(jq -r '.result, .token' status | paste -s -d ' ')" = 'busy 0' ]
@@ -186,11 +187,11 @@ busy()
 	run -0 dlock -n "$k" -- true
 }
 
-@test "dlock: who does not wait, or not long enough, hears it, and nothing runs" {
+@test "dlock: a busy lock with -n or an expired -w exits 75 and runs nothing" {
 	on_each_store busy
 }
 
-@test "dlock: a text is run by the shell, and a lock without a command is refused" {
+@test "dlock: -c runs a shell command, and a lock without a command is refused" {
 	export HOLDFAST_STORE=local:$PWD/store.db
 	[ "$(dlock "$k" -n -c 'echo a; echo b')" = $'a\nb' ]
 	run -64 dlock -c 'touch ran' "$k" touch ran
@@ -201,7 +202,7 @@ busy()
 	[ ! -e ran ]
 }
 
-@test "dlock: -s is the store, unlike in flock" {
+@test "dlock: -s selects the store, unlike in flock" {
 	run -64 dlock -s job -- touch ran
 	[[ $output == *--store*local:PATH* ]]
 	[ ! -e ran ]
@@ -210,7 +211,7 @@ busy()
 	[ -e store.db ]
 }
 
-@test "dlock, once: --status-fd may be the output, and is not the command's" {
+@test "dlock, once: --status-fd may be stdout, and the command does not inherit it otherwise" {
 	export HOLDFAST_STORE=local:$PWD/store.db
 	for tool in dlock once; do
 		$tool --status-fd 1 "$k-1" -- echo ours >out
@@ -242,11 +243,11 @@ queue()
 	cut -d ' ' -f 2 order | cat held - | sort -n -c -u
 }
 
-@test "dlock: who comes first is first, and tokens rise" {
+@test "dlock: waiters are served in FIFO order, with increasing tokens" {
 	on_each_store queue
 }
 
-# revoke_last: ends the lease of the newest place.
+# Revoke the lease of the newest queue entry.
 revoke_last()
 {
 	paxosctl lease revoke "$(paxosctl get --prefix "holdfast/lock/$k"$'\t' --long |
@@ -273,7 +274,7 @@ dead_waiter()
 	[ "$(cat ran)" -gt "$(cat held)" ]
 }
 
-@test "dlock: a waiter whose lease has ended does not enter, but queues again" {
+@test "dlock: a waiter whose lease has expired does not get the lock, but queues again" {
 	on_each_store dead_waiter
 }
 
@@ -286,14 +287,14 @@ revoked()
 	wait "$!" || status=$?
 	assert_status 121
 	assert_file_is said "dlock: $k: the lock was lost, and the command was terminated"
-	! pgrep -f "stubborn $PWD/log" # others run such a thing at the same time
+	! pgrep -f "stubborn $PWD/log" # other tests run stubborn concurrently
 }
 
-@test "dlock: when the lease is gone the command is killed, and all that it has started" {
+@test "dlock: losing the lease kills the command and all its descendants" {
 	on_each_store revoked
 }
 
-@test "dlock: without a store nothing runs, at once" {
+@test "dlock: without a reachable store, it fails promptly and runs nothing" {
 	run -69 --separate-stderr timeout 30 dlock --store http://127.0.0.1:1 "$k" -- touch ran
 	assert_stderr_has 'the command was not run'
 	run -69 timeout 30 dlock --store http://127.0.0.1:1 "$k" -- touch ran
@@ -301,7 +302,7 @@ revoked()
 	[ ! -e ran ]
 }
 
-@test "dlock: whoever of its processes is killed or stopped, no two hold the lock at once" {
+@test "dlock: a lock stays exclusive whichever holder process is killed or stopped" {
 	[ "$HOLDFAST_MODE" = release ] || skip 'its times are too short for sanitizers'
 	export HOLDFAST_STORE=local:$PWD/store.db
 	some_faults 12
@@ -317,11 +318,11 @@ left_behind()
 	places_are 0
 }
 
-@test "dlock: what a command leaves behind does not outlive the lock, if that is wanted" {
+@test "dlock: with --leftovers kill, no descendant of the command outlives the lock" {
 	on_each_store left_behind
 }
 
-@test "dlock: a daemon that was started goes on; what stays in the session keeps the lock" {
+@test "dlock: a daemon is left running, but a process in the same session keeps the lock" {
 	export HOLDFAST_STORE=local:$PWD/store.db
 	mkfifo go
 	dlock "$k" -- sh -c 'setsid tail -f /dev/null & cat go & exit 3' 2>said &
@@ -334,7 +335,7 @@ left_behind()
 	kill "$daemon"
 }
 
-@test "dlock: a verb behind options is no lock whose command is the next word" {
+@test "dlock: a verb after options is refused instead of being used as a lock name" {
 	run -64 --separate-stderr dlock --store "local:$PWD/store.db" who touch ran
 	assert_stderr_is 'dlock: who: the verb must precede all options (see dlock --help)'
 	run -0 dlock run --store "local:$PWD/store.db" who touch ran
@@ -342,7 +343,7 @@ left_behind()
 }
 
 @test "dlock: every option of the table is accepted" {
-	export HOLDFAST_STORE=local:$PWD/none/store.db # which fails at once
+	export HOLDFAST_STORE=local:$PWD/none/store.db # fails immediately
 	every_option_works dlock run "$k" true
 	every_option_works dlock who "$k"
 	every_option_works dlock list

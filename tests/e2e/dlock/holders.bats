@@ -1,6 +1,6 @@
 #!/usr/bin/env bats
-# dlock: who has a lock, how it is taken away, what guards a resource, and locks that several hold.
-# shellcheck disable=SC2154,SC2016,SC2030,SC2031 # set by run, in the shell that reads them
+# dlock: inspecting and breaking locks, fencing with guard, and locks with several holders.
+# shellcheck disable=SC2154,SC2016,SC2030,SC2031 # set by run, in the same shell
 
 bats_require_minimum_version 1.5.0
 load ../../lib/common
@@ -33,7 +33,7 @@ looks()
 	assert_output_is ''
 }
 
-@test "dlock: who, list and check tell who has the lock and who waits" {
+@test "dlock: who, list and check report the holder and the waiters" {
 	on_each_store looks
 }
 
@@ -49,17 +49,17 @@ broken()
 	waiter=$!
 	wait_until 60 places_are 2
 	run -1 dlock break --if-token 1 "$k"
-	paxosctl compact "$(paxosctl put other 1)" # the holder has been there for longer
+	paxosctl compact "$(paxosctl put other 1)" # the holder predates the compaction
 	dlock break --if-token "$(head -n 1 log)" "$k"
 	status=0
 	wait "$holder" || status=$?
 	assert_status 121
-	wait "$waiter" # it came after those who were meant
+	wait "$waiter" # break does not affect the next holder
 	sort -n -c log
 	[ "$(sort -u log | wc -l)" = 2 ]
 }
 
-@test "dlock: break ends the holder before the next one enters" {
+@test "dlock: break terminates the holder before the next one gets the lock" {
 	on_each_store broken
 }
 
@@ -87,25 +87,25 @@ broken_by_token()
 	on_each_store broken_by_token
 }
 
-# The version of the place of the one who holds the lock: whoever breaks it makes a new one.
+# Print the version of the holder's key, which break increments.
 version()
 {
 	paxosctl get --long --prefix "holdfast/lock/$k"$'\t' | cut -f 5
 }
 
-# is_told [VERSION]: after this one.
+# is_told [VERSION]: succeed if a break has raised the version above VERSION.
 is_told()
 {
 	[ "$(version)" -gt "${1:-1}" ]
 }
 
-@test "dlock: who breaks a lock hears when the store falls silent, at whatever moment" {
+@test "dlock: break reports an unknown outcome if the store stalls at any point" {
 	compile_preload bad_disk
 	LD_PRELOAD=$PWD/bad_disk.so BAD_DISK=$PWD/bad start_store paxosd
 	export HOLDFAST_STORE=$store_url
 	hold
 	kill -STOP "$holder"
-	mkfifo bad # it answers questions, but can write nothing
+	mkfifo bad # the store can serve reads, but not writes
 	run -120 --separate-stderr timeout 60 dlock break --timeout 1s "$k"
 	assert_stderr_has "cannot confirm that the holder of $k has terminated"
 	exec 5>bad
@@ -125,7 +125,7 @@ is_told()
 	grep -q "cannot confirm that the holder of $k has terminated" said
 }
 
-@test "dlock: a lock that cannot be released is named, with the reason and when it expires" {
+@test "dlock: a failed release reports the lock, the reason and the expiry time" {
 	start_store paxosd
 	export HOLDFAST_STORE=$store_url
 	run -0 --separate-stderr dlock --timeout 500ms -T 20s "$k" -- kill -STOP "$store_pid"
@@ -144,7 +144,7 @@ broken_before()
 	wait_until 60 places_are 2
 	kill -STOP "$waiter"
 	let_go
-	dlock break "$k" & # of who has the lock, and does not know it yet
+	dlock break "$k" & # the stopped waiter now holds the lock without knowing it
 	broken=$!
 	wait_until 60 is_told
 	kill -CONT "$waiter"
@@ -157,11 +157,11 @@ broken_before()
 	assert_file_is said "dlock: $k: the lock was lost, and the command was not run"
 }
 
-@test "dlock: who is broken before its command has begun runs nothing" {
+@test "dlock: a holder whose lock is broken before its command starts runs nothing" {
 	on_each_store broken_before
 }
 
-@test "dlock: a guard lets no token through that is older than one before" {
+@test "dlock: guard rejects a token that is lower than one it has seen" {
 	dlock guard seen 5 -- sh -c 'exit 3' || [ $? = 3 ]
 	dlock guard seen 5 -- true
 	dlock guard seen 7 cat <<<text | grep -q text
@@ -177,7 +177,7 @@ broken_before()
 	[ ! -e ran ]
 }
 
-@test "dlock: a guard holds a newer token off while an older one is at work" {
+@test "dlock: guard makes a newer token wait while a command with an older one runs" {
 	mkfifo go
 	dlock guard seen 5 -- sh -c 'echo >begun; read -r x <go; echo 5 >>log' &
 	wait_until 60 test -e begun
@@ -187,8 +187,8 @@ broken_before()
 	assert_file_is log $'5\n6'
 }
 
-# Neither has to be waited for as long as its lease would last.
-@test "dlock: on one host the end of a killed holder is seen, and that of a killed waiter" {
+# Neither has to wait for its lease to expire.
+@test "dlock: a local store detects the death of a holder and of a waiter" {
 	export HOLDFAST_STORE=local:$PWD/store.db
 	dlock -T 1h --grace 500ms "$k" -- stubborn log 60000 2>/dev/null &
 	holder=$!
@@ -203,8 +203,8 @@ broken_before()
 	[ ! -e ran ]
 }
 
-# All are woken once, in their order, and nobody gives up because of the others.
-@test "dlock: many who want a lock of one host at once have it one after the other" {
+# Each waiter is woken once, in order, and none fails because of the contention.
+@test "dlock: 100 concurrent waiters get a local lock one after the other" {
 	local pids=()
 
 	export HOLDFAST_STORE=local:$PWD/store.db
@@ -219,7 +219,7 @@ broken_before()
 	[ "$(uniq -c log | awk '$1 == 2' | wc -l)" = 100 ]
 }
 
-# here NAME: processes of that name whose folder is this one.
+# here NAME: print the processes with this name that run in the current directory.
 here()
 {
 	local pid
@@ -229,8 +229,9 @@ here()
 	done
 }
 
-# Its guards cannot show that they live, so nobody may take its end for theirs.
-@test "dlock: a killed holder is not gone before its command, where somebody has cleaned up" {
+# Without that file, the guard processes cannot show that they are alive. The death of the owner
+# must not be mistaken for theirs.
+@test "dlock: a killed holder keeps the lock until its command exits, even without the -made file" {
 	export HOLDFAST_STORE=local:$PWD/store.db
 	dlock "$k" -- true
 	rm store.db-made
@@ -242,14 +243,15 @@ here()
 	sort -n -c log
 }
 
-# The owner dies when it sends so many signals: to the guard at the start, then to what is left.
-@test "dlock: nothing of a command stays when its parent is killed, and then who ends the rest" {
+# The owner is killed at its Nth signal. It signals the guard at startup, and then the remaining
+# processes.
+@test "dlock: no process of a command survives if its parent and then the owner are killed" {
 	local count guard
 
 	[ "$HOLDFAST_MODE" = release ] || skip 'sanitizers do not want to be traced'
 	strace -o trace true 2>/dev/null || skip 'nothing can be traced here'
 	export HOLDFAST_STORE=local:$PWD/store.db
-	mkfifo wake # nobody writes
+	mkfifo wake # never written, so its readers block
 	for count in 2 3 4; do
 		strace -D -o trace -e inject=kill:signal=KILL:when=$count dlock "$k" -- \
 			sh -c 'setsid cat wake & setsid cat wake & touch ready; wait' 2>said &
@@ -263,7 +265,7 @@ here()
 	done
 }
 
-@test "dlock: a file that is mounted without its folder is refused, where each lock would be free" {
+@test "dlock: a store file that is bind-mounted without its directory is refused" {
 	dlock --store local:store.db "$k" -- true
 	touch alone.db
 	unshare -m mount --bind store.db alone.db 2>/dev/null || skip 'nothing can be mounted here'
@@ -272,8 +274,8 @@ here()
 	assert_output_has 'mount the directory'
 }
 
-# The clock goes back while the lock is held: nobody else enters, and who waits for a holder that is
-# dead does not wait an hour.
+# Set the clock back while the lock is held. No other process may get the lock, and a waiter must
+# not wait an extra hour for a dead holder.
 clock_goes_back()
 {
 	dlock -T 4s "$k" -- sh -c 'echo "$DLOCK_TOKEN" >held; exec stubborn log 60000' 2>/dev/null &
@@ -286,7 +288,7 @@ clock_goes_back()
 	[ "$(sort -u log | wc -l)" = 2 ]
 }
 
-@test "dlock: a clock that is set back neither frees a lock nor keeps it" {
+@test "dlock: setting the clock back neither releases a lock nor extends it" {
 	compile_preload old_clock
 	export LD_PRELOAD=$PWD/old_clock.so OLD_CLOCK=$PWD/http/back
 	start_store paxosd
@@ -316,7 +318,7 @@ clock_goes_back()
 	) &
 	wait_until 60 test -s begun
 	freeze "$!"
-	echo >&5 # its next step is ready when it goes on, and nobody is there to end it in time
+	echo >&5 # on thawing, the command continues before dlock can terminate it
 	dlock "$k" -- sh -c 'dlock guard seen "$DLOCK_TOKEN" -- touch new'
 	thaw
 	wait "$!" || true
@@ -325,8 +327,8 @@ clock_goes_back()
 	run -121 dlock guard seen "$(cat begun)" -- touch late
 }
 
-# fleeing [COMMAND...]: dlock started by it. How long the end takes depends on who else wants a
-# processor, so it is waited for.
+# fleeing [COMMAND...]: test a command whose processes fork and exit rapidly, with dlock run through
+# COMMAND. The time to kill them depends on the CPU load, so the test waits for it.
 fleeing()
 {
 	rm -f log
@@ -342,11 +344,11 @@ fleeing()
 	[ "$(sort -u log | wc -l)" = 2 ]
 }
 
-@test "dlock: processes that are gone before anybody looks at them are ended too" {
+@test "dlock: processes that fork and exit faster than they can be listed are killed too" {
 	[ "$HOLDFAST_MODE" = release ] || skip 'a sanitizer leaves no time for so much work'
 	export HOLDFAST_STORE=local:$PWD/store.db
 	fleeing
-	# Without the right to go before them.
+	# Repeat without the privilege to run at a higher priority than the command.
 	if [ "$(id -u)" = 0 ]; then
 		chmod 711 "$BATS_RUN_TMPDIR"
 		chmod 777 .
@@ -356,13 +358,13 @@ fleeing()
 	fi
 }
 
-@test "dlock: who kills whatever names the command leaves a guard that ends the rest" {
+@test "dlock: killing all processes that match the command line leaves a guard to clean up" {
 	export HOLDFAST_STORE=local:$PWD/store.db
 	dlock "$k" -- sh -c ": its words are $PWD
 		tail -f /dev/null & echo \$! >child; wait" &
 	owner=$!
 	wait_until 60 test -s child
-	pgrep -f "its words are $PWD" | xargs kill -KILL || true # one may end with another
+	pgrep -f "its words are $PWD" | xargs kill -KILL || true # some may have exited already
 	wait "$owner" || true
 	wait_until 60 eval '! kill -0 "$(cat child)"'
 }
@@ -372,7 +374,7 @@ shared()
 	local i
 
 	mkfifo go1 go2
-	for i in 1 2; do # both are in at once, or neither comes back
+	for i in 1 2; do # both must hold the lock together, or the test times out
 		dlock --shared "$k" -- sh -c "echo >in$i; read -r x <go$i" &
 	done
 	wait_until 60 test -e in1
@@ -381,7 +383,7 @@ shared()
 	run -75 dlock -n -N 5 "$k" -- touch ran
 	dlock "$k" -- touch alone &
 	wait_until 60 places_are 3
-	run -75 dlock -n --shared "$k" -- touch ran # it would overtake
+	run -75 dlock -n --shared "$k" -- touch ran # it would overtake the waiter
 	echo >go1
 	wait_until 60 places_are 2
 	[ ! -e alone ]
@@ -390,7 +392,7 @@ shared()
 	[ -e alone ] && [ ! -e ran ]
 }
 
-@test "dlock: shared holders are in together, and nobody overtakes who waits for them" {
+@test "dlock: shared holders run together, but cannot overtake an exclusive waiter" {
 	on_each_store shared
 }
 
@@ -412,7 +414,7 @@ slots()
 	[ "$(sort -u in? | paste -s -d '')" = 01 ]
 }
 
-@test "dlock: with slots so many are in, each with a number of its own" {
+@test "dlock: --slots admits that many holders, each with its own slot number" {
 	on_each_store slots
 }
 
@@ -423,7 +425,7 @@ holds_on()
 	places_are 1
 	dlock break "$k"
 	dlock -n "$k" -- true
-	# Who dies leaves it locked for the delay too; who ends well does not.
+	# --delay applies after a lost lock, but not after a normal exit.
 	dlock --delay 1h "$k" -- true
 	dlock -T 2s --delay 1h --on-lost 'echo "$DLOCK_TOKEN" >lost; exit 3' "$k" -- \
 		stubborn log 60000 2>said &
@@ -440,19 +442,19 @@ holds_on()
 	[ ! -e ran ]
 }
 
-@test "dlock: a lock can stay locked for a while, as planned or after a loss" {
+@test "dlock: --min-hold and --delay keep a lock held after its command has ended" {
 	on_each_store holds_on
 }
 
-@test "dlock: who has the lock need not wait for itself" {
+@test "dlock: with --reentrant, a holder does not wait for its own lock" {
 	export HOLDFAST_STORE=local:$PWD/store.db
 	dlock "$k" -- sh -c 'dlock --reentrant "$DLOCK_NAME" -- sh -c "exit 5"' || [ $? = 5 ]
 	run -75 dlock "$k" -- dlock -n "$k" -- true
 	run -75 dlock "$k" -- dlock --reentrant -n "$k-other" -- dlock -n "$k" -- true
 	dlock "$k" -- dlock --reentrant --status-fd 5 "$k" -- true 5>status
 	[ "$(jq -r .result status)" = held ]
-	# Variables of a holder of the past, and of a lock of this name in another store, where the
-	# token is the same.
+	# Refuse the variables of a former holder, and of a lock with the same name and token in
+	# another store.
 	dlock "$k" -- sh -c 'set | grep ^DLOCK_' >stale
 	run -75 dlock "$k" -- sh -c '. ./stale; export DLOCK_TOKEN DLOCK_LEASE
 		dlock --reentrant -n "$DLOCK_NAME" -- touch ran'
@@ -468,7 +470,7 @@ by_hand()
 	status=0
 	dlock acquire "$k" >/dev/full || status=$?
 	assert_status 74
-	places_are 0 # for nobody has the token
+	places_are 0 # released, because the token was not delivered
 	token=$(dlock acquire "$k")
 	dlock check "$k" "$token"
 	run -75 dlock -n "$k" -- touch ran
@@ -480,7 +482,7 @@ by_hand()
 	wait "$!"
 	run -1 dlock release "$k" "$token"
 	run -1 dlock renew "$k" "$token"
-	dlock "$k" -- sh -c 'echo "$DLOCK_TOKEN"' >last # nobody gives the second one back
+	dlock "$k" -- sh -c 'echo "$DLOCK_TOKEN"' >last # waits for the second lease to expire
 	echo "$token" | cat - next last | sort -n -c -u
 	[ ! -e ran ]
 }

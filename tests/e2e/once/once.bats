@@ -1,6 +1,6 @@
 #!/usr/bin/env bats
-# once as its user meets it, on a file of this host and on a server of the API if there is one.
-# shellcheck disable=SC2154,SC2030,SC2031 # set by run, in the shell that reads them
+# The verbs of once, on a local store and, if one is available, on an API server.
+# shellcheck disable=SC2154,SC2030,SC2031 # set by run, in the same shell
 
 bats_require_minimum_version 1.5.0
 load ../../lib/common
@@ -15,10 +15,11 @@ setup()
 
 teardown()
 {
-	[ -z "${store_pid:-}" ] || stop_store "$store_pid" # the test's own
+	[ -z "${store_pid:-}" ] || stop_store "$store_pid" # a private store
 }
 
-# A command that counts its runs, writes on both streams, and ends with a status.
+# command_of STATUS: print a command that counts its runs, writes to both streams and exits with
+# STATUS.
 command_of()
 {
 	printf "echo >>runs; printf 'out\\\\0'; echo err >&2; exit %s" "$1"
@@ -48,7 +49,7 @@ replays()
 	runs_are 2
 }
 
-@test "once: the second call gives the answer of the first, byte by byte, and runs nothing" {
+@test "once: a second call replays the first result byte for byte and runs nothing" {
 	on_each_store replays
 }
 
@@ -64,7 +65,7 @@ failures()
 	run -7 once "$k-other" -- sh -c "$(command_of 7)"
 	[[ $(once list "$k-other") == "$k-other"$'\tfailed\t7\t'*$'\t'"$(hostname):"* ]]
 	once show "$k-other" 2>err | cmp - <(printf 'out\0')
-	once "$k-other" -- true # it binds nobody
+	once "$k-other" -- true # a failed run does not reserve the key
 	[ "$(once list "$k-other" | cut -f 2,3)" = $'done\t0' ]
 	# shellcheck disable=SC2016
 	run -143 once "$k-signal" -- sh -c 'kill $$'
@@ -73,11 +74,11 @@ failures()
 	[ "$(once status "$k-none" | cut -f 2,3)" = $'failed\t126' ]
 }
 
-@test "once: what fails may run again, unless all results are kept" {
+@test "once: a failed command can run again, unless --keep always is set" {
 	on_each_store failures
 }
 
-# dies_at STEP [NAME]: the one who runs the command is killed with -9 there.
+# dies_at STEP [NAME]: run once and have it killed with SIGKILL at STEP.
 dies_at()
 {
 	rm -f runs
@@ -88,12 +89,12 @@ crashes()
 {
 	local step
 
-	dies_at leased # it has claimed nothing
+	dies_at leased # the key was not claimed yet
 	run -0 once --wait 60s "${k}leased" -- sh -c "$(command_of 0)"
 	runs_are 1
 	for step in claimed running ran; do
 		dies_at "$step"
-		[ "$step" = claimed ] || wait_until 60 test -s runs # the command is not killed
+		[ "$step" = claimed ] || wait_until 60 test -s runs # the command itself survives
 		run -120 once --wait 60s "$k$step" -- sh -c "$(command_of 0)"
 		[ "$(once list "$k$step" | cut -f 2,3)" = $'crashed\t-' ]
 		run -120 once --on-crash 'ask:exit 2' "$k$step" -- sh -c "$(command_of 0)"
@@ -111,8 +112,8 @@ crashes()
 	[ ! -e runs ]
 }
 
-@test "once: killed at any step it is known afterwards what is known, and the policy decides" {
-	[ "$HOLDFAST_MODE" = release ] || STORE= # each call is slow there
+@test "once: after a crash at any step, the state is accurate and --on-crash decides" {
+	[ "$HOLDFAST_MODE" = release ] || STORE= # too slow with sanitizers
 	on_each_store crashes
 }
 
@@ -128,8 +129,8 @@ attempts()
 	run -122 once --match other "$k" -- sh -c "$command"
 }
 
-@test "once: a command knows how often it was tried" {
-	[ "$HOLDFAST_MODE" = release ] || STORE= # each call is slow there
+@test "once: a command gets its attempt number" {
+	[ "$HOLDFAST_MODE" = release ] || STORE= # too slow with sanitizers
 	on_each_store attempts
 }
 
@@ -168,9 +169,9 @@ is_crashed()
 	[ "$(once list "$1" | cut -f 2)" = crashed ]
 }
 
-@test "once: gc forgets what is old, and crashed runs only when told" {
-	# shellcheck disable=SC2034 # it is read by on_each_store
-	[ "$HOLDFAST_MODE" = release ] || STORE= # each call is slow there
+@test "once: gc deletes old results, and crashed runs only with --crashed" {
+	# shellcheck disable=SC2034 # read by on_each_store
+	[ "$HOLDFAST_MODE" = release ] || STORE= # too slow with sanitizers
 	on_each_store old_ones
 }
 
@@ -188,7 +189,7 @@ crowd()
 	done
 }
 
-@test "once: of many who start at once one runs, and all have its answer" {
+@test "once: one of many concurrent callers runs the command, and all get its result" {
 	on_each_store crowd
 }
 
@@ -202,23 +203,23 @@ busy()
 	wait_until 60 test -e started
 	run -75 once -n "$k" -- sh -c "$work"
 	paxosctl put other 1
-	paxosctl compact "$(paxosctl put other 2)" # a long run has begun before what is kept
+	paxosctl compact "$(paxosctl put other 2)" # the run predates the compaction
 	run -75 once -w 100ms "$k" -- sh -c "$work"
 	run -75 --separate-stderr once --status-fd 3 "$k" -- sh -c "$work" 3>status
 	[ "$(jq -r .result status)" = busy ]
 	[ "$(once status "$k" | cut -f 2,3)" = $'running\t-' ]
 	[ "$(once status -j "$k" | jq -c '[.state, .code]')" = '["running",null]' ]
-	run -75 once forget "$k" # or the next call would run it a second time now
+	run -75 once forget "$k" # otherwise the next call would start a second run
 	echo >go
 	wait "$runner"
 	[ "$(cat out)" = ended ]
 }
 
-@test "once: who does not wait hears that the command runs" {
+@test "once: a caller that does not wait exits 75 while the command is still running" {
 	on_each_store busy
 }
 
-@test "once: a signal goes to the command, whose end is what counts" {
+@test "once: a signal is forwarded to the command, and its exit status is recorded" {
 	export HOLDFAST_STORE=local:$PWD/store.db
 	# shellcheck disable=SC2016
 	once --keep always "$k" -- sh -c 'tail -f /dev/null &
@@ -235,14 +236,14 @@ busy()
 }
 
 # shellcheck disable=SC2016
-@test "once: it dies of Ctrl-C where the command did, or a shell would go on with its loop" {
+@test "once: dies of SIGINT if the command did, so that a shell loop stops" {
 	export HOLDFAST_STORE=local:$PWD/store.db
 	run perl -e '$SIG{INT} = "DEFAULT"; system(@ARGV); print $? & 127' \
 		once "$k" -- sh -c 'kill -INT $$'
 	assert_output_is 2
 }
 
-@test "once: the command has stdin, its key, and output that is cut only in what is kept" {
+@test "once: the command gets stdin and its key, and --max-out limits only the stored output" {
 	export HOLDFAST_STORE=local:$PWD/store.db
 	# shellcheck disable=SC2016
 	echo in | once --max-out 3 "$k" -- sh -c 'cat; echo "$ONCE_KEY"' >out
@@ -260,7 +261,7 @@ open_files()
 	! grep socket: out
 }
 
-@test "once: the command has the files of the caller, and none of ours" {
+@test "once: the command inherits the caller's descriptors, but none from once" {
 	on_each_store open_files
 }
 
@@ -273,7 +274,7 @@ slow_reader()
 	runner=$!
 	exec 5<pipe
 	head -c 1 <&5 >out
-	for _ in 1 2 3; do # as long as it takes to be given up
+	for _ in 1 2 3; do # longer than --lost-after in total
 		run -75 once --wait 1s --on-crash rerun "$k" -- sh -c "$command"
 	done
 	cat <&5 >>out
@@ -283,23 +284,23 @@ slow_reader()
 	[ "$(wc -c <out)" = 200000 ]
 }
 
-@test "once: a run whose output nobody reads is no dead one" {
+@test "once: a run that is blocked on its output is not treated as crashed" {
 	on_each_store slow_reader
 }
 
-@test "once: output that cannot be written is an error, and the result is kept" {
+@test "once: an output error exits 74, but the result is stored" {
 	export HOLDFAST_STORE=local:$PWD/store.db
 	status=0
 	once "$k" -- echo did >/dev/full 2>said || status=$?
 	assert_status 74
 	grep -q 'cannot write output' said
 	[ "$(once "$k" -- echo did)" = did ]
-	once "$k-head" -- seq 1 100000 | head -n 1 >first # a reader may go
+	once "$k-head" -- seq 1 100000 | head -n 1 >first # a reader may exit early
 	[ "${PIPESTATUS[*]}$(cat first)" = '0 01' ]
 }
 
 # shellcheck disable=SC2016
-@test "once: a command that fails is run again, as often as --retries says" {
+@test "once: a failed command is retried up to --retries times" {
 	export HOLDFAST_STORE=local:$PWD/store.db
 	run -0 --separate-stderr once --retries 5 "$k" -- \
 		sh -c 'echo "$ONCE_ATTEMPT"; [ "$ONCE_ATTEMPT" = 2 ]'
@@ -310,7 +311,7 @@ slow_reader()
 	[ "$(once status -j "$k-signal" | jq -c '[.state, .attempt]')" = '["failed",1]' ]
 }
 
-@test "once: a slot is a key of its own, and its result is kept as long" {
+@test "once: each --slot has its own key, whose result is kept for the length of a slot" {
 	export HOLDFAST_STORE=local:$PWD/store.db
 	once --slot 3600000000ms "$k" -- sh -c 'echo >>runs'
 	once --slot 3600000000ms "$k" -- sh -c 'echo >>runs'
@@ -333,14 +334,14 @@ slow_reader()
 }
 
 @test "once: every option of the table is accepted" {
-	export HOLDFAST_STORE=local:$PWD/none/store.db # which fails at once
-	every_option_works once run # without operands, so that all is read and nothing runs
+	export HOLDFAST_STORE=local:$PWD/none/store.db # fails immediately
+	every_option_works once run # without operands, so that options are parsed but nothing runs
 	every_option_works once status
 	every_option_works once list
 	every_option_works once gc
 }
 
-@test "once: a failure that a full store cannot keep is forgotten, and the command may run again" {
+@test "once: a failure that a full store cannot record is dropped, so the command can rerun" {
 	start_store paxosd --quota 1M
 	export HOLDFAST_STORE=$store_url
 	head -c 600000 /dev/zero >large

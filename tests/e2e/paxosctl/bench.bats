@@ -1,6 +1,6 @@
 #!/usr/bin/env bats
-# paxosctl: benchmarks, and the histories that they write.
-# shellcheck disable=SC2154,SC2030,SC2031 # set by run, in the shell that reads them
+# paxosctl bench and the histories that it writes.
+# shellcheck disable=SC2154,SC2030,SC2031 # set by run, in the same shell
 
 bats_require_minimum_version 1.5.0
 load ../../lib/common
@@ -26,7 +26,7 @@ benchmarks()
 	assert_status 1
 }
 
-@test "paxosctl: a benchmark counts all its requests and leaves nothing behind" {
+@test "paxosctl: a benchmark accounts for every request and deletes its keys" {
 	on_each_server benchmarks
 }
 
@@ -48,7 +48,7 @@ interrupted()
 	! is_measuring
 }
 
-@test "paxosctl: a benchmark that is interrupted writes what it has measured" {
+@test "paxosctl: an interrupted benchmark prints its results so far" {
 	on_each_server interrupted
 }
 
@@ -63,11 +63,11 @@ histories()
 	assert_output_is $'linearizable\t5 keys\t1000 operations'
 }
 
-@test "paxosctl: the history of a benchmark holds, by revision and by search" {
+@test "paxosctl: the history of a benchmark passes check-history and lincheck" {
 	on_each_server histories
 }
 
-@test "paxosctl: a history is refused with the operations that contradict each other" {
+@test "paxosctl: check-history rejects a bad history and shows the conflicting operations" {
 	event='{"process":0,"type":"%s","op":"%s","key":"x","value":%s,"revision":%s,'
 	event+='"changed":%s}\n'
 	# shellcheck disable=SC2059

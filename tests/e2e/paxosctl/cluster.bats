@@ -1,5 +1,5 @@
 #!/usr/bin/env bats
-# What paxosctl does with a cluster of three that changes its leader.
+# paxosctl with leader changes in a three-member cluster, authentication and TLS.
 # shellcheck disable=SC2154 # status, output and stderr are set by run
 
 bats_require_minimum_version 1.5.0
@@ -13,7 +13,7 @@ teardown()
 	stop_cluster
 }
 
-# The names of the members whose servers say that they lead.
+# Print the names of the members that claim to be the leader.
 leaders()
 {
 	paxosctl status | awk '$2 == "leader" { print $1 }' | grep -f - members | cut -f 1
@@ -29,7 +29,7 @@ leads()
 	[ "$(leaders)" = "$1" ]
 }
 
-@test "paxosctl: the lead is moved to the member that is named, or to another one" {
+@test "paxosctl: move-leader transfers leadership to the named member, or to any other" {
 	local first protocol
 
 	for protocol in $(protocols); do
@@ -41,7 +41,7 @@ leads()
 			[ "$(cut -f 2 <<<"$output")" = "$member" ]
 			wait_until 60 leads "$member"
 		done
-		# One URL is enough: the others are found through it.
+		# One URL is enough to discover the other members.
 		first=$(head -n 1 members | cut -f 2)
 		run_tool paxosctl move-leader -t 1m -s "$first"
 		assert_status 0
@@ -52,7 +52,7 @@ leads()
 	done
 }
 
-# Proposals, each with its number, until told to end.
+# Propose numbered values until the file `stop` exists.
 propose_on()
 {
 	local i=0
@@ -64,7 +64,7 @@ propose_on()
 	done
 }
 
-# has_proposed COUNT: so many since the last call with success.
+# has_proposed COUNT: succeed if there have been COUNT proposals since the last successful call.
 has_proposed()
 {
 	local count
@@ -73,7 +73,7 @@ has_proposed()
 	[ "$count" -ge "$((${seen:-0} + $1))" ] && seen=$count
 }
 
-@test "paxosctl: who proposes first is told so, though the leader dies on the way" {
+@test "paxosctl: decide returns the first proposal even if the leader dies meanwhile" {
 	start_cluster
 	paxosctl put -t 1m a 1
 	propose_on 3>&- 4>&- &
@@ -95,7 +95,7 @@ post()
 	curl -sS -m 30 "$store_url/v3/auth/$1" -d "$2" | grep -q header
 }
 
-@test "paxosctl: servers that keep their users apart hear who asks" {
+@test "paxosctl: logs in as HOLDFAST_USER when authentication is enabled" {
 	local kind
 
 	for kind in $(stores); do
@@ -126,7 +126,7 @@ post()
 	done
 }
 
-@test "paxosctl: libcurl is needed for names and TLS alone" {
+@test "paxosctl: libcurl is required only for host names and TLS" {
 	local flavour url
 
 	start_store paxosd
@@ -150,7 +150,7 @@ is_not_believed()
 	[ "$status" = 69 ] && grep -q certificate <<<"$stderr"
 }
 
-@test "paxosctl: over TLS a server is believed whose certificate somebody vouches for" {
+@test "paxosctl: a TLS server is accepted only with a trusted certificate" {
 	local all=/etc/ssl/certs/ca-certificates.crt pid url
 	local body='{"header":{"revision":"1"},"kvs":[{"key":"YQ==","value":"aGk="}],"count":"1"}'
 
@@ -174,7 +174,7 @@ is_not_believed()
 	kill "$pid"
 }
 
-@test "paxosd: the log does not wait for those who log in" {
+@test "paxosd: pending logins do not delay writes" {
 	local token pids='' i
 
 	start_store paxosd
@@ -196,20 +196,20 @@ is_not_believed()
 	curl -sS -H "Authorization: $token" "$store_url/v3/kv/put" -d '{"key":"YQ=="}' |
 		grep -q header
 	[ "$(wc -l <answers)" -lt 150 ]
-	# shellcheck disable=SC2086 # a list
+	# shellcheck disable=SC2086 # a list of words
 	kill $pids 2>/dev/null || true
 	stop_store "$store_pid"
 }
 
-@test "paxosctl: its time is over though a name server is silent" {
+@test "paxosctl: the timeout applies even if the name server does not respond" {
 	compile_preload silent_names
 	run -69 env LD_PRELOAD="$PWD/silent_names.so" \
 		timeout 30 paxosctl get -t 100ms -s http://a.test:1 key
 	[ -e asked ]
 }
 
-# etcd ends all logins with each change to its users, and so also one that is a moment old.
-@test "paxosctl: a login that ends at once is made again" {
+# Any change to its users makes etcd invalidate all tokens, even one that it has just issued.
+@test "paxosctl: logs in again if a new token is already invalid" {
 	local old='401 {"code":16,"message":"etcdserver: revision of auth store is old"}' port
 	local login='200 {"header":{"revision":"1"},"token":"t"}'
 

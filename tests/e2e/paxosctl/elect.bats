@@ -1,7 +1,7 @@
 #!/usr/bin/env bats
-# paxosctl elect: who leads runs its command, and nobody else does. The cases run on a file of this
-# host and on a server of the API if there is one.
-# shellcheck disable=SC2154,SC2016,SC2030,SC2031 # set by run, in the shell that reads them
+# paxosctl elect: only the leader runs its command. The cases run on a local store and, if one is
+# available, on an API server.
+# shellcheck disable=SC2154,SC2016,SC2030,SC2031 # set by run, in the same shell
 
 bats_require_minimum_version 1.5.0
 load ../../lib/common
@@ -19,7 +19,7 @@ candidates_are()
 	[ "$(paxosctl get --count-only --prefix "$k/")" = "$1" ]
 }
 
-# lead VALUE [OPTION...]: a candidate whose command runs until let_go.
+# lead VALUE [OPTION...]: become the leader, with a command that runs until let_go is called.
 lead()
 {
 	local value=$1
@@ -56,7 +56,7 @@ in_turn()
 	run -1 paxosctl elect "$k"
 }
 
-@test "elect: the second one leads when the first has ended, and all see who leads" {
+@test "elect: the second candidate leads after the first exits, and observers see the leader" {
 	on_each_store in_turn
 }
 
@@ -77,12 +77,12 @@ endings()
 	run -1 paxosctl elect "$k"
 }
 
-@test "elect: exit status and signals pass, and nobody leads afterwards" {
+@test "elect: the exit status and signals pass through, and leadership is released" {
 	on_each_store endings
 }
 
-# The processes of both ignore every request to end. Their tokens must not mix.
-@test "elect: where the leader is killed another one leads, after all of its command has ended" {
+# Both commands ignore requests to terminate. Their tokens must not interleave in the log.
+@test "elect: a killed leader is succeeded only after all of its processes have exited" {
 	[ "$HOLDFAST_MODE" = release ] || skip 'its times are too short for sanitizers'
 	export HOLDFAST_STORE=${STORE:-local:$PWD/store.db}
 	paxosctl elect -T 8s "$k" one -- sh -c 'DLOCK_TOKEN=$ELECT_TOKEN exec stubborn log 60000' &
@@ -107,7 +107,7 @@ deposed()
 	assert_status 121
 }
 
-@test "elect: who deletes the key of the leader ends its command" {
+@test "elect: deleting the leader's key terminates its command" {
 	on_each_store deposed
 }
 
@@ -117,7 +117,7 @@ post()
 	curl -s --max-time 120 "$STORE/v3/election/$1" -d "$2"
 }
 
-@test "elect: the election requests of the API are of the same election" {
+@test "elect: interoperates with the election requests of the API" {
 	[ -n "$STORE" ] || skip 'there is no server of the API'
 	export HOLDFAST_STORE=$STORE
 	name=$(printf %s "$k" | base64)
@@ -139,7 +139,7 @@ post()
 	[ -e ran ]
 }
 
-@test "elect: etcdctl stands in the same election" {
+@test "elect: interoperates with etcdctl elect" {
 	[[ $(stores) == *etcd* ]] || skip 'there is no etcd, or it sees nothing new'
 	command -v etcdctl || skip 'etcdctl is not installed'
 	start_store etcd
@@ -163,7 +163,7 @@ post()
 	[ -e ran ]
 }
 
-@test "elect: what is no election is refused" {
+@test "elect: invalid operands are refused" {
 	export HOLDFAST_STORE=local:$PWD/store.db
 	run -64 paxosctl elect "$k" value
 	run -64 --separate-stderr paxosctl elect "$k" -- touch touch ran

@@ -1,6 +1,6 @@
 #!/usr/bin/env bats
-# The verbs of paxosctl that work on the folders of members which do not run.
-# shellcheck disable=SC2154,SC2030,SC2031 # set by run, in the shell that reads them
+# The paxosctl verbs that work on the data directories of stopped members.
+# shellcheck disable=SC2154,SC2030,SC2031 # set by run, in the same shell
 
 bats_require_minimum_version 1.5.0
 load ../../lib/common
@@ -11,7 +11,8 @@ teardown()
 	kill_all
 }
 
-# save: a store with a few keys in the file `saved`; its last revision is in `revision`.
+# Write a snapshot of a store with a few keys to the file `saved`, and set revision to its last
+# revision.
 save()
 {
 	start --data old
@@ -34,11 +35,12 @@ save()
 	[ "$(paxosctl get --prefix '')" = $'a\t2\nleased\t1' ]
 	run -1 paxosctl get --revision "$revision" a
 	[ "$(paxosctl put a 3)" -gt "$start_revision" ]
-	# It can be saved and restored as well, and each restore starts higher.
+	# A restored store can be saved and restored again. Each restore starts at a higher
+	# revision.
 	paxosctl snapshot again
 	finish
 	first=$(paxosctl restore again x | cut -f 3)
-	# A host without ISA-L packs by zlib.
+	# Without ISA-L, compression falls back to zlib.
 	mkdir none
 	: >none/libisal.so.2
 	second=$(LD_LIBRARY_PATH=$PWD/none paxosctl restore again y | cut -f 3)
@@ -62,7 +64,7 @@ start_with_users()
 	export HOLDFAST_USER=root:a
 }
 
-@test "paxosctl restore: users, leases and results of once come through" {
+@test "paxosctl restore: users, leases and the results of once are preserved" {
 	start_with_users --data old
 	paxosctl put --ttl 1h leased 1
 	kept=$(once nightly -- mktemp -u)
@@ -89,7 +91,7 @@ start_with_users()
 	done
 }
 
-@test "paxosctl restore: numbers of dcount next are lifted above those given out later" {
+@test "paxosctl restore: --raise advances the sequences of dcount next" {
 	start_with_users --data old
 	dcount next invoice
 	dcount next --id order orders
@@ -97,7 +99,7 @@ start_with_users()
 	paxosctl snapshot saved
 	finish
 	run -0 --separate-stderr paxosctl restore saved again
-	# shellcheck disable=SC2016 # words of a message
+	# shellcheck disable=SC2016 # the text of a message
 	assert_stderr_has "2 sequences of 'dcount next' may issue duplicate numbers"
 	assert_stderr_has 'hint: use --raise N'
 	run -0 --separate-stderr paxosctl restore --raise 1000 saved new
@@ -110,8 +112,8 @@ start_with_users()
 	[ "$(dcount get visits)" = 1 ]
 }
 
-# What a resource has seen since the snapshot must not hold off who comes after the restore.
-@test "paxosctl restore: tokens of locks rise, also above what the snapshot has not seen" {
+# A token that a resource saw after the snapshot must not fence out holders after the restore.
+@test "paxosctl restore: fencing tokens exceed those issued after the snapshot" {
 	start --data old
 	paxosctl snapshot saved
 	# shellcheck disable=SC2016 # expanded by the shell that the lock guards
@@ -123,15 +125,15 @@ start_with_users()
 	[ "$(dlock "$@")" -gt "$before" ]
 }
 
-@test "paxosctl restore: three members start from their folders" {
+@test "paxosctl restore: three members start from their restored directories" {
 	save
-	# An address of this host that nobody else uses.
+	# Use a random loopback subnet, so that ports do not conflict.
 	host=127.$((RANDOM % 250 + 2)).$((RANDOM % 250 + 2))
 	list=a=$host.1:2380,b=$host.2:2380,c=$host.3:2380
 	paxosctl restore --protocol raft --cluster "$list" saved new >made
 	[ "$(cut -f 1,2 made | sort)" = $'a\tnew/a\nb\tnew/b\nc\tnew/c' ]
 	all=
-	# The list of the old cluster may stay where it is, another one may not.
+	# A member accepts the --cluster list of the restore, but refuses a different one.
 	for name in a b c; do
 		start --name "$name" --data "new/$name" --cluster "$list"
 		all+=,$HOLDFAST_STORE
@@ -146,7 +148,7 @@ start_with_users()
 	assert_stderr_has 'created with a different member list'
 }
 
-@test "paxosctl restore: what is no snapshot, and a folder that is there, are refused" {
+@test "paxosctl restore: an invalid snapshot or an existing directory is refused" {
 	echo nothing >file
 	run -65 --separate-stderr paxosctl restore file new
 	assert_stderr_has 'file: invalid snapshot'
@@ -162,7 +164,7 @@ start_with_users()
 	[ "$(compgen -G 'new*')" = "" ]
 }
 
-@test "paxosctl restore: a disk without room gets no part of a cluster" {
+@test "paxosctl restore: a full disk leaves no partial cluster" {
 	local left
 
 	save
@@ -177,7 +179,7 @@ start_with_users()
 	[ "$left" = '' ]
 }
 
-# flip FILE OFFSET: changes one byte.
+# flip FILE OFFSET: invert one byte.
 flip()
 {
 	local byte
@@ -187,7 +189,7 @@ flip()
 	printf %b "\\x$byte" | dd of="$1" bs=1 seek="$2" conv=notrunc status=none
 }
 
-@test "paxosctl verify: a folder that was killed is whole, and damage is named" {
+@test "paxosctl verify: a directory is valid after kill -9, and corruption is identified" {
 	start --data d
 	run -75 paxosctl verify d
 	run -75 paxosctl restore d restored
@@ -195,7 +197,7 @@ flip()
 	paxosctl put b 1
 	paxosctl put b 2
 	kill -KILL "$pid"
-	run -0 paxosctl verify d # at once
+	run -0 paxosctl verify d # without waiting for the member to exit
 	wait "$pid" || true
 	find d -type f -exec cksum {} + | sort >before
 	run -0 paxosctl verify d
@@ -225,7 +227,7 @@ flip()
 	run -66 paxosctl verify gone
 }
 
-@test "paxosctl verify: every byte of a snapshot counts" {
+@test "paxosctl verify: a corrupt byte anywhere in a snapshot is detected" {
 	save
 	paxosctl restore saved new
 	run -0 paxosctl verify new
@@ -240,7 +242,7 @@ flip()
 	run -0 paxosctl verify new
 }
 
-@test "paxosctl dump: every operation of the log has a line" {
+@test "paxosctl dump: prints one line for each operation in the log" {
 	start --data d
 	paxosctl put a 'one	two'
 	paxosctl del a

@@ -1,7 +1,7 @@
 #!/usr/bin/env bats
-# paxosctl as its user meets it, against every server of the API that is there: the same cases for
-# each. Keys begin with the number of the test, so that tests share a server and not their keys.
-# shellcheck disable=SC2154,SC2030,SC2031 # set by run, in the shell that reads them
+# The verbs of paxosctl, with the same cases on every available store. Tests share the servers, so
+# each prefixes its keys with its test number.
+# shellcheck disable=SC2154,SC2030,SC2031 # set by run, in the same shell
 
 bats_require_minimum_version 1.5.0
 load ../../lib/common
@@ -17,7 +17,7 @@ put_get_del()
 	assert_output_is $'one\ttwo'
 	printf 'a\\n\tb\r\n\nc\n' >file
 	paxosctl put "$k/b" <file
-	paxosctl get "$k/b" | cmp - file # a file comes back as it was
+	paxosctl get "$k/b" | cmp - file # a file round-trips unchanged
 	paxosctl put --raw "$k/b" <file
 	paxosctl get --raw "$k/b" | cmp - file
 	printf '\0\377 raw' | paxosctl put "$k/b"
@@ -42,7 +42,7 @@ put_get_del()
 	done
 }
 
-@test "paxosctl: what was put is read, listed and deleted" {
+@test "paxosctl: keys can be written, read, listed and deleted" {
 	on_each_store put_get_del
 }
 
@@ -76,7 +76,7 @@ conditions()
 	assert_output_is 1
 }
 
-@test "paxosctl: a change whose condition does not hold is none, and ends with 1" {
+@test "paxosctl: a change whose condition is false exits 1 and has no effect" {
 	on_each_store conditions
 }
 
@@ -114,7 +114,7 @@ decisions()
 	paxosctl del -p holdfast/decide/
 }
 
-@test "paxosctl: the first value proposed is the one decided, for everybody" {
+@test "paxosctl: decide returns the first proposed value to every caller" {
 	k=1$((k % 10))
 	on_each_store decisions
 }
@@ -133,7 +133,7 @@ hex_values()
 	assert_status 64
 }
 
-@test "paxosctl: keys and values of any bytes go in and out in hexadecimal" {
+@test "paxosctl: binary keys and values can be given and printed in hexadecimal" {
 	k=1$((k % 10))
 	on_each_store hex_values
 }
@@ -156,7 +156,7 @@ transactions()
 	assert_status 0
 	[ "${lines[1]}" = $'del\t2' ]
 
-	# A key at the end is all that is left of its line.
+	# A key in the last position extends to the end of the line.
 	paxosctl put "$k" 1
 	paxosctl put "$k b" 2
 	ctl txn <<<"if exists $k b"$'\n'"get $k b"$'\n'"del $k b"
@@ -165,11 +165,11 @@ transactions()
 	[ "$(paxosctl del "$k")" = 1 ]
 }
 
-@test "paxosctl: a transaction does all of one branch in one step" {
+@test "paxosctl: a transaction executes one branch atomically" {
 	on_each_store transactions
 }
 
-@test "paxosctl: a malformed transaction is refused with its line, before any server is asked" {
+@test "paxosctl: a malformed transaction is refused locally, with its line number" {
 	while IFS='|' read -r text why; do
 		run -65 --separate-stderr paxosctl txn <<<"${text//;/$'\n'}"
 		assert_stderr_has "paxosctl: standard input: $why"
@@ -200,7 +200,7 @@ watches()
 	assert_status 124
 	assert_output_is ''
 
-	# A line is there before the next change happens; those of the store before are not meant.
+	# Each event is printed before the next change. Discard the output for the previous store.
 	rm -f lines
 	paxosctl watch -p "$k/" --count 2 >lines &
 	watcher=$!
@@ -210,7 +210,7 @@ watches()
 	paxosctl del -p "$k/"
 }
 
-# `head` has what it wants, and there is no further change that would tell the watch.
+# `head` exits, and there is no further event whose write would reveal that to the watch.
 watches_for_head()
 {
 	timeout 60 bash -c "set -o pipefail; paxosctl watch --from-rev $(paxosctl put "$k" 1) $k |
@@ -218,18 +218,18 @@ watches_for_head()
 	[ "$(cut -f 3 lines)" = "$k" ]
 }
 
-@test "paxosctl: a watch ends when its reader does" {
+@test "paxosctl: a watch exits when its reader does" {
 	on_each_store watches_for_head
 }
 
-# Nobody knows from outside when the watch has begun.
+# The test cannot observe when the watch has started, so it writes until an event arrives.
 put_until_seen()
 {
 	paxosctl put "$k/start" 1
 	[ -s lines ]
 }
 
-@test "paxosctl: a watch writes what has happened, and what happens as it happens" {
+@test "paxosctl: a watch prints past events, and new events as they occur" {
 	on_each_store watches
 }
 
@@ -242,7 +242,7 @@ configured()
 	paxosctl get "$k" | cmp - file
 	ctl watch --now --count 1 "$k"
 	[[ $output == *$'\tput\t'"$k"$'\ta = 1\\nb = 2' ]]
-	# The second command begins when the first has ended, and the end of one ends no watch.
+	# The commands run one at a time, and a failing command does not stop the watch.
 	mkfifo go
 	# shellcheck disable=SC2016
 	paxosctl watch --now --count 3 --exec 'echo "$PAXOSCTL_TYPE" >>types; cat >got
@@ -262,7 +262,7 @@ configured()
 	rm types got
 }
 
-@test "paxosctl: a configuration comes from a file, and a command for each change has it" {
+@test "paxosctl: watch --exec passes each new value to a command" {
 	on_each_store configured
 }
 
@@ -286,7 +286,7 @@ compacted()
 	assert_output_is 2
 }
 
-@test "paxosctl: what is compacted is refused, not left out" {
+@test "paxosctl: reading or watching a compacted revision is an error" {
 	on_each_store compacted
 }
 
@@ -320,7 +320,7 @@ is_gone()
 	! paxosctl get "$1"
 }
 
-@test "paxosctl: keys go with their lease" {
+@test "paxosctl: keys are deleted when their lease ends" {
 	on_each_store leases
 }
 
@@ -351,11 +351,11 @@ upkeep()
 	assert_output_is $'copy\t'"$(stat -c %s copy)"
 	[ -s copy ]
 	[ "$(stat -c %a copy)" = 600 ]
-	run -74 paxosctl snapshot - # would be packed by a script that means standard output
+	run -74 paxosctl snapshot - # a script would mean standard output, not a file named -
 	[ ! -e ./- ]
 }
 
-@test "paxosctl: the servers tell their state and give a snapshot" {
+@test "paxosctl: status, health, member, alarm and snapshot work on every server" {
 	on_each_server upkeep
 }
 
@@ -372,11 +372,11 @@ one_is_down()
 	assert_status 0
 }
 
-@test "paxosctl: another server is asked where one is down" {
+@test "paxosctl: fails over to another server if one is down" {
 	on_each_server one_is_down
 }
 
-@test "paxosctl: without a server it ends soon with 69 and says where it looked" {
+@test "paxosctl: an unreachable server exits 69 promptly and names the address" {
 	for words in 'get a' 'put a 1' 'del a' 'watch a' 'lease renew 1' 'member' 'status'; do
 		# shellcheck disable=SC2086
 		ctl $words -s http://127.0.0.1:1
@@ -385,7 +385,7 @@ one_is_down()
 	done
 }
 
-@test "paxosctl: usage is checked before anybody is asked" {
+@test "paxosctl: usage is checked before any server is contacted" {
 	for words in 'get' 'get a b' 'put --ttl 1s --lease 1 a b' 'del -p -v 1 a' 'lease grant x' \
 		'lease renew x' 'lease lose 1' 'compact x' 'alarm on' 'get -s ftp://a b' 'replay' \
 		'decide' 'decide -w 1s a b' 'decide --input a b' 'decide -e a' 'bench all' \
@@ -398,7 +398,7 @@ one_is_down()
 }
 
 @test "paxosctl: every option of the table is accepted" {
-	export HOLDFAST_STORE=local:$PWD/none/store.db # which fails at once
+	export HOLDFAST_STORE=local:$PWD/none/store.db # fails immediately
 	for verb in get put del watch decide; do
 		every_option_works paxosctl "$verb" a
 	done

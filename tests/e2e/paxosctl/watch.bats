@@ -1,6 +1,6 @@
 #!/usr/bin/env bats
-# Watches that last: through restarts, compactions and logins.
-# shellcheck disable=SC2154,SC2030,SC2031 # set by choose_net, in the shell that reads them
+# Long-running watches across restarts, compactions and expired logins.
+# shellcheck disable=SC2154,SC2030,SC2031 # set by choose_net, in the same shell
 
 bats_require_minimum_version 1.5.0
 load ../../lib/common
@@ -27,11 +27,11 @@ watches()
 	curl -sS "$1/metrics" | grep -qx "paxosd_watches $2"
 }
 
-@test "watch: one that missed nothing does not mind a restart behind a compaction" {
+@test "watch: a watch that is up to date survives a restart after a compaction" {
 	local watcher last
 
 	start_one
-	# The newest watch is served first: what this one was told, the next one was.
+	# The newest watch is served first, so the next watch has received whatever this one has.
 	curl -sSN -d '{"create_request":{"key":"eA==","progress_notify":true}}' \
 		"$HOLDFAST_STORE/v3/watch" >told 2>/dev/null 3>&- 4>&- &
 	echo "$!" >>pids
@@ -53,7 +53,7 @@ watches()
 }
 
 # shellcheck disable=SC2016
-@test "watch: with --now it begins with what is there, and goes on after a restore" {
+@test "watch: --now starts with the current values and continues after a restore" {
 	start_one
 	paxosctl put color red
 	paxosctl put same 1
@@ -78,7 +78,7 @@ watches()
 }
 
 # shellcheck disable=SC2016
-@test "watch: an end is for the command of --exec first" {
+@test "watch: SIGTERM is forwarded to the --exec command before the watch exits" {
 	export HOLDFAST_STORE=local:$PWD/store.db
 	paxosctl put color red
 	paxosctl watch --now --exec 'tail -f /dev/null & trap "kill $!; echo ended; exit" TERM
@@ -97,18 +97,18 @@ has_compacted()
 	paxosctl get -s "$1" --revision "$(($2 - 1))" other 2>&1 | grep -q compacted
 }
 
-# A member that stood still is told of many changes and their compaction at once.
-@test "watch: one on a member that stood still hears what was compacted meanwhile" {
+# A member that was paused receives many changes together with their compaction.
+@test "watch: a watch on a paused member receives the events compacted in the meantime" {
 	local host last watcher
 
 	launch_three
-	for host in 1 2 3; do # each has met the others
+	for host in 1 2 3; do # every member has connected to the others
 		paxosctl put -t 1m -s "http://$net.$host:2379" other 0
 	done
 	paxosctl watch -s "http://$net.3:2379" --count 2 color >seen 3>&- 4>&- &
 	watcher=$!
 	wait_until 60 watches "http://$net.3:2379" 1
-	kill -STOP "$watcher" "$pid_c" # who watches is not to lose patience
+	kill -STOP "$watcher" "$pid_c" # the client is paused too, so that it does not time out
 	paxosctl put -t 1m color red
 	paxosctl put -t 1m color blue
 	last=$(paxosctl put -t 1m other 1)
@@ -120,8 +120,9 @@ has_compacted()
 	[ "$(cut -f 4 seen | paste -s)" = $'red\tblue' ]
 }
 
-# A member that starts has not read its log yet: nobody is a user there, all changes are to come.
-@test "watch: one that comes to a member that just started sees what happens from then on" {
+# A member that has just started has not applied its log yet, so it knows no users and old changes
+# would appear new.
+@test "watch: a watch on a member that has just started receives only new events" {
 	start_store paxosd
 	echo "$store_pid" >>pids
 	export HOLDFAST_STORE=$store_url
@@ -157,7 +158,8 @@ start_with_users()
 	post enable '{}'
 }
 
-# With another password, if only by name, a token ends in paxosd, and with the server in etcd.
+# Invalidate all tokens. paxosd does so on a password change, even to the same password, and etcd on
+# a restart.
 end_tokens()
 {
 	token=$(post authenticate '{"name":"root","password":"secret"}' | jq -r .token)
@@ -166,7 +168,7 @@ end_tokens()
 	echo "$store_pid" >>pids
 }
 
-@test "watch: one whose token has ended logs in again, and nothing is missing or comes twice" {
+@test "watch: logs in again when its token expires, with no missing or duplicate events" {
 	local kind watcher
 
 	for kind in $(stores); do
@@ -184,7 +186,7 @@ end_tokens()
 	done
 }
 
-@test "watch: a lock whose holder has to log in again is not lost" {
+@test "watch: a lock is not lost when its holder has to log in again" {
 	local holder
 
 	start_with_users paxosd

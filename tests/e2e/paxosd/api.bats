@@ -1,6 +1,6 @@
 #!/usr/bin/env bats
-# The JSON API byte by byte: paxosd and Debian's etcd are asked the same, in the order of the tables
-# beside this file, and what is meant to differ stands there.
+# Compares the JSON API byte by byte. paxosd and Debian's etcd get the same requests from the tables
+# in this directory, which also record the intended differences.
 # shellcheck disable=SC2154 # store_url and store_pid are set by start_store
 
 bats_require_minimum_version 1.5.0
@@ -22,29 +22,29 @@ compare()
 	start_store "$1"
 	api_expected "$1" <"$table" >wanted
 	api_ask "$1" "$store_url" <"$table" | api_shorten >said
-	# It waits for a leader when its only member has lost its place for a moment.
+	# etcd waits for a leader if its only member briefly loses leadership.
 	! grep -qx '< 000' said || [ "$1" = paxosd ] || skip 'etcd has left a question unanswered'
 	diff -u wanted said || fail "$1 says something else (-: the table, +: $1)"
 }
 
-@test "paxosd-api: paxosd answers as the table says" {
+@test "paxosd-api: the responses of paxosd match api.table" {
 	compare paxosd paxosd-api
 }
 
-@test "paxosd-api: etcd answers as the table says" {
+@test "paxosd-api: the responses of etcd match api.table" {
 	compare etcd paxosd-api
 }
 
-@test "paxosd-api: paxosd keeps users apart as the table says" {
+@test "paxosd-api: the responses of paxosd match auth.table" {
 	compare paxosd paxosd-auth
 }
 
-@test "paxosd-api: etcd keeps users apart as the table says" {
+@test "paxosd-api: the responses of etcd match auth.table" {
 	compare etcd paxosd-auth
 }
 
-# Routes that nobody asks for here would be out of step with etcd one day.
-@test "paxosd-api: each route has a case, for both servers" {
+# A route without a case could diverge from etcd unnoticed.
+@test "paxosd-api: every route has a case for both servers" {
 	local server route tables=("$HOLDFAST_SOURCE"/tests/e2e/paxosd/*.table)
 
 	sed -n 's,^	{ "\(/[a-z/-]*\)"\, &api__.*,\1,p' "$HOLDFAST_SOURCE/lib/api/api.c" >routes
@@ -65,7 +65,7 @@ post()
 	curl -sS -m 30 "$store_url$1" -d "$2"
 }
 
-@test "paxosd-api: what gRPC would not take has status 429 and code 8" {
+@test "paxosd-api: a request over the gRPC size limit gets status 429 and code 8" {
 	local kind size
 
 	for kind in $(stores); do
@@ -83,11 +83,11 @@ post()
 	done
 }
 
-@test "paxosd-api: a stream has one message with its newline in each chunk" {
+@test "paxosd-api: each chunk of a stream is one newline-terminated message" {
 	command -v paxosd >/dev/null || skip "paxosd is not built"
 	start_store paxosd
 	post /v3/kv/put '{"key":"YQ=="}'
-	# Two chunks: their sizes are those of the lines that follow.
+	# Read two chunks. Each chunk size must match the line that follows it.
 	exec {raw}< <(exec curl -sN --raw "$store_url/v3/watch" \
 		-d '{"create_request":{"key":"YQ==","start_revision":"2"}}')
 	curl_pid=$!
@@ -101,7 +101,7 @@ post()
 	kill "$curl_pid"
 }
 
-@test "paxosd-api: a snapshot arrives whole, one at a time" {
+@test "paxosd-api: consecutive snapshots are delivered completely" {
 	command -v paxosd >/dev/null || skip "paxosd is not built"
 	start_store paxosd
 	post /v3/kv/put '{"key":"YQ=="}'
@@ -119,7 +119,7 @@ count_keys()
 		grep -q "\"count\":\"$3\""
 }
 
-@test "paxosd-api: who waits for a lock and hangs up leaves no key" {
+@test "paxosd-api: a client that disconnects while it waits for a lock leaves no key" {
 	command -v paxosd >/dev/null || skip "paxosd is not built"
 	start_store paxosd
 	post /v3/lease/grant '{"ID":"7","TTL":"9999"}'

@@ -1,5 +1,5 @@
 #!/usr/bin/env bats
-# paxosd --dev: a cluster for trying out.
+# paxosd --dev, which runs a local development cluster.
 # shellcheck disable=SC2154 # status, output and stderr are set by run
 
 bats_require_minimum_version 1.5.0
@@ -11,7 +11,7 @@ teardown()
 	stop_cluster
 }
 
-@test "paxosd: a cluster for trying out goes on after it was stopped for a while" {
+@test "paxosd: a --dev cluster keeps working after SIGSTOP and SIGCONT" {
 	start_cluster
 	kill -STOP "$cluster_pid"
 	wait_until 60 grep -q '^State:.*stopped' "/proc/$cluster_pid/status"
@@ -21,7 +21,7 @@ teardown()
 	paxosctl put -t 1m a 1
 }
 
-@test "paxosd: a cluster for trying out leaves nothing behind when its terminal is closed" {
+@test "paxosd: a --dev cluster removes its temporary files on SIGHUP" {
 	start_cluster
 	kill -HUP "$cluster_pid"
 	wait "$cluster_pid"
@@ -32,7 +32,7 @@ teardown()
 	assert_stderr_has 'gone/data'
 }
 
-@test "paxosd: a cluster for trying out whose data was kept goes on with it" {
+@test "paxosd: a --dev cluster with --data resumes from that data" {
 	local before
 
 	start_cluster --data kept

@@ -1,7 +1,7 @@
 #!/usr/bin/env bats
-# A cluster that is operated: members come, go, start again and turn out to be wrong while it
-# serves.
-# shellcheck disable=SC2154,SC2030,SC2031 # set by run, in the shell that reads them
+# Cluster operation: members are added, removed, moved, restarted and found corrupt while the
+# cluster serves clients.
+# shellcheck disable=SC2154,SC2030,SC2031 # set by run, in the same shell
 
 bats_require_minimum_version 1.5.0
 load ../../lib/common
@@ -13,7 +13,8 @@ teardown()
 	stop_members
 }
 
-# A member whose snapshot says something else than those of the others, under a sum that fits.
+# seed_cluster PROTOCOL: create data directories in which the snapshot of member c differs from the
+# others but has a valid checksum.
 seed_cluster()
 {
 	local file
@@ -43,7 +44,7 @@ has_no_alarm()
 	[ "$(paxosctl alarm -t 1m)" = "" ]
 }
 
-@test "members: one whose store differs ends for good, and the others go on, for every protocol" {
+@test "members: a member whose data diverges exits permanently, and the others continue" {
 	local protocol replacing
 
 	for protocol in $(protocols_here); do
@@ -75,8 +76,8 @@ has_no_alarm()
 	done
 }
 
-# Of three members two would do, if one of those could not come back without a memory.
-@test "members: nothing is acknowledged that a lost folder could take back" {
+# Two of three members would be enough if neither could come back with an empty data directory.
+@test "members: no write is acknowledged that the loss of a data directory could undo" {
 	local protocol
 
 	for protocol in $(protocols_here); do
@@ -92,7 +93,8 @@ has_no_alarm()
 		launch b 2 --cluster "$(list_of a b c)" --protocol "$protocol"
 		wait_until 120 paxosctl put -t 5s color "$protocol"
 
-		# Those who remember need no third one, and nobody else will do.
+		# The two members with data form a quorum, but a member that lost its data does not
+		# count.
 		stop_members
 		rm -r c.paxosd
 		launch b 2
@@ -105,7 +107,7 @@ has_no_alarm()
 	done
 }
 
-@test "members: what cannot be is refused before anything is changed" {
+@test "members: an invalid change is refused before anything is modified" {
 	choose_net
 	launch a 1 --cluster "$(list_of a)" --protocol raft --new
 	export HOLDFAST_STORE=http://$net.1:2379
@@ -114,13 +116,13 @@ has_no_alarm()
 	assert_status 64
 	paxosctl member add -t 1m d "$net.4:2380"
 
-	# A member that would find nobody to talk to ends, and leaves no folder.
+	# A member with the wrong protocol exits without creating a data directory.
 	run_tool paxosd -n d -l "$net.4:2379" --join "$HOLDFAST_STORE" --protocol zab
 	assert_status 64
 	assert_stderr_has 'the cluster runs raft, not zab'
 	[ ! -e d.paxosd ]
 
-	# The old one would have to go first, and nobody could come.
+	# An invalid replacement must be refused before the old member is removed.
 	run_tool paxosctl member replace d d "http://$net.4"
 	assert_status 64
 	paxosctl member -t 1m | grep -q "http://$net.4:2380\$"
@@ -128,8 +130,8 @@ has_no_alarm()
 	[ "$(roles)" = $'a\tvoter' ]
 }
 
-# Who lost the first answer, or a terminal, asks again: that must not cost a good member.
-@test "members: a replacement that is done already takes nobody out" {
+# An operator who missed the first response retries. That must not remove the healthy new member.
+@test "members: repeating a completed replacement removes no member" {
 	local before
 
 	launch_three
@@ -150,7 +152,8 @@ has_no_alarm()
 	kill -0 "$pid_c"
 }
 
-# launch_by_log NAME HOST: it listens to the others where the log says.
+# launch_by_log NAME HOST: start a member without --listen-peer, so that it uses the peer address in
+# its log.
 launch_by_log()
 {
 	paxosd -n "$1" -l "$net.$2:2379" 2>"$1.log" 3>&- 4>&- &
@@ -159,14 +162,14 @@ launch_by_log()
 	wait_until 120 has_launched "$1" "$!"
 }
 
-# clients_find HOST...: the members say so, in the order of their names.
+# clients_find HOST...: succeed if the members, sorted by name, advertise these client hosts.
 clients_find()
 {
 	[ "$(paxosctl member -t 5s | sort -k 2 | cut -f 4)" = "$(printf 'http://%s:2379\n' "$@")" ]
 }
 
-# Each was told where the others are now, but may not know yet that this is decided.
-@test "members: who moves is found, and finds those who have moved before" {
+# Each member has received the new addresses, but may not know yet that they are committed.
+@test "members: members that move to new addresses in turn find each other" {
 	local protocol move name host
 
 	for protocol in $(protocols_here); do
@@ -187,7 +190,7 @@ clients_find()
 	done
 }
 
-@test "members: three become five and three again under load, the leader among those who go" {
+@test "members: a cluster grows from three to five and back under load, removing the leader" {
 	local protocol first others name
 
 	for protocol in $(protocols_here); do
@@ -216,13 +219,13 @@ clients_find()
 	done
 }
 
-@test "members: all of them start again one by one, and no request fails twice" {
+@test "members: no request fails twice during a rolling restart" {
 	local protocol name
 
 	for protocol in $(protocols_here); do
 		launch_three --protocol "$protocol"
 		start_load
-		# A client that misses one asks the next, which was started again the longest ago.
+		# After a failure, a client tries the next member, which was restarted longest ago.
 		for name in 'c 3' 'b 2' 'a 1' 'c 3' 'b 2' 'a 1'; do
 			let_work 100
 			wait_until 120 paxosctl health -t 5s
@@ -246,7 +249,7 @@ is_watched()
 	curl -sS "$HOLDFAST_STORE/metrics" | grep -qx 'paxosd_watches 1'
 }
 
-@test "members: who waits for a decision does not mind a restart behind a compaction" {
+@test "members: decide --wait survives a restart after a compaction" {
 	local waiter
 
 	choose_net
@@ -265,18 +268,18 @@ is_watched()
 	assert_file_is seen red
 }
 
-@test "members: one that stood still knows the alarms of others when it is asked" {
+@test "members: a member that was paused reports the alarms raised in the meantime" {
 	local asked host id
 
 	launch_three
-	for host in 1 2 3; do # each has met the others
+	for host in 1 2 3; do # every member has connected to the others
 		paxosctl put -t 1m -s "http://$net.$host:2379" other 0
 	done
 	id=$(paxosctl status -t 1m | awk -F '\t' 'NR == 1 { print $3 }')
 	kill -STOP "$pid_c"
 	paxosctl alarm -t 1m -s "http://$net.3:2379" >alarms 3>&- 4>&- &
 	asked=$!
-	paxosctl put -t 1m other 1 # there is a leader
+	paxosctl put -t 1m other 1 # ensures that there is a leader
 	curl -sS -m 60 "http://$net.1:2379/v3/maintenance/alarm" \
 		-d "{\"action\":\"ACTIVATE\",\"alarm\":\"NOSPACE\",\"memberID\":\"$id\"}" |
 		grep -q NOSPACE
@@ -285,7 +288,7 @@ is_watched()
 	assert_file_is alarms "$id"$'\tNOSPACE'
 }
 
-@test "members: a new key reaches one after the other, under load, and nothing is lost" {
+@test "members: the key can be rotated member by member under load, with no loss" {
 	local member
 
 	make_key old
@@ -303,8 +306,8 @@ is_watched()
 	end_load
 }
 
-# Its number is another one then, and the options of a service stay as they are.
-@test "members: one that was replaced after a restore starts with the list of before" {
+# The replaced member has a new ID, but its service keeps the same command line.
+@test "members: a member replaced after a restore starts with the original --cluster list" {
 	local list replacing
 
 	choose_net
@@ -335,7 +338,7 @@ is_watched()
 	done
 }
 
-@test "members: clients may come by several addresses, and find what is advertised" {
+@test "members: a member accepts clients on several addresses and publishes --advertise" {
 	choose_net
 	launch a 1 --new -l "$net.9:2379" --advertise db1:2379
 	paxosctl put -t 1m -s "http://$net.1:2379" color red
@@ -351,25 +354,25 @@ is_watched()
 	assert_stderr_has '--advertise: db1: not an address'
 }
 
-# ask_as ORIGIN: the status of a request by one of its pages.
+# ask_as ORIGIN: print the HTTP status of a request with this Origin header.
 ask_as()
 {
 	curl -sS -m 60 -o answer -w '%{http_code}' -H "Origin: $1" \
 		"http://$net.1:2379/v3/kv/put" -d '{"key":"YQ=="}'
 }
 
-@test "members: pages in a browser use a store only where their website is named" {
+@test "members: browser requests are accepted only from origins in --allow-origin" {
 	choose_net
 	launch a 1 --new --allow-origin http://localhost:3000
 	[ "$(ask_as http://localhost:3000)" = 200 ]
-	[ "$(ask_as "http://$net.1:2379")" = 403 ] # as where a name was pointed here
+	[ "$(ask_as "http://$net.1:2379")" = 403 ] # as in a DNS rebinding attack
 	grep -q 'see --allow-origin' answer
 	run_tool paxosd --allow-origin http://localhost:3000/
 	assert_status 64
 	assert_stderr_has 'not an origin'
 }
 
-@test "members: who connects and says nothing keeps nobody apart after a restart" {
+@test "members: idle connections to the peer port do not keep members from reconnecting" {
 	local member host
 
 	make_key key

@@ -1,5 +1,5 @@
 #!/usr/bin/env bats
-# paxosd as its operator meets it: start, refusals, restart, a cluster that loses its leader.
+# Operating paxosd: startup, invalid options, restarts, and the loss of a leader or a member.
 # shellcheck disable=SC2154 # status, output and stderr are set by run
 
 bats_require_minimum_version 1.5.0
@@ -13,20 +13,20 @@ teardown()
 	kill_all
 }
 
-# try_put KEY VALUE: a write whose outcome is known.
+# try_put KEY VALUE: attempt one write with a short timeout.
 try_put()
 {
 	paxosctl put -t 5s "$1" "$2"
 }
 
-@test "paxosd: every option of the table is accepted" {
+@test "paxosd: --help succeeds, and an empty --name is refused" {
 	run_tool paxosd --help
 	assert_status 0
 	run_tool paxosd --name ''
 	assert_status 64
 }
 
-@test "paxosd: what a member acknowledged is there after kill -9, and after a restart" {
+@test "paxosd: acknowledged writes survive kill -9 and a clean restart" {
 	start --data d
 	paxosctl put -t 1m a 1
 	kill -KILL "$pid"
@@ -45,7 +45,7 @@ is_compacted()
 	paxosctl get --revision "$1" first 2>&1 | grep -q compacted
 }
 
-@test "paxosd: old history goes by itself, and at the quota before writes are refused" {
+@test "paxosd: history is compacted automatically, and at the quota before writes are refused" {
 	local number=0
 
 	start --data d --keep-revisions 20
@@ -56,7 +56,7 @@ is_compacted()
 	[ "$(paxosctl get --revision $(($(cat revision) - 19)) first)" = 11 ]
 	finish
 
-	# Five keys, whose old values alone are too much.
+	# The old values of these five keys alone exceed the quota.
 	start --data e --quota 8M
 	paxosctl put -t 1m first 1
 	paxosctl bench put -t 1m --key-count 5 --value-size 20000 --count 600 --rate 100 \
@@ -67,7 +67,7 @@ is_compacted()
 	assert_status 0
 	is_compacted 2
 
-	# And then what is there.
+	# Now exceed the quota with live data.
 	head -c 500000 /dev/zero | tr '\0' x >large
 	while paxosctl put -t 1m "large$number" <large 2>said; do
 		((++number < 200)) || fail 'it is never full' || return 1
@@ -84,7 +84,7 @@ is_compacted()
 	finish
 }
 
-@test "paxosd: options that cannot be kept are refused, and --election alone is enough" {
+@test "paxosd: inconsistent options are refused, and --election needs no --heartbeat" {
 	run_tool paxosd -l 127.0.0.1:0 --heartbeat 400ms
 	assert_status 64
 	assert_stderr_has 'must be shorter than --election'
@@ -109,7 +109,7 @@ lease_has()
 	test "$left" "$2" "$3"
 }
 
-@test "paxosd: who keeps a lease is told that it is over, though the server says nothing" {
+@test "paxosd: lease keep reports the lease as lost if the server stops responding" {
 	local lease keeper
 
 	start --data d
@@ -126,7 +126,7 @@ lease_has()
 	grep -q 'is lost' said
 }
 
-@test "paxosd: a snapshot is given up where the server says nothing more" {
+@test "paxosd: a snapshot download times out if the server stops responding" {
 	start --data d
 	paxosctl put -t 1m a 1
 	kill -STOP "$pid"
@@ -138,7 +138,7 @@ lease_has()
 	[ ! -e copy ]
 }
 
-@test "paxosd: a snapshot waits until the one before it is over" {
+@test "paxosd: a snapshot waits until the previous one has finished" {
 	local other
 
 	start --data d
@@ -149,7 +149,7 @@ lease_has()
 	exec 8<>unread
 	curl -sSN "$HOLDFAST_STORE/v3/maintenance/snapshot" -d '{}' >unread 8>&- 3>&- 4>&- &
 	other=$!
-	head -c 1000 <&8 >begun # so that it is the first
+	head -c 1000 <&8 >begun # ensures that this snapshot starts first
 	wait_until 60 is_refused_a_snapshot
 	paxosctl snapshot -t 1m copy 2>said 3>&- 4>&- &
 	wait_until 60 grep -q 'waiting for the server: holdfast: another snapshot' said
@@ -164,7 +164,7 @@ is_refused_a_snapshot()
 		grep -qa 'another snapshot'
 }
 
-@test "paxosd: it starts though nobody reads any more that it is ready" {
+@test "paxosd: starts even if the reader of --ready-fd has gone" {
 	mkfifo unread
 	exec 8<>unread
 	exec 9>unread
@@ -180,13 +180,14 @@ is_refused_a_snapshot()
 	finish
 }
 
-# member_has FIELD PATTERN: a member writes down where it listens once it has started.
+# member_has FIELD PATTERN: succeed if this field of the member list matches. A member publishes its
+# addresses after it has started.
 member_has()
 {
 	[[ $(paxosctl member -t 1m | cut -f "$1") =~ ^$2$ ]]
 }
 
-@test "paxosd: it tells clients where it listens" {
+@test "paxosd: the member list shows the addresses that it listens on" {
 	start --data d
 	wait_until 60 member_has 4 "$HOLDFAST_STORE"
 	finish
@@ -204,17 +205,17 @@ watches()
 	curl -s "$HOLDFAST_STORE/metrics" | grep -qx "paxosd_watches $1"
 }
 
-@test "paxosd: a client that hangs up while it waits is noticed" {
+@test "paxosd: a client that disconnects during a watch is detected" {
 	start --data d
 	paxosctl watch a 3>&- 4>&- &
 	wait_until 60 watches 1
 	kill -KILL $!
-	# Nothing is ever sent to it, so there is no other way to find out.
+	# The server never writes to this client, so it has to notice the disconnect itself.
 	wait_until 60 watches 0
 	finish
 }
 
-@test "paxosd: the second signal ends it at once, though its disk stands still" {
+@test "paxosd: a second signal terminates it immediately, even if its disk is stalled" {
 	compile_preload bad_disk
 	LD_PRELOAD=$PWD/bad_disk.so BAD_DISK=$PWD/bad start -d data
 	paxosctl put a 1
@@ -227,7 +228,7 @@ watches()
 	wait "$pid"
 }
 
-@test "paxosd: it ends though a name server is silent" {
+@test "paxosd: exits on SIGTERM even if the name server does not respond" {
 	compile_preload silent_names
 	LD_PRELOAD=$PWD/silent_names.so start -n a -d data --insecure --listen-peer 127.0.0.1:0 \
 		--cluster a=a.test:1,b=b.test:1,c=c.test:1
@@ -243,12 +244,12 @@ has_ended()
 	! kill -0 "$1" 2>/dev/null
 }
 
-@test "paxosd: it serves on a kernel that has no sync_file_range" {
+@test "paxosd: works on a kernel without sync_file_range" {
 	local without='inject=sync_file_range:error=ENOSYS'
 
 	[ "$HOLDFAST_MODE" = release ] || skip 'sanitizers do not want to be traced'
 	strace -o trace -e "$without" true 2>/dev/null || skip 'nothing can be traced here'
-	paxosd() # -D: as a child of this shell
+	paxosd() # -D keeps paxosd a child of this shell
 	{
 		# shellcheck disable=SC2317 # start calls it
 		exec strace -D -f -o trace -e "$without" "$(type -P paxosd)" "$@"
@@ -259,10 +260,10 @@ has_ended()
 	grep -q INJECTED trace
 }
 
-@test "paxosd: clients cannot take the descriptors that the log needs" {
+@test "paxosd: clients cannot use up the descriptors that the log needs" {
 	local load _
 
-	paxosd() # in the background, so that the limit is its own
+	paxosd() # runs in the background, so the limit affects only paxosd
 	{
 		ulimit -n 64
 		exec "$(type -P paxosd)" "$@"
@@ -270,7 +271,7 @@ has_ended()
 	start -d data
 	paxosctl bench put --clients 1 --rate 20 --count 60 --value-size 300K >told &
 	load=$!
-	wait_until 60 paxosctl get --prefix '' --count-only # it has its connection
+	wait_until 60 paxosctl get --prefix '' --count-only # the load has connected
 	for _ in {1..80}; do
 		paxosctl watch key >/dev/null 2>&1 &
 		echo "$!" >>pids
@@ -281,13 +282,13 @@ has_ended()
 	[ "$(awk '$1 == "answered" { print $2 }' told)" = 60 ]
 }
 
-@test "paxosd: log lines are JSON where asked for" {
+@test "paxosd: --log-format json writes JSON lines" {
 	start --data d --log-format json
 	finish
 	jq -e -s 'all(.[]; .time and .level and .area and .text)' log
 }
 
-@test "paxosd: a cluster goes on without its leader, for every protocol" {
+@test "paxosd: a cluster survives the loss of its leader, for every protocol" {
 	local protocol
 
 	make_key key
@@ -303,14 +304,14 @@ has_ended()
 		stop_cluster
 		assert_sound
 		[ "$(ls temp)" = "" ]
-		# A start more than members: the one that was killed.
+		# Four starts: three members, plus the restart of the killed leader.
 		paxosctl replay "$protocol".* >verdicts
 		[ "$(cut -f 2 verdicts | uniq -c | xargs)" = '4 same' ]
 	done
 }
 
-# launch NAME ARG...: a member of a cluster, ready for clients; sets pid. Its lines are in NAME.log.
-# Each has a host of its own (net.N is on the loopback, whatever net is), so that no port is taken.
+# launch NAME ARG...: start a cluster member, wait until it is ready, and set pid. It logs to
+# NAME.log. Each member has its own loopback address, so ports cannot conflict.
 launch()
 {
 	local name=$1
@@ -333,7 +334,7 @@ is_voter()
 	paxosctl member | cut -f 2,3 | grep -qx "$1"$'\tvoter'
 }
 
-# Changes whose outcome may be unknown, until the members say so.
+# Attempt a membership change, whose outcome may be unknown, and check the member list.
 removed()
 {
 	paxosctl member remove "$1" || true
@@ -346,7 +347,7 @@ added()
 	paxosctl member | cut -f 5 | grep -qx "$2"
 }
 
-# refused TEXT ARG...: paxosctl member ARG... says that text.
+# refused TEXT ARG...: succeed if `paxosctl member ARG...` prints TEXT.
 refused()
 {
 	paxosctl member "${@:2}" 2>&1 | grep -q "$1"
@@ -358,7 +359,7 @@ reads()
 	[ "$(paxosctl get -s "$1" "$2")" = "$3" ]
 }
 
-@test "paxosd: a lost member is replaced, and the old one ends, for every protocol" {
+@test "paxosd: a lost member is replaced, and exits if it returns, for every protocol" {
 	local protocol net list name status
 
 	for protocol in $(protocols); do
@@ -384,7 +385,7 @@ reads()
 		wait_until 120 is_voter d
 		wait_until 120 reads "http://$net.4:2379" old "$protocol"
 
-		# The new one is as good as the others: it starts again, and makes a majority.
+		# The new member is a full member: it can restart and be part of a majority.
 		kill -KILL "$pid"
 		wait "$pid" || true
 		mv d.log d.old
@@ -404,7 +405,7 @@ reads()
 	done
 }
 
-@test "paxosd: a member that lost its data folder is refused, ends, and is added again" {
+@test "paxosd: a member that lost its data directory is refused until it is added again" {
 	local net list status=0
 
 	net=127.$((RANDOM % 254 + 1)).$((RANDOM % 254 + 1))
@@ -435,7 +436,7 @@ reads()
 	wait_until 120 reads "http://$net.3:2379" new 2
 }
 
-@test "paxosd: a trace is shown in words, and keeps to its room" {
+@test "paxosd: a trace can be displayed, and stays within --trace-max" {
 	start --data d --trace t
 	paxosctl put -t 1m a 1
 	finish
@@ -450,7 +451,7 @@ reads()
 	run_tool paxosctl replay key t
 	assert_status 65
 	assert_output_has $'t\tsame\t'
-	# A member is worth more than its trace.
+	# A member starts even if it cannot write its trace.
 	truncate -s 64K t
 	start --data d --trace t --trace-max 64K
 	grep -q 'cannot start tracing .*earlier traces have used up the size limit' log

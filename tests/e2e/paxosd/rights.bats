@@ -1,6 +1,6 @@
 #!/usr/bin/env bats
-# Whom a member serves, from which host.
-# shellcheck disable=SC2154,SC2030,SC2031 # set by run, in the shell that reads them
+# Access control: which clients a member serves, and from which hosts.
+# shellcheck disable=SC2154,SC2030,SC2031 # set by run, in the same shell
 
 bats_require_minimum_version 1.5.0
 load ../../lib/common
@@ -33,10 +33,10 @@ teardown()
 	END
 }
 
-@test "paxosd: a key proves members, and lets no client of another host in" {
+@test "paxosd: the key authenticates members, but does not admit remote clients" {
 	local elsewhere
 
-	# From one address of this host to another of them looks as from elsewhere.
+	# A connection from a non-loopback address of this host counts as remote.
 	elsewhere=$(hostname -I | tr ' ' '\n' | grep -v : | grep -m 1 .) ||
 		skip 'there is only loopback'
 	make_key key
@@ -54,7 +54,7 @@ teardown()
 	finish
 }
 
-@test "paxosctl user, role, auth: who may do what is said by names" {
+@test "paxosctl user, role, auth: users, roles and permissions are managed and enforced" {
 	start --data d
 	[ "$(paxosctl auth status)" = disabled ]
 	paxosctl user add root <<<secret

@@ -1,5 +1,5 @@
 #!/usr/bin/env bats
-# What paxosd starts with, and what it refuses: data folders, members, addresses, keys.
+# What paxosd accepts and refuses at startup: data directories, members, addresses and keys.
 # shellcheck disable=SC2154 # status, output and stderr are set by run
 
 bats_require_minimum_version 1.5.0
@@ -16,7 +16,7 @@ has_ended()
 	! kill -0 "$1" 2>/dev/null
 }
 
-@test "paxosd: a folder in use, of another member or another protocol is refused in a line" {
+@test "paxosd: a busy data directory, a wrong name or an unknown protocol is refused" {
 	start --data d --protocol raft
 	run_tool paxosd -l 127.0.0.1:0 --data d
 	assert_status 75
@@ -32,7 +32,8 @@ has_ended()
 	assert_stderr_has 'hint: use paxos, raft or zab'
 }
 
-# begins ARG...: whether it is ready for clients, on a free port.
+# begins ARG...: start paxosd on a free port. Set status to 0 if it becomes ready, or else to its
+# exit status.
 begins()
 {
 	paxosd -l 127.0.0.1:0 "$@" 2>log 3>&- 4>&- &
@@ -48,12 +49,13 @@ has_begun_or_ended()
 	grep -q ' ready ' log || has_ended "$pid"
 }
 
-# It may be the place where a disk was not mounted: then it would be a second cluster.
-@test "paxosd: an empty folder begins a store only for who says so" {
+# The directory may be the mount point of a missing disk. Starting there would create a second
+# cluster.
+@test "paxosd: an empty data directory becomes a new store only on request" {
 	local options
 
 	for options in '-d d' '-n a' '--listen-peer 127.0.0.1:0' '-n a -c a=127.0.0.1:1'; do
-		# shellcheck disable=SC2086 # options
+		# shellcheck disable=SC2086 # a list of options
 		begins $options
 		assert_status 66
 		grep -q 'is its disk mounted' log
@@ -78,7 +80,7 @@ has_begun_or_ended()
 	assert_status 64
 }
 
-@test "paxosd: a folder that a process gives back late is waited for" {
+@test "paxosd: waits for a data directory that another process releases late" {
 	local old
 
 	start --data d
@@ -94,7 +96,7 @@ has_begun_or_ended()
 	finish
 }
 
-@test "paxosd: members that others can reach need a key" {
+@test "paxosd: a public peer address needs a key, and invalid keys or addresses are refused" {
 	(umask 077 && echo short >key)
 	run_tool paxosd --key-file key
 	assert_status 65
@@ -115,7 +117,7 @@ cluster_of()
 	paxosctl health -t 1m -s "$1" | cut -f 4
 }
 
-@test "paxosd: servers of two clusters are no store, and health names them" {
+@test "paxosd: servers of two clusters are refused as one store, and health identifies them" {
 	local first second verb cluster
 
 	start --data d
@@ -125,7 +127,7 @@ cluster_of()
 	second=$HOLDFAST_STORE
 	paxosctl put -t 1m color green
 	for verb in 'put color blue' 'get color' 'watch color' 'snapshot copy'; do
-		# shellcheck disable=SC2086 # words
+		# shellcheck disable=SC2086 # split into words
 		run_tool paxosctl $verb -s "$first,$second"
 		assert_status 69
 		assert_stderr_has 'but other servers belong to'
@@ -138,7 +140,7 @@ cluster_of()
 	[ "$(cut -f 4 <<<"$output" | sort -u | wc -l)" = 2 ]
 	assert_stderr_has 'belong to different clusters'
 
-	# A configuration may say which one is meant.
+	# The configuration file can select the cluster.
 	export XDG_CONFIG_HOME=$PWD
 	unset HOLDFAST_STORE
 	cluster=$(cluster_of "$second")
@@ -153,7 +155,7 @@ cluster_of()
 	[ "$(paxosctl get -s "$first" color)" = red ]
 }
 
-@test "paxosd: who has no rights is not told that a member is down" {
+@test "paxosd: health reports a healthy member to a user without permissions" {
 	start --data d
 	paxosctl put -t 1m color red
 	auth user/add '{"name":"root","password":"p"}'

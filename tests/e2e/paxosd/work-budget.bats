@@ -1,5 +1,5 @@
 #!/usr/bin/env bats
-# What one request may read and change, as a client meets it.
+# The limits on how much one request may read and change, seen from a client.
 # shellcheck disable=SC2154 # status, output and the store are set elsewhere
 
 bats_require_minimum_version 1.5.0
@@ -11,7 +11,7 @@ teardown()
 	[ -z "${store_pid:-}" ] || stop_store "$store_pid"
 }
 
-@test "work: a transaction whose answer is too large is refused before it writes" {
+@test "work: a transaction whose response would be too large is refused before it writes" {
 	start_store paxosd
 	export HOLDFAST_STORE=$store_url
 	head -c 1000000 /dev/zero | tr '\0' x >value
@@ -27,7 +27,7 @@ teardown()
 	paxosctl get written
 }
 
-@test "work: a range sorted by its values is refused when they are too many, but not with a limit" {
+@test "work: sorting too many values is refused unless the range has a limit" {
 	start_store paxosd
 	export HOLDFAST_STORE=$store_url
 	head -c 1400000 /dev/zero | tr '\0' x >value
