@@ -1,5 +1,6 @@
 /*
- * dcount incr, decr, set, cas, limit and reset: one rule each. And del, which needs none.
+ * Implements dcount incr, decr, set, cas, limit, reset and del. Each verb except del is expressed
+ * as a struct rule.
  */
 #include <stddef.h>
 
@@ -80,7 +81,7 @@ static const struct opt options[] = {
 };
 /* clang-format on */
 
-/* Does it, and writes the new value. */
+/* Apply the rule and print the new value. */
 static enum exit_code change(const struct change_config *c, const char *name, struct rule rule,
 			     struct out *out)
 {
@@ -89,7 +90,7 @@ static enum exit_code change(const struct change_config *c, const char *name, st
 	enum exit_code code;
 
 	rule.call = c->call;
-	rule.shards = c->call == NULL ? c->shards : 0; /* a call with a name looks at them all */
+	rule.shards = c->call == NULL ? c->shards : 0; /* --id disables sharding */
 	rule.kept_s = (c->kept_ms + 999) / 1000;
 	rule.is_temporary = c->per_ms != 0;
 	rule.ttl_s = ((rule.is_temporary ? c->per_ms : c->ttl_ms) + 999) / 1000;
@@ -147,7 +148,7 @@ static enum exit_code run_limit(const void *given, struct opt_operands operands,
 	return change(given, operands.items[0], rule, out);
 }
 
-/* The only one that writes what was there before. */
+/* Unlike the other verbs, reset prints the previous value. */
 static enum exit_code run_reset(const void *given, struct opt_operands operands, struct out *out)
 {
 	const struct change_config *c = given;
@@ -164,14 +165,17 @@ static enum exit_code run_reset(const void *given, struct opt_operands operands,
 	return code;
 }
 
-/* With the names of changes, so that a new counter counts all. EXIT_NO where there was none. */
+/*
+ * Delete the counter and its idempotency keys, so that a new counter of the same name counts every
+ * change. Return EXIT_NO if the counter does not exist.
+ */
 static enum exit_code run_del(const void *given, struct opt_operands operands, struct out *out)
 {
 	const struct change_config *c = given;
 	struct store *s = NULL;
 	enum exit_code code = common_open(&c->common, operands.items[0], &s);
 
-	(void)out; /* the exit status says it all */
+	(void)out; /* the exit status is the only result */
 	if (code == EXIT_YES)
 		code = counter_delete(s, operands.items[0]);
 	if (code == EXIT_NO)

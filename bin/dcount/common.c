@@ -1,5 +1,5 @@
 /*
- * Opening, reading and printing for all verbs.
+ * Opens the store, validates operands and prints values for all dcount verbs.
  */
 #include "common.h"
 

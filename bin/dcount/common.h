@@ -1,5 +1,5 @@
 /*
- * What the verbs of dcount share, and their list. Each module owns its options and its config.
+ * Declares the verbs of dcount and the helpers that they share.
  */
 #ifndef DCOUNT_COMMON_H
 #define DCOUNT_COMMON_H
@@ -20,7 +20,7 @@ struct dcount_options {
 	int is_json;
 };
 
-/* A macro, because initialisers cannot call; the last rows of an option table but its end. */
+/* The option table rows that every verb has. */
 /* clang-format off */
 #define COMMON_OPTIONS \
 	STORE_OPTIONS, \
@@ -33,17 +33,18 @@ struct dcount_options {
 	}
 
 /*
- * The store of the options; says on stderr why not. The name must be one that a counter can have.
+ * Validate the counter name and open the configured store, which the caller frees with store_free.
+ * On failure, log the reason and return the exit status.
  */
 enum exit_code common_open(const struct dcount_options *c, const char *name, struct store **out);
 
-/* Whether --id is not given (NULL) or is one; says on stderr what is wrong. */
+/* Return whether call is NULL or a valid --id value. Log an error otherwise. */
 bool common_check_call_id(const char *call);
 
-/* A whole number out of an operand; says on stderr what is wrong. */
+/* Parse a signed 64-bit integer. Log an error and return false if text is invalid. */
 bool common_parse_number(const char *text, int64_t *out);
 
-/* Writes a value; with is_list or in JSON, the name too. */
+/* Print a counter's value. Include its name if is_list is set or the output is JSON. */
 void common_print(const struct dcount_options *c, struct out *out, struct span name, int64_t value,
 		  bool is_list);
 

@@ -1,5 +1,5 @@
 /*
- * The layout of counters, and what reads them.
+ * Builds the keys of counters, and parses, reads and deletes them.
  */
 #include "counter.h"
 
@@ -15,7 +15,7 @@
 #include "base/banned.h"
 
 enum {
-	LOST_MAX = 5 /* answers in a row */
+	LOST_MAX = 5 /* consecutive lost responses */
 };
 
 void counter_key(struct buf *key, const char *name, uint64_t shard)
@@ -35,7 +35,7 @@ bool counter_is_temporary(const char *name, struct span key)
 	return num_parse(number, COUNTER_TEMPORARY, UINT64_MAX, &shard) == 0;
 }
 
-/* Two keys in one buffer, which must not move in between. */
+/* Build both ends of a range in one buffer. Space is reserved first so that it cannot move. */
 static struct kv_keys keys_between(struct buf *ends, const char *name, struct span first, char last)
 {
 	struct kv_keys keys;
@@ -121,7 +121,7 @@ enum exit_code counter_read(struct store *s, const char *name, uint64_t revision
 	return code;
 }
 
-/* Again where an answer gets lost: it can only find less. */
+/* Deletion is idempotent, so it is retried if its response is lost. */
 enum exit_code counter_delete(struct store *s, const char *name)
 {
 	struct buf ends = BUF_INIT(2 * LIMIT_KV_KEY_BYTES), call = BUF_INIT(LIMIT_KV_KEY_BYTES),
@@ -149,7 +149,7 @@ enum exit_code counter_delete(struct store *s, const char *name)
 	is_there = lost > 0 || (result == STORE_DONE && reply.item_count > 0);
 	if (result == STORE_DONE && reply.item_count > 0)
 		lease = reply.items[0].lease;
-	if (lease != 0) /* it has no key now */
+	if (lease != 0) /* no keys are attached to it any more */
 		(void)store_lease_revoke(s, lease, &err);
 	kv_program_release(&p);
 	kv_reply_release(&reply);

@@ -1,11 +1,15 @@
 /*
- * Counters in a store. The key holdfast/count/NAME has a number, a blank, and the mark of the call
- * that wrote it; "next" stands between them where that gave the number out. A counter that many
- * change at once may have shards beside it, keys with the same name, a NUL and a number behind it;
- * its value is the sum. No name has a NUL in it: one range holds a counter and nothing else.
- * A change that counts for a time only is a shard of its
- * own, with a lease and a number of COUNTER_TEMPORARY or more. All other keys of a counter have one
- * lease, if any: the counter ends as a whole.
+ * The layout of counters in a store, and functions to read and delete them.
+ *
+ * The key holdfast/count/NAME holds "VALUE MARK", where MARK is a random ID of the call that wrote
+ * it. A sequence holds "VALUE next MARK".
+ *
+ * A counter may also have shards, whose keys are the counter's key, a NUL and a shard number. The
+ * counter's value is the sum of all its keys. Names cannot contain a NUL, so one key range covers
+ * exactly one counter.
+ *
+ * A temporary change (limit --per) is a shard with its own lease and a number of at least
+ * COUNTER_TEMPORARY. All other keys of a counter share one lease, if any, and so expire together.
  */
 #ifndef DCOUNT_COUNTER_H
 #define DCOUNT_COUNTER_H
@@ -24,31 +28,44 @@ enum {
 	COUNTER_TEMPORARY = 1000000
 };
 
-/* Under which the names of changes are remembered: NAME, a NUL and the name of the change. */
+/* Prefix of idempotency keys. It is followed by NAME, a NUL and the value of --id. */
 #define COUNTER_CALL_PREFIX "holdfast/count-call/"
 
-/* The key of a shard, 0 being the counter's own; and the range that has all, or all but that. */
+/* Append the key of a shard to key. Shard 0 is the counter's main key. */
 void counter_key(struct buf *key, const char *name, uint64_t shard);
+
+/* Return the range of all keys of a counter. The result points into ends, which is reset. */
 struct kv_keys counter_keys(struct buf *ends, const char *name);
+
+/* Like counter_keys, but exclude the main key. */
 struct kv_keys counter_shards(struct buf *ends, const char *name);
 
-/* Whether a key of the counter is a change that counts for a time only. */
+/* Return whether key, which belongs to the named counter, holds a temporary change. */
 bool counter_is_temporary(const char *name, struct span key);
 
-/* A whole number of 64 bits with an optional minus; false for all else. */
+/* Parse a signed 64-bit decimal integer. Return false if text is anything else. */
 bool counter_parse(struct span text, int64_t *out);
 
-/* The number in the value of a key; false, and a line on stderr, where there is none. */
+/* Parse the number in a stored value. Log an error and return false if it is malformed. */
 bool counter_value(struct span value, int64_t *out);
 
-/* The same for the sum of the items of a result; 0 where there are none. */
+/*
+ * Sum the items of result; no items give 0. Log an error and return false if a value is malformed
+ * or the sum overflows.
+ */
 bool counter_sum(const struct kv_reply *reply, const struct kv_result *result, int64_t *out);
 
-/* Reads a counter, as it was at a revision, or is (0). */
+/*
+ * Read a counter at revision, or its current value if revision is 0. *revision_out is the store's
+ * revision. On failure, log the reason and return the exit status.
+ */
 enum exit_code counter_read(struct store *s, const char *name, uint64_t revision,
 			    int64_t *value_out, uint64_t *revision_out);
 
-/* EXIT_NO where there is no such counter. */
+/*
+ * Delete a counter and its idempotency keys. Return EXIT_NO if it does not exist. Log any other
+ * failure.
+ */
 enum exit_code counter_delete(struct store *s, const char *name);
 
 #endif

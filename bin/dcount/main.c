@@ -1,5 +1,5 @@
 /*
- * dcount: counters that many processes and hosts share.
+ * dcount: counters that processes and hosts share.
  */
 #include <stddef.h>
 

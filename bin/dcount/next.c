@@ -1,6 +1,8 @@
 /*
- * dcount next: numbers that nobody gets twice. With a file a whole block is taken from the counter
- * at once, and handed out from there; what is left of a block when its file is lost stays unused.
+ * Implements dcount next, which issues unique numbers.
+ *
+ * With --file, a block of numbers is reserved from the counter and issued from the file. If the
+ * file is lost, the rest of its block is never issued.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -23,8 +25,8 @@
 #include "base/banned.h"
 
 enum {
-	NUMBERS_BYTES = 41, /* two of 20 characters and a blank */
-	LINE_BYTES = NUMBERS_BYTES + 10, /* always the same, so that a line replaces the last */
+	NUMBERS_BYTES = 41, /* two 20-character numbers and a space */
+	LINE_BYTES = NUMBERS_BYTES + 10, /* fixed, so that a line overwrites the previous one */
 	FILE_BYTES = LINE_BYTES + LIMIT_NAME_BYTES
 };
 
@@ -55,12 +57,12 @@ static const struct opt options[] = {
 };
 /* clang-format on */
 
-/* The numbers that a file has left: from next to last. */
+/* The unissued numbers of a block, from next to last inclusive. */
 struct state {
 	int64_t next, last;
 };
 
-/* Takes a block from the counter: what it counts is the last number that somebody has. */
+/* Reserve size numbers. The counter holds the last number reserved by any caller. */
 static enum exit_code reserve_block(const struct next_config *c, const char *name, uint64_t size,
 				    struct state *out)
 {
@@ -75,14 +77,17 @@ static enum exit_code reserve_block(const struct next_config *c, const char *nam
 
 	if (code == EXIT_YES)
 		code = rule_apply(s, name, &rule, &change);
-	/* Before is of the attempt, after of what happened: an answer may have been found later. */
+	/*
+	 * Use change.after only: change.before is unreliable if the result was recovered or
+	 * replayed.
+	 */
 	out->last = change.after;
 	out->next = change.after - (int64_t)size + 1;
 	store_free(s);
 	return code;
 }
 
-/* A line with the numbers and a sum; behind it the name of the counter, to which they belong. */
+/* Serialize the state: a line with the two numbers and a checksum, then the counter's name. */
 static void write_state(struct buf *b, const struct state *state, struct span name)
 {
 	uint32_t sum;
@@ -94,7 +99,10 @@ static void write_state(struct buf *b, const struct state *state, struct span na
 	buf_add(b, name);
 }
 
-/* The name behind the line, which was not always there; NULL where the file is none of ours. */
+/*
+ * Parse a block file. Return the counter's name, which is empty in the earlier format, or NULL if
+ * the file is malformed.
+ */
 static const char *read_state(const struct buf *file, struct state *out)
 {
 	struct span rest = buf_span(file), next, last;
@@ -111,7 +119,10 @@ static const char *read_state(const struct buf *file, struct state *out)
 	return is_ours ? file->data + LINE_BYTES : NULL;
 }
 
-/* On disk before the number is given out: a power cut leaves a gap, never a repetition. */
+/*
+ * Sync the state before a number is issued, so that a power failure can leave a gap but never a
+ * duplicate.
+ */
 static int save(int fd, struct buf *file, const struct state *state, const char *name)
 {
 	int r;
@@ -132,7 +143,7 @@ static enum exit_code report_file(const char *path, int error)
 	return exit_not_written(error);
 }
 
-/* What is left of a block in the file; nothing, next behind last, where it is new. */
+/* Load the state from the file's contents. An empty file leaves *out unchanged. */
 static enum exit_code load(const char *path, const struct buf *file, const char *name,
 			   struct state *out)
 {
@@ -169,7 +180,7 @@ static enum exit_code next_of_file(const struct next_config *c, const char *name
 		if (r < 0)
 			code = report_file(c->file, r);
 	}
-	(void)fd_close(fd); /* it was synced, or there is an error already */
+	(void)fd_close(fd); /* already synced, or an error was reported */
 	buf_release(&file);
 	return code;
 }

@@ -1,5 +1,5 @@
 /*
- * dcount get, list and watch.
+ * Implements dcount get, list and watch.
  */
 #include <stddef.h>
 
@@ -64,7 +64,7 @@ static enum exit_code run_get(const void *given, struct opt_operands operands, s
 	return code;
 }
 
-/* The name that a key of a counter is about; a shard has a NUL behind it. */
+/* Return the counter name in a key, without any shard suffix. */
 static struct span name_of(const struct kv_item *item)
 {
 	struct span name = span_from(item->key, sizeof(COUNTER_PREFIX) - 1);
@@ -72,7 +72,7 @@ static struct span name_of(const struct kv_item *item)
 	return span_of(name.data, span_find(name, '\0'));
 }
 
-/* Shards follow their counter, so that the sums come one after the other. */
+/* Print each counter's sum. Shards sort directly after their counter's main key. */
 static enum exit_code list(const struct read_config *c, const struct kv_reply *reply,
 			   struct out *out)
 {
@@ -125,7 +125,7 @@ static enum exit_code run_list(const void *given, struct opt_operands operands, 
 
 struct condition {
 	bool is_there;
-	bool less, equal, greater; /* than the number: which of these are meant */
+	bool less, equal, greater; /* which comparisons with number satisfy it */
 	int64_t number;
 };
 
@@ -163,7 +163,7 @@ static bool condition_holds(const struct condition *c, int64_t value)
 	return value < c->number ? c->less : value > c->number ? c->greater : c->equal;
 }
 
-/* What a watch goes through: values one after the other, until one is the last. */
+/* The state of a watch, which prints each value until the condition holds. */
 struct watch_context {
 	const struct read_config *config;
 	struct condition condition;
@@ -181,7 +181,7 @@ static enum exit_code show(struct watch_context *w)
 	return out_flush(w->out) < 0 ? EXIT_IO : EXIT_YES;
 }
 
-/* A change of a key moves the sum by what it adds to the value that was there. */
+/* Update the sum by the difference between a key's new and previous values. */
 static bool add_event(struct watch_context *w, const struct kv_event *event)
 {
 	int64_t now = 0, before = 0;
@@ -194,7 +194,7 @@ static bool add_event(struct watch_context *w, const struct kv_event *event)
 	       !__builtin_add_overflow(w->value, now, &w->value);
 }
 
-/* The value is one behind all changes of a revision. */
+/* Apply the events, and print the value after each complete revision. */
 static enum exit_code show_events(struct watch_context *w, const struct store_events *events)
 {
 	enum exit_code code = EXIT_YES;
@@ -211,7 +211,7 @@ static enum exit_code show_events(struct watch_context *w, const struct store_ev
 	return code;
 }
 
-/* Reads the value, shows it if it is news, and watches what comes behind it. */
+/* Read the value, print it if it is new, and start watching from the next revision. */
 static enum exit_code start_watch(struct watch_context *w, struct store *s,
 				  struct store_watch **out)
 {
@@ -229,7 +229,7 @@ static enum exit_code start_watch(struct watch_context *w, struct store *s,
 		code = show(w);
 	if (code == EXIT_YES && !w->is_over)
 		code = store_report(store_watch_open(s, &wanted, out, &err), &err);
-	store_wake_on(s, out_pipe(w->out)); /* a quiet counter gives nothing to write */
+	store_wake_on(s, out_pipe(w->out)); /* notice a closed pipe even if the counter is idle */
 	buf_release(&ends);
 	return code;
 }
@@ -250,7 +250,10 @@ static enum exit_code follow_changes(struct watch_context *w, struct store *s)
 			left_ms = end_ms > now_ms ? end_ms - now_ms : 0;
 		result = store_watch_next(watch, left_ms, &events, &err);
 		if (result == STORE_REFUSED) {
-			/* After a break; where the watch was, the store has forgotten. */
+			/*
+			 * The watch fell behind a compaction, so start again from the current
+			 * value.
+			 */
 			store_watch_free(watch);
 			watch = NULL;
 			code = start_watch(w, s, &watch);

@@ -1,13 +1,13 @@
 /*
- * Optimistic changes: each attempt is one transaction, whose other branch brings what the next one
- * needs. The condition is the revision of the last change, which never comes again, so an attempt
- * whose answer was lost can do nothing once another one has gone through.
+ * Each attempt is one store transaction, whose failure branch reads what the next attempt needs.
+ * The condition is the key's last modification revision. Revisions never repeat, so an attempt
+ * whose response was lost cannot take effect after another attempt has succeeded.
  *
- * A plain sum depends on its own key alone: those who add to another shard do not disturb it, and
- * the transaction reads the whole counter behind its write, so that the value is exact. All else
- * needs that no key of the counter has changed.
+ * A plain addition depends only on its own shard, so additions to other shards do not conflict with
+ * it. The transaction reads the whole counter after its write, so the reported value is exact.
+ * Every other change requires that no key of the counter has changed.
  *
- * Leases are granted once the rule has said yes, and given back where nothing was put with them.
+ * Leases are granted only after the rule's conditions pass, and are revoked if they go unused.
  */
 #include "rule.h"
 
@@ -27,39 +27,43 @@
 #include "base/banned.h"
 
 enum {
-	UNKNOWN_MAX = 5, /* lost answers in a row */
+	UNKNOWN_MAX = 5, /* consecutive lost responses */
 	VALUE_BYTES = 48,
 	PAUSE_SHIFT_MAX = 6
 };
 
-/* Where sums of several keys could pass 64 bits while nobody looks, every change looks at all. */
+/*
+ * Beyond this magnitude, concurrent additions could overflow the sum unnoticed, so every change
+ * checks all shards.
+ */
 #define FREE_MAX ((int64_t)1 << 62)
 
-/* One change on its way. */
+/* The state of one change in progress. */
 struct change_context {
 	struct store *store;
 	const char *name;
 	const struct rule *rule;
 	struct buf key, call_key, all_ends, shard_ends, last_key;
-	struct kv_keys all, shards; /* the counter; the same without its own key */
-	uint64_t call_lease, new_lease; /* of the call's name, and for the counter; 0: none yet */
-	uint64_t lease; /* that the counter has */
-	uint64_t old_lease; /* without a key since the change */
-	bool has_put; /* with the new leases; or it may have */
+	struct kv_keys all, shards; /* all keys of the counter; all except the main key */
+	/* For the idempotency key and the counter; 0: not granted. */
+	uint64_t call_lease, new_lease;
+	uint64_t lease; /* the counter's current lease */
+	uint64_t old_lease; /* a lease that the change has left without keys */
+	bool has_put; /* the new leases have, or may have, keys attached */
 	uint64_t mark;
-	int64_t now, own; /* of the whole counter, and of our key */
+	int64_t now, own; /* value of the whole counter, and of this change's key */
 	int64_t own_after;
-	uint64_t revision; /* of the last change of our key; 0: there is none */
-	uint64_t last; /* the same of the whole counter, which changed last_key */
-	uint64_t seen; /* the store's, when this was so */
+	uint64_t revision; /* last modification of this change's key; 0: it does not exist */
+	uint64_t last; /* last modification of any key of the counter, namely last_key */
+	uint64_t seen; /* store revision at which these were read */
 	bool has_shards;
-	bool is_unsure; /* an attempt may have happened, behind the revision below */
+	bool is_unsure; /* an attempt may have taken effect after revision unsure_from */
 	uint64_t unsure_from;
 	struct kv_reply reply;
 	struct err err;
 };
 
-/* What a range over the counter has brought. */
+/* Update the context from a read of all the counter's keys. */
 static bool read_range(struct change_context *c, const struct kv_result *result)
 {
 	c->own = 0;
@@ -86,7 +90,6 @@ static bool read_range(struct change_context *c, const struct kv_result *result)
 	return counter_sum(&c->reply, result, &c->now);
 }
 
-/* The counter as it is. */
 static enum exit_code read_counter(struct change_context *c)
 {
 	struct kv_op op = { .type = KV_OP_RANGE, .range.keys = c->all };
@@ -97,7 +100,7 @@ static enum exit_code read_counter(struct change_context *c)
 	return read_range(c, &c->reply.results[0]) ? EXIT_YES : EXIT_MALFORMED;
 }
 
-/* The new value; EXIT_NO where the rule refuses it. */
+/* Compute the new value. Return EXIT_NO if a condition of the rule fails. */
 static enum exit_code compute_new(struct change_context *c, int64_t *out)
 {
 	const struct rule *rule = c->rule;
@@ -113,15 +116,15 @@ static enum exit_code compute_new(struct change_context *c, int64_t *out)
 	return rule->has_most && *out > rule->most ? EXIT_NO : EXIT_YES;
 }
 
-/* Whether the counter gets a new lease, or its change has one of its own. */
+/* Return whether this change needs a new lease, for the counter or for a temporary key. */
 static bool wants_lease(const struct change_context *c)
 {
 	return c->rule->ttl_s != 0 && (c->lease == 0 || c->rule->is_temporary || !c->rule->is_sum);
 }
 
 /*
- * Whether other keys of the counter may change in the meantime. Not for a new key: it needs the
- * lease that the others have.
+ * Return whether the counter's other keys may change concurrently. They may not if this key is new,
+ * because it must get the same lease as they have.
  */
 static bool is_free(const struct change_context *c, int64_t value)
 {
@@ -137,7 +140,7 @@ static void add_get(struct kv_program *p, struct kv_keys keys)
 	kv_program_add_op(p, (struct kv_op){ .type = KV_OP_RANGE, .range.keys = keys });
 }
 
-/* The conditions, and how many they are. */
+/* Add the transaction's comparisons, and return their number. */
 static uint32_t add_conditions(struct change_context *c, struct kv_program *p, bool is_free_now)
 {
 	uint32_t count = 1;
@@ -152,7 +155,7 @@ static uint32_t add_conditions(struct change_context *c, struct kv_program *p, b
 							       .number = (int64_t)c->seen + 1 });
 		count++;
 	}
-	if (!is_free_now && c->last != c->revision) { /* it was not deleted */
+	if (!is_free_now && c->last != c->revision) { /* detect a deletion of last_key */
 		kv_program_add_compare(p, (struct kv_compare){ .keys.key = buf_span(&c->last_key),
 							       .target = KV_COMPARE_MOD,
 							       .number = (int64_t)c->last });
@@ -166,7 +169,10 @@ static uint32_t add_conditions(struct change_context *c, struct kv_program *p, b
 	return count;
 }
 
-/* If nothing came between: put the value, and remember the call. In the end, get the counter. */
+/*
+ * Run one transaction: if nothing has changed, write the value and the idempotency key. Both
+ * branches then read the counter.
+ */
 static enum store_result attempt(struct change_context *c, int64_t value)
 {
 	bool is_named = c->rule->call != NULL, gathers = !c->rule->is_sum && c->has_shards;
@@ -212,8 +218,8 @@ static bool has_own_mark(const struct change_context *c, struct span value)
 }
 
 /*
- * Looks for the mark among the changes since the attempt that nobody answered. EXIT_YES: it
- * happened, and this is the value; EXIT_NO: it did not, and no longer can.
+ * Search the history since the first unanswered attempt for this call's mark. Return EXIT_YES and
+ * the resulting value if the attempt took effect, or EXIT_NO if it did not and no longer can.
  */
 static enum exit_code find_own_change(struct change_context *c, int64_t *value_out)
 {
@@ -244,7 +250,7 @@ static enum exit_code find_own_change(struct change_context *c, int64_t *value_o
 	return store_report(STORE_UNKNOWN, &c->err);
 }
 
-/* Random, and longer after each failure, so that many who count at once get out of step. */
+/* Sleep with exponential backoff and jitter, to spread out contending callers. */
 static void pause_between(unsigned failures, uint64_t mark)
 {
 	unsigned shift = failures < PAUSE_SHIFT_MAX ? failures : PAUSE_SHIFT_MAX;
@@ -252,7 +258,10 @@ static void pause_between(unsigned failures, uint64_t mark)
 	clock_pause((mark ^ clock_now_us()) % ((uint64_t)1 << shift));
 }
 
-/* Another change came first, or one of ours: takes over where the counter stands now. */
+/*
+ * Handle a failed comparison. Set *is_done if an earlier attempt or call already made this change;
+ * otherwise adopt the counter's current state.
+ */
 static enum exit_code catch_up(struct change_context *c, struct change *out, bool *is_done)
 {
 	const struct kv_result *results = c->reply.results;
@@ -273,13 +282,16 @@ static enum exit_code catch_up(struct change_context *c, struct change *out, boo
 		code = find_own_change(c, &out->after);
 		*is_done = code == EXIT_YES;
 	}
-	/* What was not seen did not happen, and its condition never holds again. */
+	/*
+	 * An attempt that is not in the history did not happen, and its condition can never hold
+	 * again.
+	 */
 	c->is_unsure = false;
 	c->has_put = code != EXIT_NO && is_searched;
 	return code == EXIT_NO ? EXIT_YES : code;
 }
 
-/* The last result is the counter as the change has left it. */
+/* Read the new value from the last result of a successful transaction. */
 static enum exit_code read_final_value(struct change_context *c, struct change *out)
 {
 	if (!c->rule->is_temporary)
@@ -289,7 +301,7 @@ static enum exit_code read_final_value(struct change_context *c, struct change *
 		       : EXIT_MALFORMED;
 }
 
-/* A lease whose grant got lost ends by itself. */
+/* Grant a lease. Retrying is safe, because a lease whose response was lost simply expires. */
 static enum store_result grant(struct change_context *c, uint64_t ttl_s, uint64_t *lease)
 {
 	enum store_result result = STORE_UNKNOWN;
@@ -299,7 +311,7 @@ static enum store_result grant(struct change_context *c, uint64_t ttl_s, uint64_
 	return result == STORE_UNKNOWN ? STORE_UNAVAILABLE : result;
 }
 
-/* Once it is known that something is put with them. */
+/* Grant the leases that the next attempt needs. */
 static enum store_result grant_leases(struct change_context *c)
 {
 	enum store_result result = STORE_DONE;
@@ -311,7 +323,7 @@ static enum store_result grant_leases(struct change_context *c)
 	return result;
 }
 
-/* Whatever was refused leaves nothing behind. What cannot be given back ends by itself. */
+/* Revoke the leases that have no keys. Any that cannot be revoked will expire. */
 static void revoke_leases(struct change_context *c)
 {
 	uint64_t leases[] = { c->old_lease, c->has_put ? 0 : c->call_lease,
@@ -344,7 +356,7 @@ static enum exit_code run(struct change_context *c, struct change *out)
 		}
 		if (result == STORE_REFUSED && c->reply.error == KV_ERR_LEASE_NOT_FOUND &&
 		    !c->is_unsure) {
-			/* The counter has ended in between, or our time. */
+			/* The counter's lease, or one granted by this call, has expired. */
 			c->call_lease = c->new_lease = 0;
 			code = read_counter(c);
 			if (code != EXIT_YES)
@@ -364,7 +376,7 @@ static enum exit_code run(struct change_context *c, struct change *out)
 	}
 }
 
-/* The answer that the call got before, or the counter as it is. */
+/* Read the stored result for the idempotency key if there is one, and otherwise the counter. */
 static enum exit_code prepare(struct change_context *c, struct change *out, bool *is_done)
 {
 	struct kv_op op = { .type = KV_OP_RANGE, .range.keys.key = buf_span(&c->call_key) };

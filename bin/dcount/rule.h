@@ -1,7 +1,9 @@
 /*
- * Changes of counters, by rules: a read, and a write on condition that nothing came between. When
- * its answer gets lost the mark of the call tells, in the history of the key, whether it happened,
- * so it is never done twice.
+ * Applies a change to a counter with optimistic concurrency control: a read, followed by a write
+ * that succeeds only if nothing changed in between.
+ *
+ * Each write carries a random mark. If the response is lost, the key's history shows whether the
+ * write took effect, so a change is never applied twice.
  */
 #ifndef DCOUNT_RULE_H
 #define DCOUNT_RULE_H
@@ -13,17 +15,17 @@
 #include "client/store.h"
 
 struct rule {
-	bool is_sum; /* amount is added; else it is the new value */
+	bool is_sum; /* add amount; otherwise amount is the new value */
 	int64_t amount;
-	uint64_t shards; /* of a sum: over how many keys such changes are spread; 0 or 1: one */
-	bool has_expected; /* only if the value is this one */
-	bool has_most; /* only if the new value is not above this one */
+	uint64_t shards; /* number of keys to spread additions over; 0 or 1: one */
+	bool has_expected; /* apply only if the value equals expected */
+	bool has_most; /* apply only if the new value does not exceed most */
 	int64_t expected, most;
-	const char *call; /* the caller's name for this change, or NULL: the same is done once */
-	uint64_t kept_s; /* how long the name is remembered; 0: for ever */
-	uint64_t ttl_s; /* after which the counter is deleted; 0: as it was before */
-	bool is_sequence; /* its numbers are given out: restoring an old state must lift them */
-	bool is_temporary; /* after which this change alone is: it is a key of its own */
+	const char *call; /* idempotency key, or NULL */
+	uint64_t kept_s; /* retention of the idempotency key; 0: forever */
+	uint64_t ttl_s; /* time until the counter is deleted; 0: leave unchanged */
+	bool is_sequence; /* the counter issues unique numbers, so a restore must raise it */
+	bool is_temporary; /* ttl_s applies only to this change, which gets its own key */
 };
 
 struct change {
@@ -31,8 +33,9 @@ struct change {
 };
 
 /*
- * Changes a counter; one that does not exist is 0. EXIT_NO where the rule says no; all else but
- * EXIT_YES has been told on stderr.
+ * Apply rule to the named counter, treating a missing counter as 0. Return EXIT_NO if a condition
+ * of the rule fails. Any other failure is logged. out->before is unreliable if the result is
+ * replayed for an idempotency key.
  */
 enum exit_code rule_apply(struct store *s, const char *name, const struct rule *rule,
 			  struct change *out);

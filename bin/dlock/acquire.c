@@ -1,7 +1,8 @@
 /*
- * dlock acquire, renew and release: for scripts that cannot hand their work over as a command.
- * Nobody guards them: the lock is free when its time is over, whatever the script does, and the
- * token is what a resource can rely on.
+ * Implements dlock acquire, renew and release, for scripts whose work is not a single command.
+ *
+ * No supervisor is involved: the lock expires after its TTL even if the script is still running, so
+ * the protected resource must check the fencing token.
  */
 #include <inttypes.h>
 #include <stdio.h>
@@ -17,7 +18,7 @@
 #include "base/banned.h"
 
 enum {
-	WAITER_TTL_S = 10 /* so long others wait for one who gave up */
+	WAITER_TTL_S = 10 /* how long a dead waiter can block the queue */
 };
 
 struct acquire_config {
@@ -52,7 +53,7 @@ static const struct opt plain_options[] = {
 /* clang-format on */
 /* clang-format on */
 
-/* A lease that ended while we waited has lost its place, and another one queues anew. */
+/* Wait until the lock is held. A waiter whose lease expires joins the queue again. */
 static enum exit_code wait_for_lock(struct lock *l, const struct acquire_config *c,
 				    const struct lock_options *options, struct store *s)
 {
@@ -67,7 +68,7 @@ static enum exit_code wait_for_lock(struct lock *l, const struct acquire_config 
 	while (result == STORE_DONE && l->state != LOCK_HELD) {
 		if (l->state == LOCK_BUSY || l->state == LOCK_RELEASE_REQUESTED ||
 		    (l->state == LOCK_WAITING && passed_ms >= wait_ms)) {
-			(void)lock_leave(l, NULL); /* or it ends with its time */
+			(void)lock_leave(l, NULL); /* on failure, the lease expires */
 			return EXIT_RETRY;
 		}
 		if (l->state == LOCK_ENDED) {
@@ -81,7 +82,7 @@ static enum exit_code wait_for_lock(struct lock *l, const struct acquire_config 
 	return store_report(result, &err);
 }
 
-/* The lease of the place with this token; EXIT_NO: it is gone. */
+/* Find the lease of the holder with this token. Return EXIT_NO if there is no such holder. */
 static enum exit_code find_lease(struct store *s, const char *name, uint64_t token, uint64_t *out)
 {
 	struct lock_entry *entries = NULL;
@@ -129,9 +130,12 @@ static enum exit_code acquire(const void *given, struct opt_operands operands, s
 	}
 	if (code == EXIT_YES) {
 		out_add(out, span_str(token));
-		/* Nobody could give it back without its token. */
+		/*
+		 * If the token cannot be printed, the caller cannot release the lock, so release it
+		 * here.
+		 */
 		if (out_flush(out) < 0 && find_lease(s, options.name, l.token, &lease) == EXIT_YES)
-			(void)store_lease_revoke(s, lease, NULL); /* or it ends by itself */
+			(void)store_lease_revoke(s, lease, NULL); /* or it expires */
 	}
 	store_free(s);
 	return code;
@@ -154,7 +158,7 @@ static enum exit_code renew_or_release(const struct acquire_config *c, struct op
 	if (code == EXIT_YES) {
 		result = is_release ? store_lease_revoke(s, lease, &err)
 				    : store_lease_renew(s, lease, &ttl_s, &err);
-		/* It may have ended just now. */
+		/* The lease may have expired since it was looked up. */
 		code = result == STORE_REFUSED || ttl_s == 0 ? EXIT_NO : store_report(result, &err);
 	}
 	store_free(s);
@@ -163,13 +167,13 @@ static enum exit_code renew_or_release(const struct acquire_config *c, struct op
 
 static enum exit_code renew(const void *given, struct opt_operands operands, struct out *out)
 {
-	(void)out; /* the status says it */
+	(void)out; /* the exit status is the only result */
 	return renew_or_release(given, operands, false);
 }
 
 static enum exit_code release(const void *given, struct opt_operands operands, struct out *out)
 {
-	(void)out; /* the status says it */
+	(void)out; /* the exit status is the only result */
 	return renew_or_release(given, operands, true);
 }
 

@@ -1,7 +1,9 @@
 /*
- * dlock break: ends the command of whoever has a lock. The holder is told through its own key, ends
- * everything, and gives the lock back; so mutual exclusion holds here too. A holder that does not
- * hear it loses its lease, and has ended by then.
+ * Implements dlock break, which terminates the command that holds a lock.
+ *
+ * The request is written to the holder's own key. The holder then terminates its command and
+ * releases the lock, so mutual exclusion is preserved. A holder that cannot reach the store loses
+ * its lease, and has terminated its command by then.
  */
 #include "base/limit.h"
 #include "base/mem.h"
@@ -36,7 +38,7 @@ struct break_context {
 	struct kv_reply reply;
 	struct buf key, value;
 	uint64_t lease, token;
-	uint64_t revision; /* of the look that found it */
+	uint64_t revision; /* store revision at which the holder was read */
 	enum lock_kind kind;
 	struct err err;
 };
@@ -75,7 +77,10 @@ static enum exit_code find_holder(struct break_context *b, const char *name, uin
 	return store_report(result, &b->err);
 }
 
-/* Told twice it is the same, so a lost answer is asked for again. */
+/*
+ * Ask the holder to release the lock. The write is idempotent, so it is retried if its response is
+ * lost. A detached lock has no process to ask, so its lease is revoked instead.
+ */
 static enum store_result notify_holder(struct break_context *b)
 {
 	uint64_t start_ms = clock_now_ms();
@@ -100,8 +105,9 @@ static enum store_result notify_holder(struct break_context *b)
 }
 
 /*
- * Returns when the key is gone: at the latest when the lease of the holder has ended. A watch waits
- * for its server as long as it takes, so where it is silent a question must find one.
+ * Wait until the holder's key is deleted, which happens at the latest when its lease expires. A
+ * watch waits for its server indefinitely, so when it is idle, a read checks that the store is
+ * still reachable.
  */
 static enum store_result wait_for_end(struct break_context *b)
 {
@@ -135,7 +141,7 @@ static enum exit_code break_all(struct break_context *b, const char *name, uint6
 	while (code == EXIT_YES && b->token != 0) {
 		enum store_result result = notify_holder(b);
 
-		/* A refusal: it has just ended. */
+		/* A refusal means that the holder has just released the lock. */
 		if (result == STORE_DONE || result == STORE_REFUSED)
 			result = wait_for_end(b);
 		if (result == STORE_UNAVAILABLE || result == STORE_UNKNOWN) {
@@ -158,7 +164,7 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 	enum exit_code code;
 	uint64_t token = 0;
 
-	(void)out; /* the status says it */
+	(void)out; /* the exit status is the only result */
 	if (!common_check_name(operands.items[0]) ||
 	    (c->token != NULL && !common_parse_token(c->token, &token)))
 		return EXIT_USAGE;

@@ -1,5 +1,5 @@
 /*
- * What all verbs check alike.
+ * Validates the operands that several dlock verbs share.
  */
 #include "common.h"
 

@@ -1,5 +1,5 @@
 /*
- * What the verbs of dlock share, and their list. Each module owns its options and its config.
+ * Declares the verbs of dlock and the helpers that they share.
  */
 #ifndef DLOCK_COMMON_H
 #define DLOCK_COMMON_H
@@ -15,7 +15,7 @@
 extern const struct opt_verb run_verb, guard_verb, who_verb, list_verb, check_verb, break_verb;
 extern const struct opt_verb acquire_verb, renew_verb, release_verb;
 
-/* --no-wait, and how flock(1) calls it; a macro, because initialisers cannot call. */
+/* Option table rows for --no-wait and its flock(1) aliases. */
 /* clang-format off */
 #define NO_WAIT_OPTION(config, long_name, short_name, hides) \
 	{ .name = long_name, .letter = short_name, .kind = OPT_FLAG, .value = 1, \
@@ -28,10 +28,10 @@ extern const struct opt_verb acquire_verb, renew_verb, release_verb;
 	NO_WAIT_OPTION(config, "nb", 0, true)
 /* clang-format on */
 
-/* Says on stderr that a lock cannot have this name. */
+/* Return whether name is a valid lock name. Log an error if it is not. */
 bool common_check_name(const char *name);
 
-/* A token out of an operand; says on stderr what is wrong. */
+/* Parse a fencing token. Log an error and return false if text is invalid. */
 bool common_parse_token(const char *text, uint64_t *out);
 
 #endif

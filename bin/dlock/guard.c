@@ -1,7 +1,8 @@
 /*
- * dlock guard: the resource's side of fencing. A file keeps the highest token that was ever let
- * through, and is locked as long as the command runs, so a holder of the past can neither begin
- * after its successor nor go on beside it.
+ * Implements dlock guard, the resource's side of fencing.
+ *
+ * A file records the highest token accepted so far, and stays locked while the command runs. A
+ * former holder can therefore neither start after its successor nor run concurrently with it.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -24,19 +25,19 @@
 
 enum {
 	TOKEN_DIGITS = 20,
-	LINE_BYTES = TOKEN_DIGITS + 1 + 16 + 1, /* with a sum and a newline: written in one piece */
-	OLD_LINE_BYTES = TOKEN_DIGITS + 1 /* before there was a sum */
+	LINE_BYTES = TOKEN_DIGITS + 1 + 16 + 1, /* token, checksum and newline; one write */
+	OLD_LINE_BYTES = TOKEN_DIGITS + 1 /* the earlier format had no checksum */
 };
 
 static const struct opt options[] = { { .name = NULL } };
 
-/* The name of a new file is on disk when its folder is. */
+/* Sync the parent directory of path, which makes the name of a new file durable. */
 static int sync_directory(const char *path)
 {
 	char *dir = path_dir(path);
 	int fd = fd_open(dir, O_RDONLY | O_DIRECTORY, 0), r = fd < 0 ? fd : fd_sync(fd);
 
-	(void)fd_close(fd); /* it was only read */
+	(void)fd_close(fd); /* read-only */
 	mem_free(dir);
 	return r;
 }
@@ -48,7 +49,7 @@ static void write_line(uint64_t token, char line[static LINE_BYTES + 1])
 		       xxh64(span_of(line, TOKEN_DIGITS), 0));
 }
 
-/* The token in the file; 0 where it is new. */
+/* Read the token in the file, or 0 if the file is empty. */
 static int read_token(int fd, uint64_t *out)
 {
 	char line[LINE_BYTES], whole[LINE_BYTES + 1];
@@ -107,7 +108,7 @@ static enum exit_code run(const void *config, struct opt_operands operands, stru
 	uint64_t token, highest = 0;
 	int fd, r;
 
-	(void)config, (void)out; /* there are no options; the output belongs to the command */
+	(void)config, (void)out; /* no options; the command owns the output */
 	if (!common_parse_token(operands.items[1], &token))
 		return EXIT_USAGE;
 	fd = safe_path_open_locked(path, O_RDWR | O_CREAT, 0666);
@@ -124,7 +125,7 @@ static enum exit_code run(const void *config, struct opt_operands operands, stru
 	}
 	if (r == 0 && token > highest)
 		r = write_token(fd, token, path, highest == 0);
-	/* The lock stays with the command, and with what it leaves behind. */
+	/* The command and its descendants inherit the descriptor, and with it the file lock. */
 	if (r == 0 && fcntl(fd, F_SETFD, 0) < 0)
 		r = -errno;
 	return r < 0 ? refuse(path, r) : run_command(operands.items + 2);

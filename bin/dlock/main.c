@@ -1,5 +1,5 @@
 /*
- * dlock: run a command under a lock that hosts share.
+ * dlock: run a command under a distributed lock.
  */
 #include <stddef.h>
 

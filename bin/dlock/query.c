@@ -1,5 +1,5 @@
 /*
- * dlock who, list and check: who has a lock, and who waits for it.
+ * Implements dlock who, list and check, which report the holders and waiters of locks.
  */
 #include "base/mem.h"
 #include "cli/row.h"
@@ -46,14 +46,14 @@ static void print(const struct query_config *c, const struct lock_entry *entry, 
 	row_close(&row);
 }
 
-/* What is asked of the places: those of one lock, or of all; its holders, or one token. */
+/* Selects queue entries. A NULL name selects all locks. */
 struct query {
 	const char *name;
 	uint64_t token; /* 0: any */
 	bool holders_only;
 };
 
-/* EXIT_NO where there is none. out NULL: nothing is written. */
+/* Print the matching entries, unless out is NULL. Return EXIT_NO if none match. */
 static enum exit_code run_query(const struct query_config *c, const struct query *q,
 				struct out *out)
 {
@@ -100,14 +100,14 @@ static enum exit_code list(const void *given, struct opt_operands operands, stru
 	if (q.name != NULL && !common_check_name(q.name))
 		return EXIT_USAGE;
 	code = run_query(given, &q, out);
-	return code == EXIT_NO ? EXIT_YES : code; /* an empty list is one */
+	return code == EXIT_NO ? EXIT_YES : code; /* an empty list is not an error */
 }
 
 static enum exit_code check(const void *given, struct opt_operands operands, struct out *out)
 {
 	struct query q = { .name = operands.items[0], .holders_only = true };
 
-	(void)out; /* the status says it */
+	(void)out; /* the exit status is the only result */
 	if (!common_check_name(q.name) || !common_parse_token(operands.items[1], &q.token))
 		return EXIT_USAGE;
 	return run_query(given, &q, NULL);

@@ -1,5 +1,5 @@
 /*
- * dlock run: the command under the lock, and what became of it as an exit status.
+ * Implements dlock run, which runs a command under a lock and reports the outcome.
  */
 #define BANNED_HOME_OF_ENVIRONMENT
 #include <errno.h>
@@ -93,7 +93,7 @@ static const char *const end_names[] = {
 	[LOCKED_RUN_NOT_RUN] = "not run", [LOCKED_RUN_LOST] = "lost",
 };
 
-/* {"name":"deploy","result":"ran","code":0,"token":17} */
+/* Write the --status-fd object: {"name":"deploy","result":"ran","code":0,"token":17} */
 static void write_status(const struct run_config *c, const char *name, const char *what,
 			 const struct locked_run_result *result, enum exit_code code)
 {
@@ -122,9 +122,11 @@ static uint64_t number_of(const char *variable)
 }
 
 /*
- * Whether the command that we are part of has this lock, so that its dlock ends us too when it is
- * lost. The environment may be stale, or speak of another store, in which tokens may be the same:
- * the holder must be there, with the token and the lease.
+ * Return whether an enclosing dlock holds this lock. That dlock would also terminate this process
+ * if the lock were lost.
+ *
+ * The environment may be stale, or may refer to another store with the same token values, so the
+ * store must confirm a holder with both this token and this lease.
  */
 static bool is_held_by_parent(const struct run_config *c, const char *name, uint64_t *token_out)
 {
@@ -138,7 +140,7 @@ static bool is_held_by_parent(const struct run_config *c, const char *name, uint
 
 	if (held == NULL || strcmp(held, name) != 0 || token == 0 || lease == 0 ||
 	    store_open_options(&s, &c->store, STORE_DEFAULT_LOCAL, NULL) < 0)
-		return false; /* who wants to acquire it hears what is wrong with the store */
+		return false; /* the attempt to acquire the lock reports store errors */
 	kv_reply_init(&reply);
 	if (lock_queue_read(s, name, &reply, &entries, &count, NULL) == STORE_DONE)
 		for (size_t i = 0; i < count; i++)
@@ -151,7 +153,7 @@ static bool is_held_by_parent(const struct run_config *c, const char *name, uint
 	return is_held;
 }
 
-/* Standard output was the command's: what this one writes goes to standard error. */
+/* Run the --on-lost hook. Its output goes to stderr, because stdout was the main command's. */
 static void run_on_lost(const char *command, const char *name, uint64_t token)
 {
 	char number[NUM_TEXT_BYTES + 1];
@@ -199,7 +201,7 @@ static enum exit_code run_locked(const struct run_config *c, const struct locked
 	return code;
 }
 
-/* The words behind the name are a command, or there is the text of one. */
+/* Check that exactly one command is specified, either as operands or with --command. */
 static bool has_command(const struct run_config *c, struct opt_operands operands)
 {
 	const char *name = operands.items[0];
@@ -222,7 +224,7 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 	char shell[] = "/bin/sh", flag[] = "-c";
 	char *const by_shell[] = { shell, flag, (char *)(uintptr_t)c->command, NULL };
 
-	(void)out; /* it belongs to the command */
+	(void)out; /* the command owns the output */
 	if (!common_check_name(operands.items[0]) || !has_command(c, operands))
 		return EXIT_USAGE;
 	code = run_locked(

@@ -1,6 +1,7 @@
 /*
- * A day of the local calendar has 23 to 25 hours. A stretch of 24 hours in UTC is no such day: a
- * job at 01:30 in Berlin falls twice into the same one when summer time begins.
+ * A local calendar day lasts 23 to 25 hours, so a fixed 24-hour period in UTC cannot replace it.
+ * When daylight saving time begins, two runs of a 01:30 job in Berlin fall into the same such
+ * period.
  */
 #include "calendar.h"
 
@@ -19,7 +20,7 @@ enum {
 
 bool slot_parse(const char *text, struct slot *out)
 {
-	/* An hour more than the longest, for the end of summer time. */
+	/* Each length includes an extra hour for the end of daylight saving time. */
 	static const struct {
 		const char *name;
 		struct slot slot;
@@ -44,9 +45,9 @@ static void add_local(const char *format, uint64_t time_s, struct buf *out)
 	char text[TEXT_BYTES] = "";
 	struct tm parts = { 0 };
 
-	(void)localtime_r(&seconds, &parts); /* fails only for years beyond all times of a host */
+	(void)localtime_r(&seconds, &parts); /* fails only if the year overflows */
 #pragma GCC diagnostic push
-#pragma GCC diagnostic ignored "-Wformat-nonliteral" /* of the two tables above and below */
+#pragma GCC diagnostic ignored "-Wformat-nonliteral" /* all formats are constants in this file */
 	(void)strftime(text, sizeof(text), format, &parts);
 #pragma GCC diagnostic pop
 	buf_add_str(out, text);

@@ -1,6 +1,6 @@
 /*
- * Days and times as people count them: the part of the calendar that a key of --slot is for, and
- * the text of a time. Both follow the time zone of the host (TZ), with its summer time.
+ * Calendar periods for --slot, and formatting of local times. Both follow the host's time zone
+ * (TZ), including daylight saving time.
  */
 #ifndef ONCE_CALENDAR_H
 #define ONCE_CALENDAR_H
@@ -11,17 +11,21 @@
 #include "base/buf.h"
 
 struct slot {
-	const char *format; /* of strftime(3), for a named part; NULL: a length of time, in UTC */
-	uint64_t span_ms; /* how long one may be at most */
+	/* strftime(3) format of a calendar period; NULL: a fixed period in UTC. */
+	const char *format;
+	uint64_t span_ms; /* maximum length of the period */
 };
 
-/* "day", "week", "month" or a length of time; false where it is none. */
+/* Parse "day", "week", "month" or a duration of at least 1s. Return false if text is invalid. */
 bool slot_parse(const char *text, struct slot *out);
 
-/* Adds KEY.PART: nightly.2026-12-24, or the start of a length of time in seconds since 1970. */
+/*
+ * Append key and the name of the period that contains now_ms to out, as in "nightly.2026-12-24". A
+ * fixed period is named by its start in seconds since the epoch.
+ */
 void slot_add_key(const struct slot *slot, const char *key, uint64_t now_ms, struct buf *out);
 
-/* Adds "2026-12-24 13:30" for seconds since 1970. */
+/* Append time_s, in seconds since the epoch, as a local time such as "2026-12-24 13:30". */
 void calendar_add_time(uint64_t time_s, struct buf *out);
 
 #endif

@@ -1,6 +1,6 @@
 /*
- * Results end by themselves, by their lease, unless they are kept for ever. A run that died stays
- * until somebody says what follows: its key goes only where that is asked for.
+ * Results expire with their lease unless they are kept forever. The record of a crashed run never
+ * expires, because an operator must decide what to do; it is deleted only with --crashed.
  */
 #include "gc.h"
 
@@ -13,7 +13,7 @@
 
 struct gc_context {
 	const struct gc_config *config;
-	struct buf keys; /* a NUL behind each */
+	struct buf keys; /* each terminated by a NUL */
 };
 
 static bool is_old(const struct gc_config *c, const struct request_record *r)
@@ -32,7 +32,7 @@ static void add_old(void *arg, const char *key, const struct request_record *r)
 		buf_add(&search->keys, span_of(key, strlen(key) + 1));
 }
 
-/* Looks at it again, and deletes it as it was seen: it may be in use by now. */
+/* Read the record again and delete it conditionally, because it may have been reused. */
 static enum exit_code delete_if_unchanged(const struct gc_config *c, struct store *s,
 					  const char *key, struct out *out)
 {
@@ -67,7 +67,7 @@ enum exit_code gc_run(const void *given, struct opt_operands operands, struct ou
 	rest = buf_span(&search.keys);
 	while (code == EXIT_YES && span_cut(&rest, '\0', &key) && key.len > 0)
 		code = delete_if_unchanged(search.config, s, key.data,
-					   out); /* a NUL stands behind it */
+					   out); /* key.data is NUL-terminated */
 	store_free(s);
 	buf_release(&search.keys);
 	return code;

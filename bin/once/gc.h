@@ -1,5 +1,5 @@
 /*
- * once gc: what nobody needs to know any more.
+ * once gc: delete old results.
  */
 #ifndef ONCE_GC_H
 #define ONCE_GC_H
@@ -13,6 +13,7 @@ struct gc_config {
 	int takes_crashed;
 };
 
+/* Run the gc verb with a struct gc_config. See opt_run. */
 enum exit_code gc_run(const void *config, struct opt_operands operands, struct out *out);
 
 #endif

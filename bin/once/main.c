@@ -1,5 +1,5 @@
 /*
- * once: run a command once for each key, on one host or many, and give its result again.
+ * once: run a command once per key, on one host or many, and replay its result.
  */
 #include <stddef.h>
 

@@ -1,5 +1,5 @@
 /*
- * Questions about records; none of them changes a run.
+ * Implements the verbs that inspect or delete records. None of them affects a running command.
  */
 #include "records.h"
 
@@ -40,7 +40,7 @@ static enum exit_code refuse_unknown(const char *key)
 	return EXIT_NO;
 }
 
-/* What is done with a record that is there. */
+/* An operation on an existing record. */
 typedef enum exit_code record_fn(const struct once_options *c, const char *key,
 				 struct request_record *r, struct out *out);
 
@@ -74,7 +74,7 @@ static enum exit_code print_status(const struct once_options *c, const char *key
 static enum exit_code print_output(const struct once_options *c, const char *key,
 				   struct request_record *r, struct out *out)
 {
-	(void)c; /* it is written as it was */
+	(void)c; /* the output is replayed unformatted */
 	if (!request_record_has_result(r)) {
 		log_error("%s: no result is stored (state: %s)", key,
 			  request_state_names[r->state]);
@@ -84,7 +84,7 @@ static enum exit_code print_output(const struct once_options *c, const char *key
 	return terminal_forward(STDERR_FILENO, buf_span(&r->err)) < 0 ? EXIT_IO : EXIT_YES;
 }
 
-/* Not while it runs: the next call would run it beside itself. */
+/* Delete a record, unless its command is running: the next call would start a second instance. */
 static enum exit_code forget(const struct once_options *c, const char *key,
 			     struct request_record *r, struct out *out)
 {
@@ -92,7 +92,7 @@ static enum exit_code forget(const struct once_options *c, const char *key,
 	enum exit_code code;
 	bool is_ours = false;
 
-	(void)out; /* the exit status says it all */
+	(void)out; /* the exit status is the only result */
 	if (where != NULL && strcmp(where, r->where) != 0) {
 		log_error("cannot forget %s: its latest run is that of %s, not %s", key, r->where,
 			  where);

@@ -1,5 +1,5 @@
 /*
- * once status, show, list and forget: what is known of keys.
+ * once status, show, list and forget: inspect and delete stored records.
  */
 #ifndef ONCE_RECORDS_H
 #define ONCE_RECORDS_H
@@ -12,6 +12,10 @@ struct forget_config {
 	const char *where; /* HOST:PID of the only run that may be forgotten; NULL: any run */
 };
 
+/*
+ * Run the respective verb (see opt_run). config is a struct forget_config for forget_run, and a
+ * struct once_options for the others.
+ */
 enum exit_code status_run(const void *config, struct opt_operands operands, struct out *out);
 enum exit_code show_run(const void *config, struct opt_operands operands, struct out *out);
 enum exit_code list_run(const void *config, struct opt_operands operands, struct out *out);

@@ -1,7 +1,9 @@
 /*
- * The states of a key: none, running, done. STARTED is in the store before the command runs, the
- * result before this process ends; so whoever comes later finds one of the two, or knows that
- * somebody died in between.
+ * Implements once run.
+ *
+ * The record is marked as running in the store before the command starts, and the result is stored
+ * before this process exits. A later caller therefore finds a run in progress, a result, or
+ * evidence that the run crashed.
  */
 #include "run.h"
 
@@ -29,12 +31,12 @@
 #include "base/banned.h"
 
 enum {
-	POLL_MS = 1000, /* a waiter looks again, also where nothing told it to */
-	RETRY_MS = 1000, /* before the first retry; twice as long before each further one */
+	POLL_MS = 1000, /* a waiter rereads the record at least this often */
+	RETRY_MS = 1000, /* delay before the first retry; doubles each time */
 	RETRY_MS_MAX = 60000
 };
 
-/* Where a test lets this process die. */
+/* Points at which a test can make this process crash. */
 enum crash_point {
 	CRASH_NOWHERE,
 	CRASH_LEASED,
@@ -52,9 +54,9 @@ struct run_context {
 	struct store *store;
 	struct request_record record;
 	struct lease lease;
-	const char *told; /* for --status-fd: what happened */
-	bool is_part; /* of its output was replayed, and not all */
-	unsigned code; /* of the command */
+	const char *told; /* the "result" field of --status-fd */
+	bool is_part; /* the replayed output was truncated */
+	unsigned code; /* the command's exit status */
 };
 
 enum exit_code once_open(const struct once_options *c, const char *key, struct store **out)
@@ -79,7 +81,7 @@ enum exit_code once_read_record(struct request_record *r, const char *key, bool 
 static void crash_if_requested(const struct run_context *r, enum crash_point point)
 {
 	if (r->config->crash_at == (int)point)
-		(void)kill(getpid(), SIGKILL); /* does not come back */
+		(void)kill(getpid(), SIGKILL); /* does not return */
 }
 
 static uint64_t fingerprint(char *const *argv, const char *match)
@@ -102,13 +104,13 @@ static uint64_t renew_lease(void *arg)
 	struct err err;
 
 	crash_if_requested(r, CRASH_RUNNING);
-	/* The command goes on without it; at the end it is seen whether somebody took the key. */
+	/* The command continues if the lease is lost. Storing the result detects a takeover. */
 	if (lease_renew_if_due(&r->lease, &err) == STORE_REFUSED)
 		return UINT64_MAX;
 	return lease_due_ms(&r->lease) + 1;
 }
 
-/* "23h": as long ago as people say it. */
+/* Format an age in one rounded unit, such as "23h". */
 static const char *age_text(uint64_t ms, char text[static NUM_TEXT_BYTES])
 {
 	static const uint64_t units_ms[] = { 86400000, 3600000, 60000 };
@@ -122,7 +124,7 @@ static const char *age_text(uint64_t ms, char text[static NUM_TEXT_BYTES])
 	return num_duration_text(ms / unit_ms * unit_ms, text);
 }
 
-/* Who expected a run must not take an old result for a new one. */
+/* Warn that the result is a replay, so that the user does not mistake it for a new run. */
 static void report_replay(const struct run_context *r)
 {
 	uint64_t now_ms = clock_wall_ms(), ran_ms = r->record.time_s * 1000;
@@ -141,7 +143,7 @@ static void report_replay(const struct run_context *r)
 	buf_release(&until);
 }
 
-/* The result as it was, byte by byte. */
+/* Replay the stored output, and return the stored exit status. */
 static enum exit_code replay(struct run_context *r, struct out *out)
 {
 	r->told = "replayed";
@@ -157,7 +159,7 @@ static enum exit_code replay(struct run_context *r, struct out *out)
 	return (enum exit_code)r->code;
 }
 
-/* EXIT_YES: the store keeps the result. It may be that somebody else has the key by now. */
+/* Store the result. Return EXIT_NO if another process has taken over the key. */
 static enum exit_code store_outcome(struct run_context *r, enum request_state state)
 {
 	bool is_ours = false;
@@ -169,7 +171,7 @@ static enum exit_code store_outcome(struct run_context *r, enum request_state st
 	return store_report(result, &r->record.why);
 }
 
-/* A store that is full takes no trace of a failure, but can forget the run. */
+/* Record a failed run. If that fails, as on a full store, delete the record instead. */
 static enum exit_code store_failure(struct run_context *r)
 {
 	enum exit_code code = store_outcome(r, REQUEST_FAILED);
@@ -206,7 +208,7 @@ static enum exit_code finish(struct run_context *r, const struct child_result *r
 	return EXIT_UNKNOWN;
 }
 
-/* EXIT_YES: it ran, and the result says how it ended. */
+/* Run the command, or shell if it is not NULL. Return EXIT_YES if it ran, and fill result. */
 static enum exit_code run_command(struct run_context *r, const char *shell, struct buf *out,
 				  struct buf *err, struct child_result *result)
 {
@@ -234,7 +236,7 @@ static enum exit_code run_command(struct run_context *r, const char *shell, stru
 	return exit_not_run(error);
 }
 
-/* One attempt, from the claim to the end of the command. EXIT_RETRY: somebody else was faster. */
+/* Claim the key and run the command once. Return EXIT_RETRY if another process claimed it. */
 static enum exit_code attempt(struct run_context *r, struct child_result *result)
 {
 	uint64_t print = fingerprint(r->argv, r->config->match);
@@ -251,14 +253,14 @@ static enum exit_code attempt(struct run_context *r, struct child_result *result
 	buf_init(&r->record.err, r->config->output_max);
 	*result = (struct child_result){ 0 };
 	code = run_command(r, NULL, &r->record.out, &r->record.err, result);
-	if (code != EXIT_YES) { /* it never ran, which is to be seen too */
+	if (code != EXIT_YES) { /* record that the command could not be started */
 		r->record.code = code;
 		(void)store_failure(r);
 	}
 	return code;
 }
 
-/* Whether the command runs again, after a pause. */
+/* Return whether to retry the command, after sleeping for the backoff delay. */
 static bool is_retried(struct run_context *r, uint64_t retry, struct child_result *result)
 {
 	uint64_t pause_ms = backoff_ms(RETRY_MS, RETRY_MS_MAX, retry);
@@ -274,7 +276,10 @@ static bool is_retried(struct run_context *r, uint64_t retry, struct child_resul
 	return signal_number == 0;
 }
 
-/* Claims the key and runs the command. EXIT_RETRY: somebody else was faster. */
+/*
+ * Run the command under a lease, with retries. Return EXIT_RETRY if another process claimed the key
+ * first.
+ */
 static enum exit_code start(struct run_context *r)
 {
 	struct child_result result = { 0 };
@@ -294,11 +299,14 @@ static enum exit_code start(struct run_context *r)
 	while (code == EXIT_YES && is_retried(r, retry++, &result));
 	if (code == EXIT_YES)
 		code = finish(r, &result);
-	(void)store_lease_revoke(r->store, r->lease.id, &err); /* or it ends by itself */
+	(void)store_lease_revoke(r->store, r->lease.id, &err); /* or it expires */
 	return code;
 }
 
-/* Asks the probe of "ask:CMD": 0 says that it was done, 1 that it was not. */
+/*
+ * Run the "ask:COMMAND" probe. Return EXIT_YES if the work was done, EXIT_NO if it was not, and
+ * EXIT_UNKNOWN otherwise.
+ */
 static enum exit_code run_probe(struct run_context *r, const char *command)
 {
 	struct buf out = BUF_INIT(0), err = BUF_INIT(0);
@@ -314,7 +322,7 @@ static enum exit_code run_probe(struct run_context *r, const char *command)
 	return result.code == 0 ? EXIT_YES : EXIT_NO;
 }
 
-/* Nobody knows how far the run before this one came. */
+/* Apply the --on-crash policy to a previous run whose outcome is unknown. */
 static enum exit_code after_crash(struct run_context *r)
 {
 	const char *policy = r->config->on_crash;
@@ -396,7 +404,7 @@ static enum exit_code run(struct run_context *r, struct out *out)
 	}
 }
 
-/* {"key":"backup","result":"ran","code":0} */
+/* Write the --status-fd object: {"key":"backup","result":"ran","code":0} */
 static void write_status(const struct run_context *r)
 {
 	struct json_write j;
@@ -416,7 +424,7 @@ static void write_status(const struct run_context *r)
 		log_warning("cannot write to --status-fd");
 }
 
-/* What the tables of options cannot check. */
+/* Validate the values that the option table cannot check. */
 static bool check_options(const struct run_config *c, struct slot *slot)
 {
 	if (c->on_crash != NULL && strcmp(c->on_crash, "refuse") != 0 &&
@@ -450,7 +458,7 @@ static enum exit_code run_run(const void *given, struct opt_operands operands, s
 		slot_add_key(&slot, r.key, clock_wall_ms(), &key);
 		r.key = key.data;
 		if (r.kept_ms != 0 && r.kept_ms < slot.span_ms)
-			r.kept_ms = slot.span_ms; /* or it would run twice in one */
+			r.kept_ms = slot.span_ms; /* or the command could run twice in a slot */
 	}
 	code = once_open(&c->common, r.key, &r.store);
 	if (code == EXIT_YES) {

@@ -8,7 +8,7 @@
 #include "client/open/options.h"
 #include "client/recipes/request_record.h"
 
-/* Of its records in the store. */
+/* Prefix of this tool's records in the store; see request_record_init. */
 #define ONCE_KIND "once"
 
 struct once_options {
@@ -22,15 +22,21 @@ struct run_config {
 	const char *slot; /* NULL: none */
 	const char *on_crash;
 	int keeps_all, never_waits, skips_store_wait, is_quiet;
-	const char *match; /* NULL: nothing */
+	const char *match; /* NULL: none */
 	int status_fd; /* 0: none */
 	int crash_at; /* for tests: an enum crash_point */
 };
 
-/* The store of the options; says on stderr why not, or that the key is none. */
+/*
+ * Validate key and open the configured store, which the caller frees with store_free. On failure,
+ * log the reason and return the exit status.
+ */
 enum exit_code once_open(const struct once_options *c, const char *key, struct store **out);
 
-/* Reads the record of a key; says on stderr why not. */
+/*
+ * Read the record of key into r. On failure, log the reason and return the exit status, which is
+ * EXIT_MALFORMED if the stored value is not a record.
+ */
 enum exit_code once_read_record(struct request_record *r, const char *key, bool wants_output);
 
 extern const struct opt_verb run_verb;
