@@ -1,5 +1,5 @@
 /*
- * What a plugin of Nagios, Icinga and others says: a line, and an exit status of its own.
+ * Exit statuses and state names of the Nagios plugin interface, which Icinga and others also use.
  */
 #ifndef CLI_NAGIOS_H
 #define CLI_NAGIOS_H
@@ -11,6 +11,7 @@ enum nagios {
 	NAGIOS_UNKNOWN
 };
 
+/* Return the name with which a plugin reports state. */
 static inline const char *nagios_name(enum nagios state)
 {
 	static const char *const names[] = { "OK", "WARNING", "CRITICAL", "UNKNOWN" };

@@ -1,7 +1,9 @@
 /*
- * The parser behind every command line. Decisions: names are matched whole (an abbreviation in a
- * script breaks with the next release); operands and options may be mixed; the last of a repeated
- * option wins, but for those that collect texts.
+ * Parses the options and operands of a verb.
+ *
+ * Long names must match exactly, because an abbreviation in a script could become ambiguous in a
+ * later release. Operands and options may be mixed. The last value of a repeated option wins,
+ * except for OPT_TEXTS.
  */
 #include "cli/opt.h"
 
@@ -20,7 +22,7 @@
 #include "base/banned.h"
 
 enum {
-	OPTIONS_MAX = 128 /* of one verb */
+	OPTIONS_MAX = 128 /* per verb */
 };
 
 const struct opt *opt_find(const struct opt_verb *verb, struct span name)
@@ -88,7 +90,7 @@ static int parse_fd(const char *text, int *out)
 	return 0;
 }
 
-/* Where a percentage is wanted, 10 and 10% are the same. */
+/* Strip the optional percent sign from a PERCENT argument. */
 static struct span number_of(const struct opt *o, const char *text)
 {
 	struct span number = span_str(text);
@@ -134,7 +136,7 @@ static int store(const struct opt *o, void *config, const char *text)
 	return -EINVAL;
 }
 
-/* A bound as the user would write it. */
+/* Format a bound in the syntax of the option's argument. */
 static const char *bound(const struct opt *o, uint64_t value, char text[static NUM_TEXT_BYTES])
 {
 	if (o->kind == OPT_DURATION || o->kind == OPT_SECONDS)
@@ -183,16 +185,16 @@ static enum exit_code refuse_value(const struct opt *o, int error, const char *t
 	return EXIT_USAGE;
 }
 
-/* The position of the parser in argv, and where the next operand goes. */
+/* The state of the parser within argv. */
 struct cursor {
 	char **argv;
 	int argc;
 	int at;
-	size_t replaced; /* operands, by options that stand for one */
+	size_t replaced; /* number of operands that options have replaced */
 	bool is_given[OPTIONS_MAX]; /* by index in the option table */
 };
 
-/* Stores o with its argument: the text behind the option's own, or the next word. */
+/* Store option o. Its argument is attached or, if that is NULL, the next word. */
 static enum exit_code parse_argument(const struct opt_verb *verb, const struct opt *o,
 				     const char *attached, struct cursor *c, struct err *err)
 {
@@ -260,13 +262,16 @@ static enum exit_code parse_letters(const struct opt_verb *verb, const char *wor
 	return code;
 }
 
-/* -5 is a number where no option has such a letter. */
+/* Return whether word, which followed a dash, is a negative number and not an option letter. */
 static bool is_number(const struct opt_verb *verb, const char *word)
 {
 	return word[0] >= '0' && word[0] <= '9' && opt_find_letter(verb, word[0]) == NULL;
 }
 
-/* Behind a -- that follows operands stands the command; none that is missing may come from it. */
+/*
+ * Check the operands before "--". If there are any, all those that precede the command must be
+ * present, so that the command's words are not mistaken for them.
+ */
 static enum exit_code check_end(const struct opt_verb *verb, size_t count, struct err *err)
 {
 	if (count == 0 || count + 1 >= verb->command_at)
@@ -359,7 +364,7 @@ enum exit_code opt_parse(const struct opt_verb *verb, int argc, char **argv,
 	if (code != EXIT_YES)
 		return code;
 	if (count < (size_t)argc)
-		argv[count] = NULL; /* else it is, as main has it */
+		argv[count] = NULL; /* otherwise argv[argc] is already NULL */
 	*operands_out = (struct opt_operands){ .items = argv, .count = count };
 	return EXIT_YES;
 }

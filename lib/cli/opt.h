@@ -1,7 +1,7 @@
 /*
- * Options as data. A tool is a table of verbs, a verb a table of options; from the same table come
- * the parser, --help, --version, and --dump-options, from which dev/ makes the completions and
- * checks the man page.
+ * Table-driven command-line parsing. A tool is a table of verbs, and each verb has a table of
+ * options. The tables drive the parser, --help, --version and --dump-options. Scripts in dev/ use
+ * the dump to generate completions and to check the man pages.
  *
  *	static struct map_config map = { .separator = '\t' };
  *	static const struct opt map_options[] = {
@@ -11,9 +11,10 @@
  *		{ .name = NULL },
  *	};
  *
- * Understood: --name, --name=value, --name value, -x, -xvalue, -x value, -xy, options after
- * operands (but not after a command), and -- that ends them. A number such as -5 is an operand. An
- * error is one line on stderr and exit code 64. --help, -h, TOOL help and TOOL help VERB give help.
+ * The parser accepts --name, --name=value, --name value, -x, -xvalue, -x value and -xy. Options may
+ * follow operands, but not a command, and "--" ends them. A negative number such as -5 is an
+ * operand. A usage error prints one line on stderr and exits with status 64. --help, -h, "TOOL
+ * help" and "TOOL help VERB" print help.
  */
 #ifndef CLI_OPT_H
 #define CLI_OPT_H
@@ -27,16 +28,16 @@
 
 enum opt_kind {
 	OPT_FLAG, /* int: .value is stored */
-	OPT_TEXT, /* const char *: a view of argv */
-	OPT_CHAR, /* char: one byte, or \t \0 \n spelt out */
+	OPT_TEXT, /* const char *: points into argv */
+	OPT_CHAR, /* char: one byte, or an escape such as \t, \0 or \n */
 	OPT_NUMBER, /* uint64_t */
 	OPT_DECIMAL, /* uint64_t thousandths: 8 0.35 */
 	OPT_SIZE, /* uint64_t bytes: 64K 1M 2G */
 	OPT_DURATION, /* uint64_t milliseconds: 500ms 10s 5m */
-	OPT_SECONDS, /* the same; a number without a unit is seconds: 5, 0.5 */
+	OPT_SECONDS, /* like OPT_DURATION, but a bare number means seconds: 5, 0.5 */
 	OPT_CHOICE, /* int: index into .choices */
-	OPT_TEXTS, /* struct opt_texts: each time it is given adds one */
-	OPT_FD, /* int: an open descriptor, which commands that the tool starts do not have */
+	OPT_TEXTS, /* struct opt_texts: each occurrence appends a value */
+	OPT_FD, /* int: an open descriptor, which child processes do not inherit */
 };
 
 enum {
@@ -45,35 +46,38 @@ enum {
 
 struct opt_texts {
 	size_t count;
-	const char *items[OPT_TEXTS_MAX]; /* views of argv */
+	const char *items[OPT_TEXTS_MAX]; /* point into argv */
 };
 
-/* What a shell offers behind the option. */
+/* What shell completion offers for an option's argument or a verb's operands. */
 enum opt_hint {
 	OPT_HINT_NONE,
 	OPT_HINT_FILE,
 	OPT_HINT_DIR,
-	OPT_HINT_NAME /* of operands: the first one is a name that `TOOL list` writes */
+	OPT_HINT_NAME /* the first operand is a name that `TOOL list` prints */
 };
 
 struct opt_operands {
-	char *const *items; /* with a NULL behind them, as execvp wants a command */
+	char *const *items; /* NULL-terminated, so a command can be passed to execvp */
 	size_t count;
 };
 
-/* Does the verb's work; the answer goes to `out`, which is flushed and checked afterwards. */
+/*
+ * Run a verb and return its exit status. Results go to out, which opt_main flushes and checks
+ * afterwards.
+ */
 typedef enum exit_code opt_run(const void *config, struct opt_operands operands, struct out *out);
 
 struct opt {
 	const char *name; /* long name without dashes; NULL ends a table */
 	char letter; /* 0: none */
 	enum opt_kind kind;
-	const char *argument; /* as in help: FILE, N; a number of PERCENT may end with % */
-	const char *help; /* one sentence, lower case, no full stop */
-	size_t offset; /* of the target in the verb's config */
-	int value; /* OPT_FLAG */
-	uint64_t min, max; /* numbers, sizes, durations */
-	const char *const *choices; /* OPT_CHOICE, ends with NULL */
+	const char *argument; /* name in help, such as FILE; a PERCENT value may end in % */
+	const char *help; /* one phrase, in lower case, without a period */
+	size_t offset; /* offset of the target member in the verb's config */
+	int value; /* OPT_FLAG: the value to store */
+	uint64_t min, max; /* inclusive bounds of numbers, sizes and durations */
+	const char *const *choices; /* OPT_CHOICE: NULL-terminated */
 	/* OPT_TEXT: return the reason why text is invalid, or NULL if it is valid. */
 	const char *(*validate)(const char *text);
 	/*
@@ -82,16 +86,16 @@ struct opt {
 	 */
 	const char *conflicts;
 	enum opt_hint hint;
-	bool is_operand; /* stands for the first operand, so that a command begins one earlier */
-	bool is_hidden; /* test hooks, names known from other tools: not in help and completions */
+	bool is_operand; /* replaces the first operand, so a command starts one position earlier */
+	bool is_hidden; /* omitted from help and completions; for test hooks and aliases */
 	/*
-	 * A flag that is a question: this runs instead of the verb, and no operand is missing. It
-	 * may also stand where a verb is missing, if the first one has it.
+	 * For a query flag such as --show-store: runs instead of the verb, and no operands are
+	 * required. If the tool's first verb has the flag, the verb may be omitted too.
 	 */
 	opt_run *answer;
 };
 
-/* --json of tools that write records; a macro, because initialisers cannot call. */
+/* The option table row for --json. The config struct must have an int member is_json. */
 /* clang-format off */
 #define OPT_JSON(config) \
 	{ .name = "json", .letter = 'j', .kind = OPT_FLAG, .value = 1, \
@@ -101,17 +105,17 @@ struct opt {
 struct opt_verb {
 	const char *name;
 	const char *summary;
-	const char *operands; /* as in help: "FILE..."; "" for none */
-	const char *instead; /* where there are none: what to give for one; may be NULL */
+	const char *operands; /* as shown in help, such as "FILE..."; "" for none */
+	const char *instead; /* advice added to an operand count error; may be NULL */
 	enum opt_hint hint;
 	size_t operands_min, operands_max;
 	/*
-	 * The operand with this number (1 is the first) is a command: what stands behind it belongs
-	 * to it, options included. 0: there is none.
+	 * Position (starting at 1) of the operand that begins a command, or 0 if there is none. All
+	 * later arguments, including options, belong to that command.
 	 */
 	size_t command_at;
 	const struct opt *options;
-	void *config; /* filled by the parser; its defaults are its initial value */
+	void *config; /* filled by the parser; its initial contents are the defaults */
 	opt_run *run;
 };
 
@@ -126,8 +130,9 @@ struct opt_tool {
 	const char *summary;
 	const struct opt_verb *const *verbs; /* terminated by NULL */
 	/*
-	 * The verb that is meant where the first word is none, or NULL: one must be named. An
-	 * operand that is spelt like a verb is then written with its folder: ./check.
+	 * The verb to run if the first argument is not a verb, or NULL if a verb is required. A
+	 * file operand that is spelled like a verb must then be written with its directory:
+	 * ./check.
 	 */
 	const char *default_verb;
 	bool shows_default_options; /* --help lists the options of the default verb */
@@ -135,12 +140,16 @@ struct opt_tool {
 	const char *examples; /* lines for the end of --help, each ending in a newline; or NULL */
 };
 
-/* The body of main: finds the verb, parses, runs, checks the output. Returns the exit code. */
+/*
+ * Serve as the body of main: select the verb, parse its arguments, run it, and check that the
+ * output was written. Return the exit status.
+ */
 int opt_main(const struct opt_tool *tool, int argc, char **argv);
 
 /*
- * Parses the arguments of one verb (argv[0] is the first behind the verb's name) into its config;
- * operands are moved to the front of argv and counted. EXIT_YES, or EXIT_USAGE with a reason.
+ * Parse one verb's arguments into verb->config. argv[0] is the first argument after the verb's
+ * name. The operands are moved to the front of argv, and *operands_out points to them. Return
+ * EXIT_YES, or EXIT_USAGE with the reason in err.
  */
 struct err;
 enum exit_code opt_parse(const struct opt_verb *verb, int argc, char **argv,

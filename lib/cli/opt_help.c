@@ -1,6 +1,5 @@
 /*
- * Printing option tables. Lines stay within 80 columns; the help text starts in column 30 and is
- * wrapped there.
+ * Formats option tables. Descriptions start in column 30 and wrap at column 80.
  */
 #include "cli/opt_help.h"
 
@@ -25,7 +24,7 @@ static void add(struct out *out, const char *text)
 	out_add(out, span_str(text));
 }
 
-/* Writes text from column `at` on, wrapped at words, further lines indented to HELP_COLUMN. */
+/* Write text starting at column `at`, wrapped at words, and indent later lines to HELP_COLUMN. */
 static void wrap(struct out *out, const char *text, size_t at)
 {
 	struct span rest = span_str(text), word;
@@ -47,7 +46,7 @@ static void wrap(struct out *out, const char *text, size_t at)
 	out_char(out, '\n');
 }
 
-/* "  left        text", the text in HELP_COLUMN, on a line of its own where left is long. */
+/* Write a label and its description. A long label gets a line of its own. */
 static void row(struct out *out, const char *left, const char *text)
 {
 	size_t at = 2 + strlen(left);
@@ -267,7 +266,7 @@ void opt_dump(const struct opt_tool *tool, struct out *out)
 	buf_release(&line);
 }
 
-/* Edit distance (Levenshtein), capped in length by the caller. */
+/* Return the Levenshtein distance. b must not be longer than NEAR_NAME_BYTES. */
 static size_t distance(struct span a, const char *b)
 {
 	size_t row_at[NEAR_NAME_BYTES + 1];
@@ -290,7 +289,7 @@ static size_t distance(struct span a, const char *b)
 	return row_at[b_len];
 }
 
-/* The nearest of the names that it is shown. */
+/* The closest name found so far. */
 struct nearest {
 	struct span wanted;
 	const char *name;
@@ -307,7 +306,7 @@ static void look_at(struct nearest *n, const char *name)
 	}
 }
 
-/* Two slips are a typo, three are another word. */
+/* Start a search for a name within an edit distance of two. */
 static struct nearest nearest_to(struct span wanted)
 {
 	return (struct nearest){ .wanted = wanted,

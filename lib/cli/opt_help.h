@@ -1,6 +1,6 @@
 /*
- * What the option tables say to people and programs: help, version, the dump, and a near name for a
- * typo. Used by cli/opt alone.
+ * Generates help, version text, the machine-readable dump and spelling suggestions from option
+ * tables. Private to cli/opt.
  */
 #ifndef CLI_OPT_HELP_H
 #define CLI_OPT_HELP_H
@@ -8,24 +8,31 @@
 #include "base/span.h"
 #include "cli/opt.h"
 
+/* Write the output of "TOOL --help". */
 void opt_help_tool(const struct opt_tool *tool, struct out *out);
+
+/* Write the output of "TOOL VERB --help". */
 void opt_help_verb(const struct opt_tool *tool, const struct opt_verb *verb, struct out *out);
+
+/* Write the output of --version. */
 void opt_version(const struct opt_tool *tool, struct out *out);
 
 /*
- * One line a fact, tab-separated, "-" where there is nothing:
+ * Write the tables as tab-separated lines, with "-" for an empty field:
+ *
  *	tool    NAME  SUMMARY
- *	default VERB      where the tool has a default verb
+ *	default VERB      only if the tool has a default verb
  *	verb    VERB  OPERANDS  HINT  SUMMARY
  *	option  VERB  NAME  LETTER  KIND  HINT  ARGUMENT  CHOICES  HELP
- * KIND is "hidden" for test hooks.
+ *
+ * KIND is "hidden" for hidden options.
  */
 void opt_dump(const struct opt_tool *tool, struct out *out);
 
-/* The long name nearest to a mistyped one, or NULL when none is near. */
+/* Return the long option name closest to a mistyped one, or NULL if none is close. */
 const char *opt_nearest(const struct opt_verb *verb, struct span name);
 
-/* The same for a verb. */
+/* Return the verb name closest to a mistyped one, or NULL if none is close. */
 const char *opt_nearest_verb(const struct opt_tool *tool, struct span name);
 
 #endif

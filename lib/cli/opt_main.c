@@ -1,6 +1,6 @@
 /*
- * From the arguments of main to the verb that is meant: help and version, the default verb, and
- * what is said to a word that is none. Then the verb runs, and its output is checked.
+ * Dispatches the arguments of main to a verb. Handles help, --version, the default verb and unknown
+ * verbs, then runs the verb and checks its output.
  */
 #include "cli/opt.h"
 
@@ -19,7 +19,10 @@
 
 #include "base/banned.h"
 
-/* Before a command only the options in front of all else are looked at: the rest may be its own. */
+/*
+ * Return whether argv contains option. If the verb runs a command, only the options before the
+ * first operand count, because later ones may belong to the command.
+ */
 static bool asks(const struct opt_verb *verb, int argc, char **argv, const char *option)
 {
 	for (int i = 0; i < argc && strcmp(argv[i], "--") != 0; i++) {
@@ -31,7 +34,7 @@ static bool asks(const struct opt_verb *verb, int argc, char **argv, const char 
 	return false;
 }
 
-/* --help, or -h where no option has that letter. */
+/* Return whether argv contains --help, or -h when the verb does not use that letter. */
 static bool asks_for_help(const struct opt_verb *verb, int argc, char **argv)
 {
 	return asks(verb, argc, argv, "--help") ||
@@ -48,8 +51,8 @@ static const struct opt_verb *find_verb(const struct opt_tool *tool, const char 
 }
 
 /*
- * Where no verb is named: the verb that the first word nearly is. It may also be the name of a file
- * or a lock, so it is only told when something went wrong.
+ * If no verb was specified, return the verb that the first argument resembles, or NULL. That
+ * argument may be a valid file or lock name, so the suggestion is shown only after a failure.
  */
 static const char *verb_meant(const struct opt_tool *tool, bool is_named, int argc, char **argv)
 {
@@ -58,7 +61,7 @@ static const char *verb_meant(const struct opt_tool *tool, bool is_named, int ar
 	return opt_nearest_verb(tool, span_str(argv[0]));
 }
 
-/* is_named: and not the one that is meant where there is none. */
+/* Parse the arguments and run the verb. is_named is false if the verb was chosen by default. */
 static enum exit_code run_verb(const struct opt_tool *tool, const struct opt_verb *verb,
 			       bool is_named, int argc, char **argv, struct out *out)
 {
@@ -83,7 +86,7 @@ static enum exit_code run_verb(const struct opt_tool *tool, const struct opt_ver
 	asked = opt_question(verb);
 	if (asked != NULL)
 		return asked->answer(verb->config, operands, out);
-	/* What was meant for a verb must not be run as a command. */
+	/* Do not treat a misplaced verb as a name and run its operands as a command. */
 	if (!is_named && verb->command_at != 0 && find_verb(tool, operands.items[0]) != NULL) {
 		log_error("%s: the verb must precede all options (see %s --help)",
 			  operands.items[0], tool->name);
@@ -96,11 +99,11 @@ static enum exit_code run_verb(const struct opt_tool *tool, const struct opt_ver
 	return code;
 }
 
-/* help, help VERB, -h and --help in place of a verb. */
+/* Handle "help", "help VERB", -h and --help in place of a verb. Return false for anything else. */
 static bool print_help(const struct opt_tool *tool, int argc, char **argv, struct out *out)
 {
 	const struct opt_verb *verb = argc < 3 ? NULL : find_verb(tool, argv[2]);
-	/* In front of a command, help may be the name of a lock. */
+	/* When a command follows, "help" may be the name of a lock. */
 	bool is_word = strcmp(argv[1], "help") == 0 &&
 		       (argc == 2 || verb != NULL || tool->default_verb == NULL);
 
@@ -113,7 +116,7 @@ static bool print_help(const struct opt_tool *tool, int argc, char **argv, struc
 	return true;
 }
 
-/* The first verb that has the option, or NULL. */
+/* Return the first verb that has this option, or NULL. */
 static const struct opt_verb *verb_with(const struct opt_tool *tool, const char *word)
 {
 	bool is_long = word[1] == '-';
@@ -129,7 +132,7 @@ static const struct opt_verb *verb_with(const struct opt_tool *tool, const char 
 	return NULL;
 }
 
-/* The first word names no verb, or there is none. */
+/* Report a missing or unknown verb. */
 static enum exit_code refuse_verb(const struct opt_tool *tool, int argc, char **argv)
 {
 	const char *near = argc == 0 ? NULL : opt_nearest_verb(tool, span_str(argv[0]));
@@ -194,8 +197,8 @@ static void go_on(int number)
 }
 
 /*
- * Where `ulimit -f` ends a file a write fails, and is told, instead of ending the tool without a
- * word. A command that is run has the signal as it was: a handler does not outlive an exec.
+ * Catch SIGXFSZ, so that exceeding `ulimit -f` is reported as a write error instead of killing the
+ * tool. A handler is used because, unlike SIG_IGN, it is not inherited across exec.
  */
 static void catch_file_limit(void)
 {
@@ -214,7 +217,7 @@ int opt_main(const struct opt_tool *tool, int argc, char **argv)
 	int r;
 
 	log_open(tool->name);
-	/* A caller may ignore it and hand that on: then nobody hears how a command has ended. */
+	/* If SIGCHLD were inherited as ignored, the exit statuses of children would be lost. */
 	(void)sigaction(SIGCHLD, &(struct sigaction){ .sa_handler = SIG_DFL }, NULL);
 	catch_file_limit();
 	r = fd_guard_standard();

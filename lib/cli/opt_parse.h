@@ -1,5 +1,5 @@
 /*
- * What the parser knows of the options of a verb. Used by cli/opt alone.
+ * Looks up the options of a verb. Private to cli/opt.
  */
 #ifndef CLI_OPT_PARSE_H
 #define CLI_OPT_PARSE_H
@@ -7,11 +7,11 @@
 #include "base/span.h"
 #include "cli/opt.h"
 
-/* The option of this name, without dashes, or letter; NULL where there is none. */
+/* Return the option with this long name (without dashes) or letter, or NULL if there is none. */
 const struct opt *opt_find(const struct opt_verb *verb, struct span name);
 const struct opt *opt_find_letter(const struct opt_verb *verb, char letter);
 
-/* The question that was asked among the options, or NULL. */
+/* Return the query flag (see opt.answer) that was specified, or NULL. */
 const struct opt *opt_question(const struct opt_verb *verb);
 
 #endif

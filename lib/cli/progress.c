@@ -1,7 +1,7 @@
 /*
- * The drawing thread sleeps in poll on an eventfd, so that the end need not wait for it. It asks
- * for a name after each line, and the next thread that has read something gives one: so names cost
- * nothing while nobody looks.
+ * The drawing thread sleeps in poll on an eventfd, so progress_end can wake it immediately. After
+ * each line it requests a file name, which the next call to progress_add supplies. At most one name
+ * is therefore copied per line.
  */
 #include "cli/progress.h"
 
@@ -25,9 +25,9 @@
 
 enum {
 	DRAW_EVERY_MS = 250,
-	DRAW_AFTER_MS = 1000, /* where nobody has asked for it */
-	RATE_LINES = 32, /* that have a say in the rate, about */
-	NAME_SHOWN_BYTES = 40 /* folders at the front are left out of a longer one */
+	DRAW_AFTER_MS = 1000, /* for PROGRESS_AUTO */
+	RATE_LINES = 32, /* approximate window of the rate's moving average */
+	NAME_SHOWN_BYTES = 40 /* longer paths lose their leading directories */
 };
 
 enum name_state {
@@ -43,11 +43,11 @@ struct progress_drawer {
 	int folder;
 	atomic_bool is_ending;
 	bool has_counter;
-	int pause_ms; /* before it begins */
+	int pause_ms; /* delay before drawing starts */
 	uint64_t start_ms;
-	uint64_t drawn_ms, drawn_bytes; /* what the last line was made of */
-	uint64_t lines; /* that have a say in the rate */
-	uint64_t rate; /* bytes a second */
+	uint64_t drawn_ms, drawn_bytes; /* values at the last redraw */
+	uint64_t lines; /* samples in the moving average */
+	uint64_t rate; /* bytes per second */
 	char name[PROGRESS_NAME_BYTES];
 };
 
@@ -109,7 +109,7 @@ static void *run_drawer(void *arg)
 		return NULL;
 	if (p->count != NULL)
 		d->has_counter = pthread_create(&d->counter, NULL, run_counter, p) == 0;
-	while (poll(&ending, 1, DRAW_EVERY_MS) <= 0) /* a signal only makes it draw early */
+	while (poll(&ending, 1, DRAW_EVERY_MS) <= 0) /* a signal only causes an early redraw */
 		draw(p, clock_now_ms());
 	return NULL;
 }
@@ -118,7 +118,7 @@ static void free_drawer(struct progress *p)
 {
 	struct progress_drawer *d = p->drawer;
 
-	(void)fd_close(d->ending); /* nothing was written to a disk */
+	(void)fd_close(d->ending); /* no data to lose */
 	(void)fd_close(d->folder);
 	mem_free(d);
 	p->drawer = NULL;
@@ -136,7 +136,7 @@ void progress_start(struct progress *p, enum progress_mode mode)
 	d->start_ms = clock_now_ms();
 	d->pause_ms = mode == PROGRESS_AUTO ? DRAW_AFTER_MS - DRAW_EVERY_MS : 0;
 	atomic_store(&p->name_state, NAME_WANTED);
-	/* No descriptor or thread to be had: the work goes on without a picture. */
+	/* Without a descriptor or a thread, the work continues without a display. */
 	if (d->ending < 0 || pthread_create(&d->thread, NULL, run_drawer, p) != 0)
 		free_drawer(p);
 }

@@ -1,10 +1,10 @@
 /*
- * How far long work is, as one line on stderr: bytes read, rate, time left, and a file that is
- * being read. A thread of its own draws it four times a second; whoever reads only counts.
+ * Shows a progress line on stderr with the bytes read, the rate, the time remaining and a current
+ * file. A background thread redraws it four times per second; worker threads only update counters.
  *
  *	struct progress p = { .count = walk_total, .context = &what };
  *	progress_start(&p, mode);
- *	...progress_add(&p, path, size)...     // by any thread
+ *	...progress_add(&p, path, size)...     // from any thread
  *	progress_end(&p);
  */
 #ifndef CLI_PROGRESS_H
@@ -18,38 +18,39 @@ enum {
 };
 
 enum progress_mode {
-	PROGRESS_AUTO, /* where stderr is a terminal, after a second */
+	PROGRESS_AUTO, /* after one second, if stderr is a terminal */
 	PROGRESS_ON,
 	PROGRESS_OFF
 };
 
 /*
- * How many bytes there are to read, or 0 where nobody can say. Called by a thread of its own once
- * the work takes long; folder is what was the current folder at the start. It gives up as soon as
- * is_ending is true.
+ * Return the total number of bytes to read, or 0 if it is unknown. This is called on a separate
+ * thread once progress is displayed, and must return promptly when *is_ending becomes true.
+ * `folder` is a descriptor of the working directory at the time of progress_start.
  */
 typedef uint64_t progress_count(const void *context, int folder, const atomic_bool *is_ending);
 
 struct progress {
-	_Atomic uint64_t bytes_total; /* 0: not known */
-	_Atomic uint64_t files; /* that are done, where they are counted */
-	progress_count *count; /* or NULL */
-	const void *context; /* of count */
-	_Atomic uint64_t bytes; /* private, as the rest */
+	_Atomic uint64_t bytes_total; /* 0: unknown */
+	_Atomic uint64_t files; /* completed files, if the caller counts them */
+	progress_count *count; /* may be NULL */
+	const void *context; /* passed to count */
+	_Atomic uint64_t bytes; /* this and the following members are private */
 	atomic_int name_state;
 	char name[PROGRESS_NAME_BYTES];
 	struct progress_drawer *drawer;
 };
 
+/* Start the display, subject to mode. If no thread can be created, show nothing. */
 void progress_start(struct progress *p, enum progress_mode mode);
 
-/* So many bytes of this file were read. p may be NULL. */
+/* Record that bytes were read from path. Thread-safe; p may be NULL. */
 void progress_add(struct progress *p, const char *path, uint64_t bytes);
 
-/* More work is known of. p may be NULL. */
+/* Add bytes to the expected total. Thread-safe; p may be NULL. */
 void progress_expect(struct progress *p, uint64_t bytes);
 
-/* Erases the line. Does nothing when nothing was started. */
+/* Stop the display and erase the line. Do nothing if the display was not started. */
 void progress_end(struct progress *p);
 
 #endif

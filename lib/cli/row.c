@@ -1,5 +1,5 @@
 /*
- * Records in two forms from one list of fields.
+ * Formats one list of fields as TSV, JSON or a table.
  */
 #include "cli/row.h"
 
@@ -102,7 +102,7 @@ void row_number(struct row *r, const char *name, uint64_t number)
 	add_plain(r, name, span_of(digits, num_put(number, digits)));
 }
 
-/* A number that is written the same in both forms. */
+/* Add a number that has the same text in every format. */
 static void add_digits(struct row *r, const char *name, struct span digits)
 {
 	if (r->form & ROW_JSON) {

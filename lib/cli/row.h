@@ -1,6 +1,6 @@
 /*
- * Records on output, one a line, in the form that the user wants: fields between tabs, or a JSON
- * object. A tool names its fields once, for both.
+ * Writes records, one per line, as tab-separated fields, a JSON object or a table row. A tool names
+ * its fields once for all formats.
  *
  *	row_open(&r, out, c->is_json ? ROW_JSON : ROW_TSV);
  *	row_text(&r, "url", url);
@@ -15,23 +15,26 @@
 
 #include "codec/json/json_write.h"
 
-/* A sum of these. */
+/* Format flags, which can be combined. */
 enum row_form {
 	ROW_TSV = 0,
 	ROW_JSON = 1,
 	ROW_HEX = 2, /* row_bytes writes hexadecimal digits */
-	ROW_ZERO = 4, /* between tabs: bytes as they are, and a NUL at the end */
+	ROW_ZERO = 4, /* TSV without escaping, and a NUL instead of the newline */
 	ROW_TABLE = 8 /* on a terminal, replace TSV by a header and aligned columns */
 };
 
 struct row {
-	struct out *out; /* private, as the rest */
+	struct out *out; /* all members are private */
 	unsigned form;
 	bool is_first;
 	struct json_write json;
 };
 
+/* Start a record on out. form is a combination of enum row_form. */
 void row_open(struct row *r, struct out *out, unsigned form);
+
+/* Add a field. name is its JSON key or column heading. */
 void row_text(struct row *r, const char *name, struct span text);
 void row_number(struct row *r, const char *name, uint64_t number);
 void row_integer(struct row *r, const char *name, int64_t number);
@@ -40,18 +43,25 @@ void row_decimal(struct row *r, const char *name, double number); /* with three 
 /* Write seconds since the epoch as an RFC 3339 timestamp in UTC: 2026-12-24T03:12:45Z. */
 void row_time(struct row *r, const char *name, uint64_t seconds);
 
-/* What is not there: "-", or null. */
+/* Add a missing value: "-", or null in JSON. */
 void row_nothing(struct row *r, const char *name);
 
-/* Of a lease or a member: a string in JSON, for jq and others round what has 16 digits and more. */
+/*
+ * Add a lease or member ID. It is a string in JSON, because jq and other parsers round numbers of
+ * 16 or more digits.
+ */
 void row_id(struct row *r, const char *name, uint64_t id);
 
-/* A key or a value: in hexadecimal where that was asked for, or where it is no text for JSON. */
+/* Add a key or value like row_text. With ROW_HEX, add it in hexadecimal as the field NAME_hex. */
 void row_bytes(struct row *r, const char *name, struct span bytes);
 
-/* The same of a value that is all of its line: as it is, for a file or for $(...). */
+/*
+ * Add a value that is the record's only field. Like row_bytes, except that plain TSV output is not
+ * escaped, for use in a file or in $(...).
+ */
 void row_value(struct row *r, const char *name, struct span bytes);
 
+/* Finish the record. */
 void row_close(struct row *r);
 
 /*

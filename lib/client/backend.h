@@ -1,6 +1,6 @@
 /*
- * What each kind of store implements. Only for the modules behind client/store.h. A backend embeds
- * struct store, and struct store_watch, as the first member of its own struct.
+ * The interface that each store backend implements. Private to lib/client. A backend embeds struct
+ * store and struct store_watch as the first members of its own structs.
  */
 #ifndef CLIENT_BACKEND_H
 #define CLIENT_BACKEND_H
@@ -22,17 +22,17 @@ struct store_backend {
 	enum store_result (*watch_next)(struct store_watch *w, uint64_t timeout_ms,
 					struct store_events *out, struct err *err);
 	void (*watch_free)(struct store_watch *w);
-	void (*wake_on)(struct store *s, int fd); /* NULL: wake_fd is all it needs */
-	void (*require)(struct store *s, uint64_t cluster); /* NULL: it is of none */
-	void (*set_liveness)(struct store *s, int fd); /* NULL: it cannot see processes */
+	void (*wake_on)(struct store *s, int fd); /* NULL if setting wake_fd is enough */
+	void (*require)(struct store *s, uint64_t cluster); /* NULL if there is no cluster */
+	void (*set_liveness)(struct store *s, int fd); /* NULL if it cannot observe processes */
 };
 
 struct store {
 	const struct store_backend *backend;
 	bool may_be_stale;
-	enum store_owner owner; /* of new leases */
+	enum store_owner owner; /* owner of new leases */
 	int wake_fd; /* -1: none */
-	uint64_t wait_end_ms; /* set by store_set_wait; 0: an outage is reported at once */
+	uint64_t wait_end_ms; /* set by store_set_wait; 0: report an outage immediately */
 	bool has_reported_wait;
 };
 

@@ -1,6 +1,6 @@
 /*
- * The size of items is known only after they are read. So the first piece has as many items as
- * always fit, and each further one as many as the size of the last suggests.
+ * Item sizes are unknown until they are read. The first page therefore has a limit that always
+ * fits, and each later limit is estimated from the size of the previous page.
  */
 #include "client/pages.h"
 
@@ -9,7 +9,7 @@
 #include "base/banned.h"
 
 enum {
-	ITEMS_SURE = 10, /* even of the largest ones so many are answered in a moment */
+	ITEMS_SURE = 10, /* this many fit in a response even at the maximum size */
 	ITEMS_MAX = 1 << 16,
 	PAGE_BYTES = 16 << 20
 };
@@ -21,7 +21,7 @@ struct pages pages_of(struct kv_range range)
 			       .from = BUF_INIT(LIMIT_KV_KEY_BYTES + 1) };
 }
 
-/* The range goes on with the key behind the last one, which is that key and a zero byte. */
+/* Continue at the successor of the last key, which is that key followed by a zero byte. */
 static void advance_range(struct pages *p, const struct kv_reply *reply)
 {
 	uint64_t bytes = 1, count = reply->item_count;
@@ -53,7 +53,7 @@ enum store_result pages_next(struct pages *p, struct store *s, struct kv_reply *
 		op.range.limit = p->items_max;
 	result = store_run_op(s, op, reply, err);
 	if (result == STORE_UNAVAILABLE && op.range.limit > ITEMS_SURE) {
-		op.range.limit = ITEMS_SURE; /* larger values may have come than before */
+		op.range.limit = ITEMS_SURE; /* these values may be larger than earlier ones */
 		result = store_run_op(s, op, reply, err);
 	}
 	if (result != STORE_DONE)

@@ -1,10 +1,11 @@
 /*
- * Reads a range that may be larger than one answer: in pieces, all of one revision.
+ * Reads a key range in pages, for ranges that may not fit in one response. All pages come from the
+ * same revision.
  *
- *	struct pages pages = pages_of(range);            // whose keys stay where they are
+ *	struct pages pages = pages_of(range);
  *	while (!pages.is_over && result == STORE_DONE) {
  *		result = pages_next(&pages, store, &reply, &err);
- *		...the next items of the range are in reply
+ *		...reply holds the next items of the range
  *	}
  *	pages_release(&pages);
  */
@@ -16,18 +17,23 @@
 #include "client/store.h"
 
 struct pages {
-	bool is_over; /* there was the last one */
-	struct kv_range range; /* private, as all that follows: what is left of it */
-	uint64_t items_max; /* of the next one */
+	bool is_over; /* the last page has been read */
+	struct kv_range range; /* the unread part; this and the following members are private */
+	uint64_t items_max; /* item limit of the next page */
 	struct buf from;
 };
 
+/* Start reading range. Its keys are not copied and must stay valid until pages_release. */
 struct pages pages_of(struct kv_range range);
 
-/* As store_run_op. The first reply says in results[0].count how many keys the whole range has. */
+/*
+ * Read the next page, with the same results as store_run_op. In the first reply, results[0].count
+ * is the number of keys in the whole range.
+ */
 enum store_result pages_next(struct pages *p, struct store *s, struct kv_reply *reply,
 			     struct err *err);
 
+/* Free the memory that p holds. */
 void pages_release(struct pages *p);
 
 #endif

@@ -128,7 +128,7 @@ enum store_result store_run_op(struct store *s, struct kv_op op, struct kv_reply
 	return store_run(s, &program, reply, err);
 }
 
-/* The end of a prefix is the next string of its length: its last byte that can grow does so. */
+/* The end of the range is the prefix up to its last byte below 0xff, with that byte incremented. */
 struct kv_keys store_prefix(struct span prefix, struct buf *b)
 {
 	struct kv_keys all = { .key = SPAN_LITERAL("\0"), .end = SPAN_LITERAL("\0") };

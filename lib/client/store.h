@@ -1,11 +1,11 @@
 /*
- * The shared state that tools stand on: keys with revisions, transactions, leases and watches,
- * wherever they are kept. A store is named by its URL:
+ * The client interface to a store: keys with revisions, transactions, leases and watches. A store
+ * is identified by its URL:
  *
- *	http://h1:2379,h2:2379	servers of the etcd v3 JSON API (https:// too)
- *	local:PATH		a file that the processes of this host share
+ *	http://h1:2379,h2:2379	servers of the etcd v3 JSON API (also https://)
+ *	local:PATH		a file shared by the processes of this host
  *
- * Requests and replies are the values of core/kv, whose program can say everything:
+ * Requests and replies use the types of core/kv:
  *
  *	store_open(&s, url, 5000, &err);
  *	op = (struct kv_op){ .type = KV_OP_PUT, .put = { .key = k, .value = v } };
@@ -13,8 +13,9 @@
  *	if (result != STORE_DONE)
  *		return store_exit(result);
  *
- * Calls block, at most as long as the time that was given at the start. A request is repeated, on
- * another server too, only where that cannot make it happen twice.
+ * Each request blocks for at most the timeout passed to store_open. A request is retried, possibly
+ * on another server, only if that cannot apply it twice. After any result other than STORE_DONE,
+ * err describes the reason.
  */
 #ifndef CLIENT_STORE_H
 #define CLIENT_STORE_H
@@ -34,32 +35,29 @@ struct store;
 
 enum store_result {
 	STORE_DONE,
-	STORE_REFUSED, /* the store says no: nothing happened */
-	STORE_DENIED, /* it refuses the user */
-	STORE_FULL, /* the disk of this host is: nothing happened */
-	STORE_LOST, /* its files were removed or damaged: what was held in it no longer is */
-	STORE_UNAVAILABLE, /* no server took it, or a read got no answer: nothing happened */
-	STORE_UNKNOWN /* it may have happened, or happen later */
+	STORE_REFUSED, /* the store rejected the request; no effect */
+	STORE_DENIED, /* authentication or authorization failed */
+	STORE_FULL, /* the local disk is full; no effect */
+	STORE_LOST, /* the local files are missing or corrupt; their locks are lost */
+	STORE_UNAVAILABLE, /* no server accepted the request, or a read timed out; no effect */
+	STORE_UNKNOWN /* the request may have taken effect, or may still do so */
 };
 
-/* The exit status that says it; a refusal is EXIT_NO. */
+/* Return the exit status for result. STORE_REFUSED maps to EXIT_NO. */
 enum exit_code store_exit(enum store_result result);
 
-void store_free(struct store *s); /* NULL is fine */
+void store_free(struct store *s); /* s may be NULL */
 
-/*
- * From now on only servers of this cluster are the store. -EINVAL for a store on this host, which
- * has none.
- */
+/* Accept only servers with this cluster ID from now on. Return -EINVAL for a local store. */
 int store_require_cluster(struct store *s, uint64_t cluster, struct err *err)
 	__attribute__((warn_unused_result));
 
-/* From now on a lone range may be answered by one server from what it has, which may be old. */
+/* Allow a single server to answer later standalone range reads from its possibly stale state. */
 void store_allow_stale(struct store *s);
 
 /*
- * From now on waits end while fd can be read, and so does a request that hangs, with STORE_UNKNOWN
- * or STORE_UNAVAILABLE; -1: no longer. For callers that also wait for other things.
+ * Interrupt waits whenever fd is readable, for callers that also wait for other events. An
+ * interrupted request returns STORE_UNKNOWN or STORE_UNAVAILABLE. Pass -1 to turn this off.
  */
 void store_wake_on(struct store *s, int fd);
 
@@ -72,64 +70,70 @@ void store_wake_on(struct store *s, int fd);
 void store_set_wait(struct store *s, uint64_t wait_ms);
 
 /*
- * Runs a program. With STORE_DONE the reply is filled; its items are valid until the next call on
- * the store. With STORE_REFUSED reply->error says why where core/kv knows the reason (KV_OK: it
- * does not), and err does in words, as for all that follows here.
+ * Run a program. On STORE_DONE, reply is filled, and its items are valid until the next call on the
+ * store. On STORE_REFUSED, reply->error is the reason, or KV_OK if core/kv has no code for it.
  */
 enum store_result store_run(struct store *s, const struct kv_program *program,
 			    struct kv_reply *reply, struct err *err);
+
+/* Run a single operation, like store_run. */
 enum store_result store_run_op(struct store *s, struct kv_op op, struct kv_reply *reply,
 			       struct err *err);
 
 /*
- * All keys that start with a prefix; an empty one means all keys. The end is put into b, behind
- * what is there, and viewed.
+ * Return the range of all keys that start with prefix; an empty prefix matches every key. The end
+ * of the range is appended to b. The result points into prefix and b.
  */
 struct kv_keys store_prefix(struct span prefix, struct buf *b);
 
 /*
- * Leases: a store deletes the keys of a lease that was not renewed for its time. The store may give
- * more time than was asked for. client/recipes/lease.h keeps one alive.
+ * Grant a lease for *ttl_s seconds, and update *ttl_s, because the store may grant more. The store
+ * deletes a lease's keys if the lease is not renewed within its TTL. See client/recipes/lease.h for
+ * keeping a lease alive.
  */
 enum store_result store_lease_grant(struct store *s, uint64_t *ttl_s, uint64_t *lease_out,
 				    struct err *err);
 
 /*
- * The owner of leases that are granted from now on. A store on the same host ends them when their
- * owner ends, however it ends; other stores only when they expire. Leases that cannot outlive the
- * host are not synced to its disk.
+ * The owner of a lease. A local store revokes a lease when its owner terminates for any reason;
+ * other stores only let it expire. Leases that cannot outlive the host are not synced to disk.
  */
 enum store_owner {
 	STORE_NOBODY,
-	STORE_KEYS, /* that are put next: there may be none before them */
+	STORE_KEYS, /* the keys written next; the grant is deferred until that write */
 	STORE_HOST,
-	STORE_PROCESS /* and those that share its descriptor of store_set_liveness */
+	STORE_PROCESS /* also processes that share its store_set_liveness descriptor */
 };
+
+/* Set the owner of the leases that are granted from now on. */
 void store_own_leases(struct store *s, enum store_owner owner);
 
-/* A descriptor of store_options_liveness, which stays the caller's; -1 changes nothing. */
+/*
+ * Use a descriptor from store_options_liveness to show that this process is alive. The caller keeps
+ * ownership of fd. A negative fd is ignored.
+ */
 void store_set_liveness(struct store *s, int fd);
 
-/* The time that it has from now on; 0: there is no such lease. */
+/* Renew a lease. *ttl_s_out is its new TTL in seconds, or 0 if the lease does not exist. */
 enum store_result store_lease_renew(struct store *s, uint64_t lease, uint64_t *ttl_s_out,
 				    struct err *err);
 
-/* STORE_REFUSED where there is no such lease. */
+/* Revoke a lease and delete its keys. Return STORE_REFUSED if the lease does not exist. */
 enum store_result store_lease_revoke(struct store *s, uint64_t lease, struct err *err);
 
-/* Forgets values that were replaced before a revision. */
+/* Discard the values that were superseded before revision. */
 enum store_result store_compact(struct store *s, uint64_t revision, struct err *err);
 
-/* --- Watches: all changes of a range, in order, none missing and none twice. */
+/* --- Watches deliver every change to a range exactly once and in order. */
 
 struct store_watch_options {
 	struct kv_keys keys; /* copied */
-	uint64_t from_revision; /* included; 0: what comes from now on */
+	uint64_t from_revision; /* inclusive; 0: only future changes */
 	bool wants_prev;
 	bool is_delete_only; /* single key: events other than its deletion may be delayed */
 };
 
-/* Changes of whole revisions. */
+/* The changes of one or more complete revisions. */
 struct store_events {
 	const struct kv_event *items; /* valid until the next call on the watch or its store */
 	size_t count;
@@ -137,14 +141,18 @@ struct store_events {
 
 struct store_watch;
 
-/* From when it returns every change is seen. Free a watch before its store. */
+/*
+ * Open a watch, which sees every change made after this call returns. Free the watch before its
+ * store.
+ */
 enum store_result store_watch_open(struct store *s, const struct store_watch_options *options,
 				   struct store_watch **out, struct err *err);
-void store_watch_free(struct store_watch *w); /* NULL is fine */
+void store_watch_free(struct store_watch *w); /* w may be NULL */
 
 /*
- * Waits for changes, at most timeout_ms, or until woken; none came where count is 0. A watch
- * outlives the server that it hangs on. STORE_REFUSED ends it: what it needed next is compacted.
+ * Wait up to timeout_ms for changes, or until the store_wake_on descriptor is readable. out->count
+ * is 0 if there were none. A watch survives the failure of its server. STORE_REFUSED ends the
+ * watch, usually because the next revision has been compacted.
  */
 enum store_result store_watch_next(struct store_watch *w, uint64_t timeout_ms,
 				   struct store_events *out, struct err *err);

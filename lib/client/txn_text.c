@@ -1,6 +1,6 @@
 /*
- * The reader of typed transactions. The program wants its transaction first, with the numbers of
- * conditions and operations in it, so these are counted on the way and filled in at the end.
+ * A program starts with its transaction operation, which holds the numbers of conditions and
+ * operations. The parser adds that operation first and updates its counts as it reads each line.
  */
 #include "client/txn_text.h"
 
@@ -15,7 +15,7 @@
 
 #include "base/banned.h"
 
-/* A line on its way through the words. */
+/* The state of the parser within one line. */
 struct txn_parser {
 	struct txn_text *t;
 	struct span rest;
@@ -28,7 +28,7 @@ static bool next_word(struct txn_parser *r, struct span *out)
 	return r->has_tabs ? span_cut(&r->rest, '\t', out) : span_word(&r->rest, out);
 }
 
-/* Bytes that stay where they are until the release: a field is never longer than its text. */
+/* Decode a field into t->bytes. Decoding never expands a field, so that buffer never moves. */
 static int reserve_bytes(struct txn_parser *r, struct span field, struct span *out)
 {
 	struct txn_text *t = r->t;
@@ -61,13 +61,13 @@ static int read_key(struct txn_parser *r, struct span *out)
 	return reserve_bytes(r, word, out);
 }
 
-/* All that is left of the line. */
+/* Decode the rest of the line as one field. */
 static int read_rest(struct txn_parser *r, struct span *out)
 {
 	return reserve_bytes(r, r->has_tabs ? r->rest : span_trim(r->rest), out);
 }
 
-/* A key with nothing behind it. */
+/* Read a key that is the last field of the line. */
 static int read_last_key(struct txn_parser *r, struct span *out)
 {
 	int error = read_rest(r, out);
@@ -85,7 +85,7 @@ static int read_operator(struct txn_parser *r, enum kv_compare_result *out)
 	};
 	struct span word = { .data = "", .len = 0 };
 
-	(void)next_word(r, &word); /* none is no operator either */
+	(void)next_word(r, &word); /* a missing word matches no operator */
 	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++)
 		if (span_equal(word, span_str(names[i]))) {
 			*out = (enum kv_compare_result)i;
@@ -131,7 +131,7 @@ static int read_condition(struct txn_parser *r)
 	size_t kind = 0, kind_count = sizeof(kinds) / sizeof(kinds[0]);
 	int error;
 
-	(void)next_word(r, &word); /* none is no condition either */
+	(void)next_word(r, &word); /* a missing word matches no condition */
 	while (kind < kind_count && !span_equal(word, span_str(kinds[kind].name)))
 		kind++;
 	if (kind == kind_count)
@@ -221,7 +221,7 @@ int txn_text_read(struct txn_text *t, struct span text, bool is_hex, struct err 
 	int error = 0;
 
 	buf_init(&t->scratch, LIMIT_RECORD_BYTES);
-	/* Ends of prefixes are as long as these; they must not move either. */
+	/* Reserve space for all range ends now, because the program points into this buffer. */
 	buf_init(&t->ends, LIMIT_RECORD_BYTES);
 	if (buf_room(&t->ends, text.len + 1) == NULL)
 		return err_set(err, -EMSGSIZE, "too long");

@@ -1,18 +1,20 @@
 /*
- * Transactions as a person types them, a statement a line:
+ * Parses the text form of a transaction, which has one statement per line:
  *
  *	if absent lock          all conditions must hold
  *	if rev config = 7
- *	put lock me             then this is done, in one step
+ *	put lock me             these operations then run atomically
  *	get config
  *	else
- *	get lock                and otherwise that
+ *	get lock                otherwise these run
  *
- * Conditions: absent KEY, exists KEY, and value, rev, created, version or lease KEY, one of = != <
- * >, and what it is compared with. Operations: put KEY VALUE, del KEY, get KEY, del-prefix and
- * get-prefix. Fields are separated by blanks, or by tabs in a line that has one; the last field is
- * the rest of the line. \t \n \r and \\ are escapes. Empty lines and those that start with # are
- * passed over.
+ * A condition is "absent KEY", "exists KEY" or "TARGET KEY OPERATOR OPERAND". TARGET is value, rev,
+ * created, version or lease, and OPERATOR is one of = != < >. An operation is "put KEY VALUE", or
+ * get, del, get-prefix or del-prefix followed by a key.
+ *
+ * Fields are separated by tabs if the line contains one, and otherwise by spaces. The last field
+ * extends to the end of the line. The escapes are \t, \n, \r and \\. Empty lines and lines that
+ * start with # are ignored.
  */
 #ifndef CLIENT_TXN_TEXT_H
 #define CLIENT_TXN_TEXT_H
@@ -28,12 +30,16 @@
 struct txn_text {
 	struct kv_program program;
 	char *bytes; /* private: unescaped fields */
-	size_t size; /* private: of them in use */
+	size_t size; /* private: bytes in use */
 	struct buf scratch, ends; /* private */
 };
 
-/* Views the text. -EBADMSG with the number of the line. */
+/*
+ * Parse text into t->program; t must be zeroed. With is_hex, keys and values are hexadecimal.
+ * Return -EBADMSG for a syntax error, with the line number in err, or -EMSGSIZE if text is too
+ * long. Release t even after a failure.
+ */
 int txn_text_read(struct txn_text *t, struct span text, bool is_hex, struct err *err);
-void txn_text_release(struct txn_text *t); /* a zeroed one is fine */
+void txn_text_release(struct txn_text *t); /* t may be zeroed */
 
 #endif

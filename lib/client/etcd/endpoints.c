@@ -1,12 +1,12 @@
 /*
- * One call at a time over several servers. The pause between rounds doubles and has a random part,
- * so that clients that failed together do not retry together.
+ * Runs one request at a time over several servers. The delay between rounds doubles and has jitter,
+ * so clients that failed together do not retry together.
  *
- * If no server accepts a connection for a few rounds, the call fails at once. If a server answers
- * that there is no leader, one is being elected, and the call goes on until its timeout.
+ * If no server accepts a connection for a few rounds, the request fails early. If a server reports
+ * that there is no leader, an election is assumed and the request is retried until its timeout.
  *
- * A hanging server accepts a write and never answers, and its outcome stays unknown. So the first
- * write goes to a server that has just answered something else.
+ * A hung server accepts a write and never responds, which leaves the outcome unknown. The first
+ * write is therefore sent to a server that has just responded to another request.
  */
 #include "client/etcd/endpoints.h"
 
@@ -31,35 +31,35 @@
 enum {
 	PAUSE_FIRST_MS = 20,
 	PAUSE_MAX_MS = 1000,
-	LOGINS = 3 /* for one request */
+	LOGINS = 3 /* per request */
 };
 
 struct endpoints {
 	struct http_client *http;
 	struct server_urls urls;
 	size_t current;
-	bool has_answered; /* the current one, the last time */
-	bool is_identified; /* the servers have said whose they are */
-	bool is_split; /* and it was not one cluster, or not that which is wanted */
-	bool is_required; /* the id below: it never changes */
+	bool has_answered; /* the current server responded to the last request */
+	bool is_identified; /* the cluster ID has been discovered */
+	bool is_split; /* discovery found mismatched cluster IDs */
+	bool is_required; /* id was set by the caller and never changes */
 	bool is_standard; /* see is_default in endpoints_config */
-	uint64_t id; /* of the cluster; 0: any, or they do not say */
+	uint64_t id; /* cluster ID; 0: any, or not reported */
 	uint64_t timeout_ms;
-	uint64_t draws; /* of pauses */
+	uint64_t draws; /* random state for the jitter */
 	struct user user;
 	struct buf url, request;
 };
 
-/* One attempt at one server. */
+/* One attempt to send a request to one server. */
 struct attempt {
 	struct endpoints *cluster;
 	const struct etcd_call *call;
-	const ProtobufCMessage *answer; /* of STORE_DONE */
+	const ProtobufCMessage *answer; /* for STORE_DONE */
 	bool is_done, is_connected;
-	bool is_woken; /* it was given up for something else */
-	bool may_go_on; /* elsewhere, or again */
-	bool is_foreign; /* it was no server of ours */
-	bool is_reply_lost; /* to ask again is in vain */
+	bool is_woken; /* interrupted by the wake descriptor */
+	bool may_go_on; /* the request can be retried safely */
+	bool is_foreign; /* the server belongs to a different cluster */
+	bool is_reply_lost; /* a retry would not produce a usable response */
 	enum store_result result;
 	enum kv_error error;
 	char reason[LIMIT_ERR_BYTES];
@@ -85,7 +85,7 @@ void endpoints_wait(struct endpoints *c, uint64_t ms)
 
 	for (; now < end; now = clock_now_ms())
 		if (http_client_run(c->http, end - now) != 0)
-			return; /* the next call finds out why */
+			return; /* the next request reports any error */
 }
 
 bool endpoints_is_same_cluster(const struct endpoints *c, const Api__ResponseHeader *header)
@@ -94,7 +94,7 @@ bool endpoints_is_same_cluster(const struct endpoints *c, const Api__ResponseHea
 	       header->cluster_id == c->id;
 }
 
-/* A server that has lost its data may come back as another store. */
+/* Reject a server of a different cluster. A server that lost its data may have started one. */
 static void refuse_foreign(struct attempt *a)
 {
 	a->result = STORE_UNAVAILABLE;
@@ -102,7 +102,10 @@ static void refuse_foreign(struct attempt *a)
 	(void)snprintf(a->reason, sizeof(a->reason), "server belongs to a different cluster");
 }
 
-/* A change whose answer cannot be read was made: nothing that could be told as a no. */
+/*
+ * Parse a successful response. A write with an unparsable response may have been applied, so it
+ * must not be reported as refused.
+ */
 static void read_answer(struct attempt *a, struct span body)
 {
 	struct err err;
@@ -114,7 +117,7 @@ static void read_answer(struct attempt *a, struct span body)
 		err_wrap(&err, 0, "cannot parse the response");
 		(void)snprintf(a->reason, sizeof(a->reason), "%s", err.text);
 	} else if (!endpoints_is_same_cluster(a->cluster, etcd_header(a->answer))) {
-		refuse_foreign(a); /* what it did there is nothing here */
+		refuse_foreign(a); /* its effect there is not in this store */
 	} else {
 		a->result = STORE_DONE;
 	}
@@ -143,14 +146,14 @@ static void on_done(void *arg, const struct http_answer *answer)
 	}
 }
 
-/* Serves the attempt until it has an answer, or somebody wants the caller's attention. */
+/* Wait until the attempt completes or the wake descriptor interrupts it. */
 static void wait_for_attempt(struct endpoints *c, struct http_exchange *exchange, struct attempt *a)
 {
 	int r = 0;
 
 	while (!a->is_done && r != HTTP_CLIENT_WOKEN) {
 		r = http_client_run(c->http, UINT64_MAX);
-		assert(r >= 0); /* epoll_wait on a descriptor of ours */
+		assert(r >= 0); /* epoll_wait cannot fail on our own descriptor */
 	}
 	if (a->is_done)
 		return;
@@ -177,7 +180,10 @@ static void try_one(struct endpoints *c, const struct etcd_call *call, uint64_t 
 		(void)snprintf(a->reason, sizeof(a->reason), "the request is too large");
 		return;
 	}
-	/* Of a server that accepts and says nothing a question does not wait for all its time. */
+	/*
+	 * Give a repeatable request only a share of the timeout, so a hung server cannot use it
+	 * all.
+	 */
 	if (is_repeatable && c->urls.count > 1 && timeout_ms > c->timeout_ms / c->urls.count + 1)
 		timeout_ms = c->timeout_ms / c->urls.count + 1;
 	buf_reset(&c->url);
@@ -273,7 +279,7 @@ const char *endpoints_authorization(const struct endpoints *c)
 	return c->user.token;
 }
 
-/* Asks servers whose they are: those that are given, from the current one on. */
+/* Query the cluster ID of count servers, starting at index first. */
 static enum identity_result identify(struct endpoints *c, size_t first, size_t count,
 				     uint64_t most_ms, struct identity *out)
 {
@@ -315,7 +321,7 @@ static enum store_result identify_until(struct endpoints *c, uint64_t deadline, 
 	c->is_identified = true;
 	c->id = who.cluster;
 	c->current = who.server;
-	c->has_answered = who.is_leader; /* the others may have no leader */
+	c->has_answered = who.is_leader; /* a follower may have no leader */
 	return STORE_DONE;
 }
 
@@ -357,7 +363,9 @@ void endpoints_require_cluster(struct endpoints *c, uint64_t id)
 	c->is_identified = false;
 }
 
-/* Refusals do not name the cluster; that of a server not heard before may be a stranger's. */
+/*
+ * Error responses carry no cluster ID, so verify the ID of a server that has not responded before.
+ */
 static void check_refusal(struct endpoints *c, uint64_t timeout_ms, struct attempt *a)
 {
 	struct identity who;
@@ -367,7 +375,7 @@ static void check_refusal(struct endpoints *c, uint64_t timeout_ms, struct attem
 		refuse_foreign(a);
 }
 
-/* One server after the other until the time is over, if there is any left. */
+/* Try the servers in turn until one gives a final result or the deadline passes. */
 static enum store_result ask_until(struct endpoints *c, const struct etcd_call *call,
 				   uint64_t deadline, struct endpoints_response *out,
 				   struct err *err)
@@ -386,7 +394,7 @@ static enum store_result ask_until(struct endpoints *c, const struct etcd_call *
 		alone = a.is_connected ? 0 : alone + 1;
 		if (!a.may_go_on)
 			break;
-		/* Who answers that there is no leader says more than who is not there. */
+		/* Prefer a server's error, such as "no leader", over a connection failure. */
 		if (a.is_connected || !had_response)
 			err_set(err, 0, "%s: %s%s", c->urls.all[c->current], a.reason,
 				a.is_connected ? "" : endpoints_hint(c));
@@ -411,7 +419,7 @@ static enum store_result ask_until(struct endpoints *c, const struct etcd_call *
 enum store_result endpoints_request(struct endpoints *c, const struct etcd_call *call,
 				    struct endpoints_response *out, struct err *err)
 {
-	/* Whatever the answer is, and to whom. */
+	/* A read that only tests whether a server responds; its result is ignored. */
 	struct kv_op any = { .type = KV_OP_RANGE,
 			     .range = { .keys.key = SPAN_LITERAL("\0"), .is_keys_only = true } };
 	struct kv_program question = { .ops = &any, .op_count = 1 };

@@ -1,6 +1,6 @@
 /*
- * Sends a request to the servers of a store, one after the other, until one answers. A request is
- * repeated, after a growing random pause, only if that cannot make it happen twice.
+ * Sends a request to the servers of a store in turn until one responds. A request is retried, with
+ * exponential backoff and jitter, only if that cannot apply it twice.
  */
 #ifndef CLIENT_ETCD_ENDPOINTS_H
 #define CLIENT_ETCD_ENDPOINTS_H
@@ -18,88 +18,101 @@
 struct endpoints;
 
 enum {
-	ENDPOINTS_ROUNDS_ALONE = 5 /* without a single connection: no server is there */
+	ENDPOINTS_ROUNDS_ALONE = 5 /* give up after this many rounds without a connection */
 };
 
 struct endpoints_response {
-	const ProtobufCMessage *message; /* of STORE_DONE; in the arena of the call */
-	enum kv_error error; /* of STORE_REFUSED, as in struct etcd_refusal */
+	const ProtobufCMessage *message; /* for STORE_DONE; allocated in the call's arena */
+	enum kv_error error; /* for STORE_REFUSED; see struct etcd_refusal */
 };
 
 struct endpoints_config {
 	const char
 		*urls; /* "http://h1:2379,h2:2379"; a URL without a scheme has the previous one's */
 	const char *login; /* NAME:PASSWORD, or NULL; it is copied */
-	uint64_t timeout_ms; /* of one request, including its retries */
-	bool is_default; /* the user named no store, so an error says how to name one */
+	uint64_t timeout_ms; /* for one request, including its retries */
+	bool is_default; /* add a hint about specifying a store to connection errors */
 };
 
+/*
+ * Create a client without connecting yet. Return -EINVAL if config->urls is malformed, or an error
+ * from http_client_open. The caller frees the client with endpoints_free.
+ */
 int endpoints_open(struct endpoints **out, const struct endpoints_config *config, struct err *err)
 	__attribute__((warn_unused_result));
 void endpoints_free(struct endpoints *c);
 
+/* Send call and wait for its response, failing over between servers and logging in as needed. */
 enum store_result endpoints_request(struct endpoints *c, const struct etcd_call *call,
 				    struct endpoints_response *out, struct err *err);
 
 /*
- * From now on only servers of this cluster are the store. Without this those of a URL must be of
- * one cluster, whichever it is.
+ * Accept only servers with this cluster ID from now on. By default, any ID is accepted as long as
+ * the servers agree on it.
  */
 void endpoints_require_cluster(struct endpoints *c, uint64_t id);
 
-/* The cluster that is required, or was found; 0: none yet. */
+/* Return the required or discovered cluster ID, or 0 if it is not known yet. */
 uint64_t endpoints_cluster_id(const struct endpoints *c);
 
-/* --- For callers that send requests of their own. */
+/* --- For callers that send their own requests. */
 
+/* Return the HTTP client, which c owns. */
 struct http_client *endpoints_http(struct endpoints *c);
 
 /*
- * Finds out whose the servers are, once, where several are named or a cluster is required, and
- * makes one of them the current server. STORE_UNAVAILABLE where they are no one store, or silent.
+ * Discover the servers' cluster ID and select a current server. This is done once, and only if
+ * there are several servers or a required ID. Return STORE_UNAVAILABLE if no server responds or the
+ * IDs do not match.
  */
 enum store_result endpoints_identify(struct endpoints *c, struct err *err);
 
 /*
- * Logs in to a store with authentication, again if the token has expired. STORE_REFUSED: there is
- * no user, or no need to log in. Not for callbacks.
+ * Log in, replacing any previous token. Return STORE_REFUSED if no user is configured or the store
+ * does not use authentication. This blocks, so it must not be called from an HTTP callback.
  */
 enum store_result endpoints_log_in(struct endpoints *c, struct err *err);
 
-/* For callbacks, which log in by themselves; NULL: none is configured. */
+/* Return the configured user, or NULL. This is for callbacks, which must log in asynchronously. */
 struct user *endpoints_user(struct endpoints *c);
 
 /*
- * After an answer of another cluster: the servers may have been restored, each of them, and then
- * their cluster is a new one. It counts once more than half of them are of it.
+ * Rediscover the cluster ID after a response from a different cluster, because restoring all
+ * servers gives them a new ID. Adopt the new ID only if a majority reports it and no ID is
+ * required.
  */
 void endpoints_identify_again(struct endpoints *c);
 
-/* Whether that was the reason. */
+/* Return whether the last discovery failed because of mismatched cluster IDs. */
 bool endpoints_is_split(const struct endpoints *c);
 
-/* False where the header of an answer is of another cluster than the store. */
+/* Return false if a response header comes from a different cluster than the store's. */
 bool endpoints_is_same_cluster(const struct endpoints *c, const Api__ResponseHeader *header);
 
-/* The header that came of the last login, or NULL; valid until the next call to the cluster. */
+/*
+ * Return the Authorization header value from the last login, or NULL. It is valid until the next
+ * request.
+ */
 const char *endpoints_authorization(const struct endpoints *c);
 uint64_t endpoints_timeout_ms(const struct endpoints *c);
 size_t endpoints_count(const struct endpoints *c);
 
-/* "http://h1:2379", valid as long as the cluster. */
+/* Return a server's URL, such as "http://h1:2379". It is valid until c is freed. */
 const char *endpoints_url(const struct endpoints *c, size_t index);
 
-/* The server that is asked first; endpoints_skip takes the next one. */
+/* Return the index of the server that is tried first. */
 size_t endpoints_current(const struct endpoints *c);
+
+/* Make the next server the current one. */
 void endpoints_skip(struct endpoints *c);
 
-/* What to add to a message that no server was reached; may be "". */
+/* Return a hint to append to a connection error, or "". */
 const char *endpoints_hint(const struct endpoints *c);
 
-/* The pause before the attempt that follows so many failed rounds. */
+/* Return the backoff delay, with jitter, after this many failed rounds. */
 uint64_t endpoints_pause_ms(struct endpoints *c, unsigned rounds);
 
-/* Serves what is under way for this long. */
+/* Process the HTTP exchanges in progress for ms milliseconds, or until woken. */
 void endpoints_wait(struct endpoints *c, uint64_t ms);
 
 #endif

@@ -1,6 +1,6 @@
 /*
- * Both ways follow the nesting of transactions by recursion: a program has at most
- * LIMIT_KV_TXN_DEPTH of them in each other, and JSON its own cap.
+ * Both conversions recurse into nested transactions. The depth is bounded by LIMIT_KV_TXN_DEPTH for
+ * programs, and by the JSON parser's limit for responses.
  */
 #include "client/etcd/etcd.h"
 
@@ -58,7 +58,7 @@ static Api__DeleteRangeRequest *delete_request(const struct kv_delete *del, stru
 	return r;
 }
 
-/* What is compared is written even if it is 0 or empty: the field says which it is. */
+/* The operand is encoded even if it is 0 or empty, because its field selects the union case. */
 static Api__Compare *compare_message(const struct kv_compare *compare, struct arena *arena)
 {
 	Api__Compare *c = arena_alloc(arena, 1, sizeof(*c));
@@ -93,7 +93,7 @@ static Api__Compare *compare_message(const struct kv_compare *compare, struct ar
 	return c;
 }
 
-/* The place in a program that is being turned into messages. */
+/* The position in a program that is being converted to messages. */
 struct op_cursor {
 	const struct kv_program *program;
 	size_t op, compare;
@@ -145,7 +145,7 @@ static Api__TxnRequest *txn_request(struct op_cursor *at, const struct kv_txn *t
 	return r;
 }
 
-/* An operation by itself has a path of its own. */
+/* Each type of top-level operation has its own URL path. */
 struct etcd_call etcd_call_of(const struct kv_program *program, bool may_be_stale,
 			      struct arena *arena)
 {
@@ -190,7 +190,7 @@ bool etcd_is_read(const struct kv_program *program)
 	return true;
 }
 
-/* --- Answers. */
+/* --- Responses. */
 
 const Api__ResponseHeader *etcd_header(const ProtobufCMessage *answer)
 {
@@ -228,7 +228,7 @@ static void add_items(struct kv_reply *reply, Api__KeyValue *const *list, size_t
 	result->item_count = reply->item_count - result->first_item;
 }
 
-/* A result of its own; who asked for the operation knows the header. */
+/* Append a result with the revision from the response's header. */
 static struct kv_result *add_result(struct kv_reply *reply, enum kv_op_type type,
 				    const ProtobufCMessage *answer)
 {
@@ -250,7 +250,7 @@ static void add_range(struct kv_reply *reply, const Api__RangeResponse *range)
 
 static void add_put(struct kv_reply *reply, const Api__PutResponse *put)
 {
-	(void)add_result(reply, KV_OP_PUT, &put->base); /* it has nothing else */
+	(void)add_result(reply, KV_OP_PUT, &put->base); /* a put result has no other fields */
 	add_items(reply, &put->prev_kv, put->prev_kv != NULL);
 }
 
@@ -260,7 +260,7 @@ static void add_delete(struct kv_reply *reply, const Api__DeleteRangeResponse *d
 	add_items(reply, del->prev_kvs, del->n_prev_kvs);
 }
 
-/* False where one of its answers is to nothing that can be asked. */
+/* Append the results of a transaction. Return false if one has an unknown type. */
 static bool add_txn(struct kv_reply *reply, const Api__TxnResponse *txn)
 {
 	struct kv_result *result = add_result(reply, KV_OP_TXN, &txn->base);

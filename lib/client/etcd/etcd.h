@@ -1,11 +1,11 @@
 /*
- * Programs as calls of the etcd v3 JSON API, its answers as replies, and what its refusals mean.
- * The messages are those of codec/protocol/message.
+ * Converts between core/kv programs and the etcd v3 JSON API, and classifies the API's errors. The
+ * message types come from codec/protocol/message.
  *
  *	struct arena arena = ARENA_INIT;
  *	struct etcd_call call = etcd_call_of(&program, false, &arena);
- *	if (cluster_ask(cluster, &call, &answer, &err) == STORE_DONE)
- *		r = etcd_reply(&reply, answer.message, &err);
+ *	if (endpoints_request(cluster, &call, &response, &err) == STORE_DONE)
+ *		r = etcd_reply(&reply, response.message, &err);
  *	arena_release(&arena);
  */
 #ifndef CLIENT_ETCD_ETCD_H
@@ -25,19 +25,19 @@
 
 enum etcd_kind {
 	ETCD_READ, /* changes nothing */
-	ETCD_IDEMPOTENT, /* a change that can be asked for twice */
+	ETCD_IDEMPOTENT, /* a change that is safe to send twice */
 	ETCD_WRITE
 };
 
 struct etcd_call {
 	const char *path;
-	const ProtobufCMessage *request; /* NULL: with nothing in it */
-	const ProtobufCMessageDescriptor *answer; /* its type */
+	const ProtobufCMessage *request; /* NULL: an empty request */
+	const ProtobufCMessageDescriptor *answer; /* type of the response */
 	enum etcd_kind kind;
-	struct arena *arena; /* for the answer */
+	struct arena *arena; /* holds the response */
 };
 
-/* The initialiser of one that may be asked for twice: message is the request, TYPE its name. */
+/* Initializer for an idempotent call. message is the request, and TYPE is its type name. */
 #define ETCD_CALL(url, TYPE, message) \
 	{ \
 		.path = (url), .request = &(message).base, \
@@ -45,43 +45,44 @@ struct etcd_call {
 	}
 
 /*
- * The call for a program; its request is in the arena and has views of the program. A range that
- * may be stale is answered by the server that is asked, from what it has.
+ * Build the call for a program. The request is allocated in arena and points into the program. With
+ * may_be_stale, a standalone range read is served from the contacted server's local state.
  */
 struct etcd_call etcd_call_of(const struct kv_program *program, bool may_be_stale,
 			      struct arena *arena);
 
-/* Whether a program changes nothing. */
+/* Return whether a program is read-only. */
 bool etcd_is_read(const struct kv_program *program);
 
 /*
- * Fills the reply from the answer to such a call. The items are views of the answer. -EBADMSG where
- * it is of no store.
+ * Fill reply from the response to such a call. The items point into the response. Return -EBADMSG
+ * if it is not a valid API response.
  */
 int etcd_reply(struct kv_reply *reply, const ProtobufCMessage *answer, struct err *err)
 	__attribute__((warn_unused_result));
 
-/* A key of an answer; all empty for NULL. */
+/* Convert a key-value message to an item that points into it. NULL gives an empty item. */
 struct kv_item etcd_item(const Api__KeyValue *kv);
 
-/* What each answer begins with: who answered, and where its store stood. NULL: it has none. */
+/* Return a response's header, which identifies the server and its revision, or NULL. */
 const Api__ResponseHeader *etcd_header(const ProtobufCMessage *answer);
 
-/* What an answer other than 200 means. */
+/* The classification of an error response. */
 struct etcd_refusal {
-	enum store_result result; /* of a write that was sent once */
-	bool is_retryable; /* nothing happened, and another server, or this one later, may do it */
-	bool is_reply_lost; /* it was taken, but there is no answer to it, and will be none */
-	enum kv_error error; /* KV_OK where core/kv has no such error */
+	enum store_result result; /* the result for a write that was sent once */
+	bool is_retryable; /* no effect; another server or a later attempt may succeed */
+	bool is_reply_lost; /* the request was accepted, but its response is unobtainable */
+	enum kv_error error; /* KV_OK if core/kv has no corresponding error */
 	char text[LIMIT_ERR_BYTES];
 };
 
-/* The text of a server as tools show it: without its prefixes, and with what the user can do. */
+/* Format a server's error text for users: strip its prefixes and append a hint if one applies. */
 void etcd_refusal_text(char out[static LIMIT_ERR_BYTES], struct span text);
 
+/* Classify an error response from its HTTP status and body. */
 void etcd_refusal_of(struct etcd_refusal *out, unsigned status, struct span body);
 
-/* Whether a text of the API refuses the user, not the request. */
+/* Return whether an API error text reports an authentication or authorization failure. */
 bool etcd_is_denied(struct span text);
 
 #endif

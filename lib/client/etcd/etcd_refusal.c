@@ -1,6 +1,6 @@
 /*
- * What an error of the API says about the request. The codes are those of gRPC. Where one code
- * means both "not done" and "unknown", the text decides, as in every client.
+ * Classifies API errors by their gRPC status code. Some codes cover both "not applied" and "outcome
+ * unknown"; as in other etcd clients, the error text then decides.
  */
 #include "client/etcd/etcd.h"
 
@@ -22,13 +22,13 @@ enum grpc_code {
 	GRPC_UNAUTHENTICATED = 16
 };
 
-/* What the user of a tool can do about a refusal, by the end of its text; "" where that says it. */
+/* Return the hint for an error text, or "" if there is none. */
 static const char *advice(struct span text)
 {
 	static const struct {
 		const char *end, *advice;
 	} all[] = {
-		/* It does not take writes again by itself. */
+		/* The store does not resume accepting writes automatically. */
 		{ "database space exceeded",
 		  "; hint: delete keys, then run `paxosctl alarm disarm`" },
 		{ "user name is empty",
@@ -47,7 +47,7 @@ static const char *advice(struct span text)
 	return "";
 }
 
-/* Texts of refusals that came before the request was taken, and pass. */
+/* Return whether text is a transient error that occurred before the request was accepted. */
 static bool is_retryable(struct span text)
 {
 	static const char *const texts[] = {
@@ -63,8 +63,8 @@ static bool is_retryable(struct span text)
 }
 
 /*
- * Texts of refusals to answer: the request was taken, and what it changes is changed. Their codes
- * are also those of requests that were refused before.
+ * Return whether text means that the request was applied but its response is unavailable. These
+ * errors share their codes with requests that were rejected.
  */
 static bool is_reply_lost(struct span text)
 {
@@ -96,14 +96,14 @@ static enum store_result result_of(uint32_t code, unsigned status)
 	case GRPC_PERMISSION_DENIED:
 	case GRPC_UNAUTHENTICATED:
 		return STORE_DENIED;
-	case 0: /* not of the API: a proxy, or another server */
+	case 0: /* not an API error: a proxy or an unrelated server */
 		return status >= 400 && status < 500 ? STORE_UNAVAILABLE : STORE_UNKNOWN;
 	default:
 		return STORE_UNKNOWN;
 	}
 }
 
-/* The codes of some of these say that the request makes no sense, or nothing at all. */
+/* Match on the text, because some of these errors have a misleading or missing code. */
 bool etcd_is_denied(struct span text)
 {
 	static const char *const ends[] = { "user name is empty", "permission denied",
@@ -128,7 +128,10 @@ void etcd_refusal_text(char out[static LIMIT_ERR_BYTES], struct span text)
 	(void)snprintf(out, LIMIT_ERR_BYTES, "%.*s%s", (int)shown.len, shown.data, advice(text));
 }
 
-/* The code and text of a failure, of which a stream has a form of its own; 0 and "": of none. */
+/*
+ * Parse the code and text of an error in either the plain or the stream format. Return 0 and leave
+ * *text_out unchanged if body is neither.
+ */
 static uint32_t read_failure(struct span body, struct arena *arena, struct span *text_out)
 {
 	const ProtobufCMessage *message =
@@ -154,7 +157,7 @@ void etcd_refusal_of(struct etcd_refusal *out, unsigned status, struct span body
 	struct span text = { .data = "", .len = 0 };
 	uint32_t code = read_failure(body, &arena, &text);
 
-	if (text.len == 0 && status == 413) /* it did not get as far as the API */
+	if (text.len == 0 && status == 413) /* rejected before reaching the API */
 		text = span_str(kv_error_text(KV_ERR_REQUEST_TOO_LARGE));
 	out->is_retryable = is_retryable(text);
 	out->is_reply_lost = is_reply_lost(text);
@@ -164,7 +167,7 @@ void etcd_refusal_of(struct etcd_refusal *out, unsigned status, struct span body
 	out->error = error_of(text);
 	if (span_equal(text, SPAN_LITERAL("auth: user name is empty")))
 		out->error = KV_ERR_USER_EMPTY;
-	/* Signed tokens of etcd end with each change to its users. */
+	/* etcd invalidates its signed tokens whenever its users change. */
 	if (span_equal(text, SPAN_LITERAL("etcdserver: revision of auth store is old")))
 		out->error = KV_ERR_AUTH_TOKEN;
 	if (out->error == KV_ERR_REQUEST_TOO_LARGE)

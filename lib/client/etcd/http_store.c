@@ -1,5 +1,5 @@
 /*
- * The store on the etcd v3 JSON API: paxosd, or etcd itself.
+ * The store backend for the etcd v3 JSON API, as served by paxosd and etcd.
  */
 #include "client/etcd/http_store.h"
 
@@ -9,7 +9,7 @@
 
 static struct http_store *as_http_store(struct store *s)
 {
-	return (struct http_store *)s; /* its first member */
+	return (struct http_store *)s; /* store is the first member */
 }
 
 static enum store_result run(struct store *s, const struct kv_program *program,
@@ -30,7 +30,7 @@ static enum store_result run(struct store *s, const struct kv_program *program,
 	return result;
 }
 
-/* A lease may be asked for twice: one that was granted to nobody ends by itself. */
+/* Send a call using the store's arena. The response is valid until the next request. */
 static enum store_result send_request(struct store *s, struct etcd_call call,
 				      const ProtobufCMessage **answer_out, struct err *err)
 {
@@ -88,7 +88,7 @@ static enum store_result revoke_lease(struct store *s, uint64_t lease, struct er
 	return send_request(s, call, &answer, err);
 }
 
-/* Asked for twice, it is refused as done: so it is sent once. */
+/* A repeated compaction fails as already compacted, so it is sent only once. */
 static enum store_result compact(struct store *s, uint64_t revision, struct err *err)
 {
 	Api__CompactionRequest request = API__COMPACTION_REQUEST__INIT;

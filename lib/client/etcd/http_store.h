@@ -1,5 +1,5 @@
 /*
- * The http:// store, as its two modules share it. Private to lib/client.
+ * Declarations shared by the two modules of the http:// backend. Private to lib/client.
  */
 #ifndef CLIENT_ETCD_HTTP_STORE_H
 #define CLIENT_ETCD_HTTP_STORE_H
@@ -11,13 +11,13 @@
 struct http_store {
 	struct store store;
 	struct endpoints *cluster;
-	struct arena
-		arena; /* of the latest request and its answer, which the items of the reply view */
+	struct arena arena; /* holds the latest request and response; reply items point into it */
 };
 
 /* Return a store that uses these servers. It takes ownership of cluster. */
 struct store *http_store_new(struct endpoints *cluster);
 
+/* Implement store_watch_open, store_watch_next and store_watch_free for this backend. */
 enum store_result http_watch_open(struct store *s, const struct store_watch_options *options,
 				  struct store_watch **out, struct err *err);
 enum store_result http_watch_next(struct store_watch *w, uint64_t timeout_ms,

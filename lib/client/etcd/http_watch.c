@@ -1,14 +1,14 @@
 /*
- * A watch is one long answer: a JSON object a line. A large revision arrives in fragments, which
- * are collected and returned together. So after a break the watch resumes behind the last revision
- * that it saw, on another server if need be, and no change is missing or repeated. A watch without
- * changes gets the current revision now and then, so that a compaction does not overtake it.
+ * A watch is one streaming response with a JSON object per line. A large revision arrives in
+ * fragments, which are collected and returned together. After a disconnection, the watch resumes
+ * after the last complete revision, on another server if necessary, so no change is lost or
+ * repeated. An idle watch receives progress notifications, which keep it ahead of compaction.
  *
- * A server that hangs, or lost its cluster, keeps its connections open. So when a watch has been
- * silent for a while, that server is asked a question that only a working one can answer.
+ * A server that hangs or is partitioned from its cluster keeps its connections open. When a stream
+ * has been idle for a while, the server is therefore probed with a linearizable read.
  *
- * Login tokens expire, and with etcd they end with the server and with each change to its users. So
- * a watch that is refused logs in and tries again.
+ * Login tokens expire, and etcd also invalidates them when it restarts or its users change. A watch
+ * that is denied therefore logs in and tries again.
  */
 #include "client/etcd/http_store.h"
 
@@ -23,9 +23,9 @@
 #include "base/banned.h"
 
 enum {
-	SILENCE_MS = 3000, /* then it is asked whether it lives */
-	PROBE_MS = 3000, /* and has so long to answer */
-	LOGINS = 3 /* in a row */
+	SILENCE_MS = 3000, /* idle time before the server is probed */
+	PROBE_MS = 3000, /* timeout of the probe */
+	LOGINS = 3 /* maximum consecutive logins */
 };
 
 struct http_watch {
@@ -34,24 +34,24 @@ struct http_watch {
 	struct buf key, end;
 	bool wants_prev;
 	uint64_t next_revision; /* 0: not known yet */
-	struct http_exchange *stream, *probe; /* NULL: there is none; the probe may be a login */
-	size_t server; /* of both */
+	struct http_exchange *stream, *probe; /* NULL if inactive; probe is also used for logins */
+	size_t server; /* index of the server for both */
 	uint64_t received_ms;
-	uint64_t start_ms; /* when the next stream may begin */
-	unsigned failures; /* in a row */
-	unsigned unconnected; /* of these, the last ones, to servers that accept nobody */
+	uint64_t start_ms; /* earliest start of the next stream */
+	unsigned failures; /* consecutive failures */
+	unsigned unconnected; /* consecutive failures to connect */
 	bool is_created;
-	bool wants_login; /* the last stream was refused for who asks */
+	bool wants_login; /* the last stream was denied */
 	unsigned logins; /* since a stream was last accepted */
-	enum store_result ended; /* STORE_DONE: it goes on */
+	enum store_result ended; /* STORE_DONE while the watch is active */
 	char reason[LIMIT_ERR_BYTES];
-	struct buf input; /* of the stream; `taken` bytes of it were read */
+	struct buf input; /* received stream data, of which `taken` bytes are consumed */
 	size_t taken;
 	struct buf url, request, probe_url, probe_request;
-	struct arena arena; /* of the latest message, which the events view */
+	struct arena arena; /* holds the latest message; events point into it */
 	struct kv_event *events;
 	size_t event_cap;
-	size_t fragment_events, fragment_bytes; /* collected so far of an incomplete revision */
+	size_t fragment_events, fragment_bytes; /* collected so far for an incomplete revision */
 };
 
 static struct http_client *client_of(const struct http_watch *w)
@@ -64,7 +64,7 @@ static void set_reason(struct http_watch *w, const char *reason)
 	(void)snprintf(w->reason, sizeof(w->reason), "%s", reason);
 }
 
-/* The stream is over; the next one goes to the next server, after a pause. */
+/* Schedule the next stream on the next server, after a backoff delay. */
 static void plan_next(struct http_watch *w)
 {
 	struct endpoints *c = w->store->cluster;
@@ -83,7 +83,7 @@ static void cancel_stream(struct http_watch *w)
 	plan_next(w);
 }
 
-/* The store said no, and why in w->reason. */
+/* Handle an error from the store. The caller has put its text in w->reason. */
 static void refuse(struct http_watch *w, enum store_result result)
 {
 	if (result == STORE_DENIED && w->logins < LOGINS)
@@ -135,7 +135,7 @@ static void on_probe(void *arg, const struct http_answer *answer)
 	cancel_stream(w);
 }
 
-/* A linearizable read: it needs a leader and most of the members. */
+/* Send a linearizable read, which succeeds only with a leader and a quorum. */
 static void start_probe(struct http_watch *w)
 {
 	buf_reset(&w->probe_url);
@@ -171,7 +171,7 @@ static void on_login(void *arg, const struct http_answer *answer)
 	if (refusal.result == STORE_DENIED)
 		set_reason(w, refusal.text);
 	if (refusal.result == STORE_DENIED || refusal.result == STORE_REFUSED)
-		w->ended = STORE_DENIED; /* else for the reason that the stream had */
+		w->ended = STORE_DENIED; /* if refused, keep the stream's reason */
 	plan_next(w);
 }
 
@@ -265,7 +265,7 @@ static void read_events(struct http_watch *w, const Api__WatchResponse *message,
 	*out = (struct store_events){ .items = w->events, .count = count };
 }
 
-/* The store does not go on with the watch. */
+/* Handle the store's cancellation of the watch. */
 static void read_end(struct http_watch *w, const Api__WatchResponse *message)
 {
 	struct span why = span_str(message->cancel_reason);
@@ -280,7 +280,7 @@ static void read_end(struct http_watch *w, const Api__WatchResponse *message)
 	refuse(w, etcd_is_denied(why) ? STORE_DENIED : STORE_REFUSED);
 }
 
-/* The stream is of no use any more: what stands behind the message comes again. */
+/* Drop the stream and its unread input. The next stream delivers those changes again. */
 static void abandon_stream(struct http_watch *w)
 {
 	w->taken = w->input.size;
@@ -334,12 +334,12 @@ static void read_message(struct http_watch *w, struct span line, struct store_ev
 			w->next_revision = revision + 1;
 	} else if (message->n_events == 0 && w->fragment_events == 0 &&
 		   revision >= w->next_revision) {
-		w->next_revision = revision + 1; /* all up to there was sent */
+		w->next_revision = revision + 1; /* progress notification */
 	}
 	read_events(w, message, out);
 }
 
-/* Reads one line; false when there is none that is whole. */
+/* Process one line. Return false if no complete line is buffered. */
 static bool read_line(struct http_watch *w, struct store_events *out)
 {
 	struct span line;
@@ -351,9 +351,9 @@ static bool read_line(struct http_watch *w, struct store_events *out)
 	return true;
 }
 
-/* --- The wait. */
+/* --- Waiting. */
 
-/* How long a server may say nothing, until it is asked for a sign of life, or the next one is. */
+/* Return how long a server may be idle before it is probed or replaced. */
 static uint64_t silence_max_ms(const struct http_watch *w)
 {
 	uint64_t share_ms =
@@ -362,7 +362,7 @@ static uint64_t silence_max_ms(const struct http_watch *w)
 	return w->is_created || share_ms > SILENCE_MS ? SILENCE_MS : share_ms + 1;
 }
 
-/* Does what is due by the time; gives back how long nothing will be. */
+/* Start any stream, login or probe that is due. Return the milliseconds until the next check. */
 static uint64_t run_due(struct http_watch *w, uint64_t now)
 {
 	uint64_t silent_ms = now > w->received_ms ? now - w->received_ms : 0;
@@ -390,7 +390,7 @@ static uint64_t run_due(struct http_watch *w, uint64_t now)
 	return PROBE_MS;
 }
 
-/* Waits for changes, or for the first sign of a server that watches. */
+/* Wait for changes or, with is_opening, for a server to confirm the watch. */
 static enum store_result wait_for(struct http_watch *w, uint64_t timeout_ms, bool is_opening,
 				  struct store_events *out, struct err *err)
 {

@@ -1,6 +1,6 @@
 /*
- * The request is /v3/maintenance/status, which a server answers by itself. Its answer also names
- * the leader: a write that is sent there first is least likely to get lost.
+ * The request is /v3/maintenance/status, which a server answers without a quorum. The response also
+ * identifies the leader, where a first write is least likely to be lost.
  */
 #include "client/etcd/identity.h"
 
@@ -14,14 +14,14 @@
 #include "base/banned.h"
 
 enum {
-	SLOW_MS = 250 /* for the others, once somebody has answered */
+	SLOW_MS = 250 /* wait for other servers after the first response */
 };
 
 struct server_probe {
-	struct http_exchange *exchange; /* NULL: it is over */
+	struct http_exchange *exchange; /* NULL: finished */
 	bool has_answered, is_connected, is_leader;
-	uint64_t cluster; /* 0: it does not say */
-	char reason[LIMIT_NAME_BYTES]; /* why it has not answered */
+	uint64_t cluster; /* 0: not reported */
+	char reason[LIMIT_NAME_BYTES]; /* why the server did not respond */
 };
 
 struct discovery {
@@ -53,7 +53,7 @@ static void on_done(void *arg, const struct http_answer *answer)
 	arena_release(&arena);
 }
 
-/* How many are of a cluster. */
+/* Return the number of servers that reported this cluster ID. */
 static size_t count_of(const struct discovery *a, uint64_t cluster)
 {
 	size_t count = 0;
@@ -63,7 +63,7 @@ static size_t count_of(const struct discovery *a, uint64_t cluster)
 	return count;
 }
 
-/* The cluster of the most; 0: nobody names one. */
+/* Return the most frequently reported cluster ID, or 0 if none was reported. */
 static uint64_t most_common(const struct discovery *a)
 {
 	uint64_t found = 0;
@@ -80,7 +80,7 @@ static uint64_t most_common(const struct discovery *a)
 	return found;
 }
 
-/* Whether no further answer can change what is made of them. */
+/* Return whether the result is final, whatever the remaining servers report. */
 static bool is_decided(const struct discovery *a)
 {
 	uint64_t wanted = a->question->cluster;
@@ -91,7 +91,7 @@ static bool is_decided(const struct discovery *a)
 	return wanted != 0 && count_of(a, wanted) > a->question->count / 2;
 }
 
-/* Serves the questions until it is decided, or nobody else will answer. */
+/* Wait until the result is final or no more responses are expected. Return false if woken. */
 static bool wait_for_responses(struct discovery *a)
 {
 	uint64_t now = clock_now_ms(), end = now + a->question->timeout_ms;
@@ -116,7 +116,7 @@ static bool wait_for_responses(struct discovery *a)
 	return true;
 }
 
-/* The leader where it is known, or else the first in the order of the URL. */
+/* Select the leader if it is known, and otherwise the first responding server in the list. */
 static void choose(const struct discovery *a, struct identity *out)
 {
 	size_t count = a->question->count;
@@ -134,7 +134,7 @@ static void choose(const struct discovery *a, struct identity *out)
 	assert(out->server < count);
 }
 
-/* Names a server of another cluster than that one. */
+/* Report a server that does not belong to cluster. */
 static enum identity_result refuse(const struct discovery *a, uint64_t cluster,
 				   struct identity *out)
 {

@@ -1,7 +1,9 @@
 /*
- * Which cluster the servers of a URL belong to. A server that lost its data may have started a new
- * cluster with its own locks and counters, so servers that name different clusters are not one
- * store. All are asked at once, with a request that needs no password.
+ * Discovers which cluster a list of servers belongs to.
+ *
+ * A server that lost its data may have started a new cluster with its own locks and counters, so
+ * servers with different cluster IDs must not be used as one store. All servers are queried
+ * concurrently, with a request that needs no authentication.
  */
 #ifndef CLIENT_ETCD_IDENTITY_H
 #define CLIENT_ETCD_IDENTITY_H
@@ -18,29 +20,30 @@ struct identity_query {
 	struct http_client *http;
 	char *const *urls; /* at most LIMIT_ENDPOINTS */
 	size_t count;
-	uint64_t cluster; /* that they must be of; 0: any, but one */
-	uint64_t timeout_ms; /* for the first answer */
+	uint64_t cluster; /* required cluster ID; 0: any */
+	uint64_t timeout_ms; /* for the first response */
 };
 
 enum identity_result {
 	IDENTITY_FOUND,
-	IDENTITY_MISMATCH, /* they are of another cluster, or of several */
-	IDENTITY_NO_RESPONSE, /* no server answers */
-	IDENTITY_INTERRUPTED /* something else wants the caller's attention */
+	IDENTITY_MISMATCH, /* not the required cluster, or several clusters */
+	IDENTITY_NO_RESPONSE, /* no server responded */
+	IDENTITY_INTERRUPTED /* the wake descriptor became readable */
 };
 
 struct identity {
-	uint64_t cluster; /* 0: they do not say */
-	size_t server; /* one of it that has answered */
-	bool is_leader; /* that one */
-	bool is_majority; /* more than half are of the cluster */
+	uint64_t cluster; /* 0: not reported */
+	size_t server; /* index of a responding server in that cluster */
+	bool is_leader; /* that server is the leader */
+	bool is_majority; /* more than half of the servers reported this cluster */
 	bool is_connected; /* a server has accepted a connection */
-	char reason[LIMIT_ERR_BYTES]; /* for people, where the result is not IDENTITY_FOUND */
+	char reason[LIMIT_ERR_BYTES]; /* error text unless the result is IDENTITY_FOUND */
 };
 
 /*
- * The cluster that more than half of the servers are of; where there is none, all that answer must
- * be of the same. Those that are slower than others are not waited for long.
+ * Find the cluster ID. If one is required, a single server that reports it is enough. Otherwise, a
+ * majority decides, and without a majority all responding servers must agree. After the first
+ * response, slower servers get only a short grace period.
  */
 enum identity_result identity_discover(const struct identity_query *question, struct identity *out);
 

@@ -1,5 +1,5 @@
 /*
- * Only text: no name is resolved here.
+ * Checks only the syntax of server URLs; host names are not resolved here.
  */
 #include "client/etcd/server_urls.h"
 
@@ -14,7 +14,7 @@
 
 #include "base/banned.h"
 
-/* "host", "host:2379" or "[::1]:2379"; what is behind a slash is the server's. */
+/* Return whether text has the form "host", "host:2379" or "[::1]:2379". Any path is ignored. */
 static bool is_authority(struct span text)
 {
 	struct span host;

@@ -1,6 +1,6 @@
 /*
- * The servers that the URL of a store names: "http://h1:2379,h2:2379". What has no scheme takes
- * that of the one before it.
+ * Parses the server list of a store URL, such as "http://h1:2379,h2:2379". An entry without a
+ * scheme inherits the previous entry's scheme.
  */
 #ifndef CLIENT_ETCD_SERVER_URLS_H
 #define CLIENT_ETCD_SERVER_URLS_H
@@ -10,15 +10,18 @@
 #include "base/err.h"
 
 enum {
-	LIMIT_ENDPOINTS = 32 /* servers in the URL of a store */
+	LIMIT_ENDPOINTS = 32 /* maximum servers in a store URL */
 };
 
 struct server_urls {
-	char *all[LIMIT_ENDPOINTS]; /* each with its scheme, without a slash at its end */
+	char *all[LIMIT_ENDPOINTS]; /* each with a scheme and without a trailing slash */
 	size_t count;
 };
 
-/* -EINVAL for what names none. To be released, also then. */
+/*
+ * Parse urls. Return -EINVAL if the list is malformed or contains credentials. Call
+ * server_urls_release even after a failure.
+ */
 int server_urls_read(struct server_urls *out, const char *urls, struct err *err)
 	__attribute__((warn_unused_result));
 void server_urls_release(struct server_urls *u);

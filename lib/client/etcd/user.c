@@ -1,5 +1,5 @@
 /*
- * The first colon ends the name; the password may contain others.
+ * Builds login requests. The first colon ends the user name; the password may contain colons.
  */
 #include "client/etcd/user.h"
 
@@ -40,7 +40,7 @@ bool user_save_token(struct user *u, const ProtobufCMessage *answer)
 	size_t size = strlen(token);
 
 	user_clear_token(u);
-	/* It becomes a line of a header. */
+	/* The token is sent in an HTTP header, so it must not contain line breaks. */
 	if (size > 0 && size <= TOKEN_BYTES_MAX && strpbrk(token, "\r\n") == NULL)
 		u->token = mem_copy(token, size);
 	return u->token != NULL;

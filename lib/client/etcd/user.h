@@ -10,18 +10,22 @@
 #include "client/etcd/etcd.h"
 
 struct user {
-	char *login; /* NAME:PASSWORD, the caller's; NULL: none */
+	char *login; /* NAME:PASSWORD, owned by the caller; NULL: none */
 	char *token; /* NULL: none yet */
 };
 
-/* Whether the store refused because the user has not logged in, or no longer is. */
+/* Return whether error means that the token is missing or has expired. */
 bool user_needs_login(enum kv_error error);
 
-/* The call that logs in. */
+/* Build the login call. It is allocated in arena and points into u->login. */
 struct etcd_call user_login_call(const struct user *u, struct arena *arena);
 
-/* Keeps the token of its answer; false where there is none. */
+/*
+ * Replace the token with the one in a login response. Return false if that is missing or invalid.
+ */
 bool user_save_token(struct user *u, const ProtobufCMessage *answer);
+
+/* Free the token. */
 void user_clear_token(struct user *u);
 
 #endif

@@ -1,15 +1,13 @@
 /*
- * Most calls need the current state, not old revisions. So there are two snapshots: a small one of
- * the current state, which is made often and which a process reads first, and one with the last
- * thousand revisions and all entries after it. If the first is not enough (KV_ERR_COMPACTED), the
- * state is read again from the second.
+ * Most calls need only the current state, so there are two snapshots. A small, frequent one holds
+ * the current state and is loaded first. The other holds the last thousand revisions, and all later
+ * entries are kept with it. It is loaded when the first gives KV_ERR_COMPACTED.
  *
- * Revisions are fencing tokens: none may ever be given out twice. A commit that is not synced can
- * be lost in a power cut, and its revision with it. So revisions are reserved in blocks that are
- * synced, and after a restart of the host the store goes on behind the last block. For that the
- * state skips revisions, like a cluster that starts from another one's snapshot.
+ * Revisions are fencing tokens and must never be issued twice, but a power failure can lose an
+ * unsynced commit. Revisions are therefore reserved durably in blocks. After a reboot, the store
+ * skips to the end of the last block, as a cluster does when it is restored from a snapshot.
  *
- * The first process that writes ends the expired leases, as the leader does in a cluster.
+ * The first process to write ends the expired leases, as the leader does in a cluster.
  */
 #include "client/local/local_state.h"
 
@@ -28,21 +26,21 @@
 #include "base/banned.h"
 
 enum {
-	SNAPSHOT_ENTRIES = 32, /* at least so many behind the last one */
-	ENTRY_WORTH = 2048, /* an entry takes as long as so many bytes of a snapshot */
-	KEPT_REVISIONS = 1000, /* that can still be read and watched */
-	PAST_ENTRIES = 1000, /* behind the snapshot that has them */
-	SMALL_BYTES = 1 << 20, /* a larger store has one snapshot, with all in it */
+	SNAPSHOT_ENTRIES = 32, /* minimum entries between snapshots */
+	ENTRY_WORTH = 2048, /* cost of replaying an entry, in snapshot bytes */
+	KEPT_REVISIONS = 1000, /* history that can still be read and watched */
+	PAST_ENTRIES = 1000, /* entries between snapshots with history */
+	SMALL_BYTES = 1 << 20, /* a larger store has a single snapshot, with history */
 	PIECE_BYTES = 1 << 20,
 	BYTES_MAX = LIMIT_REPLY_BYTES / 2,
-	ENDED_AT_ONCE = 500, /* leases, in a transaction */
+	ENDED_AT_ONCE = 500, /* maximum leases expired per transaction */
 	LEAST_LEASE_MS = 1000,
-	OWNERS_MS = 1000, /* between two looks at owners, each of which takes its time */
-	RESERVED = 100000, /* revisions in a block */
-	RESERVED_LEAST = 1000, /* more than one transaction makes */
+	OWNERS_MS = 1000, /* interval between the costly liveness checks of owners */
+	RESERVED = 100000, /* revisions per reserved block */
+	RESERVED_LEAST = 1000, /* more revisions than one transaction can use */
 };
 
-/* --- Reading on. */
+/* --- Reading the log. */
 
 void local_state_invalidate(struct local_state *l)
 {
@@ -52,7 +50,7 @@ void local_state_invalidate(struct local_state *l)
 	l->is_damaged = l->has_written = false;
 }
 
-/* `bump` is for a state that leaps. */
+/* Load the snapshot at index, and advance its revision by bump. */
 static int restore(struct local_state *l, uint64_t index, uint64_t bump, struct err *err)
 {
 	struct kv_restore_config config = { .revision_bump = bump };
@@ -73,7 +71,7 @@ static int restore(struct local_state *l, uint64_t index, uint64_t bump, struct 
 	return r;
 }
 
-/* Without one of them numbers would be given out again. */
+/* Replay one entry. A gap counts as corruption, because numbers could otherwise be reissued. */
 static void apply_old(void *arg, uint64_t index, struct span entry)
 {
 	struct local_state *l = arg;
@@ -93,7 +91,10 @@ static void apply_old(void *arg, uint64_t index, struct span entry)
 		l->needs_history = true;
 }
 
-/* What SQLite gives after damage looks whole, but ends too early, or lacks its head. */
+/*
+ * Detect lost data. After corruption, SQLite may return a consistent log that ends too early or has
+ * no header.
+ */
 static int check_end(struct local_state *l, struct err *err)
 {
 	if (l->applied > 0 && l->head.reserved == 0 && !l->may_repair)
@@ -127,7 +128,7 @@ static int read_entries(struct local_state *l, struct err *err)
 	if (r == -EBADMSG && l->kv != NULL && l->may_repair && (l->is_short || !l->is_checked)) {
 		l->is_damaged = false;
 		l->is_truncated = true;
-		r = 0; /* what is there up to now is whole */
+		r = 0; /* the entries read so far are intact */
 	}
 	if (r == 0 && !l->is_checked)
 		r = check_end(l, err);
@@ -145,7 +146,7 @@ bool local_state_request_history(struct local_state *l)
 	return true;
 }
 
-/* What others have written since. */
+/* Apply the entries that other processes have written. */
 static int local_state_catch_up(struct local_state *l, struct err *err)
 {
 	int r = read_entries(l, err);
@@ -196,7 +197,7 @@ int local_state_write(struct local_state *l, struct kv_entry *entry, struct kv_r
 	return shared_log_append(l->log, l->applied, buf_span(&l->entry), err);
 }
 
-/* What can still be read of the past goes before anything is refused. */
+/* Compact the history if the store is over its size limit, before any write is rejected. */
 static int local_state_make_room(struct local_state *l, struct err *err)
 {
 	struct kv_status status;
@@ -219,7 +220,7 @@ static int local_state_make_room(struct local_state *l, struct err *err)
 
 /* --- Snapshots. */
 
-/* The state takes the place of all entries, or of those behind the first snapshot. */
+/* Write a snapshot that replaces all entries if is_first, and otherwise the second snapshot. */
 static int write_snapshot(struct local_state *l, bool is_first, struct err *err)
 {
 	struct buf bytes = BUF_INIT(LIMIT_REPLY_BYTES);
@@ -238,7 +239,7 @@ static int write_snapshot(struct local_state *l, bool is_first, struct err *err)
 	return r;
 }
 
-/* With the past that is kept. */
+/* Write a snapshot that includes the retained history. */
 static int save_all(struct local_state *l, struct err *err)
 {
 	struct kv_entry entry = { .type = KV_ENTRY_COMPACT };
@@ -257,8 +258,8 @@ static int save_all(struct local_state *l, struct err *err)
 }
 
 /*
- * Makes a snapshot now and then, so that the next process starts soon. A disk that is almost full
- * is not filled with the half of one.
+ * Write a snapshot if one is due, so that later processes start quickly. Skip it if the disk has no
+ * room for all of it.
  */
 static int local_state_save(struct local_state *l, struct err *err)
 {
@@ -275,7 +276,7 @@ static int local_state_save(struct local_state *l, struct err *err)
 	return write_snapshot(l, false, err);
 }
 
-/* Moves the revision on by `bump`: what was before is compacted, and cannot be mistaken. */
+/* Advance the revision by bump. All earlier revisions become compacted. */
 static int local_state_bump_revision(struct local_state *l, uint64_t bump, struct err *err)
 {
 	int r = write_snapshot(l, true, err);
@@ -318,8 +319,9 @@ static int find_expired(struct local_state *l, const struct liveness_lock *liven
 }
 
 /*
- * Ends the leases whose time is over; with liveness, also those whose owner is. A lease has a
- * second at least, so soon after a look there is none but those that it saw.
+ * End the leases that have expired and, if liveness is not NULL, those whose owner has terminated.
+ * A lease lasts at least a second, so within a second of a refresh only a known deadline can have
+ * passed.
  */
 static int expire_leases(struct local_state *l, const struct liveness_lock *liveness,
 			 struct err *err)
@@ -361,7 +363,10 @@ static bool has_reserved(const struct local_state *l)
 	return revision_of(l) + RESERVED_LEAST <= l->head.reserved;
 }
 
-/* A loose transaction cannot: then it is given up for one that waits for the disk. */
+/*
+ * Reserve more revisions if needed. That must be durable, so an unsynced transaction is restarted
+ * as a synced one.
+ */
 static int reserve(struct local_state *l, bool is_unsynced, struct err *err)
 {
 	int r = 0;
@@ -395,7 +400,7 @@ static int begin_write(struct local_state *l, bool is_unsynced,
 	return r == 0 ? local_state_save(l, err) : r;
 }
 
-/* What is behind damage goes, and the leases that are left start again. */
+/* Discard the corrupt tail of the log, and restart the timers of the remaining leases. */
 static int truncate_damaged(struct local_state *l, struct err *err)
 {
 	uint64_t now_ms = clock_now_ms();
@@ -419,9 +424,9 @@ static int truncate_damaged(struct local_state *l, struct err *err)
 }
 
 /*
- * The first one after a restart of the host, in a new file, or where commits are missing: nobody
- * knows how far those came, but it cannot have been further than what was reserved. Where more is
- * missing, and given up, the time of the calendar is above all that was ever given out.
+ * Recover after a reboot, in a new file, or when commits are missing. Lost unsynced commits cannot
+ * have exceeded the reserved revision, so skip to it. If a repair discards synced commits too, skip
+ * to the wall-clock time in microseconds, which exceeds any revision ever issued.
  */
 static int recover(struct local_state *l, struct err *err)
 {
@@ -453,11 +458,11 @@ static int recover(struct local_state *l, struct err *err)
 			l->is_short = l->has_written = false;
 		}
 	}
-	rows_end(l->log); /* another process was faster, where it is current by now */
+	rows_end(l->log); /* another process may have recovered it first */
 	return r < 0 ? r : 0;
 }
 
-/* The next deadline. A lease without one would never end. */
+/* Find the next lease deadline. A lease without one would never expire and counts as corruption. */
 static int find_due(struct local_state *l, const struct liveness_lock *liveness,
 		    struct shared_log_due *due, struct err *err)
 {
@@ -465,7 +470,7 @@ static int find_due(struct local_state *l, const struct liveness_lock *liveness,
 	int r;
 
 	if (l->is_short)
-		return 0; /* they start again */
+		return 0; /* recovery restarts the timers */
 	kv_status(l->kv, &status);
 	r = find_expired(l, liveness, l->refreshed_ms, due, err);
 	if (r == 0 && due->count < status.lease_count)
@@ -501,7 +506,7 @@ static int refresh(struct local_state *l, const struct liveness_lock *liveness, 
 	return r;
 }
 
-/* Damage is told with the command that goes on after it. */
+/* Add recovery instructions to a corruption error. */
 static int explain_damage(const struct local_state *l, int error, struct err *err)
 {
 	struct err why;
@@ -522,7 +527,7 @@ int local_state_refresh(struct local_state *l, struct err *err)
 	return explain_damage(l, refresh(l, is_due ? local_state_liveness(l) : NULL, err), err);
 }
 
-/* Reads what is new before it keeps others from writing. */
+/* Catch up before taking the write lock, to keep the lock's hold time short. */
 int local_state_begin(struct local_state *l, bool is_unsynced, struct err *err)
 {
 	int r = 0;
@@ -557,7 +562,7 @@ static int open_log(struct local_state *l, const struct rows_config *config, str
 	return r == 0 ? recover(l, err) : r < 0 ? r : 0;
 }
 
-/* Whoever wants to mend it hears of all damage now. */
+/* Open the log and check all of it now. If it cannot be repaired, move it aside and start over. */
 static int repair(struct local_state *l, const struct rows_config *config, struct err *err)
 {
 	struct err why;
@@ -588,7 +593,7 @@ int local_state_open(struct local_state *l, const struct rows_config *config, st
 	liveness_lock_init(&l->liveness, -1);
 	l->bytes_max = BYTES_MAX;
 	kv_reply_init(&l->reply);
-	buf_init(&l->entry, LIMIT_REQUEST_BYTES); /* what a cluster refuses is refused here */
+	buf_init(&l->entry, LIMIT_REQUEST_BYTES); /* the same limit as in a cluster */
 	r = l->may_repair ? repair(l, config, err) : open_log(l, config, err);
 	return explain_damage(l, r, err);
 }

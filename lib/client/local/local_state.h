@@ -1,6 +1,6 @@
 /*
- * The state of a local store in one process: core/kv, up to the last entry that was read from the
- * shared log. It reads on before it answers, and before it writes, then with the right to write.
+ * One process's copy of a local store: a core/kv state machine built from the shared log. The copy
+ * catches up with the log before each read, and again under the write lock before each write.
  */
 #ifndef CLIENT_LOCAL_LOCAL_STATE_H
 #define CLIENT_LOCAL_LOCAL_STATE_H
@@ -16,66 +16,72 @@
 struct local_state {
 	char *path;
 	struct rows *log;
-	struct liveness_lock liveness; /* of local_state_liveness */
-	uint64_t refreshed_ms, due_ms; /* the last look, and when the next lease is over as of it */
-	uint64_t owners_ms; /* when a look was at owners of leases too; 0: the next one is */
-	struct kv *kv; /* NULL: to be read anew */
-	bool has_history, needs_history; /* all revisions that the log still has */
-	bool is_damaged; /* what was read of the log last */
-	struct shared_log_mark mark; /* how far the log had come when it was opened */
-	bool is_checked; /* by that mark */
-	bool is_short; /* commits are missing that need not have been on disk, or are given up */
-	bool may_repair; /* to give up what is missing */
-	bool is_truncated; /* what is behind the last entry in kv is damaged, and given up */
-	bool has_written; /* entries that are not committed yet */
+	struct liveness_lock liveness; /* see local_state_liveness */
+	uint64_t refreshed_ms, due_ms; /* time of the last refresh; next lease expiry as of then */
+	uint64_t owners_ms; /* last liveness check of lease owners; 0: check at the next refresh */
+	struct kv *kv; /* NULL: must be reloaded */
+	bool has_history, needs_history; /* kv has, or needs, all revisions still in the log */
+	bool is_damaged; /* the last read found a missing or corrupt entry */
+	struct shared_log_mark mark; /* end of the log as recorded when it was opened */
+	bool is_checked; /* the log has been verified against mark */
+	bool is_short; /* commits are missing: unsynced ones, or ones that a repair discards */
+	bool may_repair; /* missing or corrupt changes may be discarded */
+	bool is_truncated; /* the entries after `applied` are corrupt and will be discarded */
+	bool has_written; /* there are uncommitted entries */
 	uint64_t applied; /* index of the last entry in kv */
-	struct shared_log_head head; /* when the log was last read */
-	uint64_t entry_bytes, saved_bytes; /* read behind the last snapshot, and of it */
-	uint64_t bytes_max; /* above it nothing is put; a snapshot must fit into memory */
-	struct kv_reply reply; /* of other processes' entries */
+	struct shared_log_head head; /* as of the last read of the log */
+	/* Size of the entries since the last snapshot, and of the snapshot. */
+	uint64_t entry_bytes, saved_bytes;
+	/* Puts are rejected above this size, so that a snapshot fits in memory. */
+	uint64_t bytes_max;
+	struct kv_reply reply; /* scratch reply for replayed entries */
 	struct buf entry;
 };
 
 /*
- * Opens the log. Where the host was started anew since it was written, what a power cut may have
- * taken is made up for: revisions go on behind all that were given out, leases start again.
- * -EBADMSG where it is damaged; with config->may_replace it goes on with what is whole then, or
- * sets the files aside and begins anew.
+ * Open the log into a zeroed l, which must be released even after a failure.
+ *
+ * If the host has rebooted since the last write, unsynced commits may be lost, so the revision
+ * skips past all that may have been issued and lease timers restart.
+ *
+ * Return -EBADMSG if the log is corrupt. With config->may_replace, keep its intact part instead, or
+ * move the files aside and start a new store.
  */
 int local_state_open(struct local_state *l, const struct rows_config *config, struct err *err)
 	__attribute__((warn_unused_result));
 void local_state_release(struct local_state *l);
 
-/* How others see that we live, and we that they do. */
+/* Return the lock file through which processes detect each other's termination. l owns it. */
 const struct liveness_lock *local_state_liveness(struct local_state *l);
 
-/* Reads on, and ends the leases that are over. */
+/* Catch up with the log, and end the leases that have expired. */
 int local_state_refresh(struct local_state *l, struct err *err) __attribute__((warn_unused_result));
 
 /*
- * Begins a transaction in which entries can be written, and ends the leases that are over. A loose
- * one does not wait for the disk.
+ * Begin a write transaction, and end the leases that have expired. With is_unsynced, the commit
+ * need not be synced to disk.
  */
 int local_state_begin(struct local_state *l, bool is_unsynced, struct err *err)
 	__attribute__((warn_unused_result));
 
 /*
- * Appends an entry and applies it. The reply is good once the transaction is committed. -EMSGSIZE
- * where no store would take it, -EDQUOT where this one is full, -ENOSPC where the disk is.
+ * Append an entry and apply it. The reply holds only once the transaction is committed. Return
+ * -EMSGSIZE if the entry is too large, -EDQUOT if the store is full, or -ENOSPC if the disk is
+ * full.
  */
 int local_state_write(struct local_state *l, struct kv_entry *entry, struct kv_reply *reply,
 		      struct err *err) __attribute__((warn_unused_result));
 
 /*
- * After an answer of KV_ERR_COMPACTED: true where the next look brings a past that this state did
- * not have, so that it is worth to ask again.
+ * After KV_ERR_COMPACTED, make the next refresh load the retained history. Return false if the
+ * history is already loaded, in which case a retry is pointless.
  */
 bool local_state_request_history(struct local_state *l);
 
-/* Commits what was written, and notes how far the log has come. */
+/* Commit the transaction, and record the new end of the log. */
 int local_state_commit(struct local_state *l, struct err *err) __attribute__((warn_unused_result));
 
-/* After a transaction that failed: the state may be ahead of the file. */
+/* Discard the in-memory state after a failed transaction, because it may be ahead of the file. */
 void local_state_invalidate(struct local_state *l);
 
 #endif

@@ -1,11 +1,11 @@
 /*
- * A store for one host, without a daemon: the state machine of the replicated store (core/kv),
- * whose log is a file that all processes append to in turn (client/local/local_state). So a script
- * gets on a laptop what it gets on a cluster: the same revisions, transactions, leases and watches.
+ * The store backend for a single host, which needs no daemon. It runs the replicated store's state
+ * machine (core/kv) over a log file that processes append to in turn (client/local/local_state).
+ * Revisions, transactions, leases and watches therefore behave as they do on a cluster.
  *
- * Leases that belong to a process end with the host. So they, and the keys bound to them, are not
- * synced to disk; all else is. The grant of such a lease is written together with the next change,
- * which usually uses it.
+ * Leases owned by a process do not survive a reboot, so they and their keys are not synced to disk.
+ * Everything else is. The grant of such a lease is written together with the next change, which
+ * usually uses it.
  */
 #include "client/local/local_store.h"
 
@@ -22,7 +22,7 @@
 
 static struct local_store *as_local_store(struct store *s)
 {
-	return (struct local_store *)s; /* its first member */
+	return (struct local_store *)s; /* store is the first member */
 }
 
 enum store_result local_store_failure(int error)
@@ -40,7 +40,7 @@ static enum store_result result_of(const struct kv_reply *reply, struct err *err
 	return STORE_REFUSED;
 }
 
-/* Whether a program does nothing but put keys that go with our own lease. */
+/* Return whether a program's only writes are puts attached to own_lease. */
 static bool is_ephemeral(const struct local_store *l, const struct kv_program *program)
 {
 	for (size_t i = 0; i < program->op_count; i++) {
@@ -74,7 +74,7 @@ static bool is_unsynced(const struct local_store *l, const struct kv_entry *entr
 	return false;
 }
 
-/* Deadlines follow the leases in the same transaction. */
+/* Update a lease's deadline in the same transaction as its grant or revocation. */
 static int set_deadline(struct local_store *l, const struct kv_entry *entry, uint64_t ttl_s,
 			struct err *err)
 {
@@ -99,7 +99,10 @@ static int append(struct local_store *l, struct kv_entry *entry, struct kv_reply
 	return r == 0 && reply->error == KV_OK ? set_deadline(l, entry, reply->ttl_s, err) : r;
 }
 
-/* What has nothing to write is answered at once: a condition that does not hold costs no sync. */
+/*
+ * Answer a program that would write nothing, so that a failed condition costs no sync. Return false
+ * if the program must be logged.
+ */
 static bool is_answered(struct local_store *l, struct kv_entry *entry, struct kv_reply *reply)
 {
 	return entry->type == KV_ENTRY_WRITE && !kv_would_write(l->state.kv, &entry->program) &&
@@ -107,8 +110,8 @@ static bool is_answered(struct local_store *l, struct kv_entry *entry, struct kv
 }
 
 /*
- * One entry in a transaction of its own. What fails before the commit has not happened; of a failed
- * commit nobody knows, unless the disk is full.
+ * Write one entry in its own transaction. A failure before the commit has no effect. A failed
+ * commit has an unknown outcome, unless the disk is full.
  */
 static enum store_result propose(struct local_store *l, struct kv_entry *entry,
 				 struct kv_reply *reply, struct err *err)
@@ -117,7 +120,7 @@ static enum store_result propose(struct local_store *l, struct kv_entry *entry,
 	int r = local_state_begin(&l->state, is_unsynced(l, entry), err);
 	bool writes = r == 0 && !is_answered(l, entry, reply);
 
-	/* Where it is refused, what needs the lease is too. */
+	/* If the deferred grant is rejected, so is any entry that uses its lease. */
 	if (writes && l->grant.lease != 0)
 		r = append(l, &l->grant, &l->state.reply, err);
 	if (writes && r == 0)
@@ -157,7 +160,8 @@ static enum store_result run(struct store *s, const struct kv_program *program,
 
 		if (r < 0)
 			return local_store_failure(r);
-		(void)kv_read(l->state.kv, &entry.program, reply); /* reply->error says it too */
+		/* The error is also in reply->error. */
+		(void)kv_read(l->state.kv, &entry.program, reply);
 	} while (reply->error == KV_ERR_COMPACTED && local_state_request_history(&l->state));
 	return result_of(reply, err);
 }
@@ -190,14 +194,16 @@ static enum store_result grant_lease(struct store *s, uint64_t *ttl_s, uint64_t 
 		return STORE_DONE;
 	l->own_lease = entry.lease;
 	l->owner = l->store.owner;
-	/* Where nobody can see whether we live, it ends with its time. */
+	/* Without a liveness lock, the lease can only expire. */
 	if (l->owner == STORE_PROCESS &&
 	    liveness_lock_hold(local_state_liveness(&l->state), entry.lease) < 0)
 		l->owner = STORE_HOST;
 	return STORE_DONE;
 }
 
-/* Nobody else can end it meanwhile, so there is nothing to tell others but its new time. */
+/*
+ * The write lock prevents a concurrent expiry, so only the deadline is updated; no entry is logged.
+ */
 static enum store_result renew_lease(struct store *s, uint64_t lease, uint64_t *ttl_s_out,
 				     struct err *err)
 {
@@ -231,8 +237,7 @@ static enum store_result revoke_lease(struct store *s, uint64_t lease, struct er
 	if (!is_written)
 		l->grant.lease = 0;
 	if (result == STORE_DONE && lease == l->own_lease)
-		liveness_lock_drop(&l->state.liveness,
-				   lease); /* who waits for it need not wait for us */
+		liveness_lock_drop(&l->state.liveness, lease); /* wake any waiter now */
 	return result;
 }
 

@@ -1,5 +1,5 @@
 /*
- * The local: store, as its two modules share it. Private to lib/client.
+ * Declarations shared by the two modules of the local: backend. Private to lib/client.
  */
 #ifndef CLIENT_LOCAL_LOCAL_STORE_H
 #define CLIENT_LOCAL_LOCAL_STORE_H
@@ -10,9 +10,9 @@
 struct local_store {
 	struct store store;
 	struct local_state state;
-	uint64_t own_lease; /* the last one that belongs to a process; 0: there is none */
-	enum store_owner owner; /* of it */
-	struct kv_entry grant; /* of a lease, to be written with what comes next; lease 0: none */
+	uint64_t own_lease; /* the latest lease owned by this process or host; 0: none */
+	enum store_owner owner; /* owner of own_lease */
+	struct kv_entry grant; /* a grant deferred until the next write; lease 0: none */
 };
 
 /*
@@ -22,9 +22,10 @@ struct local_store {
 int local_store_open(struct store **out, const char *path, uint64_t timeout_ms, bool may_replace,
 		     struct err *err) __attribute__((warn_unused_result));
 
-/* What an error means that came before anything was committed. */
+/* Return the result for an error that occurred before anything was committed. */
 enum store_result local_store_failure(int error);
 
+/* Implement store_watch_open, store_watch_next and store_watch_free for this backend. */
 enum store_result local_watch_open(struct store *s, const struct store_watch_options *options,
 				   struct store_watch **out, struct err *err);
 enum store_result local_watch_next(struct store_watch *watch, uint64_t timeout_ms,

@@ -1,6 +1,6 @@
 /*
- * Changes of a store on this host. A watch reads the log as other processes write it. It is woken
- * by each commit, or by the end of one owner.
+ * Watches on a local store. A watch reads the log as other processes append to it. It is woken by
+ * each commit or, when it waits for a deletion, by the termination of the key's owner.
  */
 #include "base/buf.h"
 #include "base/mem.h"
@@ -20,13 +20,13 @@ struct local_watch {
 	struct buf key, end;
 	struct kv_watch place;
 	bool is_delete_only;
-	bool is_sure; /* that its owner cannot be seen to end */
+	bool is_sure; /* the liveness of the key's owner has been rechecked */
 	struct kv_events events;
 };
 
 static struct local_store *as_local_watch(struct store *s)
 {
-	return (struct local_store *)s; /* its first member */
+	return (struct local_store *)s; /* store is the first member */
 }
 
 enum store_result local_watch_open(struct store *s, const struct store_watch_options *options,
@@ -56,7 +56,7 @@ enum store_result local_watch_open(struct store *s, const struct store_watch_opt
 	return STORE_DONE;
 }
 
-/* The lease of the key that a watch waits for; 0: it has none. */
+/* Return the lease of the watched key, or 0 if it has none. */
 static uint64_t lease_of(struct local_store *l, const struct local_watch *w)
 {
 	struct kv_op op = { .type = KV_OP_RANGE,
@@ -64,13 +64,14 @@ static uint64_t lease_of(struct local_store *l, const struct local_watch *w)
 	struct kv_program program = { .ops = &op, .op_count = 1 };
 	struct kv_reply *reply = &l->state.reply;
 
-	(void)kv_read(l->state.kv, &program, reply); /* without an answer there is no item */
+	(void)kv_read(l->state.kv, &program, reply); /* a failure leaves no items */
 	return reply->item_count == 0 ? 0 : reply->items[0].lease;
 }
 
 /*
- * Who waits for the end of one key sleeps until its owner gives it back or ends: thousands may
- * wait, each for another, and a change wakes one of them.
+ * Sleep until something may have changed, and return true if the wake descriptor interrupted the
+ * sleep. A watch for one key's deletion sleeps on the owner's liveness lock, so that a release
+ * wakes only one of possibly thousands of waiters.
  */
 static bool wait_for_change(struct local_store *l, struct local_watch *w, uint64_t timeout_ms)
 {
@@ -84,11 +85,14 @@ static bool wait_for_change(struct local_store *l, struct local_watch *w, uint64
 		is_woken = liveness_lock_wait(liveness, lease,
 					      timeout_ms < due_ms ? timeout_ms : due_ms,
 					      l->store.wake_fd);
-		l->state.owners_ms = clock_now_ms(); /* of the others nobody else is of interest */
+		l->state.owners_ms = clock_now_ms(); /* other owners are irrelevant to this watch */
 		return is_woken;
 	}
 	if (lease != 0 && !w->is_sure) {
-		/* Its owner has been killed, or lives in another way: the next look tells. */
+		/*
+		 * The owner was killed or holds no liveness lock. The next refresh determines
+		 * which.
+		 */
 		w->is_sure = true;
 		l->state.owners_ms = 0;
 		return false;

@@ -1,6 +1,6 @@
 /*
- * A lock in the wrong store excludes nobody. So everything that could name another store than the
- * writer meant is refused: unknown names, repeated names, relative paths.
+ * A lock in the wrong store provides no mutual exclusion. The parser therefore rejects anything
+ * that could select an unintended store: unknown names, repeated names and relative paths.
  */
 #include "client/open/config.h"
 
@@ -29,7 +29,7 @@ static const char *const names[CONFIG_NAMES] = {
 	[CONFIG_KEY_FILE] = "key-file",
 };
 
-/* NULL, or what is wrong with a value. */
+/* Return the reason why value is invalid, or NULL if it is valid. */
 static const char *check_value(enum config_name name, struct span value)
 {
 	const struct span local = SPAN_LITERAL("local:");
@@ -90,7 +90,7 @@ int config_parse(struct config_file *out, struct span text, struct err *err)
 		if (line.len > 0 && line.data[0] != '#')
 			r = parse_line(out, line, err);
 		if (r < 0)
-			(void)err_wrap(err, r, "line %u", number); /* it stays the same error */
+			(void)err_wrap(err, r, "line %u", number); /* returns r unchanged */
 	}
 	if (r == 0 && out->values[CONFIG_CLUSTER] != NULL && out->values[CONFIG_STORE] == NULL)
 		r = err_set(err, -EINVAL, "cluster requires a store setting in the same file");
@@ -99,7 +99,7 @@ int config_parse(struct config_file *out, struct span text, struct err *err)
 	return r;
 }
 
-/* Whoever can write the file could send root to a store of his own, where every lock is free. */
+/* A user who can write the file could redirect root to a store in which every lock is free. */
 static int check_owner(int fd, struct err *err)
 {
 	struct stat info;
@@ -139,7 +139,7 @@ int config_load(struct config_file *out, const char *path, struct err *err)
 		r = key_file_check_mode(path, err);
 	if (r < 0)
 		config_release(out);
-	(void)fd_close(fd); /* it was only read */
+	(void)fd_close(fd); /* read-only */
 	buf_release(&text);
 	return r < 0 ? err_wrap(err, r, "%s", path) : 0;
 }

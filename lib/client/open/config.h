@@ -1,6 +1,6 @@
 /*
- * Configuration files: the default store of a host or a user, for tools that get no options, as
- * under sudo, cron and systemd. A line is "NAME = VALUE"; those that begin with # are comments.
+ * Parses holdfast.conf(5), which sets the default store of a host or a user. Each line is "NAME =
+ * VALUE", and lines that start with # are comments.
  *
  *	# /etc/holdfast.conf
  *	store = http://10.0.0.1:2379,http://10.0.0.2:2379
@@ -16,7 +16,7 @@
 
 enum config_name {
 	CONFIG_STORE, /* a URL; the path of a local: store is absolute */
-	CONFIG_CLUSTER, /* the id that the servers of this file's store must have: hexadecimal */
+	CONFIG_CLUSTER, /* required cluster ID of this file's store, in hexadecimal */
 	CONFIG_USER, /* NAME:PASSWORD */
 	CONFIG_KEY_FILE, /* an absolute path */
 	CONFIG_NAMES
@@ -26,17 +26,22 @@ struct config_file {
 	char *values[CONFIG_NAMES]; /* NULL: not in the file */
 };
 
-/* -EINVAL, with the number of the line, for what is no such file: a misspelt name too. */
+/*
+ * Parse text into *out, which the caller releases. Return -EINVAL for a malformed line or an
+ * unknown or repeated setting, with the line number in err.
+ */
 int config_parse(struct config_file *out, struct span text, struct err *err)
 	__attribute__((warn_unused_result));
 
 /*
- * Reads a file; a missing one is empty. -EPERM: the caller is root and another user could write the
- * file. err names the path.
+ * Read and parse a file; a missing file counts as empty. Return -EPERM if the caller is root and
+ * another user could write the file. A file with a user setting must also pass key_file_check_mode.
+ * err includes the path.
  */
 int config_load(struct config_file *out, const char *path, struct err *err)
 	__attribute__((warn_unused_result));
 
+/* Free the values and reset c. */
 void config_release(struct config_file *c);
 
 #endif

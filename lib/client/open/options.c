@@ -1,6 +1,6 @@
 /*
- * The only place where tools read the store's name from the environment. An option counts before a
- * variable, a variable before the user's file, and that before the host's.
+ * The only module that reads the store's URL from the environment. The order of precedence is the
+ * option, the environment variable, the user's file and the host's file.
  */
 #define BANNED_HOME_OF_ENVIRONMENT
 #include "client/open/options.h"
@@ -32,7 +32,10 @@ static const char *variable(const char *name)
 	return value == NULL || value[0] == '\0' ? NULL : value;
 }
 
-/* A folder of the environment. One that depends on where we are would be another store in each. */
+/*
+ * Return the directory in an environment variable. Ignore a relative path, which would select a
+ * different store in each working directory.
+ */
 static const char *directory(const char *name)
 {
 	const char *path = variable(name);
@@ -40,7 +43,10 @@ static const char *directory(const char *name)
 	return path == NULL || path[0] != '/' ? NULL : path;
 }
 
-/* Also where a service starts without HOME, so that it has the same locks as its user's shell. */
+/*
+ * Fall back to the password database, so that a service without HOME uses the same store as its
+ * user's shell.
+ */
 static const char *home_directory(void)
 {
 	const char *home = directory("HOME");
@@ -54,7 +60,10 @@ static const char *home_directory(void)
 	return user != NULL ? user->pw_dir : "";
 }
 
-/* A file in the folder that `own` names, or in `usual` below the home. */
+/*
+ * Return the path of name in the directory that the variable `own` specifies, or else in `usual`
+ * under the home directory. The caller frees it.
+ */
 static char *file_of_user(const char *own, const char *usual, const char *name)
 {
 	struct buf path = BUF_INIT(LIMIT_LOG_LINE_BYTES);
@@ -68,7 +77,10 @@ static char *file_of_user(const char *own, const char *usual, const char *name)
 
 /* --- Configuration files. */
 
-/* The first file that has the value, or an empty one; path_out, which is to be freed, names it. */
+/*
+ * Load the first configuration file that sets name, or the last file if none does. The caller frees
+ * *path_out, which is that file's path.
+ */
 static int find_config(enum config_name name, struct config_file *out, char **path_out,
 		       struct err *err)
 {
@@ -91,7 +103,7 @@ static int find_config(enum config_name name, struct config_file *out, char **pa
 	return r;
 }
 
-/* Takes a value out of the files; NULL where none has it. */
+/* Set *out to a configured value, which the caller frees, or to NULL if no file sets it. */
 static int configured_value(enum config_name name, char **out, struct err *err)
 {
 	struct config_file config;
@@ -114,7 +126,7 @@ char *store_options_user(void)
 	if (user != NULL)
 		return mem_copy(user, strlen(user));
 	if (configured_value(CONFIG_USER, &found, &err) < 0)
-		log_warning("%s", err.text); /* the store may want to know nobody */
+		log_warning("%s", err.text); /* the store may not require authentication */
 	return found;
 }
 
@@ -129,7 +141,7 @@ int store_options_key_file(char **out, struct err *err)
 	return configured_value(CONFIG_KEY_FILE, out, err);
 }
 
-/* --- Which store. */
+/* --- Selecting the store. */
 
 char *store_options_own_path(const char *name)
 {
@@ -147,7 +159,7 @@ char *store_options_own_path(const char *name)
 	return buf_detach(&path, NULL);
 }
 
-/* "local:" alone is the file of this user. */
+/* Return a copy of url, with a bare "local:" expanded to the user's default store. */
 static char *full_url(const char *url)
 {
 	struct buf b = BUF_INIT(LIMIT_LOG_LINE_BYTES);
@@ -213,7 +225,7 @@ enum exit_code store_options_show(const void *config, struct opt_operands operan
 		&choice, options,
 		options->standard == NULL ? STORE_DEFAULT_LOCAL : options->standard, &err);
 
-	(void)operands; /* of the verb that does not run */
+	(void)operands; /* they belong to the verb, which does not run */
 	if (r < 0) {
 		log_error("%s", err.text);
 		return store_open_exit(r);
@@ -240,12 +252,12 @@ int store_options_liveness(const struct store_options *options, const char *stan
 	return r;
 }
 
-/* The file of this user: its folder is ours to make. */
+/* Create the directory of the user's default store, and warn if no store was specified. */
 static int open_own(const struct store_choice *choice, struct err *err)
 {
 	int r = shared_file_make_parents(choice->url + strlen(STORE_DEFAULT_LOCAL), err);
 
-	if (r < 0) /* as for users of services, whose home is nowhere */
+	if (r < 0) /* typically a service user without a home directory */
 		return err_wrap(err, r, "cannot create the default store (see --store)");
 	if (choice->named_by == NULL)
 		log_warning(
@@ -278,7 +290,7 @@ int store_open_options(struct store **out, const struct store_options *options,
 	return r;
 }
 
-/* The exit status of a refusal depends on who asks. */
+/* Log a failure and return its exit status, using `refused` for STORE_REFUSED. */
 static enum exit_code report(enum store_result result, enum exit_code refused,
 			     const struct err *err)
 {

@@ -1,8 +1,8 @@
 /*
- * The options for the store that all tools have, with its timeout, and the defaults where they are
- * not given.
+ * The store options that all tools share, and the selection of a store from those options, the
+ * environment and the configuration files.
  *
- *	struct get_config { struct store_options store; ... };    (first, so that the rows fit)
+ *	struct get_config { struct store_options store; ... };    (must be the first member)
  *	static const struct opt options[] = { ..., STORE_OPTIONS, { .name = NULL } };
  *	r = store_open_options(&s, &config->store, STORE_DEFAULT_LOCAL, &err);
  */
@@ -22,14 +22,13 @@
 struct store_options {
 	const char *url; /* NULL: see store_options_choose */
 	uint64_t timeout_ms;
-	int is_new; /* a lost file may be replaced */
-	int is_shown; /* by store_options_show */
+	int is_new; /* --new-store */
+	int is_shown; /* --show-store */
 	int passes_credentials; /* commands inherit HOLDFAST_USER */
-	const char
-		*standard; /* what that takes where nothing is named; NULL: STORE_DEFAULT_LOCAL */
+	const char *standard; /* default store for --show-store; NULL: STORE_DEFAULT_LOCAL */
 };
 
-/* A macro, because initialisers cannot call. */
+/* Option table rows for the members of struct store_options. */
 /* clang-format off */
 #define STORE_OPTIONS \
 	{ .name = "store", .letter = 's', .kind = OPT_TEXT, .argument = "URL", \
@@ -59,36 +58,37 @@ struct store_options {
 		.timeout_ms = 5000 \
 	}
 
-/* What tools take when nothing is said: the file of this user. */
+/* The URL of the current user's default local store. */
 #define STORE_DEFAULT_LOCAL "local:"
 #define STORE_ROOT_STATE_DIR "/var/lib/holdfast"
 #define STORE_HOST_CONFIG "/etc/holdfast.conf"
 
 struct store_choice {
 	char *url;
-	bool is_own; /* the file of this user, which is in XDG_STATE_HOME, or in that of root */
+	bool is_own; /* the user's default local store; see store_options_own_path */
 	char *named_by; /* "--store", "HOLDFAST_STORE" or the path of a file; NULL: none */
-	uint64_t cluster; /* that its servers must be of; 0: any */
+	uint64_t cluster; /* required cluster ID; 0: any */
 };
 
 /*
- * Which store is meant: that of the options, HOLDFAST_STORE, the configuration of the user
- * ($XDG_CONFIG_HOME/holdfast.conf), that of the host, or else `standard`.
+ * Select the store from the first source that specifies one: the options, HOLDFAST_STORE,
+ * $XDG_CONFIG_HOME/holdfast.conf, /etc/holdfast.conf, or the default URL `standard`. Return an
+ * error from config_load on failure. Release *out with store_choice_release.
  */
 int store_options_choose(struct store_choice *out, const struct store_options *options,
 			 const char *standard, struct err *err) __attribute__((warn_unused_result));
 void store_choice_release(struct store_choice *c);
 
-/* --show-store: writes the store, a tab and where it was named. */
+/* Implement --show-store: print the store's URL, a tab and the source that specified it. */
 opt_run store_options_show;
 
 /*
- * Where this user's file or folder of that name lies: in /var/lib/holdfast for root, or else in
- * $XDG_STATE_HOME/holdfast. To be freed; its folder may be missing.
+ * Return the path of name in the user's state directory: /var/lib/holdfast for root, and otherwise
+ * $XDG_STATE_HOME/holdfast. The directory may not exist. The caller frees the result.
  */
 char *store_options_own_path(const char *name);
 
-/* NAME:PASSWORD of HOLDFAST_USER or the configuration, to be freed; NULL: none. */
+/* Return NAME:PASSWORD from HOLDFAST_USER or the configuration, or NULL. The caller frees it. */
 char *store_options_user(void);
 
 /*
@@ -97,29 +97,38 @@ char *store_options_user(void);
  */
 void store_options_hide_credentials(const struct store_options *options);
 
-/* The file with the key that members share, as the configuration has it; NULL: none. */
+/*
+ * Set *out to the configured key-file path, which the caller frees, or to NULL if there is none.
+ * Return an error from config_load on failure.
+ */
 int store_options_key_file(char **out, struct err *err) __attribute__((warn_unused_result));
 
 /*
- * A descriptor for store_set_liveness that a process can have before the store is open, and share
- * with those that it starts. -ENOENT: the store is not begun yet; -ENOTSUP: it is not on this host.
+ * Open a descriptor for store_set_liveness without opening the store, so that it can be shared with
+ * child processes. The caller closes it. Return -ENOENT if the store has not been created yet, or
+ * -ENOTSUP if it is not a local store.
  */
 int store_options_liveness(const struct store_options *options, const char *standard)
 	__attribute__((warn_unused_result));
 
+/*
+ * Select a store as store_options_choose does, and open it. The caller frees it with store_free.
+ * Return 0 or a negative errno, which store_open_exit maps to an exit status.
+ */
 int store_open_options(struct store **out, const struct store_options *options,
 		       const char *standard, struct err *err) __attribute__((warn_unused_result));
 
-/* The same for a verb: EXIT_YES, or the status that it ends with, after the reason was told. */
+/* Like store_open_options, but log any failure and return an exit status. */
 enum exit_code store_open_or_log(struct store **out, const struct store_options *options,
 				 const char *standard);
 
 /*
- * The exit status of a result, with its reason on stderr where it is none of EXIT_YES. A tool does
- * not expect its own requests to be refused: that is EXIT_UNAVAILABLE. To those that the user has
- * written, a refusal is the answer: EXIT_NO.
+ * Log err unless result is STORE_DONE, and return the exit status. A tool does not expect its own
+ * requests to be refused, so STORE_REFUSED maps to EXIT_UNAVAILABLE.
  */
 enum exit_code store_report(enum store_result result, const struct err *err);
+
+/* Like store_report, but for a request that the user wrote: STORE_REFUSED maps to EXIT_NO. */
 enum exit_code store_report_answer(enum store_result result, const struct err *err);
 
 #endif

@@ -77,7 +77,7 @@ enum store_result decision_read(struct store *s, const struct branch_id *branch,
 
 struct decision_name {
 	bool is_claimed;
-	struct branch_id id; /* its gid is a view of the argument */
+	struct branch_id id; /* id.gid points into the gid argument */
 	uint64_t plan_hash;
 };
 

@@ -1,5 +1,5 @@
 /*
- * Renewal at a third of the time, so that two attempts may fail.
+ * A lease is renewed after a third of its TTL, which leaves time to retry.
  */
 #include "client/recipes/lease.h"
 
@@ -8,8 +8,8 @@
 #include "base/banned.h"
 
 enum {
-	RENEWALS = 3, /* in the time of a lease */
-	AGAIN_MS = 100 /* after a failure */
+	RENEWALS = 3, /* per TTL */
+	AGAIN_MS = 100 /* retry delay after a failure */
 };
 
 static uint64_t ms_until(uint64_t point_ms)
@@ -19,7 +19,7 @@ static uint64_t ms_until(uint64_t point_ms)
 	return point_ms > now ? point_ms - now : 0;
 }
 
-/* The store has heard of the lease at sent_ms or later. */
+/* Set the deadline and the next renewal from the time at which the request was sent. */
 static void count_from(struct lease *l, uint64_t sent_ms)
 {
 	uint64_t time_ms = l->ttl_s > l->margin_s ? (l->ttl_s - l->margin_s) * 1000 : 0;

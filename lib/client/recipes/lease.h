@@ -1,8 +1,9 @@
 /*
- * A lease that is kept alive, and the time until which its owner may act on it. The store counts
- * the time of a lease from when it hears a renewal, the owner from when it sent the last one that
- * was answered: whatever the network does, the owner's deadline comes first. Both clocks run while
- * the host sleeps (CLOCK_BOOTTIME).
+ * Keeps a lease alive, and tracks the deadline until which its owner may rely on it.
+ *
+ * The store counts the TTL from when it receives a renewal. The owner counts from when it sent the
+ * last acknowledged renewal, so its deadline comes first regardless of network delays. Both clocks
+ * keep running while the host is suspended (CLOCK_BOOTTIME).
  *
  *	result = lease_grant(&lease, store, 10, &err);
  *	while (lease_left_ms(&lease) > 0) {
@@ -18,32 +19,34 @@
 #include "client/store.h"
 
 struct lease {
-	struct store *store; /* private, but for id, ttl_s and deadline_ms */
+	struct store *store; /* all members except id, ttl_s and deadline_ms are private */
 	uint64_t id, ttl_s;
-	uint64_t margin_s; /* the owner's time ends so much earlier */
-	uint64_t deadline_ms; /* of clock_now_ms: after it the lease may have ended */
-	uint64_t renewal_ms; /* when the next one is due */
+	uint64_t margin_s; /* see lease_set_margin */
+	uint64_t deadline_ms; /* clock_now_ms time after which the lease may have expired */
+	uint64_t renewal_ms; /* time of the next renewal */
 };
 
-/* ttl_s as the store gives it may be more than was asked for. */
+/* Grant a lease for ttl_s seconds. The store may grant more; l->ttl_s is the actual TTL. */
 enum store_result lease_grant(struct lease *l, struct store *s, uint64_t ttl_s, struct err *err);
 
-/* Takes over a lease that exists, by renewing it; STORE_REFUSED where it does not. */
+/* Take over an existing lease by renewing it. Return STORE_REFUSED if it does not exist. */
 enum store_result lease_adopt(struct lease *l, struct store *s, uint64_t id, struct err *err);
 
 /*
- * Ends the owner's time this much before the store's, so that a lease that is not revoked stays for
- * a while.
+ * Move the owner's deadline margin_s seconds before the store's, so that an unrevoked lease
+ * outlasts the owner's work by that long.
  */
 void lease_set_margin(struct lease *l, uint64_t margin_s);
 
-/* How long until a renewal is due, and until the deadline; 0: it is time. */
+/* Return the milliseconds until the next renewal, or 0 if it is due. */
 uint64_t lease_due_ms(const struct lease *l);
+
+/* Return the milliseconds until the owner's deadline, or 0 if it has passed. */
 uint64_t lease_left_ms(const struct lease *l);
 
 /*
- * Renews when it is due. STORE_REFUSED when the lease is gone, and the deadline with it; after
- * another failure it may be tried again until the deadline.
+ * Renew the lease if a renewal is due. Return STORE_REFUSED and clear the deadline if the lease no
+ * longer exists. After any other failure, the caller may retry until the deadline.
  */
 enum store_result lease_renew_if_due(struct lease *l, struct err *err);
 

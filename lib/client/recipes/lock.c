@@ -1,8 +1,8 @@
 /*
- * The queue as clients see it. A place holds the lock when it can share it with all places before
- * it. Places are in the order of their creation, so this can only become true, never false, and
- * clients need no messages between them. The read that decides it also returns the client's own
- * place: a waiter whose lease has ended finds none, and does not enter.
+ * An entry holds the lock when it is compatible with all entries before it. Entries are ordered by
+ * creation, so once that is true it stays true, and clients need not communicate with each other.
+ * The deciding read also returns the client's own entry, so a waiter whose lease has expired cannot
+ * take the lock.
  */
 #include "client/recipes/lock.h"
 
@@ -19,18 +19,19 @@
 #include "base/banned.h"
 
 enum {
-	UNKNOWN_MAX = 5, /* lost answers in a row */
-	AGAIN_MS = 100, /* after a failure */
-	SETTLED_MS = 1000 /* a short command is over before anybody could want something of it */
+	UNKNOWN_MAX = 5, /* consecutive lost responses */
+	AGAIN_MS = 100, /* retry delay after a failure */
+	/* A holder opens its watch only after this long, so short commands skip it. */
+	SETTLED_MS = 1000
 };
 
-/* --- Looking. */
+/* --- Reading the queue. */
 
 static struct kv_op read_queue_op(const struct lock *l)
 {
 	bool is_exclusive = l->options.mode == LOCK_EXCLUSIVE;
 
-	/* The youngest first: ourselves, and who came before. */
+	/* Newest first: this client's entry, followed by its predecessors. */
 	return (struct kv_op){ .type = KV_OP_RANGE,
 			       .range = { .keys = { buf_span(&l->queue), buf_span(&l->queue_end) },
 					  .max_create = l->token,
@@ -47,7 +48,7 @@ static void block_on(struct lock *l, struct span key)
 	l->needed = 1;
 }
 
-/* Counts those before us, and finds who must go first. */
+/* Set the state from this client's predecessors, and select the entry to wait for. */
 static void find_blocker(struct lock *l, const struct kv_item *items, size_t count)
 {
 	struct lock_entry self = { .mode = l->options.mode, .slots = l->options.slots }, entry;
@@ -56,7 +57,7 @@ static void find_blocker(struct lock *l, const struct kv_item *items, size_t cou
 
 	buf_reset(&l->blocker);
 	for (size_t i = 0; i < count; i++) {
-		/* Without its value it is there all the same. */
+		/* An entry whose value is missing or malformed is treated as exclusive. */
 		if (!lock_entry_parse(&items[i], &entry))
 			entry.mode = LOCK_EXCLUSIVE;
 		before.counts[entry.mode]++;
@@ -67,7 +68,9 @@ static void find_blocker(struct lock *l, const struct kv_item *items, size_t cou
 	needed = lock_entry_blockers(&self, &before);
 	l->state = needed == 0 ? LOCK_HELD : LOCK_WAITING;
 	if (self.mode == LOCK_SLOTS) {
-		/* Anybody's end may be the one: all are watched, and counted. */
+		/*
+		 * Any deletion may free a slot, so watch the whole queue and count the deletions.
+		 */
 		buf_reset(&l->blocker);
 		l->needed = needed;
 	}
@@ -75,7 +78,7 @@ static void find_blocker(struct lock *l, const struct kv_item *items, size_t cou
 		l->held_ms = clock_now_ms();
 }
 
-/* Takes over what a look has brought. */
+/* Update the state from a read of the queue. */
 static void apply_range(struct lock *l, const struct kv_result *range)
 {
 	const struct kv_item *items = &l->reply.items[range->first_item];
@@ -87,7 +90,7 @@ static void apply_range(struct lock *l, const struct kv_result *range)
 	}
 	l->token = items[0].create_revision;
 	find_blocker(l, items + 1, range->item_count - 1);
-	/* Only who breaks a lock changes the key of its holder; no watch may have told it. */
+	/* Only a break request modifies a holder's key, and no watch may have reported it yet. */
 	if (l->state == LOCK_HELD && !l->options.is_election && items[0].mod_revision > l->token)
 		l->state = LOCK_RELEASE_REQUESTED;
 }
@@ -117,14 +120,15 @@ static void write_value(const struct lock *l, struct buf *out)
 		buf_add(out, l->options.value);
 		return;
 	}
-	(void)gethostname(host, sizeof(host) - 1); /* a longer one is cut */
+	(void)gethostname(host, sizeof(host) - 1); /* a longer name is truncated */
 	entry.host = span_str(host);
 	lock_entry_write(&entry, out);
 }
 
 /*
- * If our key is not there: put it, and look. An answer that got lost is asked for again; then the
- * key is there, and the look follows by itself. Who only tries needs the whole queue to be empty.
+ * Create this client's entry if it does not exist, and read the queue. If the response is lost, the
+ * retry finds the entry and a separate read follows. An exclusive try requires the whole queue to
+ * be empty.
  */
 static enum store_result enqueue(struct lock *l, struct err *err)
 {
@@ -181,7 +185,7 @@ enum store_result lock_enter(struct lock *l, struct store *s, const struct lock_
 	else
 		buf_addf(&l->queue, LOCK_PREFIX "%s\t", options->name);
 	(void)store_prefix(buf_span(&l->queue), &l->queue_end);
-	/* With a delay the end of this process is no reason to let somebody else in. */
+	/* With a delay, the lock must stay held after this process terminates. */
 	store_own_leases(s, options->delay_s > 0 || options->outlives_process ? STORE_HOST
 									      : STORE_PROCESS);
 	result = lease_grant(&l->lease, s, options->ttl_s + options->delay_s, err);
@@ -193,7 +197,7 @@ enum store_result lock_enter(struct lock *l, struct store *s, const struct lock_
 		result = enqueue(l, err);
 	}
 	if (result != STORE_DONE || l->state == LOCK_BUSY)
-		(void)lock_leave(l, NULL); /* or it ends by itself */
+		(void)lock_leave(l, NULL); /* on failure, the lease expires */
 	return result;
 }
 
@@ -213,7 +217,7 @@ static void end_watch(struct lock *l)
 	l->is_watch_over = false;
 }
 
-/* A waiter watches who is before it, a holder its own key. */
+/* Open a watch: a waiter watches its blocker, and a holder watches its own key. */
 static enum store_result begin_watch(struct lock *l, struct err *err)
 {
 	struct store_watch_options options = { .from_revision = l->revision + 1 };
@@ -228,7 +232,7 @@ static enum store_result begin_watch(struct lock *l, struct err *err)
 	return store_watch_open(l->store, &options, &l->watch, err);
 }
 
-/* Whether it is time to look again. */
+/* Apply watch events, and return whether the queue must be read again. */
 static bool apply_events(struct lock *l, const struct store_events *events)
 {
 	struct lock_entry entry;
@@ -247,7 +251,7 @@ static bool apply_events(struct lock *l, const struct store_events *events)
 	return l->state == LOCK_WAITING && l->needed == 0;
 }
 
-/* One wait on the watch. What the store refuses is too old: a look brings what is new. */
+/* Wait on the watch once. If its revision has been compacted, read the queue instead. */
 static enum store_result wait_for_event(struct lock *l, uint64_t timeout_ms, struct err *err)
 {
 	enum store_result result = STORE_DONE;
@@ -261,11 +265,11 @@ static enum store_result wait_for_event(struct lock *l, uint64_t timeout_ms, str
 		result = store_watch_next(l->watch, timeout_ms, &events, err);
 	if (result == STORE_DONE && !apply_events(l, &events))
 		return STORE_DONE;
-	l->is_watch_over = true; /* to end it takes time that a new holder has later */
+	l->is_watch_over = true; /* close it later, to avoid delaying a new holder */
 	return result == STORE_DONE || result == STORE_REFUSED ? read_queue(l, err) : result;
 }
 
-/* What there is to wait for, after the lease was looked after. */
+/* Wait in the way that the current state requires, and pause briefly after a failure. */
 static enum store_result wait_for(struct lock *l, uint64_t timeout_ms, struct err *err)
 {
 	uint64_t held_ms = clock_now_ms() - l->held_ms;
@@ -291,7 +295,8 @@ void lock_wait(struct lock *l, uint64_t timeout_ms, struct err *err)
 
 	if (result == STORE_REFUSED || result == STORE_LOST || left_ms == 0) {
 		l->state = LOCK_ENDED;
-	} else if (l->lease.deadline_ms == before_ms) { /* of another one a holder wants to know */
+		/* After a renewal, return the new deadline first. */
+	} else if (l->lease.deadline_ms == before_ms) {
 		timeout_ms = timeout_ms < due_ms ? timeout_ms : due_ms;
 		result = wait_for(l, timeout_ms < left_ms ? timeout_ms : left_ms, &why);
 		if (result == STORE_LOST)
@@ -303,7 +308,7 @@ void lock_wait(struct lock *l, uint64_t timeout_ms, struct err *err)
 
 /* --- Slots. */
 
-/* The lowest number that is not among the keys, which are in order. */
+/* Return the lowest slot number that is not among the sorted keys. */
 static uint64_t free_slot(const struct kv_reply *reply, size_t prefix_size)
 {
 	uint64_t slot = 0, taken;
@@ -352,9 +357,9 @@ enum store_result lock_acquire_slot(struct lock *l, uint64_t *slot_out, struct e
 	return result;
 }
 
-/* --- The end. */
+/* --- Releasing. */
 
-/* The place gets a lease that nobody renews; the old one has nothing left then, and goes. */
+/* Move the entry to a new lease that is never renewed, then revoke the old lease. */
 enum store_result lock_detach(struct lock *l, uint64_t time_s, struct err *err)
 {
 	struct buf value = BUF_INIT(LIMIT_RECORD_BYTES);
@@ -380,7 +385,7 @@ enum store_result lock_detach(struct lock *l, uint64_t time_s, struct err *err)
 	kv_program_release(&p);
 	buf_release(&value);
 	if (result == STORE_DONE && !l->reply.results[0].succeeded) {
-		(void)store_lease_revoke(l->store, lease, NULL); /* it has no key */
+		(void)store_lease_revoke(l->store, lease, NULL); /* no key is attached to it */
 		err_set(err, 0, "the lease has expired or was revoked");
 		result = STORE_REFUSED;
 	}
@@ -405,7 +410,7 @@ enum store_result lock_leave(struct lock *l, struct err *err)
 	enum store_result result = STORE_DONE;
 	int wake_fd = l->store->wake_fd;
 
-	store_wake_on(l->store, -1); /* this one has to get through */
+	store_wake_on(l->store, -1); /* the revocation must not be interrupted */
 	if (l->lease.id != 0 && l->state != LOCK_ENDED)
 		result = store_lease_revoke(l->store, l->lease.id, err);
 	store_wake_on(l->store, wake_fd);

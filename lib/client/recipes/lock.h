@@ -1,16 +1,17 @@
 /*
- * A place in the queue for a lock, and the lock when its turn has come. A place is a key that ends
- * with its lease. Each waiter watches only the place before its own, so a release wakes one.
+ * A distributed lock with a FIFO queue. Each holder or waiter has a queue entry, which is a key
+ * attached to its lease. A waiter watches only the entry that blocks it, so a release wakes one
+ * waiter. (Waiters for LOCK_SLOTS watch the whole queue.)
  *
  *	result = lock_enter(&l, store, &options, &err);
  *	while (result == STORE_DONE && l.state == LOCK_WAITING)
- *		result = lock_wait(&l, UINT64_MAX, &err);
+ *		lock_wait(&l, UINT64_MAX, &err);
  *	if (l.state == LOCK_HELD)
- *		...until lease_left_ms(&l.lease) is 0, calling lock_wait now and then...
- *	lock_leave(&l);
+ *		...work while lease_left_ms(&l.lease) > 0, calling lock_wait regularly...
+ *	lock_leave(&l, &err);
  *
- * A lock is certainly held only until the deadline of its lease. After that another process may
- * hold it, even if this one has not heard of it.
+ * The lock is guaranteed only until the deadline of its lease. After that, another process may hold
+ * it even if this process has not been notified.
  */
 #ifndef CLIENT_RECIPES_LOCK_H
 #define CLIENT_RECIPES_LOCK_H
@@ -33,57 +34,63 @@ struct lock_options {
 	uint64_t delay_s; /* how much longer it stays locked if it is not released */
 	bool is_try; /* do not queue behind others */
 	bool outlives_process; /* kept by other processes after this one exits */
-	bool is_election; /* its keys and its queue are those of etcd's elections; exclusive */
-	struct span value; /* of an election: what others see of the leader */
+	bool is_election; /* use the key layout of etcd's elections; always exclusive */
+	struct span value; /* for an election: the value that the leader publishes */
 };
 
 enum lock_state {
-	LOCK_BUSY, /* of a try: another holder is there */
+	LOCK_BUSY, /* is_try was set and the lock is taken */
 	LOCK_WAITING,
 	LOCK_HELD,
 	LOCK_RELEASE_REQUESTED, /* held, and its holder was asked to release it */
-	LOCK_ENDED /* the place is gone, with its lease */
+	LOCK_ENDED /* the queue entry or its lease is gone */
 };
 
 struct lock {
 	enum lock_state state;
-	uint64_t token; /* rises with each holder of the name, for ever */
+	uint64_t token; /* fencing token; higher than that of every earlier holder */
 	struct lease lease;
-	struct lock_options options; /* private, as all that follows */
+	struct lock_options options; /* this and the following members are private */
 	struct store *store;
 	struct store_watch *watch;
-	bool is_watch_over; /* it has told what it was for */
+	bool is_watch_over; /* the watch has delivered the awaited event */
 	struct buf queue, queue_end, key, blocker;
 	struct kv_reply reply;
-	uint64_t revision; /* of the last look */
+	uint64_t revision; /* store revision of the last queue read */
 	uint64_t held_ms;
-	size_t needed; /* how many must go before the next look */
+	size_t needed; /* deletions to await before reading the queue again */
 };
 
-/* STORE_DONE: the state says more. After anything else there is nothing to leave. */
+/*
+ * Grant a lease and join the queue. On STORE_DONE, l->state is the outcome. After any other result,
+ * or in state LOCK_BUSY, l has already been released. The strings in options must outlive l.
+ */
 enum store_result lock_enter(struct lock *l, struct store *s, const struct lock_options *options,
 			     struct err *err);
 
 /*
- * Keeps the lease alive, and waits until the state or the deadline may have changed, the descriptor
- * of store_wake_on can be read, or the time is over. A store that does not answer is asked again
- * until the lease has ended; err then says why.
+ * Renew the lease if it is due, and wait until the state or the deadline may have changed, the
+ * store_wake_on descriptor is readable, or timeout_ms has passed. Call this in a loop. If the store
+ * is unreachable, err is set, and the state becomes LOCK_ENDED when the lease runs out.
  */
 void lock_wait(struct lock *l, uint64_t timeout_ms, struct err *err);
 
 /*
- * Of a holder of LOCK_SLOTS: takes the lowest number from 0 on that no other holder has. It is
- * given back with the place.
+ * For a holder of a LOCK_SLOTS lock, claim the lowest free slot number, starting at 0. The slot is
+ * released with the lock.
  */
 enum store_result lock_acquire_slot(struct lock *l, uint64_t *slot_out, struct err *err);
 
-/* Leaves the lock locked for a time, and frees all. */
+/*
+ * Leave the lock held for time_s seconds without renewal, and free l's resources. Return
+ * STORE_REFUSED if the lock has already been lost.
+ */
 enum store_result lock_detach(struct lock *l, uint64_t time_s, struct err *err);
 
-/* Gives the place back, so that the next one need not wait for the lease, and frees all. */
+/* Revoke the lease, so that the next waiter can proceed immediately, and free l's resources. */
 enum store_result lock_leave(struct lock *l, struct err *err);
 
-/* Frees all, and leaves the place to its lease. */
+/* Free l's resources without contacting the store. The queue entry expires with its lease. */
 void lock_release(struct lock *l);
 
 #endif

@@ -1,6 +1,5 @@
 /*
- * Costs one more request, a second after the wait began, and only at a terminal: a script that
- * waits sends none.
+ * The notice costs one extra request, which is sent only if standard error is a terminal.
  */
 #include "client/recipes/lock_notice.h"
 
@@ -18,7 +17,7 @@ enum {
 	NOTICE_MS = 1000
 };
 
-/* The keys of an election say no more than what its leader wants others to know. */
+/* An election key contains only the value that its leader publishes, so print that. */
 static void name_leader(struct lock *l, struct kv_reply *reply)
 {
 	struct kv_op oldest = { .type = KV_OP_RANGE,
@@ -45,7 +44,7 @@ static void name_holder(struct lock *l, struct kv_reply *reply)
 		mem_free(entries);
 		return;
 	}
-	/* Clocks of hosts differ. */
+	/* The holder's clock may be ahead of this host's. */
 	num_format_time(entries[0].since_s < now_s ? (now_s - entries[0].since_s) * 1000 : 0, time);
 	log_warning("%s: waiting for process %" PRIu64 " on %.*s, started %s ago: %.*s",
 		    l->options.name, entries[0].pid, (int)entries[0].host.len, entries[0].host.data,

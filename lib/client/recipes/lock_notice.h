@@ -1,5 +1,5 @@
 /*
- * Tells a person at a terminal who holds the lock:
+ * Reports the holder of a lock to a user who is waiting at a terminal:
  *
  *	struct lock_notice notice = { 0 };
  *	while (l.state == LOCK_WAITING)
@@ -19,8 +19,8 @@ struct lock_notice {
 };
 
 /*
- * lock_wait. Once passed_ms, since the first wait, reaches a second, prints the holder on standard
- * error if that is a terminal.
+ * Call lock_wait. passed_ms is the time since waiting began. When it first reaches one second,
+ * print the holder on standard error if that is a terminal.
  */
 void lock_notice_wait(struct lock_notice *n, struct lock *l, uint64_t passed_ms,
 		      uint64_t timeout_ms, struct err *err);

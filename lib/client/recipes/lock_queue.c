@@ -1,5 +1,5 @@
 /*
- * Places as keys and values, and the one rule of who may enter.
+ * Encodes and parses queue entries, and decides which of them hold the lock.
  */
 #include "client/recipes/lock_queue.h"
 
@@ -27,7 +27,7 @@ bool lock_name_is_valid(const char *name)
 	return size > 0 && size <= LIMIT_NAME_BYTES;
 }
 
-/* The number behind the name only tells places apart. */
+/* Extract the lock name. The ID after it only makes the key unique. */
 static bool parse_key(struct span key, struct lock_entry *out)
 {
 	struct span rest = span_from(key, sizeof(LOCK_PREFIX) - 1);

@@ -1,14 +1,16 @@
 /*
- * The holders and waiters of a lock, as the store keeps them: one key each, which ends with its
- * lease. They enter in the order of creation, and the create revision is the fencing token.
+ * The layout of lock queues in a store. Each holder or waiter has one key, attached to its lease.
+ * Entries acquire the lock in order of creation, and the create revision is the fencing token. The
+ * key and its value are:
  *
  *	holdfast/lock/NAME<tab>ID
  *	MODE<tab>SLOTS<tab>KIND<tab>HOST<tab>PID<tab>SECONDS<tab>COMMAND
  *
- * A shared lock may have any number of holders, one with slots as many as slots, others one.
+ * An exclusive lock has one holder, a lock with slots has up to SLOTS, and a shared lock has any
+ * number.
  *
- * An election uses etcd's keys instead, NAME/LEASE with the lease in hexadecimal, and values that
- * its users choose. So etcd's clients and ours stand in one queue.
+ * An election instead uses etcd's keys, NAME/LEASE with the lease ID in hexadecimal, and values
+ * chosen by its users. etcd clients and holdfast clients can therefore share one election.
  */
 #ifndef CLIENT_RECIPES_LOCK_QUEUE_H
 #define CLIENT_RECIPES_LOCK_QUEUE_H
@@ -31,43 +33,44 @@ enum lock_mode {
 
 /* What keeps the lease alive. */
 enum lock_kind {
-	LOCK_RUNS, /* a process, which hears when it shall end */
-	LOCK_KEPT, /* nothing: it expires, or is revoked from outside */
-	LOCK_BROKEN /* a process that was told to end */
+	LOCK_RUNS, /* a process, which watches for a request to release the lock */
+	LOCK_KEPT, /* nothing: the lease expires or is revoked externally */
+	LOCK_BROKEN /* a process that has been asked to release the lock */
 };
 
-/* Spans view the item that it was read from. */
+/* A parsed queue entry. Its spans point into the item from which it was parsed. */
 struct lock_entry {
 	struct span key, name;
 	uint64_t lease, token;
 	enum lock_mode mode;
 	enum lock_kind kind;
-	uint64_t slots; /* of LOCK_SLOTS */
+	uint64_t slots; /* for LOCK_SLOTS */
 	struct span host, command;
 	uint64_t pid, since_s;
 	bool is_holder;
 };
 
-/* How many places are before one, by enum lock_mode. */
+/* The number of entries that precede an entry, indexed by enum lock_mode. */
 struct lock_predecessors {
 	size_t counts[LOCK_SLOTS + 1];
 };
 
-/* 1 to 255 bytes without control characters. */
+/* Return whether name has 1 to 255 bytes and no control characters. */
 bool lock_name_is_valid(const char *name);
 
-/* False where an item is none of ours. */
+/* Parse a queue entry, leaving is_holder false. Return false if the item is malformed. */
 bool lock_entry_parse(const struct kv_item *item, struct lock_entry *out);
 
-/* The value of its key. */
+/* Append the stored value of entry to out. */
 void lock_entry_write(const struct lock_entry *entry, struct buf *out);
 
-/* How many of those before must go until it is a holder's turn; 0: it is. */
+/* Return how many predecessors must leave before entry holds the lock, or 0 if it holds it now. */
 size_t lock_entry_blockers(const struct lock_entry *entry, const struct lock_predecessors *before);
 
 /*
- * The places of one lock, or of all where name is NULL, in order: by name, then by token. They are
- * valid until the next call on the store. mem_free the list.
+ * Read the entries of one lock, or of all locks if name is NULL, sorted by name and then by token.
+ * The caller frees *out with mem_free. The entries' spans are valid until the next call on the
+ * store.
  */
 enum store_result lock_queue_read(struct store *s, const char *name, struct kv_reply *reply,
 				  struct lock_entry **out, size_t *count_out, struct err *err);

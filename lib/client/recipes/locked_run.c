@@ -1,7 +1,7 @@
 /*
- * One thread. It sleeps in the store's waits, which a signal or the end of the command interrupts.
- * So renewing the lease, passing on signals and noticing the end never wait for each other, and
- * nothing polls.
+ * A single thread sleeps in the store's waits, which a signal or the command's exit interrupts.
+ * Lease renewal, signal forwarding and exit detection therefore never block each other, and nothing
+ * polls.
  */
 #include "client/recipes/locked_run.h"
 
@@ -25,14 +25,15 @@
 #include "base/banned.h"
 
 enum {
-	MARGIN_PART = 5, /* of the lease: for the kill itself, and clocks of different speed */
+	/* The margin for the kill and for clock drift is this fraction of the TTL. */
+	MARGIN_PART = 5,
 	MARGIN_MIN_MS = 200,
 	MARGIN_MAX_MS = 2000,
 	GRACE_PART = 4,
 	RETRY_PAUSE_MS = 250, /* while the store is unavailable */
 	VARIABLES = 6,
 	VARIABLE_BYTES = LIMIT_NAME_BYTES + 32,
-	COMMAND_BYTES = 200 /* of it are shown to others */
+	COMMAND_BYTES = 200 /* length of the command line shown to other users */
 };
 
 const char *const locked_run_leftovers[] = { "wait", "leave", "kill", NULL };
@@ -45,12 +46,12 @@ struct run_context {
 	struct store *store;
 	struct supervisor *supervisor;
 	struct lock lock;
-	sigset_t mask; /* as it was */
-	int signals, wake; /* a signalfd; an epoll descriptor of it and the supervisor */
-	int liveness_fd; /* of the store: others see by it that the supervisor has ended */
-	uint64_t slot; /* of LOCK_SLOTS */
-	uint64_t supervisor_deadline_ms, kill_ms; /* that the supervisor knows; what came of it */
-	bool is_cut; /* the command was told to end before its time */
+	sigset_t mask; /* the original signal mask */
+	int signals, wake; /* a signalfd; an epoll descriptor for it and the supervisor */
+	int liveness_fd; /* lets a local store detect that the supervisor has exited */
+	uint64_t slot; /* for LOCK_SLOTS */
+	uint64_t supervisor_deadline_ms, kill_ms; /* last lease deadline passed on; its kill time */
+	bool is_cut; /* early termination has been requested */
 };
 
 /* --- Signals. */
@@ -65,13 +66,16 @@ static int catch_signals(struct run_context *h)
 		if (sigaction(passed_on[i], NULL, &now) == 0 && now.sa_handler != SIG_IGN)
 			sigaddset(&caught, passed_on[i]);
 	blocked = caught;
-	sigaddset(&blocked, SIGPIPE); /* a command need not read what it is told */
-	(void)sigprocmask(SIG_BLOCK, &blocked, &h->mask); /* the set is a good one */
+	sigaddset(&blocked, SIGPIPE); /* the command may close DLOCK_LEASE_FD */
+	(void)sigprocmask(SIG_BLOCK, &blocked, &h->mask); /* cannot fail with a valid set */
 	h->signals = signalfd(-1, &caught, SFD_CLOEXEC | SFD_NONBLOCK);
 	return h->signals < 0 ? -errno : 0;
 }
 
-/* The next signal that came, or 0. One that was typed the command has too. */
+/*
+ * Return the next pending signal, or 0. *is_typed is set if it came from the terminal, in which
+ * case the command has received it too.
+ */
 static int next_signal(struct run_context *h, bool *is_typed)
 {
 	struct signalfd_siginfo info;
@@ -82,7 +86,7 @@ static int next_signal(struct run_context *h, bool *is_typed)
 	return (int)info.ssi_signo;
 }
 
-/* --- Getting ready. */
+/* --- Setup. */
 
 static int watch(struct run_context *h, int fd)
 {
@@ -97,7 +101,10 @@ static int open_store(struct run_context *h)
 				  &h->result->err);
 }
 
-/* First of all, while this process is small; but a store on this host must have been begun. */
+/*
+ * Fork the supervisor early, while this process is small. It needs the liveness descriptor, so a
+ * local store that does not exist yet is created first.
+ */
 static int open_supervisor(struct run_context *h)
 {
 	static const enum supervisor_leftovers leftovers[] = { SUPERVISOR_LEAVE_DAEMONS,
@@ -144,12 +151,12 @@ static void close_all(struct run_context *h)
 	static const struct timespec now;
 	sigset_t pipe;
 
-	store_free(h->store); /* meanwhile the processes of the supervisor end */
+	store_free(h->store); /* the supervisor's processes exit meanwhile */
 	supervisor_free(h->supervisor);
-	(void)fd_close(h->wake); /* none holds data */
+	(void)fd_close(h->wake); /* none of these has buffered data */
 	(void)fd_close(h->signals);
 	(void)fd_close(h->liveness_fd);
-	/* A command that did not read what it was told has left a signal that would strike now. */
+	/* Discard any SIGPIPE from writing to DLOCK_LEASE_FD before it is unblocked. */
 	sigemptyset(&pipe);
 	sigaddset(&pipe, SIGPIPE);
 	(void)sigtimedwait(&pipe, NULL, &now);
@@ -174,7 +181,7 @@ static bool acquire_slot(struct run_context *h)
 
 /*
  * Return whether to retry after the store failed. Without a time limit, a store that has never
- * answered is reported at once, because the likely cause is a wrong address and not an outage.
+ * responded is reported immediately, because a wrong address is more likely than an outage.
  */
 static bool may_retry(const struct run_context *h, bool has_answered, uint64_t passed_ms)
 {
@@ -229,8 +236,7 @@ static bool acquire(struct run_context *h)
 			return true;
 		if (l->state == LOCK_HELD)
 			continue;
-		if (l->state ==
-		    LOCK_RELEASE_REQUESTED) /* broken before this process knew that it has it */
+		if (l->state == LOCK_RELEASE_REQUESTED) /* broken before the command could start */
 			return stop(h, LOCKED_RUN_LOST, 0);
 		if (l->state == LOCK_BUSY || (l->state == LOCK_WAITING && passed_ms >= wait_ms))
 			return stop(h, LOCKED_RUN_BUSY, 0);
@@ -238,9 +244,9 @@ static bool acquire(struct run_context *h)
 	}
 }
 
-/* --- Holding it. */
+/* --- Holding the lock. */
 
-/* Moves the end of the command on, behind the lease. */
+/* Extend the command's deadline after a renewal of the lease. */
 static void follow_lease(struct run_context *h)
 {
 	const struct lease *lease = &h->lock.lease;
@@ -263,8 +269,8 @@ static void follow_lease(struct run_context *h)
 }
 
 /*
- * The lease is gone, so somebody else may hold the lock: nothing can be waited for. Or somebody
- * wants it: then there is time to end well.
+ * Terminate the command. If the lease is gone, another process may hold the lock, so kill the
+ * command immediately. After a break request, allow the grace period.
  */
 static void end_command_now(struct run_context *h)
 {
@@ -273,7 +279,7 @@ static void end_command_now(struct run_context *h)
 
 	h->is_cut = true;
 	kill_ms = kill_ms < h->kill_ms ? kill_ms : h->kill_ms;
-	/* Who was stopped meanwhile comes too late even for that. */
+	/* If this process was suspended, the kill time may already have passed. */
 	supervisor_extend(h->supervisor, now_ms < kill_ms ? now_ms : kill_ms, kill_ms);
 }
 
@@ -299,7 +305,10 @@ static void start(struct run_context *h)
 	if (!h->options->store->passes_credentials)
 		variables[count++] = STORE_USER_VARIABLE;
 	supervisor_run(h->supervisor, variables);
-	/* The ends of its pipes are the command's to close. */
+	/*
+	 * Drop this process's copies of stdin and stdout, so that the command alone can close its
+	 * pipes.
+	 */
 	null = fd_open("/dev/null", O_RDWR, 0);
 	(void)dup2(null, STDIN_FILENO);
 	(void)dup2(null, STDOUT_FILENO);
@@ -328,7 +337,7 @@ static void follow_command(struct run_context *h, struct supervisor_result *ende
 			(void)poll(&wake, 1, left_ms > INT32_MAX ? INT32_MAX : (int)left_ms);
 			continue;
 		}
-		h->result->err.text[0] = '\0'; /* what went wrong before is over */
+		h->result->err.text[0] = '\0'; /* clear any earlier, recovered error */
 		lock_wait(&h->lock, left_ms, &h->result->err);
 		if (h->lock.state == LOCK_HELD)
 			follow_lease(h);
@@ -360,7 +369,7 @@ static void release_lock(struct run_context *h)
 	uint64_t deadline_ms = h->lock.lease.deadline_ms, now_ms;
 	struct locked_run_result *result = h->result;
 
-	/* What a command that was killed has set going may go on: the delay is for it. */
+	/* A killed command's requests may still be in flight, so keep the lock for the delay. */
 	if (result->end == LOCKED_RUN_LOST && result->token != 0 && h->options->lock.delay_s > 0)
 		lock_release(&h->lock);
 	else if (result->end == LOCKED_RUN_RAN && held_ms < least_ms)

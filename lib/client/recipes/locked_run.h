@@ -1,19 +1,21 @@
 /*
- * Runs a command while a lock is held: the lock is there before the command starts, and nothing of
- * the command is left when another process may hold it. The command's time ends a little before
- * that of the lease, counted from the last renewal that the store has answered; process/supervisor
- * sees to it whatever happens to this process.
+ * Runs a command while holding a lock. The lock is acquired before the command starts, and all the
+ * command's processes are terminated before the lock can expire.
  *
- * The command finds in its environment
+ * The command's deadline is shortly before the lease's, counted from the last acknowledged renewal.
+ * process/supervisor enforces it even if this process hangs or is killed.
  *
- *	DLOCK_NAME, DLOCK_TOKEN		the lock, and a number that rises with each holder
- *	DLOCK_DEADLINE			when its time ends, in milliseconds since the host started
- *	DLOCK_LEASE			the lease of the lock: keys that are put with it end with it
- *	DLOCK_SLOT			of a lock with slots: its own, from 0 on
- *	DLOCK_LEASE_FD			a descriptor with a line for each new deadline; it ends with
- *					the lock
+ * The command gets these environment variables:
  *
- * In an election their names begin with ELECT instead, so that dlock --reentrant ignores them.
+ *	DLOCK_NAME	the name of the lock
+ *	DLOCK_TOKEN	the fencing token
+ *	DLOCK_DEADLINE	the command's deadline, in milliseconds since boot
+ *	DLOCK_LEASE	the lock's lease ID; keys attached to it are deleted with the lock
+ *	DLOCK_SLOT	for a lock with slots, the slot number, starting at 0
+ *	DLOCK_LEASE_FD	a descriptor that yields a line for each new deadline, and
+ *			end-of-file when the lock is lost
+ *
+ * In an election, the prefix is ELECT instead of DLOCK, so that dlock --reentrant ignores them.
  */
 #ifndef CLIENT_RECIPES_LOCKED_RUN_H
 #define CLIENT_RECIPES_LOCKED_RUN_H
@@ -27,29 +29,29 @@
 #include "process/supervisor.h"
 
 /*
- * What happens to processes that outlive the command: wait, leave or kill. Without one of these,
- * daemons are left alone, and others are waited for.
+ * The policies for processes that outlive the command: "wait", "leave" and "kill". By default,
+ * daemons are left running and other processes are waited for.
  */
 extern const char *const locked_run_leftovers[];
 
 struct locked_run_options {
 	const struct store_options *store;
-	const char *standard; /* the store where none is named */
-	struct lock_options lock; /* command: filled here */
+	const char *standard; /* default store URL */
+	struct lock_options lock; /* lock.command is set by locked_run */
 	uint64_t wait_ms; /* for the lock and for the store; UINT64_MAX: forever for the lock */
 	uint64_t grace_ms; /* between SIGTERM and SIGKILL */
-	uint64_t least_ms; /* so long it stays locked, also where the command is faster */
+	uint64_t least_ms; /* minimum time to keep the lock, even if the command exits sooner */
 	int leftovers; /* index into locked_run_leftovers, or -1 */
 	char *const *argv;
 };
 
 enum locked_run_end {
-	LOCKED_RUN_RAN, /* code is the command's */
-	LOCKED_RUN_BUSY, /* not run: others held it all the time */
-	LOCKED_RUN_STOPPED, /* not run: a signal came first; code is 128 and its number */
-	LOCKED_RUN_FAILED, /* not run: the store did not do its part */
-	LOCKED_RUN_NOT_RUN, /* error says why */
-	LOCKED_RUN_LOST /* everything was ended before the lock expired; token 0: nothing ran */
+	LOCKED_RUN_RAN, /* code is the command's exit status */
+	LOCKED_RUN_BUSY, /* not run: the lock stayed taken */
+	LOCKED_RUN_STOPPED, /* not run: a signal arrived; code is 128 plus its number */
+	LOCKED_RUN_FAILED, /* not run: the store or the setup failed */
+	LOCKED_RUN_NOT_RUN, /* the command could not be executed; see error */
+	LOCKED_RUN_LOST /* the lock was lost and the command killed; token 0: it never started */
 };
 
 struct locked_run_result {
@@ -58,23 +60,25 @@ struct locked_run_result {
 	uint64_t token; /* 0: never held */
 	unsigned left; /* as in supervisor_result */
 	char names[SUPERVISOR_NAMES_BYTES];
-	int error; /* a negative errno, of LOCKED_RUN_NOT_RUN and LOCKED_RUN_FAILED */
-	enum store_result store; /* of LOCKED_RUN_FAILED */
-	bool is_released; /* otherwise the lock is held until it expires, and kept_err says why */
+	int error; /* negative errno for LOCKED_RUN_NOT_RUN and LOCKED_RUN_FAILED */
+	enum store_result store; /* for LOCKED_RUN_FAILED */
+	/* If false, the lock is held until it expires, and kept_err has the reason. */
+	bool is_released;
 	struct err kept_err;
-	uint64_t expires_ms; /* in so much time */
+	uint64_t expires_ms; /* time until an unreleased lock expires */
 	struct err err;
 };
 
 /*
- * The caller has no children. Its standard input and output are the command's, and /dev/null for
- * itself afterwards.
+ * Acquire the lock, run the command and release the lock. The caller must have no child processes.
+ * The command takes over standard input and output, which are then redirected to /dev/null in the
+ * caller.
  */
 void locked_run(const struct locked_run_options *options, struct locked_run_result *out);
 
 /*
- * Says on standard error how it ended, where that needs a word, and returns the exit status: that
- * of the command, or one of ours.
+ * Log any failure or leftover processes, and return the exit status: the command's if it ran to
+ * completion, and otherwise the status for the failure.
  */
 enum exit_code locked_run_report(const struct locked_run_options *options,
 				 const struct locked_run_result *result);

@@ -1,6 +1,6 @@
 /*
- * Each change is a transaction on the revision of the one before. So of two processes that start,
- * or one that comes back late, only one succeeds.
+ * Each change is a transaction conditional on the record's last modification revision. If two
+ * processes start concurrently, or one resumes after a takeover, only one of them succeeds.
  */
 #include "client/recipes/request_record.h"
 
@@ -18,8 +18,8 @@
 
 enum {
 	LINE_BYTES = 256,
-	NUMBERS = 5, /* in a line */
-	UNKNOWN_MAX = 5 /* lost answers in a row */
+	NUMBERS = 5, /* numeric fields before HOST:PID */
+	UNKNOWN_MAX = 5 /* consecutive lost responses */
 };
 
 const char *const request_state_names[] = {
@@ -50,7 +50,7 @@ void request_record_release(struct request_record *r)
 	kv_reply_release(&r->reply);
 }
 
-/* --- The line of text. */
+/* --- The record's text format. */
 
 /* "done FINGERPRINT CODE SECONDS CUT ATTEMPT HOST:PID UNTIL" */
 static void write_line(char line[static LINE_BYTES], const struct request_record *r)
@@ -72,7 +72,7 @@ static enum request_state state_of(struct span word)
 	return REQUEST_FOREIGN;
 }
 
-/* Whether a run still goes on is not known then. */
+/* Parse a record. The line alone cannot distinguish a running request from a crashed one. */
 static void read_line(struct span line, struct request_record *r)
 {
 	uint64_t numbers[NUMBERS] = { 0 };
@@ -80,7 +80,7 @@ static void read_line(struct span line, struct request_record *r)
 	enum request_state state;
 
 	r->state = REQUEST_FOREIGN;
-	(void)span_word(&line, &word); /* none is no state */
+	(void)span_word(&line, &word); /* a missing word matches no state */
 	state = state_of(word);
 	for (size_t i = 0; i < NUMBERS; i++)
 		if (!span_word(&line, &word) || num_parse(word, 0, UINT64_MAX, &numbers[i]) < 0)
@@ -88,7 +88,7 @@ static void read_line(struct span line, struct request_record *r)
 	if (!span_word(&line, &word))
 		return;
 	(void)snprintf(r->where, sizeof(r->where), "%.*s", (int)word.len, word.data);
-	r->until_s = 0; /* earlier versions did not say it */
+	r->until_s = 0; /* earlier versions did not write this field */
 	if (span_word(&line, &word) && num_parse(word, 0, UINT64_MAX, &r->until_s) < 0)
 		return;
 	r->print = numbers[0];
@@ -156,7 +156,7 @@ enum store_result request_record_read(struct request_record *r, bool wants_outpu
 	return STORE_DONE;
 }
 
-/* This key goes when the run is done, and when who ran it is gone. */
+/* The run key is deleted both when the run finishes and when its lease expires. */
 enum store_result request_record_wait(struct request_record *r, uint64_t timeout_ms)
 {
 	struct store_watch_options options = { .keys.key = buf_span(&r->run_key),
@@ -187,13 +187,13 @@ static void add_delete(struct kv_program *p, const struct buf *key)
 	kv_program_add_op(p, (struct kv_op){ .type = KV_OP_DELETE, .del.keys.key = buf_span(key) });
 }
 
-/* What a change makes of the record; by the lease, on one key or the other, it is known again. */
+/* The record that a change would produce. The lease identifies the writer. */
 struct expected {
-	char line[LINE_BYTES]; /* empty: nothing, it is deleted */
+	char line[LINE_BYTES]; /* empty: the record is deleted */
 	uint64_t lease;
 };
 
-/* Whether the record is as an earlier attempt would have made it. */
+/* Return whether the stored record matches what an earlier attempt would have written. */
 static bool is_stored(const struct request_record *r, const struct expected *expected)
 {
 	const struct kv_item *key = item_of(r, 1), *run_key = item_of(r, 2);
@@ -205,9 +205,9 @@ static bool is_stored(const struct request_record *r, const struct expected *exp
 }
 
 /*
- * Runs a transaction that needs the record as it was read. When the answer gets lost it is sent
- * again: the condition holds for one of the attempts at most, and where it does not the record
- * tells whether it was for an earlier one.
+ * Run a transaction conditional on the record being unchanged, and retry it if the response is
+ * lost. At most one attempt can succeed. If the condition fails on a retry, the stored record shows
+ * whether an earlier attempt succeeded.
  */
 static enum store_result commit(struct request_record *r, struct kv_program *p,
 				const struct expected *expected, bool *is_ours)
@@ -238,7 +238,7 @@ static enum store_result commit(struct request_record *r, struct kv_program *p,
 	return STORE_DONE;
 }
 
-/* Of no key any more; where that fails it ends by itself. */
+/* Revoke a lease that has no keys left. On failure, it expires. */
 static void end_lease(struct request_record *r, uint64_t lease)
 {
 	struct err err;
@@ -251,7 +251,7 @@ static void set_where(struct request_record *r)
 {
 	char host[REQUEST_WHERE_BYTES - 16] = "";
 
-	(void)gethostname(host, sizeof(host) - 1); /* a name that is too long is cut */
+	(void)gethostname(host, sizeof(host) - 1); /* a longer name is truncated */
 	(void)snprintf(r->where, sizeof(r->where), "%s:%ld", host, (long)getpid());
 }
 
@@ -327,9 +327,9 @@ enum store_result request_record_forget(struct request_record *r, bool *is_ours)
 	return result;
 }
 
-/* --- Many of them. */
+/* --- Listing. */
 
-/* Whoever runs it has a key of its own. */
+/* Mark a running record as crashed if its run key is gone. */
 static enum store_result check_runner(struct store *s, const char *kind, const char *key,
 				      struct request_record *r, struct err *err)
 {
@@ -347,7 +347,9 @@ static enum store_result check_runner(struct store *s, const char *kind, const c
 	return result;
 }
 
-/* The items of a reply live until the next call on the store, so they are copied first. */
+/*
+ * Report one page of records. They are copied first, because the next store call invalidates them.
+ */
 static enum store_result list_page(struct store *s, const char *kind, const struct kv_reply *reply,
 				   request_record_fn *each, void *arg, struct err *err)
 {

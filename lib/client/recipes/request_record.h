@@ -1,20 +1,22 @@
 /*
- * A durable record of "this was done, with this result", by the key that a user gives a request:
- * not started, started, or its result. If two processes start at once, only one succeeds.
+ * A durable record of a request, stored under its idempotency key. The record shows whether the
+ * request has started and holds its result. If two processes start a request concurrently, only one
+ * succeeds.
  *
  *	request_record_init(&r, store, "once", "backup");
  *	result = request_record_read(&r, true);
- *	...r.state: REQUEST_NONE...
+ *	...if r.state is REQUEST_NONE:
  *	result = request_record_start(&r, print, &lease, &is_ours);
- *	...it is ours: do it, renew the lease meanwhile...
+ *	...if is_ours, do the work while renewing the lease...
  *	result = request_record_finish(&r, REQUEST_DONE, kept_s, &is_ours);
  *	request_record_release(&r);
  *
- * Each kind of request ("once") has keys of its own in the store:
+ * Each kind of request has its own keys. For the kind "once", they are:
  *
- *	holdfast/once/KEY	a line of text: state, fingerprint, exit status, time, ...
- *	holdfast/once-out/KEY	what the command wrote on standard output, and once-err/KEY
- *	holdfast/once-run/KEY	is there while the process that runs it is, by its lease
+ *	holdfast/once/KEY	a line with the state, fingerprint, exit status, time, ...
+ *	holdfast/once-out/KEY	the command's standard output
+ *	holdfast/once-err/KEY	the command's standard error
+ *	holdfast/once-run/KEY	attached to the lease of the process that runs the command
  */
 #ifndef CLIENT_RECIPES_REQUEST_RECORD_H
 #define CLIENT_RECIPES_REQUEST_RECORD_H
@@ -33,32 +35,33 @@ enum {
 enum request_state {
 	REQUEST_NONE,
 	REQUEST_RUNNING,
-	REQUEST_CRASHED, /* the process that started it has died before its end */
-	REQUEST_FAILED, /* it may run again, also as another command */
+	REQUEST_CRASHED, /* its process died before storing a result */
+	REQUEST_FAILED, /* it may run again, even with a different command */
 	REQUEST_DONE,
-	REQUEST_FOREIGN /* the key holds something else */
+	REQUEST_FOREIGN /* the key's value is not a record */
 };
 
 struct request_record {
 	enum request_state state;
 	uint64_t print; /* fingerprint of the command */
-	uint64_t code; /* exit status; of DONE and FAILED */
-	uint64_t time_s; /* of the calendar: when it started or ended */
-	uint64_t until_s; /* the same: when it is forgotten; 0: never */
-	bool is_cut; /* more was written than is kept */
-	uint64_t attempt; /* 1, and one more for each run before it that died */
+	uint64_t code; /* exit status, for REQUEST_DONE and REQUEST_FAILED */
+	uint64_t time_s; /* start or finish time, in seconds since the epoch */
+	uint64_t until_s; /* expiry time, in seconds since the epoch; 0: never */
+	bool is_cut; /* the stored output is truncated */
+	uint64_t attempt; /* starts at 1, and counts earlier failed or crashed runs */
 	char where[REQUEST_WHERE_BYTES]; /* HOST:PID of the process that ran it */
-	struct buf out, err; /* of DONE and FAILED, where they were asked for */
-	struct err why; /* after a result that is none of STORE_DONE */
+	struct buf out, err; /* stored output, if wants_output was set */
+	struct err why; /* the reason for any result other than STORE_DONE */
 	/* private */
 	struct store *store;
 	struct buf key, out_key, err_key, run_key;
 	struct kv_reply reply;
-	uint64_t revision; /* of its last change; 0: there is none */
-	uint64_t read_revision; /* of the store, when it was read */
-	uint64_t lease; /* by which it is there, or 0 */
+	uint64_t revision; /* last modification of the record; 0: it does not exist */
+	uint64_t read_revision; /* store revision at the last read */
+	uint64_t lease; /* the record's lease, or 0 */
 };
 
+/* Return whether the record has an exit status and output. */
 static inline bool request_record_has_result(const struct request_record *r)
 {
 	return r->state == REQUEST_DONE || r->state == REQUEST_FAILED;
@@ -66,38 +69,48 @@ static inline bool request_record_has_result(const struct request_record *r)
 
 extern const char *const request_state_names[];
 
+/*
+ * Initialize r without contacting the store. kind and key are copied, and s must outlive r. Release
+ * r with request_record_release.
+ */
 void request_record_init(struct request_record *r, struct store *s, const char *kind,
 			 const char *key);
 void request_record_release(struct request_record *r);
 
-/* Fills it with what the store knows. */
+/* Read the record, including the stored output if wants_output is set. */
 enum store_result request_record_read(struct request_record *r, bool wants_output);
 
 /*
- * Claims the key for a run of the command with this fingerprint, where its record is still the one
- * that was read: else is_ours is false. The lease says that the run goes on. The output stays as it
- * is, to be filled.
+ * Claim the key for a run of the command whose fingerprint is print. *is_ours is false if the
+ * record has changed since it was read. The run counts as crashed if lease expires first. The
+ * caller then fills r->out and r->err.
  */
 enum store_result request_record_start(struct request_record *r, uint64_t print,
 				       const struct lease *lease, bool *is_ours);
 
 /*
- * Ends the run that was started, as DONE or FAILED, and keeps its result for so many seconds (0:
- * for ever). is_ours is false if another process has taken the key over.
+ * Finish the claimed run as REQUEST_DONE or REQUEST_FAILED, and store r->code and the output for
+ * kept_s seconds (0: forever). *is_ours is false if another process has taken over the key.
  */
 enum store_result request_record_finish(struct request_record *r, enum request_state state,
 					uint64_t kept_s, bool *is_ours);
 
-/* Waits for the end of the run that was read, or of its process, at most so long. */
+/*
+ * Wait up to timeout_ms for the run that was last read to finish or crash. A timeout also returns
+ * STORE_DONE, so read the record again afterwards.
+ */
 enum store_result request_record_wait(struct request_record *r, uint64_t timeout_ms);
 
-/* Deletes it, where it is still the one that was read. */
+/* Delete the record. If it has changed since it was read, keep it and set *is_ours to false. */
 enum store_result request_record_forget(struct request_record *r, bool *is_ours);
 
-/* Called for each record, without its output; the key has a NUL behind it. */
+/*
+ * Callback for each record. The output is not loaded, and the arguments are valid only during the
+ * call.
+ */
 typedef void request_record_fn(void *arg, const char *key, const struct request_record *r);
 
-/* Goes through the records of a kind whose keys start with a prefix. */
+/* Call `each` for every record of this kind whose key starts with prefix. */
 enum store_result request_record_list(struct store *s, const char *kind, const char *prefix,
 				      request_record_fn *each, void *arg, struct err *err);
 
