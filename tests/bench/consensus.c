@@ -1,9 +1,11 @@
 /*
- * How many entries three cores of a protocol commit in a second on one processor, all else being as
- * cheap as memory allows: every message is encoded, its payloads are copied into it and out of it
- * again, records are durable at once, and each member looks at what it applies.
+ * Measures the commit throughput of three consensus cores on one CPU, without I/O. Every message is
+ * encoded, and its payloads are copied in and out. Records are durable immediately, and each member
+ * reads the entries that it applies.
  *
- *	consensus PROTOCOL COMMITS [--show]       --show prints commits a second of processor time
+ *	consensus PROTOCOL COMMITS [--show]
+ *
+ * --show prints the number of commits per second of CPU time.
  */
 #include <stdio.h>
 #include <stdlib.h>
@@ -18,10 +20,10 @@ enum {
 	PAYLOAD_BYTES = 256,
 	IN_FLIGHT = 256,
 	WINDOW = 4096,
-	STORE = 4 * WINDOW, /* payloads that a member keeps */
+	STORE = 4 * WINDOW, /* payloads retained per member */
 	PACKET_BYTES_MAX = CORE_HEAD_BYTES_MAX + CORE_BATCH_ENTRIES_MAX * PAYLOAD_BYTES,
-	INBOX_BYTES = 1 << 24, /* under way to a member; used from the front */
-	TURNS_MAX = 1000000 /* without a commit: it hangs */
+	INBOX_BYTES = 1 << 24, /* capacity for a member's pending packets */
+	TURNS_MAX = 1000000 /* extra turns allowed before assuming a hang */
 };
 
 struct packet {
@@ -40,7 +42,7 @@ struct member {
 	size_t inbox_bytes;
 	struct core_blob *blobs;
 	uint8_t *payloads;
-	uint64_t stored; /* blobs so far */
+	uint64_t stored; /* number of blobs stored so far */
 	const struct core_blob *log[STORE];
 	enum core_kind kinds[STORE];
 	uint64_t commit, applied, seq, seen;
@@ -151,7 +153,7 @@ static void receive(struct cluster *c, struct member *m)
 	m->inbox_bytes = 0;
 }
 
-/* All members see the same numbers in the same order. */
+/* Apply the committed entries, and check that their numbers are consecutive. */
 static void apply(struct cluster *c, struct member *m)
 {
 	if (m->applied == m->commit)
@@ -251,7 +253,10 @@ static void run(const struct core_ops *ops, uint64_t last)
 	for (uint64_t turns = 0;
 	     c.members[0].seen < last || c.members[1].seen < last || c.members[2].seen < last;
 	     turns++) {
-		/* A turn is a tenth of a millisecond: idle ones pass the time until an election. */
+		/*
+		 * Each turn is 0.1 ms of simulated time, so idle turns lead up to the first
+		 * election.
+		 */
 		c.now_ms = turns / 10;
 		turn(&c, last);
 		assert(turns < last + TURNS_MAX);

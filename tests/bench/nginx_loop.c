@@ -1,6 +1,6 @@
 /*
- * The peer of `hashring map -l nginx-consistent`: what a C programmer writes with zlib's crc32 and
- * a binary search over the points that nginx gives its servers. Reads keys with getline, prints
+ * Baseline for `hashring map -l nginx-consistent`: a straightforward C program that uses zlib's
+ * crc32() and a binary search over nginx's ring points. It reads keys with getline() and prints
  * "key TAB server".
  *
  *	nginx_loop HOST:PORT[,HOST:PORT...] <keys

@@ -1,5 +1,5 @@
 /*
- * A container in memory, read by codec/archive/container. For its fuzzer and its unit tests.
+ * Runs codec/archive/container on a file in memory. Shared by its fuzz target and its unit tests.
  */
 #ifndef FUZZ_CONTAINERS_H
 #define FUZZ_CONTAINERS_H
@@ -17,7 +17,10 @@ static int64_t read_span(void *context, void *bytes, size_t size, uint64_t offse
 	return (int64_t)size;
 }
 
-/* The number of bytes behind its end, or an error. ISA-L unpacks pipes, zlib small files. */
+/*
+ * Verify a container and return the number of trailing bytes after it, or a negative errno value.
+ * Pipes are decompressed with ISA-L and small files with zlib.
+ */
 static int64_t read_container(enum container_kind kind, struct span bytes, bool is_pipe)
 {
 	const struct byte_reader_source source = { .load = read_span,

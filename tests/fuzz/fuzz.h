@@ -1,7 +1,7 @@
 /*
- * Fuzz targets. Each fuzz_*.c holds one, which aborts where a law is broken. libFuzzer calls it
- * with inputs of its own making; replay.c calls it with files, so that the corpus runs with any
- * compiler.
+ * Interface of the fuzz targets. Each fuzz_*.c file defines one target, which aborts if a property
+ * is violated. libFuzzer calls it with generated inputs. replay.c calls it with files, so that the
+ * corpus can be run with any compiler.
  */
 #ifndef FUZZ_FUZZ_H
 #define FUZZ_FUZZ_H
@@ -10,10 +10,10 @@
 #include <stdint.h>
 #include <stdlib.h>
 
-/* Takes any bytes; always returns 0. */
+/* Run the target on one arbitrary input. Always returns 0. */
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
-/* A law: anything but true is a finding. */
+/* Abort unless the property holds. */
 static inline void fuzz_require(int holds)
 {
 	if (!holds)

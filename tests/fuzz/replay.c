@@ -1,6 +1,6 @@
 /*
- * Feeds each file on the command line to the target that it is linked with. Not part of libFuzzer
- * builds.
+ * Runs the linked fuzz target on each file named on the command line. libFuzzer builds do not use
+ * this file.
  */
 #include <stdio.h>
 
@@ -10,7 +10,7 @@ enum {
 	INPUT_BYTES_MAX = 1 << 20
 };
 
-/* The bytes lie in a block of just their size, so that a read behind them is seen. */
+/* Run the target on one file. Its buffer has the exact size, so that ASan detects overreads. */
 static int replay(const char *path)
 {
 	FILE *file = fopen(path, "rb");

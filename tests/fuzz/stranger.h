@@ -1,7 +1,9 @@
 /*
- * Messages of a stranger to a consensus core: whatever comes, the core keeps its invariants and
- * answers in its own form. The input is a list of messages, each a length byte and that many bytes,
- * patched into the header that lets it in; a length of 0 lets time pass and the disk catch up.
+ * Harness that feeds arbitrary messages to a consensus core. The core must preserve its invariants
+ * and send only well-formed messages.
+ *
+ * The input is a sequence of messages, each preceded by a length byte. Their headers are patched so
+ * that the core accepts them. A length of 0 advances the clock and completes pending disk writes.
  *
  *	static const struct stranger stranger = { &raft_ops, admit, check };
  *	stranger_speaks(&stranger, data, size);
@@ -27,11 +29,11 @@ static const struct core_blob stranger_body = { .data = (const uint8_t *)"012345
 struct stranger {
 	const struct core_ops *ops;
 	/*
-	 * Makes a message of the head's bytes, as a member would have sent it: writes it over them
-	 * and sets peer, head_size and blob_count. False where it is none.
+	 * Rewrite head in place as a message from a cluster member, and set the event's peer,
+	 * head_size and blob_count. Return false if head cannot be decoded.
 	 */
 	bool (*admit)(void *core, uint8_t *head, struct core_event *event);
-	/* What the core sends is a message. */
+	/* Assert that a message sent by the core is well formed. */
 	void (*check)(const struct core_effect *sent);
 };
 
@@ -42,7 +44,7 @@ struct stranger_host {
 	struct core_out out;
 };
 
-/* Members 2 and 3 are the strangers. */
+/* Map any number to member 2 or 3, the members that the fuzzer impersonates. */
 static inline uint64_t stranger_peer(uint64_t any)
 {
 	return 2 + any % 2;

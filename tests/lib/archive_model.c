@@ -37,7 +37,7 @@ struct file {
 	unsigned dir, base;
 	struct contents good; /* what its owner wrote */
 	struct contents actual; /* what the disk holds */
-	bool is_recorded; /* ckcheck has seen `good`, and the file was not edited since */
+	bool is_recorded; /* ckcheck has recorded `good`, and no edit followed */
 };
 
 static const int64_t second_ns = 1000000000;
@@ -45,13 +45,13 @@ static const int64_t second_ns = 1000000000;
 static struct model {
 	uint64_t random;
 	int64_t now_ns;
-	unsigned names; /* used so far */
+	unsigned names; /* number of names generated so far */
 	unsigned dir_names[DIRS];
 	struct file files[FILES_MAX];
 	size_t count;
-	/* Since the last update: */
+	/* Events since the last update: */
 	bool needs_inodes; /* something happened that only an inode number can trace */
-	bool is_copied, is_reset; /* the tree was copied; without its mtimes */
+	bool is_copied, is_reset; /* the tree was copied; the copy lost its mtimes */
 } m;
 
 #define REQUIRE(condition, ...) \
@@ -267,7 +267,7 @@ static void copy_files(bool resets)
 	char name[NAME_BYTES];
 
 	printf("copy the tree %s its mtimes\n", resets ? "without" : "with");
-	/* All copies exist before an original goes, so each gets a new inode number. */
+	/* Create all copies before replacing any original, so each gets a new inode number. */
 	for (size_t i = 0; i < m.count; i++) {
 		(void)snprintf(name, sizeof(name), "copy%zu", i);
 		store(name, &m.files[i].actual,
@@ -338,7 +338,7 @@ static struct file *check_update(const char *accepted)
 				path_of(f));
 			corrupt += is_corrupt(f);
 		} else if (is_listed(manifest, f, &f->actual)) {
-			f->good = f->actual; /* no tool can know about corruption before now */
+			f->good = f->actual; /* earlier corruption is undetectable */
 			f->is_recorded = true;
 		} else {
 			REQUIRE(m.is_reset, "the edit of %s was not accepted", path_of(f));
@@ -372,7 +372,7 @@ static void test_update(void)
 	for (unsigned round = 0; round < ROUNDS; round++) {
 		struct file *last = NULL;
 
-		/* Steps often hit the same file, since combinations are what goes wrong. */
+		/* Often apply several steps to one file, since most bugs need a combination. */
 		for (unsigned n = 1 + pick(STEPS_MAX); n > 0; n--) {
 			if (last == NULL || last >= m.files + m.count || pick(3) == 0)
 				last = &m.files[pick(m.count)];
@@ -393,7 +393,7 @@ static void test_update(void)
 
 /* --- repair */
 
-/* What a path of the set holds. */
+/* The state of one path in the recovery set. */
 struct slot {
 	char path[NAME_BYTES];
 	struct contents protected;
@@ -437,7 +437,7 @@ static void protect(bool is_parity, struct slot *slots)
 	REQUIRE(run((const char *[]){ "sh", "-c", command, NULL }) == 0, "cannot date the set");
 }
 
-/* Check the tree after a repair. `can_repair` says whether the redundancy was sufficient. */
+/* Check the tree after a repair. `can_repair` is true if the redundancy was sufficient. */
 static void check_repair(const struct slot *slots, int status, bool can_repair)
 {
 	bool is_complete = true;

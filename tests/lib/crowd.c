@@ -1,12 +1,16 @@
 /*
- * Many watches and leases on one cluster, kept up while its members die:
+ * Maintains many watches and leases on a cluster while a test kills its members.
  *
- *	crowd URL,... WATCHES LEASES TTL	until SIGTERM, then until all is settled
+ *	crowd URL,... WATCHES LEASES TTL
  *
- * A key changes all the time, and each watch must see every version of it once and in order,
- * whatever server it hangs on. Each lease holds a key and is renewed; none may end sooner than its
- * time after a renewal that was answered, and all must end when nobody renews them any more. Prints
- * "ready" when all are up, and what was seen at the end; status 1 means that a law is broken.
+ * TTL is in seconds. The program writes to one key continuously and checks that:
+ *
+ * - every watch sees each version of the key exactly once and in order, across reconnects;
+ * - no lease expires less than TTL after its last acknowledged renewal was sent;
+ * - all leases expire, and their keys are deleted, once renewals stop.
+ *
+ * It prints "ready" when all watches and leases are established. After SIGTERM it stops renewing,
+ * waits for the leases to expire and prints a summary. The exit status is 1 if a check failed.
  */
 #include <signal.h>
 #include <stdio.h>
@@ -21,16 +25,16 @@
 
 enum {
 	CALL_MS = 5000,
-	NOTICE_MS = 180000, /* for what must happen, on the busiest machine */
-	CALLS_MAX = 64, /* of leases under way */
+	NOTICE_MS = 180000, /* generous timeout for expected events */
+	CALLS_MAX = 64, /* concurrent lease requests */
 	PUT_STEP_MS = 20,
 	LOOK_STEP_MS = 200,
-	PAUSE_MS = 50, /* behind a failure */
+	PAUSE_MS = 50, /* delay before a retry */
 	BUF_BYTES = 1 << 20
 };
 
 struct watch {
-	struct http_exchange *exchange; /* NULL: it is to be opened at next_ms */
+	struct http_exchange *exchange; /* NULL: reopen at next_ms */
 	struct buf input, body;
 	size_t server;
 	uint64_t version, revision, next_ms;
@@ -39,7 +43,7 @@ struct watch {
 enum stage {
 	WANTED,
 	GRANTED,
-	BOUND, /* it holds a key */
+	BOUND, /* a key is attached */
 	OVER
 };
 
@@ -48,7 +52,8 @@ struct lease {
 	bool is_busy;
 	struct buf body;
 	size_t server;
-	uint64_t sent_ms, good_ms, next_ms; /* good: when the last renewal that was answered left */
+	/* good_ms: send time of the last acknowledged renewal. */
+	uint64_t sent_ms, good_ms, next_ms;
 };
 
 static struct endpoints *cluster;
@@ -57,7 +62,7 @@ static struct watch *watches;
 static struct lease *leases;
 static size_t watch_count, lease_count, calls, faults, reopened, renewed, lapsed;
 static uint64_t ttl_ms, first_revision, versions;
-static struct arena arena; /* of one message at a time */
+static struct arena arena; /* reset after each message */
 static struct kv_reply reply;
 static volatile sig_atomic_t is_over;
 
@@ -84,7 +89,7 @@ static struct http_exchange *post(const char *path, size_t server, struct http_c
 	return http_client_start(http, &call);
 }
 
-/* --- watches */
+/* --- Watches. */
 
 static void see(struct watch *w, struct kv_item item)
 {
@@ -116,7 +121,7 @@ static void on_watch_end(void *arg, const struct http_answer *answer)
 {
 	struct watch *w = arg;
 
-	(void)answer; /* its server is gone, or has none to ask */
+	(void)answer; /* the server died or lost its quorum */
 	w->exchange = NULL;
 	w->server++;
 	w->next_ms = clock_now_ms() + PAUSE_MS;
@@ -136,7 +141,7 @@ static void open_watch(struct watch *w)
 					       .arg = w });
 }
 
-/* True where all have seen the version. */
+/* Reopen the watches that are due. Return true if all have seen version wanted. */
 static bool keep_watches(uint64_t wanted)
 {
 	uint64_t now_ms = clock_now_ms();
@@ -150,7 +155,7 @@ static bool keep_watches(uint64_t wanted)
 	return is_all;
 }
 
-/* --- leases */
+/* --- Leases. */
 
 static void hear_renewal(struct lease *l, struct span body)
 {
@@ -168,7 +173,7 @@ static void hear_renewal(struct lease *l, struct span body)
 		renewed++;
 		return;
 	}
-	/* Gone: that is right only where no renewal got through for all its time. */
+	/* The lease has expired. That is allowed only if no renewal succeeded for a whole TTL. */
 	if (now_ms < l->good_ms + ttl_ms)
 		fault("lease", (size_t)(l - leases), now_ms - l->good_ms, ttl_ms);
 	l->stage = OVER;
@@ -191,7 +196,7 @@ static void on_lease(void *arg, const struct http_answer *answer)
 		l->stage = GRANTED;
 		l->good_ms = l->sent_ms;
 	} else if (l->stage == WANTED && refusal.error == KV_ERR_LEASE_EXISTS) {
-		l->stage = GRANTED; /* by an answer that was lost: nobody knows when */
+		l->stage = GRANTED; /* the response was lost, so the grant time is unknown */
 	} else if (l->stage == GRANTED && is_good) {
 		l->stage = BOUND;
 		l->next_ms = 0;
@@ -209,7 +214,7 @@ static void ask_lease(struct lease *l)
 					     "/v3/lease/keepalive" };
 	uint64_t id = 1000000 + (uint64_t)(l - leases);
 	Api__LeaseGrantRequest grant =
-		API__LEASE_GRANT_REQUEST__INIT; /* or a renewal, without TTL */
+		API__LEASE_GRANT_REQUEST__INIT; /* without a TTL, a renewal */
 	Api__PutRequest put = API__PUT_REQUEST__INIT;
 	char key[64];
 
@@ -230,7 +235,7 @@ static void ask_lease(struct lease *l)
 				       .arg = l });
 }
 
-/* True where all hold their keys; renewal comes before what is new. */
+/* Send the lease requests that are due. Return true if every lease has attached its key. */
 static bool keep_leases(void)
 {
 	uint64_t now_ms = clock_now_ms();
@@ -246,13 +251,15 @@ static bool keep_leases(void)
 	return is_all;
 }
 
-/* --- the key that changes, and questions of this program */
+/* --- Synchronous requests and the main loop. */
 
-/* Asks until it is known to have happened. The numbers of the reply are valid until the next. */
+/*
+ * Retry op until it is acknowledged. The numeric fields of the reply are valid until the next call.
+ */
 static const struct kv_reply *ask(struct kv_op op)
 {
 	struct kv_program program = { .ops = &op, .op_count = 1 };
-	struct arena own = ARENA_INIT; /* watches are served meanwhile */
+	struct arena own = ARENA_INIT; /* watch callbacks reset the shared arena */
 	struct etcd_call call = etcd_call_of(&program, false, &own);
 	uint64_t end_ms = clock_now_ms() + NOTICE_MS;
 	struct endpoints_response answer;
@@ -279,7 +286,7 @@ static uint64_t put(void)
 		->revision;
 }
 
-/* Serves everything for some time. */
+/* Serve the watches, and the leases if renews is set, for ms. Return true if all are caught up. */
 static bool serve(uint64_t ms, uint64_t version, bool renews)
 {
 	uint64_t end_ms = clock_now_ms() + ms;
@@ -294,7 +301,7 @@ static bool serve(uint64_t ms, uint64_t version, bool renews)
 	return is_settled;
 }
 
-/* Nobody renews: keys go, and none before its time. */
+/* Stop renewing, and check that every key is deleted but none before its lease is due. */
 static void let_expire(void)
 {
 	uint64_t left = lease_count, end_ms = clock_now_ms() + ttl_ms + NOTICE_MS;

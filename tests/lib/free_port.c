@@ -1,6 +1,6 @@
 /*
- * Prints the number of a TCP port of the loopback that is free at this moment: the kernel chooses
- * one, and it is closed again. For daemons that cannot print the port they chose themselves.
+ * Prints a loopback TCP port that is currently free, by binding port 0 and closing the socket.
+ * Tests use it for daemons that cannot report a port that they chose themselves.
  */
 #include <arpa/inet.h>
 #include <netinet/in.h>

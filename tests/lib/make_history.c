@@ -1,11 +1,11 @@
 /*
- * Prints a history made by simulation, for tests in the shell and benchmarks:
+ * Prints a simulated operation history, for shell tests and benchmarks.
  *
  *	make_history seed=1 model=register clients=5 keys=1 ops=2000 values=0 cas=0 read=50 info=2
  *		spoil=20
  *
- * All arguments are optional. spoil=N gives one read the value of N reads earlier, spoil=0 a value
- * that nobody wrote.
+ * All arguments are optional. spoil=N makes one read return the value from N reads earlier, and
+ * spoil=0 makes it return a value that was never written.
  */
 #include <stdio.h>
 #include <string.h>

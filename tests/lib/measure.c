@@ -1,13 +1,17 @@
 /*
- * measure: run two commands in turn and compare them.
+ * Compares the running times of two commands.
  *
  *	measure ROUNDS WARMUP 'COMMAND A' 'COMMAND B'
  *
- * Each command is given to sh with its output thrown away. Rounds are interleaved, A B A B, so that
- * a machine that slows down slows both. Prints one line of tab-separated numbers: median wall of A
- * and B in seconds, median CPU time (user + system) of A and B, the median of B/A round by round
- * for wall and for CPU, and the spread of A's wall (slowest less fastest, in percent of the
- * median). Exit 1 when a command fails.
+ * Each command runs under sh with its standard output discarded. The runs alternate (A B A B), so
+ * that a change in machine speed affects both. The output is one line of tab-separated numbers:
+ *
+ * - the median wall time of A and of B, in seconds;
+ * - the median CPU time (user + system) of A and of B, in seconds;
+ * - the median per-round ratio B/A, for wall time and for CPU time;
+ * - the range of A's wall times, as a percentage of their median.
+ *
+ * The exit status is 1 if a command fails.
  */
 #include <fcntl.h>
 #include <stdio.h>

@@ -1,19 +1,24 @@
 /*
- * The network between members of a cluster, as one that can be cut. Members are told of the
- * addresses at which this program listens; it passes on what they say to where they really do.
+ * A TCP proxy between cluster members that simulates partitions and slow links.
  *
- *	network NAME PUBLIC REAL...	prints the port of its commands when it is ready
+ *	network NAME PUBLIC REAL...
  *
- *	cut A B				nothing that one says reaches the other; "*" is everybody
- *	mute A B			what A says does not reach B
- *	heal A B			both hear each other, and what was said meanwhile
- *	slow A B RATE DELAY LOSS	bytes a second, milliseconds one way, and how many segments
- *				of a hundred are lost; 0 0 0: as fast as this host
- *	id NAME NUMBER			who the member is now; at first a hash of the name
+ * For each member, the proxy listens on the PUBLIC address, which the other members use, and
+ * forwards to the REAL address. It identifies the connecting member by its hello frame.
  *
- * A command a connection to 127.0.0.1; the answer is "ok" when it is so. As on a real network
- * nobody is told of a cut: bytes wait, the end of a connection too, and a new one comes about only
- * where both ways are open. Who dials is known by the hello with which a session starts.
+ * When it is ready, it prints the number of a control port on 127.0.0.1. Each connection to that
+ * port carries one command, and the response is "ok" once the command is in effect. A and B are
+ * member names, or "*" for all members.
+ *
+ *	cut A B                   block traffic in both directions
+ *	mute A B                  block traffic from A to B
+ *	heal A B                  unblock both directions and deliver the pending data
+ *	slow A B RATE DELAY LOSS  set bytes per second, one-way delay in milliseconds and
+ *	                          segment loss in percent; 0 0 0 removes the limits
+ *	id NAME NUMBER            set the member's ID (default: a hash of its name)
+ *
+ * As on a real network, a partition is silent. Data and disconnects are held back, and a new
+ * connection is forwarded only when both directions are open.
  */
 #include <errno.h>
 #include <poll.h>
@@ -35,10 +40,10 @@ enum {
 	MEMBERS_MAX = 16,
 	LINES_MAX = 256,
 	CHUNK_BYTES = 1 << 18,
-	SEGMENT_BYTES = 1448, /* of TCP over Ethernet */
-	BURST_BYTES = 8 * SEGMENT_BYTES, /* what a slow link reads at once */
+	SEGMENT_BYTES = 1448, /* TCP payload over Ethernet */
+	BURST_BYTES = 8 * SEGMENT_BYTES, /* maximum read size on a slow link */
 	BURSTS_MAX = CHUNK_BYTES / SEGMENT_BYTES,
-	RESEND_US = 200000, /* the least time after which TCP sends again what was not answered */
+	RESEND_US = 200000, /* TCP's minimum retransmission timeout */
 	COMMAND_BYTES = 256,
 	COMMAND_MS = 10000
 };
@@ -48,28 +53,28 @@ struct member {
 	uint64_t id;
 	int listener;
 	struct address real;
-	bool is_mute[MEMBERS_MAX]; /* to whom */
+	bool is_mute[MEMBERS_MAX]; /* indexed by destination */
 	struct pace {
-		uint64_t rate, delay_us, loss; /* rate 0: as fast as this host */
+		uint64_t rate, delay_us, loss; /* rate 0: unlimited */
 	} pace[MEMBERS_MAX];
 };
 
-/* Bytes that are on their way over a slow link, and when they are there. */
+/* A run of bytes in transit on a slow link, with its arrival time. */
 struct burst {
 	size_t size;
 	uint64_t due_us;
 };
 
-/* A connection: side 0 has dialled, side 1 is whom it wants. */
+/* A proxied connection. Side 0 is the initiator and side 1 is the target. */
 struct line {
-	bool is_used, is_over; /* over: a side has ended it, and the other hears when it can */
-	int fd[2]; /* -1: none yet, or closed */
-	int who[2]; /* -1: not known yet */
-	size_t size[2]; /* of what that side said and the other has not got */
+	bool is_used, is_over; /* is_over: a side has closed; the other may not know yet */
+	int fd[2]; /* -1: not connected yet, or closed */
+	int who[2]; /* member index; -1: not known yet */
+	size_t size[2]; /* bytes read from that side but not yet forwarded */
 	char bytes[2][CHUNK_BYTES];
-	struct burst bursts[2][BURSTS_MAX]; /* of a slow link, oldest first */
+	struct burst bursts[2][BURSTS_MAX]; /* in transit, oldest first */
 	size_t burst_count[2];
-	uint64_t sent_us[2]; /* when the last of them will have left its sender */
+	uint64_t sent_us[2]; /* when the last burst finishes transmitting */
 };
 
 static struct member members[MEMBERS_MAX];
@@ -90,7 +95,7 @@ static uint64_t now_us(void)
 	return (uint64_t)now.tv_sec * 1000000 + (uint64_t)now.tv_nsec / 1000;
 }
 
-/* --- Slow links */
+/* --- Slow links. */
 
 static const struct pace *pace_of(const struct line *l, int side)
 {
@@ -100,8 +105,9 @@ static const struct pace *pace_of(const struct line *l, int side)
 }
 
 /*
- * How much later the bytes arrive because segments were lost. TCP keeps back what follows a lost
- * one until it has come: a round trip later, or, where it is lost again, after ever longer times.
+ * Return the extra delay that segment loss causes for size bytes. TCP holds back later data until
+ * the lost segment is retransmitted, which takes one round trip, or exponentially longer if the
+ * retransmissions are lost too.
  */
 static uint64_t lost_us(const struct pace *pace, size_t size)
 {
@@ -137,7 +143,7 @@ static void send_off(struct line *l, int side, size_t size)
 	l->bursts[side][l->burst_count[side]++] = (struct burst){ size, due_us };
 }
 
-/* Bytes that are there; of a fast link all. */
+/* Return how many buffered bytes are due for delivery. On an unthrottled link, all are. */
 static size_t arrived(const struct line *l, int side)
 {
 	uint64_t now = now_us();
@@ -163,7 +169,7 @@ static void took(struct line *l, int side, size_t size)
 	memmove(all, all + gone, l->burst_count[side] * sizeof(*all));
 }
 
-/* --- Lines */
+/* --- Connections. */
 
 static bool is_heard(const struct line *l, int side)
 {
@@ -200,7 +206,7 @@ static void pick_up(int to)
 	lines[i].burst_count[0] = lines[i].burst_count[1] = 0;
 }
 
-/* The other side hears of it when nobody keeps it from hearing. */
+/* Close one side. The other side is closed later, once that direction is not blocked. */
 static void end(struct line *l, int side)
 {
 	close(l->fd[side]);
@@ -208,7 +214,7 @@ static void end(struct line *l, int side)
 	l->is_over = true;
 }
 
-/* The hello says who it is; a stranger is not put through. */
+/* Identify the initiator from its hello frame. Close the connection if it is not a member. */
 static void recognise(struct line *l)
 {
 	struct frame_auth seal = { 0 };
@@ -260,7 +266,7 @@ static bool is_dialling(const struct line *l)
 	return l->who[0] >= 0 && l->fd[1] < 0 && !l->is_over;
 }
 
-/* All that can be done without waiting for anybody. */
+/* Make as much progress on a connection as is possible without blocking. */
 static void advance(struct line *l)
 {
 	if (l->who[0] < 0 && !l->is_over)
@@ -272,14 +278,14 @@ static void advance(struct line *l)
 	for (int side = 0; side < 2 && l->is_used; side++) {
 		if (l->size[side] > 0 && l->fd[!side] >= 0 && is_heard(l, side))
 			pass_on(l, side);
-		/* Its last words come first. */
+		/* Forward a closed side's remaining data before propagating the close. */
 		if (l->is_over && l->fd[side] < 0 && is_heard(l, side) &&
 		    (l->size[side] == 0 || l->fd[!side] < 0))
 			hang_up(l);
 	}
 }
 
-/* A slow link takes more while the first bytes are on their way: as much as it can carry. */
+/* Return whether a slow link has the bandwidth for more data while earlier data is in transit. */
 static bool has_room(const struct line *l, int side)
 {
 	const struct pace *pace = pace_of(l, side);
@@ -289,7 +295,7 @@ static bool has_room(const struct line *l, int side)
 	       l->sent_us[side] <= now + 20000;
 }
 
-/* What a side is asked for; 0: nothing, not even whether it is still there. */
+/* Return the poll events for a side. 0 means not to poll it at all, even for a hangup. */
 static short interest(const struct line *l, int side)
 {
 	short events = 0;
@@ -297,7 +303,7 @@ static short interest(const struct line *l, int side)
 	if (l->fd[side] < 0)
 		return 0;
 	if (is_dialling(l))
-		return POLLRDHUP; /* nobody waits for who has given up */
+		return POLLRDHUP; /* notice if the initiator gives up */
 	if (is_heard(l, side) && !l->is_over &&
 	    (l->size[side] == 0 || l->who[0] < 0 || has_room(l, side)))
 		events |= POLLIN;
@@ -316,7 +322,7 @@ static void serve(struct line *l, int side, short events)
 		hear(l, side);
 }
 
-/* --- Commands */
+/* --- Commands. */
 
 static void add_member(const char *name, const char *public, const char *real)
 {
@@ -413,9 +419,9 @@ static void read_command(int listener)
 	close(wait.fd);
 }
 
-/* --- The loop */
+/* --- The event loop. */
 
-/* How long nothing arrives over slow links, or has room on them; -1: there is none. */
+/* Return the milliseconds until a slow link next delivers data or has room, or -1 if none will. */
 static int next_ms(void)
 {
 	uint64_t now = now_us(), next = UINT64_MAX;

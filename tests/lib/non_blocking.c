@@ -1,6 +1,6 @@
 /*
- * Makes standard input and output non-blocking for all who share them, as a terminal or a server of
- * pipes does that some other program has used.
+ * Sets O_NONBLOCK on standard input and output, which affects every process that shares them. This
+ * simulates a terminal or pipe that another program left in non-blocking mode.
  */
 #include <fcntl.h>
 

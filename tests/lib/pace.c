@@ -1,6 +1,6 @@
 /*
- * The peer of benchmarks that have a speed to reach and no program to compare with: busy for as
- * many seconds of processor time as the work may take.
+ * Spins for the given number of seconds of CPU time. Benchmarks use it as their baseline when they
+ * have a speed target but no other program to compare with.
  *
  *	pace SECONDS
  */

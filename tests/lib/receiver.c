@@ -1,9 +1,10 @@
 /*
- * A server that keeps what it is sent, for tests: writes each request to standard output, and
- * answers with the statuses that it was given, one after the other; the last one again and again.
- * Behind a status there may be a body: '200 {}'.
+ * An HTTP server for tests that copies each request to standard output.
  *
  *	receiver PORT STATUS... >requests
+ *
+ * It responds with the given statuses in order and then repeats the last one. A status may be
+ * followed by a response body, as in '200 {}'.
  */
 #include <arpa/inet.h>
 #include <netinet/in.h>
@@ -17,7 +18,7 @@ enum {
 	REQUEST_BYTES = 1 << 16
 };
 
-/* Whether head and body are there. */
+/* Return whether text contains the complete headers and body. */
 static int is_whole(const char *text, size_t size)
 {
 	const char *length = strstr(text, "Content-Length: "), *body = strstr(text, "\r\n\r\n");

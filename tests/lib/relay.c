@@ -1,11 +1,12 @@
 /*
- * Datagrams between one sender and a monitor, as a bad network carries them: late, out of order,
- * twice, or not at all.
+ * A UDP relay between one sender and a monitor that delays, reorders, duplicates and drops
+ * datagrams.
  *
  *	relay LISTEN TO DELAY JITTER LOSS
  *
- * Milliseconds one way, how much more that may be, and how many of a hundred are lost; one in ten
- * comes twice. Prints a line when it listens. Connections are refused.
+ * DELAY is the one-way delay and JITTER the maximum random addition to it, both in milliseconds.
+ * LOSS is a percentage. One datagram in ten is duplicated. The relay prints "ready" when it is
+ * listening. It does not accept TCP connections.
  */
 #include <errno.h>
 #include <poll.h>
@@ -25,14 +26,14 @@ enum {
 };
 
 struct waiting {
-	uint64_t due_us; /* 0: free */
-	int side; /* where it goes: 0 to the sender, 1 to the monitor */
+	uint64_t due_us; /* 0: the slot is free */
+	int side; /* destination: 0 is the sender, 1 the monitor */
 	size_t size;
 	char bytes[DATAGRAM_BYTES];
 };
 
 static struct waiting all[WAITING_MAX];
-static int fds[2]; /* of the side of the sender, and of the monitor */
+static int fds[2]; /* sockets facing the sender and the monitor */
 static struct address to[2];
 static uint64_t delay_us, jitter_us, loss, random_state = 1;
 static struct udp_batch batch;
@@ -52,7 +53,7 @@ static void add(int side, struct span datagram)
 	while (w < all + WAITING_MAX && w->due_us != 0)
 		w++;
 	if (w == all + WAITING_MAX || datagram.len > DATAGRAM_BYTES)
-		return; /* a full router drops it */
+		return; /* drop it, like a congested router */
 	w->due_us = now_us() + delay_us + splitmix_below(&random_state, jitter_us + 1);
 	w->side = side;
 	w->size = datagram.len;
@@ -73,7 +74,7 @@ static void hear(int side)
 	}
 }
 
-/* Sends what is due, and returns when the next one is, in milliseconds. */
+/* Send the datagrams that are due. Return the milliseconds until the next one, or -1 if none. */
 static int pass_on(void)
 {
 	uint64_t now = now_us(), next = UINT64_MAX;

@@ -1,11 +1,13 @@
 /*
- * Many senders of heartbeats in one process, each with an address of its own: 127.1.0.1 and so on.
+ * Simulates many heartbeat senders in one process, each with its own address in 127.1.0.0/16.
  *
  *	senders COUNT INTERVAL MONITOR [connected]
  *
- * The interval is in milliseconds, their names are s1, s2, ... They answer pings. After SIGUSR1 the
- * first one is silent, after SIGUSR2 all of them; each prints the time of that, in microseconds
- * since 1970. Connections stay open then, so they have some only where that is wanted.
+ * INTERVAL is in milliseconds. The senders are named s1, s2 and so on, and they respond to pings.
+ * SIGUSR1 silences the first sender and SIGUSR2 silences all; after either signal, the program
+ * prints the time in microseconds since the epoch.
+ *
+ * With "connected", each sender also opens a TCP connection, which stays open when it is silenced.
  */
 #include <errno.h>
 #include <poll.h>
@@ -32,7 +34,7 @@ static int fds[SENDERS_MAX];
 static struct address monitor;
 static uint64_t interval_us, start_us;
 static struct udp_batch batch;
-static volatile sig_atomic_t quiet; /* 1: the first one, 2: all */
+static volatile sig_atomic_t quiet; /* 1: the first sender is silent, 2: all are */
 
 static uint64_t time_us(clockid_t clock)
 {
@@ -70,7 +72,7 @@ static void say(int sender, enum heartbeat_type type, uint64_t number)
 	(void)udp_send(fds[sender], &monitor, span_of(frame, seal(sender, type, number, frame)));
 }
 
-/* As hbmon send does: it says who it is, and answers a ping. */
+/* Open a TCP link as hbmon send does: identify the sender, then respond to the monitor's ping. */
 static bool connect_one(int sender)
 {
 	uint8_t frame[HEARTBEAT_BYTES_MAX];
@@ -114,10 +116,12 @@ static int open_one(int sender, int poll_fd)
 	return fds[sender];
 }
 
-/* The beats of all are spread over the interval. Who is to be connected begins with that. */
+/*
+ * Send heartbeats, spread evenly over the interval. With is_connected, each sender connects first.
+ */
 static void run(int count, int poll_fd, bool is_connected)
 {
-	uint64_t sent = 0; /* beats of all */
+	uint64_t sent = 0; /* total over all senders */
 	int told = 0, ready_count = is_connected ? 0 : count;
 
 	for (;;) {

@@ -1,10 +1,11 @@
 /*
- * A client that means no good: many connections that say the same and listen to nothing.
+ * A hostile client that sends the same data on many connections and never reads.
  *
- *	stranger HOST:PORT CONNECTIONS BYTES_PER_SECOND <what-each-says
+ *	stranger HOST:PORT CONNECTIONS BYTES_PER_SECOND <data
  *
- * Speed 0 says it all at once. A connection that has said everything stays open; one that the other
- * side ends is replaced. Goes on until SIGTERM, and then prints how many there were in all.
+ * A rate of 0 is unlimited. A connection stays open after it has sent all the data, and is replaced
+ * if the server closes it. On SIGTERM, the program prints the total number of connections and
+ * exits.
  */
 #include <errno.h>
 #include <poll.h>
@@ -23,11 +24,11 @@ enum {
 	CONNECTIONS_MAX = 4096,
 	WORDS_BYTES = 8 << 20,
 	STEP_MS = 50,
-	ROOM_BYTES = 4096 /* for what the other side says, which nobody reads */
+	ROOM_BYTES = 4096 /* receive buffer, which is never read */
 };
 
 struct line {
-	int fd; /* -1: to be opened */
+	int fd; /* -1: needs to be opened */
 	size_t said;
 };
 
@@ -67,7 +68,7 @@ static void hang_up(struct line *l)
 	l->fd = -1;
 }
 
-/* Says at most `size` bytes more. */
+/* Send up to size more bytes of the data, whose total length is all. */
 static void speak(struct line *l, size_t all, size_t size)
 {
 	size_t rest = all - l->said;

@@ -1,12 +1,13 @@
 /*
- * A command that does not want to end, for tests of locks: three processes, one of them a child,
- * one an orphan in a session of its own. All ignore the signals that ask for an end, and write the
- * token of their lock to a file until the time is over. While one holder after the other writes to
- * the same file its numbers must not fall.
+ * A command that resists termination, for testing locks.
  *
- *	stubborn FILE MILLISECONDS
- *	stubborn FILE MILLISECONDS LINES	so many lines of processes besides, each of which
- *						lives only until it has made the next
+ *	stubborn FILE MILLISECONDS [LINES]
+ *
+ * It runs three processes: itself, a child, and an orphan in its own session. All ignore SIGTERM,
+ * SIGINT, SIGHUP and SIGQUIT, and append $DLOCK_TOKEN to FILE until MILLISECONDS have passed. If
+ * successive lock holders write to the same file, the tokens in it must never decrease.
+ *
+ * LINES adds that many chains of processes, in which each process forks a successor and exits.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -43,8 +44,8 @@ static void write_on(int fd, const char *token, uint64_t end_ms)
 }
 
 /*
- * A process that has ended stays in the table until its parent looks at it, which on a busy machine
- * takes a while. So of each line there are at most AHEAD of them.
+ * Run a chain of short-lived processes. A zombie may take a while to be reaped on a busy machine,
+ * so limit each chain to AHEAD of them.
  */
 static void flee(int fd, const char *token, uint64_t end_ms)
 {
@@ -83,7 +84,7 @@ int main(int argc, char **argv)
 		fprintf(stderr, "stubborn: %s: %s\n", argv[1], strerror(errno));
 		return 74;
 	}
-	if (fork() == 0) { /* its parent ends at once */
+	if (fork() == 0) { /* exits immediately, orphaning its child */
 		if (fork() == 0) {
 			setsid();
 			write_on(fd, token, end_ms);

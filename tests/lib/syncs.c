@@ -1,6 +1,6 @@
 /*
- * The peer of benchmarks whose price is counted in forced writes: appends a block to a file and
- * syncs it, as many times as it is told.
+ * Appends a 4 KiB block to a file and syncs it, COUNT times. Benchmarks whose cost is measured in
+ * forced writes use it as their baseline.
  *
  *	syncs FILE COUNT
  */

@@ -1,12 +1,17 @@
 /*
- * transactions: many transactions by one process, for benchmarks.
+ * Runs many transactions from one process, for benchmarks.
  *
- *	transactions serve SOCKET PLAN COUNT CLIENTS      by tpc-coord serve, so many at once
- *	transactions bare PG MY COUNT    the same statements, to open sessions, one after the other
- *	transactions plain PG MY COUNT   a plain commit in each, one after the other
+ *	transactions serve SOCKET PLAN COUNT CLIENTS
+ *	transactions bare PG MY COUNT
+ *	transactions plain PG MY COUNT
  *
- * A % in the plan is the name of the transaction. PG and MY are the addresses of tpc-coord(1)
- * without their scheme; both have a table account(id, balance). Exit 1 when something fails.
+ * - serve sends them to tpc-coord serve from CLIENTS concurrent clients. Each % in the plan is
+ *   replaced by the transaction's name.
+ * - bare issues the same two-phase commit statements directly, in sequence, on open sessions.
+ * - plain does an ordinary commit in each database, in sequence.
+ *
+ * PG and MY are PostgreSQL and MariaDB addresses as in tpc-coord(1), without the scheme. Both
+ * databases need a table account(id, balance). The exit status is 1 on any failure.
  */
 #include <pthread.h>
 #include <stdio.h>
@@ -32,7 +37,7 @@ static void fail(const char *why)
 	exit(1);
 }
 
-/* --- By a coordinator. */
+/* --- Through a coordinator. */
 
 struct client {
 	const char *socket;
@@ -126,7 +131,7 @@ static void serve(const char *socket, const char *path, unsigned count, unsigned
 	buf_release(&plan);
 }
 
-/* --- By hand. */
+/* --- Directly to the databases. */
 
 struct step {
 	bool is_postgres;

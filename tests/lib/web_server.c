@@ -1,16 +1,18 @@
 /*
- * A server of the files in the current folder, for tests. It answers one request at a time, and
- * writes the first line of each to standard output.
+ * An HTTP server for tests that serves the files in the current directory. It handles one request
+ * at a time and logs the method and path of each to standard output.
  *
  *	web_server PORT
  *
- * /NAME        the file; from the byte on that Range names, if If-Range has its ETag
- * /to/NAME     a redirect to /NAME
- * /cut/NAME    the same file, but the connection ends after 100000 bytes
- * /old/NAME    the same, by a server that knows no ranges
- * /new/NAME    the same, but it has another ETag each time
- * /status/N    this status, and a word
- * /endless     zeros, without a length
+ * Paths:
+ *
+ *	/NAME        the file; Range is honored if If-Range matches its ETag
+ *	/to/NAME     a redirect to /NAME
+ *	/cut/NAME    the file, but the connection closes after 100000 bytes
+ *	/old/NAME    like /cut, but Range is ignored
+ *	/new/NAME    like /cut, but the ETag changes with every request
+ *	/status/N    status N with a short body
+ *	/endless     endless zeros without a Content-Length
  */
 #include <arpa/inet.h>
 #include <fcntl.h>
@@ -29,7 +31,7 @@ enum {
 	CUT_BYTES = 100000
 };
 
-/* The request line and headers, in `text`. */
+/* Read the request line and headers into text. Return 0 if the connection ends first. */
 static int read_request(int peer, char *text)
 {
 	size_t size = 0;
@@ -44,9 +46,9 @@ static int read_request(int peer, char *text)
 }
 
 struct way {
-	const char *headers; /* of the request; "" where they are not understood */
+	const char *headers; /* request headers; "" to ignore them */
 	int is_cut;
-	long long tag; /* 0: that of the file */
+	long long tag; /* the ETag; 0: use the inode number */
 };
 
 static void send_file(int peer, const char *path, struct way way)
@@ -79,7 +81,7 @@ static void send_file(int peer, const char *path, struct way way)
 	close(fd);
 }
 
-/* %2B becomes a plus. */
+/* Decode percent escapes in place. */
 static void unescape(char *path)
 {
 	char *to = path;

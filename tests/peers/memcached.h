@@ -1,5 +1,5 @@
 /*
- * A client of libmemcached, for programs that are compared with hashring.
+ * Creates a libmemcached client for the programs that hashring is compared with.
  */
 #ifndef PEERS_MEMCACHED_H
 #define PEERS_MEMCACHED_H
@@ -8,7 +8,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-/* One that spreads keys over "HOST:PORT WEIGHT,..." by their weights, or the end of the program. */
+/* Return a weighted ketama client for list ("HOST:PORT WEIGHT,..."). Exit if list is invalid. */
 static memcached_st *open_client(const char *list)
 {
 	memcached_st *memc = memcached_create(NULL);

@@ -1,5 +1,5 @@
 /*
- * Puts each key of standard input into the memcached server that libmemcached chooses.
+ * Stores each key from standard input on the memcached server that libmemcached selects.
  *
  *	memcached_put "HOST:PORT WEIGHT,..." <keys
  */

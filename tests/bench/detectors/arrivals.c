@@ -1,6 +1,6 @@
 /*
- * A beat can be handed out once no later one can overtake it: when it arrives before the next one
- * is sent.
+ * Heartbeat arrival generator. A heartbeat is returned once no later one can overtake it, that is,
+ * when it arrives before the next one is sent.
  */
 #include "arrivals.h"
 
@@ -13,9 +13,9 @@
 #include "base/banned.h"
 
 static const double second_us = 1e6;
-static const double shape = 1.5; /* one outage in 16 is longer than ten times the median */
+static const double shape = 1.5; /* 1 gap in 16 exceeds ten times the median */
 
-/* Between 0 and 1, and neither of them. */
+/* Return a uniform random number in the open interval (0, 1). */
 static double uniform(struct arrivals *a)
 {
 	return ((double)(splitmix_next(&a->seed) >> 11) + 0.5) / 9007199254740992.0;
@@ -56,7 +56,7 @@ void arrivals_init(struct arrivals *a, const struct arrivals_model *model, uint6
 	a->pause = gap_after(a, &model->pause, 0);
 }
 
-/* Whether what is sent now gets lost. */
+/* Decide whether a heartbeat sent at time is lost. */
 static bool is_lost(struct arrivals *a, double time)
 {
 	while (time >= a->outage.end)
@@ -111,7 +111,7 @@ void arrivals_next(struct arrivals *a, struct arrival *out, size_t count)
 		       (a->count == 0 || (double)a->next[0].at_us > sent_at(a) * second_us))
 			send(a);
 		out[i] = a->next[0];
-		if (out[i].at_us < a->last_at_us) /* too many were under way */
+		if (out[i].at_us < a->last_at_us) /* the in-flight queue was full */
 			out[i].at_us = a->last_at_us;
 		a->last_at_us = out[i].at_us;
 		memmove(a->next, a->next + 1, --a->count * sizeof(a->next[0]));

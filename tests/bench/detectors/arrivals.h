@@ -1,11 +1,12 @@
 /*
- * Heartbeats as they arrive from a sender that never fails, over a network that delays and loses
- * them: what a detector makes of these is a mistake. The same model and seed give the same beats.
+ * Generates heartbeat arrivals from a sender that never fails, over a network that delays and loses
+ * packets. Any suspicion of this sender is therefore false. The output is determined by the model
+ * and the seed.
  *
- * Delays are exponentially distributed, and single beats are lost independently of each other. In
- * an outage of the network all are lost. A sender that pauses sends one late beat at the end of the
- * pause, and leaves out the others. Most outages and pauses are short, a few very long: their
- * logarithm is normally distributed.
+ * - Delays are exponentially distributed, and individual heartbeats are lost independently.
+ * - During a network outage, all heartbeats are lost.
+ * - A paused sender skips its heartbeats and sends a single late one when the pause ends.
+ * - The durations of outages and pauses are log-normal: most are short, and a few are very long.
  */
 #ifndef BENCH_DETECTORS_ARRIVALS_H
 #define BENCH_DETECTORS_ARRIVALS_H
@@ -14,13 +15,13 @@
 
 #include "core/detect/detector.h"
 
-/* Times in seconds. */
+/* Parameters of the simulation. All times are in seconds. */
 struct arrivals_model {
-	double interval; /* between beats */
-	double delay; /* mean */
-	double loss; /* the share that is lost: 0 to below 1 */
+	double interval; /* time between heartbeats */
+	double delay; /* mean delay */
+	double loss; /* loss probability, in [0, 1) */
 	struct arrivals_gaps {
-		double median, every; /* every: the mean time between two; 0: there are none */
+		double median, every; /* median duration; mean time between gaps (0: no gaps) */
 	} outage, pause;
 };
 
@@ -34,20 +35,21 @@ enum {
 };
 
 struct arrivals {
-	struct arrivals_model model; /* private, as the rest */
-	uint64_t seed; /* of the next random number */
-	uint64_t number; /* of the last beat that was sent, or lost */
+	struct arrivals_model model; /* all members are private */
+	uint64_t seed; /* random generator state */
+	uint64_t number; /* the last heartbeat sent, even if it was lost */
 	struct arrivals_gap {
 		double begin, end;
-	} outage, pause; /* the next one, or the current one */
+	} outage, pause; /* current or next */
 	size_t count;
-	struct arrival next[ARRIVALS_UNDER_WAY]; /* beats under way, in the order of arrival */
+	struct arrival next[ARRIVALS_UNDER_WAY]; /* in flight, in arrival order */
 	uint64_t last_at_us;
 };
 
+/* Initialize a generator. The model is copied, and its interval must be positive. */
 void arrivals_init(struct arrivals *a, const struct arrivals_model *model, uint64_t seed);
 
-/* The next ones, in the order of their arrival. */
+/* Store the next count heartbeats in out, in arrival order. */
 void arrivals_next(struct arrivals *a, struct arrival *out, size_t count);
 
 #endif

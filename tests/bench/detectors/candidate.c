@@ -1,7 +1,7 @@
 /*
- * Each computes its deadline when a beat arrives. Phi and its variants are given as a suspicion
- * that grows with the silence; here their formulas are solved for the time at which it reaches the
- * threshold, which is the same for the outcome.
+ * Each detector computes its deadline when a heartbeat arrives. Phi and its variants are published
+ * as a suspicion level that grows during silence. Here their formulas are solved for the time at
+ * which that level reaches the threshold, which is equivalent.
  */
 #include "candidate.h"
 
@@ -20,10 +20,10 @@ static const double second_us = 1e6;
 static const double akka_deviations = 5.22599, akka_deviation_min_us = 1e5,
 		    akka_first_estimate_us = 1e6;
 
-/* Cassandra: FailureDetector.java. Longer times between arrivals are left out. */
+/* From Cassandra's FailureDetector.java, which ignores longer inter-arrival times. */
 static const double cassandra_first_us = 2e6, cassandra_longest_us = 2e6;
 
-/* Bertier: how fast the error is learned, and its weight. */
+/* Bertier: the smoothing gain for the error, and the error's weight in the margin. */
 static const double bertier_gain = 0.1, bertier_weight = 1;
 
 struct gaps {
@@ -36,9 +36,9 @@ struct candidate {
 	struct candidate_rule rule;
 	struct detector detector;
 	uint64_t deadline_us;
-	double deviations; /* CANDIDATE_PHI: beyond the mean */
+	double deviations; /* CANDIDATE_PHI: standard deviations beyond the mean */
 	struct gaps gaps;
-	double error_us, error_size_us; /* CANDIDATE_BERTIER: means, the second of the size */
+	double error_us, error_size_us; /* CANDIDATE_BERTIER: smoothed error and deviation */
 };
 
 static const struct {
@@ -70,7 +70,7 @@ bool candidate_parse(struct span text, struct candidate_rule *out)
 	struct span name, setting = text;
 	uint64_t number;
 
-	(void)span_cut(&setting, ':', &name); /* a text has a first part */
+	(void)span_cut(&setting, ':', &name); /* always yields a first part */
 	for (int i = 0; i < CANDIDATE_KINDS; i++) {
 		if (!span_equal(name, span_str(kinds[i].name)))
 			continue;
@@ -87,7 +87,7 @@ bool candidate_parse(struct span text, struct candidate_rule *out)
 	return false;
 }
 
-/* --- Times between arrivals. */
+/* --- Inter-arrival times. */
 
 static void add_gap(struct gaps *g, double us)
 {
@@ -115,12 +115,12 @@ static double deviation_of(const struct gaps *g)
 	return sqrt(fmax(g->squares / g->count - mean * mean, 0));
 }
 
-/* --- How long after an arrival each begins to suspect. */
+/* --- The timeout of each detector. */
 
-/* By how many standard deviations a value passes the mean with the probability 10^-phi. */
+/* Return z such that a standard normal variable exceeds z with probability 10^-phi. */
 static double deviations_of(double phi)
 {
-	double low = -37, high = 37; /* beyond, the tail is no double */
+	double low = -37, high = 37; /* beyond this, the tail underflows a double */
 
 	for (int i = 0; i < 60; i++) {
 		double middle = (low + high) / 2;
@@ -142,7 +142,7 @@ static double phi_timeout_us(struct candidate *c, const struct detector_beat *be
 	return mean_of(&c->gaps) + c->deviations * deviation_of(&c->gaps);
 }
 
-/* A silence that was suspected is not learned from. */
+/* Akka does not add a gap to its history if the gap caused a suspicion. */
 static double akka_timeout_us(struct candidate *c, double gap_us, bool is_suspected)
 {
 	double deviation_us;
@@ -166,7 +166,7 @@ static double cassandra_timeout_us(struct candidate *c, double gap_us)
 	return c->rule.setting * log(10) * mean_of(&c->gaps);
 }
 
-/* The error of the expectation is learned as TCP learns its round trip (Jacobson). */
+/* Smooth the prediction error as TCP smooths its round-trip time (Jacobson). */
 static double bertier_margin_us(struct candidate *c, double error_us)
 {
 	double beyond_us = error_us - c->error_us;
@@ -176,7 +176,7 @@ static double bertier_margin_us(struct candidate *c, double error_us)
 	return bertier_weight * c->error_us + c->rule.setting * c->error_size_us;
 }
 
-/* --- Its life. */
+/* --- Public interface. */
 
 struct candidate *candidate_new(const struct candidate_rule *rule)
 {
@@ -218,7 +218,7 @@ void candidate_beat(struct candidate *c, const struct detector_beat *beat, uint6
 		error_us = (double)(int64_t)(now_us - detector_expected_us(d, beat->sent_us));
 	if (beat->number <= d->last_number) {
 		detector_beat(d, beat, now_us);
-		return; /* overtaken */
+		return; /* reordered or duplicate */
 	}
 	detector_beat(d, beat, now_us);
 	switch (c->rule.kind) {

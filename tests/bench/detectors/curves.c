@@ -1,6 +1,6 @@
 /*
- * Both axes are logarithmic. A hollow point is a setting without any mistake: it stands where one
- * mistake in the whole time would. Curves differ by colour, and have their names at their ends.
+ * Both axes are logarithmic. A hollow point is a setting with no false suspicion, plotted as if
+ * there had been one in the whole run. Each curve has its own color and a label at its end.
  */
 #include "curves.h"
 
@@ -22,14 +22,14 @@ enum {
 	WIDTH = 860,
 	HEIGHT = 520,
 	LEFT = 70,
-	RIGHT = 740, /* of the axes; names follow */
+	RIGHT = 740, /* edges of the plot area; labels go to its right */
 	TOP = 40,
 	BOTTOM = 460,
 	LINE = 15,
 	NAME_WIDTH = 70
 };
 
-static const double least = 0.001; /* for the logarithm */
+static const double least = 0.001; /* lower bound, to keep logarithms finite */
 
 struct range {
 	double low, high;
@@ -59,7 +59,7 @@ const char *curves_name(const struct candidate_rule *rule, char text[static CURV
 	return text;
 }
 
-/* Where one mistake in the whole time stands for none. */
+/* Return the time between false suspicions, or the length of the run if there were none. */
 static double every_of(const struct quality_result *r)
 {
 	return r->mistakes == 0 ? r->time : r->every.value;
@@ -116,13 +116,13 @@ static void draw_axes(const struct drawing *d)
 	}
 }
 
-/* At the end of its curve, or below the name that is there. */
+/* Place a label at (x, y), moving it down until it overlaps no other label. */
 static struct point find_room(struct drawing *d, double x, double y)
 {
 	for (size_t i = 0; i < d->name_count; i++)
 		if (fabs(d->names[i].x - x) < NAME_WIDTH && fabs(d->names[i].y - y) < LINE) {
 			y = d->names[i].y + LINE;
-			i = (size_t)-1; /* it may cover another one now */
+			i = (size_t)-1; /* recheck all labels */
 		}
 	d->names[d->name_count++] = (struct point){ x, y };
 	return (struct point){ x, y };
@@ -183,7 +183,7 @@ enum exit_code curves_draw(const char *path, const struct trial *trials, size_t 
 		widen(&d.detect, trials[i].result.detect_max);
 		widen(&d.every, every_of(&trials[i].result));
 	}
-	widen(&d.detect, 2 * d.detect.low); /* one point alone needs room too */
+	widen(&d.detect, 2 * d.detect.low); /* avoid an empty range for a single point */
 	widen(&d.every, 2 * d.every.low);
 	svg_document_begin(&svg, WIDTH, HEIGHT, "sans-serif", 12);
 	draw_axes(&d);

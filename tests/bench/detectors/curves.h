@@ -1,6 +1,5 @@
 /*
- * A drawing of failure detectors as SVG: the time between their mistakes against that in which they
- * see a failure. The file appears whole or not at all.
+ * Plots failure detectors as SVG: the time between false suspicions against the detection time.
  */
 #ifndef BENCH_DETECTORS_CURVES_H
 #define BENCH_DETECTORS_CURVES_H
@@ -8,7 +7,7 @@
 #include "base/exit.h"
 #include "quality.h"
 
-/* A detector with a setting, and what was measured. */
+/* A detector with one setting, and its measured quality. */
 struct trial {
 	struct candidate_rule rule;
 	struct quality_result result;
@@ -16,13 +15,16 @@ struct trial {
 
 enum {
 	CURVES_NAME_BYTES = 64,
-	CURVES_MAX = 16 /* in a drawing */
+	CURVES_MAX = 16 /* curves per plot */
 };
 
-/* As candidate_parse reads it: "nfde:1500ms". Returns text. */
+/* Format rule into text as candidate_parse() reads it, such as "nfde:1500ms", and return text. */
 const char *curves_name(const struct candidate_rule *rule, char text[static CURVES_NAME_BYTES]);
 
-/* `count` curves with `size` trials each, one behind the other. An error is told. */
+/*
+ * Plot count curves and write the file to path atomically. trials holds size consecutive trials for
+ * each curve. On failure, log an error and return the exit status.
+ */
 enum exit_code curves_draw(const char *path, const struct trial *trials, size_t count, size_t size);
 
 #endif

@@ -30,8 +30,8 @@
 
 enum {
 	BLOCK = 4096, /* heartbeats generated at a time */
-	SETTINGS = 12, /* of a detector in a drawing */
-	FITS_MAX = 15 /* tries to find the setting for a detection time */
+	SETTINGS = 12, /* settings per detector in a plot */
+	FITS_MAX = 15 /* iterations of the search in fit() */
 };
 
 static const double setting_step = 0.001;
@@ -137,9 +137,9 @@ static void measure(const struct simulate_config *c, struct trial *trials, size_
 }
 
 /*
- * Finds the setting for a longest detection time. That grows with the setting, nearly in
- * proportion, so the line between a setting that is too small and one that is too large leads there
- * in a few steps. False where the smallest setting is too large.
+ * Find the setting whose maximum detection time is just within detect, by linear interpolation
+ * between a low and a high setting. This converges quickly, because detection time is nearly
+ * proportional to the setting. Return false if even the smallest setting is too slow.
  */
 static bool fit(const struct simulate_config *c, struct trial *t, double detect)
 {
@@ -200,7 +200,7 @@ static void write_trial(const struct trial *t, struct out *out, bool is_json)
 	row_close(&row);
 }
 
-/* --- Which detectors, with which settings. */
+/* --- Selection of detectors and settings. */
 
 static enum exit_code choose(const struct simulate_config *c, struct candidate_rule *rules,
 			     size_t *count_out)
@@ -216,11 +216,11 @@ static enum exit_code choose(const struct simulate_config *c, struct candidate_r
 	return EXIT_YES;
 }
 
-/* From settings that take each lost heartbeat for a failure to those that wait for ten. */
+/* Return the nth setting, on a scale from suspecting after one lost heartbeat to after ten. */
 static struct candidate_rule nth_setting(struct candidate_rule rule, int n, double interval)
 {
 	static const struct {
-		double first, last; /* times: in intervals */
+		double first, last; /* times are in heartbeat intervals */
 	} settings[CANDIDATE_KINDS] = {
 		[CANDIDATE_NFDE] = { 1.1, 10 },     [CANDIDATE_FIXED] = { 1.1, 10 },
 		[CANDIDATE_PHI] = { 1, 100 },       [CANDIDATE_AKKA] = { 0.1, 10 },

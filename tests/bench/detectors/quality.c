@@ -1,10 +1,10 @@
 /*
- * A cycle is the time from the end of one mistake to the end of the next. Cycles are nearly
- * independent of each other, so their sums give the means and the errors of all three figures; that
- * of the accuracy, a quotient of two means, is the one of regenerative simulation.
+ * A cycle runs from the end of one mistake to the end of the next. Cycles are nearly independent,
+ * so sums over them give the means and errors of T_MR, T_M and P_A. P_A is a ratio of two means, so
+ * its error uses the estimator from regenerative simulation.
  *
- * The clocks of two hosts drift apart. So when a beat was sent, on our clock, is found anew for
- * each block: the shortest delay in it counts as none.
+ * The clocks of two hosts drift apart, so the offset between them is re-estimated for each block of
+ * heartbeats, by treating the shortest delay in the block as zero.
  */
 #include "quality.h"
 
@@ -15,24 +15,26 @@
 #include "base/banned.h"
 
 enum {
-	BLOCK = 512 /* beats */
+	BLOCK = 512 /* heartbeats per offset estimate */
 };
 
 static const double second_us = 1e6, deviations_95 = 1.96;
 
 struct quality {
 	struct candidate *candidate;
-	bool is_begun; /* a beat has come */
+	bool is_begun; /* a heartbeat has arrived */
 	bool is_suspected;
 	uint64_t suspected_us; /* when the mistake began */
 	uint64_t cycle_us; /* when the cycle began */
 	uint64_t begun_us, last_us; /* the first and the last arrival */
-	uint64_t sent_us; /* the sending of the last beat, on our clock */
-	double time; /* before begun_us */
-	/* Sums over cycles: of their lengths, of the mistakes in them, and of products. */
+	uint64_t sent_us; /* send time of the last heartbeat, on the receiver's clock */
+	double time; /* seconds measured before the last restart */
+	/* Sums over all cycles: cycle lengths, mistake durations, their squares and products. */
 	uint64_t count;
 	double cycles, mistakes, cycles_2, mistakes_2, products;
-	/* Detection times: their integral over the moments of failure, and the longest one. */
+	/*
+	 * Detection time: its integral over all crash times, the span integrated, and its maximum.
+	 */
 	double detect_integral, detect_span, detect_max;
 };
 
@@ -95,7 +97,7 @@ static void judge(struct quality *q, const struct arrival *a)
 
 /* --- Detection times. */
 
-/* It may have failed at any moment between the last beat and the next one, sent at next_us. */
+/* Account for a crash at any time between the last heartbeat and the next, sent at next_us. */
 static void fail_until(struct quality *q, uint64_t next_us)
 {
 	int64_t rest_us = (int64_t)(candidate_deadline(q->candidate) - q->sent_us);
@@ -106,12 +108,12 @@ static void fail_until(struct quality *q, uint64_t next_us)
 	q->detect_span += span;
 	if (longest <= 0)
 		return;
-	counted = fmin(longest, span); /* later it was suspected already */
+	counted = fmin(longest, span); /* a later crash is already suspected */
 	q->detect_integral += counted * (longest - counted / 2);
 	q->detect_max = fmax(q->detect_max, longest);
 }
 
-/* From the sender's clock to ours: the smallest difference of a beat. */
+/* Estimate the clock offset as the minimum of arrival time minus send time. */
 static uint64_t shift_of(const struct arrival *arrivals, size_t count)
 {
 	uint64_t least_us = arrivals[0].at_us - arrivals[0].beat.sent_us;
@@ -164,7 +166,7 @@ void quality_restart(struct quality *q)
 	if (!q->is_begun)
 		return;
 	q->time += seconds(q->last_us - q->begun_us);
-	q->cycle_us -= q->last_us; /* the cycle goes on when the next one begins */
+	q->cycle_us -= q->last_us; /* the cycle resumes with the next sender */
 	q->is_begun = false;
 	q->is_suspected = false;
 	candidate_reset(q->candidate);
@@ -172,7 +174,7 @@ void quality_restart(struct quality *q)
 
 /* --- The result. */
 
-/* One value alone says nothing of the spread: it is taken for an exponential distribution's. */
+/* Return the 95% margin of error. For a single sample, assume an exponential distribution. */
 static double error_of(double count, double mean, double squares)
 {
 	double variance =

@@ -1,6 +1,6 @@
 /*
- * Input: a byte that chooses a message, then the body of a request. What is read is written, and
- * that read and written again as the same bytes.
+ * Fuzzes the JSON codec of the API. The first byte selects a message type, and the rest is the
+ * body. A message that parses must encode to JSON that parses and encodes to the same bytes again.
  */
 #include "base/limit.h"
 #include "codec/protocol/message.h"

@@ -1,6 +1,6 @@
 /*
- * Input: any bytes as a number. What is accepted is the number that its digits say, in all three
- * readings; what is printed of a value is read as the value.
+ * Fuzzes the parsers for numbers, sizes and durations. An accepted value must agree with the digits
+ * of the input, and a formatted size must parse back to the same value.
  */
 #include <inttypes.h>
 #include <stdio.h>
@@ -12,7 +12,7 @@
 
 static const uint64_t UNTOUCHED = 0x5eed;
 
-/* A number is refused, or in range and equal to its own print without leading zeros. */
+/* Check that text is rejected, or equals its formatted value apart from leading zeros. */
 static void check_number(struct span text)
 {
 	uint64_t value = UNTOUCHED, low = UNTOUCHED;
@@ -36,7 +36,7 @@ static void check_number(struct span text)
 	fuzz_require(low == value);
 }
 
-/* The length of the digits at the front. */
+/* Return the number of leading digits. */
 static size_t digits_of(struct span text)
 {
 	size_t len = 0;
@@ -46,7 +46,7 @@ static size_t digits_of(struct span text)
 	return len;
 }
 
-/* With a unit: the digits alone are a number that divides it. */
+/* Check that a value parsed with a unit is a multiple of its leading digits. */
 static void check_units(struct span text)
 {
 	uint64_t value, digits;
@@ -68,7 +68,7 @@ static void check_units(struct span text)
 	}
 }
 
-/* Text for people fits its room and is one line. */
+/* Check that human-readable sizes and times fit in their buffer and have the expected form. */
 static void check_formats(struct span bytes)
 {
 	char text[NUM_TEXT_BYTES];
@@ -81,7 +81,7 @@ static void check_formats(struct span bytes)
 	fuzz_require(strchr(text, ':') != NULL);
 }
 
-/* Values printed from the input come back. */
+/* Check that a size derived from the input round-trips with every unit. */
 static void check_round_trip(struct span bytes)
 {
 	static const char *const units[] = { "", "K", "M", "G", "T", "P" };

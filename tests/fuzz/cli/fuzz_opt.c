@@ -1,7 +1,7 @@
 /*
- * Input: words, each ended by NUL. Whatever they are, the parser says yes with values inside their
- * bounds and operands that are words of the input in their order, or says no with a reason on one
- * line.
+ * Fuzzes option parsing. The input is a list of NUL-terminated arguments. The parser must either
+ * succeed, with all values in range and the operands in their original order, or fail with a
+ * one-line error.
  */
 #include <string.h>
 
@@ -82,7 +82,7 @@ static void check_config(const struct config *c)
 	fuzz_require(c->duration >= NUMBER_MIN && c->duration <= NUMBER_MAX * 1000);
 }
 
-/* Operands are words of the input in their order; one like an option stood behind "--". */
+/* Check that operands keep their input order, and that any that look like options follow "--". */
 static void check_operands(struct opt_operands operands, char *const *words, int count)
 {
 	bool is_ended = false;

@@ -1,7 +1,7 @@
 /*
- * Input: separator, block size, batch limit, cap, then the stream. The records are those of a loop
- * over bytes, and a stream is refused exactly where a record is longer than the cap, however it is
- * cut into blocks.
+ * Fuzzes record splitting. The first four bytes give the separator, block size, batch limit and
+ * record cap, and the rest is the stream. For any block size, the records must match those of a
+ * naive splitter, and the stream must be rejected exactly when a record exceeds the cap.
  */
 #include <string.h>
 
@@ -15,7 +15,7 @@ enum {
 	WAYS = 3
 };
 
-/* The naive splitter: the record at the front of *rest; false when none is left. */
+/* Remove the next record from *rest (the naive splitter). Return false if none is left. */
 static bool next_record(struct span *rest, char separator, struct span *record)
 {
 	size_t len = 0;
@@ -29,7 +29,7 @@ static bool next_record(struct span *rest, char separator, struct span *record)
 	return true;
 }
 
-/* All records of the batches that are ready; they must be the next ones of *expected. */
+/* Read all available batches and check that they are the next records of *expected. */
 static void read_batches(struct line *l, struct span *expected, size_t batch, size_t cap,
 			 uint64_t *number)
 {

@@ -1,6 +1,7 @@
 /*
- * Input: a byte for the kind of server, then SQL. The statements lie in the text, one behind the
- * other; each, cut again, is itself; and joined by ';' they are cut at the same places.
+ * Fuzzes SQL statement splitting. The first byte selects the dialect, and the rest is SQL. The
+ * statements must be non-overlapping, ordered parts of the input, and splitting a statement again
+ * must return it unchanged.
  */
 #include "base/buf.h"
 #include "codec/sql_text.h"
@@ -15,7 +16,7 @@ static void check_statement(struct span statement, enum sql_text_kind kind)
 	fuzz_require(sql_text_next_statement(&rest, kind, &again));
 	fuzz_require(span_equal(statement, again));
 	fuzz_require(rest.len == 0);
-	(void)sql_text_ends_transaction(statement); /* reads nothing outside, say the sanitizers */
+	(void)sql_text_ends_transaction(statement); /* only for the sanitizers to check */
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)

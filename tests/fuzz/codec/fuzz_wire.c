@@ -1,6 +1,7 @@
 /*
- * Input: a program for the cursors, one byte a field: what is read is written again, and is the
- * same bytes up to where the reading failed. The fields are read from the other half of the input.
+ * Fuzzes the binary reader and writer. Each byte in the first half of the input selects a field
+ * type to read from the second half. Writing the fields back must reproduce the bytes up to the
+ * first read error.
  */
 #include <errno.h>
 #include <string.h>

@@ -1,7 +1,7 @@
 /*
- * Input: the files of a log, each behind its size in 16 bits. Whatever they are, the log opens;
- * what it hands out was there before. It goes on, and a record that is added comes back as the last
- * one, or it has forgotten something, and says so each time.
+ * Fuzzes recovery of the write-ahead log. The input is up to three segment files, each preceded by
+ * a 2-byte size. The log must always open. Then either it reports data loss, and does so again when
+ * reopened, or a newly appended record is replayed last.
  */
 #include <fcntl.h>
 #include <stdio.h>

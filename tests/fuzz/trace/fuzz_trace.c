@@ -1,6 +1,6 @@
 /*
- * Input: a record of a trace, its type in front. Whatever it is, what was read is written and read
- * again as the same.
+ * Fuzzes the decoder for trace records. The first byte is the record type. An accepted record must
+ * round-trip.
  */
 #include <string.h>
 
@@ -12,7 +12,7 @@
 
 static uint8_t zeros[TRACE_PAYLOAD_BYTES];
 
-/* Reads one and appends it to `out`; false where it is none. */
+/* Decode a record and append its encoding to out. Return false if it is malformed. */
 static bool copy(struct span bytes, bool is_boot, struct buf *out)
 {
 	struct wire_writer w = wire_buf(out);

@@ -1,6 +1,7 @@
 /*
- * Preloaded into a member: once the file BAD_DISK exists, no sync succeeds. The bytes are written,
- * and nobody knows whether they are on disk. Where it is a pipe each sync waits for a byte from it.
+ * LD_PRELOAD library that simulates a failing disk. While an empty file $BAD_DISK exists,
+ * fdatasync() fails with EIO, so written data may or may not be durable. If $BAD_DISK is a FIFO,
+ * each sync blocks until it can read one byte from it.
  */
 #include <errno.h>
 #include <fcntl.h>

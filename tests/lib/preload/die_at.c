@@ -1,8 +1,9 @@
 /*
- * Preloaded into a tool: kills it right before the call number DIE_AT that another process or the
- * disk would notice (a message, a write to a file, a sync, a name). With one number after the other
- * a test sees every moment at which a crash can matter. With DIE_OF only a program of that name
- * dies, and none of those that it starts.
+ * LD_PRELOAD library that kills the process just before its Nth externally visible call, where N is
+ * $DIE_AT. Sends, positional writes, syncs, links, renames and unlinks count. A test covers every
+ * relevant crash point by trying each N in turn.
+ *
+ * If $DIE_OF is set, only the program with that name is killed, not the programs that it starts.
  */
 #include <dlfcn.h>
 #include <errno.h>

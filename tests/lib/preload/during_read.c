@@ -1,6 +1,7 @@
 /*
- * Before each read of a file whose path has $DURING_PATH in it, the shell runs $DURING_COMMAND with
- * the path as $1 and the offset as $2. Where that fails, so does the read, with EIO.
+ * LD_PRELOAD library that runs the shell command $DURING_COMMAND before each read of a file whose
+ * path contains $DURING_PATH. The command gets the path as $1 and the offset as $2. If the command
+ * fails, the read fails with EIO.
  */
 #include <errno.h>
 #include <spawn.h>

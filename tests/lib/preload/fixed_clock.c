@@ -1,5 +1,5 @@
 /*
- * Preloaded into a tool: the wall clock stands still at FIXED_CLOCK, in seconds since 1970. The
+ * LD_PRELOAD library that freezes the wall clock at $FIXED_CLOCK, in seconds since the epoch. The
  * other clocks keep running.
  */
 #include <stdlib.h>

@@ -1,6 +1,6 @@
 /*
- * Preloaded into clients and servers: once the file OLD_CLOCK exists, the clock on the wall stands
- * an hour earlier. The other clocks go on, as they do when somebody sets it back.
+ * LD_PRELOAD library that sets the wall clock back by one hour while the file $OLD_CLOCK exists.
+ * The other clocks are unaffected, as when an administrator changes the time.
  */
 #include <stdlib.h>
 #include <sys/syscall.h>

@@ -1,6 +1,6 @@
 /*
- * Preloaded into a member: nobody answers which host a name of .test is, and nobody says that there
- * is none. The file `asked` shows that somebody waits.
+ * LD_PRELOAD library that simulates an unresponsive DNS server. Resolving a name that contains
+ * ".test" creates the file "asked" and then blocks indefinitely.
  */
 #include <dlfcn.h>
 #include <fcntl.h>

@@ -1,6 +1,6 @@
 /*
- * Preloaded into a reader: from the seventh read at a place on the disk stands still until the file
- * SLOW_DISK has the words " of ", but for 20 seconds at most.
+ * LD_PRELOAD library that simulates a stalled disk. From the seventh call on, pread() blocks until
+ * the file $SLOW_DISK contains " of " (as a progress line does), for up to 20 seconds per call.
  */
 #include <fcntl.h>
 #include <stdatomic.h>

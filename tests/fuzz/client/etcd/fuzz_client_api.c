@@ -1,6 +1,7 @@
 /*
- * Answers of a server as the client reads them: the first byte says to what, the rest is JSON.
- * Whatever comes, a reply that is taken has its items in the answer's own bytes.
+ * Fuzzes the client's decoding of server responses. The first byte selects the response type, and
+ * the rest is JSON. No decoded item may be larger than the response, and an error always has a
+ * text.
  */
 #include "base/assert.h"
 #include "client/etcd/etcd.h"

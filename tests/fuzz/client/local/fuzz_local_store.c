@@ -1,7 +1,7 @@
 /*
- * Input: rows of the file of a local store, each behind its kind, its number and its size in 16
- * bits. Whatever they are, the store opens or refuses them; what it says that it has written is
- * there afterwards.
+ * Fuzzes opening a local store. The input is a sequence of database rows, each preceded by its kind
+ * (1 byte), number (1 byte) and size (2 bytes). The store may reject them, but if it acknowledges a
+ * write, that write must be readable.
  */
 #include <stdio.h>
 #include <unistd.h>
@@ -18,7 +18,7 @@ enum {
 	TIMEOUT_MS = 1000
 };
 
-/* The head, an entry, a deadline, or a snapshot: see storage/shared_log.c. */
+/* Return the row ID of the head, an entry, a deadline or a snapshot (see storage/shared_log.c). */
 static int64_t row_id(uint8_t kind, uint8_t number)
 {
 	const int64_t ids[] = { 0, number + 1, -number - 1, INT64_MIN + number + 1 };

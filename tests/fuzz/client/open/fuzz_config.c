@@ -1,6 +1,6 @@
 /*
- * Input: a configuration file. It is refused with one line of text, or its values are as promised:
- * not empty, without ends of lines, and a cluster only beside its store.
+ * Fuzzes the configuration file parser. It must either fail with a one-line error, or return
+ * non-empty values without newlines, in which a cluster is set only together with a store.
  */
 #include <string.h>
 

@@ -1,6 +1,7 @@
 /*
- * Input: the kind of a container in one byte, then its bytes. As a pipe they go through ISA-L, as a
- * file through zlib: where both can be used, they say the same.
+ * Fuzzes container verification. The first byte selects the format, and the rest is the file. It is
+ * decompressed with zlib as a file and, except for zip, with ISA-L as a pipe. The results must
+ * agree.
  */
 #include <errno.h>
 

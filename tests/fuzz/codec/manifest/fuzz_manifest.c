@@ -1,6 +1,6 @@
 /*
- * Input: one byte of settings, then records. Whatever is accepted is written in both styles and
- * read again as the same name and digest.
+ * Fuzzes the manifest parser. The first byte holds reader settings, and the rest is records. Each
+ * accepted entry must round-trip in both the tagged and the untagged style.
  */
 #include <string.h>
 #include <sys/mman.h>
@@ -17,7 +17,7 @@ enum {
 	RECORD_BYTES_MAX = 1 << 18
 };
 
-/* The record that manifest_write makes of an entry, without its end; it lies in bytes. */
+/* Format an entry into bytes with manifest_write(), and return it without its terminator. */
 static struct span written(enum manifest_style style, bool is_zero, enum digest_id id,
 			   const struct manifest_entry *e, char *bytes)
 {
@@ -99,7 +99,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 			break;
 		}
 	}
-	(void)manifest_algs_of_name(span_of(data, size)); /* must not read behind the end */
+	(void)manifest_algs_of_name(span_of(data, size)); /* must not read past the end */
 	buf_release(&names);
 	return 0;
 }

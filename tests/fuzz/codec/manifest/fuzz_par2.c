@@ -1,7 +1,7 @@
 /*
- * Input: packets, each behind one byte for its kind and two for its size. Hashes are not needed, or
- * nothing would get through. A set that is accepted keeps to its limits, and is written and read
- * again as the same.
+ * Fuzzes PAR2 packet parsing. The input is a sequence of packet bodies, each preceded by its type
+ * (1 byte) and size (2 bytes). Packet hashes are bypassed, since a fuzzer could not satisfy them.
+ * An accepted set must be within the limits and must round-trip.
  */
 #include <string.h>
 
@@ -29,7 +29,7 @@ static void check_set(const struct par2_set *set)
 	fuzz_require(slices == set->slice_count);
 }
 
-/* Takes the packets that par2_write has made. */
+/* Build a set from the packets written by par2_write(). */
 static struct par2_set *read_written(struct span bytes)
 {
 	struct par2_set *set = par2_new();

@@ -1,6 +1,6 @@
 /*
- * Input: the table of a parity set, without its checksum. One that is accepted keeps to its limits,
- * and is written again as the same bytes.
+ * Fuzzes the table of a parity set, bypassing its checksum. An accepted table must be within the
+ * limits and must encode to the same bytes.
  */
 #include "base/path.h"
 #include "codec/manifest/parity.h"

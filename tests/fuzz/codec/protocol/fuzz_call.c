@@ -1,6 +1,6 @@
 /*
- * Input: what a caller or a server of rpc sends behind its preamble. Each frame that is understood
- * comes back from the bytes that are made of it.
+ * Fuzzes RPC frame decoding. The input is what a client or server sends after the preamble. Decoded
+ * frames must be within their limits, and a start frame must encode to the same bytes.
  */
 #include "codec/protocol/call.h"
 

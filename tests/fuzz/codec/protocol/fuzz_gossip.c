@@ -1,6 +1,6 @@
 /*
- * Input: a message between members. The first byte says who sends it: one that is known, or not.
- * Whatever it says, what is then told to others can be read again.
+ * Fuzzes the handling of gossip messages. The first byte selects a known or an unknown sender, and
+ * the rest is the message. Every message that the member sends afterwards must be well formed.
  */
 #include "core/detect/swim.h"
 
@@ -18,7 +18,7 @@ static void check(void *arg, const struct gossip_address *to, struct span messag
 	fuzz_require(gossip_read(&m, &updates, message) == 0);
 	while (gossip_next(&updates, &u))
 		fuzz_require(u.name.len > 0);
-	fuzz_require(wire_done(&updates) < 0); /* it has read beyond the last one */
+	fuzz_require(wire_done(&updates) < 0); /* the loop ended by reading past the last update */
 }
 
 static void ignore(void *arg, const struct membership_entry *e)

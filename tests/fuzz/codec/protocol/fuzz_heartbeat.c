@@ -1,6 +1,6 @@
 /*
- * Input: a datagram, or the key file of a sender. What is understood is as long as its head says,
- * and comes back from the frame that is made of it; so does a key.
+ * Fuzzes heartbeat datagrams and sender key files. An accepted datagram must have the length given
+ * in its header, and both datagrams and keys must round-trip.
  */
 #include <string.h>
 
@@ -8,7 +8,7 @@
 
 #include "fuzz/fuzz.h"
 
-/* An answer repeats the senders of its question, and has room where that had it. */
+/* Check that the views in a query can be re-encoded, since the response must repeat them. */
 static void check_views(struct span rest)
 {
 	struct buf again = BUF_INIT(HEARTBEAT_VIEWS_BYTES);

@@ -1,5 +1,6 @@
 /*
- * Input: a nonce of 8 bytes, and a packet. One that counts as an answer ends with the nonce.
+ * Fuzzes the recognition of ICMP echo replies. The input is an 8-byte nonce and a packet. An
+ * accepted packet must contain the nonce.
  */
 #include <string.h>
 

@@ -1,6 +1,5 @@
 /*
- * Input: a line of the file in which a monitor keeps its jobs. One that is read is written again as
- * a line that means the same.
+ * Fuzzes the parser for a line of the monitor's job state file. An accepted line must round-trip.
  */
 #include "core/detect/job.h"
 

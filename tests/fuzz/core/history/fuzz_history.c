@@ -1,8 +1,9 @@
 /*
- * Input: one byte that chooses model and format, then lines of a history. A line is an event with
- * words inside of the reader's bytes, or says nothing, or is refused with a reason on one line.
- * What is accepted is judged: an order that is found holds what returned, in an order that time and
- * the object allow; a window that is found lies in the history and cannot be ordered.
+ * Fuzzes history parsing and checking. The first byte selects the model and format, and the rest is
+ * the history. Each line must yield valid events, be ignored, or be rejected with a reason.
+ *
+ * An accepted history is then checked. A linearization must contain every completed operation, in
+ * an order that real time and the model allow. A violation window must lie within the history.
  */
 #include <string.h>
 
@@ -23,7 +24,7 @@ static bool has_polled_enough(void *context)
 	return ++*polls > POLLS_MAX;
 }
 
-/* Touches each byte of a view, so that a sanitizer sees one that lies elsewhere. */
+/* Read every byte of a span, so that a sanitizer detects an invalid one. */
 static size_t touch(struct span s)
 {
 	size_t sum = 0;
@@ -49,7 +50,7 @@ static void check_reason(const struct err *err)
 	fuzz_require(strlen(err->text) < sizeof(err->text));
 }
 
-/* Adds all lines; false where one is refused. */
+/* Add all lines to the history. Return false if any is rejected. */
 static bool load(struct history *h, enum history_event_format format, struct span text)
 {
 	struct history_event_reader r = HISTORY_EVENT_READER_INIT;

@@ -1,7 +1,10 @@
 /*
- * Input: log entries, each behind its length in two bytes. What is decoded is written again as the
- * same bytes; a store applies all of them, whatever they are, and stays sound; a second store that
- * gets the same has the same hash, and so has one restored from a snapshot of the first.
+ * Fuzzes applying log entries to the key-value store. Each entry is preceded by a 2-byte length.
+ *
+ * - An entry that decodes must encode to the same bytes.
+ * - The store must preserve its invariants whatever it applies.
+ * - A second store with the same entries, and one restored from a snapshot, must have the same
+ *   hash.
  */
 #include <string.h>
 

@@ -1,5 +1,5 @@
 /*
- * Input: the bytes of a reply as sessions keep them. What is decoded is written again as the same
+ * Fuzzes the decoder for the replies that sessions cache. An accepted reply must encode to the same
  * bytes.
  */
 #include "base/buf.h"

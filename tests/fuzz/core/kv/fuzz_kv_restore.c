@@ -1,7 +1,7 @@
 /*
- * Input: one byte that says in what pieces, then a snapshot whose hash is not looked at. What is
- * restored is sound, saves as the same bytes but for the hash, and goes on applying; what is not
- * has a reason.
+ * Fuzzes snapshot restore. The first byte selects the chunk size, and the rest is a snapshot whose
+ * hash is not verified. A restored store must save to the same bytes, apart from the hash, and
+ * preserve its invariants under further entries. A failure must have an error message.
  */
 #include <string.h>
 
@@ -13,7 +13,7 @@
 #include "fuzz/fuzz.h"
 
 enum {
-	HASH_AT = 61, /* in the head */
+	HASH_AT = 61, /* offset in the header */
 	HASH_BYTES = 8
 };
 
@@ -34,7 +34,7 @@ static void apply(struct kv *kv, const struct kv_entry *entry)
 	kv_reply_release(&reply);
 }
 
-/* Deletes everything and compacts it. */
+/* Exercise the store: delete all keys, write one, and compact. */
 static void go_on(struct kv *kv)
 {
 	struct kv_op op = { .type = KV_OP_DELETE,

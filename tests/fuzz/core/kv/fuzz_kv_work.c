@@ -1,7 +1,9 @@
 /*
- * Input: the limit of a request in a byte, then programs of a few keys. A store with the limit and
- * one without go through them. What the first refuses has changed nothing; what it does is what the
- * second does, and its answer is within the limit.
+ * Fuzzes the per-request work limit. The first byte sets the limit, and the rest describes
+ * transactions on a few keys. They are applied to a store with the limit and to one without.
+ *
+ * A transaction that exceeds the limit must change nothing. Any other must have the same result in
+ * both stores, with a response that is within the limit.
  */
 #include "codec/wire_buf.h"
 #include "core/kv/kv.h"
@@ -11,10 +13,10 @@
 enum {
 	ENTRY_BYTES = 1 << 20,
 	OPS_MAX = 40,
-	UNIT = 40 /* bytes of work for one of the limit */
+	UNIT = 40 /* bytes of work per unit of the first byte */
 };
 
-/* The next byte, 0 behind the last. */
+/* The remaining input. take() returns 0 once it is exhausted. */
 struct input {
 	const uint8_t *data;
 	size_t size;
@@ -41,7 +43,7 @@ static struct kv_keys keys_of(uint8_t byte)
 	return keys;
 }
 
-/* A program that puts and deletes the same key would be refused: it does one of them, or reads. */
+/* Add a read or a write of type change. Putting and deleting the same key would be rejected. */
 static void add_op(struct kv_program *p, struct input *in, enum kv_op_type change)
 {
 	uint8_t type = take(in), byte = take(in), more = take(in);
@@ -63,7 +65,7 @@ static void add_op(struct kv_program *p, struct input *in, enum kv_op_type chang
 	kv_program_add_op(p, op);
 }
 
-/* A transaction of one list, whose compares choose between it and nothing. */
+/* Build a transaction with comparisons, a success branch and an empty failure branch. */
 static void add_txn(struct kv_program *p, struct input *in)
 {
 	uint8_t type = take(in), ops = take(in) % OPS_MAX, compares = take(in) % OPS_MAX;

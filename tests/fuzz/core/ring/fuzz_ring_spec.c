@@ -1,7 +1,7 @@
 /*
- * Input: one byte that chooses the form and the layout, then the text of a ring. What is accepted
- * makes a ring, or is refused with a reason; keys fall on nodes that take keys, replicas are
- * distinct, and single keys and batches agree.
+ * Fuzzes ring specifications. The first byte selects the syntax and the layout, and the rest is the
+ * text. An accepted specification must build a ring or fail with a reason. Keys must map only to
+ * active nodes, replicas must be distinct, and single and batch lookups must agree.
  */
 #include <string.h>
 
@@ -21,7 +21,7 @@ static bool is_small(const struct ring_spec *spec)
 	uint64_t points = (uint64_t)spec->node_count * POINTS_MAX / 1000;
 
 	if (spec->layout == RING_LAYOUT_BALANCED)
-		return false; /* always the same quarter of a million partitions */
+		return false; /* always has about 250,000 partitions */
 	for (uint32_t i = 0; i < spec->node_count; i++)
 		points += spec->layout == RING_LAYOUT_RING
 				  ? (uint64_t)spec->nodes[i].weight * spec->vnodes
@@ -45,7 +45,7 @@ static void check_nodes(const struct ring_spec *spec, const struct ring *ring,
 	}
 }
 
-/* The pieces of the text serve as keys, so that tags meet their own characters. */
+/* Use substrings of the input as keys, so that keys contain the hash tag delimiters. */
 static void check_ring(const struct ring_spec *spec, const struct ring *ring, uint32_t replicas,
 		       struct span text)
 {

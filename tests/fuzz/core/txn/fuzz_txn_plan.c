@@ -1,6 +1,7 @@
 /*
- * Input: a plan. One that is read has participants with names and addresses, and its work is a part
- * of the text. Each work is read as changes of files too.
+ * Fuzzes the transaction plan parser. In an accepted plan, every participant has a valid name and
+ * an address, and the work fits within the input. Each participant's work is also parsed as a list
+ * of file changes.
  */
 #include "core/txn/branch_id.h"
 #include "core/txn/file_changes.h"

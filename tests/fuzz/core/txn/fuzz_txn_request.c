@@ -1,5 +1,6 @@
 /*
- * Input: a request of a script, or the reply. One that is read is written again as the same bytes.
+ * Fuzzes the decoders for coordinator requests and replies. An accepted message must encode to the
+ * same bytes.
  */
 #include "codec/wire_buf.h"
 #include "core/txn/request.h"

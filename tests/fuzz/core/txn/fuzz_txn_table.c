@@ -1,7 +1,7 @@
 /*
- * Input: records of a decision log, each as kind, number and length in a byte, and the body.
- * Whatever they say, all that is not ended can be restored and asks for a limited number of things,
- * and a transaction whose decision is in the log does nothing against it.
+ * Fuzzes recovery from the decision log. Each record is preceded by its kind (1 byte), number (1
+ * byte, whose top bit marks a lost body) and length (2 bytes). Recovering an unfinished transaction
+ * must take a bounded number of steps and must never contradict its logged decision.
  */
 #include "core/txn/txn_table.h"
 

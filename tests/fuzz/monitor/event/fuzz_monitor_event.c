@@ -1,6 +1,6 @@
 /*
- * Input: the names of fields and an event, two lines of the file in which a monitor keeps events.
- * An event that is read is written again as a line that means the same.
+ * Fuzzes the parser for the monitor's event log. The input is a line of column names and an event
+ * line. An accepted event must round-trip.
  */
 #include "monitor/event/event.h"
 

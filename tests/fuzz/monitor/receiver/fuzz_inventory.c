@@ -1,6 +1,6 @@
 /*
- * Input: the file with the senders that there should be. Each of them is found by its name, and
- * those of a zone have its number.
+ * Fuzzes the parser for the inventory of expected senders. Every accepted sender must be found by
+ * its name, and must have a valid zone index exactly if it has a zone.
  */
 #include "monitor/receiver/inventory.h"
 

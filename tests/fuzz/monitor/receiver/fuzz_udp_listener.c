@@ -1,6 +1,6 @@
 /*
- * Input: datagrams for a monitor without a key, each behind its size in 16 bits, from its senders,
- * other monitors and strangers. Between them its timers fire. Whatever comes, it goes on.
+ * Fuzzes a monitor that has no key. The input is a sequence of datagrams, each preceded by a 2-byte
+ * size. The monitor's timers fire after each. It must not crash or report an invalid sender name.
  */
 #include "monitor/receiver/udp_listener.h"
 
@@ -23,7 +23,7 @@ static void fire(void *arg, const struct sender *s)
 	monitor_tick((struct sender *)(uintptr_t)s);
 }
 
-/* A pong with the number 0 answers the last ping: nobody would guess its nonce. */
+/* Give a pong with number 0 the nonce of the last ping, which the fuzzer could not guess. */
 static void know_nonce(struct monitor *monitor, uint8_t *frame, size_t size)
 {
 	struct wire_writer w = wire_writer(frame + 24, 8);

@@ -1,6 +1,7 @@
 /*
- * Input: one byte that says how the rest is cut, then what a client of HTTP sends. Whatever the
- * pieces, the same requests come out, with their parts inside of the bytes that were given.
+ * Fuzzes the HTTP request parser. The first byte selects the chunk size, and the rest is what a
+ * client sends. The requests must not depend on the chunk size, and their parts must lie within the
+ * input.
  */
 #include <string.h>
 
@@ -16,7 +17,7 @@ static void add_part(struct buf *found, const char *data, size_t size, struct ht
 	buf_add_char(found, '\n');
 }
 
-/* Writes down a request. */
+/* Append a description of the parsed request to found. */
 static void add_request(struct buf *found, const struct http_parse *p, const char *data,
 			size_t size)
 {
@@ -31,7 +32,7 @@ static void add_request(struct buf *found, const struct http_parse *p, const cha
 		 p->is_head);
 }
 
-/* Gives the input in pieces of `step` bytes, as a connection does. */
+/* Parse the input in chunks of step bytes, as if it arrived on a connection. */
 static void parse_all(struct buf *found, const uint8_t *data, size_t size, size_t step)
 {
 	struct buf kept = BUF_INIT(1 << 20);

@@ -1,6 +1,7 @@
 /*
- * Input: one byte that says how the rest is cut, then what a server of HTTP sends before it closes
- * the connection. Whatever the pieces, the same body comes out, and the same is left behind it.
+ * Fuzzes the HTTP response parser. The first byte selects the chunk size, and the rest is what a
+ * server sends before it closes the connection. Neither the body nor the amount of unconsumed input
+ * may depend on the chunk size.
  */
 #include "base/buf.h"
 #include "net/http/http_response.h"
@@ -30,7 +31,7 @@ static void read_all(struct buf *found, struct span rest, size_t step)
 	if (result == HTTP_PARSE_MORE)
 		result = http_response(&r, &piece, collect, found);
 	if (result != HTTP_PARSE_DONE)
-		piece = rest = span_of("", 0); /* how far it was read says nothing */
+		piece = rest = span_of("", 0); /* the position after an error is unspecified */
 	buf_addf(found, "\n%d %u %d %zu\n", (int)result, r.status, r.is_kept, piece.len + rest.len);
 }
 

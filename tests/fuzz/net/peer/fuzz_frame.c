@@ -1,7 +1,6 @@
 /*
- * Input: what another member sends. Each frame that is read is the one that frame_write makes of
- * its parts; a hello that is understood is the one that its fields make. The input as a payload
- * survives the way.
+ * Fuzzes peer frame decoding. The input is what another member sends. An accepted frame or hello
+ * must encode to the same bytes. The input is also round-tripped as a payload.
  */
 #include <string.h>
 
@@ -17,7 +16,7 @@ static void check_hello(struct span bytes)
 	if (frame_hello_decode(&hello, bytes) < 0 || hello.version != FRAME_VERSION)
 		return;
 	if (strlen(hello.protocol) + 59 != bytes.len)
-		return; /* a name with a NUL in it is cut short */
+		return; /* the protocol name was truncated at a NUL */
 	fuzz_require(span_equal(span_of(again, frame_hello_encode(&hello, again)), bytes));
 }
 

@@ -1,5 +1,5 @@
 /*
- * Heartbeats on the wire: what comes back, what is refused, and which copies count.
+ * Tests of the heartbeat wire format: round trips, authentication and replay detection.
  */
 #include "codec/protocol/heartbeat.h"
 

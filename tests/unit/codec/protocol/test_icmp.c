@@ -1,5 +1,5 @@
 /*
- * Pings: the bytes of the request, and which packets answer it.
+ * Tests of ICMP echo: encoding a request and recognizing its reply.
  */
 #include "codec/protocol/icmp.h"
 

@@ -1,5 +1,5 @@
 /*
- * Messages of a stranger to a Multi-Paxos core.
+ * Fuzzes the Multi-Paxos core with arbitrary messages (see stranger.h).
  */
 #include "core/consensus/paxos/paxos.h"
 #include "fuzz/stranger.h"

@@ -1,5 +1,5 @@
 /*
- * Messages of a stranger to a Raft core.
+ * Fuzzes the Raft core with arbitrary messages (see stranger.h).
  */
 #include "core/consensus/raft/raft.h"
 #include "fuzz/stranger.h"

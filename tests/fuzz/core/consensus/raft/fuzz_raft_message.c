@@ -1,6 +1,6 @@
 /*
- * The decoder of Raft's messages: what it takes is written again byte by byte, and put into words
- * that end within their room.
+ * Fuzzes the Raft message decoder. An accepted message must encode to the same bytes, and the
+ * description of any input must fit in its buffer.
  */
 #include <string.h>
 

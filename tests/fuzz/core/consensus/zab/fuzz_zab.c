@@ -1,10 +1,10 @@
 /*
- * Messages of a stranger to a Zab core.
+ * Fuzzes the Zab core with arbitrary messages (see stranger.h).
  */
 #include "core/consensus/zab/zab.h"
 #include "fuzz/stranger.h"
 
-/* Who speaks, of which synchronisation: what a stranger would have to guess. */
+/* Fill in the fields that the fuzzer could not guess, such as the sender and the sync ID. */
 static bool admit(void *core, uint8_t *head, struct core_event *event)
 {
 	struct zab *z = core;

@@ -1,5 +1,6 @@
 /*
- * Input: one byte that chooses the format, then a configuration. What is accepted is a ring file.
+ * Fuzzes ring import. The first byte selects the format, and the rest is a configuration file. A
+ * successful import must produce a valid ring file.
  */
 #include "core/ring/import/import.h"
 #include "core/ring/spec.h"
