@@ -17,7 +17,7 @@ static const struct heartbeat beat = {
 	.name = { "web1", 4 },
 };
 
-static void test_heartbeat__the_bytes_are_those_of_version_1(void **state)
+static void test_heartbeat__the_version_1_encoding_is_stable(void **state)
 {
 	uint8_t frame[HEARTBEAT_BYTES_MAX];
 	char digits[2 * HEARTBEAT_BYTES_MAX];
@@ -36,7 +36,7 @@ static void test_heartbeat__the_bytes_are_those_of_version_1(void **state)
 					      "0001000477656231");
 }
 
-static void test_heartbeat__what_is_signed_comes_back(void **state)
+static void test_heartbeat__a_signed_heartbeat_round_trips(void **state)
 {
 	struct hmac *key = hmac_new(SPAN_LITERAL("a key of sixteen"));
 	struct heartbeat sent = beat, got;
@@ -60,7 +60,7 @@ static void test_heartbeat__what_is_signed_comes_back(void **state)
 	hmac_free(key);
 }
 
-static void test_heartbeat__no_flipped_bit_is_taken(void **state)
+static void test_heartbeat__corrupt_and_truncated_frames_are_rejected(void **state)
 {
 	struct hmac *key = hmac_new(SPAN_LITERAL("a key of sixteen"));
 	uint8_t frame[HEARTBEAT_BYTES_MAX];
@@ -80,7 +80,7 @@ static void test_heartbeat__no_flipped_bit_is_taken(void **state)
 	hmac_free(key);
 }
 
-static void test_heartbeat__a_key_speaks_for_its_own_name_alone(void **state)
+static void test_heartbeat__a_sender_key_is_valid_only_for_its_name(void **state)
 {
 	struct hmac *master = hmac_new(SPAN_LITERAL("a key of sixteen")), *own;
 	uint8_t web1[HMAC_BYTES], web2[HMAC_BYTES], read[HMAC_BYTES], frame[HEARTBEAT_BYTES_MAX];
@@ -107,7 +107,7 @@ static void test_heartbeat__a_key_speaks_for_its_own_name_alone(void **state)
 	hmac_free(master);
 }
 
-static void test_heartbeat__each_number_counts_once(void **state)
+static void test_heartbeat__the_replay_window_accepts_each_number_once(void **state)
 {
 	struct heartbeat_window w = { .highest = 0 };
 	uint64_t random = unit_seed(1), number;
@@ -125,7 +125,7 @@ static void test_heartbeat__each_number_counts_once(void **state)
 	}
 }
 
-static void test_heartbeat__names_are_words(void **state)
+static void test_heartbeat__names_are_short_and_contain_no_whitespace(void **state)
 {
 	char longest[HEARTBEAT_NAME_BYTES + 1];
 

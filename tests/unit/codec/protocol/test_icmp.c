@@ -17,7 +17,7 @@ static void test_icmp__the_checksum_makes_the_sum_of_all_words_zero(void **state
 	assert_int_equal((sum & 0xffff) + (sum >> 16), 0xffff);
 }
 
-static void test_icmp__only_an_answer_with_the_nonce_counts(void **state)
+static void test_icmp__only_a_reply_with_the_nonce_is_accepted(void **state)
 {
 	uint8_t packet[20 + ICMP_ECHO_BYTES] = { 0x45 }, *echo = packet + 20;
 	uint64_t nonce = 0x0102030405060708;
