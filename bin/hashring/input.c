@@ -1,5 +1,5 @@
 /*
- * Blocks of standard input, cut into records.
+ * Reads standard input in blocks and splits the blocks into records.
  */
 #include "input.h"
 
@@ -26,7 +26,10 @@ static bool ends_in_return(struct span record)
 	return record.len > 0 && record.data[record.len - 1] == '\r';
 }
 
-/* Files from Windows: the carriage return would be hashed, and every key be on a wrong node. */
+/*
+ * Strip carriage returns with --crlf. Otherwise warn if the first batch has CRLF line endings,
+ * because hashing the carriage return would put keys on the wrong nodes.
+ */
 static void cut_returns(struct input_context *r, struct span *records, size_t count)
 {
 	size_t returns = 0;
@@ -85,8 +88,8 @@ enum exit_code input_read(const struct record_choice *choice, struct out *out, i
 		line_fed(&r.line, (size_t)n);
 		code = pass_records(&r, fn, arg);
 		/*
-		 * A short read is a pipe that has nothing more for now: whoever waits for the
-		 * answer gets it.
+		 * A short read means that the input has paused. Flush, because the writer may be
+		 * waiting for the results.
 		 */
 		if ((size_t)n < size && out_flush(out) < 0)
 			break;
@@ -111,6 +114,6 @@ bool input_may_have_records(void)
 		return false;
 	if (S_ISREG(st.st_mode))
 		return lseek(0, 0, SEEK_CUR) < st.st_size;
-	/* An empty pipe counts while it has a writer, which may be slow. */
+	/* An empty pipe may still deliver records as long as it has a writer. */
 	return S_ISFIFO(st.st_mode) && poll(&pipe, 1, 0) >= 0 && pipe.revents != POLLHUP;
 }

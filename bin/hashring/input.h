@@ -1,5 +1,5 @@
 /*
- * Records of standard input, for every verb that reads keys.
+ * Reads records from standard input in batches, for the verbs that process keys.
  */
 #ifndef HASHRING_INPUT_H
 #define HASHRING_INPUT_H
@@ -18,19 +18,23 @@ enum {
 };
 
 /*
- * Takes up to INPUT_BATCH records, which lie behind each other in memory; `number` is that of the
- * first, from 1 on. What is not EXIT_YES ends the reading.
+ * A callback that processes up to INPUT_BATCH records, which are adjacent in memory. number is the
+ * 1-based number of the first record. Any result other than EXIT_YES stops the reading.
  */
 typedef enum exit_code input_fn(void *arg, struct span *records, size_t count, uint64_t number);
 
 /*
- * Gives all records to fn, and flushes `out` whenever the input pauses. Says what is wrong with the
- * input.
+ * Pass all input records to fn, and flush out whenever the input pauses. Return the first failure
+ * of fn, or log an error and return EXIT_MALFORMED for an overlong record or EXIT_IO for a read
+ * error.
  */
 enum exit_code input_read(const struct record_choice *choice, struct out *out, input_fn *fn,
 			  void *arg);
 
-/* Whether standard input is a pipe or a file that is not at its end. Neither reads nor waits. */
+/*
+ * Return true if standard input is a pipe or a regular file that may have unread data. This neither
+ * reads nor blocks.
+ */
 bool input_may_have_records(void);
 
 #endif

@@ -1,5 +1,5 @@
 /*
- * Keys out of records, and keys for estimates.
+ * Key extraction and pseudorandom sample keys.
  */
 #include "keys.h"
 

@@ -1,5 +1,5 @@
 /*
- * Where the key stands in a record, for the verbs that are filters.
+ * Extracts keys from input records, and generates random keys for estimates.
  */
 #ifndef HASHRING_KEYS_H
 #define HASHRING_KEYS_H
@@ -12,11 +12,14 @@
 #include "core/ring/ring.h"
 
 struct key_choice {
-	uint64_t field; /* from 1 on; 0: the whole record is the key */
+	uint64_t field; /* 1-based; 0 if the whole record is the key */
 	char separator;
 };
 
-/* `config` has a key_choice `key`, whose separator is '\t' at first. */
+/*
+ * The options --key and --separator. struct config must have a struct key_choice member named key,
+ * whose separator is initially '\t'.
+ */
 #define KEY_OPTIONS(config) \
 	{ .name = "key", \
 	  .letter = 'k', \
@@ -33,21 +36,23 @@ struct key_choice {
 	}
 
 /*
- * The keys of `count` records, of which `number` is that of the first. Stops before one that lacks
- * the field, says so, and returns how many it cut.
+ * Store the key of each record in keys, as a view of the record. number is the input line of the
+ * first record. If a record lacks the key field, log an error and stop there. Return the number of
+ * keys stored.
  */
 size_t keys_cut(const struct key_choice *choice, const struct span *records, size_t count,
 		uint64_t number, struct span *keys);
 
 /*
- * Return how many of the keys precede the first one that the ring cannot take, and report that one.
- * number is the input line of the first key, or 0 if the keys are operands.
+ * Return how many of the keys precede the first one that is invalid for the ring, and log an error
+ * for that key. number is the input line of the first key, or 0 if the keys are operands.
  */
 size_t keys_check(const struct ring *ring, const struct span *keys, size_t count, uint64_t number);
 
 /*
- * KEY, or KEY TAB BYTES: the bytes are 0 where there are none, and has_bytes is then left as it is.
- * False, and said, when what follows the tab is no number.
+ * Parse a record of the form KEY or KEY TAB BYTES. If it has a size, set *has_bytes; otherwise set
+ * *bytes to 0 and leave *has_bytes unchanged. Log an error and return false if the size is not a
+ * number.
  */
 bool keys_cut_bytes(struct span record, uint64_t number, struct span *key, uint64_t *bytes,
 		    bool *has_bytes);
@@ -56,8 +61,10 @@ enum {
 	KEYS_RANDOM = 1 << 20
 };
 
-/* KEYS_RANDOM keys, always the same, for what cannot be computed. */
+/* A callback that processes a batch of at most INPUT_BATCH keys. */
 typedef void keys_fn(void *arg, const struct span *keys, size_t count);
+
+/* Pass KEYS_RANDOM pseudorandom keys to fn in batches. The keys are the same on every call. */
 void keys_draw(keys_fn *fn, void *arg);
 
 #endif

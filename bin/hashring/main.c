@@ -1,5 +1,5 @@
 /*
- * hashring: keys in, nodes out.
+ * hashring maps keys to nodes by consistent hashing. This file lists its verbs.
  */
 #include "base/exit.h"
 #include "cli/opt.h"

@@ -1,5 +1,5 @@
 /*
- * Patterns and whole files.
+ * Output file name patterns and atomic file replacement.
  */
 #include "output.h"
 

@@ -1,5 +1,5 @@
 /*
- * Files that a verb writes: their names, and replacing one at once.
+ * Builds output file names from patterns, and replaces files atomically.
  */
 #ifndef HASHRING_OUTPUT_H
 #define HASHRING_OUTPUT_H
@@ -7,13 +7,13 @@
 #include "base/exit.h"
 #include "base/span.h"
 
-/* For the option tables: why a pattern is wrong; NULL: it is not. */
+/* Validate a pattern option. Return the reason why it is invalid, or NULL. */
 const char *output_pattern_validate(const char *pattern);
 
-/* The pattern with `name` in place of each %n; freed with mem_free. */
+/* Return pattern with each %n replaced by name. The caller frees the result with mem_free. */
 char *output_path(const char *pattern, const char *name);
 
-/* Gives the file a new text in one step. Says what is wrong. */
+/* Atomically replace the contents of path with text. Failures are logged. */
 enum exit_code output_replace(const char *path, struct span text);
 
 #endif

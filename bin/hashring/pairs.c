@@ -1,5 +1,5 @@
 /*
- * A map of addresses finds the other node.
+ * Matches the nodes of two rings through a hash table of addresses.
  */
 #include "pairs.h"
 
@@ -23,7 +23,8 @@ struct node_pair *pairs_of(const struct ring_spec *old, const struct ring_spec *
 
 	map_init(&addresses, 0);
 	for (uint32_t i = 0; i < new->node_count; i++) {
-		(void)map_add(&addresses, span_str(new->nodes[i].address), i); /* each once */
+		/* Addresses are unique. */
+		(void)map_add(&addresses, span_str(new->nodes[i].address), i);
 		pairs[i] = (struct node_pair){ .old = PAIRS_NONE, .new = i };
 	}
 	for (uint32_t i = 0; i < old->node_count; i++) {

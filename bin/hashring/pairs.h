@@ -1,5 +1,5 @@
 /*
- * The nodes of two rings side by side: the same one where the addresses are equal.
+ * Matches the nodes of two rings by address.
  */
 #ifndef HASHRING_PAIRS_H
 #define HASHRING_PAIRS_H
@@ -13,16 +13,19 @@ enum {
 };
 
 struct node_pair {
-	uint32_t old, new; /* places in the rings; one of them may be PAIRS_NONE */
+	uint32_t old, new; /* node indexes; at most one is PAIRS_NONE */
 };
 
-/* The nodes of NEW in their order, then those that are only in OLD. Freed with mem_free. */
+/*
+ * Return one pair per address: first the nodes of new in their order, then the nodes that are only
+ * in old. The caller frees the array with mem_free.
+ */
 struct node_pair *pairs_of(const struct ring_spec *old, const struct ring_spec *new,
 			   uint32_t *count_out);
 
 /*
- * By node, a checksum of what places it besides its weight: name, zone in a tree, id, slots and
- * tokens. Freed with mem_free.
+ * Return, for each node, a checksum of the attributes other than weight that affect its placement:
+ * name, zone (in layout tree), ID, slots and tokens. The caller frees the array with mem_free.
  */
 uint64_t *pairs_placement_sums(const struct ring_spec *spec);
 

@@ -1,5 +1,5 @@
 /*
- * Loading rings. Every complaint names the file, or -N, as the user wrote it.
+ * Loads and builds rings. Error messages name the file as the user typed it, or -N.
  */
 #include "ring_load.h"
 

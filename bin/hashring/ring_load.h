@@ -1,6 +1,6 @@
 /*
- * From the words of the command line to a ring, with the complaints that belong to it. For every
- * verb of hashring.
+ * Loads the ring that the command line specifies. On failure, these functions log an error and
+ * return the exit status.
  */
 #ifndef HASHRING_RING_LOAD_H
 #define HASHRING_RING_LOAD_H
@@ -11,31 +11,39 @@
 #include "verbs.h"
 
 /*
- * Reads the file `path` ("-" is stdin) or the list `nodes`, exactly one of which must be given.
- * Says what is wrong.
+ * Parse either the file path ("-" for standard input) or the inline list nodes; exactly one must be
+ * non-NULL. layout is an enum ring_layout, or -1 for the default. On success, the caller releases
+ * spec.
  */
 enum exit_code ring_load(const char *path, const char *nodes, int layout, struct ring_spec *spec);
 
-/* Builds the ring and warns of nodes that are too light to get a point. Says what is wrong. */
+/*
+ * Build a ring from spec, and warn about nodes whose weight is too small to get a point. name
+ * identifies the ring in messages. The caller frees *out with ring_free.
+ */
 enum exit_code ring_build(const struct ring_spec *spec, const char *name, uint32_t replicas,
 			  struct ring **out);
 
-/* A ring with what it was made of. */
+/* A ring and the specification from which it was built. */
 struct loaded_ring {
 	struct ring_spec spec;
 	struct ring *ring;
 };
 
 /*
- * Both steps for the options of a verb. Where the verb reads keys, the ring cannot come from
+ * Load and build the ring that choice selects. If reads_keys is set, the ring cannot come from
  * standard input. After a failure there is nothing to release.
  */
 enum exit_code loaded_ring_open(struct loaded_ring *l, const struct ring_choice *choice,
 				bool reads_keys, uint32_t replicas);
-/* The same for a ring that is asked by ring_map_some alone. */
+/*
+ * Load a ring like loaded_ring_open with reads_keys set, but build it lazily. Only ring_map_some
+ * may be used for lookups.
+ */
 enum exit_code loaded_ring_begin(struct loaded_ring *l, const struct ring_choice *choice,
 				 uint32_t replicas);
 
+/* Free the ring and its specification. */
 void loaded_ring_release(struct loaded_ring *l);
 
 #endif

@@ -1,5 +1,5 @@
 /*
- * Shares by arcs, or by counting.
+ * Measures shares by summing arcs or, for layouts without arcs, by sampling keys.
  */
 #include "shares.h"
 
@@ -43,7 +43,7 @@ static void add_arc(void *arg, uint32_t node, uint32_t same, double share)
 {
 	struct measure *m = arg;
 
-	(void)same; /* a ring compared with itself */
+	(void)same; /* the ring is compared with itself */
 	m->shares[node] += share;
 }
 

@@ -1,5 +1,5 @@
 /*
- * What part of all keys each node should have, and has.
+ * Computes each node's fair and actual share of the keys, as fractions from 0 to 1.
  */
 #ifndef HASHRING_SHARES_H
 #define HASHRING_SHARES_H
@@ -10,24 +10,31 @@
 #include "core/ring/ring.h"
 #include "core/ring/spec.h"
 
-/* The weight of a node, or its slots; 0 while it takes no keys. */
+/*
+ * Return a node's effective weight: its slot count in layout redis, otherwise its weight, or 0 if
+ * the node is not up.
+ */
 uint64_t shares_weight(const struct ring_spec *spec, uint32_t node);
 
-/* By node, its part of the sum of all weights; freed with mem_free. */
+/*
+ * Return each node's fair share, which is its effective weight divided by the total. The caller
+ * frees the array with mem_free.
+ */
 double *shares_wanted(const struct ring_spec *spec);
 
 /*
- * By node, its part of all keys: exact (true) where the layout has arcs, else by random keys.
+ * Store each node's actual share in shares. Return true if the shares were computed exactly from
+ * arcs, or false if they were estimated from random keys.
  */
 bool shares_measure(const struct ring *ring, uint32_t node_count, double *shares);
 
 /*
- * Whether a ring of this layout may have more points, and so more equal parts: by vnodes, or
- * because a node has points for each unit of its own weight, however large the others are.
+ * Return true if the layout can be made more even by adding points, either through vnodes or by
+ * scaling up all weights.
  */
 bool shares_can_have_more_points(enum ring_layout layout);
 
-/* The greatest common divisor of two weights. */
+/* Return the greatest common divisor of a and b. */
 uint64_t shares_common_divisor(uint64_t a, uint64_t b);
 
 #endif

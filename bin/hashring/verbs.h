@@ -1,5 +1,5 @@
 /*
- * The verbs, one a file, and the options that several of them have.
+ * Declares the verbs of hashring, each defined in its own file, and the options that they share.
  */
 #ifndef HASHRING_VERBS_H
 #define HASHRING_VERBS_H
@@ -13,20 +13,22 @@ extern const struct opt_verb map_verb, explain_verb, grep_verb, split_verb, stat
 	node_verb, lint_verb, import_verb, export_verb, tune_verb, dump_verb, plot_verb,
 	self_test_verb;
 
-/* Which ring: a file or a list. */
+/* The options that select a ring. */
 struct ring_choice {
-	const char *path; /* or NULL */
-	const char *nodes; /* or NULL */
-	int layout; /* enum ring_layout, for the list and the bare file; -1: not given */
-	uint64_t vnodes; /* instead of those of the ring; 0: not given */
+	const char *path; /* --ring, or NULL */
+	const char *nodes; /* --nodes, or NULL */
+	int layout; /* enum ring_layout, for --nodes or a server list; -1 if not specified */
+	uint64_t vnodes; /* overrides the ring's value; 0 if not specified */
 };
 
-/* How records of standard input end. */
+/* The options that select the record terminator. */
 struct record_choice {
 	int is_zero, is_crlf;
 };
 
-/* Macros, because the tables need the offsets of constants. `config` has a ring_choice `ring`. */
+/*
+ * The options that select a ring. struct config must have a struct ring_choice member named ring.
+ */
 #define RING_OPTIONS(config) \
 	{ .name = "ring", \
 	  .kind = OPT_TEXT, \
@@ -53,7 +55,10 @@ struct record_choice {
 		.help = "layout for -N or a server list (default: ring)" \
 	}
 
-/* `config` has a record_choice `records`. -z is what other tools call -0. */
+/*
+ * The record terminator options. struct config must have a struct record_choice member named
+ * records. -z is accepted because other tools use it for -0.
+ */
 #define RECORD_OPTIONS(config) \
 	{ .name = "zero", \
 	  .letter = '0', \

@@ -1,6 +1,6 @@
 /*
- * Zones by numbers, for core/ring/ring. A node without a zone is refused: nobody knows what it
- * shares with the others.
+ * Converts zone names to the numbers that ring_spread expects. A node without a zone is an error,
+ * because its failure domain is unknown.
  */
 #include "zones.h"
 
@@ -20,8 +20,8 @@ static bool takes_keys(const struct loaded_ring *l, uint32_t node)
 }
 
 /*
- * By node, the number of its zone; 0 for nodes that take no keys. False, and said, for one that
- * takes keys and has no zone.
+ * Store each node's zone number in numbers, skipping nodes that receive no keys. Log an error and
+ * return false if any other node has no zone.
  */
 static bool number_zones(const struct loaded_ring *l, struct map *zones, uint32_t *numbers)
 {
@@ -53,7 +53,7 @@ enum exit_code zones_spread(const struct loaded_ring *loaded, uint32_t replicas,
 	if (replicas < 2) {
 		log_error("--spread: needs --replicas 2 or more");
 	} else if (!number_zones(loaded, &zones, numbers)) {
-		/* It was said. */
+		/* number_zones has logged the error. */
 	} else if (zones.count < replicas && rule == ZONES_STRICT) {
 		log_error("--spread: %u replicas need as many zones, but only %zu receive%s "
 			  "keys",

@@ -1,7 +1,7 @@
 /*
- * The check of all keys, several at once, told in the order of the keys. A key that is not
- * linearizable decides the answer whatever becomes of the others; without one, a key that could not
- * be decided leaves it open.
+ * Checks the keys of a history in parallel and reports the results in key order. One
+ * non-linearizable key makes the whole history non-linearizable. Otherwise, one undecided key makes
+ * it undecided.
  */
 #include "check.h"
 
@@ -19,14 +19,14 @@
 #include "base/banned.h"
 
 enum {
-	WINDOW = 256 /* keys under way */
+	WINDOW = 256 /* maximum number of keys in flight */
 };
 
 struct check_job {
 	struct history_part part;
 	size_t index;
 	struct history_answer answer;
-	struct history_window window; /* where the answer is no */
+	struct history_window window; /* set if the verdict is HISTORY_BROKEN */
 };
 
 struct check_context {
@@ -56,7 +56,7 @@ static void work(void *context, void *item, unsigned thread)
 		.end = HISTORY_NEVER,
 	};
 
-	(void)thread; /* a check keeps nothing */
+	(void)thread; /* there is no per-thread state */
 	job->answer = (struct history_answer){ .verdict = HISTORY_NO_TIME };
 	if (should_stop(c))
 		return;
@@ -151,7 +151,7 @@ static enum exit_code check_keys(struct check_context *c)
 	return EXIT_YES;
 }
 
-/* Sets the initial value, loads, checks, draws. */
+/* Load and check the history in path, and write the drawing if one was requested. */
 static enum exit_code check_file(struct check_context *c, const char *path)
 {
 	const char *initial = c->config->initial;

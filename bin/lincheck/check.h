@@ -1,5 +1,5 @@
 /*
- * lincheck check: a history in, a verdict out.
+ * The verb "lincheck check", which reads a history and reports whether it is linearizable.
  */
 #ifndef LINCHECK_CHECK_H
 #define LINCHECK_CHECK_H
@@ -10,12 +10,12 @@
 
 struct lincheck_config {
 	int model; /* enum history_model */
-	int format; /* enum event_format */
-	const char *initial; /* NULL: nil, or 0 */
-	uint64_t timeout_ms; /* 0: none */
+	int format; /* enum history_event_format */
+	const char *initial; /* NULL for the model's default */
+	uint64_t timeout_ms; /* 0 for no timeout */
 	uint64_t memory_max;
-	uint64_t jobs; /* 0: as many as processors */
-	const char *svg; /* NULL: none */
+	uint64_t jobs; /* 0 for one per processor */
+	const char *svg; /* path of the drawing, or NULL */
 	int is_json;
 };
 

@@ -1,5 +1,5 @@
 /*
- * From a file to a history, line by line: the text is never in memory as a whole.
+ * Streams a file into a history line by line, without holding the whole text in memory.
  */
 #include "load.h"
 
@@ -23,7 +23,7 @@ enum {
 struct load_context {
 	struct history *history;
 	struct history_event_reader reader;
-	uint64_t line; /* the one that is wrong */
+	uint64_t line; /* line number for error messages, or 0 */
 	struct err err;
 };
 
@@ -47,7 +47,7 @@ static int load_line(struct load_context *l, struct span line)
 	return r;
 }
 
-/* 0, or a negative errno with a reason, and with a line where one is wrong. */
+/* Load a batch of lines. Return 0, or a negative errno with l->err and l->line set. */
 static int load_lines(struct load_context *l, const struct span *lines, size_t count,
 		      uint64_t number)
 {
@@ -104,7 +104,7 @@ enum exit_code load_history(struct history *h, const char *path, enum history_ev
 	if (r == 0)
 		r = load_input(&l, fd);
 	if (fd >= 0 && !is_stdin)
-		(void)fd_close(fd); /* opened for reading: nothing can be lost */
+		(void)fd_close(fd); /* opened read-only */
 	if (r == 0)
 		r = history_event_end(&l.reader, &l.err);
 	if (r == 0)
@@ -116,7 +116,7 @@ enum exit_code load_history(struct history *h, const char *path, enum history_ev
 	}
 	history_event_reader_release(&l.reader);
 	if (r == -ECANCELED)
-		return EXIT_IO; /* the signal that stopped it says so */
+		return EXIT_IO; /* interrupted by a signal, which needs no message */
 	if (r < 0 && l.line > 0)
 		log_error("%s: line %llu: %s", path, (unsigned long long)l.line, l.err.text);
 	else if (r < 0)

@@ -1,5 +1,5 @@
 /*
- * Loading a history from a file or standard input, in any of its formats.
+ * Loads a history in any supported format from a file or standard input.
  */
 #ifndef LINCHECK_LOAD_H
 #define LINCHECK_LOAD_H
@@ -8,7 +8,10 @@
 #include "core/history/event.h"
 #include "core/history/history.h"
 
-/* Reads path ("-": standard input) into h and ends it. Complaints name the file and the line. */
+/*
+ * Read path ("-" for standard input) into h and call history_end. On failure, log an error with the
+ * file name and line, and return the exit status. An input without operations is an error.
+ */
 enum exit_code load_history(struct history *h, const char *path, enum history_event_format format);
 
 #endif

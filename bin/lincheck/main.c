@@ -1,5 +1,5 @@
 /*
- * lincheck: is a history of operations linearizable?
+ * lincheck checks histories of operations for linearizability. This file defines its options.
  */
 #include <stddef.h>
 

@@ -1,6 +1,6 @@
 /*
- * One record a line. A window is a line with the verdict, which tells how many lines of operations
- * follow, and those lines.
+ * Prints one record per line. A violation is a verdict line with a count, followed by that many
+ * operation lines.
  */
 #include "report.h"
 
@@ -13,7 +13,7 @@
 
 #include "base/banned.h"
 
-/* Adds one value; false, and nothing, where there is none. */
+/* Append one value of an operation. Return false, appending nothing, if it has no such value. */
 static bool add_value(const struct history *h, const struct history_op *op, enum history_role role,
 		      struct buf *text)
 {
@@ -37,7 +37,7 @@ void report_add_in(const struct history *h, const struct history_op *op, struct 
 		buf_add_char(text, '-');
 	if (is_pair) {
 		buf_add_char(text, ' ');
-		(void)add_value(h, op, HISTORY_SECOND, text); /* a pair has both */
+		(void)add_value(h, op, HISTORY_SECOND, text); /* a swap always has both */
 		buf_add_char(text, ']');
 	}
 }
@@ -63,7 +63,7 @@ static void write_word(struct row *row, const char *name, const struct history_e
 		row_text(row, name, word->text);
 }
 
-/* "12 keys", for who reads a single line. */
+/* Write a count. In TSV it includes its unit, as in "12 keys", so that the line explains itself. */
 static void write_count(const struct report *r, struct row *row, const char *name, uint64_t count)
 {
 	char text[64];
@@ -108,7 +108,7 @@ static void write_verdict(const struct report *r, struct history_part part,
 	row_close(&row);
 }
 
-/* A value of an operation under a name, where it has one. */
+/* Write one value of an operation as a named field, if it has that value. */
 static void write_value(const struct report *r, struct row *row, const char *name,
 			const struct history_op *op, enum history_role role)
 {
@@ -120,7 +120,10 @@ static void write_value(const struct report *r, struct row *row, const char *nam
 	buf_release(&scratch);
 }
 
-/* In JSON each value has its name; between tabs there is one field for what goes in. */
+/*
+ * Write an operation's values. JSON has a member for each, while TSV combines the arguments in one
+ * field.
+ */
 static void write_values(const struct report *r, struct row *row, const struct history_op *op)
 {
 	struct buf text = BUF_INIT(2 * (size_t)LIMIT_RECORD_BYTES + NUM_TEXT_BYTES);

@@ -1,5 +1,5 @@
 /*
- * Verdicts on their way out, as TSV or JSON. The columns are in lincheck(1).
+ * Prints verdicts as TSV or JSON. lincheck(1) describes the fields.
  */
 #ifndef LINCHECK_REPORT_H
 #define LINCHECK_REPORT_H
@@ -15,17 +15,20 @@ struct report {
 	bool is_json;
 };
 
-/* The whole history is linearizable. */
+/* Report that the whole history is linearizable. */
 void report_ordered(const struct report *r);
 
-/* A key is not: the verdict, and the operations of the window. */
+/* Report that a key is not linearizable, followed by the operations in its window. */
 void report_broken(const struct report *r, struct history_part part,
 		   const struct history_window *window);
 
-/* A key is undecided, because of "time" or "memory". */
+/* Report that a key is undecided. why is "time" or "memory". */
 void report_undecided(const struct report *r, struct history_part part, const char *why);
 
-/* For people: what an operation was called with, and what it gave; "-" for nothing. */
+/*
+ * Append an operation's argument (report_add_in) or result (report_add_out) to text in readable
+ * form, or "-" if it has none.
+ */
 void report_add_in(const struct history *h, const struct history_op *op, struct buf *text);
 void report_add_out(const struct history *h, const struct history_op *op, struct buf *text);
 

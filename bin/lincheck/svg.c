@@ -1,7 +1,7 @@
 /*
- * The drawing. Time runs in steps from event to event, not by the clock, so that what overlaps is
- * seen overlapping. A window is told by a thick border and by the lines at its ends, not by colour
- * alone. At most LIMIT_DRAWN_OPERATIONS bars: of a longer window the last ones.
+ * Renders the timeline. Events are spaced evenly rather than by clock time, so that every overlap
+ * is visible. A window is marked by thick borders and boundary lines as well as by color. If it has
+ * more than LIMIT_DRAWN_OPERATIONS operations, only the last ones are drawn.
  */
 #include "svg.h"
 
@@ -23,33 +23,33 @@
 #include "base/banned.h"
 
 enum {
-	LIMIT_DRAWN_OPERATIONS = 200, /* bars of a drawing */
-	LIMIT_DRAWN_LABEL_BYTES = 24, /* of a value on a bar */
+	LIMIT_DRAWN_OPERATIONS = 200,
+	LIMIT_DRAWN_LABEL_BYTES = 24, /* per value on a bar */
 	STEP = 56, /* pixels between two events */
 	ROW = 44,
 	BAR = 24,
 	LEFT = 90,
 	TOP = 64,
-	CONTEXT = 12 /* operations before a window */
+	CONTEXT = 12 /* operations drawn before a window */
 };
 
 struct svg {
 	struct file_replace file;
 	const char *path;
-	struct buf text; /* empty: nothing is drawn */
+	struct buf text; /* empty if nothing has been drawn */
 };
 
-/* What one drawing shows. */
+/* The contents and layout of one drawing. */
 struct drawing {
 	struct svg *svg;
 	const struct history *history;
 	const struct history_op **ops;
 	size_t count;
-	uint32_t *positions; /* of all their events, sorted */
+	uint32_t *positions; /* sorted positions of the drawn events */
 	size_t position_count;
-	uint32_t *rows; /* processes */
+	uint32_t *rows; /* the process of each row */
 	size_t row_count;
-	const struct history_window *window; /* or NULL */
+	const struct history_window *window; /* NULL for a linearizable history */
 };
 
 enum exit_code svg_open(struct svg **out, const char *path)
@@ -120,7 +120,7 @@ static void add_label(struct buf *b, const struct history *h, const struct histo
 	buf_release(&text);
 }
 
-/* --- Places */
+/* --- Layout */
 
 static int compare_positions(const void *a, const void *b)
 {
@@ -129,7 +129,7 @@ static int compare_positions(const void *a, const void *b)
 	return *one < *two ? -1 : *one > *two;
 }
 
-/* Events before a position, of those drawn. */
+/* Return the number of drawn events before a position. */
 static size_t rank(const struct drawing *d, uint32_t position)
 {
 	size_t low = 0, high = d->position_count;
@@ -164,7 +164,7 @@ static unsigned y_of(const struct drawing *d, uint32_t process)
 	return TOP + ROW * row + (ROW - BAR) / 2;
 }
 
-/* Events and rows of the chosen operations. */
+/* Collect the event positions and the rows of the selected operations. */
 static void lay_out(struct drawing *d)
 {
 	d->positions = mem_zalloc(2 * d->count, sizeof(d->positions[0]));
@@ -223,7 +223,7 @@ static void draw_op(const struct drawing *d, const struct history_op *op)
 	unsigned x = x_of(d, op->invoked), y = y_of(d, op->process);
 	unsigned end = is_known ? x_of(d, op->returned) : right_edge(d);
 
-	/* Without its right side where the end is open. */
+	/* Omit the right edge if the outcome is unknown. */
 	buf_addf(
 		b,
 		"<path d=\"M%u %uH%uV%uH%u%s\" fill=\"%s\" stroke=\"%s\" stroke-width=\"%d\"%s/>\n",
@@ -254,8 +254,8 @@ static void draw_point(const struct drawing *d, unsigned x, uint32_t process, si
 }
 
 /*
- * The points of effect: each behind its call and those before it, in the first gap between two
- * events that allows it. Points of one gap stand side by side.
+ * Draw the linearization points. Each goes in the first gap between events that is after its call
+ * and not before the preceding point. Points in the same gap are spaced evenly.
  */
 static void draw_points(const struct drawing *d, const struct history_op *const *order,
 			size_t count)

@@ -1,6 +1,7 @@
 /*
- * A drawing of one key as SVG: a row a process, a bar an operation from its call to its return,
- * open-ended where the outcome is unknown. The file appears whole or not at all.
+ * Draws the history of one key as an SVG timeline. Each process is a row, and each operation is a
+ * bar from its call to its return, open-ended if the outcome is unknown. The file is replaced
+ * atomically.
  */
 #ifndef LINCHECK_SVG_H
 #define LINCHECK_SVG_H
@@ -11,22 +12,29 @@
 struct svg;
 
 /*
- * Starts the file, so that one that cannot be written is told before long work; *out is set always.
+ * Prepare to replace path, so that an unwritable file is reported before a long search. path must
+ * outlive *out. *out is set even on failure, and must be freed with svg_free.
  */
 enum exit_code svg_open(struct svg **out, const char *path);
 
-/* The window with what came just before it. Replaces an earlier drawing. */
+/* Draw a window and the operations just before it, replacing any earlier drawing. */
 void svg_draw_window(struct svg *svg, const struct history *h, struct history_part part,
 		     const struct history_window *window);
 
-/* The first operations, with a point where each takes effect in the order of the answer. */
+/*
+ * Draw the first operations of a linearizable key, with their linearization points in the order
+ * given by answer.
+ */
 void svg_draw_order(struct svg *svg, const struct history *h, struct history_part part,
 		    const struct history_answer *answer);
 
-/* Puts the drawing in the place of the file; without a drawing the file stays as it was. */
+/*
+ * Replace the file with the drawing. If nothing was drawn, log a warning and leave the file
+ * unchanged. Failures are logged.
+ */
 enum exit_code svg_commit(struct svg *svg);
 
-/* NULL is fine. */
+/* Free svg and discard an uncommitted drawing. svg may be NULL. */
 void svg_free(struct svg *svg);
 
 #endif

@@ -1,7 +1,9 @@
 /*
- * Two rings are compared in one of three ways: arc by arc, which is exact; by the keys that the
- * user gives; or, where a layout has no arcs, by random keys, and the answer then says that it is
- * an estimate.
+ * Compares two rings in one of three ways:
+ *
+ * - by the keys on standard input, if requested;
+ * - arc by arc, which is exact;
+ * - by random keys if the arcs cannot be compared. The summary then notes that it is an estimate.
  */
 #include "comparison.h"
 
@@ -24,21 +26,21 @@
 
 #include "base/banned.h"
 
-#define ROUNDING 1e-9 /* per cent: what sums of shares may be off */
+#define ROUNDING 1e-9 /* tolerance for sums of shares, in percent */
 
 enum {
-	LIMIT_HELD_BYTES = 1 << 30 /* of moves that wait for --max-move */
+	LIMIT_HELD_BYTES = 1 << 30 /* limit on moves buffered for --max-move */
 };
 
 struct side {
 	const struct ring_spec *spec;
 	const struct ring *ring;
-	double *weights; /* by node, as parts of the sum; 0 for one that takes no keys */
-	uint32_t *others; /* by node: the same one in the other ring, or PAIRS_NONE */
-	uint64_t *places; /* by node: as pairs_placement_sums */
+	double *weights; /* fair share of each node; 0 if it receives no keys */
+	uint32_t *others; /* each node's index in the other ring, or PAIRS_NONE */
+	uint64_t *places; /* result of pairs_placement_sums */
 };
 
-/* A key that moves. In `held` its bytes follow. */
+/* A key that moves. In the buffer `held`, the len bytes of the key follow this header. */
 struct moved_key {
 	uint64_t bytes;
 	uint32_t from, to;
@@ -50,9 +52,9 @@ struct comparison_context {
 	struct out *out;
 	struct side old, new;
 	struct moves moves;
-	struct buf held; /* keys that are listed only if max_move allows them all */
+	struct buf held; /* moves buffered until max_move has been checked */
 	bool has_bytes;
-	uint64_t keys; /* that were counted; 0: arcs were */
+	uint64_t keys; /* number of keys counted; 0 if arcs were compared */
 	struct span names[INPUT_BATCH];
 	uint64_t bytes[INPUT_BATCH];
 	uint32_t from[INPUT_BATCH], to[INPUT_BATCH];
@@ -113,7 +115,7 @@ static void list_key(struct comparison_context *p, const struct moved_key *k, co
 		row_close(&row);
 		return;
 	}
-	/* The key as it came, which other tools are to find. */
+	/* Print the key unescaped, so that other tools can use it. */
 	out_add(p->out, span_of(name, k->len));
 	out_char(p->out, '\t');
 	out_add(p->out, from);
@@ -126,7 +128,10 @@ static void list_key(struct comparison_context *p, const struct moved_key *k, co
 	out_char(p->out, p->config->records.is_zero ? '\0' : '\n');
 }
 
-/* A program that reads the list moves each key at once, so a plan that may be refused waits. */
+/*
+ * Print a move, or buffer it if max_move may still reject the plan. A consumer of the list may act
+ * on each line immediately.
+ */
 static void list_or_hold(struct comparison_context *p, size_t i)
 {
 	struct moved_key k = {
@@ -151,7 +156,7 @@ static void list_held(struct comparison_context *p)
 	}
 }
 
-/* Counts the keys that stand in names and bytes. */
+/* Count the moves of the batch of keys in p->names, whose sizes are in p->bytes. */
 static void count_keys(struct comparison_context *p, size_t count)
 {
 	ring_map(p->old.ring, p->names, count, p->from);
@@ -198,7 +203,7 @@ static void count_random(void *arg, const struct span *keys, size_t count)
 	count_keys(p, count);
 }
 
-/* One row for each pair of nodes. */
+/* Print one row for each pair of nodes between which keys move. */
 static void print_moves(const struct comparison_context *p)
 {
 	for (size_t i = 0; i < p->moves.count; i++) {
@@ -217,7 +222,7 @@ static void print_moves(const struct comparison_context *p)
 	}
 }
 
-/* The least that must move so that every node has its part of the weights. */
+/* Return the minimum share that must move to give every node its fair share. */
 static double ideal(const struct comparison_context *p)
 {
 	double sum = 0;
@@ -231,7 +236,7 @@ static double ideal(const struct comparison_context *p)
 	return sum;
 }
 
-/* Whether a node is the same in both rings, so that its keys had no reason to move. */
+/* Return true if a node has the same weight and placement in both rings. */
 static bool is_unchanged(const struct comparison_context *p, uint32_t old)
 {
 	uint32_t new = p->old.others[old];
@@ -297,7 +302,7 @@ static enum exit_code report_verdict(struct comparison_context *p)
 		list_held(p);
 	if (!p->config->lists_keys && p->config->step == 0)
 		print_moves(p);
-	(void)row_flush(p->out); /* the sums stand below, and an error is told at the end */
+	(void)row_flush(p->out); /* rows precede the summary; write errors are reported at exit */
 	print_sums(p, moved, needless);
 	if (is_allowed)
 		return EXIT_YES;

@@ -1,5 +1,5 @@
 /*
- * What moves between two rings, as rows and sums: for every verb that changes one.
+ * Reports which keys move between two rings, for the verbs plan and node.
  */
 #ifndef HASHRING_CHANGE_COMPARISON_H
 #define HASHRING_CHANGE_COMPARISON_H
@@ -11,19 +11,22 @@
 #include "bin/hashring/verbs.h"
 
 enum {
-	COMPARISON_ALL = 100000 /* as max_move: 100 per cent */
+	COMPARISON_ALL = 100000 /* 100 percent, in the unit of max_move */
 };
 
 struct comparison {
-	int reads_keys, lists_keys; /* the second only with the first */
+	int reads_keys, lists_keys; /* lists_keys requires reads_keys */
 	int is_json;
 	struct record_choice records;
-	uint64_t max_move; /* thousandths of a per cent */
-	uint64_t rate; /* bytes a second; 0: not given */
-	uint64_t step; /* of several, whose sum alone is wanted; 0: there is only one */
+	uint64_t max_move; /* in thousandths of a percent */
+	uint64_t rate; /* bytes per second; 0 if not specified */
+	uint64_t step; /* if nonzero, print only the summary, labeled with this step number */
 };
 
-/* EXIT_NO when more than max_move moves, and says so. */
+/*
+ * Print the moves from old to new to out, and a summary to standard error. Return EXIT_NO if they
+ * exceed max_move. All failures are logged.
+ */
 enum exit_code comparison_print(const struct comparison *config, const struct loaded_ring *old,
 				const struct loaded_ring *new, struct out *out);
 

@@ -1,6 +1,6 @@
 /*
- * hashring export: the configuration by which a peer places keys as the ring does; what `import`
- * reads.
+ * hashring export prints a configuration that makes another program place keys as the ring does. It
+ * is the inverse of import.
  */
 #include <stddef.h>
 #include <stdlib.h>
@@ -21,16 +21,19 @@
 #include "base/banned.h"
 
 enum {
-	REDIS_BUS_OFFSET = 10000 /* from the port of clients to that of the cluster */
+	REDIS_BUS_OFFSET = 10000 /* cluster bus port minus client port */
 };
 
 struct export_config {
 	const char *name;
-	const char *key; /* NULL: not given */
-	int layout; /* of a bare list; -1: as it says */
+	const char *key; /* NULL if not specified */
+	int layout; /* layout of a server list; -1 if not specified */
 };
 
-/* Whether a configuration can have the text as it is, also within double quotes. */
+/*
+ * Return true if text has no control characters, double quotes, backslashes or characters from
+ * special, and so needs no escaping.
+ */
 static bool is_plain(const char *text, const char *special)
 {
 	for (; *text != '\0'; text++)
@@ -86,7 +89,7 @@ static void add_all(struct out *out, const char *const *texts)
 		out_add(out, span_str(*texts));
 }
 
-/* A macro, so that a line of the configuration reads as one. */
+/* Append any number of strings to out. */
 #define ADD(out, ...) add_all((out), (const char *const[]){ __VA_ARGS__, NULL })
 
 static void write_nginx(const struct export_config *c, const struct ring_spec *s, struct out *out)
@@ -107,7 +110,10 @@ static void write_nginx(const struct export_config *c, const struct ring_spec *s
 	ADD(out, "}\n");
 }
 
-/* Each server has its id, so that it keeps its place when another one is taken out. */
+/*
+ * Write a haproxy backend. Every server gets an explicit ID, so that removing one does not move the
+ * keys of the others.
+ */
 static void write_haproxy(const struct export_config *c, const struct ring_spec *s, struct out *out)
 {
 	const char *hash = layout_hash_name(s);
@@ -120,7 +126,7 @@ static void write_haproxy(const struct export_config *c, const struct ring_spec 
 		balance = own.data;
 	}
 	ADD(out, "backend ", c->name, "\n");
-	/* In mode tcp, haproxy replaces these by round robin. */
+	/* These methods need mode http; in mode tcp, haproxy falls back to round robin. */
 	if (span_starts(span_str(balance), SPAN_LITERAL("ur")) ||
 	    span_starts(span_str(balance), SPAN_LITERAL("hdr")))
 		ADD(out, "\tmode http\n");
@@ -169,10 +175,10 @@ static void write_twemproxy(const struct export_config *c, const struct ring_spe
 	}
 }
 
-/* What libketama and pylibmc read. */
+/* Write a server list for libketama and pylibmc. */
 static void write_list(const struct export_config *c, const struct ring_spec *s, struct out *out)
 {
-	(void)c; /* a list has no name */
+	(void)c; /* the format has no section name */
 	for (uint32_t i = 0; i < s->node_count; i++) {
 		ADD(out, s->nodes[i].address);
 		add_number(out, "\t", s->nodes[i].weight);
@@ -180,7 +186,7 @@ static void write_list(const struct export_config *c, const struct ring_spec *s,
 	}
 }
 
-/* The port of HOST:PORT, or 0. */
+/* Return the port of HOST:PORT, or 0 if there is none. */
 static uint64_t port_of(const char *address)
 {
 	const char *colon = strrchr(address, ':');
@@ -191,10 +197,10 @@ static uint64_t port_of(const char *address)
 	return port;
 }
 
-/* HOST:PORT:WEIGHT,...: what dalli reads from MEMCACHE_SERVERS. */
+/* Write HOST:PORT:WEIGHT,..., the format that Dalli reads from MEMCACHE_SERVERS. */
 static void write_dalli(const struct export_config *c, const struct ring_spec *s, struct out *out)
 {
-	(void)c; /* a list has no name */
+	(void)c; /* the format has no section name */
 	for (uint32_t i = 0; i < s->node_count; i++) {
 		ADD(out, i > 0 ? "," : "", s->nodes[i].address);
 		add_number(out, ":", s->nodes[i].weight);
@@ -202,12 +208,12 @@ static void write_dalli(const struct export_config *c, const struct ring_spec *s
 	ADD(out, "\n");
 }
 
-/* As CLUSTER NODES answers. A ring knows no ids, so the masters are numbered. */
+/* Write the format of CLUSTER NODES. A ring has no node IDs, so the masters are numbered. */
 static void write_redis(const struct export_config *c, const struct ring_spec *s, struct out *out)
 {
 	struct buf line = BUF_INIT(LIMIT_CONFIG_BYTES);
 
-	(void)c; /* a cluster has no name */
+	(void)c; /* the format has no section name */
 	for (uint32_t i = 0; i < s->node_count; i++) {
 		const char *address = s->nodes[i].address;
 		uint64_t bus = port_of(address) + REDIS_BUS_OFFSET;
@@ -229,7 +235,7 @@ static int compare_tokens(const void *left, const void *right)
 	return a->at < b->at ? -1 : a->at > b->at;
 }
 
-/* As nodetool ring prints a datacenter: the last token, and then a line for each. */
+/* Write one datacenter in the format of nodetool ring: the highest token, then a line per token. */
 static void write_cassandra(const struct export_config *c, const struct ring_spec *s,
 			    struct out *out)
 {
@@ -272,7 +278,7 @@ static write_fn *const writers[RING_LAYOUT_MODULO + 1] = {
 	[RING_LAYOUT_CASSANDRA] = write_cassandra,
 };
 
-/* What the peer cannot express of a node, so that it fails or places keys elsewhere; or NULL. */
+/* Return the reason why the target format cannot express the node, or NULL if it can. */
 static const char *node_validate(enum ring_layout layout, const struct ring_node *n)
 {
 	write_fn *writer = writers[layout];
@@ -292,7 +298,7 @@ static const char *node_validate(enum ring_layout layout, const struct ring_node
 	return NULL;
 }
 
-/* False, and said, for a key that the peer would not hash. */
+/* Check that --hash-key is compatible with the ring. If not, log an error and return false. */
 static bool can_hash_key(const struct export_config *c, const struct ring_spec *s)
 {
 	struct balance given = { .method = BALANCE_KEY };
@@ -315,7 +321,7 @@ static bool can_hash_key(const struct export_config *c, const struct ring_spec *
 	return false;
 }
 
-/* False, and said, where the ring has what the peer cannot express. */
+/* Check that the target format can express the ring. If not, log an error and return false. */
 static bool can_export(const struct export_config *c, const struct ring_spec *s, const char *path)
 {
 	const char *layout = ring_layout_names[s->layout];

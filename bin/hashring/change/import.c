@@ -1,5 +1,5 @@
 /*
- * hashring import: a ring file from the configuration of a peer.
+ * hashring import converts another program's configuration to a ring file.
  */
 #include <stddef.h>
 

@@ -1,7 +1,8 @@
 /*
- * No keys are needed. A node has a run of the remainders of the sum of all weights, in each ring.
- * By the Chinese remainder theorem, a hash can have two remainders together exactly if they are
- * equal modulo the greatest common divisor of both sums, and all such pairs are equally likely.
+ * Computes the result exactly, without sampling. In each ring, a node owns a range of remainders
+ * modulo the total weight. By the Chinese remainder theorem, a hash can have a given pair of
+ * remainders if and only if they are congruent modulo the greatest common divisor of the two
+ * totals, and all such pairs are equally likely.
  */
 #include "modulo.h"
 
@@ -11,7 +12,10 @@
 
 #include "base/banned.h"
 
-/* By node, its first remainder; behind them the sum. Freed with mem_free. */
+/*
+ * Return each node's first remainder, followed by the total weight. The caller frees the array with
+ * mem_free.
+ */
 static uint64_t *starts_of(const struct ring_spec *spec)
 {
 	uint64_t *starts = mem_zalloc((size_t)spec->node_count + 1, sizeof(*starts));
@@ -22,7 +26,7 @@ static uint64_t *starts_of(const struct ring_spec *spec)
 	return starts;
 }
 
-/* How many pairs of a number from a[0] to below a[1] and one of b are equal modulo the divisor. */
+/* Count the pairs from [a[0], a[1]) and [b[0], b[1]) that are congruent modulo divisor. */
 static uint64_t count_pairs(const uint64_t *a, const uint64_t *b, uint64_t divisor)
 {
 	uint64_t size_a = a[1] - a[0], size_b = b[1] - b[0];
@@ -31,7 +35,10 @@ static uint64_t count_pairs(const uint64_t *a, const uint64_t *b, uint64_t divis
 		 end = first + rest_b;
 	uint64_t count = size_a / divisor * size_b + size_b / divisor * rest_a;
 
-	/* Whole turns are counted. The rest of a begins at 0; that of b may go around the end. */
+	/*
+	 * Full cycles have been counted. Add the overlap of the partial cycles, where a's starts at
+	 * 0 and b's may wrap around.
+	 */
 	if (first < rest_a)
 		count += (end < rest_a ? end : rest_a) - first;
 	if (end > divisor)

@@ -1,12 +1,12 @@
 /*
- * What a change of nodes would move under layout modulo: the measure for what a ring saves.
+ * Computes what a change would move under layout modulo, as a baseline for consistent hashing.
  */
 #ifndef HASHRING_CHANGE_MODULO_H
 #define HASHRING_CHANGE_MODULO_H
 
 #include "core/ring/spec.h"
 
-/* The part of all keys, from 0 to 1. */
+/* Return the fraction of keys, from 0 to 1, that would move from old to new. */
 double modulo_moved(const struct ring_spec *old, const struct ring_spec *new);
 
 #endif

@@ -1,5 +1,5 @@
 /*
- * Few of all possible pairs occur, so they stand in a map.
+ * Stores moves in a hash table, because few of the possible node pairs occur.
  */
 #include "moves.h"
 
@@ -31,7 +31,7 @@ struct move *moves_of(struct moves *m, uint32_t from, uint32_t to)
 	if (place != NULL)
 		return &m->items[*place];
 	m->items = mem_room(m->items, m->count, &m->cap, sizeof(m->items[0]));
-	(void)map_add(&m->index, key, m->count); /* it was not there */
+	(void)map_add(&m->index, key, m->count); /* the key is new */
 	m->items[m->count] = (struct move){ .from = from, .to = to };
 	return &m->items[m->count++];
 }

@@ -1,5 +1,5 @@
 /*
- * What moves from which node to which, summed up by pairs of nodes.
+ * A table that totals the keys that move between each pair of nodes.
  */
 #ifndef HASHRING_CHANGE_MOVES_H
 #define HASHRING_CHANGE_MOVES_H
@@ -9,25 +9,29 @@
 #include "collections/map.h"
 
 struct move {
-	uint32_t from, to; /* indices in the old ring and in the new one */
-	double share; /* of the circle */
+	uint32_t from, to; /* node indexes in the old and the new ring */
+	double share; /* fraction of all keys */
 	uint64_t keys, bytes;
 };
 
 struct moves {
 	struct move *items;
 	size_t count;
-	struct map index; /* private: from a pair to its place in items */
+	struct map index; /* private: maps a pair of nodes to its index in items */
 	size_t cap; /* private */
 };
 
+/* Initialize an empty table. Release it with moves_release. */
 void moves_init(struct moves *m);
 void moves_release(struct moves *m);
 
-/* The sums of a pair, all 0 at first; valid until the next call. */
+/*
+ * Return the totals for a pair of nodes, creating them as zero if necessary. The pointer is valid
+ * until the next call.
+ */
 struct move *moves_of(struct moves *m, uint32_t from, uint32_t to);
 
-/* In the order of the old nodes, then of the new ones. No moves_of afterwards. */
+/* Sort the items by old node and then by new node. moves_of must not be called afterwards. */
 void moves_sort(struct moves *m);
 
 #endif

@@ -1,6 +1,6 @@
 /*
- * hashring node: changes a ring file by one node, and tells what moves. The file is locked from
- * reading to replacing, so that two changes at a time are both kept; it is replaced in one step.
+ * hashring node changes one node in a ring file and reports what moves. The file stays locked from
+ * reading until its atomic replacement, so concurrent changes are not lost.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -37,7 +37,7 @@ enum action_kind {
 struct action {
 	const char *name;
 	enum action_kind kind;
-	const char *key, *value; /* ACTION_SET; value NULL: the operand behind the node */
+	const char *key, *value; /* for ACTION_SET; a NULL value comes from the last operand */
 };
 
 static const struct action actions[] = {
@@ -50,7 +50,7 @@ static const struct action actions[] = {
 	{ .name = "up", .kind = ACTION_SET, .key = "state", .value = "" },
 };
 
-/* The action with its number of operands, or NULL, and said. */
+/* Look up the action and check its number of operands. Log an error and return NULL on failure. */
 static const struct action *find_action(struct opt_operands operands)
 {
 	const char *name = operands.items[0];
@@ -93,11 +93,15 @@ static int edit_text(const struct action *a, struct opt_operands operands, struc
 	return 0;
 }
 
-/* Slots and tokens that the file leaves open would be shared out anew among more or fewer nodes. */
+/*
+ * Apply the action. Before adding or removing a node, write out any implicit slots or tokens, which
+ * would otherwise be redistributed among all nodes.
+ */
 static int change_text(const struct action *a, struct opt_operands operands, struct span text,
 		       struct buf *to)
 {
-	struct buf fixed = BUF_INIT(2 * (size_t)LIMIT_CONFIG_BYTES); /* `to` has the cap */
+	/* `to` enforces the size limit. */
+	struct buf fixed = BUF_INIT(2 * (size_t)LIMIT_CONFIG_BYTES);
 	struct ring_spec spec;
 	int r;
 
@@ -145,7 +149,7 @@ static enum exit_code compare_texts(const struct node_config *c, struct span old
 	return code;
 }
 
-/* A bare list has no place for what this verb writes. */
+/* Return true for a ring file, and false for a server list, which cannot hold node attributes. */
 static bool is_ring_file(struct span text)
 {
 	struct span line, word;
@@ -187,7 +191,7 @@ static enum exit_code change_file(const struct node_config *c, const struct acti
 	if (code == EXIT_YES)
 		code = compare_texts(c, buf_span(&old), buf_span(&new), out);
 	if (code == EXIT_YES && out_flush(out) < 0)
-		code = EXIT_IO; /* the reason is told at the end */
+		code = EXIT_IO; /* the write error is reported at exit */
 	if (code == EXIT_YES && !c->is_trial)
 		code = output_replace(c->path, buf_span(&new));
 	else if (code != EXIT_YES)
@@ -197,7 +201,7 @@ static enum exit_code change_file(const struct node_config *c, const struct acti
 	return code;
 }
 
-/* Why the ring file would say something else than operand i does; or NULL. */
+/* Return the reason why operand i cannot be written to a ring file safely, or NULL if it can. */
 static const char *operand_validate(const struct action *a, struct span word, size_t i)
 {
 	if (word.len == 0)
@@ -254,7 +258,7 @@ static enum exit_code node_run(const void *config, struct opt_operands operands,
 		return exit_from_errno(lock);
 	}
 	code = change_file(c, action, operands, out);
-	(void)fd_close(lock); /* nothing was written to it */
+	(void)fd_close(lock); /* opened read-only */
 	return code;
 }
 

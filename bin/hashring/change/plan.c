@@ -1,5 +1,5 @@
 /*
- * hashring plan: what a change of the ring moves, before it is made.
+ * hashring plan reports what a change from one ring to another would move.
  */
 #include <string.h>
 
@@ -14,14 +14,14 @@
 #include "base/banned.h"
 
 struct plan_config {
-	int layout; /* enum ring_layout, for bare lists; -1: not given */
+	int layout; /* enum ring_layout, for server lists; -1 if not specified */
 	struct record_choice records;
 	struct comparison comparison;
-	uint64_t steps; /* 0: not given */
+	uint64_t steps; /* 0 if not specified */
 	const char *output;
 };
 
-/* What would be ignored is refused. */
+/* Return an error message if an option would have no effect, or else NULL. */
 static const char *config_validate(const struct plan_config *c)
 {
 	bool reads_keys = c->comparison.reads_keys || c->comparison.lists_keys;

@@ -1,8 +1,10 @@
 /*
- * Weights are whole numbers, and a node often has the weight 1. So all weights are multiplied where
- * that moves no key: layout ring has the same points with four times the weights and a fourth of
- * the vnodes, and others look only at the parts of the sum. Where it does move keys, a step has the
- * whole weight that is nearest.
+ * Builds the intermediate rings of plan --steps.
+ *
+ * Weights are integers and are often 1, so interpolation scales all weights up if that moves no
+ * keys. Layout ring has the same points with four times the weights and a quarter of the vnodes,
+ * and some other layouts depend only on the ratios of the weights. In the remaining layouts,
+ * weights are rounded to the nearest integer.
  */
 #include "steps.h"
 
@@ -23,7 +25,10 @@
 
 #include "base/banned.h"
 
-/* What may be multiplied. */
+/*
+ * How a layout's weights can be scaled: not at all (WHOLE), by any common factor (PARTS), or by
+ * trading them against vnodes (POINTS).
+ */
 enum staging {
 	STAGING_NONE, /* the layout has no weights */
 	STAGING_WHOLE,
@@ -48,37 +53,40 @@ static enum staging staging_of(enum ring_layout layout)
 	return layout < sizeof(stagings) / sizeof(stagings[0]) ? stagings[layout] : STAGING_NONE;
 }
 
-/* A node of one ring or of both. */
+/* A node that is in either ring or in both. */
 struct step_node {
-	const struct ring_node *old, *new; /* one of them may be NULL */
-	uint64_t weight; /* in this step, as multiplied */
-	uint32_t place; /* in the ring of this step, or PAIRS_NONE */
+	const struct ring_node *old, *new; /* at most one is NULL */
+	uint64_t weight; /* scaled weight in the current step */
+	uint32_t place; /* index in the current step's ring, or PAIRS_NONE */
 };
 
 struct steps {
 	const struct steps_config *config;
 	const struct loaded_ring *old, *new;
 	enum staging staging;
-	struct step_node *members; /* the nodes of NEW in their order, then those that leave */
+	struct step_node *members; /* the new ring's nodes in order, then the removed nodes */
 	uint32_t member_count;
-	double unit; /* what the weight 1 has become in this step */
+	double unit; /* scale factor of the weights in the current step */
 	struct out *out;
 };
 
-/* --- The ring of a step */
+/* --- Building a step's ring */
 
 static bool is_up(const struct ring_node *n)
 {
 	return n != NULL && n->state == RING_STATE_UP;
 }
 
-/* Taken out before and after: what keeps its state keeps its points too. */
+/* Return true if the node is in both rings and up in neither. Such a node keeps its points. */
 static bool stays_out(const struct step_node *m)
 {
 	return m->old != NULL && m->new != NULL && !is_up(m->old) && !is_up(m->new);
 }
 
-/* The weight between both rings, times the number of steps. */
+/*
+ * Return the interpolated weight at a step, multiplied by the number of steps and, for layout ring,
+ * by vnodes.
+ */
 static uint64_t weight_at(const struct steps *s, const struct step_node *m, uint64_t step)
 {
 	bool is_ring = s->staging == STAGING_POINTS;
@@ -89,7 +97,7 @@ static uint64_t weight_at(const struct steps *s, const struct step_node *m, uint
 	       to * (is_ring ? s->new->spec.vnodes : 1) * step;
 }
 
-/* Sets the weight of each member, and returns how many vnodes a unit of it has. */
+/* Set each member's weight for the step, and return the matching vnodes value. */
 static uint32_t choose_weights(struct steps *s, uint64_t step)
 {
 	uint64_t count = s->config->count, divisor = 0;
@@ -114,7 +122,10 @@ static uint32_t choose_weights(struct steps *s, uint64_t step)
 	return s->staging == STAGING_POINTS ? (uint32_t)divisor : s->new->spec.vnodes;
 }
 
-/* Nodes are those of the rings that were read; only the array is new. */
+/*
+ * Build the ring for a step. Its node array is newly allocated, but the strings in it are borrowed
+ * from the old and new rings.
+ */
 static enum exit_code build_step(struct steps *s, uint64_t step, struct loaded_ring *l)
 {
 	char name[NUM_TEXT_BYTES + 8] = "step ";
@@ -130,7 +141,7 @@ static enum exit_code build_step(struct steps *s, uint64_t step, struct loaded_r
 
 		m->place = PAIRS_NONE;
 		if (m->weight == 0 && (m->old == NULL || m->new == NULL))
-			continue; /* not there yet, or not any more */
+			continue; /* not added yet, or already removed */
 		if (m->weight > LIMIT_RING_WEIGHT) {
 			log_error("%s: node %s would need weight %llu, but the maximum is %d; "
 				  "hint: use fewer steps",
@@ -150,7 +161,7 @@ static enum exit_code build_step(struct steps *s, uint64_t step, struct loaded_r
 	return EXIT_MALFORMED;
 }
 
-/* The last step is NEW as it is. */
+/* Set the weights for the last step, which is the new ring itself. */
 static void set_last_weights(struct steps *s)
 {
 	s->unit = 1;
@@ -162,7 +173,7 @@ static void set_last_weights(struct steps *s)
 	}
 }
 
-/* --- What is said of it */
+/* --- Reporting a step */
 
 static void add_fact(struct buf *b, const char *key, const char *value)
 {
@@ -209,7 +220,7 @@ static enum exit_code write_ring(const struct steps *s, const struct ring_spec *
 	return code;
 }
 
-/* A row for each node whose weight differs between OLD and NEW. */
+/* Print a row for each node whose weight differs between the old and new rings. */
 static void print_weights(const struct steps *s, uint64_t step, const struct loaded_ring *l)
 {
 	double *shares = mem_zalloc(l->spec.node_count, sizeof(*shares));
@@ -248,7 +259,7 @@ static enum exit_code report_step(const struct steps *s, uint64_t step,
 	return code != EXIT_YES ? code : comparison_print(&comparison, before, after, s->out);
 }
 
-/* --- All steps */
+/* --- Running all steps */
 
 static void release_step(struct loaded_ring *l)
 {
@@ -294,7 +305,7 @@ static void find_nodes(struct steps *s)
 	mem_free(pairs);
 }
 
-/* A node that takes the name= of one at another address: both cannot be in one ring. */
+/* Return true if nodes with different addresses share a name=. They cannot be in the same ring. */
 static bool has_successor(const struct steps *s)
 {
 	struct map labels;
@@ -311,7 +322,7 @@ static bool has_successor(const struct steps *s)
 	return is_found;
 }
 
-/* Why there are no steps between both; NULL where there are. */
+/* Return the reason why the change cannot be split into steps, or NULL if it can. */
 static const char *steps_validate(const struct steps *s)
 {
 	const struct ring_spec *old = &s->old->spec, *new = &s->new->spec;

@@ -1,6 +1,6 @@
 /*
- * A change of the ring in several steps: between OLD and NEW come rings whose weights lie between
- * those of both, so that each step moves a part of the keys only.
+ * Splits a ring change into steps. The intermediate rings interpolate the weights of the old and
+ * new rings, so each step moves only some of the keys.
  */
 #ifndef HASHRING_CHANGE_STEPS_H
 #define HASHRING_CHANGE_STEPS_H
@@ -17,13 +17,13 @@ enum {
 
 struct steps_config {
 	uint64_t count; /* 2 to LIMIT_RING_STEPS */
-	const char *output; /* a pattern for the ring file of each step, or NULL */
+	const char *output; /* file name pattern for each step's ring, or NULL */
 	struct comparison comparison;
 };
 
 /*
- * Prints for each step the nodes whose weight changes, and what moves. EXIT_NO when one moves more
- * than max_move. Says what is wrong.
+ * Print the changed weights and the share that moves for each step. Return EXIT_NO if any step
+ * exceeds max_move, or EXIT_USAGE if the change cannot be split. Failures are logged.
  */
 enum exit_code steps_print(const struct steps_config *config, const struct loaded_ring *old,
 			   const struct loaded_ring *new, struct out *out);

@@ -1,7 +1,7 @@
 /*
- * The owner of a key and the nodes behind it are asked in turn. Where all of them are full, the
- * least loaded of all nodes takes the key: so there is always an answer. With replicas each copy
- * counts as a key, and no node takes two copies of one.
+ * Tries a key's owner and then its successors. If all of them are full, the key goes to the least
+ * loaded node, so a lookup never fails. Each replica counts as a key, and no node gets two replicas
+ * of the same key.
  */
 #include "bounded.h"
 
@@ -15,16 +15,17 @@
 #include "base/banned.h"
 
 enum {
-	MORE_ASKED = 7 /* nodes that are asked behind those of a key */
+	MORE_ASKED = 7 /* fallback nodes tried after a key's own nodes */
 };
 
 struct bounded {
 	const struct ring *ring;
 	uint32_t node_count, replicas, next_count;
 	double cap, weight_sum;
-	double *weights; /* by node; 0 for one that takes no keys */
-	uint64_t *loads; /* by node: its keys */
-	uint64_t total, moved, spilled; /* copies */
+	double *weights; /* per node; 0 if it receives no keys */
+	uint64_t *loads; /* number of keys per node */
+	/* Replicas placed, redirected, and sent to the least loaded. */
+	uint64_t total, moved, spilled;
 	uint32_t next[INPUT_BATCH * LIMIT_RING_REPLICAS];
 };
 
@@ -60,7 +61,7 @@ enum exit_code bounded_new(struct bounded **out, struct loaded_ring *loaded, uin
 		takers += b->weights[i] > 0;
 	}
 	b->next_count = least(takers, least(replicas + MORE_ASKED, LIMIT_RING_REPLICAS));
-	/* Some rings know fewer nodes of a key; the one that was loaded knows its replicas. */
+	/* Some layouts yield fewer nodes per key. The loaded ring is the last resort. */
 	while (b->next_count > replicas && ring_new(&ring, spec, b->next_count, NULL) < 0)
 		b->next_count--;
 	if (ring != NULL) {
@@ -81,14 +82,14 @@ void bounded_free(struct bounded *b)
 	mem_free(b);
 }
 
-/* Whether the node may have one more of all copies, those of this key included. */
+/* Return true if the node can take another replica. b->total already includes the current key. */
 static bool has_room(const struct bounded *b, uint32_t node)
 {
 	return (double)b->loads[node] * b->weight_sum <
 	       b->cap * (double)b->total * b->weights[node];
 }
 
-/* But for the `found` nodes that have a copy already. */
+/* Return the least loaded node that is not among nodes[0..found). */
 static uint32_t least_loaded(const struct bounded *b, const uint32_t *nodes, uint32_t found)
 {
 	uint32_t best = UINT32_MAX;
@@ -101,7 +102,10 @@ static uint32_t least_loaded(const struct bounded *b, const uint32_t *nodes, uin
 	return best;
 }
 
-/* The node of one more copy of a key, whose first `found` are on `nodes`. */
+/*
+ * Select the node for a key's next replica from the candidates in next. The earlier replicas are on
+ * nodes[0..found).
+ */
 static uint32_t choose(struct bounded *b, const uint32_t *next, const uint32_t *nodes,
 		       uint32_t found)
 {
@@ -129,7 +133,10 @@ void bounded_map(struct bounded *b, const struct span *keys, size_t count, uint3
 	}
 }
 
-/* The most that a node has, 1 being its part; one copy less, as parts are no whole numbers. */
+/*
+ * Return the highest load, where 1 is the fair share. Each node is allowed one extra replica,
+ * because fair shares are not integers.
+ */
 static double highest_load(const struct bounded *b)
 {
 	double highest = 0;

@@ -1,7 +1,9 @@
 /*
- * Consistent hashing with bounded loads (Mirrokni, Thorup and Zadimoghaddam, arXiv:1608.01350):
- * --cap. A node that has its part of the keys so far, times the cap, gets no more: the key goes to
- * the next node that has room. So the answer depends on the keys that came before.
+ * Implements --cap: consistent hashing with bounded loads (Mirrokni, Thorup and Zadimoghaddam,
+ * arXiv:1608.01350).
+ *
+ * A node is full when it has cap times its fair share of the keys seen so far. A key whose node is
+ * full goes to the next node with spare capacity, so results depend on the preceding keys.
  */
 #ifndef HASHRING_FILTER_BOUNDED_H
 #define HASHRING_FILTER_BOUNDED_H
@@ -14,17 +16,18 @@
 struct bounded;
 
 /*
- * Replaces the ring, which was made for as many replicas, by one that knows the next nodes of each
- * key. The cap is in thousandths, above 1000. Says what is wrong; *out is then NULL.
+ * Create the state for bounded lookups. cap is in thousandths and must exceed 1000. loaded->ring
+ * must have been built for the same number of replicas. It may be replaced by a ring that also
+ * yields fallback nodes, and must outlive *out. On failure, log an error and set *out to NULL.
  */
 enum exit_code bounded_new(struct bounded **out, struct loaded_ring *loaded, uint32_t replicas,
 			   uint64_t cap);
-void bounded_free(struct bounded *b); /* NULL is fine */
+void bounded_free(struct bounded *b); /* accepts NULL */
 
-/* As ring_map; the keys are counted. */
+/* Look up keys like ring_map, and add them to the loads of the selected nodes. */
 void bounded_map(struct bounded *b, const struct span *keys, size_t count, uint32_t *nodes);
 
-/* Tells how many keys are not on their own node. */
+/* Log how many keys were redirected, and whether any node exceeds the cap. */
 void bounded_report(const struct bounded *b);
 
 #endif

@@ -1,5 +1,5 @@
 /*
- * hashring grep: the records of one node, or all others.
+ * hashring grep prints the records that belong to one node, or to all other nodes.
  */
 #include <string.h>
 

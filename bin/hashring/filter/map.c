@@ -1,7 +1,6 @@
 /*
- * The filter: blocks of input are split into records, hashed and looked up in batches, and written
- * with their nodes. The way of a record is short: it is read once, hashed where it lies, and copied
- * once.
+ * hashring map prints each record with its nodes. Records are hashed and looked up in batches. For
+ * speed, each is hashed in place in the input buffer and copied only once.
  */
 #include <stddef.h>
 #include <string.h>
@@ -27,8 +26,8 @@ struct map_config {
 	struct key_choice key;
 	struct record_choice records;
 	uint64_t replicas;
-	int spread; /* enum zones_rule; -1: not given */
-	uint64_t cap; /* thousandths; 0: not given */
+	int spread; /* enum zones_rule; -1 if not specified */
+	uint64_t cap; /* in thousandths; 0 if not specified */
 };
 
 enum {
@@ -37,23 +36,26 @@ enum {
 
 static_assert((int)LINE_SLACK >= (int)STRIDE, "records are copied in strides");
 
-/* What a node adds to a record: its name between the separator and, for the only one, the end. */
+/*
+ * The text appended to a record for one node: a tab (except with --node-only), the address and, if
+ * there is only one replica, the record terminator.
+ */
 struct suffix {
-	const char *text; /* a stride may be read from everywhere in it */
+	const char *text; /* padded, so that STRIDE bytes are readable at any offset */
 	size_t len;
 };
 
 struct map_context {
 	const struct map_config *config;
 	struct loaded_ring *ring;
-	struct bounded *bounded; /* with --cap */
-	struct suffix *suffixes; /* by node */
-	char *texts; /* of all suffixes */
+	struct bounded *bounded; /* NULL without --cap */
+	struct suffix *suffixes; /* one per node */
+	char *texts; /* storage for all suffixes */
 	size_t suffix_max;
 	struct out *out;
 	char separator;
 	const struct span *records;
-	uint32_t *nodes; /* of the records: as many for each as there are replicas */
+	uint32_t *nodes; /* lookup results, config->replicas per record */
 };
 
 static void build_suffixes(struct map_context *m, const struct ring_spec *spec)
@@ -83,7 +85,10 @@ static void build_suffixes(struct map_context *m, const struct ring_spec *spec)
 	}
 }
 
-/* Copies in strides: a short copy of constant size costs less than one of exact size. */
+/*
+ * Copy len bytes and return the end of the copy. At least STRIDE bytes are read and written,
+ * because a short fixed-size copy is faster than an exact one.
+ */
 static char *copy_padded(char *to, const char *from, size_t len)
 {
 	memcpy(to, from, STRIDE);
@@ -92,14 +97,14 @@ static char *copy_padded(char *to, const char *from, size_t len)
 	return to + len;
 }
 
-/* One node each: the common case, and the loop that decides the speed of the tool. */
+/* Write records that have one node each. This is the common case and the tool's hot loop. */
 static void write_singles(struct map_context *m, size_t count)
 {
-	/* In variables of their own, or each copy makes the compiler read them from m again. */
+	/* Use locals, or the compiler must reload these from m after every copy. */
 	const struct span *records = m->records, *last = &records[count - 1];
 	const struct suffix *suffixes = m->suffixes;
 	size_t is_whole = !m->config->is_node_only;
-	/* The records of a batch lie behind each other. */
+	/* The records of a batch are adjacent in memory. */
 	size_t input = (size_t)(last->data + last->len - records[0].data);
 	size_t size = input + count * m->suffix_max + 2 * STRIDE;
 	char *start, *at;
@@ -160,7 +165,7 @@ static enum exit_code map_records(void *arg, struct span *records, size_t count,
 	return good == count ? EXIT_YES : EXIT_MALFORMED;
 }
 
-/* What the options ask of the ring beyond the nodes of a key. */
+/* Apply --cap or --spread to the ring. */
 static enum exit_code prepare(struct map_context *m, struct loaded_ring *loaded)
 {
 	const struct map_config *c = m->config;
@@ -187,7 +192,7 @@ static enum exit_code map_run(const void *config, struct opt_operands operands, 
 			   : loaded_ring_begin(&loaded, &c->ring, (uint32_t)c->replicas);
 	struct map_context *m;
 
-	(void)operands; /* the verb takes none */
+	(void)operands;
 	if (code != EXIT_YES)
 		return code;
 	m = mem_zalloc(1, sizeof(*m));
@@ -201,7 +206,7 @@ static enum exit_code map_run(const void *config, struct opt_operands operands, 
 	if (code == EXIT_YES)
 		code = input_read(&c->records, out, map_records, m);
 	if (m->bounded != NULL) {
-		(void)out_flush(out); /* the report stands below; an error is told at the end */
+		(void)out_flush(out); /* output precedes the report; errors are reported at exit */
 		bounded_report(m->bounded);
 	}
 	bounded_free(m->bounded);

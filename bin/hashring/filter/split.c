@@ -1,6 +1,6 @@
 /*
- * hashring split: the records of each node into a file of its own. The files appear together at the
- * end, or none does.
+ * hashring split writes each node's records to a separate file. No file is replaced until all of
+ * them have been written completely.
  */
 #include <errno.h>
 #include <string.h>
@@ -34,7 +34,7 @@ struct part {
 struct split {
 	const struct split_config *config;
 	const struct ring *ring;
-	struct part *parts; /* by node */
+	struct part *parts; /* one per node */
 	uint32_t node_count;
 	struct span keys[INPUT_BATCH];
 	uint32_t nodes[INPUT_BATCH];
@@ -93,7 +93,7 @@ static enum exit_code report(const struct part *part, const char *text)
 	return EXIT_IO;
 }
 
-/* All files are whole before the first one gets its name. */
+/* Flush all files, and only then rename them into place. */
 static enum exit_code commit_parts(struct split *s)
 {
 	struct err err;
@@ -118,7 +118,7 @@ static enum exit_code commit_parts(struct split *s)
 static void release_parts(struct split *s)
 {
 	for (uint32_t i = 0; i < s->node_count; i++) {
-		/* An error was told when the file was committed, or the file is given up. */
+		/* Any error was reported by commit_parts, or the file is being discarded. */
 		int ignored = out_finish(&s->parts[i].out);
 
 		(void)ignored;
@@ -135,7 +135,7 @@ static enum exit_code split_run(const void *config, struct opt_operands operands
 	enum exit_code code;
 	struct split *s;
 
-	(void)operands; /* the verb takes none */
+	(void)operands;
 	if (c->output == NULL) {
 		log_error("no output files specified: use -o PATTERN, such as -o 'keys-%%n.txt'");
 		return EXIT_USAGE;

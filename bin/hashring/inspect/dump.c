@@ -1,5 +1,5 @@
 /*
- * hashring dump: the circle as it is, to compare it with that of a peer.
+ * hashring dump prints the points of a ring, for comparison with another implementation.
  */
 #include <stddef.h>
 
@@ -27,7 +27,7 @@ static enum exit_code dump_run(const void *config, struct opt_operands operands,
 	struct point *shifted;
 	size_t count;
 
-	(void)operands; /* the verb takes none */
+	(void)operands;
 	if (code != EXIT_YES)
 		return code;
 	count = ring_arc_count(loaded.ring);

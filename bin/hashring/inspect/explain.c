@@ -1,5 +1,5 @@
 /*
- * hashring explain: why a key is where it is, and who has it next.
+ * hashring explain shows how a key is placed and where it fails over to.
  */
 #include <string.h>
 
@@ -20,13 +20,13 @@
 struct explain_config {
 	struct ring_choice ring;
 	uint64_t replicas;
-	int spread; /* enum zones_rule; -1: not given */
+	int spread; /* enum zones_rule; -1 if not specified */
 	int is_json;
 };
 
 /*
- * Who has the key when its node is down: asked of a ring in which it is, because some peers then
- * place their other nodes anew. False where nobody has.
+ * Find the node that owns key while `node` is down. This builds a new ring, because some layouts
+ * then rearrange the other nodes. Return false if no node takes over.
  */
 static bool find_next(struct ring_spec *spec, struct span key, uint32_t node, uint32_t *next_out)
 {
@@ -46,7 +46,7 @@ static bool find_next(struct ring_spec *spec, struct span key, uint32_t node, ui
 	return true;
 }
 
-/* A fact on a line of its own, or one of many in an object. */
+/* Write a name and value, either as a line or as a member of the open JSON object. */
 static void write_fact(struct row *row, struct out *out, bool is_json, const char *name,
 		       struct span text)
 {
@@ -68,7 +68,7 @@ static void write_hash(struct row *row, struct out *out, bool is_json, const cha
 	write_fact(row, out, is_json, name, span_of(digits, ring_put_hash(ring, hash, digits)));
 }
 
-/* As the peer has it. */
+/* Return the point for a hash, at the position where the original program has it. */
 static uint64_t point_of(const struct loaded_ring *l, uint64_t hash)
 {
 	size_t count;
@@ -80,7 +80,10 @@ static uint64_t point_of(const struct loaded_ring *l, uint64_t hash)
 	return point;
 }
 
-/* The nodes of the key without regard to zones, as many as can be had; returns how many. */
+/*
+ * Store as many of the key's candidate nodes as possible in order, ignoring zones. Return their
+ * number.
+ */
 static uint32_t find_order(const struct ring_spec *spec, struct span key, uint32_t *order)
 {
 	uint32_t count = LIMIT_RING_REPLICAS;
@@ -94,7 +97,10 @@ static uint32_t find_order(const struct ring_spec *spec, struct span key, uint32
 	return count;
 }
 
-/* Adds the nodes that come before the last replica and are none, each with the reason. */
+/*
+ * Append the candidates that were skipped before the last replica, each with the replica that its
+ * zone already has.
+ */
 static void add_skipped(struct buf *to, const struct ring_spec *spec, struct span key,
 			const uint32_t *nodes, uint32_t replicas)
 {

@@ -1,5 +1,5 @@
 /*
- * hashring lint: traps of a ring that is well formed, each with what to do.
+ * hashring lint reports pitfalls in a valid ring, each with advice.
  */
 #include <string.h>
 
@@ -27,11 +27,11 @@ struct lint {
 
 enum {
 	GRPC_POINTS_MAX = 4096,
-	KETAMA_HASHES = 40, /* for a node of the mean weight; each gives four points */
+	KETAMA_HASHES = 40, /* per node of average weight; each hash yields four points */
 	LARGE_WEIGHT = 100
 };
 
-#define LOAD_MAX 1.25 /* above this a node is said to be too busy */
+#define LOAD_MAX 1.25 /* a node with a higher load is reported as busy */
 
 static void find(struct lint *l, const char *name, const char *node, const char *text)
 {
@@ -56,7 +56,7 @@ static bool has_equal_weights(const struct ring_spec *spec)
 	return true;
 }
 
-/* The port of memcached, or weights such as megabytes of memory. */
+/* Return true if every node has memcached's port, or a weight large enough to be a memory size. */
 static bool has_memcached_servers(const struct ring_spec *spec)
 {
 	for (uint32_t i = 0; i < spec->node_count; i++)
@@ -66,7 +66,7 @@ static bool has_memcached_servers(const struct ring_spec *spec)
 	return true;
 }
 
-/* The last character of a key changes only the lowest bits of these. */
+/* Return true for hashes in which a key's last character affects only the low bits. */
 static bool leaves_suffixes_together(enum ring_hash hash)
 {
 	return hash == RING_HASH_CRC16 || hash == RING_HASH_WT6 || hash == RING_HASH_FNV1_32 ||
@@ -74,7 +74,7 @@ static bool leaves_suffixes_together(enum ring_hash hash)
 	       hash == RING_HASH_DJB2;
 }
 
-/* How many points each of so many nodes has, if all are like the first one. */
+/* Return the points per node in a ring of count nodes that all have the first node's weight. */
 static uint32_t points_of_equals(const struct ring_spec *spec, uint32_t count)
 {
 	struct ring_spec equals = *spec;
@@ -91,7 +91,7 @@ static uint32_t points_of_equals(const struct ring_spec *spec, uint32_t count)
 	return points;
 }
 
-/* Of the nodes among which the layout shares its points out. */
+/* Count the nodes among which the layout divides its points, and sum their weights. */
 static uint32_t count_nodes(const struct ring_spec *spec, uint64_t *weights_out)
 {
 	uint32_t count = 0;
@@ -106,7 +106,10 @@ static uint32_t count_nodes(const struct ring_spec *spec, uint64_t *weights_out)
 	return count;
 }
 
-/* Layouts that give each node its part of all points, and so count anew at each change. */
+/*
+ * Check the layouts that divide a total number of points by weight, and so recompute every node's
+ * count after each change.
+ */
 static void check_counts(struct lint *l)
 {
 	const struct ring_spec *s = &l->loaded->spec;
@@ -141,7 +144,7 @@ static void check_counts(struct lint *l)
 		}
 }
 
-/* Whether the servers that are down have more than half of the weights. */
+/* Return true if nodes that are not up have more than half of the total weight. */
 static bool is_mostly_down(const struct ring_spec *spec)
 {
 	uint64_t all = 0, up = 0;
@@ -202,7 +205,7 @@ static void check_layout(struct lint *l)
 			       "md5 and murmur spread them");
 }
 
-/* What clients of the same pool may do otherwise. */
+/* Check for settings under which clients of the same pool may disagree. */
 static void check_clients(struct lint *l)
 {
 	const struct ring_spec *s = &l->loaded->spec;
@@ -231,7 +234,10 @@ static void check_clients(struct lint *l)
 		}
 }
 
-/* Whether carbon_ch gives both the same points: it hashes host and instance, but not the port. */
+/*
+ * Return true if carbon_ch gives both nodes the same points. It hashes the host and instance, but
+ * not the port.
+ */
 static bool is_same_instance(const struct ring_spec *spec, uint32_t one, uint32_t other)
 {
 	const struct ring_node *a = &spec->nodes[one], *b = &spec->nodes[other];
@@ -250,7 +256,7 @@ static bool repeats_instance(const struct ring_spec *spec, uint32_t node)
 	return false;
 }
 
-/* Two nodes at one point: where the hash has 32 bits or fewer, that happens. */
+/* Check for points shared by two nodes, which occur with hashes of 32 bits or fewer. */
 static void check_points(struct lint *l)
 {
 	const struct ring_spec *s = &l->loaded->spec;
@@ -258,7 +264,7 @@ static void check_points(struct lint *l)
 	uint32_t last_node = 0, node;
 
 	if (s->layout == RING_LAYOUT_RING || s->layout == RING_LAYOUT_HAPROXY)
-		return; /* the order of lines does not matter to these */
+		return; /* these layouts do not depend on line order */
 	for (size_t i = 0; i < ring_arc_count(l->loaded->ring); i++) {
 		uint64_t end = ring_arc_end(l->loaded->ring, i, &node);
 
@@ -280,7 +286,7 @@ static void check_points(struct lint *l)
 		     "the same order everywhere");
 }
 
-/* A host name, not an IP address or a socket. */
+/* Return true for a host name, as opposed to an IP address or a Unix socket. */
 static bool is_host_name(struct span address)
 {
 	if (span_starts(address, SPAN_LITERAL("[")) ||
@@ -368,7 +374,7 @@ static enum exit_code lint_run(const void *config, struct opt_operands operands,
 	struct lint l = { .config = c, .loaded = &loaded, .out = out };
 	double *wanted, *shares;
 
-	(void)operands; /* the verb takes none */
+	(void)operands;
 	if (code != EXIT_YES)
 		return code;
 	wanted = shares_wanted(&loaded.spec);

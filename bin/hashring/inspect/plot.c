@@ -1,8 +1,9 @@
 /*
- * hashring plot: the ring as a picture, and beside it the load of each node, where 1 is its part.
- * With a second ring, both: the inner circle is before, the outer one after, and between them
- * stands what moves. A node has one colour everywhere; its name stands beside its bar, and appears
- * over its arcs in a browser.
+ * hashring plot draws a ring as SVG, next to a bar chart of the node loads.
+ *
+ * With two rings, the inner circle is the old one, the outer circle is the new one, and the arcs
+ * that move are marked between them. Each node has one color throughout. Its name labels its bar
+ * and is the tooltip of its arcs.
  */
 #include <math.h>
 #include <stddef.h>
@@ -24,12 +25,12 @@
 #include "base/banned.h"
 
 enum {
-	LIMIT_DRAWN_NODES = 100, /* bars; of more nodes those whose load is farthest from 1 */
+	LIMIT_DRAWN_NODES = 100, /* with more nodes, draw the loads farthest from 1 */
 	LIMIT_DRAWN_NAME_BYTES = 24,
-	SLICES = 2880, /* of a circle: an eighth of a degree */
+	SLICES = 2880, /* per circle, so a slice is 1/8 degree */
 	MIDDLE_X = 240,
 	MIDDLE_Y = 300,
-	NAMES = 650, /* where they end */
+	NAMES = 650, /* right edge of the node names */
 	BARS = 660,
 	BARS_WIDTH = 180,
 	VALUES = 852,
@@ -49,11 +50,11 @@ struct bar {
 };
 
 struct plot {
-	const struct loaded_ring *rings[2]; /* before and after, or twice the same */
+	const struct loaded_ring *rings[2]; /* old and new, or the same ring twice */
 	struct node_pair *pairs;
 	uint32_t pair_count;
 	struct bar *bars;
-	uint32_t *slices[2]; /* the pair that has each slice */
+	uint32_t *slices[2]; /* index in pairs of each slice's owner */
 	bool has_two;
 	struct buf svg;
 };
@@ -71,7 +72,10 @@ static const char *name_of(const struct plot *p, uint32_t pair)
 				    : p->rings[0]->spec.nodes[n->old].address;
 }
 
-/* Hues far from each other for neighbours, in three degrees of lightness: "#rrggbb". */
+/*
+ * Format a node's color as "#rrggbb". Consecutive nodes get distant hues and cycle through three
+ * lightness levels.
+ */
 static const char *colour_of(uint32_t pair, char text[static 8])
 {
 	static const double lightness[] = { 0.48, 0.64, 0.36 };
@@ -114,7 +118,7 @@ static void cut_slices(struct plot *p, int side)
 	mem_free(pair_at);
 }
 
-/* The cosine of a slice is the sine of the one a quarter further. */
+/* Return the sine of a slice's angle. Add SLICES / 4 to get the cosine. */
 static double sine_of(unsigned slice)
 {
 	return sin(2 * M_PI * slice / SLICES);
@@ -126,7 +130,10 @@ static void add_coordinates(struct buf *b, unsigned slice, int radius)
 		 MIDDLE_Y - radius * sine_of(slice + SLICES / 4));
 }
 
-/* From slice to slice, clockwise from the top; at most half of the circle. */
+/*
+ * Append an arc between two slices, which count clockwise from the top. It must not exceed half the
+ * circle.
+ */
 static void add_arc(struct buf *b, unsigned from, unsigned to, int radius)
 {
 	buf_add_char(b, 'M');
@@ -140,7 +147,10 @@ static void begin_path(struct buf *b, const char *colour, int width)
 	buf_addf(b, "<path fill=\"none\" stroke=\"%s\" stroke-width=\"%d\" d=\"", colour, width);
 }
 
-/* Where the run of equal slices ends that begins here. */
+/*
+ * Return the end of the run of slices with one owner that starts at from, limited to half the
+ * circle.
+ */
 static unsigned end_of_run(const uint32_t *slices, unsigned from)
 {
 	unsigned to = from + 1;
@@ -175,11 +185,11 @@ static void draw_circle(struct plot *p, int side, int radius, int width)
 	}
 }
 
-/* What has another node afterwards. */
+/* Mark the slices whose owner changes. */
 static void draw_moves(struct plot *p, int radius, int width)
 {
 	begin_path(&p->svg, "#111111", width);
-	buf_add_str(&p->svg, "M0 0"); /* a path without any place is an error */
+	buf_add_str(&p->svg, "M0 0"); /* an empty path is invalid */
 	for (unsigned from = 0, to; from < SLICES; from = to) {
 		bool moves = p->slices[0][from] != p->slices[1][from];
 
@@ -211,7 +221,7 @@ static void draw_ring(struct plot *p)
 	svg_text(&p->svg, MIDDLE_X, MIDDLE_Y - 14, middle, "inside: before");
 	svg_text(&p->svg, MIDDLE_X, MIDDLE_Y + 6, middle, "outside: after");
 	if (!ring_hash_alike(p->rings[0]->ring, p->rings[1]->ring))
-		return; /* a key stands elsewhere on each circle */
+		return; /* positions on the two circles are not comparable */
 	draw_moves(p, 160, 8);
 	svg_text(&p->svg, MIDDLE_X, MIDDLE_Y + 26, middle, "black: moves");
 }

@@ -1,6 +1,6 @@
 /*
- * hashring self-test: whether this build on this processor places keys as every other one does. The
- * answers come from the peers themselves, or from programs that were compared with them.
+ * hashring self-test checks that this build places keys correctly on this processor. The reference
+ * results come from the original programs, or from implementations verified against them.
  */
 #include <stddef.h>
 #include <stdint.h>
@@ -32,7 +32,7 @@ enum {
 #define HOSTS "10.0.0.1:2003\n10.0.0.2:2003\n10.0.0.3:2003\n10.0.0.4:2003\n"
 #define GRAPHITE "10.0.0.1:2003\n10.0.0.1:2004\n10.0.0.2:2003\n10.0.0.3:2003\n"
 
-/* Of "KEY TAB NODE NEWLINE" for the keys 0 to 99999. */
+/* The MD5 of the lines "KEY TAB NODE NEWLINE" for the keys 0 to 99999. */
 static const struct golden {
 	enum ring_layout layout;
 	const char *nodes, *md5;
@@ -117,8 +117,8 @@ static enum exit_code self_test_run(const void *config, struct opt_operands oper
 {
 	unsigned failures = 0;
 
-	(void)config; /* the verb has no options */
-	(void)operands; /* nor operands */
+	(void)config;
+	(void)operands;
 	for (size_t i = 0; i < sizeof(goldens) / sizeof(goldens[0]); i++) {
 		bool is_good = is_golden(&goldens[i]);
 		struct row row;

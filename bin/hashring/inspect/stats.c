@@ -1,7 +1,6 @@
 /*
- * hashring stats: how evenly a ring shares the keys out, and what happens to that when a node is
- * lost. The load of a node is its part of the keys over its part of the weights: 1 is what it
- * should have.
+ * hashring stats shows how evenly a ring distributes keys, optionally after the loss of a node or
+ * zone. A node's load is its share of the keys divided by its share of the weight, ideally 1.
  */
 #include <math.h>
 #include <string.h>
@@ -32,8 +31,8 @@ struct stats_config {
 struct stats {
 	const struct stats_config *config;
 	struct loaded_ring *loaded;
-	double *wanted, *shares; /* by node */
-	uint64_t *keys, *bytes; /* by node */
+	double *wanted, *shares; /* fair and actual share of each node */
+	uint64_t *keys, *bytes; /* totals per node */
 	uint64_t total;
 	bool has_bytes, is_exact;
 	struct span names[INPUT_BATCH];
@@ -64,8 +63,8 @@ static enum exit_code count_records(void *arg, struct span *records, size_t coun
 }
 
 /*
- * The highest load when a node, or a zone, is lost: of the keys that the others then have, over
- * what they should have today. 0 where nobody is left.
+ * Return the highest load after a node or a zone fails, relative to the fair shares before the
+ * failure, or 0 if no node remains. address is compared by pointer.
  */
 static double load_without(const struct stats *s, const char *address, const char *zone)
 {
@@ -211,7 +210,7 @@ static enum exit_code stats_run(const void *config, struct opt_operands operands
 	enum exit_code code = loaded_ring_open(&loaded, &c->ring, c->reads_keys, 1);
 	struct stats *s;
 
-	(void)operands; /* the verb takes none */
+	(void)operands;
 	if (code != EXIT_YES)
 		return code;
 	if (c->has_losses && loaded.spec.layout == RING_LAYOUT_REDIS) {
@@ -231,7 +230,7 @@ static enum exit_code stats_run(const void *config, struct opt_operands operands
 	if (code == EXIT_YES) {
 		for (uint32_t i = 0; i < loaded.spec.node_count; i++)
 			print_node(s, i, out);
-		(void)row_flush(out); /* the sums stand below, and an error is told at the end */
+		(void)row_flush(out); /* rows precede the summary; errors are reported at exit */
 		print_sums(s);
 	}
 	mem_free(s->wanted);

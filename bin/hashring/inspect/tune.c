@@ -1,6 +1,6 @@
 /*
- * hashring tune: how many points it takes until no node has much more than it should. Layout ring
- * has vnodes for that. Where each unit of weight has its points, all weights are multiplied.
+ * hashring tune finds how many points keep every node close to its fair share. It raises vnodes in
+ * layout ring, and scales all weights in the other layouts that have points per unit of weight.
  */
 #include <stddef.h>
 
@@ -26,7 +26,10 @@ struct tune_config {
 
 static struct tune_config config = { .ring = { .layout = -1 }, .percent = 10 };
 
-/* The busiest node's part over what it should have; 0 where there are too many points. */
+/*
+ * Return the highest load and store the total number of points. Both are 0 if the ring would have
+ * too many points.
+ */
 static double busiest_load(const struct ring_spec *spec, const double *wanted, uint64_t *points)
 {
 	double *shares = mem_zalloc(spec->node_count, sizeof(*shares)), most = 0;
@@ -58,7 +61,7 @@ static void write_row(const struct tune_config *c, const char *name, uint64_t nu
 	row_close(&row);
 }
 
-/* Doubles the vnodes or the weights. False where the layout has no more. */
+/* Double vnodes or all weights. Return false if that exceeds the layout's limit. */
 static bool add_points(struct ring_spec *spec)
 {
 	uint32_t weight_max =
@@ -109,7 +112,7 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 	struct loaded_ring loaded;
 	enum exit_code code = loaded_ring_open(&loaded, &c->ring, false, 1);
 
-	(void)operands; /* there are none */
+	(void)operands;
 	if (code != EXIT_YES)
 		return code;
 	if (shares_can_have_more_points(loaded.spec.layout)) {
