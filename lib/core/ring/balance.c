@@ -70,7 +70,7 @@ bool balance_equal(const struct balance *a, const struct balance *b)
 	       a->is_path_only == b->is_path_only && a->len == b->len && a->depth == b->depth;
 }
 
-/* The URI from the first slash after its authority; empty if there is none. */
+/* Return the URI from the first slash after its authority, or an empty span if there is none. */
 static struct span without_authority(struct span uri)
 {
 	size_t colon = span_find(uri, ':');

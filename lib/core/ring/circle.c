@@ -1,6 +1,6 @@
 /*
- * Making the buckets, and the search. 16 bits do not tell the arc where they are those of an end,
- * or where the bucket has no room for all its ends: then a search by halves does.
+ * Builds and searches the bucket index. A lookup falls back to binary search if the hash has the
+ * same 16 bits as an arc's end, or if the bucket has overflowed.
  */
 #include "core/ring/circle.h"
 
@@ -15,17 +15,17 @@
 #include "base/banned.h"
 
 enum {
-	PROBES = 21, /* the busiest of many nodes then has some 1.1 times the mean */
+	PROBES = 21, /* gives a peak-to-mean load of about 1.1 with many nodes */
 	BUCKET_BITS_MIN = 4,
-	BUCKET_MEAN = 8, /* ends at most: where points are spread, few buckets are then full */
-	AHEAD = 24, /* buckets on their way from memory: as many as a processor can wait for */
+	BUCKET_MEAN = 8, /* maximum mean number of arcs per bucket, so that few overflow */
+	AHEAD = 24, /* prefetch distance; about as many loads as a CPU keeps in flight */
 	END_BITS = 16
 };
 
 static_assert(sizeof(struct circle_bucket) == 64, "a bucket is a line of the cache");
 static_assert(LIMIT_RING_NODES <= 1 << 16, "a bucket has 16 bits for an owner");
 
-/* The owners of the first point: the first nodes that take keys along the circle, each once. */
+/* Store the nodes of the first point: the first c->width distinct active nodes on the circle. */
 static void find_first_owners(const struct circle *c, const struct point *points,
 			      const bool *takes_keys, uint32_t *nodes)
 {
@@ -37,7 +37,10 @@ static void find_first_owners(const struct circle *c, const struct point *points
 	assert(found == c->width);
 }
 
-/* Those of a point whose node is `node`, from those of the next: node first, and not again. */
+/*
+ * Derive a point's nodes from those of the next point, by moving `node` to the front if it is
+ * active.
+ */
 static void find_owners(const struct circle *c, uint32_t node, bool takes_keys,
 			const uint32_t *next, uint32_t *nodes)
 {
@@ -50,7 +53,7 @@ static void find_owners(const struct circle *c, uint32_t node, bool takes_keys,
 			nodes[found++] = next[i];
 }
 
-/* The bits of a hash behind those that name the bucket. */
+/* Return the 16 bits of hash that follow the bucket index. */
 static uint16_t end_bits(const struct circle *c, uint64_t hash)
 {
 	return (uint16_t)(hash >> (c->shift - END_BITS));
@@ -103,12 +106,17 @@ void circle_init(struct circle *c, const struct point *points, size_t count, con
 	fill_buckets(c);
 }
 
-/* The first end that is not below; CIRCLE_BUCKET_ARCS: none. */
+/*
+ * Return the index of the first entry that is at least end, or CIRCLE_BUCKET_ARCS if there is none.
+ */
 static unsigned find_end(const struct circle_bucket *bucket, uint16_t end)
 {
 #ifdef __SSE2__
 	__m128i wanted = _mm_set1_epi16((short)end), zero = _mm_setzero_si128();
-	/* The last of these sixteen is an owner, whose bit is set in any case. */
+	/*
+	 * The 16th lane holds an owner rather than an end. That is harmless, because its bit is
+	 * always set below.
+	 */
 	__m128i low = _mm_load_si128((const void *)bucket->ends);
 	__m128i high = _mm_load_si128((const void *)(bucket->ends + 8));
 	__m128i in_low = _mm_cmpeq_epi16(_mm_subs_epu16(wanted, low), zero);
@@ -125,7 +133,10 @@ static unsigned find_end(const struct circle_bucket *bucket, uint16_t end)
 #endif
 }
 
-/* Where the arc of the hash is in its bucket; CIRCLE_BUCKET_ARCS: the 16 bits do not tell. */
+/*
+ * Return the index of the hash's arc in its bucket, or CIRCLE_BUCKET_ARCS if 16 bits cannot
+ * determine it.
+ */
 static unsigned find_in_bucket(const struct circle *c, const struct circle_bucket *bucket,
 			       uint64_t hash)
 {
@@ -135,7 +146,7 @@ static unsigned find_in_bucket(const struct circle *c, const struct circle_bucke
 	return i < CIRCLE_BUCKET_ARCS && bucket->ends[i] == end ? CIRCLE_BUCKET_ARCS : i;
 }
 
-/* The arc of the hash by all its bits, among those of its bucket. */
+/* Find the hash's arc by comparing all 64 bits with the arcs of its bucket. */
 static size_t find_by_bisection(const struct circle *c, uint64_t hash)
 {
 	const struct circle_bucket *bucket = &c->buckets[hash >> c->shift];

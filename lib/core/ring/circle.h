@@ -1,10 +1,11 @@
 /*
- * The circle of hashes, cut into arcs, each with its nodes. Used by core/ring alone.
+ * The lookup table of a hash ring: the circle of 64-bit hashes, divided into arcs that each have a
+ * list of nodes. Internal to core/ring.
  *
- * A bucket index makes the search O(1): the upper bits of a hash name a bucket, and the next 16
- * bits nearly always tell the arc. A bucket is a line of the cache and has the owners too, so that
- * a search reads one place of memory. The replicas of every arc are worked out before, so that
- * three replicas cost one search too.
+ * A bucket index makes lookups O(1). The top bits of a hash select a bucket, and the next 16 bits
+ * nearly always identify the arc. Each bucket is one cache line and includes the owners, so a
+ * lookup usually needs one memory access. Replicas are precomputed for every arc and need no
+ * further search.
  */
 #ifndef CORE_RING_CIRCLE_H
 #define CORE_RING_CIRCLE_H
@@ -19,53 +20,65 @@ enum {
 	CIRCLE_BUCKET_ARCS = 15
 };
 
-/* The arcs that end in it, or the first of them, and the arc behind them. */
+/*
+ * The arcs that end in one range of hashes, followed by the next arc. If more arcs end there than
+ * fit, only the first ones are listed.
+ */
 struct circle_bucket {
-	uint16_t ends[CIRCLE_BUCKET_ARCS]; /* 16 bits of the last hash of each; then 0xffff */
-	uint16_t owners[CIRCLE_BUCKET_ARCS]; /* the first of each */
-	uint32_t first; /* arc */
+	uint16_t ends[CIRCLE_BUCKET_ARCS]; /* 16 bits of each arc's end; padded with 0xffff */
+	uint16_t owners[CIRCLE_BUCKET_ARCS]; /* primary node of each arc */
+	uint32_t first; /* index of the bucket's first arc */
 };
 
 struct circle {
-	size_t count; /* arcs but the last, which goes around the end to the first point */
-	uint64_t *ends; /* count + 1: the last hash of each; NULL where all arcs are equal */
-	uint32_t *owners; /* (count + 1) * width */
-	uint32_t width; /* nodes of each arc */
-	struct circle_bucket *buckets; /* and one behind them, for its `first` */
-	unsigned shift; /* of a hash, to its bucket or equal arc */
+	/* Number of arcs, excluding the last, which wraps around to the first point. */
+	size_t count;
+	uint64_t *ends; /* last hash of each of the count + 1 arcs; NULL if all arcs are equal */
+	uint32_t *owners; /* width nodes for each of the count + 1 arcs */
+	uint32_t width; /* nodes per arc */
+	struct circle_bucket *buckets; /* followed by a sentinel, of which only `first` is used */
+	unsigned shift; /* hash >> shift is the bucket, or the arc if all arcs are equal */
 };
 
 /*
- * From points in rising order. `width` nodes at least take keys, which takes_keys says by node; the
- * points of the others count as those of the next.
+ * Build a circle from points in ascending order. takes_keys is indexed by node, and at least width
+ * nodes with points must have it set. The arcs of the other nodes go to their successors. Neither
+ * array is retained.
  */
 void circle_init(struct circle *c, const struct point *points, size_t count, const bool *takes_keys,
 		 uint32_t width);
 
-/* 1 << bits equal arcs, whose owners it takes over. */
+/*
+ * Build a circle of 1 << bits equal arcs. The circle takes ownership of owners, which has width
+ * nodes per arc.
+ */
 void circle_init_equal(struct circle *c, unsigned bits, uint32_t *owners, uint32_t width);
 
+/* Free the circle's tables and leave it empty. */
 void circle_release(struct circle *c);
 
-/* The arc of the hash, where there are points. */
+/* Return the arc that contains hash. The circle must have been built by circle_init. */
 size_t circle_search(const struct circle *c, uint64_t hash);
 
-/* The arc of the hash. */
+/* Return the arc that contains hash, for either kind of circle. */
 static inline size_t circle_find(const struct circle *c, uint64_t hash)
 {
 	return c->ends == NULL ? hash >> c->shift : circle_search(c, hash);
 }
 
-/* The owners of the arcs of many hashes, where there are points and the width is 1. */
+/*
+ * Store the owner of each hash in nodes. The circle must have been built by circle_init with width
+ * 1.
+ */
 void circle_owners(const struct circle *c, const uint64_t *hashes, size_t count, uint32_t *nodes);
 
 /*
- * Layout multi-probe: the owner of the point that is nearest behind one of the probes of the hash,
- * but for the `found` nodes. The width is 1.
+ * Perform a multi-probe lookup: return the owner of the point that most closely follows any probe
+ * of hash, excluding nodes[0..found). The circle's width must be 1.
  */
 uint32_t circle_probe(const struct circle *c, uint64_t hash, const uint32_t *nodes, uint32_t found);
 
-/* Its last hash. */
+/* Return the last hash of an arc. */
 static inline uint64_t circle_end(const struct circle *c, size_t arc)
 {
 	return c->ends != NULL ? c->ends[arc] : ((arc + 1) << c->shift) - 1;

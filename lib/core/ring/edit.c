@@ -1,6 +1,6 @@
 /*
- * The text is cut into the part before the node's line, the line, and the part behind it. Whether
- * the result is a ring is for ring_spec_parse to say.
+ * Edits a ring file by splitting its text around a node's line. The caller validates the result
+ * with ring_spec_parse.
  */
 #include "core/ring/edit.h"
 
@@ -12,7 +12,8 @@
 #include "base/banned.h"
 
 struct cut {
-	struct span before, line, after; /* the line without its newline and comment */
+	/* Line excludes the comment and newline, which are in after. */
+	struct span before, line, after;
 };
 
 static bool is_node_line(struct span line, struct span node)
@@ -30,7 +31,7 @@ static bool find_node(struct span text, struct span node, struct cut *cut_out)
 	while (span_cut(&rest, '\n', &line)) {
 		size_t start = (size_t)(line.data - text.data);
 
-		/* As the parser does: without a comment, and without a carriage return. */
+		/* Like the parser, ignore the comment and trailing whitespace, including CR. */
 		line = ring_spec_without_comment(line);
 		while (line.len > 0 && span_trim(line).len < line.len &&
 		       span_trim(span_from(line, line.len - 1)).len == 0)
@@ -45,7 +46,7 @@ static bool find_node(struct span text, struct span node, struct cut *cut_out)
 	return false;
 }
 
-/* The line word by word, the blanks between them kept; the key is replaced where it stands. */
+/* Copy a line, preserving its spacing, and replace, remove or append the attribute key. */
 static void add_line(struct buf *to, struct span line, struct span key, struct span value)
 {
 	struct span rest = line, word, name;

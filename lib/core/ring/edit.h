@@ -1,6 +1,7 @@
 /*
- * Changes of one node in the text of a ring file. Everything else, comments and order included,
- * stays as its author wrote it.
+ * Edits the node lines in the text of a ring file, preserving everything else, including comments
+ * and order. Each function appends the complete new text to the buffer `to`, and does not validate
+ * it.
  */
 #ifndef CORE_RING_EDIT_H
 #define CORE_RING_EDIT_H
@@ -10,20 +11,23 @@
 #include "core/ring/spec.h"
 
 /*
- * Sets KEY=VALUE of a node; an empty value takes the key out. -ENOENT when the file has no such
- * node. `to` gets the whole new text.
+ * Set the attribute key=value of a node, or remove the attribute if value is empty. Return 0, or
+ * -ENOENT if there is no such node.
  */
 int ring_edit_set(struct span text, struct span node, struct span key, struct span value,
 		  struct buf *to) __attribute__((warn_unused_result));
 
-/* Takes the node's line out. -ENOENT when there is none. */
+/* Remove a node's line. Return 0, or -ENOENT if there is no such node. */
 int ring_edit_remove(struct span text, struct span node, struct buf *to)
 	__attribute__((warn_unused_result));
 
-/* Adds a line at the end; `facts` are KEY=VALUE, separated by blanks. */
+/* Add a node at the end of the file. facts is a space-separated list of KEY=VALUE attributes. */
 void ring_edit_add(struct span text, struct span node, struct span facts, struct buf *to);
 
-/* Gives each node of a spec that is_shared_out the slots= or tokens= that it has now. */
+/*
+ * Write each node's implicit assignment as a slots= or tokens= attribute. spec must have been
+ * parsed from text and have is_shared_out set.
+ */
 void ring_edit_write_shares(struct span text, const struct ring_spec *spec, struct buf *to);
 
 #endif

@@ -41,7 +41,7 @@ static struct graphite_server server_of(const struct ring_node *n)
 	return s;
 }
 
-/* The text that is hashed for a point. With MD5 it is a tuple as Python prints it. */
+/* Format the text that is hashed for a point. With MD5, it is a tuple as Python prints it. */
 static int point_text(const struct ring_spec *spec, const struct graphite_server *s,
 		      uint32_t number, char text[static TEXT_BYTES])
 {

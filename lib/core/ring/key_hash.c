@@ -1,5 +1,5 @@
 /*
- * Hashes of keys. Those of 32 bits are plain loops over bytes; where one is slow, so is the peer.
+ * Implements the key hashes. Most 32-bit hashes are simple byte loops, as in the original programs.
  */
 #include "core/ring/key_hash.h"
 
@@ -36,7 +36,7 @@ static uint64_t load64(const char *bytes)
 	return load32(at) | (uint64_t)load32(at + 4) << 32;
 }
 
-/* A byte as memcached's clients on x86 read it: as a signed number. */
+/* Sign-extend a byte, as memcached clients do on x86. */
 static uint32_t signed_byte(char byte)
 {
 	return (uint32_t)(int32_t)(signed char)byte;
@@ -69,7 +69,10 @@ static uint32_t one_at_a_time(struct span key)
 	return hash + (hash << 15);
 }
 
-/* FNV-1 multiplies first, FNV-1a last. The lower half of a 64-bit product needs lower halves. */
+/*
+ * Compute FNV-1, which multiplies before the XOR, or FNV-1a. The low half of a 64-bit FNV hash
+ * needs only the low halves of its constants.
+ */
 static uint32_t fnv(struct span key, uint32_t hash, uint32_t prime, bool is_a)
 {
 	for (size_t i = 0; i < key.len; i++) {
@@ -80,7 +83,7 @@ static uint32_t fnv(struct span key, uint32_t hash, uint32_t prime, bool is_a)
 	return hash;
 }
 
-/* As graphite has them: bytes without a sign. */
+/* Compute FNV-1a over unsigned bytes, as Graphite does. */
 static uint64_t fnv1a(struct span key, uint64_t hash, uint64_t prime)
 {
 	for (size_t i = 0; i < key.len; i++)
@@ -109,7 +112,7 @@ static uint32_t murmur(struct span key)
 	return hash ^ hash >> 15;
 }
 
-/* Bob Jenkins, lookup3: three words, in each of six steps one takes from and mixes with others. */
+/* Apply the six-step mix function of Bob Jenkins's lookup3. */
 static void jenkins_mix(uint32_t w[3])
 {
 	static const uint8_t turns[] = { 4, 6, 8, 16, 19, 4 };
@@ -195,7 +198,10 @@ static uint64_t murmur3_mix(uint64_t x)
 	return x ^ x >> 33;
 }
 
-/* Up to eight bytes as a number; is_signed: one above 0x7f also turns over all bits above it. */
+/*
+ * Load up to eight bytes in little-endian order. If is_signed, each byte is sign-extended, so a
+ * byte above 0x7f inverts all higher bits.
+ */
 static uint64_t load_tail(const char *bytes, size_t size, bool is_signed)
 {
 	uint64_t word = 0;
@@ -208,7 +214,7 @@ static uint64_t load_tail(const char *bytes, size_t size, bool is_signed)
 	return word;
 }
 
-/* MurmurHash3, x64, 128 bits, of which this is the first half. */
+/* Return the first half of the 128-bit x64 variant of MurmurHash3. */
 static uint64_t murmur3(struct span key, uint64_t seed, bool has_signed_tail)
 {
 	const uint64_t a = 0x87c37b91114253d5, b = 0x4cf5ad432745937f;
@@ -231,7 +237,10 @@ static uint64_t murmur3(struct span key, uint64_t seed, bool has_signed_tail)
 	return murmur3_mix(h1) + murmur3_mix(h2 + h1);
 }
 
-/* The token of a key, whose sign bit is turned over. No key but the empty one has the least. */
+/*
+ * Return a key's Cassandra token with the sign bit inverted. Only the empty key has the minimum
+ * token.
+ */
 static uint64_t token(struct span key)
 {
 	uint64_t hash = murmur3(key, 0, true);
@@ -259,7 +268,7 @@ static uint32_t djb2(struct span key)
 	return hash;
 }
 
-/* haproxy: two words that each byte turns by as much as the bytes before it say. */
+/* Compute haproxy's wt6, which rotates two words by amounts derived from the preceding bytes. */
 static uint32_t wt6(struct span key)
 {
 	uint32_t left = 0xa53c965a, right = 0x5ca6953a;
@@ -278,7 +287,10 @@ static uint32_t wt6(struct span key)
 	return left ^ right;
 }
 
-/* haproxy's "none": a sign and digits, held within 64 bits, of which the lower half counts. */
+/*
+ * Compute haproxy's "none": parse a signed decimal number, saturate it to 64 bits, and return the
+ * low 32 bits.
+ */
 static uint32_t number(struct span key)
 {
 	bool is_negative = key.len > 0 && key.data[0] == '-';
@@ -380,7 +392,7 @@ uint32_t key_hash32(enum ring_hash hash, struct span key)
 	return 0;
 }
 
-/* The first eight bytes of a digest as a big-endian number. */
+/* Return the first eight bytes of a digest as a big-endian number. */
 static uint64_t first_bytes(const struct md5 *digest)
 {
 	return (uint64_t)__builtin_bswap32(digest->words[0]) << 32 |
@@ -422,7 +434,7 @@ static uint64_t sha1_hash(struct span key)
 	return (uint64_t)words[0] << 32 | words[1];
 }
 
-/* One of those with 64 bits that are not made many at a time. */
+/* Compute one of the 64-bit hashes that have no batch implementation. */
 static uint64_t hash64(enum ring_hash hash, uint64_t seed, struct span key)
 {
 	const uint64_t start = 0xcbf29ce484222325, prime = 0x100000001b3;

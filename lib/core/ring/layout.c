@@ -1,6 +1,7 @@
 /*
- * The layouts as a table. The first hash of each is the one it has by default; the names of hashes
- * are those of the peer's own configuration, so the same name may mean two things.
+ * The table of layouts and their capabilities. The first hash of each layout is its default. Hash
+ * names follow the original program's configuration, so one name can mean different functions in
+ * different layouts.
  */
 #include "core/ring/layout.h"
 
@@ -49,7 +50,7 @@ struct hash_name {
 	bool is_avalanched;
 };
 
-/* Of the layouts that belong to no peer; a macro, because C has no lists of constants to add. */
+/* The common tail of the hash lists of the general-purpose layouts. */
 #define OWN_HASHES \
 	{ "murmur3", RING_HASH_MURMUR3, false }, { "md5", RING_HASH_MD5_64, false }, \
 		{ "sha1", RING_HASH_SHA1_64, false }, { "crc32", RING_HASH_CRC32_MIXED, false }, \
@@ -213,7 +214,7 @@ const char *layout_hash_name(const struct ring_spec *spec)
 	const struct hash_name *h = layouts[spec->layout].hashes;
 
 	while (h->hash != spec->hash || h->is_avalanched != spec->is_avalanched)
-		h++; /* it was chosen from this list */
+		h++; /* terminates, because the hash was selected from this list */
 	return h->name;
 }
 
@@ -247,7 +248,7 @@ static int check_node(const struct ring_spec *spec, const struct ring_node *n, s
 	return 0;
 }
 
-/* Puts the line before what is wrong in it; a list has none. */
+/* Prefix an error message with its line number, which is 0 for inline lists. Return error. */
 static int in_line(uint32_t line, struct err *err, int error)
 {
 	return error < 0 && line > 0 ? err_wrap(err, error, "line %u", line) : error;
@@ -259,8 +260,8 @@ static struct span id_bytes(const uint32_t *id)
 }
 
 /*
- * haproxy's own numbers for servers without an id: a count that goes up with every server, and past
- * the ids of others.
+ * Reject duplicate IDs, and number the servers that have none as haproxy does: with a counter that
+ * advances for every server and skips explicit IDs.
  */
 static int number_servers(struct ring_spec *spec, struct err *err)
 {
@@ -287,7 +288,7 @@ static int number_servers(struct ring_spec *spec, struct err *err)
 	return r;
 }
 
-/* Settings that the layout does not have. */
+/* Reject settings that the layout does not support. */
 static int check_given(const struct ring_spec *spec, const struct layout_given *given,
 		       struct err *err)
 {

@@ -1,6 +1,6 @@
 /*
- * What each layout can honour: its hashes, and the settings that mean something to it. A ring that
- * asks for more is refused.
+ * Validates a ring specification against the hashes and settings that its layout supports. Internal
+ * to core/ring.
  */
 #ifndef CORE_RING_LAYOUT_H
 #define CORE_RING_LAYOUT_H
@@ -11,21 +11,25 @@
 #include "base/span.h"
 #include "core/ring/spec.h"
 
-/* What a text gave, as far as not every layout has it: the lines, or 0 where it did not. */
+/*
+ * The layout-specific settings found in a ring file. Each line number is 0 if the setting is
+ * absent.
+ */
 struct layout_given {
-	struct span hash; /* empty: none */
+	struct span hash; /* name of the hash; empty if not specified */
 	uint32_t hash_line, vnodes_line, seed_line, tag_line, balance_line, slots_line, tokens_line;
 };
 
-/* Whether any layout has a hash of this name. */
+/* Return true if any layout has a hash with this name. */
 bool layout_knows_hash(struct span name);
 
-/* The name of the hash that a settled spec has. */
+/* Return the static name of spec's hash. spec must have passed layout_settle. */
 const char *layout_hash_name(const struct ring_spec *spec);
 
 /*
- * Chooses the hash, and refuses (-EBADMSG) what the layout cannot honour, or nodes of which none
- * takes keys. The text begins with the line, where one is wrong.
+ * Validate spec and complete it by selecting the hash and assigning default IDs, slots or tokens.
+ * Return 0, or -EBADMSG if the layout does not support a setting or no node can receive keys. The
+ * message in err starts with the line number if there is one.
  */
 int layout_settle(struct ring_spec *spec, const struct layout_given *given, struct err *err)
 	__attribute__((warn_unused_result));

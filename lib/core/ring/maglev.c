@@ -1,6 +1,6 @@
 /*
- * Weights as Envoy has them: the heaviest node takes a place in every round, others in as many as
- * their weight is part of the heaviest.
+ * Fills the Maglev table with Envoy's weighting: the heaviest node takes an entry in every round,
+ * and the others in a fraction of the rounds proportional to their weight.
  */
 #include "core/ring/maglev.h"
 
@@ -13,14 +13,14 @@
 #include "base/banned.h"
 
 enum {
-	PLACES = 65537, /* a prime, so that every step visits all places */
+	PLACES = 65537, /* prime, so that any stride visits every entry */
 	FREE = UINT32_MAX
 };
 
 struct taker {
 	const char *label;
 	uint32_t node;
-	uint64_t at, step; /* the next place that it wants, and how it goes on */
+	uint64_t at, step; /* next preferred entry, and the stride */
 	double weight, target;
 };
 

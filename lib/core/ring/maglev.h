@@ -1,6 +1,6 @@
 /*
- * Maglev hashing: a table of 65537 places that the nodes fill in turns (Eisenbud et al., NSDI
- * 2016); the remainder of a hash names the place. Used by core/ring/ring alone.
+ * Maglev hashing (Eisenbud et al., NSDI 2016). The nodes take turns filling a table of 65537
+ * entries, which is indexed by the hash modulo its size. Internal to core/ring.
  */
 #ifndef CORE_RING_MAGLEV_H
 #define CORE_RING_MAGLEV_H
@@ -11,12 +11,18 @@
 #include "core/ring/spec.h"
 
 /*
- * The node of each place; freed with mem_free. Under envoy-maglev, as in Envoy, nodes that take no
- * keys have none. Under maglev those that are down have theirs, so that no other key moves.
+ * Build the table of node indexes. The caller frees it with mem_free. takes_keys is indexed by
+ * node.
+ *
+ * In layout envoy-maglev, as in Envoy, inactive nodes get no entries. In layout maglev they keep
+ * their entries, so that no other key moves when a node goes down.
  */
 uint32_t *maglev_new(const struct ring_spec *spec, const bool *takes_keys);
 
-/* The first different nodes that take keys, from the place of the hash on; there are so many. */
+/*
+ * Store the first count distinct active nodes, scanning the table from the hash's entry. The table
+ * must contain at least that many.
+ */
 void maglev_nodes(const uint32_t *table, const bool *takes_keys, uint64_t hash, uint32_t count,
 		  uint32_t *nodes);
 

@@ -1,12 +1,13 @@
 /*
- * Each node claims all partitions in an order of its own, one after the other; the earliest claim
- * has a partition, and those that follow have its replicas. When a node claims what depends on
- * itself alone: so a node that is added or removed moves only what it gets or had.
+ * Each node claims all partitions, one at a time, in its own pseudorandom order. The earliest claim
+ * on a partition determines its owner, and the next claims its replicas. A node's claim times
+ * depend only on that node, so adding or removing it moves only the partitions that it gains or
+ * loses.
  *
- * If a node claimed each partition after a random time of exponential distribution, whose rate is
- * its weight, it would be the first in its part of the weights (as in core/ring/straws). Here the
- * claims come at the mean times of such an order, which halves the variance: of 100 equal nodes the
- * busiest has some 4 per cent too much.
+ * If claim times were exponentially distributed with the node's weight as the rate, each node would
+ * win in proportion to its weight (as in core/ring/straws). Here, claims occur at the expected
+ * values of the order statistics of that distribution, which halves the variance. Among 100 equal
+ * nodes, the busiest exceeds its fair share by about 4 percent.
  */
 #include "core/ring/partitions.h"
 
@@ -21,14 +22,14 @@
 enum {
 	NODE_BITS = 16,
 	HALF_BITS = PARTITION_BITS / 2,
-	ASKED_MAX = 4 * PARTITIONS /* from when on it is faster to ask for what is missing */
+	ASKED_MAX = 4 * PARTITIONS /* below this much remaining work, use ask_all */
 };
 
 static_assert(LIMIT_RING_NODES <= 1 << NODE_BITS, "a claim has its node in the lower bits");
 
 #define UNCLAIMED UINT64_MAX
 
-/* An order of the partitions that can be asked both ways: each of its steps can be undone. */
+/* An invertible pseudorandom permutation of the partitions. */
 struct order {
 	uint32_t masks[2], factors[2], inverses[2];
 };
@@ -40,7 +41,7 @@ static struct order draw_order(uint64_t seed)
 	for (unsigned i = 0; i < 2; i++) {
 		uint32_t factor = (uint32_t)splitmix_next(&seed) | 1, inverse = factor;
 
-		/* Each step doubles the bits that are right, of which there are three at first. */
+		/* Newton's iteration: each step doubles the number of correct bits, initially 3. */
 		for (unsigned bits = 3; bits < PARTITION_BITS; bits *= 2)
 			inverse *= 2 - factor * inverse;
 		o.factors[i] = factor;
@@ -74,20 +75,20 @@ static uint32_t rank_of(const struct order *o, uint32_t partition)
 
 struct claimant {
 	struct order order;
-	double pace; /* one over its weight */
-	uint32_t made; /* claims so far */
+	double pace; /* reciprocal of the weight */
+	uint32_t made; /* number of claims made so far */
 	uint32_t node;
 };
 
-/* The partitions while they are shared out. */
+/* The state of a partition assignment in progress. */
 struct allocation {
-	struct claimant *claimants; /* by label, which breaks ties */
+	struct claimant *claimants; /* sorted by label, which breaks ties */
 	uint32_t count, replicas;
-	double *moments; /* by rank, for weight 1 */
-	uint64_t *claims; /* rows of `replicas`, the earliest first; as a rule one a partition */
+	double *moments; /* claim time of each rank, for weight 1 */
+	uint64_t *claims; /* rows of `replicas` claims, earliest first; usually one per partition */
 };
 
-/* The moment, and in the lower bits whose claim it is. */
+/* Encode a claim, with its time in the high bits and the claimant in the low bits. */
 static uint64_t claim_of(const struct allocation *a, uint32_t claimant, uint32_t rank)
 {
 	double moment = a->moments[rank] * a->claimants[claimant].pace;
@@ -95,13 +96,15 @@ static uint64_t claim_of(const struct allocation *a, uint32_t claimant, uint32_t
 	return (uint64_t)(moment * 0x1p44) << NODE_BITS | claimant;
 }
 
-/* Keeps the earliest claims of a row in order; true where it was not full before. */
+/*
+ * Insert a claim into a sorted row, keeping the earliest. Return true if the row was not yet full.
+ */
 static bool add_claim(const struct allocation *a, size_t row, uint64_t claim)
 {
 	uint64_t *claims = &a->claims[row * a->replicas];
 	bool had_room = claims[a->replicas - 1] == UNCLAIMED;
 
-	/* Without a branch, as nobody can tell which way it goes. */
+	/* Avoid branches, because these comparisons are unpredictable. */
 	for (uint32_t i = 0; i < a->replicas; i++) {
 		uint64_t was = claims[i];
 
@@ -111,7 +114,7 @@ static bool add_claim(const struct allocation *a, size_t row, uint64_t claim)
 	return had_room;
 }
 
-/* All claims before `end`. Returns how many found room. */
+/* Make all claims earlier than end. Return how many went into rows that were not yet full. */
 static size_t claim_until(const struct allocation *a, double end)
 {
 	size_t added = 0;
@@ -126,14 +129,14 @@ static size_t claim_until(const struct allocation *a, double end)
 	return added;
 }
 
-/* Asks every node when it claims the partition. The row is empty. */
+/* Fill an empty row by computing every node's claim on the partition. */
 static void ask_all(const struct allocation *a, size_t row, uint32_t partition)
 {
 	for (uint32_t i = 0; i < a->count; i++)
 		(void)add_claim(a, row, claim_of(a, i, rank_of(&a->claimants[i].order, partition)));
 }
 
-/* The partitions that are not full yet. */
+/* Recompute the rows that are not full yet. */
 static void fill(const struct allocation *a)
 {
 	for (uint32_t p = 0; p < PARTITIONS; p++) {
@@ -191,7 +194,7 @@ uint32_t *partitions_new(const struct ring_spec *spec, const bool *takes_keys, u
 
 	for (uint32_t i = 0; i < a.count; i++)
 		weights += 1 / a.claimants[i].pace;
-	/* Claims are final once all before a moment were made. */
+	/* A row is final once it is full and all claims up to some time have been made. */
 	for (double end = 1 / weights; missing * a.count > (size_t)ASKED_MAX; end *= 1.2)
 		missing -= claim_until(&a, end);
 	fill(&a);
@@ -213,8 +216,8 @@ void partitions_search(const struct ring_spec *spec, const bool *takes_keys, uin
 }
 
 /*
- * Of the nodes whose zones have the fewest of those found, the one with the earliest claim, which
- * it then has no more. uses is by zone.
+ * Select the claimant with the earliest claim among those in the least used zones, and consume its
+ * claim. uses counts the replicas per zone.
  */
 static uint32_t find_beside(const struct allocation *a, uint64_t *claims, const uint32_t *zones,
 			    uint32_t *uses)
@@ -241,8 +244,9 @@ uint32_t *partitions_spread(const struct ring_spec *spec, const bool *takes_keys
 	struct allocation a = allocation_start(spec, takes_keys, 0, 1);
 	uint32_t *owners = mem_resize(NULL, (size_t)PARTITIONS * replicas, sizeof(*owners));
 	uint64_t *claims = mem_resize(NULL, a.count, sizeof(*claims));
-	uint32_t *own_zones = mem_resize(NULL, a.count, sizeof(*own_zones)); /* by claimant */
-	uint32_t *uses = mem_zalloc(spec->node_count, sizeof(*uses)); /* more than zones */
+	uint32_t *own_zones = mem_resize(NULL, a.count, sizeof(*own_zones)); /* per claimant */
+	/* Per zone; zones never outnumber nodes. */
+	uint32_t *uses = mem_zalloc(spec->node_count, sizeof(*uses));
 
 	for (uint32_t i = 0; i < a.count; i++)
 		own_zones[i] = zones[a.claimants[i].node];

@@ -1,6 +1,8 @@
 /*
- * Layout balanced: the circle is cut into partitions of equal size, and each belongs to the nodes
- * that claim it first. Used by core/ring/ring alone.
+ * Implements layout balanced. The circle is divided into equal partitions, and each belongs to the
+ * nodes that claim it first. Internal to core/ring.
+ *
+ * takes_keys is indexed by node, and must be set for at least `replicas` nodes.
  */
 #ifndef CORE_RING_PARTITIONS_H
 #define CORE_RING_PARTITIONS_H
@@ -16,19 +18,23 @@ enum {
 };
 
 /*
- * The `replicas` nodes of each partition, the owner first; so many take keys, which takes_keys says
- * by node. Freed with mem_free.
+ * Return a table of `replicas` nodes per partition, owner first. The caller frees it with mem_free.
  */
 uint32_t *partitions_new(const struct ring_spec *spec, const bool *takes_keys, uint32_t replicas);
 
-/* The nodes of one partition: faster for a few than to share out all. */
+/*
+ * Store the nodes of one partition in nodes. For a few lookups, this is faster than building the
+ * table.
+ */
 void partitions_search(const struct ring_spec *spec, const bool *takes_keys, uint32_t replicas,
 		       uint32_t partition, uint32_t *nodes);
 
 /*
- * All partitions, with replicas in different zones, of which there is one by node. Where there are
- * fewer zones than replicas, a zone has a second one only when each has its first. Asks every node
- * about every partition: for 100 nodes that takes some tenths of a second.
+ * Build a table like partitions_new, but with replicas in different zones. zones gives each node's
+ * zone number. A zone gets a second replica only after every zone has one.
+ *
+ * This evaluates every node for every partition, which takes a few tenths of a second for 100
+ * nodes.
  */
 uint32_t *partitions_spread(const struct ring_spec *spec, const bool *takes_keys, uint32_t replicas,
 			    const uint32_t *zones);

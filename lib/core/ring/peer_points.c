@@ -1,6 +1,7 @@
 /*
- * Where a peer computes with float, so does this: a compiler that fuses or widens it differently
- * moves keys, hence -ffp-contract=off in the Makefile.
+ * Reproduces each program's point generation. Calculations use float wherever the original does.
+ * Fusing or widening those operations would move keys, which is why the Makefile sets
+ * -ffp-contract=off.
  */
 #include "core/ring/peer_points.h"
 
@@ -24,7 +25,7 @@ enum {
 	KETAMA_POINTS = 160,
 	EQUAL_POINTS = 100,
 	HAPROXY_POINTS = 16,
-	HASH_RING_POINTS = 3, /* a hash */
+	HASH_RING_POINTS = 3, /* points per hash */
 	HAPROXY_ID_STEP = 4096,
 	ENVOY_RING_MIN = 1024,
 	ENVOY_RING_MAX = 8 << 20,
@@ -59,7 +60,10 @@ struct peer_sums peer_sums(const struct ring_spec *spec)
 	return sums;
 }
 
-/* libketama: floorf(pct * 40.0 * (float)count), where 40.0 makes the product double. */
+/*
+ * Count points as libketama does: floorf(pct * 40.0 * (float)count), where the constant 40.0 makes
+ * the product a double.
+ */
 static uint64_t ketama_count(uint32_t weight, const struct peer_sums *sums)
 {
 	float share = (float)weight / (float)sums->weights;
@@ -68,7 +72,10 @@ static uint64_t ketama_count(uint32_t weight, const struct peer_sums *sums)
 	return (uint64_t)hashes * POINTS_A_HASH;
 }
 
-/* libmemcached and twemproxy: the product is float, and a little is added before it is cut. */
+/*
+ * Count points as libmemcached and twemproxy do: with a float product, plus an epsilon before
+ * rounding down.
+ */
 static uint64_t memcached_count(uint32_t weight, const struct peer_sums *sums)
 {
 	float share = (float)weight / (float)sums->weights;
@@ -77,7 +84,9 @@ static uint64_t memcached_count(uint32_t weight, const struct peer_sums *sums)
 	return (uint64_t)floorf((float)((double)hashes + 0.0000000001)) * POINTS_A_HASH;
 }
 
-/* envoy: a running sum of shares, so that rounding never adds up. */
+/*
+ * Count points as Envoy does: from a running sum of shares, so rounding errors do not accumulate.
+ */
 static uint64_t envoy_count(uint32_t weight, struct peer_sums *sums)
 {
 	double least = (double)sums->weight_min / (double)sums->weights;
@@ -92,7 +101,7 @@ static uint64_t envoy_count(uint32_t weight, struct peer_sums *sums)
 	return sums->envoy_made - before;
 }
 
-/* Whole numbers: 40 or 160 for each node on the average. */
+/* Return a node's share, in integer arithmetic, of an average of `points` per node. */
 static uint64_t share_of(uint32_t weight, const struct peer_sums *sums, uint32_t points)
 {
 	return (uint64_t)points * sums->nodes * weight / sums->weights;
@@ -157,7 +166,10 @@ uint64_t peer_points_count(const struct ring_spec *spec, uint32_t node, struct p
 	return 0;
 }
 
-/* What memcached clients hash of a server: its name, or the address without the default port. */
+/*
+ * Write the prefix that memcached clients hash for a server's points, and return its length. Most
+ * clients omit the default port.
+ */
 static size_t memcached_name(char *text, const struct ring_spec *spec, uint32_t node)
 {
 	const struct ring_node *n = &spec->nodes[node];
@@ -176,12 +188,15 @@ static size_t memcached_name(char *text, const struct ring_spec *spec, uint32_t 
 		size += port.len;
 	}
 	if (spec->layout == RING_LAYOUT_TWEMPROXY && !n->has_name && name.data[0] == '/')
-		text[size++] = ':'; /* of a socket, before the port that it does not have */
+		text[size++] = ':'; /* a Unix socket has an empty port */
 	text[size++] = '-';
 	return size;
 }
 
-/* MD5("NAME-k") gives four points; libmemcached's ring without weights has one of another hash. */
+/*
+ * Generate four points from each MD5("NAME-k"). Unweighted libmemcached instead generates one point
+ * from each name, with the key hash.
+ */
 static struct point *add_memcached(struct point *p, const struct ring_spec *spec, uint32_t node,
 				   uint32_t count)
 {
@@ -203,7 +218,10 @@ static struct point *add_memcached(struct point *p, const struct ring_spec *spec
 	return p;
 }
 
-/* nginx: the CRC of host, NUL, port and the point before, little-endian; the first follows 0. */
+/*
+ * Generate nginx's points. Each is the CRC-32 of the host, a NUL, the port and the previous point
+ * (little-endian, initially 0).
+ */
 static struct point *add_nginx(struct point *p, const struct ring_spec *spec, uint32_t node,
 			       uint32_t count)
 {
@@ -320,8 +338,8 @@ struct point *peer_points_add(struct point *p, const struct ring_spec *spec, uin
 }
 
 /*
- * A hash belongs to the nearer of the points around it, and half-way to the one before: each point
- * moves up by half of its distance to the next. Only the last can pass the end of the circle.
+ * Move each point halfway to the next, because haproxy assigns a hash to the nearest point, and a
+ * tie to the earlier one. Only the last point can wrap around.
  */
 static void move_half_way(struct point *points, size_t count)
 {
@@ -341,7 +359,7 @@ static void move_half_way(struct point *points, size_t count)
 	}
 }
 
-/* Each moves down by the smallest step that there is, and those at 0 to the end of the circle. */
+/* Decrement every point. Points at 0 wrap around to the end of the circle. */
 static void move_down(struct point *points, size_t count)
 {
 	for (size_t i = 0; i < count; i++)
@@ -355,8 +373,8 @@ static void move_down(struct point *points, size_t count)
 }
 
 /*
- * dalli takes the last point at or below a hash: a node has what lies between its point and the
- * next, so each node goes to the end of its arc.
+ * Assign each point to the previous point's node. Dalli uses the last point at or below a hash, so
+ * a node's arc ends at the point after its own.
  */
 static void shift_to_next_point(struct point *points, size_t count)
 {
@@ -378,7 +396,7 @@ size_t peer_points_finish(const struct ring_spec *spec, struct point *points, si
 		move_half_way(points, count);
 	if (spec->layout == RING_LAYOUT_DALLI)
 		shift_to_next_point(points, count);
-	/* The arcs of both end before a point: hash_ring looks for the first one above a hash. */
+	/* In both layouts, an arc ends just before a point rather than at it. */
 	if (spec->layout == RING_LAYOUT_DALLI || spec->layout == RING_LAYOUT_HASH_RING)
 		move_down(points, count);
 	if (spec->layout != RING_LAYOUT_NGINX_CONSISTENT && !graphite_is_c_relay(spec->layout))

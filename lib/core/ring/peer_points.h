@@ -1,6 +1,6 @@
 /*
- * The points that memcached clients, proxies and clusters give to their nodes, each by the peer's
- * own arithmetic. Used by core/ring/points alone.
+ * Generates points exactly as memcached clients, proxies and clusters do, including their rounding.
+ * Internal to core/ring.
  */
 #ifndef CORE_RING_PEER_POINTS_H
 #define CORE_RING_PEER_POINTS_H
@@ -10,7 +10,7 @@
 
 #include "core/ring/points.h"
 
-/* What is summed up over the nodes before any is counted, and on the way. */
+/* Totals over all nodes, and the running state for Envoy's point counts. */
 struct peer_sums {
 	uint64_t weights, weight_min;
 	uint32_t nodes;
@@ -20,17 +20,22 @@ struct peer_sums {
 
 struct peer_sums peer_sums(const struct ring_spec *spec);
 
-/* How many points a node has; asked once for each node, in their order. */
+/*
+ * Return a node's number of points. Initialize sums with peer_sums, then call this once for each
+ * node, in order.
+ */
 uint64_t peer_points_count(const struct ring_spec *spec, uint32_t node, struct peer_sums *sums);
 
-/* Writes `count` points of a node at p and returns the place behind them. */
+/* Write count points of a node to p, and return the position after them. */
 struct point *peer_points_add(struct point *p, const struct ring_spec *spec, uint32_t node,
 			      uint32_t count);
 
 /*
- * What the peer does with all points once they are in order: nginx and carbon-c-relay drop all but
- * the first of equal ones; haproxy looks for the nearest point, so that an arc ends half-way to the
- * next. Returns how many are left.
+ * Adjust the sorted points so that each marks the last hash of an arc, and return how many remain.
+ *
+ * - nginx and carbon-c-relay keep only the first of equal points.
+ * - haproxy uses the nearest point, so an arc ends halfway to the next point.
+ * - Dalli uses the last point at or below a hash, and hash_ring the first point above it.
  */
 size_t peer_points_finish(const struct ring_spec *spec, struct point *points, size_t count);
 

@@ -1,7 +1,7 @@
 /*
- * Making points. One stable radix sort orders every layout; what is equal stays in the order in
- * which it was made, so a layout chooses its ties by the order of its nodes: `ring` by label,
- * its peers as configured (which is what glibc's qsort, a merge sort, gives theirs).
+ * Generates and sorts points. The radix sort is stable, so ties are resolved by the order in which
+ * nodes are generated. The general-purpose layouts use label order. Most compatibility layouts use
+ * configuration order, which the original programs get from glibc's qsort, a merge sort.
  */
 #include "core/ring/points.h"
 
@@ -20,21 +20,21 @@
 #include "base/banned.h"
 
 enum {
-	LABEL_ROOM = 288, /* a multiple of 32, so that few texts lie in two lines of the cache */
-	POINTS_BATCH = 10, /* hashed at a time: their numbers differ in the last digit */
+	LABEL_ROOM = 288, /* a multiple of 32, so that few texts span two cache lines */
+	POINTS_BATCH = 10, /* points hashed together, whose numbers differ only in the last digit */
 	DIGIT_BITS = 10
 };
 
 static_assert(LABEL_ROOM >= LIMIT_NAME_BYTES + 1 + sizeof(uint64_t), "a name, NUL, and a number");
 static_assert(__BYTE_ORDER__ == __ORDER_LITTLE_ENDIAN__, "the first digit is the lowest byte");
 
-/* Those that belong to no peer. */
+/* Return true for the general-purpose layouts that have points. */
 static bool has_own_points(const struct ring_spec *spec)
 {
 	return spec->layout == RING_LAYOUT_RING || spec->layout == RING_LAYOUT_MULTI_PROBE;
 }
 
-/* Names the heaviest node, whose weight is the first to look at. */
+/* Report too many points at the line of the heaviest node, which is the most likely cause. */
 static int refuse_count(const struct ring_spec *spec, struct err *err)
 {
 	const struct ring_node *n = &spec->nodes[0];
@@ -71,10 +71,10 @@ int points_count(const struct ring_spec *spec, uint32_t *counts, size_t *total_o
 	return 0;
 }
 
-/* The texts of some points of a node: label, NUL, and the number of the point in decimal. */
+/* The hash inputs for a batch of a node's points: label, NUL and the point number in decimal. */
 struct point_texts {
 	const struct ring_spec *spec;
-	size_t stem; /* how long the label with its NUL is */
+	size_t stem; /* length of the label including the NUL */
 	char texts[POINTS_BATCH][LABEL_ROOM];
 };
 
@@ -89,9 +89,11 @@ static void texts_begin(struct point_texts *t, const struct ring_spec *spec, uin
 }
 
 /*
- * The points from number `first` to count - 1, but at most POINTS_BATCH, of which `first` is a
- * multiple; returns how many. A number has at most eight digits, as LIMIT_RING_POINTS has, and is
- * written as one word: a processor waits when it reads a word whose bytes were written one by one.
+ * Hash up to POINTS_BATCH points, numbered from first to at most count - 1, and return how many.
+ * first must be a multiple of POINTS_BATCH.
+ *
+ * A number has at most eight digits, given LIMIT_RING_POINTS, and is stored as one word. Storing it
+ * byte by byte would cause a store-forwarding stall when the hash reads it.
  */
 static uint32_t hash_points(struct point_texts *t, uint32_t first, uint32_t count, uint64_t *points)
 {
@@ -129,7 +131,10 @@ static struct point *add_ring_points(struct point *p, const struct ring_spec *sp
 	return p;
 }
 
-/* A pass of a stable radix sort, by DIGIT_BITS from `shift` on. Returns where the points are. */
+/*
+ * Run one stable radix sort pass on the DIGIT_BITS bits at shift. Return the array that holds the
+ * result, either from or to.
+ */
 static struct point *sort_by_digit(struct point *from, struct point *to, size_t count,
 				   unsigned shift)
 {
@@ -147,7 +152,10 @@ static struct point *sort_by_digit(struct point *from, struct point *to, size_t 
 	return to;
 }
 
-/* Stable, and fast where few are out of order; false, and they still are, where it takes long. */
+/*
+ * Run a stable insertion sort on nearly sorted points. Give up and return false if it needs too
+ * many moves.
+ */
 static bool insert_points(struct point *points, size_t count)
 {
 	size_t left = 4 * count;
@@ -164,8 +172,9 @@ static bool insert_points(struct point *points, size_t count)
 }
 
 /*
- * Stable. Two passes over the upper bits leave little to do where points are spread by a hash;
- * where they are not, as tokens may be, the others follow.
+ * Sort points stably, taking ownership of the array and returning the sorted one. For hashed
+ * points, two radix passes on the high bits and an insertion sort suffice. Clustered points, such
+ * as some tokens, get a full radix sort.
  */
 static struct point *sort_points(struct point *points, size_t count)
 {
@@ -199,7 +208,7 @@ static int compare_relay_nodes(const void *a, const void *b, void *arg)
 				      *(const uint32_t *)b);
 }
 
-/* The indexes of the nodes, sorted by compare, or in the order of the ring file if it is NULL. */
+/* Return the node indexes sorted by compare, or in file order if compare is NULL. */
 static uint32_t *sorted_nodes(const struct ring_spec *spec,
 			      int (*compare)(const void *, const void *, void *))
 {
@@ -266,7 +275,7 @@ struct point *points_build(const struct ring_spec *spec, const uint32_t *counts,
 	return points;
 }
 
-/* How far the nearest point of the node is behind the hash. */
+/* Return the distance from hash forward to the node's nearest point. */
 static uint64_t distance_to(const struct ring_spec *spec, uint32_t node, uint32_t count,
 			    uint64_t hash)
 {
@@ -295,7 +304,7 @@ void points_search(const struct ring_spec *spec, const uint32_t *counts, const b
 		if (!takes_keys[i])
 			continue;
 		distance = distance_to(spec, i, counts[i], hash);
-		/* Of equal points the label decides. */
+		/* Break ties by label. */
 		while (at > 0 &&
 		       (distances[at - 1] > distance ||
 			(distances[at - 1] == distance &&

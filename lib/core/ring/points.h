@@ -1,5 +1,5 @@
 /*
- * The points of a ring in order. Used by core/ring alone.
+ * Counts, generates and sorts the points of a ring. Internal to core/ring.
  */
 #ifndef CORE_RING_POINTS_H
 #define CORE_RING_POINTS_H
@@ -12,29 +12,33 @@
 #include "core/ring/spec.h"
 
 /*
- * counts[node] says how many points each node has. Returns 0 and their sum, or -EBADMSG where there
- * is none, or more than LIMIT_RING_POINTS.
+ * Store each node's number of points in counts, which must be zeroed, and the sum in *total_out.
+ * Return 0, or -EBADMSG if the sum is 0 or exceeds LIMIT_RING_POINTS.
  */
 int points_count(const struct ring_spec *spec, uint32_t *counts, size_t *total_out, struct err *err)
 	__attribute__((warn_unused_result));
 
 /*
- * All points in rising order, those of 32-bit layouts in the upper half, so that one search serves
- * both; equal ones as the layout breaks ties. `total` is their sum. Freed with mem_free.
+ * Return all points in ascending order, with ties ordered as the layout requires. counts and total
+ * come from points_count. Narrow hashes occupy the high bits, so that one search serves all
+ * layouts. The caller frees the array with mem_free.
  */
 struct point *points_sorted(const struct ring_spec *spec, const uint32_t *counts, size_t total);
 
-/* The same as the ends of arcs. *total is then how many the peer keeps. */
+/*
+ * Return points like points_sorted, but adjusted to be the ends of arcs. Update *total, because
+ * some layouts drop duplicates.
+ */
 struct point *points_build(const struct ring_spec *spec, const uint32_t *counts, size_t *total);
 
 /*
- * The nodes of a hash under layout ring, by looking at every point once: faster for a few keys than
- * to sort them. `replicas` nodes take keys, which takes_keys says.
+ * Find the nodes of a hash in layout ring by scanning all points, which for a few keys is faster
+ * than sorting them. takes_keys must be set for at least `replicas` nodes.
  */
 void points_search(const struct ring_spec *spec, const uint32_t *counts, const bool *takes_keys,
 		   uint64_t hash, uint32_t replicas, uint32_t *nodes);
 
-/* The nodes in the order of their labels; freed with mem_free. */
+/* Return the node indexes sorted by label. The caller frees the array with mem_free. */
 uint32_t *points_by_label(const struct ring_spec *spec);
 
 /*

@@ -1,5 +1,5 @@
 /*
- * Division by the sum of the weights, and a binary search over their running sums.
+ * Finds the node for a remainder by binary search over the cumulative weights.
  */
 #include "core/ring/remainder.h"
 
@@ -34,7 +34,7 @@ void remainder_release(struct remainder *r)
 	r->ends = NULL;
 }
 
-/* The first node whose end is above the remainder. */
+/* Return the first node whose cumulative weight exceeds the hash's remainder. */
 static uint32_t node_of(const struct remainder *r, uint64_t hash)
 {
 	uint64_t rest = hash % r->ends[r->node_count - 1];

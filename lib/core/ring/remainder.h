@@ -1,6 +1,6 @@
 /*
- * Layouts that divide: the remainder of a hash by the sum of all weights names the node. Used by
- * core/ring/ring alone.
+ * Implements the layouts modulo and nginx, which select a node by the hash modulo the total weight.
+ * Internal to core/ring.
  */
 #ifndef CORE_RING_REMAINDER_H
 #define CORE_RING_REMAINDER_H
@@ -12,22 +12,26 @@
 #include "core/ring/spec.h"
 
 struct remainder {
-	uint64_t *ends; /* by node: the sum of the weights up to it */
+	uint64_t *ends; /* cumulative weight up to and including each node */
 	uint32_t node_count;
-	const bool *takes_keys; /* by node; of the caller */
+	const bool *takes_keys; /* per node; borrowed from the caller */
 };
 
-/* Under modulo a node that takes no keys is not counted, under nginx it is. */
+/*
+ * Initialize r. takes_keys must outlive it. The weight of an inactive node counts in layout nginx,
+ * but not in layout modulo.
+ */
 void remainder_init(struct remainder *r, const struct ring_spec *spec, const bool *takes_keys);
 void remainder_release(struct remainder *r);
 
-/* The node of the hash, then those that follow in the file. */
+/* Store count distinct active nodes: the hash's owner, then its successors in file order. */
 void remainder_nodes(const struct remainder *r, uint64_t hash, uint32_t count, uint32_t *nodes);
 
 /*
- * nginx's `hash` (as Cache::Memcached): for each node that takes no keys, or has had its turn, the
- * key is hashed again with the number of the attempt before it. After 20 attempts nginx takes the
- * nodes in turn; this gives those that follow in the file.
+ * Store count distinct active nodes as nginx's `hash` directive selects them (compatible with
+ * Cache::Memcached). If a node is inactive or already selected, the key is rehashed with the
+ * attempt number as a prefix. After 20 retries nginx uses round robin; this function continues in
+ * file order.
  */
 void remainder_nginx_nodes(const struct remainder *r, struct span key, uint32_t count,
 			   uint32_t *nodes);

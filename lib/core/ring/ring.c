@@ -1,6 +1,6 @@
 /*
- * Layouts either cut the circle of hashes into arcs (core/ring/circle), or compute the nodes of
- * each hash by a function of their own.
+ * Dispatches lookups by layout. A layout either divides the hash circle into arcs
+ * (core/ring/circle) or has a function that computes the nodes of each hash.
  */
 #include "core/ring/ring.h"
 
@@ -25,7 +25,7 @@
 enum {
 	BATCH = 256,
 	DALLI_ATTEMPTS = 20,
-	SEARCHED_MAX = 4, /* keys, before it is faster to sort the points */
+	SEARCHED_MAX = 4, /* beyond this many keys, building the tables is faster */
 };
 
 struct ring {
@@ -37,12 +37,12 @@ struct ring {
 	struct balance balance;
 	bool is_rehashing; /* dalli with a server down: the circle includes that server */
 	uint32_t node_count, replicas;
-	bool *takes_keys; /* by node */
-	uint32_t *point_counts; /* by node */
-	size_t points; /* that the nodes have; 0: the layout has none */
-	size_t searched; /* keys that were found without the circle */
+	bool *takes_keys; /* per node: whether it is active */
+	uint32_t *point_counts; /* per node */
+	size_t points; /* total; 0 if the layout has no points */
+	size_t searched; /* keys looked up before the tables were built */
 	bool is_finished;
-	struct circle circle; /* empty where a function computes the nodes of a hash */
+	struct circle circle; /* empty if the layout does not use it */
 	struct remainder remainder; /* modulo and nginx */
 	struct straws *straws; /* rendezvous and tree */
 	uint32_t *places; /* maglev and envoy-maglev; jump_fnv1a_ch: the node of each bucket */
@@ -63,8 +63,9 @@ uint32_t ring_jump(uint64_t hash, uint32_t buckets)
 }
 
 /*
- * Under jump the hashes of a key follow each other by mix64, and each that falls on a new node that
- * takes keys gives the next replica. A node added at the end changes a draw only by taking it.
+ * Find the nodes of a hash in the jump layouts. The hash is remixed repeatedly, and each result
+ * that selects a new active node yields a replica. Appending a node changes a selection only to
+ * that node.
  */
 static void find_by_jump(const struct ring *ring, uint64_t hash, uint32_t *nodes)
 {
@@ -99,8 +100,9 @@ static void find_by_probes(const struct ring *ring, uint64_t hash, uint32_t *nod
 }
 
 /*
- * dalli does not move the key of a server that is down to the next server on the circle. It hashes
- * the key again behind the number of the attempt. Where dalli gives up, take the nodes in order.
+ * Find the nodes of a key as Dalli does when a server is down: by rehashing the key with the
+ * attempt number as a prefix, instead of moving along the circle. After Dalli would give up, take
+ * the nodes in order.
  */
 static void find_by_rehash(const struct ring *ring, struct span key, uint32_t *nodes)
 {
@@ -120,7 +122,7 @@ static void find_by_rehash(const struct ring *ring, struct span key, uint32_t *n
 	}
 }
 
-/* Gives the nodes of a hash where that is not done by arcs. */
+/* A function that computes the nodes of a hash, for layouts that do not use arcs. */
 typedef void find_fn(const struct ring *ring, uint64_t hash, uint32_t *nodes);
 
 static find_fn *finder_of(enum ring_layout layout)
@@ -141,7 +143,7 @@ static find_fn *finder_of(enum ring_layout layout)
 	return finders[layout];
 }
 
-/* Takes the points of nodes that take no keys out; returns how many are left. */
+/* Remove the points of inactive nodes, and return how many points remain. */
 static size_t drop_idle(const struct ring *ring, struct point *points, size_t count)
 {
 	size_t kept = 0;
@@ -221,7 +223,7 @@ static void build_circle(struct ring *ring, const struct ring_spec *spec)
 	mem_free(points);
 }
 
-/* What the layout needs to find nodes. */
+/* Build the layout's lookup tables. */
 static void finish(struct ring *ring, const struct ring_spec *spec)
 {
 	ring->is_finished = true;
@@ -304,7 +306,7 @@ int ring_spread(struct ring *ring, const struct ring_spec *spec, const uint32_t 
 				    .zone_count = zone_count };
 
 	if (ring->layout == RING_LAYOUT_TREE)
-		return 0; /* it does so by itself */
+		return 0; /* this layout always spreads replicas */
 	if (ring->layout == RING_LAYOUT_RENDEZVOUS) {
 		straws_spread(ring->straws, zones, ring->node_count);
 	} else if (ring->layout == RING_LAYOUT_BALANCED) {
@@ -312,7 +314,7 @@ int ring_spread(struct ring *ring, const struct ring_spec *spec, const uint32_t 
 		c->owners = partitions_spread(spec, ring->takes_keys, ring->replicas, zones);
 	} else if (ring_has_points(ring)) {
 		spread_replicas(c->owners, c->count, c->width, &all);
-		/* The last arc goes around the end to the first point. */
+		/* The last arc wraps around to the first point. */
 		memcpy(&c->owners[c->count * c->width], c->owners, c->width * sizeof(c->owners[0]));
 	} else {
 		return -ENOTSUP;
@@ -345,10 +347,7 @@ uint32_t ring_point_count(const struct ring *ring, uint32_t node)
 	return ring->point_counts[node];
 }
 
-/*
- * The part of a key that is hashed: between the tag's characters, if both are there with something
- * between.
- */
+/* The tag applies only if both of its characters are present and enclose nonempty text. */
 struct span ring_hashed_part(const struct ring *ring, struct span key)
 {
 	struct span inside;
@@ -374,7 +373,10 @@ size_t ring_count_valid_keys(const struct ring *ring, const struct span *keys, s
 	return count;
 }
 
-/* The parts of the keys that are hashed: the keys themselves where there is no tag. */
+/*
+ * Return the hashed parts of the keys, either stored in parts or, if whole keys are hashed, as keys
+ * itself.
+ */
 static const struct span *hashed_parts(const struct ring *ring, const struct span *keys,
 				       size_t count, struct span *parts)
 {
@@ -385,7 +387,7 @@ static const struct span *hashed_parts(const struct ring *ring, const struct spa
 	return parts;
 }
 
-/* The first bit of a hash is bit 63, however many it has. */
+/* Hash a batch. The results are left-aligned in 64 bits, whatever the hash's width. */
 static void hash_parts(const struct ring *ring, const struct span *parts, size_t count,
 		       uint64_t *hashes)
 {
@@ -452,15 +454,15 @@ bool ring_hash_alike(const struct ring *a, const struct ring *b)
 }
 
 /*
- * Both circles at once, from arc to arc. Lengths are counted in hashes, which are fewer than 2^64
- * where the peer has 32 bits or 14.
+ * Walk both circles in parallel. Arc lengths are measured in the hash's own width, which may be
+ * less than 64 bits.
  */
 int ring_compare(const struct ring *a, const struct ring *b, ring_arc_fn *fn, void *arg)
 {
 	const struct circle *in_a = &a->circle, *in_b = &b->circle;
 	unsigned shift = 64 - key_hash_bits(a->hash);
 	double size = (double)(UINT64_MAX >> shift) + 1;
-	uint64_t done = 0; /* hashes below this one were compared */
+	uint64_t done = 0; /* all lower hashes have been compared */
 	size_t i = 0, j = 0;
 
 	if (!ring_has_points(a) || !ring_has_points(b) || !ring_hash_alike(a, b) ||
@@ -532,7 +534,7 @@ void ring_map(const struct ring *ring, const struct span *keys, size_t count, ui
 	}
 }
 
-/* The nodes of a key, from the spec alone. */
+/* Find the nodes of one key without building the lookup tables. */
 static void search(const struct ring *ring, const struct ring_spec *spec, struct span key,
 		   uint32_t *nodes)
 {

@@ -1,23 +1,25 @@
 /*
- * Keys to nodes by consistent hashing. A ring is built once from a spec and read only afterwards,
- * by any number of threads.
+ * Maps keys to nodes by consistent hashing. A ring is built once from a struct ring_spec. After
+ * that it is read-only, and any number of threads may use it.
  *
- * ring    Karger et al., STOC 1997: points on a circle of 64 bits, `vnodes` for each unit of a
- *         node's own weight and never normalised, so that adding or taking out a node moves only
- *         its share. Point i of a node is hash(label, NUL, i in decimal). Equal points: the node
- *         whose label comes first.
- * jump    Lamping and Veach, arXiv:1406.2294: the bucket is the node's position in the spec.
- * multi-probe
- *         Appleton and O'Reilly, arXiv:1505.00062: a point for each unit of weight, and 21 hashes
- *         for each key, of which the one nearest before a point counts.
- * balanced, rendezvous, tree
- *         core/ring/partitions and core/ring/straws
- * others  The points and the order of a peer, bit for bit, its float arithmetic included
- *         (core/ring/peer_points), or its division (core/ring/remainder).
+ * The layouts are:
  *
- * Where there are points, a key belongs to the node of the first at or above its hash, around the
- * end to the first. Its replicas are the next other nodes along the circle; under jump, those of
- * the hashes that follow (mix64 of the hash). Nodes that take no keys are passed over.
+ * - ring (Karger et al., STOC 1997): points on a 64-bit circle, vnodes per unit of weight. Weights
+ *   are not normalized, so adding or removing a node moves only its own share. Point i of a node is
+ *   hash(label, NUL, i in decimal), and the lowest label wins a tie.
+ * - jump (Lamping and Veach, arXiv:1406.2294): a node's bucket is its position in the spec.
+ * - multi-probe (Appleton and O'Reilly, arXiv:1505.00062): one point per unit of weight and 21
+ *   hashes per key. The hash that most closely precedes a point wins.
+ * - balanced, rendezvous, tree and maglev: see partitions.h, straws.h and maglev.h.
+ * - Compatibility layouts, which reproduce another program, the "peer", bit for bit: see
+ *   peer_points.h and remainder.h.
+ *
+ * In layouts with points, a key belongs to the first point at or above its hash, wrapping around.
+ * Its replicas are the next distinct nodes on the circle. Layout jump finds replicas by remixing
+ * the hash.
+ *
+ * Lookups return only active nodes (takes_keys in the code), which are those that are up and have
+ * enough weight to get a point.
  */
 #ifndef CORE_RING_RING_H
 #define CORE_RING_RING_H
@@ -33,40 +35,50 @@
 struct ring;
 
 /*
- * Builds a ring that answers with `replicas` nodes a key, 1 to LIMIT_RING_REPLICAS. -EBADMSG when
- * fewer nodes take keys, or there would be more than LIMIT_RING_POINTS points. The spec is not
- * kept.
+ * Build a ring that returns `replicas` nodes per key, from 1 to LIMIT_RING_REPLICAS. spec is not
+ * retained. The caller frees *out with ring_free.
+ *
+ * Return 0, or -EBADMSG if there are too few active nodes, the layout does not support replicas, or
+ * the ring would exceed LIMIT_RING_POINTS or LIMIT_RING_TABLE.
  */
 int ring_new(struct ring **out, const struct ring_spec *spec, uint32_t replicas, struct err *err)
 	__attribute__((warn_unused_result));
-void ring_free(struct ring *ring); /* NULL is fine */
+void ring_free(struct ring *ring); /* accepts NULL */
 
 /*
- * For those who may ask for a key or two alone. ring_begin checks all that ring_new does, but makes
- * no points yet; ring_map_some then answers as ring_map would, and makes them once there are keys
- * enough. The spec must be there until then, and only one thread may ask.
+ * Validate spec like ring_new, but defer building the lookup tables. This is faster for callers
+ * that may need only a few keys. Query the ring with ring_map_some.
  */
 int ring_begin(struct ring **out, const struct ring_spec *spec, uint32_t replicas, struct err *err)
 	__attribute__((warn_unused_result));
+
+/*
+ * Look up keys like ring_map, building the tables once enough keys have been requested. spec must
+ * be the one passed to ring_begin. This function is not thread-safe.
+ */
 void ring_map_some(struct ring *ring, const struct ring_spec *spec, const struct span *keys,
 		   size_t count, uint32_t *nodes);
 
 /*
- * nodes[i * replicas ...] are the indices in the spec of the nodes of keys[i], the owner first.
- * Same answer for every grouping of the keys into calls.
+ * Look up count keys. The nodes of keys[i] are stored from nodes[i * replicas] on, owner first, as
+ * indexes into the spec. The results do not depend on how keys are batched.
  */
 void ring_map(const struct ring *ring, const struct span *keys, size_t count, uint32_t *nodes);
 
 /*
- * Before the first ring_map: gives each key replicas in different zones, of which every node has
- * one, numbered from 0 on. Owners stay. Where there are fewer zones than replicas, a zone gets a
- * second one when each has its first. The spec is that of the ring. -ENOTSUP where the layout has
- * no way to do so.
+ * Place each key's replicas in different zones, without changing its owner. A zone gets a second
+ * replica only after every zone has one. Call this before the first ring_map, with the spec that
+ * built the ring. zones gives each node's zone number, from 0 to zone_count - 1.
+ *
+ * Return 0, or -ENOTSUP if the layout does not support zones.
  */
 int ring_spread(struct ring *ring, const struct ring_spec *spec, const uint32_t *zones,
 		uint32_t zone_count) __attribute__((warn_unused_result));
 
-/* The part of a key that is hashed: all of it, or what the tag encloses. */
+/*
+ * Return the part of key that is hashed, after applying "balance uri" and the tag, as a view of
+ * key.
+ */
 struct span ring_hashed_part(const struct ring *ring, struct span key);
 
 /*
@@ -75,43 +87,59 @@ struct span ring_hashed_part(const struct ring *ring, struct span key);
  */
 size_t ring_count_valid_keys(const struct ring *ring, const struct span *keys, size_t count);
 
-/* Whether keys fall into arcs of a circle; other layouts compute the nodes of each hash. */
+/*
+ * Return true if the ring assigns keys by arcs of a circle, rather than by computing their nodes.
+ */
 bool ring_has_points(const struct ring *ring);
 
-/*
- * The hash that places a key, in as many bits as the peer has, and the point that takes it (of
- * haproxy: the end of its arc, half-way to the next point); for explanations and tests.
- */
+/* Return a key's hash, right-aligned in the hash function's own width. */
 uint64_t ring_hash_key(const struct ring *ring, struct span key);
+
+/*
+ * Return the end of the arc that contains a result of ring_hash_key. For haproxy, that is halfway
+ * to the next point; see shifted.h. ring_has_points must be true.
+ */
 uint64_t ring_point_at(const struct ring *ring, uint64_t hash);
 
-/* Whether each key has the same hash in both rings. */
+/* Return true if every key has the same hash in both rings. */
 bool ring_hash_alike(const struct ring *a, const struct ring *b);
 
-/* Either of them in digits, as the peer writes it: the tokens of cassandra have a sign. */
+/*
+ * Format a hash or point in decimal as the peer does, which for Cassandra tokens is signed. Return
+ * the length; no NUL is written.
+ */
 size_t ring_put_hash(const struct ring *ring, uint64_t hash, char digits[static NUM_TEXT_BYTES]);
 
 /*
- * Calls fn for each arc on which both rings keep their owner: `share` is its part of the circle.
- * -ENOTSUP (and no call) where shares cannot be had from points: one of the rings has none, or they
- * do not hash keys alike, or the hash does not fill the circle.
+ * A callback for an arc that belongs to node_a in one ring and to node_b in the other. share is its
+ * fraction of the circle.
  */
 typedef void ring_arc_fn(void *arg, uint32_t node_a, uint32_t node_b, double share);
+
+/*
+ * Overlay two rings, and call fn for each arc on which neither ring's owner changes. Return 0, or
+ * -ENOTSUP without calling fn if either ring has no points, the rings hash keys differently, or the
+ * hash does not cover the circle.
+ */
 int ring_compare(const struct ring *a, const struct ring *b, ring_arc_fn *fn, void *arg)
 	__attribute__((warn_unused_result));
 
-/*
- * The circle as arcs, in rising order: the last hash of arc i and the node that has it. There are
- * ring_arc_count(ring) of them, 0 where nodes have no points; hashes behind the last belong to the
- * first.
- */
+/* Return the number of arcs, or 0 if the ring has no points. */
 size_t ring_arc_count(const struct ring *ring);
+
+/*
+ * Return the last hash of arc i and store its owner. Arcs are in ascending order, and hashes above
+ * the last arc belong to the first.
+ */
 uint64_t ring_arc_end(const struct ring *ring, size_t i, uint32_t *node_out);
 
-/* Points of one node, 0 for one too light to have any; 1 where no node has points. */
+/*
+ * Return a node's number of points, which is 0 if its weight is too small. In layouts without
+ * points, return 1 for any nonzero weight.
+ */
 uint32_t ring_point_count(const struct ring *ring, uint32_t node);
 
-/* The jump consistent hash of the paper: 0 to buckets - 1. */
+/* Compute the jump consistent hash of Lamping and Veach, from 0 to buckets - 1. */
 uint32_t ring_jump(uint64_t hash, uint32_t buckets);
 
 #endif

@@ -1,5 +1,5 @@
 /*
- * The points are made again, without the last step (peer_points_finish).
+ * Regenerates a ring's points without the adjustment made by peer_points_finish.
  */
 #include "core/ring/shifted.h"
 

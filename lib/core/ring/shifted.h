@@ -1,7 +1,8 @@
 /*
- * The points of peers that do not give a hash to the first point at or above it: haproxy, dalli and
- * hash_ring. A ring ends its arcs elsewhere for them, so that one search serves all layouts. Here
- * are the points as the peer has them, to be shown.
+ * Recovers the original point positions of haproxy, dalli and hash_ring for display.
+ *
+ * These programs do not assign a hash to the first point at or above it. A ring therefore shifts
+ * their points, so that one search serves all layouts.
  */
 #ifndef CORE_RING_SHIFTED_H
 #define CORE_RING_SHIFTED_H
@@ -12,12 +13,13 @@
 #include "core/ring/spec.h"
 
 /*
- * In rising order, as numbers of 32 bits; freed with mem_free. NULL for other layouts. The spec is
- * one that ring_new has accepted.
+ * Return the unshifted points in ascending order, as 32-bit values. The caller frees the array with
+ * mem_free. For other layouts, return NULL and leave *count_out unchanged. spec must have been
+ * accepted by ring_new.
  */
 struct point *shifted_points(const struct ring_spec *spec, size_t *count_out);
 
-/* Of those points, the one that takes the hash. */
+/* Return the position of the point that owns hash, among the results of shifted_points. */
 uint64_t shifted_point_at(enum ring_layout layout, const struct point *points, size_t count,
 			  uint64_t hash);
 

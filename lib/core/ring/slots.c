@@ -1,5 +1,5 @@
 /*
- * Slots as a table from number to node, which is what a redis cluster keeps too.
+ * Stores slots in a table from slot number to node, as Redis Cluster does.
  */
 #include "core/ring/slots.h"
 
@@ -45,7 +45,7 @@ int ring_slots_add(struct ring_spec *spec, struct span text, uint32_t node, stru
 	return 0;
 }
 
-/* redis-cli --cluster create: runs whose ends are rounded from a float that grows. */
+/* Divide the slots as redis-cli --cluster create does, by rounding a running float sum. */
 static int distribute_slots(struct ring_spec *spec, struct err *err)
 {
 	float size = (float)RING_SLOTS / (float)spec->node_count, end = 0;
@@ -56,7 +56,10 @@ static int distribute_slots(struct ring_spec *spec, struct err *err)
 	spec->is_shared_out = true;
 	make_slots(spec);
 	for (uint32_t node = 0; node < spec->node_count; node++) {
-		/* As lroundf does, exactly; libm would take longer to load than rpc to call. */
+		/*
+		 * This equals lroundf, but avoids libm, which is slow to load relative to an rpc
+		 * call.
+		 */
 		long last = (long)((double)(end + size - 1) + 0.5);
 
 		if (node == spec->node_count - 1)

@@ -1,5 +1,5 @@
 /*
- * The 16384 slots of a redis cluster and the masters that own them.
+ * Assigns the 16384 hash slots of Redis Cluster to masters.
  */
 #ifndef CORE_RING_SLOTS_H
 #define CORE_RING_SLOTS_H
@@ -14,17 +14,20 @@ enum {
 	RING_SLOT_FREE = -1
 };
 
-/* Gives "0-5460,5470" to the node. -EBADMSG for what is no list of slots, or has another owner. */
+/*
+ * Assign a list of slots, such as "0-5460,5470", to a node. Return 0, or -EBADMSG if the list is
+ * malformed or a slot already has an owner.
+ */
 int ring_slots_add(struct ring_spec *spec, struct span text, uint32_t node, struct err *err)
 	__attribute__((warn_unused_result));
 
 /*
- * Checks that every slot has an owner. Where no node was given any, all get equal runs, as
- * redis-cli --cluster create shares them out.
+ * Check that every slot has an owner. If no slots were assigned, divide them into equal ranges as
+ * redis-cli --cluster create does. Return 0 or -EBADMSG.
  */
 int ring_slots_settle(struct ring_spec *spec, struct err *err) __attribute__((warn_unused_result));
 
-/* Adds the slots of a node to `to`, as runs with the separator between them: "0-5460,5470". */
+/* Append a node's slots to `to` as ranges joined by separator, such as "0-5460,5470". */
 void ring_slots_put(const struct ring_spec *spec, uint32_t node, char separator, struct buf *to);
 
 #endif

@@ -1,6 +1,6 @@
 /*
- * The text forms of a ring. What a layout cannot honour is refused rather than ignored: an operator
- * who writes vnodes under ketama believes that it does something.
+ * Parses the text forms of a ring. Settings that the layout does not support are rejected rather
+ * than ignored, because an operator who sets vnodes for ketama expects an effect.
  */
 #include "core/ring/spec.h"
 
@@ -26,12 +26,12 @@ enum {
 
 const char *const ring_state_names[] = { "up", "drain", "down", "backup", NULL };
 
-/* A reader of one text; the tables are those of the nodes, and find what is there twice. */
+/* The state for parsing one text. The tables and maps detect duplicates. */
 struct spec_parser {
 	struct ring_spec *spec;
 	struct key_table addresses, labels;
 	struct map settings, tokens;
-	uint32_t line; /* of a file */
+	uint32_t line; /* current line; 0 for an inline list */
 	struct err *err;
 	struct layout_given given;
 };
@@ -42,7 +42,7 @@ static int bad(struct spec_parser *r, const char *what, struct span value)
 		       value.data);
 }
 
-/* The index of a name in a table, or -1. */
+/* Return the index of name in a NULL-terminated table, or -1. */
 static int index_of(const char *const *names, struct span name)
 {
 	for (int i = 0; names[i] != NULL; i++)
@@ -63,7 +63,7 @@ static int check_name(struct spec_parser *r, struct span name)
 	return 0;
 }
 
-/* What a text says of a node; the label is what is hashed. */
+/* The parsed attributes of one node, as views of the text. */
 struct node_attributes {
 	struct span address, label, zone;
 	uint64_t weight, id;
@@ -80,14 +80,17 @@ static struct span label_of(const void *nodes, size_t i)
 	return span_str(((const struct ring_node *)nodes)[i].label);
 }
 
-/* False for a second one. As long as all labels are addresses, nothing needs to be looked up. */
+/*
+ * Record a node's label, and return false if it is a duplicate. The table is not built while all
+ * labels are addresses, which are known to be unique.
+ */
 static bool add_label(struct spec_parser *r, const struct node_attributes *f)
 {
 	const struct ring_node *nodes = r->spec->nodes;
 	struct key_table *t = &r->labels;
 
 	if (r->spec->layout == RING_LAYOUT_CARBON || r->spec->layout == RING_LAYOUT_CARBON_RELAY)
-		return true; /* it hashes the host with the instance */
+		return true; /* these layouts hash the host together with the instance */
 	if (t->count == 0 && f->label.data == f->address.data)
 		return true;
 	while (t->count < r->spec->node_count)
@@ -132,7 +135,7 @@ static int read_weight(struct spec_parser *r, struct span text, uint64_t *weight
 	return 0;
 }
 
-/* Whether one of the words that follow has the same key. */
+/* Return true if a later attribute on the line has the same key. */
 static bool is_repeated(struct span rest, struct span key)
 {
 	struct span word, other;
@@ -143,7 +146,7 @@ static bool is_repeated(struct span rest, struct span key)
 	return false;
 }
 
-/* One KEY=VALUE of a node. */
+/* Parse one KEY=VALUE attribute of a node. */
 static int read_attribute(struct spec_parser *r, struct node_attributes *f, struct span key,
 			  struct span value)
 {
@@ -266,7 +269,7 @@ static int read_file_line(struct spec_parser *r, struct span line)
 	return read_setting(r, key, value);
 }
 
-/* a=2, where somebody meant a weight. */
+/* Return true for a name such as a=2, which was probably meant to specify a weight. */
 static bool ends_in_number(struct span name)
 {
 	size_t at = span_find(name, '=');
@@ -282,7 +285,7 @@ static int read_bare_line(struct spec_parser *r, struct span line)
 
 	if (!span_word(&line, &address))
 		return 0;
-	/* A list as --nodes has it would be one node, which gets all keys. */
+	/* A list in --nodes syntax would be read as one node that gets all keys. */
 	if (span_find(address, ',') < address.len)
 		return err_set(r->err, -EBADMSG, "expected one node per line, without commas");
 	if (ends_in_number(address))
@@ -333,7 +336,10 @@ struct span ring_spec_without_comment(struct span line)
 	return line;
 }
 
-/* "hashring VERSION"; a host whose name only starts so belongs to a bare list. */
+/*
+ * Parse the header line "hashring VERSION". A host name that merely starts with "hashring" does not
+ * match.
+ */
 static bool is_file_head(struct span line, struct span *version_out)
 {
 	struct span word;
@@ -380,7 +386,10 @@ int ring_spec_parse(struct ring_spec *spec, struct span text, int layout, struct
 	return reader_finish(&r, result);
 }
 
-/* A name behind which one more colon would start a port: 10.0.0.1, [::1], or a bare fe80:0:1. */
+/*
+ * Return true if a colon after name would probably introduce a port, as after 10.0.0.1, [::1] or an
+ * unbracketed IPv6 address.
+ */
 static bool looks_portless(struct span name)
 {
 	size_t colon = span_find(name, ':');
@@ -394,7 +403,7 @@ static bool looks_portless(struct span name)
 	return span_find(span_from(name, colon + 1), ':') < name.len - colon - 1;
 }
 
-/* NAME, NAME:WEIGHT or HOST:PORT:WEIGHT. */
+/* Parse NAME, NAME:WEIGHT or HOST:PORT:WEIGHT. */
 static int read_list_item(struct spec_parser *r, struct span item)
 {
 	size_t colon = item.len;
@@ -426,7 +435,10 @@ static int read_list_item(struct spec_parser *r, struct span item)
 		r, &(struct node_attributes){ .address = name, .label = name, .weight = weight });
 }
 
-/* Whether all weights of a list are ports of web servers, behind names that have no port. */
+/*
+ * Return true if the list has weights other than 1, and all of them look like web server ports on
+ * names without a port.
+ */
 static bool has_only_ports(const struct ring_spec *spec)
 {
 	bool has_port = false;

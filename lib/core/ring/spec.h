@@ -1,22 +1,24 @@
 /*
- * What a ring is made of, and its text forms. The ring file, version 1, one fact a line, # starts a
- * comment:
+ * The specification of a ring, and parsers for its text forms. hashring-ring(5) describes the ring
+ * file in full:
  *
  *	hashring 1
  *	layout ring                      one of ring_layout_names
- *	hash xxh3                        one that the layout has
- *	vnodes 160                       ring: points for each unit of weight
- *	seed 0                           seed of the hash, where the layout has one
- *	tag {}                           hash only what these two enclose, where they do
+ *	hash xxh3                        a hash that the layout supports
+ *	vnodes 160                       ring: points per unit of weight
+ *	seed 0                           hash seed, if the layout supports one
+ *	tag {}                           hash only the text between these, if present
  *	balance uri depth 2              haproxy: see core/ring/balance.h
  *	node 10.0.1.1:11211 weight=600 zone=eu-1/r1 state=up name=cache-a
  *
- * name= is what our own layouts and twemproxy hash instead of the address, so that a host can be
- * replaced without moving a key; id= is that of a haproxy server, slots= those of a redis master,
- * tokens= those of a Cassandra node; zone= is where it stands, for `tree`. A node with state=down
- * or state=drain takes no keys, and no other key moves because of it, except where the peer itself
- * moves some (twemproxy, libmemcached, haproxy, envoy, modulo). The bare list of libketama
- * (ADDRESS [WEIGHT] a line) is read too.
+ * The general-purpose layouts and twemproxy hash name= instead of the address, so a host can be
+ * replaced without moving keys. zone= is the node's failure domain. id=, slots= and tokens= apply
+ * to haproxy, Redis and Cassandra respectively.
+ *
+ * A node with state=down or state=drain receives no keys. No other key moves as a result, unless
+ * the original algorithm moves it (twemproxy, libmemcached, haproxy, envoy, modulo).
+ *
+ * A libketama server list, with ADDRESS [WEIGHT] on each line, is also accepted.
  */
 #ifndef CORE_RING_SPEC_H
 #define CORE_RING_SPEC_H
@@ -30,12 +32,12 @@
 #include "core/ring/key_hash.h"
 
 enum {
-	LIMIT_RING_NODES = 65536, /* nodes of a ring */
+	LIMIT_RING_NODES = 65536, /* nodes per ring */
 	LIMIT_RING_WEIGHT = 1000000, /* weight of one node */
-	LIMIT_HAPROXY_WEIGHT = 256, /* the same in layout haproxy */
-	LIMIT_RING_VNODES = 65536, /* virtual nodes a unit of weight */
-	LIMIT_RING_POINTS = 1 << 24, /* points of a whole ring */
-	LIMIT_RING_REPLICAS = 64, /* nodes printed for one key */
+	LIMIT_HAPROXY_WEIGHT = 256, /* weight of one node in layout haproxy */
+	LIMIT_RING_VNODES = 65536, /* virtual nodes per unit of weight */
+	LIMIT_RING_POINTS = 1 << 24, /* points per ring */
+	LIMIT_RING_REPLICAS = 64, /* nodes returned per key */
 	LIMIT_RING_TABLE = 1 << 28 /* points times replicas */
 };
 
@@ -57,86 +59,90 @@ enum ring_layout {
 	RING_LAYOUT_HAPROXY, /* hash-type consistent */
 	RING_LAYOUT_ENVOY, /* RING_HASH */
 	RING_LAYOUT_ENVOY_MAGLEV, /* MAGLEV */
-	RING_LAYOUT_REDIS, /* the slots of a cluster */
-	RING_LAYOUT_CASSANDRA, /* the tokens of a cluster with Murmur3Partitioner */
-	RING_LAYOUT_HASH_RING, /* python's hash_ring */
-	RING_LAYOUT_DALLI, /* ruby's memcached client */
+	RING_LAYOUT_REDIS, /* Redis Cluster hash slots */
+	RING_LAYOUT_CASSANDRA, /* Murmur3Partitioner tokens */
+	RING_LAYOUT_HASH_RING, /* Python's hash_ring */
+	RING_LAYOUT_DALLI, /* Ruby's memcached client */
 	RING_LAYOUT_CARBON_RELAY, /* Graphite's carbon-relay */
 	RING_LAYOUT_CARBON_RELAY_FNV1A, /* carbon-relay with ROUTER_HASH_TYPE = fnv1a_ch */
 	RING_LAYOUT_CARBON, /* carbon-c-relay: carbon_ch */
 	RING_LAYOUT_CARBON_FNV1A, /* fnv1a_ch */
 	RING_LAYOUT_CARBON_JUMP, /* jump_fnv1a_ch */
-	RING_LAYOUT_MODULO /* the hash modulo the sum of the weights */
+	RING_LAYOUT_MODULO /* the hash modulo the total weight */
 };
 
-/* Their names in that order, ended by NULL: the choices of an option. */
+/* The layout names, indexed by enum ring_layout and terminated by NULL. */
 extern const char *const ring_layout_names[];
 
 enum ring_state {
 	RING_STATE_UP,
 	RING_STATE_DRAIN,
 	RING_STATE_DOWN,
-	RING_STATE_BACKUP /* haproxy: takes no keys while another server is up */
+	RING_STATE_BACKUP /* haproxy: receives no keys while another server is up */
 };
 
-/* Their names in that order, ended by NULL. */
+/* The state names, indexed by enum ring_state and terminated by NULL. */
 extern const char *const ring_state_names[];
 
 struct ring_node {
-	char *address; /* what is printed */
-	char *label; /* what is hashed: name=, else `address` itself */
-	char *zone; /* NULL where none is given */
+	char *address; /* identifies the node in output */
+	char *label; /* the hashed name: name= if specified, else the same pointer as address */
+	char *zone; /* NULL if not specified */
 	uint32_t weight;
-	uint32_t id; /* haproxy: of the server, given or as haproxy numbers it; else 0 */
+	uint32_t id; /* haproxy's explicit or automatic server ID; 0 in other layouts */
 	bool has_own_id;
-	bool has_raised_weight; /* libmemcached: the text says 0, which counts as 1 */
-	bool has_name; /* name= is given, even if it is the address */
-	uint32_t line; /* of the file; 0 in a list */
+	bool has_raised_weight; /* libmemcached: weight 0 was specified and is treated as 1 */
+	bool has_name; /* name= was specified, even if it equals the address */
+	uint32_t line; /* line in the file; 0 for an inline list */
 	enum ring_state state;
 };
 
-/* A place on the circle of 64 bits, and the node that has it. */
+/* A position on the 64-bit circle and the node that owns it. */
 struct point {
 	uint64_t at;
 	uint32_t node;
 };
 
 struct ring_spec {
-	bool is_bare; /* a file of ADDRESS WEIGHT, which names no layout */
+	bool is_bare; /* parsed from a server list, which specifies no layout */
 	enum ring_layout layout;
 	enum ring_hash hash;
-	bool is_avalanched; /* the hash, by haproxy's second step */
+	bool is_avalanched; /* apply key_hash_avalanche to each hash */
 	uint32_t vnodes;
 	uint64_t seed;
-	char tag_open, tag_close; /* both 0: whole keys are hashed */
+	char tag_open, tag_close; /* both 0 if there is no tag */
 	struct balance balance; /* haproxy only */
 	struct ring_node *nodes;
 	uint32_t node_count;
-	int32_t *slots; /* redis: the node of each slot; else NULL */
-	struct point *tokens; /* cassandra: of all nodes, the least token at 0; else NULL */
+	int32_t *slots; /* redis: the owner of each slot; otherwise NULL */
+	/* cassandra: all tokens, offset so that the minimum is 0; else NULL. */
+	struct point *tokens;
 	size_t token_count;
-	bool is_shared_out; /* the text gives no slots or tokens: all nodes got equal parts */
+	bool is_shared_out; /* slots or tokens were not specified, and were divided equally */
 	size_t nodes_cap, tokens_cap; /* private */
 };
 
 /*
- * Reads a ring file or a bare list. layout is an enum ring_layout for the bare list, or -1; a ring
- * file has its own and refuses another. -EBADMSG with the line and the reason in err; spec is then
- * empty. Free it with ring_spec_release.
+ * Parse a ring file or a server list. layout is the enum ring_layout for a server list, or -1 for
+ * the default; a ring file requires -1. text is not retained. Release spec with ring_spec_release.
+ *
+ * Return 0, or -EBADMSG with the line and reason in err, leaving spec empty.
  */
 int ring_spec_parse(struct ring_spec *spec, struct span text, int layout, struct err *err)
 	__attribute__((warn_unused_result));
 
 /*
- * Reads "n1,n2:weight,10.0.0.1:11211:2". One colon behind a dotted address, or a weight above 1000,
- * may be a port that was meant as one: refused with the way to write it.
+ * Parse an inline list such as "n1,n2:weight,10.0.0.1:11211:2", with the same results as
+ * ring_spec_parse. Weights that could be ports are rejected, such as one above 1000 or one that
+ * directly follows a dotted address.
  */
 int ring_spec_list(struct ring_spec *spec, struct span list, int layout, struct err *err)
 	__attribute__((warn_unused_result));
 
+/* Free the contents of spec and leave it empty. */
 void ring_spec_release(struct ring_spec *spec);
 
-/* Whether a node is one of those that were found for a key so far. */
+/* Return true if node is among nodes[0..count). */
 static inline bool ring_is_among(const uint32_t *nodes, uint32_t count, uint32_t node)
 {
 	for (uint32_t i = 0; i < count; i++)
@@ -145,7 +151,10 @@ static inline bool ring_is_among(const uint32_t *nodes, uint32_t count, uint32_t
 	return false;
 }
 
-/* A line of a ring file without its comment: # counts at the start and behind a blank. */
+/*
+ * Return a line without its comment. A comment starts with # at the beginning of the line or after
+ * a space or tab.
+ */
 struct span ring_spec_without_comment(struct span line);
 
 #endif

@@ -1,8 +1,9 @@
 /*
- * The replicas of a point are the next node of each zone, in the order in which the zones come
- * along the circle; where there are fewer zones than replicas, then the second node of each, and so
- * on. Two kinds of lists know that order: the nodes of a zone, and the zones. Walking backwards,
- * the node of each point moves to the front of both. The first round only fills them.
+ * A point's replicas are the next node of each zone, in the order in which the zones appear along
+ * the circle. If there are too few zones, the second node of each zone follows, and so on.
+ *
+ * That order is kept in move-to-front lists: one of the zones, and one of the nodes in each zone.
+ * The circle is traversed backwards twice, and the first pass only initializes the lists.
  */
 #include "core/ring/spread.h"
 
@@ -13,16 +14,16 @@
 
 #include "base/banned.h"
 
-/* An item of a circular list; one that is in no list is linked with itself. */
+/* A link in a circular list. An item that is in no list links to itself. */
 struct spread_link {
 	uint32_t before, after;
 };
 
 struct lists {
 	const struct spread_zones *zones;
-	struct spread_link *nodes; /* the nodes, and behind them the head of each zone's list */
-	struct spread_link *order; /* the zones, and behind them the head of their list */
-	uint32_t *at; /* by zone: the last node that was chosen */
+	struct spread_link *nodes; /* the nodes, followed by the head of each zone's list */
+	struct spread_link *order; /* the zones, followed by the head of their list */
+	uint32_t *at; /* the node last selected from each zone */
 };
 
 static struct spread_link *make_links(uint32_t count)
@@ -51,7 +52,10 @@ static void pass_node(struct lists *l, uint32_t node)
 	move_to_front(l->order, l->zones->zone_count, zone);
 }
 
-/* The next node of each zone, or in the first round its first one. True when that is enough. */
+/*
+ * Select the next node from each zone, or its first node if is_first. Return true once there are
+ * enough replicas.
+ */
 static bool choose_round(struct lists *l, bool is_first, uint32_t replicas, uint32_t *chosen,
 			 uint32_t *found)
 {
@@ -63,7 +67,7 @@ static bool choose_round(struct lists *l, bool is_first, uint32_t replicas, uint
 		uint32_t next = l->nodes[last].after;
 
 		if (next >= l->zones->node_count)
-			continue; /* all nodes of the zone are chosen */
+			continue; /* this zone is exhausted */
 		l->at[zone] = next;
 		chosen[(*found)++] = next;
 	}

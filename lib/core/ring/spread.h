@@ -1,5 +1,5 @@
 /*
- * Replicas in different zones, for every point of a circle. Used by core/ring/ring alone.
+ * Reassigns the replicas of each point on a circle to different zones. Internal to core/ring.
  */
 #ifndef CORE_RING_SPREAD_H
 #define CORE_RING_SPREAD_H
@@ -7,15 +7,15 @@
 #include <stddef.h>
 #include <stdint.h>
 
-/* The zone of each node, by numbers from 0 on. */
+/* The assignment of nodes to zones, which are numbered from 0. */
 struct spread_zones {
-	const uint32_t *of; /* by node */
+	const uint32_t *of; /* zone of each node */
 	uint32_t node_count, zone_count;
 };
 
 /*
- * Changes the replicas of `count` points, `replicas` each. The first one of each point, its owner,
- * stays; there must be as many owners as replicas.
+ * Rewrite the table owners, which has `replicas` nodes for each of count points. The first node of
+ * each point, its owner, is unchanged. There must be at least `replicas` distinct owners.
  */
 void spread_replicas(uint32_t *owners, size_t count, uint32_t replicas,
 		     const struct spread_zones *zones);

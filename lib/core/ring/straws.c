@@ -1,12 +1,11 @@
 /*
- * The length of a straw is -ln(u) / weight, where u is between 0 and 1 and depends on the key and
- * the item that draws. Of lengths made so, each item has the shortest in its part of the weights,
- * and when one weight changes, keys move only to or from its item.
+ * A straw's length is -ln(u) / weight, where u is between 0 and 1 and depends on the key and the
+ * item. Each item therefore wins in proportion to its weight, and changing one weight moves keys
+ * only to or from that item.
  *
- * A zone draws with the weights of all its nodes, also of those that take no keys for now: so no
- * other key moves while a node is down.
+ * A zone's weight includes its inactive nodes, so no other key moves while a node is down.
  *
- * Replicas are drawn in rounds, and in a round each zone gives one node.
+ * Replicas are drawn in rounds, in which each zone supplies at most one node.
  */
 #include "core/ring/straws.h"
 
@@ -21,24 +20,25 @@
 #include "base/banned.h"
 
 enum {
-	ROOT = 0 /* and, as a child or a sibling, none */
+	ROOT = 0 /* as a child or sibling link, ROOT means none */
 };
 
-/* A node, or a zone with what is in it. */
+/* An item of the hierarchy: a node or a zone. */
 struct item {
-	uint64_t seed; /* of its draws */
-	double weight; /* of its nodes */
-	uint32_t takers; /* nodes that take keys */
-	uint32_t own_takers; /* those of them that are in no smaller zone */
-	uint32_t node; /* where it is one */
-	uint32_t parent, child, sibling; /* items: the one around it, the first in it, the next */
+	uint64_t seed; /* seed for the item's draws */
+	double weight; /* total weight of the nodes in the item */
+	uint32_t takers; /* active nodes in the item */
+	uint32_t own_takers; /* active nodes that are direct children */
+	uint32_t node; /* node index, for a leaf */
+	/* Item indexes of the parent, first child and next sibling. */
+	uint32_t parent, child, sibling;
 };
 
 struct straws {
 	struct item *items;
 	size_t count, cap;
-	uint32_t *places; /* by node: its item */
-	uint32_t *zones; /* by node, of those that replicas are spread over; or NULL */
+	uint32_t *places; /* item index of each node */
+	uint32_t *zones; /* each node's zone after straws_spread; otherwise NULL */
 };
 
 static uint32_t add_item(struct straws *s, uint32_t parent, uint64_t seed)
@@ -54,7 +54,7 @@ static uint32_t add_item(struct straws *s, uint32_t parent, uint64_t seed)
 	return item;
 }
 
-/* The item of a zone such as eu-1/r1, inside of that of eu-1. */
+/* Return the item for a zone path such as eu-1/r1, creating it and its ancestors if necessary. */
 static uint32_t find_zone(struct straws *s, struct map *zones, struct span zone, uint64_t seed)
 {
 	uint32_t item = ROOT;
@@ -122,8 +122,8 @@ void straws_free(struct straws *s)
 }
 
 /*
- * -ln(draw / 2^64), by the series of the inverse hyperbolic tangent: libm may round another way on
- * another host, and a key would move.
+ * Compute -ln(draw / 2^64) from the series for the inverse hyperbolic tangent. libm is avoided
+ * because its rounding may differ between hosts, which would move keys.
  */
 static double minus_ln(uint64_t draw)
 {
@@ -145,7 +145,7 @@ static double minus_ln(uint64_t draw)
 struct straw {
 	uint32_t item;
 	uint64_t draw;
-	double weight, length; /* below 0: not needed yet */
+	double weight, length; /* length is negative until it has been computed */
 };
 
 static double length_of(struct straw *s)
@@ -160,11 +160,11 @@ static bool is_shorter(struct straw *a, struct straw *b)
 	return a->weight == b->weight ? a->draw > b->draw : length_of(a) < length_of(b);
 }
 
-/* The nodes that were drawn for a key so far. */
+/* The nodes selected for a key so far. */
 struct drawn {
 	const uint32_t *nodes;
 	uint32_t count;
-	uint32_t round, round_start; /* from 0 on; the index of its first node */
+	uint32_t round, round_start; /* 0-based round number, and the index of its first node */
 };
 
 static bool is_in(const struct straws *s, uint32_t item, uint32_t node)
@@ -176,7 +176,7 @@ static bool is_in(const struct straws *s, uint32_t item, uint32_t node)
 	return at == item;
 }
 
-/* How many of the nodes are in the item. */
+/* Count the selected nodes that are in the item. */
 static uint32_t count_in(const struct straws *s, uint32_t item, const struct drawn *d)
 {
 	uint32_t found = 0;
@@ -186,7 +186,10 @@ static uint32_t count_in(const struct straws *s, uint32_t item, const struct dra
 	return found;
 }
 
-/* Whether the item has a node that is not drawn, and whose zone has given none in this round. */
+/*
+ * Return true if the item contains an unselected active node whose zone has not supplied a node in
+ * this round.
+ */
 static bool can_give(const struct straws *s, uint32_t item, const struct drawn *d)
 {
 	const struct item *it = &s->items[item];
@@ -204,7 +207,7 @@ static bool can_give(const struct straws *s, uint32_t item, const struct drawn *
 	return barred < it->takers;
 }
 
-/* How many of the nodes are in the zone of another one. */
+/* Count the entries of nodes that are in the same zone as node. */
 static uint32_t count_beside(const struct straws *s, uint32_t node, const uint32_t *nodes,
 			     uint32_t count)
 {
@@ -215,20 +218,22 @@ static uint32_t count_beside(const struct straws *s, uint32_t node, const uint32
 	return found;
 }
 
-/* How many drawn nodes count against the item; UINT32_MAX if it cannot give one. */
+/*
+ * Return how many selected nodes count against the item, or UINT32_MAX if it cannot supply another.
+ */
 static uint32_t count_used(const struct straws *s, uint32_t item, const struct drawn *d)
 {
 	const struct item *it = &s->items[item];
 
 	if (it->child != ROOT || it->parent != ROOT)
 		return can_give(s, item, d) ? count_in(s, item, d) : UINT32_MAX;
-	/* A node outside of all zones of the tree, as each is under rendezvous. */
+	/* The item is a node directly under the root, as all nodes are in layout rendezvous. */
 	if (it->takers == 0 || ring_is_among(d->nodes, d->count, it->node))
 		return UINT32_MAX;
 	return s->zones != NULL ? count_beside(s, it->node, d->nodes, d->count) : 0;
 }
 
-/* Of the items in a zone that have the fewest nodes so far, the one with the shortest straw. */
+/* Return the child of zone with the shortest straw, among those with the fewest selected nodes. */
 static uint32_t draw_item(const struct straws *s, uint32_t zone, uint64_t hash,
 			  const struct drawn *d)
 {

@@ -1,8 +1,9 @@
 /*
- * Layouts without points: each node draws a straw for each key, and the shortest has it.
- * `rendezvous` draws once among all nodes (Thaler and Ravishankar, 1998); `tree` draws at each
- * level of the zones, as CRUSH does in its straw2 buckets (Weil et al., 2006). Used by
- * core/ring/ring alone.
+ * Implements the layouts rendezvous and tree. For each key, every candidate draws a pseudorandom
+ * "straw", and the shortest wins. Internal to core/ring.
+ *
+ * Layout rendezvous draws once among all nodes (Thaler and Ravishankar, 1998). Layout tree draws at
+ * each level of the zone hierarchy, like the straw2 buckets of CRUSH (Weil et al., 2006).
  */
 #ifndef CORE_RING_STRAWS_H
 #define CORE_RING_STRAWS_H
@@ -14,19 +15,22 @@
 
 struct straws;
 
-/* takes_keys is by node. */
+/*
+ * Build the hierarchy for spec. takes_keys is indexed by node. Neither argument is retained. Free
+ * the result with straws_free.
+ */
 struct straws *straws_new(const struct ring_spec *spec, const bool *takes_keys);
-void straws_free(struct straws *s); /* NULL is fine */
+void straws_free(struct straws *s); /* accepts NULL */
 
 /*
- * For rendezvous: replicas in different zones, of which `zones` has one by node. Where there are
- * fewer zones than replicas, a zone has a second one only when each has its first.
+ * Make layout rendezvous place replicas in different zones. zones gives each node's zone number and
+ * is copied. A zone gets a second replica only after every zone has one.
  */
 void straws_spread(struct straws *s, const uint32_t *zones, uint32_t node_count);
 
 /*
- * The nodes of the hash, the owner first; so many take keys. A zone has a second node of them only
- * where each zone of the tree has one, or none that takes keys.
+ * Store count distinct nodes for hash, owner first. At least that many nodes must be active. In
+ * layout tree, a zone gets a second replica only after every zone with an active node has one.
  */
 void straws_nodes(const struct straws *s, uint64_t hash, uint32_t count, uint32_t *nodes);
 

@@ -1,5 +1,6 @@
 /*
- * Tokens are signed numbers of 64 bits. Here the least stands at 0, so that they rise as points do.
+ * Tokens are signed 64-bit integers. They are stored with an offset of 2^63, so that they sort like
+ * unsigned points.
  */
 #include "core/ring/tokens.h"
 
@@ -10,7 +11,7 @@
 
 #include "base/banned.h"
 
-static const uint64_t middle = (uint64_t)1 << 63; /* where token 0 stands */
+static const uint64_t middle = (uint64_t)1 << 63; /* position of token 0 */
 
 static bool read_token(struct span text, uint64_t *at)
 {

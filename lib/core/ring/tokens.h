@@ -1,6 +1,6 @@
 /*
- * The tokens of a Cassandra cluster and the nodes that own them. A node has the keys whose tokens
- * lie behind the token before its own, up to its own.
+ * Assigns Cassandra tokens to nodes. A token's node owns the range from the previous token
+ * (exclusive) to that token (inclusive).
  */
 #ifndef CORE_RING_TOKENS_H
 #define CORE_RING_TOKENS_H
@@ -11,19 +11,20 @@
 #include "core/ring/spec.h"
 
 /*
- * Gives "-9223372036854775808,42" to the node. `known` has the tokens of all nodes so far. -EBADMSG
- * for what is no list of tokens, or has another owner.
+ * Assign a list of tokens, such as "-9223372036854775808,42", to a node. known is the set of tokens
+ * assigned so far, and is updated. Return 0, or -EBADMSG if the list is malformed, a token already
+ * has an owner, or there are too many tokens.
  */
 int ring_tokens_add(struct ring_spec *spec, struct span text, uint32_t node, struct map *known,
 		    struct err *err) __attribute__((warn_unused_result));
 
 /*
- * Checks that every node has a token. Where no node was given any, each gets one, at equal
- * distances, as the manual of Cassandra computes initial_token.
+ * Check that every node has a token. If no tokens were assigned, give each node one, evenly spaced,
+ * as the Cassandra manual computes initial_token. Return 0 or -EBADMSG.
  */
 int ring_tokens_settle(struct ring_spec *spec, struct err *err) __attribute__((warn_unused_result));
 
-/* The token that stands at this place of the circle. */
+/* Convert a position on the circle to a signed token. */
 int64_t ring_token_at(uint64_t at);
 
 #endif

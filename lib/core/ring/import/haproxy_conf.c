@@ -1,6 +1,7 @@
 /*
- * A line is a keyword and its values. A backend begins with the settings of a "defaults" section:
- * the one that it names with "from", or else the last one (configuration manual, section 4).
+ * Each line of a haproxy configuration is a keyword with arguments. A backend inherits from the
+ * "defaults" section that it names with "from", or else from the most recent one (configuration
+ * manual, section 4).
  */
 #include "core/ring/import/haproxy_conf.h"
 
@@ -9,31 +10,31 @@
 
 #include "base/banned.h"
 
-/* What a server says, or default-server for those that follow. Empty: not said. */
+/* The settings of a server or default-server line. An empty span means unspecified. */
 struct haproxy_server {
 	struct span weight, id, hash_key;
 	bool is_disabled, is_backup;
 };
 
-/* What a section passes on to others. */
+/* The settings of a section, which a backend can inherit. */
 struct settings {
 	bool is_hashing, is_consistent, is_avalanched;
-	struct span balance; /* what follows the keyword, without a comment */
-	struct span function; /* empty: the default */
-	struct span factor; /* the keyword hash-balance-factor, where that is not 0 */
+	struct span balance; /* arguments of "balance", without any comment */
+	struct span function; /* hash function; empty for the default */
+	struct span factor; /* the keyword hash-balance-factor, if its value is nonzero */
 	struct span use_server; /* the keyword use-server, if the section has such a rule */
-	struct span unread; /* as in struct sections */
+	struct span unread; /* keyword of the first unsupported line that may define nodes */
 	struct haproxy_server server;
 };
 
 struct haproxy_parser {
 	struct sections *sections;
-	struct settings now; /* of the section where we are */
+	struct settings now; /* settings of the current section */
 	bool is_in_defaults;
 	bool has_dual_stack, has_uri_rewrite; /* in any section */
-	struct settings *defaults; /* of all such sections that have ended */
+	struct settings *defaults; /* all completed defaults sections */
 	size_t count, cap;
-	struct map places; /* in defaults, by name */
+	struct map places; /* maps a name to its index in defaults */
 };
 
 static bool is_one_of(struct span word, const char *names)
@@ -46,7 +47,10 @@ static bool is_one_of(struct span word, const char *names)
 	return false;
 }
 
-/* The next word before a comment, without its quotes. Quotes and \ keep blanks and # in it. */
+/*
+ * Consume the next word and strip its quotes. Quotes and backslashes protect spaces and #. Return
+ * false at a comment or at the end of the line.
+ */
 static bool cut_word(struct span *rest, struct span *word)
 {
 	struct span text = span_trim(*rest);
@@ -75,7 +79,10 @@ static bool cut_word(struct span *rest, struct span *word)
 	return true;
 }
 
-/* Keywords of a server whose value is any text, and so may look like a keyword. */
+/*
+ * Return true for server keywords whose argument is arbitrary text, which could be mistaken for a
+ * keyword.
+ */
 static bool has_free_value(struct span word)
 {
 	return is_one_of(word, "addr agent-addr agent-send alpn ca-file check-alpn check-sni "
@@ -85,7 +92,7 @@ static bool has_free_value(struct span word)
 	       span_starts(word, SPAN_LITERAL("set-proxy-v2-tlv-fmt"));
 }
 
-/* Of two keywords about the same thing the later one counts. */
+/* Apply the keywords of a server line. Later keywords override earlier ones. */
 static void read_server_words(struct haproxy_server *s, struct span rest)
 {
 	struct span word;
@@ -97,7 +104,8 @@ static void read_server_words(struct haproxy_server *s, struct span rest)
 								   : NULL;
 
 		if (value != NULL || has_free_value(word))
-			(void)cut_word(&rest, value != NULL ? value : &word); /* haproxy needs it */
+			/* Haproxy requires the value. */
+			(void)cut_word(&rest, value != NULL ? value : &word);
 		else if (is_one_of(word, "disabled enabled"))
 			s->is_disabled = is_one_of(word, "disabled");
 		else if (is_one_of(word, "backup no-backup"))
@@ -105,7 +113,10 @@ static void read_server_words(struct haproxy_server *s, struct span rest)
 	}
 }
 
-/* server NAME ADDRESS [KEYWORD...]; a backup still has its number. */
+/*
+ * Parse "server NAME ADDRESS [KEYWORD...]". Backup servers are kept, because they affect the
+ * automatic IDs.
+ */
 static void add_server(struct haproxy_parser *r, struct span keyword, struct span rest)
 {
 	struct sections *m = r->sections;
@@ -137,7 +148,7 @@ bool haproxy_is_hashing(struct span balance)
 						      "hash hdr rdp-cookie source uri url_param");
 }
 
-/* hash-type METHOD [FUNCTION [avalanche]] replaces all three. */
+/* Parse "hash-type METHOD [FUNCTION [avalanche]]", which overrides all three settings. */
 static void read_hash_type(struct settings *s, struct span rest)
 {
 	struct span word;
@@ -191,7 +202,7 @@ static void read_setting(struct settings *s, struct span keyword, struct span re
 		s->unread = keyword;
 }
 
-/* Whether the arguments of "bind" describe an IPv6 socket that accepts IPv4 clients too. */
+/* Return true if the arguments of "bind" describe an IPv6 socket that also accepts IPv4 clients. */
 static bool is_dual_stack(struct span rest)
 {
 	struct span addresses, word;
@@ -231,7 +242,7 @@ static void end_section(struct haproxy_parser *r)
 		r->defaults = mem_room(r->defaults, r->count, &r->cap, sizeof(r->defaults[0]));
 		r->defaults[r->count++] = *s;
 	}
-	/* Where lines are missing, the section may hash although it does not say so. */
+	/* An unsupported line may hide the balance method, so treat the section as a candidate. */
 	if (s->is_consistent && (s->is_hashing || s->unread.data != NULL))
 		m->layout = SPAN_LITERAL("haproxy");
 	if (s->is_hashing)
@@ -250,7 +261,10 @@ static void end_section(struct haproxy_parser *r)
 	sections_end(m);
 }
 
-/* defaults [NAME] [from NAME], backend NAME [from NAME], or another kind. */
+/*
+ * Start a section from its header, such as "defaults [NAME] [from NAME]" or "backend NAME [from
+ * NAME]".
+ */
 static void begin_section(struct haproxy_parser *r, struct span kind, struct span rest)
 {
 	bool is_backend = is_one_of(kind, "backend listen");

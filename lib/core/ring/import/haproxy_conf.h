@@ -1,5 +1,5 @@
 /*
- * The backends of a haproxy configuration.
+ * Parses the backends of a haproxy configuration.
  */
 #ifndef CORE_RING_IMPORT_HAPROXY_CONF_H
 #define CORE_RING_IMPORT_HAPROXY_CONF_H
@@ -9,10 +9,10 @@
 #include "base/span.h"
 #include "core/ring/import/sections.h"
 
-/* Whether what follows the keyword "balance" hashes a key. */
+/* Return true if the arguments of a "balance" line select a hashing method. */
 bool haproxy_is_hashing(struct span balance);
 
-/* Each backend and each listen is a section. */
+/* Parse text, and report each backend and listen section to m. */
 void haproxy_read(struct sections *m, struct span text);
 
 #endif

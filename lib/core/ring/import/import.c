@@ -1,5 +1,5 @@
 /*
- * Each format is read section by section (core/ring/import/sections).
+ * Parses each format section by section (see sections.h), and validates the resulting ring file.
  */
 #include "core/ring/import/import.h"
 
@@ -20,7 +20,9 @@
 const char *const ring_import_names[] = { "nginx",     "haproxy", "twemproxy", "redis",
 					  "cassandra", "ketama",  NULL };
 
-/* server ADDRESS [weight=N] [down] [backup] ...; A backup is not in the ring. */
+/*
+ * Parse "server ADDRESS [weight=N] [down] [backup] ...;". Backup servers are not part of the ring.
+ */
 static void add_nginx_server(struct sections *m, const struct span *words, size_t count)
 {
 	for (size_t i = 1; i < count; i++) {
@@ -39,7 +41,7 @@ static void add_nginx_server(struct sections *m, const struct span *words, size_
 	buf_add_char(&m->nodes, '\n');
 }
 
-/* Of several methods in an upstream, nginx takes the last. */
+/* Return true for balancing methods other than hash. nginx uses the last method in an upstream. */
 static bool is_other_nginx_method(struct span word)
 {
 	return span_equal(word, SPAN_LITERAL("least_conn")) ||
@@ -48,7 +50,7 @@ static bool is_other_nginx_method(struct span word)
 	       span_equal(word, SPAN_LITERAL("random"));
 }
 
-/* hash KEY [consistent]; */
+/* Parse "hash KEY [consistent];". */
 static void set_nginx_hash(struct sections *m, const struct nginx_directive *d)
 {
 	const struct span binary = SPAN_LITERAL("binary_remote_addr");
@@ -85,7 +87,7 @@ static void read_nginx(struct sections *m, struct span text)
 	}
 }
 
-/* A value of YAML without its quotes. */
+/* Trim a YAML value and strip its quotes. */
 static struct span yaml_value(struct span value)
 {
 	value = span_trim(value);
@@ -95,7 +97,7 @@ static struct span yaml_value(struct span value)
 	return value;
 }
 
-/* - HOST:PORT:WEIGHT [NAME] */
+/* Parse a server entry: HOST:PORT:WEIGHT [NAME]. */
 static void add_twemproxy_server(struct sections *m, struct span value)
 {
 	struct span server, name;
@@ -145,7 +147,7 @@ static void read_twemproxy(struct sections *m, struct span text)
 	sections_end(m);
 }
 
-/* Whether the flags of a redis node, as in "myself,master,fail?", have this one. */
+/* Return true if a Redis flag list, such as "myself,master,fail?", contains wanted. */
 static bool has_flag(struct span flags, struct span wanted)
 {
 	struct span flag;
@@ -157,9 +159,10 @@ static bool has_flag(struct span flags, struct span wanted)
 }
 
 /*
- * ID ADDRESS@PORT FLAGS MASTER PING PONG EPOCH LINK SLOTS...
- * A slot that is on its way, [SLOT->-ID], is listed with its owner too. A master that fails has its
- * slots until a replica takes them over; without any, it is only remembered.
+ * Parse lines of the form ID ADDRESS@PORT FLAGS MASTER PING PONG EPOCH LINK SLOTS...
+ *
+ * A migrating slot, [SLOT->-ID], is skipped because it is also listed under its owner. A failed
+ * master keeps its slots until a replica takes over, and is skipped once it has none.
  */
 static void read_redis(struct sections *m, struct span text)
 {
@@ -189,14 +192,14 @@ static void read_redis(struct sections *m, struct span text)
 	sections_end(m);
 }
 
-/* A node of Cassandra and its tokens so far, separated by commas. */
+/* A Cassandra node and the comma-separated list of its tokens so far. */
 struct owner {
 	struct span address, rack;
 	struct buf tokens;
 };
 
 struct owners {
-	struct map places; /* in items, by address */
+	struct map places; /* maps an address to its index in items */
 	struct owner *items;
 	size_t count, cap;
 };
@@ -219,7 +222,7 @@ static void add_token(struct owners *o, const struct nodetool_line *line)
 	buf_add(&owner->tokens, line->token);
 }
 
-/* Writes the nodes of the datacenter that ends here, if there are any. */
+/* End the current datacenter, and write its nodes. */
 static void end_datacenter(struct sections *m, struct owners *o)
 {
 	if (o->count > 0 || m->fault.at != NULL)
@@ -243,8 +246,8 @@ static void end_datacenter(struct sections *m, struct owners *o)
 }
 
 /*
- * Below "Datacenter: NAME" a line for each token, which begins with the address of its node. A node
- * that is down keeps its tokens; one that is joining has none yet.
+ * Parse the output of nodetool ring. Each "Datacenter: NAME" heading is followed by one line per
+ * token. A node that is down keeps its tokens, but a joining node does not own any yet.
  */
 static void read_cassandra(struct sections *m, struct span text)
 {
@@ -271,7 +274,7 @@ static void read_cassandra(struct sections *m, struct span text)
 	mem_free(owners.items);
 }
 
-/* The list is a ring as it is, and only lacks its layout. */
+/* Parse a server list, which needs only its layout to become a ring file. */
 static int read_ketama(struct sections *m, struct span text, struct err *err)
 {
 	struct ring_spec spec;
@@ -289,7 +292,7 @@ static int read_ketama(struct sections *m, struct span text, struct err *err)
 	return 0;
 }
 
-/* Says why there is not one section. */
+/* Report that no section matches, or that several do. */
 static int refuse_sections(const struct sections *m, enum ring_import_format format,
 			   struct err *err)
 {
@@ -309,7 +312,7 @@ static int refuse_sections(const struct sections *m, enum ring_import_format for
 		       m->found > 0 && len == 0 ? "; hint: select one with --section" : "");
 }
 
-/* Names the line of the fault. */
+/* Report an error with the number and text of the offending line. */
 static int refuse_line(struct span text, struct sections_error fault, struct err *err)
 {
 	struct span line = span_of(NULL, 0);

@@ -1,6 +1,6 @@
 /*
- * Ring files from what peers are configured with. Only what decides the place of a key is taken
- * over.
+ * Converts the configurations of other programs to ring files. Only settings that affect key
+ * placement are imported.
  */
 #ifndef CORE_RING_IMPORT_IMPORT_H
 #define CORE_RING_IMPORT_IMPORT_H
@@ -13,25 +13,28 @@ enum ring_import_format {
 	RING_IMPORT_NGINX, /* an upstream block with "hash" */
 	RING_IMPORT_HAPROXY, /* a backend or listen section with "hash-type consistent" */
 	RING_IMPORT_TWEMPROXY, /* a pool of nutcracker.yml with "distribution: ketama" */
-	RING_IMPORT_REDIS, /* the answer of CLUSTER NODES */
-	RING_IMPORT_CASSANDRA, /* what `nodetool ring` prints of a datacenter */
-	RING_IMPORT_KETAMA /* ketama.servers: ADDRESS WEIGHT a line */
+	RING_IMPORT_REDIS, /* the output of CLUSTER NODES */
+	RING_IMPORT_CASSANDRA, /* one datacenter in the output of `nodetool ring` */
+	RING_IMPORT_KETAMA /* ketama.servers, with ADDRESS WEIGHT on each line */
 };
 
-/* Their names in that order, ended by NULL. */
+/* The format names, indexed by enum ring_import_format and terminated by NULL. */
 extern const char *const ring_import_names[];
 
-/* An upstream, backend, pool or datacenter. */
+/* Selects an upstream, backend, pool or datacenter, and describes the imported one. */
 struct ring_import_section {
-	struct span name; /* empty: the only one that places keys by a hash */
+	/* in: the section, or empty for the only one that hashes; out: its name. */
+	struct span name;
 	struct span key; /* result: the expression whose value the peer hashes, or empty */
 	const char *warning; /* result: static text on how the peer changes keys, or NULL */
-	unsigned skipped; /* other sections */
+	unsigned skipped; /* result: the number of other sections */
 };
 
 /*
- * Writes the ring file of the section to `to`, and fills in which one that was; the name is then a
- * view of the text. -EBADMSG with the reason in err; `to` may then hold a part.
+ * Append the ring file for the selected section of text to `to`, which must be empty, and fill in
+ * *section. Its spans are views of text or of static strings.
+ *
+ * Return 0, or -EBADMSG with the reason in err, in which case `to` may hold partial output.
  */
 int ring_import(enum ring_import_format format, struct span text,
 		struct ring_import_section *section, struct buf *to, struct err *err)

@@ -1,17 +1,15 @@
 /*
- * Words stand between blanks, or in quotes. A comment goes up to the end of its line.
+ * A tokenizer for nginx configurations. Words are quoted or separated by whitespace, and comments
+ * extend to the end of the line.
  */
 #include "core/ring/import/nginx_conf.h"
 
 #include "base/banned.h"
 
-/*
- * The next word of an nginx configuration: a string without its quotes, one of ; { }, or what
- * stands between blanks.
- */
+/* Consume the next token: a quoted string without its quotes, one of ; { }, or a plain word. */
 static bool nginx_word(struct span *rest, struct span *word)
 {
-	bool in_variable = false; /* ${NAME} */
+	bool in_variable = false; /* inside ${NAME} */
 	size_t i = 0;
 	char c;
 

@@ -1,5 +1,5 @@
 /*
- * The text of an nginx configuration, directive by directive.
+ * Splits an nginx configuration into directives.
  */
 #ifndef CORE_RING_IMPORT_NGINX_CONF_H
 #define CORE_RING_IMPORT_NGINX_CONF_H
@@ -14,13 +14,13 @@ enum {
 };
 
 struct nginx_directive {
-	struct span words[LIMIT_NGINX_WORDS]; /* without quotes */
+	struct span words[LIMIT_NGINX_WORDS]; /* views of the text, without quotes */
 	size_t count;
-	bool has_more_words; /* which are left out */
-	char end; /* ; or { or } */
+	bool has_more_words; /* further words were dropped */
+	char end; /* the terminator: ; { or } */
 };
 
-/* Cuts the next directive off the text. False where no whole one is left. */
+/* Consume the next directive from text. Return false if no complete directive remains. */
 bool nginx_cut_directive(struct span *text, struct nginx_directive *out);
 
 #endif

@@ -1,6 +1,7 @@
 /*
- * ADDRESS RACK STATUS STATE LOAD OWNS TOKEN. The status and the state are what a line is known by:
- * a rack may have blanks, and one of 12 characters or more has none behind it.
+ * Parses lines of the form ADDRESS RACK STATUS STATE LOAD OWNS TOKEN. The status and state serve as
+ * anchors, because a rack name may contain spaces, and one of 12 or more characters is not followed
+ * by a space.
  */
 #include "core/ring/import/nodetool.h"
 
@@ -17,7 +18,7 @@ static bool is_state(struct span word)
 	       span_equal(word, SPAN_LITERAL("Moving"));
 }
 
-/* The rack is what stands before the status. False where there is no status. */
+/* Split text into the rack and the trailing status. Return false if there is no status. */
 static bool cut_status(struct span text, struct span *rack_out)
 {
 	static const char *const names[] = { "Up", "Down", "?" };
@@ -31,7 +32,7 @@ static bool cut_status(struct span text, struct span *rack_out)
 	return false;
 }
 
-/* An IP address or a host name with dots; not "Warning:" or a token. */
+/* Return true for an IP address or a dotted host name, but not for "Warning:" or a token. */
 static bool is_address(struct span word)
 {
 	return span_find(word, '.') + 1 < word.len || span_find(word, ':') + 1 < word.len;

@@ -1,5 +1,5 @@
 /*
- * The lines of "nodetool ring", by which Cassandra tells who owns which token.
+ * Parses the output of Cassandra's "nodetool ring", which lists the owner of each token.
  */
 #ifndef CORE_RING_IMPORT_NODETOOL_H
 #define CORE_RING_IMPORT_NODETOOL_H
@@ -11,8 +11,11 @@ struct nodetool_line {
 };
 
 /*
- * 1 when the line tells the owner of a token, 0 when it is something else, such as a heading, and
- * -EBADMSG when it begins with an address, which is then set, and cannot be understood.
+ * Parse one line into views of that line. Return:
+ *
+ * - 1 for a token line;
+ * - 0 for any other line, such as a heading;
+ * - -EBADMSG for a malformed line that starts with an address. out->address is then set.
  */
 int nodetool_read_line(struct span line, struct nodetool_line *out);
 

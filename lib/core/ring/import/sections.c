@@ -1,5 +1,5 @@
 /*
- * The first section that is meant is written; the others are only counted.
+ * Writes the first matching section as a ring file, and counts the others.
  */
 #include "core/ring/import/sections.h"
 

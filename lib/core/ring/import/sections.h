@@ -1,7 +1,9 @@
 /*
- * The sections of a peer's configuration, of which one becomes a ring file. What is found of a
- * section is kept until its end says whether it is the one that is meant. For
- * core/ring/import/import and its readers.
+ * Collects the sections of an imported configuration, and writes the selected one as a ring file.
+ * Internal to core/ring/import.
+ *
+ * A section's contents are buffered until it ends, because only then is it known whether it is
+ * selected. A section is selected if it places keys by hash and matches the requested name, if any.
  */
 #ifndef CORE_RING_IMPORT_SECTIONS_H
 #define CORE_RING_IMPORT_SECTIONS_H
@@ -12,45 +14,52 @@
 #include "base/span.h"
 #include "core/ring/balance.h"
 
-/* Why a section gives no ring. */
+/* The reason why a section cannot be imported. */
 struct sections_error {
-	const char *at; /* a place in the line to show; NULL: there is no fault */
-	const char *why; /* stands before that line */
+	const char *at; /* points into the offending line; NULL if there is no error */
+	const char *why; /* static message */
 };
 
 struct sections {
-	struct span wanted; /* the section's name; empty: any */
-	struct span section; /* where we are; data NULL: in none */
-	struct span layout, hash, tag; /* of the section; empty: not said */
+	struct span wanted; /* requested section name; empty for any */
+	struct span section; /* current section name; data is NULL outside a section */
+	struct span layout, hash, tag; /* settings of the current section; empty if unspecified */
 	bool is_avalanched;
 	struct balance balance;
 	struct span key; /* the expression whose value the peer hashes; empty: none */
-	struct sections_error fault; /* the first of the section */
-	struct buf nodes; /* of the section */
+	struct sections_error fault; /* first error in the current section */
+	struct buf nodes; /* node lines of the current section */
 	struct buf *to;
-	struct sections_error refused; /* that of the section that is meant */
-	struct span taken, taken_key; /* its name and its key expression */
-	struct balance taken_balance; /* its balance method */
-	const char *warning; /* static text about its keys, or NULL */
-	unsigned found, count; /* sections that are meant, and all */
-	int error; /* of its nodes: 0, or -EMSGSIZE */
+	struct sections_error refused; /* first error in the selected section */
+	struct span taken, taken_key; /* name and key expression of the selected section */
+	struct balance taken_balance; /* balance method of the selected section */
+	const char *warning; /* static warning about the keys, or NULL */
+	unsigned found, count; /* numbers of matching sections and of all sections */
+	int error; /* -EMSGSIZE if the selected section's nodes overflowed, else 0 */
 };
 
+/* Start a section and reset the per-section state. name is retained as a view. */
 void sections_begin(struct sections *m, struct span name);
 
-/* Refuses the section, if it is meant, for what stands at `from` in the text. */
+/*
+ * Record an error at the position `from` in the text. It is reported only if the current section is
+ * selected. why must be a static string.
+ */
 void sections_refuse(struct sections *m, struct span from, const char *why);
 
-/* Nodes are never left out in silence. `from` is where the text begins that may name some. */
+/*
+ * Record an error for an unsupported line at `from` that may define nodes, so that no node is
+ * silently omitted.
+ */
 void sections_add_unread(struct sections *m, struct span from);
 
-/* Writes the section out, if it is meant and places keys by a hash. */
+/* End the current section, and write it to m->to if it is the first that matches. */
 void sections_end(struct sections *m);
 
-/* KEY=VALUE of the node that was begun last. */
+/* Append the attribute key=value to the current node line. */
 void sections_add_fact(struct sections *m, const char *key, struct span value);
 
-/* Begins the line of a node in m->nodes; the caller ends it. */
+/* Start a node line in m->nodes. The caller appends the newline. */
 void sections_begin_node(struct sections *m, struct span address);
 
 #endif
