@@ -1,7 +1,7 @@
 /*
- * Open addressing for the keys, a linked list of bit sets behind each. Keys are hashes already, and
- * equal keys are taken for equal configurations: among 2^40 of them a collision has a chance of
- * 2^-49.
+ * An open-addressing hash table with a linked list of bit sets for each key. Keys are already
+ * hashes, and equal keys are assumed to mean equal configurations. Among 2^40 keys, the probability
+ * of a collision is 2^-49.
  */
 #include "core/history/cache.h"
 
@@ -19,8 +19,8 @@ enum {
 };
 
 struct slot {
-	struct history_key key; /* 0, 0 is free */
-	uint32_t first; /* node + 1 */
+	struct history_key key; /* all zero in a free slot */
+	uint32_t first; /* 1 + the first node, or 0 */
 };
 
 void history_cache_init(struct history_cache *c, size_t set_words, size_t memory_max)
@@ -41,7 +41,7 @@ static size_t node_size(const struct history_cache *c)
 	return c->set_words * sizeof(c->sets[0]) + sizeof(c->nexts[0]);
 }
 
-/* Whether the cache may hold so many slots and nodes. */
+/* Return true if this many slots and nodes fit within the memory limit. */
 static bool fits(const struct history_cache *c, size_t slots, size_t nodes)
 {
 	size_t left = c->memory_max;
@@ -63,7 +63,7 @@ static struct slot *find_slot(const struct history_cache *c, struct history_key 
 	return &c->slots[at];
 }
 
-/* Makes room for one more key. */
+/* Make room for one more key. Return false if that would exceed the memory limit. */
 static bool grow_slots(struct history_cache *c)
 {
 	size_t old_count = c->slot_count;
@@ -72,7 +72,7 @@ static bool grow_slots(struct history_cache *c)
 	if (c->slots_used + c->slots_used / 2 < old_count)
 		return true;
 	c->slot_count = old_count == 0 ? FIRST_SLOTS : 2 * old_count;
-	/* For a moment the old table is there too. */
+	/* Both tables exist during the rehash. */
 	if (!fits(c, c->slot_count + old_count, c->node_cap)) {
 		c->slot_count = old_count;
 		return false;
@@ -85,7 +85,7 @@ static bool grow_slots(struct history_cache *c)
 	return true;
 }
 
-/* A free node, + 1; 0 where there is no memory. */
+/* Allocate a node and return its index plus 1, or 0 if the memory limit is reached. */
 static uint32_t new_node(struct history_cache *c)
 {
 	uint32_t node = c->unused;
@@ -106,7 +106,7 @@ static uint32_t new_node(struct history_cache *c)
 	return (uint32_t)++c->node_count;
 }
 
-/* Whether each element of a is in b. */
+/* Return true if a is a subset of b. */
 static bool is_subset(const uint64_t *a, const uint64_t *b, size_t words)
 {
 	for (size_t i = 0; i < words; i++)
@@ -142,7 +142,7 @@ enum history_visit history_cache_visit(struct history_cache *c, struct history_k
 			link = &c->nexts[*link - 1];
 			continue;
 		}
-		node = *link; /* the new one can do all that this one can */
+		node = *link; /* the new set makes this superset redundant */
 		*link = c->nexts[node - 1];
 		c->nexts[node - 1] = c->unused;
 		c->unused = node;

@@ -1,8 +1,10 @@
 /*
- * What the search has been through. A configuration is a key, 128 bits that stand for the set of
- * settled operations and the state, and the set of loose operations (of unknown outcome) that it
- * has used. One that has used more than another of the same key can do nothing that the other
- * cannot, so of each key only the least sets are kept: an antichain.
+ * Records the configurations that the linearizability search has visited.
+ *
+ * A configuration consists of a 128-bit key, which hashes the linearized completed operations and
+ * the object's state, and the set of pending operations (those with unknown outcomes) used so far.
+ * Using a superset of pending operations allows no additional continuations, so only the minimal
+ * sets for each key are kept. They form an antichain.
  */
 #ifndef CORE_HISTORY_CACHE_H
 #define CORE_HISTORY_CACHE_H
@@ -15,26 +17,30 @@ struct history_key {
 };
 
 enum history_visit {
-	HISTORY_VISIT_NEW, /* and it is remembered */
-	HISTORY_VISIT_KNOWN, /* this one, or one that had used less, was here */
-	HISTORY_VISIT_FULL /* there is no memory for more */
+	HISTORY_VISIT_NEW, /* the configuration has now been recorded */
+	HISTORY_VISIT_KNOWN, /* the key was already visited with this set or a subset */
+	HISTORY_VISIT_FULL /* the memory limit has been reached */
 };
 
 struct history_cache {
-	struct slot *slots; /* private, as all that follows */
+	struct slot *slots; /* all members are private */
 	size_t slot_count, slots_used; /* slot_count is a power of two */
-	uint64_t *sets; /* node i has the words i * set_words and following */
-	uint32_t *nexts; /* of node i: another set of the same key, + 1 */
+	uint64_t *sets; /* node i's bit set starts at word i * set_words */
+	uint32_t *nexts; /* per node: 1 + the next node with the same key, or 0 */
 	size_t node_count, node_cap;
-	uint32_t unused; /* the first of the nodes that were given back, + 1 */
+	uint32_t unused; /* 1 + the first node of the free list, or 0 */
 	size_t set_words;
 	size_t memory_max;
 };
 
-/* Sets have set_words words of 64 bits; the cache takes at most about memory_max bytes. */
+/*
+ * Initialize an empty cache for bit sets of set_words 64-bit words. It uses at most about
+ * memory_max bytes. Release it with history_cache_release.
+ */
 void history_cache_init(struct history_cache *c, size_t set_words, size_t memory_max);
 void history_cache_release(struct history_cache *c);
 
+/* Look up a configuration, and record it if it is new. set has set_words words and is copied. */
 enum history_visit history_cache_visit(struct history_cache *c, struct history_key key,
 				       const uint64_t *set);
 

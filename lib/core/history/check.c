@@ -1,26 +1,30 @@
 /*
- * Wing and Gong's search (1993) with Lowe's memory of configurations (Testing for linearizability,
- * 2017), on a linked list of calls and returns as in Horn and Kroening (2015): an operation may
- * come next when its call stands before the first return that is left. Taking it removes its call
- * and return from the list; taking it back puts them in again. No recursion.
+ * Implements the search of Wing and Gong (1993) with Lowe's memoization (Testing for
+ * linearizability, 2017), on a linked list of calls and returns as in Horn and Kroening (2015). An
+ * operation can be linearized next if its call precedes the first remaining return. Linearizing it
+ * unlinks its call and return, and backtracking relinks them. The search is not recursive.
  *
- * A completed operation returned and has its place in the order. A pending one has an unknown
- * outcome and may be left out. What keeps pending ones from doubling the work each:
- *   - Of a configuration (completed operations in order, state) only the least sets of pending ones
- *     used are kept (core/history/cache).
- *   - Pending operations that do the same are one class, of which the earliest call goes first.
- *   - Completed operations are tried before pending ones.
- *   - A pending one is not followed by an operation that could do without it, or could go before
- *     it: the same state is reached with less, or later.
- * And what keeps completed ones from it:
- *   - One that only looks, and sees what is there, is taken at once and for good: any order that
- *     goes on without it can have it here.
- *   - A value that a completed operation still needs, and that nothing can make again in time, is
- *     not left.
- *   - Of two that do the same, the one that returns earlier goes first.
- *   - Values that nothing needs any more are one.
- *   - The first return that is left is tried first: nothing goes on before it is settled.
- * A value that is read and that nothing can have made ends the search before it starts.
+ * A completed operation must appear in the order. A pending operation has an unknown outcome and
+ * may be omitted. These rules keep each pending operation from doubling the work:
+ *
+ * - For each set of linearized completed operations and state, only the minimal sets of used
+ *   pending operations are kept (core/history/cache).
+ * - Pending operations with the same effect form a class, and are used in call order.
+ * - Completed operations are tried before pending ones.
+ * - A pending operation is not followed by an operation that does not depend on it, because the
+ *   same state is reachable without it or by using it later.
+ *
+ * These rules prune the orders of completed operations:
+ *
+ * - A read-only operation that matches the current state is linearized immediately and never
+ *   reconsidered, because any valid continuation remains valid with it placed here.
+ * - A value is not overwritten if a completed operation still needs it and no operation can restore
+ *   it in time.
+ * - Of two operations with the same effect, the one that returns earlier goes first.
+ * - All values that no remaining operation needs count as the same state.
+ * - The operation with the first remaining return is tried first, because it blocks all progress.
+ *
+ * If an operation reads a value that no operation could have written, the search is skipped.
  */
 #include "core/history/check.h"
 
@@ -33,7 +37,6 @@ enum {
 	POLL_EVERY = 4096
 };
 
-/* How far the search is. */
 enum search_status {
 	SEARCHING,
 	FOUND,
@@ -47,13 +50,13 @@ struct check {
 	struct history_cache cache;
 	const struct history_limits *limits;
 	uint64_t visited;
-	uint32_t reached; /* position of the furthest first return */
-	uint64_t *useful; /* of a value, the number of the marking that found it useful */
+	uint32_t reached; /* furthest position that the first remaining return has reached */
+	uint64_t *useful; /* per value: the last value of `marking` at which it was useful */
 	uint64_t marking;
-	bool is_marked; /* for the configuration that the search stands in */
+	bool is_marked; /* `useful` is up to date for the current configuration */
 };
 
-/* Whether a pending operation that could still take effect could not do so behind op. */
+/* Return true if linearizing op would prevent an available pending operation from taking effect. */
 static bool expires_pending(const struct search_state *s, const struct history_op *op)
 {
 	for (uint32_t i = 0; s->expires_any && i < s->class_count; i++) {
@@ -66,7 +69,7 @@ static bool expires_pending(const struct search_state *s, const struct history_o
 	return false;
 }
 
-/* Takes all operations that only look and see what is there. */
+/* Linearize all eligible read-only operations that match the current state. */
 static void apply_observers(struct search_state *s)
 {
 	uint32_t at = s->entries[SEARCH_HEAD].next;
@@ -80,14 +83,18 @@ static void apply_observers(struct search_state *s)
 		if (history_observes(op) && history_step(op, &s->state, &step.after) &&
 		    history_state_equal(&step.after, &s->state) && !expires_pending(s, op)) {
 			search_push(s, &step);
-			at = s->entries[SEARCH_HEAD].next; /* the first return may have moved */
+			at = s->entries[SEARCH_HEAD].next; /* the first return may have changed */
 		}
 	}
 }
 
 /*
- * The cursor runs over: 0, the operation of the first return, the gate; 1 + e, the calls behind
- * entry e; and from 2 * completed_count + 2 on the classes. False when all have been tried.
+ * Store the next candidate step, or return false if all have been tried. gate is the entry of the
+ * first remaining return. s->cursor encodes the progress:
+ *
+ * - 0: try the gate's operation;
+ * - 1 + e: try the calls after entry e;
+ * - 2 * completed_count + 2 + c: try the pending classes from c on.
  */
 static bool next_choice(struct search_state *s, uint32_t gate, struct search_step *step)
 {
@@ -121,7 +128,10 @@ static bool next_choice(struct search_state *s, uint32_t gate, struct search_ste
 	return false;
 }
 
-/* Whether the step could do without the pending operation just before it, or could go before it. */
+/*
+ * Return true if the previous step was a pending operation, and this step reaches the same state
+ * without it or when swapped with it.
+ */
 static bool is_needless(const struct search_state *s, const struct search_step *step)
 {
 	const struct search_frame *f = s->depth == 0 ? NULL : &s->frames[s->depth - 1];
@@ -134,15 +144,15 @@ static bool is_needless(const struct search_state *s, const struct search_step *
 	if (history_state_equal(&state, &step->after))
 		return true;
 	if (step->kind == SEARCH_PENDING && step->index >= f->step.index)
-		return false; /* of two pending ones that may change places, one order is tried */
+		return false; /* try only one order of two commuting pending operations */
 	before = search_op_before(s, f);
 	return op->invoked < before->expires && history_step(before->op, &state, &state) &&
 	       history_state_equal(&state, &step->after);
 }
 
 /*
- * Whether the step leaves a value that a completed operation still needs, and nothing can make it
- * again before that one returns.
+ * Return true if the step overwrites a value that a completed operation still needs, and no
+ * operation can restore it before that operation returns.
  */
 static bool loses_needed_value(const struct search_state *s, const struct search_step *step)
 {
@@ -158,8 +168,8 @@ static bool loses_needed_value(const struct search_state *s, const struct search
 }
 
 /*
- * Whether another operation that does the same can come next as well, and returns earlier: then it
- * may go first, because the two can change places.
+ * Return true if another eligible operation has the same effect and returns earlier. The two are
+ * interchangeable, so only that one needs to be tried first.
  */
 static bool has_earlier_equivalent(const struct search_state *s, const struct search_step *step)
 {
@@ -180,7 +190,10 @@ static bool is_useful(const struct check *c, uint32_t value)
 	return c->useful[value] == c->marking;
 }
 
-/* Marks the values that an operation which may come next needs, through others even. */
+/*
+ * Mark the values that an eligible completed operation needs, either directly or through a chain of
+ * pending operations.
+ */
 static void mark_useful(struct check *c, uint32_t gate)
 {
 	const struct search_state *s = &c->search;
@@ -207,8 +220,8 @@ static void mark_useful(struct check *c, uint32_t gate)
 }
 
 /*
- * Whether a pending step leads to a value that nothing which may come next needs: then it was for
- * nothing, because all that can follow could do without it.
+ * Return true if a pending step writes a value that no eligible operation needs. Every continuation
+ * would also work without such a step.
  */
 static bool is_idle(struct check *c, const struct search_step *step, uint32_t gate)
 {
@@ -221,7 +234,7 @@ static bool is_idle(struct check *c, const struct search_step *step, uint32_t ga
 	return !is_useful(c, makes);
 }
 
-/* Looks at the configuration just reached, and leaves it where it is known. */
+/* Process a newly reached configuration, and backtrack if it was already visited. */
 static enum search_status arrive(struct check *c)
 {
 	struct search_state *s = &c->search;
@@ -250,7 +263,7 @@ static enum search_status arrive(struct check *c)
 	return SEARCHING;
 }
 
-/* Tries every order. */
+/* Search until an order is found, all are ruled out, or a limit is reached. */
 static enum search_status run(struct check *c)
 {
 	struct search_state *s = &c->search;
@@ -280,9 +293,9 @@ static enum search_status run(struct check *c)
 }
 
 /*
- * Whether a completed operation needs a value which no other operation makes before it returns, nor
- * was there at the start: no order has a place for it. Of an object that starts in any state
- * nothing is known.
+ * Return true if a completed operation needs a value that is neither the initial value nor written
+ * by another operation called before it returns. This test does not apply if the initial state is
+ * unknown.
  */
 static bool is_hopeless(const struct search_state *s)
 {
@@ -300,13 +313,13 @@ static bool is_hopeless(const struct search_state *s)
 	return false;
 }
 
-/* The order that was found, as indices of the part. */
+/* Store the order that was found, as indexes into the part. */
 static void set_order(struct search_state *s, struct history_answer *answer)
 {
 	answer->order = mem_zalloc(s->depth, sizeof(answer->order[0]));
 	answer->order_count = s->depth;
 	for (uint32_t i = 0; i < s->class_count; i++)
-		s->classes[i].taken = 0; /* counted once more, from the start */
+		s->classes[i].taken = 0; /* recounted below while replaying the steps */
 	for (size_t i = 0; i < s->depth; i++) {
 		const struct search_step *step = &s->frames[i].step;
 		const struct search_op *o = search_op_of(s, step->kind, step->index);

@@ -1,12 +1,14 @@
 /*
- * Is there an order of operations that the object allows, in which none stands before another that
- * had returned when it was called? That question is NP-complete (Gibbons and Korach 1997); for
- * histories of real clients, few of whose operations overlap, the search here is quick.
+ * Checks the history of one key for linearizability.
+ *
+ * The search looks for a sequential order that the model allows, and in which each operation
+ * follows all operations that returned before it was called. The problem is NP-complete (Gibbons
+ * and Korach 1997), but the search is fast for typical histories, in which few operations overlap.
  *
  *	struct history_slice slice = { .part = part, .initial = initial, .end = HISTORY_NEVER };
  *	struct history_answer a = history_check(&slice, &limits);
  *	if (a.verdict == HISTORY_BROKEN)
- *		...core/history/window tells where...
+ *		...locate the violation with history_window_find...
  *	history_answer_release(&a);
  */
 #ifndef CORE_HISTORY_CHECK_H
@@ -21,43 +23,50 @@
 
 enum history_verdict {
 	HISTORY_ORDERED, /* linearizable */
-	HISTORY_BROKEN, /* not so */
-	HISTORY_NO_TIME, /* is_over said yes before the end was found */
+	HISTORY_BROKEN, /* not linearizable */
+	HISTORY_NO_TIME, /* is_over stopped the search */
 	HISTORY_NO_MEMORY /* the search would need more than memory_max */
 };
 
 /*
- * What happened to one key from position start on, as far as it was known before position end.
- * Operations that had returned by the start are left out. One that ran then took effect before the
- * start, unseen, or takes effect behind it. One that has not returned before the end has an unknown
- * outcome.
+ * The part of a key's history between the event positions start (inclusive) and end (exclusive).
+ *
+ * - An operation that returned before start is excluded.
+ * - An operation in progress at start may take effect either before start, unobserved, or after it.
+ * - An operation that has not returned before end has an unknown outcome.
  */
 struct history_slice {
 	struct history_part part;
-	struct history_state initial; /* at start */
+	struct history_state initial; /* state at start */
 	uint32_t start, end;
 };
 
 struct history_limits {
-	bool (*is_over)(void *context); /* asked now and then; NULL: never */
+	bool (*is_over)(void *context); /* polled periodically to stop the search; may be NULL */
 	void *context;
-	size_t memory_max; /* bytes, about */
+	size_t memory_max; /* approximate limit in bytes */
 };
 
 struct history_answer {
 	enum history_verdict verdict;
 	/*
-	 * ORDERED: the operations in one order, as indices of the part; those of unknown outcome
-	 * that are not there need not have happened.
+	 * For HISTORY_ORDERED: one valid order, as indexes into the part. Omitted operations have
+	 * unknown outcomes and need not have taken effect.
 	 */
 	uint32_t *order;
 	size_t order_count;
-	/* BROKEN: a position up to which there is an order, which need not be the last such. */
+	/*
+	 * For HISTORY_BROKEN: a position up to which the slice is linearizable, though not
+	 * necessarily the last such position.
+	 */
 	uint32_t reached;
-	uint64_t visited; /* configurations that were looked at */
+	uint64_t visited; /* number of configurations examined */
 };
 
-/* Of a slice whose part belongs to a history that has ended. */
+/*
+ * Check a slice. history_end must have succeeded on its history. Release the result with
+ * history_answer_release.
+ */
 struct history_answer history_check(const struct history_slice *slice,
 				    const struct history_limits *limits);
 void history_answer_release(struct history_answer *answer);

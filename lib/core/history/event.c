@@ -1,7 +1,9 @@
 /*
- * Which format a line has. A guess is made once, at the first line that says something, and errs
- * towards a format that will name what is wrong: only free text is taken for a Jepsen log, in which
- * lines that say nothing are passed over.
+ * Detects the input format and dispatches to its parser.
+ *
+ * The format is detected once, from the first line that is not empty or a comment. Detection
+ * prefers formats that report malformed lines. Only free text is treated as a Jepsen log, whose
+ * parser skips unrecognized lines.
  */
 #include "core/history/event.h"
 
@@ -97,14 +99,18 @@ enum history_event_outcome history_event_read(struct history_event_reader *r, st
 	return history_event_read_jepsen(r, line, out, why);
 }
 
-/* The first line that says something tells whether objects come, or an event a line. */
+/*
+ * Given the first significant line, return true if the input is a stream of objects rather than one
+ * event per line.
+ */
 static bool begins_objects(const struct history_event_reader *r, struct span line)
 {
 	struct span inside = span_trim(span_from(line, 1));
 
 	if (r->format == HISTORY_EVENT_TSV)
 		return false;
-	if (line.data[0] == '[' || line.data[0] == '(') /* a log may have its date in brackets */
+	/* A log line may start with a bracketed date. */
+	if (line.data[0] == '[' || line.data[0] == '(')
 		return inside.len == 0 || inside.data[0] == '{' || inside.data[0] == '#' ||
 		       inside.data[0] == ']';
 	return line.data[0] == '{' || line.data[0] == '#';

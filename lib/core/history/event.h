@@ -1,15 +1,16 @@
 /*
- * Events of a history of operations in three formats:
+ * Parses the events of a history in three formats (see lincheck-history(5)):
  *
- *	tsv     PROCESS TYPE OPERATION KEY VALUE [TIME], separated by tabs, as tsv_field escapes
+ *	tsv     PROCESS TYPE OPERATION KEY VALUE [TIME], tab-separated, escaped as by tsv_field
  *	json    {"process":0,"type":"invoke","op":"write","key":"x","value":1,"time":9}
  *	jepsen  INFO  jepsen.util - 0 <tab> :invoke <tab> :cas <tab> [3 2]
  *	        {:process 0, :type :invoke, :f :cas, :value [3 2], :time 9}
  *
- * Tabs may have become blanks. Objects may stand in an array, and anywhere in lines.
+ * Spaces are accepted in place of tabs. Objects may be wrapped in an array, and may share or span
+ * lines.
  *
- * Here is syntax alone: which operations there are, and which values they take, is known to
- * core/history. Views are valid until the next call on their reader, and as long as the line.
+ * This module checks only syntax; history_add validates operations and values. An event's spans are
+ * valid until the next call on the reader, and only while the line is valid.
  *
  *	struct history_event_reader r = HISTORY_EVENT_READER_INIT;
  *	while ((outcome = history_event_next(&r, &line, &event, &why)) == HISTORY_EVENT_READ) ...
@@ -29,13 +30,13 @@
 #include "codec/json/json_split.h"
 
 enum history_event_type {
-	HISTORY_EVENT_INVOKE, /* the process calls */
-	HISTORY_EVENT_OK, /* it returns: it happened */
-	HISTORY_EVENT_FAIL, /* it returns: it did not happen */
-	HISTORY_EVENT_INFO /* it may have happened, or happen later */
+	HISTORY_EVENT_INVOKE, /* the process calls an operation */
+	HISTORY_EVENT_OK, /* the operation took effect */
+	HISTORY_EVENT_FAIL, /* the operation did not take effect */
+	HISTORY_EVENT_INFO /* the outcome is unknown; the operation may still take effect */
 };
 
-/* A value; nil where there is none. */
+/* A key or value, which is nil if absent. */
 struct history_event_word {
 	bool is_nil;
 	struct span text;
@@ -43,22 +44,21 @@ struct history_event_word {
 
 struct history_event {
 	enum history_event_type type;
-	bool is_pair; /* two values: what a compare-and-set expects, and what it sets */
+	bool is_pair; /* value and second are the expected and new values of a compare-and-swap */
 	bool has_time;
 	struct span process, op;
 	struct history_event_word key, value, second;
 	uint64_t time;
 	/*
-	 * What a store with revisions says of itself with its answer, in JSON "revision" and
-	 * "changed": its own revision, and that of the last change of the key. 0 where nothing is
-	 * said.
+	 * The JSON members "revision" and "changed" of a response: the store's revision, and the
+	 * revision of the key's last change. Each is 0 if absent.
 	 */
 	uint64_t revision, changed;
 };
 
-/* For an option: history_event_format_names[f] is the name of format f, the last is NULL. */
+/* The input formats. history_event_format_names holds their names, terminated by NULL. */
 enum history_event_format {
-	HISTORY_EVENT_AUTO, /* as the first line looks that says something */
+	HISTORY_EVENT_AUTO, /* detect from the first line that is not empty or a comment */
 	HISTORY_EVENT_TSV,
 	HISTORY_EVENT_JSON,
 	HISTORY_EVENT_JEPSEN
@@ -68,12 +68,12 @@ extern const char *const history_event_format_names[];
 struct history_event_reader {
 	enum history_event_format format; /* may be set before the first line */
 	struct buf text; /* private: unescaped fields */
-	struct arena arena; /* private: unescaped strings of JSON */
+	struct arena arena; /* private: unescaped JSON strings */
 	struct json_split objects; /* private */
 	bool has_begun, has_objects; /* private */
 };
 
-/* A macro, so that a declaration can initialise. */
+/* The initializer for a reader. Release the reader with history_event_reader_release. */
 #define HISTORY_EVENT_READER_INIT \
 	{ \
 		.format = HISTORY_EVENT_AUTO, .text = BUF_INIT(4 * (size_t)LIMIT_RECORD_BYTES), \
@@ -83,7 +83,7 @@ struct history_event_reader {
 void history_event_reader_release(struct history_event_reader *r);
 
 enum history_event_outcome {
-	HISTORY_EVENT_NOTHING, /* empty, a comment, not of a client: nothing to see */
+	HISTORY_EVENT_NOTHING, /* no event: an empty line, a comment or a non-client entry */
 	HISTORY_EVENT_READ,
 	HISTORY_EVENT_MALFORMED
 };
@@ -95,18 +95,23 @@ enum history_event_outcome {
 enum history_event_outcome history_event_next(struct history_event_reader *r, struct span *line,
 					      struct history_event *out, struct err *why);
 
-/* At the end of the input: 0, or -EBADMSG where an object or array has no end. */
+/*
+ * Check the reader at the end of the input. Return 0, or -EBADMSG if an object or array is
+ * unterminated.
+ */
 int history_event_end(const struct history_event_reader *r, struct err *why)
 	__attribute__((warn_unused_result));
 
-/* Reads a line, or an object, that is one event. */
+/* Parse a single event from one line or one complete object. */
 enum history_event_outcome history_event_read(struct history_event_reader *r, struct span line,
 					      struct history_event *out, struct err *why);
 
-/* The name of a type, or a word behind a colon that is one; false where it is none. */
+/*
+ * Look up an event type by its name, without a leading colon. Return false if the name is unknown.
+ */
 bool history_event_type_of(struct span name, enum history_event_type *out);
 
-/* The formats; used by history_event_read alone. */
+/* The parsers for each format. Only history_event_read calls them. */
 enum history_event_outcome history_event_read_tsv(struct history_event_reader *r, struct span line,
 						  struct history_event *out, struct err *why);
 enum history_event_outcome history_event_read_json(struct history_event_reader *r, struct span line,

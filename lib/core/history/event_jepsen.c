@@ -1,10 +1,13 @@
 /*
- * Events as Jepsen logs them: any text, a number of the process, the type, the operation and its
- * value in EDN, of which words, strings and vectors are read; or as its history.edn has them, in
- * maps. [k v] is a tuple of
- * jepsen.independent, which carries the key, except as the value of cas, where it is old and new
- * and a tuple is [k [old new]]. Lines of other shape, and those of the nemesis, say nothing of
- * clients and are passed over; the value of :fail and :info is a reason and passed over too.
+ * Parses Jepsen events, either as log lines or as the maps in history.edn. A log line has arbitrary
+ * text followed by the process number, type, operation and value. Values are a subset of EDN:
+ * scalars, strings and vectors.
+ *
+ * [k v] is a jepsen.independent tuple of key and value. For cas, however, [old new] is the value
+ * and the tuple is [k [old new]].
+ *
+ * Other log lines and nemesis events are skipped. So is the value of :fail and :info, which is an
+ * error description.
  */
 #include <errno.h>
 #include <stddef.h>
@@ -28,7 +31,7 @@ static void skip_spaces(struct span *rest)
 		*rest = span_from(*rest, 1);
 }
 
-/* Takes one character off the front, where it is c. */
+/* Skip whitespace, then consume c if it is next. Return true if it was. */
 static bool skip_char(struct span *rest, char c)
 {
 	skip_spaces(rest);
@@ -38,7 +41,7 @@ static bool skip_char(struct span *rest, char c)
 	return true;
 }
 
-/* A string behind its opening quote; unescaped into text. */
+/* Parse a string whose opening quote has been consumed, and unescape it into text. */
 static bool read_string(struct buf *text, struct span *rest, struct history_event_word *out)
 {
 	static const char letters[] = "tnr\"\\", bytes[] = "\t\n\r\"\\";
@@ -68,7 +71,7 @@ static bool read_string(struct buf *text, struct span *rest, struct history_even
 	return false;
 }
 
-/* A number, keyword, symbol, nil or string. */
+/* Parse a number, keyword, symbol, nil or string. */
 static bool read_word(struct buf *text, struct span *rest, struct history_event_word *out)
 {
 	size_t len = 0;
@@ -86,7 +89,7 @@ static bool read_word(struct buf *text, struct span *rest, struct history_event_
 	return len > 0;
 }
 
-/* The rest of [first second]. */
+/* Parse [first second] after its opening bracket. */
 static bool read_pair(struct buf *text, struct span *rest, struct history_event_word *first,
 		      struct history_event_word *second)
 {
@@ -134,7 +137,7 @@ static bool is_number(struct span word)
 	return word.len > 0;
 }
 
-/* A keyword without its colon. */
+/* Strip the leading colon from a keyword. */
 static struct span name_of(struct span word)
 {
 	return span_from(word, span_starts(word, SPAN_LITERAL(":")));
@@ -146,7 +149,8 @@ static enum history_event_outcome parse_value(struct history_event_reader *r, st
 	if (out->type == HISTORY_EVENT_FAIL || out->type == HISTORY_EVENT_INFO || value.len == 0)
 		return HISTORY_EVENT_READ;
 	buf_reset(&r->text);
-	(void)buf_room(&r->text, value.len); /* words are views: it must not move any more */
+	/* Reserve space, as reallocation would invalidate views. */
+	(void)buf_room(&r->text, value.len);
 	if (read_value(&r->text, value, out))
 		return HISTORY_EVENT_READ;
 	(void)err_set(why, -EBADMSG, "value %.*s is not a scalar, [a b] or [key value]",
@@ -154,7 +158,7 @@ static enum history_event_outcome parse_value(struct history_event_reader *r, st
 	return HISTORY_EVENT_MALFORMED;
 }
 
-/* A number, a type behind a colon, an operation and its value, with anything before them. */
+/* Parse a log line: arbitrary text, then the process number, :type, operation and value. */
 static enum history_event_outcome read_log_line(struct history_event_reader *r, struct span line,
 						struct history_event *out, struct err *why)
 {
@@ -178,7 +182,7 @@ static enum history_event_outcome read_log_line(struct history_event_reader *r, 
 	return parse_value(r, span_cut(&line, '\t', &value) ? span_trim(value) : line, out, why);
 }
 
-/* Cuts the next form off the front: a word, or all between brackets that match. */
+/* Consume the next EDN form, which is a scalar or a balanced bracketed expression. */
 static bool cut_form(struct span *rest, struct span *out)
 {
 	bool is_quoted = false;
@@ -206,7 +210,7 @@ static bool cut_form(struct span *rest, struct span *out)
 	return out->len > 0 && depth == 0 && !is_quoted;
 }
 
-/* A map of history.edn. */
+/* Parse one map from history.edn. */
 static enum history_event_outcome read_map(struct history_event_reader *r, struct span line,
 					   struct history_event *out, struct err *why)
 {
@@ -230,7 +234,7 @@ static enum history_event_outcome read_map(struct history_event_reader *r, struc
 			is_good = out->has_time = num_parse(form, 0, UINT64_MAX, &out->time) == 0;
 	}
 	if (is_good && span_starts(out->process, SPAN_LITERAL(":")))
-		return HISTORY_EVENT_NOTHING; /* the nemesis */
+		return HISTORY_EVENT_NOTHING; /* a nemesis event */
 	if (is_good && has_type && is_number(out->process) && out->op.len > 0)
 		return parse_value(r, value, out, why);
 	(void)err_set(why, -EBADMSG, "expected a map with :process, :type, :f and :value");

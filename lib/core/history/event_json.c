@@ -1,6 +1,6 @@
 /*
- * Events as JSON objects. Numbers, strings and bools are values by their text: 1 and "1" are the
- * same, because clients of one store often write the one and read the other.
+ * Parses events that are JSON objects. Numbers, strings and booleans are compared by their text, so
+ * 1 equals "1". Clients often write one form and read back the other.
  */
 #include <errno.h>
 #include <stddef.h>
@@ -12,7 +12,7 @@
 
 #include "base/banned.h"
 
-/* The members that say something; "f" is what Jepsen calls the operation. */
+/* The recognized members. "f" is Jepsen's name for the operation. */
 enum json_field {
 	PROCESS,
 	TYPE,
@@ -26,7 +26,7 @@ enum json_field {
 	MEMBERS
 };
 
-/* The text of the next value with all that is in it. */
+/* Consume the next value, including any nested values, and return its raw text. */
 static struct span pull_whole(struct json_pull *json)
 {
 	const char *start = json->rest.data;
@@ -35,7 +35,7 @@ static struct span pull_whole(struct json_pull *json)
 	return span_trim(span_of(start, (size_t)(json->rest.data - start)));
 }
 
-/* The texts of the members; "" for those that are not there. */
+/* Store the raw text of each recognized member. Entries for absent members are left unchanged. */
 static int read_members(struct span line, struct span members[static MEMBERS], struct err *why)
 {
 	static const char *const names[MEMBERS] = { "process", "type",  "op",       "f",      "key",
@@ -85,7 +85,10 @@ static bool is_integer(struct span text)
 	return num_parse(span_from(text, text.data[0] == '-'), 0, UINT64_MAX, &ignored) == 0;
 }
 
-/* A value as a word; false where it is an array, an object or a fraction. Absent is nil. */
+/*
+ * Parse a scalar, treating an absent value as nil. Return false for an array, an object or a
+ * non-integer number.
+ */
 static bool read_word(struct history_event_reader *r, struct span whole,
 		      struct history_event_word *out)
 {
@@ -97,7 +100,7 @@ static bool read_word(struct history_event_reader *r, struct span whole,
 						  kind == JSON_PULL_STRING;
 }
 
-/* A word, or two in an array. */
+/* Parse a scalar, or an array of two scalars. */
 static bool read_words(struct history_event_reader *r, struct span whole, struct history_event *out)
 {
 	struct span items[2] = { { .data = "" }, { .data = "" } }, item;
@@ -107,7 +110,7 @@ static bool read_words(struct history_event_reader *r, struct span whole, struct
 	if (!span_starts(whole, SPAN_LITERAL("[")))
 		return read_word(r, whole, &out->value);
 	json_pull_init(&json, whole);
-	(void)json_pull_value(&json, &item); /* the array, which was read before */
+	(void)json_pull_value(&json, &item); /* the array has already been validated */
 	while (json_pull_item(&json)) {
 		item = pull_whole(&json);
 		if (count < 2)
@@ -119,7 +122,7 @@ static bool read_words(struct history_event_reader *r, struct span whole, struct
 	       read_word(r, items[1], &out->second);
 }
 
-/* A number from 0 on; false where it is something else. */
+/* Parse a non-negative integer. Return false for anything else. */
 static bool read_number(struct history_event_reader *r, struct span whole, uint64_t *out)
 {
 	struct span text;
@@ -165,7 +168,8 @@ enum history_event_outcome history_event_read_json(struct history_event_reader *
 		(void)err_set(why, -EBADMSG,
 			      "\"value\" is not a number, string, null or [old, new] pair");
 	else {
-		(void)read_number(r, members[REVISION], &out->revision); /* else it is 0 */
+		/* optional; defaults to 0. */
+		(void)read_number(r, members[REVISION], &out->revision);
 		(void)read_number(r, members[CHANGED], &out->changed);
 		out->process = process.text;
 		return HISTORY_EVENT_READ;

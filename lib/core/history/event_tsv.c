@@ -1,10 +1,11 @@
 /*
- * Events as tab-separated fields. The value of a compare-and-set is a pair in brackets, with a
- * comma or blanks between: [3 2].
+ * Parses events that are tab-separated fields. The value of a compare-and-swap is a bracketed pair,
+ * separated by a comma or spaces: [3 2].
  *
- * Editors and terminals turn tabs into blanks. In a line without any tab each blank is taken for
- * one; where that gives no event the line was filled up to columns of eight, and a run of blanks is
- * one tab. A run that may hide an empty field is refused.
+ * Editors and terminals may convert tabs to spaces. In a line without tabs, each space is first
+ * treated as a tab. If that yields no event, the tabs are assumed to have been expanded to 8-column
+ * stops, and each run of spaces is one separator. A run long enough to hide an empty field is
+ * rejected.
  */
 #include <errno.h>
 #include <stddef.h>
@@ -26,7 +27,7 @@ enum {
 	COLUMN = 8
 };
 
-/* The fields of a line with tabs; how many there are, at most FIELDS + 1. */
+/* Split a line at tabs. Return the number of fields, or FIELDS + 1 if there are too many. */
 static int cut_at_tabs(struct span line, struct span fields[static FIELDS])
 {
 	struct span field;
@@ -40,7 +41,10 @@ static int cut_at_tabs(struct span line, struct span fields[static FIELDS])
 	return count;
 }
 
-/* The same at blanks outside of brackets; with is_run a run of them is one separator. */
+/*
+ * Split a line at spaces outside brackets, with the same result as cut_at_tabs. If is_run,
+ * consecutive spaces are one separator, and an ambiguous run returns -EINVAL.
+ */
 static int cut_at_spaces(struct span line, bool is_run, struct span fields[static FIELDS])
 {
 	int count = 0;
@@ -78,11 +82,11 @@ static int cut_fields(struct span line, struct span fields[static FIELDS])
 	return cut_at_spaces(line, true, fields);
 }
 
-/* Unescapes fields in place; their bytes are in text then. */
+/* Unescape the fields that contain backslashes into text, and point them at the results. */
 static int unescape(struct buf *text, size_t size, struct span fields[static FIELDS])
 {
 	buf_reset(text);
-	(void)buf_room(text, size); /* fields are views: the buffer must not move any more */
+	(void)buf_room(text, size); /* reserve space, as reallocation would invalidate views */
 	for (size_t i = 0; i < FIELDS; i++) {
 		size_t start = text->size;
 
@@ -104,7 +108,7 @@ static struct history_event_word word(struct span text)
 	};
 }
 
-/* [OLD NEW] or [OLD,NEW] without its brackets. */
+/* Parse the text inside the brackets of [OLD NEW] or [OLD,NEW]. */
 static bool read_pair(struct span inside, struct history_event *out)
 {
 	struct span first, second, more;

@@ -1,11 +1,11 @@
 /*
- * From events to operations. Names and values become numbers as they come in, so that everything
- * behind compares numbers; the pairing of calls and returns waits for the end, because times may
- * put events into another order than lines do.
+ * Converts events to operations. Names and values are interned as they arrive, so later stages
+ * compare only integers. Calls are paired with returns at the end, because timestamps may reorder
+ * the events.
  *
- * Strict where a lenient reading could say yes by mistake: a return must name the operation that it
- * ends, and one of a write must not carry a value of its own, which could be a result that the
- * model does not look at.
+ * Validation is strict wherever leniency could hide a violation. A return must name the operation
+ * that it completes. The return of a write must not carry a different value, which might be a
+ * result that the model would ignore.
  */
 #include "core/history/history.h"
 
@@ -21,10 +21,10 @@
 #include "base/banned.h"
 
 enum {
-	NIL = 0 /* number of the word that is none */
+	NIL = 0 /* interned number of nil */
 };
 
-/* Words by number: NIL, then those of the map from 1 on. */
+/* A string interning table. Numbers start at 1, after NIL. */
 struct words {
 	struct map map;
 };
@@ -37,7 +37,7 @@ struct record {
 	uint32_t process, key;
 	enum history_event_type type;
 	bool has_value;
-	uint32_t order; /* of coming in, which decides among equal times */
+	uint32_t order; /* input order, which breaks ties between equal times */
 };
 
 struct history {
@@ -46,8 +46,8 @@ struct history {
 	struct words processes, keys, values;
 	struct record *records;
 	size_t record_count, record_cap, record_max;
-	bool has_times; /* every record has one */
-	struct history_op *ops; /* apart by key */
+	bool has_times; /* every record has a time */
+	struct history_op *ops; /* grouped by key */
 	struct history_part *parts;
 	size_t part_count;
 	uint64_t called;
@@ -63,7 +63,7 @@ static uint32_t word_number(struct words *w, struct history_event_word word)
 	if (found != NULL)
 		return (uint32_t)*found;
 	assert(w->map.count < UINT32_MAX - 1);
-	(void)map_add(&w->map, word.text, w->map.count + 1); /* it is new */
+	(void)map_add(&w->map, word.text, w->map.count + 1); /* the key is new */
 	return (uint32_t)w->map.count;
 }
 
@@ -102,7 +102,7 @@ void history_free(struct history *h)
 	mem_free(h);
 }
 
-/* A number with an optional minus, as two's complement. */
+/* Parse a signed 64-bit integer, and store it in two's complement. */
 static int read_number(struct history_event_word word, uint64_t *out, struct err *err)
 {
 	bool is_negative = !word.is_nil && word.text.len > 0 && word.text.data[0] == '-';
@@ -133,7 +133,7 @@ int history_set_initial(struct history *h, struct history_event_word value, stru
 	return err_set(err, -EBADMSG, "a lock always starts unlocked");
 }
 
-/* The values of a call. */
+/* Parse and validate the arguments of a call. */
 static int read_arguments(struct history *h, const struct history_event *e, struct record *r,
 			  struct err *err)
 {
@@ -142,7 +142,7 @@ static int read_arguments(struct history *h, const struct history_event *e, stru
 	switch (r->verb->kind) {
 	case HISTORY_READ:
 	case HISTORY_COUNT:
-		return 0; /* whatever stands there is not known yet */
+		return 0; /* a read has no argument, so ignore any placeholder */
 	case HISTORY_WRITE:
 		is_delete = r->verb->name[0] == 'd';
 		if (e->is_pair || e->value.is_nil != is_delete)
@@ -173,7 +173,7 @@ static int read_arguments(struct history *h, const struct history_event *e, stru
 	return 0;
 }
 
-/* The values of a return. What an operation was called with may stand there again. */
+/* Parse and validate the result of a return, which may repeat the call's arguments. */
 static int read_result(struct history *h, const struct history_event *e, struct record *r,
 		       struct err *err)
 {
@@ -243,7 +243,7 @@ static int compare_times(const void *a, const void *b)
 	return one->order < two->order ? -1 : one->order > two->order;
 }
 
-/* A completion against the operation that it ends; the result goes there. */
+/* Check that a return matches its call, and store the result in op. */
 static int complete(const struct history *h, struct history_op *op, const struct record *r,
 		    struct err *err)
 {
@@ -277,7 +277,10 @@ static int complete(const struct history *h, struct history_op *op, const struct
 	return 0;
 }
 
-/* Pairs calls and returns: ops in the order of calls; a dropped one has no verb any more. */
+/*
+ * Pair calls with returns, filling ops in call order. A failed operation gets a NULL verb. On
+ * error, *wrong is the offending record.
+ */
 static int pair(struct history *h, struct history_op *ops, size_t *count_out,
 		const struct record **wrong, struct err *err)
 {
@@ -326,13 +329,15 @@ static int pair(struct history *h, struct history_op *ops, size_t *count_out,
 	return code;
 }
 
-/* Whether an operation says anything: it happened, or it could have changed something. */
+/*
+ * Return true if an operation matters to the check: it succeeded, or it may have changed the state.
+ */
 static bool counts(const struct history_op *op)
 {
 	return op->verb != NULL && (op->returned != HISTORY_NEVER || !history_observes(op));
 }
 
-/* Puts the operations apart by key, each part in the order of calls. */
+/* Partition the operations by key, preserving call order. */
 static void part(struct history *h, const struct history_op *ops, size_t count)
 {
 	size_t key_count = h->keys.map.count + 1, at = 0;

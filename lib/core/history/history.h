@@ -1,19 +1,19 @@
 /*
- * A history of operations that clients ran concurrently: events come in, operations come out, apart
- * by key, because a history is linearizable when it is so for each key (Herlihy and Wing 1990).
+ * Builds a history of concurrent operations from call and return events. Operations are partitioned
+ * by key, because a history is linearizable if each key's history is (Herlihy and Wing 1990).
  *
  *	struct history *h = history_new(HISTORY_CAS, LIMIT_HISTORY_EVENTS);
  *	r = history_add(h, &event, line, &err);       // each event, in real-time order
  *	r = history_end(h, &line, &err);
  *	for (size_t i = 0; i < history_part_count(h); i++) {
  *		struct history_part part = history_part(h, i);
- *		...core/history/check
+ *		...check the part with history_check...
  *	}
  *	history_free(h);
  *
- * A process runs one operation at a time. One that fails did not happen and is dropped. One whose
- * outcome is unknown (info, or no return) may have happened at any time behind its call, or never;
- * where it would only have looked, it is dropped too.
+ * Each process runs one operation at a time. Failed operations had no effect and are dropped. An
+ * operation with an unknown outcome (info, or no return) may take effect at any time after its
+ * call, or never. It is dropped if it is read-only.
  */
 #ifndef CORE_HISTORY_HISTORY_H
 #define CORE_HISTORY_HISTORY_H
@@ -29,59 +29,72 @@
 struct history;
 
 enum {
-	LIMIT_HISTORY_EVENTS = 1 << 24 /* lines of a history that say something */
+	LIMIT_HISTORY_EVENTS = 1 << 24 /* maximum number of events in a history */
 };
 
-/* What happened to one key: operations in the order of their calls. */
+/* The operations on one key, in call order. */
 struct history_part {
 	struct history_event_word key;
-	const struct history_op *ops; /* valid as long as the history */
+	const struct history_op *ops; /* owned by the history */
 	size_t count;
 };
 
+/*
+ * Create an empty history that accepts up to events_max events, which must be less than
+ * HISTORY_NEVER. Free it with history_free.
+ */
 struct history *history_new(enum history_model model, size_t events_max);
 
-/* NULL is fine. */
+/* Free a history. h may be NULL. */
 void history_free(struct history *h);
 
 /*
- * The value that every key has at the start: nil (of a counter 0) where this is not called.
- * -EBADMSG for one that the model does not have.
+ * Set the initial value of every key. The default is nil, or 0 for a counter. Return 0, or -EBADMSG
+ * if the model does not allow the value.
  */
 int history_set_initial(struct history *h, struct history_event_word value, struct err *err)
 	__attribute__((warn_unused_result));
 
 /*
- * Adds an event; `line` is for messages and reports. -EBADMSG for an operation or a value that the
- * model does not have, -EMSGSIZE past the cap.
+ * Add a copy of an event. line is its input line, for messages and reports. Return 0, -EBADMSG if
+ * the model does not allow the operation or value, or -EMSGSIZE if there are too many events.
  */
 int history_add(struct history *h, const struct history_event *event, uint64_t line,
 		struct err *err) __attribute__((warn_unused_result));
 
 /*
- * All events are in: orders them by time, where each has one, and pairs calls with returns.
- * -EBADMSG where they do not fit, with the line that does not.
+ * Finish the history: sort the events by time if all have one, and pair calls with returns. Call
+ * this once, after the last history_add. Return 0, or -EBADMSG with the offending line in *line_out
+ * if calls and returns do not match.
  */
 int history_end(struct history *h, uint64_t *line_out, struct err *err)
 	__attribute__((warn_unused_result));
 
-/* Of a history that has ended. Parts come in the order in which their keys did. */
+/*
+ * Access the parts and the initial state after history_end. Parts are ordered by the first call on
+ * each key.
+ */
 size_t history_part_count(const struct history *h);
 struct history_part history_part(const struct history *h, size_t index);
 struct history_state history_initial(const struct history *h);
 
-/* How many operations were called, those that were dropped included. */
+/* Return the number of operations called, including those that were dropped. */
 uint64_t history_called(const struct history *h);
 
-/* The name of a process; a view valid as long as the history. */
+/* Return the name of a process, as a view that is owned by the history. */
 struct span history_process(const struct history *h, uint32_t process);
 
-/* One value of an operation, as text; false where it has none. Views, or text in scratch. */
+/* Selects one of an operation's values. */
 enum history_role {
-	HISTORY_IN, /* what it was called with: the new value, the expected one, the amount */
-	HISTORY_SECOND, /* what a swap sets */
-	HISTORY_OUT /* what it gave back */
+	HISTORY_IN, /* the argument: the written value, expected value or amount */
+	HISTORY_SECOND, /* the new value of a swap */
+	HISTORY_OUT /* the result */
 };
+
+/*
+ * Store one value of an operation as text, which is a view of either the history or scratch. Return
+ * false if the operation has no such value.
+ */
 bool history_value(const struct history *h, const struct history_op *op, enum history_role role,
 		   struct buf *scratch, struct history_event_word *out);
 

@@ -1,6 +1,6 @@
 /*
- * The objects. Each kind of operation belongs to one family of states, so a step needs no model:
- * the model only says which verbs there are.
+ * Implements the models. An operation's kind determines its semantics, so a model only selects
+ * which operations exist.
  */
 #include "core/history/model.h"
 
@@ -62,7 +62,7 @@ static bool step_acquire(const struct history_op *op, struct history_state *stat
 	if (!state->is_free && state->value != 0)
 		return false;
 	if (op->has_token) {
-		if (op->out < state->token) /* token holds the last one + 1 */
+		if (op->out < state->token) /* state->token is the last token plus 1 */
 			return false;
 		state->token = op->out + 1;
 	}
@@ -94,7 +94,7 @@ bool history_step(const struct history_op *op, const struct history_state *from,
 		state.is_free = false;
 		break;
 	case HISTORY_ADD:
-		if (!state.is_free) /* free plus something is as free */
+		if (!state.is_free) /* an unknown value stays unknown */
 			state.value += op->in;
 		break;
 	case HISTORY_ACQUIRE:

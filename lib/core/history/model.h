@@ -1,16 +1,17 @@
 /*
- * What operations do to one object, and which results they may give: the sequential objects that a
- * history is held against. Values are numbers that mean nothing (history interns them); counters
- * count and tokens compare.
+ * The sequential object models against which histories are checked. A model defines how each
+ * operation changes the state, and which results it may return.
  *
  *	register  read write                    any value
  *	cas       read write cas                any value
- *	kv        get put delete cas            any value, nil is "not there"
- *	counter   read add subtract             a 64-bit number that wraps
- *	lock      acquire release               by process; fencing tokens rise
+ *	kv        get put delete cas            any value; nil means absent
+ *	counter   read add subtract             a 64-bit integer that wraps around
+ *	lock      acquire release               held by a process; fencing tokens increase
  *
- * A state may be free: unknown, as it is at the start of a window into a history. What an operation
- * tells of a free state decides it.
+ * Values are opaque interned numbers, except for counter values and fencing tokens.
+ *
+ * A state can be "free", meaning unknown, as at the start of a window. It becomes known when an
+ * operation observes or overwrites it.
  */
 #ifndef CORE_HISTORY_MODEL_H
 #define CORE_HISTORY_MODEL_H
@@ -20,7 +21,7 @@
 
 #include "base/span.h"
 
-/* For an option: history_model_names[m] is the name of model m, the last is NULL. */
+/* The models. history_model_names holds their names, terminated by NULL. */
 enum history_model {
 	HISTORY_REGISTER,
 	HISTORY_CAS,
@@ -31,16 +32,16 @@ enum history_model {
 extern const char *const history_model_names[];
 
 enum history_kind {
-	HISTORY_READ, /* gives out */
-	HISTORY_WRITE, /* sets in */
-	HISTORY_SWAP, /* expects in, sets second */
-	HISTORY_COUNT, /* gives out, a number */
-	HISTORY_ADD, /* adds in, a two's complement number */
-	HISTORY_ACQUIRE, /* takes the lock for `process`; out is the token */
-	HISTORY_RELEASE /* gives it back */
+	HISTORY_READ, /* returns `out` */
+	HISTORY_WRITE, /* stores `in` */
+	HISTORY_SWAP, /* expects `in` and stores `second` */
+	HISTORY_COUNT, /* returns the counter value `out` */
+	HISTORY_ADD, /* adds `in`, in two's complement */
+	HISTORY_ACQUIRE, /* locks for `process`; `out` is the fencing token */
+	HISTORY_RELEASE /* unlocks; `process` must be the holder */
 };
 
-/* A name that a model knows: for people the name, for the checker the kind. */
+/* An operation name and its semantics. */
 struct history_verb {
 	const char *name;
 	enum history_kind kind;
@@ -48,40 +49,39 @@ struct history_verb {
 };
 
 enum {
-	HISTORY_NEVER = UINT32_MAX /* a position that no event has */
+	HISTORY_NEVER = UINT32_MAX /* the return position of an operation with an unknown outcome */
 };
 
-/*
- * One operation. Positions count the events of the whole history from 0 on; an operation without a
- * known outcome returns never.
- */
+/* One operation. A position is the 0-based index of an event in the whole history. */
 struct history_op {
 	const struct history_verb *verb;
-	uint64_t in, second, out; /* as the kind says; interned values, numbers or a token */
-	uint64_t invoke_line, return_line; /* of the input; 0: it has none */
-	uint32_t process, key; /* numbers of names */
-	uint32_t invoked, returned; /* positions */
-	bool has_token; /* out of an acquire is known */
-	uint64_t revision, changed; /* as in struct event, of the return */
+	uint64_t in, second, out; /* see enum history_kind */
+	uint64_t invoke_line, return_line; /* input line numbers; 0 if absent */
+	uint32_t process, key; /* interned names */
+	uint32_t invoked, returned; /* positions; returned may be HISTORY_NEVER */
+	bool has_token; /* `out` holds the token of an acquire */
+	uint64_t revision, changed; /* from the return event; see struct history_event */
 };
 
 struct history_state {
-	uint64_t value; /* interned value, number, or process + 1 of the holder */
-	uint64_t token; /* the last one + 1, 0 while there is none */
+	uint64_t value; /* interned value, counter value, or 1 + the lock holder (0 if unlocked) */
+	uint64_t token; /* 1 + the last fencing token, or 0 if there has been none */
 	bool is_free;
 };
 
-/* The verb of a model by its name, or NULL. */
+/*
+ * Look up an operation by name. Return a static entry, or NULL if the model has no such operation.
+ */
 const struct history_verb *history_verb_find(enum history_model model, struct span name);
 
 /*
- * Whether op may take place in a state with the result that it had; writes the state that follows
- * on yes. op may have an unknown outcome: then it may have any result.
+ * Apply op to the state `from`. If the operation and its recorded result are valid there, store the
+ * next state in `to` and return true. The two states may be the same object.
  */
 bool history_step(const struct history_op *op, const struct history_state *from,
 		  struct history_state *to);
 
-/* Whether op never changes a state that is known. */
+/* Return true if op is read-only, that is, it never changes a known state. */
 bool history_observes(const struct history_op *op);
 
 bool history_state_equal(const struct history_state *a, const struct history_state *b);

@@ -1,6 +1,6 @@
 /*
- * Each operation gets a mark with the revision at which it took effect. Those of unknown outcome
- * get theirs from the reads that saw them: values tell them apart, so clients write each value
+ * Marks each operation with the revision at which it took effect. A change with an unknown outcome
+ * gets its revision from a read that observed its value, so clients must write each value only
  * once.
  */
 #include "core/history/revisions.h"
@@ -12,23 +12,23 @@
 #include "base/banned.h"
 
 enum {
-	NIL = 0 /* the value of a key that is not there */
+	NIL = 0 /* the value of an absent key */
 };
 
 struct mark {
 	const struct history_op *op;
-	uint64_t revision; /* 0: not known */
-	uint64_t value; /* that the key has from there on */
+	uint64_t revision; /* 0 if unknown */
+	uint64_t value; /* the key's value after this change */
 	bool is_change;
 };
 
-/* One key. */
+/* The state for checking one key. */
 struct revision_check {
 	struct mark *marks;
 	size_t count;
-	struct mark **changes; /* of known revision, in that order */
+	struct mark **changes; /* changes with a known revision, sorted by revision */
 	size_t change_count;
-	struct mark **unknown; /* by value */
+	struct mark **unknown; /* the other changes, sorted by value */
 	size_t unknown_count;
 	struct history_violation *fault;
 };
@@ -46,7 +46,7 @@ static struct mark mark_of(const struct history_op *op)
 
 	m.is_change = op->verb->kind != HISTORY_READ;
 	m.value = op->verb->kind == HISTORY_SWAP ? op->second : op->in;
-	/* A deletion of nothing changes nothing: it has seen that there is no key. */
+	/* Deleting an absent key changes nothing, so treat it as a read of nil. */
 	if (op->verb->kind == HISTORY_WRITE && op->in == NIL && op->revision != op->changed)
 		m.is_change = false;
 	return m;
@@ -81,7 +81,7 @@ static void collect(struct revision_check *c)
 	qsort(c->unknown, c->unknown_count, sizeof(c->unknown[0]), by_value);
 }
 
-/* How many changes have a revision up to this one. */
+/* Count the changes at or before a revision. */
 static size_t changes_until(const struct revision_check *c, uint64_t revision)
 {
 	size_t low = 0, high = c->change_count;
@@ -97,7 +97,10 @@ static size_t changes_until(const struct revision_check *c, uint64_t revision)
 	return low;
 }
 
-/* The change of unknown outcome that wrote a value before `reader` returned, if there is one. */
+/*
+ * Find a change with an unknown outcome that wrote value and was called before reader returned. It
+ * must be unplaced, or placed at revision. Return NULL if there is none.
+ */
 static struct mark *unknown_of(const struct revision_check *c, uint64_t value, uint64_t revision,
 			       const struct history_op *reader)
 {
@@ -118,7 +121,7 @@ static struct mark *unknown_of(const struct revision_check *c, uint64_t value, u
 	return NULL;
 }
 
-/* Gives the changes that were seen their revisions. */
+/* Assign revisions to the changes with unknown outcomes that reads observed. */
 static bool resolve(struct revision_check *c)
 {
 	for (size_t i = 0; i < c->count; i++) {
@@ -153,7 +156,10 @@ static bool check_read(const struct revision_check *c, const struct mark *m)
 	       fail(c->fault, "reads a value other than the latest", m->op, last->op);
 }
 
-/* The change before it left the value that the swap expected, or one that nobody read did. */
+/*
+ * Check that the swap's expected value was written by the preceding change, or by an unobserved
+ * change with an unknown outcome.
+ */
 static bool check_swap(const struct revision_check *c, const struct mark *m)
 {
 	size_t until = changes_until(c, m->revision - 1);
@@ -202,7 +208,10 @@ static int by_return(const void *a, const void *b)
 	return one->op->returned < two->op->returned ? -1 : one->op->returned > two->op->returned;
 }
 
-/* No answer is older than what had returned when it was asked for. Puts the marks in order. */
+/*
+ * Check that no response is older than one that preceded its call. This sorts marks by call
+ * position.
+ */
 static bool check_time(struct mark *marks, size_t count, struct history_violation *fault)
 {
 	struct mark **returns = mem_zalloc(count, sizeof(returns[0]));

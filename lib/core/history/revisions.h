@@ -1,16 +1,17 @@
 /*
- * Judges a history by the revisions that the store gave with its answers, without a search: when
- * each answer says at which revision it was true, the order of the operations is known, and what is
- * left is to see whether it holds (O(n log n), however many ran at once).
+ * Checks a history against the revisions that the store returned with its responses. The revisions
+ * determine the order of the operations, so no search is needed, and the check takes O(n log n)
+ * time regardless of concurrency.
  *
- *	switch (history_check_revisions(h, &fault)) ...
+ * The rules are:
  *
- * The laws: an answer is not older than any that had returned before its call; a change has a
- * revision of its own; a read gives the value of the last change before its revision, and says when
- * that was; a swap replaces the value that it expected. A change of unknown outcome happened where
- * a read saw it.
+ * - A response is not older than any response that preceded its call.
+ * - Each change to a key has its own revision.
+ * - A read returns the value and revision of the last change at or before its own revision.
+ * - A swap replaces the value that it expected.
  *
- * For histories of the model kv, whose keys do not exist at the start.
+ * A change with an unknown outcome is placed at the revision at which a read observed it. The
+ * history must use the model kv, and its keys must initially be absent.
  */
 #ifndef CORE_HISTORY_REVISIONS_H
 #define CORE_HISTORY_REVISIONS_H
@@ -20,15 +21,18 @@
 enum history_revisions_result {
 	HISTORY_HOLDS,
 	HISTORY_FAILS,
-	HISTORY_NO_REVISIONS /* an answer has no revision: there is nothing to check */
+	HISTORY_NO_REVISIONS /* a response has no revision, so the history cannot be checked */
 };
 
 struct history_violation {
-	const char *what; /* a sentence about op, and other where there is one */
-	const struct history_op *op, *other; /* other may be NULL */
+	const char *what; /* static description of what op did wrong */
+	const struct history_op *op, *other; /* other is the conflicting operation, or NULL */
 };
 
-/* Of a history that has ended. The fault is filled where it does not hold. */
+/*
+ * Check a history on which history_end has succeeded. Unless the result is HISTORY_HOLDS, fill in
+ * *out, whose operations are owned by h.
+ */
 enum history_revisions_result history_check_revisions(const struct history *h,
 						      struct history_violation *out);
 

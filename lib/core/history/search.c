@@ -1,14 +1,16 @@
 /*
- * Setting a search up: which operations are completed and which pending, classes of pending ones,
- * the list of calls and returns, and small numbers for the values of registers, so that it is known
- * at each moment which operations still need a value and which can still make it.
+ * Builds and updates the search state. Initialization separates completed from pending operations,
+ * groups the pending ones into classes, links the calls and returns, and indexes the operations by
+ * the register values that they require and write.
  *
- * Going on and back. What is taken out of a list keeps its links, and is put in again in the
- * reverse order (Knuth's dancing links).
+ * An item removed from a list keeps its links, and items are restored in reverse order (Knuth's
+ * dancing links).
  *
- * Invariants: the list of entries holds the calls and returns of the completed operations that are
- * not in order; the rings of values hold them and the pending ones not used; used has the bits of
- * the first `taken` of each class.
+ * Invariants:
+ *
+ * - The entry list holds the calls and returns of the completed operations not yet linearized.
+ * - The per-value lists hold those operations and the unused pending ones.
+ * - `used` has a bit set for the first `taken` operations of each class.
  */
 #include "core/history/search.h"
 
@@ -65,7 +67,7 @@ static void number_values(const uint64_t *sorted, size_t count, struct search_op
 		o->needs = number_of(sorted, count, o->op->in);
 }
 
-/* A place and the position by which its ring is sorted. */
+/* An item for a per-value list, with the position by which that list is sorted. */
 struct ring_item {
 	uint32_t link_index, value, position;
 };
@@ -77,7 +79,7 @@ static int compare_ring_items(const void *a, const void *b)
 	return compare_numbers(one->position, two->position);
 }
 
-/* Rings of one place for each value, and the places given behind them. */
+/* Build one circular list per value from the items, sorted by position. */
 static struct search_link *link_rings(const struct search_state *s, struct ring_item *ring_item,
 				      size_t count)
 {
@@ -97,7 +99,7 @@ static struct search_link *link_rings(const struct search_state *s, struct ring_
 	return links;
 }
 
-/* The rings of needers and makers. */
+/* Build needers, makers and pending_needs. */
 static void init_rings(struct search_state *s)
 {
 	uint32_t count = s->completed_count + s->pending_count;
@@ -126,7 +128,7 @@ static void init_rings(struct search_state *s)
 	mem_free(makers);
 }
 
-/* Numbers for all values that operations of registers meet, and for the initial one. */
+/* Number the initial value and all values that register operations use. */
 static void init_values(struct search_state *s)
 {
 	const struct history_part *part = &s->slice->part;
@@ -144,7 +146,7 @@ static void init_values(struct search_state *s)
 		sorted[count++] = op->out;
 	}
 	qsort(sorted, count, sizeof(sorted[0]), compare_words);
-	s->value_count = (uint32_t)count; /* some twice, of which one is used */
+	s->value_count = (uint32_t)count; /* includes duplicates, of which only one is used */
 	for (uint32_t i = 0; i < s->completed_count; i++)
 		number_values(sorted, count, &s->completed[i]);
 	for (uint32_t i = 0; i < s->pending_count; i++)
@@ -158,7 +160,7 @@ static void init_values(struct search_state *s)
 
 /* --- Operations */
 
-/* Splits the slice's operations into completed and pending ones. */
+/* Split the slice's operations into completed and pending ones. */
 static void partition_ops(struct search_state *s)
 {
 	const struct history_slice *slice = s->slice;
@@ -175,12 +177,12 @@ static void partition_ops(struct search_state *s)
 			continue;
 		if (is_known && op->invoked >= slice->start)
 			s->completed[s->completed_count++] = o;
-		else if (!history_observes(op)) /* free to be left out, it says nothing */
+		else if (!history_observes(op)) /* an optional read constrains nothing */
 			s->pending[s->pending_count++] = o;
 	}
 }
 
-/* An order in which operations that do the same are equal. */
+/* Compare operations, such that those with the same effect are equal. */
 static int compare_effects(const struct history_op *one, const struct history_op *two)
 {
 	int r = compare_numbers(one->verb->kind, two->verb->kind);
@@ -194,7 +196,7 @@ static int compare_effects(const struct history_op *one, const struct history_op
 	return r;
 }
 
-/* The order of classes; 0 for two of the same. One that expires is alone. */
+/* Compare pending operations by class. An operation that expires has a class of its own. */
 static int compare_classes(const struct search_op *a, const struct search_op *b)
 {
 	int r = compare_effects(a->op, b->op);
@@ -232,7 +234,7 @@ static int compare_completed(const void *a, const void *b)
 	return compare_effects((*one)->op, (*two)->op);
 }
 
-/* Numbers the effects of completed operations. */
+/* Give completed operations with the same effect the same number. */
 static void number_effects(struct search_state *s)
 {
 	struct search_op **sorted = mem_zalloc(s->completed_count, sizeof(sorted[0]));
@@ -332,7 +334,7 @@ const struct search_op *search_op_before(const struct search_state *s,
 	return &s->completed[index];
 }
 
-/* Numbers that look random, others for each seed. */
+/* Derive a pseudorandom 128-bit key from seed. */
 static struct history_key scatter(uint64_t seed)
 {
 	return (struct history_key){ .low = splitmix_of(2 * seed + 1),
@@ -345,7 +347,10 @@ static void unlink_from_ring(struct search_link *links, uint32_t at, bool is_out
 	links[links[at].next].previous = is_out ? links[at].previous : at;
 }
 
-/* A completed operation enters the order or leaves it (Zobrist 1970, with sums). */
+/*
+ * Add a completed operation to the order or remove it, updating the lists and the hash. The hash is
+ * a Zobrist hash (1970) that uses addition instead of XOR.
+ */
 static void update_settled_hash(struct search_state *s, uint32_t completed, bool is_taken)
 {
 	struct search_entry *entries = s->entries;
@@ -360,7 +365,7 @@ static void update_settled_hash(struct search_state *s, uint32_t completed, bool
 	if (o->makes != SEARCH_NO_VALUE)
 		unlink_from_ring(s->makers, s->value_count + completed, is_taken);
 	for (size_t i = 0; i < 2; i++) {
-		/* Put in again in the reverse order of taking out. */
+		/* Relink in the reverse order of unlinking. */
 		uint32_t at = both[is_taken ? i : 1 - i];
 
 		entries[entries[at].previous].next = is_taken ? entries[at].next : at;
@@ -368,7 +373,7 @@ static void update_settled_hash(struct search_state *s, uint32_t completed, bool
 	}
 }
 
-/* The next pending operation of a class enters the order, or the last one leaves it. */
+/* Use the next pending operation of a class, or undo the last use. */
 static void use(struct search_state *s, uint32_t index, bool is_taken)
 {
 	struct search_class *class = &s->classes[index];

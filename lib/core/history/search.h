@@ -1,6 +1,6 @@
 /*
- * The place where core/history/check searches: which operations are in order so far, in which state
- * that leaves the object, and how to go on and back. Used by check alone.
+ * The state of the linearizability search: the operations linearized so far, the resulting object
+ * state, and the means to advance and backtrack. Internal to core/history/check.
  */
 #ifndef CORE_HISTORY_SEARCH_H
 #define CORE_HISTORY_SEARCH_H
@@ -14,11 +14,14 @@
 #include "core/history/model.h"
 
 enum {
-	SEARCH_HEAD = 0, /* of the list of entries */
+	SEARCH_HEAD = 0, /* sentinel of the entry list */
 	SEARCH_NO_VALUE = UINT32_MAX
 };
 
-/* A call or return of a completed operation, in a list by position of those not in order yet. */
+/*
+ * The call or return of a completed operation. Entries that are not yet linearized form a list
+ * sorted by position.
+ */
 struct search_entry {
 	uint32_t previous, next;
 	uint32_t position;
@@ -26,38 +29,45 @@ struct search_entry {
 	bool is_return;
 };
 
-/* Values of a register have small numbers; SEARCH_NO_VALUE: none, or another kind of object. */
+/*
+ * An operation in the search. Register values are renumbered with small integers. SEARCH_NO_VALUE
+ * means that there is no such value, or that the object is not a register.
+ */
 struct search_op {
 	const struct history_op *op;
-	uint32_t needs, makes; /* the value that it must find, and the one that it leaves */
-	uint32_t expires; /* pending: position from which on it cannot take effect any more */
-	uint32_t effect; /* equal for operations that do the same */
+	/* The value that the operation requires, and the value that it writes. */
+	uint32_t needs, makes;
+	uint32_t expires; /* if pending: the position from which it can no longer take effect */
+	uint32_t effect; /* equal for completed operations with the same effect */
 };
 
-/* A place in a ring of operations; that of a value is the place of its number. */
+/* A link in a value's circular list of operations. The head of value v's list is link v. */
 struct search_link {
 	uint32_t previous, next;
 };
 
-/* Loose operations that do the same: `count` from `first` on, the first `taken` of them in use. */
+/*
+ * The count pending operations from index first on, which have the same effect. The first `taken`
+ * of them are in use.
+ */
 struct search_class {
 	uint32_t first, count, taken;
 };
 
 enum search_kind {
 	SEARCH_FIRM,
-	SEARCH_AT_ONCE, /* completed, and nothing else is to be tried in its place */
-	SEARCH_PENDING /* index is that of the class */
+	SEARCH_AT_ONCE, /* a completed operation with no alternatives to try */
+	SEARCH_PENDING /* the step's index is a class */
 };
 
-/* One way on. */
+/* One step of the search: an operation to linearize, and the resulting state. */
 struct search_step {
 	enum search_kind kind;
 	uint32_t index;
 	struct history_state after;
 };
 
-/* What was taken, and how it was before. */
+/* A step that was taken, and the state needed to undo it. */
 struct search_frame {
 	struct search_step step;
 	struct history_state before;
@@ -68,59 +78,70 @@ struct search_state {
 	const struct history_slice *slice;
 	struct search_op *completed;
 	uint32_t completed_count;
-	struct search_entry
-		*entries; /* the call of completed i is 1 + i, its return 1 + completed_count + i */
-	struct search_op *pending; /* class by class */
+	/* completed[i] has its call at 1 + i, its return at 1 + completed_count + i. */
+	struct search_entry *entries;
+	struct search_op *pending; /* grouped by class */
 	uint32_t pending_count;
 	struct search_class *classes;
 	uint32_t class_count;
-	bool expires_any; /* whether one of the pending ones does */
-	uint64_t *used; /* bits of pending */
+	bool expires_any; /* some pending operation can expire */
+	uint64_t *used; /* bit set of the pending operations in use */
 	size_t used_words;
 	/*
-	 * Of each value, those not in order yet: completed ones that need it by return, completed
-	 * and pending ones that make it by call. Completed i is at value_count + i, pending j
-	 * behind them.
+	 * Each value has two lists of operations that are not yet linearized. needers holds the
+	 * completed operations that require it, sorted by return. makers holds all operations that
+	 * write it, sorted by call. completed[i] has link value_count + i, and the pending
+	 * operations follow.
 	 */
 	uint32_t value_count;
 	struct search_link *needers, *makers;
-	uint32_t *pending_needs; /* by value, how many pending ones need it */
+	uint32_t *pending_needs; /* per value: unused pending operations that require it */
 	struct search_frame *frames; /* the order so far */
 	size_t depth;
 	struct history_state state;
-	uint32_t here; /* number of the state's value */
-	struct history_key
-		settled; /* a sum of numbers of the completed operations that are in order */
-	uint32_t latest; /* latest call that is in order, or 0 */
-	uint32_t cursor; /* what to try next; check's */
+	uint32_t here; /* number of the current value */
+	struct history_key settled; /* sum of the hashes of the linearized completed operations */
+	uint32_t latest; /* latest call position among the linearized operations, or 0 */
+	uint32_t cursor; /* next choice to try; see next_choice in check.c */
 };
 
+/*
+ * Start a search with no operations linearized. slice must outlive s. Release s with
+ * search_release.
+ */
 void search_init(struct search_state *s, const struct history_slice *slice);
 void search_release(struct search_state *s);
 
-/* The operation of a step that is not taken yet; for a class the next one. */
+/*
+ * Return the operation of a step that has not been taken yet. For a class, this is its next unused
+ * operation.
+ */
 const struct search_op *search_op_of(const struct search_state *s, enum search_kind kind,
 				     uint32_t index);
 
-/* Of a step that was just taken. */
+/* Return the operation of the step just taken, which frame records. */
 const struct search_op *search_op_before(const struct search_state *s,
 					 const struct search_frame *frame);
 
+/* Take a step: linearize its operation and reset the cursor. */
 void search_push(struct search_state *s, const struct search_step *step);
 
-/* Takes back up to the last choice, the cursor included; false when there is none. */
+/* Backtrack to the most recent choice and restore its cursor. Return false if no choice remains. */
 bool search_pop(struct search_state *s);
 
 /*
- * The configuration without the pending operations used. States that no operation tells apart are
- * one.
+ * Return the hash of the current configuration, excluding the set of used pending operations.
+ * Values that no remaining operation requires all hash alike.
  */
 struct history_key search_key(const struct search_state *s);
 
-/* The operation of a place in a ring, or NULL for that of a value itself. */
+/* Return the operation for a link in needers or makers, or NULL for a list head. */
 const struct search_op *search_op_at(const struct search_state *s, uint32_t link_index);
 
-/* The first return that is left, or SEARCH_HEAD when all completed operations are in order. */
+/*
+ * Return the entry of the first remaining return, or SEARCH_HEAD if all completed operations are
+ * linearized.
+ */
 uint32_t search_first_return(const struct search_state *s);
 
 #endif

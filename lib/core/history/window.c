@@ -1,12 +1,17 @@
 /*
- * Two binary searches over slices. Both questions are monotone. A longer prefix of a history that
- * cannot be ordered cannot either. And cutting an order of a slice at a later start gives an order
- * of the slice from there, from the state at the cut: operations that ran at the cut fell before
- * it, unseen, or behind it, which is what a slice allows (check.h). So a slice that cannot be
- * ordered proves that no history around it can.
+ * Finds the two ends of the window by binary search, which is valid because both properties are
+ * monotonic:
  *
- * The end is sought from where the search for an order got to, the start from the end, in steps
- * that double, because slices that are small, or can be ordered, cost little.
+ * - Extending a non-linearizable prefix cannot make it linearizable.
+ * - Cutting a valid order at a later start gives a valid order of the shorter slice, from the state
+ *   at the cut. Operations in progress at the cut fall before or after it, as a slice allows
+ *   (check.h).
+ *
+ * A non-linearizable slice therefore proves that every history containing it is non-linearizable.
+ *
+ * Both searches begin with doubling steps, because short or linearizable slices are cheap to check.
+ * The search for the end starts where history_check got stuck, and the search for the start
+ * proceeds backwards from the end.
  */
 #include "core/history/window.h"
 
@@ -23,7 +28,9 @@ struct window_search {
 	struct history_window window;
 };
 
-/* Whether the slice cannot be ordered; a search that was cut short proves nothing. */
+/*
+ * Return true if the slice is proven non-linearizable. A search that hits a limit proves nothing.
+ */
 static bool is_broken(struct window_search *s, const struct history_slice *slice)
 {
 	struct history_answer answer = history_check(slice, s->limits);
@@ -41,7 +48,10 @@ static int compare_positions(const void *a, const void *b)
 	return *one < *two ? -1 : *one > *two;
 }
 
-/* The earliest end, of those just behind a return; up to `reached` there is an order. */
+/*
+ * Find the earliest end, among the positions just after a return. The history is known to be
+ * linearizable up to reached.
+ */
 static void find_end(struct window_search *s, uint32_t reached)
 {
 	const struct history_part *part = &s->slice.part;
@@ -52,11 +62,11 @@ static void find_end(struct window_search *s, uint32_t reached)
 	for (size_t i = 0; i < part->count; i++)
 		if (part->ops[i].returned != HISTORY_NEVER)
 			ends[count++] = part->ops[i].returned + 1;
-	assert(count > 0); /* without a return there is nothing to break */
+	assert(count > 0); /* a history without returns is always linearizable */
 	qsort(ends, count, sizeof(ends[0]), compare_positions);
 	while (low + 1 < count && ends[low] <= reached)
 		low++;
-	for (high = low; high < count - 1; step *= 2) { /* ends[count - 1] is broken */
+	for (high = low; high < count - 1; step *= 2) { /* the last end is known to fail */
 		slice.end = ends[high];
 		if (is_broken(s, &slice))
 			break;
@@ -76,7 +86,10 @@ static void find_end(struct window_search *s, uint32_t reached)
 	mem_free(ends);
 }
 
-/* The latest start, of those just behind an event, with a free state. */
+/*
+ * Find the latest start, among the positions just after an event, from which the slice fails in
+ * every state.
+ */
 static void find_start(struct window_search *s)
 {
 	const struct history_part *part = &s->slice.part;
@@ -92,7 +105,7 @@ static void find_start(struct window_search *s)
 	}
 	qsort(starts, count, sizeof(starts[0]), compare_positions);
 	slice.initial = (struct history_state){ .is_free = true };
-	/* From starts[high] on there is an order: nothing is left behind the last one. */
+	/* The slice from starts[high] is always linearizable. Initially it is empty. */
 	for (high = count - 1;; step *= 2) {
 		low = high > step ? high - step : 0;
 		slice.start = starts[low];

@@ -1,7 +1,9 @@
 /*
- * Why a history is not linearizable: the smallest stretch of it that cannot be ordered. It ends
- * with the earliest return up to which the history is not linearizable (linearizability is closed
- * under prefixes), and starts as late as it can while no state at all at its start allows an order.
+ * Finds a minimal counterexample, or window, in a history that is not linearizable.
+ *
+ * The window ends at the earliest return that makes the history non-linearizable, which is well
+ * defined because linearizability is closed under prefixes. It starts at the latest position from
+ * which no starting state allows a valid order.
  */
 #ifndef CORE_HISTORY_WINDOW_H
 #define CORE_HISTORY_WINDOW_H
@@ -12,27 +14,31 @@
 #include "core/history/check.h"
 
 struct history_window {
-	uint32_t start, end; /* positions; end is that behind the last return */
+	uint32_t start, end; /* positions; end is just after the last return */
 	/*
-	 * The state at the start does not matter. Where this is false the start is 0, and only with
-	 * the initial state of the history there is no order.
+	 * If true, the window is invalid from any starting state. If false, start is 0, and the
+	 * window is known to be invalid only from the history's initial state.
 	 */
 	bool is_free;
-	bool is_smallest; /* false: time or memory ended the search for a smaller one */
+	bool is_smallest; /* false if a time or memory limit cut the minimization short */
 };
 
-/* What an operation is to a window. */
+/* How an operation relates to a window. */
 enum history_relation {
-	HISTORY_OUTSIDE, /* it had returned, was not yet called, or says nothing about it */
-	HISTORY_EARLIER, /* called before, of unknown outcome: it could take effect in it */
+	HISTORY_OUTSIDE, /* returned earlier, called later, or irrelevant */
+	HISTORY_EARLIER, /* called earlier with an unknown outcome, so it may take effect here */
 	HISTORY_WITHIN
 };
 
-/* Of a whole part, of which history_check said that it is broken. */
+/*
+ * Find the window of a slice that covers a whole part. answer must be the HISTORY_BROKEN result of
+ * history_check for that slice.
+ */
 struct history_window history_window_find(const struct history_slice *slice,
 					  const struct history_answer *answer,
 					  const struct history_limits *limits);
 
+/* Classify an operation relative to a window. */
 enum history_relation history_window_relation(const struct history_window *w,
 					      const struct history_op *op);
 
