@@ -39,8 +39,9 @@ bool incarnations_put(struct incarnations *known, const struct cluster_members *
 		      uint64_t id, uint64_t incarnation);
 
 /*
- * Load the table from dir, repairing a damaged copy. A missing file yields an empty table. Return
- * 0, -EBADMSG if the file is corrupt, or another negative errno.
+ * Load the table from dir. A missing file yields an empty table. The file holds two copies, and is
+ * rewritten if one is corrupt. Return 0, -EBADMSG if both copies are corrupt or the format is
+ * unsupported, or another negative errno.
  */
 int incarnations_load(struct incarnations *out, const char *dir, struct err *err)
 	__attribute__((warn_unused_result));

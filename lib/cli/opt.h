@@ -12,9 +12,11 @@
  *	};
  *
  * The parser accepts --name, --name=value, --name value, -x, -xvalue, -x value and -xy. Options may
- * follow operands, but not a command, and "--" ends them. A negative number such as -5 is an
- * operand. A usage error prints one line on stderr and exits with status 64. --help, -h, "TOOL
- * help" and "TOOL help VERB" print help.
+ * be mixed with operands. Option parsing stops at "--", or at the first word of a command that the
+ * verb runs (see command_at). A negative number such as -5 is an operand.
+ *
+ * A usage error prints one line on stderr and exits with status 64. --help, -h, "TOOL help" and
+ * "TOOL help VERB" print help.
  */
 #ifndef CLI_OPT_H
 #define CLI_OPT_H
@@ -31,7 +33,7 @@ enum opt_kind {
 	OPT_TEXT, /* const char *: points into argv */
 	OPT_CHAR, /* char: one byte, or an escape such as \t, \0 or \n */
 	OPT_NUMBER, /* uint64_t */
-	OPT_DECIMAL, /* uint64_t thousandths: 8 0.35 */
+	OPT_DECIMAL, /* uint64_t thousandths: 0.35 is stored as 350 */
 	OPT_SIZE, /* uint64_t bytes: 64K 1M 2G */
 	OPT_DURATION, /* uint64_t milliseconds: 500ms 10s 5m */
 	OPT_SECONDS, /* like OPT_DURATION, but a bare number means seconds: 5, 0.5 */
@@ -72,7 +74,8 @@ struct opt {
 	const char *name; /* long name without dashes; NULL ends a table */
 	char letter; /* 0: none */
 	enum opt_kind kind;
-	const char *argument; /* name in help, such as FILE; a PERCENT value may end in % */
+	/* The argument's name in help, such as FILE. If it is PERCENT, a number may end in %. */
+	const char *argument;
 	const char *help; /* one phrase, in lower case, without a period */
 	size_t offset; /* offset of the target member in the verb's config */
 	int value; /* OPT_FLAG: the value to store */

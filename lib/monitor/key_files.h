@@ -31,7 +31,10 @@ int key_files_open_monitor(const char *path, struct hmac **out, struct err *err)
 int key_files_open_sender(const char *path, struct hmac **out, struct buf *text, struct span *name,
 			  struct err *err) __attribute__((warn_unused_result));
 
-/* Copy given to out, or the host name if given is NULL. Return 0, or -EINVAL if it is invalid. */
+/*
+ * Store a sender's name in `out`: the string `given`, or the host name if `given` is NULL. Return
+ * 0, or -EINVAL if the name is invalid.
+ */
 int key_files_find_name(const char *given, char out[static HEARTBEAT_NAME_BYTES + 1],
 			struct err *err) __attribute__((warn_unused_result));
 

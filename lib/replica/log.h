@@ -58,7 +58,10 @@ void replica_log_add_base(struct replica_log *log, uint64_t index);
 /* Write the queued records and start a sync. */
 void replica_log_flush(struct replica_log *log);
 
-/* Return the entry at index with its body, or NULL if it cannot be read. */
+/*
+ * Return the entry at index with its body, or NULL if it cannot be read. The log owns the entry,
+ * and the next call that reads or caches an entry may overwrite it.
+ */
 const struct core_entry *replica_log_entry(struct replica_log *log, uint64_t index);
 
 /* Add an entry to the cache, which takes its own reference to the body. */
@@ -75,7 +78,8 @@ void replica_log_skip_to(struct replica_log *log, uint64_t index);
 
 /*
  * Return a reference to the body of a record that is being replayed, or NULL if the body is lost.
- * An entry that was written twice gets the same body both times, since a core may keep either.
+ * The caller releases it with blob_unref. An entry that was written twice gets the same body both
+ * times, since a core may keep either.
  */
 const struct core_blob *replica_log_replayed_body(struct replica_log *log,
 						  const struct wal_record *record);

@@ -39,7 +39,7 @@ enum replica_frame {
 
 struct replica_link {
 	uint64_t peer, session; /* both 0 in an unused slot */
-	uint8_t last_entry_type; /* that the peer can decode; 0 until the peer has reported it */
+	uint8_t last_entry_type; /* highest kv_entry_type the peer can decode; 0 until reported */
 };
 
 struct replica_node {

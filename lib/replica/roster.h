@@ -9,8 +9,9 @@
 #include "core/cluster/members.h"
 
 /*
- * Load the list from dir, and repair a damaged mirror copy. Return 0, -ENOENT if no list is stored,
- * -EBADMSG if it is corrupt, or another negative errno.
+ * Load the list from dir. The file holds two copies, and is rewritten if one is corrupt. Return 0,
+ * -ENOENT if no list is stored, -EBADMSG if both copies are corrupt or the format is unsupported,
+ * or another negative errno.
  */
 int roster_load(struct cluster_members *out, const char *dir, struct err *err)
 	__attribute__((warn_unused_result));

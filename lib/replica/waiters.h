@@ -16,10 +16,14 @@ struct replica_waiter {
 	uint64_t deadline_ms;
 };
 
+/*
+ * A zeroed struct is an empty list. Completed and canceled calls keep their positions, so a list
+ * never shrinks. The list's owner frees `all` with mem_free.
+ */
 struct replica_waiters {
 	struct replica_waiter *all;
-	uint32_t count;
-	uint32_t pending; /* calls that have not completed */
+	uint32_t count; /* all calls that were added */
+	uint32_t pending; /* calls that have neither completed nor been canceled */
 	size_t cap;
 };
 
@@ -30,9 +34,11 @@ void replica_waiters_add(struct replica_waiters *w, replica_done_fn *done, void 
 /* Run the callback of the call at position at, unless that call has already completed. */
 void replica_waiters_complete(struct replica_waiters *w, uint32_t at, enum replica_result result,
 			      const struct kv_reply *reply);
+
+/* Complete all pending calls, with a NULL reply. */
 void replica_waiters_complete_all(struct replica_waiters *w, enum replica_result result);
 
-/* Complete the calls whose deadline is at or before now_ms. */
+/* Complete the calls whose deadline is at or before now_ms, with a NULL reply. */
 void replica_waiters_expire(struct replica_waiters *w, uint64_t now_ms, enum replica_result result);
 
 /* Drop the calls that were added with arg, without running their callbacks. */

@@ -26,7 +26,6 @@
 
 struct json_value; /* owned by its tree */
 
-/* Return the type of a value. */
 enum json_read_kind {
 	JSON_READ_NONE, /* the value does not exist */
 	JSON_READ_NULL,
@@ -48,6 +47,7 @@ int json_read_open(struct json_value **root_out, struct span text, struct err *e
 /* Free a tree. root may be NULL. */
 void json_read_free(struct json_value *root);
 
+/* Return the type of a value. */
 enum json_read_kind json_read_kind(const struct json_value *value);
 
 /*

@@ -32,12 +32,16 @@ struct json_split { /* all members are private */
 enum json_split_result {
 	JSON_SPLIT_NONE, /* the line is exhausted */
 	JSON_SPLIT_OBJECT,
-	JSON_SPLIT_MALFORMED /* not an object, or an object larger than LIMIT_RECORD_BYTES */
+	JSON_SPLIT_MALFORMED /* not an object, or a multi-line object that is too large */
 };
 
 /*
  * Move the next object from *line, which excludes its newline, to *object. The object is a view of
  * the line or of an internal buffer.
+ *
+ * An object that spans several lines is limited to LIMIT_RECORD_BYTES. The size of an object within
+ * one line is not checked. Only braces and quotes are matched, so the caller must validate the
+ * object's contents.
  */
 enum json_split_result json_split_next(struct json_split *o, struct span *line,
 				       struct span *object);

@@ -27,7 +27,12 @@ struct kv {
 	struct kv_auth auth;
 	struct tree keys; /* values: kv_history */
 	struct kv_changes changes; /* changes from compact_revision on, plus any not yet scrubbed */
-	uint64_t scrub_kept; /* scrubbed changes of compact_revision at the front of the queue */
+	/*
+	 * The number of changes at the front of `changes` that compaction has already processed
+	 * (scrubbed). They belong to compact_revision, and are kept because a watch may start
+	 * there.
+	 */
+	uint64_t scrub_kept;
 	struct tree leases; /* by id, values: struct kv_lease */
 	struct tree attached; /* a set of (lease, key) */
 	struct tree lease_owners; /* by owner, values: uint64_t lease count */

@@ -1,6 +1,9 @@
 /*
- * Implements layout balanced. The circle is divided into equal partitions, and each belongs to the
- * nodes that claim it first. Internal to core/ring.
+ * Implements the "balanced" ring layout. Internal to core/ring.
+ *
+ * The hash space is divided into equal partitions. Each node has a pseudorandom claim time for each
+ * partition, which tends to be earlier for a higher weight. A partition is assigned to the nodes
+ * with the earliest claims.
  *
  * takes_keys is indexed by node, and must be set for at least `replicas` nodes.
  */
@@ -31,7 +34,8 @@ void partitions_search(const struct ring_spec *spec, const bool *takes_keys, uin
 
 /*
  * Build a table like partitions_new, but with replicas in different zones. zones gives each node's
- * zone number. A zone gets a second replica only after every zone has one.
+ * zone number, which must be less than spec->node_count. A zone gets a second replica only after
+ * every zone has one.
  *
  * This evaluates every node for every partition, which takes a few tenths of a second for 100
  * nodes.

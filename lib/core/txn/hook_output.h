@@ -28,8 +28,10 @@ void hook_output_feed(struct hook_output *o, struct span piece, struct buf *rest
 
 /*
  * Finish parsing, and append any withheld bytes to `rest`. Set *word_out to the answer, which
- * points into o and is truncated to HOOK_OUTPUT_WORD_BYTES, or to an empty span if there is none.
- * Return -EBADMSG if the marker has no word, or is not at the start of the last non-blank line.
+ * points into o, or to an empty span if there is none. The answer is the rest of the line after the
+ * colon, first truncated to HOOK_OUTPUT_WORD_BYTES and then stripped of surrounding whitespace.
+ *
+ * Return 0, or -EBADMSG if the marker has no word or does not start the last non-blank line.
  */
 int hook_output_end(struct hook_output *o, struct buf *rest, struct span *word_out, struct err *err)
 	__attribute__((warn_unused_result));

@@ -22,8 +22,8 @@
 #include "core/txn/txn.h"
 
 enum {
-	TXN_PLAN_BYTES = 16 << 20,
-	TXN_PLAN_ADDRESS_BYTES = 4096
+	TXN_PLAN_BYTES = 16 << 20, /* maximum size of the text of a plan */
+	TXN_PLAN_ADDRESS_BYTES = 4096 /* maximum length of an address */
 };
 
 struct txn_plan_participant {

@@ -45,7 +45,8 @@ bool is_par2_file(const char *path);
 
 /*
  * Open the set that the volume at `path` belongs to. File names are relative to `directory`, or to
- * the volume's own directory if that is NULL. On failure, log the error and release `v`.
+ * the volume's own directory if that is NULL. Return EXIT_YES. On failure, log the error, release
+ * `v` and return the exit status for that error.
  */
 enum exit_code volumes_open(struct volumes *v, const char *path, const char *directory,
 			    struct progress *progress) __attribute__((warn_unused_result));

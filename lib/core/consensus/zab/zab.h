@@ -92,7 +92,10 @@ struct zab_message {
 	uint32_t sizes[CORE_BATCH_ENTRIES_MAX];
 };
 
-/* A vote, or a history position if id is 0. Votes are ordered by epoch, then index, then id. */
+/*
+ * A vote for member `id`, whose history ends at (epoch, index). Votes are ordered by epoch, then
+ * index, then id. The struct also represents a plain history position, usually with an id of 0.
+ */
 struct zab_vote {
 	uint64_t epoch, index, id;
 };
@@ -119,7 +122,8 @@ struct zab_peer {
 	enum zab_phase phase;
 	uint64_t sync;
 	bool has_promised, is_uptodate, is_end;
-	struct zab_vote end; /* the position that it last reported; id 0: unknown */
+	/* The position that the peer last reported. end.id is the peer's ID, or 0 if unknown. */
+	struct zab_vote end;
 	uint64_t load; /* index whose epoch must be loaded from disk; 0: none */
 	uint64_t round_acked;
 	struct core_progress progress;
