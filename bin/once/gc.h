@@ -9,8 +9,8 @@
 
 struct gc_config {
 	struct once_options common;
-	uint64_t older_ms;
-	int takes_crashed;
+	uint64_t older_ms; /* minimum age of the records to delete */
+	int takes_crashed; /* also delete the records of crashed runs */
 };
 
 /* Run the gc verb with a struct gc_config. See opt_run. */

@@ -19,9 +19,9 @@
 /* The kind of request that a cookie identifies, stored in its two lowest bits. */
 enum replica_cookie {
 	REPLICA_COOKIE_BATCH, /* the other bits are the number of the batch */
-	REPLICA_COOKIE_FORWARDED, /* a proposal whose sender retries it */
+	REPLICA_COOKIE_FORWARDED, /* a forwarded proposal; if it fails, its sender retries */
 	REPLICA_COOKIE_READ, /* the other bits are the ID of the round */
-	REPLICA_COOKIE_REMOTE_READ
+	REPLICA_COOKIE_REMOTE_READ /* a read by another member; the other bits are a read ID */
 };
 
 /* Handle CORE_READ_OK, CORE_OUTCOME, CORE_ROLE or CORE_TRIM without stepping the core. */

@@ -10,19 +10,25 @@
 struct local_store {
 	struct store store;
 	struct local_state state;
-	uint64_t own_lease; /* the latest lease owned by this process or host; 0: none */
+	/* The lease most recently granted with the owner STORE_PROCESS or STORE_HOST; 0: none. */
+	uint64_t own_lease;
 	enum store_owner owner; /* owner of own_lease */
 	struct kv_entry grant; /* a grant deferred until the next write; lease 0: none */
 };
 
 /*
- * Open the store in the file at path. With may_replace, a lost file is replaced by a new store; see
- * store_open_or_recreate.
+ * Open the store in the file at path. timeout_ms limits how long a write waits for other writers.
+ * With may_replace, a lost file is replaced by a new store; see store_open_or_recreate.
+ *
+ * Return 0 or a negative errno. The caller frees *out with store_free.
  */
 int local_store_open(struct store **out, const char *path, uint64_t timeout_ms, bool may_replace,
 		     struct err *err) __attribute__((warn_unused_result));
 
-/* Return the result for an error that occurred before anything was committed. */
+/*
+ * Convert the negative errno of an operation that committed nothing. Return STORE_FULL for -ENOSPC,
+ * STORE_LOST for -ESTALE and -EBADMSG, and otherwise STORE_UNAVAILABLE.
+ */
 enum store_result local_store_failure(int error);
 
 /* Implement store_watch_open, store_watch_next and store_watch_free for this backend. */

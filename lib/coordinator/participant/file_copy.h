@@ -16,12 +16,22 @@ struct file_copy {
 };
 
 /*
- * Create the file `staged` with the contents of the source, and sync it. It gets the permissions of
- * the target if that is a regular file, and otherwise the mode of the source, without set-ID bits.
+ * Create the file `staged` with the contents of the source, and sync it. The call blocks.
  *
- * The call blocks. Return 0, -EEXIST if `staged` exists, -ECANCELED once *is_stopped is set,
- * -EACCES if the copy could expose the source to another user, or another negative errno. After a
- * failure the caller removes `staged`.
+ * If the target is a regular file, the copy inherits its permissions. Otherwise the copy gets the
+ * source's mode without the set-ID and sticky bits, or 0600 if the source is not a regular file. In
+ * that case, the group gets no more access than other users if the copy and the source have
+ * different groups, or if either has an ACL.
+ *
+ * Return 0 or a negative errno, including:
+ *
+ * -EEXIST     `staged` already exists
+ * -ECANCELED  *is_stopped was set
+ * -EACCES     the target's permissions are unsafe to inherit: other users can write to the
+ *             directory, and the target is readable by more users than the source or may have been
+ *             planted (see permissions_inherit)
+ *
+ * After a failure, the caller removes `staged`.
  */
 int file_copy(const struct file_copy *c, struct err *err) __attribute__((warn_unused_result));
 

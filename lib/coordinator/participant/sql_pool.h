@@ -24,7 +24,7 @@ struct sql_pooled {
 };
 
 struct sql_pool_wait {
-	bool is_work;
+	bool is_work; /* the session is for work, so SQL_POOL_WORK_MAX applies */
 	void (*on_session)(void *arg, struct sql_pooled *s);
 	void *arg;
 	/* private */

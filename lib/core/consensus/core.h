@@ -118,8 +118,9 @@ struct core_config {
 	uint32_t window; /* entries kept in memory; a power of two, equal on all members */
 	uint32_t pending_max; /* maximum outstanding proposals and reads; at most window / 2 */
 	/*
-	 * Maximum number of in-flight messages with entries per member. A full message counts as a
-	 * quarter of this limit, so that it does not delay later messages for long.
+	 * Limits the unacknowledged messages with entries that are sent to one member. Each message
+	 * counts as 1 plus a share for its payload, which reaches inflight_max / 4 at batch_bytes.
+	 * At most four full messages are therefore in flight, which limits queuing delay.
 	 */
 	uint32_t inflight_max;
 	uint32_t batch_bytes; /* maximum payload per message */
@@ -169,9 +170,10 @@ struct core_record {
 
 enum core_snapshot {
 	/*
-	 * A snapshot of the state machine at index is durable. The core keeps some earlier entries
-	 * for lagging members, but none up to index seq, which lets the host bound their total
-	 * size.
+	 * A snapshot of the state machine at index is durable. The core trims the log, but keeps
+	 * some of the entries that the snapshot covers for lagging members. In this event, seq is a
+	 * log index, at most `index`: the core trims at least up to seq, so the host can use it to
+	 * limit the size of the log.
 	 */
 	CORE_SNAPSHOT_TAKEN,
 	CORE_SNAPSHOT_SENT, /* the transfer to peer ended; is_ok: the snapshot at index arrived */

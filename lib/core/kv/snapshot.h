@@ -57,9 +57,11 @@ void kv_snapshot_close(struct kv_snapshot *s);
 struct kv_restore_config {
 	/*
 	 * The amount to add to the revision when a new cluster starts from another cluster's
-	 * snapshot, so that clients cannot mistake new revisions for old ones. Leases are kept, and
-	 * the first leader restarts their full TTLs, because they may hold results that must be
-	 * retained for a day or locks that may still be in use.
+	 * snapshot, so that clients cannot mistake new revisions for old ones. If it is nonzero,
+	 * the history before the new revision is compacted.
+	 *
+	 * Leases are kept, because their keys may be stored results or locks that are still in use.
+	 * The new cluster's first leader restarts each lease with its full TTL.
 	 */
 	uint64_t revision_bump;
 	bool ignores_hash; /* skip the hash check, so that fuzzers exercise the other checks */

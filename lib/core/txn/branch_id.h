@@ -3,9 +3,8 @@
  *
  *	tpc.COORDINATOR.EPOCH.EXPIRES.NUMBER.GID
  *
- * COORDINATOR has 16 hexadecimal digits. The ID identifies the coordinator that owns the branch,
- * the start of that coordinator which created it, and how long its decision is retained. This
- * module does no I/O.
+ * The parts are the fields of struct branch_id. COORDINATOR has 16 hexadecimal digits, and the
+ * other numbers are decimal. This module does no I/O.
  */
 #ifndef CORE_TXN_BRANCH_ID_H
 #define CORE_TXN_BRANCH_ID_H
@@ -22,9 +21,9 @@ enum {
 };
 
 struct branch_id {
-	uint64_t coordinator;
-	uint64_t epoch; /* up to UINT32_MAX */
-	uint64_t expires_s; /* end of the retention period, in seconds since 1970 */
+	uint64_t coordinator; /* ID of the coordinator that owns the branch */
+	uint64_t epoch; /* the run of the coordinator that created the branch; up to UINT32_MAX */
+	uint64_t expires_s; /* end of the decision's retention period, in seconds since 1970 */
 	uint32_t number; /* index of the branch in its transaction */
 	struct span gid; /* not owned */
 };

@@ -8,6 +8,8 @@
  *	h = protect_hash_begin(set, paths, jobs, progress);
  *	...
  *	protect_hash_end(h, true);
+ *
+ * `jobs` is the number of hashing threads (0: one per processor).
  */
 #ifndef INTEGRITY_PAR2_PROTECT_HASH_H
 #define INTEGRITY_PAR2_PROTECT_HASH_H

@@ -15,12 +15,13 @@
 #include "os/out.h"
 
 struct protect_write {
-	const struct par2_set *set; /* sealed; protect_write fills in the slice checksums */
+	const struct par2_set *set; /* after par2_seal; receives the slice checksums */
 	char *const *paths; /* in the order of set->files */
-	const struct stat *stats; /* of the input files, in any order */
+	/* One per input file, in any order. The new files grant no more access than any input. */
+	const struct stat *stats;
 	const char *stem; /* the new files are "STEM.par2" and "STEM.vol..." */
-	size_t recovery_count;
-	uint64_t jobs;
+	size_t recovery_count; /* total number of recovery blocks */
+	uint64_t jobs; /* number of threads; 0: one per processor */
 	struct progress *progress;
 	struct out *json; /* if not NULL, receives one row per file after the commit */
 	/*

@@ -9,8 +9,8 @@
 #include "integrity/par2/blocks.h"
 
 /*
- * Write the lost blocks to fd, concatenated in slice order. If fd is negative, only check whether
- * the recovery blocks suffice.
+ * Compute the lost blocks with `jobs` threads (0: one per processor), and write them to fd,
+ * concatenated in slice order. If fd is negative, only check whether the recovery blocks suffice.
  *
  * Return 0, -ENODATA if there are too few usable recovery blocks, -EAGAIN if the result fails its
  * checksums because a file changed, or another negative errno.

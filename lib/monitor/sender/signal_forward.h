@@ -1,5 +1,8 @@
 /*
  * Forwards SIGTERM, SIGINT and SIGHUP to the running command, or stops the loop if there is none.
+ *
+ * SIGINT is not forwarded while this process is in the foreground of the terminal on its standard
+ * input, because the terminal sends Ctrl-C to the command too.
  */
 #ifndef MONITOR_SENDER_SIGNAL_FORWARD_H
 #define MONITOR_SENDER_SIGNAL_FORWARD_H
@@ -8,11 +11,14 @@
 
 struct signal_forward {
 	struct loop *loop;
-	struct child_task *command; /* may be NULL */
+	struct child_task *command; /* the running command, which the caller sets; or NULL */
 	int stop_signal; /* the last SIGTERM or SIGINT that this process received, or 0 */
 };
 
-/* Install the signal handlers. r must stay valid as long as its loop runs. */
+/*
+ * Install the signal handlers. A signal that is already ignored, as under nohup(1), stays ignored.
+ * r must stay valid as long as its loop runs.
+ */
 void signal_forward_install(struct signal_forward *r);
 
 #endif
