@@ -72,7 +72,8 @@ is_compacted()
 	while paxosctl put -t 1m "large$number" <large 2>said; do
 		((++number < 200)) || fail 'it is never full' || return 1
 	done
-	grep -q 'space exceeded: delete keys, then run' said
+	grep -q 'space exceeded$' said
+	grep -q '^hint: delete keys, then run' said
 	run -1 paxosctl alarm
 	assert_output_has NOSPACE
 	wait_until 60 grep -q 'run="paxosctl alarm disarm"' log
