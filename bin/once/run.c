@@ -54,7 +54,7 @@ struct run_context {
 	struct store *store;
 	struct request_record record;
 	struct lease lease;
-	const char *told; /* the "result" field of --status-fd */
+	const char *result_name; /* the "result" field of --status-fd */
 	bool is_part; /* the replayed output was truncated */
 	unsigned code; /* the command's exit status */
 };
@@ -146,7 +146,7 @@ static void report_replay(const struct run_context *r)
 /* Replay the stored output, and return the stored exit status. */
 static enum exit_code replay(struct run_context *r, struct out *out)
 {
-	r->told = "replayed";
+	r->result_name = "replayed";
 	r->code = (unsigned)r->record.code;
 	out_add(out, buf_span(&r->record.out));
 	if (terminal_forward(STDERR_FILENO, buf_span(&r->record.err)) < 0)
@@ -190,7 +190,7 @@ static enum exit_code finish(struct run_context *r, const struct child_result *r
 	struct err err;
 
 	crash_if_requested(r, CRASH_RAN);
-	r->told = "ran";
+	r->result_name = "ran";
 	r->code = result->code;
 	r->record.code = result->code;
 	r->record.is_cut = result->is_cut;
@@ -343,7 +343,7 @@ static enum exit_code after_crash(struct run_context *r)
 	log_error("%s: the previous run crashed, and its outcome is unknown; hint: check "
 		  "whether it took effect, then see --on-crash or once forget",
 		  r->key);
-	r->told = "crashed";
+	r->result_name = "crashed";
 	return EXIT_UNKNOWN;
 }
 
@@ -359,7 +359,7 @@ static enum exit_code claim_and_run(struct run_context *r)
 	(void)sigprocmask(SIG_BLOCK, NULL, &mask); /* cannot fail with these arguments */
 	child_block_signals();
 	code = r->record.state == REQUEST_CRASHED ? after_crash(r) : start(r);
-	if (code == EXIT_RETRY && r->told == NULL)
+	if (code == EXIT_RETRY && r->result_name == NULL)
 		(void)sigprocmask(SIG_SETMASK, &mask, NULL);
 	return code;
 }
@@ -382,17 +382,17 @@ static enum exit_code run(struct run_context *r, struct out *out)
 			log_error("%s: key was used for a different command; hint: choose "
 				  "another key, or free this one with once forget",
 				  r->key);
-			r->told = "reused";
+			r->result_name = "reused";
 			return EXIT_KEY_REUSED;
 		}
 		if (r->record.state == REQUEST_DONE)
 			return replay(r, out);
 		code = r->record.state == REQUEST_RUNNING ? EXIT_RETRY : claim_and_run(r);
-		if (code != EXIT_RETRY || r->told != NULL)
+		if (code != EXIT_RETRY || r->result_name != NULL)
 			return code;
 		if (now_ms >= end_ms) {
 			log_error("%s: already running (%s)", r->key, r->record.where);
-			r->told = "busy";
+			r->result_name = "busy";
 			return EXIT_RETRY;
 		}
 		code = store_report(request_record_wait(&r->record, end_ms - now_ms < POLL_MS
@@ -415,7 +415,7 @@ static void write_status(const struct run_context *r)
 	out_open(&out, r->config->status_fd);
 	json_open(&j, &out);
 	json_text(&j, "key", span_str(r->key));
-	json_text(&j, "result", span_str(r->told == NULL ? "failed" : r->told));
+	json_text(&j, "result", span_str(r->result_name == NULL ? "failed" : r->result_name));
 	json_number(&j, "code", r->code);
 	if (r->is_part)
 		json_raw(&j, "cut", SPAN_LITERAL("true"));
@@ -466,7 +466,7 @@ static enum exit_code run_run(const void *given, struct opt_operands operands, s
 		request_record_init(&r.record, r.store, ONCE_KIND, r.key);
 		code = run(&r, out);
 		write_status(&r);
-		has_run = r.told != NULL && strcmp(r.told, "ran") == 0;
+		has_run = r.result_name != NULL && strcmp(r.result_name, "ran") == 0;
 		request_record_release(&r.record);
 	}
 	store_free(r.store);

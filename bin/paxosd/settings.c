@@ -148,18 +148,19 @@ static int read_address(struct settings *p, const char *option, struct span text
 static int read_clients(struct settings *p, struct err *err)
 {
 	static const struct opt_texts standard = { .count = 1, .items = { "127.0.0.1:2379" } };
-	const struct opt_texts *all = &p->config->listen_client, *told = &p->config->advertise;
+	const struct opt_texts *all = &p->config->listen_client,
+			       *advertised = &p->config->advertise;
 	int r = 0;
 
 	if (all->count == 0)
 		all = &standard;
 	for (size_t i = 0; i < all->count && r == 0; i++)
 		r = read_address(p, "--listen-client", span_str(all->items[i]), &p->clients, err);
-	for (size_t i = 0; i < told->count && r == 0; i++)
-		if (!address_is_valid(span_str(told->items[i])))
+	for (size_t i = 0; i < advertised->count && r == 0; i++)
+		if (!address_is_valid(span_str(advertised->items[i])))
 			r = err_set(err, -EINVAL,
 				    "--advertise: %s: not an address such as 10.0.0.1:2379",
-				    told->items[i]);
+				    advertised->items[i]);
 	return r;
 }
 

@@ -54,7 +54,7 @@ static const struct opt_verb *find_verb(const struct opt_tool *tool, const char 
  * If no verb was specified, return the verb that the first argument resembles, or NULL. That
  * argument may be a valid file or lock name, so the suggestion is shown only after a failure.
  */
-static const char *verb_meant(const struct opt_tool *tool, bool is_named, int argc, char **argv)
+static const char *suggest_verb(const struct opt_tool *tool, bool is_named, int argc, char **argv)
 {
 	if (is_named || argc == 0 || argv[0][0] == '-')
 		return NULL;
@@ -65,7 +65,7 @@ static const char *verb_meant(const struct opt_tool *tool, bool is_named, int ar
 static enum exit_code run_verb(const struct opt_tool *tool, const struct opt_verb *verb,
 			       bool is_named, int argc, char **argv, struct out *out)
 {
-	const char *meant = verb_meant(tool, is_named, argc, argv);
+	const char *suggestion = suggest_verb(tool, is_named, argc, argv);
 	struct opt_operands operands;
 	const struct opt *asked;
 	enum exit_code code;
@@ -78,9 +78,9 @@ static enum exit_code run_verb(const struct opt_tool *tool, const struct opt_ver
 	code = opt_parse(verb, argc, argv, &operands, &err);
 	if (code != EXIT_YES) {
 		log_error("%s%s%s (see %s%s%s --help)", err.text,
-			  meant == NULL ? "" : "; did you mean the verb ",
-			  meant == NULL ? "" : meant, tool->name, meant == NULL ? " " : "",
-			  meant == NULL ? verb->name : "");
+			  suggestion == NULL ? "" : "; did you mean the verb ",
+			  suggestion == NULL ? "" : suggestion, tool->name,
+			  suggestion == NULL ? " " : "", suggestion == NULL ? verb->name : "");
 		return code;
 	}
 	asked = opt_question(verb);
@@ -93,9 +93,9 @@ static enum exit_code run_verb(const struct opt_tool *tool, const struct opt_ver
 		return EXIT_USAGE;
 	}
 	code = verb->run(verb->config, operands, out);
-	if (meant != NULL && (code == EXIT_NO_INPUT || code == EXIT_NOT_FOUND ||
-			      (code == EXIT_USAGE && operands.count == 1)))
-		log_error("did you mean the verb %s (see %s --help)", meant, tool->name);
+	if (suggestion != NULL && (code == EXIT_NO_INPUT || code == EXIT_NOT_FOUND ||
+				   (code == EXIT_USAGE && operands.count == 1)))
+		log_error("did you mean the verb %s (see %s --help)", suggestion, tool->name);
 	return code;
 }
 

@@ -40,7 +40,7 @@ enum name_state {
 struct progress_drawer {
 	pthread_t thread, counter;
 	int ending; /* eventfd: readable when the work is done */
-	int folder;
+	int directory_fd;
 	atomic_bool is_ending;
 	bool has_counter;
 	int pause_ms; /* delay before drawing starts */
@@ -93,7 +93,7 @@ static void draw(struct progress *p, uint64_t now_ms)
 static void *run_counter(void *arg)
 {
 	struct progress *p = arg;
-	uint64_t total = p->count(p->context, p->drawer->folder, &p->drawer->is_ending);
+	uint64_t total = p->count(p->context, p->drawer->directory_fd, &p->drawer->is_ending);
 
 	atomic_fetch_add(&p->bytes_total, total);
 	return NULL;
@@ -119,7 +119,7 @@ static void free_drawer(struct progress *p)
 	struct progress_drawer *d = p->drawer;
 
 	(void)fd_close(d->ending); /* no data to lose */
-	(void)fd_close(d->folder);
+	(void)fd_close(d->directory_fd);
 	mem_free(d);
 	p->drawer = NULL;
 }
@@ -132,7 +132,7 @@ void progress_start(struct progress *p, enum progress_mode mode)
 		return;
 	d = p->drawer = mem_zalloc(1, sizeof(*d));
 	d->ending = eventfd(0, EFD_CLOEXEC);
-	d->folder = fd_open(".", O_PATH | O_DIRECTORY, 0);
+	d->directory_fd = fd_open(".", O_PATH | O_DIRECTORY, 0);
 	d->start_ms = clock_now_ms();
 	d->pause_ms = mode == PROGRESS_AUTO ? DRAW_AFTER_MS - DRAW_EVERY_MS : 0;
 	atomic_store(&p->name_state, NAME_WANTED);

@@ -26,9 +26,10 @@ enum progress_mode {
 /*
  * Return the total number of bytes to read, or 0 if it is unknown. This is called on a separate
  * thread once progress is displayed, and must return promptly when *is_ending becomes true.
- * `folder` is a descriptor of the working directory at the time of progress_start.
+ * `directory_fd` is a descriptor of the working directory at the time of progress_start.
  */
-typedef uint64_t progress_count(const void *context, int folder, const atomic_bool *is_ending);
+typedef uint64_t progress_count(const void *context, int directory_fd,
+				const atomic_bool *is_ending);
 
 struct progress {
 	_Atomic uint64_t bytes_total; /* 0: unknown */

@@ -62,8 +62,9 @@ static size_t progress_room(void)
 	return size.ws_col == 0 ? 79 : size.ws_col - 1U;
 }
 
-__attribute__((format(printf, 2, 0))) static void say(const char *prefix, const char *format,
-						      va_list args, bool is_progress)
+__attribute__((format(printf, 2, 0))) static void write_message(const char *prefix,
+								const char *format, va_list args,
+								bool is_progress)
 {
 	char line[LIMIT_LOG_LINE_BYTES], text[LIMIT_LOG_LINE_BYTES];
 	size_t room = sizeof(line) - 1; /* reserve one byte for the newline */
@@ -103,7 +104,7 @@ void log_error(const char *format, ...)
 	va_list args;
 
 	va_start(args, format);
-	say(": ", format, args, false);
+	write_message(": ", format, args, false);
 	va_end(args);
 }
 
@@ -112,7 +113,7 @@ void log_warning(const char *format, ...)
 	va_list args;
 
 	va_start(args, format);
-	say(": warning: ", format, args, false);
+	write_message(": warning: ", format, args, false);
 	va_end(args);
 }
 
@@ -128,7 +129,7 @@ void log_progress(const char *format, ...)
 	va_list args;
 
 	va_start(args, format);
-	say(": ", format, args, true);
+	write_message(": ", format, args, true);
 	va_end(args);
 }
 

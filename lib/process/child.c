@@ -137,7 +137,7 @@ static int set_streams(const struct spawn_context *b)
 /* Like execvpe(3), but never run a file without #! as a shell script. Return a positive errno. */
 static int execute(const struct spawn_context *b)
 {
-	const char *name = b->argv[0], *folder = b->directories;
+	const char *name = b->argv[0], *directory = b->directories;
 	char path[PATH_MAX];
 	int error = ENOENT;
 
@@ -145,16 +145,16 @@ static int execute(const struct spawn_context *b)
 		(void)execve(name, b->argv, b->environment);
 		return errno;
 	}
-	for (size_t size;; folder += size + 1) {
-		size = strcspn(folder, ":");
-		if (snprintf(path, sizeof(path), "%.*s%s%s", (int)size, folder,
+	for (size_t size;; directory += size + 1) {
+		size = strcspn(directory, ":");
+		if (snprintf(path, sizeof(path), "%.*s%s%s", (int)size, directory,
 			     size == 0 ? "" : "/", name) < (int)sizeof(path)) {
 			(void)execve(path, b->argv, b->environment);
 			if (errno != ENOENT && errno != ENOTDIR && errno != EACCES)
 				return errno;
 			error = errno == EACCES ? EACCES : error;
 		}
-		if (folder[size] == '\0')
+		if (directory[size] == '\0')
 			return error;
 	}
 }

@@ -33,13 +33,13 @@ struct child_task {
 	struct child_task *next, **prev_next;
 	struct loop_timer *timer;
 	struct child_stream streams[3];
-	bool is_told; /* on_end has been called; the task only remains to be freed */
+	bool is_reported; /* on_end has been called; the task only remains to be freed */
 };
 
 struct child_loop {
 	struct loop *loop;
 	struct child_task *tasks;
-	struct child_task *over; /* tasks with is_told set */
+	struct child_task *over; /* tasks with is_reported set */
 	char piece[PIECE_BYTES];
 };
 
@@ -109,7 +109,7 @@ static void poll_task(void *arg)
 	if (is_read || t->child.result.is_late) {
 		LIST_UNLINK(t);
 		LIST_PUSH(&t->owner->over, t);
-		t->is_told = true;
+		t->is_reported = true;
 		t->calls.on_end(t->calls.arg, &t->child.result);
 	}
 }
@@ -120,7 +120,7 @@ static void on_stream(void *arg, unsigned events)
 	struct child_task *t = s->task;
 
 	(void)events;
-	if (t->is_told)
+	if (t->is_reported)
 		return; /* a leftover descendant is writing */
 	if (s->number != STDIN_FILENO) {
 		(void)read_piece(s);

@@ -109,19 +109,19 @@ int seed_write(const struct seed *seed, uint64_t member, const char *dir, struct
 	struct data_directory_identity identity = { .cluster = seed->cluster,
 						    .member = member,
 						    .protocol = seed->protocol };
-	struct data_directory folder;
-	int r = data_directory_open(&folder, dir, &identity, err);
+	struct data_directory directory;
+	int r = data_directory_open(&directory, dir, &identity, err);
 
 	if (r < 0)
 		return r;
-	if (!folder.is_new)
+	if (!directory.is_new)
 		r = err_set(err, -EEXIST, "%s is already the data directory of a member", dir);
 	if (r == 0 && seed->has_addresses)
 		r = roster_save(seed->members, dir, err);
 	if (r == 0)
-		r = write_log(dir, folder.secret, err);
+		r = write_log(dir, directory.secret, err);
 	if (r == 0)
 		r = write_snapshot(seed, dir, err);
-	data_directory_release(&folder);
+	data_directory_release(&directory);
 	return r;
 }

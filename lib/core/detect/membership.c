@@ -111,12 +111,12 @@ struct membership_entry *membership_find(const struct membership *m, struct span
 static void change(struct membership *m, struct membership_entry *e, enum gossip_state state)
 {
 	bool was_alive = is_alive(e);
-	bool is_told = e->is_known ? e->state != state : state != GOSSIP_LEFT;
+	bool is_reported = e->is_known ? e->state != state : state != GOSSIP_LEFT;
 
 	e->previous = e->state;
 	e->state = state;
 	spread(m, e);
-	if (is_told) {
+	if (is_reported) {
 		e->changes++;
 		m->on_change(m->arg, e);
 	}

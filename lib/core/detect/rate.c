@@ -85,7 +85,7 @@ enum rate_advice rate_beat(struct rate *r, const struct rate_goal *goal,
 		return RATE_OK;
 	wanted_us = plan(r, goal);
 	if (wanted_us < INTERVAL_MIN_US)
-		return r->told++ == 0 ? RATE_IMPOSSIBLE : RATE_OK;
+		return r->miss_count++ == 0 ? RATE_IMPOSSIBLE : RATE_OK;
 	is_relaxed = r->wanted_us > 0 && wanted_us > much_more * r->wanted_us;
 	if (r->wanted_us == 0 || is_relaxed || wanted_us < much_less * r->wanted_us)
 		r->wanted_us = (uint32_t)fmin(wanted_us, UINT32_MAX);
@@ -95,5 +95,5 @@ enum rate_advice rate_beat(struct rate *r, const struct rate_goal *goal,
 	}
 	if (r->asked++ < ASKED_MAX)
 		return RATE_REQUEST;
-	return r->told++ == 0 ? RATE_IGNORED : RATE_OK;
+	return r->miss_count++ == 0 ? RATE_IGNORED : RATE_OK;
 }

@@ -27,7 +27,7 @@ struct rate {
 	uint32_t count; /* sample weight of the estimates, up to a limit */
 	uint32_t heard; /* total heartbeats received */
 	uint32_t asked; /* consecutive requests that had no effect */
-	uint32_t told; /* how often the target could not be met */
+	uint32_t miss_count; /* how often the target could not be met */
 };
 
 enum rate_advice {

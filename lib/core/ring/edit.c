@@ -55,14 +55,14 @@ static void add_line(struct buf *to, struct span line, struct span key, struct s
 
 	while (span_word(&rest, &word)) {
 		struct span other = word;
-		size_t blanks = (size_t)(word.data - done);
+		size_t spaces = (size_t)(word.data - done);
 		bool is_key =
 			span_cut(&other, '=', &name) && other.data != NULL && span_equal(name, key);
 
 		if (!is_key) {
-			buf_add(to, span_of(done, blanks + word.len));
+			buf_add(to, span_of(done, spaces + word.len));
 		} else if (!is_set) {
-			buf_add(to, span_of(done, blanks + key.len + 1));
+			buf_add(to, span_of(done, spaces + key.len + 1));
 			buf_add(to, value);
 			is_set = true;
 		}

@@ -91,7 +91,7 @@ int mac_append(int fd, struct span key, bool is_zero, struct err *err)
 /* Like mac_verify, but return -ENODATA if the HMAC line is missing. */
 static int compare(int fd, struct span key)
 {
-	uint8_t mac[HMAC_BYTES], said[HMAC_BYTES];
+	uint8_t mac[HMAC_BYTES], stored[HMAC_BYTES];
 	char line[LINE_BYTES];
 	struct stat st;
 	uint64_t size = fstat(fd, &st) < 0 ? 0 : (uint64_t)st.st_size;
@@ -101,10 +101,10 @@ static int compare(int fd, struct span key)
 	if (n < 0)
 		return (int)n;
 	if (n < LINE_BYTES || memcmp(line, MAC_LINE, PREFIX_BYTES) != 0 ||
-	    hex_decode(span_of(line + PREFIX_BYTES, 2 * HMAC_BYTES), said) < 0)
+	    hex_decode(span_of(line + PREFIX_BYTES, 2 * HMAC_BYTES), stored) < 0)
 		return -ENODATA;
 	r = compute(fd, size - LINE_BYTES, key, mac);
-	return r < 0 ? r : hmac_equal(mac, said, HMAC_BYTES) ? 0 : -EKEYREJECTED;
+	return r < 0 ? r : hmac_equal(mac, stored, HMAC_BYTES) ? 0 : -EKEYREJECTED;
 }
 
 int mac_verify(int fd, struct span key, struct err *err)

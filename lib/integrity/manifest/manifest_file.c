@@ -203,11 +203,11 @@ static bool would_block(int fd)
  * Detect from the first block whether records end with NUL. -z (is_said) matters only if the block
  * has neither a NUL nor a newline, because the user may have meant it only for the output.
  */
-static bool is_nul_terminated(struct span block, bool is_said)
+static bool is_nul_terminated(struct span block, bool is_requested)
 {
 	bool has_line = span_find(block, '\n') < block.len;
 
-	return span_find(block, '\0') < block.len || (is_said && !has_line);
+	return span_find(block, '\0') < block.len || (is_requested && !has_line);
 }
 
 /* Read until a NUL arrives, the buffer is full or the input ends. */

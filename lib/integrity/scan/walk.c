@@ -184,12 +184,12 @@ static bool visit(struct walker *w, const char *name)
 {
 	const struct walk_directory *top = &w->stack[w->depth - 1];
 	char *path = path_join(span_str(top->path), span_str(name));
-	bool goes_on = true, follows = w->config->follows_links;
+	bool continues = true, follows = w->config->follows_links;
 	const char *why;
 	struct stat st;
 
 	if (w->config->needs_names_only && name[-1] == DT_REG) {
-		goes_on =
+		continues =
 			is_excluded(w, path, NULL) || w->config->fn(w->config->context, path, NULL);
 	} else if ((follows ? stat(path, &st) : lstat(path, &st)) < 0) {
 		report_failure(w, path, errno);
@@ -201,14 +201,14 @@ static bool visit(struct walker *w, const char *name)
 		push_directory(w, path, &st);
 		return true;
 	} else if (S_ISREG(st.st_mode)) {
-		goes_on = w->config->fn(w->config->context, path, &st);
+		continues = w->config->fn(w->config->context, path, &st);
 	} else if (S_ISLNK(st.st_mode)) {
 		w->config->links_skipped++;
 	} else {
 		report_skipped(w, path, "not a regular file");
 	}
 	mem_free(path);
-	return goes_on;
+	return continues;
 }
 
 /* Return a copy of `path` without trailing slashes, so that "dir/" yields "dir/file". */
@@ -224,7 +224,7 @@ static char *trim_slashes(const char *path)
 void walk(const char *path, struct walk_config *config)
 {
 	struct walker w = { .config = config };
-	bool goes_on = true;
+	bool continues = true;
 	char real[PATH_MAX];
 	struct stat st;
 
@@ -236,13 +236,13 @@ void walk(const char *path, struct walk_config *config)
 	if (config->follows_links && realpath(path, real) != NULL)
 		w.root = strcmp(real, "/") == 0 ? "" : real;
 	push_directory(&w, trim_slashes(path), &st);
-	while (goes_on && w.depth > 0) {
+	while (continues && w.depth > 0) {
 		struct walk_directory *top = &w.stack[w.depth - 1];
 
 		if (top->next == top->count)
 			pop_directory(&w);
 		else
-			goes_on = visit(&w, top->names.data + top->offsets[top->next++]);
+			continues = visit(&w, top->names.data + top->offsets[top->next++]);
 	}
 	while (w.depth > 0)
 		pop_directory(&w);
