@@ -20,9 +20,10 @@ void replica_waiters_add(struct replica_waiters *w, replica_done_fn *done, void 
 void replica_waiters_complete(struct replica_waiters *w, uint32_t at, enum replica_result result,
 			      const struct kv_reply *reply)
 {
-	struct replica_waiter waiter = w->all[at];
+	struct replica_waiter waiter;
 
 	assert(at < w->count);
+	waiter = w->all[at];
 	if (waiter.done == NULL)
 		return;
 	w->all[at].done = NULL;

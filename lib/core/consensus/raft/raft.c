@@ -33,7 +33,7 @@ static void raft_init(void *self, const struct core_config *config)
 	assert(config->self != 0);
 	assert(config->pending_max <= config->window / 2);
 	assert(config->window >= 4 * CORE_BATCH_ENTRIES_MAX);
-	assert(config->inflight_max <= CORE_PROGRESS_INFLIGHT_MAX);
+	assert(config->inflight_max <= CORE_PROGRESS_INFLIGHT_MAX / 2);
 	assert(config->election_ms > config->heartbeat_ms);
 	memset(r, 0, raft_size(config));
 	r->config = *config;

@@ -31,7 +31,7 @@ static void zab_init(void *self, const struct core_config *config)
 	assert(config->self != 0);
 	assert(config->pending_max <= config->window / 2);
 	assert(config->window >= 4 * CORE_BATCH_ENTRIES_MAX);
-	assert(config->inflight_max <= CORE_PROGRESS_INFLIGHT_MAX);
+	assert(config->inflight_max <= CORE_PROGRESS_INFLIGHT_MAX / 2);
 	assert(config->election_ms > config->heartbeat_ms);
 	memset(z, 0, zab_size(config));
 	z->config = *config;
