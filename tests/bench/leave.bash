@@ -5,7 +5,7 @@
 #	leave.bash DIR PLAN LOGS COUNT     leave COUNT transactions in each log in DIR/left
 set -eu
 
-folder=$1 plan=$2 logs=$3 count=$4
+dir=$1 plan=$2 logs=$3 count=$4
 helpers=${HOLDFAST_BUILD:-build/release}/tests/lib
 
 decided()
@@ -13,19 +13,19 @@ decided()
 	tpc-coord dump --log "$1" | awk -F '\t' '$3 == "commit"' | wc -l
 }
 
-mkdir "$folder/left"
-cc -shared -fPIC -o "$folder/bad_disk.so" tests/lib/preload/bad_disk.c
-mkfifo "$folder/ready"
+mkdir "$dir/left"
+cc -shared -fPIC -o "$dir/bad_disk.so" tests/lib/preload/bad_disk.c
+mkfifo "$dir/ready"
 for ((i = 0; i < logs; i++)); do
-	log=$folder/log.$i
-	rm -f "$folder/bad"
-	sed 's/%/first/' "$plan" >"$folder/first"
-	tpc-coord run --log "$log" "$folder/first" >/dev/null # registers the participants
-	BAD_DISK=$folder/bad LD_PRELOAD=$folder/bad_disk.so \
-		tpc-coord serve --log "$log" --ready-fd 3 3>"$folder/ready" &
+	log=$dir/log.$i
+	rm -f "$dir/bad"
+	sed 's/%/first/' "$plan" >"$dir/first"
+	tpc-coord run --log "$log" "$dir/first" >/dev/null # registers the participants
+	BAD_DISK=$dir/bad LD_PRELOAD=$dir/bad_disk.so \
+		tpc-coord serve --log "$log" --ready-fd 3 3>"$dir/ready" &
 	server=$!
-	read -r _ <"$folder/ready"
-	mkfifo "$folder/bad"
+	read -r _ <"$dir/ready"
+	mkfifo "$dir/bad"
 	"$helpers/transactions" serve "$log/socket" "$plan" "$count" "$count" 2>/dev/null &
 	clients=$!
 	until (($(decided "$log") > count)); do
@@ -33,5 +33,5 @@ for ((i = 0; i < logs; i++)); do
 	done
 	kill -KILL "$server" "$clients"
 	wait "$server" "$clients" 2>/dev/null || true
-	mv "$log/0" "$folder/left/$i"
+	mv "$log/0" "$dir/left/$i"
 done

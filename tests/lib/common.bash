@@ -22,16 +22,16 @@ export HOLDFAST_SOURCE HOLDFAST_BIN HOLDFAST_BUILD HOLDFAST_MODE
 export PATH="$HOLDFAST_BIN:$PATH"
 
 # Change to the test's directory. Disown the timeout process of bats, so that `wait` ignores it.
-setup_folder()
+setup_directory()
 {
 	[ -z "${BATS_TEST_TIMEOUT:-}" ] || disown -a
 	cd "$BATS_TEST_TMPDIR" || return 1
 }
 
-# A file that defines its own setup must call setup_folder first.
+# A file that defines its own setup must call setup_directory first.
 setup()
 {
-	setup_folder
+	setup_directory
 }
 
 # run_tool COMMAND...: like run, but keep standard error separately in $stderr.

@@ -13,12 +13,12 @@ only_in_release()
 # copy_tree PATH...: copy these paths from the checkout into ./tree, and change to that directory.
 copy_tree()
 {
-	local folder
+	local dir
 
 	mkdir tree
-	for folder; do
-		mkdir -p "tree/$(dirname "$folder")"
-		cp -r "$HOLDFAST_SOURCE/$folder" "tree/$folder"
+	for dir; do
+		mkdir -p "tree/$(dirname "$dir")"
+		cp -r "$HOLDFAST_SOURCE/$dir" "tree/$dir"
 	done
 	cd tree || return 1
 	unset HOLDFAST_ROOT

@@ -26,7 +26,7 @@ teardown_file()
 
 setup()
 {
-	setup_folder
+	setup_directory
 	k=$BATS_TEST_NUMBER
 }
 

@@ -3,7 +3,7 @@
 
 setup()
 {
-	setup_folder
+	setup_directory
 	monitor=127.0.0.1:$(free_port)
 	pids=()
 }

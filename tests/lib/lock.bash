@@ -5,7 +5,7 @@
 
 setup()
 {
-	setup_folder
+	setup_directory
 	PATH=$HOLDFAST_BUILD/tests/lib:$PATH
 	k=lock$BATS_TEST_NUMBER
 }

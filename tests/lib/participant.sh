@@ -37,7 +37,7 @@ commit)
 	;;
 rollback) rm -f "$2" ;;
 list) find tpc.* 2>/dev/null || : ;;
-status) [ -e "$2" ] || cat "said.$TPC_BRANCH" 2>/dev/null || : ;;
+status) [ -e "$2" ] || cat "printed.$TPC_BRANCH" 2>/dev/null || : ;;
 *) echo 'tpc-answer: unsupported' ;;
 esac
 if [ "$at" = "${HOOK_TRACE%% *}" ]; then

@@ -3,7 +3,7 @@
 
 setup()
 {
-	setup_folder
+	setup_directory
 	export HOLDFAST_STORE="local:$PWD/store" XDG_RUNTIME_DIR=$PWD
 	server=127.0.0.1:$(free_port)
 	pids=()

@@ -21,28 +21,28 @@ stores()
 # Start one server on free ports, in its own directory. Retry if another process takes a port first.
 start_store()
 {
-	local kind=$1 folder peer try
+	local kind=$1 dir peer try
 	local -a options=("${@:2}")
 
 	for try in 1 2 3 4 5; do
-		folder=$(mktemp -d "${BATS_FILE_TMPDIR:-$BATS_TEST_TMPDIR}/store.XXXXXX")
+		dir=$(mktemp -d "${BATS_FILE_TMPDIR:-$BATS_TEST_TMPDIR}/store.XXXXXX")
 		store_url=http://127.0.0.1:$(free_port)
 		peer=http://127.0.0.1:$(free_port)
 		if [ "$kind" = paxosd ]; then
-			set -- paxosd --new -d "$folder/data" -l "${store_url#http://}" \
+			set -- paxosd --new -d "$dir/data" -l "${store_url#http://}" \
 				"${options[@]}"
 		else
-			set -- etcd --name "store$try" --data-dir "$folder/data" \
+			set -- etcd --name "store$try" --data-dir "$dir/data" \
 				--listen-client-urls "$store_url" \
 				--advertise-client-urls "$store_url" --listen-peer-urls "$peer" \
 				--initial-advertise-peer-urls "$peer" \
 				--initial-cluster "store$try=$peer"
 		fi
-		"$@" >"$folder/log" 2>&1 3>&- 4>&- &
+		"$@" >"$dir/log" 2>&1 3>&- 4>&- &
 		store_pid=$!
 		wait_until 60 store_answers_or_ended && kill -0 "$store_pid" 2>/dev/null && return 0
 	done
-	cat "$folder/log"
+	cat "$dir/log"
 	fail "$kind does not start"
 }
 

@@ -67,7 +67,7 @@ static void on_outcome(struct world *w, const struct member *m, const struct cor
 		say(w, "%llu: refused for now", (ull)m->id);
 		return;
 	case CORE_REFUSED:
-		say(w, "%llu: refused for ever", (ull)m->id);
+		say(w, "%llu: refused permanently", (ull)m->id);
 		return;
 	case CORE_LOST:
 		say(w, "%llu: lost", (ull)m->id);

@@ -42,7 +42,7 @@ static struct sim_op *holder_next(struct sim *s, uint32_t at, uint64_t *sleep_us
 }
 
 /* Start over as a new locker, abandoning the old lease. */
-static void start_anew(struct sim_client *c)
+static void start_over(struct sim_client *c)
 {
 	c->phase = LOCKER_NEW;
 	c->token = c->valid_until_us = 0;
@@ -53,7 +53,7 @@ struct sim_op *locker_next(struct sim *s, uint32_t at, uint64_t *sleep_us)
 	struct sim_client *c = &s->clients[at];
 
 	if (c->phase == LOCKER_DEAD)
-		start_anew(c);
+		start_over(c);
 	if (c->phase == LOCKER_NEW) {
 		c->lease = ++s->next_lease;
 		c->ttl_s = 2 + sim_random(s, 3);
@@ -80,7 +80,7 @@ void locker_answered(struct sim *s, uint32_t at, const struct sim_op *op,
 	/* The lease is gone, or the lock has changed hands. */
 	if (a->result.error != KV_OK || (op->type == OP_GUARDED && !a->result.succeeded)) {
 		judge_lost_lease(s, at);
-		start_anew(c);
+		start_over(c);
 		return;
 	}
 	switch ((int)op->type) {
@@ -102,7 +102,7 @@ void locker_answered(struct sim *s, uint32_t at, const struct sim_op *op,
 		c->phase = LOCKER_TRIES;
 		break;
 	case OP_REVOKE:
-		start_anew(c);
+		start_over(c);
 		break;
 	default:
 		break;

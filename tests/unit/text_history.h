@@ -17,14 +17,14 @@ static inline void text_history_add(struct history *h, struct history_event_read
 	char copy[256];
 	struct history_event event;
 	struct err err;
-	unsigned blanks = 0;
+	unsigned spaces = 0;
 
 	assert_true(line.len < sizeof(copy));
 	for (size_t i = 0; i < line.len; i++) {
 		copy[i] = line.data[i];
-		if (copy[i] == ' ' && blanks < 4) {
+		if (copy[i] == ' ' && spaces < 4) {
 			copy[i] = '\t';
-			blanks++;
+			spaces++;
 		}
 	}
 	assert_int_equal(history_event_read(r, span_of(copy, line.len), &event, &err),

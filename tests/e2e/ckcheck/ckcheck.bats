@@ -188,12 +188,12 @@ odd_names() {
 	run -66 --separate-stderr ckcheck sum gone a
 	[ "$output" = "$(sha256sum a)" ]
 	[ "$stderr" = "ckcheck: gone: no such file or directory" ]
-	mkdir folder
-	run -74 --separate-stderr ckcheck sum folder a gone
+	mkdir dir
+	run -74 --separate-stderr ckcheck sum dir a gone
 	[ "$output" = "$(sha256sum a)" ]
-	[[ "$stderr" == *"ckcheck: folder: is a directory"$'\n'"hint: use -r"* ]]
+	[[ "$stderr" == *"ckcheck: dir: is a directory"$'\n'"hint: use -r"* ]]
 	run -66 ckcheck check gone
-	run -74 ckcheck check folder
+	run -74 ckcheck check dir
 }
 
 @test "ckcheck: a file without read permission is UNREADABLE and exits 74" {

@@ -91,8 +91,8 @@ make_collision()
 	ckcheck sum -r -o WHOLE "$(pwd -P)/d" e
 	rm d/a
 	for manifest in SUMS WINDOWS WHOLE; do
-		for folder in d "$PWD/d" d/. e/../d; do
-			run -1 --separate-stderr ckcheck update --delete "$manifest" "$folder"
+		for dir in d "$PWD/d" d/. e/../d; do
+			run -1 --separate-stderr ckcheck update --delete "$manifest" "$dir"
 			assert_stderr_has 'check that the disk is mounted'
 		done
 	done
@@ -170,9 +170,9 @@ make_collision()
 	ckcheck sum -r -o SUMS d
 	ckcheck sum -r -o WHOLE "$(pwd -P)/d"
 	for manifest in SUMS WHOLE; do
-		for folder in d/ "$PWD/d" d/. d/../d; do
+		for dir in d/ "$PWD/d" d/. d/../d; do
 			for verb in audit update; do
-				run -0 --separate-stderr ckcheck "$verb" -q "$manifest" "$folder"
+				run -0 --separate-stderr ckcheck "$verb" -q "$manifest" "$dir"
 			done
 		done
 		[ "$(wc -l <"$manifest")" = 1 ]

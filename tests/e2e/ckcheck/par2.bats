@@ -362,19 +362,19 @@ harm()
 	command -v par2 >/dev/null || skip 'par2 is not installed'
 	make_files
 	mkdir ours theirs
-	for folder in ours theirs; do
-		cp -r f* sub "$folder"
+	for dir in ours theirs; do
+		cp -r f* sub "$dir"
 	done
 	(cd ours && ckcheck protect -r -o set --block-size 4096 --redundancy 8 f* sub)
 	(cd theirs && par2 create -q -q -s4096 -c8 set.par2 f* sub/large)
 	for kind in 'as many blocks as there are recovery blocks' 'one block more' \
 		'inserted bytes' 'renamed files' 'damaged, cut and doubled volumes'; do
-		for folder in ours theirs; do
-			echo "$kind, $folder"
-			cp -r "$folder" "$folder $kind"
-			cd "$folder $kind"
+		for dir in ours theirs; do
+			echo "$kind, $dir"
+			cp -r "$dir" "$dir $kind"
+			cd "$dir $kind"
 			harm "$kind"
-			if [ "$folder" = ours ]; then
+			if [ "$dir" = ours ]; then
 				run par2 repair -q -q set.par2 f* other*
 			else
 				run ckcheck repair -q set.par2
@@ -382,7 +382,7 @@ harm()
 			if [ "$kind" = 'one block more' ]; then
 				[ "$status" != 0 ]
 			else
-				[ "$status" = 0 ] || fail "$kind, $folder" "$(show_run)"
+				[ "$status" = 0 ] || fail "$kind, $dir" "$(show_run)"
 				all_are_good
 			fi
 			cd "$OLDPWD"

@@ -118,8 +118,8 @@ while_repairing()
 	head -c 300000 /dev/urandom >data
 	echo other >other
 	run -0 ckcheck protect --json data
-	jq -r '"\(.size) \(.path)"' <<<"$output" >said
-	stat -c '%s %n' data.vol* data.par2 | cmp - said
+	jq -r '"\(.size) \(.path)"' <<<"$output" >printed
+	stat -c '%s %n' data.vol* data.par2 | cmp - printed
 	[ "$(jq -s -c 'map(.blocks)' <<<"$output")" = '[1,2,1,0]' ]
 	run -1 --separate-stderr ckcheck protect --json data
 	assert_output_is ''

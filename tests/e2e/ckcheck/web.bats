@@ -6,7 +6,7 @@ load ../../lib/common
 
 setup()
 {
-	setup_folder
+	setup_directory
 	unset http_proxy HTTP_PROXY all_proxy ALL_PROXY
 	mkdir -p served/sub here
 	head -c 350000 /dev/urandom >served/large

@@ -15,7 +15,7 @@ load ../../lib/chaos
 
 setup()
 {
-	setup_folder
+	setup_directory
 	[ "$HOLDFAST_MODE" = release ] || skip 'a sanitizer leaves no time for so much work'
 }
 

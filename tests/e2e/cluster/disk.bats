@@ -236,8 +236,8 @@ choose_byte()
 	has first
 }
 
-# make_folders PROTOCOL: create data directories for three members, each with a snapshot.
-make_folders()
+# make_directories PROTOCOL: create data directories for three members, each with a snapshot.
+make_directories()
 {
 	local name
 
@@ -247,12 +247,12 @@ make_folders()
 	wait_until 120 try_put before before
 	paxosctl snapshot -s "$HOLDFAST_STORE" saved
 	end_member one
-	paxosctl restore --protocol "$1" --cluster "$(list_of a b c)" saved folders
+	paxosctl restore --protocol "$1" --cluster "$(list_of a b c)" saved dirs
 	for name in a b c; do
 		rm -rf "$name.paxosd"
-		mv "folders/$name" "$name.paxosd"
+		mv "dirs/$name" "$name.paxosd"
 	done
-	rm -r folders one.paxosd saved
+	rm -r dirs one.paxosd saved
 }
 
 # repair NAME HOST: if the member refused to start, restore its file, start it again and increment
@@ -267,15 +267,15 @@ repair()
 	assert_status 0
 }
 
-# says_nothing_wrong KEY: assert that the two corrupt members, on their own, return either an error
-# or the correct value.
-says_nothing_wrong()
+# returns_nothing_wrong KEY: assert that the two corrupt members, on their own, return either an
+# error or the correct value.
+returns_nothing_wrong()
 {
-	local said
+	local printed
 
-	said=$(paxosctl get -t 1s -s "http://$net.1:2379,http://$net.2:2379" "$1" 2>&1) ||
+	printed=$(paxosctl get -t 1s -s "http://$net.1:2379,http://$net.2:2379" "$1" 2>&1) ||
 		[ $? != 1 ] || fail "$1 is gone" || return 1
-	[[ $said == "$1" || $said == paxosctl:* ]] || fail "$1 is $said"
+	[[ $printed == "$1" || $printed == paxosctl:* ]] || fail "$1 is $printed"
 }
 
 # read_all KEY...: wait until every member returns these keys.
@@ -296,7 +296,7 @@ read_all()
 
 	mapfile -t protocols < <(protocols_here | tr ' ' '\n' | grep .)
 	protocol=${protocols[RANDOM % ${#protocols[@]}]}
-	make_folders "$protocol"
+	make_directories "$protocol"
 	launch a 1
 	launch b 2
 	launch c 3
@@ -320,7 +320,7 @@ read_all()
 		repair a 1
 		start_again b 2
 		repair b 2
-		says_nothing_wrong "$last"
+		returns_nothing_wrong "$last"
 		start_third
 		assert_status 0
 		read_all "$last" before

@@ -145,10 +145,10 @@ agree()
 			"{\"name\":\"${user%:*}\",\"password\":\"${user#*:}\"}" | jq -r .token)
 		root=${root:-$token}
 		curl -sS -m 60 -H "Authorization: $token" "${HOLDFAST_STORE%%,*}/v3/kv/put" \
-			-d '{"key":"YQ==","value":"MQ=="}' >>said
+			-d '{"key":"YQ==","value":"MQ=="}' >>printed
 	done
-	grep -q revision said
-	grep -q 'permission denied' said
+	grep -q revision printed
+	grep -q 'permission denied' printed
 	wait_until 120 agree "$root"
 }
 
@@ -194,8 +194,8 @@ agree()
 	paxosctl put -t 1m a 2
 	paxosctl compact -t 1m "$(revision)"
 	post /v3/kv/txn '{"success":[{"request_put":{"key":"Yg==","value":"MQ=="}},
-		{"request_range":{"key":"YQ==","revision":'"$old"'}}]}' >said
-	grep -q 'has been compacted' said
+		{"request_range":{"key":"YQ==","revision":'"$old"'}}]}' >printed
+	grep -q 'has been compacted' printed
 	[ "$(paxosctl get -t 1m a)" = 2 ]
 	run_tool paxosctl get -t 1m b
 	assert_status 1
@@ -285,12 +285,12 @@ has_caught_up()
 		HOLDFAST_STORE=$(tr , '\n' <<<"$HOLDFAST_STORE" | grep -v "$net.$host:" |
 			paste -s -d ,)
 		wait_until 120 paxosctl put -t 5s color new
-		curl -sS -m 60 "http://$net.$host:2379/v3/kv/range" -d '{"key":"Y29sb3I="}' >said \
-			3>&- 4>&- &
+		curl -sS -m 60 "http://$net.$host:2379/v3/kv/range" -d '{"key":"Y29sb3I="}' \
+			>printed 3>&- 4>&- &
 		kill -CONT "${!pid}"
 		wait "$!"
 		# An error is acceptable, but the old value is not.
-		! grep -q "$(printf old | base64)" said || fail "$protocol: $(cat said)"
+		! grep -q "$(printf old | base64)" printed || fail "$protocol: $(cat printed)"
 		wait_until 120 reads "http://$net.$host:2379" color new
 		stop_members
 	done

@@ -11,7 +11,7 @@ load ../../lib/chaos
 
 setup()
 {
-	setup_folder
+	setup_directory
 	[ "$HOLDFAST_MODE" = release ] || skip 'nothing here is new to a sanitizer'
 }
 

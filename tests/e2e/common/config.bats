@@ -8,7 +8,7 @@ load ../../lib/common
 
 setup()
 {
-	setup_folder
+	setup_directory
 	export XDG_CONFIG_HOME=$PWD/user
 	unset HOLDFAST_STORE HOLDFAST_USER
 	mkdir user

@@ -8,7 +8,7 @@ load ../../lib/common
 
 setup()
 {
-	setup_folder
+	setup_directory
 	mkdir small
 	mount -t tmpfs -o size=2m none small 2>/dev/null || skip 'nothing can be mounted here'
 	export HOLDFAST_STORE=local:$PWD/small/store.db
@@ -126,10 +126,10 @@ fails_as_full()
 	while [ "$status" -le 1 ]; do # status 1 means that the key does not exist
 		((++count < 5000)) || fail 'it takes everything' || return 1
 		status=0
-		paxosctl del none 2>said || status=$?
+		paxosctl del none 2>printed || status=$?
 	done
 	[ "$status" = 74 ]
-	grep -q 'no space left on device' said
+	grep -q 'no space left on device' printed
 	run_tool paxosctl del color
 	assert_status 74
 	[ "$(paxosctl get color)" = red ]

@@ -7,7 +7,7 @@ load ../../lib/common
 
 setup()
 {
-	setup_folder
+	setup_directory
 	export HOLDFAST_STORE=local:$PWD/store.db
 	dcount incr x
 }

@@ -14,7 +14,7 @@ teardown()
 
 setup()
 {
-	setup_folder
+	setup_directory
 	export HOLDFAST_STORE=local:$PWD/store.db
 }
 

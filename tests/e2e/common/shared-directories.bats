@@ -8,7 +8,7 @@ load ../../lib/member
 
 setup()
 {
-	setup_folder
+	setup_directory
 	[ "$(id -u)" = 0 ] || skip 'needs root'
 	umask 022
 	mkdir -m 777 shared

@@ -17,12 +17,12 @@ teardown()
 
 setup()
 {
-	setup_folder
+	setup_directory
 	c=counter$BATS_TEST_NUMBER
 }
 
-# says STATUS OUTPUT ARG...
-says()
+# yields STATUS OUTPUT ARG...
+yields()
 {
 	run --separate-stderr dcount "${@:3}"
 	assert_status "$1"
@@ -31,23 +31,23 @@ says()
 
 changes()
 {
-	says 0 0 get "$c"
-	says 0 1 incr "$c"
-	says 0 6 incr "$c" 5
-	says 0 4 decr "$c" 2
-	says 0 4 get --stale "$c"
-	says 0 9 cas "$c" 4 9
-	says 1 '' cas "$c" 4 10
-	says 0 10 limit "$c" 10
-	says 1 '' limit "$c" 10
-	says 0 7 limit "$c" 10 -- -3
-	says 0 7 reset "$c"
-	says 0 -5 set "$c" -5
-	says 0 "$c"$'\t-5' list "$c"
-	says 0 "{\"name\":\"$c\",\"value\":-5}" get --json "$c"
-	says 0 9223372036854775807 set "$c" 9223372036854775807
+	yields 0 0 get "$c"
+	yields 0 1 incr "$c"
+	yields 0 6 incr "$c" 5
+	yields 0 4 decr "$c" 2
+	yields 0 4 get --stale "$c"
+	yields 0 9 cas "$c" 4 9
+	yields 1 '' cas "$c" 4 10
+	yields 0 10 limit "$c" 10
+	yields 1 '' limit "$c" 10
+	yields 0 7 limit "$c" 10 -- -3
+	yields 0 7 reset "$c"
+	yields 0 -5 set "$c" -5
+	yields 0 "$c"$'\t-5' list "$c"
+	yields 0 "{\"name\":\"$c\",\"value\":-5}" get --json "$c"
+	yields 0 9223372036854775807 set "$c" 9223372036854775807
 	run -65 dcount incr "$c"
-	says 0 9223372036854775807 get "$c"
+	yields 0 9223372036854775807 get "$c"
 }
 
 @test "dcount: each operation applies its change, or has no effect if it is refused" {
@@ -56,15 +56,15 @@ changes()
 
 same_call()
 {
-	says 0 1 incr --id backup-monday "$c"
-	says 0 2 incr "$c"
-	says 0 1 incr --id backup-monday "$c"
-	says 0 2 limit --id second "$c" 2 0
-	says 0 3 incr "$c"
-	says 0 2 limit --id second "$c" 2 0
-	says 0 3 get "$c"
-	says 0 5 incr --id b/c "$c/a" 5
-	says 0 7 incr --id c "$c/a/b" 7 # a different counter and ID
+	yields 0 1 incr --id backup-monday "$c"
+	yields 0 2 incr "$c"
+	yields 0 1 incr --id backup-monday "$c"
+	yields 0 2 limit --id second "$c" 2 0
+	yields 0 3 incr "$c"
+	yields 0 2 limit --id second "$c" 2 0
+	yields 0 3 get "$c"
+	yields 0 5 incr --id b/c "$c/a" 5
+	yields 0 7 incr --id c "$c/a/b" 7 # a different counter and ID
 }
 
 @test "dcount: a change with --id is idempotent and returns the same result" {
@@ -73,14 +73,14 @@ same_call()
 
 numbers_of_orders()
 {
-	says 0 1 next --id a17 "$c"
-	says 0 2 next --keep-for 0 --id a18 "$c"
-	says 0 1 next --id a17 "$c"
-	says 0 3 next "$c"
-	says 64 '' next --id a17 --file block "$c"
-	says 0 '' del "$c"
-	says 1 '' del "$c"
-	says 0 1 next --id a18 "$c" # the counter is new
+	yields 0 1 next --id a17 "$c"
+	yields 0 2 next --keep-for 0 --id a18 "$c"
+	yields 0 1 next --id a17 "$c"
+	yields 0 3 next "$c"
+	yields 64 '' next --id a17 --file block "$c"
+	yields 0 '' del "$c"
+	yields 1 '' del "$c"
+	yields 0 1 next --id a18 "$c" # the counter is new
 }
 
 @test "dcount: next --id returns the same number until the counter is deleted" {
@@ -89,20 +89,20 @@ numbers_of_orders()
 
 times()
 {
-	says 0 1 incr --ttl 1s "$c"
+	yields 0 1 incr --ttl 1s "$c"
 	dcount incr --shards 8 --ttl 1s "$c-shards"
 	dcount incr --shards 8 "$c-shards"
 	dcount set --ttl 1h "$c-set" 5
 	dcount set --ttl 1s "$c-set" 6
-	says 0 1 limit --per 3s "$c-rate" 2
-	says 0 2 limit --per 1h "$c-rate" 2
-	says 1 '' limit --per 1h "$c-rate" 2
+	yields 0 1 limit --per 3s "$c-rate" 2
+	yields 0 2 limit --per 1h "$c-rate" 2
+	yields 1 '' limit --per 1h "$c-rate" 2
 	dcount watch --wait 60s --until 'eq 1' "$c-rate" # the first change has expired
 	dcount watch --wait 60s --until 'eq 0' "$c-shards"
 	dcount watch --wait 60s --until 'eq 0' "$c-set"
 	dcount watch --wait 60s --until 'eq 0' "$c"
-	says 0 2 limit --per 1h "$c-rate" 2
-	says 0 "$c-rate"$'\t2' list "$c"
+	yields 0 2 limit --per 1h "$c-rate" 2
+	yields 0 "$c-rate"$'\t2' list "$c"
 }
 
 @test "dcount: a counter expires with --ttl, and each change expires with --per" {
@@ -118,7 +118,7 @@ leases()
 	start_store paxosd # a private server, without the leases of other tests
 	echo "$store_pid" >>pids
 	export HOLDFAST_STORE=$store_url
-	says 1 '' limit --id x "$c" 0
+	yields 1 '' limit --id x "$c" 0
 	dcount set --ttl 1h "$c" 5
 	dcount incr --ttl 1h "$c"
 	dcount set --ttl 1h "$c" 6
@@ -143,7 +143,7 @@ crowd()
 		done >>"seen$i" &
 	done
 	wait
-	says 0 40 get "$c"
+	yields 0 40 get "$c"
 	[ "$(sort -n seen? | uniq | wc -l)" = 40 ]
 	rm seen?
 }
@@ -156,26 +156,26 @@ shards()
 {
 	local i
 
-	says 0 1 incr "$c"
+	yields 0 1 incr "$c"
 	for i in 1 2 3 4 5 6; do
 		for _ in 1 2 3; do
 			dcount incr --shards 4 "$c"
 		done >>"seen$i" &
 	done
 	wait
-	says 0 19 get "$c"
+	yields 0 19 get "$c"
 	[ "$(sort -n seen? | uniq | wc -l)" = 18 ]
 	rm seen?
-	says 0 17 decr --shards 4 "$c" 2
-	says 0 "$c"$'\t17' list "$c"
-	says 1 '' limit "$c" 17
-	says 0 18 limit "$c" 18
-	says 0 19 incr --id x --shards 8 "$c"
-	says 1 '' cas "$c" 18 50
-	says 0 50 cas "$c" 19 50
-	says 0 51 incr --shards 8 "$c"
-	says 0 51 reset "$c"
-	says 0 0 get "$c"
+	yields 0 17 decr --shards 4 "$c" 2
+	yields 0 "$c"$'\t17' list "$c"
+	yields 1 '' limit "$c" 17
+	yields 0 18 limit "$c" 18
+	yields 0 19 incr --id x --shards 8 "$c"
+	yields 1 '' cas "$c" 18 50
+	yields 0 50 cas "$c" 19 50
+	yields 0 51 incr --shards 8 "$c"
+	yields 0 51 reset "$c"
+	yields 0 0 get "$c"
 }
 
 @test "dcount: a sharded counter behaves like a single counter" {
@@ -202,14 +202,14 @@ watched_shards()
 
 numbers()
 {
-	says 0 1 next "$c"
+	yields 0 1 next "$c"
 	for _ in 1 2 3 4 5 6 7; do
 		dcount next --file "state$1" --block 3 "$c"
 	done >numbers
 	[ "$(paste -sd ' ' numbers)" = '2 3 4 5 6 7 8' ]
-	says 0 11 next "$c"
+	yields 0 11 next "$c"
 	# The rest of the block in the file is available without a store.
-	HOLDFAST_STORE=http://127.0.0.1:1 says 0 9 next -f "state$1" "$c"
+	HOLDFAST_STORE=http://127.0.0.1:1 yields 0 9 next -f "state$1" "$c"
 	sed -i 's/1/2/' "state$1"
 	run -65 dcount next -f "state$1" "$c"
 	rm "state$1"
@@ -221,13 +221,13 @@ numbers()
 
 @test "dcount: the block file of one counter is refused for another" {
 	export HOLDFAST_STORE=local:$PWD/store.db
-	says 0 1 next -f block invoice
+	yields 0 1 next -f block invoice
 	run -65 --separate-stderr dcount next -f block order
 	[[ $stderr == *'another counter, invoice' ]]
-	says 0 2 next -f block invoice
+	yields 0 2 next -f block invoice
 	# A file in the older format, which has no counter name.
 	printf '%020d %020d e9e484c5\n' 5 102 >old
-	says 0 5 next -f old invoice
+	yields 0 5 next -f old invoice
 	run -65 dcount next -f old order
 }
 
@@ -243,7 +243,7 @@ barrier()
 	run -124 dcount watch --until 'gt 3' --wait 50ms "$c"
 	assert_output_is 3
 	for condition in 'eq 3' 'ne 4' 'lt 4' 'le 3' 'gt 2'; do
-		says 0 3 watch -u "$condition" "$c"
+		yields 0 3 watch -u "$condition" "$c"
 	done
 }
 
@@ -268,7 +268,7 @@ count_through_stalls()
 
 	for _ in $(seq "$1"); do
 		status=0
-		dcount incr -t 300ms "$c" 2>>said || status=$?
+		dcount incr -t 300ms "$c" 2>>printed || status=$?
 		case $status in
 		0) echo >>'done' ;;
 		120) echo >>unknown ;;
@@ -294,7 +294,7 @@ count_through_stalls()
 		dcount watch -s "local:$PWD/clock.db" --wait 200ms x >/dev/null || true
 	done
 	wait
-	[ ! -e wrong ] || fail "$(cat wrong said)"
+	[ ! -e wrong ] || fail "$(cat wrong printed)"
 	sum=$(($(dcount get "$c") - 1))
 	sure=$(wc -l <'done')
 	open=$(wc -l <unknown)
@@ -312,13 +312,13 @@ count_in_a_crowd()
 	for i in $(seq "$2"); do
 		{
 			if ((i % 2)); then
-				until dcount incr -t 60s --id "$1-$i" "$c" 2>>said; do
+				until dcount incr -t 60s --id "$1-$i" "$c" 2>>printed; do
 					:
 				done >>values
 				echo 0 >>ends
 			else
 				status=0
-				dcount incr -t 60s "$c" >>values 2>>said || status=$?
+				dcount incr -t 60s "$c" >>values 2>>printed || status=$?
 				echo "$status" >>ends
 			fi
 		} 3>&- 4>&- &
@@ -340,7 +340,7 @@ count_in_a_crowd()
 	sum=$(dcount get -t 60s "$c")
 	sure=$(grep -cx 0 ends) unknown=$(grep -cx 120 ends || true)
 	echo "sum $sum, done $sure, unknown $unknown"
-	sort said | uniq -c
+	sort printed | uniq -c
 	[ "$sum" -ge "$sure" ]
 	[ "$sum" -le $((sure + unknown)) ]
 	[ "$(sort -n values | uniq | wc -l)" = "$sure" ]

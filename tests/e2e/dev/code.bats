@@ -6,7 +6,7 @@ load ../../lib/dev
 
 setup()
 {
-	setup_folder
+	setup_directory
 	only_in_release
 }
 

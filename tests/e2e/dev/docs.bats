@@ -7,7 +7,7 @@ load ../../lib/dev
 # Create a tree with one tool, demo, whose option table is the file `table`.
 setup()
 {
-	setup_folder
+	setup_directory
 	only_in_release
 	copy_tree dev lib/base/exit.h
 	mkdir -p bin/demo build/bin man examples tests/e2e/demo

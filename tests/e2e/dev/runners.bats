@@ -8,7 +8,7 @@ load ../../lib/dev
 
 setup()
 {
-	setup_folder
+	setup_directory
 	only_in_release
 	export HOLDFAST_ROOT=$PWD
 	dev=$HOLDFAST_SOURCE/dev

@@ -153,7 +153,7 @@ killed_before()
 	local pid
 
 	hold
-	dlock "$k" -- touch ran 2>said &
+	dlock "$k" -- touch ran 2>printed &
 	pid=$!
 	wait_until 60 places_are 2
 	kill -KILL "$(pgrep -P "$(pgrep -P "$pid")")"
@@ -161,7 +161,7 @@ killed_before()
 	status=0
 	wait "$pid" || status=$?
 	assert_status 137
-	[ ! -s said ]
+	[ ! -s printed ]
 	[ ! -e ran ]
 }
 
@@ -281,12 +281,12 @@ dead_waiter()
 revoked()
 {
 	status=0
-	dlock "$k" -- stubborn "$PWD/log" 60000 2>said &
+	dlock "$k" -- stubborn "$PWD/log" 60000 2>printed &
 	wait_until 60 test -s log
 	revoke_last
 	wait "$!" || status=$?
 	assert_status 121
-	assert_file_is said "dlock: $k: the lock was lost, and the command was terminated"
+	assert_file_is printed "dlock: $k: the lock was lost, and the command was terminated"
 	! pgrep -f "stubborn $PWD/log" # other tests run stubborn concurrently
 }
 
@@ -312,9 +312,9 @@ left_behind()
 {
 	status=0
 	dlock --leftovers kill --grace 100ms "$k" -- sh -c 'stubborn log 60000 & wait_for=log
-		until [ -s log ]; do :; done; exit 3' 2>said || status=$?
+		until [ -s log ]; do :; done; exit 3' 2>printed || status=$?
 	assert_status 3
-	grep -q 'killed 3 processes' said
+	grep -q 'killed 3 processes' printed
 	places_are 0
 }
 
@@ -325,12 +325,12 @@ left_behind()
 @test "dlock: a daemon is left running, but a process in the same session keeps the lock" {
 	export HOLDFAST_STORE=local:$PWD/store.db
 	mkfifo go
-	dlock "$k" -- sh -c 'setsid tail -f /dev/null & cat go & exit 3' 2>said &
-	wait_until 60 grep -q 'waiting for processes that the command left running: cat' said
+	dlock "$k" -- sh -c 'setsid tail -f /dev/null & cat go & exit 3' 2>printed &
+	wait_until 60 grep -q 'waiting for processes that the command left running: cat' printed
 	run -75 dlock -n "$k" -- true
 	echo >go
 	wait "$!" || [ $? = 3 ]
-	daemon=$(sed -n 's/.* left running: tail (\([0-9]*\))$/\1/p' said)
+	daemon=$(sed -n 's/.* left running: tail (\([0-9]*\))$/\1/p' printed)
 	dlock -n "$k" -- true
 	kill "$daemon"
 }

@@ -42,7 +42,7 @@ broken()
 	local waiter holder
 
 	run -1 dlock break "$k"
-	dlock "$k" -- stubborn log 60000 2>said &
+	dlock "$k" -- stubborn log 60000 2>printed &
 	holder=$!
 	wait_until 60 test -s log
 	dlock --leftovers wait "$k" -- stubborn log 100 &
@@ -69,7 +69,7 @@ broken_by_token()
 
 	for name in first second third; do
 		dlock --slots 3 "$k" -- sh -c "echo \$DLOCK_TOKEN >$name; exec tail -f /dev/null" \
-			2>>said &
+			2>>printed &
 		holders+=("$!")
 		wait_until 60 test -s "$name"
 	done
@@ -114,7 +114,7 @@ is_told()
 	exec 5>&-
 	paxosctl put behind 'what was sent before'
 	before=$(version)
-	timeout 60 dlock break --timeout 1s "$k" 2>said &
+	timeout 60 dlock break --timeout 1s "$k" 2>printed &
 	wait_until 60 is_told "$before"
 	kill -STOP "$store_pid"
 	status=0
@@ -122,7 +122,7 @@ is_told()
 	stop_store "$store_pid"
 	kill -KILL "$holder"
 	assert_status 120
-	grep -q "cannot confirm that the holder of $k has terminated" said
+	grep -q "cannot confirm that the holder of $k has terminated" printed
 }
 
 @test "dlock: a failed release reports the lock, the reason and the expiry time" {
@@ -139,7 +139,7 @@ broken_before()
 	local waiter broken
 
 	hold
-	dlock "$k" -- touch ran 2>said &
+	dlock "$k" -- touch ran 2>printed &
 	waiter=$!
 	wait_until 60 places_are 2
 	kill -STOP "$waiter"
@@ -154,7 +154,7 @@ broken_before()
 	wait "$broken"
 	places_are 0
 	[ ! -e ran ]
-	assert_file_is said "dlock: $k: the lock was lost, and the command was not run"
+	assert_file_is printed "dlock: $k: the lock was lost, and the command was not run"
 }
 
 @test "dlock: a holder whose lock is broken before its command starts runs nothing" {
@@ -254,7 +254,7 @@ here()
 	mkfifo wake # never written, so its readers block
 	for count in 2 3 4; do
 		strace -D -o trace -e inject=kill:signal=KILL:when=$count dlock "$k" -- \
-			sh -c 'setsid cat wake & setsid cat wake & touch ready; wait' 2>said &
+			sh -c 'setsid cat wake & setsid cat wake & touch ready; wait' 2>printed &
 		holder=$!
 		wait_until 60 test -e ready
 		guard=$(pgrep -P "$holder")
@@ -428,7 +428,7 @@ holds_on()
 	# --delay applies after a lost lock, but not after a normal exit.
 	dlock --delay 1h "$k" -- true
 	dlock -T 2s --delay 1h --on-lost 'echo "$DLOCK_TOKEN" >lost; exit 3' "$k" -- \
-		stubborn log 60000 2>said &
+		stubborn log 60000 2>printed &
 	wait_until 60 test -s log
 	kill -STOP "$!"
 	wait_until 60 eval '! pgrep -f "^stubborn log 60000"'
@@ -437,7 +437,7 @@ holds_on()
 	wait "$!" || status=$?
 	assert_status 121
 	[ "$(cat lost)" = "$(head -n 1 log)" ]
-	grep -q -- '--on-lost: the command exited with status 3' said
+	grep -q -- '--on-lost: the command exited with status 3' printed
 	run -75 dlock -w 1s "$k" -- touch ran
 	[ ! -e ran ]
 }

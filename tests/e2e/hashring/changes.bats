@@ -5,7 +5,7 @@ bats_require_minimum_version 1.5.0
 load ../../lib/common
 
 setup() {
-	setup_folder
+	setup_directory
 	printf 'hashring 1\nnode a\nnode b weight=3\nnode c\n' | tee ring >old
 	cat old - <<<'node d' >new
 }
@@ -85,9 +85,9 @@ setup() {
 		a:1,b:8,c:1/b:9,a:1 a:2,b:3/a:2,b:3; do
 		tr ',:' '\n ' <<<"${change%/*}" >old
 		tr ',:' '\n ' <<<"${change#*/}" >new
-		said=$(hashring plan old new 2>&1 | awk '/modulo would/ { print $5 }')
-		hashring plan -l modulo old new 2>&1 | awk -v said="${said:?}" '
-			/ideal/ { is_near = ($2 - said) ^ 2 < 0.1 } END { exit !is_near }'
+		printed=$(hashring plan old new 2>&1 | awk '/modulo would/ { print $5 }')
+		hashring plan -l modulo old new 2>&1 | awk -v printed="${printed:?}" '
+			/ideal/ { is_near = ($2 - printed) ^ 2 < 0.1 } END { exit !is_near }'
 	done
 }
 

@@ -176,8 +176,8 @@ golden_ring() {
 	[ "$output" = "hashring: bad: line 3: weight x: not a whole number from 0 to 1000000" ]
 	run -66 hashring map --ring gone </dev/null
 	[ "$output" = "hashring: gone: no such file or directory" ]
-	mkdir folder
-	run -74 hashring map --ring folder </dev/null
+	mkdir dir
+	run -74 hashring map --ring dir </dev/null
 	printf 'hashring 2\nnode a\n' >future
 	run -65 hashring map --ring future </dev/null
 	printf 'hashring 1\ncolour red\nnode a\n' >unknown

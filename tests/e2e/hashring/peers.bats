@@ -7,7 +7,7 @@ bats_require_minimum_version 1.5.0
 load ../../lib/common
 
 setup() {
-	setup_folder
+	setup_directory
 	PATH=$PATH:/usr/sbin
 	net=127.$((RANDOM % 200 + 20)).$((RANDOM % 250 + 1))
 	started=()

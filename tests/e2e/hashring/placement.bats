@@ -324,8 +324,8 @@ hint: use layout ring or balanced" ]
 		$'replicas\tb a\nskipped\tc (zone y has b)' ]
 	run -64 hashring explain --ring ring --spread zone alice
 	zoned_ring >ring
-	hashring explain --ring ring -R 4 --spread zone {1..50} | sed -n 's/^replicas\t//p' >said
-	seq 50 | hashring map -n --ring ring -R 4 --spread zone | tr '\t' ' ' | cmp - said
+	hashring explain --ring ring -R 4 --spread zone {1..50} | sed -n 's/^replicas\t//p' >printed
+	seq 50 | hashring map -n --ring ring -R 4 --spread zone | tr '\t' ' ' | cmp - printed
 }
 
 @test "hashring: a NUL in a key is hashed and printed like any other byte" {

@@ -11,7 +11,7 @@ start_redis() {
 }
 
 setup() {
-	setup_folder
+	setup_directory
 	command -v redis-server >/dev/null || skip 'redis-server is not installed'
 	started=()
 	for name in a b; do

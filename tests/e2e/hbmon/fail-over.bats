@@ -10,7 +10,7 @@ load ../../lib/store
 
 setup()
 {
-	setup_folder
+	setup_directory
 	frozen=()
 }
 

@@ -11,7 +11,7 @@ load ../../lib/hosts
 
 setup()
 {
-	setup_folder
+	setup_directory
 	pids=()
 	make_key master
 	monitors=10.0.0.1:7788,10.0.0.2:7788,10.0.0.3:7788

@@ -9,7 +9,7 @@ load ../../lib/hosts
 
 setup()
 {
-	setup_folder
+	setup_directory
 	pids=()
 }
 

@@ -96,8 +96,8 @@ endless()
 		assert_output_is "$(cat want)"
 	done
 	for format in tsv jepsen; do
-		tr '\t' ' ' <"$format" >blanks
-		run -1 lincheck blanks
+		tr '\t' ' ' <"$format" >spaces
+		run -1 lincheck spaces
 		assert_output_is "$(cat want)"
 	done
 	jq -s . json >array

@@ -9,7 +9,7 @@ load ../../lib/both_stores
 
 setup()
 {
-	setup_folder
+	setup_directory
 	k=key$BATS_TEST_NUMBER
 }
 
@@ -291,9 +291,9 @@ slow_reader()
 @test "once: an output error exits 74, but the result is stored" {
 	export HOLDFAST_STORE=local:$PWD/store.db
 	status=0
-	once "$k" -- echo did >/dev/full 2>said || status=$?
+	once "$k" -- echo did >/dev/full 2>printed || status=$?
 	assert_status 74
-	grep -q 'cannot write output' said
+	grep -q 'cannot write output' printed
 	[ "$(once "$k" -- echo did)" = did ]
 	once "$k-head" -- seq 1 100000 | head -n 1 >first # a reader may exit early
 	[ "${PIPESTATUS[*]}$(cat first)" = '0 01' ]

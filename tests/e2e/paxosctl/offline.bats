@@ -26,8 +26,8 @@ save()
 @test "paxosctl restore: a new cluster has the keys, higher revisions, and the leases" {
 	save
 	run -0 --separate-stderr paxosctl restore saved new/
-	IFS=$'\t' read -r name folder start_revision time <<<"$output"
-	[ "$name $folder" = 'default new' ]
+	IFS=$'\t' read -r name dir start_revision time <<<"$output"
+	[ "$name $dir" = 'default new' ]
 	[ "$((EPOCHSECONDS - $(date -d "$time" +%s)))" -lt 600 ]
 	assert_stderr_has "restored the store as of ${time%Z}"
 	[ "$start_revision" -gt $((revision + 1000000000)) ]
@@ -80,8 +80,8 @@ start_with_users()
 	finish
 	paxosctl restore saved new
 	paxosctl restore old other
-	for folder in new other; do
-		start --data "$folder"
+	for dir in new other; do
+		start --data "$dir"
 		paxosctl alarm
 		paxosctl put b 1
 		[ "$(paxosctl get leased)" = 1 ]
@@ -171,11 +171,11 @@ start_with_users()
 	mkdir small
 	mount -t tmpfs -o size=200k none small 2>/dev/null || skip 'nothing can be mounted here'
 	status=0
-	paxosctl restore saved small/new 2>said || status=$?
+	paxosctl restore saved small/new 2>printed || status=$?
 	left=$(ls small)
 	umount small
 	assert_status 74
-	grep -q 'cannot create small/new: .*no space' said
+	grep -q 'cannot create small/new: .*no space' printed
 	[ "$left" = '' ]
 }
 

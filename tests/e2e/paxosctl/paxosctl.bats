@@ -246,7 +246,7 @@ configured()
 	mkfifo go
 	# shellcheck disable=SC2016
 	paxosctl watch --now --count 3 --exec 'echo "$PAXOSCTL_TYPE" >>types; cat >got
-		[ ! -p go ] || { read -r _ <go; rm go; }; exit 3' "$k" 2>said 3>&- 4>&- &
+		[ ! -p go ] || { read -r _ <go; rm go; }; exit 3' "$k" 2>printed 3>&- 4>&- &
 	watcher=$!
 	wait_until 60 cmp file got
 	paxosctl put "$k" 2
@@ -258,7 +258,7 @@ configured()
 	assert_status 3
 	[ "$(paste -s types)" = $'put\tput\tdel' ]
 	[ ! -s got ]
-	[ "$(grep -c "of $k: the command exited with status 3" said)" = 3 ]
+	[ "$(grep -c "of $k: the command exited with status 3" printed)" = 3 ]
 	rm types got
 }
 

@@ -61,7 +61,7 @@ watches()
 	paxosctl put color blue
 	paxosctl put young 1
 	paxosctl watch --now -p '' --exec 'echo "$PAXOSCTL_TYPE $PAXOSCTL_KEY $(cat)"' \
-		>seen 2>said 3>&- 4>&- &
+		>seen 2>printed 3>&- 4>&- &
 	echo "$!" >>pids
 	wait_until 60 grep -q young seen
 	stop_member one

@@ -21,10 +21,10 @@ compare()
 	command -v "$1" >/dev/null || skip "$1 is not installed"
 	start_store "$1"
 	api_expected "$1" <"$table" >wanted
-	api_ask "$1" "$store_url" <"$table" | api_shorten >said
+	api_ask "$1" "$store_url" <"$table" | api_shorten >printed
 	# etcd waits for a leader if its only member briefly loses leadership.
-	! grep -qx '< 000' said || [ "$1" = paxosd ] || skip 'etcd has left a question unanswered'
-	diff -u wanted said || fail "$1 says something else (-: the table, +: $1)"
+	! grep -qx '< 000' printed || [ "$1" = paxosd ] || skip 'etcd did not answer a request'
+	diff -u wanted printed || fail "$1 says something else (-: the table, +: $1)"
 }
 
 @test "paxosd-api: the responses of paxosd match api.table" {

@@ -8,7 +8,7 @@ load ../../lib/members
 
 setup()
 {
-	setup_folder
+	setup_directory
 	examples=$HOLDFAST_SOURCE/examples
 	mkdir tmp
 	export TMPDIR=$PWD/tmp HOLDFAST_STORE=local:$PWD/store.db

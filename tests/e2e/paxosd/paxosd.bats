@@ -69,11 +69,11 @@ is_compacted()
 
 	# Now exceed the quota with live data.
 	head -c 500000 /dev/zero | tr '\0' x >large
-	while paxosctl put -t 1m "large$number" <large 2>said; do
+	while paxosctl put -t 1m "large$number" <large 2>printed; do
 		((++number < 200)) || fail 'it is never full' || return 1
 	done
-	grep -q 'space exceeded$' said
-	grep -q '^hint: delete keys, then run' said
+	grep -q 'space exceeded$' printed
+	grep -q '^hint: delete keys, then run' printed
 	run -1 paxosctl alarm
 	assert_output_has NOSPACE
 	wait_until 60 grep -q 'run="paxosctl alarm disarm"' log
@@ -116,7 +116,7 @@ lease_has()
 	start --data d
 	lease=$(paxosctl lease grant -t 1m 9s | cut -f 1)
 	wait_until 60 lease_has "$lease" -lt 8
-	timeout 60 paxosctl lease keep -t 1h "$lease" 2>said 3>&- 4>&- &
+	timeout 60 paxosctl lease keep -t 1h "$lease" 2>printed 3>&- 4>&- &
 	keeper=$!
 	wait_until 60 lease_has "$lease" -gt 7
 	kill -STOP "$pid"
@@ -124,7 +124,7 @@ lease_has()
 	wait "$keeper" || status=$?
 	kill -CONT "$pid"
 	assert_status 121
-	grep -q 'is lost' said
+	grep -q 'is lost' printed
 }
 
 @test "paxosd: a snapshot download times out if the server stops responding" {
@@ -132,10 +132,10 @@ lease_has()
 	paxosctl put -t 1m a 1
 	kill -STOP "$pid"
 	status=0
-	timeout 60 paxosctl snapshot -t 500ms copy 2>said 3>&- 4>&- || status=$?
+	timeout 60 paxosctl snapshot -t 500ms copy 2>printed 3>&- 4>&- || status=$?
 	kill -CONT "$pid"
 	assert_status 69
-	grep -q 'timed out waiting for data' said
+	grep -q 'timed out waiting for data' printed
 	[ ! -e copy ]
 }
 
@@ -152,8 +152,8 @@ lease_has()
 	other=$!
 	head -c 1000 <&8 >begun # ensures that this snapshot starts first
 	wait_until 60 is_refused_a_snapshot
-	paxosctl snapshot -t 1m copy 2>said 3>&- 4>&- &
-	wait_until 60 grep -q 'waiting for the server: holdfast: another snapshot' said
+	paxosctl snapshot -t 1m copy 2>printed 3>&- 4>&- &
+	wait_until 60 grep -q 'waiting for the server: holdfast: another snapshot' printed
 	kill "$other"
 	wait $!
 	[ "$(stat -c %s copy)" -gt 30000000 ]

@@ -9,7 +9,7 @@ load ../../lib/dies
 
 setup()
 {
-	setup_folder
+	setup_directory
 	mkdir state papers
 	echo new >source
 	export HOOK_DIR=$PWD/state
@@ -217,7 +217,7 @@ with_clock()
 @test "tpc-coord: recovery uses the outcome that a hook reports for its branch" {
 	run_with KILL=commit:one x
 	rm state/tpc.*.0.x
-	echo aborted >state/said.one
+	echo aborted >state/printed.one
 	run_tool tpc-coord recover --log log
 	assert_status 123
 	assert_output_is $'x\tmixed\t-'

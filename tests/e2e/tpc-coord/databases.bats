@@ -23,7 +23,7 @@ teardown_file()
 
 setup()
 {
-	setup_folder
+	setup_directory
 	if compgen -G "$db_dir/*.hold" >/dev/null; then # left by a failed test
 		resume pg my
 		wait_for pg my
@@ -202,9 +202,9 @@ run_plan()
 	wait_for pg
 	assert_status 1
 	assert_stderr_has 'prepared transactions are disabled (Set max_prepared_transactions to'
-	pg "begin; insert into account values (2, 0); prepare transaction 'of somebody else'"
+	pg "begin; insert into account values (2, 0); prepare transaction 'of another client'"
 	run_plan
-	pg "rollback prepared 'of somebody else'"
+	pg "rollback prepared 'of another client'"
 	pg 'alter system reset max_prepared_transactions'
 	restart pg
 	wait_for pg

@@ -25,7 +25,7 @@ setup()
 {
 	local branch
 
-	setup_folder
+	setup_directory
 	for branch in $(pg 'select gid from pg_prepared_xacts'); do # left by a failed test
 		pg "rollback prepared '$branch'"
 	done

@@ -7,7 +7,7 @@ load ../../lib/common
 
 setup()
 {
-	setup_folder
+	setup_directory
 	mkdir papers
 	echo old >papers/invoice
 	echo draft >papers/draft

@@ -9,7 +9,7 @@ load ../../lib/common
 # The plan also replaces files/data, which shows whether the transaction committed.
 setup()
 {
-	setup_folder
+	setup_directory
 	mkdir files prepared
 	echo old >files/data
 	echo new >source

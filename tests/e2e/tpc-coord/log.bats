@@ -7,7 +7,7 @@ load ../../lib/common
 
 setup()
 {
-	setup_folder
+	setup_directory
 	mkdir state
 	export HOOK_DIR=$PWD/state
 	cp "$HOLDFAST_SOURCE/tests/lib/participant.sh" hook
@@ -347,9 +347,9 @@ leave_prepared()
 	leave_prepared 3
 	tpc-coord run --log log --gid x plan
 	mv hook away
-	tpc-coord recover --every 0.05 --log log 2>said 3>&- &
+	tpc-coord recover --every 0.05 --log log 2>printed 3>&- &
 	server=$!
-	wait_until 20 grep -q hook said
+	wait_until 20 grep -q hook printed
 	mv away hook
 	wait_until 20 is_all_ended
 }

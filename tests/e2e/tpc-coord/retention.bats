@@ -8,7 +8,7 @@ load ../../lib/common
 
 setup()
 {
-	setup_folder
+	setup_directory
 	mkdir state
 	export HOOK_DIR=$PWD/state
 	cp "$HOLDFAST_SOURCE/tests/lib/participant.sh" participant

@@ -26,7 +26,7 @@ teardown_file()
 
 setup()
 {
-	setup_folder
+	setup_directory
 	pg "set lock_timeout = '20s'; delete from audit; delete from account;
 		insert into account values (100)"
 	mkdir files

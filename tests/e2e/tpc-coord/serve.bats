@@ -8,7 +8,7 @@ load ../../lib/store
 
 setup()
 {
-	setup_folder
+	setup_directory
 	mkdir state
 	export HOOK_DIR=$PWD/state
 	cp "$HOLDFAST_SOURCE/tests/lib/participant.sh" hook

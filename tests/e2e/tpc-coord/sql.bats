@@ -22,7 +22,7 @@ teardown_file()
 
 setup()
 {
-	setup_folder
+	setup_directory
 	pg 'delete from account; insert into account values (1000)'
 	my 'delete from books.note; delete from other.note'
 	sqlite3 lite.db 'create table account(balance int); insert into account values (1000)'

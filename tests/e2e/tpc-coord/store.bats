@@ -23,7 +23,7 @@ teardown_file()
 
 setup()
 {
-	setup_folder
+	setup_directory
 	compile_preload die_at
 	compile_preload old_clock
 	pg 'delete from account; insert into account values (1, 1000)'

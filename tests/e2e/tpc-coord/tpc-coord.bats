@@ -10,7 +10,7 @@ load ../../lib/common
 # name on commit.
 setup()
 {
-	setup_folder
+	setup_directory
 	mkdir state
 	export HOOK_DIR=$PWD/state
 	cat >hook <<-'END'

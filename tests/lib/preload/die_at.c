@@ -78,10 +78,10 @@ int link(const char *old, const char *new)
 	return (int)syscall(SYS_linkat, AT_FDCWD, old, AT_FDCWD, new, 0);
 }
 
-int linkat(int old_folder, const char *old, int new_folder, const char *new, int flags)
+int linkat(int old_dir, const char *old, int new_dir, const char *new, int flags)
 {
 	count_call();
-	return (int)syscall(SYS_linkat, old_folder, old, new_folder, new, flags);
+	return (int)syscall(SYS_linkat, old_dir, old, new_dir, new, flags);
 }
 
 int rename(const char *old, const char *new)

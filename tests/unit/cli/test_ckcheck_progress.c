@@ -12,9 +12,9 @@ enum {
 	MIB = 1 << 20
 };
 
-static uint64_t count(const void *context, int folder, const atomic_bool *is_ending)
+static uint64_t count(const void *context, int dir, const atomic_bool *is_ending)
 {
-	(void)folder;
+	(void)dir;
 	(void)is_ending;
 	return *(const uint64_t *)context;
 }
@@ -45,7 +45,7 @@ static void draw(void *arg)
 	assert_int_equal(pipe2(ends, O_CLOEXEC), 0);
 	assert_int_equal(dup2(ends[1], STDERR_FILENO), STDERR_FILENO);
 	progress_start(&p, PROGRESS_ON);
-	progress_add(&p, "a/folder/whose/name/would/fill/the/line/b/c\033", MIB);
+	progress_add(&p, "a/subdir/whose/name/would/fill/the/line/b/c\033", MIB);
 	expect_drawn(ends[0], "tool: 1.0 MiB of 3.0 MiB, ");
 	expect_drawn(ends[0], " left: whose/name/would/fill/the/line/b/c\\x1b\r");
 	progress_end(&p);

@@ -19,9 +19,9 @@ static struct config config;
 
 static const char *const colours[] = { "red", "green", "blue", NULL };
 
-static const char *folder_fault(const char *text)
+static const char *subdir_fault(const char *text)
 {
-	return text[0] == '/' ? NULL : "not a folder";
+	return text[0] == '/' ? NULL : "not absolute";
 }
 
 static const struct opt options[] = {
@@ -86,8 +86,8 @@ static const struct opt options[] = {
 	  .offset = offsetof(struct config, also),
 	  .help = "one more" },
 	/* clang-format off */
-	{ .name = "folder", .letter = 'd', .kind = OPT_TEXT, .argument = "DIR",
-	  .validate = folder_fault, .offset = offsetof(struct config, text), .help = "is checked" },
+	{ .name = "subdir", .letter = 'd', .kind = OPT_TEXT, .argument = "DIR",
+	  .validate = subdir_fault, .offset = offsetof(struct config, text), .help = "is checked" },
 	{ .name = "time", .letter = 'T', .kind = OPT_SECONDS, .argument = "TIME",
 	  .max = 86400000, .offset = offsetof(struct config, duration), .help = "seconds" },
 	/* clang-format on */
@@ -447,8 +447,8 @@ static void test_opt__a_text_is_validated(void **state)
 	(void)state;
 	accept("-d", "/x");
 	assert_string_equal(config.text, "/x");
-	refuse("--folder x: not a folder", "-d", "x");
-	refuse("--folder x: not a folder", "--folder=x");
+	refuse("--subdir x: not absolute", "-d", "x");
+	refuse("--subdir x: not absolute", "--subdir=x");
 	assert_string_equal(config.text, "default");
 }
 

@@ -14,7 +14,7 @@
 
 static void test_child_missing__a_synchronous_run_returns_the_exec_error(void **state)
 {
-	static char missing[] = "/there/is/none", folder[] = "/";
+	static char missing[] = "/there/is/none", dir[] = "/";
 	struct child_result result;
 
 	(void)state;
@@ -23,8 +23,7 @@ static void test_child_missing__a_synchronous_run_returns_the_exec_error(void **
 			  &result),
 		-ENOENT);
 	assert_int_equal(
-		child_run(&(struct child_run){ .command.argv = (char *[]){ folder, NULL } },
-			  &result),
+		child_run(&(struct child_run){ .command.argv = (char *[]){ dir, NULL } }, &result),
 		-EACCES);
 }
 
@@ -39,15 +38,15 @@ static int error_of(const char *name)
 /* A shell would run an empty file and report success. */
 static void test_child_missing__path_search_reports_the_right_error(void **state)
 {
-	char folder[] = "/tmp/holdfast-child.XXXXXX", path[64], folders[128];
+	char dir[] = "/tmp/holdfast-child.XXXXXX", path[64], dirs[128];
 	char *before = strdup(getenv("PATH"));
 	int fd;
 
 	(void)state;
-	assert_non_null(mkdtemp(folder));
-	(void)snprintf(path, sizeof(path), "%s/empty", folder);
-	(void)snprintf(folders, sizeof(folders), "/there/is/none:%s:/bin", folder);
-	assert_int_equal(setenv("PATH", folders, 1), 0);
+	assert_non_null(mkdtemp(dir));
+	(void)snprintf(path, sizeof(path), "%s/empty", dir);
+	(void)snprintf(dirs, sizeof(dirs), "/there/is/none:%s:/bin", dir);
+	assert_int_equal(setenv("PATH", dirs, 1), 0);
 	fd = open(path, O_CREAT | O_WRONLY, 0600);
 	assert_true(fd >= 0);
 	assert_int_equal(error_of("empty"), -EACCES);
@@ -57,7 +56,7 @@ static void test_child_missing__path_search_reports_the_right_error(void **state
 	assert_int_equal(error_of("nowhere"), -ENOENT);
 	assert_int_equal(error_of("true"), 0);
 	assert_int_equal(unlink(path), 0);
-	assert_int_equal(rmdir(folder), 0);
+	assert_int_equal(rmdir(dir), 0);
 	assert_int_equal(setenv("PATH", before, 1), 0);
 	free(before);
 }

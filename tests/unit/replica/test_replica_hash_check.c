@@ -20,15 +20,15 @@ static void seed(struct replicas *c, uint32_t at, const char *value)
 			     .members = &c->config.members,
 			     .has_addresses = true,
 			     .kv = s.kv };
-	struct data_directory folder;
+	struct data_directory dir;
 
 	(void)kvs_put(&s, "key", value);
 	replicas_stop(c, at);
 	replicas_wipe(&m->dir);
 	assert_int_equal(seed_write(&seed, at + 1, m->dir.path, NULL), 0);
-	assert_int_equal(data_directory_inspect(&folder, m->dir.path, NULL), 0);
-	m->secret = folder.secret;
-	data_directory_release(&folder);
+	assert_int_equal(data_directory_inspect(&dir, m->dir.path, NULL), 0);
+	m->secret = dir.secret;
+	data_directory_release(&dir);
 	kvs_release(&s);
 }
 

@@ -35,15 +35,15 @@ static void seed_all(struct replicas *c, struct kv *kv)
 
 	for (uint32_t i = 0; i < c->count; i++) {
 		struct replicas_member *m = &c->members[i];
-		struct data_directory folder;
+		struct data_directory dir;
 
 		replicas_stop(c, i);
 		replicas_wipe(&m->dir);
 		assert_int_equal(seed_write(&seed, i + 1, m->dir.path, NULL), 0);
 		assert_int_equal(seed_write(&seed, i + 1, m->dir.path, NULL), -EEXIST);
-		assert_int_equal(data_directory_inspect(&folder, m->dir.path, NULL), 0);
-		m->secret = folder.secret;
-		data_directory_release(&folder);
+		assert_int_equal(data_directory_inspect(&dir, m->dir.path, NULL), 0);
+		m->secret = dir.secret;
+		data_directory_release(&dir);
 	}
 }
 

@@ -29,11 +29,11 @@ static void refuse(enum history_model model, const char *text, uint64_t line, co
 	r.format = HISTORY_EVENT_TSV;
 	while (code == 0 && span_cut(&rest, '\n', &one) && one.len > 0) {
 		char copy[128];
-		unsigned blanks = 0;
+		unsigned spaces = 0;
 
 		for (size_t i = 0; i < one.len; i++) {
-			copy[i] = one.data[i] == ' ' && blanks < 4 ? '\t' : one.data[i];
-			blanks += one.data[i] == ' ';
+			copy[i] = one.data[i] == ' ' && spaces < 4 ? '\t' : one.data[i];
+			spaces += one.data[i] == ' ';
 		}
 		assert_int_equal(history_event_read(&r, span_of(copy, one.len), &event, &err),
 				 HISTORY_EVENT_READ);
