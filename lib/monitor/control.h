@@ -2,9 +2,9 @@
  * The control socket, through which status, top, set, ack and forget reach a monitor on this host.
  * A request is one line of text, and the response is a sequence of lines.
  *
- * The socket is a file in a directory that other users cannot write, so they cannot take its name.
- * The monitor accepts root and its own user. A client accepts a monitor that runs as root, as the
- * client's user, or as the owner of the socket's directory.
+ * By default, the socket is a file in a directory that other users cannot write, so they cannot
+ * take its name. The monitor accepts root and its own user. A client accepts a monitor that runs as
+ * root, as the client's user, or as the owner of the socket's directory.
  */
 #ifndef MONITOR_CONTROL_H
 #define MONITOR_CONTROL_H
@@ -17,7 +17,9 @@
 
 struct control;
 
-/* Parse the port of a HOST:PORT address. Return false if the address is invalid. */
+/*
+ * Parse the port of a HOST:PORT address. Return false if the address is invalid or the port is 0.
+ */
 bool control_port(struct span address, uint16_t *out);
 
 /* Write the status table to out. */
@@ -57,7 +59,7 @@ void control_free(struct control *c);
 
 /* The monitor that a client queries. At most one field may be set. */
 struct control_target {
-	const char *address; /* --listen */
+	const char *address; /* --listen; selects the default socket for this port */
 	const char *path; /* --control */
 };
 
@@ -74,12 +76,13 @@ const char *control_target_name(const struct control_target *target);
 
 /*
  * Send a request, or ask for the state of all senders if request is NULL, and append the response
- * to text. Return 0 or a negative errno:
+ * to text, which must be empty. A successful response ends with an empty line. Return 0 or a
+ * negative errno:
  *
  *	-EINVAL		the target is invalid
  *	-ECONNREFUSED	no monitor is running there
  *	-EACCES		one side does not trust the other's user
- *	-ENOENT		the monitor refused the request
+ *	-ENOENT		the request is invalid or matches nothing
  *	-ETIMEDOUT	the monitor did not respond within five seconds
  */
 int control_ask(const struct control_target *target, const char *request, struct buf *text,

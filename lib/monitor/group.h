@@ -14,11 +14,11 @@ struct group;
 
 struct group_config {
 	struct loop *loop;
-	const char *name;
+	const char *name; /* this member's name; must be unique in the group */
 	struct keyring *keys;
 	const char *join; /* seed members as HOST:PORT,..., or NULL to wait for contact */
-	uint64_t interval_ms;
-	membership_fn *on_change;
+	uint64_t interval_ms; /* the SWIM protocol period */
+	membership_fn *on_change; /* required; receives each membership change */
 	void *arg;
 };
 

@@ -8,7 +8,7 @@
 #include "codec/protocol/heartbeat.h"
 
 struct heartbeat_stream {
-	int fd;
+	int fd; /* a non-blocking socket, owned by the caller; zero the other fields */
 	uint32_t size; /* private: bytes received of the current frame */
 	char *bytes; /* private: read buffer; NULL while the stream is idle */
 };
@@ -18,8 +18,8 @@ void heartbeat_stream_release(struct heartbeat_stream *s);
 
 /*
  * Read the next frame without blocking. Return 1 and set *frame_out, which is valid until the next
- * call. Otherwise return 0 at end of file, -EAGAIN if no frame is complete, -EBADMSG for an invalid
- * header, or another negative errno.
+ * call. Otherwise return 0 at end of file (even within a frame), -EAGAIN if no frame is complete,
+ * -EBADMSG for an invalid header, or another negative errno.
  */
 int heartbeat_stream_read(struct heartbeat_stream *s, struct span *frame_out);
 

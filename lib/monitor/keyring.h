@@ -23,13 +23,19 @@ enum keyring_role {
 	KEYRING_OBSERVER
 };
 
-/* Initialize the keyring, which takes ownership of both keys. Either may be NULL. */
+/*
+ * Initialize the keyring, which takes ownership of both keys. Either may be NULL. Without
+ * master_key, authentication is off and old_master_key is ignored.
+ */
 void keyring_init(struct keyring *k, struct hmac *master_key, struct hmac *old_master_key);
 
 /* Free the keys. */
 void keyring_release(struct keyring *k);
 
-/* Derive the key that has this name and number. Return false if neither monitor key yields it. */
+/*
+ * Derive the key that has this name and number. Return false if neither monitor key yields it. If
+ * authentication is off, only number 0 is accepted.
+ */
 bool keyring_find(struct keyring *k, enum keyring_role role, struct span name, uint16_t number,
 		  struct keyring_key *out);
 

@@ -15,7 +15,11 @@
 struct probe;
 
 struct probe_result {
-	enum nagios state; /* NAGIOS_UNKNOWN if the check was inconclusive */
+	/*
+	 * NAGIOS_UNKNOWN if the check was inconclusive: the name did not resolve, this host has no
+	 * route, pings are not permitted, or the command could not be started.
+	 */
+	enum nagios state;
 	uint64_t took_us;
 	const char *text; /* one line; valid only during the callback */
 };
@@ -23,8 +27,13 @@ struct probe_result {
 typedef void probe_fn(void *arg, const struct probe_result *result);
 
 /*
- * Create a probe. target must outlive it. Return NULL and set err if the target is invalid or the
- * HTTP client cannot be created.
+ * Create a probe. target must outlive it, and timeout_ms limits each check. Return NULL and set err
+ * if the target is invalid or the HTTP client cannot be created.
+ *
+ *	tcp://HOST:PORT		OK if the connection is accepted
+ *	icmp://HOST		OK if a ping is answered
+ *	http[s]://HOST/PATH	OK if a GET returns a status below 400
+ *	exec:COMMAND		OK for exit status 0, WARNING for 1, otherwise CRITICAL
  */
 struct probe *probe_new(struct loop *loop, const char *target, uint64_t timeout_ms,
 			probe_fn *on_done, void *arg, struct err *err);

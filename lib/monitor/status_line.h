@@ -23,7 +23,8 @@ enum status_field {
 };
 
 struct status_line {
-	struct span field[STATUS_FIELDS]; /* unescaped views of the parsed text */
+	/* Views of the text, which has no escapes; empty if missing. */
+	struct span field[STATUS_FIELDS];
 };
 
 extern const char *const status_field_names[STATUS_FIELDS];
@@ -31,7 +32,10 @@ extern const char *const status_field_names[STATUS_FIELDS];
 /* Parse the next line and remove it from *text. Return false at the end of the table. */
 bool status_line_read(struct span *text, struct status_line *out);
 
-/* Convert a timestamp to Unix milliseconds, rounded down to a second. Return 0 if it is invalid. */
+/*
+ * Convert a timestamp such as "2026-12-24T03:12:45.678Z" to Unix milliseconds, rounded down to a
+ * second. Return 0 if it is too short or a field is not a number.
+ */
 uint64_t status_time_ms(struct span text);
 
 #endif

@@ -27,7 +27,7 @@ enum {
 
 struct address {
 	_Alignas(4) char bytes[ADDRESS_BYTES]; /* see address_sockaddr */
-	uint16_t size;
+	uint16_t size; /* length of the sockaddr in bytes; 0 for no address */
 	bool is_reserved; /* from socket_reserve: listen with SO_REUSEPORT */
 };
 
@@ -55,16 +55,17 @@ bool address_parse(struct span text, struct address *out);
 void address_list_add(struct address_list *list, const struct address *address);
 
 /*
- * Append all addresses of HOST:PORT to the list, in this host's order of preference. This may block
- * for seconds, so call it only at startup or through loop_background. Return 0, -EINVAL if text is
- * malformed, or -ENOENT if the name cannot be resolved.
+ * Append the addresses of HOST:PORT to the list, as address_list_add does, in this host's order of
+ * preference. This may block for seconds, so call it only at startup or through loop_background.
+ * Return 0, -EINVAL if text is malformed, or -ENOENT if the name cannot be resolved.
  */
 int address_resolve(struct span text, struct address_list *list, struct err *err)
 	__attribute__((warn_unused_result));
 
 /*
- * Like address_resolve, for a comma-separated list whose items may be URLs, such as
- * "http://a:2380,http://b:2380". Items that fail are skipped, unless the list ends up empty.
+ * Like address_resolve, for a comma-separated list whose items may start with http:// but have no
+ * path, such as "http://a:2380,http://b:2380". Items that fail are skipped. Return 0, or the last
+ * item's error if the list ends up empty.
  */
 int address_resolve_urls(struct span urls, struct address_list *list, struct err *err)
 	__attribute__((warn_unused_result));
@@ -81,6 +82,7 @@ uint64_t address_network(const struct address *address);
 /* Return whether this is a wildcard address: 0.0.0.0 or [::]. */
 bool address_is_any(const struct address *address);
 
+/* Compare hosts and ports. An IPv4 address differs from its IPv4-mapped IPv6 form. */
 bool address_equal(const struct address *a, const struct address *b);
 
 /* Compare two addresses without their ports. An IPv4 address equals its IPv4-mapped IPv6 form. */
@@ -88,7 +90,7 @@ bool address_is_same_host(const struct address *a, const struct address *b);
 
 /*
  * Format the address as "127.0.0.1:2379" or "[::1]:2379", and return text. An IPv4-mapped address
- * is shown as IPv4.
+ * is shown as IPv4. address->size must not be 0.
  */
 const char *address_text(const struct address *address, char text[static ADDRESS_TEXT_BYTES]);
 

@@ -24,8 +24,8 @@ struct dial {
 void dial_begin(struct dial *d, const struct address_list *list);
 
 /*
- * Start connecting to the current address. Return a descriptor as socket_connect does, or -ENOENT
- * if all addresses have failed.
+ * Start connecting to the current address. Return a descriptor as socket_connect does, which the
+ * caller must close, or -ENOENT if all addresses have failed.
  */
 int dial_next(struct dial *d);
 

@@ -23,17 +23,20 @@ enum {
 struct hash_parts {
 	int fd;
 	uint64_t size; /* file size in bytes */
-	uint32_t algs; /* bits (1 << id) */
+	uint32_t algs; /* digests to compute: bit (1 << id) for each enum digest_id */
 	struct digest *const *digests; /* indexed by enum digest_id */
 	struct checksum_run *checksum; /* or NULL */
 	enum hash_cache_mode reading;
-	char *block; /* buffer of DIGEST_PART_BYTES for the calling thread */
+	char *block; /* the calling thread's buffer: DIGEST_PART_BYTES, aligned to 4096 bytes */
 	const char *path; /* shown in the progress meter */
 	struct progress *progress; /* or NULL */
 	atomic_int *idle; /* shared count of helper threads that may be started */
 };
 
-/* Add the whole file to the digests. Return 0, 1 if the file ended early, or a negative errno. */
+/*
+ * Add the first `size` bytes of the file to the digests and the checksum. fd must have been
+ * prepared with hash_source_begin. Return 0, 1 if the file is shorter, or a negative errno.
+ */
 int hash_parts_run(const struct hash_parts *parts) __attribute__((warn_unused_result));
 
 #endif

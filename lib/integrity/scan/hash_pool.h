@@ -14,14 +14,19 @@
 
 struct hash_pool_config {
 	/*
-	 * Number of threads. 0 selects it automatically, and serializes reads per rotational disk.
+	 * Maximum number of threads. With 0, the pool chooses the number and serializes the reads
+	 * of each rotational disk.
 	 */
 	uint64_t jobs;
 	bool has_one_file; /* start no worker: that takes longer than hashing a small file */
 	size_t job_size; /* size of the caller's job, which starts with a struct hash_job */
-	thread_pool_done *done; /* called in order; job->path is freed afterwards */
+	/*
+	 * Receives each result in order, on the submitting thread. The job and its path are valid
+	 * only during the call.
+	 */
+	thread_pool_done *done;
 	struct out *out; /* flushed while the pool waits */
-	void *context;
+	void *context; /* passed to done */
 	enum progress_mode progress;
 	enum hash_cache_mode reading;
 	/* For the progress meter: the total bytes to read, or a callback that computes it. */
@@ -36,9 +41,9 @@ struct hash_pool;
 struct hash_pool *hash_pool_open(const struct hash_pool_config *config);
 
 /*
- * Return the next job, zeroed except for a copy of `path`. Fill it in and call hash_pool_submit. If
- * standard input ("-") is named again, wait for the earlier jobs; the new job then sees end of
- * file.
+ * Return the next job, zeroed except for a copy of `path`. Fill it in and call hash_pool_submit.
+ * This call may wait for earlier jobs and deliver their results. Only the first job for standard
+ * input ("-") gets its data; later ones see end of file.
  */
 void *hash_pool_job(struct hash_pool *c, struct span path);
 

@@ -15,12 +15,15 @@
 struct hash_job;
 
 enum hash_cache_mode {
-	HASH_CACHED,
+	HASH_CACHED, /* read through the page cache */
 	HASH_FROM_DISK, /* bypass the page cache, which may differ from the disk */
-	HASH_NO_CACHE /* add nothing to the page cache */
+	HASH_NO_CACHE /* evict what the read adds to the page cache (best effort) */
 };
 
-/* Prepare fd for the given cache mode. Return 0, or -EOPNOTSUPP if the file does not support it. */
+/*
+ * Prepare fd, whose status is st, for the given cache mode. Return 0, or -EOPNOTSUPP if the mode is
+ * HASH_FROM_DISK and fd is standard input, is not on a disk or does not support direct I/O.
+ */
 int hash_source_begin(int fd, enum hash_cache_mode reading, const struct stat *st, struct err *err)
 	__attribute__((warn_unused_result));
 
@@ -65,7 +68,7 @@ int hash_source_check(struct hash_job *job, const struct stat *st)
 
 /*
  * Return whether a regular file was replaced or modified between the two stat calls, or whether
- * `size`, the number of bytes read, differs from its length.
+ * `size`, the number of bytes read, differs from its length. Always false for other file types.
  */
 bool hash_source_has_changed(const struct stat *before, const struct stat *after, uint64_t size);
 

@@ -1,6 +1,7 @@
 /*
  * Identifies a manifest and its sidecar files, which hold the state of `update` and `scrub`, so
- * that directory walks can skip them. Zero-initialize the struct before use.
+ * that directory walks can skip them. Zero-initialize the struct before use. Files beyond
+ * SIDECARS_MAX are silently ignored.
  */
 #ifndef INTEGRITY_SCAN_SIDECARS_H
 #define INTEGRITY_SCAN_SIDECARS_H
@@ -30,15 +31,15 @@ void sidecars_add(struct sidecars *o, const char *path);
 /* Add the open file, if it is a regular file. */
 void sidecars_add_fd(struct sidecars *o, int fd);
 
-/* Add a manifest and its default state files, as far as they exist. */
+/* Add a manifest and its default state files, skipping any that do not exist. */
 void sidecars_add_manifest(struct sidecars *o, const char *manifest);
 
 /* Return whether the file with this device and inode has been added. */
 bool sidecars_has(const struct sidecars *o, const struct stat *st);
 
 /*
- * Return whether the file named by --state may be replaced, because it is missing, is empty, or
- * starts with `head`. If not, log an error.
+ * Return whether the file named by --state may be replaced, because it is missing, unreadable or
+ * empty, or starts with `head` (at most 16 bytes). If not, log an error.
  */
 bool sidecars_may_hold_state(const char *path, const char *head);
 

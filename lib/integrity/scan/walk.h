@@ -17,7 +17,10 @@
 #include "cli/opt.h"
 #include "cli/progress.h"
 
-/* Called for each regular file. Return false to stop the walk. */
+/*
+ * Called for each regular file. path and st are valid only during the call. Return false to stop
+ * the walk.
+ */
 typedef bool walk_fn(void *context, const char *path, const struct stat *st);
 
 /* The user's restrictions on a walk. */
@@ -51,8 +54,9 @@ struct walk_config {
 };
 
 /*
- * Call config->fn for each regular file below `path`. Unless is_silent is set, log each error and
- * each skipped pipe, socket or device.
+ * Call config->fn for each regular file below the directory `path`. An error is counted in
+ * config->failures and does not stop the walk. Unless is_silent is set, log each error and each
+ * skipped pipe, socket or device.
  */
 void walk(const char *path, struct walk_config *config);
 
@@ -66,6 +70,10 @@ struct walk_sizes {
 	bool follows_links;
 };
 
-progress_count walk_count; /* its context is a struct walk_sizes */
+/*
+ * Return the total size in bytes, or 0 if an operand is neither a directory nor a regular file.
+ * The context is a struct walk_sizes.
+ */
+progress_count walk_count;
 
 #endif

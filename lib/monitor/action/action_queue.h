@@ -1,11 +1,13 @@
 /*
  * Schedules one kind of action, such as a hook or a webhook, for the events that the journal
- * delivers. The actions of one sender run in order; those of different senders run concurrently,
- * at most ACTION_QUEUE_RUNNING_MAX at a time.
+ * delivers. The actions of one sender run in order; those of different senders run concurrently, at
+ * most ACTION_QUEUE_RUNNING_MAX at a time. A job counts as a sender here, and shares its place in
+ * the queue with a sender of the same name.
  *
  * The result of each attempt is posted as an event, and a sender's next action starts only when
- * that event is durable. After a restart, all unfinished actions therefore run, and only the first
- * one of each sender can be a duplicate. It starts with an attempt number of 2.
+ * that event is durable. After a restart, the unfinished actions run again unless is_manual is set.
+ * Only each sender's first action can be a duplicate, and it starts as attempt 2. These guarantees
+ * need an open journal whose disk neither stalls nor fails.
  */
 #ifndef MONITOR_ACTION_ACTION_QUEUE_H
 #define MONITOR_ACTION_ACTION_QUEUE_H
@@ -51,11 +53,11 @@ struct action_queue_config {
 	uint64_t block_ms; /* see ACTION_FAILED */
 	bool is_newest_only; /* skip an event if the sender has a newer one queued */
 	bool is_manual; /* run only for action_queue_add, not for every announced event */
-	loop_fn *on_idle;
+	loop_fn *on_idle; /* required; called when action_queue_is_idle becomes true */
 	void *idle_arg;
 };
 
-/* Create a queue and subscribe it to the journal. config is copied. */
+/* Create a queue and subscribe it to the journal, before journal_open. config is copied. */
 struct action_queue *action_queue_new(const struct action_queue_config *config);
 
 /* Free the queue, which may be NULL, and release its events. */

@@ -1,7 +1,7 @@
 /*
  * Retries failed webhooks and hooks: which failures are retried, for how long, and with what
- * backoff. A sender's newest event is retried until it succeeds, but an older event may be dropped
- * so that it does not block newer ones.
+ * backoff. A sender's newest event is retried until the result is ACTION_DONE, but an older event
+ * may be dropped so that it does not block newer ones.
  */
 #ifndef MONITOR_ACTION_ACTION_RETRY_H
 #define MONITOR_ACTION_ACTION_RETRY_H
@@ -38,7 +38,10 @@ enum action_result action_retry_classify_webhook(const struct http_answer *answe
 /* Classify the result of a hook, which is retried only after exit status 75 (EX_TEMPFAIL). */
 enum action_result action_retry_classify_hook(struct event_cause cause);
 
-/* Record the result of an attempt. Return whether the event must yield if a newer one waits. */
+/*
+ * Record the result of an attempt. Return whether to drop the event if a newer one is waiting:
+ * after ACTION_REJECTED, or after ACTION_FAILED once the failures have lasted for block_ms.
+ */
 bool action_retry_record(struct action_retry *retry, enum action_result result, uint64_t block_ms,
 			 uint64_t now_ms);
 

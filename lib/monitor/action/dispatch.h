@@ -10,7 +10,11 @@
 
 struct dispatch;
 
-/* Commands are shell commands. A NULL string disables the action. */
+/*
+ * hook and restart are shell commands, and escalate is a list for escalation_parse. webhook is a
+ * URL, and webhook_key is the path of its signing key, or NULL to send unsigned requests. Any other
+ * NULL string disables that action.
+ */
 struct dispatch_config {
 	const char *hook, *escalate, *restart;
 	uint64_t hook_timeout_ms; /* applies to each command and webhook request */
@@ -24,7 +28,7 @@ struct dispatch_context {
 	struct event_queue *events;
 	struct journal *journal;
 	const struct subject_table *subjects;
-	loop_fn *on_idle; /* called when a queue becomes idle */
+	loop_fn *on_idle; /* required; called when a queue becomes idle */
 	void *arg;
 };
 

@@ -3,7 +3,8 @@
  *
  * Each step is queued once the failure has lasted for its delay. The restart command is queued
  * repeatedly, with exponential backoff, for senders only. Both stop when the failure ends or is
- * acknowledged, and pause during maintenance.
+ * acknowledged, and pause during maintenance. Steps also wait while flap suppression hides the
+ * failure.
  */
 #ifndef MONITOR_ACTION_ESCALATION_H
 #define MONITOR_ACTION_ESCALATION_H
@@ -19,17 +20,18 @@ enum {
 };
 
 struct escalation_step {
-	uint64_t after_ms;
+	uint64_t after_ms; /* delay from the start of the failure; at most 30 days */
 	struct span command;
 };
 
 /*
  * Parse a list such as "0s:COMMAND,10m:COMMAND", whose delays must not decrease. The commands may
- * contain commas, and point into text. Return the number of steps, or 0 if text is invalid.
+ * contain commas, and point into text. Return the number of steps, or 0 if text is invalid or has
+ * more than ESCALATION_STEPS_MAX.
  */
 size_t escalation_parse(struct span text, struct escalation_step steps[ESCALATION_STEPS_MAX]);
 
-/* The caller owns the action queues. */
+/* The caller owns the action queues, which must have is_manual set. */
 struct escalation_config {
 	struct loop *loop;
 	struct journal *journal; /* the escalation subscribes to it */

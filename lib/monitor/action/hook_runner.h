@@ -18,7 +18,7 @@ struct hook_runner_config {
 	struct action_queue_config actions; /* hook_runner_new sets start and start_arg */
 	struct child_loop *children;
 	const char *command;
-	uint64_t timeout_ms; /* then the whole process group is terminated */
+	uint64_t timeout_ms; /* per attempt; on expiry, the process group is terminated */
 	bool starts_daemon; /* output is not captured, but goes to the monitor's standard error */
 };
 

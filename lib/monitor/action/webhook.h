@@ -22,10 +22,13 @@ struct webhook_config {
 	struct http_loop *http;
 	const char *url;
 	struct hmac *key; /* NULL to send unsigned requests */
-	uint64_t timeout_ms;
+	uint64_t timeout_ms; /* for each request, including the response */
 };
 
-/* Return the reason why url is invalid, or NULL. This is a validator for struct opt. */
+/*
+ * Return an error message unless url starts with http:// or https://, otherwise NULL. This is a
+ * validator for struct opt.
+ */
 const char *webhook_validate_url(const char *url);
 
 /* Create a webhook and its action queue. Everything that config points to must outlive it. */

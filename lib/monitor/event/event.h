@@ -36,10 +36,10 @@ struct event {
 	enum peer_state state; /* of EVENT_STATE_CHANGE; otherwise PEER_UNKNOWN */
 	enum peer_state previous; /* for an action result, the state that triggered the action */
 	struct event_cause cause;
-	uint64_t silent_ms;
+	uint64_t silent_ms; /* time since the sender was last heard */
 	uint64_t number; /* sequence number; in an action result, that of the triggering event */
-	const char *address;
-	struct span output; /* empty if there is none */
+	const char *address; /* the sender's address; "-" or NULL if unknown */
+	struct span output; /* output of a job or an action; empty if there is none */
 	const char *blame; /* the component that has failed; see hbmon-watch(1) */
 	enum suppression_condition condition;
 	uint64_t incarnation; /* identifies the process or job run; 0 if unknown */
@@ -119,7 +119,9 @@ void event_release(struct event *e);
  */
 char *event_pack(const struct event *e);
 
-/* Decode the result of event_pack. The event's strings point into packed. */
+/*
+ * Decode the result of event_pack. The event borrows name, and its other strings point into packed.
+ */
 struct event event_unpack(const char *packed, const char *name);
 
 /* Write the visible fields as one row in the given format. */
@@ -145,7 +147,10 @@ bool event_load_columns(struct span line, struct event_columns *out);
 /* Write all fields of the event, including the hidden ones. */
 void event_save(const struct event *e, struct out *out);
 
-/* Parse a line from event_save. Return NULL if it is malformed or has no name or valid state. */
+/*
+ * Parse a line from event_save into a new event, which the caller frees with event_release. Return
+ * NULL if it is malformed or has no name or valid state.
+ */
 struct event *event_load(struct span line, const struct event_columns *columns);
 
 #endif

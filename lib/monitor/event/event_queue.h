@@ -35,7 +35,8 @@ void event_queue_subscribe(struct event_queue *q, event_fn *on_event, void *arg)
 
 /*
  * Queue a copy of e with the current time, and assign the next number if e->number is 0. Return the
- * copy, which the queue owns until it has been delivered.
+ * copy, which the queue owns. It is valid until delivery, which the next event_queue_post may
+ * trigger.
  */
 struct event *event_queue_post(struct event_queue *q, const struct event *e);
 

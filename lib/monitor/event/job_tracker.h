@@ -38,8 +38,9 @@ void job_tracker_free(struct job_tracker *j);
 bool job_tracker_restore(struct job_tracker *j, struct span line);
 
 /*
- * Apply an authenticated report, and store the job at *position_out. The report may be acknowledged
- * once that position is durable. Return false if there are too many jobs.
+ * Apply an authenticated start or end report, save the job's state, and set *position_out to the
+ * position of the saved line. The report may be acknowledged once that position is durable. Return
+ * false if there are too many jobs.
  */
 bool job_tracker_add_report(struct job_tracker *j, const struct heartbeat *report,
 			    uint64_t *position_out);

@@ -61,10 +61,16 @@ void subject_table_restore(struct subject_table *s, const struct event *e);
 /* Start the timers of the restored subjects. Call this after the last subject_table_restore. */
 void subject_table_start(struct subject_table *s);
 
-/* Build a lookup key in key and return it. A job and a sender of one name get different keys. */
+/*
+ * Build a lookup key in key and return it. name must not exceed HEARTBEAT_NAME_BYTES. A job and a
+ * sender of one name get different keys.
+ */
 struct span subject_key(struct span name, bool is_job, char key[static HEARTBEAT_NAME_BYTES + 1]);
 
-/* Return the subject, or NULL if it is unknown. */
+/*
+ * Return the subject, or NULL if it is unknown. A forgotten subject is returned too, in the state
+ * PEER_UNKNOWN. Subjects are valid until the table is freed.
+ */
 struct subject *subject_table_find(const struct subject_table *s, struct span name, bool is_job);
 
 typedef void subject_fn(void *arg, struct subject *subject);
@@ -72,12 +78,18 @@ typedef void subject_fn(void *arg, struct subject *subject);
 /* Call each for every subject that has not been forgotten, in the order of their first events. */
 void subject_table_each(const struct subject_table *s, subject_fn *each, void *arg);
 
-/* --- Operator requests. Each posts an event. */
+/* --- Operator requests. Each posts an event, unless it returns false. */
 
-/* Suppress announcements for for_ms. 0 ends maintenance, and UINT64_MAX makes it indefinite. */
+/*
+ * Suppress announcements for for_ms. UINT64_MAX makes the maintenance indefinite. 0 ends it, and
+ * the event is then posted later, from a timer.
+ */
 void subject_set_maintenance(struct subject *s, uint64_t for_ms);
 
-/* Set or clear the degraded condition. This has no effect unless the subject is up. */
+/*
+ * Set or clear the degraded condition. If the subject is down or has left, the condition does not
+ * change, but an event is still posted.
+ */
 void subject_set_degraded(struct subject *s, bool is_degraded);
 
 /* Acknowledge the current failure. Return false if the subject is not down. */

@@ -5,7 +5,8 @@
  *	DIR/events		the current file: a checkpoint, followed by newer lines
  *	DIR/events.1, .2, ...	rotated files, of which EVENT_LOG_FILES_MAX are kept
  *
- * Each line starts with its CRC-32C. A partial last line, left by a crash, is discarded.
+ * Each line starts with its CRC-32C. A partial last line, left by a crash, is discarded. Other
+ * corrupt lines are skipped with a warning.
  */
 #ifndef MONITOR_JOURNAL_EVENT_LOG_H
 #define MONITOR_JOURNAL_EVENT_LOG_H
@@ -47,7 +48,11 @@ int event_log_open(struct event_log **out, const struct event_log_config *config
 /* Free the log, which may be NULL. The loop must have no background work. */
 void event_log_free(struct event_log *l);
 
-/* Queue a line, which must not contain a newline, and return its position. */
+/*
+ * Queue a line, which must not contain a newline, and return its position. After a write error or a
+ * queue overflow, lines are discarded until the log starts a new file with a checkpoint, which it
+ * attempts every retry_ms.
+ */
 uint64_t event_log_append(struct event_log *l, struct span line);
 
 /* Return whether the line at this position, and all earlier lines, are on disk. */

@@ -6,7 +6,8 @@
  *	journal_subscribe(journal, &subscriber);
  *	r = journal_open(journal, directory, &err);
  *
- * If journal_open is never called, nothing is stored and events are delivered immediately.
+ * If journal_open is never called, nothing is stored and events are delivered immediately. If the
+ * disk stalls or fails, events are delivered before they are durable.
  */
 #ifndef MONITOR_JOURNAL_JOURNAL_H
 #define MONITOR_JOURNAL_JOURNAL_H
@@ -50,12 +51,16 @@ struct journal_subscriber {
 /* Create a journal and subscribe it to the event queue. config is copied. */
 struct journal *journal_new(const struct journal_config *config);
 
-/* Add a subscriber. It must stay valid as long as the loop runs or events are posted. */
+/*
+ * Add a subscriber, up to JOURNAL_SUBSCRIBERS_MAX. The struct is copied; its arg must stay valid as
+ * long as the loop runs or events are posted.
+ */
 void journal_subscribe(struct journal *j, const struct journal_subscriber *subscriber);
 
 /*
  * Restore the subjects, jobs and subscribers from directory, and store all further events there.
- * Call it before any event is posted. Return 0 or an error of event_log_open.
+ * The directory must exist, and the string must outlive the journal. Call this before any event is
+ * posted. Return 0 or an error of event_log_open.
  */
 int journal_open(struct journal *j, const char *directory, struct err *err)
 	__attribute__((warn_unused_result));

@@ -14,13 +14,21 @@ struct diagnosis_config {
 	struct loop *loop;
 	struct monitor *monitor;
 	struct observers *observers; /* may be NULL */
-	const struct inventory *inventory;
-	const char *canary; /* a target for monitor/probe.h, or NULL */
-	uint32_t quorum; /* 0 for a majority of all observers, including this one */
-	uint64_t detect_us;
+	const struct inventory *inventory; /* may be NULL */
+	/* A monitor/probe.h target that tests this monitor's own connectivity, or NULL. */
+	const char *canary;
+	/*
+	 * The number of observers, including this one, that must agree that a sender is down; 0 for
+	 * a majority.
+	 */
+	uint32_t quorum;
+	uint64_t detect_us; /* the monitor's detection time; also the canary's timeout */
 };
 
-/* Create the diagnosis and attach it to the monitor. Return -EINVAL if the canary is invalid. */
+/*
+ * Create the diagnosis and attach it to the monitor. Everything that config points to must outlive
+ * it. Return 0, or -EINVAL if the canary's probe cannot be created.
+ */
 int diagnosis_open(struct diagnosis **out, const struct diagnosis_config *config, struct err *err)
 	__attribute__((warn_unused_result));
 

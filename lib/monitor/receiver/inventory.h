@@ -4,7 +4,8 @@
  *	web1  zone=east  group=web
  *	mon1  zone=west
  *
- * Each line is one entry of whitespace-separated words, and # starts a comment; see hbmon-peers(5).
+ * Each line is one entry of whitespace-separated words, and a word that begins with # starts a
+ * comment; see hbmon-peers(5).
  */
 #ifndef MONITOR_RECEIVER_INVENTORY_H
 #define MONITOR_RECEIVER_INVENTORY_H

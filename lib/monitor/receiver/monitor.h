@@ -33,7 +33,7 @@ struct sender {
 	struct address address; /* source address of its datagrams */
 	uint64_t heard_us; /* time of its last heartbeat or pong */
 	uint64_t learned_us; /* time of the last input to the state machine */
-	uint64_t incarnation;
+	uint64_t incarnation; /* identifies its current process; a later one has a higher number */
 	uint64_t token; /* fencing token of the lock that this incarnation runs under, or 0 */
 	struct suspicion *suspicion; /* the observers' views while it is suspect, or NULL */
 	/* private */
@@ -70,7 +70,12 @@ struct monitor_diagnosis {
 struct monitor_config {
 	struct loop *loop;
 	const char *name; /* this monitor's name among the observers */
-	uint64_t detect_ms; /* maximum time from a failure to its detection */
+	/*
+	 * The target time from a failure to its detection. Detection takes longer if the sender's
+	 * heartbeats are too infrequent, this monitor stalls, or the diagnosis withholds its
+	 * verdict.
+	 */
+	uint64_t detect_ms;
 	uint64_t mistake_every_ms; /* minimum mean time between false alarms; 0 to disable */
 	struct keyring *keys;
 	const struct inventory *inventory; /* may be NULL */
@@ -98,7 +103,9 @@ void monitor_restore(struct monitor *m);
 /* Declare an expected sender down, with the cause PEER_MISSED, if it has never appeared. */
 void monitor_mark_missing(struct monitor *m, struct span name);
 
-/* Return the sender with this name, or NULL if it is unknown. */
+/*
+ * Return the sender with this name, or NULL if it is unknown. Senders are valid until monitor_free.
+ */
 struct sender *monitor_find(const struct monitor *m, struct span name);
 
 size_t monitor_count(const struct monitor *m);
@@ -137,7 +144,10 @@ bool monitor_is_answer(struct sender *s, const struct heartbeat *pong, uint64_t 
  */
 bool monitor_confirm(struct sender *s, const struct heartbeat *pong);
 
-/* Process a heartbeat datagram that arrived at at_us. */
+/*
+ * Process a heartbeat datagram that arrived at at_us (clock_now_us). A heartbeat from an
+ * unconfirmed process only triggers a ping.
+ */
 void monitor_beat(struct sender *s, const struct heartbeat *h, const struct address *from,
 		  uint64_t at_us);
 

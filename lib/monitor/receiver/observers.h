@@ -23,7 +23,7 @@ struct observers_config {
 	struct monitor *monitor;
 	struct keyring *keys;
 	const char *name; /* this monitor's name */
-	uint64_t detect_us; /* an answer is valid for half of this time */
+	uint64_t detect_us; /* the monitor's detection time; an answer is valid for half of it */
 };
 
 /*
@@ -48,7 +48,10 @@ bool observers_contains(const struct observers *o, struct span name);
 /* Ask all observers about a sender. Questions are batched until the end of the loop iteration. */
 void observers_ask(struct observers *o, struct sender *s);
 
-/* Fill in facts->others, other_count and is_outbound_path_open from the recent answers. */
+/*
+ * Append each other observer's view of s to facts->others, or LOCATE_NO_ANSWER if it has not
+ * answered recently. Update other_count, which must start at 0, and is_outbound_path_open.
+ */
 void observers_facts(const struct observers *o, const struct sender *s, uint64_t now_us,
 		     struct locate_facts *facts);
 

@@ -11,7 +11,10 @@
 
 struct port_probe;
 
-/* Create a probe. on_refused is called from port_probe_send or from the loop, and may free it. */
+/*
+ * Create a probe. on_refused is called from port_probe_send or from the loop, and may free the
+ * probe. If no socket can be created, the probe never reports anything.
+ */
 struct port_probe *port_probe_new(struct loop *loop, const struct address *address,
 				  loop_fn *on_refused, void *arg);
 

@@ -34,7 +34,10 @@ int receiver_open(struct receiver **out, const struct receiver_config *config,
 		  const struct receiver_outputs *outputs, struct loop *loop, struct err *err)
 	__attribute__((warn_unused_result));
 
-/* Start listening. Return 0 or a negative errno. */
+/*
+ * Start listening on TCP and UDP. Return 0 or a negative errno, which is -EINVAL for a non-loopback
+ * address without key_file or is_insecure.
+ */
 int receiver_listen(struct receiver *r, struct err *err) __attribute__((warn_unused_result));
 
 /* Stop receiving and free the monitor. r may be NULL. */

@@ -2,7 +2,8 @@
  * Accepts TCP connections from senders and jobs.
  *
  * A sender identifies itself and authenticates by answering a ping. The connection then stays idle,
- * and its closing signals that the process has died. A job uses its connection to deliver reports.
+ * and an orderly close suggests that the process has died; a reset does not. A job uses its
+ * connection to deliver reports.
  */
 #ifndef MONITOR_RECEIVER_TCP_LISTENER_H
 #define MONITOR_RECEIVER_TCP_LISTENER_H

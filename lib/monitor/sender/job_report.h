@@ -28,17 +28,24 @@ struct buf *job_reporter_reports(struct job_reporter *d);
 
 /*
  * Queue the saved reports of earlier runs. Stop at a report that is malformed, belongs to another
- * job or does not fit, and return the number of bytes that remain.
+ * job or does not fit, and return the number of bytes that were not queued.
  */
 size_t job_reporter_load(struct job_reporter *d, struct span reports);
 
-/* Start delivery, unless it is in progress or nothing is queued. on_idle is called later. */
+/*
+ * Start delivery, unless it is in progress or nothing is queued. on_idle is called later. A failed
+ * delivery is not retried. Delivery has no overall timeout, so the caller must set its own.
+ */
 void job_reporter_begin(struct job_reporter *d);
 
 /* Return whether no delivery is in progress. */
 bool job_reporter_is_idle(const struct job_reporter *d);
 
-/* Return the reason why the last delivery failed, or "" if there is none. */
+/*
+ * Return the last delivery's most recent error message, or "". To tell whether delivery succeeded,
+ * check that job_reporter_reports is empty: an invalid response leaves no message, and a message
+ * remains even if another address worked.
+ */
 const char *job_reporter_reason(const struct job_reporter *d);
 
 #endif

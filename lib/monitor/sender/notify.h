@@ -1,7 +1,7 @@
 /*
  * Receives sd_notify(3) messages from a command: readiness, and watchdog keepalives once the
  * command has sent the first WATCHDOG=1. Messages are forwarded to systemd if it started this
- * process.
+ * process. Only messages from root, this user or a descendant process are accepted.
  */
 #ifndef MONITOR_SENDER_NOTIFY_H
 #define MONITOR_SENDER_NOTIFY_H
@@ -13,7 +13,7 @@
 struct notify;
 
 enum notify_message {
-	NOTIFY_READY,
+	NOTIFY_READY, /* the command sent READY=1; reported once */
 	NOTIFY_HUNG, /* the watchdog expired, or the command sent WATCHDOG=trigger */
 	NOTIFY_ALIVE /* a hung command has recovered */
 };
@@ -28,11 +28,17 @@ struct notify_config {
 		*watchdog; /* NOTIFY_SOCKET and WATCHDOG_USEC of this process, or NULL */
 };
 
-/* Create the notification socket. Return 0 or a negative errno. */
+/*
+ * Create the notification socket. config->socket must outlive the result. The watchdog timeout is
+ * 10 s unless config->watchdog or the command sets another. Return 0 or a negative errno.
+ */
 int notify_open(struct notify **out, const struct notify_config *config, struct err *err)
 	__attribute__((warn_unused_result));
 
-/* Return the environment variables for the command. They are valid until n is freed. */
+/*
+ * Return NOTIFY_SOCKET and WATCHDOG_USEC for the command's environment. They are valid until n is
+ * freed.
+ */
 const struct child_variable *notify_variables(const struct notify *n);
 
 /* Close the socket and free n, which may be NULL. */

@@ -21,11 +21,11 @@ struct local_sender {
 	struct span name;
 	struct hmac *hmac; /* keyed with the sender's key; NULL if there is none */
 	bool is_insecure; /* allow non-loopback monitors without a key */
-	uint64_t incarnation;
+	uint64_t incarnation; /* identifies this process; a later one has a higher number */
 	uint64_t token; /* fencing token of the lock that the sender runs under, or 0 */
 	uint64_t number; /* sequence number of the last heartbeat */
-	uint32_t interval_us;
-	loop_fn *on_interval_request; /* see target_requested_interval_us */
+	uint32_t interval_us; /* time between heartbeats */
+	loop_fn *on_interval_request; /* called when target_requested_interval_us changes */
 	void *arg;
 	bool is_hung; /* the command is hung */
 	uint8_t start_status; /* exit status of a command that failed before it was ready, or 0 */
@@ -50,8 +50,9 @@ struct target *target_new(struct local_sender *sender, struct span text);
 void target_free(struct target *t);
 
 /*
- * Return false while the first lookup or handshake is in progress. Until then, the monitor would
- * ignore a final message.
+ * Return false while the monitor does not know this sender yet and a lookup or handshake is in
+ * progress; the monitor would ignore a final message then. An unreachable monitor counts as settled
+ * between connection attempts.
  */
 bool target_is_settled(const struct target *t);
 
@@ -62,8 +63,8 @@ void target_warn_unsettled(const struct target *t);
 uint32_t target_requested_interval_us(const struct target *t);
 
 /*
- * Send a frame. A heartbeat is one datagram; any other frame is sent over TCP and as several
- * datagrams.
+ * Sign and send a frame, ignoring errors. A heartbeat is one datagram; any other frame is sent as
+ * several datagrams, and over TCP if the target is connected.
  */
 void target_send(struct target *t, const struct heartbeat *h);
 

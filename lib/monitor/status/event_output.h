@@ -16,7 +16,7 @@ struct event_output;
 struct event_output_config {
 	struct loop *loop;
 	struct event_queue *events;
-	int fd;
+	int fd; /* where the events are written; owned by the caller */
 	enum row_form form;
 	loop_fn *on_error; /* called after a write error, which has been logged */
 	loop_fn *on_idle; /* called when the queue has drained */
@@ -32,7 +32,10 @@ void event_output_free(struct event_output *l);
 /* Return whether all events have been written, or writing has failed. */
 bool event_output_is_idle(const struct event_output *l);
 
-/* Call before exiting. If lines are still queued, log an error and return false. */
+/*
+ * Call before exiting. If lines are still queued, log an error and return false. An earlier write
+ * error does not count: on_error has reported it.
+ */
 bool event_output_check_written(const struct event_output *l);
 
 #endif

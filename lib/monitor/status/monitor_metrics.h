@@ -17,10 +17,11 @@ struct monitor_metrics {
 	uint64_t mistakes; /* transitions from suspect back to up */
 	uint64_t detections[MONITOR_METRICS_BUCKETS + 1]; /* histogram; the last bucket is +Inf */
 	uint64_t detection_ms; /* sum of the detection times */
+	/* Successful and failed attempts, indexed by event kind minus EVENT_HOOK. */
 	uint64_t done[MONITOR_METRICS_ACTIONS], failed[MONITOR_METRICS_ACTIONS];
 };
 
-/* Update the counters. Call this for every event. */
+/* Update the counters, which must start zeroed. Call this for every event. */
 void monitor_metrics_count(struct monitor_metrics *m, const struct event *e);
 
 /*

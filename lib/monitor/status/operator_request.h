@@ -12,7 +12,11 @@
 
 #include "monitor/event/subject_table.h"
 
-/* Apply a request and write the affected names. Return false if it is invalid or affects none. */
+/*
+ * Apply a request to each matching sender and job, and write their names, one per line. acknowledge
+ * skips subjects that are not down, and forget those that are neither down nor have left. Return
+ * false if the request is invalid or no name was written.
+ */
 bool operator_request_apply(struct subject_table *s, struct span request, struct out *out);
 
 #endif

@@ -1,5 +1,6 @@
 /*
- * The HTTP server for --metrics, which serves a status page at / and metrics at /metrics.
+ * The HTTP server for --metrics, which serves a status page at / and metrics at /metrics. It does
+ * not authenticate clients.
  */
 #ifndef MONITOR_STATUS_STATUS_SERVER_H
 #define MONITOR_STATUS_STATUS_SERVER_H
@@ -22,7 +23,10 @@ struct status_server_config {
 /* Create the server and subscribe it to the events. Call this before journal_open. */
 struct status_server *status_server_new(const struct status_server_config *config);
 
-/* Start listening. name is the monitor's name, and is copied. Return 0 or a negative errno. */
+/*
+ * Start listening at address, which is HOST:PORT. name is the monitor's name, and is copied. Return
+ * 0 or a negative errno.
+ */
 int status_server_listen(struct status_server *w, const char *address, const char *name,
 			 struct err *err) __attribute__((warn_unused_result));
 

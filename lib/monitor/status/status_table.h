@@ -13,7 +13,10 @@ struct status_table {
 	const struct subject_table *subjects;
 };
 
-/* Write one line per subject, with the fields of enum status_field separated by tabs. */
+/*
+ * Write one line per subject, with the fields of enum status_field (monitor/status_line.h)
+ * separated by tabs. The fields are not escaped.
+ */
 void status_table_write(const struct status_table *s, struct out *out);
 
 #endif

@@ -27,7 +27,8 @@ struct download;
 bool download_is_url(const char *text);
 
 /*
- * Join a directory URL and a percent-encoded file name. The caller frees the result with mem_free.
+ * Percent-encode name, except for its slashes, and append it to the directory URL. The caller frees
+ * the result with mem_free.
  */
 char *download_url(const char *directory, struct span name);
 
@@ -44,13 +45,14 @@ int download_open(struct download **out, const char *url, uint64_t size_max, str
 int download_fd(const struct download *d);
 
 /*
- * Stop the transfer and free d, which may be NULL. Return 0 if the transfer completed or the caller
- * stopped reading early, or a negative errno:
+ * Stop the transfer and free d, which may be NULL. This blocks until the transfer next receives
+ * data, ends or gives up. Return 0 if the transfer completed or the caller stopped reading early,
+ * or a negative errno:
  *
  *	-ENOENT	the server has no such file
  *	-EFBIG	the file exceeds size_max
- *	-EAGAIN	the transfer was interrupted and cannot be resumed
- *	-EIO	any other failure
+ *	-EAGAIN	resuming failed: the file has changed, or the server does not support ranges
+ *	-EIO	any other failure, including other interruptions
  */
 int download_close(struct download *d, struct err *err) __attribute__((warn_unused_result));
 

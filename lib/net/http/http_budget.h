@@ -11,8 +11,8 @@
 #include "net/address.h"
 
 enum http_held {
-	HTTP_REQUESTS,
-	HTTP_ANSWERS,
+	HTTP_REQUESTS, /* incomplete and pipelined requests */
+	HTTP_ANSWERS, /* unsent responses */
 	HTTP_HELD_KINDS
 };
 
@@ -43,8 +43,10 @@ void http_budget_leave(struct http_budget *b, struct http_source *source);
 void http_budget_hold(struct http_budget *b, struct http_source *source, enum http_held kind,
 		      uint64_t *bytes, uint64_t bytes_now);
 
-/* Return whether the total exceeds the budget, or one source (may be NULL) exceeds half of it. */
+/* Return whether the total exceeds LIMIT_HTTP_REQUESTS_BYTES or LIMIT_HTTP_ANSWERS_BYTES. */
 bool http_budget_is_over(const struct http_budget *b, enum http_held kind);
+
+/* Return whether source uses more than half of the budget. Return false if it is NULL. */
 bool http_source_is_over(const struct http_source *source, enum http_held kind);
 
 #endif

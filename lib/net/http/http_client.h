@@ -12,7 +12,8 @@
  *		http_client_run(client, UINT64_MAX);
  *
  * The outcome distinguishes whether the server may have received the request, which a store client
- * needs in order to retry safely. Proxy settings in the environment are ignored.
+ * needs in order to retry safely. Proxy settings in the environment are ignored, and redirects are
+ * not followed.
  */
 #ifndef NET_HTTP_HTTP_CLIENT_H
 #define NET_HTTP_HTTP_CLIENT_H
@@ -49,7 +50,7 @@ typedef bool http_body_fn(void *arg, struct span piece);
 
 struct http_call {
 	const char *url; /* copied */
-	struct span body; /* POST body, borrowed until on_done; NULL data makes a GET */
+	struct span body; /* JSON to POST, borrowed until on_done; NULL data makes a GET */
 	const char *authorization; /* the header's value, or NULL; copied */
 	const char *headers; /* extra headers, each ending in "\r\n", or NULL; copied */
 	uint64_t timeout_ms; /* for the whole request; 0: none */
@@ -61,8 +62,8 @@ struct http_call {
 	bool is_repeatable;
 	/* Use a new connection and close it afterwards; reuse no TLS session or cached address. */
 	bool is_isolated;
-	http_body_fn *on_body; /* streams the response; NULL: collect the body */
-	http_done_fn *on_done;
+	http_body_fn *on_body; /* streams the response; NULL: collect up to LIMIT_REPLY_BYTES */
+	http_done_fn *on_done; /* required */
 	void *arg; /* passed to both callbacks */
 };
 
@@ -72,7 +73,10 @@ int http_client_open(struct http_client **out, struct err *err) __attribute__((w
 /* Free the client, and cancel its requests without callbacks. Accepts NULL. */
 void http_client_free(struct http_client *client);
 
-/* Start a request. The result is valid until its on_done, which runs from http_client_run. */
+/*
+ * Start a request. The returned handle is valid until on_done is called or the request is
+ * cancelled. on_done runs only from http_client_run, even after an immediate failure.
+ */
 struct http_exchange *http_client_start(struct http_client *client, const struct http_call *call);
 
 /* Cancel a request without calling on_done. Do not call it from on_body. */
@@ -88,7 +92,10 @@ enum {
  */
 int http_client_run(struct http_client *client, uint64_t timeout_ms);
 
-/* Make http_client_run return HTTP_CLIENT_WOKEN while fd is readable. -1 turns this off. */
+/*
+ * Make http_client_run return HTTP_CLIENT_WOKEN while fd is readable. -1 turns this off. fd must
+ * support epoll, so it cannot be a regular file.
+ */
 void http_client_wake_on(struct http_client *client, int fd);
 
 /*

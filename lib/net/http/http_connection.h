@@ -41,7 +41,7 @@ struct http_owner {
 	void (*on_busy)(struct http_connection *c); /* a request is complete */
 	/* Report the buffered bytes. This may mark this or another connection as broken. */
 	void (*on_held)(struct http_connection *c, uint64_t request_bytes, uint64_t answer_bytes);
-	/* Resume it at the end of the iteration. */
+	/* Arrange for http_connection_resume to be called at the end of the iteration. */
 	void (*on_unfinished)(struct http_connection *c);
 	void (*on_closed)(struct http_connection *c);
 };
@@ -68,7 +68,7 @@ struct http_connection {
 	unsigned events; /* the events being polled */
 	uint64_t since_ms; /* when it became idle, or its request began to arrive */
 	uint64_t due_ms; /* deadline for an incomplete request or a queued response */
-	/* Accepted by the kernel; acknowledged at last check. */
+	/* Bytes written to the socket, and those acknowledged by the client at the last check. */
 	uint64_t written_bytes, acked_bytes;
 	struct http_parse parse;
 	struct buf in; /* incomplete and pipelined requests */
@@ -87,14 +87,16 @@ bool http_connection_open(struct http_connection *c, int fd);
  * http_connection_release.
  */
 void http_connection_close(struct http_connection *c);
+
+/* Free a closed connection, including c itself. */
 void http_connection_release(struct http_connection *c);
 
 /* Return whether output is queued or a request is incomplete. */
 bool http_connection_is_stalled(const struct http_connection *c);
 
 /*
- * Return whether a stalled connection has missed its deadline. The deadline starts at stall_ms, and
- * each byte transferred extends it.
+ * Return whether a stalled connection has missed its deadline. The deadline starts stall_ms ahead.
+ * Every 8 bytes transferred extend it by 1 ms, to at most stall_ms from now.
  */
 bool http_connection_is_slow(struct http_connection *c);
 

@@ -27,7 +27,10 @@ void http_curl_event(struct http_curl *c, int fd, uint32_t events);
 /* Handle timeouts and call on_done for finished requests. Call it after each batch of events. */
 void http_curl_report(struct http_curl *c);
 
-/* Return the latest time (clock_now_ms) at which http_curl_report must be called. */
+/*
+ * Return the latest time (clock_now_ms) at which http_curl_report must be called, or UINT64_MAX if
+ * there is no deadline.
+ */
 uint64_t http_curl_due_ms(const struct http_curl *c);
 
 #endif

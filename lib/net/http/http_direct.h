@@ -31,7 +31,10 @@ void http_direct_event(struct http_direct *d, struct http_exchange *x, uint32_t 
 /* Handle timeouts and call on_done for finished requests. Call it after each batch of events. */
 void http_direct_report(struct http_direct *d);
 
-/* Return the latest time (clock_now_ms) at which http_direct_report must be called. */
+/*
+ * Return the latest time (clock_now_ms) at which http_direct_report must be called, or UINT64_MAX
+ * if there is no deadline.
+ */
 uint64_t http_direct_due_ms(const struct http_direct *d);
 
 #endif

@@ -9,8 +9,8 @@
  *	case HTTP_PARSE_DONE:                         // the request was p.used bytes long
  *		answer(http_parse_span(data, p.path), http_parse_span(data, p.body));
  *
- * Chunked bodies are reassembled in place. The buffer may move between calls. Sizes are limited by
- * LIMIT_HTTP_HEAD_BYTES and LIMIT_HTTP_BODY_BYTES.
+ * Chunked bodies are reassembled in place. The buffer may move between calls. The body is limited
+ * to LIMIT_HTTP_BODY_BYTES. LIMIT_HTTP_HEAD_BYTES is checked only while the headers are incomplete.
  */
 #ifndef NET_HTTP_HTTP_PARSE_H
 #define NET_HTTP_HTTP_PARSE_H
@@ -41,7 +41,7 @@ struct http_parse {
 	bool is_kept; /* the connection is persistent */
 	bool is_old; /* HTTP/1.0: the response cannot be chunked */
 	bool is_head; /* HEAD: the response has no body */
-	unsigned status; /* after HTTP_PARSE_BAD: 400, 413 or 431 */
+	unsigned status; /* the HTTP status to respond with after HTTP_PARSE_BAD: 400, 413 or 431 */
 	/* valid after HTTP_PARSE_MORE */
 	bool wants_continue; /* the client awaits "100 Continue"; the caller clears this */
 	/* private */
@@ -56,8 +56,9 @@ struct http_parse {
 void http_parse_start(struct http_parse *p);
 
 /*
- * Parse the bytes appended since the last call. data holds the request from its first byte. With
- * HTTP_PARSE_MORE, *size may shrink, because chunk framing is removed.
+ * Parse the bytes appended since the last call. data holds the request from its first byte, and
+ * *size is its total length so far. With HTTP_PARSE_MORE, *size may shrink, because chunk framing
+ * is removed.
  */
 enum http_parse_result http_parse(struct http_parse *p, char *data, size_t *size);
 

@@ -3,9 +3,10 @@
  * callback as it arrives. Interim responses, such as 100 Continue, are skipped.
  *
  *	http_response_start(&r);
- *	do
- *		bytes = ...the received bytes; empty at the end of the connection...
- *	while (http_response(&r, &bytes, take, arg) == HTTP_PARSE_MORE && bytes.len > 0);
+ *	do {
+ *		bytes = ...the received bytes...
+ *		is_eof = bytes.len == 0;
+ *	} while (http_response(&r, &bytes, take, arg) == HTTP_PARSE_MORE && !is_eof);
  */
 #ifndef NET_HTTP_HTTP_RESPONSE_H
 #define NET_HTTP_HTTP_RESPONSE_H
@@ -35,7 +36,8 @@ void http_response_start(struct http_response *r);
 
 /*
  * Parse *bytes, and leave in it whatever follows the response. Pass an empty span at the end of the
- * connection, which is how some responses are terminated.
+ * connection, which is how some responses are terminated. Return HTTP_PARSE_DONE once the response
+ * is complete, HTTP_PARSE_BAD if it is invalid, and otherwise HTTP_PARSE_MORE.
  */
 enum http_parse_result http_response(struct http_response *r, struct span *bytes,
 				     http_response_fn *take, void *arg);

@@ -6,7 +6,7 @@
  *
  *	static void ask(void *arg, struct http_request *request)
  *	{
- *		request->user = remember(request->body);          // views end with this call
+ *		request->user = remember(request->body);          // copy it before returning
  *		request->on_gone = forget;
  *	}
  *	...any time later...
@@ -57,7 +57,10 @@ struct http_request {
 	const char *headers; /* extra response headers, each ending in "\r\n"; or NULL */
 	bool is_anonymous; /* the client has not authenticated: see connections_max */
 	void *user;
-	/* The client disconnected: do not respond. Never runs inside a call from the handler. */
+	/*
+	 * Called if the connection closes before the response is complete; the request then ends. A
+	 * handler that responds later must set it. It never runs inside a call from the handler.
+	 */
 	http_gone_fn *on_gone;
 	/* A stream's queue has drained. Never runs inside a call from the handler. May be NULL. */
 	http_gone_fn *on_drained;
@@ -82,10 +85,15 @@ struct http_server_config {
 	 */
 	const struct opt_texts *origins; /* NULL: none */
 	/*
-	 * At this limit, a new connection evicts the one that has been idle longest, for at least a
-	 * second. Failing that, it evicts the oldest whose latest request is_anonymous, or else one
-	 * that is between requests, from an address with more connections than its own. Otherwise
-	 * it gets status 503. 0: http_default_connections_max.
+	 * The connection limit; 0: http_default_connections_max. At the limit, a new connection
+	 * evicts the first of these that exists, or else gets status 503:
+	 *
+	 * - the longest idle connection that is unused or has been idle for a second
+	 * - the oldest connection whose latest request is_anonymous
+	 * - a connection between requests, from an address with more connections than the new one's
+	 *
+	 * One remote address may use half of the limit, and then evicts only its own idle
+	 * connections.
 	 */
 	uint32_t connections_max;
 	uint64_t idle_ms; /* timeout for idle connections; 0: one hour */
@@ -120,8 +128,10 @@ void http_server_adopt(struct http_server *server, int fd, const struct address 
  */
 void http_server_drain(struct http_server *server);
 
-/* Return the number of open connections, or of those whose response is pending or queued. */
+/* Return the number of open connections. */
 size_t http_server_connections(const struct http_server *server);
+
+/* Return how many connections await a response or have queued output. Idle streams do not count. */
 size_t http_server_waiting(const struct http_server *server);
 
 /* Return the peer that was passed to http_server_adopt, or NULL. */
