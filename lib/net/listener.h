@@ -35,15 +35,17 @@ void listener_free(struct listener *listener);
 /*
  * Listen on each address in the list, skipping those that this host does not have. *bound_out
  * receives the bound addresses with their actual ports. Return 0, -EADDRNOTAVAIL or -EAFNOSUPPORT
- * if all were skipped, or the first other error, such as -EADDRINUSE.
+ * if all were skipped, or the first other error, such as -EADDRINUSE. After an error, sockets that
+ * were already added stay open.
  */
 int listener_add(struct listener *listener, const struct address_list *list,
 		 struct address_list *bound_out, struct err *err)
 	__attribute__((warn_unused_result));
 
 /*
- * Add a socket that is already listening, such as a Unix socket. Return 0 and take ownership of fd,
- * or return -ENOSPC and leave it with the caller.
+ * Add a socket that is already listening, such as a Unix socket. Return 0 and take ownership of fd.
+ * Return -ENOSPC, and leave fd with the caller, if the listener already has ADDRESS_LIST_MAX
+ * sockets or fd cannot be polled.
  */
 int listener_adopt(struct listener *listener, int fd) __attribute__((warn_unused_result));
 

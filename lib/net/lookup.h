@@ -15,7 +15,7 @@
 
 struct lookup {
 	uint64_t id; /* as passed to lookup_begin */
-	int result; /* from address_resolve_urls */
+	int result; /* 0: list is set; a negative errno: err is set */
 	struct address_list list;
 	struct err err;
 };
@@ -23,7 +23,8 @@ struct lookup {
 typedef void lookup_fn(void *arg, const struct lookup *found);
 
 /*
- * Start resolving urls, which is copied. on_found runs once, on the loop; it cannot be cancelled.
+ * Start resolving urls, which is copied and has the syntax of address_resolve_urls. on_found runs
+ * once, on the loop, and its `found` is valid only during that call. A lookup cannot be cancelled.
  */
 void lookup_begin(struct loop *loop, struct span urls, uint64_t id, lookup_fn *on_found, void *arg);
 

@@ -33,13 +33,16 @@ typedef void loop_fn(void *arg);
 /* Create a loop. Abort if descriptors or memory are exhausted. */
 struct loop *loop_new(void);
 
-/* Wait for background work, and free the loop. Do not call it inside loop_run. Accepts NULL. */
+/*
+ * Wait for loop_background jobs, run their `done` callbacks, and free the loop. No loop_work job
+ * may be outstanding. Do not call it inside loop_run. Accepts NULL.
+ */
 void loop_free(struct loop *loop);
 
 /*
- * Run until loop_stop is called, even if that happened earlier. Then wait for outstanding loop_work
- * jobs and run their `done` callbacks, without the hooks. On return, only background work can still
- * be running in other threads. Always return 0.
+ * Run until loop_stop is called; a call before loop_run counts too. Then wait for outstanding
+ * loop_work jobs and run their `done` callbacks, without the hooks. On return, only background work
+ * can still be running in other threads. Always return 0.
  */
 int loop_run(struct loop *loop);
 

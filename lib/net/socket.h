@@ -16,14 +16,15 @@
 int socket_listen(const struct address *address, struct address *bound_out);
 
 /*
- * Reserve a port for a process that will start later. That process can listen on *bound_out while
- * the returned descriptor is open; until then, connections are refused. Return the descriptor or a
- * negative errno.
+ * Reserve a port for a process that will start later. While the returned descriptor is open, that
+ * process can listen on *bound_out, provided that the address keeps its is_reserved flag.
+ * Connections are refused until it listens. Return the descriptor or a negative errno.
  */
 int socket_reserve(const struct address *address, struct address *bound_out);
 
 /*
- * Accept a connection and store the peer's address. Return it, -EAGAIN, or another negative errno.
+ * Accept a connection and store the peer's address. Return the new descriptor, -EAGAIN if no
+ * connection is waiting, or another negative errno.
  */
 int socket_accept(int listening, struct address *from_out);
 
@@ -45,7 +46,10 @@ bool socket_is_local_peer(int fd);
 /* Store the local address of a connection. Return false on failure. */
 bool socket_own_address(int fd, struct address *out);
 
-/* Read or write. Return the byte count (0: end of input), -EAGAIN, or another negative errno. */
+/*
+ * Read or write. Return the byte count (0: end of input), -EAGAIN, or another negative errno. A
+ * write may be partial.
+ */
 int64_t socket_read(int fd, void *bytes, size_t size) __attribute__((warn_unused_result));
 int64_t socket_write(int fd, const struct iovec *parts, size_t count);
 

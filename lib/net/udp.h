@@ -47,6 +47,7 @@ int udp_connect(const struct address *address);
 
 /*
  * Receive up to UDP_BATCH datagrams. Return their count, 0 if none is waiting, or a negative errno.
+ * Zero *out before its first use, because `lost` is written only once a datagram has been dropped.
  */
 int udp_receive(int fd, struct udp_batch *out);
 

@@ -12,7 +12,8 @@
 /*
  * Listen on path, with mode 0600. A stale socket file is replaced. Return the descriptor,
  * -EADDRINUSE if another process is listening, or another negative errno. The caller removes the
- * file when it stops listening.
+ * file when it stops listening. The descriptor is blocking. The call briefly changes the process's
+ * umask, so other threads must not create files meanwhile.
  */
 int unix_socket_listen(const char *path, struct err *err) __attribute__((warn_unused_result));
 

@@ -21,10 +21,10 @@ typedef int writer_fn(void *arg, struct span bytes);
 
 struct writer_config {
 	struct loop *loop;
-	int fd; /* borrowed; on a terminal, control characters are escaped */
+	int fd; /* borrowed; unused with write_out; on a terminal, control characters are escaped */
 	writer_fn *write_out; /* NULL: write to fd */
-	size_t bytes_max; /* limit of the queue */
-	loop_fn *on_done; /* a write has completed or failed (see writer_error) */
+	size_t bytes_max; /* limit of the queue, not counting the write in progress */
+	loop_fn *on_done; /* required; a write has completed or failed (see writer_error) */
 	void *arg; /* passed to write_out and on_done */
 };
 

@@ -47,10 +47,11 @@ struct file_replace {
  * Start a replacement in the target's directory. Where the file system supports O_TMPFILE, the new
  * file has no name until it is committed, so even kill -9 leaves nothing behind.
  *
- * Symbolic links are followed as os/safe_path.h describes. An existing target keeps its owner,
- * mode and ACL as os/permissions.h describes; a new file gets mode 0666 less the umask.
- * Return -EINVAL for standard output, "-" or a target that is not a regular file, -EACCES for an
- * untrusted link or a planted file, or another negative errno.
+ * Symbolic links are followed as os/safe_path.h describes. An existing target keeps its owner, mode
+ * and ACL as os/permissions.h describes; a new file gets mode 0666 less the umask. Return 0,
+ * -EINVAL for standard output, "-" or a target that is not a regular file, -ENOENT for a dangling
+ * link, -EACCES for an untrusted link or a planted file, or another negative errno. Call
+ * file_replace_release after a failure too.
  */
 int file_replace_open(struct file_replace *f, const char *path, struct err *err)
 	__attribute__((warn_unused_result));
@@ -58,6 +59,8 @@ int file_replace_open(struct file_replace *f, const char *path, struct err *err)
 /*
  * Like file_replace_open, for confidential contents. In a directory that other users can write, the
  * permissions of an existing target are ignored, because one of those users may have chosen them.
+ * The file then gets mode 0666 less the umask, as a new file does, so set the umask to keep it
+ * private.
  */
 int file_replace_open_secret(struct file_replace *f, const char *path, struct err *err)
 	__attribute__((warn_unused_result));

@@ -3,6 +3,9 @@
  * Each message is written with a single write, so messages from concurrent processes do not
  * interleave.
  *
+ * Control characters are escaped, URLs pass through redact_urls, and a message is truncated to
+ * LIMIT_LOG_LINE_BYTES.
+ *
  * A message may end in "; hint: REMEDY", also through the text of a struct err. That part is
  * written on a second line, as "hint: REMEDY".
  *
@@ -31,8 +34,9 @@ void log_warning(const char *format, ...) __attribute__((format(printf, 1, 2)));
 void log_if_stdin_is_terminal(void);
 
 /*
- * Show a progress line, truncated to the width of the terminal. The next line of any kind,
- * including ordinary output, erases it.
+ * Show a progress line, truncated to the width of the terminal. The next message erases it, as does
+ * os/out output to a terminal. It is skipped while that output ends in an incomplete line. The line
+ * is written even if stderr is not a terminal, so the caller must check that.
  */
 void log_progress(const char *format, ...) __attribute__((format(printf, 1, 2)));
 

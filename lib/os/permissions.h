@@ -12,7 +12,10 @@
 
 #include "base/err.h"
 
-/* Return whether a user other than root and the caller can add or rename entries in a directory. */
+/*
+ * Return whether a user other than root and the caller may be able to add or rename entries in a
+ * directory: it is writable by its group or by others, has another owner, or cannot be examined.
+ */
 bool permissions_dir_is_shared(int dir_fd);
 
 /*
@@ -29,8 +32,9 @@ mode_t permissions_limit_group(mode_t mode);
 
 /*
  * Give the new file `fd` the permissions of the regular file `name` in dir_fd, which is described
- * by `old`. If the caller cannot assign the old group, the new group gets no more access than other
- * users. Return 0 or a negative errno:
+ * by `old`. If the caller cannot assign the old owner, the file stays the caller's. If the caller
+ * cannot assign the old group, the new group gets no more access than other users. Return 0 or a
+ * negative errno:
  *
  * -EACCES  the old file may have been planted, or it has an ACL and allow_acl is false
  * -EAGAIN  `name` no longer has the owner, group and mode of `old`

@@ -2,8 +2,9 @@
  * Resolves a path without being redirected by another user's symbolic link.
  *
  * A link is untrusted if it belongs neither to root nor to the caller, and either the caller is
- * root or the link is in a world-writable directory. An untrusted link is followed only if the path
- * ends in a directory that belongs to the link's owner, so the link grants that user nothing new.
+ * root or the link is in a world-writable directory. An untrusted link is followed only if the
+ * directory that contains the final target belongs to the link's owner, so the link grants that
+ * user nothing new.
  *
  * The result is an open directory and a name in it. Later operations use the *at() system calls,
  * and are therefore not affected if a directory in the path is renamed or replaced.
@@ -36,7 +37,8 @@ int safe_path_open(const char *path, int flags, unsigned mode, struct err *err)
 
 /*
  * Open a file like safe_path_open and wait for an exclusive flock(2) on it. If the file was removed
- * or replaced during the wait, open and lock the new one.
+ * or replaced during the wait, open and lock the new one. Return a descriptor, which holds the lock
+ * until it is closed, or a negative errno.
  */
 int safe_path_open_locked(const char *path, int flags, unsigned mode)
 	__attribute__((warn_unused_result));

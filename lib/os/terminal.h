@@ -6,7 +6,10 @@
 
 #include "base/span.h"
 
-/* Write text, escaped by printable_copy but with its newlines and tabs. 0 or a negative errno. */
+/*
+ * Write text with its control characters escaped by printable_copy, except for newlines and tabs.
+ * Return 0 or a negative errno.
+ */
 int terminal_write(int fd, struct span text) __attribute__((warn_unused_result));
 
 /*

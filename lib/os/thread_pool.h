@@ -15,7 +15,7 @@
  *	thread_pool_free(p);
  *
  * Threads are started on demand. If config.threads is 1, none is started, and thread_pool_submit
- * runs each job directly.
+ * calls `work` and `done` itself.
  */
 #ifndef OS_THREAD_POOL_H
 #define OS_THREAD_POOL_H

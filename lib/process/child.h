@@ -5,8 +5,9 @@
  *
  * When a command exits by itself, it is finished: the output written until then can be read, and
  * its remaining descendants are not waited for, even if they hold its pipes open. On timeout or
- * child_stop, the command and all of its descendants get SIGTERM, and SIGKILL after the grace
- * period.
+ * child_stop, the command and its descendants get SIGTERM, and SIGKILL after the grace period. A
+ * descendant that is already orphaned is found only if it is in a process group or session that the
+ * command leads; see has_group.
  */
 #ifndef PROCESS_CHILD_H
 #define PROCESS_CHILD_H
@@ -34,7 +35,7 @@ struct child_config {
 	const char *shell; /* a command for /bin/sh, instead of argv */
 	/* Changes to the environment, terminated by a NULL name; may be NULL. */
 	const struct child_variable *variables;
-	bool has_only_variables; /* `variables` is the whole environment; nothing is inherited */
+	bool has_only_variables; /* inherit no environment; ignored if `variables` is NULL */
 	int streams[3]; /* standard input, output and error: a descriptor, or a special value */
 	/*
 	 * Run the command in its own process group, so that it gets no signals from the terminal
@@ -47,7 +48,7 @@ struct child_config {
 	/* Called with the write end of an input pipe before the command starts; or NULL. */
 	void (*on_input_pipe)(void *arg, int fd);
 	void *arg;
-	uint64_t timeout_ms; /* 0: none */
+	uint64_t timeout_ms; /* from the start to SIGTERM; 0: none */
 	uint64_t grace_ms; /* from SIGTERM to SIGKILL; 0: SIGKILL immediately */
 };
 
@@ -55,7 +56,7 @@ struct child_result {
 	unsigned code; /* exit status, or 128 + the signal number, as in the shell */
 	int killed_by; /* the signal that terminated it, or 0 */
 	size_t killed_count; /* processes, including the command, that outlived the grace period */
-	bool is_late; /* it timed out, or child_stop was called */
+	bool is_late; /* it was terminated because of the timeout or child_stop */
 	bool is_cut; /* child_run only: the captured output is truncated */
 	int error; /* child_run only: negative errno from forwarding the output */
 	int end_signal; /* child_run only: the last termination signal received, or 0 */

@@ -24,7 +24,7 @@ struct child_task; /* a running command; valid until its on_end returns */
 struct child_callbacks {
 	/*
 	 * Receive output from stream 1 or 2, if that is a CHILD_PIPE. Return false to pause the
-	 * stream until child_task_resume.
+	 * stream until child_task_resume. piece is valid only during the call.
 	 */
 	bool (*on_output)(void *arg, int stream, struct span piece);
 	void (*on_room)(void *arg); /* standard input is writable again; may be NULL */
@@ -34,7 +34,7 @@ struct child_callbacks {
 };
 
 /*
- * Create the child manager of a loop. It uses one of the LOOP_SIGNALS_MAX signal slots, and makes
+ * Create the child manager of a loop. It uses one signal slot and one hook of the loop, and makes
  * this process ignore SIGPIPE. As process 1 it reaps all children, so none may be started
  * elsewhere.
  */
@@ -42,7 +42,8 @@ struct child_loop *child_loop_new(struct loop *loop);
 
 /*
  * Set close-on-exec on all open descriptors above 2. Daemons call this so that inherited
- * descriptors do not leak to their commands; a wrapper tool should pass them on instead.
+ * descriptors do not leak to their commands; a wrapper tool should pass them on instead. It has no
+ * effect before Linux 5.11.
  */
 void child_loop_hide_inherited_fds(void);
 

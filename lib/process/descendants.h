@@ -17,7 +17,7 @@ enum {
 
 struct descendant {
 	uint64_t pid, parent, group, session;
-	uint64_t started; /* start time, which detects a reused process ID */
+	uint64_t started; /* start time in clock ticks since boot; detects a reused process ID */
 	bool can_run; /* it is not stopped */
 	char name[DESCENDANT_NAME_BYTES]; /* spaces and unprintable bytes become '?' */
 };
@@ -44,7 +44,10 @@ struct descendant_tree {
  */
 size_t descendants_signal_tree(struct descendant_tree *tree, pid_t pid, int number);
 
-/* Kill all descendants and reap them. Block until none is left. */
+/*
+ * Kill all descendants and reap them. Block until none is left. This also raises the caller to
+ * real-time priority, if permitted.
+ */
 void descendants_kill_all(void);
 
 #endif

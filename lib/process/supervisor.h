@@ -35,7 +35,7 @@ struct supervisor;
 
 enum supervisor_end {
 	SUPERVISOR_DONE, /* the command exited before the deadline */
-	SUPERVISOR_EXPIRED, /* the deadline passed; no process of the command is left */
+	SUPERVISOR_EXPIRED, /* the deadline passed, or the parent was killed; no process is left */
 	SUPERVISOR_NOT_RUN /* the command could not be started: see `error` */
 };
 
@@ -68,7 +68,10 @@ struct supervisor_config {
 	int liveness_fd; /* held open until all three supervising processes have exited; or -1 */
 };
 
-/* Fork the guard and the parent, without running the command yet. Return 0 or a negative errno. */
+/*
+ * Fork the guard and the parent, without running the command yet. Return 0 or a negative errno. The
+ * caller becomes a subreaper (PR_SET_CHILD_SUBREAPER).
+ */
 int supervisor_open(struct supervisor **out, const struct supervisor_config *config,
 		    struct err *err) __attribute__((warn_unused_result));
 
@@ -83,7 +86,8 @@ void supervisor_extend(struct supervisor *l, uint64_t term_ms, uint64_t kill_ms)
 
 /*
  * Run the command. variables is a NULL-terminated list of changes to its environment: "NAME=value"
- * sets a variable, and "NAME" removes one.
+ * sets a variable, and "NAME" removes one. The strings are copied, and together with their
+ * terminators must be shorter than SUPERVISOR_VARIABLES_BYTES.
  */
 void supervisor_run(struct supervisor *l, const char *const *variables);
 
@@ -95,7 +99,8 @@ void supervisor_signal(struct supervisor *l, int number, bool is_from_terminal);
 
 /*
  * Return the names of the leftover processes that are still awaited one second after the command
- * exited. They are returned only once; otherwise the result is NULL.
+ * exited. They are returned only once; otherwise the result is NULL. Call it after
+ * supervisor_has_ended, which receives them. The string belongs to the supervisor.
  */
 const char *supervisor_awaited_names(struct supervisor *l);
 
@@ -111,7 +116,10 @@ void supervisor_write_line(struct supervisor *l, const char *line);
 /* Return a descriptor that becomes readable when the command may have exited. */
 int supervisor_fd(const struct supervisor *l);
 
-/* Return the longest time that the owner may wait before it calls supervisor_has_ended. */
+/*
+ * Return the longest time that the owner may wait before it calls supervisor_has_ended, or
+ * UINT64_MAX if there is no deadline.
+ */
 uint64_t supervisor_left_ms(const struct supervisor *l);
 
 /*

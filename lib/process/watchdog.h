@@ -23,14 +23,19 @@ struct watchdog;
 struct watchdog_entry {
 	volatile pid_t pid; /* of the command; 0 until it has been started */
 	volatile uint64_t until_ms; /* private */
-	volatile bool has_partial_input; /* set by the daemon: overrides until_ms with 0 */
+	/*
+	 * Set by the daemon while the command's input is incomplete. If the daemon dies meanwhile,
+	 * the command is terminated at once, provided that until_ms is finite or
+	 * watchdog_hold_input was called.
+	 */
+	volatile bool has_partial_input;
 	bool is_used, holds_input; /* private */
 	struct watchdog *owner; /* private */
 };
 
 /*
- * Start a watchdog for at most `capacity` commands at a time. Call it before any signal handlers or
- * threads exist. Return 0 or a negative errno.
+ * Start a watchdog for at most `capacity` commands at a time. grace_ms is the time from SIGTERM to
+ * SIGKILL. Call it before any signal handlers or threads exist. Return 0 or a negative errno.
  */
 int watchdog_open(struct watchdog **out, size_t capacity, uint64_t grace_ms)
 	__attribute__((warn_unused_result));

@@ -1,5 +1,8 @@
 /*
  * Detects stores that have diverged, and determines by majority vote which member is wrong.
+ *
+ * A member that is outvoted fails and calls on_differs; the others raise REPLICA_ALARM_CORRUPT for
+ * it. If no hash has a majority, each member raises that alarm for itself.
  */
 #ifndef REPLICA_HASH_CHECK_H
 #define REPLICA_HASH_CHECK_H
@@ -28,7 +31,10 @@ struct replica_hash_check {
 	uint64_t next_poll_ms;
 };
 
-/* Start a vote if another member's hash at index differs from this member's. */
+/*
+ * Start a vote if `hash`, another member's hash at index, differs from this member's. Do nothing if
+ * a vote is in progress or index is not in the history.
+ */
 void replica_hash_check_compare(struct replica_hash_check *check, uint64_t index, uint64_t hash);
 
 /* Request the other members' hashes if it is due, so that an idle cluster is checked too. */

@@ -18,7 +18,10 @@ struct replica_hash_history {
 	} slots[REPLICA_HASH_HISTORY_ENTRIES];
 };
 
-/* Record the store's hash after entry index, overwriting the oldest record. */
+/*
+ * Record the store's hash after entry index, overwriting the record from
+ * REPLICA_HASH_HISTORY_ENTRIES entries earlier. A zeroed history is empty.
+ */
 void replica_hash_history_add(struct replica_hash_history *history, uint64_t index, uint64_t hash);
 
 /* Store the hash after entry index in *hash_out. Return false if it is not in the history. */

@@ -31,7 +31,11 @@ void replica_housekeeping_init(struct replica_housekeeping *hk, struct replica_n
 			       struct replica_hash_check *hash_check);
 void replica_housekeeping_release(struct replica_housekeeping *hk);
 
-/* Do the work that is due, if this member leads. wake_ms is when this turn was meant to start. */
+/*
+ * Do the work that is due, if this member leads. wake_ms is the loop time for which this call was
+ * scheduled. If it is over 250 ms late, no leases expire in this call, since renewals may be
+ * unread.
+ */
 void replica_housekeeping_run(struct replica_housekeeping *hk, uint64_t wake_ms);
 
 /* Return the loop time at which work is next due, or UINT64_MAX. */

@@ -21,7 +21,7 @@ struct replica_lag {
 	const struct replica_transfer *transfer;
 	uint64_t id; /* of the read index request; 0 if there is no reason to suspect a lag */
 	uint64_t asked_ms;
-	uint64_t index; /* the leader's response; 0 until it arrives */
+	uint64_t index; /* the leader's read index; 0 until it arrives */
 };
 
 /* Start a new measurement. Call it when the leader or the link to the leader has changed. */

@@ -55,7 +55,7 @@ void replica_log_persist(struct replica_log *log, const struct core_effect *e);
 /* Queue a record stating that the log continues from the snapshot at index. */
 void replica_log_add_base(struct replica_log *log, uint64_t index);
 
-/* Write the queued records and start a sync. */
+/* Write the queued records, and start a sync unless one is running or none is needed. */
 void replica_log_flush(struct replica_log *log);
 
 /*
@@ -67,7 +67,10 @@ const struct core_entry *replica_log_entry(struct replica_log *log, uint64_t ind
 /* Add an entry to the cache, which takes its own reference to the body. */
 void replica_log_cache(struct replica_log *log, const struct core_entry *entry);
 
-/* Read the body of entry from disk if it has been evicted. */
+/*
+ * Read the body of entry from disk if it has been evicted. On an error, the replica fails and the
+ * body is filled with zeros.
+ */
 void replica_log_reload_body(struct replica_log *log, const struct core_entry *entry);
 
 /* Evict the oldest bodies, up to index last, while the cache exceeds its size limit. */

@@ -67,7 +67,7 @@ void replica_membership_reload(struct replica_membership *membership);
 void replica_membership_advance(struct replica_membership *membership);
 bool replica_membership_is_pending(const struct replica_membership *membership);
 
-/* Send REPLICA_FRAME_REMOVED to peer if it is not a member. */
+/* Send REPLICA_FRAME_REMOVED to peer if this member has joined and peer is not a member. */
 void replica_membership_notify_removed(struct replica_membership *membership, uint64_t peer,
 				       uint64_t session);
 

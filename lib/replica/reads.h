@@ -45,7 +45,10 @@ void replica_reads_resubmit(struct replica_reads *reads);
 void replica_reads_complete(struct replica_reads *reads);
 bool replica_reads_can_complete(const struct replica_reads *reads);
 
-/* Fail the reads that have timed out, or all of them if this member is cut off. */
+/*
+ * Complete with REPLICA_NO_LEADER the reads that have timed out, or all of them if this member is
+ * cut off.
+ */
 void replica_reads_expire(struct replica_reads *reads);
 bool replica_reads_are_pending(const struct replica_reads *reads);
 

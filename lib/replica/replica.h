@@ -80,7 +80,11 @@ struct replica_config {
 	/* For each of the following fields, 0 selects the default. */
 	uint64_t election_ms, heartbeat_ms; /* election_ms is a minimum; latency increases it */
 	uint64_t leader_wait_ms; /* how long requests wait for a new leader */
-	uint64_t quota_bytes; /* store size above which writes fail until the alarm is cleared */
+	/*
+	 * Store size above which, once compaction cannot help, puts and lease grants fail until the
+	 * alarm is cleared.
+	 */
+	uint64_t quota_bytes;
 	/* History is compacted when it exceeds any of these limits. UINT64_MAX disables a limit. */
 	uint64_t keep_revisions, keep_ms, keep_bytes;
 	uint64_t snapshot_log_bytes; /* amount of log between snapshots */
@@ -127,20 +131,23 @@ typedef void replica_done_fn(void *arg, enum replica_result result, const struct
 /*
  * Replicate and apply an entry, then call done. Its program must pass kv_program_check, and its
  * time_ms is set to the current time. The entry is encoded before this returns, so the caller need
- * not keep it. The reply is NULL unless the result is REPLICA_DONE.
+ * not keep it. The reply is NULL unless the result is REPLICA_DONE. After timeout_ms (0 does not
+ * disable it), the result is REPLICA_NO_LEADER if the entry was discarded unsent, and otherwise
+ * REPLICA_UNKNOWN.
  */
 void replica_write(struct replica *r, const struct kv_entry *entry, uint64_t timeout_ms,
 		   replica_done_fn *done, void *arg);
 
 /*
  * Start a linearizable read. When done receives REPLICA_DONE, replica_kv includes every write that
- * any member acknowledged before this call. The reply is always NULL.
+ * any member acknowledged before this call. The reply is always NULL. A read that exceeds
+ * timeout_ms gets REPLICA_NO_LEADER.
  */
 void replica_read(struct replica *r, uint64_t timeout_ms, replica_done_fn *done, void *arg);
 
 /*
  * Return whether this member cannot serve for the time being: it has had no leader for
- * leader_wait_ms, or it is far behind the others.
+ * leader_wait_ms, or it is far behind the others. New reads and writes then get REPLICA_NO_LEADER.
  */
 bool replica_is_cut_off(const struct replica *r);
 
@@ -163,8 +170,8 @@ void replica_set_alarm(struct replica *r, enum replica_alarm alarm, uint64_t mem
 const struct kv *replica_kv(const struct replica *r);
 
 /*
- * replica_on_applied registers a hook that runs after entries have been applied, and before each
- * compaction, so that watchers can read the changes. At most REPLICA_HOOKS_MAX may be registered.
+ * Register a hook that runs after entries have been applied, and before each compaction, so that
+ * watchers can read the changes. At most REPLICA_HOOKS_MAX may be registered.
  */
 enum {
 	REPLICA_HOOKS_MAX = 4

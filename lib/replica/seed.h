@@ -24,13 +24,15 @@ struct seed {
 	 * the list when it starts.
 	 */
 	bool has_addresses;
+	/* The initial store; borrowed. It must have no open kv_snapshot. */
 	struct kv *kv;
 };
 
 /*
- * Create and sync one member's data directory. Return 0, -EEXIST if dir already belongs to a
- * member, or another negative errno. After a failure, the caller must remove the incomplete
- * directory.
+ * Create and sync the data directory of the member with this ID. Return 0, -EEXIST if dir is
+ * already this member's directory, an error of data_directory_open (such as -EINVAL for another
+ * member's), or another negative errno. A failure may leave an incomplete directory, which the
+ * caller must remove if it did not exist before.
  */
 int seed_write(const struct seed *seed, uint64_t member, const char *dir, struct err *err)
 	__attribute__((warn_unused_result));

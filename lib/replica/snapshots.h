@@ -24,8 +24,9 @@ struct replica_snapshots {
 void replica_snapshots_release(struct replica_snapshots *snapshots);
 
 /*
- * Start a snapshot if enough log has been written since the last one. The threshold is higher
- * while is_peer_catching_up, because a new snapshot discards log that the peer still needs.
+ * Start a snapshot if enough log has been written since the last one. The threshold is higher while
+ * is_peer_catching_up, because a new snapshot discards log that the peer still needs. A snapshot
+ * that fails is dropped silently, and is tried again after more log has been written.
  */
 void replica_snapshots_start_if_due(struct replica_snapshots *snapshots, bool is_peer_catching_up);
 

@@ -46,7 +46,10 @@ void replica_transfer_on_chunk(struct replica_transfer *transfer, uint64_t peer,
 void replica_transfer_on_link_lost(struct replica_transfer *transfer, uint64_t peer,
 				   uint64_t session);
 
-/* Return whether a snapshot is being sent, or was sent so recently that its log is still needed. */
+/*
+ * Return whether a snapshot is being sent, or an upload ended in the last 10 s, so that the
+ * receiver may still need the log that follows it.
+ */
 bool replica_transfer_is_peer_catching_up(const struct replica_transfer *transfer);
 
 #endif

@@ -94,7 +94,11 @@ void replica_writes_finish_batch(struct replica_writes *writes, struct replica_b
 /* Complete, with REPLICA_UNKNOWN, the batches that an installed snapshot already contains. */
 void replica_writes_drop_applied(struct replica_writes *writes);
 
-/* Fail the writes that have timed out. */
+/*
+ * Seal the open batch, and fail the writes that have timed out: with REPLICA_NO_LEADER if their
+ * batch is discarded unsent, and otherwise with REPLICA_UNKNOWN. If this member is cut off, all
+ * unsent batches are discarded.
+ */
 void replica_writes_expire(struct replica_writes *writes);
 bool replica_writes_are_pending(const struct replica_writes *writes);
 

@@ -23,8 +23,11 @@ struct call_link_config {
 	int fd; /* a connected socket; the link takes ownership */
 	/* The payload is valid only during the call. A negative errno closes the connection. */
 	int (*on_frame)(void *arg, const struct call_frame *frame);
-	void (*on_room)(void *arg); /* the send queue has drained */
-	/* The last callback. error is 0 after an orderly close, otherwise a negative errno. */
+	void (*on_room)(void *arg); /* the send queue has drained after it was full or blocked */
+	/*
+	 * The last callback. error is 0 after an orderly close, otherwise a negative errno. The
+	 * owner must still call call_link_free.
+	 */
 	void (*on_end)(void *arg, int error);
 	void *arg;
 };
@@ -38,17 +41,24 @@ struct call_link *call_link_new(const struct call_link_config *config);
  */
 void call_link_free(struct call_link *link);
 
-/* Return the send queue, to which the caller appends frames during this loop iteration. */
+/*
+ * Return the send queue, to which the caller appends frames during this loop iteration. If the
+ * queue exceeds 64 MiB, the link ends with -EMSGSIZE.
+ */
 struct buf *call_link_out(struct call_link *link);
 
-/* Send the queue now. From a timer callback, the automatic send could be a millisecond later. */
+/*
+ * Send the queue now. From a timer callback, the automatic send could be a millisecond later. Do
+ * not call it on a link that may have ended, because that would cancel a pending on_end.
+ */
 void call_link_send(struct call_link *link);
 
 /* Return whether at least 1 MiB is waiting to be sent. */
 bool call_link_is_full(const struct call_link *link);
 
 /*
- * End the link with -ETIMEDOUT if the peer has acknowledged nothing for 30 s. Call it periodically.
+ * End the link with -ETIMEDOUT if data is in flight and the peer has acknowledged nothing for 30 s.
+ * Call it periodically.
  */
 void call_link_check_peer(struct call_link *link);
 

@@ -11,7 +11,9 @@
 
 /*
  * Run a tool and append its standard output to answer. words is a NULL-terminated argument list of
- * at most 8 words, beginning with the tool's name. Return true if it exits with status 0 in time.
+ * at most 8 words, beginning with the tool's name. The tool is located by tool_path, reads
+ * /dev/null and inherits standard error. It is killed after timeout_ms (0: no limit). Return true
+ * if it exits with status 0 in time, even if answer has overflowed.
  */
 bool run_tool(const char *const *words, uint64_t timeout_ms, struct buf *answer);
 

@@ -29,6 +29,7 @@ struct data_directory {
 	uint64_t incarnation; /* identifies the directory, and changes if it is recreated */
 	uint64_t boots; /* number of times it has been opened, including this one */
 	uint64_t boot; /* identifies this boot; unique even if the directory is recreated */
+	/* This open created the meta file. */
 	bool is_new;
 	bool has_log; /* a log was created, so a missing log means data loss */
 	bool has_bad_copy; /* one of the two copies in the meta file is corrupt */
@@ -38,12 +39,16 @@ struct data_directory {
 struct data_directory_identity {
 	uint64_t cluster, member; /* 0 accepts any value, but a new directory requires both */
 	const char *protocol; /* likewise, NULL accepts any value */
-	/* Do not count boots. The meta file is then written only if it is new or needs repair. */
+	/*
+	 * Do not count boots. The meta file is then written, and `boot` set, only if the file is
+	 * new or needs repair.
+	 */
 	bool has_own_count;
 };
 
 /*
- * Create the directory if necessary, lock it, and count the boot. Return 0, or:
+ * Create the directory (but not its parents) if necessary, lock it, and count the boot. Return 0,
+ * or:
  * - -EBUSY if another process is using it;
  * - -EINVAL if it has a different cluster, member, protocol or format;
  * - -EBADMSG if its meta file is corrupt or lost;

@@ -20,12 +20,15 @@ void liveness_lock_release(struct liveness_lock *l);
 
 /*
  * Lock the byte at offset `number`, from 0 to INT64_MAX, without waiting. Return 0, -EAGAIN or
- * -EACCES if it is already locked, or another negative errno.
+ * -EACCES if it is locked through another open file description, or another negative errno.
  */
 int liveness_lock_hold(const struct liveness_lock *l, uint64_t number)
 	__attribute__((warn_unused_result));
 
-/* Like liveness_lock_hold, but wait in arrival order. Return -EBUSY after timeout_ms. */
+/*
+ * Like liveness_lock_hold, but wait in arrival order. Return -EBUSY after timeout_ms, or earlier if
+ * a caught signal interrupts the wait. Waiting installs a handler for SIGURG.
+ */
 int liveness_lock_hold_within(const struct liveness_lock *l, uint64_t number, uint64_t timeout_ms)
 	__attribute__((warn_unused_result));
 
@@ -42,6 +45,9 @@ bool liveness_lock_is_free(const struct liveness_lock *l, uint64_t file, uint64_
  * Wait until the byte is free, timeout_ms has passed, or wake_fd (-1 for none) is readable. The
  * call may also return early. Locks on other bytes wake no waiter, so this scales to a thousand
  * waiters. Return true if wake_fd is readable.
+ *
+ * Do not wait for a byte that l holds, because the call unlocks it. It also installs a handler for
+ * SIGURG.
  */
 bool liveness_lock_wait(const struct liveness_lock *l, uint64_t number, uint64_t timeout_ms,
 			int wake_fd);

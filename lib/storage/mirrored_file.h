@@ -18,7 +18,10 @@
 int mirrored_file_load(const char *dir, const char *name, struct buf *out, struct err *err)
 	__attribute__((warn_unused_result));
 
-/* Durably replace dir/name. Return 0, or a negative errno without damaging the old contents. */
+/*
+ * Durably replace dir/name. Return 0 or a negative errno. After an error, the file has either the
+ * old or the new contents in full.
+ */
 int mirrored_file_save(const char *dir, const char *name, struct span bytes, struct err *err)
 	__attribute__((warn_unused_result));
 

@@ -44,7 +44,8 @@ enum rows_mode {
 
 /*
  * Begin a transaction. Return -EBUSY if other writers blocked it for more than timeout_ms, or
- * -ESTALE if one of the files was removed while open, which invalidates the contents.
+ * -ESTALE if one of the files was removed while open, which invalidates the contents. A removal may
+ * go unnoticed for up to 100 ms. Transactions do not nest.
  */
 int rows_begin(struct rows *rows, enum rows_mode mode, struct err *err)
 	__attribute__((warn_unused_result));
@@ -55,8 +56,9 @@ int rows_commit(struct rows *rows, struct err *err) __attribute__((warn_unused_r
 bool rows_is_unsynced(const struct rows *rows);
 
 /*
- * Return the descriptor of the marker file, or -1. The caller may store a few bytes about the
- * latest commit there. It must write them after the commit, so that no process sees them early.
+ * Return the descriptor of the marker file (see shared_file.h), which the table owns, or -1. The
+ * caller may store a few bytes about the latest commit there. It must write them after the commit,
+ * so that no process sees them early.
  */
 int rows_marker_fd(const struct rows *rows);
 
@@ -88,8 +90,8 @@ int rows_delete(struct rows *rows, int64_t first, int64_t last, struct err *err)
 
 /*
  * Wait until another process has committed since the previous call, timeout_ms has passed, or
- * wake_fd (-1 for none) is readable. The call may return early, and waits at most one second.
- * Return true if wake_fd is readable.
+ * wake_fd (-1 for none) is readable. The first call returns immediately. Later ones may return
+ * early, and each waits at most one second. Return true if wake_fd is readable.
  */
 bool rows_wait(struct rows *rows, uint64_t timeout_ms, int wake_fd);
 

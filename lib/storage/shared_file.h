@@ -38,7 +38,10 @@ char *shared_file_sibling_path(const char *path, const char *suffix);
  */
 int shared_file_make_parents(const char *path, struct err *err) __attribute__((warn_unused_result));
 
-/* Rename a corrupt file and its WAL, and log a warning with the new name. */
+/*
+ * Rename a corrupt file and its WAL, and log a warning with the new name. Return 0 or a negative
+ * errno. The caller must then create the new file, which the warning announces.
+ */
 int shared_file_set_aside(const char *path, struct err *err) __attribute__((warn_unused_result));
 
 /* Create the marker file unless it exists. Return 0 or a negative errno. */

@@ -25,7 +25,10 @@ struct unlink_check {
 	size_t count;
 };
 
-/* Record the files at a NULL-terminated array of paths, and take ownership of the strings. */
+/*
+ * Record the files at a NULL-terminated array of at most UNLINK_CHECK_MAX paths, and take ownership
+ * of the strings.
+ */
 void unlink_check_set(struct unlink_check *n, char *const *paths);
 void unlink_check_release(struct unlink_check *n); /* a zeroed structure is accepted */
 

@@ -105,7 +105,7 @@ void wal_close(struct wal *w); /* NULL is accepted; unsynced records may be lost
 int wal_append(struct wal *w, const struct wal_record *records, size_t count)
 	__attribute__((warn_unused_result));
 
-/* Return the number of the last record. Numbers start at 1. */
+/* Return the number of the last record appended, durable or not. Numbers start at 1. */
 uint64_t wal_last(const struct wal *w);
 
 enum {
@@ -125,7 +125,10 @@ struct wal_sync {
 	int error;
 };
 
-/* Start a sync. Return false if all records are durable or another sync is in progress. */
+/*
+ * Start a sync. Return false if all records are durable or another sync is in progress. A sync
+ * covers at most WAL_SYNC_FILES segments, so sync->number may be less than wal_last.
+ */
 bool wal_sync_start(struct wal *w, struct wal_sync *sync);
 
 /* Perform the sync. This blocks, and may run on any thread. */
@@ -157,13 +160,15 @@ void wal_maintenance_end(struct wal *w, const struct wal_maintenance *m);
 
 /*
  * Release the oldest segments that contain only entries up to `index` and superseded states.
- * Maintenance deletes them later.
+ * Maintenance deletes them later. The trim is deferred while a sync is in progress or the latest
+ * state is not durable.
  */
 void wal_trim(struct wal *w, uint64_t index);
 
 /*
- * Read the latest record of an entry. out->body points into `body`. Return -ENOENT if the log does
- * not have the entry, -EBADMSG if it is corrupt, or -EMSGSIZE if it does not fit into `body`.
+ * Read the latest record of an entry. `body` is overwritten, and out->body points into it. Return
+ * -ENOENT if the log does not have the entry, -EBADMSG if it is corrupt or unreadable, or -EMSGSIZE
+ * if it does not fit into `body`.
  */
 int wal_read(struct wal *w, uint64_t index, struct wal_record *out, struct buf *body)
 	__attribute__((warn_unused_result));

@@ -42,10 +42,12 @@ struct wal {
 	size_t segment_count, segment_cap;
 	uint32_t end, copies; /* in the last segment: next record offset, and number of records */
 	uint64_t next, chain; /* number and chain value of the next record */
+	/* The records up to this number are durable. */
 	uint64_t durable;
 	uint64_t state_segment; /* number of the segment with the latest state */
 	uint64_t state_record; /* record number of the latest state */
 	uint64_t last_index; /* highest entry index ever written */
+	/* The argument of a wal_trim that is deferred until a sync ends; 0: none. */
 	uint64_t trim_index;
 	bool is_syncing;
 	bool is_followed; /* the mark in the previous segment shows that the last one exists */

@@ -50,7 +50,7 @@ enum replay_verdict {
  */
 enum replay_verdict replay_step(struct replay *r);
 
-/* Return the effects of the last step. */
+/* Return the effects of the last step, which are valid until the next replay_next. */
 const struct core_out *replay_out(const struct replay *r);
 
 #endif

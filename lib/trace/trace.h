@@ -2,7 +2,7 @@
  * Records every event that enters the consensus core, so that a member's behavior can be reproduced
  * elsewhere with trace/replay. Each start writes a new file, subject to a limit on the total size.
  *
- *	trace_open(&t, "trace", 1 << 30, &err);       // "trace", or "trace.1" if that exists
+ *	trace_open(&t, loop, "trace", 1 << 30, &err); // "trace", or "trace.1" if that exists
  *	trace_boot(t, &boot);
  *	trace_event(t, &event);                       // before the step, which may crash
  *	ops->step(core, &event, &out);

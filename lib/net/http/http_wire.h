@@ -19,20 +19,30 @@ struct http_wire {
 	struct buf head;
 	size_t sent; /* bytes of the headers and body sent so far */
 	bool has_received; /* part of a response has arrived */
+	/* The request has ended; see outcome. */
 	bool is_over;
 	enum http_outcome outcome; /* the outcome if the request ended now */
 	struct http_response response;
 	int error; /* the first socket error, as a negative errno */
 	const char *reason; /* message for any other failure, or NULL */
 	/* used by net/http/http_direct */
+	/* Absolute deadlines of the whole request and of connecting; UINT64_MAX: none. */
 	uint64_t late_ms, connect_late_ms;
+	/* The request timed out; the connection is idle in the pool. */
 	bool is_late, is_kept;
 };
 
-/* Connect if necessary, and send as much of the request as possible without blocking. */
+/*
+ * Connect if necessary, and send as much of the request as possible without blocking. The request
+ * is `head` followed by x.call.body. Check is_over after this call and http_wire_event.
+ */
 void http_wire_start(struct http_wire *w);
 
-/* Handle epoll events. This may call on_body, but not on_done. */
+/*
+ * Handle epoll events. This may call on_body, but not on_done. If a reused connection closes before
+ * any response, the request is retried on a new one, provided that it is repeatable or none of it
+ * was sent.
+ */
 void http_wire_event(struct http_wire *w, uint32_t events);
 
 /* Return whether an idle connection can be reused; the server may have closed it. */

@@ -70,6 +70,7 @@ enum frame_result frame_read(struct frame_auth *auth, struct span bytes, struct 
 
 struct frame_hello {
 	uint16_t version;
+	/* IDs of the cluster, the sender and the recipient. `to` is 0 from the accepting side. */
 	uint64_t cluster, from, to;
 	bool has_key;
 	char protocol[FRAME_PROTOCOL_BYTES + 1];
@@ -86,7 +87,8 @@ int frame_hello_decode(struct frame_hello *out, struct span bytes)
 
 /*
  * Derive the session key for one direction from the shared key and both encoded hellos. is_dialer
- * selects the direction from the connecting side. This resets auth, including its sequence number.
+ * is true for the frames that the connecting side sends. This resets auth, including its sequence
+ * number.
  */
 void frame_auth_derive_key(struct frame_auth *auth, struct span shared_key,
 			   struct span dialer_hello, struct span other_hello, bool is_dialer);

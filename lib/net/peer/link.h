@@ -71,8 +71,9 @@ bool link_is_authenticated(const struct link *l);
 void link_fail(struct link *l, const char *why);
 
 /*
- * Create a link, which takes ownership of fd. peer is 0 for an incoming connection. If fd cannot be
- * polled, close it and return NULL.
+ * Create a link, which takes ownership of fd and borrows owner. peer is the ID of the member being
+ * connected to, or 0 for an incoming connection. session is the number that the callbacks report.
+ * If fd cannot be polled, close it and return NULL.
  */
 struct link *link_new(const struct link_owner *owner, int fd, uint64_t peer, uint64_t session);
 
@@ -82,7 +83,9 @@ void link_begin(struct link *l);
 /* Report the session as down, if it was reported as up. */
 void link_end(struct link *l);
 
-/* Queue a frame; link_flush sends it. */
+/*
+ * Queue a frame; link_flush sends it. The link fails if the queue exceeds LIMIT_PEER_QUEUE_BYTES.
+ */
 void link_send(struct link *l, uint8_t type, const struct span *parts, size_t count);
 void link_flush(struct link *l);
 

@@ -31,7 +31,9 @@
 
 struct peer_net;
 
+/* Report that a session has begun or ended. Session numbers are local to this peer_net. */
 typedef void peer_link_fn(void *arg, uint64_t peer, uint64_t session, bool is_up);
+/* Receive a frame. payload is valid only during the call. */
 typedef void peer_frame_fn(void *arg, uint64_t peer, uint64_t session, uint8_t type,
 			   struct span payload);
 
@@ -98,15 +100,20 @@ void peer_net_begin(struct peer_net *net);
 
 /*
  * Add a member, or change its address, which has the syntax of address_resolve_urls and is copied.
+ * peer must not be 0. This member's own ID is ignored.
  */
 void peer_net_put(struct peer_net *net, uint64_t peer, struct span address);
 
-/* Remove a member and stop connecting to it. If it has a session, on_link reports its end. */
+/*
+ * Remove a member and stop connecting to it. If it has a session, on_link reports its end. The
+ * member can still connect as an unlisted one.
+ */
 void peer_net_remove(struct peer_net *net, uint64_t peer);
 
 /*
  * Queue a frame whose payload is a copy of the parts. Do nothing if that session has ended. If the
- * queue exceeds LIMIT_PEER_QUEUE_BYTES, the session ends.
+ * queue exceeds LIMIT_PEER_QUEUE_BYTES, the session ends. type must be at least PEER_FRAME_FIRST,
+ * and the payload at most LIMIT_FRAME_BYTES.
  */
 void peer_send(struct peer_net *net, uint64_t peer, uint64_t session, uint8_t type,
 	       const struct span *parts, size_t count);

@@ -7,6 +7,7 @@
  *		...the library is not installed, or the address is malformed...
  *	s = sql_postgres.connect(loop, "host=/run/postgresql dbname=books");
  *	sql_postgres.run(s, &(struct sql_call){ .text = "SELECT 1", .on_answer = done });
+ *	...after `done` has been called...
  *	sql_postgres.disconnect(s);
  */
 #ifndef NET_SQL_SQL_H

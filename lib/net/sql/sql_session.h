@@ -34,13 +34,19 @@ bool sql_session_is_open(const struct sql_session *s);
 void sql_session_wait(struct sql_session *s, int fd, unsigned events, loop_poll_fn *on_event);
 void sql_session_unwatch(struct sql_session *s);
 
-/* Store the call. Return false if the session has ended; SQL_UNREACHABLE is then reported later. */
+/*
+ * Store the call and copy its text; no other call may be active. Return false if the session has
+ * ended; SQL_UNREACHABLE is then reported later.
+ */
 bool sql_session_begin(struct sql_session *s, const struct sql_call *call);
 
 /* Record an error, unless the call already has one. Only the first line of text is kept. */
 void sql_session_fail(struct sql_session *s, const char *state, unsigned number, const char *text);
 
-/* Finish the call and run on_answer, which may free the session. */
+/*
+ * Finish the call and run on_answer, which may free the session. While is_starting is set, this is
+ * deferred to a timer.
+ */
 void sql_session_answer(struct sql_session *s);
 
 /*

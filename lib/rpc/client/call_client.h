@@ -3,7 +3,8 @@
  * demand. Each result distinguishes a command that finished, a command that never started, and an
  * unknown outcome.
  *
- *	client = call_client_new(&(struct call_client_config){ .loop = loop, .address = address });
+ *	client = call_client_new(&(struct call_client_config){ .loop = loop, .address = address,
+ *			.connect_ms = 5000, .address_ms = 1000 });
  *	call = call_client_request(client, &events);
  *	...when call_client_is_ready(client), now or in on_ready...
  *	call_client_send(call, &start, arguments);
@@ -26,7 +27,7 @@ struct call_client_config {
 	struct loop *loop;
 	struct span address; /* HOST:PORT or unix:PATH; copied */
 	struct tls *tls; /* borrowed; NULL: no TLS */
-	/* Limit for name lookup and connecting, and again for the server's greeting. */
+	/* Limit for name lookup and connecting, and again for the server's greeting. Required. */
 	uint64_t connect_ms;
 	uint64_t address_ms; /* limit for one address of a name, if further addresses remain */
 };
@@ -75,7 +76,10 @@ bool call_client_is_ready(const struct call_client *c);
 /* Return a view of the CALL_SCOPE_BYTES of key scope in that greeting. The client must be ready. */
 struct span call_client_scope(const struct call_client *c);
 
-/* Send the call, once. The client must be ready. start and arguments are copied. */
+/*
+ * Send the call, once. The client must be ready. start and arguments are copied. arguments has
+ * start->count elements.
+ */
 void call_client_send(struct call_request *r, const struct call_start *start,
 		      const char *const *arguments);
 
@@ -94,12 +98,16 @@ void call_client_end_input(struct call_request *r);
 /* Terminate the command of a call that has been sent; on_end follows. */
 void call_client_cancel(struct call_request *r);
 
-/* Abandon a request without further callbacks. If it has been sent, its command is terminated. */
+/*
+ * Abandon a request without further callbacks. If it has been sent, the server is asked to
+ * terminate its command.
+ */
 void call_client_drop(struct call_request *r);
 
 /*
  * Check that the server still responds. If it sends nothing within timeout_ms, the connection is
- * closed and its calls end with CALL_LOST. The client must be ready.
+ * closed and its calls end with CALL_LOST. The client must be ready. Do nothing if a probe is
+ * already in progress.
  */
 void call_client_probe(struct call_client *c, uint64_t timeout_ms);
 

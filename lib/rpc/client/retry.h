@@ -4,6 +4,8 @@
  *
  * A call is sent again only if that cannot run a command twice: the command never started, or the
  * method is idempotent, or the call has a key and the server has the same key scope (key_scope.h).
+ * A call is not retried once over 1 MiB of input has been written or, unless it has a key, once it
+ * has produced output.
  */
 #ifndef RPC_CLIENT_RETRY_H
 #define RPC_CLIENT_RETRY_H
@@ -18,9 +20,10 @@ struct retry_config {
 	struct call_client *const *targets; /* borrowed; tried in this order */
 	size_t count;
 	size_t first; /* index of the first target to try */
-	uint64_t retries; /* in addition to the first attempt */
+	uint64_t retries; /* after the first attempt; an unsent call still tries every target */
 	uint64_t due_ms; /* deadline as a value of loop_now_ms; 0: none */
 	bool is_query; /* the call changes nothing, so its outcome is never "unknown" */
+	/* key is the idempotency key; empty: none. */
 	struct span method, key;
 	const char *const *arguments;
 	uint32_t argument_count;
@@ -28,6 +31,7 @@ struct retry_config {
 
 struct retry_result {
 	enum exit_code code; /* the command's status, or the status for a failed call */
+	/* The result is the stored one of an earlier call with the same key. */
 	bool is_replayed;
 	char why[LIMIT_ERR_BYTES]; /* error message, or "" */
 };

@@ -25,8 +25,8 @@ struct acceptor_config {
 struct acceptor *acceptor_new(const struct acceptor_config *config);
 
 /*
- * Listen on HOST:PORT or unix:PATH, and append the bound addresses to `bound`. Return 0 or a
- * negative errno: -EINVAL for TCP without either TLS or is_insecure.
+ * Listen on HOST:PORT or unix:PATH, and append the bound addresses, as text, to `bound`. Return 0
+ * or a negative errno: -EINVAL for TCP without either TLS or is_insecure.
  */
 int acceptor_listen(struct acceptor *a, const char *address, struct buf *bound, struct err *err)
 	__attribute__((warn_unused_result));

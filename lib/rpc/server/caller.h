@@ -28,7 +28,7 @@ struct caller {
 	uint32_t uid; /* only for CALLER_USER */
 	bool is_admin; /* root or the server's user: may call every method, and drain the server */
 	bool is_trusted; /* may call methods without allow=, and read statistics */
-	uint64_t source; /* for --per-peer: identifies a remote host or a local user */
+	uint64_t source; /* for --per-peer: a remote network or a local user; 0 for loopback TCP */
 };
 
 #endif

@@ -24,9 +24,12 @@ enum {
 struct executor_config {
 	struct loop *loop;
 	struct watchdog *watchdog; /* borrowed; must have room for running_max commands */
-	/* source_max limits the running and queued calls of one caller.source. */
+	/*
+	 * Limits on running calls, on queued calls, and on both together for one caller.source. 0
+	 * does not mean unlimited.
+	 */
 	uint64_t running_max, waiting_max, source_max;
-	uint64_t input_max; /* input bytes per command; 0: no limit */
+	uint64_t input_max; /* a command that is sent more input bytes is terminated; 0: no limit */
 	const char *store; /* URL for once(1); NULL: its configured store */
 };
 
@@ -40,13 +43,17 @@ struct command_callbacks {
 	bool waits_for_key; /* if a call with the same key is running, wait instead of refusing */
 };
 
-/* Create an executor. It handles SIGCHLD on the loop (see child_loop_new). */
+/* Create an executor. This calls child_loop_new and child_loop_hide_inherited_fds. */
 struct executor *executor_new(const struct executor_config *config);
-/* Kill the running commands, and refuse all remaining calls with CALL_LEAVING. Accepts NULL. */
+/*
+ * Kill the running commands, and refuse all remaining calls with CALL_LEAVING, including those
+ * whose command had started. Accepts NULL.
+ */
 void executor_free(struct executor *c);
 
 /*
- * Queue a call and store its handle in *out. No callback runs before this returns.
+ * Queue a call and store its handle in *out. method must outlive the call; start, caller and calls
+ * are copied. No callback runs before this returns.
  *
  * Return false and set *why if the server is draining or full, method is NULL, the caller or the
  * arguments are not allowed, or a repeated call is not safe. why->text is valid until the next
@@ -80,7 +87,10 @@ void command_stop(struct command *c);
  */
 void command_detach(struct command *c);
 
-/* Refuse new calls, and call on_idle when no running or queued call is left. */
+/*
+ * Refuse new calls, and call on_idle when no running or queued call is left. on_idle may run more
+ * than once.
+ */
 void executor_drain(struct executor *c, loop_fn *on_idle, void *arg);
 bool executor_is_draining(const struct executor *c);
 

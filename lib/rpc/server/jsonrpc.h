@@ -3,8 +3,9 @@
  *
  *	curl --unix-socket SOCKET -d '{"jsonrpc":"2.0","id":1,"method":"greet"}' localhost
  *
- * A command's output is the result: unchanged if it is JSON, otherwise as a string, or in base64 if
- * it is not UTF-8. A nonzero exit status becomes an error with that code.
+ * A command's output, less its trailing newlines, is the result: as it is if it is JSON, and
+ * otherwise as a string. Output that is not UTF-8 becomes {"output_base64": ...}, with its
+ * newlines. Each stream is limited to 8 MiB. A nonzero exit status becomes an error with that code.
  */
 #ifndef RPC_SERVER_JSONRPC_H
 #define RPC_SERVER_JSONRPC_H

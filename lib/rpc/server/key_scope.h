@@ -17,14 +17,16 @@ struct key_scope {
 
 /*
  * Return the scope of a server that is in no group. It depends only on the host name, the machine
- * ID and address (HOST:PORT or unix:PATH), so it survives a restart.
+ * ID and address (HOST:PORT or unix:PATH), so it survives a restart. For a relative PATH it also
+ * depends on the working directory.
  */
 struct key_scope key_scope_of_server(const char *address);
 
 /*
  * Read the scope of a group from its store, where the first member creates it at random. Groups of
  * the same name in different stores therefore have different scopes. store is a URL, or NULL for
- * the configured store. Blocks. Return 0, or -EHOSTUNREACH if the store cannot be used.
+ * the configured store. The call blocks for up to 60 s. Return 0, or -EHOSTUNREACH if the store
+ * cannot be used.
  */
 int key_scope_of_group(const char *name, const char *store, struct key_scope *out, struct err *err)
 	__attribute__((warn_unused_result));

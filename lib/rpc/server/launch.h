@@ -21,8 +21,9 @@
 
 /*
  * Return the complete environment for a command, allocated in the arena: the variables in `set`,
- * and those variables of this process that are standard or listed in `names`. Both `set` and the
- * result end with a NULL name.
+ * and those variables of this process that are standard (such as PATH, HOME and LC_*) or in the
+ * comma-separated `names`. The strings may point into `set` and environ. Both `set` and the result
+ * end with a NULL name.
  */
 struct child_variable *launch_environment(const struct child_variable *set, const char *names,
 					  struct arena *a);

@@ -38,11 +38,11 @@ struct method {
 	const char *name;
 	const char *words[METHOD_WORDS_MAX + 1]; /* the command; NULL-terminated */
 	size_t count;
-	uint64_t arguments_max; /* that a call may add */
+	uint64_t arguments_max; /* maximum number of arguments that a call may add */
 	bool is_idempotent; /* may run twice for one call */
-	uint64_t timeout_ms; /* 0: none */
+	uint64_t timeout_ms; /* limit on the run time of the command; 0: none */
 	struct method_grant grants[METHOD_ALLOWED_MAX];
-	size_t grant_count; /* 0: every trusted caller may call it */
+	size_t grant_count; /* 0: open to every trusted caller; an admin is always allowed */
 };
 
 struct methods {
@@ -63,7 +63,10 @@ int methods_open(struct methods *m, const struct opt_texts *texts, const char *d
 /* Free all methods. */
 void methods_release(struct methods *m);
 
-/* Return the method with this name, or NULL. The result is valid until methods_release. */
+/*
+ * Return the method with this name, or NULL if none is offered. A new file in the directory is
+ * added to the list. The result is valid until methods_release.
+ */
 const struct method *methods_find(struct methods *m, struct span name);
 
 /* Return whether the method's program exists and is executable. */

@@ -10,6 +10,7 @@
 #include "rpc/server/methods.h"
 
 struct once_call {
+	/* tool is the path of once(1). */
 	const char *tool, *store; /* store is NULL for once's configured store */
 	const struct method *method;
 	const char *key, *scope; /* scope: see key_scope.h */
@@ -18,12 +19,15 @@ struct once_call {
 	int status_fd; /* where once writes its status report */
 };
 
-/* Return the argv for `once run ... KEY -- COMMAND`, allocated in the arena. */
+/*
+ * Return the argv for `once run ... KEY -- COMMAND`, allocated in the arena. It also points to the
+ * strings of c.
+ */
 char **once_call_argv(const struct once_call *c, struct arena *texts);
 
 /*
- * Read once's status report and complete *end. Return false and set *why if the command did not run
- * or its outcome is unknown.
+ * Read once's status report after it has exited, and set end->is_replayed and end->is_cut. Return
+ * false and set *why if the command did not run or its outcome is unknown.
  */
 bool once_call_read_result(int status_fd, const struct child_result *result, struct call_end *end,
 			   enum call_refusal *why);
