@@ -51,7 +51,8 @@ void line_release(struct line *l);
 
 /*
  * Return space for more input, and store its size (at least 1) in *size_out. This invalidates all
- * earlier records.
+ * earlier records. Call it only after line_batch has returned 0, and never after the end of the
+ * input.
  *
  * Return NULL if the current record exceeds record_max. That decision does not depend on how the
  * input is divided into reads.

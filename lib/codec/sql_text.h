@@ -24,7 +24,9 @@ enum sql_text_kind {
 
 /*
  * Move the next statement from *rest to *statement_out, or return false if there is none. The
- * statement includes its leading and embedded comments, but not its ';'.
+ * statement includes its leading and embedded comments, but not its ';', and is a view of the text.
+ * An unterminated string or comment extends to the end of the text. SQL_TEXT_MARIADB assumes that
+ * backslash escapes are enabled.
  */
 bool sql_text_next_statement(struct span *rest, enum sql_text_kind kind,
 			     struct span *statement_out);
@@ -37,8 +39,9 @@ bool sql_text_next_statement(struct span *rest, enum sql_text_kind kind,
 bool sql_text_ends_transaction(struct span statement);
 
 /*
- * Return whether `word` occurs anywhere in the text, ignoring case. Strings and comments are
- * searched too, because servers can execute code in them.
+ * Return whether `word` occurs in the text as a whole word, ignoring case. It may directly follow a
+ * digit, as in MariaDB's versioned comments. Strings and comments are searched too, because servers
+ * can execute code in them.
  */
 bool sql_text_has_word(struct span text, const char *word);
 

@@ -66,7 +66,10 @@ int wire_done(const struct wire *w) __attribute__((warn_unused_result));
 
 struct wire_writer;
 
-/* Provide space for `size` more bytes. Return false if that is impossible. */
+/*
+ * Provide space for `size` more bytes. Return false if that is impossible. wire_end calls this with
+ * size 0 to commit the output.
+ */
 typedef bool wire_grow(struct wire_writer *w, size_t size);
 
 struct wire_writer {

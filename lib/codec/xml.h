@@ -10,12 +10,15 @@
 #include "base/span.h"
 
 /*
- * Append escaped text. Control characters become question marks. If the text is not valid UTF-8, so
- * does every byte above 0x7f.
+ * Append escaped text. ASCII control characters, including tabs and newlines, become question
+ * marks. If the text is not valid UTF-8, so does every byte above 0x7f.
  */
 void xml_add_text(struct buf *b, struct span text);
 
-/* Like xml_add_text, but truncate text that is longer than bytes_max and append "...". */
+/*
+ * Like xml_add_text, but truncate text that is longer than bytes_max and append "...". The limit
+ * applies before escaping, and does not split a character of valid UTF-8.
+ */
 void xml_add_label(struct buf *b, struct span text, size_t bytes_max);
 
 #endif

@@ -1,7 +1,7 @@
 /*
  * A hash index over an array that the caller owns. The table stores only array indexes ("places")
  * and obtains each element's key through a callback. collections/map.h is simpler to use, but
- * copies every key.
+ * copies every key. Elements cannot be removed.
  *
  *	static struct span name_of(const void *things, size_t place)
  *	...
@@ -23,13 +23,13 @@
 
 /* A zeroed struct is an empty table. */
 struct key_table {
-	uint64_t seed; /* hash key; use a random value if keys are untrusted */
+	uint64_t seed; /* hash key, set while the table is empty; random if keys are untrusted */
 	size_t count; /* number of elements, whose indexes are 0 to count - 1 */
 	size_t slot_count; /* private: a power of two */
 	uint32_t *slots; /* private: index + 1, or 0 for an empty slot */
 };
 
-/* Return the key of the element at index `place`. */
+/* Return the key of the element at index `place`. `things` is the caller's array. */
 typedef struct span key_table_fn(const void *things, size_t place);
 
 /* Return the index of the element with this key, or KEY_TABLE_NONE. */

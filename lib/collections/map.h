@@ -1,6 +1,7 @@
 /*
  * A hash map from byte strings to 64-bit integers. Keys are copied. The `entries` array is in
- * insertion order, so output that iterates over it never depends on the hash.
+ * insertion order, so output that iterates over it never depends on the hash. Single entries cannot
+ * be removed.
  *
  *	struct map names;
  *	map_init(&names, seed);

@@ -16,7 +16,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-/* A zeroed deadline is disarmed. An armed deadline must not move in memory. */
+/* A zeroed deadline is disarmed. An armed deadline must not be moved or freed. */
 struct deadline {
 	uint64_t at; /* read-only, and valid only while armed; see deadline_at */
 	uint32_t position; /* private: 1-based index in the heap, or 0 if disarmed */
@@ -44,13 +44,16 @@ static inline uint64_t timer_heap_first_at(const struct timer_heap *all)
 	return all->count == 0 ? UINT64_MAX : all->heap[0]->at;
 }
 
-/* Return the earliest deadline. The heap must not be empty. */
+/* Return the earliest deadline, without removing it. The heap must not be empty. */
 static inline struct deadline *timer_heap_first(const struct timer_heap *all)
 {
 	return all->heap[0];
 }
 
-/* Free the heap. The deadlines belong to the caller and are not modified. */
+/*
+ * Free the heap. The deadlines belong to the caller and are not modified, so any that were armed
+ * must be zeroed before they are used again.
+ */
 void timer_heap_release(struct timer_heap *all);
 
 #endif

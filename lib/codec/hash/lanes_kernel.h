@@ -25,7 +25,10 @@ struct lanes_state {
 	uint32_t words[LANES_STATE_WORDS];
 };
 
-/* Add `count` 64-byte blocks of each lane's message to that lane's state. */
+/*
+ * Add `count` 64-byte blocks of each lane's message to that lane's state. states and texts have one
+ * element per lane: md5_lanes for MD5, and `lanes` otherwise. No padding is added.
+ */
 typedef void lanes_add(struct lanes_state *states, const char *const *texts, size_t count);
 
 /* Consecutive BLAKE3 inputs of equal size, one for each lane. */
@@ -42,12 +45,14 @@ struct lanes_kernel {
 	/* Twice `lanes`, because MD5 has little instruction-level parallelism. */
 	unsigned md5_lanes;
 	lanes_add *sha256, *sha1, *md5;
-	lanes_add *sha256_mixed; /* may be NULL; also requires the SHA extensions */
+	lanes_add *sha256_mixed; /* NULL if absent; call only if cpu_has(CPU_SHA) */
 	/* Hash md5_lanes keys of at most MD5_SHORT_BYTES each. */
 	void (*md5_short)(const struct span *keys, struct md5 *results);
+	/* Compute the chaining values of `lanes` inputs, none of which may be the root. */
 	void (*blake3)(const struct blake3_texts *texts, struct blake3_value *results);
 };
 
+/* The AVX kernels need processor support; lanes_kernel returns only the usable ones. */
 extern const struct lanes_kernel lanes_generic, lanes_avx2, lanes_avx512;
 
 /* Return the index-th usable kernel, fastest first, or NULL if index is past the last one. */

@@ -19,7 +19,7 @@ struct md5 {
 /* Return the MD5 digest of bytes. */
 struct md5 md5(struct span bytes);
 
-/* Add `count` 64-byte blocks to a state. */
+/* Compress `count` 64-byte blocks into state. The caller initializes state and pads the input. */
 void md5_add_blocks(uint32_t state[static 4], const uint8_t *blocks, size_t count);
 
 /*
@@ -36,7 +36,10 @@ enum {
 /* Initialize the states for hashing MD5_ROWS long messages of equal length in parallel. */
 void md5_rows_begin(struct md5 states[static MD5_ROWS]);
 
-/* Add the next `size` bytes of each message. size must be a multiple of 64. */
+/*
+ * Add the next `size` bytes of each message, from rows[0] to rows[MD5_ROWS - 1]. size must be a
+ * multiple of 64.
+ */
 void md5_rows_add(struct md5 states[static MD5_ROWS], const char *const *rows, size_t size);
 
 /*

@@ -10,10 +10,10 @@
 
 #include "base/span.h"
 
-/* Compute the digest of text as five words. */
+/* Compute the digest of text as five words. In big-endian order, they form the usual 20 bytes. */
 void sha1(struct span text, uint32_t words[static 5]);
 
-/* Add `count` 64-byte blocks to a state. */
+/* Compress `count` 64-byte blocks into state. The caller initializes state and pads the input. */
 void sha1_add_blocks(uint32_t state[static 5], const uint8_t *blocks, size_t count);
 
 #endif

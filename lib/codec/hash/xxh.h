@@ -39,7 +39,7 @@ struct xxh *xxh_new(enum xxh_kind kind);
 /* Add the next bytes of the input. */
 void xxh_add(struct xxh *x, struct span bytes);
 
-/* Return the hash of the input so far, without resetting the state. */
+/* Return the hash of the input so far, without resetting the state. XXH_32 yields 32 bits. */
 uint64_t xxh_value(const struct xxh *x);
 
 /* Return the low half of XXH128 and store the high half in *high. The kind must be XXH_3. */

@@ -3,7 +3,8 @@
  * of the input is known, and codec/json/json_read otherwise.
  *
  * Errors are sticky: after the first one, every call reports that nothing follows, so the caller
- * checks p.error once at the end.
+ * checks p.error once at the end. The parser does not validate UTF-8, and ignores text after the
+ * value; use json_pull_is_end to reject such text.
  *
  *	json_pull_init(&p, text);
  *	if (json_pull_value(&p, &raw) == JSON_PULL_OBJECT)
@@ -15,8 +16,8 @@
  *	if (p.error != 0)
  *		...
  *
- * Nesting is limited to LIMIT_JSON_DEPTH. Error messages match those of Go's encoding/json, which
- * clients of the store's API expect.
+ * Nesting is limited to LIMIT_JSON_DEPTH. Syntax error messages are modeled on those of Go's
+ * encoding/json, which clients of the store's API expect.
  */
 #ifndef CODEC_JSON_JSON_PULL_H
 #define CODEC_JSON_JSON_PULL_H
@@ -40,7 +41,7 @@ enum json_pull_kind {
 struct json_pull {
 	struct span rest; /* the unread input, which may contain further values */
 	int error; /* 0, or -EBADMSG */
-	struct err reason;
+	struct err reason; /* the message, if error is not 0 */
 	unsigned depth; /* private */
 	bool wants_comma; /* private */
 };
@@ -58,13 +59,19 @@ enum json_pull_kind json_pull_value(struct json_pull *p, struct span *raw);
 /* Read the raw name of an object's next member, whose value follows. Return false at the end. */
 bool json_pull_member(struct json_pull *p, struct span *name);
 
-/* Return whether the current array has another item. */
+/*
+ * Advance to the next item of an array, which the caller must then read or skip. At the end,
+ * consume the closing bracket and return false.
+ */
 bool json_pull_item(struct json_pull *p);
 
 /* Skip the next value, including everything nested in it. */
 void json_pull_skip(struct json_pull *p);
 
-/* Unescape a raw string. The result is raw itself if it has no escapes, or a copy in the arena. */
+/*
+ * Unescape a string or name that this parser returned; other input is not validated. The result is
+ * raw itself if it has no escapes, or a copy in the arena.
+ */
 struct span json_pull_text(struct span raw, struct arena *arena);
 
 /* Skip whitespace, and return whether the input is exhausted. */

@@ -39,7 +39,7 @@ enum json_read_kind {
 
 /*
  * Parse text as one object or array. Return 0, or -EBADMSG with a reason in err. Duplicate keys in
- * an object are an error.
+ * an object are an error. The tree does not refer to text; free it with json_read_free.
  */
 int json_read_open(struct json_value **root_out, struct span text, struct err *err)
 	__attribute__((warn_unused_result));
@@ -66,7 +66,7 @@ size_t json_read_count(const struct json_value *value);
  */
 const char *json_read_next_name(const struct json_value *value, const char *name);
 
-/* Append the value to out as compact JSON on one line. */
+/* Append the value to out as compact JSON on one line. NULL appends nothing. */
 void json_read_copy(const struct json_value *value, struct buf *out);
 
 /*

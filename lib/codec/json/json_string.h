@@ -21,8 +21,9 @@ const char *json_string_escape(unsigned char c, char scratch[static JSON_ESCAPE_
 void json_string_write_bytes(struct buf *out, struct span text);
 
 /*
- * Append a quoted string as Go's encoder does, so that API responses match those of etcd. If the
- * text is not valid UTF-8, each byte above 0x7f becomes U+FFFD.
+ * Append a quoted string in the style of Go's encoder, which etcd's responses use: '<', '>' and
+ * '&' are escaped too. Unlike Go, this copies U+2028 and U+2029 unchanged. If the text is not valid
+ * UTF-8, each byte above 0x7f becomes U+FFFD.
  */
 void json_string_write(struct buf *out, struct span text);
 

@@ -37,7 +37,7 @@ void json_text(struct json_write *j, const char *key, struct span text);
 void json_number(struct json_write *j, const char *key, uint64_t number);
 void json_null(struct json_write *j, const char *key);
 
-/* Add a member whose value is already encoded as JSON. */
+/* Add a member whose value is already encoded as JSON. The value is not checked. */
 void json_raw(struct json_write *j, const char *key, struct span value);
 
 #endif

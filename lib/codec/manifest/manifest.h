@@ -1,7 +1,8 @@
 /*
  * Reads and writes the lines of checksum manifests, such as SHA256SUMS. enum manifest_style lists
  * the formats. A leading backslash marks a line whose file name is escaped. Records can also be
- * NUL-terminated, and are then never escaped.
+ * NUL-terminated, and are then never escaped. MANIFEST_BAGIT is only written: the reader treats
+ * such a line as untagged and does not decode its name.
  *
  * The reader skips comments and the signature lines that gpg or signify add, but does not verify
  * signatures. It rejects lines outside the section that gpg signed, because gpg reports a good
@@ -46,10 +47,10 @@ struct manifest_reader {
 
 /* The format of a line. */
 enum manifest_style {
-	MANIFEST_UNTAGGED, /* "HEX NAME" or "HEX *NAME", as in sha256sum */
+	MANIFEST_UNTAGGED, /* "HEX  NAME" (two spaces) or "HEX *NAME", as in sha256sum */
 	MANIFEST_TAGGED, /* "SHA256 (NAME) = HEX", as in BSD */
 	MANIFEST_OPENSSL, /* "SHA256(NAME)= HEX" or "SHA2-256(NAME)= HEX" */
-	MANIFEST_REVERSED, /* "HEX NAME" */
+	MANIFEST_REVERSED, /* "HEX NAME" with one space, as in BSD's md5 -r */
 	MANIFEST_NAME_FIRST, /* "NAME HEX", as in SFV; the last style with backslash escapes */
 	MANIFEST_ALONE, /* "HEX" */
 	MANIFEST_BAGIT, /* "HEX NAME" with percent-encoding, such as %0A for a newline */
@@ -61,12 +62,12 @@ struct manifest_entry {
 	enum manifest_style style;
 	bool is_zero; /* the record is NUL-terminated */
 	struct span name; /* a view of the record or, if it was escaped, of the names buffer */
-	uint32_t algs; /* mask of the algorithms to try first */
+	uint32_t algs; /* mask (1 << id) of the algorithms to try first */
 	uint32_t algs_fallback; /* mask of the algorithms to try if none of algs matches */
 	struct checksum checksum; /* the checksum that the line specifies, if algs is 0 */
 	bool has_size;
-	uint64_t size; /* file size in bytes */
-	size_t digest_size;
+	uint64_t size; /* file size in bytes, if has_size */
+	size_t digest_size; /* bytes used in digest */
 	uint8_t digest[LIMIT_DIGEST_BYTES];
 };
 
@@ -102,12 +103,15 @@ uint32_t manifest_algs_of_name(struct span file_name);
 const char *manifest_unsupported(struct span file_name, size_t digest_size);
 
 struct manifest_line {
-	struct span name, digest;
+	struct span name, digest; /* the digest is binary, not hexadecimal */
 	const char *tag; /* algorithm name, for the tagged styles */
 	uint64_t size; /* file size, for the styles that include it */
 };
 
-/* Write one record. If is_zero is set, terminate it with NUL and omit backslash escapes. */
+/*
+ * Write one record. If is_zero is set, terminate it with NUL and omit backslash escapes. The name
+ * is not checked; see manifest_can_name.
+ */
 void manifest_write_line(struct out *out, enum manifest_style style, bool is_zero,
 			 const struct manifest_line *line);
 
@@ -122,7 +126,7 @@ void manifest_write_json(struct out *out, const char *alg, const struct manifest
 
 /*
  * Write one record for a digest of algorithm `id`, in a style that has no file size. As in xxhsum,
- * XXH3 and XXH128 are always tagged.
+ * XXH3 and XXH128 are always tagged: any style but MANIFEST_OPENSSL becomes MANIFEST_TAGGED.
  */
 void manifest_write(struct out *out, enum manifest_style style, bool is_zero, enum digest_id id,
 		    struct span name, const uint8_t *digest);

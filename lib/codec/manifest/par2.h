@@ -3,9 +3,11 @@
  * performs no I/O.
  *
  * To read a set, process its packets in any order; duplicates are allowed. For each packet, call
- * par2_header_read, verify the packet's hash, and call par2_add. Then call par2_finish.
+ * par2_header_read, verify the packet's hash, and call par2_add. Then call par2_finish. The caller
+ * must also skip the packets of other sets, and set set->id if it is needed.
  *
- * To write a set, call par2_add_file for each file, and then par2_seal and par2_write.
+ * To write a set, call par2_add_file for each file, and then par2_seal. Fill in each file's md5 and
+ * slices before par2_write.
  *
  * Files are divided into slices, which messages and manuals call blocks. The last slice of a file
  * is padded with zeros.
@@ -48,16 +50,16 @@ enum par2_type {
 struct par2_header {
 	enum par2_type type;
 	uint64_t size; /* packet size in bytes, including the header */
-	struct md5 hash, set;
+	struct md5 hash, set; /* MD5 of the packet from PAR2_HASHED_FROM on; ID of its set */
 };
 
 struct par2_slice {
 	struct md5 md5;
-	uint32_t crc;
+	uint32_t crc; /* CRC-32; both checksums include the padding */
 };
 
 struct par2_file {
-	struct md5 id, md5, md5_first;
+	struct md5 id, md5, md5_first; /* md5_first covers the first PAR2_FIRST_BYTES */
 	uint64_t size;
 	char *name; /* owned; a slash-separated path relative to the set's directory */
 	struct par2_slice *slices; /* owned */
@@ -67,7 +69,7 @@ struct par2_file {
 
 struct par2_set {
 	struct md5 id;
-	uint64_t slice_size;
+	uint64_t slice_size; /* in bytes; a multiple of 4 */
 	struct par2_file *files; /* in the order of the main packet */
 	size_t file_count, slice_count;
 	struct par2_packets *packets; /* private: the packets read so far */
@@ -102,12 +104,15 @@ int par2_finish(struct par2_set *set, struct err *err) __attribute__((warn_unuse
 /* Return the number of slices in a file of `size` bytes. */
 uint64_t par2_slices_of(uint64_t size, uint64_t slice_size);
 
-/* Append a zeroed file to a set that will be written. The pointer is valid until the next call. */
+/*
+ * Append a zeroed file to a set that will be written. The pointer is valid until the next call. The
+ * set frees the name and slices, which must come from base/mem.
+ */
 struct par2_file *par2_add_file(struct par2_set *set);
 
 /*
- * Compute the IDs of the files and the set, sort the files and number their slices. The caller must
- * have set slice_size, and each file's name, size, slice_count and md5_first.
+ * Compute the IDs of the files and the set, sort the files and number their slices. Call this only
+ * once. The caller must have set slice_size, and each file's name, size, slice_count and md5_first.
  */
 void par2_seal(struct par2_set *set);
 

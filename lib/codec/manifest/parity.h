@@ -46,7 +46,7 @@ void parity_free(struct parity_set *set); /* set may be NULL */
 
 /*
  * Add a file with a copy of its name and zeroed checksums. Set block_size first, and add all data
- * files before the parity files.
+ * files before the parity files. Exceeding PARITY_DATA_MAX or PARITY_SUMS_MAX fails an assertion.
  */
 void parity_add(struct parity_set *set, struct span name, uint64_t size, bool is_parity);
 
@@ -76,7 +76,10 @@ int parity_read(struct parity_set *set, struct span table, struct err *err)
 /* Return the size of the parity: that of the largest data file, rounded up to an even number. */
 uint64_t parity_length(const struct parity_set *set);
 
-/* Update a file's block checksums with the bytes at offset `at`. Add the bytes in order. */
+/*
+ * Update a file's block checksums with the bytes at offset `at`. Add each byte once and in order,
+ * and none beyond the file's size.
+ */
 void parity_add_crc(struct parity_file *file, uint64_t block_size, uint64_t at, struct span bytes);
 
 #endif

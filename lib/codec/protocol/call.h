@@ -64,7 +64,7 @@ enum call_type {
 
 struct call_frame {
 	enum call_type type;
-	uint32_t call;
+	uint32_t call; /* the call number */
 	struct span payload; /* a view of the input */
 };
 
@@ -74,23 +74,29 @@ struct call_frame {
  */
 int64_t call_read(struct span bytes, struct call_frame *out) __attribute__((warn_unused_result));
 
-/* Append a frame with an already encoded payload. */
+/* Append a frame with an already encoded payload. Its size is not checked. */
 void call_write(struct buf *out, enum call_type type, uint32_t call, struct span payload);
 
 struct call_start {
 	struct span method;
 	struct span key; /* idempotency key under which the result is stored; may be empty */
 	uint64_t timeout_ms; /* time remaining for the call; 0 means no deadline */
-	/* An earlier attempt may have started. This requires an idempotent method or a key. */
+	/* Set if an earlier attempt may have started; needs an idempotent method or a key. */
 	bool is_repeated;
-	uint32_t count;
+	uint32_t count; /* number of arguments */
 	struct span arguments; /* `count` NUL-terminated strings; see call_argument */
 };
 
-/* Check the method and arguments against the protocol's limits. Return NULL or an error message. */
+/*
+ * Check the method and arguments against the protocol's limits. Return NULL or a static error
+ * message. The caller must check the key against CALL_KEY_BYTES_MAX.
+ */
 const char *call_start_validate(const struct call_start *start, const char *const *arguments);
 
-/* Append a START frame with the first start->count strings of `arguments`. */
+/*
+ * Append a START frame with the first start->count strings of `arguments`. start->arguments is
+ * ignored, and no limits are checked.
+ */
 void call_write_start(struct buf *out, uint32_t call, const struct call_start *start,
 		      const char *const *arguments);
 
@@ -98,7 +104,10 @@ void call_write_start(struct buf *out, uint32_t call, const struct call_start *s
 int call_read_start(struct span payload, struct call_start *out)
 	__attribute__((warn_unused_result));
 
-/* Remove the next argument from *rest and return it. It is NUL-terminated and has no other NUL. */
+/*
+ * Remove the next argument from *rest, which must not be empty, and return it. It is NUL-terminated
+ * and has no other NUL.
+ */
 struct span call_argument(struct span *rest);
 
 /* Encode or decode a CREDIT of `bytes` for a stream: 0 is stdin, 1 is stdout and 2 is stderr. */

@@ -42,8 +42,8 @@ enum gossip_state {
 
 struct gossip_message {
 	enum gossip_type type;
-	uint64_t number;
-	struct span about; /* the name of the member being probed */
+	uint64_t number; /* identifies a probe, so that responses can be matched to it */
+	struct span about; /* the name of the member being probed, or empty */
 };
 
 /* An IP address and port in 6 or 18 bytes. Size 0 stands for the message's source address. */
@@ -73,7 +73,10 @@ bool gossip_write_update(struct wire_writer *w, const struct gossip_update *u);
 int gossip_read(struct gossip_message *out, struct wire *updates, struct span bytes)
 	__attribute__((warn_unused_result));
 
-/* Decode the next update. Return false at the end or at a malformed update. */
+/*
+ * Decode the next update. Return false at the end or at a malformed update. An update is malformed
+ * if, for example, its name fails heartbeat_name_is_valid or its incarnation exceeds 2^62.
+ */
 bool gossip_next(struct wire *updates, struct gossip_update *out);
 
 #endif

@@ -86,7 +86,7 @@ struct heartbeat {
 	uint32_t interval_us; /* time until the sender's next beat */
 	uint8_t status; /* HEARTBEAT_EXIT, HEARTBEAT_JOB_END, HEARTBEAT_START_FAILED */
 	uint32_t every_s, grace_s, ran_s; /* HEARTBEAT_JOB_*: see core/detect/job.h */
-	struct span output; /* HEARTBEAT_JOB_END: the job's last output; a view of the frame */
+	struct span output; /* a job's last output, or a RELAY or GOSSIP payload; not copied */
 	struct span views; /* see heartbeat_view_next; a view of the frame */
 	struct span name; /* the sender's name; after heartbeat_read, a view of the frame */
 };
@@ -116,7 +116,13 @@ size_t heartbeat_key_write(struct span name, const uint8_t key[static HMAC_BYTES
  */
 bool heartbeat_key_read(struct span text, struct span *name, uint8_t key[static HMAC_BYTES]);
 
-/* Encode and sign a frame, and return its size. hmac holds the sender's key, or is NULL. */
+/*
+ * Encode and sign a frame, and return its size. hmac holds the sender's key, or is NULL for an
+ * unsigned frame.
+ *
+ * Assertions require a valid name, at most HEARTBEAT_OUTPUT_BYTES of output, at most
+ * HEARTBEAT_VIEWS_BYTES of views, and not both output and views.
+ */
 size_t heartbeat_sign(const struct heartbeat *h, struct hmac *hmac,
 		      uint8_t frame[static HEARTBEAT_BYTES_MAX]);
 
@@ -150,7 +156,10 @@ enum {
 	HEARTBEAT_VIEWS_BYTES = 360 /* per frame, which keeps it below UDP_BYTES */
 };
 
-/* Append an encoded view. Return false if the total would exceed HEARTBEAT_VIEWS_BYTES. */
+/*
+ * Append an encoded view. Return false if the total would exceed HEARTBEAT_VIEWS_BYTES. v->name
+ * must be a valid name.
+ */
 bool heartbeat_view_add(struct buf *views, const struct heartbeat_view *v);
 
 /* Decode and consume the next view. Return false at the end or at a malformed view. */
@@ -158,7 +167,8 @@ bool heartbeat_view_next(struct span *views, struct heartbeat_view *out);
 
 /*
  * An anti-replay window (as in RFC 6479), so that a duplicated datagram counts only once. It tracks
- * the highest sequence number and the 63 before it. Older numbers count as duplicates.
+ * the highest sequence number and the 63 before it. Older numbers count as duplicates. A zeroed
+ * struct is an empty window.
  */
 struct heartbeat_window {
 	uint64_t highest; /* 0 if no number has been seen */

@@ -1,6 +1,6 @@
 /*
  * Converts the messages of the store's API (proto/api.proto) between JSON and C structs. The
- * encoding matches that of the etcd v3 gateway exactly, because some clients compare the bytes.
+ * encoding follows that of the etcd v3 gateway, because some clients compare the bytes.
  *
  *	ProtobufCMessage *message;
  *	r = message_read(&api__put_request__descriptor, &body, &arena, &message, &err);
@@ -11,11 +11,12 @@
  * When reading:
  * - Field names are as in the schema or in lowerCamelCase.
  * - 64-bit integers are numbers or strings, and bytes are base64.
- * - Enums are names or numbers, and must be defined in the schema.
+ * - Enums are names or numbers, and must be defined in the schema. As an exception, an unknown
+ *   number for a sort order means NONE.
  * - Null values and unknown fields are ignored.
  *
  * When writing, fields have the names and order of the schema, 64-bit integers are strings, and
- * fields that are 0, false or empty are omitted.
+ * fields that are 0, false or empty are omitted, except for the selected member of a oneof.
  *
  * Decoded structs are allocated in the arena. The array of an empty list may be NULL.
  */
@@ -58,7 +59,7 @@ const ProtobufCMessage *message_read_answer(const ProtobufCMessageDescriptor *ty
 ProtobufCMessage *message_empty(const ProtobufCMessageDescriptor *type, struct arena *arena)
 	__attribute__((returns_nonnull));
 
-/* Append the message as a JSON object, without a newline. */
+/* Append the message as a JSON object, without a newline. Use buf_error to detect overflow. */
 void message_write(struct buf *out, const ProtobufCMessage *message);
 
 /* Convert an API integer to unsigned, treating a negative value as 0 (unset). */

@@ -1,10 +1,11 @@
 /*
  * Retains the names and decisions of finished transactions outside the decision log.
  *
- * They are needed so that a name runs only once, and because a participant that is failed over or
- * restored can bring back a branch that was already committed. Every process replays the whole log,
- * so they move to immutable files, DIR/archive.N, one for each compaction. Opening a log reads none
- * of these files, and a lookup makes three small reads in each.
+ * The names ensure that a named transaction runs only once. The decisions are needed because a
+ * participant that is failed over or restored can bring back a branch that was already committed.
+ * Every process replays the whole log, so both move to immutable files, DIR/archive.N, one for each
+ * compaction. Opening a log reads none of these files, and a lookup makes three small reads in
+ * each. Times are in seconds since 1970.
  */
 #ifndef COORDINATOR_LOG_ARCHIVE_H
 #define COORDINATOR_LOG_ARCHIVE_H
@@ -33,22 +34,28 @@ void archive_release(struct archive *a);
  */
 void archive_add(struct archive *a, const struct txn_entry *t);
 
-/* Discard the transactions in memory, because a file already has them. */
+/* Discard the transactions added since the last flush. Call this if a file already has them. */
 void archive_discard_pending(struct archive *a);
 
 /*
- * Write the added transactions durably to the next file. Blocks. Returns 0 or a negative errno, in
- * which case they stay in memory.
+ * Write the added transactions, if any, durably to the file a->next, and increment a->next. Blocks.
+ * Returns 0 or a negative errno, in which case they stay in memory.
  */
 int archive_flush(struct archive *a) __attribute__((warn_unused_result));
 
-/* Raise horizon_s, because a decision that expires at expires_s is no longer known. */
+/* Raise horizon_s to at least expires_s. Call this when a decision with that expiry is dropped. */
 void archive_raise_horizon(struct archive *a, uint64_t expires_s);
 
-/* Advance `first` past the files in which every transaction has expired. */
+/*
+ * Advance `first` past the leading files in which every transaction has expired, and raise
+ * horizon_s accordingly. No file is deleted.
+ */
 void archive_expire(struct archive *a, uint64_t now_s);
 
-/* Delete the files with a number below `end`, which is at most the durable value of `first`. */
+/*
+ * Delete files from number end - 1 downward, until one is missing or cannot be deleted. `end` must
+ * not exceed the durable value of `first`.
+ */
 void archive_delete_before(const struct archive *a, uint64_t end);
 
 /*
@@ -61,7 +68,7 @@ int archive_load_name(const struct archive *a, struct span gid, struct txn_table
 int archive_load_branch(const struct archive *a, const struct branch_id *id, struct txn_table *out)
 	__attribute__((warn_unused_result));
 
-/* t is valid during the call. */
+/* Receives one transaction, which is valid only during the call. */
 typedef void archive_fn(void *arg, const struct txn_entry *t);
 
 /*

@@ -29,9 +29,9 @@ typedef void decision_log_fn(void *arg, enum decision_log_result result);
 
 /*
  * Open a log for writing. The directory is created if necessary, but its parents are not.
- * location_id must be nonzero, and is used only for a new log. Return 0, -EBUSY if another process
- * is using the log, -EBADMSG if it is damaged and may have lost decisions, or another negative
- * errno.
+ * location_id must be nonzero; a new log takes it as the upper half of its coordinator ID, and an
+ * existing log ignores it. Return 0, -EBUSY if another process is using the log, -EBADMSG if it is
+ * damaged and may have lost decisions, or another negative errno.
  */
 int decision_log_open(struct decision_log **out, struct loop *loop, const char *dir,
 		      uint32_t location_id, struct err *err) __attribute__((warn_unused_result));
@@ -41,15 +41,15 @@ typedef void decision_log_record_fn(void *arg, const struct txn_log_record *reco
 
 /*
  * Open a log read-only, even if it has lost records. If another process is writing to it, the
- * latest records may be missing. on_record may be NULL. Return 0, -ENOENT if there is no log, or
- * another negative errno.
+ * latest records may be missing. on_record may be NULL. Close the log with decision_log_close.
+ * Return 0, -ENOENT if there is no log, or another negative errno.
  */
 int decision_log_peek(struct decision_log **out, const char *dir, decision_log_record_fn *on_record,
 		      void *arg, struct err *err) __attribute__((warn_unused_result));
 
 /* The damage that was found when the log was opened. */
 struct decision_log_health {
-	uint64_t records;
+	uint64_t records; /* records that were read */
 	uint64_t damaged; /* records with a corrupt body or an unknown meaning */
 	uint64_t lost; /* records that were acknowledged but are missing */
 	bool may_have_lost_decisions; /* the missing records may include decisions */
@@ -60,15 +60,20 @@ void decision_log_health(const struct decision_log *l, struct decision_log_healt
 void decision_log_close(struct decision_log *l);
 
 /*
- * Return the log's transactions. A finished transaction moves to the archive, unless it had a
- * heuristic outcome or an operator intervened.
+ * Return the log's transactions. The log owns the table, and any write may free its entries.
+ *
+ * A finished transaction leaves the table, unless it had a heuristic outcome or an operator
+ * intervened. It moves to the archive only if it was committed or named.
  */
 struct txn_table *decision_log_table(struct decision_log *l);
 
 /* Return the negative errno with which the log has failed, or 0. */
 int decision_log_error(const struct decision_log *l);
 
-/* Return the epoch of this start. Earlier starts are counted only if they had a transaction. */
+/*
+ * Return the current epoch. Each opening of the log starts a new epoch, but an epoch in which no
+ * transaction began is reused.
+ */
 uint64_t decision_log_epoch(const struct decision_log *l);
 
 /*
@@ -78,16 +83,19 @@ uint64_t decision_log_epoch(const struct decision_log *l);
  */
 uint64_t decision_log_coordinator(const struct decision_log *l);
 
-/* Record in the log whether a participant has shown a branch that is newer than the log. */
+/*
+ * Set or get the stale flag, which means that a participant has listed a branch that is newer than
+ * the log. A change is written to the log without a sync.
+ */
 void decision_log_set_stale(struct decision_log *l, bool is_stale);
 bool decision_log_is_stale(const struct decision_log *l);
 
 /* What must happen to a prepared branch, according to the log that created it. */
 enum branch_verdict {
 	VERDICT_UNFINISHED, /* its transaction has not ended, and will finish it */
-	VERDICT_COMMITTED, /* its transaction has ended; the branch has reappeared */
-	VERDICT_ABORTED, /* likewise */
-	VERDICT_PRESUMED_ABORT, /* the log has no decision, and a commit could not be missing */
+	VERDICT_COMMITTED, /* its transaction was committed; the branch has reappeared */
+	VERDICT_ABORTED, /* its transaction was rolled back; the branch has reappeared */
+	VERDICT_PRESUMED_ABORT, /* roll back: there is no decision, and none can have been lost */
 	VERDICT_UNKNOWN /* the decision may have expired or been lost, or an operator overrode it */
 };
 
@@ -111,7 +119,9 @@ int decision_log_find(struct decision_log *l, struct span gid, const struct txn_
 /* Call archive_scan on the log's archive. */
 uint64_t decision_log_scan_archive(const struct decision_log *l, archive_fn *each, void *arg);
 
-/* Return a number that only transactions which begin later exceed. */
+/*
+ * Return a number that is at least that of every existing transaction, and below all future ones.
+ */
 uint64_t decision_log_last_number(const struct decision_log *l);
 
 /* Allocate the number of a new transaction. The upper 32 bits are its epoch. */
@@ -121,6 +131,9 @@ uint64_t decision_log_number(struct decision_log *l);
  * Append a record. on_durable is called later, from the loop, when the record is durable or the
  * write has failed. If on_durable is NULL, no sync is requested, and a failure is reported to the
  * next write that requests one.
+ *
+ * The table is updated at once, before the record is durable. The call blocks if it triggers a
+ * compaction.
  */
 void decision_log_write(struct decision_log *l, const struct txn_log_record *record,
 			decision_log_fn *on_durable, void *arg);

@@ -21,7 +21,10 @@ struct decision_store;
 /* Create an empty set of stores, whose callbacks run on `loop`. */
 struct decision_stores *decision_stores_new(struct loop *loop);
 
-/* Close all stores after the loop has stopped. NULL is accepted. */
+/*
+ * Close all stores after the loop has stopped. Queued requests are dropped without a callback. NULL
+ * is accepted.
+ */
 void decision_stores_free(struct decision_stores *all);
 
 /*
@@ -36,17 +39,17 @@ const char *decision_store_url(const struct decision_store *s);
 const char *decision_store_url_validate(const char *url);
 
 enum decision_verb {
-	DECISION_BEGIN,
-	DECISION_COMMIT,
-	DECISION_ABORT,
-	DECISION_END
+	DECISION_BEGIN, /* record that the transaction has begun */
+	DECISION_COMMIT, /* propose a commit; an earlier decision takes precedence */
+	DECISION_ABORT, /* propose an abort; an earlier decision takes precedence */
+	DECISION_END /* record that the transaction has finished */
 };
 
 enum decision_answer {
 	DECISION_DONE, /* BEGIN, END: the record was written */
 	DECISION_IS_COMMIT, /* COMMIT, ABORT: the decision, possibly made by another host */
 	DECISION_IS_ABORT, /* likewise; for BEGIN, the transaction must not start */
-	DECISION_IS_UNKNOWN /* the store did not answer; retry */
+	DECISION_IS_UNKNOWN /* the request failed, or the decision has expired; see `why` */
 };
 
 struct decision_reply {
@@ -61,7 +64,7 @@ typedef void decision_store_fn(void *arg, const struct decision_reply *reply);
 struct decision_request {
 	enum decision_verb verb;
 	struct decision_txn txn; /* its description is copied */
-	uint64_t expires_s; /* end of the retention period, as in the branch IDs */
+	uint64_t expires_s; /* end of retention, in seconds since 1970, as in the branch IDs */
 	struct decision_outcome outcome; /* used by DECISION_END */
 	decision_store_fn *on_answer; /* may be NULL */
 	void *arg;

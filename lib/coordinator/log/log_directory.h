@@ -33,22 +33,29 @@ struct log_directory {
 int log_directory_init(struct log_directory *d, const char *dir, struct err *err)
 	__attribute__((warn_unused_result));
 
-/* Like log_directory_init, but create nothing. Return -ENOENT if the directory does not exist. */
+/*
+ * Like log_directory_init, but create nothing. Return -ENOENT if the directory or DIR/names does
+ * not exist. Names cannot be reserved through the result.
+ */
 int log_directory_init_existing(struct log_directory *d, const char *dir, struct err *err)
 	__attribute__((warn_unused_result));
 
-/* Return the path of the socket of tpc-coord serve, which the caller frees. dir may be NULL. */
+/*
+ * Return the path of the socket of tpc-coord serve, which the caller frees. A NULL dir selects the
+ * default directory.
+ */
 char *log_directory_socket_path(const char *dir);
 
-/* Map a negative errno from a log operation to an exit status. */
+/* Map a negative errno from a log operation to an exit status; -EBUSY gives EXIT_RETRY. */
 enum exit_code log_directory_exit_code(int error);
 
 /* Free d and unlock its names. A zeroed structure is accepted. */
 void log_directory_release(struct log_directory *d);
 
 /*
- * Reserve a name until log_directory_unlock_gid or log_directory_release. Return 0, or -EBUSY if
- * another process still holds it after timeout_ms.
+ * Reserve a name until log_directory_unlock_gid or log_directory_release. Return 0, -EBUSY if
+ * another process still holds it after timeout_ms, or another negative errno. This blocks while it
+ * waits.
  */
 int log_directory_lock_gid(const struct log_directory *d, const char *gid, uint64_t timeout_ms)
 	__attribute__((warn_unused_result));
@@ -72,30 +79,33 @@ bool log_directory_is_used(const struct log_directory *d, unsigned number);
 
 bool log_directory_has_log(const struct log_directory *d, unsigned number);
 
-/* Announce the time of this process's next recovery pass, in milliseconds since 1970. */
+/*
+ * Announce the time of this process's next recovery pass, in milliseconds since 1970. Errors are
+ * ignored.
+ */
 void log_directory_set_next_recovery(const struct log_directory *d, uint64_t at_ms);
 
 /* Return the announced time, or 0 if no recovery service is running. */
 uint64_t log_directory_next_recovery(const struct log_directory *d);
 
 /*
- * Search all logs except `excluded` for a transaction name. Set *number_out to the log that has it,
- * or to LOG_DIRECTORY_ANY. Return 0, or a negative errno if the name was not found and some log
- * could not be read.
+ * Search all logs except `excluded` (LOG_DIRECTORY_ANY excludes none) for a transaction name. Set
+ * *number_out to the log that has it, or to LOG_DIRECTORY_ANY if none has. Return 0, or a negative
+ * errno if the name was not found and some log could not be read.
  */
 int log_directory_find(const struct log_directory *d, const char *gid, unsigned excluded,
 		       unsigned *number_out, struct err *err) __attribute__((warn_unused_result));
 
 struct log_choice {
 	unsigned number; /* LOG_DIRECTORY_ANY is replaced by the number of the opened log */
-	uint64_t timeout_ms;
+	uint64_t timeout_ms; /* how long to block for a free log; 0 tries once */
 	struct loop *loop;
 };
 
 /*
- * Open the chosen log, or the first free one, for writing. *id_out receives the coordinator ID.
- * Return 0, -EBUSY if no log became free within choice->timeout_ms, or an error of
- * decision_log_open.
+ * Open the chosen log, or the first free one, for writing, and create it if necessary. *id_out
+ * receives the coordinator ID. Return 0, -EBUSY if no log became free within choice->timeout_ms, or
+ * an error of decision_log_open.
  */
 int log_directory_open(const struct log_directory *d, struct log_choice *choice,
 		       struct decision_log **out, uint64_t *id_out, struct err *err)

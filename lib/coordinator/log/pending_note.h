@@ -12,7 +12,7 @@
 #include "base/buf.h"
 
 enum {
-	PENDING_NOTE_BYTES = 16384
+	PENDING_NOTE_BYTES = 16384 /* buffer size for a note; writing does not enforce it */
 };
 
 struct pending_note {

@@ -57,9 +57,9 @@ struct dialect {
 	/*
 	 * Queries for the fate of a branch that is gone; NULL if the server cannot tell. They
 	 * return a row: "committed", "aborted", or any other value if the fate is unknown.
-	 * `outcome` may also return "promoted" after a failover. outcome_after_promotion, which
-	 * may need more privileges, is then asked, and returns "lost" if the branch never reached
-	 * this server.
+	 * `outcome` may also return "promoted" after a failover. The caller then runs
+	 * outcome_after_promotion, which may need more privileges. It returns "lost" if the branch
+	 * never reached this server.
 	 */
 	const char *outcome, *outcome_after_promotion;
 
@@ -70,7 +70,7 @@ struct dialect {
 };
 
 struct dialect_values {
-	const char *id, *changes;
+	const char *id, *changes; /* id expands % and #; changes expands $; neither is escaped */
 };
 
 /* Expand a template and append the result to `out`. */
@@ -79,7 +79,8 @@ void dialect_write(const struct dialect *d, const char *template,
 
 /*
  * Append the work of a branch to `out`, preceded by ';' if `out` is not empty. Return 0, -EINVAL if
- * a statement would end the transaction, or -EMSGSIZE if the work is too long.
+ * a PostgreSQL statement would begin or end a transaction (MariaDB rejects these itself), or
+ * -EMSGSIZE if the work is too long.
  */
 int dialect_write_work(const struct dialect *d, struct span work, struct buf *out, struct err *err)
 	__attribute__((warn_unused_result));

@@ -24,7 +24,7 @@
 #include "core/txn/txn.h"
 
 struct file_stage {
-	const char *dir, *id;
+	const char *dir, *id; /* the path from file_stage_init, and the branch ID */
 	const atomic_bool *is_stopped; /* cancels a prepare; may be NULL */
 };
 
@@ -36,7 +36,7 @@ int file_stage_init(const char *address, char dir[static PATH_MAX], struct err *
 	__attribute__((warn_unused_result));
 
 /*
- * Stage the changes in `work` durably. Return:
+ * Stage the changes in `work` durably; core/txn/file_changes.h has its syntax. Return:
  * - TXN_DONE on success, with the identity of the directory as the text of err;
  * - TXN_READ_ONLY if there are no changes;
  * - TXN_REFUSED on failure, with the reason in err;
@@ -57,8 +57,13 @@ struct file_commit {
 };
 
 /*
- * Commit a batch of branches, syncing each changed directory only once. The result of each branch
- * is stored in its `answer` and `err`.
+ * Commit a batch of branches, syncing each changed directory only once. The caller sets id,
+ * directory and is_first. Files are replaced one by one, so a reader can see a partial commit. The
+ * result of each branch is stored in its `answer`, with the reason in `err`:
+ * - TXN_DONE on success, or if a later attempt finds the branch already committed;
+ * - TXN_HEURISTIC_MIXED if the first attempt finds some staged changes missing;
+ * - TXN_HEURISTIC_HAZARD if the first attempt finds no list;
+ * - TXN_UNKNOWN after any other failure. The caller should retry.
  */
 void file_stage_commit(const char *dir, struct file_commit *commits, size_t count);
 

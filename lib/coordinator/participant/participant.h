@@ -6,11 +6,11 @@
  * The coordinator creates one object for each address, and keeps it and its connections for the
  * life of the process. Branches of many transactions use the object concurrently.
  *
- * Each call receives exactly one answer, either synchronously or later. Calls for one branch never
- * overlap, except that TXN_ROLLBACK may arrive during TXN_WORK, TXN_PREPARE or TXN_COMMIT_ALONE.
- * The participant then stops and answers the earlier call first. After a successful rollback,
- * nothing of the branch remains or can appear later, because anything that was still running has
- * been terminated.
+ * Each call receives exactly one answer, either synchronously or later, unless the participant is
+ * released first. Calls for one branch never overlap, except that TXN_ROLLBACK may arrive during
+ * TXN_WORK, TXN_PREPARE or TXN_COMMIT_ALONE. The participant then stops and answers the earlier
+ * call first. After a successful rollback, nothing of the branch remains or can appear later,
+ * because anything that was still running has been terminated.
  */
 #ifndef COORDINATOR_PARTICIPANT_PARTICIPANT_H
 #define COORDINATOR_PARTICIPANT_PARTICIPANT_H
@@ -129,7 +129,8 @@ int participant_validate_plan(const struct txn_plan *plan, struct err *err)
 
 /*
  * Return the address as it is stored in the log; the caller frees it. A relative path is made
- * absolute, except for a program name without a slash.
+ * absolute, except for a program name without a slash, or if the current directory cannot be
+ * determined.
  */
 char *participant_normalize_address(const char *text);
 

@@ -34,8 +34,9 @@ struct sql_pool_wait {
 struct sql_pool;
 
 /*
- * Return the pool for this address. Callers that pass the same `shared` tree share a pool. The tree
- * must start empty and outlive its pools. If it is NULL, the pool is private.
+ * Return a reference to the pool for this address, to be released with sql_pool_close. Callers that
+ * pass the same `shared` tree, driver and address share a pool. The tree must start empty and
+ * outlive its pools. If it is NULL, the pool is private.
  */
 struct sql_pool *sql_pool_open(struct tree *shared, struct loop *loop,
 			       const struct sql_driver *driver, const char *address);
@@ -45,19 +46,20 @@ void sql_pool_close(struct sql_pool *p);
 
 /*
  * Request a session. on_session is called synchronously if one is available, and otherwise when one
- * becomes free. `wait` must stay valid until then.
+ * becomes free. `wait` must stay valid until then. The session may still be connecting or
+ * resetting. Give it back with sql_pool_put or sql_pool_end.
  */
 void sql_pool_get(struct sql_pool *p, struct sql_pool_wait *wait);
 
 /* Withdraw a request that is still waiting. */
 void sql_pool_cancel(struct sql_pool *p, const struct sql_pool_wait *wait);
 
-/* Return the number of the most recently opened session. */
+/* Return the number of the most recently opened session, or 0 if there was none. */
 uint64_t sql_pool_last(const struct sql_pool *p);
 
 /*
  * Return a session to the pool. It must have no open transaction, and no running call except a
- * reset.
+ * reset. This function and sql_pool_end may call a waiter's on_session before they return.
  */
 void sql_pool_put(struct sql_pool *p, struct sql_pooled *s);
 

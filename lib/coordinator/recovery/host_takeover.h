@@ -1,6 +1,8 @@
 /*
  * Recovers the overdue transactions of other hosts, using the decisions in a store. A transaction
- * is overdue when its timeout has passed, because a live coordinator would have decided by then.
+ * is overdue when its timeout has passed, because a live coordinator would have decided by then. A
+ * transaction with a participant that is local to another host, such as a hook or a directory,
+ * cannot be taken over and counts as failed.
  *
  * This also finishes transactions of this host that are still open in the store, although the local
  * log has finished or lost them.
@@ -18,7 +20,7 @@ struct host_takeover_options {
 	const char *store; /* URL of the store */
 	struct decision_log *const *own; /* the logs that are open in this process */
 	size_t own_count;
-	uint64_t timeout_ms;
+	uint64_t timeout_ms; /* timeout of each call to a participant */
 	transaction_fn *on_change; /* must not free the transaction */
 	void *arg;
 };
@@ -35,7 +37,11 @@ void host_takeover_stop(struct host_takeover *t);
 /* Stop the takeover if necessary, and free it. NULL is accepted. */
 void host_takeover_free(struct host_takeover *t);
 
-/* Return a tree whose keys are the IDs of the transactions found, or NULL if t is NULL. */
+/*
+ * Return a tree whose keys are the IDs of the unfinished transactions in the store, overdue or not,
+ * except those that are unfinished in a log of options->own. t owns the tree. Return NULL if t is
+ * NULL.
+ */
 const struct tree *host_takeover_ids(const struct host_takeover *t);
 
 typedef void host_takeover_fn(void *arg, const struct transaction *t);
@@ -44,8 +50,8 @@ typedef void host_takeover_fn(void *arg, const struct transaction *t);
 void host_takeover_each(const struct host_takeover *t, host_takeover_fn *each, void *arg);
 
 /*
- * Return the number of unfinished transactions. *waiting_out receives how many of them have failed
- * or are waiting to retry a participant or the store.
+ * Return the number of transactions that are due but unfinished, or 0 if t is NULL. *waiting_out
+ * receives how many of them have failed or are waiting to retry a participant or the store.
  */
 size_t host_takeover_unfinished_count(const struct host_takeover *t, size_t *waiting_out);
 

@@ -19,7 +19,7 @@ struct inspected_log {
 
 struct inspection {
 	struct inspected_log logs[LOG_DIRECTORY_LOGS_MAX];
-	size_t count;
+	size_t count; /* number of entries in logs, which has only the readable ones */
 	size_t unreadable; /* number of unreadable logs; the errors were logged */
 	uint64_t next_ms; /* see log_directory_next_recovery */
 	uint32_t location_ids[LOG_DIRECTORY_LOGS_MAX]; /* private */
@@ -32,20 +32,25 @@ struct inspection {
 /*
  * Read the logs in dir, and list the branches of their participants and of `addresses`, an optional
  * NULL-terminated array. This blocks for up to timeout_ms; with 0, no participant is queried.
- * Return 0, -ENOENT if the directory does not exist, or another negative errno. After success, call
- * inspection_release.
+ * Return 0, -ENOENT if the directory does not exist, or another negative errno. Unreadable logs and
+ * unreachable participants are not errors; they are recorded in s. A NULL dir selects the default
+ * directory. After success, call inspection_release.
  */
 int inspect_logs(struct inspection *s, const char *dir, char *const *addresses, uint64_t timeout_ms,
 		 struct err *err) __attribute__((warn_unused_result));
 
 /*
- * Like inspect_logs, but read no logs, and ask only the addresses that are the keys of this tree.
+ * Like inspect_logs, but read no logs, and ask only the addresses that are the keys of this tree. A
+ * timeout_ms of 0 has no special meaning here.
  */
 void inspect_participants(struct inspection *s, const struct tree *addresses, uint64_t timeout_ms);
 
 void inspection_release(struct inspection *s);
 
-/* Return whether the given branch of this transaction was listed as prepared. */
+/*
+ * Return whether the given branch of this transaction was listed as prepared. The result is also
+ * false if its participant did not answer.
+ */
 bool inspection_is_prepared(const struct inspection *s, const struct inspected_log *log,
 			    const struct txn_entry *t, uint32_t branch);
 
@@ -53,7 +58,7 @@ bool inspection_is_prepared(const struct inspection *s, const struct inspected_l
 void inspection_reason(const struct inspection *s, const struct inspected_log *log,
 		       const struct txn_entry *t, struct buf *out);
 
-/* Return whether the participant at this address failed to answer. */
+/* Return whether the participant at this address failed to answer or refused to list. */
 bool inspection_is_unreachable(const struct inspection *s, struct span address);
 
 /* Log a warning with the reason for each participant that has not answered. */
@@ -63,7 +68,10 @@ void inspection_warn_unreachable(const struct inspection *s);
 const struct inspected_log *inspection_find_log(const struct inspection *s,
 						const struct branch_id *id);
 
-/* Return whether a current or former log in this directory created the branch. */
+/*
+ * Return whether the branch comes from a log, current or lost, that was created in this directory
+ * on this host. For a log that was moved here, use inspection_find_log.
+ */
 bool inspection_owns_branch(const struct inspection *s, const struct branch_id *id);
 
 #endif

@@ -1,8 +1,9 @@
 /*
  * Resolves prepared branches that belong to no unfinished transaction of a log. They have two
- * causes: a power cut lost the record of a beginning, or a participant was failed over or restored
- * and brought back a branch that had been finished. decision_log_verdict decides whether a branch
- * is committed, rolled back or left for an operator. Branches of other logs are never touched.
+ * causes: a power cut lost the transaction's begin record, or a participant was failed over or
+ * restored and brought back a branch that had been finished. decision_log_verdict decides whether a
+ * branch is committed, rolled back or left for an operator. Branches of other logs are never
+ * touched.
  */
 #ifndef COORDINATOR_RECOVERY_ORPHAN_SWEEP_H
 #define COORDINATOR_RECOVERY_ORPHAN_SWEEP_H
@@ -20,7 +21,10 @@ struct orphan_sweep_options {
 
 /*
  * Start a sweep of all participants in the log. Transactions may begin and end during the sweep if
- * they are named, so that the log retains them.
+ * they are named, so that the log retains them. options->excluded must outlive the sweep.
+ *
+ * A sweep that ends with no failures and no undecided branches also clears the log's stale flag and
+ * discards its damaged transactions.
  */
 struct orphan_sweep *orphan_sweep_start(const struct coordinator *c,
 					const struct orphan_sweep_options *options);
@@ -28,13 +32,16 @@ struct orphan_sweep *orphan_sweep_start(const struct coordinator *c,
 /* Free a sweep that has ended, or whose participant pool has been freed. NULL is accepted. */
 void orphan_sweep_free(struct orphan_sweep *s);
 
-/* Log a line for each participant at which there was something to do. */
+/* Log a line for each participant at which branches were resolved or left prepared. */
 void orphan_sweep_report(const struct orphan_sweep *s);
 
 /* Return the number of branches that stay prepared because their decision is unknown. */
 size_t orphan_sweep_undecided_count(const struct orphan_sweep *s);
 
-/* Return the number of unresolved branches plus the number of unreachable participants. */
+/*
+ * Return the number of failed commits and rollbacks, plus the number of participants that could not
+ * be listed. Undecided branches are not included.
+ */
 size_t orphan_sweep_failure_count(const struct orphan_sweep *s);
 
 #endif

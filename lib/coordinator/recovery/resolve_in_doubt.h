@@ -21,7 +21,10 @@ struct resolve_in_doubt_options {
 	const char *store; /* URL of the store that holds decisions, or NULL */
 	bool passes_credentials; /* hooks inherit HOLDFAST_USER even if there is a store */
 	uint64_t timeout_ms; /* of each call to a participant */
-	/* Called at the end for each transaction. The result counts toward that of the pass. */
+	/*
+	 * Required. Called at the end for each transaction that the pass tried to recover. The pass
+	 * combines the results with exit_worse.
+	 */
 	enum exit_code (*report)(void *arg, const struct transaction *t);
 	void *arg;
 };
@@ -33,7 +36,8 @@ struct resolve_in_doubt_state {
 };
 
 /*
- * Run one pass on a new event loop, and block until every participant has been tried. Return
+ * Run one pass on a new event loop, and block until every participant has been tried or SIGINT or
+ * SIGTERM arrives. Logs that another process is using are skipped without an error. Return
  * EXIT_YES, EXIT_RETRY if work remains for another pass, EXIT_MALFORMED if an operator is needed,
  * or the worst status from opening a log or from `report`. Reasons are logged.
  */

@@ -10,9 +10,11 @@
 #include "base/exit.h"
 
 /*
- * Commit or roll back such branches on behalf of all hosts. Blocks, and must not be called while an
- * event loop is running. timeout_ms limits each call to a participant. Return EXIT_YES, EXIT_RETRY
- * if a branch could not be resolved, or EXIT_MALFORMED if one needs an operator. Logs the reasons.
+ * Commit or roll back such branches on behalf of all hosts, using the store at `url`. Only shared
+ * participants are swept (see participant_is_shared). Blocks, and must not be called while an event
+ * loop is running. timeout_ms limits each call to a participant. Return EXIT_YES, EXIT_RETRY if the
+ * store could not be read or a branch could not be resolved, or EXIT_MALFORMED if a branch needs an
+ * operator. Reasons are logged. A participant that cannot be listed causes only a warning.
  */
 enum exit_code store_orphan_sweep(const char *url, uint64_t timeout_ms);
 

@@ -34,9 +34,9 @@ struct branch_config {
 struct branch {
 	/* The owner may read these fields. */
 	struct branch_config config;
-	uint32_t number; /* in its transaction */
+	uint32_t number; /* index of the branch in its transaction */
 	char id[BRANCH_ID_BYTES + 1];
-	char *name; /* of the participant in the plan */
+	char *name; /* name of the participant in the plan */
 	struct pooled_participant *participant;
 	char *failure; /* why the latest call after the vote failed, or NULL */
 	/* The owner may also modify these fields. */

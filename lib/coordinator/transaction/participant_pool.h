@@ -2,7 +2,8 @@
  * The participants that a coordinator has opened, one for each address.
  *
  * The pool verifies votes. A faulty participant may vote yes without having prepared, so a vote
- * counts only if the participant also lists the branch.
+ * counts only if the participant also lists the branch. The vote of a participant that cannot list
+ * is trusted.
  *
  * The lists also reveal a stale log. A branch from a later epoch, or from another log that was
  * created at the same location, means that this log lacks decisions.
@@ -17,7 +18,7 @@
 #include "core/txn/branch_id.h"
 
 enum {
-	/* The part of a branch ID that all logs of one directory have in common. */
+	/* Length of the branch ID prefix that all logs created at one location share. */
 	PARTICIPANT_POOL_PREFIX_BYTES = 12
 };
 
@@ -49,7 +50,7 @@ struct pooled_participant *participant_pool_open(struct participant_pool *p, con
  */
 struct pooled_participant *participant_pool_reopen(struct participant_pool *p, const char *address);
 
-/* Return whether a participant has listed a branch which shows that the log lacks decisions. */
+/* Return whether any list so far has shown that the log is stale, as described above. */
 bool participant_pool_log_is_stale(const struct participant_pool *p);
 
 const char *pooled_participant_address(const struct pooled_participant *p);
@@ -82,10 +83,13 @@ typedef void pooled_participant_fn(void *arg, enum txn_answer answer, const char
 
 /*
  * Check that the participant lists the branch `id`, or only probe the participant if id is NULL. id
- * must stay valid until the answer. Concurrent checks share one list. The answer is:
+ * must stay valid until the answer. Concurrent checks share one list. A shared list runs until the
+ * latest of their deadlines, which are on the clock of loop_now_ms. `answer` may be called
+ * synchronously. The answer is:
  * - TXN_DONE if the branch is listed, the probe succeeded, or listing is not supported;
  * - TXN_REFUSED if the branch is not listed;
- * - TXN_UNKNOWN if the list failed, or if the log is stale and the branch may exist.
+ * - TXN_UNKNOWN if the list failed, or if the log is stale and this is a probe or the branch is
+ *   listed. With a stale log, a branch that was not listed always gives TXN_REFUSED.
  */
 void pooled_participant_verify(struct pooled_participant *p, const char *id, uint64_t deadline_ms,
 			       pooled_participant_fn *answer, void *arg);
