@@ -3,7 +3,8 @@
  * log, and a participant pool.
  *
  * Opening a session restores the unfinished transactions that a dead process left in its log. They
- * are recovered concurrently with the session's own transactions.
+ * are recovered concurrently with the session's own transactions. A transaction that is damaged or
+ * cannot be restored is skipped.
  */
 #ifndef COORDINATOR_TRANSACTION_SESSION_H
 #define COORDINATOR_TRANSACTION_SESSION_H
@@ -14,6 +15,7 @@
 struct log_directory;
 struct session;
 
+/* The options are copied, but their strings must outlive the session. */
 struct session_options {
 	const char *log; /* log directory; NULL for the user's default */
 	const char *store; /* URL of the store that decides; NULL if the log decides */
@@ -23,15 +25,16 @@ struct session_options {
 	uint64_t retain_ms; /* retention period of new transactions */
 	bool logs_failures; /* see struct coordinator */
 	transaction_fn *on_change; /* for restored transactions, which it must not free; or NULL */
-	void *arg;
+	void *arg; /* passed to on_change */
 };
 
 /* Open a session with its own loop. Return EXIT_YES, or log the reason and return a status. */
 enum exit_code session_open(struct session **out, const struct session_options *options);
 
 /*
- * Like session_open, but open the given log on a shared loop. Return EXIT_RETRY immediately if the
- * log is in use.
+ * Like session_open, but open the given log on a shared loop. options->log is ignored, options->gid
+ * is not locked, and directory must outlive the session. Return EXIT_RETRY immediately, without a
+ * message, if the log is in use.
  */
 enum exit_code session_open_log(struct session **out, const struct session_options *options,
 				const struct participant_host *host,
@@ -49,16 +52,16 @@ void session_stop(struct session *s);
 /*
  * Reserve an additional name until session_unlock_gid. The session must come from session_open.
  * Return 0, -EEXIST if another process holds the name or another log contains it, or another
- * negative errno if a log that may contain it cannot be read.
+ * negative errno if a log that may contain it cannot be read. Only the last case sets err.
  */
 int session_lock_gid(const struct session *s, const char *gid, struct err *err)
 	__attribute__((warn_unused_result));
 void session_unlock_gid(const struct session *s, const char *gid);
 
 /*
- * Open, read-only, another log in the directory that contains this name. The caller closes it.
- * Return 0, -ENOENT if there is none, -EBUSY if another process is running the transaction, whose
- * records may not be durable yet, or another negative errno.
+ * Find a log other than the session's own that contains this name, and open it read-only. The
+ * caller closes it. Return 0, -ENOENT if there is none, -EBUSY if another process is running the
+ * transaction, whose records may not be durable yet, or another negative errno.
  */
 int session_peek_other(const struct session *s, const char *gid, struct decision_log **out,
 		       struct err *err) __attribute__((warn_unused_result));

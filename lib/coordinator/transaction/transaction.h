@@ -25,7 +25,7 @@ struct coordinator {
 	struct participant_pool *participants;
 	struct decision_stores *stores;
 	const char *store; /* URL of the store for new transactions; NULL if the log decides */
-	uint64_t id; /* as in branch IDs */
+	uint64_t id; /* the coordinator's ID, which is part of each branch ID */
 	uint64_t retain_ms; /* retention period of new transactions */
 };
 
@@ -35,13 +35,13 @@ struct transaction;
 typedef void transaction_fn(void *arg, struct transaction *t);
 
 struct transaction_options {
-	const char *gid;
+	const char *gid; /* the transaction's name (global ID); copied */
 	bool is_named; /* the user chose the gid */
 	bool is_interactive; /* a participant without work may get some later, or stay unused */
 	uint64_t plan_hash; /* see core/txn/description.h */
-	/* Time until an undecided transaction aborts; also limits later calls. */
+	/* Time until an undecided transaction aborts. Each later call gets this long again. */
 	uint64_t timeout_ms;
-	transaction_fn *on_change; /* called after the state may have changed */
+	transaction_fn *on_change; /* called after the state may have changed; not NULL */
 	void *arg;
 };
 
@@ -82,18 +82,19 @@ int transaction_work(struct transaction *t, struct span name, struct span work)
 	__attribute__((warn_unused_result));
 
 /*
- * Abort the transaction, with `why` as its transaction_abort_reason. Return false if it may already
- * be committed.
+ * Abort the transaction. A copy of `why` becomes its transaction_abort_reason unless it already has
+ * one. Return false, without aborting, if it may already be committed.
  */
 bool transaction_abort(struct transaction *t, const char *why);
 
 /*
- * Apply an operator's decision in place of the last agent's. Return false if the transaction is not
- * waiting for a last agent.
+ * Apply an operator's decision in place of the last agent's (the participant that cannot prepare,
+ * whose commit decides the outcome). reason is written to the log. Return false if the transaction
+ * is not waiting for a last agent.
  */
 bool transaction_resolve(struct transaction *t, bool is_commit, struct span reason);
 
-/* Stop working on the transaction, at the request of an operator. */
+/* End the transaction at an operator's request. Unfinished branches are left as they are. */
 void transaction_abandon(struct transaction *t);
 
 enum transaction_outcome {
@@ -118,7 +119,10 @@ enum transaction_outcome transaction_outcome(const struct transaction *t);
 /* Return whether no work remains: all branches are finished, or the outcome is unknown. */
 bool transaction_is_ended(const struct transaction *t);
 
-/* Return whether all work submitted so far has completed successfully. */
+/*
+ * Return whether the transaction has begun, has no call in progress, and is not being rolled back.
+ * This is also true after an abort has finished, so check transaction_outcome too.
+ */
 bool transaction_work_is_done(const struct transaction *t);
 
 /* Return whether the store has confirmed to this process that this transaction owns its name. */

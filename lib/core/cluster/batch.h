@@ -36,7 +36,9 @@ void cluster_batch_encode(const struct cluster_batch *batch, uint8_t *out);
 bool cluster_batch_decode(struct span bytes, struct cluster_batch *out, struct wire *items);
 
 /*
- * Read the next item, which points into the batch. Return false at the end or if it is malformed.
+ * Read the next item, which points into the batch. *type_out is a cluster_item_type, but is not
+ * validated. Return false at the end, or if the item is malformed, in which case wire_error(items)
+ * is negative.
  */
 bool cluster_batch_next(struct wire *items, uint8_t *type_out, struct span *item_out);
 

@@ -1,7 +1,7 @@
 /*
  * Reference-counted payloads of log entries. The consensus core sees only the embedded core_blob.
- * Empty payloads are not counted, so any core_blob of size 0 may be passed to these functions,
- * including the core's own.
+ * Empty payloads are not counted, so any core_blob of size 0, including the core's own, may be
+ * passed to these functions, except blob_reload.
  *
  * Once an entry is applied and durable, its bytes may be evicted while references remain. data is
  * then NULL, and replica/log reloads the bytes from disk on demand.
@@ -37,7 +37,8 @@ uint64_t blob_fingerprint(const struct core_blob *blob);
 
 /*
  * Return a new blob whose fingerprint is mark, for replaying a trace, which records fingerprints
- * instead of payloads. bytes is borrowed and must outlive the blob.
+ * instead of payloads. mark must be nonzero. bytes must not be empty; it is borrowed and must
+ * outlive the blob.
  */
 const struct core_blob *blob_with_fingerprint(struct span bytes, uint64_t mark);
 

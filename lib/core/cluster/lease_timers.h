@@ -27,8 +27,8 @@ uint64_t lease_timers_get(const struct lease_timers *t, uint64_t lease);
 uint64_t lease_timers_next(struct lease_timers *t);
 
 /*
- * Store the lease with the earliest deadline in *lease_out if it has expired by now_ms, and return
- * false otherwise. The timer is not removed.
+ * If the earliest deadline is at or before now_ms, store its lease in *lease_out and return true.
+ * The timer is not removed.
  */
 bool lease_timers_due(struct lease_timers *t, uint64_t now_ms, uint64_t *lease_out);
 

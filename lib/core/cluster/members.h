@@ -55,7 +55,7 @@ uint64_t cluster_member_id(struct span name);
 /* Write "http://ADDRESS" to url. */
 void cluster_member_set_url(char url[static CORE_ADDRESS_BYTES_MAX + 1], struct span address);
 
-/* Return the address in the first of a comma-separated list of URLs. It points into urls. */
+/* Return the first URL of a comma-separated list, without "http://", as a view of urls. */
 struct span cluster_member_address(const char *urls);
 
 /* A single membership change. Each type lists the fields of `member` that it uses. */
@@ -82,7 +82,11 @@ enum cluster_refusal {
 bool cluster_members_have(const struct cluster_members *members,
 			  const struct cluster_change *change);
 
-/* Apply the change and return CLUSTER_OK, or leave members unchanged and return the reason. */
+/*
+ * Apply the change and return CLUSTER_OK, or leave members unchanged and return the reason. Check
+ * cluster_members_have first: CLUSTER_ADD with an existing ID can turn that member into a learner.
+ * The caller must also check that the reachable voters keep a quorum.
+ */
 enum cluster_refusal cluster_members_change(struct cluster_members *members,
 					    const struct cluster_change *change);
 

@@ -25,12 +25,18 @@ struct newcomer {
 
 /*
  * Return the initial state for member self. first is the member list that the data directory was
- * created with, and must outlive the result. No confirmation is needed if the member is_known to
- * its peers, is the only member, or joined a running cluster, which assigned it an unused ID.
+ * created with, and must outlive the result. is_known means that the peers already know this
+ * directory.
+ *
+ * No confirmation is needed if is_known is set, if self is the only member, or if self is not a
+ * voter in first, as when it joined a running cluster under an unused ID.
  */
 struct newcomer newcomer_begin(const struct cluster_members *first, uint64_t self, bool is_known);
 
-/* Record a confirmation from peer. Return true if it was the last one needed. */
+/*
+ * Record a confirmation from peer. Return true if it was the last one needed. Repeated
+ * confirmations and peers that are not in `first` are ignored.
+ */
 bool newcomer_confirm(struct newcomer *d, uint64_t peer);
 
 /*

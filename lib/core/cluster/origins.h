@@ -4,7 +4,8 @@
  *
  * For each origin, the last CLUSTER_ORIGIN_WINDOW batch numbers are tracked. Older numbers count as
  * applied, so a sender must not have any of them in flight. Beyond CLUSTER_ORIGINS_MAX origins, the
- * least recently used one is evicted.
+ * least recently used one is evicted, and a batch that it resends is no longer recognized as a
+ * duplicate.
  */
 #ifndef CORE_CLUSTER_ORIGINS_H
 #define CORE_CLUSTER_ORIGINS_H
@@ -31,7 +32,10 @@ struct cluster_origins {
 	struct cluster_origin all[CLUSTER_ORIGINS_MAX];
 };
 
-/* Record that a batch is being applied at log index `index`. Return false if it is a duplicate. */
+/*
+ * Record that a batch is being applied at log index `index`, which must not decrease between calls.
+ * Return false if it is a duplicate.
+ */
 bool cluster_origins_add(struct cluster_origins *o, uint64_t origin, uint64_t number,
 			 uint64_t index);
 

@@ -2,7 +2,8 @@
  * Helpers with which the cores append effects to a core_out.
  *
  * If an effect does not fit, these functions add nothing, set out->more, and return NULL or false.
- * The core leaves the effect pending and emits it in the next step.
+ * The core leaves the effect pending and emits it in the next step. The exception is
+ * effects_outcome, which asserts that there is room.
  */
 #ifndef CORE_CONSENSUS_EFFECTS_H
 #define CORE_CONSENSUS_EFFECTS_H
@@ -38,7 +39,10 @@ struct core_effect *effects_state(struct core_out *out, const uint64_t *numbers,
  */
 bool effects_records(struct core_out *out, struct log *log, uint64_t *seq);
 
-/* Append a CORE_ROLE that reports the current leader (0 if unknown). */
+/*
+ * Append a CORE_ROLE that reports the leader of epoch once seq is durable. leader is 0 if unknown.
+ * is_leader means that this member is the leader.
+ */
 bool effects_role(struct core_out *out, uint64_t seq, uint64_t leader, uint64_t epoch,
 		  bool is_leader);
 
@@ -57,7 +61,8 @@ bool effects_send_snapshot(struct core_out *out, uint64_t peer, uint64_t session
 
 /*
  * Return how many of the entries fit in one message, and store their payload size in *bytes_out.
- * The batch stops before a lost body. The first entry may exceed config->batch_bytes.
+ * The batch stops before a lost body. It is limited to config->batch_bytes, unless the first entry
+ * alone is larger. count must be at most CORE_BATCH_ENTRIES_MAX.
  */
 uint32_t effects_batch(const struct core_config *config, const struct core_entry *entries,
 		       uint32_t count, uint64_t *bytes_out);

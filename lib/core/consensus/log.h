@@ -20,7 +20,7 @@ struct log {
 	uint64_t lost; /* highest index with a lost body that has left the ring; 0: none */
 	uint64_t unsaved; /* first index not yet passed to CORE_PERSIST */
 	uint64_t durable; /* last durable index */
-	struct records records;
+	struct records records; /* records passed to CORE_PERSIST that are not yet durable */
 	uint32_t window; /* a power of two */
 	struct core_entry *ring;
 };
@@ -40,18 +40,25 @@ bool log_epoch(const struct log *log, uint64_t index, uint64_t *epoch_out);
 /* Return the epoch of the last entry, which is always known. */
 uint64_t log_last_epoch(const struct log *log);
 
-/* Append an entry, whose index must be last + 1. If the ring is full, evict the oldest entry. */
+/*
+ * Append an entry, whose index must be last + 1 and whose epoch must be at least the last entry's.
+ * The body is borrowed; NULL marks it as lost. If the ring is full, evict the oldest entry.
+ */
 void log_append(struct log *log, const struct core_entry *entry);
 
 /* Remove the entries from index onward. index must not be below the ring. */
 void log_truncate(struct log *log, uint64_t index);
 
-/* Restore the body of the damaged entry at index, and mark the entry unsaved. */
+/*
+ * Restore the body of the damaged entry at index, which must be in the ring. That entry and all
+ * later ones become unsaved.
+ */
 void log_repair(struct log *log, uint64_t index, const struct core_blob *blob);
 
 /*
- * Move the base to a snapshot that ends at (index, epoch). Later entries are kept if the log
- * contains that entry, and are discarded otherwise.
+ * Move the base to a snapshot that ends at (index, epoch). index must not be below the base. Later
+ * entries are kept if the log contains that entry or index is below the ring, and are discarded
+ * otherwise.
  */
 void log_rebase(struct log *log, uint64_t index, uint64_t epoch);
 
@@ -61,7 +68,10 @@ void log_replayed(struct log *log);
 /* Advance log->durable now that all records up to seq are durable. */
 void log_persisted(struct log *log, uint64_t seq);
 
-/* Return the number of entries, starting at first, that fit in one record or message. */
+/*
+ * Return the number of entries, starting at first, that fit in one record or message: at most
+ * CORE_BATCH_ENTRIES_MAX, regardless of their size.
+ */
 uint32_t log_batch(const struct log *log, uint64_t first);
 
 /* Return a description of a violated invariant, or NULL. */

@@ -15,7 +15,10 @@ struct log_members {
 	uint64_t index, before_index; /* of their entries; 0: the initial configuration */
 };
 
-/* Update m after a configuration entry was appended or its lost body was repaired. */
+/*
+ * Update m after a configuration entry was appended or its lost body was repaired. An entry whose
+ * body is lost or malformed is ignored.
+ */
 void log_members_append(struct log_members *m, const struct core_entry *entry);
 
 /* Update m after the entries from index onward were removed. */
@@ -34,9 +37,9 @@ void log_members_restore(struct log_members *m, uint64_t index, const struct cor
 bool log_members_may_lead(const struct log_members *m, uint64_t self, uint64_t commit);
 
 /*
- * Check a CORE_PROPOSE against the membership rules. Return CORE_FULL for a configuration while
- * another is uncommitted, CORE_REFUSED for one that is malformed or changes more than one voter,
- * and CORE_ACCEPTED otherwise.
+ * Check a CORE_PROPOSE against the membership rules, given the commit index. Return CORE_FULL for a
+ * configuration while another is uncommitted, CORE_REFUSED for one that is malformed, has no voter
+ * or changes more than one voter, and CORE_ACCEPTED otherwise.
  */
 enum core_outcome log_members_check(const struct log_members *m, const struct core_event *event,
 				    uint64_t commit);

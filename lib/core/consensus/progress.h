@@ -34,7 +34,10 @@ struct core_progress {
 	uint64_t inflight[CORE_PROGRESS_INFLIGHT_MAX];
 };
 
-/* Enter the probe state with nothing in flight, for a new leader or session. Keep heard_ms. */
+/*
+ * Enter the probe state with nothing in flight, for a new leader or session. Keep heard_ms.
+ * inflight_max must be from 1 to CORE_PROGRESS_INFLIGHT_MAX / 2.
+ */
 void core_progress_reset(struct core_progress *p, uint64_t next, uint64_t match,
 			 uint32_t inflight_max);
 
@@ -44,7 +47,10 @@ bool core_progress_may_send(const struct core_progress *p);
 /* Return how many of the inflight_max slots a message with this payload size occupies. */
 uint32_t core_progress_slots(const struct core_config *config, uint64_t bytes);
 
-/* Record that entries up to last were sent. last < next denotes a probe without entries. */
+/*
+ * Record that entries up to last were sent, which core_progress_may_send must have allowed. slots
+ * is from core_progress_slots. For a probe without entries, last is next - 1.
+ */
 void core_progress_sent(struct core_progress *p, uint64_t last, uint32_t slots);
 
 /* Record that the follower's log matches up to index. Return true if match advanced. */
@@ -61,7 +67,7 @@ void core_progress_snapshot(struct core_progress *p);
 
 /*
  * Pause replication until core_progress_matched, core_progress_rejected or core_progress_reset is
- * called.
+ * called. p must not be in the snapshot state.
  */
 void core_progress_wait(struct core_progress *p);
 

@@ -35,19 +35,26 @@ void reads_init(struct reads *r, struct reads_item *memory, uint32_t room);
 /* Restart the round numbers on becoming leader. Any queued reads must already be refused. */
 void reads_lead(struct reads *r);
 
-/* Queue a read that may be served once index is applied. Return false if the queue is full. */
+/*
+ * Queue a read that may be served once index is applied. cookie identifies the read in its result.
+ * Return false if the queue is full.
+ */
 bool reads_add(struct reads *r, uint64_t cookie, uint64_t index);
 
 /*
- * Start the next round if a read needs one and the previous round is_confirmed. Return true if the
- * caller must now send r->sent.
+ * Start the next round if a read needs one and is_confirmed is true, meaning that a quorum has
+ * acknowledged round r->sent. Return true if the caller must now send r->sent.
  */
 bool reads_next_round(struct reads *r, bool is_confirmed);
 
 /* Mark all queued reads as refused, because this member is no longer the leader. */
 void reads_refuse(struct reads *r);
 
-/* Emit the results of confirmed and refused reads in order. A refusal names leader as a hint. */
+/*
+ * Dequeue reads in order, until one is unconfirmed or out is full. A confirmed read emits
+ * CORE_READ_OK. A refused one emits a CORE_OUTCOME of CORE_NOT_LEADER, with leader as a hint. core
+ * is passed to is_confirmed.
+ */
 void reads_emit(struct reads *r, struct core_out *out, uint64_t leader,
 		reads_confirmed *is_confirmed, const void *core);
 

@@ -21,7 +21,10 @@ struct records {
 	} all[RECORDS_MAX];
 };
 
-/* Add a record. last is 0 for a record without entries. */
+/*
+ * Add a record, whose seq must be higher than all earlier ones. last is its last log index, or 0 if
+ * it has no entries.
+ */
 void records_add(struct records *r, uint64_t seq, uint64_t last);
 
 /* Remove the records up to seq, and return the highest log index in them, or 0. */

@@ -16,7 +16,7 @@ struct snapshots {
 
 /*
  * Return the index up to which the log may be trimmed after a CORE_SNAPSHOT_TAKEN. Up to window / 4
- * earlier entries are kept for lagging members.
+ * earlier entries are kept for lagging members, but the result is at least taken->seq.
  */
 uint64_t snapshots_trim_index(const struct core_config *config, const struct core_event *taken);
 
@@ -27,7 +27,10 @@ uint64_t snapshots_trim_index(const struct core_config *config, const struct cor
 bool snapshots_trim(struct snapshots *s, struct log *log, const struct core_event *taken,
 		    const struct core_config *config);
 
-/* Schedule a CORE_INSTALL after a CORE_SNAPSHOT_RECEIVED. */
+/*
+ * Schedule a CORE_INSTALL after a CORE_SNAPSHOT_RECEIVED. No install may be in progress; the caller
+ * clears install_index when one ends.
+ */
 void snapshots_install(struct snapshots *s, const struct core_event *received);
 
 /*

@@ -30,7 +30,10 @@ struct availability {
 	bool has_failed; /* it has not been up since that failure */
 };
 
-/* Record that the state changed at now_ms. */
+/*
+ * Record that the state changed at now_ms. Only AVAILABILITY_UP ends a failure, so down, none, down
+ * counts as one.
+ */
 void availability_set(struct availability *a, enum availability_state state, uint64_t now_ms);
 
 /* Extend the last state to to_ms. Call this before reading the results. */
@@ -42,7 +45,10 @@ double availability_percent(const struct availability *a);
 /* Return the mean uptime between failures, or 0 if there were no failures. */
 uint64_t availability_mtbf_ms(const struct availability *a);
 
-/* Return the mean time to recovery, or 0 if there were no failures. */
+/*
+ * Return down_ms divided by failures, or 0 if there were no failures. An outage that began before
+ * the period adds to the downtime but is not counted as a failure.
+ */
 uint64_t availability_mttr_ms(const struct availability *a);
 
 #endif

@@ -23,11 +23,10 @@ enum {
 	DETECTOR_WINDOW = 32 /* heartbeats averaged; more do not help (section 7 of the paper) */
 };
 
-/* Record a heartbeat that arrived at now_us. A reordered one only updates the mean delay. */
 struct detector_beat {
 	uint64_t number; /* sequence number, starting at 1 */
 	uint64_t sent_us; /* on the sender's clock */
-	uint32_t interval_us;
+	uint32_t interval_us; /* the sender's time between heartbeats */
 };
 
 struct detector {
@@ -42,16 +41,22 @@ struct detector {
 /* Discard all history, as for a new sender. */
 void detector_reset(struct detector *d);
 
+/*
+ * Record a heartbeat that arrived at now_us. A reordered or duplicated one only updates the mean
+ * delay.
+ */
 void detector_beat(struct detector *d, const struct detector_beat *beat, uint64_t now_us);
 
 /*
- * Return the expected arrival of a heartbeat sent at sent_us. One must have been recorded before.
+ * Return the local time at which a heartbeat sent at sent_us (on the sender's clock) is expected.
+ * At least one heartbeat must have been recorded.
  */
 uint64_t detector_expected_us(const struct detector *d, uint64_t sent_us);
 
 /*
- * Return the time at which to suspect the sender, so that a failure is detected within within_us
- * plus the mean delay. Return UINT64_MAX if no heartbeat has arrived.
+ * Return the time at which to suspect the sender: within_us after the expected arrival of its
+ * newest heartbeat. A failure is thus detected within within_us plus the mean delay. Return
+ * UINT64_MAX if no heartbeat has arrived.
  */
 uint64_t detector_deadline(const struct detector *d, uint64_t within_us);
 

@@ -17,7 +17,7 @@ struct interval_plan_goal {
 	double mistake_every; /* minimum mean time between mistakes */
 	double mistake_for; /* maximum mean duration of a mistake */
 	double loss; /* probability of losing a heartbeat, in [0, 1) */
-	double delay_mean, delay_deviation;
+	double delay_mean, delay_deviation; /* mean and standard deviation of a heartbeat's delay */
 };
 
 struct interval_plan {
@@ -28,8 +28,8 @@ struct interval_plan {
 };
 
 /*
- * Find the longest interval that meets the targets. Return false if there is none above about one
- * thousandth of the detection time.
+ * Find the longest interval that meets the targets, and store the plan in *out. Return false if
+ * there is none above about one thousandth of the detection time.
  */
 bool interval_plan_compute(const struct interval_plan_goal *target, struct interval_plan *out);
 

@@ -2,8 +2,9 @@
  * The state machine of a periodic job (a dead man's switch). The caller supplies all times, in
  * milliseconds.
  *
- * A job is up after a run that exits with status 0. It is down after a failed run, or if no run has
- * started by its due time plus a grace period.
+ * A job is up after a run that exits with status 0. It is down after a failed run, if no run has
+ * started by its due time plus a grace period, or if a run starts before the end of the previous
+ * one was reported.
  */
 #ifndef CORE_DETECT_JOB_H
 #define CORE_DETECT_JOB_H
@@ -15,11 +16,12 @@ enum {
 	JOB_FAILURES = 16 /* failed runs that are remembered, to recognize repeated reports */
 };
 
+/* The initial state is all zero, except that due_ms is UINT64_MAX. */
 struct job_state {
 	enum peer_state state, previous; /* PEER_UNKNOWN, PEER_UP or PEER_DOWN */
 	enum peer_cause cause;
 	uint8_t status; /* exit status of the last run that was applied */
-	uint64_t changes;
+	uint64_t changes; /* number of changes reported */
 	uint64_t run; /* ID of the latest run that has started */
 	uint64_t ended; /* ID of the latest run that is known to have ended */
 	uint64_t failed[JOB_FAILURES]; /* private: the latest runs that failed, unordered; or 0 */
@@ -31,7 +33,7 @@ struct job_state {
 struct job_run {
 	uint64_t run; /* increasing ID, unless the clock of the job's host was set back */
 	uint64_t began_ms;
-	uint64_t every_ms, grace_ms;
+	uint64_t every_ms, grace_ms; /* the period between starts, and the allowed lateness */
 };
 
 /*

@@ -57,8 +57,8 @@ struct locate_facts {
 };
 
 enum locate_blame {
-	LOCATE_NOBODY,
-	LOCATE_UNKNOWN,
+	LOCATE_NOBODY, /* no component is blamed */
+	LOCATE_UNKNOWN, /* the evidence does not identify the component */
 	LOCATE_PROCESS,
 	LOCATE_HOST,
 	LOCATE_LINK, /* between the sender and the monitor */
@@ -75,7 +75,8 @@ struct locate_verdict {
 };
 
 /*
- * Return the verdict on a sender that has timed out. With the cause PEER_LEAVE, is_down means left.
+ * Return the verdict on a sender that has timed out. If is_down is set and the cause is PEER_LEAVE,
+ * the sender has left rather than failed.
  */
 struct locate_verdict locate(const struct locate_facts *f);
 

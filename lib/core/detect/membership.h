@@ -40,6 +40,10 @@ struct membership_entry {
 	struct heartbeat_window window;
 };
 
+/*
+ * Called when another member changes state or is first seen, unless it is first seen as having
+ * left. It must not modify the table.
+ */
 typedef void membership_fn(void *arg, const struct membership_entry *e);
 
 struct membership {
@@ -47,7 +51,7 @@ struct membership {
 	size_t count, alive_count; /* alive_count includes suspect members */
 	uint64_t generation; /* incremented when entries move within `all` */
 	uint64_t interval_us; /* the probe interval */
-	membership_fn *on_change;
+	membership_fn *on_change; /* not NULL */
 	void *arg;
 	/* private */
 	struct map names;
@@ -56,7 +60,10 @@ struct membership {
 	bool is_leaving;
 };
 
-/* Initialize m with only the local member. The caller sets interval_us, on_change and arg first. */
+/*
+ * Initialize m with only the local member. The caller sets interval_us, on_change and arg first.
+ * name must satisfy heartbeat_name_is_valid.
+ */
 void membership_init(struct membership *m, struct span name, uint64_t incarnation);
 
 /* Free the memory that m holds. */
@@ -68,7 +75,8 @@ struct membership_entry *membership_find(const struct membership *m, struct span
 /*
  * Apply an update. Return true if it accused the local member, which has increased its incarnation
  * and should spread the refutation soon. is_of_list marks an entry of a full member list, which may
- * be stale, so a death in it only makes a live member suspect.
+ * be stale, so a death in it only makes a live member suspect. An update about a new member is
+ * dropped if the table is full of live members.
  */
 bool membership_update(struct membership *m, const struct gossip_update *u, bool is_of_list,
 		       uint64_t now_us);

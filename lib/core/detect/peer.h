@@ -7,6 +7,9 @@
  *	suspect --verdict of the observers (core/detect/locate)--> down, left, or still suspect
  *	up, suspect --final message--> left, or down if its command failed
  *
+ * A sender that has left returns only as a new process (peer_start). A zeroed struct peer is in the
+ * state PEER_UNKNOWN.
+ *
  * An attacker can replay a heartbeat but not the reply to a fresh ping, so only a reply revives a
  * sender that is down. The caller sends the pings, and passes in only replies to current ones. It
  * supplies monotonic times, in microseconds.
@@ -62,7 +65,7 @@ struct peer {
 	/* private */
 	uint64_t alive_us; /* time of the last reply */
 	uint64_t next_ping_us;
-	uint64_t wait_until_us; /* the sender is not declared down before this time */
+	uint64_t wait_until_us; /* timeouts do not declare the sender down before this time */
 };
 
 /* Return the effective detection time, which is at least three heartbeat intervals. */
@@ -83,7 +86,10 @@ enum peer_step peer_start(struct peer *p, uint32_t interval_us, uint64_t now_us)
 /* Apply a ping reply from the current process. */
 enum peer_step peer_answer(struct peer *p, uint64_t now_us);
 
-/* Record that the connection was closed, not reset. A live sender must reply within wait_us. */
+/*
+ * Record that the connection was closed, not reset. A sender that is up or suspect becomes suspect,
+ * and must reply within wait_us.
+ */
 enum peer_step peer_link_end(struct peer *p, uint64_t now_us, uint64_t wait_us);
 
 /* Record that the sender's UDP port is closed. This counts only after its connection has closed. */
@@ -94,7 +100,9 @@ enum peer_step peer_miss(struct peer *p);
 
 /*
  * Apply the sender's own report: PEER_LEAVE, PEER_EXIT with the exit status of its command, or
- * PEER_HUNG if the command's watchdog has expired.
+ * PEER_HUNG if the command's watchdog has expired. The sender has left if status is 0 and the cause
+ * is not PEER_HUNG, and is down otherwise. The report is ignored unless the sender is up or
+ * suspect.
  */
 enum peer_step peer_end(struct peer *p, enum peer_cause cause, uint8_t status);
 

@@ -15,9 +15,9 @@ enum peer_input_kind { /* each comment gives a, b and c; unused ones are 0 */
 	PEER_INPUT_LINK_END, /* microseconds within which a live process replies */
 	PEER_INPUT_REFUSED, /* none: its UDP port is closed */
 	PEER_INPUT_LEAVE, /* exit status: it was asked to stop */
-	PEER_INPUT_EXIT, /* exit status; 1 for peer_start_failed */
+	PEER_INPUT_EXIT, /* exit status, and b as for PEER_INPUT_HUNG */
 	PEER_INPUT_MISSED, /* none: an expected sender never appeared */
-	PEER_INPUT_HUNG, /* 0; 1 for peer_start_failed */
+	PEER_INPUT_HUNG, /* a is 0; b is 1 if the process had already failed at first contact */
 	PEER_INPUT_TICK, /* none: a deadline has passed */
 	PEER_INPUT_STALL, /* microseconds for which the monitor was stalled */
 	PEER_INPUT_VERDICT, /* peer_cause, until_us (see peer_apply_verdict), locate_blame */
@@ -26,11 +26,14 @@ enum peer_input_kind { /* each comment gives a, b and c; unused ones are 0 */
 
 struct peer_input {
 	enum peer_input_kind kind;
-	uint64_t at_us;
-	uint64_t a, b, c;
+	uint64_t at_us; /* monotonic time of the observation */
+	uint64_t a, b, c; /* arguments; see enum peer_input_kind */
 };
 
-/* Apply an input to the state machine, and return what the caller must do. */
+/*
+ * Apply an input to the state machine, and return what the caller must do. PEER_INPUT_RESTORE is
+ * ignored unless the state is PEER_UNKNOWN.
+ */
 enum peer_step peer_input_apply(struct peer *p, const struct peer_rules *rules,
 				const struct peer_input *in);
 

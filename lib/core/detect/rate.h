@@ -19,7 +19,7 @@ struct rate_goal {
 };
 
 struct rate {
-	uint32_t wanted_us; /* longest sufficient interval; 0 until computed */
+	uint32_t wanted_us; /* interval to request from the sender; 0 until computed */
 	double loss; /* estimated fraction of lost heartbeats */
 	/* private */
 	double deviation_2, delay; /* variance and mean of the delay beyond shift_us, in seconds */
@@ -34,10 +34,14 @@ enum rate_advice {
 	RATE_OK,
 	RATE_REQUEST, /* send wanted_us: the sender is too slow, or may slow down */
 	RATE_IGNORED, /* the sender has ignored repeated requests */
-	RATE_IMPOSSIBLE /* no interval suffices; only the first of these two is returned */
+	RATE_IMPOSSIBLE /* no interval of at least 10 ms meets the goal */
 };
 
-/* Update the estimates with a heartbeat, and return what to do. Zero *r for each new process. */
+/*
+ * Update the estimates with a heartbeat, and return what to do. Zero *r for each new process. The
+ * interval is recomputed on the first heartbeat and then on every 50th. RATE_IGNORED or
+ * RATE_IMPOSSIBLE is returned only once per process, and RATE_OK in their place afterwards.
+ */
 enum rate_advice rate_beat(struct rate *r, const struct rate_goal *goal,
 			   const struct detector_beat *beat, uint64_t now_us);
 

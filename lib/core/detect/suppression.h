@@ -7,7 +7,8 @@
  * - Flapping, after too many failures and recoveries in a short time. The start and the end of
  *   flapping are announced. In between, a change is announced only if it lasts for the hold time
  *   (the half-life divided by SUPPRESSION_HOLDS_PER_HALF_LIFE), or if it is a failure and nothing
- *   has been announced for a half-life. Orderly exits and restarts do not count as flapping.
+ *   has been announced for a half-life. Changes of the degraded condition count toward flapping,
+ *   and so does a restart while suspect. Orderly exits and other restarts do not.
  * - Degraded: the subject is up, but marked as impaired.
  *
  *	struct suppression o = { .half_life_ms = SUPPRESSION_HALF_LIFE_MS };
@@ -36,7 +37,7 @@ enum suppression_result {
 	SUPPRESSION_QUIET,
 	SUPPRESSION_CHANGED,
 	SUPPRESSION_FLAPPING, /* flapping has begun; brief changes are now suppressed */
-	SUPPRESSION_STABLE
+	SUPPRESSION_STABLE /* flapping has ended */
 };
 
 struct suppression {
@@ -56,8 +57,9 @@ struct suppression {
 };
 
 /*
- * Apply a state change, and return what to announce. A suspicion and the recovery from it are never
- * announced. A restart is announced, and so is every failed run of a job, unless suppressed.
+ * Apply a change to any state but PEER_UNKNOWN, and return what to announce. A suspicion and the
+ * recovery from it are never announced. A restart is announced, and so is every failed run of a
+ * job, unless suppressed.
  */
 enum suppression_result suppression_change(struct suppression *o, enum peer_state state,
 					   enum peer_cause cause, uint64_t now_ms);
@@ -66,7 +68,10 @@ enum suppression_result suppression_change(struct suppression *o, enum peer_stat
 enum suppression_result suppression_degrade(struct suppression *o, bool is_degraded,
 					    uint64_t now_ms);
 
-/* Start maintenance, or move its end. 0 ends it, and any suppressed change becomes due. */
+/*
+ * Start maintenance until the time until_ms, or move its end. 0 ends it now, and suppression_tick
+ * then announces the state if it differs from the last announced one.
+ */
 void suppression_maintain(struct suppression *o, uint64_t until_ms);
 
 /* Process timeouts, and return what to announce. Call this at suppression_due_ms. */

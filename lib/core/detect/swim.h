@@ -22,22 +22,23 @@
 
 struct swim;
 
+/* Send a message, which is valid only during the call. */
 typedef void swim_send_fn(void *arg, const struct gossip_address *to, struct span message);
 
 struct swim_config {
 	struct span name; /* copied */
 	uint64_t incarnation; /* must increase with each restart; the time is suitable */
 	uint64_t seed; /* must be unpredictable */
-	uint64_t interval_us;
+	uint64_t interval_us; /* time between probes; must be positive */
 	swim_send_fn *send;
-	membership_fn *on_change; /* called when another member changes state */
+	membership_fn *on_change; /* called when another member changes state; not NULL */
 	void *arg;
 };
 
 /* The authenticated origin of a message, taken from its frame. */
 struct swim_sender {
 	struct span name;
-	uint64_t incarnation, number;
+	uint64_t incarnation, number; /* number is the message's sequence number */
 	struct gossip_address address;
 };
 
@@ -51,7 +52,9 @@ void swim_free(struct swim *s);
 void swim_join(struct swim *s, const struct gossip_address *address);
 
 /*
- * Process a message. Return false, and ignore it, if another process is using this member's name.
+ * Process a message. Return false, and ignore it, if it carries this member's name with a different
+ * incarnation, which suggests that another process is using the name. Return true otherwise, even
+ * if the message is dropped as malformed or replayed.
  */
 bool swim_receive(struct swim *s, const struct swim_sender *from, struct span message,
 		  uint64_t now_us);

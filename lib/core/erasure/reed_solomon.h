@@ -24,7 +24,10 @@ enum {
 /* Store the constants of the first `count` slices. count is at most REED_SOLOMON_SLICES. */
 void reed_solomon_constants(uint16_t *constants, size_t count);
 
-/* Set factors[i] to constant^exponents[i] for `count` exponents in ascending order. */
+/*
+ * Set factors[i] to constant^exponents[i] for each of the `count` exponents. Consecutive exponents
+ * are fastest.
+ */
 void reed_solomon_factors(uint16_t constant, const uint16_t *exponents, size_t count,
 			  uint16_t *factors);
 

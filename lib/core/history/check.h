@@ -38,7 +38,7 @@ enum history_verdict {
 struct history_slice {
 	struct history_part part;
 	struct history_state initial; /* state at start */
-	uint32_t start, end;
+	uint32_t start, end; /* end may be HISTORY_NEVER, for the rest of the history */
 };
 
 struct history_limits {

@@ -81,7 +81,7 @@ struct history_state history_initial(const struct history *h);
 /* Return the number of operations called, including those that were dropped. */
 uint64_t history_called(const struct history *h);
 
-/* Return the name of a process, as a view that is owned by the history. */
+/* Return the name for a history_op's process number, as a view that is owned by the history. */
 struct span history_process(const struct history *h, uint32_t process);
 
 /* Selects one of an operation's values. */
@@ -92,8 +92,9 @@ enum history_role {
 };
 
 /*
- * Store one value of an operation as text, which is a view of either the history or scratch. Return
- * false if the operation has no such value.
+ * Store one value of an operation in *out as text, which is a view of either the history or
+ * scratch. The contents of scratch may be replaced. Return false if the operation has no such
+ * value.
  */
 bool history_value(const struct history *h, const struct history_op *op, enum history_role role,
 		   struct buf *scratch, struct history_event_word *out);

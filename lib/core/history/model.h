@@ -5,10 +5,11 @@
  *	register  read write                    any value
  *	cas       read write cas                any value
  *	kv        get put delete cas            any value; nil means absent
- *	counter   read add subtract             a 64-bit integer that wraps around
+ *	counter   read add sub                  a 64-bit integer that wraps around
  *	lock      acquire release               held by a process; fencing tokens increase
  *
- * Values are opaque interned numbers, except for counter values and fencing tokens.
+ * history_verb_find also accepts synonyms, such as inc and unlock. Values are opaque interned
+ * numbers, except for counter values and fencing tokens.
  *
  * A state can be "free", meaning unknown, as at the start of a window. It becomes known when an
  * operation observes or overwrites it.

@@ -25,7 +25,7 @@ enum {
 struct search_entry {
 	uint32_t previous, next;
 	uint32_t position;
-	uint32_t completed;
+	uint32_t completed; /* index of the operation in search_state's `completed` */
 	bool is_return;
 };
 
@@ -55,7 +55,7 @@ struct search_class {
 };
 
 enum search_kind {
-	SEARCH_FIRM,
+	SEARCH_FIRM, /* a completed operation; the step's index is into `completed` */
 	SEARCH_AT_ONCE, /* a completed operation with no alternatives to try */
 	SEARCH_PENDING /* the step's index is a class */
 };

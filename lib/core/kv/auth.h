@@ -84,7 +84,10 @@ const struct kv_role *kv_auth_role(const struct kv *kv, struct span name); /* NU
 /* Return true if the user has the root role or authentication is disabled. */
 bool kv_auth_is_root(const struct kv *kv, struct span user);
 
-/* Return true if the user may read or write the whole range, or authentication is disabled. */
+/*
+ * Return true if the user has this access to the whole range, has the root role, or authentication
+ * is disabled.
+ */
 bool kv_auth_may(const struct kv *kv, struct span user, enum kv_access access,
 		 const struct kv_keys *keys);
 
@@ -100,7 +103,10 @@ bool kv_auth_may_lease(const struct kv *kv, struct span user, uint64_t lease);
  */
 enum kv_error kv_auth_authorize(const struct kv *kv, const struct kv_entry *entry);
 
-/* Apply a change to users or roles. On error, the state is unchanged. */
+/*
+ * Apply a change to users or roles. On error, the state is unchanged. A change that adds data fails
+ * with KV_ERR_REQUEST_TOO_LARGE near LIMIT_KV_AUTH_BYTES. The caller authorizes the change first.
+ */
 enum kv_error kv_auth_apply(struct kv *kv, const struct kv_auth_change *change);
 
 /* Encode or decode a change within a log entry. Decoding errors are recorded in w. */

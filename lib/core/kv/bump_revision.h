@@ -11,7 +11,8 @@
 
 /*
  * Add bump, which must be nonzero, to the revision and compact all earlier history, so that
- * requests for old revisions fail.
+ * requests for old revisions fail. The compaction is applied as entries, so the applied index
+ * advances too.
  */
 void kv_bump_revision(struct kv *kv, uint64_t bump);
 

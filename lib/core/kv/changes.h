@@ -30,7 +30,7 @@ void kv_changes_pop(struct kv_changes *c);
 /* Remove the newest change. The queue must not be empty. */
 void kv_changes_pop_newest(struct kv_changes *c);
 
-/* Return the change at this position, where 0 is the oldest. */
+/* Return the change at this position, from 0 (the oldest) to c->count - 1. */
 struct kv_record *kv_changes_get(const struct kv_changes *c, size_t number);
 
 /* Return the position of the first change at or after revision, or c->count if none exists. */

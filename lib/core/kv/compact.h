@@ -12,7 +12,7 @@
 
 /*
  * Make revision the oldest readable revision, and do the first scrub step. Return KV_OK,
- * KV_ERR_COMPACTED or KV_ERR_FUTURE_REVISION.
+ * KV_ERR_COMPACTED if revision is at or below the compacted revision, or KV_ERR_FUTURE_REVISION.
  */
 enum kv_error kv_compact(struct kv *kv, uint64_t revision);
 

@@ -19,8 +19,8 @@
 struct kv_record {
 	uint64_t mod_revision;
 	uint64_t create_revision; /* 0: this is a tombstone */
-	uint64_t version;
-	uint64_t lease;
+	uint64_t version; /* 1 when the key is created, incremented by each put */
+	uint64_t lease; /* 0: none */
 	struct tree_node *node; /* the key's tree node */
 	uint32_t sub; /* position among the changes of mod_revision */
 	uint32_t value_size;
@@ -59,7 +59,10 @@ struct kv_record *kv_history_at(const struct tree_node *node, uint64_t revision)
 /* Return the previous visible version of the same key, or NULL. */
 struct kv_record *kv_history_before(const struct kv_record *record);
 
-/* Free the oldest record. The value of an emptied node is NULL. */
+/*
+ * Free the oldest record. The key must have no hidden records. The value of an emptied node is
+ * NULL.
+ */
 void kv_history_drop_oldest(struct tree_node *node);
 
 /* Free the newest record, which must not be hidden. The value of an emptied node is NULL. */

@@ -86,8 +86,9 @@ enum kv_error kv_cursor_read(const struct kv *kv, struct kv_cursor *r, size_t wa
 void kv_cursor_release(struct kv_cursor *r);
 
 /*
- * Run a read-only program (ranges, and transactions that contain only ranges) and return
- * reply->error. A transaction may fail with KV_ERR_WORK_LIMIT, but a single range has no limit.
+ * Run a program that changes nothing, and return reply->error. It must either contain no put or
+ * delete, or be one for which kv_would_write has just returned false. A transaction may fail with
+ * KV_ERR_WORK_LIMIT, but a single range has no limit.
  */
 enum kv_error kv_read(struct kv *kv, struct kv_program *program, struct kv_reply *reply);
 
@@ -138,7 +139,8 @@ void kv_status(const struct kv *kv, struct kv_status *status);
 
 /*
  * Return the lowest revision at which a compaction frees at least `bytes` of history. The search
- * stops at revision `last`, or at the first uncompacted revision if that is later.
+ * stops at revision `last` or at the newest change, so the result may free less. If `last` is at or
+ * below the compacted revision, or bytes is 0, return the compacted revision.
  */
 uint64_t kv_revision_to_free(const struct kv *kv, uint64_t bytes, uint64_t last);
 

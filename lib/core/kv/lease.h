@@ -46,7 +46,7 @@ enum kv_error kv_lease_keys(const struct kv *kv, uint64_t id, struct kv_reply *r
 /* Apply a grant, renewal, revocation or expiry on behalf of kv_apply. */
 enum kv_error kv_lease_apply(struct kv *kv, const struct kv_entry *entry, struct kv_reply *reply);
 
-/* Move a key from one lease to another. An ID of 0 means no lease. */
+/* Move a key from one lease to another. An ID of 0 means no lease. Any other ID must exist. */
 void kv_lease_move_key(struct kv *kv, struct span key, uint64_t from, uint64_t to);
 
 /* Add a lease from a snapshot. The ID must be unused. */

@@ -47,7 +47,7 @@ enum kv_sort_target {
 struct kv_range {
 	struct kv_keys keys;
 	uint64_t revision; /* 0: the current revision */
-	uint64_t limit; /* 0: no limit */
+	uint64_t limit; /* maximum number of keys returned; 0: no limit */
 	enum kv_sort_order order;
 	enum kv_sort_target target; /* unless this is KV_SORT_KEY, KV_SORT_NONE means ascending */
 	bool is_keys_only, is_count_only;
@@ -57,6 +57,10 @@ struct kv_range {
 struct kv_put {
 	struct span key, value;
 	uint64_t lease; /* 0: none */
+	/*
+	 * wants_prev returns the previous version. ignores_value and ignores_lease keep the current
+	 * value or lease, and require the key to exist.
+	 */
 	bool wants_prev, ignores_value, ignores_lease;
 };
 
@@ -93,7 +97,8 @@ struct kv_compare {
 };
 
 struct kv_txn {
-	uint32_t compare_count, success_count, failure_count; /* excluding nested transactions */
+	/* A nested transaction counts as one operation, and its contents are not included. */
+	uint32_t compare_count, success_count, failure_count;
 	uint32_t first_compare; /* private */
 };
 

@@ -42,8 +42,9 @@ struct kv_session {
 };
 
 /*
- * Return true if the request must be applied now. Otherwise, fill in reply with the cached response
- * or an error.
+ * Return true if the request must be applied now. Otherwise, fill in reply with the cached
+ * response, KV_ERR_SESSION_EXPIRED or KV_ERR_SEQUENCE_OLD. The entry must have a nonzero client and
+ * sequence number.
  */
 bool kv_session_begin(struct kv *kv, const struct kv_entry *entry, struct kv_reply *reply);
 
@@ -58,7 +59,7 @@ struct kv_session *kv_session_restore(struct kv *kv, uint64_t client, uint64_t u
 void kv_session_restore_result(struct kv *kv, struct kv_session *session, uint64_t sequence,
 			       struct span bytes);
 
-/* Raise the session floor to client. */
+/* Raise the session floor to client, which must be above the current floor. */
 void kv_session_restore_floor(struct kv *kv, uint64_t client);
 
 /* Free all sessions. */

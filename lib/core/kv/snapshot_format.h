@@ -12,6 +12,10 @@
  * - The SESSIONs, least recently used first, each followed by its RESULTs by sequence number.
  * - The KEYs in order, each followed by its VERSIONs by revision.
  * - One END.
+ *
+ * Integers are big-endian. In HEAD, index is the applied index, compact the compacted revision, and
+ * kept the number of scrubbed changes that are still queued. first and sub identify the oldest
+ * queued change, and hash is kv_hash.
  */
 #ifndef CORE_KV_SNAPSHOT_FORMAT_H
 #define CORE_KV_SNAPSHOT_FORMAT_H

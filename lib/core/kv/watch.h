@@ -27,11 +27,14 @@ struct kv_watch {
 	struct kv_keys keys; /* borrowed from the caller */
 	uint64_t next_revision; /* at least 1; advanced by each read */
 	bool no_puts, no_deletes; /* filters */
-	bool wants_prev;
-	bool may_fragment;
-	/* Key and value bytes per read; one revision may exceed it; 0: no limit. */
+	bool wants_prev; /* include each key's previous version */
+	bool may_fragment; /* split a revision that exceeds bytes_max over several reads */
+	/*
+	 * Maximum key and value bytes per read, or 0 for no limit. A single revision may exceed it,
+	 * or with may_fragment a single event.
+	 */
 	size_t bytes_max;
-	size_t changes_max; /* changes examined per read, likewise */
+	size_t changes_max; /* changes to examine per read, rounded up to a revision; 0: no limit */
 	uint32_t next_sub; /* private: where the last fragment of next_revision ended */
 };
 

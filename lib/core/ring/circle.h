@@ -50,7 +50,7 @@ void circle_init(struct circle *c, const struct point *points, size_t count, con
 
 /*
  * Build a circle of 1 << bits equal arcs. The circle takes ownership of owners, which has width
- * nodes per arc.
+ * nodes per arc and is freed with mem_free. bits must be at least 1.
  */
 void circle_init_equal(struct circle *c, unsigned bits, uint32_t *owners, uint32_t width);
 
@@ -74,7 +74,8 @@ void circle_owners(const struct circle *c, const uint64_t *hashes, size_t count,
 
 /*
  * Perform a multi-probe lookup: return the owner of the point that most closely follows any probe
- * of hash, excluding nodes[0..found). The circle's width must be 1.
+ * of hash, excluding nodes[0..found). The circle must have been built by circle_init with width 1,
+ * and must have an owner that is not excluded.
  */
 uint32_t circle_probe(const struct circle *c, uint64_t hash, const uint32_t *nodes, uint32_t found);
 

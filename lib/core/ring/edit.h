@@ -1,7 +1,8 @@
 /*
  * Edits the node lines in the text of a ring file, preserving everything else, including comments
  * and order. Each function appends the complete new text to the buffer `to`, and does not validate
- * it.
+ * it. The caller checks buf_error(to) and parses the result. A node is identified by its address,
+ * exactly as the file spells it.
  */
 #ifndef CORE_RING_EDIT_H
 #define CORE_RING_EDIT_H

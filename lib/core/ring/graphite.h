@@ -27,16 +27,17 @@ static inline bool graphite_is_c_relay(enum ring_layout layout)
 	return layout == RING_LAYOUT_CARBON || layout == RING_LAYOUT_CARBON_FNV1A;
 }
 
-/* Write count points of a node to p, and return the position after them. */
+/* Write count points for spec->nodes[node] to p, and return p + count. */
 struct point *graphite_add_points(struct point *p, const struct ring_spec *spec, uint32_t node,
 				  uint32_t count);
 
-/* Move colliding points as carbon-relay does. The points are in the order of their creation. */
+/* Move colliding points as carbon-relay does. The points must be in creation order. */
 void graphite_displace_points(struct point *points, size_t count);
 
 /*
- * Compare two nodes as strcmp does, in the order of carbon-c-relay: that in which they win a
- * collision, or for jump_fnv1a_ch that of their buckets. The configuration order breaks a tie.
+ * Compare two nodes, given by index, in carbon-c-relay's order. The result is negative if `one`
+ * comes first: it wins a collision or, for jump_fnv1a_ch, has the lower bucket. The configuration
+ * order breaks a tie.
  */
 int graphite_compare_nodes(const struct ring_spec *spec, uint32_t one, uint32_t other);
 

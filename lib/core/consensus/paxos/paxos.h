@@ -187,6 +187,8 @@ void paxos_check(const struct paxos *r);
 size_t paxos_describe(const uint8_t *head, size_t size, char *text, size_t cap);
 
 /* slots.c */
+
+/* Return the slot at index, or NULL if it is empty or not in the ring. */
 static inline struct paxos_slot *paxos_slot(const struct paxos *r, uint64_t index)
 {
 	struct paxos_slot *slot = &r->ring[index & (r->config.window - 1)];
@@ -262,6 +264,8 @@ void paxos_tick_leader(struct paxos *r);
 
 /* Handle CORE_SNAPSHOT_SENT. */
 void paxos_on_sent(struct paxos *r, const struct core_event *event);
+
+/* Return true if a quorum has acknowledged this read round or a later one. */
 reads_confirmed paxos_is_confirmed;
 
 /* Return true if a peer's ballot is low enough to be promised or recorded (see CORE_JUMP_MAX). */
@@ -274,6 +278,8 @@ static inline bool paxos_is_plausible_ballot(const struct paxos *r, uint64_t bal
 }
 
 /* members.c */
+
+/* Return the part of a ballot that identifies the member with this ID. */
 static inline uint64_t paxos_tag(uint64_t id)
 {
 	return id % PAXOS_TAGS;

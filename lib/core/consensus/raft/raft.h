@@ -44,7 +44,7 @@ struct raft_message {
 	enum raft_type type;
 	uint64_t cluster, from, term;
 	uint64_t index, epoch; /* vote: last entry; append: previous entry; reply: see is_ok */
-	uint64_t commit, round;
+	uint64_t commit, round; /* the leader's commit index; the read round (reads.h) */
 	bool is_ok; /* vote granted, or log matches up to index; otherwise index is a hint */
 	bool is_transfer; /* the election is part of a leadership transfer */
 	bool needs_snapshot; /* the sender can catch up only from a snapshot */
@@ -57,7 +57,7 @@ struct raft_message {
 struct raft_peer {
 	uint64_t id; /* 0: unused entry */
 	uint64_t session;
-	bool is_up;
+	bool is_up; /* the session is connected */
 	struct core_progress progress; /* valid only on the leader */
 	enum {
 		BALLOT_NONE,
@@ -94,7 +94,7 @@ struct raft {
 	enum raft_role role;
 	uint64_t leader; /* 0: unknown */
 	bool owes_role;
-	uint64_t commit, commit_emitted, applied;
+	uint64_t commit, commit_emitted, applied; /* last index committed, reported, and applied */
 	uint64_t election_deadline_ms, heartbeat_deadline_ms, quorum_deadline_ms;
 	uint64_t heard_leader_ms;
 	bool is_transfer_election, misses_leader;

@@ -12,7 +12,10 @@
 /* Return true if the arguments of a "balance" line select a hashing method. */
 bool haproxy_is_hashing(struct span balance);
 
-/* Parse text, and report each backend and listen section to m. */
+/*
+ * Parse text, and report each backend and listen section to m. Errors and warnings are recorded in
+ * m, which keeps views of text.
+ */
 void haproxy_read(struct sections *m, struct span text);
 
 #endif
