@@ -2,8 +2,8 @@
  * A request/reply protocol on a Unix socket, through which local commands reach a daemon.
  *
  * Each connection carries one request and one reply. The client ends its request by shutting down
- * its side of the connection. The server never blocks on a client: a short reply is written
- * directly, and a long one is passed as a file descriptor.
+ * its side of the connection. The server never blocks on a client: it sends a short reply with
+ * control_reply, and a long one as a file descriptor with control_reply_file.
  */
 #ifndef DAEMON_CONTROL_H
 #define DAEMON_CONTROL_H
@@ -22,7 +22,10 @@ struct control_server_config {
 	/* At this limit the oldest incomplete request is dropped, or else the new connection. */
 	size_t connections_max;
 	bool checks_peer; /* accept only root and this user, even if the socket's mode is changed */
-	/* The connection and the request stay valid until a reply is sent, now or later. */
+	/*
+	 * Called with each complete request. Reply exactly once, during the call or later. c and
+	 * request stay valid until then, or until control_server_free.
+	 */
 	void (*on_request)(void *arg, struct control_connection *c, struct span request);
 	void *arg;
 };
@@ -44,12 +47,15 @@ bool control_server_is_idle(const struct control_server *s);
 void control_server_free(struct control_server *s);
 
 /*
- * Send a reply and free the connection. The reply must fit into the socket's send buffer. If it is
- * empty, the connection is closed without a reply.
+ * Send a reply and free the connection. A reply that does not fit into the socket's send buffer is
+ * silently truncated. If the reply is empty, the connection is closed without a reply.
  */
 void control_reply(struct control_connection *c, struct span reply);
 
-/* Reply with the contents of a seekable file and free the connection. The caller closes fd. */
+/*
+ * Reply with the contents of a seekable file and free the connection. The client reads the file
+ * from its start, and moves the offset that it shares with fd. The caller closes fd.
+ */
 void control_reply_file(struct control_connection *c, int fd);
 
 /*

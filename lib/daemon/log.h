@@ -26,8 +26,9 @@ struct daemon_log {
 };
 
 /*
- * Log one event. words holds the area, the text, alternating keys and values, and NULL. A pair that
- * would make the line too long is omitted.
+ * Log one event. words holds the area, the text, alternating keys and values, and NULL. A value
+ * must not be NULL. A pair that would make the line exceed LIMIT_LOG_LINE_BYTES is omitted. Write
+ * errors are ignored.
  */
 void daemon_log_line(const struct daemon_log *j, enum daemon_log_level level,
 		     const char *const *words);

@@ -5,9 +5,9 @@
  *
  *	metrics_gauge(&w, "running", "Commands that are running.", 3);
  *
- * Each name is prefixed with the tool's name and an underscore. Names use base units, and the name
- * of a counter ends in _total. Names and help texts are not escaped. If the output does not fit,
- * buf_error reports it.
+ * Each name is prefixed with the tool's name and an underscore. The caller chooses names that use
+ * base units, and ends the name of a counter in _total. Names and help texts are not escaped. If
+ * the output does not fit, buf_error reports it.
  */
 #ifndef DAEMON_METRICS_H
 #define DAEMON_METRICS_H
@@ -50,7 +50,7 @@ void metrics_sample(const struct metrics_writer *w, const struct metrics_label *
 /*
  * Write the samples of the current histogram, converting milliseconds to seconds. bounds_ms holds
  * the ascending upper bounds of the buckets. counts holds bound_count + 1 counts, which are not
- * cumulative; the last is for values above all bounds.
+ * cumulative; the last is for values above all bounds. sum_ms is the sum of all observed values.
  */
 void metrics_durations(const struct metrics_writer *w, const uint64_t *bounds_ms,
 		       size_t bound_count, const uint64_t *counts, uint64_t sum_ms);

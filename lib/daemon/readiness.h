@@ -6,7 +6,8 @@
 
 /*
  * Announce that clients can connect. Write a newline to ready_fd (0: none) and close it, as s6
- * expects, and send READY=1 to notify_socket, which is the value of NOTIFY_SOCKET or NULL.
+ * expects, and send READY=1 to notify_socket, which is the value of NOTIFY_SOCKET or NULL. Errors
+ * are ignored.
  */
 void readiness_announce(int ready_fd, const char *notify_socket);
 

@@ -29,12 +29,20 @@ struct daemon_config {
 void daemon_raise_fd_limit(void);
 
 /*
- * Install the signal handlers, announce readiness on ready_fd and $NOTIFY_SOCKET (see readiness.h),
- * and run the loop until it is stopped. Call it once clients can connect.
+ * Install on_shutdown for SIGTERM and SIGINT, announce readiness on ready_fd and $NOTIFY_SOCKET
+ * (see readiness.h), and run the loop until it is stopped. Call it once clients can connect.
  */
 void daemon_run(const struct daemon_config *config);
 
-/* Return the exit status of a daemon that cannot start because of this negative errno. */
+/*
+ * Return the exit status of a daemon that cannot start because of this negative errno:
+ *
+ * - -EINVAL: EXIT_USAGE
+ * - -EBUSY: EXIT_RETRY
+ * - -ENOMEDIUM: EXIT_NO_INPUT
+ * - -EHOSTUNREACH and -ELIBACC: EXIT_UNAVAILABLE
+ * - any other: the result of exit_from_errno
+ */
 enum exit_code daemon_exit_status(int error);
 
 /* Log why the daemon cannot start, and return daemon_exit_status(error). */

@@ -46,7 +46,10 @@ enum ring_hash {
 	RING_HASH_NUMBER /* the decimal number at the start of the key */
 };
 
-/* Return the width of a hash in bits: 64, 32, 16 or 14. */
+/*
+ * Return the width of a hash in bits: 64, 32, 16 or 14. RING_HASH_CRC32_MIDDLE counts as 32,
+ * although its values have only 15 bits.
+ */
 unsigned key_hash_bits(enum ring_hash hash);
 
 /* Hash one key. The hash must be at most 32 bits wide. */

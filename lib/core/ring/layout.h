@@ -28,8 +28,9 @@ const char *layout_hash_name(const struct ring_spec *spec);
 
 /*
  * Validate spec and complete it by selecting the hash and assigning default IDs, slots or tokens.
- * Return 0, or -EBADMSG if the layout does not support a setting or no node can receive keys. The
- * message in err starts with the line number if there is one.
+ * Return 0, or -EBADMSG if the layout does not support a setting, no node can receive keys, two
+ * nodes have the same ID, or the slots or tokens are incomplete. The message in err starts with the
+ * line number if there is one.
  */
 int layout_settle(struct ring_spec *spec, const struct layout_given *given, struct err *err)
 	__attribute__((warn_unused_result));

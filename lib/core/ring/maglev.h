@@ -11,8 +11,8 @@
 #include "core/ring/spec.h"
 
 /*
- * Build the table of node indexes. The caller frees it with mem_free. takes_keys is indexed by
- * node.
+ * Build the table of node indexes. The caller frees it with mem_free. takes_keys[i] is true if node
+ * i is active (see ring.h).
  *
  * In layout envoy-maglev, as in Envoy, inactive nodes get no entries. In layout maglev they keep
  * their entries, so that no other key moves when a node goes down.

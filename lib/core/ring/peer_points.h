@@ -22,11 +22,14 @@ struct peer_sums peer_sums(const struct ring_spec *spec);
 
 /*
  * Return a node's number of points. Initialize sums with peer_sums, then call this once for each
- * node, in order.
+ * node, in order. The layout must be a compatibility layout with points, other than cassandra.
  */
 uint64_t peer_points_count(const struct ring_spec *spec, uint32_t node, struct peer_sums *sums);
 
-/* Write count points of a node to p, and return the position after them. */
+/*
+ * Write a node's points to p, and return a pointer past the last one. count must be the result of
+ * peer_points_count for that node.
+ */
 struct point *peer_points_add(struct point *p, const struct ring_spec *spec, uint32_t node,
 			      uint32_t count);
 

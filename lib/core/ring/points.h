@@ -13,7 +13,7 @@
 
 /*
  * Store each node's number of points in counts, which must be zeroed, and the sum in *total_out.
- * Return 0, or -EBADMSG if the sum is 0 or exceeds LIMIT_RING_POINTS.
+ * Return 0, or -EBADMSG if the sum is 0 or exceeds LIMIT_RING_POINTS. The layout must have points.
  */
 int points_count(const struct ring_spec *spec, uint32_t *counts, size_t *total_out, struct err *err)
 	__attribute__((warn_unused_result));
@@ -32,8 +32,9 @@ struct point *points_sorted(const struct ring_spec *spec, const uint32_t *counts
 struct point *points_build(const struct ring_spec *spec, const uint32_t *counts, size_t *total);
 
 /*
- * Find the nodes of a hash in layout ring by scanning all points, which for a few keys is faster
- * than sorting them. takes_keys must be set for at least `replicas` nodes.
+ * Store the `replicas` nodes of a hash in nodes, owner first, for layout ring only. This scans all
+ * points, which for a few keys is faster than sorting them. takes_keys must be true for at least
+ * `replicas` nodes.
  */
 void points_search(const struct ring_spec *spec, const uint32_t *counts, const bool *takes_keys,
 		   uint64_t hash, uint32_t replicas, uint32_t *nodes);

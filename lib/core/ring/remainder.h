@@ -24,7 +24,10 @@ struct remainder {
 void remainder_init(struct remainder *r, const struct ring_spec *spec, const bool *takes_keys);
 void remainder_release(struct remainder *r);
 
-/* Store count distinct active nodes: the hash's owner, then its successors in file order. */
+/*
+ * Store count distinct active nodes: the hash's owner, then its successors in file order. At least
+ * count nodes must be active, here and in remainder_nginx_nodes.
+ */
 void remainder_nodes(const struct remainder *r, uint64_t hash, uint32_t count, uint32_t *nodes);
 
 /*

@@ -47,7 +47,8 @@ void ring_free(struct ring *ring); /* accepts NULL */
 
 /*
  * Validate spec like ring_new, but defer building the lookup tables. This is faster for callers
- * that may need only a few keys. Query the ring with ring_map_some.
+ * that may need only a few keys. Query the ring with ring_map_some. ring_map, ring_spread and the
+ * functions on arcs need the tables, so use ring_new for those.
  */
 int ring_begin(struct ring **out, const struct ring_spec *spec, uint32_t replicas, struct err *err)
 	__attribute__((warn_unused_result));
@@ -61,7 +62,8 @@ void ring_map_some(struct ring *ring, const struct ring_spec *spec, const struct
 
 /*
  * Look up count keys. The nodes of keys[i] are stored from nodes[i * replicas] on, owner first, as
- * indexes into the spec. The results do not depend on how keys are batched.
+ * indexes into spec->nodes. nodes must have room for count * replicas entries. The results do not
+ * depend on how keys are batched.
  */
 void ring_map(const struct ring *ring, const struct span *keys, size_t count, uint32_t *nodes);
 
@@ -70,7 +72,8 @@ void ring_map(const struct ring *ring, const struct span *keys, size_t count, ui
  * replica only after every zone has one. Call this before the first ring_map, with the spec that
  * built the ring. zones gives each node's zone number, from 0 to zone_count - 1.
  *
- * Return 0, or -ENOTSUP if the layout does not support zones.
+ * Return 0, or -ENOTSUP unless the layout is tree or rendezvous, or ring_has_points is true. Layout
+ * tree always uses the zones of its spec, and ignores `zones`.
  */
 int ring_spread(struct ring *ring, const struct ring_spec *spec, const uint32_t *zones,
 		uint32_t zone_count) __attribute__((warn_unused_result));
@@ -89,6 +92,8 @@ size_t ring_count_valid_keys(const struct ring *ring, const struct span *keys, s
 
 /*
  * Return true if the ring assigns keys by arcs of a circle, rather than by computing their nodes.
+ * This includes layout balanced. It excludes multi-probe, dalli while a node is down, and a ring
+ * whose tables are not built yet.
  */
 bool ring_has_points(const struct ring *ring);
 
@@ -101,7 +106,7 @@ uint64_t ring_hash_key(const struct ring *ring, struct span key);
  */
 uint64_t ring_point_at(const struct ring *ring, uint64_t hash);
 
-/* Return true if every key has the same hash in both rings. */
+/* Return true if both rings have the same hash function, seed, tag and balance method. */
 bool ring_hash_alike(const struct ring *a, const struct ring *b);
 
 /*
@@ -118,28 +123,31 @@ typedef void ring_arc_fn(void *arg, uint32_t node_a, uint32_t node_b, double sha
 
 /*
  * Overlay two rings, and call fn for each arc on which neither ring's owner changes. Return 0, or
- * -ENOTSUP without calling fn if either ring has no points, the rings hash keys differently, or the
- * hash does not cover the circle.
+ * -ENOTSUP without calling fn if ring_has_points is false for either ring, ring_hash_alike is
+ * false, or the hash is twemproxy's crc32, which covers only part of the circle.
  */
 int ring_compare(const struct ring *a, const struct ring *b, ring_arc_fn *fn, void *arg)
 	__attribute__((warn_unused_result));
 
-/* Return the number of arcs, or 0 if the ring has no points. */
+/* Return the number of arcs, or 0 if ring_has_points is false. */
 size_t ring_arc_count(const struct ring *ring);
 
 /*
- * Return the last hash of arc i and store its owner. Arcs are in ascending order, and hashes above
- * the last arc belong to the first.
+ * Return the last hash of arc i and store its owner in *node_out. i must be less than
+ * ring_arc_count. Arcs are in ascending order, and hashes above the last arc belong to the first.
  */
 uint64_t ring_arc_end(const struct ring *ring, size_t i, uint32_t *node_out);
 
 /*
- * Return a node's number of points, which is 0 if its weight is too small. In layouts without
- * points, return 1 for any nonzero weight.
+ * Return a node's number of points, which is 0 if its weight is too small, or if it is not up and
+ * the peer omits such nodes. In layouts without points, return 1 for any nonzero weight.
  */
 uint32_t ring_point_count(const struct ring *ring, uint32_t node);
 
-/* Compute the jump consistent hash of Lamping and Veach, from 0 to buckets - 1. */
+/*
+ * Compute the jump consistent hash of Lamping and Veach, from 0 to buckets - 1. buckets must not be
+ * 0.
+ */
 uint32_t ring_jump(uint64_t hash, uint32_t buckets);
 
 #endif

@@ -19,7 +19,10 @@
  */
 struct point *shifted_points(const struct ring_spec *spec, size_t *count_out);
 
-/* Return the position of the point that owns hash, among the results of shifted_points. */
+/*
+ * Return the position of the point that owns hash, where hash is a result of ring_hash_key. points
+ * and count come from shifted_points.
+ */
 uint64_t shifted_point_at(enum ring_layout layout, const struct point *points, size_t count,
 			  uint64_t hash);
 

@@ -23,11 +23,15 @@ int ring_slots_add(struct ring_spec *spec, struct span text, uint32_t node, stru
 
 /*
  * Check that every slot has an owner. If no slots were assigned, divide them into equal ranges as
- * redis-cli --cluster create does. Return 0 or -EBADMSG.
+ * redis-cli --cluster create does. Return 0, or -EBADMSG if a slot has no owner or there are more
+ * nodes than slots to divide.
  */
 int ring_slots_settle(struct ring_spec *spec, struct err *err) __attribute__((warn_unused_result));
 
-/* Append a node's slots to `to` as ranges joined by separator, such as "0-5460,5470". */
+/*
+ * Append a node's slots to `to` as ranges joined by separator, such as "0-5460,5470". spec must
+ * have layout redis.
+ */
 void ring_slots_put(const struct ring_spec *spec, uint32_t node, char separator, struct buf *to);
 
 #endif

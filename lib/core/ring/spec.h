@@ -11,9 +11,10 @@
  *	balance uri depth 2              haproxy: see core/ring/balance.h
  *	node 10.0.1.1:11211 weight=600 zone=eu-1/r1 state=up name=cache-a
  *
- * The general-purpose layouts and twemproxy hash name= instead of the address, so a host can be
- * replaced without moving keys. zone= is the node's failure domain. id=, slots= and tokens= apply
- * to haproxy, Redis and Cassandra respectively.
+ * The layouts ring, balanced, rendezvous, tree, multi-probe, maglev and twemproxy hash name=
+ * instead of the address, so a host can be replaced without moving keys. The Graphite layouts also
+ * accept name=; the others reject it. zone= is the node's failure domain. id=, slots= and tokens=
+ * apply to haproxy, Redis and Cassandra respectively.
  *
  * A node with state=down or state=drain receives no keys. No other key moves as a result, unless
  * the original algorithm moves it (twemproxy, libmemcached, haproxy, envoy, modulo).
@@ -78,7 +79,7 @@ enum ring_state {
 	RING_STATE_UP,
 	RING_STATE_DRAIN,
 	RING_STATE_DOWN,
-	RING_STATE_BACKUP /* haproxy: receives no keys while another server is up */
+	RING_STATE_BACKUP /* haproxy only: never receives keys in this ring */
 };
 
 /* The state names, indexed by enum ring_state and terminated by NULL. */
@@ -90,7 +91,7 @@ struct ring_node {
 	char *zone; /* NULL if not specified */
 	uint32_t weight;
 	uint32_t id; /* haproxy's explicit or automatic server ID; 0 in other layouts */
-	bool has_own_id;
+	bool has_own_id; /* id= was specified */
 	bool has_raised_weight; /* libmemcached: weight 0 was specified and is treated as 1 */
 	bool has_name; /* name= was specified, even if it equals the address */
 	uint32_t line; /* line in the file; 0 for an inline list */
@@ -114,7 +115,7 @@ struct ring_spec {
 	struct balance balance; /* haproxy only */
 	struct ring_node *nodes;
 	uint32_t node_count;
-	int32_t *slots; /* redis: the owner of each slot; otherwise NULL */
+	int32_t *slots; /* redis: the node index of each slot; otherwise NULL */
 	/* cassandra: all tokens, offset so that the minimum is 0; else NULL. */
 	struct point *tokens;
 	size_t token_count;
@@ -124,7 +125,7 @@ struct ring_spec {
 
 /*
  * Parse a ring file or a server list. layout is the enum ring_layout for a server list, or -1 for
- * the default; a ring file requires -1. text is not retained. Release spec with ring_spec_release.
+ * layout ring; a ring file requires -1. text is not retained. Release spec with ring_spec_release.
  *
  * Return 0, or -EBADMSG with the line and reason in err, leaving spec empty.
  */
@@ -133,8 +134,9 @@ int ring_spec_parse(struct ring_spec *spec, struct span text, int layout, struct
 
 /*
  * Parse an inline list such as "n1,n2:weight,10.0.0.1:11211:2", with the same results as
- * ring_spec_parse. Weights that could be ports are rejected, such as one above 1000 or one that
- * directly follows a dotted address.
+ * ring_spec_parse. Each item is NAME, NAME:WEIGHT or HOST:PORT:WEIGHT. Weights that could be ports
+ * are rejected, such as one above 1000, one that directly follows a dotted address, or those in
+ * "a:80,b:443".
  */
 int ring_spec_list(struct ring_spec *spec, struct span list, int layout, struct err *err)
 	__attribute__((warn_unused_result));

@@ -16,15 +16,15 @@
 struct straws;
 
 /*
- * Build the hierarchy for spec. takes_keys is indexed by node. Neither argument is retained. Free
- * the result with straws_free.
+ * Build the hierarchy for spec. takes_keys[i] is true if node i is active (see ring.h). Neither
+ * argument is retained. Free the result with straws_free.
  */
 struct straws *straws_new(const struct ring_spec *spec, const bool *takes_keys);
 void straws_free(struct straws *s); /* accepts NULL */
 
 /*
  * Make layout rendezvous place replicas in different zones. zones gives each node's zone number and
- * is copied. A zone gets a second replica only after every zone has one.
+ * is copied. Call this at most once. A zone gets a second replica only after every zone has one.
  */
 void straws_spread(struct straws *s, const uint32_t *zones, uint32_t node_count);
 

@@ -20,7 +20,8 @@ int ring_tokens_add(struct ring_spec *spec, struct span text, uint32_t node, str
 
 /*
  * Check that every node has a token. If no tokens were assigned, give each node one, evenly spaced,
- * as the Cassandra manual computes initial_token. Return 0 or -EBADMSG.
+ * as the Cassandra manual computes initial_token. Return 0, or -EBADMSG if only some nodes have
+ * tokens. spec must have at least one node.
  */
 int ring_tokens_settle(struct ring_spec *spec, struct err *err) __attribute__((warn_unused_result));
 

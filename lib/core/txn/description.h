@@ -25,7 +25,7 @@ enum {
 
 struct txn_participant {
 	struct span name, address; /* as in the plan */
-	unsigned capabilities;
+	unsigned capabilities; /* bitmask of enum txn_capability */
 	/*
 	 * The server identity and the evidence from the vote (see participant.h); empty if unknown.
 	 */
@@ -33,7 +33,7 @@ struct txn_participant {
 };
 
 struct txn_description {
-	struct span gid;
+	struct span gid; /* the transaction's name (global identifier) */
 	bool is_named; /* the user chose the gid */
 	uint64_t epoch; /* the coordinator's epoch when the transaction began */
 	uint64_t begun_ms; /* milliseconds since 1970 */
@@ -45,11 +45,14 @@ struct txn_description {
 	struct span store;
 	uint64_t takeover_ms;
 	uint64_t plan_hash; /* detects reuse of the name with another plan; 0 if unknown */
-	uint32_t count;
+	uint32_t count; /* number of parts */
 	struct txn_participant parts[TXN_BRANCHES_MAX];
 };
 
-/* Return the ID of a branch of this transaction. Its gid points to the description's. */
+/*
+ * Return the ID of the branch for parts[number]. `coordinator` is the coordinator's ID. Its gid
+ * points to the description's.
+ */
 struct branch_id txn_description_branch(const struct txn_description *d, uint64_t coordinator,
 					uint32_t number);
 

@@ -5,9 +5,10 @@
  *	delete NAME		delete NAME
  *	link NAME TARGET	make NAME a symbolic link
  *
- * Words are separated by spaces or tabs. A backslash escapes the next character, as in "a\ b", and
- * \n and \t stand for a newline and a tab. A name must be a relative path that stays inside the
- * directory, and no component may begin with ".tpc". This module does no I/O.
+ * Empty lines and lines that start with # are ignored. Words are separated by spaces or tabs. A
+ * backslash escapes the next character, as in "a\ b", and \n and \t stand for a newline and a tab.
+ * A name must be a relative path that stays inside the directory, and no component may begin with
+ * ".tpc". This module does no I/O.
  */
 #ifndef CORE_TXN_FILE_CHANGES_H
 #define CORE_TXN_FILE_CHANGES_H
@@ -40,14 +41,17 @@ struct file_changes {
 	size_t count;
 };
 
-/* Parse text, allocating the result in the arena. Return 0, or -EBADMSG with the line in err. */
+/*
+ * Parse text, allocating the result in the arena. Return 0, or -EBADMSG if a line is invalid (err
+ * quotes it) or text has FILE_CHANGES_MAX or more newlines.
+ */
 int file_changes_read(struct file_changes *out, struct span text, struct arena *arena,
 		      struct err *err) __attribute__((warn_unused_result));
 
 /*
- * Append text to `out`, with `directory` prefixed to each relative SOURCE. Invalid lines are copied
- * unchanged. Return 0, -EINVAL if a SOURCE is relative and directory is empty, or the error of
- * buf_error.
+ * Append text to `out`, with `directory` prefixed to the relative SOURCE of each put. Link targets
+ * are not changed. Invalid lines are copied unchanged. Return 0, -EINVAL if a SOURCE is relative
+ * and directory is empty, or the error of buf_error.
  */
 int file_changes_make_absolute(struct span text, struct span directory, struct buf *out)
 	__attribute__((warn_unused_result));

@@ -37,7 +37,10 @@ struct txn_plan {
 	uint32_t count; /* at least 1 */
 };
 
-/* Parse a plan, allocating its strings in the arena. Return 0, or set err and return -EBADMSG. */
+/*
+ * Parse a plan, allocating its strings in the arena. Return 0, or set err and return -EBADMSG. The
+ * syntax of addresses and of work is not checked.
+ */
 int txn_plan_read(struct txn_plan *p, struct span text, struct arena *arena, struct err *err)
 	__attribute__((warn_unused_result));
 

@@ -29,6 +29,7 @@ struct txn_request {
 	enum txn_request_kind kind;
 	bool is_named; /* TXN_REQUEST_BEGIN: the user chose the gid, so it may be in use */
 	uint64_t timeout_ms; /* TXN_REQUEST_BEGIN: time allowed until the decision */
+	/* gid names the transaction. The meaning of name and text depends on the kind. */
 	struct span gid, name, text;
 	struct span directory; /* the client's working directory; empty if unknown */
 };
@@ -42,8 +43,9 @@ int txn_request_read(struct span bytes, struct txn_request *out)
 
 struct txn_reply {
 	uint8_t status; /* 0 on success; otherwise an exit status, which `why` explains */
-	uint8_t outcome; /* an enum transaction_outcome */
+	uint8_t outcome; /* enum transaction_outcome (coordinator/transaction/transaction.h) */
 	bool is_late; /* aborted because the deadline passed */
+	/* Participants that have not finished yet, and those that contradict the decision. */
 	struct span pending, mixed; /* comma-separated participant names */
 	struct span why;
 	struct span failures; /* why participants are pending or mixed; may be empty */

@@ -132,7 +132,7 @@ struct txn_effect {
 	bool is_record;
 	/* Fields for a record. */
 	enum txn_record record;
-	bool is_forced; /* call txn_recorded when the record is durable */
+	bool is_forced; /* sync the record, then call txn_recorded; if false, only write it */
 	/* Fields for a call. TXN_RECORD_STEP and TXN_RECORD_AGENT also set `branch`. */
 	uint32_t branch;
 	enum txn_verb verb;
@@ -145,8 +145,9 @@ struct txn_effect {
 bool txn_can_combine(const unsigned *capabilities, uint32_t count);
 
 /*
- * Initialize a transaction whose branches satisfy txn_can_combine. is_named means that the user may
- * ask for the outcome later, so even an abort or a read-only commit must be durable.
+ * Initialize a transaction with count branches, numbered from 0. capabilities holds an enum
+ * txn_capability bitmask for each, and must satisfy txn_can_combine. is_named means that the user
+ * may ask for the outcome later, so even an abort or a read-only commit must be durable.
  */
 void txn_init(struct txn *t, const unsigned *capabilities, uint32_t count, bool is_named);
 
@@ -164,10 +165,16 @@ void txn_restore(struct txn *t, enum txn_record last, uint32_t agent);
 /* Report that a branch has new work. Return false if the commit or abort has begun. */
 bool txn_work(struct txn *t, uint32_t branch);
 
-/* Request a commit. No more work is accepted, and branches without work take no part. */
+/*
+ * Request a commit. No more work is accepted, and branches without work take no part. This does
+ * nothing unless the state is TXN_OPEN.
+ */
 void txn_commit(struct txn *t);
 
-/* Request an abort. Return false if the transaction may already be committed. */
+/*
+ * Request an abort. Return false, and change nothing, if the transaction is or may already be
+ * committed.
+ */
 bool txn_abort(struct txn *t);
 
 /*
@@ -176,7 +183,10 @@ bool txn_abort(struct txn *t);
  */
 bool txn_resolve(struct txn *t, bool is_commit);
 
-/* End the transaction at an operator's request. Answers to outstanding calls are ignored. */
+/*
+ * End the transaction at an operator's request. Answers to outstanding calls are ignored. No
+ * further effects are produced, so prepared branches stay prepared.
+ */
 void txn_abandon(struct txn *t);
 
 /* Report a participant's answer. An answer to a call that was superseded is ignored. */
@@ -194,7 +204,10 @@ void txn_retry(struct txn *t, uint32_t branch);
 /* Get the next effect to carry out. Return false if there is none until the next event. */
 bool txn_next(struct txn *t, struct txn_effect *out) __attribute__((warn_unused_result));
 
-/* Return whether the decision is made and durable enough to be reported to the user. */
+/*
+ * Return whether the decision is made and durable enough to be reported to the user. This is also
+ * true after txn_abandon, even if no decision was made.
+ */
 bool txn_is_decided(const struct txn *t);
 
 /* Return whether a branch has, or may have, ended contrary to the decision. */

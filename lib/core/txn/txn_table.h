@@ -19,7 +19,8 @@
 /* Record kinds in addition to those of enum txn_record. */
 enum {
 	/*
-	 * The body is a byte of capabilities and a participant's address. A zero byte retires it.
+	 * The body is a byte of capabilities and a participant's address. Capabilities of 0 remove
+	 * that participant from the table.
 	 */
 	TXN_LOG_PARTICIPANT = 32,
 	TXN_LOG_FORGOTTEN = 33, /* an operator has discarded the transaction */
@@ -29,7 +30,7 @@ enum {
 };
 
 struct txn_log_record {
-	uint8_t kind;
+	uint8_t kind; /* an enum txn_record, or one of the TXN_LOG_ kinds above */
 	uint64_t number; /* transaction number, unique within the log */
 	bool is_lost; /* the body is damaged */
 	struct span body;
@@ -46,9 +47,9 @@ enum {
 };
 
 /*
- * Return a TXN_LOG_FORGOTTEN record whose body, stored in `room`, is the current time. The
- * retention period starts at that time; a record without a body frees the name at the next
- * compaction.
+ * Return a TXN_LOG_FORGOTTEN record whose body, stored in `room`, is now_ms (milliseconds since
+ * 1970). If the transaction had not ended, its retention period starts at that time; a record
+ * without a body frees the name at the next compaction.
  */
 struct txn_log_record txn_log_forgotten(uint64_t number, uint64_t now_ms,
 					uint8_t room[TXN_LOG_TIME_BYTES]);
@@ -58,7 +59,7 @@ struct txn_entry {
 	struct txn_description description; /* its spans point into `bytes` */
 	struct span bytes; /* the encoded description */
 	enum txn_record last; /* the most advanced record, up to TXN_RECORD_ABORT */
-	uint32_t agent;
+	uint32_t agent; /* index of the last agent, or TXN_NO_BRANCH */
 	uint64_t steps; /* one bit for each compensating branch that has started */
 	bool is_ended, is_mixed, is_damaged; /* is_damaged: its description is lost */
 	bool is_abandoned; /* committed, but forgotten while participants were pending */
@@ -79,8 +80,10 @@ void txn_table_init(struct txn_table *j);
 void txn_table_release(struct txn_table *j);
 
 /*
- * Apply a record. Return false if it is damaged or invalid, in which case information about a
- * transaction may be missing. A step or closing record of an unknown transaction is ignored.
+ * Apply a record, copying what is needed from it. Return false if it is damaged or invalid, in
+ * which case information about a transaction may be missing. A damaged description is not an error
+ * if an earlier record has supplied one. A step or closing record of an unknown transaction is
+ * ignored.
  */
 bool txn_table_apply(struct txn_table *j, const struct txn_log_record *record);
 
@@ -97,7 +100,10 @@ struct txn_entry *txn_table_find(const struct txn_table *j, uint64_t number);
 /* Return the latest transaction with this name, or NULL. */
 struct txn_entry *txn_table_find_gid(const struct txn_table *j, struct span gid);
 
-/* Return the transaction that this branch belongs to, or NULL. The coordinator is not compared. */
+/*
+ * Return the transaction that this branch belongs to, or NULL. Only the latest transaction with the
+ * branch's gid is considered. The coordinator is not compared.
+ */
 struct txn_entry *txn_table_find_branch(const struct txn_table *j, const struct branch_id *id);
 
 /* Build the state machine of an unfinished transaction. Return false if it is too damaged. */

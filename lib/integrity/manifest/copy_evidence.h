@@ -12,7 +12,10 @@
 
 #include "integrity/manifest/stat_cache.h"
 
-/* Counts of listed files. Start with all zeros. */
+/*
+ * Counts of listed files. Start with all zeros. The caller maintains `found`, and the functions
+ * below update the other fields.
+ */
 struct copy_evidence {
 	uint64_t found; /* files that exist, under their old name or a new one */
 	struct stamp_counts unchanged;
@@ -20,7 +23,10 @@ struct copy_evidence {
 	uint64_t replaced_changed; /* newer mtime, new or unknown inode, different contents */
 };
 
-/* Count a file that still matches its checksum. `then` is its recorded stamp. */
+/*
+ * Count a file that still matches its checksum. `now` is its current stamp, and `then` its recorded
+ * one.
+ */
 void copy_evidence_add_unchanged(struct copy_evidence *e, const struct stamp *now,
 				 const struct stamp *then);
 
@@ -28,7 +34,10 @@ void copy_evidence_add_unchanged(struct copy_evidence *e, const struct stamp *no
 void copy_evidence_add_changed(struct copy_evidence *e, const struct stamp *now,
 			       const struct stamp *then);
 
-/* Return whether a copy can explain this file's newer mtime, which then does not prove an edit. */
+/*
+ * Return whether a copy can explain this file's newer mtime, which then does not prove an edit.
+ * Call this after the files have been counted.
+ */
 bool copy_evidence_explains(const struct copy_evidence *e, const struct stamp *now,
 			    const struct stamp *then);
 

@@ -15,7 +15,8 @@
  * Return the spelling of `name` under which the file exists. The alternative spelling replaces
  * Windows backslashes with slashes and decodes the BagIt escapes %0A, %0D and %25. It is used only
  * if it exists and the literal name does not. If is_bagit is set, the decoded name takes precedence
- * instead. The result may point into `other`.
+ * instead. If neither exists, return `name`. Relative names are looked up in the current directory.
+ * `other` is scratch space, and the result may point into it.
  */
 struct span entry_name_on_disk(struct span name, bool is_bagit, struct buf *other);
 
@@ -31,7 +32,10 @@ struct span entry_name_strip_dot(struct span name);
 /* Remove the directory part. "dir/-" becomes "./-", so that it does not mean standard input. */
 struct span entry_name_basename(struct span name);
 
-/* Return the name of the file that a manifest is named after: "x.iso" for "x.iso.sha256". */
+/*
+ * Return the name of the file that a manifest is named after: "x.iso" for "dir/x.iso.sha256". The
+ * result is empty if the file name has no dot.
+ */
 struct span entry_name_from_manifest(const char *manifest);
 
 /*

@@ -1,6 +1,7 @@
 /*
  * Authenticates manifests. The last line of an authenticated manifest is a comment that holds the
- * HMAC-SHA256 (RFC 2104) of all preceding bytes. Other tools ignore the comment.
+ * HMAC-SHA256 (RFC 2104) of all preceding bytes. Other tools ignore the comment. The HMAC does not
+ * prevent replay: an older authentic manifest remains valid.
  *
  * To compute it independently: head -n -1 SUMS | openssl dgst -sha256 -hmac "$(cat KEY)"
  */
@@ -27,8 +28,8 @@
 	}
 
 /*
- * Append the key from the file at `path` to `key`, or do nothing if `path` is NULL. On failure, log
- * the error and return its exit status.
+ * Append the key from the file at `path` to `key`, or do nothing if `path` is NULL. Return
+ * EXIT_YES. On failure, log the error and return its exit status.
  */
 enum exit_code mac_read_key(const char *path, struct buf *key);
 
@@ -38,7 +39,7 @@ enum exit_code mac_read_key(const char *path, struct buf *key);
  */
 bool mac_accepts(uint32_t algs);
 
-/* Warn that the manifest has a signature or an HMAC that was not verified. */
+/* Warn that the manifest's signature (if is_signed) or HMAC (if has_mac) was not verified. */
 void mac_log_unchecked(const char *manifest, bool is_signed, bool has_mac);
 
 /*

@@ -1,7 +1,8 @@
 /*
  * Edits a manifest in memory. The manifest is loaded together with the stamps of its files
  * (stat_cache.h), modified line by line, and replaced atomically. Comments and unchanged lines are
- * preserved byte for byte.
+ * preserved byte for byte, except that an HMAC line is recomputed and every line gets the same
+ * terminator.
  *
  *	code = manifest_edit_open(&l, "SUMS", NULL, NULL);
  *	code = manifest_edit_read(&l, config, operands, out);
@@ -76,13 +77,18 @@ enum exit_code manifest_edit_open(struct manifest_edit *l, const char *manifest,
 void manifest_edit_release(struct manifest_edit *l);
 
 /*
- * Load an existing manifest and its stat cache. If the manifest cannot be read or cannot be updated
- * (for example, it is compressed or signed), log the reason and return an exit status.
+ * Load an existing manifest and its stat cache, without reading the listed files. `manifest` must
+ * hold the one path that was passed to manifest_edit_open. Return EXIT_YES on success. If the
+ * manifest cannot be read or cannot be updated (for example, it is compressed or signed), log the
+ * reason and return an exit status.
  */
 enum exit_code manifest_edit_read(struct manifest_edit *l, const struct verify_config *config,
 				  struct opt_operands manifest, struct out *out);
 
-/* Return whether the loaded manifest lists `name`, which must not start with "./". */
+/*
+ * Return whether the loaded manifest lists `name`, which must not start with "./". Lines that were
+ * added or removed since loading do not affect the result.
+ */
 bool manifest_edit_has_name(const struct manifest_edit *l, struct span name);
 
 /* Append a line with a copy of `text`, and return it. Invalidates earlier pointers to lines. */
@@ -92,7 +98,10 @@ struct manifest_edit_line *manifest_edit_add(struct manifest_edit *l, struct spa
 bool manifest_edit_is_retained(const struct manifest_edit *l,
 			       const struct manifest_edit_line *line);
 
-/* Return whether at least one entry, as opposed to a comment, will be written. */
+/*
+ * Return whether at least one entry, as opposed to a comment, will be written. A line from
+ * manifest_edit_add counts only once it has a stamp.
+ */
 bool manifest_edit_has_entries(const struct manifest_edit *l);
 
 /* Return whether the manifest lists files below `directory` and all of them are LINE_MISSING. */
@@ -124,7 +133,9 @@ uint32_t manifest_edit_alg_of(const struct manifest_edit *l, const struct manife
 uint32_t manifest_edit_resolve_alg(struct manifest_edit *l, const struct manifest_edit_line *line);
 
 /*
- * Replace the manifest and then the stat cache, each atomically and only if needed. Log any error.
+ * Replace the manifest and then the stat cache, each atomically. The manifest is written if
+ * is_changed is set, and the cache if is_changed or is_cache_changed is. Return EXIT_YES, or log
+ * the error and return its exit status; the manifest may then have been replaced without the cache.
  * If another process has modified the manifest since it was read, leave it alone and return
  * EXIT_RETRY.
  */

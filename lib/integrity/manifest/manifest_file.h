@@ -19,24 +19,31 @@
 struct manifest_file_handler {
 	void *context;
 	/*
-	 * Called for each record, without its terminator. Numbers start at 1. Return false to stop.
+	 * Called for each record, without its terminator. Numbers start at 1. The record is valid
+	 * only during the call. Return false to stop.
 	 */
 	bool (*record)(void *context, struct span record, uint64_t number);
 	void (*pause)(void *context); /* called before a read that would block; may be NULL */
-	/* In: whether NUL terminators are expected. Out: whether the manifest uses them. */
+	/*
+	 * In: whether NUL terminators are expected; this is only a hint. Out: whether the manifest
+	 * uses them, as detected from its first block. Must not be NULL.
+	 */
 	bool *is_zero;
 };
 
 /*
- * Open a manifest; "-" means standard input. Return a descriptor or a negative errno. If `key` is
- * not empty, return -EKEYREJECTED unless the manifest ends with a valid HMAC.
+ * Open a manifest; "-" means standard input, and a URL is downloaded completely. Return a
+ * descriptor or a negative errno. If `key` is not empty, return -EKEYREJECTED unless the manifest
+ * ends with a valid HMAC.
  */
 int manifest_file_open(const char *path, struct span key, struct err *err)
 	__attribute__((warn_unused_result));
 
 /*
  * Pass each record to the handler. A seekable file other than standard input is read from its start
- * on every call. Return 0 at the end or if the handler stops, or else a negative errno.
+ * on every call. Return 0 at the end or if the handler stops, or else a negative errno, such as
+ * -EMSGSIZE for a record longer than LIMIT_RECORD_BYTES or -EBADMSG for corrupt data. Records may
+ * have been delivered before an error.
  */
 int manifest_file_read(int fd, const struct manifest_file_handler *handler, struct err *err)
 	__attribute__((warn_unused_result));
@@ -46,7 +53,7 @@ void manifest_file_close(int fd);
 
 /*
  * Return a message that explains how to convert a compressed or UTF-16 manifest to plain text, or
- * NULL if it needs no conversion. The string is static.
+ * NULL if it needs no conversion or cannot be read. The string is static.
  */
 const char *manifest_file_conversion_hint(const char *path);
 

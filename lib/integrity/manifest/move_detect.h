@@ -32,14 +32,14 @@ void move_detect_init(struct move_detect *a);
 void move_detect_release(struct move_detect *a);
 
 /*
- * Add a digest of a missing file; move_detect_pop returns its id. If one id has several digests,
- * only the longest counts, because the others may be CRCs.
+ * Add a digest of a missing file. The caller chooses `id`, which move_detect_pop returns. If one id
+ * has several digests, only the longest counts, because the others may be CRCs.
  */
 void move_detect_add(struct move_detect *a, struct span digest, size_t id);
 
 /*
  * Return the id of a missing file that has one of the job's digests, and remove it from the index.
- * Return MOVE_DETECT_NONE if there is no such file.
+ * Return MOVE_DETECT_NONE if there is no such file. The job's verdict must be HASH_DONE.
  */
 int64_t move_detect_pop(struct move_detect *a, const struct hash_job *job);
 

@@ -38,14 +38,17 @@ void origins_release(struct origins *o);
 void origins_add(struct origins *o, size_t line);
 
 /*
- * Return the entry that most likely describes the file at `path`, or NULL. A file matches by:
+ * Return the entry that most likely describes the file at `path`, or NULL. `now` is the current
+ * stamp of that file. A file matches by:
  *
  * - its inode and mtime;
  * - its size and an mtime that is precise enough to be unique;
  * - its base name and size, if the mtime is unchanged, `copies` explains it, or the entry has
  *   failed before.
  *
- * If `copies` is NULL, any mtime counts as explained.
+ * If `copies` is NULL, any newer mtime counts as explained. The size is not compared for an entry
+ * without a stamp. The search is best effort: it examines at most 32 entries for each inode, mtime
+ * or name.
  */
 const struct origin *origins_find(struct origins *o, const char *path, const struct stamp *now,
 				  const struct copy_evidence *copies);

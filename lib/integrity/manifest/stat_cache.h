@@ -36,7 +36,10 @@ enum stamp_age {
 	STAMP_NEWER
 };
 
-/* Files with a newer mtime and unchanged contents. An interrupted update passes these on. */
+/*
+ * Counts of the files with a newer mtime and unchanged contents (see copy_evidence.h). They are
+ * saved in the cache so that the next update can continue an interrupted one.
+ */
 struct stamp_counts {
 	uint64_t touched;
 	uint64_t replaced; /* the subset that has a new or unknown inode */
@@ -62,16 +65,18 @@ bool stamp_is_none(const struct stamp *s);
 bool stamp_equal(const struct stamp *a, const struct stamp *b);
 
 /*
- * Return the stamp to record for a file that was read. A file written within the last two seconds
- * could be written again without a change in its timestamps, so its ctime is cleared to force a
- * reread. The size and mtime are kept, because they distinguish an edit from corruption.
+ * Return the stamp to record for a file that was read, given its stamp from before the read. A file
+ * written within the last two seconds could be written again without a change in its timestamps, so
+ * its ctime is cleared to force a reread. The size and mtime are kept, because they distinguish an
+ * edit from corruption.
  */
 struct stamp stamp_to_record(const struct stamp *before);
 
 /*
- * Return the stamp to record for a file that failed verification. The file is read again by every
- * update, and counts as edited only once its mtime is later than in both `now` and `then`, and its
- * checksum is no longer `digest`. A hash of `digest` takes the place of the ctime.
+ * Return the stamp to record for a file that failed verification. `now` is its current stamp, and
+ * `then` its recorded one. The file is read again by every update, and counts as edited only once
+ * its mtime is later than in both `now` and `then`, and its checksum is no longer `digest`. A hash
+ * of `digest` takes the place of the ctime.
  */
 struct stamp stamp_of_failed(const struct stamp *now, const struct stamp *then, struct span digest);
 
@@ -81,7 +86,10 @@ bool stamp_has_failed(const struct stamp *s);
 /* Return whether a recorded stamp was made by stamp_of_failed with this digest. */
 bool stamp_has_failed_with(const struct stamp *s, struct span digest);
 
-/* Compare the mtime of a file with the recorded one. */
+/*
+ * Compare a file's current mtime (`now`) with the recorded one (`then`). The ctime decides doubtful
+ * cases, such as an mtime in the future.
+ */
 enum stamp_age stamp_age(const struct stamp *now, const struct stamp *then);
 
 /*

@@ -10,6 +10,10 @@
 #include "integrity/scan/failure_sample.h"
 
 struct verify_tally {
+	/*
+	 * The caller increments these. good to unstable count files by verdict, `ignored` counts
+	 * entries that got no verdict, and `malformed` counts lines.
+	 */
 	uint64_t good, mismatched, unknown, missing, unreadable, unstable, ignored, malformed;
 	uint64_t md5; /* mismatches of MD5 lines */
 	uint32_t algs; /* bits (1 << id) of the algorithms by which files have matched */
@@ -26,7 +30,10 @@ void tally_add_failure(struct verify_tally *t, const char *path);
 /* Return the number of files that have a verdict. */
 uint64_t tally_file_count(const struct verify_tally *t);
 
-/* Log the counts. If has_names is set and some files are OK, add the first few failed names. */
+/*
+ * Log the counts as an error. At least one count other than `ignored` must be nonzero. If has_names
+ * is set and some files are OK, add the first few failed names.
+ */
 void tally_log(const struct verify_tally *t, const char *manifest, bool has_names);
 
 #endif

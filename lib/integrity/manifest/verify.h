@@ -16,13 +16,13 @@ struct verify_config {
 	int alg; /* enum digest_id, or -1 to detect it */
 	int is_quiet; /* omit OK rows */
 	int is_status; /* omit all rows */
-	int is_lenient; /* ignore malformed lines */
-	int ignores_missing;
+	int is_lenient; /* malformed lines are logged, but do not cause failure */
+	int ignores_missing; /* missing files get no verdict */
 	int is_basename; /* ignore the directory part of names */
 	const char *directory; /* base directory; NULL: the current directory */
-	int is_zero;
+	int is_zero; /* end rows with NUL, and expect NUL-terminated manifest lines */
 	int is_json;
-	uint64_t jobs; /* 0: one per processor */
+	uint64_t jobs; /* number of hashing threads; 0: one per processor */
 	int progress; /* enum progress_mode */
 	int reading; /* enum hash_cache_mode */
 	struct walk_limits limits; /* for audit and update */
@@ -40,7 +40,14 @@ typedef enum exit_code verify_set_fn(const struct verify_config *config, const c
 
 /*
  * Verify the files of each manifest, write a verdict for each file, and return the worst exit
- * status. An operand that is a recovery set goes to check_set. No operand means standard input.
+ * status. An operand that is a recovery set goes to check_set, unless config->hmac is set: every
+ * operand is then read as a manifest. No operand means standard input. Errors are logged. The
+ * statuses include:
+ *
+ * - EXIT_NO: a file differs or is missing, no file was verified, or the HMAC is rejected
+ * - EXIT_IO: a file is unreadable, or changed while it was read
+ * - EXIT_MALFORMED: a line is malformed, or the manifest has no entries
+ * - EXIT_UNAVAILABLE: an algorithm is not available
  */
 enum exit_code verify_all(const struct verify_config *config, struct opt_operands operands,
 			  struct out *out, verify_set_fn *check_set);
@@ -62,8 +69,8 @@ struct verify_listener {
 	enum verify_action (*record)(void *context, struct span record,
 				     const struct manifest_entry *entry);
 	/*
-	 * Called with the result for each file. Return true to take over the verdict, which the
-	 * verifier then neither prints nor counts.
+	 * Called with the result for each file that was not skipped. Return true to take over the
+	 * verdict, which the verifier then neither prints nor counts.
 	 */
 	bool (*entry)(void *context, const struct hash_job *job);
 	/*

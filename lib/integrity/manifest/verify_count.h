@@ -15,6 +15,7 @@ struct verify_sizes {
 	const struct verify_listener *listener; /* or NULL */
 };
 
+/* Return the total in bytes, or 0 if it is unknown, as for downloads or a piped manifest. */
 progress_count verify_count_bytes; /* its context is a struct verify_sizes */
 
 /* Return a line parser that is configured from the options and the manifest's file name. */

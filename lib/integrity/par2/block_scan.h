@@ -27,7 +27,8 @@ typedef void block_scan_found_fn(void *context, size_t number, uint64_t offset);
 
 /*
  * Search `path` for slices that start at offsets in [from, end). The file is treated as padded with
- * zeros. Return 0 or a negative errno.
+ * zeros. After a match, the search resumes at the end of that slice, so a slice that overlaps it is
+ * missed. Return 0 or a negative errno.
  */
 int block_scan_file(struct block_scan *s, const char *path, uint64_t from, uint64_t end,
 		    block_scan_found_fn *found, void *context) __attribute__((warn_unused_result));

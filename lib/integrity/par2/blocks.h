@@ -33,12 +33,12 @@ struct blocks {
 };
 
 /*
- * Verify all files of the set with `jobs` threads (0: one per processor). Search for displaced
- * slices in the damaged files, in `others`, and in the files that have the size and directory of a
- * missing file.
+ * Verify all files of the set with `jobs` threads (0: one per processor). If slices are missing,
+ * search for them in the FILE_DAMAGED files, in the files named by `others`, and in the files that
+ * have the size and directory of a missing file.
  *
  * Return 0 or a negative errno; release `b` in either case. An unreadable file is not an error: it
- * is logged and recorded in b->states.
+ * is logged and recorded in b->states. `volumes` must outlive `b`.
  */
 int blocks_find(struct blocks *b, const struct volumes *volumes, struct opt_operands others,
 		uint64_t jobs, struct err *err) __attribute__((warn_unused_result));
@@ -54,7 +54,10 @@ int blocks_read(const struct blocks *b, struct slice_reader *reader, size_t slic
 /* Return whether every located slice is at its original position. */
 bool blocks_are_in_place(const struct blocks *b);
 
-/* Return whether a file contains any of its own slices. If not, it may be an unrelated file. */
+/*
+ * Return whether the set's file with index `file` contains any of its own slices. If not, it may be
+ * an unrelated file.
+ */
 bool blocks_file_has_own(const struct blocks *b, size_t file);
 
 /* Return the number of a file's slices that were not found. */

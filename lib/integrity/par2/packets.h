@@ -26,8 +26,11 @@ struct packet_reader {
 };
 
 /*
- * Call p->fn for each intact packet. Return 0, or the nonzero result of p->fn. The running time is
- * linear in the volume's size, even if the headers are forged.
+ * Call p->fn for each intact packet. Return 0, or the nonzero result of p->fn. A read error only
+ * sets p->error, and the unreadable region is skipped. Zero the result fields before the call.
+ *
+ * To keep the running time linear even if headers are forged, the reader gives up and returns 0
+ * once the corrupt packets claim more than twice the volume's size in total.
  */
 int packets_read(struct packet_reader *p) __attribute__((warn_unused_result));
 

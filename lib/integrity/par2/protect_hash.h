@@ -27,7 +27,10 @@
 bool protect_hash_first(struct par2_set *set, char *const *paths, uint64_t jobs,
 			struct progress *progress);
 
-/* Start hashing the whole files. `set` and `paths` must stay valid until protect_hash_end. */
+/*
+ * Start hashing the whole files. `set` and `paths` must stay valid until protect_hash_end. If only
+ * one thread is available, all hashing is done before this function returns.
+ */
 struct protect_hash *protect_hash_begin(struct par2_set *set, char *const *paths, uint64_t jobs,
 					struct progress *progress);
 

@@ -11,6 +11,8 @@
 /*
  * Compute the lost blocks with `jobs` threads (0: one per processor), and write them to fd,
  * concatenated in slice order. If fd is negative, only check whether the recovery blocks suffice.
+ * Otherwise fd must be seekable, and b->lost must not be 0. Each block is padded to the slice size,
+ * and the first is written at offset 0.
  *
  * Return 0, -ENODATA if there are too few usable recovery blocks, -EAGAIN if the result fails its
  * checksums because a file changed, or another negative errno.

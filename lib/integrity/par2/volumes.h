@@ -28,8 +28,8 @@ struct recovery_block {
 struct volumes {
 	struct par2_set *set;
 	char *directory; /* base directory of the file names */
-	char **paths;
-	size_t count;
+	char **paths; /* of the volumes; the named one comes first if it exists */
+	size_t count; /* number of paths */
 	struct recovery_block *recovery; /* sorted by exponent, without duplicates */
 	size_t recovery_count, recovery_cap;
 	struct timespec mtime; /* of the oldest volume */
@@ -46,7 +46,8 @@ bool is_par2_file(const char *path);
 /*
  * Open the set that the volume at `path` belongs to. File names are relative to `directory`, or to
  * the volume's own directory if that is NULL. Return EXIT_YES. On failure, log the error, release
- * `v` and return the exit status for that error.
+ * `v` and return the exit status for that error. Damaged or unreadable volumes cause only a
+ * warning, as long as the others describe the set. A set may open with no recovery blocks.
  */
 enum exit_code volumes_open(struct volumes *v, const char *path, const char *directory,
 			    struct progress *progress) __attribute__((warn_unused_result));
@@ -62,8 +63,9 @@ char *volumes_path(const struct volumes *v, const char *name);
 char *volumes_stem(const char *path);
 
 /*
- * Return the sorted paths of all volumes with this stem, or NULL if there are none. The caller
- * frees each path and the array with mem_free.
+ * Return the sorted paths of all volumes with this stem, or NULL if there are none or the directory
+ * cannot be read. Store their number in *count. The caller frees each path and the array with
+ * mem_free.
  */
 char **volumes_list(const char *stem, size_t *count);
 

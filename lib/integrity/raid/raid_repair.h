@@ -9,7 +9,12 @@
 
 /*
  * Check the files of the set that was opened from `path`, repair them, and write their verdicts.
- * `is_named` has one element for each file and selects it; NULL selects all files.
+ * `is_named` has one element for each file and selects it; NULL selects all files. Errors are
+ * logged. Return the worst exit status, including:
+ *
+ * - EXIT_YES: every selected file is intact or repaired (in a dry run, repairable)
+ * - EXIT_NO: a file cannot be recovered, or was kept because it is newer than the set
+ * - EXIT_IO: a file cannot be read or replaced
  */
 enum exit_code raid_repair(struct raid_set *m, const char *path, const struct repair_config *config,
 			   const bool *is_named, struct out *out);

@@ -20,9 +20,9 @@ enum {
 struct encode_job {
 	uint64_t jobs; /* number of threads; 0: one per processor */
 	size_t slice_count;
-	uint64_t slice_size;
+	uint64_t slice_size; /* in bytes */
 	const uint16_t *exponents; /* in ascending order */
-	size_t sum_count; /* number of exponents */
+	size_t sum_count; /* number of exponents; at least 1 */
 	void *context;
 	/*
 	 * Read `size` bytes of a slice, starting at offset `at`. Return 1 on success, 0 to leave
@@ -36,7 +36,11 @@ struct encode_job {
 	 */
 	void (*loaded)(void *context, size_t first, const char *const *rows, size_t count,
 		       uint64_t at, size_t size);
-	/* Called with the finished sums of the column at `at`. Return 0 or a negative errno. */
+	/*
+	 * Called with the finished sums of the column at `at`: one buffer of `size` bytes per
+	 * exponent, valid during the call. `pool` is idle, and may be passed to encode_add. Return
+	 * 0 or a negative errno.
+	 */
 	int (*done)(void *context, uint64_t at, char *const *sums, size_t size,
 		    struct thread_pool *pool);
 };

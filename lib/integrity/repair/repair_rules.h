@@ -22,12 +22,12 @@ enum file_state {
 
 struct repair_config {
 	const char *directory; /* base directory; NULL: the default for the kind of set */
-	int is_purging; /* damaged copies are removed at the end */
+	int is_purging; /* remove the damaged originals if the repair succeeds */
 	int is_dry_run;
-	int overwrites_newer;
+	int overwrites_newer; /* also repair files that may have been edited; see repair_is_newer */
 	int is_quiet;
 	int is_json;
-	uint64_t jobs; /* 0: one per processor */
+	uint64_t jobs; /* number of threads; 0: one per processor */
 	int progress; /* enum progress_mode */
 };
 
@@ -41,7 +41,10 @@ enum repair_plan {
 /* Return whether `a` is later than `b`. */
 bool repair_is_later(struct timespec a, struct timespec b);
 
-/* Return whether a file may have been edited after a set with the mtime `set_time` was written. */
+/*
+ * Return whether a file may have been edited after a set with the mtime `set_time` was written.
+ * That is the case if its mtime is later, or is equal and its ctime is no later.
+ */
 bool repair_is_newer(const struct stat *file, struct timespec set_time);
 
 /* Report that `count` differing files are newer than the set, and what to do. Silent for 0. */

@@ -1,6 +1,10 @@
 /*
- * Atomically replaces a damaged or lost file with a repaired one, preserving its mode, owner,
- * timestamps and extended attributes. The damaged original is kept as NAME.damaged.
+ * Replaces a damaged or lost file with a repaired one. The damaged original is kept as
+ * NAME.damaged, or NAME.damaged-N if that name is taken. The replacement is atomic if the original
+ * can be hard-linked; otherwise the name is briefly missing.
+ *
+ * The mode, owner, timestamps and extended attributes are preserved where possible. Set-user-ID
+ * bits and file capabilities are dropped, and the mtime is limited by restore_mtime.
  *
  *	restore_open(&r, &place, &err);
  *	...fd_write(r.file.fd, ...)...
@@ -49,14 +53,15 @@ struct restore_target {
 };
 
 /*
- * Return the mtime for a repaired file: that of `old` (all zeros if the file was missing), but
- * never later than the set's, or the next repair would take the file for an edited one.
+ * Return the mtime for a repaired file: the earlier of the mtime in `old` and set_time, so that the
+ * next repair does not take the file for an edited one. If the file was missing, `old` is all zeros
+ * and the result is set_time.
  */
 struct timespec restore_mtime(const struct stat *old, struct timespec set_time);
 
 /*
- * Restrict the mode of a recovery file so that it grants no more access than any of `files`, whose
- * contents it reveals. Log a warning on failure.
+ * Restrict the mode of a recovery file so that it grants its group and others no more access than
+ * each of `files`, whose contents it reveals. Log a warning on failure.
  */
 void restore_restrict(int fd, const char *path, const struct stat *files, size_t count);
 
@@ -75,8 +80,8 @@ int restore_open(struct restore *r, const struct restore_target *target, struct 
 	__attribute__((warn_unused_result));
 /*
  * Sync the replacement, keep the damaged original, and move the replacement into place. Return 0,
- * -EAGAIN if the target was written or created since restore_open, -EBUSY if a process has it open
- * for writing, or another negative errno.
+ * -EAGAIN if the target was written or created since restore_open, -EBUSY if a process is known to
+ * have it open for writing (see writers.h), or another negative errno.
  */
 int restore_commit(struct restore *r, struct err *err) __attribute__((warn_unused_result));
 

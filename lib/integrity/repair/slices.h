@@ -42,9 +42,9 @@ int slice_read(struct slice_reader *r, const char *path, uint64_t offset, uint64
 void slice_reader_release(struct slice_reader *r);
 
 /*
- * Add bytes [at, at + size) of `count` slices (at most SLICES_BATCH) to the MD5s in `results`. The
- * MD5s are final once at + size reaches slice_size. `size` must be a multiple of 64, except in that
- * last call.
+ * Add bytes [at, at + size) of `count` slices (at most SLICES_BATCH) to the MD5s in `results`.
+ * rows[i] points to those bytes of slice i. A call with at == 0 starts new MD5s. The MD5s are final
+ * once at + size reaches slice_size. `size` must be a multiple of 64, except in that last call.
  */
 void slices_hash(struct par2_slice *results, const char *const *rows, size_t count, uint64_t at,
 		 size_t size, uint64_t slice_size);
@@ -53,10 +53,10 @@ void slices_hash(struct par2_slice *results, const char *const *rows, size_t cou
 struct slice_run {
 	const char *path;
 	uint64_t file_size, slice_size;
-	size_t first, count; /* count is at most SLICES_BATCH */
-	struct par2_slice *results;
+	size_t first, count; /* first is a slice index in the file; count <= SLICES_BATCH */
+	struct par2_slice *results; /* count elements; only their MD5s are set */
 	struct progress *progress; /* or NULL */
-	int error; /* result: 0 or a negative errno */
+	int error; /* must be 0 initially; result: 0 or a negative errno */
 };
 
 /* Compute the MD5 of each slice in the run. `buffer` must hold SLICES_BUFFER_BYTES. */

@@ -11,7 +11,8 @@
 
 /*
  * Return -EBUSY if a process has the file open or mapped for writing, and otherwise 0. This works
- * only for the file's owner and root, and only on local file systems.
+ * only for the file's owner and root, and only on ext2/3/4, XFS, Btrfs, ZFS, F2FS, FAT, tmpfs and
+ * overlayfs. In any other case the result is 0.
  */
 int writers_check_none(const char *path, struct err *err) __attribute__((warn_unused_result));
 
@@ -20,7 +21,7 @@ int writers_watch(const char *path);
 
 /*
  * Return whether any local process, including the caller, has closed the file after opening it for
- * writing, since writers_watch or the previous call.
+ * writing, since writers_watch or the previous call. Return false if watch is -1.
  */
 bool writers_have_closed(int watch);
 

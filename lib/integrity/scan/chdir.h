@@ -21,7 +21,10 @@ struct chdir_scope {
 		.help = "resolve file names relative to DIR" \
 	}
 
-/* Change to `dir`, or do nothing if it is NULL. Return false, after logging, on failure. */
+/*
+ * Change to `dir`, or do nothing if it is NULL. Return false, after logging, on failure. The change
+ * affects all threads. After success, call chdir_leave with the same scope.
+ */
 bool chdir_enter(struct chdir_scope *v, const char *dir);
 
 /* Return to the previous directory, if chdir_enter changed it. */

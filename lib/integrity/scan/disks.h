@@ -22,7 +22,9 @@ void disks_free(struct disks *d); /* accepts NULL */
 
 /*
  * Return the mutex of the rotational disk that holds this file; all partitions of a disk share one.
- * Return NULL if the file is not on such a disk, or if `d` is NULL. Thread-safe.
+ * Return NULL if the file is not on such a disk, if it is neither a regular file nor a block
+ * device, or if `d` is NULL. The mutex is not locked, and belongs to `d`. This function is
+ * thread-safe.
  */
 pthread_mutex_t *disks_lock_of(struct disks *d, const struct stat *st);
 

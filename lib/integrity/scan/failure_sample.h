@@ -15,7 +15,7 @@ struct failure_sample {
 	bool is_full;
 };
 
-/* Add a name. At most five are kept. */
+/* Add a copy of a name. At most five are kept, and fewer if they exceed half a log line. */
 void failure_sample_add(struct failure_sample *n, const char *path);
 
 /*

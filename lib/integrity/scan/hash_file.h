@@ -36,7 +36,7 @@ enum hash_verdict {
 	HASH_DONE,
 	HASH_MISSING, /* no such file */
 	HASH_UNREADABLE, /* exists, but cannot be read */
-	HASH_UNSTABLE, /* changed during both attempts to read it */
+	HASH_UNSTABLE, /* changed during every attempt to read it */
 	HASH_UNKNOWN /* a required library is not installed */
 };
 
@@ -57,7 +57,7 @@ struct hash_job {
 	struct checksum checksum; /* also computed, unless its kind is CHECKSUM_NONE */
 	uint64_t size_max; /* download limit in bytes, for HASH_FETCHED */
 	uint8_t expected[LIMIT_DIGEST_BYTES]; /* the digest or checksum to verify */
-	bool expects_size;
+	bool expects_size; /* hash_match_name also compares size with expected_size */
 	uint64_t expected_size;
 };
 
@@ -74,32 +74,38 @@ struct hasher;
 
 /* Create a hasher. `config` must outlive it. */
 struct hasher *hasher_new(const struct hasher_config *config);
-void hasher_free(struct hasher *h); /* accepts NULL */
+void hasher_free(struct hasher *h); /* accepts NULL; the queue must be empty */
 
 /*
  * Hash one file and fill in the job's results. A file whose size, mtime or ctime changes during the
- * read is read once more. A write can still go unnoticed, because kernel timestamps advance in
- * ticks of a few milliseconds.
+ * read is read once more, unless it is standard input or a download. A write can still go
+ * unnoticed, because kernel timestamps advance in ticks of a few milliseconds.
  */
 void hasher_run(struct hasher *h, struct hash_job *job);
 
 /*
  * Queue a job to be hashed together with others, which is faster. Return false if the job is not
- * suitable; the caller then finishes the queue and calls hasher_run. Fewer than HASH_MANY_MAX jobs
- * must be queued.
+ * suitable; the caller then finishes the queue and calls hasher_run. The queue must hold fewer than
+ * HASH_MANY_MAX jobs before the call. The job must stay valid until hasher_run_queued delivers it.
  */
 bool hasher_enqueue(struct hasher *h, struct hash_job *job);
 
 /* Return the number of queued jobs. */
 unsigned hasher_count_queued(const struct hasher *h);
 
-/* Called for a finished job, which is then no longer in the queue. */
+/* Called for a finished job, which the hasher does not use again. It must not queue jobs. */
 typedef void hasher_done_fn(void *context, struct hash_job *job);
 
-/* Hash one more piece of every queued file, and pass each finished job to fn. */
+/*
+ * Hash one more piece of every queued file, and pass each finished job to fn. Jobs may finish in
+ * any order. To finish the queue, repeat until hasher_count_queued returns 0.
+ */
 void hasher_run_queued(struct hasher *h, hasher_done_fn *fn, void *context);
 
-/* Return the algorithm whose digest equals job->expected, or DIGEST_COUNT if none does. */
+/*
+ * Return the algorithm whose digest equals job->expected, or DIGEST_COUNT if none does. Here and in
+ * hash_match_name, the job's verdict must be HASH_DONE.
+ */
 enum digest_id hash_match(const struct hash_job *job);
 
 /*

@@ -21,13 +21,14 @@
 struct hash_many_file {
 	struct hash_job *job;
 	struct span piece; /* the data for this round */
-	bool is_long;
+	bool is_long; /* larger than SMALL_FILE_BYTES */
 	bool has_failed; /* unreadable or changed; must be reread with hasher_run */
 	int fd; /* -1 once the last piece has been read */
 	struct stat before; /* private */
 	struct digest_stream streams[DIGEST_COUNT];
 };
 
+/* Zero-initialize the struct, and set config, before use. */
 struct hash_many {
 	const struct hasher_config *config;
 	struct hash_many_file files[HASH_MANY_MAX];

@@ -1,6 +1,6 @@
 /*
  * Converts the configurations of other programs to ring files. Only settings that affect key
- * placement are imported.
+ * placement are imported. The "peer" is the program whose configuration is read.
  */
 #ifndef CORE_RING_IMPORT_IMPORT_H
 #define CORE_RING_IMPORT_IMPORT_H
@@ -23,7 +23,10 @@ extern const char *const ring_import_names[];
 
 /* Selects an upstream, backend, pool or datacenter, and describes the imported one. */
 struct ring_import_section {
-	/* in: the section, or empty for the only one that hashes; out: its name. */
+	/*
+	 * In: the name of the section to import, or empty if only one section places keys by hash.
+	 * Out: the name of the imported section.
+	 */
 	struct span name;
 	struct span key; /* result: the expression whose value the peer hashes, or empty */
 	const char *warning; /* result: static text on how the peer changes keys, or NULL */
@@ -34,7 +37,8 @@ struct ring_import_section {
  * Append the ring file for the selected section of text to `to`, which must be empty, and fill in
  * *section. Its spans are views of text or of static strings.
  *
- * Return 0, or -EBADMSG with the reason in err, in which case `to` may hold partial output.
+ * Return 0, or -EBADMSG with the reason in err, in which case `to` may hold partial output. It is
+ * an error if no section or more than one matches.
  */
 int ring_import(enum ring_import_format format, struct span text,
 		struct ring_import_section *section, struct buf *to, struct err *err)

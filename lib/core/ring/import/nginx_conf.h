@@ -15,12 +15,15 @@ enum {
 
 struct nginx_directive {
 	struct span words[LIMIT_NGINX_WORDS]; /* views of the text, without quotes */
-	size_t count;
+	size_t count; /* number of words; may be 0, as for a closing brace */
 	bool has_more_words; /* further words were dropped */
 	char end; /* the terminator: ; { or } */
 };
 
-/* Consume the next directive from text. Return false if no complete directive remains. */
+/*
+ * Consume the next directive from text. Return false if no complete directive remains. Comments are
+ * skipped, and backslash escapes are not interpreted.
+ */
 bool nginx_cut_directive(struct span *text, struct nginx_directive *out);
 
 #endif

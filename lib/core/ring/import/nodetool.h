@@ -7,6 +7,7 @@
 #include "base/span.h"
 
 struct nodetool_line {
+	/* state is Normal, Joining, Leaving or Moving. token is not validated. */
 	struct span address, rack, state, token;
 };
 

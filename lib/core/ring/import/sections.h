@@ -24,12 +24,12 @@ struct sections {
 	struct span wanted; /* requested section name; empty for any */
 	struct span section; /* current section name; data is NULL outside a section */
 	struct span layout, hash, tag; /* settings of the current section; empty if unspecified */
-	bool is_avalanched;
+	bool is_avalanched; /* write the hash as HASH+avalanche */
 	struct balance balance;
 	struct span key; /* the expression whose value the peer hashes; empty: none */
 	struct sections_error fault; /* first error in the current section */
 	struct buf nodes; /* node lines of the current section */
-	struct buf *to;
+	struct buf *to; /* receives the ring file */
 	struct sections_error refused; /* first error in the selected section */
 	struct span taken, taken_key; /* name and key expression of the selected section */
 	struct balance taken_balance; /* balance method of the selected section */
@@ -42,8 +42,8 @@ struct sections {
 void sections_begin(struct sections *m, struct span name);
 
 /*
- * Record an error at the position `from` in the text. It is reported only if the current section is
- * selected. why must be a static string.
+ * Record an error at the position `from` in the text. Only a section's first error is kept, and it
+ * is reported only if that section is selected. why must be a static string.
  */
 void sections_refuse(struct sections *m, struct span from, const char *why);
 
@@ -53,7 +53,10 @@ void sections_refuse(struct sections *m, struct span from, const char *why);
  */
 void sections_add_unread(struct sections *m, struct span from);
 
-/* End the current section, and write it to m->to if it is the first that matches. */
+/*
+ * End the current section, and write it to m->to if it is the first that matches. A section counts
+ * as placing keys by hash only if the caller has set m->layout.
+ */
 void sections_end(struct sections *m);
 
 /* Append the attribute key=value to the current node line. */
