@@ -1,5 +1,6 @@
 /*
- * Option table rows that several verbs share. Most macros take the name of a config struct.
+ * Option table rows that several verbs share. config is the tag of the verb's config struct, which
+ * must have the members that the macro names. text is the option's help text.
  */
 #ifndef CKCHECK_COMMON_OPTIONS_H
 #define CKCHECK_COMMON_OPTIONS_H
@@ -15,6 +16,7 @@
 #include "integrity/scan/chdir.h"
 #include "os/thread_pool.h"
 
+/* A flag that stores number in member. short_name is 0 if there is no short option. */
 #define FLAG(config, member, number, long_name, short_name, text) \
 	{ \
 		.name = (long_name), .letter = (short_name), .kind = OPT_FLAG, .value = (number), \
@@ -52,8 +54,10 @@
 		.help = "number of threads (default: one per processor)" \
 	}
 #define JSON(config) FLAG(config, is_json, 1, "json", 0, "print one JSON object per line")
+/* --json, for verbs that write files. */
 #define WRITTEN(config) \
 	FLAG(config, is_json, 1, "json", 0, "print a JSON object for each file written")
+/* --state. end is a string literal: the suffix of the default state file's name. */
 #define STATE(config, end) \
 	{ \
 		.name = "state", .kind = OPT_TEXT, .argument = "FILE", .hint = OPT_HINT_FILE, \

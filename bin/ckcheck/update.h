@@ -1,5 +1,6 @@
 /*
- * ckcheck update: updates a manifest, reading only the files that have changed.
+ * ckcheck update: updates a manifest, reading only new files and those whose size, timestamps or
+ * inode have changed.
  */
 #ifndef CKCHECK_UPDATE_H
 #define CKCHECK_UPDATE_H

@@ -2,7 +2,7 @@
  * The layout of counters in a store, and functions to read and delete them.
  *
  * The key holdfast/count/NAME holds "VALUE MARK", where MARK is a random ID of the call that wrote
- * it. A sequence holds "VALUE next MARK".
+ * it. A sequence (dcount next) holds "VALUE next MARK".
  *
  * A counter may also have shards, whose keys are the counter's key, a NUL and a shard number. The
  * counter's value is the sum of all its keys. Names cannot contain a NUL, so one key range covers
@@ -34,7 +34,10 @@ enum {
 /* Append the key of a shard to key. Shard 0 is the counter's main key. */
 void counter_key(struct buf *key, const char *name, uint64_t shard);
 
-/* Return the range of all keys of a counter. The result points into ends, which is reset. */
+/*
+ * Return the range of all keys of a counter. ends is an initialized scratch buffer: its contents
+ * are replaced, and the result points into it.
+ */
 struct kv_keys counter_keys(struct buf *ends, const char *name);
 
 /* Like counter_keys, but exclude the main key. */
@@ -56,15 +59,16 @@ bool counter_value(struct span value, int64_t *out);
 bool counter_sum(const struct kv_reply *reply, const struct kv_result *result, int64_t *out);
 
 /*
- * Read a counter at revision, or its current value if revision is 0. *revision_out is the store's
- * revision. On failure, log the reason and return the exit status.
+ * Read a counter at revision, or its current value if revision is 0. A missing counter reads as 0.
+ * *revision_out is the store's current revision. On failure, log the reason and return the exit
+ * status.
  */
 enum exit_code counter_read(struct store *s, const char *name, uint64_t revision,
 			    int64_t *value_out, uint64_t *revision_out);
 
 /*
- * Delete a counter and its idempotency keys. Return EXIT_NO if it does not exist. Log any other
- * failure.
+ * Delete a counter and its idempotency keys. Return EXIT_NO if the counter does not exist, unless a
+ * lost response forced a retry, which then returns EXIT_YES. Log any other failure.
  */
 enum exit_code counter_delete(struct store *s, const char *name);
 

@@ -17,25 +17,31 @@
 struct rule {
 	bool is_sum; /* add amount; otherwise amount is the new value */
 	int64_t amount;
-	uint64_t shards; /* number of keys to spread additions over; 0 or 1: one */
-	bool has_expected; /* apply only if the value equals expected */
+	uint64_t shards; /* number of keys to spread additions over; 0 or 1: no sharding */
+	bool has_expected; /* apply only if the value equals expected; not with is_sum */
 	bool has_most; /* apply only if the new value does not exceed most */
 	int64_t expected, most;
-	const char *call; /* idempotency key, or NULL */
+	const char *call; /* idempotency key, or NULL; a repeat returns the first result */
 	uint64_t kept_s; /* retention of the idempotency key; 0: forever */
-	uint64_t ttl_s; /* time until the counter is deleted; 0: leave unchanged */
+	uint64_t ttl_s; /* time to live; 0: unchanged. An addition keeps an existing expiry. */
 	bool is_sequence; /* the counter issues unique numbers, so a restore must raise it */
 	bool is_temporary; /* ttl_s applies only to this change, which gets its own key */
 };
 
+/* The counter's value before and after a change. */
 struct change {
 	int64_t before, after;
 };
 
 /*
- * Apply rule to the named counter, treating a missing counter as 0. Return EXIT_NO if a condition
- * of the rule fails. Any other failure is logged. out->before is unreliable if the result is
- * replayed for an idempotency key.
+ * Apply rule to the named counter, treating a missing counter as 0. Return:
+ * - EXIT_YES if the change was applied. out->after is exact. out->before is unreliable if the
+ *   result is replayed for an idempotency key, or if other shards changed concurrently.
+ * - EXIT_NO if has_expected or has_most prevents the change. out->before is the current value.
+ * - EXIT_UNKNOWN if the change may or may not have been applied.
+ * - EXIT_MALFORMED for an overflow or a malformed stored value, or the status of a store error.
+ *
+ * Failures other than EXIT_NO are logged.
  */
 enum exit_code rule_apply(struct store *s, const char *name, const struct rule *rule,
 			  struct change *out);

@@ -15,7 +15,10 @@
 extern const struct opt_verb run_verb, guard_verb, who_verb, list_verb, check_verb, break_verb;
 extern const struct opt_verb acquire_verb, renew_verb, release_verb;
 
-/* Option table rows for --no-wait and its flock(1) aliases. */
+/*
+ * Option table rows for --no-wait and its flock(1) aliases. struct config must have an int member
+ * is_try.
+ */
 /* clang-format off */
 #define NO_WAIT_OPTION(config, long_name, short_name, hides) \
 	{ .name = long_name, .letter = short_name, .kind = OPT_FLAG, .value = 1, \
@@ -31,7 +34,7 @@ extern const struct opt_verb acquire_verb, renew_verb, release_verb;
 /* Return whether name is a valid lock name. Log an error if it is not. */
 bool common_check_name(const char *name);
 
-/* Parse a fencing token. Log an error and return false if text is invalid. */
+/* Parse a fencing token, from 1 to INT64_MAX. Log an error and return false if text is invalid. */
 bool common_parse_token(const char *text, uint64_t *out);
 
 #endif

@@ -18,15 +18,16 @@ enum {
 };
 
 /*
- * A callback that processes up to INPUT_BATCH records, which are adjacent in memory. number is the
- * 1-based number of the first record. Any result other than EXIT_YES stops the reading.
+ * A callback that processes up to INPUT_BATCH records, which are adjacent in memory, exclude their
+ * terminators, and are valid only during the call. number is the 1-based number of the first
+ * record. Any result other than EXIT_YES stops the reading.
  */
 typedef enum exit_code input_fn(void *arg, struct span *records, size_t count, uint64_t number);
 
 /*
  * Pass all input records to fn, and flush out whenever the input pauses. Return the first failure
  * of fn, or log an error and return EXIT_MALFORMED for an overlong record or EXIT_IO for a read
- * error.
+ * error. If out cannot be flushed, stop early but return EXIT_YES; out keeps the error.
  */
 enum exit_code input_read(const struct record_choice *choice, struct out *out, input_fn *fn,
 			  void *arg);

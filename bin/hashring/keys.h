@@ -44,15 +44,16 @@ size_t keys_cut(const struct key_choice *choice, const struct span *records, siz
 		uint64_t number, struct span *keys);
 
 /*
- * Return how many of the keys precede the first one that is invalid for the ring, and log an error
- * for that key. number is the input line of the first key, or 0 if the keys are operands.
+ * Return count if all keys are valid for the ring. Otherwise log an error for the first invalid key
+ * and return its index. Only "balance source" restricts keys, to IP addresses. number is the input
+ * line of the first key, or 0 if the keys are operands.
  */
 size_t keys_check(const struct ring *ring, const struct span *keys, size_t count, uint64_t number);
 
 /*
- * Parse a record of the form KEY or KEY TAB BYTES. If it has a size, set *has_bytes; otherwise set
- * *bytes to 0 and leave *has_bytes unchanged. Log an error and return false if the size is not a
- * number.
+ * Parse a record of the form KEY or KEY TAB BYTES. *key points into record, and number is its input
+ * line. If it has a size, set *has_bytes; otherwise set *bytes to 0 and leave *has_bytes unchanged.
+ * Log an error and return false if the size is not a number.
  */
 bool keys_cut_bytes(struct span record, uint64_t number, struct span *key, uint64_t *bytes,
 		    bool *has_bytes);

@@ -7,7 +7,7 @@
 #include "base/exit.h"
 #include "base/span.h"
 
-/* Validate a pattern option. Return the reason why it is invalid, or NULL. */
+/* Return NULL if pattern contains %n, or else an error message for the option parser. */
 const char *output_pattern_validate(const char *pattern);
 
 /* Return pattern with each %n replaced by name. The caller frees the result with mem_free. */

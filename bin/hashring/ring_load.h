@@ -12,14 +12,14 @@
 
 /*
  * Parse either the file path ("-" for standard input) or the inline list nodes; exactly one must be
- * non-NULL. layout is an enum ring_layout, or -1 for the default. On success, the caller releases
- * spec.
+ * non-NULL. layout is an enum ring_layout, or -1 for the default. On success, the caller calls
+ * ring_spec_release.
  */
 enum exit_code ring_load(const char *path, const char *nodes, int layout, struct ring_spec *spec);
 
 /*
- * Build a ring from spec, and warn about nodes whose weight is too small to get a point. name
- * identifies the ring in messages. The caller frees *out with ring_free.
+ * Build a ring that yields `replicas` nodes per key, and warn about nodes whose weight is too small
+ * to get a point. name identifies the ring in messages. The caller frees *out with ring_free.
  */
 enum exit_code ring_build(const struct ring_spec *spec, const char *name, uint32_t replicas,
 			  struct ring **out);
@@ -31,8 +31,8 @@ struct loaded_ring {
 };
 
 /*
- * Load and build the ring that choice selects. If reads_keys is set, the ring cannot come from
- * standard input. After a failure there is nothing to release.
+ * Load and build the ring that choice selects. Set reads_keys if the verb reads keys from standard
+ * input; a ring path of "-" is then a usage error. After a failure there is nothing to release.
  */
 enum exit_code loaded_ring_open(struct loaded_ring *l, const struct ring_choice *choice,
 				bool reads_keys, uint32_t replicas);

@@ -23,8 +23,9 @@ uint64_t shares_weight(const struct ring_spec *spec, uint32_t node);
 double *shares_wanted(const struct ring_spec *spec);
 
 /*
- * Store each node's actual share in shares. Return true if the shares were computed exactly from
- * arcs, or false if they were estimated from random keys.
+ * Store each node's actual share in shares, which has node_count elements. ring must have been
+ * built for one replica. Return true if the shares were computed exactly from arcs, or false if
+ * they were estimated from random keys.
  */
 bool shares_measure(const struct ring *ring, uint32_t node_count, double *shares);
 

@@ -23,7 +23,7 @@ struct ring_choice {
 
 /* The options that select the record terminator. */
 struct record_choice {
-	int is_zero, is_crlf;
+	int is_zero, is_crlf; /* records end with NUL; strip a carriage return from each line */
 };
 
 /*

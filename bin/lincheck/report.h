@@ -18,11 +18,14 @@ struct report {
 /* Report that the whole history is linearizable. */
 void report_ordered(const struct report *r);
 
-/* Report that a key is not linearizable, followed by the operations in its window. */
+/*
+ * Report that a key is not linearizable, followed by the operations in window, which are those that
+ * cannot be ordered.
+ */
 void report_broken(const struct report *r, struct history_part part,
 		   const struct history_window *window);
 
-/* Report that a key is undecided. why is "time" or "memory". */
+/* Report that a key is undecided. why names what ran out: "time" or "memory". */
 void report_undecided(const struct report *r, struct history_part part, const char *why);
 
 /*

@@ -13,24 +13,27 @@ struct svg;
 
 /*
  * Prepare to replace path, so that an unwritable file is reported before a long search. path must
- * outlive *out. *out is set even on failure, and must be freed with svg_free.
+ * outlive *out. Failures are logged. *out is set even on failure, and must be freed with svg_free.
  */
 enum exit_code svg_open(struct svg **out, const char *path);
 
-/* Draw a window and the operations just before it, replacing any earlier drawing. */
+/*
+ * Draw the operations of a window (at most the last 200) and those just before it, replacing any
+ * earlier drawing.
+ */
 void svg_draw_window(struct svg *svg, const struct history *h, struct history_part part,
 		     const struct history_window *window);
 
 /*
- * Draw the first operations of a linearizable key, with their linearization points in the order
- * given by answer.
+ * Draw the first 200 operations of a linearizable key, with their linearization points in the order
+ * given by answer. This too replaces any earlier drawing.
  */
 void svg_draw_order(struct svg *svg, const struct history *h, struct history_part part,
 		    const struct history_answer *answer);
 
 /*
- * Replace the file with the drawing. If nothing was drawn, log a warning and leave the file
- * unchanged. Failures are logged.
+ * Replace the file with the drawing. If nothing was drawn, log a warning, leave the file unchanged
+ * and return EXIT_YES. Failures are logged.
  */
 enum exit_code svg_commit(struct svg *svg);
 

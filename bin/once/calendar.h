@@ -1,6 +1,7 @@
 /*
- * Calendar periods for --slot, and formatting of local times. Both follow the host's time zone
- * (TZ), including daylight saving time.
+ * Calendar periods for --slot, and formatting of local times. Days, weeks, months and formatted
+ * times follow the host's time zone (TZ), including daylight saving time. Periods given as a
+ * duration are aligned to the Unix epoch instead.
  */
 #ifndef ONCE_CALENDAR_H
 #define ONCE_CALENDAR_H
@@ -16,12 +17,15 @@ struct slot {
 	uint64_t span_ms; /* maximum length of the period */
 };
 
-/* Parse "day", "week", "month" or a duration of at least 1s. Return false if text is invalid. */
+/*
+ * Parse "day", "week" (ISO 8601), "month" or a duration of at least 1s. Return false if text is
+ * invalid.
+ */
 bool slot_parse(const char *text, struct slot *out);
 
 /*
- * Append key and the name of the period that contains now_ms to out, as in "nightly.2026-12-24". A
- * fixed period is named by its start in seconds since the epoch.
+ * Append key and the name of the period that contains now_ms (Unix time) to out, as in
+ * "nightly.2026-12-24". A fixed period is named by its start in seconds since the epoch.
  */
 void slot_add_key(const struct slot *slot, const char *key, uint64_t now_ms, struct buf *out);
 

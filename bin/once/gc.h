@@ -13,7 +13,10 @@ struct gc_config {
 	int takes_crashed; /* also delete the records of crashed runs */
 };
 
-/* Run the gc verb with a struct gc_config. See opt_run. */
+/*
+ * Delete the old records whose keys start with the operand, if any, and print each deleted key.
+ * Records of running commands are kept. config is a struct gc_config; see opt_run.
+ */
 enum exit_code gc_run(const void *config, struct opt_operands operands, struct out *out);
 
 #endif

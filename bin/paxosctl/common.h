@@ -57,15 +57,17 @@ enum exit_code common_open(const struct paxosctl_options *c, struct store **out)
 enum exit_code common_open_cluster(const struct paxosctl_options *c, struct endpoints **out);
 
 /*
- * Read a key or value from an operand. *out points into text, or with --hex to the decoded bytes in
- * b. If the hexadecimal is invalid, print an error and return false.
+ * Read a key or value from an operand. *out points into text. With --hex, it points to the decoded
+ * bytes, which are appended to b, and is valid until b changes. If the hexadecimal is invalid,
+ * print an error and return false.
  */
 bool common_read(const struct paxosctl_options *c, const char *text, struct buf *b,
 		 struct span *out);
 
 /*
- * Like common_read, but reject an empty key unless it is a prefix. Otherwise a script with an unset
- * variable would mistake the store's refusal for a negative result.
+ * Like common_read, but also print an error and return false for an empty key, unless is_prefix is
+ * set. This keeps a script with an unset variable from mistaking the store's refusal for a negative
+ * result.
  */
 bool common_read_key(const struct paxosctl_options *c, const char *text, bool is_prefix,
 		     struct buf *b, struct span *out);
@@ -82,7 +84,10 @@ void common_row(struct row *row, const struct paxosctl_options *c, struct out *o
 /* Like common_row, for a row of a table: see ROW_TABLE. */
 void common_table_row(struct row *row, const struct paxosctl_options *c, struct out *out);
 
-/* Like data_directory_inspect, but wait up to a second for a killed member's lock. */
+/*
+ * Like data_directory_inspect, but retry for up to a second while the directory is locked (-EBUSY),
+ * because a killed member takes a moment to release its lock.
+ */
 int common_inspect_directory(struct data_directory *directory, const char *dir, struct err *err);
 
 #endif

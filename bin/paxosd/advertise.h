@@ -1,8 +1,12 @@
 /*
  * Chooses the client URLs that a member advertises to the cluster.
  *
- * These are the --advertise addresses, or else the listening addresses. A loopback address would
- * mislead a remote client, so it is advertised only if this member's peer address is also local.
+ * These are the --advertise addresses, or else the listening addresses. A wildcard listening
+ * address is replaced by the client address in --cluster if the ports match, or else by the host of
+ * the peer address.
+ *
+ * A loopback listening address would mislead a remote client, so it is skipped unless the peer
+ * address is also local or absent. If no URL remains, the client address in --cluster is used.
  */
 #ifndef PAXOSD_ADVERTISE_H
 #define PAXOSD_ADVERTISE_H

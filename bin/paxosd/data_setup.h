@@ -15,13 +15,13 @@ struct data_setup {
 	struct data_directory directory; /* set lock_fd to -1 before opening */
 	struct cluster_members first; /* the members when the directory was created */
 	struct incarnations incarnations;
-	struct newcomer newcomer; /* the member is silent until confirmed as new */
+	struct newcomer newcomer; /* the peers that must confirm that this member is new */
 };
 
 /*
- * Open and lock the data directory, creating it if necessary. With --join, this asks the running
- * cluster for the member's identity. A locked directory is retried for ten seconds, because a
- * killed process keeps its lock while it releases its memory.
+ * Open and lock the data directory, creating it if necessary. For a new directory with --join, this
+ * asks the running cluster for the member's identity. A locked directory is retried for ten
+ * seconds, because a killed process keeps its lock while it releases its memory.
  *
  * Return 0 or a negative errno, including:
  * - -ENOMEDIUM: the directory is empty and no option allows creating a store.

@@ -9,9 +9,10 @@
 #include "run.h"
 
 /*
- * Run the cluster until a signal terminates it, and return the exit status. When clients can
- * connect, print each member's name, client URL and process ID to out. A member that dies is
- * restarted, and all members exit with this process.
+ * Run the cluster until SIGTERM, SIGINT or SIGHUP (unless ignored), and return the exit status.
+ * When clients can connect, print each member's name, client URL and process ID to out. A member
+ * that dies is restarted, and all members exit with this process. Without --data, the data is kept
+ * in a temporary directory, which is deleted on return.
  */
 enum exit_code dev_run(const struct run_config *config, const struct daemon_log *log,
 		       struct out *out);

@@ -9,7 +9,13 @@
 
 /*
  * Run the member until SIGTERM, SIGINT or its removal from the cluster, and return the exit status.
- * Errors are logged. A storage failure or a corrupt store exits the process directly.
+ * Removal gives EXIT_DENIED. Errors are logged.
+ *
+ * The process exits without returning in these cases:
+ * - a storage failure (EXIT_IO);
+ * - the store differs from that of the majority (EXIT_MALFORMED);
+ * - a peer reports that this member has lost its data directory (EXIT_DENIED);
+ * - a signal arrives during shutdown, or a background job is still blocked at its end.
  */
 enum exit_code member_run(const struct settings *settings, const struct daemon_log *log);
 

@@ -2,8 +2,9 @@
  * Turns the options into a member's settings: resolves addresses, derives IDs, reads the key, and
  * validates everything that does not depend on the data directory.
  *
- * A member's ID is a hash of its name, and the cluster's ID is a hash of the member list, so the
- * members of a new cluster agree on them without communicating.
+ * With --cluster, a member's ID is a hash of its name and the cluster's ID is a hash of the member
+ * list, so the members of a new cluster agree on them without communicating. An existing data
+ * directory or --join overrides these IDs (data_setup.h).
  */
 #ifndef PAXOSD_SETTINGS_H
 #define PAXOSD_SETTINGS_H
@@ -15,13 +16,13 @@
 
 struct settings {
 	const struct run_config *config;
-	uint64_t cluster, self; /* cluster is 0 without --cluster */
-	struct cluster_members members;
+	uint64_t cluster, self; /* IDs; cluster is 0 without --cluster */
+	struct cluster_members members; /* from --cluster, or else only this member */
 	struct address_list clients, peers; /* listening addresses; peers may be empty */
 	int reserved_fds[ADDRESS_LIST_MAX + 1]; /* sockets that hold ports chosen for ":0" */
 	size_t reserved_count;
 	char *data; /* path of the data directory */
-	char *key; /* NULL if there is no key */
+	char *key; /* the shared key that authenticates members; NULL: none */
 	size_t key_size;
 };
 
@@ -39,7 +40,10 @@ void settings_release(struct settings *p);
 int settings_validate_protocol(const char *name, struct err *err)
 	__attribute__((warn_unused_result));
 
-/* Return whether the member listens for remote clients and must require them to authenticate. */
+/*
+ * Return whether the member listens for clients on a non-loopback address without --insecure, so
+ * that remote clients must authenticate.
+ */
 bool settings_needs_passwords(const struct settings *p);
 
 /* Return -EINVAL if other hosts can reach an address in list and there is no key; otherwise 0. */

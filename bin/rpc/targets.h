@@ -42,28 +42,35 @@ struct target_options {
 	  .help = "CA certificates for verifying the server (default: the system's)" }
 /* clang-format on */
 
-/* Return the reason why key is not valid for --id, or NULL if it is valid. */
+/* Return the reason why key is not a valid idempotency key (--id), or NULL if it is valid. */
 const char *targets_key_validate(const char *key);
 
-/* Return the key for the value of --id: "" for NULL, a random key in generated for "auto". */
+/*
+ * Return the idempotency key for the value of --id: "" for NULL, a random key written to generated
+ * for "auto", and otherwise option itself.
+ */
 const char *targets_choose_key(const char *option, char generated[static TARGETS_KEY_BYTES]);
 
 struct targets {
 	struct loop *loop;
 	struct tls *tls; /* NULL: none */
-	uint64_t due_ms; /* 0: no deadline */
+	uint64_t due_ms; /* the deadline, on the clock of loop_now_ms; 0: none */
 	struct map addresses; /* address -> index in `all` */
 	struct call_client **all;
 	size_t count;
 };
 
 /*
- * Create the loop, set the deadline and load the TLS credentials. Errors are logged. Call
+ * Create the loop, set the deadline and load the TLS credentials. RPC_DEADLINE in the environment
+ * can shorten the deadline, and RPC_KEY_FILE is the default key file. Errors are logged. Call
  * targets_close even on failure.
  */
 enum exit_code targets_open(struct targets *t, const struct target_options *options);
 
-/* Add a comma-separated list of addresses. On error, log the reason and return EXIT_USAGE. */
+/*
+ * Add a comma-separated list of HOST:PORT or unix:PATH addresses, ignoring duplicates. On error,
+ * log the reason and return EXIT_USAGE.
+ */
 enum exit_code targets_add(struct targets *t, const char *addresses);
 
 /*
@@ -74,7 +81,8 @@ struct call_client *targets_find(struct targets *t, struct span address);
 
 /*
  * Sort the servers into the key's preference order under consistent hashing, as printed by
- * `hashring map --replicas`. No server may be added or looked up afterwards. Errors are logged.
+ * `hashring map --replicas`. There must be 1 to LIMIT_RING_REPLICAS servers. No server may be added
+ * or looked up afterwards. Errors are logged.
  */
 enum exit_code targets_sort(struct targets *t, const char *key);
 

@@ -1,6 +1,12 @@
 /*
  * Prints the result line of a transaction (name, outcome and pending participants), and maps the
- * outcome to an exit status.
+ * outcome to an exit status:
+ * - committed: EXIT_YES, even if participants are pending;
+ * - aborted: EXIT_NO, or EXIT_DEADLINE if the deadline caused the abort;
+ * - heuristic (mixed): EXIT_MIXED;
+ * - in doubt or unknown: EXIT_UNKNOWN.
+ *
+ * The reason for a failure is logged.
  */
 #ifndef TPC_COORD_REPORT_H
 #define TPC_COORD_REPORT_H
@@ -15,8 +21,8 @@
 enum exit_code report_transaction(const struct transaction *t, bool is_json, struct out *out);
 
 /*
- * Flush the output, and return the final exit status. A commit is reported as success even if its
- * line cannot be written, because a failure would prompt the caller to repeat the transaction.
+ * Return code. If it is EXIT_YES (committed), first finish the output and reduce a write error to a
+ * warning, because a failure status would prompt the user to repeat the transaction.
  */
 enum exit_code report_end(enum exit_code code, struct out *out);
 

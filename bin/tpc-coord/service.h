@@ -17,12 +17,15 @@ struct service;
 /* Listen at `path` for this user and root only. On failure, set err and return NULL. */
 struct service *service_new(struct session *session, const char *path, struct err *err);
 
-/* Answer the requests that wait for t. Call this whenever a restored transaction changes. */
+/*
+ * Answer the requests that wait for t. Call this whenever a transaction that the session restored
+ * from the log changes.
+ */
 void service_notify(struct service *s, const struct transaction *t);
 
 /*
- * Stop accepting requests, and abort undecided transactions. on_end is called when all transactions
- * have finished, or after 4 seconds.
+ * Stop accepting requests, and abort undecided transactions. on_end is called from the loop when
+ * all transactions have finished, or after 4 seconds. A second call does nothing.
  */
 void service_stop(struct service *s, loop_fn *on_end, void *arg);
 

@@ -1,6 +1,7 @@
 /*
- * Blocking uses of a store of decisions (--store) that concern transactions which this process does
- * not run. Each opens its own connection, and must be called while no event loop is running.
+ * Looks up and abandons transactions in the decision store (--store) that this process is not
+ * running. Each function blocks, opens its own connection, and must be called while no event loop
+ * is running.
  */
 #ifndef TPC_COORD_STORE_QUERY_H
 #define TPC_COORD_STORE_QUERY_H
@@ -11,25 +12,34 @@
 #include "os/out.h"
 
 struct store_query_name {
-	const char *url, *gid;
+	const char *url, *gid; /* the store, and the transaction's name */
 	const char *own_id; /* of the local transaction with this name, or "" */
-	uint64_t plan_hash;
+	uint64_t plan_hash; /* of the caller's plan; must match that of the named transaction */
 	uint64_t timeout_ms; /* how long to wait for a transaction that is still running */
 	bool is_json;
 };
 
 /*
- * Report the outcome of the transaction to which the store has given a name, as if it had run here.
- * Returns false, without any output, if the name is free or belongs to own_id. Otherwise *code_out
- * is the exit status, which is an error if the store cannot be read.
+ * Report the outcome of the transaction that holds the name q->gid in the store, as if it had run
+ * here. If it is undecided and its coordinator is overdue, abort it first.
+ *
+ * Return false, without any output, if the name is free or belongs to own_id. Otherwise return true
+ * and set *code_out to the status of the outcome (report.h), or log an error and set it to:
+ * - EXIT_KEY_REUSED if the transaction has a different plan;
+ * - EXIT_RETRY if it is still undecided after timeout_ms;
+ * - EXIT_DENIED or EXIT_UNAVAILABLE if the store cannot be read.
  */
 bool store_query_report_name(const struct store_query_name *q, struct out *out,
 			     enum exit_code *code_out);
 
 /*
- * End an unfinished transaction in its store, because an operator abandons it. *decision_out
- * becomes TXN_RECORD_COMMIT or TXN_RECORD_ABORT, or stays as it is if the store has no decision.
- * Returns EXIT_YES, or another status after logging the reason.
+ * End an unfinished transaction in its store, because an operator abandons it. An undecided
+ * transaction is aborted; a committed one is recorded as having a heuristic outcome. coordinator is
+ * the ID of the coordinator that began it.
+ *
+ * *decision_out becomes TXN_RECORD_COMMIT or TXN_RECORD_ABORT, or is unchanged if the store does
+ * not know the transaction. Return EXIT_YES, or log an error and return EXIT_DENIED or
+ * EXIT_UNAVAILABLE.
  */
 enum exit_code store_query_abandon(const struct txn_entry *t, uint64_t coordinator,
 				   enum txn_record *decision_out);

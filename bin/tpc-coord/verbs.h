@@ -22,7 +22,7 @@
 	  .help = "keep decisions in paxosd or etcd, so that any host can recover" }
 
 /*
- * Stores are opened on demand, so the variable cannot be removed from this process as
+ * Stores are opened on demand, so HOLDFAST_USER cannot be removed from this process as
  * store_options_hide_credentials does. It is removed from each hook's environment instead.
  */
 #define PASS_CREDENTIALS_OPTION(config) \

@@ -4,7 +4,8 @@
  * A token contains the user's name and the version of the password, and is signed with a secret
  * that the cluster creates when authentication is enabled. Any member can therefore verify a token
  * without storing it. A token expires after a day, or when the password changes, the user is
- * deleted, or authentication is enabled again.
+ * deleted, or authentication is enabled again. The day is measured on the log's clock, which
+ * advances only with writes.
  */
 #ifndef API_AUTH_H
 #define API_AUTH_H
@@ -12,21 +13,27 @@
 #include "api/call.h"
 
 /*
- * Identify the user, and return whether this member's local state allows the route. False may only
- * mean that the member is behind, so catch up and then call api_admit.
+ * Identify the user, and return whether this member's local state allows the route. False is not
+ * final, because the member may be behind: catch up with api_read_then and then call api_admit.
  */
 bool api_is_admitted(struct api_call *call) __attribute__((warn_unused_result));
 
 /* Identify the user and check access to the route. On denial, fail the call and return false. */
 bool api_admit(struct api_call *call) __attribute__((warn_unused_result));
 
-/* Return KV_OK if the user may read keys, or else the reason for denial. */
+/*
+ * Return KV_OK if the user may read the range `keys` or authentication is disabled, or else the
+ * reason for denial.
+ */
 enum kv_error api_check_read(const struct api_call *call, const struct kv_keys *keys);
 
-/* Return KV_OK if the user has root access, or else the reason for denial. */
+/*
+ * Return KV_OK if the user has root access or authentication is disabled, or else the reason for
+ * denial.
+ */
 enum kv_error api_check_root(const struct api_call *call);
 
-/* Fail a call with an authorization error. */
+/* Fail a call with an authorization error, and end the call. */
 void api_refuse(struct api_call *call, enum kv_error error);
 
 /* Return a new token for an existing user, allocated in the arena. */

@@ -36,7 +36,7 @@ struct hmac;
 
 typedef void api_handler(struct api_call *call, const ProtobufCMessage *message);
 
-/* Who may use a route while authentication is enabled. Every route must set this. */
+/* The clients that may use a route while authentication is enabled. Every route must set this. */
 enum api_right {
 	API_FOR_ALL = 1, /* any client, even without a token */
 	API_FOR_USERS, /* any authenticated user, subject to the handler's checks */
@@ -199,8 +199,9 @@ bool api_send(struct api_call *call, const ProtobufCMessage *message)
 	__attribute__((warn_unused_result));
 
 /*
- * Send one message of a stream like api_send, but leave the call open on failure. Return false,
- * with nothing sent, if the message does not fit within LIMIT_HTTP_QUEUE_BYTES.
+ * Send one message of a stream like api_send, but leave the call open on failure. Both functions
+ * reset the arena, even on failure. Return false, with nothing sent, if the message does not fit
+ * within LIMIT_HTTP_QUEUE_BYTES.
  */
 bool api_try_send(struct api_call *call, const ProtobufCMessage *message)
 	__attribute__((warn_unused_result));
@@ -237,8 +238,8 @@ void api_answer_header(struct api_call *call, const ProtobufCMessageDescriptor *
 		       uint64_t revision);
 
 /*
- * Call then once this member has applied every write acknowledged so far (a linearizable read). On
- * a timeout or without a leader, fail the call instead.
+ * Call the function `then` once this member has applied every write acknowledged so far (a
+ * linearizable read). On a timeout or without a leader, fail the call instead.
  */
 void api_read_then(struct api_call *call, void (*then)(struct api_call *call));
 
@@ -266,7 +267,10 @@ api_handler api_campaign, api_proclaim, api_leader, api_observe, api_resign;
 /* Return a random, positive ID for a new lease. */
 uint64_t api_choose_lease(struct api *api);
 
-/* Serve GET /version, /health or /metrics. Return false for any other path. */
+/*
+ * Serve /version, /health or /metrics; methods other than GET get status 405. Return false, without
+ * responding, for any other path.
+ */
 bool api_info(struct api *api, struct http_request *request);
 
 #endif

@@ -6,7 +6,10 @@
 
 struct api;
 
-/* Called by api_new and api_free. At the close, no call may be open and no hash running. */
+/*
+ * Called by api_new and api_free. api_login_close requires that no call is open and no password
+ * hash is running.
+ */
 void api_login_open(struct api *api);
 void api_login_close(struct api *api);
 

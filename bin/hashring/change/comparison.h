@@ -15,17 +15,22 @@ enum {
 };
 
 struct comparison {
-	int reads_keys, lists_keys; /* lists_keys requires reads_keys */
+	/*
+	 * reads_keys: measure with the keys on standard input instead of the whole key space.
+	 * lists_keys: print each key that moves instead of totals; requires reads_keys.
+	 */
+	int reads_keys, lists_keys;
 	int is_json;
 	struct record_choice records;
-	uint64_t max_move; /* in thousandths of a percent */
-	uint64_t rate; /* bytes per second; 0 if not specified */
+	uint64_t max_move; /* share of keys allowed to move, in thousandths of a percent */
+	uint64_t rate; /* bytes per second, to estimate the transfer time; 0: no estimate */
 	uint64_t step; /* if nonzero, print only the summary, labeled with this step number */
 };
 
 /*
- * Print the moves from old to new to out, and a summary to standard error. Return EXIT_NO if they
- * exceed max_move. All failures are logged.
+ * Compare two rings, each built for one replica. Print the moves to out, and a summary to standard
+ * error. If the moves exceed max_move, list no individual keys and return EXIT_NO. With reads_keys,
+ * empty or invalid input gives EXIT_MALFORMED. All failures are logged.
  */
 enum exit_code comparison_print(const struct comparison *config, const struct loaded_ring *old,
 				const struct loaded_ring *new, struct out *out);

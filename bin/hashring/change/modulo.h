@@ -6,7 +6,10 @@
 
 #include "core/ring/spec.h"
 
-/* Return the fraction of keys, from 0 to 1, that would move from old to new. */
+/*
+ * Return the fraction of keys, from 0 to 1, that would move from old to new. The result is exact,
+ * and ignores the rings' own layouts. Each ring must have a node that receives keys.
+ */
 double modulo_moved(const struct ring_spec *old, const struct ring_spec *new);
 
 #endif

@@ -11,7 +11,7 @@
 struct move {
 	uint32_t from, to; /* node indexes in the old and the new ring */
 	double share; /* fraction of all keys */
-	uint64_t keys, bytes;
+	uint64_t keys, bytes; /* number and total size of the keys that move */
 };
 
 struct moves {

@@ -16,14 +16,16 @@ enum {
 };
 
 struct steps_config {
-	uint64_t count; /* 2 to LIMIT_RING_STEPS */
-	const char *output; /* file name pattern for each step's ring, or NULL */
+	uint64_t count; /* number of steps, 2 to LIMIT_RING_STEPS */
+	const char *output; /* file for each step's ring, with %n for the step number; or NULL */
 	struct comparison comparison;
 };
 
 /*
- * Print the changed weights and the share that moves for each step. Return EXIT_NO if any step
- * exceeds max_move, or EXIT_USAGE if the change cannot be split. Failures are logged.
+ * Print the changed weights and the share that moves for each step, and write its ring if output is
+ * set. The last step is the new ring. Return EXIT_NO if any step exceeds comparison.max_move; all
+ * steps are still printed and written. Return EXIT_USAGE if the change cannot be split. Failures
+ * are logged.
  */
 enum exit_code steps_print(const struct steps_config *config, const struct loaded_ring *old,
 			   const struct loaded_ring *new, struct out *out);

@@ -12,20 +12,21 @@ struct account {
 	const struct paxosctl_options *common;
 	const void *config; /* the verb's config, which starts with *common */
 	char *const *words; /* the operands after the action */
-	size_t count;
+	size_t count; /* of words */
 	struct arena arena; /* holds responses */
 	struct out *out;
 };
 
 struct account_action {
 	const char *name; /* NULL at the end of the table */
-	size_t words_min, words_max;
+	size_t words_min, words_max; /* allowed number of operands after the action */
 	enum exit_code (*run)(struct account *a);
 };
 
 /*
- * Run the action that the first operand names, then release a->arena. Return the action's exit
- * status, or EXIT_USAGE for an unknown action or a wrong number of operands.
+ * Run the action that the first operand names, then release a->arena. There must be at least one
+ * operand. This function sets a->words and a->count; the caller sets the other members. Return the
+ * action's exit status, or EXIT_USAGE for an unknown action or a wrong number of operands.
  */
 enum exit_code account_run(const struct account_action *actions, const struct opt_verb *verb,
 			   struct account *a, struct opt_operands operands);

@@ -27,17 +27,17 @@ enum load_kind {
 
 struct load_config {
 	enum load_kind kind;
-	uint64_t clients, keys, value_bytes;
-	uint64_t rate; /* requests per second; 0: unthrottled */
+	uint64_t clients, keys, value_bytes; /* clients and keys must be at least 1 */
+	uint64_t rate; /* requests per second, for all clients together; 0: unthrottled */
 	uint64_t time_ms, operations_max; /* stop at whichever comes first; 0: no limit */
 	const char *prefix; /* of the keys */
-	bool fills; /* use each key once, in order, instead of at random */
-	bool may_be_stale, shows_progress;
-	struct out *history; /* receives the events as they happen; may be NULL */
+	bool fills; /* use the keys in order, not at random; set operations_max to keys */
+	bool may_be_stale, shows_progress; /* may_be_stale: reads need not be linearizable */
+	struct out *history; /* LOAD_MIX only: receives the events as JSON lines; may be NULL */
 };
 
 struct load_result {
-	struct latency latency; /* of successful requests */
+	struct latency latency; /* of successful requests; for LOAD_WATCH, of events */
 	uint64_t refused, unknown; /* failed requests without effect, and with unknown outcome */
 	uint64_t failed_twice; /* failures that directly followed another of the same client */
 	uint64_t took_us;
@@ -45,8 +45,9 @@ struct load_result {
 };
 
 /*
- * Run the load until a limit, SIGINT or SIGTERM, and fill *out. Return 0 even if requests failed,
- * or a negative errno if the load could not run.
+ * Run the load until a limit, SIGINT or SIGTERM, wait for the requests in flight, and fill *out.
+ * The signal handlers stay installed, and after a signal later calls send no requests. Return 0
+ * even if requests failed, or a negative errno if the load could not run.
  */
 int load_run(struct endpoints *c, const struct load_config *config, struct load_result *out,
 	     struct err *err);

@@ -21,9 +21,9 @@ struct load;
 enum load_op {
 	LOAD_GET,
 	LOAD_SET,
-	LOAD_SWAP,
-	LOAD_PAIR,
-	LOAD_GRANT,
+	LOAD_SWAP, /* compare-and-swap */
+	LOAD_PAIR, /* a put and a get in one transaction */
+	LOAD_GRANT, /* grant a lease */
 	LOAD_RENEW,
 };
 
@@ -31,12 +31,12 @@ struct load_client {
 	struct load *load;
 	uint64_t process; /* ID in the history; changes after each unknown outcome */
 	uint64_t number; /* operations started */
-	size_t server;
+	size_t server; /* index in load.cluster; advances after each failure */
 	unsigned failures; /* consecutive */
 	uint64_t due_us; /* scheduled start of the operation, or end of the backoff */
-	uint64_t lease;
+	uint64_t lease; /* the lease to renew; 0: none granted yet */
 	enum load_op op;
-	uint64_t key; /* index */
+	uint64_t key; /* index in load.keys */
 	char value[LOAD_VALUE_BYTES], expected[LOAD_VALUE_BYTES];
 	struct buf url, body;
 	struct load_client *next; /* in load.waiting */
@@ -48,14 +48,14 @@ struct load {
 	const char *authorization; /* owned by cluster */
 	const struct load_config *config;
 	struct load_result *result;
-	struct load_client *clients, *waiting;
+	struct load_client *clients, *waiting; /* all clients; the list of idle clients */
 	struct load_key *keys;
 	char *value; /* value_bytes long */
 	struct kv_reply reply;
 	struct arena arena; /* holds one request or response at a time */
-	uint64_t start_us, end_us, next_us;
-	uint64_t started, running;
-	uint64_t draws;
+	uint64_t start_us, end_us, next_us; /* next_us: when the next request is due, with a rate */
+	uint64_t started, running; /* requests started so far, and in flight */
+	uint64_t draws; /* state of the random number generator */
 };
 
 /*

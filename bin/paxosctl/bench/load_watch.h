@@ -10,8 +10,9 @@
 struct load_watch;
 
 /*
- * Open one stream per client and wait until all are established. Return 0 or -ETIMEDOUT. The caller
- * frees *out in either case.
+ * Open one stream per client and wait until all are established. Return 0, or -ETIMEDOUT if a
+ * stream fails or they take more than 10 seconds. The caller frees *out in either case, and l must
+ * outlive it.
  */
 int load_watch_open(struct load_watch **out, struct load *l, struct err *err);
 void load_watch_free(struct load_watch *w); /* w may be NULL */

@@ -3,14 +3,17 @@
  * or the store's timeout expires.
  *
  * Each function prints its errors and returns an exit status. who is a member's name, ID or peer
- * URL.
+ * URL. The status is EXIT_NO unless exactly one member matches.
  */
 #ifndef PAXOSCTL_CLUSTER_MEMBER_CHANGE_H
 #define PAXOSCTL_CLUSTER_MEMBER_CHANGE_H
 
 #include "bin/paxosctl/common.h"
 
-/* Add a learner with the given peer URL and print its row. Fail if the name or URL is in use. */
+/*
+ * Add a learner (a non-voting member) with the given peer URL and print its row. Return EXIT_NO if
+ * the name or URL is in use. The cluster learns the name only when the member joins.
+ */
 enum exit_code member_add(const struct paxosctl_options *c, struct endpoints *cluster,
 			  const char *name, const char *url, struct out *out);
 
@@ -20,7 +23,10 @@ enum exit_code member_remove(struct endpoints *cluster, const char *who);
 /* Change a member's peer URL. */
 enum exit_code member_update(struct endpoints *cluster, const char *who, const char *url);
 
-/* Wait until a member is a voter, requesting its promotion if necessary. */
+/*
+ * Wait until a member is a voter, requesting its promotion if necessary. Return EXIT_NO if it has
+ * not joined and caught up within the store's timeout.
+ */
 enum exit_code member_promote(struct endpoints *cluster, const char *who);
 
 /* The member to replace, and the name and peer URL of its successor. */
@@ -29,12 +35,12 @@ struct member_replacement {
 };
 
 /*
- * Replace a member. Print the new member's row as soon as it may join, then wait until it is a
- * voter. Repeating the call resumes an interrupted replacement.
+ * Replace a member. Print the new member's row as soon as it may join, then wait as member_promote
+ * does. Repeating the call resumes an interrupted replacement.
  *
  * A responsive old member is removed last, to preserve fault tolerance. An unresponsive one is
- * removed first, because it raises the quorum size without contributing a vote. So is one that has
- * the new member's name or URL.
+ * removed first, because it raises the quorum size without contributing a vote. An old member is
+ * also removed first if it has the new member's name or URL.
  */
 enum exit_code member_replace(const struct paxosctl_options *c, struct endpoints *cluster,
 			      const struct member_replacement *r, struct out *out);

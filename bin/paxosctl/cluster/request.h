@@ -22,11 +22,17 @@ struct server_response {
 /* Receives each result, which is valid only during the call. */
 typedef void ask_fn(void *arg, const struct server_response *responses);
 
-/* Send call to url and pass the result to each. Return whether the request succeeded. */
+/*
+ * Send call to url, wait up to timeout_ms, and pass the result to the callback `each`, exactly
+ * once, even on failure. call.arena is ignored. Return whether the request succeeded.
+ */
 bool request_one(const char *url, uint64_t timeout_ms, struct etcd_call call, ask_fn *each,
 		 void *arg);
 
-/* Call request_one for each server, in URL order. Return the number of successes. */
+/*
+ * Call request_one for each server in turn, in the order of c's URLs. Each gets the full timeout of
+ * c. Return the number of successes.
+ */
 size_t request_each(struct endpoints *c, struct etcd_call call, ask_fn *each, void *arg);
 
 #endif

@@ -2,7 +2,7 @@
  * Runs the shell command of paxosctl watch --exec. Its environment describes the change:
  *
  *	PAXOSCTL_TYPE		put or del
- *	PAXOSCTL_KEY		the key
+ *	PAXOSCTL_KEY		the key, truncated at its first NUL
  *	PAXOSCTL_REVISION	the revision of the change
  */
 #ifndef PAXOSCTL_KEYS_WATCH_COMMAND_H
@@ -12,11 +12,12 @@
 #include "client/store.h"
 
 /*
- * Run command and wait for it. The descriptor input is rewound and becomes its standard input.
- * Store its exit status in *status_out, and print it if it is not 0. Return EXIT_YES, or EXIT_IO if
- * the command cannot be started.
+ * Run command and wait for it. The descriptor input, which must be seekable, is rewound and becomes
+ * its standard input. Store the exit status in *status_out, and log it if it is not 0. Return
+ * EXIT_YES, or EXIT_IO if the command cannot be started.
  *
- * A termination signal is forwarded to the command, and then terminates this process.
+ * A termination signal is forwarded to the command, and terminates this process once the command
+ * has exited.
  */
 enum exit_code watch_command_run(const char *command, const struct kv_event *event, int input,
 				 unsigned *status_out);

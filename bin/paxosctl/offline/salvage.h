@@ -1,7 +1,8 @@
 /*
  * Recovers the store from the data directory of a stopped member, for use when the rest of the
  * cluster is lost. All entries of the log are applied, because the member cannot learn which of the
- * last ones were committed.
+ * last ones were committed. The result may therefore include writes that were never acknowledged,
+ * and lack writes that this member had not received.
  */
 #ifndef PAXOSCTL_OFFLINE_SALVAGE_H
 #define PAXOSCTL_OFFLINE_SALVAGE_H
@@ -10,9 +11,9 @@
 #include "core/kv/snapshot.h"
 
 /*
- * Feed the recovered store to a restore, in snapshot format. If the log is damaged, use the entries
- * before the damage and print a warning. Return 0 or a negative errno, which is -EBUSY if the
- * member is running.
+ * Recover the store in dir and pass it to kv_restore_add on `to`. The caller finishes the restore.
+ * If the log is damaged, use the entries before the damage and print a warning. Return 0 or a
+ * negative errno, which is -EBUSY if the member is running.
  */
 int salvage(const char *dir, struct kv_restore *to, struct err *err)
 	__attribute__((warn_unused_result));

@@ -12,8 +12,9 @@
 #include "core/kv/kv.h"
 
 /*
- * Add by to every sequence, and store their number in *count_out. Return 0, or -ERANGE if a
- * sequence would exceed INT64_MAX.
+ * Add `by` to every sequence, and store the number of sequences in *count_out. If `by` is 0, only
+ * count them. Return 0, or -ERANGE if a sequence would exceed INT64_MAX; the sequences before it
+ * then stay advanced.
  */
 int sequences_raise(struct kv *kv, uint64_t by, size_t *count_out, struct err *err)
 	__attribute__((warn_unused_result));
