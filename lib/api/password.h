@@ -19,9 +19,10 @@ enum {
 typedef void api_password_fn(void *arg, int result);
 
 /*
- * Check password against stored, the PASSWORD_STORED_BYTES of the user name, and call done on the
- * loop. All arguments are copied. Return false, without calling done, if the queue is full. done is
- * not called for a check that is still queued when the API is freed.
+ * Check password against stored, the user's password hash of exactly PASSWORD_STORED_BYTES, and
+ * later call done(arg, result) on the event loop. name, password and stored are copied. Return
+ * false, without calling done, if the queue is full. done is not called for a check that is still
+ * queued when the API is freed.
  */
 bool api_password_check(struct api *api, struct span name, const char *password, struct span stored,
 			api_password_fn *done, void *arg) __attribute__((warn_unused_result));

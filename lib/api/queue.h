@@ -37,19 +37,23 @@ struct api_queue_options {
 };
 
 /*
- * Enqueue the call, copying options. on_turn is called when it reaches the head of the queue,
- * unless the call fails, times out or loses its client first.
+ * Enqueue the call, copying options. on_turn is called when it reaches the head of the queue, and
+ * must respond to the call. It is not called if the call fails, times out or loses its client
+ * first. The call occupies a stream slot (see api/slots.h), and fails if none is free.
  */
 void api_queue_join(struct api_call *call, const struct api_queue_options *options);
 
 /*
- * api_queue_keys returns the range of keys under name. The range points into bytes, which must have
- * room for API_QUEUE_KEYS_BYTES(name.len).
+ * Return the range of keys under name. The range points into bytes, which must have room for
+ * API_QUEUE_KEYS_BYTES(name.len).
  */
 #define API_QUEUE_KEYS_BYTES(size) (2 * ((size) + 1))
 struct kv_keys api_queue_keys(char *bytes, struct span name);
 
-/* Return the head of the queue at a revision (0: current), or NULL. It is stored in api->reply. */
+/*
+ * Return the head of the queue at a revision (0: current), or NULL if the queue is empty or the
+ * revision cannot be read. The item is valid until api->reply is reused.
+ */
 const struct kv_item *api_queue_first(struct api *api, struct kv_keys keys, uint64_t revision);
 
 /*

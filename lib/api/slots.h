@@ -8,8 +8,9 @@
  *	streams		3/4		1/2		1/4
  *	logins		1/8		-		1/16
  *
- * The remaining eighth is always available for short requests. Loopback addresses have no limit of
- * their own, and an IPv6 /64 network counts as one address.
+ * The remaining eighth is always available for short requests. Anonymous clients have no per-user
+ * limit, loopback addresses have no per-address limit, and an IPv6 /64 network counts as one
+ * address.
  */
 #ifndef API_SLOTS_H
 #define API_SLOTS_H
@@ -20,8 +21,8 @@
  * Reserve a slot until the call ends. If a limit is reached, log the refusal, fail the call with
  * "too many requests" and return false.
  *
- * A stream whose request has the header hasleader is ended with "no leader" when this member is cut
- * off from the cluster.
+ * If the request has the header hasleader, a streamed response is ended with "no leader" when this
+ * member is cut off from the cluster. A call that waits for a lock is not ended.
  */
 bool api_slot_acquire(struct api_call *call, enum api_slot_kind kind)
 	__attribute__((warn_unused_result));

@@ -55,8 +55,8 @@ size_t buf_left(const struct buf *b);
 
 /*
  * Reserve `size` bytes at the end and return their address, which is valid until the next call on
- * b. Fill them and then call buf_commit. If the limit would be exceeded, set the error and return
- * NULL.
+ * b. Fill them and then call buf_commit. Return NULL, with the error set, if the limit would be
+ * exceeded or an earlier append has failed.
  */
 char *buf_room(struct buf *b, size_t size);
 
@@ -71,7 +71,8 @@ struct span buf_span(const struct buf *b);
 
 /*
  * Extract lines from data that arrives in pieces. Set *line_out to the complete line that starts at
- * offset *taken, without its newline, and advance *taken past it.
+ * offset *taken, without its newline, and advance *taken past it. *taken starts at 0, and the line
+ * points into b.
  *
  * If no complete line remains, move the unread bytes to the front of the buffer, set *taken to 0,
  * and return false.
@@ -80,7 +81,7 @@ bool buf_cut_line(struct buf *b, size_t *taken, struct span *line_out);
 
 /*
  * Replace the contents of b with those of `from` without copying, and leave `from` empty. The
- * contents must fit within the limit of b.
+ * contents must fit within the limit of b. The errors of both buffers are cleared.
  */
 void buf_move(struct buf *b, struct buf *from);
 

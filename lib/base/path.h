@@ -14,8 +14,8 @@
 char *path_join(struct span dir, struct span name);
 
 /*
- * Return the parent directory: "." for "x", "/" for "/x", and "a" for "a/x". The caller frees the
- * result with mem_free.
+ * Return the parent directory: "." for "x", "/" for "/x", and "a" for both "a/x" and "a/". The
+ * caller frees the result with mem_free.
  */
 char *path_dir(const char *path);
 
@@ -27,7 +27,8 @@ struct span path_strip_dot(const char *path);
 
 /*
  * Return whether an untrusted name is a normalized relative path, which cannot lexically escape its
- * base directory. It must not be absolute, or contain a NUL or an empty, "." or ".." component.
+ * base directory. It must not be empty or absolute, or contain a NUL or an empty, "." or ".."
+ * component.
  */
 bool path_is_inside(struct span name);
 

@@ -15,10 +15,10 @@
 
 /*
  * Copy as much of *text as fits into the `room` bytes at `to`, advance *text, and return the number
- * of bytes written. No NUL is added.
+ * of bytes written. No NUL is added. If room is at least 4, a nonempty *text always advances.
  *
- * Control characters, invalid UTF-8 and bidirectional formatting characters are escaped. If
- * keeps_lines is set, newlines and tabs are copied unchanged.
+ * Control characters, invalid UTF-8, and bidirectional embeddings, overrides and isolates are
+ * escaped; backslashes are not. If keeps_lines is set, newlines and tabs are copied unchanged.
  */
 size_t printable_copy(char *to, size_t room, struct span *text, bool keeps_lines);
 

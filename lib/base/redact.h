@@ -12,7 +12,8 @@
 
 /*
  * Replace the password of each SCHEME://USER:PASSWORD@HOST and USER:PASSWORD@HOST:PORT in a string
- * with up to three asterisks. The string is changed in place and never grows.
+ * with up to three asterisks. The string is changed in place and never grows. The form without a
+ * scheme is recognized only if it contains no slash or whitespace.
  */
 void redact_urls(char *text);
 

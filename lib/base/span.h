@@ -51,7 +51,8 @@ struct span span_trim(struct span s);
 
 /*
  * Move the field before the next separator from *rest to *part_out. Return false once all fields
- * have been consumed. A trailing separator yields a final empty field.
+ * have been consumed. A trailing separator yields a final empty field. An empty span has one empty
+ * field, unless its data is NULL.
  */
 bool span_cut(struct span *rest, char separator, struct span *part_out);
 

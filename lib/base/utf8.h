@@ -29,8 +29,9 @@ struct span utf8_skip_bom(struct span text);
 bool utf8_is_utf16(struct span text);
 
 /*
- * Convert UTF-16 to UTF-8 and append it to b, omitting the byte order mark. An unpaired surrogate
- * becomes U+FFFD. Use buf_error to detect overflow.
+ * Convert UTF-16 to UTF-8 and append it to b, omitting the byte order mark. Without a mark, the
+ * first character must be ASCII to reveal the byte order. An unpaired surrogate becomes U+FFFD, and
+ * an odd final byte is ignored. Use buf_error to detect overflow.
  */
 void utf8_add_utf16(struct buf *b, struct span text);
 

@@ -11,7 +11,10 @@
 const struct opt *opt_find(const struct opt_verb *verb, struct span name);
 const struct opt *opt_find_letter(const struct opt_verb *verb, char letter);
 
-/* Return the query flag (see opt.answer) that was specified, or NULL. */
+/*
+ * Return the first specified flag that has an `answer` function (see struct opt), such as
+ * --show-store, or NULL. Call this after the options have been parsed.
+ */
 const struct opt *opt_question(const struct opt_verb *verb);
 
 #endif

@@ -25,8 +25,9 @@ enum progress_mode {
 
 /*
  * Return the total number of bytes to read, or 0 if it is unknown. This is called on a separate
- * thread once progress is displayed, and must return promptly when *is_ending becomes true.
- * `directory_fd` is a descriptor of the working directory at the time of progress_start.
+ * thread once progress is displayed, and must return promptly when *is_ending becomes true. The
+ * result is added to bytes_total. directory_fd refers to the working directory at the time of
+ * progress_start, and must not be closed.
  */
 typedef uint64_t progress_count(const void *context, int directory_fd,
 				const atomic_bool *is_ending);
@@ -42,7 +43,10 @@ struct progress {
 	struct progress_drawer *drawer;
 };
 
-/* Start the display, subject to mode. If no thread can be created, show nothing. */
+/*
+ * Start the display, subject to mode. The private members of p must be zero, and p must stay valid
+ * until progress_end. If no thread can be created, show nothing.
+ */
 void progress_start(struct progress *p, enum progress_mode mode);
 
 /* Record that bytes were read from path. Thread-safe; p may be NULL. */

@@ -21,7 +21,7 @@ enum row_form {
 	ROW_JSON = 1,
 	ROW_HEX = 2, /* row_bytes writes hexadecimal digits */
 	ROW_ZERO = 4, /* TSV without escaping, and a NUL instead of the newline */
-	ROW_TABLE = 8 /* on a terminal, replace TSV by a header and aligned columns */
+	ROW_TABLE = 8 /* on a terminal, align columns under a header; not with JSON or ZERO */
 };
 
 struct row {
@@ -34,7 +34,10 @@ struct row {
 /* Start a record on out. form is a combination of enum row_form. */
 void row_open(struct row *r, struct out *out, unsigned form);
 
-/* Add a field. name is its JSON key or column heading. */
+/*
+ * Add a field. name is its JSON key or column heading. In TSV, text is escaped unless ROW_ZERO is
+ * set. A table row has at most 16 fields.
+ */
 void row_text(struct row *r, const char *name, struct span text);
 void row_number(struct row *r, const char *name, uint64_t number);
 void row_integer(struct row *r, const char *name, int64_t number);

@@ -23,9 +23,13 @@ struct table {
 	size_t widths[TABLE_COLUMNS_MAX];
 };
 
+/* Initialize an empty table. out must stay valid until table_finish. */
 void table_init(struct table *t, struct out *out);
 
-/* Add a cell to the current row. Control characters are escaped; empty text is shown as "-". */
+/*
+ * Add a cell in the column `name` to the current row, which can have up to TABLE_COLUMNS_MAX cells.
+ * Control characters are escaped; empty text is shown as "-".
+ */
 void table_add_cell(struct table *t, const char *name, struct span text);
 
 /* Complete the current row. If its field names differ from the last row's, start a new table. */

@@ -7,6 +7,10 @@
 
 #include "client/store.h"
 
+/*
+ * Each member implements the store_ function of that name in client/store.h, except that `end`
+ * implements store_free and `require` implements store_require_cluster.
+ */
 struct store_backend {
 	void (*end)(struct store *s);
 	enum store_result (*run)(struct store *s, const struct kv_program *program,
@@ -29,9 +33,9 @@ struct store_backend {
 
 struct store {
 	const struct store_backend *backend;
-	bool may_be_stale;
+	bool may_be_stale; /* set by store_allow_stale */
 	enum store_owner owner; /* owner of new leases */
-	int wake_fd; /* -1: none */
+	int wake_fd; /* set by store_wake_on; -1: none */
 	uint64_t wait_end_ms; /* set by store_set_wait; 0: report an outage immediately */
 	bool has_reported_wait;
 };

@@ -23,12 +23,16 @@ struct pages {
 	struct buf from;
 };
 
-/* Start reading range. Its keys are not copied and must stay valid until pages_release. */
+/*
+ * Start reading range, which must be in ascending key order. range.limit applies to all pages
+ * together. Its keys are not copied and must stay valid until pages_release.
+ */
 struct pages pages_of(struct kv_range range);
 
 /*
  * Read the next page, with the same results as store_run_op. In the first reply, results[0].count
- * is the number of keys in the whole range.
+ * is the number of keys in the whole range. Return STORE_REFUSED if the revision of the first page
+ * has since been compacted.
  */
 enum store_result pages_next(struct pages *p, struct store *s, struct kv_reply *reply,
 			     struct err *err);

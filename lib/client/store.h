@@ -13,9 +13,9 @@
  *	if (result != STORE_DONE)
  *		return store_exit(result);
  *
- * Each request blocks for at most the timeout passed to store_open. A request is retried, possibly
- * on another server, only if that cannot apply it twice. After any result other than STORE_DONE,
- * err describes the reason.
+ * Each request is limited by the timeout passed to store_open, unless store_set_wait extends it. A
+ * request is retried, possibly on another server, only if that cannot apply it twice. After any
+ * result other than STORE_DONE, err describes the reason.
  */
 #ifndef CLIENT_STORE_H
 #define CLIENT_STORE_H
@@ -43,7 +43,10 @@ enum store_result {
 	STORE_UNKNOWN /* the request may have taken effect, or may still do so */
 };
 
-/* Return the exit status for result. STORE_REFUSED maps to EXIT_NO. */
+/*
+ * Return the exit status for result: 0 for DONE, 1 for REFUSED, 77 for DENIED, 74 for FULL and
+ * LOST, 69 for UNAVAILABLE, and 120 for UNKNOWN.
+ */
 enum exit_code store_exit(enum store_result result);
 
 void store_free(struct store *s); /* s may be NULL */
@@ -62,16 +65,18 @@ void store_allow_stale(struct store *s);
 void store_wake_on(struct store *s, int fd);
 
 /*
- * Ride out an outage for the next wait_ms: store_run, store_lease_grant and store_watch_open retry
- * instead of returning STORE_UNAVAILABLE, which is safe because the request had no effect. The
- * retries stop early when the descriptor of store_wake_on is readable, or when a blocked SIGTERM,
- * SIGINT or SIGHUP is pending. If standard error is a terminal, the wait is reported there once.
+ * Wait for an unavailable store until wait_ms from now: store_run, store_lease_grant and
+ * store_watch_open retry instead of returning STORE_UNAVAILABLE, which is safe because the request
+ * had no effect. The retries stop early when the descriptor of store_wake_on is readable, or when a
+ * blocked SIGTERM, SIGINT or SIGHUP is pending. If standard error is a terminal, the wait is
+ * reported there once.
  */
 void store_set_wait(struct store *s, uint64_t wait_ms);
 
 /*
- * Run a program. On STORE_DONE, reply is filled, and its items are valid until the next call on the
- * store. On STORE_REFUSED, reply->error is the reason, or KV_OK if core/kv has no code for it.
+ * Run a program. The caller initializes reply with kv_reply_init. On STORE_DONE, reply is filled,
+ * and its items are valid until the next call on the store. On STORE_REFUSED, reply->error is the
+ * reason, or KV_OK if core/kv has no code for it.
  */
 enum store_result store_run(struct store *s, const struct kv_program *program,
 			    struct kv_reply *reply, struct err *err);
@@ -82,7 +87,8 @@ enum store_result store_run_op(struct store *s, struct kv_op op, struct kv_reply
 
 /*
  * Return the range of all keys that start with prefix; an empty prefix matches every key. The end
- * of the range is appended to b. The result points into prefix and b.
+ * of the range is appended to b, which must have room for prefix.len more bytes. The result points
+ * into prefix and b.
  */
 struct kv_keys store_prefix(struct span prefix, struct buf *b);
 
@@ -99,10 +105,10 @@ enum store_result store_lease_grant(struct store *s, uint64_t *ttl_s, uint64_t *
  * other stores only let it expire. Leases that cannot outlive the host are not synced to disk.
  */
 enum store_owner {
-	STORE_NOBODY,
+	STORE_NOBODY, /* the default: the lease ends only by expiry or revocation */
 	STORE_KEYS, /* the keys written next; the grant is deferred until that write */
-	STORE_HOST,
-	STORE_PROCESS /* also processes that share its store_set_liveness descriptor */
+	STORE_HOST, /* this host: the lease outlives the process */
+	STORE_PROCESS /* this process and those that share its store_set_liveness descriptor */
 };
 
 /* Set the owner of the leases that are granted from now on. */
@@ -118,7 +124,10 @@ void store_set_liveness(struct store *s, int fd);
 enum store_result store_lease_renew(struct store *s, uint64_t lease, uint64_t *ttl_s_out,
 				    struct err *err);
 
-/* Revoke a lease and delete its keys. Return STORE_REFUSED if the lease does not exist. */
+/*
+ * Revoke a lease and delete its keys. Return STORE_REFUSED if the lease does not exist, which can
+ * also mean that this call revoked it and then retried after a lost response.
+ */
 enum store_result store_lease_revoke(struct store *s, uint64_t lease, struct err *err);
 
 /* Discard the values that were superseded before revision. */
@@ -129,7 +138,7 @@ enum store_result store_compact(struct store *s, uint64_t revision, struct err *
 struct store_watch_options {
 	struct kv_keys keys; /* copied */
 	uint64_t from_revision; /* inclusive; 0: only future changes */
-	bool wants_prev;
+	bool wants_prev; /* include each key's previous value in its events */
 	bool is_delete_only; /* single key: events other than its deletion may be delayed */
 };
 
@@ -142,8 +151,8 @@ struct store_events {
 struct store_watch;
 
 /*
- * Open a watch, which sees every change made after this call returns. Free the watch before its
- * store.
+ * Open a watch, which sees every change made after this call returns, or every change from
+ * from_revision on if that is set. Free the watch before its store.
  */
 enum store_result store_watch_open(struct store *s, const struct store_watch_options *options,
 				   struct store_watch **out, struct err *err);

@@ -36,8 +36,9 @@ struct txn_text {
 
 /*
  * Parse text into t->program; t must be zeroed. With is_hex, keys and values are hexadecimal.
- * Return -EBADMSG for a syntax error, with the line number in err, or -EMSGSIZE if text is too
- * long. Release t even after a failure.
+ * Return -EBADMSG for a syntax error, with the line number in err, or if there are no operations.
+ * Return -EMSGSIZE if text has LIMIT_RECORD_BYTES or more. The program does not point into text.
+ * Release t even after a failure.
  */
 int txn_text_read(struct txn_text *t, struct span text, bool is_hex, struct err *err);
 void txn_text_release(struct txn_text *t); /* t may be zeroed */

@@ -53,8 +53,9 @@ void byte_reader_release(struct byte_reader *r);
 void byte_reader_reset(struct byte_reader *r, const struct byte_reader_source *source);
 
 /*
- * Return the next bytes without consuming them. The result has at least `wanted` bytes, except at
- * the end of the input or after an error. It is valid until the next call.
+ * Return the next bytes without consuming them. wanted must not exceed room_size. The result has at
+ * least `wanted` bytes, except at the end of the input or after an error. It is valid until the
+ * next call.
  */
 struct span byte_reader_peek(struct byte_reader *r, size_t wanted);
 

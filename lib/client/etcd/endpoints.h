@@ -42,7 +42,10 @@ int endpoints_open(struct endpoints **out, const struct endpoints_config *config
 	__attribute__((warn_unused_result));
 void endpoints_free(struct endpoints *c);
 
-/* Send call and wait for its response, failing over between servers and logging in as needed. */
+/*
+ * Send call and wait for its response, failing over between servers and logging in as needed.
+ * client/store.h describes the results. A call of kind ETCD_READ never returns STORE_UNKNOWN.
+ */
 enum store_result endpoints_request(struct endpoints *c, const struct etcd_call *call,
 				    struct endpoints_response *out, struct err *err);
 
@@ -62,8 +65,8 @@ struct http_client *endpoints_http(struct endpoints *c);
 
 /*
  * Discover the servers' cluster ID and select a current server. This is done once, and only if
- * there are several servers or a required ID. Return STORE_UNAVAILABLE if no server responds or the
- * IDs do not match.
+ * there are several servers or a required ID. Return STORE_UNAVAILABLE if no server responds, the
+ * IDs do not match, or the wait is interrupted.
  */
 enum store_result endpoints_identify(struct endpoints *c, struct err *err);
 
@@ -94,10 +97,15 @@ bool endpoints_is_same_cluster(const struct endpoints *c, const Api__ResponseHea
  * request.
  */
 const char *endpoints_authorization(const struct endpoints *c);
+
+/* Return the configured request timeout, or the number of servers. */
 uint64_t endpoints_timeout_ms(const struct endpoints *c);
 size_t endpoints_count(const struct endpoints *c);
 
-/* Return a server's URL, such as "http://h1:2379". It is valid until c is freed. */
+/*
+ * Return a server's URL, such as "http://h1:2379". index must be less than endpoints_count. The URL
+ * is valid until c is freed.
+ */
 const char *endpoints_url(const struct endpoints *c, size_t index);
 
 /* Return the index of the server that is tried first. */
@@ -109,7 +117,10 @@ void endpoints_skip(struct endpoints *c);
 /* Return a hint to append to a connection error, or "". */
 const char *endpoints_hint(const struct endpoints *c);
 
-/* Return the backoff delay, with jitter, after this many failed rounds. */
+/*
+ * Return the backoff delay, with jitter, before the next round of attempts on all servers. rounds
+ * is the number of earlier delays: 0 gives at most 20 ms, and the limit doubles up to one second.
+ */
 uint64_t endpoints_pause_ms(struct endpoints *c, unsigned rounds);
 
 /* Process the HTTP exchanges in progress for ms milliseconds, or until woken. */

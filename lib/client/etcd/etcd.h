@@ -26,18 +26,21 @@
 enum etcd_kind {
 	ETCD_READ, /* changes nothing */
 	ETCD_IDEMPOTENT, /* a change that is safe to send twice */
-	ETCD_WRITE
+	ETCD_WRITE /* a change that is not resent once it may have been applied */
 };
 
 struct etcd_call {
-	const char *path;
+	const char *path; /* URL path, such as "/v3/kv/range" */
 	const ProtobufCMessage *request; /* NULL: an empty request */
 	const ProtobufCMessageDescriptor *answer; /* type of the response */
 	enum etcd_kind kind;
 	struct arena *arena; /* holds the response */
 };
 
-/* Initializer for an idempotent call. message is the request, and TYPE is its type name. */
+/*
+ * Initializer for an idempotent call. url is the path, message is the request struct, and TYPE
+ * names the call, such as lease_grant. The caller must also set the arena.
+ */
 #define ETCD_CALL(url, TYPE, message) \
 	{ \
 		.path = (url), .request = &(message).base, \
@@ -45,8 +48,9 @@ struct etcd_call {
 	}
 
 /*
- * Build the call for a program. The request is allocated in arena and points into the program. With
- * may_be_stale, a standalone range read is served from the contacted server's local state.
+ * Build the call for a program, which must not be empty. The request is allocated in arena and
+ * points into the program. With may_be_stale, a standalone range read is served from the contacted
+ * server's local state.
  */
 struct etcd_call etcd_call_of(const struct kv_program *program, bool may_be_stale,
 			      struct arena *arena);

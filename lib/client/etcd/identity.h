@@ -19,9 +19,9 @@
 struct identity_query {
 	struct http_client *http;
 	char *const *urls; /* at most LIMIT_ENDPOINTS */
-	size_t count;
+	size_t count; /* number of urls */
 	uint64_t cluster; /* required cluster ID; 0: any */
-	uint64_t timeout_ms; /* for the first response */
+	uint64_t timeout_ms; /* for the whole discovery */
 };
 
 enum identity_result {
@@ -43,7 +43,7 @@ struct identity {
 /*
  * Find the cluster ID. If one is required, a single server that reports it is enough. Otherwise, a
  * majority decides, and without a majority all responding servers must agree. After the first
- * response, slower servers get only a short grace period.
+ * response, slower servers get at most 250 ms more.
  */
 enum identity_result identity_discover(const struct identity_query *question, struct identity *out);
 

@@ -1,6 +1,6 @@
 /*
  * Parses the server list of a store URL, such as "http://h1:2379,h2:2379". An entry without a
- * scheme inherits the previous entry's scheme.
+ * scheme inherits the previous entry's scheme, or http:// if it is the first.
  */
 #ifndef CLIENT_ETCD_SERVER_URLS_H
 #define CLIENT_ETCD_SERVER_URLS_H
@@ -19,7 +19,7 @@ struct server_urls {
 };
 
 /*
- * Parse urls. Return -EINVAL if the list is malformed or contains credentials. Call
+ * Parse urls. Return -EINVAL if the list is malformed, is too long or contains credentials. Call
  * server_urls_release even after a failure.
  */
 int server_urls_read(struct server_urls *out, const char *urls, struct err *err)

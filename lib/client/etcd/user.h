@@ -17,11 +17,14 @@ struct user {
 /* Return whether error means that the token is missing or has expired. */
 bool user_needs_login(enum kv_error error);
 
-/* Build the login call. It is allocated in arena and points into u->login. */
+/*
+ * Build the login call. It is allocated in arena and points into u->login, which must not be NULL.
+ */
 struct etcd_call user_login_call(const struct user *u, struct arena *arena);
 
 /*
- * Replace the token with the one in a login response. Return false if that is missing or invalid.
+ * Replace the token with the one in a login response. If the new token is missing or invalid,
+ * return false and leave u without a token.
  */
 bool user_save_token(struct user *u, const ProtobufCMessage *answer);
 

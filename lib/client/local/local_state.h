@@ -41,8 +41,8 @@ struct local_state {
 /*
  * Open the log into a zeroed l, which must be released even after a failure.
  *
- * If the host has rebooted since the last write, unsynced commits may be lost, so the revision
- * skips past all that may have been issued and lease timers restart.
+ * If the host has rebooted since the last write, unsynced commits may be lost, so the store skips
+ * every revision that may have been issued, and restarts the lease timers.
  *
  * Return -EBADMSG if the log is corrupt. With config->may_replace, keep its intact part instead, or
  * move the files aside and start a new store.
@@ -60,14 +60,20 @@ int local_state_refresh(struct local_state *l, struct err *err) __attribute__((w
 /*
  * Begin a write transaction, and end the leases that have expired. With is_unsynced, the commit
  * need not be synced to disk.
+ *
+ * The caller ends the transaction with rows_end(l->log), whether or not it was committed, and calls
+ * local_state_invalidate after any failure.
  */
 int local_state_begin(struct local_state *l, bool is_unsynced, struct err *err)
 	__attribute__((warn_unused_result));
 
 /*
- * Append an entry and apply it. The reply holds only once the transaction is committed. Return
- * -EMSGSIZE if the entry is too large, -EDQUOT if the store is full, or -ENOSPC if the disk is
- * full.
+ * Append an entry and apply it. This sets entry->time_ms. Do not act on the reply until the
+ * transaction is committed. Return 0, an error of the log, or:
+ *
+ *	-EMSGSIZE	the entry is too large; err is not set
+ *	-EDQUOT		the entry has a put and the store exceeds bytes_max; err is not set
+ *	-ENOSPC		the disk is full
  */
 int local_state_write(struct local_state *l, struct kv_entry *entry, struct kv_reply *reply,
 		      struct err *err) __attribute__((warn_unused_result));

@@ -28,15 +28,17 @@ struct config_file {
 
 /*
  * Parse text into *out, which the caller releases. Return -EINVAL for a malformed line or an
- * unknown or repeated setting, with the line number in err.
+ * unknown or repeated setting, with the line number in err, or for a cluster setting without a
+ * store. *out is empty after a failure.
  */
 int config_parse(struct config_file *out, struct span text, struct err *err)
 	__attribute__((warn_unused_result));
 
 /*
- * Read and parse a file; a missing file counts as empty. Return -EPERM if the caller is root and
- * another user could write the file. A file with a user setting must also pass key_file_check_mode.
- * err includes the path.
+ * Read and parse a file; a missing file counts as empty. Return an error from reading or from
+ * config_parse, or -EPERM if the caller is root and the file has another owner or is writable by
+ * its group or by all users. A file with a user setting must also pass key_file_check_mode. err
+ * includes the path.
  */
 int config_load(struct config_file *out, const char *path, struct err *err)
 	__attribute__((warn_unused_result));

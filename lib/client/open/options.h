@@ -21,7 +21,7 @@
 
 struct store_options {
 	const char *url; /* NULL: see store_options_choose */
-	uint64_t timeout_ms;
+	uint64_t timeout_ms; /* for each store request */
 	int is_new; /* --new-store */
 	int is_shown; /* --show-store */
 	int passes_credentials; /* commands inherit HOLDFAST_USER */
@@ -64,10 +64,10 @@ struct store_options {
 #define STORE_HOST_CONFIG "/etc/holdfast.conf"
 
 struct store_choice {
-	char *url;
+	char *url; /* a bare "local:" is expanded to the path of the default store */
 	bool is_own; /* the user's default local store; see store_options_own_path */
 	char *named_by; /* "--store", "HOLDFAST_STORE" or the path of a file; NULL: none */
-	uint64_t cluster; /* required cluster ID; 0: any */
+	uint64_t cluster; /* required by the file that specified the store; 0: any */
 };
 
 /*
@@ -79,16 +79,23 @@ int store_options_choose(struct store_choice *out, const struct store_options *o
 			 const char *standard, struct err *err) __attribute__((warn_unused_result));
 void store_choice_release(struct store_choice *c);
 
-/* Implement --show-store: print the store's URL, a tab and the source that specified it. */
+/*
+ * Implement --show-store: print the store's URL, a tab and the source that specified it ("nobody"
+ * for the default).
+ */
 opt_run store_options_show;
 
 /*
  * Return the path of name in the user's state directory: /var/lib/holdfast for root, and otherwise
- * $XDG_STATE_HOME/holdfast. The directory may not exist. The caller frees the result.
+ * $XDG_STATE_HOME/holdfast (default: ~/.local/state/holdfast). The directory may not exist. The
+ * caller frees the result.
  */
 char *store_options_own_path(const char *name);
 
-/* Return NAME:PASSWORD from HOLDFAST_USER or the configuration, or NULL. The caller frees it. */
+/*
+ * Return NAME:PASSWORD from HOLDFAST_USER or the configuration, or NULL. The caller frees it. An
+ * error in a configuration file is logged as a warning and gives NULL.
+ */
 char *store_options_user(void);
 
 /*
@@ -105,15 +112,19 @@ int store_options_key_file(char **out, struct err *err) __attribute__((warn_unus
 
 /*
  * Open a descriptor for store_set_liveness without opening the store, so that it can be shared with
- * child processes. The caller closes it. Return -ENOENT if the store has not been created yet, or
- * -ENOTSUP if it is not a local store.
+ * child processes. The caller closes it. Return -ENOENT if the store has not been created yet,
+ * -ENOTSUP if it is not a local store, or another negative errno.
  */
 int store_options_liveness(const struct store_options *options, const char *standard)
 	__attribute__((warn_unused_result));
 
 /*
  * Select a store as store_options_choose does, and open it. The caller frees it with store_free.
- * Return 0 or a negative errno, which store_open_exit maps to an exit status.
+ * Return 0 or a negative errno, which store_open_exit maps to an exit status. Do not use or free
+ * *out after a failure.
+ *
+ * For the user's default local store, create its directory, and log a warning if no source
+ * specified that store.
  */
 int store_open_options(struct store **out, const struct store_options *options,
 		       const char *standard, struct err *err) __attribute__((warn_unused_result));

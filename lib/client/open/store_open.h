@@ -16,20 +16,24 @@
 
 struct endpoints;
 
-/* Return why url cannot name a store, or NULL if it can. For use in option tables. */
+/*
+ * Return NULL if url has the scheme of a store, and otherwise a static error message. The rest of
+ * the URL is not checked. For use in option tables.
+ */
 const char *store_url_validate(const char *url);
 
 /*
- * Open the store at url. timeout_ms limits each request. Return -EINVAL if url names no store. The
- * caller frees the store with store_free.
+ * Open the store at url. timeout_ms limits each request. Servers are not contacted until the first
+ * request. Return 0, -EINVAL if url is malformed or a bare "local:", or the negative errno from
+ * opening a local store. The caller frees the store with store_free.
  */
 int store_open(struct store **out, const char *url, uint64_t timeout_ms, struct err *err)
 	__attribute__((warn_unused_result));
 
 /*
- * Like store_open, but start a new local store if its file is lost, which is otherwise an error.
- * The new revisions start at the wall-clock time in microseconds, so they are higher than any that
- * the lost store can have issued.
+ * Like store_open, but accept a local store whose file is missing or corrupt: keep its intact part,
+ * or start a new store. If durable changes were lost, revisions continue at the wall-clock time in
+ * microseconds, so they are higher than any that the lost store can have issued.
  */
 int store_open_or_recreate(struct store **out, const char *url, uint64_t timeout_ms,
 			   struct err *err) __attribute__((warn_unused_result));
@@ -41,7 +45,15 @@ int store_open_or_recreate(struct store **out, const char *url, uint64_t timeout
 int store_open_servers(struct endpoints **out, const char *urls, uint64_t timeout_ms,
 		       struct err *err) __attribute__((warn_unused_result));
 
-/* Return the exit status for an error of the functions above. */
+/*
+ * Map a negative errno from the functions above to an exit status:
+ *
+ *	EINVAL						64
+ *	EPROTO						65
+ *	ENOSPC, EDQUOT, ESTALE, EBADMSG, EMFILE, ENFILE	74
+ *	EACCES, EPERM, EROFS				77
+ *	all others					69
+ */
 enum exit_code store_open_exit(int error);
 
 #endif

@@ -1,7 +1,8 @@
 /*
  * Keeps the decisions of transactions in a store. A decision is a key that is created once, so the
- * first host to write it decides and all others learn the result. It does what one more participant
- * with a majority of votes would do (Gray and Lamport, "Consensus on Transaction Commit", 2006).
+ * first host to write it decides and all others learn the result. A replicated store thus keeps the
+ * decision available if the coordinator fails (Gray and Lamport, "Consensus on Transaction Commit",
+ * 2006).
  *
  * The keys are below holdfast/tpc/, and ID is that of branch_id_write_transaction:
  *
@@ -13,7 +14,8 @@
  *	lease/SECONDS		the lease that keys with this retention period currently share
  *
  * When a transaction ends, begun/ID is deleted, and its other keys expire after its retention
- * period. All calls block, cost the same however many keys are retained, and may be repeated.
+ * period. All calls block, and repeating one does no harm. Their cost does not depend on the number
+ * of retained transactions.
  */
 #ifndef CLIENT_RECIPES_DECISION_H
 #define CLIENT_RECIPES_DECISION_H
@@ -25,7 +27,7 @@
 
 /* Identifies a transaction. Calls return STORE_REFUSED if the description is malformed. */
 struct decision_txn {
-	uint64_t coordinator;
+	uint64_t coordinator; /* the coordinator's ID, which is part of each branch ID */
 	struct span description; /* from txn_description_write */
 };
 
@@ -50,8 +52,9 @@ struct decision_record {
 
 /*
  * Register a transaction, and claim its name if the user chose one. Must succeed before any branch
- * is prepared. *is_begun_out is false, and nothing is written, if the name is already claimed or
- * the transaction has already ended.
+ * is prepared. *is_begun_out is false, and nothing is written, if the transaction is already
+ * decided or its name is already claimed. That includes a claim by an earlier call for the same
+ * transaction.
  */
 enum store_result decision_begin(struct store *s, const struct decision_txn *txn,
 				 bool *is_begun_out, struct err *err);
@@ -66,17 +69,21 @@ enum store_result decision_make(struct store *s, const struct decision_txn *txn,
 
 /*
  * Record that the transaction has ended, and start its retention period. A commit must have been
- * decided by decision_make if any branch was prepared. Claims the name if it is still free.
+ * decided by decision_make if any branch was prepared. outcome overwrites any stored decision
+ * without a check. The name is claimed if it is still free.
  */
 enum store_result decision_end(struct store *s, const struct decision_txn *txn,
 			       const struct decision_outcome *outcome, struct err *err);
 
-/* Read what the store knows about the transaction of a branch. */
+/*
+ * Read what the store knows about the transaction of a branch. If it never began or its keys have
+ * expired, return STORE_DONE with is_unfinished and is_decided both false.
+ */
 enum store_result decision_read(struct store *s, const struct branch_id *branch,
 				struct decision_record *out, struct err *err);
 
 struct decision_name {
-	bool is_claimed;
+	bool is_claimed; /* if false, the other members are not set */
 	struct branch_id id; /* id.gid points into the gid argument */
 	uint64_t plan_hash;
 };
@@ -85,7 +92,10 @@ struct decision_name {
 enum store_result decision_read_name(struct store *s, struct span gid, struct decision_name *out,
 				     struct err *err);
 
-/* The arguments are valid during the call. */
+/*
+ * Callback for the list functions. The spans are valid only during the call, and the callback must
+ * not use the store.
+ */
 typedef void decision_fn(void *arg, struct span name, struct span value);
 
 /* Call `each` with the ID and the description of every unfinished transaction. */

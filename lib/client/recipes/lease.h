@@ -2,8 +2,8 @@
  * Keeps a lease alive, and tracks the deadline until which its owner may rely on it.
  *
  * The store counts the TTL from when it receives a renewal. The owner counts from when it sent the
- * last acknowledged renewal, so its deadline comes first regardless of network delays. Both clocks
- * keep running while the host is suspended (CLOCK_BOOTTIME).
+ * last acknowledged renewal, so its deadline comes first regardless of network delays. The owner's
+ * clock keeps running while its host is suspended (CLOCK_BOOTTIME).
  *
  *	result = lease_grant(&lease, store, 10, &err);
  *	while (lease_left_ms(&lease) > 0) {
@@ -34,7 +34,7 @@ enum store_result lease_adopt(struct lease *l, struct store *s, uint64_t id, str
 
 /*
  * Move the owner's deadline margin_s seconds before the store's, so that an unrevoked lease
- * outlasts the owner's work by that long.
+ * outlasts the owner's work by that long. margin_s must be less than l->ttl_s.
  */
 void lease_set_margin(struct lease *l, uint64_t margin_s);
 
@@ -45,8 +45,12 @@ uint64_t lease_due_ms(const struct lease *l);
 uint64_t lease_left_ms(const struct lease *l);
 
 /*
- * Renew the lease if a renewal is due. Return STORE_REFUSED and clear the deadline if the lease no
- * longer exists. After any other failure, the caller may retry until the deadline.
+ * Renew the lease if a renewal is due, and otherwise return STORE_DONE. A renewal is due after a
+ * third of the time to the deadline, or 100 ms after a failure. The call can block past the
+ * deadline, for up to the store's timeout.
+ *
+ * Return STORE_REFUSED and clear the deadline if the lease no longer exists. After any other
+ * failure, the caller may retry until the deadline.
  */
 enum store_result lease_renew_if_due(struct lease *l, struct err *err);
 

@@ -1,7 +1,7 @@
 /*
  * A distributed lock with a FIFO queue. Each holder or waiter has a queue entry, which is a key
- * attached to its lease. A waiter watches only the entry that blocks it, so a release wakes one
- * waiter. (Waiters for LOCK_SLOTS watch the whole queue.)
+ * attached to its lease. A waiter watches only the entry that blocks it, so a release does not wake
+ * the whole queue. (Waiters for LOCK_SLOTS do watch the whole queue.)
  *
  *	result = lock_enter(&l, store, &options, &err);
  *	while (result == STORE_DONE && l.state == LOCK_WAITING)
@@ -25,30 +25,30 @@
 #include "client/store.h"
 
 struct lock_options {
-	const char *name;
-	const char *command; /* shown to users who ask for the holder */
+	const char *name; /* must satisfy lock_name_is_valid */
+	const char *command; /* shown to users who ask for the holder; not NULL */
 	enum lock_mode mode;
 	enum lock_kind kind;
-	uint64_t slots;
-	uint64_t ttl_s;
-	uint64_t delay_s; /* how much longer it stays locked if it is not released */
-	bool is_try; /* do not queue behind others */
-	bool outlives_process; /* kept by other processes after this one exits */
-	bool is_election; /* use the key layout of etcd's elections; always exclusive */
+	uint64_t slots; /* for LOCK_SLOTS: the maximum number of holders */
+	uint64_t ttl_s; /* how long the lock can be relied on after each renewal */
+	uint64_t delay_s; /* time beyond ttl_s for which an unreleased lock stays taken */
+	bool is_try; /* do not queue behind others; only LOCK_EXCLUSIVE honors this */
+	bool outlives_process; /* a local store must not release it when this process exits */
+	bool is_election; /* use the key layout of etcd's elections; needs LOCK_EXCLUSIVE */
 	struct span value; /* for an election: the value that the leader publishes */
 };
 
 enum lock_state {
-	LOCK_BUSY, /* is_try was set and the lock is taken */
+	LOCK_BUSY, /* is_try was set and the exclusive lock has a holder or waiter */
 	LOCK_WAITING,
 	LOCK_HELD,
 	LOCK_RELEASE_REQUESTED, /* held, and its holder was asked to release it */
-	LOCK_ENDED /* the queue entry or its lease is gone */
+	LOCK_ENDED /* the queue entry or its lease is gone, or the deadline has passed */
 };
 
 struct lock {
 	enum lock_state state;
-	uint64_t token; /* fencing token; higher than that of every earlier holder */
+	uint64_t token; /* fencing token; higher than that of every earlier queue entry */
 	struct lease lease;
 	struct lock_options options; /* this and the following members are private */
 	struct store *store;
@@ -64,14 +64,18 @@ struct lock {
 /*
  * Grant a lease and join the queue. On STORE_DONE, l->state is the outcome. After any other result,
  * or in state LOCK_BUSY, l has already been released. The strings in options must outlive l.
+ *
+ * In modes other than LOCK_EXCLUSIVE, a taken lock gives LOCK_WAITING even with is_try. Call
+ * lock_leave to give up.
  */
 enum store_result lock_enter(struct lock *l, struct store *s, const struct lock_options *options,
 			     struct err *err);
 
 /*
  * Renew the lease if it is due, and wait until the state or the deadline may have changed, the
- * store_wake_on descriptor is readable, or timeout_ms has passed. Call this in a loop. If the store
- * is unreachable, err is set, and the state becomes LOCK_ENDED when the lease runs out.
+ * store_wake_on descriptor is readable, or timeout_ms has passed. Call this in a loop. A store
+ * request can block beyond timeout_ms, for up to the store's timeout. If the store is unreachable,
+ * err is set, and the state becomes LOCK_ENDED when the lease runs out.
  */
 void lock_wait(struct lock *l, uint64_t timeout_ms, struct err *err);
 
@@ -83,11 +87,16 @@ enum store_result lock_acquire_slot(struct lock *l, uint64_t *slot_out, struct e
 
 /*
  * Leave the lock held for time_s seconds without renewal, and free l's resources. Return
- * STORE_REFUSED if the lock has already been lost.
+ * STORE_REFUSED if the lock has already been lost. The resources are freed after any result. A slot
+ * number is not kept, and the store's store_wake_on descriptor is turned off.
  */
 enum store_result lock_detach(struct lock *l, uint64_t time_s, struct err *err);
 
-/* Revoke the lease, so that the next waiter can proceed immediately, and free l's resources. */
+/*
+ * Revoke the lease, so that the next waiter can proceed immediately, and free l's resources. The
+ * resources are freed after any result; if the revocation failed, the queue entry expires with its
+ * lease. In state LOCK_ENDED, the store is not contacted.
+ */
 enum store_result lock_leave(struct lock *l, struct err *err);
 
 /* Free l's resources without contacting the store. The queue entry expires with its lease. */

@@ -19,8 +19,9 @@ struct lock_notice {
 };
 
 /*
- * Call lock_wait. passed_ms is the time since waiting began. When it first reaches one second,
- * print the holder on standard error if that is a terminal.
+ * Call lock_wait with timeout_ms, shortened if the notice is due sooner. passed_ms is the time
+ * since waiting began. The first call in which it is at least one second prints the holder on
+ * standard error, if that is a terminal.
  */
 void lock_notice_wait(struct lock_notice *n, struct lock *l, uint64_t passed_ms,
 		      uint64_t timeout_ms, struct err *err);

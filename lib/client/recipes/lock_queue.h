@@ -6,6 +6,9 @@
  *	holdfast/lock/NAME<tab>ID
  *	MODE<tab>SLOTS<tab>KIND<tab>HOST<tab>PID<tab>SECONDS<tab>COMMAND
  *
+ * ID is the lease ID in 16 hexadecimal digits, MODE and KIND are the numbers of the enums below,
+ * and SECONDS is the time at which the entry was written.
+ *
  * An exclusive lock has one holder, a lock with slots has up to SLOTS, and a shared lock has any
  * number.
  *
@@ -46,8 +49,8 @@ struct lock_entry {
 	enum lock_kind kind;
 	uint64_t slots; /* for LOCK_SLOTS */
 	struct span host, command;
-	uint64_t pid, since_s;
-	bool is_holder;
+	uint64_t pid, since_s; /* since_s: seconds since the epoch, by the clock of host */
+	bool is_holder; /* set only by lock_queue_read */
 };
 
 /* The number of entries that precede an entry, indexed by enum lock_mode. */
@@ -69,8 +72,9 @@ size_t lock_entry_blockers(const struct lock_entry *entry, const struct lock_pre
 
 /*
  * Read the entries of one lock, or of all locks if name is NULL, sorted by name and then by token.
- * The caller frees *out with mem_free. The entries' spans are valid until the next call on the
- * store.
+ * Malformed entries and elections are omitted. reply must be initialized. On STORE_DONE, the caller
+ * frees *out with mem_free, even if there are no entries. The entries' spans are valid until the
+ * next call on the store.
  */
 enum store_result lock_queue_read(struct store *s, const char *name, struct kv_reply *reply,
 				  struct lock_entry **out, size_t *count_out, struct err *err);

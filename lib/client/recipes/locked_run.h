@@ -1,6 +1,7 @@
 /*
- * Runs a command while holding a lock. The lock is acquired before the command starts, and all the
- * command's processes are terminated before the lock can expire.
+ * Runs a command while holding a lock. The lock is acquired before the command starts, and the
+ * command's processes are terminated before the lock can expire. Processes that the leftovers
+ * policy leaves running after the command exits are not protected by the lock.
  *
  * The command's deadline is shortly before the lease's, counted from the last acknowledged renewal.
  * process/supervisor enforces it even if this process hangs or is killed.
@@ -38,11 +39,11 @@ struct locked_run_options {
 	const struct store_options *store;
 	const char *standard; /* default store URL */
 	struct lock_options lock; /* lock.command is set by locked_run */
-	uint64_t wait_ms; /* for the lock and for the store; UINT64_MAX: forever for the lock */
-	uint64_t grace_ms; /* between SIGTERM and SIGKILL */
+	uint64_t wait_ms; /* limit on waiting for the lock and the store; see locked_run */
+	uint64_t grace_ms; /* from SIGTERM to SIGKILL; at most a quarter of the TTL on expiry */
 	uint64_t least_ms; /* minimum time to keep the lock, even if the command exits sooner */
-	int leftovers; /* index into locked_run_leftovers, or -1 */
-	char *const *argv;
+	int leftovers; /* index into locked_run_leftovers, or -1 for the default */
+	char *const *argv; /* the command and its arguments, terminated by NULL */
 };
 
 enum locked_run_end {
@@ -56,29 +57,41 @@ enum locked_run_end {
 
 struct locked_run_result {
 	enum locked_run_end end;
-	unsigned code;
+	unsigned code; /* see enum locked_run_end */
 	uint64_t token; /* 0: never held */
-	unsigned left; /* as in supervisor_result */
-	char names[SUPERVISOR_NAMES_BYTES];
-	int error; /* negative errno for LOCKED_RUN_NOT_RUN and LOCKED_RUN_FAILED */
+	unsigned left; /* number of daemons left running, or of leftovers that were terminated */
+	char names[SUPERVISOR_NAMES_BYTES]; /* of those daemons */
+	int error; /* negative errno for LOCKED_RUN_NOT_RUN, or if the setup failed */
 	enum store_result store; /* for LOCKED_RUN_FAILED */
-	/* If false, the lock is held until it expires, and kept_err has the reason. */
+	/* False if releasing failed: the lock is held until it expires, and kept_err says why. */
 	bool is_released;
 	struct err kept_err;
 	uint64_t expires_ms; /* time until an unreleased lock expires */
-	struct err err;
+	struct err err; /* the reason for LOCKED_RUN_FAILED; may be set for LOCKED_RUN_LOST */
 };
 
 /*
  * Acquire the lock, run the command and release the lock. The caller must have no child processes.
  * The command takes over standard input and output, which are then redirected to /dev/null in the
  * caller.
+ *
+ * If wait_ms is UINT64_MAX, there is no time limit, but a store that has never responded is
+ * reported without waiting. If the lock is lost while the command runs and lock.delay_s is set, the
+ * lock is left to expire.
+ *
+ * SIGTERM, SIGINT, SIGHUP, SIGQUIT, SIGUSR1 and SIGUSR2, unless ignored, end the wait for the lock.
+ * Once the command runs, they are passed to supervisor_signal.
  */
 void locked_run(const struct locked_run_options *options, struct locked_run_result *out);
 
 /*
- * Log any failure or leftover processes, and return the exit status: the command's if it ran to
- * completion, and otherwise the status for the failure.
+ * Log any failure or leftover processes, and return the exit status for result->end:
+ *
+ *	RAN, STOPPED	result->code
+ *	BUSY		75; nothing is logged
+ *	FAILED		the status for the store or setup error, usually 69
+ *	NOT_RUN		126 or 127
+ *	LOST		121
  */
 enum exit_code locked_run_report(const struct locked_run_options *options,
 				 const struct locked_run_result *result);

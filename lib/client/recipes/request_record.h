@@ -33,9 +33,9 @@ enum {
 };
 
 enum request_state {
-	REQUEST_NONE,
+	REQUEST_NONE, /* there is no record, or it has expired */
 	REQUEST_RUNNING,
-	REQUEST_CRASHED, /* its process died before storing a result */
+	REQUEST_CRASHED, /* the lease of its process ended before a result was stored */
 	REQUEST_FAILED, /* it may run again, even with a different command */
 	REQUEST_DONE,
 	REQUEST_FOREIGN /* the key's value is not a record */
@@ -67,6 +67,7 @@ static inline bool request_record_has_result(const struct request_record *r)
 	return r->state == REQUEST_DONE || r->state == REQUEST_FAILED;
 }
 
+/* Lower-case names, indexed by enum request_state and not terminated by NULL. */
 extern const char *const request_state_names[];
 
 /*
@@ -77,20 +78,27 @@ void request_record_init(struct request_record *r, struct store *s, const char *
 			 const char *key);
 void request_record_release(struct request_record *r);
 
-/* Read the record, including the stored output if wants_output is set. */
+/*
+ * Read the record, including the stored output if wants_output is set. A missing record gives
+ * STORE_DONE and the state REQUEST_NONE.
+ */
 enum store_result request_record_read(struct request_record *r, bool wants_output);
 
 /*
- * Claim the key for a run of the command whose fingerprint is print. *is_ours is false if the
- * record has changed since it was read. The run counts as crashed if lease expires first. The
- * caller then fills r->out and r->err.
+ * Claim the key for a run of the command whose fingerprint is print. This replaces the record that
+ * was last read, whatever its state, so check the state first. On STORE_DONE, *is_ours is false if
+ * the record has changed since it was read.
+ *
+ * The run counts as crashed if lease ends before request_record_finish. To store output, release
+ * r->out and r->err, initialize them with a size limit, and fill them.
  */
 enum store_result request_record_start(struct request_record *r, uint64_t print,
 				       const struct lease *lease, bool *is_ours);
 
 /*
- * Finish the claimed run as REQUEST_DONE or REQUEST_FAILED, and store r->code and the output for
- * kept_s seconds (0: forever). *is_ours is false if another process has taken over the key.
+ * Finish the claimed run as REQUEST_DONE or REQUEST_FAILED, and store r->code, r->is_cut, r->out
+ * and r->err. The record expires after kept_s seconds (0: never). On STORE_DONE, *is_ours is false
+ * if another process has taken over the key.
  */
 enum store_result request_record_finish(struct request_record *r, enum request_state state,
 					uint64_t kept_s, bool *is_ours);
@@ -110,7 +118,10 @@ enum store_result request_record_forget(struct request_record *r, bool *is_ours)
  */
 typedef void request_record_fn(void *arg, const char *key, const struct request_record *r);
 
-/* Call `each` for every record of this kind whose key starts with prefix. */
+/*
+ * Call `each` for every record of this kind whose key starts with prefix. Values that are not
+ * records are skipped.
+ */
 enum store_result request_record_list(struct store *s, const char *kind, const char *prefix,
 				      request_record_fn *each, void *arg, struct err *err);
 

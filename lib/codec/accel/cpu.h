@@ -29,15 +29,16 @@ bool cpu_has(enum cpu_extension extension);
 bool cpu_is_zen4(void);
 
 /*
- * Allow only the extensions in a comma-separated list such as "avx2,sha"; "generic" allows none.
- * Call this before starting threads. Return 0, -EINVAL for an unknown name, or -ENOTSUP for an
- * extension that the processor lacks.
+ * Allow only the extensions in a comma-separated list such as "avx2,sha"; the names are sha, avx2,
+ * avx512, vpclmul and gfni, and "generic" allows none. Call this before starting threads. Return 0,
+ * -EINVAL for an unknown name, or -ENOTSUP for an extension that the processor lacks.
  */
 int cpu_restrict(struct span names, struct err *err) __attribute__((warn_unused_result));
 
 /*
  * Apply cpu_restrict to the value of HOLDFAST_CPU, which may be NULL, from a tool's main function.
- * Return EXIT_YES, or log an error and return the exit status to use.
+ * Return EXIT_YES, or log an error under the name `tool` and return EXIT_USAGE for an unknown name
+ * or EXIT_UNAVAILABLE for an extension that the processor lacks.
  */
 enum exit_code cpu_restrict_tool(const char *tool, const char *value);
 

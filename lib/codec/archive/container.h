@@ -31,14 +31,15 @@ enum container_kind {
 };
 
 /*
- * Identify a file by its first four bytes or, failing that, by its file name extension, since
- * either may be damaged. Some text files start with a valid zlib header, so zlib is recognized by
- * content only if `guesses` is set.
+ * Identify a file by `first`, its first four bytes, or failing that by the extension of `name`,
+ * since either may be damaged. Some text files start with a valid zlib header, so zlib is
+ * recognized by content only if `guesses` is set.
  */
 enum container_kind container_kind(struct span name, struct span first, bool guesses);
 
 /*
- * Verify the file in `reader`, which must be at offset 0.
+ * Verify the file in `reader`, which must be at offset 0 and have a buffer of at least
+ * CONTAINER_ROOM_BYTES. A zip archive can be tested only if the size of its source is known.
  *
  * On success, return 0 and set *trailing_out to the number of bytes after the end of the data,
  * which no checksum covers. Zero padding after gzip data is not counted. Otherwise return the

@@ -23,7 +23,8 @@ int gz_decompress(struct span packed, size_t size, struct buf *out)
 
 /*
  * Like gz_decompress, but accept any number of members of unknown size, up to the limit of out. As
- * with gzip -d, trailing zeros are ignored.
+ * with gzip -d, trailing zeros are ignored. packed must be less than 2 GiB. After a failure, out
+ * may contain partial output.
  */
 int gz_decompress_all(struct span packed, struct buf *out) __attribute__((warn_unused_result));
 

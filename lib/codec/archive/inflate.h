@@ -35,6 +35,7 @@ void inflater_begin(struct inflater *i, enum inflate_form form, uint64_t packed_
 
 /*
  * Consume the stream's bytes from the front of *input. INFLATE_MORE means that all were consumed.
+ * After INFLATE_END, *input holds the bytes that follow the stream. *input must be less than 4 GiB.
  */
 enum inflate_result inflater_add(struct inflater *i, struct span *input);
 

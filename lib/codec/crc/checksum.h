@@ -45,7 +45,8 @@ struct checksum {
 
 /*
  * Parse a catalog name or a list of CRC parameters. Names are case-insensitive, and their "crc:"
- * and "CRC-" prefixes are optional. Parameters have this form:
+ * and "CRC-" prefixes are optional. A parameter list requires the "crc:" prefix, width and poly,
+ * and has this form:
  *
  *	crc:width=16,poly=0x8005,init=0xffff,refin,refout,xorout=0x0
  *
@@ -78,7 +79,8 @@ void checksum_end(struct checksum_run *run, uint8_t result[static CHECKSUM_BYTES
 bool checksum_has_parts(const struct checksum_run *run);
 
 /*
- * Compute the value of one part. Any thread can call this, even while another adds earlier parts.
+ * Compute the value of one part; checksum_has_parts must be true. Any thread can call this, even
+ * while another adds earlier parts.
  */
 crc_word checksum_of_part(const struct checksum_run *run, struct span bytes);
 

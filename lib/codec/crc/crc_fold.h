@@ -24,7 +24,7 @@ struct crc_factors {
 /*
  * Fold `size` bytes, which continue the CRC `sum`, into 16 bytes. Processing those 16 bytes from a
  * zero register yields the same register as processing the input. size must be a nonzero multiple
- * of CRC_FOLD_BYTES.
+ * of CRC_FOLD_BYTES, and cpu_has(CPU_VPCLMUL) must be true.
  */
 void crc_fold(const struct crc_factors *f, uint32_t sum, const char *bytes, size_t size,
 	      char result[static 16]);

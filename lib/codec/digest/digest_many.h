@@ -32,7 +32,8 @@ struct digest_piece {
 };
 
 /*
- * Process pieces that all belong to different messages. This is fastest with 16 or more pieces of
+ * Process pieces that all belong to different messages. digest_many_has(id) must be true, and each
+ * result needs room for digest_alg(id)->size bytes. This is fastest with 16 or more pieces of
  * similar length.
  */
 void digest_many(enum digest_id id, const struct digest_piece *pieces, size_t count);

@@ -48,7 +48,7 @@ void hmac_end(struct hmac *h, uint8_t sum[static HMAC_BYTES]);
 /* Free an HMAC. h may be NULL. */
 void hmac_free(struct hmac *h);
 
-/* Compare two MACs of `size` bytes in constant time. */
+/* Return whether two MACs of `size` bytes are equal, comparing them in constant time. */
 bool hmac_equal(const uint8_t *a, const uint8_t *b, size_t size);
 
 #endif

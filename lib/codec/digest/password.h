@@ -19,8 +19,9 @@ enum {
 };
 
 /*
- * Hash a password into its stored form. Return 0, -ELIBACC if libcrypto is not installed, or -EIO
- * if it fails.
+ * Hash a password into its stored form. The caller supplies a random salt. rounds must be from 1 to
+ * 10,000,000, or password_check rejects the result. Return 0, -ELIBACC if libcrypto is not
+ * installed, or -EIO if it fails.
  */
 int password_hash(struct span text, const uint8_t salt[static PASSWORD_SALT_BYTES], uint32_t rounds,
 		  uint8_t stored[static PASSWORD_STORED_BYTES]) __attribute__((warn_unused_result));
