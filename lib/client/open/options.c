@@ -283,6 +283,7 @@ int store_open_options(struct store **out, const struct store_options *options,
 		r = store_require_cluster(*out, choice.cluster, err);
 		if (r < 0) {
 			store_free(*out);
+			*out = NULL;
 			(void)err_wrap(err, r, "%s: cluster", choice.named_by);
 		}
 	}

@@ -412,7 +412,7 @@ void locked_run(const struct locked_run_options *options, struct locked_run_resu
 	} else if (acquire(&h)) {
 		run(&h);
 	}
-	if (h.store != NULL)
+	if (h.lock.store != NULL)
 		release_lock(&h);
 	buf_release(&command);
 	close_all(&h);

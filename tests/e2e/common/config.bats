@@ -76,6 +76,16 @@ refuses()
 	refuses 'cluster = 12' 'cluster requires a store setting in the same file'
 }
 
+@test "config: a cluster setting for a local store is reported by every tool" {
+	printf 'store = local:%s/store.db\ncluster = 12\n' "$PWD" >user/holdfast.conf
+	for command in 'dlock a -- true' 'dlock a -- true' 'once a -- true' 'dcount incr a'; do
+		# shellcheck disable=SC2086 # a list of words
+		run_tool $command
+		((status > 0 && status < 126)) || fail "$command" "$(show_run)"
+		assert_stderr_has 'holdfast.conf: cluster'
+	done
+}
+
 @test "config: root refuses a file that other users can write" {
 	[ "$(id -u)" = 0 ] || skip 'needs root'
 	echo 'store = http://trap:1' >user/holdfast.conf
