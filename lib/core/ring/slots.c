@@ -56,17 +56,16 @@ static int distribute_slots(struct ring_spec *spec, struct err *err)
 	spec->is_shared_out = true;
 	make_slots(spec);
 	for (uint32_t node = 0; node < spec->node_count; node++) {
-		/*
-		 * This equals lroundf, but avoids libm, which is slow to load relative to an rpc
-		 * call.
-		 */
+		/* This equals lroundf, but does not need libm. */
 		long last = (long)((double)(end + size - 1) + 0.5);
+		/* The rounding errors add up, so reserve a slot for each remaining node. */
+		long last_max = (long)(RING_SLOTS - (spec->node_count - node));
 
-		if (node == spec->node_count - 1)
-			last = RING_SLOTS - 1;
+		if (node == spec->node_count - 1 || last > last_max)
+			last = last_max;
 		do
 			spec->slots[slot++] = (int32_t)node;
-		while ((long)slot <= last && slot < RING_SLOTS);
+		while ((long)slot <= last);
 		end += size;
 	}
 	return 0;

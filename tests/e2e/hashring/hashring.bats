@@ -35,6 +35,13 @@ golden_ring() {
 	[ "$output" = "hashring: -N: layout redis gives a key one master, not 2 nodes" ]
 }
 
+@test "hashring: layout redis gives each of many thousand nodes a slot" {
+	for count in 7542 12000 16383; do
+		{ printf 'hashring 1\nlayout redis\n'; seq -f 'node n%g' "$count"; } >ring
+		[ "$(seq 400000 | hashring map -n --ring ring | sort -u | wc -l)" = "$count" ]
+	done
+}
+
 @test "hashring: jump over xxh64 gives the golden digest" {
 	[ "$(seq 0 99999 | hashring map -l jump -N "$(seq -s, 0 99)" | md5sum)" = \
 		"6ff722e6006b93a31bf7137f40d0e341  -" ]
