@@ -136,6 +136,7 @@ enum exit_code targets_add(struct targets *t, const char *addresses)
 enum exit_code targets_sort(struct targets *t, const char *key)
 {
 	uint32_t count = (uint32_t)t->count, *order = mem_zalloc(count, sizeof(order[0]));
+	uint32_t ranked = count < LIMIT_RING_REPLICAS ? count : LIMIT_RING_REPLICAS;
 	struct call_client **sorted = mem_zalloc(count, sizeof(sorted[0]));
 	struct buf text = BUF_INIT(LIMIT_CONFIG_BYTES);
 	struct ring_spec spec = { .nodes = NULL };
@@ -149,11 +150,16 @@ enum exit_code targets_sort(struct targets *t, const char *key)
 		buf_addf(&text, "node %s\n", t->addresses.entries[i].key.data);
 	r = ring_spec_parse(&spec, buf_span(&text), -1, &err);
 	if (r == 0)
-		r = ring_new(&ring, &spec, count, &err);
+		r = ring_new(&ring, &spec, ranked, &err);
 	if (r == 0) {
 		ring_map(ring, &all, 1, order);
-		for (uint32_t i = 0; i < count; i++)
+		for (uint32_t i = 0; i < ranked; i++) {
 			sorted[i] = t->all[order[i]];
+			t->all[order[i]] = NULL;
+		}
+		for (uint32_t i = 0; i < count; i++)
+			if (t->all[i] != NULL)
+				sorted[ranked++] = t->all[i];
 		memcpy(t->all, sorted, count * sizeof(sorted[0]));
 	} else {
 		log_error("--hash: %s", err.text);

@@ -81,8 +81,9 @@ struct call_client *targets_find(struct targets *t, struct span address);
 
 /*
  * Sort the servers into the key's preference order under consistent hashing, as printed by
- * `hashring map --replicas`. There must be 1 to LIMIT_RING_REPLICAS servers. No server may be added
- * or looked up afterwards. Errors are logged.
+ * `hashring map --replicas`. After the first LIMIT_RING_REPLICAS, the servers keep their given
+ * order. There must be at least one, and none may be added or looked up afterwards. Errors are
+ * logged.
  */
 enum exit_code targets_sort(struct targets *t, const char *key);
 

@@ -425,6 +425,15 @@ load ../../lib/rpc
 	printf '%s\n' a a b b c c d d e e f f | hashring map --ring ring | cut -f 2 | cmp - answers
 }
 
+@test "rpc: --hash accepts hundreds of servers, and fails over to any of them" {
+	serve -m who='echo here'
+	for key in a b c; do
+		run -0 --separate-stderr rpc call --no-input --hash "$key" \
+			--via "$(seq -s , -f 'unix:gone%g' 200),$server" who
+		assert_output_is here
+	done
+}
+
 @test "rpc: a method can be a participant in a tpc-coord transaction" {
 	mkdir prepared committed
 	cat >hook <<-'END'
