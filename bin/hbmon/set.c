@@ -100,9 +100,9 @@ static enum exit_code run_set(const void *given, struct opt_operands operands, s
 	else
 		buf_addf(&request, "maintain\t%llu", (unsigned long long)w.for_ms);
 	buf_addf(&request, "\t%s", operands.items[0]);
-	code = buf_error(&request) < 0
-		       ? EXIT_USAGE
-		       : send_request(given, request.data, operands.items[0], "known", out);
+	code = buf_error(&request) < 0 ? EXIT_USAGE
+				       : send_request(given, request.data, operands.items[0],
+						      w.is_maintenance ? "known" : "up", out);
 	buf_release(&request);
 	return code;
 }

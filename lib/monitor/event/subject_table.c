@@ -238,15 +238,19 @@ void subject_set_maintenance(struct subject *s, uint64_t for_ms)
 			SUPPRESSION_QUIET);
 }
 
-void subject_set_degraded(struct subject *s, bool is_degraded)
+bool subject_set_degraded(struct subject *s, bool is_degraded)
 {
-	enum suppression_result news = suppression_degrade(&s->suppression, is_degraded,
-							   loop_now_ms(s->owner->config.loop));
+	enum suppression_result result;
 
+	if (s->suppression.state != PEER_UP)
+		return false;
+	result = suppression_degrade(&s->suppression, is_degraded,
+				     loop_now_ms(s->owner->config.loop));
 	post_same_state(
 		s, s->state,
 		(struct event_cause){ .kind = is_degraded ? CAUSE_DEGRADED : CAUSE_RECOVERED },
-		news);
+		result);
+	return true;
 }
 
 bool subject_acknowledge(struct subject *s)

@@ -86,11 +86,8 @@ void subject_table_each(const struct subject_table *s, subject_fn *each, void *a
  */
 void subject_set_maintenance(struct subject *s, uint64_t for_ms);
 
-/*
- * Set or clear the degraded condition. If the subject is down or has left, the condition does not
- * change, but an event is still posted.
- */
-void subject_set_degraded(struct subject *s, bool is_degraded);
+/* Set or clear the degraded condition. Return false, and do nothing, unless the subject is up. */
+bool subject_set_degraded(struct subject *s, bool is_degraded);
 
 /* Acknowledge the current failure. Return false if the subject is not down. */
 bool subject_acknowledge(struct subject *s);

@@ -67,7 +67,7 @@ static void apply(void *arg, struct subject *s)
 	else if (is_applied && r->kind == FORGET)
 		is_applied = subject_forget(s);
 	else if (is_applied && r->kind == DEGRADE)
-		subject_set_degraded(s, r->is_on);
+		is_applied = subject_set_degraded(s, r->is_on);
 	else if (is_applied)
 		subject_set_maintenance(s, r->for_ms);
 	if (!is_applied)

@@ -14,8 +14,8 @@
 
 /*
  * Apply a request to each matching sender and job, and write their names, one per line. acknowledge
- * skips subjects that are not down, and forget those that are neither down nor have left. Return
- * false if the request is invalid or no name was written.
+ * skips subjects that are not down, degrade those that are not up, and forget those that are
+ * neither down nor have left. Return false if the request is invalid or no name was written.
  */
 bool operator_request_apply(struct subject_table *s, struct span request, struct out *out);
 

@@ -157,6 +157,8 @@ load ../../lib/hbmon
 	[ "$(cut -f 1-3 <<<"$output")" = $'b\tdown\tgone' ]
 	[ "$(hbmon status --listen "$monitor" -j 'lan\a' | jq -r '.name + .state')" = 'lan\aup' ]
 	[ "$(hbmon set --listen "$monitor" 'lan\a' degraded=on)" = 'lan\a' ]
+	run -66 hbmon set --listen "$monitor" b degraded=on
+	assert_output_has 'b: no sender or job of that name is up'
 }
 
 @test "hbmon: an invalid option is refused at startup, not at the first failure" {
