@@ -130,8 +130,12 @@ int log_directory_peek(const struct log_directory *d, unsigned number, struct de
 		       struct err *err)
 {
 	char *path = log_directory_path(d, number);
-	int r = access(path, F_OK) < 0 ? -errno : decision_log_peek(out, path, NULL, NULL, err);
+	int r = access(path, F_OK) < 0 ? -errno : 0;
 
+	if (r == 0)
+		r = decision_log_peek(out, path, NULL, NULL, err);
+	else
+		r = err_wrap(err, err_set_errno(err, r), "%s", path);
 	mem_free(path);
 	return r;
 }

@@ -106,6 +106,10 @@ static enum exit_code remove_from_all(const struct inspection *s, const char *di
 {
 	enum exit_code code = EXIT_NO_INPUT;
 
+	if (s->unreadable > 0) {
+		log_error("cannot retire the participant: an unreadable log may need it");
+		return EXIT_MALFORMED;
+	}
 	if (has_prepared(s, address)) {
 		log_error("cannot retire the participant: it has prepared branches; hint: run "
 			  "tpc-coord orphans");

@@ -10,8 +10,8 @@
 #include "base/exit.h"
 
 /*
- * Remove the participant with this address from all readable logs in dir (NULL selects the default
- * directory). An unreadable log is reported and skipped, and does not affect the result.
+ * Remove the participant with this address from all logs in dir (NULL selects the default
+ * directory).
  *
  * This first waits up to timeout_ms for the participants to list their branches. A participant that
  * does not answer is assumed to have none. After a failure, some logs may already have been
@@ -20,7 +20,8 @@
  * Return EXIT_YES, or log the reason and return:
  * - EXIT_NO if it has prepared branches, or an unfinished transaction may need it;
  * - EXIT_RETRY if one of its logs is in use;
- * - EXIT_NO_INPUT if no readable log contains it;
+ * - EXIT_MALFORMED if a log is unreadable;
+ * - EXIT_NO_INPUT if no log contains it;
  * - another status if dir cannot be read, or a log cannot be opened for writing or written.
  */
 enum exit_code retire_participant(const char *dir, const char *address, uint64_t timeout_ms);
