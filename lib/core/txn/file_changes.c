@@ -108,14 +108,16 @@ int file_changes_read(struct file_changes *out, struct span text, struct arena *
 
 	for (size_t i = 0; i < text.len; i++)
 		lines += text.data[i] == '\n';
-	if (lines >= FILE_CHANGES_MAX)
-		return err_set(err, -EBADMSG, "too many changes (at most %d)", FILE_CHANGES_MAX);
-	out->items = arena_alloc(arena, lines + 1, sizeof(out->items[0]));
+	out->items = arena_alloc(arena, lines < FILE_CHANGES_MAX ? lines + 1 : FILE_CHANGES_MAX,
+				 sizeof(out->items[0]));
 	while (rest.len > 0 && span_cut(&rest, '\n', &line)) {
 		const char *fault;
 
 		if (span_trim(line).len == 0 || span_trim(line).data[0] == '#')
 			continue;
+		if (count == FILE_CHANGES_MAX)
+			return err_set(err, -EBADMSG, "too many changes (at most %d)",
+				       FILE_CHANGES_MAX);
 		fault = read_line(line, arena, &out->items[count]);
 		if (fault != NULL)
 			return err_set(err, -EBADMSG, "%.*s: %s",

@@ -43,7 +43,7 @@ struct file_changes {
 
 /*
  * Parse text, allocating the result in the arena. Return 0, or -EBADMSG if a line is invalid (err
- * quotes it) or text has FILE_CHANGES_MAX or more newlines.
+ * quotes it) or text has more than FILE_CHANGES_MAX changes.
  */
 int file_changes_read(struct file_changes *out, struct span text, struct arena *arena,
 		      struct err *err) __attribute__((warn_unused_result));

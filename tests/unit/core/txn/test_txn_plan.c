@@ -97,6 +97,23 @@ static void test_file_changes__paths_cannot_escape_the_directory(void **state)
 	arena_release(&arena);
 }
 
+static void test_file_changes__the_limit_counts_changes_and_is_inclusive(void **state)
+{
+	struct buf text = BUF_INIT(1 << 20);
+	struct arena arena = ARENA_INIT;
+	struct file_changes c;
+
+	(void)state;
+	for (int i = 0; i < FILE_CHANGES_MAX; i++)
+		buf_addf(&text, "# a comment\ndelete %d\n", i);
+	assert_int_equal(file_changes_read(&c, buf_span(&text), &arena, NULL), 0);
+	assert_int_equal(c.count, FILE_CHANGES_MAX);
+	buf_add_str(&text, "delete more");
+	assert_int_equal(file_changes_read(&c, buf_span(&text), &arena, NULL), -74);
+	arena_release(&arena);
+	buf_release(&text);
+}
+
 static void test_plan__shows_addresses_without_passwords(void **state)
 {
 	static const struct {
