@@ -38,7 +38,7 @@ int key_file_read(const char *path, size_t size_min, struct buf *out, struct err
 		r = key_file_check_mode(path, err);
 	if (r == 0)
 		r = file_read(path, out, err);
-	while (out->size > 0 && strchr("\r\n", out->data[out->size - 1]) != NULL)
+	while (out->size > 0 && memchr("\r\n", out->data[out->size - 1], 2) != NULL)
 		out->size--;
 	if (r == 0 && out->size < size_min)
 		r = err_set(err, -EBADMSG,

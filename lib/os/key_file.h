@@ -21,7 +21,7 @@ enum {
 int key_file_check_mode(const char *path, struct err *err) __attribute__((warn_unused_result));
 
 /*
- * Append the key in path to out, without trailing CR, LF and NUL bytes. out must be limited to
+ * Append the key in path to out, without trailing CR and LF bytes. out must be limited to
  * LIMIT_KEY_FILE_BYTES. Return 0, an error of file_read, or:
  *
  *	-EPERM		the file fails key_file_check_mode
