@@ -233,7 +233,8 @@ int rows_begin(struct rows *rows, enum rows_mode mode, struct err *err)
 		r = rows_execute(
 			rows, is_unsynced ? "PRAGMA synchronous=NORMAL" : "PRAGMA synchronous=FULL",
 			err);
-		rows->is_unsynced = is_unsynced;
+		if (r == 0)
+			rows->is_unsynced = is_unsynced;
 	}
 	if (r == 0)
 		r = run(rows, mode == ROWS_READ ? ROWS_SQL_BEGIN : ROWS_SQL_BEGIN_WRITE, err);
