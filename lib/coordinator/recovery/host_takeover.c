@@ -101,7 +101,8 @@ static bool finish_one(struct host_takeover *t, struct adopted_transaction *one)
 
 	if (txn_description_read(buf_span(&one->description), &known.description) < 0) {
 		log_warning("%s: %.*s is corrupt or was written by a newer version",
-			    t->options.store, (int)tree_key(one->id).len, tree_key(one->id).data);
+			    redact_address(span_str(t->options.store)).text,
+			    (int)tree_key(one->id).len, tree_key(one->id).data);
 		return false;
 	}
 	if (own == NULL && known.description.takeover_ms > clock_wall_ms())
