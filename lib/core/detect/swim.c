@@ -397,7 +397,7 @@ uint64_t swim_due_us(const struct swim *s)
 
 	for (size_t i = 0; i < s->relay_count; i++)
 		due_us = earlier(due_us, s->relays[i].end_us);
-	if (s->probe.is_open)
+	if (s->probe.is_open && s->generation == s->members.generation)
 		due_us = earlier(due_us, s->probe.help_us);
 	if (s->members.alive_count > 1 && membership_has_updates(&s->members))
 		due_us = earlier(due_us, s->next_gossip_us);
