@@ -203,6 +203,11 @@ void supervisor_write_line(struct supervisor *l, const char *line)
 		return; /* the command is not reading */
 }
 
+void supervisor_close_line(struct supervisor *l)
+{
+	close_fd(&l->ends.line[1]);
+}
+
 int supervisor_fd(const struct supervisor *l)
 {
 	return l->ends.status_pipe[0];

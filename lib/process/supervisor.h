@@ -106,12 +106,13 @@ const char *supervisor_awaited_names(struct supervisor *l);
 
 /*
  * Return the number of a descriptor, open in the command, from which it can read the lines of
- * supervisor_write_line. The command sees the end of input when the supervisor is freed.
+ * supervisor_write_line. It sees end-of-file after supervisor_close_line or supervisor_free.
  */
 int supervisor_line_fd(const struct supervisor *l);
 
 /* Write a short line to that descriptor. The line is dropped if the pipe is full or closed. */
 void supervisor_write_line(struct supervisor *l, const char *line);
+void supervisor_close_line(struct supervisor *l);
 
 /* Return a descriptor that becomes readable when the command may have exited. */
 int supervisor_fd(const struct supervisor *l);

@@ -278,6 +278,7 @@ static void end_command_now(struct run_context *h)
 	uint64_t kill_ms = h->lock.state == LOCK_ENDED ? now_ms : now_ms + h->options->grace_ms;
 
 	h->is_cut = true;
+	supervisor_close_line(h->supervisor);
 	kill_ms = kill_ms < h->kill_ms ? kill_ms : h->kill_ms;
 	/* If this process was suspended, the kill time may already have passed. */
 	supervisor_extend(h->supervisor, now_ms < kill_ms ? now_ms : kill_ms, kill_ms);

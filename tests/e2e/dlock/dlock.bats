@@ -278,6 +278,26 @@ dead_waiter()
 	on_each_store dead_waiter
 }
 
+lease_fd()
+{
+	local holder status=0
+
+	rm -f deadlines ended
+	dlock --grace 20s -T 2m "$k" -- sh -c 'trap "" TERM
+		cat <&"$DLOCK_LEASE_FD" >deadlines && touch ended' &
+	holder=$!
+	wait_until 60 test -s deadlines
+	[ ! -e ended ]
+	dlock break --timeout 2m "$k"
+	wait "$holder" || status=$?
+	assert_status 121
+	[ -e ended ]
+}
+
+@test "dlock: DLOCK_LEASE_FD gives the deadline, and reaches end-of-file when the lock is broken" {
+	on_each_store lease_fd
+}
+
 revoked()
 {
 	status=0
