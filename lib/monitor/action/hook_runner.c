@@ -72,7 +72,7 @@ static bool on_output(void *arg, int stream, struct span chunk)
 	if (chunk.len > HOOK_RUNNER_OUTPUT_BYTES_MAX)
 		chunk = span_from(chunk, chunk.len - HOOK_RUNNER_OUTPUT_BYTES_MAX);
 	if (chunk.len > buf_left(b)) {
-		struct span kept = span_from(buf_span(b), chunk.len);
+		struct span kept = span_from(buf_span(b), chunk.len - buf_left(b));
 		struct buf rest = BUF_INIT(HOOK_RUNNER_OUTPUT_BYTES_MAX);
 
 		buf_add(&rest, kept);

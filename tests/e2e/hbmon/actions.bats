@@ -32,6 +32,14 @@ has_no_zombie()
 		$'job\tup\texit:75\tup 1\\n job\tup\texit:0\tup 2\\n' ]
 }
 
+@test "hbmon: the last 8192 bytes of a hook's output are reported" {
+	watch --hook 'head -c 20000 /dev/zero | tr "\0" x
+		head -c 5000 /dev/zero | tr "\0" y'
+	hbmon run -n job --to "$monitor" --every 1h -- true
+	wait_until 60 has_lines 2 events
+	[[ $(grep -w hook events | cut -f 9) =~ ^x{3192}y{5000}$ ]]
+}
+
 @test "hbmon: a webhook is signed, and retried with the same ID until it is accepted" {
 	local port secret
 
