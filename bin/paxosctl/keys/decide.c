@@ -199,7 +199,7 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 		log_error("decide: --exit-code requires a value, and --wait cannot be used "
 			  "with one");
 	else if (common_read_key(&c->common, operands.items[0], false, &digits, &name) &&
-		 (operands.count == 1 ||
+		 (operands.count == 1 || is_input ||
 		  common_read(&c->common, operands.items[1], &bytes, &value)))
 		code = is_input ? common_read_input(&c->common, &bytes, &value) : EXIT_YES;
 	if (code == EXIT_YES) {

@@ -92,6 +92,7 @@ decisions()
 	ctl decide "$k" first
 	assert_status 0
 	assert_output_is first
+	[ "$(printf 6869 | paxosctl decide -x 6b -)" = 6869 ]
 	ctl decide "$k" second
 	assert_status 0
 	assert_output_is first
