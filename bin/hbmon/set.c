@@ -31,6 +31,7 @@ static const struct opt options[] = {
 /* The parsed KEY=VALUE operands of hbmon set. */
 struct maintenance_request {
 	bool is_maintenance, is_on, has_end;
+	unsigned condition_count;
 	uint64_t for_ms;
 };
 
@@ -50,6 +51,7 @@ static bool read_word(struct span word, struct maintenance_request *w)
 	is_on = span_equal(word, SPAN_LITERAL("on"));
 	w->is_maintenance = span_equal(key, SPAN_LITERAL("maintenance"));
 	w->is_on = is_on;
+	w->condition_count++;
 	return (w->is_maintenance || span_equal(key, SPAN_LITERAL("degraded"))) &&
 	       (is_on || span_equal(word, SPAN_LITERAL("off")));
 }
@@ -89,6 +91,10 @@ static enum exit_code run_set(const void *given, struct opt_operands operands, s
 				  operands.items[i]);
 			return EXIT_USAGE;
 		}
+	if (w.condition_count > 1) {
+		log_error("only one of maintenance= and degraded= can be set at a time");
+		return EXIT_USAGE;
+	}
 	if (w.has_end && !(w.is_maintenance && w.is_on)) {
 		log_error("until= requires maintenance=on");
 		return EXIT_USAGE;

@@ -159,6 +159,7 @@ load ../../lib/hbmon
 	[ "$(hbmon set --listen "$monitor" 'lan\a' degraded=on)" = 'lan\a' ]
 	run -66 hbmon set --listen "$monitor" b degraded=on
 	assert_output_has 'b: no sender or job of that name is up'
+	run -64 hbmon set --listen "$monitor" 'lan\a' maintenance=on degraded=on
 }
 
 @test "hbmon: an invalid option is refused at startup, not at the first failure" {
