@@ -33,11 +33,10 @@ has_no_zombie()
 }
 
 @test "hbmon: the last 8192 bytes of a hook's output are reported" {
-	watch --hook 'head -c 20000 /dev/zero | tr "\0" x
-		head -c 5000 /dev/zero | tr "\0" y'
+	watch --hook 'x=$(head -c 5000 /dev/zero | tr "\0" x); printf "$x"; printf "$x" >&2'
 	hbmon run -n job --to "$monitor" --every 1h -- true
 	wait_until 60 has_lines 2 events
-	[[ $(grep -w hook events | cut -f 9) =~ ^x{3192}y{5000}$ ]]
+	[[ $(grep -w hook events | cut -f 9) =~ ^x{8192}$ ]]
 }
 
 @test "hbmon: a webhook is signed, and retried with the same ID until it is accepted" {
