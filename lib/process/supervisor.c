@@ -26,7 +26,8 @@
 #include "base/banned.h"
 
 enum {
-	LINE_FD_MIN = 7, /* scripts use the lowest descriptors, and dash accepts only one digit */
+	LINE_FD_MIN = 7, /* scripts use the lowest descriptors */
+	LINE_FD_MAX = 9, /* dash accepts only one digit */
 	CLOSE_MS = 1000,
 	AGAIN_MS = 1
 };
@@ -34,7 +35,6 @@ enum {
 struct supervisor {
 	struct supervisor_channels ends;
 	pid_t guard; /* 0 if it was never started, or all descendants are gone */
-	int line_fd;
 	bool is_over, waits;
 	struct supervisor_result result;
 };
@@ -43,6 +43,18 @@ static void close_fd(int *fd)
 {
 	(void)fd_close(*fd); /* closing a pipe loses no data */
 	*fd = -1;
+}
+
+/*
+ * Return the number that the descriptor fd will have in the command. One digit is preferred, and
+ * any descriptor that the command does not inherit can be replaced.
+ */
+static int choose_line_fd(int fd)
+{
+	for (int number = LINE_FD_MIN; number <= LINE_FD_MAX; number++)
+		if (fcntl(number, F_GETFD) != 0)
+			return number;
+	return fd;
 }
 
 static int open_pipes(struct supervisor_channels *e)
@@ -55,6 +67,7 @@ static int open_pipes(struct supervisor_channels *e)
 	e->line[0] = fcntl(low[0], F_DUPFD_CLOEXEC, LINE_FD_MIN);
 	r = e->line[0] >= 0 ? 0 : errno == EINVAL ? -EMFILE : -errno;
 	(void)fd_close(low[0]); /* it has been duplicated */
+	e->command_line_fd = choose_line_fd(e->line[0]);
 	if (r == 0 && (fcntl(e->line[1], F_SETFL, O_NONBLOCK) < 0 ||
 		       pipe2(e->control, O_CLOEXEC) < 0 || pipe2(e->status_pipe, O_CLOEXEC) < 0))
 		r = -errno;
@@ -91,7 +104,6 @@ int supervisor_open(struct supervisor **out, const struct supervisor_config *con
 	}
 	close_fd(&e->control[0]);
 	close_fd(&e->status_pipe[1]);
-	l->line_fd = e->line[0]; /* its number in the command */
 	close_fd(&e->line[0]);
 	if (r < 0) {
 		l->guard = 0;
@@ -191,7 +203,7 @@ const char *supervisor_awaited_names(struct supervisor *l)
 
 int supervisor_line_fd(const struct supervisor *l)
 {
-	return l->line_fd;
+	return l->ends.command_line_fd;
 }
 
 void supervisor_write_line(struct supervisor *l, const char *line)

@@ -62,7 +62,8 @@ static _Noreturn void become_command(const struct parent *p, pid_t parent)
 		_exit(1);
 	for (char *v = p->page->variables; *v != '\0'; v += strlen(v) + 1)
 		(void)putenv(v); /* the page stays mapped until exec */
-	(void)fcntl(e->line[0], F_SETFD, 0);
+	(void)dup2(e->line[0], e->command_line_fd);
+	(void)fcntl(e->command_line_fd, F_SETFD, 0);
 	(void)sigprocmask(SIG_SETMASK, &e->config.mask, NULL);
 	(void)execvp(e->config.argv[0], e->config.argv);
 	p->page->error = errno;

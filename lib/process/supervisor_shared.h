@@ -42,6 +42,7 @@ struct supervisor_channels {
 	int control[2]; /* owner to parent; closes when the owner exits */
 	int status_pipe[2]; /* parent to owner; see `awaited` */
 	int line[2]; /* owner to command */
+	int command_line_fd; /* the number of line[0] in the command */
 };
 
 /*
