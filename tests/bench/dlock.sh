@@ -86,6 +86,7 @@ lock_loop='for i in 1 2 3 4 5 6 7 8 9 10; do'
 # run /bin/true equally often. The margin is too small for the short run. The target assumes a
 # typical locale, which flock and the command load but dlock does not. In the C locale, flock is
 # faster.
+# The target is below 1 because dlock loads SQLite and other shared libraries.
 lock_row() {
 	lock="dlock --store local:$bench_dir/lock.db bench -- /bin/true"
 	row wall "$2" "20 commands under dlock, on one host, LC_ALL=$1" \
@@ -95,7 +96,7 @@ lock_row() {
 		$lock_loop for j in 1 2 3 4 5; do flock $bench_dir/lock /bin/true; done; done"
 }
 if [ "$mode" = --write ] && command -v flock >/dev/null 2>&1; then
-	lock_row C.UTF-8 1
+	lock_row C.UTF-8 0.7
 	lock_row C -
 fi
 
