@@ -82,11 +82,10 @@ measure_takeover() {
 
 lock_loop='for i in 1 2 3 4 5 6 7 8 9 10; do'
 
-# Two locks by dlock may add as much time as five by flock. The unlocked commands make both sides
-# run /bin/true equally often. The margin is too small for the short run. The target assumes a
-# typical locale, which flock and the command load but dlock does not. In the C locale, flock is
-# faster.
-# The target is below 1 because dlock loads SQLite and other shared libraries.
+# Compare the time that two locks by dlock add with the time that five by flock add. The unlocked
+# commands make both sides run /bin/true equally often. The target is below 1 because dlock loads
+# SQLite and other shared libraries. It assumes a typical locale, which flock and the command load
+# but dlock does not. The margin is too small for the short run.
 lock_row() {
 	lock="dlock --store local:$bench_dir/lock.db bench -- /bin/true"
 	row wall "$2" "20 commands under dlock, on one host, LC_ALL=$1" \
