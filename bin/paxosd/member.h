@@ -15,7 +15,8 @@
  * - a storage failure (EXIT_IO);
  * - the store differs from that of the majority (EXIT_MALFORMED);
  * - a peer reports that this member has lost its data directory (EXIT_DENIED);
- * - a signal arrives during shutdown, or a background job is still blocked at its end.
+ * - a signal arrives during shutdown, or a background job such as a name lookup is still running
+ *   after shutdown (the status that would have been returned).
  */
 enum exit_code member_run(const struct settings *settings, const struct daemon_log *log);
 

@@ -12,7 +12,7 @@ struct wait_context {
 	struct session *session; /* its restored transactions get time to finish their calls */
 	struct transaction *transaction;
 	bool may_abort; /* a signal aborts the transaction if it is undecided */
-	uint64_t timeout_ms; /* maximum wait; 2 s more if the transaction is undecided or aborted */
+	uint64_t timeout_ms; /* excludes the grace period; see wait_for_transaction */
 	bool is_json;
 	/* private */
 	bool is_finishing;
@@ -26,9 +26,16 @@ struct wait_context {
 void wait_notify(struct wait_context *w);
 
 /*
- * Run the loop until the transaction has ended or the time is up, without reporting it. SIGINT,
- * SIGTERM and SIGHUP also end the wait, unless they abort the transaction (may_abort). After an
- * abort, rollbacks get at most 2 seconds; the rest is left to recovery.
+ * Run the loop until the transaction has ended and the session is not busy (session_is_busy), or
+ * until timeout_ms has passed. The result is not printed. Unfinished work is left to recovery.
+ *
+ * The first of these events replaces the timeout with a grace period of 2 seconds:
+ * - the transaction is aborted, and its rollbacks need time;
+ * - the transaction ends while restored transactions are busy;
+ * - the timeout expires while the transaction is undecided.
+ *
+ * SIGINT, SIGTERM and SIGHUP abort an undecided transaction if may_abort is set. Otherwise they
+ * make the timeout, or the grace period if it has begun, expire at once.
  */
 void wait_for_transaction(struct wait_context *w);
 

@@ -12,10 +12,10 @@
 #include "storage/wal_format.h"
 
 enum {
-	WAL_SEGMENT_FIRST_BYTES = 1 << 20, /* first segment; each later one doubles in size */
-	WAL_SEGMENT_BYTES = 8 << 20,
+	WAL_SEGMENT_FIRST_BYTES = 1 << 20, /* size of the first segment */
+	WAL_SEGMENT_BYTES = 8 << 20, /* default size at which segments stop doubling */
 	WAL_RUN_MAX = 256, /* maximum number of records per write */
-	WAL_SILENCE_MAX = 128, /* consecutive invalid headers that end a search */
+	WAL_SILENCE_MAX = 128, /* stop scanning after this many consecutive invalid header copies */
 };
 
 struct wal_segment {
@@ -50,7 +50,11 @@ struct wal {
 	/* The argument of a wal_trim that is deferred until a sync ends; 0: none. */
 	uint64_t trim_index;
 	bool is_syncing;
-	bool is_followed; /* the mark in the previous segment shows that the last one exists */
+	/*
+	 * The mark (wal_format.h) in the second-to-last segment has been updated to cover a record
+	 * in the last segment, so that a replay can detect the loss of the last segment.
+	 */
+	bool is_followed;
 	enum {
 		SPARE_NONE,
 		SPARE_MAKING,
@@ -75,6 +79,7 @@ struct wal {
 /* Return the path of a segment. Free it with mem_free. */
 char *wal_segment_path(const struct wal *w, uint64_t number);
 
+/* Delete a segment's file. Return 0 or a negative errno. */
 int wal_segment_remove(const struct wal *w, uint64_t number);
 
 /* Delete the segments in [from, to), stopping at the first failure. Return the first one left. */
@@ -132,7 +137,10 @@ struct wal_replay {
  */
 int wal_load_segment(struct wal_replay *p, uint64_t number, bool *is_valid);
 
-/* Overwrite a differing copy with the intact one, to restore redundancy. */
+/*
+ * Restore redundancy in the loaded segment: copy `size` intact bytes from offset `from` to offset
+ * `to` if the two ranges differ. The file is also updated, unless the log is read-only.
+ */
 void wal_repair_copy(struct wal_replay *p, uint32_t from, uint32_t to, uint32_t size);
 
 /* Return the highest `durable` value in the loaded segment's head, headers and header copies. */

@@ -31,7 +31,8 @@ struct load_config {
 	uint64_t rate; /* requests per second, for all clients together; 0: unthrottled */
 	uint64_t time_ms, operations_max; /* stop at whichever comes first; 0: no limit */
 	const char *prefix; /* of the keys */
-	bool fills; /* use the keys in order, not at random; set operations_max to keys */
+	/* Use the keys in order, not at random. The caller must set operations_max to `keys`. */
+	bool fills;
 	bool may_be_stale, shows_progress; /* may_be_stale: reads need not be linearizable */
 	struct out *history; /* LOAD_MIX only: receives the events as JSON lines; may be NULL */
 };

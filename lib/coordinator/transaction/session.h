@@ -5,6 +5,8 @@
  * Opening a session restores the unfinished transactions that a dead process left in its log. They
  * are recovered concurrently with the session's own transactions. A transaction that is damaged or
  * cannot be restored is skipped.
+ *
+ * A gid (global transaction identifier) is the name of a transaction.
  */
 #ifndef COORDINATOR_TRANSACTION_SESSION_H
 #define COORDINATOR_TRANSACTION_SESSION_H
@@ -19,8 +21,13 @@ struct session;
 struct session_options {
 	const char *log; /* log directory; NULL for the user's default */
 	const char *store; /* URL of the store that decides; NULL if the log decides */
-	bool passes_credentials; /* hooks inherit HOLDFAST_USER even if there is a store */
-	const char *gid; /* lock this name, and use the log in which it is unfinished; or NULL */
+	/* Let hooks inherit HOLDFAST_USER, which is otherwise hidden from them if store is set. */
+	bool passes_credentials;
+	/*
+	 * A transaction name to lock against other processes, or NULL. If a log has an unfinished
+	 * transaction with this name, the session opens that log.
+	 */
+	const char *gid;
 	uint64_t timeout_ms; /* for locking a log, and for calls of restored transactions */
 	uint64_t retain_ms; /* retention period of new transactions */
 	bool logs_failures; /* see struct coordinator */

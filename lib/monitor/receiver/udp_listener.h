@@ -9,7 +9,7 @@
 
 struct udp_listener;
 
-/* Create a listener. monitor and observers, which may be NULL, must outlive it. */
+/* Create a listener. monitor and observers must outlive it. Only observers may be NULL. */
 struct udp_listener *udp_listener_new(struct loop *loop, struct monitor *monitor,
 				      struct observers *observers);
 
@@ -22,8 +22,8 @@ int udp_listener_listen(struct udp_listener *d, const struct address_list *list,
 
 /*
  * Pass one datagram, which arrived on socket fd at at_us (clock_now_us), to the monitor or to the
- * observers (which may be NULL). Replies are sent from fd. A malformed or unauthenticated datagram
- * is ignored.
+ * observers. observers may be NULL. Replies are sent from fd. A malformed or unauthenticated
+ * datagram is ignored.
  */
 void udp_listener_dispatch(struct monitor *monitor, struct observers *observers, int fd,
 			   struct span datagram, const struct address *from, uint64_t at_us);
