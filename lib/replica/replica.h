@@ -131,9 +131,11 @@ typedef void replica_done_fn(void *arg, enum replica_result result, const struct
 /*
  * Replicate and apply an entry, then call done. Its program must pass kv_program_check, and its
  * time_ms is set to the current time. The entry is encoded before this returns, so the caller need
- * not keep it. The reply is NULL unless the result is REPLICA_DONE. After timeout_ms (0 does not
- * disable it), the result is REPLICA_NO_LEADER if the entry was discarded unsent, and otherwise
- * REPLICA_UNKNOWN.
+ * not keep it. The reply is NULL unless the result is REPLICA_DONE.
+ *
+ * After timeout_ms (0 does not disable it), the result is REPLICA_NO_LEADER if the entry's batch
+ * was never sent and has been discarded, and otherwise REPLICA_UNKNOWN. Even an unsent entry can
+ * get REPLICA_UNKNOWN, because its batch is kept while another write in it has not timed out.
  */
 void replica_write(struct replica *r, const struct kv_entry *entry, uint64_t timeout_ms,
 		   replica_done_fn *done, void *arg);

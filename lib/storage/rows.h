@@ -43,9 +43,13 @@ enum rows_mode {
 };
 
 /*
- * Begin a transaction. Return -EBUSY if other writers blocked it for more than timeout_ms, or
- * -ESTALE if one of the files was removed while open, which invalidates the contents. A removal may
- * go unnoticed for up to 100 ms. Transactions do not nest.
+ * Begin a transaction. Transactions do not nest. The errors include:
+ *
+ * - -EBUSY if other writers blocked it for more than timeout_ms. ROWS_WRITE_NO_SYNC waits longer
+ *   while other writers keep committing.
+ * - -ESTALE if the file or an auxiliary file (PATH-wal, PATH-shm or PATH-made) was removed or
+ *   replaced since rows_open, which invalidates the contents. This may go unnoticed for up to
+ *   100 ms.
  */
 int rows_begin(struct rows *rows, enum rows_mode mode, struct err *err)
 	__attribute__((warn_unused_result));

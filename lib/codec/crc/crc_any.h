@@ -42,7 +42,7 @@ void crc_any_prepare(struct crc_any *c, unsigned width, crc_word polynomial, boo
 /* Convert a `width`-bit number, whose highest bit is the highest power of x, to a register. */
 crc_word crc_any_register(const struct crc_any *c, crc_word number);
 
-/* Reverse crc_any_register. */
+/* Convert a register to a `width`-bit number. This is the inverse of crc_any_register. */
 crc_word crc_any_number(const struct crc_any *c, crc_word reg);
 
 /* Return the register after processing bytes. */

@@ -13,9 +13,14 @@
  * - The KEYs in order, each followed by its VERSIONs by revision.
  * - One END.
  *
- * Integers are big-endian. In HEAD, index is the applied index, compact the compacted revision, and
- * kept the number of scrubbed changes that are still queued. first and sub identify the oldest
- * queued change, and hash is kv_hash.
+ * Integers are big-endian. Some fields of HEAD need explanation:
+ *
+ * - index: the applied index.
+ * - compact: the compacted revision.
+ * - kept: the number of changes that compaction has processed but left in the change queue
+ *   (core/kv/changes.h), because a watch may start at the compacted revision.
+ * - first, sub: the revision and sub-revision of the oldest change in that queue; 0 if it is empty.
+ * - hash: the result of kv_hash.
  */
 #ifndef CORE_KV_SNAPSHOT_FORMAT_H
 #define CORE_KV_SNAPSHOT_FORMAT_H

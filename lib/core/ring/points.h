@@ -26,8 +26,9 @@ int points_count(const struct ring_spec *spec, uint32_t *counts, size_t *total_o
 struct point *points_sorted(const struct ring_spec *spec, const uint32_t *counts, size_t total);
 
 /*
- * Return points like points_sorted, but adjusted to be the ends of arcs. Update *total, because
- * some layouts drop duplicates.
+ * Return points like points_sorted, but adjusted so that in every layout a hash belongs to the
+ * first point at or after it (see peer_points_finish). *total is the sum from points_count on
+ * entry, and the number of points on return, which is lower if the layout drops duplicates.
  */
 struct point *points_build(const struct ring_spec *spec, const uint32_t *counts, size_t *total);
 

@@ -134,9 +134,13 @@ int ring_spec_parse(struct ring_spec *spec, struct span text, int layout, struct
 
 /*
  * Parse an inline list such as "n1,n2:weight,10.0.0.1:11211:2", with the same results as
- * ring_spec_parse. Each item is NAME, NAME:WEIGHT or HOST:PORT:WEIGHT. Weights that could be ports
- * are rejected, such as one above 1000, one that directly follows a dotted address, or those in
- * "a:80,b:443".
+ * ring_spec_parse. Each item is NAME, NAME:WEIGHT or HOST:PORT:WEIGHT. So that a port is not
+ * mistaken for a weight, the list is rejected if:
+ *
+ * - a weight exceeds 1000;
+ * - NAME in NAME:WEIGHT contains a dot or is an IPv6 address, as in "10.0.0.1:2"; or
+ * - there are weights other than 1, and each of them is 443 or 80 to 89 and follows a name without
+ *   a port, as in "a:80,b:443".
  */
 int ring_spec_list(struct ring_spec *spec, struct span list, int layout, struct err *err)
 	__attribute__((warn_unused_result));

@@ -9,7 +9,7 @@
  *	...
  *	protect_hash_end(h, true);
  *
- * `jobs` is the number of hashing threads (0: one per processor).
+ * `jobs` is the number of hashing threads (0: one per processor). `progress` may be NULL.
  */
 #ifndef INTEGRITY_PAR2_PROTECT_HASH_H
 #define INTEGRITY_PAR2_PROTECT_HASH_H

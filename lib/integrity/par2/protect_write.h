@@ -22,7 +22,7 @@ struct protect_write {
 	const char *stem; /* the new files are "STEM.par2" and "STEM.vol..." */
 	size_t recovery_count; /* total number of recovery blocks */
 	uint64_t jobs; /* number of threads; 0: one per processor */
-	struct progress *progress;
+	struct progress *progress; /* counts the bytes read; may be NULL */
 	struct out *json; /* if not NULL, receives one row per file after the commit */
 	/*
 	 * Called after all slices have been read. It must store the file MD5s in the set and check

@@ -48,6 +48,7 @@ bool is_par2_file(const char *path);
  * the volume's own directory if that is NULL. Return EXIT_YES. On failure, log the error, release
  * `v` and return the exit status for that error. Damaged or unreadable volumes cause only a
  * warning, as long as the others describe the set. A set may open with no recovery blocks.
+ * `progress` may be NULL.
  */
 enum exit_code volumes_open(struct volumes *v, const char *path, const char *directory,
 			    struct progress *progress) __attribute__((warn_unused_result));
