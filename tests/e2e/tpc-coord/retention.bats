@@ -55,7 +55,7 @@ compact_log()
 	mkdir -p papers
 	dots=$(printf '/.%.0s' {1..1900})
 	printf "p%s file:$PWD/papers$dots\n" {1..62} >large
-	for i in {1..20}; do
+	for _ in {1..20}; do
 		tpc-coord run --log log large >/dev/null
 	done
 	tpc-coord dump --log log >records
