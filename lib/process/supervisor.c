@@ -217,6 +217,8 @@ void supervisor_write_line(struct supervisor *l, const char *line)
 
 void supervisor_close_line(struct supervisor *l)
 {
+	if (l->ends.page->state == SUPERVISOR_STATE_RUNNING)
+		l->ends.page->has_expired = 1;
 	close_fd(&l->ends.line[1]);
 }
 

@@ -112,6 +112,11 @@ int supervisor_line_fd(const struct supervisor *l);
 
 /* Write a short line to that descriptor. The line is dropped if the pipe is full or closed. */
 void supervisor_write_line(struct supervisor *l, const char *line);
+
+/*
+ * Close that descriptor's pipe, which asks the command to stop. If the command is still running,
+ * its result will be SUPERVISOR_EXPIRED, because its work may be unfinished.
+ */
 void supervisor_close_line(struct supervisor *l);
 
 /* Return a descriptor that becomes readable when the command may have exited. */
