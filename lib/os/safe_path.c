@@ -23,7 +23,8 @@ enum {
 
 struct walk {
 	struct safe_path *at;
-	char rest[2 * PATH_MAX]; /* the components that remain */
+	char buffer[2 * PATH_MAX];
+	char *rest; /* the components that remain, at the end of buffer */
 	unsigned links;
 	uid_t link_owner; /* of the untrusted links so far; 0 if there were none */
 	bool has_several_owners;
@@ -67,15 +68,14 @@ static int expand_link(struct walk *w, int link_fd)
 {
 	char target[PATH_MAX];
 	ssize_t size = readlinkat(link_fd, "", target, sizeof(target));
-	size_t rest_size = strlen(w->rest) + 1;
 
 	if (size <= 0)
 		return size < 0 ? -errno : -ENOENT;
 	if (++w->links > LINKS_MAX)
 		return -ELOOP;
-	if ((size_t)size == sizeof(target) || (size_t)size > sizeof(w->rest) - rest_size)
+	if ((size_t)size == sizeof(target) || size > w->rest - w->buffer)
 		return -ENAMETOOLONG;
-	memmove(w->rest + size, w->rest, rest_size);
+	w->rest -= size;
 	memcpy(w->rest, target, (size_t)size);
 	return target[0] == '/' ? enter(w->at, "/") : 0;
 }
@@ -108,7 +108,7 @@ static int follow(struct walk *w)
 static int step(struct walk *w)
 {
 	char *name = w->at->name;
-	const char *start = w->rest + strspn(w->rest, "/");
+	char *start = w->rest + strspn(w->rest, "/");
 	size_t size = strcspn(start, "/");
 	int r;
 
@@ -120,7 +120,7 @@ static int step(struct walk *w)
 	}
 	memcpy(name, start, size);
 	name[size] = '\0';
-	memmove(w->rest, start + size, strlen(start + size) + 1);
+	w->rest = start + size;
 	if (w->rest[0] == '\0' && strcmp(name, "..") != 0)
 		return follow(w);
 	r = enter(w->at, name);
@@ -151,6 +151,7 @@ int safe_path_resolve(struct safe_path *out, const char *path, struct err *err)
 
 	*out = (struct safe_path){ .dir_fd = -1 };
 	if (r == 0) {
+		w.rest = w.buffer + sizeof(w.buffer) - (size + 1);
 		memcpy(w.rest, path, size + 1);
 		r = fd_open(path[0] == '/' ? "/" : ".", O_PATH | O_DIRECTORY, 0);
 	}
