@@ -181,7 +181,7 @@ static void test_child__no_descendant_outlives_the_grace_period(void **state)
 						"setsid sh -c 'trap \"\" TERM; echo >&9; "
 						"while :; do tail -f /dev/null; done' & "
 						"while :; do wait; done",
-						100);
+						3000);
 
 	(void)state;
 	assert_true(result.is_late);
