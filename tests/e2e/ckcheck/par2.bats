@@ -371,7 +371,7 @@ harm()
 		'inserted bytes' 'renamed files' 'damaged, cut and doubled volumes'; do
 		for dir in ours theirs; do
 			echo "$kind, $dir"
-			cp -r "$dir" "$dir $kind"
+			cp -a "$dir" "$dir $kind"
 			cd "$dir $kind"
 			harm "$kind"
 			if [ "$dir" = ours ]; then
