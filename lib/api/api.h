@@ -46,8 +46,8 @@ struct api_config {
 
 /*
  * Create the API, copying config. It registers hooks with the replica, so a replica can have only
- * one API, and must not run after the API is freed. It also registers a hook with the loop;
- * register the hooks that send to other members first.
+ * one API. The replica must not run after the API is freed. The API also registers a hook with the
+ * loop; register the hooks that send to other members first.
  */
 struct api *api_new(const struct api_config *config);
 

@@ -38,7 +38,10 @@ struct buf {
 /* Initialize an empty buffer that can hold at most size_max bytes. */
 void buf_init(struct buf *b, size_t size_max);
 
-/* Free the contents. The buffer can be used again, and may be zeroed or already released. */
+/*
+ * Free the contents and clear the error. The buffer keeps its limit and can be used again. It is
+ * safe to release a zeroed or already released buffer.
+ */
 void buf_release(struct buf *b);
 
 /* Empty the buffer and clear its error, but keep the allocation. */

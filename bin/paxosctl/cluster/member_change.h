@@ -41,6 +41,11 @@ struct member_replacement {
  * A responsive old member is removed last, to preserve fault tolerance. An unresponsive one is
  * removed first, because it raises the quorum size without contributing a vote. An old member is
  * also removed first if it has the new member's name or URL.
+ *
+ * A member that already has r->url counts as the successor, and is only promoted if necessary. The
+ * old member itself counts as the successor only if it also has r->name and responds; nothing is
+ * removed then. If r->old does not match exactly one member, nothing is removed either, and the
+ * status is EXIT_NO unless the successor exists.
  */
 enum exit_code member_replace(const struct paxosctl_options *c, struct endpoints *cluster,
 			      const struct member_replacement *r, struct out *out);

@@ -1,5 +1,6 @@
 /*
- * Writes flat JSON objects, one per line (JSON Lines).
+ * Writes flat JSON objects, one per line (JSON Lines). Keys are escaped, but must be valid UTF-8.
+ * Write errors are recorded in the struct out.
  *
  *	struct json_write j;
  *	json_open(&j, out);

@@ -1,5 +1,6 @@
 /*
  * Tracks the records that are not yet durable: the seq of each, and the last log index it contains.
+ * A zeroed struct records is an empty queue.
  *
  * If the queue is full, a new record is merged with the previous one, and both count as durable
  * when the later one is. Delaying the record is not an option, because a payload must be passed to
@@ -22,8 +23,8 @@ struct records {
 };
 
 /*
- * Add a record, whose seq must be higher than all earlier ones. last is its last log index, or 0 if
- * it has no entries.
+ * Add a record, whose seq must be nonzero and higher than all earlier ones. last is its last log
+ * index, or 0 if it has no entries.
  */
 void records_add(struct records *r, uint64_t seq, uint64_t last);
 

@@ -1,6 +1,6 @@
 /*
  * A core's pending snapshot effects: trimming the log (CORE_TRIM) and installing a received
- * snapshot (CORE_INSTALL).
+ * snapshot (CORE_INSTALL). A zeroed struct snapshots has no pending effects.
  */
 #ifndef CORE_CONSENSUS_SNAPSHOTS_H
 #define CORE_CONSENSUS_SNAPSHOTS_H
