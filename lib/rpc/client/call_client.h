@@ -61,6 +61,7 @@ struct call_client *call_client_new(const struct call_client_config *config);
 
 /*
  * Free the client and its requests without callbacks. The server sees a disconnect. Accepts NULL.
+ * With TLS, call tls_free first, because a handshake in progress refers to the client.
  */
 void call_client_free(struct call_client *c);
 
