@@ -6,7 +6,8 @@
  * the peer address.
  *
  * A loopback listening address would mislead a remote client, so it is skipped unless the peer
- * address is also local or absent. If no URL remains, the client address in --cluster is used.
+ * address is also local or absent. A listening address with an IPv6 zone (fe80::1%eth0) is always
+ * skipped. If no URL remains, the client address in --cluster is used.
  */
 #ifndef PAXOSD_ADVERTISE_H
 #define PAXOSD_ADVERTISE_H

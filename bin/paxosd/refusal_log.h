@@ -33,7 +33,11 @@ struct refusal_log {
 void refusal_log_add(void *arg, const char *reason, const struct address *address,
 		     struct span user);
 
-/* Log that the connection limit was reached. Matches http_server_config.on_full. */
+/*
+ * Log that the connection limit was reached. is_evicted is true if an idle connection was closed,
+ * and false if the new connection was refused. Each case is a separate reason for refusal_log_add,
+ * with the same rate limit. Matches http_server_config.on_full.
+ */
 void refusal_log_full(void *arg, const struct address *address, bool is_evicted);
 
 #endif

@@ -85,7 +85,10 @@ int wal_segment_remove(const struct wal *w, uint64_t number);
 /* Delete the segments in [from, to), stopping at the first failure. Return the first one left. */
 uint64_t wal_segments_remove(const struct wal *w, uint64_t from, uint64_t to);
 
-/* List the segment numbers in ascending order. The caller frees *out. */
+/*
+ * List the segment numbers in ascending order. Return 0 or a negative errno. On success, the caller
+ * frees *out with mem_free.
+ */
 int wal_list(const struct wal *w, uint64_t **out, size_t *count_out);
 
 /* Return the segment that receives appends. */
@@ -98,7 +101,10 @@ static inline struct wal_segment *wal_segment_last(struct wal *w)
 /* Append a copy of the segment to the list, and take ownership of its descriptor. */
 struct wal_segment *wal_segment_add(struct wal *w, const struct wal_segment *segment);
 
-/* Start a new segment at record w->next, with room for a body of at least `wanted` bytes. */
+/*
+ * Start a new segment at record w->next, with room for a body of at least `wanted` bytes. Return 0
+ * or a negative errno. The segment is added to the list even if writing its heads fails.
+ */
 int wal_roll(struct wal *w, uint64_t wanted);
 
 /* Delete temporary segment files that a crash left. */
@@ -133,7 +139,10 @@ struct wal_replay {
 };
 
 /*
- * Open and read a whole segment. *is_valid is false if the file is not a valid segment of this log.
+ * Open and read a whole segment, and repair a damaged copy of its head. Return 0 or a negative
+ * errno. A file that is not a valid segment of this log yields 0 with *is_valid false.
+ *
+ * Once the file is open, the caller owns p->segment.fd, even if reading fails.
  */
 int wal_load_segment(struct wal_replay *p, uint64_t number, bool *is_valid);
 

@@ -32,15 +32,18 @@ struct rate {
 
 enum rate_advice {
 	RATE_OK,
-	RATE_REQUEST, /* send wanted_us: the sender is too slow, or may slow down */
+	RATE_REQUEST, /* request wanted_us: the sender is too slow, or can safely slow down */
 	RATE_IGNORED, /* the sender has ignored repeated requests */
 	RATE_IMPOSSIBLE /* no interval of at least 10 ms meets the goal */
 };
 
 /*
  * Update the estimates with a heartbeat, and return what to do. Zero *r for each new process. The
- * interval is recomputed on the first heartbeat and then on every 50th. RATE_IGNORED or
- * RATE_IMPOSSIBLE is returned only once per process, and RATE_OK in their place afterwards.
+ * interval is recomputed on the first heartbeat and then on every 50th. The heartbeats in between
+ * return RATE_OK. A duplicate or reordered heartbeat is ignored and also returns RATE_OK.
+ *
+ * Only the first failure to meet the goal is reported. Once either RATE_IGNORED or RATE_IMPOSSIBLE
+ * has been returned, RATE_OK is returned in place of both.
  */
 enum rate_advice rate_beat(struct rate *r, const struct rate_goal *goal,
 			   const struct detector_beat *beat, uint64_t now_us);
