@@ -135,5 +135,6 @@ if command -v etcdctl >/dev/null 2>&1 && command -v etcd >/dev/null 2>&1; then
 	kill $lock_peers 2>/dev/null || true
 	# shellcheck disable=SC2086
 	wait $lock_peers 2>/dev/null || true
+	rm -rf "$bench_dir/etcd" # a later suite starts its own
 	trap 'rm -rf "$bench_dir"' EXIT
 fi
