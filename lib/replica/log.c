@@ -101,9 +101,11 @@ void replica_log_reload_body(struct replica_log *log, const struct core_entry *e
 	if (error == 0 && record.body.len != entry->blob->size)
 		error = -EBADMSG;
 	if (error < 0) {
+		char *placeholder = mem_zalloc(entry->blob->size, 1); /* the replica stops */
+
 		replica_node_fail(log->node, "cannot read an old entry from the log", error);
-		record.body = span_of(mem_zalloc(entry->blob->size, 1), entry->blob->size);
-		blob_reload(entry->blob, record.body); /* a placeholder; the replica has stopped */
+		blob_reload(entry->blob, span_of(placeholder, entry->blob->size));
+		mem_free(placeholder);
 		return;
 	}
 	blob_reload(entry->blob, record.body);
