@@ -50,7 +50,7 @@ days_later()
 # Writes enough for two compactions, so that no record from before is left in the log.
 compact_log()
 {
-	local dots i
+	local dots
 
 	mkdir -p papers
 	dots=$(printf '/.%.0s' {1..1900})
