@@ -352,6 +352,10 @@ bool monitor_confirm(struct sender *s, const struct heartbeat *pong)
 	/* A process that failed to start does not displace one that may be running. */
 	if (is_new && is_alive && in.kind == PEER_INPUT_EXIT)
 		return false;
+	/* An exit is final. Its datagram can overtake a pong that was sent over the connection. */
+	if (in.kind == PEER_INPUT_ANSWER && s->peer.state == PEER_DOWN &&
+	    s->peer.cause == PEER_EXIT)
+		return false;
 	if (in.kind == PEER_INPUT_EXIT && s->peer.state != PEER_DOWN)
 		s->status = pong->status;
 	s->heard_us = in.at_us;

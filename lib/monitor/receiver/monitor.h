@@ -140,7 +140,8 @@ size_t monitor_ping(struct sender *s, uint64_t incarnation, uint64_t context,
 bool monitor_is_answer(struct sender *s, const struct heartbeat *pong, uint64_t context);
 
 /*
- * Record that a process has answered a ping. Return false if another live process keeps the name.
+ * Record that a process has answered a ping. Return false if another live process keeps the name,
+ * or if this process has since reported its exit.
  */
 bool monitor_confirm(struct sender *s, const struct heartbeat *pong);
 

@@ -102,7 +102,8 @@ deliveries()
 	wait_until 60 has web down exit:1
 	kill -CONT "${pids[0]}"
 	wait_until 60 has web webhook status:204
-	[ "$(deliveries)" = 'up status:503,up status:400,down status:400,down status:204' ]
+	[ "$(deliveries)" = 'up status:503,up status:400,down status:400,down status:204' ] ||
+		fail "$(cat events log)"
 	grep -q 'dropped an event that blocks newer ones: name=web state=up' log
 	grep -q 'no such channel' log
 }
