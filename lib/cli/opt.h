@@ -90,6 +90,7 @@ struct opt {
 	const char *conflicts;
 	enum opt_hint hint;
 	bool is_operand; /* replaces the first operand, so a command starts one position earlier */
+	bool is_reloadable; /* a daemon adopts a new value on SIGHUP; otherwise it must restart */
 	bool is_hidden; /* omitted from help and completions; for test hooks and aliases */
 	/*
 	 * For a query flag such as --show-store: runs instead of the verb, and no operands are
