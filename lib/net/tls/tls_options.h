@@ -1,0 +1,64 @@
+/*
+ * The TLS options that all tools share, and their environment variables.
+ *
+ *	struct probe_config { struct tls_options tls; ... };
+ *	static const struct opt options[] = { TLS_OPTIONS(offsetof(struct probe_config, tls)), ... };
+ */
+#ifndef NET_TLS_TLS_OPTIONS_H
+#define NET_TLS_TLS_OPTIONS_H
+
+#include <stddef.h>
+
+#include "cli/opt.h"
+
+/* Paths of PEM files, which are borrowed. NULL: not specified. */
+struct tls_options {
+	const char *ca; /* CA certificates for verifying the peer */
+	const char *cert; /* our certificate, followed by any intermediate certificates */
+	const char *key; /* the private key of cert; NULL: it is in the same file */
+	const char *crl; /* certificate revocation lists */
+};
+
+/* Whether a server asks for a client certificate. The order is that of tls_client_auth_names. */
+enum tls_client_auth {
+	TLS_CLIENT_AUTH_AUTO, /* required if a CA is specified, and otherwise none */
+	TLS_CLIENT_AUTH_REQUIRED,
+	TLS_CLIENT_AUTH_OPTIONAL, /* verified if the client presents one */
+	TLS_CLIENT_AUTH_NONE
+};
+
+extern const char *const tls_client_auth_names[];
+
+/* clang-format off */
+#define TLS_FILE_OPTION(long_name, at, member, text) \
+	{ .name = (long_name), .kind = OPT_TEXT, .argument = "FILE", .hint = OPT_HINT_FILE, \
+	  .offset = (at) + offsetof(struct tls_options, member), .is_reloadable = true, \
+	  .help = (text) }
+
+/* Option table rows for the struct tls_options at offset `at` of the verb's config. */
+#define TLS_OPTIONS(at) \
+	TLS_FILE_OPTION("tls-ca", at, ca, "CA certificates for verifying TLS peers"), \
+	TLS_FILE_OPTION("tls-cert", at, cert, "certificate to present to TLS peers"), \
+	TLS_FILE_OPTION("tls-key", at, key, "private key for --tls-cert"), \
+	TLS_FILE_OPTION("tls-crl", at, crl, "certificate revocation lists")
+
+/* The row for servers. The int at offset `at` receives an enum tls_client_auth. */
+#define TLS_CLIENT_AUTH_OPTION(at) \
+	{ .name = "tls-client-auth", .kind = OPT_CHOICE, .argument = "MODE", \
+	  .choices = tls_client_auth_names, .offset = (at), .is_reloadable = true, \
+	  .help = "client certificates: required (default with --tls-ca), optional or none" }
+/* clang-format on */
+
+/*
+ * Return options with its unspecified members taken from fallback. A certificate and its key always
+ * come from the same source.
+ */
+struct tls_options tls_options_merge(struct tls_options options, struct tls_options fallback);
+
+/*
+ * Return options merged with HOLDFAST_TLS_CA, HOLDFAST_TLS_CERT, HOLDFAST_TLS_KEY and
+ * HOLDFAST_TLS_CRL. Empty variables are ignored. The result may point into the environment.
+ */
+struct tls_options tls_options_with_environment(struct tls_options options);
+
+#endif
