@@ -1,85 +1,181 @@
 /*
- * Each line is assembled first and then written with a single write, so that several daemons can
- * share a terminal. Write errors are ignored, because there is nowhere else to report them.
+ * Each line is assembled first and then written with a single write of at most PIPE_BUF bytes, so
+ * that lines from several threads or daemons do not interleave. Write errors are ignored, because
+ * there is nowhere else to report them.
  */
+#define BANNED_HOME_OF_ENVIRONMENT
 #include "daemon/log.h"
+
+#include <limits.h>
+#include <stdint.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <syslog.h>
+#include <unistd.h>
 
 #include "base/assert.h"
 #include "base/buf.h"
 #include "base/limit.h"
+#include "base/num.h"
+#include "base/printable.h"
+#include "base/redact.h"
+#include "base/utf8.h"
 #include "codec/json/json_string.h"
 #include "os/clock.h"
+#include "os/fd.h"
+#include "os/log.h"
 #include "os/terminal.h"
 
 #include "base/banned.h"
 
-static const char *const level_names[] = { "info", "warning", "error" };
+static_assert(LIMIT_LOG_LINE_BYTES <= PIPE_BUF, "a write of one line is atomic");
 
-static void add_time(struct buf *b)
+enum {
+	TEXT_BYTES_MAX = LIMIT_LOG_LINE_BYTES - 256 /* leaves room for the time, level and area */
+};
+
+static const struct {
+	const char *name;
+	int priority;
+} levels[] = {
+	[DAEMON_LOG_INFO] = { "info", LOG_INFO },
+	[DAEMON_LOG_WARNING] = { "warning", LOG_WARNING },
+	[DAEMON_LOG_ERROR] = { "error", LOG_ERR },
+};
+
+/* Every possible log, by is_json and is_journal, for os/log to refer to until the process exits. */
+static const struct daemon_log styles[2][2] = {
+	{ { false, false }, { false, true } },
+	{ { true, false }, { true, true } },
+};
+
+/*
+ * Return whether standard error is the stream that JOURNAL_STREAM names. The variable alone proves
+ * nothing, because a process inherits it even if its output is redirected (systemd.exec(5)).
+ */
+static bool is_stderr_journal(void)
 {
-	char text[CLOCK_TEXT_BYTES];
+	const char *stream = getenv("JOURNAL_STREAM");
+	char ours[2 * NUM_TEXT_BYTES];
+	struct stat st;
 
-	buf_add_str(b, clock_text(clock_wall_ms(), text));
+	if (stream == NULL || fd_stat(STDERR_FILENO, &st) < 0)
+		return false;
+	(void)snprintf(ours, sizeof(ours), "%ju:%ju", (uintmax_t)st.st_dev, (uintmax_t)st.st_ino);
+	return strcmp(stream, ours) == 0;
 }
 
-static bool is_plain(const char *text)
+static void log_library_message(const void *log, const struct log_message *m)
+{
+	const char *words[] = { m->tool, m->text, m->hint == NULL ? NULL : "hint", m->hint, NULL };
+
+	daemon_log_line(log, m->is_error ? DAEMON_LOG_ERROR : DAEMON_LOG_WARNING, words);
+}
+
+void daemon_log_open(struct daemon_log *log, enum daemon_log_format format)
+{
+	bool is_json = format == DAEMON_LOG_JSON, is_journal = is_stderr_journal();
+
+	log->is_json = is_json;
+	log->is_journal = is_journal;
+	log_redirect(log_library_message, &styles[is_json][is_journal]);
+}
+
+static void add_printable(struct buf *b, struct span text)
+{
+	char piece[256];
+
+	while (text.len > 0)
+		buf_add(b, span_of(piece, printable_copy(piece, sizeof(piece), &text, false)));
+}
+
+/* Append a JSON string. Invalid UTF-8 is replaced, because a log collector would reject it. */
+static void add_json_string(struct buf *b, struct span text)
+{
+	if (utf8_is_valid(text))
+		json_string_write_bytes(b, text);
+	else
+		json_string_write(b, text);
+}
+
+static bool needs_quotes(const char *text)
 {
 	for (const char *c = text; *c != '\0'; c++)
 		if ((unsigned char)*c <= 0x20 || *c == 0x7f || *c == '"' || *c == '\\')
-			return false;
-	return *text != '\0';
+			return true;
+	return *text == '\0';
 }
 
-static void add_pair(struct buf *b, bool is_json, const char *key, const char *value)
+/* Append a field unless it is too long. Two bytes stay free for the end of the line. */
+static void add_field(struct buf *line, bool is_json, const char *key, const char *value)
 {
-	if (is_json) {
-		buf_addf(b, ",\"%s\":", key);
-		json_string_write_bytes(b, span_str(value));
-		return;
-	}
-	buf_addf(b, " %s=", key);
-	if (is_plain(value))
-		buf_add_str(b, value);
+	struct buf field = BUF_INIT(LIMIT_LOG_LINE_BYTES), escaped = BUF_INIT(LIMIT_LOG_LINE_BYTES);
+	char redacted[LIMIT_LOG_LINE_BYTES];
+
+	(void)snprintf(redacted, sizeof(redacted), "%s", value);
+	redact_urls(redacted);
+	buf_addf(&field, is_json ? ",\"%s\":" : " %s=", key);
+	if (is_json || needs_quotes(redacted))
+		add_json_string(&field, span_str(redacted));
 	else
-		json_string_write_bytes(b, span_str(value));
-}
-
-static void add_head(struct buf *b, bool is_json, const char *level, const char *area,
-		     const char *text)
-{
+		buf_add_str(&field, redacted);
 	if (is_json)
-		buf_add_str(b, "{\"time\":\"");
-	add_time(b);
-	if (!is_json) {
-		buf_addf(b, " %s %s: %s", level, area, text);
-		return;
-	}
-	buf_add_char(b, '"');
-	add_pair(b, is_json, "level", level);
-	add_pair(b, is_json, "area", area);
-	add_pair(b, is_json, "text", text);
+		buf_add(&escaped, buf_span(&field));
+	else
+		add_printable(&escaped, buf_span(&field));
+	if (buf_error(&field) == 0 && buf_error(&escaped) == 0 &&
+	    escaped.size + 2 <= buf_left(line))
+		buf_add(line, buf_span(&escaped));
+	buf_release(&field);
+	buf_release(&escaped);
 }
 
-void daemon_log_line(const struct daemon_log *j, enum daemon_log_level level,
+/* Append the text of an event. A message from os/log can be too long, and is then truncated. */
+static void add_text(struct buf *line, bool is_json, struct span text)
+{
+	struct buf escaped = BUF_INIT(TEXT_BYTES_MAX);
+
+	do {
+		buf_reset(&escaped);
+		if (is_json)
+			add_json_string(&escaped, text);
+		else
+			add_printable(&escaped, text);
+		text.len /= 2;
+	} while (buf_error(&escaped) < 0);
+	buf_add(line, buf_span(&escaped));
+	buf_release(&escaped);
+}
+
+/* Append the priority or the time, and the opening brace in JSON. */
+static void add_start(struct buf *line, bool is_json, bool is_journal, enum daemon_log_level level)
+{
+	char time[CLOCK_TEXT_BYTES];
+
+	if (is_journal)
+		buf_addf(line, is_json ? "<%d>{" : "<%d>", levels[level].priority);
+	else
+		buf_addf(line, is_json ? "{\"time\":\"%s\"," : "%s ",
+			 clock_text(clock_wall_ms(), time));
+}
+
+void daemon_log_line(const struct daemon_log *log, enum daemon_log_level level,
 		     const char *const *words)
 {
-	struct buf line = BUF_INIT(LIMIT_LOG_LINE_BYTES), pair = BUF_INIT(LIMIT_LOG_LINE_BYTES);
-	int r;
+	struct buf line = BUF_INIT(LIMIT_LOG_LINE_BYTES);
+	bool is_json = log->is_json;
 
-	add_head(&line, j->is_json, level_names[level], words[0], words[1]);
+	add_start(&line, is_json, log->is_journal, level);
+	buf_addf(&line, is_json ? "\"level\":\"%s\",\"area\":\"%s\",\"text\":" : "%s %s: ",
+		 levels[level].name, words[0]);
+	add_text(&line, is_json, span_str(words[1]));
 	for (const char *const *at = words + 2; *at != NULL; at += 2) {
 		assert(at[1] != NULL);
-		buf_reset(&pair);
-		add_pair(&pair, j->is_json, at[0], at[1]);
-		/* Reserve two bytes for the end of the line. */
-		if (buf_error(&pair) == 0 && pair.size + 2 <= buf_left(&line))
-			buf_add(&line, buf_span(&pair));
+		add_field(&line, is_json, at[0], at[1]);
 	}
-	buf_add_str(&line, j->is_json ? "}\n" : "\n");
-	buf_release(&pair);
-	r = j->is_json ? terminal_forward(STDERR_FILENO, buf_span(&line))
-		       : terminal_write(STDERR_FILENO, buf_span(&line));
-	if (r < 0)
+	buf_add_str(&line, is_json ? "}\n" : "\n");
+	if (terminal_forward(STDERR_FILENO, buf_span(&line)) < 0)
 		buf_reset(&line); /* the error cannot be reported */
 	buf_release(&line);
 }

@@ -1,7 +1,7 @@
 /*
- * This is one of the few modules with global state: the tool's name and the contents of the last
- * line on the screen. Control characters are escaped, so that a file name cannot forge a line or
- * control the terminal.
+ * This is one of the few modules with global state: the tool's name, the sink, and the contents of
+ * the last line on the screen. Control characters are escaped, so that a file name cannot forge a
+ * line or control the terminal.
  */
 #define BANNED_HOME_OF_STDERR
 #include "os/log.h"
@@ -22,14 +22,56 @@
 
 #include "base/banned.h"
 
+enum message_kind {
+	MESSAGE_ERROR,
+	MESSAGE_WARNING,
+	MESSAGE_PROGRESS
+};
+
+static const char hint_marker[] = "; hint: ";
+
 static const char *log_tool = "holdfast";
 static bool progress_is_shown;
 static bool answer_is_open; /* the last line of output has no newline yet */
+static struct redirection {
+	log_sink *sink;
+	const void *arg;
+} redirection;
 static pthread_mutex_t log_lock = PTHREAD_MUTEX_INITIALIZER;
 
 void log_open(const char *tool)
 {
 	log_tool = tool;
+}
+
+void log_redirect(log_sink *sink, const void *arg)
+{
+	pthread_mutex_lock(&log_lock);
+	redirection = (struct redirection){ .sink = sink, .arg = arg };
+	pthread_mutex_unlock(&log_lock);
+}
+
+/* Pass a message to the sink, splitting text at its hint. Return false if there is no sink. */
+static bool send_to_sink(enum message_kind kind, char *text)
+{
+	struct log_message message = { .tool = log_tool,
+				       .text = text,
+				       .is_error = kind == MESSAGE_ERROR };
+	char *hint = strstr(text, hint_marker);
+	struct redirection to;
+
+	pthread_mutex_lock(&log_lock);
+	to = redirection;
+	pthread_mutex_unlock(&log_lock);
+	if (to.sink == NULL)
+		return false;
+	if (hint != NULL) {
+		*hint = '\0';
+		message.hint = hint + strlen(hint_marker);
+	}
+	if (kind != MESSAGE_PROGRESS)
+		to.sink(to.arg, &message);
+	return true;
 }
 
 static size_t bounded(int printed, size_t room)
@@ -62,10 +104,11 @@ static size_t progress_room(void)
 	return size.ws_col == 0 ? 79 : size.ws_col - 1U;
 }
 
-__attribute__((format(printf, 2, 0))) static void write_message(const char *prefix,
-								const char *format, va_list args,
-								bool is_progress)
+__attribute__((format(printf, 2, 0))) static void write_message(enum message_kind kind,
+								const char *format, va_list args)
 {
+	const char *prefix = kind == MESSAGE_WARNING ? ": warning: " : ": ";
+	bool is_progress = kind == MESSAGE_PROGRESS;
 	char line[LIMIT_LOG_LINE_BYTES], text[LIMIT_LOG_LINE_BYTES];
 	size_t room = sizeof(line) - 1; /* reserve one byte for the newline */
 	size_t size = 0;
@@ -74,7 +117,9 @@ __attribute__((format(printf, 2, 0))) static void write_message(const char *pref
 
 	text[bounded(vsnprintf(text, sizeof(text), format, args), sizeof(text))] = '\0';
 	redact_urls(text);
-	hint = is_progress ? NULL : strstr(text, "; hint: ");
+	if (send_to_sink(kind, text))
+		return;
+	hint = is_progress ? NULL : strstr(text, hint_marker);
 	rest = span_of(text, hint == NULL ? strlen(text) : (size_t)(hint - text));
 	pthread_mutex_lock(&log_lock);
 	if (is_progress && answer_is_open) {
@@ -104,7 +149,7 @@ void log_error(const char *format, ...)
 	va_list args;
 
 	va_start(args, format);
-	write_message(": ", format, args, false);
+	write_message(MESSAGE_ERROR, format, args);
 	va_end(args);
 }
 
@@ -113,7 +158,7 @@ void log_warning(const char *format, ...)
 	va_list args;
 
 	va_start(args, format);
-	write_message(": warning: ", format, args, false);
+	write_message(MESSAGE_WARNING, format, args);
 	va_end(args);
 }
 
@@ -129,7 +174,7 @@ void log_progress(const char *format, ...)
 	va_list args;
 
 	va_start(args, format);
-	write_message(": ", format, args, true);
+	write_message(MESSAGE_PROGRESS, format, args);
 	va_end(args);
 }
 

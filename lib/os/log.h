@@ -14,12 +14,29 @@
 #ifndef OS_LOG_H
 #define OS_LOG_H
 
+#include <stdbool.h>
+
 #include "base/span.h"
 
 /*
  * Set the name that prefixes every message. The string must remain valid until the process exits.
  */
 void log_open(const char *tool);
+
+/* A message for a log_sink. URLs are already redacted, but control characters are not escaped. */
+struct log_message {
+	const char *tool, *text;
+	const char *hint; /* the remedy, without "hint: "; or NULL */
+	bool is_error; /* otherwise it is a warning */
+};
+
+typedef void log_sink(const void *arg, const struct log_message *message);
+
+/*
+ * Pass errors and warnings to sink instead of writing them, and discard progress lines. sink runs
+ * in the thread that reports the message. arg must remain valid until the process exits.
+ */
+void log_redirect(log_sink *sink, const void *arg);
 
 /* Report a failure, or anything else that affects the exit status. */
 void log_error(const char *format, ...) __attribute__((format(printf, 1, 2)));

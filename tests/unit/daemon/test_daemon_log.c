@@ -3,7 +3,11 @@
  */
 #include "daemon/log.h"
 
+#include <pthread.h>
+#include <sys/stat.h>
+
 #include "base/limit.h"
+#include "os/log.h"
 #include "unit/unit.h"
 
 static void say_text(void *arg)
@@ -64,4 +68,141 @@ static void test_daemon_log__an_oversized_value_is_omitted(void **state)
 	memset(text, 'x', sizeof(text) - 1);
 	text[sizeof(text) - 1] = '\0';
 	expect_line(say_text, text, 24, " warning disk: slow ms=12\n");
+}
+
+static void test_daemon_log__json_output_is_valid_utf8(void **state)
+{
+	(void)state;
+	expect_line(say_json, "a\xff", 33,
+		    "\",\"level\":\"info\",\"area\":\"disk\",\"text\":\"slow\","
+		    "\"file\":\"a\xef\xbf\xbd\"}\n");
+}
+
+static void test_daemon_log__a_password_in_a_url_is_hidden(void **state)
+{
+	(void)state;
+	expect_line(say_text, "https://u:secret@h/", 24,
+		    " warning disk: slow file=https://u:***@h/ ms=12\n");
+}
+
+/* Open a log with JOURNAL_STREAM naming the file at fd. */
+static void open_with_journal(struct daemon_log *log, enum daemon_log_format format, int fd)
+{
+	char stream[64];
+	struct stat st;
+
+	assert_int_equal(fstat(fd, &st), 0);
+	(void)snprintf(stream, sizeof(stream), "%ju:%ju", (uintmax_t)st.st_dev,
+		       (uintmax_t)st.st_ino);
+	assert_int_equal(setenv("JOURNAL_STREAM", stream, 1), 0);
+	daemon_log_open(log, format);
+}
+
+static void log_to_journal(void *arg)
+{
+	struct daemon_log log;
+
+	(void)arg;
+	log_open("tool");
+	open_with_journal(&log, DAEMON_LOG_TEXT, STDERR_FILENO);
+	DAEMON_LOG(&log, INFO, "disk", "fine");
+	log_warning("two\n<0>lines");
+	log_progress("discarded");
+	log_error("cannot read x; hint: run y");
+	daemon_log_open(&log, DAEMON_LOG_JSON);
+	log_error("a \"b\"");
+}
+
+static void test_daemon_log__journald_gets_priorities_also_for_library_messages(void **state)
+{
+	struct unit_child child;
+
+	(void)state;
+	unit_fork(&child, log_to_journal, NULL);
+	assert_string_equal(
+		child.said,
+		"<6>info disk: fine\n"
+		"<4>warning tool: two\\n<0>lines\n"
+		"<3>error tool: cannot read x hint=\"run y\"\n"
+		"<3>{\"level\":\"error\",\"area\":\"tool\",\"text\":\"a \\\"b\\\"\"}\n");
+}
+
+static void log_redirected(void *arg)
+{
+	struct daemon_log log;
+
+	open_with_journal(&log, DAEMON_LOG_TEXT, STDOUT_FILENO);
+	DAEMON_LOG(&log, INFO, "disk", arg);
+}
+
+static void test_daemon_log__an_inherited_journal_stream_is_ignored(void **state)
+{
+	(void)state;
+	expect_line(log_redirected, "fine", 24, " info disk: fine\n");
+}
+
+static void log_long_message(void *arg)
+{
+	char text[LIMIT_LOG_LINE_BYTES] = "";
+	struct daemon_log log;
+
+	(void)arg;
+	memset(text, '\1', sizeof(text) - 1);
+	daemon_log_open(&log, DAEMON_LOG_JSON);
+	log_error("%s", text);
+}
+
+static void test_daemon_log__a_long_message_is_truncated_to_a_complete_line(void **state)
+{
+	struct unit_child child;
+
+	(void)state;
+	unit_fork(&child, log_long_message, NULL);
+	assert_in_range(child.size, 1000, LIMIT_LOG_LINE_BYTES);
+	assert_true(span_ends(span_str(child.said), SPAN_LITERAL("\\u0001\"}\n")));
+}
+
+enum {
+	THREAD_LINES = 200
+};
+
+static void *log_from_thread(void *log)
+{
+	for (int i = 0; i < THREAD_LINES / 2; i++) {
+		DAEMON_LOG(log, WARNING, "t", "x");
+		log_warning("x");
+	}
+	return NULL;
+}
+
+static void change_format_while_logging(void *arg)
+{
+	struct daemon_log log;
+	pthread_t threads[2];
+
+	(void)arg;
+	log_open("t");
+	open_with_journal(&log, DAEMON_LOG_TEXT, STDERR_FILENO);
+	for (int i = 0; i < 2; i++)
+		assert_int_equal(pthread_create(&threads[i], NULL, log_from_thread, &log), 0);
+	for (int i = 0; i < THREAD_LINES; i++)
+		daemon_log_open(&log, i % 2 == 0 ? DAEMON_LOG_JSON : DAEMON_LOG_TEXT);
+	for (int i = 0; i < 2; i++)
+		assert_int_equal(pthread_join(threads[i], NULL), 0);
+}
+
+static void test_daemon_log__threads_write_whole_lines_while_the_format_changes(void **state)
+{
+	struct span json = SPAN_LITERAL("<4>{\"level\":\"warning\",\"area\":\"t\",\"text\":\"x\"}");
+	struct unit_child child;
+	struct span rest, line;
+	int count = 0;
+
+	(void)state;
+	unit_fork(&child, change_format_while_logging, NULL);
+	rest = span_str(child.said);
+	while (span_cut(&rest, '\n', &line))
+		count +=
+			span_equal(line, json) || span_equal(line, SPAN_LITERAL("<4>warning t: x"));
+	assert_int_equal(count, 2 * THREAD_LINES);
 }
