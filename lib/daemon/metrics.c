@@ -4,25 +4,61 @@
 #include "daemon/metrics.h"
 
 #include <inttypes.h>
+#include <stdio.h>
+
+#include "base/num.h"
 
 #include "base/banned.h"
 
-void metrics_begin(struct metrics_writer *w, const char *name, enum metrics_type type,
-		   const char *help)
-{
-	static const char *const types[] = { [METRICS_COUNTER] = "counter",
-					     [METRICS_GAUGE] = "gauge",
-					     [METRICS_HISTOGRAM] = "histogram" };
+static const uint64_t bounds_us[METRICS_BUCKETS] = {
+	100,    250,    500,     1000,    2500,    5000,     10000,    25000,    50000,    100000,
+	250000, 500000, 1000000, 2500000, 5000000, 10000000, 30000000, 60000000, 300000000
+};
 
-	w->name = name;
-	buf_addf(w->out, "# HELP %s_%s %s\n", w->tool, name, help);
-	buf_addf(w->out, "# TYPE %s_%s %s\n", w->tool, name, types[type]);
+/* The name and the labels of a sample. */
+struct series {
+	const char *suffix;
+	const struct metrics_label *labels;
+	size_t label_count;
+	const char *bound; /* the value of the label "le"; or NULL */
+};
+
+void metrics_observe(struct metrics_histogram *h, uint64_t duration_us)
+{
+	size_t i = 0;
+
+	while (i < METRICS_BUCKETS && duration_us > bounds_us[i])
+		i++;
+	h->counts[i]++;
+	h->sum_us += duration_us;
 }
 
-static void add_label(struct buf *out, const struct metrics_label *label)
+uint64_t metrics_histogram_count(const struct metrics_histogram *h)
 {
-	buf_addf(out, "%s=\"", label->name);
-	for (const char *c = label->value; *c != '\0'; c++) {
+	uint64_t total = 0;
+
+	for (size_t i = 0; i <= METRICS_BUCKETS; i++)
+		total += h->counts[i];
+	return total;
+}
+
+static void add_name(const struct metrics_writer *w)
+{
+	struct span name = span_str(w->name);
+
+	if (!span_starts(name, SPAN_LITERAL("etcd_")) &&
+	    !span_starts(name, SPAN_LITERAL("grpc_")) &&
+	    !span_starts(name, SPAN_LITERAL("process_"))) {
+		buf_add_str(w->out, w->tool);
+		buf_add_char(w->out, '_');
+	}
+	buf_add(w->out, name);
+}
+
+static void add_label(struct buf *out, bool is_first, const char *name, const char *value)
+{
+	buf_addf(out, "%c%s=\"", is_first ? '{' : ',', name);
+	for (const char *c = value; *c != '\0'; c++) {
 		if (*c == '"' || *c == '\\' || *c == '\n')
 			buf_add_char(out, '\\');
 		buf_add_char(out, *c == '\n' ? 'n' : *c);
@@ -30,15 +66,58 @@ static void add_label(struct buf *out, const struct metrics_label *label)
 	buf_add_char(out, '"');
 }
 
-void metrics_sample(const struct metrics_writer *w, const struct metrics_label *labels,
-		    size_t label_count, uint64_t value)
+static void add_series(const struct metrics_writer *w, const struct series *s)
 {
-	buf_addf(w->out, "%s_%s", w->tool, w->name);
-	for (size_t i = 0; i < label_count; i++) {
-		buf_add_char(w->out, i == 0 ? '{' : ',');
-		add_label(w->out, &labels[i]);
-	}
-	buf_addf(w->out, "%s %" PRIu64 "\n", label_count > 0 ? "}" : "", value);
+	add_name(w);
+	buf_add_str(w->out, s->suffix);
+	for (size_t i = 0; i < s->label_count; i++)
+		add_label(w->out, i == 0, s->labels[i].name, s->labels[i].value);
+	if (s->bound != NULL)
+		add_label(w->out, s->label_count == 0, "le", s->bound);
+	if (s->bound != NULL || s->label_count > 0)
+		buf_add_char(w->out, '}');
+}
+
+static void add_count(const struct metrics_writer *w, const struct series *s, uint64_t count)
+{
+	add_series(w, s);
+	buf_addf(w->out, " %" PRIu64 "\n", count);
+}
+
+static const char *format_seconds(uint64_t us, char text[static NUM_TEXT_BYTES])
+{
+	(void)snprintf(text, NUM_TEXT_BYTES, "%.15g", (double)us / 1e6);
+	return text;
+}
+
+static void add_seconds(const struct metrics_writer *w, const struct series *s, uint64_t us)
+{
+	char text[NUM_TEXT_BYTES];
+
+	add_series(w, s);
+	buf_addf(w->out, " %s\n", format_seconds(us, text));
+}
+
+static void add_bucket(const struct metrics_writer *w, struct series s, uint64_t bound_us,
+		       uint64_t total)
+{
+	char text[NUM_TEXT_BYTES];
+
+	s.bound = format_seconds(bound_us, text);
+	add_count(w, &s, total);
+}
+
+/* Write the samples that end a histogram: the unbounded bucket, the sum and the count. */
+static void add_totals(const struct metrics_writer *w, struct series s, uint64_t sum_us,
+		       uint64_t total)
+{
+	s.bound = "+Inf";
+	add_count(w, &s, total);
+	s.bound = NULL;
+	s.suffix = "_sum";
+	add_seconds(w, &s, sum_us);
+	s.suffix = "_count";
+	add_count(w, &s, total);
 }
 
 void metrics_gauge(struct metrics_writer *w, const char *name, const char *help, uint64_t value)
@@ -53,18 +132,77 @@ void metrics_counter(struct metrics_writer *w, const char *name, const char *hel
 	metrics_sample(w, NULL, 0, value);
 }
 
+void metrics_histogram(struct metrics_writer *w, const char *name, const char *help,
+		       const struct metrics_histogram *h)
+{
+	metrics_begin(w, name, METRICS_HISTOGRAM, help);
+	metrics_histogram_sample(w, NULL, 0, h);
+}
+
+void metrics_begin(struct metrics_writer *w, const char *name, enum metrics_type type,
+		   const char *help)
+{
+	static const char *const types[] = { [METRICS_COUNTER] = "counter",
+					     [METRICS_GAUGE] = "gauge",
+					     [METRICS_HISTOGRAM] = "histogram" };
+
+	w->name = name;
+	buf_add_str(w->out, "# HELP ");
+	add_name(w);
+	buf_addf(w->out, " %s\n# TYPE ", help);
+	add_name(w);
+	buf_addf(w->out, " %s\n", types[type]);
+}
+
+void metrics_sample(const struct metrics_writer *w, const struct metrics_label *labels,
+		    size_t label_count, uint64_t value)
+{
+	add_count(w, &(struct series){ "", labels, label_count, NULL }, value);
+}
+
+void metrics_sample_seconds(const struct metrics_writer *w, const struct metrics_label *labels,
+			    size_t label_count, uint64_t value_us)
+{
+	add_seconds(w, &(struct series){ "", labels, label_count, NULL }, value_us);
+}
+
+void metrics_histogram_sample(const struct metrics_writer *w, const struct metrics_label *labels,
+			      size_t label_count, const struct metrics_histogram *h)
+{
+	struct series buckets = { "_bucket", labels, label_count, NULL };
+	uint64_t total = 0;
+
+	for (size_t i = 0; i < METRICS_BUCKETS; i++) {
+		total += h->counts[i];
+		add_bucket(w, buckets, bounds_us[i], total);
+	}
+	add_totals(w, buckets, h->sum_us, total + h->counts[METRICS_BUCKETS]);
+}
+
 void metrics_durations(const struct metrics_writer *w, const uint64_t *bounds_ms,
 		       size_t bound_count, const uint64_t *counts, uint64_t sum_ms)
 {
+	struct series buckets = { .suffix = "_bucket" };
 	uint64_t total = 0;
 
 	for (size_t i = 0; i < bound_count; i++) {
 		total += counts[i];
-		buf_addf(w->out, "%s_%s_bucket{le=\"%.15g\"} %" PRIu64 "\n", w->tool, w->name,
-			 (double)bounds_ms[i] / 1000, total);
+		add_bucket(w, buckets, bounds_ms[i] * 1000, total);
 	}
-	total += counts[bound_count];
-	buf_addf(w->out, "%s_%s_bucket{le=\"+Inf\"} %" PRIu64 "\n", w->tool, w->name, total);
-	buf_addf(w->out, "%s_%s_sum %.15g\n", w->tool, w->name, (double)sum_ms / 1000);
-	buf_addf(w->out, "%s_%s_count %" PRIu64 "\n", w->tool, w->name, total);
+	add_totals(w, buckets, sum_ms * 1000, total + counts[bound_count]);
+}
+
+static void add_expiry(const struct metrics_writer *w, const char *file, uint64_t expiry_s)
+{
+	if (expiry_s != 0)
+		metrics_sample(w, &(struct metrics_label){ "file", file }, 1, expiry_s);
+}
+
+void metrics_tls_expiry(struct metrics_writer *w, struct tls_expiry expiry)
+{
+	metrics_begin(w, "tls_expiry_timestamp_seconds", METRICS_GAUGE,
+		      "Time at which the certificate, the CA or the revocation list expires.");
+	add_expiry(w, "cert", expiry.cert_s);
+	add_expiry(w, "ca", expiry.ca_s);
+	add_expiry(w, "crl", expiry.crl_s);
 }

@@ -1,0 +1,83 @@
+/*
+ * The credentials and the policy of one side of TLS connections: either certificates, with TLS 1.2
+ * or 1.3, or pre-shared keys, with TLS 1.3. libssl is loaded on first use.
+ *
+ * A daemon reloads its credentials by opening new ones and swapping them in, so a failure leaves
+ * the old ones in use:
+ *
+ *	r = tls_credentials_open(&fresh, &config, &err);
+ *	if (r == 0)
+ *		tls_credentials_replace(current, fresh);
+ *
+ * Sessions are never resumed, so every connection presents a credential that is valid now.
+ */
+#ifndef NET_TLS_TLS_CREDENTIALS_H
+#define NET_TLS_TLS_CREDENTIALS_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include "base/err.h"
+#include "net/tls/tls_options.h"
+
+struct tls_credentials;
+
+struct tls_credentials_config {
+	/*
+	 * Certificates. Without files.ca, a client trusts the system's CAs, or those in
+	 * SSL_CERT_FILE and SSL_CERT_DIR. A server requires files.cert, and never trusts the
+	 * system's CAs to identify its clients.
+	 */
+	struct tls_options files;
+	bool is_server; /* certificates only; keys serve both sides */
+	enum tls_client_auth client_auth; /* servers only */
+	/*
+	 * Files with pre-shared keys (see os/key_file.h). If there are any, the members above are
+	 * ignored. A client offers the first key, and a server accepts all of them.
+	 */
+	const char *const *key_files;
+	size_t key_file_count; /* at most OPT_TEXTS_MAX */
+	/*
+	 * The ALPN protocols in order of preference, separated by commas, such as "http/1.1"; or
+	 * NULL. A peer that does not use ALPN is accepted.
+	 */
+	const char *protocols;
+};
+
+/*
+ * Read and validate all files. Nothing in config is needed afterwards. Return 0 or a negative
+ * errno, with the file's name in err:
+ *
+ *	-EINVAL		the options contradict each other
+ *	-EBADMSG	a file is malformed, or the key does not match the certificate
+ *	-EKEYEXPIRED	our certificate has expired or is not valid yet
+ *	-ELIBACC	libssl is not installed
+ *	others		a file cannot be read, or other users can read a key
+ */
+int tls_credentials_open(struct tls_credentials **out, const struct tls_credentials_config *config,
+			 struct err *err) __attribute__((warn_unused_result));
+
+/*
+ * Move the contents of fresh into c, and free fresh. New sessions use the new credentials.
+ * Established sessions continue, unless the peer's certificate is now revoked or their key has been
+ * removed; such a session fails at its next read or write.
+ */
+void tls_credentials_replace(struct tls_credentials *c, struct tls_credentials *fresh);
+
+/* Release the credentials. Sessions that use them remain valid. Accepts NULL. */
+void tls_credentials_free(struct tls_credentials *c);
+
+/* Return whether the credentials are pre-shared keys. */
+bool tls_credentials_are_keys(const struct tls_credentials *c);
+
+/* Times in seconds since the epoch; 0: there is no such file. */
+struct tls_expiry {
+	uint64_t cert_s; /* the earliest expiry in our certificate chain */
+	uint64_t ca_s; /* the latest expiry among the specified CAs */
+	uint64_t crl_s; /* the earliest nextUpdate; after it, peers of that CA are refused */
+};
+
+struct tls_expiry tls_credentials_expiry(const struct tls_credentials *c);
+
+#endif
