@@ -1,0 +1,62 @@
+/*
+ * Logs authentication failures, refusals and administrative actions, in the area "audit":
+ *
+ *	warning audit: wrong password address=10.0.0.7:51234 identity=ci kind=auth_failure
+ *
+ * Any peer can cause a failure or a refusal, so each distinct event text has a budget of lines per
+ * period. Events beyond it are counted, and the count is logged when the period ends:
+ *
+ *	warning audit: wrong password suppressed=312 kind=auth_failure
+ *
+ * Use an audit only in the thread of its loop.
+ */
+#ifndef DAEMON_AUDIT_H
+#define DAEMON_AUDIT_H
+
+#include <stdbool.h>
+
+#include "base/span.h"
+#include "daemon/log.h"
+#include "daemon/metrics.h"
+#include "net/address.h"
+#include "net/loop.h"
+
+enum {
+	AUDIT_PERIOD_MS = 10000,
+	AUDIT_LINES_MAX = 10, /* per period, for each text of a failure or refusal */
+	AUDIT_ADMIN_LINES_MAX = 1000, /* per period, for each text of an administrative action */
+	AUDIT_TEXTS_MAX = 32 /* per period and kind; further texts share one budget */
+};
+
+struct audit;
+
+/* Nothing in an event is needed after the call. Long identities and details are truncated. */
+struct audit_event {
+	const char *what; /* a fixed text; anything that the peer controls belongs in detail */
+	const struct address *address; /* the peer; or NULL */
+	struct span identity; /* proven or claimed; may be empty */
+	const char *detail; /* or NULL */
+};
+
+/* Create an audit log. log is borrowed. */
+struct audit *audit_new(const struct daemon_log *log, struct loop *loop);
+
+/* Log the pending counts of suppressed events, and free the audit log. Accepts NULL. */
+void audit_free(struct audit *a);
+
+/* Warn that a peer could not prove its identity. */
+void audit_auth_failure(struct audit *a, const struct audit_event *e);
+
+/* Warn that a request or connection was refused, because of a permission or a limit. */
+void audit_refusal(struct audit *a, const struct audit_event *e);
+
+/* Log an administrative action. Failures and refusals cannot use up its budget. */
+void audit_admin(struct audit *a, const struct audit_event *e);
+
+/* Log a connection limit as a refusal. This is an http_full_fn whose argument is a struct audit. */
+void audit_connection_limit(void *audit, const struct address *address, bool is_evicted);
+
+/* Write TOOL_auth_failures_total and TOOL_refusals_total, which include suppressed events. */
+void audit_write_metrics(const struct audit *a, struct metrics_writer *w);
+
+#endif
