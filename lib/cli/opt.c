@@ -12,18 +12,13 @@
 
 #include "base/assert.h"
 #include "base/err.h"
-#include "base/num.h"
 #include "base/redact.h"
 #include "base/span.h"
 #include "cli/opt_help.h"
 #include "cli/opt_parse.h"
-#include "os/fd.h"
+#include "cli/opt_value.h"
 
 #include "base/banned.h"
-
-enum {
-	OPTIONS_MAX = 128 /* per verb */
-};
 
 const struct opt *opt_find(const struct opt_verb *verb, struct span name)
 {
@@ -41,157 +36,13 @@ const struct opt *opt_find_letter(const struct opt_verb *verb, char letter)
 	return NULL;
 }
 
-static int parse_char(const char *text, char *out)
-{
-	static const struct {
-		const char *text;
-		char c;
-	} spelt[] = { { "\\t", '\t' }, { "\\n", '\n' }, { "\\0", '\0' }, { "\\\\", '\\' } };
-
-	for (size_t i = 0; i < sizeof(spelt) / sizeof(spelt[0]); i++)
-		if (strcmp(text, spelt[i].text) == 0) {
-			*out = spelt[i].c;
-			return 0;
-		}
-	if (strlen(text) != 1)
-		return -EINVAL;
-	*out = text[0];
-	return 0;
-}
-
-static int parse_choice(const struct opt *o, const char *text, int *out)
-{
-	for (int i = 0; o->choices[i] != NULL; i++)
-		if (strcmp(o->choices[i], text) == 0) {
-			*out = i;
-			return 0;
-		}
-	return -EINVAL;
-}
-
-static int add_text(struct opt_texts *texts, const char *text)
-{
-	if (texts->count == OPT_TEXTS_MAX)
-		return -ENOSPC;
-	texts->items[texts->count++] = text;
-	return 0;
-}
-
-static int parse_fd(const char *text, int *out)
-{
-	uint64_t number;
-	int r = num_parse(span_str(text), 1, INT32_MAX, &number);
-
-	if (r == 0)
-		r = fd_keep_private((int)number);
-	if (r < 0)
-		return -EINVAL;
-	*out = r;
-	return 0;
-}
-
-/* Strip the optional percent sign from a PERCENT argument. */
-static struct span number_of(const struct opt *o, const char *text)
-{
-	struct span number = span_str(text);
-
-	if (strcmp(o->argument, "PERCENT") == 0 && span_ends(number, SPAN_LITERAL("%")))
-		number.len--;
-	return number;
-}
-
-static int store(const struct opt *o, void *config, const char *text)
-{
-	void *target = (char *)config + o->offset;
-
-	switch (o->kind) {
-	case OPT_FLAG:
-		*(int *)target = o->value;
-		return 0;
-	case OPT_TEXT:
-		if (o->validate != NULL && o->validate(text) != NULL)
-			return -EINVAL;
-		*(const char **)target = text;
-		return 0;
-	case OPT_CHAR:
-		return parse_char(text, target);
-	case OPT_NUMBER:
-		return num_parse(number_of(o, text), o->min, o->max, target);
-	case OPT_DECIMAL:
-		return num_parse_decimal(number_of(o, text), o->min, o->max, target);
-	case OPT_SIZE:
-		return num_parse_size(span_str(text), o->min, o->max, target);
-	case OPT_DURATION:
-		return num_parse_duration(span_str(text), o->min, o->max, target);
-	case OPT_SECONDS:
-		return num_parse_seconds(span_str(text), o->min, o->max, target);
-	case OPT_CHOICE:
-		return parse_choice(o, text, target);
-	case OPT_FD:
-		return parse_fd(text, target);
-	case OPT_TEXTS:
-		return add_text(target, text);
-	}
-	assert(o->kind <= OPT_FD); /* every kind has returned above */
-	return -EINVAL;
-}
-
-/* Format a bound in the syntax of the option's argument. */
-static const char *bound(const struct opt *o, uint64_t value, char text[static NUM_TEXT_BYTES])
-{
-	if (o->kind == OPT_DURATION || o->kind == OPT_SECONDS)
-		return num_duration_text(value, text);
-	if (o->kind == OPT_SIZE)
-		return num_size_text(value, text);
-	if (o->kind == OPT_DECIMAL)
-		(void)snprintf(text, NUM_TEXT_BYTES, "%g", (double)value / 1000);
-	else
-		text[num_put(value, text)] = '\0';
-	return text;
-}
-
-static enum exit_code refuse_value(const struct opt *o, int error, const char *text,
-				   struct err *err)
-{
-	static const char *const wanted[] = {
-		[OPT_FLAG] = "nothing",
-		[OPT_TEXT] = "text",
-		[OPT_CHAR] = "a single character",
-		[OPT_NUMBER] = "a number",
-		[OPT_DECIMAL] = "a number with up to three decimals",
-		[OPT_SIZE] = "a size such as 64K or 2G",
-		[OPT_DURATION] = "a duration such as 500ms or 10s",
-		[OPT_SECONDS] = "a duration such as 500ms or 10s",
-		[OPT_CHOICE] = "a known name",
-		[OPT_FD] = "an open file descriptor",
-		[OPT_TEXTS] = "accepted: the option is repeated too often",
-	};
-	char names[LIMIT_ERR_BYTES] = "", min[NUM_TEXT_BYTES], max[NUM_TEXT_BYTES];
-	size_t used = 0;
-
-	if (error == -ERANGE)
-		err_set(err, error, "--%s %s: must be %s to %s", o->name, text,
-			bound(o, o->min, min), bound(o, o->max, max));
-	else if (o->kind == OPT_CHOICE) {
-		for (int i = 0; o->choices[i] != NULL && used < sizeof(names); i++)
-			used += (size_t)snprintf(names + used, sizeof(names) - used, "%s%s",
-						 i == 0 ? "" : ", ", o->choices[i]);
-		err_set(err, error, "--%s %s: must be one of %s", o->name, text, names);
-	} else if (o->validate != NULL)
-		err_set(err, error, "--%s %s: %s", o->name, redact_address(span_str(text)).text,
-			o->validate(text));
-	else
-		err_set(err, error, "--%s %s: not %s", o->name, text, wanted[o->kind]);
-	return EXIT_USAGE;
-}
-
 /* The state of the parser within argv. */
 struct cursor {
 	char **argv;
 	int argc;
 	int at;
 	size_t replaced; /* number of operands that options have replaced */
-	bool is_given[OPTIONS_MAX]; /* by index in the option table */
+	struct opt_set given;
 };
 
 /* Store option o. Its argument is attached or, if that is NULL, the next word. */
@@ -210,11 +61,14 @@ static enum exit_code parse_argument(const struct opt_verb *verb, const struct o
 		}
 		text = c->argv[c->at++];
 	}
-	assert(o - verb->options < OPTIONS_MAX);
-	c->is_given[o - verb->options] = true;
+	opt_set_add(&c->given, verb, o);
 	c->replaced += o->is_operand;
-	r = store(o, verb->config, text);
-	return r < 0 ? refuse_value(o, r, text, err) : EXIT_YES;
+	r = opt_store(o, verb->config, text, err);
+	if (r == 0)
+		return EXIT_YES;
+	(void)err_wrap(err, r, "--%s %s", o->name,
+		       o->validate != NULL ? redact_address(span_str(text)).text : text);
+	return EXIT_USAGE;
 }
 
 static enum exit_code parse_long(const struct opt_verb *verb, const char *word, struct cursor *c,
@@ -301,19 +155,6 @@ static enum exit_code check_operand_count(const struct opt_verb *verb, size_t co
 	return EXIT_USAGE;
 }
 
-/* Return whether option a cannot be combined with option b. */
-static bool is_conflict(const struct opt *a, const struct opt *b)
-{
-	struct span rest = span_str(a->conflicts == NULL ? "" : a->conflicts), name;
-
-	while (span_word(&rest, &name))
-		if (span_equal(name, span_str(b->name)))
-			return true;
-	/* The flag and the other option would overwrite each other. */
-	return a->kind == OPT_FLAG && a->offset == b->offset &&
-	       (b->kind != OPT_FLAG || a->value != b->value);
-}
-
 static enum exit_code check_conflicts(const struct opt_verb *verb, const struct cursor *c,
 				      struct err *err)
 {
@@ -322,10 +163,10 @@ static enum exit_code check_conflicts(const struct opt_verb *verb, const struct 
 
 		while (span_word(&rest, &name))
 			assert(opt_find(verb, name) != NULL);
-		if (!c->is_given[a - verb->options])
+		if (!opt_set_has(&c->given, verb, a))
 			continue;
 		for (const struct opt *b = verb->options; b->name != NULL; b++)
-			if (c->is_given[b - verb->options] && is_conflict(a, b)) {
+			if (opt_set_has(&c->given, verb, b) && opt_conflicts(a, b)) {
 				err_set(err, -EINVAL, "--%s cannot be used with --%s", a->name,
 					b->name);
 				return EXIT_USAGE;
@@ -365,6 +206,6 @@ enum exit_code opt_parse(const struct opt_verb *verb, int argc, char **argv,
 		return code;
 	if (count < (size_t)argc)
 		argv[count] = NULL; /* otherwise argv[argc] is already NULL */
-	*operands_out = (struct opt_operands){ .items = argv, .count = count };
+	*operands_out = (struct opt_operands){ .items = argv, .count = count, .given = c.given };
 	return EXIT_YES;
 }

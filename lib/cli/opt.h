@@ -43,12 +43,14 @@ enum opt_kind {
 };
 
 enum {
-	OPT_TEXTS_MAX = 16
+	OPT_OPTIONS_MAX = 128, /* options of one verb */
+	OPT_TEXTS_MAX = 16, /* values of a repeatable option, unless its row sets .max */
+	OPT_TEXTS_CAPACITY = 256 /* the highest .max of a repeatable option */
 };
 
 struct opt_texts {
 	size_t count;
-	const char *items[OPT_TEXTS_MAX]; /* point into argv */
+	const char *items[OPT_TEXTS_CAPACITY]; /* point into argv */
 };
 
 /* What shell completion offers for an option's argument or a verb's operands. */
@@ -59,9 +61,15 @@ enum opt_hint {
 	OPT_HINT_NAME /* the first operand is a name that `TOOL list` prints */
 };
 
+/* A set of options of one verb; see cli/opt_value.h. */
+struct opt_set {
+	uint64_t bits[OPT_OPTIONS_MAX / 64]; /* by index in the option table */
+};
+
 struct opt_operands {
 	char *const *items; /* NULL-terminated, so a command can be passed to execvp */
 	size_t count;
+	struct opt_set given; /* the options that the command line specified */
 };
 
 /*
@@ -79,9 +87,9 @@ struct opt {
 	const char *help; /* one phrase, in lower case, without a period */
 	size_t offset; /* offset of the target member in the verb's config */
 	int value; /* OPT_FLAG: the value to store */
-	uint64_t min, max; /* inclusive bounds of numbers, sizes and durations */
+	uint64_t min, max; /* inclusive bounds of numbers, sizes and durations; see OPT_TEXTS_MAX */
 	const char *const *choices; /* OPT_CHOICE: NULL-terminated */
-	/* OPT_TEXT: return the reason why text is invalid, or NULL if it is valid. */
+	/* OPT_TEXT, OPT_TEXTS: return the reason why text is invalid, or NULL if it is valid. */
 	const char *(*validate)(const char *text);
 	/*
 	 * Long names, separated by spaces, of the options that cannot be combined with this one.
@@ -91,6 +99,7 @@ struct opt {
 	enum opt_hint hint;
 	bool is_operand; /* replaces the first operand, so a command starts one position earlier */
 	bool is_reloadable; /* a daemon adopts a new value on SIGHUP; otherwise it must restart */
+	bool is_command_line_only; /* not a key in the configuration file of a daemon */
 	bool is_hidden; /* omitted from help and completions; for test hooks and aliases */
 	/*
 	 * For a query flag such as --show-store: runs instead of the verb, and no operands are

@@ -1,6 +1,6 @@
 /*
  * Generates help, version text, the machine-readable dump and spelling suggestions from option
- * tables. Private to cli/opt.
+ * tables. Tools use it through cli/opt.h.
  */
 #ifndef CLI_OPT_HELP_H
 #define CLI_OPT_HELP_H

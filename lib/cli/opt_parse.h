@@ -1,5 +1,5 @@
 /*
- * Looks up the options of a verb. Private to cli/opt.
+ * Looks up the options of a verb. Used by cli/opt and by the configuration files of daemons.
  */
 #ifndef CLI_OPT_PARSE_H
 #define CLI_OPT_PARSE_H

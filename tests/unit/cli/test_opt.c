@@ -252,7 +252,8 @@ static void test_opt__repeated_texts_are_collected_up_to_a_limit(void **state)
 	for (size_t i = 0; i <= OPT_TEXTS_MAX; i++)
 		words[i] = "-ax";
 	assert_int_equal(parse(words, &operands, &err), EXIT_USAGE);
-	assert_string_equal(err.text, "--also x: not accepted: the option is repeated too often");
+	assert_string_equal(err.text,
+			    "--also x: the option is repeated too often (at most 16 times)");
 }
 
 static void test_opt__a_character_is_one_byte_or_an_escape_sequence(void **state)

@@ -1,0 +1,260 @@
+/*
+ * The type of an option's member in the config struct follows from its kind; see enum opt_kind.
+ */
+#include "cli/opt_value.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "base/assert.h"
+#include "base/num.h"
+#include "base/span.h"
+#include "os/fd.h"
+
+#include "base/banned.h"
+
+static int parse_char(const char *text, char *out)
+{
+	static const struct {
+		const char *text;
+		char c;
+	} spelt[] = { { "\\t", '\t' }, { "\\n", '\n' }, { "\\0", '\0' }, { "\\\\", '\\' } };
+
+	for (size_t i = 0; i < sizeof(spelt) / sizeof(spelt[0]); i++)
+		if (strcmp(text, spelt[i].text) == 0) {
+			*out = spelt[i].c;
+			return 0;
+		}
+	if (strlen(text) != 1)
+		return -EINVAL;
+	*out = text[0];
+	return 0;
+}
+
+static int parse_choice(const struct opt *o, const char *text, int *out)
+{
+	for (int i = 0; o->choices[i] != NULL; i++)
+		if (strcmp(o->choices[i], text) == 0) {
+			*out = i;
+			return 0;
+		}
+	return -EINVAL;
+}
+
+static size_t texts_max(const struct opt *o)
+{
+	assert(o->max <= OPT_TEXTS_CAPACITY);
+	return o->max == 0 ? OPT_TEXTS_MAX : (size_t)o->max;
+}
+
+static int add_text(const struct opt *o, struct opt_texts *texts, const char *text)
+{
+	if (texts->count == texts_max(o))
+		return -ENOSPC;
+	texts->items[texts->count++] = text;
+	return 0;
+}
+
+static int parse_fd(const char *text, int *out)
+{
+	uint64_t number;
+	int r = num_parse(span_str(text), 1, INT32_MAX, &number);
+
+	if (r == 0)
+		r = fd_keep_private((int)number);
+	if (r < 0)
+		return -EINVAL;
+	*out = r;
+	return 0;
+}
+
+/* Strip the optional percent sign from a PERCENT argument. */
+static struct span number_of(const struct opt *o, const char *text)
+{
+	struct span number = span_str(text);
+
+	if (strcmp(o->argument, "PERCENT") == 0 && span_ends(number, SPAN_LITERAL("%")))
+		number.len--;
+	return number;
+}
+
+static int store(const struct opt *o, void *config, const char *text)
+{
+	void *target = (char *)config + o->offset;
+
+	switch (o->kind) {
+	case OPT_FLAG:
+		*(int *)target = o->value;
+		return 0;
+	case OPT_TEXT:
+		*(const char **)target = text;
+		return 0;
+	case OPT_CHAR:
+		return parse_char(text, target);
+	case OPT_NUMBER:
+		return num_parse(number_of(o, text), o->min, o->max, target);
+	case OPT_DECIMAL:
+		return num_parse_decimal(number_of(o, text), o->min, o->max, target);
+	case OPT_SIZE:
+		return num_parse_size(span_str(text), o->min, o->max, target);
+	case OPT_DURATION:
+		return num_parse_duration(span_str(text), o->min, o->max, target);
+	case OPT_SECONDS:
+		return num_parse_seconds(span_str(text), o->min, o->max, target);
+	case OPT_CHOICE:
+		return parse_choice(o, text, target);
+	case OPT_FD:
+		return parse_fd(text, target);
+	case OPT_TEXTS:
+		return add_text(o, target, text);
+	}
+	assert(o->kind <= OPT_FD); /* every kind has returned above */
+	return -EINVAL;
+}
+
+/* Format a bound in the syntax of the option's argument. */
+static const char *bound(const struct opt *o, uint64_t value, char text[static NUM_TEXT_BYTES])
+{
+	if (o->kind == OPT_DURATION || o->kind == OPT_SECONDS)
+		return num_duration_text(value, text);
+	if (o->kind == OPT_SIZE)
+		return num_size_text(value, text);
+	if (o->kind == OPT_DECIMAL)
+		(void)snprintf(text, NUM_TEXT_BYTES, "%g", (double)value / 1000);
+	else
+		text[num_put(value, text)] = '\0';
+	return text;
+}
+
+static int refuse_value(const struct opt *o, int error, struct err *err)
+{
+	static const char *const wanted[] = {
+		[OPT_FLAG] = "nothing",
+		[OPT_TEXT] = "text",
+		[OPT_CHAR] = "a single character",
+		[OPT_NUMBER] = "a number",
+		[OPT_DECIMAL] = "a number with up to three decimals",
+		[OPT_SIZE] = "a size such as 64K or 2G",
+		[OPT_DURATION] = "a duration such as 500ms or 10s",
+		[OPT_SECONDS] = "a duration such as 500ms or 10s",
+		[OPT_CHOICE] = "a known name",
+		[OPT_FD] = "an open file descriptor",
+		[OPT_TEXTS] = "text",
+	};
+	char names[LIMIT_ERR_BYTES] = "", min[NUM_TEXT_BYTES], max[NUM_TEXT_BYTES];
+	size_t used = 0;
+
+	if (error == -ERANGE)
+		return err_set(err, -EINVAL, "must be %s to %s", bound(o, o->min, min),
+			       bound(o, o->max, max));
+	if (error == -ENOSPC)
+		return err_set(err, -EINVAL, "the option is repeated too often (at most %zu times)",
+			       texts_max(o));
+	if (o->kind != OPT_CHOICE)
+		return err_set(err, -EINVAL, "not %s", wanted[o->kind]);
+	for (int i = 0; o->choices[i] != NULL && used < sizeof(names); i++)
+		used += (size_t)snprintf(names + used, sizeof(names) - used, "%s%s",
+					 i == 0 ? "" : ", ", o->choices[i]);
+	return err_set(err, -EINVAL, "must be one of %s", names);
+}
+
+int opt_store(const struct opt *o, void *config, const char *text, struct err *err)
+{
+	const char *reason = o->validate == NULL ? NULL : o->validate(text);
+	int r;
+
+	if (reason != NULL)
+		return err_set(err, -EINVAL, "%s", reason);
+	r = store(o, config, text);
+	return r < 0 ? refuse_value(o, r, err) : 0;
+}
+
+static size_t value_size(const struct opt *o)
+{
+	static const size_t sizes[] = {
+		[OPT_FLAG] = sizeof(int),
+		[OPT_TEXT] = sizeof(const char *),
+		[OPT_CHAR] = sizeof(char),
+		[OPT_NUMBER] = sizeof(uint64_t),
+		[OPT_DECIMAL] = sizeof(uint64_t),
+		[OPT_SIZE] = sizeof(uint64_t),
+		[OPT_DURATION] = sizeof(uint64_t),
+		[OPT_SECONDS] = sizeof(uint64_t),
+		[OPT_CHOICE] = sizeof(int),
+		[OPT_TEXTS] = sizeof(struct opt_texts),
+		[OPT_FD] = sizeof(int),
+	};
+
+	return sizes[o->kind];
+}
+
+void opt_copy(const struct opt *o, void *to, const void *from)
+{
+	memcpy((char *)to + o->offset, (const char *)from + o->offset, value_size(o));
+}
+
+static bool text_equal(const char *a, const char *b)
+{
+	return a == NULL || b == NULL ? a == b : strcmp(a, b) == 0;
+}
+
+static bool texts_equal(const struct opt_texts *a, const struct opt_texts *b)
+{
+	if (a->count != b->count)
+		return false;
+	for (size_t i = 0; i < a->count; i++)
+		if (!text_equal(a->items[i], b->items[i]))
+			return false;
+	return true;
+}
+
+bool opt_equal(const struct opt *o, const void *config_a, const void *config_b)
+{
+	const void *a = (const char *)config_a + o->offset, *b = (const char *)config_b + o->offset;
+
+	if (o->kind == OPT_TEXT)
+		return text_equal(*(const char *const *)a, *(const char *const *)b);
+	if (o->kind == OPT_TEXTS)
+		return texts_equal(a, b);
+	return memcmp(a, b, value_size(o)) == 0;
+}
+
+bool opt_conflicts(const struct opt *a, const struct opt *b)
+{
+	struct span rest = span_str(a->conflicts == NULL ? "" : a->conflicts), name;
+
+	while (span_word(&rest, &name))
+		if (span_equal(name, span_str(b->name)))
+			return true;
+	/* The flag and the other option would overwrite each other. */
+	return a->kind == OPT_FLAG && a->offset == b->offset &&
+	       (b->kind != OPT_FLAG || a->value != b->value);
+}
+
+bool opt_is_key(const struct opt *o)
+{
+	return !o->is_command_line_only && o->kind != OPT_FD && o->answer == NULL;
+}
+
+static size_t index_of(const struct opt_verb *verb, const struct opt *o)
+{
+	size_t index = (size_t)(o - verb->options);
+
+	assert(index < OPT_OPTIONS_MAX);
+	return index;
+}
+
+void opt_set_add(struct opt_set *set, const struct opt_verb *verb, const struct opt *o)
+{
+	size_t index = index_of(verb, o);
+
+	set->bits[index / 64] |= (uint64_t)1 << index % 64;
+}
+
+bool opt_set_has(const struct opt_set *set, const struct opt_verb *verb, const struct opt *o)
+{
+	size_t index = index_of(verb, o);
+
+	return (set->bits[index / 64] >> index % 64 & 1) != 0;
+}

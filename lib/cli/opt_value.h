@@ -1,0 +1,37 @@
+/*
+ * Stores, compares and copies the value of one option in a verb's config struct. The command-line
+ * parser and the configuration files of daemons share these functions, so both accept the same
+ * values.
+ */
+#ifndef CLI_OPT_VALUE_H
+#define CLI_OPT_VALUE_H
+
+#include <stdbool.h>
+
+#include "base/err.h"
+#include "cli/opt.h"
+
+/*
+ * Parse text and store it in config. A repeatable option appends it, and a flag ignores it. config
+ * borrows text. Return 0, or -EINVAL with a reason that names neither the option nor the text.
+ */
+int opt_store(const struct opt *o, void *config, const char *text, struct err *err)
+	__attribute__((warn_unused_result));
+
+/* Copy the value of an option from one config struct to another. Strings are shared. */
+void opt_copy(const struct opt *o, void *to, const void *from);
+
+/* Return whether an option has the same value in two config structs. */
+bool opt_equal(const struct opt *o, const void *config_a, const void *config_b);
+
+/* Return whether the row of a forbids combining it with b. The relation is not symmetric. */
+bool opt_conflicts(const struct opt *a, const struct opt *b);
+
+/* Return whether a configuration file may set the option. */
+bool opt_is_key(const struct opt *o);
+
+/* Add a row of verb->options to a set, or return whether the set contains it. */
+void opt_set_add(struct opt_set *set, const struct opt_verb *verb, const struct opt *o);
+bool opt_set_has(const struct opt_set *set, const struct opt_verb *verb, const struct opt *o);
+
+#endif
