@@ -264,7 +264,8 @@ static void on_signal_arrival(uv_signal_t *handle, int number)
 
 	(void)number;
 	wake(watch->loop);
-	watch->hook.call(watch->hook.arg);
+	if (watch->hook.call != NULL)
+		watch->hook.call(watch->hook.arg);
 }
 
 void loop_signal(struct loop *loop, int number, loop_fn *on_signal, void *arg)
@@ -278,6 +279,13 @@ void loop_signal(struct loop *loop, int number, loop_fn *on_signal, void *arg)
 	assert_done(uv_signal_init(&loop->uv, &watch->handle));
 	watch->handle.data = watch;
 	assert_done(uv_signal_start(&watch->handle, on_signal_arrival, number));
+}
+
+void loop_signal_discard(struct loop *loop, const void *arg)
+{
+	for (size_t i = 0; i < loop->signal_count; i++)
+		if (loop->signals[i].hook.arg == arg)
+			loop->signals[i].hook.call = NULL;
 }
 
 static void do_work(uv_work_t *request)

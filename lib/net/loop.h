@@ -78,6 +78,9 @@ enum {
 };
 void loop_signal(struct loop *loop, int number, loop_fn *on_signal, void *arg);
 
+/* Stop the signal callbacks that receive arg. Their signals are still caught, and discarded. */
+void loop_signal_discard(struct loop *loop, const void *arg);
+
 /*
  * Run `work` in the thread pool, possibly in parallel with other jobs, and then `done` on the loop.
  */
