@@ -79,7 +79,7 @@ library        = -l$(1)
 endif
 PKG_LIBS      := $(shell $(PKG_CONFIG) --libs-only-L libuv $(if $(LLHTTP),libllhttp) 2>/dev/null) \
                  $(call library,uv,uv_a) $(call library,$(or $(LLHTTP),http_parser)) $(call library,protobuf-c) \
-                 $(call library,jansson) $(call library,z) $(call library,sqlite3) -lm -ldl
+                 $(call library,jansson) $(call library,z) $(call library,sqlite3) $(call library,inih) -lm -ldl
 WARNINGS      := -Wall -Wextra -Wpedantic -Wshadow -Wstrict-prototypes -Wmissing-prototypes -Wpointer-arith \
                  -Wwrite-strings -Wundef -Wvla -Wcast-qual -Wconversion -Wformat=2 -Wswitch-enum \
                  -Wimplicit-fallthrough -Wnull-dereference -Wdouble-promotion $(if $(CI),-Werror)

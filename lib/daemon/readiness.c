@@ -4,10 +4,12 @@
 #include "daemon/readiness.h"
 
 #include <stddef.h>
+#include <stdio.h>
 #include <string.h>
 #include <sys/socket.h>
 #include <sys/un.h>
 
+#include "os/clock.h"
 #include "os/fd.h"
 
 #include "base/banned.h"
@@ -40,4 +42,15 @@ void readiness_announce(int ready_fd, const char *notify_socket)
 		(void)fd_close(ready_fd);
 	}
 	readiness_notify(notify_socket, "READY=1");
+}
+
+void readiness_announce_reload(const char *notify_socket)
+{
+	struct timespec now = clock_deadline(0); /* systemd compares it with CLOCK_MONOTONIC */
+	char message[64];
+
+	(void)snprintf(message, sizeof(message), "RELOADING=1\nMONOTONIC_USEC=%llu",
+		       (unsigned long long)now.tv_sec * 1000000 +
+			       (unsigned long long)now.tv_nsec / 1000);
+	readiness_notify(notify_socket, message);
 }

@@ -11,6 +11,9 @@
  */
 void readiness_announce(int ready_fd, const char *notify_socket);
 
+/* Announce the start of a reload, as Type=notify-reload requires. Send READY=1 when it ends. */
+void readiness_announce_reload(const char *notify_socket);
+
 /* Send an sd_notify(3) message such as "STOPPING=1". Errors and a NULL socket are ignored. */
 void readiness_notify(const char *notify_socket, const char *message);
 

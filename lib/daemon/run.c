@@ -10,6 +10,7 @@
 #include <stdlib.h>
 #include <sys/resource.h>
 
+#include "daemon/hangup.h"
 #include "daemon/readiness.h"
 #include "os/log.h"
 
@@ -25,12 +26,55 @@ void daemon_raise_fd_limit(void)
 	(void)setrlimit(RLIMIT_NOFILE, &files); /* on failure, fewer connections are accepted */
 }
 
+struct run_state {
+	const struct daemon_config *config;
+	const char *notify_socket;
+	bool is_stopping;
+};
+
+static void announce_stop(struct run_state *state)
+{
+	if (!state->is_stopping)
+		readiness_notify(state->notify_socket, "STOPPING=1");
+	state->is_stopping = true;
+}
+
+static void on_terminate(void *arg)
+{
+	struct run_state *state = arg;
+
+	announce_stop(state);
+	state->config->on_shutdown(state->config->arg);
+}
+
+static void on_hangup(void *arg)
+{
+	const struct run_state *state = arg;
+	const struct daemon_config *c = state->config;
+
+	if (state->is_stopping)
+		return;
+	readiness_announce_reload(state->notify_socket);
+	if (c->settings == NULL)
+		log_warning("ignoring SIGHUP: there is no configuration file to reload");
+	else /* A failure is logged, and the daemon continues with its old settings. */
+		(void)daemon_settings_reload(c->settings, c->apply, c->arg, c->log);
+	readiness_notify(state->notify_socket, "READY=1");
+}
+
 void daemon_run(const struct daemon_config *config)
 {
-	loop_signal(config->loop, SIGTERM, config->on_shutdown, config->arg);
-	loop_signal(config->loop, SIGINT, config->on_shutdown, config->arg);
-	readiness_announce(config->ready_fd, getenv("NOTIFY_SOCKET"));
+	struct run_state state = { .config = config, .notify_socket = getenv("NOTIFY_SOCKET") };
+
+	loop_signal(config->loop, SIGTERM, on_terminate, &state);
+	loop_signal(config->loop, SIGINT, on_terminate, &state);
+	loop_signal(config->loop, SIGHUP, on_hangup, &state);
+	hangup_unblock();
+	readiness_announce(config->ready_fd, state.notify_socket);
 	(void)loop_run(config->loop); /* callbacks report their own errors */
+	loop_signal_discard(config->loop, &state);
+	hangup_block(); /* loop_free restores the default action */
+	announce_stop(&state);
 }
 
 enum exit_code daemon_exit_status(int error)

@@ -2,24 +2,33 @@
  * The start-up steps that all daemons share.
  *
  *	daemon_raise_fd_limit();
- *	r = open_listeners(&state, &err);
+ *	r = daemon_settings_load(&settings, &spec, &err);
+ *	if (r == 0)
+ *		r = open_listeners(&state, daemon_settings_values(settings), &err);
  *	if (r < 0)
  *		return daemon_fail(r, &err);
- *	daemon_run(&(struct daemon_config){ .loop = loop, .on_shutdown = drain, .arg = &state });
+ *	daemon_run(&(struct daemon_config){ .loop = loop, .on_shutdown = drain, .arg = &state,
+ *		.settings = settings, .apply = apply, .log = &log });
  */
 #ifndef DAEMON_RUN_H
 #define DAEMON_RUN_H
 
 #include "base/err.h"
 #include "base/exit.h"
+#include "daemon/config_file.h"
+#include "daemon/log.h"
 #include "net/loop.h"
 
 struct daemon_config {
 	struct loop *loop;
-	loop_fn *
-		on_shutdown; /* called for each SIGTERM and SIGINT; must eventually stop the loop */
-	void *arg; /* passed to on_shutdown */
+	/* Called for each SIGTERM and SIGINT; must eventually stop the loop. */
+	loop_fn *on_shutdown;
+	void *arg; /* passed to on_shutdown and apply */
 	int ready_fd; /* the value of --ready-fd, or 0 */
+	/* Reloaded on SIGHUP. If it is NULL, SIGHUP only logs a warning. */
+	struct daemon_settings *settings;
+	daemon_apply_fn *apply; /* required with settings */
+	struct daemon_log *log; /* required with settings */
 };
 
 /*
@@ -31,6 +40,9 @@ void daemon_raise_fd_limit(void);
 /*
  * Install on_shutdown for SIGTERM and SIGINT, announce readiness on ready_fd and $NOTIFY_SOCKET
  * (see readiness.h), and run the loop until it is stopped. Call it once clients can connect.
+ *
+ * SIGHUP calls daemon_settings_reload, also if it arrived during start-up (see hangup.h). It is
+ * ignored once the shutdown has begun. Reloads and the shutdown are announced on $NOTIFY_SOCKET.
  */
 void daemon_run(const struct daemon_config *config);
 

@@ -1,0 +1,214 @@
+/*
+ * Keeps two generations of settings. Those from start-up live as long as the daemon, so a module
+ * may keep pointers to any setting that cannot be reloaded.
+ */
+#include "daemon/config_file.h"
+
+#include <errno.h>
+
+#include "base/assert.h"
+#include "base/buf.h"
+#include "base/mem.h"
+#include "cli/opt_value.h"
+#include "daemon/config_merge.h"
+#include "daemon/config_sources.h"
+#include "daemon/hangup.h"
+
+#include "base/banned.h"
+
+struct daemon_settings {
+	struct daemon_settings_spec spec;
+	char *path;
+	/* False once the file has been read, so that its absence cannot reset all settings. */
+	bool is_optional;
+	struct config_merge initial;
+	struct config_merge reloaded; /* values is NULL until a reload succeeds */
+	bool has_failed; /* the last reload */
+	bool needs_restart;
+};
+
+/* A reload that has not been adopted yet. */
+struct reload {
+	struct config_merge merge;
+	bool has_main_file;
+	struct opt_set changed, deferred; /* the deferred changes need a restart */
+};
+
+static char *choose_path(const struct daemon_settings_spec *spec)
+{
+	struct buf path = BUF_INIT(LIMIT_RECORD_BYTES);
+
+	if (spec->options->config != NULL)
+		buf_add_str(&path, spec->options->config);
+	else if (spec->ignores_default_file)
+		buf_add_str(&path, "/dev/null");
+	else
+		buf_addf(&path, "%s/%s.conf",
+			 spec->directory != NULL ? spec->directory : "/etc/holdfast", spec->tool);
+	return buf_detach(&path, NULL);
+}
+
+static int read_settings(const struct daemon_settings *s, struct config_merge *merge,
+			 bool *has_main_file_out, struct err *err)
+{
+	struct config_sources sources;
+	int r = config_sources_read(&sources, s->path, s->is_optional, err);
+
+	if (r == 0)
+		r = config_merge_run(merge,
+				     &(struct config_merge_input){ .verb = s->spec.verb,
+								   .siblings = s->spec.siblings,
+								   .size = s->spec.size,
+								   .given = s->spec.operands.given,
+								   .sources = sources.items,
+								   .source_count = sources.count },
+				     err);
+	*has_main_file_out = sources.has_main_file;
+	config_sources_release(&sources);
+	return r;
+}
+
+static size_t options_offset(const struct daemon_settings_spec *spec)
+{
+	return (size_t)((const char *)spec->options - (const char *)spec->verb->config);
+}
+
+int daemon_settings_load(struct daemon_settings **out, const struct daemon_settings_spec *spec,
+			 struct err *err)
+{
+	struct daemon_settings *s = mem_zalloc(1, sizeof(*s));
+	bool has_main_file;
+	int r;
+
+	assert(options_offset(spec) < spec->size);
+	hangup_block();
+	s->spec = *spec;
+	s->path = choose_path(spec);
+	s->is_optional = spec->options->config == NULL;
+	r = read_settings(s, &s->initial, &has_main_file, err);
+	if (r < 0) {
+		daemon_settings_free(s);
+		return r;
+	}
+	s->is_optional = !has_main_file;
+	*out = s;
+	return 0;
+}
+
+const void *daemon_settings_values(const struct daemon_settings *s)
+{
+	return s->reloaded.values != NULL ? s->reloaded.values : s->initial.values;
+}
+
+/* Find the changes, and restore the running value of each option that cannot be reloaded. */
+static void classify_changes(const struct daemon_settings *s, struct reload *reload)
+{
+	const struct opt_verb *verb = s->spec.verb;
+
+	for (const struct opt *o = verb->options; o->name != NULL; o++) {
+		if (!opt_equal(o, reload->merge.values, daemon_settings_values(s)))
+			opt_set_add(o->is_reloadable ? &reload->changed : &reload->deferred, verb,
+				    o);
+		if (!o->is_reloadable)
+			opt_copy(o, reload->merge.values, s->initial.values);
+	}
+}
+
+/* Refuse a new setting that conflicts with one that stays in effect until a restart. */
+static int check_deferred(const struct daemon_settings *s, const struct reload *reload,
+			  struct err *err)
+{
+	const struct opt_verb *verb = s->spec.verb;
+
+	for (const struct opt *kept = verb->options; kept->name != NULL; kept++) {
+		if (kept->is_reloadable || !opt_set_has(&s->initial.from_file, verb, kept))
+			continue;
+		for (const struct opt *o = verb->options; o->name != NULL; o++)
+			if (o->is_reloadable && opt_set_has(&reload->merge.from_file, verb, o) &&
+			    (opt_conflicts(o, kept) || opt_conflicts(kept, o)))
+				return err_set(err, -EINVAL,
+					       "%s cannot be used with %s, which stays in effect "
+					       "until a restart",
+					       o->name, kept->name);
+	}
+	return 0;
+}
+
+/* Return the names in a set, separated by commas. The caller frees the result. */
+static char *list_names(const struct opt_verb *verb, const struct opt_set *set)
+{
+	struct buf names = BUF_INIT(LIMIT_LOG_LINE_BYTES);
+
+	for (const struct opt *o = verb->options; o->name != NULL; o++)
+		if (opt_set_has(set, verb, o))
+			buf_addf(&names, "%s%s", names.size == 0 ? "" : ",", o->name);
+	return buf_detach(&names, NULL);
+}
+
+static void adopt(struct daemon_settings *s, const struct reload *reload, struct daemon_log *log)
+{
+	const struct daemon_options *options =
+		(const void *)((const char *)reload->merge.values + options_offset(&s->spec));
+	char *changed = list_names(s->spec.verb, &reload->changed);
+	char *deferred = list_names(s->spec.verb, &reload->deferred);
+	char *overridden = list_names(s->spec.verb, &reload->merge.overridden);
+
+	config_merge_release(&s->reloaded);
+	s->reloaded = reload->merge;
+	s->is_optional = !reload->has_main_file;
+	s->needs_restart = deferred[0] != '\0';
+	log->is_json = options->log_format != 0;
+	if (overridden[0] != '\0')
+		DAEMON_LOG(log, INFO, "config", "overridden by the command line", "settings",
+			   overridden);
+	if (s->needs_restart)
+		DAEMON_LOG(log, WARNING, "config", "restart required", "settings", deferred);
+	DAEMON_LOG(log, INFO, "config", "reloaded", "file", s->path, "changed",
+		   changed[0] == '\0' ? "none" : changed);
+	mem_free(changed);
+	mem_free(deferred);
+	mem_free(overridden);
+}
+
+int daemon_settings_reload(struct daemon_settings *s, daemon_apply_fn *apply, void *arg,
+			   struct daemon_log *log)
+{
+	struct reload reload = { .has_main_file = false };
+	struct err err = { "" };
+	int r = read_settings(s, &reload.merge, &reload.has_main_file, &err);
+
+	if (r == 0) {
+		classify_changes(s, &reload);
+		r = check_deferred(s, &reload, &err);
+	}
+	if (r == 0)
+		r = apply(arg, reload.merge.values, &err);
+	s->has_failed = r < 0;
+	if (r < 0) {
+		config_merge_release(&reload.merge);
+		DAEMON_LOG(log, ERROR, "config", "reload failed", "error", err.text);
+		return r;
+	}
+	adopt(s, &reload, log);
+	return 0;
+}
+
+void daemon_settings_write_metrics(const struct daemon_settings *s, struct metrics_writer *w)
+{
+	metrics_gauge(w, "config_last_reload_successful",
+		      "Whether the last attempt to load the configuration succeeded.",
+		      !s->has_failed);
+	metrics_gauge(w, "config_restart_required",
+		      "Whether the configuration has changes that need a restart.",
+		      s->needs_restart);
+}
+
+void daemon_settings_free(struct daemon_settings *s)
+{
+	if (s == NULL)
+		return;
+	config_merge_release(&s->initial);
+	config_merge_release(&s->reloaded);
+	mem_free(s->path);
+	mem_free(s);
+}

@@ -1,0 +1,82 @@
+/*
+ * The settings of a daemon: its command line merged with its configuration file, which is read
+ * again on SIGHUP. Each long option of the verb is a key. holdfast-daemon(7) describes the format.
+ *
+ *	r = daemon_settings_load(&settings, &(struct daemon_settings_spec){
+ *		.tool = "rpc", .verb = &serve_verb, .size = sizeof(*given),
+ *		.operands = operands, .options = &given->daemon }, &err);
+ *	if (r < 0)
+ *		return daemon_fail(r, &err);
+ *	config = daemon_settings_values(settings);
+ *
+ * An error in a value gets a line number if the option's row detects it, so prefer .validate and
+ * .conflicts to later checks.
+ */
+#ifndef DAEMON_CONFIG_FILE_H
+#define DAEMON_CONFIG_FILE_H
+
+#include <stdbool.h>
+#include <stddef.h>
+
+#include "base/err.h"
+#include "cli/opt.h"
+#include "daemon/log.h"
+#include "daemon/metrics.h"
+#include "daemon/options.h"
+
+/* The spec is copied. What it points to must stay valid and unchanged. */
+struct daemon_settings_spec {
+	const char *tool; /* the default file is DIRECTORY/TOOL.conf */
+	const char *directory; /* NULL: /etc/holdfast */
+	const struct opt_verb *verb; /* verb->config holds the defaults and the command line */
+	/* The verbs that share the file, NULL-terminated; or NULL. It may include verb. */
+	const struct opt_verb *const *siblings;
+	size_t size; /* of the verb's config struct */
+	struct opt_operands operands; /* as passed to the verb */
+	const struct daemon_options *options; /* points into verb->config */
+	bool ignores_default_file; /* read a file only if --config names one */
+};
+
+struct daemon_settings;
+
+/*
+ * Load the configuration file and its fragments. This also blocks SIGHUP until daemon_run (see
+ * hangup.h), so call it first. Return 0 or a negative errno:
+ *
+ * -EBADMSG   a file is invalid; the message starts with "FILE:LINE: "
+ * -EMSGSIZE  a file is too large
+ * -ENOENT    the file that --config names does not exist
+ * -EACCES    a file is unreadable, or an untrusted user can change it
+ */
+int daemon_settings_load(struct daemon_settings **out, const struct daemon_settings_spec *spec,
+			 struct err *err) __attribute__((warn_unused_result));
+
+/*
+ * Return the verb's config struct with the settings in effect. The first result and its strings
+ * stay valid until daemon_settings_free, and a reloaded one until the next successful reload has
+ * returned from its apply function.
+ */
+const void *daemon_settings_values(const struct daemon_settings *s);
+
+/*
+ * Validate and adopt values, which is the verb's config struct. Return 0, or a negative errno
+ * without having changed anything; values is then freed. Options that are not is_reloadable have
+ * their running values. During the call, daemon_settings_values still returns the old settings.
+ */
+typedef int daemon_apply_fn(void *arg, const void *values, struct err *err);
+
+/*
+ * Read the files again and call apply, even if they are unchanged, because certificates and keys
+ * may have changed. Then adopt the log format, and log the result and the settings that need a
+ * restart. Return 0, or a negative errno if the old settings remain in effect.
+ */
+int daemon_settings_reload(struct daemon_settings *s, daemon_apply_fn *apply, void *arg,
+			   struct daemon_log *log);
+
+/* Write the gauges config_last_reload_successful and config_restart_required. */
+void daemon_settings_write_metrics(const struct daemon_settings *s, struct metrics_writer *w);
+
+/* Free the settings and all their values. s may be NULL. */
+void daemon_settings_free(struct daemon_settings *s);
+
+#endif

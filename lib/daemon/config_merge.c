@@ -1,0 +1,236 @@
+/*
+ * Each assignment is stored in a scratch copy of the config struct as it is read, so an invalid
+ * value is an error even if something overrides it. The values that remain at the end are then
+ * stored on top of the command line.
+ */
+#include "daemon/config_merge.h"
+
+#include <errno.h>
+#include <string.h>
+
+#include "base/mem.h"
+#include "base/redact.h"
+#include "cli/opt_help.h"
+#include "cli/opt_parse.h"
+#include "cli/opt_value.h"
+
+#include "base/banned.h"
+
+enum {
+	QUOTED_BYTES = 100 /* of a key or value in a message, which leaves room for the reason */
+};
+
+/* Where an assignment stands. A further kind of section needs a case in enter_section. */
+enum scope {
+	SCOPE_TOP, /* before the first section */
+	SCOPE_VERB, /* in the section of the running verb */
+	SCOPE_SIBLING /* in the section of another verb */
+};
+
+/* What the files have assigned to one option so far. */
+struct assignment {
+	struct opt_texts texts; /* the values in effect; none: the default applies */
+	const char *path; /* the place of the last assignment */
+	size_t line;
+	size_t earlier_line[SCOPE_SIBLING]; /* by scope, in the current file; 0: none */
+};
+
+struct merger {
+	const struct config_merge_input *input;
+	struct config_merge *result;
+	struct assignment *assignments; /* by index in the option table */
+	void *scratch;
+	const char *path; /* of the current file */
+	enum scope scope;
+	const struct opt_verb *section_verb;
+};
+
+static struct assignment *assignment_of(const struct merger *m, const struct opt *o)
+{
+	return &m->assignments[o - m->input->verb->options];
+}
+
+static const struct opt_verb *sibling_at(const struct merger *m, size_t index)
+{
+	return m->input->siblings == NULL ? NULL : m->input->siblings[index];
+}
+
+static int enter_section(struct merger *m, const char *name, struct err *err)
+{
+	const struct opt_verb *verb = m->input->verb;
+
+	for (size_t i = 0; verb != NULL && strcmp(verb->name, name) != 0; i++)
+		verb = sibling_at(m, i);
+	if (verb == NULL)
+		return err_set(err, -EBADMSG, "unknown section [%s]", name);
+	m->section_verb = verb;
+	m->scope = verb == m->input->verb ? SCOPE_VERB : SCOPE_SIBLING;
+	return 0;
+}
+
+/* Return the option that a key names, or NULL. At the top level it may be that of a sibling. */
+static const struct opt *find_option(const struct merger *m, const char *key, bool *is_ours_out)
+{
+	const struct opt *o = opt_find(m->section_verb, span_str(key));
+
+	*is_ours_out = o != NULL && m->scope != SCOPE_SIBLING;
+	for (size_t i = 0; o == NULL && m->scope == SCOPE_TOP && sibling_at(m, i) != NULL; i++)
+		o = opt_find(sibling_at(m, i), span_str(key));
+	return o;
+}
+
+static int refuse_key(const struct merger *m, const char *key, struct err *err)
+{
+	struct span name = span_str(key + strspn(key, "-"));
+	const char *near = opt_nearest(m->section_verb, name);
+
+	for (size_t i = 0; near == NULL && m->scope == SCOPE_TOP && sibling_at(m, i) != NULL; i++)
+		near = opt_nearest(sibling_at(m, i), name);
+	return err_set(err, -EBADMSG, "unknown key %.*s%s%s", QUOTED_BYTES, key,
+		       near == NULL ? "" : ": did you mean ", near == NULL ? "" : near);
+}
+
+static bool is_no(const char *text)
+{
+	return strcmp(text, "no") == 0 || strcmp(text, "false") == 0;
+}
+
+static int check_value(const struct merger *m, const struct opt *o, const char *text,
+		       struct err *err)
+{
+	if (o->kind != OPT_FLAG)
+		return opt_store(o, m->scratch, text, err);
+	if (strcmp(text, "yes") == 0 || strcmp(text, "true") == 0)
+		return 0;
+	return err_set(err, -EINVAL, "must be yes or no");
+}
+
+static int assign(struct merger *m, const struct opt *o, const struct ini_entry *entry,
+		  struct err *err)
+{
+	struct assignment *a = assignment_of(m, o);
+	const char *text;
+
+	if (o->kind != OPT_TEXTS && a->earlier_line[m->scope] != 0)
+		return err_set(err, -EBADMSG, "%s is already set on line %zu", o->name,
+			       a->earlier_line[m->scope]);
+	a->path = m->path;
+	a->line = a->earlier_line[m->scope] = entry->line;
+	if (o->kind != OPT_TEXTS || entry->value[0] == '\0')
+		a->texts.count = 0;
+	if (entry->value[0] == '\0' || (o->kind == OPT_FLAG && is_no(entry->value)))
+		return 0;
+	text = arena_copy(&m->result->memory, span_str(entry->value));
+	if (o->kind == OPT_TEXTS) /* lets opt_store enforce the length of the list */
+		memcpy((char *)m->scratch + o->offset, &a->texts, sizeof(a->texts));
+	if (check_value(m, o, text, err) < 0)
+		return err_wrap(err, -EBADMSG, "%s = %.*s", o->name, QUOTED_BYTES,
+				redact_address(span_str(text)).text);
+	a->texts.items[a->texts.count++] = text;
+	return 0;
+}
+
+static int on_entry(void *arg, const struct ini_entry *entry, struct err *err)
+{
+	struct merger *m = arg;
+	const struct opt *o;
+	bool is_ours;
+
+	if (entry->key == NULL)
+		return enter_section(m, entry->section, err);
+	o = find_option(m, entry->key, &is_ours);
+	if (o == NULL)
+		return refuse_key(m, entry->key, err);
+	if (!opt_is_key(o))
+		return err_set(err, -EBADMSG, "%s can only be specified on the command line",
+			       o->name);
+	return is_ours ? assign(m, o, entry, err) : 0;
+}
+
+static int read_source(struct merger *m, const struct ini_source *source, struct err *err)
+{
+	m->path = source->path;
+	m->scope = SCOPE_TOP;
+	m->section_verb = m->input->verb;
+	for (const struct opt *o = m->input->verb->options; o->name != NULL; o++) {
+		struct assignment *a = assignment_of(m, o);
+
+		memset(a->earlier_line, 0, sizeof(a->earlier_line));
+	}
+	return ini_syntax_parse(source, on_entry, m, err);
+}
+
+/* Return whether the command line specifies o, an alias of o, or an option that excludes it. */
+static bool is_overridden(const struct config_merge_input *input, const struct opt *o)
+{
+	for (const struct opt *other = input->verb->options; other->name != NULL; other++)
+		if (opt_set_has(&input->given, input->verb, other) &&
+		    (other->offset == o->offset || opt_conflicts(o, other) ||
+		     opt_conflicts(other, o)))
+			return true;
+	return false;
+}
+
+static int check_conflicts(const struct merger *m, const struct opt *o, struct err *err)
+{
+	const struct opt_verb *verb = m->input->verb;
+	const struct assignment *a = assignment_of(m, o);
+
+	for (const struct opt *other = verb->options; other->name != NULL; other++) {
+		const struct assignment *b = assignment_of(m, other);
+
+		if (b->texts.count > 0 && opt_conflicts(o, other))
+			return err_set(err, -EBADMSG, "%s:%zu: %s cannot be used with %s (%s:%zu)",
+				       a->path, a->line, o->name, other->name, b->path, b->line);
+	}
+	return 0;
+}
+
+static int store_option(const struct merger *m, const struct opt *o, struct err *err)
+{
+	const struct assignment *a = assignment_of(m, o);
+	int r = check_conflicts(m, o, err);
+
+	if (r < 0)
+		return r;
+	if (is_overridden(m->input, o)) {
+		opt_set_add(&m->result->overridden, m->input->verb, o);
+		return 0;
+	}
+	opt_set_add(&m->result->from_file, m->input->verb, o);
+	for (size_t i = 0; i < a->texts.count; i++)
+		if (opt_store(o, m->result->values, a->texts.items[i], err) < 0)
+			return err_wrap(err, -EBADMSG, "%s:%zu: %s", a->path, a->line, o->name);
+	return 0;
+}
+
+int config_merge_run(struct config_merge *merge, const struct config_merge_input *input,
+		     struct err *err)
+{
+	const struct opt *options = input->verb->options;
+	struct merger m = { .input = input, .result = merge };
+	size_t option_count = 0;
+	int r = 0;
+
+	while (options[option_count].name != NULL)
+		option_count++;
+	*merge = (struct config_merge){ .memory = ARENA_INIT };
+	merge->values = arena_alloc(&merge->memory, 1, input->size);
+	memcpy(merge->values, input->verb->config, input->size);
+	m.scratch = mem_zalloc(1, input->size);
+	m.assignments = mem_zalloc(option_count, sizeof(m.assignments[0]));
+	for (size_t i = 0; i < input->source_count && r == 0; i++)
+		r = read_source(&m, &input->sources[i], err);
+	for (size_t i = 0; i < option_count && r == 0; i++)
+		if (m.assignments[i].texts.count > 0)
+			r = store_option(&m, &options[i], err);
+	mem_free(m.assignments);
+	mem_free(m.scratch);
+	return r;
+}
+
+void config_merge_release(struct config_merge *merge)
+{
+	arena_release(&merge->memory);
+	merge->values = NULL;
+}

@@ -1,0 +1,41 @@
+/*
+ * Merges the text of configuration files with a verb's command line. It does no I/O.
+ * holdfast-daemon(7) describes the rules.
+ */
+#ifndef DAEMON_CONFIG_MERGE_H
+#define DAEMON_CONFIG_MERGE_H
+
+#include <stddef.h>
+
+#include "base/arena.h"
+#include "base/err.h"
+#include "cli/opt.h"
+#include "daemon/ini_syntax.h"
+
+struct config_merge_input {
+	const struct opt_verb *verb; /* verb->config holds the defaults and the command line */
+	const struct opt_verb *const *siblings; /* NULL-terminated; may be NULL */
+	size_t size; /* of verb->config */
+	struct opt_set given; /* the options on the command line */
+	const struct ini_source *sources; /* a later source overrides an earlier one */
+	size_t source_count;
+};
+
+struct config_merge {
+	void *values; /* the verb's config struct */
+	struct opt_set from_file; /* the options whose values come from a file */
+	struct opt_set overridden; /* those that a file sets but the command line overrides */
+	struct arena memory; /* private: holds values and its strings */
+};
+
+/*
+ * Compute the verb's settings. The result does not refer to the sources. Return 0, or -EBADMSG with
+ * a message that starts with "PATH:LINE: ". Call config_merge_release after a failure too.
+ */
+int config_merge_run(struct config_merge *merge, const struct config_merge_input *input,
+		     struct err *err) __attribute__((warn_unused_result));
+
+/* Free the values. merge may be zeroed. */
+void config_merge_release(struct config_merge *merge);
+
+#endif

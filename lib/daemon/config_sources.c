@@ -1,0 +1,178 @@
+/*
+ * Permissions are checked on the open descriptor, so a file cannot be exchanged after the check.
+ */
+#include "daemon/config_sources.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/sysmacros.h>
+#include <unistd.h>
+
+#include "base/mem.h"
+#include "os/fd.h"
+#include "os/safe_path.h"
+
+#include "base/banned.h"
+
+static const char *concatenate(struct arena *memory, const char *a, const char *b, const char *c)
+{
+	size_t size = strlen(a) + strlen(b) + strlen(c) + 1;
+	char *text = arena_alloc(memory, size, 1);
+
+	(void)snprintf(text, size, "%s%s%s", a, b, c);
+	return text;
+}
+
+/* The group bits also cover an ACL, because they hold its mask. */
+static int check_writers(const struct stat *st, const char *path, struct err *err)
+{
+	if (st->st_uid != 0 && st->st_uid != geteuid())
+		return err_set(err, -EACCES,
+			       "it belongs to another user (uid %u); hint: chown root %s",
+			       (unsigned)st->st_uid, path);
+	if ((st->st_mode & (S_IWGRP | S_IWOTH)) != 0)
+		return err_set(err, -EACCES, "other users can write to it; hint: chmod go-w %s",
+			       path);
+	return 0;
+}
+
+static bool is_null_device(const struct stat *st)
+{
+	return S_ISCHR(st->st_mode) && st->st_rdev == makedev(1, 3);
+}
+
+static int read_contents(struct config_sources *sources, int fd, const char *path, struct err *err)
+{
+	char *bytes = mem_alloc(CONFIG_SOURCES_FILE_BYTES + 1);
+	int64_t size = fd_read_full(fd, bytes, CONFIG_SOURCES_FILE_BYTES + 1);
+
+	if (size >= 0 && size <= CONFIG_SOURCES_FILE_BYTES) {
+		const char *text = arena_copy(&sources->memory, span_of(bytes, (size_t)size));
+
+		sources->items[sources->count++] =
+			(struct ini_source){ .path = arena_copy(&sources->memory, span_str(path)),
+					     .text = span_of(text, (size_t)size) };
+	}
+	mem_free(bytes);
+	if (size > CONFIG_SOURCES_FILE_BYTES)
+		return err_set(err, -EMSGSIZE, "it is larger than %d bytes",
+			       CONFIG_SOURCES_FILE_BYTES);
+	return size < 0 ? err_set_errno(err, (int)size) : 0;
+}
+
+static int read_open_file(struct config_sources *sources, int fd, const char *path, struct err *err)
+{
+	struct stat st;
+	int r = fd_stat(fd, &st);
+
+	if (r < 0)
+		return err_set_errno(err, r);
+	if (is_null_device(&st))
+		return 0;
+	if (!S_ISREG(st.st_mode))
+		return err_set(err, -EBADMSG, "not a regular file");
+	r = check_writers(&st, path, err);
+	return r < 0 ? r : read_contents(sources, fd, path, err);
+}
+
+/* Add a file to the sources, unless it is the null device. */
+static int read_file(struct config_sources *sources, const char *path, struct err *err)
+{
+	int fd = safe_path_open(path, O_RDONLY | O_NONBLOCK | O_NOCTTY, 0, err);
+	int r = fd < 0 ? fd : read_open_file(sources, fd, path, err);
+
+	(void)fd_close(fd); /* read-only */
+	return r < 0 ? err_wrap(err, r, "cannot load %s", path) : 0;
+}
+
+struct fragment_list {
+	const char *directory;
+	const char *paths[CONFIG_SOURCES_FRAGMENTS_MAX];
+	size_t count;
+};
+
+static int compare_paths(const void *a, const void *b)
+{
+	return strcmp(*(const char *const *)a, *(const char *const *)b);
+}
+
+static int collect_names(struct fragment_list *list, DIR *dir, struct arena *memory,
+			 struct err *err)
+{
+	for (;;) {
+		const struct dirent *entry;
+
+		errno = 0;
+		entry = readdir(dir);
+		if (entry == NULL)
+			return errno == 0 ? 0 : err_set_errno(err, -errno);
+		if (entry->d_name[0] == '.' ||
+		    !span_ends(span_str(entry->d_name), SPAN_LITERAL(".conf")))
+			continue;
+		if (list->count == CONFIG_SOURCES_FRAGMENTS_MAX)
+			return err_set(err, -EMSGSIZE, "it has more than %d fragments",
+				       CONFIG_SOURCES_FRAGMENTS_MAX);
+		list->paths[list->count++] =
+			concatenate(memory, list->directory, "/", entry->d_name);
+	}
+}
+
+static int list_fragments(struct fragment_list *list, struct arena *memory, struct err *err)
+{
+	int fd = safe_path_open(list->directory, O_RDONLY | O_DIRECTORY, 0, err), r;
+	struct stat st;
+	DIR *dir;
+
+	if (fd < 0)
+		return fd == -ENOENT ? 0 : fd;
+	dir = fdopendir(fd);
+	if (dir == NULL) {
+		r = err_set_errno(err, -errno);
+		(void)fd_close(fd); /* read-only */
+		return r;
+	}
+	r = fd_stat(fd, &st);
+	r = r < 0 ? err_set_errno(err, r) : check_writers(&st, list->directory, err);
+	if (r == 0)
+		r = collect_names(list, dir, memory, err);
+	(void)closedir(dir); /* read-only */
+	qsort(list->paths, list->count, sizeof(list->paths[0]), compare_paths);
+	return r;
+}
+
+static int read_fragments(struct config_sources *sources, const char *path, struct err *err)
+{
+	struct fragment_list list = { .directory = concatenate(&sources->memory, path, ".d", "") };
+	int r = list_fragments(&list, &sources->memory, err);
+
+	if (r < 0)
+		return err_wrap(err, r, "cannot load %s", list.directory);
+	for (size_t i = 0; i < list.count && r == 0; i++)
+		r = read_file(sources, list.paths[i], err);
+	return r;
+}
+
+int config_sources_read(struct config_sources *sources, const char *path, bool is_optional,
+			struct err *err)
+{
+	struct stat st;
+	int r;
+
+	*sources = (struct config_sources){ .memory = ARENA_INIT };
+	if (strcmp(path, "/dev/null") == 0)
+		return 0;
+	/* lstat distinguishes a missing file from a dangling link, which is an error. */
+	sources->has_main_file = !is_optional || lstat(path, &st) == 0 || errno != ENOENT;
+	r = sources->has_main_file ? read_file(sources, path, err) : 0;
+	return r < 0 ? r : read_fragments(sources, path, err);
+}
+
+void config_sources_release(struct config_sources *sources)
+{
+	arena_release(&sources->memory);
+	sources->count = 0;
+}

@@ -1,0 +1,45 @@
+/*
+ * Reads the files that make up a daemon's configuration: FILE, and then the fragments in FILE.d
+ * whose names end in ".conf", in bytewise order of their names.
+ *
+ * A configuration can hold commands, so each file and the directory of the fragments must belong to
+ * root or to the effective user, and must not be writable by its group or by others. Only regular
+ * files and /dev/null are read, so that a named pipe cannot block a running daemon.
+ */
+#ifndef DAEMON_CONFIG_SOURCES_H
+#define DAEMON_CONFIG_SOURCES_H
+
+#include <stdbool.h>
+#include <stddef.h>
+
+#include "base/arena.h"
+#include "base/err.h"
+#include "daemon/ini_syntax.h"
+
+enum {
+	CONFIG_SOURCES_FILE_BYTES = 1 << 20,
+	CONFIG_SOURCES_FRAGMENTS_MAX = 256
+};
+
+struct config_sources {
+	struct ini_source items[1 + CONFIG_SOURCES_FRAGMENTS_MAX];
+	size_t count;
+	bool has_main_file;
+	struct arena memory; /* private */
+};
+
+/*
+ * Read path and its fragments. If is_optional, path itself need not exist. /dev/null has no
+ * fragments. Call config_sources_release after a failure too. Return 0 or a negative errno:
+ *
+ * -EACCES    a file is unreadable, or an untrusted user can change it
+ * -EBADMSG   a file is not a regular file
+ * -EMSGSIZE  a file is too large, or there are too many fragments
+ */
+int config_sources_read(struct config_sources *sources, const char *path, bool is_optional,
+			struct err *err) __attribute__((warn_unused_result));
+
+/* Free the paths and the contents. */
+void config_sources_release(struct config_sources *sources);
+
+#endif

@@ -1,0 +1,44 @@
+/*
+ * Splits the text of a configuration file into section headers and assignments, with libinih.
+ * holdfast-daemon(7) describes the syntax.
+ *
+ * Values are often shell commands, so a value is the rest of its line, without surrounding white
+ * space. There are no inline comments, continuation lines, quotes or escapes.
+ */
+#ifndef DAEMON_INI_SYNTAX_H
+#define DAEMON_INI_SYNTAX_H
+
+#include <stddef.h>
+
+#include "base/err.h"
+#include "base/span.h"
+
+enum {
+	INI_SYNTAX_LINE_BYTES = 16384, /* excluding the newline */
+	INI_SYNTAX_SECTION_BYTES = 49 /* libinih truncates longer names */
+};
+
+/* A section header or an assignment. The strings are valid only during the callback. */
+struct ini_entry {
+	size_t line; /* starts at 1 */
+	const char *section; /* the text between the brackets; "" before the first header */
+	const char *key; /* NULL: this is the header of the section */
+	const char *value; /* may be empty; NULL for a header */
+};
+
+/* Accept an entry and return 0, or return a negative errno to stop parsing. */
+typedef int ini_entry_fn(void *arg, const struct ini_entry *entry, struct err *err);
+
+struct ini_source {
+	const char *path; /* only for messages */
+	struct span text;
+};
+
+/*
+ * Call on_entry for each entry, in order. Return 0, -EBADMSG for a syntax error, or the error of
+ * on_entry. The message starts with "PATH:LINE: ". Only one thread may use this function.
+ */
+int ini_syntax_parse(const struct ini_source *source, ini_entry_fn *on_entry, void *arg,
+		     struct err *err) __attribute__((warn_unused_result));
+
+#endif
