@@ -157,7 +157,7 @@ static void adopt(struct daemon_settings *s, const struct reload *reload, struct
 	s->reloaded = reload->merge;
 	s->is_optional = !reload->has_main_file;
 	s->needs_restart = deferred[0] != '\0';
-	log->is_json = options->log_format != 0;
+	daemon_log_open(log, (enum daemon_log_format)options->log_format);
 	if (overridden[0] != '\0')
 		DAEMON_LOG(log, INFO, "config", "overridden by the command line", "settings",
 			   overridden);

@@ -43,10 +43,9 @@ struct daemon_settings;
  * Load the configuration file and its fragments. This also blocks SIGHUP until daemon_run (see
  * hangup.h), so call it first. Return 0 or a negative errno:
  *
- * -EBADMSG   a file is invalid; the message starts with "FILE:LINE: "
- * -EMSGSIZE  a file is too large
- * -ENOENT    the file that --config names does not exist
- * -EACCES    a file is unreadable, or an untrusted user can change it
+ * -EINVAL  a file is invalid; for an error in its text, the message starts with "FILE:LINE: "
+ * -ENOENT  the file that --config names does not exist
+ * -EACCES  a file is unreadable, or an untrusted user can change it
  */
 int daemon_settings_load(struct daemon_settings **out, const struct daemon_settings_spec *spec,
 			 struct err *err) __attribute__((warn_unused_result));

@@ -62,7 +62,7 @@ static int enter_section(struct merger *m, const char *name, struct err *err)
 	for (size_t i = 0; verb != NULL && strcmp(verb->name, name) != 0; i++)
 		verb = sibling_at(m, i);
 	if (verb == NULL)
-		return err_set(err, -EBADMSG, "unknown section [%s]", name);
+		return err_set(err, -EINVAL, "unknown section [%s]", name);
 	m->section_verb = verb;
 	m->scope = verb == m->input->verb ? SCOPE_VERB : SCOPE_SIBLING;
 	return 0;
@@ -86,7 +86,7 @@ static int refuse_key(const struct merger *m, const char *key, struct err *err)
 
 	for (size_t i = 0; near == NULL && m->scope == SCOPE_TOP && sibling_at(m, i) != NULL; i++)
 		near = opt_nearest(sibling_at(m, i), name);
-	return err_set(err, -EBADMSG, "unknown key %.*s%s%s", QUOTED_BYTES, key,
+	return err_set(err, -EINVAL, "unknown key %.*s%s%s", QUOTED_BYTES, key,
 		       near == NULL ? "" : ": did you mean ", near == NULL ? "" : near);
 }
 
@@ -112,7 +112,7 @@ static int assign(struct merger *m, const struct opt *o, const struct ini_entry 
 	const char *text;
 
 	if (o->kind != OPT_TEXTS && a->earlier_line[m->scope] != 0)
-		return err_set(err, -EBADMSG, "%s is already set on line %zu", o->name,
+		return err_set(err, -EINVAL, "%s is already set on line %zu", o->name,
 			       a->earlier_line[m->scope]);
 	a->path = m->path;
 	a->line = a->earlier_line[m->scope] = entry->line;
@@ -124,7 +124,7 @@ static int assign(struct merger *m, const struct opt *o, const struct ini_entry 
 	if (o->kind == OPT_TEXTS) /* lets opt_store enforce the length of the list */
 		memcpy((char *)m->scratch + o->offset, &a->texts, sizeof(a->texts));
 	if (check_value(m, o, text, err) < 0)
-		return err_wrap(err, -EBADMSG, "%s = %.*s", o->name, QUOTED_BYTES,
+		return err_wrap(err, -EINVAL, "%s = %.*s", o->name, QUOTED_BYTES,
 				redact_address(span_str(text)).text);
 	a->texts.items[a->texts.count++] = text;
 	return 0;
@@ -142,7 +142,7 @@ static int on_entry(void *arg, const struct ini_entry *entry, struct err *err)
 	if (o == NULL)
 		return refuse_key(m, entry->key, err);
 	if (!opt_is_key(o))
-		return err_set(err, -EBADMSG, "%s can only be specified on the command line",
+		return err_set(err, -EINVAL, "%s can only be specified on the command line",
 			       o->name);
 	return is_ours ? assign(m, o, entry, err) : 0;
 }
@@ -180,7 +180,7 @@ static int check_conflicts(const struct merger *m, const struct opt *o, struct e
 		const struct assignment *b = assignment_of(m, other);
 
 		if (b->texts.count > 0 && opt_conflicts(o, other))
-			return err_set(err, -EBADMSG, "%s:%zu: %s cannot be used with %s (%s:%zu)",
+			return err_set(err, -EINVAL, "%s:%zu: %s cannot be used with %s (%s:%zu)",
 				       a->path, a->line, o->name, other->name, b->path, b->line);
 	}
 	return 0;
@@ -200,7 +200,7 @@ static int store_option(const struct merger *m, const struct opt *o, struct err 
 	opt_set_add(&m->result->from_file, m->input->verb, o);
 	for (size_t i = 0; i < a->texts.count; i++)
 		if (opt_store(o, m->result->values, a->texts.items[i], err) < 0)
-			return err_wrap(err, -EBADMSG, "%s:%zu: %s", a->path, a->line, o->name);
+			return err_wrap(err, -EINVAL, "%s:%zu: %s", a->path, a->line, o->name);
 	return 0;
 }
 

@@ -29,7 +29,7 @@ struct config_merge {
 };
 
 /*
- * Compute the verb's settings. The result does not refer to the sources. Return 0, or -EBADMSG with
+ * Compute the verb's settings. The result does not refer to the sources. Return 0, or -EINVAL with
  * a message that starts with "PATH:LINE: ". Call config_merge_release after a failure too.
  */
 int config_merge_run(struct config_merge *merge, const struct config_merge_input *input,

@@ -59,7 +59,7 @@ static int read_contents(struct config_sources *sources, int fd, const char *pat
 	}
 	mem_free(bytes);
 	if (size > CONFIG_SOURCES_FILE_BYTES)
-		return err_set(err, -EMSGSIZE, "it is larger than %d bytes",
+		return err_set(err, -EINVAL, "it is larger than %d bytes",
 			       CONFIG_SOURCES_FILE_BYTES);
 	return size < 0 ? err_set_errno(err, (int)size) : 0;
 }
@@ -74,7 +74,7 @@ static int read_open_file(struct config_sources *sources, int fd, const char *pa
 	if (is_null_device(&st))
 		return 0;
 	if (!S_ISREG(st.st_mode))
-		return err_set(err, -EBADMSG, "not a regular file");
+		return err_set(err, -EINVAL, "not a regular file");
 	r = check_writers(&st, path, err);
 	return r < 0 ? r : read_contents(sources, fd, path, err);
 }
@@ -114,7 +114,7 @@ static int collect_names(struct fragment_list *list, DIR *dir, struct arena *mem
 		    !span_ends(span_str(entry->d_name), SPAN_LITERAL(".conf")))
 			continue;
 		if (list->count == CONFIG_SOURCES_FRAGMENTS_MAX)
-			return err_set(err, -EMSGSIZE, "it has more than %d fragments",
+			return err_set(err, -EINVAL, "it has more than %d fragments",
 				       CONFIG_SOURCES_FRAGMENTS_MAX);
 		list->paths[list->count++] =
 			concatenate(memory, list->directory, "/", entry->d_name);

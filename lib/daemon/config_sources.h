@@ -32,9 +32,8 @@ struct config_sources {
  * Read path and its fragments. If is_optional, path itself need not exist. /dev/null has no
  * fragments. Call config_sources_release after a failure too. Return 0 or a negative errno:
  *
- * -EACCES    a file is unreadable, or an untrusted user can change it
- * -EBADMSG   a file is not a regular file
- * -EMSGSIZE  a file is too large, or there are too many fragments
+ * -EACCES  a file is unreadable, or an untrusted user can change it
+ * -EINVAL  a file is too large or not a regular file, or there are too many fragments
  */
 int config_sources_read(struct config_sources *sources, const char *path, bool is_optional,
 			struct err *err) __attribute__((warn_unused_result));

@@ -29,7 +29,7 @@ static int check_characters(struct span line, struct err *err)
 		unsigned char c = (unsigned char)line.data[i];
 
 		if ((c < 0x20 && c != '\t') || c == 0x7f)
-			return err_set(err, -EBADMSG,
+			return err_set(err, -EINVAL,
 				       "the line contains the control character 0x%02x", c);
 	}
 	return 0;
@@ -41,9 +41,9 @@ static int report_header(const struct parser *p, struct span line)
 	size_t end = span_find(line, ']');
 
 	if (end != line.len - 1 || end == 1)
-		return err_set(p->err, -EBADMSG, "expected [SECTION] on a line of its own");
+		return err_set(p->err, -EINVAL, "expected [SECTION] on a line of its own");
 	if (end - 1 > INI_SYNTAX_SECTION_BYTES)
-		return err_set(p->err, -EBADMSG, "the section name is longer than %d bytes",
+		return err_set(p->err, -EINVAL, "the section name is longer than %d bytes",
 			       INI_SYNTAX_SECTION_BYTES);
 	memcpy(name, line.data + 1, end - 1);
 	name[end - 1] = '\0';
@@ -61,9 +61,9 @@ static int check_line(const struct parser *p, struct span line)
 	if (line.data[0] == '[')
 		return report_header(p, line);
 	if (equals == 0 || equals == line.len || span_find(line, ':') < equals)
-		return err_set(p->err, -EBADMSG, "expected KEY = VALUE, [SECTION] or a comment");
+		return err_set(p->err, -EINVAL, "expected KEY = VALUE, [SECTION] or a comment");
 	if (span_ends(line, SPAN_LITERAL(" \\")))
-		return err_set(p->err, -EBADMSG, "a value cannot continue on the next line");
+		return err_set(p->err, -EINVAL, "a value cannot continue on the next line");
 	return 0;
 }
 
@@ -77,7 +77,7 @@ static char *next_line(char *to, int size, void *arg)
 		return NULL;
 	p->line++;
 	if (line.len > INI_SYNTAX_LINE_BYTES) {
-		p->error = err_set(p->err, -EBADMSG, "the line is longer than %d bytes",
+		p->error = err_set(p->err, -EINVAL, "the line is longer than %d bytes",
 				   INI_SYNTAX_LINE_BYTES);
 		return NULL;
 	}

@@ -35,7 +35,7 @@ struct ini_source {
 };
 
 /*
- * Call on_entry for each entry, in order. Return 0, -EBADMSG for a syntax error, or the error of
+ * Call on_entry for each entry, in order. Return 0, -EINVAL for a syntax error, or the error of
  * on_entry. The message starts with "PATH:LINE: ". Only one thread may use this function.
  */
 int ini_syntax_parse(const struct ini_source *source, ini_entry_fn *on_entry, void *arg,
