@@ -6,6 +6,7 @@
 #include <stddef.h>
 #include <unistd.h>
 
+#include "daemon/hangup.h"
 #include "daemon/run.h"
 #include "monitor/action/dispatch.h"
 #include "monitor/action/hook_runner.h"
@@ -250,6 +251,7 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 	int r;
 
 	(void)operands;
+	hangup_block();
 	begin_output(&g, c, out->fd);
 	r = dispatch_open(&g.dispatch, &c->dispatch,
 			  &(struct dispatch_context){ .loop = g.loop,

@@ -313,6 +313,18 @@ knows()
 	cut -f 2,3 "$1.events" | grep -qx "$2"
 }
 
+@test "hbmon: a gossip member survives SIGHUP, and still leaves on SIGTERM" {
+	a=$(free_port)
+	member a "$a"
+	member b "$(free_port)" --join "127.0.0.1:$a"
+	wait_until 60 knows a 'b	up'
+	kill -HUP "${pids[1]}"
+	wait_until 60 grep -q 'ignoring SIGHUP' log
+	kill "${pids[1]}"
+	wait "${pids[1]}"
+	wait_until 60 knows a 'b	left'
+}
+
 @test "hbmon: gossip members discover each other, and detect failures and departures" {
 	a=$(free_port) b=$(free_port) c=$(free_port)
 	make_key key
