@@ -334,13 +334,15 @@ quickstart:
 	@examples/quickstart.sh $(TREE)
 
 # --- Quality
-.PHONY: lint format completions tags
+.PHONY: lint format completions config-keys tags
 lint:
 	@dev/lint
 format:
 	clang-format -i $(C_FILES)
 completions: all
 	@dev/gen-completions --write
+config-keys: all
+	@dev/gen-config-keys --write
 tags:
 	ctags -R lib bin tests
 

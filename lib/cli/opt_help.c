@@ -10,6 +10,8 @@
 #include "base/buf.h"
 #include "base/limit.h"
 #include "base/version.h"
+#include "cli/opt_parse.h"
+#include "cli/opt_value.h"
 
 #include "base/banned.h"
 
@@ -238,6 +240,24 @@ static void dump_option(const struct opt_verb *v, const struct opt *o, struct ou
 	buf_release(&line);
 }
 
+/* A verb that has --check-config reads a configuration file. */
+static void dump_keys(const struct opt_verb *v, struct out *out)
+{
+	struct buf line = BUF_INIT(LIMIT_LOG_LINE_BYTES);
+
+	if (opt_find(v, SPAN_LITERAL("check-config")) == NULL)
+		return;
+	for (const struct opt *o = v->options; o->name != NULL; o++) {
+		if (!opt_is_key(o) || o->is_hidden)
+			continue;
+		buf_reset(&line);
+		buf_addf(&line, "key\t%s\t%s\t%s\n", v->name, o->name,
+			 o->is_reloadable ? "reload" : "restart");
+		out_add(out, buf_span(&line));
+	}
+	buf_release(&line);
+}
+
 void opt_dump(const struct opt_tool *tool, struct out *out)
 {
 	static const struct opt common[] = {
@@ -262,6 +282,7 @@ void opt_dump(const struct opt_tool *tool, struct out *out)
 			dump_option(v, o, out);
 		dump_option(v, &common[0], out);
 		dump_option(v, &common[1], out);
+		dump_keys(v, out);
 	}
 	buf_release(&line);
 }

@@ -24,6 +24,7 @@ void opt_version(const struct opt_tool *tool, struct out *out);
  *	default VERB      only if the tool has a default verb
  *	verb    VERB  OPERANDS  HINT  SUMMARY
  *	option  VERB  NAME  LETTER  KIND  HINT  ARGUMENT  CHOICES  HELP
+ *	key     VERB  NAME  reload|restart      for each key of a daemon's configuration file
  *
  * KIND is "hidden" for hidden options.
  */

@@ -129,6 +129,41 @@ holdfast_page()
 	run ! grep -q SKIP <<<"$output"
 }
 
+# Make demo a daemon, and give it a configuration page without keys.
+add_config_page()
+{
+	printf 'key\tgo\t%s\t%s\n' layout reload tag reload output restart >>table
+	{
+		page_head 'DEMO.CONF 5'
+		printf '%s\n' '.Sh NAME' '.Nm demo.conf' '.Nd settings' '.Sh DESCRIPTION' 'Text.' \
+			'.Sh SEE ALSO' '.Xr demo 1'
+	} >man/demo.conf.5
+}
+
+@test "docs: a configuration page needs the generated list of keys" {
+	add_config_page
+	refuses 'the KEYS section of man/demo.conf.5 differs' dev/check-docs
+	dev/gen-config-keys --write
+	accepts dev/check-docs
+	run grep -E '^(\.Sh|\.It|A change)' man/demo.conf.5
+	assert_output_is '.Sh NAME
+.Sh DESCRIPTION
+.Sh KEYS
+A change to these keys takes effect on reload:
+.It Cm layout No = Ar LAYOUT
+.It Cm tag No = Cm yes | no
+A change to these keys needs a restart:
+.It Cm output No = Ar FILE
+.Sh SEE ALSO'
+}
+
+@test "docs: a configuration page that is wrong about a restart fails" {
+	add_config_page
+	dev/gen-config-keys --write
+	sed -i 's/tag\treload/tag\trestart/' table
+	refuses 'the KEYS section of man/demo.conf.5 differs' dev/check-docs
+}
+
 @test "docs: an option missing from the man page fails" {
 	sed -i '/Fl -output/,+1d' man/demo.1
 	refuses 'man/demo.1: --output of go is missing' dev/check-docs
