@@ -80,4 +80,11 @@ struct tls_expiry {
 
 struct tls_expiry tls_credentials_expiry(const struct tls_credentials *c);
 
+/*
+ * Return whether a server may do one more handshake step in the loop iteration that began at
+ * turn_ms. A step can take a millisecond, so a burst of connections would otherwise delay
+ * established ones, and could make a leader miss its heartbeats.
+ */
+bool tls_credentials_admit_handshake(struct tls_credentials *c, uint64_t turn_ms);
+
 #endif

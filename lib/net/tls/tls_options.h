@@ -2,7 +2,7 @@
  * The TLS options that all tools share, and their environment variables.
  *
  *	struct probe_config { struct tls_options tls; ... };
- *	static const struct opt options[] = { TLS_OPTIONS(offsetof(struct probe_config, tls)), ... };
+ *	const struct opt options[] = { TLS_OPTIONS(offsetof(struct probe_config, tls)), ... };
  */
 #ifndef NET_TLS_TLS_OPTIONS_H
 #define NET_TLS_TLS_OPTIONS_H

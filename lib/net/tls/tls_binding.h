@@ -1,0 +1,36 @@
+/*
+ * Connects a session to its credentials. Private to net/tls.
+ */
+#ifndef NET_TLS_TLS_BINDING_H
+#define NET_TLS_TLS_BINDING_H
+
+#include "net/tls/tls_credentials.h"
+#include "net/tls/tls_library.h"
+
+enum {
+	TLS_KEY_NAME_BYTES = 25 /* "holdfast-" and 16 hexadecimal digits; not terminated */
+};
+
+/* libssl's callbacks point to this struct, so it must not move. */
+struct tls_binding {
+	const struct tls_library *lib;
+	struct tls_credentials *credentials; /* holds a reference */
+	SSL *ssl;
+	uint64_t generation; /* of the credentials when the peer was last checked */
+	bool uses_key;
+	bool is_key_offered; /* the client has offered a pre-shared key */
+	char key_name[TLS_KEY_NAME_BYTES]; /* the identity of the key in use */
+	X509 *presented; /* the peer's certificate, even if it was refused; or NULL */
+};
+
+/* Create b->ssl with the current credentials. */
+void tls_binding_open(struct tls_binding *b, struct tls_credentials *credentials);
+void tls_binding_release(struct tls_binding *b);
+
+/*
+ * Return whether a reload has revoked the peer's certificate or removed the session's key. Call it
+ * only after the handshake. It does real work once per reload.
+ */
+bool tls_binding_is_withdrawn(struct tls_binding *b);
+
+#endif

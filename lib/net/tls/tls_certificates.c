@@ -1,0 +1,280 @@
+/*
+ * Each file is read once and parsed from memory, which gives precise error messages and allows a
+ * shell's <(...). Files that would make every handshake fail are refused here, so that a reload
+ * keeps the working credentials instead.
+ */
+#include "net/tls/tls_certificates.h"
+
+#include <errno.h>
+
+#include "base/buf.h"
+#include "os/clock.h"
+#include "os/file.h"
+#include "os/key_file.h"
+
+#include "base/banned.h"
+
+enum {
+	FILE_BYTES_MAX = 64 << 20, /* revocation lists can be large */
+	NAME_BYTES = 128
+};
+
+struct loader {
+	const struct tls_library *lib;
+	SSL_CTX *context;
+	X509_STORE *store;
+	const struct tls_credentials_config *config;
+	struct tls_expiry expiry;
+	uint64_t now_s;
+	struct buf text; /* the current file */
+};
+
+typedef int parse_fn(struct loader *l, BIO *input, struct err *err);
+
+/* Refuse an encrypted file, for which libssl would otherwise prompt on the terminal. */
+static int refuse_passphrase(char *passphrase, int size, int is_writing, void *was_asked)
+{
+	(void)passphrase, (void)size, (void)is_writing;
+	if (was_asked != NULL)
+		*(bool *)was_asked = true;
+	return -1;
+}
+
+static int library_error(const struct loader *l, const char *what, struct err *err)
+{
+	const char *why = l->lib->ERR_reason_error_string(l->lib->ERR_peek_last_error());
+
+	return err_set(err, -EBADMSG, "%s: %s", what, why == NULL ? "unknown error" : why);
+}
+
+/* Check that parsing stopped at the end of the file, after at least one object. */
+static int check_end(const struct loader *l, size_t count, const char *kind, struct err *err)
+{
+	if (ERR_GET_REASON(l->lib->ERR_peek_last_error()) != PEM_R_NO_START_LINE)
+		return library_error(l, "malformed PEM file", err);
+	return count > 0 ? 0 : err_set(err, -EBADMSG, "contains no %s in PEM format", kind);
+}
+
+/* Convert to seconds since the epoch. An invalid or earlier time gives 1, since 0 means none. */
+static uint64_t seconds_of(const struct loader *l, const ASN1_TIME *time)
+{
+	struct tm parts;
+	int64_t seconds = l->lib->ASN1_TIME_to_tm(time, &parts) == 1 ? timegm(&parts) : 0;
+
+	return seconds > 0 ? (uint64_t)seconds : 1;
+}
+
+static void keep_earlier(uint64_t *earliest_s, uint64_t time_s)
+{
+	if (*earliest_s == 0 || time_s < *earliest_s)
+		*earliest_s = time_s;
+}
+
+static int check_period(const struct loader *l, const char *kind, uint64_t start_s, uint64_t end_s,
+			struct err *err)
+{
+	char text[CLOCK_TEXT_BYTES];
+
+	if (end_s < l->now_s)
+		return err_set(err, -EKEYEXPIRED, "the %s has expired (at %s)", kind,
+			       clock_text(end_s * 1000, text));
+	if (start_s > l->now_s)
+		return err_set(err, -EKEYEXPIRED,
+			       "the %s is not valid until %s; hint: check this host's clock", kind,
+			       clock_text(start_s * 1000, text));
+	return 0;
+}
+
+/* --- Our own certificate and key */
+
+static int add_to_chain(struct loader *l, X509 *certificate, bool is_first, struct err *err)
+{
+	const struct tls_library *lib = l->lib;
+	uint64_t start_s = seconds_of(l, lib->X509_get0_notBefore(certificate));
+	uint64_t end_s = seconds_of(l, lib->X509_get0_notAfter(certificate));
+
+	keep_earlier(&l->expiry.cert_s, end_s);
+	if (is_first ? lib->SSL_CTX_use_certificate(l->context, certificate) != 1
+		     : lib->SSL_CTX_ctrl(l->context, SSL_CTRL_CHAIN_CERT, 1, certificate) != 1)
+		return library_error(l, "cannot use the certificate", err);
+	/* A peer may have another path than through an expired intermediate certificate. */
+	return is_first ? check_period(l, "certificate", start_s, end_s, err) : 0;
+}
+
+static int parse_chain(struct loader *l, BIO *input, struct err *err)
+{
+	X509 *certificate;
+	size_t count = 0;
+	int r = 0;
+
+	while (r == 0 &&
+	       (certificate = l->lib->PEM_read_bio_X509(input, NULL, refuse_passphrase, NULL))) {
+		r = add_to_chain(l, certificate, count++ == 0, err);
+		l->lib->X509_free(certificate);
+	}
+	return r < 0 ? r : check_end(l, count, "certificate", err);
+}
+
+static int parse_key(struct loader *l, BIO *input, struct err *err)
+{
+	const struct tls_options *files = &l->config->files;
+	bool is_encrypted = false;
+	EVP_PKEY *key =
+		l->lib->PEM_read_bio_PrivateKey(input, NULL, refuse_passphrase, &is_encrypted);
+	int r;
+
+	if (key == NULL && is_encrypted)
+		return err_set(err, -EBADMSG,
+			       "the private key is encrypted; hint: decrypt it with openssl pkey");
+	if (key == NULL)
+		return err_set(err, -EBADMSG, "contains no private key in PEM format%s",
+			       files->key == NULL ? "; hint: specify it with --tls-key" : "");
+	r = key_file_check_mode(files->key != NULL ? files->key : files->cert, err);
+	if (r == 0 && (l->lib->SSL_CTX_use_PrivateKey(l->context, key) != 1 ||
+		       l->lib->SSL_CTX_check_private_key(l->context) != 1))
+		r = err_set(err, -EBADMSG, "the private key does not match the certificate %s",
+			    files->cert);
+	l->lib->EVP_PKEY_free(key);
+	return r;
+}
+
+/* --- Verification of peers */
+
+static int parse_crls(struct loader *l, BIO *input, struct err *err)
+{
+	const struct tls_library *lib = l->lib;
+	X509_CRL *crl;
+	size_t count = 0;
+	int r = 0;
+
+	while (r == 0 && (crl = lib->PEM_read_bio_X509_CRL(input, NULL, refuse_passphrase, NULL))) {
+		const ASN1_TIME *next = lib->X509_CRL_get0_nextUpdate(crl);
+		uint64_t end_s = next == NULL ? UINT64_MAX : seconds_of(l, next);
+
+		count++;
+		if (next != NULL)
+			keep_earlier(&l->expiry.crl_s, end_s);
+		r = check_period(l, "revocation list",
+				 seconds_of(l, lib->X509_CRL_get0_lastUpdate(crl)), end_s, err);
+		if (r == 0 && lib->X509_STORE_add_crl(l->store, crl) != 1)
+			r = library_error(l, "cannot use the revocation list", err);
+		lib->X509_CRL_free(crl);
+	}
+	return r < 0 ? r : check_end(l, count, "revocation list", err);
+}
+
+/* Once revocation is checked, a server would refuse every client of a CA that has no list. */
+static int require_crl(const struct loader *l, const X509 *authority, struct err *err)
+{
+	const struct tls_library *lib = l->lib;
+	const X509_NAME *name = lib->X509_get_subject_name(authority);
+	char text[NAME_BYTES];
+
+	if (lib->X509_OBJECT_retrieve_by_subject(lib->X509_STORE_get0_objects(l->store),
+						 X509_LU_CRL, name) != NULL)
+		return 0;
+	return err_set(err, -EINVAL,
+		       "the CA %s has no revocation list in %s; hint: append one for each CA, even "
+		       "if it is empty",
+		       lib->X509_NAME_oneline(name, text, sizeof(text)), l->config->files.crl);
+}
+
+static int parse_authorities(struct loader *l, BIO *input, struct err *err)
+{
+	const struct tls_credentials_config *c = l->config;
+	X509 *authority;
+	size_t count = 0;
+	int r = 0;
+
+	while (r == 0 &&
+	       (authority = l->lib->PEM_read_bio_X509(input, NULL, refuse_passphrase, NULL))) {
+		uint64_t end_s = seconds_of(l, l->lib->X509_get0_notAfter(authority));
+
+		count++;
+		if (end_s > l->expiry.ca_s)
+			l->expiry.ca_s = end_s;
+		if (l->lib->X509_STORE_add_cert(l->store, authority) != 1)
+			r = library_error(l, "cannot use the certificate", err);
+		else if (c->is_server && c->files.crl != NULL &&
+			 c->client_auth != TLS_CLIENT_AUTH_NONE)
+			r = require_crl(l, authority, err);
+		l->lib->X509_free(authority);
+	}
+	return r < 0 ? r : check_end(l, count, "certificate", err);
+}
+
+/* --- Files */
+
+static int parse_text(struct loader *l, parse_fn *parse, struct err *err)
+{
+	BIO *input =
+		l->lib->BIO_new_mem_buf(l->text.size == 0 ? "" : l->text.data, (int)l->text.size);
+	int r;
+
+	l->lib->ERR_clear_error();
+	r = parse(l, input, err);
+	l->lib->BIO_free(input);
+	return r;
+}
+
+/* Read and parse the file at path, if there is one. */
+static int load_file(struct loader *l, const char *option, const char *path, parse_fn *parse,
+		     struct err *err)
+{
+	int r;
+
+	if (path == NULL)
+		return 0;
+	buf_reset(&l->text);
+	r = file_refuse_named_pipe(path, err);
+	if (r == 0)
+		r = file_read(path, &l->text, err);
+	if (r == 0)
+		r = parse_text(l, parse, err);
+	if (r == 0 && parse == parse_chain && l->config->files.key == NULL)
+		r = parse_text(l, parse_key, err);
+	if (l->text.size > 0)
+		explicit_bzero(l->text.data, l->text.size);
+	return r < 0 ? err_wrap(err, r, "%s %s", option, path) : 0;
+}
+
+static int load_files(struct loader *l, struct err *err)
+{
+	const struct tls_options *files = &l->config->files;
+	int r = load_file(l, "--tls-cert", files->cert, parse_chain, err);
+
+	if (r == 0)
+		r = load_file(l, "--tls-key", files->key, parse_key, err);
+	if (r == 0)
+		r = load_file(l, "--tls-crl", files->crl, parse_crls, err);
+	if (r == 0)
+		r = load_file(l, "--tls-ca", files->ca, parse_authorities, err);
+	return r;
+}
+
+int tls_certificates_load(SSL_CTX *context, const struct tls_credentials_config *config,
+			  struct tls_expiry *expiry_out, struct err *err)
+{
+	const struct tls_library *lib = tls_library_load(NULL);
+	struct loader l = { .lib = lib,
+			    .context = context,
+			    .store = lib->SSL_CTX_get_cert_store(context),
+			    .config = config,
+			    .now_s = clock_wall_ms() / 1000,
+			    .text = BUF_INIT(FILE_BYTES_MAX) };
+	int r = load_files(&l, err);
+
+	buf_release(&l.text);
+	if (r < 0)
+		return r;
+	if (!config->is_server && config->files.ca == NULL &&
+	    lib->SSL_CTX_set_default_verify_paths(context) != 1)
+		return library_error(&l, "cannot load the system's CA certificates", err);
+	/* As in libcurl, an intermediate CA can be the trust anchor, except with --tls-crl. */
+	(void)lib->X509_STORE_set_flags(l.store,
+					config->files.crl != NULL
+						? X509_V_FLAG_CRL_CHECK | X509_V_FLAG_CRL_CHECK_ALL
+						: X509_V_FLAG_PARTIAL_CHAIN);
+	*expiry_out = l.expiry;
+	return 0;
+}

@@ -1,0 +1,18 @@
+/*
+ * Loads certificates, private keys and revocation lists from PEM files. Private to net/tls.
+ */
+#ifndef NET_TLS_TLS_CERTIFICATES_H
+#define NET_TLS_TLS_CERTIFICATES_H
+
+#include "net/tls/tls_credentials.h"
+#include "net/tls/tls_library.h"
+
+/*
+ * Load config->files into context, and store their expiry times. Return 0 or an error of
+ * tls_credentials_open.
+ */
+int tls_certificates_load(SSL_CTX *context, const struct tls_credentials_config *config,
+			  struct tls_expiry *expiry_out, struct err *err)
+	__attribute__((warn_unused_result));
+
+#endif

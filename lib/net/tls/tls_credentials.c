@@ -1,0 +1,390 @@
+/*
+ * A shared key is a TLS 1.3 external pre-shared key (RFC 8446, 4.2.11), which libssl models as a
+ * resumed session. Its identity is derived from the key, so that a server can select among several.
+ * The handshake includes a Diffie-Hellman exchange, so a stolen key does not decrypt past traffic.
+ *
+ * libssl's callbacks read the current credentials through the session's binding, because a reload
+ * can happen in the middle of a handshake.
+ */
+#include "net/tls/tls_credentials.h"
+
+#include <errno.h>
+#include <string.h>
+
+#include "base/assert.h"
+#include "base/buf.h"
+#include "base/mem.h"
+#include "codec/digest/hmac.h"
+#include "net/tls/tls_binding.h"
+#include "net/tls/tls_certificates.h"
+#include "os/key_file.h"
+
+#include "base/banned.h"
+
+enum {
+	PROTOCOLS_BYTES_MAX = 64,
+	SECURITY_LEVEL = 2, /* at least 112 bits: RSA 2048, and no SHA-1 signatures */
+	HANDSHAKE_STEPS_MAX = 16 /* see tls_credentials_admit_handshake */
+};
+
+struct shared_key {
+	uint8_t secret[HMAC_BYTES];
+	char name[TLS_KEY_NAME_BYTES];
+};
+
+/* Everything that a reload replaces. */
+struct tls_material {
+	SSL_CTX *context;
+	struct shared_key keys[OPT_TEXTS_MAX];
+	size_t key_count;
+	uint8_t protocols[PROTOCOLS_BYTES_MAX]; /* in the wire format of ALPN */
+	unsigned protocols_size;
+	struct tls_expiry expiry;
+	bool has_crl;
+};
+
+struct tls_credentials {
+	const struct tls_library *lib;
+	struct tls_material material;
+	size_t references; /* the owner and each session */
+	uint64_t generation; /* counts the reloads */
+	uint64_t turn_ms; /* the loop iteration in which turn_steps were admitted */
+	unsigned turn_steps;
+};
+
+static struct tls_binding *binding_of(const SSL *ssl)
+{
+	return tls_library_load(NULL)->SSL_get_ex_data(ssl, 0);
+}
+
+/* --- Pre-shared keys */
+
+static int read_key(struct shared_key *key, const char *path, struct err *err)
+{
+	struct buf text = BUF_INIT(LIMIT_KEY_FILE_BYTES);
+	int r = key_file_read(path, KEY_FILE_BYTES_MIN, &text, err);
+
+	if (r == 0) {
+		struct hmac *h = hmac_new(buf_span(&text));
+		uint8_t sum[HMAC_BYTES];
+		uint64_t number = 0;
+		char name[TLS_KEY_NAME_BYTES + 1];
+
+		hmac_add(h, SPAN_LITERAL("holdfast tls secret"));
+		hmac_end(h, key->secret);
+		hmac_add(h, SPAN_LITERAL("holdfast tls identity"));
+		hmac_end(h, sum);
+		hmac_free(h);
+		for (size_t i = 0; i < sizeof(number); i++)
+			number = number << 8 | sum[i];
+		(void)snprintf(name, sizeof(name), "holdfast-%016llx", (unsigned long long)number);
+		memcpy(key->name, name, sizeof(key->name));
+	}
+	buf_release(&text);
+	return r;
+}
+
+static const struct shared_key *find_key(const struct tls_material *m, struct span name)
+{
+	for (size_t i = 0; i < m->key_count; i++)
+		if (span_equal(span_of(m->keys[i].name, TLS_KEY_NAME_BYTES), name))
+			return &m->keys[i];
+	return NULL;
+}
+
+/* Record that the session uses key, and return libssl's form of it. Return NULL if key is NULL. */
+static SSL_SESSION *use_key(struct tls_binding *b, const struct shared_key *key)
+{
+	static const unsigned char aes_128_gcm_sha256[] = { 0x13, 0x01 };
+	const struct tls_library *lib = b->lib;
+	const SSL_CIPHER *cipher = lib->SSL_CIPHER_find(b->ssl, aes_128_gcm_sha256);
+	SSL_SESSION *session = key == NULL ? NULL : lib->SSL_SESSION_new();
+
+	if (session == NULL ||
+	    lib->SSL_SESSION_set1_master_key(session, key->secret, sizeof(key->secret)) != 1 ||
+	    lib->SSL_SESSION_set_cipher(session, cipher) != 1 ||
+	    lib->SSL_SESSION_set_protocol_version(session, TLS1_3_VERSION) != 1) {
+		lib->SSL_SESSION_free(session);
+		return NULL;
+	}
+	memcpy(b->key_name, key->name, sizeof(b->key_name));
+	return session;
+}
+
+static int on_key_offered(SSL *ssl, const unsigned char *name, size_t size, SSL_SESSION **out)
+{
+	struct tls_binding *b = binding_of(ssl);
+
+	b->is_key_offered = true;
+	*out = use_key(b, find_key(&b->credentials->material, span_of(name, size)));
+	return 1;
+}
+
+static int on_key_needed(SSL *ssl, const EVP_MD *digest, const unsigned char **name, size_t *size,
+			 SSL_SESSION **out)
+{
+	struct tls_binding *b = binding_of(ssl);
+	const struct tls_material *m = &b->credentials->material;
+
+	(void)digest; /* only one cipher suite is enabled */
+	*out = use_key(b, m->key_count > 0 ? &m->keys[0] : NULL);
+	*name = (const unsigned char *)b->key_name;
+	*size = sizeof(b->key_name);
+	return *out != NULL;
+}
+
+static int set_keys(struct tls_credentials *c, const struct tls_credentials_config *config,
+		    struct err *err)
+{
+	struct tls_material *m = &c->material;
+
+	assert(config->key_file_count <= OPT_TEXTS_MAX);
+	for (; m->key_count < config->key_file_count; m->key_count++) {
+		int r = read_key(&m->keys[m->key_count], config->key_files[m->key_count], err);
+
+		if (r < 0)
+			return r;
+	}
+	if (c->lib->SSL_CTX_set_ciphersuites(m->context, "TLS_AES_128_GCM_SHA256") != 1)
+		return err_set(err, -ELIBACC, "libssl does not support TLS_AES_128_GCM_SHA256");
+	(void)c->lib->SSL_CTX_ctrl(m->context, SSL_CTRL_SET_MIN_PROTO_VERSION, TLS1_3_VERSION,
+				   NULL);
+	c->lib->SSL_CTX_set_psk_find_session_callback(m->context, on_key_offered);
+	c->lib->SSL_CTX_set_psk_use_session_callback(m->context, on_key_needed);
+	/* No CA is trusted, so a server that presents a certificate instead is refused. */
+	c->lib->SSL_CTX_set_verify(m->context, SSL_VERIFY_PEER, NULL);
+	return 0;
+}
+
+/* --- Certificates */
+
+/* Remember the peer's certificate for the log, because libssl discards one that it refuses. */
+static int on_verified(int is_valid, X509_STORE_CTX *check)
+{
+	const struct tls_library *lib = tls_library_load(NULL);
+	struct tls_binding *b = binding_of(
+		lib->X509_STORE_CTX_get_ex_data(check, lib->SSL_get_ex_data_X509_STORE_CTX_idx()));
+
+	if (b->presented == NULL && lib->X509_up_ref(lib->X509_STORE_CTX_get0_cert(check)) == 1)
+		b->presented = lib->X509_STORE_CTX_get0_cert(check);
+	return is_valid;
+}
+
+static int verify_mode(const struct tls_credentials_config *config)
+{
+	if (!config->is_server || config->client_auth == TLS_CLIENT_AUTH_OPTIONAL)
+		return SSL_VERIFY_PEER;
+	if (config->client_auth == TLS_CLIENT_AUTH_NONE || config->files.ca == NULL)
+		return SSL_VERIFY_NONE;
+	return SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT;
+}
+
+static int check_options(const struct tls_credentials_config *config, struct err *err)
+{
+	const struct tls_options *files = &config->files;
+
+	if (files->cert == NULL && files->key != NULL)
+		return err_set(err, -EINVAL, "--tls-key requires --tls-cert");
+	if (!config->is_server)
+		return 0;
+	if (files->cert == NULL)
+		return err_set(err, -EINVAL, "a TLS server requires --tls-cert");
+	if (files->ca != NULL || config->client_auth == TLS_CLIENT_AUTH_NONE)
+		return 0;
+	if (config->client_auth != TLS_CLIENT_AUTH_AUTO)
+		return err_set(err, -EINVAL, "--tls-client-auth %s requires --tls-ca",
+			       tls_client_auth_names[config->client_auth]);
+	return files->crl == NULL ? 0 : err_set(err, -EINVAL, "--tls-crl requires --tls-ca");
+}
+
+static int set_certificates(struct tls_credentials *c, const struct tls_credentials_config *config,
+			    struct err *err)
+{
+	struct tls_material *m = &c->material;
+	int r = check_options(config, err);
+
+	if (r == 0)
+		r = tls_certificates_load(m->context, config, &m->expiry, err);
+	m->has_crl = config->files.crl != NULL;
+	c->lib->SSL_CTX_set_verify(m->context, verify_mode(config), on_verified);
+	return r;
+}
+
+/* Return whether the current revocation lists include a certificate of the peer's chain. */
+static bool is_revoked(const struct tls_binding *b)
+{
+	const struct tls_library *lib = b->lib;
+	X509_STORE_CTX *check;
+	bool is_listed;
+
+	if (b->presented == NULL || !b->credentials->material.has_crl)
+		return false;
+	check = lib->X509_STORE_CTX_new();
+	is_listed = lib->X509_STORE_CTX_init(
+			    check, lib->SSL_CTX_get_cert_store(b->credentials->material.context),
+			    b->presented, lib->SSL_get0_verified_chain(b->ssl)) == 1 &&
+		    lib->X509_verify_cert(check) != 1 &&
+		    lib->X509_STORE_CTX_get_error(check) == X509_V_ERR_CERT_REVOKED;
+	lib->X509_STORE_CTX_free(check);
+	return is_listed;
+}
+
+/* --- Versions, ciphers and application protocols */
+
+static int on_protocols(SSL *ssl, const unsigned char **out, unsigned char *size,
+			const unsigned char *offered, unsigned offered_size, void *arg)
+{
+	const struct tls_binding *b = binding_of(ssl);
+	const struct tls_material *m = &b->credentials->material;
+	unsigned char *chosen;
+
+	(void)arg;
+	if (m->protocols_size == 0)
+		return SSL_TLSEXT_ERR_NOACK;
+	if (b->lib->SSL_select_next_proto(&chosen, size, m->protocols, m->protocols_size, offered,
+					  offered_size) != OPENSSL_NPN_NEGOTIATED)
+		return SSL_TLSEXT_ERR_ALERT_FATAL;
+	*out = chosen; /* libssl copies it */
+	return SSL_TLSEXT_ERR_OK;
+}
+
+static void set_protocols(struct tls_credentials *c, const char *names)
+{
+	struct tls_material *m = &c->material;
+	struct span rest = span_str(names), name;
+
+	assert(rest.len < sizeof(m->protocols));
+	while (rest.len > 0 && span_cut(&rest, ',', &name)) {
+		m->protocols[m->protocols_size] = (uint8_t)name.len;
+		memcpy(m->protocols + m->protocols_size + 1, name.data, name.len);
+		m->protocols_size += 1 + (unsigned)name.len;
+	}
+	(void)c->lib->SSL_CTX_set_alpn_protos(m->context, m->protocols, m->protocols_size);
+	c->lib->SSL_CTX_set_alpn_select_cb(m->context, on_protocols, NULL);
+}
+
+/* Allow only forward-secret AEAD ciphers. A stricter policy of the system stays in effect. */
+static void set_policy(const struct tls_library *lib, SSL_CTX *context)
+{
+	/* No finite-field groups: a client could make the server compute 8192-bit keys. */
+	char groups[] = "X25519:P-256:P-384:P-521";
+	char hybrid_groups[] = "*X25519MLKEM768:*X25519:P-256:P-384:P-521"; /* OpenSSL 3.5 */
+
+	if (lib->SSL_CTX_ctrl(context, SSL_CTRL_GET_MIN_PROTO_VERSION, 0, NULL) < TLS1_2_VERSION)
+		(void)lib->SSL_CTX_ctrl(context, SSL_CTRL_SET_MIN_PROTO_VERSION, TLS1_2_VERSION,
+					NULL);
+	if (lib->SSL_CTX_get_security_level(context) < SECURITY_LEVEL)
+		lib->SSL_CTX_set_security_level(context, SECURITY_LEVEL);
+	(void)lib->SSL_CTX_set_cipher_list(context, "ECDHE+AESGCM:ECDHE+CHACHA20");
+	if (lib->SSL_CTX_ctrl(context, SSL_CTRL_SET_GROUPS_LIST, 0, hybrid_groups) != 1)
+		(void)lib->SSL_CTX_ctrl(context, SSL_CTRL_SET_GROUPS_LIST, 0, groups);
+	(void)lib->SSL_CTX_set_options(context, SSL_OP_NO_RENEGOTIATION | SSL_OP_NO_TICKET);
+	(void)lib->SSL_CTX_set_num_tickets(context, 0);
+	(void)lib->SSL_CTX_ctrl(context, SSL_CTRL_SET_SESS_CACHE_MODE, SSL_SESS_CACHE_OFF, NULL);
+	/* An idle connection holds no record buffers, and sends exactly the chain in its file. */
+	(void)lib->SSL_CTX_ctrl(context, SSL_CTRL_MODE,
+				SSL_MODE_RELEASE_BUFFERS | SSL_MODE_NO_AUTO_CHAIN, NULL);
+}
+
+/* --- Public interface */
+
+int tls_credentials_open(struct tls_credentials **out, const struct tls_credentials_config *config,
+			 struct err *err)
+{
+	const struct tls_library *lib = tls_library_load(err);
+	SSL_CTX *context = lib == NULL ? NULL : lib->SSL_CTX_new(lib->TLS_method());
+	struct tls_credentials *c;
+	int r;
+
+	if (lib == NULL)
+		return -ELIBACC;
+	if (context == NULL)
+		return err_set(err, -ELIBACC, "cannot initialize libssl; hint: check openssl.cnf");
+	c = mem_zalloc(1, sizeof(*c));
+	*c = (struct tls_credentials){ .lib = lib, .material.context = context, .references = 1 };
+	set_policy(lib, context);
+	if (config->protocols != NULL)
+		set_protocols(c, config->protocols);
+	r = config->key_file_count > 0 ? set_keys(c, config, err)
+				       : set_certificates(c, config, err);
+	lib->ERR_clear_error();
+	if (r < 0) {
+		tls_credentials_free(c);
+		return r;
+	}
+	*out = c;
+	return 0;
+}
+
+void tls_credentials_replace(struct tls_credentials *c, struct tls_credentials *fresh)
+{
+	struct tls_material old = c->material;
+
+	assert(fresh->references == 1);
+	c->material = fresh->material;
+	c->generation++;
+	fresh->material = old;
+	tls_credentials_free(fresh);
+}
+
+void tls_credentials_free(struct tls_credentials *c)
+{
+	if (c == NULL || --c->references > 0)
+		return;
+	c->lib->SSL_CTX_free(c->material.context);
+	explicit_bzero(c, sizeof(*c));
+	mem_free(c);
+}
+
+bool tls_credentials_are_keys(const struct tls_credentials *c)
+{
+	return c->material.key_count > 0;
+}
+
+struct tls_expiry tls_credentials_expiry(const struct tls_credentials *c)
+{
+	return c->material.expiry;
+}
+
+bool tls_credentials_admit_handshake(struct tls_credentials *c, uint64_t turn_ms)
+{
+	if (turn_ms != c->turn_ms)
+		c->turn_steps = 0;
+	c->turn_ms = turn_ms;
+	if (c->turn_steps == HANDSHAKE_STEPS_MAX)
+		return false;
+	c->turn_steps++;
+	return true;
+}
+
+/* --- Bindings */
+
+void tls_binding_open(struct tls_binding *b, struct tls_credentials *credentials)
+{
+	*b = (struct tls_binding){ .lib = credentials->lib,
+				   .credentials = credentials,
+				   .ssl = credentials->lib->SSL_new(credentials->material.context),
+				   .generation = credentials->generation,
+				   .uses_key = tls_credentials_are_keys(credentials) };
+	assert(b->ssl != NULL); /* fails only if out of memory */
+	credentials->references++;
+	(void)b->lib->SSL_set_ex_data(b->ssl, 0, b);
+}
+
+void tls_binding_release(struct tls_binding *b)
+{
+	b->lib->SSL_free(b->ssl);
+	b->lib->X509_free(b->presented);
+	tls_credentials_free(b->credentials);
+}
+
+bool tls_binding_is_withdrawn(struct tls_binding *b)
+{
+	if (b->generation == b->credentials->generation)
+		return false;
+	b->generation = b->credentials->generation;
+	if (!b->uses_key)
+		return is_revoked(b);
+	return find_key(&b->credentials->material, span_of(b->key_name, TLS_KEY_NAME_BYTES)) ==
+	       NULL;
+}

@@ -1,0 +1,523 @@
+/*
+ * libssl reads from and writes to a memory BIO over two buffers of the session. Unlike those of
+ * BIO_s_mem, the buffers are released whenever they are empty, so an idle session holds none.
+ *
+ * A write encrypts one piece at a time. If the socket does not take all of a piece, the caller is
+ * told that its bytes were not written, and so keeps them queued and waits for the socket. When the
+ * caller presents them again, they are counted without being encrypted a second time.
+ */
+#include "net/tls/tls_session.h"
+
+#include <errno.h>
+#include <pthread.h>
+#include <sys/socket.h>
+
+#include "base/assert.h"
+#include "base/buf.h"
+#include "base/mem.h"
+#include "net/tls/tls_binding.h"
+#include "net/tls/tls_failure.h"
+
+#include "base/banned.h"
+
+enum {
+	RECORD_BYTES = 16 << 10, /* the most plain text in one record */
+	PIECE_BYTES = 60 << 10, /* the most that one system call reads or writes */
+	READ_BYTES_MIN = 4 << 10,
+	OUT_BYTES_MAX = 1 << 20, /* a piece, or a handshake with a long certificate chain */
+	NAME_BYTES = 256
+};
+
+struct tls_session {
+	struct tls_binding binding;
+	int fd;
+	struct buf in, out; /* ciphertext */
+	size_t in_used, out_sent;
+	size_t unreported; /* plain text that is encrypted, but not yet reported as written */
+	uint64_t sent_bytes;
+	bool is_established;
+	bool has_received; /* application data has arrived */
+	bool has_ended; /* the end of input was reached */
+	int error, write_error; /* after write_error, input can still be read */
+	char failure[TLS_FAILURE_BYTES];
+	char *name; /* the common name of binding.presented; NULL: none */
+};
+
+/* --- The memory BIO */
+
+static struct tls_session *session_of(BIO *bio)
+{
+	return tls_library_load(NULL)->BIO_get_data(bio);
+}
+
+static int bio_read(BIO *bio, char *bytes, int size)
+{
+	struct tls_session *s = session_of(bio);
+	size_t left = s->in.size - s->in_used, n = left < (size_t)size ? left : (size_t)size;
+
+	if (n == 0) {
+		s->binding.lib->BIO_set_flags(bio, BIO_FLAGS_READ | BIO_FLAGS_SHOULD_RETRY);
+		return -1;
+	}
+	s->binding.lib->BIO_clear_flags(bio, BIO_FLAGS_READ | BIO_FLAGS_SHOULD_RETRY);
+	memcpy(bytes, s->in.data + s->in_used, n);
+	s->in_used += n;
+	if (s->in_used == s->in.size) {
+		buf_release(&s->in);
+		s->in_used = 0;
+	}
+	return (int)n;
+}
+
+static int bio_write(BIO *bio, const char *bytes, int size)
+{
+	struct tls_session *s = session_of(bio);
+
+	s->binding.lib->BIO_clear_flags(bio, BIO_FLAGS_READ | BIO_FLAGS_SHOULD_RETRY);
+	buf_add(&s->out, span_of(bytes, (size_t)size));
+	return buf_error(&s->out) < 0 ? -1 : size;
+}
+
+static long bio_control(BIO *bio, int command, long number, void *pointer)
+{
+	(void)bio, (void)number, (void)pointer;
+	return command == BIO_CTRL_FLUSH;
+}
+
+static BIO_METHOD *bio_method;
+
+static void create_bio_method(void)
+{
+	const struct tls_library *lib = tls_library_load(NULL);
+
+	bio_method = lib->BIO_meth_new(BIO_TYPE_SOURCE_SINK, "holdfast buffers");
+	assert(bio_method != NULL); /* fails only if out of memory */
+	(void)lib->BIO_meth_set_read(bio_method, bio_read);
+	(void)lib->BIO_meth_set_write(bio_method, bio_write);
+	(void)lib->BIO_meth_set_ctrl(bio_method, bio_control);
+}
+
+/* --- The peer's name */
+
+static bool is_valid_name(const unsigned char *text, int size)
+{
+	for (int i = 0; i < size; i++)
+		if (text[i] < ' ' || text[i] == 0x7f)
+			return false;
+	return size > 0 && size < NAME_BYTES;
+}
+
+/* Copy the common name as UTF-8, unless it is missing, ambiguous or malformed. */
+static void find_name(struct tls_session *s)
+{
+	const struct tls_library *lib = s->binding.lib;
+	const X509_NAME *subject;
+	unsigned char *text = NULL;
+	int at, size = 0;
+
+	if (s->binding.presented == NULL || s->name != NULL)
+		return;
+	subject = lib->X509_get_subject_name(s->binding.presented);
+	at = lib->X509_NAME_get_index_by_NID(subject, NID_commonName, -1);
+	if (at >= 0 && lib->X509_NAME_get_index_by_NID(subject, NID_commonName, at) < 0)
+		size = lib->ASN1_STRING_to_UTF8(
+			&text,
+			lib->X509_NAME_ENTRY_get_data(lib->X509_NAME_get_entry(subject, at)));
+	if (is_valid_name(text, size))
+		s->name = mem_copy(text, (size_t)size);
+	lib->CRYPTO_free(text, "", 0);
+}
+
+/* --- Failures */
+
+/* End the session. text continues "the client" or "the server". */
+static int fail(struct tls_session *s, int error, const char *text)
+{
+	(void)snprintf(s->failure, sizeof(s->failure), "the %s%s",
+		       s->binding.lib->SSL_is_server(s->binding.ssl) ? "client" : "server", text);
+	return s->error = error;
+}
+
+static int describe_errno(struct tls_session *s, int error)
+{
+	struct err err;
+
+	(void)err_set_errno(&err, error);
+	(void)snprintf(s->failure, sizeof(s->failure), "%.*s", TLS_FAILURE_BYTES - 1, err.text);
+	return error;
+}
+
+/* End the session after an error of libssl, and send its alert. */
+static int fail_in_library(struct tls_session *s)
+{
+	int error;
+
+	(void)tls_session_flush(s); /* the alert is a courtesy */
+	error = tls_failure_describe(&s->binding, s->failure);
+	s->binding.lib->ERR_clear_error();
+	find_name(s);
+	/* A server that has sent data may have acted on ours, whatever its alert claims. */
+	return s->error = s->has_received ? -EPROTO : error;
+}
+
+/* Return the error that has ended the session, or 0. */
+static int check(struct tls_session *s)
+{
+	if (s->error == 0 && tls_binding_is_withdrawn(&s->binding))
+		return fail(s, -EKEYREVOKED,
+			    s->binding.uses_key ? "'s key has been removed"
+						: "'s certificate is revoked");
+	return s->error;
+}
+
+/* --- The socket */
+
+/* Convert the result of send or recv. An interrupted call is retried at the next event. */
+static int64_t io_result(ssize_t n)
+{
+	return n >= 0 ? n : errno == EINTR ? -EAGAIN : -errno;
+}
+
+/* Read up to about size bytes, if the input buffer is empty. Return 0, -EAGAIN or an error. */
+static int receive(struct tls_session *s, size_t size)
+{
+	int64_t n;
+
+	if (s->in.size > 0)
+		return 0;
+	size = size < READ_BYTES_MIN ? READ_BYTES_MIN : size > PIECE_BYTES ? PIECE_BYTES : size;
+	n = io_result(recv(s->fd, buf_room(&s->in, size), size, 0));
+	if (n > 0) {
+		buf_commit(&s->in, (size_t)n);
+		return 0;
+	}
+	buf_release(&s->in);
+	s->has_ended = n == 0;
+	if (n < 0 && n != -EAGAIN)
+		s->error = describe_errno(s, (int)n);
+	return (int)n;
+}
+
+int tls_session_flush(struct tls_session *s)
+{
+	if (s->out.size > 0 && s->write_error == 0) {
+		int64_t n = io_result(send(s->fd, s->out.data + s->out_sent,
+					   s->out.size - s->out_sent, MSG_NOSIGNAL));
+
+		if (n < 0 && n != -EAGAIN)
+			s->write_error = s->error != 0 ? s->error : describe_errno(s, (int)n);
+		s->out_sent += n < 0 ? 0 : (size_t)n;
+		s->sent_bytes += n < 0 ? 0 : (uint64_t)n;
+		if (s->write_error == 0 && s->out_sent < s->out.size)
+			return -EAGAIN;
+	}
+	buf_release(&s->out);
+	s->out_sent = 0;
+	return s->write_error;
+}
+
+/* --- The handshake */
+
+static int finish_handshake(struct tls_session *s)
+{
+	/* libssl reports the use of a pre-shared key as a resumed session. */
+	if (s->binding.uses_key && s->binding.lib->SSL_session_reused(s->binding.ssl) != 1)
+		return fail(s, -EKEYREJECTED, " has no shared key");
+	s->is_established = true;
+	find_name(s);
+	(void)tls_session_flush(s); /* the next write reports a failure */
+	return check(s);
+}
+
+int tls_session_handshake(struct tls_session *s)
+{
+	const struct tls_library *lib = s->binding.lib;
+	int r;
+
+	if (s->error != 0 || s->is_established)
+		return s->error;
+	/* Read only once per call, so that a fast sender cannot occupy the caller. */
+	if (lib->SSL_is_server(s->binding.ssl) || s->sent_bytes > 0)
+		(void)receive(s, RECORD_BYTES); /* an error is recorded in s */
+	if (s->error != 0)
+		return s->error;
+	lib->ERR_clear_error();
+	r = lib->SSL_do_handshake(s->binding.ssl);
+	if (r == 1)
+		return finish_handshake(s);
+	if (lib->SSL_get_error(s->binding.ssl, r) != SSL_ERROR_WANT_READ)
+		return fail_in_library(s);
+	if (s->has_ended)
+		return fail(s, -ECONNRESET, " closed the connection during the TLS handshake");
+	r = tls_session_flush(s);
+	if (r < 0 && r != -EAGAIN)
+		return s->error = r;
+	return -EAGAIN;
+}
+
+/* --- Input */
+
+static bool has_buffered_input(const struct tls_session *s)
+{
+	return s->in.size > 0 || s->binding.lib->SSL_pending(s->binding.ssl) > 0;
+}
+
+/* Decrypt buffered input, and return the byte count. The end of input or an error is left in s. */
+static size_t decrypt(struct tls_session *s, char *bytes, size_t size, bool is_peek)
+{
+	const struct tls_library *lib = s->binding.lib;
+	size_t total = 0, n;
+
+	while (total < size && has_buffered_input(s)) {
+		int why;
+
+		lib->ERR_clear_error();
+		if ((is_peek ? lib->SSL_peek_ex : lib->SSL_read_ex)(s->binding.ssl, bytes + total,
+								    size - total, &n) == 1) {
+			total += n;
+			s->has_received = true;
+			continue;
+		}
+		why = lib->SSL_get_error(s->binding.ssl, 0);
+		if (why == SSL_ERROR_ZERO_RETURN)
+			s->has_ended = true;
+		else if (why != SSL_ERROR_WANT_READ)
+			(void)fail_in_library(s);
+		break;
+	}
+	return total;
+}
+
+static int64_t read_or_peek(struct tls_session *s, void *bytes, size_t size, bool is_peek)
+{
+	size_t n;
+
+	assert(s->is_established || s->error != 0);
+	assert(size > 0);
+	if (check(s) < 0 || s->has_ended)
+		return s->error;
+	n = decrypt(s, bytes, size, is_peek);
+	if (n == 0 && s->error == 0 && !s->has_ended && receive(s, size) == 0)
+		n = decrypt(s, bytes, size, is_peek);
+	if (n > 0)
+		return (int64_t)n;
+	return s->error != 0 || s->has_ended ? s->error : -EAGAIN;
+}
+
+int64_t tls_session_read(struct tls_session *s, void *bytes, size_t size)
+{
+	return read_or_peek(s, bytes, size, false);
+}
+
+int tls_session_peek(struct tls_session *s)
+{
+	unsigned char byte = 0;
+	int64_t n = read_or_peek(s, &byte, 1, true);
+
+	return n > 0 ? byte : n == 0 ? -ENODATA : (int)n;
+}
+
+bool tls_session_has_input(const struct tls_session *s)
+{
+	return s->error != 0 || (s->is_established && (s->has_ended || has_buffered_input(s)));
+}
+
+/* --- Output */
+
+/*
+ * Return the next record's plain text, which starts `skipped` bytes into parts. Small parts are
+ * gathered in room, because each record costs 22 bytes and a call of the cipher.
+ */
+static struct span next_record(const struct iovec *parts, size_t count, size_t skipped,
+			       char room[static RECORD_BYTES])
+{
+	size_t size = 0;
+
+	for (size_t i = 0; i < count && size < RECORD_BYTES; i++) {
+		struct span part = span_of(parts[i].iov_base, parts[i].iov_len);
+
+		if (skipped >= part.len) {
+			skipped -= part.len;
+			continue;
+		}
+		part = span_from(part, skipped);
+		skipped = 0;
+		if (part.len > RECORD_BYTES - size)
+			part.len = RECORD_BYTES - size;
+		if (size == 0 && (part.len == RECORD_BYTES || i + 1 == count))
+			return part;
+		memcpy(room + size, part.data, part.len);
+		size += part.len;
+	}
+	return span_of(room, size);
+}
+
+/* Encrypt the next piece of parts into the output buffer. Return 0 or an error. */
+static int encrypt_piece(struct tls_session *s, const struct iovec *parts, size_t count,
+			 size_t skipped)
+{
+	char room[RECORD_BYTES];
+
+	while (s->unreported + RECORD_BYTES <= PIECE_BYTES) {
+		struct span record = next_record(parts, count, skipped + s->unreported, room);
+
+		if (record.len == 0)
+			break;
+		s->binding.lib->ERR_clear_error();
+		if (s->binding.lib->SSL_write(s->binding.ssl, record.data, (int)record.len) <= 0)
+			return fail_in_library(s);
+		s->unreported += record.len;
+	}
+	return 0;
+}
+
+/* A server that refuses our certificate may reset the connection right after its alert. */
+static int explain_write_error(struct tls_session *s, int error)
+{
+	if (error != -EAGAIN && !s->has_received && s->error == 0)
+		(void)tls_session_peek(s); /* an alert is recorded in s */
+	return s->error != 0 ? s->error : error;
+}
+
+int64_t tls_session_write(struct tls_session *s, const struct iovec *parts, size_t count)
+{
+	size_t total = 0, written = 0;
+	int r = check(s);
+
+	assert(s->is_established || s->error != 0);
+	for (size_t i = 0; i < count; i++)
+		total += parts[i].iov_len;
+	while (r == 0 && written < total) {
+		size_t n;
+
+		if (s->unreported == 0)
+			r = encrypt_piece(s, parts, count, written);
+		if (r == 0)
+			r = tls_session_flush(s);
+		if (r < 0)
+			break;
+		n = s->unreported < total - written ? s->unreported : total - written;
+		s->unreported -= n;
+		written += n;
+	}
+	return written > 0 || r == 0 ? (int64_t)written : explain_write_error(s, r);
+}
+
+bool tls_session_has_output(const struct tls_session *s)
+{
+	return s->out.size > 0;
+}
+
+void tls_session_end(struct tls_session *s)
+{
+	if (!s->is_established || s->error != 0)
+		return;
+	(void)s->binding.lib->SSL_shutdown(s->binding.ssl); /* the peer's reply is not awaited */
+	s->binding.lib->ERR_clear_error();
+	(void)tls_session_flush(s); /* best effort */
+}
+
+uint64_t tls_session_sent_bytes(const struct tls_session *s)
+{
+	return s->sent_bytes;
+}
+
+/* --- Setup and state */
+
+static struct tls_session *new_session(struct tls_credentials *credentials, int fd)
+{
+	static pthread_once_t once = PTHREAD_ONCE_INIT;
+	struct tls_session *s = mem_zalloc(1, sizeof(*s));
+	const struct tls_library *lib;
+	BIO *bio;
+
+	(void)pthread_once(&once, create_bio_method); /* it cannot fail */
+	s->fd = fd;
+	buf_init(&s->in, PIECE_BYTES);
+	buf_init(&s->out, OUT_BYTES_MAX);
+	tls_binding_open(&s->binding, credentials);
+	lib = s->binding.lib;
+	bio = lib->BIO_new(bio_method);
+	assert(bio != NULL); /* fails only if out of memory */
+	lib->BIO_set_data(bio, s);
+	lib->BIO_set_init(bio, 1);
+	lib->SSL_set_bio(s->binding.ssl, bio, bio);
+	return s;
+}
+
+struct tls_session *tls_session_accept(struct tls_credentials *credentials, int fd)
+{
+	struct tls_session *s = new_session(credentials, fd);
+
+	s->binding.lib->SSL_set_accept_state(s->binding.ssl);
+	return s;
+}
+
+/* Require the server's certificate to match host. Return false if host is malformed. */
+static bool expect_host(const struct tls_binding *b, struct span host)
+{
+	X509_VERIFY_PARAM *wanted = b->lib->SSL_get0_param(b->ssl);
+	char name[NAME_BYTES];
+
+	if (span_starts(host, SPAN_LITERAL("[")))
+		host = span_of(host.data + 1, span_find(host, ']') - 1);
+	host.len = span_find(host, '%'); /* the zone of an IPv6 address */
+	host.len -= span_ends(host, SPAN_LITERAL(".")); /* a fully qualified name */
+	if (host.len == 0 || host.len >= sizeof(name) || host.data[0] == '.')
+		return false; /* libssl would accept any name, or any subdomain */
+	memcpy(name, host.data, host.len);
+	name[host.len] = '\0';
+	if (b->lib->X509_VERIFY_PARAM_set1_ip_asc(wanted, name) == 1)
+		return true;
+	b->lib->X509_VERIFY_PARAM_set_hostflags(wanted, X509_CHECK_FLAG_NO_PARTIAL_WILDCARDS);
+	return b->lib->X509_VERIFY_PARAM_set1_host(wanted, name, 0) == 1 &&
+	       b->lib->SSL_ctrl(b->ssl, SSL_CTRL_SET_TLSEXT_HOSTNAME, TLSEXT_NAMETYPE_host_name,
+				name) == 1;
+}
+
+struct tls_session *tls_session_connect(struct tls_credentials *credentials, int fd,
+					const char *host)
+{
+	struct tls_session *s = new_session(credentials, fd);
+
+	s->binding.lib->SSL_set_connect_state(s->binding.ssl);
+	if (!s->binding.uses_key && !expect_host(&s->binding, span_str(host)))
+		(void)fail(s, -EKEYREJECTED, "'s name is not valid in a certificate");
+	return s;
+}
+
+void tls_session_free(struct tls_session *s)
+{
+	if (s == NULL)
+		return;
+	tls_binding_release(&s->binding);
+	buf_release(&s->in);
+	buf_release(&s->out);
+	mem_free(s->name);
+	mem_free(s);
+}
+
+int tls_session_status(const struct tls_session *s)
+{
+	return s->error != 0 || s->is_established ? s->error : -EAGAIN;
+}
+
+const char *tls_session_error(const struct tls_session *s)
+{
+	return s->failure;
+}
+
+bool tls_session_is_authenticated(const struct tls_session *s)
+{
+	return s->is_established && (s->binding.uses_key || s->binding.presented != NULL);
+}
+
+const char *tls_session_peer_name(const struct tls_session *s)
+{
+	return tls_session_is_authenticated(s) ? tls_session_claimed_name(s) : "";
+}
+
+const char *tls_session_claimed_name(const struct tls_session *s)
+{
+	return s->name == NULL ? "" : s->name;
+}
