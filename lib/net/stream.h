@@ -26,7 +26,7 @@ struct stream;
 
 /*
  * Create a stream that watches no events, and take ownership of fd. If fd cannot be polled, close
- * it and return NULL. on_event may free the stream.
+ * it and return NULL. on_event may free the stream. It may be NULL until events are watched.
  */
 struct stream *stream_new(struct loop *loop, int fd, loop_poll_fn *on_event, void *arg);
 

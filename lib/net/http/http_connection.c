@@ -9,7 +9,6 @@
 #include "base/assert.h"
 #include "base/mem.h"
 #include "net/limit.h"
-#include "os/fd.h"
 
 #include "base/banned.h"
 
@@ -36,7 +35,20 @@ static void watch(struct http_connection *c)
 	if (events == c->events)
 		return;
 	c->events = events;
-	loop_poll_set(c->poll, events);
+	stream_watch(c->stream, events);
+}
+
+/* Report a TLS failure once. Return false if there is none, as when the client merely left. */
+static bool report_tls_failure(struct http_connection *c)
+{
+	int status = stream_status(c->stream);
+
+	if (c->is_refused ||
+	    (status != -EKEYREJECTED && status != -EKEYREVOKED && status != -EPROTO))
+		return false;
+	c->is_refused = true;
+	c->owner->on_tls_failure(c, tls_session_error(stream_tls(c->stream)));
+	return true;
 }
 
 void http_connection_close(struct http_connection *c)
@@ -46,11 +58,12 @@ void http_connection_close(struct http_connection *c)
 	if (c->state == HTTP_CLOSED)
 		return;
 	c->state = HTTP_CLOSED;
-	loop_poll_free(c->poll);
-	(void)fd_close(c->fd); /* a failure could not be reported to the client */
+	(void)report_tls_failure(c); /* the connection is closed in either case */
 	c->owner->on_closed(c);
 	if (is_asked && c->request.on_gone != NULL)
 		c->request.on_gone(&c->request);
+	stream_free(c->stream);
+	c->stream = NULL;
 }
 
 void http_connection_release(struct http_connection *c)
@@ -83,7 +96,7 @@ static void extend_deadline(struct http_connection *c, uint64_t bytes)
 static void start_stream_pace(struct http_connection *c)
 {
 	start_pace(c);
-	c->acked_bytes = c->written_bytes - socket_unacked_bytes(c->fd);
+	c->acked_bytes = stream_acked_bytes(c->stream);
 }
 
 bool http_connection_is_stalled(const struct http_connection *c)
@@ -94,11 +107,12 @@ bool http_connection_is_stalled(const struct http_connection *c)
 bool http_connection_is_slow(struct http_connection *c)
 {
 	/* Count acknowledged bytes: a large socket buffer becomes writable long after a read. */
-	uint64_t taken =
-		c->out.size == 0 ? c->acked_bytes : c->written_bytes - socket_unacked_bytes(c->fd);
+	uint64_t taken = c->out.size == 0 ? 0 : stream_acked_bytes(c->stream);
 
-	extend_deadline(c, taken - c->acked_bytes);
-	c->acked_bytes = taken;
+	if (taken > c->acked_bytes) {
+		extend_deadline(c, taken - c->acked_bytes);
+		c->acked_bytes = taken;
+	}
 	return loop_now_ms(c->owner->loop) > c->due_ms;
 }
 
@@ -109,7 +123,7 @@ static void linger(struct http_connection *c)
 {
 	c->state = HTTP_LINGERING;
 	if (c->out.size == 0)
-		socket_end(c->fd);
+		stream_end(c->stream);
 }
 
 /* Queue everything after the first `taken` bytes. */
@@ -147,11 +161,9 @@ static size_t write_now(struct http_connection *c, const struct iovec *parts, si
 		return SIZE_MAX;
 	if (c->out.size > 0)
 		return 0;
-	n = socket_write(c->fd, parts, count);
-	if (n >= 0 || n == -EAGAIN) {
-		c->written_bytes += n < 0 ? 0 : (uint64_t)n;
+	n = stream_write(c->stream, parts, count);
+	if (n >= 0 || n == -EAGAIN)
 		return n < 0 ? 0 : (size_t)n;
-	}
 	c->is_broken = true;
 	c->owner->on_unfinished(c);
 	return SIZE_MAX;
@@ -191,7 +203,7 @@ void http_connection_write_buf(struct http_connection *c, struct span head, stru
 static void flush(struct http_connection *c)
 {
 	struct iovec next = next_part(c->out.data + c->out_sent, c->out.size - c->out_sent);
-	int64_t n = socket_write(c->fd, &next, 1);
+	int64_t n = stream_write(c->stream, &next, 1);
 
 	if (n == -EAGAIN)
 		return;
@@ -199,7 +211,6 @@ static void flush(struct http_connection *c)
 		http_connection_close(c);
 		return;
 	}
-	c->written_bytes += (uint64_t)n;
 	c->out_sent += (size_t)n;
 	if (c->out_sent < c->out.size) {
 		mem_discard_pages(next.iov_base, (size_t)n);
@@ -209,7 +220,7 @@ static void flush(struct http_connection *c)
 	buf_release(&c->out);
 	c->out_sent = 0;
 	if (c->state == HTTP_LINGERING)
-		socket_end(c->fd);
+		stream_end(c->stream);
 	start_pace(c); /* for a request that began to arrive meanwhile */
 	watch(c);
 	if (c->state == HTTP_STREAMING && c->request.on_drained != NULL)
@@ -363,9 +374,14 @@ static void read_more(struct http_connection *c)
 	int64_t n;
 
 	assert(room != NULL); /* the parser's limits are below that of `in` */
-	n = socket_read(c->fd, room, HTTP_READ_BYTES);
+	n = stream_read(c->stream, room, HTTP_READ_BYTES);
 	if (n == -EAGAIN)
 		return;
+	/* After a failed handshake, linger so that the client receives the alert. */
+	if (n < 0 && c->state == HTTP_READING && !c->is_used && report_tls_failure(c)) {
+		c->state = HTTP_LINGERING;
+		n = stream_linger(c->stream) ? 0 : 1;
+	}
 	if (n <= 0) {
 		http_connection_close(c);
 		return;
@@ -385,10 +401,29 @@ static void read_more(struct http_connection *c)
 		watch(c);
 }
 
+/* Look at the first byte, and start a handshake if it asks for one. */
+static void detect_tls(struct http_connection *c)
+{
+	int first =
+		c->owner->tls == NULL || stream_tls(c->stream) != NULL ? 0 : stream_peek(c->stream);
+
+	c->has_input = first != -EAGAIN;
+	if (first != TLS_FIRST_BYTE)
+		return;
+	stream_accept_tls(c->stream, c->owner->tls);
+	c->owner->on_idle(c); /* starts the handshake timeout */
+}
+
 static void on_event(void *arg, unsigned events)
 {
 	struct http_connection *c = arg;
 
+	if (!c->has_input)
+		detect_tls(c);
+	if (c->is_refused && stream_linger(c->stream))
+		http_connection_close(c);
+	if (!c->has_input || c->is_refused)
+		return;
 	if (events & LOOP_WRITABLE && c->out.size > 0)
 		flush(c);
 	if (c->state == HTTP_CLOSED)
@@ -399,16 +434,13 @@ static void on_event(void *arg, unsigned events)
 		read_more(c);
 }
 
-bool http_connection_open(struct http_connection *c, int fd)
+void http_connection_open(struct http_connection *c, struct stream *stream)
 {
-	c->poll = loop_poll_new(c->owner->loop, fd, on_event, c);
-	if (c->poll == NULL)
-		return false;
-	c->fd = fd;
+	c->stream = stream;
+	stream_set_handler(stream, on_event, c);
 	c->state = HTTP_READING;
 	buf_init(&c->in, LIMIT_HTTP_HEAD_BYTES + LIMIT_HTTP_BODY_BYTES + 4 * HTTP_READ_BYTES);
 	buf_init(&c->out, (size_t)LIMIT_HTTP_REPLY_BYTES + LIMIT_HTTP_QUEUE_BYTES);
 	http_parse_start(&c->parse);
 	watch(c);
-	return true;
 }

@@ -11,7 +11,7 @@
 #include "net/http/http_budget.h"
 #include "net/http/http_parse.h"
 #include "net/http/http_server.h"
-#include "net/socket.h"
+#include "net/stream.h"
 
 enum http_state {
 	HTTP_READING, /* idle, or reading a request */
@@ -30,6 +30,7 @@ struct http_owner {
 	struct loop *loop;
 	uint64_t stall_ms; /* as in struct http_server_config */
 	bool is_draining;
+	struct tls_credentials *tls; /* NULL: only plain text */
 	struct buf head; /* scratch buffer for response headers */
 	char room[HTTP_READ_BYTES]; /* shared read buffer */
 	/*
@@ -43,6 +44,7 @@ struct http_owner {
 	void (*on_held)(struct http_connection *c, uint64_t request_bytes, uint64_t answer_bytes);
 	/* Arrange for http_connection_resume to be called at the end of the iteration. */
 	void (*on_unfinished)(struct http_connection *c);
+	void (*on_tls_failure)(struct http_connection *c, const char *reason);
 	void (*on_closed)(struct http_connection *c);
 };
 
@@ -56,8 +58,9 @@ struct http_connection {
 	struct address from; /* the client; its size is 0 if unknown */
 	struct http_source *source; /* the client's budget; NULL for a local client */
 	uint64_t held[HTTP_HELD_KINDS]; /* as last reported to the budget */
-	struct loop_poll *poll;
-	int fd;
+	struct stream *stream; /* NULL once it is closed */
+	bool has_input; /* its first byte has arrived */
+	bool is_refused; /* TLS has failed, and that has been reported */
 	enum http_state state;
 	bool is_taking; /* parse_requests is running further up the stack */
 	const char *origin; /* the matching entry of the allowed origins, or NULL */
@@ -68,19 +71,15 @@ struct http_connection {
 	unsigned events; /* the events being polled */
 	uint64_t since_ms; /* when it became idle, or its request began to arrive */
 	uint64_t due_ms; /* deadline for an incomplete request or a queued response */
-	/* Bytes written to the socket, and those acknowledged by the client at the last check. */
-	uint64_t written_bytes, acked_bytes;
+	uint64_t acked_bytes; /* acknowledged by the client at the last check */
 	struct http_parse parse;
 	struct buf in; /* incomplete and pipelined requests */
 	struct buf out; /* queued output */
 	size_t out_sent;
 };
 
-/*
- * Start serving fd; c->owner must be set. Return false if fd cannot be polled, in which case the
- * caller keeps it.
- */
-bool http_connection_open(struct http_connection *c, int fd);
+/* Start serving a stream, and take ownership of it. c->owner must be set. */
+void http_connection_open(struct http_connection *c, struct stream *stream);
 
 /*
  * Close the socket, and call on_gone for an unanswered request. The memory stays valid until

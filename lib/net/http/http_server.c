@@ -20,13 +20,14 @@
 #include "net/http/http_connection.h"
 #include "net/limit.h"
 #include "net/listener.h"
-#include "os/fd.h"
+#include "net/socket.h"
 
 #include "base/banned.h"
 
 enum {
 	SWEEP_MS = 1000,
 	IDLE_MS = 1000, /* time after a response before a connection may be evicted as idle */
+	HANDSHAKE_MS = 10000,
 	HEAD_BYTES_MAX = 4096,
 };
 
@@ -39,6 +40,7 @@ struct http_server {
 	struct http_budget budget;
 	size_t alive_count;
 	bool has_waiting;
+	bool requires_tls;
 	struct loop_timer *sweep, *later;
 };
 
@@ -75,11 +77,35 @@ static const char *allowed_origin(const struct http_server *s, struct span origi
 	return NULL;
 }
 
+static void on_tls_failure(struct http_connection *c, const char *reason)
+{
+	const struct http_server_config *config = &server_of(c)->config;
+	const struct tls_session *session = stream_tls(c->stream);
+
+	if (config->on_tls_failure != NULL)
+		config->on_tls_failure(config->tls_failure_arg, c->from.size == 0 ? NULL : &c->from,
+				       session == NULL ? "" : tls_session_claimed_name(session),
+				       reason);
+}
+
+static void refuse_plaintext(struct http_connection *c)
+{
+	on_tls_failure(c, "the client does not use TLS");
+	c->request.is_anonymous = true;
+	c->is_last = true;
+	http_reply(&c->request, 400, "text/plain; charset=utf-8",
+		   SPAN_LITERAL(HTTP_TLS_REQUIRED "\n"));
+}
+
 static void on_request(struct http_connection *c, struct span origin)
 {
 	const struct http_server_config *config = &server_of(c)->config;
 	unsigned status = c->parse.status;
 
+	if (server_of(c)->requires_tls && stream_tls(c->stream) == NULL) {
+		refuse_plaintext(c);
+		return;
+	}
 	c->origin = allowed_origin(server_of(c), origin);
 	c->request.is_anonymous = status != 0 || (origin.len > 0 && c->origin == NULL);
 	if (status == 413 && config->on_too_large != NULL)
@@ -224,6 +250,8 @@ static bool is_overdue(struct http_connection *c, uint64_t now_ms)
 	const struct http_server_config *config = &server_of(c)->config;
 	uint64_t still_ms = now_ms - c->since_ms;
 
+	if (stream_status(c->stream) == -EAGAIN)
+		return still_ms > HANDSHAKE_MS || still_ms > config->stall_ms;
 	if (http_connection_is_stalled(c))
 		return http_connection_is_slow(c);
 	if (c->state == HTTP_LINGERING)
@@ -247,15 +275,16 @@ static void on_sweep(void *arg)
 
 /* --- Listening */
 
-/* Send status 503 and close the socket. */
-static void reject_connection(int fd)
+/* Send status 503, unless the client would take it for a TLS record, and close the stream. */
+static void reject_connection(const struct http_server *s, struct stream *stream)
 {
 	static const char text[] = "HTTP/1.1 503 Service Unavailable\r\nConnection: close\r\n"
 				   "Content-Length: 0\r\n\r\n";
 	struct iovec part = { (char *)(uintptr_t)text, sizeof(text) - 1 };
 
-	(void)socket_write(fd, &part, 1); /* best effort */
-	(void)fd_close(fd);
+	if (s->owner.tls == NULL)
+		(void)stream_write(stream, &part, 1); /* best effort */
+	stream_free(stream);
 }
 
 /* A connection in a short pause between two requests does not count as idle. */
@@ -332,7 +361,8 @@ static bool make_room(struct http_server *s, const struct http_connection *newco
 	return c != NULL;
 }
 
-void http_server_adopt(struct http_server *s, int fd, const struct address *from, void *peer)
+void http_server_adopt(struct http_server *s, struct stream *stream, const struct address *from,
+		       void *peer)
 {
 	struct http_connection *c = mem_zalloc(1, sizeof(*c));
 
@@ -341,13 +371,14 @@ void http_server_adopt(struct http_server *s, int fd, const struct address *from
 	c->source = from == NULL ? NULL : http_budget_enter(&s->budget, from);
 	if (from != NULL)
 		c->from = *from;
-	if (!make_room(s, c) || !http_connection_open(c, fd)) {
-		reject_connection(fd);
+	if (!make_room(s, c)) {
+		reject_connection(s, stream);
 		http_budget_leave(&s->budget, c->source);
 		forget_peer(s, peer);
 		mem_free(c);
 		return;
 	}
+	http_connection_open(c, stream);
 	LIST_PUSH(&s->alive, c);
 	s->alive_count++;
 	on_idle(c);
@@ -356,11 +387,19 @@ void http_server_adopt(struct http_server *s, int fd, const struct address *from
 static void on_connection(void *arg, int fd, const struct address *from)
 {
 	struct http_server *s = arg;
+	struct stream *stream = fd < 0 ? NULL : stream_new(s->config.loop, fd, NULL, NULL);
 
-	if (fd >= 0)
-		http_server_adopt(s, fd, from, NULL);
-	else if (s->config.on_warning != NULL)
+	if (stream != NULL)
+		http_server_adopt(s, stream, from, NULL);
+	else if (fd < 0 && s->config.on_warning != NULL)
 		s->config.on_warning(s->config.warning_arg, fd);
+}
+
+void http_server_set_tls(struct http_server *server, struct tls_credentials *credentials,
+			 bool allows_plaintext)
+{
+	server->owner.tls = credentials;
+	server->requires_tls = credentials != NULL && !allows_plaintext;
 }
 
 int http_server_listen(struct http_server *server, const struct address_list *list,
@@ -418,6 +457,7 @@ struct http_server *http_server_new(const struct http_server_config *config)
 	s->owner.on_busy = on_busy;
 	s->owner.on_held = on_held;
 	s->owner.on_unfinished = on_unfinished;
+	s->owner.on_tls_failure = on_tls_failure;
 	s->owner.on_closed = on_closed;
 	s->listener = listener_new(config->loop, on_connection, s);
 	s->sweep = loop_timer_new(config->loop, on_sweep, s);
@@ -635,14 +675,19 @@ const struct address *http_peer_address(const struct http_request *request)
 	return request->connection->from.size == 0 ? NULL : &request->connection->from;
 }
 
+const struct tls_session *http_tls(const struct http_request *request)
+{
+	return stream_tls(request->connection->stream);
+}
+
 bool http_is_local_peer(const struct http_request *request)
 {
-	return socket_is_local_peer(request->connection->fd);
+	return socket_is_local_peer(stream_fd(request->connection->stream));
 }
 
 bool http_own_address(const struct http_request *request, struct address *out)
 {
-	return socket_own_address(request->connection->fd, out);
+	return socket_own_address(stream_fd(request->connection->stream), out);
 }
 
 void http_drop(struct http_request *request)

@@ -31,6 +31,7 @@
 #include "cli/opt.h"
 #include "net/address.h"
 #include "net/loop.h"
+#include "net/stream.h"
 
 struct http_server;
 struct http_connection;
@@ -47,6 +48,14 @@ typedef void http_warning_fn(void *arg, int error);
  * either evicted to make room, or refused.
  */
 typedef void http_full_fn(void *arg, const struct address *address, bool is_evicted);
+
+/*
+ * A client was refused because of TLS: its handshake failed, its certificate was revoked, or it
+ * sent plain text. address is NULL if unknown. claimed_name is the unverified common name in its
+ * certificate, or "". The texts are valid only during the call.
+ */
+typedef void http_tls_failure_fn(void *arg, const struct address *address, const char *claimed_name,
+				 const char *reason);
 
 struct http_request {
 	/* Views that are valid only while the handler runs. The body is always complete. */
@@ -77,6 +86,8 @@ struct http_server_config {
 	void *warning_arg;
 	http_full_fn *on_full; /* may be NULL */
 	void *full_arg;
+	http_tls_failure_fn *on_tls_failure; /* may be NULL */
+	void *tls_failure_arg;
 	void (*forget_peer)(void *peer); /* frees a peer of http_server_adopt; may be NULL */
 	/*
 	 * Allowed values of the Origin header, such as "http://localhost:3000"; "*" allows all.
@@ -117,10 +128,23 @@ int http_server_listen(struct http_server *server, const struct address_list *li
 	__attribute__((warn_unused_result));
 
 /*
- * Serve a connection that was accepted elsewhere, and take ownership of fd. from is NULL for a
- * local client. peer is returned by http_peer_of, and finally passed to forget_peer.
+ * Serve TLS with these credentials, which are borrowed until the next call; NULL: only plain text.
+ * It may be called at any time, and does not affect established TLS connections.
+ *
+ * A connection's first byte tells whether it uses TLS. Unless allows_plaintext is true, each
+ * request in plain text gets status 400 with HTTP_TLS_REQUIRED. A handshake may take ten seconds.
  */
-void http_server_adopt(struct http_server *server, int fd, const struct address *from, void *peer);
+void http_server_set_tls(struct http_server *server, struct tls_credentials *credentials,
+			 bool allows_plaintext);
+
+#define HTTP_TLS_REQUIRED "this port requires TLS; use an https:// URL"
+
+/*
+ * Serve a connection that was accepted elsewhere, and take ownership of the stream. from is NULL
+ * for a local client. peer is returned by http_peer_of, and finally passed to forget_peer.
+ */
+void http_server_adopt(struct http_server *server, struct stream *stream,
+		       const struct address *from, void *peer);
 
 /*
  * Stop accepting, close the idle connections, and close the others after their current response.
@@ -139,6 +163,9 @@ void *http_peer_of(const struct http_request *request);
 
 /* Return the address of the client, valid as long as the request, or NULL if it is unknown. */
 const struct address *http_peer_address(const struct http_request *request);
+
+/* Return the request's TLS session, which has the client's identity, or NULL for plain text. */
+const struct tls_session *http_tls(const struct http_request *request);
 
 /* Return whether the client is on this host. This makes system calls. */
 bool http_is_local_peer(const struct http_request *request);

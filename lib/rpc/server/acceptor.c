@@ -30,7 +30,6 @@ enum {
 	FIRST_BYTE_MS = 10000, /* timeout for the first byte */
 	UNADMITTED_MAX = 256, /* and at most a quarter of the file descriptors */
 	BUCKETS = 1024, /* sources of connections are counted by their hash */
-	TLS_FIRST_BYTE = 0x16, /* a handshake record */
 	CALL_FIRST_BYTE = 0x00 /* see CALL_PREAMBLE */
 };
 
@@ -216,11 +215,11 @@ static bool detect_protocol(struct pending_connection *p)
 	if (first == CALL_FIRST_BYTE) {
 		rpc_connection_open(a->config.server, hand_over(p), &p->caller);
 	} else {
-		struct caller *caller = mem_alloc(sizeof(*caller));
+		struct stream *stream = stream_new(a->loop, hand_over(p), NULL, NULL);
 
-		*caller = p->caller;
-		http_server_adopt(a->config.http, hand_over(p), p->is_same_host ? NULL : &p->from,
-				  caller);
+		if (stream != NULL)
+			http_server_adopt(a->config.http, stream, p->is_same_host ? NULL : &p->from,
+					  mem_copy(&p->caller, sizeof(p->caller)));
 	}
 	free_pending(p);
 	return false;

@@ -118,7 +118,7 @@ static int adopt_from(struct world *w, const char *from)
 	assert_true(address_parse(span_str(from), &address));
 	assert_int_equal(socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK, 0, fds), 0);
 	client_send(fds[1], SPAN_LITERAL(ANSWERED));
-	http_server_adopt(w->server, fds[0], &address, NULL);
+	http_server_adopt(w->server, stream_new(w->loop, fds[0], NULL, NULL), &address, NULL);
 	return fds[1];
 }
 
