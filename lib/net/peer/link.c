@@ -18,6 +18,7 @@
 #include "codec/wire.h"
 #include "net/limit.h"
 #include "net/socket.h"
+#include "os/clock.h"
 #include "os/fd.h"
 
 #include "base/banned.h"
@@ -202,7 +203,8 @@ void link_end(struct link *l)
 /* Answer a ping, or record the round trip of a pong. Timestamps use the pinging side's clock. */
 static void on_ping(struct link *l, const struct frame *frame)
 {
-	uint64_t now_ms = loop_now_ms(l->owner->config->loop);
+	const struct peer_config *config = l->owner->config;
+	uint64_t now_ms = loop_now_ms(config->loop);
 	struct wire w = wire_reader(frame->payload);
 	uint64_t ping_sent_ms = wire_u64(&w);
 
@@ -213,6 +215,9 @@ static void on_ping(struct link *l, const struct frame *frame)
 	} else if (ping_sent_ms == l->ping_sent_ms) {
 		round_trip_add(&l->trip, now_ms - ping_sent_ms);
 		l->ping_sent_ms = 0;
+		if (config->on_round_trip != NULL)
+			config->on_round_trip(config->arg, l->peer,
+					      clock_now_us() - l->ping_sent_us);
 	}
 }
 
@@ -367,6 +372,7 @@ static void send_ping(struct link *l, uint64_t now_ms)
 
 	wire_put_u64(&w, now_ms);
 	l->ping_sent_ms = now_ms;
+	l->ping_sent_us = clock_now_us();
 	link_send(l, FRAME_PING, &part, 1);
 }
 

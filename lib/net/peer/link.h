@@ -51,6 +51,7 @@ struct link {
 	uint64_t begun_ms, received_ms, last_sent_ms;
 	uint64_t moved_ms; /* when progress on a large frame was last reported */
 	uint64_t ping_sent_ms; /* when the latest unanswered FRAME_PING was sent; 0: none */
+	uint64_t ping_sent_us; /* the same by clock_now_us, since a round trip can be below 1 ms */
 	uint64_t next_ping_ms;
 	struct round_trip trip;
 	struct frame_auth in_auth, out_auth;

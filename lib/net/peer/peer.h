@@ -61,6 +61,9 @@ typedef void peer_lost_fn(void *arg, uint64_t peer);
 /* Report that the peer has stored this member's incarnation, and knew no other. */
 typedef void peer_recorded_fn(void *arg, uint64_t peer);
 
+/* Report the round-trip time of a ping, which each link measures twice a second. */
+typedef void peer_round_trip_fn(void *arg, uint64_t peer, uint64_t duration_us);
+
 struct peer_config {
 	struct loop *loop;
 	uint64_t cluster, self; /* must not be 0 */
@@ -75,6 +78,7 @@ struct peer_config {
 	peer_hello_fn *on_hello; /* NULL: accept any incarnation */
 	peer_lost_fn *on_lost; /* may be NULL */
 	peer_recorded_fn *on_recorded; /* may be NULL */
+	peer_round_trip_fn *on_round_trip; /* may be NULL */
 	bool begins_later; /* handshake with members, but start no session before peer_net_begin */
 	void *arg;
 	uint64_t silence_ms; /* a session ends after this long without input; 0: 5 s */
