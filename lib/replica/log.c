@@ -8,6 +8,7 @@
 
 #include "base/assert.h"
 #include "base/mem.h"
+#include "os/clock.h"
 
 #include "base/banned.h"
 
@@ -206,8 +207,10 @@ void replica_log_persist(struct replica_log *log, const struct core_effect *e)
 static void sync_run(void *arg)
 {
 	struct replica_log *log = arg;
+	uint64_t start_us = clock_now_us();
 
 	wal_sync_run(&log->sync);
+	log->sync_us = clock_now_us() - start_us;
 }
 
 static void synced(void *arg)
@@ -221,6 +224,7 @@ static void synced(void *arg)
 	}
 	if (log->node->has_failed)
 		return;
+	replica_node_report_duration(log->node, REPLICA_DURATION_SYNC, log->sync_us);
 	log->persisted_seq = log->sync_seq;
 	log->on_synced(log->on_synced_arg);
 }

@@ -41,6 +41,7 @@ struct replica_log {
 	/* Sequence numbers of CORE_PERSIST effects: the latest, durable, and being synced. */
 	uint64_t seq, persisted_seq, sync_seq;
 	struct wal_sync sync;
+	uint64_t sync_us; /* how long it took; set by the thread that ran it */
 	struct wal_maintenance maintenance;
 };
 

@@ -29,6 +29,13 @@ void replica_node_fail(struct replica_node *node, const char *what, int error)
 	node->config.on_failure(node->config.failure_arg, why);
 }
 
+void replica_node_report_duration(const struct replica_node *node, enum replica_duration what,
+				  uint64_t duration_us)
+{
+	if (node->config.on_duration != NULL)
+		node->config.on_duration(node->config.duration_arg, what, duration_us);
+}
+
 uint64_t replica_node_session(const struct replica_node *node, uint64_t peer)
 {
 	for (size_t i = 0; i < REPLICA_LINKS_MAX; i++)

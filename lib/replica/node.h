@@ -57,6 +57,10 @@ struct replica_node {
 /* Stop the replica and call config.on_failure. Only the first failure is reported. */
 void replica_node_fail(struct replica_node *node, const char *what, int error);
 
+/* Pass a measurement to config.on_duration. */
+void replica_node_report_duration(const struct replica_node *node, enum replica_duration what,
+				  uint64_t duration_us);
+
 /* Return the session of the link to peer, or 0 if there is no link. */
 uint64_t replica_node_session(const struct replica_node *node, uint64_t peer);
 

@@ -233,6 +233,15 @@ bool replica_reads_are_pending(const struct replica_reads *reads)
 	return reads->rounds != NULL || reads->queued.count > 0;
 }
 
+uint64_t replica_reads_pending_count(const struct replica_reads *reads)
+{
+	uint64_t count = reads->queued.pending;
+
+	for (const struct replica_round *round = reads->rounds; round != NULL; round = round->next)
+		count += round->waiters.pending;
+	return count;
+}
+
 void replica_reads_cancel(struct replica_reads *reads, const void *arg)
 {
 	replica_waiters_cancel(&reads->queued, arg);

@@ -52,6 +52,9 @@ bool replica_reads_can_complete(const struct replica_reads *reads);
 void replica_reads_expire(struct replica_reads *reads);
 bool replica_reads_are_pending(const struct replica_reads *reads);
 
+/* Return the number of local reads that have not completed. */
+uint64_t replica_reads_pending_count(const struct replica_reads *reads);
+
 /* Handle the core's response to CORE_READ. Refusals of other requests are ignored. */
 void replica_reads_on_confirmed(struct replica_reads *reads, uint64_t cookie, uint64_t index);
 void replica_reads_on_refused(struct replica_reads *reads, uint64_t cookie);

@@ -77,6 +77,8 @@ struct replica {
 	struct loop_timer *timer;
 	bool is_open;
 	uint64_t damaged; /* log records whose bodies were found lost at startup */
+	uint64_t leader_changes;
+	uint64_t counted_epoch; /* of the last leader that leader_changes includes */
 	struct kv_reply reply; /* of the request that is being applied */
 	struct replica_hook on_applied[REPLICA_HOOKS_MAX], on_replaced[REPLICA_HOOKS_MAX];
 };
@@ -218,15 +220,29 @@ static void resubmit(struct replica *r)
 	replica_lag_measure(&r->lag);
 }
 
+/* Measure an election. A leader that was only out of reach for a while is not a new leader. */
+static void count_leader(struct replica *r, uint64_t epoch)
+{
+	uint64_t leaderless_ms = loop_now_ms(r->node.config.loop) - r->node.leader_lost_ms;
+
+	if (r->node.leader == 0)
+		replica_node_report_duration(&r->node, REPLICA_DURATION_ELECTION,
+					     leaderless_ms * 1000);
+	r->leader_changes += epoch != r->counted_epoch;
+	r->counted_epoch = epoch;
+}
+
 static void on_role(struct replica *r, const struct core_effect *e)
 {
 	bool is_new = r->node.epoch != e->epoch || r->node.leader != e->peer;
 	bool starts = e->is_leader && !r->node.is_leader;
 
-	if (e->peer != 0)
+	if (e->peer != 0) {
+		count_leader(r, e->epoch);
 		r->node.leader_lost_ms = 0;
-	else if (r->node.leader != 0)
+	} else if (r->node.leader != 0) {
 		r->node.leader_lost_ms = loop_now_ms(r->node.config.loop);
+	}
 	r->node.leader = e->peer;
 	r->node.epoch = e->epoch;
 	r->node.is_leader = e->is_leader;
@@ -620,6 +636,16 @@ void replica_status(const struct replica *r, struct replica_status *status)
 	       sizeof(status->no_space));
 	memcpy(status->corrupt, r->node.state.alarms[REPLICA_ALARM_CORRUPT - 1],
 	       sizeof(status->corrupt));
+}
+
+void replica_counts(const struct replica *r, struct replica_counts *counts)
+{
+	*counts = (struct replica_counts){
+		.leader_changes = r->leader_changes,
+		.failed_writes = r->writes.failed_count,
+		.pending_writes = r->writes.waiting + r->writes.queued.pending,
+		.pending_reads = replica_reads_pending_count(&r->reads),
+	};
 }
 
 /* --- Requests. */

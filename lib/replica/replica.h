@@ -47,6 +47,12 @@ enum {
 	REPLICA_ELECTION_MS = 300, /* the default for election_ms */
 };
 
+/* The intervals that replica_config.on_duration reports. */
+enum replica_duration {
+	REPLICA_DURATION_SYNC, /* one sync of the log, without the wait for a thread */
+	REPLICA_DURATION_ELECTION /* from the start, or the loss of a leader, until one is known */
+};
+
 struct replica_config {
 	struct loop *loop;
 	const char *dir; /* the data directory, locked by the caller (storage/data_directory.h) */
@@ -76,6 +82,9 @@ struct replica_config {
 	 */
 	void (*on_differs)(void *arg);
 	void *failure_arg;
+	/* Receives measurements for metrics; may be NULL. */
+	void (*on_duration)(void *arg, enum replica_duration what, uint64_t duration_us);
+	void *duration_arg;
 	struct trace *trace; /* records the core's events; owned by the caller; may be NULL */
 	/* For each of the following fields, 0 selects the default. */
 	uint64_t election_ms, heartbeat_ms; /* election_ms is a minimum; latency increases it */
@@ -213,6 +222,15 @@ struct replica_status {
 };
 
 void replica_status(const struct replica *r, struct replica_status *status);
+
+struct replica_counts {
+	uint64_t leader_changes; /* since the start, including the first leader */
+	uint64_t failed_writes; /* with REPLICA_NO_LEADER, REPLICA_BUSY or REPLICA_UNKNOWN */
+	uint64_t pending_writes, pending_reads;
+};
+
+/* Report the counts for metrics. */
+void replica_counts(const struct replica *r, struct replica_counts *counts);
 
 /* Return the queue of pending writes (replica/writes.h), so that tests can observe batching. */
 const struct replica_writes *replica_pending_writes(const struct replica *r);

@@ -124,6 +124,7 @@ void replica_writes_add(struct replica_writes *writes, const struct kv_entry *en
 	struct kv_entry timed = *entry;
 
 	if (result != REPLICA_DONE) {
+		writes->failed_count += result != REPLICA_NO_SPACE;
 		done(arg, result, NULL);
 		return;
 	}
@@ -368,10 +369,13 @@ void replica_writes_expire(struct replica_writes *writes)
 	if (writes->queued.count > 0)
 		seal(writes);
 	for (struct replica_batch *b = writes->batches; b != NULL; b = next) {
+		uint32_t pending = b->waiters.pending;
+
 		if (b->was_submitted)
 			replica_waiters_expire(&b->waiters, now_ms, REPLICA_UNKNOWN);
 		else
 			expire_unsubmitted(writes, b, now_ms);
+		writes->failed_count += pending - b->waiters.pending;
 		next = b->next;
 		if (b->waiters.pending == 0)
 			free_batch(replica_writes_remove_batch(writes, b->number));
@@ -389,6 +393,7 @@ void replica_writes_drop_applied(struct replica_writes *writes)
 			continue;
 		/* The batch was applied, but its replies are not available. */
 		(void)replica_writes_remove_batch(writes, b->number);
+		writes->failed_count += b->waiters.pending;
 		replica_waiters_complete_all(&b->waiters, REPLICA_UNKNOWN);
 		free_batch(b);
 	}

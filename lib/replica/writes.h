@@ -49,6 +49,7 @@ struct replica_writes {
 	uint32_t recent_writes; /* in the last applied batch and in the batch then open */
 	struct replica_forwarded *forwarded, **forwarded_end; /* batches of other members */
 	uint32_t forwarded_count;
+	uint64_t failed_count; /* see replica_counts.failed_writes */
 	bool was_refused; /* the core refused the proposal of the current step */
 };
 
