@@ -12,6 +12,7 @@
 #include "base/num.h"
 #include "base/version.h"
 #include "core/consensus/core.h"
+#include "daemon/metrics_server.h"
 #include "daemon/run.h"
 #include "net/http/http_server.h"
 #include "net/loop.h"
@@ -22,6 +23,7 @@
 #include "advertise.h"
 #include "hints.h"
 #include "data_setup.h"
+#include "member_metrics.h"
 #include "quarantine.h"
 #include "refusal_log.h"
 #include "tracing.h"
@@ -48,6 +50,8 @@ struct member_context {
 	struct api *api;
 	struct http_server *http;
 	struct refusal_log refusals;
+	struct member_metrics metrics;
+	struct metrics_source metrics_source; /* for the client port and for --metrics */
 	struct loop_timer *watch, *drain;
 	uint64_t drain_until_ms;
 	uint64_t hand_over_ms; /* when to try the next candidate; 0: no transfer is pending */
@@ -76,6 +80,8 @@ static void on_link(void *arg, uint64_t peer, uint64_t session, bool is_up)
 
 	DAEMON_LOG(m->log, INFO, "peer", is_up ? "linked" : "link lost", "member",
 		   name_of(m, peer));
+	if (!is_up)
+		member_metrics_on_disconnect(&m->metrics, peer);
 	replica_on_link(m->replica, peer, session, is_up);
 }
 
@@ -91,6 +97,13 @@ static void on_moving(void *arg, uint64_t peer, uint64_t session)
 	struct member_context *m = arg;
 
 	replica_on_activity(m->replica, peer, session);
+}
+
+static void on_round_trip(void *arg, uint64_t peer, uint64_t duration_us)
+{
+	struct member_context *m = arg;
+
+	member_metrics_on_round_trip(&m->metrics, peer, duration_us);
 }
 
 static uint64_t answer_ms(void *arg, uint64_t peer)
@@ -194,6 +207,25 @@ static void on_loop_turn(void *arg)
 		replica_turn(m->replica);
 }
 
+/* --- Monitoring */
+
+static void write_metrics(void *arg, struct metrics_writer *w)
+{
+	const struct member_context *m = arg;
+
+	member_metrics_write(&m->metrics, m->replica, m->peers, w);
+	api_write_metrics(m->api, w);
+	metrics_gauge(w, "client_connections", "Open connections of clients.",
+		      http_server_connections(m->http));
+}
+
+static const char *why_not_ready(void *arg)
+{
+	const struct member_context *m = arg;
+
+	return member_why_not_ready(m->replica, m->drain_until_ms != 0);
+}
+
 /* --- Shutdown */
 
 /* Ask the next connected voter to take over, so that clients need not wait for an election. */
@@ -277,6 +309,7 @@ static void set_members(struct member_context *m, const struct cluster_members *
 	if (memcmp(&before, now, sizeof(before)) == 0)
 		return;
 	m->members = *now;
+	member_metrics_set_members(&m->metrics, now);
 	for (uint32_t i = 0; i < before.count; i++)
 		if (cluster_members_find(now, before.all[i].id) == NULL)
 			peer_net_remove(m->peers, before.all[i].id);
@@ -363,6 +396,8 @@ static int open_replica(struct member_context *m, struct err *err)
 		.on_failure = on_failure,
 		.on_differs = on_differs,
 		.failure_arg = m,
+		.on_duration = member_metrics_on_duration,
+		.duration_arg = &m->metrics,
 		.election_ms = c->election_ms,
 		.heartbeat_ms = c->heartbeat_ms,
 		.quota_bytes = c->quota_bytes,
@@ -395,6 +430,7 @@ static void open_peers(struct member_context *m)
 				      .on_hello = on_hello,
 				      .on_lost = on_lost,
 				      .on_recorded = on_recorded,
+				      .on_round_trip = on_round_trip,
 				      .begins_later = true,
 				      .arg = m };
 
@@ -430,6 +466,7 @@ static int listen_to_clients(struct member_context *m, struct err *err)
 	const struct run_config *c = m->settings->config;
 	struct api_config config = { .loop = m->loop,
 				     .replica = m->replica,
+				     .metrics = &m->metrics_source,
 				     .needs_passwords = settings_needs_passwords(m->settings),
 				     .connections_max = http_default_connections_max(),
 				     .on_refusal = refusal_log_add,
@@ -496,6 +533,10 @@ enum exit_code member_run(const struct settings *settings, const struct daemon_l
 
 	/* Keep running if the reader of the log or of --ready-fd has gone. */
 	(void)sigaction(SIGPIPE, &(struct sigaction){ .sa_handler = SIG_IGN }, NULL);
+	m.metrics_source = (struct metrics_source){ .tool = "paxosd",
+						    .write_metrics = write_metrics,
+						    .why_not_ready = why_not_ready,
+						    .arg = &m };
 	m.loop = loop_new();
 	m.watch = loop_timer_new(m.loop, check_members, &m);
 	m.drain = loop_timer_new(m.loop, on_drain, &m);

@@ -271,6 +271,7 @@ struct api *api_new(const struct api_config *config)
 	buf_init(&api->body, LIMIT_HTTP_REPLY_BYTES);
 	kv_reply_init(&api->reply);
 	kv_events_init(&api->events);
+	api_info_open(api);
 	api_slots_open(api);
 	api_watch_open(api);
 	api_queue_open(api);
@@ -303,6 +304,7 @@ void api_free(struct api *api)
 		api->free_calls = call->next;
 		mem_free(call);
 	}
+	mem_free(api->stats);
 	arena_release(&api->arena);
 	buf_release(&api->body);
 	kv_entry_release(&api->entry);

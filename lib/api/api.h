@@ -22,6 +22,8 @@ struct address;
 struct http_request;
 struct loop;
 struct api;
+struct metrics_source;
+struct metrics_writer;
 struct replica;
 
 struct api_config {
@@ -29,6 +31,8 @@ struct api_config {
 	struct replica *replica;
 	/* The seed for IDs and secrets. It must be securely random and differ at every start. */
 	uint8_t random_bytes[32];
+	/* Answers /metrics, /livez and /readyz; borrowed. If NULL, these routes do not exist. */
+	const struct metrics_source *metrics;
 	uint32_t password_rounds; /* for hashing a new password; 0: PASSWORD_ROUNDS */
 	/* Refuse remote clients while authentication is disabled. */
 	bool needs_passwords;
@@ -59,6 +63,9 @@ void api_free(struct api *api);
 
 /* Handle a request, responding now or later. This is the server's http_handler. */
 void api_serve(void *api, struct http_request *request);
+
+/* Write the metrics of client requests, watches and lock queues. */
+void api_write_metrics(const struct api *api, struct metrics_writer *w);
 
 /* Reject a request whose body is too large. This is the server's on_too_large callback. */
 void node_api_too_large(void *api, struct http_request *request);

@@ -10,6 +10,7 @@
 #include "base/assert.h"
 #include "base/mem.h"
 #include "core/kv/kv.h"
+#include "os/clock.h"
 
 #include "base/banned.h"
 
@@ -37,6 +38,8 @@ struct api_call *api_start(struct api *api, struct http_request *request,
 	else
 		api->free_calls = call->next;
 	*call = (struct api_call){ .api = api, .request = request, .route = route };
+	call->start_us = clock_now_us();
+	call->code = API_CANCELED;
 	request->user = call;
 	request->on_gone = on_gone;
 	request->headers = "Grpc-Metadata-Content-Type: application/grpc\r\n" API_CORS_HEADERS;
@@ -73,6 +76,8 @@ void api_end(struct api_call *call)
 		call->on_end(call);
 	if (call->slot != NULL)
 		api_slot_release(call);
+	if (call->route != NULL)
+		api_count_call(call);
 	mem_free((char *)(uintptr_t)call->user.data);
 	mem_free(call->kept);
 	*call = (struct api_call){ .next = api->free_calls };
@@ -86,6 +91,7 @@ void api_answer_written(struct api_call *call, struct buf *body)
 		return;
 	}
 	http_reply_buf(call->request, 200, "application/json", body);
+	call->code = API_OK;
 	api_end(call);
 }
 
@@ -176,6 +182,7 @@ void api_finish(struct api_call *call)
 {
 	api_start_stream(call);
 	http_stream_end(call->request);
+	call->code = API_OK;
 	api_end(call);
 }
 
@@ -214,6 +221,7 @@ void api_fail(struct api_call *call, enum api_code code, const char *text)
 			   buf_span(body));
 	}
 	arena_reset(&call->api->arena);
+	call->code = code;
 	api_end(call);
 }
 

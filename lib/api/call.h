@@ -25,6 +25,7 @@
 
 struct api_attempt;
 struct api_call;
+struct api_method_stats;
 struct api_observer;
 struct api_waiter;
 struct api_range_cursor;
@@ -51,6 +52,21 @@ enum api_slot_kind {
 	API_SLOT_LOGIN
 };
 
+/* The gRPC status codes that responses use. */
+enum api_code {
+	API_OK = 0,
+	API_CANCELED = 1,
+	API_UNKNOWN = 2,
+	API_INVALID_ARGUMENT = 3,
+	API_DEADLINE_EXCEEDED = 4,
+	API_NOT_FOUND = 5,
+	API_PERMISSION_DENIED = 7,
+	API_RESOURCE_EXHAUSTED = 8,
+	API_FAILED_PRECONDITION = 9,
+	API_UNIMPLEMENTED = 12,
+	API_UNAVAILABLE = 14
+};
+
 struct api_route {
 	const char *path; /* after the version prefix, such as "/kv/put" */
 	const ProtobufCMessageDescriptor *type; /* of the request, or of each streamed message */
@@ -64,6 +80,8 @@ struct api_call {
 	struct http_request *request;
 	const struct api_route *route; /* NULL for /health and for oversized requests */
 	struct api_call *next; /* among the unused calls, or the calls of one login attempt */
+	uint64_t start_us; /* by clock_now_us */
+	enum api_code code; /* of the response; API_CANCELED until there is one */
 	/* State that a handler keeps until the replica responds. */
 	struct kv_range range; /* the range to read, or the remainder to delete */
 	uint64_t deleted; /* keys deleted so far by a batched deletion */
@@ -106,6 +124,7 @@ struct api {
 	struct api_call *free_calls;
 	uint64_t lease_count; /* lease IDs generated so far */
 	uint64_t random_count; /* calls of api_random */
+	struct api_method_stats *stats; /* for metrics; private to info.c */
 	/* Passwords and logins. */
 	struct api_work *queued_works, *running_works;
 	bool is_stopping;
@@ -140,20 +159,6 @@ struct api {
 	struct loop_timer *observer_timer;
 	struct api_task *backup; /* the backup in progress, or NULL */
 	struct loop_timer *queue_timer;
-};
-
-/* The gRPC status codes that responses use. */
-enum api_code {
-	API_CANCELED = 1,
-	API_UNKNOWN = 2,
-	API_INVALID_ARGUMENT = 3,
-	API_DEADLINE_EXCEEDED = 4,
-	API_NOT_FOUND = 5,
-	API_PERMISSION_DENIED = 7,
-	API_RESOURCE_EXHAUSTED = 8,
-	API_FAILED_PRECONDITION = 9,
-	API_UNIMPLEMENTED = 12,
-	API_UNAVAILABLE = 14
 };
 
 /*
@@ -268,9 +273,15 @@ api_handler api_campaign, api_proclaim, api_leader, api_observe, api_resign;
 uint64_t api_choose_lease(struct api *api);
 
 /*
- * Serve /version, /health or /metrics; methods other than GET get status 405. Return false, without
- * responding, for any other path.
+ * Serve /version, /health, or a route of api_config.metrics. Return false, without responding, for
+ * any other path.
  */
 bool api_info(struct api *api, struct http_request *request);
+
+/* Allocate api->stats, which api_free releases with mem_free. */
+void api_info_open(struct api *api);
+
+/* Count a call that has a route in the metrics. Called by api_end. */
+void api_count_call(const struct api_call *call);
 
 #endif

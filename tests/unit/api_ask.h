@@ -5,6 +5,7 @@
 #ifndef UNIT_API_ASK_H
 #define UNIT_API_ASK_H
 
+#include "daemon/metrics_routes.h"
 #include "unit/api_host.h"
 
 #define RESULT(text) "{\"result\":{" text "}}\n"
@@ -15,10 +16,20 @@
 
 static struct api *api;
 
+static inline void write_api_metrics(void *arg, struct metrics_writer *w)
+{
+	(void)arg;
+	api_write_metrics(api, w);
+}
+
+static const struct metrics_source api_metrics = { .tool = "paxosd",
+						   .write_metrics = write_api_metrics };
+
 static inline void open_api_with_connections(uint32_t connections_max)
 {
 	host_open();
 	api = api_new(&(struct api_config){ .random_bytes = { 7 },
+					    .metrics = &api_metrics,
 					    .password_rounds = 10,
 					    .watch_turn_us = UINT32_MAX,
 					    .connections_max = connections_max });

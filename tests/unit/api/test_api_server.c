@@ -2,6 +2,7 @@
  * Tests of the API routes from request to response, on a store without a cluster. The expected
  * responses match etcd 3.4.23 byte for byte, except for the IDs in headers.
  */
+#include "api/call.h"
 #include "api/api.h"
 
 #include "base/mem.h"
@@ -273,7 +274,7 @@ static void test_api_server__requests_are_routed_by_method_and_path(void **state
 	assert_int_equal(host.status, 503);
 	request = request_of("GET", "/metrics", "");
 	send(&request);
-	assert_non_null(strstr(host.said.data, "\npaxosd_store_revision 1\n"));
+	assert_non_null(strstr(host.said.data, "\npaxosd_watches 0\n"));
 	ask("/v3/kv/nope", "{}", 404, "Not Found\n");
 	ask("/v4/kv/put", "{}", 404, "404 page not found\n");
 	close_api();
@@ -511,5 +512,50 @@ static void test_api_server__large_revisions_are_fragmented_on_request(void **st
 	assert_int_equal(host.chunk_count, 2);
 	request.on_gone(&request);
 	buf_release(&body);
+	close_api();
+}
+
+static void expect_metric(const char *line)
+{
+	struct http_request request = request_of("GET", "/metrics", "");
+
+	send(&request);
+	if (strstr(host.said.data, line) == NULL)
+		fail_msg("no %s in %s", line, host.said.data);
+}
+
+#define PUT_LABELS "grpc_method=\"Put\",grpc_service=\"etcdserverpb.KV\",grpc_type=\"unary\"}"
+
+static void test_api_server__requests_are_counted_by_method_and_code(void **state)
+{
+	struct http_request put = request_of("POST", "/v3/kv/put", "{\"key\":\"YQ==\"}");
+
+	(void)state;
+	open_api();
+	send(&put);
+	send(&put);
+	host.is_silent = true;
+	send(&put);
+	put.on_gone(&put);
+	host.result = REPLICA_NO_LEADER;
+	send(&put);
+	expect_metric("handled_total{grpc_code=\"OK\"," PUT_LABELS " 2\n");
+	expect_metric("handled_total{grpc_code=\"Canceled\"," PUT_LABELS " 1\n");
+	expect_metric("handled_total{grpc_code=\"Unavailable\"," PUT_LABELS " 1\n");
+	expect_metric("handling_seconds_count{" PUT_LABELS " 4\n");
+	close_api();
+}
+
+static void test_api_server__every_route_is_counted_and_aliases_share_a_method(void **state)
+{
+	size_t count;
+	const struct api_route *routes = api_routes(&count);
+
+	(void)state;
+	open_api();
+	for (size_t i = 0; i < count; i++)
+		api_count_call(&(struct api_call){ .api = api, .route = &routes[i] });
+	expect_metric("{grpc_code=\"OK\",grpc_method=\"LeaseRevoke\","
+		      "grpc_service=\"etcdserverpb.Lease\",grpc_type=\"unary\"} 2\n");
 	close_api();
 }
