@@ -151,8 +151,6 @@ static int set_keys(struct tls_credentials *c, const struct tls_credentials_conf
 				   NULL);
 	c->lib->SSL_CTX_set_psk_find_session_callback(m->context, on_key_offered);
 	c->lib->SSL_CTX_set_psk_use_session_callback(m->context, on_key_needed);
-	/* No CA is trusted, so a server that presents a certificate instead is refused. */
-	c->lib->SSL_CTX_set_verify(m->context, SSL_VERIFY_PEER, NULL);
 	return 0;
 }
 

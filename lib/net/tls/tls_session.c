@@ -481,7 +481,10 @@ struct tls_session *tls_session_connect(struct tls_credentials *credentials, int
 	struct tls_session *s = new_session(credentials, fd);
 
 	s->binding.lib->SSL_set_connect_state(s->binding.ssl);
-	if (!s->binding.uses_key && !expect_host(&s->binding, span_str(host)))
+	/* With keys no CA is trusted, so this refuses a server that presents a certificate. */
+	if (s->binding.uses_key)
+		s->binding.lib->SSL_set_verify(s->binding.ssl, SSL_VERIFY_PEER, NULL);
+	else if (!expect_host(&s->binding, span_str(host)))
 		(void)fail(s, -EKEYREJECTED, "'s name is not valid in a certificate");
 	return s;
 }

@@ -1,0 +1,339 @@
+/*
+ * Tests of TLS credentials and sessions, with both sides in one thread on a socket pair.
+ */
+#include "net/tls/tls_session.h"
+
+#include <errno.h>
+#include <sys/socket.h>
+#include <time.h>
+
+#include "unit/certificates.h"
+
+struct pair {
+	int fds[2];
+	struct tls_credentials *client_credentials, *server_credentials;
+	struct tls_session *client, *server;
+};
+
+static int setup_all(void **state)
+{
+	(void)state;
+	return certificates_create();
+}
+
+static int teardown_all(void **state)
+{
+	(void)state;
+	return certificates_remove();
+}
+
+/* Take ownership of the credentials, and run the handshake until nothing more happens. */
+static struct pair connect_to(const char *host, struct tls_credentials *client,
+			      struct tls_credentials *server)
+{
+	struct pair p = { .client_credentials = client, .server_credentials = server };
+
+	assert_int_equal(socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK, 0, p.fds), 0);
+	p.client = tls_session_connect(client, p.fds[0], host);
+	p.server = tls_session_accept(server, p.fds[1]);
+	for (int i = 0; i < 4; i++) {
+		int r = tls_session_handshake(p.client);
+
+		assert_int_equal(r, tls_session_status(p.client));
+		r = tls_session_handshake(p.server);
+		assert_int_equal(r, tls_session_status(p.server));
+	}
+	if (tls_session_status(p.client) == 0)
+		(void)tls_session_peek(p.client); /* finds a late refusal */
+	return p;
+}
+
+static struct pair connect_pair(struct tls_credentials *client, struct tls_credentials *server)
+{
+	return connect_to("localhost", client, server);
+}
+
+static void close_pair(struct pair p)
+{
+	tls_credentials_free(p.client_credentials); /* sessions may outlive their owner */
+	tls_session_free(p.client);
+	tls_session_free(p.server);
+	tls_credentials_free(p.server_credentials);
+	close(p.fds[0]);
+	close(p.fds[1]);
+}
+
+static int64_t send_text(struct tls_session *s, const char *text)
+{
+	return tls_session_write(s, &(struct iovec){ (void *)(uintptr_t)text, strlen(text) }, 1);
+}
+
+static void assert_works(struct pair p)
+{
+	char text[8];
+
+	assert_int_equal(send_text(p.client, "ping"), 4);
+	assert_int_equal(tls_session_peek(p.server), 'p');
+	assert_true(tls_session_has_input(p.server));
+	assert_int_equal(tls_session_read(p.server, text, sizeof(text)), 4);
+	assert_false(tls_session_has_input(p.server));
+	assert_int_equal(send_text(p.server, "pong"), 4);
+	assert_int_equal(tls_session_read(p.client, text, sizeof(text)), 4);
+	assert_memory_equal(text, "pong", 4);
+	assert_int_equal(tls_session_read(p.client, text, sizeof(text)), -EAGAIN);
+}
+
+static void assert_refused(struct pair p, const char *client_text, const char *server_text)
+{
+	assert_string_equal(tls_session_error(p.client), client_text);
+	assert_string_equal(tls_session_error(p.server), server_text);
+	assert_int_equal(tls_session_status(p.client), -EKEYREJECTED);
+	assert_int_equal(tls_session_status(p.server), -EKEYREJECTED);
+	assert_string_equal(tls_session_peer_name(p.server), "");
+	assert_false(tls_session_is_authenticated(p.server));
+	close_pair(p);
+}
+
+static void test_tls_session__certificates_identify_both_sides(void **state)
+{
+	static const char *const hosts[] = { "localhost", "localhost.", "127.0.0.1", "[::1]",
+					     "::1" };
+
+	(void)state;
+	for (size_t i = 0; i < sizeof(hosts) / sizeof(hosts[0]); i++) {
+		struct pair p = connect_to(
+			hosts[i], CLIENT(.files = { .ca = "ca.pem", .cert = "joined.pem" }),
+			SERVER(FILES_OF("server"), .files.crl = "ca.crl"));
+
+		assert_works(p);
+		assert_string_equal(tls_session_peer_name(p.server), "alice");
+		assert_string_equal(tls_session_peer_name(p.client), "server");
+		close_pair(p);
+	}
+}
+
+static void test_tls_session__each_bad_client_certificate_is_named(void **state)
+{
+	struct pair p;
+
+	(void)state;
+	assert_refused(connect_pair(CLIENT(.files.ca = "ca.pem"), SERVER(FILES_OF("server"))),
+		       "the server requires a client certificate, which is missing",
+		       "the client's certificate is missing");
+	assert_refused(connect_pair(CLIENT(FILES_OF("self")), SERVER(FILES_OF("server"))),
+		       "the server refused our certificate: it is self-signed",
+		       "the client's certificate is self-signed");
+	assert_refused(
+		connect_pair(CLIENT(FILES_OF("stranger")),
+			     SERVER(FILES_OF("server"), .client_auth = TLS_CLIENT_AUTH_OPTIONAL)),
+		"the server refused our certificate: it is issued by an untrusted CA",
+		"the client's certificate is issued by an untrusted CA");
+	p = connect_pair(CLIENT(FILES_OF("bob")),
+			 SERVER(FILES_OF("server"), .files.crl = "ca.crl"));
+	assert_string_equal(tls_session_claimed_name(p.server), "bob");
+	assert_refused(p, "the server refused our certificate: it is revoked",
+		       "the client's certificate is revoked");
+}
+
+static void test_tls_session__each_bad_server_certificate_is_named(void **state)
+{
+	(void)state;
+	assert_refused(connect_pair(CLIENT(FILES_OF("alice")), SERVER(FILES_OF("elsewhere"))),
+		       "the server's certificate is issued for another name",
+		       "the client refused our certificate");
+	assert_refused(
+		connect_to("127.0.0.2", CLIENT(FILES_OF("alice")), SERVER(FILES_OF("server"))),
+		"the server's certificate is issued for another name or address",
+		"the client refused our certificate");
+	assert_refused(connect_pair(CLIENT(FILES_OF("alice")), SERVER(FILES_OF("self"))),
+		       "the server's certificate is self-signed",
+		       "the client refused our certificate: it is self-signed");
+	assert_refused(connect_pair(CLIENT(FILES_OF("alice"), .files.crl = "ca.crl"),
+				    SERVER(FILES_OF("bob"))),
+		       "the server's certificate is revoked",
+		       "the client refused our certificate: it is revoked");
+}
+
+static void test_tls_session__a_host_name_that_would_match_anything_is_refused(void **state)
+{
+	static const char *const hosts[] = { "", ".", ".org", "[]", "[", "%x" };
+
+	(void)state;
+	for (size_t i = 0; i < sizeof(hosts) / sizeof(hosts[0]); i++) {
+		struct pair p = connect_to(hosts[i], CLIENT(FILES_OF("alice")),
+					   SERVER(FILES_OF("elsewhere")));
+
+		assert_int_equal(tls_session_status(p.client), -EKEYREJECTED);
+		close_pair(p);
+	}
+}
+
+static void test_tls_session__a_client_without_a_certificate_is_anonymous(void **state)
+{
+	struct pair optional =
+		connect_pair(CLIENT(.files.ca = "ca.pem"),
+			     SERVER(FILES_OF("server"), .client_auth = TLS_CLIENT_AUTH_OPTIONAL));
+	struct pair none =
+		connect_pair(CLIENT(FILES_OF("self")),
+			     SERVER(.files = { .cert = "server.pem", .key = "server.key" }));
+
+	(void)state;
+	assert_works(optional);
+	assert_works(none);
+	assert_false(tls_session_is_authenticated(optional.server));
+	assert_false(tls_session_is_authenticated(none.server));
+	close_pair(optional);
+	close_pair(none);
+}
+
+static void test_tls_session__a_refusal_is_reported_by_a_write_to_a_closed_socket(void **state)
+{
+	struct pair p = { .client_credentials = CLIENT(FILES_OF("self")),
+			  .server_credentials = SERVER(FILES_OF("server")) };
+
+	(void)state;
+	assert_int_equal(socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK, 0, p.fds), 0);
+	p.client = tls_session_connect(p.client_credentials, p.fds[0], "localhost");
+	p.server = tls_session_accept(p.server_credentials, p.fds[1]);
+	while (tls_session_handshake(p.client) == -EAGAIN)
+		assert_int_equal(tls_session_handshake(p.server), -EAGAIN);
+	assert_int_equal(tls_session_handshake(p.server), -EKEYREJECTED);
+	assert_int_equal(shutdown(p.fds[1], SHUT_RDWR), 0);
+	assert_int_equal(send_text(p.client, "request"), -EKEYREJECTED);
+	close_pair(p);
+}
+
+static void test_tls_session__a_server_accepts_each_of_its_keys_and_nothing_else(void **state)
+{
+	struct pair p = connect_pair(KEYS("two.key"), KEYS("one.key", "two.key"));
+
+	(void)state;
+	assert_works(p);
+	assert_true(tls_session_is_authenticated(p.server));
+	close_pair(p);
+	assert_refused(connect_pair(KEYS("two.key", "one.key"), KEYS("one.key")),
+		       "the server has a different key", "the client has a different key");
+	p = connect_pair(CLIENT(FILES_OF("alice")), KEYS("one.key"));
+	assert_string_equal(tls_session_error(p.server), "the client has no shared key");
+	close_pair(p);
+	p = connect_pair(KEYS("one.key"), SERVER(FILES_OF("server")));
+	assert_string_equal(tls_session_error(p.client),
+			    "the server has a certificate instead of a shared key");
+	close_pair(p);
+}
+
+static void test_tls_session__a_reload_ends_only_sessions_whose_key_is_removed(void **state)
+{
+	struct pair p = connect_pair(KEYS("one.key"), KEYS("one.key"));
+
+	(void)state;
+	tls_credentials_replace(p.server_credentials, KEYS("two.key", "one.key"));
+	assert_works(p);
+	tls_credentials_replace(p.server_credentials, KEYS("two.key"));
+	assert_int_equal(send_text(p.server, "secret"), -EKEYREVOKED);
+	assert_int_equal(tls_session_peek(p.server), -EKEYREVOKED);
+	close_pair(p);
+}
+
+static void test_tls_session__a_reload_ends_only_sessions_whose_certificate_is_revoked(void **state)
+{
+	struct pair p = connect_pair(CLIENT(FILES_OF("bob")), SERVER(FILES_OF("server")));
+
+	(void)state;
+	tls_credentials_replace(p.server_credentials,
+				SERVER(FILES_OF("server"), .files.crl = "empty.crl"));
+	assert_works(p);
+	tls_credentials_replace(p.server_credentials,
+				SERVER(.files = { "other.pem", "stranger.pem", "stranger.key" }));
+	assert_works(p);
+	tls_credentials_replace(p.server_credentials,
+				SERVER(FILES_OF("server"), .files.crl = "ca.crl"));
+	assert_int_equal(send_text(p.client, "request"), 7);
+	assert_int_equal(tls_session_peek(p.server), -EKEYREVOKED);
+	close_pair(p);
+}
+
+static void test_tls_session__application_protocols_must_overlap_if_both_have_any(void **state)
+{
+	struct pair p = connect_pair(CLIENT(FILES_OF("alice"), .protocols = "h2,http/1.1"),
+				     SERVER(FILES_OF("server"), .protocols = "own,http/1.1"));
+
+	(void)state;
+	assert_works(p);
+	close_pair(p);
+	p = connect_pair(CLIENT(FILES_OF("alice")), SERVER(FILES_OF("server"), .protocols = "own"));
+	assert_works(p);
+	close_pair(p);
+	p = connect_pair(CLIENT(FILES_OF("alice"), .protocols = "h2"),
+			 SERVER(FILES_OF("server"), .protocols = "own"));
+	assert_int_equal(tls_session_status(p.client), -EPROTO);
+	assert_non_null(strstr(tls_session_error(p.client), "ALPN"));
+	close_pair(p);
+}
+
+static void test_tls_session__forged_input_ends_the_session(void **state)
+{
+	static const char record[] = "\x17\x03\x03\x00\x14twenty forged bytes.";
+	struct pair p = connect_pair(KEYS("one.key"), KEYS("one.key"));
+
+	(void)state;
+	assert_works(p);
+	assert_int_equal(write(p.fds[0], record, sizeof(record) - 1), sizeof(record) - 1);
+	assert_int_equal(tls_session_peek(p.server), -EPROTO);
+	assert_int_equal(tls_session_peek(p.client), -EPROTO);
+	close_pair(p);
+}
+
+static void assert_invalid(struct tls_options files, int error, const char *text)
+{
+	const struct tls_credentials_config config = { .files = files, .is_server = true };
+	struct tls_credentials *c = NULL;
+	struct err err;
+
+	assert_int_equal(tls_credentials_open(&c, &config, &err), error);
+	if (strstr(err.text, text) == NULL)
+		fail_msg("have \"%s\", want \"%s\"", err.text, text);
+}
+
+#define ALICE(ca, crl) \
+	(struct tls_options) \
+	{ \
+		(ca), "alice.pem", "alice.key", (crl) \
+	}
+#define OWN(cert, key) \
+	(struct tls_options) \
+	{ \
+		NULL, (cert), (key), NULL \
+	}
+
+static void test_tls_session__unusable_files_are_refused_with_their_name(void **state)
+{
+	(void)state;
+	assert_invalid(OWN("expired.pem", "expired.key"), -EKEYEXPIRED,
+		       "--tls-cert expired.pem: the certificate has expired (at 2020-02-01");
+	assert_invalid(OWN("alice.pem", "bob.key"), -EBADMSG,
+		       "bob.key: the private key does not match");
+	assert_invalid(OWN("alice.pem", "locked.key"), -EBADMSG, "is encrypted");
+	assert_invalid(OWN("alice.pem", "public.key"), -EPERM, "--tls-key public.key");
+	assert_invalid(OWN("alice.pem", NULL), -EBADMSG, "hint: specify it with --tls-key");
+	assert_invalid(OWN("missing.pem", NULL), -ENOENT, "--tls-cert missing.pem");
+	assert_invalid(OWN(NULL, "alice.key"), -EINVAL, "requires --tls-cert");
+	assert_invalid(ALICE("/dev/null", NULL), -EBADMSG, "contains no certificate");
+	assert_invalid(ALICE("cut.pem", NULL), -EBADMSG, "cut.pem: malformed");
+	assert_invalid(ALICE("ca.pem", "ca.pem"), -EBADMSG, "contains no revocation list");
+	assert_invalid(ALICE("both.pem", "ca.crl"), -EINVAL, "/CN=other has no revocation list");
+	assert_invalid(ALICE(NULL, "ca.crl"), -EINVAL, "--tls-crl requires --tls-ca");
+}
+
+static void test_tls_session__expiry_times_are_those_of_the_files(void **state)
+{
+	struct tls_credentials *c = SERVER(FILES_OF("server"), .files.crl = "ca.crl");
+	struct tls_expiry expiry = tls_credentials_expiry(c);
+	uint64_t day_s = 86400, now_s = (uint64_t)time(NULL);
+
+	(void)state;
+	assert_in_range(expiry.crl_s, now_s + 29 * day_s, now_s + 30 * day_s);
+	assert_in_range(expiry.cert_s, now_s + 89 * day_s, now_s + 90 * day_s);
+	assert_in_range(expiry.ca_s, now_s + 364 * day_s, now_s + 365 * day_s);
+	tls_credentials_free(c);
+}
