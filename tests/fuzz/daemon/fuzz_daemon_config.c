@@ -1,0 +1,93 @@
+/*
+ * Fuzzes the configuration files of daemons. The input is a file, optionally followed by a form
+ * feed and a fragment. Every assignment must be reported exactly as it stands on its line. Merging
+ * must either fail with a line number, or produce valid settings in which the command line wins.
+ */
+#include <errno.h>
+#include <string.h>
+
+#include "daemon/config_merge.h"
+
+#include "fuzz/fuzz.h"
+#include "unit/demo_daemon.h"
+
+struct cursor {
+	struct span rest;
+	size_t line;
+	struct span section;
+};
+
+/* Return the next line that is neither empty nor a comment, or an empty span at the end. */
+static struct span next_entry(struct cursor *c)
+{
+	struct span line;
+
+	while (span_cut(&c->rest, '\n', &line)) {
+		if (++c->line == 1 && span_starts(line, SPAN_LITERAL("\xef\xbb\xbf")))
+			line = span_from(line, 3);
+		line = span_trim(line);
+		if (line.len > 0 && line.data[0] != '#' && line.data[0] != ';')
+			return line;
+	}
+	return SPAN_LITERAL("");
+}
+
+static int compare_entry(void *arg, const struct ini_entry *entry, struct err *err)
+{
+	struct cursor *c = arg;
+	struct span line = next_entry(c), key;
+
+	(void)err;
+	fuzz_require(line.len >= 2 && entry->line == c->line);
+	if (entry->key == NULL) {
+		c->section = span_of(line.data + 1, line.len - 2);
+	} else {
+		fuzz_require(span_cut(&line, '=', &key));
+		fuzz_require(span_equal(span_trim(key), span_str(entry->key)));
+		fuzz_require(span_equal(span_trim(line), span_str(entry->value)));
+	}
+	fuzz_require(span_equal(c->section, span_str(entry->section)));
+	return 0;
+}
+
+static void check_values(const struct demo_config *c)
+{
+	fuzz_require(strcmp(c->hook, "given") == 0);
+	fuzz_require(c->name[0] != '\0');
+	fuzz_require(c->slots >= 1 && c->slots <= 100);
+	fuzz_require(!c->is_insecure || c->key_file == NULL);
+	fuzz_require(c->listen.count <= OPT_TEXTS_MAX);
+	fuzz_require(c->daemon.config == NULL && !c->daemon.is_check && c->daemon.ready_fd == 0);
+	for (size_t i = 0; i < c->methods.count; i++)
+		fuzz_require(demo_validate_method(c->methods.items[i]) == NULL);
+}
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
+{
+	struct span all = span_of(data, size);
+	size_t split = span_find(all, '\f');
+	const struct ini_source sources[] = { { "f", span_of(data, split) },
+					      { "f", span_from(all, split + 1) } };
+	const struct config_merge_input input = { .verb = &demo_serve,
+						  .siblings = demo_siblings,
+						  .size = sizeof(struct demo_config),
+						  .given = demo_parse("--hook given").given,
+						  .sources = sources,
+						  .source_count = 2 };
+	struct cursor c = { .rest = sources[0].text, .section = SPAN_LITERAL("") };
+	struct config_merge merge;
+	struct err err = { "" };
+	int r;
+
+	if (ini_syntax_parse(&sources[0], compare_entry, &c, NULL) == 0)
+		fuzz_require(next_entry(&c).len == 0);
+	r = config_merge_run(&merge, &input, &err);
+	if (r == 0) {
+		check_values(merge.values);
+	} else {
+		fuzz_require(r == -EINVAL);
+		fuzz_require(strncmp(err.text, "f:", 2) == 0 && strchr(err.text, '\n') == NULL);
+	}
+	config_merge_release(&merge);
+	return 0;
+}

@@ -1,0 +1,86 @@
+/*
+ * The option tables of an imaginary daemon with two verbs, for the tests of configuration files.
+ */
+#ifndef UNIT_DEMO_DAEMON_H
+#define UNIT_DEMO_DAEMON_H
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "cli/opt.h"
+#include "daemon/options.h"
+
+struct demo_config {
+	const char *name, *hook, *key_file;
+	struct opt_texts listen, methods;
+	uint64_t slots;
+	int is_insecure;
+	struct daemon_options daemon;
+};
+
+static const struct demo_config demo_defaults = { .name = "default", .slots = 8 };
+
+static inline const char *demo_validate_method(const char *text)
+{
+	return strchr(text, '=') == NULL ? "expected NAME=COMMAND" : NULL;
+}
+
+/* clang-format off */
+#define DEMO_AT(member) .offset = offsetof(struct demo_config, member)
+
+static const struct opt demo_serve_options[] = {
+	{ .name = "name", .kind = OPT_TEXT, .argument = "NAME", DEMO_AT(name) },
+	{ .name = "hook", .kind = OPT_TEXT, .argument = "COMMAND", DEMO_AT(hook),
+	  .is_reloadable = true },
+	{ .name = "key-file", .kind = OPT_TEXT, .argument = "FILE", DEMO_AT(key_file),
+	  .is_reloadable = true },
+	{ .name = "insecure", .kind = OPT_FLAG, .value = 1, .conflicts = "key-file",
+	  DEMO_AT(is_insecure) },
+	{ .name = "listen", .kind = OPT_TEXTS, .argument = "ADDRESS", DEMO_AT(listen) },
+	{ .name = "method", .kind = OPT_TEXTS, .argument = "NAME=COMMAND", DEMO_AT(methods),
+	  .max = OPT_TEXTS_CAPACITY, .validate = demo_validate_method, .is_reloadable = true },
+	{ .name = "slots", .kind = OPT_NUMBER, .argument = "N", .min = 1, .max = 100,
+	  DEMO_AT(slots), .is_reloadable = true },
+	DAEMON_OPTIONS(offsetof(struct demo_config, daemon)),
+	{ .name = NULL },
+};
+
+static const struct opt demo_recover_options[] = {
+	{ .name = "slots", .kind = OPT_NUMBER, .argument = "N", .min = 1, .max = 100 },
+	{ .name = "every", .kind = OPT_DURATION, .argument = "TIME", .max = 1000 },
+	{ .name = NULL },
+};
+/* clang-format on */
+
+static struct demo_config demo_command_line;
+
+static const struct opt_verb demo_serve = {
+	.name = "serve",
+	.operands = "",
+	.options = demo_serve_options,
+	.config = &demo_command_line,
+};
+
+static const struct opt_verb demo_recover = { .name = "recover", .options = demo_recover_options };
+static const struct opt_verb *const demo_siblings[] = { &demo_recover, NULL };
+
+/* Reset demo_command_line and parse words, which are separated by spaces, into it. */
+static inline struct opt_operands demo_parse(const char *words)
+{
+	static char text[4096], *argv[32];
+	struct opt_operands operands = { .count = 0 };
+	char *rest = text, *word;
+	int argc = 0;
+
+	(void)snprintf(text, sizeof(text), "%s", words);
+	while ((word = strtok_r(rest, " ", &rest)) != NULL)
+		argv[argc++] = word;
+	argv[argc] = NULL;
+	demo_command_line = demo_defaults;
+	if (opt_parse(&demo_serve, argc, argv, &operands, NULL) != EXIT_YES)
+		abort();
+	return operands;
+}
+
+#endif
