@@ -100,6 +100,13 @@ const void *daemon_settings_values(const struct daemon_settings *s)
 	return s->reloaded.values != NULL ? s->reloaded.values : s->initial.values;
 }
 
+int daemon_settings_locate(const struct daemon_settings *s, int error, struct err *err)
+{
+	if (error < 0)
+		config_merge_locate(&s->initial, err);
+	return error;
+}
+
 /* Find the changes, and restore the running value of each option that cannot be reloaded. */
 static void classify_changes(const struct daemon_settings *s, struct reload *reload)
 {
@@ -181,8 +188,11 @@ int daemon_settings_reload(struct daemon_settings *s, daemon_apply_fn *apply, vo
 		classify_changes(s, &reload);
 		r = check_deferred(s, &reload, &err);
 	}
-	if (r == 0)
+	if (r == 0) {
 		r = apply(arg, reload.merge.values, &err);
+		if (r < 0)
+			config_merge_locate(&reload.merge, &err);
+	}
 	s->has_failed = r < 0;
 	if (r < 0) {
 		config_merge_release(&reload.merge);

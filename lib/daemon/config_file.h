@@ -9,8 +9,8 @@
  *		return daemon_fail(r, &err);
  *	config = daemon_settings_values(settings);
  *
- * An error in a value gets a line number if the option's row detects it, so prefer .validate and
- * .conflicts to later checks.
+ * An error in a value gets a line number if the option's row detects it. For later checks, see
+ * daemon_settings_locate.
  */
 #ifndef DAEMON_CONFIG_FILE_H
 #define DAEMON_CONFIG_FILE_H
@@ -56,6 +56,12 @@ int daemon_settings_load(struct daemon_settings **out, const struct daemon_setti
  * returned from its apply function.
  */
 const void *daemon_settings_values(const struct daemon_settings *s);
+
+/*
+ * Prepend "FILE:LINE: " to a start-up error that is about a setting from a file, and return error.
+ * config_merge_locate says which messages it recognizes. Errors of a reload get this automatically.
+ */
+int daemon_settings_locate(const struct daemon_settings *s, int error, struct err *err);
 
 /*
  * Validate and adopt values, which is the verb's config struct. Return 0, or a negative errno

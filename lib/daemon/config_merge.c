@@ -27,11 +27,18 @@ enum scope {
 	SCOPE_SIBLING /* in the section of another verb */
 };
 
+/* The place of one value in the files. */
+struct config_origin {
+	struct config_origin *next;
+	const struct opt *option;
+	const char *text, *path;
+	size_t line;
+};
+
 /* What the files have assigned to one option so far. */
 struct assignment {
 	struct opt_texts texts; /* the values in effect; none: the default applies */
-	const char *path; /* the place of the last assignment */
-	size_t line;
+	struct config_origin *origins; /* of these values, the last one first */
 	size_t earlier_line[SCOPE_SIBLING]; /* by scope, in the current file; 0: none */
 };
 
@@ -109,15 +116,17 @@ static int assign(struct merger *m, const struct opt *o, const struct ini_entry 
 		  struct err *err)
 {
 	struct assignment *a = assignment_of(m, o);
+	struct config_origin *origin;
 	const char *text;
 
 	if (o->kind != OPT_TEXTS && a->earlier_line[m->scope] != 0)
 		return err_set(err, -EINVAL, "%s is already set on line %zu", o->name,
 			       a->earlier_line[m->scope]);
-	a->path = m->path;
-	a->line = a->earlier_line[m->scope] = entry->line;
-	if (o->kind != OPT_TEXTS || entry->value[0] == '\0')
+	a->earlier_line[m->scope] = entry->line;
+	if (o->kind != OPT_TEXTS || entry->value[0] == '\0') {
 		a->texts.count = 0;
+		a->origins = NULL;
+	}
 	if (entry->value[0] == '\0' || (o->kind == OPT_FLAG && is_no(entry->value)))
 		return 0;
 	text = arena_copy(&m->result->memory, span_str(entry->value));
@@ -127,6 +136,11 @@ static int assign(struct merger *m, const struct opt *o, const struct ini_entry 
 		return err_wrap(err, -EINVAL, "%s = %.*s", o->name, QUOTED_BYTES,
 				redact_address(span_str(text)).text);
 	a->texts.items[a->texts.count++] = text;
+	origin = arena_alloc(&m->result->memory, 1, sizeof(*origin));
+	*origin = (struct config_origin){
+		.next = a->origins, .option = o, .text = text, .path = m->path, .line = entry->line
+	};
+	a->origins = origin;
 	return 0;
 }
 
@@ -149,7 +163,7 @@ static int on_entry(void *arg, const struct ini_entry *entry, struct err *err)
 
 static int read_source(struct merger *m, const struct ini_source *source, struct err *err)
 {
-	m->path = source->path;
+	m->path = arena_copy(&m->result->memory, span_str(source->path));
 	m->scope = SCOPE_TOP;
 	m->section_verb = m->input->verb;
 	for (const struct opt *o = m->input->verb->options; o->name != NULL; o++) {
@@ -173,13 +187,12 @@ static bool is_overridden(const struct config_merge_input *input, const struct o
 
 static int check_conflicts(const struct merger *m, const struct opt *o, struct err *err)
 {
-	const struct opt_verb *verb = m->input->verb;
-	const struct assignment *a = assignment_of(m, o);
+	const struct config_origin *a = assignment_of(m, o)->origins;
 
-	for (const struct opt *other = verb->options; other->name != NULL; other++) {
-		const struct assignment *b = assignment_of(m, other);
+	for (const struct opt *other = m->input->verb->options; other->name != NULL; other++) {
+		const struct config_origin *b = assignment_of(m, other)->origins;
 
-		if (b->texts.count > 0 && opt_conflicts(o, other))
+		if (b != NULL && opt_conflicts(o, other))
 			return err_set(err, -EINVAL, "%s:%zu: %s cannot be used with %s (%s:%zu)",
 				       a->path, a->line, o->name, other->name, b->path, b->line);
 	}
@@ -189,6 +202,7 @@ static int check_conflicts(const struct merger *m, const struct opt *o, struct e
 static int store_option(const struct merger *m, const struct opt *o, struct err *err)
 {
 	const struct assignment *a = assignment_of(m, o);
+	struct config_origin *first = a->origins;
 	int r = check_conflicts(m, o, err);
 
 	if (r < 0)
@@ -197,10 +211,15 @@ static int store_option(const struct merger *m, const struct opt *o, struct err 
 		opt_set_add(&m->result->overridden, m->input->verb, o);
 		return 0;
 	}
-	opt_set_add(&m->result->from_file, m->input->verb, o);
 	for (size_t i = 0; i < a->texts.count; i++)
 		if (opt_store(o, m->result->values, a->texts.items[i], err) < 0)
-			return err_wrap(err, -EINVAL, "%s:%zu: %s", a->path, a->line, o->name);
+			return err_wrap(err, -EINVAL, "%s:%zu: %s", a->origins->path,
+					a->origins->line, o->name);
+	opt_set_add(&m->result->from_file, m->input->verb, o);
+	while (first->next != NULL)
+		first = first->next;
+	first->next = m->result->origins;
+	m->result->origins = a->origins;
 	return 0;
 }
 
@@ -222,15 +241,60 @@ int config_merge_run(struct config_merge *merge, const struct config_merge_input
 	for (size_t i = 0; i < input->source_count && r == 0; i++)
 		r = read_source(&m, &input->sources[i], err);
 	for (size_t i = 0; i < option_count && r == 0; i++)
-		if (m.assignments[i].texts.count > 0)
+		if (m.assignments[i].origins != NULL)
 			r = store_option(&m, &options[i], err);
 	mem_free(m.assignments);
 	mem_free(m.scratch);
 	return r;
 }
 
+/* If text starts with word, followed by a space, a colon or its end, return the rest; else NULL. */
+static const char *skip_word(const char *text, const char *word)
+{
+	size_t size = strlen(word);
+
+	if (strncmp(text, word, size) != 0)
+		return NULL;
+	return text[size] == ' ' || text[size] == ':' || text[size] == '\0' ? text + size : NULL;
+}
+
+/* Return whether the message starts with the option and, for a list, with this item of it. */
+static bool names_option(const char *message, const struct config_origin *origin)
+{
+	const char *rest = strncmp(message, "--", 2) == 0
+				   ? skip_word(message + 2, origin->option->name)
+				   : NULL;
+
+	if (rest == NULL || origin->option->kind != OPT_TEXTS)
+		return rest != NULL;
+	return skip_word(rest + strspn(rest, ": "), origin->text) != NULL;
+}
+
+static bool names_path(const char *message, const struct config_origin *origin)
+{
+	const char *at = strstr(message, origin->text);
+
+	return origin->option->hint != OPT_HINT_NONE && origin->text[0] == '/' && at != NULL &&
+	       (at == message || at[-1] == ' ') && skip_word(at, origin->text) != NULL;
+}
+
+void config_merge_locate(const struct config_merge *merge, struct err *err)
+{
+	bool has_option = strncmp(err->text, "--", 2) == 0;
+	const struct config_origin *best = NULL;
+
+	/* One item of a list may be a prefix of another, so the longest match wins. */
+	for (const struct config_origin *o = merge->origins; o != NULL; o = o->next)
+		if ((has_option ? names_option(err->text, o) : names_path(err->text, o)) &&
+		    (best == NULL || strlen(o->text) > strlen(best->text)))
+			best = o;
+	if (best != NULL)
+		(void)err_wrap(err, 0, "%s:%zu", best->path, best->line);
+}
+
 void config_merge_release(struct config_merge *merge)
 {
 	arena_release(&merge->memory);
 	merge->values = NULL;
+	merge->origins = NULL;
 }

@@ -21,10 +21,13 @@ struct config_merge_input {
 	size_t source_count;
 };
 
+struct config_origin;
+
 struct config_merge {
 	void *values; /* the verb's config struct */
 	struct opt_set from_file; /* the options whose values come from a file */
 	struct opt_set overridden; /* those that a file sets but the command line overrides */
+	struct config_origin *origins; /* private: the places of the values from files */
 	struct arena memory; /* private: holds values and its strings */
 };
 
@@ -34,6 +37,13 @@ struct config_merge {
  */
 int config_merge_run(struct config_merge *merge, const struct config_merge_input *input,
 		     struct err *err) __attribute__((warn_unused_result));
+
+/*
+ * Prepend "PATH:LINE: " to a message about a value that comes from a file. The message must start
+ * with the option, as in "--listen x: ..." or "--tls-crl requires ...", or contain the absolute
+ * path that a file or directory option has as its value. Any other message is left unchanged.
+ */
+void config_merge_locate(const struct config_merge *merge, struct err *err);
 
 /* Free the values. merge may be zeroed. */
 void config_merge_release(struct config_merge *merge);

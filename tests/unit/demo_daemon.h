@@ -34,7 +34,7 @@ static const struct opt demo_serve_options[] = {
 	{ .name = "hook", .kind = OPT_TEXT, .argument = "COMMAND", DEMO_AT(hook),
 	  .is_reloadable = true },
 	{ .name = "key-file", .kind = OPT_TEXT, .argument = "FILE", DEMO_AT(key_file),
-	  .is_reloadable = true },
+	  .hint = OPT_HINT_FILE, .is_reloadable = true },
 	{ .name = "insecure", .kind = OPT_FLAG, .value = 1, .conflicts = "key-file",
 	  DEMO_AT(is_insecure) },
 	{ .name = "listen", .kind = OPT_TEXTS, .argument = "ADDRESS", DEMO_AT(listen) },

@@ -101,7 +101,7 @@ static void refused(const char *words, int result, const char *message)
 static int apply(void *arg, const void *values, struct err *err)
 {
 	++*(int *)arg;
-	return ((const struct demo_config *)values)->slots == 13 ? err_set(err, -EIO, "unlucky")
+	return ((const struct demo_config *)values)->slots == 13 ? err_set(err, -EIO, "--slots: 13")
 								 : 0;
 }
 
@@ -227,6 +227,30 @@ static void test_config_file__a_file_of_another_user_is_refused(void **state)
 		"hint: chown root ./demo.conf");
 }
 
+static void load_unprivileged(void *arg)
+{
+	(void)arg;
+	if (geteuid() == 0 && seteuid(65534) < 0)
+		_exit(1);
+	if (load_with("", false) == -EACCES)
+		fputs(error.text, stderr);
+}
+
+static void test_config_file__an_unreadable_default_file_is_an_error(void **state)
+{
+	struct unit_child child;
+
+	(void)state;
+	begin();
+	put("demo.conf", "");
+	assert_int_equal(chmod("demo.conf", 0), 0);
+	unit_fork(&child, load_unprivileged, NULL);
+	if (unit_exit_code(&child) == 1)
+		skip();
+	assert_string_equal(child.said, "cannot load ./demo.conf: permission denied; hint: to run "
+					"without it, use --config /dev/null");
+}
+
 static void test_config_file__size_and_number_of_files_are_limited(void **state)
 {
 	char path[100];
@@ -288,7 +312,7 @@ static void test_config_file__a_failed_reload_changes_nothing(void **state)
 	expect_logged("error config: reload failed error=\"./demo.conf:2: slots = 0: must be");
 	put("demo.conf", "hook = new\nlog-format = json\nslots = 13");
 	assert_int_equal(reload(), -EIO);
-	expect_logged("reload failed error=unlucky\n");
+	expect_logged("reload failed error=\"./demo.conf:3: --slots: 13\"\n");
 	assert_string_equal(current()->hook, "old");
 	expect_gauges(false, false);
 	put("demo.conf", "log-format = json");

@@ -184,3 +184,32 @@ static void test_config_merge__the_command_line_overrides_a_conflicting_key(void
 	assert_false(merged("--key-file k", "insecure = yes", "")->is_insecure);
 	assert_null(merged("--insecure", "key-file = k", "")->key_file);
 }
+
+/* Expect that message gets this prefix. */
+static void located(const char *prefix, const char *message)
+{
+	char wanted[200];
+
+	(void)snprintf(wanted, sizeof(wanted), "%s%s", prefix, message);
+	(void)err_set(&error, -EINVAL, "%s", message);
+	config_merge_locate(&merge, &error);
+	assert_string_equal(error.text, wanted);
+}
+
+static void test_config_merge__later_errors_get_the_line_of_their_value(void **state)
+{
+	(void)state;
+	(void)merged("--hook given", "listen = a:1\nlisten = a\nname = x\nhook = y\nslots = 1",
+		     "name = /z\nkey-file = /etc/key\nslots =");
+	located("main:1: ", "--listen a:1: invalid");
+	located("main:2: ", "--listen a: invalid");
+	located("extra:1: ", "--name requires --slots");
+	located("extra:2: ", "cannot read /etc/key: no such file");
+	located("", "cannot read /etc/key.old: no such file");
+	located("", "cannot read /srv/etc/key: no such file");
+	located("", "cannot read /z: no such file");
+	located("", "--listen b: invalid");
+	located("", "--names: invalid");
+	located("", "--hook given: invalid");
+	located("", "--slots: invalid");
+}

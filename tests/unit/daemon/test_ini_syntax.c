@@ -36,8 +36,8 @@ static void test_ini_syntax__entries_have_their_section_and_line(void **state)
 {
 	(void)state;
 	expect(SPAN_LITERAL(""), 0, "");
-	expect(SPAN_LITERAL(
-		       "\xef\xbb\xbf# one\r\na=1\r\n\n ; two\n[job x]\n\tb = \n[empty]\n[s]\nc = 3"),
+	expect(SPAN_LITERAL("\xef\xbb\xbf# one\r\na=1\r\n\n ; two\n"
+			    "[job x]\n\tb = \n[empty]\n[s]\nc = 3"),
 	       0, "2<|a|1>5[job x]6<job x|b|>7[empty]8[s]9<s|c|3>");
 }
 
