@@ -13,6 +13,7 @@
 /* One list generates both the function pointers and the symbol names. */
 #define CURL_FUNCTIONS(X) \
 	X(curl_global_init) \
+	X(curl_version_info) \
 	X(curl_easy_init) \
 	X(curl_easy_cleanup) \
 	X(curl_easy_setopt) \

@@ -9,8 +9,10 @@
 
 #include "base/assert.h"
 #include "base/mem.h"
+#include "net/http/curl_tls.h"
 #include "net/http/http_curl.h"
 #include "net/http/http_direct.h"
+#include "net/tls/tls_client.h"
 #include "os/clock.h"
 #include "os/fd.h"
 
@@ -23,9 +25,16 @@ enum {
 struct http_client {
 	struct http_direct *direct;
 	struct http_curl *curl; /* NULL until it is needed */
+	struct tls_client *tls;
 	int epoll_fd;
 	int wake_fd; /* borrowed; in epoll_fd with event data 0; -1: none */
 };
+
+int http_client_set_tls(struct http_client *client, const struct tls_options *options,
+			struct err *err)
+{
+	return tls_client_set(client->tls, options, err);
+}
 
 struct http_exchange *http_client_start(struct http_client *client, const struct http_call *call)
 {
@@ -34,10 +43,11 @@ struct http_exchange *http_client_start(struct http_client *client, const struct
 	if (x != NULL)
 		return x;
 	if (client->curl == NULL)
-		client->curl = http_curl_new(client->epoll_fd);
-	return client->curl != NULL
-		       ? http_curl_start(client->curl, call)
-		       : http_direct_refuse(client->direct, call, "libcurl is not installed");
+		client->curl = http_curl_new(client->epoll_fd, client->tls);
+	if (client->curl == NULL)
+		return http_direct_refuse(client->direct, call, "libcurl is not installed");
+	x = http_curl_start(client->curl, call);
+	return x != NULL ? x : http_direct_refuse(client->direct, call, CURL_TLS_UNSUPPORTED);
 }
 
 void http_client_cancel(struct http_client *client, struct http_exchange *exchange)
@@ -123,7 +133,8 @@ int http_client_open(struct http_client **out, struct err *err)
 	client = mem_zalloc(1, sizeof(*client));
 	client->epoll_fd = fd;
 	client->wake_fd = -1;
-	client->direct = http_direct_new(fd);
+	client->tls = tls_client_new(NULL, "http/1.1");
+	client->direct = http_direct_new(fd, client->tls);
 	*out = client;
 	return 0;
 }
@@ -134,6 +145,7 @@ void http_client_free(struct http_client *client)
 		return;
 	http_curl_free(client->curl);
 	http_direct_free(client->direct);
+	tls_client_free(client->tls);
 	(void)fd_close(client->epoll_fd); /* it holds no data */
 	mem_free(client);
 }

@@ -1,9 +1,9 @@
 /*
  * A single-threaded HTTP client with concurrent requests and persistent connections.
  *
- * Requests to a host name or over TLS need libcurl (any flavor). It is loaded on first use, because
- * loading takes longer than most tools run. If it is not installed, such requests end with
- * HTTP_NOT_SENT.
+ * Requests to a host name need libcurl (any flavor), and https needs libssl. Each is loaded on
+ * first use, because loading takes longer than most tools run. If it is not installed, such
+ * requests end with HTTP_NOT_SENT.
  *
  *	http_client_open(&client, &err);
  *	http_client_start(client, &(struct http_call){ .url = url, .body = body, .timeout_ms = 5000,
@@ -24,6 +24,7 @@
 
 #include "base/err.h"
 #include "base/span.h"
+#include "net/tls/tls_options.h"
 
 struct http_client;
 struct http_exchange; /* a request in progress, owned by its client */
@@ -38,6 +39,8 @@ struct http_answer {
 	enum http_outcome outcome;
 	unsigned status; /* HTTP status; 0 if none arrived */
 	bool is_late; /* the request timed out */
+	/* One side refused the other's certificate, so an immediate retry would fail too. */
+	bool is_denied;
 	struct span body; /* valid during the callback; empty if on_body is set */
 	const char *reason; /* error message, unless the outcome is HTTP_ANSWERED */
 };
@@ -72,6 +75,15 @@ int http_client_open(struct http_client **out, struct err *err) __attribute__((w
 
 /* Free the client, and cancel its requests without callbacks. Accepts NULL. */
 void http_client_free(struct http_client *client);
+
+/*
+ * Set the TLS files for new https connections; options is copied. By default, the client trusts the
+ * system's CAs and presents no certificate. The files are validated now, and are loaded again
+ * before a connection if they have changed. Return 0, or an error of tls_credentials_open, after
+ * which the previous files stay in use. libssl is not loaded if no file is specified.
+ */
+int http_client_set_tls(struct http_client *client, const struct tls_options *options,
+			struct err *err) __attribute__((warn_unused_result));
 
 /*
  * Start a request. The returned handle is valid until on_done is called or the request is

@@ -10,6 +10,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <string.h>
+#include <strings.h>
 #include <sys/epoll.h>
 
 #include "base/assert.h"
@@ -17,6 +18,7 @@
 #include "base/mem.h"
 #include "collections/list.h"
 #include "net/http/curl_library.h"
+#include "net/http/curl_tls.h"
 #include "net/limit.h"
 #include "os/clock.h"
 #include "os/fd.h"
@@ -29,7 +31,10 @@ struct request {
 	const struct curl_library *curl;
 	CURL *easy;
 	struct curl_slist *headers;
+	struct curl_tls tls;
+	bool is_https;
 	unsigned send_count;
+	unsigned sent_on; /* tls.connection_count when the request was last sent */
 	char reason[CURL_ERROR_SIZE];
 };
 
@@ -37,6 +42,7 @@ struct http_curl {
 	const struct curl_library *curl;
 	CURLM *multi;
 	struct http_exchange *active;
+	struct tls_client *tls;
 	int epoll_fd;
 	uint64_t timer_ms; /* when libcurl must be called next; UINT64_MAX: no timeout */
 };
@@ -87,6 +93,7 @@ static int on_send(void *arg, char *to, char *from, int to_port, int from_port)
 	if (r->send_count > 0 && !r->x.call.is_repeatable)
 		return CURL_PREREQFUNC_ABORT;
 	r->send_count++;
+	r->sent_on = r->tls.connection_count;
 	return CURL_PREREQFUNC_OK;
 }
 
@@ -140,7 +147,6 @@ static void set_call(struct request *r, const struct http_call *call)
 	if (call->is_isolated) {
 		r->curl->curl_easy_setopt(easy, CURLOPT_FRESH_CONNECT, 1L);
 		r->curl->curl_easy_setopt(easy, CURLOPT_FORBID_REUSE, 1L);
-		r->curl->curl_easy_setopt(easy, CURLOPT_SSL_SESSIONID_CACHE, 0L);
 		r->curl->curl_easy_setopt(easy, CURLOPT_DNS_CACHE_TIMEOUT, 0L);
 	}
 	set_headers(r, call);
@@ -186,6 +192,12 @@ struct http_exchange *http_curl_start(struct http_curl *c, const struct http_cal
 	set_options(r);
 	set_call(r, call);
 	LIST_PUSH(&c->active, &r->x);
+	r->tls.client = c->tls;
+	r->is_https = strncasecmp(call->url, "https:", 6) == 0;
+	if (r->is_https && !curl_tls_apply(&r->tls, r->easy, tls_client_options(c->tls))) {
+		http_curl_cancel(&r->x);
+		return NULL;
+	}
 	code = c->curl->curl_multi_add_handle(c->multi, r->easy);
 	assert(code == CURLM_OK);
 	return &r->x;
@@ -199,30 +211,63 @@ void http_curl_cancel(struct http_exchange *x)
 	r->curl->curl_multi_remove_handle(r->owner->multi, r->easy);
 	r->curl->curl_easy_cleanup(r->easy);
 	r->curl->curl_slist_free_all(r->headers);
+	curl_tls_release(&r->tls);
 	buf_release(&x->body);
 	mem_free(r);
 }
 
 /* --- Events and completion. */
 
+static bool has_received(const struct request *r)
+{
+	long head_bytes = 0;
+
+	r->curl->curl_easy_getinfo(r->easy, CURLINFO_HEADER_SIZE, &head_bytes);
+	return head_bytes > 0;
+}
+
+/* Return whether the server closed a new connection without sending anything. */
+static bool is_closed_at_once(const struct request *r, CURLcode result)
+{
+	long connections = 0;
+
+	r->curl->curl_easy_getinfo(r->easy, CURLINFO_NUM_CONNECTS, &connections);
+	return (result == CURLE_GOT_NOTHING || result == CURLE_RECV_ERROR) && connections > 0 &&
+	       !has_received(r);
+}
+
+static const char *reason_of(const struct request *r, CURLcode result)
+{
+	if (buf_error(&r->x.body) < 0)
+		return "the response is too large";
+	if (!r->is_https && is_closed_at_once(r, result))
+		return HTTP_CLOSED_PLAIN_REASON;
+	if (result == CURLE_ABORTED_BY_CALLBACK)
+		return HTTP_CLOSED_REASON;
+	if (result == CURLE_UNSUPPORTED_PROTOCOL)
+		return "the response is not valid HTTP";
+	return r->reason[0] != '\0' ? r->reason : r->curl->curl_easy_strerror(result);
+}
+
 static void finish(struct request *r, CURLcode result)
 {
 	struct http_answer answer = { .outcome = HTTP_ANSWERED, .body = buf_span(&r->x.body) };
 	long status = 0;
+	struct err err;
+	int error;
 
 	r->curl->curl_easy_getinfo(r->easy, CURLINFO_RESPONSE_CODE, &status);
 	answer.status = (unsigned)status;
 	answer.is_late = result == CURLE_OPERATION_TIMEDOUT;
 	if (result != CURLE_OK) {
+		answer.reason = reason_of(r, result);
+		error = curl_tls_failure(&r->tls, result, answer.reason, &err);
+		answer.reason = error < 0 ? err.text : answer.reason;
+		answer.is_denied = error == -EKEYREJECTED && !has_received(r);
+		/* In TLS 1.3 a refusal arrives after the request, which the server never read. */
+		if (answer.is_denied && r->send_count > 0 && r->sent_on == r->tls.connection_count)
+			r->send_count--;
 		answer.outcome = r->send_count == 0 ? HTTP_NOT_SENT : HTTP_UNKNOWN;
-		answer.reason =
-			r->reason[0] != '\0' ? r->reason : r->curl->curl_easy_strerror(result);
-		if (buf_error(&r->x.body) < 0)
-			answer.reason = "the response is too large";
-		else if (result == CURLE_ABORTED_BY_CALLBACK)
-			answer.reason = "the connection closed before a response arrived";
-		else if (result == CURLE_UNSUPPORTED_PROTOCOL)
-			answer.reason = "the response is not valid HTTP";
 	}
 	r->x.call.on_done(r->x.call.arg, &answer);
 	http_curl_cancel(&r->x);
@@ -279,7 +324,7 @@ static CURLM *open_multi(const struct curl_library *curl, int any_fd)
 	return multi;
 }
 
-struct http_curl *http_curl_new(int epoll_fd)
+struct http_curl *http_curl_new(int epoll_fd, struct tls_client *tls)
 {
 	const struct curl_library *curl = curl_library_load(NULL);
 	struct http_curl *c;
@@ -289,6 +334,7 @@ struct http_curl *http_curl_new(int epoll_fd)
 	c = mem_zalloc(1, sizeof(*c));
 	c->curl = curl;
 	c->epoll_fd = epoll_fd;
+	c->tls = tls;
 	c->timer_ms = UINT64_MAX;
 	c->multi = open_multi(curl, epoll_fd);
 	assert(c->multi != NULL); /* fails only if out of memory */

@@ -1,23 +1,25 @@
 /*
- * The libcurl backend of net/http/http_client, for host names, which it resolves asynchronously,
- * and for TLS. Private to http_client, whose header defines the semantics.
+ * The libcurl backend of net/http/http_client, for host names, which it resolves asynchronously.
+ * Private to http_client, whose header defines the semantics.
  */
 #ifndef NET_HTTP_HTTP_CURL_H
 #define NET_HTTP_HTTP_CURL_H
 
 #include "net/http/http_exchange.h"
+#include "net/tls/tls_client.h"
 
 struct http_curl;
 
 /*
  * Create the backend, or return NULL if libcurl is not installed. Its sockets are added to epoll_fd
- * with the event data 2 * fd + 1, which is odd and so cannot be a pointer.
+ * with the event data 2 * fd + 1, which is odd and so cannot be a pointer. tls is borrowed.
  */
-struct http_curl *http_curl_new(int epoll_fd);
+struct http_curl *http_curl_new(int epoll_fd, struct tls_client *tls);
 
 /* Free the backend, and cancel its requests without callbacks. Accepts NULL. */
 void http_curl_free(struct http_curl *c);
 
+/* Start a request. Return NULL if libcurl cannot use the TLS files. */
 struct http_exchange *http_curl_start(struct http_curl *c, const struct http_call *call);
 void http_curl_cancel(struct http_exchange *x);
 

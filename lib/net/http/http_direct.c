@@ -25,6 +25,7 @@ enum {
 
 struct http_direct {
 	int epoll_fd; /* borrowed from the client */
+	struct tls_client *tls; /* likewise */
 	struct http_exchange *busy, *over, *kept;
 	size_t kept_count;
 	uint64_t due_ms; /* no request times out before this */
@@ -62,6 +63,7 @@ static void free_wire(struct http_direct *d, struct http_wire *w)
 	LIST_UNLINK(&w->x);
 	http_wire_close(w);
 	buf_release(&w->head);
+	mem_free(w->tls_failure);
 	buf_release(&w->x.body);
 	mem_free(w);
 }
@@ -73,7 +75,7 @@ static void keep_alive(struct http_direct *d, struct http_wire *w)
 	w->is_kept = w->is_used = true;
 }
 
-static struct http_wire *reuse_kept(struct http_direct *d, const struct address *address)
+static struct http_wire *reuse_kept(struct http_direct *d, const struct http_target *to)
 {
 	struct http_exchange *next;
 
@@ -81,7 +83,7 @@ static struct http_wire *reuse_kept(struct http_direct *d, const struct address 
 		struct http_wire *w = wire_of(x);
 
 		next = x->next;
-		if (!address_equal(&w->address, address))
+		if (!address_equal(&w->address, &to->address) || (w->tls != NULL) != to->is_tls)
 			continue;
 		if (http_wire_is_alive(w)) {
 			move(w, &d->busy);
@@ -109,7 +111,7 @@ static void set_call(struct http_direct *d, struct http_wire *w, const struct ht
 	w->x.call = *call;
 	w->x.call.url = w->x.call.authorization = w->x.call.headers = NULL;
 	w->sent = 0;
-	w->has_received = w->is_over = w->is_late = false;
+	w->has_received = w->is_over = w->is_late = w->is_resent = false;
 	w->outcome = HTTP_NOT_SENT;
 	http_response_start(&w->response);
 	w->error = 0;
@@ -129,10 +131,11 @@ struct http_exchange *http_direct_start(struct http_direct *d, const struct http
 		return NULL;
 	/* A stream occupies its connection to the end, so leave the idle ones to other requests. */
 	if (call->on_body == NULL && !call->is_isolated)
-		w = reuse_kept(d, &to.address);
+		w = reuse_kept(d, &to);
 	if (w == NULL)
 		w = new_wire(d);
 	w->address = to.address;
+	w->tls = to.is_tls ? d->tls : NULL;
 	set_call(d, w, call);
 	http_target_write(&to, call, &w->head);
 	assert(buf_error(&w->head) == 0); /* callers keep headers within the limit */
@@ -165,7 +168,8 @@ void http_direct_event(struct http_direct *d, struct http_exchange *x, uint32_t 
 	struct http_wire *w = wire_of(x);
 
 	if (w->is_kept) {
-		free_wire(d, w); /* the server closed the idle connection */
+		if (!http_wire_is_alive(w))
+			free_wire(d, w);
 		return;
 	}
 	http_wire_event(w, events);
@@ -201,7 +205,8 @@ static void report_done(struct http_direct *d, struct http_wire *w)
 	bool is_answered = w->outcome == HTTP_ANSWERED;
 	struct http_answer answer = { .outcome = w->outcome,
 				      .status = w->response.status,
-				      .is_late = w->is_late };
+				      .is_late = w->is_late,
+				      .is_denied = w->error == -EKEYREJECTED };
 	struct http_call call = w->x.call;
 	struct buf body = w->x.body;
 	struct err err;
@@ -241,11 +246,12 @@ uint64_t http_direct_due_ms(const struct http_direct *d)
 
 /* --- Setup and cleanup. */
 
-struct http_direct *http_direct_new(int epoll_fd)
+struct http_direct *http_direct_new(int epoll_fd, struct tls_client *tls)
 {
 	struct http_direct *d = mem_zalloc(1, sizeof(*d));
 
 	d->epoll_fd = epoll_fd;
+	d->tls = tls;
 	d->due_ms = UINT64_MAX;
 	return d;
 }

@@ -1,16 +1,21 @@
 /*
- * The built-in backend of net/http/http_client, for plain HTTP to a numeric address, which covers
- * nearly all requests of the tools. Private to http_client, whose header defines the semantics.
+ * The built-in backend of net/http/http_client, for http and https to a numeric address, which
+ * covers nearly all requests of the tools. Private to http_client, whose header defines the
+ * semantics.
  */
 #ifndef NET_HTTP_HTTP_DIRECT_H
 #define NET_HTTP_HTTP_DIRECT_H
 
 #include "net/http/http_exchange.h"
+#include "net/tls/tls_client.h"
 
 struct http_direct; /* a client's active and idle connections */
 
-/* Create the backend. Its sockets are added to epoll_fd, with the exchange as the event data. */
-struct http_direct *http_direct_new(int epoll_fd);
+/*
+ * Create the backend. Its sockets are added to epoll_fd, with the exchange as the event data. tls
+ * is borrowed.
+ */
+struct http_direct *http_direct_new(int epoll_fd, struct tls_client *tls);
 
 /* Free the backend, and cancel its requests without callbacks. */
 void http_direct_free(struct http_direct *d);

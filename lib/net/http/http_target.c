@@ -9,13 +9,15 @@
 
 bool http_target_of(const char *url, struct http_target *out)
 {
-	struct span scheme = SPAN_LITERAL("http://"), rest = span_str(url);
+	struct span scheme, rest = span_str(url);
 	char with_port[ADDRESS_TEXT_BYTES];
 
 	for (size_t i = 0; i < rest.len; i++)
 		if ((unsigned char)rest.data[i] <= ' ' || rest.data[i] == 0x7f ||
 		    rest.data[i] == '#')
 			return false;
+	out->is_tls = span_starts(rest, SPAN_LITERAL("https://"));
+	scheme = span_str(out->is_tls ? "https://" : "http://");
 	if (!span_starts(rest, scheme))
 		return false;
 	rest = span_from(rest, scheme.len);
@@ -23,9 +25,10 @@ bool http_target_of(const char *url, struct http_target *out)
 	out->path = span_from(rest, out->host.len);
 	if (address_parse(out->host, &out->address))
 		return true;
-	if (out->host.len > sizeof(with_port) - sizeof(":80"))
+	if (out->host.len > sizeof(with_port) - sizeof(":443"))
 		return false;
-	(void)snprintf(with_port, sizeof(with_port), "%.*s:80", (int)out->host.len, out->host.data);
+	(void)snprintf(with_port, sizeof(with_port), "%.*s:%s", (int)out->host.len, out->host.data,
+		       out->is_tls ? "443" : "80");
 	return address_parse(span_str(with_port), &out->address);
 }
 

@@ -12,11 +12,12 @@
 struct http_target {
 	struct address address;
 	struct span host, path; /* views of the URL */
+	bool is_tls;
 };
 
 /*
- * Parse a URL such as "http://127.0.0.1:2379/path". Return false for a host name, another scheme,
- * or anything unusual.
+ * Parse a URL such as "http://127.0.0.1:2379/path" or "https://[::1]". Return false for a host
+ * name, another scheme, or anything unusual.
  */
 bool http_target_of(const char *url, struct http_target *out);
 

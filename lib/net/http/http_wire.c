@@ -4,12 +4,17 @@
  *
  * A reused connection may close during a request. If nothing was sent or the request is repeatable,
  * it is sent once more on a new connection.
+ *
+ * In TLS 1.3, a client's handshake ends before the server has verified the client's certificate.
+ * A refusal then arrives in place of the response, and proves that the request was never read.
  */
 #include "net/http/http_wire.h"
 
 #include <errno.h>
+#include <string.h>
 #include <sys/epoll.h>
 
+#include "base/mem.h"
 #include "net/socket.h"
 #include "os/fd.h"
 
@@ -31,6 +36,70 @@ static void fail(struct http_wire *w, int error)
 	w->is_over = true;
 }
 
+/* --- TLS. */
+
+static bool is_tls_error(const struct http_wire *w, int64_t result)
+{
+	return w->session != NULL &&
+	       (result == -EKEYREJECTED || result == -EKEYREVOKED || result == -EPROTO);
+}
+
+static void fail_tls(struct http_wire *w, int error, const char *reason)
+{
+	struct err err;
+
+	tls_client_explain(w->tls, reason, &err);
+	mem_free(w->tls_failure);
+	w->reason = w->tls_failure = mem_copy(err.text, strlen(err.text));
+	w->error = error;
+	w->is_over = true;
+	if (error == -EKEYREJECTED && !w->is_resent)
+		w->outcome = HTTP_NOT_SENT;
+}
+
+static void start_session(struct http_wire *w)
+{
+	struct tls_credentials *credentials;
+	char host[ADDRESS_TEXT_BYTES];
+	struct err err;
+	int r = tls_client_credentials(w->tls, &credentials, &err);
+
+	if (r < 0) {
+		fail_tls(w, r, err.text);
+		return;
+	}
+	(void)address_text(&w->address, host); /* returns host */
+	*strrchr(host, ':') = '\0';
+	w->session = tls_session_connect(credentials, w->fd, host);
+	w->phase = HTTP_WIRE_HANDSHAKE;
+}
+
+/* Continue connecting, and then the handshake. */
+static void establish(struct http_wire *w)
+{
+	int r;
+
+	if (w->phase == HTTP_WIRE_CONNECTING) {
+		r = socket_error(w->fd);
+		if (r < 0)
+			fail(w, r);
+		else if (socket_is_connected(w->fd))
+			start_session(w);
+	}
+	if (w->phase != HTTP_WIRE_HANDSHAKE)
+		return;
+	r = tls_session_handshake(w->session);
+	if (r == 0)
+		w->phase = HTTP_WIRE_OPEN;
+	else if (r != -EAGAIN)
+		fail_tls(w, r, tls_session_error(w->session));
+}
+
+static bool has_tls_output(const struct http_wire *w)
+{
+	return w->session != NULL && w->error == 0 && tls_session_has_output(w->session);
+}
+
 /* --- Sending. */
 
 static void send_some(struct http_wire *w)
@@ -43,27 +112,31 @@ static void send_some(struct http_wire *w)
 		body = span_from(body, w->sent - w->head.size);
 	parts[0] = (struct iovec){ (char *)(uintptr_t)head.data, head.len };
 	parts[1] = (struct iovec){ (char *)(uintptr_t)body.data, body.len };
-	n = socket_write(w->fd, parts, 2);
-	if (n > 0) {
-		w->sent += (size_t)n;
+	n = w->session != NULL ? tls_session_write(w->session, parts, 2)
+			       : socket_write(w->fd, parts, 2);
+	/* TLS may have buffered bytes that it does not count yet, and send them later. */
+	if (n > 0 || (n == -EAGAIN && w->session != NULL))
 		w->outcome = HTTP_UNKNOWN;
-	} else if (n != -EAGAIN) {
+	if (n > 0)
+		w->sent += (size_t)n;
+	else if (is_tls_error(w, n))
+		fail_tls(w, (int)n, tls_session_error(w->session));
+	else if (n != -EAGAIN)
 		w->error = (int)n; /* a response to the part already sent may still arrive */
-	}
 }
 
 static bool has_more(const struct http_wire *w)
 {
-	return w->error == 0 && w->sent < size_of(w);
+	return w->phase == HTTP_WIRE_OPEN && w->error == 0 && w->sent < size_of(w);
 }
 
-static void send_request(struct http_wire *w)
+static void update_events(struct http_wire *w)
 {
-	struct epoll_event event = { .data = { .u64 = (uintptr_t)&w->x } };
+	struct epoll_event event = { .events = EPOLLIN, .data = { .u64 = (uintptr_t)&w->x } };
 	int operation = w->events == 0 ? EPOLL_CTL_ADD : EPOLL_CTL_MOD;
 
-	send_some(w);
-	event.events = has_more(w) ? EPOLLIN | EPOLLOUT : EPOLLIN;
+	if (w->phase == HTTP_WIRE_CONNECTING || has_more(w) || has_tls_output(w))
+		event.events |= EPOLLOUT;
 	if (event.events == w->events)
 		return;
 	if (epoll_ctl(w->epoll_fd, operation, w->fd, &event) < 0)
@@ -71,10 +144,23 @@ static void send_request(struct http_wire *w)
 	w->events = event.events;
 }
 
+static void send_request(struct http_wire *w)
+{
+	if (w->phase != HTTP_WIRE_OPEN)
+		establish(w);
+	if (has_more(w))
+		send_some(w);
+	else if (has_tls_output(w))
+		(void)tls_session_flush(w->session); /* the next read reports an error */
+	if (!w->is_over)
+		update_events(w);
+}
+
 void http_wire_start(struct http_wire *w)
 {
 	if (w->fd < 0) {
 		w->is_used = false;
+		w->phase = w->tls != NULL ? HTTP_WIRE_CONNECTING : HTTP_WIRE_OPEN;
 		w->fd = socket_connect(&w->address);
 	}
 	if (w->fd < 0)
@@ -88,11 +174,14 @@ void http_wire_start(struct http_wire *w)
 /* Handle a connection that closed before the response was complete. */
 static void on_disconnect(struct http_wire *w, int error)
 {
-	if (!w->is_used || w->has_received || (w->sent > 0 && !w->x.call.is_repeatable)) {
+	bool is_sent = w->outcome != HTTP_NOT_SENT;
+
+	if (!w->is_used || w->has_received || (is_sent && !w->x.call.is_repeatable)) {
 		fail(w, error);
 		return;
 	}
 	http_wire_close(w);
+	w->is_resent = is_sent;
 	w->sent = 0;
 	w->error = 0;
 	http_wire_start(w);
@@ -109,15 +198,22 @@ static bool add_piece(void *arg, struct span piece)
 	return false;
 }
 
-static void read_answer(struct http_wire *w)
+static int64_t read_some(const struct http_wire *w, char *bytes, size_t size)
+{
+	return w->session != NULL ? tls_session_read(w->session, bytes, size)
+				  : socket_read(w->fd, bytes, size);
+}
+
+/* Read once. Return whether more of the response is buffered in this process. */
+static bool read_answer(struct http_wire *w)
 {
 	char bytes[READ_BYTES];
-	int64_t n = socket_read(w->fd, bytes, sizeof(bytes));
+	int64_t n = read_some(w, bytes, sizeof(bytes));
 	struct span rest = span_of(bytes, n > 0 ? (size_t)n : 0);
 	enum http_parse_result result = HTTP_PARSE_MORE;
 
 	if (n == -EAGAIN)
-		return;
+		return false;
 	w->has_received = w->has_received || n > 0;
 	if (n >= 0)
 		result = http_response(&w->response, &rest, add_piece, w);
@@ -125,7 +221,10 @@ static void read_answer(struct http_wire *w)
 		w->outcome = HTTP_ANSWERED;
 		w->is_over = true;
 		/* Do not reuse the connection after extra data or a premature response. */
-		w->response.is_kept = w->response.is_kept && rest.len == 0 && w->sent == size_of(w);
+		w->response.is_kept = w->response.is_kept && rest.len == 0 &&
+				      w->sent == size_of(w) && !has_tls_output(w);
+	} else if (is_tls_error(w, n)) {
+		fail_tls(w, (int)n, tls_session_error(w->session));
 	} else if (n <= 0) {
 		on_disconnect(w, (int)n);
 	} else if (result == HTTP_PARSE_BAD) {
@@ -133,14 +232,23 @@ static void read_answer(struct http_wire *w)
 			w->reason = "the response is not valid HTTP";
 		w->is_over = true;
 	}
+	return n > 0 && !w->is_over && w->session != NULL && tls_session_has_input(w->session);
 }
 
 void http_wire_event(struct http_wire *w, uint32_t events)
 {
-	if (has_more(w) && (events & ~(uint32_t)EPOLLIN) != 0)
+	bool may_read = (events & ~(uint32_t)EPOLLOUT) != 0;
+
+	if (w->phase != HTTP_WIRE_OPEN) {
 		send_request(w);
-	if ((events & ~(uint32_t)EPOLLOUT) != 0)
-		read_answer(w);
+		may_read = w->session != NULL && tls_session_has_input(w->session);
+	} else if ((events & ~(uint32_t)EPOLLIN) != 0) {
+		send_request(w);
+	}
+	while (may_read && !w->is_over && w->phase == HTTP_WIRE_OPEN)
+		may_read = read_answer(w);
+	if (!w->is_over && w->session != NULL)
+		update_events(w); /* a read may have produced output */
 }
 
 /* --- Between requests. */
@@ -150,12 +258,16 @@ bool http_wire_is_alive(const struct http_wire *w)
 {
 	char byte;
 
-	return socket_read(w->fd, &byte, 1) == -EAGAIN;
+	return read_some(w, &byte, 1) == -EAGAIN;
 }
 
 /* Remove the socket from epoll explicitly, because a forked child may still hold it open. */
 void http_wire_close(struct http_wire *w)
 {
+	if (w->session != NULL && w->phase == HTTP_WIRE_OPEN && w->outcome == HTTP_ANSWERED)
+		tls_session_end(w->session);
+	tls_session_free(w->session);
+	w->session = NULL;
 	if (w->events != 0)
 		(void)epoll_ctl(w->epoll_fd, EPOLL_CTL_DEL, w->fd, NULL); /* cannot fail */
 	if (w->fd >= 0)
@@ -168,11 +280,18 @@ const char *http_wire_reason(const struct http_wire *w, struct err *err)
 {
 	char address[ADDRESS_TEXT_BYTES];
 
-	if (w->reason != NULL)
-		return w->reason;
+	if (w->reason != NULL) {
+		err_set(err, 0, "%s", w->reason); /* the wire may be freed first */
+		return err->text;
+	}
+	if (w->phase == HTTP_WIRE_HANDSHAKE && w->is_late)
+		return "timed out during the TLS handshake";
+	if (w->sent > 0 && w->is_late)
+		return "timed out waiting for a response";
+	if (w->sent > 0 && w->tls == NULL && !w->is_used && !w->has_received)
+		return HTTP_CLOSED_PLAIN_REASON;
 	if (w->sent > 0)
-		return w->is_late ? "timed out waiting for a response"
-				  : "the connection closed before a response arrived";
+		return HTTP_CLOSED_REASON;
 	err_set_errno(err, w->error);
 	err_wrap(err, 0, "cannot connect to %s", address_text(&w->address, address));
 	return err->text;

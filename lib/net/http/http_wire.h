@@ -8,10 +8,21 @@
 #include "net/address.h"
 #include "net/http/http_exchange.h"
 #include "net/http/http_response.h"
+#include "net/tls/tls_client.h"
+#include "net/tls/tls_session.h"
+
+enum http_wire_phase {
+	HTTP_WIRE_OPEN, /* requests can be written; a plain socket may still be connecting */
+	HTTP_WIRE_CONNECTING, /* TLS only */
+	HTTP_WIRE_HANDSHAKE
+};
 
 struct http_wire {
 	struct http_exchange x; /* must be first: the two are cast to each other */
 	struct address address;
+	struct tls_client *tls; /* borrowed; NULL: plain text */
+	struct tls_session *session; /* NULL unless a TLS connection is open */
+	enum http_wire_phase phase;
 	int epoll_fd, fd; /* fd is -1 while disconnected */
 	uint32_t events; /* registered epoll events; 0: not registered */
 	bool is_used; /* it has carried an earlier request */
@@ -19,12 +30,14 @@ struct http_wire {
 	struct buf head;
 	size_t sent; /* bytes of the headers and body sent so far */
 	bool has_received; /* part of a response has arrived */
+	bool is_resent; /* it may have been sent on a previous connection */
 	/* The request has ended; see outcome. */
 	bool is_over;
 	enum http_outcome outcome; /* the outcome if the request ended now */
 	struct http_response response;
-	int error; /* the first socket error, as a negative errno */
+	int error; /* the first error of the socket or of TLS, as a negative errno */
 	const char *reason; /* message for any other failure, or NULL */
+	char *tls_failure; /* owned storage for a reason from TLS, or NULL */
 	/* used by net/http/http_direct */
 	/* Absolute deadlines of the whole request and of connecting; UINT64_MAX: none. */
 	uint64_t late_ms, connect_late_ms;

@@ -33,4 +33,10 @@ void tls_binding_release(struct tls_binding *b);
  */
 bool tls_binding_is_withdrawn(struct tls_binding *b);
 
+/*
+ * Give another library's context the certificates and the policy of a client's credentials. Return
+ * false if libssl refuses them.
+ */
+bool tls_binding_share(const struct tls_credentials *credentials, SSL_CTX *context);
+
 #endif

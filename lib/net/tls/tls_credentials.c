@@ -386,3 +386,22 @@ bool tls_binding_is_withdrawn(struct tls_binding *b)
 	return find_key(&b->credentials->material, span_of(b->key_name, TLS_KEY_NAME_BYTES)) ==
 	       NULL;
 }
+
+bool tls_binding_share(const struct tls_credentials *credentials, SSL_CTX *context)
+{
+	const struct tls_library *lib = credentials->lib;
+	SSL_CTX *own = credentials->material.context;
+	X509 *certificate = lib->SSL_CTX_get0_certificate(own);
+	STACK_OF(X509) *chain = NULL;
+
+	set_policy(lib, context);
+	lib->ERR_clear_error();
+	lib->SSL_CTX_set_verify(context, SSL_VERIFY_PEER, NULL);
+	if (lib->SSL_CTX_ctrl(context, SSL_CTRL_SET_VERIFY_CERT_STORE, 1,
+			      lib->SSL_CTX_get_cert_store(own)) != 1)
+		return false;
+	return certificate == NULL ||
+	       (lib->SSL_CTX_ctrl(own, SSL_CTRL_GET_CHAIN_CERTS, 0, &chain) == 1 &&
+		lib->SSL_CTX_use_cert_and_key(context, certificate,
+					      lib->SSL_CTX_get0_privatekey(own), chain, 1) == 1);
+}

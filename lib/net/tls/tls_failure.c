@@ -115,9 +115,14 @@ static const char *explain_certificate(const struct tls_binding *b, long reason)
 
 int tls_failure_describe(const struct tls_binding *b, char text[static TLS_FAILURE_BYTES])
 {
+	return tls_failure_explain(b, b->lib->ERR_peek_last_error(), text);
+}
+
+int tls_failure_explain(const struct tls_binding *b, unsigned long error,
+			char text[static TLS_FAILURE_BYTES])
+{
 	const struct tls_library *lib = b->lib;
 	const char *peer = lib->SSL_is_server(b->ssl) ? "client" : "server";
-	unsigned long error = lib->ERR_peek_last_error();
 	long reason = ERR_GET_REASON(error), verified = lib->SSL_get_verify_result(b->ssl);
 	const char *why, *detail = "";
 	int r = -EKEYREJECTED;

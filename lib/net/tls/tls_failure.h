@@ -16,4 +16,8 @@ enum {
  */
 int tls_failure_describe(const struct tls_binding *b, char text[static TLS_FAILURE_BYTES]);
 
+/* Like tls_failure_describe, for an error code of libssl that need not be in the queue. */
+int tls_failure_explain(const struct tls_binding *b, unsigned long error,
+			char text[static TLS_FAILURE_BYTES]);
+
 #endif

@@ -44,6 +44,8 @@
 	X(SSL_CTX_check_private_key) \
 	X(SSL_CTX_ctrl) \
 	X(SSL_CTX_free) \
+	X(SSL_CTX_get0_certificate) \
+	X(SSL_CTX_get0_privatekey) \
 	X(SSL_CTX_get_cert_store) \
 	X(SSL_CTX_get_ex_data) \
 	X(SSL_CTX_get_security_level) \
@@ -55,14 +57,17 @@
 	X(SSL_CTX_set_ciphersuites) \
 	X(SSL_CTX_set_default_verify_paths) \
 	X(SSL_CTX_set_ex_data) \
+	X(SSL_CTX_set_info_callback) \
 	X(SSL_CTX_set_num_tickets) \
 	X(SSL_CTX_set_options) \
 	X(SSL_CTX_set_psk_find_session_callback) \
 	X(SSL_CTX_set_psk_use_session_callback) \
 	X(SSL_CTX_set_security_level) \
 	X(SSL_CTX_set_verify) \
+	X(SSL_CTX_up_ref) \
 	X(SSL_CTX_use_PrivateKey) \
 	X(SSL_CTX_use_PrivateKey_file) \
+	X(SSL_CTX_use_cert_and_key) \
 	X(SSL_CTX_use_certificate) \
 	X(SSL_CTX_use_certificate_chain_file) \
 	X(SSL_SESSION_free) \

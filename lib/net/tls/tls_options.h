@@ -7,6 +7,7 @@
 #ifndef NET_TLS_TLS_OPTIONS_H
 #define NET_TLS_TLS_OPTIONS_H
 
+#include <stdbool.h>
 #include <stddef.h>
 
 #include "cli/opt.h"
@@ -60,5 +61,23 @@ struct tls_options tls_options_merge(struct tls_options options, struct tls_opti
  * HOLDFAST_TLS_CRL. Empty variables are ignored. The result may point into the environment.
  */
 struct tls_options tls_options_with_environment(struct tls_options options);
+
+/* Return SSL_CERT_FILE or SSL_CERT_DIR, which a client uses if no CA is specified, or NULL. */
+const char *tls_options_default_ca(void);
+const char *tls_options_default_ca_directory(void);
+
+/*
+ * Return the exit status for an error from loading the files, such as tls_credentials_open gives.
+ */
+enum exit_code tls_options_exit(int error);
+
+/* Return whether any file is specified. */
+bool tls_options_is_specified(struct tls_options options);
+
+/* Return options with copies of its paths. Free them with tls_options_release. */
+struct tls_options tls_options_copy(struct tls_options options);
+
+/* Free the paths of a copy, and reset it. */
+void tls_options_release(struct tls_options *copy);
 
 #endif

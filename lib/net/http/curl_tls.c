@@ -1,0 +1,105 @@
+/*
+ * The usual libcurl uses the same libssl as net/tls, and lets the caller configure the context of
+ * each connection. Certificates are then verified by the same code as everywhere else, except for
+ * the host name, which only libcurl knows after a redirect.
+ */
+#include "net/http/curl_tls.h"
+
+#include <errno.h>
+
+#include "base/span.h"
+
+#include "base/banned.h"
+
+static CURLcode on_context(CURL *easy, void *context, void *arg)
+{
+	struct curl_tls *t = arg;
+
+	(void)easy;
+	curl_tls_release(t);
+	t->connection_count++;
+	t->error = 0;
+	if (t->client != NULL)
+		t->error = tls_client_credentials(t->client, &t->credentials, &t->err);
+	if (t->error == 0)
+		t->error = tls_external_open(&t->connection, t->credentials, context, &t->err);
+	return t->error < 0 ? CURLE_SSL_CERTPROBLEM : CURLE_OK;
+}
+
+static bool shares_libssl(const struct curl_library *curl)
+{
+	const char *name = curl->curl_version_info(CURLVERSION_NOW)->ssl_version;
+
+	return name != NULL && span_starts(span_str(name), SPAN_LITERAL("OpenSSL/3."));
+}
+
+static bool set_path(const struct curl_library *curl, CURL *easy, CURLoption option,
+		     const char *path)
+{
+	return path == NULL || curl->curl_easy_setopt(easy, option, path) == CURLE_OK;
+}
+
+static bool set_files(const struct curl_library *curl, CURL *easy, const struct tls_options *files)
+{
+	const char *ca = files->ca != NULL ? files->ca : tls_options_default_ca();
+	const char *directory = files->ca != NULL ? NULL : tls_options_default_ca_directory();
+
+	/* This fails if the TLS library does not support directories, and so trusts none. */
+	if (files->ca != NULL || directory != NULL)
+		(void)curl->curl_easy_setopt(easy, CURLOPT_CAPATH, directory);
+	return set_path(curl, easy, CURLOPT_CAINFO, ca) &&
+	       set_path(curl, easy, CURLOPT_SSLCERT, files->cert) &&
+	       set_path(curl, easy, CURLOPT_SSLKEY, files->key) &&
+	       set_path(curl, easy, CURLOPT_CRLFILE, files->crl);
+}
+
+bool curl_tls_apply(struct curl_tls *t, CURL *easy, const struct tls_options *files)
+{
+	const struct curl_library *curl = curl_library_load(NULL);
+
+	curl->curl_easy_setopt(easy, CURLOPT_SSLVERSION, (long)CURL_SSLVERSION_TLSv1_2);
+	/* A resumed session would skip the verification of both certificates. */
+	curl->curl_easy_setopt(easy, CURLOPT_SSL_SESSIONID_CACHE, 0L);
+	if ((t->client != NULL || t->credentials != NULL) && shares_libssl(curl) &&
+	    curl->curl_easy_setopt(easy, CURLOPT_SSL_CTX_FUNCTION, on_context) == CURLE_OK) {
+		curl->curl_easy_setopt(easy, CURLOPT_SSL_CTX_DATA, t);
+		curl->curl_easy_setopt(easy, CURLOPT_CAINFO, NULL);
+		curl->curl_easy_setopt(easy, CURLOPT_CAPATH, NULL);
+		return true;
+	}
+	return set_files(curl, easy, files);
+}
+
+static int find_failure(const struct curl_tls *t, CURLcode code, const char **reason)
+{
+	int r = t->connection != NULL ? tls_external_error(t->connection, reason) : 0;
+
+	if (r < 0)
+		return r;
+	if (t->error < 0) {
+		*reason = t->err.text;
+		return t->error;
+	}
+	if (code != CURLE_PEER_FAILED_VERIFICATION)
+		return 0;
+	if (t->connection != NULL)
+		*reason = TLS_EXTERNAL_WRONG_NAME;
+	return -EKEYREJECTED;
+}
+
+int curl_tls_failure(const struct curl_tls *t, CURLcode code, const char *reason, struct err *err)
+{
+	int r = code == CURLE_OK ? 0 : find_failure(t, code, &reason);
+
+	if (r < 0 && t->client != NULL)
+		tls_client_explain(t->client, reason, err);
+	else if (r < 0)
+		err_set(err, r, "%s", reason);
+	return r;
+}
+
+void curl_tls_release(struct curl_tls *t)
+{
+	tls_external_free(t->connection);
+	t->connection = NULL;
+}

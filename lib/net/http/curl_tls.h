@@ -1,0 +1,44 @@
+/*
+ * Applies the project's TLS credentials to a libcurl transfer, and translates its TLS errors into
+ * those of net/tls/tls_session. Private to net/http/http_curl and net/http/download.
+ */
+#ifndef NET_HTTP_CURL_TLS_H
+#define NET_HTTP_CURL_TLS_H
+
+#include "base/err.h"
+#include "net/http/curl_library.h"
+#include "net/tls/tls_client.h"
+#include "net/tls/tls_external.h"
+
+#define CURL_TLS_UNSUPPORTED "this libcurl does not support the TLS options; hint: install libcurl4"
+
+/* The TLS state of one transfer. It starts zeroed, and must not move. */
+struct curl_tls {
+	/* The source of the credentials, which is borrowed. Set at most one. */
+	struct tls_client *client;
+	struct tls_credentials *credentials;
+	unsigned connection_count; /* TLS connections that this transfer has opened */
+	/* private */
+	struct tls_external *connection; /* the latest one that this transfer opened */
+	int error; /* from preparing that connection */
+	struct err err;
+};
+
+/*
+ * Configure easy. files are the paths from which the credentials were loaded. libcurl reads them
+ * itself if t has no credentials, or if it was built with another TLS library. Return false if
+ * libcurl cannot use the files; the transfer must then not be started.
+ */
+bool curl_tls_apply(struct curl_tls *t, CURL *easy, const struct tls_options *files)
+	__attribute__((warn_unused_result));
+
+/*
+ * Return 0 unless TLS is why the transfer failed with code. Otherwise set err, and return
+ * -EKEYREJECTED for a refused certificate, or another negative errno. reason is libcurl's message.
+ */
+int curl_tls_failure(const struct curl_tls *t, CURLcode code, const char *reason, struct err *err);
+
+/* Release the state. The connection may outlive it. */
+void curl_tls_release(struct curl_tls *t);
+
+#endif

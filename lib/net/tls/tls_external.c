@@ -1,0 +1,73 @@
+/*
+ * The other library reduces libssl's errors to a few codes, and frees the connection before it
+ * reports them. A failure is therefore recorded as it happens, in libssl's info callback.
+ */
+#include "net/tls/tls_external.h"
+
+#include <errno.h>
+
+#include "base/mem.h"
+#include "net/tls/tls_binding.h"
+#include "net/tls/tls_failure.h"
+
+#include "base/banned.h"
+
+struct tls_external {
+	SSL_CTX *context; /* holds a reference, and points back to this struct */
+	int error;
+	char failure[TLS_FAILURE_BYTES];
+};
+
+static void on_progress(const SSL *ssl, int where, int value)
+{
+	const struct tls_library *lib = tls_library_load(NULL);
+	struct tls_external *x = lib->SSL_CTX_get_ex_data(lib->SSL_get_SSL_CTX(ssl), 0);
+	struct tls_binding binding = { .lib = lib, .ssl = (SSL *)(uintptr_t)ssl };
+	unsigned long error = 0;
+
+	if (x == NULL || x->error != 0)
+		return;
+	/* libssl reports an alert before it queues the corresponding error. */
+	if (where == SSL_CB_READ_ALERT && value >> 8 == SSL3_AL_FATAL)
+		error = ERR_PACK(ERR_LIB_SSL, 0, SSL_AD_REASON_OFFSET + (value & 0xff));
+	else if (where == SSL_CB_CONNECT_EXIT && value <= 0)
+		error = lib->ERR_peek_last_error();
+	if (ERR_GET_LIB(error) == ERR_LIB_SSL)
+		x->error = tls_failure_explain(&binding, error, x->failure);
+}
+
+int tls_external_open(struct tls_external **out, const struct tls_credentials *credentials,
+		      void *context, struct err *err)
+{
+	const struct tls_library *lib = tls_library_load(NULL);
+	struct tls_external *x;
+
+	if (!tls_binding_share(credentials, context))
+		return err_set(err, -EINVAL, "libssl cannot use the certificates");
+	x = mem_zalloc(1, sizeof(*x));
+	x->context = context;
+	(void)lib->SSL_CTX_up_ref(context); /* these fail only if out of memory */
+	(void)lib->SSL_CTX_set_ex_data(context, 0, x);
+	lib->SSL_CTX_set_info_callback(context, on_progress);
+	*out = x;
+	return 0;
+}
+
+void tls_external_free(struct tls_external *x)
+{
+	const struct tls_library *lib;
+
+	if (x == NULL)
+		return;
+	lib = tls_library_load(NULL);
+	(void)lib->SSL_CTX_set_ex_data(x->context, 0, NULL); /* the slot exists */
+	lib->SSL_CTX_free(x->context);
+	mem_free(x);
+}
+
+int tls_external_error(const struct tls_external *x, const char **text_out)
+{
+	if (x->error != 0)
+		*text_out = x->failure;
+	return x->error;
+}

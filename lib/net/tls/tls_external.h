@@ -1,0 +1,34 @@
+/*
+ * Applies a client's certificates and TLS policy to a connection that another library makes with
+ * libssl, and explains its failure in the terms of net/tls/tls_session. That library must verify
+ * the host name.
+ */
+#ifndef NET_TLS_TLS_EXTERNAL_H
+#define NET_TLS_TLS_EXTERNAL_H
+
+#include "base/err.h"
+#include "net/tls/tls_credentials.h"
+
+struct tls_external;
+
+/*
+ * Configure context, an SSL_CTX that will serve a single connection. credentials is only read, so
+ * several threads may share it, and is not needed afterwards. Return 0, or -EINVAL if libssl
+ * refuses the credentials.
+ */
+int tls_external_open(struct tls_external **out, const struct tls_credentials *credentials,
+		      void *context, struct err *err) __attribute__((warn_unused_result));
+
+/* Stop observing the connection, which may stay open. Accepts NULL. */
+void tls_external_free(struct tls_external *x);
+
+/*
+ * Return 0 if TLS has not failed. Otherwise return -EKEYREJECTED or -EPROTO, and set *text_out to
+ * the reason, which is valid as long as x.
+ */
+int tls_external_error(const struct tls_external *x, const char **text_out);
+
+/* The reason to report if the other library finds that the host name does not match. */
+#define TLS_EXTERNAL_WRONG_NAME "the server's certificate is issued for another name"
+
+#endif
