@@ -176,6 +176,7 @@ static const struct opt check_options[] = {
 	  .help = "download the files from this base URL" },
 	MAX_SIZE(verify_config),
 	HASHING(verify_config),
+	TLS_OPTIONS(offsetof(struct verify_config, tls)),
 	{ .name = NULL },
 };
 

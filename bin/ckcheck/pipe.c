@@ -20,6 +20,7 @@
 #include "integrity/manifest/entry_name.h"
 #include "integrity/manifest/mac.h"
 #include "integrity/manifest/manifest_file.h"
+#include "integrity/scan/download_setup.h"
 #include "os/fd.h"
 #include "os/log.h"
 #include "common_options.h"
@@ -31,6 +32,7 @@ struct pipe_config {
 	const char *hmac; /* path of the manifest's key file, or NULL */
 	int alg; /* enum digest_id, or -1 to detect it */
 	int progress; /* enum progress_mode */
+	struct tls_options tls; /* for a manifest that is downloaded */
 };
 
 enum {
@@ -142,11 +144,14 @@ static enum exit_code search_manifest(struct manifest_search *s, const struct pi
 						       .is_zero = &s->reader.is_zero };
 	struct buf key = BUF_INIT(LIMIT_KEY_FILE_BYTES);
 	enum exit_code code = mac_read_key(c->hmac, &key);
+	struct download_tls tls = { .credentials = NULL };
 	struct err err;
 	int fd, r;
 
+	if (code == EXIT_YES)
+		code = download_setup(&tls, c->tls, c->manifest);
 	if (code == EXIT_YES) {
-		fd = r = manifest_file_open(c->manifest, buf_span(&key), &err);
+		fd = r = manifest_file_open(c->manifest, buf_span(&key), &tls, &err);
 		if (fd >= 0) {
 			r = manifest_file_read(fd, &reading, &err);
 			manifest_file_close(fd);
@@ -156,6 +161,7 @@ static enum exit_code search_manifest(struct manifest_search *s, const struct pi
 			code = r == -EKEYREJECTED ? EXIT_NO : exit_from_errno(r);
 		}
 	}
+	download_tls_release(&tls);
 	buf_release(&key);
 	return code;
 }
@@ -350,6 +356,7 @@ static const struct opt pipe_options[] = {
 	  .help = "treat the operand as a file name, and look up its digest in FILE" },
 	MAC_OPTION(pipe_config, hmac, "require the manifest to have a valid HMAC for this key"),
 	PROGRESS(pipe_config),
+	TLS_OPTIONS(offsetof(struct pipe_config, tls)),
 	{ .name = NULL },
 };
 

@@ -17,6 +17,7 @@
 #include "integrity/manifest/mac.h"
 #include "integrity/scan/algorithms.h"
 #include "integrity/scan/chdir.h"
+#include "integrity/scan/download_setup.h"
 #include "integrity/scan/hash_pool.h"
 #include "integrity/scan/sidecars.h"
 #include "integrity/scan/walk.h"
@@ -42,6 +43,7 @@ struct sum_config {
 	struct walk_limits limits;
 	const char *hmac; /* path of the key file, or NULL */
 	uint64_t size_max; /* maximum size of a download, in bytes */
+	struct tls_options tls; /* for downloads */
 };
 
 enum {
@@ -73,6 +75,7 @@ struct sum {
 	enum manifest_style style;
 	struct algorithms algorithms;
 	struct hash_pool *hash_pool;
+	struct download_tls tls;
 	struct out *out;
 	struct sidecars outputs; /* the output file, which is skipped with a warning */
 	struct sidecars sidecars; /* the manifest's state files, which are skipped silently */
@@ -153,6 +156,9 @@ static void sum_done(void *context, void *arg)
 		    (job->source == HASH_NAMED || job->source == HASH_FETCHED)) {
 			s->has_bad_operand = true;
 			s->code = exit_worse(s->code, EXIT_NO_INPUT);
+		} else if (job->source == HASH_FETCHED && job->is_denied) {
+			s->has_bad_operand = true;
+			s->code = exit_worse(s->code, EXIT_DENIED);
 		} else {
 			s->failures++;
 		}
@@ -166,6 +172,7 @@ static void submit(struct sum *s, const char *path, enum hash_source source)
 
 	job->source = source;
 	job->size_max = s->config->size_max;
+	job->tls = &s->tls;
 	job->algs = s->algorithms.digests;
 	job->checksum = s->algorithms.checksum;
 	hash_pool_submit(s->hash_pool);
@@ -392,15 +399,19 @@ static enum exit_code sum_run(const void *config, struct opt_operands operands, 
 		log_error("%s", err.text);
 		return EXIT_UNAVAILABLE;
 	}
-	if (c->output != NULL || c->hmac != NULL) {
+	for (size_t i = 0; i < operands.count && code == EXIT_YES; i++)
+		code = download_setup(&s.tls, c->tls, operands.items[i]);
+	if (code == EXIT_YES && (c->output != NULL || c->hmac != NULL)) {
 		code = c->hmac == NULL ? EXIT_YES : read_key(&s);
 		if (code == EXIT_YES)
 			code = sum_into_file(&s, operands);
-		buf_release(&s.key);
-		return code;
+	} else if (code == EXIT_YES) {
+		sidecars_add_fd(&s.outputs, STDOUT_FILENO);
+		code = sum_operands(&s, operands);
 	}
-	sidecars_add_fd(&s.outputs, STDOUT_FILENO);
-	return sum_operands(&s, operands);
+	download_tls_release(&s.tls);
+	buf_release(&s.key);
+	return code;
 }
 
 static struct sum_config sum_config = { .size_max = LIMIT_DOWNLOAD_BYTES };
@@ -441,6 +452,7 @@ static const struct opt sum_options[] = {
 	MAC_OPTION(sum_config, hmac, "with -o, authenticate the manifest by appending an HMAC"),
 	MAX_SIZE(sum_config),
 	HASHING(sum_config),
+	TLS_OPTIONS(offsetof(struct sum_config, tls)),
 	{ .name = NULL },
 };
 

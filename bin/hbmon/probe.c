@@ -1,6 +1,7 @@
 /*
  * hbmon probe: runs health checks against a service, periodically or once as a Nagios plugin.
  */
+#include <errno.h>
 #include <inttypes.h>
 #include <signal.h>
 #include <stddef.h>
@@ -12,6 +13,7 @@
 #include "base/num.h"
 #include "base/redact.h"
 #include "cli/row.h"
+#include "client/open/config_search.h"
 #include "core/detect/streak.h"
 #include "monitor/probe.h"
 #include "os/clock.h"
@@ -23,6 +25,7 @@
 struct probe_config {
 	uint64_t interval_ms, timeout_ms, rise, fall;
 	int is_once, is_json;
+	struct tls_options tls;
 };
 
 static struct probe_config config = {
@@ -47,6 +50,7 @@ static const struct opt options[] = {
 	  .offset = offsetof(struct probe_config, fall),
 	  .help = "report down after N consecutive failures (default: 3)" },
 	OPT_JSON(probe_config),
+	TLS_OPTIONS(offsetof(struct probe_config, tls)),
 	{ .name = NULL },
 };
 /* clang-format on */
@@ -152,22 +156,41 @@ static void on_signal(void *arg)
 	loop_stop(p->loop);
 }
 
+static int set_tls(const struct probe_context *p, struct err *err)
+{
+	struct tls_options files;
+	int r;
+
+	if (!span_starts(span_str(p->target), SPAN_LITERAL("https://")))
+		return tls_options_is_specified(p->config->tls)
+			       ? err_set(err, -EINVAL, "TLS options require an https:// URL")
+			       : 0;
+	r = config_search_tls(&files, p->config->tls, err);
+	if (r < 0)
+		return r;
+	r = probe_set_tls(p->probe, &files, err);
+	tls_options_release(&files);
+	return r;
+}
+
 static enum exit_code run(const void *given, struct opt_operands operands, struct out *out)
 {
 	struct probe_context p = {
 		.config = given, .target = operands.items[0], .loop = loop_new(), .out = out
 	};
 	struct err err;
+	int r;
 
 	p.shown = mem_copy(p.target, strlen(p.target));
 	redact_urls(p.shown);
 	p.timer = loop_timer_new(p.loop, start_probe, &p);
 	p.probe = probe_new(p.loop, p.target, p.config->timeout_ms, on_done, &p, &err);
-	if (p.probe == NULL && p.config->is_once) {
+	r = p.probe == NULL ? -EINVAL : set_tls(&p, &err);
+	if (r < 0 && p.config->is_once) {
 		print_plugin(&p, &(struct probe_result){ NAGIOS_UNKNOWN, 0, err.text });
-	} else if (p.probe == NULL) {
+	} else if (r < 0) {
 		log_error("%s: %s", redact_address(span_str(p.target)).text, err.text);
-		p.code = EXIT_USAGE;
+		p.code = tls_options_exit(r);
 	} else {
 		loop_signal(p.loop, SIGTERM, on_signal, &p);
 		loop_signal(p.loop, SIGINT, on_signal, &p);
@@ -187,7 +210,7 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 const struct opt_verb probe_verb = {
 	.name = "probe",
 	.summary = "Run health checks against a service that sends no heartbeats.",
-	.operands = "http://HOST/PATH | tcp://HOST:PORT | icmp://HOST | exec:COMMAND",
+	.operands = "http[s]://HOST/PATH | tcp://HOST:PORT | icmp://HOST | exec:COMMAND",
 	.operands_min = 1,
 	.operands_max = 1,
 	.options = options,

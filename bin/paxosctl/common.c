@@ -40,7 +40,8 @@ enum exit_code common_open_cluster(const struct paxosctl_options *c, struct endp
 	int r = store_options_choose(&choice, &c->store, STORE_DEFAULT_SERVER, &err);
 
 	if (r == 0 && span_starts(span_str(choice.url), SPAN_LITERAL("http")))
-		r = store_open_servers(out, choice.url, c->store.timeout_ms, &err);
+		r = store_open_servers_with(out, store_options_settings(&c->store, choice.url),
+					    &err);
 	else if (r == 0)
 		r = err_set(&err, -EINVAL,
 			    "store %s: this command requires a server such as "

@@ -332,6 +332,11 @@ static void start_command(struct probe *p)
 
 /* --- Public functions. */
 
+int probe_set_tls(struct probe *p, const struct tls_options *options, struct err *err)
+{
+	return http_client_set_tls(http_loop_client(p->http), options, err);
+}
+
 void probe_start(struct probe *p)
 {
 	p->start_us = clock_now_us();

@@ -11,6 +11,7 @@
 #include "base/err.h"
 #include "cli/nagios.h"
 #include "net/loop.h"
+#include "net/tls/tls_options.h"
 
 struct probe;
 
@@ -37,6 +38,13 @@ typedef void probe_fn(void *arg, const struct probe_result *result);
  */
 struct probe *probe_new(struct loop *loop, const char *target, uint64_t timeout_ms,
 			probe_fn *on_done, void *arg, struct err *err);
+
+/*
+ * Set the TLS files of a probe with an https target; see http_client_set_tls. Return 0 or a
+ * negative errno.
+ */
+int probe_set_tls(struct probe *p, const struct tls_options *options, struct err *err)
+	__attribute__((warn_unused_result));
 
 /* Start a check. on_done is called once: later, or immediately if a command cannot be started. */
 void probe_start(struct probe *c);

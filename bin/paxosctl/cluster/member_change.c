@@ -221,12 +221,17 @@ static void read_id(void *arg, const struct server_response *responses)
 }
 
 /* Return whether a member responds at one of its client URLs. */
-static bool is_alive(const Api__Member *member)
+static bool is_alive(const struct paxosctl_options *c, const struct endpoints *cluster,
+		     const Api__Member *member)
 {
+	struct store_options options = c->store;
+	char url[LIMIT_URL_BYTES];
 	uint64_t id = 0;
 
+	options.timeout_ms = ALIVE_MS;
 	for (size_t i = 0; i < member->n_clienturls && id != member->id; i++)
-		(void)request_one(member->clienturls[i], ALIVE_MS, ask_status, read_id, &id);
+		(void)request_one(&options, request_member_url(cluster, member->clienturls[i], url),
+				  ask_status, read_id, &id);
 	return id == member->id;
 }
 
@@ -241,15 +246,14 @@ struct replacement_members {
  * then the new one, added by an earlier run.
  */
 static void classify_members(const struct member_list *list, const struct member_replacement *r,
-			     struct replacement_members *out)
+			     bool is_old_alive, struct replacement_members *out)
 {
 	const Api__Member *at_url = member_at_url(list, r->url), *old;
-	bool has_name, is_old_alive;
+	bool has_name;
 
 	*out = (struct replacement_members){ .old = member_find(list, r->old) };
 	old = member_of_id(list, out->old);
 	has_name = old != NULL && member_find(list, r->name) == out->old;
-	is_old_alive = old != NULL && is_alive(old);
 	if (old != NULL && at_url == old && has_name && is_old_alive)
 		out->old = 0;
 	else if (old != NULL)
@@ -263,11 +267,12 @@ static enum exit_code find_old_and_new(const struct paxosctl_options *c, struct 
 				       struct replacement_members *at, struct out *out)
 {
 	struct member_list list = { .count = 0 };
-	const Api__Member *new;
+	const Api__Member *old, *new;
 	struct err err;
 	enum exit_code code = store_report_answer(member_list_read(&list, cluster, &err), &err);
 
-	classify_members(&list, r, at);
+	old = member_of_id(&list, member_find(&list, r->old));
+	classify_members(&list, r, old != NULL && is_alive(c, cluster, old), at);
 	new = member_of_id(&list, at->new);
 	if (code == EXIT_YES && new != NULL) {
 		member_print(c, new, r->name, out);

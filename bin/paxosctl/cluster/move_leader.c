@@ -61,7 +61,8 @@ static struct endpoints *open_urls(const struct paxosctl_options *c, const struc
 	struct err err;
 
 	if (urls->size == 0 ||
-	    store_open_servers(&cluster, urls->data, c->store.timeout_ms, &err) < 0)
+	    store_open_servers_with(&cluster, store_options_settings(&c->store, urls->data), &err) <
+		    0)
 		return NULL;
 	return cluster;
 }
@@ -74,17 +75,20 @@ static void add_url(struct buf *urls, const char *url)
 }
 
 /* Query the members that have not responded yet at their advertised URLs. */
-static void ask_other_members(const struct paxosctl_options *c, struct statuses *s)
+static void ask_other_members(const struct paxosctl_options *c, const struct endpoints *known,
+			      struct statuses *s)
 {
 	struct buf urls = BUF_INIT(LIMIT_ENDPOINTS * (size_t)LIMIT_URL_BYTES);
+	char url[LIMIT_URL_BYTES];
 	struct endpoints *cluster;
 
 	for (size_t i = 0; i < s->list->count; i++)
 		if (!has_seen(s, s->list->all[i]->id) && s->list->all[i]->n_clienturls > 0)
-			add_url(&urls, s->list->all[i]->clienturls[0]);
+			add_url(&urls,
+				request_member_url(known, s->list->all[i]->clienturls[0], url));
 	cluster = open_urls(c, &urls);
-	if (cluster != NULL)
-		(void)request_each(cluster, ask_status, read_status, s); /* failures are skipped */
+	if (cluster != NULL) /* failures are skipped */
+		(void)request_each(&c->store, cluster, ask_status, read_status, s);
 	endpoints_free(cluster);
 	buf_release(&urls);
 }
@@ -170,8 +174,9 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 		code = store_report_answer(member_list_read(&list, cluster, &err), &err);
 	if (code == EXIT_YES) {
 		s.list = &list;
-		(void)request_each(cluster, ask_status, read_status, &s); /* failures are skipped */
-		ask_other_members(c, &s);
+		/* Failures are skipped. */
+		(void)request_each(&c->store, cluster, ask_status, read_status, &s);
+		ask_other_members(c, cluster, &s);
 		code = choose(&s, wanted, &target);
 	}
 	if (code == EXIT_YES && target != s.leader)

@@ -3,6 +3,8 @@
  */
 #include "request.h"
 
+#include <stdio.h>
+
 #include "client/open/store_open.h"
 #include "os/clock.h"
 
@@ -12,8 +14,8 @@ const struct etcd_call ask_status = { .path = "/v3/maintenance/status",
 				      .answer = &api__status_response__descriptor,
 				      .kind = ETCD_READ };
 
-bool request_one(const char *url, uint64_t timeout_ms, struct etcd_call call, ask_fn *each,
-		 void *arg)
+bool request_one(const struct store_options *options, const char *url, struct etcd_call call,
+		 ask_fn *each, void *arg)
 {
 	struct arena arena = ARENA_INIT;
 	struct endpoints_response answer = { .message = NULL };
@@ -23,7 +25,7 @@ bool request_one(const char *url, uint64_t timeout_ms, struct etcd_call call, as
 	struct err err;
 
 	call.arena = &arena;
-	if (store_open_servers(&one, url, timeout_ms, &err) == 0)
+	if (store_open_servers_with(&one, store_options_settings(options, url), &err) == 0)
 		result = endpoints_request(one, &call, &answer, &err);
 	if (result == STORE_DONE && etcd_header(answer.message) == NULL) {
 		err_set(&err, 0, "%s: not an etcd v3 API response", url);
@@ -31,6 +33,8 @@ bool request_one(const char *url, uint64_t timeout_ms, struct etcd_call call, as
 	}
 	each(arg, &(struct server_response){ .url = url,
 					     .result = result,
+					     .is_tls_refused = result == STORE_DENIED &&
+							       answer.is_tls_refused,
 					     .answer = result == STORE_DONE ? answer.message : NULL,
 					     .took_ms = clock_now_ms() - start,
 					     .err = &err });
@@ -39,12 +43,24 @@ bool request_one(const char *url, uint64_t timeout_ms, struct etcd_call call, as
 	return result == STORE_DONE;
 }
 
-size_t request_each(struct endpoints *c, struct etcd_call call, ask_fn *each, void *arg)
+size_t request_each(const struct store_options *options, struct endpoints *c, struct etcd_call call,
+		    ask_fn *each, void *arg)
 {
 	size_t answered = 0;
 
 	for (size_t i = 0; i < endpoints_count(c); i++)
-		answered +=
-			request_one(endpoints_url(c, i), endpoints_timeout_ms(c), call, each, arg);
+		answered += request_one(options, endpoints_url(c, i), call, each, arg);
 	return answered;
+}
+
+const char *request_member_url(const struct endpoints *c, const char *url,
+			       char text[static LIMIT_URL_BYTES])
+{
+	const struct span plain = SPAN_LITERAL("http://");
+
+	if (endpoints_is_encrypted(c) && span_starts(span_str(url), plain))
+		(void)snprintf(text, LIMIT_URL_BYTES, "https://%s", url + plain.len);
+	else
+		(void)snprintf(text, LIMIT_URL_BYTES, "%s", url);
+	return text;
 }

@@ -6,6 +6,7 @@
 
 #include "base/err.h"
 #include "client/etcd/endpoints.h"
+#include "client/open/options.h"
 
 /* The status request. Its response is an Api__StatusResponse. */
 extern const struct etcd_call ask_status;
@@ -14,6 +15,7 @@ extern const struct etcd_call ask_status;
 struct server_response {
 	const char *url;
 	enum store_result result;
+	bool is_tls_refused; /* STORE_DENIED came from the handshake, and not from the store */
 	const ProtobufCMessage *answer; /* has a header; NULL on failure, see err */
 	uint64_t took_ms;
 	const struct err *err;
@@ -23,16 +25,25 @@ struct server_response {
 typedef void ask_fn(void *arg, const struct server_response *responses);
 
 /*
- * Send call to url, wait up to timeout_ms, and pass the result to the callback `each`, exactly
- * once, even on failure. call.arena is ignored. Return whether the request succeeded.
+ * Send call to url, with the timeout and TLS files of options, and pass the result to the callback
+ * `each`, exactly once, even on failure. call.arena is ignored. Return whether the request
+ * succeeded.
  */
-bool request_one(const char *url, uint64_t timeout_ms, struct etcd_call call, ask_fn *each,
-		 void *arg);
+bool request_one(const struct store_options *options, const char *url, struct etcd_call call,
+		 ask_fn *each, void *arg);
 
 /*
- * Call request_one for each server in turn, in the order of c's URLs. Each gets the full timeout of
- * c. Return the number of successes.
+ * Call request_one for each server in turn, in the order of c's URLs. Each gets the full
+ * timeout. Return the number of successes.
  */
-size_t request_each(struct endpoints *c, struct etcd_call call, ask_fn *each, void *arg);
+size_t request_each(const struct store_options *options, struct endpoints *c, struct etcd_call call,
+		    ask_fn *each, void *arg);
+
+/*
+ * Write the URL at which to contact a member that advertises url, and return text. If c uses only
+ * https, so does the result, which keeps a stale advertisement from exposing a password.
+ */
+const char *request_member_url(const struct endpoints *c, const char *url,
+			       char text[static LIMIT_URL_BYTES]);
 
 #endif

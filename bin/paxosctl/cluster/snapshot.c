@@ -159,11 +159,12 @@ static enum exit_code fetch(struct endpoints *c, struct snapshot *s)
 {
 	uint64_t end_ms = clock_now_ms() + BUSY_MS_MAX;
 	struct member_list list = { .count = 0 };
-	bool has_majority = member_list_read(&list, c, &s->err) == STORE_DONE;
+	enum store_result result = member_list_read(&list, c, &s->err);
+	bool has_majority = result == STORE_DONE;
 
 	member_list_release(&list);
-	if (!has_majority && endpoints_is_split(c))
-		return store_report_answer(STORE_UNAVAILABLE, &s->err);
+	if (result == STORE_DENIED || (!has_majority && endpoints_is_split(c)))
+		return store_report_answer(result, &s->err);
 	if (!has_majority)
 		log_warning("snapshot: no quorum, so the snapshot may lack recent writes: %s; "
 			    "hint: 'paxosctl restore' also accepts a member's data directory",

@@ -14,7 +14,7 @@
 struct status_output {
 	const struct paxosctl_options *common;
 	struct out *out;
-	size_t healthy;
+	size_t healthy, tls_refusals;
 	uint64_t cluster; /* the expected cluster ID; 0: not known yet */
 	bool is_split;
 };
@@ -30,10 +30,11 @@ static const char *role_of(const Api__StatusResponse *status)
 
 static void print_status(void *arg, const struct server_response *responses)
 {
-	const struct status_output *t = arg;
+	struct status_output *t = arg;
 	const Api__StatusResponse *status = (const Api__StatusResponse *)responses->answer;
 	struct row row;
 
+	t->tls_refusals += responses->is_tls_refused;
 	if (status == NULL) {
 		log_error("%s", responses->err->text);
 		return;
@@ -63,11 +64,11 @@ static void read_cluster(void *arg, const struct server_response *responses)
 		*cluster = etcd_header(responses->answer)->cluster_id;
 }
 
-/* Print a server's health. A server that denies permission still counts as healthy. */
+/* Print a server's health. A server that denies a request still counts as healthy. */
 static void print_health(void *arg, const struct server_response *responses)
 {
 	struct status_output *t = arg;
-	bool is_denied = responses->result == STORE_DENIED,
+	bool is_denied = responses->result == STORE_DENIED && !responses->is_tls_refused,
 	     is_ok = responses->answer != NULL || is_denied;
 	char cluster[17] = "-";
 	uint64_t id = 0;
@@ -75,8 +76,7 @@ static void print_health(void *arg, const struct server_response *responses)
 
 	read_cluster(&id, responses);
 	if (is_denied)
-		(void)request_one(responses->url, t->common->store.timeout_ms, ask_status,
-				  read_cluster, &id);
+		(void)request_one(&t->common->store, responses->url, ask_status, read_cluster, &id);
 	if (id != 0)
 		(void)snprintf(cluster, sizeof(cluster), "%016" PRIx64, id);
 	common_table_row(&row, t->common, t->out);
@@ -88,15 +88,18 @@ static void print_health(void *arg, const struct server_response *responses)
 	if (!is_ok)
 		log_error("%s", responses->err->text);
 	t->healthy += is_ok;
+	t->tls_refusals += responses->is_tls_refused;
 	t->is_split = t->is_split || (id != 0 && t->cluster != 0 && id != t->cluster);
 	t->cluster = t->cluster == 0 ? id : t->cluster;
 }
 
-/* Return EXIT_YES if all servers responded, EXIT_NO if some did, or else EXIT_UNAVAILABLE. */
-static enum exit_code exit_of(size_t answered, size_t count)
+/*
+ * Return EXIT_YES if all servers responded, EXIT_NO if some did, or else the status of a failure.
+ */
+static enum exit_code exit_of(const struct status_output *t, size_t answered, size_t count)
 {
 	if (answered == 0)
-		return EXIT_UNAVAILABLE;
+		return t->tls_refusals > 0 ? EXIT_DENIED : EXIT_UNAVAILABLE;
 	return answered < count ? EXIT_NO : EXIT_YES;
 }
 
@@ -109,7 +112,7 @@ static enum exit_code run_status(const void *given, struct opt_operands operands
 	(void)operands;
 	if (code != EXIT_YES)
 		return code;
-	code = exit_of(request_each(cluster, ask_status, print_status, &t),
+	code = exit_of(&t, request_each(&t.common->store, cluster, ask_status, print_status, &t),
 		       endpoints_count(cluster));
 	endpoints_free(cluster);
 	return code;
@@ -130,9 +133,10 @@ static enum exit_code run_health(const void *given, struct opt_operands operands
 	if (code != EXIT_YES)
 		return code;
 	t.cluster = endpoints_cluster_id(cluster);
-	(void)request_each(cluster, etcd_call_of(&question, false, &arena), print_health, &t);
+	(void)request_each(&t.common->store, cluster, etcd_call_of(&question, false, &arena),
+			   print_health, &t);
 	arena_release(&arena);
-	code = exit_of(t.healthy, endpoints_count(cluster));
+	code = exit_of(&t, t.healthy, endpoints_count(cluster));
 	endpoints_free(cluster);
 	if (!t.is_split)
 		return code;

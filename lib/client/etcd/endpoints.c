@@ -5,6 +5,9 @@
  * If no server accepts a connection for a few rounds, the request fails early. If a server reports
  * that there is no leader, an election is assumed and the request is retried until its timeout.
  *
+ * A refused certificate counts as a failure to connect, because the fault may be that of one
+ * server. If no server is left, the result is STORE_DENIED.
+ *
  * A hung server accepts a write and never responds, which leaves the outcome unknown. The first
  * write is therefore sent to a server that has just responded to another request.
  */
@@ -56,6 +59,7 @@ struct attempt {
 	const struct etcd_call *call;
 	const ProtobufCMessage *answer; /* for STORE_DONE */
 	bool is_done, is_connected;
+	bool is_denied; /* a certificate was refused */
 	bool is_woken; /* interrupted by the wake descriptor */
 	bool may_go_on; /* the request can be retried safely */
 	bool is_foreign; /* the server belongs to a different cluster */
@@ -130,6 +134,7 @@ static void on_done(void *arg, const struct http_answer *answer)
 
 	a->is_done = true;
 	a->is_connected = answer->outcome != HTTP_NOT_SENT;
+	a->is_denied = answer->is_denied;
 	if (answer->outcome == HTTP_ANSWERED && answer->status == 200) {
 		read_answer(a, answer->body);
 	} else if (answer->outcome == HTTP_ANSWERED) {
@@ -138,6 +143,7 @@ static void on_done(void *arg, const struct http_answer *answer)
 		a->error = refusal.error;
 		a->may_go_on = refusal.is_retryable;
 		a->is_reply_lost = refusal.is_reply_lost;
+		a->is_denied = refusal.is_tls_refused;
 		(void)snprintf(a->reason, sizeof(a->reason), "%s", refusal.text);
 	} else {
 		a->result = a->is_connected ? STORE_UNKNOWN : STORE_UNAVAILABLE;
@@ -308,7 +314,7 @@ static enum store_result identify_until(struct endpoints *c, uint64_t deadline, 
 		if (now >= deadline)
 			break;
 		result = identify(c, 0, c->urls.count, deadline - now, &who);
-		if (result != IDENTITY_NO_RESPONSE)
+		if (result != IDENTITY_NO_RESPONSE || who.is_denied_by_all)
 			break;
 		alone = who.is_connected ? 0 : alone + 1;
 		back_off(c, rounds, deadline);
@@ -316,7 +322,7 @@ static enum store_result identify_until(struct endpoints *c, uint64_t deadline, 
 	c->is_split = result == IDENTITY_MISMATCH;
 	if (result != IDENTITY_FOUND) {
 		err_set(err, 0, "%s", who.reason[0] == '\0' ? "timed out" : who.reason);
-		return STORE_UNAVAILABLE;
+		return who.is_denied ? STORE_DENIED : STORE_UNAVAILABLE;
 	}
 	c->is_identified = true;
 	c->id = who.cluster;
@@ -375,37 +381,66 @@ static void check_refusal(struct endpoints *c, uint64_t timeout_ms, struct attem
 		refuse_foreign(a);
 }
 
+/* The failed attempts of one request. */
+struct failures {
+	unsigned unconnected, denials; /* consecutive */
+	bool is_unknown, had_response, had_denial;
+};
+
+/*
+ * Record a failed attempt. err keeps the most informative reason: a server's error, such as "no
+ * leader", then a refused certificate, then a connection failure.
+ */
+static void add_failure(const struct endpoints *c, const struct attempt *a, struct failures *f,
+			struct err *err)
+{
+	if (a->is_connected || (!f->had_response && (a->is_denied || !f->had_denial)))
+		err_set(err, 0, "%s: %s%s", c->urls.all[c->current], a->reason,
+			a->is_connected ? "" : endpoints_hint(c));
+	f->unconnected = a->is_connected ? 0 : f->unconnected + 1;
+	f->denials = a->is_denied ? f->denials + 1 : 0;
+	f->is_unknown = f->is_unknown || a->result == STORE_UNKNOWN;
+	f->had_response = f->had_response || a->is_connected;
+	f->had_denial = f->had_denial || a->is_denied;
+}
+
+static enum store_result give_up(const struct failures *f, const struct etcd_call *call,
+				 struct endpoints_response *out)
+{
+	if (f->is_unknown && call->kind != ETCD_READ)
+		return STORE_UNKNOWN;
+	out->is_tls_refused = f->had_denial && !f->had_response;
+	return out->is_tls_refused ? STORE_DENIED : STORE_UNAVAILABLE;
+}
+
 /* Try the servers in turn until one gives a final result or the deadline passes. */
 static enum store_result ask_until(struct endpoints *c, const struct etcd_call *call,
 				   uint64_t deadline, struct endpoints_response *out,
 				   struct err *err)
 {
-	unsigned tries = 0, alone = 0;
-	bool is_unknown = false, had_response = false;
+	struct failures f = { .unconnected = 0 };
+	unsigned tries = 0;
 	struct attempt a;
 
 	for (;;) {
-		if (clock_now_ms() >= deadline || alone >= ENDPOINTS_ROUNDS_ALONE * c->urls.count)
-			return is_unknown && call->kind != ETCD_READ ? STORE_UNKNOWN
-								     : STORE_UNAVAILABLE;
+		if (clock_now_ms() >= deadline ||
+		    f.unconnected >= ENDPOINTS_ROUNDS_ALONE * c->urls.count)
+			return give_up(&f, call, out);
 		try_as_user(c, call, deadline, &a);
 		check_refusal(c, timeout_until(deadline), &a);
-		is_unknown = is_unknown || a.result == STORE_UNKNOWN;
-		alone = a.is_connected ? 0 : alone + 1;
 		if (!a.may_go_on)
 			break;
-		/* Prefer a server's error, such as "no leader", over a connection failure. */
-		if (a.is_connected || !had_response)
-			err_set(err, 0, "%s: %s%s", c->urls.all[c->current], a.reason,
-				a.is_connected ? "" : endpoints_hint(c));
-		had_response = had_response || a.is_connected;
+		add_failure(c, &a, &f, err);
 		endpoints_skip(c);
+		if (f.denials == c->urls.count)
+			return give_up(&f, call, out);
 		if (a.is_foreign)
 			endpoints_identify_again(c);
 		if (++tries % c->urls.count == 0)
 			back_off(c, tries / (unsigned)c->urls.count - 1, deadline);
 	}
 	out->error = a.error;
+	out->is_tls_refused = a.is_denied;
 	out->message = a.answer;
 	if (a.result != STORE_DONE)
 		err_set(err, 0, "%s: %s", c->urls.all[c->current], a.reason);
@@ -424,10 +459,11 @@ enum store_result endpoints_request(struct endpoints *c, const struct etcd_call 
 			     .range = { .keys.key = SPAN_LITERAL("\0"), .is_keys_only = true } };
 	struct kv_program question = { .ops = &any, .op_count = 1 };
 	uint64_t deadline = clock_now_ms() + c->timeout_ms;
+	enum store_result result = identify_until(c, deadline, err);
 
-	*out = (struct endpoints_response){ .message = NULL };
-	if (identify_until(c, deadline, err) != STORE_DONE)
-		return STORE_UNAVAILABLE;
+	*out = (struct endpoints_response){ .is_tls_refused = result == STORE_DENIED };
+	if (result != STORE_DONE)
+		return result;
 	err_set(err, 0, "timed out");
 	if (call->kind == ETCD_WRITE && c->urls.count > 1 && !c->has_answered) {
 		struct etcd_call first = etcd_call_of(&question, false, call->arena);
@@ -439,6 +475,28 @@ enum store_result endpoints_request(struct endpoints *c, const struct etcd_call 
 }
 
 /* --- Opening. */
+
+static bool is_https(const char *url)
+{
+	return span_starts(span_str(url), SPAN_LITERAL("https://"));
+}
+
+static int set_tls(struct endpoints *c, const struct endpoints_config *config, struct err *err)
+{
+	bool has_https = false;
+
+	for (size_t i = 0; i < c->urls.count; i++) {
+		const char *url = c->urls.all[i];
+
+		if (config->requires_tls && !is_https(url))
+			return err_set(err, -EINVAL,
+				       "store %s: TLS options require an https:// URL; hint: pass "
+				       "--store https://%s",
+				       url, url + strlen("http://"));
+		has_https = has_https || is_https(url);
+	}
+	return has_https ? http_client_set_tls(c->http, &config->tls, err) : 0;
+}
 
 int endpoints_open(struct endpoints **out, const struct endpoints_config *config, struct err *err)
 {
@@ -455,6 +513,8 @@ int endpoints_open(struct endpoints **out, const struct endpoints_config *config
 	random_fill(&c->draws, sizeof(c->draws));
 	if (r == 0)
 		r = http_client_open(&c->http, err);
+	if (r == 0)
+		r = set_tls(c, config, err);
 	if (r < 0) {
 		endpoints_free(c);
 		return r;
@@ -495,6 +555,14 @@ const char *endpoints_url(const struct endpoints *c, size_t index)
 {
 	assert(index < c->urls.count);
 	return c->urls.all[index];
+}
+
+bool endpoints_is_encrypted(const struct endpoints *c)
+{
+	for (size_t i = 0; i < c->urls.count; i++)
+		if (!is_https(c->urls.all[i]))
+			return false;
+	return true;
 }
 
 size_t endpoints_current(const struct endpoints *c)

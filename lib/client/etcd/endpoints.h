@@ -24,6 +24,7 @@ enum {
 struct endpoints_response {
 	const ProtobufCMessage *message; /* for STORE_DONE; allocated in the call's arena */
 	enum kv_error error; /* for STORE_REFUSED; see struct etcd_refusal */
+	bool is_tls_refused; /* for STORE_DENIED: a certificate was refused, not the request */
 };
 
 struct endpoints_config {
@@ -31,12 +32,15 @@ struct endpoints_config {
 		*urls; /* "http://h1:2379,h2:2379"; a URL without a scheme has the previous one's */
 	const char *login; /* NAME:PASSWORD, or NULL; it is copied */
 	uint64_t timeout_ms; /* for one request, including its retries */
+	struct tls_options tls; /* for https URLs; copied */
+	bool requires_tls; /* refuse http URLs */
 	bool is_default; /* add a hint about specifying a store to connection errors */
 };
 
 /*
- * Create a client without connecting yet. Return -EINVAL if config->urls is malformed, or an error
- * from http_client_open. The caller frees the client with endpoints_free.
+ * Create a client without connecting yet. The caller frees it with endpoints_free. Return 0, an
+ * error from http_client_open or http_client_set_tls, or -EINVAL if config->urls is malformed or
+ * contradicts requires_tls. The TLS files are read only if there is an https URL.
  */
 int endpoints_open(struct endpoints **out, const struct endpoints_config *config, struct err *err)
 	__attribute__((warn_unused_result));
@@ -66,7 +70,8 @@ struct http_client *endpoints_http(struct endpoints *c);
 /*
  * Discover the servers' cluster ID and select a current server. This is done once, and only if
  * there are several servers or a required ID. Return STORE_UNAVAILABLE if no server responds, the
- * IDs do not match, or the wait is interrupted.
+ * IDs do not match, or the wait is interrupted. Return STORE_DENIED if a certificate was refused
+ * and no other server is reachable.
  */
 enum store_result endpoints_identify(struct endpoints *c, struct err *err);
 
@@ -107,6 +112,9 @@ size_t endpoints_count(const struct endpoints *c);
  * is valid until c is freed.
  */
 const char *endpoints_url(const struct endpoints *c, size_t index);
+
+/* Return whether every server's URL is https. */
+bool endpoints_is_encrypted(const struct endpoints *c);
 
 /* Return the index of the server that is tried first. */
 size_t endpoints_current(const struct endpoints *c);

@@ -151,6 +151,34 @@ static uint32_t read_failure(struct span body, struct arena *arena, struct span 
 	return failure->code;
 }
 
+/*
+ * Recognize the error pages with which servers and proxies reject a request for its use of TLS.
+ * nginx completes the handshake with any client, and refuses its certificate only in such a page.
+ */
+static void read_tls_page(struct etcd_refusal *out, struct span body)
+{
+	static const char plain[] = "the server requires TLS; hint: use https://";
+	static const struct {
+		const char *part, *text;
+		enum store_result result;
+	} pages[] = {
+		{ "HTTPS", plain, STORE_UNAVAILABLE },
+		{ "https://", plain, STORE_UNAVAILABLE },
+		{ "No required SSL certificate",
+		  "the server requires a client certificate; hint: specify --tls-cert",
+		  STORE_DENIED },
+		{ "SSL certificate error", "the server refused the client certificate",
+		  STORE_DENIED },
+	};
+
+	for (size_t i = 0; i < sizeof(pages) / sizeof(pages[0]) && body.len > 0; i++)
+		if (memmem(body.data, body.len, pages[i].part, strlen(pages[i].part)) != NULL) {
+			out->result = pages[i].result;
+			out->is_tls_refused = out->result == STORE_DENIED;
+			(void)snprintf(out->text, sizeof(out->text), "%s", pages[i].text);
+		}
+}
+
 void etcd_refusal_of(struct etcd_refusal *out, unsigned status, struct span body)
 {
 	struct arena arena = ARENA_INIT;
@@ -159,6 +187,7 @@ void etcd_refusal_of(struct etcd_refusal *out, unsigned status, struct span body
 
 	if (text.len == 0 && status == 413) /* rejected before reaching the API */
 		text = span_str(kv_error_text(KV_ERR_REQUEST_TOO_LARGE));
+	out->is_tls_refused = false;
 	out->is_retryable = is_retryable(text);
 	out->is_reply_lost = is_reply_lost(text);
 	out->result = out->is_retryable    ? STORE_UNAVAILABLE
@@ -180,5 +209,7 @@ void etcd_refusal_of(struct etcd_refusal *out, unsigned status, struct span body
 		(void)snprintf(out->text, sizeof(out->text), "%sHTTP status %u",
 			       status == 404 ? "not a store, or the request is unsupported: " : "",
 			       status);
+	if (text.len == 0 && status == 400)
+		read_tls_page(out, body);
 	arena_release(&arena);
 }

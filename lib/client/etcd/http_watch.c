@@ -40,6 +40,7 @@ struct http_watch {
 	uint64_t start_ms; /* earliest start of the next stream */
 	unsigned failures; /* consecutive failures */
 	unsigned unconnected; /* consecutive failures to connect */
+	unsigned denials; /* how many of those were refused certificates */
 	bool is_created;
 	bool wants_login; /* the last stream was denied */
 	unsigned logins; /* since a stream was last accepted */
@@ -101,13 +102,33 @@ static bool on_piece(void *arg, struct span piece)
 	return buf_error(&w->input) == 0;
 }
 
+/* Record a stream that was not sent, and end the watch if every reachable server refuses TLS. */
+static void count_unconnected(struct http_watch *w, const struct http_answer *answer)
+{
+	struct endpoints *c = w->store->cluster;
+	struct err err;
+
+	w->unconnected++;
+	w->denials += answer->is_denied;
+	if (answer->is_denied) {
+		err_set(&err, 0, "%s: %s", endpoints_url(c, w->server), answer->reason);
+		set_reason(w, err.text);
+	} else if (w->denials == 0) {
+		(void)snprintf(w->reason, sizeof(w->reason), "%s%s", answer->reason,
+			       endpoints_hint(c));
+	}
+	if (w->denials > 0 && w->unconnected >= ENDPOINTS_ROUNDS_ALONE * endpoints_count(c))
+		w->ended = STORE_DENIED;
+}
+
 static void on_end(void *arg, const struct http_answer *answer)
 {
 	struct http_watch *w = arg;
 	struct etcd_refusal refusal;
 
 	w->stream = NULL;
-	w->unconnected = answer->outcome == HTTP_NOT_SENT ? w->unconnected + 1 : 0;
+	if (answer->outcome != HTTP_NOT_SENT)
+		w->unconnected = w->denials = 0;
 	plan_next(w);
 	if (answer->outcome == HTTP_ANSWERED && answer->status != 200) {
 		etcd_refusal_of(&refusal, answer->status, buf_span(&w->input));
@@ -115,8 +136,7 @@ static void on_end(void *arg, const struct http_answer *answer)
 		refuse(w, refusal.result);
 		w->taken = w->input.size;
 	} else if (answer->outcome == HTTP_NOT_SENT) {
-		(void)snprintf(w->reason, sizeof(w->reason), "%s%s", answer->reason,
-			       endpoints_hint(w->store->cluster));
+		count_unconnected(w, answer);
 	} else {
 		set_reason(w,
 			   answer->reason == NULL ? "the server closed the watch" : answer->reason);
@@ -329,7 +349,7 @@ static void read_message(struct http_watch *w, struct span line, struct store_ev
 	} else if (message->created) {
 		w->is_created = true;
 		w->logins = 0;
-		w->failures = 0;
+		w->failures = w->unconnected = w->denials = 0;
 		if (w->next_revision == 0)
 			w->next_revision = revision + 1;
 	} else if (message->n_events == 0 && w->fragment_events == 0 &&

@@ -19,9 +19,9 @@ enum {
 
 struct server_probe {
 	struct http_exchange *exchange; /* NULL: finished */
-	bool has_answered, is_connected, is_leader;
+	bool has_answered, is_connected, is_denied, is_leader;
 	uint64_t cluster; /* 0: not reported */
-	char reason[LIMIT_NAME_BYTES]; /* why the server did not respond */
+	char reason[LIMIT_ERR_BYTES]; /* why the server did not respond */
 };
 
 struct discovery {
@@ -38,6 +38,7 @@ static void on_done(void *arg, const struct http_answer *answer)
 
 	s->exchange = NULL;
 	s->is_connected = answer->outcome != HTTP_NOT_SENT;
+	s->is_denied = answer->is_denied;
 	s->has_answered = answer->outcome == HTTP_ANSWERED;
 	if (!s->has_answered)
 		(void)snprintf(s->reason, sizeof(s->reason), "%s", answer->reason);
@@ -153,6 +154,29 @@ static enum identity_result refuse(const struct discovery *a, uint64_t cluster,
 	return IDENTITY_MISMATCH;
 }
 
+/* Report the most informative failure: a server's silence, a refused certificate, or the first. */
+static enum identity_result report_no_response(const struct discovery *a, struct identity *out)
+{
+	const struct server_probe *s = &a->servers[0];
+	size_t denials = 0;
+	struct err err;
+
+	for (size_t i = 0; i < a->question->count; i++) {
+		const struct server_probe *other = &a->servers[i];
+
+		denials += other->is_denied;
+		if (other->is_connected || (other->is_denied && !s->is_connected && !s->is_denied))
+			s = other;
+	}
+	out->is_connected = s->is_connected;
+	out->is_denied = s->is_denied;
+	out->is_denied_by_all = denials == a->question->count;
+	err_set(&err, 0, "%s: %s", a->question->urls[s - a->servers],
+		s->reason[0] == '\0' ? "no response" : s->reason);
+	memcpy(out->reason, err.text, sizeof(out->reason));
+	return IDENTITY_NO_RESPONSE;
+}
+
 static enum identity_result evaluate_responses(const struct discovery *a, struct identity *out)
 {
 	uint64_t wanted = a->question->cluster, cluster = wanted != 0 ? wanted : most_common(a);
@@ -165,13 +189,9 @@ static enum identity_result evaluate_responses(const struct discovery *a, struct
 		answers += s->has_answered;
 		others += s->has_answered && s->cluster != 0 && s->cluster != cluster;
 		out->is_connected = out->is_connected || s->is_connected;
-		if (!s->has_answered && (out->reason[0] == '\0' || s->is_connected))
-			(void)snprintf(out->reason, sizeof(out->reason), "%s: %s",
-				       a->question->urls[i],
-				       s->reason[0] == '\0' ? "no response" : s->reason);
 	}
 	if (answers == 0)
-		return IDENTITY_NO_RESPONSE;
+		return report_no_response(a, out);
 	if (others > 0 && !is_decided(a))
 		return refuse(a, cluster, out);
 	if (wanted != 0 && count_of(a, wanted) == 0) {

@@ -37,6 +37,8 @@ struct identity {
 	bool is_leader; /* that server is the leader */
 	bool is_majority; /* more than half of the servers reported this cluster */
 	bool is_connected; /* a server has accepted a connection */
+	bool is_denied; /* a certificate was refused, and no server has accepted a connection */
+	bool is_denied_by_all; /* that happened with every server */
 	char reason[LIMIT_ERR_BYTES]; /* error text unless the result is IDENTITY_FOUND */
 };
 

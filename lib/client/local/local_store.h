@@ -18,7 +18,7 @@ struct local_store {
 
 /*
  * Open the store in the file at path. timeout_ms limits how long a write waits for other writers.
- * With may_replace, a lost file is replaced by a new store; see store_open_or_recreate.
+ * With may_replace, a lost file is replaced by a new store; see struct store_settings.
  *
  * Return 0 or a negative errno. The caller frees *out with store_free.
  */

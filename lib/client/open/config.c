@@ -23,10 +23,10 @@ enum {
 };
 
 static const char *const names[CONFIG_NAMES] = {
-	[CONFIG_STORE] = "store",
-	[CONFIG_CLUSTER] = "cluster",
-	[CONFIG_USER] = "user",
-	[CONFIG_KEY_FILE] = "key-file",
+	[CONFIG_STORE] = "store",     [CONFIG_CLUSTER] = "cluster",
+	[CONFIG_USER] = "user",       [CONFIG_KEY_FILE] = "key-file",
+	[CONFIG_TLS_CA] = "tls-ca",   [CONFIG_TLS_CERT] = "tls-cert",
+	[CONFIG_TLS_KEY] = "tls-key", [CONFIG_TLS_CRL] = "tls-crl",
 };
 
 /* Return the reason why value is invalid, or NULL if it is valid. */
@@ -50,6 +50,10 @@ static const char *check_value(enum config_name name, struct span value)
 	case CONFIG_USER:
 		return span_find(value, ':') < value.len ? NULL : "must be NAME:PASSWORD";
 	case CONFIG_KEY_FILE:
+	case CONFIG_TLS_CA:
+	case CONFIG_TLS_CERT:
+	case CONFIG_TLS_KEY:
+	case CONFIG_TLS_CRL:
 		return value.data[0] == '/' ? NULL : "must be an absolute path";
 	case CONFIG_NAMES:
 		break;
@@ -68,10 +72,11 @@ static int parse_line(struct config_file *c, struct span line, struct err *err)
 	while (at < CONFIG_NAMES && !span_equal(name, span_str(names[at])))
 		at++;
 	if (at == CONFIG_NAMES)
-		return err_set(err, -EINVAL,
-			       "%.*s: unknown setting (expected store, cluster, user or "
-			       "key-file, as in store = http://HOST:2379)",
-			       (int)(name.len < 40 ? name.len : 40), name.data);
+		return err_set(
+			err, -EINVAL,
+			"%.*s: unknown setting (expected store, cluster, user, key-file, "
+			"tls-ca, tls-cert, tls-key or tls-crl, as in store = http://HOST:2379)",
+			(int)(name.len < 40 ? name.len : 40), name.data);
 	wrong = c->values[at] != NULL ? "is set twice" : check_value((enum config_name)at, value);
 	if (wrong != NULL)
 		return err_set(err, -EINVAL, "%s %s", names[at], wrong);
@@ -94,6 +99,8 @@ int config_parse(struct config_file *out, struct span text, struct err *err)
 	}
 	if (r == 0 && out->values[CONFIG_CLUSTER] != NULL && out->values[CONFIG_STORE] == NULL)
 		r = err_set(err, -EINVAL, "cluster requires a store setting in the same file");
+	if (r == 0 && out->values[CONFIG_TLS_KEY] != NULL && out->values[CONFIG_TLS_CERT] == NULL)
+		r = err_set(err, -EINVAL, "tls-key requires a tls-cert setting in the same file");
 	if (r < 0)
 		config_release(out);
 	return r;

@@ -7,6 +7,7 @@
  *	cluster = 3f2a9c0e55aa1b04
  *	user = backup:secret
  *	key-file = /etc/holdfast.key
+ *	tls-ca = /etc/holdfast/ca.pem
  */
 #ifndef CLIENT_OPEN_CONFIG_H
 #define CLIENT_OPEN_CONFIG_H
@@ -19,6 +20,10 @@ enum config_name {
 	CONFIG_CLUSTER, /* required cluster ID of this file's store, in hexadecimal */
 	CONFIG_USER, /* NAME:PASSWORD */
 	CONFIG_KEY_FILE, /* an absolute path */
+	CONFIG_TLS_CA, /* these are absolute paths too; see struct tls_options */
+	CONFIG_TLS_CERT,
+	CONFIG_TLS_KEY,
+	CONFIG_TLS_CRL,
 	CONFIG_NAMES
 };
 
@@ -28,8 +33,8 @@ struct config_file {
 
 /*
  * Parse text into *out, which the caller releases. Return -EINVAL for a malformed line or an
- * unknown or repeated setting, with the line number in err, or for a cluster setting without a
- * store. *out is empty after a failure.
+ * unknown or repeated setting, with the line number in err, or for cluster without store, or
+ * tls-key without tls-cert. *out is empty after a failure.
  */
 int config_parse(struct config_file *out, struct span text, struct err *err)
 	__attribute__((warn_unused_result));

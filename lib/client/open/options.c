@@ -6,14 +6,13 @@
 #include "client/open/options.h"
 
 #include <errno.h>
-#include <pwd.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
 #include "base/limit.h"
 #include "base/mem.h"
-#include "client/open/config.h"
+#include "client/open/config_search.h"
 #include "codec/hex.h"
 #include "codec/tsv.h"
 #include "os/log.h"
@@ -21,100 +20,11 @@
 
 #include "base/banned.h"
 
-enum {
-	FILES = 2
-};
-
 static const char *variable(const char *name)
 {
 	const char *value = getenv(name);
 
 	return value == NULL || value[0] == '\0' ? NULL : value;
-}
-
-/*
- * Return the directory in an environment variable. Ignore a relative path, which would select a
- * different store in each working directory.
- */
-static const char *directory(const char *name)
-{
-	const char *path = variable(name);
-
-	return path == NULL || path[0] != '/' ? NULL : path;
-}
-
-/*
- * Fall back to the password database, so that a service without HOME uses the same store as its
- * user's shell.
- */
-static const char *home_directory(void)
-{
-	const char *home = directory("HOME");
-	const struct passwd *user;
-
-	if (home != NULL)
-		return home;
-	if (geteuid() == 0)
-		return "/root";
-	user = getpwuid(geteuid());
-	return user != NULL ? user->pw_dir : "";
-}
-
-/*
- * Return the path of name in the directory that the variable `own` specifies, or else in `usual`
- * under the home directory. The caller frees it.
- */
-static char *file_of_user(const char *own, const char *usual, const char *name)
-{
-	struct buf path = BUF_INIT(LIMIT_LOG_LINE_BYTES);
-
-	if (directory(own) != NULL)
-		buf_addf(&path, "%s/%s", directory(own), name);
-	else
-		buf_addf(&path, "%s/%s/%s", home_directory(), usual, name);
-	return buf_detach(&path, NULL);
-}
-
-/* --- Configuration files. */
-
-/*
- * Load the first configuration file that sets name, or the last file if none does. The caller frees
- * *path_out, which is that file's path.
- */
-static int find_config(enum config_name name, struct config_file *out, char **path_out,
-		       struct err *err)
-{
-	char *paths[FILES] = { file_of_user("XDG_CONFIG_HOME", ".config", "holdfast.conf"),
-			       mem_copy(STORE_HOST_CONFIG, strlen(STORE_HOST_CONFIG)) };
-	int r = 0;
-
-	*out = (struct config_file){ { NULL } };
-	*path_out = NULL;
-	for (int i = 0; i < FILES; i++) {
-		if (r == 0 && out->values[name] == NULL) {
-			mem_free(*path_out);
-			*path_out = paths[i];
-			config_release(out);
-			r = config_load(out, paths[i], err);
-		} else {
-			mem_free(paths[i]);
-		}
-	}
-	return r;
-}
-
-/* Set *out to a configured value, which the caller frees, or to NULL if no file sets it. */
-static int configured_value(enum config_name name, char **out, struct err *err)
-{
-	struct config_file config;
-	char *path;
-	int r = find_config(name, &config, &path, err);
-
-	*out = r == 0 ? config.values[name] : NULL;
-	config.values[name] = NULL;
-	config_release(&config);
-	mem_free(path);
-	return r;
 }
 
 char *store_options_user(void)
@@ -125,7 +35,7 @@ char *store_options_user(void)
 
 	if (user != NULL)
 		return mem_copy(user, strlen(user));
-	if (configured_value(CONFIG_USER, &found, &err) < 0)
+	if (config_search_value(CONFIG_USER, &found, &err) < 0)
 		log_warning("%s", err.text); /* the store may not require authentication */
 	return found;
 }
@@ -138,7 +48,7 @@ void store_options_hide_credentials(const struct store_options *options)
 
 int store_options_key_file(char **out, struct err *err)
 {
-	return configured_value(CONFIG_KEY_FILE, out, err);
+	return config_search_value(CONFIG_KEY_FILE, out, err);
 }
 
 /* --- Selecting the store. */
@@ -149,7 +59,7 @@ char *store_options_own_path(const char *name)
 
 	buf_addf(&path, "holdfast/%s", name);
 	if (geteuid() != 0) {
-		char *own = file_of_user("XDG_STATE_HOME", ".local/state", path.data);
+		char *own = config_search_user_path("XDG_STATE_HOME", ".local/state", path.data);
 
 		buf_release(&path);
 		return own;
@@ -177,7 +87,7 @@ static int choose_by_config(struct store_choice *out, const char *standard, stru
 {
 	struct config_file config;
 	const char *store;
-	int r = find_config(CONFIG_STORE, &config, &out->named_by, err);
+	int r = config_search_file(CONFIG_STORE, &config, &out->named_by, err);
 
 	store = config.values[CONFIG_STORE];
 	if (r < 0 || store == NULL) {
@@ -267,6 +177,15 @@ static int open_own(const struct store_choice *choice, struct err *err)
 	return 0;
 }
 
+struct store_settings store_options_settings(const struct store_options *options, const char *url)
+{
+	return (struct store_settings){ .url = url,
+					.timeout_ms = options->timeout_ms,
+					.tls = options->tls,
+					.requires_tls = tls_options_is_specified(options->tls),
+					.may_recreate = options->is_new };
+}
+
 int store_open_options(struct store **out, const struct store_options *options,
 		       const char *standard, struct err *err)
 {
@@ -275,10 +194,8 @@ int store_open_options(struct store **out, const struct store_options *options,
 
 	if (r == 0 && choice.is_own)
 		r = open_own(&choice, err);
-	if (r == 0 && options->is_new)
-		r = store_open_or_recreate(out, choice.url, options->timeout_ms, err);
-	else if (r == 0)
-		r = store_open(out, choice.url, options->timeout_ms, err);
+	if (r == 0)
+		r = store_open_with(out, store_options_settings(options, choice.url), err);
 	if (r == 0 && choice.cluster != 0) {
 		r = store_require_cluster(*out, choice.cluster, err);
 		if (r < 0) {

@@ -16,12 +16,14 @@
 #include "base/buf.h"
 #include "base/err.h"
 #include "cli/opt.h"
+#include "client/open/config_search.h"
 #include "client/open/store_open.h"
 #include "client/store.h"
 
 struct store_options {
 	const char *url; /* NULL: see store_options_choose */
 	uint64_t timeout_ms; /* for each store request */
+	struct tls_options tls;
 	int is_new; /* --new-store */
 	int is_shown; /* --show-store */
 	int passes_credentials; /* commands inherit HOLDFAST_USER */
@@ -33,7 +35,8 @@ struct store_options {
 #define STORE_OPTIONS \
 	{ .name = "store", .letter = 's', .kind = OPT_TEXT, .argument = "URL", \
 	  .validate = store_url_validate, .offset = offsetof(struct store_options, url), \
-	  .help = "http://HOST:2379,... or local:PATH (default: HOLDFAST_STORE, or this host)" }, \
+	  .help = "http[s]://HOST:2379,... or local:PATH " \
+		  "(default: HOLDFAST_STORE, or this host)" }, \
 	{ .name = "timeout", .letter = 't', .kind = OPT_SECONDS, .argument = "TIME", \
 	  .min = 1, .max = 86400000, .offset = offsetof(struct store_options, timeout_ms), \
 	  .help = "timeout for each store request (default: 5s)" }, \
@@ -42,7 +45,8 @@ struct store_options {
 	  .help = "continue if the file of local:PATH is missing or corrupt" }, \
 	{ .name = "show-store", .kind = OPT_FLAG, .value = 1, \
 	  .offset = offsetof(struct store_options, is_shown), .answer = store_options_show, \
-	  .help = "print the selected store and its source, then exit" }
+	  .help = "print the selected store and its source, then exit" }, \
+	TLS_OPTIONS(offsetof(struct store_options, tls))
 
 /* For verbs that run a command; see store_options_hide_credentials. */
 #define STORE_PASS_CREDENTIALS_OPTION \
@@ -61,7 +65,6 @@ struct store_options {
 /* The URL of the current user's default local store. */
 #define STORE_DEFAULT_LOCAL "local:"
 #define STORE_ROOT_STATE_DIR "/var/lib/holdfast"
-#define STORE_HOST_CONFIG "/etc/holdfast.conf"
 
 struct store_choice {
 	char *url; /* a bare "local:" is expanded to the path of the default store */
@@ -117,6 +120,12 @@ int store_options_key_file(char **out, struct err *err) __attribute__((warn_unus
  */
 int store_options_liveness(const struct store_options *options, const char *standard)
 	__attribute__((warn_unused_result));
+
+/*
+ * Return the settings for opening url with these options. TLS options on the command line make an
+ * http:// URL an error, because the user expects encryption.
+ */
+struct store_settings store_options_settings(const struct store_options *options, const char *url);
 
 /*
  * Select a store as store_options_choose does, and open it. The caller frees it with store_free.

@@ -21,6 +21,9 @@ enum exit_code store_open_exit(int error)
 		return EXIT_USAGE;
 	case -EPROTO:
 		return EXIT_MALFORMED;
+	case -ENOKEY:
+		return EXIT_NO_INPUT;
+	case -EKEYEXPIRED:
 	case -EACCES:
 	case -EPERM:
 	case -EROFS:
@@ -48,43 +51,63 @@ const char *store_url_validate(const char *url)
 	return "not a store such as http://HOST:2379 or local:PATH";
 }
 
-int store_open_servers(struct endpoints **out, const char *urls, uint64_t timeout_ms,
-		       struct err *err)
+/* Translate the errors of TLS files that would mean something else for a local store. */
+static int tls_file_error(int error)
 {
-	char *login = store_options_user();
-	int r = endpoints_open(
-		out,
-		&(struct endpoints_config){ .urls = urls,
-					    .login = login,
-					    .timeout_ms = timeout_ms,
-					    .is_default = strcmp(urls, STORE_DEFAULT_SERVER) == 0 },
-		err);
+	if (error == -ENOENT || error == -ENOTDIR || error == -EISDIR || error == -ESPIPE)
+		return -ENOKEY;
+	return error == -EBADMSG ? -EPROTO : error;
+}
 
+int store_open_servers_with(struct endpoints **out, struct store_settings settings, struct err *err)
+{
+	struct endpoints_config config = { .urls = settings.url,
+					   .timeout_ms = settings.timeout_ms,
+					   .requires_tls = settings.requires_tls,
+					   .is_default = strcmp(settings.url,
+								STORE_DEFAULT_SERVER) == 0 };
+	char *login;
+	int r = 0;
+
+	if (strstr(settings.url, "https://") != NULL)
+		r = config_search_tls(&config.tls, settings.tls, err);
+	if (r < 0)
+		return r;
+	config.login = login = store_options_user();
+	r = tls_file_error(endpoints_open(out, &config, err));
+	tls_options_release(&config.tls);
 	mem_free(login);
 	return r;
 }
 
-static int open_http(struct store **out, const char *urls, uint64_t timeout_ms, struct err *err)
+int store_open_servers(struct endpoints **out, const char *urls, uint64_t timeout_ms,
+		       struct err *err)
+{
+	return store_open_servers_with(
+		out, (struct store_settings){ .url = urls, .timeout_ms = timeout_ms }, err);
+}
+
+static int open_http(struct store **out, struct store_settings settings, struct err *err)
 {
 	struct endpoints *cluster;
-	int r = store_open_servers(&cluster, urls, timeout_ms, err);
+	int r = store_open_servers_with(&cluster, settings, err);
 
 	if (r == 0)
 		*out = http_store_new(cluster);
 	return r;
 }
 
-static int open_any(struct store **out, const char *url, uint64_t timeout_ms, bool may_replace,
-		    struct err *err)
+int store_open_with(struct store **out, struct store_settings settings, struct err *err)
 {
-	struct span text = span_str(url);
+	struct span text = span_str(settings.url), local = SPAN_LITERAL("local:");
 	int r;
 
 	if (span_starts(text, SPAN_LITERAL("http://")) ||
 	    span_starts(text, SPAN_LITERAL("https://")))
-		r = open_http(out, url, timeout_ms, err);
-	else if (span_starts(text, SPAN_LITERAL("local:")) && text.len > sizeof("local:") - 1)
-		r = local_store_open(out, url + sizeof("local:") - 1, timeout_ms, may_replace, err);
+		r = open_http(out, settings, err);
+	else if (span_starts(text, local) && text.len > local.len)
+		r = local_store_open(out, settings.url + local.len, settings.timeout_ms,
+				     settings.may_recreate, err);
 	else
 		r = err_set(err, -EINVAL, "store %s: not http://HOST:2379 or local:PATH",
 			    redact_address(text).text);
@@ -95,11 +118,6 @@ static int open_any(struct store **out, const char *url, uint64_t timeout_ms, bo
 
 int store_open(struct store **out, const char *url, uint64_t timeout_ms, struct err *err)
 {
-	return open_any(out, url, timeout_ms, false, err);
-}
-
-int store_open_or_recreate(struct store **out, const char *url, uint64_t timeout_ms,
-			   struct err *err)
-{
-	return open_any(out, url, timeout_ms, true, err);
+	return store_open_with(out, (struct store_settings){ .url = url, .timeout_ms = timeout_ms },
+			       err);
 }

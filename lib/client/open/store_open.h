@@ -5,11 +5,13 @@
 #ifndef CLIENT_OPEN_STORE_OPEN_H
 #define CLIENT_OPEN_STORE_OPEN_H
 
+#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/err.h"
 #include "base/exit.h"
 #include "client/store.h"
+#include "net/tls/tls_options.h"
 
 /* The address on which paxosd listens by default. */
 #define STORE_DEFAULT_SERVER "http://127.0.0.1:2379"
@@ -22,26 +24,46 @@ struct endpoints;
  */
 const char *store_url_validate(const char *url);
 
+struct store_settings {
+	const char *url;
+	uint64_t timeout_ms; /* for each request */
+	/* For https URLs. Unspecified files come from the environment and holdfast.conf. */
+	struct tls_options tls;
+	bool requires_tls; /* refuse http:// URLs */
+	/*
+	 * Accept a local store whose file is missing or corrupt: keep its intact part, or start a
+	 * new store. If durable changes were lost, revisions continue at the wall-clock time in
+	 * microseconds, so they are higher than any that the lost store can have issued.
+	 */
+	bool may_recreate;
+};
+
 /*
- * Open the store at url. timeout_ms limits each request. Servers are not contacted until the first
- * request. Return 0, -EINVAL if url is malformed or a bare "local:", or the negative errno from
- * opening a local store. The caller frees the store with store_free.
+ * Open a store, which the caller frees with store_free. Nothing in settings is needed afterwards.
+ * Servers are not contacted until the first request. Return 0 or a negative errno:
+ *
+ *	-EINVAL		the URL is malformed or a bare "local:", or the settings contradict
+ *			each other
+ *	-ENOKEY		a TLS file is missing
+ *	-EPROTO		a TLS file is malformed
+ *	-EKEYEXPIRED	the client certificate has expired
+ *	others		from opening a local store, holdfast.conf or a TLS file
  */
+int store_open_with(struct store **out, struct store_settings settings, struct err *err)
+	__attribute__((warn_unused_result));
+
+/* Call store_open_with with default settings. */
 int store_open(struct store **out, const char *url, uint64_t timeout_ms, struct err *err)
 	__attribute__((warn_unused_result));
 
 /*
- * Like store_open, but accept a local store whose file is missing or corrupt: keep its intact part,
- * or start a new store. If durable changes were lost, revisions continue at the wall-clock time in
- * microseconds, so they are higher than any that the lost store can have issued.
+ * Like store_open_with, but open the servers of an http or https store, for requests that
+ * client/store.h does not offer. The caller frees the result with endpoints_free.
  */
-int store_open_or_recreate(struct store **out, const char *url, uint64_t timeout_ms,
-			   struct err *err) __attribute__((warn_unused_result));
+int store_open_servers_with(struct endpoints **out, struct store_settings settings, struct err *err)
+	__attribute__((warn_unused_result));
 
-/*
- * Open the servers of an http:// store with the configured user, for requests that client/store.h
- * does not offer. The caller frees the result with endpoints_free.
- */
+/* Call store_open_servers_with with default settings. */
 int store_open_servers(struct endpoints **out, const char *urls, uint64_t timeout_ms,
 		       struct err *err) __attribute__((warn_unused_result));
 
@@ -50,8 +72,9 @@ int store_open_servers(struct endpoints **out, const char *urls, uint64_t timeou
  *
  *	EINVAL						64
  *	EPROTO						65
+ *	ENOKEY						66
  *	ENOSPC, EDQUOT, ESTALE, EBADMSG, EMFILE, ENFILE	74
- *	EACCES, EPERM, EROFS				77
+ *	EACCES, EPERM, EROFS, EKEYEXPIRED		77
  *	all others					69
  */
 enum exit_code store_open_exit(int error);

@@ -59,11 +59,11 @@ static int copy_into_memory(int from, uint64_t size_max)
 }
 
 /* Download a manifest completely before using it, because a truncated manifest looks valid. */
-static int fetch(const char *url, struct err *err)
+static int fetch(const char *url, const struct download_tls *tls, struct err *err)
 {
 	struct download *download;
 	struct err why;
-	int r = download_open(&download, url, PACKED_BYTES_MAX, err), memory;
+	int r = download_open(&download, url, PACKED_BYTES_MAX, tls, err), memory;
 
 	if (r < 0)
 		return r;
@@ -90,7 +90,8 @@ static int open_verified(int fd, struct span key, struct err *err)
 	return r;
 }
 
-int manifest_file_open(const char *path, struct span key, struct err *err)
+int manifest_file_open(const char *path, struct span key, const struct download_tls *tls,
+		       struct err *err)
 {
 	bool is_stdin = strcmp(path, "-") == 0;
 	int fd = is_stdin ? 0 : file_refuse_named_pipe(path, err), copy;
@@ -101,7 +102,7 @@ int manifest_file_open(const char *path, struct span key, struct err *err)
 		log_if_stdin_is_terminal();
 	fd = is_stdin ? STDIN_FILENO : fd_open(path, O_RDONLY, 0);
 	if (fd < 0 && download_is_url(path))
-		fd = fetch(path, err);
+		fd = fetch(path, tls, err);
 	else if (fd < 0)
 		(void)err_set_errno(err, fd);
 	if (fd < 0)

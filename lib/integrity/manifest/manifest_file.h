@@ -3,7 +3,7 @@
  * gzip-compressed or encoded in UTF-16. If a key is given, the HMAC is verified before any record
  * is delivered.
  *
- *	fd = manifest_file_open(path, key, &err);
+ *	fd = manifest_file_open(path, key, &tls, &err);
  *	r = manifest_file_read(fd, &reading, &err);
  *	manifest_file_close(fd);
  */
@@ -15,6 +15,8 @@
 
 #include "base/err.h"
 #include "base/span.h"
+
+struct download_tls;
 
 struct manifest_file_handler {
 	void *context;
@@ -32,12 +34,12 @@ struct manifest_file_handler {
 };
 
 /*
- * Open a manifest; "-" means standard input, and a URL is downloaded completely. Return a
- * descriptor or a negative errno. If `key` is not empty, return -EKEYREJECTED unless the manifest
+ * Open a manifest; "-" means standard input, and a URL is downloaded completely, using tls. Return
+ * a descriptor or a negative errno. If `key` is not empty, return -EKEYREJECTED unless the manifest
  * ends with a valid HMAC.
  */
-int manifest_file_open(const char *path, struct span key, struct err *err)
-	__attribute__((warn_unused_result));
+int manifest_file_open(const char *path, struct span key, const struct download_tls *tls,
+		       struct err *err) __attribute__((warn_unused_result));
 
 /*
  * Pass each record to the handler. A seekable file other than standard input is read from its start

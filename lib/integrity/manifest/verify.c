@@ -22,6 +22,7 @@
 #include "integrity/raid/raid_set.h"
 #include "integrity/scan/chdir.h"
 #include "integrity/scan/hash_pool.h"
+#include "integrity/scan/download_setup.h"
 #include "net/http/download.h"
 #include "os/log.h"
 
@@ -42,6 +43,8 @@ struct verifier {
 	struct buf names;
 	struct buf path; /* scratch space for entry_name_on_disk */
 	struct buf key; /* HMAC key; empty without --hmac */
+	struct download_tls tls;
+	uint64_t denied; /* unreadable files of this manifest for which TLS was refused */
 	bool has_mac, is_bagit;
 	char *site; /* directory of the first missing file whose name is a URL, or NULL */
 	struct verify_tally tally;
@@ -159,6 +162,7 @@ static void check_done(void *context, void *arg)
 	case HASH_UNREADABLE:
 		verdict = "UNREADABLE";
 		c->tally.unreadable++;
+		c->denied += job->source == HASH_FETCHED && job->is_denied;
 		break;
 	case HASH_UNSTABLE:
 		verdict = "UNSTABLE";
@@ -229,6 +233,7 @@ static void submit_entry(struct verifier *c, struct span record, struct manifest
 	job = hash_pool_job(c->hash_pool, url == NULL ? entry->name : span_str(url));
 	job->source = base == NULL ? HASH_LISTED : HASH_FETCHED;
 	job->size_max = c->config->size_max;
+	job->tls = &c->tls;
 	mem_free(url);
 	job->algs = entry->algs;
 	job->algs_fallback = entry->algs_fallback;
@@ -355,7 +360,9 @@ static enum exit_code summarize(const struct verifier *c)
 		log_error("%s: no checksum lines found", c->manifest);
 		return EXIT_MALFORMED;
 	}
-	if (t->unreadable + t->unstable > 0)
+	if (c->denied > 0)
+		code = exit_worse(code, EXIT_DENIED);
+	if (t->unreadable + t->unstable > c->denied)
 		code = exit_worse(code, EXIT_IO);
 	if (t->mismatched + t->missing > 0)
 		code = exit_worse(code, EXIT_NO);
@@ -381,7 +388,7 @@ static enum exit_code check_manifest(struct verifier *c, const char *path)
 {
 	struct chdir_scope visit;
 	struct err err;
-	int fd = manifest_file_open(path, buf_span(&c->key), &err), r = 0;
+	int fd = manifest_file_open(path, buf_span(&c->key), &c->tls, &err), r = 0;
 
 	if (fd < 0) {
 		log_error("%s: %s", path, err.text);
@@ -393,6 +400,7 @@ static enum exit_code check_manifest(struct verifier *c, const char *path)
 	c->site = NULL;
 	c->reader = verify_manifest_reader(c->config, path);
 	c->has_mac = false;
+	c->denied = 0;
 	c->is_bagit = entry_name_is_bagit_manifest(path);
 	if (!chdir_enter(&visit, c->config->directory)) {
 		c->code = EXIT_NO_INPUT;
@@ -459,7 +467,12 @@ static enum exit_code check_operands(const struct verify_config *cc, struct opt_
 	};
 	enum exit_code code = mac_read_key(cc->hmac, &c.key);
 
+	if (code == EXIT_YES)
+		code = download_setup(&c.tls, cc->tls, cc->base);
+	for (size_t i = 0; i < operands.count && code == EXIT_YES; i++)
+		code = download_setup(&c.tls, cc->tls, operands.items[i]);
 	if (code != EXIT_YES) {
+		download_tls_release(&c.tls);
 		buf_release(&c.key);
 		return code;
 	}
@@ -469,6 +482,7 @@ static enum exit_code check_operands(const struct verify_config *cc, struct opt_
 	for (size_t i = 0; i < operands.count && out->error == 0 && c.code == EXIT_YES; i++)
 		code = exit_worse(code, check_operand(&c, operands.items[i]));
 	hash_pool_close(c.hash_pool);
+	download_tls_release(&c.tls);
 	buf_release(&c.names);
 	buf_release(&c.path);
 	tally_release(&c.tally);

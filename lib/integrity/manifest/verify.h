@@ -11,6 +11,7 @@
 #include "codec/manifest/manifest.h"
 #include "integrity/scan/hash_file.h"
 #include "integrity/scan/walk.h"
+#include "net/tls/tls_options.h"
 
 struct verify_config {
 	int alg; /* enum digest_id, or -1 to detect it */
@@ -30,6 +31,7 @@ struct verify_config {
 	const char *hmac; /* path of the HMAC key file, or NULL */
 	const char *base; /* base URL of the files; NULL: they are local */
 	uint64_t size_max; /* maximum size of a download, in bytes */
+	struct tls_options tls; /* for downloads */
 };
 
 struct progress;
@@ -46,6 +48,7 @@ typedef enum exit_code verify_set_fn(const struct verify_config *config, const c
  *
  * - EXIT_NO: a file differs or is missing, no file was verified, or the HMAC is rejected
  * - EXIT_IO: a file is unreadable, or changed while it was read
+ * - EXIT_DENIED: a download failed because a certificate was refused
  * - EXIT_MALFORMED: a line is malformed, or the manifest has no entries
  * - EXIT_UNAVAILABLE: an algorithm is not available
  */

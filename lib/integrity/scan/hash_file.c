@@ -214,12 +214,14 @@ static int fetch_and_read(struct hasher *h, struct hash_job *job)
 {
 	struct download *download;
 	struct err err;
-	int r = download_open(&download, job->path, job->size_max, &job->err), end;
+	int r = download_open(&download, job->path, job->size_max, job->tls, &job->err), end;
 
+	job->is_denied = false;
 	if (r < 0)
 		return r;
 	r = read_once(h, job, download_fd(download));
 	end = download_close(download, &err);
+	job->is_denied = end == -EACCES;
 	return end < 0 ? err_set(&job->err, end, "%s", err.text) : r;
 }
 

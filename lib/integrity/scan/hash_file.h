@@ -16,6 +16,8 @@
 #include "integrity/scan/disks.h"
 #include "integrity/scan/hash_source.h"
 
+struct download_tls;
+
 enum {
 	HASH_SHORT_PATH_BYTES = 144,
 	HASH_MANY_MAX = 16, /* maximum number of jobs queued in a hasher */
@@ -56,6 +58,8 @@ struct hash_job {
 	struct err err; /* the reason for any verdict but HASH_DONE */
 	struct checksum checksum; /* also computed, unless its kind is CHECKSUM_NONE */
 	uint64_t size_max; /* download limit in bytes, for HASH_FETCHED */
+	const struct download_tls *tls; /* borrowed; required for HASH_FETCHED */
+	bool is_denied; /* result, for HASH_FETCHED: a certificate was refused */
 	uint8_t expected[LIMIT_DIGEST_BYTES]; /* the digest or checksum to verify */
 	bool expects_size; /* hash_match_name also compares size with expected_size */
 	uint64_t expected_size;

@@ -18,6 +18,7 @@
 #include "base/num.h"
 #include "base/version.h"
 #include "net/http/curl_library.h"
+#include "net/http/curl_tls.h"
 #include "os/clock.h"
 #include "os/fd.h"
 
@@ -39,6 +40,7 @@ struct download {
 	pthread_t thread;
 	int ends[2]; /* the pipe: read end, write end */
 	CURL *easy;
+	struct curl_tls tls;
 	struct buf version; /* ETag or Last-Modified; empty if the server sent neither */
 	bool is_left; /* the reader has closed the pipe */
 	int error; /* the result */
@@ -46,9 +48,21 @@ struct download {
 	char reason[CURL_ERROR_SIZE];
 };
 
+void download_tls_release(struct download_tls *tls)
+{
+	tls_credentials_free(tls->credentials);
+	tls->credentials = NULL;
+	tls_options_release(&tls->files);
+}
+
 bool download_is_url(const char *text)
 {
-	return strncasecmp(text, "http://", 7) == 0 || strncasecmp(text, "https://", 8) == 0;
+	return strncasecmp(text, "http://", 7) == 0 || download_is_https(text);
+}
+
+bool download_is_https(const char *text)
+{
+	return strncasecmp(text, "https://", 8) == 0;
 }
 
 char *download_url(const char *directory, struct span name)
@@ -134,7 +148,7 @@ static size_t on_piece(char *data, size_t size, size_t count, void *arg)
 /* Make one request for the bytes that have not arrived yet. */
 static CURLcode request_remainder(struct download *d)
 {
-	bool is_secure = strncasecmp(d->url, "https:", 6) == 0;
+	bool is_secure = download_is_https(d->url);
 	struct curl_slist *headers = NULL;
 	CURLcode code;
 
@@ -188,6 +202,8 @@ static bool is_transient(const struct download *d, CURLcode code)
 					   CURLE_SEND_ERROR,         CURLE_RECV_ERROR };
 	long status = 0;
 
+	if (curl_tls_failure(&d->tls, code, "", NULL) == -EKEYREJECTED)
+		return false;
 	if (d->size > 0 && d->version.size == 0)
 		return false; /* no way to verify that the file is unchanged */
 	for (size_t i = 0; i < sizeof(broken) / sizeof(broken[0]); i++)
@@ -200,10 +216,14 @@ static bool is_transient(const struct download *d, CURLcode code)
 
 static void check_result(struct download *d, CURLcode code)
 {
+	const char *reason = d->reason[0] != '\0' ? d->reason : d->curl->curl_easy_strerror(code);
+	int tls_error = curl_tls_failure(&d->tls, code, reason, &d->err);
 	long status = 0;
 
 	d->curl->curl_easy_getinfo(d->easy, CURLINFO_RESPONSE_CODE, &status);
-	if (code == CURLE_RANGE_ERROR)
+	if (tls_error < 0)
+		d->error = tls_error == -EKEYREJECTED ? -EACCES : -EIO;
+	else if (code == CURLE_RANGE_ERROR)
 		d->error = err_set(&d->err, -EAGAIN,
 				   "cannot resume the interrupted transfer: the file has "
 				   "changed, or the server does not support ranges");
@@ -212,9 +232,7 @@ static void check_result(struct download *d, CURLcode code)
 	else if (code == CURLE_HTTP_RETURNED_ERROR && (status == 404 || status == 410))
 		d->error = err_set(&d->err, -ENOENT, "no such file on the server");
 	else
-		d->error = err_set(&d->err, -EIO, "%s",
-				   d->reason[0] != '\0' ? d->reason
-							: d->curl->curl_easy_strerror(code));
+		d->error = err_set(&d->err, -EIO, "%s", reason);
 }
 
 static void *run(void *arg)
@@ -259,7 +277,8 @@ static int start(struct download *d)
 	return -r;
 }
 
-int download_open(struct download **out, const char *url, uint64_t size_max, struct err *err)
+int download_open(struct download **out, const char *url, uint64_t size_max,
+		  const struct download_tls *tls, struct err *err)
 {
 	const struct curl_library *curl = curl_library_load(err);
 	struct download *d;
@@ -273,8 +292,11 @@ int download_open(struct download **out, const char *url, uint64_t size_max, str
 	d->size_max = size_max;
 	buf_init(&d->version, LIMIT_ERR_BYTES / 2);
 	d->easy = d->curl->curl_easy_init();
+	d->tls.credentials = tls->credentials;
 	if (d->easy == NULL)
 		r = -ENOMEM;
+	else if (!curl_tls_apply(&d->tls, d->easy, &tls->files))
+		r = -ELIBACC;
 	else
 		r = pipe2(d->ends, O_CLOEXEC) < 0 ? -errno : 0;
 	if (r == 0) {
@@ -289,7 +311,7 @@ int download_open(struct download **out, const char *url, uint64_t size_max, str
 	d->curl->curl_easy_cleanup(d->easy);
 	mem_free(d->url);
 	mem_free(d);
-	return err_set_errno(err, r);
+	return r == -ELIBACC ? err_set(err, r, CURL_TLS_UNSUPPORTED) : err_set_errno(err, r);
 }
 
 int download_fd(const struct download *d)
@@ -307,6 +329,7 @@ int download_close(struct download *d, struct err *err)
 	(void)pthread_join(d->thread, NULL); /* cannot fail for a valid thread */
 	r = d->error < 0 ? err_set(err, d->error, "%s", d->err.text) : 0;
 	d->curl->curl_easy_cleanup(d->easy);
+	curl_tls_release(&d->tls);
 	buf_release(&d->version);
 	mem_free(d->url);
 	mem_free(d);

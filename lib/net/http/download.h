@@ -4,7 +4,7 @@
  * Redirects are followed, except from https to http. An interrupted transfer is resumed if the
  * server confirms that the file is unchanged. Proxy settings in the environment are honored.
  *
- *	r = download_open(&d, url, size_max, &err);
+ *	r = download_open(&d, url, size_max, &tls, &err);
  *	while (r == 0 && fd_read(download_fd(d), ...) > 0)
  *		...
  *	r = download_close(d, &err);      // only this confirms that the data was complete
@@ -17,14 +17,27 @@
 
 #include "base/err.h"
 #include "base/span.h"
+#include "net/tls/tls_credentials.h"
 
 struct download;
+
+/* The TLS settings of downloads. Concurrent downloads may share them. */
+struct download_tls {
+	struct tls_options files; /* from tls_options_copy */
+	struct tls_credentials *credentials; /* loaded from files; NULL: libcurl loads them */
+};
+
+/* Free the members and reset tls. */
+void download_tls_release(struct download_tls *tls);
 
 /* A default size limit, so that an endless transfer eventually fails. */
 #define LIMIT_DOWNLOAD_BYTES ((uint64_t)1 << 40)
 
 /* Return whether text begins with http:// or https://. */
 bool download_is_url(const char *text);
+
+/* Return whether text begins with https://. */
+bool download_is_https(const char *text);
 
 /*
  * Percent-encode name, except for its slashes, and append it to the directory URL. The caller frees
@@ -33,10 +46,12 @@ bool download_is_url(const char *text);
 char *download_url(const char *directory, struct span name);
 
 /*
- * Start a download, which fails if the file exceeds size_max bytes. Return 0, -ELIBACC if libcurl
- * is unavailable, or another negative errno. download_close reports the errors of the transfer.
+ * Start a download, which fails if the file exceeds size_max bytes. tls is borrowed until
+ * download_close, which reports the errors of the transfer. Return 0, -ELIBACC if libcurl is
+ * unavailable, or another negative errno.
  */
-int download_open(struct download **out, const char *url, uint64_t size_max, struct err *err)
+int download_open(struct download **out, const char *url, uint64_t size_max,
+		  const struct download_tls *tls, struct err *err)
 	__attribute__((warn_unused_result));
 
 /*
@@ -50,6 +65,7 @@ int download_fd(const struct download *d);
  * or a negative errno:
  *
  *	-ENOENT	the server has no such file
+ *	-EACCES	one side refused the other's certificate
  *	-EFBIG	the file exceeds size_max
  *	-EAGAIN	resuming failed: the file has changed, or the server does not support ranges
  *	-EIO	any other failure, including other interruptions

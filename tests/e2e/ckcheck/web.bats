@@ -96,13 +96,11 @@ hint: use --base $url/ to download the files"
 }
 
 @test "ckcheck: a redirect from https to http is refused" {
-	local all=/etc/ssl/certs/ca-certificates.crt secure pid
+	local secure pid
 
 	openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 2 \
 		-subj /CN=localhost -addext subjectAltName=DNS:localhost -keyout key \
 		-out certificate 2>log
-	{ [ -e "$all" ] && unshare -m mount --bind certificate "$all" 2>/dev/null; } ||
-		skip 'the list of certificates cannot be replaced here'
 	secure=$(free_port)
 	mkfifo answers
 	exec 5<>answers
@@ -110,8 +108,7 @@ hint: use --base $url/ to download the files"
 		<answers >>log 2>&1 3>&- 4>&- &
 	pid=$!
 	printf 'HTTP/1.1 302 X\r\nLocation: %s/large\r\nContent-Length: 0\r\n\r\n' "$url" >&5
-	run_tool unshare -m sh -c "mount --bind certificate $all &&
-		exec ckcheck sum https://localhost:$secure/large"
+	run_tool ckcheck sum --tls-ca certificate "https://localhost:$secure/large"
 	exec 5>&-
 	kill "$pid"
 	assert_status 74

@@ -73,6 +73,8 @@ refuses()
 	refuses 'store = local:x' 'line 2: store must be an absolute path'
 	refuses 'store =' 'line 2: store requires a value'
 	refuses 'store = http://a\nstore = http://b' 'line 3: store is set twice'
+	refuses 'tls-ca = ca.pem' 'line 2: tls-ca must be an absolute path'
+	refuses 'tls-key = /a.key' 'tls-key requires a tls-cert setting in the same file'
 	refuses 'cluster = 12' 'cluster requires a store setting in the same file'
 }
 

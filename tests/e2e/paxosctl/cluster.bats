@@ -1,5 +1,5 @@
 #!/usr/bin/env bats
-# paxosctl with leader changes in a three-member cluster, authentication and TLS.
+# paxosctl with leader changes in a three-member cluster, and with authentication.
 # shellcheck disable=SC2154 # status, output and stderr are set by run
 
 bats_require_minimum_version 1.5.0
@@ -126,7 +126,7 @@ post()
 	done
 }
 
-@test "paxosctl: libcurl is required only for host names and TLS" {
+@test "paxosctl: libcurl is required only for host names" {
 	local flavour url
 
 	start_store paxosd
@@ -136,42 +136,11 @@ post()
 	done
 	LD_LIBRARY_PATH=$PWD/none run_tool paxosctl put -s "$store_url" a 1
 	assert_status 0
-	for url in "${store_url/127.0.0.1/localhost}" "${store_url/http/https}"; do
-		LD_LIBRARY_PATH=$PWD/none run_tool paxosctl put -s "$url" a 1
-		assert_status 69
-		assert_stderr_is "paxosctl: $url: libcurl is not installed"
-	done
+	url=${store_url/127.0.0.1/localhost}
+	LD_LIBRARY_PATH=$PWD/none run_tool paxosctl put -s "$url" a 1
+	assert_status 69
+	assert_stderr_is "paxosctl: $url: libcurl is not installed"
 	stop_store "$store_pid"
-}
-
-is_not_believed()
-{
-	run_tool paxosctl get -s "$1" a
-	[ "$status" = 69 ] && grep -q certificate <<<"$stderr"
-}
-
-@test "paxosctl: a TLS server is accepted only with a trusted certificate" {
-	local all=/etc/ssl/certs/ca-certificates.crt pid url
-	local body='{"header":{"revision":"1"},"kvs":[{"key":"YQ==","value":"aGk="}],"count":"1"}'
-
-	openssl req -x509 -newkey rsa:2048 -nodes -days 2 -subj /CN=localhost \
-		-addext subjectAltName=DNS:localhost -keyout key -out certificate 2>log
-	mkfifo answers
-	exec 5<>answers
-	url=$(free_port)
-	openssl s_server -accept "127.0.0.1:$url" -key key -cert certificate -quiet \
-		<answers >>log 2>&1 3>&- 4>&- &
-	pid=$!
-	url=https://localhost:$url
-	wait_until 60 is_not_believed "$url"
-	printf 'HTTP/1.1 200 OK\r\nContent-Length: %d\r\n\r\n%s' ${#body} "$body" >&5
-	if [ -e "$all" ] && unshare -m mount --bind certificate "$all" 2>/dev/null; then
-		run -0 unshare -m sh -c \
-			"mount --bind certificate $all && exec paxosctl get -s $url a"
-		assert_output_is hi
-	fi
-	exec 5>&-
-	kill "$pid"
 }
 
 @test "paxosd: pending logins do not delay writes" {

@@ -327,6 +327,15 @@ static void test_local_store__revisions_are_not_reused_after_a_reboot(void **sta
 	unit_dir_remove(&shared.dir);
 }
 
+static int open_or_recreate(struct store **out, const char *url, struct err *err)
+{
+	struct store_settings settings = { .url = url,
+					   .timeout_ms = TIMEOUT_MS,
+					   .may_recreate = true };
+
+	return store_open_with(out, settings, err);
+}
+
 /* A cleanup script may delete the WAL. Acknowledged writes must not be lost silently. */
 static void test_local_store__a_store_without_its_wal_fails_until_recreated(void **state)
 {
@@ -347,7 +356,7 @@ static void test_local_store__a_store_without_its_wal_fails_until_recreated(void
 		assert_int_equal(unlink(path), 0);
 		assert_int_equal(store_open(&s, shared.url, TIMEOUT_MS, &err), -EBADMSG);
 		assert_non_null(strstr(err.text, "--new-store"));
-		assert_int_equal(store_open_or_recreate(&s, shared.url, TIMEOUT_MS, &err), 0);
+		assert_int_equal(open_or_recreate(&s, shared.url, &err), 0);
 		store_free(s);
 	}
 	unit_dir_remove(&shared.dir);
@@ -396,11 +405,11 @@ static void test_local_store__a_lost_file_fails_or_is_recreated_at_higher_revisi
 	assert_int_equal(unlink(shared.url + strlen("local:")), 0);
 	assert_int_equal(store_open(&s, shared.url, TIMEOUT_MS, &err), -ENOENT);
 	assert_non_null(strstr(err.text, "--new-store"));
-	assert_int_equal(store_open_or_recreate(&s, shared.url, TIMEOUT_MS, &err), 0);
+	assert_int_equal(open_or_recreate(&s, shared.url, &err), 0);
 	check_value(s, "a", "");
 	assert_true(put(s, "a", 2, 0) > now_us);
 	store_free(s);
-	assert_int_equal(store_open_or_recreate(&s, shared.url, TIMEOUT_MS, &err), 0);
+	assert_int_equal(open_or_recreate(&s, shared.url, &err), 0);
 	check_value(s, "a", "2"); /* an existing store is not replaced */
 	store_free(s);
 	unit_dir_remove(&shared.dir);
@@ -417,6 +426,6 @@ static void test_local_store__a_missing_directory_is_reported_and_not_created(vo
 	(void)snprintf(url, sizeof(url), "local:%s/mispelt/store.db", shared.dir.path);
 	assert_int_equal(store_open(&s, url, TIMEOUT_MS, &err), -ENOENT);
 	assert_non_null(strstr(err.text, "/mispelt does not exist"));
-	assert_int_equal(store_open_or_recreate(&s, url, TIMEOUT_MS, &err), -ENOENT);
+	assert_int_equal(open_or_recreate(&s, url, &err), -ENOENT);
 	unit_dir_remove(&shared.dir);
 }

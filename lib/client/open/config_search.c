@@ -1,0 +1,121 @@
+/*
+ * Each setting comes from the user's file if that has it, and otherwise from the host's file.
+ */
+#define BANNED_HOME_OF_ENVIRONMENT
+#include "client/open/config_search.h"
+
+#include <pwd.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/buf.h"
+#include "base/limit.h"
+#include "base/mem.h"
+
+#include "base/banned.h"
+
+enum {
+	FILES = 2
+};
+
+/*
+ * Return the directory in an environment variable. Ignore a relative path, which would select a
+ * different store in each working directory.
+ */
+static const char *directory(const char *name)
+{
+	const char *path = getenv(name);
+
+	return path == NULL || path[0] != '/' ? NULL : path;
+}
+
+/*
+ * Fall back to the password database, so that a service without HOME uses the same store as its
+ * user's shell.
+ */
+static const char *home_directory(void)
+{
+	const char *home = directory("HOME");
+	const struct passwd *user;
+
+	if (home != NULL)
+		return home;
+	if (geteuid() == 0)
+		return "/root";
+	user = getpwuid(geteuid());
+	return user != NULL ? user->pw_dir : "";
+}
+
+char *config_search_user_path(const char *own, const char *usual, const char *name)
+{
+	struct buf path = BUF_INIT(LIMIT_LOG_LINE_BYTES);
+
+	if (directory(own) != NULL)
+		buf_addf(&path, "%s/%s", directory(own), name);
+	else
+		buf_addf(&path, "%s/%s/%s", home_directory(), usual, name);
+	return buf_detach(&path, NULL);
+}
+
+int config_search_file(enum config_name name, struct config_file *out, char **path_out,
+		       struct err *err)
+{
+	char *paths[FILES] = { config_search_user_path("XDG_CONFIG_HOME", ".config",
+						       "holdfast.conf"),
+			       mem_copy(STORE_HOST_CONFIG, strlen(STORE_HOST_CONFIG)) };
+	int r = 0;
+
+	*out = (struct config_file){ { NULL } };
+	*path_out = NULL;
+	for (int i = 0; i < FILES; i++) {
+		if (r == 0 && out->values[name] == NULL) {
+			mem_free(*path_out);
+			*path_out = paths[i];
+			config_release(out);
+			r = config_load(out, paths[i], err);
+		} else {
+			mem_free(paths[i]);
+		}
+	}
+	return r;
+}
+
+int config_search_value(enum config_name name, char **out, struct err *err)
+{
+	struct config_file config;
+	char *path;
+	int r = config_search_file(name, &config, &path, err);
+
+	*out = r == 0 ? config.values[name] : NULL;
+	config.values[name] = NULL;
+	config_release(&config);
+	mem_free(path);
+	return r;
+}
+
+int config_search_tls(struct tls_options *out, struct tls_options given, struct err *err)
+{
+	struct config_file identity = { { NULL } };
+	char *ca = NULL, *crl = NULL, *path = NULL;
+	int r = 0;
+
+	given = tls_options_with_environment(given);
+	if (given.ca == NULL)
+		r = config_search_value(CONFIG_TLS_CA, &ca, err);
+	if (r == 0 && given.crl == NULL)
+		r = config_search_value(CONFIG_TLS_CRL, &crl, err);
+	if (r == 0 && given.cert == NULL)
+		r = config_search_file(CONFIG_TLS_CERT, &identity, &path, err);
+	if (r == 0)
+		*out = tls_options_copy(tls_options_merge(
+			given, (struct tls_options){ .ca = ca,
+						     .cert = identity.values[CONFIG_TLS_CERT],
+						     .key = identity.values[CONFIG_TLS_KEY],
+						     .crl = crl }));
+	config_release(&identity);
+	mem_free(path);
+	mem_free(crl);
+	mem_free(ca);
+	return r;
+}

@@ -1,0 +1,38 @@
+/*
+ * Finds settings in the two files of holdfast.conf(5): $XDG_CONFIG_HOME/holdfast.conf, and then
+ * /etc/holdfast.conf. The functions that return an int return 0 or an error of config_load.
+ */
+#ifndef CLIENT_OPEN_CONFIG_SEARCH_H
+#define CLIENT_OPEN_CONFIG_SEARCH_H
+
+#include "base/err.h"
+#include "client/open/config.h"
+#include "net/tls/tls_options.h"
+
+#define STORE_HOST_CONFIG "/etc/holdfast.conf"
+
+/*
+ * Return the path of name in the directory that the variable `own` specifies, or else in `usual`
+ * under the home directory. The caller frees it.
+ */
+char *config_search_user_path(const char *own, const char *usual, const char *name);
+
+/*
+ * Load the first file that sets name, or the last file if none does. The caller releases *out and
+ * frees *path_out, which is that file's path.
+ */
+int config_search_file(enum config_name name, struct config_file *out, char **path_out,
+		       struct err *err) __attribute__((warn_unused_result));
+
+/* Set *out to a configured value, which the caller frees, or to NULL if no file sets it. */
+int config_search_value(enum config_name name, char **out, struct err *err)
+	__attribute__((warn_unused_result));
+
+/*
+ * Complete the TLS options of a client from the environment, and then from the files. The caller
+ * frees *out with tls_options_release.
+ */
+int config_search_tls(struct tls_options *out, struct tls_options given, struct err *err)
+	__attribute__((warn_unused_result));
+
+#endif
