@@ -9,13 +9,14 @@
 #include <ftw.h>
 #include <signal.h>
 #include <sys/prctl.h>
+#include <sys/stat.h>
 #include <sys/wait.h>
 
 #include "base/buf.h"
 #include "base/mem.h"
-#include "codec/digest/hmac.h"
 #include "net/socket.h"
 #include "os/fd.h"
+#include "os/file.h"
 #include "os/log.h"
 #include "os/random.h"
 #include "replica/roster.h"
@@ -46,8 +47,7 @@ struct dev {
 	char dir[PATH_BYTES];
 	bool is_temporary;
 	struct buf cluster; /* the member list in the syntax of --cluster */
-	char key[KEY_BYTES]; /* used if no key file is configured */
-	size_t key_size; /* 0: no key */
+	char key_file[PATH_BYTES + 32]; /* used if no other key file is configured */
 };
 
 /* Bind a socket to address, so that no other process can take the port. */
@@ -96,11 +96,24 @@ static int reserve_ports(struct dev *d, struct dev_member *m, struct err *err)
 	return buf_error(&d->cluster);
 }
 
-/* Generate a private key, so that other local users cannot impersonate a member. */
-static void make_key(struct dev *d)
+/* Generate a key, so that other local users cannot impersonate a member. */
+static int make_key(struct dev *d, struct err *err)
 {
-	random_fill(d->key, sizeof(d->key));
-	d->key_size = sizeof(d->key);
+	struct file_replace file = FILE_REPLACE_INIT;
+	uint8_t key[KEY_BYTES];
+	mode_t mask = umask(077);
+	int r;
+
+	random_fill(key, sizeof(key));
+	(void)snprintf(d->key_file, sizeof(d->key_file), "%s/dev.key", d->dir);
+	r = file_replace_open_secret(&file, d->key_file, err);
+	(void)umask(mask);
+	if (r == 0 && (r = fd_write(file.fd, span_of(key, sizeof(key)))) < 0)
+		(void)err_set_errno(err, r);
+	if (r == 0)
+		r = file_replace_commit(&file, err);
+	file_replace_release(&file);
+	return r < 0 ? err_wrap(err, r, "cannot write the members' key") : 0;
 }
 
 static int prepare(struct dev *d, struct err *err)
@@ -128,7 +141,7 @@ static int prepare(struct dev *d, struct err *err)
 		(void)snprintf(m->data, sizeof(m->data), "%s/%s", d->dir, m->name);
 		r = reserve_ports(d, m, err);
 	}
-	return r;
+	return r < 0 ? r : make_key(d, err);
 }
 
 /* Run a member in the child process. This function does not return. */
@@ -139,6 +152,7 @@ static void run_member(struct dev *d, struct dev_member *m, int ready_fd)
 	char trace[PATH_BYTES];
 	struct settings settings;
 	struct err err;
+	int r;
 
 	config.name = m->name;
 	config.data = m->data;
@@ -150,16 +164,15 @@ static void run_member(struct dev *d, struct dev_member *m, int ready_fd)
 	config.ready_fd = ready_fd;
 	(void)unsetenv("NOTIFY_SOCKET"); /* one member does not make the cluster ready */
 	(void)prctl(PR_SET_NAME, m->name);
-	if (settings_resolve(&settings, &config, &err) < 0) {
+	r = settings_resolve(&settings, &config, &err);
+	if (r == 0 && settings.keys == NULL)
+		r = settings_read_keys(&settings, &(const char *){ d->key_file }, 1, &err);
+	if (r < 0) {
 		log_error("%s: %s", m->name, err.text);
 	} else {
 		settings.clients = (struct address_list){ .count = 1, .all = { m->client } };
 		/* Listen even in a single-member cluster, since the port is reserved. */
 		settings.peers = (struct address_list){ .count = 1, .all = { m->peer } };
-		if (settings.key == NULL && d->key_size > 0) {
-			settings.key = mem_copy(d->key, d->key_size);
-			settings.key_size = d->key_size;
-		}
 		code = member_run(&settings, d->log);
 	}
 	settings_release(&settings);
@@ -285,7 +298,6 @@ enum exit_code dev_run(const struct run_config *config, const struct daemon_log 
 	if (sigaction(SIGHUP, NULL, &hangup) == 0 && hangup.sa_handler != SIG_IGN)
 		sigaddset(&signals, SIGHUP); /* exit with the terminal, unless under nohup */
 	(void)sigprocmask(SIG_BLOCK, &signals, NULL);
-	make_key(d);
 	r = prepare(d, &err);
 	for (size_t i = 0; i < d->count && r == 0; i++)
 		if ((r = start(d, &d->members[i])) < 0)

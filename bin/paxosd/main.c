@@ -52,7 +52,8 @@ static const struct opt options[] = {
 	{ .name = "protocol", .argument = "PROTOCOL",
 	  .help = "consensus protocol: paxos (default), raft or zab", TEXT(protocol) },
 	{ .name = "key-file", .letter = 'k', .argument = "FILE", .hint = OPT_HINT_FILE,
-	  .help = "file with the shared key that authenticates members", TEXT(key_file) },
+	  .help = "shared key that authenticates members and encrypts their traffic; repeatable",
+	  TEXTS(key_files) },
 	{ .name = "insecure", .help = "serve remote clients even while authentication is "
 	                              "disabled", FLAG(is_insecure) },
 	{ .name = "quota",

@@ -120,11 +120,17 @@ static bool is_proven(void *arg, uint64_t peer)
 	return peer_is_authenticated(m->peers, peer);
 }
 
-static void on_warning(void *arg, uint64_t peer, const char *what)
+static void on_warning(void *arg, uint64_t peer, const struct address *address, const char *what)
 {
 	struct member_context *m = arg;
+	char text[ADDRESS_TEXT_BYTES];
 
-	DAEMON_LOG(m->log, WARNING, "peer", "no link", "member", name_of(m, peer), "why", what);
+	if (address == NULL)
+		DAEMON_LOG(m->log, WARNING, "peer", "no link", "member", name_of(m, peer), "why",
+			   what);
+	else
+		DAEMON_LOG(m->log, WARNING, "peer", "no link", "member", name_of(m, peer),
+			   "address", address_text(address, text), "why", what);
 }
 
 static void send_frame(void *arg, uint64_t peer, uint64_t session, uint8_t type,
@@ -422,7 +428,7 @@ static void open_peers(struct member_context *m)
 				      .boot = m->data.directory.boot,
 				      .incarnation = m->data.directory.incarnation,
 				      .protocol = m->data.directory.protocol,
-				      .key = span_of(m->settings->key, m->settings->key_size),
+				      .keys = m->settings->keys,
 				      .on_link = on_link,
 				      .on_frame = on_frame,
 				      .on_moving = on_moving,

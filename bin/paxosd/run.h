@@ -16,8 +16,8 @@
  * must not be NULL.
  */
 struct run_config {
-	struct opt_texts listen_client, advertise, allow_origin;
-	const char *name, *data, *listen_peer, *cluster, *join, *protocol, *key_file, *trace;
+	struct opt_texts listen_client, advertise, allow_origin, key_files;
+	const char *name, *data, *listen_peer, *cluster, *join, *protocol, *trace;
 	int is_insecure; /* serve remote clients even while authentication is disabled */
 	int is_new; /* an empty directory may become a new store */
 	int log_format; /* 0: text; 1: JSON */

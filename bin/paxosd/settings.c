@@ -12,7 +12,6 @@
 #include "core/consensus/core.h"
 #include "net/socket.h"
 #include "os/fd.h"
-#include "os/key_file.h"
 #include "advertise.h"
 
 #include "base/banned.h"
@@ -42,28 +41,25 @@ static int read_cluster(struct settings *p, struct err *err)
 	return 0;
 }
 
-static int read_key(struct settings *p, const char *path, struct err *err)
+int settings_read_keys(struct settings *p, const char *const *paths, size_t count, struct err *err)
 {
-	struct buf key = BUF_INIT(LIMIT_KEY_FILE_BYTES);
-	int r = key_file_read(path, KEY_FILE_BYTES_MIN, &key, err);
+	struct tls_credentials_config config = { .key_files = paths, .key_file_count = count };
 
-	if (r == 0)
-		p->key = buf_detach(&key, &p->key_size);
-	buf_release(&key);
-	return r;
+	return tls_credentials_open(&p->keys, &config, err);
 }
 
-/* Read the key from --key-file, or else from the file in the host's configuration, if any. */
-static int find_key(struct settings *p, struct err *err)
+/* Read the keys from --key-file, or else from the file in the host's configuration, if any. */
+static int find_keys(struct settings *p, struct err *err)
 {
+	const struct opt_texts *files = &p->config->key_files;
 	char *path = NULL;
 	int r;
 
-	if (p->config->key_file != NULL)
-		return read_key(p, p->config->key_file, err);
+	if (files->count > 0)
+		return settings_read_keys(p, files->items, files->count, err);
 	r = store_options_key_file(&path, err);
 	if (r == 0 && path != NULL)
-		r = read_key(p, path, err);
+		r = settings_read_keys(p, &(const char *){ path }, 1, err);
 	mem_free(path);
 	return r;
 }
@@ -96,7 +92,7 @@ int settings_validate_peers(const struct settings *p, const struct address_list 
 	const struct address *found = find_public_address(list);
 	char text[ADDRESS_TEXT_BYTES];
 
-	if (found == NULL || p->key != NULL)
+	if (found == NULL || p->keys != NULL)
 		return 0;
 	return err_set(
 		err, -EINVAL,
@@ -200,7 +196,7 @@ int settings_resolve(struct settings *p, const struct run_config *config, struct
 	(void)snprintf(path, sizeof(path), "./%s.paxosd", config->name);
 	p->data = config->data == NULL ? mem_copy(path, strlen(path))
 				       : mem_copy(config->data, strlen(config->data));
-	r = find_key(p, err);
+	r = find_keys(p, err);
 	if (r == 0 && config->cluster != NULL)
 		r = read_cluster(p, err);
 	if (r == 0)
@@ -224,5 +220,5 @@ void settings_release(struct settings *p)
 	for (size_t i = 0; i < p->reserved_count; i++)
 		(void)fd_close(p->reserved_fds[i]); /* it only reserved a port */
 	mem_free(p->data);
-	mem_free(p->key);
+	tls_credentials_free(p->keys);
 }

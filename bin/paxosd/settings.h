@@ -12,6 +12,7 @@
 #include "base/err.h"
 #include "core/cluster/members.h"
 #include "net/address.h"
+#include "net/tls/tls_credentials.h"
 #include "run.h"
 
 struct settings {
@@ -22,8 +23,7 @@ struct settings {
 	int reserved_fds[ADDRESS_LIST_MAX + 1]; /* sockets that hold ports chosen for ":0" */
 	size_t reserved_count;
 	char *data; /* path of the data directory */
-	char *key; /* the shared key that authenticates members; NULL: none */
-	size_t key_size;
+	struct tls_credentials *keys; /* the shared keys of the members; NULL: none */
 };
 
 /*
@@ -31,6 +31,10 @@ struct settings {
  * negative errno, for example from reading the key file. Call settings_release in either case.
  */
 int settings_resolve(struct settings *p, const struct run_config *config, struct err *err)
+	__attribute__((warn_unused_result));
+
+/* Read the shared keys from these files, when p has none yet. See tls_credentials_open. */
+int settings_read_keys(struct settings *p, const char *const *paths, size_t count, struct err *err)
 	__attribute__((warn_unused_result));
 
 /* Free the settings and release the reserved ports. */

@@ -31,6 +31,11 @@ int dial_next(struct dial *d)
 	return -ENOENT;
 }
 
+const struct address *dial_address(const struct dial *d)
+{
+	return &d->list.all[d->at];
+}
+
 void dial_failed(struct dial *d, int error)
 {
 	size_t used = strlen(d->why.text);

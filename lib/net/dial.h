@@ -29,6 +29,9 @@ void dial_begin(struct dial *d, const struct address_list *list);
  */
 int dial_next(struct dial *d);
 
+/* Return the current address, to which dial_next has started to connect. */
+const struct address *dial_address(const struct dial *d);
+
 /* Record that the current address failed with this negative errno, and advance to the next. */
 void dial_failed(struct dial *d, int error);
 

@@ -4,7 +4,8 @@
  *	network NAME PUBLIC REAL...
  *
  * For each member, the proxy listens on the PUBLIC address, which the other members use, and
- * forwards to the REAL address. It identifies the connecting member by its hello frame.
+ * forwards to the REAL address. It identifies the connecting member by its hello frame, so the
+ * members must not have a key.
  *
  * When it is ready, it prints the number of a control port on 127.0.0.1. Each connection to that
  * port carries one command, and the response is "ok" once the command is in effect. A and B are
@@ -217,11 +218,11 @@ static void end(struct line *l, int side)
 /* Identify the initiator from its hello frame. Close the connection if it is not a member. */
 static void recognise(struct line *l)
 {
-	struct frame_auth seal = { 0 };
+	struct frame_sequence sequence = { 0 };
 	struct frame_hello hello;
 	struct frame frame;
 
-	if (frame_read(&seal, span_of(l->bytes[0], l->size[0]), &frame) != FRAME_COMPLETE)
+	if (frame_read(&sequence, span_of(l->bytes[0], l->size[0]), &frame) != FRAME_COMPLETE)
 		return;
 	if (frame_hello_decode(&hello, frame.payload) == 0)
 		for (int i = 0; i < member_count; i++)

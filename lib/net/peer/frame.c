@@ -1,5 +1,5 @@
 /*
- * The check value covers the frame's sequence number, header and payload.
+ * The CRC covers the frame's sequence number, header and payload.
  */
 #include "net/peer/frame.h"
 
@@ -13,43 +13,28 @@
 enum {
 	HEAD_BYTES = 5,
 	CRC_BYTES = 4,
-	MAC_BYTES = 16,
 	MAGIC = 0x68667078 /* "hfpx" */
 };
 
-static size_t check_size(const struct frame_auth *auth)
-{
-	return auth->hmac == NULL ? CRC_BYTES : MAC_BYTES;
-}
-
-/* Compute the check value of the next frame, and advance the sequence number. */
-static void compute_check(struct frame_auth *auth, struct span head, const struct span *parts,
-			  size_t count, uint8_t check[static HMAC_BYTES])
+/* Return the CRC of the next frame, and advance the sequence number. */
+static uint32_t next_crc(struct frame_sequence *sequence, struct span head,
+			 const struct span *parts, size_t count)
 {
 	uint8_t number[8];
 	struct wire_writer w = wire_writer(number, sizeof(number));
 	uint32_t sum;
 
-	wire_put_u64(&w, auth->number++);
-	if (auth->hmac == NULL) {
-		sum = crc32c(crc32c(0, span_of(number, sizeof(number))), head);
-		for (size_t i = 0; i < count; i++)
-			sum = crc32c(sum, parts[i]);
-		w = wire_writer(check, CRC_BYTES);
-		wire_put_u32(&w, sum);
-		return;
-	}
-	hmac_add(auth->hmac, span_of(number, sizeof(number)));
-	hmac_add(auth->hmac, head);
+	wire_put_u64(&w, sequence->number++);
+	sum = crc32c(crc32c(0, span_of(number, sizeof(number))), head);
 	for (size_t i = 0; i < count; i++)
-		hmac_add(auth->hmac, parts[i]);
-	hmac_end(auth->hmac, check);
+		sum = crc32c(sum, parts[i]);
+	return sum;
 }
 
-void frame_write(struct frame_auth *auth, struct buf *out, uint8_t type, const struct span *parts,
-		 size_t count)
+void frame_write(struct frame_sequence *sequence, struct buf *out, uint8_t type,
+		 const struct span *parts, size_t count)
 {
-	uint8_t head[HEAD_BYTES], check[HMAC_BYTES];
+	uint8_t head[HEAD_BYTES], crc[CRC_BYTES];
 	struct wire_writer w = wire_writer(head, sizeof(head));
 	size_t size = 0;
 
@@ -58,34 +43,35 @@ void frame_write(struct frame_auth *auth, struct buf *out, uint8_t type, const s
 	assert(size <= LIMIT_FRAME_BYTES);
 	wire_put_u32(&w, (uint32_t)size);
 	wire_put_u8(&w, type);
-	compute_check(auth, span_of(head, sizeof(head)), parts, count, check);
+	w = wire_writer(crc, sizeof(crc));
+	wire_put_u32(&w, next_crc(sequence, span_of(head, sizeof(head)), parts, count));
 	buf_add(out, span_of(head, sizeof(head)));
 	for (size_t i = 0; i < count; i++)
 		buf_add(out, parts[i]);
-	buf_add(out, span_of(check, check_size(auth)));
+	buf_add(out, span_of(crc, sizeof(crc)));
 }
 
-enum frame_result frame_read(struct frame_auth *auth, struct span bytes, struct frame *out)
+enum frame_result frame_read(struct frame_sequence *sequence, struct span bytes, struct frame *out)
 {
 	struct wire w = wire_reader(bytes);
 	uint32_t size = wire_u32(&w);
-	uint8_t type = wire_u8(&w), check[HMAC_BYTES];
-	struct span payload, found;
+	uint8_t type = wire_u8(&w);
+	struct span payload;
+	uint32_t crc;
 
 	if (wire_error(&w) < 0)
 		return FRAME_MORE;
 	if (size > LIMIT_FRAME_BYTES)
 		return FRAME_BAD;
 	payload = wire_raw(&w, size);
-	found = wire_raw(&w, check_size(auth));
+	crc = wire_u32(&w);
 	if (wire_error(&w) < 0)
 		return FRAME_MORE;
-	compute_check(auth, span_of(bytes.data, HEAD_BYTES), &payload, 1, check);
-	if (!hmac_equal(check, (const uint8_t *)found.data, found.len))
+	if (crc != next_crc(sequence, span_of(bytes.data, HEAD_BYTES), &payload, 1))
 		return FRAME_BAD;
 	*out = (struct frame){ .type = type,
 			       .payload = payload,
-			       .size = HEAD_BYTES + size + check_size(auth) };
+			       .size = HEAD_BYTES + size + CRC_BYTES };
 	return FRAME_COMPLETE;
 }
 
@@ -99,10 +85,7 @@ size_t frame_hello_encode(const struct frame_hello *hello, uint8_t bytes[FRAME_H
 	wire_put_u64(&w, hello->cluster);
 	wire_put_u64(&w, hello->from);
 	wire_put_u64(&w, hello->to);
-	wire_put_bool(&w, hello->has_key);
 	wire_put_bytes(&w, span_str(hello->protocol));
-	wire_put_u64(&w, hello->boot);
-	wire_put_u64(&w, hello->session);
 	wire_put_u64(&w, hello->incarnation);
 	r = wire_end(&w);
 	assert(r == 0);
@@ -125,10 +108,7 @@ int frame_hello_decode(struct frame_hello *out, struct span bytes)
 	hello.cluster = wire_u64(&w);
 	hello.from = wire_u64(&w);
 	hello.to = wire_u64(&w);
-	hello.has_key = wire_bool(&w);
 	protocol = wire_bytes(&w, FRAME_PROTOCOL_BYTES);
-	hello.boot = wire_u64(&w);
-	hello.session = wire_u64(&w);
 	hello.incarnation = wire_u64(&w);
 	if (wire_done(&w) < 0)
 		return wire_done(&w);
@@ -136,25 +116,4 @@ int frame_hello_decode(struct frame_hello *out, struct span bytes)
 		memcpy(hello.protocol, protocol.data, protocol.len);
 	*out = hello;
 	return 0;
-}
-
-void frame_auth_derive_key(struct frame_auth *auth, struct span shared_key,
-			   struct span dialer_hello, struct span other_hello, bool is_dialer)
-{
-	uint8_t key[HMAC_BYTES];
-	struct hmac *h = hmac_new(shared_key);
-
-	hmac_add(h, dialer_hello);
-	hmac_add(h, other_hello);
-	hmac_add(h, is_dialer ? SPAN_LITERAL("dialer") : SPAN_LITERAL("other"));
-	hmac_end(h, key);
-	hmac_free(h);
-	frame_auth_release(auth);
-	auth->hmac = hmac_new(span_of(key, sizeof(key)));
-}
-
-void frame_auth_release(struct frame_auth *auth)
-{
-	hmac_free(auth->hmac);
-	*auth = (struct frame_auth){ .hmac = NULL };
 }

@@ -1,10 +1,7 @@
 /*
  * The framing between cluster members. A frame consists of a length, a type, the payload, and a
- * check value that also covers the frame's sequence number.
- *
- * With a key, the check value is HMAC-SHA256 truncated to 16 bytes, so frames cannot be forged,
- * dropped, replayed or reordered undetected. Without a key it is a CRC-32C, which detects only
- * accidental corruption.
+ * CRC-32C that also covers the frame's sequence number. The CRC detects only accidental
+ * corruption; protection against forgery comes from TLS (net/peer/link.h).
  *
  *	frame_write(&to, &out, type, parts, count);
  *	while ((result = frame_read(&from, bytes, &frame)) == FRAME_COMPLETE) {
@@ -12,8 +9,7 @@
  *		bytes = span_from(bytes, frame.size);
  *	}
  *
- * Each side starts a session with an unauthenticated hello that contains its own ID, the expected
- * peer's ID and a nonce. The session keys are derived from the shared key and both hellos.
+ * Each side starts with a hello that contains its own ID and the expected peer's ID.
  */
 #ifndef NET_PEER_FRAME_H
 #define NET_PEER_FRAME_H
@@ -23,26 +19,25 @@
 
 #include "base/buf.h"
 #include "base/err.h"
-#include "codec/digest/hmac.h"
 
 enum {
 	FRAME_HELLO = 1,
-	FRAME_READY = 2, /* first frame after the hello; proves knowledge of the key */
+	FRAME_READY = 2, /* the sender has accepted the hello */
 	FRAME_PING = 3, /* empty, or with a timestamp that FRAME_PONG echoes */
 	FRAME_LOST = 4, /* the recipient's incarnation differs from the recorded one */
 	FRAME_RECORDED = 5, /* the sender has stored the recipient's incarnation */
 	FRAME_BEGIN = 6, /* the sender is participating; application frames may follow */
 	FRAME_PONG = 7,
 	FRAME_MOVING = 8, /* part of a large frame has been received */
+	FRAME_KEY_REQUIRED = 9, /* in plain text, instead of a hello: the sender requires TLS */
 	FRAME_OWN = 16, /* this and higher types belong to the application */
-	FRAME_VERSION = 3,
+	FRAME_VERSION = 4,
 	FRAME_PROTOCOL_BYTES = 16,
 	FRAME_HELLO_BYTES_MAX = 128,
 };
 
-/* The state of one direction of a session. Zero means no key, at the first frame. */
-struct frame_auth {
-	struct hmac *hmac; /* NULL: no key */
+/* The state of one direction of a connection. Initialize it to zero. */
+struct frame_sequence {
 	uint64_t number; /* sequence number of the next frame */
 };
 
@@ -55,26 +50,24 @@ struct frame {
 enum frame_result {
 	FRAME_MORE, /* the frame is incomplete */
 	FRAME_COMPLETE,
-	FRAME_BAD, /* corrupt or forged; the rest of the stream cannot be trusted */
+	FRAME_BAD, /* corrupt; the rest of the stream cannot be trusted */
 };
 
 /*
  * Append a frame whose payload is the concatenated parts, at most LIMIT_FRAME_BYTES in total.
  * buf_error reports an overflow of `out`.
  */
-void frame_write(struct frame_auth *auth, struct buf *out, uint8_t type, const struct span *parts,
-		 size_t count);
+void frame_write(struct frame_sequence *sequence, struct buf *out, uint8_t type,
+		 const struct span *parts, size_t count);
 
 /* Parse and verify the first frame in bytes. *out is set only for FRAME_COMPLETE. */
-enum frame_result frame_read(struct frame_auth *auth, struct span bytes, struct frame *out);
+enum frame_result frame_read(struct frame_sequence *sequence, struct span bytes, struct frame *out);
 
 struct frame_hello {
 	uint16_t version;
 	/* IDs of the cluster, the sender and the recipient. `to` is 0 from the accepting side. */
 	uint64_t cluster, from, to;
-	bool has_key;
 	char protocol[FRAME_PROTOCOL_BYTES + 1];
-	uint64_t boot, session; /* together a nonce that never repeats */
 	uint64_t incarnation; /* identifies the sender's data directory */
 };
 
@@ -84,16 +77,5 @@ size_t frame_hello_encode(const struct frame_hello *hello, uint8_t bytes[FRAME_H
 /* Decode a hello. Return 0 or -EBADMSG. For an unknown version, only out->version is set. */
 int frame_hello_decode(struct frame_hello *out, struct span bytes)
 	__attribute__((warn_unused_result));
-
-/*
- * Derive the session key for one direction from the shared key and both encoded hellos. is_dialer
- * is true for the frames that the connecting side sends. This resets auth, including its sequence
- * number.
- */
-void frame_auth_derive_key(struct frame_auth *auth, struct span shared_key,
-			   struct span dialer_hello, struct span other_hello, bool is_dialer);
-
-/* Free the key and reset auth to zero. */
-void frame_auth_release(struct frame_auth *auth);
 
 #endif

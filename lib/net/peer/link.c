@@ -1,9 +1,9 @@
 /*
  * The handshake:
  *
- * - Both sides send HELLO immediately.
- * - On receiving HELLO, a side derives the session keys and sends READY under them. A valid READY
- *   proves that the peer knows the shared key and is not a replay.
+ * - With a key, TLS proves that both sides know it. TLS does not say which member the peer is, and
+ *   a connection could even be reflected to its origin, so the hellos name both members.
+ * - Both sides send HELLO, and answer an acceptable HELLO with READY.
  * - RECORDED answers READY, and BEGIN follows when the side starts participating.
  *
  * A side has a session once it has both sent and received BEGIN. Each side sends BEGIN before any
@@ -19,7 +19,6 @@
 #include "net/limit.h"
 #include "net/socket.h"
 #include "os/clock.h"
-#include "os/fd.h"
 
 #include "base/banned.h"
 
@@ -32,21 +31,41 @@ enum {
 	ASK_BYTES_MAX = 16 << 10 /* skip the measurement if a longer queue would distort it */
 };
 
+static const char has_key[] = "has a key, but this member has none";
+
 void link_fail(struct link *l, const char *why)
 {
 	if (l->is_broken)
 		return;
 	l->is_broken = true;
 	if (why != NULL)
-		l->owner->on_warning(l->owner->net, l->peer, why);
+		l->owner->on_warning(l, why);
 	l->owner->on_broken(l->owner->net);
 }
 
 static void watch(struct link *l)
 {
-	bool waits_to_write = l->state == LINK_CONNECTING || l->is_stuck;
+	bool waits_to_write =
+		l->state == LINK_CONNECTING || l->state == LINK_SECURING || l->is_stuck;
 
-	loop_poll_set(l->poll, LOOP_READABLE | (waits_to_write ? LOOP_WRITABLE : 0));
+	stream_watch(l->stream, LOOP_READABLE | (waits_to_write ? LOOP_WRITABLE : 0));
+}
+
+/* Fail a link after an error of its stream. The loss of the connection is not worth a warning. */
+static void fail_stream(struct link *l, int error)
+{
+	link_fail(l, error == -EPROTO ? "sent corrupt TLS data" : NULL);
+}
+
+/* Fail a link during the handshake, without destroying the response that tells the peer why. */
+static void reject(struct link *l, const char *why)
+{
+	l->owner->on_warning(l, why);
+	l->state = LINK_LINGERING;
+	l->is_stuck = false;
+	watch(l);
+	if (l->is_dialer || stream_linger(l->stream))
+		link_fail(l, NULL);
 }
 
 static void clear_buffer(struct buf *b)
@@ -63,7 +82,7 @@ void link_send(struct link *l, uint8_t type, const struct span *parts, size_t co
 {
 	if (l->is_broken || l->state == LINK_CLOSED)
 		return;
-	frame_write(&l->out_auth, &l->out, type, parts, count);
+	frame_write(&l->out_sequence, &l->out, type, parts, count);
 	l->last_sent_ms = loop_now_ms(l->owner->config->loop);
 	if (buf_error(&l->out) < 0)
 		link_fail(l, "send queue overflowed; closing the session");
@@ -74,12 +93,12 @@ void link_flush(struct link *l)
 	struct iovec rest;
 	int64_t n;
 
-	if (l->out.size == 0 || l->is_stuck || l->is_broken || l->state == LINK_CONNECTING)
+	if (l->out.size == 0 || l->is_stuck || l->is_broken || l->state == LINK_LINGERING)
 		return;
 	rest = (struct iovec){ l->out.data + l->out_sent, l->out.size - l->out_sent };
-	n = socket_write(l->fd, &rest, 1);
+	n = stream_write(l->stream, &rest, 1);
 	if (n < 0 && n != -EAGAIN) {
-		link_fail(l, NULL);
+		fail_stream(l, (int)n);
 		return;
 	}
 	l->out_sent += n < 0 ? 0 : (size_t)n;
@@ -98,7 +117,7 @@ void link_flush(struct link *l)
 	watch(l);
 }
 
-/* --- Input */
+/* --- Handshake */
 
 static void send_hello(struct link *l)
 {
@@ -107,30 +126,67 @@ static void send_hello(struct link *l)
 				     .cluster = config->cluster,
 				     .from = config->self,
 				     .to = l->peer,
-				     .has_key = config->key.len > 0,
-				     .boot = config->boot,
-				     .session = l->session,
 				     .incarnation = config->incarnation };
+	uint8_t bytes[FRAME_HELLO_BYTES_MAX];
 	struct span part;
 
 	memcpy(hello.protocol, config->protocol, strlen(config->protocol));
-	l->hello_size = frame_hello_encode(&hello, l->hello);
-	part = span_of(l->hello, l->hello_size);
+	part = span_of(bytes, frame_hello_encode(&hello, bytes));
 	l->state = LINK_GREETING;
+	watch(l);
 	link_send(l, FRAME_HELLO, &part, 1);
+	link_flush(l); /* so that the peer sees a mismatch even if this side rejects its hello */
 }
 
-/* Derive the session keys, which authenticate all further frames. */
-static void make_keys(struct link *l, struct span their_hello)
+static void on_connected(struct link *l)
 {
-	struct span ours = span_of(l->hello, l->hello_size), key = l->owner->config->key;
-	struct span dialer = l->is_dialer ? ours : their_hello;
-	struct span other = l->is_dialer ? their_hello : ours;
+	struct tls_credentials *keys = l->owner->config->keys;
 
-	if (key.len == 0)
-		return;
-	frame_auth_derive_key(&l->out_auth, key, dialer, other, l->is_dialer);
-	frame_auth_derive_key(&l->in_auth, key, dialer, other, !l->is_dialer);
+	l->error = socket_error(stream_fd(l->stream));
+	if (l->error < 0) {
+		link_fail(l, NULL);
+	} else if (keys == NULL) {
+		send_hello(l);
+	} else {
+		l->state = LINK_SECURING;
+		stream_connect_tls(l->stream, keys, "");
+		watch(l);
+	}
+}
+
+static void on_first_byte(struct link *l)
+{
+	int byte = stream_peek(l->stream);
+
+	if (byte == TLS_FIRST_BYTE) {
+		l->state = LINK_SECURING;
+		stream_accept_tls(l->stream, l->owner->config->keys);
+		watch(l);
+	} else if (byte == 0) { /* the start of the length of a hello */
+		link_send(l, FRAME_KEY_REQUIRED, NULL, 0);
+		link_flush(l);
+		reject(l, "has no key, but this member has one");
+	} else if (byte != -EAGAIN) {
+		link_fail(l, byte < 0 ? NULL : "does not use TLS");
+	}
+}
+
+static void on_tls_result(struct link *l)
+{
+	int r = stream_status(l->stream);
+	struct err why;
+
+	if (r == -EPROTO)
+		(void)err_set(&why, r, "%s%s", tls_session_error(stream_tls(l->stream)),
+			      l->is_dialer ? "; it may have no key" : "");
+	if (r == 0)
+		send_hello(l);
+	else if (r == -EKEYREJECTED)
+		reject(l, "has a different key");
+	else if (r == -EPROTO)
+		reject(l, why.text);
+	else if (r != -EAGAIN)
+		link_fail(l, NULL);
 }
 
 static void on_hello(struct link *l, const struct frame *frame)
@@ -138,6 +194,10 @@ static void on_hello(struct link *l, const struct frame *frame)
 	struct frame_hello hello;
 	const char *why;
 
+	if (frame->type == FRAME_KEY_REQUIRED) {
+		link_fail(l, has_key);
+		return;
+	}
 	if (frame->type != FRAME_HELLO || frame_hello_decode(&hello, frame->payload) < 0) {
 		link_fail(l, "sent an invalid hello");
 		return;
@@ -147,14 +207,13 @@ static void on_hello(struct link *l, const struct frame *frame)
 		link_fail(l, why);
 		return;
 	}
-	make_keys(l, frame->payload);
-	l->state = LINK_AUTHENTICATING;
+	l->state = LINK_CONFIRMING;
 	link_send(l, FRAME_READY, NULL, 0);
 }
 
 bool link_is_authenticated(const struct link *l)
 {
-	return l->owner->config->key.len > 0 || l->is_dialer;
+	return l->owner->config->keys != NULL || l->is_dialer;
 }
 
 /* Check the incarnation only after authentication, or an attacker could shut down a member. */
@@ -164,8 +223,7 @@ static bool is_same_member(struct link *l)
 
 	if (config->on_hello == NULL || config->on_hello(config->arg, l->peer, l->incarnation))
 		return true;
-	l->owner->on_warning(l->owner->net, l->peer,
-			     "lost its data directory: remove it and add it again");
+	l->owner->on_warning(l, "lost its data directory: remove it and add it again");
 	link_send(l, FRAME_LOST, NULL, 0);
 	l->state = LINK_REFUSED;
 	return false;
@@ -204,21 +262,22 @@ void link_end(struct link *l)
 static void on_ping(struct link *l, const struct frame *frame)
 {
 	const struct peer_config *config = l->owner->config;
-	uint64_t now_ms = loop_now_ms(config->loop);
 	struct wire w = wire_reader(frame->payload);
-	uint64_t ping_sent_ms = wire_u64(&w);
+	uint64_t ping_sent_us = wire_u64(&w), took_us;
 
 	if (wire_done(&w) < 0)
 		return;
 	if (frame->type == FRAME_PING) {
 		link_send(l, FRAME_PONG, &frame->payload, 1);
-	} else if (ping_sent_ms == l->ping_sent_ms) {
-		round_trip_add(&l->trip, now_ms - ping_sent_ms);
-		l->ping_sent_ms = 0;
-		if (config->on_round_trip != NULL)
-			config->on_round_trip(config->arg, l->peer,
-					      clock_now_us() - l->ping_sent_us);
+		return;
 	}
+	if (l->ping_sent_us == 0 || ping_sent_us != l->ping_sent_us)
+		return;
+	took_us = clock_now_us() - ping_sent_us;
+	l->ping_sent_us = 0;
+	round_trip_add(&l->trip, took_us / 1000);
+	if (config->on_round_trip != NULL)
+		config->on_round_trip(config->arg, l->peer, took_us);
 }
 
 /* Report that the peer is alive while a slow link carries a large frame in either direction. */
@@ -257,11 +316,10 @@ static void on_session_frame(struct link *l, const struct frame *frame)
 static void dispatch_frame(struct link *l, const struct frame *frame)
 {
 	switch (l->state) {
-	case LINK_CONNECTING:
 	case LINK_GREETING:
 		on_hello(l, frame);
 		break;
-	case LINK_AUTHENTICATING:
+	case LINK_CONFIRMING:
 		if (frame->type != FRAME_READY) {
 			link_fail(l, "sent an unexpected frame during the handshake");
 			break;
@@ -275,6 +333,10 @@ static void dispatch_frame(struct link *l, const struct frame *frame)
 	case LINK_UP:
 		on_session_frame(l, frame);
 		break;
+	case LINK_CONNECTING:
+	case LINK_DETECTING:
+	case LINK_SECURING:
+	case LINK_LINGERING:
 	case LINK_REFUSED:
 	case LINK_CLOSED:
 		break;
@@ -289,15 +351,18 @@ static void read_frames(struct link *l)
 	enum frame_result result = FRAME_MORE;
 
 	while (!l->is_broken && l->state != LINK_CLOSED &&
-	       (result = frame_read(&l->in_auth, rest, &frame)) == FRAME_COMPLETE) {
+	       (result = frame_read(&l->in_sequence, rest, &frame)) == FRAME_COMPLETE) {
 		dispatch_frame(l, &frame);
 		rest = span_from(rest, frame.size);
 	}
 	if (l->is_broken || l->state == LINK_CLOSED)
 		return;
 	if (result == FRAME_BAD) {
-		link_fail(l, l->state == LINK_AUTHENTICATING ? "has a different key"
-							     : "sent a corrupt frame");
+		if (l->state == LINK_GREETING && stream_tls(l->stream) == NULL &&
+		    rest.data[0] == TLS_FIRST_BYTE)
+			reject(l, has_key);
+		else
+			link_fail(l, "sent a corrupt frame");
 		return;
 	}
 	if (rest.len == 0) {
@@ -319,17 +384,20 @@ static void read_more(struct link *l)
 	int64_t n;
 
 	assert(room != NULL); /* oversized frames are rejected by their header */
-	n = socket_read(l->fd, room, size);
-	if (n == -EAGAIN)
-		return;
-	if (n <= 0) {
-		link_fail(l, NULL);
+	n = stream_read(l->stream, room, size);
+	if (n <= 0 && n != -EAGAIN) {
+		fail_stream(l, (int)n);
 		return;
 	}
+	/* Part of a TLS record is progress too: a slow link needs a long time for a whole one. */
+	if (n == -EAGAIN && stream_tls(l->stream) == NULL)
+		return;
 	l->received_ms = loop_now_ms(l->owner->config->loop);
-	buf_commit(&l->in, (size_t)n);
-	read_frames(l);
-	if (l->state != LINK_UP || l->is_broken || l->in.size == 0 ||
+	if (n > 0) {
+		buf_commit(&l->in, (size_t)n);
+		read_frames(l);
+	}
+	if (l->state != LINK_UP || l->is_broken || (n > 0 && l->in.size == 0) ||
 	    l->received_ms - l->moved_ms < MOVING_MS)
 		return;
 	l->moved_ms = l->received_ms;
@@ -337,22 +405,8 @@ static void read_more(struct link *l)
 	report_moving(l);
 }
 
-static void on_event(void *arg, unsigned events)
+static void transfer(struct link *l, unsigned events)
 {
-	struct link *l = arg;
-
-	if (l->is_broken)
-		return;
-	if (l->state == LINK_CONNECTING) {
-		l->error = socket_error(l->fd);
-		if (l->error < 0) {
-			link_fail(l, NULL);
-			return;
-		}
-		send_hello(l);
-		watch(l);
-		return;
-	}
 	if (events & LOOP_WRITABLE && l->is_stuck) {
 		l->is_stuck = false;
 		watch(l);
@@ -362,17 +416,47 @@ static void on_event(void *arg, unsigned events)
 		read_more(l);
 }
 
+static void on_event(void *arg, unsigned events)
+{
+	struct link *l = arg;
+
+	if (l->is_broken)
+		return;
+	switch (l->state) {
+	case LINK_CONNECTING:
+		on_connected(l);
+		break;
+	case LINK_DETECTING:
+		on_first_byte(l);
+		break;
+	case LINK_SECURING:
+		on_tls_result(l);
+		break;
+	case LINK_LINGERING:
+		if (stream_linger(l->stream))
+			link_fail(l, NULL);
+		break;
+	case LINK_GREETING:
+	case LINK_CONFIRMING:
+	case LINK_UP:
+	case LINK_REFUSED:
+		transfer(l, events);
+		break;
+	case LINK_CLOSED:
+		break;
+	}
+}
+
 /* --- Timeouts and pings */
 
-static void send_ping(struct link *l, uint64_t now_ms)
+static void send_ping(struct link *l)
 {
 	uint8_t bytes[sizeof(uint64_t)];
 	struct wire_writer w = wire_writer(bytes, sizeof(bytes));
 	struct span part = span_of(bytes, sizeof(bytes));
 
-	wire_put_u64(&w, now_ms);
-	l->ping_sent_ms = now_ms;
 	l->ping_sent_us = clock_now_us();
+	wire_put_u64(&w, l->ping_sent_us);
 	link_send(l, FRAME_PING, &part, 1);
 }
 
@@ -383,8 +467,9 @@ void link_tick(struct link *l, uint64_t now_ms)
 	/* The handshake has a fixed deadline, which a trickle of bytes does not extend. */
 	if (l->state != LINK_UP && now_ms - l->begun_ms > silence_ms / 2) {
 		l->error = -ETIMEDOUT;
-		link_fail(l, l->is_dialer || l->state > LINK_UP ? NULL
-								: "did not authenticate in time");
+		link_fail(l, l->is_dialer || l->state >= LINK_LINGERING
+				     ? NULL
+				     : "did not authenticate in time");
 		return;
 	}
 	if (now_ms - l->received_ms > silence_ms) {
@@ -394,10 +479,11 @@ void link_tick(struct link *l, uint64_t now_ms)
 	}
 	if (l->state != LINK_UP)
 		return;
-	if (l->ping_sent_ms == 0 && now_ms >= l->next_ping_ms &&
-	    l->out.size - l->out_sent + socket_unsent_bytes(l->fd) <= ASK_BYTES_MAX) {
+	if (l->ping_sent_us == 0 && now_ms >= l->next_ping_ms &&
+	    l->out.size - l->out_sent + socket_unsent_bytes(stream_fd(l->stream)) <=
+		    ASK_BYTES_MAX) {
 		l->next_ping_ms = now_ms + ASK_MS;
-		send_ping(l, now_ms);
+		send_ping(l);
 	} else if (now_ms - l->last_sent_ms > silence_ms / 5) {
 		link_send(l, FRAME_PING, NULL, 0);
 	}
@@ -409,10 +495,9 @@ struct link *link_new(const struct link_owner *owner, int fd, uint64_t peer, uin
 {
 	struct link *l = mem_zalloc(1, sizeof(*l));
 
-	*l = (struct link){ .owner = owner, .fd = fd, .peer = peer, .session = session };
-	l->poll = loop_poll_new(l->owner->config->loop, fd, on_event, l);
-	if (l->poll == NULL) {
-		(void)fd_close(fd); /* nothing was sent */
+	*l = (struct link){ .owner = owner, .peer = peer, .session = session };
+	l->stream = stream_new(owner->config->loop, fd, on_event, l);
+	if (l->stream == NULL) {
 		mem_free(l);
 		return NULL;
 	}
@@ -420,10 +505,11 @@ struct link *link_new(const struct link_owner *owner, int fd, uint64_t peer, uin
 	buf_init(&l->in, LIMIT_FRAME_BYTES + 2 * READ_BYTES);
 	buf_init(&l->out, LIMIT_PEER_QUEUE_BYTES);
 	l->is_dialer = peer != 0;
-	l->state = LINK_CONNECTING;
-	if (!l->is_dialer)
+	l->state = l->is_dialer ? LINK_CONNECTING : LINK_DETECTING;
+	if (!l->is_dialer && owner->config->keys == NULL)
 		send_hello(l);
-	watch(l);
+	else
+		watch(l);
 	return l;
 }
 
@@ -432,15 +518,13 @@ void link_close(struct link *l)
 	if (l->state == LINK_CLOSED)
 		return;
 	l->state = LINK_CLOSED;
-	loop_poll_free(l->poll);
-	(void)fd_close(l->fd); /* the peer sees the close in any case */
+	stream_free(l->stream);
+	l->stream = NULL;
 }
 
 void link_free(struct link *l)
 {
 	link_close(l);
-	frame_auth_release(&l->in_auth);
-	frame_auth_release(&l->out_auth);
 	buf_release(&l->in);
 	buf_release(&l->out);
 	mem_free(l);

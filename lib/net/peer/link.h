@@ -1,6 +1,9 @@
 /*
  * One connection between two cluster members: handshake, authentication and buffering. Private to
  * net/peer/peer, which decides which links should exist.
+ *
+ * If the cluster has a key, the connection uses TLS 1.3 with that pre-shared key, and no frame is
+ * read before the TLS handshake is complete.
  */
 #ifndef NET_PEER_LINK_H
 #define NET_PEER_LINK_H
@@ -8,13 +11,18 @@
 #include "net/peer/frame.h"
 #include "net/peer/peer.h"
 #include "net/peer/round_trip.h"
+#include "net/stream.h"
 
 struct link;
 
+/* The states before LINK_UP count as unauthenticated. */
 enum link_state {
 	LINK_CONNECTING, /* this side is connecting */
+	LINK_DETECTING, /* waiting for the first byte, which shows whether the peer uses TLS */
+	LINK_SECURING, /* the TLS handshake is in progress */
 	LINK_GREETING, /* our hello has been sent */
-	LINK_AUTHENTICATING, /* hellos are exchanged; the peer has not proved the key yet */
+	LINK_CONFIRMING, /* hellos are exchanged; the peer has not accepted ours yet */
+	LINK_LINGERING, /* rejected; input is discarded until the peer has read the reason */
 	LINK_UP,
 	LINK_REFUSED, /* FRAME_LOST was sent; input is ignored until the peer closes */
 	LINK_CLOSED,
@@ -27,7 +35,7 @@ struct link_owner {
 	/* Return the reason to reject a decoded hello, or set l->peer and return NULL. */
 	const char *(*validate_hello)(struct link *l, const struct frame_hello *hello);
 	void (*on_up)(struct link *l);
-	void (*on_warning)(struct peer_net *net, uint64_t peer, const char *what); /* for the log */
+	void (*on_warning)(const struct link *l, const char *what); /* for the log */
 	void (*on_broken)(struct peer_net *net); /* a link needs to be closed */
 };
 
@@ -42,21 +50,17 @@ struct link {
 	uint64_t peer; /* 0 until the peer has identified itself */
 	uint64_t session;
 	uint64_t incarnation; /* the peer's */
-	int fd;
 	int error; /* negative errno of the connection, or 0 */
-	struct loop_poll *poll;
-	struct address from; /* remote address of an incoming connection */
+	struct stream *stream;
+	struct address address; /* the remote address */
 	bool is_expected; /* it comes from the host of a known member */
 	bool is_doubted; /* it sent FRAME_LOST without being authenticated */
 	uint64_t begun_ms, received_ms, last_sent_ms;
 	uint64_t moved_ms; /* when progress on a large frame was last reported */
-	uint64_t ping_sent_ms; /* when the latest unanswered FRAME_PING was sent; 0: none */
-	uint64_t ping_sent_us; /* the same by clock_now_us, since a round trip can be below 1 ms */
+	uint64_t ping_sent_us; /* when the latest unanswered FRAME_PING was sent; 0: none */
 	uint64_t next_ping_ms;
 	struct round_trip trip;
-	struct frame_auth in_auth, out_auth;
-	uint8_t hello[FRAME_HELLO_BYTES_MAX]; /* our encoded hello */
-	size_t hello_size;
+	struct frame_sequence in_sequence, out_sequence;
 	struct buf in, out;
 	size_t out_sent;
 	bool is_stuck; /* the socket is full; waiting until it is writable */

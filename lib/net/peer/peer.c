@@ -44,13 +44,14 @@ struct remote_member {
 	struct dial dial; /* its addresses */
 	bool is_troubled, is_missed; /* warned about a rejection; warned that it is unreachable */
 	uint64_t retry_ms, backoff_ms;
+	uint64_t reconnect_ms; /* earliest time for the next immediate reconnection */
 	uint64_t unlinked_ms; /* when it lost its link, or was added */
 };
 
 struct peer_net {
 	struct peer_config config;
 	struct link_owner owner; /* shared by all links */
-	char *protocol, *key;
+	char *protocol;
 	struct remote_member *peers;
 	struct link *links; /* including unauthenticated ones */
 	struct loop_timer *tick, *later;
@@ -71,7 +72,8 @@ static struct remote_member *find(const struct peer_net *net, uint64_t id)
 	return p;
 }
 
-static void report_warning(struct peer_net *net, uint64_t id, const char *what)
+static void report_warning(struct peer_net *net, uint64_t id, const struct address *address,
+			   const char *what)
 {
 	struct remote_member *p = find(net, id);
 	uint64_t now_ms = loop_now_ms(net->config.loop);
@@ -85,10 +87,15 @@ static void report_warning(struct peer_net *net, uint64_t id, const char *what)
 		p->is_troubled = true;
 	else
 		net->unknown_log_ms = now_ms + UNKNOWN_LOG_MS;
-	net->config.on_warning(net->config.arg, id, what);
+	net->config.on_warning(net->config.arg, id, address, what);
 }
 
 /* --- Link management */
+
+static void on_warning(const struct link *l, const char *what)
+{
+	report_warning(l->owner->net, l->peer, &l->address, what);
+}
 
 static void on_broken(struct peer_net *net)
 {
@@ -133,9 +140,6 @@ static const char *validate_hello(struct link *l, const struct frame_hello *hell
 	l->incarnation = hello->incarnation;
 	if (strcmp(hello->protocol, config->protocol) != 0)
 		return "runs a different protocol";
-	if (hello->has_key != (config->key.len > 0))
-		return hello->has_key ? "has a key, but this member has none"
-				      : "has no key, but this member has one";
 	return NULL;
 }
 
@@ -194,12 +198,14 @@ static void forget(struct peer_net *net, struct remote_member *p)
 	mem_free(p);
 }
 
-static struct link *add_link(struct peer_net *net, int fd, uint64_t peer)
+static struct link *add_link(struct peer_net *net, int fd, uint64_t peer,
+			     const struct address *address)
 {
 	struct link *l = link_new(&net->owner, fd, peer, ++net->last_session);
 
 	if (l == NULL)
 		return NULL;
+	l->address = *address;
 	l->next = net->links;
 	net->links = l;
 	return l;
@@ -210,15 +216,34 @@ static void connect_next(struct peer_net *net, struct remote_member *p)
 {
 	int fd = p->address == NULL || p->link != NULL ? -ENOENT : dial_next(&p->dial);
 
-	if (fd >= 0 && add_link(net, fd, p->id) != NULL)
+	if (fd >= 0 && add_link(net, fd, p->id, dial_address(&p->dial)) != NULL)
 		return;
 	if (p->link == NULL && !p->is_missed && !p->is_troubled && p->dial.why.text[0] != '\0' &&
 	    loop_now_ms(net->config.loop) - p->unlinked_ms >= MISSED_MS) {
-		report_warning(net, p->id, p->dial.why.text);
+		report_warning(net, p->id, NULL, p->dial.why.text);
 		p->is_missed = true;
 		p->is_troubled = false; /* a later rejection still gets a warning */
 	}
 	retry_later(net, p);
+}
+
+/*
+ * Replace a lost link without delay. If the member is still running, as after the removal of a key,
+ * the new session then begins before the gap causes an election. A link that keeps failing backs off.
+ */
+static void reconnect(struct peer_net *net, struct remote_member *p)
+{
+	uint64_t now_ms = loop_now_ms(net->config.loop);
+	struct address_list known = p->dial.list;
+
+	if (p->id > net->config.self || now_ms < p->reconnect_ms) {
+		retry_later(net, p);
+		return;
+	}
+	p->reconnect_ms = now_ms + RETRY_LAST_MS;
+	p->is_dialling = true;
+	dial_begin(&p->dial, &known);
+	connect_next(net, p);
 }
 
 /* Free a link that has been removed from the list, and update its member. */
@@ -233,7 +258,7 @@ static void end_link(struct peer_net *net, struct link *l)
 		p->unlinked_ms = l->is_doubted ? 0 : loop_now_ms(net->config.loop);
 	}
 	if (p != NULL && was_up)
-		retry_later(net, p);
+		reconnect(net, p);
 	else if (p != NULL && l->is_dialer) {
 		dial_failed(&p->dial, l->error == 0 ? -ECONNRESET : l->error);
 		connect_next(net, p);
@@ -269,7 +294,6 @@ static void on_later(void *arg)
 static void free_rest(struct peer_net *net)
 {
 	mem_free(net->protocol);
-	mem_free(net->key);
 	mem_free(net);
 }
 
@@ -316,7 +340,7 @@ static void check_name(struct peer_net *net, struct remote_member *p, uint64_t n
 	if (p->address == NULL || p->link != NULL || p->is_missed || p->dial.list.count > 0 ||
 	    p->dial.why.text[0] != '\0' || now_ms - p->unlinked_ms < MISSED_MS)
 		return;
-	report_warning(net, p->id, "cannot resolve its address: no name server responds");
+	report_warning(net, p->id, NULL, "cannot resolve its address: no name server responds");
 	p->is_missed = true;
 	p->is_troubled = false;
 }
@@ -420,15 +444,14 @@ static bool has_member_at(const struct peer_net *net, const struct address *from
 static void on_connection(void *arg, int fd, const struct address *from)
 {
 	struct peer_net *net = arg;
-	struct link *l = fd < 0 ? NULL : add_link(net, fd, 0), *last;
+	struct link *l = fd < 0 ? NULL : add_link(net, fd, 0, from), *last;
 
 	if (l == NULL) {
-		report_warning(net, 0,
+		report_warning(net, 0, NULL,
 			       "cannot accept a connection: out of file descriptors or "
 			       "memory");
 		return;
 	}
-	l->from = *from;
 	l->is_expected = has_member_at(net, from);
 	last = pending_auth_select_victim(net->links, l);
 	if (last != NULL)
@@ -448,17 +471,16 @@ struct peer_net *peer_net_new(const struct peer_config *config)
 	struct peer_net *net = mem_zalloc(1, sizeof(*net));
 
 	assert(strlen(config->protocol) <= FRAME_PROTOCOL_BYTES);
+	assert(config->keys == NULL || tls_credentials_are_keys(config->keys));
 	net->config = *config;
 	net->owner = (struct link_owner){ .config = &net->config,
 					  .net = net,
 					  .validate_hello = validate_hello,
 					  .on_up = on_up,
-					  .on_warning = report_warning,
+					  .on_warning = on_warning,
 					  .on_broken = on_broken };
 	net->protocol = mem_copy(config->protocol, strlen(config->protocol));
-	net->key = mem_copy(config->key.data, config->key.len);
 	net->config.protocol = net->protocol;
-	net->config.key = span_of(net->key, config->key.len);
 	net->config.silence_ms = config->silence_ms == 0 ? SILENCE_MS : config->silence_ms;
 	net->draws = (config->boot ^ config->self << 32) | 1; /* never 0 */
 	net->listener = listener_new(config->loop, on_connection, net);

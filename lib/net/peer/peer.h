@@ -5,6 +5,9 @@
  * without a link the other one connects too, because the first may not know about it yet. For the
  * same reason, an unlisted member is accepted if it has the right cluster ID and key.
  *
+ * With keys, every link uses TLS 1.3 with a pre-shared key. If tls_credentials_replace removes the
+ * key of a link, its session ends, and the members reconnect immediately.
+ *
  * A session is never up on only one side for long. Frames arrive in order and exactly once, or else
  * the session is reported as down and a new one begins, with a different number.
  *
@@ -28,6 +31,7 @@
 #include "base/span.h"
 #include "net/address.h"
 #include "net/loop.h"
+#include "net/tls/tls_credentials.h"
 
 struct peer_net;
 
@@ -45,9 +49,11 @@ typedef void peer_moving_fn(void *arg, uint64_t peer, uint64_t session);
 
 /*
  * Report a problem for the operator, such as a mismatched key, cluster or protocol, or why a member
- * has been unreachable for some seconds. peer is 0 if it is unknown.
+ * has been unreachable for some seconds. peer is 0 if it is unknown. address is the remote address
+ * of the connection, or NULL if the warning is not about one connection.
  */
-typedef void peer_warning_fn(void *arg, uint64_t peer, const char *what);
+typedef void peer_warning_fn(void *arg, uint64_t peer, const struct address *address,
+			     const char *what);
 
 /*
  * Before a link comes up, return whether the member still has its original data directory. If not,
@@ -67,10 +73,10 @@ typedef void peer_round_trip_fn(void *arg, uint64_t peer, uint64_t duration_us);
 struct peer_config {
 	struct loop *loop;
 	uint64_t cluster, self; /* must not be 0 */
-	uint64_t boot; /* must differ on every start */
+	uint64_t boot; /* differs on every start; seeds the jitter of retries */
 	uint64_t incarnation; /* identifies the data directory; see peer_hello_fn */
 	const char *protocol; /* must match on both sides; at most 16 bytes */
-	struct span key; /* shared by all members; empty: none. Copied */
+	struct tls_credentials *keys; /* pre-shared keys, borrowed; NULL: plain text */
 	peer_link_fn *on_link;
 	peer_frame_fn *on_frame; /* types from PEER_FRAME_FIRST up */
 	peer_moving_fn *on_moving; /* may be NULL */

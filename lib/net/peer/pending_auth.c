@@ -10,7 +10,7 @@ static bool shares_quota(const struct link *l, const struct link *new_link)
 	if (l->is_dialer || l->is_broken || l->state >= LINK_UP ||
 	    l->is_expected != new_link->is_expected)
 		return false;
-	return !l->is_expected || address_is_same_host(&l->from, &new_link->from);
+	return !l->is_expected || address_is_same_host(&l->address, &new_link->address);
 }
 
 struct link *pending_auth_select_victim(struct link *links, const struct link *new_link)

@@ -15,14 +15,14 @@ static void check_hello(struct span bytes)
 
 	if (frame_hello_decode(&hello, bytes) < 0 || hello.version != FRAME_VERSION)
 		return;
-	if (strlen(hello.protocol) + 59 != bytes.len)
+	if (strlen(hello.protocol) + 42 != bytes.len)
 		return; /* the protocol name was truncated at a NUL */
 	fuzz_require(span_equal(span_of(again, frame_hello_encode(&hello, again)), bytes));
 }
 
 static void check_frames(struct span bytes)
 {
-	struct frame_auth from = { .number = 0 }, to = { .number = 0 };
+	struct frame_sequence from = { .number = 0 }, to = { .number = 0 };
 	struct buf again = BUF_INIT(1 << 20);
 	struct frame frame;
 
@@ -39,7 +39,7 @@ static void check_frames(struct span bytes)
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
-	struct frame_auth to = { .number = 0 };
+	struct frame_sequence to = { .number = 0 };
 	struct buf sent = BUF_INIT(1 << 20);
 	struct span bytes = span_of(data, size);
 

@@ -7,30 +7,11 @@
 
 #include "unit/unit.h"
 
-/* The sender's and receiver's authentication state for one direction, with or without a key. */
+/* The sender's and receiver's state for one direction. */
 struct ends {
-	struct frame_auth to, from;
+	struct frame_sequence to, from;
 	struct buf bytes;
 };
-
-static struct ends ends_open(bool has_key)
-{
-	struct ends e = { .bytes = BUF_INIT(1 << 20) };
-	struct span key = SPAN_LITERAL("secret"), a = SPAN_LITERAL("a"), b = SPAN_LITERAL("b");
-
-	if (has_key) {
-		frame_auth_derive_key(&e.to, key, a, b, true);
-		frame_auth_derive_key(&e.from, key, a, b, true);
-	}
-	return e;
-}
-
-static void ends_close(struct ends *e)
-{
-	frame_auth_release(&e->to);
-	frame_auth_release(&e->from);
-	buf_release(&e->bytes);
-}
 
 static void put(struct ends *e, uint8_t type, const char *text)
 {
@@ -43,83 +24,61 @@ static void put(struct ends *e, uint8_t type, const char *text)
 
 static void test_frame__frames_round_trip(void **state)
 {
-	(void)state;
-	for (int has_key = 0; has_key < 2; has_key++) {
-		struct ends e = ends_open(has_key);
-		struct span rest;
-		struct frame frame;
+	struct ends e = { .bytes = BUF_INIT(1 << 20) };
+	struct span rest;
+	struct frame frame;
 
-		put(&e, 16, "one");
-		put(&e, 255, "");
-		rest = buf_span(&e.bytes);
-		assert_int_equal(frame_read(&e.from, rest, &frame), FRAME_COMPLETE);
-		assert_int_equal(frame.type, 16);
-		assert_span(frame.payload, "one");
-		rest = span_from(rest, frame.size);
-		for (size_t size = 0; size < rest.len; size++)
-			assert_int_equal(frame_read(&e.from, span_of(rest.data, size), &frame),
-					 FRAME_MORE);
-		assert_int_equal(frame_read(&e.from, rest, &frame), FRAME_COMPLETE);
-		assert_int_equal(frame.type, 255);
-		assert_int_equal(frame.size, rest.len);
-		ends_close(&e);
-	}
+	(void)state;
+	put(&e, 16, "one");
+	put(&e, 255, "");
+	rest = buf_span(&e.bytes);
+	assert_int_equal(frame_read(&e.from, rest, &frame), FRAME_COMPLETE);
+	assert_int_equal(frame.type, 16);
+	assert_span(frame.payload, "one");
+	rest = span_from(rest, frame.size);
+	for (size_t size = 0; size < rest.len; size++)
+		assert_int_equal(frame_read(&e.from, span_of(rest.data, size), &frame), FRAME_MORE);
+	assert_int_equal(frame_read(&e.from, rest, &frame), FRAME_COMPLETE);
+	assert_int_equal(frame.type, 255);
+	assert_int_equal(frame.size, rest.len);
+	buf_release(&e.bytes);
 }
 
 static void test_frame__a_flipped_bit_never_yields_a_valid_frame(void **state)
 {
-	(void)state;
-	for (int has_key = 0; has_key < 2; has_key++) {
-		struct ends e = ends_open(has_key);
-		struct frame frame;
+	struct ends e = { .bytes = BUF_INIT(1 << 20) };
+	struct frame frame;
 
-		put(&e, 16, "text");
-		for (size_t bit = 0; bit < e.bytes.size * 8; bit++) {
-			e.from.number = 0;
-			e.bytes.data[bit / 8] ^= (char)(1 << bit % 8);
-			assert_int_not_equal(frame_read(&e.from, buf_span(&e.bytes), &frame),
-					     FRAME_COMPLETE);
-			e.bytes.data[bit / 8] ^= (char)(1 << bit % 8);
-		}
+	(void)state;
+	put(&e, 16, "text");
+	for (size_t bit = 0; bit < e.bytes.size * 8; bit++) {
 		e.from.number = 0;
-		assert_int_equal(frame_read(&e.from, buf_span(&e.bytes), &frame), FRAME_COMPLETE);
-		ends_close(&e);
+		e.bytes.data[bit / 8] ^= (char)(1 << bit % 8);
+		assert_int_not_equal(frame_read(&e.from, buf_span(&e.bytes), &frame),
+				     FRAME_COMPLETE);
+		e.bytes.data[bit / 8] ^= (char)(1 << bit % 8);
 	}
+	e.from.number = 0;
+	assert_int_equal(frame_read(&e.from, buf_span(&e.bytes), &frame), FRAME_COMPLETE);
+	buf_release(&e.bytes);
 }
 
 static void test_frame__a_replayed_or_skipped_frame_is_rejected(void **state)
 {
-	(void)state;
-	for (int has_key = 0; has_key < 2; has_key++) {
-		struct ends e = ends_open(has_key);
-		struct frame frame;
-		size_t first;
-
-		put(&e, 16, "a");
-		first = e.bytes.size;
-		put(&e, 16, "a");
-		assert_int_equal(frame_read(&e.from, span_from(buf_span(&e.bytes), first), &frame),
-				 FRAME_BAD);
-		e.from.number = 0;
-		assert_int_equal(frame_read(&e.from, buf_span(&e.bytes), &frame), FRAME_COMPLETE);
-		assert_int_equal(frame_read(&e.from, buf_span(&e.bytes), &frame), FRAME_BAD);
-		ends_close(&e);
-	}
-}
-
-static void test_frame__each_session_and_direction_has_its_own_key(void **state)
-{
-	struct span key = SPAN_LITERAL("secret"), a = SPAN_LITERAL("a"), b = SPAN_LITERAL("b");
-	struct ends e = ends_open(true);
+	struct ends e = { .bytes = BUF_INIT(1 << 20) };
 	struct frame frame;
+	size_t first;
 
 	(void)state;
-	put(&e, 16, "x");
-	frame_auth_derive_key(&e.from, key, a, b, false);
+	put(&e, 16, "a");
+	first = e.bytes.size;
+	put(&e, 16, "a");
+	assert_int_equal(frame_read(&e.from, span_from(buf_span(&e.bytes), first), &frame),
+			 FRAME_BAD);
+	e.from.number = 0;
+	assert_int_equal(frame_read(&e.from, buf_span(&e.bytes), &frame), FRAME_COMPLETE);
 	assert_int_equal(frame_read(&e.from, buf_span(&e.bytes), &frame), FRAME_BAD);
-	frame_auth_derive_key(&e.from, key, a, a, true);
-	assert_int_equal(frame_read(&e.from, buf_span(&e.bytes), &frame), FRAME_BAD);
-	ends_close(&e);
+	buf_release(&e.bytes);
 }
 
 static void test_frame__a_hello_round_trips_and_must_have_its_exact_size(void **state)
@@ -128,10 +87,7 @@ static void test_frame__a_hello_round_trips_and_must_have_its_exact_size(void **
 				     .cluster = 1,
 				     .from = 2,
 				     .to = 3,
-				     .has_key = true,
 				     .protocol = "sixteen bytes ok",
-				     .boot = 4,
-				     .session = 5,
 				     .incarnation = 6 };
 	struct frame_hello back;
 	uint8_t bytes[FRAME_HELLO_BYTES_MAX];
@@ -140,7 +96,7 @@ static void test_frame__a_hello_round_trips_and_must_have_its_exact_size(void **
 	(void)state;
 	assert_int_equal(frame_hello_decode(&back, span_of(bytes, size)), 0);
 	assert_string_equal(back.protocol, hello.protocol);
-	assert_true(back.from == 2 && back.to == 3 && back.cluster == 1 && back.has_key);
+	assert_true(back.from == 2 && back.to == 3 && back.cluster == 1);
 	assert_int_equal(back.incarnation, 6);
 	assert_int_equal(frame_hello_decode(&back, span_of(bytes, size + 1)), -EBADMSG);
 	assert_int_equal(frame_hello_decode(&back, span_of(bytes, size - 1)), -EBADMSG);

@@ -8,6 +8,7 @@
 #include "base/mem.h"
 #include "net/limit.h"
 #include "net/socket.h"
+#include "unit/net/peer/keys.h"
 #include "unit/unit.h"
 
 enum {
@@ -22,7 +23,10 @@ struct member {
 	uint64_t links; /* number of sessions established */
 	uint64_t frames; /* frames received in this session */
 	size_t bytes_max; /* size of the largest payload */
+	struct tls_credentials *keys;
 	char trouble[128];
+	struct address troubled_by;
+	uint64_t round_trips;
 	uint64_t first; /* the peer's first incarnation, or 0 */
 	bool is_lost; /* on_lost was called */
 	bool was_recorded; /* on_recorded was called */
@@ -71,12 +75,24 @@ static void on_frame(void *arg, uint64_t peer, uint64_t session, uint8_t type, s
 	m->bytes_max = payload.len > m->bytes_max ? payload.len : m->bytes_max;
 }
 
-static void on_warning(void *arg, uint64_t peer, const char *what)
+static void on_warning(void *arg, uint64_t peer, const struct address *address, const char *what)
 {
 	struct member *m = arg;
 
 	(void)peer;
+	if (address == NULL || m->trouble[0] != '\0')
+		return;
+	m->troubled_by = *address;
 	(void)snprintf(m->trouble, sizeof(m->trouble), "%s", what);
+}
+
+static void on_round_trip(void *arg, uint64_t peer, uint64_t duration_us)
+{
+	struct member *m = arg;
+
+	assert_true(peer == 1 || peer == 2);
+	assert_in_range(duration_us, 1, NOTICE_MS * 1000);
+	m->round_trips++;
 }
 
 static bool on_hello(void *arg, uint64_t peer, uint64_t incarnation)
@@ -105,13 +121,17 @@ static void on_recorded(void *arg, uint64_t peer)
 	m->was_recorded = true;
 }
 
+/* config->arg is NULL, or the letters of the member's keys (see keys_open). */
 static void open_member(struct world *w, uint64_t id, const struct peer_config *config)
 {
 	struct member *m = &w->members[id];
 	struct peer_config full = *config;
 	struct address_list any = { .count = m->address.size > 0, .all = { m->address } }, bound;
 
-	*m = (struct member){ .world = w };
+	tls_credentials_free(m->keys);
+	*m = (struct member){ .world = w,
+			      .keys = config->arg == NULL ? NULL : keys_open(config->arg) };
+	full.keys = m->keys;
 	full.loop = w->loop;
 	full.silence_ms = NOTICE_MS; /* no session may time out on a slow machine */
 	full.self = id;
@@ -121,6 +141,7 @@ static void open_member(struct world *w, uint64_t id, const struct peer_config *
 	full.on_frame = on_frame;
 	full.on_moving = on_moving;
 	full.on_warning = on_warning;
+	full.on_round_trip = on_round_trip;
 	full.on_hello = on_hello;
 	full.on_lost = on_lost;
 	full.on_recorded = on_recorded;
@@ -177,6 +198,8 @@ static void world_close(struct world *w)
 {
 	peer_net_free(w->members[1].net);
 	peer_net_free(w->members[2].net);
+	tls_credentials_free(w->members[1].keys);
+	tls_credentials_free(w->members[2].keys);
 	loop_timer_free(w->patience);
 	loop_free(w->loop);
 }
@@ -203,9 +226,9 @@ static bool has_frames(struct world *w)
 	return w->members[1].frames == 1000 && w->members[2].frames == 1000;
 }
 
-static const struct peer_config plain = { .boot = 1 };
-static const struct peer_config sealed = { .boot = 1, .key = { .data = "secret", .len = 6 } };
-static const struct peer_config other_key = { .boot = 1, .key = { .data = "Secret", .len = 6 } };
+static const struct peer_config plain = { .boot = 1, .incarnation = 1 };
+static const struct peer_config sealed = { .boot = 1, .incarnation = 1, .arg = (char[]){ "a" } };
+static const struct peer_config other_key = { .boot = 1, .incarnation = 1, .arg = (char[]){ "b" } };
 
 static void expect_frames(const struct peer_config *config)
 {
@@ -243,7 +266,7 @@ static void test_peer__the_largest_frame_arrives(void **state)
 	struct world w;
 
 	(void)state;
-	world_open(&w, &plain, &plain);
+	world_open(&w, &sealed, &sealed);
 	world_run(&w, is_linked);
 	send_numbered(&w.members[1], 2, 3, LIMIT_FRAME_BYTES - 8);
 	world_run(&w, has_large);
@@ -256,28 +279,78 @@ static bool are_both_troubled(struct world *w)
 	return w->members[1].trouble[0] != '\0' && w->members[2].trouble[0] != '\0';
 }
 
+/* Check the warnings of member 1, which accepts the connection, and of member 2. */
 static void expect_trouble(const struct peer_config *one, const struct peer_config *two,
-			   const char *what)
+			   const char *accepting, const char *connecting)
 {
+	char found[ADDRESS_TEXT_BYTES], expected[ADDRESS_TEXT_BYTES];
 	struct world w;
 
 	world_open(&w, one, two);
+	peer_net_remove(w.members[1].net, 2); /* only 2 dials */
 	world_run(&w, are_both_troubled);
-	assert_string_equal(w.members[1].trouble, what);
+	assert_string_equal(w.members[1].trouble, accepting);
+	assert_string_equal(w.members[2].trouble, connecting == NULL ? accepting : connecting);
+	assert_true(address_is_loopback(&w.members[1].troubled_by));
+	assert_string_equal(address_text(&w.members[2].troubled_by, found),
+			    address_text(&w.members[1].address, expected));
 	assert_int_equal(w.members[1].links + w.members[2].links, 0);
+	assert_int_equal(w.members[1].first + w.members[2].first, 0);
 	world_close(&w);
 }
 
 static void test_peer__a_key_cluster_or_protocol_mismatch_prevents_a_link(void **state)
 {
-	static const struct peer_config other_cluster = { .boot = 1, .cluster = 8 };
-	static const struct peer_config other_protocol = { .boot = 1, .protocol = "raft" };
+	struct peer_config other_cluster = sealed, other_protocol = sealed;
 
 	(void)state;
-	expect_trouble(&sealed, &other_key, "has a different key");
-	expect_trouble(&plain, &sealed, "has a key, but this member has none");
-	expect_trouble(&plain, &other_cluster, "belongs to a different cluster");
-	expect_trouble(&plain, &other_protocol, "runs a different protocol");
+	other_cluster.cluster = 8;
+	other_protocol.protocol = "raft";
+	expect_trouble(&sealed, &other_key, "has a different key", NULL);
+	expect_trouble(&plain, &sealed, "has a key, but this member has none",
+		       "the server does not use TLS; it may have no key");
+	expect_trouble(&sealed, &plain, "has no key, but this member has one",
+		       "has a key, but this member has none");
+	expect_trouble(&sealed, &other_cluster, "belongs to a different cluster", NULL);
+	expect_trouble(&sealed, &other_protocol, "runs a different protocol", NULL);
+}
+
+static bool is_first_troubled(struct world *w)
+{
+	return w->members[1].trouble[0] != '\0';
+}
+
+/* The TLS handshake succeeds, because both ends have the key. */
+static void test_peer__a_connection_reflected_to_its_origin_is_rejected(void **state)
+{
+	char text[ADDRESS_TEXT_BYTES];
+	struct world w;
+
+	(void)state;
+	world_open(&w, &sealed, &sealed);
+	peer_net_remove(w.members[1].net, 2);
+	peer_net_remove(w.members[2].net, 1);
+	peer_net_put(w.members[1].net, 2, span_str(address_text(&w.members[1].address, text)));
+	world_run(&w, is_first_troubled);
+	assert_string_equal(w.members[1].trouble,
+			    "is not the member that was expected at its address");
+	assert_int_equal(w.members[1].first, 0);
+	world_close(&w);
+}
+
+static bool has_round_trips(struct world *w)
+{
+	return w->members[1].round_trips > 0 && w->members[2].round_trips > 0;
+}
+
+static void test_peer__both_sides_measure_round_trips(void **state)
+{
+	struct world w;
+
+	(void)state;
+	world_open(&w, &sealed, &sealed);
+	world_run(&w, has_round_trips);
+	world_close(&w);
 }
 
 static bool is_linked_again(struct world *w)
@@ -304,6 +377,23 @@ static void test_peer__a_restarted_member_gets_a_new_session(void **state)
 		w.members[id].links = 1;
 		world_run(&w, is_linked_again);
 		assert_true(w.members[other].session > before);
+		world_close(&w);
+	}
+}
+
+static void test_peer__removing_the_key_of_a_link_starts_a_new_session(void **state)
+{
+	struct world w;
+
+	(void)state;
+	for (uint64_t id = 1; id <= 2; id++) {
+		world_open(&w, &sealed, &sealed);
+		world_run(&w, is_linked);
+		tls_credentials_replace(w.members[id].keys, keys_open("b"));
+		tls_credentials_replace(w.members[3 - id].keys, keys_open("ba"));
+		world_run(&w, is_linked_again);
+		assert_string_equal(w.members[1].trouble, "");
+		assert_string_equal(w.members[2].trouble, "");
 		world_close(&w);
 	}
 }

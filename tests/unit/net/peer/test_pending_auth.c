@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include "net/socket.h"
+#include "unit/net/peer/keys.h"
 #include "unit/unit.h"
 
 enum {
@@ -28,13 +29,13 @@ static void test_pending_auth__evicts_the_oldest_within_each_quota(void **state)
 	struct link member = { .state = LINK_GREETING,
 			       .next = links,
 			       .is_expected = true,
-			       .from = address_of("10.0.0.1:1") };
+			       .address = address_of("10.0.0.1:1") };
 
 	(void)state;
 	for (size_t i = 0; i < PENDING_AUTH_MAX + 1; i++)
 		links[i] = (struct link){ .state = LINK_GREETING,
 					  .next = &links[i + 1],
-					  .from = address_of("10.0.0.9:1") };
+					  .address = address_of("10.0.0.9:1") };
 	links[PENDING_AUTH_MAX + 1] = (struct link){ .state = LINK_UP };
 	assert_ptr_equal(pending_auth_select_victim(links, &links[0]), &links[PENDING_AUTH_MAX]);
 	assert_null(pending_auth_select_victim(&links[1], &links[1]));
@@ -52,6 +53,7 @@ struct world {
 	struct peer_net *nets[3]; /* indexed by ID: 1 and 2 */
 	struct address address; /* address of member 1 */
 	struct loop_timer *step, *patience;
+	struct tls_credentials *keys;
 	bool links[3];
 	int stranger;
 	unsigned said; /* bytes sent by the stranger */
@@ -77,10 +79,11 @@ static void on_frame(void *arg, uint64_t peer, uint64_t session, uint8_t type, s
 	(void)payload;
 }
 
-static void on_warning(void *arg, uint64_t peer, const char *what)
+static void on_warning(void *arg, uint64_t peer, const struct address *address, const char *what)
 {
 	struct world *w = arg;
 
+	(void)address;
 	if (peer == 0) /* a slow machine also causes warnings about members */
 		(void)snprintf(w->trouble, sizeof(w->trouble), "%s", what);
 }
@@ -98,7 +101,7 @@ static void open_net(struct world *w, uint64_t id, uint64_t silence_ms)
 				      .self = id,
 				      .boot = 1,
 				      .protocol = "paxos",
-				      .key = SPAN_LITERAL("secret"),
+				      .keys = w->keys,
 				      .on_link = on_link,
 				      .on_frame = on_frame,
 				      .on_warning = on_warning,
@@ -112,7 +115,7 @@ static void world_open(struct world *w, uint64_t silence_ms)
 {
 	struct address_list any = { .count = 1, .all = { address_of("127.0.0.1:0") } }, bound;
 
-	*w = (struct world){ .loop = loop_new() };
+	*w = (struct world){ .loop = loop_new(), .keys = keys_open("a") };
 	w->patience = loop_timer_new(w->loop, give_up, w);
 	loop_timer_set(w->patience, loop_now_ms(w->loop) + NOTICE_MS);
 	open_net(w, 1, silence_ms);
@@ -127,6 +130,7 @@ static void world_close(struct world *w)
 	loop_timer_free(w->patience);
 	loop_timer_free(w->step);
 	loop_free(w->loop);
+	tls_credentials_free(w->keys);
 }
 
 static void test_pending_auth__silent_connections_cannot_block_members(void **state)
@@ -150,17 +154,19 @@ static void test_pending_auth__silent_connections_cannot_block_members(void **st
 	world_close(&w);
 }
 
-/* Send the next byte of a frame that is never completed, so that the link is never idle. */
+/* Send the next byte of a TLS record that is never completed, so that the link is never idle. */
 static void speak(void *arg)
 {
 	struct world *w = arg;
+	static const char head[] = { TLS_FIRST_BYTE, 3, 1, 3, 0 }; /* 768 bytes follow */
 	char byte;
 
 	if (socket_read(w->stranger, &byte, 1) == 0 || socket_error(w->stranger) < 0) {
 		loop_stop(w->loop);
 		return;
 	}
-	(void)!write(w->stranger, w->said++ == 2 ? "\3" : "", 1); /* frame size 768 */
+	(void)!write(w->stranger, w->said < sizeof(head) ? &head[w->said] : "", 1);
+	w->said++;
 	loop_timer_set(w->step, loop_now_ms(w->loop) + STEP_MS);
 }
 
