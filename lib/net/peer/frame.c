@@ -87,6 +87,7 @@ size_t frame_hello_encode(const struct frame_hello *hello, uint8_t bytes[FRAME_H
 	wire_put_u64(&w, hello->to);
 	wire_put_bytes(&w, span_str(hello->protocol));
 	wire_put_u64(&w, hello->incarnation);
+	wire_put_u64(&w, hello->renewal);
 	r = wire_end(&w);
 	assert(r == 0);
 	return w.used;
@@ -110,6 +111,7 @@ int frame_hello_decode(struct frame_hello *out, struct span bytes)
 	hello.to = wire_u64(&w);
 	protocol = wire_bytes(&w, FRAME_PROTOCOL_BYTES);
 	hello.incarnation = wire_u64(&w);
+	hello.renewal = wire_u64(&w);
 	if (wire_done(&w) < 0)
 		return wire_done(&w);
 	if (protocol.len > 0)

@@ -30,6 +30,7 @@ enum {
 	FRAME_PONG = 7,
 	FRAME_MOVING = 8, /* part of a large frame has been received */
 	FRAME_KEY_REQUIRED = 9, /* in plain text, instead of a hello: the sender requires TLS */
+	FRAME_SWITCH = 10, /* the last frame: the session continues on the renewal that it names */
 	FRAME_OWN = 16, /* this and higher types belong to the application */
 	FRAME_VERSION = 4,
 	FRAME_PROTOCOL_BYTES = 16,
@@ -69,6 +70,7 @@ struct frame_hello {
 	uint64_t cluster, from, to;
 	char protocol[FRAME_PROTOCOL_BYTES + 1];
 	uint64_t incarnation; /* identifies the sender's data directory */
+	uint64_t renewal; /* identifies a connection that continues the current session; else 0 */
 };
 
 /* Encode a hello and return its length. */

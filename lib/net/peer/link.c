@@ -8,6 +8,10 @@
  *
  * A side has a session once it has both sent and received BEGIN. Each side sends BEGIN before any
  * application frame, so no frame of a session is missed.
+ *
+ * A renewal is a second link that takes over the session instead of sending BEGIN. Each side sends
+ * SWITCH as its last frame on the old link, and reads from the renewal only after it has received
+ * the other side's SWITCH, so the frames of the session stay in order.
  */
 #include "net/peer/link.h"
 
@@ -38,6 +42,10 @@ void link_fail(struct link *l, const char *why)
 	if (l->is_broken)
 		return;
 	l->is_broken = true;
+	if (l->predecessor != NULL)
+		l->predecessor->is_broken = true;
+	if (l->successor != NULL)
+		l->successor->is_broken = true;
 	if (why != NULL)
 		l->owner->on_warning(l, why);
 	l->owner->on_broken(l->owner->net);
@@ -48,7 +56,8 @@ static void watch(struct link *l)
 	bool waits_to_write =
 		l->state == LINK_CONNECTING || l->state == LINK_SECURING || l->is_stuck;
 
-	stream_watch(l->stream, LOOP_READABLE | (waits_to_write ? LOOP_WRITABLE : 0));
+	stream_watch(l->stream, (l->predecessor == NULL ? LOOP_READABLE : 0) |
+					(waits_to_write ? LOOP_WRITABLE : 0));
 }
 
 /* Fail a link after an error of its stream. The loss of the connection is not worth a warning. */
@@ -80,7 +89,7 @@ static void clear_buffer(struct buf *b)
 
 void link_send(struct link *l, uint8_t type, const struct span *parts, size_t count)
 {
-	if (l->is_broken || l->state == LINK_CLOSED)
+	if (l->is_broken || l->is_retired || l->state == LINK_CLOSED)
 		return;
 	frame_write(&l->out_sequence, &l->out, type, parts, count);
 	l->last_sent_ms = loop_now_ms(l->owner->config->loop);
@@ -126,7 +135,8 @@ static void send_hello(struct link *l)
 				     .cluster = config->cluster,
 				     .from = config->self,
 				     .to = l->peer,
-				     .incarnation = config->incarnation };
+				     .incarnation = config->incarnation,
+				     .renewal = l->renewal };
 	uint8_t bytes[FRAME_HELLO_BYTES_MAX];
 	struct span part;
 
@@ -207,6 +217,8 @@ static void on_hello(struct link *l, const struct frame *frame)
 		link_fail(l, why);
 		return;
 	}
+	if (!l->is_dialer)
+		l->renewal = hello.renewal;
 	l->state = LINK_CONFIRMING;
 	link_send(l, FRAME_READY, NULL, 0);
 }
@@ -248,11 +260,53 @@ void link_begin(struct link *l)
 	report_session(l);
 }
 
+/* Let a renewal read, once its predecessor has delivered the peer's last frame. */
+static void finish_switch(struct link *l)
+{
+	struct link *old = l->predecessor;
+
+	if (old->switched_to != l->renewal) {
+		link_fail(l, NULL);
+		return;
+	}
+	old->successor = l->predecessor = NULL;
+}
+
+void link_continue(struct link *l, struct link *old)
+{
+	uint8_t bytes[sizeof(uint64_t)];
+	struct wire_writer w = wire_writer(bytes, sizeof(bytes));
+	struct span part = span_of(bytes, sizeof(bytes));
+
+	assert(old->is_reported);
+	assert(old->predecessor == NULL);
+	l->session = old->session;
+	l->trip = old->trip;
+	l->has_begun = l->is_awaited = l->is_reported = true;
+	l->predecessor = old;
+	old->successor = l;
+	wire_put_u64(&w, l->renewal);
+	link_send(old, FRAME_SWITCH, &part, 1);
+	old->is_retired = true;
+	if (old->switched_to != 0)
+		finish_switch(l);
+	watch(l);
+}
+
+static void on_switch(struct link *l, const struct frame *frame)
+{
+	struct wire w = wire_reader(frame->payload);
+
+	l->switched_to = wire_u64(&w);
+	if (wire_done(&w) < 0 || l->switched_to == 0)
+		link_fail(l, "sent a corrupt frame");
+}
+
 void link_end(struct link *l)
 {
 	const struct peer_config *config = l->owner->config;
 
-	if (!l->is_reported)
+	if (!l->is_reported || l->is_retired)
 		return;
 	l->is_reported = false;
 	config->on_link(config->arg, l->peer, l->session, false);
@@ -297,6 +351,8 @@ static void on_session_frame(struct link *l, const struct frame *frame)
 		on_ping(l, frame);
 	if (frame->type == FRAME_MOVING)
 		report_moving(l);
+	if (frame->type == FRAME_SWITCH)
+		on_switch(l, frame);
 	if (frame->type == FRAME_LOST) {
 		link_fail(l, NULL);
 		l->is_doubted = !link_is_authenticated(l);
@@ -331,7 +387,8 @@ static void dispatch_frame(struct link *l, const struct frame *frame)
 		l->owner->on_up(l);
 		break;
 	case LINK_UP:
-		on_session_frame(l, frame);
+		if (l->switched_to == 0)
+			on_session_frame(l, frame);
 		break;
 	case LINK_CONNECTING:
 	case LINK_DETECTING:
@@ -350,7 +407,7 @@ static void read_frames(struct link *l)
 	struct frame frame;
 	enum frame_result result = FRAME_MORE;
 
-	while (!l->is_broken && l->state != LINK_CLOSED &&
+	while (!l->is_broken && l->state != LINK_CLOSED && l->predecessor == NULL &&
 	       (result = frame_read(&l->in_sequence, rest, &frame)) == FRAME_COMPLETE) {
 		dispatch_frame(l, &frame);
 		rest = span_from(rest, frame.size);
@@ -407,13 +464,20 @@ static void read_more(struct link *l)
 
 static void transfer(struct link *l, unsigned events)
 {
+	struct link *next = l->successor;
+
 	if (events & LOOP_WRITABLE && l->is_stuck) {
 		l->is_stuck = false;
 		watch(l);
 		link_flush(l);
 	}
-	if (events & (LOOP_READABLE | LOOP_HANGUP) && !l->is_broken)
+	if (events & (LOOP_READABLE | LOOP_HANGUP) && !l->is_broken && l->predecessor == NULL)
 		read_more(l);
+	if (next == NULL || l->is_broken || l->switched_to == 0)
+		return;
+	finish_switch(next);
+	watch(next);
+	read_frames(next); /* those that arrived together with READY */
 }
 
 static void on_event(void *arg, unsigned events)
@@ -477,6 +541,8 @@ void link_tick(struct link *l, uint64_t now_ms)
 		link_fail(l, l->state == LINK_UP ? "stopped responding" : NULL);
 		return;
 	}
+	if (l->is_retired && l->switched_to != 0 && l->out.size == 0)
+		link_fail(l, NULL);
 	if (l->state != LINK_UP)
 		return;
 	if (l->ping_sent_us == 0 && now_ms >= l->next_ping_ms &&

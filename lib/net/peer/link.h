@@ -50,6 +50,10 @@ struct link {
 	uint64_t peer; /* 0 until the peer has identified itself */
 	uint64_t session;
 	uint64_t incarnation; /* the peer's */
+	uint64_t renewal; /* as in the hello of the connecting side */
+	uint64_t switched_to; /* the renewal that the peer's FRAME_SWITCH named; 0: none yet */
+	struct link *predecessor, *successor; /* from link_continue until the peer's FRAME_SWITCH */
+	bool is_retired; /* its session has moved to another link, and it sends no more frames */
 	int error; /* negative errno of the connection, or 0 */
 	struct stream *stream;
 	struct address address; /* the remote address */
@@ -84,6 +88,13 @@ struct link *link_new(const struct link_owner *owner, int fd, uint64_t peer, uin
 
 /* Send FRAME_BEGIN. The session is reported as up when the peer has sent it too. */
 void link_begin(struct link *l);
+
+/*
+ * Move the session of old, which must be reported and have no predecessor, to the renewal l, which
+ * has just come up. old closes once the frames in transit have been delivered. If either link fails
+ * before that, the session ends.
+ */
+void link_continue(struct link *l, struct link *old);
 
 /* Report the session as down, if it was reported as up. */
 void link_end(struct link *l);

@@ -18,7 +18,7 @@
 #include "net/lookup.h"
 #include "net/peer/link.h"
 #include "net/peer/pending_auth.h"
-#include "os/fd.h"
+#include "net/socket.h"
 
 #include "base/banned.h"
 
@@ -41,6 +41,7 @@ struct remote_member {
 	char *address; /* NULL: unlisted, and forgotten when its link ends */
 	struct link *link; /* the link that is up, or NULL */
 	bool is_dialling; /* resolving, connecting or greeting */
+	bool needs_renewal; /* peer_net_renew was called, and no renewal has started since */
 	struct dial dial; /* its addresses */
 	bool is_troubled, is_missed; /* warned about a rejection; warned that it is unreachable */
 	uint64_t retry_ms, backoff_ms;
@@ -92,9 +93,23 @@ static void report_warning(struct peer_net *net, uint64_t id, const struct addre
 
 /* --- Link management */
 
+/* Return whether l is a renewal that this member has started and that is not up yet. */
+static bool is_renewing(const struct link *l)
+{
+	return l->is_dialer && l->renewal != 0 && !l->is_reported;
+}
+
 static void on_warning(const struct link *l, const char *what)
 {
-	report_warning(l->owner->net, l->peer, &l->address, what);
+	const struct peer_config *config = &l->owner->net->config;
+	struct err why;
+
+	if (!is_renewing(l)) {
+		report_warning(l->owner->net, l->peer, &l->address, what);
+	} else if (config->on_warning != NULL) {
+		(void)err_set(&why, -EKEYREJECTED, "%s; keeping the previous connection", what);
+		config->on_warning(config->arg, l->peer, &l->address, why.text);
+	}
 }
 
 static void on_broken(struct peer_net *net)
@@ -151,6 +166,18 @@ void peer_net_begin(struct peer_net *net)
 	net->config.begins_later = false;
 }
 
+static void on_renewal_up(struct remote_member *p, struct link *l)
+{
+	struct link *old = p == NULL ? NULL : p->link;
+
+	if (old == NULL || old->is_broken || !old->is_reported || old->predecessor != NULL) {
+		link_fail(l, NULL);
+		return;
+	}
+	p->link = l;
+	link_continue(l, old);
+}
+
 static void on_up(struct link *l)
 {
 	struct peer_net *net = l->owner->net;
@@ -158,6 +185,10 @@ static void on_up(struct link *l)
 	struct remote_member *p = find(net, id);
 	struct link *old = p == NULL ? NULL : p->link;
 
+	if (l->renewal != 0) {
+		on_renewal_up(p, l);
+		return;
+	}
 	if (p == NULL && (l->is_dialer || !has_room_for_unlisted(net))) {
 		/* For an outgoing link, the member was removed in the meantime. */
 		link_fail(l, l->is_dialer ? NULL
@@ -259,7 +290,7 @@ static void end_link(struct peer_net *net, struct link *l)
 	}
 	if (p != NULL && was_up)
 		reconnect(net, p);
-	else if (p != NULL && l->is_dialer) {
+	else if (p != NULL && l->is_dialer && l->renewal == 0 && !l->is_retired) {
 		dial_failed(&p->dial, l->error == 0 ? -ECONNRESET : l->error);
 		connect_next(net, p);
 	}
@@ -345,6 +376,29 @@ static void check_name(struct peer_net *net, struct remote_member *p, uint64_t n
 	p->is_troubled = false;
 }
 
+/* Start a renewal of the member's link, unless an earlier one is still in progress. */
+static void renew(struct peer_net *net, struct remote_member *p)
+{
+	struct link *l;
+	int fd;
+
+	for (l = net->links; l != NULL; l = l->next)
+		if (l->peer == p->id && (l->is_retired || is_renewing(l)))
+			return;
+	p->needs_renewal = false;
+	fd = p->link->is_dialer ? socket_connect(&p->link->address) : -ENOENT;
+	l = fd < 0 ? NULL : add_link(net, fd, p->id, &p->link->address);
+	if (l != NULL)
+		l->renewal = l->session;
+}
+
+void peer_net_renew(struct peer_net *net)
+{
+	for (struct remote_member *p = net->peers; p != NULL; p = p->next)
+		p->needs_renewal = net->config.keys != NULL;
+	loop_timer_set(net->tick, loop_now_ms(net->config.loop));
+}
+
 static void on_tick(void *arg)
 {
 	struct peer_net *net = arg;
@@ -354,6 +408,8 @@ static void on_tick(void *arg)
 		link_tick(l, now_ms);
 	for (struct remote_member *p = net->peers; p != NULL; p = p->next) {
 		check_name(net, p, now_ms);
+		if (p->needs_renewal && p->link != NULL && p->link->is_reported)
+			renew(net, p);
 		if (p->address != NULL && p->link == NULL && !p->is_dialling &&
 		    now_ms >= p->retry_ms && net->resolving < RESOLVING_MAX &&
 		    (p->dial.list.count == 0 || must_dial(net, p)))

@@ -6,7 +6,8 @@
  * same reason, an unlisted member is accepted if it has the right cluster ID and key.
  *
  * With keys, every link uses TLS 1.3 with a pre-shared key. If tls_credentials_replace removes the
- * key of a link, its session ends, and the members reconnect immediately.
+ * key of a link, its session ends, and the members reconnect immediately. peer_net_renew avoids
+ * even that interruption.
  *
  * A session is never up on only one side for long. Frames arrive in order and exactly once, or else
  * the session is reported as down and a new one begins, with a different number.
@@ -107,6 +108,13 @@ int peer_net_listen(struct peer_net *net, const struct address_list *list,
 
 /* Allow sessions to start (see begins_later). Further calls have no effect. */
 void peer_net_begin(struct peer_net *net);
+
+/*
+ * Move the sessions that this member initiated to new connections, which use the key that is first
+ * now. Call it after tls_credentials_replace. The sessions continue without a callback and without
+ * the loss of a frame. If a member refuses the key, on_warning says so and the old connection stays.
+ */
+void peer_net_renew(struct peer_net *net);
 
 /*
  * Add a member, or change its address, which has the syntax of address_resolve_urls and is copied.

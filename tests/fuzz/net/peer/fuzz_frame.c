@@ -15,7 +15,7 @@ static void check_hello(struct span bytes)
 
 	if (frame_hello_decode(&hello, bytes) < 0 || hello.version != FRAME_VERSION)
 		return;
-	if (strlen(hello.protocol) + 42 != bytes.len)
+	if (strlen(hello.protocol) + 50 != bytes.len)
 		return; /* the protocol name was truncated at a NUL */
 	fuzz_require(span_equal(span_of(again, frame_hello_encode(&hello, again)), bytes));
 }

@@ -21,12 +21,13 @@ struct member {
 	struct address address;
 	uint64_t session; /* 0: no link */
 	uint64_t links; /* number of sessions established */
+	uint64_t sent; /* frames sent by keep_sending */
 	uint64_t frames; /* frames received in this session */
 	size_t bytes_max; /* size of the largest payload */
 	struct tls_credentials *keys;
 	char trouble[128];
 	struct address troubled_by;
-	uint64_t round_trips;
+	uint64_t round_trips, hellos;
 	uint64_t first; /* the peer's first incarnation, or 0 */
 	bool is_lost; /* on_lost was called */
 	bool was_recorded; /* on_recorded was called */
@@ -37,7 +38,9 @@ struct world {
 	struct loop *loop;
 	struct member members[3]; /* indexed by ID: 1 and 2 */
 	bool (*is_done)(struct world *);
+	uint64_t goal; /* a count that is_done waits for */
 	struct loop_timer *patience;
+	struct loop_timer *busy; /* wakes the loop, so that queued frames are sent */
 };
 
 static void on_link(void *arg, uint64_t peer, uint64_t session, bool is_up)
@@ -100,6 +103,7 @@ static bool on_hello(void *arg, uint64_t peer, uint64_t incarnation)
 	struct member *m = arg;
 
 	(void)peer;
+	m->hellos++;
 	if (m->first == 0)
 		m->first = incarnation;
 	return m->first == incarnation;
@@ -169,6 +173,11 @@ static void check_done(void *arg)
 		loop_stop(w->loop);
 }
 
+static void wake(void *arg)
+{
+	(void)arg;
+}
+
 static void give_up(void *arg)
 {
 	(void)arg;
@@ -180,6 +189,7 @@ static void world_open(struct world *w, const struct peer_config *one,
 {
 	*w = (struct world){ .loop = loop_new() };
 	w->patience = loop_timer_new(w->loop, give_up, w);
+	w->busy = loop_timer_new(w->loop, wake, w);
 	loop_timer_set(w->patience, loop_now_ms(w->loop) + NOTICE_MS);
 	open_member(w, 1, one);
 	open_member(w, 2, two);
@@ -201,6 +211,7 @@ static void world_close(struct world *w)
 	tls_credentials_free(w->members[1].keys);
 	tls_credentials_free(w->members[2].keys);
 	loop_timer_free(w->patience);
+	loop_timer_free(w->busy);
 	loop_free(w->loop);
 }
 
@@ -396,6 +407,87 @@ static void test_peer__removing_the_key_of_a_link_starts_a_new_session(void **st
 		assert_string_equal(w.members[2].trouble, "");
 		world_close(&w);
 	}
+}
+
+/* Keep frames in transit in both directions. on_frame checks their order. */
+static void keep_sending(struct world *w)
+{
+	static const char filling[40000];
+
+	for (uint64_t id = 1; id <= 2; id++) {
+		struct member *m = &w->members[id];
+		struct span parts[2] = { span_of(&m->sent, sizeof(m->sent)),
+					 span_of(filling, sizeof(filling)) };
+
+		for (; m->sent < w->members[3 - id].frames + 20; m->sent++)
+			peer_send(m->net, 3 - id, m->session, PEER_FRAME_FIRST, parts, 2);
+	}
+	loop_timer_set(w->busy, loop_now_ms(w->loop) + 1);
+}
+
+static bool is_renewed(struct world *w)
+{
+	keep_sending(w);
+	return w->members[1].hellos == w->goal && w->members[2].hellos == w->goal;
+}
+
+static bool has_delivered(struct world *w)
+{
+	keep_sending(w);
+	return w->members[1].frames >= w->goal && w->members[2].frames >= w->goal;
+}
+
+/* Wait until both members have received all frames sent so far, and some more. */
+static void deliver(struct world *w)
+{
+	w->goal = w->members[1].sent + w->members[2].sent + 1;
+	world_run(w, has_delivered);
+}
+
+static void replace_keys(struct world *w, const char *letters)
+{
+	for (uint64_t id = 1; id <= 2; id++) {
+		tls_credentials_replace(w->members[id].keys, keys_open(letters));
+		peer_net_renew(w->members[id].net);
+	}
+}
+
+static void test_peer__a_session_and_its_frames_survive_the_rotation_of_the_key(void **state)
+{
+	static const char *const steps[] = { "ab", "ba", "b", "bc", "cb", "c" };
+	struct world w;
+
+	(void)state;
+	world_open(&w, &sealed, &sealed);
+	peer_net_remove(w.members[1].net, 2); /* only 2 dials */
+	world_run(&w, is_linked);
+	for (size_t i = 0; i < sizeof(steps) / sizeof(steps[0]); i++) {
+		replace_keys(&w, steps[i]);
+		w.goal = w.members[1].hellos + 1;
+		world_run(&w, is_renewed);
+		deliver(&w);
+	}
+	assert_int_equal(w.members[1].links, 1);
+	assert_int_equal(w.members[2].links, 1);
+	world_close(&w);
+}
+
+static void test_peer__a_session_survives_a_refused_renewal(void **state)
+{
+	struct world w;
+
+	(void)state;
+	world_open(&w, &sealed, &sealed);
+	peer_net_remove(w.members[1].net, 2); /* only 2 dials */
+	world_run(&w, is_linked);
+	tls_credentials_replace(w.members[2].keys, keys_open("ba"));
+	peer_net_renew(w.members[2].net);
+	world_run(&w, are_both_troubled);
+	assert_string_equal(w.members[2].trouble,
+			    "has a different key; keeping the previous connection");
+	deliver(&w);
+	assert_int_equal(w.members[2].links, 1);
+	world_close(&w);
 }
 
 static bool is_lost(struct world *w)
