@@ -11,7 +11,7 @@ complete -c paxosd -l listen-peer -x -d 'address to listen on for peers (default
 complete -c paxosd -s c -l cluster -x -d 'names and peer addresses of the members of a new cluster'
 complete -c paxosd -l join -x -d 'join the running cluster at these client URLs'
 complete -c paxosd -l protocol -x -d 'consensus protocol: paxos (default), raft or zab'
-complete -c paxosd -s k -l key-file -r -F -d 'file with the shared key that authenticates members'
+complete -c paxosd -s k -l key-file -r -F -d 'shared key that authenticates members and encrypts their traffic; repeatable'
 complete -c paxosd -l insecure -d 'serve remote clients even while authentication is disabled'
 complete -c paxosd -l quota -x -d 'store size at which writes are refused (default: 2G)'
 complete -c paxosd -l keep-revisions -x -d 'keep at most N revisions of history (default: 50000)'

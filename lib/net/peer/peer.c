@@ -260,7 +260,8 @@ static void connect_next(struct peer_net *net, struct remote_member *p)
 
 /*
  * Replace a lost link without delay. If the member is still running, as after the removal of a key,
- * the new session then begins before the gap causes an election. A link that keeps failing backs off.
+ * the new session then begins before the gap causes an election. A link that keeps failing
+ * backs off.
  */
 static void reconnect(struct peer_net *net, struct remote_member *p)
 {

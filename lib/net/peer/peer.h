@@ -112,7 +112,8 @@ void peer_net_begin(struct peer_net *net);
 /*
  * Move the sessions that this member initiated to new connections, which use the key that is first
  * now. Call it after tls_credentials_replace. The sessions continue without a callback and without
- * the loss of a frame. If a member refuses the key, on_warning says so and the old connection stays.
+ * the loss of a frame. If a member refuses the key, on_warning says so and the old connection
+ * stays.
  */
 void peer_net_renew(struct peer_net *net);
 
