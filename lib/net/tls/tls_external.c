@@ -18,6 +18,26 @@ struct tls_external {
 	char failure[TLS_FAILURE_BYTES];
 };
 
+/*
+ * In TLS 1.3, a server that refuses our certificate may have reset the connection before the first
+ * request is written. Hide that write error, so that the other library goes on to read the alert.
+ * If there is none, the read fails instead.
+ */
+static long on_io(BIO *bio, int operation, const char *bytes, size_t size, int unused,
+		  long unused_too, int result, size_t *done)
+{
+	const struct tls_library *lib = tls_library_load(NULL);
+	const SSL_CTX *context = (const void *)lib->BIO_get_callback_arg(bio);
+
+	(void)bytes, (void)unused, (void)unused_too;
+	if (operation != (BIO_CB_WRITE | BIO_CB_RETURN) || result > 0 ||
+	    lib->BIO_test_flags(bio, BIO_FLAGS_SHOULD_RETRY) ||
+	    lib->SSL_CTX_get_ex_data(context, 0) == NULL)
+		return result;
+	*done = size;
+	return 1;
+}
+
 static void on_progress(const SSL *ssl, int where, int value)
 {
 	const struct tls_library *lib = tls_library_load(NULL);
@@ -27,6 +47,10 @@ static void on_progress(const SSL *ssl, int where, int value)
 
 	if (x == NULL || x->error != 0)
 		return;
+	if (where == SSL_CB_HANDSHAKE_DONE) {
+		lib->BIO_set_callback_arg(lib->SSL_get_wbio(ssl), (void *)x->context);
+		lib->BIO_set_callback_ex(lib->SSL_get_wbio(ssl), on_io);
+	}
 	/* libssl reports an alert before it queues the corresponding error. */
 	if (where == SSL_CB_READ_ALERT && value >> 8 == SSL3_AL_FATAL)
 		error = ERR_PACK(ERR_LIB_SSL, 0, SSL_AD_REASON_OFFSET + (value & 0xff));

@@ -19,6 +19,7 @@
 	X(ASN1_TIME_to_tm) \
 	X(BIO_clear_flags) \
 	X(BIO_free) \
+	X(BIO_get_callback_arg) \
 	X(BIO_get_data) \
 	X(BIO_meth_new) \
 	X(BIO_meth_set_ctrl) \
@@ -28,9 +29,12 @@
 	X(BIO_new_mem_buf) \
 	X(BIO_read) \
 	X(BIO_s_mem) \
+	X(BIO_set_callback_arg) \
+	X(BIO_set_callback_ex) \
 	X(BIO_set_data) \
 	X(BIO_set_flags) \
 	X(BIO_set_init) \
+	X(BIO_test_flags) \
 	X(BIO_write) \
 	X(CRYPTO_free) \
 	X(ERR_clear_error) \
@@ -87,6 +91,7 @@
 	X(SSL_get_ex_data) \
 	X(SSL_get_ex_data_X509_STORE_CTX_idx) \
 	X(SSL_get_verify_result) \
+	X(SSL_get_wbio) \
 	X(SSL_is_server) \
 	X(SSL_new) \
 	X(SSL_peek_ex) \

@@ -242,7 +242,7 @@ start_nginx()
 	mkdir elsewhere
 	url=https://localhost:$port
 	run -0 ckcheck check "${alice[@]}" -C elsewhere --base "$url" "$url/SUMS"
-	run -0 ckcheck pipe "${alice[@]}" --manifest "$url/SUMS" page <page
+	run -0 ckcheck pipe "${alice[@]}" --manifest "$url/SUMS" page <<<hello
 	run -77 ckcheck check --tls-ca ca.pem "$url/SUMS"
 	run -77 ckcheck check --tls-ca ca.pem --base "$url" SUMS
 }
@@ -352,7 +352,10 @@ start_nginx()
 	all_refuse 'the server requires a client certificate' --tls-ca ca.pem
 	all_refuse 'the server refused our certificate: it is self-signed' \
 		--tls-ca ca.pem --tls-cert self.pem --tls-key self.key
+	head -c 1000000 /dev/zero >large
 	for host in "${hosts[@]}"; do
+		# etcd resets the connection while this request is still being written.
+		run -77 paxosctl put -s "https://$host:$port" --tls-ca ca.pem a <large
 		run_tool paxosctl put -s "http://$host:$port" a 1
 		assert_stderr_has 'use https://'
 	done
