@@ -49,6 +49,7 @@ int metrics_server_open(struct metrics_server **out, struct loop *loop, const ch
 	struct http_server_config config = { .loop = loop,
 					     .handler = on_request,
 					     .connections_max = METRICS_CONNECTIONS_MAX,
+					     .refuses_bodies = true,
 					     .idle_ms = IDLE_MS,
 					     .stall_ms = STALL_MS };
 	struct address_list list = { .count = 0 }, bound;

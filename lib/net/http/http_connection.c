@@ -295,6 +295,13 @@ static void send_continue(struct http_connection *c)
 	http_connection_write(c, &part, 1);
 }
 
+static void reset_parser(struct http_connection *c)
+{
+	http_parse_start(&c->parse);
+	if (c->owner->refuses_bodies)
+		c->parse.body_bytes_max = 0;
+}
+
 /*
  * Dispatch the complete requests, and return the bytes consumed. *size may shrink (see http_parse).
  */
@@ -318,7 +325,7 @@ static size_t parse_requests(struct http_connection *c, char *data, size_t *size
 		left = c->parse.used;
 		dispatch_request(c, data + used);
 		used += left;
-		http_parse_start(&c->parse);
+		reset_parser(c);
 	}
 	c->is_taking = false;
 	return used;
@@ -441,6 +448,6 @@ void http_connection_open(struct http_connection *c, struct stream *stream)
 	c->state = HTTP_READING;
 	buf_init(&c->in, LIMIT_HTTP_HEAD_BYTES + LIMIT_HTTP_BODY_BYTES + 4 * HTTP_READ_BYTES);
 	buf_init(&c->out, (size_t)LIMIT_HTTP_REPLY_BYTES + LIMIT_HTTP_QUEUE_BYTES);
-	http_parse_start(&c->parse);
+	reset_parser(c);
 	watch(c);
 }

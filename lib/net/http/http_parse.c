@@ -140,7 +140,7 @@ static int on_head(http_parser *parser)
 	parser->upgrade = 0; /* protocol upgrades are ignored */
 	if (parser->method == HTTP_CONNECT)
 		p->status = 400;
-	if (parser->content_length != UINT64_MAX && parser->content_length > LIMIT_HTTP_BODY_BYTES)
+	if (parser->content_length != UINT64_MAX && parser->content_length > p->body_bytes_max)
 		p->status = 413;
 	return p->status == 0 ? 0 : -1;
 }
@@ -153,7 +153,7 @@ static int on_body(http_parser *parser, const char *at, size_t size)
 
 	if (p->body.size == 0)
 		p->body.from = (uint32_t)(at - p->data);
-	if (size > LIMIT_HTTP_BODY_BYTES - p->body.size) {
+	if (size > p->body_bytes_max - p->body.size) {
 		p->status = 413;
 		return -1;
 	}
@@ -183,6 +183,7 @@ void http_parse_start(struct http_parse *p)
 {
 	*p = (struct http_parse){ .used = 0 };
 	http_library_start(parser_of(p), false, &settings);
+	p->body_bytes_max = LIMIT_HTTP_BODY_BYTES;
 }
 
 /* Locate the method, which is the first word after any empty lines. */

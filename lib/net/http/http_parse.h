@@ -33,6 +33,7 @@ struct http_part {
 };
 
 struct http_parse {
+	size_t body_bytes_max; /* the caller may lower this after http_parse_start */
 	/* valid after HTTP_PARSE_DONE */
 	struct http_part method, path, query, authorization, origin, idempotency_key, body;
 	uint64_t timeout_ms; /* from Grpc-Timeout; 0: none */

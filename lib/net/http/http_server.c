@@ -450,6 +450,7 @@ struct http_server *http_server_new(const struct http_server_config *config)
 	if (s->config.stall_ms == 0)
 		s->config.stall_ms = 30 * 1000;
 	s->owner.loop = config->loop;
+	s->owner.refuses_bodies = config->refuses_bodies;
 	s->owner.stall_ms = s->config.stall_ms;
 	buf_init(&s->owner.head, HEAD_BYTES_MAX);
 	s->owner.on_request = on_request;

@@ -107,6 +107,7 @@ struct http_server_config {
 	 * connections.
 	 */
 	uint32_t connections_max;
+	bool refuses_bodies; /* treat any body as oversized, for a server with only GET routes */
 	uint64_t idle_ms; /* timeout for idle connections; 0: one hour */
 	uint64_t stall_ms; /* how far a transfer may lag behind 8 KB/s; 0: 30 s */
 };
