@@ -7,6 +7,7 @@
 #include <stdio.h>
 
 #include "base/num.h"
+#include "base/utf8.h"
 
 #include "base/banned.h"
 
@@ -57,8 +58,14 @@ static void add_name(const struct metrics_writer *w)
 
 static void add_label(struct buf *out, bool is_first, const char *name, const char *value)
 {
+	bool is_utf8 = utf8_is_valid(span_str(value)); /* or Prometheus rejects the whole scrape */
+
 	buf_addf(out, "%c%s=\"", is_first ? '{' : ',', name);
 	for (const char *c = value; *c != '\0'; c++) {
+		if (!is_utf8 && (unsigned char)*c > 0x7f) {
+			buf_addf(out, "\\\\x%02x", (unsigned char)*c);
+			continue;
+		}
 		if (*c == '"' || *c == '\\' || *c == '\n')
 			buf_add_char(out, '\\');
 		buf_add_char(out, *c == '\n' ? 'n' : *c);

@@ -85,3 +85,16 @@ static void test_daemon_metrics__only_files_in_use_have_an_expiry(void **state)
 			    "t_tls_expiry_timestamp_seconds{file=\"crl\"} 7\n");
 	buf_release(&out);
 }
+
+static void test_daemon_metrics__invalid_utf8_in_a_label_is_escaped(void **state)
+{
+	const struct metrics_label labels[] = { { "a", "\xff" }, { "b", "\xc3\xa9" } };
+	struct buf out = BUF_INIT(1000);
+	struct metrics_writer w = { .out = &out, .tool = "t" };
+
+	(void)state;
+	metrics_begin(&w, "y", METRICS_GAUGE, "Y.");
+	metrics_sample(&w, labels, 2, 1);
+	assert_non_null(strstr(out.data, "t_y{a=\"\\\\xff\",b=\"\xc3\xa9\"} 1\n"));
+	buf_release(&out);
+}
