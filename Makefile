@@ -364,7 +364,8 @@ bench-smoke: all $(HELPERS:%=$(B)/tests/lib/%) $(B)/tests/bench/detectors/detect
 
 # --- Install. Directory names may contain spaces. uninstall removes only what install created.
 # DOCDIR has the layout of the source tree, so that the links in the documents work.
-DOCS := README.md INSTALL CONTRIBUTING.md CHANGELOG.md $(MAN_PAGES) $(wildcard docs/*.md examples/*.sh)
+DOCS := README.md INSTALL CONTRIBUTING.md CHANGELOG.md $(MAN_PAGES) \
+        $(wildcard docs/*.md examples/*.sh contrib/prometheus/*.yml)
 .PHONY: install uninstall dist clean help
 install: all
 	$(INSTALL) -d "$(DESTDIR)$(BINDIR)" "$(DESTDIR)$(BASHCOMPDIR)" "$(DESTDIR)$(ZSHCOMPDIR)" "$(DESTDIR)$(FISHCOMPDIR)"
@@ -384,7 +385,8 @@ uninstall:
 			"$(DESTDIR)$(FISHCOMPDIR)/$$t.fish"; done
 	for page in $(MAN_PAGES); do rm -f "$(DESTDIR)$(MANDIR)/man$${page##*.}/$${page##*/}"; done
 	for doc in $(DOCS); do rm -f "$(DESTDIR)$(DOCDIR)/$$doc"; done
-	for directory in /docs /examples /man ''; do rmdir "$(DESTDIR)$(DOCDIR)$$directory" 2>/dev/null || :; done
+	for directory in /contrib/prometheus /contrib /docs /examples /man ''; do \
+		rmdir "$(DESTDIR)$(DOCDIR)$$directory" 2>/dev/null || :; done
 dist:
 	@mkdir -p build/dist
 	git archive --prefix=holdfast-$(VERSION)/ -o build/dist/holdfast-$(VERSION).tar.gz HEAD

@@ -1,0 +1,119 @@
+# Prometheus alerting rules for paxosd. paxosd(1) describes the metrics.
+#
+# Scrape every member, with one job for each cluster. The job's name must start with "paxosd",
+# because etcd exports some of the same metrics:
+#
+#   rule_files: [paxosd.rules.yml]
+#   scrape_configs:
+#     - job_name: paxosd
+#       static_configs:
+#         - targets: ['10.0.0.1:2381', '10.0.0.2:2381', '10.0.0.3:2381']  # the --metrics addresses
+groups:
+  - name: paxosd
+    rules:
+      - alert: PaxosdMemberDown
+        expr: up{job=~"paxosd.*"} == 0
+        for: 3m
+        labels:
+          severity: warning
+        annotations:
+          summary: '{{ $labels.instance }} does not respond.'
+          description: 'Check the process and its log. The cluster needs a majority of its members.'
+
+      - alert: PaxosdPeerUnreachable
+        expr: etcd_network_active_peers{job=~"paxosd.*"} == 0
+        for: 3m
+        labels:
+          severity: warning
+        annotations:
+          summary: '{{ $labels.instance }} has no link to member {{ $labels.member }}.'
+          description: 'The "no link" warnings in the log give the reason.'
+
+      - alert: PaxosdNoLeader
+        expr: etcd_server_has_leader{job=~"paxosd.*"} == 0
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: '{{ $labels.instance }} has no leader.'
+          description: >-
+            The member cannot reach a majority, and refuses writes and linearizable reads.
+
+      - alert: PaxosdFrequentElections
+        expr: increase(etcd_server_leader_changes_seen_total{job=~"paxosd.*"}[15m]) > 4
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: '{{ $labels.instance }} has seen more than 4 new leaders in 15 minutes.'
+          description: >-
+            Look for a slow disk, an overloaded host or packet loss, or raise --election.
+
+      - alert: PaxosdSlowFsync
+        expr: |
+          histogram_quantile(0.99,
+            rate(etcd_disk_wal_fsync_duration_seconds_bucket{job=~"paxosd.*"}[5m])) > 0.25
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: 'More than 1% of the syncs on {{ $labels.instance }} take over 250 ms.'
+          description: >-
+            Every write waits for a sync. Give the data directory a faster or less busy disk.
+
+      - alert: PaxosdQuotaNearlyReached
+        expr: |
+          etcd_mvcc_db_total_size_in_bytes{job=~"paxosd.*"}
+            / etcd_server_quota_backend_bytes{job=~"paxosd.*"} > 0.8
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: >-
+            The store on {{ $labels.instance }} uses {{ $value | humanizePercentage }} of its quota.
+          description: 'Delete keys or raise --quota before writes are refused.'
+
+      - alert: PaxosdAlarm
+        expr: max without (instance) (paxosd_alarm_active{job=~"paxosd.*"}) == 1
+        labels:
+          severity: critical
+        annotations:
+          summary: 'The cluster {{ $labels.job }} has a {{ $labels.alarm }} alarm.'
+          description: '"paxosctl alarm" names the members, and paxosd(1) describes the remedy.'
+
+      - alert: PaxosdCertificateExpiresSoon
+        expr: |
+          paxosd_tls_expiry_timestamp_seconds{job=~"paxosd.*", file=~"cert|ca"} - time()
+            < 14 * 86400
+        labels:
+          severity: warning
+        annotations:
+          summary: 'The --tls-{{ $labels.file }} of {{ $labels.instance }} expires within 14 days.'
+          description: 'Replace the file and send SIGHUP.'
+
+      - alert: PaxosdRevocationListExpiresSoon
+        expr: paxosd_tls_expiry_timestamp_seconds{job=~"paxosd.*", file="crl"} - time() < 86400
+        labels:
+          severity: warning
+        annotations:
+          summary: 'The --tls-crl of {{ $labels.instance }} expires within a day.'
+          description: >-
+            Replace the file and send SIGHUP, or all client certificates of its CA will be refused.
+
+      - alert: PaxosdTLSFileExpired
+        expr: paxosd_tls_expiry_timestamp_seconds{job=~"paxosd.*"} <= time()
+        labels:
+          severity: critical
+        annotations:
+          summary: 'The --tls-{{ $labels.file }} of {{ $labels.instance }} has expired.'
+          description: 'New TLS connections fail. Replace the file and send SIGHUP.'
+
+      - alert: PaxosdReloadFailed
+        expr: paxosd_config_last_reload_successful{job=~"paxosd.*"} == 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: '{{ $labels.instance }} could not reload its configuration.'
+          description: >-
+            It runs with the old settings and may not restart. Run "paxosd --check-config".
