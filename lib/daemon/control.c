@@ -4,6 +4,8 @@
 #include "daemon/control.h"
 
 #include <errno.h>
+#include <inttypes.h>
+#include <stdio.h>
 #include <string.h>
 #include <sys/socket.h>
 #include <unistd.h>
@@ -18,7 +20,8 @@
 
 enum {
 	REQUEST_TIMEOUT_MS = 20000,
-	READ_BYTES = 16384
+	READ_BYTES = 16384,
+	IDENTITY_BYTES = 16
 };
 
 struct control_connection {
@@ -122,6 +125,28 @@ static bool is_trusted_client(int fd)
 	return socket_user(fd, &user) == 0 && (user == 0 || user == geteuid());
 }
 
+/* The ID is not translated to a name, because the user database may be on an unreachable host. */
+static struct span client_identity(int fd, char text[static IDENTITY_BYTES])
+{
+	uint32_t user;
+
+	if (socket_user(fd, &user) < 0)
+		return SPAN_LITERAL("");
+	(void)snprintf(text, IDENTITY_BYTES, "uid:%" PRIu32, user);
+	return span_str(text);
+}
+
+static void refuse(const struct control_server *s, int fd, const char *why)
+{
+	char identity[IDENTITY_BYTES];
+
+	if (s->config.audit != NULL)
+		audit_refusal(s->config.audit,
+			      &(struct audit_event){ .what = why,
+						     .identity = client_identity(fd, identity) });
+	(void)fd_close(fd); /* nothing was written */
+}
+
 /* Return whether another connection fits, if necessary after dropping an incomplete request. */
 static bool make_room(struct control_server *s)
 {
@@ -146,8 +171,12 @@ static void on_connection(void *arg, int fd, const struct address *from)
 	(void)from; /* clients of a Unix socket have no address */
 	if (fd < 0)
 		return; /* the listener retries */
-	if ((s->config.checks_peer && !is_trusted_client(fd)) || !make_room(s)) {
-		(void)fd_close(fd); /* nothing was written */
+	if (s->config.checks_peer && !is_trusted_client(fd)) {
+		refuse(s, fd, "user may not use the control socket");
+		return;
+	}
+	if (!make_room(s)) {
+		refuse(s, fd, "too many control connections");
 		return;
 	}
 	c = mem_alloc(sizeof(*c));
@@ -208,6 +237,17 @@ void control_server_free(struct control_server *s)
 		close_connection(s->connections);
 	mem_free(s->path);
 	mem_free(s);
+}
+
+void control_audit_admin(const struct control_connection *c, const char *what, const char *detail)
+{
+	char identity[IDENTITY_BYTES];
+
+	if (c->server->config.audit != NULL)
+		audit_admin(c->server->config.audit,
+			    &(struct audit_event){ .what = what,
+						   .identity = client_identity(c->fd, identity),
+						   .detail = detail });
 }
 
 void control_reply(struct control_connection *c, struct span reply)

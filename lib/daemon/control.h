@@ -10,6 +10,7 @@
 
 #include "base/buf.h"
 #include "base/err.h"
+#include "daemon/audit.h"
 #include "net/loop.h"
 
 struct control_server;
@@ -22,6 +23,7 @@ struct control_server_config {
 	/* At this limit the oldest incomplete request is dropped, or else the new connection. */
 	size_t connections_max;
 	bool checks_peer; /* accept only root and this user, even if the socket's mode is changed */
+	struct audit *audit; /* records refused connections and control_audit_admin; may be NULL */
 	/*
 	 * Called with each complete request. Reply exactly once, during the call or later. c and
 	 * request stay valid until then, or until control_server_free.
@@ -45,6 +47,12 @@ bool control_server_is_idle(const struct control_server *s);
 
 /* Stop the server and close its connections without a reply. s may be NULL. */
 void control_server_free(struct control_server *s);
+
+/*
+ * Record an administrative action in the audit log, with the client's user ID from SO_PEERCRED as
+ * its identity. detail may be NULL. Call it before replying.
+ */
+void control_audit_admin(const struct control_connection *c, const char *what, const char *detail);
 
 /*
  * Send a reply and free the connection. A reply that does not fit into the socket's send buffer is
