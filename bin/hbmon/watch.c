@@ -1,17 +1,21 @@
 /*
- * hbmon watch: connects the parts of the monitor, and starts and stops them.
+ * hbmon watch: connects the parts of the monitor, and starts, reloads and stops them.
  *
  *	receiver, job tracker -> subject table -> event queue -> journal -> action queues
  *
  * Standard output and the status server subscribe to the event queue.
  */
+#include <errno.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
+#include "daemon/metrics_server.h"
 #include "daemon/run.h"
 #include "monitor/control.h"
 #include "monitor/journal/journal.h"
 #include "monitor/receiver/receiver.h"
 #include "monitor/status/event_output.h"
+#include "monitor/status/monitor_metrics.h"
 #include "monitor/status/operator_request.h"
 #include "monitor/status/status_table.h"
 #include "monitor/status/status_server.h"
@@ -34,8 +38,12 @@ static struct watch_config config = {
 };
 
 struct watch_context {
-	const struct watch_config *config;
+	const struct watch_config *config; /* as at start-up */
+	struct daemon_settings *settings;
 	struct loop *loop;
+	struct daemon_log log;
+	struct audit *audit;
+	struct watch_tls tls;
 	/* Inputs. */
 	struct receiver *receiver; /* NULL until open_inputs */
 	struct job_tracker *jobs;
@@ -46,7 +54,9 @@ struct watch_context {
 	struct dispatch *dispatch;
 	struct journal *journal;
 	struct control *control; /* NULL if there is no control socket */
-	struct status_server *status_server; /* NULL without --metrics */
+	struct status_server *status_server; /* NULL without --http */
+	struct metrics_server *metrics_server; /* NULL without --metrics */
+	struct monitor_metrics metrics;
 	bool is_shutting_down;
 	struct loop_timer *timer; /* runs check_shutdown */
 	uint64_t grace_end_ms; /* deadline for flushing standard output */
@@ -132,6 +142,85 @@ static void check_written(struct watch_context *w)
 		w->code = EXIT_IO;
 }
 
+/* --- Metrics. */
+
+static void count_event(void *arg, struct event *e)
+{
+	monitor_metrics_count(arg, e);
+}
+
+static void write_metrics(void *arg, struct metrics_writer *writer)
+{
+	const struct watch_context *w = arg;
+
+	monitor_metrics_write(&w->metrics, w->subjects, writer);
+	receiver_write_metrics(w->receiver, writer);
+	dispatch_write_metrics(w->dispatch, writer);
+	journal_write_metrics(w->journal, writer);
+	metrics_tls_expiry(writer, w->tls.expiry);
+	audit_write_metrics(w->audit, writer);
+	daemon_settings_write_metrics(w->settings, writer);
+}
+
+static const char *why_not_ready(void *arg)
+{
+	const struct watch_context *w = arg;
+
+	if (w->is_shutting_down)
+		return "shutting down";
+	return journal_has_failed(w->journal) ? "cannot write to the state directory" : NULL;
+}
+
+static struct metrics_source metrics_source_of(struct watch_context *w)
+{
+	return (struct metrics_source){ .tool = "hbmon",
+					.write_metrics = write_metrics,
+					.why_not_ready = why_not_ready,
+					.arg = w };
+}
+
+/* --- Reload. */
+
+/* Take ownership of fresh. Replacing the credentials in place revokes open sessions too. */
+static void adopt_tls(struct watch_context *w, struct watch_tls fresh, bool allows_plaintext)
+{
+	struct tls_credentials *old = w->tls.server;
+
+	if (old != NULL && fresh.server != NULL) {
+		tls_credentials_replace(old, fresh.server);
+		fresh.server = old;
+		old = NULL;
+	}
+	w->tls = fresh;
+	if (w->status_server != NULL)
+		status_server_set_tls(w->status_server, fresh.server, allows_plaintext);
+	tls_credentials_free(old);
+}
+
+static int reload(void *arg, const void *values, struct err *err)
+{
+	struct watch_context *w = arg;
+	const struct watch_config c = watch_config_complete(values);
+	struct watch_tls tls;
+	int r;
+
+	if (w->is_shutting_down)
+		return err_set(err, -EBUSY, "the monitor is shutting down");
+	r = watch_tls_open(&tls, &c, err);
+	if (r == 0)
+		r = dispatch_prepare(w->dispatch, &c.dispatch, err);
+	if (r == 0)
+		r = receiver_reload(w->receiver, &c.receiver, err); /* the last that can fail */
+	if (r < 0) {
+		tls_credentials_free(tls.server);
+		return r;
+	}
+	adopt_tls(w, tls, c.allows_plaintext != 0);
+	subject_table_set_times(w->subjects, c.half_life_ms, c.repeat_ms);
+	dispatch_adopt(w->dispatch, &c.dispatch);
+	return 0;
+}
+
 /* --- Startup. */
 
 static void write_status(void *arg, struct out *out)
@@ -156,7 +245,8 @@ static int open_control(struct watch_context *w, struct err *err)
 					  .path = w->config->control,
 					  .report = write_status,
 					  .change = change,
-					  .arg = w };
+					  .arg = w,
+					  .audit = w->audit };
 	char text[ADDRESS_TEXT_BYTES];
 
 	(void)control_port(span_str(address_text(receiver_address(w->receiver), text)),
@@ -181,6 +271,7 @@ static void open_outputs(struct watch_context *w, int fd)
 								  .half_life_ms = c->half_life_ms,
 								  .repeat_ms = c->repeat_ms });
 	w->output = event_output_new(&output);
+	event_queue_subscribe(w->events, count_event, &w->metrics);
 	w->jobs = job_tracker_new(w->loop, w->subjects);
 	w->journal = journal_new(&(struct journal_config){
 		.loop = w->loop, .events = w->events, .subjects = w->subjects, .jobs = w->jobs });
@@ -203,22 +294,26 @@ static int open_journal(struct watch_context *w, struct err *err)
 
 	if (r < 0)
 		return r;
-	if (c->metrics != NULL)
+	if (c->http != NULL)
 		w->status_server = status_server_new(
 			&(struct status_server_config){ .loop = w->loop,
 							.events = w->events,
 							.subjects = w->subjects,
 							.journal = w->journal,
-							.dispatch = w->dispatch });
+							.metrics = metrics_source_of(w),
+							.audit = w->audit });
+	if (w->status_server != NULL)
+		status_server_set_tls(w->status_server, w->tls.server, c->allows_plaintext != 0);
 	return c->state == NULL ? 0 : journal_open(w->journal, c->state, err);
 }
 
 static int open_inputs(struct watch_context *w, struct err *err)
 {
 	const struct watch_config *c = w->config;
-	struct receiver_outputs outputs = { .subjects = w->subjects,
-					    .jobs = w->jobs,
-					    .journal = w->journal };
+	struct receiver_outputs outputs = {
+		.subjects = w->subjects, .jobs = w->jobs, .journal = w->journal, .audit = w->audit
+	};
+	const struct metrics_source source = metrics_source_of(w);
 	int r;
 
 	daemon_raise_fd_limit();
@@ -229,8 +324,11 @@ static int open_inputs(struct watch_context *w, struct err *err)
 	if (r == 0)
 		r = open_control(w, err);
 	if (r == 0 && w->status_server != NULL)
-		r = status_server_listen(w->status_server, c->metrics,
+		r = status_server_listen(w->status_server, c->http,
 					 monitor_name(receiver_monitor(w->receiver)), err);
+	if (r == 0)
+		r = metrics_server_open(&w->metrics_server, w->loop, c->daemon.metrics, &source,
+					&w->log, err);
 	return r;
 }
 
@@ -245,42 +343,118 @@ static void warn_pending_actions(const struct watch_context *w)
 						     : "left for the next start");
 }
 
-static enum exit_code run(const void *given, struct opt_operands operands, struct out *out)
+static void close_monitor(struct watch_context *w)
 {
-	struct watch_context w = { .config = given, .loop = loop_new() };
+	control_free(w->control);
+	metrics_server_free(w->metrics_server);
+	receiver_stop(w->receiver);
+	job_tracker_free(w->jobs);
+	event_queue_free(w->events);
+	status_server_free(w->status_server);
+	dispatch_free(w->dispatch);
+	subject_table_free(w->subjects);
+	audit_free(w->audit);
+	if (loop_has_background(w->loop))
+		_exit((int)w->code); /* a thread is blocked on the disk, a pipe or a name server */
+	journal_free(w->journal);
+	event_output_free(w->output);
+	loop_timer_free(w->timer);
+	receiver_free(w->receiver);
+	tls_credentials_free(w->tls.server);
+	loop_free(w->loop);
+}
+
+static enum exit_code watch(struct daemon_settings *settings, const struct watch_config *c,
+			    int output_fd)
+{
+	struct watch_context w = { .config = c, .settings = settings, .loop = loop_new() };
 	struct err err;
 	int r;
 
-	(void)operands;
-	open_outputs(&w, out->fd);
-	r = open_journal(&w, &err);
+	daemon_log_open(&w.log, (enum daemon_log_format)c->daemon.log_format);
+	w.audit = audit_new(&w.log, w.loop);
+	open_outputs(&w, output_fd);
+	r = watch_tls_open(&w.tls, c, &err);
+	if (r == 0)
+		r = open_journal(&w, &err);
 	if (r == 0)
 		r = open_inputs(&w, &err);
 	if (r < 0) {
-		w.code = daemon_fail(r, &err);
+		w.code = daemon_fail(daemon_settings_locate(settings, r, &err), &err);
 	} else {
 		daemon_run(&(struct daemon_config){ .loop = w.loop,
 						    .on_shutdown = on_signal,
 						    .arg = &w,
-						    .ready_fd = w.config->ready_fd });
+						    .ready_fd = c->daemon.ready_fd,
+						    .settings = settings,
+						    .apply = reload,
+						    .log = &w.log });
 		check_written(&w);
 		warn_pending_actions(&w);
 	}
-	control_free(w.control);
-	receiver_stop(w.receiver);
-	job_tracker_free(w.jobs);
-	event_queue_free(w.events);
-	status_server_free(w.status_server);
-	dispatch_free(w.dispatch);
-	subject_table_free(w.subjects);
-	if (loop_has_background(w.loop))
-		_exit((int)w.code); /* a thread is blocked on the disk, a pipe or a name server */
-	journal_free(w.journal);
-	event_output_free(w.output);
-	loop_timer_free(w.timer);
-	receiver_free(w.receiver);
-	loop_free(w.loop);
+	close_monitor(&w);
 	return w.code;
+}
+
+/* --- --check-config. */
+
+static int check_state(const char *directory, struct err *err)
+{
+	struct stat st;
+	int r = stat(directory, &st) < 0 ? -errno : S_ISDIR(st.st_mode) ? 0 : -ENOTDIR;
+
+	return r < 0 ? err_wrap(err, err_set_errno(err, r), "--state %s", directory) : 0;
+}
+
+static int check_http(const char *address, struct err *err)
+{
+	struct address_list list = { .count = 0 };
+	int r = address_resolve(span_str(address), &list, err);
+
+	return r < 0 ? err_wrap(err, r, "--http %s", address) : 0;
+}
+
+static enum exit_code check(const struct daemon_settings *settings, const struct watch_config *c)
+{
+	struct watch_tls tls;
+	struct err err;
+	int r = watch_tls_open(&tls, c, &err);
+
+	tls_credentials_free(tls.server);
+	if (r == 0)
+		r = dispatch_check(&c->dispatch, &err);
+	if (r == 0)
+		r = receiver_check(&c->receiver, &err);
+	if (r == 0 && c->state != NULL)
+		r = check_state(c->state, &err);
+	if (r == 0 && c->http != NULL)
+		r = check_http(c->http, &err);
+	if (r == 0)
+		r = metrics_server_check(c->daemon.metrics, &err);
+	return r < 0 ? daemon_fail(daemon_settings_locate(settings, r, &err), &err) : EXIT_YES;
+}
+
+static enum exit_code run(const void *given, struct opt_operands operands, struct out *out)
+{
+	const struct daemon_settings_spec spec = {
+		.tool = "hbmon",
+		.verb = &watch_verb,
+		.size = sizeof(config),
+		.operands = operands,
+		.options = &((const struct watch_config *)given)->daemon
+	};
+	struct daemon_settings *settings;
+	struct watch_config c;
+	enum exit_code code;
+	struct err err;
+	int r = daemon_settings_load(&settings, &spec, &err);
+
+	if (r < 0)
+		return daemon_fail(r, &err);
+	c = watch_config_complete(daemon_settings_values(settings));
+	code = c.daemon.is_check ? check(settings, &c) : watch(settings, &c, out->fd);
+	daemon_settings_free(settings);
+	return code;
 }
 
 const struct opt_verb watch_verb = {

@@ -1,12 +1,15 @@
 /*
- * The options of hbmon watch.
+ * The options of hbmon watch, and the TLS settings that follow from them.
  */
 #include "watch_options.h"
+
+#include <errno.h>
 
 #include "monitor/action/escalation.h"
 #include "monitor/action/hook_runner.h"
 #include "monitor/action/webhook.h"
 #include "monitor/control.h"
+#include "monitor/probe.h"
 
 #include "base/banned.h"
 
@@ -30,18 +33,23 @@ const struct opt watch_options[] = {
 	  .help = "UDP and TCP address to listen on (default: 127.0.0.1:7788)" },
 	{ .name = "peers", .kind = OPT_TEXT, .argument = "FILE",
 	  .hint = OPT_HINT_FILE, .offset = offsetof(struct watch_config, receiver.peers),
+	  .is_reloadable = true,
 	  .help = "list of the expected senders, with their zones and groups" },
 	{ .name = "key-file", .letter = 'k', .kind = OPT_TEXT, .argument = "FILE",
 	  .hint = OPT_HINT_FILE, .offset = offsetof(struct watch_config, receiver.key_file),
+	  .is_reloadable = true,
 	  .help = "the monitor's key, from which sender keys are derived" },
 	{ .name = "old-key-file", .kind = OPT_TEXT, .argument = "FILE",
 	  .hint = OPT_HINT_FILE, .offset = offsetof(struct watch_config, receiver.old_key_file),
+	  .is_reloadable = true,
 	  .help = "also accept keys derived from this previous key" },
 	{ .name = "insecure", .kind = OPT_FLAG, .value = 1, .conflicts = "key-file",
 	  .offset = offsetof(struct watch_config, receiver.is_insecure),
+	  .is_reloadable = true,
 	  .help = "allow a non-loopback address without a key" },
 	{ .name = "detect", .kind = OPT_DURATION, .argument = "TIME",
 	  .min = 100, .max = 86400000, .offset = offsetof(struct watch_config, receiver.detect_ms),
+	  .is_reloadable = true,
 	  .help = "maximum time to detect a failure (default: 3s)" },
 	{ .name = "mistake-every", .kind = OPT_DURATION, .argument = "TIME",
 	  .max = (uint64_t)1 << 40,
@@ -52,52 +60,112 @@ const struct opt watch_options[] = {
 	  .help = "other monitors to consult before a sender is declared down" },
 	{ .name = "quorum", .kind = OPT_NUMBER, .argument = "N", .min = 1, .max = 16,
 	  .offset = offsetof(struct watch_config, receiver.quorum),
+	  .is_reloadable = true,
 	  .help = "monitors that must miss a sender before it is down (default: a majority)" },
 	{ .name = "canary", .kind = OPT_TEXT, .argument = "TARGET",
 	  .offset = offsetof(struct watch_config, receiver.canary),
+	  .validate = probe_validate_target,
 	  .help = "probe target that responds whenever the network works" },
+	{ .name = "canary-public", .kind = OPT_FLAG, .value = 1, .is_reloadable = true,
+	  .offset = offsetof(struct watch_config, is_canary_public),
+	  .help = "verify the canary with the system's CAs instead of the TLS options" },
 	{ .name = "hook", .kind = OPT_TEXT, .argument = "COMMAND",
 	  .offset = offsetof(struct watch_config, dispatch.hook),
 	  .validate = hook_runner_validate_command,
+	  .is_reloadable = true,
 	  .help = "run this shell command when a sender becomes up, down or left" },
 	{ .name = "hook-timeout", .kind = OPT_DURATION, .argument = "TIME",
 	  .min = 1, .max = 86400000,
 	  .offset = offsetof(struct watch_config, dispatch.hook_timeout_ms),
+	  .is_reloadable = true,
 	  .help = "terminate a hook and its children after this time (default: 30s)" },
 	{ .name = "hook-newest", .kind = OPT_FLAG, .value = 1,
 	  .offset = offsetof(struct watch_config, dispatch.is_newest_only),
+	  .is_reloadable = true,
 	  .help = "skip a queued event if the sender has a newer one" },
 	{ .name = "webhook", .kind = OPT_TEXT, .argument = "URL",
 	  .offset = offsetof(struct watch_config, dispatch.webhook),
 	  .validate = webhook_validate_url,
+	  .is_reloadable = true,
 	  .help = "POST the events that trigger hooks to this URL as JSON" },
 	{ .name = "webhook-key", .kind = OPT_TEXT, .argument = "FILE", .hint = OPT_HINT_FILE,
 	  .offset = offsetof(struct watch_config, dispatch.webhook_key),
+	  .is_reloadable = true,
 	  .help = "sign webhook requests with this key" },
+	{ .name = "webhook-public", .kind = OPT_FLAG, .value = 1, .is_reloadable = true,
+	  .offset = offsetof(struct watch_config, is_webhook_public),
+	  .help = "verify the webhook with the system's CAs instead of the TLS options" },
 	{ .name = "repeat", .kind = OPT_DURATION, .argument = "TIME",
 	  .min = 1000, .max = 30ULL * 86400000, .offset = offsetof(struct watch_config, repeat_ms),
+	  .is_reloadable = true,
 	  .help = "announce a failure again at this interval while it lasts" },
 	{ .name = "escalate", .kind = OPT_TEXT, .argument = "TIME:COMMAND,...",
 	  .offset = offsetof(struct watch_config, dispatch.escalate), .validate = escalate_validate,
+	  .is_reloadable = true,
 	  .help = "run each COMMAND once a failure has lasted for its TIME" },
 	{ .name = "restart", .kind = OPT_TEXT, .argument = "COMMAND",
 	  .offset = offsetof(struct watch_config, dispatch.restart),
 	  .validate = hook_runner_validate_command,
+	  .is_reloadable = true,
 	  .help = "run this command, with backoff, while a sender is down" },
 	{ .name = "flap-half-life", .kind = OPT_DURATION, .argument = "TIME",
 	  .min = 0, .max = 86400000, .offset = offsetof(struct watch_config, half_life_ms),
+	  .is_reloadable = true,
 	  .help = "half-life of the flap penalty; 0 disables flap suppression (default: 15m)" },
 	{ .name = "state", .kind = OPT_TEXT, .argument = "DIR", .hint = OPT_HINT_DIR,
 	  .offset = offsetof(struct watch_config, state),
 	  .help = "directory in which to persist events and state (default: none)" },
-	{ .name = "metrics", .kind = OPT_TEXT, .argument = "ADDRESS",
-	  .offset = offsetof(struct watch_config, metrics),
-	  .help = "serve a status page and Prometheus /metrics at this address" },
+	{ .name = "http", .kind = OPT_TEXT, .argument = "ADDRESS",
+	  .offset = offsetof(struct watch_config, http),
+	  .help = "serve a status page and metrics at this address, over TLS with --tls-cert" },
+	TLS_OPTIONS(offsetof(struct watch_config, tls)),
+	TLS_CLIENT_AUTH_OPTION(offsetof(struct watch_config, client_auth)),
+	{ .name = "allow-plaintext", .kind = OPT_FLAG, .value = 1, .is_reloadable = true,
+	  .offset = offsetof(struct watch_config, allows_plaintext),
+	  .help = "also accept HTTP clients that do not use TLS" },
 	CONTROL_PATH_OPTION(struct watch_config, control),
 	OPT_JSON(watch_config),
-	{ .name = "ready-fd", .kind = OPT_FD, .argument = "FD",
-	  .offset = offsetof(struct watch_config, ready_fd),
-	  .help = "write a newline to this descriptor and close it once listening" },
+	DAEMON_OPTIONS(offsetof(struct watch_config, daemon)),
 	{ .name = NULL },
 };
 /* clang-format on */
+
+struct watch_config watch_config_complete(const struct watch_config *c)
+{
+	struct watch_config complete = *c;
+
+	complete.tls = tls_options_with_environment(c->tls);
+	if (!c->is_webhook_public)
+		complete.dispatch.webhook_tls = complete.tls;
+	if (!c->is_canary_public)
+		complete.receiver.canary_tls = complete.tls;
+	return complete;
+}
+
+int watch_tls_open(struct watch_tls *out, const struct watch_config *c, struct err *err)
+{
+	const struct tls_credentials_config config = {
+		.files = c->tls,
+		.is_server = c->http != NULL && c->tls.cert != NULL,
+		.client_auth = (enum tls_client_auth)c->client_auth,
+		.protocols = "http/1.1"
+	};
+	struct tls_credentials *credentials;
+	int r;
+
+	*out = (struct watch_tls){ .server = NULL };
+	if (!config.is_server && config.client_auth != TLS_CLIENT_AUTH_AUTO &&
+	    config.client_auth != TLS_CLIENT_AUTH_NONE)
+		return err_set(err, -EINVAL, "--tls-client-auth requires --http and --tls-cert");
+	if (!tls_options_is_specified(c->tls))
+		return 0;
+	r = tls_credentials_open(&credentials, &config, err);
+	if (r < 0)
+		return r;
+	out->expiry = tls_credentials_expiry(credentials);
+	if (config.is_server)
+		out->server = credentials;
+	else
+		tls_credentials_free(credentials); /* HTTP clients read the files themselves */
+	return 0;
+}

@@ -5,19 +5,44 @@
 #define HBMON_WATCH_OPTIONS_H
 
 #include "cli/opt.h"
+#include "daemon/options.h"
 #include "monitor/action/dispatch.h"
 #include "monitor/receiver/receiver.h"
+#include "net/tls/tls_credentials.h"
 
 struct watch_config {
 	struct receiver_config receiver;
-	const char *state, *metrics; /* state directory and metrics address; NULL: none */
+	const char *state, *http; /* state directory and address of the status page; NULL: none */
 	/* Half-life of the flap penalty, and interval for repeating a failure event; 0: off. */
 	uint64_t half_life_ms, repeat_ms;
 	const char *control; /* path of the control socket; NULL: named after the port */
 	struct dispatch_config dispatch;
-	int is_json, ready_fd; /* ready_fd gets a newline once the monitor is listening */
+	struct daemon_options daemon;
+	struct tls_options tls;
+	int client_auth; /* enum tls_client_auth */
+	int allows_plaintext;
+	int is_webhook_public, is_canary_public; /* the client ignores tls */
+	int is_json;
 };
 
 extern const struct opt watch_options[];
+
+/*
+ * Return a copy of c whose TLS options are completed from the environment, and are passed on to the
+ * webhook and the canary. Its strings are borrowed.
+ */
+struct watch_config watch_config_complete(const struct watch_config *c);
+
+struct watch_tls {
+	struct tls_credentials *server; /* for --http; NULL: plain text */
+	struct tls_expiry expiry;
+};
+
+/*
+ * Read and validate the TLS files of a completed configuration. The caller frees out->server.
+ * Return 0, -EINVAL or an error of tls_credentials_open.
+ */
+int watch_tls_open(struct watch_tls *out, const struct watch_config *c, struct err *err)
+	__attribute__((warn_unused_result));
 
 #endif

@@ -91,20 +91,34 @@ static bool is_owner(const char *directory, uint32_t user)
 	return stat(directory, &st) == 0 && st.st_uid == user;
 }
 
+/* Record a request that has changed the state. */
+static void audit_change(const struct control_connection *connection, struct span request)
+{
+	char *words = mem_copy(request.data, request.len);
+
+	for (char *tab = words; (tab = strchr(tab, '\t')) != NULL;)
+		*tab = ' ';
+	control_audit_admin(connection, "operator request", words);
+	mem_free(words);
+}
+
 /*
  * Write the response to fd. A successful response ends with an empty line, and a refusal has none.
  * Return false on a write error.
  */
-static bool write_answer(const struct control *c, struct span request, int fd)
+static bool write_answer(const struct control *c, const struct control_connection *connection,
+			 struct span request, int fd)
 {
 	bool is_good = span_equal(request, span_str(status_request));
 	struct out out;
 
 	out_open(&out, fd);
-	if (is_good)
+	if (is_good) {
 		c->config.report(c->config.arg, &out);
-	else if (c->config.change != NULL)
-		is_good = c->config.change(c->config.arg, request, &out);
+	} else if (c->config.change != NULL && c->config.change(c->config.arg, request, &out)) {
+		audit_change(connection, request);
+		is_good = true;
+	}
 	if (is_good)
 		out_char(&out, '\n');
 	return out_finish(&out) == 0;
@@ -114,7 +128,7 @@ static void on_request(void *arg, struct control_connection *connection, struct 
 {
 	int fd = request.len == 0 ? -1 : memfd_create("hbmon", MFD_CLOEXEC);
 
-	if (fd >= 0 && write_answer(arg, request, fd))
+	if (fd >= 0 && write_answer(arg, connection, request, fd))
 		control_reply_file(connection, fd);
 	else
 		control_reply(connection, span_str(""));
@@ -147,6 +161,7 @@ static int start_listening(struct control *c, struct err *err)
 						      .request_bytes = REQUEST_BYTES,
 						      .connections_max = CONNECTIONS_MAX,
 						      .checks_peer = true,
+						      .audit = c->config.audit,
 						      .on_request = on_request,
 						      .arg = c };
 

@@ -12,6 +12,7 @@
 #include "base/buf.h"
 #include "base/err.h"
 #include "base/exit.h"
+#include "daemon/audit.h"
 #include "net/loop.h"
 #include "os/out.h"
 
@@ -35,6 +36,7 @@ struct control_config {
 	control_fn *report; /* handles the status request */
 	control_change_fn *change; /* handles all other requests; may be NULL */
 	void *arg; /* passed to both callbacks */
+	struct audit *audit; /* records changes and refused connections; may be NULL */
 };
 
 #define CONTROL_PATH_OPTION(config, member) \

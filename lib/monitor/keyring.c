@@ -4,6 +4,8 @@
  */
 #include "monitor/keyring.h"
 
+#include <string.h>
+
 #include "base/banned.h"
 
 void keyring_init(struct keyring *k, struct hmac *master_key, struct hmac *old_master_key)
@@ -57,6 +59,15 @@ bool keyring_find(struct keyring *k, enum keyring_role role, struct span name, u
 		return false;
 	*out = found;
 	return true;
+}
+
+bool keyring_has(struct keyring *k, enum keyring_role role, struct span name,
+		 const struct keyring_key *key)
+{
+	struct keyring_key found;
+
+	return keyring_find(k, role, name, key->number, &found) &&
+	       memcmp(&found.key, &key->key, sizeof(found.key)) == 0;
 }
 
 struct hmac *keyring_use(struct keyring *k, const struct keyring_key *key)

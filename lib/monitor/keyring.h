@@ -39,6 +39,10 @@ void keyring_release(struct keyring *k);
 bool keyring_find(struct keyring *k, enum keyring_role role, struct span name, uint16_t number,
 		  struct keyring_key *out);
 
+/* Return whether keyring_find still yields this key, which may come from another keyring. */
+bool keyring_has(struct keyring *k, enum keyring_role role, struct span name,
+		 const struct keyring_key *key);
+
 /* Derive the key for this name from the current monitor key. */
 struct keyring_key keyring_newest(struct keyring *k, enum keyring_role role, struct span name);
 

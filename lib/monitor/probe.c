@@ -32,6 +32,9 @@ enum {
 	GRACE_MS = 1000
 };
 
+static const char expected_target[] =
+	"expected http://HOST/PATH, tcp://HOST:PORT, icmp://HOST or exec:COMMAND";
+
 enum kind {
 	TCP,
 	ICMP,
@@ -382,6 +385,11 @@ static bool find_kind(struct probe *p)
 	return false;
 }
 
+const char *probe_validate_target(const char *target)
+{
+	return find_kind(&(struct probe){ .target = target }) ? NULL : expected_target;
+}
+
 struct probe *probe_new(struct loop *loop, const char *target, uint64_t timeout_ms,
 			probe_fn *on_done, void *arg, struct err *err)
 {
@@ -397,9 +405,7 @@ struct probe *probe_new(struct loop *loop, const char *target, uint64_t timeout_
 	buf_init(&p->output, OUTPUT_BYTES);
 	p->timer = loop_timer_new(loop, on_timeout, p);
 	if (!find_kind(p))
-		r = err_set(err, -EINVAL,
-			    "invalid target; expected http://HOST/PATH, tcp://HOST:PORT, "
-			    "icmp://HOST or exec:COMMAND");
+		r = err_set(err, -EINVAL, "invalid target; %s", expected_target);
 	else if (p->kind == HTTP)
 		r = http_loop_open(&p->http, loop, err);
 	else if (p->kind == EXEC)
@@ -408,6 +414,11 @@ struct probe *probe_new(struct loop *loop, const char *target, uint64_t timeout_
 		return p;
 	probe_free(p);
 	return NULL;
+}
+
+void probe_set_timeout(struct probe *p, uint64_t timeout_ms)
+{
+	p->timeout_ms = timeout_ms;
 }
 
 void probe_free(struct probe *p)

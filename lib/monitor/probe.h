@@ -27,6 +27,9 @@ struct probe_result {
 
 typedef void probe_fn(void *arg, const struct probe_result *result);
 
+/* Return the reason why target is invalid, or NULL. This is a validator for struct opt. */
+const char *probe_validate_target(const char *target);
+
 /*
  * Create a probe. target must outlive it, and timeout_ms limits each check. Return NULL and set err
  * if the target is invalid or the HTTP client cannot be created.
@@ -48,6 +51,9 @@ int probe_set_tls(struct probe *p, const struct tls_options *options, struct err
 
 /* Start a check. on_done is called once: later, or immediately if a command cannot be started. */
 void probe_start(struct probe *c);
+
+/* Change the timeout of later checks. */
+void probe_set_timeout(struct probe *p, uint64_t timeout_ms);
 
 /*
  * Free the probe, which may be NULL. Do not call this from on_done, or while the loop has

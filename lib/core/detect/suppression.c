@@ -115,6 +115,13 @@ void suppression_maintain(struct suppression *o, uint64_t until_ms)
 	o->maintenance_until_ms = until_ms;
 }
 
+void suppression_set_half_life(struct suppression *o, uint32_t half_life_ms)
+{
+	o->half_life_ms = half_life_ms;
+	if (half_life_ms == 0)
+		o->penalty = 0;
+}
+
 /* Return the time at which the penalty has decayed to stable_below. */
 static uint64_t stable_ms(const struct suppression *o)
 {

@@ -74,6 +74,9 @@ enum suppression_result suppression_degrade(struct suppression *o, bool is_degra
  */
 void suppression_maintain(struct suppression *o, uint64_t until_ms);
 
+/* Change the half-life. 0 clears the penalty, so the next suppression_tick ends any flapping. */
+void suppression_set_half_life(struct suppression *o, uint32_t half_life_ms);
+
 /* Process timeouts, and return what to announce. Call this at suppression_due_ms. */
 enum suppression_result suppression_tick(struct suppression *o, uint64_t now_ms);
 

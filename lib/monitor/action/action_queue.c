@@ -6,6 +6,7 @@
 #include "base/err.h"
 #include "base/mem.h"
 #include "collections/map.h"
+#include "os/clock.h"
 #include "os/log.h"
 
 #include "base/banned.h"
@@ -92,7 +93,17 @@ static void retry_now(void *arg)
 /* Return whether the first event is to be skipped because a newer one is queued. */
 static bool is_outdated(const struct action_slot *a)
 {
-	return a->owner->config.is_newest_only && a->first->next != NULL;
+	return a->owner->config.policy.is_newest_only && a->first->next != NULL;
+}
+
+static void count_attempt(const struct action_slot *a, struct event_cause cause)
+{
+	struct action_stats *stats = a->owner->config.stats;
+
+	if (cause.kind == CAUSE_CANCELLED)
+		return;
+	*(event_cause_is_success(cause) ? &stats->done : &stats->failed) += 1;
+	metrics_observe(&stats->durations, clock_now_us() - a->started_us);
 }
 
 void action_finish(struct action_slot *a, struct event_cause cause, struct span output,
@@ -101,14 +112,16 @@ void action_finish(struct action_slot *a, struct event_cause cause, struct span 
 	struct action_queue *s = a->owner;
 	uint64_t now_ms = loop_now_ms(s->config.loop);
 	char text[EVENT_CAUSE_TEXT_BYTES];
-	bool must_yield = action_retry_record(&a->retry, result, s->config.block_ms, now_ms);
-	bool will_retry = result != ACTION_DONE && !is_outdated(a);
+	bool must_yield = action_retry_record(&a->retry, result, s->config.policy.block_ms, now_ms);
+	bool will_retry = result != ACTION_DONE && !is_outdated(a) && !s->config.policy.is_retired;
 
+	count_attempt(a, cause);
 	if (will_retry && must_yield && a->first->next != NULL) {
 		log_error(
 			"--%s: dropped an event that blocks newer ones: name=%s state=%s cause=%s",
 			s->name, a->name, peer_state_names[a->event->state],
 			event_cause_text(cause, text));
+		s->config.stats->dropped++;
 		will_retry = false;
 	}
 	post_result(a, cause, output, !will_retry);
@@ -156,6 +169,7 @@ static void start_next(void *arg)
 			drop_first(a);
 		a->event = a->first->event;
 		a->is_running = true;
+		a->started_us = clock_now_us();
 		s->running++;
 		if (a->is_cancelled) {
 			action_finish(a, (struct event_cause){ .kind = CAUSE_CANCELLED },
@@ -206,6 +220,7 @@ static void drop_queued(struct action_slot *a)
 
 		first->next = next->next;
 		a->owner->count--;
+		a->owner->config.stats->dropped++;
 		event_release(next->event);
 		mem_free(next);
 	}
@@ -247,7 +262,7 @@ static void on_event(void *arg, struct event *e)
 
 	if (a != NULL && a->is_completing)
 		complete(a);
-	if (e->is_announced && !s->config.is_manual)
+	if (e->is_announced && !s->config.is_manual && !s->config.policy.is_retired)
 		action_queue_add(s, e);
 }
 
@@ -365,6 +380,14 @@ struct action_queue *action_queue_new(const struct action_queue_config *config)
 							.list_completed = list_completed,
 							.arg = s });
 	return s;
+}
+
+void action_queue_set_policy(struct action_queue *s, const struct action_policy *policy)
+{
+	s->config.policy = *policy;
+	for (size_t i = 0; i < s->names.count; i++)
+		if (s->all[i]->retry.timer != NULL)
+			retry_now(s->all[i]);
 }
 
 void action_queue_free(struct action_queue *s)

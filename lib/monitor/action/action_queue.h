@@ -12,6 +12,7 @@
 #ifndef MONITOR_ACTION_ACTION_QUEUE_H
 #define MONITOR_ACTION_ACTION_QUEUE_H
 
+#include "daemon/metrics.h"
 #include "monitor/action/action_retry.h"
 #include "monitor/journal/journal.h"
 
@@ -33,6 +34,7 @@ struct action_slot {
 	struct action_entry *first, **last;
 	uint64_t last_completed; /* number of the last event whose action has completed */
 	bool is_cancelled; /* the first event must not be attempted again */
+	uint64_t started_us; /* start of the current attempt */
 	bool is_running, is_completing; /* completing: the result is not durable yet */
 };
 
@@ -42,6 +44,20 @@ struct action_slot {
  */
 typedef int action_start_fn(void *arg, struct action_slot *a);
 
+/* Counters that several queues may share. They must start zeroed. */
+struct action_stats {
+	uint64_t done, failed; /* successful and failed attempts */
+	uint64_t dropped; /* events discarded to make room for newer ones */
+	struct metrics_histogram durations; /* of attempts */
+};
+
+/* The settings of a queue that can change while it runs. */
+struct action_policy {
+	uint64_t block_ms; /* see ACTION_FAILED */
+	bool is_newest_only; /* skip an event if the sender has a newer one queued */
+	bool is_retired; /* ignore announced events, and do not retry the remaining actions */
+};
+
 struct action_queue_config {
 	struct loop *loop;
 	struct event_queue *events; /* receives the results */
@@ -50,8 +66,8 @@ struct action_queue_config {
 	uint8_t step; /* see struct event */
 	action_start_fn *start;
 	void *start_arg;
-	uint64_t block_ms; /* see ACTION_FAILED */
-	bool is_newest_only; /* skip an event if the sender has a newer one queued */
+	struct action_policy policy;
+	struct action_stats *stats; /* required */
 	bool is_manual; /* run only for action_queue_add, not for every announced event */
 	loop_fn *on_idle; /* required; called when action_queue_is_idle becomes true */
 	void *idle_arg;
@@ -62,6 +78,12 @@ struct action_queue *action_queue_new(const struct action_queue_config *config);
 
 /* Free the queue, which may be NULL, and release its events. */
 void action_queue_free(struct action_queue *s);
+
+/*
+ * Replace the policy, and start the scheduled retries now, because a new configuration may have
+ * removed the cause of their failure.
+ */
+void action_queue_set_policy(struct action_queue *s, const struct action_policy *policy);
 
 /*
  * Queue an action for e, which is retained. Once LIMIT_HOOKS events are queued, a new event

@@ -1,5 +1,7 @@
 /*
- * Each kind of action has its own queue, so a slow or failing action does not delay the others.
+ * Each kind of action has its own queue, so a slow or failing action does not delay the others. A
+ * queue is created when a configuration first needs it, and is kept from then on, so that a reload
+ * never discards its events.
  */
 #include "monitor/action/dispatch.h"
 
@@ -8,140 +10,244 @@
 #include "monitor/action/hook_runner.h"
 #include "monitor/action/webhook.h"
 #include "monitor/key_files.h"
+#include "os/log.h"
 
 #include "base/banned.h"
 
+/* The positions of the queues. The escalation steps come last, and share their statistics. */
 enum {
-	QUEUES_MAX = ESCALATION_STEPS_MAX + 3
+	HOOK,
+	WEBHOOK,
+	RESTART,
+	FIRST_STEP,
+	KINDS,
+	QUEUES_MAX = FIRST_STEP + ESCALATION_STEPS_MAX
 };
 
+static const struct {
+	const char *name;
+	enum event_kind event;
+} kinds[KINDS] = { [HOOK] = { "hook", EVENT_HOOK },
+		   [WEBHOOK] = { "webhook", EVENT_WEBHOOK },
+		   [RESTART] = { "restart", EVENT_RESTART },
+		   [FIRST_STEP] = { "escalate", EVENT_ESCALATE } };
+
 struct dispatch {
-	const struct dispatch_config *config;
-	struct action_queue_config queue_defaults; /* settings shared by all queues */
+	struct dispatch_context context;
+	struct escalation *escalation;
+	struct hmac *prepared_key; /* read by dispatch_prepare; may be NULL */
+	struct action_stats stats[KINDS];
+	/* These are NULL until they are needed. */
 	struct child_loop *children;
 	struct http_loop *http;
-	struct hmac *key;
 	struct webhook *webhook;
-	struct hook_runner *hooks[QUEUES_MAX];
-	size_t hook_count;
+	struct hook_runner *runners[QUEUES_MAX];
 	struct action_queue *queues[QUEUES_MAX];
-	size_t count;
-	struct escalation *escalation;
-	char *commands[ESCALATION_STEPS_MAX];
 };
+
+static size_t kind_at(size_t position)
+{
+	return position < FIRST_STEP ? position : FIRST_STEP;
+}
 
 bool dispatch_is_idle(const struct dispatch *d)
 {
-	for (size_t i = 0; i < d->count; i++)
-		if (!action_queue_is_idle(d->queues[i]))
+	for (size_t i = 0; i < QUEUES_MAX; i++)
+		if (d->queues[i] != NULL && !action_queue_is_idle(d->queues[i]))
 			return false;
 	return true;
 }
 
+static size_t pending_of_kind(const struct dispatch *d, size_t kind)
+{
+	size_t count = 0;
+
+	for (size_t i = 0; i < QUEUES_MAX; i++)
+		if (d->queues[i] != NULL && kind_at(i) == kind)
+			count += action_queue_pending_count(d->queues[i]);
+	return count;
+}
+
 size_t dispatch_pending_count(const struct dispatch *d)
 {
-	size_t left = 0;
+	size_t count = 0;
 
-	for (size_t i = 0; i < d->count; i++)
-		left += action_queue_pending_count(d->queues[i]);
-	return left;
+	for (size_t i = 0; i < KINDS; i++)
+		count += pending_of_kind(d, i);
+	return count;
 }
 
-/* --- Setup. */
-
-static struct action_queue *add_hook(struct dispatch *d, const struct hook_runner_config *config)
+void dispatch_write_metrics(const struct dispatch *d, struct metrics_writer *w)
 {
-	struct hook_runner *h = hook_runner_new(config);
+	struct metrics_label actions[KINDS];
 
-	d->hooks[d->hook_count++] = h;
-	d->queues[d->count++] = hook_runner_queue(h);
-	return hook_runner_queue(h);
+	for (size_t i = 0; i < KINDS; i++)
+		actions[i] = (struct metrics_label){ "action", kinds[i].name };
+	metrics_begin(w, "actions_left", METRICS_GAUGE,
+		      "Actions that are running, queued or waiting for a retry.");
+	for (size_t i = 0; i < KINDS; i++)
+		metrics_sample(w, &actions[i], 1, pending_of_kind(d, i));
+	metrics_begin(w, "actions_total", METRICS_COUNTER, "Finished attempts at actions.");
+	for (size_t i = 0; i < KINDS; i++) {
+		const struct metrics_label done[] = { actions[i], { "result", "done" } };
+		const struct metrics_label failed[] = { actions[i], { "result", "failed" } };
+
+		metrics_sample(w, done, 2, d->stats[i].done);
+		metrics_sample(w, failed, 2, d->stats[i].failed);
+	}
+	metrics_begin(w, "actions_dropped_total", METRICS_COUNTER,
+		      "Actions discarded because they blocked newer ones or the queue was full.");
+	for (size_t i = 0; i < KINDS; i++)
+		metrics_sample(w, &actions[i], 1, d->stats[i].dropped);
+	metrics_begin(w, "action_duration_seconds", METRICS_HISTOGRAM,
+		      "Time taken by each attempt at an action.");
+	for (size_t i = 0; i < KINDS; i++)
+		metrics_histogram_sample(w, &actions[i], 1, &d->stats[i].durations);
 }
 
-static void add_hooks(struct dispatch *d, const struct dispatch_context *context)
+/* --- Configuration. */
+
+static struct action_queue_config queue_config(struct dispatch *d, size_t position)
 {
-	const struct dispatch_config *c = d->config;
-	struct escalation_config escalation = { .loop = context->loop,
-						.journal = context->journal,
-						.subjects = context->subjects };
+	return (struct action_queue_config){ .loop = d->context.loop,
+					     .events = d->context.events,
+					     .journal = d->context.journal,
+					     .kind = kinds[kind_at(position)].event,
+					     .step = position < FIRST_STEP
+							     ? 0
+							     : (uint8_t)(position - FIRST_STEP + 1),
+					     .stats = &d->stats[kind_at(position)],
+					     .is_manual = position >= RESTART,
+					     .on_idle = d->context.on_idle,
+					     .idle_arg = d->context.arg };
+}
+
+static void set_command(struct dispatch *d, size_t position, struct span command,
+			uint64_t timeout_ms)
+{
+	if (d->children == NULL) {
+		d->children = child_loop_new(d->context.loop);
+		child_loop_hide_inherited_fds();
+	}
+	if (d->runners[position] == NULL) {
+		d->runners[position] = hook_runner_new(
+			&(struct hook_runner_config){ .actions = queue_config(d, position),
+						      .children = d->children,
+						      .starts_daemon = position == RESTART });
+		d->queues[position] = hook_runner_queue(d->runners[position]);
+	}
+	hook_runner_set_command(d->runners[position], command, timeout_ms);
+}
+
+static void set_webhook(struct dispatch *d, const struct dispatch_config *c)
+{
+	struct err err;
+
+	/* This fails only if a file has changed since it was validated. */
+	if (http_client_set_tls(http_loop_client(d->http), &c->webhook_tls, &err) < 0)
+		log_error("--webhook: %s", err.text);
+	if (d->webhook == NULL) {
+		d->webhook = webhook_new(&(struct webhook_config){
+			.actions = queue_config(d, WEBHOOK), .http = d->http });
+		d->queues[WEBHOOK] = webhook_queue(d->webhook);
+	}
+	webhook_set_target(d->webhook,
+			   &(struct webhook_target){ .url = c->webhook,
+						     .key = d->prepared_key,
+						     .timeout_ms = c->hook_timeout_ms,
+						     .has_private_ca = c->webhook_tls.ca != NULL });
+	d->prepared_key = NULL;
+}
+
+/* Read the webhook's key, if there is one, into *key_out. */
+static int read_webhook_files(const struct dispatch_config *c, struct hmac **key_out,
+			      struct err *err)
+{
+	int r = 0;
+
+	if (c->webhook != NULL && c->webhook_key != NULL)
+		r = key_files_open_monitor(c->webhook_key, key_out, err);
+	return r < 0 ? err_wrap(err, r, "--webhook-key") : 0;
+}
+
+int dispatch_check(const struct dispatch_config *config, struct err *err)
+{
+	struct hmac *key = NULL;
+	int r = read_webhook_files(config, &key, err);
+
+	hmac_free(key);
+	return r;
+}
+
+int dispatch_prepare(struct dispatch *d, const struct dispatch_config *config, struct err *err)
+{
+	int r;
+
+	hmac_free(d->prepared_key);
+	d->prepared_key = NULL;
+	r = read_webhook_files(config, &d->prepared_key, err);
+	if (r < 0 || config->webhook == NULL || d->http != NULL)
+		return r;
+	r = http_loop_open(&d->http, d->context.loop, err);
+	return r < 0 ? err_wrap(err, r, "--webhook") : 0;
+}
+
+void dispatch_adopt(struct dispatch *d, const struct dispatch_config *c)
+{
+	struct action_policy policy = { .block_ms =
+						ACTION_RETRY_BLOCK_TIMEOUTS * c->hook_timeout_ms,
+					.is_newest_only = c->is_newest_only != 0 };
+	bool is_used[QUEUES_MAX] = { [HOOK] = c->hook != NULL,
+				     [WEBHOOK] = c->webhook != NULL,
+				     [RESTART] = c->restart != NULL };
 	struct escalation_step steps[ESCALATION_STEPS_MAX];
-	struct hook_runner_config hook = { .actions = d->queue_defaults,
-					   .children = d->children,
-					   .command = c->hook,
-					   .timeout_ms = c->hook_timeout_ms };
+	struct escalation_policy escalation = { .step_count = 0 };
 
-	hook.actions.kind = EVENT_HOOK;
 	if (c->hook != NULL)
-		(void)add_hook(d, &hook); /* only escalation needs the queue */
-	hook.actions.is_manual = true;
+		set_command(d, HOOK, span_str(c->hook), c->hook_timeout_ms);
+	if (c->webhook != NULL)
+		set_webhook(d, c);
+	if (c->restart != NULL) {
+		set_command(d, RESTART, span_str(c->restart), c->hook_timeout_ms);
+		escalation.restart = d->queues[RESTART];
+	}
 	if (c->escalate != NULL)
 		escalation.step_count = escalation_parse(span_str(c->escalate), steps);
 	for (size_t i = 0; i < escalation.step_count; i++) {
-		d->commands[i] = mem_copy(steps[i].command.data, steps[i].command.len);
-		hook.actions.kind = EVENT_ESCALATE;
-		hook.actions.step = (uint8_t)(i + 1);
-		hook.command = d->commands[i];
+		set_command(d, FIRST_STEP + i, steps[i].command, c->hook_timeout_ms);
+		is_used[FIRST_STEP + i] = true;
 		escalation.after_ms[i] = steps[i].after_ms;
-		escalation.steps[i] = add_hook(d, &hook);
+		escalation.steps[i] = d->queues[FIRST_STEP + i];
 	}
-	hook.actions.kind = EVENT_RESTART;
-	hook.actions.step = 0;
-	hook.command = c->restart;
-	hook.starts_daemon = true;
-	if (c->restart != NULL)
-		escalation.restart = add_hook(d, &hook);
-	d->escalation = escalation_new(&escalation);
-}
-
-static int add_webhook(struct dispatch *d, struct err *err)
-{
-	struct webhook_config config = { .actions = d->queue_defaults,
-					 .url = d->config->webhook,
-					 .timeout_ms = d->config->hook_timeout_ms };
-	int r = 0;
-
-	if (d->config->webhook_key != NULL)
-		r = key_files_open_monitor(d->config->webhook_key, &d->key, err);
-	if (r == 0)
-		r = http_loop_open(&d->http, d->queue_defaults.loop, err);
-	if (r < 0)
-		return err_wrap(err, r, "--webhook");
-	config.actions.kind = EVENT_WEBHOOK;
-	config.key = d->key;
-	config.http = d->http;
-	d->webhook = webhook_new(&config);
-	d->queues[d->count++] = webhook_queue(d->webhook);
-	return 0;
+	for (size_t i = 0; i < QUEUES_MAX; i++) {
+		policy.is_retired = !is_used[i];
+		if (d->queues[i] != NULL)
+			action_queue_set_policy(d->queues[i], &policy);
+	}
+	/* It subscribes to the journal last, because the queues must be restored before it adds. */
+	if (d->escalation == NULL)
+		d->escalation = escalation_new(
+			&(struct escalation_config){ .loop = d->context.loop,
+						     .journal = d->context.journal,
+						     .subjects = d->context.subjects });
+	escalation_set_policy(d->escalation, &escalation);
 }
 
 int dispatch_open(struct dispatch **out, const struct dispatch_config *config,
 		  const struct dispatch_context *context, struct err *err)
 {
 	struct dispatch *d = mem_zalloc(1, sizeof(*d));
-	int r = 0;
+	int r;
 
-	d->config = config;
-	d->queue_defaults =
-		(struct action_queue_config){ .loop = context->loop,
-					      .events = context->events,
-					      .journal = context->journal,
-					      .is_newest_only = config->is_newest_only != 0,
-					      .block_ms = ACTION_RETRY_BLOCK_TIMEOUTS *
-							  config->hook_timeout_ms,
-					      .on_idle = context->on_idle,
-					      .idle_arg = context->arg };
-	if (config->hook != NULL || config->escalate != NULL || config->restart != NULL) {
-		d->children = child_loop_new(context->loop);
-		child_loop_hide_inherited_fds();
-	}
-	add_hooks(d, context);
-	if (config->webhook != NULL)
-		r = add_webhook(d, err);
-	if (r == 0)
-		*out = d;
-	else
+	d->context = *context;
+	r = dispatch_prepare(d, config, err);
+	if (r < 0) {
 		dispatch_free(d);
-	return r;
+		return r;
+	}
+	dispatch_adopt(d, config);
+	*out = d;
+	return 0;
 }
 
 void dispatch_free(struct dispatch *d)
@@ -151,11 +257,9 @@ void dispatch_free(struct dispatch *d)
 	child_loop_free(d->children);
 	http_loop_free(d->http);
 	escalation_free(d->escalation);
-	for (size_t i = 0; i < d->hook_count; i++)
-		hook_runner_free(d->hooks[i]);
+	for (size_t i = 0; i < QUEUES_MAX; i++)
+		hook_runner_free(d->runners[i]);
 	webhook_free(d->webhook);
-	for (size_t i = 0; i < ESCALATION_STEPS_MAX; i++)
-		mem_free(d->commands[i]);
-	hmac_free(d->key);
+	hmac_free(d->prepared_key);
 	mem_free(d);
 }

@@ -31,6 +31,7 @@ struct incident {
 
 struct escalation {
 	struct escalation_config config;
+	struct escalation_policy policy;
 	struct map names; /* subject key -> index in all */
 	struct incident **all;
 	size_t cap;
@@ -88,7 +89,7 @@ static bool is_down(const struct event *e)
 /* Queue the steps that are due. Return the delay until the next step, or UINT64_MAX. */
 static uint64_t add_steps(struct incident *f, uint64_t now_ms)
 {
-	const struct escalation_config *c = &f->owner->config;
+	const struct escalation_policy *c = &f->owner->policy;
 	const struct event *e = f->event;
 	uint64_t for_ms = (uint64_t)((int64_t)now_ms - f->started_ms);
 
@@ -105,7 +106,7 @@ static uint64_t add_steps(struct incident *f, uint64_t now_ms)
 
 static uint64_t restart(struct incident *f, uint64_t now_ms)
 {
-	struct action_queue *queue = f->owner->config.restart;
+	struct action_queue *queue = f->owner->policy.restart;
 
 	if (queue == NULL || f->event->is_job)
 		return UINT64_MAX;
@@ -172,8 +173,8 @@ static void on_event(void *arg, struct event *e)
 	if (f == NULL)
 		return;
 	/* A pending restart would hit the process that has replaced the failed one. */
-	if (s->config.restart != NULL && !e->is_job && !is_down(e))
-		action_queue_cancel(s->config.restart, span_str(e->name));
+	if (s->policy.restart != NULL && !e->is_job && !is_down(e))
+		action_queue_cancel(s->policy.restart, span_str(e->name));
 	/* Convert to the monotonic clock once, so that a wall clock step does not affect delays. */
 	if (f->event == NULL || f->event->incident != e->incident) {
 		f->step = 0;
@@ -214,6 +215,13 @@ struct escalation *escalation_new(const struct escalation_config *config)
 									 .on_start = on_start,
 									 .arg = s });
 	return s;
+}
+
+void escalation_set_policy(struct escalation *s, const struct escalation_policy *policy)
+{
+	s->policy = *policy;
+	for (size_t i = 0; i < s->names.count; i++)
+		run_due_actions(s->all[i]);
 }
 
 void escalation_free(struct escalation *s)

@@ -31,19 +31,28 @@ struct escalation_step {
  */
 size_t escalation_parse(struct span text, struct escalation_step steps[ESCALATION_STEPS_MAX]);
 
-/* The caller owns the action queues, which must have is_manual set. */
 struct escalation_config {
 	struct loop *loop;
 	struct journal *journal; /* the escalation subscribes to it */
 	const struct subject_table *subjects;
+};
+
+/* The caller owns the action queues, which must have is_manual set. */
+struct escalation_policy {
 	uint64_t after_ms[ESCALATION_STEPS_MAX];
 	struct action_queue *steps[ESCALATION_STEPS_MAX];
 	size_t step_count;
 	struct action_queue *restart; /* NULL to disable restarts */
 };
 
-/* Create the scheduler and subscribe it to the journal. config is copied. */
+/* Create a scheduler without steps, and subscribe it to the journal. config is copied. */
 struct escalation *escalation_new(const struct escalation_config *config);
+
+/*
+ * Apply a policy, which is copied, to current and future failures. Steps are identified by their
+ * position, and a step that was queued for a failure is not queued for it again.
+ */
+void escalation_set_policy(struct escalation *s, const struct escalation_policy *policy);
 
 /* Free the scheduler, which may be NULL. */
 void escalation_free(struct escalation *s);

@@ -21,13 +21,15 @@ enum {
 
 /* A running command. */
 struct hook_process {
-	struct hook_runner *owner;
 	struct action_slot *action; /* NULL if this entry is free */
 	struct buf output;
+	uint64_t timeout_ms;
 };
 
 struct hook_runner {
 	struct hook_runner_config config;
+	char *command;
+	uint64_t timeout_ms;
 	struct action_queue *actions;
 	struct hook_process runs[ACTION_QUEUE_RUNNING_MAX];
 	struct out json; /* buffer for a command's standard input */
@@ -86,14 +88,13 @@ static void on_end(void *arg, const struct child_result *result)
 {
 	struct hook_process *run = arg;
 	struct action_slot *a = run->action;
-	const struct hook_runner_config *c = &run->owner->config;
 	struct event_cause cause = { .kind = CAUSE_TIMEOUT };
 	char time[NUM_TEXT_BYTES];
 
 	if (result->is_late) {
 		log_warning("--%s: %s, %s: timed out after %s", action_queue_name(a->owner),
 			    a->event->name, peer_state_names[a->event->state],
-			    num_duration_text(c->timeout_ms, time));
+			    num_duration_text(run->timeout_ms, time));
 	} else {
 		cause = (struct event_cause){ .kind = CAUSE_EXIT,
 					      .status = (uint16_t)result->code };
@@ -111,11 +112,11 @@ static int start(void *arg, struct action_slot *a)
 	struct hook_runner *h = arg;
 	struct hook_process *run = h->runs;
 	struct hook_environment env;
-	struct child_config config = { .shell = h->config.command,
+	struct child_config config = { .shell = h->command,
 				       .variables = env.variables,
 				       .streams = { CHILD_PIPE, CHILD_PIPE, CHILD_PIPE },
 				       .has_group = true,
-				       .timeout_ms = h->config.timeout_ms,
+				       .timeout_ms = h->timeout_ms,
 				       .grace_ms = GRACE_MS };
 	struct child_callbacks calls = { .on_output = on_output, .on_end = on_end };
 	struct child_task *task;
@@ -135,6 +136,7 @@ static int start(void *arg, struct action_slot *a)
 		return r;
 	}
 	run->action = a;
+	run->timeout_ms = h->timeout_ms;
 	event_write(a->event, &h->json, ROW_JSON);
 	(void)child_task_write(task, out_drain(&h->json)); /* an event fits in a pipe */
 	child_task_end_input(task);
@@ -156,13 +158,18 @@ struct hook_runner *hook_runner_new(const struct hook_runner_config *config)
 	h->config = *config;
 	out_open(&h->json, -1);
 	for (size_t i = 0; i < ACTION_QUEUE_RUNNING_MAX; i++)
-		h->runs[i] =
-			(struct hook_process){ .owner = h,
-					       .output = BUF_INIT(HOOK_RUNNER_OUTPUT_BYTES_MAX) };
+		buf_init(&h->runs[i].output, HOOK_RUNNER_OUTPUT_BYTES_MAX);
 	actions.start = start;
 	actions.start_arg = h;
 	h->actions = action_queue_new(&actions);
 	return h;
+}
+
+void hook_runner_set_command(struct hook_runner *h, struct span command, uint64_t timeout_ms)
+{
+	mem_free(h->command);
+	h->command = mem_copy(command.data, command.len);
+	h->timeout_ms = timeout_ms;
 }
 
 void hook_runner_free(struct hook_runner *h)
@@ -173,6 +180,7 @@ void hook_runner_free(struct hook_runner *h)
 		buf_release(&h->runs[i].output);
 	out_release(&h->json);
 	action_queue_free(h->actions);
+	mem_free(h->command);
 	mem_free(h);
 }
 

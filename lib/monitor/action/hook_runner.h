@@ -17,16 +17,23 @@ enum {
 struct hook_runner_config {
 	struct action_queue_config actions; /* hook_runner_new sets start and start_arg */
 	struct child_loop *children;
-	const char *command;
-	uint64_t timeout_ms; /* per attempt; on expiry, the process group is terminated */
 	bool starts_daemon; /* output is not captured, but goes to the monitor's standard error */
 };
 
 /* Return the reason why command is invalid, or NULL. This is a validator for struct opt. */
 const char *hook_runner_validate_command(const char *command);
 
-/* Create a runner and its action queue. Everything that config points to must outlive it. */
+/*
+ * Create a runner and its action queue. Everything that config points to must outlive it. Call
+ * hook_runner_set_command before the loop runs again.
+ */
 struct hook_runner *hook_runner_new(const struct hook_runner_config *config);
+
+/*
+ * Set the command, which is copied, for all attempts that have not started. The process group of
+ * an attempt is terminated after timeout_ms.
+ */
+void hook_runner_set_command(struct hook_runner *h, struct span command, uint64_t timeout_ms);
 
 /* Free the runner, which may be NULL. Free config->children first. */
 void hook_runner_free(struct hook_runner *h);

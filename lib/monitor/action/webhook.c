@@ -23,6 +23,8 @@ enum {
 	SIGNATURE_BYTES = 44 /* length of HMAC_BYTES in base64 */
 };
 
+static const char public_hint[] = "; hint: if the receiver has a public CA, use --webhook-public";
+
 /* A request in flight. */
 struct webhook_request {
 	struct webhook *owner;
@@ -32,6 +34,10 @@ struct webhook_request {
 
 struct webhook {
 	struct webhook_config config;
+	char *url;
+	struct hmac *key;
+	uint64_t timeout_ms;
+	bool has_private_ca;
 	struct action_queue *actions;
 	struct webhook_request requests[ACTION_QUEUE_RUNNING_MAX];
 };
@@ -65,8 +71,8 @@ static void add_headers(const struct webhook *w, const struct event *e, struct s
 	(void)snprintf(time, sizeof(time), "%" PRIu64, clock_wall_ms() / 1000);
 	buf_addf(headers, "webhook-id: %s\r\nIdempotency-Key: %s\r\nwebhook-timestamp: %s\r\n", id,
 		 id, time);
-	if (w->config.key != NULL)
-		sign(w->config.key, id, time, body, headers);
+	if (w->key != NULL)
+		sign(w->key, id, time, body, headers);
 }
 
 static void on_done(void *arg, const struct http_answer *answer)
@@ -88,9 +94,10 @@ static void on_done(void *arg, const struct http_answer *answer)
 		detail = span_of(answer->body.data,
 				 answer->body.len < BODY_BYTES ? answer->body.len : BODY_BYTES);
 	if (result != ACTION_DONE && a->retry.attempt == 1)
-		log_warning("--%s: %s, %s: %s%s%.*s", action_queue_name(a->owner), a->event->name,
+		log_warning("--%s: %s, %s: %s%s%.*s%s", action_queue_name(a->owner), a->event->name,
 			    peer_state_names[a->event->state], event_cause_text(cause, text),
-			    detail.len > 0 ? ": " : "", (int)detail.len, detail.data);
+			    detail.len > 0 ? ": " : "", (int)detail.len, detail.data,
+			    answer->is_denied && request->owner->has_private_ca ? public_hint : "");
 	request->action = NULL;
 	action_finish(a, cause, detail, result);
 }
@@ -100,8 +107,8 @@ static int start(void *arg, struct action_slot *a)
 	struct webhook *w = arg;
 	struct webhook_request *request = w->requests;
 	struct buf headers = BUF_INIT(HEADERS_BYTES_MAX);
-	struct http_call call = { .url = w->config.url,
-				  .timeout_ms = w->config.timeout_ms,
+	struct http_call call = { .url = w->url,
+				  .timeout_ms = w->timeout_ms,
 				  .is_repeatable = true,
 				  .on_done = on_done };
 
@@ -144,6 +151,16 @@ struct webhook *webhook_new(const struct webhook_config *config)
 	return w;
 }
 
+void webhook_set_target(struct webhook *w, const struct webhook_target *target)
+{
+	mem_free(w->url);
+	hmac_free(w->key);
+	w->url = mem_copy(target->url, strlen(target->url));
+	w->key = target->key;
+	w->timeout_ms = target->timeout_ms;
+	w->has_private_ca = target->has_private_ca;
+}
+
 void webhook_free(struct webhook *w)
 {
 	if (w == NULL)
@@ -151,6 +168,8 @@ void webhook_free(struct webhook *w)
 	for (size_t i = 0; i < ACTION_QUEUE_RUNNING_MAX; i++)
 		out_release(&w->requests[i].body);
 	action_queue_free(w->actions);
+	mem_free(w->url);
+	hmac_free(w->key);
 	mem_free(w);
 }
 

@@ -20,9 +20,13 @@ struct webhook;
 struct webhook_config {
 	struct action_queue_config actions; /* webhook_new sets start and start_arg */
 	struct http_loop *http;
+};
+
+struct webhook_target {
 	const char *url;
 	struct hmac *key; /* NULL to send unsigned requests */
 	uint64_t timeout_ms; /* for each request, including the response */
+	bool has_private_ca; /* selects the hint for a refused certificate */
 };
 
 /*
@@ -31,8 +35,14 @@ struct webhook_config {
  */
 const char *webhook_validate_url(const char *url);
 
-/* Create a webhook and its action queue. Everything that config points to must outlive it. */
+/*
+ * Create a webhook and its action queue. Everything that config points to must outlive it. Call
+ * webhook_set_target before the loop runs again.
+ */
 struct webhook *webhook_new(const struct webhook_config *config);
+
+/* Direct all further requests to target. Copy its URL, and take ownership of its key. */
+void webhook_set_target(struct webhook *w, const struct webhook_target *target);
 
 /* Free the webhook, which may be NULL. Free config->http first. */
 void webhook_free(struct webhook *w);

@@ -328,6 +328,18 @@ struct subject_table *subject_table_new(const struct subject_table_config *confi
 	return s;
 }
 
+void subject_table_set_times(struct subject_table *s, uint64_t half_life_ms, uint64_t repeat_ms)
+{
+	if (half_life_ms == s->config.half_life_ms && repeat_ms == s->config.repeat_ms)
+		return; /* rescheduling would postpone every reminder */
+	s->config.half_life_ms = half_life_ms;
+	s->config.repeat_ms = repeat_ms;
+	for (size_t i = 0; i < s->keys.count; i++) {
+		suppression_set_half_life(&s->all[i]->suppression, (uint32_t)half_life_ms);
+		schedule_timer(s->all[i]);
+	}
+}
+
 void subject_table_free(struct subject_table *s)
 {
 	if (s == NULL)

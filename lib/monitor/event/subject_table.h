@@ -52,6 +52,9 @@ struct subject_table *subject_table_new(const struct subject_table_config *confi
 /* Free the table, which may be NULL, and all its subjects. */
 void subject_table_free(struct subject_table *s);
 
+/* Change the two times of struct subject_table_config, for existing subjects too. */
+void subject_table_set_times(struct subject_table *s, uint64_t half_life_ms, uint64_t repeat_ms);
+
 /* Record a state change of a sender or job, and post it to the event queue. */
 void subject_table_update(struct subject_table *s, const struct event *change);
 

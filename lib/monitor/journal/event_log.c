@@ -10,6 +10,7 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <stdatomic.h>
 #include <stdio.h>
 #include <sys/file.h>
 #include <unistd.h>
@@ -46,6 +47,7 @@ struct event_log {
 	bool is_stalled;
 	bool has_failed; /* lines are discarded until a new file is started */
 	bool is_recovering; /* that new file is not durable yet */
+	_Atomic uint64_t sync_us; /* duration of a sync that is not in config.syncs yet, or 0 */
 	/* The writer thread owns these fields while it is busy. */
 	int fd; /* -1 if the next write starts a new file */
 	uint64_t file_bytes;
@@ -184,6 +186,15 @@ static int replace_file(struct event_log *l)
 	return remove_oldest(l);
 }
 
+static int sync_file(struct event_log *l, bool is_new)
+{
+	uint64_t start_us = clock_now_us();
+	int r = is_new ? fd_sync(l->fd) : fd_sync_data(l->fd);
+
+	atomic_store(&l->sync_us, clock_now_us() - start_us + 1);
+	return r;
+}
+
 static int write_lines(void *arg, struct span lines)
 {
 	struct event_log *l = arg;
@@ -199,7 +210,7 @@ static int write_lines(void *arg, struct span lines)
 	}
 	r = l->fd < 0 ? l->fd : fd_write(l->fd, lines);
 	if (r == 0)
-		r = is_new ? fd_sync(l->fd) : fd_sync_data(l->fd);
+		r = sync_file(l, is_new);
 	if (r == 0)
 		r = is_new ? replace_file(l) : fd_check_name(l->fd);
 	if (r == 0 && is_new)
@@ -245,8 +256,11 @@ static void on_written(void *arg)
 	uint64_t now_ms = loop_now_ms(l->config.loop);
 	int error = writer_error(l->writer);
 	bool is_done = error < 0 || writer_written(l->writer) == writer_added(l->writer);
+	uint64_t sync_us = atomic_exchange(&l->sync_us, 0);
 	struct err err;
 
+	if (sync_us > 0 && l->config.syncs != NULL)
+		metrics_observe(l->config.syncs, sync_us);
 	if (error < 0) {
 		err_set_errno(&err, error);
 		log_error("--state %s: cannot write events: %s; a restart loses new events "
@@ -318,7 +332,12 @@ bool event_log_is_durable(const struct event_log *l, uint64_t position)
 
 bool event_log_is_stalled(const struct event_log *l)
 {
-	return l->is_stalled || l->has_failed || l->is_recovering;
+	return l->is_stalled || event_log_has_failed(l);
+}
+
+bool event_log_has_failed(const struct event_log *l)
+{
+	return l->has_failed || l->is_recovering;
 }
 
 /* Lock the directory. Retry briefly, because a killed monitor may still be exiting. */

@@ -13,6 +13,7 @@
 
 #include "base/err.h"
 #include "base/span.h"
+#include "daemon/metrics.h"
 #include "net/loop.h"
 
 struct event_log;
@@ -36,6 +37,7 @@ struct event_log_config {
 	loop_fn *write_checkpoint; /* appends lines that supersede all earlier ones */
 	loop_fn *on_progress; /* called when event_log_is_durable may have changed */
 	void *arg; /* passed to all callbacks */
+	struct metrics_histogram *syncs; /* receives the duration of each sync; may be NULL */
 };
 
 /*
@@ -60,6 +62,9 @@ bool event_log_is_durable(const struct event_log *l, uint64_t position);
 
 /* Return whether the disk has failed or is slow. Callers that can should proceed without it. */
 bool event_log_is_stalled(const struct event_log *l);
+
+/* Return whether lines are being discarded, or may be lost, because a write has failed. */
+bool event_log_has_failed(const struct event_log *l);
 
 /* Return whether all lines have been written, or writing has failed. */
 bool event_log_is_idle(const struct event_log *l);

@@ -40,6 +40,7 @@ struct journal {
 	struct event_columns columns; /* layout of the events being loaded */
 	size_t malformed_count;
 	struct out line;
+	struct metrics_histogram syncs;
 };
 
 static uint64_t append_event(struct journal *j, const struct event *e)
@@ -252,7 +253,8 @@ int journal_open(struct journal *j, const char *directory, struct err *err)
 					.load = load,
 					.write_checkpoint = write_checkpoint,
 					.on_progress = deliver_durable,
-					.arg = j };
+					.arg = j,
+					.syncs = &j->syncs };
 	struct job_storage storage = { .save = save_job, .is_durable = is_durable, .arg = j };
 	int r = event_log_open(&j->log, &log, err);
 
@@ -281,6 +283,21 @@ bool journal_is_idle(const struct journal *j)
 bool journal_is_saved(const struct journal *j)
 {
 	return j->log == NULL || (event_log_is_idle(j->log) && event_log_is_durable(j->log, 0));
+}
+
+bool journal_has_failed(const struct journal *j)
+{
+	return j->log != NULL && event_log_has_failed(j->log);
+}
+
+void journal_write_metrics(const struct journal *j, struct metrics_writer *w)
+{
+	metrics_begin(w, "journal_fsync_duration_seconds", METRICS_HISTOGRAM,
+		      "Time taken to sync events to the state directory.");
+	metrics_histogram_sample(w, NULL, 0, &j->syncs);
+	metrics_gauge(w, "journal_failed",
+		      "Whether events cannot be written to the state directory.",
+		      journal_has_failed(j));
 }
 
 void journal_free(struct journal *j)

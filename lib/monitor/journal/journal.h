@@ -12,6 +12,7 @@
 #ifndef MONITOR_JOURNAL_JOURNAL_H
 #define MONITOR_JOURNAL_JOURNAL_H
 
+#include "daemon/metrics.h"
 #include "monitor/event/job_tracker.h"
 #include "monitor/event/subject_table.h"
 
@@ -73,5 +74,11 @@ bool journal_is_idle(const struct journal *j);
 
 /* Return false if a write is pending or the last one failed. */
 bool journal_is_saved(const struct journal *j);
+
+/* Return whether new events cannot be stored, because a write has failed. */
+bool journal_has_failed(const struct journal *j);
+
+/* Write the duration of syncs, and whether the journal has failed. */
+void journal_write_metrics(const struct journal *j, struct metrics_writer *w);
 
 #endif

@@ -211,6 +211,13 @@ static struct locate_verdict decide(void *arg, const struct sender *s, uint64_t 
 	return v;
 }
 
+static int set_canary_tls(const struct diagnosis *d, const struct tls_options *tls, struct err *err)
+{
+	if (d->canary == NULL || !span_starts(span_str(d->config.canary), SPAN_LITERAL("https://")))
+		return 0;
+	return probe_set_tls(d->canary, tls, err);
+}
+
 int diagnosis_open(struct diagnosis **out, const struct diagnosis_config *config, struct err *err)
 {
 	struct diagnosis *d = mem_zalloc(1, sizeof(*d));
@@ -220,7 +227,7 @@ int diagnosis_open(struct diagnosis **out, const struct diagnosis_config *config
 	if (config->canary != NULL) {
 		d->canary = probe_new(config->loop, config->canary, config->detect_us / 1000,
 				      on_canary_result, d, err);
-		if (d->canary == NULL) {
+		if (d->canary == NULL || set_canary_tls(d, &config->canary_tls, err) < 0) {
 			diagnosis_free(d);
 			return err_wrap(err, -EINVAL, "--canary %s", config->canary);
 		}
@@ -230,6 +237,23 @@ int diagnosis_open(struct diagnosis **out, const struct diagnosis_config *config
 				      .investigate = investigate, .decide = decide, .arg = d });
 	*out = d;
 	return 0;
+}
+
+void diagnosis_reload(struct diagnosis *d, const struct diagnosis_config *config)
+{
+	struct err err;
+
+	/* This fails only if a file has changed since it was validated. */
+	if (set_canary_tls(d, &config->canary_tls, &err) < 0)
+		log_error("--canary: %s", err.text);
+	if (d->canary != NULL)
+		probe_set_timeout(d->canary, config->detect_us / 1000);
+	d->config.inventory = config->inventory;
+	d->config.quorum = config->quorum;
+	d->config.detect_us = config->detect_us;
+	mem_free(d->zones);
+	d->zones = mem_zalloc(inventory_zone_count(config->inventory) + 1, sizeof(d->zones[0]));
+	d->counted_ms = 0;
 }
 
 void diagnosis_free(struct diagnosis *d)

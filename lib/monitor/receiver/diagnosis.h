@@ -7,6 +7,7 @@
 
 #include "monitor/receiver/inventory.h"
 #include "monitor/receiver/observers.h"
+#include "net/tls/tls_options.h"
 
 struct diagnosis;
 
@@ -17,6 +18,7 @@ struct diagnosis_config {
 	const struct inventory *inventory; /* may be NULL */
 	/* A monitor/probe.h target that tests this monitor's own connectivity, or NULL. */
 	const char *canary;
+	struct tls_options canary_tls; /* the caller has validated these files */
 	/*
 	 * The number of observers, including this one, that must agree that a sender is down; 0 for
 	 * a majority.
@@ -31,6 +33,9 @@ struct diagnosis_config {
  */
 int diagnosis_open(struct diagnosis **out, const struct diagnosis_config *config, struct err *err)
 	__attribute__((warn_unused_result));
+
+/* Adopt the inventory, canary_tls, quorum and detect_us of config, and ignore the rest. */
+void diagnosis_reload(struct diagnosis *d, const struct diagnosis_config *config);
 
 /*
  * Free j, which may be NULL. Call this after the loop has stopped: a canary check may be running.

@@ -48,6 +48,8 @@ struct monitor {
 	struct timer_heap timers;
 	struct loop_timer *timer; /* fires at the earliest deadline in timers */
 	uint64_t awake_us; /* end of the last stall */
+	struct monitor_stats stats;
+	enum monitor_rejection rejection; /* why monitor_read last returned NULL */
 	bool is_full; /* reaching the sender limit has been logged */
 };
 
@@ -576,8 +578,11 @@ struct sender *monitor_read(struct monitor *mon, struct span frame, struct heart
 	struct sender *s;
 	bool is_confirmed;
 
-	if (heartbeat_read(out, frame) < 0 || out->type >= HEARTBEAT_QUESTION ||
-	    out->incarnation == 0)
+	mon->rejection = MONITOR_MALFORMED;
+	if (heartbeat_read(out, frame) < 0 || out->incarnation == 0)
+		return NULL;
+	mon->rejection = MONITOR_UNAUTHENTICATED;
+	if (out->type >= HEARTBEAT_QUESTION)
 		return NULL;
 	s = monitor_find(mon, out->name);
 	is_confirmed = s != NULL && !s->is_unconfirmed && out->incarnation == s->incarnation;
@@ -592,9 +597,43 @@ struct sender *monitor_read(struct monitor *mon, struct span frame, struct heart
 	mon->last_key = key;
 	if (s == NULL)
 		s = add_sender(mon, out->name);
-	if (s != NULL && s->is_unconfirmed)
+	if (s == NULL) {
+		mon->rejection = MONITOR_FULL;
+		return NULL;
+	}
+	if (s->is_unconfirmed)
 		s->key = key;
+	mon->stats.accepted++;
 	return s;
+}
+
+static const char *rejection_text(const struct monitor *mon, const struct heartbeat *h)
+{
+	if (mon->rejection == MONITOR_MALFORMED)
+		return "malformed heartbeat";
+	if (mon->rejection == MONITOR_FULL)
+		return "too many senders";
+	if (h->type >= HEARTBEAT_QUESTION && !mon->config.has_observers)
+		return "message from a monitor, but --observers is not set";
+	return "heartbeat key is not derived from this monitor's key";
+}
+
+/* The logged name is not authenticated, but helps to diagnose a missing sender. */
+void monitor_reject(struct monitor *mon, struct span frame, const struct address *from)
+{
+	struct audit_event e = { .address = from };
+	struct heartbeat h = { .type = HEARTBEAT_BEAT };
+
+	mon->stats.rejected[mon->rejection]++;
+	if (mon->config.audit == NULL)
+		return;
+	if (heartbeat_read(&h, frame) == 0)
+		e.identity = h.name;
+	e.what = rejection_text(mon, &h);
+	if (mon->rejection == MONITOR_UNAUTHENTICATED)
+		audit_auth_failure(mon->config.audit, &e);
+	else
+		audit_refusal(mon->config.audit, &e);
 }
 
 void monitor_beat(struct sender *s, const struct heartbeat *h, const struct address *from,
@@ -675,6 +714,45 @@ struct monitor *monitor_new(const struct monitor_config *config)
 	m->timer = loop_timer_new(config->loop, on_timer, m);
 	m->nonces = hmac_new(span_of(secret, sizeof(secret)));
 	return m;
+}
+
+static void check_key(struct sender *s)
+{
+	struct keyring *keys = s->monitor->config.keys;
+
+	if (keyring_has(keys, KEYRING_SENDER, span_str(s->name), &s->key))
+		return;
+	s->key = keyring_newest(keys, KEYRING_SENDER, span_str(s->name));
+	s->is_unconfirmed = true;
+	sender_disconnect(s);
+}
+
+/* Silence that was acceptable until now must not make a sender down without a ping. */
+static void shorten_detection(struct sender *s, uint64_t by_us)
+{
+	if (!s->peer.is_link_closed) /* that wait does not depend on the detection time */
+		apply_input(s, &(struct peer_input){ .kind = PEER_INPUT_STALL,
+						     .at_us = clock_now_us(),
+						     .a = by_us });
+}
+
+void monitor_reload(struct monitor *m, const struct inventory *inventory, uint64_t detect_ms)
+{
+	uint64_t old_detect_us = m->rules.detect_us;
+
+	m->config.inventory = inventory;
+	m->config.detect_ms = detect_ms;
+	m->rules.detect_us = m->rate_goal.detect_us = detect_ms * 1000;
+	for (size_t i = 0; i < m->names.count; i++) {
+		check_key(m->senders[i]);
+		if (m->rules.detect_us < old_detect_us)
+			shorten_detection(m->senders[i], old_detect_us - m->rules.detect_us);
+	}
+}
+
+const struct monitor_stats *monitor_stats(const struct monitor *m)
+{
+	return &m->stats;
 }
 
 void monitor_free(struct monitor *m)

@@ -12,6 +12,7 @@
 #include "core/detect/peer_input.h"
 #include "core/detect/locate.h"
 #include "core/detect/rate.h"
+#include "daemon/audit.h"
 #include "monitor/event/subject_table.h"
 #include "monitor/keyring.h"
 #include "monitor/receiver/inventory.h"
@@ -67,6 +68,19 @@ struct monitor_diagnosis {
 	void *arg;
 };
 
+/* Why monitor_read has rejected a frame. */
+enum monitor_rejection {
+	MONITOR_MALFORMED,
+	MONITOR_UNAUTHENTICATED,
+	MONITOR_FULL, /* LIMIT_HEARTBEAT_SENDERS is reached */
+	MONITOR_REJECTIONS
+};
+
+/* Counts of frames. They must start zeroed. */
+struct monitor_stats {
+	uint64_t accepted, rejected[MONITOR_REJECTIONS];
+};
+
 struct monitor_config {
 	struct loop *loop;
 	const char *name; /* this monitor's name among the observers */
@@ -81,6 +95,7 @@ struct monitor_config {
 	const struct inventory *inventory; /* may be NULL */
 	bool has_observers; /* the diagnosis must confirm that a closed connection is a crash */
 	struct subject_table *subjects; /* receives every state change */
+	struct audit *audit; /* records rejected frames; may be NULL */
 };
 
 /* Create a monitor. The caller keeps ownership of the loop, the keys and the inventory. */
@@ -88,6 +103,15 @@ struct monitor *monitor_new(const struct monitor_config *config);
 
 /* Close all connections and free m, which may be NULL. Free the listeners first. */
 void monitor_free(struct monitor *m);
+
+/*
+ * Adopt a new inventory and detection time, and any change to the contents of config->keys. Every
+ * sender keeps its state. A sender whose key is no longer valid is disconnected, and then times out
+ * unless it returns with a valid key.
+ */
+void monitor_reload(struct monitor *m, const struct inventory *inventory, uint64_t detect_ms);
+
+const struct monitor_stats *monitor_stats(const struct monitor *m);
 
 const char *monitor_name(const struct monitor *m);
 
@@ -121,6 +145,9 @@ void monitor_each(const struct monitor *m, monitor_fn *each, void *arg);
  * full.
  */
 struct sender *monitor_read(struct monitor *m, struct span frame, struct heartbeat *out);
+
+/* Count and log the frame for which monitor_read has just returned NULL. from may be NULL. */
+void monitor_reject(struct monitor *m, struct span frame, const struct address *from);
 
 /* Return whether the sender is suspect although its host acknowledges pings at the TCP level. */
 bool monitor_host_answers(const struct sender *s);

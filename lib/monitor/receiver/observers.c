@@ -398,42 +398,51 @@ static void greet(void *arg)
 		       loop_now_ms(o->config.loop) + (wait_ms < GREET_MS ? wait_ms : GREET_MS));
 }
 
-static int read_list(struct observers *o, const char *list, struct err *err)
+int observers_check_list(const char *list, struct err *err)
 {
 	struct span rest = span_str(list), text;
+	int count = 0;
 
 	while (span_cut(&rest, ',', &text)) {
 		if (!address_is_valid(text))
 			return err_set(err, -EINVAL, "--observers: expected HOST:PORT: %.*s",
 				       (int)text.len, text.data);
-		if (o->count == LOCATE_OBSERVERS_MAX)
+		if (count++ == LOCATE_OBSERVERS_MAX)
 			return err_set(err, -EINVAL, "--observers: more than %d addresses",
 				       LOCATE_OBSERVERS_MAX);
-		o->all[o->count++] = (struct observer){ .owner = o, .text = text, .fd = -1 };
 	}
-	return 0;
+	return count;
 }
 
 int observers_open(struct observers **out, const struct observers_config *config, const char *list,
 		   struct err *err)
 {
-	struct observers *o = mem_zalloc(1, sizeof(*o));
-	int r;
+	struct span rest = span_str(list), text;
+	struct observers *o;
+	int r = observers_check_list(list, err);
 
+	if (r < 0)
+		return r;
+	o = mem_zalloc(1, sizeof(*o));
 	o->config = *config;
 	o->key = keyring_newest(config->keys, KEYRING_OBSERVER, span_str(config->name));
 	o->incarnation = clock_wall_ms();
 	buf_init(&o->question, HEARTBEAT_VIEWS_BYTES);
 	o->timer = loop_timer_new(config->loop, greet, o);
 	loop_before_sleep(config->loop, flush, o);
-	r = read_list(o, list, err);
-	if (r < 0) {
-		observers_free(o);
-		return r;
-	}
+	while (span_cut(&rest, ',', &text))
+		o->all[o->count++] = (struct observer){ .owner = o, .text = text, .fd = -1 };
 	greet(o);
 	*out = o;
 	return 0;
+}
+
+void observers_reload(struct observers *o, uint64_t detect_us)
+{
+	if (o == NULL)
+		return;
+	o->config.detect_us = detect_us;
+	o->key = keyring_newest(o->config.keys, KEYRING_OBSERVER, span_str(o->config.name));
 }
 
 void observers_stop(struct observers *o)

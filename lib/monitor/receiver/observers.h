@@ -8,7 +8,7 @@
  *	observers_ask(o, s);                       // repeatedly while s is suspect
  *	observers_facts(o, s, now_us, &facts);     // collect the answers
  *
- * Every function except observers_open accepts NULL for o, meaning that there are no observers.
+ * Every function accepts NULL for o, meaning that there are no observers.
  */
 #ifndef MONITOR_RECEIVER_OBSERVERS_H
 #define MONITOR_RECEIVER_OBSERVERS_H
@@ -26,12 +26,18 @@ struct observers_config {
 	uint64_t detect_us; /* the monitor's detection time; an answer is valid for half of it */
 };
 
+/* Validate a list for observers_open. Return the number of addresses, or -EINVAL. */
+int observers_check_list(const char *list, struct err *err) __attribute__((warn_unused_result));
+
 /*
  * Start contacting the comma-separated addresses in list. list and config->name must outlive the
  * result. Return 0, or -EINVAL if the list is invalid or too long.
  */
 int observers_open(struct observers **out, const struct observers_config *config, const char *list,
 		   struct err *err) __attribute__((warn_unused_result));
+
+/* Adopt a new detection time, and any change to the contents of config->keys. */
+void observers_reload(struct observers *o, uint64_t detect_us);
 
 /* Close the sockets and stop the timers. Call this before freeing the monitor. */
 void observers_stop(struct observers *o);

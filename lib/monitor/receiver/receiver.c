@@ -13,12 +13,21 @@
 
 #include "base/banned.h"
 
-struct receiver {
-	const struct receiver_config *config;
-	struct receiver_outputs outputs;
-	char name[HEARTBEAT_NAME_BYTES + 1];
+/* The contents of the files that a configuration names. */
+struct receiver_files {
 	struct keyring keys;
 	struct inventory *inventory; /* may be NULL */
+	/* For each inventory entry, when it must have appeared; UINT64_MAX once that has passed. */
+	uint64_t *due_ms;
+};
+
+struct receiver {
+	struct loop *loop;
+	const char *listen;
+	bool may_face_network; /* at start-up: there is a key, or --insecure */
+	struct receiver_outputs outputs;
+	char name[HEARTBEAT_NAME_BYTES + 1];
+	struct receiver_files files;
 	struct monitor *monitor;
 	struct observers *observers; /* may be NULL */
 	struct diagnosis *diagnosis;
@@ -33,51 +42,149 @@ enum {
 	FIRST_MS = 10000
 };
 
-static int open_keys(struct receiver *r, const struct receiver_config *c, struct err *err)
+/* --- Validation. */
+
+static bool may_face_network(const struct receiver_config *c)
+{
+	return c->key_file != NULL || c->is_insecure;
+}
+
+static int check_loopback(const struct address_list *list, struct err *err)
+{
+	for (uint32_t i = 0; i < list->count; i++)
+		if (!address_is_loopback(&list->all[i]))
+			return err_set(err, -EINVAL,
+				       "a non-loopback address requires --key-file or "
+				       "--insecure; hint: create a key with: openssl rand "
+				       "-hex 32 >hbmon.key");
+	return 0;
+}
+
+static int resolve_listen(const char *listen, bool is_network_allowed, struct address_list *out,
+			  struct err *err)
+{
+	int error = address_resolve(span_str(listen), out, err);
+
+	if (error == 0 && !is_network_allowed)
+		error = check_loopback(out, err);
+	return error < 0 ? err_wrap(err, error, "--listen %s", listen) : 0;
+}
+
+static int check_quorum(const struct receiver_config *c, struct err *err)
+{
+	int count = c->observers == NULL ? 0 : observers_check_list(c->observers, err);
+
+	if (count < 0)
+		return count;
+	if (c->quorum > 0 && c->observers == NULL)
+		return err_set(err, -EINVAL, "--quorum requires --observers");
+	if (c->quorum > 1 + (uint64_t)count)
+		return err_set(err, -EINVAL, "--quorum %u: exceeds the number of observers",
+			       (unsigned)c->quorum);
+	return 0;
+}
+
+static void release_files(struct receiver_files *files)
+{
+	keyring_release(&files->keys);
+	inventory_free(files->inventory);
+	mem_free(files->due_ms);
+}
+
+/* Validate the reloadable settings, and read their files. The caller always releases *out. */
+static int read_files(struct receiver_files *out, const struct receiver_config *c, struct err *err)
 {
 	struct hmac *master_key = NULL, *old_master_key = NULL;
-	int error = 0;
+	int error = check_quorum(c, err);
 
-	if (c->old_key_file != NULL && c->key_file == NULL)
+	*out = (struct receiver_files){ .inventory = NULL };
+	if (error == 0 && c->old_key_file != NULL && c->key_file == NULL)
 		error = err_set(err, -EINVAL, "--old-key-file requires --key-file");
 	if (error == 0 && c->key_file != NULL)
 		error = key_files_open_monitor(c->key_file, &master_key, err);
 	if (error == 0 && c->old_key_file != NULL)
 		error = key_files_open_monitor(c->old_key_file, &old_master_key, err);
-	keyring_init(&r->keys, master_key, old_master_key);
+	keyring_init(&out->keys, master_key, old_master_key);
+	if (error == 0 && c->peers != NULL)
+		error = inventory_open(&out->inventory, c->peers, err);
 	return error;
 }
+
+int receiver_check(const struct receiver_config *config, struct err *err)
+{
+	char name[HEARTBEAT_NAME_BYTES + 1];
+	struct address_list list = { .count = 0 };
+	struct receiver_files files;
+	int error = read_files(&files, config, err);
+
+	release_files(&files);
+	if (error == 0)
+		error = key_files_find_name(config->name, name, err);
+	if (error == 0)
+		error = resolve_listen(config->listen, may_face_network(config), &list, err);
+	return error;
+}
+
+/* --- Expected senders. */
 
 /* Declare the listed senders that never appeared down. Monitors in the inventory are exempt. */
 static void mark_missing_senders(void *arg)
 {
 	struct receiver *r = arg;
+	uint64_t next_ms = UINT64_MAX;
 
-	for (size_t i = 0; i < inventory_count(r->inventory); i++) {
-		struct span name = span_str(inventory_at(r->inventory, i)->name);
+	for (size_t i = 0; i < inventory_count(r->files.inventory); i++) {
+		struct span name = span_str(inventory_at(r->files.inventory, i)->name);
+		uint64_t *due_ms = &r->files.due_ms[i];
 
+		if (*due_ms > loop_now_ms(r->loop)) {
+			next_ms = *due_ms < next_ms ? *due_ms : next_ms;
+			continue;
+		}
+		*due_ms = UINT64_MAX;
 		if (!span_equal(name, span_str(r->name)) && !observers_contains(r->observers, name))
 			monitor_mark_missing(r->monitor, name);
 	}
+	loop_timer_set(r->missing_timer, next_ms);
 }
+
+/* Fill in files->due_ms. A sender that is also in `old` keeps its deadline. */
+static void set_deadlines(struct receiver_files *files, const struct receiver_files *old,
+			  uint64_t new_due_ms)
+{
+	size_t count = inventory_count(files->inventory);
+
+	if (count == 0)
+		return;
+	files->due_ms = mem_zalloc(count, sizeof(files->due_ms[0]));
+	for (size_t i = 0; i < count; i++) {
+		const struct inventory_entry *known = inventory_find(
+			old->inventory, span_str(inventory_at(files->inventory, i)->name));
+
+		files->due_ms[i] = known == NULL
+					   ? new_due_ms
+					   : old->due_ms[known - inventory_at(old->inventory, 0)];
+	}
+}
+
+static uint64_t first_due_ms(const struct receiver *r, const struct receiver_config *c)
+{
+	return loop_now_ms(r->loop) + FIRST_MS + FIRST_WAITS * c->detect_ms;
+}
+
+/* --- Lifecycle. */
 
 int receiver_listen(struct receiver *r, struct err *err)
 {
-	const struct receiver_config *c = r->config;
 	struct address_list list = { .count = 0 };
-	int error = address_resolve(span_str(c->listen), &list, err);
+	int error = resolve_listen(r->listen, r->may_face_network, &list, err);
 
-	for (uint32_t i = 0; error == 0 && i < list.count; i++)
-		if (c->key_file == NULL && !c->is_insecure && !address_is_loopback(&list.all[i]))
-			error = err_set(err, -EINVAL,
-					"a non-loopback address requires --key-file or "
-					"--insecure; hint: create a key with: openssl rand "
-					"-hex 32 >hbmon.key");
-	if (error == 0)
-		error = tcp_listener_listen(r->tcp, &list, &r->bound, err);
+	if (error < 0)
+		return error;
+	error = tcp_listener_listen(r->tcp, &list, &r->bound, err);
 	if (error == 0)
 		error = udp_listener_listen(r->udp, &r->bound, err);
-	return error < 0 ? err_wrap(err, error, "--listen %s", c->listen) : 0;
+	return error < 0 ? err_wrap(err, error, "--listen %s", r->listen) : 0;
 }
 
 static void open_monitor(struct receiver *r, const struct receiver_config *c, struct loop *loop)
@@ -86,10 +193,11 @@ static void open_monitor(struct receiver *r, const struct receiver_config *c, st
 					 .name = r->name,
 					 .detect_ms = c->detect_ms,
 					 .mistake_every_ms = c->mistake_every_ms,
-					 .keys = &r->keys,
-					 .inventory = r->inventory,
+					 .keys = &r->files.keys,
+					 .inventory = r->files.inventory,
 					 .has_observers = c->observers != NULL,
-					 .subjects = r->outputs.subjects };
+					 .subjects = r->outputs.subjects,
+					 .audit = r->outputs.audit };
 
 	r->monitor = monitor_new(&config);
 }
@@ -99,24 +207,20 @@ static int open_diagnosis(struct receiver *r, const struct receiver_config *c, s
 {
 	struct observers_config others = { .loop = loop,
 					   .monitor = r->monitor,
-					   .keys = &r->keys,
+					   .keys = &r->files.keys,
 					   .name = r->name,
 					   .detect_us = c->detect_ms * 1000 };
 	struct diagnosis_config config = { .loop = loop,
 					   .monitor = r->monitor,
-					   .inventory = r->inventory,
+					   .inventory = r->files.inventory,
 					   .canary = c->canary,
+					   .canary_tls = c->canary_tls,
 					   .quorum = (uint32_t)c->quorum,
 					   .detect_us = c->detect_ms * 1000 };
 	int error = 0;
 
-	if (c->quorum > 0 && c->observers == NULL)
-		error = err_set(err, -EINVAL, "--quorum requires --observers");
-	if (error == 0 && c->observers != NULL)
+	if (c->observers != NULL)
 		error = observers_open(&r->observers, &others, c->observers, err);
-	if (error == 0 && c->quorum > 1 + observers_count(r->observers))
-		error = err_set(err, -EINVAL, "--quorum %u: exceeds the number of observers",
-				(unsigned)c->quorum);
 	config.observers = r->observers;
 	return error < 0 ? error : diagnosis_open(&r->diagnosis, &config, err);
 }
@@ -135,13 +239,13 @@ int receiver_open(struct receiver **out, const struct receiver_config *config,
 	struct receiver *r = mem_zalloc(1, sizeof(*r));
 	int error;
 
-	r->config = config;
+	r->loop = loop;
+	r->listen = config->listen;
+	r->may_face_network = may_face_network(config);
 	r->outputs = *outputs;
 	error = key_files_find_name(config->name, r->name, err);
 	if (error == 0)
-		error = open_keys(r, config, err);
-	if (error == 0 && config->peers != NULL)
-		error = inventory_open(&r->inventory, config->peers, err);
+		error = read_files(&r->files, config, err);
 	if (error == 0)
 		open_monitor(r, config, loop);
 	if (error == 0)
@@ -150,8 +254,9 @@ int receiver_open(struct receiver **out, const struct receiver_config *config,
 		r->udp = udp_listener_new(loop, r->monitor, r->observers);
 		r->tcp = tcp_listener_new(loop, r->monitor, outputs->jobs);
 		r->missing_timer = loop_timer_new(loop, mark_missing_senders, r);
-		loop_timer_set(r->missing_timer,
-			       loop_now_ms(loop) + FIRST_MS + FIRST_WAITS * config->detect_ms);
+		set_deadlines(&r->files, &(struct receiver_files){ .inventory = NULL },
+			      first_due_ms(r, config));
+		mark_missing_senders(r); /* only sets the timer */
 		monitor_restore(r->monitor);
 		journal_subscribe(outputs->journal,
 				  &(struct journal_subscriber){ .on_progress = acknowledge_reports,
@@ -162,6 +267,50 @@ int receiver_open(struct receiver **out, const struct receiver_config *config,
 	else
 		*out = r;
 	return error;
+}
+
+int receiver_reload(struct receiver *r, const struct receiver_config *config, struct err *err)
+{
+	struct receiver_files files;
+	int error = read_files(&files, config, err);
+
+	if (error == 0 && !may_face_network(config) && check_loopback(&r->bound, err) < 0)
+		error = err_wrap(err, -EINVAL, "--listen %s", r->listen);
+	if (error < 0) {
+		release_files(&files);
+		return error;
+	}
+	set_deadlines(&files, &r->files, first_due_ms(r, config));
+	release_files(&r->files);
+	r->files = files;
+	observers_reload(r->observers, config->detect_ms * 1000);
+	diagnosis_reload(r->diagnosis,
+			 &(struct diagnosis_config){ .inventory = files.inventory,
+						     .canary_tls = config->canary_tls,
+						     .quorum = (uint32_t)config->quorum,
+						     .detect_us = config->detect_ms * 1000 });
+	monitor_reload(r->monitor, files.inventory, config->detect_ms);
+	mark_missing_senders(r);
+	return 0;
+}
+
+void receiver_write_metrics(const struct receiver *r, struct metrics_writer *w)
+{
+	static const char *const reasons[MONITOR_REJECTIONS] = { "malformed", "unauthenticated",
+								 "limit" };
+	const struct monitor_stats *stats;
+
+	if (r->monitor == NULL)
+		return;
+	stats = monitor_stats(r->monitor);
+	metrics_counter(w, "heartbeats_total",
+			"Heartbeats and other messages from senders that passed authentication.",
+			stats->accepted);
+	metrics_begin(w, "heartbeats_rejected_total", METRICS_COUNTER,
+		      "Heartbeats and other messages that were rejected.");
+	for (size_t i = 0; i < MONITOR_REJECTIONS; i++)
+		metrics_sample(w, &(struct metrics_label){ "reason", reasons[i] }, 1,
+			       stats->rejected[i]);
 }
 
 void receiver_stop(struct receiver *r)
@@ -186,8 +335,7 @@ void receiver_free(struct receiver *r)
 	receiver_stop(r);
 	diagnosis_free(r->diagnosis);
 	observers_free(r->observers);
-	inventory_free(r->inventory);
-	keyring_release(&r->keys);
+	release_files(&r->files);
 	mem_free(r);
 }
 

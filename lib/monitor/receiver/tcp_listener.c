@@ -24,7 +24,6 @@
 enum {
 	AUTH_TIMEOUT_MS = 5000,
 	PENDING_MAX = 256,
-	QUIET_MS = 60000, /* minimum time between warnings about rejected keys */
 	EVENTS = 64 /* maximum events per callback */
 };
 
@@ -40,6 +39,7 @@ struct connection {
 	struct tcp_listener *owner;
 	struct connection *next, **prev_next;
 	struct heartbeat_stream stream;
+	struct address from;
 	struct loop_timer *timer; /* authentication timeout */
 	struct sender *sender; /* the claimed identity; NULL before the first frame */
 	uint64_t context; /* nonce context; unique, and counts down to avoid peer.changes */
@@ -63,7 +63,6 @@ struct tcp_listener {
 	struct connection *first; /* newest first */
 	uint64_t last_context;
 	size_t pending_count, receipt_count;
-	uint64_t warned_ms; /* time of the last warning about a rejected key, or 0 */
 	struct poll_set senders, others;
 };
 
@@ -73,8 +72,11 @@ struct tcp_listener {
 static bool read_sender_frame(struct tcp_listener *l, struct sender *s, struct span frame)
 {
 	struct heartbeat h;
+	const struct sender *signer = monitor_read(l->monitor, frame, &h);
 
-	if (monitor_read(l->monitor, frame, &h) != s || h.incarnation != s->incarnation)
+	if (signer == NULL)
+		monitor_reject(l->monitor, frame, s->address.size == 0 ? NULL : &s->address);
+	if (signer != s || h.incarnation != s->incarnation)
 		return false; /* a new process must use its own connection */
 	if (h.type == HEARTBEAT_PONG)
 		(void)monitor_answer(s, &h, NULL); /* a stale pong is ignored */
@@ -243,27 +245,14 @@ void tcp_listener_acknowledge(struct tcp_listener *l)
 	}
 }
 
-/* Log a rejected name. It is unauthenticated, but helps to diagnose a missing sender. */
-static void warn_refused(struct tcp_listener *l, struct span name)
-{
-	uint64_t now_ms = loop_now_ms(l->loop);
-
-	if (name.len == 0 || (l->warned_ms != 0 && now_ms - l->warned_ms < QUIET_MS))
-		return;
-	l->warned_ms = now_ms;
-	log_warning("rejected %.*s: its key is not derived from this monitor's key (logged at "
-		    "most once a minute)",
-		    (int)name.len, name.data);
-}
-
 /* Process a frame. Return false if c must be freed, after an error or a transfer to its sender. */
 static bool read_frame(struct connection *c, struct span frame)
 {
-	struct heartbeat h = { .name = { .len = 0 } };
+	struct heartbeat h;
 	struct sender *s = monitor_read(c->owner->monitor, frame, &h);
 
 	if (s == NULL)
-		warn_refused(c->owner, h.name);
+		monitor_reject(c->owner->monitor, frame, &c->from);
 	if (s == NULL || (c->sender != NULL && c->sender != s))
 		return false;
 	if (c->is_authenticated)
@@ -316,7 +305,6 @@ static void on_connection(void *arg, int fd, const struct address *from)
 	struct connection *c;
 	struct err err;
 
-	(void)from;
 	if (fd < 0) {
 		err_set_errno(&err, fd);
 		log_error("cannot accept a connection: %s", err.text);
@@ -327,6 +315,7 @@ static void on_connection(void *arg, int fd, const struct address *from)
 	c = mem_zalloc(1, sizeof(*c));
 	*c = (struct connection){ .owner = owner,
 				  .stream = { .fd = fd },
+				  .from = *from,
 				  .context = --owner->last_context };
 	LIST_PUSH(&owner->first, c);
 	owner->pending_count++;

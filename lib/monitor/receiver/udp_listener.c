@@ -68,7 +68,8 @@ void udp_listener_dispatch(struct monitor *monitor, struct observers *observers,
 	struct sender *s = monitor_read(monitor, datagram, &h);
 
 	if (s == NULL) {
-		(void)observers_receive(observers, datagram, from, fd); /* ignores anything else */
+		if (!observers_receive(observers, datagram, from, fd))
+			monitor_reject(monitor, datagram, from);
 		return;
 	}
 	s->fd = fd;

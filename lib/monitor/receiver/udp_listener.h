@@ -23,7 +23,7 @@ int udp_listener_listen(struct udp_listener *d, const struct address_list *list,
 /*
  * Pass one datagram, which arrived on socket fd at at_us (clock_now_us), to the monitor or to the
  * observers. observers may be NULL. Replies are sent from fd. A malformed or unauthenticated
- * datagram is ignored.
+ * datagram is only counted and logged.
  */
 void udp_listener_dispatch(struct monitor *monitor, struct observers *observers, int fd,
 			   struct span datagram, const struct address *from, uint64_t at_us);

@@ -6,8 +6,6 @@
 #include <stdio.h>
 
 #include "base/mem.h"
-#include "daemon/metrics.h"
-#include "monitor/status/monitor_metrics.h"
 #include "monitor/status/status_page.h"
 #include "net/http/http_server.h"
 #include "os/clock.h"
@@ -25,19 +23,7 @@ struct status_server {
 	char name[HEARTBEAT_NAME_BYTES + 1];
 	struct http_server *server;
 	struct timeline *timeline;
-	struct monitor_metrics metrics;
 };
-
-/* Send the body, or an error if it was truncated: a partial body would look complete. */
-static void reply(struct http_request *request, const char *type, struct buf *body)
-{
-	if (buf_error(body) < 0)
-		http_reply(request, 500, "text/plain",
-			   SPAN_LITERAL("response too large: too many senders\n"));
-	else
-		http_reply_buf(request, 200, type, body);
-	buf_release(body);
-}
 
 static void reply_page(const struct status_server *w, struct http_request *request)
 {
@@ -49,28 +35,24 @@ static void reply_page(const struct status_server *w, struct http_request *reque
 
 	status_page_write(&page, &body);
 	request->headers = page_headers;
-	reply(request, "text/html; charset=utf-8", &body);
-}
-
-static void reply_metrics(const struct status_server *w, struct http_request *request)
-{
-	struct buf body = BUF_INIT(STATUS_PAGE_BYTES_MAX);
-
-	monitor_metrics_write(&w->metrics, w->config.subjects,
-			      dispatch_pending_count(w->config.dispatch), &body);
-	reply(request, METRICS_CONTENT_TYPE, &body);
+	if (buf_error(&body) < 0) /* a partial page would look complete */
+		http_reply(request, 500, "text/plain",
+			   SPAN_LITERAL("response too large: too many senders\n"));
+	else
+		http_reply_buf(request, 200, "text/html; charset=utf-8", &body);
+	buf_release(&body);
 }
 
 static void on_request(void *arg, struct http_request *request)
 {
 	const struct status_server *w = arg;
 
+	if (metrics_respond(&w->config.metrics, request))
+		return;
 	if (!span_equal(request->method, SPAN_LITERAL("GET")))
 		http_reply(request, 405, "text/plain", SPAN_LITERAL("only GET\n"));
 	else if (span_equal(request->path, SPAN_LITERAL("/")))
 		reply_page(w, request);
-	else if (span_equal(request->path, SPAN_LITERAL("/metrics")))
-		reply_metrics(w, request);
 	else
 		http_reply(request, 404, "text/plain",
 			   SPAN_LITERAL("not found; try / or /metrics\n"));
@@ -84,12 +66,13 @@ static void add_to_timeline(void *arg, struct event *e)
 		timeline_add(w->timeline, e);
 }
 
-static void on_event(void *arg, struct event *e)
+static void on_tls_failure(void *arg, const struct address *address, const char *claimed_name,
+			   const char *reason)
 {
-	struct status_server *w = arg;
-
-	monitor_metrics_count(&w->metrics, e);
-	add_to_timeline(w, e);
+	audit_auth_failure(arg, &(struct audit_event){ .what = "TLS connection refused",
+						       .address = address,
+						       .identity = span_str(claimed_name),
+						       .detail = reason });
 }
 
 int status_server_listen(struct status_server *w, const char *address, const char *name,
@@ -102,7 +85,7 @@ int status_server_listen(struct status_server *w, const char *address, const cha
 
 	if (r == 0)
 		r = http_server_listen(w->server, &list, &bound, err);
-	return r < 0 ? err_wrap(err, r, "--metrics %s", address) : 0;
+	return r < 0 ? err_wrap(err, r, "--http %s", address) : 0;
 }
 
 struct status_server *status_server_new(const struct status_server_config *config)
@@ -111,12 +94,24 @@ struct status_server *status_server_new(const struct status_server_config *confi
 
 	w->config = *config;
 	w->timeline = timeline_new();
-	w->server = http_server_new(&(struct http_server_config){
-		.loop = config->loop, .handler = on_request, .arg = w, .connections_max = 64 });
-	event_queue_subscribe(config->events, on_event, w);
+	w->server = http_server_new(&(struct http_server_config){ .loop = config->loop,
+								  .handler = on_request,
+								  .arg = w,
+								  .on_full = audit_connection_limit,
+								  .full_arg = config->audit,
+								  .on_tls_failure = on_tls_failure,
+								  .tls_failure_arg = config->audit,
+								  .connections_max = 64 });
+	event_queue_subscribe(config->events, add_to_timeline, w);
 	journal_subscribe(config->journal,
 			  &(struct journal_subscriber){ .on_replay = add_to_timeline, .arg = w });
 	return w;
+}
+
+void status_server_set_tls(struct status_server *w, struct tls_credentials *credentials,
+			   bool allows_plaintext)
+{
+	http_server_set_tls(w->server, credentials, allows_plaintext);
 }
 
 void status_server_free(struct status_server *w)

@@ -1,14 +1,16 @@
 /*
- * The HTTP server for --metrics, which serves a status page at / and metrics at /metrics. It does
- * not authenticate clients.
+ * The HTTP server for --http, which serves a status page at /, and the routes of
+ * daemon/metrics_routes.h. Only TLS can authenticate its clients.
  */
 #ifndef MONITOR_STATUS_STATUS_SERVER_H
 #define MONITOR_STATUS_STATUS_SERVER_H
 
 #include "base/err.h"
-#include "monitor/action/dispatch.h"
+#include "daemon/audit.h"
+#include "daemon/metrics_routes.h"
 #include "monitor/event/event_queue.h"
 #include "monitor/event/subject_table.h"
+#include "monitor/journal/journal.h"
 
 struct status_server;
 
@@ -17,7 +19,8 @@ struct status_server_config {
 	struct event_queue *events;
 	const struct subject_table *subjects;
 	struct journal *journal; /* replays earlier events for the timelines */
-	const struct dispatch *dispatch;
+	struct metrics_source metrics;
+	struct audit *audit; /* records refused clients */
 };
 
 /* Create the server and subscribe it to the events. Call this before journal_open. */
@@ -29,6 +32,10 @@ struct status_server *status_server_new(const struct status_server_config *confi
  */
 int status_server_listen(struct status_server *w, const char *address, const char *name,
 			 struct err *err) __attribute__((warn_unused_result));
+
+/* Turn TLS on or off for new connections; see http_server_set_tls. */
+void status_server_set_tls(struct status_server *w, struct tls_credentials *credentials,
+			   bool allows_plaintext);
 
 /* Free the server, which may be NULL. Free the event queue first. */
 void status_server_free(struct status_server *w);

@@ -204,12 +204,12 @@ transitions()
 	local page name="<script>alert('1')</script>&amp;"
 
 	page=127.0.0.1:$(free_port)
-	watch --metrics "$page"
+	watch --http "$page"
 	send "$name"
 	wait_until 60 has_lines 1 events
 	wait_until 60 curl -sf -o metrics "http://$page/metrics"
 	grep -qF "hbmon_up{sender=\"$name\"} 1" metrics
-	grep -qx 'hbmon_actions_left 0' metrics
+	grep -qx 'hbmon_actions_left{action="hook"} 0' metrics
 	[ "$(curl -s -o /dev/null -w '%{http_code}' "http://$page/none")" = 404 ]
 	command -v chromium >/dev/null || skip 'chromium is not installed'
 	timeout 60 chromium --headless=new --no-sandbox --disable-gpu --window-size=390,800 \

@@ -95,7 +95,7 @@ load ../../lib/hbmon
 	wait_until 60 has web2 up heard
 	pass 0.6
 	[ "$(wc -l <events)" = 1 ]
-	wait_until 60 grep -q 'rejected web1: its key' log
+	wait_until 60 grep -q 'key is not derived.*identity=web1' log
 	wait_until 60 grep -q 'possibly because the keys do not match' sent
 	run_tool hbmon send -k web2.key -n web1 "$monitor"
 	assert_status 64

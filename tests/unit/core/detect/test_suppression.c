@@ -42,6 +42,20 @@ static void test_suppression__maintenance_tracks_the_state_without_announcing(vo
 			 SUPPRESSION_CHANGED);
 }
 
+static void test_suppression__disabling_the_half_life_ends_flapping(void **state)
+{
+	struct suppression o = start();
+
+	(void)state;
+	(void)suppression_change(&o, PEER_DOWN, PEER_GONE, 2);
+	(void)suppression_change(&o, PEER_UP, PEER_HEARD, 3);
+	assert_int_equal(suppression_change(&o, PEER_DOWN, PEER_GONE, 4), SUPPRESSION_FLAPPING);
+	suppression_set_half_life(&o, 0);
+	assert_int_equal(suppression_tick(&o, 5), SUPPRESSION_STABLE);
+	assert_int_equal(suppression_change(&o, PEER_UP, PEER_HEARD, 6), SUPPRESSION_CHANGED);
+	assert_int_equal(suppression_condition(&o, 6), SUPPRESSION_CONDITION_NONE);
+}
+
 static void test_suppression__a_failure_during_maintenance_is_announced_once_after(void **state)
 {
 	struct suppression a = start(), b = start(), c = start();

@@ -12,6 +12,7 @@ struct world {
 	struct event_queue *events;
 	struct journal *journal;
 	struct action_queue *actions;
+	struct action_stats stats;
 	struct action_slot *running[ACTION_QUEUE_RUNNING_MAX + 1];
 	size_t running_count;
 	uint64_t ends; /* number of completion events */
@@ -46,16 +47,17 @@ static void begin(struct world *w, bool is_newest_only)
 	*w = (struct world){ .loop = loop_new() };
 	w->events = event_queue_new(w->loop);
 	w->journal = journal_new(&(struct journal_config){ .loop = w->loop, .events = w->events });
-	w->actions =
-		action_queue_new(&(struct action_queue_config){ .loop = w->loop,
-								.events = w->events,
-								.journal = w->journal,
-								.kind = EVENT_HOOK,
-								.start = start_action,
-								.start_arg = w,
-								.is_newest_only = is_newest_only,
-								.on_idle = on_idle,
-								.idle_arg = w });
+	w->actions = action_queue_new(
+		&(struct action_queue_config){ .loop = w->loop,
+					       .events = w->events,
+					       .journal = w->journal,
+					       .kind = EVENT_HOOK,
+					       .start = start_action,
+					       .start_arg = w,
+					       .policy.is_newest_only = is_newest_only,
+					       .stats = &w->stats,
+					       .on_idle = on_idle,
+					       .idle_arg = w });
 	event_queue_subscribe(w->events, on_event, w);
 }
 

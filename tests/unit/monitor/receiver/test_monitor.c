@@ -181,6 +181,33 @@ static void test_monitor__replayed_frames_change_nothing(void **state)
 	stop(&w);
 }
 
+static void replace_key(struct world *w, const char *master_key)
+{
+	keyring_release(&w->keys);
+	keyring_init(&w->keys, hmac_new(span_str(master_key)), NULL);
+	monitor_reload(w->monitor, NULL, 3000);
+}
+
+static void test_monitor__a_live_sender_is_rejected_while_its_key_is_removed(void **state)
+{
+	struct world w;
+
+	(void)state;
+	start(&w);
+	live(&w, 7);
+	replace_key(&w, "another long key");
+	say(&w, HEARTBEAT_LEAVE, 7, 4);
+	assert_int_equal(peer_of(&w)->state, PEER_UP);
+	assert_int_equal(monitor_stats(w.monitor)->rejected[MONITOR_UNAUTHENTICATED], 1);
+	replace_key(&w, "a key of sixteen");
+	say(&w, HEARTBEAT_BEAT, 7, 5);
+	say(&w, HEARTBEAT_PONG, 7, hear(&w).number);
+	assert_int_equal(change_count(&w), 1);
+	say(&w, HEARTBEAT_LEAVE, 7, 6);
+	assert_int_equal(peer_of(&w)->state, PEER_LEFT);
+	stop(&w);
+}
+
 static void test_monitor__a_reflected_ping_is_not_accepted_as_a_pong(void **state)
 {
 	struct world w;

@@ -1,0 +1,90 @@
+# Prometheus alerting rules for hbmon watch. They cover the monitor itself, whose own hooks
+# report failed senders. Add a rule on `up` for the scrape job, to learn of a monitor that is down.
+groups:
+  - name: hbmon
+    rules:
+      - alert: HbmonActionsStuck
+        expr: >-
+          min_over_time(hbmon_actions_left[10m]) > 0
+          and on (job, instance, action) increase(hbmon_actions_total{result="done"}[10m]) == 0
+        for: 5m
+        labels:
+          severity: critical
+        annotations:
+          summary: "The {{ $labels.action }} queue of {{ $labels.instance }} makes no progress."
+          description: "Failures may go unreported. The log of the monitor has the reason."
+      - alert: HbmonActionsFailing
+        expr: >-
+          increase(hbmon_actions_total{result="failed"}[15m]) > 0
+          unless ignoring (result) increase(hbmon_actions_total{result="done"}[15m]) > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Every recent {{ $labels.action }} attempt of {{ $labels.instance }} has failed."
+          description: "The events of the monitor have the status and output of each attempt."
+      - alert: HbmonActionsDropped
+        expr: increase(hbmon_actions_dropped_total[15m]) > 0
+        labels:
+          severity: critical
+        annotations:
+          summary: "{{ $labels.instance }} has dropped {{ $labels.action }} actions."
+          description: "Some state changes were not delivered. See hbmon report."
+      - alert: HbmonSuspicionPersists
+        expr: hbmon_states{state="suspect"} > 0
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Senders of {{ $labels.instance }} remain suspect."
+          description: "The monitor may be isolated or lack a quorum, and runs no hooks for them. See hbmon status."
+      - alert: HbmonHeartbeatsRejected
+        expr: rate(hbmon_heartbeats_rejected_total{reason!="malformed"}[5m]) > 0
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }} keeps rejecting heartbeats ({{ $labels.reason }})."
+          description: "The audit log has their addresses and names."
+      - alert: HbmonJournalFailed
+        expr: hbmon_journal_failed == 1
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: "{{ $labels.instance }} cannot write to its state directory."
+          description: "A restart would lose new events and queued actions."
+      - alert: HbmonSlowDisk
+        expr: histogram_quantile(0.9, rate(hbmon_journal_fsync_duration_seconds_bucket[10m])) > 1
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The disk of {{ $labels.instance }} is slow."
+          description: "After one second, hooks run without waiting for their events to be durable."
+      - alert: HbmonCertificateExpiring
+        expr: >-
+          hbmon_tls_expiry_timestamp_seconds{file!="crl"} - time() < 14 * 86400
+          or hbmon_tls_expiry_timestamp_seconds{file="crl"} - time() < 86400
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The TLS file ({{ $labels.file }}) of {{ $labels.instance }} is about to expire."
+          description: "Renew the file and send SIGHUP."
+      - alert: HbmonReloadFailed
+        expr: hbmon_config_last_reload_successful == 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }} could not reload its configuration."
+          description: "It still uses the old one. Run hbmon watch --check-config."
+      - alert: HbmonRestartRequired
+        expr: hbmon_config_restart_required == 1
+        for: 1h
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }} has changed settings that need a restart."
+          description: "Its log names the settings."

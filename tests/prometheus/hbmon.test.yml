@@ -1,0 +1,193 @@
+# Cases for `promtool test rules`. Each alert fires for one instance and not for a healthy one.
+rule_files:
+  - ../../contrib/prometheus/hbmon.rules.yml
+evaluation_interval: 1m
+tests:
+  - name: HbmonActionsStuck
+    interval: 1m
+    input_series:
+      - series: 'hbmon_actions_left{instance="bad",action="webhook"}'
+        values: '3x30'
+      - series: 'hbmon_actions_left{instance="good",action="webhook"}'
+        values: '3x30'
+      - series: 'hbmon_actions_total{instance="bad",action="webhook",result="done"}'
+        values: '5x30'
+      - series: 'hbmon_actions_total{instance="good",action="webhook",result="done"}'
+        values: '5+1x30'
+    alert_rule_test:
+      - eval_time: 3m
+        alertname: HbmonActionsStuck
+      - eval_time: 15m
+        alertname: HbmonActionsStuck
+        exp_alerts:
+          - exp_labels: {instance: bad, action: webhook, severity: critical}
+            exp_annotations:
+              summary: "The webhook queue of bad makes no progress."
+              description: "Failures may go unreported. The log of the monitor has the reason."
+  - name: HbmonActionsFailing
+    interval: 1m
+    input_series:
+      - series: 'hbmon_actions_total{instance="bad",action="hook",result="failed"}'
+        values: '0 0 1x20'
+      - series: 'hbmon_actions_total{instance="good",action="hook",result="failed"}'
+        values: '0 0 1x20'
+      - series: 'hbmon_actions_total{instance="bad",action="hook",result="done"}'
+        values: '0x22'
+      - series: 'hbmon_actions_total{instance="good",action="hook",result="done"}'
+        values: '0 0 0 1x20'
+    alert_rule_test:
+      - eval_time: 4m
+        alertname: HbmonActionsFailing
+      - eval_time: 8m
+        alertname: HbmonActionsFailing
+        exp_alerts:
+          - exp_labels: {instance: bad, action: hook, result: failed, severity: warning}
+            exp_annotations:
+              summary: "Every recent hook attempt of bad has failed."
+              description: "The events of the monitor have the status and output of each attempt."
+  - name: HbmonActionsDropped
+    interval: 1m
+    input_series:
+      - series: 'hbmon_actions_dropped_total{instance="bad",action="webhook"}'
+        values: '0 0 0 1x30'
+      - series: 'hbmon_actions_dropped_total{instance="good",action="webhook"}'
+        values: '2x30'
+    alert_rule_test:
+      - eval_time: 25m
+        alertname: HbmonActionsDropped
+      - eval_time: 4m
+        alertname: HbmonActionsDropped
+        exp_alerts:
+          - exp_labels: {instance: bad, action: webhook, severity: critical}
+            exp_annotations:
+              summary: "bad has dropped webhook actions."
+              description: "Some state changes were not delivered. See hbmon report."
+  - name: HbmonSuspicionPersists
+    interval: 1m
+    input_series:
+      - series: 'hbmon_states{instance="bad",state="suspect"}'
+        values: '1x20'
+      - series: 'hbmon_states{instance="good",state="suspect"}'
+        values: '1 1 1 0x20'
+    alert_rule_test:
+      - eval_time: 5m
+        alertname: HbmonSuspicionPersists
+      - eval_time: 11m
+        alertname: HbmonSuspicionPersists
+        exp_alerts:
+          - exp_labels: {instance: bad, state: suspect, severity: warning}
+            exp_annotations:
+              summary: "Senders of bad remain suspect."
+              description: "The monitor may be isolated or lack a quorum, and runs no hooks for them. See hbmon status."
+  - name: HbmonHeartbeatsRejected
+    interval: 1m
+    input_series:
+      - series: 'hbmon_heartbeats_rejected_total{instance="bad",reason="unauthenticated"}'
+        values: '0+60x30'
+      - series: 'hbmon_heartbeats_rejected_total{instance="good",reason="unauthenticated"}'
+        values: '0 5x30'
+    alert_rule_test:
+      - eval_time: 10m
+        alertname: HbmonHeartbeatsRejected
+      - eval_time: 20m
+        alertname: HbmonHeartbeatsRejected
+        exp_alerts:
+          - exp_labels: {instance: bad, reason: unauthenticated, severity: warning}
+            exp_annotations:
+              summary: "bad keeps rejecting heartbeats (unauthenticated)."
+              description: "The audit log has their addresses and names."
+  - name: HbmonJournalFailed
+    interval: 1m
+    input_series:
+      - series: 'hbmon_journal_failed{instance="bad"}'
+        values: '0 1x10'
+      - series: 'hbmon_journal_failed{instance="good"}'
+        values: '0x10'
+    alert_rule_test:
+      - eval_time: 0m
+        alertname: HbmonJournalFailed
+      - eval_time: 3m
+        alertname: HbmonJournalFailed
+        exp_alerts:
+          - exp_labels: {instance: bad, severity: critical}
+            exp_annotations:
+              summary: "bad cannot write to its state directory."
+              description: "A restart would lose new events and queued actions."
+  - name: HbmonSlowDisk
+    interval: 1m
+    input_series:
+      - series: 'hbmon_journal_fsync_duration_seconds_bucket{instance="bad",le="0.5"}'
+        values: '0x30'
+      - series: 'hbmon_journal_fsync_duration_seconds_bucket{instance="bad",le="2.5"}'
+        values: '0+10x30'
+      - series: 'hbmon_journal_fsync_duration_seconds_bucket{instance="bad",le="+Inf"}'
+        values: '0+10x30'
+      - series: 'hbmon_journal_fsync_duration_seconds_bucket{instance="good",le="0.5"}'
+        values: '0+10x30'
+      - series: 'hbmon_journal_fsync_duration_seconds_bucket{instance="good",le="2.5"}'
+        values: '0+10x30'
+      - series: 'hbmon_journal_fsync_duration_seconds_bucket{instance="good",le="+Inf"}'
+        values: '0+10x30'
+    alert_rule_test:
+      - eval_time: 5m
+        alertname: HbmonSlowDisk
+      - eval_time: 15m
+        alertname: HbmonSlowDisk
+        exp_alerts:
+          - exp_labels: {instance: bad, severity: warning}
+            exp_annotations:
+              summary: "The disk of bad is slow."
+              description: "After one second, hooks run without waiting for their events to be durable."
+  - name: HbmonCertificateExpiring
+    interval: 1m
+    input_series:
+      - series: 'hbmon_tls_expiry_timestamp_seconds{instance="bad",file="cert"}'
+        values: '600000x20'
+      - series: 'hbmon_tls_expiry_timestamp_seconds{instance="good",file="cert"}'
+        values: '2000000x20'
+      - series: 'hbmon_tls_expiry_timestamp_seconds{instance="good",file="crl"}'
+        values: '600000x20'
+    alert_rule_test:
+      - eval_time: 5m
+        alertname: HbmonCertificateExpiring
+      - eval_time: 11m
+        alertname: HbmonCertificateExpiring
+        exp_alerts:
+          - exp_labels: {instance: bad, file: cert, severity: warning}
+            exp_annotations:
+              summary: "The TLS file (cert) of bad is about to expire."
+              description: "Renew the file and send SIGHUP."
+  - name: HbmonReloadFailed
+    interval: 1m
+    input_series:
+      - series: 'hbmon_config_last_reload_successful{instance="bad"}'
+        values: '1 0x20'
+      - series: 'hbmon_config_last_reload_successful{instance="good"}'
+        values: '1x20'
+    alert_rule_test:
+      - eval_time: 3m
+        alertname: HbmonReloadFailed
+      - eval_time: 7m
+        alertname: HbmonReloadFailed
+        exp_alerts:
+          - exp_labels: {instance: bad, severity: warning}
+            exp_annotations:
+              summary: "bad could not reload its configuration."
+              description: "It still uses the old one. Run hbmon watch --check-config."
+  - name: HbmonRestartRequired
+    interval: 1m
+    input_series:
+      - series: 'hbmon_config_restart_required{instance="bad"}'
+        values: '1x70'
+      - series: 'hbmon_config_restart_required{instance="good"}'
+        values: '0x70'
+    alert_rule_test:
+      - eval_time: 30m
+        alertname: HbmonRestartRequired
+      - eval_time: 61m
+        alertname: HbmonRestartRequired
+        exp_alerts:
+          - exp_labels: {instance: bad, severity: warning}
+            exp_annotations:
+              summary: "bad has changed settings that need a restart."
+              description: "Its log names the settings."
