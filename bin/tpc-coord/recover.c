@@ -1,24 +1,21 @@
 /*
  * tpc-coord recover: resolves in-doubt transactions, once or periodically.
  */
+#include "recover.h"
+
 #include <errno.h>
 #include <unistd.h>
 
+#include "client/open/store_open.h"
 #include "coordinator/log/log_directory.h"
-#include "coordinator/recovery/resolve_in_doubt.h"
-#include "os/clock.h"
+#include "daemon/hangup.h"
+#include "daemon/run.h"
+#include "daemon_common.h"
 #include "os/log.h"
 #include "report.h"
 #include "verbs.h"
 
 #include "base/banned.h"
-
-struct recover_config {
-	uint64_t timeout_ms, every_ms;
-	const char *log, *store;
-	int is_json;
-	int passes_credentials;
-};
 
 static struct recover_config config = { .timeout_ms = 30000 };
 
@@ -26,67 +23,124 @@ static struct recover_config config = { .timeout_ms = 30000 };
 static const struct opt options[] = {
 	{ .name = "every", .kind = OPT_SECONDS, .argument = "TIME", .min = 1,
 	  .max = (uint64_t)1 << 40, .offset = offsetof(struct recover_config, every_ms),
+	  .is_reloadable = true,
 	  .help = "keep running, and wait this long between recovery passes" },
 	{ .name = "timeout", .letter = 't', .kind = OPT_SECONDS, .argument = "TIME", .min = 1,
 	  .max = (uint64_t)1 << 40, .offset = offsetof(struct recover_config, timeout_ms),
+	  .is_reloadable = true,
 	  .help = "timeout for each call to a participant (default: 30s)" },
 	LOG_OPTION(recover_config),
-	STORE_OPTION(recover_config),
-	PASS_CREDENTIALS_OPTION(recover_config),
+	STORE_OPTION(recover_config, true),
+	PASS_CREDENTIALS_OPTION(recover_config, true),
+	TLS_OPTIONS(offsetof(struct recover_config, tls)),
 	OPT_JSON(recover_config),
+	DAEMON_OPTIONS(offsetof(struct recover_config, daemon)),
 	{ .name = NULL },
 };
 /* clang-format on */
 
-struct report_context {
-	struct out *out;
-	bool is_json;
-};
-
 /* An abort is a successful recovery, so only mixed and unknown outcomes affect the status. */
 static enum exit_code report(void *arg, const struct transaction *t)
 {
-	const struct report_context *ctx = arg;
-	enum exit_code code = report_transaction(t, ctx->is_json, ctx->out);
+	struct recover_pass *pass = arg;
+	enum exit_code code = report_transaction(t, pass->config->is_json, pass->out);
 
+	pass->recovered[transaction_outcome(t)] += transaction_is_ended(t);
 	return code == EXIT_MIXED || code == EXIT_UNKNOWN ? code : EXIT_YES;
 }
 
-static enum exit_code recover(const void *given, struct opt_operands operands, struct out *out)
+enum exit_code recover_run_pass(struct recover_pass *pass)
 {
-	const struct recover_config *c = given;
-	struct report_context ctx = { .out = out, .is_json = c->is_json };
+	const struct recover_config *c = pass->config;
+
+	return resolve_in_doubt(
+		&(struct resolve_in_doubt_options){ .directory = pass->directory,
+						    .store = c->store,
+						    .tls = c->tls,
+						    .passes_credentials = c->passes_credentials,
+						    .timeout_ms = c->timeout_ms,
+						    .stop_fd = pass->stop_fd,
+						    .report = report,
+						    .arg = pass },
+		&pass->state);
+}
+
+/* A host without a log of its own can still recover the transactions in a store. */
+static bool may_create_log(const struct recover_config *c)
+{
+	return c->log == NULL || c->store != NULL;
+}
+
+static enum exit_code recover(struct daemon_settings *settings, struct tls_expiry expiry,
+			      struct out *out)
+{
+	const struct recover_config *c = daemon_settings_values(settings);
 	struct log_directory directory;
-	const struct resolve_in_doubt_options pass = { .directory = &directory,
-						       .store = c->store,
-						       .passes_credentials = c->passes_credentials,
-						       .timeout_ms = c->timeout_ms,
-						       .report = report,
-						       .arg = &ctx };
-	struct resolve_in_doubt_state state = { false, false };
 	enum exit_code code;
 	struct err err;
 	int r;
 
-	(void)operands;
-	/* A host without a log of its own can still recover the transactions in a store. */
-	if (c->log != NULL && c->store == NULL && access(c->log, F_OK) < 0)
+	if (!may_create_log(c) && access(c->log, F_OK) < 0)
 		r = log_directory_init_existing(&directory, c->log, &err); /* fails, and sets err */
 	else
 		r = log_directory_init(&directory, c->log, &err);
 	if (r < 0) {
 		log_error("%s", err.text);
-		log_directory_release(&directory);
-		return log_directory_exit_code(r);
-	}
-	while (true) {
-		code = resolve_in_doubt(&pass, &state);
-		if (c->every_ms == 0 || state.is_interrupted || out_flush(out) < 0)
-			break;
-		log_directory_set_next_recovery(&directory, clock_wall_ms() + c->every_ms);
-		clock_pause(c->every_ms);
+		code = log_directory_exit_code(r);
+	} else if (c->every_ms == 0) {
+		hangup_unblock();
+		code = recover_run_pass(&(struct recover_pass){
+			.config = c, .directory = &directory, .stop_fd = -1, .out = out });
+	} else {
+		code = recover_service_run(
+			&(struct recover_service_config){ .settings = settings,
+							  .directory = &directory,
+							  .expiry = expiry,
+							  .out = out });
 	}
 	log_directory_release(&directory);
+	return code;
+}
+
+static int check_options(const struct recover_config *c, struct tls_expiry *expiry_out,
+			 struct err *err)
+{
+	if (c->every_ms == 0 && (c->daemon.metrics != NULL || c->daemon.ready_fd != 0 ||
+				 c->daemon.log_format != DAEMON_LOG_TEXT))
+		return err_set(err, -EINVAL,
+			       "--metrics, --ready-fd and --log-format require --every");
+	return common_check_store(c->store, c->tls, expiry_out, err);
+}
+
+static enum exit_code run(const void *given, struct opt_operands operands, struct out *out)
+{
+	const struct recover_config *c = given;
+	/* The service's file must not turn a single pass into another service. */
+	const struct daemon_settings_spec spec = { .verb = &recover_verb,
+						   .size = sizeof(*c),
+						   .operands = operands,
+						   .options = &c->daemon,
+						   .ignores_default_file = c->every_ms == 0 &&
+									   !c->daemon.is_check };
+	struct daemon_settings *settings;
+	struct tls_expiry expiry;
+	enum exit_code code;
+	struct err err;
+	int r = common_load_settings(&settings, spec, &err);
+
+	if (r < 0)
+		return daemon_fail(r, &err);
+	c = daemon_settings_values(settings);
+	r = check_options(c, &expiry, &err);
+	if (r < 0) {
+		code = store_open_exit(daemon_settings_locate(settings, r, &err));
+		log_error("%s", err.text);
+	} else if (c->daemon.is_check) {
+		code = common_check_rest(settings, c->log, may_create_log(c), c->daemon.metrics);
+	} else {
+		code = recover(settings, expiry, out);
+	}
+	daemon_settings_free(settings);
 	return code;
 }
 
@@ -96,5 +150,5 @@ const struct opt_verb recover_verb = {
 	.operands = "",
 	.options = options,
 	.config = &config,
-	.run = recover,
+	.run = run,
 };

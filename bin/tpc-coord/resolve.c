@@ -33,6 +33,7 @@ enum {
 struct resolve_config {
 	uint64_t timeout_ms;
 	const char *log, *reason, *address;
+	struct tls_options tls; /* for the store that the log names */
 	int is_json, has_unfinished, is_participant;
 };
 
@@ -43,7 +44,8 @@ static struct resolve_config config = { .timeout_ms = 30000 };
 	{ .name = "timeout", .letter = 't', .kind = OPT_SECONDS, .argument = "TIME", .min = 1, \
 	  .max = (uint64_t)1 << 40, .offset = offsetof(struct resolve_config, timeout_ms), \
 	  .help = "timeout for locking the log and for each participant (default: 30s)" }, \
-	LOG_OPTION(resolve_config)
+	LOG_OPTION(resolve_config), \
+	TLS_OPTIONS(offsetof(struct resolve_config, tls))
 
 static const struct opt resolve_options[] = {
 	{ .name = "reason", .kind = OPT_TEXT, .argument = "TEXT",
@@ -253,6 +255,7 @@ static enum exit_code finish(struct manual_decision *d, const char *gid, struct 
 {
 	const struct resolve_config *c = d->config;
 	const struct session_options options = { .log = c->log,
+						 .tls = c->tls,
 						 .gid = gid,
 						 .timeout_ms = c->timeout_ms,
 						 .on_change = on_change,
@@ -404,15 +407,15 @@ static void send_forget(const struct resolve_config *c, uint64_t coordinator,
 /* The store may have a commit that the log lacks, and other hosts must stop retrying. */
 static enum exit_code write_forgotten(void *arg, const struct log_change *change)
 {
+	const struct tls_options *tls = arg;
 	const struct txn_entry *t = change->txn;
 	enum txn_record decision = t->last;
 	uint8_t room[TXN_LOG_TIME_BYTES];
 	struct txn_log_record records[2];
 	size_t count = 0;
 
-	(void)arg;
 	if (!t->is_ended && t->description.store.len > 0) {
-		enum exit_code code = store_query_abandon(t, change->coordinator, &decision);
+		enum exit_code code = store_query_abandon(t, change->coordinator, *tls, &decision);
 
 		if (code != EXIT_YES)
 			return code;
@@ -456,6 +459,7 @@ static enum exit_code forget(const void *given, struct opt_operands operands, st
 	const struct resolve_config *c = given;
 	const char *gid = operands.items[0];
 	const struct txn_request request = { .kind = TXN_REQUEST_FORGET, .gid = span_str(gid) };
+	struct tls_options tls = c->tls;
 	struct decision_log *log = NULL;
 	enum exit_code code = EXIT_YES;
 	struct log_directory directory;
@@ -473,7 +477,7 @@ static enum exit_code forget(const void *given, struct opt_operands operands, st
 	decision_log_close(log);
 	log_directory_release(&directory);
 	if (code == EXIT_YES && !forward_to_server(c, &request, out, &code))
-		code = change_log(c, gid, write_forgotten, NULL);
+		code = change_log(c, gid, write_forgotten, &tls);
 	return code;
 }
 

@@ -23,6 +23,7 @@ enum {
 struct run_config {
 	uint64_t timeout_ms, retain_ms;
 	const char *gid, *log, *store;
+	struct tls_options tls;
 	int is_json;
 	int passes_credentials;
 };
@@ -38,8 +39,9 @@ static const struct opt options[] = {
 	  .offset = offsetof(struct run_config, gid),
 	  .help = "transaction name; makes the call idempotent (default: random)" },
 	LOG_OPTION(run_config),
-	STORE_OPTION(run_config),
-	PASS_CREDENTIALS_OPTION(run_config),
+	STORE_OPTION(run_config, false),
+	PASS_CREDENTIALS_OPTION(run_config, false),
+	TLS_OPTIONS(offsetof(struct run_config, tls)),
 	RETAIN_OPTION(run_config),
 	OPT_JSON(run_config),
 	{ .name = NULL },
@@ -150,6 +152,7 @@ static bool report_other_host(const struct run_context *ctx, const char *own_id,
 			      enum exit_code *code_out)
 {
 	const struct store_query_name query = { .url = ctx->config->store,
+						.tls = ctx->config->tls,
 						.gid = ctx->config->gid,
 						.own_id = own_id,
 						.plan_hash = ctx->plan_hash,
@@ -213,6 +216,7 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 {
 	struct run_context ctx = { .config = given };
 	struct session_options session = { .log = ctx.config->log,
+					   .tls = ctx.config->tls,
 					   .store = ctx.config->store,
 					   .passes_credentials = ctx.config->passes_credentials,
 					   .retain_ms = ctx.config->retain_ms,
@@ -224,6 +228,8 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 
 	if (code == EXIT_YES)
 		code = load_plan(&ctx, operands.items[0]);
+	if (code == EXIT_YES && tls_options_is_specified(session.tls))
+		code = store_query_check(session.store, session.tls);
 	if (code == EXIT_YES)
 		code = session_open(&ctx.session, &session);
 	if (code == EXIT_YES) {

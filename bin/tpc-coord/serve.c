@@ -2,9 +2,13 @@
  * tpc-coord serve: the coordinator for interactive transactions.
  */
 #include "base/mem.h"
+#include "client/open/store_open.h"
 #include "coordinator/log/log_directory.h"
 #include "coordinator/recovery/orphan_sweep.h"
+#include "daemon/metrics_server.h"
 #include "daemon/run.h"
+#include "daemon_common.h"
+#include "os/clock.h"
 #include "os/log.h"
 #include "process/child_loop.h"
 #include "service.h"
@@ -15,7 +19,8 @@
 struct serve_config {
 	uint64_t timeout_ms, retain_ms, every_ms;
 	const char *log, *store;
-	int ready_fd;
+	struct tls_options tls;
+	struct daemon_options daemon;
 	int passes_credentials;
 };
 
@@ -27,58 +32,71 @@ static struct serve_config config = { .timeout_ms = 30000,
 static const struct opt options[] = {
 	{ .name = "timeout", .letter = 't', .kind = OPT_SECONDS, .argument = "TIME", .min = 1,
 	  .max = (uint64_t)1 << 40, .offset = offsetof(struct serve_config, timeout_ms),
+	  .is_reloadable = true,
 	  .help = "timeout for each call to a participant during recovery (default: 30s)" },
 	{ .name = "every", .kind = OPT_SECONDS, .argument = "TIME", .min = 1,
 	  .max = (uint64_t)1 << 40, .offset = offsetof(struct serve_config, every_ms),
+	  .is_reloadable = true,
 	  .help = "look for reappeared branches at this interval (default: 10s)" },
-	{ .name = "ready-fd", .kind = OPT_FD, .argument = "FD",
-	  .offset = offsetof(struct serve_config, ready_fd),
-	  .help = "write a newline to this descriptor and close it when clients can connect" },
 	LOG_OPTION(serve_config),
-	STORE_OPTION(serve_config),
-	PASS_CREDENTIALS_OPTION(serve_config),
+	STORE_OPTION(serve_config, false),
+	PASS_CREDENTIALS_OPTION(serve_config, false),
+	TLS_OPTIONS(offsetof(struct serve_config, tls)),
 	RETAIN_OPTION(serve_config),
+	DAEMON_OPTIONS(offsetof(struct serve_config, daemon)),
 	{ .name = NULL },
 };
 /* clang-format on */
 
 struct serve_context {
+	struct daemon_settings *settings;
+	struct daemon_log log;
+	struct audit *audit;
 	struct loop *loop;
-	struct service *service;
+	struct session *session;
 	const struct coordinator *coordinator;
-	struct orphan_sweep_options sweep_options;
-	struct orphan_sweep *sweep;
+	struct service *service;
+	struct metrics_server *metrics_server; /* NULL without --metrics */
+	struct tls_expiry expiry;
+	struct recovery_metrics metrics; /* only the passes; write_metrics computes the rest */
+	struct orphan_sweep *sweep; /* the latest */
 	struct loop_timer *next_sweep;
-	uint64_t every_ms;
+	uint64_t sweep_started_us;
+	uint64_t swept_ms; /* end of the latest sweep; 0 while it is running */
+	bool is_stopping;
 };
 
-/* recover cannot open the log while it is in use here, and a failover can happen at any time. */
-static void start_sweep(void *arg)
+static const struct serve_config *current_config(const struct serve_context *s)
 {
-	struct serve_context *s = arg;
-
-	orphan_sweep_free(s->sweep);
-	s->sweep = orphan_sweep_start(s->coordinator, &s->sweep_options);
+	return daemon_settings_values(s->settings);
 }
+
+/* --- Recovery. */
 
 static void on_swept(void *arg)
 {
 	struct serve_context *s = arg;
 
 	orphan_sweep_report(s->sweep);
-	loop_timer_set(s->next_sweep, loop_now_ms(s->loop) + s->every_ms);
+	common_count_pass(&s->metrics, s->sweep_started_us,
+			  orphan_sweep_failure_count(s->sweep) == 0 &&
+				  orphan_sweep_undecided_count(s->sweep) == 0);
+	s->swept_ms = loop_now_ms(s->loop);
+	loop_timer_set(s->next_sweep, s->swept_ms + current_config(s)->every_ms);
 }
 
-static void stop(void *arg)
+/* recover cannot open the log while it is in use here, and a failover can happen at any time. */
+static void start_sweep(void *arg)
 {
-	loop_stop(arg);
-}
+	struct serve_context *s = arg;
+	const struct orphan_sweep_options sweep = { .timeout_ms = current_config(s)->timeout_ms,
+						    .on_end = on_swept,
+						    .arg = s };
 
-static void on_signal(void *arg)
-{
-	const struct serve_context *s = arg;
-
-	service_stop(s->service, stop, s->loop);
+	orphan_sweep_free(s->sweep);
+	s->sweep_started_us = clock_now_us();
+	s->swept_ms = 0;
+	s->sweep = orphan_sweep_start(s->coordinator, &sweep);
 }
 
 static void on_change(void *arg, struct transaction *t)
@@ -89,52 +107,173 @@ static void on_change(void *arg, struct transaction *t)
 		service_notify(s->service, t);
 }
 
-static enum exit_code serve(const void *given, struct opt_operands operands, struct out *out)
-{
-	const struct serve_config *c = given;
-	struct serve_context s = {
-		.every_ms = c->every_ms,
-		.sweep_options = { .timeout_ms = c->timeout_ms, .on_end = on_swept, .arg = &s }
-	};
-	const struct session_options session_config = { .log = c->log,
-							.store = c->store,
-							.passes_credentials = c->passes_credentials,
-							.retain_ms = c->retain_ms,
-							.timeout_ms = c->timeout_ms,
-							.logs_failures = true,
-							.on_change = on_change,
-							.arg = &s };
-	struct session *session;
-	char *path;
-	struct err err;
-	enum exit_code code = session_open(&session, &session_config);
+/* --- Metrics. */
 
-	(void)operands;
-	(void)out; /* replies go to the socket */
+static void write_metrics(void *arg, struct metrics_writer *w)
+{
+	const struct serve_context *s = arg;
+	struct recovery_metrics m = s->metrics;
+	const struct transaction *t;
+
+	m.backlog = service_backlog(s->service);
+	backlog_add_mixed(&m.backlog, s->coordinator->log);
+	for (size_t i = 0; (t = session_restored_at(s->session, i)) != NULL; i++) {
+		backlog_add_transaction(&m.backlog, t);
+		m.recovered[transaction_outcome(t)] += transaction_is_ended(t);
+	}
+	service_write_metrics(s->service, w);
+	metrics_histogram(w, "log_fsync_duration_seconds", "Time taken to sync the decision log.",
+			  decision_log_syncs(s->coordinator->log));
+	metrics_gauge(w, "log_failed", "Whether the log is unusable for new transactions.",
+		      decision_log_error(s->coordinator->log) < 0 ||
+			      decision_log_is_stale(s->coordinator->log));
+	common_write_metrics(&m, w);
+	metrics_tls_expiry(w, s->expiry);
+	audit_write_metrics(s->audit, w);
+	daemon_settings_write_metrics(s->settings, w);
+}
+
+static const char *why_not_ready(void *arg)
+{
+	const struct serve_context *s = arg;
+
+	if (s->is_stopping)
+		return "shutting down";
+	if (decision_log_error(s->coordinator->log) < 0)
+		return "cannot write the log";
+	return decision_log_is_stale(s->coordinator->log) ? "the log is an old copy" : NULL;
+}
+
+/* --- Start-up, reload and shutdown. */
+
+static struct session_options session_options_of(struct serve_context *s,
+						 const struct serve_config *c)
+{
+	return (struct session_options){ .log = c->log,
+					 .store = c->store,
+					 .tls = c->tls,
+					 .passes_credentials = c->passes_credentials,
+					 .retain_ms = c->retain_ms,
+					 .timeout_ms = c->timeout_ms,
+					 .logs_failures = true,
+					 .on_change = on_change,
+					 .arg = s };
+}
+
+static int reload(void *arg, const void *values, struct err *err)
+{
+	struct serve_context *s = arg;
+	const struct serve_config *c = values;
+	const struct session_options session = session_options_of(s, c);
+	int r = common_check_store(c->store, c->tls, &s->expiry, err);
+
+	if (r < 0)
+		return r;
+	session_reload(s->session, &session);
+	if (s->swept_ms != 0)
+		loop_timer_set(s->next_sweep, s->swept_ms + c->every_ms);
+	return 0;
+}
+
+static void stop(void *arg)
+{
+	loop_stop(arg);
+}
+
+static void on_signal(void *arg)
+{
+	struct serve_context *s = arg;
+
+	s->is_stopping = true;
+	service_stop(s->service, stop, s->loop);
+}
+
+static enum exit_code open_listeners(struct serve_context *s, const struct serve_config *c)
+{
+	const struct metrics_source source = { .tool = COMMON_METRICS_TOOL,
+					       .write_metrics = write_metrics,
+					       .why_not_ready = why_not_ready,
+					       .arg = s };
+	char *path = log_directory_socket_path(c->log);
+	struct err err;
+	int r;
+
+	s->service = service_new(s->session, path, s->audit, &err);
+	mem_free(path);
+	if (s->service == NULL) {
+		log_error("%s", err.text);
+		return EXIT_IO;
+	}
+	r = metrics_server_open(&s->metrics_server, s->loop, c->daemon.metrics, &source, &s->log,
+				&err);
+	return r < 0 ? daemon_fail(r, &err) : EXIT_YES;
+}
+
+static enum exit_code serve(struct serve_context *s, const struct serve_config *c)
+{
+	const struct session_options session = session_options_of(s, c);
+	enum exit_code code;
+
+	daemon_log_open(&s->log, (enum daemon_log_format)c->daemon.log_format);
+	code = session_open(&s->session, &session);
 	if (code != EXIT_YES)
 		return code;
 	child_loop_hide_inherited_fds();
-	path = log_directory_socket_path(c->log);
-	s.coordinator = session_coordinator(session);
-	s.loop = s.coordinator->loop;
-	s.service = service_new(session, path, &err);
-	if (s.service == NULL) {
-		log_error("%s", err.text);
-		code = EXIT_IO;
-	} else {
-		s.next_sweep = loop_timer_new(s.loop, start_sweep, &s);
-		start_sweep(&s);
-		daemon_run(&(struct daemon_config){ .loop = s.loop,
+	s->coordinator = session_coordinator(s->session);
+	s->loop = s->coordinator->loop;
+	s->audit = audit_new(&s->log, s->loop);
+	code = open_listeners(s, c);
+	if (code == EXIT_YES) {
+		s->next_sweep = loop_timer_new(s->loop, start_sweep, s);
+		start_sweep(s);
+		daemon_run(&(struct daemon_config){ .loop = s->loop,
 						    .on_shutdown = on_signal,
-						    .arg = &s,
-						    .ready_fd = c->ready_fd });
+						    .arg = s,
+						    .ready_fd = c->daemon.ready_fd,
+						    .settings = s->settings,
+						    .apply = reload,
+						    .log = &s->log });
+	} else {
+		loop_stop(s->loop); /* wait for the disk writes of restored transactions */
+		(void)loop_run(s->loop);
 	}
-	mem_free(path);
-	session_stop(session);
-	orphan_sweep_free(s.sweep);
-	loop_timer_free(s.next_sweep);
-	service_free(s.service);
-	session_close(session);
+	metrics_server_free(s->metrics_server);
+	session_stop(s->session);
+	orphan_sweep_free(s->sweep);
+	loop_timer_free(s->next_sweep);
+	service_free(s->service);
+	audit_free(s->audit);
+	session_close(s->session);
+	return code;
+}
+
+static enum exit_code run(const void *given, struct opt_operands operands, struct out *out)
+{
+	const struct serve_config *c = given;
+	struct serve_context s = { .settings = NULL };
+	enum exit_code code;
+	struct err err;
+	int r = common_load_settings(&s.settings,
+				     (struct daemon_settings_spec){ .verb = &serve_verb,
+								    .size = sizeof(*c),
+								    .operands = operands,
+								    .options = &c->daemon },
+				     &err);
+
+	(void)out; /* replies go to the socket */
+	if (r < 0)
+		return daemon_fail(r, &err);
+	c = current_config(&s);
+	r = common_check_store(c->store, c->tls, &s.expiry, &err);
+	if (r < 0) {
+		code = store_open_exit(daemon_settings_locate(s.settings, r, &err));
+		log_error("%s", err.text);
+	} else if (c->daemon.is_check) {
+		code = common_check_rest(s.settings, c->log, true, c->daemon.metrics);
+	} else {
+		code = serve(&s, c);
+	}
+	daemon_settings_free(s.settings);
 	return code;
 }
 
@@ -144,5 +283,5 @@ const struct opt_verb serve_verb = {
 	.operands = "",
 	.options = options,
 	.config = &config,
-	.run = serve,
+	.run = run,
 };

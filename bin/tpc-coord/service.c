@@ -14,6 +14,8 @@
 #include "collections/tree.h"
 #include "coordinator/log/log_directory.h"
 #include "daemon/control.h"
+#include "daemon_common.h"
+#include "os/clock.h"
 #include "report.h"
 
 #include "base/banned.h"
@@ -29,6 +31,7 @@ struct served_transaction {
 	char *gid;
 	struct transaction *transaction;
 	size_t waiters;
+	uint64_t started_us;
 };
 
 struct request {
@@ -52,6 +55,10 @@ struct service {
 	struct tree transactions; /* by gid: struct served_transaction */
 	struct loop_timer *end;
 	bool is_stopping;
+	struct audit *audit;
+	uint64_t outcomes[TRANSACTION_UNKNOWN + 1]; /* of finished transactions */
+	struct metrics_histogram durations;
+	struct backlog unknown; /* freed transactions that stay in doubt until a restart */
 };
 
 /* --- Replies. */
@@ -172,8 +179,14 @@ static void advance_request(struct request *req)
 
 static void drop_if_finished(struct served_transaction *t)
 {
-	if (transaction_is_ended(t->transaction) && t->waiters == 0)
-		drop(t);
+	struct service *s = t->owner;
+
+	if (!transaction_is_ended(t->transaction) || t->waiters > 0)
+		return;
+	s->outcomes[transaction_outcome(t->transaction)]++;
+	metrics_observe(&s->durations, clock_now_us() - t->started_us);
+	backlog_add_transaction(&s->unknown, t->transaction);
+	drop(t);
 }
 
 void service_notify(struct service *s, const struct transaction *t)
@@ -227,6 +240,7 @@ static void begin(struct request *req)
 		r = participant_make_absolute(plan.parts[i].address, req->message.directory,
 					      &plan.parts[i].work, &arena, &err);
 	t->owner = s;
+	t->started_us = clock_now_us();
 	t->gid = mem_copy(req->message.gid.data, req->message.gid.len);
 	options.gid = t->gid;
 	if (r == 0)
@@ -321,6 +335,9 @@ static void begin_new(struct request *req, const char *gid, bool is_used)
 	struct err err;
 	int claim = 0;
 
+	if (s->transactions.count == TRANSACTIONS_MAX)
+		audit_refusal(s->audit,
+			      &(struct audit_event){ .what = "too many open transactions" });
 	if (s->is_stopping || s->transactions.count == TRANSACTIONS_MAX) {
 		refuse(req, EXIT_RETRY,
 		       s->is_stopping ? "tpc-coord serve is shutting down"
@@ -340,15 +357,37 @@ static void begin_new(struct request *req, const char *gid, bool is_used)
 
 /* --- Operator decisions. */
 
+static void audit_resolve(const struct request *req)
+{
+	const struct txn_request *m = &req->message;
+	struct err detail; /* truncates a long reason */
+
+	(void)err_set(&detail, 0, "%.*s %s: %.*s", (int)m->gid.len, m->gid.data,
+		      wanted_record(req) == TXN_RECORD_COMMIT ? "commit" : "abort",
+		      (int)m->text.len, m->text.data);
+	control_audit_admin(req->connection, "transaction resolved", detail.text);
+}
+
+static void audit_forget(const struct request *req)
+{
+	char *gid = mem_copy(req->message.gid.data, req->message.gid.len);
+
+	control_audit_admin(req->connection, "transaction forgotten", gid);
+	mem_free(gid);
+}
+
 /* Apply an operator's decision. Return false if the request was refused and has been freed. */
 static bool resolve(struct request *req, struct transaction *t)
 {
 	bool is_commit = wanted_record(req) == TXN_RECORD_COMMIT;
 	enum transaction_outcome outcome = transaction_outcome(t);
 
-	if (outcome == (is_commit ? TRANSACTION_COMMITTED : TRANSACTION_ABORTED) ||
-	    transaction_resolve(t, is_commit, req->message.text))
+	if (outcome == (is_commit ? TRANSACTION_COMMITTED : TRANSACTION_ABORTED))
 		return true;
+	if (transaction_resolve(t, is_commit, req->message.text)) {
+		audit_resolve(req);
+		return true;
+	}
 	if (outcome == TRANSACTION_OPEN)
 		refuse(req, EXIT_NO,
 		       "the transaction is not in doubt; hint: run tpc-coord commit or "
@@ -379,6 +418,7 @@ static void forget(struct request *req, const struct txn_entry *known, struct tr
 		       "first");
 		return;
 	}
+	audit_forget(req);
 	decision_log_forget(log, known->number, on_forgotten, req);
 	if (t != NULL)
 		transaction_abandon(t);
@@ -476,17 +516,20 @@ static void on_request(void *arg, struct control_connection *c, struct span byte
 		start(req);
 }
 
-struct service *service_new(struct session *session, const char *path, struct err *err)
+struct service *service_new(struct session *session, const char *path, struct audit *audit,
+			    struct err *err)
 {
 	struct service *s = mem_zalloc(1, sizeof(*s));
 	const struct control_server_config config = { .loop = session_coordinator(session)->loop,
 						      .path = path,
 						      .request_bytes = TXN_REQUEST_BYTES,
 						      .connections_max = CONNECTIONS_MAX,
+						      .audit = audit,
 						      .on_request = on_request,
 						      .arg = s };
 
 	s->session = session;
+	s->audit = audit;
 	s->loop = config.loop;
 	tree_init(&s->transactions);
 	if (control_server_open(&s->server, &config, err) < 0) {
@@ -494,6 +537,29 @@ struct service *service_new(struct session *session, const char *path, struct er
 		return NULL;
 	}
 	return s;
+}
+
+struct backlog service_backlog(const struct service *s)
+{
+	struct backlog backlog = s->unknown;
+
+	for (struct tree_node *n = tree_first(&s->transactions); n != NULL; n = tree_next(n)) {
+		const struct served_transaction *t = n->value;
+
+		backlog_add_transaction(&backlog, t->transaction);
+	}
+	return backlog;
+}
+
+void service_write_metrics(const struct service *s, struct metrics_writer *w)
+{
+	metrics_gauge(w, "active_transactions", "Transactions that have begun and not finished.",
+		      s->transactions.count);
+	metrics_begin(w, "transactions_total", METRICS_COUNTER, "Finished transactions.");
+	common_write_outcomes(w, s->outcomes);
+	metrics_histogram(w, "transaction_duration_seconds",
+			  "Time from the beginning of a transaction until it has finished.",
+			  &s->durations);
 }
 
 void service_stop(struct service *s, loop_fn *on_end, void *arg)

@@ -3,19 +3,31 @@
  * commit or abort it in separate requests. All transactions share the log and the connections of
  * one session.
  *
- *	service = service_new(session, path, &err);
+ *	service = service_new(session, path, audit, &err);
  *	...run the loop...
  *	service_stop(service, on_end, arg);	// aborts undecided transactions
  */
 #ifndef TPC_COORD_SERVICE_H
 #define TPC_COORD_SERVICE_H
 
+#include "coordinator/recovery/backlog.h"
 #include "coordinator/transaction/session.h"
+#include "daemon/audit.h"
 
 struct service;
 
-/* Listen at `path` for this user and root only. On failure, set err and return NULL. */
-struct service *service_new(struct session *session, const char *path, struct err *err);
+/*
+ * Listen at `path` for this user and root only. audit is borrowed, and records resolve and forget
+ * requests and overload. On failure, set err and return NULL.
+ */
+struct service *service_new(struct session *session, const char *path, struct audit *audit,
+			    struct err *err);
+
+/* Return the in-doubt transactions among those that clients have begun. */
+struct backlog service_backlog(const struct service *s);
+
+/* Write the number, outcomes and durations of the transactions that clients have begun. */
+void service_write_metrics(const struct service *s, struct metrics_writer *w);
 
 /*
  * Answer the requests that wait for t. Call this whenever a transaction that the session restored

@@ -7,6 +7,7 @@
 
 #include "base/mem.h"
 #include "client/open/store_open.h"
+#include "coordinator/log/decision_store.h"
 #include "os/clock.h"
 #include "os/log.h"
 #include "report.h"
@@ -18,16 +19,27 @@ enum {
 };
 
 /* Return NULL on failure; err has the reason. */
-static struct store *open_store(const char *url, struct err *err)
+static struct store *open_store(const char *url, struct tls_options tls, struct err *err)
 {
 	struct store *store;
 
-	return store_open(&store, url, DECISION_STORE_TIMEOUT_MS, err) < 0 ? NULL : store;
+	return decision_store_connect(&store, url, tls, err) < 0 ? NULL : store;
 }
 
 static enum exit_code status_of(enum store_result result)
 {
 	return result == STORE_DENIED ? EXIT_DENIED : EXIT_UNAVAILABLE;
+}
+
+enum exit_code store_query_check(const char *url, struct tls_options tls)
+{
+	struct err err;
+	int r = decision_store_check(url, tls, &err);
+
+	if (r == 0)
+		return EXIT_YES;
+	log_error("%s", err.text);
+	return store_open_exit(r);
 }
 
 /* --- The outcome of a name. */
@@ -111,7 +123,7 @@ bool store_query_report_name(const struct store_query_name *q, struct out *out,
 	enum store_result result = STORE_UNAVAILABLE;
 	struct decision_name name;
 	struct err err;
-	struct store *store = open_store(q->url, &err);
+	struct store *store = open_store(q->url, q->tls, &err);
 
 	if (store != NULL)
 		result = decision_read_name(store, span_str(q->gid), &name, &err);
@@ -138,7 +150,7 @@ bool store_query_report_name(const struct store_query_name *q, struct out *out,
 /* --- Abandoned transactions. */
 
 enum exit_code store_query_abandon(const struct txn_entry *t, uint64_t coordinator,
-				   enum txn_record *decision_out)
+				   struct tls_options tls, enum txn_record *decision_out)
 {
 	const struct txn_description *d = &t->description;
 	const struct decision_txn txn = { .coordinator = coordinator, .description = t->bytes };
@@ -146,7 +158,7 @@ enum exit_code store_query_abandon(const struct txn_entry *t, uint64_t coordinat
 	enum store_result result = STORE_UNAVAILABLE;
 	char *url = mem_copy(d->store.data, d->store.len);
 	struct err err;
-	struct store *store = open_store(url, &err);
+	struct store *store = open_store(url, tls, &err);
 
 	if (store != NULL)
 		result = decision_make(store, &txn, false, &record, &err);

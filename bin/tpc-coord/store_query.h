@@ -9,10 +9,15 @@
 #include "base/exit.h"
 #include "client/recipes/decision.h"
 #include "core/txn/txn_table.h"
+#include "net/tls/tls_options.h"
 #include "os/out.h"
+
+/* Call decision_store_check. Return EXIT_YES, or log the error and return its exit status. */
+enum exit_code store_query_check(const char *url, struct tls_options tls);
 
 struct store_query_name {
 	const char *url, *gid; /* the store, and the transaction's name */
+	struct tls_options tls; /* for the store */
 	const char *own_id; /* of the local transaction with this name, or "" */
 	uint64_t plan_hash; /* of the caller's plan; must match that of the named transaction */
 	uint64_t timeout_ms; /* how long to wait for a transaction that is still running */
@@ -42,6 +47,6 @@ bool store_query_report_name(const struct store_query_name *q, struct out *out,
  * EXIT_UNAVAILABLE.
  */
 enum exit_code store_query_abandon(const struct txn_entry *t, uint64_t coordinator,
-				   enum txn_record *decision_out);
+				   struct tls_options tls, enum txn_record *decision_out);
 
 #endif

@@ -5,6 +5,7 @@
 #define TPC_COORD_VERBS_H
 
 #include "cli/opt.h"
+#include "net/tls/tls_options.h"
 
 /* The shared options are macros because static initializers cannot call functions. */
 /* clang-format off */
@@ -16,23 +17,25 @@
  * A store adds latency, so it must be requested explicitly. HOLDFAST_STORE and the configuration
  * file do not enable it.
  */
-#define STORE_OPTION(config) \
+#define STORE_OPTION(config, reloadable) \
 	{ .name = "store", .letter = 's', .kind = OPT_TEXT, .argument = "URL", \
 	  .validate = decision_store_url_validate, .offset = offsetof(struct config, store), \
+	  .is_reloadable = (reloadable), \
 	  .help = "keep decisions in paxosd or etcd, so that any host can recover" }
 
 /*
  * Stores are opened on demand, so HOLDFAST_USER cannot be removed from this process as
  * store_options_hide_credentials does. It is removed from each hook's environment instead.
  */
-#define PASS_CREDENTIALS_OPTION(config) \
+#define PASS_CREDENTIALS_OPTION(config, reloadable) \
 	{ .name = "pass-credentials", .kind = OPT_FLAG, .value = 1, \
-	  .offset = offsetof(struct config, passes_credentials), \
+	  .offset = offsetof(struct config, passes_credentials), .is_reloadable = (reloadable), \
 	  .help = "let hooks inherit the store password in HOLDFAST_USER" }
 
 #define RETAIN_OPTION(config) \
 	{ .name = "retain", .kind = OPT_DURATION, .argument = "TIME", .min = 1000, \
 	  .max = TXN_RETAIN_MS_MAX, .offset = offsetof(struct config, retain_ms), \
+	  .is_reloadable = true, \
 	  .help = "keep names and commit decisions for this long (default: 30d)" }
 /* clang-format on */
 

@@ -66,6 +66,8 @@ struct decision_log {
 	void *record_arg;
 	int error;
 	struct wal_sync sync;
+	uint64_t sync_us; /* duration of that sync; written by the thread that runs it */
+	struct metrics_histogram syncs;
 	struct wal_maintenance maintenance;
 	struct waiter *first, **last; /* ordered by record number */
 	struct loop_timer *timer; /* notifies the waiters after a failure */
@@ -168,8 +170,10 @@ static void fail(void *arg)
 static void run_sync(void *arg)
 {
 	struct decision_log *l = arg;
+	uint64_t start_us = clock_now_us();
 
 	wal_sync_run(&l->sync);
+	l->sync_us = clock_now_us() - start_us;
 }
 
 static void start_sync(struct decision_log *l);
@@ -179,6 +183,7 @@ static void end_sync(void *arg)
 	struct decision_log *l = arg;
 	int r = wal_sync_end(l->wal, &l->sync);
 
+	metrics_observe(&l->syncs, l->sync_us);
 	if (r < 0 && l->error == 0)
 		l->error = r;
 	call_waiters(l, l->sync.number);
@@ -399,7 +404,8 @@ static bool has_unfinished(const struct decision_log *l)
 static void sync_now(struct decision_log *l)
 {
 	while (l->error == 0 && wal_sync_start(l->wal, &l->sync)) {
-		wal_sync_run(&l->sync);
+		run_sync(l);
+		metrics_observe(&l->syncs, l->sync_us);
 		l->error = wal_sync_end(l->wal, &l->sync);
 	}
 }
@@ -492,6 +498,11 @@ void decision_log_close(struct decision_log *l)
 struct txn_table *decision_log_table(struct decision_log *l)
 {
 	return &l->table;
+}
+
+const struct metrics_histogram *decision_log_syncs(const struct decision_log *l)
+{
+	return &l->syncs;
 }
 
 int decision_log_error(const struct decision_log *l)

@@ -15,6 +15,7 @@
 #include "base/err.h"
 #include "coordinator/log/archive.h"
 #include "core/txn/txn_table.h"
+#include "daemon/metrics.h"
 #include "net/loop.h"
 
 struct decision_log;
@@ -66,6 +67,9 @@ void decision_log_close(struct decision_log *l);
  * intervened. It moves to the archive only if it was committed or named.
  */
 struct txn_table *decision_log_table(struct decision_log *l);
+
+/* Return the durations of the log's syncs since it was opened. */
+const struct metrics_histogram *decision_log_syncs(const struct decision_log *l);
 
 /* Return the negative errno with which the log has failed, or 0. */
 int decision_log_error(const struct decision_log *l);

@@ -10,6 +10,7 @@
 #include "base/mem.h"
 #include "client/open/store_open.h"
 #include "os/clock.h"
+#include "os/log.h"
 
 #include "base/banned.h"
 
@@ -24,23 +25,57 @@ struct queued_request {
 
 struct decision_store {
 	struct decision_store *next;
-	struct loop *loop;
+	const struct decision_stores *all;
 	char *url;
 	struct store *store;
+	bool must_reconnect; /* the TLS options have been replaced */
 	struct queued_request *first;
 };
 
 struct decision_stores {
 	struct loop *loop;
+	struct tls_options tls; /* owned */
 	struct decision_store *first;
 };
 
-struct decision_stores *decision_stores_new(struct loop *loop)
+int decision_store_connect(struct store **out, const char *url, struct tls_options tls,
+			   struct err *err)
+{
+	const struct store_settings settings = { .url = url,
+						 .timeout_ms = DECISION_STORE_TIMEOUT_MS,
+						 .tls = tls };
+
+	return store_open_with(out, settings, err);
+}
+
+int decision_store_check(const char *url, struct tls_options tls, struct err *err)
+{
+	const struct store_settings settings = { .url = url,
+						 .timeout_ms = DECISION_STORE_TIMEOUT_MS,
+						 .tls = tls,
+						 .requires_tls = tls_options_is_specified(tls) };
+	struct store *store = NULL;
+	int r = url == NULL ? 0 : store_open_with(&store, settings, err);
+
+	store_free(store);
+	return r;
+}
+
+struct decision_stores *decision_stores_new(struct loop *loop, struct tls_options tls)
 {
 	struct decision_stores *all = mem_zalloc(1, sizeof(*all));
 
 	all->loop = loop;
+	all->tls = tls_options_copy(tls);
 	return all;
+}
+
+void decision_stores_set_tls(struct decision_stores *all, struct tls_options tls)
+{
+	tls_options_release(&all->tls);
+	all->tls = tls_options_copy(tls);
+	for (struct decision_store *s = all->first; s != NULL; s = s->next)
+		s->must_reconnect = true;
 }
 
 static void free_request(struct queued_request *w)
@@ -54,7 +89,9 @@ void decision_stores_free(struct decision_stores *all)
 {
 	struct decision_store *s;
 
-	while (all != NULL && (s = all->first) != NULL) {
+	if (all == NULL)
+		return;
+	while ((s = all->first) != NULL) {
 		all->first = s->next;
 		while (s->first != NULL) {
 			struct queued_request *next = s->first->next;
@@ -66,6 +103,7 @@ void decision_stores_free(struct decision_stores *all)
 		mem_free(s->url);
 		mem_free(s);
 	}
+	tls_options_release(&all->tls);
 	mem_free(all);
 }
 
@@ -85,10 +123,10 @@ struct decision_store *decision_stores_open(struct decision_stores *all, const c
 	for (s = all->first; s != NULL; s = s->next)
 		if (strcmp(s->url, url) == 0)
 			return s;
-	if (store_open(&store, url, DECISION_STORE_TIMEOUT_MS, err) < 0)
+	if (decision_store_connect(&store, url, all->tls, err) < 0)
 		return NULL;
 	s = mem_zalloc(1, sizeof(*s));
-	s->loop = all->loop;
+	s->all = all;
 	s->url = mem_copy(url, strlen(url));
 	s->store = store;
 	s->next = all->first;
@@ -141,6 +179,29 @@ static void run_request(void *arg)
 	}
 }
 
+static void reconnect(struct decision_store *s)
+{
+	struct store *store;
+	struct err err;
+
+	s->must_reconnect = false;
+	if (decision_store_connect(&store, s->url, s->all->tls, &err) < 0) {
+		log_warning("keeping the previous TLS options for a store: %s", err.text);
+		return;
+	}
+	store_free(s->store);
+	s->store = store;
+}
+
+static void on_done(void *arg);
+
+static void start_request(struct decision_store *s)
+{
+	if (s->must_reconnect)
+		reconnect(s);
+	loop_work(s->all->loop, run_request, on_done, s);
+}
+
 static void on_done(void *arg)
 {
 	struct decision_store *s = arg;
@@ -151,7 +212,7 @@ static void on_done(void *arg)
 
 	s->first = w->next;
 	if (s->first != NULL)
-		loop_work(s->loop, run_request, on_done, s);
+		start_request(s);
 	if (w->request.on_answer != NULL)
 		w->request.on_answer(w->request.arg, &reply);
 	free_request(w);
@@ -169,7 +230,7 @@ void decision_store_submit(struct decision_store *s, const struct decision_reque
 		at = &(*at)->next;
 	*at = w;
 	if (s->first == w)
-		loop_work(s->loop, run_request, on_done, s);
+		start_request(s);
 }
 
 int decision_store_list(struct decision_store *s, decision_fn *each, void *arg, struct err *err)

@@ -8,7 +8,9 @@
 #include "base/err.h"
 #include "base/span.h"
 #include "client/recipes/decision.h"
+#include "client/store.h"
 #include "net/loop.h"
+#include "net/tls/tls_options.h"
 
 enum {
 	DECISION_STORE_TIMEOUT_MS = 5000 /* timeout of one request */
@@ -18,8 +20,23 @@ enum {
 struct decision_stores;
 struct decision_store;
 
-/* Create an empty set of stores, whose callbacks run on `loop`. */
-struct decision_stores *decision_stores_new(struct loop *loop);
+/* Open one store for blocking requests. Return 0 or an error of store_open_with. */
+int decision_store_connect(struct store **out, const char *url, struct tls_options tls,
+			   struct err *err) __attribute__((warn_unused_result));
+
+/*
+ * Validate the options --store (NULL: none) and --tls-*, and the files that they need, without
+ * contacting a server. Return 0 or an error of store_open_with, which is -EINVAL for TLS options
+ * with an http:// URL.
+ */
+int decision_store_check(const char *url, struct tls_options tls, struct err *err)
+	__attribute__((warn_unused_result));
+
+/* Create an empty set of stores, whose callbacks run on `loop`. tls is copied. */
+struct decision_stores *decision_stores_new(struct loop *loop, struct tls_options tls);
+
+/* Replace the TLS options, which are copied. Each open store reconnects before its next request. */
+void decision_stores_set_tls(struct decision_stores *all, struct tls_options tls);
 
 /*
  * Close all stores after the loop has stopped. Queued requests are dropped without a callback. NULL

@@ -125,7 +125,7 @@ struct host_takeover *host_takeover_start(const struct host_takeover_options *op
 
 	t->options = *options;
 	tree_init(&t->ids);
-	t->stores = decision_stores_new(options->host.loop);
+	t->stores = decision_stores_new(options->host.loop, options->tls);
 	store = decision_stores_open(t->stores, options->store, &err);
 	if (store == NULL || decision_store_list(store, collect_transaction, t, &err) < 0) {
 		log_error("%s: %s", redact_address(span_str(options->store)).text, err.text);

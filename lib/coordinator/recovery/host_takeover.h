@@ -18,6 +18,7 @@ struct host_takeover;
 struct host_takeover_options {
 	struct participant_host host;
 	const char *store; /* URL of the store */
+	struct tls_options tls; /* for the store */
 	struct decision_log *const *own; /* the logs that are open in this process */
 	size_t own_count;
 	uint64_t timeout_ms; /* timeout of each call to a participant */

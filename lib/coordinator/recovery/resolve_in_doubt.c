@@ -4,6 +4,7 @@
  */
 #include "coordinator/recovery/resolve_in_doubt.h"
 
+#include <poll.h>
 #include <signal.h>
 
 #include "coordinator/recovery/host_takeover.h"
@@ -29,6 +30,7 @@ struct pass {
 	size_t count, sweeping;
 	bool is_swept; /* all participants of all logs answered in an earlier pass */
 	bool is_interrupted;
+	struct backlog taken_over;
 	enum exit_code code;
 };
 
@@ -73,6 +75,34 @@ static void on_signal(void *arg)
 	loop_stop(p->host.loop);
 }
 
+static void on_stop_fd(void *arg, unsigned events)
+{
+	(void)events;
+	on_signal(arg);
+}
+
+static bool is_stop_requested(const struct pass *p)
+{
+	return poll(&(struct pollfd){ .fd = p->config->stop_fd, .events = POLLIN }, 1, 0) > 0;
+}
+
+/* Return the poll of stop_fd, or NULL if signals interrupt the pass. */
+static struct loop_poll *watch_for_stop(struct pass *p)
+{
+	struct loop_poll *stop =
+		p->config->stop_fd < 0
+			? NULL
+			: loop_poll_new(p->host.loop, p->config->stop_fd, on_stop_fd, p);
+
+	if (stop != NULL) {
+		loop_poll_set(stop, LOOP_READABLE);
+	} else {
+		loop_signal(p->host.loop, SIGTERM, on_signal, p);
+		loop_signal(p->host.loop, SIGINT, on_signal, p);
+	}
+	return stop;
+}
+
 static uint64_t inspect_timeout_ms(const struct pass *p)
 {
 	return p->config->timeout_ms < INSPECT_TIMEOUT_MS ? p->config->timeout_ms
@@ -111,7 +141,8 @@ static void find_idle_logs(const struct pass *p, bool is_idle[static LOG_DIRECTO
 
 static void open_logs(struct pass *p, const bool is_idle[static LOG_DIRECTORY_LOGS_MAX])
 {
-	const struct session_options session = { .timeout_ms = p->config->timeout_ms,
+	const struct session_options session = { .tls = p->config->tls,
+						 .timeout_ms = p->config->timeout_ms,
 						 .on_change = on_change,
 						 .arg = p };
 
@@ -146,6 +177,7 @@ static void start_takeover(struct pass *p)
 	struct decision_log *own[LOG_DIRECTORY_LOGS_MAX];
 	const struct host_takeover_options takeover = { .host = p->host,
 							.store = p->config->store,
+							.tls = p->config->tls,
 							.own = own,
 							.own_count = p->count,
 							.timeout_ms = p->config->timeout_ms,
@@ -165,13 +197,21 @@ static void report(void *arg, const struct transaction *t)
 	p->code = exit_worse(p->code, p->config->report(p->config->arg, t));
 }
 
+static void report_taken_over(void *arg, const struct transaction *t)
+{
+	struct pass *p = arg;
+
+	backlog_add_transaction(&p->taken_over, t);
+	report(p, t);
+}
+
 static void close_logs(struct pass *p)
 {
 	const struct transaction *t;
 	size_t waiting;
 	bool is_done = host_takeover_unfinished_count(p->takeover, &waiting) == 0;
 
-	host_takeover_each(p->takeover, report, p);
+	host_takeover_each(p->takeover, report_taken_over, p);
 	p->is_swept = true;
 	for (size_t i = 0; i < p->count; i++) {
 		orphan_sweep_report(p->sweeps[i]);
@@ -199,17 +239,21 @@ static void close_logs(struct pass *p)
 static enum exit_code run_pass(struct pass *p)
 {
 	bool is_idle[LOG_DIRECTORY_LOGS_MAX] = { false };
+	struct loop_poll *stop;
 
 	if (p->config->store != NULL)
-		p->code = store_orphan_sweep(p->config->store, inspect_timeout_ms(p));
+		p->code =
+			store_orphan_sweep(p->config->store, p->config->tls, inspect_timeout_ms(p));
 	else if (p->is_swept)
 		find_idle_logs(p, is_idle);
+	p->is_interrupted = is_stop_requested(p);
+	if (p->is_interrupted)
+		return EXIT_RETRY;
 	p->host.loop = loop_new();
 	p->host.children = child_loop_new(p->host.loop);
 	p->host.sql_pools = &p->sql_pools;
 	p->host.hides_credentials = p->config->store != NULL && !p->config->passes_credentials;
-	loop_signal(p->host.loop, SIGTERM, on_signal, p);
-	loop_signal(p->host.loop, SIGINT, on_signal, p);
+	stop = watch_for_stop(p);
 	p->check_done = loop_timer_new(p->host.loop, check_done, p);
 	open_logs(p, is_idle);
 	start_takeover(p);
@@ -218,6 +262,7 @@ static enum exit_code run_pass(struct pass *p)
 	loop_run(p->host.loop);
 	close_logs(p);
 	tree_release(&p->sql_pools);
+	loop_poll_free(stop);
 	loop_timer_free(p->check_done);
 	loop_free(p->host.loop);
 	return p->code;
@@ -231,5 +276,6 @@ enum exit_code resolve_in_doubt(const struct resolve_in_doubt_options *options,
 
 	state->is_swept = p.is_swept;
 	state->is_interrupted = p.is_interrupted;
+	state->taken_over = p.taken_over;
 	return code;
 }

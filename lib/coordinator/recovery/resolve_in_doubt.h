@@ -14,13 +14,16 @@
 
 #include "base/exit.h"
 #include "coordinator/log/log_directory.h"
+#include "coordinator/recovery/backlog.h"
 #include "coordinator/transaction/transaction.h"
 
 struct resolve_in_doubt_options {
 	const struct log_directory *directory;
 	const char *store; /* URL of the store that holds decisions, or NULL */
+	struct tls_options tls; /* for that store, and for those that the logs name */
 	bool passes_credentials; /* hooks inherit HOLDFAST_USER even if there is a store */
 	uint64_t timeout_ms; /* of each call to a participant */
+	int stop_fd; /* interrupts the pass when it is readable; -1: SIGINT and SIGTERM do */
 	/*
 	 * Required. Called at the end for each transaction that the pass tried to recover. The pass
 	 * combines the results with exit_worse.
@@ -32,14 +35,18 @@ struct resolve_in_doubt_options {
 /* Carried from one pass to the next. It starts as zero. */
 struct resolve_in_doubt_state {
 	bool is_swept; /* all participants answered, so the next pass may skip idle logs */
-	bool is_interrupted; /* SIGINT or SIGTERM stopped the pass */
+	bool is_interrupted; /* the pass was stopped early; see stop_fd */
+	/* The overdue transactions in the store that the pass took over, but did not finish. */
+	struct backlog taken_over;
 };
 
 /*
- * Run one pass on a new event loop, and block until every participant has been tried or SIGINT or
- * SIGTERM arrives. Logs that another process is using are skipped without an error. Return
+ * Run one pass on a new event loop, and block until every participant has been tried or the pass is
+ * interrupted. Logs that another process is using are skipped without an error. Return
  * EXIT_YES, EXIT_RETRY if work remains for another pass, EXIT_MALFORMED if an operator is needed,
  * or the worst status from opening a log or from `report`. Reasons are logged.
+ *
+ * An interruption waits for a store request or a listing in progress, which takes up to 5 seconds.
  */
 enum exit_code resolve_in_doubt(const struct resolve_in_doubt_options *options,
 				struct resolve_in_doubt_state *state);

@@ -4,7 +4,6 @@
 #include "coordinator/recovery/store_orphan_sweep.h"
 
 #include "base/mem.h"
-#include "client/open/store_open.h"
 #include "coordinator/log/decision_store.h"
 #include "coordinator/participant/participant.h"
 #include "coordinator/recovery/inspect.h"
@@ -85,7 +84,7 @@ static enum exit_code resolve_ended(const struct tree *addresses, const struct t
 }
 
 /* An unreachable server causes only a warning: it has no known pending work, and may be retired. */
-enum exit_code store_orphan_sweep(const char *url, uint64_t timeout_ms)
+enum exit_code store_orphan_sweep(const char *url, struct tls_options tls, uint64_t timeout_ms)
 {
 	struct tree addresses = TREE_INIT, ended = TREE_INIT;
 	enum store_result result = STORE_UNAVAILABLE;
@@ -93,7 +92,7 @@ enum exit_code store_orphan_sweep(const char *url, uint64_t timeout_ms)
 	struct err err;
 	struct store *store = NULL;
 
-	if (store_open(&store, url, DECISION_STORE_TIMEOUT_MS, &err) == 0)
+	if (decision_store_connect(&store, url, tls, &err) == 0)
 		result = decision_list_participants(store, add_address, &addresses, &err);
 	if (result == STORE_DONE) {
 		struct inspection s;

@@ -8,6 +8,7 @@
 #include <stdint.h>
 
 #include "base/exit.h"
+#include "net/tls/tls_options.h"
 
 /*
  * Commit or roll back such branches on behalf of all hosts, using the store at `url`. Only shared
@@ -16,6 +17,6 @@
  * store could not be read or a branch could not be resolved, or EXIT_MALFORMED if a branch needs an
  * operator. Reasons are logged. A participant that cannot be listed causes only a warning.
  */
-enum exit_code store_orphan_sweep(const char *url, uint64_t timeout_ms);
+enum exit_code store_orphan_sweep(const char *url, struct tls_options tls, uint64_t timeout_ms);
 
 #endif

@@ -117,7 +117,7 @@ static void start(struct session *s)
 	s->coordinator.store = s->options.store;
 	s->coordinator.logs_failures = s->options.logs_failures;
 	s->coordinator.retain_ms = s->options.retain_ms;
-	s->coordinator.stores = decision_stores_new(s->coordinator.loop);
+	s->coordinator.stores = decision_stores_new(s->coordinator.loop, s->options.tls);
 	restore_unfinished(s);
 }
 
@@ -163,6 +163,14 @@ enum exit_code session_open_log(struct session **out, const struct session_optio
 	start(s);
 	*out = s;
 	return EXIT_YES;
+}
+
+void session_reload(struct session *s, const struct session_options *options)
+{
+	s->coordinator.retain_ms = options->retain_ms;
+	decision_stores_set_tls(s->coordinator.stores, options->tls);
+	for (size_t i = 0; i < s->restored_count; i++)
+		transaction_set_call_timeout(s->restored[i], options->timeout_ms);
 }
 
 void session_stop(struct session *s)

@@ -21,6 +21,7 @@ struct session;
 struct session_options {
 	const char *log; /* log directory; NULL for the user's default */
 	const char *store; /* URL of the store that decides; NULL if the log decides */
+	struct tls_options tls; /* for that store, and for those of restored transactions */
 	/* Let hooks inherit HOLDFAST_USER, which is otherwise hidden from them if store is set. */
 	bool passes_credentials;
 	/*
@@ -46,6 +47,12 @@ enum exit_code session_open(struct session **out, const struct session_options *
 enum exit_code session_open_log(struct session **out, const struct session_options *options,
 				const struct participant_host *host,
 				const struct log_directory *directory, unsigned number);
+
+/*
+ * Adopt tls, retain_ms and timeout_ms from options, and ignore its other members. Calls in progress
+ * and the retention periods of existing transactions do not change.
+ */
+void session_reload(struct session *s, const struct session_options *options);
 
 /*
  * Close the session and free its restored transactions. The caller must have freed its own

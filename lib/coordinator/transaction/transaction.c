@@ -779,6 +779,11 @@ void transaction_abandon(struct transaction *t)
 	advance(t);
 }
 
+void transaction_set_call_timeout(struct transaction *t, uint64_t timeout_ms)
+{
+	t->options.timeout_ms = timeout_ms;
+}
+
 const char *transaction_gid(const struct transaction *t)
 {
 	return t->gid;
@@ -818,6 +823,18 @@ bool transaction_work_is_done(const struct transaction *t)
 {
 	return t->has_begun && t->call_count == 0 && !transaction_is_aborting(t) &&
 	       (t->store == NULL || t->records == NULL);
+}
+
+bool transaction_is_in_doubt(const struct transaction *t)
+{
+	return t->is_unknown ||
+	       (!transaction_is_ended(t) &&
+		(t->is_restored || (t->has_begun && t->txn.state >= TXN_DECIDING)));
+}
+
+uint64_t transaction_begun_ms(const struct transaction *t)
+{
+	return t->begun_ms;
 }
 
 bool transaction_owns_name(const struct transaction *t)

@@ -97,6 +97,9 @@ bool transaction_resolve(struct transaction *t, bool is_commit, struct span reas
 /* End the transaction at an operator's request. Unfinished branches are left as they are. */
 void transaction_abandon(struct transaction *t);
 
+/* Change the timeout of future calls in the second phase. The deadline does not move. */
+void transaction_set_call_timeout(struct transaction *t, uint64_t timeout_ms);
+
 enum transaction_outcome {
 	TRANSACTION_OPEN,
 	TRANSACTION_COMMITTED,
@@ -124,6 +127,15 @@ bool transaction_is_ended(const struct transaction *t);
  * This is also true after an abort has finished, so check transaction_outcome too.
  */
 bool transaction_work_is_done(const struct transaction *t);
+
+/*
+ * Return whether participants may be holding prepared branches while they wait for the outcome: the
+ * transaction is being decided, or is decided or restored but not finished.
+ */
+bool transaction_is_in_doubt(const struct transaction *t);
+
+/* Return when the transaction began, in milliseconds since 1970. */
+uint64_t transaction_begun_ms(const struct transaction *t);
 
 /* Return whether the store has confirmed to this process that this transaction owns its name. */
 bool transaction_owns_name(const struct transaction *t);

@@ -268,7 +268,7 @@ leave_prepared()
 	chmod +x rebel
 	printf 'one exec:./rebel\n\thello\n' >plan
 	mkfifo ready
-	tpc-coord serve --log log --ready-fd 9 9>ready 3>&- &
+	tpc-coord serve --log log --ready-fd 9 9>ready 2>served 3>&- &
 	server=$!
 	read -r _ <ready
 	tpc-coord begin --log log --gid y plan
@@ -283,6 +283,8 @@ leave_prepared()
 	run_tool tpc-coord list --log log
 	assert_output_is ''
 	tpc-coord dump --log log | grep 'resolved.*the file is gone'
+	grep "transaction resolved .*identity=uid:$UID detail=.x abort: the file is gone" served
+	[ "$(grep -c 'audit:' served)" = 2 ] # refused requests have changed nothing
 	kill "$server"
 	wait "$server"
 	run_tool tpc-coord recover --log log

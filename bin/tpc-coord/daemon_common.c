@@ -1,0 +1,121 @@
+/*
+ * Both daemons export the same recovery metrics, so that one set of alerting rules covers them.
+ */
+#include "daemon_common.h"
+
+#include <errno.h>
+#include <sys/stat.h>
+
+#include "base/mem.h"
+#include "base/path.h"
+#include "client/open/config_search.h"
+#include "daemon/metrics_server.h"
+#include "daemon/run.h"
+#include "os/clock.h"
+#include "verbs.h"
+
+#include "base/banned.h"
+
+int common_load_settings(struct daemon_settings **out, struct daemon_settings_spec spec,
+			 struct err *err)
+{
+	static const struct opt_verb *const siblings[] = { &serve_verb, &recover_verb, NULL };
+
+	spec.tool = "tpc-coord";
+	spec.siblings = siblings;
+	return daemon_settings_load(out, &spec, err);
+}
+
+int common_check_store(const char *url, struct tls_options tls, struct tls_expiry *expiry_out,
+		       struct err *err)
+{
+	bool is_https = url != NULL && span_starts(span_str(url), SPAN_LITERAL("https://"));
+	struct tls_credentials_config config = { .is_server = false };
+	struct tls_credentials *credentials = NULL;
+	int r = decision_store_check(url, tls, err);
+
+	/* Without --store, the files are for the stores that the log names. */
+	if (r == 0 && (is_https || tls_options_is_specified(tls)))
+		r = config_search_tls(&config.files, tls, err);
+	if (r == 0 && tls_options_is_specified(config.files))
+		r = tls_credentials_open(&credentials, &config, err);
+	if (r == 0)
+		*expiry_out = credentials == NULL ? (struct tls_expiry){ .cert_s = 0 }
+						  : tls_credentials_expiry(credentials);
+	tls_credentials_free(credentials);
+	tls_options_release(&config.files);
+	return r;
+}
+
+static int check_directory(const char *path)
+{
+	struct stat st;
+
+	return stat(path, &st) < 0 ? -errno : S_ISDIR(st.st_mode) ? 0 : -ENOTDIR;
+}
+
+enum exit_code common_check_rest(const struct daemon_settings *settings, const char *dir,
+				 bool may_create, const char *metrics)
+{
+	struct err err;
+	int r = dir == NULL ? 0 : check_directory(dir);
+
+	if (r == -ENOENT && may_create) {
+		char *parent = path_dir(dir);
+
+		r = check_directory(parent);
+		mem_free(parent);
+	}
+	if (r < 0)
+		(void)err_wrap(&err, err_set_errno(&err, r), "--log %s", dir);
+	else
+		r = metrics_server_check(metrics, &err);
+	return r < 0 ? daemon_fail(daemon_settings_locate(settings, r, &err), &err) : EXIT_YES;
+}
+
+void common_count_pass(struct recovery_metrics *m, uint64_t started_us, bool is_complete)
+{
+	metrics_observe(&m->pass_durations, clock_now_us() - started_us);
+	if (is_complete) {
+		m->complete_passes++;
+		m->last_complete_ms = clock_wall_ms();
+	} else {
+		m->incomplete_passes++;
+	}
+}
+
+void common_write_outcomes(const struct metrics_writer *w,
+			   const uint64_t counts[static TRANSACTION_UNKNOWN + 1])
+{
+	for (int i = TRANSACTION_COMMITTED; i <= TRANSACTION_UNKNOWN; i++)
+		metrics_sample(w,
+			       &(struct metrics_label){ "outcome", transaction_outcome_names[i] },
+			       1, counts[i]);
+}
+
+void common_write_metrics(const struct recovery_metrics *m, struct metrics_writer *w)
+{
+	uint64_t now_ms = clock_wall_ms(), oldest_ms = m->backlog.oldest_ms;
+
+	metrics_gauge(w, "in_doubt_transactions",
+		      "Transactions whose participants may be waiting for the outcome.",
+		      m->backlog.in_doubt);
+	metrics_begin(w, "in_doubt_oldest_age_seconds", METRICS_GAUGE,
+		      "Time since the oldest in-doubt transaction began.");
+	metrics_sample_seconds(
+		w, NULL, 0, oldest_ms == 0 || oldest_ms > now_ms ? 0 : (now_ms - oldest_ms) * 1000);
+	metrics_gauge(w, "mixed_transactions",
+		      "Transactions with a heuristic outcome that await an operator.",
+		      m->backlog.mixed);
+	metrics_begin(w, "recovered_transactions_total", METRICS_COUNTER,
+		      "Transactions of other processes that recovery has finished.");
+	common_write_outcomes(w, m->recovered);
+	metrics_begin(w, "recovery_passes_total", METRICS_COUNTER, "Finished recovery passes.");
+	metrics_sample(w, &(struct metrics_label){ "result", "success" }, 1, m->complete_passes);
+	metrics_sample(w, &(struct metrics_label){ "result", "failure" }, 1, m->incomplete_passes);
+	metrics_histogram(w, "recovery_pass_duration_seconds", "Time taken by each recovery pass.",
+			  &m->pass_durations);
+	metrics_gauge(w, "recovery_last_success_timestamp_seconds",
+		      "End of the last recovery pass that left no work, or 0.",
+		      m->last_complete_ms / 1000);
+}

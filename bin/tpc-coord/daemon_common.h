@@ -1,0 +1,51 @@
+/*
+ * What serve and recover --every have in common: the configuration file, its validation, and the
+ * metrics of recovery.
+ */
+#ifndef TPC_COORD_DAEMON_COMMON_H
+#define TPC_COORD_DAEMON_COMMON_H
+
+#include "coordinator/recovery/backlog.h"
+#include "daemon/config_file.h"
+#include "net/tls/tls_credentials.h"
+
+/* The prefix of metric names. */
+#define COMMON_METRICS_TOOL "tpc_coord"
+
+/* Load tpc-coord.conf, after filling in spec.tool and spec.siblings. See daemon_settings_load. */
+int common_load_settings(struct daemon_settings **out, struct daemon_settings_spec spec,
+			 struct err *err) __attribute__((warn_unused_result));
+
+/*
+ * Validate --store (NULL: none) and the TLS files, and store the expiry times of the files.
+ * Return 0 or a negative errno for store_open_exit.
+ */
+int common_check_store(const char *url, struct tls_options tls, struct tls_expiry *expiry_out,
+		       struct err *err) __attribute__((warn_unused_result));
+
+/*
+ * Complete --check-config: validate the log directory and the metrics address, either of which may
+ * be NULL, without creating or binding them. Log any error, and return the exit status.
+ */
+enum exit_code common_check_rest(const struct daemon_settings *settings, const char *dir,
+				 bool may_create, const char *metrics);
+
+/* The state of recovery. It starts zeroed. */
+struct recovery_metrics {
+	struct backlog backlog;
+	uint64_t recovered[TRANSACTION_UNKNOWN + 1]; /* finished transactions, by outcome */
+	uint64_t complete_passes, incomplete_passes;
+	uint64_t last_complete_ms; /* since 1970; 0: never */
+	struct metrics_histogram pass_durations;
+};
+
+/* Count a pass that began at started_us (clock_now_us) and has just ended. */
+void common_count_pass(struct recovery_metrics *m, uint64_t started_us, bool is_complete);
+
+/* Write the samples of the current metric: one for each outcome of a finished transaction. */
+void common_write_outcomes(const struct metrics_writer *w,
+			   const uint64_t counts[static TRANSACTION_UNKNOWN + 1]);
+
+void common_write_metrics(const struct recovery_metrics *m, struct metrics_writer *w);
+
+#endif

@@ -1,0 +1,43 @@
+/*
+ * The parts of tpc-coord recover that a single pass (recover.c) and the service
+ * (recover_service.c) share.
+ */
+#ifndef TPC_COORD_RECOVER_H
+#define TPC_COORD_RECOVER_H
+
+#include "coordinator/recovery/resolve_in_doubt.h"
+#include "daemon/config_file.h"
+
+struct recover_config {
+	uint64_t timeout_ms, every_ms; /* every_ms is 0 for a single pass */
+	const char *log, *store;
+	struct tls_options tls;
+	struct daemon_options daemon;
+	int is_json;
+	int passes_credentials;
+};
+
+/* The input and the results of a pass. The results accumulate if it is run again. */
+struct recover_pass {
+	const struct recover_config *config;
+	const struct log_directory *directory;
+	int stop_fd; /* see struct resolve_in_doubt_options */
+	struct out *out;
+	struct resolve_in_doubt_state state;
+	uint64_t recovered[TRANSACTION_UNKNOWN + 1]; /* finished transactions, by outcome */
+};
+
+/* Run a pass, print a line for each of its transactions, and return its exit status. */
+enum exit_code recover_run_pass(struct recover_pass *pass);
+
+struct recover_service_config {
+	struct daemon_settings *settings; /* its values are a struct recover_config */
+	const struct log_directory *directory;
+	struct tls_expiry expiry; /* of the TLS files at start-up */
+	struct out *out;
+};
+
+/* Run passes until SIGTERM or SIGINT arrives or the output fails, and return the exit status. */
+enum exit_code recover_service_run(const struct recover_service_config *config);
+
+#endif

@@ -1,0 +1,76 @@
+# Prometheus alerting rules for tpc-coord serve and tpc-coord recover --every.
+# Add a rule on `up` for the scrape job, to learn of a daemon that is down.
+groups:
+  - name: tpc-coord
+    rules:
+      - alert: TpcCoordTransactionInDoubt
+        expr: tpc_coord_in_doubt_oldest_age_seconds > 300
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: "A transaction of {{ $labels.instance }} is in doubt, and began over 5 minutes ago."
+          description: "Its participants hold locks. Run tpc-coord list to see the reason."
+      - alert: TpcCoordMixedOutcome
+        expr: tpc_coord_mixed_transactions > 0
+        labels:
+          severity: critical
+        annotations:
+          summary: "A transaction of {{ $labels.instance }} has a heuristic outcome."
+          description: "Find it with tpc-coord list, repair the data, and run tpc-coord forget."
+      - alert: TpcCoordRecoveredMixedOutcome
+        expr: increase(tpc_coord_recovered_transactions_total{outcome="mixed"}[1h]) > 0
+        labels:
+          severity: critical
+        annotations:
+          summary: "Recovery on {{ $labels.instance }} has found a heuristic outcome."
+          description: "If another host began the transaction, only the output of recover names it."
+      - alert: TpcCoordRecoveryFailing
+        expr: time() - tpc_coord_recovery_last_success_timestamp_seconds > 600
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }} has had no successful recovery pass for over 10 minutes."
+          description: "A participant or the store is unavailable, or a branch needs an operator. Run tpc-coord orphans."
+      - alert: TpcCoordLogFailed
+        expr: tpc_coord_log_failed == 1
+        labels:
+          severity: critical
+        annotations:
+          summary: "{{ $labels.instance }} cannot use its decision log."
+          description: "No transaction can commit. See DAMAGED LOGS in tpc-coord-recover(1)."
+      - alert: TpcCoordSlowDisk
+        expr: histogram_quantile(0.99, rate(tpc_coord_log_fsync_duration_seconds_bucket[5m])) > 0.5
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The log disk of {{ $labels.instance }} is slow."
+          description: "Participants hold their locks while a decision is synced."
+      - alert: TpcCoordCertificateExpiring
+        expr: >-
+          tpc_coord_tls_expiry_timestamp_seconds{file!="crl"} - time() < 14 * 86400
+          or tpc_coord_tls_expiry_timestamp_seconds{file="crl"} - time() < 86400
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The TLS file ({{ $labels.file }}) of {{ $labels.instance }} is about to expire."
+          description: "Renew the file and send SIGHUP."
+      - alert: TpcCoordReloadFailed
+        expr: tpc_coord_config_last_reload_successful == 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }} could not reload its configuration."
+          description: "It still uses the old one. Run the daemon with --check-config."
+      - alert: TpcCoordRestartRequired
+        expr: tpc_coord_config_restart_required == 1
+        for: 1h
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }} has changed settings that need a restart."
+          description: "Its log names the settings."
