@@ -1,0 +1,281 @@
+#!/usr/bin/env bats
+# hbmon watch as a daemon: its configuration file, reload, TLS, audit log and metrics.
+# shellcheck disable=SC2154,SC2030,SC2031 # set by run; each test has its own pids
+# shellcheck disable=SC2016 # the variables of hooks are expanded by their own shell
+
+bats_require_minimum_version 1.5.0
+load ../../lib/common
+load ../../lib/hbmon
+load ../../lib/metrics
+load ../../lib/tls
+
+# start LINE...: start a monitor with these lines as its configuration file.
+start()
+{
+	metrics=127.0.0.1:$(free_port)
+	printf '%s\n' "$@" >conf
+	watch --config conf --metrics "$metrics"
+}
+
+has_reloads()
+{
+	[ "$(grep -cE 'config"?[:,].*(reloaded|reload failed)' log)" -ge "$1" ]
+}
+
+# reload LINE...: replace the configuration file, and wait until the monitor has tried to load it.
+reload()
+{
+	printf '%s\n' "$@" >conf
+	kill -HUP "$watcher"
+	reloads=$((${reloads:-0} + 1))
+	wait_until 60 has_reloads "$reloads"
+}
+
+# exports PATTERN: succeed if a whole line of the metrics matches.
+exports()
+{
+	curl -sf "http://$metrics/metrics" | grep -x "hbmon_$1" >/dev/null
+}
+
+# send_as NAME MONITOR-KEY
+send_as()
+{
+	(umask 077 && hbmon key -k "$2" "$1" >"$1.$2")
+	send "$1" -k "$1.$2" --interval 100ms
+}
+
+# start_tls_receiver NAME CA: start an HTTPS server at $url, which lists its requests in `received`.
+start_tls_receiver()
+{
+	local port
+
+	port=$(free_port)
+	url=https://127.0.0.1:$port/
+	python3 "$HOLDFAST_SOURCE/tests/lib/tls_receiver.py" "$port" "$@" >received 2>receiver.log \
+		3>&- 4>&- &
+	pids+=("$!")
+	wait_until 60 grep -q ready received
+}
+
+@test "hbmon: --check-config validates all files, also while the monitor runs" {
+	local status_wanted line message
+
+	mkdir state
+	make_key key
+	echo 'web zone' >bad.peers
+	start 'state = state' 'key-file = key'
+	run_tool hbmon watch --config conf --check-config --listen "$monitor" --metrics "$metrics"
+	assert_status 0
+	assert_output_is ''
+	assert_stderr_is ''
+	while IFS='|' read -r status_wanted line message; do
+		printf '%s\n' '# a comment' "$line" >other
+		run_tool hbmon watch --config other --check-config
+		assert_status "$status_wanted"
+		assert_stderr_has "$message"
+	done <<-'END'
+		64|detect = soon|other:2:
+		64|canary = router|other:2:
+		64|quorum = 2|other:2: --quorum requires --observers
+		64|observers = mon1|expected HOST:PORT
+		64|listen = 0.0.0.0:7788|requires --key-file
+		64|http = nowhere|--http nowhere
+		64|tls-client-auth = required|requires --http and --tls-cert
+		65|peers = bad.peers|line 1
+		66|key-file = missing|missing
+		66|tls-ca = missing|missing
+		66|state = missing|--state missing
+	END
+}
+
+@test "hbmon: a reload keeps senders and queued events, and gives them the new hook" {
+	start 'hook = exit 75'
+	send web
+	hbmon send -n db "$monitor" -- false || :
+	wait_until 60 has db down exit:1
+	wait_until 60 has web hook exit:75
+	hbmon set -l "$monitor" web maintenance=on
+	exports 'actions_left{action="hook"} 3'
+	reload 'hook = echo "$HBMON_NAME $HBMON_STATE" >>hooks' 'log-format = json' 'name = other'
+	wait_until 60 exports 'actions_left{action="hook"} 0'
+	[ "$(sort -s -k 1,1 hooks | paste -s -d ,)" = 'db up,db down,web up' ]
+	hbmon status -l "$monitor" web | grep -q maintenance
+	[ "$(grep -c $'web\tup\tunknown' events)" = 1 ]
+	grep -q '^{.*restart required.*"name"' log
+	run -1 grep -q '^{' events
+}
+
+@test "hbmon: a reload adds actions for a current failure, and ends the retries of removed ones" {
+	start 'webhook = http://127.0.0.1:1/'
+	hbmon send -n db "$monitor" -- false || :
+	wait_until 60 has db down exit:1
+	wait_until 60 exports 'actions_left{action="webhook"} 2'
+	reload 'escalate = 0s:echo first >>steps' 'restart = touch restarted' 'repeat = 1s'
+	wait_until 60 test -e restarted
+	wait_until 60 has db escalate:1 exit:0
+	wait_until 60 exports 'actions_left{action="webhook"} 0'
+	wait_until 60 grep -q $'db\tdown\tdown' events
+	reload 'escalate = 0s:echo again >>steps,0s:echo second >>steps'
+	wait_until 60 has db escalate:2 exit:0
+	[ "$(paste -s -d , steps)" = first,second ]
+	[ "$(grep -c $'db\twebhook\tdown' events)" = 1 ]
+}
+
+@test "hbmon: a hook that a reload adds does not run for earlier events after a restart" {
+	mkdir state
+	start 'state = state'
+	hbmon send -n db "$monitor" -- false || :
+	wait_until 60 has db down exit:1
+	reload 'state = state' 'hook = echo "$HBMON_NAME" >>hooks'
+	kill "$watcher"
+	wait "$watcher"
+	rm ready
+	watch --config conf
+	send web
+	wait_until 60 has web hook exit:0
+	kill "$watcher"
+	wait "$watcher"
+	assert_file_is hooks web
+}
+
+@test "hbmon: a failed reload changes nothing" {
+	make_key key
+	echo 'web zone' >bad.peers
+	start 'hook = echo old >>hooks'
+	reload 'hook = echo new >>hooks' 'key-file = key' 'peers = bad.peers'
+	grep -q 'reload failed.*bad.peers' log
+	exports 'config_last_reload_successful 0'
+	send web
+	wait_until 60 has web hook exit:0
+	assert_file_is hooks old
+}
+
+@test "hbmon: a reload cannot remove the key of a monitor that faces the network" {
+	make_key key
+	monitor=0.0.0.0:${monitor#*:}
+	start 'key-file = key'
+	reload ''
+	grep -q 'reload failed.*requires --key-file' log
+}
+
+@test "hbmon: a reload rotates the key, and locks out a sender whose key was removed" {
+	make_key old
+	make_key new
+	start 'key-file = old' 'detect = 1h'
+	send_as stale old
+	wait_until 60 has stale up heard
+	reload 'key-file = new' 'old-key-file = old' 'detect = 1h'
+	send_as fresh new
+	wait_until 60 has fresh up heard
+	exports 'heartbeats_rejected_total{reason="unauthenticated"} 0'
+	reload 'key-file = new' 'detect = 1s'
+	wait_until 60 grep -q $'stale\tdown' events
+	grep -q 'key is not derived.* address=127.0.0.1:[0-9]* identity=stale' log
+	run -1 grep -q 'identity=fresh' log
+}
+
+@test "hbmon: a sender that a reload adds to the peers file is missed, despite further reloads" {
+	: >peers
+	start 'peers = peers' 'detect = 100ms'
+	echo 'web zone=east' >peers
+	reload 'peers = peers' 'detect = 100ms'
+	run -1 has web down missed
+	reload 'peers = peers' 'detect = 1h'
+	wait_until 60 has web down missed
+}
+
+@test "hbmon: the audit log has rejected heartbeats and the user behind each change" {
+	start ''
+	send web
+	wait_until 60 has web up heard
+	hbmon set -l "$monitor" web maintenance=on until=+1m
+	grep -q "audit: operator request .*identity=uid:$UID detail=\"maintain 60000 web\"" log
+	for _ in {1..50}; do
+		echo garbage >"/dev/udp/${monitor/://}"
+	done
+	wait_until 60 exports 'heartbeats_rejected_total{reason="malformed"} 50'
+	kill "$watcher"
+	wait "$watcher"
+	grep -q 'audit: malformed heartbeat address=127.0.0.1:' log
+	[ "$(grep -c 'malformed heartbeat' log)" -lt 25 ]
+}
+
+@test "hbmon: the page requires a valid client certificate, and a reload replaces the TLS files" {
+	local page
+	local -a client=(curl -sf --cacert ca.pem --cert anna.pem --key anna.key)
+
+	make_ca ca
+	make_certificate ca mon mon
+	make_certificate ca anna anna
+	page=127.0.0.1:$(free_port)
+	start "http = $page"
+	curl -sf "http://$page/readyz"
+	set -- "http = $page" 'tls-ca = ca.pem' 'tls-cert = mon.pem' 'tls-key = mon.key'
+	reload "$@" 'allow-plaintext = yes'
+	curl -sf "http://$page/livez"
+	reload "$@"
+	[[ $(curl -s "http://$page/") == *'requires TLS'* ]]
+	run ! curl -sf --cacert ca.pem "https://$page/"
+	[[ $("${client[@]}" "https://$page/") == *'<h1'* ]]
+	[[ $("${client[@]}" "https://$page/metrics") == *'timestamp_seconds{file="cert"}'* ]]
+	[ "$(curl -s -o /dev/null -w '%{http_code}' "http://$metrics/")" = 404 ]
+	make_crl ca anna
+	reload "$@" 'tls-crl = ca.crl'
+	run ! "${client[@]}" "https://$page/"
+	wait_until 60 grep -q 'audit: TLS connection refused.*identity=anna.*revoked' log
+	make_ca next
+	make_certificate next mon mon
+	reload "$@" 'tls-client-auth = none'
+	curl -sf --cacert next.pem "https://$page/readyz"
+}
+
+@test "hbmon: a private CA for the page does not prevent a public webhook" {
+	make_ca ca
+	make_ca public
+	make_certificate ca mon mon
+	make_certificate public hook hook
+	make_crl ca
+	start_tls_receiver hook ca
+	set -- "http = 127.0.0.1:$(free_port)" 'tls-ca = ca.pem' 'tls-cert = mon.pem' \
+		'tls-key = mon.key' 'tls-crl = ca.crl' "webhook = $url"
+	SSL_CERT_FILE=public.pem start "$@"
+	send web
+	wait_until 60 grep -q -e 'use --webhook-public' log
+	reload "$@" 'webhook-public = yes'
+	wait_until 60 has web webhook status:204
+	assert_file_is received $'ready\nPOST -'
+}
+
+@test "hbmon: the webhook and the canary use the TLS options" {
+	make_ca ca
+	make_certificate ca mon mon
+	make_certificate ca hook hook
+	start_tls_receiver hook ca
+	start 'tls-ca = ca.pem' 'tls-cert = mon.pem' 'tls-key = mon.key' "webhook = $url" \
+		"canary = $url" 'detect = 1s'
+	send web --interval 100ms
+	wait_until 60 grep -q 'POST mon' received
+	kill -STOP "$sender"
+	wait_until 60 grep -q 'GET mon' received
+	kill -CONT "$sender"
+}
+
+@test "hbmon: the metrics are valid and documented, and a stopping monitor is not ready" {
+	mkdir state
+	mkfifo release
+	start 'state = state' 'hook = [ "$HBMON_NAME" = web ] || { : >started; cat release; }'
+	send web
+	wait_until 60 exports 'action_duration_seconds_count{action="hook"} 1'
+	exports 'journal_fsync_duration_seconds_count [1-9][0-9]*'
+	curl -sf "http://$metrics/metrics" >scraped
+	assert_metrics_match_manual scraped hbmon-watch.1 hbmon
+	send db
+	wait_until 60 test -e started
+	curl -sf "http://$metrics/readyz"
+	kill "$watcher"
+	wait_until 60 grep -q 'waiting for hooks' log
+	[ "$(curl -s "http://$metrics/readyz")" = 'not ready: shutting down' ]
+	exports 'actions_left{action="hook"} 1'
+	: >release
+	wait "$watcher"
+}
