@@ -277,6 +277,28 @@ void action_queue_cancel(struct action_queue *s, struct span name)
 		retry_now(a);
 }
 
+/* Return the event that stands for all completed actions of a sender in the journal. */
+static struct event completion_of(const struct action_slot *a)
+{
+	return (struct event){ .name = a->name,
+			       .kind = a->owner->config.kind,
+			       .step = a->owner->config.step,
+			       .number = a->last_completed,
+			       .is_done = true };
+}
+
+void action_queue_skip(struct action_queue *s, struct span name, uint64_t number)
+{
+	struct action_slot *a = find_or_add_slot(s, name);
+	struct event end;
+
+	if (a->first != NULL || number <= a->last_completed)
+		return;
+	a->last_completed = number;
+	end = completion_of(a);
+	journal_store(s->config.journal, &end);
+}
+
 bool action_queue_has_pending(const struct action_queue *s, struct span name)
 {
 	const struct action_slot *a = find(s, name);
@@ -350,11 +372,7 @@ static void list_completed(void *arg, event_fn *each, void *each_arg)
 	const struct action_queue *s = arg;
 
 	for (size_t i = 0; i < s->names.count; i++) {
-		struct event end = { .name = s->all[i]->name,
-				     .kind = s->config.kind,
-				     .step = s->config.step,
-				     .number = s->all[i]->last_completed,
-				     .is_done = true };
+		struct event end = completion_of(s->all[i]);
 
 		if (end.number > 0)
 			each(each_arg, &end);

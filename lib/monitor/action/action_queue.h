@@ -94,6 +94,12 @@ void action_queue_add(struct action_queue *s, struct event *e);
 /* Skip any further attempts at this sender's first event. A running attempt is not interrupted. */
 void action_queue_cancel(struct action_queue *s, struct span name);
 
+/*
+ * Record that a sender's events up to this number need no action, so that a restart does not queue
+ * them. Do nothing if the sender has pending actions.
+ */
+void action_queue_skip(struct action_queue *s, struct span name, uint64_t number);
+
 /* Return whether an action is running or queued for this sender. */
 bool action_queue_has_pending(const struct action_queue *s, struct span name);
 

@@ -37,6 +37,7 @@ struct dispatch {
 	struct escalation *escalation;
 	struct hmac *prepared_key; /* read by dispatch_prepare; may be NULL */
 	struct action_stats stats[KINDS];
+	bool has_hook, has_webhook; /* in the current configuration */
 	/* These are NULL until they are needed. */
 	struct child_loop *children;
 	struct http_loop *http;
@@ -159,6 +160,22 @@ static void set_webhook(struct dispatch *d, const struct dispatch_config *c)
 	d->prepared_key = NULL;
 }
 
+static void skip_subject(void *arg, struct subject *s)
+{
+	action_queue_skip(arg, span_str(subject_name(s)), subject_last_event(s).number);
+}
+
+/* A restart would otherwise take the events from before an action was added for unfinished. */
+static void skip_earlier_events(struct dispatch *d, const struct dispatch_config *c)
+{
+	if (c->hook != NULL && !d->has_hook)
+		subject_table_each(d->context.subjects, skip_subject, d->queues[HOOK]);
+	if (c->webhook != NULL && !d->has_webhook)
+		subject_table_each(d->context.subjects, skip_subject, d->queues[WEBHOOK]);
+	d->has_hook = c->hook != NULL;
+	d->has_webhook = c->webhook != NULL;
+}
+
 /* Read the webhook's key, if there is one, into *key_out. */
 static int read_webhook_files(const struct dispatch_config *c, struct hmac **key_out,
 			      struct err *err)
@@ -207,6 +224,7 @@ void dispatch_adopt(struct dispatch *d, const struct dispatch_config *c)
 		set_command(d, HOOK, span_str(c->hook), c->hook_timeout_ms);
 	if (c->webhook != NULL)
 		set_webhook(d, c);
+	skip_earlier_events(d, c);
 	if (c->restart != NULL) {
 		set_command(d, RESTART, span_str(c->restart), c->hook_timeout_ms);
 		escalation.restart = d->queues[RESTART];

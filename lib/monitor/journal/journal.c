@@ -275,6 +275,12 @@ int journal_open(struct journal *j, const char *directory, struct err *err)
 	return 0;
 }
 
+void journal_store(struct journal *j, const struct event *e)
+{
+	if (j->log != NULL)
+		(void)append_event(j, e); /* nothing waits for it */
+}
+
 bool journal_is_idle(const struct journal *j)
 {
 	return j->log == NULL || event_log_is_idle(j->log);

@@ -66,6 +66,9 @@ void journal_subscribe(struct journal *j, const struct journal_subscriber *subsc
 int journal_open(struct journal *j, const char *directory, struct err *err)
 	__attribute__((warn_unused_result));
 
+/* Store an event for the next start's on_replay, without delivering it to any subscriber now. */
+void journal_store(struct journal *j, const struct event *e);
+
 /* Free the journal, which may be NULL. The loop must have no background work. */
 void journal_free(struct journal *j);
 
