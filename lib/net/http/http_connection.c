@@ -72,6 +72,7 @@ void http_connection_release(struct http_connection *c)
 	assert(!c->is_taking);
 	buf_release(&c->in);
 	buf_release(&c->out);
+	mem_free(c->origin);
 	mem_free(c);
 }
 
@@ -257,6 +258,7 @@ static void refuse(struct http_connection *c)
 	c->state = HTTP_HANDLING;
 	c->is_last = true;
 	c->is_head = false;
+	mem_free(c->origin);
 	c->origin = NULL;
 	c->request = (struct http_request){ .connection = c };
 	c->owner->on_request(c, SPAN_LITERAL(""));

@@ -64,7 +64,7 @@ struct http_connection {
 	bool is_refused; /* TLS has failed, and that has been reported */
 	enum http_state state;
 	bool is_taking; /* parse_requests is running further up the stack */
-	const char *origin; /* the matching entry of the allowed origins, or NULL */
+	char *origin; /* a copy of the matching entry of the allowed origins, or NULL */
 	bool is_last; /* close after the current response */
 	bool is_bare; /* HTTP/1.0: streams are not chunked */
 	bool is_head; /* HEAD request: the response has no body */

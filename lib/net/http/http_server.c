@@ -63,8 +63,11 @@ size_t http_server_waiting(const struct http_server *server)
 	return count;
 }
 
-/* Return the configured entry that allows this origin, or NULL. */
-static const char *allowed_origin(const struct http_server *s, struct span origin)
+/*
+ * Return a copy of the configured entry that allows this origin, or NULL. The configuration may
+ * change before the response is sent.
+ */
+static char *allowed_origin(const struct http_server *s, struct span origin)
 {
 	const struct opt_texts *origins = s->config.origins;
 
@@ -72,7 +75,7 @@ static const char *allowed_origin(const struct http_server *s, struct span origi
 		const char *allowed = origins->items[i];
 
 		if (strcmp(allowed, "*") == 0 || span_equal(span_str(allowed), origin))
-			return allowed;
+			return mem_copy(allowed, strlen(allowed));
 	}
 	return NULL;
 }
@@ -106,6 +109,7 @@ static void on_request(struct http_connection *c, struct span origin)
 		refuse_plaintext(c);
 		return;
 	}
+	mem_free(c->origin);
 	c->origin = allowed_origin(server_of(c), origin);
 	c->request.is_anonymous = status != 0 || (origin.len > 0 && c->origin == NULL);
 	if (status == 413 && config->on_too_large != NULL)

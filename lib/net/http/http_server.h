@@ -92,7 +92,7 @@ struct http_server_config {
 	/*
 	 * Allowed values of the Origin header, such as "http://localhost:3000"; "*" allows all.
 	 * Other origins get status 403, so that a web page cannot use its visitor's access to the
-	 * server.
+	 * server. The list and its strings may change at any time.
 	 */
 	const struct opt_texts *origins; /* NULL: none */
 	/*
