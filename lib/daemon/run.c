@@ -89,6 +89,8 @@ enum exit_code daemon_exit_status(int error)
 	case -EHOSTUNREACH:
 	case -ELIBACC: /* an optional shared library is not installed */
 		return EXIT_UNAVAILABLE;
+	case -EKEYEXPIRED: /* the certificate of the daemon has expired */
+		return EXIT_DENIED;
 	default:
 		return exit_from_errno(error);
 	}
