@@ -53,6 +53,8 @@ static const struct explanation rejections[] = {
 	{ ALERT(SSL_AD_CERTIFICATE_UNKNOWN), " refused our certificate" },
 	{ ALERT(SSL_AD_DECRYPT_ERROR), " refused our certificate: a signature does not verify" },
 	{ ALERT(SSL_AD_ACCESS_DENIED), " denied access" },
+	{ ALERT(SSL_AD_HANDSHAKE_FAILURE),
+	  " refused the handshake: it expects a shared key, or has no cipher in common" },
 	{ 0, NULL },
 };
 
@@ -70,8 +72,6 @@ static const struct explanation mismatches[] = {
 	{ ALERT(SSL_AD_NO_APPLICATION_PROTOCOL),
 	  " serves a different application protocol (ALPN)" },
 	{ ALERT(SSL_AD_PROTOCOL_VERSION), " supports neither TLS 1.2 nor TLS 1.3" },
-	{ ALERT(SSL_AD_HANDSHAKE_FAILURE),
-	  " refused the handshake: it expects a shared key, or has no cipher in common" },
 	{ 0, NULL },
 };
 
