@@ -4,7 +4,9 @@
 #include "net/unix_socket.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <stdbool.h>
+#include <stdio.h>
 #include <string.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
@@ -19,16 +21,24 @@ enum {
 	BACKLOG = 128
 };
 
+int unix_socket_check_path(const char *path, struct err *err)
+{
+	struct sockaddr_un name;
+
+	if (path[0] == '\0' || strlen(path) >= sizeof(name.sun_path))
+		return err_set(err, -ENAMETOOLONG, "%s: a socket path must be 1 to %zu bytes long",
+			       path, sizeof(name.sun_path) - 1);
+	return 0;
+}
+
 static int open_socket(const char *path, int flags, struct sockaddr_un *name, struct err *err)
 {
-	size_t size = strlen(path);
-	int fd;
+	int r = unix_socket_check_path(path, err), fd;
 
 	*name = (struct sockaddr_un){ .sun_family = AF_UNIX };
-	if (size == 0 || size >= sizeof(name->sun_path))
-		return err_set(err, -ENAMETOOLONG, "%s: a socket path must be 1 to %zu bytes long",
-			       path, sizeof(name->sun_path) - 1);
-	memcpy(name->sun_path, path, size);
+	if (r < 0)
+		return r;
+	memcpy(name->sun_path, path, strlen(path));
 	fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | flags, 0);
 	return fd < 0 ? err_set_errno(err, -errno) : fd;
 }
@@ -106,6 +116,32 @@ int unix_socket_listen(const char *path, struct err *err)
 int unix_socket_listen_public(const char *path, struct err *err)
 {
 	return listen_at(path, 0666, err);
+}
+
+/* fchmod does not accept an O_PATH descriptor, but chmod accepts its name in /proc. */
+static int set_mode(int fd, mode_t mode)
+{
+	char name[sizeof("/proc/self/fd/4294967295")];
+	struct stat file;
+
+	if (fstat(fd, &file) < 0)
+		return -errno;
+	if (!S_ISSOCK(file.st_mode) || file.st_uid != geteuid() || file.st_nlink != 1)
+		return -ENOTSOCK;
+	(void)snprintf(name, sizeof(name), "/proc/self/fd/%u", (unsigned)fd);
+	return chmod(name, mode) < 0 ? -errno : 0;
+}
+
+int unix_socket_set_public(const char *path, bool is_public, struct err *err)
+{
+	int fd = fd_open(path, O_PATH | O_NOFOLLOW, 0);
+	int r = fd < 0 ? fd : set_mode(fd, is_public ? 0666 : 0600);
+
+	if (fd >= 0)
+		(void)fd_close(fd); /* nothing was written */
+	if (r == 0)
+		return 0;
+	return err_wrap(err, err_set_errno(err, r), "cannot change the mode of %s", path);
 }
 
 int socket_user(int fd, uint32_t *uid_out)

@@ -5,9 +5,13 @@
 #ifndef NET_UNIX_SOCKET_H
 #define NET_UNIX_SOCKET_H
 
+#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/err.h"
+
+/* Return 0 if path can name a socket, and otherwise -ENAMETOOLONG. No file is accessed. */
+int unix_socket_check_path(const char *path, struct err *err) __attribute__((warn_unused_result));
 
 /*
  * Listen on path, with mode 0600. A stale socket file is replaced. Return the descriptor,
@@ -20,6 +24,13 @@ int unix_socket_listen(const char *path, struct err *err) __attribute__((warn_un
 /* Like unix_socket_listen, but every user may connect. Check each peer with socket_user. */
 int unix_socket_listen_public(const char *path, struct err *err)
 	__attribute__((warn_unused_result));
+
+/*
+ * Give an existing socket the mode that unix_socket_listen_public or unix_socket_listen would.
+ * Return 0, -ENOTSOCK if path is now a symbolic link or anything else but a socket of this user
+ * with a single name, or another negative errno. This requires /proc.
+ */
+int unix_socket_set_public(const char *path, bool is_public, struct err *err);
 
 /* Return a connected, blocking descriptor, which the caller owns, or a negative errno. */
 int unix_socket_connect(const char *path, struct err *err) __attribute__((warn_unused_result));
