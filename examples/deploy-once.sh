@@ -3,10 +3,14 @@
 #
 #	KEY_FILE=/etc/rpc.key deploy-once.sh HOST:PORT RELEASE
 #
-# The host offers the command:
+# The host runs `rpc serve` with this /etc/holdfast/rpc.conf:
 #
-#	rpc serve --listen '*:7070' --key-file /etc/rpc.key \
-#		--method 'deploy,args=1=/usr/local/bin/deploy'
+#	listen = *:7070
+#	key-file = /etc/rpc.key
+#	method = deploy,args=1=/usr/local/bin/deploy
+#
+# To use certificates instead, omit KEY_FILE and set HOLDFAST_TLS_CA, HOLDFAST_TLS_CERT and
+# HOLDFAST_TLS_KEY. The host then needs tls-ca, tls-cert and tls-key in place of key-file.
 #
 # "Once" holds for one release, one server and one caller, for 24 hours. Each host runs its own
 # deploy, even if the hosts share a store. Do not start these servers with a common --group: only

@@ -7,7 +7,8 @@
 # host, with the address, exit status, output and errors separated by tabs.
 #
 # Environment:
-#	KEY_FILE	the key shared with the servers
+#	KEY_FILE	the key shared with the servers. Without it, rpc uses the certificates in
+#			HOLDFAST_TLS_CA, HOLDFAST_TLS_CERT and HOLDFAST_TLS_KEY.
 #	RUN		an idempotency key, such as restart-12. If the script is interrupted and
 #			run again with the same RUN, hosts that are done replay their results
 #			instead of running the command again.

@@ -220,9 +220,9 @@ static void read_words(struct item *i, struct span rest, bool has_fields)
 	}
 }
 
-static void refuse(struct item *i, const char *why)
+static void refuse(struct item *i, enum exit_code code, const char *why)
 {
-	i->result = (struct retry_result){ .code = EXIT_MALFORMED };
+	i->result = (struct retry_result){ .code = code };
 	(void)snprintf(i->result.why, sizeof(i->result.why), "%s", why);
 }
 
@@ -255,10 +255,12 @@ static void start_item(struct item *i)
 	const struct retry_events events = {
 		.on_output = on_output, .on_room = on_room, .on_end = on_end, .arg = i
 	};
+	enum exit_code code = EXIT_YES;
+	struct err err;
 
 	if (m->config->via == NULL) {
 		address.len = span_find(rest, '\t');
-		i->target = targets_find(&m->targets, address);
+		code = targets_find(&m->targets, address, &i->target, &err);
 		retry.targets = &i->target;
 		retry.count = 1;
 		read_words(i, span_from(rest, address.len + 1), address.len < rest.len);
@@ -267,11 +269,13 @@ static void start_item(struct item *i)
 		read_words(i, rest, true);
 	}
 	if (memchr(i->line, '\0', i->size) != NULL) {
-		refuse(i, "an argument cannot contain a NUL byte");
-	} else if (retry.targets[0] == NULL) {
-		refuse(i, "the first field must be HOST:PORT or unix:PATH");
+		refuse(i, EXIT_MALFORMED, "an argument cannot contain a NUL byte");
+	} else if (code != EXIT_YES && !targets_is_address(address)) {
+		refuse(i, EXIT_MALFORMED, "the first field must be HOST:PORT or unix:PATH");
+	} else if (code != EXIT_YES) {
+		refuse(i, code, err.text);
 	} else if (i->count == 0) {
-		refuse(i, "no METHOD");
+		refuse(i, EXIT_MALFORMED, "no METHOD");
 	} else {
 		retry.method = span_str(i->words[0]);
 		retry.arguments = i->words + 1;

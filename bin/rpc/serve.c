@@ -15,89 +15,30 @@
 #include "rpc/run_tool.h"
 #include "rpc/server/acceptor.h"
 #include "rpc/server/jsonrpc.h"
+#include "serve_config.h"
 #include "verbs.h"
 
 #include "base/banned.h"
 
 enum {
-	GROUP_BYTES_MAX = 200,
 	TOOL_MS = 30000, /* timeout for a tool that is run at startup */
 	FLUSH_MS = 200 /* time for the last results to reach their clients */
 };
 
-struct serve_config {
-	struct opt_texts listen, methods, origins;
-	const char *dir, *key_file, *certificate, *certificate_key, *authority, *store, *group;
-	uint64_t slots, queue, per_peer, input_max;
-	int is_insecure, ready_fd;
+static struct serve_config config = {
+	.limits = { .running_max = 8, .waiting_max = 32, .source_max = 32 }
 };
-
-static struct serve_config config = { .slots = 8, .queue = 32, .per_peer = 32 };
-
-static const char *group_validate(const char *name)
-{
-	return name[0] == '\0' || strlen(name) > GROUP_BYTES_MAX ? "must be 1 to 200 bytes long"
-								 : NULL;
-}
-
-/* clang-format off */
-#define FILE_OPTION(long_name, field, text) \
-	{ .name = long_name, .kind = OPT_TEXT, .argument = "FILE", .hint = OPT_HINT_FILE, \
-	  .offset = offsetof(struct serve_config, field), .help = text }
-#define COUNT(long_name, short_name, field, text) \
-	{ .name = long_name, .letter = short_name, .kind = OPT_NUMBER, .argument = "N", \
-	  .min = 1, .max = 10000, .offset = offsetof(struct serve_config, field), .help = text }
-
-static const struct opt options[] = {
-	{ .name = "listen", .letter = 'l', .kind = OPT_TEXTS, .argument = "ADDRESS",
-	  .offset = offsetof(struct serve_config, listen),
-	  .help = "listen on unix:PATH or HOST:PORT; repeatable (default: a Unix socket)" },
-	{ .name = "method", .letter = 'm', .kind = OPT_TEXTS, .argument = "NAME=COMMAND",
-	  .offset = offsetof(struct serve_config, methods),
-	  .help = "offer COMMAND as a method; attributes may follow NAME: see rpc-serve(1)" },
-	{ .name = "dir", .kind = OPT_TEXT, .argument = "DIR", .hint = OPT_HINT_DIR,
-	  .offset = offsetof(struct serve_config, dir),
-	  .help = "offer each executable in DIR; attributes may follow: see rpc-serve(1)" },
-	{ .name = "key-file", .letter = 'k', .kind = OPT_TEXT, .argument = "FILE",
-	  .hint = OPT_HINT_FILE, .offset = offsetof(struct serve_config, key_file),
-	  .help = "authenticate clients with the shared key in FILE" },
-	FILE_OPTION("certificate", certificate, "server certificate, in PEM format"),
-	FILE_OPTION("certificate-key", certificate_key, "private key for --certificate"),
-	FILE_OPTION("authority", authority, "CA certificates for verifying clients"),
-	{ .name = "insecure", .kind = OPT_FLAG, .value = 1,
-	  .offset = offsetof(struct serve_config, is_insecure),
-	  .help = "accept TCP clients without authentication" },
-	{ .name = "allow-origin", .kind = OPT_TEXTS, .argument = "ORIGIN",
-	  .offset = offsetof(struct serve_config, origins),
-	  .help = "allow browser requests from this origin, such as http://localhost:3000" },
-	COUNT("slots", 'N', slots, "maximum number of concurrent commands (default: 8)"),
-	COUNT("queue", '\0', queue,
-	      "maximum number of queued calls (default: 32)"),
-	COUNT("per-peer", 0, per_peer, "maximum running and queued calls per host or local "
-	                               "user (default: 32)"),
-	{ .name = "max-in", .kind = OPT_SIZE, .argument = "SIZE", .min = 1,
-	  .max = (uint64_t)1 << 60, .offset = offsetof(struct serve_config, input_max),
-	  .help = "terminate a command whose input exceeds SIZE (default: no limit)" },
-	{ .name = "store", .letter = 's', .kind = OPT_TEXT, .argument = "URL",
-	  .offset = offsetof(struct serve_config, store),
-	  .help = "store for the results of calls with a key (default: see once(1))" },
-	{ .name = "group", .kind = OPT_TEXT, .argument = "NAME", .validate = group_validate,
-	  .offset = offsetof(struct serve_config, group),
-	  .help = "share idempotency keys with the servers of this group in the same store" },
-	{ .name = "ready-fd", .kind = OPT_FD, .argument = "FD",
-	  .offset = offsetof(struct serve_config, ready_fd),
-	  .help = "write a newline to FD and close it when clients can connect" },
-	{ .name = NULL },
-};
-/* clang-format on */
 
 struct serve_context {
 	struct rpc_server server; /* must be first: call_builtin casts it back */
-	const struct serve_config *config;
-	struct tls *tls;
+	struct daemon_settings *settings;
+	struct daemon_log log;
+	struct opt_texts origins; /* read by the HTTP server; a copy of the current setting */
+	struct tls_credentials *tls; /* NULL: plain text */
 	struct watchdog *watchdog;
 	struct http_server *http;
 	struct acceptor *acceptor;
+	struct metrics_server *metrics;
 	struct loop_timer *timer; /* stops the loop after FLUSH_MS */
 	bool is_draining;
 };
@@ -134,7 +75,7 @@ static void write_counts(const struct rpc_server *s, struct buf *out)
 		buf_addf(out, "%s\t%llu\n", all[i].name, (unsigned long long)all[i].value);
 }
 
-static void drain(struct serve_context *s);
+static void drain(struct serve_context *s, const char *requester);
 
 static bool deny(struct call_refused *why, const char *text)
 {
@@ -155,7 +96,7 @@ static bool call_builtin(struct rpc_server *server, const struct caller *caller,
 		if (!caller->is_admin)
 			return deny(why, "only root and the server's user may drain the "
 					 "server, through a Unix socket");
-		drain((struct serve_context *)server);
+		drain((struct serve_context *)server, caller->name);
 	} else if (!span_equal(name, SPAN_LITERAL("ping"))) {
 		*why = (struct call_refused){ .why = CALL_NO_METHOD };
 		return false;
@@ -183,11 +124,14 @@ static void on_idle(void *arg)
 	loop_timer_set(s->timer, loop_now_ms(s->server.loop) + FLUSH_MS);
 }
 
-static void drain(struct serve_context *s)
+/* requester is the name of a caller, or "signal". */
+static void drain(struct serve_context *s, const char *requester)
 {
 	if (s->is_draining)
 		return;
 	s->is_draining = true;
+	audit_admin(s->server.audit,
+		    &(struct audit_event){ .what = "drain", .identity = span_str(requester) });
 	acceptor_close(s->acceptor);
 	http_server_drain(s->http);
 	rpc_connection_drain_all(&s->server);
@@ -201,100 +145,151 @@ static void on_signal(void *arg)
 	if (s->is_draining)
 		loop_stop(s->server.loop);
 	else
-		drain(s);
+		drain(s, "signal");
+}
+
+/* --- Metrics. */
+
+static void write_connections(const struct serve_context *s, struct metrics_writer *w)
+{
+	metrics_begin(w, "connections", METRICS_GAUGE, "Open connections.");
+	metrics_sample(w, &(struct metrics_label){ "protocol", "rpc" }, 1,
+		       s->server.connection_count);
+	metrics_sample(w, &(struct metrics_label){ "protocol", "http" }, 1,
+		       http_server_connections(s->http));
+	metrics_sample(w, &(struct metrics_label){ "protocol", "pending" }, 1,
+		       acceptor_pending_count(s->acceptor));
+}
+
+static void write_metrics(void *arg, struct metrics_writer *w)
+{
+	const struct serve_context *s = arg;
+	const struct serve_config *c = daemon_settings_values(s->settings);
+	struct executor_counts n = executor_count(s->server.executor);
+
+	call_log_write_metrics(s->server.call_log, w);
+	metrics_gauge(w, "running_calls", "Calls whose command is running.", n.running);
+	metrics_gauge(w, "running_calls_limit", "The value of --slots.", c->limits.running_max);
+	metrics_gauge(w, "queued_calls", "Calls that are waiting for a slot.", n.waiting);
+	metrics_gauge(w, "queued_calls_limit", "The value of --queue.", c->limits.waiting_max);
+	metrics_gauge(w, "draining", "1 if the server is shutting down.", s->is_draining);
+	write_connections(s, w);
+	metrics_tls_expiry(w, s->tls == NULL ? (struct tls_expiry){ .cert_s = 0 }
+					     : tls_credentials_expiry(s->tls));
+	audit_write_metrics(s->server.audit, w);
+	daemon_settings_write_metrics(s->settings, w);
+}
+
+static const char *why_not_ready(void *arg)
+{
+	const struct serve_context *s = arg;
+
+	return s->is_draining ? "draining" : NULL;
+}
+
+/* --- Reloading. */
+
+/* Adopt everything reloadable except the credentials. Nothing changes if this fails. */
+static int adopt(struct serve_context *s, const struct serve_config *c, struct methods *fresh,
+		 struct err *err)
+{
+	int r = acceptor_set_public(s->acceptor, methods_have_grant(fresh, CALLER_USER), err);
+
+	if (r < 0)
+		return r;
+	methods_replace(&s->server.methods, fresh);
+	methods_refresh(&s->server.methods);
+	for (const struct method *m = s->server.methods.first; m != NULL; m = m->next)
+		call_log_add_method(s->server.call_log, m->name);
+	executor_set_limits(s->server.executor, &c->limits);
+	s->origins = c->origins;
+	return 0;
+}
+
+static const char *transport_name(const struct tls_credentials *tls)
+{
+	if (tls == NULL)
+		return "plain text";
+	return tls_credentials_are_keys(tls) ? "shared keys" : "certificates";
+}
+
+/*
+ * Permissions are checked against the current methods for each call, so they also change for open
+ * connections. The kind of credential cannot change, because those connections were admitted by it.
+ */
+static int reload(void *arg, const void *values, struct err *err)
+{
+	struct serve_context *s = arg;
+	struct serve_resources fresh;
+	int r = serve_resources_load(&fresh, values, err);
+
+	if (r == 0 && strcmp(transport_name(fresh.tls), transport_name(s->tls)) != 0)
+		r = err_set(err, -EINVAL, "changing from %s to %s requires a restart",
+			    transport_name(s->tls), transport_name(fresh.tls));
+	if (r == 0)
+		r = adopt(s, values, &fresh.methods, err);
+	if (r == 0 && fresh.tls != NULL) {
+		tls_credentials_replace(s->tls, fresh.tls);
+		fresh.tls = NULL;
+		rpc_connection_check_all(&s->server);
+	}
+	serve_resources_release(&fresh);
+	return r;
 }
 
 /* --- Startup. */
 
-static int open_tls(struct serve_context *s, struct err *err)
-{
-	const struct serve_config *c = s->config;
-	const struct tls_config tls = { .loop = s->server.loop,
-					.key_file = c->key_file,
-					.certificate = c->certificate,
-					.certificate_key = c->certificate_key,
-					.authority = c->authority };
-
-	if (c->key_file != NULL && c->certificate != NULL)
-		return err_set(err, -EINVAL, "--key-file cannot be combined with certificates");
-	if (c->key_file == NULL && c->certificate == NULL)
-		return 0;
-	if (c->key_file == NULL && (c->certificate_key == NULL || c->authority == NULL))
-		return err_set(
-			err, -EINVAL,
-			"--certificate requires --certificate-key, and --authority to verify "
-			"clients");
-	return tls_open(&s->tls, &tls, err);
-}
-
 /*
- * Return the store URL to pass to once(1), or NULL to let once use its configured store. If no
+ * Store the URL to pass to once(1) in *out, or NULL to let once use its configured store. If no
  * store is configured, name the local one and warn here, because once would otherwise warn every
  * client.
  */
-static const char *choose_store(const char *named)
+static int choose_store(const struct serve_config *c, const char **out, struct err *err)
 {
 	const char *const words[] = { "once", "run", "--show-store", NULL };
 	struct buf answer = BUF_INIT(LIMIT_LOG_LINE_BYTES);
-	struct span rest, store;
-	const char *chosen = named;
+	struct span rest = SPAN_LITERAL(""), store = rest;
+	bool has_none;
 
-	if (named == NULL && run_tool(words, TOOL_MS, &answer)) {
+	if (c->store == NULL && run_tool(words, TOOL_MS, &answer)) {
 		rest = buf_span(&answer);
 		(void)span_cut(&rest, '\t', &store);
-		if (span_equal(rest, SPAN_LITERAL("nobody\n"))) {
-			chosen = "local:";
-			log_warning("no store is configured: results of calls with a key are "
-				    "kept in %.*s, on this host only",
-				    (int)store.len, store.data);
-		}
 	}
+	has_none = span_equal(rest, SPAN_LITERAL("nobody\n"));
+	if (has_none && c->group == NULL && !c->daemon.is_check)
+		log_warning("no store is configured: results of calls with a key are "
+			    "kept in %.*s, on this host only",
+			    (int)store.len, store.data);
 	buf_release(&answer);
-	return chosen;
-}
-
-/* Reject security options that contradict each other or would have no effect. */
-static int check_security(const struct serve_context *s, struct err *err)
-{
-	const struct serve_config *c = s->config;
-	bool has_tcp = false;
-
-	for (size_t i = 0; i < c->listen.count; i++)
-		has_tcp = has_tcp || strncmp(c->listen.items[i], "unix:", 5) != 0;
-	if (c->is_insecure && s->tls != NULL)
-		return err_set(err, -EINVAL,
-			       "--insecure cannot be combined with --key-file or --certificate");
-	if (c->certificate == NULL && (c->authority != NULL || c->certificate_key != NULL))
-		return err_set(err, -EINVAL,
-			       "--authority and --certificate-key require --certificate");
-	if (c->certificate == NULL && methods_have_grant(&s->server.methods, CALLER_CERTIFICATE))
-		return err_set(err, -EINVAL, "allow=cert:NAME requires --certificate");
-	if (!has_tcp && (c->is_insecure || s->tls != NULL))
-		return err_set(err, -EINVAL,
-			       "--key-file, --certificate and --insecure apply only to TCP, "
-			       "and require --listen HOST:PORT");
+	if (has_none && c->group != NULL)
+		return err_set(err, -EINVAL, "--group requires a store that its servers share");
+	*out = has_none ? "local:" : c->store;
 	return 0;
 }
 
 /* The directory must not be writable by other users, who could take the socket's name. */
-static int listen_by_default(struct serve_context *s, struct buf *bound, struct err *err)
+static int find_default_address(char address[static LIMIT_ERR_BYTES], struct err *err)
 {
 	const char *dir = geteuid() == 0 ? "/run" : getenv("XDG_RUNTIME_DIR");
-	char address[LIMIT_ERR_BYTES];
 
 	if (dir == NULL || dir[0] != '/')
 		return err_set(err, -EINVAL,
 			       "cannot choose a default socket; hint: set XDG_RUNTIME_DIR or "
 			       "use --listen");
-	(void)snprintf(address, sizeof(address), "unix:%s/holdfast-rpc.sock", dir);
-	return acceptor_listen(s->acceptor, address, bound, err);
+	(void)snprintf(address, LIMIT_ERR_BYTES, "unix:%s/holdfast-rpc.sock", dir);
+	return 0;
 }
 
-static int listen_everywhere(struct serve_context *s, struct buf *bound, struct err *err)
+static int listen_everywhere(struct serve_context *s, const struct serve_config *c,
+			     struct buf *bound, struct err *err)
 {
-	const struct serve_config *c = s->config;
-	int r = c->listen.count == 0 ? listen_by_default(s, bound, err) : 0;
+	char address[LIMIT_ERR_BYTES];
+	int r = 0;
 
+	if (c->listen.count == 0) {
+		r = find_default_address(address, err);
+		return r < 0 ? r : acceptor_listen(s->acceptor, address, bound, err);
+	}
 	for (size_t i = 0; r == 0 && i < c->listen.count; i++) {
 		if (i > 0)
 			buf_add_char(bound, ' ');
@@ -309,11 +304,9 @@ static int listen_everywhere(struct serve_context *s, struct buf *bound, struct 
 static int find_key_scope(struct serve_context *s, const char *store, const char *bound,
 			  struct err *err)
 {
-	const struct serve_config *c = s->config;
+	const struct serve_config *c = daemon_settings_values(s->settings);
 	const char *address = c->listen.count == 0 ? bound : c->listen.items[0];
 
-	if (c->group != NULL && store != c->store) /* choose_store found none */
-		return err_set(err, -EINVAL, "--group requires a store that its servers share");
 	if (c->group != NULL)
 		return key_scope_of_group(c->group, store, &s->server.key_scope, err);
 	if (span_ends(span_str(address), SPAN_LITERAL(":0")))
@@ -322,89 +315,154 @@ static int find_key_scope(struct serve_context *s, const char *store, const char
 	return 0;
 }
 
-static int open_server(struct serve_context *s, struct buf *bound, struct err *err)
+static void create_modules(struct serve_context *s, const struct serve_config *c, const char *store)
 {
-	const struct serve_config *c = s->config;
-	const char *store;
-	int r = methods_open(&s->server.methods, &c->methods, c->dir, err);
+	struct rpc_server *server = &s->server;
 
-	if (r == 0 && c->methods.count == 0 && c->dir == NULL)
-		r = err_set(err, -EINVAL,
-			    "no methods to serve; hint: specify --method "
-			    "NAME=COMMAND or --dir DIR");
-	if (r == 0)
-		r = open_tls(s, err);
-	if (r == 0)
-		r = check_security(s, err);
-	if (r < 0)
-		return r;
+	server->audit = audit_new(&s->log, server->loop);
+	server->call_log = call_log_new(&s->log, server->audit);
+	server->metrics = (struct metrics_source){ .tool = "rpc",
+						   .write_metrics = write_metrics,
+						   .why_not_ready = why_not_ready,
+						   .arg = s };
+	server->executor = executor_new(&(struct executor_config){ .loop = server->loop,
+								   .watchdog = s->watchdog,
+								   .log = server->call_log,
+								   .limits = c->limits,
+								   .store = store });
+	s->http = http_server_new(&(struct http_server_config){ .loop = server->loop,
+								.handler = jsonrpc_serve,
+								.arg = server,
+								.on_full = audit_connection_limit,
+								.full_arg = server->audit,
+								.forget_peer = mem_free,
+								.origins = &s->origins });
+	s->acceptor = acceptor_new(&(struct acceptor_config){
+		.server = server, .http = s->http, .tls = s->tls, .is_insecure = c->is_insecure });
+}
+
+static int open_server(struct serve_context *s, struct serve_resources *loaded, struct err *err)
+{
+	const struct serve_config *c = daemon_settings_values(s->settings);
+	struct buf bound = BUF_INIT(LIMIT_LOG_LINE_BYTES);
+	const char *store = NULL;
+	int r;
+
 	daemon_raise_fd_limit();
-	r = watchdog_open(&s->watchdog, c->slots, EXECUTOR_GRACE_MS);
+	/* A reload may raise --slots. The entries of the watchdog use no memory until needed. */
+	r = watchdog_open(&s->watchdog, EXECUTOR_RUNNING_MAX, EXECUTOR_GRACE_MS);
 	if (r < 0)
 		return err_wrap(err, err_set_errno(err, r), "cannot start the watchdog");
-	store = choose_store(c->store);
-	s->server.executor = executor_new(&(struct executor_config){ .loop = s->server.loop,
-								     .watchdog = s->watchdog,
-								     .running_max = c->slots,
-								     .waiting_max = c->queue,
-								     .source_max = c->per_peer,
-								     .input_max = c->input_max,
-								     .store = store });
-	s->http = http_server_new(&(struct http_server_config){ .loop = s->server.loop,
-								.handler = jsonrpc_serve,
-								.arg = &s->server,
-								.forget_peer = mem_free,
-								.origins = &c->origins });
-	s->acceptor = acceptor_new(&(struct acceptor_config){ .server = &s->server,
-							      .http = s->http,
-							      .tls = s->tls,
-							      .has_key = c->key_file != NULL,
-							      .is_insecure = c->is_insecure });
-	r = listen_everywhere(s, bound, err);
-	return r < 0 ? r : find_key_scope(s, store, bound->data, err);
+	r = choose_store(c, &store, err);
+	if (r < 0)
+		return r;
+	s->tls = loaded->tls;
+	loaded->tls = NULL;
+	create_modules(s, c, store);
+	r = adopt(s, c, &loaded->methods, err);
+	if (r == 0)
+		r = listen_everywhere(s, c, &bound, err);
+	if (r == 0)
+		r = find_key_scope(s, store, bound.data, err);
+	if (r == 0)
+		r = metrics_server_open(&s->metrics, s->server.loop, c->daemon.metrics,
+					&s->server.metrics, &s->log, err);
+	if (r == 0)
+		DAEMON_LOG(&s->log, INFO, "server", "listening", "address", bound.data);
+	buf_release(&bound);
+	return r;
+}
+
+static void close_server(struct serve_context *s)
+{
+	metrics_server_free(s->metrics);
+	acceptor_free(s->acceptor);
+	http_server_free(s->http);
+	while (s->server.connections != NULL)
+		rpc_connection_free(s->server.connections);
+	executor_free(s->server.executor);
+	call_log_free(s->server.call_log);
+	audit_free(s->server.audit);
+	tls_credentials_free(s->tls);
+	watchdog_free(s->watchdog);
+	methods_release(&s->server.methods);
+	loop_timer_free(s->timer);
+	loop_free(s->server.loop);
+}
+
+static int serve(struct serve_context *s, struct serve_resources *loaded, struct err *err)
+{
+	const struct serve_config *c = daemon_settings_values(s->settings);
+	int r;
+
+	s->server.loop = loop_new();
+	s->timer = loop_timer_new(s->server.loop, stop, s);
+	r = open_server(s, loaded, err);
+	if (r == 0)
+		daemon_run(&(struct daemon_config){ .loop = s->server.loop,
+						    .on_shutdown = on_signal,
+						    .arg = s,
+						    .ready_fd = c->daemon.ready_fd,
+						    .settings = s->settings,
+						    .apply = reload,
+						    .log = &s->log });
+	close_server(s);
+	return r;
+}
+
+/* Do the rest of the validation of start-up, without binding an address or opening the store. */
+static int check(const struct serve_config *c, struct err *err)
+{
+	char address[LIMIT_ERR_BYTES];
+	const char *store;
+	int r = c->listen.count == 0 ? find_default_address(address, err) : 0;
+
+	for (size_t i = 0; i < c->listen.count; i++) {
+		r = acceptor_check_address(c->listen.items[i], err);
+		if (r < 0)
+			return err_wrap(err, r, "--listen %s", c->listen.items[i]);
+	}
+	if (r == 0)
+		r = metrics_server_check(c->daemon.metrics, err);
+	return r < 0 ? r : choose_store(c, &store, err);
 }
 
 static enum exit_code run(const void *given, struct opt_operands operands, struct out *out)
 {
-	struct serve_context s = { .config = given, .server = { .call_builtin = call_builtin } };
-	struct buf bound = BUF_INIT(LIMIT_LOG_LINE_BYTES);
-	enum exit_code code = EXIT_YES;
+	const struct serve_config *c = given;
+	const struct daemon_settings_spec spec = { .tool = "rpc",
+						   .verb = &serve_verb,
+						   .size = sizeof(*c),
+						   .operands = operands,
+						   .options = &c->daemon };
+	struct serve_context s = { .server = { .call_builtin = call_builtin } };
+	struct serve_resources loaded;
 	struct err err;
-	int r;
+	int r = daemon_settings_load(&s.settings, &spec, &err);
 
-	(void)operands;
 	(void)out; /* the server writes only to its log */
-	s.server.loop = loop_new();
-	s.timer = loop_timer_new(s.server.loop, stop, &s);
-	r = open_server(&s, &bound, &err);
-	if (r < 0) {
-		code = daemon_fail(r, &err);
-	} else {
-		log_warning("listening at %s", bound.data);
-		daemon_run(&(struct daemon_config){ .loop = s.server.loop,
-						    .on_shutdown = on_signal,
-						    .arg = &s,
-						    .ready_fd = s.config->ready_fd });
+	if (r < 0)
+		return daemon_fail(r, &err);
+	c = daemon_settings_values(s.settings);
+	r = serve_resources_load(&loaded, c, &err);
+	if (r == 0 && c->daemon.is_check) {
+		r = check(c, &err);
+	} else if (r == 0) {
+		daemon_log_open(&s.log, (enum daemon_log_format)c->daemon.log_format);
+		r = serve(&s, &loaded, &err);
 	}
-	buf_release(&bound);
-	acceptor_free(s.acceptor);
-	tls_free(s.tls);
-	http_server_free(s.http);
-	while (s.server.connections != NULL)
-		rpc_connection_free(s.server.connections);
-	executor_free(s.server.executor);
-	watchdog_free(s.watchdog);
-	methods_release(&s.server.methods);
-	loop_timer_free(s.timer);
-	loop_free(s.server.loop);
-	return code;
+	if (r < 0)
+		r = daemon_settings_locate(s.settings, r, &err);
+	serve_resources_release(&loaded);
+	daemon_settings_free(s.settings);
+	return r < 0 ? daemon_fail(r, &err) : EXIT_YES;
 }
 
 const struct opt_verb serve_verb = {
 	.name = "serve",
 	.summary = "Offer local commands as methods that clients can call.",
 	.operands = "",
-	.options = options,
+	.options = serve_options,
 	.config = &config,
 	.run = run,
 };

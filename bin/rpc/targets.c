@@ -11,11 +11,13 @@
 
 #include "base/mem.h"
 #include "base/num.h"
+#include "client/open/config_search.h"
 #include "codec/hex.h"
 #include "core/ring/ring.h"
 #include "net/address.h"
 #include "os/log.h"
 #include "os/random.h"
+#include "rpc/call_link.h"
 
 #include "base/banned.h"
 
@@ -42,26 +44,59 @@ const char *targets_choose_key(const char *option, char generated[static TARGETS
 	return generated;
 }
 
-static int open_tls(struct targets *t, const struct target_options *o, struct err *err)
+static bool asks_for_certificates(const struct target_options *o)
 {
-	bool has_certificates = o->is_tls || o->certificate != NULL || o->authority != NULL;
-	const char *key_file = o->key_file != NULL ? o->key_file : getenv("RPC_KEY_FILE");
-	const struct tls_config config = { .loop = t->loop,
-					   .key_file = has_certificates ? NULL : key_file,
-					   .certificate = o->certificate,
-					   .certificate_key = o->certificate_key,
-					   .authority = o->authority };
-
-	if (o->key_file != NULL && has_certificates)
-		return err_set(err, -EINVAL, "--key-file cannot be combined with certificates");
-	if (key_file == NULL && !has_certificates)
-		return 0;
-	return tls_open(&t->tls, &config, err);
+	return o->transport == TARGET_TLS || tls_options_is_specified(o->tls);
 }
 
-static bool is_address(struct span text)
+static int open_key(struct targets *t, const char *key_file, struct err *err)
 {
-	return (span_starts(text, SPAN_LITERAL("unix:")) && text.len > 5) || address_is_valid(text);
+	const struct tls_credentials_config config = { .key_files = &key_file,
+						       .key_file_count = 1,
+						       .protocols = CALL_LINK_ALPN };
+
+	return tls_credentials_open(&t->tls, &config, err);
+}
+
+/* Leave t->tls NULL if neither the options nor the defaults ask for TLS. */
+static int open_certificates(struct targets *t, struct err *err)
+{
+	struct tls_credentials_config config = { .protocols = CALL_LINK_ALPN };
+	int r = config_search_tls(&config.files, t->options->tls, err);
+
+	if (r < 0)
+		return r;
+	if (t->options->transport == TARGET_TLS || tls_options_is_specified(config.files))
+		r = tls_credentials_open(&t->tls, &config, err);
+	tls_options_release(&config.files);
+	return r;
+}
+
+/* Load the credentials for TCP. An option wins over any default, and RPC_KEY_FILE over the rest. */
+static enum exit_code choose_tls(struct targets *t, struct err *err)
+{
+	const struct target_options *o = t->options;
+	const char *key_file = o->key_file != NULL ? o->key_file : getenv("RPC_KEY_FILE");
+	int r;
+
+	if (t->has_chosen_tls || o->transport == TARGET_NO_TLS)
+		return EXIT_YES;
+	if (key_file != NULL && !asks_for_certificates(o))
+		r = open_key(t, key_file, err);
+	else
+		r = open_certificates(t, err);
+	t->has_chosen_tls = r == 0;
+	return r == 0 ? EXIT_YES : tls_options_exit(r);
+}
+
+static bool is_unix_address(struct span text)
+{
+	return span_starts(text, SPAN_LITERAL("unix:")) && text.len > 5;
+}
+
+bool targets_is_address(struct span text)
+{
+	return is_unix_address(text) || address_is_valid(text);
 }
 
 static void find_deadline(struct targets *t, const struct target_options *o)
@@ -77,17 +112,17 @@ static void find_deadline(struct targets *t, const struct target_options *o)
 
 enum exit_code targets_open(struct targets *t, const struct target_options *options)
 {
+	enum exit_code code = EXIT_YES;
 	struct err err;
-	int r;
 
-	*t = (struct targets){ .loop = loop_new() };
+	*t = (struct targets){ .loop = loop_new(), .options = options };
 	map_init(&t->addresses, 0); /* no seed: the keys are trusted */
 	find_deadline(t, options);
-	r = open_tls(t, options, &err);
-	if (r == 0)
-		return EXIT_YES;
-	log_error("%s", err.text);
-	return r == -EINVAL ? EXIT_USAGE : r == -ELIBACC ? EXIT_UNAVAILABLE : exit_from_errno(r);
+	if (options->key_file != NULL || asks_for_certificates(options))
+		code = choose_tls(t, &err);
+	if (code != EXIT_YES)
+		log_error("%s", err.text);
+	return code;
 }
 
 /* Return max_ms, or a quarter of the time until the deadline if that is less. */
@@ -99,14 +134,25 @@ static uint64_t time_slice(const struct targets *t, uint64_t max_ms)
 	return t->due_ms > 0 && slice_ms < max_ms ? slice_ms : max_ms;
 }
 
-struct call_client *targets_find(struct targets *t, struct span address)
+enum exit_code targets_find(struct targets *t, struct span address, struct call_client **out,
+			    struct err *err)
 {
 	const uint64_t *found = map_find(&t->addresses, address);
+	enum exit_code code;
 
-	if (found != NULL)
-		return t->all[*found];
-	if (t->count == TARGETS_MAX || !is_address(address))
-		return NULL;
+	if (found != NULL) {
+		*out = t->all[*found];
+		return EXIT_YES;
+	}
+	if (t->count == TARGETS_MAX || !targets_is_address(address)) {
+		(void)err_set(err, -EINVAL, "%.*s: %s", (int)address.len, address.data,
+			      t->count == TARGETS_MAX ? "too many servers"
+						      : "must be HOST:PORT or unix:PATH");
+		return EXIT_USAGE;
+	}
+	code = is_unix_address(address) ? EXIT_YES : choose_tls(t, err);
+	if (code != EXIT_YES)
+		return code;
 	(void)map_add(&t->addresses, address, t->count); /* the address is not present */
 	t->all = mem_resize(t->all, t->count + 1, sizeof(t->all[0]));
 	t->all[t->count] = call_client_new(
@@ -115,20 +161,23 @@ struct call_client *targets_find(struct targets *t, struct span address)
 					      .tls = t->tls,
 					      .connect_ms = CONNECT_MS,
 					      .address_ms = time_slice(t, ADDRESS_MS) });
-	return t->all[t->count++];
+	*out = t->all[t->count++];
+	return EXIT_YES;
 }
 
 enum exit_code targets_add(struct targets *t, const char *addresses)
 {
 	struct span rest = span_str(addresses), part;
+	struct call_client *client;
+	struct err err;
 
 	while (span_cut(&rest, ',', &part)) {
-		if (targets_find(t, part) != NULL)
+		enum exit_code code = targets_find(t, part, &client, &err);
+
+		if (code == EXIT_YES)
 			continue;
-		log_error("%.*s: %s", (int)part.len, part.data,
-			  t->count == TARGETS_MAX ? "too many servers"
-						  : "must be HOST:PORT or unix:PATH");
-		return EXIT_USAGE;
+		log_error("%s", err.text);
+		return code;
 	}
 	return EXIT_YES;
 }
@@ -176,9 +225,9 @@ void targets_close(struct targets *t, enum exit_code code, struct out *out)
 {
 	if (loop_has_background(t->loop)) /* exit() would wait for the name lookup */
 		_exit((int)(out_flush(out) < 0 ? EXIT_IO : code));
-	tls_free(t->tls); /* first, since it may still be connecting for a client */
 	for (size_t i = 0; i < t->count; i++)
 		call_client_free(t->all[i]);
+	tls_credentials_free(t->tls);
 	mem_free(t->all);
 	map_release(&t->addresses);
 	loop_free(t->loop);

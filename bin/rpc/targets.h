@@ -7,7 +7,7 @@
 #include "base/exit.h"
 #include "cli/opt.h"
 #include "collections/map.h"
-#include "net/tls/tls.h"
+#include "net/tls/tls_credentials.h"
 #include "rpc/client/call_client.h"
 
 enum {
@@ -15,10 +15,17 @@ enum {
 	TARGETS_KEY_BYTES = 33 /* of a generated key, including its NUL */
 };
 
+enum target_transport {
+	TARGET_AUTO, /* TLS if a key or a certificate file is specified anywhere */
+	TARGET_TLS,
+	TARGET_NO_TLS
+};
+
 struct target_options {
-	const char *key_file, *certificate, *certificate_key, *authority;
+	const char *key_file;
+	struct tls_options tls;
 	uint64_t timeout_ms; /* for the whole call; 0: none */
-	int is_tls;
+	int transport; /* enum target_transport */
 };
 
 /* clang-format off */
@@ -28,18 +35,16 @@ struct target_options {
 	  .help = "deadline for the whole call, including connecting (default: none)" }, \
 	{ .name = "key-file", .letter = 'k', .kind = OPT_TEXT, .argument = "FILE", \
 	  .hint = OPT_HINT_FILE, .offset = offsetof(config, field.key_file), \
+	  .conflicts = "tls no-tls tls-ca tls-cert tls-key tls-crl", \
 	  .help = "authenticate with the shared key in FILE" }, \
-	{ .name = "tls", .kind = OPT_FLAG, .value = 1, .offset = offsetof(config, field.is_tls), \
+	{ .name = "tls", .kind = OPT_FLAG, .value = TARGET_TLS, \
+	  .offset = offsetof(config, field.transport), \
 	  .help = "use TLS and verify the server's certificate" }, \
-	{ .name = "certificate", .kind = OPT_TEXT, .argument = "FILE", .hint = OPT_HINT_FILE, \
-	  .offset = offsetof(config, field.certificate), \
-	  .help = "client certificate, in PEM format" }, \
-	{ .name = "certificate-key", .kind = OPT_TEXT, .argument = "FILE", .hint = OPT_HINT_FILE, \
-	  .offset = offsetof(config, field.certificate_key), \
-	  .help = "private key for --certificate" }, \
-	{ .name = "authority", .kind = OPT_TEXT, .argument = "FILE", .hint = OPT_HINT_FILE, \
-	  .offset = offsetof(config, field.authority), \
-	  .help = "CA certificates for verifying the server (default: the system's)" }
+	{ .name = "no-tls", .kind = OPT_FLAG, .value = TARGET_NO_TLS, \
+	  .offset = offsetof(config, field.transport), \
+	  .conflicts = "tls-ca tls-cert tls-key tls-crl", \
+	  .help = "use plain text even if a key or certificates are configured" }, \
+	TLS_OPTIONS(offsetof(config, field.tls))
 /* clang-format on */
 
 /* Return the reason why key is not a valid idempotency key (--id), or NULL if it is valid. */
@@ -51,9 +56,14 @@ const char *targets_key_validate(const char *key);
  */
 const char *targets_choose_key(const char *option, char generated[static TARGETS_KEY_BYTES]);
 
+/* Return whether text has the form HOST:PORT or unix:PATH. */
+bool targets_is_address(struct span text);
+
 struct targets {
 	struct loop *loop;
-	struct tls *tls; /* NULL: none */
+	const struct target_options *options;
+	struct tls_credentials *tls; /* NULL: plain text, or not loaded yet */
+	bool has_chosen_tls; /* tls is final */
 	uint64_t due_ms; /* the deadline, on the clock of loop_now_ms; 0: none */
 	struct map addresses; /* address -> index in `all` */
 	struct call_client **all;
@@ -61,23 +71,26 @@ struct targets {
 };
 
 /*
- * Create the loop, set the deadline and load the TLS credentials. RPC_DEADLINE in the environment
- * can shorten the deadline, and RPC_KEY_FILE is the default key file. Errors are logged. Call
- * targets_close even on failure.
+ * Create the loop, set the deadline and load the credentials that the command line specifies.
+ * options is borrowed. RPC_DEADLINE in the environment can shorten the deadline. Errors are logged.
+ * Call targets_close even on failure.
  */
 enum exit_code targets_open(struct targets *t, const struct target_options *options);
 
 /*
  * Add a comma-separated list of HOST:PORT or unix:PATH addresses, ignoring duplicates. On error,
- * log the reason and return EXIT_USAGE.
+ * log the reason and return the exit status.
  */
 enum exit_code targets_add(struct targets *t, const char *addresses);
 
 /*
- * Return the client for an address, creating it if necessary; t owns it. Return NULL if the address
- * is malformed or TARGETS_MAX is reached.
+ * Store the client for an address in *out, creating it if necessary; t owns it. The first TCP
+ * address loads the credentials from the environment or holdfast.conf(5), so that they cannot
+ * affect a call over a Unix socket. Return EXIT_YES, EXIT_USAGE if the address is malformed or
+ * TARGETS_MAX is reached, or the exit status for credentials that cannot be loaded.
  */
-struct call_client *targets_find(struct targets *t, struct span address);
+enum exit_code targets_find(struct targets *t, struct span address, struct call_client **out,
+			    struct err *err) __attribute__((warn_unused_result));
 
 /*
  * Sort the servers into the key's preference order under consistent hashing, as printed by

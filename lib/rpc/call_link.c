@@ -9,7 +9,6 @@
 
 #include "base/mem.h"
 #include "net/socket.h"
-#include "os/fd.h"
 
 #include "base/banned.h"
 
@@ -22,7 +21,6 @@ enum {
 
 struct call_link {
 	struct call_link_config config;
-	struct loop_poll *poll;
 	struct loop_timer *timer; /* sends the queue, or reports the end */
 	struct buf in, out;
 	size_t sent; /* bytes of `out` already sent */
@@ -33,9 +31,8 @@ struct call_link {
 
 static void release(struct call_link *l)
 {
-	loop_poll_free(l->poll);
+	stream_free(l->config.stream);
 	loop_timer_free(l->timer);
-	(void)fd_close(l->config.fd); /* a failure could not be reported to the peer */
 	buf_release(&l->in);
 	buf_release(&l->out);
 	mem_free(l);
@@ -50,7 +47,7 @@ static void finish_with(struct call_link *l, int error)
 		return;
 	l->has_ended = true;
 	l->error = error;
-	loop_poll_set(l->poll, 0);
+	stream_watch(l->config.stream, 0);
 	loop_timer_set(l->timer, loop_now_ms(l->config.loop));
 }
 
@@ -94,7 +91,7 @@ static void receive(struct call_link *l)
 {
 	size_t size = l->has_much ? READ_BYTES : SHORT_BYTES;
 	char *room = buf_room(&l->in, size);
-	int64_t n = room == NULL ? -EBADMSG : socket_read(l->config.fd, room, size);
+	int64_t n = room == NULL ? -EBADMSG : stream_read(l->config.stream, room, size);
 
 	if (n == -EAGAIN) {
 		if (l->in.size == 0)
@@ -117,14 +114,15 @@ static void receive(struct call_link *l)
 static void set_events(struct call_link *l)
 {
 	if (!l->has_ended)
-		loop_poll_set(l->poll, LOOP_READABLE | (l->is_waiting ? LOOP_WRITABLE : 0u));
+		stream_watch(l->config.stream,
+			     LOOP_READABLE | (l->is_waiting ? LOOP_WRITABLE : 0u));
 }
 
 static void send_queue(struct call_link *l)
 {
 	struct span rest = span_from(buf_span(&l->out), l->sent);
 	struct iovec part = { .iov_base = (char *)(uintptr_t)rest.data, .iov_len = rest.len };
-	int64_t n = rest.len == 0 ? 0 : socket_write(l->config.fd, &part, 1);
+	int64_t n = rest.len == 0 ? 0 : stream_write(l->config.stream, &part, 1);
 
 	if (buf_error(&l->out) < 0)
 		n = -EMSGSIZE;
@@ -182,7 +180,12 @@ static void on_socket(void *arg, unsigned events)
 
 void call_link_check_peer(struct call_link *l)
 {
-	if (socket_is_unanswered(l->config.fd))
+	struct stream *stream = l->config.stream;
+
+	/* A session notices that its credential was withdrawn only when it is used. */
+	if (stream_tls(stream) != NULL && stream_peek(stream) == -EKEYREVOKED)
+		finish_with(l, -EKEYREVOKED);
+	else if (socket_is_unanswered(stream_fd(stream)))
 		finish_with(l, -ETIMEDOUT);
 }
 
@@ -196,6 +199,13 @@ void call_link_send(struct call_link *l)
 {
 	loop_timer_set(l->timer, UINT64_MAX); /* send_queue sets it again if the link ends */
 	send_queue(l);
+}
+
+const char *call_link_tls_error(const struct call_link *l)
+{
+	const struct tls_session *tls = stream_tls(l->config.stream);
+
+	return tls == NULL ? "" : tls_session_error(tls);
 }
 
 bool call_link_is_full(const struct call_link *l)
@@ -217,13 +227,9 @@ struct call_link *call_link_new(const struct call_link_config *config)
 	buf_init(&l->in, CALL_START_BYTES_MAX + CALL_HEAD_BYTES + READ_BYTES);
 	buf_init(&l->out, QUEUE_BYTES_MAX);
 	l->timer = loop_timer_new(config->loop, on_time, l);
-	l->poll = loop_poll_new(config->loop, config->fd, on_socket, l);
-	if (l->poll == NULL) {
-		release(l);
-		return NULL;
-	}
-	socket_watch_host(config->fd);
-	loop_poll_set(l->poll, LOOP_READABLE);
+	stream_set_handler(config->stream, on_socket, l);
+	socket_watch_host(stream_fd(config->stream));
+	stream_watch(l->config.stream, LOOP_READABLE);
 	buf_add(&l->out, CALL_PREAMBLE); /* sent with the first frame */
 	return l;
 }

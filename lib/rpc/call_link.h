@@ -2,7 +2,7 @@
  * A connection that carries the frames of codec/protocol/call on the event loop. Both the client
  * and the server use it.
  *
- *	link = call_link_new(&(struct call_link_config){ .loop = loop, .fd = fd,
+ *	link = call_link_new(&(struct call_link_config){ .loop = loop, .stream = stream,
  *			.on_frame = got, .on_room = go_on, .on_end = gone, .arg = me });
  *	call_write_end(call_link_out(link), call, &end);	// sent at the end of this iteration
  *
@@ -15,12 +15,16 @@
 
 #include "codec/protocol/call.h"
 #include "net/loop.h"
+#include "net/stream.h"
+
+/* The name of the protocol for ALPN (RFC 7301). */
+#define CALL_LINK_ALPN "holdfast-rpc/1"
 
 struct call_link;
 
 struct call_link_config {
 	struct loop *loop;
-	int fd; /* a connected socket; the link takes ownership */
+	struct stream *stream; /* the link takes ownership; a TLS handshake may be in progress */
 	/* The payload is valid only during the call. A negative errno closes the connection. */
 	int (*on_frame)(void *arg, const struct call_frame *frame);
 	void (*on_room)(void *arg); /* the send queue has drained after it was full or blocked */
@@ -32,7 +36,7 @@ struct call_link_config {
 	void *arg;
 };
 
-/* Create a link. If the socket cannot be polled, close it and return NULL. */
+/* Create a link, which handles all further events of the stream. */
 struct call_link *call_link_new(const struct call_link_config *config);
 
 /*
@@ -53,12 +57,15 @@ struct buf *call_link_out(struct call_link *link);
  */
 void call_link_send(struct call_link *link);
 
+/* Return why TLS failed on this link, or "" if it has not. Valid as long as the link. */
+const char *call_link_tls_error(const struct call_link *link);
+
 /* Return whether at least 1 MiB is waiting to be sent. */
 bool call_link_is_full(const struct call_link *link);
 
 /*
- * End the link with -ETIMEDOUT if data is in flight and the peer has acknowledged nothing for 30 s.
- * Call it periodically.
+ * End the link with -ETIMEDOUT if data is in flight and the peer has acknowledged nothing for 30 s,
+ * or with -EKEYREVOKED if the peer's credential has been withdrawn. Call it periodically.
  */
 void call_link_check_peer(struct call_link *link);
 

@@ -14,22 +14,59 @@ teardown()
 	end_jobs "${pids[@]}"
 }
 
-# serve [OPTION...]: start a server at $server that logs to the file `log`. A TCP server that is
-# given neither a key nor a certificate runs with --insecure.
+# start_server OPTION...: start a server that logs to the file `log`, and wait until it is ready.
+start_server()
+{
+	rm -f ready
+	mkfifo ready
+	rpc serve "$@" --ready-fd 9 9>ready 2>>log 3>&- 4>&- &
+	served=$!
+	pids+=("$served")
+	read -r _ <ready
+}
+
+# serve [OPTION...]: start a server at $server. A TCP server that is given neither a key nor a
+# certificate runs with --insecure.
 serve()
 {
 	local insecure=--insecure
 
 	case " $server $* " in
-	' unix:'* | *' -k '* | *' --key-file '* | *' --certificate '*) insecure= ;;
+	' unix:'* | *' -k '* | *' --key-file '* | *' --tls-cert '*) insecure= ;;
 	esac
-	rm -f ready
-	mkfifo ready
-	rpc serve --listen "$server" ${insecure:+"$insecure"} --ready-fd 9 "$@" \
-		9>ready 2>>log 3>&- 4>&- &
-	served=$!
-	pids+=("$served")
-	read -r _ <ready
+	start_server --listen "$server" ${insecure:+"$insecure"} "$@"
+}
+
+# serve_from_file [OPTION...]: start a server whose settings are in rpc.conf.
+serve_from_file()
+{
+	start_server --config rpc.conf "$@"
+}
+
+reload_count()
+{
+	grep -Ec 'config: reload|"text":"reload' log || :
+}
+
+has_reloaded_since()
+{
+	(($(reload_count) > $1))
+}
+
+# Send SIGHUP to the server, and wait until it has logged the result.
+reload()
+{
+	local before
+
+	before=$(reload_count)
+	kill -HUP "$served"
+	wait_until 30 has_reloaded_since "$before"
+}
+
+# log_has PATTERN: wait for a line of the log that matches the extended regular expression.
+log_has()
+{
+	wait_until 30 grep -Eq -e "$1" log || fail "$(cat log)"
 }
 
 stop_server()

@@ -1,6 +1,9 @@
 /*
  * Requests wait in a list until the server has greeted the client, and only then can be sent. When
  * the connection fails, all requests end, and the next request makes a new connection.
+ *
+ * The server greets only a client that it has authenticated. A refused key or certificate therefore
+ * always means that no call was sent, even in TLS 1.3, where the refusal follows the handshake.
  */
 #include "rpc/client/call_client.h"
 
@@ -31,8 +34,7 @@ enum state {
 	RESOLVING,
 	BACKLOGGED, /* the timer tries the Unix socket again */
 	DIALING,
-	HANDSHAKING, /* net/tls/tls has the socket, and its own timeout */
-	AWAITING_HELLO,
+	AWAITING_HELLO, /* includes the TLS handshake */
 	READY, /* the timer checks the server's host */
 	PROBING /* ready, and the server must send a frame before the timer expires */
 };
@@ -250,64 +252,59 @@ static void on_room(void *arg)
 static void on_link_end(void *arg, int error)
 {
 	struct call_client *c = arg;
+	const char *tls_error = call_link_tls_error(c->link);
 
-	if (error == 0)
+	if (tls_error[0] != '\0' && c->state == AWAITING_HELLO)
+		(void)err_set(&c->why, error, "cannot establish a secure connection to %s: %s",
+			      c->address, tls_error);
+	else if (tls_error[0] != '\0')
+		(void)err_set(&c->why, error, "%s: %s", c->address, tls_error);
+	else if (error == 0)
 		(void)err_set(&c->why, -ECONNRESET, "%s: the server closed the connection",
 			      c->address);
 	else
 		(void)err_wrap(&c->why, err_set_errno(&c->why, error), "%s", c->address);
-	fail(c, 0);
+	fail(c, error == -EKEYREJECTED ? -EACCES : 0);
 }
 
 /* --- Connecting. */
 
-static void open_link(struct call_client *c, int fd)
+static void start_tls(const struct call_client *c, struct stream *stream)
 {
-	enter_state(c, AWAITING_HELLO, time_after(c, c->config.connect_ms));
-	c->link = call_link_new(&(struct call_link_config){ .loop = c->config.loop,
-							    .fd = fd,
-							    .on_frame = on_frame,
-							    .on_room = on_room,
-							    .on_end = on_link_end,
-							    .arg = c });
-	if (c->link == NULL) {
+	char *host = mem_copy(c->address, (size_t)(strrchr(c->address, ':') - c->address));
+
+	stream_connect_tls(stream, c->config.tls, host);
+	mem_free(host);
+}
+
+/* Take ownership of a connected socket. */
+static void open_link(struct call_client *c, int fd, bool uses_tls)
+{
+	struct stream *stream = stream_new(c->config.loop, fd, NULL, NULL);
+
+	if (stream == NULL) {
 		(void)err_set(&c->why, -ENOSPC, "too many open connections");
 		fail(c, 0);
 		return;
 	}
+	if (uses_tls)
+		start_tls(c, stream);
+	enter_state(c, AWAITING_HELLO, time_after(c, c->config.connect_ms));
+	c->link = call_link_new(&(struct call_link_config){ .loop = c->config.loop,
+							    .stream = stream,
+							    .on_frame = on_frame,
+							    .on_room = on_room,
+							    .on_end = on_link_end,
+							    .arg = c });
 	call_link_send(c->link); /* the preamble */
-}
-
-static void on_tls_ready(void *arg, int fd, const char *name)
-{
-	struct call_client *c = arg;
-
-	if (fd >= 0) {
-		open_link(c, fd);
-		return;
-	}
-	(void)err_set(&c->why, fd, "cannot establish a secure connection to %s: %s", c->address,
-		      name);
-	fail(c, fd);
 }
 
 static void use_socket(struct call_client *c)
 {
 	int fd = c->fd;
-	size_t host = strcspn(c->address, "]");
-	char name[LIMIT_NAME_BYTES + 1] = "";
 
 	c->fd = -1;
-	if (c->config.tls == NULL) {
-		open_link(c, fd);
-		return;
-	}
-	if (c->address[host] == '\0')
-		host = (size_t)(strrchr(c->address, ':') - c->address);
-	if (host < sizeof(name))
-		memcpy(name, c->address, host);
-	enter_state(c, HANDSHAKING, UINT64_MAX);
-	tls_connect(c->config.tls, fd, name[0] == '[' ? name + 1 : name, on_tls_ready, c);
+	open_link(c, fd, c->config.tls != NULL);
 }
 
 static void dial_next_address(struct call_client *c);
@@ -384,7 +381,7 @@ static void connect_unix(struct call_client *c)
 	else if (fd < 0)
 		fail(c, fd);
 	else
-		open_link(c, fd);
+		open_link(c, fd, false);
 }
 
 /* Start connecting. This runs from the timer, so no request ends inside call_client_request. */
@@ -425,7 +422,6 @@ static void on_time(void *arg)
 		enter_state(c, READY, time_after(c, LOOK_MS));
 		break;
 	case RESOLVING:
-	case HANDSHAKING:
 	case AWAITING_HELLO:
 	case PROBING:
 		(void)err_set(&c->why, -ETIMEDOUT, "%s: %s", c->address,

@@ -18,7 +18,7 @@
 
 #include "codec/protocol/call.h"
 #include "net/loop.h"
-#include "net/tls/tls.h"
+#include "net/tls/tls_credentials.h"
 
 struct call_client;
 struct call_request; /* valid until its on_end is called, or until call_client_drop */
@@ -26,8 +26,8 @@ struct call_request; /* valid until its on_end is called, or until call_client_d
 struct call_client_config {
 	struct loop *loop;
 	struct span address; /* HOST:PORT or unix:PATH; copied */
-	struct tls *tls; /* borrowed; NULL: no TLS */
-	/* Limit for name lookup and connecting, and again for the server's greeting. Required. */
+	struct tls_credentials *tls; /* borrowed; NULL: plain text. Unix sockets never use it. */
+	/* Limit for name lookup and connecting, and again for handshake and greeting. Required. */
 	uint64_t connect_ms;
 	uint64_t address_ms; /* limit for one address of a name, if further addresses remain */
 };
@@ -61,7 +61,6 @@ struct call_client *call_client_new(const struct call_client_config *config);
 
 /*
  * Free the client and its requests without callbacks. The server sees a disconnect. Accepts NULL.
- * With TLS, call tls_free first, because a handshake in progress refers to the client.
  */
 void call_client_free(struct call_client *c);
 

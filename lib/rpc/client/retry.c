@@ -13,6 +13,7 @@
 #include "base/mem.h"
 #include "base/splitmix.h"
 #include "os/random.h"
+#include "rpc/refusal.h"
 
 #include "base/banned.h"
 
@@ -198,43 +199,17 @@ void retry_end_input(struct retry *a)
 
 /* --- Ending an attempt. */
 
-static const struct {
-	enum call_refusal why;
-	enum exit_code code;
-	bool may_retry;
-} refusals[] = {
-	{ CALL_BUSY, EXIT_RETRY, true },
-	{ CALL_LEAVING, EXIT_RETRY, true },
-	{ CALL_NO_METHOD, EXIT_NOT_FOUND, false },
-	{ CALL_DENIED, EXIT_DENIED, false },
-	{ CALL_LATE, EXIT_DEADLINE, false },
-	{ CALL_NOT_RUNNABLE, EXIT_NOT_RUNNABLE, false },
-	{ CALL_NOT_REPEATABLE, EXIT_UNKNOWN, false },
-	{ CALL_KEY_REUSED, EXIT_KEY_REUSED, false },
-	{ CALL_KEY_CRASHED, EXIT_UNKNOWN, false },
-	{ CALL_KEY_WAITING, EXIT_UNKNOWN, false },
-	{ CALL_KEY_NOT_STORED, EXIT_UNKNOWN, false },
-	{ CALL_KEY_RUNS, EXIT_RETRY, true },
-	{ CALL_BAD, EXIT_MALFORMED, false },
-	{ CALL_NO_STORE, EXIT_UNAVAILABLE, true },
-};
-
 /* Record a refusal as the result. Return whether a retry might succeed. */
 static bool record_refusal(struct retry *a, const struct call_refused *refused)
 {
+	struct refusal_meaning meaning = refusal_meaning_of(refused->why);
 	struct err err;
 
 	call_explain_refusal(refused, &err);
-	for (size_t i = 0; i < sizeof(refusals) / sizeof(refusals[0]); i++) {
-		if (refusals[i].why != refused->why)
-			continue;
-		fail(a, refusals[i].code, err.text);
-		if (refused->retry_ms > a->backoff_ms && a->config.count == 1)
-			a->backoff_ms = refused->retry_ms;
-		return refusals[i].may_retry;
-	}
-	fail(a, EXIT_UNAVAILABLE, err.text);
-	return false;
+	fail(a, meaning.code, err.text);
+	if (refused->retry_ms > a->backoff_ms && a->config.count == 1)
+		a->backoff_ms = refused->retry_ms;
+	return meaning.may_retry;
 }
 
 /*

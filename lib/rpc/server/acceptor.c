@@ -1,6 +1,6 @@
 /*
  * A connection waits here for its first byte, which identifies the protocol. After a TLS handshake
- * it returns as a plaintext descriptor, and waits for its first byte again.
+ * it waits again, for the first decrypted byte, so clients that do not use ALPN work too.
  *
  * A connection reaches a protocol parser only after it has been admitted. Until then it counts
  * against a fixed limit; when that is exceeded, the source with the most such connections loses its
@@ -9,47 +9,51 @@
 #include "rpc/server/acceptor.h"
 
 #include <errno.h>
+#include <stdio.h>
 #include <string.h>
 #include <sys/resource.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include "base/assert.h"
 #include "base/mem.h"
 #include "codec/hash/xxh.h"
 #include "collections/list.h"
 #include "net/listener.h"
 #include "net/socket.h"
+#include "net/stream.h"
 #include "net/unix_socket.h"
-#include "os/fd.h"
 #include "os/log.h"
 #include "rpc/server/authenticate.h"
 
 #include "base/banned.h"
 
 enum {
-	FIRST_BYTE_MS = 10000, /* timeout for the first byte */
+	STAGE_MS = 10000, /* timeout for a first byte, and for the handshake */
 	UNADMITTED_MAX = 256, /* and at most a quarter of the file descriptors */
 	BUCKETS = 1024, /* sources of connections are counted by their hash */
 	CALL_FIRST_BYTE = 0x00 /* see CALL_PREAMBLE */
+};
+
+enum stage {
+	DETECTING, /* waiting for the first byte, before or after a handshake */
+	HANDSHAKING,
+	REFUSED /* a refusal or an alert was sent; waiting for the client to close */
 };
 
 /* A connection whose caller or protocol is not known yet. */
 struct pending_connection {
 	struct pending_connection *next, **prev_next;
 	struct acceptor *acceptor;
-	struct loop_poll *poll; /* NULL before polling starts, and after hand_over */
-	int fd; /* -1 after hand_over */
-	struct tls_connection *handshake; /* owns the descriptor while it is not NULL */
+	struct stream *stream; /* NULL once a protocol handler owns it */
+	enum stage stage;
 	uint64_t due_ms;
 	size_t bucket;
 	struct caller caller;
-	struct address from;
 	bool is_same_host; /* it comes from this host */
 	bool is_unix; /* it uses a Unix socket */
-	bool is_encrypted; /* it has completed a TLS handshake */
 	bool is_admitted; /* the caller is authenticated and may use the server */
 	bool is_unidentified; /* the name of its user could not be looked up */
-	bool is_refused; /* a refusal was sent; waiting for the client to close */
 };
 
 struct acceptor {
@@ -62,6 +66,7 @@ struct acceptor {
 	uint32_t buckets[BUCKETS]; /* connections that are not admitted, by source */
 	char **paths; /* of the Unix sockets */
 	size_t path_count;
+	bool is_public; /* all local users may connect to those sockets */
 	struct authenticator authenticator;
 };
 
@@ -80,21 +85,31 @@ static void admit(struct pending_connection *p)
 	p->is_admitted = true;
 }
 
-static void free_pending(struct pending_connection *p)
+static void close_pending(struct pending_connection *p)
 {
 	LIST_UNLINK(p);
 	uncount(p);
-	loop_poll_free(p->poll);
+	stream_free(p->stream);
 	mem_free(p);
 }
 
-static void close_pending(struct pending_connection *p)
+/* Log a client that was not admitted, under the name that it claims. */
+static void report(const struct pending_connection *p,
+		   void (*log)(struct audit *, const struct audit_event *), const char *reason)
 {
-	int fd = p->fd;
+	const struct tls_session *tls = stream_tls(p->stream);
+	const char *claimed = tls == NULL ? "" : tls_session_claimed_name(tls);
+	char name[CALLER_NAME_BYTES] = "";
 
-	tls_abort(p->handshake);
-	free_pending(p);
-	(void)fd_close(fd); /* a failure could not be reported to the client */
+	if (p->is_unix)
+		(void)snprintf(name, sizeof(name), "uid:%lu", (unsigned long)p->caller.uid);
+	else if (claimed[0] != '\0')
+		(void)snprintf(name, sizeof(name), "cert:%s", claimed);
+	log(p->acceptor->config.server->audit,
+	    &(struct audit_event){ .what = "connection refused",
+				   .address = p->is_unix ? NULL : &p->caller.address,
+				   .identity = span_str(name),
+				   .detail = reason });
 }
 
 static void evict_one(struct acceptor *a)
@@ -105,38 +120,39 @@ static void evict_one(struct acceptor *a)
 		if (!p->is_admitted &&
 		    (victim == NULL || a->buckets[p->bucket] >= a->buckets[victim->bucket]))
 			victim = p;
-	if (victim != NULL)
-		close_pending(victim);
+	if (victim == NULL)
+		return;
+	if (victim->stage != REFUSED)
+		report(victim, audit_refusal, "too many unauthenticated connections");
+	close_pending(victim);
 }
 
 /* --- Protocol detection. */
 
-static void await_first_byte(struct pending_connection *p, int fd);
-
-static void on_encrypted(void *arg, int fd, const char *name)
+static void enter_stage(struct pending_connection *p, enum stage stage)
 {
-	struct pending_connection *p = arg;
-
-	p->handshake = NULL;
-	if (fd < 0) {
-		free_pending(p);
-		return;
-	}
-	p->is_encrypted = true;
-	if (authenticate_tls_peer(&p->acceptor->authenticator, name, &p->caller))
-		admit(p);
-	await_first_byte(p, fd);
+	p->stage = stage;
+	if (stage != REFUSED)
+		p->due_ms = loop_now_ms(p->acceptor->loop) + STAGE_MS;
+	/* A stream becomes writable when its handshake has ended. */
+	stream_watch(p->stream, stage == HANDSHAKING ? LOOP_WRITABLE : LOOP_READABLE);
 }
 
 static const char *refusal_text(const struct pending_connection *p)
 {
+	const struct acceptor *a = p->acceptor;
+
 	if (p->is_unidentified)
 		return "the server cannot look up the caller's user name";
 	if (p->is_unix)
 		return "no method of this server allows this user";
-	if (p->is_encrypted)
+	if (stream_tls(p->stream) != NULL)
 		return "the client certificate must have exactly one valid common name";
-	return "the server requires authentication with --key-file or a certificate";
+	if (a->authenticator.has_key)
+		return "the server requires authentication with --key-file";
+	if (a->config.is_insecure)
+		return "the server requires TLS; use --tls or --tls-ca";
+	return "the server requires TLS and a client certificate; use --tls-ca and --tls-cert";
 }
 
 /*
@@ -162,92 +178,105 @@ static void refuse(struct pending_connection *p, bool is_http)
 		call_write_refused(&out, 1, &why);
 	}
 	part = (struct iovec){ .iov_base = out.data, .iov_len = out.size };
-	(void)socket_write(p->fd, &part, 1); /* best effort; the socket buffer is empty */
+	(void)stream_write(p->stream, &part, 1); /* best effort; the socket buffer is empty */
 	buf_release(&out);
-	socket_end(p->fd);
-	p->is_refused = true;
+	stream_end(p->stream);
+	report(p, p->is_unidentified ? audit_refusal : audit_auth_failure, text);
+	enter_stage(p, REFUSED);
 }
 
-/* One read per event, so that a fast sender cannot occupy the loop. */
-static void drop_input(struct pending_connection *p)
+/* Answer a TLS client in plain text, from which it can tell that this address has no TLS. */
+static void refuse_tls(struct pending_connection *p)
 {
-	char room[16384];
-	int64_t n = socket_read(p->fd, room, sizeof(room));
+	static const char response[] = "HTTP/1.1 400 Bad Request\r\nConnection: close\r\n\r\n";
+	const struct iovec part = { .iov_base = (char *)(uintptr_t)response,
+				    .iov_len = sizeof(response) - 1 };
 
-	if (n <= 0 && n != -EAGAIN)
-		close_pending(p);
+	(void)stream_write(p->stream, &part, 1); /* best effort; the socket buffer is empty */
+	stream_end(p->stream);
+	report(p, audit_refusal, "the client uses TLS, but this address does not");
+	enter_stage(p, REFUSED);
 }
 
-/* Stop polling and return the descriptor, which the protocol handler then owns. */
-static int hand_over(struct pending_connection *p)
+/* Pass the connection of an admitted caller to the handler of its protocol, and free p. */
+static void hand_over(struct pending_connection *p, bool is_http)
 {
-	int fd = p->fd;
+	const struct acceptor_config *config = &p->acceptor->config;
+	struct stream *stream = p->stream;
 
-	loop_poll_free(p->poll);
-	p->poll = NULL;
-	p->fd = -1;
-	return fd;
-}
+	assert(p->is_admitted);
+	p->stream = NULL;
+	p->caller.uses_http = is_http;
+	if (is_http) {
+		struct caller *caller = mem_alloc(sizeof(*caller));
 
-/* Dispatch the connection by its first byte. Return true if the caller must keep polling it. */
-static bool detect_protocol(struct pending_connection *p)
-{
-	struct acceptor *a = p->acceptor;
-	unsigned char first;
-	ssize_t n = recv(p->fd, &first, 1, MSG_PEEK);
-
-	if (n < 0 && (errno == EAGAIN || errno == EINTR))
-		return true;
-	if (n == 1 && first == TLS_FIRST_BYTE && a->config.tls != NULL && !p->is_unix &&
-	    !p->is_encrypted) {
-		p->due_ms = UINT64_MAX; /* the handshake has its own timeout */
-		p->handshake = tls_accept(a->config.tls, hand_over(p), on_encrypted, p);
-		return false;
-	}
-	if (n == 1 && first != TLS_FIRST_BYTE && !p->is_admitted) {
-		refuse(p, first != CALL_FIRST_BYTE);
-		return true;
-	}
-	if (n != 1 || !p->is_admitted) {
-		close_pending(p);
-		return false;
-	}
-	if (first == CALL_FIRST_BYTE) {
-		rpc_connection_open(a->config.server, hand_over(p), &p->caller);
+		*caller = p->caller;
+		http_server_adopt(config->http, stream, p->is_same_host ? NULL : &caller->address,
+				  caller);
 	} else {
-		struct stream *stream = stream_new(a->loop, hand_over(p), NULL, NULL);
-
-		if (stream != NULL)
-			http_server_adopt(a->config.http, stream, p->is_same_host ? NULL : &p->from,
-					  mem_copy(&p->caller, sizeof(p->caller)));
+		rpc_connection_open(config->server, stream, &p->caller);
 	}
-	free_pending(p);
-	return false;
+	close_pending(p);
 }
 
-static void on_input(void *arg, unsigned events)
+/* Dispatch the connection by its first byte, if that has arrived. This may free p. */
+static void detect_protocol(struct pending_connection *p)
+{
+	struct tls_credentials *tls = p->acceptor->config.tls;
+	int first = stream_peek(p->stream);
+	bool starts_tls = first == TLS_FIRST_BYTE && stream_tls(p->stream) == NULL;
+
+	if (first == -EAGAIN)
+		return;
+	if (first < 0) {
+		close_pending(p);
+	} else if (starts_tls && (tls == NULL || p->is_unix)) {
+		refuse_tls(p);
+	} else if (starts_tls) {
+		socket_watch_host(stream_fd(p->stream));
+		stream_accept_tls(p->stream, tls);
+		enter_stage(p, HANDSHAKING);
+	} else if (!p->is_admitted) {
+		refuse(p, first != CALL_FIRST_BYTE);
+	} else {
+		hand_over(p, first != CALL_FIRST_BYTE);
+	}
+}
+
+static void end_handshake(struct pending_connection *p)
+{
+	const struct tls_session *tls = stream_tls(p->stream);
+	int status = stream_status(p->stream);
+
+	if (status == -EAGAIN)
+		return;
+	if (status < 0) {
+		report(p, audit_auth_failure, tls_session_error(tls));
+		enter_stage(p, REFUSED);
+		return;
+	}
+	if (authenticate_tls_peer(&p->acceptor->authenticator, tls, &p->caller))
+		admit(p);
+	enter_stage(p, DETECTING);
+}
+
+static void on_event(void *arg, unsigned events)
 {
 	struct pending_connection *p = arg;
 
 	(void)events;
-	if (p->is_refused)
-		drop_input(p);
-	else
-		(void)detect_protocol(p); /* the socket is already being polled */
-}
-
-static void await_first_byte(struct pending_connection *p, int fd)
-{
-	p->fd = fd;
-	p->due_ms = loop_now_ms(p->acceptor->loop) + FIRST_BYTE_MS;
-	if (!detect_protocol(p))
-		return; /* the usual case for a local client */
-	p->poll = loop_poll_new(p->acceptor->loop, fd, on_input, p);
-	if (p->poll == NULL) {
-		close_pending(p);
-		return;
+	switch (p->stage) {
+	case DETECTING:
+		detect_protocol(p);
+		break;
+	case HANDSHAKING:
+		end_handshake(p);
+		break;
+	case REFUSED:
+		if (stream_linger(p->stream))
+			close_pending(p);
+		break;
 	}
-	loop_poll_set(p->poll, LOOP_READABLE);
 }
 
 /* --- Accepting and identifying callers. */
@@ -260,15 +289,16 @@ static void identify(struct pending_connection *p)
 	uint64_t origin;
 
 	if (p->is_unix) {
-		int r = authenticate_unix_peer(&a->authenticator, p->fd, &p->caller);
+		int r = authenticate_unix_peer(&a->authenticator, stream_fd(p->stream), &p->caller);
 
 		is_authenticated = r == 0;
 		p->is_unidentified = r == -EAGAIN;
 	} else {
-		is_authenticated = authenticate_anonymous(&a->authenticator, &p->caller);
+		is_authenticated = a->config.tls == NULL &&
+				   authenticate_anonymous(&a->authenticator, &p->caller);
 	}
 	/* Local users are numbered down from UINT64_MAX, which avoids all unicast networks. */
-	origin = p->is_unix ? ~(uint64_t)p->caller.uid : address_network(&p->from);
+	origin = p->is_unix ? ~(uint64_t)p->caller.uid : address_network(&p->caller.address);
 	if (p->is_unix || !p->is_same_host)
 		p->caller.source = origin;
 	p->bucket = xxh3(span_of(&origin, sizeof(origin)), 0) % BUCKETS;
@@ -290,13 +320,20 @@ static void on_connection(void *arg, int fd, const struct address *from)
 		return;
 	}
 	p = mem_zalloc(1, sizeof(*p));
-	*p = (struct pending_connection){ .acceptor = a, .fd = fd };
+	p->acceptor = a;
+	p->stream = stream_new(a->loop, fd, on_event, p);
+	if (p->stream == NULL) {
+		mem_free(p);
+		return;
+	}
 	LIST_PUSH(&a->first, p);
 	p->is_unix = address_sockaddr(from)->sa_family == AF_UNIX;
 	p->is_same_host = p->is_unix || address_is_loopback(from);
-	p->from = *from;
+	if (!p->is_unix)
+		p->caller.address = *from;
 	identify(p);
-	await_first_byte(p, fd);
+	enter_stage(p, DETECTING);
+	detect_protocol(p); /* the first byte of a local client has usually arrived */
 	if (a->unadmitted > a->unadmitted_max)
 		evict_one(a);
 }
@@ -309,14 +346,26 @@ static void on_time(void *arg)
 
 	for (struct pending_connection *p = a->first; p != NULL; p = next) {
 		next = p->next;
-		if (p->due_ms <= now_ms)
-			close_pending(p);
+		if (p->due_ms > now_ms)
+			continue;
+		if (p->stage == HANDSHAKING)
+			report(p, audit_refusal, "the TLS handshake timed out");
+		close_pending(p);
 	}
 	rpc_connection_check_all(a->config.server);
 	loop_timer_set(a->timer, now_ms + 1000);
 }
 
 /* --- Opening and closing. */
+
+int acceptor_check_address(const char *address, struct err *err)
+{
+	struct address_list list = { .count = 0 };
+
+	if (strncmp(address, "unix:", 5) == 0)
+		return unix_socket_check_path(address + 5, err);
+	return address_resolve(span_str(address), &list, err);
+}
 
 int acceptor_listen(struct acceptor *a, const char *address, struct buf *bound, struct err *err)
 {
@@ -325,9 +374,8 @@ int acceptor_listen(struct acceptor *a, const char *address, struct buf *bound, 
 	int r;
 
 	if (strncmp(address, "unix:", 5) == 0) {
-		int fd = methods_have_grant(&a->config.server->methods, CALLER_USER)
-				 ? unix_socket_listen_public(address + 5, err)
-				 : unix_socket_listen(address + 5, err);
+		int fd = a->is_public ? unix_socket_listen_public(address + 5, err)
+				      : unix_socket_listen(address + 5, err);
 
 		if (fd < 0)
 			return fd;
@@ -336,9 +384,6 @@ int acceptor_listen(struct acceptor *a, const char *address, struct buf *bound, 
 		buf_add_str(bound, address);
 		return listener_adopt(a->listener, fd);
 	}
-	if (a->config.tls == NULL && !a->config.is_insecure)
-		return err_set(err, -EINVAL,
-			       "a TCP listener requires --key-file, --certificate or --insecure");
 	r = address_resolve(span_str(address), &list, err);
 	if (r == 0)
 		r = listener_add(a->listener, &list, &all, err);
@@ -354,7 +399,8 @@ struct acceptor *acceptor_new(const struct acceptor_config *config)
 
 	a->config = *config;
 	a->authenticator = (struct authenticator){ .server = config->server,
-						   .has_key = config->has_key,
+						   .has_key = config->tls != NULL &&
+							      tls_credentials_are_keys(config->tls),
 						   .is_insecure = config->is_insecure };
 	a->unadmitted_max = UNADMITTED_MAX;
 	if (getrlimit(RLIMIT_NOFILE, &files) == 0 && files.rlim_cur / 4 < UNADMITTED_MAX)
@@ -364,6 +410,31 @@ struct acceptor *acceptor_new(const struct acceptor_config *config)
 	a->timer = loop_timer_new(a->loop, on_time, a);
 	loop_timer_set(a->timer, loop_now_ms(a->loop) + 1000);
 	return a;
+}
+
+int acceptor_set_public(struct acceptor *a, bool is_public, struct err *err)
+{
+	for (size_t i = 0; is_public != a->is_public && i < a->path_count; i++) {
+		int r = unix_socket_set_public(a->paths[i], is_public, err);
+
+		if (r == 0)
+			continue;
+		/* If this fails too, it is harmless: each peer is still authenticated. */
+		while (i-- > 0)
+			(void)unix_socket_set_public(a->paths[i], a->is_public, NULL);
+		return r;
+	}
+	a->is_public = is_public;
+	return 0;
+}
+
+size_t acceptor_pending_count(const struct acceptor *a)
+{
+	size_t count = 0;
+
+	for (const struct pending_connection *p = a->first; p != NULL; p = p->next)
+		count++;
+	return count;
 }
 
 void acceptor_close(struct acceptor *a)

@@ -7,7 +7,7 @@
 
 #include "cli/opt.h"
 #include "net/http/http_server.h"
-#include "net/tls/tls.h"
+#include "net/tls/tls_credentials.h"
 #include "rpc/server/caller.h"
 #include "rpc/server/connection.h"
 
@@ -16,20 +16,34 @@ struct acceptor;
 struct acceptor_config {
 	struct rpc_server *server;
 	struct http_server *http;
-	struct tls *tls; /* NULL: none */
-	bool has_key; /* tls uses a shared key rather than certificates */
-	bool is_insecure; /* admit TCP clients without authentication */
+	struct tls_credentials *tls; /* required of all TCP clients; NULL: they use plain text */
+	bool is_insecure; /* admit TCP clients that present no credential */
 };
 
 /* Create an acceptor with no addresses. The objects that config points to must outlive it. */
 struct acceptor *acceptor_new(const struct acceptor_config *config);
 
+/* Check that an address is well-formed and resolves, without binding it. Return 0 or an error. */
+int acceptor_check_address(const char *address, struct err *err)
+	__attribute__((warn_unused_result));
+
 /*
  * Listen on HOST:PORT or unix:PATH, and append the bound addresses, as text, to `bound`. Return 0
- * or a negative errno: -EINVAL for TCP without either TLS or is_insecure.
+ * or a negative errno.
  */
 int acceptor_listen(struct acceptor *a, const char *address, struct buf *bound, struct err *err)
 	__attribute__((warn_unused_result));
+
+/*
+ * Let all local users connect to the Unix sockets, or only the server's user, which is the default.
+ * This applies to present and future sockets. Return 0, or a negative errno with the modes
+ * restored.
+ */
+int acceptor_set_public(struct acceptor *a, bool is_public, struct err *err)
+	__attribute__((warn_unused_result));
+
+/* Return the number of connections whose caller or protocol is not known yet. */
+size_t acceptor_pending_count(const struct acceptor *a);
 
 /* Stop accepting connections, and remove the files of the Unix sockets. */
 void acceptor_close(struct acceptor *a);

@@ -66,9 +66,13 @@ int authenticate_unix_peer(struct authenticator *a, int fd, struct caller *calle
 	return 0;
 }
 
-bool authenticate_tls_peer(const struct authenticator *a, const char *common_name,
+bool authenticate_tls_peer(const struct authenticator *a, const struct tls_session *tls,
 			   struct caller *caller)
 {
+	const char *common_name = tls_session_peer_name(tls);
+
+	if (!tls_session_is_authenticated(tls))
+		return authenticate_anonymous(a, caller);
 	if (a->has_key)
 		set_identity(a, caller, CALLER_KEY, "", "key");
 	else if (common_name[0] != '\0')

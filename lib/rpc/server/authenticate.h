@@ -8,13 +8,14 @@
 #ifndef RPC_SERVER_AUTHENTICATE_H
 #define RPC_SERVER_AUTHENTICATE_H
 
+#include "net/tls/tls_session.h"
 #include "rpc/server/caller.h"
 #include "rpc/server/connection.h"
 
 /* Set the public members and leave the rest zero. */
 struct authenticator {
 	const struct rpc_server *server;
-	bool has_key; /* TLS uses a shared key rather than certificates */
+	bool has_key; /* TLS uses shared keys rather than certificates */
 	bool is_insecure; /* accept TCP clients without authentication */
 	/* Private: the most recent user name, cached because a directory service may be slow. */
 	uint32_t uid;
@@ -31,10 +32,10 @@ int authenticate_unix_peer(struct authenticator *a, int fd, struct caller *calle
 	__attribute__((warn_unused_result));
 
 /*
- * Authenticate a peer that has completed the TLS handshake, which verified its key or certificate.
- * common_name is that of the certificate, or "" if there is no valid one. Return true on success.
+ * Authenticate a peer that has completed the TLS handshake. A peer that presented no credential is
+ * treated as by authenticate_anonymous. Return true on success.
  */
-bool authenticate_tls_peer(const struct authenticator *a, const char *common_name,
+bool authenticate_tls_peer(const struct authenticator *a, const struct tls_session *tls,
 			   struct caller *caller);
 
 /* Accept a TCP peer without credentials if the server is insecure. Return true on success. */

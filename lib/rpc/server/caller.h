@@ -7,6 +7,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "net/address.h"
 #include "rpc/server/key_scope.h"
 
 enum {
@@ -16,7 +17,7 @@ enum {
 enum caller_kind {
 	CALLER_UNKNOWN, /* not authenticated */
 	CALLER_ANONYMOUS, /* "anonymous": a TCP client of a server with --insecure */
-	CALLER_KEY, /* "key": a holder of the shared key */
+	CALLER_KEY, /* "key": a holder of a shared key */
 	CALLER_CERTIFICATE, /* "cert:NAME": the common name of a verified certificate */
 	CALLER_USER /* "user:NAME", or "uid:N" without a name: SO_PEERCRED of a Unix socket */
 };
@@ -29,6 +30,8 @@ struct caller {
 	bool is_admin; /* root or the server's user: may call every method, and drain the server */
 	bool is_trusted; /* may call methods without allow=, and read statistics */
 	uint64_t source; /* for --per-peer: a remote network or a local user; 0 for loopback TCP */
+	struct address address; /* its size is 0 on a Unix socket */
+	bool uses_http; /* rather than the native protocol */
 };
 
 #endif

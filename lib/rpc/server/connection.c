@@ -11,6 +11,7 @@
 #include "base/assert.h"
 #include "base/mem.h"
 #include "collections/list.h"
+#include "os/clock.h"
 #include "rpc/call_link.h"
 
 #include "base/banned.h"
@@ -120,17 +121,24 @@ static void refuse(struct rpc_connection *c, uint32_t number, const struct call_
 	call_write_refused(call_link_out(c->link), number, why);
 }
 
-/* Answer the built-in method rpc.NAME, which runs no command. */
-static void call_builtin(struct rpc_connection *c, uint32_t number, struct span name)
+/* Answer a built-in method, rpc.NAME, which runs no command. */
+static void call_builtin(struct rpc_connection *c, uint32_t number, struct span method)
 {
 	struct buf text = BUF_INIT(LIMIT_RECORD_BYTES), *out = call_link_out(c->link);
+	struct call_record record = {
+		.caller = &c->caller, .method = method, .is_known = true, .began_us = clock_now_us()
+	};
+	const struct call_end success = { .code = 0 };
 	struct call_refused why;
 	struct span rest;
 
-	if (!c->server->call_builtin(c->server, &c->caller, name, &text, &why)) {
+	if (!c->server->call_builtin(c->server, &c->caller, span_from(method, 4), &text, &why)) {
+		record.is_known = why.why != CALL_NO_METHOD;
+		call_log_refusal(c->server->call_log, &record, &why);
 		refuse(c, number, &why);
 		return;
 	}
+	call_log_end(c->server->call_log, &record, &success);
 	assert(buf_error(&text) == 0); /* the limit exceeds the largest method list */
 	for (rest = buf_span(&text); rest.len > 0; rest = span_from(rest, CALL_DATA_BYTES_MAX)) {
 		struct span piece = rest;
@@ -139,14 +147,29 @@ static void call_builtin(struct rpc_connection *c, uint32_t number, struct span 
 			piece.len = CALL_DATA_BYTES_MAX;
 		call_write(out, CALL_OUTPUT, number, piece);
 	}
-	call_write_end(out, number, &(struct call_end){ .code = 0 });
+	call_write_end(out, number, &success);
 	buf_release(&text);
+}
+
+/* Refuse a call because the connection already carries CALLS_MAX. */
+static void refuse_excess(struct rpc_connection *c, uint32_t number, struct span method)
+{
+	const struct call_record record = {
+		.caller = &c->caller,
+		.method = method,
+		.is_known = methods_find(&c->server->methods, method) != NULL,
+		.began_us = clock_now_us(),
+	};
+	const struct call_refused why = { .why = CALL_BUSY };
+
+	call_log_refusal(c->server->call_log, &record, &why);
+	refuse(c, number, &why);
 }
 
 static int start(struct rpc_connection *c, const struct call_frame *frame)
 {
 	struct call_start start;
-	struct call_refused why = { .why = CALL_BUSY };
+	struct call_refused why;
 	struct command_callbacks calls = { .on_output = on_output,
 					   .on_input_consumed = on_input_consumed,
 					   .on_end = on_command_end,
@@ -159,7 +182,11 @@ static int start(struct rpc_connection *c, const struct call_frame *frame)
 		return -EBADMSG;
 	c->last = frame->call;
 	if (span_starts(start.method, SPAN_LITERAL("rpc."))) {
-		call_builtin(c, frame->call, span_from(start.method, 4));
+		call_builtin(c, frame->call, start.method);
+		return 0;
+	}
+	if (c->call_count == CALLS_MAX) {
+		refuse_excess(c, frame->call, start.method);
 		return 0;
 	}
 	call = mem_zalloc(1, sizeof(*call));
@@ -167,8 +194,7 @@ static int start(struct rpc_connection *c, const struct call_frame *frame)
 				      .number = frame->call,
 				      .credit = { 0, CALL_WINDOW_BYTES, CALL_WINDOW_BYTES } };
 	calls.arg = call;
-	if (c->call_count == CALLS_MAX ||
-	    !executor_add(c->server->executor, methods_find(&c->server->methods, start.method),
+	if (!executor_add(c->server->executor, methods_find(&c->server->methods, start.method),
 			  &start, &c->caller, &calls, &call->command, &why)) {
 		refuse(c, frame->call, &why);
 		mem_free(call);
@@ -227,27 +253,30 @@ static int on_frame(void *arg, const struct call_frame *frame)
 
 static void on_end(void *arg, int error)
 {
-	(void)error; /* there is no client left to notify */
-	rpc_connection_free(arg);
+	struct rpc_connection *c = arg;
+
+	if (error == -EKEYREVOKED)
+		audit_auth_failure(c->server->audit,
+				   &(struct audit_event){ .what = "connection closed",
+							  .address = &c->caller.address,
+							  .identity = span_str(c->caller.name),
+							  .detail = call_link_tls_error(c->link) });
+	rpc_connection_free(c);
 }
 
 /* --- Public interface. */
 
-void rpc_connection_open(struct rpc_server *s, int fd, const struct caller *caller)
+void rpc_connection_open(struct rpc_server *s, struct stream *stream, const struct caller *caller)
 {
 	struct rpc_connection *c = mem_zalloc(1, sizeof(*c));
 
 	*c = (struct rpc_connection){ .server = s, .caller = *caller };
 	c->link = call_link_new(&(struct call_link_config){ .loop = s->loop,
-							    .fd = fd,
+							    .stream = stream,
 							    .on_frame = on_frame,
 							    .on_room = on_room,
 							    .on_end = on_end,
 							    .arg = c });
-	if (c->link == NULL) {
-		mem_free(c);
-		return;
-	}
 	LIST_PUSH(&s->connections, c);
 	s->connection_count++;
 	call_write(call_link_out(c->link), CALL_HELLO, 0, span_str(caller->key_scope.text));

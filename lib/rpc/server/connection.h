@@ -6,7 +6,11 @@
 #define RPC_SERVER_CONNECTION_H
 
 #include "base/buf.h"
+#include "daemon/audit.h"
+#include "daemon/metrics_server.h"
 #include "net/loop.h"
+#include "net/stream.h"
+#include "rpc/server/call_log.h"
 #include "rpc/server/caller.h"
 #include "rpc/server/executor.h"
 #include "rpc/server/methods.h"
@@ -15,6 +19,9 @@ struct rpc_server {
 	struct loop *loop;
 	struct methods methods;
 	struct executor *executor;
+	struct call_log *call_log;
+	struct audit *audit;
+	struct metrics_source metrics;
 	struct key_scope key_scope; /* of this server or its group */
 	struct rpc_connection *connections; /* linked list */
 	size_t connection_count;
@@ -29,10 +36,10 @@ struct rpc_server {
 struct rpc_connection;
 
 /*
- * Serve an authenticated connection. Take ownership of fd, and copy caller. The connection frees
- * itself when it ends.
+ * Serve an authenticated connection. Take ownership of stream, and copy caller. The connection
+ * frees itself when it ends.
  */
-void rpc_connection_open(struct rpc_server *s, int fd, const struct caller *caller);
+void rpc_connection_open(struct rpc_server *s, struct stream *stream, const struct caller *caller);
 
 /* Close and free a connection, and detach its commands (see command_detach). */
 void rpc_connection_free(struct rpc_connection *c);
@@ -46,7 +53,10 @@ void rpc_connection_finish(struct rpc_connection *c);
 /* Notify all clients that the server is draining and will refuse new calls. */
 void rpc_connection_drain_all(struct rpc_server *s);
 
-/* Close the connections with active calls whose host no longer responds. Call it periodically. */
+/*
+ * Close the connections with active calls whose host no longer responds, or whose credential has
+ * been withdrawn. Call it periodically.
+ */
 void rpc_connection_check_all(struct rpc_server *s);
 
 #endif

@@ -11,9 +11,11 @@
 #include <unistd.h>
 
 #include "base/arena.h"
+#include "base/assert.h"
 #include "base/err.h"
 #include "base/exit.h"
 #include "base/mem.h"
+#include "os/clock.h"
 #include "os/fd.h"
 #include "os/log.h"
 #include "process/child_loop.h"
@@ -33,12 +35,13 @@ struct command {
 	struct command *next, **at; /* at: the pointer that points to this command */
 	struct executor *owner;
 	struct command_callbacks calls;
-	const struct method *method;
+	const struct method *method; /* a copy in texts, because a reload frees the original */
 	struct arena texts;
 	char **argv; /* the method's words, then the call's arguments */
-	const char *key, *caller; /* key is NULL if the call has none */
-	struct key_scope key_scope;
-	uint64_t source, timeout_ms, due_ms; /* due_ms is UINT64_MAX without a deadline */
+	const char *key; /* NULL if the call has none */
+	struct caller caller;
+	uint64_t began_us, due_ms; /* due_ms is UINT64_MAX without a deadline */
+	uint64_t input_max; /* the limit when the call was accepted */
 	struct child_task *task; /* NULL while queued */
 	struct watchdog_entry *watched; /* NULL until it is started */
 	int status_fd; /* status pipe from once(1), or -1 */
@@ -88,10 +91,21 @@ static void remove_command(struct command *c)
 	loop_timer_set(all->timer, loop_now_ms(all->config.loop)); /* a slot is free */
 }
 
+static struct call_record record_of(const struct command *c)
+{
+	return (struct call_record){ .caller = &c->caller,
+				     .method = span_str(c->method->name),
+				     .is_known = true,
+				     .is_canceled = c->is_stopped,
+				     .began_us = c->began_us };
+}
+
 static void refuse(struct command *c, enum call_refusal why, const char *text)
 {
 	struct call_refused refused = { .why = why, .text = span_str(text) };
+	struct call_record record = record_of(c);
 
+	call_log_refusal(c->owner->config.log, &record, &refused);
 	c->owner->counts.refused++;
 	if (!c->is_detached)
 		c->calls.on_refused(c->calls.arg, &refused);
@@ -106,12 +120,14 @@ static void on_end(void *arg, const struct child_result *result)
 	struct call_end outcome = { .code = (uint8_t)result->code,
 				    .is_late = result->is_late && !c->is_stopped,
 				    .is_flooded = c->is_flooded };
+	struct call_record record = record_of(c);
 	enum call_refusal why;
 
 	if (c->key != NULL && !once_call_read_result(c->status_fd, result, &outcome, &why)) {
 		refuse(c, why, "");
 		return;
 	}
+	call_log_end(c->owner->config.log, &record, &outcome);
 	c->owner->counts.failed += outcome.code != 0;
 	c->owner->counts.replayed += outcome.is_replayed;
 	if (!c->is_detached)
@@ -132,10 +148,9 @@ static void write_input(void *arg)
 {
 	struct command *c = arg;
 	struct span rest = span_from(buf_span(&c->input), c->written);
-	uint64_t input_max = c->owner->config.input_max;
 	size_t taken;
 
-	if (input_max > 0 && rest.len > input_max - c->taken) {
+	if (c->input_max > 0 && rest.len > c->input_max - c->taken) {
 		c->is_flooded = true;
 		command_stop(c);
 		return;
@@ -207,7 +222,7 @@ static int start_process(struct command *c, uint64_t now_ms)
 	char due[NUM_TEXT_BYTES];
 	struct child_variable variables[] = {
 		{ "RPC_METHOD", c->method->name },
-		{ "RPC_CALLER", c->caller },
+		{ "RPC_CALLER", c->caller.name },
 		{ "RPC_KEY", c->key == NULL ? "" : c->key },
 		{ "RPC_DEADLINE", due }, /* CLOCK_BOOTTIME, in milliseconds */
 		{ NULL, NULL },
@@ -242,7 +257,7 @@ static int start_process(struct command *c, uint64_t now_ms)
 					     .store = c->owner->config.store,
 					     .method = c->method,
 					     .key = c->key,
-					     .scope = c->key_scope.text,
+					     .scope = c->caller.key_scope.text,
 					     .argv = config.argv,
 					     .wait_ms = c->calls.waits_for_key ? wait_ms : 0,
 					     .status_fd = ends[1] },
@@ -309,7 +324,7 @@ static void start_next(void *arg)
 			continue;
 		if (c->due_ms <= now_ms)
 			refuse(c, CALL_LATE, "");
-		else if (all->counts.running < all->config.running_max)
+		else if (all->counts.running < all->config.limits.running_max)
 			start_one(c, now_ms);
 	}
 	if (all->first == NULL && all->is_draining && all->on_idle != NULL)
@@ -344,7 +359,7 @@ static bool is_refused(struct executor *all, const struct method *method,
 
 	*why = (struct call_refused){ .why = CALL_BUSY };
 	for (const struct command *c = all->first; c != NULL; c = c->next)
-		same += c->source == caller->source;
+		same += c->caller.source == caller->source;
 	if (all->is_draining)
 		why->why = CALL_LEAVING;
 	else if (method == NULL)
@@ -355,9 +370,9 @@ static bool is_refused(struct executor *all, const struct method *method,
 		explain_arguments(all, method, why);
 	else if (start->is_repeated && start->key.len == 0 && !method->is_idempotent)
 		why->why = CALL_NOT_REPEATABLE;
-	else if (same < all->config.source_max &&
+	else if (same < all->config.limits.source_max &&
 		 all->counts.waiting + all->counts.running <
-			 all->config.waiting_max + all->config.running_max)
+			 all->config.limits.waiting_max + all->config.limits.running_max)
 		return false;
 	else
 		why->retry_ms = (uint32_t)(RETRY_MS * (1 + all->counts.waiting));
@@ -379,29 +394,41 @@ static char **build_argv(struct command *c, const struct call_start *start)
 	return argv;
 }
 
+void executor_set_limits(struct executor *all, const struct executor_limits *limits)
+{
+	assert(limits->running_max <= EXECUTOR_RUNNING_MAX);
+	all->config.limits = *limits;
+	loop_timer_set(all->timer, loop_now_ms(all->config.loop)); /* there may be new slots */
+}
+
 bool executor_add(struct executor *all, const struct method *method, const struct call_start *start,
 		  const struct caller *caller, const struct command_callbacks *calls,
 		  struct command **out, struct call_refused *why)
 {
+	const struct call_record record = { .caller = caller,
+					    .method = start->method,
+					    .is_known = method != NULL,
+					    .began_us = clock_now_us() };
 	uint64_t now_ms = loop_now_ms(all->config.loop);
 	struct command *c;
 
 	if (is_refused(all, method, start, caller, why)) {
+		call_log_refusal(all->config.log, &record, why);
 		all->counts.refused++;
 		return false;
 	}
 	c = mem_zalloc(1, sizeof(*c));
 	*c = (struct command){ .owner = all,
 			       .calls = *calls,
-			       .method = method,
-			       .source = caller->source,
-			       .key_scope = caller->key_scope,
+			       .caller = *caller,
+			       .began_us = record.began_us,
+			       .input_max = all->config.limits.input_max,
 			       .due_ms = start->timeout_ms == 0 ? UINT64_MAX
 								: now_ms + start->timeout_ms,
 			       .status_fd = -1 };
 	buf_init(&c->input, 2 * ((size_t)CALL_WINDOW_BYTES + CALL_DATA_BYTES_MAX));
+	c->method = method_copy(method, &c->texts);
 	c->argv = build_argv(c, start);
-	c->caller = arena_copy(&c->texts, span_str(caller->name));
 	if (start->key.len > 0)
 		c->key = arena_copy(&c->texts, start->key);
 	c->at = all->last;
@@ -490,12 +517,19 @@ struct executor *executor_new(const struct executor_config *config)
 void executor_free(struct executor *c)
 {
 	const struct call_refused why = { .why = CALL_LEAVING };
+	const struct call_end killed = { .code = 128 + SIGKILL };
 
 	if (c == NULL)
 		return;
 	child_loop_free(c->children);
 	for (struct command *next, *command = c->first; command != NULL; command = next) {
+		struct call_record record = record_of(command);
+
 		next = command->next;
+		if (command->task == NULL)
+			call_log_refusal(c->config.log, &record, &why);
+		else
+			call_log_end(c->config.log, &record, &killed);
 		if (!command->is_detached)
 			command->calls.on_refused(command->calls.arg, &why);
 		free_command(command);

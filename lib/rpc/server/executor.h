@@ -12,24 +12,31 @@
 #include "codec/protocol/call.h"
 #include "net/loop.h"
 #include "process/watchdog.h"
+#include "rpc/server/call_log.h"
 #include "rpc/server/methods.h"
 
 struct executor;
 struct command; /* valid until on_end or on_refused returns, or until command_detach */
 
 enum {
-	EXECUTOR_GRACE_MS = 5000 /* from SIGTERM to SIGKILL */
+	EXECUTOR_GRACE_MS = 5000, /* from SIGTERM to SIGKILL */
+	EXECUTOR_RUNNING_MAX = 10000 /* the upper bound of running_max */
 };
 
-struct executor_config {
-	struct loop *loop;
-	struct watchdog *watchdog; /* borrowed; must have room for running_max commands */
+struct executor_limits {
 	/*
 	 * Limits on running calls, on queued calls, and on both together for one caller.source. 0
 	 * does not mean unlimited.
 	 */
 	uint64_t running_max, waiting_max, source_max;
 	uint64_t input_max; /* a command that is sent more input bytes is terminated; 0: no limit */
+};
+
+struct executor_config {
+	struct loop *loop;
+	struct watchdog *watchdog; /* borrowed; must have room for EXECUTOR_RUNNING_MAX commands */
+	struct call_log *log; /* borrowed; receives every call that is passed to executor_add */
+	struct executor_limits limits;
 	const char *store; /* URL for once(1); NULL: its configured store */
 };
 
@@ -52,8 +59,14 @@ struct executor *executor_new(const struct executor_config *config);
 void executor_free(struct executor *c);
 
 /*
- * Queue a call and store its handle in *out. method must outlive the call; start, caller and calls
- * are copied. No callback runs before this returns.
+ * Change the limits. Calls that were already accepted are not affected, except that queued calls
+ * start as running_max allows.
+ */
+void executor_set_limits(struct executor *c, const struct executor_limits *limits);
+
+/*
+ * Queue a call and store its handle in *out. method, start, caller and calls are copied. No
+ * callback runs before this returns.
  *
  * Return false and set *why if the server is draining or full, method is NULL, the caller or the
  * arguments are not allowed, or a repeated call is not safe. why->text is valid until the next

@@ -13,12 +13,12 @@
 #include "codec/base64.h"
 #include "codec/json/json_read.h"
 #include "codec/json/json_string.h"
-#include "daemon/metrics.h"
+#include "daemon/metrics_server.h"
+#include "os/clock.h"
 
 #include "base/banned.h"
 
 enum {
-	METRICS_BYTES = 4096,
 	BATCH_MAX = 1000,
 	OUTPUT_MAX = 8 << 20, /* bytes per stream; rpc call has no limit */
 	ANSWER_MAX = 64 << 20,
@@ -360,6 +360,18 @@ static void append_call(struct jsonrpc_call *c)
 	*at = c;
 }
 
+/* Answer and log a call that is too malformed to reach the executor. method may be empty. */
+static void reject(struct jsonrpc_call *c, struct span method, int code, const char *message)
+{
+	const struct call_record record = { .caller = http_peer_of(c->owner->request),
+					    .method = method,
+					    .began_us = clock_now_us() };
+
+	call_log_refusal(c->owner->server->call_log, &record,
+			 &(struct call_refused){ .why = CALL_BAD, .text = span_str(message) });
+	add_error(c, code, message);
+}
+
 static void start_call(struct jsonrpc_request *r, const struct json_value *value, struct span key,
 		       uint64_t timeout_ms)
 {
@@ -378,14 +390,14 @@ static void start_call(struct jsonrpc_request *r, const struct json_value *value
 	if (has_id)
 		append_call(c);
 	if (!is_request(value)) {
-		add_error(c, INVALID_REQUEST, "Invalid Request");
+		reject(c, SPAN_LITERAL(""), INVALID_REQUEST, "Invalid Request");
 		return;
 	}
 	if (has_id)
 		json_read_copy(json_read_member(value, "id"), &c->id);
 	start.method = json_read_text(json_read_member(value, "method"));
 	if (!read_params(json_read_member(value, "params"), &arguments, &start)) {
-		add_error(c, INVALID_PARAMS, "Invalid params");
+		reject(c, start.method, INVALID_PARAMS, "Invalid params");
 	} else if (executor_add(server->executor, methods_find(&server->methods, start.method),
 				&start, http_peer_of(r->request), &calls, &c->command, &why)) {
 		command_end_input(c->command);
@@ -407,7 +419,7 @@ static void refuse_all(struct jsonrpc_request *r, int code, const char *message)
 
 	r->is_batch = false;
 	append_call(c);
-	add_error(c, code, message);
+	reject(c, SPAN_LITERAL(""), code, message);
 }
 
 /* Return the value of the Idempotency-Key header, without its optional quotes. */
@@ -454,47 +466,23 @@ static void serve_calls(struct rpc_server *server, struct http_request *request)
 		send_response(r);
 }
 
-/* --- Health check and metrics. */
-
-static void serve_metrics(const struct rpc_server *s, struct http_request *request)
-{
-	struct executor_counts n = executor_count(s->executor);
-	struct buf text = BUF_INIT(METRICS_BYTES);
-	struct metrics_writer w = { .out = &text, .tool = "rpc" };
-
-	metrics_gauge(&w, "running", "Commands that are running.", n.running);
-	metrics_gauge(&w, "waiting", "Calls that are waiting for a slot.", n.waiting);
-	metrics_counter(&w, "started_total", "Commands that were started.", n.started);
-	metrics_counter(&w, "failed_total", "Calls with a nonzero exit status.", n.failed);
-	metrics_counter(&w, "replayed_total", "Calls answered with a stored result.", n.replayed);
-	metrics_counter(&w, "refused_total", "Calls that were refused.", n.refused);
-	metrics_gauge(&w, "connections", "Open connections, excluding HTTP.", s->connection_count);
-	http_reply(request, 200, METRICS_CONTENT_TYPE, buf_span(&text));
-	buf_release(&text);
-}
-
 void jsonrpc_serve(void *arg, struct http_request *request)
 {
 	struct rpc_server *server = arg;
 	const struct caller *caller = http_peer_of(request);
-	bool is_get = span_equal(request->method, SPAN_LITERAL("GET"));
 
-	if (is_get && span_equal(request->path, SPAN_LITERAL("/healthz"))) {
-		if (executor_is_draining(server->executor))
-			http_reply(request, 503, "text/plain", SPAN_LITERAL("draining\n"));
-		else
-			http_reply(request, 200, "text/plain", SPAN_LITERAL("ok\n"));
-	} else if (is_get && span_equal(request->path, SPAN_LITERAL("/metrics"))) {
-		if (caller->is_trusted)
-			serve_metrics(server, request);
-		else
-			http_reply(request, 403, "text/plain",
-				   SPAN_LITERAL("this user may not read metrics\n"));
-	} else if (span_equal(request->method, SPAN_LITERAL("POST"))) {
+	if (span_equal(request->method, SPAN_LITERAL("POST"))) {
 		serve_calls(server, request);
-	} else {
+	} else if (span_equal(request->path, SPAN_LITERAL("/metrics")) && !caller->is_trusted) {
+		audit_refusal(server->audit,
+			      &(struct audit_event){ .what = "request denied",
+						     .identity = span_str(caller->name),
+						     .detail = "this user may not read metrics" });
+		http_reply(request, 403, "text/plain",
+			   SPAN_LITERAL("this user may not read metrics\n"));
+	} else if (!metrics_respond(&server->metrics, request)) {
 		http_reply(request, 405, "text/plain",
-			   SPAN_LITERAL("POST a JSON-RPC 2.0 request, or GET /healthz or "
+			   SPAN_LITERAL("POST a JSON-RPC 2.0 request, or GET /livez, /readyz or "
 					"/metrics\n"));
 	}
 }

@@ -1,5 +1,5 @@
 /*
- * The HTTP interface of the server: JSON-RPC 2.0 by POST, GET /healthz and GET /metrics.
+ * The HTTP interface of the server: JSON-RPC 2.0 by POST, and GET /livez, /readyz and /metrics.
  *
  *	curl --unix-socket SOCKET -d '{"jsonrpc":"2.0","id":1,"method":"greet"}' localhost
  *

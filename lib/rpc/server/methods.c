@@ -299,6 +299,29 @@ void methods_release(struct methods *m)
 	mem_free(m->dir);
 }
 
+const struct method *method_copy(const struct method *m, struct arena *a)
+{
+	struct method *copy = arena_alloc(a, 1, sizeof(*copy));
+
+	*copy = *m;
+	copy->next = NULL;
+	copy->text = NULL;
+	copy->grant_count = 0;
+	copy->name = arena_copy(a, span_str(m->name));
+	if (m->user != NULL)
+		copy->user = arena_copy(a, span_str(m->user));
+	for (size_t i = 0; i < m->count; i++)
+		copy->words[i] = arena_copy(a, span_str(m->words[i]));
+	return copy;
+}
+
+void methods_replace(struct methods *m, struct methods *fresh)
+{
+	methods_release(m);
+	*m = *fresh;
+	*fresh = (struct methods){ .first = NULL };
+}
+
 static bool is_same_file(const struct stat *a, const struct stat *b)
 {
 	return a->st_dev == b->st_dev && a->st_ino == b->st_ino;

@@ -9,6 +9,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "base/arena.h"
 #include "base/err.h"
 #include "base/num.h"
 #include "base/span.h"
@@ -65,9 +66,15 @@ void methods_release(struct methods *m);
 
 /*
  * Return the method with this name, or NULL if none is offered. A new file in the directory is
- * added to the list. The result is valid until methods_release.
+ * added to the list. The result is valid until methods_release or methods_replace.
  */
 const struct method *methods_find(struct methods *m, struct span name);
+
+/* Return a copy of the method in the arena, without its grants. It survives methods_release. */
+const struct method *method_copy(const struct method *m, struct arena *a);
+
+/* Move the methods of fresh into m, after releasing those that m had. fresh is left empty. */
+void methods_replace(struct methods *m, struct methods *fresh);
 
 /* Return whether the method's program exists and is executable. */
 bool method_has_program(const struct method *m);

@@ -165,7 +165,7 @@ refuses()
 		hbmon key -k named web1
 		paxosd -n a -d data -k named -l 127.0.0.1:0
 		rpc call --no-input --key-file named 127.0.0.1:1 x
-		rpc serve --certificate key --certificate-key named --authority key --method a=true
+		rpc serve -l 127.0.0.1:0 --tls-cert named --tls-ca named --method a=true
 	END
 }
 
@@ -187,7 +187,7 @@ refuses()
 			hbmon watch -k key -l 127.0.0.1:0
 			paxosd -n a -d data -k key -l 127.0.0.1:0
 			rpc call --no-input --key-file key 127.0.0.1:1 x
-			rpc call --certificate tls.pem --certificate-key tls.key 127.0.0.1:1 x
+			rpc call --tls-cert tls.pem --tls-key tls.key 127.0.0.1:1 x
 			rpc serve -l 127.0.0.1:0 --key-file key --method a=true
 		END
 	done
@@ -246,7 +246,7 @@ refuses()
 		paxosctl check-history secret
 		paxosd -k secret
 		rpc call --no-input --key-file secret 127.0.0.1:1 x
-		rpc call --no-input --authority secret 127.0.0.1:1 x
+		rpc call --no-input --tls-ca secret 127.0.0.1:1 x
 		tpc-coord run --log log secret
 	END
 }

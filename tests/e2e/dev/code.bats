@@ -88,7 +88,7 @@ layers_tree()
 
 @test "layers: directories may not form a cycle" {
 	layers_tree
-	prepend lib/net/loop.h '#include "net/tls/tls.h"'
+	prepend lib/net/loop.h '#include "net/tls/tls_session.h"'
 	refuses 'a cycle between directories:' dev/check-layers
 	assert_output_has 'lib/net/tls'
 }

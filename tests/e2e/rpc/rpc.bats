@@ -197,7 +197,7 @@ load ../../lib/rpc
 	make_key other
 	run_tool rpc serve -l '*:0' -m id=id
 	assert_status 64
-	[[ $stderr == *'requires --key-file, --certificate or --insecure' ]]
+	[[ $stderr == *'requires --key-file, --tls-cert or --insecure' ]]
 	serve -k key -m hello='echo hello' -m touch,args=1=touch
 	[ "$(rpc call --no-input -k key "$server" hello)" = hello ]
 	run_tool rpc call --no-input "$server" touch started
@@ -205,10 +205,10 @@ load ../../lib/rpc
 	run_tool rpc call --no-input -k other "$server" touch started
 	assert_status 77
 	assert_stderr_is "rpc: touch: cannot establish a secure connection to $server:"\
-' the keys differ, or the peer has none'
+' the server has a different key'
 	run_tool rpc call --no-input --tls "$server" touch started
 	assert_status 77
-	assert_stderr_has 'the peer has no certificate and may expect a shared key'
+	assert_stderr_has 'it expects a shared key'
 	run_tool rpc call --no-input --tls -k key "$server" touch started
 	assert_status 64
 	[ ! -e started ]
@@ -359,8 +359,8 @@ load ../../lib/rpc
 	[[ $(cat first) == *' 200' ]]
 	[[ $(cat second) == *' 409' ]]
 	[ "$(ask '{}' -H 'Origin: http://evil' -o /dev/null -w '%{http_code}')" = 403 ]
-	[ "$(curl -s "http://$server/healthz")" = ok ]
-	curl -s "http://$server/metrics" | grep -qx 'rpc_running 0'
+	[ "$(curl -s "http://$server/readyz")" = ok ]
+	curl -s "http://$server/metrics" | grep -qx 'rpc_running_calls 0'
 }
 
 @test "rpc: certificates authenticate both sides and identify the caller" {
@@ -378,25 +378,25 @@ load ../../lib/rpc
 		new alice
 		new bob
 	} 2>openssl
-	serve --certificate server.pem --certificate-key server.key --authority ca.pem \
+	serve --tls-cert server.pem --tls-key server.key --tls-ca ca.pem \
 		-m who='printenv RPC_CALLER' -m hers,allow=cert:alice='echo hers'
 	as()
 	{
-		rpc call --no-input --authority ca.pem --certificate "$1.pem" \
-			--certificate-key "$1.key" "$server" "$2"
+		rpc call --no-input --tls-ca ca.pem --tls-cert "$1.pem" \
+			--tls-key "$1.key" "$server" "$2"
 	}
 	[ "$(as alice who)" = cert:alice ]
 	[ "$(as alice hers)" = hers ]
 	run_tool as bob hers
 	assert_status 77
-	run_tool rpc call --no-input --authority ca.pem "$server" who
+	run_tool rpc call --no-input --tls-ca ca.pem "$server" who
 	assert_status 77
 	assert_stderr_has 'cannot establish a secure connection to '
-	assert_stderr_has ': the peer requires a certificate'
+	assert_stderr_has ': the server requires a client certificate'
 	run_tool rpc call --no-input --tls "$server" who
 	assert_status 77
 	[[ $stderr == *certificate* ]]
-	curl -s --cacert ca.pem --cert alice.pem --key alice.key "https://$server/healthz" >health
+	curl -s --cacert ca.pem --cert alice.pem --key alice.key "https://$server/readyz" >health
 	[ "$(cat health)" = ok ]
 	# A client that uses a shared key does not accept a certificate instead.
 	make_key key
@@ -408,7 +408,7 @@ load ../../lib/rpc
 	run_tool rpc call --no-input -t 20s -k key "$server" who secret
 	assert_status 77
 	assert_stderr_has 'cannot establish a secure connection to '
-	assert_stderr_has ': the keys differ, or the peer has none'
+	assert_stderr_has ': the server has a certificate instead of a shared key'
 	[ ! -s heard ]
 }
 

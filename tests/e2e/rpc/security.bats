@@ -46,13 +46,13 @@ serve_with_certificates()
 	openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=ca \
 		-days 2 -keyout ca.key -out ca.pem 2>>openssl.log
 	issue server /CN=server
-	serve --certificate server.pem --certificate-key server.key --authority ca.pem "$@"
+	serve --tls-cert server.pem --tls-key server.key --tls-ca ca.pem "$@"
 }
 
 # with_certificate FILE VERB [ARG...]
 with_certificate()
 {
-	rpc "$2" --authority ca.pem --certificate "$1.pem" --certificate-key "$1.key" \
+	rpc "$2" --tls-ca ca.pem --tls-cert "$1.pem" --tls-key "$1.key" \
 		"$server" "${@:3}" </dev/null
 }
 
@@ -66,11 +66,11 @@ refuses_to_start()
 
 @test "rpc: TCP requires authentication on loopback too, and contradictory options are errors" {
 	make_key key
-	refuses_to_start 'requires --key-file, --certificate or --insecure' -l "$server" -m a=true
+	refuses_to_start 'requires --key-file, --tls-cert or --insecure' -l "$server" -m a=true
 	refuses_to_start 'cannot be combined' -l "$server" -k key --insecure -m a=true
 	refuses_to_start 'require --listen HOST:PORT' -k key -m a=true
-	refuses_to_start 'require --certificate' -l "$server" -k key --authority key -m a=true
-	refuses_to_start 'requires --certificate' -l unix:socket -m a,allow=cert:alice=true
+	refuses_to_start 'require --tls-cert' -l "$server" -k key --tls-ca key -m a=true
+	refuses_to_start 'requires --tls-cert' -l unix:socket -m a,allow=cert:alice=true
 	refuses_to_start 'no local user no-such-user' -l unix:socket -m a,allow=no-such-user=true
 }
 
@@ -181,7 +181,7 @@ refuses_to_start()
 	serve_with_certificates -m a=true
 	issue alice /CN=alice
 	run_tool curl -sS --cacert ca.pem --cert alice.pem --key alice.key -H 'Connection: close' \
-		"https://$server/healthz?[1-4]"
+		"https://$server/readyz?[1-4]"
 	assert_output_is $'ok\nok\nok\nok'
 }
 

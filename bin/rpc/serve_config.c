@@ -1,0 +1,187 @@
+/*
+ * Start-up, --check-config and a reload all validate the settings here.
+ */
+#include "serve_config.h"
+
+#include <errno.h>
+#include <stddef.h>
+#include <string.h>
+
+#include "rpc/call_link.h"
+
+#include "base/banned.h"
+
+enum {
+	GROUP_BYTES_MAX = 200
+};
+
+static const char *group_validate(const char *name)
+{
+	return name[0] == '\0' || strlen(name) > GROUP_BYTES_MAX ? "must be 1 to 200 bytes long"
+								 : NULL;
+}
+
+/* clang-format off */
+#define COUNT(long_name, short_name, field, text) \
+	{ .name = long_name, .letter = short_name, .kind = OPT_NUMBER, .argument = "N", \
+	  .min = 1, .max = EXECUTOR_RUNNING_MAX, .is_reloadable = true, \
+	  .offset = offsetof(struct serve_config, limits.field), .help = text }
+
+const struct opt serve_options[] = {
+	{ .name = "listen", .letter = 'l', .kind = OPT_TEXTS, .argument = "ADDRESS",
+	  .offset = offsetof(struct serve_config, listen),
+	  .help = "listen on unix:PATH or HOST:PORT; repeatable (default: a Unix socket)" },
+	{ .name = "method", .letter = 'm', .kind = OPT_TEXTS, .argument = "NAME=COMMAND",
+	  .offset = offsetof(struct serve_config, methods), .is_reloadable = true,
+	  .max = OPT_TEXTS_CAPACITY,
+	  .help = "offer COMMAND as a method; attributes may follow NAME: see rpc-serve(1)" },
+	{ .name = "dir", .kind = OPT_TEXT, .argument = "DIR", .hint = OPT_HINT_DIR,
+	  .offset = offsetof(struct serve_config, dir), .is_reloadable = true,
+	  .help = "offer each executable in DIR; attributes may follow: see rpc-serve(1)" },
+	{ .name = "key-file", .letter = 'k', .kind = OPT_TEXTS, .argument = "FILE",
+	  .hint = OPT_HINT_FILE, .offset = offsetof(struct serve_config, key_files),
+	  .is_reloadable = true,
+	  .help = "authenticate clients with the shared key in FILE; repeatable" },
+	TLS_OPTIONS(offsetof(struct serve_config, tls)),
+	TLS_CLIENT_AUTH_OPTION(offsetof(struct serve_config, client_auth)),
+	{ .name = "insecure", .kind = OPT_FLAG, .value = 1,
+	  .offset = offsetof(struct serve_config, is_insecure),
+	  .help = "accept TCP clients without authentication" },
+	{ .name = "allow-origin", .kind = OPT_TEXTS, .argument = "ORIGIN",
+	  .offset = offsetof(struct serve_config, origins), .is_reloadable = true,
+	  .help = "allow browser requests from this origin, such as http://localhost:3000" },
+	COUNT("slots", 'N', running_max, "maximum number of concurrent commands (default: 8)"),
+	COUNT("queue", '\0', waiting_max, "maximum number of queued calls (default: 32)"),
+	COUNT("per-peer", '\0', source_max,
+	      "maximum running and queued calls per host or local user (default: 32)"),
+	{ .name = "max-in", .kind = OPT_SIZE, .argument = "SIZE", .min = 1,
+	  .max = (uint64_t)1 << 60, .offset = offsetof(struct serve_config, limits.input_max),
+	  .is_reloadable = true,
+	  .help = "terminate a command whose input exceeds SIZE (default: no limit)" },
+	{ .name = "store", .letter = 's', .kind = OPT_TEXT, .argument = "URL",
+	  .offset = offsetof(struct serve_config, store),
+	  .help = "store for the results of calls with a key (default: see once(1))" },
+	{ .name = "group", .kind = OPT_TEXT, .argument = "NAME", .validate = group_validate,
+	  .offset = offsetof(struct serve_config, group),
+	  .help = "share idempotency keys with the servers of this group in the same store" },
+	DAEMON_OPTIONS(offsetof(struct serve_config, daemon)),
+	{ .name = NULL },
+};
+/* clang-format on */
+
+static bool has_tcp(const struct serve_config *c)
+{
+	for (size_t i = 0; i < c->listen.count; i++)
+		if (strncmp(c->listen.items[i], "unix:", 5) != 0)
+			return true;
+	return false;
+}
+
+/*
+ * A shell may export its TLS files for other tools. They apply only to a server that would
+ * otherwise need them: one that listens on TCP, without a key or --insecure.
+ */
+static struct tls_options choose_files(const struct serve_config *c)
+{
+	if (!has_tcp(c) || c->key_files.count > 0 || c->is_insecure)
+		return c->tls;
+	return tls_options_with_environment(c->tls);
+}
+
+static bool asks_for_certificates(const struct serve_config *c, const struct tls_options *files)
+{
+	return files->cert != NULL && files->ca != NULL && c->client_auth != TLS_CLIENT_AUTH_NONE;
+}
+
+/* Reject options that contradict each other or would have no effect. */
+static int check_combination(const struct serve_config *c, const struct tls_options *files,
+			     struct err *err)
+{
+	bool has_key = c->key_files.count > 0;
+
+	if (has_key && c->is_insecure)
+		return err_set(err, -EINVAL, "--insecure cannot be combined with --key-file");
+	if (has_key && files->cert != NULL)
+		return err_set(err, -EINVAL, "--key-file cannot be combined with --tls-cert");
+	if (files->cert == NULL && (c->tls.ca != NULL || c->tls.key != NULL || c->tls.crl != NULL ||
+				    c->client_auth != TLS_CLIENT_AUTH_AUTO))
+		return err_set(err, -EINVAL, "the other --tls options require --tls-cert");
+	if (!has_tcp(c) && (c->is_insecure || has_key || files->cert != NULL))
+		return err_set(err, -EINVAL,
+			       "--key-file, --tls-cert and --insecure apply only to TCP, "
+			       "and require --listen HOST:PORT");
+	return 0;
+}
+
+/* Require --insecure exactly if a TCP client can get in without a credential. */
+static int check_authentication(const struct serve_config *c, const struct tls_options *files,
+				struct err *err)
+{
+	bool is_required =
+		asks_for_certificates(c, files) && c->client_auth != TLS_CLIENT_AUTH_OPTIONAL;
+
+	if (!has_tcp(c) || c->key_files.count > 0 || is_required != (c->is_insecure != 0))
+		return 0;
+	if (is_required)
+		return err_set(err, -EINVAL,
+			       "--insecure cannot be combined with required client certificates; "
+			       "hint: use --tls-client-auth optional, or omit --insecure");
+	if (files->cert == NULL)
+		return err_set(err, -EINVAL,
+			       "a TCP listener requires --key-file, --tls-cert or --insecure");
+	if (files->ca == NULL)
+		return err_set(err, -EINVAL,
+			       "--tls-cert alone does not authenticate clients; "
+			       "hint: add --tls-ca, or --insecure to accept any client");
+	return err_set(err, -EINVAL,
+		       "--tls-client-auth %s accepts clients without a certificate, and requires "
+		       "--insecure",
+		       tls_client_auth_names[c->client_auth]);
+}
+
+static int load(struct serve_resources *out, const struct serve_config *c, struct err *err)
+{
+	const struct tls_credentials_config tls = {
+		.files = choose_files(c),
+		.is_server = true,
+		.client_auth = (enum tls_client_auth)c->client_auth,
+		.key_files = c->key_files.items,
+		.key_file_count = c->key_files.count,
+		.protocols = CALL_LINK_ALPN ",http/1.1",
+	};
+	int r = methods_open(&out->methods, &c->methods, c->dir, err);
+
+	if (r < 0)
+		return r;
+	if (c->methods.count == 0 && c->dir == NULL)
+		return err_set(err, -EINVAL,
+			       "no methods to serve; hint: specify --method NAME=COMMAND or "
+			       "--dir DIR");
+	r = check_combination(c, &tls.files, err);
+	if (r == 0)
+		r = check_authentication(c, &tls.files, err);
+	if (r == 0 && methods_have_grant(&out->methods, CALLER_CERTIFICATE) &&
+	    !asks_for_certificates(c, &tls.files))
+		r = err_set(err, -EINVAL, "allow=cert:NAME requires --tls-cert and --tls-ca");
+	if (r == 0 && (tls.key_file_count > 0 || tls.files.cert != NULL))
+		r = tls_credentials_open(&out->tls, &tls, err);
+	return r;
+}
+
+int serve_resources_load(struct serve_resources *out, const struct serve_config *c, struct err *err)
+{
+	int r;
+
+	*out = (struct serve_resources){ .tls = NULL };
+	r = load(out, c, err);
+	if (r < 0)
+		serve_resources_release(out);
+	return r;
+}
+
+void serve_resources_release(struct serve_resources *resources)
+{
+	methods_release(&resources->methods);
+	tls_credentials_free(resources->tls);
+	*resources = (struct serve_resources){ .tls = NULL };
+}

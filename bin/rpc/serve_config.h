@@ -1,0 +1,41 @@
+/*
+ * The settings of rpc serve, from its command line and rpc.conf(5), and the files that they name.
+ */
+#ifndef RPC_SERVE_CONFIG_H
+#define RPC_SERVE_CONFIG_H
+
+#include "cli/opt.h"
+#include "daemon/options.h"
+#include "net/tls/tls_credentials.h"
+#include "rpc/server/executor.h"
+#include "rpc/server/methods.h"
+
+struct serve_config {
+	struct daemon_options daemon;
+	struct opt_texts listen, methods, origins, key_files;
+	struct tls_options tls;
+	int client_auth; /* enum tls_client_auth */
+	const char *dir, *store, *group;
+	struct executor_limits limits;
+	int is_insecure;
+};
+
+extern const struct opt serve_options[];
+
+/* What the server loads at startup and again for each reload. */
+struct serve_resources {
+	struct methods methods;
+	struct tls_credentials *tls; /* NULL: plain text */
+};
+
+/*
+ * Check that the settings are consistent and admit no unauthenticated caller without --insecure,
+ * and load the methods and credentials. Return 0, or a negative errno with *out empty.
+ */
+int serve_resources_load(struct serve_resources *out, const struct serve_config *c, struct err *err)
+	__attribute__((warn_unused_result));
+
+/* Free whatever the caller has not taken from the struct. */
+void serve_resources_release(struct serve_resources *resources);
+
+#endif

@@ -1,0 +1,20 @@
+/*
+ * What each refusal of codec/protocol/call means for the client and for the server's log.
+ */
+#ifndef RPC_REFUSAL_H
+#define RPC_REFUSAL_H
+
+#include <stdbool.h>
+
+#include "base/exit.h"
+#include "codec/protocol/call.h"
+
+struct refusal_meaning {
+	enum exit_code code; /* the exit status of rpc call */
+	bool may_retry; /* a later attempt, or another server, might accept the call */
+};
+
+/* Return the meaning of a refusal. An unknown one from a newer server is EXIT_UNAVAILABLE. */
+struct refusal_meaning refusal_meaning_of(enum call_refusal why);
+
+#endif

@@ -1,0 +1,119 @@
+#!/usr/bin/env bats
+# The log, the metrics and the health checks of rpc serve.
+# shellcheck disable=SC2154,SC2030,SC2031 # set by run and serve; each test has its own pids
+
+bats_require_minimum_version 1.5.0
+load ../../lib/common
+load ../../lib/rpc
+load ../../lib/tls
+
+post()
+{
+	curl -s -d "$1" "http://$server"
+}
+
+# Print the protocol, method, outcome and status of each call in a JSON log.
+logged_calls()
+{
+	jq -r 'select(.area == "call") | [.protocol, .method, .outcome, .status] | join(" ")' log
+}
+
+@test "log: every call is logged once, without its arguments, key, input or output" {
+	cp "$(type -P true)" gone
+	serve --log-format json --max-in 1K -m echo,args=1=echo -m cat=cat -m false=false \
+		-m slow,timeout=50ms='tail -f /dev/null' -m gone=./gone
+	rm gone
+	rpc call --no-input "$server" echo secret
+	rpc call -i secret "$server" cat <<<secret
+	rpc call -i secret "$server" cat <<<secret
+	run -1 rpc call --no-input "$server" false
+	run -124 rpc call --no-input "$server" slow
+	run -77 rpc call --no-input "$server" cat secret
+	run -127 rpc call --no-input "$server" $'no\nsuch'
+	run -126 rpc call --no-input "$server" gone
+	run -65 rpc call "$server" cat < <(seq 1000)
+	run -77 rpc drain "$server"
+	rpc ping "$server"
+	post '{"jsonrpc":"2.0","method":"echo","params":["secret"],"id":1}'
+	post '{"jsonrpc":"2.0","method":"echo","params":"secret","id":1}'
+	post 'secret'
+	diff - <(logged_calls) <<-END
+		rpc echo ok 0
+		rpc cat ok 0
+		rpc cat replayed 0
+		rpc false failed 1
+		rpc slow timeout 124
+		rpc cat denied 77
+		rpc no
+		such invalid 127
+		rpc gone error 126
+		rpc cat invalid 65
+		rpc rpc.drain denied 77
+		rpc rpc.ping ok 0
+		http echo ok 0
+		http echo invalid 65
+		http  invalid 65
+	END
+	run -1 grep secret log
+	jq -es 'map(select(.area == "call")) | (.[4].duration_ms | tonumber >= 40) and
+		all(.caller == "anonymous" and (.address | startswith("127.0.0.1:")))' log
+	[ "$(jq -r 'select(.area == "audit") | .text' log)" = $'call denied\ncall denied' ]
+}
+
+@test "log: a drain is logged, and so are the calls that shutdown ends" {
+	server=unix:socket
+	serve -N 1 --queue 1 --metrics 127.0.0.1:0 -m block='tail -f /dev/null'
+	url=http://$(sed -n 's/.*metrics: listening address=//p' log)
+	for _ in 1 2; do
+		rpc call --no-input -r 0 "$server" block 2>/dev/null 3>&- 4>&- &
+	done
+	wait_until 30 has_count running 1
+	wait_until 30 has_count waiting 1
+	run -75 rpc call --no-input -r 0 "$server" block
+	log_has "caller=user:$(id -un) address=unix protocol=rpc method=block outcome=busy"
+	curl -sf "$url/readyz"
+	rpc drain "$server"
+	log_has "audit: drain .*identity=user:$(id -un)"
+	curl -sf "$url/livez"
+	[[ $(curl -s -w '%{http_code}' "$url/readyz") == *draining*503 ]]
+	curl -s "$url/metrics" >metrics
+	grep -qx 'rpc_draining 1' metrics
+	grep -qx 'rpc_running_calls 1' metrics
+	grep -qx 'rpc_queued_calls 1' metrics
+	stop_server
+	[ "$(grep -c method=block log)" = 3 ]
+}
+
+@test "metrics: the manual lists them, and promtool accepts them" {
+	make_ca ca
+	make_certificate ca server server
+	serve --tls-cert server.pem --tls-key server.key --tls-ca ca.pem --metrics 127.0.0.1:0 \
+		-l unix:socket -m a=true -m unused=true
+	url=http://$(sed -n 's/.*metrics: listening address=//p' log)
+	rpc call --no-input unix:socket a
+	run -1 rpc map --via unix:socket < <(seq -f invented%g 20)
+	curl -s "$url/metrics" >metrics
+	grep -qx 'rpc_calls_total{method="a",outcome="ok"} 1' metrics
+	grep -qx 'rpc_calls_total{method="unused",outcome="error"} 0' metrics
+	grep -qx 'rpc_calls_total{method="(unknown)",outcome="invalid"} 20' metrics
+	grep -qx 'rpc_call_duration_seconds_count{method="a"} 1' metrics
+	grep -q '^rpc_tls_expiry_timestamp_seconds{file="cert"} [1-9]' metrics
+	run -1 grep invented metrics
+	# The metrics address runs no methods.
+	run -22 curl -sf -d '{"jsonrpc":"2.0","method":"a","id":1}' "$url"
+	diff <(awk '/^# TYPE rpc_/ { print $3 }' metrics | sort) \
+		<(awk '/^\.Sh/ { on = $2 == "METRICS" } on && /^\.It Li rpc_/ { print $3 }' \
+			"$HOLDFAST_SOURCE/man/rpc-serve.1" | sort)
+	command -v promtool >/dev/null || skip 'promtool is not installed'
+	promtool check metrics <./metrics
+}
+
+@test "metrics: the number of method labels is bounded" {
+	mkdir methods
+	touch methods/m{1..520}
+	chmod +x methods/*
+	serve --dir methods
+	curl -s "http://$server/metrics" | grep '^rpc_calls_total.*outcome="ok"' >labels
+	[ "$(wc -l <labels)" = 501 ]
+	grep -qF 'method="(other)"' labels
+}

@@ -1,0 +1,206 @@
+#!/usr/bin/env bats
+# rpc.conf, --check-config, and reloading on SIGHUP.
+# shellcheck disable=SC2154,SC2030,SC2031 # set by run and serve; each test has its own pids
+
+bats_require_minimum_version 1.5.0
+load ../../lib/common
+load ../../lib/rpc
+load ../../lib/tls
+
+# configure LINE...: write rpc.conf for a server at $server.
+configure()
+{
+	printf '%s\n' "listen = $server" "$@" >rpc.conf
+}
+
+# open_session OPTION...: start a client that makes each call of `ask` over one connection.
+open_session()
+{
+	mkfifo questions answers
+	rpc map -r 0 --via "$server" "$@" <questions >answers 3>&- 4>&- &
+	exec {questions}>questions {answers}<answers
+}
+
+# ask METHOD: print the exit status and the output of a call in the session.
+ask()
+{
+	local line
+
+	echo "$1" >&"$questions"
+	IFS= read -r -t 30 line <&"$answers"
+	cut -f 2,3 --output-delimiter=' ' <<<"$line"
+}
+
+# Print the number of client addresses in the log of calls.
+connection_count()
+{
+	grep 'call: ' log | grep -o 'address=[^ ]*' | sort -u | wc -l
+}
+
+@test "reload: --check-config validates everything, also while the server runs" {
+	make_key key
+	configure 'key-file = key' 'method = a=true' "metrics = 127.0.0.1:$(free_port)"
+	serve_from_file
+	run_tool env -u HOLDFAST_STORE rpc serve --config rpc.conf --check-config
+	assert_status 0
+	[ -z "$output$stderr" ]
+	while IFS='|' read -r code message line; do
+		configure 'key-file = key' 'method = a=true' "$line"
+		run_tool env -u HOLDFAST_STORE rpc serve --config rpc.conf --check-config
+		assert_status "$code"
+		assert_stderr_has "$message"
+	done <<-END
+		64|rpc.conf:4: |slots = many
+		64|rpc.conf:4: |method = b,args=many=true
+		66|rpc.conf:4: --method b=absent: cannot find the program|method = b=absent
+		66|absent|key-file = absent
+		66|--dir absent|dir = absent
+		64|cannot be combined|insecure = yes
+		64|--listen nonsense|listen = nonsense
+		64|nonsense|metrics = nonsense
+		64|--group requires a store|group = web
+	END
+}
+
+@test "reload: running and queued calls keep their method, and new calls get the new one" {
+	mkfifo proceed
+	configure insecure=yes slots=1 'method = block=cat proceed' 'method = say=echo old' \
+		'allow-origin = http://old.example'
+	serve_from_file
+	reload # unlike the first settings, these will be freed
+	rpc call --no-input "$server" block >running 3>&- 4>&- &
+	clients=("$!")
+	wait_until 30 has_count running 1
+	rpc call --no-input -i key "$server" say >queued 3>&- 4>&- &
+	clients+=("$!")
+	curl -si -H 'Origin: http://old.example' -d '{"jsonrpc":"2.0","method":"say","id":1}' \
+		"http://$server" >response 3>&- 4>&- &
+	clients+=("$!")
+	wait_until 30 has_count waiting 2
+	configure insecure=yes slots=1 'method = say=echo new' 'allow-origin = http://new.example'
+	reload
+	reload
+	run -127 rpc call --no-input "$server" block
+	echo finished >proceed
+	for client in "${clients[@]}"; do
+		wait "$client"
+	done
+	[ "$(cat running queued)" = $'finished\nold' ]
+	grep -q '"result": "old"' response
+	grep -q 'Allow-Origin: http://old.example' response
+	[ "$(rpc call --no-input "$server" say)" = new ]
+	curl -sf -H 'Origin: http://new.example' "http://$server/livez"
+	run -22 curl -sf -H 'Origin: http://old.example' "http://$server/livez"
+}
+
+@test "reload: new limits and a new directory take effect" {
+	mkdir methods
+	ln -s "$(type -P cat)" methods/copy
+	configure insecure=yes slots=1 'method = block=tail -f /dev/null'
+	serve_from_file
+	for _ in 1 2 3; do
+		rpc call --no-input -r 0 "$server" block 2>/dev/null 3>&- 4>&- &
+	done
+	wait_until 30 has_count waiting 2
+	configure insecure=yes slots=4 max-in=1K 'dir = methods'
+	reload
+	wait_until 30 has_count running 3
+	[ "$(rpc call "$server" copy <<<small)" = small ]
+	run -65 rpc call "$server" copy < <(seq 1000)
+	configure insecure=yes slots=1 queue=1 'dir = methods'
+	reload
+	run -75 rpc call --no-input -r 0 "$server" copy
+	has_count running 3
+}
+
+@test "reload: an invalid configuration changes nothing, and a restart is named" {
+	make_ca ca
+	make_certificate ca server server
+	make_key key
+	configure 'key-file = key' 'method = say=echo old'
+	serve_from_file
+	while IFS='|' read -r message first second third; do
+		configure 'method = say=echo new' "$first" "$second" "$third"
+		reload
+		log_has "reload failed.*$message"
+		[ "$(rpc call --no-input -k key "$server" say)" = old ]
+	done <<-END
+		absent|key-file = absent
+		requires --key-file|
+		requires --key-file|insecure = yes
+		requires a restart|tls-cert = server.pem|tls-key = server.key|tls-ca = ca.pem
+	END
+	run -77 rpc call --no-input "$server" say
+	configure 'key-file = key' 'method = say=echo new' 'listen = unix:socket'
+	reload
+	log_has 'restart required settings=listen'
+	[ "$(rpc call --no-input -k key "$server" say)" = new ]
+}
+
+@test "reload: keys rotate, and only connections with a removed key are closed" {
+	make_key old
+	make_key new
+	configure 'key-file = old' 'method = a=echo a' 'method = block=tail -f /dev/null'
+	serve_from_file
+	run -77 rpc ping -k new "$server"
+	configure 'key-file = new' 'key-file = old' 'method = a=echo a' \
+		'method = block=tail -f /dev/null'
+	reload
+	rpc call --no-input -r 0 -k old "$server" block 3>&- 4>&- &
+	removed=$!
+	wait_until 30 pgrep -x -P "$served" tail
+	open_session -k new
+	[ "$(ask a)" = '0 a' ]
+	configure 'key-file = new' 'method = a=echo a'
+	reload
+	wait "$removed" || [ "$?" = 120 ]
+	log_has 'audit: .*identity=key .*key has been removed'
+	log_has 'method=block outcome=canceled'
+	[ "$(ask a)" = '0 a' ]
+	[ "$(connection_count)" = 2 ]
+	run -77 rpc ping -k old "$server"
+}
+
+@test "reload: certificates, permissions and revocations apply to open connections" {
+	make_ca ca
+	make_certificate ca server first
+	make_certificate ca alice alice
+	make_crl ca
+	tls=('tls-cert = server.pem' 'tls-key = server.key' 'tls-ca = ca.pem' 'tls-crl = ca.crl')
+	configure "${tls[@]}" 'method = a,allow=cert:alice=echo a' 'method = b=echo b'
+	serve_from_file
+	open_session --tls-ca ca.pem --tls-cert alice.pem --tls-key alice.key
+	[ "$(ask a)" = '0 a' ]
+	make_certificate ca server second
+	configure "${tls[@]}" 'method = a,allow=cert:bob=echo a' 'method = b=echo b'
+	reload
+	[ "$(ask a)" = '77 ' ]
+	[ "$(ask b)" = '0 b' ]
+	[ "$(connection_count)" = 1 ]
+	openssl s_client -connect "$server" </dev/null 2>&1 | grep -q '^subject=CN *= *second'
+	make_crl ca alice
+	reload
+	[[ $(ask b) != 0* ]]
+	[ "$(ask b)" = '77 ' ]
+	log_has 'audit: connection closed .*identity=cert:alice .*revoked'
+	[ "$(grep -c method=b log)" = 1 ]
+}
+
+@test "reload: the mode of a Unix socket follows the methods, but never through a link" {
+	server=unix:socket
+	configure 'method = a=true'
+	serve_from_file
+	configure 'method = a,allow=uid:54321=true'
+	reload
+	[ "$(stat -c %a socket)" = 666 ]
+	configure 'method = a=true'
+	reload
+	[ "$(stat -c %a socket)" = 600 ]
+	mv socket moved
+	ln -s moved socket
+	configure 'method = b,allow=uid:54321=true'
+	reload
+	log_has 'reload failed.*cannot change the mode of socket'
+	[ "$(stat -c %a moved)" = 600 ]
+	rpc call --no-input "$server" a
+}
