@@ -15,7 +15,8 @@ enum {
 	ROSTER_BYTES_MAX = CORE_HEAD_BYTES_MAX + CORE_MEMBERS_MAX * sizeof(struct cluster_member)
 };
 
-int roster_load(struct cluster_members *out, const char *dir, struct err *err)
+/* Return like mirrored_file_load. */
+static int read_roster(struct cluster_members *out, const char *dir, struct err *err)
 {
 	struct buf b = BUF_INIT(ROSTER_BYTES_MAX);
 	int r = mirrored_file_load(dir, "members", &b, err);
@@ -23,7 +24,19 @@ int roster_load(struct cluster_members *out, const char *dir, struct err *err)
 	if (r >= 0 && cluster_members_decode(out, buf_span(&b)) < 0)
 		r = err_set(err, -EBADMSG, "cannot read %s/members: unsupported format", dir);
 	buf_release(&b);
+	return r;
+}
+
+int roster_load(struct cluster_members *out, const char *dir, struct err *err)
+{
+	int r = read_roster(out, dir, err);
+
 	return r == 1 ? roster_save(out, dir, err) : r; /* restore the second copy */
+}
+
+bool roster_peek(struct cluster_members *out, const char *dir)
+{
+	return read_roster(out, dir, NULL) >= 0;
 }
 
 int roster_save(const struct cluster_members *members, const char *dir, struct err *err)

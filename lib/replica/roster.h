@@ -16,6 +16,9 @@
 int roster_load(struct cluster_members *out, const char *dir, struct err *err)
 	__attribute__((warn_unused_result));
 
+/* Load the list without repairing it, for a caller that holds no lock. Return false on failure. */
+bool roster_peek(struct cluster_members *out, const char *dir) __attribute__((warn_unused_result));
+
 /* Store the list durably in dir. Return 0 or a negative errno. */
 int roster_save(const struct cluster_members *members, const char *dir, struct err *err)
 	__attribute__((warn_unused_result));
