@@ -89,9 +89,11 @@ void cluster_member_set_url(char url[static CORE_ADDRESS_BYTES_MAX + 1], struct 
 
 struct span cluster_member_address(const char *urls)
 {
-	struct span text = span_str(urls), scheme = SPAN_LITERAL("http://");
+	struct span text = span_str(urls), scheme = SPAN_LITERAL("https://");
 
 	text.len = span_find(text, ',');
+	if (!span_starts(text, scheme))
+		scheme = SPAN_LITERAL("http://");
 	return span_starts(text, scheme) ? span_from(text, scheme.len) : text;
 }
 

@@ -55,7 +55,7 @@ uint64_t cluster_member_id(struct span name);
 /* Write "http://ADDRESS" to url. */
 void cluster_member_set_url(char url[static CORE_ADDRESS_BYTES_MAX + 1], struct span address);
 
-/* Return the first URL of a comma-separated list, without "http://", as a view of urls. */
+/* Return the first URL of a comma-separated list, without its scheme, as a view of urls. */
 struct span cluster_member_address(const char *urls);
 
 /* A single membership change. Each type lists the fields of `member` that it uses. */
