@@ -56,7 +56,7 @@ static bool must_announce_self(const struct replica_membership *membership,
 	return !cluster_members_have(&membership->node->members, out);
 }
 
-void replica_membership_start(struct replica_membership *membership)
+void replica_membership_set_client_urls(struct replica_membership *membership, const char *urls)
 {
 	const struct cluster_member *found =
 		find_self(membership, &membership->node->config.members);
@@ -65,16 +65,23 @@ void replica_membership_start(struct replica_membership *membership)
 
 	if (found == NULL)
 		return;
-	/* A learner has not joined until it applies a configuration that includes it. */
-	membership->has_joined = found->role == CORE_VOTER;
 	self = *found;
-	if (membership->node->config.client_urls != NULL)
-		(void)snprintf(self.client_urls, sizeof(self.client_urls), "%s",
-			       membership->node->config.client_urls);
+	if (urls != NULL)
+		(void)snprintf(self.client_urls, sizeof(self.client_urls), "%s", urls);
 	/* Replaces its entry. */
 	(void)cluster_members_put(&membership->node->config.members, &self);
-	membership->node->config.client_urls = NULL; /* borrowed from the caller */
 	membership->must_announce = must_announce_self(membership, &change);
+}
+
+void replica_membership_start(struct replica_membership *membership)
+{
+	struct replica_config *config = &membership->node->config;
+	const struct cluster_member *self = find_self(membership, &config->members);
+
+	/* A learner has not joined until it applies a configuration that includes it. */
+	membership->has_joined = self != NULL && self->role == CORE_VOTER;
+	replica_membership_set_client_urls(membership, config->client_urls);
+	config->client_urls = NULL; /* borrowed from the caller */
 }
 
 void replica_membership_on_replay(struct replica_membership *membership,

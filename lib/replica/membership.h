@@ -45,6 +45,9 @@ struct replica_membership {
 /* Derive this member's initial status from node->config. */
 void replica_membership_start(struct replica_membership *membership);
 
+/* Set this member's client URLs (NULL: unchanged), and announce them if necessary. */
+void replica_membership_set_client_urls(struct replica_membership *membership, const char *urls);
+
 /* Complete all pending changes with REPLICA_UNKNOWN. */
 void replica_membership_release(struct replica_membership *membership);
 

@@ -648,6 +648,30 @@ void replica_counts(const struct replica *r, struct replica_counts *counts)
 	};
 }
 
+int replica_reconfigure(struct replica *r, const struct replica_settings *settings, struct err *err)
+{
+	struct replica_config *c = &r->node.config;
+	uint64_t election_ms =
+		settings->election_ms == 0 ? REPLICA_ELECTION_MS : settings->election_ms;
+
+	if (election_ms <= c->heartbeat_ms)
+		return err_set(err, -EINVAL,
+			       "the election timeout must be longer than the heartbeat interval, "
+			       "which is %llums until a restart",
+			       (unsigned long long)c->heartbeat_ms);
+	if (election_ms != c->election_ms)
+		c->leader_wait_ms = c->leader_wait_ms / c->election_ms * election_ms;
+	c->election_ms = election_ms; /* the next periodic check passes it to the core */
+	c->quota_bytes = settings->quota_bytes;
+	c->keep_revisions = settings->keep_revisions;
+	c->keep_ms = settings->keep_ms;
+	c->keep_bytes = settings->keep_bytes;
+	set_defaults(c);
+	replica_membership_set_client_urls(&r->membership, settings->client_urls);
+	r->node.next_check_ms = 0;
+	return 0;
+}
+
 /* --- Requests. */
 
 void replica_write(struct replica *r, const struct kv_entry *entry, uint64_t timeout_ms,

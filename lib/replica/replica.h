@@ -109,6 +109,23 @@ struct replica_config {
 int replica_open(struct replica **out, const struct replica_config *config, struct err *err)
 	__attribute__((warn_unused_result));
 
+/* The settings that can change while a replica runs. They are described in replica_config. */
+struct replica_settings {
+	const char *client_urls; /* copied; must not be NULL */
+	uint64_t election_ms, quota_bytes, keep_revisions, keep_ms, keep_bytes; /* 0: the default */
+};
+
+/*
+ * Adopt new settings, and announce the client URLs if they have changed. leader_wait_ms keeps its
+ * ratio to the election timeout. Return 0, or -EINVAL without any change if the election timeout is
+ * not longer than the heartbeat interval.
+ *
+ * Members need not agree on these settings. The limits determine only which compactions and alarms
+ * the leader proposes, and never the result of an entry.
+ */
+int replica_reconfigure(struct replica *r, const struct replica_settings *settings, struct err *err)
+	__attribute__((warn_unused_result));
+
 /* Do the work of one loop iteration. The owner must register this with loop_before_sleep. */
 void replica_turn(void *replica);
 

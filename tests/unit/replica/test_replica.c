@@ -2,6 +2,8 @@
  * Tests for replicas in clusters of one and three members: acknowledged writes are never lost.
  */
 #include "replica/replica.h"
+
+#include <errno.h>
 #include "replica/writes.h"
 
 #include "unit/unit.h"
@@ -154,6 +156,47 @@ static void test_replica__history_is_compacted_in_small_steps(void **state)
 		write_again(&crowd, REPLICA_DONE, NULL);
 	replicas_until(&c, is_crowd_done);
 	assert_in_range(crowd.step_max, 1, 1000);
+	replicas_end(&c);
+}
+
+static bool is_compacted_and_announced(struct replicas *c)
+{
+	for (uint32_t i = 0; i < c->count; i++) {
+		struct replica_status status;
+		struct kv_status kv;
+
+		replica_status(c->members[i].replica, &status);
+		kv_status(replica_kv(c->members[i].replica), &kv);
+		if (kv.compact_revision == 0 ||
+		    strcmp(cluster_members_find(status.members, 2)->client_urls, "https://b:1") !=
+			    0)
+			return false;
+	}
+	return replicas_are_level(c);
+}
+
+static void test_replica__members_with_different_new_limits_stay_identical(void **state)
+{
+	struct replicas c = { 0 };
+	struct tally t = { 0 };
+
+	(void)state;
+	replicas_make(&c, "paxos", 3);
+	c.user = &t;
+	for (uint32_t i = 0; i < 50; i++)
+		put(&c, 0, "k", "v");
+	replicas_until(&c, all_answered);
+	for (uint32_t i = 0; i < 3; i++) {
+		struct replica_settings settings = { .client_urls = i == 1 ? "https://b:1" : "",
+						     .keep_revisions = 5 + 10 * i,
+						     .election_ms = c.config.heartbeat_ms };
+
+		assert_int_equal(replica_reconfigure(c.members[i].replica, &settings, NULL),
+				 -EINVAL);
+		settings.election_ms = 500;
+		assert_int_equal(replica_reconfigure(c.members[i].replica, &settings, NULL), 0);
+	}
+	replicas_until(&c, is_compacted_and_announced);
 	replicas_end(&c);
 }
 
