@@ -282,6 +282,11 @@ struct api *api_new(const struct api_config *config)
 	return api;
 }
 
+void api_set_needs_passwords(struct api *api, bool needs_passwords)
+{
+	api->config.needs_passwords = needs_passwords;
+}
+
 void api_stop(struct api *api)
 {
 	api->is_stopping = true;

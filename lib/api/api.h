@@ -16,9 +16,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "base/span.h"
-
-struct address;
+struct audit;
 struct http_request;
 struct loop;
 struct api;
@@ -34,18 +32,13 @@ struct api_config {
 	/* Answers /metrics, /livez and /readyz; borrowed. If NULL, these routes do not exist. */
 	const struct metrics_source *metrics;
 	uint32_t password_rounds; /* for hashing a new password; 0: PASSWORD_ROUNDS */
-	/* Refuse remote clients while authentication is disabled. */
+	/* While authentication is disabled, refuse remote clients without a verified certificate. */
 	bool needs_passwords;
 	uint64_t timeout_ms; /* default and maximum request timeout; 0: 7 s, as in etcd */
 	uint64_t watch_turn_us; /* time slice shared by all watches; 0: 5 ms */
 	uint32_t connections_max; /* of the HTTP server; 0: LIMIT_HTTP_CONNECTIONS */
-	/*
-	 * Called when a stream or a login is refused; may be NULL. reason is a string literal,
-	 * address may be NULL and user may be empty.
-	 */
-	void (*on_refusal)(void *arg, const char *reason, const struct address *address,
-			   struct span user);
-	void *refusal_arg;
+	/* Receives authentication failures, refusals and administrative actions; may be NULL. */
+	struct audit *audit;
 };
 
 /*
@@ -54,6 +47,9 @@ struct api_config {
  * loop; register the hooks that send to other members first.
  */
 struct api *api_new(const struct api_config *config);
+
+/* Change api_config.needs_passwords for future requests. */
+void api_set_needs_passwords(struct api *api, bool needs_passwords);
 
 /* Start no more password hashes. Call it with loop_stop, which waits for the running ones. */
 void api_stop(struct api *api);

@@ -5,6 +5,7 @@
  */
 #include "api/auth.h"
 
+#include <stdarg.h>
 #include <string.h>
 
 #include "base/assert.h"
@@ -13,13 +14,19 @@
 #include "codec/digest/hmac.h"
 #include "codec/hex.h"
 #include "core/kv/kv.h"
+#include "daemon/audit.h"
+#include "net/tls/tls_session.h"
 
 #include "base/banned.h"
 
 enum {
 	TOKEN_MS = 24 * 3600 * 1000,
-	TOKEN_BYTES = 2 * LIMIT_NAME_BYTES + 2 * NUM_TEXT_BYTES + 2 * HMAC_BYTES + 4
+	TOKEN_BYTES = 2 * LIMIT_NAME_BYTES + 2 * NUM_TEXT_BYTES + 2 * HMAC_BYTES + 4,
+	SUBJECT_BYTES = 1024, /* a longer subject of an action is truncated */
+	OUTCOME_BYTES = 256
 };
+
+/* --- Tokens. */
 
 static uint64_t time_ms(const struct api *api)
 {
@@ -94,35 +101,72 @@ static bool check_token(const struct api *api, struct span token, char *name, si
 	return user != NULL && user->since == since && time_ms(api) < end_ms;
 }
 
-/* Set call->user from the token, if there is one. Return false if the token is invalid. */
-static bool identify(struct api_call *call)
+/* --- Admission. */
+
+/* Set call->user from the request's token. Return false if the token is invalid. */
+static bool identify_by_token(struct api_call *call)
 {
-	struct span token = call->request->authorization;
 	char name[LIMIT_NAME_BYTES + 1];
 	size_t size;
 
-	if (token.len == 0 || call->user.len > 0)
+	if (call->user.len > 0)
 		return true;
-	if (!check_token(call->api, token, name, &size))
+	if (!check_token(call->api, call->request->authorization, name, &size))
 		return false;
 	call->user = span_of(mem_copy(name, size), size);
 	return true;
 }
 
+/*
+ * Set call->user from the client's certificate, if there is one. The user need not exist. This is
+ * also done while authentication appears disabled, because this member may be behind.
+ */
+static void identify_by_certificate(struct api_call *call)
+{
+	const struct tls_session *tls = http_tls(call->request);
+	struct span name = span_str(tls == NULL ? "" : tls_session_peer_name(tls));
+
+	assert(name.len <= LIMIT_NAME_BYTES);
+	if (name.len > 0 && call->user.len == 0)
+		call->user = span_of(mem_copy(name.data, name.len), name.len);
+}
+
+/* Return whether the client has full access while authentication is disabled. */
+static bool is_trusted(const struct api_call *call)
+{
+	const struct tls_session *tls = http_tls(call->request);
+
+	return !call->api->config.needs_passwords ||
+	       (tls != NULL && tls_session_is_authenticated(tls)) ||
+	       http_is_local_peer(call->request);
+}
+
+/* Return whether the call has a certificate whose common name is not a user. */
+static bool has_unknown_certificate(const struct api_call *call)
+{
+	return call->request->authorization.len == 0 && call->user.len > 0 &&
+	       kv_auth_user(replica_kv(call->api->replica), call->user) == NULL;
+}
+
 static enum kv_error check_right(struct api_call *call)
 {
 	enum api_right right = call->route->right;
+	bool has_token = call->request->authorization.len > 0;
 
 	if (right == API_FOR_ALL)
 		return KV_OK;
+	if (!has_token)
+		identify_by_certificate(call);
 	if (!kv_auth(replica_kv(call->api->replica))->is_enabled) {
-		if (call->api->config.needs_passwords && !http_is_local_peer(call->request))
+		if (!is_trusted(call))
 			return KV_ERR_PERMISSION_DENIED;
 		call->request->is_anonymous = false;
 		return KV_OK;
 	}
-	if (!identify(call))
+	if (has_token && !identify_by_token(call))
 		return KV_ERR_AUTH_TOKEN;
+	if (has_unknown_certificate(call)) /* any client may list the alarms */
+		return call->route->handler == api_alarm ? KV_OK : KV_ERR_USER_NOT_FOUND;
 	call->request->is_anonymous = call->user.len == 0;
 	if (right == API_FOR_USERS && call->user.len == 0)
 		return KV_ERR_USER_EMPTY;
@@ -158,21 +202,36 @@ enum kv_error api_check_read(const struct api_call *call, const struct kv_keys *
 	return call->user.len == 0 ? KV_ERR_USER_EMPTY : KV_ERR_PERMISSION_DENIED;
 }
 
-/* etcd uses different error texts for the maintenance routes. */
-void api_refuse(struct api_call *call, enum kv_error error)
+/* Fail a call while authentication is enabled. etcd has other texts for the maintenance routes. */
+static void deny(struct api_call *call, enum kv_error error)
 {
 	bool is_upkeep = span_starts(span_str(call->route->path), SPAN_LITERAL("/maintenance/"));
 
-	if (!kv_auth(replica_kv(call->api->replica))->is_enabled)
-		api_fail(call, API_PERMISSION_DENIED,
-			 "holdfast: remote clients are refused unless authentication is "
-			 "enabled or the server runs with --insecure; see paxosd(1)");
-	else if (is_upkeep && error == KV_ERR_USER_EMPTY)
+	if (is_upkeep && error == KV_ERR_USER_EMPTY)
 		api_fail(call, API_UNKNOWN, "auth: user name is empty");
 	else if (is_upkeep && error == KV_ERR_PERMISSION_DENIED)
 		api_fail(call, API_UNKNOWN, "auth: permission denied");
 	else
-		api_fail_kv(call, error);
+		api_fail(call, (enum api_code)kv_error_code(error), kv_error_text(error));
+}
+
+void api_refuse(struct api_call *call, enum kv_error error)
+{
+	if (!kv_auth(replica_kv(call->api->replica))->is_enabled) {
+		api_log_refusal(call, "remote client while authentication is disabled", call->user);
+		api_fail(call, API_PERMISSION_DENIED,
+			 "holdfast: remote clients are refused unless authentication is "
+			 "enabled or the server runs with --insecure; see paxosd(1)");
+	} else if (error == KV_ERR_USER_NOT_FOUND) {
+		api_log_auth_failure(call, "certificate of an unknown user", call->user);
+		deny(call, KV_ERR_PERMISSION_DENIED);
+	} else if (error == KV_ERR_AUTH_TOKEN) {
+		api_log_auth_failure(call, "invalid token", call->user);
+		deny(call, error);
+	} else {
+		api_log_denial(call, error);
+		deny(call, error);
+	}
 }
 
 enum kv_error api_check_root(const struct api_call *call)
@@ -180,4 +239,66 @@ enum kv_error api_check_root(const struct api_call *call)
 	if (kv_auth_is_root(replica_kv(call->api->replica), call->user))
 		return KV_OK;
 	return call->user.len == 0 ? KV_ERR_USER_EMPTY : KV_ERR_PERMISSION_DENIED;
+}
+
+/* --- The audit log. */
+
+static void log_event(void (*log)(struct audit *audit, const struct audit_event *event),
+		      const struct api_call *call, struct audit_event event)
+{
+	event.address = http_peer_address(call->request);
+	if (call->api->config.audit != NULL)
+		log(call->api->config.audit, &event);
+}
+
+void api_log_auth_failure(const struct api_call *call, const char *what, struct span user)
+{
+	log_event(audit_auth_failure, call, (struct audit_event){ .what = what, .identity = user });
+}
+
+void api_log_refusal(const struct api_call *call, const char *what, struct span user)
+{
+	log_event(audit_refusal, call,
+		  (struct audit_event){
+			  .what = what, .identity = user, .detail = call->route->path });
+}
+
+void api_log_denial(const struct api_call *call, enum kv_error error)
+{
+	if (error == KV_ERR_PERMISSION_DENIED)
+		api_log_refusal(call, "permission denied", call->user);
+}
+
+void api_log_action(struct api_call *call, const char *action, const char *format, ...)
+{
+	char subject[SUBJECT_BYTES];
+	va_list args;
+
+	assert(call->action == NULL);
+	va_start(args, format);
+	(void)vsnprintf(subject, sizeof(subject), format, args);
+	va_end(args);
+	call->action = action;
+	call->subject = mem_copy(subject, strlen(subject));
+	if (http_peer_address(call->request) != NULL)
+		call->address = *http_peer_address(call->request);
+}
+
+void api_log_outcome(struct api_call *call, const char *outcome)
+{
+	char detail[SUBJECT_BYTES + OUTCOME_BYTES];
+
+	if (call->action == NULL)
+		return;
+	(void)snprintf(detail, sizeof(detail), "%s%s%s", call->subject,
+		       call->subject[0] == '\0' ? "" : ": ", outcome);
+	if (call->api->config.audit != NULL)
+		audit_admin(call->api->config.audit,
+			    &(struct audit_event){
+				    .what = call->action,
+				    .address = call->address.size == 0 ? NULL : &call->address,
+				    .identity = call->user,
+				    .detail = detail });
+	mem_free(call->subject);
+	call->action = call->subject = NULL;
 }

@@ -1,5 +1,8 @@
 /*
- * Authenticates and authorizes requests. Private to lib/api.
+ * Authenticates and authorizes requests, and writes the audit log. Private to lib/api.
+ *
+ * The user of a request is named by its token or, if it has none, by the common name of the
+ * connection's verified client certificate.
  *
  * A token contains the user's name and the version of the password, and is signed with a secret
  * that the cluster creates when authentication is enabled. Any member can therefore verify a token
@@ -33,7 +36,7 @@ enum kv_error api_check_read(const struct api_call *call, const struct kv_keys *
  */
 enum kv_error api_check_root(const struct api_call *call);
 
-/* Fail a call with an authorization error, and end the call. */
+/* Log an authorization error, fail the call with it, and end the call. */
 void api_refuse(struct api_call *call, enum kv_error error);
 
 /* Return a new token for an existing user, allocated in the arena. */
@@ -47,5 +50,25 @@ void api_change_users(struct api_call *call, const ProtobufCMessageDescriptor *a
 		      struct kv_auth_change change);
 #define API_CHANGE_USERS(call, answer, ...) \
 	api_change_users(call, &api__##answer##__descriptor, (struct kv_auth_change){ __VA_ARGS__ })
+
+/* Log a failed authentication or a refusal. what is a string literal, and user may be empty. */
+void api_log_auth_failure(const struct api_call *call, const char *what, struct span user);
+void api_log_refusal(const struct api_call *call, const char *what, struct span user);
+
+/*
+ * Log error if it is KV_ERR_PERMISSION_DENIED. A request without credentials is not logged, because
+ * that is how clients learn that they must log in.
+ */
+void api_log_denial(const struct api_call *call, enum kv_error error);
+
+/*
+ * Mark the call as an administrative action, which is logged with its outcome when the call ends.
+ * action is a string literal. The formatted text says what the action applies to, and may be empty.
+ */
+void api_log_action(struct api_call *call, const char *action, const char *format, ...)
+	__attribute__((format(printf, 3, 4)));
+
+/* Log the call's administrative action, if it has one that is not logged yet. */
+void api_log_outcome(struct api_call *call, const char *outcome);
 
 #endif

@@ -6,6 +6,7 @@
 
 #include <string.h>
 
+#include "api/auth.h"
 #include "api/slots.h"
 #include "base/assert.h"
 #include "base/mem.h"
@@ -72,6 +73,7 @@ void api_end(struct api_call *call)
 {
 	struct api *api = call->api;
 
+	api_log_outcome(call, "the client disconnected");
 	if (call->on_end != NULL)
 		call->on_end(call);
 	if (call->slot != NULL)
@@ -90,6 +92,7 @@ void api_answer_written(struct api_call *call, struct buf *body)
 		api_fail(call, API_RESOURCE_EXHAUSTED, "holdfast: the answer is too large");
 		return;
 	}
+	api_log_outcome(call, "done");
 	http_reply_buf(call->request, 200, "application/json", body);
 	call->code = API_OK;
 	api_end(call);
@@ -180,6 +183,7 @@ bool api_may_send(const struct api_call *call)
 
 void api_finish(struct api_call *call)
 {
+	api_log_outcome(call, "done");
 	api_start_stream(call);
 	http_stream_end(call->request);
 	call->code = API_OK;
@@ -210,6 +214,7 @@ void api_fail(struct api_call *call, enum api_code code, const char *text)
 	struct buf *body = &call->api->body;
 	Api__Failure failure = API__FAILURE__INIT;
 
+	api_log_outcome(call, text);
 	if (call->is_streaming) {
 		fail_stream(call, code, text);
 	} else {
@@ -228,7 +233,14 @@ void api_fail(struct api_call *call, enum api_code code, const char *text)
 void api_fail_kv(struct api_call *call, enum kv_error error)
 {
 	assert(error != KV_OK);
+	api_log_denial(call, error);
 	api_fail(call, (enum api_code)kv_error_code(error), kv_error_text(error));
+}
+
+void api_fail_service(struct api_call *call, enum kv_error error)
+{
+	api_log_denial(call, error);
+	api_fail(call, API_UNKNOWN, kv_error_text(error));
 }
 
 uint64_t api_timeout(const struct api_call *call)

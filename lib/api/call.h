@@ -107,6 +107,9 @@ struct api_call {
 	uint32_t restart_count; /* times that a compaction has restarted the range */
 	uint32_t message_count; /* read from the body of a stream so far */
 	struct span user; /* the authenticated user, or empty; freed with the call */
+	const char *action; /* an administrative action whose outcome is not logged yet, or NULL */
+	char *subject; /* what the action applies to */
+	struct address address; /* of the action's client, which may disconnect first */
 	const ProtobufCMessageDescriptor *answer; /* the type of a header-only response */
 	void (*then)(struct api_call *call); /* continuation for api_read_then */
 };
@@ -191,6 +194,9 @@ void api_answer_written(struct api_call *call, struct buf *body); /* may take bo
 void api_fail(struct api_call *call, enum api_code code, const char *text);
 void api_fail_kv(struct api_call *call, enum kv_error error);
 void api_fail_result(struct api_call *call, enum replica_result result);
+
+/* Fail a call of the lock or election service, for which etcd reports every error as unknown. */
+void api_fail_service(struct api_call *call, enum kv_error error);
 
 /* If a write failed or was refused, fail the call and return true. */
 bool api_has_failed(struct api_call *call, enum replica_result result,

@@ -74,7 +74,7 @@ static bool has_failed(struct api_call *call, enum replica_result result,
 	if (result != REPLICA_DONE)
 		api_fail_result(call, result);
 	else if (reply->error != KV_OK)
-		api_fail(call, API_UNKNOWN, kv_error_text(reply->error));
+		api_fail_service(call, reply->error);
 	return result != REPLICA_DONE || reply->error != KV_OK;
 }
 
@@ -84,7 +84,7 @@ static void propose(struct api_call *call, replica_done_fn *done)
 	enum kv_error error = kv_program_check(&entry->program);
 
 	if (error != KV_OK)
-		api_fail(call, API_UNKNOWN, kv_error_text(error));
+		api_fail_service(call, error);
 	else
 		replica_write(call->api->replica, entry, api_timeout(call), done, call);
 }
@@ -174,7 +174,7 @@ static void answer_leader(struct api_call *call)
 	enum kv_error error = api_check_read(call, &call->range.keys);
 
 	if (error != KV_OK)
-		api_fail(call, API_UNKNOWN, kv_error_text(error));
+		api_fail_service(call, error);
 	else if (api_queue_first(api, call->range.keys, 0) == NULL)
 		api_fail(call, API_UNKNOWN, "election: no leader");
 	else

@@ -5,6 +5,7 @@
  * The work per log entry is limited. A larger deletion is split into several entries, so that it
  * does not block other requests, or is refused if the client wants the deleted values.
  */
+#include "api/auth.h"
 #include "api/call.h"
 #include "api/kv.h"
 #include "base/mem.h"
@@ -137,6 +138,7 @@ void api_compact(struct api_call *call, const ProtobufCMessage *message)
 		api_fail_kv(call, KV_ERR_COMPACTED);
 		return;
 	}
+	api_log_action(call, "compact", "revision %lld", (long long)revision);
 	entry->revision = (uint64_t)revision;
 	replica_write(call->api->replica, entry, api_timeout(call), on_compacted, call);
 }

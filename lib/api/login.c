@@ -159,12 +159,10 @@ static void add_to_cache(const struct api_attempt *attempt)
 
 /* --- Attempts. */
 
-/* Log a refusal. An unknown name is left out, because it may be a mistyped password. */
-static void log_refusal(const struct api_call *call, const struct account *account,
-			const char *reason)
+/* Return the name to log. An unknown name is left out, because it may be a mistyped password. */
+static struct span logged_name(const struct account *account)
 {
-	api_log_refusal(call, reason,
-			user_of(account) == NULL ? SPAN_LITERAL("") : name_of(account));
+	return user_of(account) == NULL ? SPAN_LITERAL("") : name_of(account);
 }
 
 static void answer(struct api_call *call, const struct account *account, enum outcome outcome)
@@ -184,11 +182,11 @@ static void answer(struct api_call *call, const struct account *account, enum ou
 		api_answer(call, &response->base);
 		break;
 	case OUTCOME_WRONG:
-		log_refusal(call, account, "login failed");
+		api_log_auth_failure(call, "login failed", logged_name(account));
 		api_fail_kv(call, KV_ERR_AUTH_FAILED);
 		break;
 	case OUTCOME_OVERLOADED:
-		log_refusal(call, account, "too many login attempts");
+		api_log_refusal(call, "too many login attempts", logged_name(account));
 		api_fail_kv(call, KV_ERR_TOO_MANY_REQUESTS);
 		break;
 	case OUTCOME_NO_LIBRARY:
@@ -341,12 +339,15 @@ void api_authenticate(struct api_call *call, const ProtobufCMessage *message)
 	const Api__AuthenticateRequest *request = (const Api__AuthenticateRequest *)message;
 	struct span name = span_str(request->name);
 
-	if (!kv_auth(replica_kv(call->api->replica))->is_enabled)
+	if (!kv_auth(replica_kv(call->api->replica))->is_enabled) {
 		api_fail_kv(call, KV_ERR_AUTH_DISABLED);
-	else if (name.len > LIMIT_NAME_BYTES || strlen(request->password) > LIMIT_PASSWORD_BYTES)
+	} else if (name.len > LIMIT_NAME_BYTES ||
+		   strlen(request->password) > LIMIT_PASSWORD_BYTES) {
+		api_log_auth_failure(call, "login failed", SPAN_LITERAL(""));
 		api_fail_kv(call, KV_ERR_AUTH_FAILED);
-	else
+	} else {
 		log_in(call, name, request->password);
+	}
 }
 
 void api_login_open(struct api *api)

@@ -18,6 +18,13 @@ enum {
 
 /* --- Alarms. */
 
+static const char *alarm_name(Api__AlarmType type)
+{
+	if (type == API__ALARM_TYPE__NONE)
+		return "NONE";
+	return type == API__ALARM_TYPE__NOSPACE ? "NOSPACE" : "CORRUPT";
+}
+
 static size_t count_alarms(const uint64_t members[static CORE_MEMBERS_MAX])
 {
 	size_t count = 0;
@@ -88,8 +95,7 @@ void api_status(struct api_call *call, const ProtobufCMessage *message)
 
 		(void)snprintf(text, sizeof(text), "memberID:%llu alarm:%s ",
 			       (unsigned long long)alarms[i]->memberid,
-			       alarms[i]->alarm == API__ALARM_TYPE__NOSPACE ? "NOSPACE"
-									    : "CORRUPT");
+			       alarm_name(alarms[i]->alarm));
 		response->errors[response->n_errors++] = arena_copy(&api->arena, span_str(text));
 	}
 	api_answer(call, &response->base);
@@ -162,6 +168,10 @@ static void change_alarm(struct api_call *call)
 	struct replica_status status;
 
 	replica_status(api->replica, &status);
+	if (error == KV_OK)
+		api_log_action(call, is_on ? "alarm raise" : "alarm disarm", "%s of %llu",
+			       alarm_name((Api__AlarmType)call->alarm),
+			       (unsigned long long)call->id);
 	if (error != KV_OK)
 		api_refuse(call, error);
 	else if (is_on && cluster_members_find(status.members, call->id) == NULL)

@@ -41,7 +41,7 @@ static bool is_loopback(const char *url)
  */
 static void leave_out_loopback(struct api_call *call, Api__Member *m, bool is_self)
 {
-	char text[ADDRESS_TEXT_BYTES], url[ADDRESS_TEXT_BYTES + sizeof("http://")];
+	char text[ADDRESS_TEXT_BYTES], url[ADDRESS_TEXT_BYTES + sizeof("https://")];
 	struct address address;
 	size_t count = 0;
 
@@ -50,7 +50,9 @@ static void leave_out_loopback(struct api_call *call, Api__Member *m, bool is_se
 			m->clienturls[count++] = m->clienturls[i];
 	if (count == 0 && m->n_clienturls > 0 && is_self &&
 	    http_own_address(call->request, &address)) {
-		(void)snprintf(url, sizeof(url), "http://%s", address_text(&address, text));
+		(void)snprintf(url, sizeof(url), "%s://%s",
+			       http_tls(call->request) == NULL ? "http" : "https",
+			       address_text(&address, text));
 		m->clienturls[count++] = arena_copy(&call->api->arena, span_str(url));
 	}
 	m->n_clienturls = count;
@@ -185,9 +187,14 @@ static void on_changed(void *arg, enum replica_result result, const struct kv_re
 
 static void propose(struct api_call *call)
 {
+	static const char *const actions[] = { [CLUSTER_ADD] = "member add",
+					       [CLUSTER_REMOVE] = "member remove",
+					       [CLUSTER_MOVE] = "member update" };
 	struct cluster_change change = change_of(call);
 	enum cluster_refusal refusal = replica_may_change(call->api->replica, &change);
 
+	api_log_action(call, actions[change.type], "%llu%s%s", (unsigned long long)call->id,
+		       call->kept == NULL ? "" : " ", change.member.peer_urls);
 	if (refusal != CLUSTER_OK)
 		fail_refused(call, refusal);
 	else

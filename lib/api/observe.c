@@ -57,7 +57,7 @@ static bool send_leader(struct api_observer *observer, uint64_t revision)
 	/* The user may have lost the right to read since the stream began. */
 	error = api_check_read(call, &observer->cursor.keys);
 	if (error != KV_OK) {
-		api_fail(call, API_UNKNOWN, kv_error_text(error));
+		api_fail_service(call, error);
 		return false;
 	}
 	if (http_stream_queued_bytes(call->request) > QUEUE_BYTES) {
@@ -144,7 +144,7 @@ static void begin(struct api_call *call)
 	uint64_t revision = api_revision(call->api);
 
 	if (error != KV_OK) {
-		api_fail(call, API_UNKNOWN, kv_error_text(error));
+		api_fail_service(call, error);
 		return;
 	}
 	if (!api_slot_acquire(call, API_SLOT_STREAM))

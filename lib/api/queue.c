@@ -149,8 +149,14 @@ static void check_turn(struct api_waiter *waiter)
 		enter(waiter); /* rejoin at the tail, if the lease is still alive */
 		return;
 	}
-	if (!has_predecessor(waiter))
+	if (has_predecessor(waiter))
+		return;
+	/* The user may have lost access while waiting. The key then expires with its lease. */
+	if (kv_auth_may(replica_kv(api->replica), waiter->call->user, KV_ACCESS_WRITE,
+			&(struct kv_keys){ .key = waiter->key }))
 		waiter->on_turn(waiter);
+	else
+		api_fail_service(waiter->call, KV_ERR_PERMISSION_DENIED);
 }
 
 /* Return whether a key may have been deleted. Only deletions can advance the queue. */
@@ -218,7 +224,7 @@ static bool can_continue(struct api_waiter *waiter, enum replica_result result,
 	if (result == REPLICA_DONE && reply->error == KV_OK)
 		return true;
 	if (result == REPLICA_DONE)
-		api_fail(call, API_UNKNOWN, kv_error_text(reply->error));
+		api_fail_service(call, reply->error);
 	else
 		api_fail_result(call, result);
 	return false;
@@ -243,7 +249,7 @@ static void propose(struct api_waiter *waiter, replica_done_fn *done)
 	enum kv_error error = kv_program_check(&entry->program);
 
 	if (error != KV_OK)
-		api_fail(call, API_UNKNOWN, kv_error_text(error));
+		api_fail_service(call, error);
 	else
 		replica_write(call->api->replica, entry, api_timeout(call), done, waiter);
 }
@@ -317,7 +323,7 @@ static void enter(struct api_waiter *waiter)
 static void name_key(struct api_waiter *waiter, uint64_t lease)
 {
 	char *end = waiter->bytes + waiter->name.len;
-	int digits = snprintf(end + 1, HEX_BYTES, "%llx", (unsigned long long)lease);
+	int digits = snprintf(end + 1, HEX_BYTES, "%llu", (unsigned long long)lease);
 
 	*end = '/';
 	waiter->lease = lease;
@@ -371,7 +377,7 @@ void api_queue_join(struct api_call *call, const struct api_queue_options *optio
 
 	/* The store would refuse an anonymous client only after granting it a lease. */
 	if (call->user.len == 0 && kv_auth(replica_kv(call->api->replica))->is_enabled) {
-		api_fail(call, API_UNKNOWN, kv_error_text(KV_ERR_USER_EMPTY));
+		api_fail_service(call, KV_ERR_USER_EMPTY);
 		return;
 	}
 	if (!api_slot_acquire(call, API_SLOT_STREAM))

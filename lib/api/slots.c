@@ -6,6 +6,7 @@
 
 #include <string.h>
 
+#include "api/auth.h"
 #include "base/assert.h"
 #include "base/limit.h"
 #include "base/mem.h"
@@ -41,15 +42,6 @@ struct api_slot {
 	struct tree_node *counters[SCOPE_COUNT]; /* in api->slot_counts; NULL: not limited */
 	struct api_slot *next, **prev_next; /* in api->leader_slots, or both NULL */
 };
-
-void api_log_refusal(const struct api_call *call, const char *reason, struct span user)
-{
-	const struct api_config *config = &call->api->config;
-
-	if (config->on_refusal != NULL)
-		config->on_refusal(config->refusal_arg, reason, http_peer_address(call->request),
-				   user);
-}
 
 /* Return the counter that applies to the call in a scope, creating it if needed, or NULL. */
 static struct tree_node *counter_of(const struct api_call *call, enum api_slot_kind kind,

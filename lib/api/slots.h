@@ -30,9 +30,6 @@ bool api_slot_acquire(struct api_call *call, enum api_slot_kind kind)
 /* Release the slot of a call that has one. Called by api_end. */
 void api_slot_release(struct api_call *call);
 
-/* Report a refusal to api_config.on_refusal. reason is a string literal; user may be empty. */
-void api_log_refusal(const struct api_call *call, const char *reason, struct span user);
-
 /* Called by api_new and api_free. */
 void api_slots_open(struct api *api);
 void api_slots_close(struct api *api);

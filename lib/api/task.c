@@ -107,6 +107,7 @@ void api_snapshot(struct api_call *call, const ProtobufCMessage *message)
 	struct api_task *task;
 
 	(void)message;
+	api_log_action(call, "snapshot", "%s", "");
 	/* Opening a snapshot does not change the replicated state, so const can be cast away. */
 	snapshot = kv_snapshot_open((struct kv *)(uintptr_t)replica_kv(api->replica));
 	if (snapshot == NULL) {
@@ -156,6 +157,7 @@ void api_move_leader(struct api_call *call, const ProtobufCMessage *message)
 	struct api_task *task;
 	int error;
 
+	api_log_action(call, "move-leader", "%llu", (unsigned long long)target);
 	error = replica_move_leader(api->replica, target);
 	if (error == -EPERM) {
 		api_fail(call, API_FAILED_PRECONDITION, "etcdserver: not leader");

@@ -8,12 +8,60 @@
 
 #include "base/banned.h"
 
+enum {
+	KEY_TEXT_BYTES = 200
+};
+
 static void on_changed(void *arg, enum replica_result result, const struct kv_reply *reply)
 {
 	struct api_call *call = arg;
 
 	if (!api_has_failed(call, result, reply))
 		api_answer_header(call, call->answer, reply->revision);
+}
+
+/* Write bytes for the audit log, where a NUL would end the text. Long keys are truncated. */
+static const char *key_text(struct span key, char text[static KEY_TEXT_BYTES])
+{
+	size_t used = 0;
+
+	for (size_t i = 0; i < key.len && used + 2 < KEY_TEXT_BYTES; i++) {
+		if (key.data[i] == '\0')
+			text[used++] = '\\';
+		text[used++] = key.data[i] == '\0' ? '0' : key.data[i];
+	}
+	text[used] = '\0';
+	return text;
+}
+
+static void log_change(struct api_call *call, const struct kv_auth_change *change)
+{
+	static const char *const actions[] = { [KV_AUTH_ENABLE] = "auth enable",
+					       [KV_AUTH_DISABLE] = "auth disable",
+					       [KV_AUTH_USER_ADD] = "user add",
+					       [KV_AUTH_USER_DELETE] = "user delete",
+					       [KV_AUTH_USER_PASSWORD] = "user passwd",
+					       [KV_AUTH_USER_GRANT] = "user grant-role",
+					       [KV_AUTH_USER_REVOKE] = "user revoke-role",
+					       [KV_AUTH_ROLE_ADD] = "role add",
+					       [KV_AUTH_ROLE_DELETE] = "role delete",
+					       [KV_AUTH_ROLE_GRANT] = "role grant-permission",
+					       [KV_AUTH_ROLE_REVOKE] = "role revoke-permission" };
+	static const char *const accesses[] = { "read", "write", "readwrite" };
+	char key[KEY_TEXT_BYTES], end[KEY_TEXT_BYTES];
+	const struct span words[] = {
+		change->user, change->role,
+		span_str(change->op == KV_AUTH_ROLE_GRANT ? accesses[change->access] : ""),
+		span_str(key_text(change->keys.key, key)), span_str(key_text(change->keys.end, end))
+	};
+	struct buf text = BUF_INIT(2 * (LIMIT_NAME_BYTES + KEY_TEXT_BYTES) + 32);
+
+	for (size_t i = 0; i < sizeof(words) / sizeof(words[0]); i++)
+		if (words[i].len > 0)
+			buf_addf(&text, "%s%.*s", text.size == 0 ? "" : " ", (int)words[i].len,
+				 words[i].data);
+	api_log_action(call, actions[change->op], "%s", text.size == 0 ? "" : text.data);
+	buf_release(&text);
 }
 
 void api_change_users(struct api_call *call, const ProtobufCMessageDescriptor *answer,
@@ -26,6 +74,7 @@ void api_change_users(struct api_call *call, const ProtobufCMessageDescriptor *a
 		api_fail_kv(call, KV_ERR_REQUEST_TOO_LARGE);
 		return;
 	}
+	log_change(call, &change);
 	call->answer = answer;
 	entry->auth = change;
 	replica_write(call->api->replica, entry, api_timeout(call), on_changed, call);

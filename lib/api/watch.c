@@ -114,6 +114,7 @@ static const char *denial_of(const struct api_stream *stream, const struct kv_ke
 
 	if (error == KV_OK)
 		return NULL;
+	api_log_denial(stream->call, error);
 	if (error == KV_ERR_USER_EMPTY)
 		return "rpc error: code = InvalidArgument desc = etcdserver: user name is empty";
 	return "rpc error: code = PermissionDenied desc = etcdserver: permission denied";

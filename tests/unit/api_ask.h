@@ -30,6 +30,7 @@ static inline void open_api_with_connections(uint32_t connections_max)
 	host_open();
 	api = api_new(&(struct api_config){ .random_bytes = { 7 },
 					    .metrics = &api_metrics,
+					    .audit = (struct audit *)(void *)&host,
 					    .password_rounds = 10,
 					    .watch_turn_us = UINT32_MAX,
 					    .connections_max = connections_max });

@@ -14,8 +14,10 @@
 #include "codec/wire_buf.h"
 #include "core/kv/lease.h"
 #include "core/kv/limit.h"
+#include "daemon/audit.h"
 #include "net/http/http_server.h"
 #include "net/loop.h"
+#include "net/tls/tls_session.h"
 #include "replica/replica.h"
 
 struct loop_timer {
@@ -55,6 +57,8 @@ struct host {
 	uint64_t kept_max; /* largest size passed to http_keep() */
 	bool is_from_elsewhere; /* requests come from another host */
 	struct address address; /* client address */
+	const char *certificate; /* common name of the client's certificate; NULL: plain text */
+	char audited[2048]; /* the latest event of the audit log */
 	bool is_cut_off;
 	size_t work_count;
 	bool is_work_held; /* background work completes only in host_finish_work() */
@@ -272,6 +276,51 @@ void http_drop(struct http_request *request)
 {
 	(void)request;
 	host.is_dropped = true;
+}
+
+const struct tls_session *http_tls(const struct http_request *request)
+{
+	(void)request;
+	return (const struct tls_session *)(const void *)host.certificate;
+}
+
+/* --- net/tls/tls_session */
+
+bool tls_session_is_authenticated(const struct tls_session *s)
+{
+	return tls_session_peer_name(s)[0] != '\0';
+}
+
+const char *tls_session_peer_name(const struct tls_session *s)
+{
+	return (const char *)(const void *)s;
+}
+
+/* --- daemon/audit */
+
+static inline void host_audit(const char *kind, const struct audit_event *e)
+{
+	(void)snprintf(host.audited, sizeof(host.audited), "%s|%s|%.*s|%s", kind, e->what,
+		       (int)e->identity.len, e->identity.len == 0 ? "" : e->identity.data,
+		       e->detail == NULL ? "" : e->detail);
+}
+
+void audit_auth_failure(struct audit *a, const struct audit_event *e)
+{
+	(void)a;
+	host_audit("failure", e);
+}
+
+void audit_refusal(struct audit *a, const struct audit_event *e)
+{
+	(void)a;
+	host_audit("refusal", e);
+}
+
+void audit_admin(struct audit *a, const struct audit_event *e)
+{
+	(void)a;
+	host_audit("admin", e);
 }
 
 /* --- replica/replica */

@@ -372,35 +372,140 @@ static bool is_let_in(const char *token, const char *path, const char *body)
 	return !is_refused;
 }
 
+/* Check one row of the table for a client, identified by its token or by its certificate. */
+static void check_row(size_t row, const char *name, bool by_certificate, bool may)
+{
+	char token[1024] = "";
+
+	open_with_users();
+	ask_as(root_token, "/v3/auth/user/add", "{\"name\":\"w\",\"password\":\"pw\"}", 200,
+	       "{" HEADER("1") "}");
+	ask_as(root_token, "/v3/lease/grant", "{\"ID\":\"7\",\"TTL\":\"60\"}", 200,
+	       "{" HEADER("1") ",\"ID\":\"7\",\"TTL\":\"60\"}");
+	ask_as(root_token, "/v3/kv/put", "{\"key\":\"YQ==\",\"lease\":\"7\"}", 200,
+	       "{" HEADER("2") "}");
+	host.no_space = 2;
+	if (by_certificate)
+		host.certificate = name;
+	else if (name[0] != '\0')
+		log_in(name, token);
+	if (is_let_in(token, rights[row].path, rights[row].body) != may)
+		fail_msg("%s %s: \"%s\" with a %s is %sadmitted", rights[row].path,
+			 rights[row].body, name, by_certificate ? "certificate" : "token",
+			 may ? "not " : "");
+	close_api();
+}
+
 static void test_api_auth__each_route_enforces_its_access_rule(void **state)
 {
-	char other_token[1024];
+	static const char *const names[] = { "", "w", "root" };
 
 	(void)state;
 	for (size_t i = 0; i < sizeof(rights) / sizeof(rights[0]); i++) {
-		const char *tokens[] = { "", other_token, root_token };
-
 		for (size_t who = 0; who < 3; who++) {
-			bool may = rights[i].may[who] == 'y';
-
-			open_with_users();
-			ask_as(root_token, "/v3/auth/user/add",
-			       "{\"name\":\"w\",\"password\":\"pw\"}", 200, "{" HEADER("1") "}");
-			log_in("w", other_token);
-			ask_as(root_token, "/v3/lease/grant", "{\"ID\":\"7\",\"TTL\":\"60\"}", 200,
-			       "{" HEADER("1") ",\"ID\":\"7\",\"TTL\":\"60\"}");
-			ask_as(root_token, "/v3/kv/put", "{\"key\":\"YQ==\",\"lease\":\"7\"}", 200,
-			       "{" HEADER("2") "}");
-			host.no_space = 2;
-			if (is_let_in(tokens[who], rights[i].path, rights[i].body) != may)
-				fail_msg("%s %s: %s is %slet in", rights[i].path, rights[i].body,
-					 who == 0   ? "nobody"
-					 : who == 1 ? "a user"
-						    : "root",
-					 may ? "not " : "");
-			close_api();
+			check_row(i, names[who], false, rights[i].may[who] == 'y');
+			check_row(i, names[who], true, rights[i].may[who] == 'y');
 		}
+		check_row(i, "stranger", true, rights[i].may[0] == 'y');
 	}
+}
+
+static void test_api_auth__a_token_overrides_the_certificate(void **state)
+{
+	(void)state;
+	open_with_users();
+	host.certificate = "root";
+	ask("/v3/kv/put", "{\"key\":\"Yg==\"}", 200, "{" HEADER("2") "}");
+	ask_as(user_token, "/v3/kv/put", "{\"key\":\"Yg==\"}", 403, DENIED);
+	assert_string_equal(host.audited, "refusal|permission denied|u|/kv/put");
+	ask_as("forged", "/v3/kv/put", "{\"key\":\"Yg==\"}", 401, NO_TOKEN);
+	assert_string_equal(host.audited, "failure|invalid token||");
+	host.certificate = "proxy";
+	ask_as(user_token, "/v3/kv/put", "{\"key\":\"YQ==\"}", 200, "{" HEADER("3") "}");
+	close_api();
+}
+
+static void test_api_auth__the_certificate_of_a_deleted_user_is_refused(void **state)
+{
+	(void)state;
+	open_with_users();
+	host.certificate = "u";
+	ask("/v3/kv/put", "{\"key\":\"YQ==\"}", 200, "{" HEADER("2") "}");
+	ask_as(root_token, "/v3/auth/user/delete", "{\"name\":\"u\"}", 200, "{" HEADER("2") "}");
+	ask("/v3/lease/grant", "{\"ID\":5}", 403, DENIED);
+	assert_string_equal(host.audited, "failure|certificate of an unknown user|u|");
+	close_api();
+}
+
+static void test_api_auth__a_user_deleted_while_waiting_does_not_get_the_lock(void **state)
+{
+	struct http_request lock = request_of("POST", "/v3/lock/lock", "{\"name\":\"ZQ==\"}");
+	struct http_request unlock = request_of("POST", "/v3/kv/deleterange", "{\"key\":\"ZS8x\"}");
+
+	(void)state;
+	open_with_users();
+	host.certificate = "root";
+	change("/v3/auth/role/grant", "{\"name\":\"r\",\"perm\":{\"permType\":\"READWRITE\","
+				      "\"key\":\"ZQ==\",\"range_end\":\"Zg==\"}}");
+	change("/v3/kv/put", "{\"key\":\"ZS8x\"}");
+	host.certificate = "u";
+	send(&lock);
+	assert_false(host.is_ended);
+	host.certificate = "root";
+	change("/v3/auth/user/delete", "{\"name\":\"u\"}");
+	send(&unlock);
+	assert_ptr_equal(host.answered, &lock);
+	expect_said(ERROR("etcdserver: permission denied", "2"));
+	close_api();
+}
+
+static void test_api_auth__administrative_actions_are_logged_with_their_outcome(void **state)
+{
+	static const char *const cases[][3] = {
+		{ "/v3/auth/user/add", "{\"name\":\"x\",\"password\":\"pw\"}",
+		  "user add|root|x: done" },
+		{ "/v3/auth/role/add", "{\"name\":\"r\"}",
+		  "role add|root|r: etcdserver: role name already exists" },
+		{ "/v3/auth/role/grant",
+		  "{\"name\":\"r\",\"perm\":{\"key\":\"ZQ==\",\"range_end\":\"AA==\"}}",
+		  "role grant-permission|root|r read e \\0: done" },
+		{ "/v3/auth/user/grant", "{\"user\":\"x\",\"role\":\"r\"}",
+		  "user grant-role|root|x r: done" },
+		{ "/v3/kv/compaction", "{\"revision\":1}", "compact|root|revision 1: done" },
+		{ "/v3/maintenance/snapshot", "", "snapshot|root|done" },
+		{ "/v3/maintenance/transfer-leadership", "{\"targetID\":2}",
+		  "move-leader|root|2: done" },
+		{ "/v3/maintenance/alarm", "{\"action\":1,\"memberID\":2,\"alarm\":1}",
+		  "alarm raise|root|NOSPACE of 2: done" },
+		{ "/v3/cluster/member/update", "{\"ID\":2,\"peerURLs\":[\"http://q:1\"]}",
+		  "member update|root|2 http://q:1: done" },
+		{ "/v3/auth/disable", "", "auth disable|root|done" },
+	};
+	struct http_request request;
+
+	(void)state;
+	open_with_users();
+	host.certificate = "root";
+	for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+		request = request_of("POST", cases[i][0], cases[i][1]);
+		send(&request);
+		assert_memory_equal(host.audited, "admin|", 6);
+		assert_string_equal(host.audited + 6, cases[i][2]);
+	}
+	close_api();
+}
+
+static void test_api_auth__an_action_is_logged_even_if_its_client_disconnects(void **state)
+{
+	struct http_request request = request_of("POST", "/v3/maintenance/snapshot", "");
+
+	(void)state;
+	open_api();
+	host.queued_bytes = SIZE_MAX; /* the client does not read */
+	send(&request);
+	request.on_gone(&request);
+	assert_string_equal(host.audited, "admin|snapshot||the client disconnected");
+	close_api();
 }
 
 static void test_api_auth__monitoring_endpoints_need_no_authentication(void **state)
@@ -450,6 +555,11 @@ static void test_api_auth__remote_clients_are_denied_until_auth_is_enabled(void 
 	host.is_from_elsewhere = true;
 	ask("/v3/kv/range", "{\"key\":\"eA==\"}", 403, refusal);
 	ask("/v3/auth/enable", "", 403, refusal);
+	host.certificate = ""; /* TLS without a client certificate */
+	ask("/v3/auth/enable", "", 403, refusal);
+	host.certificate = "stranger";
+	ask("/v3/kv/range", "{\"key\":\"eA==\"}", 200, "{" HEADER("1") "}");
+	host.certificate = NULL;
 	host.is_from_elsewhere = false;
 	ask("/v3/auth/enable", "", 200, "{" HEADER("1") "}");
 	log_in("root", root_token);
