@@ -45,6 +45,7 @@ struct endpoints {
 	bool is_identified; /* the cluster ID has been discovered */
 	bool is_split; /* discovery found mismatched cluster IDs */
 	bool is_required; /* id was set by the caller and never changes */
+	bool has_certificate; /* the servers may identify this client without a token */
 	bool is_standard; /* see is_default in endpoints_config */
 	uint64_t id; /* cluster ID; 0: any, or not reported */
 	uint64_t timeout_ms;
@@ -239,14 +240,22 @@ static bool log_in(struct endpoints *c, uint64_t timeout_ms, struct attempt *a)
 	return a->result == STORE_DONE;
 }
 
+bool endpoints_must_log_in_first(const struct endpoints *c)
+{
+	return c->has_certificate && c->user.login != NULL && c->user.token == NULL;
+}
+
 /*
- * Send the call, and log in only if the store demands it, so that a store without authentication
- * costs no extra request. In etcd every change to the users invalidates all tokens, even one that
- * was just issued, so the login may have to be repeated.
+ * Send the call. Normally, log in only if the store demands it, so that a store without
+ * authentication costs no extra request. In etcd every change to the users invalidates all tokens,
+ * even one that was just issued, so the login may have to be repeated.
  */
 static void try_as_user(struct endpoints *c, const struct etcd_call *call, uint64_t deadline,
 			struct attempt *a)
 {
+	if (endpoints_must_log_in_first(c) && !log_in(c, timeout_until(deadline), a) &&
+	    a->error != KV_ERR_AUTH_DISABLED)
+		return;
 	try_one(c, call, timeout_until(deadline), a);
 	for (unsigned i = 0; i < LOGINS && c->user.login != NULL && user_needs_login(a->error) &&
 			     log_in(c, timeout_until(deadline), a);
@@ -495,6 +504,7 @@ static int set_tls(struct endpoints *c, const struct endpoints_config *config, s
 				       url, url + strlen("http://"));
 		has_https = has_https || is_https(url);
 	}
+	c->has_certificate = has_https && config->tls.cert != NULL;
 	return has_https ? http_client_set_tls(c->http, &config->tls, err) : 0;
 }
 

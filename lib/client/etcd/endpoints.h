@@ -85,6 +85,12 @@ enum store_result endpoints_log_in(struct endpoints *c, struct err *err);
 struct user *endpoints_user(struct endpoints *c);
 
 /*
+ * Return whether the client has a certificate and a password, but no token yet. The store would not
+ * ask it to log in, and would treat it as the certificate's user instead of the password's.
+ */
+bool endpoints_must_log_in_first(const struct endpoints *c);
+
+/*
  * Rediscover the cluster ID after a response from a different cluster, because restoring all
  * servers gives them a new ID. Adopt the new ID only if a majority reports it and no ID is
  * required.

@@ -42,7 +42,8 @@ struct http_watch {
 	unsigned unconnected; /* consecutive failures to connect */
 	unsigned denials; /* how many of those were refused certificates */
 	bool is_created;
-	bool wants_login; /* the last stream was denied */
+	bool wants_login; /* the last stream was denied, or the next needs a login first */
+	bool is_denied; /* the last stream was denied */
 	unsigned logins; /* since a stream was last accepted */
 	enum store_result ended; /* STORE_DONE while the watch is active */
 	char reason[LIMIT_ERR_BYTES];
@@ -88,7 +89,7 @@ static void cancel_stream(struct http_watch *w)
 static void refuse(struct http_watch *w, enum store_result result)
 {
 	if (result == STORE_DENIED && w->logins < LOGINS)
-		w->wants_login = true;
+		w->wants_login = w->is_denied = true;
 	else if (result == STORE_DENIED || result == STORE_REFUSED)
 		w->ended = result;
 }
@@ -183,11 +184,15 @@ static void on_login(void *arg, const struct http_answer *answer)
 		message = message_read_answer(&api__authenticate_response__descriptor, answer->body,
 					      &w->arena, NULL);
 	if (message != NULL && user_save_token(endpoints_user(w->store->cluster), message)) {
-		w->wants_login = false;
+		w->wants_login = w->is_denied = false;
 		return;
 	}
 	if (answer->outcome == HTTP_ANSWERED)
 		etcd_refusal_of(&refusal, answer->status, answer->body);
+	if (refusal.error == KV_ERR_AUTH_DISABLED && !w->is_denied) {
+		w->wants_login = false;
+		return;
+	}
 	if (refusal.result == STORE_DENIED)
 		set_reason(w, refusal.text);
 	if (refusal.result == STORE_DENIED || refusal.result == STORE_REFUSED)
@@ -392,6 +397,8 @@ static uint64_t run_due(struct http_watch *w, uint64_t now)
 	if (w->stream == NULL) {
 		if (now < w->start_ms)
 			return w->start_ms - now;
+		if (w->logins == 0 && endpoints_must_log_in_first(w->store->cluster))
+			w->wants_login = true;
 		if (w->wants_login)
 			start_login(w);
 		else
