@@ -29,11 +29,11 @@ static bool is_local_address(struct span address)
 }
 
 /* Append a URL, or omit it if it does not fit: clients need only one address. */
-static void append_url(char urls[static CORE_ADDRESS_BYTES_MAX + 1], struct span host,
-		       struct span port)
+static void append_url(char urls[static CORE_ADDRESS_BYTES_MAX + 1], const char *scheme,
+		       struct span host, struct span port)
 {
 	size_t used = strlen(urls), room = CORE_ADDRESS_BYTES_MAX + 1 - used;
-	int size = snprintf(urls + used, room, "%shttp://%.*s%.*s", used == 0 ? "" : ",",
+	int size = snprintf(urls + used, room, "%s%s://%.*s%.*s", used == 0 ? "" : ",", scheme,
 			    (int)host.len, host.data, (int)port.len, port.data);
 
 	if ((size_t)size >= room)
@@ -49,12 +49,18 @@ static struct span listed_client_address(const struct settings *settings,
 	return found == NULL ? span_of(NULL, 0) : cluster_member_address(found->client_urls);
 }
 
-void advertise_urls(const struct settings *settings, const struct cluster_member *self,
-		    char urls[static CORE_ADDRESS_BYTES_MAX + 1])
+const char *advertise_scheme(const struct run_config *config)
+{
+	return credentials_has_certificate(config) ? "https" : "http";
+}
+
+void advertise_urls(const struct settings *settings, const struct run_config *config,
+		    const struct cluster_member *self, char urls[static CORE_ADDRESS_BYTES_MAX + 1])
 {
 	struct span peer = cluster_member_address(self->peer_urls),
 		    given = listed_client_address(settings, self);
 	struct span none = span_of(NULL, 0), peer_host = peer;
+	const char *scheme = advertise_scheme(config);
 	bool is_alone = is_local_address(peer);
 	char text[ADDRESS_TEXT_BYTES];
 
@@ -62,21 +68,20 @@ void advertise_urls(const struct settings *settings, const struct cluster_member
 	peer_host.len -= port_of(peer).len;
 	if (peer_host.len == 0)
 		peer_host = SPAN_LITERAL("127.0.0.1");
-	for (size_t i = 0; i < settings->config->advertise.count; i++)
-		append_url(urls, span_str(settings->config->advertise.items[i]), none);
-	for (uint32_t i = 0; i < settings->clients.count && settings->config->advertise.count == 0;
-	     i++) {
+	for (size_t i = 0; i < config->advertise.count; i++)
+		append_url(urls, scheme, span_str(config->advertise.items[i]), none);
+	for (uint32_t i = 0; i < settings->clients.count && config->advertise.count == 0; i++) {
 		const struct address *address = &settings->clients.all[i];
 		struct span one = span_str(address_text(address, text)), port = port_of(one);
 
 		if (address_is_any(address) && given.len > 0 && span_ends(given, port))
-			append_url(urls, given, none);
+			append_url(urls, scheme, given, none);
 		else if (address_is_any(address))
-			append_url(urls, peer_host, port);
+			append_url(urls, scheme, peer_host, port);
 		else if ((is_alone || !address_is_loopback(address)) &&
 			 span_find(one, '%') == one.len) /* skip link-local: fe80::1%eth0 */
-			append_url(urls, one, none);
+			append_url(urls, scheme, one, none);
 	}
 	if (urls[0] == '\0' && given.len > 0)
-		append_url(urls, given, none);
+		append_url(urls, scheme, given, none);
 }

@@ -14,11 +14,16 @@
 
 #include "settings.h"
 
+/* Return "https" if the member has a certificate, even with --allow-plaintext, or else "http". */
+const char *advertise_scheme(const struct run_config *config);
+
 /*
- * Write the comma-separated client URLs to urls, or "" if there are none. self is this member's
- * entry in the initial member list. URLs that do not fit are omitted.
+ * Write the comma-separated client URLs to urls, or "" if there are none. config is
+ * settings->config, or its replacement during a reload. self is this member's entry in the initial
+ * member list. URLs that do not fit are omitted.
  */
-void advertise_urls(const struct settings *settings, const struct cluster_member *self,
+void advertise_urls(const struct settings *settings, const struct run_config *config,
+		    const struct cluster_member *self,
 		    char urls[static CORE_ADDRESS_BYTES_MAX + 1]);
 
 #endif

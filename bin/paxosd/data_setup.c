@@ -34,13 +34,14 @@ static const char *default_protocol(void)
 /*
  * Return whether an empty directory may become a new store. It could be the mount point of a
  * missing disk, so this requires --new or --dev, other members that can confirm that this one is
- * new (core/cluster/newcomer), or the default configuration.
+ * new (core/cluster/newcomer), or the default configuration without any setting from a file.
  */
 static bool may_create_store(const struct settings *settings)
 {
 	const struct run_config *c = settings->config;
 	bool is_plain = c->data == NULL && c->listen_peer == NULL && c->cluster == NULL &&
-			strcmp(c->name, RUN_NAME) == 0;
+			strcmp(settings->name, RUN_NAME) == 0 &&
+			memcmp(c, settings->given, sizeof(*c)) == 0;
 
 	return c->is_new || c->dev_members != 0 || settings->members.count > 1 || is_plain;
 }
@@ -77,10 +78,9 @@ static int check_identity(struct data_setup *h, const struct settings *settings,
 {
 	const struct cluster_member *self = cluster_members_find(&h->first, h->directory.member);
 
-	if (self == NULL || strcmp(self->name, settings->config->name) != 0)
+	if (self == NULL || strcmp(self->name, settings->name) != 0)
 		return err_set(err, -EINVAL, "data directory %s belongs to member %s, not %s",
-			       settings->data, self == NULL ? "?" : self->name,
-			       settings->config->name);
+			       settings->data, self == NULL ? "?" : self->name, settings->name);
 	identity->member = h->directory.member;
 	return 0;
 }
@@ -101,7 +101,7 @@ static int recover_roster(struct data_setup *h, const struct settings *settings,
 	if (settings->cluster == 0 && h->directory.member != settings->self)
 		return err_set(err, -EINVAL,
 			       "data directory %s does not belong to member %s; check --name",
-			       settings->data, settings->config->name);
+			       settings->data, settings->name);
 	if (!is_list && snapshot_find(settings->data, UINT64_MAX) != 0)
 		return 0;
 	if (is_list || h->incarnations.count == 0)
@@ -165,7 +165,7 @@ static int open_directory(struct data_setup *h, const struct settings *settings,
 						    .protocol = settings->config->protocol };
 	int r = data_directory_inspect(&h->directory, settings->data, err);
 
-	if (r == 0 && !matches_cluster_option(h, settings)) {
+	if (r == 0 && settings->given->cluster != NULL && !matches_cluster_option(h, settings)) {
 		r = reject_cluster_option(settings, err);
 	} else if (r == 0) {
 		identity.cluster = h->directory.cluster;
@@ -195,6 +195,14 @@ int data_setup_open(struct data_setup *h, const struct settings *settings,
 			   settings->data);
 	for (; r == -EBUSY && clock_now_ms() < until_ms; r = open_directory(h, settings, err))
 		clock_pause(BUSY_STEP_MS);
+	if (r == 0 && h->directory.is_new)
+		DAEMON_LOG(log, INFO, "daemon", "initialized an empty data directory", "data",
+			   settings->data);
+	if (r == 0 && !matches_cluster_option(h, settings))
+		DAEMON_LOG(log, INFO, "daemon",
+			   "ignoring the cluster setting, because the data directory was created "
+			   "with a different member list",
+			   "data", settings->data);
 	if (r == 0 && settings->config->is_new && !h->directory.is_new)
 		DAEMON_LOG(log, WARNING, "daemon",
 			   "the data directory already has a store; remove --new, which would "

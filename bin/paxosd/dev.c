@@ -20,6 +20,7 @@
 #include "os/log.h"
 #include "os/random.h"
 #include "replica/roster.h"
+#include "advertise.h"
 #include "member.h"
 
 #include "base/banned.h"
@@ -41,7 +42,8 @@ struct dev_member {
 
 struct dev {
 	const struct run_config *config;
-	const struct daemon_log *log;
+	struct daemon_settings *source;
+	struct daemon_log *log;
 	struct dev_member members[MEMBERS_MAX];
 	size_t count;
 	char dir[PATH_BYTES];
@@ -152,7 +154,6 @@ static void run_member(struct dev *d, struct dev_member *m, int ready_fd)
 	char trace[PATH_BYTES];
 	struct settings settings;
 	struct err err;
-	int r;
 
 	config.name = m->name;
 	config.data = m->data;
@@ -161,19 +162,17 @@ static void run_member(struct dev *d, struct dev_member *m, int ready_fd)
 		config.trace = trace;
 	}
 	config.cluster = d->cluster.data;
-	config.ready_fd = ready_fd;
+	config.daemon.ready_fd = ready_fd;
+	config.dev_key_file = d->key_file;
 	(void)unsetenv("NOTIFY_SOCKET"); /* one member does not make the cluster ready */
 	(void)prctl(PR_SET_NAME, m->name);
-	r = settings_resolve(&settings, &config, &err);
-	if (r == 0 && settings.keys == NULL)
-		r = settings_read_keys(&settings, &(const char *){ d->key_file }, 1, &err);
-	if (r < 0) {
+	if (settings_resolve(&settings, &config, &config, &err) < 0) {
 		log_error("%s: %s", m->name, err.text);
 	} else {
 		settings.clients = (struct address_list){ .count = 1, .all = { m->client } };
 		/* Listen even in a single-member cluster, since the port is reserved. */
 		settings.peers = (struct address_list){ .count = 1, .all = { m->peer } };
-		code = member_run(&settings, d->log);
+		code = member_run(&settings, d->source, d->log);
 	}
 	settings_release(&settings);
 	_exit((int)code);
@@ -212,8 +211,9 @@ static void print_members(const struct dev *d, struct out *out)
 
 	for (size_t i = 0; i < d->count; i++) {
 		const struct dev_member *m = &d->members[i];
-		int size = snprintf(line, sizeof(line), "%s\thttp://%s\t%d\n", m->name,
-				    address_text(&m->client, text), (int)m->pid);
+		int size = snprintf(line, sizeof(line), "%s\t%s://%s\t%d\n", m->name,
+				    advertise_scheme(d->config), address_text(&m->client, text),
+				    (int)m->pid);
 
 		out_add(out, span_of(line, (size_t)size));
 	}
@@ -275,9 +275,9 @@ static void stop_members(struct dev *d)
 	buf_release(&d->cluster);
 }
 
-enum exit_code dev_run(const struct run_config *config, const struct daemon_log *log,
-		       struct out *out)
+enum exit_code dev_run(struct daemon_settings *source, struct daemon_log *log, struct out *out)
 {
+	const struct run_config *config = daemon_settings_values(source);
 	struct dev *d = mem_zalloc(1, sizeof(*d));
 	enum exit_code code = EXIT_YES;
 	struct sigaction hangup;
@@ -286,6 +286,7 @@ enum exit_code dev_run(const struct run_config *config, const struct daemon_log 
 	int r;
 
 	*d = (struct dev){ .config = config,
+			   .source = source,
 			   .log = log,
 			   .count = config->dev_members,
 			   .cluster = BUF_INIT(1 << 16) };
@@ -299,6 +300,8 @@ enum exit_code dev_run(const struct run_config *config, const struct daemon_log 
 		sigaddset(&signals, SIGHUP); /* exit with the terminal, unless under nohup */
 	(void)sigprocmask(SIG_BLOCK, &signals, NULL);
 	r = prepare(d, &err);
+	if (r == 0)
+		daemon_log_open(log, (enum daemon_log_format)config->daemon.log_format);
 	for (size_t i = 0; i < d->count && r == 0; i++)
 		if ((r = start(d, &d->members[i])) < 0)
 			(void)err_set(&err, r, "member %s did not start", d->members[i].name);

@@ -4,6 +4,7 @@
 #ifndef PAXOSD_DEV_H
 #define PAXOSD_DEV_H
 
+#include "daemon/config_file.h"
 #include "daemon/log.h"
 #include "os/out.h"
 #include "run.h"
@@ -14,7 +15,6 @@
  * that dies is restarted, and all members exit with this process. Without --data, the data is kept
  * in a temporary directory, which is deleted on return.
  */
-enum exit_code dev_run(const struct run_config *config, const struct daemon_log *log,
-		       struct out *out);
+enum exit_code dev_run(struct daemon_settings *source, struct daemon_log *log, struct out *out);
 
 #endif

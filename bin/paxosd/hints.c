@@ -20,7 +20,7 @@ enum {
 static void write_replace(char command[static COMMAND_BYTES], const struct cluster_members *members,
 			  const struct settings *settings)
 {
-	const char *name = settings->config->name, *url = "URL", *store = "";
+	const char *name = settings->name, *url = "URL", *store = "";
 
 	for (uint32_t i = 0; i < members->count; i++) {
 		const struct cluster_member *m = &members->all[i];
@@ -51,7 +51,7 @@ static void hint_new_store(const struct settings *settings, const struct daemon_
 {
 	char command[COMMAND_BYTES];
 
-	(void)snprintf(command, sizeof(command), "paxosd --new -n %s -d %s", settings->config->name,
+	(void)snprintf(command, sizeof(command), "paxosd --new -n %s -d %s", settings->name,
 		       settings->data);
 	DAEMON_LOG(log, ERROR, "daemon", "to create a new store, start once with --new", "run",
 		   command);

@@ -10,6 +10,7 @@
 #include "client/etcd/endpoints.h"
 #include "client/etcd/etcd.h"
 #include "client/open/store_open.h"
+#include "identity.h"
 
 #include "base/banned.h"
 
@@ -58,10 +59,14 @@ static bool listens_at(const struct cluster_member *m, const char *address)
 	       span_equal(cluster_member_address(m->peer_urls), span_str(address));
 }
 
-/* Return this member's entry, or NULL if there is none or it is ambiguous. */
+/*
+ * Return this member's entry, or NULL if there is none or it is ambiguous. A join setting in a file
+ * also applies when the data directory is lost, and must not take the place of another new member.
+ */
 static struct cluster_member *find_self(struct cluster_members *members,
 					const struct settings *settings)
 {
+	const char *listen_peer = settings->config->listen_peer;
 	struct cluster_member *found = NULL;
 	uint32_t new_ones = 0;
 
@@ -70,12 +75,20 @@ static struct cluster_member *find_self(struct cluster_members *members,
 
 		if (m->role != CORE_LEARNER || m->name[0] != '\0')
 			continue;
-		if (listens_at(m, settings->config->listen_peer))
+		if (listens_at(m, listen_peer) || identity_is_local(m, listen_peer))
 			return m;
 		found = m;
 		new_ones++;
 	}
-	return new_ones == 1 ? found : NULL;
+	return new_ones == 1 && settings->given->join != NULL ? found : NULL;
+}
+
+static bool has_member_named(const struct cluster_members *members, const char *name)
+{
+	for (uint32_t i = 0; i < members->count; i++)
+		if (strcmp(members->all[i].name, name) == 0)
+			return true;
+	return false;
 }
 
 /* Adopt the cluster's protocol, which must match --protocol if that was specified. */
@@ -116,7 +129,7 @@ static int read_response(struct join *out, const struct settings *settings,
 	if (self == NULL)
 		return 0;
 	out->self = self->id;
-	(void)snprintf(self->name, sizeof(self->name), "%s", settings->config->name);
+	(void)snprintf(self->name, sizeof(self->name), "%s", settings->name);
 	return 1;
 }
 
@@ -134,9 +147,10 @@ static int query_members(struct join *out, const struct settings *settings,
 					  .kind = ETCD_READ,
 					  .arena = &arena };
 		struct endpoints_response answer;
-		int r = -EHOSTUNREACH;
+		enum store_result result = endpoints_request(cluster, &call, &answer, err);
+		int r = result == STORE_DENIED ? -EACCES : -EHOSTUNREACH;
 
-		if (endpoints_request(cluster, &call, &answer, err) == STORE_DONE)
+		if (result == STORE_DONE)
 			r = read_response(out, settings,
 					  (const Api__MemberListResponse *)answer.message, err);
 		else
@@ -147,18 +161,48 @@ static int query_members(struct join *out, const struct settings *settings,
 		endpoints_skip(cluster);
 		endpoints_wait(cluster, ROUND_MS);
 	}
+	if (has_member_named(&out->members, settings->name))
+		return err_set(
+			err, -EHOSTUNREACH,
+			"--join: %s is already a member, but its data directory %s is empty; "
+			"if the data is lost, run 'paxosctl member replace %s %s URL'",
+			settings->name, settings->data, settings->name, settings->name);
 	return err_set(err, -EHOSTUNREACH,
 		       "--join: this member has not been added to the cluster; run 'paxosctl "
 		       "member add %s URL'",
-		       settings->config->name);
+		       settings->name);
+}
+
+/* A certificate in the environment comes first, because the member's may be only for servers. */
+static int open_cluster(struct endpoints **out, const struct run_config *config, struct err *err)
+{
+	const struct tls_options trust = { .ca = config->tls.ca, .crl = config->tls.crl };
+	const struct store_settings store = {
+		.url = config->join,
+		.timeout_ms = ANSWER_MS,
+		.tls = tls_options_merge(tls_options_with_environment(trust), config->tls)
+	};
+	int r = store_open_servers_with(out, store, err);
+
+	return r < 0 ? err_wrap(err, r, "--join") : 0;
+}
+
+int join_check(const struct settings *settings, struct err *err)
+{
+	struct endpoints *cluster = NULL;
+	int r = settings->config->join == NULL ? 0 : open_cluster(&cluster, settings->config, err);
+
+	endpoints_free(cluster);
+	return r;
 }
 
 int join_query(struct join *out, const struct settings *settings, struct err *err)
 {
 	struct endpoints *cluster = NULL;
-	int r = store_open_servers(&cluster, settings->config->join, ANSWER_MS, err);
+	int r = open_cluster(&cluster, settings->config, err);
 
-	r = r < 0 ? err_wrap(err, r, "--join") : query_members(out, settings, cluster, err);
+	if (r == 0)
+		r = query_members(out, settings, cluster, err);
 	endpoints_free(cluster);
 	return r;
 }

@@ -13,14 +13,20 @@ struct join {
 	struct cluster_members members; /* includes this member, with its name */
 };
 
+/* Validate --join, if it is specified, without connecting. Return 0 or a negative errno. */
+int join_check(const struct settings *settings, struct err *err)
+	__attribute__((warn_unused_result));
+
 /*
  * Poll the servers of --join until the member list includes this member. This member is the learner
- * that has never started and whose peer URL matches --listen-peer, or else the only learner that
- * has never started.
+ * that has never started and whose peer URL matches --listen-peer or is local. If --join is on the
+ * command line, it can also be the only learner that has never started. For https URLs, the
+ * member presents the certificate of HOLDFAST_TLS_CERT, or else its own.
  *
- * Return 0, -EHOSTUNREACH if no server responds or the member has not been added after about ten
- * seconds, or -EINVAL if the response is unusable or the cluster's protocol differs from
- * --protocol.
+ * Return 0 or a negative errno, including:
+ * - -EHOSTUNREACH: no server responds, or the member has not been added after about ten seconds.
+ * - -EACCES: a certificate was refused.
+ * - -EINVAL: the response is unusable, or the cluster's protocol differs from --protocol.
  */
 int join_query(struct join *out, const struct settings *settings, struct err *err)
 	__attribute__((warn_unused_result));

@@ -6,17 +6,15 @@
 
 #include "cli/opt.h"
 #include "run.h"
+#include "settings.h"
 
 #include "base/banned.h"
 
-static const char *const log_formats[] = { "text", "json", NULL };
-
-static struct run_config config = { .name = RUN_NAME };
+static struct run_config config;
 
 #define TEXT(field) .kind = OPT_TEXT, .offset = offsetof(struct run_config, field)
 #define TEXTS(field) .kind = OPT_TEXTS, .offset = offsetof(struct run_config, field)
 #define FLAG(field) .kind = OPT_FLAG, .value = 1, .offset = offsetof(struct run_config, field)
-#define FD(field) .kind = OPT_FD, .argument = "FD", .offset = offsetof(struct run_config, field)
 #define NUMBER(field, least, most) \
 	.kind = OPT_NUMBER, .min = (least), .max = (most), \
 	.offset = offsetof(struct run_config, field)
@@ -26,49 +24,59 @@ static struct run_config config = { .name = RUN_NAME };
 #define TIME(field, least) \
 	.kind = OPT_DURATION, .argument = "TIME", .min = (least), .max = UINT64_MAX / 2, \
 	.offset = offsetof(struct run_config, field)
+#define RELOADABLE .is_reloadable = true
 
 /* clang-format off */
 static const struct opt options[] = {
-	{ .name = "name", .letter = 'n', .argument = "NAME",
-	  .help = "name of this member (default: default)", TEXT(name) },
+	{ .name = "name", .letter = 'n', .argument = "NAME", .validate = settings_check_name,
+	  .help = "name of this member (default: from the data directory or the member list)",
+	  TEXT(name) },
 	{ .name = "data", .letter = 'd', .argument = "DIR", .hint = OPT_HINT_DIR,
 	  .help = "data directory (default: ./NAME.paxosd)", TEXT(data) },
-	{ .name = "new", .help = "create a new store in an empty data directory", FLAG(is_new) },
+	{ .name = "new", .is_command_line_only = true,
+	  .help = "create a new store in an empty data directory", FLAG(is_new) },
 	{ .name = "listen-client", .letter = 'l', .argument = "ADDRESS",
+	  .validate = settings_check_address,
 	  .help = "listening address for clients; repeatable (default: 127.0.0.1:2379)",
 	  TEXTS(listen_client) },
-	{ .name = "advertise", .argument = "ADDRESS",
-	  .help = "client address to advertise (default: listening address)", TEXTS(advertise) },
-	{ .name = "allow-origin", .argument = "ORIGIN",
+	{ .name = "advertise", .argument = "ADDRESS", .validate = settings_check_address,
+	  .help = "client address to advertise (default: listening address)",
+	  TEXTS(advertise), RELOADABLE },
+	{ .name = "allow-origin", .argument = "ORIGIN", .validate = settings_check_origin,
 	  .help = "allow browsers from this origin, such as http://localhost:3000",
-	  TEXTS(allow_origin) },
-	{ .name = "listen-peer", .argument = "ADDRESS",
+	  TEXTS(allow_origin), RELOADABLE },
+	TLS_OPTIONS(offsetof(struct run_config, tls)),
+	TLS_CLIENT_AUTH_OPTION(offsetof(struct run_config, tls_client_auth)),
+	{ .name = "allow-plaintext", .help = "also serve clients without TLS, for a migration",
+	  FLAG(allows_plaintext), RELOADABLE },
+	{ .name = "listen-peer", .argument = "ADDRESS", .validate = settings_check_address,
 	  .help = "address to listen on for peers (default: from the member list)",
 	  TEXT(listen_peer) },
 	{ .name = "cluster", .letter = 'c', .argument = "NAME=ADDRESS,...",
+	  .validate = settings_check_cluster,
 	  .help = "names and peer addresses of the members of a new cluster", TEXT(cluster) },
-	{ .name = "join", .argument = "URL,...",
+	{ .name = "join", .argument = "URL,...", .conflicts = "cluster new",
 	  .help = "join the running cluster at these client URLs", TEXT(join) },
-	{ .name = "protocol", .argument = "PROTOCOL",
+	{ .name = "protocol", .argument = "PROTOCOL", .validate = settings_check_protocol,
 	  .help = "consensus protocol: paxos (default), raft or zab", TEXT(protocol) },
 	{ .name = "key-file", .letter = 'k', .argument = "FILE", .hint = OPT_HINT_FILE,
 	  .help = "shared key that authenticates members and encrypts their traffic; repeatable",
-	  TEXTS(key_files) },
-	{ .name = "insecure", .help = "serve remote clients even while authentication is "
-	                              "disabled", FLAG(is_insecure) },
+	  TEXTS(key_files), RELOADABLE },
+	{ .name = "insecure", .help = "serve remote clients even while authentication is disabled",
+	  FLAG(is_insecure), RELOADABLE },
 	{ .name = "quota",
 	  .help = "store size at which writes are refused (default: 2G)",
-	  SIZE(quota_bytes, 1 << 20) },
+	  SIZE(quota_bytes, 1 << 20), RELOADABLE },
 	{ .name = "keep-revisions", .argument = "N",
 	  .help = "keep at most N revisions of history (default: 50000)",
-	  NUMBER(keep_revisions, 1, UINT64_MAX - 1) },
+	  NUMBER(keep_revisions, 1, UINT64_MAX - 1), RELOADABLE },
 	{ .name = "keep-time", .help = "keep history for at most this time (default: 1h)",
-	  TIME(keep_ms, 1) },
+	  TIME(keep_ms, 1), RELOADABLE },
 	{ .name = "keep-size",
 	  .help = "keep at most this much history (default: an eighth of the quota)",
-	  SIZE(keep_bytes, 1 << 16) },
+	  SIZE(keep_bytes, 1 << 16), RELOADABLE },
 	{ .name = "election", .help = "minimum election timeout (default: 300ms)",
-	  TIME(election_ms, 10) },
+	  TIME(election_ms, 10), RELOADABLE },
 	{ .name = "heartbeat", .help = "interval between the leader's heartbeats",
 	  TIME(heartbeat_ms, 1) },
 	{ .name = "trace", .argument = "FILE", .hint = OPT_HINT_FILE,
@@ -76,18 +84,15 @@ static const struct opt options[] = {
 	{ .name = "trace-max",
 	  .help = "maximum size of all traces, including earlier ones (default: 1G)",
 	  SIZE(trace_bytes, 1 << 16) },
-	{ .name = "dev", .argument = "N",
+	{ .name = "dev", .argument = "N", .is_command_line_only = true, .conflicts = "config",
 	  .help = "run a development cluster of N members on this host",
 	  NUMBER(dev_members, 1, 9) },
-	{ .name = "log-format", .kind = OPT_CHOICE, .argument = "FORMAT", .choices = log_formats,
-	  .offset = offsetof(struct run_config, log_format),
-	  .help = "log format: text (default) or json" },
-	{ .name = "ready-fd",
-	  .help = "write a newline to FD and close it when clients can connect",
-	  FD(ready_fd) },
+	DAEMON_OPTIONS(offsetof(struct run_config, daemon)),
 	{ .name = NULL },
 };
 /* clang-format on */
+
+static opt_run start;
 
 static const struct opt_verb run_verb = {
 	.name = "run",
@@ -95,8 +100,14 @@ static const struct opt_verb run_verb = {
 	.operands = "",
 	.options = options,
 	.config = &config,
-	.run = run,
+	.run = start,
 };
+
+static enum exit_code start(const void *given, struct opt_operands operands, struct out *out)
+{
+	(void)given; /* the same as run_verb.config */
+	return run(&run_verb, operands, out);
+}
 
 static const struct opt_verb *const verbs[] = { &run_verb, NULL };
 

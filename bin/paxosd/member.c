@@ -4,6 +4,7 @@
  */
 #include "member.h"
 
+#include <errno.h>
 #include <signal.h>
 #include <string.h>
 
@@ -12,6 +13,7 @@
 #include "base/num.h"
 #include "base/version.h"
 #include "core/consensus/core.h"
+#include "daemon/audit.h"
 #include "daemon/metrics_server.h"
 #include "daemon/run.h"
 #include "net/http/http_server.h"
@@ -25,7 +27,6 @@
 #include "data_setup.h"
 #include "member_metrics.h"
 #include "quarantine.h"
-#include "refusal_log.h"
 #include "tracing.h"
 
 #include "base/banned.h"
@@ -39,7 +40,8 @@ enum {
 };
 
 struct member_context {
-	const struct settings *settings;
+	struct settings *settings;
+	struct daemon_settings *source; /* of settings->config */
 	const struct daemon_log *log;
 	struct loop *loop;
 	struct data_setup data;
@@ -49,9 +51,11 @@ struct member_context {
 	struct peer_net *peers;
 	struct api *api;
 	struct http_server *http;
-	struct refusal_log refusals;
 	struct member_metrics metrics;
 	struct metrics_source metrics_source; /* for the client port and for --metrics */
+	struct opt_texts origins; /* borrowed by http */
+	struct audit *audit;
+	struct metrics_server *metrics_server; /* NULL without --metrics */
 	struct loop_timer *watch, *drain;
 	uint64_t drain_until_ms;
 	uint64_t hand_over_ms; /* when to try the next candidate; 0: no transfer is pending */
@@ -205,6 +209,16 @@ static void on_recorded(void *arg, uint64_t peer)
 		peer_net_begin(m->peers);
 }
 
+static void on_tls_failure(void *arg, const struct address *address, const char *claimed_name,
+			   const char *reason)
+{
+	struct member_context *m = arg;
+
+	audit_auth_failure(m->audit, &(struct audit_event){ .what = reason,
+							    .address = address,
+							    .identity = span_str(claimed_name) });
+}
+
 static void on_loop_turn(void *arg)
 {
 	struct member_context *m = arg;
@@ -223,6 +237,10 @@ static void write_metrics(void *arg, struct metrics_writer *w)
 	api_write_metrics(m->api, w);
 	metrics_gauge(w, "client_connections", "Open connections of clients.",
 		      http_server_connections(m->http));
+	audit_write_metrics(m->audit, w);
+	daemon_settings_write_metrics(m->source, w);
+	if (m->settings->credentials.clients != NULL)
+		metrics_tls_expiry(w, tls_credentials_expiry(m->settings->credentials.clients));
 }
 
 static const char *why_not_ready(void *arg)
@@ -337,7 +355,7 @@ static void check_members(void *arg)
 	if (status.is_removed && m->drain_until_ms == 0) {
 		DAEMON_LOG(m->log, ERROR, "cluster",
 			   "exiting because this member was removed from the cluster", "name",
-			   m->settings->config->name);
+			   m->settings->name);
 		m->code = EXIT_DENIED;
 		start_shutdown(m);
 	}
@@ -360,8 +378,10 @@ static void check_members(void *arg)
 
 static void close_all(struct member_context *m)
 {
+	metrics_server_free(m->metrics_server);
 	http_server_free(m->http);
 	api_free(m->api);
+	audit_free(m->audit);
 	replica_close(m->replica);
 	peer_net_free(m->peers);
 	abort_hook_set(NULL, NULL);
@@ -374,14 +394,80 @@ static void close_all(struct member_context *m)
 	loop_free(m->loop);
 }
 
+/* --- Reloading */
+
+static void choose_client_urls(const struct member_context *m, const struct run_config *config,
+			       char urls[static CORE_ADDRESS_BYTES_MAX + 1])
+{
+	const struct cluster_member *self =
+		cluster_members_find(&m->data.first, m->data.directory.member);
+
+	urls[0] = '\0';
+	if (self != NULL)
+		advertise_urls(m->settings, config, self, urls);
+}
+
+/* Apply the reloadable settings that decide which clients are served. */
+static void set_client_policy(struct member_context *m)
+{
+	const struct settings *settings = m->settings;
+
+	m->origins = settings->config->allow_origin;
+	http_server_set_tls(m->http, settings->credentials.clients,
+			    settings->config->allows_plaintext);
+	api_set_needs_passwords(m->api, settings_needs_passwords(settings));
+}
+
+static int reconfigure_replica(struct member_context *m, const struct run_config *c,
+			       struct err *err)
+{
+	char urls[CORE_ADDRESS_BYTES_MAX + 1];
+
+	choose_client_urls(m, c, urls);
+	return replica_reconfigure(m->replica,
+				   &(struct replica_settings){ .client_urls = urls,
+							       .election_ms = c->election_ms,
+							       .quota_bytes = c->quota_bytes,
+							       .keep_revisions = c->keep_revisions,
+							       .keep_ms = c->keep_ms,
+							       .keep_bytes = c->keep_bytes },
+				   err);
+}
+
+/* Adopt new settings. The replica is the last step that can fail, and the first with an effect. */
+static int on_reload(void *arg, const void *values, struct err *err)
+{
+	struct member_context *m = arg;
+	struct settings *settings = m->settings;
+	/* A member of --dev has no file, and keeps the settings that its parent chose. */
+	const struct run_config *config =
+		settings->config->dev_members != 0 ? settings->config : values;
+	struct credentials fresh;
+	int r = credentials_open(&fresh, config, err);
+
+	if (r == 0 && (fresh.peers == NULL) != (settings->credentials.peers == NULL))
+		r = err_set(
+			err, -EINVAL,
+			"--key-file: adding the first key or removing the last requires a restart");
+	if (r == 0)
+		r = reconfigure_replica(m, config, err);
+	if (r == 0) {
+		settings->config = config;
+		credentials_replace(&settings->credentials, &fresh);
+		set_client_policy(m);
+		if (settings->credentials.peers != NULL)
+			peer_net_renew(m->peers);
+	}
+	credentials_release(&fresh);
+	return r;
+}
+
 /* --- Startup */
 
 static int open_replica(struct member_context *m, struct err *err)
 {
-	const struct cluster_member *self =
-		cluster_members_find(&m->data.first, m->data.directory.member);
 	const struct run_config *c = m->settings->config;
-	char urls[CORE_ADDRESS_BYTES_MAX + 1] = "";
+	char urls[CORE_ADDRESS_BYTES_MAX + 1];
 	int r;
 	struct replica_config config = {
 		.loop = m->loop,
@@ -412,8 +498,7 @@ static int open_replica(struct member_context *m, struct err *err)
 		.keep_bytes = c->keep_bytes,
 	};
 
-	if (self != NULL)
-		advertise_urls(m->settings, self, urls);
+	choose_client_urls(m, c, urls);
 	r = replica_open(&m->replica, &config, err);
 	if (r == 0 && !m->data.directory.has_log)
 		r = data_directory_mark_log_created(&m->data.directory, m->settings->data, err);
@@ -428,7 +513,7 @@ static void open_peers(struct member_context *m)
 				      .boot = m->data.directory.boot,
 				      .incarnation = m->data.directory.incarnation,
 				      .protocol = m->data.directory.protocol,
-				      .keys = m->settings->keys,
+				      .keys = m->settings->credentials.peers,
 				      .on_link = on_link,
 				      .on_frame = on_frame,
 				      .on_moving = on_moving,
@@ -469,38 +554,40 @@ static int listen_to_peers(struct member_context *m, struct err *err)
 
 static int listen_to_clients(struct member_context *m, struct err *err)
 {
-	const struct run_config *c = m->settings->config;
 	struct api_config config = { .loop = m->loop,
 				     .replica = m->replica,
 				     .metrics = &m->metrics_source,
 				     .needs_passwords = settings_needs_passwords(m->settings),
 				     .connections_max = http_default_connections_max(),
-				     .on_refusal = refusal_log_add,
-				     .refusal_arg = &m->refusals };
+				     .audit = m->audit };
 	char text[ADDRESS_LIST_MAX * ADDRESS_TEXT_BYTES];
 	struct address_list bound;
 	int r;
 
 	random_fill(config.random_bytes, sizeof(config.random_bytes));
-	m->refusals.log = m->log;
 	m->api = api_new(&config);
 	m->http = http_server_new(&(struct http_server_config){ .loop = m->loop,
 								.handler = api_serve,
 								.on_too_large = node_api_too_large,
 								.arg = m->api,
-								.origins = &c->allow_origin,
+								.origins = &m->origins,
 								.on_warning = hints_accept_failed,
 								.warning_arg = &m->log,
-								.on_full = refusal_log_full,
-								.full_arg = &m->refusals });
+								.on_tls_failure = on_tls_failure,
+								.tls_failure_arg = m,
+								.on_full = audit_connection_limit,
+								.full_arg = m->audit });
+	set_client_policy(m);
 	r = http_server_listen(m->http, &m->settings->clients, &bound, err);
 	if (r < 0)
 		return err_wrap(err, r, "clients");
 	if (config.needs_passwords)
 		DAEMON_LOG(m->log, INFO, "daemon", "remote clients must authenticate");
-	DAEMON_LOG(m->log, INFO, "daemon", "ready", "name", m->settings->config->name, "clients",
-		   address_list_text(&bound, text), "protocol", m->data.directory.protocol, "data",
-		   m->settings->data, "version", HOLDFAST_VERSION);
+	DAEMON_LOG(m->log, INFO, "daemon", "ready", "name", m->settings->name, "clients",
+		   address_list_text(&bound, text), "tls",
+		   m->settings->credentials.clients == NULL ? "no" : "yes", "protocol",
+		   m->data.directory.protocol, "data", m->settings->data, "version",
+		   HOLDFAST_VERSION);
 	return 0;
 }
 
@@ -526,14 +613,19 @@ static int open_all(struct member_context *m, struct err *err)
 	if (data_setup_is_known(&m->data, status.commit))
 		peer_net_begin(m->peers);
 	r = listen_to_peers(m, err);
+	if (r == 0)
+		r = metrics_server_open(&m->metrics_server, m->loop,
+					m->settings->config->daemon.metrics, &m->metrics_source,
+					m->log, err);
 	return r < 0 ? r : listen_to_clients(m, err);
 }
 
-enum exit_code member_run(const struct settings *settings, const struct daemon_log *log)
+enum exit_code member_run(struct settings *settings, struct daemon_settings *source,
+			  struct daemon_log *log)
 {
-	struct member_context m = { .settings = settings,
-				    .log = log,
-				    .data.directory.lock_fd = -1 };
+	struct member_context m = {
+		.settings = settings, .source = source, .log = log, .data.directory.lock_fd = -1
+	};
 	struct err err;
 	int r;
 
@@ -544,6 +636,7 @@ enum exit_code member_run(const struct settings *settings, const struct daemon_l
 						    .why_not_ready = why_not_ready,
 						    .arg = &m };
 	m.loop = loop_new();
+	m.audit = audit_new(log, m.loop);
 	m.watch = loop_timer_new(m.loop, check_members, &m);
 	m.drain = loop_timer_new(m.loop, on_drain, &m);
 	r = open_all(&m, &err);
@@ -556,7 +649,10 @@ enum exit_code member_run(const struct settings *settings, const struct daemon_l
 		daemon_run(&(struct daemon_config){ .loop = m.loop,
 						    .on_shutdown = on_signal,
 						    .arg = &m,
-						    .ready_fd = settings->config->ready_fd });
+						    .ready_fd = settings->config->daemon.ready_fd,
+						    .settings = source,
+						    .apply = on_reload,
+						    .log = log });
 	}
 	close_all(&m);
 	return m.code;

@@ -4,12 +4,13 @@
 #ifndef PAXOSD_MEMBER_H
 #define PAXOSD_MEMBER_H
 
+#include "daemon/config_file.h"
 #include "daemon/log.h"
 #include "settings.h"
 
 /*
  * Run the member until SIGTERM, SIGINT or its removal from the cluster, and return the exit status.
- * Removal gives EXIT_DENIED. Errors are logged.
+ * Removal gives EXIT_DENIED. Errors are logged. SIGHUP reloads source and updates settings.
  *
  * The process exits without returning in these cases:
  * - a storage failure (EXIT_IO);
@@ -18,6 +19,7 @@
  * - a signal arrives during shutdown, or a background job such as a name lookup is still running
  *   after shutdown (the status that would have been returned).
  */
-enum exit_code member_run(const struct settings *settings, const struct daemon_log *log);
+enum exit_code member_run(struct settings *settings, struct daemon_settings *source,
+			  struct daemon_log *log);
 
 #endif

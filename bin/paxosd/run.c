@@ -1,88 +1,101 @@
 /*
- * Validates the options and starts a member.
+ * Loads and validates the settings, and starts a member.
  */
 #define BANNED_HOME_OF_ENVIRONMENT
 #include "run.h"
 
 #include <errno.h>
-#include <fcntl.h>
 #include <stdlib.h>
-#include <string.h>
 
+#include "daemon/config_file.h"
 #include "daemon/log.h"
+#include "daemon/metrics_server.h"
 #include "daemon/run.h"
-#include "os/log.h"
-#include "replica/replica.h"
 #include "dev.h"
+#include "join.h"
 #include "member.h"
 #include "settings.h"
 
 #include "base/banned.h"
 
-/* Check that the leader sends a heartbeat before the election timeout expires. */
-static bool validate_timeouts(const struct run_config *c)
+/* Reject options that --dev would silently override, and credentials that no member could use. */
+static int validate_dev_options(const struct run_config *c, struct err *err)
 {
-	uint64_t election_ms = c->election_ms == 0 ? REPLICA_ELECTION_MS : c->election_ms;
-
-	if (c->heartbeat_ms < election_ms)
-		return true;
-	log_error("--heartbeat: must be shorter than --election, which is %llums",
-		  (unsigned long long)election_ms);
-	return false;
-}
-
-/* Reject options that --dev would silently override. */
-static bool validate_dev_options(const struct run_config *c)
-{
-	if (c->dev_members == 0 ||
-	    (c->listen_client.count == 0 && c->advertise.count == 0 && c->listen_peer == NULL &&
-	     c->cluster == NULL && c->join == NULL && c->ready_fd == 0))
-		return true;
-	log_error("--dev chooses its own addresses and cannot be combined with --listen-client, "
-		  "--advertise, --listen-peer, --cluster, --join or --ready-fd");
-	return false;
-}
-
-/* Check that origins have the form that browsers send, because they are compared literally. */
-static bool validate_origins(const struct opt_texts *texts)
-{
-	for (size_t i = 0; i < texts->count; i++) {
-		const char *text = texts->items[i], *host = strstr(text, "://");
-
-		if (strcmp(text, "*") == 0 || strcmp(text, "null") == 0 ||
-		    (host != NULL && host > text && host[3] != '\0' &&
-		     strpbrk(host + 3, "/ \r\n") == NULL))
-			continue;
-		log_error("--allow-origin %s: not an origin such as http://localhost:3000", text);
-		return false;
-	}
-	return true;
-}
-
-enum exit_code run(const void *arg, struct opt_operands operands, struct out *out)
-{
-	const struct run_config *config = arg;
-	struct daemon_log log = { .is_json = config->log_format == 1 };
-	enum exit_code code;
-	struct settings settings;
-	struct err err;
+	struct credentials credentials;
 	int r;
 
-	(void)operands;
+	if (c->listen_client.count > 0 || c->advertise.count > 0 || c->listen_peer != NULL ||
+	    c->cluster != NULL || c->join != NULL || c->daemon.metrics != NULL ||
+	    c->daemon.ready_fd != 0)
+		return err_set(err, -EINVAL,
+			       "--dev chooses its own addresses and cannot be combined with "
+			       "--listen-client, --advertise, --listen-peer, --cluster, --join, "
+			       "--metrics or --ready-fd");
+	r = credentials_open(&credentials, c, err);
+	credentials_release(&credentials);
+	return r < 0 ? r : settings_validate_timeouts(c, err);
+}
+
+static enum exit_code run_dev(struct daemon_settings *source, struct daemon_log *log,
+			      struct out *out)
+{
+	const struct run_config *config = daemon_settings_values(source);
+	struct err err;
+	int r = validate_dev_options(config, &err);
+
+	if (r < 0)
+		return daemon_fail(r, &err);
+	if (config->daemon.is_check)
+		return EXIT_YES;
+	return dev_run(source, log, out);
+}
+
+static enum exit_code run_member(struct daemon_settings *source, const struct run_config *given,
+				 struct daemon_log *log)
+{
+	const struct run_config *config = daemon_settings_values(source);
+	enum exit_code code = EXIT_YES;
+	struct settings settings;
+	struct err err;
+	int r = settings_resolve(&settings, config, given, &err);
+
+	if (r == 0)
+		r = metrics_server_check(config->daemon.metrics, &err);
+	if (r == 0 && config->daemon.is_check)
+		r = join_check(&settings, &err);
+	if (r < 0) {
+		code = daemon_fail(daemon_settings_locate(source, r, &err), &err);
+	} else if (!config->daemon.is_check) {
+		daemon_log_open(log, (enum daemon_log_format)config->daemon.log_format);
+		code = member_run(&settings, source, log);
+	}
+	settings_release(&settings);
+	return code;
+}
+
+enum exit_code run(const struct opt_verb *verb, struct opt_operands operands, struct out *out)
+{
+	const struct run_config *given = verb->config;
+	const struct daemon_settings_spec spec = { .tool = "paxosd",
+						   .verb = verb,
+						   .size = sizeof(*given),
+						   .operands = operands,
+						   .options = &given->daemon,
+						   .ignores_default_file =
+							   given->dev_members != 0 };
+	struct daemon_log log = { 0 };
+	struct daemon_settings *source;
+	enum exit_code code;
+	struct err err;
+	int r = daemon_settings_load(&source, &spec, &err);
+
+	if (r < 0)
+		return daemon_fail(r, &err);
 	daemon_raise_fd_limit();
 	/* Leave libuv a thread for the log during name lookups, password hashing and snapshots. */
 	(void)setenv("UV_THREADPOOL_SIZE", "8", 0);
-	if (settings_validate_protocol(config->protocol, &err) < 0) {
-		log_error("%s", err.text);
-		return EXIT_USAGE;
-	}
-	if (!validate_timeouts(config) || !validate_dev_options(config) ||
-	    !validate_origins(&config->allow_origin))
-		return EXIT_USAGE;
-	if (config->dev_members != 0)
-		return dev_run(config, &log, out);
-	r = settings_resolve(&settings, config, &err);
-	code = r < 0 ? daemon_fail(r, &err) : member_run(&settings, &log);
-	settings_release(&settings);
+	code = given->dev_members != 0 ? run_dev(source, &log, out)
+				       : run_member(source, given, &log);
+	daemon_settings_free(source);
 	return code;
 }

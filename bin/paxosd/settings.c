@@ -7,14 +7,70 @@
 
 #include "base/limit.h"
 #include "base/mem.h"
-#include "client/open/options.h"
 #include "codec/hash/xxh.h"
 #include "core/consensus/core.h"
 #include "net/socket.h"
 #include "os/fd.h"
+#include "replica/replica.h"
 #include "advertise.h"
+#include "identity.h"
 
 #include "base/banned.h"
+
+/* --- The values of single options. */
+
+const char *settings_check_name(const char *text)
+{
+	return text[0] == '\0' || strchr(text, '/') != NULL || strlen(text) > CORE_ADDRESS_BYTES_MAX
+		       ? "not a valid member name"
+		       : NULL;
+}
+
+const char *settings_check_address(const char *text)
+{
+	return address_is_valid(span_str(text)) ? NULL : "not an address such as 10.0.0.1:2379";
+}
+
+/* An origin must have the form that browsers send, because it is compared literally. */
+const char *settings_check_origin(const char *text)
+{
+	const char *host = strstr(text, "://");
+
+	if (strcmp(text, "*") == 0 || strcmp(text, "null") == 0 ||
+	    (host != NULL && host > text && host[3] != '\0' && strpbrk(host + 3, "/ \r\n") == NULL))
+		return NULL;
+	return "not an origin such as http://localhost:3000";
+}
+
+const char *settings_check_cluster(const char *text)
+{
+	static struct err err; /* the caller uses the reason before it validates another value */
+	const size_t prefix = strlen("--cluster: ");
+	struct cluster_members members;
+
+	return cluster_members_parse(&members, span_str(text), &err) < 0 ? err.text + prefix : NULL;
+}
+
+const char *settings_check_protocol(const char *text)
+{
+	for (size_t i = 0; core_protocols[i] != NULL; i++)
+		if (strcmp(core_protocols[i]->name, text) == 0)
+			return NULL;
+	return "unknown protocol; hint: use paxos, raft or zab";
+}
+
+int settings_validate_timeouts(const struct run_config *config, struct err *err)
+{
+	uint64_t election_ms = config->election_ms == 0 ? REPLICA_ELECTION_MS : config->election_ms;
+
+	if (config->heartbeat_ms < election_ms)
+		return 0;
+	return err_set(err, -EINVAL,
+		       "--heartbeat: must be shorter than --election, which is %llums",
+		       (unsigned long long)election_ms);
+}
+
+/* --- Identity. */
 
 /* Hash the member list. The list is sorted, so the order in --cluster does not matter. */
 static uint64_t cluster_id(const struct cluster_members *members)
@@ -28,54 +84,65 @@ static uint64_t cluster_id(const struct cluster_members *members)
 	return id == 0 ? 1 : id;
 }
 
-static int read_cluster(struct settings *p, struct err *err)
+/* Set p->name. p->members holds the list of --cluster, if there is one. */
+static int choose_name(struct settings *p, struct err *err)
 {
-	int r = cluster_members_parse(&p->members, span_str(p->config->cluster), err);
+	const struct run_config *c = p->config;
+	struct cluster_member stored;
 
-	if (r < 0)
-		return r;
-	if (cluster_members_find(&p->members, p->self) == NULL)
+	if (c->name != NULL)
+		(void)snprintf(p->name, sizeof(p->name), "%s", c->name);
+	else if (c->data != NULL && identity_read(&stored, c->data))
+		memcpy(p->name, stored.name, sizeof(p->name));
+	else if (c->cluster != NULL)
+		return identity_find(p->name, &p->members, c->listen_peer, err);
+	else if (c->join != NULL)
+		identity_host_name(p->name);
+	else
+		(void)snprintf(p->name, sizeof(p->name), "%s", RUN_NAME);
+	if (settings_check_name(p->name) != NULL)
+		return err_set(err, -EINVAL,
+			       "\"%s\" is not a valid member name; hint: specify --name", p->name);
+	return 0;
+}
+
+/* Check that the list has this member. Discard a file's list that misstates an existing member. */
+static int adopt_cluster(struct settings *p, struct err *err)
+{
+	const struct cluster_member *listed = cluster_members_find(&p->members, p->self);
+	struct cluster_member stored;
+
+	if (p->given->cluster == NULL && identity_read(&stored, p->data) &&
+	    (listed == NULL || strcmp(listed->peer_urls, stored.peer_urls) != 0)) {
+		p->members = (struct cluster_members){ .count = 0 };
+		return 0;
+	}
+	if (listed == NULL)
 		return err_set(err, -EINVAL, "--cluster: this member (%s) is not in the list",
-			       p->config->name);
+			       p->name);
 	p->cluster = cluster_id(&p->members);
 	return 0;
 }
 
-int settings_read_keys(struct settings *p, const char *const *paths, size_t count, struct err *err)
+static int resolve_identity(struct settings *p, struct err *err)
 {
-	struct tls_credentials_config config = { .key_files = paths, .key_file_count = count };
+	const struct run_config *c = p->config;
+	char path[sizeof(p->name) + 16];
+	int r = c->cluster == NULL ? 0
+				   : cluster_members_parse(&p->members, span_str(c->cluster), err);
 
-	return tls_credentials_open(&p->keys, &config, err);
+	if (r == 0)
+		r = choose_name(p, err);
+	if (r < 0)
+		return r;
+	p->self = cluster_member_id(span_str(p->name));
+	(void)snprintf(path, sizeof(path), "./%s.paxosd", p->name);
+	p->data =
+		c->data == NULL ? mem_copy(path, strlen(path)) : mem_copy(c->data, strlen(c->data));
+	return c->cluster == NULL ? 0 : adopt_cluster(p, err);
 }
 
-/* Read the keys from --key-file, or else from the file in the host's configuration, if any. */
-static int find_keys(struct settings *p, struct err *err)
-{
-	const struct opt_texts *files = &p->config->key_files;
-	char *path = NULL;
-	int r;
-
-	if (files->count > 0)
-		return settings_read_keys(p, files->items, files->count, err);
-	r = store_options_key_file(&path, err);
-	if (r == 0 && path != NULL)
-		r = settings_read_keys(p, &(const char *){ path }, 1, err);
-	mem_free(path);
-	return r;
-}
-
-int settings_validate_protocol(const char *name, struct err *err)
-{
-	if (name == NULL)
-		return 0;
-	for (size_t i = 0; core_protocols[i] != NULL; i++)
-		if (strcmp(core_protocols[i]->name, name) == 0)
-			return 0;
-	return err_set(err, -EINVAL,
-		       "--protocol: unknown protocol %s; hint: use paxos, raft "
-		       "or zab",
-		       name);
-}
+/* --- Addresses. */
 
 /* Return an address that other hosts can reach, or NULL. */
 static const struct address *find_public_address(const struct address_list *list)
@@ -92,7 +159,7 @@ int settings_validate_peers(const struct settings *p, const struct address_list 
 	const struct address *found = find_public_address(list);
 	char text[ADDRESS_TEXT_BYTES];
 
-	if (found == NULL || p->keys != NULL)
+	if (found == NULL || p->credentials.peers != NULL)
 		return 0;
 	return err_set(
 		err, -EINVAL,
@@ -111,7 +178,8 @@ static int choose_port(struct settings *p, struct address_list *list, struct err
 	char text[ADDRESS_TEXT_BYTES];
 	int holder = -1;
 
-	if (!span_ends(span_str(address_text(&list->all[0], text)), SPAN_LITERAL(":0")))
+	if (p->config->daemon.is_check ||
+	    !span_ends(span_str(address_text(&list->all[0], text)), SPAN_LITERAL(":0")))
 		return 0;
 	for (uint32_t i = 0; i < list->count && holder < 0; i++)
 		holder = socket_reserve(&list->all[i], &list->all[0]);
@@ -144,19 +212,13 @@ static int read_address(struct settings *p, const char *option, struct span text
 static int read_clients(struct settings *p, struct err *err)
 {
 	static const struct opt_texts standard = { .count = 1, .items = { "127.0.0.1:2379" } };
-	const struct opt_texts *all = &p->config->listen_client,
-			       *advertised = &p->config->advertise;
+	const struct opt_texts *all = &p->config->listen_client;
 	int r = 0;
 
 	if (all->count == 0)
 		all = &standard;
 	for (size_t i = 0; i < all->count && r == 0; i++)
 		r = read_address(p, "--listen-client", span_str(all->items[i]), &p->clients, err);
-	for (size_t i = 0; i < advertised->count && r == 0; i++)
-		if (!address_is_valid(span_str(advertised->items[i])))
-			r = err_set(err, -EINVAL,
-				    "--advertise: %s: not an address such as 10.0.0.1:2379",
-				    advertised->items[i]);
 	return r;
 }
 
@@ -168,37 +230,27 @@ static void add_self(struct settings *p, struct span peer)
 
 	if (cluster_members_find(&p->members, p->self) != NULL)
 		return;
-	(void)snprintf(self.name, sizeof(self.name), "%s", p->config->name);
+	(void)snprintf(self.name, sizeof(self.name), "%s", p->name);
 	if (span_ends(peer, SPAN_LITERAL(":0")))
 		peer = span_str(address_text(&p->peers.all[0], text));
 	if (peer.len > 0 && peer.len <= CORE_ADDRESS_BYTES_MAX / 2)
 		cluster_member_set_url(self.peer_urls, peer);
-	advertise_urls(p, &self, self.client_urls);
+	advertise_urls(p, p->config, &self, self.client_urls);
 	(void)cluster_members_put(&p->members, &self); /* an empty list has room */
 }
 
-int settings_resolve(struct settings *p, const struct run_config *config, struct err *err)
+int settings_resolve(struct settings *p, const struct run_config *config,
+		     const struct run_config *given, struct err *err)
 {
 	struct span peer = span_of(NULL, 0);
-	char path[LIMIT_NAME_BYTES + 16];
 	int r;
 
-	*p = (struct settings){ .config = config,
-				.self = cluster_member_id(span_str(config->name)) };
-	if (config->name[0] == '\0' || strchr(config->name, '/') != NULL ||
-	    strlen(config->name) > CORE_ADDRESS_BYTES_MAX)
-		return err_set(err, -EINVAL, "--name: \"%s\" is not a valid member name",
-			       config->name);
-	if (config->cluster != NULL && config->join != NULL)
-		return err_set(err, -EINVAL, "--cluster cannot be combined with --join");
-	if (config->is_new && config->join != NULL)
-		return err_set(err, -EINVAL, "--new cannot be combined with --join");
-	(void)snprintf(path, sizeof(path), "./%s.paxosd", config->name);
-	p->data = config->data == NULL ? mem_copy(path, strlen(path))
-				       : mem_copy(config->data, strlen(config->data));
-	r = find_keys(p, err);
-	if (r == 0 && config->cluster != NULL)
-		r = read_cluster(p, err);
+	*p = (struct settings){ .config = config, .given = given };
+	r = settings_validate_timeouts(config, err);
+	if (r == 0)
+		r = resolve_identity(p, err);
+	if (r == 0)
+		r = credentials_open(&p->credentials, config, err);
 	if (r == 0)
 		r = read_clients(p, err);
 	if (config->listen_peer != NULL)
@@ -220,5 +272,5 @@ void settings_release(struct settings *p)
 	for (size_t i = 0; i < p->reserved_count; i++)
 		(void)fd_close(p->reserved_fds[i]); /* it only reserved a port */
 	mem_free(p->data);
-	tls_credentials_free(p->keys);
+	credentials_release(&p->credentials);
 }

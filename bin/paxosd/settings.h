@@ -1,10 +1,14 @@
 /*
- * Turns the options into a member's settings: resolves addresses, derives IDs, reads the key, and
- * validates everything that does not depend on the data directory.
+ * Turns the options into a member's settings: resolves addresses, derives IDs, reads the
+ * credentials, and validates everything that does not depend on the data directory.
  *
  * With --cluster, a member's ID is a hash of its name and the cluster's ID is a hash of the member
  * list, so the members of a new cluster agree on them without communicating. An existing data
  * directory or --join overrides these IDs (data_setup.h).
+ *
+ * A configuration file stays in place while members come and go. Its member list is therefore used
+ * only as long as it agrees with the data directory, whereas --cluster on the command line must
+ * agree with it.
  */
 #ifndef PAXOSD_SETTINGS_H
 #define PAXOSD_SETTINGS_H
@@ -12,36 +16,45 @@
 #include "base/err.h"
 #include "core/cluster/members.h"
 #include "net/address.h"
-#include "net/tls/tls_credentials.h"
+#include "credentials.h"
 #include "run.h"
 
 struct settings {
-	const struct run_config *config;
+	const struct run_config *config; /* the settings in effect; a reload replaces them */
+	const struct run_config *given; /* the command line alone */
+	char name[CORE_ADDRESS_BYTES_MAX + 1]; /* of this member */
 	uint64_t cluster, self; /* IDs; cluster is 0 without --cluster */
 	struct cluster_members members; /* from --cluster, or else only this member */
 	struct address_list clients, peers; /* listening addresses; peers may be empty */
 	int reserved_fds[ADDRESS_LIST_MAX + 1]; /* sockets that hold ports chosen for ":0" */
 	size_t reserved_count;
 	char *data; /* path of the data directory */
-	struct tls_credentials *keys; /* the shared keys of the members; NULL: none */
+	struct credentials credentials;
 };
 
-/*
- * Fill p from config, which must outlive p. Return 0, -EINVAL for a usage error, or another
- * negative errno, for example from reading the key file. Call settings_release in either case.
- */
-int settings_resolve(struct settings *p, const struct run_config *config, struct err *err)
-	__attribute__((warn_unused_result));
+/* Validate the value of an option. Return NULL, or the reason why the value is invalid. */
+const char *settings_check_name(const char *text);
+const char *settings_check_address(const char *text);
+const char *settings_check_origin(const char *text);
+const char *settings_check_cluster(const char *text);
+const char *settings_check_protocol(const char *text);
 
-/* Read the shared keys from these files, when p has none yet. See tls_credentials_open. */
-int settings_read_keys(struct settings *p, const char *const *paths, size_t count, struct err *err)
+/*
+ * Fill p from config, which is the command line (given) merged with the configuration file. Both
+ * must outlive p. The data directory may be read, but is neither locked nor changed.
+ *
+ * Return 0, -EINVAL for a usage error, or another negative errno, for example from reading a key
+ * file. Call settings_release in either case.
+ */
+int settings_resolve(struct settings *p, const struct run_config *config,
+		     const struct run_config *given, struct err *err)
 	__attribute__((warn_unused_result));
 
 /* Free the settings and release the reserved ports. */
 void settings_release(struct settings *p);
 
-/* Return 0 if name is a known protocol or NULL (the default), and -EINVAL otherwise. */
-int settings_validate_protocol(const char *name, struct err *err)
+/* Return -EINVAL unless the heartbeat interval is shorter than the election timeout. */
+int settings_validate_timeouts(const struct run_config *config, struct err *err)
 	__attribute__((warn_unused_result));
 
 /*

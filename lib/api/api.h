@@ -32,7 +32,7 @@ struct api_config {
 	/* Answers /metrics, /livez and /readyz; borrowed. If NULL, these routes do not exist. */
 	const struct metrics_source *metrics;
 	uint32_t password_rounds; /* for hashing a new password; 0: PASSWORD_ROUNDS */
-	/* While authentication is disabled, refuse remote clients without a verified certificate. */
+	/* While authentication is disabled, refuse remote clients without a certificate. */
 	bool needs_passwords;
 	uint64_t timeout_ms; /* default and maximum request timeout; 0: 7 s, as in etcd */
 	uint64_t watch_turn_us; /* time slice shared by all watches; 0: 5 ms */

@@ -125,7 +125,7 @@ open_watch()
 		open_watch ''
 	done
 	wait_until 30 curl -fsS "$HOLDFAST_STORE/health"
-	grep -q 'warning client: too many connections: closed an idle one address=127.0.0.1:' log
+	grep -q 'warning audit: too many connections: closed an idle one address=127.0.0.1:' log
 	finish
 }
 
@@ -159,8 +159,8 @@ open_watch()
 		echo "$code"
 	done >codes
 	[ "$(uniq -c codes | xargs)" = '32 200 20 429' ]
-	[ "$(grep -c 'too many streams for one user .*user=root' log)" -lt 20 ]
-	grep -q 'too many streams for one user .*user=root' log
+	[ "$(grep -c 'too many streams for one user .*identity=root' log)" -lt 20 ]
+	grep -q 'too many streams for one user .*identity=root' log
 	HOLDFAST_USER=root:secret paxosctl put -t 60s b 1
 	finish
 }
@@ -180,7 +180,7 @@ cpu_ticks()
 	before=$(cpu_ticks)
 	HOLDFAST_USER=root:wrong run -77 paxosctl put -t 60s a 1
 	one=$(($(cpu_ticks) - before + 1))
-	grep -q 'warning client: login failed address=127.0.0.1:.* user=root' log
+	grep -q 'warning audit: login failed address=127.0.0.1:.* identity=root' log
 	seq 500 | sed "s,.*,url = $HOLDFAST_STORE/v3/auth/authenticate," >urls
 	curl -sS -m 120 --parallel --parallel-immediate --parallel-max 250 --retry 9 -K urls \
 		-d '{"name":"root","password":"secret"}' >responses

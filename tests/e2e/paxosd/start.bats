@@ -28,7 +28,7 @@ has_ended()
 	assert_status 64
 	run_tool paxosd --dev 3 --protocol none
 	assert_status 64
-	assert_stderr_has 'paxosd: --protocol: unknown protocol none'
+	assert_stderr_has '--protocol none: unknown protocol'
 	assert_stderr_has 'hint: use paxos, raft or zab'
 }
 
@@ -107,7 +107,7 @@ has_begun_or_ended()
 	run_tool paxosd --insecure --listen-peer '*:0'
 	assert_status 64
 	assert_stderr_has 'head -c 32 /dev/urandom'
-	run_tool paxosd --cluster 'a=127.0.0.1:1'
+	run_tool paxosd -n b --cluster 'a=127.0.0.1:1'
 	assert_status 64
 	assert_stderr_has 'not in the list'
 }

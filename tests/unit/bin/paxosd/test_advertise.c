@@ -23,11 +23,14 @@ static void expect(const char *peer, const char *cluster, const char *clients, c
 				 0);
 	while (span_cut(&rest, ' ', &one))
 		assert_int_equal(address_resolve(one, &settings.clients, NULL), 0);
-	advertise_urls(&settings, &self, out);
+	advertise_urls(&settings, &config, &self, out);
 	assert_string_equal(out, urls);
 	config.advertise = (struct opt_texts){ .count = 2, .items = { "db1:80", "db2:80" } };
-	advertise_urls(&settings, &self, out);
+	advertise_urls(&settings, &config, &self, out);
 	assert_string_equal(out, "http://db1:80,http://db2:80");
+	config.tls.cert = "server.pem";
+	advertise_urls(&settings, &config, &self, out);
+	assert_string_equal(out, "https://db1:80,https://db2:80");
 }
 
 static void test_advertise__loopback_is_advertised_only_in_a_single_host_cluster(void **state)
@@ -71,7 +74,7 @@ static void test_advertise__urls_that_do_not_fit_are_omitted(void **state)
 	(void)state;
 	for (size_t i = 0; i < OPT_TEXTS_MAX; i++)
 		config.advertise.items[i] = "a-rather-long-name.example.org:2379";
-	advertise_urls(&settings, &self, out);
+	advertise_urls(&settings, &config, &self, out);
 	assert_true(strlen(out) > CORE_ADDRESS_BYTES_MAX - 50);
 	assert_true(span_ends(span_str(out), SPAN_LITERAL(".org:2379")));
 }

@@ -1,0 +1,39 @@
+/*
+ * A member's TLS credentials: the certificate for clients, and the keys shared with its peers.
+ */
+#ifndef PAXOSD_CREDENTIALS_H
+#define PAXOSD_CREDENTIALS_H
+
+#include <stdbool.h>
+
+#include "base/err.h"
+#include "net/tls/tls_credentials.h"
+#include "run.h"
+
+struct credentials {
+	struct tls_credentials *clients; /* NULL: clients use plain text */
+	struct tls_credentials *peers; /* NULL: there is no key, and peers use plain text */
+	/* private: kept while TLS is off, so that a later revocation finds old sessions */
+	struct tls_credentials *retired;
+};
+
+/* Return whether the options or the environment specify a certificate. */
+bool credentials_has_certificate(const struct run_config *config);
+
+/*
+ * Read the certificates and keys that config specifies. Return 0, -EINVAL if the options contradict
+ * each other, or another error of tls_credentials_open. Call credentials_release in either case.
+ */
+int credentials_open(struct credentials *c, const struct run_config *config, struct err *err)
+	__attribute__((warn_unused_result));
+
+/*
+ * Move the contents of fresh into c, as tls_credentials_replace does. Both or neither must have
+ * keys for peers. c->peers keeps its address.
+ */
+void credentials_replace(struct credentials *c, struct credentials *fresh);
+
+/* Free the credentials. c may be zeroed. */
+void credentials_release(struct credentials *c);
+
+#endif
