@@ -368,3 +368,20 @@ start_nginx()
 		run -0 paxosctl status
 	done
 }
+
+@test "tls clients: dlock says so if it loses its lock to a refused certificate" {
+	start_store paxosd
+	start_nginx
+	dlock "${alice[@]}" -s "https://127.0.0.1:$port" -T 3s a -- \
+		sh -c 'touch held; exec tail -f /dev/null' 2>errors 3>&- 4>&- &
+	holder=$!
+	wait_until 60 test -e held
+	cp expired.pem server.pem
+	cp expired.key server.key
+	stop_store "$nginx_pid"
+	nginx_port=$port start_nginx
+	wait "$holder" && status=0 || status=$?
+	stderr=$(<errors)
+	assert_status 121
+	assert_stderr_has "the server's certificate has expired"
+}
