@@ -9,7 +9,6 @@ load ../../lib/tls
 
 teardown()
 {
-	touch released
 	stop_members
 }
 
@@ -62,8 +61,8 @@ setup()
 @test "paxosctl tls: dlock keeps and releases its lock across a change of CA" {
 	local name host=0
 
-	dlock "${tls[@]}" -T 5m -t 1m job -- \
-		sh -c 'touch held; until [ -e released ]; do sleep 0.02; done' 2>errors 3>&- 4>&- &
+	mkfifo release
+	dlock "${tls[@]}" -T 5m -t 1m job -- sh -c 'touch held; cat release' 2>errors 3>&- 4>&- &
 	holder=$!
 	wait_until 60 test -e held
 	issue new
@@ -75,7 +74,7 @@ setup()
 	done
 	wait_until 120 paxosctl health "${tls[@]}"
 	run -0 dlock who "${tls[@]}" -t 1m job
-	touch released
+	: >release
 	wait "$holder"
 	[ ! -s errors ] || fail "$(cat errors)"
 	run -1 dlock who "${tls[@]}" -t 1m job
