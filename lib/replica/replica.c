@@ -225,7 +225,7 @@ static void count_leader(struct replica *r, uint64_t epoch)
 {
 	uint64_t leaderless_ms = loop_now_ms(r->node.config.loop) - r->node.leader_lost_ms;
 
-	if (r->node.leader == 0)
+	if (r->node.leader == 0 && r->leader_changes > 0)
 		replica_node_report_duration(&r->node, REPLICA_DURATION_ELECTION,
 					     leaderless_ms * 1000);
 	r->leader_changes += epoch != r->counted_epoch;

@@ -50,7 +50,7 @@ enum {
 /* The intervals that replica_config.on_duration reports. */
 enum replica_duration {
 	REPLICA_DURATION_SYNC, /* one sync of the log, without the wait for a thread */
-	REPLICA_DURATION_ELECTION /* from the start, or the loss of a leader, until one is known */
+	REPLICA_DURATION_ELECTION /* from the loss of a leader until one is known */
 };
 
 struct replica_config {
