@@ -232,6 +232,7 @@ static void on_loop_turn(void *arg)
 static void write_metrics(void *arg, struct metrics_writer *w)
 {
 	const struct member_context *m = arg;
+	const struct tls_credentials *tls = m->settings->credentials.clients;
 
 	member_metrics_write(&m->metrics, m->replica, m->peers, w);
 	api_write_metrics(m->api, w);
@@ -239,8 +240,7 @@ static void write_metrics(void *arg, struct metrics_writer *w)
 		      http_server_connections(m->http));
 	audit_write_metrics(m->audit, w);
 	daemon_settings_write_metrics(m->source, w);
-	if (m->settings->credentials.clients != NULL)
-		metrics_tls_expiry(w, tls_credentials_expiry(m->settings->credentials.clients));
+	metrics_tls_expiry(w, tls == NULL ? (struct tls_expiry){ 0 } : tls_credentials_expiry(tls));
 }
 
 static const char *why_not_ready(void *arg)
