@@ -27,10 +27,15 @@ struct daemon_settings {
 	bool needs_restart;
 };
 
+/* Which files existed. */
+struct found {
+	bool has_main_file, has_any_file;
+};
+
 /* A reload that has not been adopted yet. */
 struct reload {
 	struct config_merge merge;
-	bool has_main_file;
+	struct found found;
 	struct opt_set changed, deferred; /* the deferred changes need a restart */
 };
 
@@ -49,7 +54,7 @@ static char *choose_path(const struct daemon_settings_spec *spec)
 }
 
 static int read_settings(const struct daemon_settings *s, struct config_merge *merge,
-			 bool *has_main_file_out, struct err *err)
+			 struct found *found_out, struct err *err)
 {
 	struct config_sources sources;
 	int r = config_sources_read(&sources, s->path, s->is_optional, err);
@@ -63,7 +68,7 @@ static int read_settings(const struct daemon_settings *s, struct config_merge *m
 								   .sources = sources.items,
 								   .source_count = sources.count },
 				     err);
-	*has_main_file_out = sources.has_main_file;
+	*found_out = (struct found){ sources.has_main_file, sources.count > 0 };
 	config_sources_release(&sources);
 	return r;
 }
@@ -77,7 +82,7 @@ int daemon_settings_load(struct daemon_settings **out, const struct daemon_setti
 			 struct err *err)
 {
 	struct daemon_settings *s = mem_zalloc(1, sizeof(*s));
-	bool has_main_file;
+	struct found found;
 	int r;
 
 	assert(options_offset(spec) < spec->size);
@@ -85,12 +90,12 @@ int daemon_settings_load(struct daemon_settings **out, const struct daemon_setti
 	s->spec = *spec;
 	s->path = choose_path(spec);
 	s->is_optional = spec->options->config == NULL;
-	r = read_settings(s, &s->initial, &has_main_file, err);
+	r = read_settings(s, &s->initial, &found, err);
 	if (r < 0) {
 		daemon_settings_free(s);
 		return r;
 	}
-	s->is_optional = !has_main_file;
+	s->is_optional = !found.has_main_file;
 	*out = s;
 	return 0;
 }
@@ -162,7 +167,7 @@ static void adopt(struct daemon_settings *s, const struct reload *reload, struct
 
 	config_merge_release(&s->reloaded);
 	s->reloaded = reload->merge;
-	s->is_optional = !reload->has_main_file;
+	s->is_optional = !reload->found.has_main_file;
 	s->needs_restart = deferred[0] != '\0';
 	daemon_log_open(log, (enum daemon_log_format)options->log_format);
 	if (overridden[0] != '\0')
@@ -170,7 +175,8 @@ static void adopt(struct daemon_settings *s, const struct reload *reload, struct
 			   overridden);
 	if (s->needs_restart)
 		DAEMON_LOG(log, WARNING, "config", "restart required", "settings", deferred);
-	DAEMON_LOG(log, INFO, "config", "reloaded", "file", s->path, "changed",
+	DAEMON_LOG(log, INFO, "config", "reloaded", "file",
+		   reload->found.has_any_file ? s->path : "none", "changed",
 		   changed[0] == '\0' ? "none" : changed);
 	mem_free(changed);
 	mem_free(deferred);
@@ -180,9 +186,9 @@ static void adopt(struct daemon_settings *s, const struct reload *reload, struct
 int daemon_settings_reload(struct daemon_settings *s, daemon_apply_fn *apply, void *arg,
 			   struct daemon_log *log)
 {
-	struct reload reload = { .has_main_file = false };
+	struct reload reload = { .merge.values = NULL };
 	struct err err = { "" };
-	int r = read_settings(s, &reload.merge, &reload.has_main_file, &err);
+	int r = read_settings(s, &reload.merge, &reload.found, &err);
 
 	if (r == 0) {
 		classify_changes(s, &reload);

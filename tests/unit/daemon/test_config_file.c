@@ -327,6 +327,7 @@ static void test_config_file__a_vanished_file_or_a_pipe_fails_the_reload(void **
 	begin();
 	(void)load("");
 	assert_int_equal(reload(), 0);
+	expect_logged("reloaded file=none changed=none\n");
 	put("demo.conf", "slots = 2");
 	assert_int_equal(reload(), 0);
 	assert_int_equal(mkfifo("demo.conf.d/pipe.conf", 0600), 0);
