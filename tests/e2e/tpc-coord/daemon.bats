@@ -191,3 +191,33 @@ write_mixed_plan()
 	run -0 tpc-coord commit --log log x
 	assert_output_is $'x\tcommitted\t-'
 }
+
+@test "tpc-coord: run, recover, forget and serve reach a store over mutual TLS" {
+	local store
+	local -a tls=(--tls-ca ca.pem --tls-cert app.pem --tls-key app.key)
+
+	make_ca ca
+	make_ca stranger
+	make_certificate ca server server
+	make_certificate ca app app
+	store=https://127.0.0.1:$(free_port)
+	paxosd --new -d data -l "${store#https://}" --tls-ca ca.pem --tls-cert server.pem \
+		--tls-key server.key --ready-fd 9 9>ready 2>paxosd.log 3>&- 4>&- &
+	read -r _ <ready
+	run -64 tpc-coord run --log log -s "${store/https/http}" "${tls[@]}" plan
+	run -77 tpc-coord run --log log -s "$store" --tls-ca ca.pem --gid refused plan
+	HOOK_KILL=commit:two run -137 tpc-coord run --log log -s "$store" "${tls[@]}" --gid x plan
+	run -0 tpc-coord recover --log log -s "$store" "${tls[@]}"
+	assert_output_has $'x\tcommitted\t-'
+	HOOK_KILL=commit:two run -137 tpc-coord run --log log -s "$store" "${tls[@]}" --gid y plan
+	tpc-coord forget --log log --unfinished "${tls[@]}" y
+	rm -r log state/*
+	set -- "store = $store" 'tls-cert = app.pem' 'tls-key = app.key'
+	start serve "$@" 'tls-ca = stranger.pem'
+	run_tool tpc-coord begin --log log plan
+	assert_stderr_has certificate
+	reload "$@" 'tls-ca = ca.pem'
+	tpc-coord begin --log log --gid z plan
+	tpc-coord commit --log log z
+	exports 'tls_expiry_timestamp_seconds{file="cert"} [1-9][0-9]*'
+}
