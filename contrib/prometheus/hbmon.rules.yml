@@ -1,8 +1,16 @@
 # Prometheus alerting rules for hbmon watch. They cover the monitor itself, whose own hooks
-# report failed senders. Add a rule on `up` for the scrape job, to learn of a monitor that is down.
+# report failed senders. The name of the scrape job must start with hbmon.
 groups:
   - name: hbmon
     rules:
+      - alert: HbmonDown
+        expr: up{job=~"hbmon.*"} == 0
+        for: 3m
+        labels:
+          severity: critical
+        annotations:
+          summary: "The monitor at {{ $labels.instance }} does not respond."
+          description: "No failure is reported while it is down."
       - alert: HbmonActionsStuck
         expr: >-
           min_over_time(hbmon_actions_left[10m]) > 0

@@ -1,8 +1,16 @@
 # Prometheus alerting rules for tpc-coord serve and tpc-coord recover --every.
-# Add a rule on `up` for the scrape job, to learn of a daemon that is down.
+# The name of the scrape job must start with tpc-coord.
 groups:
   - name: tpc-coord
     rules:
+      - alert: TpcCoordDown
+        expr: up{job=~"tpc-coord.*"} == 0
+        for: 3m
+        labels:
+          severity: critical
+        annotations:
+          summary: "The tpc-coord daemon at {{ $labels.instance }} does not respond."
+          description: "In-doubt transactions keep their locks until recovery runs."
       - alert: TpcCoordTransactionInDoubt
         expr: tpc_coord_in_doubt_oldest_age_seconds > 300
         for: 1m
@@ -65,7 +73,7 @@ groups:
           severity: warning
         annotations:
           summary: "{{ $labels.instance }} could not reload its configuration."
-          description: "It still uses the old one. Run the daemon with --check-config."
+          description: "It still uses the old one. Find the error with --check-config."
       - alert: TpcCoordRestartRequired
         expr: tpc_coord_config_restart_required == 1
         for: 1h

@@ -3,6 +3,25 @@ rule_files:
   - ../../contrib/prometheus/hbmon.rules.yml
 evaluation_interval: 1m
 tests:
+  - name: HbmonDown
+    interval: 1m
+    input_series:
+      - series: 'up{job="hbmon",instance="bad"}'
+        values: '1 0x10'
+      - series: 'up{job="hbmon",instance="good"}'
+        values: '1x10'
+      - series: 'up{job="other",instance="bad"}'
+        values: '0x10'
+    alert_rule_test:
+      - eval_time: 2m
+        alertname: HbmonDown
+      - eval_time: 5m
+        alertname: HbmonDown
+        exp_alerts:
+          - exp_labels: {job: hbmon, instance: bad, severity: critical}
+            exp_annotations:
+              summary: "The monitor at bad does not respond."
+              description: "No failure is reported while it is down."
   - name: HbmonActionsStuck
     interval: 1m
     input_series:

@@ -3,6 +3,25 @@ rule_files:
   - ../../contrib/prometheus/tpc-coord.rules.yml
 evaluation_interval: 1m
 tests:
+  - name: TpcCoordDown
+    interval: 1m
+    input_series:
+      - series: 'up{job="tpc-coord",instance="bad"}'
+        values: '1 0x10'
+      - series: 'up{job="tpc-coord",instance="good"}'
+        values: '1x10'
+      - series: 'up{job="other",instance="bad"}'
+        values: '0x10'
+    alert_rule_test:
+      - eval_time: 2m
+        alertname: TpcCoordDown
+      - eval_time: 5m
+        alertname: TpcCoordDown
+        exp_alerts:
+          - exp_labels: {job: tpc-coord, instance: bad, severity: critical}
+            exp_annotations:
+              summary: "The tpc-coord daemon at bad does not respond."
+              description: "In-doubt transactions keep their locks until recovery runs."
   - name: TpcCoordTransactionInDoubt
     interval: 1m
     input_series:
@@ -148,7 +167,7 @@ tests:
           - exp_labels: {instance: bad, severity: warning}
             exp_annotations:
               summary: "bad could not reload its configuration."
-              description: "It still uses the old one. Run the daemon with --check-config."
+              description: "It still uses the old one. Find the error with --check-config."
   - name: TpcCoordRestartRequired
     interval: 1m
     input_series:
