@@ -18,7 +18,7 @@ enum {
 	DETAIL_BYTES = 400 /* fits into a line beside an identity, even if both are all escapes */
 };
 
-enum event_kind {
+enum audit_kind {
 	KIND_AUTH_FAILURE,
 	KIND_REFUSAL,
 	KIND_ADMIN,
@@ -49,7 +49,7 @@ struct audit {
 	uint64_t totals[KIND_COUNT];
 };
 
-static void log_suppressed(const struct audit *a, enum event_kind kind, const struct text_budget *b)
+static void log_suppressed(const struct audit *a, enum audit_kind kind, const struct text_budget *b)
 {
 	char count[NUM_TEXT_BYTES];
 	const char *words[] = { "audit", b->what,          "suppressed", count,
@@ -65,7 +65,7 @@ static void end_period(void *arg)
 {
 	struct audit *a = arg;
 
-	for (enum event_kind kind = 0; kind < KIND_COUNT; kind++) {
+	for (enum audit_kind kind = 0; kind < KIND_COUNT; kind++) {
 		for (size_t i = 0; i <= AUDIT_TEXTS_MAX; i++) {
 			log_suppressed(a, kind, &a->budgets[kind][i]);
 			a->budgets[kind][i].events = 0;
@@ -117,7 +117,7 @@ static const char *identity_text(struct span identity, char text[static LIMIT_NA
 	return size == 0 ? "-" : text;
 }
 
-static void log_event(const struct audit *a, enum event_kind kind, const struct audit_event *e)
+static void log_event(const struct audit *a, enum audit_kind kind, const struct audit_event *e)
 {
 	char address[ADDRESS_TEXT_BYTES], identity[LIMIT_NAME_BYTES + 1], detail[DETAIL_BYTES];
 	bool has_address = e->address != NULL && e->address->size > 0;
@@ -136,7 +136,7 @@ static void log_event(const struct audit *a, enum event_kind kind, const struct 
 	daemon_log_line(a->log, kinds[kind].level, words);
 }
 
-static void record(struct audit *a, enum event_kind kind, const struct audit_event *e)
+static void record(struct audit *a, enum audit_kind kind, const struct audit_event *e)
 {
 	struct text_budget *budget = find_budget(a->budgets[kind], e->what);
 
