@@ -315,6 +315,20 @@ static int find_key_scope(struct serve_context *s, const char *store, const char
 	return 0;
 }
 
+/* An admitted HTTP client has sent corrupt data, or its credential has been withdrawn. */
+static void on_tls_failure(void *audit, const struct address *address, const char *common_name,
+			   const char *reason)
+{
+	char name[CALLER_NAME_BYTES] = "";
+
+	if (common_name[0] != '\0')
+		(void)snprintf(name, sizeof(name), "cert:%s", common_name);
+	audit_auth_failure(audit, &(struct audit_event){ .what = "connection closed",
+							 .address = address,
+							 .identity = span_str(name),
+							 .detail = reason });
+}
+
 static void create_modules(struct serve_context *s, const struct serve_config *c, const char *store)
 {
 	struct rpc_server *server = &s->server;
@@ -335,6 +349,8 @@ static void create_modules(struct serve_context *s, const struct serve_config *c
 								.arg = server,
 								.on_full = audit_connection_limit,
 								.full_arg = server->audit,
+								.on_tls_failure = on_tls_failure,
+								.tls_failure_arg = server->audit,
 								.forget_peer = mem_free,
 								.origins = &s->origins });
 	s->acceptor = acceptor_new(&(struct acceptor_config){

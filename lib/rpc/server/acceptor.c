@@ -93,9 +93,13 @@ static void close_pending(struct pending_connection *p)
 	mem_free(p);
 }
 
-/* Log a client that was not admitted, under the name that it claims. */
+/*
+ * Log a client that was not admitted, under the name that it claims. Each `what` has its own budget
+ * of lines, so a flood of garbage does not hide a refused certificate.
+ */
 static void report(const struct pending_connection *p,
-		   void (*log)(struct audit *, const struct audit_event *), const char *reason)
+		   void (*log)(struct audit *, const struct audit_event *), const char *what,
+		   const char *reason)
 {
 	const struct tls_session *tls = stream_tls(p->stream);
 	const char *claimed = tls == NULL ? "" : tls_session_claimed_name(tls);
@@ -106,7 +110,7 @@ static void report(const struct pending_connection *p,
 	else if (claimed[0] != '\0')
 		(void)snprintf(name, sizeof(name), "cert:%s", claimed);
 	log(p->acceptor->config.server->audit,
-	    &(struct audit_event){ .what = "connection refused",
+	    &(struct audit_event){ .what = what,
 				   .address = p->is_unix ? NULL : &p->caller.address,
 				   .identity = span_str(name),
 				   .detail = reason });
@@ -123,7 +127,8 @@ static void evict_one(struct acceptor *a)
 	if (victim == NULL)
 		return;
 	if (victim->stage != REFUSED)
-		report(victim, audit_refusal, "too many unauthenticated connections");
+		report(victim, audit_refusal, "connection evicted",
+		       "too many unauthenticated connections");
 	close_pending(victim);
 }
 
@@ -181,7 +186,7 @@ static void refuse(struct pending_connection *p, bool is_http)
 	(void)stream_write(p->stream, &part, 1); /* best effort; the socket buffer is empty */
 	buf_release(&out);
 	stream_end(p->stream);
-	report(p, p->is_unidentified ? audit_refusal : audit_auth_failure, text);
+	report(p, p->is_unidentified ? audit_refusal : audit_auth_failure, "caller refused", text);
 	enter_stage(p, REFUSED);
 }
 
@@ -194,7 +199,8 @@ static void refuse_tls(struct pending_connection *p)
 
 	(void)stream_write(p->stream, &part, 1); /* best effort; the socket buffer is empty */
 	stream_end(p->stream);
-	report(p, audit_refusal, "the client uses TLS, but this address does not");
+	report(p, audit_refusal, "handshake failed",
+	       "the client uses TLS, but this address does not");
 	enter_stage(p, REFUSED);
 }
 
@@ -251,7 +257,9 @@ static void end_handshake(struct pending_connection *p)
 	if (status == -EAGAIN)
 		return;
 	if (status < 0) {
-		report(p, audit_auth_failure, tls_session_error(tls));
+		report(p, audit_auth_failure,
+		       status == -EKEYREJECTED ? "credential refused" : "handshake failed",
+		       tls_session_error(tls));
 		enter_stage(p, REFUSED);
 		return;
 	}
@@ -349,7 +357,7 @@ static void on_time(void *arg)
 		if (p->due_ms > now_ms)
 			continue;
 		if (p->stage == HANDSHAKING)
-			report(p, audit_refusal, "the TLS handshake timed out");
+			report(p, audit_refusal, "handshake timed out", NULL);
 		close_pending(p);
 	}
 	rpc_connection_check_all(a->config.server);

@@ -186,6 +186,29 @@ connection_count()
 	[ "$(grep -c method=b log)" = 1 ]
 }
 
+@test "reload: an open HTTP connection can make no call after its certificate is revoked" {
+	make_ca ca
+	make_certificate ca server server
+	make_certificate ca alice alice
+	make_crl ca
+	serve --tls-cert server.pem --tls-key server.key --tls-ca ca.pem --tls-crl ca.crl \
+		-m mark='touch marked'
+	mkfifo requests
+	exec {requests}<>requests
+	openssl s_client -quiet -connect "$server" -cert alice.pem -key alice.key \
+		<requests >responses 2>errors 3>&- 4>&- &
+	printf 'GET /livez HTTP/1.1\r\nHost: a\r\n\r\n' >&"$requests"
+	wait_until 30 grep -q '200 OK' responses
+	make_crl ca alice
+	reload
+	body='{"jsonrpc":"2.0","method":"mark","id":1}'
+	printf 'POST / HTTP/1.1\r\nHost: a\r\nContent-Length: %d\r\n\r\n%s' "${#body}" "$body" \
+		>&"$requests"
+	log_has 'audit: connection closed .*identity=cert:alice .*revoked'
+	stop_server
+	[ ! -e marked ]
+}
+
 @test "reload: the mode of a Unix socket follows the methods, but never through a link" {
 	server=unix:socket
 	configure 'method = a=true'

@@ -239,5 +239,7 @@ serve_openssl()
 	wait "$client"
 	[ "$(cat result)" = finished ]
 	log_has 'too many unauthenticated connections'
+	is_refused 'it is revoked' --tls-ca ca.pem --tls-cert revoked.pem --tls-key revoked.key
+	log_has 'identity=cert:revoked'
 	(($(grep -c 'audit: ' log) < 100))
 }
