@@ -88,9 +88,9 @@ layers_tree()
 
 @test "layers: directories may not form a cycle" {
 	layers_tree
-	prepend lib/net/loop.h '#include "net/tls/tls_session.h"'
+	prepend lib/net/loop.h '#include "net/http/http_server.h"'
 	refuses 'a cycle between directories:' dev/check-layers
-	assert_output_has 'lib/net/tls'
+	assert_output_has 'lib/net/http'
 }
 
 @test "layers: a directory has at most 20 modules" {
