@@ -124,20 +124,32 @@ bool identity_is_local(const struct cluster_member *member, const char *listen_p
 	return false;
 }
 
+/* Store the members for which identity_is_local holds, and return their number. */
+static size_t find_local(const struct cluster_member *found[static CORE_MEMBERS_MAX],
+			 const struct cluster_members *members, const char *listen_peer)
+{
+	size_t count = 0;
+
+	for (uint32_t i = 0; i < members->count; i++)
+		if (identity_is_local(&members->all[i], listen_peer))
+			found[count++] = &members->all[i];
+	return count;
+}
+
 int identity_find(char name[static CORE_ADDRESS_BYTES_MAX + 1],
 		  const struct cluster_members *members, const char *listen_peer, struct err *err)
 {
-	const struct cluster_member *found[CORE_MEMBERS_MAX];
+	const struct cluster_member *found[CORE_MEMBERS_MAX], *narrowed[CORE_MEMBERS_MAX];
 	size_t count = 0;
 
 	for (uint32_t i = 0; i < members->count; i++)
 		if (has_host_name(&members->all[i]))
 			found[count++] = &members->all[i];
-	if (count != 1) {
-		count = 0;
-		for (uint32_t i = 0; i < members->count; i++)
-			if (identity_is_local(&members->all[i], listen_peer))
-				found[count++] = &members->all[i];
+	if (count != 1)
+		count = find_local(found, members, NULL);
+	if (count > 1 && listen_peer != NULL && find_local(narrowed, members, listen_peer) == 1) {
+		found[0] = narrowed[0];
+		count = 1;
 	}
 	if (count > 1)
 		return err_set(err, -EINVAL,
