@@ -137,6 +137,14 @@ static bool matches_cluster_option(const struct data_setup *h, const struct sett
 		are_same_members(&first, &settings->members));
 }
 
+/* A file's list may be edited later, so it must match only if it is to replace a lost list. */
+static bool is_cluster_option_binding(const struct settings *settings)
+{
+	struct cluster_members first;
+
+	return settings->given->cluster != NULL || !roster_peek(&first, settings->data);
+}
+
 /* The operator probably wants to add a member, or mistyped the original list. */
 static int reject_cluster_option(const struct settings *settings, struct err *err)
 {
@@ -165,7 +173,7 @@ static int open_directory(struct data_setup *h, const struct settings *settings,
 						    .protocol = settings->config->protocol };
 	int r = data_directory_inspect(&h->directory, settings->data, err);
 
-	if (r == 0 && settings->given->cluster != NULL && !matches_cluster_option(h, settings)) {
+	if (r == 0 && is_cluster_option_binding(settings) && !matches_cluster_option(h, settings)) {
 		r = reject_cluster_option(settings, err);
 	} else if (r == 0) {
 		identity.cluster = h->directory.cluster;

@@ -256,6 +256,17 @@ exits_with()
 	grep 'ignoring the cluster setting' one.log
 }
 
+@test "paxosd.conf: an edited list does not replace a lost member list" {
+	configure 'data = d' "cluster = a=127.0.0.1:$(free_port)"
+	start --config paxosd.conf
+	finish
+	rm d/members
+	configure 'data = d' 'name = a' "cluster = a=127.0.0.1:$(free_port),b=127.0.0.1:1"
+	run_tool timeout 10 paxosd --config paxosd.conf -l 127.0.0.1:0
+	assert_status 64
+	[ ! -e d/members ]
+}
+
 @test "paxosd.conf: a reload rotates the members' key" {
 	local files
 
