@@ -181,6 +181,7 @@ logged()
 	jq -e --rawfile v encoded '[.kvs[] | select(.value == $v)] | length == 6' range
 	curl_as jobs /v3/watch -N -o events 3>&- 4>&- \
 		-d "{\"create_request\":{$keys,\"start_revision\":1}}" &
+	# shellcheck disable=SC2016 # a jq variable
 	wait_until 60 jq -se --rawfile v encoded \
 		'[.[].result.events[]? | select(.kv.value == $v)] | length == 6' events
 }
@@ -300,6 +301,7 @@ start_nginx()
 	wait_until 60 grep -q second events
 	curl -fsS -m 60 "http://$metrics/readyz"
 	logged 'warning audit: the client .* address=127'
+	logged 'warning audit: unidentified peer refused address=127'
 	finish
 }
 
