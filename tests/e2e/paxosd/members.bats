@@ -351,7 +351,7 @@ is_watched()
 	wait_until 60 clients_find "$net.1"
 	run_tool paxosd --advertise db1
 	assert_status 64
-	assert_stderr_has '--advertise: db1: not an address'
+	assert_stderr_has '--advertise db1: not an address'
 }
 
 # ask_as ORIGIN: print the HTTP status of a request with this Origin header.
