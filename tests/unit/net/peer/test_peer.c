@@ -440,7 +440,9 @@ static bool has_delivered(struct world *w)
 /* Wait until both members have received all frames sent so far, and some more. */
 static void deliver(struct world *w)
 {
-	w->goal = w->members[1].sent + w->members[2].sent + 1;
+	uint64_t one = w->members[1].sent, two = w->members[2].sent;
+
+	w->goal = (one > two ? one : two) + 1;
 	world_run(w, has_delivered);
 }
 
@@ -582,6 +584,64 @@ static void test_peer__both_sides_report_progress_during_a_large_frame(void **st
 	send_numbered(&w.members[1], 2, 3, LIMIT_FRAME_BYTES - 8);
 	world_run(&w, has_moved);
 	world_close(&w);
+}
+
+/* Forwards one connection to member 1, a little at a time. */
+struct slow_relay {
+	struct world *world;
+	struct loop_timer *timer;
+	int listener, fds[2];
+};
+
+static void relay_some(void *arg)
+{
+	struct slow_relay *relay = arg;
+	struct address from;
+	char bytes[200];
+
+	if (relay->fds[0] < 0 && (relay->fds[0] = socket_accept(relay->listener, &from)) >= 0)
+		relay->fds[1] = socket_connect(&relay->world->members[1].address);
+	for (int side = 0; side < 2 && relay->fds[1] >= 0 && socket_is_connected(relay->fds[1]);
+	     side++) {
+		int64_t n = socket_read(relay->fds[side], bytes, sizeof(bytes));
+
+		if (n > 0)
+			assert_int_equal(write(relay->fds[!side], bytes, (size_t)n), n);
+	}
+	loop_timer_set(relay->timer, loop_now_ms(relay->world->loop) + 2);
+}
+
+static bool has_one_frame(struct world *w)
+{
+	return w->members[1].frames == 1;
+}
+
+/* The frame fits in one TLS record, of which nothing can be read until all of it has arrived. */
+static void test_peer__part_of_a_tls_record_counts_as_progress(void **state)
+{
+	struct world w;
+	struct slow_relay relay = { .world = &w, .fds = { -1, -1 } };
+	char text[ADDRESS_TEXT_BYTES];
+	struct address any, bound;
+
+	(void)state;
+	world_open(&w, &sealed, &sealed);
+	assert_true(address_parse(SPAN_LITERAL("127.0.0.1:0"), &any));
+	relay.listener = socket_listen(&any, &bound);
+	relay.timer = loop_timer_new(w.loop, relay_some, &relay);
+	loop_timer_set(relay.timer, 0);
+	peer_net_remove(w.members[1].net, 2); /* only 2 dials */
+	peer_net_put(w.members[2].net, 1, span_str(address_text(&bound, text)));
+	world_run(&w, is_linked);
+	w.members[1].moved = 0;
+	send_numbered(&w.members[2], 1, 1, 16000);
+	world_run(&w, has_one_frame);
+	assert_true(w.members[1].moved > 1);
+	loop_timer_free(relay.timer);
+	world_close(&w);
+	close(relay.listener);
+	close(relay.fds[0]);
+	close(relay.fds[1]);
 }
 
 static void test_peer__a_removed_member_can_reconnect_as_a_guest(void **state)
