@@ -129,7 +129,11 @@ static void on_warning(void *arg, uint64_t peer, const struct address *address, 
 	struct member_context *m = arg;
 	char text[ADDRESS_TEXT_BYTES];
 
-	if (address == NULL)
+	if (peer == 0 && address != NULL)
+		audit_auth_failure(m->audit, &(struct audit_event){ .what = "peer refused",
+								    .address = address,
+								    .detail = what });
+	else if (address == NULL)
 		DAEMON_LOG(m->log, WARNING, "peer", "no link", "member", name_of(m, peer), "why",
 			   what);
 	else if (peer == 0)
