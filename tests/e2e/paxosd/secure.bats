@@ -1,0 +1,267 @@
+# A whole cluster under TLS: examples/secure-cluster.sh under load, and what the network reveals.
+# shellcheck disable=SC2016 # commands are expanded by their own shells
+# shellcheck disable=SC2030,SC2031,SC2154 # each test has its own environment; choose_net sets net
+
+bats_require_minimum_version 1.5.0
+load ../../lib/common
+load ../../lib/members
+load ../../lib/tls
+
+setup()
+{
+	setup_directory
+	choose_net
+}
+
+teardown()
+{
+	stop_members
+}
+
+# --- Migration
+
+# Give each host a directory, in which the stand-ins for ssh and systemctl run.
+launch_hosts()
+{
+	local name host=0
+
+	mkdir bin
+	cat >bin/ssh <<-'END'
+		#!/bin/sh
+		cd "$1" && shift && exec sh -c "$*"
+	END
+	cat >bin/systemctl <<-'END'
+		#!/bin/sh
+		paxosd --config paxosd.conf --check-config && kill -HUP "$(cat pid)"
+	END
+	chmod +x bin/*
+	for name in a b c; do
+		mkdir "$net.$((++host))"
+		cd "$net.$host" || return 1
+		cp ../old.key .
+		printf '%s\n' "name = $name" "cluster = $(list_of a b c)" 'key-file = old.key' \
+			"protocol = $1" >paxosd.conf
+		launch "$name" "$host" --config paxosd.conf
+		tee pid <pids >>../pids
+		cd ..
+	done
+	export PATH=$PWD/bin:$PATH CONFIG_DIR=. HOSTS="$net.1 $net.2 $net.3"
+	export HOLDFAST_STORE=http://$net.1:2379,http://$net.2:2379,http://$net.3:2379
+	wait_until 120 paxosctl health
+}
+
+# issue CA: create the CA, certificates for the hosts in CA.certs/, and one for the clients.
+issue()
+{
+	local host
+
+	make_ca "$1"
+	mkdir "$1.certs"
+	for host in "$net".{1,2,3}; do
+		make_certificate "$1" "$1.certs/$host" "$host" "IP:$host"
+	done
+	make_certificate "$1" "$1.client" client
+}
+
+# give_clients FILE SOURCE...: replace a file that running clients use.
+give_clients()
+{
+	(umask 077 && cat "${@:2}" >"$1.new")
+	mv "$1.new" "$1"
+}
+
+# put_until_stopped NAME: each put is a new process, and so a new connection.
+put_until_stopped()
+{
+	local count=0
+
+	until [ -e "$1.stop" ]; do
+		paxosctl put -t 1m "$1/counter" $((++count)) >/dev/null
+		echo "$count" >>"$1.puts"
+	done
+}
+
+# start_clients NAME: start a lock holder, a watch, and puts on new and on persistent connections.
+start_clients()
+{
+	mkfifo "$1.release"
+	dlock -t 1m -T 1m "$1" -- sh -c ': >"$0.held"; cat "$0.release"' "$1" 2>>errors 3>&- &
+	echo "$!" >"$1.holder"
+	paxosctl watch -t 1m --from-rev 1 "$1/counter" >"$1.watched" 2>>errors 3>&- &
+	echo "$!" >"$1.watch"
+	paxosctl bench put -t 1m --clients 6 --rate 200 --duration 1h --no-progress \
+		>"$1.result" 2>>errors 3>&- &
+	echo "$!" >"$1.bench"
+	put_until_stopped "$1" 2>>errors 3>&- &
+	echo "$!" >"$1.writer"
+	wait_until 120 test -e "$1.held" -a -s "$1.watched" || fail "$(cat errors)"
+}
+
+has_watched_all()
+{
+	awk '{ print $NF }' "$1.watched" | cmp - "$1.puts"
+}
+
+# stop_clients NAME: assert that no request has failed, and that the watch has seen each put once.
+stop_clients()
+{
+	: >"$1.stop"
+	wait "$(<"$1.writer")" || fail "$(cat errors)"
+	wait_until 60 has_watched_all "$1"
+	kill -TERM "$(<"$1.watch")" "$(<"$1.bench")"
+	wait "$(<"$1.bench")"
+	[ "$(grep -cxE $'(refused|unknown)\t0' "$1.result")" = 2 ] || fail "$(cat "$1.result")"
+	kill -0 "$(<"$1.holder")"
+	: >"$1.release"
+	wait "$(<"$1.holder")"
+	[ ! -s errors ] || fail "$(cat errors)"
+}
+
+secure()
+{
+	timeout 120 "$HOLDFAST_SOURCE/examples/secure-cluster.sh" "$@"
+}
+
+@test "secure: a cluster moves to TLS and rotates its CA and its key, and no request fails" {
+	make_key old.key
+	make_key new.key
+	issue first
+	issue second
+	launch_hosts paxos
+	start_clients plain
+	secure enable-tls first.pem first.certs
+	give_clients trusted.pem first.pem
+	give_clients client.pem first.client.{pem,key}
+	export HOLDFAST_STORE=${HOLDFAST_STORE//http:/https:}
+	export HOLDFAST_TLS_CA=$PWD/trusted.pem HOLDFAST_TLS_CERT=$PWD/client.pem
+	start_clients tls
+	stop_clients plain
+	secure require-tls
+
+	secure trust first.pem second.pem
+	give_clients trusted.pem first.pem second.pem
+	give_clients client.pem second.client.{pem,key}
+	secure install-certs second.certs
+	secure trust second.pem
+	give_clients trusted.pem second.pem
+
+	secure rotate-key old.key new.key
+	stop_clients tls
+	run -1 grep -E 'link lost|reload failed' "$net".?/*.log
+
+	# Nothing that was valid before is accepted now.
+	for host in "$net".{1,2,3}; do
+		run ! paxosctl get -t 10s -s "http://$host:2379" tls/counter
+		assert_output_has TLS
+		run -77 paxosctl get -s "https://$host:2379" --tls-cert first.client.pem \
+			--tls-key first.client.key tls/counter
+	done
+	launch d 4 --cluster "$(list_of a b c d)" --key-file old.key
+	for name in a b c; do
+		wait_until 60 grep -q "member=$name .*has a different key" d.log
+		wait_until 60 grep -q 'peer refused address=127.*different key' ./*/"$name.log"
+	done
+}
+
+@test "secure: no request fails when the key that the links use is removed" {
+	make_key old.key
+	make_key new.key
+	launch_hosts zab
+	start_clients load
+	for host in $HOSTS; do
+		cp new.key "$host"
+		echo 'key-file = new.key' >>"$host/paxosd.conf"
+		ssh "$host" systemctl reload paxosd
+		wait_until 60 grep -q reloaded "$host"/*.log
+	done
+	sed -i '/old.key/d' "$net".?/paxosd.conf
+	for host in $HOSTS; do
+		ssh "$host" systemctl reload paxosd
+	done
+	for host in $HOSTS; do
+		wait_until 60 grep -q 'link lost' "$host"/*.log
+	done
+	wait_until 120 paxosctl health
+	stop_clients load
+}
+
+@test "secure: secure-cluster.sh stops at the first member that refuses its files" {
+	make_key old.key
+	issue first
+	cp first.key "first.certs/$net.2.key"
+	launch_hosts raft
+	run ! secure enable-tls first.pem first.certs
+	assert_output_has 'the private key does not match the certificate'
+	[ ! -e "$net.3/server.pem" ]
+	paxosctl health
+	run -64 secure rotate-key old.key ./old.key
+	run -64 secure trust
+}
+
+# --- Packet capture
+
+# capture_work [OPTION-OF-PAXOSD...]: record a cluster from its start, while a user is created, logs
+# in, writes and reads. The port-2379 and port-2380 packets go to clients.pcap and peers.pcap.
+capture_work()
+{
+	local name url host=0 tcpdump
+
+	tcpdump -i lo -U --immediate-mode -B 16384 -w - "net $net.0/24" \
+		>all.pcap 2>tcpdump.log 3>&- &
+	tcpdump=$!
+	wait_until 60 sh -c 'grep -q listening tcpdump.log || ! kill -0 "$0"' "$tcpdump"
+	grep -q listening tcpdump.log || skip "cannot capture packets: $(head -n 1 tcpdump.log)"
+	for name in a b c; do
+		launch "$name" $((++host)) --cluster "$(list_of a b c)" "$@"
+	done
+	wait_until 120 paxosctl health
+	echo secret-password | paxosctl user add -t 1m root
+	paxosctl user grant-role -t 1m root root
+	paxosctl auth enable -t 1m
+	export HOLDFAST_USER=root:secret-password
+	paxosctl put -t 1m secret-key secret-value
+	for url in ${HOLDFAST_STORE//,/ }; do
+		reads "$url" secret-key secret-value
+	done
+	# Packets are recorded in order, so this one shows that the capture is complete.
+	echo end-of-capture >"/dev/udp/$net.9/9"
+	wait_until 60 grep -q end-of-capture all.pcap
+	kill -TERM "$tcpdump"
+	wait "$tcpdump"
+	grep -qx '0 packets dropped by kernel' tcpdump.log || fail "$(cat tcpdump.log)"
+	tcpdump -r - -w - tcp port 2379 <all.pcap >clients.pcap
+	tcpdump -r - -w - tcp port 2380 <all.pcap >peers.pcap
+}
+
+# Print the secrets that the file contains, literally or in the base64 of the JSON API.
+secrets_in()
+{
+	local kind
+
+	for kind in key value password; do
+		! grep -qF -e "secret-$kind" -e "$(printf %s "secret-$kind" | base64)" "$1" ||
+			echo "$kind"
+	done | paste -s -d ' '
+}
+
+@test "secure: a capture of plain text contains the key, the value and the password" {
+	command -v tcpdump || skip 'tcpdump is not installed'
+	export HOLDFAST_STORE=http://$net.1:2379,http://$net.2:2379,http://$net.3:2379
+	capture_work
+	[ "$(secrets_in clients.pcap)" = 'key value password' ]
+	[ "$(secrets_in peers.pcap)" = 'key value' ] # members exchange only the password's hash
+}
+
+@test "secure: a capture of a cluster with TLS contains no key, value or password" {
+	command -v tcpdump || skip 'tcpdump is not installed'
+	make_key peer.key
+	make_ca ca
+	make_certificate ca server server "IP:$net.1,IP:$net.2,IP:$net.3"
+	export HOLDFAST_STORE=https://$net.1:2379,https://$net.2:2379,https://$net.3:2379
+	export HOLDFAST_TLS_CA=ca.pem
+	capture_work --key-file peer.key --tls-cert server.pem --tls-key server.key \
+		--tls-client-auth none
+	(($(stat -c %s clients.pcap) > 5000 && $(stat -c %s peers.pcap) > 5000))
+	[ "$(secrets_in all.pcap)" = '' ]
+	run -1 grep -qF -f peer.key all.pcap
+}
