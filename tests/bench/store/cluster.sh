@@ -4,23 +4,27 @@
 
 free_port=${HOLDFAST_BUILD:-build/release}/tests/lib/free_port
 store='' pid1='' pid2='' pid3=''
+store_options='' store_client='' # the TLS options of the members and of paxosctl
 
 # start_member I [PAXOSD-OPTION]: start member I. For paxosd, wait until it accepts connections.
 start_member() {
 	eval "client=\$client$1 peer=\$peer$1"
 	if [ "$store" = etcd ]; then
+		# shellcheck disable=SC2086 # a list of words
 		etcd --name "n$1" --data-dir "$store_dir/n$1" --listen-client-urls "$client" \
 			--advertise-client-urls "$client" --listen-peer-urls "$peer" \
 			--initial-advertise-peer-urls "$peer" --initial-cluster "$etcd_members" \
-			>>"$store_dir/log$1" 2>&1 &
+			$store_options >>"$store_dir/log$1" 2>&1 &
 		eval "pid$1=$!"
 		return
 	fi
 	rm -f "$store_dir/ready"
 	mkfifo "$store_dir/ready"
-	paxosd --name "n$1" --data "$store_dir/n$1" --listen-client "${client#http://}" \
-		--listen-peer "${peer#http://}" --cluster "$paxosd_members" --protocol "$store" \
-		--ready-fd 9 ${2:+"$2"} 9>"$store_dir/ready" 2>>"$store_dir/log$1" &
+	# shellcheck disable=SC2086 # a list of words
+	paxosd --name "n$1" --data "$store_dir/n$1" --listen-client "${client#*://}" \
+		--listen-peer "${peer#*://}" --cluster "$paxosd_members" --protocol "$store" \
+		$store_options --ready-fd 9 ${2:+"$2"} 9>"$store_dir/ready" \
+		2>>"$store_dir/log$1" &
 	eval "pid$1=$!"
 	read -r _ <"$store_dir/ready" || true
 }
@@ -34,16 +38,35 @@ stop_store() {
 	[ -z "$store" ] || rm -rf "$store_dir"
 }
 
-# start_store etcd|PROTOCOL: start the cluster. Fail if it accepts no write within a minute.
+# choose_security [tls|mutual]: set scheme and the TLS options, with the files in $tls_dir.
+choose_security() {
+	scheme=http store_options='' store_client=''
+	[ -n "$1" ] || return 0
+	scheme=https ca=$tls_dir/ca.pem cert=$tls_dir/server.pem key=$tls_dir/server.key
+	store_client="--tls-ca $ca --tls-cert $tls_dir/client.pem --tls-key $tls_dir/client.key"
+	if [ "$store" = etcd ]; then
+		store_options="--cert-file $cert --key-file $key --peer-cert-file $cert
+			--peer-key-file $key --peer-trusted-ca-file $ca --peer-client-cert-auth"
+		[ "$1" = tls ] ||
+			store_options="$store_options --trusted-ca-file $ca --client-cert-auth"
+	else
+		store_options="--tls-cert $cert --tls-key $key --key-file $tls_dir/peer.key"
+		[ "$1" = tls ] || store_options="$store_options --tls-ca $ca"
+	fi
+}
+
+# start_store etcd|PROTOCOL [tls|mutual]: start the cluster, optionally with TLS on both ports.
+# mutual also requires client certificates. Fail if the cluster accepts no write within a minute.
 start_store() {
 	store=$1 store_dir=$bench_dir/$1 etcd_members='' paxosd_members=''
+	choose_security "${2:-}"
 	mkdir "$store_dir"
 	for i in 1 2 3; do
-		eval "client$i=http://127.0.0.1:$("$free_port")"
-		eval "peer$i=http://127.0.0.1:$("$free_port")"
+		eval "client$i=$scheme://127.0.0.1:$("$free_port")"
+		eval "peer$i=$scheme://127.0.0.1:$("$free_port")"
 		eval "peer=\$peer$i"
 		etcd_members=$etcd_members${etcd_members:+,}n$i=$peer
-		paxosd_members=$paxosd_members${paxosd_members:+,}n$i=${peer#http://}
+		paxosd_members=$paxosd_members${paxosd_members:+,}n$i=${peer#*://}
 	done
 	for i in 1 2 3; do
 		start_member "$i"
@@ -54,7 +77,9 @@ start_store() {
 
 answers() {
 	for _ in 1 2 3 4 5 6; do
-		! paxosctl put -s "$store_url" -t 10s ready yes >/dev/null 2>&1 || return 0
+		# shellcheck disable=SC2086 # a list of words
+		! paxosctl put -s "$store_url" $store_client -t 10s ready yes >/dev/null 2>&1 ||
+			return 0
 	done
 	return 1
 }
@@ -65,7 +90,9 @@ find_leader() {
 	leader_url='' last_s=$(($(date +%s) + 60))
 	while [ -z "$leader_url" ]; do
 		[ "$(date +%s)" -lt "$last_s" ] || return 1
-		paxosctl status -s "$store_url" 2>/dev/null >"$store_dir/status" || true
+		# shellcheck disable=SC2086 # a list of words
+		paxosctl status -s "$store_url" $store_client 2>/dev/null >"$store_dir/status" ||
+			true
 		epoch=$(awk -F '\t' '$2 == "leader" { print $6 }' "$store_dir/status")
 		leader_url=$(awk -F '\t' '
 			$2 == "leader" { url = $1 }
