@@ -151,12 +151,13 @@ static void open_side(struct side *s, int fd, struct side *other)
 {
 	s->other = &other->link;
 	s->end = 1;
-	s->link = call_link_new(&(struct call_link_config){ .loop = s->loop,
-							    .fd = fd,
-							    .on_frame = on_frame,
-							    .on_room = on_room,
-							    .on_end = on_end,
-							    .arg = s });
+	s->link = call_link_new(
+		&(struct call_link_config){ .loop = s->loop,
+					    .stream = stream_new(s->loop, fd, NULL, NULL),
+					    .on_frame = on_frame,
+					    .on_room = on_room,
+					    .on_end = on_end,
+					    .arg = s });
 	assert_non_null(s->link);
 }
 
