@@ -179,7 +179,8 @@ refuses()
 		while read -r call; do
 			# shellcheck disable=SC2086 # split into words
 			run -77 timeout 60 $call </dev/null
-			assert_output_has "(mode 0$mode)"$'\n'"hint: chmod g-w,o-rw "
+			assert_output_has "(mode 0$mode)"
+			[[ $output =~ hint(: |=\")chmod\ g-w,o-rw ]] # a daemon logs it as a field
 		done <<-'END'
 			ckcheck sum --hmac key -o SUMS a
 			hbmon key -k key web1
