@@ -28,10 +28,11 @@ void tls_binding_open(struct tls_binding *b, struct tls_credentials *credentials
 void tls_binding_release(struct tls_binding *b);
 
 /*
- * Return whether a reload has revoked the peer's certificate or removed the session's key. Call it
- * only after the handshake. It does real work once per reload.
+ * Check the peer against reloaded credentials. Return NULL if it is still acceptable, or else the
+ * reason, as a static text that continues "the client" or "the server". Call it only after the
+ * handshake. It does real work once per reload.
  */
-bool tls_binding_is_withdrawn(struct tls_binding *b);
+const char *tls_binding_recheck(struct tls_binding *b);
 
 /*
  * Give another library's context the certificates and the policy of a client's credentials. Return

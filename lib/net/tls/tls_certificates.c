@@ -163,25 +163,84 @@ static int parse_crls(struct loader *l, BIO *input, struct err *err)
 	return r < 0 ? r : check_end(l, count, "revocation list", err);
 }
 
-/* Once revocation is checked, a server would refuse every client of a CA that has no list. */
-static int require_crl(const struct loader *l, const X509 *authority, struct err *err)
+/*
+ * Return whether store has a revocation list that authority has signed. Unless certificate is NULL,
+ * the list must also name it.
+ */
+static bool has_crl(const X509_STORE *store, const X509 *authority, X509 *certificate)
+{
+	const struct tls_library *lib = tls_library_load(NULL);
+	const OPENSSL_STACK *objects = (const void *)lib->X509_STORE_get0_objects(store);
+
+	for (int i = 0; i < lib->OPENSSL_sk_num(objects); i++) {
+		X509_CRL *crl = lib->X509_OBJECT_get0_X509_CRL(lib->OPENSSL_sk_value(objects, i));
+		X509_REVOKED *entry;
+
+		if (crl != NULL &&
+		    lib->X509_NAME_cmp(lib->X509_CRL_get_issuer(crl),
+				       lib->X509_get_subject_name(authority)) == 0 &&
+		    (certificate == NULL ||
+		     lib->X509_CRL_get0_by_cert(crl, &entry, certificate) == 1) &&
+		    lib->X509_CRL_verify(crl, lib->X509_get0_pubkey(authority)) == 1)
+			return true;
+	}
+	return false;
+}
+
+/* X509_verify_cert is unsuitable here: it stops at an issuer that is no longer trusted. */
+bool tls_certificates_are_revoked(const SSL_CTX *context, const STACK_OF(X509) * chain)
+{
+	const struct tls_library *lib = tls_library_load(NULL);
+	const OPENSSL_STACK *certificates = (const void *)chain;
+
+	for (int i = 0; i + 1 < lib->OPENSSL_sk_num(certificates); i++)
+		if (has_crl(lib->SSL_CTX_get_cert_store(context),
+			    lib->OPENSSL_sk_value(certificates, i + 1),
+			    lib->OPENSSL_sk_value(certificates, i)))
+			return true;
+	return false;
+}
+
+/* To check revocation, libssl needs the chain up to the root, and a list of each CA. */
+static int check_authority(const struct loader *l, const X509 *authority, struct err *err)
 {
 	const struct tls_library *lib = l->lib;
-	const X509_NAME *name = lib->X509_get_subject_name(authority);
-	char text[NAME_BYTES];
+	const struct tls_credentials_config *c = l->config;
+	char name[NAME_BYTES];
 
+	(void)lib->X509_NAME_oneline(lib->X509_get_subject_name(authority), name, sizeof(name));
 	if (lib->X509_OBJECT_retrieve_by_subject(lib->X509_STORE_get0_objects(l->store),
-						 X509_LU_CRL, name) != NULL)
-		return 0;
-	return err_set(err, -EINVAL,
-		       "the CA %s has no revocation list in %s; hint: append one for each CA, even "
-		       "if it is empty",
-		       lib->X509_NAME_oneline(name, text, sizeof(text)), l->config->files.crl);
+						 X509_LU_X509,
+						 lib->X509_get_issuer_name(authority)) == NULL)
+		return err_set(err, -EINVAL,
+			       "the issuer of the CA %s is missing; "
+			       "hint: with --tls-crl, append the root CA",
+			       name);
+	if (c->is_server && !has_crl(l->store, authority, NULL))
+		return err_set(err, -EINVAL,
+			       "the CA %s has no revocation list with its signature in %s; "
+			       "hint: append one for "
+			       "each CA, even if it is empty",
+			       name, c->files.crl);
+	return 0;
+}
+
+/* Read the file of CAs a second time, once all of them are in the store. */
+static int check_authorities(struct loader *l, BIO *input, struct err *err)
+{
+	X509 *authority;
+	int r = 0;
+
+	while (r == 0 &&
+	       (authority = l->lib->PEM_read_bio_X509(input, NULL, refuse_passphrase, NULL))) {
+		r = check_authority(l, authority, err);
+		l->lib->X509_free(authority);
+	}
+	return r;
 }
 
 static int parse_authorities(struct loader *l, BIO *input, struct err *err)
 {
-	const struct tls_credentials_config *c = l->config;
 	X509 *authority;
 	size_t count = 0;
 	int r = 0;
@@ -195,9 +254,6 @@ static int parse_authorities(struct loader *l, BIO *input, struct err *err)
 			l->expiry.ca_s = end_s;
 		if (l->lib->X509_STORE_add_cert(l->store, authority) != 1)
 			r = library_error(l, "cannot use the certificate", err);
-		else if (c->is_server && c->files.crl != NULL &&
-			 c->client_auth != TLS_CLIENT_AUTH_NONE)
-			r = require_crl(l, authority, err);
 		l->lib->X509_free(authority);
 	}
 	return r < 0 ? r : check_end(l, count, "certificate", err);
@@ -233,6 +289,9 @@ static int load_file(struct loader *l, const char *option, const char *path, par
 		r = parse_text(l, parse, err);
 	if (r == 0 && parse == parse_chain && l->config->files.key == NULL)
 		r = parse_text(l, parse_key, err);
+	if (r == 0 && parse == parse_authorities && l->config->files.crl != NULL &&
+	    !(l->config->is_server && l->config->client_auth == TLS_CLIENT_AUTH_NONE))
+		r = parse_text(l, check_authorities, err);
 	if (l->text.size > 0)
 		explicit_bzero(l->text.data, l->text.size);
 	return r < 0 ? err_wrap(err, r, "%s %s", option, path) : 0;

@@ -15,4 +15,10 @@ int tls_certificates_load(SSL_CTX *context, const struct tls_credentials_config 
 			  struct tls_expiry *expiry_out, struct err *err)
 	__attribute__((warn_unused_result));
 
+/*
+ * Return whether a revocation list in context names a certificate of chain, which was verified
+ * earlier and ends with its trust anchor. The chain's CAs need not be trusted any more.
+ */
+bool tls_certificates_are_revoked(const SSL_CTX *context, const STACK_OF(X509) * chain);
+
 #endif

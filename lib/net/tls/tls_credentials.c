@@ -41,6 +41,7 @@ struct tls_material {
 	unsigned protocols_size;
 	struct tls_expiry expiry;
 	bool has_crl;
+	bool requires_certificate; /* of every client */
 };
 
 struct tls_credentials {
@@ -204,27 +205,9 @@ static int set_certificates(struct tls_credentials *c, const struct tls_credenti
 	if (r == 0)
 		r = tls_certificates_load(m->context, config, &m->expiry, err);
 	m->has_crl = config->files.crl != NULL;
+	m->requires_certificate = (verify_mode(config) & SSL_VERIFY_FAIL_IF_NO_PEER_CERT) != 0;
 	c->lib->SSL_CTX_set_verify(m->context, verify_mode(config), on_verified);
 	return r;
-}
-
-/* Return whether the current revocation lists include a certificate of the peer's chain. */
-static bool is_revoked(const struct tls_binding *b)
-{
-	const struct tls_library *lib = b->lib;
-	X509_STORE_CTX *check;
-	bool is_listed;
-
-	if (b->presented == NULL || !b->credentials->material.has_crl)
-		return false;
-	check = lib->X509_STORE_CTX_new();
-	is_listed = lib->X509_STORE_CTX_init(
-			    check, lib->SSL_CTX_get_cert_store(b->credentials->material.context),
-			    b->presented, lib->SSL_get0_verified_chain(b->ssl)) == 1 &&
-		    lib->X509_verify_cert(check) != 1 &&
-		    lib->X509_STORE_CTX_get_error(check) == X509_V_ERR_CERT_REVOKED;
-	lib->X509_STORE_CTX_free(check);
-	return is_listed;
 }
 
 /* --- Versions, ciphers and application protocols */
@@ -376,15 +359,23 @@ void tls_binding_release(struct tls_binding *b)
 	tls_credentials_free(b->credentials);
 }
 
-bool tls_binding_is_withdrawn(struct tls_binding *b)
+const char *tls_binding_recheck(struct tls_binding *b)
 {
+	const struct tls_material *m = &b->credentials->material;
+
 	if (b->generation == b->credentials->generation)
-		return false;
+		return NULL;
 	b->generation = b->credentials->generation;
-	if (!b->uses_key)
-		return is_revoked(b);
-	return find_key(&b->credentials->material, span_of(b->key_name, TLS_KEY_NAME_BYTES)) ==
-	       NULL;
+	if (b->uses_key)
+		return find_key(m, span_of(b->key_name, TLS_KEY_NAME_BYTES)) == NULL
+			       ? "'s key has been removed"
+			       : NULL;
+	if (b->presented == NULL)
+		return m->requires_certificate ? "'s certificate is missing" : NULL;
+	return m->has_crl && tls_certificates_are_revoked(m->context,
+							  b->lib->SSL_get0_verified_chain(b->ssl))
+		       ? "'s certificate is revoked"
+		       : NULL;
 }
 
 bool tls_binding_share(const struct tls_credentials *credentials, SSL_CTX *context)

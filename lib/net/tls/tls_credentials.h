@@ -60,8 +60,9 @@ int tls_credentials_open(struct tls_credentials **out, const struct tls_credenti
 
 /*
  * Move the contents of fresh into c, and free fresh. New sessions use the new credentials.
- * Established sessions continue, unless the peer's certificate is now revoked or their key has been
- * removed; such a session fails at its next read or write.
+ * Established sessions continue, unless the peer's certificate is now revoked, their key has been
+ * removed, or they lack a client certificate that is now required. Such a session fails at its next
+ * read or write.
  */
 void tls_credentials_replace(struct tls_credentials *c, struct tls_credentials *fresh);
 

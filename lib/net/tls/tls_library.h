@@ -27,20 +27,19 @@
 	X(BIO_meth_set_write) \
 	X(BIO_new) \
 	X(BIO_new_mem_buf) \
-	X(BIO_read) \
-	X(BIO_s_mem) \
 	X(BIO_set_callback_arg) \
 	X(BIO_set_callback_ex) \
 	X(BIO_set_data) \
 	X(BIO_set_flags) \
 	X(BIO_set_init) \
 	X(BIO_test_flags) \
-	X(BIO_write) \
 	X(CRYPTO_free) \
 	X(ERR_clear_error) \
 	X(ERR_peek_last_error) \
 	X(ERR_reason_error_string) \
 	X(EVP_PKEY_free) \
+	X(OPENSSL_sk_num) \
+	X(OPENSSL_sk_value) \
 	X(PEM_read_bio_PrivateKey) \
 	X(PEM_read_bio_X509) \
 	X(PEM_read_bio_X509_CRL) \
@@ -53,7 +52,6 @@
 	X(SSL_CTX_get_cert_store) \
 	X(SSL_CTX_get_ex_data) \
 	X(SSL_CTX_get_security_level) \
-	X(SSL_CTX_load_verify_locations) \
 	X(SSL_CTX_new) \
 	X(SSL_CTX_set_alpn_protos) \
 	X(SSL_CTX_set_alpn_select_cb) \
@@ -70,10 +68,8 @@
 	X(SSL_CTX_set_verify) \
 	X(SSL_CTX_up_ref) \
 	X(SSL_CTX_use_PrivateKey) \
-	X(SSL_CTX_use_PrivateKey_file) \
 	X(SSL_CTX_use_cert_and_key) \
 	X(SSL_CTX_use_certificate) \
-	X(SSL_CTX_use_certificate_chain_file) \
 	X(SSL_SESSION_free) \
 	X(SSL_SESSION_new) \
 	X(SSL_SESSION_set1_master_key) \
@@ -84,7 +80,6 @@
 	X(SSL_free) \
 	X(SSL_get0_param) \
 	X(SSL_get0_verified_chain) \
-	X(SSL_get1_peer_certificate) \
 	X(SSL_get_SSL_CTX) \
 	X(SSL_get_certificate) \
 	X(SSL_get_error) \
@@ -96,7 +91,6 @@
 	X(SSL_new) \
 	X(SSL_peek_ex) \
 	X(SSL_pending) \
-	X(SSL_read) \
 	X(SSL_read_ex) \
 	X(SSL_select_next_proto) \
 	X(SSL_session_reused) \
@@ -109,19 +103,20 @@
 	X(SSL_write) \
 	X(TLS_method) \
 	X(X509_CRL_free) \
+	X(X509_CRL_get0_by_cert) \
 	X(X509_CRL_get0_lastUpdate) \
 	X(X509_CRL_get0_nextUpdate) \
+	X(X509_CRL_get_issuer) \
+	X(X509_CRL_verify) \
 	X(X509_NAME_ENTRY_get_data) \
+	X(X509_NAME_cmp) \
 	X(X509_NAME_get_entry) \
 	X(X509_NAME_get_index_by_NID) \
 	X(X509_NAME_oneline) \
+	X(X509_OBJECT_get0_X509_CRL) \
 	X(X509_OBJECT_retrieve_by_subject) \
-	X(X509_STORE_CTX_free) \
 	X(X509_STORE_CTX_get0_cert) \
-	X(X509_STORE_CTX_get_error) \
 	X(X509_STORE_CTX_get_ex_data) \
-	X(X509_STORE_CTX_init) \
-	X(X509_STORE_CTX_new) \
 	X(X509_STORE_add_cert) \
 	X(X509_STORE_add_crl) \
 	X(X509_STORE_get0_objects) \
@@ -132,10 +127,11 @@
 	X(X509_free) \
 	X(X509_get0_notAfter) \
 	X(X509_get0_notBefore) \
+	X(X509_get0_pubkey) \
+	X(X509_get_issuer_name) \
 	X(X509_get_subject_name) \
 	X(X509_self_signed) \
 	X(X509_up_ref) \
-	X(X509_verify_cert) \
 	X(X509_verify_cert_error_string)
 
 struct tls_library {

@@ -163,11 +163,9 @@ static int fail_in_library(struct tls_session *s)
 /* Return the error that has ended the session, or 0. */
 static int check(struct tls_session *s)
 {
-	if (s->error == 0 && tls_binding_is_withdrawn(&s->binding))
-		return fail(s, -EKEYREVOKED,
-			    s->binding.uses_key ? "'s key has been removed"
-						: "'s certificate is revoked");
-	return s->error;
+	const char *why = s->error == 0 ? tls_binding_recheck(&s->binding) : NULL;
+
+	return why != NULL ? fail(s, -EKEYREVOKED, why) : s->error;
 }
 
 /* --- The socket */

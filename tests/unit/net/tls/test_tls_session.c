@@ -253,6 +253,35 @@ static void test_tls_session__a_reload_ends_only_sessions_whose_certificate_is_r
 	close_pair(p);
 }
 
+static void test_tls_session__revocation_applies_even_if_the_ca_is_removed_too(void **state)
+{
+	struct pair p = connect_pair(CLIENT(FILES_OF("bob")), SERVER(FILES_OF("server")));
+
+	(void)state;
+	tls_credentials_replace(
+		p.server_credentials,
+		SERVER(.files = { "other.pem", "stranger.pem", "stranger.key", "both.crl" }));
+	assert_int_equal(send_text(p.server, "secret"), -EKEYREVOKED);
+	close_pair(p);
+}
+
+static void test_tls_session__requiring_certificates_ends_anonymous_sessions(void **state)
+{
+	struct pair p =
+		connect_pair(CLIENT(.files.ca = "ca.pem"),
+			     SERVER(.files = { .cert = "server.pem", .key = "server.key" }));
+
+	(void)state;
+	tls_credentials_replace(
+		p.server_credentials,
+		SERVER(FILES_OF("server"), .client_auth = TLS_CLIENT_AUTH_OPTIONAL));
+	assert_works(p);
+	tls_credentials_replace(p.server_credentials, SERVER(FILES_OF("server")));
+	assert_int_equal(send_text(p.server, "secret"), -EKEYREVOKED);
+	assert_string_equal(tls_session_error(p.server), "the client's certificate is missing");
+	close_pair(p);
+}
+
 static void test_tls_session__application_protocols_must_overlap_if_both_have_any(void **state)
 {
 	struct pair p = connect_pair(CLIENT(FILES_OF("alice"), .protocols = "h2,http/1.1"),
@@ -322,6 +351,8 @@ static void test_tls_session__unusable_files_are_refused_with_their_name(void **
 	assert_invalid(ALICE("cut.pem", NULL), -EBADMSG, "cut.pem: malformed");
 	assert_invalid(ALICE("ca.pem", "ca.pem"), -EBADMSG, "contains no revocation list");
 	assert_invalid(ALICE("both.pem", "ca.crl"), -EINVAL, "/CN=other has no revocation list");
+	assert_invalid(ALICE("ca.pem", "twin/ca.crl"), -EINVAL, "/CN=ca has no revocation list");
+	assert_invalid(ALICE("middle.pem", "ca.crl"), -EINVAL, "/CN=middle");
 	assert_invalid(ALICE(NULL, "ca.crl"), -EINVAL, "--tls-crl requires --tls-ca");
 }
 
