@@ -21,6 +21,7 @@
 #include "monitor/status/status_server.h"
 #include "os/fd.h"
 #include "os/log.h"
+#include "os/log_queue.h"
 #include "verbs.h"
 #include "watch_options.h"
 
@@ -354,8 +355,10 @@ static void close_monitor(struct watch_context *w)
 	dispatch_free(w->dispatch);
 	subject_table_free(w->subjects);
 	audit_free(w->audit);
-	if (loop_has_background(w->loop))
+	if (loop_has_background(w->loop)) {
+		log_queue_flush();
 		_exit((int)w->code); /* a thread is blocked on the disk, a pipe or a name server */
+	}
 	journal_free(w->journal);
 	event_output_free(w->output);
 	loop_timer_free(w->timer);

@@ -18,6 +18,7 @@
 #include "os/fd.h"
 #include "os/file.h"
 #include "os/log.h"
+#include "os/log_queue.h"
 #include "os/random.h"
 #include "replica/roster.h"
 #include "advertise.h"
@@ -175,6 +176,7 @@ static void run_member(struct dev *d, struct dev_member *m, int ready_fd)
 		code = member_run(&settings, d->source, d->log);
 	}
 	settings_release(&settings);
+	log_queue_flush();
 	_exit((int)code);
 }
 

@@ -20,6 +20,7 @@
 #include "net/loop.h"
 #include "net/peer/peer.h"
 #include "os/fd.h"
+#include "os/log_queue.h"
 #include "os/random.h"
 #include "replica/replica.h"
 #include "advertise.h"
@@ -164,6 +165,7 @@ static void on_failure(void *arg, const char *why)
 		   "then restart the member",
 		   "why", why);
 	trace_save(m->trace);
+	log_queue_flush();
 	_exit(EXIT_IO);
 }
 
@@ -178,6 +180,7 @@ static void on_differs(void *arg)
 	DAEMON_LOG(m->log, ERROR, "cluster",
 		   "exiting because this member's store differs from that of the majority");
 	hints_replace_member(&m->members, m->settings, m->log);
+	log_queue_flush();
 	_exit(EXIT_MALFORMED);
 }
 
@@ -205,6 +208,7 @@ static void on_lost(void *arg, uint64_t peer)
 		   "exiting because this member has lost its data directory", "reported_by",
 		   name_of(m, peer));
 	hints_replace_member(&m->members, m->settings, m->log);
+	log_queue_flush();
 	_exit(EXIT_DENIED);
 }
 
@@ -325,6 +329,7 @@ static void on_signal(void *arg)
 
 	if (m->drain_until_ms != 0) { /* second signal: do not wait for the disk */
 		trace_save(m->trace);
+		log_queue_flush();
 		_exit((int)m->code);
 	}
 	DAEMON_LOG(m->log, INFO, "daemon", "ending");
@@ -398,8 +403,10 @@ static void close_all(struct member_context *m)
 	loop_timer_free(m->watch);
 	loop_timer_free(m->drain);
 	data_setup_close(&m->data);
-	if (loop_has_background(m->loop)) /* do not wait for a stalled name lookup */
+	if (loop_has_background(m->loop)) { /* do not wait for a stalled name lookup */
+		log_queue_flush();
 		_exit((int)m->code);
+	}
 	loop_free(m->loop);
 }
 

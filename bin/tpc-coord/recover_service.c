@@ -17,6 +17,7 @@
 #include "os/clock.h"
 #include "os/fd.h"
 #include "os/log.h"
+#include "os/log_queue.h"
 #include "process/child_loop.h"
 #include "recover.h"
 
@@ -150,6 +151,7 @@ static void on_signal(void *arg)
 
 	if (s->is_stopping && s->is_running) {
 		log_error("exiting in the middle of a recovery pass, which the next start repeats");
+		log_queue_flush();
 		_exit(EXIT_RETRY); /* this is as safe as a crash */
 	}
 	s->is_stopping = true;

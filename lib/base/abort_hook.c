@@ -3,12 +3,18 @@
  */
 #include "base/abort_hook.h"
 
+#include <stdarg.h>
 #include <stddef.h>
+#include <stdio.h>
+#include <unistd.h>
+
+#include "base/limit.h"
 
 #include "base/banned.h"
 
 static void (*current_hook)(void *arg);
 static void *last_arg;
+static void (*current_writer)(const char *line);
 
 void abort_hook_set(void (*hook)(void *arg), void *arg)
 {
@@ -23,4 +29,23 @@ void abort_hook_run(void)
 	current_hook = NULL;
 	if (hook != NULL)
 		hook(last_arg);
+}
+
+void abort_set_writer(void (*writer)(const char *line))
+{
+	current_writer = writer;
+}
+
+void abort_report(const char *format, ...)
+{
+	char line[LIMIT_LOG_LINE_BYTES];
+	va_list args;
+
+	va_start(args, format);
+	(void)vsnprintf(line, sizeof(line), format, args);
+	va_end(args);
+	if (current_writer != NULL)
+		current_writer(line);
+	else
+		dprintf(STDERR_FILENO, "%s", line);
 }

@@ -4,7 +4,6 @@
  */
 #include "base/assert.h"
 
-#include <stdio.h>
 #include <unistd.h>
 
 #include "base/abort_hook.h"
@@ -14,8 +13,7 @@
 
 void assert_failed(const char *condition, const char *file, int line, const char *function)
 {
-	dprintf(STDERR_FILENO, "%s:%d: %s: assertion failed: %s\n", file, line, function,
-		condition);
+	abort_report("%s:%d: %s: assertion failed: %s\n", file, line, function, condition);
 	abort_hook_run();
 	_exit(EXIT_INTERNAL);
 }

@@ -14,6 +14,7 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
+#include "base/abort_hook.h"
 #include "base/assert.h"
 #include "base/exit.h"
 
@@ -29,8 +30,8 @@ static uint64_t test_fail_after;
 
 static _Noreturn void mem_exhausted(size_t size)
 {
-	dprintf(STDERR_FILENO, "%s: cannot allocate %zu bytes: out of memory\n",
-		program_invocation_short_name, size);
+	abort_report("%s: cannot allocate %zu bytes: out of memory\n",
+		     program_invocation_short_name, size);
 	_exit(EXIT_IO);
 }
 

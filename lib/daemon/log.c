@@ -25,6 +25,7 @@
 #include "os/clock.h"
 #include "os/fd.h"
 #include "os/log.h"
+#include "os/log_queue.h"
 #include "os/terminal.h"
 
 #include "base/banned.h"
@@ -49,6 +50,7 @@ static const struct daemon_log styles[2][2] = {
 	{ { false, false }, { false, true } },
 	{ { true, false }, { true, true } },
 };
+static const struct daemon_log *_Atomic current_style;
 
 /*
  * Return whether standard error is the stream that JOURNAL_STREAM names. The variable alone proves
@@ -71,15 +73,6 @@ static void log_library_message(const void *log, const struct log_message *m)
 	const char *words[] = { m->tool, m->text, m->hint == NULL ? NULL : "hint", m->hint, NULL };
 
 	daemon_log_line(log, m->is_error ? DAEMON_LOG_ERROR : DAEMON_LOG_WARNING, words);
-}
-
-void daemon_log_open(struct daemon_log *log, enum daemon_log_format format)
-{
-	bool is_json = format == DAEMON_LOG_JSON, is_journal = is_stderr_journal();
-
-	log->is_json = is_json;
-	log->is_journal = is_journal;
-	log_redirect(log_library_message, &styles[is_json][is_journal]);
 }
 
 static void add_printable(struct buf *b, struct span text)
@@ -160,22 +153,49 @@ static void add_start(struct buf *line, bool is_json, bool is_journal, enum daem
 			 clock_text(clock_wall_ms(), time));
 }
 
+static void add_event(struct buf *line, const struct daemon_log *log, enum daemon_log_level level,
+		      const char *const *words)
+{
+	bool is_json = log->is_json;
+
+	add_start(line, is_json, log->is_journal, level);
+	buf_addf(line, is_json ? "\"level\":\"%s\",\"area\":\"%s\",\"text\":" : "%s %s: ",
+		 levels[level].name, words[0]);
+	add_text(line, is_json, span_str(words[1]));
+	for (const char *const *at = words + 2; *at != NULL; at += 2) {
+		assert(at[1] != NULL);
+		add_field(line, is_json, at[0], at[1]);
+	}
+	buf_add_str(line, is_json ? "}\n" : "\n");
+}
+
 void daemon_log_line(const struct daemon_log *log, enum daemon_log_level level,
 		     const char *const *words)
 {
 	struct buf line = BUF_INIT(LIMIT_LOG_LINE_BYTES);
-	bool is_json = log->is_json;
 
-	add_start(&line, is_json, log->is_journal, level);
-	buf_addf(&line, is_json ? "\"level\":\"%s\",\"area\":\"%s\",\"text\":" : "%s %s: ",
-		 levels[level].name, words[0]);
-	add_text(&line, is_json, span_str(words[1]));
-	for (const char *const *at = words + 2; *at != NULL; at += 2) {
-		assert(at[1] != NULL);
-		add_field(&line, is_json, at[0], at[1]);
-	}
-	buf_add_str(&line, is_json ? "}\n" : "\n");
-	if (terminal_forward(STDERR_FILENO, buf_span(&line)) < 0)
-		buf_reset(&line); /* the error cannot be reported */
+	add_event(&line, log, level, words);
+	if (!log_queue_write(buf_span(&line), level == DAEMON_LOG_ERROR))
+		(void)!terminal_forward(STDERR_FILENO, buf_span(&line));
 	buf_release(&line);
+}
+
+static void add_drop_notice(struct buf *line, uint64_t dropped)
+{
+	char count[NUM_TEXT_BYTES];
+	const char *words[] = { "log", "lines were dropped", "count", count, NULL };
+
+	count[num_put(dropped, count)] = '\0';
+	add_event(line, current_style, DAEMON_LOG_WARNING, words);
+}
+
+void daemon_log_open(struct daemon_log *log, enum daemon_log_format format)
+{
+	bool is_json = format == DAEMON_LOG_JSON, is_journal = is_stderr_journal();
+
+	log->is_json = is_json;
+	log->is_journal = is_journal;
+	current_style = &styles[is_json][is_journal];
+	log_redirect(log_library_message, current_style);
+	log_queue_open(add_drop_notice);
 }

@@ -44,6 +44,9 @@ struct daemon_log {
  * Set the format and detect journald. From now on, log_error and log_warning (os/log.h) also write
  * this format, with the tool's name as the area and their message as the text; they keep no
  * reference to log. Call this again to change the format.
+ *
+ * This also opens os/log_queue, so that logging never waits for the reader of standard error. The
+ * process must then call log_queue_flush before _exit(2).
  */
 void daemon_log_open(struct daemon_log *log, enum daemon_log_format format);
 

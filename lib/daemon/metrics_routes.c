@@ -7,6 +7,7 @@
 #include "base/version.h"
 #include "daemon/process_metrics.h"
 #include "net/limit.h"
+#include "os/log_queue.h"
 
 #include "base/banned.h"
 
@@ -20,6 +21,9 @@ static void reply_metrics(const struct metrics_source *source, struct http_reque
 	source->write_metrics(source->arg, &w);
 	metrics_begin(&w, "build_info", METRICS_GAUGE, "Always 1; the label holds the version.");
 	metrics_sample(&w, &(struct metrics_label){ "version", HOLDFAST_VERSION }, 1, 1);
+	metrics_counter(&w, "log_dropped_lines_total",
+			"Log lines dropped because standard error was not read in time.",
+			log_queue_dropped());
 	process_metrics_write(&w);
 	if (buf_error(&body) < 0)
 		http_reply(request, 500, plain_text, SPAN_LITERAL("too many metrics\n"));

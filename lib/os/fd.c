@@ -134,6 +134,14 @@ int fd_write(int fd, struct span bytes)
 	return 0;
 }
 
+size_t fd_write_nowait(int fd, struct span bytes)
+{
+	struct iovec piece = { (char *)(uintptr_t)bytes.data, bytes.len };
+	ssize_t n = pwritev2(fd, &piece, 1, -1, RWF_NOWAIT);
+
+	return n < 0 ? 0 : (size_t)n;
+}
+
 int64_t fd_write_some(int fd, struct span bytes)
 {
 	ssize_t n;

@@ -57,6 +57,12 @@ int fd_write(int fd, struct span bytes) __attribute__((warn_unused_result));
 int64_t fd_write_some(int fd, struct span bytes) __attribute__((warn_unused_result));
 
 /*
+ * Write as much as a pipe or socket accepts now, even if the descriptor is blocking. Return the
+ * count, which is also 0 after an error or if the kernel does not support this for the descriptor.
+ */
+size_t fd_write_nowait(int fd, struct span bytes) __attribute__((warn_unused_result));
+
+/*
  * Call fsync(2). Treat a failure as permanent: the kernel may have dropped the dirty pages, so a
  * successful retry proves nothing.
  */

@@ -10,6 +10,7 @@
 #include "base/err.h"
 #include "base/exit.h"
 #include "os/log.h"
+#include "os/log_queue.h"
 
 #include "base/banned.h"
 
@@ -22,6 +23,7 @@ void random_fill(void *bytes, size_t size)
 		if (n < 0 && errno != EINTR) {
 			err_set_errno(&err, -errno);
 			log_error("cannot read random bytes: %s", err.text);
+			log_queue_flush();
 			_exit(EXIT_IO);
 		}
 		done += n < 0 ? 0 : (size_t)n;

@@ -26,6 +26,7 @@
 #include "coordinator/participant/participant.h"
 #include "core/txn/hook_output.h"
 #include "os/fd.h"
+#include "os/log_queue.h"
 #include "process/tool_path.h"
 
 #include "base/banned.h"
@@ -168,7 +169,8 @@ static void forward_output(struct hook_call *c)
 {
 	if (c->call == NULL || c->asks_status)
 		return;
-	(void)!fd_write(STDERR_FILENO, buf_span(&c->output)); /* a failure cannot be reported */
+	if (!log_queue_write(buf_span(&c->output), false))
+		(void)!fd_write(STDERR_FILENO, buf_span(&c->output)); /* nowhere to report it */
 	buf_reset(&c->output);
 }
 
