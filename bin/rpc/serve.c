@@ -334,7 +334,7 @@ static void create_modules(struct serve_context *s, const struct serve_config *c
 	struct rpc_server *server = &s->server;
 
 	server->audit = audit_new(&s->log, server->loop);
-	server->call_log = call_log_new(&s->log, server->audit);
+	server->call_log = call_log_new(&s->log, server->audit, server->loop);
 	server->metrics = (struct metrics_source){ .tool = "rpc",
 						   .write_metrics = write_metrics,
 						   .why_not_ready = why_not_ready,

@@ -40,6 +40,10 @@ struct method_counts {
 struct call_log {
 	const struct daemon_log *log;
 	struct audit *audit;
+	struct loop *loop;
+	struct loop_timer *period_end;
+	bool is_in_period;
+	uint64_t unstarted[OUTCOMES]; /* calls in this period that started no command */
 	struct map labels; /* label -> index in counts */
 	struct method_counts *counts;
 };
@@ -67,6 +71,34 @@ static struct method_counts *find_counts(struct call_log *l, struct span label)
 static struct method_counts *counts_of(struct call_log *l, const struct call_record *call)
 {
 	return find_counts(l, call->is_known ? call->method : SPAN_LITERAL("(unknown)"));
+}
+
+static void end_period(void *arg)
+{
+	struct call_log *l = arg;
+	char count[NUM_TEXT_BYTES];
+
+	for (size_t outcome = 0; outcome < OUTCOMES; outcome++) {
+		if (l->unstarted[outcome] > CALL_LOG_UNSTARTED_MAX) {
+			count[num_put(l->unstarted[outcome] - CALL_LOG_UNSTARTED_MAX, count)] =
+				'\0';
+			DAEMON_LOG(l->log, WARNING, "call", "not logged", "outcome",
+				   outcome_names[outcome], "suppressed", count);
+		}
+		l->unstarted[outcome] = 0;
+	}
+	l->is_in_period = false;
+}
+
+/* Count a call against the budget of its outcome, and return whether to log it. */
+static bool admit_line(struct call_log *l, const struct call_record *call, enum outcome outcome)
+{
+	if (call->has_started)
+		return true;
+	if (!l->is_in_period)
+		loop_timer_set(l->period_end, loop_now_ms(l->loop) + AUDIT_PERIOD_MS);
+	l->is_in_period = true;
+	return ++l->unstarted[outcome] <= CALL_LOG_UNSTARTED_MAX;
 }
 
 static void write_line(const struct call_log *l, const struct call_record *call,
@@ -139,12 +171,14 @@ static enum outcome judge_refusal(enum call_refusal why)
 	return ERROR;
 }
 
-struct call_log *call_log_new(const struct daemon_log *log, struct audit *audit)
+struct call_log *call_log_new(const struct daemon_log *log, struct audit *audit, struct loop *loop)
 {
 	struct call_log *l = mem_zalloc(1, sizeof(*l));
 
 	l->log = log;
 	l->audit = audit;
+	l->loop = loop;
+	l->period_end = loop_timer_new(loop, end_period, l);
 	map_init(&l->labels, 0); /* no seed: clients cannot choose the keys */
 	call_log_add_method(l, "(unknown)");
 	return l;
@@ -154,6 +188,8 @@ void call_log_free(struct call_log *l)
 {
 	if (l == NULL)
 		return;
+	end_period(l);
+	loop_timer_free(l->period_end);
 	map_release(&l->labels);
 	mem_free(l->counts);
 	mem_free(l);
@@ -172,7 +208,8 @@ void call_log_end(struct call_log *l, const struct call_record *call, const stru
 
 	counts->calls[verdict.outcome]++;
 	metrics_observe(&counts->durations, duration_us);
-	write_line(l, call, &verdict, duration_us);
+	if (admit_line(l, call, verdict.outcome))
+		write_line(l, call, &verdict, duration_us);
 }
 
 void call_log_refusal(struct call_log *l, const struct call_record *call,
@@ -190,7 +227,8 @@ void call_log_refusal(struct call_log *l, const struct call_record *call,
 			verdict.reason = "canceled before it could start";
 	}
 	counts_of(l, call)->calls[verdict.outcome]++;
-	write_line(l, call, &verdict, clock_now_us() - call->began_us);
+	if (admit_line(l, call, verdict.outcome))
+		write_line(l, call, &verdict, clock_now_us() - call->began_us);
 	if (verdict.outcome == DENIED)
 		audit_refusal(l->audit, &(struct audit_event){ .what = "call denied",
 							       .address = caller->address.size > 0

@@ -96,6 +96,7 @@ static struct call_record record_of(const struct command *c)
 	return (struct call_record){ .caller = &c->caller,
 				     .method = span_str(c->method->name),
 				     .is_known = true,
+				     .has_started = c->task != NULL,
 				     .is_canceled = c->is_stopped,
 				     .began_us = c->began_us };
 }

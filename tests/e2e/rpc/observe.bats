@@ -117,3 +117,16 @@ logged_calls()
 	[ "$(wc -l <labels)" = 501 ]
 	grep -qF 'method="(other)"' labels
 }
+
+@test "log: refused calls are rate-limited and counted, and calls that run are not" {
+	serve -N 4 --queue 200 --per-peer 200 -m a=true
+	post "$(jq -nc '[range(1000) | {jsonrpc: "2.0", method: "a", params: ["x"], id: .}]')" >/dev/null
+	post "$(jq -nc '[range(110) | {jsonrpc: "2.0", method: "a", id: .}]')" >/dev/null
+	kill "$served"
+	wait "$served"
+	[ "$(grep -c 'call: finished.*outcome=ok' log)" = 110 ]
+	logged=$(grep -c 'call: finished.*outcome=denied' log)
+	suppressed=$(sed -n 's/.*call: not logged outcome=denied suppressed=//p' log)
+	[ "$logged" = 100 ]
+	[ "$suppressed" = 900 ]
+}
