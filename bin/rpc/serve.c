@@ -201,6 +201,7 @@ static int adopt(struct serve_context *s, const struct serve_config *c, struct m
 	methods_refresh(&s->server.methods);
 	for (const struct method *m = s->server.methods.first; m != NULL; m = m->next)
 		call_log_add_method(s->server.call_log, m->name);
+	acceptor_set_insecure(s->acceptor, c->is_insecure);
 	executor_set_limits(s->server.executor, &c->limits);
 	s->origins = c->origins;
 	return 0;
@@ -353,8 +354,8 @@ static void create_modules(struct serve_context *s, const struct serve_config *c
 								.tls_failure_arg = server->audit,
 								.forget_peer = mem_free,
 								.origins = &s->origins });
-	s->acceptor = acceptor_new(&(struct acceptor_config){
-		.server = server, .http = s->http, .tls = s->tls, .is_insecure = c->is_insecure });
+	s->acceptor = acceptor_new(
+		&(struct acceptor_config){ .server = server, .http = s->http, .tls = s->tls });
 }
 
 static int open_server(struct serve_context *s, struct serve_resources *loaded, struct err *err)

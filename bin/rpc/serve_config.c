@@ -45,7 +45,7 @@ const struct opt serve_options[] = {
 	TLS_OPTIONS(offsetof(struct serve_config, tls)),
 	TLS_CLIENT_AUTH_OPTION(offsetof(struct serve_config, client_auth)),
 	{ .name = "insecure", .kind = OPT_FLAG, .value = 1,
-	  .offset = offsetof(struct serve_config, is_insecure),
+	  .offset = offsetof(struct serve_config, is_insecure), .is_reloadable = true,
 	  .help = "accept TCP clients without authentication" },
 	{ .name = "allow-origin", .kind = OPT_TEXTS, .argument = "ORIGIN",
 	  .offset = offsetof(struct serve_config, origins), .is_reloadable = true,

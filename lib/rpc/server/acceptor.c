@@ -155,7 +155,7 @@ static const char *refusal_text(const struct pending_connection *p)
 		return "the client certificate must have exactly one valid common name";
 	if (a->authenticator.has_key)
 		return "the server requires authentication with --key-file";
-	if (a->config.is_insecure)
+	if (a->authenticator.is_insecure)
 		return "the server requires TLS; use --tls or --tls-ca";
 	return "the server requires TLS and a client certificate; use --tls-ca and --tls-cert";
 }
@@ -406,10 +406,10 @@ struct acceptor *acceptor_new(const struct acceptor_config *config)
 	struct rlimit files;
 
 	a->config = *config;
-	a->authenticator = (struct authenticator){ .server = config->server,
-						   .has_key = config->tls != NULL &&
-							      tls_credentials_are_keys(config->tls),
-						   .is_insecure = config->is_insecure };
+	a->authenticator =
+		(struct authenticator){ .server = config->server,
+					.has_key = config->tls != NULL &&
+						   tls_credentials_are_keys(config->tls) };
 	a->unadmitted_max = UNADMITTED_MAX;
 	if (getrlimit(RLIMIT_NOFILE, &files) == 0 && files.rlim_cur / 4 < UNADMITTED_MAX)
 		a->unadmitted_max = files.rlim_cur / 4;
@@ -418,6 +418,11 @@ struct acceptor *acceptor_new(const struct acceptor_config *config)
 	a->timer = loop_timer_new(a->loop, on_time, a);
 	loop_timer_set(a->timer, loop_now_ms(a->loop) + 1000);
 	return a;
+}
+
+void acceptor_set_insecure(struct acceptor *a, bool is_insecure)
+{
+	a->authenticator.is_insecure = is_insecure;
 }
 
 int acceptor_set_public(struct acceptor *a, bool is_public, struct err *err)

@@ -17,7 +17,6 @@ struct acceptor_config {
 	struct rpc_server *server;
 	struct http_server *http;
 	struct tls_credentials *tls; /* required of all TCP clients; NULL: they use plain text */
-	bool is_insecure; /* admit TCP clients that present no credential */
 };
 
 /* Create an acceptor with no addresses. The objects that config points to must outlive it. */
@@ -33,6 +32,9 @@ int acceptor_check_address(const char *address, struct err *err)
  */
 int acceptor_listen(struct acceptor *a, const char *address, struct buf *bound, struct err *err)
 	__attribute__((warn_unused_result));
+
+/* Set whether to admit TCP clients that present no credential. By default they are refused. */
+void acceptor_set_insecure(struct acceptor *a, bool is_insecure);
 
 /*
  * Let all local users connect to the Unix sockets, or only the server's user, which is the default.

@@ -127,7 +127,7 @@ connection_count()
 	done <<-END
 		absent|key-file = absent
 		requires --key-file|
-		requires --key-file|insecure = yes
+		requires a restart|insecure = yes
 		requires a restart|tls-cert = server.pem|tls-key = server.key|tls-ca = ca.pem
 	END
 	run -77 rpc call --no-input "$server" say
@@ -226,4 +226,24 @@ connection_count()
 	log_has 'reload failed.*cannot change the mode of socket'
 	[ "$(stat -c %a moved)" = 600 ]
 	rpc call --no-input "$server" a
+}
+
+@test "reload: anonymous clients can be locked out, and admitted again" {
+	make_ca ca
+	make_certificate ca server server
+	make_certificate ca alice alice
+	common=('method = a=echo a' 'tls-cert = server.pem' 'tls-key = server.key' 'tls-ca = ca.pem')
+	configure "${common[@]}" 'insecure = yes' 'tls-client-auth = optional'
+	serve_from_file
+	open_session --tls-ca ca.pem
+	[ "$(ask a)" = '0 a' ]
+	configure "${common[@]}"
+	reload
+	run -1 grep -E 'reload failed|restart required' log
+	[[ $(ask a) == [1-9]* ]]
+	run -77 rpc call --no-input --tls-ca ca.pem "$server" a
+	rpc call --no-input --tls-ca ca.pem --tls-cert alice.pem --tls-key alice.key "$server" a
+	configure "${common[@]}" 'insecure = yes' 'tls-client-auth = optional'
+	reload
+	rpc call --no-input --tls-ca ca.pem "$server" a
 }
