@@ -198,6 +198,21 @@ static void adopt_tls(struct watch_context *w, struct watch_tls fresh, bool allo
 	tls_credentials_free(old);
 }
 
+/* A CA alone is valid, because webhooks and canaries use it, but it does not protect --http. */
+static void warn_if_unprotected(const struct watch_config *c, bool had_tls)
+{
+	if (c->http == NULL || c->tls.cert != NULL)
+		return;
+	if (c->tls.ca != NULL && c->client_auth != TLS_CLIENT_AUTH_NONE)
+		log_warning(
+			"--http serves any client in plain text, because --tls-ca does not apply "
+			"to it without --tls-cert; hint: add --tls-cert, or confirm this with "
+			"--tls-client-auth none");
+	else if (had_tls)
+		log_warning("--http now serves any client in plain text, because --tls-cert was "
+			    "removed");
+}
+
 static int reload(void *arg, const void *values, struct err *err)
 {
 	struct watch_context *w = arg;
@@ -216,6 +231,7 @@ static int reload(void *arg, const void *values, struct err *err)
 		tls_credentials_free(tls.server);
 		return r;
 	}
+	warn_if_unprotected(&c, w->tls.server != NULL);
 	adopt_tls(w, tls, c.allows_plaintext != 0);
 	subject_table_set_times(w->subjects, c.half_life_ms, c.repeat_ms);
 	dispatch_adopt(w->dispatch, &c.dispatch);
@@ -385,6 +401,7 @@ static enum exit_code watch(struct daemon_settings *settings, const struct watch
 	if (r < 0) {
 		w.code = daemon_fail(daemon_settings_locate(settings, r, &err), &err);
 	} else {
+		warn_if_unprotected(c, false);
 		daemon_run(&(struct daemon_config){ .loop = w.loop,
 						    .on_shutdown = on_signal,
 						    .arg = &w,
@@ -434,6 +451,8 @@ static enum exit_code check(const struct daemon_settings *settings, const struct
 		r = check_http(c->http, &err);
 	if (r == 0)
 		r = metrics_server_check(c->daemon.metrics, &err);
+	if (r == 0)
+		warn_if_unprotected(c, false);
 	return r < 0 ? daemon_fail(daemon_settings_locate(settings, r, &err), &err) : EXIT_YES;
 }
 
