@@ -2,7 +2,8 @@
  * The listener for --metrics, which serves only the routes of daemon/metrics_routes.h.
  *
  * The listener uses plain HTTP and does not authenticate its clients, so it keeps few connections.
- * A new connection evicts an old one, which keeps idle clients from locking out a scraper.
+ * A new connection evicts an old one from the address with the most connections, which keeps other
+ * clients from locking out a scraper or a probe.
  */
 #ifndef DAEMON_METRICS_SERVER_H
 #define DAEMON_METRICS_SERVER_H

@@ -39,6 +39,7 @@ struct http_server {
 	struct http_connection *oldest, *newest; /* idle, or with an incomplete request */
 	struct http_budget budget;
 	size_t alive_count;
+	size_t local_count; /* of those, the connections without a source */
 	bool has_waiting;
 	bool requires_tls;
 	struct loop_timer *sweep, *later;
@@ -211,6 +212,7 @@ static void on_closed(struct http_connection *c)
 
 	LIST_UNLINK(c);
 	s->alive_count--;
+	s->local_count -= c->source == NULL;
 	c->next = s->closed;
 	s->closed = c;
 	loop_timer_set(s->later, loop_now_ms(s->config.loop));
@@ -317,18 +319,44 @@ static struct http_connection *find_over_share(const struct http_server *s,
 	return found;
 }
 
-/*
- * Return the oldest connection whose latest request was anonymous, in any state. Shares per address
- * do not stop a local user, a peer with many addresses, or one that reads no responses.
- */
-static struct http_connection *find_anonymous(const struct http_server *s)
+/* Return the number of connections from the address of c. All local clients count as one. */
+static size_t share_of(const struct http_server *s, const struct http_connection *c)
 {
-	struct http_connection *found = NULL;
+	if (c == NULL)
+		return 0;
+	return c->source == NULL ? s->local_count : c->source->connections;
+}
 
-	for (struct http_connection *c = s->alive; c != NULL; c = c->next)
-		if (c->request.is_anonymous)
-			found = c;
-	return found;
+/* Return the longest idle connection of an address, or NULL. */
+static struct http_connection *find_idle_of(const struct http_server *s,
+					    const struct http_source *source)
+{
+	struct http_connection *c = s->oldest;
+
+	while (c != NULL && (!is_idle(c) || c->source != source))
+		c = c->newer;
+	return c;
+}
+
+/*
+ * Return a connection that is idle or whose latest request was anonymous, from the address with the
+ * most connections. Anonymous ones qualify in any state, because shares per address do not stop a
+ * local user, a peer with many addresses, or one that reads no responses.
+ */
+static struct http_connection *find_expendable(const struct http_server *s)
+{
+	struct http_connection *idle = NULL, *anonymous = NULL;
+
+	for (struct http_connection *c = s->oldest; c != NULL; c = c->newer) {
+		if (is_idle(c) && share_of(s, c) > share_of(s, idle))
+			idle = c;
+		if (2 * share_of(s, idle) >= s->alive_count)
+			return idle; /* no address can have more */
+	}
+	for (struct http_connection *c = s->alive; c != NULL; c = c->next) /* newest first */
+		if (c->request.is_anonymous && share_of(s, c) >= share_of(s, anonymous))
+			anonymous = c;
+	return share_of(s, anonymous) > share_of(s, idle) ? anonymous : idle;
 }
 
 static void report_full(const struct http_server *s, const struct http_connection *c,
@@ -349,14 +377,11 @@ static bool make_room(struct http_server *s, const struct http_connection *newco
 	const struct http_source *source = newcomer->source;
 	bool is_source_limit =
 		source != NULL && source->connections > (s->config.connections_max + 1) / 2;
-	struct http_connection *c = s->oldest;
+	struct http_connection *c;
 
 	if (s->alive_count < s->config.connections_max && !is_source_limit)
 		return true;
-	while (c != NULL && (!is_idle(c) || (is_source_limit && c->source != source)))
-		c = c->newer;
-	if (c == NULL && !is_source_limit)
-		c = find_anonymous(s);
+	c = is_source_limit ? find_idle_of(s, source) : find_expendable(s);
 	if (c == NULL && !is_source_limit)
 		c = find_over_share(s, source);
 	report_full(s, c == NULL ? newcomer : c, c != NULL);
@@ -385,6 +410,7 @@ void http_server_adopt(struct http_server *s, struct stream *stream, const struc
 	http_connection_open(c, stream);
 	LIST_PUSH(&s->alive, c);
 	s->alive_count++;
+	s->local_count += c->source == NULL;
 	on_idle(c);
 }
 

@@ -99,8 +99,8 @@ struct http_server_config {
 	 * The connection limit; 0: http_default_connections_max. At the limit, a new connection
 	 * evicts the first of these that exists, or else gets status 503:
 	 *
-	 * - the longest idle connection that is unused or has been idle for a second
-	 * - the oldest connection whose latest request is_anonymous
+	 * - a connection that is unused, has been idle for a second, or whose latest request
+	 *   is_anonymous; the address with the most connections loses its oldest, idle ones first
 	 * - a connection between requests, from an address with more connections than the new one's
 	 *
 	 * One remote address may use half of the limit, and then evicts only its own idle

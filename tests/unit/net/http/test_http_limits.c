@@ -151,6 +151,44 @@ static void test_http_limits__two_active_addresses_cannot_hold_every_connection(
 	buf_release(&events);
 }
 
+/* Give the server a connection that has sent nothing, and return the client's end. */
+static int adopt_silent(struct world *w, const char *from)
+{
+	struct address address;
+	int fds[2];
+
+	assert_true(address_parse(span_str(from), &address));
+	assert_int_equal(socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK, 0, fds), 0);
+	http_server_adopt(w->server, stream_new(w->loop, fds[0], NULL, NULL), &address, NULL);
+	return fds[1];
+}
+
+static void expect_probe_survives(const char *probe, const char *first, const char *second)
+{
+	struct buf events = BUF_INIT(4096);
+	struct world w;
+	int fds[30];
+
+	world_open(&w, &(struct http_server_config){
+			       .connections_max = 8, .on_full = note_full, .full_arg = &events });
+	for (size_t i = 0; i < 30; i++)
+		fds[i] = adopt_silent(&w, i == 0 ? probe : i % 2 == 0 ? first : second);
+	assert_int_equal(http_server_connections(w.server), 8);
+	assert_null(strstr(events.data, probe));
+	for (size_t i = 0; i < 30; i++)
+		close(fds[i]);
+	world_close(&w);
+	buf_release(&events);
+}
+
+static void test_http_limits__the_address_with_the_most_connections_is_evicted(void **state)
+{
+	(void)state;
+	expect_probe_survives("192.0.2.9:1", "127.0.0.1:1", "127.0.0.2:1");
+	expect_probe_survives("192.0.2.9:1", "192.0.2.1:1", "192.0.2.2:1");
+	expect_probe_survives("127.0.0.1:1", "192.0.2.1:1", "192.0.2.2:1");
+}
+
 enum {
 	BODIES = 60,
 	BODY_BYTES = 3000000,
