@@ -130,3 +130,19 @@ logged_calls()
 	[ "$logged" = 100 ]
 	[ "$suppressed" = 900 ]
 }
+
+@test "log: a stalled reader does not stop the server, and later receives the lines in order" {
+	mkfifo pipe
+	exec {stalled}<>pipe
+	run -1 dd if=<(yes '') of=pipe bs=1k oflag=nonblock # fills the pipe
+	rpc serve --insecure -l "$server" -m a=true -m b=true 2>pipe 3>&- 4>&- &
+	pids+=("$!")
+	wait_until 30 curl -sf -m 5 "http://$server/livez"
+	rpc call --no-input -t 30s "$server" a
+	rpc call --no-input -t 30s "$server" b
+	curl -sf "http://$server/metrics" | grep -x 'rpc_log_dropped_lines_total 0'
+	cat <&"$stalled" >log 3>&- 4>&- &
+	pids+=("$!")
+	log_has method=b
+	[ "$(grep -oE 'listening|method=.' log | xargs)" = 'listening method=a method=b' ]
+}

@@ -8,6 +8,7 @@
 
 #include "base/limit.h"
 #include "os/log.h"
+#include "os/log_queue.h"
 #include "unit/unit.h"
 
 static void say_text(void *arg)
@@ -205,4 +206,33 @@ static void test_daemon_log__threads_write_whole_lines_while_the_format_changes(
 		count +=
 			span_equal(line, json) || span_equal(line, SPAN_LITERAL("<4>warning t: x"));
 	assert_int_equal(count, 2 * THREAD_LINES);
+}
+
+/* Overflow the queue behind an unread pipe, and then copy the notice to the real standard error. */
+static void say_too_much(void *arg)
+{
+	int ends[2], saved = dup(STDERR_FILENO);
+	char line[LIMIT_LOG_LINE_BYTES];
+	struct daemon_log log;
+	FILE *reader;
+
+	alarm(60);
+	assert_int_equal(pipe(ends), 0);
+	dup2(ends[1], STDERR_FILENO);
+	daemon_log_open(&log, DAEMON_LOG_JSON);
+	while (log_queue_dropped() < 3)
+		DAEMON_LOG(&log, INFO, "disk", "slow", "file", arg);
+	reader = fdopen(ends[0], "r");
+	while (fgets(line, sizeof(line), reader) != NULL && strstr(line, "slow") != NULL)
+		;
+	dprintf(saved, "%s", line);
+	fclose(reader);
+}
+
+static void test_daemon_log__dropped_lines_are_reported_in_the_current_format(void **state)
+{
+	(void)state;
+	expect_line(say_too_much, "a", 33,
+		    "\",\"level\":\"warning\",\"area\":\"log\",\"text\":\"lines were dropped\","
+		    "\"count\":\"3\"}\n");
 }
