@@ -120,10 +120,9 @@ logged_calls()
 
 @test "log: refused calls are rate-limited and counted, and calls that run are not" {
 	serve -N 4 --queue 200 --per-peer 200 -m a=true
-	post "$(jq -nc '[range(1000) | {jsonrpc: "2.0", method: "a", params: ["x"], id: .}]')" >/dev/null
-	post "$(jq -nc '[range(110) | {jsonrpc: "2.0", method: "a", id: .}]')" >/dev/null
-	kill "$served"
-	wait "$served"
+	post "$(jq -nc '[range(1000) | {jsonrpc: "2.0", method: "a", params: ["x"], id: .}]')"
+	post "$(jq -nc '[range(110) | {jsonrpc: "2.0", method: "a", id: .}]')"
+	stop_server
 	[ "$(grep -c 'call: finished.*outcome=ok' log)" = 110 ]
 	logged=$(grep -c 'call: finished.*outcome=denied' log)
 	suppressed=$(sed -n 's/.*call: not logged outcome=denied suppressed=//p' log)

@@ -232,7 +232,7 @@ connection_count()
 	make_ca ca
 	make_certificate ca server server
 	make_certificate ca alice alice
-	common=('method = a=echo a' 'tls-cert = server.pem' 'tls-key = server.key' 'tls-ca = ca.pem')
+	common=('method = a=echo a' tls-cert=server.pem tls-key=server.key tls-ca=ca.pem)
 	configure "${common[@]}" 'insecure = yes' 'tls-client-auth = optional'
 	serve_from_file
 	open_session --tls-ca ca.pem
