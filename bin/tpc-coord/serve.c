@@ -2,7 +2,9 @@
  * tpc-coord serve: the coordinator for interactive transactions.
  */
 #include "base/mem.h"
+#include "base/version.h"
 #include "client/open/store_open.h"
+#include "collections/map.h"
 #include "coordinator/log/log_directory.h"
 #include "coordinator/recovery/orphan_sweep.h"
 #include "daemon/metrics_server.h"
@@ -12,6 +14,7 @@
 #include "os/log.h"
 #include "process/child_loop.h"
 #include "service.h"
+#include "store_health.h"
 #include "verbs.h"
 
 #include "base/banned.h"
@@ -56,6 +59,8 @@ struct serve_context {
 	struct session *session;
 	const struct coordinator *coordinator;
 	struct service *service;
+	struct store_health *store_health;
+	struct map recovered; /* IDs of the restored transactions that have been logged */
 	struct metrics_server *metrics_server; /* NULL without --metrics */
 	struct tls_expiry expiry;
 	struct recovery_metrics metrics; /* only the passes; write_metrics computes the rest */
@@ -101,8 +106,11 @@ static void start_sweep(void *arg)
 
 static void on_change(void *arg, struct transaction *t)
 {
-	const struct serve_context *s = arg;
+	struct serve_context *s = arg;
 
+	if (transaction_is_ended(t) && map_add(&s->recovered, span_str(transaction_id(t)), 0))
+		DAEMON_LOG(&s->log, INFO, "transaction", "recovered", "gid", transaction_gid(t),
+			   "outcome", transaction_outcome_names[transaction_outcome(t)]);
 	if (s->service != NULL)
 		service_notify(s->service, t);
 }
@@ -127,6 +135,7 @@ static void write_metrics(void *arg, struct metrics_writer *w)
 	metrics_gauge(w, "log_failed", "Whether the log is unusable for new transactions.",
 		      decision_log_error(s->coordinator->log) < 0 ||
 			      decision_log_is_stale(s->coordinator->log));
+	store_health_write_metrics(s->store_health, w);
 	common_write_metrics(&m, w);
 	metrics_tls_expiry(w, s->expiry);
 	audit_write_metrics(s->audit, w);
@@ -141,7 +150,9 @@ static const char *why_not_ready(void *arg)
 		return "shutting down";
 	if (decision_log_error(s->coordinator->log) < 0)
 		return "cannot write the log";
-	return decision_log_is_stale(s->coordinator->log) ? "the log is an old copy" : NULL;
+	if (decision_log_is_stale(s->coordinator->log))
+		return "the log is an old copy";
+	return store_health_why_not_ready(s->store_health);
 }
 
 /* --- Start-up, reload and shutdown. */
@@ -170,6 +181,7 @@ static int reload(void *arg, const void *values, struct err *err)
 	if (r < 0)
 		return r;
 	session_reload(s->session, &session);
+	store_health_reload(s->store_health, c->every_ms);
 	if (s->swept_ms != 0)
 		loop_timer_set(s->next_sweep, s->swept_ms + c->every_ms);
 	return 0;
@@ -198,7 +210,7 @@ static enum exit_code open_listeners(struct serve_context *s, const struct serve
 	struct err err;
 	int r;
 
-	s->service = service_new(s->session, path, s->audit, &err);
+	s->service = service_new(s->session, path, &s->log, s->audit, &err);
 	mem_free(path);
 	if (s->service == NULL) {
 		log_error("%s", err.text);
@@ -219,6 +231,7 @@ static enum exit_code serve(struct serve_context *s, const struct serve_config *
 	if (code != EXIT_YES)
 		return code;
 	child_loop_hide_inherited_fds();
+	map_init(&s->recovered, 0); /* no seed: the keys come from the log */
 	s->coordinator = session_coordinator(s->session);
 	s->loop = s->coordinator->loop;
 	s->audit = audit_new(&s->log, s->loop);
@@ -226,6 +239,10 @@ static enum exit_code serve(struct serve_context *s, const struct serve_config *
 	if (code == EXIT_YES) {
 		s->next_sweep = loop_timer_new(s->loop, start_sweep, s);
 		start_sweep(s);
+		s->store_health = store_health_new(s->coordinator, &s->log, c->every_ms);
+		DAEMON_LOG(&s->log, INFO, "daemon", "ready", "log", s->coordinator->log_dir,
+			   "store", c->store == NULL ? "none" : c->store, "version",
+			   HOLDFAST_VERSION);
 		daemon_run(&(struct daemon_config){ .loop = s->loop,
 						    .on_shutdown = on_signal,
 						    .arg = s,
@@ -238,12 +255,14 @@ static enum exit_code serve(struct serve_context *s, const struct serve_config *
 		(void)loop_run(s->loop);
 	}
 	metrics_server_free(s->metrics_server);
+	store_health_free(s->store_health);
 	session_stop(s->session);
 	orphan_sweep_free(s->sweep);
 	loop_timer_free(s->next_sweep);
 	service_free(s->service);
 	audit_free(s->audit);
 	session_close(s->session);
+	map_release(&s->recovered);
 	return code;
 }
 

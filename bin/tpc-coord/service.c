@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "base/mem.h"
+#include "base/num.h"
 #include "codec/hash/xxh.h"
 #include "codec/wire_buf.h"
 #include "collections/tree.h"
@@ -32,6 +33,9 @@ struct served_transaction {
 	struct transaction *transaction;
 	size_t waiters;
 	uint64_t started_us;
+	char begun_by[CONTROL_IDENTITY_BYTES];
+	char ended_by[CONTROL_IDENTITY_BYTES]; /* who asked for the outcome; "": no client */
+	enum transaction_outcome logged; /* the outcome in the latest log line */
 };
 
 struct request {
@@ -55,6 +59,7 @@ struct service {
 	struct tree transactions; /* by gid: struct served_transaction */
 	struct loop_timer *end;
 	bool is_stopping;
+	const struct daemon_log *log;
 	struct audit *audit;
 	uint64_t outcomes[TRANSACTION_UNKNOWN + 1]; /* of finished transactions */
 	struct metrics_histogram durations;
@@ -177,10 +182,38 @@ static void advance_request(struct request *req)
 		limit_wait(req, t);
 }
 
+/* Log the decision without waiting for the participants, and again if the outcome turns mixed. */
+static void log_outcome(struct served_transaction *t)
+{
+	enum transaction_outcome outcome = transaction_outcome(t->transaction);
+	bool is_clean = outcome == TRANSACTION_COMMITTED || outcome == TRANSACTION_ABORTED;
+	char duration[NUM_TEXT_BYTES];
+	const char *const words[] = {
+		/* clang-format off */
+		"transaction", "decided",
+		"gid", t->gid,
+		"outcome", transaction_outcome_names[outcome],
+		"begun_by", t->begun_by,
+		"ended_by", t->ended_by[0] == '\0' ? "server" : t->ended_by,
+		"duration_ms", duration,
+		outcome == TRANSACTION_ABORTED ? "reason" : NULL,
+		transaction_abort_reason(t->transaction),
+		NULL
+		/* clang-format on */
+	};
+
+	if (outcome == t->logged)
+		return;
+	t->logged = outcome;
+	duration[num_put((clock_now_us() - t->started_us) / 1000, duration)] = '\0';
+	daemon_log_line(t->owner->log, is_clean ? DAEMON_LOG_INFO : DAEMON_LOG_WARNING, words);
+}
+
 static void drop_if_finished(struct served_transaction *t)
 {
 	struct service *s = t->owner;
 
+	log_outcome(t);
 	if (!transaction_is_ended(t->transaction) || t->waiters > 0)
 		return;
 	s->outcomes[transaction_outcome(t->transaction)]++;
@@ -204,6 +237,7 @@ static void on_change(void *arg, struct transaction *t)
 {
 	struct served_transaction *served = arg;
 
+	log_outcome(served); /* before a client can learn it */
 	service_notify(served->owner, t);
 	drop_if_finished(served);
 }
@@ -241,6 +275,7 @@ static void begin(struct request *req)
 					      &plan.parts[i].work, &arena, &err);
 	t->owner = s;
 	t->started_us = clock_now_us();
+	control_identity(req->connection, t->begun_by);
 	t->gid = mem_copy(req->message.gid.data, req->message.gid.len);
 	options.gid = t->gid;
 	if (r == 0)
@@ -426,6 +461,14 @@ static void forget(struct request *req, const struct txn_entry *known, struct tr
 
 /* --- Dispatch. */
 
+/* Record the first client that asks for a commit or an abort, or the operator who resolves. */
+static void note_requester(const struct request *req, struct served_transaction *t)
+{
+	if (req->message.kind == TXN_REQUEST_RESOLVE ||
+	    (!transaction_is_aborting(t->transaction) && t->ended_by[0] == '\0'))
+		control_identity(req->connection, t->ended_by);
+}
+
 static void join_served(struct request *req, struct served_transaction *t)
 {
 	struct err err;
@@ -439,6 +482,8 @@ static void join_served(struct request *req, struct served_transaction *t)
 	}
 	if (req->message.kind == TXN_REQUEST_RESOLVE && !resolve(req, t->transaction))
 		return;
+	if (req->message.kind > TXN_REQUEST_EXEC && t->logged == TRANSACTION_OPEN)
+		note_requester(req, t);
 	req->served = t;
 	t->waiters++;
 	if (req->message.kind == TXN_REQUEST_COMMIT)
@@ -516,8 +561,8 @@ static void on_request(void *arg, struct control_connection *c, struct span byte
 		start(req);
 }
 
-struct service *service_new(struct session *session, const char *path, struct audit *audit,
-			    struct err *err)
+struct service *service_new(struct session *session, const char *path, const struct daemon_log *log,
+			    struct audit *audit, struct err *err)
 {
 	struct service *s = mem_zalloc(1, sizeof(*s));
 	const struct control_server_config config = { .loop = session_coordinator(session)->loop,
@@ -529,6 +574,7 @@ struct service *service_new(struct session *session, const char *path, struct au
 						      .arg = s };
 
 	s->session = session;
+	s->log = log;
 	s->audit = audit;
 	s->loop = config.loop;
 	tree_init(&s->transactions);

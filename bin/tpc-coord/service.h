@@ -3,7 +3,7 @@
  * commit or abort it in separate requests. All transactions share the log and the connections of
  * one session.
  *
- *	service = service_new(session, path, audit, &err);
+ *	service = service_new(session, path, log, audit, &err);
  *	...run the loop...
  *	service_stop(service, on_end, arg);	// aborts undecided transactions
  */
@@ -17,11 +17,12 @@
 struct service;
 
 /*
- * Listen at `path` for this user and root only. audit is borrowed, and records resolve and forget
- * requests and overload. On failure, set err and return NULL.
+ * Listen at `path` for this user and root only. log receives the outcome of each transaction, and
+ * audit records resolve and forget requests and overload; both are borrowed. On failure, set err
+ * and return NULL.
  */
-struct service *service_new(struct session *session, const char *path, struct audit *audit,
-			    struct err *err);
+struct service *service_new(struct session *session, const char *path, const struct daemon_log *log,
+			    struct audit *audit, struct err *err);
 
 /* Return the in-doubt transactions among those that clients have begun. */
 struct backlog service_backlog(const struct service *s);

@@ -48,6 +48,22 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} cannot use its decision log."
           description: "No transaction can commit. See DAMAGED LOGS in tpc-coord-recover(1)."
+      - alert: TpcCoordStoreFailed
+        expr: tpc_coord_store_failed == 1
+        for: 2m
+        labels:
+          severity: critical
+        annotations:
+          summary: "{{ $labels.instance }} cannot use its store."
+          description: "No transaction can commit. The log of the daemon gives the reason."
+      - alert: TpcCoordStoreErrors
+        expr: increase(tpc_coord_store_errors_total[5m]) > 0
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Some requests of {{ $labels.instance }} to its store keep failing."
+          description: "Transactions are aborted or delayed. The log of the daemon gives the reason."
       - alert: TpcCoordSlowDisk
         expr: histogram_quantile(0.99, rate(tpc_coord_log_fsync_duration_seconds_bucket[5m])) > 0.5
         for: 10m

@@ -20,8 +20,7 @@
 
 enum {
 	REQUEST_TIMEOUT_MS = 20000,
-	READ_BYTES = 16384,
-	IDENTITY_BYTES = 16
+	READ_BYTES = 16384
 };
 
 struct control_connection {
@@ -126,19 +125,19 @@ static bool is_trusted_client(int fd)
 }
 
 /* The ID is not translated to a name, because the user database may be on an unreachable host. */
-static struct span client_identity(int fd, char text[static IDENTITY_BYTES])
+static struct span client_identity(int fd, char text[static CONTROL_IDENTITY_BYTES])
 {
 	uint32_t user;
 
 	if (socket_user(fd, &user) < 0)
 		return SPAN_LITERAL("");
-	(void)snprintf(text, IDENTITY_BYTES, "uid:%" PRIu32, user);
+	(void)snprintf(text, CONTROL_IDENTITY_BYTES, "uid:%" PRIu32, user);
 	return span_str(text);
 }
 
 static void refuse(const struct control_server *s, int fd, const char *why)
 {
-	char identity[IDENTITY_BYTES];
+	char identity[CONTROL_IDENTITY_BYTES];
 
 	if (s->config.audit != NULL)
 		audit_refusal(s->config.audit,
@@ -239,9 +238,15 @@ void control_server_free(struct control_server *s)
 	mem_free(s);
 }
 
+void control_identity(const struct control_connection *c, char text[static CONTROL_IDENTITY_BYTES])
+{
+	if (client_identity(c->fd, text).len == 0)
+		text[0] = '\0';
+}
+
 void control_audit_admin(const struct control_connection *c, const char *what, const char *detail)
 {
-	char identity[IDENTITY_BYTES];
+	char identity[CONTROL_IDENTITY_BYTES];
 
 	if (c->server->config.audit != NULL)
 		audit_admin(c->server->config.audit,

@@ -13,6 +13,10 @@
 #include "daemon/audit.h"
 #include "net/loop.h"
 
+enum {
+	CONTROL_IDENTITY_BYTES = 16
+};
+
 struct control_server;
 struct control_connection;
 
@@ -47,6 +51,9 @@ bool control_server_is_idle(const struct control_server *s);
 
 /* Stop the server and close its connections without a reply. s may be NULL. */
 void control_server_free(struct control_server *s);
+
+/* Write the client's user ID from SO_PEERCRED as "uid:N", or "" if it is unknown. */
+void control_identity(const struct control_connection *c, char text[static CONTROL_IDENTITY_BYTES]);
 
 /*
  * Record an administrative action in the audit log, with the client's user ID from SO_PEERCRED as

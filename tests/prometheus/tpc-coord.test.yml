@@ -107,6 +107,40 @@ tests:
             exp_annotations:
               summary: "bad cannot use its decision log."
               description: "No transaction can commit. See DAMAGED LOGS in tpc-coord-recover(1)."
+  - name: TpcCoordStoreFailed
+    interval: 1m
+    input_series:
+      - series: 'tpc_coord_store_failed{instance="bad"}'
+        values: '0 1x5'
+      - series: 'tpc_coord_store_failed{instance="good"}'
+        values: '0 0 0 0 1 0'
+    alert_rule_test:
+      - eval_time: 2m
+        alertname: TpcCoordStoreFailed
+      - eval_time: 4m
+        alertname: TpcCoordStoreFailed
+        exp_alerts:
+          - exp_labels: {instance: bad, severity: critical}
+            exp_annotations:
+              summary: "bad cannot use its store."
+              description: "No transaction can commit. The log of the daemon gives the reason."
+  - name: TpcCoordStoreErrors
+    interval: 1m
+    input_series:
+      - series: 'tpc_coord_store_errors_total{instance="bad"}'
+        values: '0+1x20'
+      - series: 'tpc_coord_store_errors_total{instance="good"}'
+        values: '0 3x20'
+    alert_rule_test:
+      - eval_time: 10m
+        alertname: TpcCoordStoreErrors
+      - eval_time: 18m
+        alertname: TpcCoordStoreErrors
+        exp_alerts:
+          - exp_labels: {instance: bad, severity: warning}
+            exp_annotations:
+              summary: "Some requests of bad to its store keep failing."
+              description: "Transactions are aborted or delayed. The log of the daemon gives the reason."
   - name: TpcCoordSlowDisk
     interval: 1m
     input_series:

@@ -171,6 +171,20 @@ enum store_result decision_begin(struct store *s, const struct decision_txn *txn
 	return result;
 }
 
+enum store_result decision_probe(struct store *s, struct err *err)
+{
+	struct request r = { .begun = key_of(PREFIX, SPAN_LITERAL("probe")) };
+	enum store_result result;
+
+	kv_reply_init(&r.reply);
+	add_txn(&r, 1, 1, 0);
+	add_if_exists(&r, &r.begun, true);
+	kv_program_add_op(&r.program, put_of(&r.begun, SPAN_LITERAL(""), 0));
+	result = store_run(s, &r.program, &r.reply, err);
+	request_release(&r);
+	return result;
+}
+
 enum store_result decision_make(struct store *s, const struct decision_txn *txn, bool wants_commit,
 				struct decision_record *out, struct err *err)
 {

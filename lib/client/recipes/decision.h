@@ -82,6 +82,12 @@ enum store_result decision_end(struct store *s, const struct decision_txn *txn,
 enum store_result decision_read(struct store *s, const struct branch_id *branch,
 				struct decision_record *out, struct err *err);
 
+/*
+ * Test whether the store accepts requests, without changing any key. The request contains a write
+ * whose condition is false, so it needs the same quorum and permission as decision_begin.
+ */
+enum store_result decision_probe(struct store *s, struct err *err);
+
 struct decision_name {
 	bool is_claimed; /* if false, the other members are not set */
 	struct branch_id id; /* id.gid points into the gid argument */

@@ -20,6 +20,7 @@ struct queued_request {
 	struct decision_record record;
 	char *description;
 	enum decision_answer answer;
+	bool has_failed; /* the store did not carry out the request */
 	struct err why;
 };
 
@@ -30,6 +31,8 @@ struct decision_store {
 	struct store *store;
 	bool must_reconnect; /* the TLS options have been replaced */
 	struct queued_request *first;
+	decision_store_observer *observer; /* may be NULL */
+	void *observer_arg;
 };
 
 struct decision_stores {
@@ -143,8 +146,9 @@ static enum decision_answer decide(struct store *store, struct queued_request *w
 {
 	const struct decision_request *q = &w->request;
 
-	if (decision_make(store, &q->txn, q->verb == DECISION_COMMIT, &w->record, &w->why) !=
-	    STORE_DONE)
+	w->has_failed = decision_make(store, &q->txn, q->verb == DECISION_COMMIT, &w->record,
+				      &w->why) != STORE_DONE;
+	if (w->has_failed)
 		return DECISION_IS_UNKNOWN;
 	if (w->record.is_decided)
 		return w->record.outcome.is_commit ? DECISION_IS_COMMIT : DECISION_IS_ABORT;
@@ -165,7 +169,8 @@ static void run_request(void *arg)
 	w->answer = DECISION_IS_UNKNOWN;
 	switch (q->verb) {
 	case DECISION_BEGIN:
-		if (decision_begin(s->store, &q->txn, &is_begun, &w->why) == STORE_DONE)
+		w->has_failed = decision_begin(s->store, &q->txn, &is_begun, &w->why) != STORE_DONE;
+		if (!w->has_failed)
 			w->answer = is_begun ? DECISION_DONE : DECISION_IS_ABORT;
 		break;
 	case DECISION_COMMIT:
@@ -173,7 +178,13 @@ static void run_request(void *arg)
 		w->answer = decide(s->store, w);
 		break;
 	case DECISION_END:
-		if (decision_end(s->store, &q->txn, &q->outcome, &w->why) == STORE_DONE)
+		w->has_failed = decision_end(s->store, &q->txn, &q->outcome, &w->why) != STORE_DONE;
+		if (!w->has_failed)
+			w->answer = DECISION_DONE;
+		break;
+	case DECISION_PROBE:
+		w->has_failed = decision_probe(s->store, &w->why) != STORE_DONE;
+		if (!w->has_failed)
 			w->answer = DECISION_DONE;
 		break;
 	}
@@ -213,6 +224,8 @@ static void on_done(void *arg)
 	s->first = w->next;
 	if (s->first != NULL)
 		start_request(s);
+	if (s->observer != NULL)
+		s->observer(s->observer_arg, w->has_failed ? w->why.text : NULL);
 	if (w->request.on_answer != NULL)
 		w->request.on_answer(w->request.arg, &reply);
 	free_request(w);
@@ -236,6 +249,17 @@ void decision_store_submit(struct decision_store *s, const struct decision_reque
 int decision_store_list(struct decision_store *s, decision_fn *each, void *arg, struct err *err)
 {
 	return decision_list(s->store, each, arg, err) == STORE_DONE ? 0 : -EIO;
+}
+
+void decision_store_observe(struct decision_store *s, decision_store_observer *observer, void *arg)
+{
+	s->observer = observer;
+	s->observer_arg = arg;
+}
+
+bool decision_store_is_idle(const struct decision_store *s)
+{
+	return s->first == NULL;
 }
 
 void decision_store_cancel_callbacks(struct decision_store *s, const void *arg)

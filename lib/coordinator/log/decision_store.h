@@ -59,11 +59,12 @@ enum decision_verb {
 	DECISION_BEGIN, /* record that the transaction has begun */
 	DECISION_COMMIT, /* propose a commit; an earlier decision takes precedence */
 	DECISION_ABORT, /* propose an abort; an earlier decision takes precedence */
-	DECISION_END /* record that the transaction has finished */
+	DECISION_END, /* record that the transaction has finished */
+	DECISION_PROBE /* test whether the store works; see decision_probe */
 };
 
 enum decision_answer {
-	DECISION_DONE, /* BEGIN, END: the record was written */
+	DECISION_DONE, /* BEGIN, END: the record was written; PROBE: the store works */
 	DECISION_IS_COMMIT, /* COMMIT, ABORT: the decision, possibly made by another host */
 	DECISION_IS_ABORT, /* likewise; for BEGIN, the transaction must not start */
 	DECISION_IS_UNKNOWN /* the request failed, or the decision has expired; see `why` */
@@ -96,6 +97,15 @@ void decision_store_submit(struct decision_store *s, const struct decision_reque
  */
 int decision_store_list(struct decision_store *s, decision_fn *each, void *arg, struct err *err)
 	__attribute__((warn_unused_result));
+
+/* Receives the reason why a request failed, or NULL if the store carried it out. */
+typedef void decision_store_observer(void *arg, const char *failure);
+
+/* Call observer from the loop after each request. It replaces any earlier one, and may be NULL. */
+void decision_store_observe(struct decision_store *s, decision_store_observer *observer, void *arg);
+
+/* Return whether no request is queued or running. */
+bool decision_store_is_idle(const struct decision_store *s);
 
 /* Suppress the callbacks of all queued requests with this arg. The requests still run. */
 void decision_store_cancel_callbacks(struct decision_store *s, const void *arg);

@@ -172,6 +172,8 @@ write_mixed_plan()
 	wait_until 60 exports 'mixed_transactions 1'
 	tpc-coord forget --log log z
 	grep -q "audit: transaction forgotten .*identity=uid:$UID detail=z" errors
+	[ "$(grep -c 'info transaction: recovered gid=x outcome=committed$' errors)" = 1 ]
+	grep -q 'warning transaction: decided gid=z outcome=mixed ' errors
 	exports 'mixed_transactions 0'
 	exports 'transaction_duration_seconds_count 2'
 	exports 'log_fsync_duration_seconds_count [1-9][0-9]*'
@@ -216,8 +218,55 @@ write_mixed_plan()
 	start serve "$@" 'tls-ca = stranger.pem'
 	run_tool tpc-coord begin --log log plan
 	assert_stderr_has certificate
+	grep -q 'error store: request failed .*certificate' errors
+	exports 'store_failed 1'
 	reload "$@" 'tls-ca = ca.pem'
+	wait_until 60 exports 'store_failed 0'
 	tpc-coord begin --log log --gid z plan
 	tpc-coord commit --log log z
 	exports 'tls_expiry_timestamp_seconds{file="cert"} [1-9][0-9]*'
+}
+
+@test "tpc-coord: serve logs that it is ready, and each outcome with its callers" {
+	local me=uid:$UID stopped='the coordinator was stopped'
+
+	start serve
+	grep -q 'info daemon: ready log=.*log store=none version=' errors
+	curl -sf "http://$metrics/readyz"
+	tpc-coord begin --log log --gid x plan
+	tpc-coord commit --log log x
+	tpc-coord commit --log log x
+	tpc-coord begin --log log --gid y plan
+	tpc-coord abort --log log y
+	tpc-coord begin --log log --gid z plan
+	kill "$daemon"
+	wait "$daemon"
+	diff - <(sed -n 's/ duration_ms=[0-9]*//; s/.*info transaction: decided //p' errors) <<-END
+		gid=x outcome=committed begun_by=$me ended_by=$me
+		gid=y outcome=aborted begun_by=$me ended_by=$me reason="requested by the client"
+		gid=z outcome=aborted begun_by=$me ended_by=server reason="$stopped"
+	END
+}
+
+@test "tpc-coord: an idle serve reports a dead store, and becomes ready when it returns" {
+	local address store
+
+	address=127.0.0.1:$(free_port)
+	paxosd --new -d data -l "$address" 2>paxosd.log 3>&- 4>&- &
+	store=$!
+	start serve "store = http://$address" 'every = 100ms'
+	wait_until 60 curl -sf "http://$metrics/readyz"
+	run -1 paxosctl get -s "http://$address" --prefix holdfast/
+	assert_output_is ''
+	kill "$store"
+	wait "$store"
+	wait_until 60 exports 'store_failed 1'
+	exports 'store_errors_total [1-9][0-9]*'
+	grep -q "error store: request failed store=http://$address reason=" errors
+	run -0 curl -s -w '%{http_code}' "http://$metrics/readyz"
+	assert_output_is $'not ready: cannot use the store\n503'
+	paxosd -d data -l "$address" 2>paxosd.log 3>&- 4>&- &
+	wait_until 60 curl -sf "http://$metrics/readyz"
+	exports 'store_failed 0'
+	grep -q 'info store: recovered' errors
 }
