@@ -9,6 +9,7 @@
 
 #include "daemon/config_file.h"
 #include "daemon/log.h"
+#include "daemon/listen_check.h"
 #include "daemon/metrics_server.h"
 #include "daemon/run.h"
 #include "dev.h"
@@ -50,6 +51,16 @@ static enum exit_code run_dev(struct daemon_settings *source, struct daemon_log 
 	return dev_run(source, log, out);
 }
 
+static int check_ports(const struct settings *p, struct err *err)
+{
+	struct listen_check check = { .count = 0 };
+	int r = listen_check_add_list(&check, "--listen-client", &p->clients, err);
+
+	if (r == 0)
+		r = listen_check_add_list(&check, "--listen-peer", &p->peers, err);
+	return r < 0 ? r : listen_check_add(&check, "--metrics", p->config->daemon.metrics, err);
+}
+
 static enum exit_code run_member(struct daemon_settings *source, const struct run_config *given,
 				 struct daemon_log *log)
 {
@@ -61,6 +72,8 @@ static enum exit_code run_member(struct daemon_settings *source, const struct ru
 
 	if (r == 0)
 		r = metrics_server_check(config->daemon.metrics, &err);
+	if (r == 0 && config->daemon.is_check)
+		r = check_ports(&settings, &err);
 	if (r == 0 && config->daemon.is_check)
 		r = join_check(&settings, &err);
 	if (r < 0) {

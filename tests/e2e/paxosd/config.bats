@@ -66,6 +66,9 @@ rejects()
 	rejects 64 'must be shorter than --election' 'heartbeat = 1s'
 	rejects 64 'members need a shared key' 'listen-peer = *:2380'
 	rejects 64 '--metrics' 'metrics = 9090'
+	rejects 64 'paxosd.conf:1: --metrics 127.0.0.1:7: conflicts with --listen-client' \
+		'metrics = 127.0.0.1:7' 'listen-client = 127.0.0.1:7'
+	rejects 64 'conflicts with --listen-peer' 'metrics = *:7' 'listen-peer = 127.0.0.1:7'
 	rejects 66 'missing.key' 'key-file = missing.key'
 	rejects 64 '--tls-ca requires --tls-cert' 'tls-ca = ca.pem'
 	rejects 65 'ca.key' 'tls-cert = server.pem' 'tls-key = ca.key'
