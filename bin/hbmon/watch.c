@@ -9,6 +9,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/version.h"
+#include "daemon/listen_check.h"
 #include "daemon/metrics_server.h"
 #include "daemon/run.h"
 #include "monitor/control.h"
@@ -349,6 +351,15 @@ static int open_inputs(struct watch_context *w, struct err *err)
 	return r;
 }
 
+static void log_ready(const struct watch_context *w)
+{
+	char text[ADDRESS_TEXT_BYTES];
+
+	DAEMON_LOG(&w->log, INFO, "daemon", "ready", "name",
+		   monitor_name(receiver_monitor(w->receiver)), "address",
+		   address_text(receiver_address(w->receiver), text), "version", HOLDFAST_VERSION);
+}
+
 /* Warn about actions that were interrupted or are waiting for a retry. */
 static void warn_pending_actions(const struct watch_context *w)
 {
@@ -402,6 +413,7 @@ static enum exit_code watch(struct daemon_settings *settings, const struct watch
 		w.code = daemon_fail(daemon_settings_locate(settings, r, &err), &err);
 	} else {
 		warn_if_unprotected(c, false);
+		log_ready(&w);
 		daemon_run(&(struct daemon_config){ .loop = w.loop,
 						    .on_shutdown = on_signal,
 						    .arg = &w,
@@ -426,12 +438,18 @@ static int check_state(const char *directory, struct err *err)
 	return r < 0 ? err_wrap(err, err_set_errno(err, r), "--state %s", directory) : 0;
 }
 
-static int check_http(const char *address, struct err *err)
+static int check_addresses(const struct watch_config *c, struct err *err)
 {
-	struct address_list list = { .count = 0 };
-	int r = address_resolve(span_str(address), &list, err);
+	struct listen_check ports = { .count = 0 };
+	int r = listen_check_add(&ports, "--listen", c->receiver.listen, err);
 
-	return r < 0 ? err_wrap(err, r, "--http %s", address) : 0;
+	if (r == 0)
+		r = listen_check_add(&ports, "--http", c->http, err);
+	if (r == 0)
+		r = listen_check_add(&ports, "--metrics", c->daemon.metrics, err);
+	if (r == 0 && c->control != NULL)
+		r = listen_check_socket("--control", c->control, c->control, err);
+	return r;
 }
 
 static enum exit_code check(const struct daemon_settings *settings, const struct watch_config *c)
@@ -447,10 +465,8 @@ static enum exit_code check(const struct daemon_settings *settings, const struct
 		r = receiver_check(&c->receiver, &err);
 	if (r == 0 && c->state != NULL)
 		r = check_state(c->state, &err);
-	if (r == 0 && c->http != NULL)
-		r = check_http(c->http, &err);
 	if (r == 0)
-		r = metrics_server_check(c->daemon.metrics, &err);
+		r = check_addresses(c, &err);
 	if (r == 0)
 		warn_if_unprotected(c, false);
 	return r < 0 ? daemon_fail(daemon_settings_locate(settings, r, &err), &err) : EXIT_YES;

@@ -6,6 +6,7 @@
 #include "monitor/action/dispatch.h"
 
 #include "base/mem.h"
+#include "monitor/action/command_check.h"
 #include "monitor/action/escalation.h"
 #include "monitor/action/hook_runner.h"
 #include "monitor/action/webhook.h"
@@ -187,13 +188,26 @@ static int read_webhook_files(const struct dispatch_config *c, struct hmac **key
 	return r < 0 ? err_wrap(err, r, "--webhook-key") : 0;
 }
 
+static int check_commands(const struct dispatch_config *c, struct err *err)
+{
+	struct escalation_step steps[ESCALATION_STEPS_MAX];
+	size_t count = c->escalate == NULL ? 0 : escalation_parse(span_str(c->escalate), steps);
+	int r = c->hook == NULL ? 0 : command_check("--hook", span_str(c->hook), err);
+
+	if (r == 0 && c->restart != NULL)
+		r = command_check("--restart", span_str(c->restart), err);
+	for (size_t i = 0; r == 0 && i < count; i++)
+		r = command_check("--escalate", steps[i].command, err);
+	return r;
+}
+
 int dispatch_check(const struct dispatch_config *config, struct err *err)
 {
 	struct hmac *key = NULL;
 	int r = read_webhook_files(config, &key, err);
 
 	hmac_free(key);
-	return r;
+	return r < 0 ? r : check_commands(config, err);
 }
 
 int dispatch_prepare(struct dispatch *d, const struct dispatch_config *config, struct err *err)
@@ -202,7 +216,9 @@ int dispatch_prepare(struct dispatch *d, const struct dispatch_config *config, s
 
 	hmac_free(d->prepared_key);
 	d->prepared_key = NULL;
-	r = read_webhook_files(config, &d->prepared_key, err);
+	r = check_commands(config, err);
+	if (r == 0)
+		r = read_webhook_files(config, &d->prepared_key, err);
 	if (r < 0 || config->webhook == NULL || d->http != NULL)
 		return r;
 	r = http_loop_open(&d->http, d->context.loop, err);

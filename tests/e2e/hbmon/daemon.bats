@@ -85,7 +85,29 @@ start_tls_receiver()
 		66|key-file = missing|missing
 		66|tls-ca = missing|missing
 		66|state = missing|--state missing
+		64|metrics = 127.0.0.1:7788|other:2: --metrics 127.0.0.1:7788: conflicts with
+		64|http = *:7788|conflicts with --listen
+		64|hook = echo "unclosed|other:2: --hook is not a valid shell command: sh:
+		64|restart = if true|other:2: --restart is not a valid
+		64|escalate = 0s:true,1m:echo (|other:2: --escalate is not a valid
+		0|hook = /no/such/prog|warning: --hook: cannot find the program /no/such/prog
+		0|hook = ./key now|warning: --hook: cannot find the program ./key
+		0|restart = no-such-prog; true|warning: --restart: cannot find
+		0|control = missing/s|warning: --control missing/s: cannot use the directory
 	END
+	for line in 'touch ran' 'if true; then :; fi' 'A=b env' 'f () { :; }; f' '"$X" y' 'cd /'; do
+		run_tool hbmon watch --config /dev/null --check-config --hook "$line"
+		assert_status 0
+		assert_stderr_is ''
+	done
+	[ ! -e ran ]
+}
+
+@test "hbmon: the monitor logs that it is ready, and a reload refuses a malformed hook" {
+	start 'name = m' 'hook = true'
+	grep -q "info daemon: ready name=m address=$monitor version=" log
+	reload 'name = m' 'hook = echo "unclosed'
+	grep -q 'reload failed.*conf:2: --hook is not a valid' log
 }
 
 @test "hbmon: a reload keeps senders and queued events, and gives them the new hook" {
