@@ -10,6 +10,8 @@
 #include <unistd.h>
 
 #include "base/mem.h"
+#include "client/open/store_open.h"
+#include "daemon/listen_check.h"
 #include "daemon/run.h"
 #include "os/log.h"
 #include "rpc/run_tool.h"
@@ -427,20 +429,42 @@ static int serve(struct serve_context *s, struct serve_resources *loaded, struct
 	return r;
 }
 
-/* Do the rest of the validation of start-up, without binding an address or opening the store. */
+static int check_address(struct listen_check *ports, const char *address, struct err *err)
+{
+	if (span_starts(span_str(address), SPAN_LITERAL("unix:")))
+		return listen_check_socket("--listen", address, address + strlen("unix:"), err);
+	return listen_check_add(ports, "--listen", address, err);
+}
+
+/* Opening a remote store contacts no server, but opening a local one would create its file. */
+static int check_store(const char *url, struct err *err)
+{
+	struct store *store = NULL;
+	int r;
+
+	if (url == NULL || span_starts(span_str(url), SPAN_LITERAL("local:")))
+		return 0;
+	r = store_open(&store, url, TOOL_MS, err);
+	store_free(store);
+	return r < 0 ? err_wrap(err, r, "--store") : 0;
+}
+
+/* Do the rest of the validation of start-up, without binding an address or using the store. */
 static int check(const struct serve_config *c, struct err *err)
 {
+	struct listen_check ports = { .count = 0 };
 	char address[LIMIT_ERR_BYTES];
 	const char *store;
 	int r = c->listen.count == 0 ? find_default_address(address, err) : 0;
 
-	for (size_t i = 0; i < c->listen.count; i++) {
-		r = acceptor_check_address(c->listen.items[i], err);
-		if (r < 0)
-			return err_wrap(err, r, "--listen %s", c->listen.items[i]);
-	}
+	if (r == 0 && c->listen.count == 0)
+		r = check_address(&ports, address, err);
+	for (size_t i = 0; r == 0 && i < c->listen.count; i++)
+		r = check_address(&ports, c->listen.items[i], err);
 	if (r == 0)
-		r = metrics_server_check(c->daemon.metrics, err);
+		r = listen_check_add(&ports, "--metrics", c->daemon.metrics, err);
+	if (r == 0)
+		r = check_store(c->store, err);
 	return r < 0 ? r : choose_store(c, &store, err);
 }
 

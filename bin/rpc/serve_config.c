@@ -7,6 +7,7 @@
 #include <stddef.h>
 #include <string.h>
 
+#include "client/open/store_open.h"
 #include "rpc/call_link.h"
 
 #include "base/banned.h"
@@ -59,7 +60,7 @@ const struct opt serve_options[] = {
 	  .is_reloadable = true,
 	  .help = "terminate a command whose input exceeds SIZE (default: no limit)" },
 	{ .name = "store", .letter = 's', .kind = OPT_TEXT, .argument = "URL",
-	  .offset = offsetof(struct serve_config, store),
+	  .offset = offsetof(struct serve_config, store), .validate = store_url_validate,
 	  .help = "store for the results of calls with a key (default: see once(1))" },
 	{ .name = "group", .kind = OPT_TEXT, .argument = "NAME", .validate = group_validate,
 	  .offset = offsetof(struct serve_config, group),

@@ -366,15 +366,6 @@ static void on_time(void *arg)
 
 /* --- Opening and closing. */
 
-int acceptor_check_address(const char *address, struct err *err)
-{
-	struct address_list list = { .count = 0 };
-
-	if (strncmp(address, "unix:", 5) == 0)
-		return unix_socket_check_path(address + 5, err);
-	return address_resolve(span_str(address), &list, err);
-}
-
 int acceptor_listen(struct acceptor *a, const char *address, struct buf *bound, struct err *err)
 {
 	struct address_list list = { .count = 0 }, all = { .count = 0 };

@@ -22,10 +22,6 @@ struct acceptor_config {
 /* Create an acceptor with no addresses. The objects that config points to must outlive it. */
 struct acceptor *acceptor_new(const struct acceptor_config *config);
 
-/* Check that an address is well-formed and resolves, without binding it. Return 0 or an error. */
-int acceptor_check_address(const char *address, struct err *err)
-	__attribute__((warn_unused_result));
-
 /*
  * Listen on HOST:PORT or unix:PATH, and append the bound addresses, as text, to `bound`. Return 0
  * or a negative errno.

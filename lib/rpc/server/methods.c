@@ -185,6 +185,60 @@ bool method_has_program(const struct method *m)
 	return find_program(m->words[0], &file);
 }
 
+#define NO_SHELL_HINT "; hint: put the command in a script"
+
+static bool has_unpaired(const char *word, char quote)
+{
+	bool is_open = false;
+
+	for (; *word != '\0'; word++)
+		is_open ^= *word == quote;
+	return is_open;
+}
+
+/* Return whether a quotation begins in this word and ends in a later one, as in "a b". */
+static bool opens_quotation(const struct method *m, size_t index)
+{
+	const char *word = m->words[index];
+	char quote = word[0];
+
+	/* A lone quote can be a real argument, as in tr -d ". */
+	if ((quote != '"' && quote != '\'') || word[1] == '\0' || !has_unpaired(word, quote))
+		return false;
+	for (size_t i = index + 1; i < m->count; i++)
+		if (has_unpaired(m->words[i], quote))
+			return true;
+	return false;
+}
+
+static bool looks_like_shell_syntax(const char *word)
+{
+	const char *redirection = word + strspn(word, "012");
+
+	return strchr("#\"'`", word[0]) != NULL || word[strspn(word, "|&;")] == '\0' ||
+	       redirection[0] == '<' || redirection[0] == '>' || has_unpaired(word, '"') ||
+	       has_unpaired(word, '\'');
+}
+
+/* Most shell syntax causes only a warning, because programs such as find and tr take it as data. */
+static int check_words(const struct method *m, struct err *err)
+{
+	for (size_t i = 1; i < m->count; i++)
+		if (opens_quotation(m, i))
+			return err_set(err, -EINVAL,
+				       "quotes do not group words, because no shell runs the "
+				       "command" NO_SHELL_HINT);
+	for (size_t i = 1; i < m->count; i++) {
+		if (!looks_like_shell_syntax(m->words[i]))
+			continue;
+		log_warning("method %s: %s is passed to %s as an argument, because no shell runs "
+			    "the command" NO_SHELL_HINT,
+			    m->name, m->words[i], m->words[0]);
+		break;
+	}
+	return 0;
+}
+
 static int read_method(struct methods *m, const char *text, struct err *err)
 {
 	struct method *method = add_method(m, mem_copy(text, strlen(text)), &(struct method){ 0 });
@@ -211,7 +265,7 @@ static int read_method(struct methods *m, const char *text, struct err *err)
 		r = add_word(method, word, err);
 	if (r == 0 && !method_has_program(method))
 		r = err_set(err, -ENOENT, "cannot find the program %s", method->words[0]);
-	return r;
+	return r < 0 ? r : check_words(method, err);
 }
 
 /*

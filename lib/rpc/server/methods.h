@@ -56,7 +56,8 @@ struct methods {
 /*
  * Parse the --method options, "NAME[,ATTRIBUTE...]=COMMAND [ARG...]", and the --dir option,
  * "DIR[,ATTRIBUTE...]" or NULL. Return -EINVAL for a malformed option, and -ENOENT if a program or
- * the directory is missing. Call methods_release in any case.
+ * the directory is missing. Warn about words that look like shell syntax. Call methods_release in
+ * any case.
  */
 int methods_open(struct methods *m, const struct opt_texts *texts, const char *dir, struct err *err)
 	__attribute__((warn_unused_result));

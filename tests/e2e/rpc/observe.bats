@@ -145,3 +145,13 @@ logged_calls()
 	log_has method=b
 	[ "$(grep -oE 'listening|method=.' log | xargs)" = 'listening method=a method=b' ]
 }
+
+@test "log: a failed store is logged and counted, and calls without a key still work" {
+	serve -s "http://127.0.0.1:$(free_port)" -m a=true
+	run ! rpc call --no-input -r 0 -i key "$server" a
+	log_has 'warning call: finished .*outcome=error .*reason=.*store'
+	curl -sf "http://$server/metrics" >scraped
+	grep -qx 'rpc_calls_total{method="a",outcome="error"} 1' scraped
+	curl -sf "http://$server/readyz"
+	rpc call --no-input "$server" a
+}
