@@ -172,6 +172,16 @@ void audit_connection_limit(void *audit, const struct address *address, bool is_
 	audit_refusal(audit, &(struct audit_event){ .what = what, .address = address });
 }
 
+void audit_refused_origin(void *audit, const struct address *address, struct span origin)
+{
+	char *text = mem_copy(origin.data, origin.len);
+
+	audit_refusal(audit, &(struct audit_event){ .what = "origin not allowed",
+						    .address = address,
+						    .detail = text });
+	mem_free(text);
+}
+
 void audit_write_metrics(const struct audit *a, struct metrics_writer *w)
 {
 	metrics_counter(w, "auth_failures_total", "Failed attempts to authenticate.",

@@ -56,6 +56,9 @@ void audit_admin(struct audit *a, const struct audit_event *e);
 /* Log a connection limit as a refusal. This is an http_full_fn whose argument is a struct audit. */
 void audit_connection_limit(void *audit, const struct address *address, bool is_evicted);
 
+/* Log a refused Origin header. This is an http_origin_fn whose argument is a struct audit. */
+void audit_refused_origin(void *audit, const struct address *address, struct span origin);
+
 /* Write TOOL_auth_failures_total and TOOL_refusals_total, which include suppressed events. */
 void audit_write_metrics(const struct audit *a, struct metrics_writer *w);
 

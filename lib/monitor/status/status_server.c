@@ -94,14 +94,17 @@ struct status_server *status_server_new(const struct status_server_config *confi
 
 	w->config = *config;
 	w->timeline = timeline_new();
-	w->server = http_server_new(&(struct http_server_config){ .loop = config->loop,
-								  .handler = on_request,
-								  .arg = w,
-								  .on_full = audit_connection_limit,
-								  .full_arg = config->audit,
-								  .on_tls_failure = on_tls_failure,
-								  .tls_failure_arg = config->audit,
-								  .connections_max = 64 });
+	w->server = http_server_new(
+		&(struct http_server_config){ .loop = config->loop,
+					      .handler = on_request,
+					      .arg = w,
+					      .on_full = audit_connection_limit,
+					      .full_arg = config->audit,
+					      .on_tls_failure = on_tls_failure,
+					      .tls_failure_arg = config->audit,
+					      .on_refused_origin = audit_refused_origin,
+					      .origin_arg = config->audit,
+					      .connections_max = 64 });
 	event_queue_subscribe(config->events, add_to_timeline, w);
 	journal_subscribe(config->journal,
 			  &(struct journal_subscriber){ .on_replay = add_to_timeline, .arg = w });

@@ -101,6 +101,17 @@ static void refuse_plaintext(struct http_connection *c)
 		   SPAN_LITERAL(HTTP_TLS_REQUIRED "\n"));
 }
 
+static void refuse_origin(struct http_connection *c, struct span origin)
+{
+	const struct http_server_config *config = &server_of(c)->config;
+
+	if (config->on_refused_origin != NULL)
+		config->on_refused_origin(config->origin_arg, c->from.size == 0 ? NULL : &c->from,
+					  origin);
+	http_reply(&c->request, 403, "text/plain; charset=utf-8",
+		   SPAN_LITERAL("this origin is not allowed; see --allow-origin\n"));
+}
+
 static void on_request(struct http_connection *c, struct span origin)
 {
 	const struct http_server_config *config = &server_of(c)->config;
@@ -120,8 +131,7 @@ static void on_request(struct http_connection *c, struct span origin)
 			   status == 400 ? SPAN_LITERAL("malformed request\n")
 					 : SPAN_LITERAL("request is too large\n"));
 	else if (origin.len > 0 && c->origin == NULL)
-		http_reply(&c->request, 403, "text/plain; charset=utf-8",
-			   SPAN_LITERAL("this origin is not allowed; see --allow-origin\n"));
+		refuse_origin(c, origin);
 	else
 		config->handler(config->arg, &c->request);
 }

@@ -57,6 +57,9 @@ typedef void http_full_fn(void *arg, const struct address *address, bool is_evic
 typedef void http_tls_failure_fn(void *arg, const struct address *address, const char *claimed_name,
 				 const char *reason);
 
+/* A request was refused because of its Origin header. address is NULL if unknown. */
+typedef void http_origin_fn(void *arg, const struct address *address, struct span origin);
+
 struct http_request {
 	/* Views that are valid only while the handler runs. The body is always complete. */
 	struct span method, path, query, authorization, idempotency_key, body;
@@ -88,6 +91,8 @@ struct http_server_config {
 	void *full_arg;
 	http_tls_failure_fn *on_tls_failure; /* may be NULL */
 	void *tls_failure_arg;
+	http_origin_fn *on_refused_origin; /* may be NULL */
+	void *origin_arg;
 	void (*forget_peer)(void *peer); /* frees a peer of http_server_adopt; may be NULL */
 	/*
 	 * Allowed values of the Origin header, such as "http://localhost:3000"; "*" allows all.

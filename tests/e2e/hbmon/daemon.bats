@@ -327,3 +327,12 @@ start_tls_receiver()
 	reload "${common[0]}"
 	grep -q 'warning.*--tls-cert was removed' log
 }
+
+@test "hbmon: a request for the status page from another origin is audited" {
+	local http
+
+	http=127.0.0.1:$(free_port)
+	start "http = $http"
+	run -22 curl -sf -H 'Origin: http://bad.example' "http://$http/"
+	grep -q 'audit: origin not allowed .*detail=http://bad.example' log
+}

@@ -155,3 +155,12 @@ logged_calls()
 	curl -sf "http://$server/readyz"
 	rpc call --no-input "$server" a
 }
+
+@test "log: a refused origin is audited, and an allowed one is not" {
+	serve --allow-origin http://good.example -m a=true
+	curl -sf -H 'Origin: http://good.example' "http://$server/livez"
+	run -22 curl -sf -H 'Origin: http://bad.example' "http://$server/livez"
+	log_has 'audit: origin not allowed .*detail=http://bad.example'
+	curl -sf "http://$server/metrics" >scraped
+	grep -qx 'rpc_refusals_total 1' scraped
+}
