@@ -73,7 +73,7 @@ static struct cluster_member *find_self(struct cluster_members *members,
 	for (uint32_t i = 0; i < members->count; i++) {
 		struct cluster_member *m = &members->all[i];
 
-		if (m->role != CORE_LEARNER || m->name[0] != '\0')
+		if (m->role != CORE_LEARNER)
 			continue;
 		if (listens_at(m, listen_peer) || identity_is_local(m, listen_peer))
 			return m;
@@ -86,7 +86,7 @@ static struct cluster_member *find_self(struct cluster_members *members,
 static bool has_member_named(const struct cluster_members *members, const char *name)
 {
 	for (uint32_t i = 0; i < members->count; i++)
-		if (strcmp(members->all[i].name, name) == 0)
+		if (members->all[i].role == CORE_VOTER && strcmp(members->all[i].name, name) == 0)
 			return true;
 	return false;
 }
@@ -129,7 +129,13 @@ static int read_response(struct join *out, const struct settings *settings,
 	if (self == NULL)
 		return 0;
 	out->self = self->id;
-	(void)snprintf(self->name, sizeof(self->name), "%s", settings->name);
+	if (self->name[0] == '\0')
+		(void)snprintf(self->name, sizeof(self->name), "%s", settings->name);
+	if (settings->config->name != NULL && strcmp(self->name, settings->name) != 0)
+		return err_set(
+			err, -EINVAL,
+			"--name: the member at %s was added as %s, not %s; hint: omit --name",
+			self->peer_urls, self->name, settings->name);
 	return 1;
 }
 

@@ -19,14 +19,15 @@ int join_check(const struct settings *settings, struct err *err)
 
 /*
  * Poll the servers of --join until the member list includes this member. This member is the learner
- * that has never started and whose peer URL matches --listen-peer or is local. If --join is on the
- * command line, it can also be the only learner that has never started. For https URLs, the
- * member presents the certificate of HOLDFAST_TLS_CERT, or else its own.
+ * whose peer URL matches --listen-peer or is local. If --join is on the command line, it can also
+ * be the only learner. It takes the name that it was added with, or else settings->name.
+ *
+ * For https URLs, the member presents the certificate of HOLDFAST_TLS_CERT, or else its own.
  *
  * Return 0 or a negative errno, including:
  * - -EHOSTUNREACH: no server responds, or the member has not been added after about ten seconds.
  * - -EACCES: a certificate was refused.
- * - -EINVAL: the response is unusable, or the cluster's protocol differs from --protocol.
+ * - -EINVAL: the response is unusable, or contradicts --protocol or --name.
  */
 int join_query(struct join *out, const struct settings *settings, struct err *err)
 	__attribute__((warn_unused_result));

@@ -607,6 +607,16 @@ static int listen_to_clients(struct member_context *m, struct err *err)
 	return 0;
 }
 
+/* Take the name from the data directory, because a member that joins learns it from the cluster. */
+static void adopt_name(struct member_context *m)
+{
+	const struct cluster_member *self =
+		cluster_members_find(&m->data.first, m->data.directory.member);
+
+	if (self != NULL)
+		memcpy(m->settings->name, self->name, sizeof(self->name));
+}
+
 static int open_all(struct member_context *m, struct err *err)
 {
 	struct replica_status status;
@@ -616,6 +626,7 @@ static int open_all(struct member_context *m, struct err *err)
 		r = data_setup_open(&m->data, m->settings, m->log, err);
 	if (r < 0)
 		return r;
+	adopt_name(m);
 	open_peers(m);
 	m->trace = tracing_start(m->settings->config, m->loop, m->log);
 	r = open_replica(m, err);

@@ -21,9 +21,7 @@
 
 const char *settings_check_name(const char *text)
 {
-	return text[0] == '\0' || strchr(text, '/') != NULL || strlen(text) > CORE_ADDRESS_BYTES_MAX
-		       ? "not a valid member name"
-		       : NULL;
+	return cluster_member_is_valid_name(text) ? NULL : "not a valid member name";
 }
 
 const char *settings_check_address(const char *text)
@@ -128,6 +126,7 @@ static int resolve_identity(struct settings *p, struct err *err)
 {
 	const struct run_config *c = p->config;
 	char path[sizeof(p->name) + 16];
+	struct cluster_member stored;
 	int r = c->cluster == NULL ? 0
 				   : cluster_members_parse(&p->members, span_str(c->cluster), err);
 
@@ -135,10 +134,13 @@ static int resolve_identity(struct settings *p, struct err *err)
 		r = choose_name(p, err);
 	if (r < 0)
 		return r;
-	p->self = cluster_member_id(span_str(p->name));
 	(void)snprintf(path, sizeof(path), "./%s.paxosd", p->name);
 	p->data =
 		c->data == NULL ? mem_copy(path, strlen(path)) : mem_copy(c->data, strlen(c->data));
+	/* A member that joined keeps the name it was added with, even in the default directory. */
+	if (c->join != NULL && c->name == NULL && identity_read(&stored, p->data))
+		memcpy(p->name, stored.name, sizeof(p->name));
+	p->self = cluster_member_id(span_str(p->name));
 	return c->cluster == NULL ? 0 : adopt_cluster(p, err);
 }
 

@@ -164,8 +164,12 @@ static struct cluster_change change_of(const struct api_call *call)
 {
 	struct cluster_change change = { .type = call->change, .member = { .id = call->id } };
 
-	if (call->kept != NULL)
+	if (call->kept != NULL) {
+		const char *name = call->kept + strlen(call->kept) + 1;
+
 		memcpy(change.member.peer_urls, call->kept, strlen(call->kept) + 1);
+		memcpy(change.member.name, name, strlen(name) + 1);
+	}
 	return change;
 }
 
@@ -223,12 +227,12 @@ static bool is_url(struct span url)
 }
 
 /*
- * Store the URLs in call->kept, separated by commas. If there are none or any is invalid, fail the
- * call and return false.
+ * Store two strings in call->kept: the URLs, separated by commas, and the name, which is valid or
+ * empty. If there are no URLs or any is invalid, fail the call and return false.
  */
-static bool keep_urls(struct api_call *call, char *const *urls, size_t count)
+static bool keep_urls(struct api_call *call, char *const *urls, size_t count, const char *name)
 {
-	struct buf all = BUF_INIT(CORE_ADDRESS_BYTES_MAX);
+	struct buf all = BUF_INIT(2 * (CORE_ADDRESS_BYTES_MAX + 1));
 	bool is_good = count > 0;
 
 	for (size_t i = 0; i < count; i++) {
@@ -242,6 +246,7 @@ static bool keep_urls(struct api_call *call, char *const *urls, size_t count)
 	}
 	if (is_good) {
 		buf_add_char(&all, '\0');
+		buf_add_str(&all, name);
 		(void)api_keep(call, buf_span(&all));
 	} else {
 		api_fail(call, API_INVALID_ARGUMENT, "etcdserver: given member URLs are invalid");
@@ -254,7 +259,11 @@ void api_member_add(struct api_call *call, const ProtobufCMessage *message)
 {
 	const Api__MemberAddRequest *request = (const Api__MemberAddRequest *)message;
 
-	if (!keep_urls(call, request->peerurls, request->n_peerurls))
+	if (request->name[0] != '\0' && !cluster_member_is_valid_name(request->name)) {
+		api_fail(call, API_INVALID_ARGUMENT, "holdfast: not a valid member name");
+		return;
+	}
+	if (!keep_urls(call, request->peerurls, request->n_peerurls, request->name))
 		return;
 	/*
 	 * Use a random ID. Reusing a former member's ID is unsafe, because its promises are lost.
@@ -276,7 +285,7 @@ void api_member_update(struct api_call *call, const ProtobufCMessage *message)
 {
 	const Api__MemberUpdateRequest *request = (const Api__MemberUpdateRequest *)message;
 
-	if (!keep_urls(call, request->peerurls, request->n_peerurls))
+	if (!keep_urls(call, request->peerurls, request->n_peerurls, ""))
 		return;
 	call->id = request->id;
 	call->change = CLUSTER_MOVE;

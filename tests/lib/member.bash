@@ -10,8 +10,14 @@
 
 start()
 {
+	start_joined --new -l 127.0.0.1:0 "$@"
+}
+
+# start_joined OPTION...: like start, but without --new and without a default address.
+start_joined()
+{
 	mkfifo ready 2>/dev/null || true
-	paxosd --new -l 127.0.0.1:0 --ready-fd 9 "$@" 9>ready 2>>log 3>&- 4>&- &
+	paxosd --ready-fd 9 "$@" 9>ready 2>>log 3>&- 4>&- &
 	pid=$!
 	echo "$pid" >>pids
 	# The read also returns if the daemon exits.

@@ -6,6 +6,7 @@
 
 #include "base/limit.h"
 #include "base/redact.h"
+#include "core/cluster/members.h"
 #include "net/address.h"
 #include "os/log.h"
 #include "bin/paxosctl/verbs.h"
@@ -120,6 +121,12 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 			log_error("member %s: an operand is empty", operands.items[0]);
 			return EXIT_USAGE;
 		}
+	}
+	if ((action == ADD || action == REPLACE) &&
+	    !cluster_member_is_valid_name(operands.items[operands.count - 2])) {
+		log_error("member %s: the new name is too long or contains a slash",
+			  operands.items[0]);
+		return EXIT_USAGE;
 	}
 	if (action == ADD || action == UPDATE || action == REPLACE) {
 		if (!parse_url(operands.items[operands.count - 1], url))

@@ -1,6 +1,6 @@
 /*
- * The cluster assigns a member's ID, and the member reports its name when it joins. Names are
- * resolved to IDs here, using the current member list.
+ * The cluster assigns a member's ID. paxosd records a new member's name at once, and etcd only when
+ * the member joins. Names are resolved to IDs here, using the current member list.
  */
 #include "member_change.h"
 
@@ -93,6 +93,7 @@ static enum exit_code add(const struct paxosctl_options *c, struct endpoints *cl
 	request.n_peerurls = 1;
 	request.peerurls = &url;
 	request.islearner = true;
+	request.name = message_text(r->name);
 	result = post(cluster, call, &err);
 	if ((result == STORE_DONE || result == STORE_REFUSED) &&
 	    member_list_read(&list, cluster, &list_err) == STORE_DONE)
@@ -181,7 +182,7 @@ static enum store_result promote_id(struct endpoints *cluster, uint64_t id, stru
 	return post(cluster, call, err);
 }
 
-/* Poll, because a member has no name until it joins and is refused until it catches up. */
+/* Poll, because a member of etcd has no name until it joins, and is refused until it catches up. */
 enum exit_code member_promote(struct endpoints *cluster, const char *who)
 {
 	uint64_t end_ms = clock_now_ms() + endpoints_timeout_ms(cluster);
@@ -242,8 +243,8 @@ struct replacement_members {
 };
 
 /*
- * Identify the old and new members. They may share a name and URL; a member that responds there is
- * then the new one, added by an earlier run.
+ * Identify the old and new members. They may share a name and URL; a member that responds there, or a
+ * learner that was specified by that name, is then the new one, added by an earlier run.
  */
 static void classify_members(const struct member_list *list, const struct member_replacement *r,
 			     bool is_old_alive, struct replacement_members *out)
@@ -254,7 +255,8 @@ static void classify_members(const struct member_list *list, const struct member
 	*out = (struct replacement_members){ .old = member_find(list, r->old) };
 	old = member_of_id(list, out->old);
 	has_name = old != NULL && member_find(list, r->name) == out->old;
-	if (old != NULL && at_url == old && has_name && is_old_alive)
+	if (old != NULL && at_url == old && has_name &&
+	    (is_old_alive || (old->islearner && strcmp(r->old, r->name) == 0)))
 		out->old = 0;
 	else if (old != NULL)
 		out->is_old_first = at_url == old || has_name || !is_old_alive;

@@ -74,6 +74,12 @@ void cluster_members_remove(struct cluster_members *members, uint64_t id)
 	members->count = kept;
 }
 
+bool cluster_member_is_valid_name(const char *name)
+{
+	return name[0] != '\0' && strchr(name, '/') == NULL &&
+	       strlen(name) <= CORE_ADDRESS_BYTES_MAX;
+}
+
 uint64_t cluster_member_id(struct span name)
 {
 	uint64_t id = xxh3(name, 0);

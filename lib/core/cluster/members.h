@@ -49,6 +49,9 @@ void cluster_members_remove(struct cluster_members *members, uint64_t id);
 int cluster_members_parse(struct cluster_members *out, struct span list, struct err *err)
 	__attribute__((warn_unused_result));
 
+/* Return whether name is not empty, fits into a member's entry, and contains no slash. */
+bool cluster_member_is_valid_name(const char *name);
+
 /* Return the nonzero ID for a member name. It is a hash, so every member can compute it locally. */
 uint64_t cluster_member_id(struct span name);
 
@@ -61,7 +64,7 @@ struct span cluster_member_address(const char *urls);
 /* A single membership change. Each type lists the fields of `member` that it uses. */
 struct cluster_change {
 	enum {
-		CLUSTER_ADD, /* id, peer_urls: add a learner */
+		CLUSTER_ADD, /* id, name (may be empty), peer_urls: add a learner */
 		CLUSTER_REMOVE, /* id */
 		CLUSTER_MOVE, /* id, peer_urls: change the URLs */
 		CLUSTER_INTRODUCE /* id, name, client_urls: publish these and promote to voter */

@@ -259,6 +259,31 @@ exits_with()
 	grep 'ignoring the cluster setting' one.log
 }
 
+@test "paxosd.conf: a new member takes the name that it was added with" {
+	launch_pair
+	configure "join = $HOLDFAST_STORE"
+	run -64 paxosctl member replace b b/c "$net.2:2380"
+	paxosctl member add -t 1m db3 "$net.3:2380" >added
+	# Resuming a replacement keeps the learner.
+	run -1 paxosctl member replace -t 1s db3 db3 "$net.3:2380"
+	paxosctl member | grep "^$(cut -f 1 added)"$'\tdb3\tlearner'
+	launch three 3 -n other
+	exits_with 64
+	grep 'was added as db3, not other' three.log
+	for _ in joins restarts; do
+		start_joined --config paxosd.conf -l "$net.3:2379" --listen-peer "$net.3:2380"
+		paxosctl member promote -t 1m db3
+		finish
+	done
+	HOLDFAST_STORE=http://$net.1:2379
+	[ "$(grep -c ' ready name=db3 ' log)" = 2 ]
+	paxosctl member replace -t 1m db3 db3 "$net.3:2380" >replaced 3>&- 4>&- &
+	wait_until 60 test -s replaced
+	launch four 3
+	wait_until 60 grep -q ' ready name=db3 ' four.log
+	paxosctl member promote -t 1m db3
+}
+
 @test "paxosd.conf: an edited list does not replace a lost member list" {
 	configure 'data = d' "cluster = a=127.0.0.1:$(free_port)"
 	start --config paxosd.conf
