@@ -179,26 +179,64 @@ static int query_members(struct join *out, const struct settings *settings,
 		       settings->name);
 }
 
-/* A certificate in the environment comes first, because the member's may be only for servers. */
+/*
+ * Return whether the member joins with its server certificate. The other members presumably have
+ * the same settings, so they need a certificate only if this member would.
+ */
+static bool presents_server_certificate(const struct run_config *c)
+{
+	return c->join_cert == NULL && strstr(c->join, "https://") != NULL &&
+	       credentials_has_certificate(c) && tls_options_with_environment(c->tls).ca != NULL &&
+	       (c->tls_client_auth == TLS_CLIENT_AUTH_AUTO ||
+		c->tls_client_auth == TLS_CLIENT_AUTH_REQUIRED);
+}
+
+/* Replace the hint of an error that a client certificate would avoid, and return error. */
+static int suggest_join_cert(const struct run_config *c, int error, struct err *err)
+{
+	const struct err cause = *err;
+	const char *hint = strstr(cause.text, "; hint: ");
+
+	if (c->join_cert != NULL || strstr(c->join, "https://") == NULL)
+		return error;
+	return err_set(err, error,
+		       "%.*s; hint: specify a client certificate with --join-cert and --join-key",
+		       (int)(hint == NULL ? strlen(cause.text) : (size_t)(hint - cause.text)),
+		       cause.text);
+}
+
 static int open_cluster(struct endpoints **out, const struct run_config *config, struct err *err)
 {
-	const struct tls_options trust = { .ca = config->tls.ca, .crl = config->tls.crl };
-	const struct store_settings store = {
-		.url = config->join,
-		.timeout_ms = ANSWER_MS,
-		.tls = tls_options_merge(tls_options_with_environment(trust), config->tls)
-	};
-	int r = store_open_servers_with(out, store, err);
+	struct store_settings store = { .url = config->join,
+					.timeout_ms = ANSWER_MS,
+					.tls = tls_options_with_environment(config->tls) };
+	int r;
 
+	if (config->join_key != NULL && config->join_cert == NULL)
+		return err_set(err, -EINVAL, "--join-key requires --join-cert");
+	if (!presents_server_certificate(config)) {
+		store.tls.cert = config->join_cert;
+		store.tls.key = config->join_key;
+	}
+	r = store_open_servers_with(out, store, err);
+	if (r < 0 && strstr(err->text, "key usage") != NULL)
+		r = suggest_join_cert(config, r, err);
 	return r < 0 ? err_wrap(err, r, "--join") : 0;
 }
 
 int join_check(const struct settings *settings, struct err *err)
 {
+	const struct run_config *c = settings->config;
 	struct endpoints *cluster = NULL;
-	int r = settings->config->join == NULL ? 0 : open_cluster(&cluster, settings->config, err);
+	int r = c->join == NULL ? 0 : open_cluster(&cluster, c, err);
 
 	endpoints_free(cluster);
+	if (r == 0 && c->join != NULL && settings->given->join == NULL &&
+	    strstr(c->join, "https://") == NULL && credentials_has_certificate(c) &&
+	    !c->allows_plaintext)
+		return err_set(err, -EINVAL,
+			       "--join: members with this configuration refuse plain text; hint: "
+			       "use https:// URLs");
 	return r;
 }
 
@@ -207,8 +245,12 @@ int join_query(struct join *out, const struct settings *settings, struct err *er
 	struct endpoints *cluster = NULL;
 	int r = open_cluster(&cluster, settings->config, err);
 
-	if (r == 0)
-		r = query_members(out, settings, cluster, err);
+	if (r < 0)
+		return r;
+	r = query_members(out, settings, cluster, err);
 	endpoints_free(cluster);
+	/* The server refused or required a certificate, as opposed to presenting a bad one. */
+	if (r == -EACCES && strstr(err->text, "the server's") == NULL)
+		r = suggest_join_cert(settings->config, r, err);
 	return r;
 }

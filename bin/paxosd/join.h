@@ -13,7 +13,10 @@ struct join {
 	struct cluster_members members; /* includes this member, with its name */
 };
 
-/* Validate --join, if it is specified, without connecting. Return 0 or a negative errno. */
+/*
+ * Validate --join and its certificate, if it is specified, without connecting. A join setting in a
+ * file must also work with members that use the same file. Return 0 or a negative errno.
+ */
 int join_check(const struct settings *settings, struct err *err)
 	__attribute__((warn_unused_result));
 
@@ -22,7 +25,8 @@ int join_check(const struct settings *settings, struct err *err)
  * whose peer URL matches --listen-peer or is local. If --join is on the command line, it can also
  * be the only learner. It takes the name that it was added with, or else settings->name.
  *
- * For https URLs, the member presents the certificate of HOLDFAST_TLS_CERT, or else its own.
+ * For https URLs, the member presents --join-cert, or else its server certificate if its own
+ * settings require client certificates.
  *
  * Return 0 or a negative errno, including:
  * - -EHOSTUNREACH: no server responds, or the member has not been added after about ten seconds.

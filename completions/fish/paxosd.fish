@@ -16,6 +16,8 @@ complete -c paxosd -l allow-plaintext -d 'also serve clients without TLS, for a 
 complete -c paxosd -l listen-peer -x -d 'address to listen on for peers (default: from the member list)'
 complete -c paxosd -s c -l cluster -x -d 'names and peer addresses of the members of a new cluster'
 complete -c paxosd -l join -x -d 'join the running cluster at these client URLs'
+complete -c paxosd -l join-cert -r -F -d 'client certificate for --join (default: this member\'s certificate)'
+complete -c paxosd -l join-key -r -F -d 'private key for --join-cert'
 complete -c paxosd -l protocol -x -d 'consensus protocol: paxos (default), raft or zab'
 complete -c paxosd -s k -l key-file -r -F -d 'shared key that authenticates members and encrypts their traffic; repeatable'
 complete -c paxosd -l insecure -d 'serve remote clients even while authentication is disabled'

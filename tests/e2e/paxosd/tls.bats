@@ -349,6 +349,29 @@ start_nginx()
 	[ "$(grep -c $'voter.*\thttps://127.0.0.1:' members)" = 2 ] || fail "$(cat members)"
 }
 
+@test "paxosd tls: a member whose certificate is only for servers joins with join-cert" {
+	local check=(paxosd --config paxosd.conf --check-config)
+
+	make_server_only_certificate ca server server
+	start_tls --listen-peer 127.0.0.1:0
+	enable_auth
+	as root paxosctl member add b "127.0.0.1:$(free_port)"
+	printf '%s\n' 'tls-cert = server.pem' 'tls-key = server.key' 'tls-ca = ca.pem' \
+		'data = b' 'listen-client = 127.0.0.1:0' "join = $HOLDFAST_STORE" >paxosd.conf
+	run ! paxosd --config paxosd.conf
+	assert_output_has 'hint: specify a client certificate with --join-cert'
+	"${check[@]}" --tls-client-auth optional
+	run -77 "${check[@]}" --join-cert expired.pem --join-key expired.key
+	run -64 "${check[@]}" --join-key proxy.key
+	printf '%s\n' 'join-cert = proxy.pem' 'join-key = proxy.key' >>paxosd.conf
+	"${check[@]}"
+	paxosd --config paxosd.conf 2>b.log 3>&- 4>&- &
+	as root paxosctl member promote -t 1m b
+	sed s/https:/http:/ paxosd.conf >plain.conf
+	run -64 paxosd --config plain.conf --check-config
+	assert_output_has 'use https:// URLs'
+}
+
 @test "paxosd tls: a development cluster uses the certificate, and its members can reload" {
 	paxosd --dev 1 --tls-cert server.pem --tls-key server.key >members 2>log 3>&- 4>&- &
 	wait_until 60 test -s members
