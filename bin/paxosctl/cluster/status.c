@@ -17,6 +17,7 @@ struct status_output {
 	size_t healthy, tls_refusals;
 	uint64_t cluster; /* the expected cluster ID; 0: not known yet */
 	bool is_split;
+	bool needs_read; /* the member list did not show whether the server has a quorum */
 };
 
 static const char *role_of(const Api__StatusResponse *status)
@@ -118,13 +119,46 @@ static enum exit_code run_status(const void *given, struct opt_operands operands
 	return code;
 }
 
-/* Probe each server with a linearizable read, which needs a leader and a quorum. */
-static enum exit_code run_health(const void *given, struct opt_operands operands, struct out *out)
+/* Print a server's health if its member list settles that. Only paxosd reports a protocol. */
+static void print_health_if_known(void *arg, const struct server_response *responses)
 {
+	const Api__MemberListResponse *list = (const Api__MemberListResponse *)responses->answer;
+	struct status_output *t = arg;
+
+	t->needs_read = list != NULL
+				? list->protocol[0] == '\0'
+				: responses->result == STORE_DENIED && !responses->is_tls_refused;
+	if (!t->needs_read)
+		print_health(t, responses);
+}
+
+/*
+ * Probe a server with a linearizable request, which needs a leader and a quorum. The member list
+ * needs no permission, so it causes no refusal in the audit log. etcd 3.4 lists its members without
+ * a quorum, so etcd is also asked for a key.
+ */
+static void probe(struct status_output *t, const char *url)
+{
+	Api__MemberListRequest request = API__MEMBER_LIST_REQUEST__INIT;
+	struct etcd_call list = { .path = "/v3/cluster/member/list",
+				  .request = &request.base,
+				  .answer = &api__member_list_response__descriptor,
+				  .kind = ETCD_READ };
 	struct kv_op op = { .type = KV_OP_RANGE,
 			    .range = { .keys.key = SPAN_LITERAL("health"), .is_keys_only = true } };
 	struct kv_program question = { .ops = &op, .op_count = 1 };
 	struct arena arena = ARENA_INIT;
+
+	request.linearizable = true;
+	(void)request_one(&t->common->store, url, list, print_health_if_known, t);
+	if (t->needs_read)
+		(void)request_one(&t->common->store, url, etcd_call_of(&question, false, &arena),
+				  print_health, t);
+	arena_release(&arena);
+}
+
+static enum exit_code run_health(const void *given, struct opt_operands operands, struct out *out)
+{
 	struct status_output t = { .common = given, .out = out };
 	struct endpoints *cluster;
 	enum exit_code code = common_open_cluster(t.common, &cluster);
@@ -133,9 +167,8 @@ static enum exit_code run_health(const void *given, struct opt_operands operands
 	if (code != EXIT_YES)
 		return code;
 	t.cluster = endpoints_cluster_id(cluster);
-	(void)request_each(&t.common->store, cluster, etcd_call_of(&question, false, &arena),
-			   print_health, &t);
-	arena_release(&arena);
+	for (size_t i = 0; i < endpoints_count(cluster); i++)
+		probe(&t, endpoints_url(cluster, i));
 	code = exit_of(&t, t.healthy, endpoints_count(cluster));
 	endpoints_free(cluster);
 	if (!t.is_split)

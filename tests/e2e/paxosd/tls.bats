@@ -154,6 +154,18 @@ logged()
 	run -77 as jobs dlock x true
 }
 
+@test "paxosd tls: a health check or a login is not a security event" {
+	start_tls --tls-client-auth optional
+	enable_auth
+	as jobs paxosctl health
+	as proxy paxosctl health
+	paxosctl health --tls-ca ca.pem
+	HOLDFAST_USER=ann:secret paxosctl put --tls-ca ca.pem ann/a 1
+	HOLDFAST_USER=ann:secret paxosctl watch --tls-ca ca.pem --from-rev 1 --count 1 ann/a
+	finish
+	run -1 grep 'warning audit' log
+}
+
 @test "paxosd tls: only a verified certificate admits a remote client before auth is enabled" {
 	local elsewhere
 
