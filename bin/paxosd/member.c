@@ -35,6 +35,7 @@
 enum {
 	WATCH_MS = 500, /* interval for checking membership and leadership */
 	CHECKS_BEFORE_HINT = 6, /* checks before logging that members are missing */
+	ORIGIN_BYTES = 256, /* a longer origin is truncated in the log */
 	DRAIN_STEP_MS = 10,
 	DRAIN_MS = 3000,
 	HAND_OVER_MS = 500 /* time before trying the next candidate for leader */
@@ -230,6 +231,17 @@ static void on_tls_failure(void *arg, const struct address *address, const char 
 	audit_auth_failure(m->audit, &(struct audit_event){ .what = reason,
 							    .address = address,
 							    .identity = span_str(claimed_name) });
+}
+
+static void on_refused_origin(void *arg, const struct address *address, struct span origin)
+{
+	struct member_context *m = arg;
+	char text[ORIGIN_BYTES];
+
+	(void)snprintf(text, sizeof(text), "%.*s", (int)origin.len, origin.data);
+	audit_refusal(m->audit, &(struct audit_event){ .what = "origin not allowed",
+						       .address = address,
+						       .detail = text });
 }
 
 static void on_loop_turn(void *arg)
@@ -582,17 +594,20 @@ static int listen_to_clients(struct member_context *m, struct err *err)
 
 	random_fill(config.random_bytes, sizeof(config.random_bytes));
 	m->api = api_new(&config);
-	m->http = http_server_new(&(struct http_server_config){ .loop = m->loop,
-								.handler = api_serve,
-								.on_too_large = node_api_too_large,
-								.arg = m->api,
-								.origins = &m->origins,
-								.on_warning = hints_accept_failed,
-								.warning_arg = &m->log,
-								.on_tls_failure = on_tls_failure,
-								.tls_failure_arg = m,
-								.on_full = audit_connection_limit,
-								.full_arg = m->audit });
+	m->http = http_server_new(
+		&(struct http_server_config){ .loop = m->loop,
+					      .handler = api_serve,
+					      .on_too_large = node_api_too_large,
+					      .arg = m->api,
+					      .origins = &m->origins,
+					      .on_warning = hints_accept_failed,
+					      .warning_arg = &m->log,
+					      .on_tls_failure = on_tls_failure,
+					      .tls_failure_arg = m,
+					      .on_refused_origin = on_refused_origin,
+					      .origin_arg = m,
+					      .on_full = audit_connection_limit,
+					      .full_arg = m->audit });
 	set_client_policy(m);
 	r = http_server_listen(m->http, &m->settings->clients, &bound, err);
 	if (r < 0)

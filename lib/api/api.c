@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "api/auth.h"
+#include "api/denial.h"
 #include "api/login.h"
 #include "api/observe.h"
 #include "api/password.h"
@@ -279,6 +280,7 @@ struct api *api_new(const struct api_config *config)
 	api_task_open(api);
 	api_range_open(api);
 	api_login_open(api);
+	api_denial_open(api);
 	return api;
 }
 
@@ -303,6 +305,7 @@ void api_free(struct api *api)
 	api_queue_close(api);
 	api_watch_close(api);
 	api_slots_close(api);
+	api_denial_close(api);
 	while (api->free_calls != NULL) {
 		struct api_call *call = api->free_calls;
 

@@ -8,6 +8,7 @@
 #include <stdarg.h>
 #include <string.h>
 
+#include "api/denial.h"
 #include "base/assert.h"
 #include "base/mem.h"
 #include "base/num.h"
@@ -193,26 +194,40 @@ bool api_admit(struct api_call *call)
 	return error == KV_OK;
 }
 
-enum kv_error api_check_read(const struct api_call *call, const struct kv_keys *keys)
+enum kv_error api_check_read(struct api_call *call, const struct kv_keys *keys)
 {
 	const struct kv *kv = replica_kv(call->api->replica);
 
 	if (kv_auth_may(kv, call->user, KV_ACCESS_READ, keys))
 		return KV_OK;
+	api_note_keys(call, KV_ACCESS_READ, keys);
 	return call->user.len == 0 ? KV_ERR_USER_EMPTY : KV_ERR_PERMISSION_DENIED;
 }
 
 /* Fail a call while authentication is enabled. etcd has other texts for the maintenance routes. */
-static void deny(struct api_call *call, enum kv_error error)
+static void deny(struct api_call *call, enum kv_error error, const char *reason)
 {
 	bool is_upkeep = span_starts(span_str(call->route->path), SPAN_LITERAL("/maintenance/"));
 
 	if (is_upkeep && error == KV_ERR_USER_EMPTY)
 		api_fail(call, API_UNKNOWN, "auth: user name is empty");
 	else if (is_upkeep && error == KV_ERR_PERMISSION_DENIED)
-		api_fail(call, API_UNKNOWN, "auth: permission denied");
+		api_fail_with_reason(call, API_UNKNOWN, "auth: permission denied", reason);
 	else
-		api_fail(call, (enum api_code)kv_error_code(error), kv_error_text(error));
+		api_fail_with_reason(call, (enum api_code)kv_error_code(error),
+				     kv_error_text(error), reason);
+}
+
+static void deny_certificate(struct api_call *call)
+{
+	char reason[LIMIT_NAME_BYTES + 128];
+
+	(void)snprintf(reason, sizeof(reason),
+		       "the certificate's common name %.*s is not a user; hint: "
+		       "create it with `paxosctl user add NAME --no-password`",
+		       (int)call->user.len, call->user.data);
+	api_log_auth_failure(call, "certificate of an unknown user", call->user);
+	deny(call, KV_ERR_PERMISSION_DENIED, reason);
 }
 
 void api_refuse(struct api_call *call, enum kv_error error)
@@ -223,21 +238,21 @@ void api_refuse(struct api_call *call, enum kv_error error)
 			 "holdfast: remote clients are refused unless authentication is "
 			 "enabled or the server runs with --insecure; see paxosd(1)");
 	} else if (error == KV_ERR_USER_NOT_FOUND) {
-		api_log_auth_failure(call, "certificate of an unknown user", call->user);
-		deny(call, KV_ERR_PERMISSION_DENIED);
+		deny_certificate(call);
 	} else if (error == KV_ERR_AUTH_TOKEN) {
 		api_log_auth_failure(call, "invalid token", call->user);
-		deny(call, error);
+		deny(call, error, "");
 	} else {
 		api_log_denial(call, error);
-		deny(call, error);
+		deny(call, error, "");
 	}
 }
 
-enum kv_error api_check_root(const struct api_call *call)
+enum kv_error api_check_root(struct api_call *call)
 {
 	if (kv_auth_is_root(replica_kv(call->api->replica), call->user))
 		return KV_OK;
+	api_note_root(call);
 	return call->user.len == 0 ? KV_ERR_USER_EMPTY : KV_ERR_PERMISSION_DENIED;
 }
 
@@ -261,12 +276,6 @@ void api_log_refusal(const struct api_call *call, const char *what, struct span 
 	log_event(audit_refusal, call,
 		  (struct audit_event){
 			  .what = what, .identity = user, .detail = call->route->path });
-}
-
-void api_log_denial(const struct api_call *call, enum kv_error error)
-{
-	if (error == KV_ERR_PERMISSION_DENIED)
-		api_log_refusal(call, "permission denied", call->user);
 }
 
 void api_log_action(struct api_call *call, const char *action, const char *format, ...)

@@ -28,13 +28,13 @@ bool api_admit(struct api_call *call) __attribute__((warn_unused_result));
  * Return KV_OK if the user may read the range `keys` or authentication is disabled, or else the
  * reason for denial.
  */
-enum kv_error api_check_read(const struct api_call *call, const struct kv_keys *keys);
+enum kv_error api_check_read(struct api_call *call, const struct kv_keys *keys);
 
 /*
  * Return KV_OK if the user has root access or authentication is disabled, or else the reason for
  * denial.
  */
-enum kv_error api_check_root(const struct api_call *call);
+enum kv_error api_check_root(struct api_call *call);
 
 /* Log an authorization error, fail the call with it, and end the call. */
 void api_refuse(struct api_call *call, enum kv_error error);
@@ -54,12 +54,6 @@ void api_change_users(struct api_call *call, const ProtobufCMessageDescriptor *a
 /* Log a failed authentication or a refusal. what is a string literal, and user may be empty. */
 void api_log_auth_failure(const struct api_call *call, const char *what, struct span user);
 void api_log_refusal(const struct api_call *call, const char *what, struct span user);
-
-/*
- * Log error if it is KV_ERR_PERMISSION_DENIED. A request without credentials is not logged, because
- * that is how clients learn that they must log in.
- */
-void api_log_denial(const struct api_call *call, enum kv_error error);
 
 /*
  * Mark the call as an administrative action, which is logged with its outcome when the call ends.

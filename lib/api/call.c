@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "api/auth.h"
+#include "api/denial.h"
 #include "api/slots.h"
 #include "base/assert.h"
 #include "base/mem.h"
@@ -82,6 +83,7 @@ void api_end(struct api_call *call)
 		api_count_call(call);
 	mem_free((char *)(uintptr_t)call->user.data);
 	mem_free(call->kept);
+	mem_free(call->denial);
 	*call = (struct api_call){ .next = api->free_calls };
 	api->free_calls = call;
 }
@@ -211,6 +213,12 @@ static void fail_stream(struct api_call *call, enum api_code code, const char *t
 
 void api_fail(struct api_call *call, enum api_code code, const char *text)
 {
+	api_fail_with_reason(call, code, text, "");
+}
+
+void api_fail_with_reason(struct api_call *call, enum api_code code, const char *text,
+			  const char *reason)
+{
 	struct buf *body = &call->api->body;
 	Api__Failure failure = API__FAILURE__INIT;
 
@@ -220,6 +228,7 @@ void api_fail(struct api_call *call, enum api_code code, const char *text)
 	} else {
 		failure.error = failure.message = message_text(text);
 		failure.code = (uint32_t)code;
+		failure.reason = message_text(reason);
 		buf_reset(body);
 		message_write(body, &failure.base);
 		http_reply(call->request, http_status(failure.code), "application/json",

@@ -25,6 +25,7 @@
 
 struct api_attempt;
 struct api_call;
+struct api_denials;
 struct api_method_stats;
 struct api_observer;
 struct api_waiter;
@@ -107,6 +108,8 @@ struct api_call {
 	uint32_t restart_count; /* times that a compaction has restarted the range */
 	uint32_t message_count; /* read from the body of a stream so far */
 	struct span user; /* the authenticated user, or empty; freed with the call */
+	char *denial; /* the permission that the user lacks, or NULL; see api/denial.h */
+	uint64_t used_lease; /* a lease that could explain a denial, or 0 */
 	const char *action; /* an administrative action whose outcome is not logged yet, or NULL */
 	char *subject; /* what the action applies to */
 	struct address address; /* of the action's client, which may disconnect first */
@@ -128,6 +131,7 @@ struct api {
 	uint64_t lease_count; /* lease IDs generated so far */
 	uint64_t random_count; /* calls of api_random */
 	struct api_method_stats *stats; /* for metrics; private to info.c */
+	struct api_denials *denials; /* private to denial.c */
 	/* Passwords and logins. */
 	struct api_work *queued_works, *running_works;
 	bool is_stopping;
@@ -194,6 +198,10 @@ void api_answer_written(struct api_call *call, struct buf *body); /* may take bo
 void api_fail(struct api_call *call, enum api_code code, const char *text);
 void api_fail_kv(struct api_call *call, enum kv_error error);
 void api_fail_result(struct api_call *call, enum replica_result result);
+
+/* Like api_fail, but add the extension field "reason", which a stream that has started omits. */
+void api_fail_with_reason(struct api_call *call, enum api_code code, const char *text,
+			  const char *reason);
 
 /* Fail a call of the lock or election service, for which etcd reports every error as unknown. */
 void api_fail_service(struct api_call *call, enum kv_error error);

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "api/auth.h"
+#include "api/denial.h"
 #include "api/kv.h"
 #include "api/queue.h"
 #include "base/assert.h"
@@ -83,6 +84,7 @@ static void propose(struct api_call *call, replica_done_fn *done)
 	struct kv_entry *entry = &call->api->entry;
 	enum kv_error error = kv_program_check(&entry->program);
 
+	api_note_program(call, &entry->program);
 	if (error != KV_OK)
 		api_fail_service(call, error);
 	else

@@ -7,6 +7,7 @@
  */
 #include "api/auth.h"
 #include "api/call.h"
+#include "api/denial.h"
 #include "api/kv.h"
 #include "base/mem.h"
 #include "core/kv/kv.h"
@@ -70,6 +71,7 @@ static void write_checked(struct api_call *call, replica_done_fn *done)
 
 	if (error == KV_OK && kv_exceeds_work_limit(kv, &entry->program))
 		error = KV_ERR_WORK_LIMIT;
+	api_note_program(call, &entry->program);
 	if (error != KV_OK)
 		api_fail_kv(call, error);
 	else

@@ -85,6 +85,7 @@ void api_lease_revoke(struct api_call *call, const ProtobufCMessage *message)
 
 	entry = api_entry(call, KV_ENTRY_LEASE_REVOKE);
 	entry->lease = (uint64_t)((const Api__LeaseRevokeRequest *)message)->id;
+	call->used_lease = entry->lease;
 	if (entry->lease == 0)
 		api_fail_kv(call, KV_ERR_LEASE_NOT_FOUND);
 	else
@@ -112,6 +113,7 @@ static bool may_use(struct api_call *call, uint64_t lease)
 {
 	bool is_allowed = kv_auth_may_lease(replica_kv(call->api->replica), call->user, lease);
 
+	call->used_lease = lease;
 	if (!is_allowed)
 		api_fail_kv(call, KV_ERR_PERMISSION_DENIED);
 	return is_allowed;

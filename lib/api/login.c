@@ -24,6 +24,7 @@
 #include <string.h>
 
 #include "api/auth.h"
+#include "api/denial.h"
 #include "api/password.h"
 #include "api/slots.h"
 #include "base/assert.h"
@@ -339,6 +340,7 @@ void api_authenticate(struct api_call *call, const ProtobufCMessage *message)
 	const Api__AuthenticateRequest *request = (const Api__AuthenticateRequest *)message;
 	struct span name = span_str(request->name);
 
+	api_denial_on_login(call);
 	if (!kv_auth(replica_kv(call->api->replica))->is_enabled) {
 		api_fail_kv(call, KV_ERR_AUTH_DISABLED);
 	} else if (name.len > LIMIT_NAME_BYTES ||

@@ -7,6 +7,7 @@
 
 #include <string.h>
 
+#include "api/denial.h"
 #include "api/slots.h"
 #include "base/assert.h"
 #include "base/mem.h"
@@ -153,10 +154,12 @@ static void check_turn(struct api_waiter *waiter)
 		return;
 	/* The user may have lost access while waiting. The key then expires with its lease. */
 	if (kv_auth_may(replica_kv(api->replica), waiter->call->user, KV_ACCESS_WRITE,
-			&(struct kv_keys){ .key = waiter->key }))
+			&(struct kv_keys){ .key = waiter->key })) {
 		waiter->on_turn(waiter);
-	else
-		api_fail_service(waiter->call, KV_ERR_PERMISSION_DENIED);
+		return;
+	}
+	api_note_keys(waiter->call, KV_ACCESS_WRITE, &(struct kv_keys){ .key = waiter->key });
+	api_fail_service(waiter->call, KV_ERR_PERMISSION_DENIED);
 }
 
 /* Return whether a key may have been deleted. Only deletions can advance the queue. */
@@ -248,6 +251,7 @@ static void propose(struct api_waiter *waiter, replica_done_fn *done)
 	struct kv_entry *entry = &call->api->entry;
 	enum kv_error error = kv_program_check(&entry->program);
 
+	api_note_program(call, &entry->program);
 	if (error != KV_OK)
 		api_fail_service(call, error);
 	else

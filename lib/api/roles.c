@@ -9,7 +9,7 @@
 #include "base/banned.h"
 
 /* Return KV_OK for root, or for an authenticated user if is_own is set. */
-static enum kv_error check_root_or_own(const struct api_call *call, bool is_own)
+static enum kv_error check_root_or_own(struct api_call *call, bool is_own)
 {
 	enum kv_error error = api_check_root(call);
 

@@ -34,6 +34,9 @@ static const char *advice(struct span text)
 		{ "user name is empty",
 		  "; hint: set HOLDFAST_USER=NAME:PASSWORD, or `user` in /etc/holdfast.conf; a "
 		  "nested call needs --pass-credentials on the outer command" },
+		{ "permission denied",
+		  "; hint: check the user's roles with `paxosctl user get NAME`; the audit log of "
+		  "paxosd names the missing permission" },
 		{ "invalid user ID or password",
 		  "; hint: check HOLDFAST_USER, or `user` in the configuration file" },
 		{ "etcdserver: no leader",
@@ -130,9 +133,10 @@ void etcd_refusal_text(char out[static LIMIT_ERR_BYTES], struct span text)
 
 /*
  * Parse the code and text of an error in either the plain or the stream format. Return 0 and leave
- * *text_out unchanged if body is neither.
+ * *text_out unchanged if body is neither. Set *reason_out if paxosd explains the error.
  */
-static uint32_t read_failure(struct span body, struct arena *arena, struct span *text_out)
+static uint32_t read_failure(struct span body, struct arena *arena, struct span *text_out,
+			     const char **reason_out)
 {
 	const ProtobufCMessage *message =
 		message_read_answer(&api__stream_failure__descriptor, body, arena, NULL);
@@ -148,6 +152,7 @@ static uint32_t read_failure(struct span body, struct arena *arena, struct span 
 		return 0;
 	failure = (const Api__Failure *)message;
 	*text_out = span_str(failure->message[0] != '\0' ? failure->message : failure->error);
+	*reason_out = failure->reason;
 	return failure->code;
 }
 
@@ -183,7 +188,8 @@ void etcd_refusal_of(struct etcd_refusal *out, unsigned status, struct span body
 {
 	struct arena arena = ARENA_INIT;
 	struct span text = { .data = "", .len = 0 };
-	uint32_t code = read_failure(body, &arena, &text);
+	const char *reason = "";
+	uint32_t code = read_failure(body, &arena, &text, &reason);
 
 	if (text.len == 0 && status == 413) /* rejected before reaching the API */
 		text = span_str(kv_error_text(KV_ERR_REQUEST_TOO_LARGE));
@@ -203,7 +209,9 @@ void etcd_refusal_of(struct etcd_refusal *out, unsigned status, struct span body
 		out->result = STORE_REFUSED;
 	if (etcd_is_denied(text))
 		out->result = STORE_DENIED;
-	if (text.len > 0)
+	if (reason[0] != '\0' && span_ends(text, SPAN_LITERAL("permission denied")))
+		(void)snprintf(out->text, sizeof(out->text), "permission denied: %s", reason);
+	else if (text.len > 0)
 		etcd_refusal_text(out->text, text);
 	else
 		(void)snprintf(out->text, sizeof(out->text), "%sHTTP status %u",

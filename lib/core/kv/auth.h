@@ -97,6 +97,21 @@ bool kv_auth_may(const struct kv *kv, struct span user, enum kv_access access,
  */
 bool kv_auth_may_lease(const struct kv *kv, struct span user, uint64_t lease);
 
+/* A permission that a user lacks. */
+struct kv_denial {
+	enum kv_access access; /* KV_ACCESS_READ or KV_ACCESS_WRITE */
+	struct kv_keys keys;
+};
+
+struct kv_program;
+
+/*
+ * Return true if the user may access all keys that a program names; leases are not checked.
+ * Otherwise store the first missing permission, which points into the program.
+ */
+bool kv_auth_may_keys(const struct kv *kv, struct span user, const struct kv_program *program,
+		      struct kv_denial *denial_out);
+
 /*
  * Authorize an entry for kv_apply. Return KV_OK, KV_ERR_PERMISSION_DENIED, or KV_ERR_USER_EMPTY if
  * the entry needs a user and has none.

@@ -113,26 +113,47 @@ bool kv_auth_may_lease(const struct kv *kv, struct span name, uint64_t lease)
 	return true;
 }
 
-static bool may_op(const struct kv *kv, struct span user, const struct kv_op *op)
+/* Check one permission, and store it in *last. */
+static bool may_access(const struct kv *kv, struct span user, enum kv_access access,
+		       struct kv_keys keys, struct kv_denial *last)
+{
+	*last = (struct kv_denial){ .access = access, .keys = keys };
+	return kv_auth_may(kv, user, access, &keys);
+}
+
+static bool may_op(const struct kv *kv, struct span user, const struct kv_op *op,
+		   struct kv_denial *last)
 {
 	struct kv_keys key;
 
 	switch (op->type) {
 	case KV_OP_RANGE:
-		return kv_auth_may(kv, user, KV_ACCESS_READ, &op->range.keys);
+		return may_access(kv, user, KV_ACCESS_READ, op->range.keys, last);
 	case KV_OP_PUT:
 		key = (struct kv_keys){ .key = op->put.key };
-		return kv_auth_may(kv, user, KV_ACCESS_WRITE, &key) &&
-		       (!op->put.wants_prev || kv_auth_may(kv, user, KV_ACCESS_READ, &key));
+		return may_access(kv, user, KV_ACCESS_WRITE, key, last) &&
+		       (!op->put.wants_prev || may_access(kv, user, KV_ACCESS_READ, key, last));
 	case KV_OP_DELETE:
-		return kv_auth_may(kv, user, KV_ACCESS_WRITE, &op->del.keys) &&
+		return may_access(kv, user, KV_ACCESS_WRITE, op->del.keys, last) &&
 		       (!op->del.wants_prev ||
-			kv_auth_may(kv, user, KV_ACCESS_READ, &op->del.keys));
+			may_access(kv, user, KV_ACCESS_READ, op->del.keys, last));
 	case KV_OP_NONE:
 	case KV_OP_TXN:
 		return true;
 	}
 	return false;
+}
+
+bool kv_auth_may_keys(const struct kv *kv, struct span user, const struct kv_program *program,
+		      struct kv_denial *denial_out)
+{
+	for (size_t i = 0; i < program->compare_count; i++)
+		if (!may_access(kv, user, KV_ACCESS_READ, program->compares[i].keys, denial_out))
+			return false;
+	for (size_t i = 0; i < program->op_count; i++)
+		if (!may_op(kv, user, &program->ops[i], denial_out))
+			return false;
+	return true;
 }
 
 /*
@@ -154,11 +175,12 @@ static bool may_lease_of(const struct kv *kv, struct span user, const struct kv_
 
 static bool may_program(const struct kv *kv, struct span user, const struct kv_program *program)
 {
-	for (size_t i = 0; i < program->compare_count; i++)
-		if (!kv_auth_may(kv, user, KV_ACCESS_READ, &program->compares[i].keys))
-			return false;
+	struct kv_denial denial;
+
+	if (!kv_auth_may_keys(kv, user, program, &denial))
+		return false;
 	for (size_t i = 0; i < program->op_count; i++)
-		if (!may_op(kv, user, &program->ops[i]) || !may_lease_of(kv, user, program, i))
+		if (!may_lease_of(kv, user, program, i))
 			return false;
 	return true;
 }

@@ -154,6 +154,32 @@ logged()
 	run -77 as jobs dlock x true
 }
 
+@test "paxosd tls: a refusal says what was refused" {
+	local lease
+
+	start_tls --tls-client-auth optional
+	enable_auth
+	run -77 paxosctl get --tls-ca ca.pem anonymous
+	run -77 as jobs paxosctl put $'a b\n\xff' 1
+	assert_output_has "hint: check the user's roles"
+	logged 'identity=jobs detail="/kv/put: needs write permission for key a%20b%0A%FF"'
+	run -77 as jobs paxosctl get "$(printf 'k%.0s' {1..2000})"
+	logged '/kv/range: needs read permission for key k\{90,100\}\.\.\."'
+	run -77 as jobs paxosctl watch -p ann/
+	logged 'needs read permission for range ann/ to ann0"'
+	run -77 as jobs paxosctl user list
+	logged '/auth/user/list: needs the role root'
+	lease=$(curl_as root /v3/lease/grant -d '{"TTL":600}' | jq -r .ID)
+	curl_as root /v3/kv/put -fd "{\"key\":\"YQ==\",\"lease\":\"$lease\"}"
+	curl_as jobs /v3/lease/revoke -d "{\"ID\":\"$lease\"}"
+	logged "/lease/revoke: needs write permission for all keys of lease $lease"
+	run -77 as proxy dlock x true
+	assert_output_has "permission denied: the certificate's common name proxy is not a user"
+	curl_as jobs /version -H 'Origin: http://a.example'
+	logged 'audit: origin not allowed address=127.* detail=http://a.example'
+	logged 'audit: request without credentials address=127.* key anonymous"'
+}
+
 @test "paxosd tls: a health check or a login is not a security event" {
 	start_tls --tls-client-auth optional
 	enable_auth

@@ -417,7 +417,9 @@ static void test_api_auth__a_token_overrides_the_certificate(void **state)
 	host.certificate = "root";
 	ask("/v3/kv/put", "{\"key\":\"Yg==\"}", 200, "{" HEADER("2") "}");
 	ask_as(user_token, "/v3/kv/put", "{\"key\":\"Yg==\"}", 403, DENIED);
-	assert_string_equal(host.audited, "refusal|permission denied|u|/kv/put");
+	assert_string_equal(
+		host.audited,
+		"refusal|permission denied|u|/kv/put: needs write permission for key b");
 	ask_as("forged", "/v3/kv/put", "{\"key\":\"Yg==\"}", 401, NO_TOKEN);
 	assert_string_equal(host.audited, "failure|invalid token||");
 	host.certificate = "proxy";
@@ -432,7 +434,10 @@ static void test_api_auth__the_certificate_of_a_deleted_user_is_refused(void **s
 	host.certificate = "u";
 	ask("/v3/kv/put", "{\"key\":\"YQ==\"}", 200, "{" HEADER("2") "}");
 	ask_as(root_token, "/v3/auth/user/delete", "{\"name\":\"u\"}", 200, "{" HEADER("2") "}");
-	ask("/v3/lease/grant", "{\"ID\":5}", 403, DENIED);
+	ask("/v3/lease/grant", "{\"ID\":5}", 403,
+	    "{\"error\":\"etcdserver: permission denied\",\"message\":\"etcdserver: permission "
+	    "denied\",\"code\":7,\"reason\":\"the certificate's common name u is not a user; hint: "
+	    "create it with `paxosctl user add NAME --no-password`\"}");
 	assert_string_equal(host.audited, "failure|certificate of an unknown user|u|");
 	close_api();
 }
