@@ -36,6 +36,7 @@ enum {
 	WATCH_MS = 500, /* interval for checking membership and leadership */
 	CHECKS_BEFORE_HINT = 6, /* checks before logging that members are missing */
 	ORIGIN_BYTES = 256, /* a longer origin is truncated in the log */
+	SNAPSHOT_ERROR_MS = 10000, /* minimum interval between logged snapshot failures */
 	DRAIN_STEP_MS = 10,
 	DRAIN_MS = 3000,
 	HAND_OVER_MS = 500 /* time before trying the next candidate for leader */
@@ -65,6 +66,8 @@ struct member_context {
 	struct cluster_members members; /* as last passed to peers */
 	uint32_t check_count; /* calls of check_members */
 	uint64_t leader, epoch;
+	uint64_t snapshot_failures;
+	uint64_t next_snapshot_error_ms; /* failures before this time are only counted */
 	bool is_full; /* whether the store was last logged as full */
 	enum exit_code code; /* exit status */
 };
@@ -170,6 +173,20 @@ static void on_failure(void *arg, const char *why)
 	_exit(EXIT_IO);
 }
 
+static void on_snapshot_failure(void *arg, int error)
+{
+	struct member_context *m = arg;
+	struct err err;
+
+	m->snapshot_failures++;
+	if (loop_now_ms(m->loop) < m->next_snapshot_error_ms)
+		return;
+	m->next_snapshot_error_ms = loop_now_ms(m->loop) + SNAPSHOT_ERROR_MS;
+	(void)err_set_errno(&err, error);
+	DAEMON_LOG(m->log, ERROR, "disk", "cannot write a snapshot; will retry", "data",
+		   m->settings->data, "why", err.text);
+}
+
 /* Quarantine the member: its responses and its recent snapshots can no longer be trusted. */
 static void on_differs(void *arg)
 {
@@ -260,6 +277,8 @@ static void write_metrics(void *arg, struct metrics_writer *w)
 	const struct tls_credentials *tls = m->settings->credentials.clients;
 
 	member_metrics_write(&m->metrics, m->replica, m->peers, w);
+	metrics_counter(w, "snapshot_failures_total", "Snapshots that could not be written.",
+			m->snapshot_failures);
 	api_write_metrics(m->api, w);
 	metrics_gauge(w, "client_connections", "Open connections of clients.",
 		      http_server_connections(m->http));
@@ -515,6 +534,7 @@ static int open_replica(struct member_context *m, struct err *err)
 		.send_arg = m,
 		.on_failure = on_failure,
 		.on_differs = on_differs,
+		.on_snapshot_failure = on_snapshot_failure,
 		.failure_arg = m,
 		.on_duration = member_metrics_on_duration,
 		.duration_arg = &m->metrics,

@@ -81,6 +81,8 @@ struct replica_config {
 	 * data directory must not be used again.
 	 */
 	void (*on_differs)(void *arg);
+	/* Called with a negative errno if an own or received snapshot is not saved; may be NULL. */
+	void (*on_snapshot_failure)(void *arg, int error);
 	void *failure_arg;
 	/* Receives measurements for metrics; may be NULL. */
 	void (*on_duration)(void *arg, enum replica_duration what, uint64_t duration_us);

@@ -45,6 +45,14 @@ static void free_job(struct replica_snapshot_job *job)
 	mem_free(job);
 }
 
+void replica_snapshots_report_failure(const struct replica_snapshots *snapshots, int error)
+{
+	const struct replica_config *config = &snapshots->node->config;
+
+	if (config->on_snapshot_failure != NULL)
+		config->on_snapshot_failure(config->failure_arg, error);
+}
+
 /* Write one piece. This runs on the thread pool and touches only the job. */
 static void write_piece(void *arg)
 {
@@ -95,6 +103,8 @@ static void written(void *arg)
 	struct replica_snapshot_job *job = arg;
 	struct replica_snapshots *snapshots = job->snapshots;
 
+	if (job->error < 0)
+		replica_snapshots_report_failure(snapshots, job->error);
 	if (job->error < 0 || job->snapshot == NULL || snapshots->node->has_failed) {
 		/* The previous snapshot and the log remain valid. Retry after more log. */
 		free_job(job);
@@ -149,7 +159,9 @@ void replica_snapshots_start_if_due(struct replica_snapshots *snapshots, bool is
 					      .epoch = snapshots->node->state.epoch,
 					      .membership = snapshots->node->state.membership };
 	buf_init(&job->piece, SNAPSHOT_PIECE_BYTES);
-	if (snapshot_write_open(&job->writer, snapshots->node->config.dir, job->index) < 0) {
+	error = snapshot_write_open(&job->writer, snapshots->node->config.dir, job->index);
+	if (error < 0) {
+		replica_snapshots_report_failure(snapshots, error);
 		free_job(job);
 		return;
 	}

@@ -26,9 +26,12 @@ void replica_snapshots_release(struct replica_snapshots *snapshots);
 /*
  * Start a snapshot if enough log has been written since the last one. The threshold is higher while
  * is_peer_catching_up, because a new snapshot discards log that the peer still needs. A snapshot
- * that fails is dropped silently, and is tried again after more log has been written.
+ * that fails is reported to on_snapshot_failure, and is tried again after more log is written.
  */
 void replica_snapshots_start_if_due(struct replica_snapshots *snapshots, bool is_peer_catching_up);
+
+/* Pass the negative errno of a snapshot that was not saved to on_snapshot_failure. */
+void replica_snapshots_report_failure(const struct replica_snapshots *snapshots, int error);
 
 /* Abandon the snapshot that is being written, if any. */
 void replica_snapshots_abandon(struct replica_snapshots *snapshots);

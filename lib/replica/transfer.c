@@ -173,6 +173,7 @@ static void accept_offer(struct replica_transfer *transfer, const struct offer *
 	mem_free(path);
 	transfer->download = in;
 	if (in->fd < 0 || fstat(in->fd, &st) < 0) {
+		replica_snapshots_report_failure(transfer->snapshots, in->fd < 0 ? in->fd : -errno);
 		send_want(transfer, offer->size); /* makes the sender give up */
 		end_download(transfer);
 		return;
@@ -222,6 +223,8 @@ static void loaded(void *arg)
 	struct replica_download *in = arg;
 	struct replica_transfer *transfer = in->transfer;
 
+	if (in->error < 0)
+		replica_snapshots_report_failure(transfer->snapshots, in->error);
 	if (in->error < 0 || transfer->node->has_failed) {
 		send_want(transfer, in->offer.size);
 		end_download(transfer);

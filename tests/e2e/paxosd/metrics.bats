@@ -146,3 +146,18 @@ is_waiting()
 	done
 	[ "$line" = 'not ready: shutting down' ]
 }
+
+@test "paxosd: a snapshot that cannot be written is logged and counted" {
+	choose_net
+	launch a 1 --new
+	export HOLDFAST_STORE=http://$net.1:2379
+	wait_until 120 paxosctl put k v
+	# Occupy the names of the temporary files.
+	printf 'a.paxosd/snapshot.%016x.new\n' {1..500} | xargs mkdir
+	head -c 1000000 /dev/urandom >value
+	for _ in {1..36}; do
+		paxosctl put -t 1m k <value
+	done
+	wait_until 60 grep -q 'error disk: cannot write a snapshot.*is a directory' a.log
+	curl -fsS "$HOLDFAST_STORE/metrics" | grep -x 'paxosd_snapshot_failures_total 1'
+}
