@@ -20,6 +20,15 @@ groups:
           summary: '{{ $labels.instance }} does not respond.'
           description: 'Check the process and its log. The cluster needs a majority of its members.'
 
+      - alert: PaxosdNoMajority
+        expr: sum by (job) (up{job=~"paxosd.*"}) <= count by (job) (up{job=~"paxosd.*"}) / 2
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: 'No majority of the cluster {{ $labels.job }} is up.'
+          description: 'The store is unavailable until a majority of the members runs.'
+
       - alert: PaxosdPeerUnreachable
         expr: etcd_network_active_peers{job=~"paxosd.*"} == 0
         for: 3m
@@ -117,3 +126,29 @@ groups:
           summary: '{{ $labels.instance }} could not reload its configuration.'
           description: >-
             It runs with the old settings and may not restart. Run "paxosd --check-config".
+
+      - alert: PaxosdRestartRequired
+        expr: paxosd_config_restart_required{job=~"paxosd.*"} == 1
+        for: 1h
+        labels:
+          severity: warning
+        annotations:
+          summary: '{{ $labels.instance }} has changed settings that need a restart.'
+          description: 'Its log names the settings.'
+
+      - alert: PaxosdAuthenticationFailures
+        expr: rate(paxosd_auth_failures_total{job=~"paxosd.*"}[5m]) > 0.1
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: 'Clients or peers of {{ $labels.instance }} keep failing to authenticate.'
+          description: 'The "audit" lines in the log give their addresses and the reasons.'
+
+      - alert: PaxosdSnapshotFailed
+        expr: increase(paxosd_snapshot_failures_total{job=~"paxosd.*"}[1h]) > 0
+        labels:
+          severity: warning
+        annotations:
+          summary: '{{ $labels.instance }} could not write a snapshot.'
+          description: 'Its log has the reason. The disk fills up until a snapshot succeeds.'

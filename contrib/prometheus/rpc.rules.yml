@@ -111,3 +111,12 @@ groups:
           summary: '{{ $labels.instance }} could not reload its configuration.'
           description: >-
             It runs with the old settings and may not restart. Run "rpc serve --check-config".
+
+      - alert: RpcRestartRequired
+        expr: rpc_config_restart_required == 1
+        for: 1h
+        labels:
+          severity: warning
+        annotations:
+          summary: '{{ $labels.instance }} has changed settings that need a restart.'
+          description: 'Its log names the settings.'

@@ -208,3 +208,101 @@ tests:
               summary: 'a could not reload its configuration.'
               description: >-
                 It runs with the old settings and may not restart. Run "paxosd --check-config".
+
+  - name: a cluster with no member or half of its members, but not one with a majority
+    interval: 1m
+    input_series:
+      - series: up{job="paxosd-lost", instance="a"}
+        values: 0x10
+      - series: up{job="paxosd-lost", instance="b"}
+        values: 0x10
+      - series: up{job="paxosd-lost", instance="c"}
+        values: 0x10
+      - series: up{job="paxosd-half", instance="a"}
+        values: 1x10
+      - series: up{job="paxosd-half", instance="b"}
+        values: 1x10
+      - series: up{job="paxosd-half", instance="c"}
+        values: 0x10
+      - series: up{job="paxosd-half", instance="d"}
+        values: 0x10
+      - series: up{job="paxosd-ok", instance="a"}
+        values: 1x10
+      - series: up{job="paxosd-ok", instance="b"}
+        values: 1x10
+      - series: up{job="paxosd-ok", instance="c"}
+        values: 0x10
+      - series: up{job="etcd", instance="a"}
+        values: 0x10
+    alert_rule_test:
+      - alertname: PaxosdNoMajority
+        eval_time: 0m
+        exp_alerts: []
+      - alertname: PaxosdNoMajority
+        eval_time: 2m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: paxosd-lost}
+            exp_annotations:
+              summary: 'No majority of the cluster paxosd-lost is up.'
+              description: 'The store is unavailable until a majority of the members runs.'
+          - exp_labels: {severity: critical, job: paxosd-half}
+            exp_annotations:
+              summary: 'No majority of the cluster paxosd-half is up.'
+              description: 'The store is unavailable until a majority of the members runs.'
+
+  - name: a restart that stays pending
+    interval: 1m
+    input_series:
+      - series: paxosd_config_restart_required{job="paxosd", instance="a"}
+        values: 1x70
+      - series: paxosd_config_restart_required{job="paxosd", instance="b"}
+        values: 1x30 0x39
+    alert_rule_test:
+      - alertname: PaxosdRestartRequired
+        eval_time: 30m
+        exp_alerts: []
+      - alertname: PaxosdRestartRequired
+        eval_time: 65m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: paxosd, instance: a}
+            exp_annotations:
+              summary: 'a has changed settings that need a restart.'
+              description: 'Its log names the settings.'
+
+  - name: frequent authentication failures, but not occasional ones
+    interval: 1m
+    input_series:
+      - series: paxosd_auth_failures_total{job="paxosd", instance="a"}
+        values: 0+60x20
+      - series: paxosd_auth_failures_total{job="paxosd", instance="b"}
+        values: 0+1x20
+    alert_rule_test:
+      - alertname: PaxosdAuthenticationFailures
+        eval_time: 5m
+        exp_alerts: []
+      - alertname: PaxosdAuthenticationFailures
+        eval_time: 15m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: paxosd, instance: a}
+            exp_annotations:
+              summary: 'Clients or peers of a keep failing to authenticate.'
+              description: 'The "audit" lines in the log give their addresses and the reasons.'
+
+  - name: a snapshot that fails
+    interval: 1m
+    input_series:
+      - series: paxosd_snapshot_failures_total{job="paxosd", instance="a"}
+        values: 0x4 1x5
+      - series: paxosd_snapshot_failures_total{job="paxosd", instance="b"}
+        values: 0x10
+    alert_rule_test:
+      - alertname: PaxosdSnapshotFailed
+        eval_time: 3m
+        exp_alerts: []
+      - alertname: PaxosdSnapshotFailed
+        eval_time: 8m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: paxosd, instance: a}
+            exp_annotations:
+              summary: 'a could not write a snapshot.'
+              description: 'Its log has the reason. The disk fills up until a snapshot succeeds.'

@@ -222,3 +222,22 @@ tests:
               summary: 'a could not reload its configuration.'
               description: >-
                 It runs with the old settings and may not restart. Run "rpc serve --check-config".
+
+  - name: a restart that stays pending
+    interval: 1m
+    input_series:
+      - series: rpc_config_restart_required{job="rpc", instance="a"}
+        values: 1x70
+      - series: rpc_config_restart_required{job="rpc", instance="b"}
+        values: 1x30 0x39
+    alert_rule_test:
+      - alertname: RpcRestartRequired
+        eval_time: 30m
+        exp_alerts: []
+      - alertname: RpcRestartRequired
+        eval_time: 65m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: rpc, instance: a}
+            exp_annotations:
+              summary: 'a has changed settings that need a restart.'
+              description: 'Its log names the settings.'
