@@ -141,11 +141,6 @@ static void on_warning(void *arg, uint64_t peer, const struct address *address, 
 	else if (address == NULL)
 		DAEMON_LOG(m->log, WARNING, "peer", "no link", "member", name_of(m, peer), "why",
 			   what);
-	else if (peer == 0)
-		audit_auth_failure(m->audit,
-				   &(struct audit_event){ .what = "unidentified peer refused",
-							  .address = address,
-							  .detail = what });
 	else
 		DAEMON_LOG(m->log, WARNING, "peer", "no link", "member", name_of(m, peer),
 			   "address", address_text(address, text), "why", what);

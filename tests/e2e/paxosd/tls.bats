@@ -339,7 +339,7 @@ start_nginx()
 	wait_until 60 grep -q second events
 	curl -fsS -m 60 "http://$metrics/readyz"
 	logged 'warning audit: the client .* address=127'
-	logged 'warning audit: unidentified peer refused address=127'
+	logged 'warning audit: peer refused address=127'
 	finish
 }
 
