@@ -189,6 +189,31 @@ static void test_http_limits__the_address_with_the_most_connections_is_evicted(v
 	expect_probe_survives("127.0.0.1:1", "192.0.2.1:1", "192.0.2.2:1");
 }
 
+static void test_http_limits__anonymous_connections_go_before_a_lone_idle_one(void **state)
+{
+	struct buf events = BUF_INIT(4096);
+	struct world w;
+	int fds[9];
+
+	(void)state;
+	world_open(&w, &(struct http_server_config){
+			       .connections_max = 8, .on_full = note_full, .full_arg = &events });
+	fds[0] = adopt_silent(&w, "192.0.2.9:1");
+	for (size_t i = 1; i < 7; i++) {
+		fds[i] = adopt_silent(&w, "127.0.0.1:1");
+		client_send(fds[i], SPAN_LITERAL("\x16\x03\x01"));
+	}
+	world_run(&w, client_ask, "GET /echo HTTP/1.1\r\n" LAST "\r\n");
+	fds[7] = adopt_silent(&w, "192.0.2.1:1");
+	fds[8] = adopt_silent(&w, "192.0.2.2:1");
+	assert_non_null(strstr(events.data, "evicted 127.0.0.1:1"));
+	assert_null(strstr(events.data, "192.0.2."));
+	for (size_t i = 0; i < 9; i++)
+		close(fds[i]);
+	world_close(&w);
+	buf_release(&events);
+}
+
 enum {
 	BODIES = 60,
 	BODY_BYTES = 3000000,
