@@ -135,6 +135,7 @@ struct watch_config watch_config_complete(const struct watch_config *c)
 	struct watch_config complete = *c;
 
 	complete.tls = tls_options_with_environment(c->tls);
+	complete.tls.is_server_cert = c->http != NULL;
 	if (!c->is_webhook_public)
 		complete.dispatch.webhook_tls = complete.tls;
 	if (!c->is_canary_public)

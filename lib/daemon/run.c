@@ -90,6 +90,7 @@ enum exit_code daemon_exit_status(int error)
 	case -ELIBACC: /* an optional shared library is not installed */
 		return EXIT_UNAVAILABLE;
 	case -EKEYEXPIRED: /* the certificate of the daemon has expired */
+	case -EKEYREJECTED: /* or is not meant for its role */
 		return EXIT_DENIED;
 	default:
 		return exit_from_errno(error);

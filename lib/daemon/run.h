@@ -53,7 +53,7 @@ void daemon_run(const struct daemon_config *config);
  * - -EBUSY: EXIT_RETRY
  * - -ENOMEDIUM: EXIT_NO_INPUT
  * - -EHOSTUNREACH and -ELIBACC: EXIT_UNAVAILABLE
- * - -EKEYEXPIRED: EXIT_DENIED
+ * - -EKEYEXPIRED and -EKEYREJECTED: EXIT_DENIED
  * - any other: the result of exit_from_errno
  */
 enum exit_code daemon_exit_status(int error);

@@ -51,6 +51,13 @@ make_expired_certificate()
 	make_certificate "$1" "$2" "$3" '' -startdate 20200101000000Z -enddate 20200201000000Z
 }
 
+# make_restricted_certificate CA FILE NAME USAGE: USAGE is serverAuth or clientAuth.
+make_restricted_certificate()
+{
+	echo "extendedKeyUsage = $4" >"$2.extensions"
+	make_certificate "$1" "$2" "$3" '' -extfile "$2.extensions"
+}
+
 # make_self_signed_certificate FILE NAME
 make_self_signed_certificate()
 {

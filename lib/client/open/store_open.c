@@ -24,6 +24,7 @@ enum exit_code store_open_exit(int error)
 	case -ENOKEY:
 		return EXIT_NO_INPUT;
 	case -EKEYEXPIRED:
+	case -EKEYREJECTED:
 	case -EACCES:
 	case -EPERM:
 	case -EROFS:

@@ -26,6 +26,7 @@ struct loader {
 	const struct tls_credentials_config *config;
 	struct tls_expiry expiry;
 	uint64_t now_s;
+	bool omits_certificate; /* see tls_options.is_server_cert */
 	struct buf text; /* the current file */
 };
 
@@ -87,6 +88,22 @@ static int check_period(const struct loader *l, const char *kind, uint64_t start
 
 /* --- Our own certificate and key */
 
+/* Check that the extended key usage, if the certificate has one, permits our role. */
+static int check_usage(struct loader *l, X509 *certificate, struct err *err)
+{
+	bool is_server = l->config->is_server;
+	uint32_t wanted = is_server ? XKU_SSL_SERVER | XKU_SGC : XKU_SSL_CLIENT;
+
+	if ((l->lib->X509_get_extended_key_usage(certificate) & wanted) != 0)
+		return 0;
+	l->omits_certificate = !is_server && l->config->files.is_server_cert;
+	if (l->omits_certificate)
+		return 0;
+	return err_set(err, -EKEYREJECTED,
+		       "the certificate has the wrong extended key usage; hint: a %s needs %s",
+		       is_server ? "server" : "client", is_server ? "serverAuth" : "clientAuth");
+}
+
 static int add_to_chain(struct loader *l, X509 *certificate, bool is_first, struct err *err)
 {
 	const struct tls_library *lib = l->lib;
@@ -109,7 +126,12 @@ static int parse_chain(struct loader *l, BIO *input, struct err *err)
 
 	while (r == 0 &&
 	       (certificate = l->lib->PEM_read_bio_X509(input, NULL, refuse_passphrase, NULL))) {
-		r = add_to_chain(l, certificate, count++ == 0, err);
+		bool is_first = count++ == 0;
+
+		if (is_first)
+			r = check_usage(l, certificate, err);
+		if (r == 0 && !l->omits_certificate)
+			r = add_to_chain(l, certificate, is_first, err);
 		l->lib->X509_free(certificate);
 	}
 	return r < 0 ? r : check_end(l, count, "certificate", err);
@@ -287,7 +309,7 @@ static int load_file(struct loader *l, const char *option, const char *path, par
 		r = file_read(path, &l->text, err);
 	if (r == 0)
 		r = parse_text(l, parse, err);
-	if (r == 0 && parse == parse_chain && l->config->files.key == NULL)
+	if (r == 0 && parse == parse_chain && l->config->files.key == NULL && !l->omits_certificate)
 		r = parse_text(l, parse_key, err);
 	if (r == 0 && parse == parse_authorities && l->config->files.crl != NULL &&
 	    !(l->config->is_server && l->config->client_auth == TLS_CLIENT_AUTH_NONE))
@@ -302,7 +324,7 @@ static int load_files(struct loader *l, struct err *err)
 	const struct tls_options *files = &l->config->files;
 	int r = load_file(l, "--tls-cert", files->cert, parse_chain, err);
 
-	if (r == 0)
+	if (r == 0 && !l->omits_certificate)
 		r = load_file(l, "--tls-key", files->key, parse_key, err);
 	if (r == 0)
 		r = load_file(l, "--tls-crl", files->crl, parse_crls, err);

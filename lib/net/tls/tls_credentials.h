@@ -52,6 +52,7 @@ struct tls_credentials_config {
  *	-EINVAL		the options contradict each other
  *	-EBADMSG	a file is malformed, or the key does not match the certificate
  *	-EKEYEXPIRED	our certificate has expired or is not valid yet
+ *	-EKEYREJECTED	our certificate's extended key usage does not permit our role
  *	-ELIBACC	libssl is not installed
  *	others		a file cannot be read, or other users can read a key
  */

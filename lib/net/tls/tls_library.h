@@ -124,10 +124,13 @@
 	X(X509_VERIFY_PARAM_set1_host) \
 	X(X509_VERIFY_PARAM_set1_ip_asc) \
 	X(X509_VERIFY_PARAM_set_hostflags) \
+	X(X509_check_host) \
+	X(X509_check_ip_asc) \
 	X(X509_free) \
 	X(X509_get0_notAfter) \
 	X(X509_get0_notBefore) \
 	X(X509_get0_pubkey) \
+	X(X509_get_extended_key_usage) \
 	X(X509_get_issuer_name) \
 	X(X509_get_subject_name) \
 	X(X509_self_signed) \

@@ -24,6 +24,7 @@ struct tls_options tls_options_merge(struct tls_options options, struct tls_opti
 	if (options.cert == NULL && options.key == NULL) {
 		options.cert = fallback.cert;
 		options.key = fallback.key;
+		options.is_server_cert = fallback.is_server_cert;
 	}
 	return options;
 }
@@ -60,7 +61,8 @@ enum exit_code tls_options_exit(int error)
 		return EXIT_USAGE;
 	if (error == -ELIBACC)
 		return EXIT_UNAVAILABLE;
-	return error == -EKEYEXPIRED ? EXIT_DENIED : exit_from_errno(error);
+	return error == -EKEYEXPIRED || error == -EKEYREJECTED ? EXIT_DENIED
+							       : exit_from_errno(error);
 }
 
 bool tls_options_is_specified(struct tls_options options)
@@ -79,7 +81,8 @@ struct tls_options tls_options_copy(struct tls_options options)
 	return (struct tls_options){ .ca = copy_path(options.ca),
 				     .cert = copy_path(options.cert),
 				     .key = copy_path(options.key),
-				     .crl = copy_path(options.crl) };
+				     .crl = copy_path(options.crl),
+				     .is_server_cert = options.is_server_cert };
 }
 
 void tls_options_release(struct tls_options *copy)

@@ -18,6 +18,8 @@ struct tls_options {
 	const char *cert; /* our certificate, followed by any intermediate certificates */
 	const char *key; /* the private key of cert; NULL: it is in the same file */
 	const char *crl; /* certificate revocation lists */
+	/* cert is a daemon's server certificate: a client omits it if it is only for servers */
+	bool is_server_cert;
 };
 
 /* Whether a server asks for a client certificate. The order is that of tls_client_auth_names. */

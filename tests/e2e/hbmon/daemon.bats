@@ -268,6 +268,20 @@ start_tls_receiver()
 	assert_file_is received $'ready\nPOST -'
 }
 
+@test "hbmon: a page certificate that is only for servers does not prevent the webhook" {
+	make_ca ca
+	make_restricted_certificate ca mon mon serverAuth
+	make_certificate ca hook hook
+	start_tls_receiver hook ca
+	set -- 'tls-ca = ca.pem' 'tls-cert = mon.pem' 'tls-key = mon.key' "webhook = $url"
+	start "$@" "http = 127.0.0.1:$(free_port)"
+	send web
+	wait_until 60 has web webhook status:204
+	assert_file_is received $'ready\nPOST -'
+	printf '%s\n' "$@" >client.conf
+	run -77 hbmon watch --config client.conf --check-config
+}
+
 @test "hbmon: the webhook and the canary use the TLS options" {
 	make_ca ca
 	make_certificate ca mon mon

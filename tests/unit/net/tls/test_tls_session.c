@@ -243,8 +243,9 @@ static void test_tls_session__a_reload_ends_only_sessions_whose_certificate_is_r
 	tls_credentials_replace(p.server_credentials,
 				SERVER(FILES_OF("server"), .files.crl = "empty.crl"));
 	assert_works(p);
-	tls_credentials_replace(p.server_credentials,
-				SERVER(.files = { "other.pem", "stranger.pem", "stranger.key" }));
+	tls_credentials_replace(
+		p.server_credentials,
+		SERVER(.files = { "other.pem", "stranger.pem", "stranger.key", NULL, false }));
 	assert_works(p);
 	tls_credentials_replace(p.server_credentials,
 				SERVER(FILES_OF("server"), .files.crl = "ca.crl"));
@@ -258,9 +259,9 @@ static void test_tls_session__revocation_applies_even_if_the_ca_is_removed_too(v
 	struct pair p = connect_pair(CLIENT(FILES_OF("bob")), SERVER(FILES_OF("server")));
 
 	(void)state;
-	tls_credentials_replace(
-		p.server_credentials,
-		SERVER(.files = { "other.pem", "stranger.pem", "stranger.key", "both.crl" }));
+	tls_credentials_replace(p.server_credentials,
+				SERVER(.files = { "other.pem", "stranger.pem", "stranger.key",
+						  "both.crl", false }));
 	assert_int_equal(send_text(p.server, "secret"), -EKEYREVOKED);
 	close_pair(p);
 }
@@ -327,12 +328,12 @@ static void assert_invalid(struct tls_options files, int error, const char *text
 #define ALICE(ca, crl) \
 	(struct tls_options) \
 	{ \
-		(ca), "alice.pem", "alice.key", (crl) \
+		(ca), "alice.pem", "alice.key", (crl), false \
 	}
 #define OWN(cert, key) \
 	(struct tls_options) \
 	{ \
-		NULL, (cert), (key), NULL \
+		NULL, (cert), (key), NULL, false \
 	}
 
 static void test_tls_session__unusable_files_are_refused_with_their_name(void **state)

@@ -1,0 +1,103 @@
+#!/usr/bin/env bats
+# The TLS behavior that all daemons share: checks on load, reloads, readiness, audit and metrics.
+# shellcheck disable=SC2154,SC2030,SC2031 # set by run; each test has its own daemon
+
+bats_require_minimum_version 1.5.0
+load ../../lib/common
+load ../../lib/metrics
+load ../../lib/tls
+
+setup_file()
+{
+	cd "$BATS_FILE_TMPDIR" || return 1
+	make_ca ca
+	make_ca next
+	make_restricted_certificate ca server server serverAuth
+	make_restricted_certificate ca client client clientAuth
+	make_certificate ca renewed renewed
+	make_certificate next modern modern
+	make_crl ca
+}
+
+setup()
+{
+	setup_directory
+	cp -a "$BATS_FILE_TMPDIR/." .
+}
+
+teardown()
+{
+	end_jobs
+}
+
+# use NAME: install a certificate as that of the daemon.
+use()
+{
+	cp -p "$1.pem" own.pem
+	cp -p "$1.key" own.key
+}
+
+# choose DAEMON: set its command, its addresses and its log, and the names of a certificate that
+# suits its role and of one that does not.
+choose()
+{
+	address=127.0.0.1:$(free_port)
+	metrics=http://127.0.0.1:$(free_port)
+	log=$1.log suitable=server unsuitable=client
+	case $1 in
+	paxosd) daemon=(paxosd --new --data data -l "$address") ;;
+	rpc) daemon=(rpc serve -l "$address" -m echo=cat) ;;
+	hbmon) daemon=(hbmon watch -l "127.0.0.1:$(free_port)" --http "$address") ;;
+	tpc-coord)
+		daemon=(tpc-coord serve --log decisions --store "https://$address")
+		suitable=client unsuitable=server
+		;;
+	esac
+	daemon+=(--config /dev/null --metrics "${metrics#http://}")
+	daemon+=(--tls-ca ca.pem --tls-cert own.pem --tls-key own.key)
+	use "$suitable"
+}
+
+# launch [OPTION...]
+launch()
+{
+	"${daemon[@]}" "$@" >/dev/null 2>"$log" 3>&- 4>&- &
+	pid=$!
+	wait_until 60 curl -sf "$metrics/livez" || fail "$(cat "$log")"
+}
+
+has_reloads()
+{
+	(($(grep -cE 'config: reload' "$log") > $1))
+}
+
+# reload PATTERN: reload the daemon, and assert that the result in its log matches.
+reload()
+{
+	local count
+
+	count=$(grep -cE 'config: reload' "$log") || :
+	kill -HUP "$pid"
+	wait_until 60 has_reloads "$count"
+	grep 'config: reload' "$log" | tail -n 1 | grep -E "$1" || fail "$(cat "$log")"
+}
+
+# get_as NAME
+get_as()
+{
+	curl -sSf -m 60 --cacert ca.pem --cert "$1.pem" --key "$1.key" "https://$address/livez"
+}
+
+@test "tls daemons: a certificate with the wrong extended key usage is refused on load" {
+	for name in paxosd rpc hbmon tpc-coord; do
+		choose "$name"
+		run -0 "${daemon[@]}" --check-config
+		[ "$output" = '' ]
+		launch
+		use "$unsuitable"
+		run -77 "${daemon[@]}" --check-config
+		assert_output_has "hint: a $suitable needs ${suitable}Auth"
+		reload 'reload failed.*wrong extended key usage'
+		[ "$name" = tpc-coord ] || get_as client
+	done
+}
