@@ -235,16 +235,6 @@ static void on_recorded(void *arg, uint64_t peer)
 		peer_net_begin(m->peers);
 }
 
-static void on_tls_failure(void *arg, const struct address *address, const char *claimed_name,
-			   const char *reason)
-{
-	struct member_context *m = arg;
-
-	audit_auth_failure(m->audit, &(struct audit_event){ .what = reason,
-							    .address = address,
-							    .identity = span_str(claimed_name) });
-}
-
 static void on_refused_origin(void *arg, const struct address *address, struct span origin)
 {
 	struct member_context *m = arg;
@@ -617,8 +607,8 @@ static int listen_to_clients(struct member_context *m, struct err *err)
 					      .origins = &m->origins,
 					      .on_warning = hints_accept_failed,
 					      .warning_arg = &m->log,
-					      .on_tls_failure = on_tls_failure,
-					      .tls_failure_arg = m,
+					      .on_tls_failure = audit_tls_failure,
+					      .tls_failure_arg = m->audit,
 					      .on_refused_origin = on_refused_origin,
 					      .origin_arg = m,
 					      .on_full = audit_connection_limit,

@@ -326,10 +326,7 @@ static void on_tls_failure(void *audit, const struct address *address, const cha
 
 	if (common_name[0] != '\0')
 		(void)snprintf(name, sizeof(name), "cert:%s", common_name);
-	audit_auth_failure(audit, &(struct audit_event){ .what = "connection closed",
-							 .address = address,
-							 .identity = span_str(name),
-							 .detail = reason });
+	audit_tls_failure(audit, address, name, reason);
 }
 
 static void create_modules(struct serve_context *s, const struct serve_config *c, const char *store)

@@ -182,6 +182,14 @@ void audit_refused_origin(void *audit, const struct address *address, struct spa
 	mem_free(text);
 }
 
+void audit_tls_failure(void *audit, const struct address *address, const char *claimed_name,
+		       const char *reason)
+{
+	audit_auth_failure(audit, &(struct audit_event){ .what = reason,
+							 .address = address,
+							 .identity = span_str(claimed_name) });
+}
+
 void audit_write_metrics(const struct audit *a, struct metrics_writer *w)
 {
 	metrics_counter(w, "auth_failures_total", "Failed attempts to authenticate.",

@@ -59,6 +59,14 @@ void audit_connection_limit(void *audit, const struct address *address, bool is_
 /* Log a refused Origin header. This is an http_origin_fn whose argument is a struct audit. */
 void audit_refused_origin(void *audit, const struct address *address, struct span origin);
 
+/*
+ * Log a client that TLS has refused, as an authentication failure. reason is the event's text, so a
+ * flood of garbage cannot hide a refused certificate. This is an http_tls_failure_fn whose argument
+ * is a struct audit.
+ */
+void audit_tls_failure(void *audit, const struct address *address, const char *claimed_name,
+		       const char *reason);
+
 /* Write TOOL_auth_failures_total and TOOL_refusals_total, which include suppressed events. */
 void audit_write_metrics(const struct audit *a, struct metrics_writer *w);
 

@@ -66,15 +66,6 @@ static void add_to_timeline(void *arg, struct event *e)
 		timeline_add(w->timeline, e);
 }
 
-static void on_tls_failure(void *arg, const struct address *address, const char *claimed_name,
-			   const char *reason)
-{
-	audit_auth_failure(arg, &(struct audit_event){ .what = "TLS connection refused",
-						       .address = address,
-						       .identity = span_str(claimed_name),
-						       .detail = reason });
-}
-
 int status_server_listen(struct status_server *w, const char *address, const char *name,
 			 struct err *err)
 {
@@ -100,7 +91,7 @@ struct status_server *status_server_new(const struct status_server_config *confi
 					      .arg = w,
 					      .on_full = audit_connection_limit,
 					      .full_arg = config->audit,
-					      .on_tls_failure = on_tls_failure,
+					      .on_tls_failure = audit_tls_failure,
 					      .tls_failure_arg = config->audit,
 					      .on_refused_origin = audit_refused_origin,
 					      .origin_arg = config->audit,

@@ -94,7 +94,7 @@ static void on_tls_failure(struct http_connection *c, const char *reason)
 
 static void refuse_plaintext(struct http_connection *c)
 {
-	on_tls_failure(c, "the client does not use TLS");
+	on_tls_failure(c, TLS_PLAINTEXT_REASON);
 	c->request.is_anonymous = true;
 	c->is_last = true;
 	http_reply(&c->request, 400, "text/plain; charset=utf-8",

@@ -35,6 +35,9 @@ enum {
 	TLS_FIRST_BYTE = 0x16 /* the first byte that a TLS client sends */
 };
 
+/* Like tls_session_error, for a client that a server refuses because it sent plain text. */
+#define TLS_PLAINTEXT_REASON "the client does not use TLS"
+
 /* Create the server side of a session. fd is borrowed. */
 struct tls_session *tls_session_accept(struct tls_credentials *credentials, int fd);
 

@@ -93,27 +93,41 @@ static void close_pending(struct pending_connection *p)
 	mem_free(p);
 }
 
-/*
- * Log a client that was not admitted, under the name that it claims. Each `what` has its own budget
- * of lines, so a flood of garbage does not hide a refused certificate.
- */
+/* Return the name that a client claims, or "". */
+static const char *claimed_name(const struct pending_connection *p,
+				char name[static CALLER_NAME_BYTES])
+{
+	const struct tls_session *tls = stream_tls(p->stream);
+	const char *claimed = tls == NULL ? "" : tls_session_claimed_name(tls);
+
+	name[0] = '\0';
+	if (p->is_unix)
+		(void)snprintf(name, CALLER_NAME_BYTES, "uid:%lu", (unsigned long)p->caller.uid);
+	else if (claimed[0] != '\0')
+		(void)snprintf(name, CALLER_NAME_BYTES, "cert:%s", claimed);
+	return name;
+}
+
+/* Log a client that was not admitted. Each `what` has its own budget of lines. */
 static void report(const struct pending_connection *p,
 		   void (*log)(struct audit *, const struct audit_event *), const char *what,
 		   const char *reason)
 {
-	const struct tls_session *tls = stream_tls(p->stream);
-	const char *claimed = tls == NULL ? "" : tls_session_claimed_name(tls);
-	char name[CALLER_NAME_BYTES] = "";
+	char name[CALLER_NAME_BYTES];
 
-	if (p->is_unix)
-		(void)snprintf(name, sizeof(name), "uid:%lu", (unsigned long)p->caller.uid);
-	else if (claimed[0] != '\0')
-		(void)snprintf(name, sizeof(name), "cert:%s", claimed);
 	log(p->acceptor->config.server->audit,
 	    &(struct audit_event){ .what = what,
 				   .address = p->is_unix ? NULL : &p->caller.address,
-				   .identity = span_str(name),
+				   .identity = span_str(claimed_name(p, name)),
 				   .detail = reason });
+}
+
+static void report_tls_failure(const struct pending_connection *p, const char *reason)
+{
+	char name[CALLER_NAME_BYTES];
+
+	audit_tls_failure(p->acceptor->config.server->audit, &p->caller.address,
+			  claimed_name(p, name), reason);
 }
 
 static void evict_one(struct acceptor *a)
@@ -186,7 +200,11 @@ static void refuse(struct pending_connection *p, bool is_http)
 	(void)stream_write(p->stream, &part, 1); /* best effort; the socket buffer is empty */
 	buf_release(&out);
 	stream_end(p->stream);
-	report(p, p->is_unidentified ? audit_refusal : audit_auth_failure, "caller refused", text);
+	if (p->acceptor->config.tls != NULL && !p->is_unix && stream_tls(p->stream) == NULL)
+		report_tls_failure(p, TLS_PLAINTEXT_REASON);
+	else
+		report(p, p->is_unidentified ? audit_refusal : audit_auth_failure, "caller refused",
+		       text);
 	enter_stage(p, REFUSED);
 }
 
@@ -257,9 +275,7 @@ static void end_handshake(struct pending_connection *p)
 	if (status == -EAGAIN)
 		return;
 	if (status < 0) {
-		report(p, audit_auth_failure,
-		       status == -EKEYREJECTED ? "credential refused" : "handshake failed",
-		       tls_session_error(tls));
+		report_tls_failure(p, tls_session_error(tls));
 		enter_stage(p, REFUSED);
 		return;
 	}

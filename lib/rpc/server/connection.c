@@ -256,11 +256,8 @@ static void on_end(void *arg, int error)
 	struct rpc_connection *c = arg;
 
 	if (error == -EKEYREVOKED)
-		audit_auth_failure(c->server->audit,
-				   &(struct audit_event){ .what = "connection closed",
-							  .address = &c->caller.address,
-							  .identity = span_str(c->caller.name),
-							  .detail = call_link_tls_error(c->link) });
+		audit_tls_failure(c->server->audit, &c->caller.address, c->caller.name,
+				  call_link_tls_error(c->link));
 	rpc_connection_free(c);
 }
 

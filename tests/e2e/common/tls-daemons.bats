@@ -101,3 +101,16 @@ get_as()
 		[ "$name" = tpc-coord ] || get_as client
 	done
 }
+
+@test "tls daemons: a refused client has the same audit text in every server" {
+	for name in paxosd rpc hbmon; do
+		choose "$name"
+		launch
+		run ! get_as modern
+		run ! curl -sf "http://$address/livez"
+		for text in "the client's certificate is issued by an untrusted CA" \
+			'the client does not use TLS'; do
+			wait_until 60 grep -q "audit: $text address=127.*kind=auth_failure" "$log"
+		done
+	done
+}
