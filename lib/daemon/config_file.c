@@ -10,6 +10,7 @@
 #include "base/buf.h"
 #include "base/mem.h"
 #include "cli/opt_value.h"
+#include "daemon/config_contents.h"
 #include "daemon/config_merge.h"
 #include "daemon/config_sources.h"
 #include "daemon/hangup.h"
@@ -23,6 +24,7 @@ struct daemon_settings {
 	bool is_optional;
 	struct config_merge initial;
 	struct config_merge reloaded; /* values is NULL until a reload succeeds */
+	struct config_contents contents; /* as of the start or the last successful reload */
 	bool has_failed; /* the last reload */
 	bool needs_restart;
 };
@@ -36,6 +38,7 @@ struct found {
 struct reload {
 	struct config_merge merge;
 	struct found found;
+	struct config_contents contents;
 	struct opt_set changed, deferred; /* the deferred changes need a restart */
 };
 
@@ -96,6 +99,7 @@ int daemon_settings_load(struct daemon_settings **out, const struct daemon_setti
 		return r;
 	}
 	s->is_optional = !found.has_main_file;
+	config_contents_read(&s->contents, spec->verb, s->initial.values, spec->size);
 	*out = s;
 	return 0;
 }
@@ -124,6 +128,8 @@ static void classify_changes(const struct daemon_settings *s, struct reload *rel
 		if (!o->is_reloadable)
 			opt_copy(o, reload->merge.values, s->initial.values);
 	}
+	config_contents_read(&reload->contents, verb, reload->merge.values, s->spec.size);
+	config_contents_compare(&s->contents, &reload->contents, verb, &reload->changed);
 }
 
 /* Refuse a new setting that conflicts with one that stays in effect until a restart. */
@@ -167,6 +173,7 @@ static void adopt(struct daemon_settings *s, const struct reload *reload, struct
 
 	config_merge_release(&s->reloaded);
 	s->reloaded = reload->merge;
+	s->contents = reload->contents;
 	s->is_optional = !reload->found.has_main_file;
 	s->needs_restart = deferred[0] != '\0';
 	daemon_log_open(log, (enum daemon_log_format)options->log_format);

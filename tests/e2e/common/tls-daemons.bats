@@ -114,3 +114,30 @@ get_as()
 		done
 	done
 }
+
+@test "tls daemons: a reload names the options whose files have changed" {
+	for name in paxosd rpc hbmon tpc-coord; do
+		choose "$name"
+		HOLDFAST_TLS_CRL=ca.crl launch
+		touch own.pem
+		reload 'changed=none$'
+		cp renewed.pem own.pem
+		reload 'reload failed'
+		use renewed
+		reload 'changed=tls-cert,tls-key$'
+		echo >>ca.crl
+		echo >>ca.pem
+		reload 'changed=tls-ca,tls-crl$'
+		reload 'changed=none$'
+	done
+}
+
+@test "tls daemons: a reload names a shared key that was replaced" {
+	choose rpc
+	daemon=(rpc serve -l "$address" -m echo=cat --config /dev/null)
+	daemon+=(--metrics "${metrics#http://}")
+	(umask 077 && openssl rand -hex 32 | tee first >second)
+	launch -k first -k second
+	openssl rand -hex 32 >second
+	reload 'changed=key-file$'
+}
