@@ -171,7 +171,9 @@ static const char *why_not_ready(void *arg)
 
 	if (w->is_shutting_down)
 		return "shutting down";
-	return journal_has_failed(w->journal) ? "cannot write to the state directory" : NULL;
+	if (journal_has_failed(w->journal))
+		return "cannot write to the state directory";
+	return w->tls.server == NULL ? NULL : tls_credentials_why_expired(w->tls.expiry);
 }
 
 static struct metrics_source metrics_source_of(struct watch_context *w)

@@ -275,8 +275,11 @@ static void write_metrics(void *arg, struct metrics_writer *w)
 static const char *why_not_ready(void *arg)
 {
 	const struct member_context *m = arg;
+	const struct tls_credentials *tls = m->settings->credentials.clients;
+	const char *why =
+		tls == NULL ? NULL : tls_credentials_why_expired(tls_credentials_expiry(tls));
 
-	return member_why_not_ready(m->replica, m->drain_until_ms != 0);
+	return why != NULL ? why : member_why_not_ready(m->replica, m->drain_until_ms != 0);
 }
 
 /* --- Shutdown */

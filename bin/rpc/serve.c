@@ -186,7 +186,9 @@ static const char *why_not_ready(void *arg)
 {
 	const struct serve_context *s = arg;
 
-	return s->is_draining ? "draining" : NULL;
+	if (s->is_draining)
+		return "draining";
+	return s->tls == NULL ? NULL : tls_credentials_why_expired(tls_credentials_expiry(s->tls));
 }
 
 /* --- Reloading. */

@@ -47,6 +47,16 @@ int common_check_store(const char *url, struct tls_options tls, struct tls_expir
 	return r;
 }
 
+const char *common_why_expired(const char *url, struct tls_options tls, struct tls_expiry *expiry)
+{
+	const char *why = url == NULL ? NULL : tls_credentials_why_expired(*expiry);
+	struct err err;
+
+	if (why == NULL || common_check_store(url, tls, expiry, &err) < 0)
+		return why;
+	return tls_credentials_why_expired(*expiry);
+}
+
 static int check_directory(const char *path)
 {
 	struct stat st;

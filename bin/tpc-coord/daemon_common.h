@@ -24,6 +24,12 @@ int common_check_store(const char *url, struct tls_options tls, struct tls_expir
 		       struct err *err) __attribute__((warn_unused_result));
 
 /*
+ * Return why an expired TLS file prevents connections to the store at url (NULL: none), or NULL.
+ * The store's client adopts replaced files without a reload, so this may update expiry.
+ */
+const char *common_why_expired(const char *url, struct tls_options tls, struct tls_expiry *expiry);
+
+/*
  * Complete --check-config: validate the log directory and the metrics address, either of which may
  * be NULL, without creating or binding them. Log any error, and return the exit status.
  */

@@ -185,9 +185,10 @@ static void write_metrics(void *arg, struct metrics_writer *w)
 
 static const char *why_not_ready(void *arg)
 {
-	const struct recover_service *s = arg;
+	struct recover_service *s = arg;
+	const struct recover_config *c = daemon_settings_values(s->settings);
 
-	return s->is_stopping ? "shutting down" : NULL;
+	return s->is_stopping ? "shutting down" : common_why_expired(c->store, c->tls, &s->expiry);
 }
 
 static int open_service(struct recover_service *s, const char *metrics, struct err *err)

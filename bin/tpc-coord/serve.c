@@ -144,7 +144,9 @@ static void write_metrics(void *arg, struct metrics_writer *w)
 
 static const char *why_not_ready(void *arg)
 {
-	const struct serve_context *s = arg;
+	struct serve_context *s = arg;
+	const struct serve_config *c = daemon_settings_values(s->settings);
+	const char *expired;
 
 	if (s->is_stopping)
 		return "shutting down";
@@ -152,7 +154,8 @@ static const char *why_not_ready(void *arg)
 		return "cannot write the log";
 	if (decision_log_is_stale(s->coordinator->log))
 		return "the log is an old copy";
-	return store_health_why_not_ready(s->store_health);
+	expired = common_why_expired(c->store, c->tls, &s->expiry);
+	return expired != NULL ? expired : store_health_why_not_ready(s->store_health);
 }
 
 /* --- Start-up, reload and shutdown. */

@@ -111,6 +111,8 @@ static int add_to_chain(struct loader *l, X509 *certificate, bool is_first, stru
 	uint64_t end_s = seconds_of(l, lib->X509_get0_notAfter(certificate));
 
 	keep_earlier(&l->expiry.cert_s, end_s);
+	if (is_first)
+		l->expiry.leaf_s = end_s;
 	if (is_first ? lib->SSL_CTX_use_certificate(l->context, certificate) != 1
 		     : lib->SSL_CTX_ctrl(l->context, SSL_CTRL_CHAIN_CERT, 1, certificate) != 1)
 		return library_error(l, "cannot use the certificate", err);

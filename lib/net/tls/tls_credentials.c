@@ -17,6 +17,7 @@
 #include "codec/digest/hmac.h"
 #include "net/tls/tls_binding.h"
 #include "net/tls/tls_certificates.h"
+#include "os/clock.h"
 #include "os/key_file.h"
 
 #include "base/banned.h"
@@ -205,6 +206,7 @@ static int set_certificates(struct tls_credentials *c, const struct tls_credenti
 	if (r == 0)
 		r = tls_certificates_load(m->context, config, &m->expiry, err);
 	m->has_crl = config->files.crl != NULL;
+	m->expiry.verifies_peers = verify_mode(config) != SSL_VERIFY_NONE;
 	m->requires_certificate = (verify_mode(config) & SSL_VERIFY_FAIL_IF_NO_PEER_CERT) != 0;
 	c->lib->SSL_CTX_set_verify(m->context, verify_mode(config), on_verified);
 	return r;
@@ -325,6 +327,22 @@ bool tls_credentials_are_keys(const struct tls_credentials *c)
 struct tls_expiry tls_credentials_expiry(const struct tls_credentials *c)
 {
 	return c->material.expiry;
+}
+
+static bool has_passed(uint64_t time_s)
+{
+	return time_s != 0 && time_s <= clock_wall_ms() / 1000;
+}
+
+const char *tls_credentials_why_expired(struct tls_expiry expiry)
+{
+	if (has_passed(expiry.leaf_s))
+		return "the TLS certificate has expired";
+	if (expiry.verifies_peers && has_passed(expiry.ca_s))
+		return "all CA certificates have expired";
+	if (expiry.verifies_peers && has_passed(expiry.crl_s))
+		return "a revocation list has expired";
+	return NULL;
 }
 
 bool tls_credentials_admit_handshake(struct tls_credentials *c, uint64_t turn_ms)

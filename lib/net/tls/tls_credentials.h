@@ -78,9 +78,14 @@ struct tls_expiry {
 	uint64_t cert_s; /* the earliest expiry in our certificate chain */
 	uint64_t ca_s; /* the latest expiry among the specified CAs */
 	uint64_t crl_s; /* the earliest nextUpdate; after it, peers of that CA are refused */
+	uint64_t leaf_s; /* of our own certificate, without its intermediate certificates */
+	bool verifies_peers; /* otherwise the CAs and the revocation lists have no effect */
 };
 
 struct tls_expiry tls_credentials_expiry(const struct tls_credentials *c);
+
+/* Return a static text that names a file whose expiry now makes handshakes fail, or NULL. */
+const char *tls_credentials_why_expired(struct tls_expiry expiry);
 
 /*
  * Return whether a server may do one more handshake step in the loop iteration that began at

@@ -141,3 +141,56 @@ get_as()
 	openssl rand -hex 32 >second
 	reload 'changed=key-file$'
 }
+
+# readiness_is URL PATTERN
+readiness_is()
+{
+	curl -s -m 60 "$1/readyz" | grep -xE "$2"
+}
+
+# short_lived KIND SECONDS: install a certificate or a revocation list that expires soon.
+short_lived()
+{
+	if [ "$1" = crl ]; then
+		openssl ca -config ca.ca/config -gencrl -crlsec "$2" -out ca.crl 2>>openssl.log
+		use renewed
+	else
+		make_crl ca
+		make_certificate ca own own '' -enddate "$(date -ud "$2 seconds" +%Y%m%d%H%M%SZ)"
+	fi
+}
+
+@test "tls daemons: an expired certificate or revocation list makes a daemon not ready" {
+	local kind seconds
+	local -A reasons=([cert]='the TLS certificate' [crl]='a revocation list') urls pids
+
+	for name in paxosd rpc hbmon tpc-coord; do
+		choose "$name"
+		launch --tls-crl ca.crl
+		urls[$name]=$metrics pids[$name]=$pid
+	done
+	for kind in cert crl; do
+		for name in "${!urls[@]}"; do
+			# No store is running for tpc-coord.
+			wait_until 60 readiness_is "${urls[$name]}" 'ok|not ready: .*store.*'
+		done
+		# A slow host may need longer to load the file before it expires.
+		for seconds in 2 8 30; do
+			short_lived "$kind" "$seconds"
+			for name in "${!urls[@]}"; do
+				pid=${pids[$name]} log=$name.log reload reload |
+					grep -q reloaded || continue 2
+			done
+			break
+		done
+		for name in "${!urls[@]}"; do
+			wait_until 60 readiness_is "${urls[$name]}" \
+				"not ready: ${reasons[$kind]} has expired"
+		done
+		use renewed
+		make_crl ca
+		for name in paxosd rpc hbmon; do # tpc-coord needs no reload
+			pid=${pids[$name]} log=$name.log reload reloaded
+		done
+	done
+}
