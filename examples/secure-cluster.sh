@@ -5,12 +5,14 @@
 # From plain text to TLS:
 #	secure-cluster.sh enable-tls ca.pem certs	with certs/HOST.pem and certs/HOST.key
 #	...give each client ca.pem, a certificate and https:// URLs...
+#	secure-cluster.sh clients			until no plain-text client remains
 #	secure-cluster.sh require-tls
 #
 # To a new CA:
 #	secure-cluster.sh trust ca.pem new-ca.pem
 #	...give each client both CAs and a certificate from the new one...
 #	secure-cluster.sh install-certs new-certs
+#	secure-cluster.sh clients			until no client of the old CA remains
 #	secure-cluster.sh trust new-ca.pem
 #
 # To a new shared key:
@@ -19,6 +21,8 @@
 # Environment:
 #	HOSTS		the hosts of the members, separated by spaces
 #	HOLDFAST_STORE	their client URLs; this script is a client too
+#	HOLDFAST_TLS_CA, HOLDFAST_TLS_CERT, HOLDFAST_TLS_KEY
+#			its own TLS files, once the URLs start with https://
 #	CONFIG_DIR	the directory of paxosd.conf on each host (default: /etc/holdfast)
 #
 # Each host needs the systemd unit from holdfast-daemon(7), whose reload fails if the configuration
@@ -94,14 +98,27 @@ rotate_key() {
 	each_member put_keys "$2"
 }
 
+# Print each member's plain-text clients and the issuers of its other clients, including this
+# script. A kind of client is gone once it has no connections and its total no longer grows.
+show_clients() {
+	for url in $(echo "${HOLDFAST_STORE:?list the client URLs}" | tr , ' '); do
+		metrics=$(curl -fsS -m 30 ${HOLDFAST_TLS_CA:+--cacert "$HOLDFAST_TLS_CA"} \
+			${HOLDFAST_TLS_CERT:+--cert "$HOLDFAST_TLS_CERT"} \
+			${HOLDFAST_TLS_KEY:+--key "$HOLDFAST_TLS_KEY"} "$url/metrics")
+		printf '%s\n' "$metrics" |
+			awk -v url="$url" '/^paxosd_(plaintext|tls_client)_/ { print url, $0 }'
+	done
+}
+
 case ${1:-}:$# in
 enable-tls:3) each_member enable_tls "$2" "$3" ;;
+clients:1) show_clients ;;
 require-tls:1) each_member put_tls_settings no ;;
 trust:[2-9]) shift && each_member put_cas "$@" ;;
 install-certs:2) each_member put_certificate "$2" ;;
 rotate-key:3) rotate_key "$2" "$3" ;;
 *)
-	echo "usage: ${0##*/} enable-tls CA DIR | require-tls | trust CA... |" \
+	echo "usage: ${0##*/} enable-tls CA DIR | clients | require-tls | trust CA... |" \
 		'install-certs DIR | rotate-key OLD NEW' >&2
 	exit 64
 	;;

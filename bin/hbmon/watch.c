@@ -161,6 +161,8 @@ static void write_metrics(void *arg, struct metrics_writer *writer)
 	dispatch_write_metrics(w->dispatch, writer);
 	journal_write_metrics(w->journal, writer);
 	metrics_tls_expiry(writer, w->tls.expiry);
+	metrics_tls_issuers(writer, w->tls.server);
+	status_server_write_metrics(w->status_server, writer);
 	audit_write_metrics(w->audit, writer);
 	daemon_settings_write_metrics(w->settings, writer);
 }

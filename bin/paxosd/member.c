@@ -267,6 +267,9 @@ static void write_metrics(void *arg, struct metrics_writer *w)
 	api_write_metrics(m->api, w);
 	metrics_gauge(w, "client_connections", "Open connections of clients.",
 		      http_server_connections(m->http));
+	metrics_plaintext(w, http_server_plaintext_connections(m->http),
+			  http_server_plaintext_requests(m->http));
+	metrics_tls_issuers(w, tls);
 	audit_write_metrics(m->audit, w);
 	daemon_settings_write_metrics(m->source, w);
 	metrics_tls_expiry(w, tls == NULL ? (struct tls_expiry){ 0 } : tls_credentials_expiry(tls));
@@ -611,6 +614,7 @@ static int listen_to_clients(struct member_context *m, struct err *err)
 					      .on_warning = hints_accept_failed,
 					      .warning_arg = &m->log,
 					      .on_tls_failure = audit_tls_failure,
+					      .on_plaintext = audit_plaintext,
 					      .tls_failure_arg = m->audit,
 					      .on_refused_origin = on_refused_origin,
 					      .origin_arg = m,

@@ -22,6 +22,7 @@ enum audit_kind {
 	KIND_AUTH_FAILURE,
 	KIND_REFUSAL,
 	KIND_ADMIN,
+	KIND_PLAINTEXT,
 	KIND_COUNT
 };
 
@@ -33,6 +34,7 @@ static const struct {
 	[KIND_AUTH_FAILURE] = { "auth_failure", DAEMON_LOG_WARNING, AUDIT_LINES_MAX },
 	[KIND_REFUSAL] = { "refusal", DAEMON_LOG_WARNING, AUDIT_LINES_MAX },
 	[KIND_ADMIN] = { "admin", DAEMON_LOG_INFO, AUDIT_ADMIN_LINES_MAX },
+	[KIND_PLAINTEXT] = { "plaintext", DAEMON_LOG_WARNING, AUDIT_LINES_MAX },
 };
 
 struct text_budget {
@@ -47,6 +49,8 @@ struct audit {
 	bool is_in_period;
 	struct text_budget budgets[KIND_COUNT][AUDIT_TEXTS_MAX + 1]; /* the last is for the rest */
 	uint64_t totals[KIND_COUNT];
+	struct address plaintext_hosts[AUDIT_LINES_MAX]; /* logged in this period */
+	size_t plaintext_host_count;
 };
 
 static void log_suppressed(const struct audit *a, enum audit_kind kind, const struct text_budget *b)
@@ -71,6 +75,7 @@ static void end_period(void *arg)
 			a->budgets[kind][i].events = 0;
 		}
 	}
+	a->plaintext_host_count = 0;
 	a->is_in_period = false;
 }
 
@@ -188,6 +193,19 @@ void audit_tls_failure(void *audit, const struct address *address, const char *c
 	audit_auth_failure(audit, &(struct audit_event){ .what = reason,
 							 .address = address,
 							 .identity = span_str(claimed_name) });
+}
+
+void audit_plaintext(void *audit, const struct address *address)
+{
+	struct audit *a = audit;
+
+	for (size_t i = 0; address != NULL && i < a->plaintext_host_count; i++)
+		if (address_is_same_host(address, &a->plaintext_hosts[i]))
+			return;
+	if (address != NULL && a->plaintext_host_count < AUDIT_LINES_MAX)
+		a->plaintext_hosts[a->plaintext_host_count++] = *address;
+	record(a, KIND_PLAINTEXT,
+	       &(struct audit_event){ .what = "client uses plain text", .address = address });
 }
 
 void audit_write_metrics(const struct audit *a, struct metrics_writer *w)

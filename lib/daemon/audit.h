@@ -67,6 +67,13 @@ void audit_refused_origin(void *audit, const struct address *address, struct spa
 void audit_tls_failure(void *audit, const struct address *address, const char *claimed_name,
 		       const char *reason);
 
+/*
+ * Warn that a client uses plain text although the server has TLS. Each host is logged once per
+ * period, so a busy client cannot hide the others. This is an http_plaintext_fn whose argument is a
+ * struct audit.
+ */
+void audit_plaintext(void *audit, const struct address *address);
+
 /* Write TOOL_auth_failures_total and TOOL_refusals_total, which include suppressed events. */
 void audit_write_metrics(const struct audit *a, struct metrics_writer *w);
 

@@ -213,3 +213,28 @@ void metrics_tls_expiry(struct metrics_writer *w, struct tls_expiry expiry)
 	add_expiry(w, "ca", expiry.ca_s);
 	add_expiry(w, "crl", expiry.crl_s);
 }
+
+void metrics_tls_issuers(struct metrics_writer *w, const struct tls_credentials *server)
+{
+	const struct tls_issuers *issuers = server == NULL ? NULL : tls_credentials_issuers(server);
+	size_t count = issuers == NULL ? 0 : issuers->count;
+
+	metrics_begin(w, "tls_client_handshakes_total", METRICS_COUNTER,
+		      "Handshakes with a verified client certificate, by its issuer.");
+	for (size_t i = 0; i < count; i++)
+		metrics_sample(w, &(struct metrics_label){ "issuer", issuers->all[i].name }, 1,
+			       issuers->all[i].handshakes);
+	metrics_begin(w, "tls_client_connections", METRICS_GAUGE,
+		      "Open connections with a verified client certificate, by its issuer.");
+	for (size_t i = 0; i < count; i++)
+		metrics_sample(w, &(struct metrics_label){ "issuer", issuers->all[i].name }, 1,
+			       issuers->all[i].sessions);
+}
+
+void metrics_plaintext(struct metrics_writer *w, uint64_t connections, uint64_t requests)
+{
+	metrics_gauge(w, "plaintext_connections",
+		      "Open connections of clients that do not use TLS.", connections);
+	metrics_counter(w, "plaintext_requests_total", "Requests that were accepted without TLS.",
+			requests);
+}

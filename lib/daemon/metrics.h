@@ -89,4 +89,13 @@ void metrics_durations(const struct metrics_writer *w, const uint64_t *bounds_ms
  */
 void metrics_tls_expiry(struct metrics_writer *w, struct tls_expiry expiry);
 
+/*
+ * Write TOOL_tls_client_handshakes_total and TOOL_tls_client_connections, with a sample for each
+ * issuer of verified client certificates. server is NULL without TLS.
+ */
+void metrics_tls_issuers(struct metrics_writer *w, const struct tls_credentials *server);
+
+/* Write TOOL_plaintext_connections and TOOL_plaintext_requests_total. */
+void metrics_plaintext(struct metrics_writer *w, uint64_t connections, uint64_t requests);
+
 #endif

@@ -92,6 +92,7 @@ struct status_server *status_server_new(const struct status_server_config *confi
 					      .on_full = audit_connection_limit,
 					      .full_arg = config->audit,
 					      .on_tls_failure = audit_tls_failure,
+					      .on_plaintext = audit_plaintext,
 					      .tls_failure_arg = config->audit,
 					      .on_refused_origin = audit_refused_origin,
 					      .origin_arg = config->audit,
@@ -106,6 +107,15 @@ void status_server_set_tls(struct status_server *w, struct tls_credentials *cred
 			   bool allows_plaintext)
 {
 	http_server_set_tls(w->server, credentials, allows_plaintext);
+}
+
+void status_server_write_metrics(const struct status_server *w, struct metrics_writer *writer)
+{
+	if (w == NULL)
+		metrics_plaintext(writer, 0, 0);
+	else
+		metrics_plaintext(writer, http_server_plaintext_connections(w->server),
+				  http_server_plaintext_requests(w->server));
 }
 
 void status_server_free(struct status_server *w)

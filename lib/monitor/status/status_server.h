@@ -37,6 +37,9 @@ int status_server_listen(struct status_server *w, const char *address, const cha
 void status_server_set_tls(struct status_server *w, struct tls_credentials *credentials,
 			   bool allows_plaintext);
 
+/* Write the metrics of plain-text clients. If w is NULL, they are 0. */
+void status_server_write_metrics(const struct status_server *w, struct metrics_writer *writer);
+
 /* Free the server, which may be NULL. Free the event queue first. */
 void status_server_free(struct status_server *w);
 

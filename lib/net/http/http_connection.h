@@ -62,6 +62,7 @@ struct http_connection {
 	struct stream *stream; /* NULL once it is closed */
 	bool has_input; /* its first byte has arrived */
 	bool is_refused; /* TLS has failed, and that has been reported */
+	bool is_plaintext; /* a request without TLS has been accepted */
 	enum http_state state;
 	bool is_taking; /* parse_requests is running further up the stack */
 	char *origin; /* a copy of the matching entry of the allowed origins, or NULL */

@@ -40,6 +40,7 @@ struct http_server {
 	struct http_budget budget;
 	size_t alive_count;
 	size_t local_count; /* of those, the connections without a source */
+	uint64_t plaintext_requests;
 	bool has_waiting;
 	bool requires_tls;
 	struct loop_timer *sweep, *later;
@@ -62,6 +63,20 @@ size_t http_server_waiting(const struct http_server *server)
 	for (const struct http_connection *c = server->alive; c != NULL; c = c->next)
 		count += c->state == HTTP_HANDLING || c->out.size > 0;
 	return count;
+}
+
+size_t http_server_plaintext_connections(const struct http_server *server)
+{
+	size_t count = 0;
+
+	for (const struct http_connection *c = server->alive; c != NULL; c = c->next)
+		count += c->is_plaintext;
+	return count;
+}
+
+uint64_t http_server_plaintext_requests(const struct http_server *server)
+{
+	return server->plaintext_requests;
 }
 
 /*
@@ -112,6 +127,22 @@ static void refuse_origin(struct http_connection *c, struct span origin)
 		   SPAN_LITERAL("this origin is not allowed; see --allow-origin\n"));
 }
 
+static void report_plaintext(const struct http_connection *c)
+{
+	const struct http_server_config *config = &server_of(c)->config;
+
+	if (c->owner->tls != NULL && config->on_plaintext != NULL)
+		config->on_plaintext(config->tls_failure_arg, c->from.size == 0 ? NULL : &c->from);
+}
+
+static void count_plaintext(struct http_connection *c)
+{
+	server_of(c)->plaintext_requests++;
+	if (!c->is_plaintext)
+		report_plaintext(c);
+	c->is_plaintext = true;
+}
+
 static void on_request(struct http_connection *c, struct span origin)
 {
 	const struct http_server_config *config = &server_of(c)->config;
@@ -121,6 +152,8 @@ static void on_request(struct http_connection *c, struct span origin)
 		refuse_plaintext(c);
 		return;
 	}
+	if (stream_tls(c->stream) == NULL && status == 0)
+		count_plaintext(c);
 	mem_free(c->origin);
 	c->origin = allowed_origin(server_of(c), origin);
 	c->request.is_anonymous = status != 0 || (origin.len > 0 && c->origin == NULL);
@@ -440,6 +473,9 @@ void http_server_set_tls(struct http_server *server, struct tls_credentials *cre
 {
 	server->owner.tls = credentials;
 	server->requires_tls = credentials != NULL && !allows_plaintext;
+	for (const struct http_connection *c = server->alive; c != NULL; c = c->next)
+		if (c->is_plaintext && allows_plaintext)
+			report_plaintext(c);
 }
 
 int http_server_listen(struct http_server *server, const struct address_list *list,

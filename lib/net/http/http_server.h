@@ -60,6 +60,12 @@ typedef void http_tls_failure_fn(void *arg, const struct address *address, const
 /* A request was refused because of its Origin header. address is NULL if unknown. */
 typedef void http_origin_fn(void *arg, const struct address *address, struct span origin);
 
+/*
+ * A client is served in plain text although the server has TLS. Called for the first request of a
+ * connection, and again by each http_server_set_tls. address is NULL if unknown.
+ */
+typedef void http_plaintext_fn(void *arg, const struct address *address);
+
 struct http_request {
 	/* Views that are valid only while the handler runs. The body is always complete. */
 	struct span method, path, query, authorization, idempotency_key, body;
@@ -90,7 +96,8 @@ struct http_server_config {
 	http_full_fn *on_full; /* may be NULL */
 	void *full_arg;
 	http_tls_failure_fn *on_tls_failure; /* may be NULL */
-	void *tls_failure_arg;
+	http_plaintext_fn *on_plaintext; /* may be NULL */
+	void *tls_failure_arg; /* passed to on_tls_failure and on_plaintext */
 	http_origin_fn *on_refused_origin; /* may be NULL */
 	void *origin_arg;
 	void (*forget_peer)(void *peer); /* frees a peer of http_server_adopt; may be NULL */
@@ -142,6 +149,12 @@ int http_server_listen(struct http_server *server, const struct address_list *li
  */
 void http_server_set_tls(struct http_server *server, struct tls_credentials *credentials,
 			 bool allows_plaintext);
+
+/* Return the number of open connections on which a request was accepted without TLS. */
+size_t http_server_plaintext_connections(const struct http_server *server);
+
+/* Return the number of requests that have been accepted without TLS. */
+uint64_t http_server_plaintext_requests(const struct http_server *server);
 
 #define HTTP_TLS_REQUIRED "this port requires TLS; use an https:// URL"
 

@@ -21,11 +21,15 @@ struct tls_binding {
 	bool is_key_offered; /* the client has offered a pre-shared key */
 	char key_name[TLS_KEY_NAME_BYTES]; /* the identity of the key in use */
 	X509 *presented; /* the peer's certificate, even if it was refused; or NULL */
+	struct tls_issuer *issuer; /* where the session is counted; or NULL */
 };
 
 /* Create b->ssl with the current credentials. */
 void tls_binding_open(struct tls_binding *b, struct tls_credentials *credentials);
 void tls_binding_release(struct tls_binding *b);
+
+/* Count the session under the common name of its client's issuer, which may be NULL. */
+void tls_binding_count_issuer(struct tls_binding *b, const char *name);
 
 /*
  * Check the peer against reloaded credentials. Return NULL if it is still acceptable, or else the

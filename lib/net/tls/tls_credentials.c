@@ -48,6 +48,7 @@ struct tls_material {
 struct tls_credentials {
 	const struct tls_library *lib;
 	struct tls_material material;
+	struct tls_issuers issuers;
 	size_t references; /* the owner and each session */
 	uint64_t generation; /* counts the reloads */
 	uint64_t turn_ms; /* the loop iteration in which turn_steps were admitted */
@@ -329,6 +330,11 @@ struct tls_expiry tls_credentials_expiry(const struct tls_credentials *c)
 	return c->material.expiry;
 }
 
+const struct tls_issuers *tls_credentials_issuers(const struct tls_credentials *c)
+{
+	return &c->issuers;
+}
+
 static bool has_passed(uint64_t time_s)
 {
 	return time_s != 0 && time_s <= clock_wall_ms() / 1000;
@@ -370,8 +376,15 @@ void tls_binding_open(struct tls_binding *b, struct tls_credentials *credentials
 	(void)b->lib->SSL_set_ex_data(b->ssl, 0, b);
 }
 
+void tls_binding_count_issuer(struct tls_binding *b, const char *name)
+{
+	b->issuer = tls_issuers_enter(&b->credentials->issuers, name);
+}
+
 void tls_binding_release(struct tls_binding *b)
 {
+	if (b->issuer != NULL)
+		b->issuer->sessions--;
 	b->lib->SSL_free(b->ssl);
 	b->lib->X509_free(b->presented);
 	tls_credentials_free(b->credentials);

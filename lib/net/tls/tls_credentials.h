@@ -19,6 +19,7 @@
 #include <stdint.h>
 
 #include "base/err.h"
+#include "net/tls/tls_issuers.h"
 #include "net/tls/tls_options.h"
 
 struct tls_credentials;
@@ -86,6 +87,9 @@ struct tls_expiry tls_credentials_expiry(const struct tls_credentials *c);
 
 /* Return a static text that names a file whose expiry now makes handshakes fail, or NULL. */
 const char *tls_credentials_why_expired(struct tls_expiry expiry);
+
+/* Return a server's verified clients by issuer. The counts survive tls_credentials_replace. */
+const struct tls_issuers *tls_credentials_issuers(const struct tls_credentials *c);
 
 /*
  * Return whether a server may do one more handshake step in the loop iteration that began at

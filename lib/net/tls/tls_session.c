@@ -107,25 +107,41 @@ static bool is_valid_name(const unsigned char *text, int size)
 	return size > 0 && size < NAME_BYTES;
 }
 
-/* Copy the common name as UTF-8, unless it is missing, ambiguous or malformed. */
-static void find_name(struct tls_session *s)
+/* Return a copy of the common name in UTF-8, or NULL if it is missing, ambiguous or malformed. */
+static char *copy_common_name(const struct tls_library *lib, const X509_NAME *subject)
 {
-	const struct tls_library *lib = s->binding.lib;
-	const X509_NAME *subject;
 	unsigned char *text = NULL;
-	int at, size = 0;
+	char *name = NULL;
+	int at = lib->X509_NAME_get_index_by_NID(subject, NID_commonName, -1), size = 0;
 
-	if (s->binding.presented == NULL || s->name != NULL)
-		return;
-	subject = lib->X509_get_subject_name(s->binding.presented);
-	at = lib->X509_NAME_get_index_by_NID(subject, NID_commonName, -1);
 	if (at >= 0 && lib->X509_NAME_get_index_by_NID(subject, NID_commonName, at) < 0)
 		size = lib->ASN1_STRING_to_UTF8(
 			&text,
 			lib->X509_NAME_ENTRY_get_data(lib->X509_NAME_get_entry(subject, at)));
 	if (is_valid_name(text, size))
-		s->name = mem_copy(text, (size_t)size);
+		name = mem_copy(text, (size_t)size);
 	lib->CRYPTO_free(text, "", 0);
+	return name;
+}
+
+static void find_name(struct tls_session *s)
+{
+	const struct tls_library *lib = s->binding.lib;
+
+	if (s->binding.presented != NULL && s->name == NULL)
+		s->name = copy_common_name(lib, lib->X509_get_subject_name(s->binding.presented));
+}
+
+/* Count a client that has a verified certificate. */
+static void count_issuer(struct tls_binding *b)
+{
+	char *name;
+
+	if (b->presented == NULL || !b->lib->SSL_is_server(b->ssl))
+		return;
+	name = copy_common_name(b->lib, b->lib->X509_get_issuer_name(b->presented));
+	tls_binding_count_issuer(b, name);
+	mem_free(name);
 }
 
 /* --- Failures */
@@ -223,6 +239,7 @@ static int finish_handshake(struct tls_session *s)
 		return fail(s, -EKEYREJECTED, " has no shared key");
 	s->is_established = true;
 	find_name(s);
+	count_issuer(&s->binding);
 	(void)tls_session_flush(s); /* the next write reports a failure */
 	return check(s);
 }

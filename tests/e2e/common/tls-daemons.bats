@@ -194,3 +194,49 @@ short_lived()
 		done
 	done
 }
+
+@test "tls daemons: plain-text clients are counted, and each host is logged once" {
+	for name in paxosd hbmon; do
+		choose "$name"
+		launch --allow-plaintext
+		get_as client
+		metric_is "$metrics" "${name}_plaintext_requests_total" 0
+		run -1 grep 'plain text' "$log"
+		exec {fd}<>"/dev/tcp/${address/://}"
+		printf 'GET /livez HTTP/1.1\r\n\r\n' >&"$fd"
+		read -r -u "$fd" _
+		curl -sf "http://$address/livez?[1-20]" -H 'Connection: close'
+		curl -sf --interface 127.0.0.2 "http://$address/livez"
+		metric_is "$metrics" "${name}_plaintext_requests_total" 22
+		wait_until 60 metric_is "$metrics" "${name}_plaintext_connections" 1
+		exec {fd}>&-
+		wait_until 60 metric_is "$metrics" "${name}_plaintext_connections" 0
+		grep 'audit: client uses plain text address=127.0.0.2:.*kind=plaintext' "$log"
+		(($(grep -c 'plain text address=127.0.0.1:' "$log") < 10))
+	done
+}
+
+@test "tls daemons: verified clients are counted by issuer, across reloads" {
+	local handshakes open
+
+	for name in paxosd rpc hbmon; do
+		handshakes=${name}_tls_client_handshakes_total open=${name}_tls_client_connections
+		cp "$BATS_FILE_TMPDIR/ca.pem" .
+		choose "$name"
+		launch
+		get_as client
+		run ! get_as modern
+		run ! metric "$metrics" "$handshakes.issuer=.next.."
+		cat next.pem >>ca.pem
+		reload reloaded
+		get_as modern
+		openssl s_client -quiet -connect "$address" -cert client.pem -key client.key \
+			</dev/null >/dev/null 2>&1 3>&- 4>&- &
+		wait_until 60 metric_is "$metrics" "$handshakes.issuer=.ca.." 2
+		wait_until 60 metric_is "$metrics" "$open.issuer=.ca.." 1
+		metric_is "$metrics" "$handshakes.issuer=.next.." 1
+		kill "$!"
+		wait_until 60 metric_is "$metrics" "$open.issuer=.ca.." 0
+		curl -sf "$metrics/metrics" | promtool check metrics
+	done
+}

@@ -122,6 +122,11 @@ secure()
 	timeout 120 "$HOLDFAST_SOURCE/examples/secure-cluster.sh" "$@"
 }
 
+has_no_plaintext_clients()
+{
+	[ "$(secure clients | grep -c ' paxosd_plaintext_connections 0$')" = 3 ]
+}
+
 @test "secure: a cluster moves to TLS and rotates its CA and its key, and no request fails" {
 	make_key old.key
 	make_key new.key
@@ -135,13 +140,16 @@ secure()
 	export HOLDFAST_STORE=${HOLDFAST_STORE//http:/https:}
 	export HOLDFAST_TLS_CA=$PWD/trusted.pem HOLDFAST_TLS_CERT=$PWD/client.pem
 	start_clients tls
+	secure clients | grep ' paxosd_plaintext_connections [1-9]'
 	stop_clients plain
+	wait_until 60 has_no_plaintext_clients
 	secure require-tls
 
 	secure trust first.pem second.pem
 	give_clients trusted.pem first.pem second.pem
 	give_clients client.pem second.client.{pem,key}
 	secure install-certs second.certs
+	secure clients | grep ' paxosd_tls_client_connections{issuer="second"} [1-9]'
 	secure trust second.pem
 	give_clients trusted.pem second.pem
 
