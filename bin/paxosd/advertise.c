@@ -85,3 +85,34 @@ void advertise_urls(const struct settings *settings, const struct run_config *co
 	if (urls[0] == '\0' && given.len > 0)
 		append_url(urls, scheme, given, none);
 }
+
+static bool matches_url(const struct tls_credentials *tls, struct span url)
+{
+	char text[CORE_ADDRESS_BYTES_MAX + 1];
+	struct span host;
+
+	(void)snprintf(text, sizeof(text), "%.*s", (int)url.len, url.data);
+	host = cluster_member_address(text);
+	host.len -= port_of(host).len;
+	if (span_starts(host, SPAN_LITERAL("[")))
+		host = span_of(host.data + 1, span_find(host, ']') - 1);
+	host.len -= span_ends(host, SPAN_LITERAL(".")); /* a fully qualified name */
+	memmove(text, host.data, host.len);
+	text[host.len] = '\0';
+	return tls_credentials_match_host(tls, text);
+}
+
+void advertise_check_certificate(const struct settings *settings, const char *urls,
+				 const struct daemon_log *log)
+{
+	struct span rest = span_str(urls), url;
+
+	if (settings->credentials.clients == NULL || rest.len == 0)
+		return;
+	while (rest.len > 0 && span_cut(&rest, ',', &url))
+		if (matches_url(settings->credentials.clients, url))
+			return;
+	DAEMON_LOG(log, WARNING, "config", "the certificate matches no advertised address", "urls",
+		   urls, "hint",
+		   "install this member's certificate, or set --advertise to a name in it");
+}

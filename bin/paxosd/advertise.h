@@ -12,6 +12,7 @@
 #ifndef PAXOSD_ADVERTISE_H
 #define PAXOSD_ADVERTISE_H
 
+#include "daemon/log.h"
 #include "settings.h"
 
 /* Return "https" if the member has a certificate, even with --allow-plaintext, or else "http". */
@@ -25,5 +26,9 @@ const char *advertise_scheme(const struct run_config *config);
 void advertise_urls(const struct settings *settings, const struct run_config *config,
 		    const struct cluster_member *self,
 		    char urls[static CORE_ADDRESS_BYTES_MAX + 1]);
+
+/* Warn if the member has a certificate that matches none of urls, the result of advertise_urls. */
+void advertise_check_certificate(const struct settings *settings, const char *urls,
+				 const struct daemon_log *log);
 
 #endif

@@ -449,7 +449,10 @@ static void choose_client_urls(const struct member_context *m, const struct run_
 static void set_client_policy(struct member_context *m)
 {
 	const struct settings *settings = m->settings;
+	char urls[CORE_ADDRESS_BYTES_MAX + 1];
 
+	choose_client_urls(m, settings->config, urls);
+	advertise_check_certificate(settings, urls, m->log);
 	m->origins = settings->config->allow_origin;
 	http_server_set_tls(m->http, settings->credentials.clients,
 			    settings->config->allows_plaintext);

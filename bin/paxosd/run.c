@@ -12,6 +12,7 @@
 #include "daemon/listen_check.h"
 #include "daemon/metrics_server.h"
 #include "daemon/run.h"
+#include "advertise.h"
 #include "dev.h"
 #include "join.h"
 #include "member.h"
@@ -61,6 +62,26 @@ static int check_ports(const struct settings *p, struct err *err)
 	return r < 0 ? r : listen_check_add(&check, "--metrics", p->config->daemon.metrics, err);
 }
 
+/* Do for --check-config what a running member does with its entry in the data directory. */
+static void check_certificate(const struct settings *settings, struct daemon_log *log)
+{
+	const struct run_config *c = settings->config;
+	const struct cluster_member *self =
+		cluster_members_find(&settings->members, settings->self);
+	char urls[CORE_ADDRESS_BYTES_MAX + 1];
+
+	if (self == NULL)
+		return;
+	/* Only the cluster knows the host that replaces a joining member's wildcard address. */
+	for (uint32_t i = 0;
+	     c->join != NULL && c->advertise.count == 0 && i < settings->clients.count; i++)
+		if (address_is_any(&settings->clients.all[i]))
+			return;
+	daemon_log_open(log, (enum daemon_log_format)c->daemon.log_format);
+	advertise_urls(settings, c, self, urls);
+	advertise_check_certificate(settings, urls, log);
+}
+
 static enum exit_code run_member(struct daemon_settings *source, const struct run_config *given,
 				 struct daemon_log *log)
 {
@@ -78,7 +99,9 @@ static enum exit_code run_member(struct daemon_settings *source, const struct ru
 		r = join_check(&settings, &err);
 	if (r < 0) {
 		code = daemon_fail(daemon_settings_locate(source, r, &err), &err);
-	} else if (!config->daemon.is_check) {
+	} else if (config->daemon.is_check) {
+		check_certificate(&settings, log);
+	} else {
 		daemon_log_open(log, (enum daemon_log_format)config->daemon.log_format);
 		code = member_run(&settings, source, log);
 	}

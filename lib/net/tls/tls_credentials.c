@@ -325,6 +325,20 @@ bool tls_credentials_are_keys(const struct tls_credentials *c)
 	return c->material.key_count > 0;
 }
 
+bool tls_credentials_match_host(const struct tls_credentials *c, const char *host)
+{
+	X509 *certificate = c->lib->SSL_CTX_get0_certificate(c->material.context);
+	int r;
+
+	if (certificate == NULL)
+		return false;
+	r = c->lib->X509_check_ip_asc(certificate, host, 0);
+	if (r < 0) /* not an IP address */
+		r = c->lib->X509_check_host(certificate, host, 0,
+					    X509_CHECK_FLAG_NO_PARTIAL_WILDCARDS, NULL);
+	return r == 1;
+}
+
 struct tls_expiry tls_credentials_expiry(const struct tls_credentials *c)
 {
 	return c->material.expiry;

@@ -74,6 +74,12 @@ void tls_credentials_free(struct tls_credentials *c);
 /* Return whether the credentials are pre-shared keys. */
 bool tls_credentials_are_keys(const struct tls_credentials *c);
 
+/*
+ * Return whether a client would accept our certificate for host: a name, or an IP address without
+ * brackets.
+ */
+bool tls_credentials_match_host(const struct tls_credentials *c, const char *host);
+
 /* Times in seconds since the epoch; 0: there is no such file. */
 struct tls_expiry {
 	uint64_t cert_s; /* the earliest expiry in our certificate chain */

@@ -240,3 +240,24 @@ short_lived()
 		curl -sf "$metrics/metrics" | promtool check metrics
 	done
 }
+
+@test "tls daemons: paxosd warns about a certificate for none of its addresses" {
+	local warning='warning config: the certificate matches no advertised address'
+
+	make_certificate ca db2 db2 DNS:db2,IP:::1
+	choose paxosd
+	use db2
+	run -0 "${daemon[@]}" --check-config
+	assert_output_has "$warning urls=https://$address"
+	for name in db2:2379 '[::1]:2379'; do
+		run -0 "${daemon[@]}" --check-config --advertise db1:2379 --advertise "$name"
+		[ "$output" = '' ]
+	done
+	launch
+	use server
+	reload reloaded
+	[ "$(grep -c "$warning" "$log")" = 1 ]
+	use db2
+	reload reloaded
+	[ "$(grep -c "$warning" "$log")" = 2 ]
+}
