@@ -219,7 +219,7 @@ static int open_cluster(struct endpoints **out, const struct run_config *config,
 		store.tls.key = config->join_key;
 	}
 	r = store_open_servers_with(out, store, err);
-	if (r < 0 && strstr(err->text, "key usage") != NULL)
+	if (r == -EKEYREJECTED)
 		r = suggest_join_cert(config, r, err);
 	return r < 0 ? err_wrap(err, r, "--join") : 0;
 }

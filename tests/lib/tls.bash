@@ -38,13 +38,6 @@ make_certificate()
 		2>>openssl.log
 }
 
-# make_server_only_certificate CA FILE NAME: like make_certificate, but not valid for clients.
-make_server_only_certificate()
-{
-	printf '%s\n' 'extendedKeyUsage = serverAuth' >"$2.ext"
-	make_certificate "$1" "$2" "$3" '' -extfile "$2.ext"
-}
-
 # make_expired_certificate CA FILE NAME
 make_expired_certificate()
 {

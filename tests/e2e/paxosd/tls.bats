@@ -390,7 +390,7 @@ start_nginx()
 @test "paxosd tls: a member whose certificate is only for servers joins with join-cert" {
 	local check=(paxosd --config paxosd.conf --check-config)
 
-	make_server_only_certificate ca server server
+	make_restricted_certificate ca server server serverAuth
 	start_tls --listen-peer 127.0.0.1:0
 	enable_auth
 	as root paxosctl member add b "127.0.0.1:$(free_port)"
@@ -398,6 +398,8 @@ start_nginx()
 		'data = b' 'listen-client = 127.0.0.1:0' "join = $HOLDFAST_STORE" >paxosd.conf
 	run ! paxosd --config paxosd.conf
 	assert_output_has 'hint: specify a client certificate with --join-cert'
+	run -77 "${check[@]}"
+	assert_output_has 'specify a client certificate with --join-cert'
 	"${check[@]}" --tls-client-auth optional
 	run -77 "${check[@]}" --join-cert expired.pem --join-key expired.key
 	run -64 "${check[@]}" --join-key proxy.key
