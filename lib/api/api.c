@@ -8,7 +8,6 @@
 #include <string.h>
 
 #include "api/auth.h"
-#include "api/denial.h"
 #include "api/login.h"
 #include "api/observe.h"
 #include "api/password.h"

@@ -7,7 +7,6 @@
 #include <string.h>
 
 #include "api/auth.h"
-#include "api/denial.h"
 #include "api/slots.h"
 #include "base/assert.h"
 #include "base/mem.h"

@@ -108,7 +108,7 @@ struct api_call {
 	uint32_t restart_count; /* times that a compaction has restarted the range */
 	uint32_t message_count; /* read from the body of a stream so far */
 	struct span user; /* the authenticated user, or empty; freed with the call */
-	char *denial; /* the permission that the user lacks, or NULL; see api/denial.h */
+	char *denial; /* the permission that the user lacks, or NULL; see api/auth.h */
 	uint64_t used_lease; /* a lease that could explain a denial, or 0 */
 	const char *action; /* an administrative action whose outcome is not logged yet, or NULL */
 	char *subject; /* what the action applies to */
@@ -131,7 +131,7 @@ struct api {
 	uint64_t lease_count; /* lease IDs generated so far */
 	uint64_t random_count; /* calls of api_random */
 	struct api_method_stats *stats; /* for metrics; private to info.c */
-	struct api_denials *denials; /* private to denial.c */
+	struct api_denials *denials; /* private to auth.c */
 	/* Passwords and logins. */
 	struct api_work *queued_works, *running_works;
 	bool is_stopping;

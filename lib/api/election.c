@@ -5,7 +5,6 @@
 #include <string.h>
 
 #include "api/auth.h"
-#include "api/denial.h"
 #include "api/kv.h"
 #include "api/queue.h"
 #include "base/assert.h"

@@ -7,7 +7,6 @@
  */
 #include "api/auth.h"
 #include "api/call.h"
-#include "api/denial.h"
 #include "api/kv.h"
 #include "base/mem.h"
 #include "core/kv/kv.h"

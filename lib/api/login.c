@@ -24,7 +24,6 @@
 #include <string.h>
 
 #include "api/auth.h"
-#include "api/denial.h"
 #include "api/password.h"
 #include "api/slots.h"
 #include "base/assert.h"

@@ -12,7 +12,6 @@
 #include <string.h>
 
 #include "api/auth.h"
-#include "api/denial.h"
 #include "api/kv.h"
 #include "api/slots.h"
 #include "base/assert.h"

@@ -243,8 +243,8 @@ struct replacement_members {
 };
 
 /*
- * Identify the old and new members. They may share a name and URL; a member that responds there, or a
- * learner that was specified by that name, is then the new one, added by an earlier run.
+ * Identify the old and new members. They may share a name and URL; a member that responds there,
+ * or a learner that was specified by that name, is then the new one, added by an earlier run.
  */
 static void classify_members(const struct member_list *list, const struct member_replacement *r,
 			     bool is_old_alive, struct replacement_members *out)
