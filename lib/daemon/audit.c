@@ -190,9 +190,14 @@ void audit_refused_origin(void *audit, const struct address *address, struct spa
 void audit_tls_failure(void *audit, const struct address *address, const char *claimed_name,
 		       const char *reason)
 {
-	audit_auth_failure(audit, &(struct audit_event){ .what = reason,
+	const char *what = span_starts(span_str(reason), SPAN_LITERAL("the client's certificate"))
+				   ? "certificate refused"
+				   : "TLS connection failed";
+
+	audit_auth_failure(audit, &(struct audit_event){ .what = what,
 							 .address = address,
-							 .identity = span_str(claimed_name) });
+							 .identity = span_str(claimed_name),
+							 .detail = reason });
 }
 
 void audit_plaintext(void *audit, const struct address *address)

@@ -60,9 +60,9 @@ void audit_connection_limit(void *audit, const struct address *address, bool is_
 void audit_refused_origin(void *audit, const struct address *address, struct span origin);
 
 /*
- * Log a client that TLS has refused, as an authentication failure. reason is the event's text, so a
- * flood of garbage cannot hide a refused certificate. This is an http_tls_failure_fn whose argument
- * is a struct audit.
+ * Log a client that TLS has refused, as an authentication failure. A peer can cause many distinct
+ * reasons, so reason is only the detail. A refused certificate has its own text, so that a flood of
+ * garbage cannot hide it. This is an http_tls_failure_fn whose argument is a struct audit.
  */
 void audit_tls_failure(void *audit, const struct address *address, const char *claimed_name,
 		       const char *reason);

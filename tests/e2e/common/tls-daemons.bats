@@ -108,9 +108,9 @@ get_as()
 		launch
 		run ! get_as modern
 		run ! curl -sf "http://$address/livez"
-		for text in "the client's certificate is issued by an untrusted CA" \
-			'the client does not use TLS'; do
-			wait_until 60 grep -q "audit: $text address=127.*kind=auth_failure" "$log"
+		for text in 'certificate refused address=127.*issued by an untrusted CA' \
+			'TLS connection failed address=127.*the client does not use TLS'; do
+			wait_until 60 grep -q "audit: $text\" kind=auth_failure" "$log"
 		done
 	done
 }

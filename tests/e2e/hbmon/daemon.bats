@@ -244,7 +244,7 @@ start_tls_receiver()
 	make_crl ca anna
 	reload "$@" 'tls-crl = ca.crl'
 	run ! "${client[@]}" "https://$page/"
-	wait_until 60 grep -q 'audit: .*is revoked .*identity=anna' log
+	wait_until 60 grep -q 'audit: certificate refused .*identity=anna.*is revoked' log
 	make_ca next
 	make_certificate next mon mon
 	reload "$@" 'tls-client-auth = none'

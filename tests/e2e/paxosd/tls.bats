@@ -88,7 +88,7 @@ logged()
 		start_tls
 		while read -r name reason; do
 			run ! curl_as "$name" /version --tls-max "$version"
-			logged "audit: .* certificate $reason address=127.* identity=$name"
+			logged "audit: .* address=127.* identity=$name .* certificate $reason"
 		done <<-END
 			expired has expired
 			self-signed is self-signed
@@ -96,7 +96,7 @@ logged()
 			foreign is issued by an untrusted CA
 		END
 		run ! curl -sS --cacert ca.pem --tls-max "$version" "$HOLDFAST_STORE/version"
-		logged "audit: the client's certificate is missing address=127"
+		logged "audit: certificate refused address=127.*certificate is missing"
 		curl_as jobs /version -f --tls-max "$version"
 		finish
 	done
@@ -338,7 +338,7 @@ start_nginx()
 	as jobs paxosctl put -t 1m k second
 	wait_until 60 grep -q second events
 	curl -fsS -m 60 "http://$metrics/readyz"
-	logged 'warning audit: the client .* address=127'
+	logged 'warning audit: TLS connection failed address=127.* detail="the client '
 	logged 'warning audit: peer refused address=127'
 	finish
 }
@@ -364,7 +364,7 @@ start_nginx()
 	wait "$revoked_watch" || status=$?
 	((status != 0 && status != 28)) # 28: the timeout of curl
 	run -1 grep c2Vjb25k jobs.events
-	logged "audit: .*revoked address=127.* identity=jobs"
+	logged "audit: .* address=127.* identity=jobs .*revoked"
 	run -77 as jobs paxosctl get k
 	run -0 curl_as root /version -v
 	assert_output_has 'CN=renewed'

@@ -199,7 +199,7 @@ connection_count()
 	reload
 	[[ $(ask b) != 0* ]]
 	[ "$(ask b)" = '77 ' ]
-	log_has 'audit: .*is revoked .*identity=cert:alice'
+	log_has 'audit: .*identity=cert:alice .*is revoked'
 	[ "$(grep -c method=b log)" = 1 ]
 }
 
@@ -221,7 +221,7 @@ connection_count()
 	body='{"jsonrpc":"2.0","method":"mark","id":1}'
 	printf 'POST / HTTP/1.1\r\nHost: a\r\nContent-Length: %d\r\n\r\n%s' "${#body}" "$body" \
 		>&"$requests"
-	log_has 'audit: .*is revoked .*identity=cert:alice'
+	log_has 'audit: .*identity=cert:alice .*is revoked'
 	stop_server
 	[ ! -e marked ]
 }

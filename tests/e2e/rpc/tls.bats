@@ -57,19 +57,19 @@ serve_openssl()
 	serve_tls
 	is_refused 'refused our certificate: it is self-signed' \
 		--tls-ca ca.pem --tls-cert self.pem --tls-key self.key
-	log_has 'audit: .*is self-signed address=127.0.0.1:[0-9]+ identity=cert:self'
+	log_has 'audit: .*address=127.0.0.1:[0-9]+ identity=cert:self .*is self-signed'
 	is_refused 'refused our certificate: it is revoked' \
 		--tls-ca ca.pem --tls-cert revoked.pem --tls-key revoked.key
-	log_has 'audit: .*is revoked .*identity=cert:revoked'
+	log_has 'audit: .*identity=cert:revoked .*is revoked'
 	is_refused 'requires a client certificate, which is missing' --tls-ca ca.pem
 	log_has "audit: .*certificate is missing"
 	is_refused 'the server requires TLS and a client certificate'
-	log_has 'audit: the client does not use TLS'
+	log_has 'audit: TLS connection failed .*the client does not use TLS'
 	# rpc itself does not present an expired certificate, but curl does.
 	is_refused 'expired' --tls-ca ca.pem --tls-cert expired.pem --tls-key expired.key
 	run ! curl_as expired "https://$server/readyz"
 	assert_output_has 'certificate expired'
-	log_has 'audit: .*has expired .*identity=cert:expired'
+	log_has 'audit: .*identity=cert:expired .*has expired'
 	run -1 grep 'call: ' log
 	curl_as alice "https://$server/metrics" | grep -qx 'rpc_auth_failures_total 5'
 }
@@ -100,7 +100,7 @@ serve_openssl()
 	good=$server server=127.0.0.1:$(free_port)
 	serve --tls-cert server.pem --tls-key server.key --tls-ca self.pem -m who=false
 	[ "$(rpc call --no-input -r 0 "${alice[@]}" --via "$server,$good" who)" = cert:alice ]
-	log_has 'untrusted CA .*identity=cert:alice'
+	log_has 'identity=cert:alice .*untrusted CA'
 }
 
 @test "tls: the client sends SNI and ALPN, and the server selects either protocol" {

@@ -163,3 +163,29 @@ static void test_daemon_audit__long_input_displaces_no_field(void **state)
 	assert_non_null(strstr(child.said, "\\u0001\" detail=\"\\u0001"));
 	assert_non_null(strstr(child.said, "\\u0001\" kind=refusal\n"));
 }
+
+static void log_many_tls_reasons(void *arg)
+{
+	struct audit *a = audit_new(&text_log, NULL);
+	char reason[64];
+
+	(void)arg;
+	for (int i = 0; i < 2 * AUDIT_TEXTS_MAX + AUDIT_LINES_MAX; i++) {
+		(void)snprintf(reason, sizeof(reason), "the client sent alert %d", i);
+		audit_tls_failure(a, NULL, "", reason);
+	}
+	audit_tls_failure(a, NULL, "eve", "the client's certificate is revoked");
+	audit_auth_failure(a, &(struct audit_event){ .what = "login failed" });
+	audit_free(a);
+}
+
+static void test_daemon_audit__tls_reasons_cannot_use_up_the_other_budgets(void **state)
+{
+	struct unit_child child;
+
+	(void)state;
+	unit_fork(&child, log_many_tls_reasons, NULL);
+	assert_int_equal(occurrences(&child, "TLS connection failed address"), AUDIT_LINES_MAX);
+	assert_int_equal(occurrences(&child, "certificate refused address=- identity=eve"), 1);
+	assert_int_equal(occurrences(&child, "login failed"), 1);
+}
