@@ -272,7 +272,7 @@ static void write_metrics(void *arg, struct metrics_writer *w)
 	metrics_tls_issuers(w, tls);
 	audit_write_metrics(m->audit, w);
 	daemon_settings_write_metrics(m->source, w);
-	metrics_tls_expiry(w, tls == NULL ? (struct tls_expiry){ 0 } : tls_credentials_expiry(tls));
+	metrics_tls_expiry(w, tls_credentials_expiry(tls));
 }
 
 static const char *why_not_ready(void *arg)

@@ -176,8 +176,7 @@ static void write_metrics(void *arg, struct metrics_writer *w)
 	metrics_gauge(w, "queued_calls_limit", "The value of --queue.", c->limits.waiting_max);
 	metrics_gauge(w, "draining", "1 if the server is shutting down.", s->is_draining);
 	write_connections(s, w);
-	metrics_tls_expiry(w, s->tls == NULL ? (struct tls_expiry){ .cert_s = 0 }
-					     : tls_credentials_expiry(s->tls));
+	metrics_tls_expiry(w, tls_credentials_expiry(s->tls));
 	metrics_tls_issuers(w, s->tls);
 	audit_write_metrics(s->server.audit, w);
 	daemon_settings_write_metrics(s->settings, w);

@@ -40,8 +40,7 @@ int common_check_store(const char *url, struct tls_options tls, struct tls_expir
 	if (r == 0 && tls_options_is_specified(config.files))
 		r = tls_credentials_open(&credentials, &config, err);
 	if (r == 0)
-		*expiry_out = credentials == NULL ? (struct tls_expiry){ .cert_s = 0 }
-						  : tls_credentials_expiry(credentials);
+		*expiry_out = tls_credentials_expiry(credentials);
 	tls_credentials_free(credentials);
 	tls_options_release(&config.files);
 	return r;

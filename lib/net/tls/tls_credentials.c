@@ -341,7 +341,9 @@ bool tls_credentials_match_host(const struct tls_credentials *c, const char *hos
 
 struct tls_expiry tls_credentials_expiry(const struct tls_credentials *c)
 {
-	return c->material.expiry;
+	static const struct tls_expiry none;
+
+	return c == NULL ? none : c->material.expiry;
 }
 
 const struct tls_issuers *tls_credentials_issuers(const struct tls_credentials *c)

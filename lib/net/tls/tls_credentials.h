@@ -89,6 +89,7 @@ struct tls_expiry {
 	bool verifies_peers; /* otherwise the CAs and the revocation lists have no effect */
 };
 
+/* Return the expiry times of the files. If c is NULL, they are all 0. */
 struct tls_expiry tls_credentials_expiry(const struct tls_credentials *c);
 
 /* Return a static text that names a file whose expiry now makes handshakes fail, or NULL. */

@@ -281,7 +281,7 @@ static bool has_buffered_input(const struct tls_session *s)
 static size_t decrypt(struct tls_session *s, char *bytes, size_t size, bool is_peek)
 {
 	const struct tls_library *lib = s->binding.lib;
-	size_t total = 0, n;
+	size_t total = 0, n = 0;
 
 	while (total < size && has_buffered_input(s)) {
 		int why;
