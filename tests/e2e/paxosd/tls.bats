@@ -211,9 +211,9 @@ logged()
 	start_tls
 	head -c 1000000 /dev/urandom >value
 	for key in 1 2 3 4 5 6; do
-		as jobs paxosctl put -t 1m "big/$key" <value
+		as jobs paxosctl put --raw -t 1m "big/$key" <value
 	done
-	as jobs paxosctl get big/6 | cmp -n 1000000 - value
+	as jobs paxosctl get --raw big/6 | cmp - value
 	base64 -w 0 value >encoded
 	curl_as jobs /v3/kv/range -d "{$keys}" >range
 	jq -e --rawfile v encoded '[.kvs[] | select(.value == $v)] | length == 6' range
