@@ -80,7 +80,8 @@ static void on_socket(void *arg, unsigned events)
 	if (tls_session_status(s->tls) == -EAGAIN) {
 		/* A postponed step is retried in the next iteration, as the socket stays ready. */
 		if (s->acceptor == NULL ||
-		    tls_credentials_admit_handshake(s->acceptor, loop_now_ms(s->loop)))
+		    tls_credentials_admit_handshake(s->acceptor, loop_now_ms(s->loop),
+						    tls_session_sent_bytes(s->tls) > 0))
 			report(s, tls_session_handshake(s->tls) == 0 ? buffered_events(s) : 0);
 		return;
 	}

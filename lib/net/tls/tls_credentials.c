@@ -25,7 +25,8 @@
 enum {
 	PROTOCOLS_BYTES_MAX = 64,
 	SECURITY_LEVEL = 2, /* at least 112 bits: RSA 2048, and no SHA-1 signatures */
-	HANDSHAKE_STEPS_MAX = 16 /* see tls_credentials_admit_handshake */
+	FIRST_STEPS_MAX = 8, /* see tls_credentials_admit_handshake */
+	LATER_STEPS_MAX = 16
 };
 
 struct shared_key {
@@ -52,7 +53,7 @@ struct tls_credentials {
 	size_t references; /* the owner and each session */
 	uint64_t generation; /* counts the reloads */
 	uint64_t turn_ms; /* the loop iteration in which turn_steps were admitted */
-	unsigned turn_steps;
+	unsigned turn_steps[2]; /* first steps, and later ones */
 };
 
 static struct tls_binding *binding_of(const SSL *ssl)
@@ -367,14 +368,14 @@ const char *tls_credentials_why_expired(struct tls_expiry expiry)
 	return NULL;
 }
 
-bool tls_credentials_admit_handshake(struct tls_credentials *c, uint64_t turn_ms)
+bool tls_credentials_admit_handshake(struct tls_credentials *c, uint64_t turn_ms, bool has_begun)
 {
 	if (turn_ms != c->turn_ms)
-		c->turn_steps = 0;
+		memset(c->turn_steps, 0, sizeof(c->turn_steps));
 	c->turn_ms = turn_ms;
-	if (c->turn_steps == HANDSHAKE_STEPS_MAX)
+	if (c->turn_steps[has_begun] == (has_begun ? LATER_STEPS_MAX : FIRST_STEPS_MAX))
 		return false;
-	c->turn_steps++;
+	c->turn_steps[has_begun]++;
 	return true;
 }
 

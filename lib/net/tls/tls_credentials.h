@@ -102,7 +102,10 @@ const struct tls_issuers *tls_credentials_issuers(const struct tls_credentials *
  * Return whether a server may do one more handshake step in the loop iteration that began at
  * turn_ms. A step can take a millisecond, so a burst of connections would otherwise delay
  * established ones, and could make a leader miss its heartbeats.
+ *
+ * Handshakes that the server has already answered (has_begun) have their own, larger allowance. A
+ * burst thus finishes in order, instead of holding the buffers of all its handshakes at once.
  */
-bool tls_credentials_admit_handshake(struct tls_credentials *c, uint64_t turn_ms);
+bool tls_credentials_admit_handshake(struct tls_credentials *c, uint64_t turn_ms, bool has_begun);
 
 #endif
