@@ -11,6 +11,10 @@ DOCDIR      ?= $(PREFIX)/share/doc/holdfast
 BASHCOMPDIR ?= $(PREFIX)/share/bash-completion/completions
 ZSHCOMPDIR  ?= $(PREFIX)/share/zsh/site-functions
 FISHCOMPDIR ?= $(PREFIX)/share/fish/vendor_completions.d
+UNITDIR     ?= $(PREFIX)/lib/systemd/system
+SYSUSERSDIR ?= $(PREFIX)/lib/sysusers.d
+TMPFILESDIR ?= $(PREFIX)/lib/tmpfiles.d
+CONFDIR     ?= /etc/holdfast
 INSTALL     ?= install
 PKG_CONFIG  ?= pkg-config
 ifeq ($(origin CC),default)
@@ -365,9 +369,11 @@ bench-smoke: all $(HELPERS:%=$(B)/tests/lib/%) $(B)/tests/bench/detectors/detect
 # --- Install. Directory names may contain spaces. uninstall removes only what install created.
 # DOCDIR has the layout of the source tree, so that the links in the documents work.
 DOCS := README.md INSTALL CONTRIBUTING.md CHANGELOG.md $(MAN_PAGES) \
-        $(wildcard docs/*.md examples/*.sh contrib/prometheus/*.yml)
-.PHONY: install uninstall dist clean help
-install: all
+        $(call find,docs,%.md %.svg %.png %.gif) $(wildcard examples/*.sh contrib/prometheus/*.yml)
+SYSTEMD_UNITS := $(patsubst contrib/systemd/%.in,%,$(wildcard contrib/systemd/*.in))
+CONFIGS       := $(notdir $(wildcard contrib/etc/*.conf))
+.PHONY: install install-services uninstall dist deb clean help
+install: all install-services
 	$(INSTALL) -d "$(DESTDIR)$(BINDIR)" "$(DESTDIR)$(BASHCOMPDIR)" "$(DESTDIR)$(ZSHCOMPDIR)" "$(DESTDIR)$(FISHCOMPDIR)"
 	$(INSTALL) -m 755 $(TOOLS:%=$(BIN)/%) "$(DESTDIR)$(BINDIR)"
 	for page in $(MAN_PAGES); do \
@@ -379,14 +385,32 @@ install: all
 	for doc in $(DOCS); do \
 		mode=644; [ ! -x $$doc ] || mode=755; \
 		$(INSTALL) -D -m $$mode $$doc "$(DESTDIR)$(DOCDIR)/$$doc" || exit 1; done
+# An existing configuration file is never replaced, and uninstall keeps one that has been edited.
+install-services:
+	$(INSTALL) -d "$(DESTDIR)$(UNITDIR)"
+	for unit in $(SYSTEMD_UNITS); do \
+		sed 's|@BINDIR@|$(BINDIR)|g' contrib/systemd/$$unit.in >"$(DESTDIR)$(UNITDIR)/$$unit" && \
+		chmod 644 "$(DESTDIR)$(UNITDIR)/$$unit" || exit 1; done
+	$(INSTALL) -D -m 644 contrib/systemd/holdfast.sysusers "$(DESTDIR)$(SYSUSERSDIR)/holdfast.conf"
+	$(INSTALL) -D -m 644 contrib/systemd/holdfast.tmpfiles "$(DESTDIR)$(TMPFILESDIR)/holdfast.conf"
+	for name in $(CONFIGS); do file="$(DESTDIR)$(CONFDIR)/$$name"; \
+		[ -e "$$file.d" ] || $(INSTALL) -d "$$file.d" || exit 1; \
+		[ -e "$$file" ] || [ -L "$$file" ] || $(INSTALL) -m 644 contrib/etc/$$name "$$file" || exit 1; done
 uninstall:
+	for unit in $(SYSTEMD_UNITS); do rm -f "$(DESTDIR)$(UNITDIR)/$$unit"; done
+	rm -f "$(DESTDIR)$(SYSUSERSDIR)/holdfast.conf" "$(DESTDIR)$(TMPFILESDIR)/holdfast.conf"
+	for name in $(CONFIGS); do file="$(DESTDIR)$(CONFDIR)/$$name"; \
+		! cmp -s contrib/etc/$$name "$$file" || rm -f "$$file"; rmdir "$$file.d" 2>/dev/null || :; done
+	rmdir "$(DESTDIR)$(CONFDIR)" 2>/dev/null || :
 	for t in $(TOOLS); do \
 		rm -f "$(DESTDIR)$(BINDIR)/$$t" "$(DESTDIR)$(BASHCOMPDIR)/$$t" "$(DESTDIR)$(ZSHCOMPDIR)/_$$t" \
 			"$(DESTDIR)$(FISHCOMPDIR)/$$t.fish"; done
 	for page in $(MAN_PAGES); do rm -f "$(DESTDIR)$(MANDIR)/man$${page##*.}/$${page##*/}"; done
 	for doc in $(DOCS); do rm -f "$(DESTDIR)$(DOCDIR)/$$doc"; done
-	for directory in /contrib/prometheus /contrib /docs /examples /man ''; do \
-		rmdir "$(DESTDIR)$(DOCDIR)$$directory" 2>/dev/null || :; done
+	cd "$(DESTDIR)$(DOCDIR)" 2>/dev/null && rmdir -p $(filter-out ./,$(sort $(dir $(DOCS)))) 2>/dev/null || :
+	rmdir "$(DESTDIR)$(DOCDIR)" 2>/dev/null || :
+deb: need-libraries
+	@dev/make-deb
 dist:
 	@mkdir -p build/dist
 	git archive --prefix=holdfast-$(VERSION)/ -o build/dist/holdfast-$(VERSION).tar.gz HEAD
