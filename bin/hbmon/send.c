@@ -8,7 +8,7 @@
 #include <errno.h>
 #include <stddef.h>
 #include <stdlib.h>
-#include <sys/pidfd.h>
+#include <sys/syscall.h>
 #include <unistd.h>
 
 #include "base/mem.h"
@@ -266,7 +266,8 @@ static enum exit_code open_process(struct send_context *s, uint64_t pid)
 	struct err err;
 	int code;
 
-	s->pid_fd = pid == 0 ? -1 : pidfd_open((pid_t)pid, 0);
+	/* glibc has a wrapper for this system call only since 2.36. */
+	s->pid_fd = pid == 0 ? -1 : (int)syscall(SYS_pidfd_open, (pid_t)pid, 0);
 	if (pid == 0 || s->pid_fd >= 0)
 		return EXIT_YES;
 	code = errno;
