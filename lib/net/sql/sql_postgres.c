@@ -147,7 +147,8 @@ static bool use_result(struct postgres *p, PGresult *result)
 {
 	bool can_go_on = true;
 
-	switch (pq.PQresultStatus(result)) {
+	/* The cast silences -Wswitch-enum, because the set of statuses grows with libpq. */
+	switch ((int)pq.PQresultStatus(result)) {
 	case PGRES_SINGLE_TUPLE:
 		pass_row(p, result);
 		break;
@@ -164,12 +165,7 @@ static bool use_result(struct postgres *p, PGresult *result)
 		sql_session_fail(&p->s, "", 0, "COPY from or to the client is not supported");
 		can_go_on = false;
 		break;
-	case PGRES_BAD_RESPONSE:
-	case PGRES_NONFATAL_ERROR:
-	case PGRES_FATAL_ERROR:
-	case PGRES_PIPELINE_SYNC:
-	case PGRES_PIPELINE_ABORTED:
-	default: /* a newer libpq may have more statuses */
+	default: /* an error, or the status of a mode that is never enabled */
 		note_error(p, result);
 		break;
 	}
