@@ -301,6 +301,9 @@ check-layers:
 check-pure: $(LIB)
 	@dev/check-pure $(B)
 	@dev/check-asserts
+.PHONY: check-glibc
+check-glibc: all
+	@dev/check-glibc $(TOOLS:%=$(BIN)/%)
 check-docs: all $(B)/tests/figures/figures
 	@dev/check-docs
 	@dev/figures $(B)
@@ -310,7 +313,7 @@ check-quickstart: all
 	@examples/quickstart.sh >/dev/null
 
 TOOL_CHECKS := check-unit $(if $(FUZZERS),check-fuzz) check-e2e
-CHECKS      := $(TOOL_CHECKS) check-layers check-pure check-docs check-headers check-quickstart check-sim check-scenario
+CHECKS      := $(TOOL_CHECKS) check-layers check-pure check-glibc check-docs check-headers check-quickstart check-sim check-scenario
 LONG_CHECKS := MODE=asan:check-unit MODE=asan:check-e2e MODE=asan:check-fuzz check-threads MODE=asan:check-sim \
                valgrind sim-ci sim-break scenario-break bench-smoke
 .PHONY: check test test-full test-system valgrind

@@ -339,6 +339,26 @@ lines()
 	refuses 'man/a.1:1: "Some''body": name the subject' dev/check-words
 }
 
+# --- dev/check-glibc
+
+@test "glibc: a function that is newer than 2.34 is reported" {
+	local minor
+
+	minor=$(getconf GNU_LIBC_VERSION | cut -d . -f 2)
+	[ "$minor" -ge 36 ] || skip 'this glibc has no arc4random'
+	printf '%s\n' '#include <stdlib.h>' 'int main(void) { return arc4random() == 1; }' >new.c
+	gcc -o new new.c
+	refuses 'new: arc4random needs glibc 2.36' "$HOLDFAST_SOURCE/dev/check-glibc" ./new
+}
+
+@test "glibc: old functions pass even if this glibc gives them a new name or version" {
+	printf '%s\n' '#include <math.h>' '#include <stdlib.h>' \
+		'int main(int n, char **v) { return hypot(n, fmod(strtol(*v, 0, 0), n)); }' >old.c
+	gcc -D_GNU_SOURCE -o old old.c -lm
+	accepts "$HOLDFAST_SOURCE/dev/check-glibc" ./old
+	refuses 'old.c: no versioned glibc symbols' "$HOLDFAST_SOURCE/dev/check-glibc" old.c
+}
+
 # --- dev/lint
 
 @test "lint: reports the file and line of each finding" {
