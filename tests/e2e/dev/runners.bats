@@ -290,6 +290,14 @@ packages()
 	assert_output_has 'this distribution has no package rare'
 }
 
+@test "packages: the first alternative that the distribution has is installed" {
+	packages_tree
+	echo 'build cmd gizmo rare|gizmo-new|gizmo-old,rare|last' >dev/packages.txt
+	packages 0 --install build
+	assert_status 0
+	assert_output_has '--no-remove gizmo-new last ['
+}
+
 @test "packages: a user installs through sudo" {
 	packages_tree
 	packages 1000 --install build
