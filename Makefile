@@ -306,6 +306,7 @@ check-glibc: all
 	@dev/check-glibc $(TOOLS:%=$(BIN)/%)
 check-docs: all $(B)/tests/figures/figures
 	@dev/check-docs
+	@dev/check-links
 	@dev/figures $(B)
 check-headers: $(PROTO:%=%.h)
 	@dev/check-headers $(CC) $(ALL_CFLAGS) -- $(HEADERS)
