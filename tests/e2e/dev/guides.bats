@@ -167,9 +167,9 @@ leaky_page()
 	block sh true >docs/guide/howto/bad.md
 	refuses 'bad.md has no commands' dev/check-guides
 	block 'console db1' '$ false' >docs/guide/howto/bad.md
-	echo '# run bad.md' >tests/system/hosts
+	printf '%s\n' '# follow bad' 'follow bad-luck' >tests/system/hosts
 	refuses 'no system test runs it' dev/check-guides
-	echo 'run bad.md' >tests/system/hosts
+	echo 'follow bad' >tests/system/hosts
 	accepts dev/check-guides
 }
 
