@@ -12,7 +12,7 @@ row wall 4.3 "sum -a sha256, one file of $bench_size" \
 	"ckcheck sum -a sha256 $big" "sha256sum" "sha256sum $big"
 row wall 1 "sum -a sha256, one file of $bench_size" \
 	"ckcheck sum -a sha256 $big" "openssl dgst -sha256" "openssl dgst -sha256 $big"
-row wall 1.7 "sum -a sha256, two files of $bench_size" \
+budget row wall 1.7 "sum -a sha256, two files of $bench_size" \
 	"ckcheck sum $big $big.2" "ckcheck sum -j 1" "ckcheck sum -j 1 $big $big.2"
 # The targets depend on the processor's vector extensions.
 if grep -qw avx512f /proc/cpuinfo; then
@@ -65,14 +65,14 @@ row wall - "sum -a xxh3, one file of $bench_size" \
 row wall 2.2 "sum -a crc32, one file of $bench_size" \
 	"ckcheck sum -a crc32 $big" "cksum" "cksum $big"
 for crc in CRC-64/XZ CRC-64/NVME; do
-	row wall - "sum -a $crc, one file of $bench_size" \
+	budget row wall - "sum -a $crc, one file of $bench_size" \
 		"ckcheck sum -a $crc $big" "ckcheck sum -j 1" "ckcheck sum -j 1 -a $crc $big"
 done
 head -c $((bench_bytes / 32)) "$big" | od -An -v -tx4 | gzip -1 >"$big.gz"
 row wall 3 "test, gzip-compressed text" "ckcheck test $big.gz" "gzip -t" "gzip -t $big.gz"
 
 : >"$bench_dir/empty"
-row wall 1 '20 sums of an empty file' \
+budget row wall 1 '20 sums of an empty file' \
 	"for i in \$(seq 20); do ckcheck sum $bench_dir/empty; done" \
 	'30 starts of sha256sum' "for i in \$(seq 30); do sha256sum $bench_dir/empty; done"
 
@@ -82,7 +82,7 @@ memory_of() {
 	shift
 	/usr/bin/time -f %M -o "$bench_dir/memory" "$@" >"$bench_dir/sums"
 	awk -v title="$title" '{
-		printf("%s\ta limit of 64 MiB\tmemory\t1\t%f\t64\t%.2f\t0\n", title, $1 / 1024,
+		printf("%s\ta limit of 64 MiB\tMiB\t1\t%f\t64\t%.2f\t0\n", title, $1 / 1024,
 			65536 / $1)
 	}' "$bench_dir/memory" >>"$table"
 	awk -v title="$title" '{ printf("%sok - %s: %.1f MB, limit 64\n",
@@ -92,9 +92,9 @@ memory_of() {
 if [ "$mode" = --write ] && [ -x /usr/bin/time ]; then
 	mkdir "$bench_dir/million"
 	seq -f "$bench_dir/million/a-picture-of-a-holiday-%07.0f.jpeg" 1000000 | xargs touch
-	memory_of 'sum -r of a million files, MB' ckcheck sum -r "$bench_dir/million"
+	budget memory_of 'sum -r of a million files' ckcheck sum -r "$bench_dir/million"
 	mv "$bench_dir/sums" "$bench_dir/million.sums"
-	memory_of 'check of a million files, MB' ckcheck check "$bench_dir/million.sums"
+	budget memory_of 'check of a million files' ckcheck check "$bench_dir/million.sums"
 	rm -r "$bench_dir/million"
 fi
 
@@ -108,7 +108,7 @@ if [ "$mode" = --write ] && command -v par2 >/dev/null 2>&1; then
 		'par2 create' "rm -f $set/*.par2; par2 create -qq -r5 $set/data.par2 $set/data"
 	rm "$set"/*.par2
 	ckcheck protect -o "$set/data.par2" "$set/data"
-	row wall "$par2_verify" 'check of the same, undamaged' \
+	row wall "$par2_verify" 'check, 512 MiB with parity, undamaged' \
 		"ckcheck check $set/data.par2" 'par2 verify' "par2 verify -qq $set/data.par2"
 	# Each tool gets its own files. par2 does not sync, so the next sync of a shared file would
 	# wait for its writes.
@@ -116,11 +116,11 @@ if [ "$mode" = --write ] && command -v par2 >/dev/null 2>&1; then
 	damage='dd if=/dev/zero bs=1M seek=100 count=13 conv=notrunc 2>/dev/null of'
 	par2_repair="$damage=$bench_dir/peer/data; par2 repair -qq $bench_dir/peer/data.par2
 		rm -f $bench_dir/peer/data.[0-9]*"
-	row wall 10 'repair of 13 MiB of it, in place' \
+	row wall 10 'repair, 13 MiB of 512 MiB, in place' \
 		"$damage=$set/data
 			ckcheck repair --overwrite-newer --purge $set/data.par2" \
 		'par2 repair' "$par2_repair"
-	row wall 10 'the same, keeping the damaged file' \
+	row wall 10 'repair, 13 MiB of 512 MiB, keeping the damaged file' \
 		"$damage=$set/data
 			ckcheck repair --overwrite-newer $set/data.par2 2>/dev/null
 			rm $set/data.damaged" \

@@ -90,7 +90,7 @@ lock_row() {
 	lock="dlock --store local:$bench_dir/lock.db bench -- /bin/true"
 	row wall "$2" "20 commands under dlock, on one host, LC_ALL=$1" \
 		"export LC_ALL=$1; $lock_loop $lock; $lock; /bin/true; /bin/true; /bin/true; done" \
-		'2.5 x what flock adds' \
+		'flock, its overhead counted 2.5 times' \
 		"export LC_ALL=$1
 		$lock_loop for j in 1 2 3 4 5; do flock $bench_dir/lock /bin/true; done; done"
 }
@@ -125,10 +125,11 @@ if command -v etcdctl >/dev/null 2>&1 && command -v etcd >/dev/null 2>&1; then
 		passed "$since" 100
 		limit=$(awk -v us="$put_us" '{ print $1 + 5 * us / 1000000 }' "$bench_dir/times")
 		measure_handover
-		limited 'a queued command, including the handover of the lock' \
+		budget limited 'a queued command, including the handover of the lock' \
 			'the command and 5 puts' "$limit"
 		measure_takeover
-		limited 'takeover after kill -9 of a holder with --ttl 2s' 'the TTL plus 1 s' 3
+		budget limited 'takeover after kill -9 of a holder with --ttl 2s' \
+			'the TTL plus 1 s' 3
 	fi
 	stop_store
 	# shellcheck disable=SC2086

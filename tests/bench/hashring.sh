@@ -9,19 +9,19 @@ seq -f '10.0.0.%g:11211 1' 1 100 >"$bench_dir/servers"
 
 many_nodes=$(seq -s, -f 'node%g' 1 1000)
 
-row cpu 5 "map, layout ring, 100 nodes, $bench_keys keys of 20 bytes" \
+budget row cpu 5 "map, layout ring, 100 nodes, $bench_keys keys of 20 bytes" \
 	"hashring map -N $nodes <$keys" \
 	"mawk '{print \$1}'" "mawk '{print \$1}' $keys"
 
-row cpu 1 "map, layout ring, 100 nodes, $bench_keys keys of 20 bytes" \
+budget row cpu 1 "map, layout ring, 100 nodes, $bench_keys keys of 20 bytes" \
 	"hashring map -N $nodes <$keys" \
 	'7 x wc -l' "for i in 1 2 3 4 5 6 7; do wc -l <$keys; done"
 
-row cpu - "map, layout balanced, 100 nodes, $bench_keys keys of 20 bytes" \
+budget row cpu - "map, layout balanced, 100 nodes, $bench_keys keys of 20 bytes" \
 	"hashring map -l balanced -N $nodes <$keys" \
 	'layout ring' "hashring map -N $nodes <$keys"
 
-row cpu 0.6 "map, 1000 nodes of 1000 points, $bench_keys keys of 20 bytes" \
+budget row cpu 0.6 "map, 1000 nodes of 1000 points, $bench_keys keys of 20 bytes" \
 	"hashring map --vnodes 1000 -N $many_nodes <$keys" \
 	'100 nodes of 160 points' "hashring map -N $nodes <$keys"
 
@@ -38,10 +38,10 @@ if pkg-config --exists libmemcached 2>/dev/null; then
 		'a C loop over libmemcached' "$bench_dir/ketama_loop $servers <$keys"
 fi
 
-row wall 1 "map, one key, ten starts, 100 nodes" \
+budget row wall 1 "map, one key, ten starts, 100 nodes" \
 	"for i in 1 2 3 4 5 6 7 8 9 10; do echo key | hashring map -N $nodes; done" \
 	'8 x /bin/true' "for i in \$(seq 80); do /bin/true; done"
 
-row wall 1 "map, one key, ten starts, 100 nodes" \
+budget row wall 1 "map, one key, ten starts, 100 nodes" \
 	"for i in 1 2 3 4 5 6 7 8 9 10; do echo key | hashring map -N $nodes; done" \
 	"mawk '{print \$1}'" "for i in 1 2 3 4 5 6 7 8 9 10; do echo key | mawk '{print \$1}'; done"

@@ -227,7 +227,7 @@ compare_mistakes() {
 	shift
 	hbmon_longest=$(mistakes phi:8 peer "$@")
 	mistakes "nfde:$((hbmon_longest - 30))ms" ours "$@" >/dev/null
-	compared "$hbmon_title" 'phi accrual' mistakes 50
+	compared "$hbmon_title" 'phi accrual (simulated)' per-day 50
 }
 
 hbmon_kill='time to report kill -9 of a sender'
@@ -236,14 +236,14 @@ memory "$hbmon_pid" >"$hbmon_dir/memory"
 kill_senders
 cp "$hbmon_dir/ours" "$hbmon_dir/killed"
 echo 0.05 >"$hbmon_dir/peer"
-compared "$hbmon_kill" 'a limit of 50 ms' wall 1
+budget compared "$hbmon_kill" 'a limit of 50 ms' wall 1
 kill "$hbmon_pid"
 "$hbmon_helpers/beat_cost" | tee "$hbmon_dir/cost" | cut -f 1 >"$hbmon_dir/ours"
 echo 1 >"$hbmon_dir/peer"
-compared 'verifying an authenticated heartbeat, us' 'a limit of 1 us' cpu 1
+budget compared 'verifying an authenticated heartbeat' 'a limit of 1 us' cpu-us 1
 cut -f 2 "$hbmon_dir/cost" >"$hbmon_dir/ours"
 echo 2 >"$hbmon_dir/peer"
-compared 'the same without SHA instructions, us' 'a limit of 2 us' cpu 1
+budget compared 'verifying a heartbeat without SHA instructions' 'a limit of 2 us' cpu-us 1
 
 compare_mistakes 'false alarms per day, with network outages' -i 100ms --outage-every 350s
 compare_mistakes 'false alarms per day, with sender pauses' -i 500ms --pause-every 500s
@@ -251,14 +251,15 @@ compare_mistakes 'false alarms per day, with sender pauses' -i 500ms --pause-eve
 if [ "$mode" = --write ]; then
 	memory_of 9000 # two descriptors each, and the limit is usually 20,000
 	echo 512 >"$hbmon_dir/peer"
-	compared 'memory of each of 9,000 connected senders, bytes' 'a limit of 512 bytes' memory 1
+	budget compared 'memory of each of 9,000 connected senders' 'a limit of 512 bytes' bytes 1
 	for hbmon_count in 8 1000; do
 		silence "$hbmon_count" suspect
 		echo 1.2 >"$hbmon_dir/peer"
-		compared "one of $hbmon_count hosts vanishes: suspect" 'the planned 1.2 s' wall -
+		budget compared "one of $hbmon_count hosts vanishes: suspect" \
+			'the planned 1.2 s' wall -
 		silence "$hbmon_count" down
 		echo 3 >"$hbmon_dir/peer"
-		compared "one of $hbmon_count hosts vanishes: down" 'the planned 3 s' wall -
+		budget compared "one of $hbmon_count hosts vanishes: down" 'the planned 3 s' wall -
 	done
 fi
 if [ "$mode" = --write ] && command -v serf >/dev/null; then
@@ -267,7 +268,7 @@ if [ "$mode" = --write ] && command -v serf >/dev/null; then
 	compared "$hbmon_kill" 'serf, 8 agents' wall 100
 	cp "$hbmon_dir/memory" "$hbmon_dir/ours"
 	cp "$hbmon_dir/serf_memory" "$hbmon_dir/peer"
-	compared 'memory of an idle monitor, MB' 'a serf agent' memory 3
+	compared 'memory of an idle monitor' 'a serf agent' MiB 3
 fi
 if [ "$mode" = --write ] && command -v keepalived >/dev/null && unshare -n true 2>/dev/null; then
 	kill_keepalived

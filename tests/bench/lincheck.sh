@@ -11,12 +11,12 @@ make_history=${HOLDFAST_BUILD:-build/release}/tests/lib/make_history
 
 pace=${HOLDFAST_BUILD:-build/release}/tests/lib/pace
 
-row cpu 1 "check, 100000 operations of 20 clients on 50 keys" \
+budget row cpu 1 "check, 100000 operations of 20 clients on 50 keys" \
 	"lincheck $bench_dir/keys50" 'one second' "$pace 1"
-row cpu 1 "check, 2000 operations of 5 clients on one key, half of them cas, a stale read" \
+budget row cpu 1 "check, 2000 operations of 5 clients on one key, half of them cas, a stale read" \
 	"lincheck --model cas $bench_dir/stale || [ \$? = 1 ]" 'one second' "$pace 1"
-row wall - "check, 100000 operations of 20 clients on one key" \
+budget row wall - "check, 100000 operations of 20 clients on one key" \
 	"lincheck $bench_dir/keys1" "mawk '{print \$1}'" "mawk '{print \$1}' $bench_dir/keys1"
-row wall - "check, 2000 operations of 5 clients on one key, a wrong read" \
+budget row wall - "check, 2000 operations of 5 clients on one key, a wrong read" \
 	"lincheck $bench_dir/wrong || [ \$? = 1 ]" \
 	"mawk '{print \$1}'" "mawk '{print \$1}' $bench_dir/wrong"

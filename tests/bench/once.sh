@@ -9,14 +9,14 @@ if command -v flock >/dev/null 2>&1; then
 	once -q -s "$once_store" known -- true
 	loop='for i in 1 2 3 4 5 6 7 8 9 10 11 12 13 14 15 16 17 18 19 20; do'
 
-	row wall 1 '20 runs of once with a stored result' \
+	budget row wall 1 '20 runs of once with a stored result' \
 		"$loop once -q -s $once_store known -- true; done" '40 calls of flock' \
 		"$loop flock $bench_dir/lock /bin/true; flock $bench_dir/lock /bin/true; done"
 	# The margin is too small for the short run.
 	if [ "$mode" = --write ]; then
 		# The extra /bin/true calls make both sides run the same number of commands.
 		# shellcheck disable=SC2016
-		row wall 1 '20 first runs of once' \
+		budget row wall 1 '20 first runs of once' \
 			"$loop once -q -s $once_store \$\$.\$i -- /bin/true
 				/bin/true; /bin/true; /bin/true; done" \
 			'3 x flock and 3 syncs each' \

@@ -191,25 +191,26 @@ figure() {
 	'+'*) claim="${4#+}" ;;
 	*) claim="at most ${4#=}" ;;
 	esac
-	printf '| %s | %s |%s %s |\n' "$1" "${etcd:--}" "$row" "$claim" >>"$bench_dir/store_table"
+	printf '%s|etcd|stores|%s|%s|%s\n' "$1" "$claim" "${etcd:--}" "${row%|}" |
+		sed 's/ *| */\t/g; s/ $//' >>"$table"
 	echo "${is_missed}ok - $1: etcd ${etcd:--}, $protocols |$row target: $claim"
 }
 
 figures() {
 	figure 'puts per second, 64 clients' put64 median '>6'
-	figure '99th percentile of their latency, ms' put64-p99 median '<0.33'
+	figure 'put latency, 64 clients, 99th percentile, ms' put64-p99 median '<0.33'
 	figure 'puts per second, 256 clients' put256 median '>6'
-	figure '99th percentile of their latency, ms' put256-p99 median '<0.33'
+	figure 'put latency, 256 clients, 99th percentile, ms' put256-p99 median '<0.33'
 	figure 'linearizable reads per second, 64 clients' get64 median '>6'
-	figure 'one client: median put, ms' put1 median '<0.7'
-	figure 'failed requests' errors worst '=0'
-	figure 'elections under load' elections worst '=0'
+	figure 'put latency, one client, median, ms' put1 median '<0.7'
+	budget figure 'failed requests' errors worst '=0'
+	budget figure 'elections under load' elections worst '=0'
 	figure 'memory of a member, 100,000 keys, 256 clients, kB' memory median '<0.33'
 	figure 'additional memory for 1000 idle watchers, kB' watchers median '=16384'
-	figure 'kill -9 of the leader: ms to the next write, median' failover median '=500'
-	figure 'the same, worst case' failover worst '=1500'
-	figure 'log entries replayed per second of CPU time' replay median '+300000'
-	figure 'slowest restart of a member after these runs, ms' start worst '=1000'
+	figure 'next write after kill -9 of the leader, median, ms' failover median '=500'
+	figure 'next write after kill -9 of the leader, worst, ms' failover worst '=1500'
+	budget figure 'log entries replayed per second of CPU time' replay median '+300000'
+	budget figure 'slowest restart of a member after these runs, ms' start worst '=1000'
 }
 
 if ! command -v etcd >/dev/null 2>&1 || ! command -v wrk >/dev/null 2>&1; then

@@ -69,29 +69,29 @@ if command -v socat >/dev/null 2>&1; then
 	rpc_call="rpc call --no-input 127.0.0.1:$rpc_port true"
 	rpc_socat="socat - TCP:127.0.0.1:$socat_port </dev/null"
 	row wall 2 '20 calls of /bin/true' "$rpc_loop $rpc_call; done" \
-		"20 times socat to $rpc_peer" "$rpc_loop $rpc_socat; done"
+		"socat to $rpc_peer" "$rpc_loop $rpc_socat; done"
 	if [ "$mode" = --write ]; then
 		start_sshd
 		[ -z "$rpc_ssh" ] || row wall 10 '20 calls of /bin/true' \
-			"$rpc_loop $rpc_call; done" '20 times ssh' "$rpc_loop $rpc_ssh; done"
-		row wall 1 '20 calls of /bin/true' "$rpc_loop $rpc_call; done" \
+			"$rpc_loop $rpc_call; done" 'ssh' "$rpc_loop $rpc_ssh; done"
+		budget row wall 1 '20 calls of /bin/true' "$rpc_loop $rpc_call; done" \
 			'60 runs of /bin/true' \
 			"$rpc_loop /bin/true; /bin/true; /bin/true; done"
 		# Starting the command dominates a short call, and a static program starts faster.
 		rpc_map="seq 2000 | rpc map --jobs 32 --via 127.0.0.1:$rpc_port"
 		rpc_title='2,000 calls by rpc map, over one connection'
 		rpc_second='timeout 1 tail -f /dev/null || :'
-		row wall 1 "$rpc_title" "$rpc_map true >/dev/null" 'xargs -P 8, on this host' \
-			'seq 2000 | xargs -n 1 -P 8 /bin/true'
-		row wall 1 "$rpc_title" "$rpc_map true >/dev/null" 'one second' "$rpc_second"
-		row wall 1 "$rpc_title, of a static program" "$rpc_map static >/dev/null" \
+		budget row wall 1 "$rpc_title" "$rpc_map true >/dev/null" \
+			'xargs -P 8, on this host' 'seq 2000 | xargs -n 1 -P 8 /bin/true'
+		budget row wall 1 "$rpc_title" "$rpc_map true >/dev/null" 'one second' "$rpc_second"
+		budget row wall 1 "$rpc_title, of a static program" "$rpc_map static >/dev/null" \
 			'one second' "$rpc_second"
 	fi
 	row wall 0.7 "a stream of $bench_size through cat and back, unix socket" \
 		"head -c $bench_bytes /dev/zero | rpc call unix:$bench_dir/rpc cat >/dev/null" \
 		socat \
 		"head -c $bench_bytes /dev/zero | socat - UNIX:$bench_dir/socat >/dev/null"
-	row wall 0.7 "the same with TLS" \
+	row wall 0.7 "a stream of $bench_size through cat and back, TLS" \
 		"head -c $bench_bytes /dev/zero |
 			rpc call -k $bench_dir/rpc.key 127.0.0.1:$tls_port cat >/dev/null" \
 		'socat with OpenSSL' \

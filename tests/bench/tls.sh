@@ -94,17 +94,17 @@ tls_store_rows() {
 	for _ in $(seq "$rounds"); do
 		if ! { measure_tls plain paxos && measure_tls ours paxos tls &&
 			measure_tls etcd etcd tls; }; then
-			echo "not ok - TLS: $store does not start, or fails under load"
+			failed "TLS: $store does not start, or fails under load"
 			return
 		fi
 		echo 40 >>"$tls_dir/limit.memory"
 	done
 	title='100,000 puts by 64 clients, TLS on both ports'
-	tls_row wall 0.7 "$title" ours.puts 'paxosd in plain text' plain.puts
+	budget tls_row wall 0.7 "$title" ours.puts 'paxosd in plain text' plain.puts
 	tls_row wall 4 "$title" ours.puts 'etcd with TLS' etcd.puts
 	title='memory per idle TLS connection with a watch'
-	tls_row 'kB, not s' 1 "$title" ours.memory 'the limit' limit.memory
-	tls_row 'kB, not s' - "$title" ours.memory 'etcd with TLS' etcd.memory
+	budget tls_row kB 1 "$title" ours.memory 'the limit' limit.memory
+	tls_row kB - "$title" ours.memory 'etcd with TLS' etcd.memory
 }
 
 # Keep both stores running, so that the measurements can alternate.
@@ -122,7 +122,7 @@ tls_lock_row() {
 				--cert $tls_dir/client.pem --key $tls_dir/client.key \
 				lock bench /bin/true || exit; done"
 	else
-		echo "not ok - $title: $store does not start"
+		failed "$title: $store does not start"
 	fi
 }
 
@@ -139,7 +139,9 @@ if command -v etcd >/dev/null && command -v etcdctl >/dev/null && command -v wrk
 	tls_etcd=''
 	trap 'stop_tls_stores; rm -rf "$bench_dir"' EXIT
 	make_credentials
+	for_tool paxosd
 	tls_store_rows
+	for_tool dlock
 	tls_lock_row
 	stop_tls_stores
 	trap 'rm -rf "$bench_dir"' EXIT

@@ -3,6 +3,7 @@
 # sessions. The databases sync their commits.
 # shellcheck shell=sh disable=SC2154
 
+for_tool tpc-coord
 if command -v bash >/dev/null 2>&1 && [ -x /usr/sbin/mariadbd ] &&
 	ls /usr/lib/postgresql/*/bin/postgres >/dev/null 2>&1; then
 	mkfifo "$bench_dir/tpc.ready" "$bench_dir/tpc.stop"
@@ -42,9 +43,9 @@ if command -v bash >/dev/null 2>&1 && [ -x /usr/sbin/mariadbd ] &&
 		tpc_by_hand="'$tpc_address' $tpc_dir/my.cnf 500"
 		# The limits are 15% more time than the first baseline, and twice the second.
 		row wall 0.87 '500 transactions by tpc-coord serve' "$tpc_served/tpc.plan 500 1" \
-			'the same statements, to open sessions in turn' "$tpc bare $tpc_by_hand"
+			'two-phase commit by hand on open sessions' "$tpc bare $tpc_by_hand"
 		row wall 0.5 '500 transactions by tpc-coord serve' "$tpc_served/tpc.plan 500 1" \
-			'a plain commit in each database' "$tpc plain $tpc_by_hand"
+			'a plain commit in each database (not atomic)' "$tpc plain $tpc_by_hand"
 
 		# The quick hooks do nothing. The slow hooks wait, like hooks that call a service.
 		syncs=${HOLDFAST_BUILD:-build/release}/tests/lib/syncs
@@ -58,11 +59,11 @@ if command -v bash >/dev/null 2>&1 && [ -x /usr/sbin/mariadbd ] &&
 		done
 		echo 'timeout 0.02 tail -f /dev/null; exit 0' >>"$bench_dir/slow"
 		tpc_quick="$bench_dir/quick x </dev/null"
-		row wall 0.77 '100 transactions over two hooks' "$tpc_served/quick.plan 100 1" \
-			'400 hook runs and 100 syncs' \
+		budget row wall 0.77 '100 transactions over two hooks' \
+			"$tpc_served/quick.plan 100 1" '400 hook runs and 100 syncs' \
 			"$tpc_loop $tpc_loop $tpc_quick; $tpc_quick; $tpc_quick; $tpc_quick
 				$syncs $bench_dir/syncs 1; done; done"
-		row wall 3 '80 transactions over two hooks that wait 20 ms, 8 in parallel' \
+		budget row wall 3 '80 transactions over two hooks that wait 20 ms, 8 in parallel' \
 			"$tpc_served/slow.plan 80 8" 'one at a time' \
 			"$tpc_served/slow.plan 80 1"
 		kill "$tpc_serve"
@@ -88,10 +89,10 @@ if command -v bash >/dev/null 2>&1 && [ -x /usr/sbin/mariadbd ] &&
 		printf '%s\n\tINSERT INTO moved VALUES (\047%%\047)\n' "ledger pg:$tpc_address" \
 			"shop mysql:$tpc_dir/my.cnf" >"$bench_dir/inserts.plan"
 		bash tests/bench/leave.bash "$bench_dir/files" "$bench_dir/files.plan" 10 1000
-		limit 'recovery of 10,000 transactions over a directory and a hook' 10 \
+		budget limit 'recovery of 10,000 transactions over a directory and a hook' 10 \
 			"tpc-coord recover --log $bench_dir/files/left"
 		bash tests/bench/leave.bash "$bench_dir/inserts" "$bench_dir/inserts.plan" 32 32
-		limit 'recovery of 1,024 transactions over PostgreSQL and MariaDB' 10 \
+		budget limit 'recovery of 1,024 transactions over PostgreSQL and MariaDB' 10 \
 			"tpc-coord recover --log $bench_dir/inserts/left"
 	fi
 	echo >"$bench_dir/tpc.stop"
