@@ -370,6 +370,18 @@ bench: all $(HELPERS:%=$(B)/tests/lib/%) $(B)/tests/bench/detectors/detectors
 bench-smoke: all $(HELPERS:%=$(B)/tests/lib/%) $(B)/tests/bench/detectors/detectors
 	@dev/bench --smoke
 
+# --- The documentation site, and the pictures in README.md
+.PHONY: site pictures
+site:
+	@dev/packages --install site
+	@rm -rf build/site
+	@dev/site build/site
+	@dev/check-site build/site
+	@echo build/site/index.html
+pictures: all
+	@dev/packages --install pictures
+	@dev/pictures
+
 # --- Install. Directory names may contain spaces. uninstall removes only what install created.
 # DOCDIR has the layout of the source tree, so that the links in the documents work.
 DOCS := README.md INSTALL CONTRIBUTING.md CHANGELOG.md $(MAN_PAGES) \

@@ -336,7 +336,8 @@ packages()
 
 @test "packages: every line of the table has a known group and the right columns" {
 	awk '/^#/ || NF == 0 { next }
-		$1 !~ /^(build|test|bench)$/ || $2 !~ /^(cmd|pkg|file)$/ || NF < 4 || NF > 5 ||
+		$1 !~ /^(build|test|bench|system|site|pictures)$/ ||
+			$2 !~ /^(cmd|pkg|file)$/ || NF < 4 || NF > 5 ||
 			(NF == 5 && $5 != "optional") { print FILENAME ":" FNR ": " $0; bad++ }
 		END { exit bad > 0 }' "$dev/packages.txt"
 }

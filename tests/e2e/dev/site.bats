@@ -1,0 +1,67 @@
+#!/usr/bin/env bats
+# Tests the documentation site (dev/site) and its checker (dev/check-site).
+# shellcheck disable=SC2016 # the fixtures contain Markdown
+
+load ../../lib/dev
+
+setup()
+{
+	setup_directory
+	only_in_release
+	dev=$HOLDFAST_SOURCE/dev
+}
+
+# small_site LINE...: build the site of a tree with one manual and one guide that has these lines.
+small_site()
+{
+	mkdir -p root/docs/guide/howto root/man
+	echo '# holdfast' >root/README.md
+	cp "$HOLDFAST_SOURCE/man/lincheck-history.5" root/man/demo.5
+	printf '%s\n' '# A new guide' '' "$@" >root/docs/guide/howto/new.md
+	HOLDFAST_ROOT=$PWD/root "$dev/site" site
+}
+
+@test "site: every link and anchor exists, and nothing is loaded from elsewhere" {
+	"$dev/site" site
+	"$dev/check-site" site
+	grep -q 'href="holdfast.7.html"' site/man/dlock.1.html
+	[ -s site/examples/quickstart.sh.html ]
+}
+
+@test "site: no page scrolls sideways on a phone or a desktop" {
+	command -v chromium >/dev/null || skip 'chromium is not installed'
+	"$dev/site" site
+	"$dev/check-site" site 360 1280
+}
+
+@test "site: a new guide appears in the navigation, and the manual that it mentions links back" {
+	small_site 'See demo(5) and [below](#the---wait-option).' '## The `--wait` option'
+	"$dev/check-site" site
+	grep -q 'href="docs/guide/howto/new.html">A new guide<' site/index.html
+	grep -q 'href="../../../man/demo.5.html">demo(5)</a> and' site/docs/guide/howto/new.html
+	sed -n '/<aside>/,/<\/aside>/p' site/man/demo.5.html | grep -q 'A new guide'
+}
+
+@test "site: a link to a missing file fails the build" {
+	run -1 small_site '[gone](gone.md)'
+	[ "$output" = 'site: docs/guide/howto/new.md: broken link: gone.md' ]
+}
+
+@test "check-site: reports missing anchors, broken links, scripts and external resources" {
+	small_site '[a](../../../man/demo.5#NONE) ![b](https://example.org/b.png)'
+	echo '<script></script><a href="gone.html">' >site/orphan.html
+	run -1 "$dev/check-site" site
+	[ "$output" = 'docs/guide/howto/new.html: external resource: https://example.org/b.png
+docs/guide/howto/new.html: missing anchor: ../../../man/demo.5.html#NONE
+orphan.html: contains a script
+orphan.html: broken link: gone.html
+orphan.html: cannot be reached from index.html' ]
+}
+
+@test "check-site: reports a page that scrolls sideways" {
+	command -v chromium >/dev/null || skip 'chromium is not installed'
+	mkdir site
+	echo '<!DOCTYPE html><body style="margin: 0; width: 500px">wide' >site/index.html
+	run -1 "$dev/check-site" site 360 1280
+	[ "$output" = 'index.html: scrolls sideways by 140 pixels at a width of 360' ]
+}
