@@ -9,3 +9,8 @@ load ../../lib/dev
 	accepts "$HOLDFAST_SOURCE/dev/check-guides"
 	grep '# SKIP port' <<<"$output" | sed 's/^ok - /# not run: /' >&3
 }
+
+@test "guides: the session in README.md works as printed" {
+	only_in_release
+	"$HOLDFAST_SOURCE/dev/run-guide" "$HOLDFAST_SOURCE/README.md"
+}
