@@ -280,6 +280,8 @@ complete -c paxosctl -n '__fish_seen_subcommand_from restore' -s x -l hex -d 're
 complete -c paxosctl -n '__fish_seen_subcommand_from restore' -l help -d 'show this help'
 complete -c paxosctl -n '__fish_seen_subcommand_from restore' -l version -d 'show the version'
 complete -c paxosctl -n '__fish_seen_subcommand_from user' -l no-password -d 'add a user who cannot log in with a password'
+complete -c paxosctl -n '__fish_seen_subcommand_from user' -l role -x -d 'grant this role to the new user'
+complete -c paxosctl -n '__fish_seen_subcommand_from user' -l allow-prefix -x -d 'let the new user read and write the keys that start with PREFIX'
 complete -c paxosctl -n '__fish_seen_subcommand_from user' -s s -l store -x -d 'http[s]://HOST:2379,... or local:PATH (default: HOLDFAST_STORE, or this host)'
 complete -c paxosctl -n '__fish_seen_subcommand_from user' -s t -l timeout -x -d 'timeout for each store request (default: 5s)'
 complete -c paxosctl -n '__fish_seen_subcommand_from user' -l new-store -d 'continue if the file of local:PATH is missing or corrupt'

@@ -1,6 +1,8 @@
 /*
  * paxosctl role: manages roles, which are named sets of permissions on keys.
  */
+#include "role.h"
+
 #include <stddef.h>
 #include <string.h>
 
@@ -38,13 +40,45 @@ enum {
 	PERMISSIONS = sizeof(permissions) / sizeof(permissions[0])
 };
 
-static enum exit_code add(struct account *a)
+static enum exit_code create(struct account *a, char *role)
 {
 	Api__AuthRoleAddRequest request = API__AUTH_ROLE_ADD_REQUEST__INIT;
 
-	request.name = a->words[0];
+	request.name = role;
 	return account_change(
 		a, (struct etcd_call)ETCD_CALL("/v3/auth/role/add", auth_role_add, request));
+}
+
+static enum exit_code permit(struct account *a, char *role, Api__Permission__Type type,
+			     struct kv_keys keys)
+{
+	Api__AuthRoleGrantPermissionRequest request = API__AUTH_ROLE_GRANT_PERMISSION_REQUEST__INIT;
+	Api__Permission permission = API__PERMISSION__INIT;
+
+	request.name = role;
+	request.perm = &permission;
+	permission.permtype = type;
+	permission.key = message_bytes(keys.key);
+	permission.range_end = message_bytes(keys.end);
+	return account_change(a, (struct etcd_call)ETCD_CALL("/v3/auth/role/grant",
+							     auth_role_grant_permission, request));
+}
+
+enum exit_code role_add_for_prefix(struct account *a, char *role, struct span prefix)
+{
+	struct buf end = BUF_INIT(LIMIT_RECORD_BYTES);
+	enum exit_code code = create(a, role);
+
+	if (code == EXIT_YES)
+		code = permit(a, role, API__PERMISSION__TYPE__READWRITE,
+			      store_prefix(prefix, &end));
+	buf_release(&end);
+	return code;
+}
+
+static enum exit_code add(struct account *a)
+{
+	return create(a, a->words[0]);
 }
 
 static enum exit_code remove_role(struct account *a)
@@ -121,9 +155,7 @@ static bool read_keys(const struct account *a, size_t at, struct buf b[static 2]
 
 static enum exit_code grant_permission(struct account *a)
 {
-	Api__AuthRoleGrantPermissionRequest request = API__AUTH_ROLE_GRANT_PERMISSION_REQUEST__INIT;
 	struct buf b[2] = { BUF_INIT(LIMIT_RECORD_BYTES), BUF_INIT(LIMIT_RECORD_BYTES) };
-	Api__Permission permission = API__PERMISSION__INIT;
 	enum exit_code code = EXIT_USAGE;
 	struct kv_keys keys;
 	int type = 0;
@@ -135,16 +167,8 @@ static enum exit_code grant_permission(struct account *a)
 			  a->words[1]);
 		return EXIT_USAGE;
 	}
-	if (read_keys(a, 2, b, &keys)) {
-		request.name = a->words[0];
-		request.perm = &permission;
-		permission.permtype = (Api__Permission__Type)type;
-		permission.key = message_bytes(keys.key);
-		permission.range_end = message_bytes(keys.end);
-		code = account_change(a, (struct etcd_call)ETCD_CALL("/v3/auth/role/grant",
-								     auth_role_grant_permission,
-								     request));
-	}
+	if (read_keys(a, 2, b, &keys))
+		code = permit(a, a->words[0], (Api__Permission__Type)type, keys);
 	buf_release(&b[0]);
 	buf_release(&b[1]);
 	return code;

@@ -8,15 +8,23 @@
 #include "os/log.h"
 #include "bin/paxosctl/verbs.h"
 #include "account.h"
+#include "role.h"
 
 #include "base/banned.h"
 
 struct user_config {
 	struct paxosctl_options common;
 	int has_no_password;
+	const char *role;
+	const char *allowed_prefix;
 };
 
 static struct user_config config = { .common = COMMON_DEFAULTS };
+
+static const char *check_not_empty(const char *text)
+{
+	return *text == '\0' ? "must not be empty" : NULL;
+}
 
 static const struct opt options[] = {
 	{ .name = "no-password",
@@ -24,6 +32,18 @@ static const struct opt options[] = {
 	  .value = 1,
 	  .offset = offsetof(struct user_config, has_no_password),
 	  .help = "add a user who cannot log in with a password" },
+	{ .name = "role",
+	  .kind = OPT_TEXT,
+	  .argument = "ROLE",
+	  .validate = check_not_empty,
+	  .offset = offsetof(struct user_config, role),
+	  .help = "grant this role to the new user" },
+	{ .name = "allow-prefix",
+	  .kind = OPT_TEXT,
+	  .argument = "PREFIX",
+	  .validate = check_not_empty,
+	  .offset = offsetof(struct user_config, allowed_prefix),
+	  .help = "let the new user read and write the keys that start with PREFIX" },
 	COMMON_OPTIONS,
 	{ .name = NULL },
 };
@@ -67,7 +87,18 @@ static enum exit_code read_password(struct buf *out)
 
 /* --- user */
 
-static enum exit_code add(struct account *a)
+/* Grant a role to the user that the first operand names. */
+static enum exit_code grant(struct account *a, const char *role)
+{
+	Api__AuthUserGrantRoleRequest request = API__AUTH_USER_GRANT_ROLE_REQUEST__INIT;
+
+	request.user = a->words[0];
+	request.role = arena_copy(&a->arena, span_str(role));
+	return account_change(a, (struct etcd_call)ETCD_CALL("/v3/auth/user/grant",
+							     auth_user_grant_role, request));
+}
+
+static enum exit_code create(struct account *a)
 {
 	const struct user_config *c = a->config;
 	Api__AuthUserAddRequest request = API__AUTH_USER_ADD_REQUEST__INIT;
@@ -86,6 +117,38 @@ static enum exit_code add(struct account *a)
 		code = account_change(a, (struct etcd_call)ETCD_CALL("/v3/auth/user/add",
 								     auth_user_add, request));
 	buf_release(&password);
+	return code;
+}
+
+/* Apply --role and --allow-prefix, whose decoded value is prefix, to a new user. */
+static enum exit_code grant_initial_roles(struct account *a, struct span prefix)
+{
+	const struct user_config *c = a->config;
+	enum exit_code code = c->role == NULL ? EXIT_YES : grant(a, c->role);
+
+	if (code == EXIT_YES && c->allowed_prefix != NULL) {
+		code = role_add_for_prefix(a, a->words[0], prefix);
+		if (code == EXIT_YES)
+			code = grant(a, a->words[0]);
+	}
+	if (code != EXIT_YES)
+		log_error("user %s was added, but may lack the requested permissions", a->words[0]);
+	return code;
+}
+
+static enum exit_code add(struct account *a)
+{
+	const struct user_config *c = a->config;
+	struct buf text = BUF_INIT(LIMIT_RECORD_BYTES);
+	struct span prefix = SPAN_LITERAL("");
+	enum exit_code code = EXIT_USAGE;
+
+	if (c->allowed_prefix == NULL ||
+	    common_read_key(a->common, c->allowed_prefix, true, &text, &prefix))
+		code = create(a);
+	if (code == EXIT_YES)
+		code = grant_initial_roles(a, prefix);
+	buf_release(&text);
 	return code;
 }
 
@@ -116,12 +179,7 @@ static enum exit_code remove_user(struct account *a)
 
 static enum exit_code grant_role(struct account *a)
 {
-	Api__AuthUserGrantRoleRequest request = API__AUTH_USER_GRANT_ROLE_REQUEST__INIT;
-
-	request.user = a->words[0];
-	request.role = a->words[1];
-	return account_change(a, (struct etcd_call)ETCD_CALL("/v3/auth/user/grant",
-							     auth_user_grant_role, request));
+	return grant(a, a->words[1]);
 }
 
 static enum exit_code revoke_role(struct account *a)
@@ -181,6 +239,11 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 	const struct user_config *c = given;
 	struct account a = { .common = &c->common, .config = c, .arena = ARENA_INIT, .out = out };
 
+	if ((c->role != NULL || c->allowed_prefix != NULL) &&
+	    strcmp(operands.items[0], "add") != 0) {
+		log_error("user: --role and --allow-prefix apply only to add");
+		return EXIT_USAGE;
+	}
 	return account_run(actions, &user_verb, &a, operands);
 }
 

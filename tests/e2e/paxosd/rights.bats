@@ -33,6 +33,28 @@ teardown()
 	END
 }
 
+@test "paxosctl user add: --role and --allow-prefix grant the first permissions" {
+	start --data d
+	paxosctl user add root --role root <<<secret
+	paxosctl user add jobs --allow-prefix holdfast/ <<<other
+	paxosctl auth enable
+
+	HOLDFAST_USER=jobs:other once job -- true
+	HOLDFAST_USER=jobs:other run -77 paxosctl put holdfast0 value
+	export HOLDFAST_USER=root:secret
+	run -0 paxosctl role get jobs
+	[ "$output" = $'readwrite\tholdfast/\tholdfast0' ]
+
+	# An existing role is neither widened nor granted.
+	paxosctl role add taken
+	run ! paxosctl user add taken --no-password --allow-prefix a/
+	[[ $output == *'user taken was added, but'* ]]
+	[ -z "$(paxosctl role get taken)$(paxosctl user get taken)" ]
+
+	run -64 paxosctl user add all --no-password --allow-prefix ''
+	run -64 paxosctl user get jobs --role root
+}
+
 @test "paxosd: the key authenticates members, but does not admit remote clients" {
 	local elsewhere
 
