@@ -328,8 +328,13 @@ test-full:
 	-+@$(MAKE) test
 	@dev/stages --continue $(LONG_CHECKS)
 test-system:
-	@dev/packages --install build test
-	@dev/stages chaos tpc-chaos damage soak hostile
+	@dev/packages --install build test system
+	@dev/stages chaos tpc-chaos damage soak hostile test-production
+# Follow the production guides on hosts with systemd. This needs root.
+.PHONY: test-production
+test-production: deb
+	@dev/packages --check system
+	@tests/system/production build/deb/holdfast_$(VERSION)_*.deb
 VALGRIND_UNITS := $(filter-out %test_liveness_wait %test_child_missing %test_listener %test_quality,$(UNITS))
 valgrind: all $(VALGRIND_UNITS:%=$(B)/tests/unit/%)
 	@dev/run-valgrind $(VALGRIND_UNITS:%=$(B)/tests/unit/%)

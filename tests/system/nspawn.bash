@@ -105,7 +105,8 @@ host_create()
 	systemd-id128 new >"$directory/root/etc/machine-id"
 
 	ip netns add "$namespace"
-	ip -n "$HOSTS_ID" link add "to-$1" up master switch type veth peer name eth0 netns "$namespace"
+	ip -n "$HOSTS_ID" link add "to-$1" up master switch \
+		type veth peer name eth0 netns "$namespace"
 	ip -n "$namespace" address add "$2/24" dev eth0
 	ip -n "$namespace" link set eth0 up
 	ip -n "$namespace" link set lo up
@@ -132,8 +133,9 @@ host_start()
 		echo "$BASHPID" >"$HOSTS_DIR/hosts/$1/pid"
 		SYSTEMD_NSPAWN_UNIFIED_HIERARCHY=1 exec setsid systemd-nspawn --boot --quiet \
 			--directory="$(host_path "$1")" --machine="$HOSTS_ID-$1" --hostname="$1" \
-			--register=no --keep-unit --link-journal=no --resolv-conf=off --timezone=off \
-			--console=pipe --network-namespace-path="/run/netns/$HOSTS_ID-$1"
+			--register=no --keep-unit --link-journal=no --resolv-conf=off \
+			--timezone=off --console=pipe \
+			--network-namespace-path="/run/netns/$HOSTS_ID-$1"
 	) </dev/null >>"$HOSTS_DIR/$1.console" 2>&1 &
 	disown
 }
@@ -146,8 +148,8 @@ host_pid()
 	[ -s "$file" ] && pgrep --parent "$(<"$file")" --exact systemd
 }
 
-# host_run NAME COMMAND...: run a command on a host, as root in /root with a clean environment.
-host_run()
+# host_prefix NAME: print the words that host_run puts before its command.
+host_prefix()
 {
 	local pid
 
@@ -155,10 +157,18 @@ host_run()
 		echo "host $1 is not running" >&2
 		return 69
 	fi
-	shift
-	nsenter --all --target "$pid" env -i --chdir=/root HOME=/root LANG=C.UTF-8 \
+	echo nsenter --all --target "$pid" env -i --chdir=/root HOME=/root LANG=C.UTF-8 \
 		PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin \
-		DEBIAN_FRONTEND=noninteractive "$@"
+		DEBIAN_FRONTEND=noninteractive
+}
+
+# host_run NAME COMMAND...: run a command on a host, as root in /root with a clean environment.
+host_run()
+{
+	local prefix
+
+	prefix=$(host_prefix "$1") || return
+	$prefix "${@:2}"
 }
 
 # host_copy NAME FILE DESTINATION: copy a file or directory to a host, but not to its /run or /tmp.
@@ -169,7 +179,10 @@ host_copy()
 
 host_is_booted()
 {
-	[[ $(host_run "$1" systemctl is-system-running --wait 2>/dev/null) =~ ^(running|degraded)$ ]]
+	local state
+
+	state=$(host_run "$1" systemctl is-system-running --wait 2>/dev/null) || :
+	[[ $state == running || $state == degraded ]]
 }
 
 host_is_off()
@@ -213,7 +226,7 @@ host_shutdown()
 	kill -s RTMIN+4 "$(host_pid "$1")" && host_wait_off "$1"
 }
 
-# host_kill NAME: kill all processes of a host at once. Unlike a power failure, this loses no writes.
+# host_kill NAME: kill all processes of a host at once. This loses no unsynced writes.
 host_kill()
 {
 	local pid
