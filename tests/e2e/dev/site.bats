@@ -42,6 +42,16 @@ small_site()
 	sed -n '/<aside>/,/<\/aside>/p' site/man/demo.5.html | grep -q 'A new guide'
 }
 
+@test "site: a console block shows its hosts, and tells commands from output" {
+	small_site '```console db1 db2' '$ cat <<END' '> text' '> END' text '```'
+	grep -A 4 'class="hosts"' site/docs/guide/howto/new.html >block
+	assert_file_is block '<p class="hosts">On db1, db2</p>
+<pre><code><b><span>$ </span>cat &lt;&lt;END
+<span>&gt; </span>text
+<span>&gt; </span>END</b>
+text'
+}
+
 @test "site: a link to a missing file fails the build" {
 	run -1 small_site '[gone](gone.md)'
 	[ "$output" = 'site: docs/guide/howto/new.md: broken link: gone.md' ]
