@@ -14,6 +14,7 @@
 #include "base/mem.h"
 #include "base/num.h"
 #include "core/detect/detector.h"
+#include "daemon/readiness.h"
 #include "monitor/key_files.h"
 #include "monitor/sender/notify.h"
 #include "monitor/sender/signal_forward.h"
@@ -308,6 +309,8 @@ static void send_until_end(struct send_context *s, char *const *argv)
 		loop_poll_set(s->pid_poll, LOOP_READABLE);
 	if (argv[0] != NULL)
 		start_command(s, argv);
+	else /* only a command knows when it is ready; see --sd-notify */
+		readiness_announce(0, getenv("NOTIFY_SOCKET"));
 	(void)loop_run(s->sender.loop);
 	s->sender.number++;
 	if (was_stopped(s))

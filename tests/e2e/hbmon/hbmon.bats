@@ -299,6 +299,14 @@ load ../../lib/hbmon
 	wait_until 60 has inner up heard
 }
 
+@test "hbmon: a sender without a command notifies systemd" {
+	watch
+	hbmon send -n outer --interval 50ms --sd-notify "$monitor" -- \
+		hbmon send -n inner "$monitor" >/dev/null 2>&1 3>&- 4>&- &
+	pids+=("$!")
+	wait_until 60 has outer up heard
+}
+
 # member NAME PORT [OPTION...]: start a gossip member that writes to NAME.events.
 member()
 {
