@@ -14,7 +14,8 @@ FISHCOMPDIR ?= $(PREFIX)/share/fish/vendor_completions.d
 UNITDIR     ?= $(PREFIX)/lib/systemd/system
 SYSUSERSDIR ?= $(PREFIX)/lib/sysusers.d
 TMPFILESDIR ?= $(PREFIX)/lib/tmpfiles.d
-CONFDIR     ?= /etc/holdfast
+# The daemons always read /etc/holdfast. An installation in a private prefix leaves it alone.
+CONFDIR     ?= $(if $(filter /usr /usr/local,$(PREFIX:/=)),,$(PREFIX))/etc/holdfast
 INSTALL     ?= install
 PKG_CONFIG  ?= pkg-config
 ifeq ($(origin CC),default)
@@ -329,7 +330,15 @@ test-full:
 	@dev/stages --continue $(LONG_CHECKS)
 test-system:
 	@dev/packages --install build test system
-	@dev/stages chaos tpc-chaos damage soak hostile test-production
+	@dev/stages chaos tpc-chaos damage soak hostile test-production test-package test-units
+.PHONY: test-package test-units
+DEB = build/deb/holdfast_$(VERSION)_$(shell dpkg --print-architecture).deb
+test-package: deb
+	@tests/system/package $(DEB)
+# Debian 12 has systemd 252, and Debian 13 has 257. A package built on 13 cannot be installed on 12.
+test-units: all deb
+	@tests/system/units $(DEB)
+	@grep -q trixie /etc/os-release || HOSTS_SUITE=trixie tests/system/units $(DEB)
 # Follow the production guides on hosts with systemd. This needs root.
 .PHONY: test-production
 test-production: deb
@@ -356,6 +365,7 @@ completions: all
 	@dev/gen-completions --write
 config-keys: all
 	@dev/gen-config-keys --write
+	@dev/gen-default-configs --write
 tags:
 	ctags -R lib bin tests
 
@@ -392,9 +402,13 @@ pictures: all
 DOCS := README.md INSTALL CONTRIBUTING.md CHANGELOG.md $(MAN_PAGES) \
         $(call find,docs,%.md %.svg %.png %.gif) $(wildcard examples/*.sh contrib/prometheus/*.yml)
 SYSTEMD_UNITS := $(patsubst contrib/systemd/%.in,%,$(wildcard contrib/systemd/*.in))
-CONFIGS       := $(notdir $(wildcard contrib/etc/*.conf))
-.PHONY: install install-services uninstall dist deb clean help
-install: all install-services
+CONFIGS       := $(notdir $(wildcard contrib/etc/*))
+# BINDIR for a unit file, in which a space must be escaped.
+UNIT_BINDIR    = $(subst $() ,\\x20,$(BINDIR))
+.PHONY: install uninstall dist deb clean help
+# An existing configuration file is never replaced, and uninstall keeps one that has been edited
+# or has fragments.
+install: all
 	$(INSTALL) -d "$(DESTDIR)$(BINDIR)" "$(DESTDIR)$(BASHCOMPDIR)" "$(DESTDIR)$(ZSHCOMPDIR)" "$(DESTDIR)$(FISHCOMPDIR)"
 	$(INSTALL) -m 755 $(TOOLS:%=$(BIN)/%) "$(DESTDIR)$(BINDIR)"
 	for page in $(MAN_PAGES); do \
@@ -406,11 +420,9 @@ install: all install-services
 	for doc in $(DOCS); do \
 		mode=644; [ ! -x $$doc ] || mode=755; \
 		$(INSTALL) -D -m $$mode $$doc "$(DESTDIR)$(DOCDIR)/$$doc" || exit 1; done
-# An existing configuration file is never replaced, and uninstall keeps one that has been edited.
-install-services:
 	$(INSTALL) -d "$(DESTDIR)$(UNITDIR)"
 	for unit in $(SYSTEMD_UNITS); do \
-		sed 's|@BINDIR@|$(BINDIR)|g' contrib/systemd/$$unit.in >"$(DESTDIR)$(UNITDIR)/$$unit" && \
+		sed 's|@BINDIR@|$(UNIT_BINDIR)|g' contrib/systemd/$$unit.in >"$(DESTDIR)$(UNITDIR)/$$unit" && \
 		chmod 644 "$(DESTDIR)$(UNITDIR)/$$unit" || exit 1; done
 	$(INSTALL) -D -m 644 contrib/systemd/holdfast.sysusers "$(DESTDIR)$(SYSUSERSDIR)/holdfast.conf"
 	$(INSTALL) -D -m 644 contrib/systemd/holdfast.tmpfiles "$(DESTDIR)$(TMPFILESDIR)/holdfast.conf"
@@ -421,7 +433,8 @@ uninstall:
 	for unit in $(SYSTEMD_UNITS); do rm -f "$(DESTDIR)$(UNITDIR)/$$unit"; done
 	rm -f "$(DESTDIR)$(SYSUSERSDIR)/holdfast.conf" "$(DESTDIR)$(TMPFILESDIR)/holdfast.conf"
 	for name in $(CONFIGS); do file="$(DESTDIR)$(CONFDIR)/$$name"; \
-		! cmp -s contrib/etc/$$name "$$file" || rm -f "$$file"; rmdir "$$file.d" 2>/dev/null || :; done
+		rmdir "$$file.d" 2>/dev/null; \
+		[ -e "$$file.d" ] || ! cmp -s contrib/etc/$$name "$$file" || rm -f "$$file"; done
 	rmdir "$(DESTDIR)$(CONFDIR)" 2>/dev/null || :
 	for t in $(TOOLS); do \
 		rm -f "$(DESTDIR)$(BINDIR)/$$t" "$(DESTDIR)$(BASHCOMPDIR)/$$t" "$(DESTDIR)$(ZSHCOMPDIR)/_$$t" \
@@ -433,9 +446,7 @@ uninstall:
 deb: need-libraries
 	@dev/make-deb
 dist:
-	@mkdir -p build/dist
-	git archive --prefix=holdfast-$(VERSION)/ -o build/dist/holdfast-$(VERSION).tar.gz HEAD
-	@echo build/dist/holdfast-$(VERSION).tar.gz
+	@dev/make-dist $(VERSION)
 clean:
 	rm -rf build
 

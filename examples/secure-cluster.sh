@@ -25,7 +25,7 @@
 #			its own TLS files, once the URLs start with https://
 #	CONFIG_DIR	the directory of paxosd.conf on each host (default: /etc/holdfast)
 #
-# Each host needs the systemd unit from holdfast-daemon(7), whose reload fails if the configuration
+# Each host needs paxosd.service from holdfast-systemd(7), whose reload fails if the configuration
 # is invalid. Files are written with mode 640, so CONFIG_DIR must be set-group-ID to the group of
 # paxosd. The command line of paxosd must not have --key-file or TLS options, which would override
 # the files.

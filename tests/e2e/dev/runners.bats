@@ -358,7 +358,7 @@ into_root()
 		sed -n '/:\/\//d; s/:](/ /; s/)$//p' >links
 	grep -q '^./README.md examples/quickstart.sh$' links
 	while read -r file link; do
-		[ -e "$docs/${file%/*}/$link" ] || fail "$file: there is no $link" || return 1
+		[ -e "$docs/${file%/*}/${link%#*}" ] || fail "$file: there is no $link" || return 1
 	done <links
 }
 

@@ -1,0 +1,117 @@
+#!/usr/bin/env bats
+# Tests the systemd units and default configuration files without running systemd, and make dist.
+# tests/system/units runs the units.
+
+load ../../lib/dev
+
+setup()
+{
+	setup_directory
+	only_in_release
+	root=$PWD/root
+	etc=$root/etc/holdfast
+	units=$root/usr/local/lib/systemd/system
+}
+
+# into_root TARGET [VARIABLE=VALUE...]: run make without rebuilding, and without most documents.
+into_root()
+{
+	make -s -C "$HOLDFAST_SOURCE" -o all DESTDIR="$root" DOCS=README.md MAN_PAGES= "$@"
+}
+
+@test "units: systemd-analyze verify finds nothing" {
+	into_root install BINDIR="$PWD/the tools"
+	ln -s "$root$PWD/the tools" .
+	for unit in "$units"/*; do
+		run systemd-analyze verify --man=no --recursive-errors=no "$unit"
+		assert_status 0
+		assert_output_is ''
+	done
+}
+
+@test "units: paxosd and hbmon have an exposure of at most 2.0" {
+	into_root install
+	for unit in paxosd hbmon-watch hbmon-send@; do
+		systemd-analyze security --offline=true --threshold=20 "$units/$unit.service"
+	done
+}
+
+@test "units: each is documented, and stopped when the package is removed" {
+	into_root install
+	for unit in "$units"/*; do
+		unit=${unit##*/}
+		grep -qF "${unit/@/@NAME}" "$HOLDFAST_SOURCE/man/holdfast-systemd.7"
+		grep -qF "${unit/@/@*}" "$HOLDFAST_SOURCE/debian/holdfast.prerm"
+	done
+}
+
+@test "default configuration: passes --check-config" {
+	into_root install
+	run paxosd --config "$etc/paxosd.conf" --check-config
+	assert_status 0
+	assert_output_is ''
+	run hbmon watch --config "$etc/hbmon.conf" --check-config
+	assert_status 0
+	assert_output_is ''
+	for verb in recover serve; do
+		run tpc-coord "$verb" --config "$etc/tpc-coord.conf" --check-config --log .
+		assert_status 0
+	done
+	# A server without any method is not configured yet.
+	echo 'method = id=id' >"$etc/rpc.conf.d/local.conf"
+	run rpc serve --config "$etc/rpc.conf" --check-config --listen unix:socket
+	assert_status 0
+	assert_output_is ''
+}
+
+@test "default configuration: lists exactly the keys of each daemon" {
+	"$HOLDFAST_SOURCE/dev/gen-default-configs" --check
+	for tool in paxosd hbmon rpc tpc-coord; do
+		"$tool" --dump-options | awk '$1 == "key" { print $3 }' | sort -u >keys
+		sed -n 's/^#\?\([a-z-]*\) = .*/\1/p' "$HOLDFAST_SOURCE/contrib/etc/$tool.conf" |
+			sort | diff keys -
+	done
+}
+
+@test "install and uninstall: keep an existing configuration" {
+	into_root install
+	echo 'quota = 8G' >"$etc/paxosd.conf"
+	echo 'every = 1m' >"$etc/tpc-coord.conf.d/local.conf"
+	ln -sf missing "$etc/rpc.conf"
+	into_root install
+	into_root uninstall
+	assert_file_is "$etc/paxosd.conf" 'quota = 8G'
+	[ "$(cd "$etc" && echo *)" = 'paxosd.conf rpc.conf tpc-coord.conf tpc-coord.conf.d' ]
+}
+
+@test "install: writes nothing outside a private prefix" {
+	into_root install PREFIX=/opt/holdfast
+	[ "$(ls "$root")" = opt ]
+}
+
+@test "version: the changelogs start with the version of the tools" {
+	version=$(paxosd --version | grep -oE '[0-9]+\.[0-9]+\.[0-9]+')
+	head -n 1 "$HOLDFAST_SOURCE/debian/changelog" | grep -F "($version)"
+	grep -m 1 '^## ' "$HOLDFAST_SOURCE/CHANGELOG.md" | grep -F "## $version"
+}
+
+@test "dist: the archive depends only on the commit" {
+	git init -q first
+	echo text >first/file
+	git -C first add file
+	GIT_COMMITTER_DATE=2020-01-01T00:00:00Z \
+		git -C first -c user.name=test -c user.email=test@example.org commit -qm test
+	(umask 077 && git clone -q -c tar.umask=077 -c core.autocrlf=true first second)
+	HOLDFAST_ROOT=first "$HOLDFAST_SOURCE/dev/make-dist" 1.0
+	TZ=Asia/Tokyo HOLDFAST_ROOT=second "$HOLDFAST_SOURCE/dev/make-dist" 1.0
+	archive=build/dist/holdfast-1.0.tar.gz
+	cmp "first/$archive" "second/$archive"
+	tar -tvf "first/$archive" |
+		grep -- '-rw-r--r-- root/root .* 2020-01-01 00:00 holdfast-1.0/file'
+	# The gzip header has no timestamp.
+	[ "$(od -An -j4 -N4 -tu4 "first/$archive")" -eq 0 ]
+
+	mkdir first/unpacked
+	HOLDFAST_ROOT=first/unpacked run "$HOLDFAST_SOURCE/dev/make-dist" 1.0
+	assert_status 66
+}
