@@ -25,7 +25,7 @@ struct packet {
 struct node {
 	struct group *group;
 	struct swim *swim; /* NULL after the member has failed */
-	char name[8];
+	char name[24];
 	uint64_t number;
 	uint64_t sleeps_us; /* if nonzero, the member wakes only at this interval */
 	unsigned downs; /* failures that this member has observed */

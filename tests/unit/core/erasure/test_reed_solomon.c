@@ -126,7 +126,7 @@ static void test_reed_solomon__columns_are_exchanged_where_a_pivot_is_zero(void 
 
 static void test_reed_solomon__a_dependent_row_is_reported(void **state)
 {
-	uint16_t matrix[] = { 1, 2, 3, 5, 6, 7, 1 ^ 5, 2 ^ 6, 3 ^ 7 };
+	uint16_t matrix[] = { 1, 2, 3, 5, 6, 7, 0x1 ^ 0x5, 0x2 ^ 0x6, 0x3 ^ 0x7 };
 
 	(void)state;
 	assert_int_equal(reed_solomon_invert(matrix, 3), 2);
