@@ -244,6 +244,26 @@ static const char *read_untagged(struct manifest_reader *reader, struct span lin
 	return NULL;
 }
 
+/* Parse "HEX  NAME" after the prefix "XXH3_", which xxhsum 0.8.3 writes instead of a tag. */
+static const char *read_prefixed_xxh3(const struct manifest_reader *reader, struct span line,
+				      struct manifest_entry *e)
+{
+	size_t digits = find_space(line);
+	struct span rest = span_from(line, digits);
+
+	if (reader->algs_only != 0 && (reader->algs_only & bit(DIGEST_XXH3)) == 0)
+		return "not the requested algorithm";
+	e->algs = bit(DIGEST_XXH3);
+	if (!read_digest(span_of(line.data, digits), e) ||
+	    algs_that_fit(e->algs, e->digest_size) == 0)
+		return "not a digest of this algorithm";
+	if (!span_starts(rest, SPAN_LITERAL("  ")) && !span_starts(rest, SPAN_LITERAL(" *")))
+		return "not a checksum line";
+	e->name = span_from(rest, 2);
+	e->style = MANIFEST_TAGGED;
+	return NULL;
+}
+
 /* Decode \\, \n and \r into names. Return false for any other escape, or if names overflows. */
 static bool unescape(struct span name, struct buf *names, struct span *out)
 {
@@ -343,6 +363,8 @@ static const char *read_line(struct manifest_reader *reader, struct span line, s
 		return NULL;
 	if (!has_form && reader->algs_only == 0 && manifest_columns_cksum(line, e))
 		return NULL;
+	if (span_starts(line, SPAN_LITERAL("XXH3_")) && looks_untagged(span_from(line, 5)))
+		return read_prefixed_xxh3(reader, span_from(line, 5), e);
 	return looks_untagged(line) ? read_untagged(reader, line, e)
 				    : read_tagged(reader, line, names, e);
 }

@@ -24,7 +24,8 @@ odd_names() {
 	done
 	ckcheck sum -a blake2b -- * | cmp - <(b2sum -- *)
 	ckcheck sum -a blake2b --tag -- * | cmp - <(b2sum --tag -- *)
-	ckcheck sum -a xxh3 plain empty | cmp - <(xxhsum -q -H3 plain empty)
+	ckcheck sum -a xxh3 plain empty | cmp - <(xxhsum -q -H3 --tag plain empty)
+	ckcheck sum -a xxh3 plain empty | xxhsum -q -c
 	! command -v b3sum >/dev/null || ckcheck sum -a blake3 plain empty | b3sum -c --quiet
 }
 

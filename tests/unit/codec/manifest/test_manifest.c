@@ -58,6 +58,19 @@ static void expect_malformed(struct manifest_reader reader, struct span line, co
 static const struct manifest_reader plain = { .is_zero = false };
 static const struct manifest_reader zero = { .is_zero = true };
 
+static void test_manifest__xxh3_may_be_marked_with_a_prefix(void **state)
+{
+	const struct manifest_reader only_md5 = { .algs_only = MD5 };
+
+	(void)state;
+	expect_entry(plain, span_str("XXH3_78af5f94892f3950  a (b)"), XXH3, span_str("a (b)"));
+	expect_entry(plain, span_str("\\XXH3_78af5f94892f3950 *a\\nb"), XXH3, span_str("a\nb"));
+	expect_malformed(plain, span_str("XXH3_78af5f94  x"), "not a digest of this algorithm");
+	expect_malformed(plain, span_str("XXH3_78af5f94892f3950 x"), "not a checksum line");
+	expect_malformed(only_md5, span_str("XXH3_78af5f94892f3950  x"),
+			 "not the requested algorithm");
+}
+
 static void test_manifest__every_supported_line_format_is_parsed(void **state)
 {
 	static const struct {
