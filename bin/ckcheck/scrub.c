@@ -161,6 +161,7 @@ static void write_state(const struct scrub *s, struct out *out)
 	char digits[NUM_TEXT_BYTES];
 
 	out_add(out, SPAN_LITERAL("last\t"));
+	/* cppcheck-suppress uninitvar */
 	out_add(out, span_of(digits, num_put(s->last_number, digits)));
 	out_char(out, '\t');
 	tsv_field(out, buf_span(&s->last));

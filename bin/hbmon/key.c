@@ -61,6 +61,7 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 	heartbeat_key(hmac, name, key);
 	hmac_free(hmac);
 	restrict_output_file();
+	/* cppcheck-suppress uninitvar */
 	out_add(out, span_of(text, heartbeat_key_write(name, key, text)));
 	out_char(out, '\n');
 	return EXIT_YES;

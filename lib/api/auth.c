@@ -432,10 +432,12 @@ static void log_due(void *arg)
 
 static void defer(struct api_denials *d, const struct address *address, const char *detail)
 {
+	const struct address unknown = { .size = 0 };
+
 	if (d->count == DEFERRED_MAX)
 		log_oldest(d);
 	d->deferred[d->count++] = (struct deferred_denial){
-		.address = address == NULL ? (struct address){ .size = 0 } : *address,
+		.address = address == NULL ? unknown : *address,
 		.due_ms = loop_now_ms(d->loop) + LOGIN_WAIT_MS,
 		.detail = mem_copy(detail, strlen(detail)),
 	};

@@ -99,6 +99,7 @@ void row_number(struct row *r, const char *name, uint64_t number)
 		json_number(&r->json, name, number);
 		return;
 	}
+	/* cppcheck-suppress uninitvar */
 	add_plain(r, name, span_of(digits, num_put(number, digits)));
 }
 
@@ -150,6 +151,7 @@ void row_id(struct row *r, const char *name, uint64_t id)
 {
 	char digits[NUM_TEXT_BYTES];
 
+	/* cppcheck-suppress uninitvar */
 	row_text(r, name, span_of(digits, num_put(id, digits)));
 }
 

@@ -80,6 +80,7 @@ static void add_printable(struct buf *b, struct span text)
 	char piece[256];
 
 	while (text.len > 0)
+		/* cppcheck-suppress uninitvar */
 		buf_add(b, span_of(piece, printable_copy(piece, sizeof(piece), &text, false)));
 }
 

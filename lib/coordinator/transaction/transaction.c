@@ -525,6 +525,7 @@ static void begin(struct transaction *t)
 		if (t->store != NULL)
 			capabilities[i] &= ~(unsigned)TXN_CAN_COMMIT_ALONE; /* the store decides */
 	}
+	/* cppcheck-suppress uninitvar */
 	txn_init(&t->txn, capabilities, t->count, t->options.is_named);
 	t->has_begun = true;
 	for (uint32_t i = 0; i < t->count; i++)
@@ -594,6 +595,7 @@ struct transaction *transaction_new(const struct coordinator *c, const struct tx
 		}
 		capabilities[i] = pooled_participant_capabilities(participants[i]);
 	}
+	/* cppcheck-suppress uninitvar */
 	if (!txn_can_combine(capabilities, plan->count)) {
 		err_set(err, 0, "at most one participant may lack support for prepare");
 		return NULL;

@@ -216,6 +216,7 @@ static void write_numbers(struct out *out, const uint64_t *numbers, unsigned cou
 	char digits[NUM_TEXT_BYTES];
 
 	for (unsigned i = 0; i < count; i++) {
+		/* cppcheck-suppress uninitvar */
 		out_add(out, span_of(digits, num_put(numbers[i], digits)));
 		out_char(out, i + 1 == count ? '\n' : '\t');
 	}

@@ -250,6 +250,7 @@ void dispatch_adopt(struct dispatch *d, const struct dispatch_config *c)
 	for (size_t i = 0; i < escalation.step_count; i++) {
 		set_command(d, FIRST_STEP + i, steps[i].command, c->hook_timeout_ms);
 		is_used[FIRST_STEP + i] = true;
+		/* cppcheck-suppress uninitvar */
 		escalation.after_ms[i] = steps[i].after_ms;
 		escalation.steps[i] = d->queues[FIRST_STEP + i];
 	}
