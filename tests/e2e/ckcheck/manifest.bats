@@ -196,7 +196,7 @@ ckcheck: SHA3SUMS: 1 files: 1 UNKNOWN"
 	fi
 	! command -v cksfv >/dev/null || cksfv d/* | ckcheck check -q
 	for form in -H0 -H1 -H3 '-H0 --tag' '-H1 --tag' '-H2 --tag --little-endian' \
-		'-H3 --little-endian'; do
+		'-H3 --tag --little-endian'; do
 		# shellcheck disable=SC2086
 		xxhsum -q $form d/* | ckcheck check -q
 	done
