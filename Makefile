@@ -330,7 +330,8 @@ test-full:
 	@dev/stages --continue $(LONG_CHECKS)
 test-system:
 	@dev/packages --install build test system
-	@dev/stages chaos tpc-chaos damage soak hostile test-production test-package test-units
+	@dev/stages chaos tpc-chaos damage soak hostile test-production test-package test-units \
+		test-container test-debian13
 .PHONY: test-package test-units
 DEB = build/deb/holdfast_$(VERSION)_$(shell dpkg --print-architecture).deb
 test-package: deb
@@ -347,6 +348,15 @@ test-production: deb
 VALGRIND_UNITS := $(filter-out %test_liveness_wait %test_child_missing %test_listener %test_quality,$(UNITS))
 valgrind: all $(VALGRIND_UNITS:%=$(B)/tests/unit/%)
 	@dev/run-valgrind $(VALGRIND_UNITS:%=$(B)/tests/unit/%)
+
+# These need root and a Debian mirror. Compiler warnings are errors in test-debian13.
+.PHONY: test-container test-debian13
+test-container:
+	@dev/packages --install system
+	@tests/system/container
+test-debian13:
+	@dev/packages --install system
+	@tests/system/debian-root trixie make test CI=1
 
 # --- Quick start: install the dependencies, build, and run a demonstration.
 .PHONY: quickstart
