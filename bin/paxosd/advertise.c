@@ -46,7 +46,10 @@ static struct span listed_client_address(const struct settings *settings,
 {
 	const struct cluster_member *found = cluster_members_find(&settings->members, self->id);
 
-	return found == NULL ? span_of(NULL, 0) : cluster_member_address(found->client_urls);
+	/* An entry without a peer address is not from --cluster, and has only a default. */
+	if (found == NULL || found->peer_urls[0] == '\0')
+		return span_of(NULL, 0);
+	return cluster_member_address(found->client_urls);
 }
 
 const char *advertise_scheme(const struct run_config *config)

@@ -354,6 +354,37 @@ is_watched()
 	assert_stderr_has '--advertise db1: not an address'
 }
 
+# launch_on_any DIRECTORY [OPTION...]: start member a on a new port of every address, without
+# --listen-peer, and check that it advertises that port with the host of its peer address.
+launch_on_any()
+{
+	local port
+
+	port=$(free_port)
+	paxosd -n a -l "*:$port" -d "$@" 2>>a.log 3>&- 4>&- &
+	pid_a=$!
+	echo "$!" >>pids
+	export HOLDFAST_STORE=http://127.0.0.1:$port
+	wait_until 60 advertises_port "$port"
+	[ "$(paxosctl member list | cut -f 4)" = "http://$net.1:$port" ]
+}
+
+advertises_port()
+{
+	paxosctl member list | cut -f 4 | grep -q ":$1\$"
+}
+
+@test "members: a wildcard client address is advertised with the peer host, without --cluster too" {
+	choose_net
+	launch_on_any data --new --cluster "$(list_of a)"
+	paxosctl snapshot -t 1m backup
+	end_member a
+	launch_on_any data
+	end_member a
+	paxosctl restore --cluster "$(list_of a)" backup restored
+	launch_on_any restored/a
+}
+
 # ask_as ORIGIN: print the HTTP status of a request with this Origin header.
 ask_as()
 {
