@@ -170,10 +170,10 @@ static int open_own(const struct store_choice *choice, struct err *err)
 	if (r < 0) /* typically a service user without a home directory */
 		return err_wrap(err, r, "cannot create the default store (see --store)");
 	if (choice->named_by == NULL)
-		log_warning(
-			"no store specified; using %s, which other users and hosts cannot "
-			"see; hint: to suppress this warning, pass --store " STORE_DEFAULT_LOCAL,
-			choice->url);
+		log_warning("no store specified; using %s, which other users and hosts cannot "
+			    "see; hint: set 'store = URL' in /etc/holdfast.conf, or pass "
+			    "--store " STORE_DEFAULT_LOCAL " if one user on one host is enough",
+			    choice->url);
 	return 0;
 }
 

@@ -113,6 +113,7 @@ refuses()
 		run_tool "${here[@]}" $call
 		assert_status 0
 		assert_stderr_has 'no store specified'
+		assert_stderr_has "hint: set 'store = URL' in /etc/holdfast.conf"
 		[ "$(wc -l <<<"$stderr")" = 2 ] # the warning and its hint
 		# shellcheck disable=SC2086
 		HOLDFAST_STORE=local: run_tool "${here[@]}" $call
