@@ -364,6 +364,16 @@ static enum exit_code claim_and_run(struct run_context *r)
 	return code;
 }
 
+/* With --slot, a new or forgotten key would run the job twice in one slot, so suggest neither. */
+static void log_key_reused(const struct run_context *r)
+{
+	log_error("%s: key was used for a different command; hint: %s", r->key,
+		  r->config->slot != NULL
+			  ? "use the same command on all hosts; a changed command first runs in "
+			    "the next slot"
+			  : "choose another key, or free this one with once forget");
+}
+
 static enum exit_code run(struct run_context *r, struct out *out)
 {
 	uint64_t end_ms = clock_now_ms() + r->wait_ms;
@@ -379,9 +389,7 @@ static enum exit_code run(struct run_context *r, struct out *out)
 			return code;
 		if (r->record.state != REQUEST_NONE && r->record.state != REQUEST_FAILED &&
 		    r->record.print != fingerprint(r->argv, r->config->match)) {
-			log_error("%s: key was used for a different command; hint: choose "
-				  "another key, or free this one with once forget",
-				  r->key);
+			log_key_reused(r);
 			r->result_name = "reused";
 			return EXIT_KEY_REUSED;
 		}

@@ -322,6 +322,17 @@ slow_reader()
 	run -64 once --slot today "$k" -- true
 }
 
+@test "once: the hint for a changed command does not suggest a second run in the same --slot" {
+	export HOLDFAST_STORE=local:$PWD/store.db
+	once --slot 3600000000ms "$k" -- true
+	run -122 --separate-stderr once --slot 3600000000ms "$k" -- echo changed
+	assert_stderr_has 'first runs in the next slot'
+	[[ $stderr != *forget* ]]
+	once "$k" -- true
+	run -122 --separate-stderr once "$k" -- echo changed
+	assert_stderr_has 'once forget'
+}
+
 @test "once: without a store nothing runs, and usage is checked first" {
 	run -69 --separate-stderr once -s http://127.0.0.1:1 "$k" -- touch ran
 	[ ! -e ran ]
