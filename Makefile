@@ -370,7 +370,7 @@ quickstart:
 lint:
 	@dev/lint
 format:
-	clang-format -i $(C_FILES)
+	clang-format-19 -i $(C_FILES)
 completions: all
 	@dev/gen-completions --write
 config-keys: all

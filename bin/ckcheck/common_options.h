@@ -18,52 +18,68 @@
 
 /* A flag that stores number in member. short_name is 0 if there is no short option. */
 #define FLAG(config, member, number, long_name, short_name, text) \
-	{ \
-		.name = (long_name), .letter = (short_name), .kind = OPT_FLAG, .value = (number), \
-		.offset = offsetof(struct config, member), .help = (text) \
-	}
+	{ .name = (long_name), \
+	  .letter = (short_name), \
+	  .kind = OPT_FLAG, \
+	  .value = (number), \
+	  .offset = offsetof(struct config, member), \
+	  .help = (text) }
 /* --algorithm, for verbs that take a single algorithm. */
 #define DIGEST(config, text) \
-	{ \
-		.name = "algorithm", .letter = 'a', .kind = OPT_CHOICE, .argument = "ALG", \
-		.choices = digest_names, .offset = offsetof(struct config, alg), .help = (text) \
-	}
+	{ .name = "algorithm", \
+	  .letter = 'a', \
+	  .kind = OPT_CHOICE, \
+	  .argument = "ALG", \
+	  .choices = digest_names, \
+	  .offset = offsetof(struct config, alg), \
+	  .help = (text) }
 #define OUTPUT(config, text) \
-	{ \
-		.name = "output", .letter = 'o', .kind = OPT_TEXT, .argument = "FILE", \
-		.hint = OPT_HINT_FILE, .offset = offsetof(struct config, output), .help = (text) \
-	}
+	{ .name = "output", \
+	  .letter = 'o', \
+	  .kind = OPT_TEXT, \
+	  .argument = "FILE", \
+	  .hint = OPT_HINT_FILE, \
+	  .offset = offsetof(struct config, output), \
+	  .help = (text) }
 #define QUIET(config) FLAG(config, is_quiet, 1, "quiet", 'q', "do not list files that are OK")
 #define STATUS(config) \
-	{ \
-		.name = "status", .letter = 's', .kind = OPT_FLAG, .value = 1, \
-		.conflicts = "json", .offset = offsetof(struct config, is_status), \
-		.help = "print no verdicts; only set the exit status" \
-	}
+	{ .name = "status", \
+	  .letter = 's', \
+	  .kind = OPT_FLAG, \
+	  .value = 1, \
+	  .conflicts = "json", \
+	  .offset = offsetof(struct config, is_status), \
+	  .help = "print no verdicts; only set the exit status" }
 /* --zero, with the hidden alias -0 that other tools use. */
 #define ZERO(config, text) \
-	FLAG(config, is_zero, 1, "zero", 'z', text), \
-	{ \
-		.name = "null", .letter = '0', .kind = OPT_FLAG, .value = 1, .is_hidden = true, \
-		.offset = offsetof(struct config, is_zero), .help = "as --zero" \
-	}
+	FLAG(config, is_zero, 1, "zero", 'z', text), { .name = "null", \
+						       .letter = '0', \
+						       .kind = OPT_FLAG, \
+						       .value = 1, \
+						       .is_hidden = true, \
+						       .offset = offsetof(struct config, is_zero), \
+						       .help = "as --zero" }
 #define JOBS(config) \
-	{ \
-		.name = "jobs", .letter = 'j', .kind = OPT_NUMBER, .argument = "N", .min = 1, \
-		.max = LIMIT_JOBS, .offset = offsetof(struct config, jobs), \
-		.help = "number of threads (default: one per processor)" \
-	}
+	{ .name = "jobs", \
+	  .letter = 'j', \
+	  .kind = OPT_NUMBER, \
+	  .argument = "N", \
+	  .min = 1, \
+	  .max = LIMIT_JOBS, \
+	  .offset = offsetof(struct config, jobs), \
+	  .help = "number of threads (default: one per processor)" }
 #define JSON(config) FLAG(config, is_json, 1, "json", 0, "print one JSON object per line")
 /* --json, for verbs that write files. */
 #define WRITTEN(config) \
 	FLAG(config, is_json, 1, "json", 0, "print a JSON object for each file written")
 /* --state. end is a string literal: the suffix of the default state file's name. */
 #define STATE(config, end) \
-	{ \
-		.name = "state", .kind = OPT_TEXT, .argument = "FILE", .hint = OPT_HINT_FILE, \
-		.offset = offsetof(struct config, state), \
-		.help = "keep the state in FILE (default: MANIFEST" end ")" \
-	}
+	{ .name = "state", \
+	  .kind = OPT_TEXT, \
+	  .argument = "FILE", \
+	  .hint = OPT_HINT_FILE, \
+	  .offset = offsetof(struct config, state), \
+	  .help = "keep the state in FILE (default: MANIFEST" end ")" }
 #define PROGRESS(config) \
 	FLAG(config, progress, PROGRESS_ON, "progress", 0, "show progress on standard error"), \
 		FLAG(config, progress, PROGRESS_OFF, "no-progress", 0, "do not show progress")
@@ -86,10 +102,12 @@
 	     "follow symbolic links in directories"), \
 		WALK_LIMITS(verify_config, limits)
 #define MAX_SIZE(config) \
-	{ \
-		.name = "max-size", .kind = OPT_SIZE, .argument = "SIZE", .min = 1, \
-		.max = INT64_MAX, .offset = offsetof(struct config, size_max), \
-		.help = "maximum size of a downloaded file (default: 1T)" \
-	}
+	{ .name = "max-size", \
+	  .kind = OPT_SIZE, \
+	  .argument = "SIZE", \
+	  .min = 1, \
+	  .max = INT64_MAX, \
+	  .offset = offsetof(struct config, size_max), \
+	  .help = "maximum size of a downloaded file (default: 1T)" }
 
 #endif

@@ -18,10 +18,7 @@ struct change_config {
 	uint64_t kept_ms, shards, ttl_ms, per_ms;
 };
 
-#define CHANGE_DEFAULTS \
-	{ \
-		.common = COMMON_DEFAULTS, .kept_ms = 86400000 \
-	}
+#define CHANGE_DEFAULTS { .common = COMMON_DEFAULTS, .kept_ms = 86400000 }
 
 static struct change_config incr_config = CHANGE_DEFAULTS, decr_config = CHANGE_DEFAULTS;
 static struct change_config set_config = CHANGE_DEFAULTS, cas_config = CHANGE_DEFAULTS;

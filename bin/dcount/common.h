@@ -27,10 +27,7 @@ struct dcount_options {
 	OPT_JSON(dcount_options)
 /* clang-format on */
 
-#define COMMON_DEFAULTS \
-	{ \
-		.store = STORE_OPTIONS_DEFAULTS \
-	}
+#define COMMON_DEFAULTS { .store = STORE_OPTIONS_DEFAULTS }
 
 /*
  * Validate the counter name and open the configured store, which the caller frees with store_free.

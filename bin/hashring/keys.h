@@ -29,11 +29,12 @@ struct key_choice {
 	  .max = 65535, \
 	  .offset = offsetof(struct config, key.field), \
 	  .help = "use this field as the key; the whole record is still printed" }, \
-	{ \
-		.name = "separator", .letter = 't', .kind = OPT_CHAR, .argument = "SEP", \
-		.offset = offsetof(struct config, key.separator), \
-		.help = "field separator (default: tab)" \
-	}
+		{ .name = "separator", \
+		  .letter = 't', \
+		  .kind = OPT_CHAR, \
+		  .argument = "SEP", \
+		  .offset = offsetof(struct config, key.separator), \
+		  .help = "field separator (default: tab)" }
 
 /*
  * Store the key of each record in keys, as a view of the record. number is the input line of the

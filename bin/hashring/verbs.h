@@ -49,11 +49,13 @@ struct record_choice {
 		  .max = LIMIT_RING_VNODES, \
 		  .offset = offsetof(struct config, ring.vnodes), \
 		  .help = "virtual nodes per unit of weight, for layout ring (default: 160)" }, \
-	{ \
-		.name = "layout", .letter = 'l', .kind = OPT_CHOICE, .argument = "LAYOUT", \
-		.choices = ring_layout_names, .offset = offsetof(struct config, ring.layout), \
-		.help = "layout for -N or a server list (default: ring)" \
-	}
+		{ .name = "layout", \
+		  .letter = 'l', \
+		  .kind = OPT_CHOICE, \
+		  .argument = "LAYOUT", \
+		  .choices = ring_layout_names, \
+		  .offset = offsetof(struct config, ring.layout), \
+		  .help = "layout for -N or a server list (default: ring)" }
 
 /*
  * The record terminator options. struct config must have a struct record_choice member named
@@ -73,10 +75,10 @@ struct record_choice {
 		  .is_hidden = true, \
 		  .offset = offsetof(struct config, records.is_zero), \
 		  .help = "as --zero" }, \
-	{ \
-		.name = "crlf", .kind = OPT_FLAG, .value = 1, \
-		.offset = offsetof(struct config, records.is_crlf), \
-		.help = "strip a trailing carriage return from each line" \
-	}
+		{ .name = "crlf", \
+		  .kind = OPT_FLAG, \
+		  .value = 1, \
+		  .offset = offsetof(struct config, records.is_crlf), \
+		  .help = "strip a trailing carriage return from each line" }
 
 #endif

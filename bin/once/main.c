@@ -10,10 +10,7 @@
 
 #include "base/banned.h"
 
-#define COMMON_DEFAULTS \
-	{ \
-		.store = STORE_OPTIONS_DEFAULTS \
-	}
+#define COMMON_DEFAULTS { .store = STORE_OPTIONS_DEFAULTS }
 
 static struct once_options records_config = COMMON_DEFAULTS;
 static struct forget_config forget_config = { .common = COMMON_DEFAULTS };

@@ -175,10 +175,14 @@ static enum exit_code drain_run(const void *given, struct opt_operands operands,
 }
 
 #define ASK_VERB(verb, text, table) \
-	{ \
-		.name = #verb, .summary = text, .operands = "ADDRESS", .operands_min = 1, \
-		.operands_max = 1, .options = table, .config = &config, .run = verb##_run \
-	}
+	{ .name = #verb, \
+	  .summary = text, \
+	  .operands = "ADDRESS", \
+	  .operands_min = 1, \
+	  .operands_max = 1, \
+	  .options = table, \
+	  .config = &config, \
+	  .run = verb##_run }
 
 const struct opt_verb list_verb = ASK_VERB(list, "List the methods of a server.", record_options);
 const struct opt_verb stat_verb =

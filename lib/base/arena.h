@@ -25,10 +25,7 @@ struct arena {
 	size_t used; /* private; bytes used in the newest block */
 };
 
-#define ARENA_INIT \
-	{ \
-		.newest = NULL, .used = 0 \
-	}
+#define ARENA_INIT { .newest = NULL, .used = 0 }
 
 /*
  * Allocate count uninitialized elements of size bytes each, aligned for any type. Never return

@@ -30,10 +30,7 @@ struct buf {
 };
 
 /* Initializer for a declaration; equivalent to buf_init. */
-#define BUF_INIT(size_max) \
-	{ \
-		.data = NULL, .size = 0, .cap = 0, .max = (size_max), .error = 0 \
-	}
+#define BUF_INIT(size_max) { .data = NULL, .size = 0, .cap = 0, .max = (size_max), .error = 0 }
 
 /* Initialize an empty buffer that can hold at most size_max bytes. */
 void buf_init(struct buf *b, size_t size_max);

@@ -36,10 +36,7 @@ struct tree {
 };
 
 /* Initializer for a declaration; equivalent to tree_init. */
-#define TREE_INIT \
-	{ \
-		.root = NULL, .count = 0 \
-	}
+#define TREE_INIT { .root = NULL, .count = 0 }
 
 /* Initialize an empty tree. */
 void tree_init(struct tree *t);

@@ -40,11 +40,12 @@ struct control_config {
 };
 
 #define CONTROL_PATH_OPTION(config, member) \
-	{ \
-		.name = "control", .kind = OPT_TEXT, .argument = "PATH", .hint = OPT_HINT_FILE, \
-		.offset = offsetof(config, member), \
-		.help = "the monitor's control socket (default: named after the port)" \
-	}
+	{ .name = "control", \
+	  .kind = OPT_TEXT, \
+	  .argument = "PATH", \
+	  .hint = OPT_HINT_FILE, \
+	  .offset = offsetof(config, member), \
+	  .help = "the monitor's control socket (default: named after the port)" }
 
 /*
  * Create the socket and start serving requests. Return 0, or a negative errno if config->path

@@ -12,10 +12,13 @@
 #include "os/key_file.h"
 
 #define KEY_FILES_OPTION(config, text) \
-	{ \
-		.name = "key-file", .letter = 'k', .kind = OPT_TEXT, .argument = "FILE", \
-		.hint = OPT_HINT_FILE, .offset = offsetof(config, key_file), .help = text \
-	}
+	{ .name = "key-file", \
+	  .letter = 'k', \
+	  .kind = OPT_TEXT, \
+	  .argument = "FILE", \
+	  .hint = OPT_HINT_FILE, \
+	  .offset = offsetof(config, key_file), \
+	  .help = text }
 
 /*
  * Read a monitor key into a new HMAC, which the caller frees. Return 0 or a negative errno, which

@@ -31,11 +31,11 @@ struct dynlib {
 #define DYNLIB_MEMBER(name) __typeof__(&(name)) name;
 #define DYNLIB_NAME(name) #name,
 #define DYNLIB_INIT(function_names, table, debian, ...) \
-	{ \
-		.names = (function_names), .functions = (table), .package = (debian), \
-		.files = (const char *const[]){ __VA_ARGS__, NULL }, \
-		.mutex = PTHREAD_MUTEX_INITIALIZER \
-	}
+	{ .names = (function_names), \
+	  .functions = (table), \
+	  .package = (debian), \
+	  .files = (const char *const[]){ __VA_ARGS__, NULL }, \
+	  .mutex = PTHREAD_MUTEX_INITIALIZER }
 
 int dynlib_load_once(struct dynlib *l, struct err *err); /* private */
 

@@ -38,10 +38,7 @@ struct file_replace {
 };
 
 /* Initializer that makes file_replace_release safe. A zeroed struct would refer to stdin. */
-#define FILE_REPLACE_INIT \
-	{ \
-		.fd = -1, .dir_fd = -1 \
-	}
+#define FILE_REPLACE_INIT { .fd = -1, .dir_fd = -1 }
 
 /*
  * Start a replacement in the target's directory. Where the file system supports O_TMPFILE, the new

@@ -36,10 +36,7 @@ struct snapshot_writer {
 	struct buf packed;
 };
 
-#define SNAPSHOT_WRITER_INIT \
-	{ \
-		.fd = -1 \
-	}
+#define SNAPSHOT_WRITER_INIT { .fd = -1 }
 
 /* Start a snapshot in a temporary file. Call snapshot_write_release even after a failure. */
 int snapshot_write_open(struct snapshot_writer *w, const char *dir, uint64_t index)

@@ -245,10 +245,11 @@ static enum exit_code stats_run(const void *config, struct opt_operands operands
 static struct stats_config stats_config = { .ring = { .layout = -1 } };
 
 #define FLAG(long_name, member, text) \
-	{ \
-		.name = (long_name), .kind = OPT_FLAG, .value = 1, \
-		.offset = offsetof(struct stats_config, member), .help = (text) \
-	}
+	{ .name = (long_name), \
+	  .kind = OPT_FLAG, \
+	  .value = 1, \
+	  .offset = offsetof(struct stats_config, member), \
+	  .help = (text) }
 
 /* clang-format off */
 static const struct opt stats_options[] = {

@@ -40,15 +40,20 @@ static struct bench_config config = { .common = COMMON_DEFAULTS,
 				      .value_bytes = 256 };
 
 #define BENCH_NUMBER(field, long_name, low, high, text) \
-	{ \
-		.name = long_name, .kind = OPT_NUMBER, .argument = "N", .min = low, .max = high, \
-		.offset = offsetof(struct bench_config, field), .help = text \
-	}
+	{ .name = long_name, \
+	  .kind = OPT_NUMBER, \
+	  .argument = "N", \
+	  .min = low, \
+	  .max = high, \
+	  .offset = offsetof(struct bench_config, field), \
+	  .help = text }
 #define BENCH_FLAG(field, long_name, short_name, number, text) \
-	{ \
-		.name = long_name, .letter = short_name, .kind = OPT_FLAG, .value = number, \
-		.offset = offsetof(struct bench_config, field), .help = text \
-	}
+	{ .name = long_name, \
+	  .letter = short_name, \
+	  .kind = OPT_FLAG, \
+	  .value = number, \
+	  .offset = offsetof(struct bench_config, field), \
+	  .help = text }
 
 /* clang-format off */
 static const struct opt options[] = {

@@ -42,10 +42,10 @@ struct etcd_call {
  * names the call, such as lease_grant. The caller must also set the arena.
  */
 #define ETCD_CALL(url, TYPE, message) \
-	{ \
-		.path = (url), .request = &(message).base, \
-		.answer = &api__##TYPE##_response__descriptor, .kind = ETCD_IDEMPOTENT \
-	}
+	{ .path = (url), \
+	  .request = &(message).base, \
+	  .answer = &api__##TYPE##_response__descriptor, \
+	  .kind = ETCD_IDEMPOTENT }
 
 /*
  * Build the call for a program, which must not be empty. The request is allocated in arena and

@@ -57,10 +57,7 @@ struct store_options {
 
 #define STORE_USER_VARIABLE "HOLDFAST_USER"
 
-#define STORE_OPTIONS_DEFAULTS \
-	{ \
-		.timeout_ms = 5000 \
-	}
+#define STORE_OPTIONS_DEFAULTS { .timeout_ms = 5000 }
 
 /* The URL of the current user's default local store. */
 #define STORE_DEFAULT_LOCAL "local:"

@@ -45,10 +45,7 @@ struct decision_record {
 	struct buf description; /* empty unless it is unfinished or mixed */
 };
 
-#define DECISION_RECORD_INIT \
-	{ \
-		.description = BUF_INIT(TXN_DESCRIPTION_BYTES) \
-	}
+#define DECISION_RECORD_INIT { .description = BUF_INIT(TXN_DESCRIPTION_BYTES) }
 
 /*
  * Register a transaction, and claim its name if the user chose one. Must succeed before any branch

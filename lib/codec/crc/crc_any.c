@@ -141,7 +141,7 @@ static bool add_by_library(const struct crc_any *c, crc_word *reg, struct span b
 	if (crc64 != NULL)
 		sum = ~crc64(~sum, data, bytes.len);
 	else if (isal != NULL)
-		sum = (uint32_t) ~(c->is_reflected ? isal->crc32_gzip_refl : isal->crc32_ieee)(
+		sum = (uint32_t)~(c->is_reflected ? isal->crc32_gzip_refl : isal->crc32_ieee)(
 			~(uint32_t)sum, data, bytes.len);
 	else
 		return false;

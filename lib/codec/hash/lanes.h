@@ -70,7 +70,7 @@ typedef uint8_t bytes __attribute__((vector_size(4 * LANES)));
 /* Permute the bytes of each word in one instruction. The hex digits of `order` index the bytes. */
 #define MOVED(j, order) \
 	4 * (j) + ((order) >> 12), 4 * (j) + ((order) >> 8 & 3), 4 * (j) + ((order) >> 4 & 3), \
-		4 * (j) + ((order)&3)
+		4 * (j) + ((order) & 3)
 #define MOVE_BYTES(x, order) ((word)CHOOSE(bytes, (bytes)(x), (bytes)(x), ALL(MOVED, order)))
 
 INLINE word swap_bytes(word x)

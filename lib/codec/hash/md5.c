@@ -18,10 +18,7 @@
 #include "base/banned.h"
 
 /* The initial state (RFC 1321, section 3.3). C cannot initialize an array from another array. */
-#define MD5_START \
-	{ \
-		0x67452301, 0xefcdab89, 0x98badcfe, 0x10325476 \
-	}
+#define MD5_START { 0x67452301, 0xefcdab89, 0x98badcfe, 0x10325476 }
 
 enum {
 	WORTH_A_KERNEL = 4

@@ -24,10 +24,7 @@ struct json_split { /* all members are private */
 };
 
 /* Initializer for a declaration. */
-#define JSON_SPLIT_INIT \
-	{ \
-		.text = BUF_INIT(LIMIT_RECORD_BYTES) \
-	}
+#define JSON_SPLIT_INIT { .text = BUF_INIT(LIMIT_RECORD_BYTES) }
 
 enum json_split_result {
 	JSON_SPLIT_NONE, /* the line is exhausted */

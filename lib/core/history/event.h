@@ -75,10 +75,9 @@ struct history_event_reader {
 
 /* The initializer for a reader. Release the reader with history_event_reader_release. */
 #define HISTORY_EVENT_READER_INIT \
-	{ \
-		.format = HISTORY_EVENT_AUTO, .text = BUF_INIT(4 * (size_t)LIMIT_RECORD_BYTES), \
-		.objects = JSON_SPLIT_INIT \
-	}
+	{ .format = HISTORY_EVENT_AUTO, \
+	  .text = BUF_INIT(4 * (size_t)LIMIT_RECORD_BYTES), \
+	  .objects = JSON_SPLIT_INIT }
 
 void history_event_reader_release(struct history_event_reader *r);
 

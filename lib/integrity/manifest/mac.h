@@ -22,10 +22,12 @@
 
 /* The option table row for --hmac. */
 #define MAC_OPTION(config, member, text) \
-	{ \
-		.name = "hmac", .kind = OPT_TEXT, .argument = "KEYFILE", .hint = OPT_HINT_FILE, \
-		.offset = offsetof(struct config, member), .help = (text) \
-	}
+	{ .name = "hmac", \
+	  .kind = OPT_TEXT, \
+	  .argument = "KEYFILE", \
+	  .hint = OPT_HINT_FILE, \
+	  .offset = offsetof(struct config, member), \
+	  .help = (text) }
 
 /*
  * Append the key from the file at `path` to `key`, or do nothing if `path` is NULL. Return

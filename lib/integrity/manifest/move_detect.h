@@ -19,7 +19,7 @@ struct move_detect {
 	struct move_detect_file {
 		size_t id;
 		uint64_t next; /* index + 1 of the next file with this digest, or 0 */
-	} * files;
+	} *files;
 	size_t count, cap;
 };
 

@@ -26,7 +26,7 @@ struct origins {
 	struct origin_link {
 		size_t item;
 		uint64_t next;
-	} * links;
+	} *links;
 	size_t count, cap, link_count, link_cap;
 };
 

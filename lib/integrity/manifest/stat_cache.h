@@ -49,7 +49,7 @@ struct stat_cache {
 	struct stat_cache_item {
 		uint64_t line;
 		struct stamp stamp;
-	} * items; /* private, sorted by line hash */
+	} *items; /* private, sorted by line hash */
 	size_t count, cap;
 	uint32_t algs; /* bit set of the algorithms by which files have matched */
 	struct stamp_counts counts;

@@ -26,10 +26,7 @@ struct slice_reader {
 	struct progress *progress; /* or NULL */
 };
 
-#define SLICE_READER_INIT(progress_meter) \
-	{ \
-		.fd = -1, .path = NULL, .progress = (progress_meter) \
-	}
+#define SLICE_READER_INIT(progress_meter) { .fd = -1, .path = NULL, .progress = (progress_meter) }
 
 /*
  * Read `size` bytes of `path` at `offset` into `to`. Bytes at or after the file offset `end`, or

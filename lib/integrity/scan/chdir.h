@@ -15,11 +15,13 @@ struct chdir_scope {
 
 /* The option table row for -C. */
 #define CHDIR_OPTION(config, member) \
-	{ \
-		.name = "directory", .letter = 'C', .kind = OPT_TEXT, .argument = "DIR", \
-		.hint = OPT_HINT_DIR, .offset = offsetof(struct config, member), \
-		.help = "resolve file names relative to DIR" \
-	}
+	{ .name = "directory", \
+	  .letter = 'C', \
+	  .kind = OPT_TEXT, \
+	  .argument = "DIR", \
+	  .hint = OPT_HINT_DIR, \
+	  .offset = offsetof(struct config, member), \
+	  .help = "resolve file names relative to DIR" }
 
 /*
  * Change to `dir`, or do nothing if it is NULL. Return false, after logging, on failure. The change

@@ -36,11 +36,12 @@ struct walk_limits {
 	  .argument = "PATTERN", \
 	  .offset = offsetof(struct config, member.excluded), \
 	  .help = "skip files and directories that match PATTERN (up to 16 times)" }, \
-	{ \
-		.name = "one-file-system", .letter = 'x', .kind = OPT_FLAG, .value = 1, \
-		.offset = offsetof(struct config, member.stays_on_device), \
-		.help = "skip directories on other file systems" \
-	}
+		{ .name = "one-file-system", \
+		  .letter = 'x', \
+		  .kind = OPT_FLAG, \
+		  .value = 1, \
+		  .offset = offsetof(struct config, member.stays_on_device), \
+		  .help = "skip directories on other file systems" }
 
 struct walk_config {
 	walk_fn *fn;

@@ -14,22 +14,21 @@
 #include "base/banned.h"
 
 #define FIELD(member, of_type) \
-	{ \
-		.name = #member, .type = of_type, .offset = offsetof(struct event, member) \
-	}
+	{ .name = #member, .type = of_type, .offset = offsetof(struct event, member) }
 
 #define HIDDEN(member, of_type) \
-	{ \
-		.name = #member, .type = of_type, .offset = offsetof(struct event, member), \
-		.is_hidden = true \
-	}
+	{ .name = #member, \
+	  .type = of_type, \
+	  .offset = offsetof(struct event, member), \
+	  .is_hidden = true }
 
 #define ENUM(member, value_names, last, hidden) \
-	{ \
-		.name = #member, .type = EVENT_FIELD_ENUM, \
-		.offset = offsetof(struct event, member), .names = (value_names), \
-		.name_count = (last) + 1, .is_hidden = (hidden) \
-	}
+	{ .name = #member, \
+	  .type = EVENT_FIELD_ENUM, \
+	  .offset = offsetof(struct event, member), \
+	  .names = (value_names), \
+	  .name_count = (last) + 1, \
+	  .is_hidden = (hidden) }
 
 /* Widths in the numeric form of a state or cause. The common values fit in one packed byte. */
 enum {
@@ -316,7 +315,7 @@ static uint64_t unpack_number(const char **at)
 	uint64_t number = 0;
 
 	for (unsigned bits = 0;; bits += 7) {
-		uint8_t byte = (uint8_t) * (*at)++;
+		uint8_t byte = (uint8_t)*(*at)++;
 
 		number |= (uint64_t)(byte & 0x7f) << bits;
 		if (byte < 0x80)

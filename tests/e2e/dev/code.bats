@@ -383,6 +383,6 @@ lines()
 	done
 	run env PATH="$PWD/path" dev/lint
 	assert_status 0
-	assert_output_has 'ok - clang-format # SKIP not installed'
+	assert_output_has 'ok - clang-format-19 # SKIP not installed'
 	assert_output_has 'ok - shellcheck # SKIP not installed'
 }

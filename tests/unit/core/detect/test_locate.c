@@ -11,14 +11,8 @@ struct row {
 	struct locate_verdict wanted;
 };
 
-#define DOWN(of, named) \
-	{ \
-		.is_down = true, .cause = PEER_##of, .blame = LOCATE_##named \
-	}
-#define SUSPECT(of, named) \
-	{ \
-		.cause = PEER_##of, .blame = LOCATE_##named \
-	}
+#define DOWN(of, named) { .is_down = true, .cause = PEER_##of, .blame = LOCATE_##named }
+#define SUSPECT(of, named) { .cause = PEER_##of, .blame = LOCATE_##named }
 #define SEE(mine, first, second) .own = LOCATE_##mine, .others = { LOCATE_##first, LOCATE_##second }
 
 static const struct row rows[] = {

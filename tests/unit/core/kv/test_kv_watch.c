@@ -7,10 +7,7 @@
 
 #include "unit/kvs.h"
 
-#define ALL \
-	{ \
-		SPAN_LITERAL("\0"), SPAN_LITERAL("\0") \
-	}
+#define ALL { SPAN_LITERAL("\0"), SPAN_LITERAL("\0") }
 
 /* Read events and format them as "+a@2 -b@3", appending "(old)" for a previous value. */
 static const char *read_shown(struct kvs *s, struct kv_watch *w, bool *is_fragment)
