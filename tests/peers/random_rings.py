@@ -206,6 +206,8 @@ def haproxy(_, count, round_number):
         balance %s
         hash-type consistent %s%s\n%s''' % (
         FRONT, balance, function, random.choice(('', ' avalanche')) if function else '', servers))
+    version = run('haproxy', '-v').split()[2].split('.')[0]
+    ring = ring.replace('layout haproxy\n', 'layout haproxy\nversion %s\n' % version)
     with backends(nodes, http_reply), daemon(8080, 'haproxy', '-db', '-f', 'peer.conf'):
         return ring, keys, ask(8080, requests)
 

@@ -51,6 +51,10 @@ static enum exit_code import_run(const void *config, struct opt_operands operand
 			    path, (int)section.key.len, section.key.data);
 	if (r == 0 && section.warning != NULL)
 		log_warning("%s: %s", path, section.warning);
+	if (r == 0 && c->format == RING_IMPORT_HAPROXY)
+		log_warning("%s: this ring is for haproxy 2; hint: for haproxy 3.0, add the line "
+			    "\"version 3\" after the layout",
+			    path);
 	buf_release(&text);
 	buf_release(&ring);
 	return r < 0 ? exit_from_errno(r) : EXIT_YES;

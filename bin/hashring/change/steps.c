@@ -193,6 +193,8 @@ static enum exit_code write_ring(const struct steps *s, const struct ring_spec *
 		buf_addf(&b, "vnodes %u\n", spec->vnodes);
 	if (spec->seed != 0)
 		buf_addf(&b, "seed %llu\n", (unsigned long long)spec->seed);
+	if (spec->is_haproxy_3)
+		buf_add_str(&b, "version 3\n");
 	if (spec->balance.method != BALANCE_KEY) {
 		buf_add_str(&b, "balance ");
 		balance_format(&spec->balance, &b);

@@ -312,6 +312,9 @@ static int check_given(const struct ring_spec *spec, const struct layout_given *
 	if (given->balance_line > 0 && spec->layout != RING_LAYOUT_HAPROXY)
 		return in_line(given->balance_line, err,
 			       err_set(err, -EBADMSG, "layout %s does not use balance", layout));
+	if (given->version_line > 0 && spec->layout != RING_LAYOUT_HAPROXY)
+		return in_line(given->version_line, err,
+			       err_set(err, -EBADMSG, "layout %s does not use version", layout));
 	if (given->slots_line > 0 && !t->has_slots)
 		return in_line(given->slots_line, err,
 			       err_set(err, -EBADMSG, "layout %s does not use slots=", layout));

@@ -18,6 +18,7 @@
 struct layout_given {
 	struct span hash; /* name of the hash; empty if not specified */
 	uint32_t hash_line, vnodes_line, seed_line, tag_line, balance_line, slots_line, tokens_line;
+	uint32_t version_line;
 };
 
 /* Return true if any layout has a hash with this name. */

@@ -252,7 +252,8 @@ static struct point *add_nginx(struct point *p, const struct ring_spec *spec, ui
 static struct point *add_haproxy(struct point *p, const struct ring_spec *spec, uint32_t node,
 				 uint32_t count)
 {
-	uint32_t first = spec->nodes[node].id * HAPROXY_ID_STEP;
+	uint32_t id = spec->nodes[node].id;
+	uint32_t first = spec->is_haproxy_3 ? key_hash_avalanche(id) : id * HAPROXY_ID_STEP;
 
 	for (uint32_t i = 0; i < count; i++)
 		*p++ = (struct point){ .at = (uint64_t)key_hash_avalanche(first + i) << 32,

@@ -248,6 +248,11 @@ static int read_setting(struct spec_parser *r, struct span key, struct span valu
 			return bad(r, "balance must be source, or uri with its options, not",
 				   value);
 		r->given.balance_line = r->line;
+	} else if (span_equal(key, SPAN_LITERAL("version"))) {
+		s->is_haproxy_3 = span_equal(value, SPAN_LITERAL("3"));
+		if (!s->is_haproxy_3 && !span_equal(value, SPAN_LITERAL("2")))
+			return bad(r, "version must be 2 or 3, not", value);
+		r->given.version_line = r->line;
 	} else {
 		return bad(r, "unknown setting", key);
 	}

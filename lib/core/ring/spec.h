@@ -113,6 +113,7 @@ struct ring_spec {
 	uint64_t seed;
 	char tag_open, tag_close; /* both 0 if there is no tag */
 	struct balance balance; /* haproxy only */
+	bool is_haproxy_3; /* "version 3": place the servers as haproxy 3.0 does */
 	struct ring_node *nodes;
 	uint32_t node_count;
 	int32_t *slots; /* redis: the node index of each slot; otherwise NULL */

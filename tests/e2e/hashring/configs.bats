@@ -147,9 +147,23 @@ ring_of() {
 	run -65 import '' uri 'use-server a if { path_beg /a }'
 	assert_output_has 'overrides the hash'
 	run -0 import 'bind :::80 v6only' source 'http-request set-path /'
-	[ -z "$output" ]
+	[[ ${#lines[@]} = 2 && ${lines[0]} = *'this ring is for haproxy 2' ]]
 	run -0 import 'bind :::80' uri 'http-request set-header a b'
-	[ -z "$output" ]
+	[[ ${#lines[@]} = 2 && ${lines[0]} = *'this ring is for haproxy 2' ]]
+}
+
+@test "hashring: the setting version selects the placement of haproxy 3" {
+	placement() {
+		printf 'hashring 1\nlayout %s\nversion %s\n' "$@" >ring
+		printf 'node %s\n' a 'b weight=2' 'c id=7' >>ring
+		seq 16 | hashring map --ring ring | cut -f 2 | paste -s -d ''
+	}
+	[ "$(placement haproxy 3)" = bbbbbaabcbaabbca ]
+	[ "$(placement haproxy 2)" != bbbbbaabcbaabbca ]
+	placement haproxy 4 2>&1 | grep 'version must be 2 or 3'
+	printf 'hashring 1\nlayout ring\nversion 3\nnode a\n' >ring
+	run -65 hashring map --ring ring </dev/null
+	assert_output_has 'layout ring does not use version'
 }
 
 @test "hashring: a carbon_ch node that has lost all its points is not counted as a replica" {

@@ -185,6 +185,7 @@ memcached_keys() {
 	while read -r from section url; do
 		sed "s|.*|url = \"http://$url?k=&\"|" keys | curl -sSZ -K - | sort >answers
 		hashring import --from "$from" --section "$section" "$from.conf" >ring
+		sed -i "/^layout haproxy/a $(haproxy -v | grep -o -m 1 'version [0-9]*')" ring
 		hashring map --ring ring <keys | sort | cmp - answers
 	done <<-END
 		nginx ring $net.9:8080/ring
