@@ -11,5 +11,8 @@ Server = Struct.new(:name, :weight, :state) do
 end
 
 servers = ARGV.map { |word| word.split(',') }.map { |n, w, s| Server.new(n, w.to_i, s) }
-ring = Dalli::Ring.new(servers, threadsafe: false)
+# Dalli 3.2 also takes a class, with which it would create each server.
+factory = Class.new { def self.new(server, _options) = server }
+arguments = Dalli::Ring.instance_method(:initialize).arity == 3 ? [servers, factory] : [servers]
+ring = Dalli::Ring.new(*arguments, { threadsafe: false })
 $stdin.each_line(chomp: true) { |key| puts ring.server_for_key(key).name }

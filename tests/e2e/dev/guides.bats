@@ -131,7 +131,7 @@ leaky_page()
 	port=$(free_port)
 	socat "TCP-LISTEN:$port,fork,reuseaddr" /dev/null 3>&- &
 	wait_until 60 socat /dev/null "TCP:127.0.0.1:$port"
-	block console "\$ socat /dev/null TCP:127.0.0.1:$port" '...Connection refused' \
+	block console "\$ socat /dev/null TCP:127.0.0.1:$port" ... '...Connection refused' \
 		'$ echo $?' 1 >page.md
 	run_tool dev/run-guide --no-namespace page.md
 	assert_status 75
