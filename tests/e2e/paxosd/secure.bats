@@ -193,7 +193,7 @@ has_no_plaintext_clients()
 	stop_clients load
 }
 
-@test "secure: secure-cluster.sh stops at the first member that refuses its files" {
+@test "examples: secure-cluster.sh stops at the first member that refuses its files" {
 	make_key old.key
 	issue first
 	cp first.key "first.certs/$net.2.key"
