@@ -201,6 +201,7 @@ run_plan()
 	restart pg
 	wait_for pg
 	assert_status 1
+	stderr=${stderr//\"/} # PostgreSQL 17 quotes the name of the setting
 	assert_stderr_has 'prepared transactions are disabled (Set max_prepared_transactions to'
 	pg "begin; insert into account values (2, 0); prepare transaction 'of another client'"
 	run_plan
