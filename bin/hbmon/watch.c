@@ -6,7 +6,6 @@
  * Standard output and the status server subscribe to the event queue.
  */
 #include <errno.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
 #include "base/version.h"
@@ -24,6 +23,7 @@
 #include "os/fd.h"
 #include "os/log.h"
 #include "os/log_queue.h"
+#include "os/state_directory.h"
 #include "verbs.h"
 #include "watch_options.h"
 
@@ -303,6 +303,21 @@ static void open_outputs(struct watch_context *w, int fd)
 	w->timer = loop_timer_new(w->loop, check_shutdown, w);
 }
 
+/* The state determines which hooks run and what they are told. */
+static int check_state(const char *directory, struct err *err)
+{
+	int r = state_directory_check(directory, STATE_DIRECTORY_REFUSE_LINKS, err);
+
+	return r < 0 ? err_wrap(err, r, "--state %s", directory) : 0;
+}
+
+static int open_state(struct journal *journal, const char *directory, struct err *err)
+{
+	int r = check_state(directory, err);
+
+	return r < 0 ? r : journal_open(journal, directory, err);
+}
+
 /* Create the subscribers that need earlier events, then replay the journal to them. */
 static int open_journal(struct watch_context *w, struct err *err)
 {
@@ -327,7 +342,7 @@ static int open_journal(struct watch_context *w, struct err *err)
 							.audit = w->audit });
 	if (w->status_server != NULL)
 		status_server_set_tls(w->status_server, w->tls.server, c->allows_plaintext != 0);
-	return c->state == NULL ? 0 : journal_open(w->journal, c->state, err);
+	return c->state == NULL ? 0 : open_state(w->journal, c->state, err);
 }
 
 static int open_inputs(struct watch_context *w, struct err *err)
@@ -433,14 +448,6 @@ static enum exit_code watch(struct daemon_settings *settings, const struct watch
 }
 
 /* --- --check-config. */
-
-static int check_state(const char *directory, struct err *err)
-{
-	struct stat st;
-	int r = stat(directory, &st) < 0 ? -errno : S_ISDIR(st.st_mode) ? 0 : -ENOTDIR;
-
-	return r < 0 ? err_wrap(err, err_set_errno(err, r), "--state %s", directory) : 0;
-}
 
 static int check_addresses(const struct watch_config *c, struct err *err)
 {

@@ -11,6 +11,7 @@
 #include "core/consensus/core.h"
 #include "os/clock.h"
 #include "os/random.h"
+#include "os/state_directory.h"
 #include "replica/roster.h"
 #include "storage/snapshot_file.h"
 #include "join.h"
@@ -155,15 +156,24 @@ static int reject_cluster_option(const struct settings *settings, struct err *er
 		       settings->data);
 }
 
+static int check_directory(const char *dir, struct err *err)
+{
+	int r = state_directory_check(dir, STATE_DIRECTORY_ALLOW_LINKS, err);
+
+	return r < 0 ? err_wrap(err, r, "cannot use data directory %s", dir) : 0;
+}
+
 /* Save the member list before the identity, so that a log never exists without the list. */
 static int create_roster(struct data_setup *h, const struct settings *settings, struct err *err)
 {
-	if (mkdir(settings->data, 0700) < 0 && errno != EEXIST) {
-		int r = err_set_errno(err, -errno);
+	int r;
 
+	if (mkdir(settings->data, 0700) < 0 && errno != EEXIST) {
+		r = err_set_errno(err, -errno);
 		return err_wrap(err, r, "cannot create directory %s", settings->data);
 	}
-	return roster_save(&h->first, settings->data, err);
+	r = check_directory(settings->data, err); /* another user may have created it first */
+	return r < 0 ? r : roster_save(&h->first, settings->data, err);
 }
 
 static int open_directory(struct data_setup *h, const struct settings *settings, struct err *err)
@@ -171,8 +181,11 @@ static int open_directory(struct data_setup *h, const struct settings *settings,
 	struct data_directory_identity identity = { .cluster = settings->cluster,
 						    .member = settings->self,
 						    .protocol = settings->config->protocol };
-	int r = data_directory_inspect(&h->directory, settings->data, err);
+	int r = check_directory(settings->data, err);
 
+	h->directory = (struct data_directory){ .lock_fd = -1 };
+	if (r == 0)
+		r = data_directory_inspect(&h->directory, settings->data, err);
 	if (r == 0 && is_cluster_option_binding(settings) && !matches_cluster_option(h, settings)) {
 		r = reject_cluster_option(settings, err);
 	} else if (r == 0) {

@@ -119,7 +119,7 @@ static enum exit_code read_logs(struct check_context *r)
 	enum exit_code code = EXIT_YES;
 	struct log_directory directory;
 	struct err err;
-	int error = log_directory_init_existing(&directory, r->config->log, &err);
+	int error = log_directory_init_untrusted(&directory, r->config->log, &err);
 
 	if (error < 0) {
 		log_error("%s", err.text);

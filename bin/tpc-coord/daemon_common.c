@@ -9,6 +9,7 @@
 #include "base/mem.h"
 #include "base/path.h"
 #include "client/open/config_search.h"
+#include "coordinator/log/log_directory.h"
 #include "daemon/metrics_server.h"
 #include "daemon/run.h"
 #include "os/clock.h"
@@ -67,7 +68,7 @@ enum exit_code common_check_rest(const struct daemon_settings *settings, const c
 				 bool may_create, const char *metrics)
 {
 	struct err err;
-	int r = dir == NULL ? 0 : check_directory(dir);
+	int r = dir == NULL ? 0 : log_directory_check(dir, &err);
 
 	if (r == -ENOENT && may_create) {
 		char *parent = path_dir(dir);
@@ -76,7 +77,7 @@ enum exit_code common_check_rest(const struct daemon_settings *settings, const c
 		mem_free(parent);
 	}
 	if (r < 0)
-		(void)err_wrap(&err, err_set_errno(&err, r), "--log %s", dir);
+		(void)err_wrap(&err, r, "--log %s", dir);
 	else
 		r = metrics_server_check(metrics, &err);
 	return r < 0 ? daemon_fail(daemon_settings_locate(settings, r, &err), &err) : EXIT_YES;

@@ -169,7 +169,7 @@ static void accept_offer(struct replica_transfer *transfer, const struct offer *
 
 	*in = (struct replica_download){ .transfer = transfer,
 					 .offer = *offer,
-					 .fd = fd_open(path, O_RDWR | O_CREAT, 0600) };
+					 .fd = fd_open(path, O_RDWR | O_CREAT | O_NOFOLLOW, 0600) };
 	mem_free(path);
 	transfer->download = in;
 	if (in->fd < 0 || fstat(in->fd, &st) < 0) {

@@ -79,7 +79,7 @@ static int read_meta(struct data_directory *f, const char *dir, struct err *err)
 static int lock(struct data_directory *f, const char *dir, int flags, struct err *err)
 {
 	char *path = path_join(span_str(dir), SPAN_LITERAL("lock"));
-	int fd = fd_open(path, O_RDONLY | flags, 0600);
+	int fd = fd_open(path, O_RDONLY | flags | O_NOFOLLOW, 0600);
 
 	mem_free(path);
 	if (fd < 0)

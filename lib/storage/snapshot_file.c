@@ -59,7 +59,7 @@ int snapshot_write_open(struct snapshot_writer *w, const char *dir, uint64_t ind
 
 	*w = (struct snapshot_writer){ .index = index, .dir = mem_copy(dir, strlen(dir)) };
 	buf_init(&w->packed, HEAD_BYTES + PACKED_BYTES);
-	w->fd = fd_open(path, O_WRONLY | O_CREAT | O_TRUNC, 0600);
+	w->fd = fd_open(path, O_WRONLY | O_CREAT | O_TRUNC | O_NOFOLLOW, 0600);
 	mem_free(path);
 	return w->fd < 0 ? w->fd : 0;
 }

@@ -21,6 +21,7 @@
 #include "os/clock.h"
 #include "os/fd.h"
 #include "os/file.h"
+#include "os/state_directory.h"
 #include "storage/data_directory.h"
 #include "storage/shared_file.h"
 
@@ -45,15 +46,29 @@ static int choose_path(struct log_directory *d, const char *dir, bool should_cre
 		return err_wrap(err, r,
 				"cannot create the default log directory (choose "
 				"another with --log DIR)");
-	if (should_create && mkdir(d->dir, 0700) < 0 && errno != EEXIST)
-		return err_set_errno(err, -errno);
 	return 0;
+}
+
+int log_directory_check(const char *dir, struct err *err)
+{
+	return state_directory_check(dir, STATE_DIRECTORY_REFUSE_LINKS, err);
+}
+
+static int check_or_create(const char *dir, struct err *err)
+{
+	int r = log_directory_check(dir, err);
+
+	if (r != -ENOENT)
+		return r;
+	if (mkdir(dir, 0700) < 0 && errno != EEXIST)
+		return err_set_errno(err, -errno);
+	return log_directory_check(dir, err); /* another user may have created it first */
 }
 
 static int open_names(struct log_directory *d, int flags, struct err *err)
 {
 	char *path = path_join(span_str(d->dir), SPAN_LITERAL("names"));
-	int fd = fd_open(path, flags, 0600);
+	int fd = fd_open(path, flags | O_NOFOLLOW, 0600);
 
 	mem_free(path);
 	if (fd < 0)
@@ -67,11 +82,24 @@ int log_directory_init(struct log_directory *d, const char *dir, struct err *err
 	int r = choose_path(d, dir, true, err);
 
 	if (r == 0)
+		r = check_or_create(d->dir, err);
+	if (r == 0)
 		r = open_names(d, O_RDWR | O_CREAT, err);
 	return r < 0 ? err_wrap(err, r, "cannot use the log directory %s", d->dir) : 0;
 }
 
 int log_directory_init_existing(struct log_directory *d, const char *dir, struct err *err)
+{
+	int r = choose_path(d, dir, false, err);
+
+	if (r == 0)
+		r = log_directory_check(d->dir, err);
+	if (r == 0)
+		r = open_names(d, O_RDONLY, err);
+	return r < 0 ? err_wrap(err, r, "cannot read the log in %s", d->dir) : 0;
+}
+
+int log_directory_init_untrusted(struct log_directory *d, const char *dir, struct err *err)
 {
 	int r = choose_path(d, dir, false, err);
 
@@ -156,7 +184,7 @@ bool log_directory_has_log(const struct log_directory *d, unsigned number)
 void log_directory_set_next_recovery(const struct log_directory *d, uint64_t at_ms)
 {
 	char *path = path_join(span_str(d->dir), SPAN_LITERAL("next")), digits[NUM_TEXT_BYTES];
-	int fd = fd_open(path, O_WRONLY | O_CREAT | O_TRUNC, 0600);
+	int fd = fd_open(path, O_WRONLY | O_CREAT | O_TRUNC | O_NOFOLLOW, 0600);
 
 	mem_free(path);
 	if (fd >= 0 && liveness_lock_hold(&d->names, NEXT_BYTE) == 0)

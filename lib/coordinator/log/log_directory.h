@@ -26,7 +26,13 @@ struct log_directory {
 };
 
 /*
- * Open the directory, creating it but not its parents. If dir is NULL, use the user's default
+ * Check that no other user can change the directory, because its logs name the hooks to run. Return
+ * 0 or an error of state_directory_check.
+ */
+int log_directory_check(const char *dir, struct err *err) __attribute__((warn_unused_result));
+
+/*
+ * Check and open the directory, creating it but not its parents. If dir is NULL, use the user's default
  * directory, and create its parents too. Return 0 or a negative errno. Call log_directory_release
  * in either case.
  */
@@ -38,6 +44,13 @@ int log_directory_init(struct log_directory *d, const char *dir, struct err *err
  * not exist. Names cannot be reserved through the result.
  */
 int log_directory_init_existing(struct log_directory *d, const char *dir, struct err *err)
+	__attribute__((warn_unused_result));
+
+/*
+ * Like log_directory_init_existing, but without log_directory_check. The caller must neither write
+ * to the directory nor contact the participants that it names.
+ */
+int log_directory_init_untrusted(struct log_directory *d, const char *dir, struct err *err)
 	__attribute__((warn_unused_result));
 
 /*

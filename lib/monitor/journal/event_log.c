@@ -204,7 +204,7 @@ static int write_lines(void *arg, struct span lines)
 	if (is_new) {
 		char *path = path_of(l->config.directory, "events.new");
 
-		l->fd = fd_open(path, O_WRONLY | O_CREAT | O_TRUNC, 0600);
+		l->fd = fd_open(path, O_WRONLY | O_CREAT | O_TRUNC | O_NOFOLLOW, 0600);
 		l->file_bytes = 0;
 		mem_free(path);
 	}

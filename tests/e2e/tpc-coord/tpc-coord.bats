@@ -189,10 +189,10 @@ plan()
 	assert_status 75
 	run_tool tpc-coord forget --participant exec:./other --log log
 	assert_status 66
-	ln -s 1 log/1 # an unreadable log may still need the participant
+	touch log/1 # an unreadable log may still need the participant
 	run_tool tpc-coord forget --participant exec:./gone --log log
 	assert_status 65
-	assert_stderr_has 'log/1: too many levels of symbolic links'
+	assert_stderr_has 'log/1'
 	rm log/1
 	tpc-coord forget --participant exec:./gone --log log
 	run_tool tpc-coord recover --log log
