@@ -136,6 +136,19 @@ static size_t find_local(const struct cluster_member *found[static CORE_MEMBERS_
 	return count;
 }
 
+/* Return an error if a member's address cannot be resolved, because it may be that of this host. */
+static int check_resolvable(const struct cluster_members *members, struct err *err)
+{
+	for (uint32_t i = 0; i < members->count; i++) {
+		struct address_list list = { .count = 0 };
+		int r = address_resolve_urls(span_str(members->all[i].peer_urls), &list, err);
+
+		if (r == -EHOSTUNREACH)
+			return err_wrap(err, r, "--cluster: cannot tell which member is this host");
+	}
+	return 0;
+}
+
 int identity_find(char name[static CORE_ADDRESS_BYTES_MAX + 1],
 		  const struct cluster_members *members, const char *listen_peer, struct err *err)
 {
@@ -145,8 +158,14 @@ int identity_find(char name[static CORE_ADDRESS_BYTES_MAX + 1],
 	for (uint32_t i = 0; i < members->count; i++)
 		if (has_host_name(&members->all[i]))
 			found[count++] = &members->all[i];
-	if (count != 1)
+	if (count != 1) {
+		/* Check first, so that a name server that returns in between is harmless. */
+		int r = check_resolvable(members, err);
+
 		count = find_local(found, members, NULL);
+		if (count == 0 && r < 0)
+			return r;
+	}
 	if (count > 1 && listen_peer != NULL && find_local(narrowed, members, listen_peer) == 1) {
 		found[0] = narrowed[0];
 		count = 1;

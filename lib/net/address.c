@@ -110,7 +110,7 @@ int address_resolve(struct span text, struct address_list *list, struct err *err
 	if (r != 0 && hints.ai_flags & AI_PASSIVE)
 		r = getaddrinfo("0.0.0.0", digits, &hints, &found); /* a host without IPv6 */
 	if (r != 0)
-		return err_set(err, -ENOENT, "%s: %s", host, gai_strerror(r));
+		return err_set(err, -EHOSTUNREACH, "%s: %s", host, gai_strerror(r));
 	for (const struct addrinfo *at = found; at != NULL; at = at->ai_next) {
 		struct address address = { .size = (uint16_t)at->ai_addrlen };
 
