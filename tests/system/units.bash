@@ -346,6 +346,25 @@ upgrade_restarts_only_running_units()
 	has_kept_the_value
 }
 
+an_rpc_method_upgrades_the_package()
+{
+	local pid
+
+	printf '%s\n' 'method = upgrade=dpkg -i /root/next.deb' 'method = remove=dpkg -r holdfast' \
+		>"$ETC/rpc.conf.d/dpkg.conf"
+	systemctl start rpc-serve
+	pid=$(main_pid rpc-serve)
+	timeout 120 rpc call --no-input "$RPC" upgrade
+	eventually fails has rpc-serve MainPID "$pid"
+	eventually all_are_active
+}
+
+an_rpc_method_removes_the_package()
+{
+	timeout 120 rpc call --no-input "$RPC" remove
+	eventually fails pgrep -x 'rpc|paxosd|hbmon|tpc-coord'
+}
+
 purge_keeps_the_data()
 {
 	apt-get purge -qq holdfast
