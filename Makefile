@@ -416,8 +416,8 @@ CONFIGS       := $(notdir $(wildcard contrib/etc/*))
 # BINDIR for a unit file, in which a space must be escaped.
 UNIT_BINDIR    = $(subst $() ,\\x20,$(BINDIR))
 .PHONY: install uninstall dist deb clean help
-# An existing configuration file is never replaced, and uninstall keeps one that has been edited
-# or has fragments.
+# An existing configuration file is never replaced, and uninstall leaves CONFDIR alone, because
+# the Debian package may be using it.
 install: all
 	$(INSTALL) -d "$(DESTDIR)$(BINDIR)" "$(DESTDIR)$(BASHCOMPDIR)" "$(DESTDIR)$(ZSHCOMPDIR)" "$(DESTDIR)$(FISHCOMPDIR)"
 	$(INSTALL) -m 755 $(TOOLS:%=$(BIN)/%) "$(DESTDIR)$(BINDIR)"
@@ -442,10 +442,6 @@ install: all
 uninstall:
 	for unit in $(SYSTEMD_UNITS); do rm -f "$(DESTDIR)$(UNITDIR)/$$unit"; done
 	rm -f "$(DESTDIR)$(SYSUSERSDIR)/holdfast.conf" "$(DESTDIR)$(TMPFILESDIR)/holdfast.conf"
-	for name in $(CONFIGS); do file="$(DESTDIR)$(CONFDIR)/$$name"; \
-		rmdir "$$file.d" 2>/dev/null; \
-		[ -e "$$file.d" ] || ! cmp -s contrib/etc/$$name "$$file" || rm -f "$$file"; done
-	rmdir "$(DESTDIR)$(CONFDIR)" 2>/dev/null || :
 	for t in $(TOOLS); do \
 		rm -f "$(DESTDIR)$(BINDIR)/$$t" "$(DESTDIR)$(BASHCOMPDIR)/$$t" "$(DESTDIR)$(ZSHCOMPDIR)/_$$t" \
 			"$(DESTDIR)$(FISHCOMPDIR)/$$t.fish"; done

@@ -79,9 +79,10 @@ into_root()
 	echo 'every = 1m' >"$etc/tpc-coord.conf.d/local.conf"
 	ln -sf missing "$etc/rpc.conf"
 	into_root install
+	find "$etc" | sort >before
 	into_root uninstall
 	assert_file_is "$etc/paxosd.conf" 'quota = 8G'
-	[ "$(cd "$etc" && echo *)" = 'paxosd.conf rpc.conf tpc-coord.conf tpc-coord.conf.d' ]
+	find "$etc" | sort | diff before -
 }
 
 @test "install: writes nothing outside a private prefix" {

@@ -373,7 +373,7 @@ into_root()
 	into_root install
 	echo mine >"$docs/examples/mine"
 	into_root uninstall
-	[ "$(find "$root" ! -type d)" = "$docs/examples/mine" ]
+	[ "$(find "$root" ! -type d ! -path '*/etc/holdfast/*')" = "$docs/examples/mine" ]
 	rm "$docs/examples/mine"
 	into_root install
 	into_root uninstall
