@@ -365,6 +365,17 @@ an_rpc_method_removes_the_package()
 	eventually fails pgrep -x 'rpc|paxosd|hbmon|tpc-coord'
 }
 
+reinstallation_starts_the_enabled_units()
+{
+	rm /etc/systemd/system/*.wants/tpc-coord-recover.service
+	dpkg -i next.deb
+	eventually has ckcheck-scrub@photos.timer ActiveState active
+	has tpc-coord-recover ActiveState inactive
+	systemctl enable --now tpc-coord-recover
+	eventually all_are_active
+	has_kept_the_value
+}
+
 purge_keeps_the_data()
 {
 	apt-get purge -qq holdfast
