@@ -105,6 +105,12 @@ static enum exit_code recover(struct daemon_settings *settings, struct tls_expir
 static int check_options(const struct recover_config *c, struct tls_expiry *expiry_out,
 			 struct err *err)
 {
+	/* A service manager would restart a single pass forever, without a sign of the cause. */
+	if (c->every_ms == 0 && c->daemon.config != NULL && daemon_is_supervised())
+		return err_set(err, -EINVAL,
+			       "%s: a service requires the key \"every\"; hint: add the line: "
+			       "every = 10s",
+			       c->daemon.config);
 	if (c->every_ms == 0 && (c->daemon.metrics != NULL || c->daemon.ready_fd != 0 ||
 				 c->daemon.log_format != DAEMON_LOG_TEXT))
 		return err_set(err, -EINVAL,

@@ -77,6 +77,11 @@ void daemon_run(const struct daemon_config *config)
 	announce_stop(&state);
 }
 
+bool daemon_is_supervised(void)
+{
+	return getenv("NOTIFY_SOCKET") != NULL;
+}
+
 enum exit_code daemon_exit_status(int error)
 {
 	switch (error) {

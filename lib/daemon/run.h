@@ -46,6 +46,9 @@ void daemon_raise_fd_limit(void);
  */
 void daemon_run(const struct daemon_config *config);
 
+/* Return whether a service manager expects notifications on $NOTIFY_SOCKET. */
+bool daemon_is_supervised(void);
+
 /*
  * Return the exit status of a daemon that cannot start because of this negative errno:
  *

@@ -270,3 +270,12 @@ write_mixed_plan()
 	exports 'store_failed 0'
 	grep -q 'info store: recovered' errors
 }
+
+@test "recover: a systemd service without the key every fails and names it" {
+	echo 'log = .' >conf
+	NOTIFY_SOCKET=$PWD/notify run_tool tpc-coord recover --config conf
+	assert_status 64
+	assert_stderr_has 'requires the key "every"'
+	# A script that is itself a service can still run a single pass.
+	NOTIFY_SOCKET=$PWD/notify tpc-coord recover --log .
+}
