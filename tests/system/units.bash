@@ -231,7 +231,7 @@ scrub_repairs_a_private_directory()
 	runuser -l app -c "umask 077 && mkdir '$directory' && cd '$directory' &&
 		seq 100000 >1 && touch -d 2020-01-01 1 &&
 		ckcheck sum -o SUMS 1 && ckcheck protect 1"
-	printf '%s\n' "DIRECTORY=$directory" 'REPAIR=--purge *.par2' \
+	printf '%s\n' "DIRECTORY=$directory" 'REPAIR=./*.par2' REPAIR_OPTIONS=--purge \
 		>"$ETC/ckcheck-scrub.env.d/photos.env"
 	systemctl start ckcheck-scrub@photos
 	[ -s /var/lib/ckcheck-scrub/photos ]

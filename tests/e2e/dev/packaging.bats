@@ -36,6 +36,21 @@ into_root()
 	done
 }
 
+@test "units: no file name becomes an option of the scrub or the repair" {
+	into_root install
+	# shellcheck disable=SC2016 # the text of the unit
+	script=$(sed -n '/^ExecStart=/,/exit \$\$status/p' "$units/ckcheck-scrub@.service" |
+		tr -d '\\\n' | cut -d "'" -f 2)
+	printf '%s\n' '#!/bin/sh' 'echo "$*"' 'exit 1' >stub
+	chmod +x stub
+	touch ./-Cetc.par2
+	run env DIRECTORY=. BUDGET=1 STATE_DIRECTORY=s MANIFEST=SUMS OPTIONS='*.par2' \
+		REPAIR='*.par2' REPAIR_OPTIONS=--purge sh -c "${script//\$\$/\$}" scrub ./stub a
+	assert_status 1
+	[ "${lines[0]}" = 'scrub --quiet --budget 1 --state s/a *.par2 -- SUMS' ]
+	[ "${lines[1]}" = 'repair --quiet --purge -- -Cetc.par2' ]
+}
+
 @test "units: each is documented, and stopped when the package is removed" {
 	into_root install
 	for unit in "$units"/*; do
