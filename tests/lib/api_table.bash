@@ -11,6 +11,7 @@
 #	> WATCH 2 BODY                a watch, closed after this many lines
 #	> STREAM 2 /v3/x/y BODY       another stream, closed after this many lines
 #	>paxosd, <paxosd, <etcd       a line that applies to only one server
+#	<paxosd,etcd3.4, <etcd3.5     a line that applies to the listed servers and versions
 #
 # Responses are abbreviated:
 #	{H5}, {H}                     a header with revision 5, or without a revision
@@ -18,10 +19,24 @@
 #	N                             a value that differs between servers
 #	METRICS                       a page of metrics
 
-# api_expected SERVER: print the lines of the table that apply to SERVER.
+# api_expected SERVER: print the lines of the table that apply to SERVER, which is paxosd, or etcd
+# followed by its version, as in etcd3.4.
 api_expected()
 {
-	sed -nE "s/^([<>])($1)? /\1 /p"
+	sed -nE "s/^([<>])(([^ ]+,)?($1|${1%%[0-9]*})(,[^ ]+)?)? /\1 /p"
+}
+
+# api_normalize SERVER: undo two differences that affect every response of etcd 3.5. Its JSON
+# encoder varies white space from build to build, and its errors have no field "error". The
+# responses of other servers pass unchanged.
+api_normalize()
+{
+	if [ "$1" != etcd3.5 ]; then
+		cat
+		return
+	fi
+	sed -E -e '/^</!b' -e 's/, (["{])/,\1/g' -e 's/proto:\xc2\xa0/proto: /' \
+		-e 's/^(< [0-9]+) \{"code":([0-9]+),"message":"(.*)"\}$/\1 E\2 \3/'
 }
 
 # Abbreviate responses by removing cluster-specific and redundant values. Debian's etcd returns
@@ -110,10 +125,7 @@ api_ask()
 	: >questions
 	: >requests
 	while read -r mark method path body; do
-		case $mark in
-		'>' | ">$server") ;;
-		*) continue ;;
-		esac
+		[ "$mark" = '>' ] || continue
 		if [ "$method" = WATCH ]; then
 			api_flush
 			printf '> %s %s %s\n' "$method" "$path" "$body"
@@ -126,6 +138,6 @@ api_ask()
 			printf '> %s %s%s\n' "$method" "$path" "${body:+ $body}" >>questions
 			api_config "$method" "$url$path" "$body" "$socket" >>requests
 		fi
-	done
+	done < <(api_expected "$server")
 	api_flush
 }

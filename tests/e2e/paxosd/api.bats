@@ -13,15 +13,22 @@ teardown()
 	[ -z "${store_pid:-}" ] || stop_store "$store_pid"
 }
 
+# Print the major and minor version of etcd.
+etcd_version()
+{
+	etcd --version | sed -nE 's/^etcd Version: ([0-9]+\.[0-9]+).*/\1/p'
+}
+
 # compare SERVER TABLE
 compare()
 {
-	local table=$HOLDFAST_SOURCE/tests/e2e/paxosd/${2#paxosd-}.table
+	local table=$HOLDFAST_SOURCE/tests/e2e/paxosd/${2#paxosd-}.table server=$1
 
 	command -v "$1" >/dev/null || skip "$1 is not installed"
+	[ "$1" != etcd ] || server=etcd$(etcd_version)
 	start_store "$1"
-	api_expected "$1" <"$table" >wanted
-	api_ask "$1" "$store_url" <"$table" | api_shorten >printed
+	api_expected "$server" <"$table" >wanted
+	api_ask "$server" "$store_url" <"$table" | api_normalize "$server" | api_shorten >printed
 	# etcd waits for a leader if its only member briefly loses leadership.
 	! grep -qx '< 000' printed || [ "$1" = paxosd ] || skip 'etcd did not answer a request'
 	diff -u wanted printed || fail "$1 says something else (-: the table, +: $1)"
@@ -51,10 +58,10 @@ compare()
 	[ "$(wc -l <routes)" -gt 40 ]
 	sed -i 's,^/watch$,WATCH,; s,^/,/v3/,' routes
 	printf '%s\n' /version /health /metrics >>routes
-	for server in paxosd etcd; do
+	for server in paxosd etcd3.4 etcd3.5; do
+		cat "${tables[@]}" | api_expected "$server" >cases
 		while read -r route; do
-			grep -qE "^>($server)? (.* )?$route( |\$)" "${tables[@]}" ||
-				fail "$server: $route"
+			grep -qE "^> (.* )?$route( |\$)" cases || fail "$server: $route"
 		done <routes
 	done
 }
@@ -66,10 +73,12 @@ post()
 }
 
 @test "paxosd-api: a request over the gRPC size limit gets status 429 and code 8" {
-	local kind size
+	local kind size end
 
 	for kind in $(stores); do
 		start_store "$kind"
+		end='*"code":8} 429'
+		[ "$kind" != etcd ] || [ "$(etcd_version)" = 3.4 ] || end='{"code":8,*} 429'
 		for size in 2100000 4000000; do
 			{
 				printf '{"key":"YQ==","value":"'
@@ -77,7 +86,9 @@ post()
 				printf '"}'
 			} >body
 			run -0 curl -sS -m 30 -w ' %{http_code}' "$store_url/v3/kv/put" -d @body
-			[[ $output == *'received message larger than max'*'"code":8} 429' ]]
+			[[ $output == *'received message larger than max'* ]]
+			# shellcheck disable=SC2053 # a pattern
+			[[ $output == $end ]]
 		done
 		stop_store "$store_pid"
 	done
