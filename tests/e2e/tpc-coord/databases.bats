@@ -360,16 +360,44 @@ has_ended()
 	has 999 1000
 }
 
-# After a crash, the server reuses the ID of a lost transaction.
-@test "tpc-coord: a transaction ID that PostgreSQL reuses after a crash is not trusted" {
-	plan ledger "$pg_address" 'update account set balance = balance - 1'
+# crash_in_commit STATEMENT: with a new log, run the plan up to its commit, kill the coordinator,
+# run STATEMENT, and crash the server. Set txid_status to what the server then reports for the ID.
+crash_in_commit()
+{
+	local txid
+
+	rm -rf log
 	hold_prepare
 	tpc-coord run --log log --gid move plan 3>&- 4>&- &
 	wait_until 20 is_preparing
 	kill -KILL "$!"
+	txid=$(pg "select backend_xid from pg_stat_activity where wait_event = 'advisory'")
+	pg "$1"
 	crash pg
 	wait_for pg
-	let_go # this commits
+	let_go # this commits, with the next free ID
+	txid_status=$(pg "select txid_status($txid)")
+}
+
+@test "tpc-coord: a commit that a crash of PostgreSQL interrupts is aborted if its ID is durable" {
+	plan ledger "$pg_address" 'update account set balance = balance - 1'
+	crash_in_commit checkpoint
+	[ "$txid_status" = aborted ]
+	run_tool tpc-coord recover --log log
+	assert_status 0
+	assert_output_is $'move\taborted\t-'
+	has 1000 1000
+}
+
+# After a crash, the server reuses the ID of a lost transaction, unless it happened to write that
+# transaction's WAL in the background. In that case, try again.
+@test "tpc-coord: a transaction ID that PostgreSQL reuses after a crash is not trusted" {
+	plan ledger "$pg_address" 'update account set balance = balance - 1'
+	for _ in {1..10}; do
+		crash_in_commit 'select 1'
+		[ "$txid_status" = aborted ] || break
+	done
+	[ "$txid_status" = committed ]
 	run_tool tpc-coord recover --log log
 	assert_status 120
 	assert_output_is $'move\topen\tpending:ledger'
