@@ -42,6 +42,8 @@ transfer()
 		insert into books.account values (1, 1000)'
 	{ cat "$db_dir/my.cnf"; echo database=books; } >shop.cnf
 	export LEDGER=$pg_address SHOP=mysql:$PWD/shop.cnf LOG=$PWD/log
+	# Each attempt aborts while a server restarts, for which wait_for allows 60 seconds.
+	export TRIES=70
 
 	for i in {1..8}; do
 		"$HOLDFAST_SOURCE/examples/move-money.sh" "invoice-$i" 10 3>&- &
