@@ -362,6 +362,7 @@ launch_on_any()
 
 	port=$(free_port)
 	paxosd -n a -l "*:$port" -d "$@" 2>>a.log 3>&- 4>&- &
+	# shellcheck disable=SC2034 # read by end_member
 	pid_a=$!
 	echo "$!" >>pids
 	export HOLDFAST_STORE=http://127.0.0.1:$port
