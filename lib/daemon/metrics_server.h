@@ -19,7 +19,9 @@ enum {
 
 struct metrics_server;
 
-/* Check that address is NULL or resolves, without binding it. Return 0, -EINVAL or -EHOSTUNREACH. */
+/*
+ * Check that address is NULL or resolves, without binding it. Return 0, -EINVAL or -EHOSTUNREACH.
+ */
 int metrics_server_check(const char *address, struct err *err) __attribute__((warn_unused_result));
 
 /*

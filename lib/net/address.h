@@ -57,7 +57,8 @@ void address_list_add(struct address_list *list, const struct address *address);
 /*
  * Append the addresses of HOST:PORT to the list, as address_list_add does, in this host's order of
  * preference. This may block for seconds, so call it only at startup or through loop_background.
- * Return 0, -EINVAL if text is malformed, or -EHOSTUNREACH if the name cannot be resolved. That includes an unknown name, because a resolver that is still starting may report one.
+ * Return 0, -EINVAL if text is malformed, or -EHOSTUNREACH if the name cannot be resolved. That
+ * includes an unknown name, because a resolver that is still starting may report one.
  */
 int address_resolve(struct span text, struct address_list *list, struct err *err)
 	__attribute__((warn_unused_result));

@@ -32,9 +32,9 @@ struct log_directory {
 int log_directory_check(const char *dir, struct err *err) __attribute__((warn_unused_result));
 
 /*
- * Check and open the directory, creating it but not its parents. If dir is NULL, use the user's default
- * directory, and create its parents too. Return 0 or a negative errno. Call log_directory_release
- * in either case.
+ * Check and open the directory, creating it but not its parents. If dir is NULL, use the user's
+ * default directory, and create its parents too. Return 0 or a negative errno. Call
+ * log_directory_release in either case.
  */
 int log_directory_init(struct log_directory *d, const char *dir, struct err *err)
 	__attribute__((warn_unused_result));
