@@ -246,6 +246,8 @@ static void expect_frames(const struct peer_config *config)
 	struct world w;
 
 	world_open(&w, config, config);
+	/* If starting libssl takes seconds, member 1 would connect too, and replace the session. */
+	peer_net_remove(w.members[1].net, 2);
 	world_run(&w, is_linked);
 	send_numbered(&w.members[1], 2, 1000, 100);
 	send_numbered(&w.members[2], 1, 1000, 10);
