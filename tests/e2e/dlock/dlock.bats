@@ -108,7 +108,7 @@ signals()
 	for number in TERM INT HUP USR1; do
 		rm -f ready
 		env --default-signal=INT dlock "$k" -- sh -c "
-			trap 'echo $number; kill \$!; exit 9' $number
+			trap 'echo $number; kill -KILL \$!; exit 9' $number
 			tail -f /dev/null & echo >ready; wait" >out 2>/dev/null &
 		pid=$!
 		wait_until 60 test -s ready
