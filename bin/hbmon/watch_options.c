@@ -9,7 +9,7 @@
 #include "monitor/action/hook_runner.h"
 #include "monitor/action/webhook.h"
 #include "monitor/control.h"
-#include "monitor/probe.h"
+#include "monitor/probe/probe.h"
 
 #include "base/banned.h"
 

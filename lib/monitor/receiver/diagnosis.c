@@ -8,7 +8,7 @@
 
 #include "base/mem.h"
 #include "base/splitmix.h"
-#include "monitor/probe.h"
+#include "monitor/probe/probe.h"
 #include "os/clock.h"
 #include "os/log.h"
 

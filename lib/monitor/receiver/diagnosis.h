@@ -16,7 +16,7 @@ struct diagnosis_config {
 	struct monitor *monitor;
 	struct observers *observers; /* may be NULL */
 	const struct inventory *inventory; /* may be NULL */
-	/* A monitor/probe.h target that tests this monitor's own connectivity, or NULL. */
+	/* A monitor/probe/probe.h target that tests this monitor's own connectivity, or NULL. */
 	const char *canary;
 	struct tls_options canary_tls; /* the caller has validated these files */
 	/*

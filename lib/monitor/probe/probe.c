@@ -4,7 +4,7 @@
  * A check is inconclusive if the name cannot be resolved, because the name server may be what has
  * failed. It is also inconclusive if this host has no route to the target.
  */
-#include "monitor/probe.h"
+#include "monitor/probe/probe.h"
 
 #include <errno.h>
 #include <netinet/in.h>

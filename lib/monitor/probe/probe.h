@@ -5,8 +5,8 @@
  *	c = probe_new(loop, "tcp://db1:5432", 3000, on_done, me, &err);
  *	probe_start(c);                      // call again only after on_done
  */
-#ifndef MONITOR_PROBE_H
-#define MONITOR_PROBE_H
+#ifndef MONITOR_PROBE_PROBE_H
+#define MONITOR_PROBE_PROBE_H
 
 #include "base/err.h"
 #include "cli/nagios.h"
