@@ -74,7 +74,7 @@ static bool matches(const char *pattern, const char *name)
 static struct report_entry *find_or_add_entry(struct report *r, const struct event *e)
 {
 	char key[HEARTBEAT_NAME_BYTES + 1];
-	struct span name = subject_key(span_str(e->name), e->is_job, key);
+	struct span name = subject_key(span_str(e->name), e->type, key);
 	const uint64_t *index = map_find(&r->keys, name);
 	size_t count = r->keys.count;
 

@@ -1,7 +1,7 @@
 /*
  * hbmon watch: connects the parts of the monitor, and starts, reloads and stops them.
  *
- *	receiver, job tracker -> subject table -> event queue -> journal -> action queues
+ *	input, job tracker -> subject table -> event queue -> journal -> action queues
  *
  * Standard output and the status server subscribe to the event queue.
  */
@@ -14,7 +14,7 @@
 #include "daemon/run.h"
 #include "monitor/control.h"
 #include "monitor/journal/journal.h"
-#include "monitor/receiver/receiver.h"
+#include "monitor/heartbeat/input.h"
 #include "monitor/status/event_output.h"
 #include "monitor/status/monitor_metrics.h"
 #include "monitor/status/operator_request.h"
@@ -35,7 +35,7 @@ enum {
 };
 
 static struct watch_config config = {
-	.receiver = { .listen = "127.0.0.1:7788", .detect_ms = 3000 },
+	.input = { .listen = "127.0.0.1:7788", .detect_ms = 3000 },
 	.half_life_ms = SUPPRESSION_HALF_LIFE_MS,
 	.dispatch = { .hook_timeout_ms = 30000 },
 };
@@ -48,7 +48,7 @@ struct watch_context {
 	struct audit *audit;
 	struct watch_tls tls;
 	/* Inputs. */
-	struct receiver *receiver; /* NULL until open_inputs */
+	struct input *input; /* NULL until open_inputs */
 	struct job_tracker *jobs;
 	/* Outputs. */
 	struct event_queue *events;
@@ -106,7 +106,7 @@ static void check_shutdown(void *arg)
 static void begin_shutdown(struct watch_context *w)
 {
 	w->is_shutting_down = true;
-	receiver_stop(w->receiver);
+	input_stop(w->input);
 	control_free(w->control); /* a successor that binds the port needs this path too */
 	w->control = NULL;
 	w->grace_end_ms = loop_now_ms(w->loop) + GRACE_MS;
@@ -157,7 +157,7 @@ static void write_metrics(void *arg, struct metrics_writer *writer)
 	const struct watch_context *w = arg;
 
 	monitor_metrics_write(&w->metrics, w->subjects, writer);
-	receiver_write_metrics(w->receiver, writer);
+	input_write_metrics(w->input, writer);
 	dispatch_write_metrics(w->dispatch, writer);
 	journal_write_metrics(w->journal, writer);
 	metrics_tls_expiry(writer, w->tls.expiry);
@@ -232,7 +232,7 @@ static int reload(void *arg, const void *values, struct err *err)
 	if (r == 0)
 		r = dispatch_prepare(w->dispatch, &c.dispatch, err);
 	if (r == 0)
-		r = receiver_reload(w->receiver, &c.receiver, err); /* the last that can fail */
+		r = input_reload(w->input, &c.input, err); /* the last that can fail */
 	if (r < 0) {
 		tls_credentials_free(tls.server);
 		return r;
@@ -250,7 +250,7 @@ static void write_status(void *arg, struct out *out)
 {
 	const struct watch_context *w = arg;
 
-	status_table_write(&(struct status_table){ .monitor = receiver_monitor(w->receiver),
+	status_table_write(&(struct status_table){ .monitor = input_monitor(w->input),
 						   .subjects = w->subjects },
 			   out);
 }
@@ -272,8 +272,7 @@ static int open_control(struct watch_context *w, struct err *err)
 					  .audit = w->audit };
 	char text[ADDRESS_TEXT_BYTES];
 
-	(void)control_port(span_str(address_text(receiver_address(w->receiver), text)),
-			   &control.port);
+	(void)control_port(span_str(address_text(input_address(w->input), text)), &control.port);
 	return control_open(&w->control, &control, err);
 }
 
@@ -348,22 +347,22 @@ static int open_journal(struct watch_context *w, struct err *err)
 static int open_inputs(struct watch_context *w, struct err *err)
 {
 	const struct watch_config *c = w->config;
-	struct receiver_outputs outputs = {
+	struct input_outputs outputs = {
 		.subjects = w->subjects, .jobs = w->jobs, .journal = w->journal, .audit = w->audit
 	};
 	const struct metrics_source source = metrics_source_of(w);
 	int r;
 
 	daemon_raise_fd_limit();
-	r = receiver_open(&w->receiver, &c->receiver, &outputs, w->loop, err);
+	r = input_open(&w->input, &c->input, &outputs, w->loop, err);
 	if (r < 0)
 		return r;
-	r = receiver_listen(w->receiver, err);
+	r = input_listen(w->input, err);
 	if (r == 0)
 		r = open_control(w, err);
 	if (r == 0 && w->status_server != NULL)
 		r = status_server_listen(w->status_server, c->http,
-					 monitor_name(receiver_monitor(w->receiver)), err);
+					 monitor_name(input_monitor(w->input)), err);
 	if (r == 0)
 		r = metrics_server_open(&w->metrics_server, w->loop, c->daemon.metrics, &source,
 					&w->log, err);
@@ -374,9 +373,9 @@ static void log_ready(const struct watch_context *w)
 {
 	char text[ADDRESS_TEXT_BYTES];
 
-	DAEMON_LOG(&w->log, INFO, "daemon", "ready", "name",
-		   monitor_name(receiver_monitor(w->receiver)), "address",
-		   address_text(receiver_address(w->receiver), text), "version", HOLDFAST_VERSION);
+	DAEMON_LOG(&w->log, INFO, "daemon", "ready", "name", monitor_name(input_monitor(w->input)),
+		   "address", address_text(input_address(w->input), text), "version",
+		   HOLDFAST_VERSION);
 }
 
 /* Warn about actions that were interrupted or are waiting for a retry. */
@@ -394,7 +393,7 @@ static void close_monitor(struct watch_context *w)
 {
 	control_free(w->control);
 	metrics_server_free(w->metrics_server);
-	receiver_stop(w->receiver);
+	input_stop(w->input);
 	job_tracker_free(w->jobs);
 	event_queue_free(w->events);
 	status_server_free(w->status_server);
@@ -408,7 +407,7 @@ static void close_monitor(struct watch_context *w)
 	journal_free(w->journal);
 	event_output_free(w->output);
 	loop_timer_free(w->timer);
-	receiver_free(w->receiver);
+	input_free(w->input);
 	tls_credentials_free(w->tls.server);
 	loop_free(w->loop);
 }
@@ -452,7 +451,7 @@ static enum exit_code watch(struct daemon_settings *settings, const struct watch
 static int check_addresses(const struct watch_config *c, struct err *err)
 {
 	struct listen_check ports = { .count = 0 };
-	int r = listen_check_add(&ports, "--listen", c->receiver.listen, err);
+	int r = listen_check_add(&ports, "--listen", c->input.listen, err);
 
 	if (r == 0)
 		r = listen_check_add(&ports, "--http", c->http, err);
@@ -473,7 +472,7 @@ static enum exit_code check(const struct daemon_settings *settings, const struct
 	if (r == 0)
 		r = dispatch_check(&c->dispatch, &err);
 	if (r == 0)
-		r = receiver_check(&c->receiver, &err);
+		r = input_check(&c->input, &err);
 	if (r == 0 && c->state != NULL)
 		r = check_state(c->state, &err);
 	if (r == 0)

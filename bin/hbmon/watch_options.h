@@ -7,11 +7,11 @@
 #include "cli/opt.h"
 #include "daemon/options.h"
 #include "monitor/action/dispatch.h"
-#include "monitor/receiver/receiver.h"
+#include "monitor/heartbeat/input.h"
 #include "net/tls/tls_credentials.h"
 
 struct watch_config {
-	struct receiver_config receiver;
+	struct input_config input;
 	const char *state, *http; /* state directory and address of the status page; NULL: none */
 	/* Half-life of the flap penalty, and interval for repeating a failure event; 0: off. */
 	uint64_t half_life_ms, repeat_ms;

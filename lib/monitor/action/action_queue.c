@@ -76,7 +76,7 @@ static void post_result(const struct action_slot *a, struct event_cause cause, s
 			     .cause = cause,
 			     .number = a->event->number,
 			     .output = output,
-			     .is_job = a->event->is_job,
+			     .type = a->event->type,
 			     .is_done = is_done };
 
 	(void)event_queue_post(a->owner->config.events, &end);

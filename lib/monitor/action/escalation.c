@@ -108,7 +108,7 @@ static uint64_t restart(struct incident *f, uint64_t now_ms)
 {
 	struct action_queue *queue = f->owner->policy.restart;
 
-	if (queue == NULL || f->event->is_job)
+	if (queue == NULL || f->event->type != SUBJECT_SENDER)
 		return UINT64_MAX;
 	if (now_ms >= f->restart_ms) {
 		if (!action_queue_has_pending(queue, span_str(f->event->name)))
@@ -145,7 +145,7 @@ static void run_due_actions(void *arg)
 static struct incident *find_or_add_incident(struct escalation *s, const struct event *e)
 {
 	char key[HEARTBEAT_NAME_BYTES + 1];
-	struct span name = subject_key(span_str(e->name), e->is_job, key);
+	struct span name = subject_key(span_str(e->name), e->type, key);
 	const uint64_t *index = map_find(&s->names, name);
 	size_t count = s->names.count;
 	struct incident *f;
@@ -173,7 +173,7 @@ static void on_event(void *arg, struct event *e)
 	if (f == NULL)
 		return;
 	/* A pending restart would hit the process that has replaced the failed one. */
-	if (s->policy.restart != NULL && !e->is_job && !is_down(e))
+	if (s->policy.restart != NULL && e->type == SUBJECT_SENDER && !is_down(e))
 		action_queue_cancel(s->policy.restart, span_str(e->name));
 	/* Convert to the monotonic clock once, so that a wall clock step does not affect delays. */
 	if (f->event == NULL || f->event->incident != e->incident) {

@@ -34,13 +34,14 @@
 enum {
 	STATE_BITS = 3,
 	KIND_BITS = 3,
-	CAUSE_BITS = 5
+	CAUSE_BITS = 6
 };
 
 static_assert(PEER_LEFT < 1 << STATE_BITS && EVENT_DROPPED < 1 << KIND_BITS &&
 		      CAUSE_UNREAD < 1 << CAUSE_BITS,
 	      "each enum fits its bits");
-static_assert(sizeof(enum peer_state) == 1 && sizeof(enum suppression_condition) == 1,
+static_assert(sizeof(enum peer_state) == 1 && sizeof(enum suppression_condition) == 1 &&
+		      sizeof(enum subject_type) == 1,
 	      "EVENT_FIELD_ENUM is one byte");
 static_assert(EVENT_TEXT_BYTES >= (int)NUM_TEXT_BYTES &&
 		      EVENT_TEXT_BYTES >= (int)EVENT_CAUSE_TEXT_BYTES,
@@ -49,6 +50,11 @@ static_assert(EVENT_TEXT_BYTES >= (int)NUM_TEXT_BYTES &&
 static const char *const kind_names[] = {
 	[EVENT_STATE_CHANGE] = "-",    [EVENT_HOOK] = "hook",       [EVENT_WEBHOOK] = "webhook",
 	[EVENT_ESCALATE] = "escalate", [EVENT_RESTART] = "restart", [EVENT_DROPPED] = "dropped",
+};
+
+const char *const subject_type_names[] = {
+	[SUBJECT_SENDER] = "sender",   [SUBJECT_JOB] = "job",       [SUBJECT_PROBE] = "probe",
+	[SUBJECT_MONITOR] = "monitor", [SUBJECT_QUORUM] = "quorum", [SUBJECT_RECEIVER] = "receiver",
 };
 
 const struct event_field event_fields[] = {
@@ -65,7 +71,7 @@ const struct event_field event_fields[] = {
 	ENUM(condition, suppression_condition_names, SUPPRESSION_CONDITION_MAINTENANCE, false),
 	FIELD(incarnation, EVENT_FIELD_NUMBER),
 	FIELD(token, EVENT_FIELD_NUMBER),
-	HIDDEN(is_job, EVENT_FIELD_FLAG),
+	ENUM(type, subject_type_names, SUBJECT_RECEIVER, false),
 	HIDDEN(is_announced, EVENT_FIELD_FLAG),
 	ENUM(announced, peer_state_names, PEER_LEFT, true),
 	HIDDEN(announced_degraded, EVENT_FIELD_FLAG),

@@ -28,6 +28,23 @@ enum event_kind {
 	EVENT_DROPPED /* events were omitted from standard output; number is their count */
 } __attribute__((packed));
 
+/* What an event is about. Subjects of different types may have the same name. */
+enum subject_type {
+	SUBJECT_SENDER,
+	SUBJECT_JOB,
+	SUBJECT_PROBE,
+	SUBJECT_MONITOR, /* another monitor */
+	SUBJECT_QUORUM, /* named after a monitor; down while that monitor has no quorum */
+	SUBJECT_RECEIVER /* a destination of alerts; down while deliveries fail */
+} __attribute__((packed));
+
+enum {
+	SUBJECT_TYPES = SUBJECT_RECEIVER + 1
+};
+
+/* The name of each type in output. */
+extern const char *const subject_type_names[];
+
 struct event {
 	uint64_t time_ms; /* Unix time */
 	const char *name;
@@ -44,6 +61,7 @@ struct event {
 	enum suppression_condition condition;
 	uint64_t incarnation; /* identifies the process or job run; 0 if unknown */
 	uint64_t token; /* fencing token of the lock that the process ran under, or 0 */
+	enum subject_type type;
 	/* Not for output, but kept in the journal. */
 	enum peer_state announced; /* the state that was last announced */
 	uint64_t maintenance_until_ms; /* Unix time; 0 for none, UINT64_MAX for indefinite */
@@ -52,7 +70,6 @@ struct event {
 	struct event_cause reason; /* why the state began; later events may have another cause */
 	uint64_t incident; /* number of the event that began the failure, or 0 */
 	uint64_t interval_us; /* the sender's heartbeat interval */
-	bool is_job;
 	bool is_announced; /* this event triggers hooks and webhooks */
 	bool announced_degraded;
 	bool has_hidden_failure; /* see struct suppression */

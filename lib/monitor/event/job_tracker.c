@@ -66,7 +66,7 @@ static void report_change(const struct job_entry *e, uint64_t run, struct span o
 		.output = span_of(escaped, size),
 		.blame = e->job.cause == PEER_EXIT && e->job.status != 0 ? "process" : "-",
 		.incarnation = run, /* if runs overlap, this is not always the latest */
-		.is_job = true,
+		.type = SUBJECT_JOB,
 	};
 
 	subject_table_update(e->owner->subjects, &change);

@@ -22,9 +22,9 @@ struct subject_table {
 	size_t cap;
 };
 
-struct span subject_key(struct span name, bool is_job, char key[static KEY_BYTES])
+struct span subject_key(struct span name, enum subject_type type, char key[static KEY_BYTES])
 {
-	key[0] = is_job ? 'j' : 's';
+	key[0] = (char)('a' + type);
 	memcpy(key + 1, name.data, name.len);
 	return span_of(key, name.len + 1);
 }
@@ -34,13 +34,14 @@ static struct span key_of(const void *all, size_t index)
 	return span_str(((struct subject *const *)all)[index]->key);
 }
 
-struct subject *subject_table_find(const struct subject_table *s, struct span name, bool is_job)
+struct subject *subject_table_find(const struct subject_table *s, struct span name,
+				   enum subject_type type)
 {
 	char key[KEY_BYTES];
 	size_t index =
 		name.len > HEARTBEAT_NAME_BYTES
 			? KEY_TABLE_NONE
-			: key_table_find(&s->keys, key_of, s->all, subject_key(name, is_job, key));
+			: key_table_find(&s->keys, key_of, s->all, subject_key(name, type, key));
 
 	return index == KEY_TABLE_NONE ? NULL : s->all[index];
 }
@@ -48,7 +49,7 @@ struct subject *subject_table_find(const struct subject_table *s, struct span na
 static struct subject *add_subject(struct subject_table *s, const struct event *e)
 {
 	char text[KEY_BYTES];
-	struct span key = subject_key(span_str(e->name), e->is_job, text);
+	struct span key = subject_key(span_str(e->name), e->type, text);
 	size_t count = s->keys.count;
 	struct subject *subject;
 
@@ -189,7 +190,7 @@ static void carry_over(struct subject *s, struct event *e)
 
 void subject_table_update(struct subject_table *s, const struct event *change)
 {
-	struct subject *subject = subject_table_find(s, span_str(change->name), change->is_job);
+	struct subject *subject = subject_table_find(s, span_str(change->name), change->type);
 	struct event e = *change;
 
 	if (subject == NULL)
@@ -253,6 +254,21 @@ bool subject_set_degraded(struct subject *s, bool is_degraded)
 	return true;
 }
 
+bool subject_degrade(struct subject *s, struct event_cause cause, struct span output)
+{
+	struct event e = subject_last_event(s);
+
+	if (s->suppression.state != PEER_UP)
+		return false;
+	e.previous = s->state;
+	e.cause = cause;
+	e.number = 0;
+	e.output = output;
+	post_event(s, &e,
+		   suppression_degrade(&s->suppression, true, loop_now_ms(s->owner->config.loop)));
+	return true;
+}
+
 bool subject_acknowledge(struct subject *s)
 {
 	struct event last = subject_last_event(s);
@@ -266,12 +282,12 @@ bool subject_acknowledge(struct subject *s)
 	return true;
 }
 
-bool subject_forget(struct subject *s)
+void subject_retire(struct subject *s)
 {
 	struct event e = subject_last_event(s);
 
-	if (s->state != PEER_DOWN && s->state != PEER_LEFT)
-		return false;
+	if (s->state == PEER_UNKNOWN)
+		return;
 	e.previous = s->state;
 	e.state = PEER_UNKNOWN;
 	e.cause = e.reason = (struct event_cause){ .kind = CAUSE_FORGOTTEN };
@@ -280,6 +296,13 @@ bool subject_forget(struct subject *s)
 	s->state = PEER_UNKNOWN;
 	s->suppression = (struct suppression){ .half_life_ms = s->suppression.half_life_ms };
 	post_event(s, &e, SUPPRESSION_QUIET);
+}
+
+bool subject_forget(struct subject *s)
+{
+	if (s->state != PEER_DOWN && s->state != PEER_LEFT)
+		return false;
+	subject_retire(s);
 	return true;
 }
 
@@ -287,7 +310,7 @@ bool subject_forget(struct subject *s)
 
 void subject_table_restore(struct subject_table *s, const struct event *e)
 {
-	struct subject *subject = subject_table_find(s, span_str(e->name), e->is_job);
+	struct subject *subject = subject_table_find(s, span_str(e->name), e->type);
 	enum peer_state state = e->state;
 	struct suppression *o;
 

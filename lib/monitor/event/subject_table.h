@@ -34,9 +34,9 @@ static inline const char *subject_name(const struct subject *s)
 	return s->key + 1;
 }
 
-static inline bool subject_is_job(const struct subject *s)
+static inline enum subject_type subject_type(const struct subject *s)
 {
-	return s->key[0] == 'j';
+	return (enum subject_type)(s->key[0] - 'a');
 }
 
 struct subject_table_config {
@@ -65,16 +65,18 @@ void subject_table_restore(struct subject_table *s, const struct event *e);
 void subject_table_start(struct subject_table *s);
 
 /*
- * Build a lookup key in key and return it. name must not exceed HEARTBEAT_NAME_BYTES. A job and a
- * sender of one name get different keys.
+ * Build a lookup key in key and return it. name must not exceed HEARTBEAT_NAME_BYTES. Subjects of
+ * different types get different keys.
  */
-struct span subject_key(struct span name, bool is_job, char key[static HEARTBEAT_NAME_BYTES + 1]);
+struct span subject_key(struct span name, enum subject_type type,
+			char key[static HEARTBEAT_NAME_BYTES + 1]);
 
 /*
  * Return the subject, or NULL if it is unknown. A forgotten subject is returned too, in the state
  * PEER_UNKNOWN. Subjects are valid until the table is freed.
  */
-struct subject *subject_table_find(const struct subject_table *s, struct span name, bool is_job);
+struct subject *subject_table_find(const struct subject_table *s, struct span name,
+				   enum subject_type type);
 
 typedef void subject_fn(void *arg, struct subject *subject);
 
@@ -92,10 +94,19 @@ void subject_set_maintenance(struct subject *s, uint64_t for_ms);
 /* Set or clear the degraded condition. Return false, and do nothing, unless the subject is up. */
 bool subject_set_degraded(struct subject *s, bool is_degraded);
 
+/*
+ * Set the degraded condition, with a cause and an explanation for the event's output field. Return
+ * false, and do nothing, unless the subject is up.
+ */
+bool subject_degrade(struct subject *s, struct event_cause cause, struct span output);
+
 /* Acknowledge the current failure. Return false if the subject is not down. */
 bool subject_acknowledge(struct subject *s);
 
 /* Hide the subject until its next state change. Return false unless it is down or has left. */
 bool subject_forget(struct subject *s);
+
+/* Forget a subject in any state, because it is no longer monitored. */
+void subject_retire(struct subject *s);
 
 #endif

@@ -36,7 +36,7 @@ struct subject_totals {
 static void write_subject(void *arg, struct subject *s)
 {
 	struct subject_totals *totals = arg;
-	const struct metrics_label label = { subject_is_job(s) ? "job_name" : "sender",
+	const struct metrics_label label = { subject_type(s) == SUBJECT_JOB ? "job_name" : "sender",
 					     subject_name(s) };
 
 	totals->states[s->state]++;

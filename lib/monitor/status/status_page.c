@@ -99,7 +99,7 @@ static void add_bar(struct buf *out, const struct status_page *p, const struct e
 {
 	size_t count;
 	const struct timeline_change *c =
-		timeline_changes(p->timeline, span_str(e->name), e->is_job, &count);
+		timeline_changes(p->timeline, span_str(e->name), e->type, &count);
 	uint64_t start_ms = p->now_ms - TIMELINE_MS, up_ms = 0, known_ms = 0;
 
 	buf_add_str(out, "<svg class=bar viewBox='0 0 3600 10' preserveAspectRatio=none role=img>"

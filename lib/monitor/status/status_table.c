@@ -18,7 +18,7 @@ struct table_output {
 /* Return the current silence of a sender. If that is unknown, use the value in its last event. */
 static uint64_t silent_ms(const struct table_output *w, const struct event *e)
 {
-	const struct sender *s = w->table->monitor == NULL || e->is_job
+	const struct sender *s = w->table->monitor == NULL || e->type != SUBJECT_SENDER
 					 ? NULL
 					 : monitor_find(w->table->monitor, span_str(e->name));
 

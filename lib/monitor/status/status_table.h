@@ -5,7 +5,7 @@
 #define MONITOR_STATUS_STATUS_TABLE_H
 
 #include "monitor/event/subject_table.h"
-#include "monitor/receiver/monitor.h"
+#include "monitor/heartbeat/monitor.h"
 #include "os/out.h"
 
 struct status_table {

@@ -39,7 +39,7 @@ static struct timeline_row *find(const struct timeline *t, struct span key)
 static struct timeline_row *find_or_add_row(struct timeline *t, const struct event *e)
 {
 	char text[HEARTBEAT_NAME_BYTES + 1];
-	struct span key = subject_key(span_str(e->name), e->is_job, text);
+	struct span key = subject_key(span_str(e->name), e->type, text);
 	struct timeline_row *row = find(t, key);
 	size_t count = t->keys.count;
 
@@ -86,10 +86,10 @@ void timeline_add(struct timeline *t, const struct event *e)
 }
 
 const struct timeline_change *timeline_changes(const struct timeline *t, struct span name,
-					       bool is_job, size_t *count_out)
+					       enum subject_type type, size_t *count_out)
 {
 	char key[HEARTBEAT_NAME_BYTES + 1];
-	const struct timeline_row *row = find(t, subject_key(name, is_job, key));
+	const struct timeline_row *row = find(t, subject_key(name, type, key));
 
 	*count_out = row == NULL ? 0 : row->count;
 	return row == NULL ? NULL : row->all;

@@ -34,6 +34,6 @@ void timeline_add(struct timeline *t, const struct event *e);
  * hour old. The array is valid until the next timeline_add.
  */
 const struct timeline_change *timeline_changes(const struct timeline *t, struct span name,
-					       bool is_job, size_t *count_out);
+					       enum subject_type type, size_t *count_out);
 
 #endif

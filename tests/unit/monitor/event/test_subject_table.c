@@ -42,7 +42,7 @@ static struct subject *change(struct world *w, enum peer_state state, enum peer_
 					      .state = state,
 					      .cause = event_cause_from_peer(cause, 0) });
 	event_queue_flush(w->events);
-	return subject_table_find(w->subjects, SPAN_LITERAL("a"), false);
+	return subject_table_find(w->subjects, SPAN_LITERAL("a"), SUBJECT_SENDER);
 }
 
 static void test_subject_table__a_false_suspicion_has_no_lasting_effect(void **state)

@@ -6,7 +6,7 @@
  * two epoll sets, one for senders and one for the rest, because a loop watcher for each connection
  * would double the memory used per sender.
  */
-#include "monitor/receiver/tcp_listener.h"
+#include "monitor/heartbeat/tcp_listener.h"
 
 #include <errno.h>
 #include <sys/epoll.h>

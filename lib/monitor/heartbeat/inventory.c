@@ -1,7 +1,7 @@
 /*
  * All strings point into one copy of the file, in which each word is terminated with a NUL.
  */
-#include "monitor/receiver/inventory.h"
+#include "monitor/heartbeat/inventory.h"
 
 #include <errno.h>
 

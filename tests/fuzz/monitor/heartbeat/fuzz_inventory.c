@@ -2,7 +2,7 @@
  * Fuzzes the parser for the inventory of expected senders. Every accepted sender must be found by
  * its name, and must have a valid zone index exactly if it has a zone.
  */
-#include "monitor/receiver/inventory.h"
+#include "monitor/heartbeat/inventory.h"
 
 #include "fuzz/fuzz.h"
 

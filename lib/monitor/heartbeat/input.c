@@ -1,33 +1,33 @@
 /*
  * Each component is created before the components that use it, and stopped after them.
  */
-#include "monitor/receiver/receiver.h"
+#include "monitor/heartbeat/input.h"
 
 #include <errno.h>
 
 #include "base/mem.h"
 #include "monitor/key_files.h"
-#include "monitor/receiver/diagnosis.h"
-#include "monitor/receiver/tcp_listener.h"
-#include "monitor/receiver/udp_listener.h"
+#include "monitor/heartbeat/diagnosis.h"
+#include "monitor/heartbeat/tcp_listener.h"
+#include "monitor/heartbeat/udp_listener.h"
 
 #include "base/banned.h"
 
 /* The contents of the files that a configuration names. */
-struct receiver_files {
+struct input_files {
 	struct keyring keys;
 	struct inventory *inventory; /* may be NULL */
 	/* For each inventory entry, when it must have appeared; UINT64_MAX once that has passed. */
 	uint64_t *due_ms;
 };
 
-struct receiver {
+struct input {
 	struct loop *loop;
 	const char *listen;
 	bool may_face_network; /* at start-up: there is a key, or --insecure */
-	struct receiver_outputs outputs;
+	struct input_outputs outputs;
 	char name[HEARTBEAT_NAME_BYTES + 1];
-	struct receiver_files files;
+	struct input_files files;
 	struct monitor *monitor;
 	struct observers *observers; /* may be NULL */
 	struct diagnosis *diagnosis;
@@ -44,7 +44,7 @@ enum {
 
 /* --- Validation. */
 
-static bool may_face_network(const struct receiver_config *c)
+static bool may_face_network(const struct input_config *c)
 {
 	return c->key_file != NULL || c->is_insecure;
 }
@@ -70,7 +70,7 @@ static int resolve_listen(const char *listen, bool is_network_allowed, struct ad
 	return error < 0 ? err_wrap(err, error, "--listen %s", listen) : 0;
 }
 
-static int check_quorum(const struct receiver_config *c, struct err *err)
+static int check_quorum(const struct input_config *c, struct err *err)
 {
 	int count = c->observers == NULL ? 0 : observers_check_list(c->observers, err);
 
@@ -84,7 +84,7 @@ static int check_quorum(const struct receiver_config *c, struct err *err)
 	return 0;
 }
 
-static void release_files(struct receiver_files *files)
+static void release_files(struct input_files *files)
 {
 	keyring_release(&files->keys);
 	inventory_free(files->inventory);
@@ -92,12 +92,12 @@ static void release_files(struct receiver_files *files)
 }
 
 /* Validate the reloadable settings, and read their files. The caller always releases *out. */
-static int read_files(struct receiver_files *out, const struct receiver_config *c, struct err *err)
+static int read_files(struct input_files *out, const struct input_config *c, struct err *err)
 {
 	struct hmac *master_key = NULL, *old_master_key = NULL;
 	int error = check_quorum(c, err);
 
-	*out = (struct receiver_files){ .inventory = NULL };
+	*out = (struct input_files){ .inventory = NULL };
 	if (error == 0 && c->old_key_file != NULL && c->key_file == NULL)
 		error = err_set(err, -EINVAL, "--old-key-file requires --key-file");
 	if (error == 0 && c->key_file != NULL)
@@ -110,11 +110,11 @@ static int read_files(struct receiver_files *out, const struct receiver_config *
 	return error;
 }
 
-int receiver_check(const struct receiver_config *config, struct err *err)
+int input_check(const struct input_config *config, struct err *err)
 {
 	char name[HEARTBEAT_NAME_BYTES + 1];
 	struct address_list list = { .count = 0 };
-	struct receiver_files files;
+	struct input_files files;
 	int error = read_files(&files, config, err);
 
 	release_files(&files);
@@ -130,7 +130,7 @@ int receiver_check(const struct receiver_config *config, struct err *err)
 /* Declare the listed senders that never appeared down. Monitors in the inventory are exempt. */
 static void mark_missing_senders(void *arg)
 {
-	struct receiver *r = arg;
+	struct input *r = arg;
 	uint64_t next_ms = UINT64_MAX;
 
 	for (size_t i = 0; i < inventory_count(r->files.inventory); i++) {
@@ -149,7 +149,7 @@ static void mark_missing_senders(void *arg)
 }
 
 /* Fill in files->due_ms. A sender that is also in `old` keeps its deadline. */
-static void set_deadlines(struct receiver_files *files, const struct receiver_files *old,
+static void set_deadlines(struct input_files *files, const struct input_files *old,
 			  uint64_t new_due_ms)
 {
 	size_t count = inventory_count(files->inventory);
@@ -167,14 +167,14 @@ static void set_deadlines(struct receiver_files *files, const struct receiver_fi
 	}
 }
 
-static uint64_t first_due_ms(const struct receiver *r, const struct receiver_config *c)
+static uint64_t first_due_ms(const struct input *r, const struct input_config *c)
 {
 	return loop_now_ms(r->loop) + FIRST_MS + FIRST_WAITS * c->detect_ms;
 }
 
 /* --- Lifecycle. */
 
-int receiver_listen(struct receiver *r, struct err *err)
+int input_listen(struct input *r, struct err *err)
 {
 	struct address_list list = { .count = 0 };
 	int error = resolve_listen(r->listen, r->may_face_network, &list, err);
@@ -187,7 +187,7 @@ int receiver_listen(struct receiver *r, struct err *err)
 	return error < 0 ? err_wrap(err, error, "--listen %s", r->listen) : 0;
 }
 
-static void open_monitor(struct receiver *r, const struct receiver_config *c, struct loop *loop)
+static void open_monitor(struct input *r, const struct input_config *c, struct loop *loop)
 {
 	struct monitor_config config = { .loop = loop,
 					 .name = r->name,
@@ -202,7 +202,7 @@ static void open_monitor(struct receiver *r, const struct receiver_config *c, st
 	r->monitor = monitor_new(&config);
 }
 
-static int open_diagnosis(struct receiver *r, const struct receiver_config *c, struct loop *loop,
+static int open_diagnosis(struct input *r, const struct input_config *c, struct loop *loop,
 			  struct err *err)
 {
 	struct observers_config others = { .loop = loop,
@@ -227,16 +227,16 @@ static int open_diagnosis(struct receiver *r, const struct receiver_config *c, s
 
 static void acknowledge_reports(void *arg)
 {
-	struct receiver *r = arg;
+	struct input *r = arg;
 
 	if (r->tcp != NULL)
 		tcp_listener_acknowledge(r->tcp);
 }
 
-int receiver_open(struct receiver **out, const struct receiver_config *config,
-		  const struct receiver_outputs *outputs, struct loop *loop, struct err *err)
+int input_open(struct input **out, const struct input_config *config,
+	       const struct input_outputs *outputs, struct loop *loop, struct err *err)
 {
-	struct receiver *r = mem_zalloc(1, sizeof(*r));
+	struct input *r = mem_zalloc(1, sizeof(*r));
 	int error;
 
 	r->loop = loop;
@@ -254,7 +254,7 @@ int receiver_open(struct receiver **out, const struct receiver_config *config,
 		r->udp = udp_listener_new(loop, r->monitor, r->observers);
 		r->tcp = tcp_listener_new(loop, r->monitor, outputs->jobs);
 		r->missing_timer = loop_timer_new(loop, mark_missing_senders, r);
-		set_deadlines(&r->files, &(struct receiver_files){ .inventory = NULL },
+		set_deadlines(&r->files, &(struct input_files){ .inventory = NULL },
 			      first_due_ms(r, config));
 		mark_missing_senders(r); /* only sets the timer */
 		monitor_restore(r->monitor);
@@ -263,15 +263,15 @@ int receiver_open(struct receiver **out, const struct receiver_config *config,
 								.arg = r });
 	}
 	if (error < 0)
-		receiver_free(r);
+		input_free(r);
 	else
 		*out = r;
 	return error;
 }
 
-int receiver_reload(struct receiver *r, const struct receiver_config *config, struct err *err)
+int input_reload(struct input *r, const struct input_config *config, struct err *err)
 {
-	struct receiver_files files;
+	struct input_files files;
 	int error = read_files(&files, config, err);
 
 	if (error == 0 && !may_face_network(config) && check_loopback(&r->bound, err) < 0)
@@ -294,7 +294,7 @@ int receiver_reload(struct receiver *r, const struct receiver_config *config, st
 	return 0;
 }
 
-void receiver_write_metrics(const struct receiver *r, struct metrics_writer *w)
+void input_write_metrics(const struct input *r, struct metrics_writer *w)
 {
 	static const char *const reasons[MONITOR_REJECTIONS] = { "malformed", "unauthenticated",
 								 "limit" };
@@ -313,7 +313,7 @@ void receiver_write_metrics(const struct receiver *r, struct metrics_writer *w)
 			       stats->rejected[i]);
 }
 
-void receiver_stop(struct receiver *r)
+void input_stop(struct input *r)
 {
 	if (r == NULL)
 		return;
@@ -328,23 +328,23 @@ void receiver_stop(struct receiver *r)
 	r->monitor = NULL;
 }
 
-void receiver_free(struct receiver *r)
+void input_free(struct input *r)
 {
 	if (r == NULL)
 		return;
-	receiver_stop(r);
+	input_stop(r);
 	diagnosis_free(r->diagnosis);
 	observers_free(r->observers);
 	release_files(&r->files);
 	mem_free(r);
 }
 
-const struct monitor *receiver_monitor(const struct receiver *r)
+const struct monitor *input_monitor(const struct input *r)
 {
 	return r == NULL ? NULL : r->monitor;
 }
 
-const struct address *receiver_address(const struct receiver *r)
+const struct address *input_address(const struct input *r)
 {
 	return &r->bound.all[0];
 }

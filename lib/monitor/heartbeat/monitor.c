@@ -5,7 +5,7 @@
  * so an old pong becomes invalid when the state changes. An attacker who replays datagrams can
  * neither exhaust memory nor invalidate a pending ping.
  */
-#include "monitor/receiver/monitor.h"
+#include "monitor/heartbeat/monitor.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -16,7 +16,7 @@
 #include "base/num.h"
 #include "codec/wire.h"
 #include "collections/key_table.h"
-#include "monitor/receiver/port_probe.h"
+#include "monitor/heartbeat/port_probe.h"
 #include "net/socket.h"
 #include "net/udp.h"
 #include "os/clock.h"
@@ -529,8 +529,9 @@ static void restore_sender(void *arg, struct subject *subject)
 	struct monitor *mon = arg;
 	struct event last = subject_last_event(subject);
 	struct span name = span_str(last.name);
-	struct sender *s =
-		last.is_job || monitor_find(mon, name) != NULL ? NULL : add_sender(mon, name);
+	struct sender *s = last.type != SUBJECT_SENDER || monitor_find(mon, name) != NULL
+				   ? NULL
+				   : add_sender(mon, name);
 
 	if (s == NULL)
 		return;

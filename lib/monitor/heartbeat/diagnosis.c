@@ -2,7 +2,7 @@
  * One pass over all senders counts the silent hosts, and its result is reused for COUNT_MS. Hosts
  * are counted in a bitmap indexed by a hash of the address, so colliding hosts count as one.
  */
-#include "monitor/receiver/diagnosis.h"
+#include "monitor/heartbeat/diagnosis.h"
 
 #include <errno.h>
 

@@ -4,8 +4,8 @@
  * Frames arrive as datagrams (udp_listener.h) and over connections (tcp_listener.h). State changes
  * are posted through the subject table.
  */
-#ifndef MONITOR_RECEIVER_MONITOR_H
-#define MONITOR_RECEIVER_MONITOR_H
+#ifndef MONITOR_HEARTBEAT_MONITOR_H
+#define MONITOR_HEARTBEAT_MONITOR_H
 
 #include "codec/protocol/heartbeat.h"
 #include "collections/timer_heap.h"
@@ -15,7 +15,7 @@
 #include "daemon/audit.h"
 #include "monitor/event/subject_table.h"
 #include "monitor/keyring.h"
-#include "monitor/receiver/inventory.h"
+#include "monitor/heartbeat/inventory.h"
 #include "monitor/heartbeat_stream.h"
 #include "net/address.h"
 #include "net/loop.h"

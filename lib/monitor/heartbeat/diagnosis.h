@@ -2,11 +2,11 @@
  * Gathers evidence about a silent sender from this monitor, other observers and the canary, and
  * passes it to core/detect/locate for a verdict.
  */
-#ifndef MONITOR_RECEIVER_DIAGNOSIS_H
-#define MONITOR_RECEIVER_DIAGNOSIS_H
+#ifndef MONITOR_HEARTBEAT_DIAGNOSIS_H
+#define MONITOR_HEARTBEAT_DIAGNOSIS_H
 
-#include "monitor/receiver/inventory.h"
-#include "monitor/receiver/observers.h"
+#include "monitor/heartbeat/inventory.h"
+#include "monitor/heartbeat/observers.h"
 #include "net/tls/tls_options.h"
 
 struct diagnosis;

@@ -1,11 +1,11 @@
 /*
  * Receives the UDP datagrams of senders and observers.
  */
-#ifndef MONITOR_RECEIVER_UDP_LISTENER_H
-#define MONITOR_RECEIVER_UDP_LISTENER_H
+#ifndef MONITOR_HEARTBEAT_UDP_LISTENER_H
+#define MONITOR_HEARTBEAT_UDP_LISTENER_H
 
-#include "monitor/receiver/monitor.h"
-#include "monitor/receiver/observers.h"
+#include "monitor/heartbeat/monitor.h"
+#include "monitor/heartbeat/observers.h"
 
 struct udp_listener;
 

@@ -1,7 +1,7 @@
 /*
  * Tests of the inventory file, which lists the expected senders.
  */
-#include "monitor/receiver/inventory.h"
+#include "monitor/heartbeat/inventory.h"
 
 #include <errno.h>
 

@@ -7,8 +7,8 @@
  * Each line is one entry of whitespace-separated words, and a word that begins with # starts a
  * comment; see hbmon-peers(5).
  */
-#ifndef MONITOR_RECEIVER_INVENTORY_H
-#define MONITOR_RECEIVER_INVENTORY_H
+#ifndef MONITOR_HEARTBEAT_INVENTORY_H
+#define MONITOR_HEARTBEAT_INVENTORY_H
 
 #include <stddef.h>
 

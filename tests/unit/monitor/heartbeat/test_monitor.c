@@ -5,8 +5,8 @@
 #include <poll.h>
 #include <sys/socket.h>
 
-#include "monitor/receiver/monitor.h"
-#include "monitor/receiver/udp_listener.h"
+#include "monitor/heartbeat/monitor.h"
+#include "monitor/heartbeat/udp_listener.h"
 #include "net/udp.h"
 #include "os/clock.h"
 #include "os/fd.h"

@@ -2,8 +2,8 @@
  * Tests whether a remote UDP port is closed. The remote kernel rejects datagrams to a closed port
  * with an ICMP error, which is stronger evidence than silence that the process has died.
  */
-#ifndef MONITOR_RECEIVER_PORT_PROBE_H
-#define MONITOR_RECEIVER_PORT_PROBE_H
+#ifndef MONITOR_HEARTBEAT_PORT_PROBE_H
+#define MONITOR_HEARTBEAT_PORT_PROBE_H
 
 #include "base/span.h"
 #include "net/address.h"

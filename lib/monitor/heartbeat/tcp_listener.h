@@ -5,11 +5,11 @@
  * and an orderly close suggests that the process has died; a reset does not. A job uses its
  * connection to deliver reports.
  */
-#ifndef MONITOR_RECEIVER_TCP_LISTENER_H
-#define MONITOR_RECEIVER_TCP_LISTENER_H
+#ifndef MONITOR_HEARTBEAT_TCP_LISTENER_H
+#define MONITOR_HEARTBEAT_TCP_LISTENER_H
 
 #include "monitor/event/job_tracker.h"
-#include "monitor/receiver/monitor.h"
+#include "monitor/heartbeat/monitor.h"
 
 struct tcp_listener;
 

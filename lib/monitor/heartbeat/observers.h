@@ -10,11 +10,11 @@
  *
  * Every function accepts NULL for o, meaning that there are no observers.
  */
-#ifndef MONITOR_RECEIVER_OBSERVERS_H
-#define MONITOR_RECEIVER_OBSERVERS_H
+#ifndef MONITOR_HEARTBEAT_OBSERVERS_H
+#define MONITOR_HEARTBEAT_OBSERVERS_H
 
 #include "monitor/keyring.h"
-#include "monitor/receiver/monitor.h"
+#include "monitor/heartbeat/monitor.h"
 
 struct observers;
 

@@ -2,7 +2,7 @@
  * Fuzzes a monitor that has no key. The input is a sequence of datagrams, each preceded by a 2-byte
  * size. The monitor's timers fire after each. It must not crash or report an invalid sender name.
  */
-#include "monitor/receiver/udp_listener.h"
+#include "monitor/heartbeat/udp_listener.h"
 
 #include <string.h>
 

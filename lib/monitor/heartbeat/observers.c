@@ -5,7 +5,7 @@
  * answered only once, and the answer is no longer than the question, so replays cannot amplify
  * traffic. While no sender is suspect, only periodic greetings are sent.
  */
-#include "monitor/receiver/observers.h"
+#include "monitor/heartbeat/observers.h"
 
 #include <errno.h>
 #include <sys/random.h>

@@ -2,7 +2,7 @@
  * Only a connected UDP socket receives the ICMP error. For a local port, the error is pending as
  * soon as the send returns.
  */
-#include "monitor/receiver/port_probe.h"
+#include "monitor/heartbeat/port_probe.h"
 
 #include <errno.h>
 

@@ -3,7 +3,7 @@
  * monitor is stalled. The socket is drained before timers run, and kernel timestamps keep queued
  * heartbeats from appearing late.
  */
-#include "monitor/receiver/udp_listener.h"
+#include "monitor/heartbeat/udp_listener.h"
 
 #include <errno.h>
 #include <inttypes.h>
