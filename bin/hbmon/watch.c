@@ -12,9 +12,11 @@
 #include "daemon/listen_check.h"
 #include "daemon/metrics_server.h"
 #include "daemon/run.h"
+#include "monitor/cluster/shared_state.h"
 #include "monitor/control.h"
 #include "monitor/journal/journal.h"
 #include "monitor/heartbeat/input.h"
+#include "monitor/key_files.h"
 #include "monitor/status/event_output.h"
 #include "monitor/status/monitor_metrics.h"
 #include "monitor/status/operator_request.h"
@@ -47,6 +49,7 @@ struct watch_context {
 	struct daemon_log log;
 	struct audit *audit;
 	struct watch_tls tls;
+	struct shared_state *shared;
 	/* Inputs. */
 	struct input *input; /* NULL until open_inputs */
 	struct job_tracker *jobs;
@@ -310,11 +313,19 @@ static int check_state(const char *directory, struct err *err)
 	return r < 0 ? err_wrap(err, r, "--state %s", directory) : 0;
 }
 
-static int open_state(struct journal *journal, const char *directory, struct err *err)
+/* The shared state comes first, because the other parts restore themselves from it. */
+static int open_shared(struct watch_context *w, struct err *err)
 {
-	int r = check_state(directory, err);
+	const struct watch_config *c = w->config;
+	char name[HEARTBEAT_NAME_BYTES + 1];
+	struct shared_state_config shared = { .loop = w->loop,
+					      .name = name,
+					      .directory = c->state };
+	int r = key_files_find_name(c->input.name, name, err);
 
-	return r < 0 ? r : journal_open(journal, directory, err);
+	if (r == 0 && c->state != NULL)
+		r = check_state(c->state, err);
+	return r < 0 ? r : shared_state_open(&w->shared, &shared, err);
 }
 
 /* Create the subscribers that need earlier events, then replay the journal to them. */
@@ -341,7 +352,7 @@ static int open_journal(struct watch_context *w, struct err *err)
 							.audit = w->audit });
 	if (w->status_server != NULL)
 		status_server_set_tls(w->status_server, w->tls.server, c->allows_plaintext != 0);
-	return c->state == NULL ? 0 : open_state(w->journal, c->state, err);
+	return c->state == NULL ? 0 : journal_open(w->journal, c->state, err);
 }
 
 static int open_inputs(struct watch_context *w, struct err *err)
@@ -405,6 +416,7 @@ static void close_monitor(struct watch_context *w)
 		_exit((int)w->code); /* a thread is blocked on the disk, a pipe or a name server */
 	}
 	journal_free(w->journal);
+	shared_state_free(w->shared);
 	event_output_free(w->output);
 	loop_timer_free(w->timer);
 	input_free(w->input);
@@ -420,6 +432,11 @@ static enum exit_code watch(struct daemon_settings *settings, const struct watch
 	int r;
 
 	daemon_log_open(&w.log, (enum daemon_log_format)c->daemon.log_format);
+	r = open_shared(&w, &err);
+	if (r < 0) {
+		loop_free(w.loop);
+		return daemon_fail(daemon_settings_locate(settings, r, &err), &err);
+	}
 	w.audit = audit_new(&w.log, w.loop);
 	open_outputs(&w, output_fd);
 	r = watch_tls_open(&w.tls, c, &err);

@@ -1,0 +1,124 @@
+/*
+ * The state that several monitors share.
+ *
+ * Each monitor is the only writer of its own table of entries, and holds a replica of every other
+ * monitor's table. Entries are relayed around broken links and outlive their writer. Readers merge
+ * the entries of a key themselves. With --state, all tables are durable. A monitor that has lost
+ * its disk gets its old entries back from the others.
+ *
+ * Without --observers there is only the own table, so users of this module have one code path.
+ *
+ *	position = shared_state_put(s, SHARED_JOB, key, value, expires_ms);
+ *	count = shared_state_get(s, SHARED_JOB, key, entries);
+ */
+#ifndef MONITOR_CLUSTER_SHARED_STATE_H
+#define MONITOR_CLUSTER_SHARED_STATE_H
+
+#include <stdint.h>
+
+#include "base/err.h"
+#include "base/span.h"
+#include "net/loop.h"
+
+struct shared_state;
+
+/* Each topic has its own keys and its own subscribers. The numbers are stored and sent. */
+enum shared_topic {
+	SHARED_OPERATOR,
+	SHARED_JOB,
+	SHARED_PROBE,
+	SHARED_INCIDENT,
+	SHARED_DELIVERY,
+	SHARED_TOPICS
+};
+
+enum {
+	SHARED_MONITORS_MAX = 16,
+	SHARED_KEY_BYTES = 200,
+	SHARED_VALUE_BYTES = 4096,
+	SHARED_SUBSCRIBERS_MAX = 16 /* of all topics together */
+};
+
+struct shared_entry {
+	const char *monitor; /* the writer's name */
+	bool is_own;
+	/* The writer is this monitor, or is heard (directly or relayed) and has been caught up with. */
+	bool is_live;
+	struct span key, value; /* valid until control returns to the loop, or the next put */
+};
+
+typedef void shared_entry_fn(void *arg, const struct shared_entry *e);
+
+/* Every callback is optional, may call shared_state_put, and is never called from within it. */
+struct shared_subscriber {
+	/*
+	 * An entry of the topic has arrived from another monitor. It is this monitor's own entry if
+	 * the monitor had lost it in a restart.
+	 */
+	shared_entry_fn *on_entry;
+	loop_fn *on_view; /* shared_state_view, or the set of live monitors, has changed */
+	loop_fn *on_durable; /* more puts are durable */
+	void *arg;
+};
+
+struct shared_view {
+	uint32_t count; /* configured monitors, including this one */
+	uint32_t quorum; /* --quorum, or a majority */
+	uint32_t live; /* including this one */
+	uint32_t rank; /* number of live monitors whose name sorts before this one's */
+	/*
+	 * False after a start or a stall, until the tables of all reachable monitors have arrived
+	 * or a few detection times have passed. Draw no conclusion from a missing entry before then.
+	 */
+	bool is_settled;
+};
+
+struct shared_state_config {
+	struct loop *loop;
+	const char *name; /* of this monitor; copied */
+	const char *directory; /* --state, or NULL; the string must outlive the state */
+};
+
+/* Create the state, and restore the tables from the directory. Return 0 or a negative errno. */
+int shared_state_open(struct shared_state **out, const struct shared_state_config *config,
+		      struct err *err) __attribute__((warn_unused_result));
+
+/* Free the state, which may be NULL. The loop must have no background work. */
+void shared_state_free(struct shared_state *s);
+
+/*
+ * Replace this monitor's entry for the key, and send it to the others at once. The entry is dropped
+ * everywhere at expires_ms (Unix time), so a time in the past deletes it. key and value must not
+ * exceed SHARED_KEY_BYTES and SHARED_VALUE_BYTES. Return a position for shared_state_is_durable.
+ */
+uint64_t shared_state_put(struct shared_state *s, enum shared_topic topic, struct span key,
+			  struct span value, uint64_t expires_ms);
+
+/* Return whether the put at this position would survive a crash. Always true without --state. */
+bool shared_state_is_durable(const struct shared_state *s, uint64_t position);
+
+/* Store each monitor's entry for the key in out, and return their number. */
+size_t shared_state_get(const struct shared_state *s, enum shared_topic topic, struct span key,
+			struct shared_entry out[static SHARED_MONITORS_MAX]);
+
+/*
+ * Call each for every entry of the topic, ordered by key. The callback may call shared_state_put,
+ * and may then see the new entry too.
+ */
+void shared_state_each(const struct shared_state *s, enum shared_topic topic, shared_entry_fn *each,
+		       void *arg);
+
+/*
+ * Add a subscriber. The struct is copied, and its arg must stay valid while the loop runs. Entries
+ * restored from disk are not announced: read them with shared_state_each.
+ */
+void shared_state_subscribe(struct shared_state *s, enum shared_topic topic,
+			    const struct shared_subscriber *subscriber);
+
+/* Return what this monitor currently knows about the others. */
+struct shared_view shared_state_view(const struct shared_state *s);
+
+/* Return the name of this monitor. */
+const char *shared_state_name(const struct shared_state *s);
+
+#endif
