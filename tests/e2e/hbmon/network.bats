@@ -11,6 +11,10 @@ setup()
 {
 	setup_directory
 	pids=()
+	# Written only once: a process that finds host.conf empty sees one address per name.
+	touch hosts
+	echo 'hosts: files' >nsswitch.conf
+	echo 'multi on' >host.conf
 }
 
 teardown()
@@ -23,9 +27,6 @@ teardown()
 # exec_with_names HOST COMMAND...: like exec_on, but names are resolved from the file "hosts" alone.
 exec_with_names()
 {
-	touch hosts
-	echo 'hosts: files' >nsswitch.conf
-	echo 'multi on' >host.conf
 	# shellcheck disable=SC2016 # expanded by the inner shell
 	RESOLV_HOST_CONF=$PWD/host.conf exec_on "$1" unshare -m sh -c \
 		'mount --bind hosts /etc/hosts && mount --bind nsswitch.conf /etc/nsswitch.conf &&
