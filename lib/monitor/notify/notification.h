@@ -1,0 +1,29 @@
+/*
+ * A notification is one message to a receiver, about one or more incidents.
+ */
+#ifndef MONITOR_NOTIFY_NOTIFICATION_H
+#define MONITOR_NOTIFY_NOTIFICATION_H
+
+#include <stdbool.h>
+#include <stddef.h>
+
+struct incident;
+
+enum {
+	NOTIFICATION_ID_BYTES = 17 /* equal to INCIDENT_ID_BYTES */
+};
+
+/* Its incidents are either all firing or all resolved. */
+struct notification {
+	const char *monitor; /* name of the sending monitor */
+	bool is_resolved;
+	bool is_test;
+	/* If not NULL, this zone has failed as a whole, and the message is one alert about it. */
+	const char *zone;
+	/* The incident's ID, or an ID that stands for the zone's failure or for the batch. */
+	char id[NOTIFICATION_ID_BYTES];
+	const struct incident *incidents;
+	size_t incident_count; /* at least 1 */
+};
+
+#endif
