@@ -225,7 +225,7 @@ static void warn_if_unprotected(const struct watch_config *c, bool had_tls)
 static int reload(void *arg, const void *values, struct err *err)
 {
 	struct watch_context *w = arg;
-	const struct watch_config c = watch_config_complete(values);
+	const struct watch_config c = watch_config_complete(w->settings, values);
 	struct watch_tls tls;
 	int r;
 
@@ -242,6 +242,7 @@ static int reload(void *arg, const void *values, struct err *err)
 	}
 	warn_if_unprotected(&c, w->tls.server != NULL);
 	adopt_tls(w, tls, c.allows_plaintext != 0);
+	subject_table_set_sections(w->subjects, c.sections);
 	subject_table_set_times(w->subjects, c.half_life_ms, c.repeat_ms);
 	dispatch_adopt(w->dispatch, &c.dispatch);
 	return 0;
@@ -295,6 +296,7 @@ static void open_outputs(struct watch_context *w, int fd)
 								  .events = w->events,
 								  .half_life_ms = c->half_life_ms,
 								  .repeat_ms = c->repeat_ms });
+	subject_table_set_sections(w->subjects, c->sections);
 	w->output = event_output_new(&output);
 	event_queue_subscribe(w->events, count_event, &w->metrics);
 	w->jobs = job_tracker_new(w->loop, w->subjects);
@@ -504,6 +506,7 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 	const struct daemon_settings_spec spec = {
 		.tool = "hbmon",
 		.verb = &watch_verb,
+		.section_types = watch_section_types,
 		.size = sizeof(config),
 		.operands = operands,
 		.options = &((const struct watch_config *)given)->daemon
@@ -516,7 +519,7 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 
 	if (r < 0)
 		return daemon_fail(r, &err);
-	c = watch_config_complete(daemon_settings_values(settings));
+	c = watch_config_complete(settings, daemon_settings_values(settings));
 	code = c.daemon.is_check ? check(settings, &c) : watch(settings, &c, out->fd);
 	daemon_settings_free(settings);
 	return code;

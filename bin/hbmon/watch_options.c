@@ -128,12 +128,18 @@ const struct opt watch_options[] = {
 	DAEMON_OPTIONS(offsetof(struct watch_config, daemon)),
 	{ .name = NULL },
 };
+
+const struct config_section_type *const watch_section_types[] = {
+	NULL,
+};
 /* clang-format on */
 
-struct watch_config watch_config_complete(const struct watch_config *c)
+struct watch_config watch_config_complete(const struct daemon_settings *settings,
+					  const struct watch_config *c)
 {
 	struct watch_config complete = *c;
 
+	complete.sections = daemon_settings_sections(settings, c);
 	complete.tls = tls_options_with_environment(c->tls);
 	complete.tls.is_server_cert = c->http != NULL;
 	if (!c->is_webhook_public)

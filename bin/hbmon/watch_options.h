@@ -5,6 +5,7 @@
 #define HBMON_WATCH_OPTIONS_H
 
 #include "cli/opt.h"
+#include "daemon/config_file.h"
 #include "daemon/options.h"
 #include "monitor/action/dispatch.h"
 #include "monitor/heartbeat/input.h"
@@ -23,15 +24,20 @@ struct watch_config {
 	int allows_plaintext;
 	int is_webhook_public, is_canary_public; /* the client ignores tls */
 	int is_json;
+	const struct config_sections *sections; /* set by watch_config_complete */
 };
 
 extern const struct opt watch_options[];
 
+/* The types of named sections in hbmon.conf, terminated by NULL. */
+extern const struct config_section_type *const watch_section_types[];
+
 /*
- * Return a copy of c whose TLS options are completed from the environment, and are passed on to the
- * webhook and the canary. Its strings are borrowed.
+ * Return a copy of c, which belongs to settings, with its sections. The TLS options are completed
+ * from the environment, and are passed on to the webhook and the canary. Its strings are borrowed.
  */
-struct watch_config watch_config_complete(const struct watch_config *c);
+struct watch_config watch_config_complete(const struct daemon_settings *settings,
+					  const struct watch_config *c);
 
 struct watch_tls {
 	struct tls_credentials *server; /* for --http; NULL: plain text */

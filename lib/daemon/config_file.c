@@ -24,6 +24,7 @@ struct daemon_settings {
 	bool is_optional;
 	struct config_merge initial;
 	struct config_merge reloaded; /* values is NULL until a reload succeeds */
+	const struct config_merge *pending; /* while a reload is being applied */
 	struct config_contents contents; /* as of the start or the last successful reload */
 	bool has_failed; /* the last reload */
 	bool needs_restart;
@@ -61,16 +62,16 @@ static int read_settings(const struct daemon_settings *s, struct config_merge *m
 {
 	struct config_sources sources;
 	int r = config_sources_read(&sources, s->path, s->is_optional, err);
+	const struct config_merge_input input = { .verb = s->spec.verb,
+						  .siblings = s->spec.siblings,
+						  .section_types = s->spec.section_types,
+						  .size = s->spec.size,
+						  .given = s->spec.operands.given,
+						  .sources = sources.items,
+						  .source_count = sources.count };
 
 	if (r == 0)
-		r = config_merge_run(merge,
-				     &(struct config_merge_input){ .verb = s->spec.verb,
-								   .siblings = s->spec.siblings,
-								   .size = s->spec.size,
-								   .given = s->spec.operands.given,
-								   .sources = sources.items,
-								   .source_count = sources.count },
-				     err);
+		r = config_merge_run(merge, &input, err);
 	*found_out = (struct found){ sources.has_main_file, sources.count > 0 };
 	config_sources_release(&sources);
 	return r;
@@ -107,6 +108,17 @@ int daemon_settings_load(struct daemon_settings **out, const struct daemon_setti
 const void *daemon_settings_values(const struct daemon_settings *s)
 {
 	return s->reloaded.values != NULL ? s->reloaded.values : s->initial.values;
+}
+
+const struct config_sections *daemon_settings_sections(const struct daemon_settings *s,
+						       const void *values)
+{
+	if (s->pending != NULL && values == s->pending->values)
+		return s->pending->sections;
+	if (values == s->initial.values)
+		return s->initial.sections;
+	assert(values == s->reloaded.values);
+	return s->reloaded.sections;
 }
 
 int daemon_settings_locate(const struct daemon_settings *s, int error, struct err *err)
@@ -152,14 +164,16 @@ static int check_deferred(const struct daemon_settings *s, const struct reload *
 	return 0;
 }
 
-/* Return the names in a set, separated by commas. The caller frees the result. */
-static char *list_names(const struct opt_verb *verb, const struct opt_set *set)
+/* Return the names in a set and last, if not NULL, separated by commas. The caller frees it. */
+static char *list_names(const struct opt_verb *verb, const struct opt_set *set, const char *last)
 {
 	struct buf names = BUF_INIT(LIMIT_LOG_LINE_BYTES);
 
 	for (const struct opt *o = verb->options; o->name != NULL; o++)
 		if (opt_set_has(set, verb, o))
 			buf_addf(&names, "%s%s", names.size == 0 ? "" : ",", o->name);
+	if (last != NULL)
+		buf_addf(&names, "%s%s", names.size == 0 ? "" : ",", last);
 	return buf_detach(&names, NULL);
 }
 
@@ -167,9 +181,13 @@ static void adopt(struct daemon_settings *s, const struct reload *reload, struct
 {
 	const struct daemon_options *options =
 		(const void *)((const char *)reload->merge.values + options_offset(&s->spec));
-	char *changed = list_names(s->spec.verb, &reload->changed);
-	char *deferred = list_names(s->spec.verb, &reload->deferred);
-	char *overridden = list_names(s->spec.verb, &reload->merge.overridden);
+	bool has_new_sections =
+		config_sections_hash(reload->merge.sections) !=
+		config_sections_hash(daemon_settings_sections(s, daemon_settings_values(s)));
+	char *changed =
+		list_names(s->spec.verb, &reload->changed, has_new_sections ? "sections" : NULL);
+	char *deferred = list_names(s->spec.verb, &reload->deferred, NULL);
+	char *overridden = list_names(s->spec.verb, &reload->merge.overridden, NULL);
 
 	config_merge_release(&s->reloaded);
 	s->reloaded = reload->merge;
@@ -202,7 +220,9 @@ int daemon_settings_reload(struct daemon_settings *s, daemon_apply_fn *apply, vo
 		r = check_deferred(s, &reload, &err);
 	}
 	if (r == 0) {
+		s->pending = &reload.merge;
 		r = apply(arg, reload.merge.values, &err);
+		s->pending = NULL;
 		if (r < 0)
 			config_merge_locate(&reload.merge, &err);
 	}

@@ -20,6 +20,7 @@
 
 #include "base/err.h"
 #include "cli/opt.h"
+#include "daemon/config_sections.h"
 #include "daemon/log.h"
 #include "daemon/metrics.h"
 #include "daemon/options.h"
@@ -31,6 +32,8 @@ struct daemon_settings_spec {
 	const struct opt_verb *verb; /* verb->config holds the defaults and the command line */
 	/* The verbs that share the file, NULL-terminated; or NULL. It may include verb. */
 	const struct opt_verb *const *siblings;
+	/* The types of named sections, NULL-terminated; or NULL. */
+	const struct config_section_type *const *section_types;
 	size_t size; /* of the verb's config struct */
 	struct opt_operands operands; /* as passed to the verb */
 	const struct daemon_options *options; /* points into verb->config */
@@ -56,6 +59,13 @@ int daemon_settings_load(struct daemon_settings **out, const struct daemon_setti
  * returned from its apply function.
  */
 const void *daemon_settings_values(const struct daemon_settings *s);
+
+/*
+ * Return the named sections that were loaded with values, which comes from daemon_settings_values
+ * or is the argument of a daemon_apply_fn. They have the same lifetime as values.
+ */
+const struct config_sections *daemon_settings_sections(const struct daemon_settings *s,
+						       const void *values);
 
 /*
  * Prepend "FILE:LINE: " to a start-up error that is about a setting from a file, and return error.

@@ -24,7 +24,8 @@ enum {
 enum scope {
 	SCOPE_TOP, /* before the first section */
 	SCOPE_VERB, /* in the section of the running verb */
-	SCOPE_SIBLING /* in the section of another verb */
+	SCOPE_SIBLING, /* in the section of another verb */
+	SCOPE_NAMED /* in a section such as [job backup] */
 };
 
 /* The place of one value in the files. */
@@ -62,12 +63,17 @@ static const struct opt_verb *sibling_at(const struct merger *m, size_t index)
 	return m->input->siblings == NULL ? NULL : m->input->siblings[index];
 }
 
-static int enter_section(struct merger *m, const char *name, struct err *err)
+static int enter_section(struct merger *m, const struct ini_entry *entry, struct err *err)
 {
+	const char *name = entry->section;
 	const struct opt_verb *verb = m->input->verb;
 
 	for (size_t i = 0; verb != NULL && strcmp(verb->name, name) != 0; i++)
 		verb = sibling_at(m, i);
+	if (verb == NULL && m->input->section_types != NULL) {
+		m->scope = SCOPE_NAMED;
+		return config_sections_add(m->result->sections, m->path, entry, err);
+	}
 	if (verb == NULL)
 		return err_set(err, -EINVAL, "unknown section [%s]", name);
 	m->section_verb = verb;
@@ -144,6 +150,18 @@ static int assign(struct merger *m, const struct opt *o, const struct ini_entry 
 	return 0;
 }
 
+static int assign_in_named_section(const struct merger *m, const struct ini_entry *entry,
+				   struct err *err)
+{
+	int r = config_sections_add(m->result->sections, m->path, entry, err);
+
+	if (r == -ENOENT && opt_find(m->input->verb, span_str(entry->key)) != NULL)
+		return err_set(err, -EINVAL,
+			       "%s is not a key of [%s]; hint: move it above the first section",
+			       entry->key, entry->section);
+	return r < 0 ? -EINVAL : 0;
+}
+
 static int on_entry(void *arg, const struct ini_entry *entry, struct err *err)
 {
 	struct merger *m = arg;
@@ -151,7 +169,9 @@ static int on_entry(void *arg, const struct ini_entry *entry, struct err *err)
 	bool is_ours;
 
 	if (entry->key == NULL)
-		return enter_section(m, entry->section, err);
+		return enter_section(m, entry, err);
+	if (m->scope == SCOPE_NAMED)
+		return assign_in_named_section(m, entry, err);
 	o = find_option(m, entry->key, &is_ours);
 	if (o == NULL)
 		return refuse_key(m, entry->key, err);
@@ -236,6 +256,7 @@ int config_merge_run(struct config_merge *merge, const struct config_merge_input
 	*merge = (struct config_merge){ .memory = ARENA_INIT };
 	merge->values = arena_alloc(&merge->memory, 1, input->size);
 	memcpy(merge->values, input->verb->config, input->size);
+	merge->sections = config_sections_new(input->section_types);
 	m.scratch = mem_zalloc(1, input->size);
 	m.assignments = mem_zalloc(option_count, sizeof(m.assignments[0]));
 	for (size_t i = 0; i < input->source_count && r == 0; i++)
@@ -243,6 +264,8 @@ int config_merge_run(struct config_merge *merge, const struct config_merge_input
 	for (size_t i = 0; i < option_count && r == 0; i++)
 		if (m.assignments[i].origins != NULL)
 			r = store_option(&m, &options[i], err);
+	if (r == 0)
+		r = config_sections_finish(merge->sections, err);
 	mem_free(m.assignments);
 	mem_free(m.scratch);
 	return r;
@@ -295,6 +318,8 @@ void config_merge_locate(const struct config_merge *merge, struct err *err)
 void config_merge_release(struct config_merge *merge)
 {
 	arena_release(&merge->memory);
+	config_sections_free(merge->sections);
+	merge->sections = NULL;
 	merge->values = NULL;
 	merge->origins = NULL;
 }

@@ -10,11 +10,13 @@
 #include "base/arena.h"
 #include "base/err.h"
 #include "cli/opt.h"
+#include "daemon/config_sections.h"
 #include "daemon/ini_syntax.h"
 
 struct config_merge_input {
 	const struct opt_verb *verb; /* verb->config holds the defaults and the command line */
 	const struct opt_verb *const *siblings; /* NULL-terminated; may be NULL */
+	const struct config_section_type *const *section_types; /* likewise */
 	size_t size; /* of verb->config */
 	struct opt_set given; /* the options on the command line */
 	const struct ini_source *sources; /* a later source overrides an earlier one */
@@ -25,6 +27,7 @@ struct config_origin;
 
 struct config_merge {
 	void *values; /* the verb's config struct */
+	struct config_sections *sections;
 	struct opt_set from_file; /* the options whose values come from a file */
 	struct opt_set overridden; /* those that a file sets but the command line overrides */
 	struct config_origin *origins; /* private: the places of the values from files */

@@ -2,7 +2,7 @@
  * libinih silently splits long lines, truncates section names, ends a line at a NUL byte, ignores
  * text after a section header, and accepts "key: value". It reads its input through next_line,
  * which rejects all of these first. next_line also reports section headers, because libinih does
- * not report a section without keys.
+ * not report a section without keys, and hides them from libinih, which limits their length.
  */
 #include "daemon/ini_syntax.h"
 
@@ -17,6 +17,7 @@
 struct parser {
 	struct span rest;
 	size_t line;
+	char section[INI_SYNTAX_SECTION_BYTES + 1];
 	ini_entry_fn *on_entry;
 	void *arg;
 	int error;
@@ -35,23 +36,24 @@ static int check_characters(struct span line, struct err *err)
 	return 0;
 }
 
-static int report_header(const struct parser *p, struct span line)
+static int report_header(struct parser *p, struct span line)
 {
-	char name[INI_SYNTAX_SECTION_BYTES + 1];
-	size_t end = span_find(line, ']');
+	size_t end = line.len - 1;
+	bool has_inner_bracket = span_find(span_from(line, 1), '[') + 1 < span_find(line, ']');
 
-	if (end != line.len - 1 || end == 1)
+	if (line.data[end] != ']' || end == 1 || (span_find(line, ']') < end && !has_inner_bracket))
 		return err_set(p->err, -EINVAL, "expected [SECTION] on a line of its own");
 	if (end - 1 > INI_SYNTAX_SECTION_BYTES)
 		return err_set(p->err, -EINVAL, "the section name is longer than %d bytes",
 			       INI_SYNTAX_SECTION_BYTES);
-	memcpy(name, line.data + 1, end - 1);
-	name[end - 1] = '\0';
-	return p->on_entry(p->arg, &(struct ini_entry){ .line = p->line, .section = name }, p->err);
+	memcpy(p->section, line.data + 1, end - 1);
+	p->section[end - 1] = '\0';
+	return p->on_entry(p->arg, &(struct ini_entry){ .line = p->line, .section = p->section },
+			   p->err);
 }
 
 /* Check a line without surrounding white space. */
-static int check_line(const struct parser *p, struct span line)
+static int check_line(struct parser *p, struct span line)
 {
 	size_t equals = span_find(line, '=');
 	int r = check_characters(line, p->err);
@@ -85,6 +87,8 @@ static char *next_line(char *to, int size, void *arg)
 	p->error = check_line(p, line);
 	if (p->error < 0)
 		return NULL;
+	if (span_starts(line, SPAN_LITERAL("[")))
+		line.len = 0;
 	assert(line.len + 2 <= (size_t)size);
 	memcpy(to, line.data, line.len);
 	memcpy(to + line.len, "\n", 2);
@@ -95,9 +99,10 @@ static int on_assignment(void *arg, const char *section, const char *key, const 
 {
 	struct parser *p = arg;
 	struct ini_entry entry = {
-		.line = p->line, .section = section, .key = key, .value = value
+		.line = p->line, .section = p->section, .key = key, .value = value
 	};
 
+	(void)section; /* always empty */
 	p->error = p->on_entry(p->arg, &entry, p->err);
 	return p->error == 0;
 }

@@ -15,7 +15,7 @@
 
 enum {
 	INI_SYNTAX_LINE_BYTES = 16384, /* excluding the newline */
-	INI_SYNTAX_SECTION_BYTES = 49 /* libinih truncates longer names */
+	INI_SYNTAX_SECTION_BYTES = 128 /* between the brackets */
 };
 
 /* A section header or an assignment. The strings are valid only during the callback. */

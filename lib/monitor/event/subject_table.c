@@ -16,6 +16,7 @@ enum {
 
 struct subject_table {
 	struct subject_table_config config;
+	const struct config_sections *sections;
 	struct arena memory; /* holds the subjects, which live as long as the table */
 	struct key_table keys;
 	struct subject **all;
@@ -361,6 +362,16 @@ void subject_table_set_times(struct subject_table *s, uint64_t half_life_ms, uin
 		suppression_set_half_life(&s->all[i]->suppression, (uint32_t)half_life_ms);
 		schedule_timer(s->all[i]);
 	}
+}
+
+void subject_table_set_sections(struct subject_table *s, const struct config_sections *sections)
+{
+	s->sections = sections;
+}
+
+const struct config_sections *subject_sections(const struct subject *s)
+{
+	return s->owner->sections;
 }
 
 void subject_table_free(struct subject_table *s)

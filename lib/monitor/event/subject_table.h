@@ -12,6 +12,7 @@
 #include "core/detect/suppression.h"
 #include "monitor/event/event_queue.h"
 
+struct config_sections;
 struct subject_table;
 
 /* A sender or job, stored compactly. Use subject_last_event and subject_name to read it. */
@@ -54,6 +55,12 @@ void subject_table_free(struct subject_table *s);
 
 /* Change the two times of struct subject_table_config, for existing subjects too. */
 void subject_table_set_times(struct subject_table *s, uint64_t half_life_ms, uint64_t repeat_ms);
+
+/* Use these sections, which are borrowed, for the labels of subjects (see subject_labels.h). */
+void subject_table_set_sections(struct subject_table *s, const struct config_sections *sections);
+
+/* Return the sections of the subject's table, or NULL if none have been set. */
+const struct config_sections *subject_sections(const struct subject *s);
 
 /* Record a state change of a sender or job, and post it to the event queue. */
 void subject_table_update(struct subject_table *s, const struct event *change);

@@ -97,14 +97,14 @@ static void test_ini_syntax__a_long_line_is_complete_or_an_error(void **state)
 
 static void test_ini_syntax__a_long_section_name_is_complete_or_an_error(void **state)
 {
-	char text[200], wanted[200];
+	char text[200], wanted[400];
 
 	(void)state;
-	(void)snprintf(text, sizeof(text), "[%049d]\na=1", 7);
-	(void)snprintf(wanted, sizeof(wanted), "1[%049d]2<%049d|a|1>", 7, 7);
+	(void)snprintf(text, sizeof(text), "[%0128d]\na=1", 7);
+	(void)snprintf(wanted, sizeof(wanted), "1[%0128d]2<%0128d|a|1>", 7, 7);
 	expect(span_str(text), 0, wanted);
-	(void)snprintf(text, sizeof(text), "[%050d]\na=1", 7);
-	expect(span_str(text), -EINVAL, "f:1: the section name is longer than 49 bytes");
+	(void)snprintf(text, sizeof(text), "[%0129d]\na=1", 7);
+	expect(span_str(text), -EINVAL, "f:1: the section name is longer than 128 bytes");
 }
 
 static void test_ini_syntax__parsing_stops_at_the_first_error(void **state)

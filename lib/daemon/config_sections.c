@@ -1,0 +1,466 @@
+/*
+ * A pattern may follow the sections that it matches, so assignments are validated and recorded as
+ * they are read, and the values are computed at the end. The records also provide the line numbers
+ * of later errors, and the settings of names that no section declares.
+ */
+#include "daemon/config_sections.h"
+
+#include <errno.h>
+#include <fnmatch.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "base/arena.h"
+#include "base/mem.h"
+#include "base/redact.h"
+#include "cli/opt_help.h"
+#include "cli/opt_parse.h"
+#include "cli/opt_value.h"
+#include "codec/hash/xxh.h"
+#include "collections/key_table.h"
+
+#include "base/banned.h"
+
+enum {
+	QUOTED_BYTES = 100 /* of a key or value in a message, which leaves room for the reason */
+};
+
+struct assignment {
+	struct assignment *next; /* in file order */
+	const struct opt *option;
+	uint32_t line;
+	char text[];
+};
+
+struct section {
+	struct config_section public;
+	const struct family *family;
+	struct assignment *assignments;
+	const char *path;
+	uint32_t line, index;
+};
+
+/* The sections of one type. */
+struct family {
+	const struct config_section_type *type;
+	const void *defaults;
+	void *scratch; /* for validating values */
+	struct key_table names;
+	struct section **sections;
+	size_t cap;
+	const struct section *patterns[CONFIG_SECTIONS_PATTERNS_MAX];
+	size_t pattern_count;
+};
+
+struct config_sections {
+	struct family *families;
+	size_t family_count;
+	struct arena memory;
+	uint64_t hash;
+	/* While reading. */
+	struct section *current;
+	struct assignment **tail; /* where the next assignment of current is linked */
+	size_t assignment_count; /* of current */
+};
+
+static struct span name_at(const void *sections, size_t index)
+{
+	return span_str(((struct section *const *)sections)[index]->public.name);
+}
+
+static const struct section *find_section(const struct family *f, struct span name)
+{
+	size_t index = key_table_find(&f->names, name_at, f->sections, name);
+
+	return index == KEY_TABLE_NONE ? NULL : f->sections[index];
+}
+
+static const struct family *find_family(const struct config_sections *all,
+					const struct config_section_type *type)
+{
+	for (size_t i = 0; all != NULL && i < all->family_count; i++)
+		if (all->families[i].type == type)
+			return &all->families[i];
+	return NULL;
+}
+
+static struct family *find_family_by_name(const struct config_sections *all, struct span name)
+{
+	for (size_t i = 0; all != NULL && i < all->family_count; i++)
+		if (span_equal(span_str(all->families[i].type->name), name))
+			return &all->families[i];
+	return NULL;
+}
+
+static bool matches(const struct section *pattern, const char *name)
+{
+	return fnmatch(pattern->public.name, name, FNM_NOESCAPE) == 0;
+}
+
+static bool are_exclusive(const struct opt *a, const struct opt *b)
+{
+	return opt_conflicts(a, b) || opt_conflicts(b, a);
+}
+
+/* --- Values. */
+
+static int store(const struct family *f, const struct assignment *a, void *values, struct err *err)
+{
+	const struct opt *o = a->option;
+
+	if (a->text[0] == '\0') {
+		opt_copy(o, values, f->defaults);
+		return 0;
+	}
+	if (o->kind != OPT_FLAG || strcmp(a->text, "yes") == 0 || strcmp(a->text, "true") == 0)
+		return opt_store(o, values, a->text, err);
+	if (strcmp(a->text, "no") != 0 && strcmp(a->text, "false") != 0)
+		return err_set(err, -EINVAL, "must be yes or no");
+	memset((char *)values + o->offset, 0, sizeof(int));
+	return 0;
+}
+
+static bool is_set(const struct assignment *a)
+{
+	bool is_no = strcmp(a->text, "no") == 0 || strcmp(a->text, "false") == 0;
+
+	return a->text[0] != '\0' && !(a->option->kind == OPT_FLAG && is_no);
+}
+
+/* Apply a section's own keys. This fails only if a list becomes too long. */
+static int apply(const struct section *s, void *values, struct err *err)
+{
+	const struct family *f = s->family;
+
+	for (const struct assignment *a = s->assignments; a != NULL; a = a->next) {
+		for (const struct opt *o = f->type->options;
+		     f->pattern_count > 0 && o->name != NULL; o++)
+			if (are_exclusive(a->option, o) && is_set(a))
+				opt_copy(o, values, f->defaults);
+		if (store(f, a, values, err) < 0)
+			return err_wrap(err, -EINVAL, "%s:%u: %s", s->path, a->line,
+					a->option->name);
+	}
+	return 0;
+}
+
+static int apply_patterns(const struct family *f, const char *name, void *values, struct err *err)
+{
+	int r = 0;
+
+	for (size_t i = 0; i < f->pattern_count && r == 0; i++)
+		if (matches(f->patterns[i], name))
+			r = apply(f->patterns[i], values, err);
+	return r;
+}
+
+static int compute_values(struct section *s, struct arena *memory, struct err *err)
+{
+	const struct family *f = s->family;
+	void *values = arena_alloc(memory, 1, f->type->size);
+	int r;
+
+	memcpy(values, f->defaults, f->type->size);
+	s->public.values = values;
+	r = s->public.is_pattern ? 0 : apply_patterns(f, s->public.name, values, err);
+	return r < 0 ? r : apply(s, values, err);
+}
+
+/* --- Reading. */
+
+static int refuse_type(const struct config_sections *all, struct span type, struct err *err)
+{
+	struct opt *names = mem_zalloc(all->family_count + 1, sizeof(names[0]));
+	const char *near;
+
+	for (size_t i = 0; i < all->family_count; i++)
+		names[i].name = all->families[i].type->name;
+	near = opt_nearest(&(struct opt_verb){ .options = names }, type);
+	mem_free(names);
+	return err_set(err, -EINVAL, "unknown section type %.*s%s%s", (int)type.len, type.data,
+		       near == NULL ? "" : ": did you mean ", near == NULL ? "" : near);
+}
+
+static int check_name(const struct family *f, struct span name, struct err *err)
+{
+	const struct section *earlier = find_section(f, name);
+	bool is_valid = name.len <= CONFIG_SECTIONS_NAME_BYTES;
+
+	if (name.len == 0)
+		return err_set(err, -EINVAL, "the section needs a name: [%s NAME]", f->type->name);
+	for (size_t i = 0; i < name.len; i++)
+		is_valid = is_valid && name.data[i] > ' ' && name.data[i] <= '~';
+	if (!is_valid)
+		return err_set(err, -EINVAL,
+			       "a name must be 1 to %d ASCII letters, digits and punctuation "
+			       "characters, without spaces",
+			       CONFIG_SECTIONS_NAME_BYTES);
+	if (earlier != NULL)
+		return err_set(err, -EINVAL, "[%s %s] is already defined at %s:%u", f->type->name,
+			       earlier->public.name, earlier->path, earlier->line);
+	if (f->names.count == CONFIG_SECTIONS_MAX)
+		return err_set(err, -EINVAL, "there are more than %d [%s] sections",
+			       CONFIG_SECTIONS_MAX, f->type->name);
+	return 0;
+}
+
+static int add_header(struct config_sections *all, const char *path, const struct ini_entry *entry,
+		      struct err *err)
+{
+	struct span name = span_str(entry->section), type = SPAN_LITERAL("");
+	struct family *f = span_word(&name, &type) ? find_family_by_name(all, type) : NULL;
+	bool is_same_file = all->current != NULL && strcmp(all->current->path, path) == 0;
+	struct section *s;
+
+	if (f == NULL)
+		return refuse_type(all, type, err);
+	name = span_trim(name);
+	if (check_name(f, name, err) < 0)
+		return -EINVAL;
+	s = arena_alloc(&all->memory, 1, sizeof(*s));
+	*s = (struct section){ .public = { .type = f->type,
+					   .name = arena_copy(&all->memory, name) },
+			       .family = f,
+			       .line = (uint32_t)entry->line,
+			       .index = (uint32_t)f->names.count };
+	s->path = is_same_file ? all->current->path : arena_copy(&all->memory, span_str(path));
+	s->public.is_pattern = strpbrk(s->public.name, "*?[") != NULL;
+	if (s->public.is_pattern && f->pattern_count == CONFIG_SECTIONS_PATTERNS_MAX)
+		return err_set(err, -EINVAL, "there are more than %d [%s] patterns",
+			       CONFIG_SECTIONS_PATTERNS_MAX, f->type->name);
+	if (s->public.is_pattern)
+		f->patterns[f->pattern_count++] = s;
+	f->sections = mem_room(f->sections, s->index, &f->cap, sizeof(f->sections[0]));
+	(void)key_table_add(&f->names, name_at, f->sections, name); /* check_name: it is new */
+	f->sections[s->index] = s;
+	memcpy(f->scratch, f->defaults, f->type->size);
+	all->current = s;
+	all->tail = &s->assignments;
+	all->assignment_count = 0;
+	return 0;
+}
+
+static int refuse_key(const struct section *s, const char *key, struct err *err)
+{
+	const char *near = opt_nearest(&(struct opt_verb){ .options = s->public.type->options },
+				       span_str(key + strspn(key, "-")));
+
+	return err_set(err, -ENOENT, "unknown key %.*s in [%s %s]%s%s", QUOTED_BYTES, key,
+		       s->public.type->name, s->public.name, near == NULL ? "" : ": did you mean ",
+		       near == NULL ? "" : near);
+}
+
+static int check_earlier(const struct section *s, const struct assignment *a, struct err *err)
+{
+	for (const struct assignment *b = s->assignments; b != NULL; b = b->next) {
+		if (b->option == a->option && a->option->kind != OPT_TEXTS)
+			return err_set(err, -EINVAL, "%s is already set on line %u",
+				       a->option->name, b->line);
+		if (are_exclusive(a->option, b->option) && is_set(a) && is_set(b))
+			return err_set(err, -EINVAL, "%s cannot be used with %s (line %u)",
+				       a->option->name, b->option->name, b->line);
+	}
+	return 0;
+}
+
+static bool is_secret(const struct config_section_type *type, const struct opt *o)
+{
+	struct span rest = span_str(type->secrets == NULL ? "" : type->secrets), name;
+
+	while (span_word(&rest, &name))
+		if (span_equal(name, span_str(o->name)))
+			return true;
+	return false;
+}
+
+static int add_assignment(struct config_sections *all, const struct ini_entry *entry,
+			  struct err *err)
+{
+	const struct section *s = all->current;
+	const struct opt *o = opt_find(&(struct opt_verb){ .options = s->public.type->options },
+				       span_str(entry->key));
+	size_t size = strlen(entry->value) + 1;
+	struct assignment *a;
+
+	if (o == NULL || !opt_is_key(o))
+		return refuse_key(s, entry->key, err);
+	if (all->assignment_count++ == CONFIG_SECTIONS_KEYS_MAX)
+		return err_set(err, -EINVAL, "the section has more than %d keys",
+			       CONFIG_SECTIONS_KEYS_MAX);
+	a = arena_zalloc(&all->memory, 1, sizeof(*a) + size);
+	a->option = o;
+	a->line = (uint32_t)entry->line;
+	memcpy(a->text, entry->value, size);
+	if (check_earlier(s, a, err) < 0)
+		return -EINVAL;
+	if (store(s->family, a, s->family->scratch, err) < 0)
+		return is_secret(s->public.type, o)
+			       ? err_wrap(err, -EINVAL, "%s", o->name)
+			       : err_wrap(err, -EINVAL, "%s = %.*s", o->name, QUOTED_BYTES,
+					  redact_address(span_str(a->text)).text);
+	*all->tail = a;
+	all->tail = &a->next;
+	return 0;
+}
+
+struct config_sections *config_sections_new(const struct config_section_type *const *types)
+{
+	struct config_sections *all = mem_zalloc(1, sizeof(*all));
+
+	while (types != NULL && types[all->family_count] != NULL)
+		all->family_count++;
+	all->families = mem_zalloc(all->family_count, sizeof(all->families[0]));
+	for (size_t i = 0; types != NULL && i < all->family_count; i++) {
+		struct family *f = &all->families[i];
+
+		f->type = types[i];
+		f->defaults = f->type->defaults;
+		if (f->defaults == NULL)
+			f->defaults = arena_zalloc(&all->memory, 1, f->type->size);
+		f->scratch = arena_alloc(&all->memory, 1, f->type->size);
+	}
+	return all;
+}
+
+int config_sections_add(struct config_sections *all, const char *path,
+			const struct ini_entry *entry, struct err *err)
+{
+	if (entry->key == NULL) {
+		all->hash = xxh64(span_str(entry->section), all->hash);
+		return add_header(all, path, entry, err);
+	}
+	if (all->current == NULL)
+		return err_set(err, -EINVAL, "expected [TYPE NAME] before the first key");
+	all->hash = xxh64(span_str(entry->value), xxh64(span_str(entry->key), all->hash));
+	return add_assignment(all, entry, err);
+}
+
+int config_sections_finish(struct config_sections *all, struct err *err)
+{
+	int r = 0;
+
+	for (size_t i = 0; i < all->family_count; i++)
+		for (size_t j = 0; j < all->families[i].names.count && r == 0; j++)
+			r = compute_values(all->families[i].sections[j], &all->memory, err);
+	return r;
+}
+
+static int add_from_text(void *all, const struct ini_entry *entry, struct err *err)
+{
+	return config_sections_add(all, "text", entry, err) < 0 ? -EINVAL : 0;
+}
+
+int config_sections_parse(struct config_sections **out,
+			  const struct config_section_type *const *types, struct span text,
+			  struct err *err)
+{
+	struct config_sections *all = config_sections_new(types);
+	int r = ini_syntax_parse(&(struct ini_source){ .path = "text", .text = text },
+				 add_from_text, all, err);
+
+	if (r == 0)
+		r = config_sections_finish(all, err);
+	if (r < 0)
+		config_sections_free(all);
+	else
+		*out = all;
+	return r;
+}
+
+void config_sections_free(struct config_sections *all)
+{
+	if (all == NULL)
+		return;
+	for (size_t i = 0; i < all->family_count; i++) {
+		key_table_release(&all->families[i].names);
+		mem_free(all->families[i].sections);
+	}
+	mem_free(all->families);
+	arena_release(&all->memory);
+	mem_free(all);
+}
+
+/* --- Queries. */
+
+const struct config_section *config_sections_next(const struct config_sections *all,
+						  const struct config_section_type *type,
+						  const struct config_section *previous)
+{
+	const struct family *f = find_family(all, type);
+	size_t index = previous == NULL ? 0 : ((const struct section *)previous)->index + 1;
+
+	return f != NULL && index < f->names.count ? &f->sections[index]->public : NULL;
+}
+
+const struct config_section *config_sections_find(const struct config_sections *all,
+						  const struct config_section_type *type,
+						  struct span name)
+{
+	const struct family *f = find_family(all, type);
+	const struct section *s = f == NULL ? NULL : find_section(f, name);
+
+	return s == NULL || s->public.is_pattern ? NULL : &s->public;
+}
+
+void config_sections_resolve(const struct config_sections *all,
+			     const struct config_section_type *type, struct span name, void *values)
+{
+	const struct config_section *declared = config_sections_find(all, type, name);
+	const void *initial = declared != NULL ? declared->values : type->defaults;
+	const struct family *f = find_family(all, type);
+	char text[CONFIG_SECTIONS_NAME_BYTES + 1] = "";
+
+	if (initial == NULL)
+		memset(values, 0, type->size);
+	else
+		memcpy(values, initial, type->size);
+	if (declared != NULL || f == NULL || name.len == 0 || name.len >= sizeof(text))
+		return;
+	memcpy(text, name.data, name.len);
+	(void)apply_patterns(f, text, values, NULL); /* a full list ends the settings */
+}
+
+const struct config_section_type *config_sections_type(const struct config_sections *all,
+						       const char *name)
+{
+	const struct family *f = find_family_by_name(all, span_str(name));
+
+	return f == NULL || f->names.count == 0 ? NULL : f->type;
+}
+
+uint64_t config_sections_hash(const struct config_sections *all)
+{
+	return all->hash;
+}
+
+/* Return the last line of a section that sets key, or 0. */
+static uint32_t line_of(const struct section *s, const char *key)
+{
+	uint32_t line = 0;
+
+	for (const struct assignment *a = s->assignments; key != NULL && a != NULL; a = a->next)
+		if (strcmp(a->option->name, key) == 0)
+			line = a->line;
+	return line;
+}
+
+int config_section_error(const struct config_section *s, const char *key, struct err *err,
+			 const char *format, ...)
+{
+	const struct section *own = (const struct section *)s, *source = own;
+	const struct family *f = own->family;
+	uint32_t line = line_of(own, key);
+	char message[LIMIT_ERR_BYTES];
+	va_list arguments;
+
+	va_start(arguments, format);
+	(void)vsnprintf(message, sizeof(message), format, arguments); /* err_set truncates too */
+	va_end(arguments);
+	for (size_t i = f->pattern_count; i > 0 && line == 0 && !s->is_pattern; i--) {
+		source = f->patterns[i - 1];
+		line = matches(source, s->name) ? line_of(source, key) : 0;
+	}
+	return err_set(err, -EINVAL, "%s:%u: [%s %s]: %s", line == 0 ? own->path : source->path,
+		       line == 0 ? own->line : line, s->type->name, s->name, message);
+}

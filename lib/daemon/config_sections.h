@@ -1,0 +1,122 @@
+/*
+ * Named sections of a configuration file, such as [job backup]. Each type of section has an option
+ * table, whose long names are its keys. holdfast-daemon(7) describes the rules.
+ *
+ * A name that contains *, ? or [ is a shell pattern. Such a section declares nothing. It provides
+ * defaults to every matching name of its type, wherever that name is declared. Patterns apply in
+ * file order, and the section's own keys apply last.
+ *
+ * A component that is configured by sections provides:
+ *
+ *	X_section   its struct config_section_type
+ *	X_check     validates the sections, for --check-config
+ *	X_prepare   does everything that can fail, and changes nothing
+ *	X_adopt     cannot fail, and copies what it keeps
+ */
+#ifndef DAEMON_CONFIG_SECTIONS_H
+#define DAEMON_CONFIG_SECTIONS_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include "base/err.h"
+#include "base/span.h"
+#include "cli/opt.h"
+#include "daemon/ini_syntax.h"
+
+enum {
+	CONFIG_SECTIONS_NAME_BYTES = 64,
+	CONFIG_SECTIONS_KEYS_MAX = 1024, /* assignments in one section */
+	CONFIG_SECTIONS_MAX = 200000, /* of one type */
+	CONFIG_SECTIONS_PATTERNS_MAX = 256 /* of one type */
+};
+
+struct config_section_type {
+	const char *name; /* the first word of the header, such as "job" */
+	/*
+	 * The keys. Offsets are relative to the values, and a flag that is set to "no" stores 0. A
+	 * key resets each key of an earlier pattern that it conflicts with.
+	 */
+	const struct opt *options;
+	const void *defaults; /* the initial values; NULL: all zero */
+	size_t size; /* of the values */
+	/* Keys whose values never appear in a message, separated by spaces; may be NULL. */
+	const char *secrets;
+};
+
+struct config_section {
+	const struct config_section_type *type;
+	const char *name; /* printable ASCII characters other than space */
+	bool is_pattern;
+	const void *values; /* unless is_pattern, they include those of the matching patterns */
+};
+
+/* All named sections of one load. Immutable once it is complete. */
+struct config_sections;
+
+/*
+ * Iterate over the sections of one type in file order, including patterns. previous is NULL at
+ * first. Return NULL at the end, or if all is NULL.
+ */
+const struct config_section *config_sections_next(const struct config_sections *all,
+						  const struct config_section_type *type,
+						  const struct config_section *previous);
+
+/* Return the section that declares a name, in constant time, or NULL. all may be NULL. */
+const struct config_section *config_sections_find(const struct config_sections *all,
+						  const struct config_section_type *type,
+						  struct span name);
+
+/*
+ * Copy the settings of any name to values, which has type->size bytes: those of its section, or
+ * else the defaults and those of the matching patterns. Strings are borrowed. all may be NULL.
+ */
+void config_sections_resolve(const struct config_sections *all,
+			     const struct config_section_type *type, struct span name,
+			     void *values);
+
+/* Return the type with this name if it has any section, and otherwise NULL. all may be NULL. */
+const struct config_section_type *config_sections_type(const struct config_sections *all,
+						       const char *name);
+
+/* Return a hash of all headers and assignments. Comments and line numbers do not affect it. */
+uint64_t config_sections_hash(const struct config_sections *all);
+
+/*
+ * Set err to "FILE:LINE: [job backup]: MESSAGE", and return -EINVAL. The line is the one that sets
+ * key, possibly in a pattern, or that of the header if key is NULL or not set. The arguments may
+ * include err->text.
+ */
+int config_section_error(const struct config_section *s, const char *key, struct err *err,
+			 const char *format, ...) __attribute__((format(printf, 4, 5)));
+
+/*
+ * Parse text that consists only of named sections, for tests and fuzzers. types is NULL-terminated.
+ * Return 0, or -EINVAL with a message that starts with "text:LINE: ".
+ */
+int config_sections_parse(struct config_sections **out,
+			  const struct config_section_type *const *types, struct span text,
+			  struct err *err) __attribute__((warn_unused_result));
+
+/* Free the sections and their values. all may be NULL. */
+void config_sections_free(struct config_sections *all);
+
+/* --- Building, for config_merge. */
+
+/* Create an empty set. types is NULL-terminated or NULL, and is borrowed. */
+struct config_sections *config_sections_new(const struct config_section_type *const *types);
+
+/*
+ * Add a header, or an assignment to the last section. Return 0, -ENOENT for an unknown key, or
+ * -EINVAL.
+ */
+int config_sections_add(struct config_sections *all, const char *path,
+			const struct ini_entry *entry, struct err *err)
+	__attribute__((warn_unused_result));
+
+/* Compute the values. Return 0, or -EINVAL with a message that starts with "PATH:LINE: ". */
+int config_sections_finish(struct config_sections *all, struct err *err)
+	__attribute__((warn_unused_result));
+
+#endif
