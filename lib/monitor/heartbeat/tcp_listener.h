@@ -8,7 +8,7 @@
 #ifndef MONITOR_HEARTBEAT_TCP_LISTENER_H
 #define MONITOR_HEARTBEAT_TCP_LISTENER_H
 
-#include "monitor/event/job_tracker.h"
+#include "monitor/job/job_tracker.h"
 #include "monitor/heartbeat/monitor.h"
 
 struct tcp_listener;

@@ -13,7 +13,7 @@
 #define MONITOR_JOURNAL_JOURNAL_H
 
 #include "daemon/metrics.h"
-#include "monitor/event/job_tracker.h"
+#include "monitor/job/job_tracker.h"
 #include "monitor/event/subject_table.h"
 
 struct journal;

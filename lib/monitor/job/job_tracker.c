@@ -1,7 +1,7 @@
 /*
  * Keeps a core/detect/job state and a timer for each job, and stores the state after every report.
  */
-#include "monitor/event/job_tracker.h"
+#include "monitor/job/job_tracker.h"
 
 #include "base/assert.h"
 #include "base/mem.h"
@@ -132,6 +132,28 @@ bool job_tracker_add_report(struct job_tracker *j, const struct heartbeat *h,
 		report_change(e, run.run, h->output);
 	*position_out = save(e);
 	return true;
+}
+
+bool job_tracker_add_ping(struct job_tracker *j, const struct job_ping *ping,
+			  uint64_t *position_out)
+{
+	(void)j;
+	(void)ping;
+	*position_out = 0;
+	return false; /* no job is declared */
+}
+
+void job_tracker_subscribe(struct job_tracker *j, loop_fn *on_durable, void *arg)
+{
+	(void)j;
+	(void)on_durable;
+	(void)arg;
+}
+
+bool job_tracker_details(const struct job_tracker *j, struct span name, struct job_details *out)
+{
+	*out = (struct job_details){ .schedule = "", .last_status = -1 };
+	return map_find(&j->names, name) != NULL;
 }
 
 bool job_tracker_is_durable(const struct job_tracker *j, uint64_t position)

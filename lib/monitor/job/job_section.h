@@ -1,0 +1,22 @@
+/*
+ * The [job NAME] sections of hbmon.conf. See hbmon-jobs(5).
+ */
+#ifndef MONITOR_JOB_JOB_SECTION_H
+#define MONITOR_JOB_JOB_SECTION_H
+
+#include "monitor/event/subject_labels.h"
+
+/* The values of a [job] section. */
+struct job_settings {
+	struct subject_labels labels;
+	const char *schedule; /* a cron expression; NULL if every_ms is set */
+	const char *time_zone; /* NULL for the host's zone */
+	uint64_t every_ms; /* 0 if schedule is set */
+	uint64_t grace_ms;
+	uint64_t max_run_ms; /* 0 for no limit */
+	const char *ping_id; /* a secret; NULL if the job does not report over HTTP */
+};
+
+extern const struct config_section_type job_section;
+
+#endif
