@@ -31,10 +31,6 @@ const struct opt watch_options[] = {
 	{ .name = "listen", .letter = 'l', .kind = OPT_TEXT, .argument = "ADDRESS",
 	  .offset = offsetof(struct watch_config, input.listen),
 	  .help = "UDP and TCP address to listen on (default: 127.0.0.1:7788)" },
-	{ .name = "peers", .kind = OPT_TEXT, .argument = "FILE",
-	  .hint = OPT_HINT_FILE, .offset = offsetof(struct watch_config, input.peers),
-	  .is_reloadable = true,
-	  .help = "list of the expected senders, with their zones and groups" },
 	{ .name = "key-file", .letter = 'k', .kind = OPT_TEXT, .argument = "FILE",
 	  .hint = OPT_HINT_FILE, .offset = offsetof(struct watch_config, input.key_file),
 	  .is_reloadable = true,
@@ -130,6 +126,8 @@ const struct opt watch_options[] = {
 };
 
 const struct config_section_type *const watch_section_types[] = {
+	&sender_section,
+	&monitor_section,
 	NULL,
 };
 /* clang-format on */
@@ -140,6 +138,7 @@ struct watch_config watch_config_complete(const struct daemon_settings *settings
 	struct watch_config complete = *c;
 
 	complete.sections = daemon_settings_sections(settings, c);
+	complete.input.sections = complete.sections;
 	complete.tls = tls_options_with_environment(c->tls);
 	complete.tls.is_server_cert = c->http != NULL;
 	if (!c->is_webhook_public)

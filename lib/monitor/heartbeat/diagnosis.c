@@ -55,19 +55,11 @@ static bool is_silent(const struct diagnosis *d, const struct sender *s, uint64_
 		(s->peer.state == PEER_DOWN && now_us - s->heard_us < 3 * d->config.detect_us));
 }
 
-/* Return the zone index of this name, or 0 if it has no zone. */
-static size_t zone_of(const struct diagnosis *d, const char *name)
-{
-	const struct inventory_entry *entry = monitor_inventory_entry(d->config.monitor, name);
-
-	return entry == NULL ? 0 : entry->zone_index;
-}
-
 static void count_sender(void *arg, const struct sender *s)
 {
 	struct diagnosis *d = arg;
 	uint64_t host = splitmix_of(address_network(&s->address)) >> 52;
-	size_t zone = zone_of(d, s->name);
+	size_t zone = s->zone_index;
 	bool is_up = is_heard(s);
 
 	if (!is_up && !is_silent(d, s, clock_now_us()))
@@ -166,8 +158,9 @@ static void warn_no_quorum(struct diagnosis *d, const struct sender *s,
 
 static void count_hosts(const struct diagnosis *d, const struct sender *s, struct locate_facts *f)
 {
-	size_t own = zone_of(d, monitor_name(d->config.monitor));
-	size_t zone = zone_of(d, s->name);
+	size_t own = inventory_zone_index(d->config.inventory, SUBJECT_MONITOR,
+					  span_str(monitor_name(d->config.monitor)));
+	size_t zone = s->zone_index;
 	uint32_t hosts = count_heard(&d->zones[0]), heard = hosts,
 		 silent = count_silent(&d->zones[0]);
 

@@ -6,6 +6,7 @@
 #include <errno.h>
 
 #include "base/mem.h"
+#include "collections/map.h"
 #include "monitor/key_files.h"
 #include "monitor/heartbeat/diagnosis.h"
 #include "monitor/heartbeat/tcp_listener.h"
@@ -16,9 +17,8 @@
 /* The contents of the files that a configuration names. */
 struct input_files {
 	struct keyring keys;
-	struct inventory *inventory; /* may be NULL */
-	/* For each inventory entry, when it must have appeared; UINT64_MAX once that has passed. */
-	uint64_t *due_ms;
+	struct inventory *inventory;
+	struct map awaited; /* declared sender -> when it must have appeared, or UINT64_MAX */
 };
 
 struct input {
@@ -88,7 +88,7 @@ static void release_files(struct input_files *files)
 {
 	keyring_release(&files->keys);
 	inventory_free(files->inventory);
-	mem_free(files->due_ms);
+	map_release(&files->awaited);
 }
 
 /* Validate the reloadable settings, and read their files. The caller always releases *out. */
@@ -97,7 +97,8 @@ static int read_files(struct input_files *out, const struct input_config *c, str
 	struct hmac *master_key = NULL, *old_master_key = NULL;
 	int error = check_quorum(c, err);
 
-	*out = (struct input_files){ .inventory = NULL };
+	*out = (struct input_files){ .inventory = inventory_new(c->sections) };
+	map_init(&out->awaited, 1);
 	if (error == 0 && c->old_key_file != NULL && c->key_file == NULL)
 		error = err_set(err, -EINVAL, "--old-key-file requires --key-file");
 	if (error == 0 && c->key_file != NULL)
@@ -105,8 +106,6 @@ static int read_files(struct input_files *out, const struct input_config *c, str
 	if (error == 0 && c->old_key_file != NULL)
 		error = key_files_open_monitor(c->old_key_file, &old_master_key, err);
 	keyring_init(&out->keys, master_key, old_master_key);
-	if (error == 0 && c->peers != NULL)
-		error = inventory_open(&out->inventory, c->peers, err);
 	return error;
 }
 
@@ -127,43 +126,41 @@ int input_check(const struct input_config *config, struct err *err)
 
 /* --- Expected senders. */
 
-/* Declare the listed senders that never appeared down. Monitors in the inventory are exempt. */
+/* Declare the expected senders down that have not appeared in time. */
 static void mark_missing_senders(void *arg)
 {
 	struct input *r = arg;
 	uint64_t next_ms = UINT64_MAX;
 
-	for (size_t i = 0; i < inventory_count(r->files.inventory); i++) {
-		struct span name = span_str(inventory_at(r->files.inventory, i)->name);
-		uint64_t *due_ms = &r->files.due_ms[i];
+	for (size_t i = 0; i < r->files.awaited.count; i++) {
+		struct map_entry *entry = &r->files.awaited.entries[i];
 
-		if (*due_ms > loop_now_ms(r->loop)) {
-			next_ms = *due_ms < next_ms ? *due_ms : next_ms;
+		if (entry->value > loop_now_ms(r->loop)) {
+			next_ms = entry->value < next_ms ? entry->value : next_ms;
 			continue;
 		}
-		*due_ms = UINT64_MAX;
-		if (!span_equal(name, span_str(r->name)) && !observers_contains(r->observers, name))
-			monitor_mark_missing(r->monitor, name);
+		entry->value = UINT64_MAX;
+		monitor_mark_missing(r->monitor, entry->key);
 	}
+	if (next_ms == UINT64_MAX)
+		map_release(&r->files.awaited);
 	loop_timer_set(r->missing_timer, next_ms);
 }
 
-/* Fill in files->due_ms. A sender that is also in `old` keeps its deadline. */
+/* Fill in files->awaited. A sender that `old` declares too keeps its deadline. */
 static void set_deadlines(struct input_files *files, const struct input_files *old,
-			  uint64_t new_due_ms)
+			  const struct config_sections *sections, uint64_t new_due_ms)
 {
-	size_t count = inventory_count(files->inventory);
+	const struct config_section *s = NULL;
 
-	if (count == 0)
-		return;
-	files->due_ms = mem_zalloc(count, sizeof(files->due_ms[0]));
-	for (size_t i = 0; i < count; i++) {
-		const struct inventory_entry *known = inventory_find(
-			old->inventory, span_str(inventory_at(files->inventory, i)->name));
+	while ((s = config_sections_next(sections, &sender_section, s)) != NULL) {
+		struct span name = span_str(s->name);
+		const uint64_t *due_ms = inventory_declares(old->inventory, name)
+						 ? map_find(&old->awaited, name)
+						 : &new_due_ms;
 
-		files->due_ms[i] = known == NULL
-					   ? new_due_ms
-					   : old->due_ms[known - inventory_at(old->inventory, 0)];
+		if (!s->is_pattern && due_ms != NULL)
+			(void)map_add(&files->awaited, name, *due_ms); /* names are unique */
 	}
 }
 
@@ -255,7 +252,7 @@ int input_open(struct input **out, const struct input_config *config,
 		r->tcp = tcp_listener_new(loop, r->monitor, outputs->jobs);
 		r->missing_timer = loop_timer_new(loop, mark_missing_senders, r);
 		set_deadlines(&r->files, &(struct input_files){ .inventory = NULL },
-			      first_due_ms(r, config));
+			      config->sections, first_due_ms(r, config));
 		mark_missing_senders(r); /* only sets the timer */
 		monitor_restore(r->monitor);
 		journal_subscribe(outputs->journal,
@@ -280,7 +277,7 @@ int input_reload(struct input *r, const struct input_config *config, struct err 
 		release_files(&files);
 		return error;
 	}
-	set_deadlines(&files, &r->files, first_due_ms(r, config));
+	set_deadlines(&files, &r->files, config->sections, first_due_ms(r, config));
 	release_files(&r->files);
 	r->files = files;
 	observers_reload(r->observers, config->detect_ms * 1000);

@@ -15,10 +15,11 @@
 
 /* The corresponding options of hbmon watch. */
 struct input_config {
-	const char *name, *listen, *key_file, *old_key_file, *peers, *observers, *canary;
+	const char *name, *listen, *key_file, *old_key_file, *observers, *canary;
 	uint64_t quorum, detect_ms, mistake_every_ms;
 	int is_insecure;
 	struct tls_options canary_tls;
+	const struct config_sections *sections; /* borrowed until the next reload; may be NULL */
 };
 
 struct input_outputs {
@@ -53,7 +54,7 @@ int input_open(struct input **out, const struct input_config *config,
 int input_listen(struct input *r, struct err *err) __attribute__((warn_unused_result));
 
 /*
- * Read the keys and the peers file again, and adopt them with the other settings of config. name,
+ * Read the keys again, and adopt them with the other settings of config. name,
  * listen, observers, canary and mistake_every_ms must be unchanged, and r must be listening. Return
  * 0, or a negative errno without changing anything.
  */

@@ -246,8 +246,8 @@ static void schedule(struct sender *s)
 /* Return the blame field of an event, formatted in text if it names a link, zone or observer. */
 static const char *blame_text(const struct sender *s, char text[static BLAME_TEXT_BYTES])
 {
-	const struct inventory_entry *entry;
-	const char *own = monitor_name(s->monitor);
+	const struct inventory *inventory = s->monitor->config.inventory;
+	const char *own = monitor_name(s->monitor), *zone;
 
 	switch (s->blame) {
 	case LOCATE_NOBODY:
@@ -265,10 +265,10 @@ static const char *blame_text(const struct sender *s, char text[static BLAME_TEX
 		break;
 	case LOCATE_ZONE:
 	case LOCATE_OWN_ZONE:
-		entry = monitor_inventory_entry(s->monitor,
-						s->blame == LOCATE_ZONE ? s->name : own);
-		(void)snprintf(text, BLAME_TEXT_BYTES, "zone:%s",
-			       entry == NULL || entry->zone == NULL ? "-" : entry->zone);
+		zone = s->blame == LOCATE_ZONE
+			       ? inventory_zone(inventory, SUBJECT_SENDER, span_str(s->name))
+			       : inventory_zone(inventory, SUBJECT_MONITOR, span_str(own));
+		(void)snprintf(text, BLAME_TEXT_BYTES, "zone:%s", zone == NULL ? "-" : zone);
 		break;
 	case LOCATE_OBSERVER:
 		(void)snprintf(text, BLAME_TEXT_BYTES, "observer:%s", own);
@@ -511,6 +511,7 @@ static struct sender *add_sender(struct monitor *mon, struct span name)
 	s = (void *)(bytes + rate_size);
 	memcpy(s->name, name.data, name.len);
 	s->monitor = mon;
+	s->zone_index = inventory_zone_index(mon->config.inventory, SUBJECT_SENDER, name);
 	s->is_unconfirmed = true;
 	s->fd = s->link.fd = -1;
 	mon->senders[count] = s;
@@ -684,11 +685,6 @@ const char *monitor_name(const struct monitor *m)
 	return m->config.name;
 }
 
-const struct inventory_entry *monitor_inventory_entry(const struct monitor *m, const char *name)
-{
-	return m == NULL ? NULL : inventory_find(m->config.inventory, span_str(name));
-}
-
 size_t monitor_count(const struct monitor *m)
 {
 	return m->names.count;
@@ -746,9 +742,12 @@ void monitor_reload(struct monitor *m, const struct inventory *inventory, uint64
 	m->config.detect_ms = detect_ms;
 	m->rules.detect_us = m->rate_goal.detect_us = detect_ms * 1000;
 	for (size_t i = 0; i < m->names.count; i++) {
-		check_key(m->senders[i]);
+		struct sender *s = m->senders[i];
+
+		s->zone_index = inventory_zone_index(inventory, SUBJECT_SENDER, span_str(s->name));
+		check_key(s);
 		if (m->rules.detect_us < old_detect_us)
-			shorten_detection(m->senders[i], old_detect_us - m->rules.detect_us);
+			shorten_detection(s, old_detect_us - m->rules.detect_us);
 	}
 }
 

@@ -46,6 +46,7 @@ struct sender {
 	/* shared with tcp_listener.c */
 	struct heartbeat_stream link; /* its TCP connection; fd is -1 if there is none */
 	uint32_t round_trip_us;
+	uint32_t zone_index; /* public; see inventory_zone_index */
 	uint8_t ping_generation; /* low byte of peer.changes at the last TCP ping */
 	bool is_ping_acked : 1; /* the host acknowledged a ping of that generation */
 	/* public */
@@ -114,9 +115,6 @@ void monitor_reload(struct monitor *m, const struct inventory *inventory, uint64
 const struct monitor_stats *monitor_stats(const struct monitor *m);
 
 const char *monitor_name(const struct monitor *m);
-
-/* Return the inventory entry of a sender or monitor. Return NULL if there is none or m is NULL. */
-const struct inventory_entry *monitor_inventory_entry(const struct monitor *m, const char *name);
 
 /* Attach a diagnosis, which is copied. Without one, a sender is down as soon as it times out. */
 void monitor_set_diagnosis(struct monitor *m, const struct monitor_diagnosis *diagnosis);

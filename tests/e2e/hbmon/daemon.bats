@@ -62,7 +62,6 @@ start_tls_receiver()
 
 	mkdir state
 	make_key key
-	echo 'web zone' >bad.peers
 	start 'state = state' 'key-file = key'
 	run_tool hbmon watch --config conf --check-config --listen "$monitor" --metrics "$metrics"
 	assert_status 0
@@ -81,7 +80,8 @@ start_tls_receiver()
 		64|listen = 0.0.0.0:7788|requires --key-file
 		64|http = nowhere|--http nowhere
 		64|tls-client-auth = required|requires --http and --tls-cert
-		65|peers = bad.peers|line 1
+		64|[sendr web]|other:2: unknown section type sendr: did you mean sender
+		64|[sender]|other:2: the section needs a name
 		66|key-file = missing|missing
 		66|tls-ca = missing|missing
 		66|state = missing|--state missing
@@ -162,10 +162,9 @@ start_tls_receiver()
 
 @test "hbmon: a failed reload changes nothing" {
 	make_key key
-	echo 'web zone' >bad.peers
 	start 'hook = echo old >>hooks'
-	reload 'hook = echo new >>hooks' 'key-file = key' 'peers = bad.peers'
-	grep -q 'reload failed.*bad.peers' log
+	reload 'hook = echo new >>hooks' 'key-file = key' '[sender web]' 'zon = east'
+	grep -q 'reload failed.*conf:4: unknown key zon in .sender web.: did you mean zone' log
 	exports 'config_last_reload_successful 0'
 	send web
 	wait_until 60 has web hook exit:0
@@ -196,14 +195,16 @@ start_tls_receiver()
 	run -1 grep -q 'identity=fresh' log
 }
 
-@test "hbmon: a sender that a reload adds to the peers file is missed, despite further reloads" {
-	: >peers
-	start 'peers = peers' 'detect = 100ms'
-	echo 'web zone=east' >peers
-	reload 'peers = peers' 'detect = 100ms'
-	run -1 has web down missed
-	reload 'peers = peers' 'detect = 1h'
+@test "hbmon: a sender that a reload declares is missed, despite further reloads" {
+	start 'detect = 100ms'
+	mkdir -m 755 conf.d
+	printf '%s\n' '[monitor mon2]' '[sender w*]' '[sender web]' >conf.d/web.conf
+	chmod 644 conf.d/web.conf
+	reload 'detect = 100ms'
+	grep -q 'reloaded.*changed=sections' log
+	reload 'detect = 1h'
 	wait_until 60 has web down missed
+	run -1 grep -F -e mon2 -e 'w*' events
 }
 
 @test "hbmon: the audit log has rejected heartbeats and the user behind each change" {

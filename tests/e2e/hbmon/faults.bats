@@ -132,10 +132,10 @@ all_see()
 }
 
 @test "hbmon: a partitioned zone or monitor is identified as the cause" {
-	printf '%s\n' 'mon1 zone=west' 'mon2 zone=west' 'mon3 zone=east' 'w1 zone=west' \
-		'w2 zone=west' 'e1 zone=east' 'e2 zone=east' >peers
+	printf '[%s]\nzone = %s\n' 'monitor mon[12]' west 'monitor mon3' east 'sender w?' west \
+		'sender e1' east 'sender e2' east >conf
 	start_hosts mon1 mon2 mon3 w1 w2 e1 e2
-	observe --peers peers
+	observe --config conf
 	send_from w1 w2 e1 e2
 	part 'mon3 e1 e2' 'mon1 mon2 w1 w2'
 	for name in e1 e2; do

@@ -1,51 +1,63 @@
 /*
- * Tests of the inventory file, which lists the expected senders.
+ * Tests of the [sender] and [monitor] sections.
  */
 #include "monitor/heartbeat/inventory.h"
 
-#include <errno.h>
-
 #include "unit/unit.h"
 
-static void test_inventory__a_line_names_a_sender_its_zone_and_group(void **state)
+static struct config_sections *parse(const char *text)
 {
-	struct inventory *p;
+	static const struct config_section_type *const types[] = { &sender_section,
+								   &monitor_section, NULL };
+	struct config_sections *sections;
 
-	(void)state;
-	assert_int_equal(
-		inventory_read(&p,
-			       SPAN_LITERAL("web1 zone=east group=web\n\n# none\n"
-					    "web2\tgroup=web  zone=east # the second\ndb1"),
-			       NULL),
-		0);
-	assert_int_equal(inventory_count(p), 3);
-	assert_string_equal(inventory_at(p, 1)->zone, "east");
-	assert_string_equal(inventory_at(p, 0)->group, "web");
-	assert_int_equal(inventory_at(p, 0)->zone_index, inventory_at(p, 1)->zone_index);
-	assert_null(inventory_at(p, 2)->zone);
-	assert_ptr_equal(inventory_find(p, SPAN_LITERAL("web2")), inventory_at(p, 1));
-	assert_null(inventory_find(p, SPAN_LITERAL("web3")));
-	inventory_free(p);
-	assert_null(inventory_find(NULL, SPAN_LITERAL("web1")));
+	assert_int_equal(config_sections_parse(&sections, types, span_str(text), NULL), 0);
+	return sections;
 }
 
-static void test_inventory__an_error_reports_its_line_number(void **state)
+static uint32_t zone_of_sender(const struct inventory *p, const char *name)
 {
-	static const struct {
-		const char *text, *why;
-	} rows[] = {
-		{ "a\nb colour=red\n", "line 2: colour=red: expected zone=NAME or group=NAME" },
-		{ "a\n\na\n", "line 3: a is listed twice" },
-		{ "a zone=\n",
-		  "line 1: zone=: a name must be 1 to 64 letters, digits and punctuation "
-		  "characters" },
-	};
-	struct inventory *p;
-	struct err err;
+	return inventory_zone_index(p, SUBJECT_SENDER, span_str(name));
+}
+
+static void test_inventory__senders_and_monitors_share_zones_but_not_names(void **state)
+{
+	struct config_sections *sections = parse("[sender web1]\nzone = east\n"
+						 "[sender db1]\n"
+						 "[sender worker-*]\nzone = west\n"
+						 "[monitor web1]\nzone = west\n"
+						 "[monitor mon1]\n");
+	struct inventory *p = inventory_new(sections);
 
 	(void)state;
-	for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
-		assert_int_equal(inventory_read(&p, span_str(rows[i].text), &err), -EBADMSG);
-		assert_string_equal(err.text, rows[i].why);
-	}
+	assert_int_equal(inventory_zone_count(p), 2);
+	assert_int_equal(zone_of_sender(p, "web1"), 1);
+	assert_int_equal(zone_of_sender(p, "worker-7"), 2);
+	assert_int_equal(zone_of_sender(p, "db1"), 0);
+	assert_int_equal(inventory_zone_index(p, SUBJECT_MONITOR, span_str("web1")), 2);
+	assert_true(inventory_declares(p, span_str("db1")));
+	assert_false(inventory_declares(p, span_str("mon1")));
+	assert_false(inventory_declares(p, span_str("worker-7")));
+	assert_false(inventory_declares(p, span_str("worker-*")));
+	assert_int_equal(zone_of_sender(NULL, "web1"), 0);
+	inventory_free(p);
+	config_sections_free(sections);
+}
+
+static void test_inventory__labels_depend_on_the_type_of_subject(void **state)
+{
+	struct config_sections *sections = parse("[sender *]\ngroup = all\nseverity = warning\n"
+						 "[sender a]\ngroup = web\n"
+						 "[monitor a]\ngroup = monitors\n");
+	const struct span a = SPAN_LITERAL("a"), b = SPAN_LITERAL("b");
+
+	(void)state;
+	assert_string_equal(subject_labels_find(sections, SUBJECT_SENDER, a).group, "web");
+	assert_int_equal(subject_labels_find(sections, SUBJECT_SENDER, a).severity,
+			 SEVERITY_WARNING);
+	assert_string_equal(subject_labels_find(sections, SUBJECT_SENDER, b).group, "all");
+	assert_string_equal(subject_labels_find(sections, SUBJECT_QUORUM, a).group, "monitors");
+	assert_null(subject_labels_find(sections, SUBJECT_JOB, a).group);
+	assert_int_equal(subject_labels_find(NULL, SUBJECT_SENDER, a).severity, SEVERITY_CRITICAL);
+	config_sections_free(sections);
 }
