@@ -54,6 +54,8 @@ typedef bool http_body_fn(void *arg, struct span piece);
 struct http_call {
 	const char *url; /* copied */
 	struct span body; /* JSON to POST, borrowed until on_done; NULL data makes a GET */
+	/* For a request with a body; borrowed until on_done. NULL: POST, and application/json. */
+	const char *method, *content_type;
 	const char *authorization; /* the header's value, or NULL; copied */
 	const char *headers; /* extra headers, each ending in "\r\n", or NULL; copied */
 	uint64_t timeout_ms; /* for the whole request; 0: none */

@@ -119,7 +119,8 @@ static void set_headers(struct request *r, const struct http_call *call)
 	struct buf line = BUF_INIT(LIMIT_HTTP_HEAD_BYTES);
 	struct span rest = span_str(call->headers == NULL ? "" : call->headers), header;
 
-	r->headers = r->curl->curl_slist_append(NULL, "Content-Type: application/json");
+	buf_addf(&line, "Content-Type: %s", http_exchange_content_type(call));
+	add_header(r, &line);
 	/* Otherwise libcurl would wait for "100 Continue" before sending a large body. */
 	r->headers = r->curl->curl_slist_append(r->headers, "Expect:");
 	if (call->authorization != NULL) {
@@ -153,6 +154,7 @@ static void set_call(struct request *r, const struct http_call *call)
 	if (call->body.data == NULL)
 		return;
 	r->curl->curl_easy_setopt(easy, CURLOPT_POST, 1L);
+	r->curl->curl_easy_setopt(easy, CURLOPT_CUSTOMREQUEST, call->method);
 	r->curl->curl_easy_setopt(easy, CURLOPT_POSTFIELDS, call->body.data);
 	r->curl->curl_easy_setopt(easy, CURLOPT_POSTFIELDSIZE_LARGE, (curl_off_t)call->body.len);
 }

@@ -20,6 +20,12 @@ struct http_exchange {
 	bool is_direct;
 };
 
+/* Return the media type of a request's body. */
+static inline const char *http_exchange_content_type(const struct http_call *call)
+{
+	return call->content_type != NULL ? call->content_type : "application/json";
+}
+
 /* Deliver or collect a piece of the response body. Return false to abort the request. */
 static inline bool http_exchange_add(struct http_exchange *x, struct span piece)
 {

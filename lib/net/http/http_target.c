@@ -4,6 +4,7 @@
 #include "net/http/http_target.h"
 
 #include "base/num.h"
+#include "net/http/http_exchange.h"
 
 #include "base/banned.h"
 
@@ -37,7 +38,11 @@ void http_target_write(const struct http_target *to, const struct http_call *cal
 	char digits[NUM_TEXT_BYTES];
 
 	buf_reset(head);
-	buf_add_str(head, call->body.data == NULL ? "GET " : "POST ");
+	if (call->body.data == NULL)
+		buf_add_str(head, "GET");
+	else
+		buf_add_str(head, call->method != NULL ? call->method : "POST");
+	buf_add_char(head, ' ');
 	buf_add(head, to->path.len == 0 ? SPAN_LITERAL("/") : to->path);
 	buf_add_str(head, " HTTP/1.1\r\nHost: ");
 	buf_add(head, to->host);
@@ -46,7 +51,9 @@ void http_target_write(const struct http_target *to, const struct http_call *cal
 		buf_add_str(head, call->authorization);
 	}
 	if (call->body.data != NULL) {
-		buf_add_str(head, "\r\nContent-Type: application/json\r\nContent-Length: ");
+		buf_add_str(head, "\r\nContent-Type: ");
+		buf_add_str(head, http_exchange_content_type(call));
+		buf_add_str(head, "\r\nContent-Length: ");
 		/* cppcheck-suppress uninitvar */
 		buf_add(head, span_of(digits, num_put(call->body.len, digits)));
 	}
