@@ -237,6 +237,11 @@ void child_task_stop(struct child_task *t)
 	loop_timer_set(t->timer, loop_now_ms(t->owner->loop));
 }
 
+void child_task_cancel(struct child_task *t)
+{
+	free_task(t);
+}
+
 void child_task_signal(const struct child_task *t, int number)
 {
 	child_signal(&t->child, number);

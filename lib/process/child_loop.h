@@ -71,6 +71,9 @@ void child_task_resume(struct child_task *t, int stream);
 /* Terminate the command as if it had timed out. on_end follows. */
 void child_task_stop(struct child_task *t);
 
+/* Kill the command and free the task, without callbacks. Do not call it from a callback. */
+void child_task_cancel(struct child_task *t);
+
 /* Send a signal to the command, but not to its descendants. */
 void child_task_signal(const struct child_task *t, int number);
 

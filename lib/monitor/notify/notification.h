@@ -6,6 +6,7 @@
 
 #include <stdbool.h>
 #include <stddef.h>
+#include <stdint.h>
 
 struct incident;
 
@@ -18,6 +19,8 @@ struct notification {
 	const char *monitor; /* name of the sending monitor */
 	bool is_resolved;
 	bool is_test;
+	/* 0 for the first alert, and a different number for each reminder of it. */
+	uint64_t reminder;
 	/* If not NULL, this zone has failed as a whole, and the message is one alert about it. */
 	const char *zone;
 	/* The incident's ID, or an ID that stands for the zone's failure or for the batch. */

@@ -1,0 +1,19 @@
+/*
+ * Formats notifications for version 2 of the API of Prometheus Alertmanager.
+ */
+#ifndef MONITOR_NOTIFY_ALERTMANAGER_H
+#define MONITOR_NOTIFY_ALERTMANAGER_H
+
+#include "base/buf.h"
+#include "monitor/notify/notification.h"
+
+#define ALERTMANAGER_PATH "/api/v2/alerts"
+
+enum {
+	ALERTMANAGER_REFRESH_MS = 30000 /* well below the default resolve_timeout of 5 minutes */
+};
+
+/* Append a JSON array with one alert for a failed zone, and otherwise one for each incident. */
+void alertmanager_write(const struct notification *n, struct buf *out);
+
+#endif

@@ -1,0 +1,386 @@
+/*
+ * This module drives its HTTP client itself, because net/http/http_loop takes one of the few hooks
+ * of the loop, and the number of receivers is not limited.
+ */
+#include "monitor/notify/http_delivery.h"
+
+#include <ctype.h>
+#include <errno.h>
+#include <string.h>
+#include <strings.h>
+
+#include "base/mem.h"
+#include "base/num.h"
+#include "collections/list.h"
+#include "monitor/notify/receiver_settings.h"
+#include "monitor/notify/template.h"
+#include "monitor/notify/wording.h"
+#include "net/http/http_client.h"
+#include "net/loop.h"
+#include "os/key_file.h"
+
+#include "base/banned.h"
+
+enum {
+	LINES_MAX = 16, /* URLs, and headers */
+	URL_BYTES = 4096,
+	HEADERS_BYTES = 8192, /* after expansion */
+	SECRET_BYTES_MIN = 6, /* shorter parts of URLs and headers are not hidden */
+	RESPONSE_BYTES = 200, /* of an error response, in the error message */
+	RESPONSE_SEARCH_BYTES = 16384 /* exceeds RESPONSE_BYTES by the length of any secret */
+};
+
+struct lines {
+	const char *items[LINES_MAX];
+	size_t count;
+};
+
+struct request {
+	struct request *next, **prev_next;
+	struct http_delivery *owner;
+	struct http_exchange *exchange;
+	const char *url;
+	receiver_done_fn *on_done;
+	void *arg;
+};
+
+struct http_delivery {
+	struct arena arena;
+	struct lines urls, headers;
+	size_t headers_bytes; /* upper bound after expansion */
+	uint64_t timeout_ms;
+	struct http_client *client;
+	struct loop_poll *poll;
+	struct loop_timer *timer;
+	struct request *requests;
+};
+
+/* --- Configuration. */
+
+/* Return the part of a valid URL between the scheme and the path. */
+static struct span authority_of(const char *url)
+{
+	const char *start = strstr(url, "://") + 3;
+
+	return span_of(start, strcspn(start, "/?#"));
+}
+
+static struct span host_of(const char *url)
+{
+	struct span host = authority_of(url);
+
+	while (span_find(host, '@') < host.len)
+		host = span_from(host, span_find(host, '@') + 1);
+	return host;
+}
+
+static int add_url(struct http_delivery *d, struct span text, struct err *err)
+{
+	const char *url = arena_copy(&d->arena, text);
+
+	if ((!span_starts(text, SPAN_LITERAL("http://")) &&
+	     !span_starts(text, SPAN_LITERAL("https://"))) ||
+	    host_of(url).len == 0)
+		return err_set(err, -EINVAL, "expected http://HOST/PATH or https://HOST/PATH");
+	for (size_t i = 0; i < text.len; i++)
+		if ((unsigned char)url[i] <= ' ' || url[i] == 0x7f || url[i] == '{')
+			return err_set(err, -EINVAL, "a URL cannot have spaces or placeholders");
+	if (text.len > URL_BYTES || d->urls.count == LINES_MAX)
+		return err_set(err, -EINVAL, "more than %d URLs, or a URL longer than %d bytes",
+			       LINES_MAX, URL_BYTES);
+	d->urls.items[d->urls.count++] = url;
+	return 0;
+}
+
+static bool has_name(const char *header, const char *name)
+{
+	return strncasecmp(header, name, strlen(name)) == 0 && header[strlen(name)] == ':';
+}
+
+static int check_header_name(const char *header, struct err *err)
+{
+	static const char *const reserved[] = { "Content-Length",    "Host",
+						"Transfer-Encoding", "Idempotency-Key",
+						"webhook-id",        "webhook-signature",
+						"webhook-timestamp" };
+	const char *end = header;
+
+	while (isalnum((unsigned char)*end) || *end == '-' || *end == '_' || *end == '.')
+		end++;
+	if (end == header || *end != ':')
+		return err_set(err, -EINVAL, "expected NAME: VALUE");
+	if (has_name(header, "Content-Type"))
+		return err_set(err, -EINVAL, "Content-Type is set by the key content-type");
+	for (size_t i = 0; i < sizeof(reserved) / sizeof(reserved[0]); i++)
+		if (has_name(header, reserved[i]))
+			return err_set(err, -EINVAL, "%s is set automatically", reserved[i]);
+	return 0;
+}
+
+static int add_header(struct http_delivery *d, struct span text, struct err *err)
+{
+	const char *header = arena_copy(&d->arena, text);
+	size_t count = 0;
+	int r = check_header_name(header, err);
+
+	for (size_t i = 0; r == 0 && i < text.len; i++)
+		if ((unsigned char)header[i] < ' ' || header[i] == 0x7f)
+			r = err_set(err, -EINVAL, "a header cannot have control characters");
+	if (r == 0)
+		r = template_check(text, TEMPLATE_HEADER, &count, err);
+	if (r < 0)
+		return r;
+	d->headers_bytes += text.len + 2 + count * TEMPLATE_HEADER_VALUE_BYTES;
+	if (d->headers.count == LINES_MAX || d->headers_bytes > HEADERS_BYTES)
+		return err_set(err, -EINVAL, "more than %d headers, or more than %d bytes",
+			       LINES_MAX, HEADERS_BYTES);
+	d->headers.items[d->headers.count++] = header;
+	return 0;
+}
+
+/* The values of a repeatable key, and the lines of the file that its companion key names. */
+struct line_source {
+	const char *key, *file_key;
+	const struct opt_texts *values;
+	const char *path;
+	int (*add)(struct http_delivery *d, struct span text, struct err *err);
+};
+
+static int read_lines(struct http_delivery *d, const struct config_section *section,
+		      const struct line_source *source, struct err *err)
+{
+	struct buf text = BUF_INIT(LIMIT_KEY_FILE_BYTES);
+	struct span rest, line;
+	int r;
+
+	for (size_t i = 0; i < source->values->count; i++)
+		if (source->add(d, span_str(source->values->items[i]), err) < 0)
+			return config_section_error(section, source->key, err, "%s: %s",
+						    source->key, err->text);
+	if (source->path == NULL)
+		return 0;
+	r = key_file_read(source->path, 1, &text, err);
+	for (rest = buf_span(&text); r == 0 && span_cut(&rest, '\n', &line);)
+		if (span_trim(line).len > 0)
+			r = source->add(d, span_trim(line), err);
+	buf_release(&text);
+	if (r < 0)
+		return config_section_error(section, source->file_key, err, "%s: %s",
+					    source->file_key, err->text);
+	return 0;
+}
+
+static int configure(struct http_delivery *d, const struct config_section *section, struct err *err)
+{
+	const struct receiver_settings *s = section->values;
+	const struct line_source urls = { "url", "url-file", &s->urls, s->url_file, add_url };
+	const struct line_source headers = { "header", "header-file", &s->headers, s->header_file,
+					     add_header };
+
+	if (read_lines(d, section, &urls, err) < 0 || read_lines(d, section, &headers, err) < 0)
+		return -EINVAL;
+	if (d->urls.count == 0)
+		return config_section_error(section, NULL, err, "url or url-file is missing");
+	if (d->urls.count > 1 && s->type == RECEIVER_WEBHOOK)
+		return config_section_error(section, s->url_file != NULL ? "url-file" : "url", err,
+					    "a webhook has one URL; hint: add another receiver");
+	d->timeout_ms = s->route.timeout_ms;
+	if (http_client_open(&d->client, err) < 0 ||
+	    http_client_set_tls(d->client, &s->tls, err) < 0)
+		return config_section_error(section, NULL, err, "%s", err->text);
+	return 0;
+}
+
+/* --- Error messages. */
+
+/* Mark each occurrence in text of a long enough word of secret. */
+static void mark_words(struct span text, const char *secret, bool *is_hidden)
+{
+	while (*secret != '\0') {
+		struct span word = span_of(secret, strcspn(secret, " /?&=:@#"));
+
+		for (size_t i = 0; word.len >= SECRET_BYTES_MIN && i < text.len; i++)
+			if (span_starts(span_from(text, i), word))
+				memset(is_hidden + i, true, word.len);
+		secret += word.len > 0 ? word.len : 1;
+	}
+}
+
+/* Append the start of the server's text as one line, without the parts that may be secrets. */
+static void add_redacted(struct buf *out, const struct request *r, struct span text)
+{
+	const struct http_delivery *d = r->owner;
+	struct span host = host_of(r->url), authority = authority_of(r->url);
+	char *user = mem_copy(authority.data, (size_t)(host.data - authority.data));
+	bool *is_hidden = mem_zalloc(RESPONSE_SEARCH_BYTES, sizeof(bool));
+
+	text = wording_head(text, RESPONSE_SEARCH_BYTES);
+	mark_words(text, user, is_hidden);
+	mark_words(text, host.data + host.len, is_hidden);
+	for (size_t i = 0; i < d->headers.count; i++)
+		mark_words(text, strchr(d->headers.items[i], ':'), is_hidden);
+	text = wording_head(text, RESPONSE_BYTES);
+	for (size_t i = 0; i < text.len; i++)
+		if (!is_hidden[i])
+			buf_add_char(out, (unsigned char)text.data[i] < ' ' ? ' ' : text.data[i]);
+		else if (i == 0 || !is_hidden[i - 1])
+			buf_add_str(out, "***");
+	mem_free(is_hidden);
+	mem_free(user);
+}
+
+static void describe(const struct request *r, const struct http_answer *answer, struct err *err)
+{
+	struct buf text = BUF_INIT(LIMIT_ERR_BYTES);
+	struct span host = host_of(r->url), reason;
+	char time[NUM_TEXT_BYTES];
+
+	if (answer->outcome == HTTP_ANSWERED) {
+		buf_addf(&text, "HTTP status %u%s", answer->status,
+			 answer->body.len > 0 ? ": " : "");
+		add_redacted(&text, r, answer->body);
+	} else if (answer->is_late) {
+		buf_addf(&text, "timed out after %s",
+			 num_duration_text(r->owner->timeout_ms, time));
+	} else {
+		buf_add(&text, wording_head(span_str(answer->reason), LIMIT_ERR_BYTES));
+	}
+	reason = span_trim(buf_span(&text));
+	(void)err_set(err, 0, "%.*s: %.*s", (int)host.len, host.data, (int)reason.len, reason.data);
+	buf_release(&text);
+}
+
+/* --- Requests. */
+
+static void on_answer(void *arg, const struct http_answer *answer)
+{
+	struct request *r = arg;
+	unsigned status = answer->outcome == HTTP_ANSWERED ? answer->status : 0;
+	struct err err;
+
+	LIST_UNLINK(r);
+	if (status / 100 != 2)
+		describe(r, answer, &err);
+	r->on_done(r->arg, status / 100 == 2 ? NULL : err.text,
+		   status == 400 || status == 413 || status == 422);
+	mem_free(r);
+}
+
+static void run_client(void *arg)
+{
+	struct http_delivery *d = arg;
+
+	(void)http_client_run(d->client, 0); /* cannot fail without a wait */
+	loop_timer_set(d->timer, http_client_due_ms(d->client));
+}
+
+static void on_readable(void *arg, unsigned events)
+{
+	(void)events;
+	run_client(arg);
+}
+
+static void add_target(struct buf *out, const char *url, const char *path)
+{
+	struct span base = span_of(url, path == NULL ? strlen(url) : strcspn(url, "?#"));
+	const char *query = url + base.len;
+
+	if (path != NULL && span_ends(base, SPAN_LITERAL("/")))
+		base.len--;
+	buf_add(out, base);
+	if (path != NULL && !span_ends(base, span_str(path)))
+		buf_add_str(out, path);
+	buf_add_str(out, query);
+}
+
+void http_delivery_start(struct http_delivery *d, const struct http_delivery_request *request)
+{
+	struct request *r = mem_zalloc(1, sizeof(*r));
+	struct buf url = BUF_INIT(2 * URL_BYTES), headers = BUF_INIT(2 * HEADERS_BYTES);
+	struct http_call call = { .method = request->method,
+				  .content_type = request->content_type,
+				  .body = request->body.len > 0 ? request->body : SPAN_LITERAL(""),
+				  .timeout_ms = d->timeout_ms,
+				  .is_isolated = true,
+				  .on_done = on_answer,
+				  .arg = r };
+
+	*r = (struct request){ .owner = d,
+			       .url = d->urls.items[request->url_index],
+			       .on_done = request->on_done,
+			       .arg = request->arg };
+	add_target(&url, r->url, request->path);
+	buf_add_str(&headers, request->headers);
+	for (size_t i = 0; i < d->headers.count; i++) {
+		template_expand(&headers, span_str(d->headers.items[i]), TEMPLATE_HEADER,
+				request->message);
+		buf_add_str(&headers, "\r\n");
+	}
+	call.url = url.data;
+	call.headers = headers.data;
+	LIST_PUSH(&d->requests, r);
+	r->exchange = http_client_start(d->client, &call);
+	loop_timer_set(d->timer, http_client_due_ms(d->client));
+	buf_release(&headers);
+	buf_release(&url);
+}
+
+void http_delivery_cancel(struct http_delivery *d)
+{
+	while (d->requests != NULL) {
+		struct request *r = d->requests;
+
+		d->requests = r->next;
+		http_client_cancel(d->client, r->exchange);
+		mem_free(r);
+	}
+}
+
+/* --- Life cycle. */
+
+int http_delivery_open(struct http_delivery **out, const struct config_section *section,
+		       struct loop *loop, struct err *err)
+{
+	struct http_delivery *d = mem_zalloc(1, sizeof(*d));
+	int r = configure(d, section, err);
+
+	if (r == 0 && loop != NULL) {
+		d->timer = loop_timer_new(loop, run_client, d);
+		d->poll = loop_poll_new(loop, http_client_fd(d->client), on_readable, d);
+		if (d->poll == NULL)
+			r = config_section_error(section, NULL, err, "cannot watch another socket");
+		else
+			loop_poll_set(d->poll, LOOP_READABLE);
+	}
+	if (r < 0) {
+		http_delivery_free(d);
+		return r;
+	}
+	*out = d;
+	return 0;
+}
+
+void http_delivery_free(struct http_delivery *d)
+{
+	if (d == NULL)
+		return;
+	http_delivery_cancel(d);
+	loop_timer_free(d->timer);
+	loop_poll_free(d->poll);
+	http_client_free(d->client);
+	arena_release(&d->arena);
+	mem_free(d);
+}
+
+size_t http_delivery_url_count(const struct http_delivery *d)
+{
+	return d->urls.count;
+}
+
+bool http_delivery_has_header(const struct http_delivery *d, const char *name)
+{
+	for (size_t i = 0; i < d->headers.count; i++)
+		if (has_name(d->headers.items[i], name))
+			return true;
+	return false;
+}
