@@ -1,0 +1,181 @@
+/*
+ * A batch stores only a range of change numbers, and is encoded from the table each time it is
+ * sent. An entry that changes in the meantime leaves its batch for a later one, so a batch can only
+ * shrink.
+ */
+#include "core/shared/shared_feed.h"
+
+#include <string.h>
+
+#include "base/assert.h"
+
+#include "base/banned.h"
+
+enum {
+	REORDER_MS = 10 /* a response to a request sent this much later proves a loss */
+};
+
+static_assert(SHARED_RECORD_BYTES <= 8 * SHARED_BODY_BYTES, "each fragment has a bit");
+
+void shared_feed_restart(struct shared_feed *f, uint64_t session)
+{
+	/* IDs continue, so that a receipt for an old batch cannot match a new one. */
+	*f = (struct shared_feed){ .session = session, .last_id = f->last_id };
+}
+
+/*
+ * Encode the changes after b->after that fit a batch, up to number `limit`, and set b->last. The
+ * receiver does not get back the versions that it has sent itself.
+ */
+static struct span encode_batch(const struct shared_feed *f, const struct shared_table *t,
+				struct shared_batch *b, uint64_t limit,
+				uint8_t room[static SHARED_RECORD_BYTES])
+{
+	struct wire_writer w = wire_writer(room, SHARED_RECORD_BYTES);
+
+	b->last = limit;
+	b->record_count = 0;
+	for (const struct shared_item *i = shared_table_after(t, b->after);
+	     i != NULL && i->number <= limit; i = shared_table_after(t, i->number)) {
+		if (i->source == f->session)
+			continue;
+		if (w.used > 0 && w.used + shared_record_size(&i->record) > SHARED_BODY_BYTES) {
+			b->last = i->number - 1;
+			break;
+		}
+		shared_record_write(&i->record, &w);
+		b->record_count++;
+	}
+	assert(wire_end(&w) == 0);
+	b->datagram_count = (uint32_t)((w.used + SHARED_BODY_BYTES - 1) / SHARED_BODY_BYTES);
+	b->is_received = w.used == 0;
+	return span_of(room, w.used);
+}
+
+static void send_batch(const struct shared_batch *b, struct span bytes, shared_feed_send_fn *send,
+		       void *arg)
+{
+	for (uint32_t i = 0; i < b->datagram_count; i++) {
+		struct shared_message m = {
+			.type = b->datagram_count == 1 ? SHARED_MESSAGE_RECORDS
+						       : SHARED_MESSAGE_FRAGMENT,
+			.batch = b->id,
+			.total = (uint16_t)bytes.len,
+			.index = (uint8_t)i,
+			.body = span_from(bytes, (size_t)i * SHARED_BODY_BYTES)
+		};
+
+		if (m.body.len > SHARED_BODY_BYTES)
+			m.body.len = SHARED_BODY_BYTES;
+		send(arg, &m);
+	}
+}
+
+/* Remove the received batches from the start of the window. */
+static void advance(struct shared_feed *f)
+{
+	size_t done = 0;
+
+	for (; done < f->count && f->batches[done].is_received; done++) {
+		f->received = f->batches[done].last;
+		if (f->batches[done].complete_ms > f->complete_ms)
+			f->complete_ms = f->batches[done].complete_ms;
+	}
+	f->count -= done;
+	memmove(f->batches, f->batches + done, f->count * sizeof(f->batches[0]));
+}
+
+/* Send the lost batches again, and return the number of datagrams in flight. */
+static size_t resend(struct shared_feed *f, const struct shared_table *t, uint64_t now_ms,
+		     shared_feed_send_fn *send, void *arg)
+{
+	uint8_t room[SHARED_RECORD_BYTES];
+	size_t in_flight = 0;
+	bool has_shrunk = false;
+
+	for (size_t i = 0; i < f->count; i++) {
+		struct shared_batch *b = &f->batches[i];
+		uint32_t record_count = b->record_count;
+
+		if (b->is_lost && !b->is_received) {
+			send_batch(b, encode_batch(f, t, b, b->last, room), send, arg);
+			b->is_lost = false;
+			b->sent_ms = now_ms;
+			has_shrunk = has_shrunk || b->record_count < record_count;
+		}
+		if (has_shrunk) /* the receiver lacks an entry until its new version arrives */
+			b->complete_ms = 0;
+		in_flight += b->is_received ? 0 : b->datagram_count;
+	}
+	return in_flight;
+}
+
+void shared_feed_send(struct shared_feed *f, const struct shared_table *t, uint64_t now_ms,
+		      shared_feed_send_fn *send, void *arg)
+{
+	size_t in_flight = resend(f, t, now_ms, send, arg);
+	uint8_t room[SHARED_RECORD_BYTES];
+
+	advance(f);
+	while (f->sent < t->last_number && f->count < SHARED_FEED_WINDOW &&
+	       in_flight < SHARED_FEED_WINDOW) {
+		struct shared_batch *b = &f->batches[f->count++];
+
+		*b = (struct shared_batch){ .id = ++f->last_id,
+					    .after = f->sent,
+					    .sent_ms = now_ms };
+		send_batch(b, encode_batch(f, t, b, t->last_number, room), send, arg);
+		if (b->last == t->last_number)
+			b->complete_ms = now_ms;
+		f->sent = b->last;
+		in_flight += b->datagram_count;
+	}
+	advance(f);
+}
+
+void shared_feed_answer(struct shared_feed *f, const struct shared_message *m)
+{
+	for (size_t i = 0; i < f->count; i++) {
+		struct shared_batch *b = &f->batches[i];
+
+		if (m->type == SHARED_MESSAGE_RECEIPT && b->id == m->batch)
+			b->is_received = true;
+		else if (b->sent_ms + REORDER_MS <= m->sent_ms)
+			b->is_lost = true;
+	}
+	advance(f);
+}
+
+void shared_feed_touch(struct shared_feed *f, const struct shared_table *t, uint64_t now_ms)
+{
+	if (f->session != 0 && f->received == t->last_number)
+		f->complete_ms = now_ms;
+}
+
+struct span shared_assembler_add(struct shared_assembler *a, const struct shared_message *m)
+{
+	unsigned count = ((unsigned)m->total + SHARED_BODY_BYTES - 1) / SHARED_BODY_BYTES;
+	struct shared_assembly *s = NULL;
+
+	for (size_t i = 0; i < SHARED_ASSEMBLIES && s == NULL; i++)
+		if (a->all[i].session == m->session && a->all[i].batch == m->batch &&
+		    a->all[i].link == m->link && a->all[i].total == m->total)
+			s = &a->all[i];
+	for (size_t i = 0; i < SHARED_ASSEMBLIES && s == NULL; i++)
+		if (a->all[i].present == 0)
+			s = &a->all[i];
+	if (s == NULL) {
+		s = &a->all[a->next++ % SHARED_ASSEMBLIES];
+		s->present = 0;
+	}
+	s->session = m->session;
+	s->batch = m->batch;
+	s->link = m->link;
+	s->total = m->total;
+	s->present |= (uint8_t)(1U << m->index);
+	memcpy(s->bytes + (size_t)m->index * SHARED_BODY_BYTES, m->body.data, m->body.len);
+	if (s->present != (1U << count) - 1)
+		return span_of(NULL, 0);
+	s->present = 0;
+	return span_of(s->bytes, s->total);
+}

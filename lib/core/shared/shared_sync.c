@@ -1,0 +1,518 @@
+/*
+ * Only responses are trusted to say anything about a link, because only they can be proven recent.
+ * A request is processed without regard to its age, and leaves no state except in the table and in
+ * the fixed-size assembler.
+ *
+ * Clocks are never compared across monitors. A response states ages, which the requester subtracts
+ * from the time of its own request. That errs toward too old, so two monitors cannot keep a dead
+ * third one live by relaying its age to each other.
+ */
+#include "core/shared/shared_sync.h"
+
+#include <string.h>
+
+#include "base/assert.h"
+#include "base/splitmix.h"
+#include "codec/hash/xxh.h"
+
+#include "base/banned.h"
+
+enum {
+	RETRY_MS = 20, /* first delay of a probe that is needed urgently; it then doubles */
+	INTERVAL_MS_MAX = 1000, /* between probes */
+	SETTLE_MS = 1000, /* once a quorum is current, how long to wait for silent links */
+	SETTLE_DETECTS = 3, /* the longest wait for the view to settle, in detection times */
+	REFUSED_MS = 60000, /* delay until refused records are requested again */
+	ALONE_MS = 60000 /* between ticks without links */
+};
+
+/* The destination of a request. */
+struct route {
+	struct shared_sync *sync;
+	struct shared_link *link;
+	uint64_t now_ms;
+};
+
+static uint64_t min_ms(uint64_t a, uint64_t b)
+{
+	return a < b ? a : b;
+}
+
+static uint64_t interval_ms(const struct shared_sync *s)
+{
+	return min_ms(s->detect_ms / 4, INTERVAL_MS_MAX);
+}
+
+/* --- The view. */
+
+static bool is_recent(const struct shared_sync *s, const struct shared_link *l, uint64_t at_ms,
+		      uint64_t now_ms)
+{
+	return at_ms > l->left_ms && at_ms + s->detect_ms > now_ms;
+}
+
+bool shared_sync_is_live(const struct shared_sync *s, const struct shared_link *l, uint64_t now_ms)
+{
+	return l->role == SHARED_LINK_OTHER && is_recent(s, l, l->current_ms, now_ms);
+}
+
+bool shared_sync_is_heard(const struct shared_sync *s, const struct shared_link *l, uint64_t now_ms)
+{
+	return is_recent(s, l, l->heard_ms, now_ms);
+}
+
+static bool has_stalled(const struct shared_sync *s, uint64_t now_ms)
+{
+	return s->active_ms == 0 || now_ms > s->active_ms + s->detect_ms / 2;
+}
+
+struct shared_view shared_sync_view(const struct shared_sync *s, uint64_t now_ms)
+{
+	struct shared_view v = { .count = 1, .live = 1 };
+
+	for (uint32_t i = 0; i < s->link_count; i++) {
+		const struct shared_link *l = &s->links[i];
+		bool is_live = shared_sync_is_live(s, l, now_ms);
+
+		v.count += l->role != SHARED_LINK_SELF;
+		v.live += is_live;
+		v.rank += is_live && strcmp(l->name, s->config.name) < 0;
+	}
+	v.quorum = s->quorum > 0 && v.count > 1 ? s->quorum : v.count / 2 + 1;
+	v.is_settled = v.count == 1 || (s->is_settled && !has_stalled(s, now_ms));
+	return v;
+}
+
+static struct shared_roster own_roster(const struct shared_sync *s, uint64_t now_ms)
+{
+	struct shared_view v = shared_sync_view(s, now_ms);
+	struct shared_roster r = { .count = 0 };
+
+	if (!v.is_settled) /* the link to this monitor itself may not be known yet */
+		return r;
+	r.count = (uint8_t)v.count;
+	r.quorum = (uint8_t)v.quorum;
+	for (uint32_t i = 0; i < s->link_count; i++)
+		if (s->links[i].name[0] == '\0')
+			return r;
+	r.digest = xxh3(span_str(s->config.name), 0);
+	for (uint32_t i = 0; i < s->link_count; i++)
+		if (s->links[i].role != SHARED_LINK_SELF)
+			r.digest += xxh3(span_str(s->links[i].name), 0);
+	return r;
+}
+
+bool shared_sync_is_mismatched(const struct shared_sync *s, const struct shared_link *l,
+			       uint64_t now_ms)
+{
+	struct shared_roster own = own_roster(s, now_ms);
+
+	if (own.count == 0 || l->roster.count == 0)
+		return false;
+	return own.count != l->roster.count || own.quorum != l->roster.quorum ||
+	       (own.digest != 0 && l->roster.digest != 0 && own.digest != l->roster.digest);
+}
+
+/* Return whether the link may still bring entries from before the last start or stall. */
+static bool is_awaited(const struct shared_sync *s, const struct shared_link *l)
+{
+	return l->role == SHARED_LINK_OTHER && l->current_ms < s->unsettled_ms;
+}
+
+static bool has_settled(const struct shared_sync *s, uint64_t now_ms)
+{
+	struct shared_view v = shared_sync_view(s, now_ms);
+	uint64_t patience_ms = 0;
+
+	for (uint32_t i = 0; i < s->link_count; i++) {
+		const struct shared_link *l = &s->links[i];
+		uint64_t wait_ms = v.live >= v.quorum && v.live > 1
+					   ? min_ms(SETTLE_MS, s->detect_ms)
+					   : s->detect_ms;
+
+		if (shared_sync_is_heard(s, l, now_ms))
+			wait_ms = SETTLE_DETECTS * s->detect_ms;
+		if (is_awaited(s, l) && wait_ms > patience_ms)
+			patience_ms = wait_ms;
+	}
+	return now_ms >= s->unsettled_ms + patience_ms;
+}
+
+/* Account for the time since the last call. Every input starts here. */
+static void wake(struct shared_sync *s, uint64_t now_ms)
+{
+	if (has_stalled(s, now_ms)) {
+		s->is_settled = false;
+		s->unsettled_ms = now_ms;
+		for (uint32_t i = 0; i < s->link_count; i++)
+			s->links[i].retry_ms = RETRY_MS;
+	}
+	s->active_ms = now_ms;
+	for (uint32_t i = 0; i < s->link_count; i++)
+		shared_feed_touch(&s->links[i].feed, &s->table, now_ms);
+}
+
+/* --- Requests from other monitors. */
+
+static struct shared_link *find_session(struct shared_sync *s, uint64_t session)
+{
+	for (uint32_t i = 0; i < s->link_count; i++)
+		if (s->links[i].role == SHARED_LINK_OTHER && s->links[i].feed.session == session)
+			return &s->links[i];
+	return NULL;
+}
+
+static void reply(struct shared_sync *s, struct shared_message *m)
+{
+	uint8_t room[SHARED_MESSAGE_BYTES];
+
+	m->responder = s->session;
+	s->config.send(s->config.arg, SHARED_SYNC_REPLY, shared_message_write(m, room));
+}
+
+static uint32_t age_of(uint64_t at_ms, uint64_t now_ms)
+{
+	return at_ms == 0 ? UINT32_MAX : (uint32_t)min_ms(now_ms - at_ms, UINT32_MAX);
+}
+
+/* A monitor seems to have started. Probe the links that may lead to it without the usual delay. */
+static void look_for(struct shared_sync *s, struct span name)
+{
+	for (uint32_t i = 0; i < s->link_count; i++) {
+		struct shared_link *l = &s->links[i];
+
+		if (l->name[0] == '\0' || span_equal(span_str(l->name), name))
+			l->retry_ms = 0;
+	}
+}
+
+static void answer_probe(struct shared_sync *s, struct span name, struct shared_message *m,
+			 uint64_t now_ms)
+{
+	const struct shared_link *asker = find_session(s, m->session);
+	uint8_t members[SHARED_MEMBERS_BYTES];
+	struct wire_writer w = wire_writer(members, sizeof(members));
+
+	if (asker == NULL && !span_equal(name, span_str(s->config.name)))
+		look_for(s, name);
+	for (uint32_t i = 0; i < s->link_count; i++) {
+		const struct shared_link *l = &s->links[i];
+		struct shared_member member = { .age_ms = age_of(l->current_ms, now_ms),
+						.address_hash = l->address_hash,
+						.name = span_str(l->name) };
+
+		if (l != asker && shared_sync_is_live(s, l, now_ms))
+			shared_member_write(&member, &w);
+	}
+	m->type = SHARED_MESSAGE_STATUS;
+	m->lag_ms = age_of(asker == NULL ? 0 : asker->feed.complete_ms, now_ms);
+	m->roster = own_roster(s, now_ms);
+	m->body = span_of(members, w.used);
+	reply(s, m);
+}
+
+static void merge_batch(struct shared_sync *s, struct shared_message *m, struct span records,
+			struct shared_time now)
+{
+	struct shared_link *from = find_session(s, m->session);
+	struct wire w = wire_reader(records);
+	struct shared_record r;
+
+	if (records.len == 0)
+		return;
+	while (shared_record_read(&w, &r)) {
+		enum shared_merge result =
+			shared_table_merge(&s->table, &r, m->session, now.wall_ms);
+
+		if (result == SHARED_MERGE_REFUSED) {
+			s->refused_count++;
+			s->renew_ms = min_ms(s->renew_ms, now.ms + REFUSED_MS);
+		} else if (result != SHARED_MERGE_KNOWN) {
+			s->config.on_merge(s->config.arg, &r, result);
+		}
+	}
+	if (from != NULL && from->retry_ms > RETRY_MS)
+		from->retry_ms = RETRY_MS; /* this batch may have made this monitor current */
+	m->type = SHARED_MESSAGE_RECEIPT;
+	m->body = span_of(NULL, 0);
+	reply(s, m);
+}
+
+/* --- Responses. */
+
+static void set_name(struct shared_link *l, struct span name)
+{
+	if (span_equal(span_str(l->name), name))
+		return;
+	memcpy(l->name, name.data, name.len);
+	l->name[name.len] = '\0';
+	l->current_ms = 0;
+}
+
+/* Give the link its name and role. The first link to claim a name gets its one vote. */
+static void identify(struct shared_sync *s, struct shared_link *l, struct span name, bool is_self,
+		     uint64_t now_ms)
+{
+	enum shared_link_role role = is_self ? SHARED_LINK_SELF : SHARED_LINK_OTHER;
+	bool is_taken = !is_self && span_equal(name, span_str(s->config.name));
+
+	for (uint32_t i = 0; i < s->link_count && !is_taken; i++) {
+		struct shared_link *other = &s->links[i];
+
+		if (other == l || other->role != role || !span_equal(span_str(other->name), name))
+			continue;
+		is_taken = is_self || shared_sync_is_heard(s, other, now_ms);
+		if (!is_taken) /* the monitor has moved */
+			set_name(other, SPAN_LITERAL(""));
+	}
+	set_name(l, name);
+	l->role = is_taken ? SHARED_LINK_DUPLICATE : role;
+}
+
+/* Return the link of a monitor that another one has reported, or NULL if there is none. */
+static struct shared_link *find_member(struct shared_sync *s, const struct shared_member *member)
+{
+	struct shared_link *unnamed = NULL;
+
+	if (span_equal(member->name, span_str(s->config.name)))
+		return NULL;
+	for (uint32_t i = 0; i < s->link_count; i++) {
+		struct shared_link *l = &s->links[i];
+
+		if (l->role == SHARED_LINK_OTHER && span_equal(span_str(l->name), member->name))
+			return l;
+		if (l->name[0] == '\0' && l->address_hash == member->address_hash)
+			unnamed = l;
+	}
+	if (unnamed != NULL)
+		set_name(unnamed, member->name);
+	return unnamed;
+}
+
+static void raise_current(struct shared_link *l, uint64_t sent_ms, uint64_t age_ms)
+{
+	if (l != NULL && age_ms < UINT32_MAX && age_ms < sent_ms &&
+	    sent_ms - age_ms > l->current_ms)
+		l->current_ms = sent_ms - age_ms;
+}
+
+static void read_status(struct shared_sync *s, struct shared_link *l,
+			const struct shared_message *m)
+{
+	struct wire w = wire_reader(m->body);
+	struct shared_member member;
+
+	l->roster = m->roster;
+	raise_current(l, m->sent_ms, m->lag_ms);
+	while (shared_member_read(&w, &member))
+		raise_current(find_member(s, &member), m->sent_ms,
+			      (uint64_t)m->lag_ms + member.age_ms);
+}
+
+static void read_response(struct shared_sync *s, struct span name, const struct shared_message *m,
+			  uint64_t now_ms)
+{
+	struct shared_link *l;
+
+	if (m->session != s->session || m->link >= s->link_count || m->sent_ms > now_ms ||
+	    now_ms - m->sent_ms >= s->detect_ms)
+		return;
+	l = &s->links[m->link];
+	if (m->responder != l->feed.session) {
+		if (m->sent_ms <= l->heard_ms) /* from the previous process, and overtaken */
+			return;
+		shared_feed_restart(&l->feed, m->responder);
+		l->left_ms = 0;
+		l->roster = (struct shared_roster){ .count = 0 };
+		l->retry_ms = RETRY_MS;
+	}
+	if (m->sent_ms > l->heard_ms)
+		l->heard_ms = m->sent_ms;
+	identify(s, l, name, m->responder == s->session, now_ms);
+	if (l->role != SHARED_LINK_OTHER)
+		return;
+	shared_feed_answer(&l->feed, m);
+	if (m->type == SHARED_MESSAGE_STATUS)
+		read_status(s, l, m);
+}
+
+bool shared_sync_receive(struct shared_sync *s, struct span name, struct span message,
+			 struct shared_time now)
+{
+	struct shared_message m;
+	struct shared_link *l;
+
+	assert(name.len > 0 && name.len <= SHARED_NAME_BYTES);
+	if (!shared_message_read(message, &m))
+		return false;
+	wake(s, now.ms);
+	switch (m.type) {
+	case SHARED_MESSAGE_PROBE:
+		answer_probe(s, name, &m, now.ms);
+		break;
+	case SHARED_MESSAGE_RECORDS:
+		merge_batch(s, &m, m.body, now);
+		break;
+	case SHARED_MESSAGE_FRAGMENT:
+		merge_batch(s, &m, shared_assembler_add(&s->assembler, &m), now);
+		break;
+	case SHARED_MESSAGE_STATUS:
+	case SHARED_MESSAGE_RECEIPT:
+		read_response(s, name, &m, now.ms);
+		break;
+	case SHARED_MESSAGE_LEAVE:
+		l = find_session(s, m.session);
+		if (l != NULL && l->left_ms == 0)
+			l->left_ms = now.ms;
+		break;
+	}
+	return true;
+}
+
+/* --- Requests to other monitors. */
+
+static void send_request(void *arg, struct shared_message *m)
+{
+	const struct route *to = arg;
+	struct shared_sync *s = to->sync;
+	uint8_t room[SHARED_MESSAGE_BYTES];
+
+	m->link = (uint8_t)(to->link - s->links);
+	m->session = s->session;
+	m->sent_ms = to->now_ms;
+	s->config.send(s->config.arg, m->link, shared_message_write(m, room));
+}
+
+/* Return when to probe. A probe also reveals lost batches, and the end of a catch-up. */
+static uint64_t probe_due_ms(const struct shared_sync *s, const struct shared_link *l,
+			     uint64_t now_ms)
+{
+	uint64_t due_ms = l->probed_ms + interval_ms(s);
+	bool is_behind = l->role == SHARED_LINK_OTHER &&
+			 (is_awaited(s, l) || !shared_sync_is_live(s, l, now_ms));
+
+	if (l->probed_ms == 0)
+		return now_ms;
+	if (l->retry_ms == 0) /* see look_for; the delay limits the effect of replayed probes */
+		return min_ms(due_ms, l->probed_ms + RETRY_MS);
+	if (is_behind)
+		return min_ms(due_ms, l->probed_ms + l->retry_ms);
+	if (l->feed.count > 0) {
+		uint64_t sent_ms = l->feed.batches[0].sent_ms;
+
+		return min_ms(due_ms,
+			      (sent_ms > l->probed_ms ? sent_ms : l->probed_ms) + l->retry_ms);
+	}
+	return due_ms;
+}
+
+static void send_batch_message(void *arg, struct shared_message *m)
+{
+	const struct route *to = arg;
+
+	if (to->link->retry_ms > RETRY_MS)
+		to->link->retry_ms = RETRY_MS;
+	send_request(arg, m);
+}
+
+static void send_changes(struct route *to)
+{
+	if (to->link->role == SHARED_LINK_OTHER &&
+	    shared_sync_is_heard(to->sync, to->link, to->now_ms))
+		shared_feed_send(&to->link->feed, &to->sync->table, to->now_ms, send_batch_message,
+				 to);
+}
+
+/* Send what is due on a link, and return when it next needs attention. */
+static uint64_t serve_link(struct shared_sync *s, struct shared_link *l, uint64_t now_ms)
+{
+	struct route to = { .sync = s, .link = l, .now_ms = now_ms };
+	struct shared_message probe = { .type = SHARED_MESSAGE_PROBE };
+	uint64_t due_ms;
+
+	if (l->role == SHARED_LINK_SELF)
+		return UINT64_MAX;
+	send_changes(&to);
+	if (now_ms >= probe_due_ms(s, l, now_ms)) {
+		l->probed_ms = now_ms;
+		l->retry_ms =
+			l->retry_ms == 0 ? RETRY_MS : min_ms(2 * l->retry_ms, INTERVAL_MS_MAX);
+		send_request(&to, &probe);
+	}
+	due_ms = probe_due_ms(s, l, now_ms);
+	return shared_sync_is_live(s, l, now_ms) ? min_ms(due_ms, l->current_ms + s->detect_ms)
+						 : due_ms;
+}
+
+/* Start a new session, so that the other monitors send their whole tables again. */
+static void renew_session(struct shared_sync *s)
+{
+	s->session = splitmix_next(&s->config.seed) | 1;
+	s->renew_ms = UINT64_MAX;
+	s->table.dropped_ms = 0;
+}
+
+uint64_t shared_sync_tick(struct shared_sync *s, struct shared_time now)
+{
+	uint64_t due_ms = now.ms + ALONE_MS;
+
+	wake(s, now.ms);
+	/* A clock that was ahead has dropped entries that are valid again. */
+	if (now.wall_ms < s->table.dropped_ms || now.ms >= s->renew_ms)
+		renew_session(s);
+	shared_table_expire(&s->table, now.wall_ms);
+	for (uint32_t i = 0; i < s->link_count; i++)
+		due_ms = min_ms(due_ms, serve_link(s, &s->links[i], now.ms));
+	s->is_settled = s->is_settled || has_settled(s, now.ms);
+	return due_ms;
+}
+
+void shared_sync_leave(struct shared_sync *s, struct shared_time now)
+{
+	for (uint32_t i = 0; i < s->link_count; i++) {
+		struct route to = { .sync = s, .link = &s->links[i], .now_ms = now.ms };
+		struct shared_message leave = { .type = SHARED_MESSAGE_LEAVE };
+
+		send_changes(&to);
+		if (to.link->role != SHARED_LINK_SELF)
+			send_request(&to, &leave);
+	}
+}
+
+/* --- Local input. */
+
+void shared_sync_init(struct shared_sync *s, const struct shared_sync_config *config)
+{
+	s->config = *config;
+	s->table.bytes_max = config->bytes_max;
+	renew_session(s);
+}
+
+void shared_sync_release(struct shared_sync *s)
+{
+	shared_table_release(&s->table);
+}
+
+void shared_sync_add_link(struct shared_sync *s, struct span address)
+{
+	assert(s->link_count < SHARED_LINKS_MAX);
+	s->links[s->link_count++].address_hash = (uint32_t)xxh3(address, 0);
+	s->active_ms = 0;
+}
+
+void shared_sync_configure(struct shared_sync *s, uint64_t detect_ms, uint32_t quorum)
+{
+	assert(detect_ms >= 4 * RETRY_MS);
+	s->detect_ms = detect_ms;
+	s->quorum = quorum;
+}
+
+const struct shared_item *shared_sync_put(struct shared_sync *s, const struct shared_record *r,
+					  struct shared_time now)
+{
+	struct shared_record own = *r;
+
+	wake(s, now.ms);
+	own.writer = span_str(s->config.name);
+	return shared_table_put(&s->table, &own, now.wall_ms);
+}

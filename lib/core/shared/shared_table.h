@@ -1,0 +1,108 @@
+/*
+ * One monitor's copy of the entries that all monitors have written.
+ *
+ * An entry is identified by its topic, key and writer. Of two versions, the one with the higher
+ * stamp wins, so copies that have received the same versions are equal, in whatever order the
+ * versions arrived (a state-based CRDT; Shapiro et al., 2011). An expired entry is invisible, but
+ * is kept for at least an hour, and until every version that it replaced has expired too. Otherwise
+ * a monitor that was absent could revive one of them.
+ *
+ * Each change gets the next local number, so a reader can ask for the changes after a number.
+ * All times are Unix times in milliseconds.
+ */
+#ifndef CORE_SHARED_SHARED_TABLE_H
+#define CORE_SHARED_SHARED_TABLE_H
+
+#include "codec/wire.h"
+#include "collections/timer_heap.h"
+#include "collections/tree.h"
+
+enum {
+	SHARED_MONITORS_MAX = 16,
+	SHARED_NAME_BYTES = 64,
+	SHARED_KEY_BYTES = 200,
+	SHARED_VALUE_BYTES = 4096,
+	SHARED_RECORD_HEAD_BYTES = 29,
+	SHARED_RECORD_BYTES =
+		SHARED_RECORD_HEAD_BYTES + SHARED_NAME_BYTES + SHARED_KEY_BYTES + SHARED_VALUE_BYTES
+};
+
+/* One version of an entry. */
+struct shared_record {
+	uint8_t topic;
+	struct span key, writer, value;
+	uint64_t stamp; /* orders the versions of the entry */
+	uint64_t expires_ms; /* when it becomes invisible */
+	uint64_t keep_ms; /* when it is removed; not before expires_ms */
+};
+
+/* Return the size of the encoded record, at most SHARED_RECORD_BYTES. */
+size_t shared_record_size(const struct shared_record *r);
+
+/* Encode a record, for the network or the disk. */
+void shared_record_write(const struct shared_record *r, struct wire_writer *w);
+
+/* Decode the next record, whose spans point into the input. Return false if it is malformed. */
+bool shared_record_read(struct wire *w, struct shared_record *out);
+
+/* A stored record. It is valid until its entry is changed or removed. */
+struct shared_item {
+	struct deadline removal; /* private; must be first */
+	struct shared_record record; /* the writer is followed by a NUL */
+	struct shared_item *next; /* the same key's entry from the next writer, in order of name */
+	uint64_t number; /* of the change */
+	uint64_t source; /* the session that sent exactly this version, or 0 */
+	struct tree_node *key_node, *change_node; /* private */
+	uint8_t restamps_left; /* private */
+	char bytes[]; /* private */
+};
+
+/* Zero the struct and set bytes_max to initialize it. */
+struct shared_table {
+	size_t bytes_max; /* shared_table_merge does not grow the table beyond this */
+	size_t bytes; /* approximate memory in use */
+	uint64_t last_number; /* of the latest change */
+	uint64_t dropped_ms; /* the highest keep_ms of the records that were dropped as too old */
+	struct tree keys, changes; /* private, except that changes.count is the number of entries */
+	struct timer_heap removals; /* private */
+};
+
+/* Free all entries. */
+void shared_table_release(struct shared_table *t);
+
+/* Write a new version of one of this monitor's entries. r->stamp and r->keep_ms are ignored. */
+const struct shared_item *shared_table_put(struct shared_table *t, const struct shared_record *r,
+					   uint64_t wall_ms);
+
+enum shared_merge {
+	SHARED_MERGE_KNOWN, /* nothing has changed */
+	SHARED_MERGE_ADOPTED, /* the record is now the current version */
+	SHARED_MERGE_AMENDED, /* the current value stays, with a new stamp or keep_ms */
+	SHARED_MERGE_REFUSED /* the table is full, or the key has too many writers */
+};
+
+/*
+ * Merge a version from the disk or from another monitor. A value that this process has put is never
+ * replaced by one from before its start, even if the clock has been set back in between. If the
+ * table changes, the change is the one numbered t->last_number.
+ */
+enum shared_merge shared_table_merge(struct shared_table *t, const struct shared_record *r,
+				     uint64_t source, uint64_t wall_ms);
+
+/* Remove the entries whose keep_ms has passed. */
+void shared_table_expire(struct shared_table *t, uint64_t wall_ms);
+
+/* Return the first writer's entry for the key, or NULL. Expired entries are included. */
+const struct shared_item *shared_table_find(const struct shared_table *t, uint8_t topic,
+					    struct span key);
+
+typedef void shared_item_fn(void *arg, const struct shared_item *item);
+
+/* Call each for the topic's entries whose key has the prefix, by key. each may put entries. */
+void shared_table_each(const struct shared_table *t, uint8_t topic, struct span prefix,
+		       shared_item_fn *each, void *arg);
+
+/* Return the entry with the lowest change number above `number`, or NULL. */
+const struct shared_item *shared_table_after(const struct shared_table *t, uint64_t number);
+
+#endif
