@@ -80,6 +80,11 @@ static void on_idle(void *arg)
 		loop_timer_set(w->timer, loop_now_ms(w->loop));
 }
 
+static bool is_disk_idle(const struct watch_context *w)
+{
+	return journal_is_idle(w->journal) && shared_state_is_idle(w->shared);
+}
+
 /* Stop the loop when all work is done. Only the wait for standard output has a time limit. */
 static void check_shutdown(void *arg)
 {
@@ -89,7 +94,7 @@ static void check_shutdown(void *arg)
 
 	event_queue_flush(w->events);
 	has_hooks = !dispatch_is_idle(w->dispatch);
-	is_busy = has_hooks || !journal_is_idle(w->journal);
+	is_busy = has_hooks || !is_disk_idle(w);
 	if (is_busy && now_ms >= w->grace_end_ms) {
 		log_warning("%s", has_hooks
 					  ? "waiting for hooks to finish; a second signal "
@@ -102,8 +107,7 @@ static void check_shutdown(void *arg)
 	if (!is_busy && (now_ms >= w->grace_end_ms || event_output_is_idle(w->output)))
 		loop_stop(w->loop);
 	else
-		loop_timer_set(w->timer,
-			       journal_is_idle(w->journal) ? w->grace_end_ms : now_ms + POLL_MS);
+		loop_timer_set(w->timer, is_disk_idle(w) ? w->grace_end_ms : now_ms + POLL_MS);
 }
 
 static void begin_shutdown(struct watch_context *w)
@@ -140,7 +144,8 @@ static void on_signal(void *arg)
 static void check_written(struct watch_context *w)
 {
 	event_queue_flush(w->events);
-	if (!journal_is_saved(w->journal)) {
+	if (!journal_is_saved(w->journal) || !shared_state_is_idle(w->shared) ||
+	    shared_state_has_failed(w->shared)) {
 		log_error("cannot write to %s: the latest events are lost", w->config->state);
 		w->code = EXIT_IO;
 	}
@@ -176,7 +181,7 @@ static const char *why_not_ready(void *arg)
 
 	if (w->is_shutting_down)
 		return "shutting down";
-	if (journal_has_failed(w->journal))
+	if (journal_has_failed(w->journal) || shared_state_has_failed(w->shared))
 		return "cannot write to the state directory";
 	return w->tls.server == NULL ? NULL : tls_credentials_why_expired(w->tls.expiry);
 }
@@ -242,6 +247,7 @@ static int reload(void *arg, const void *values, struct err *err)
 	}
 	warn_if_unprotected(&c, w->tls.server != NULL);
 	adopt_tls(w, tls, c.allows_plaintext != 0);
+	shared_state_configure(w->shared, c.input.detect_ms, c.input.quorum);
 	subject_table_set_sections(w->subjects, c.sections);
 	subject_table_set_times(w->subjects, c.half_life_ms, c.repeat_ms);
 	dispatch_adopt(w->dispatch, &c.dispatch);
@@ -322,7 +328,10 @@ static int open_shared(struct watch_context *w, struct err *err)
 	char name[HEARTBEAT_NAME_BYTES + 1];
 	struct shared_state_config shared = { .loop = w->loop,
 					      .name = name,
-					      .directory = c->state };
+					      .directory = c->state,
+					      .observers = c->input.observers,
+					      .detect_ms = c->input.detect_ms,
+					      .quorum = c->input.quorum };
 	int r = key_files_find_name(c->input.name, name, err);
 
 	if (r == 0 && c->state != NULL)
@@ -360,9 +369,11 @@ static int open_journal(struct watch_context *w, struct err *err)
 static int open_inputs(struct watch_context *w, struct err *err)
 {
 	const struct watch_config *c = w->config;
-	struct input_outputs outputs = {
-		.subjects = w->subjects, .jobs = w->jobs, .journal = w->journal, .audit = w->audit
-	};
+	struct input_outputs outputs = { .subjects = w->subjects,
+					 .jobs = w->jobs,
+					 .journal = w->journal,
+					 .shared = w->shared,
+					 .audit = w->audit };
 	const struct metrics_source source = metrics_source_of(w);
 	int r;
 

@@ -45,6 +45,15 @@ struct keyring_key keyring_newest(struct keyring *k, enum keyring_role role, str
 	return k->master_keys[0] == NULL ? none : derive_key(k, k->master_keys[0], role, name);
 }
 
+bool keyring_previous(struct keyring *k, enum keyring_role role, struct span name,
+		      struct keyring_key *out)
+{
+	if (k->master_keys[0] == NULL || k->master_keys[1] == NULL)
+		return false;
+	*out = derive_key(k, k->master_keys[1], role, name);
+	return true;
+}
+
 bool keyring_find(struct keyring *k, enum keyring_role role, struct span name, uint16_t number,
 		  struct keyring_key *out)
 {

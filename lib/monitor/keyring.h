@@ -46,6 +46,10 @@ bool keyring_has(struct keyring *k, enum keyring_role role, struct span name,
 /* Derive the key for this name from the current monitor key. */
 struct keyring_key keyring_newest(struct keyring *k, enum keyring_role role, struct span name);
 
+/* Derive the key for this name from the previous monitor key. Return false if there is none. */
+bool keyring_previous(struct keyring *k, enum keyring_role role, struct span name,
+		      struct keyring_key *out);
+
 /*
  * Return an HMAC for heartbeat_sign and heartbeat_verify, or NULL if authentication is off. It is
  * valid until the next call on this keyring.

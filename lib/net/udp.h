@@ -15,7 +15,7 @@
 
 enum {
 	UDP_BATCH = 64,
-	UDP_BYTES = 512 /* maximum datagram size; longer ones are reported as empty */
+	UDP_BYTES = 1152 /* maximum datagram size; longer ones are reported as empty */
 };
 
 struct udp_batch {

@@ -128,7 +128,8 @@ static void put_fields(struct wire_writer *w, const struct heartbeat *h)
 		put_token(w, h->token);
 	if (h->views.len > 0)
 		put_field(w, FIELD_VIEWS, h->views);
-	if (h->type == HEARTBEAT_RELAY || h->type == HEARTBEAT_GOSSIP)
+	if (h->type == HEARTBEAT_RELAY || h->type == HEARTBEAT_GOSSIP ||
+	    h->type == HEARTBEAT_SHARED)
 		put_field(w, FIELD_OUTPUT, h->output);
 	if (!is_job)
 		return;
@@ -248,7 +249,7 @@ int heartbeat_read(struct heartbeat *out, struct span frame)
 	(void)wire_u16(&w);
 	fields = wire_raw(&w, wire_u16(&w));
 	if (wire_error(&w) < 0 || read_fields(&h, fields) < 0 || type < HEARTBEAT_BEAT ||
-	    (h.output.len > 0 && h.views.len > 0) || type > HEARTBEAT_GOSSIP ||
+	    (h.output.len > 0 && h.views.len > 0) || type > HEARTBEAT_SHARED ||
 	    !heartbeat_name_is_valid(h.name) || xxh3(h.name, 0) != hash)
 		return -EBADMSG;
 	*out = h;

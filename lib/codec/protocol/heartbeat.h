@@ -60,7 +60,8 @@ enum heartbeat_type {
 	HEARTBEAT_QUESTION, /* asks about the senders in `views` */
 	HEARTBEAT_VIEWS, /* the response to a question */
 	HEARTBEAT_RELAY, /* forwards a pong, in `output`, that is meant for another monitor */
-	HEARTBEAT_GOSSIP /* between group members; `output` holds a gossip message */
+	HEARTBEAT_GOSSIP, /* between group members; `output` holds a gossip message */
+	HEARTBEAT_SHARED /* between monitors; `output` holds a message about their shared state */
 };
 
 enum heartbeat_flag {
@@ -86,7 +87,7 @@ struct heartbeat {
 	uint32_t interval_us; /* time until the sender's next beat */
 	uint8_t status; /* HEARTBEAT_EXIT, HEARTBEAT_JOB_END, HEARTBEAT_START_FAILED */
 	uint32_t every_s, grace_s, ran_s; /* HEARTBEAT_JOB_*: see core/detect/job.h */
-	struct span output; /* a job's last output, or a RELAY or GOSSIP payload; not copied */
+	struct span output; /* a job's last output, or the payload of a later type; not copied */
 	struct span views; /* see heartbeat_view_next; a view of the frame */
 	struct span name; /* the sender's name; after heartbeat_read, a view of the frame */
 };

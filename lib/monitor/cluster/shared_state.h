@@ -6,6 +6,8 @@
  * the entries of a key themselves. With --state, all tables are durable. A monitor that has lost
  * its disk gets its old entries back from the others.
  *
+ * core/shared has the protocol, the limits and struct shared_view.
+ *
  * Without --observers there is only the own table, so users of this module have one code path.
  *
  *	position = shared_state_put(s, SHARED_JOB, key, value, expires_ms);
@@ -18,6 +20,7 @@
 
 #include "base/err.h"
 #include "base/span.h"
+#include "core/shared/shared_sync.h"
 #include "net/loop.h"
 
 struct shared_state;
@@ -29,20 +32,18 @@ enum shared_topic {
 	SHARED_PROBE,
 	SHARED_INCIDENT,
 	SHARED_DELIVERY,
+	SHARED_MONITOR, /* the name of the monitor at each address */
 	SHARED_TOPICS
 };
 
 enum {
-	SHARED_MONITORS_MAX = 16,
-	SHARED_KEY_BYTES = 200,
-	SHARED_VALUE_BYTES = 4096,
 	SHARED_SUBSCRIBERS_MAX = 16 /* of all topics together */
 };
 
 struct shared_entry {
 	const char *monitor; /* the writer's name */
 	bool is_own;
-	/* The writer is this monitor, or is heard (directly or relayed) and has been caught up with. */
+	/* The writer is this monitor, or is heard (directly or relayed) and up to date. */
 	bool is_live;
 	struct span key, value; /* valid until control returns to the loop, or the next put */
 };
@@ -53,30 +54,20 @@ typedef void shared_entry_fn(void *arg, const struct shared_entry *e);
 struct shared_subscriber {
 	/*
 	 * An entry of the topic has arrived from another monitor. It is this monitor's own entry if
-	 * the monitor had lost it in a restart.
+	 * the monitor had lost it in a restart. An entry that has been deleted has an empty value.
 	 */
 	shared_entry_fn *on_entry;
 	loop_fn *on_view; /* shared_state_view, or the set of live monitors, has changed */
-	loop_fn *on_durable; /* more puts are durable */
+	loop_fn *on_durable; /* more puts are durable, or the disk has stalled or failed */
 	void *arg;
-};
-
-struct shared_view {
-	uint32_t count; /* configured monitors, including this one */
-	uint32_t quorum; /* --quorum, or a majority */
-	uint32_t live; /* including this one */
-	uint32_t rank; /* number of live monitors whose name sorts before this one's */
-	/*
-	 * False after a start or a stall, until the tables of all reachable monitors have arrived
-	 * or a few detection times have passed. Draw no conclusion from a missing entry before then.
-	 */
-	bool is_settled;
 };
 
 struct shared_state_config {
 	struct loop *loop;
 	const char *name; /* of this monitor; copied */
 	const char *directory; /* --state, or NULL; the string must outlive the state */
+	const char *observers; /* --observers, or NULL */
+	uint64_t detect_ms, quorum; /* see shared_state_configure */
 };
 
 /* Create the state, and restore the tables from the directory. Return 0 or a negative errno. */
@@ -97,6 +88,15 @@ uint64_t shared_state_put(struct shared_state *s, enum shared_topic topic, struc
 /* Return whether the put at this position would survive a crash. Always true without --state. */
 bool shared_state_is_durable(const struct shared_state *s, uint64_t position);
 
+/* Return whether the disk has failed or is slow. Callers that can should proceed without it. */
+bool shared_state_is_stalled(const struct shared_state *s);
+
+/* Return whether a write has failed, so that a restart would lose entries. */
+bool shared_state_has_failed(const struct shared_state *s);
+
+/* Return whether no write is pending. */
+bool shared_state_is_idle(const struct shared_state *s);
+
 /* Store each monitor's entry for the key in out, and return their number. */
 size_t shared_state_get(const struct shared_state *s, enum shared_topic topic, struct span key,
 			struct shared_entry out[static SHARED_MONITORS_MAX]);
@@ -107,6 +107,10 @@ size_t shared_state_get(const struct shared_state *s, enum shared_topic topic, s
  */
 void shared_state_each(const struct shared_state *s, enum shared_topic topic, shared_entry_fn *each,
 		       void *arg);
+
+/* Like shared_state_each, for the keys that start with prefix. */
+void shared_state_each_prefix(const struct shared_state *s, enum shared_topic topic,
+			      struct span prefix, shared_entry_fn *each, void *arg);
 
 /*
  * Add a subscriber. The struct is copied, and its arg must stay valid while the loop runs. Entries
@@ -120,5 +124,25 @@ struct shared_view shared_state_view(const struct shared_state *s);
 
 /* Return the name of this monitor. */
 const char *shared_state_name(const struct shared_state *s);
+
+/* Return the state of the protocol. Its links are in the order of --observers. */
+const struct shared_sync *shared_state_sync(const struct shared_state *s);
+
+/* Adopt the monitor's detection time, and its --quorum or 0. */
+void shared_state_configure(struct shared_state *s, uint64_t detect_ms, uint64_t quorum);
+
+/* --- The transport, which authenticates the messages. */
+
+/* Send a message to the address with this index in --observers, or to SHARED_SYNC_REPLY. */
+typedef void shared_send_fn(void *arg, uint32_t link, struct span message);
+
+/* Start replicating. */
+void shared_state_connect(struct shared_state *s, shared_send_fn *send, void *arg);
+
+/* Tell the other monitors that this one is shutting down, and stop replicating. */
+void shared_state_disconnect(struct shared_state *s);
+
+/* Process a message that the monitor with this name has signed. */
+void shared_state_receive(struct shared_state *s, struct span name, struct span message);
 
 #endif

@@ -204,6 +204,7 @@ static int open_diagnosis(struct input *r, const struct input_config *c, struct 
 {
 	struct observers_config others = { .loop = loop,
 					   .monitor = r->monitor,
+					   .shared = r->outputs.shared,
 					   .keys = &r->files.keys,
 					   .name = r->name,
 					   .detect_us = c->detect_ms * 1000 };

@@ -26,6 +26,7 @@ struct input_outputs {
 	struct subject_table *subjects; /* receives the state changes of senders */
 	struct job_tracker *jobs; /* receives job reports */
 	struct journal *journal; /* a job report is acknowledged once it is durable there */
+	struct shared_state *shared; /* is replicated to the observers */
 	struct audit *audit; /* records rejected heartbeats */
 };
 

@@ -4,12 +4,15 @@
  * An answer echoes the number of its question, so stale answers are ignored. Each question is
  * answered only once, and the answer is no longer than the question, so replays cannot amplify
  * traffic. While no sender is suspect, only periodic greetings are sent.
+ *
+ * The messages of the shared state use the same sockets and keys, and handle replays themselves.
  */
 #include "monitor/heartbeat/observers.h"
 
 #include <errno.h>
 #include <sys/random.h>
 
+#include "base/assert.h"
 #include "base/mem.h"
 #include "net/lookup.h"
 #include "net/udp.h"
@@ -25,6 +28,9 @@ enum {
 	NUMBERS = 256, /* number of recent questions whose answers are accepted */
 	ASKERS_MAX = 4 * LOCATE_OBSERVERS_MAX
 };
+
+static_assert((int)LOCATE_OBSERVERS_MAX == (int)SHARED_LINKS_MAX, "each observer has a link");
+static_assert((int)SHARED_MESSAGE_BYTES <= (int)HEARTBEAT_OUTPUT_BYTES, "a message fits a frame");
 
 /* The other observers' views of a suspect sender. */
 struct suspicion {
@@ -45,6 +51,7 @@ struct observer {
 	bool is_reported; /* a failure to reach it has been logged */
 	bool has_answered; /* since the last greeting */
 	bool is_silent; /* it did not answer between the last two greetings */
+	bool has_new_key; /* since the last reload, it has responded with the current key */
 };
 
 /* An observer that has sent questions, and its replay window. */
@@ -57,7 +64,13 @@ struct asker {
 
 struct observers {
 	struct observers_config config;
-	struct keyring_key key;
+	struct keyring_key key, old_key;
+	bool has_old_key;
+	struct { /* the origin of the shared state's message that is being processed */
+		const struct address *address; /* NULL if there is nowhere to reply to */
+		const struct keyring_key *key;
+		int fd;
+	} origin;
 	struct observer all[LOCATE_OBSERVERS_MAX];
 	uint32_t count;
 	uint64_t incarnation, number; /* this process; its last question */
@@ -116,6 +129,69 @@ void observers_ask(struct observers *o, struct sender *s)
 		return;
 	flush(o);
 	(void)heartbeat_view_add(&o->question, &v); /* the buffer is empty now */
+}
+
+/* --- The shared state. */
+
+static void send_signed(struct observers *o, int fd, const struct address *to,
+			const struct keyring_key *key, struct span message)
+{
+	struct heartbeat h = { .type = HEARTBEAT_SHARED,
+			       .incarnation = o->incarnation,
+			       .name = span_str(o->config.name),
+			       .output = message };
+	uint8_t frame[HEARTBEAT_BYTES_MAX];
+	size_t size = heartbeat_sign(&h, keyring_use(o->config.keys, key), frame);
+
+	(void)udp_send(fd, to, span_of(frame, size)); /* the protocol retries */
+}
+
+/*
+ * During a key rotation, an observer may have only the old key. It is sent a copy signed with that
+ * key, so that the monitors stay in contact however long the rotation takes.
+ */
+static void send_shared(void *arg, uint32_t link, struct span message)
+{
+	struct observers *o = arg;
+
+	if (link == SHARED_SYNC_REPLY) {
+		if (o->origin.address != NULL)
+			send_signed(o, o->origin.fd, o->origin.address, o->origin.key, message);
+	} else if (o->all[link].fd >= 0) {
+		const struct observer *to = &o->all[link];
+
+		send_signed(o, to->fd, &to->address, &o->key, message);
+		if (o->has_old_key && !to->has_new_key)
+			send_signed(o, to->fd, &to->address, &o->old_key, message);
+	}
+}
+
+static bool is_signed_with_old_key(struct observers *o, const struct heartbeat *h)
+{
+	return o->has_old_key &&
+	       keyring_newest(o->config.keys, KEYRING_OBSERVER, h->name).number != h->key_number;
+}
+
+static void read_shared(struct observers *o, const struct heartbeat *h, const struct address *from,
+			int fd)
+{
+	if (o->config.shared == NULL)
+		return;
+	o->origin.address = from;
+	o->origin.fd = fd;
+	o->origin.key = is_signed_with_old_key(o, h) ? &o->old_key : &o->key;
+	shared_state_receive(o->config.shared, h->name, h->output);
+	o->origin.address = NULL;
+}
+
+static void derive_keys(struct observers *o)
+{
+	struct span name = span_str(o->config.name);
+
+	o->key = keyring_newest(o->config.keys, KEYRING_OBSERVER, name);
+	o->has_old_key = keyring_previous(o->config.keys, KEYRING_OBSERVER, name, &o->old_key);
+	for (uint32_t i = 0; i < o->count; i++)
+		o->all[i].has_new_key = false;
 }
 
 /* --- Answers. */
@@ -228,6 +304,8 @@ bool observers_receive(struct observers *o, struct span datagram, const struct a
 		answer(o, &h, from, fd);
 	else if (h.type == HEARTBEAT_RELAY)
 		read_relayed(o, h.output);
+	else if (h.type == HEARTBEAT_SHARED)
+		read_shared(o, &h, from, fd);
 	return true;
 }
 
@@ -303,9 +381,15 @@ static void on_datagrams(void *arg, unsigned events)
 	struct heartbeat h;
 
 	(void)events;
-	for (int i = 0; i < count; i++)
-		if (read_frame(o, o->batch.datagrams[i], &h) && h.type == HEARTBEAT_VIEWS)
+	for (int i = 0; i < count; i++) {
+		if (!read_frame(o, o->batch.datagrams[i], &h))
+			continue;
+		from->has_new_key = from->has_new_key || !is_signed_with_old_key(o, &h);
+		if (h.type == HEARTBEAT_VIEWS)
 			read_views(from, &h);
+		else if (h.type == HEARTBEAT_SHARED)
+			read_shared(o, &h, NULL, -1);
+	}
 }
 
 void observers_facts(const struct observers *o, const struct sender *s, uint64_t now_us,
@@ -425,7 +509,7 @@ int observers_open(struct observers **out, const struct observers_config *config
 		return r;
 	o = mem_zalloc(1, sizeof(*o));
 	o->config = *config;
-	o->key = keyring_newest(config->keys, KEYRING_OBSERVER, span_str(config->name));
+	derive_keys(o);
 	o->incarnation = clock_wall_ms();
 	buf_init(&o->question, HEARTBEAT_VIEWS_BYTES);
 	o->timer = loop_timer_new(config->loop, greet, o);
@@ -433,6 +517,8 @@ int observers_open(struct observers **out, const struct observers_config *config
 	while (span_cut(&rest, ',', &text))
 		o->all[o->count++] = (struct observer){ .owner = o, .text = text, .fd = -1 };
 	greet(o);
+	if (config->shared != NULL)
+		shared_state_connect(config->shared, send_shared, o);
 	*out = o;
 	return 0;
 }
@@ -442,7 +528,7 @@ void observers_reload(struct observers *o, uint64_t detect_us)
 	if (o == NULL)
 		return;
 	o->config.detect_us = detect_us;
-	o->key = keyring_newest(o->config.keys, KEYRING_OBSERVER, span_str(o->config.name));
+	derive_keys(o);
 }
 
 void observers_stop(struct observers *o)
@@ -450,6 +536,8 @@ void observers_stop(struct observers *o)
 	if (o == NULL || o->is_stopped)
 		return;
 	o->is_stopped = true;
+	if (o->config.shared != NULL)
+		shared_state_disconnect(o->config.shared);
 	for (uint32_t i = 0; i < o->count; i++) {
 		loop_poll_free(o->all[i].poll);
 		(void)fd_close(o->all[i].fd);

@@ -13,6 +13,7 @@
 #ifndef MONITOR_HEARTBEAT_OBSERVERS_H
 #define MONITOR_HEARTBEAT_OBSERVERS_H
 
+#include "monitor/cluster/shared_state.h"
 #include "monitor/keyring.h"
 #include "monitor/heartbeat/monitor.h"
 
@@ -22,6 +23,7 @@ struct observers_config {
 	struct loop *loop;
 	struct monitor *monitor;
 	struct keyring *keys;
+	struct shared_state *shared; /* its messages are carried too; may be NULL */
 	const char *name; /* this monitor's name */
 	uint64_t detect_us; /* the monitor's detection time; an answer is valid for half of it */
 };

@@ -91,9 +91,10 @@ void udp_listener_dispatch(struct monitor *monitor, struct observers *observers,
 	case HEARTBEAT_JOB_BEGIN:
 	case HEARTBEAT_JOB_END:
 	case HEARTBEAT_JOB_TAKEN:
-	case HEARTBEAT_QUESTION: /* this and the next two are sent only by observers */
+	case HEARTBEAT_QUESTION: /* this and the next three are sent only by observers */
 	case HEARTBEAT_VIEWS:
 	case HEARTBEAT_RELAY:
+	case HEARTBEAT_SHARED:
 	case HEARTBEAT_GOSSIP: /* for hbmon gossip */
 		break;
 	}

@@ -177,10 +177,12 @@ static int replace_file(struct event_log *l)
 	char name[NAME_BYTES];
 
 	(void)snprintf(name, sizeof(name), "events.%llu", (unsigned long long)l->last_number + 1);
-	if (linkat(l->directory_fd, "events", l->directory_fd, name, 0) == 0)
-		l->last_number++;
-	else if (errno != ENOENT)
-		return -errno;
+	if (!l->config.has_no_history) {
+		if (linkat(l->directory_fd, "events", l->directory_fd, name, 0) == 0)
+			l->last_number++;
+		else if (errno != ENOENT)
+			return -errno;
+	}
 	if (renameat(l->directory_fd, "events.new", l->directory_fd, "events") < 0)
 		return -errno;
 	return remove_oldest(l);
@@ -371,9 +373,11 @@ static int open_file(struct event_log *l, struct err *err)
 	} else if (r == -ENOENT) {
 		r = faccessat(l->directory_fd, ".", W_OK, 0) < 0 ? -errno : 0;
 		/* Warn, because an empty directory may be a disk that is not mounted. */
-		log_warning("--state %s: no saved events; starting with an empty state",
-			    l->config.directory);
-		unlink_check_warn_temporary(path);
+		if (!l->config.has_no_history) {
+			log_warning("--state %s: no saved events; starting with an empty state",
+				    l->config.directory);
+			unlink_check_warn_temporary(path);
+		}
 	}
 	mem_free(path);
 	return r;

@@ -33,6 +33,7 @@ struct event_log_config {
 	const char *directory; /* must exist; the string must outlive the log */
 	uint64_t file_bytes; /* rotation threshold; 0 for EVENT_LOG_FILE_BYTES */
 	uint64_t retry_ms; /* delay after a write error; 0 for EVENT_LOG_RETRY_MS */
+	bool has_no_history; /* rotated files are not kept, and an empty log is not remarked on */
 	event_log_fn *load; /* receives each line of the current file during open */
 	loop_fn *write_checkpoint; /* appends lines that supersede all earlier ones */
 	loop_fn *on_progress; /* called when event_log_is_durable may have changed */
