@@ -89,6 +89,8 @@ struct gossip_context {
 	struct keyring keys;
 	struct event_queue *events;
 	struct subject_table *subjects;
+	struct shared_state *shared; /* holds the requests; not replicated in a group */
+	struct operator_requests *requests;
 	struct event_output *lines;
 	struct journal *journal; /* never opened: it only delivers events to the action queues */
 	struct dispatch *dispatch;
@@ -184,7 +186,18 @@ static bool change(void *arg, struct span request, struct out *out)
 {
 	const struct gossip_context *g = arg;
 
-	return operator_request_apply(g->subjects, request, out);
+	return operator_requests_apply(g->requests, request, out);
+}
+
+static int open_requests(struct gossip_context *g, struct err *err)
+{
+	int r = shared_state_open(
+		&g->shared, &(struct shared_state_config){ .loop = g->loop, .name = g->name }, err);
+
+	if (r == 0)
+		g->requests = operator_requests_new(&(struct operator_requests_config){
+			.loop = g->loop, .shared = g->shared, .subjects = g->subjects });
+	return r;
 }
 
 static int open_group(struct gossip_context *g, const struct gossip_config *c, struct err *err)
@@ -205,6 +218,8 @@ static int open_group(struct gossip_context *g, const struct gossip_config *c, s
 					  .arg = g };
 	int r = key_files_find_name(c->name, g->name, err);
 
+	if (r == 0)
+		r = open_requests(g, err);
 	if (r == 0 && c->key_file != NULL)
 		r = key_files_open_monitor(c->key_file, &master_key, err);
 	keyring_init(&g->keys, master_key, NULL);
@@ -278,6 +293,8 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 	event_queue_free(g.events);
 	dispatch_free(g.dispatch);
 	journal_free(g.journal);
+	operator_requests_free(g.requests);
+	shared_state_free(g.shared);
 	subject_table_free(g.subjects);
 	if (loop_has_background(g.loop))
 		_exit((int)g.code); /* a thread is blocked on a name server or on the output */

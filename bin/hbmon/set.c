@@ -1,10 +1,14 @@
 /*
  * hbmon set, ack and forget: send operator requests to a monitor's control socket.
  */
+#include <errno.h>
 #include <stddef.h>
+#include <string.h>
 
 #include "base/num.h"
+#include "monitor/cluster/maintenance.h"
 #include "monitor/control.h"
+#include "os/clock.h"
 #include "os/log.h"
 #include "verbs.h"
 
@@ -12,7 +16,10 @@
 
 enum {
 	ANSWER_BYTES = 64 << 20,
-	REQUEST_BYTES = 512
+	REQUEST_BYTES = 512,
+	MAINTENANCE_MS = 24 * 3600000, /* without until= */
+	SPREAD_MS = 3000, /* the longest wait for the disk and the other monitors */
+	POLL_MS = 10
 };
 
 struct set_config {
@@ -46,7 +53,7 @@ static bool read_word(struct span word, struct maintenance_request *w)
 		if (span_starts(word, SPAN_LITERAL("+")))
 			word = span_from(word, 1);
 		w->has_end = true;
-		return num_parse_duration(word, 1, UINT64_MAX / 2, &w->for_ms) == 0;
+		return num_parse_duration(word, 1, MAINTENANCE_MS_MAX, &w->for_ms) == 0;
 	}
 	is_on = span_equal(word, SPAN_LITERAL("on"));
 	w->is_maintenance = span_equal(key, SPAN_LITERAL("maintenance"));
@@ -54,6 +61,45 @@ static bool read_word(struct span word, struct maintenance_request *w)
 	w->condition_count++;
 	return (w->is_maintenance || span_equal(key, SPAN_LITERAL("degraded"))) &&
 	       (is_on || span_equal(word, SPAN_LITERAL("off")));
+}
+
+/* Warn about the places that a response to "pending" lists. */
+static void warn_pending(struct span lines)
+{
+	struct span line, when;
+
+	while (span_cut(&lines, '\n', &line) && line.len > 0) {
+		(void)span_cut(&line, '\t', &when);
+		if (line.len == 0)
+			log_warning("the monitor has not written the change to its disk yet");
+		else
+			log_warning(
+				"monitor %.*s has not confirmed the change, and may still alert; "
+				"it will receive the change when it is back in contact",
+				(int)line.len, line.data);
+	}
+}
+
+/* Wait briefly until the changes are on disk and at the other monitors, and otherwise warn. */
+static void wait_until_spread(const struct set_config *c)
+{
+	uint64_t deadline_ms = clock_now_ms() + SPREAD_MS;
+	struct buf text = BUF_INIT(ANSWER_BYTES);
+	struct err err;
+	int r;
+
+	while ((r = control_ask(&c->monitor, "pending", &text, &err)) == 0 &&
+	       (span_starts(buf_span(&text), SPAN_LITERAL("soon\t")) ||
+		strstr(text.data, "\nsoon\t") != NULL) &&
+	       clock_now_ms() < deadline_ms) {
+		buf_reset(&text);
+		clock_pause(POLL_MS);
+	}
+	if (r == 0)
+		warn_pending(buf_span(&text));
+	else if (r != -ENOENT) /* a member of a gossip group shares nothing */
+		log_warning("cannot check that the change has reached all monitors: %s", err.text);
+	buf_release(&text);
 }
 
 /*
@@ -65,13 +111,22 @@ static enum exit_code send_request(const struct set_config *c, const char *reque
 {
 	struct buf text = BUF_INIT(ANSWER_BYTES);
 	struct err err;
-	int r = control_ask(&c->monitor, request, &text, &err);
-	enum exit_code code = r < 0 ? control_exit(r) : EXIT_YES;
+	enum exit_code code;
+	int r;
 
+	if (name[0] == '\0' || strlen(name) > MAINTENANCE_SELECTOR_BYTES) {
+		log_error("a name or pattern must have 1 to %d bytes", MAINTENANCE_SELECTOR_BYTES);
+		return EXIT_USAGE;
+	}
+	r = control_ask(&c->monitor, request, &text, &err);
+	code = r < 0 ? control_exit(r) : EXIT_YES;
 	if (code == EXIT_NO_INPUT)
 		log_error("%s: no sender or job of that name is %s", name, wanted);
 	else if (r < 0)
 		log_error("%s: %s", control_target_name(&c->monitor), err.text);
+	else if (text.size == 1)
+		log_warning("%s: nothing matches yet; the request will apply to what appears later",
+			    name);
 	else
 		out_add(out, span_of(text.data, text.size - 1)); /* omit the final empty line */
 	buf_release(&text);
@@ -81,12 +136,12 @@ static enum exit_code send_request(const struct set_config *c, const char *reque
 static enum exit_code run_set(const void *given, struct opt_operands operands, struct out *out)
 {
 	struct buf request = BUF_INIT(REQUEST_BYTES);
-	struct maintenance_request w = { .for_ms = 0 };
+	struct maintenance_request w = { .for_ms = MAINTENANCE_MS };
 	enum exit_code code;
 
 	for (size_t i = 1; i < operands.count; i++)
 		if (!read_word(span_str(operands.items[i]), &w)) {
-			log_error("%s: expected maintenance=on|off, until=+TIME or "
+			log_error("%s: expected maintenance=on|off, until=+TIME (at most 365d) or "
 				  "degraded=on|off",
 				  operands.items[i]);
 			return EXIT_USAGE;
@@ -101,15 +156,17 @@ static enum exit_code run_set(const void *given, struct opt_operands operands, s
 	}
 	if (!w.is_maintenance)
 		buf_addf(&request, "degrade\t%s", w.is_on ? "on" : "off");
-	else if (w.is_on && !w.has_end)
-		buf_add_str(&request, "maintain\tforever");
 	else
-		buf_addf(&request, "maintain\t%llu", (unsigned long long)w.for_ms);
+		buf_addf(&request, "maintain\t%llu", (unsigned long long)(w.is_on ? w.for_ms : 0));
 	buf_addf(&request, "\t%s", operands.items[0]);
-	code = buf_error(&request) < 0 ? EXIT_USAGE
-				       : send_request(given, request.data, operands.items[0],
-						      w.is_maintenance ? "known" : "up", out);
+	code = send_request(given, request.data, operands.items[0],
+			    w.is_maintenance ? "known" : "up", out);
 	buf_release(&request);
+	if (code != EXIT_YES || !w.is_maintenance)
+		return code;
+	if (w.is_on && !w.has_end)
+		log_warning("maintenance ends in 24 hours; hint: choose the time with until=+TIME");
+	wait_until_spread(given);
 	return code;
 }
 
@@ -119,16 +176,20 @@ static enum exit_code send_requests(const struct set_config *c, const char *word
 {
 	struct buf request = BUF_INIT(REQUEST_BYTES);
 	enum exit_code code = EXIT_YES;
+	bool has_changed = false;
 
 	for (size_t i = 0; i < names.count; i++) {
+		enum exit_code result;
+
 		buf_reset(&request);
 		buf_addf(&request, "%s\t%s", word, names.items[i]);
-		code = exit_worse(
-			code, buf_error(&request) < 0
-				      ? EXIT_USAGE
-				      : send_request(c, request.data, names.items[i], wanted, out));
+		result = send_request(c, request.data, names.items[i], wanted, out);
+		has_changed = has_changed || result == EXIT_YES;
+		code = exit_worse(code, result);
 	}
 	buf_release(&request);
+	if (has_changed)
+		wait_until_spread(c);
 	return code;
 }
 

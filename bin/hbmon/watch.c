@@ -50,6 +50,8 @@ struct watch_context {
 	struct audit *audit;
 	struct watch_tls tls;
 	struct shared_state *shared;
+	struct cluster_health *health; /* NULL until open_inputs, like the next */
+	struct operator_requests *requests;
 	/* Inputs. */
 	struct input *input; /* NULL until open_inputs */
 	struct job_tracker *jobs;
@@ -166,6 +168,7 @@ static void write_metrics(void *arg, struct metrics_writer *writer)
 
 	monitor_metrics_write(&w->metrics, w->subjects, writer);
 	input_write_metrics(w->input, writer);
+	cluster_health_write_metrics(w->health, writer);
 	dispatch_write_metrics(w->dispatch, writer);
 	journal_write_metrics(w->journal, writer);
 	metrics_tls_expiry(writer, w->tls.expiry);
@@ -249,6 +252,7 @@ static int reload(void *arg, const void *values, struct err *err)
 	adopt_tls(w, tls, c.allows_plaintext != 0);
 	shared_state_configure(w->shared, c.input.detect_ms, c.input.quorum);
 	subject_table_set_sections(w->subjects, c.sections);
+	operator_requests_refresh(w->requests);
 	subject_table_set_times(w->subjects, c.half_life_ms, c.repeat_ms);
 	dispatch_adopt(w->dispatch, &c.dispatch);
 	return 0;
@@ -269,7 +273,14 @@ static bool change(void *arg, struct span request, struct out *out)
 {
 	const struct watch_context *w = arg;
 
-	return operator_request_apply(w->subjects, request, out);
+	return operator_requests_apply(w->requests, request, out);
+}
+
+static void write_pending(void *arg, struct out *out)
+{
+	const struct watch_context *w = arg;
+
+	operator_requests_write_pending(w->requests, out);
 }
 
 static int open_control(struct watch_context *w, struct err *err)
@@ -277,6 +288,7 @@ static int open_control(struct watch_context *w, struct err *err)
 	struct control_config control = { .loop = w->loop,
 					  .path = w->config->control,
 					  .report = write_status,
+					  .report_pending = write_pending,
 					  .change = change,
 					  .arg = w,
 					  .audit = w->audit };
@@ -366,6 +378,20 @@ static int open_journal(struct watch_context *w, struct err *err)
 	return c->state == NULL ? 0 : journal_open(w->journal, c->state, err);
 }
 
+static void open_cluster(struct watch_context *w)
+{
+	w->health = cluster_health_new(
+		&(struct cluster_health_config){ .loop = w->loop,
+						 .shared = w->shared,
+						 .subjects = w->subjects,
+						 .observers = w->config->input.observers });
+	w->requests =
+		operator_requests_new(&(struct operator_requests_config){ .loop = w->loop,
+									  .shared = w->shared,
+									  .subjects = w->subjects,
+									  .health = w->health });
+}
+
 static int open_inputs(struct watch_context *w, struct err *err)
 {
 	const struct watch_config *c = w->config;
@@ -382,6 +408,8 @@ static int open_inputs(struct watch_context *w, struct err *err)
 	if (r < 0)
 		return r;
 	r = input_listen(w->input, err);
+	if (r == 0)
+		open_cluster(w);
 	if (r == 0)
 		r = open_control(w, err);
 	if (r == 0 && w->status_server != NULL)
@@ -422,6 +450,8 @@ static void close_monitor(struct watch_context *w)
 	event_queue_free(w->events);
 	status_server_free(w->status_server);
 	dispatch_free(w->dispatch);
+	operator_requests_free(w->requests);
+	cluster_health_free(w->health);
 	subject_table_free(w->subjects);
 	audit_free(w->audit);
 	if (loop_has_background(w->loop)) {

@@ -115,6 +115,10 @@ static bool write_answer(const struct control *c, const struct control_connectio
 	out_open(&out, fd);
 	if (is_good) {
 		c->config.report(c->config.arg, &out);
+	} else if (c->config.report_pending != NULL &&
+		   span_equal(request, SPAN_LITERAL("pending"))) {
+		c->config.report_pending(c->config.arg, &out);
+		is_good = true;
 	} else if (c->config.change != NULL && c->config.change(c->config.arg, request, &out)) {
 		audit_change(connection, request);
 		is_good = true;

@@ -23,7 +23,7 @@ struct control;
  */
 bool control_port(struct span address, uint16_t *out);
 
-/* Write the status table to out. */
+/* Write the response to a query. */
 typedef void control_fn(void *arg, struct out *out);
 
 /* Apply a request and write the response. Return false if it is invalid or matches nothing. */
@@ -34,8 +34,9 @@ struct control_config {
 	const char *path; /* socket path, or NULL for the default */
 	uint16_t port; /* the monitor's listening port; part of the default path */
 	control_fn *report; /* handles the status request */
+	control_fn *report_pending; /* handles the request "pending"; may be NULL */
 	control_change_fn *change; /* handles all other requests; may be NULL */
-	void *arg; /* passed to both callbacks */
+	void *arg; /* passed to all callbacks */
 	struct audit *audit; /* records changes and refused connections; may be NULL */
 };
 

@@ -469,6 +469,7 @@ uint64_t shared_sync_tick(struct shared_sync *s, struct shared_time now)
 
 void shared_sync_leave(struct shared_sync *s, struct shared_time now)
 {
+	s->is_settled = false;
 	for (uint32_t i = 0; i < s->link_count; i++) {
 		struct route to = { .sync = s, .link = &s->links[i], .now_ms = now.ms };
 		struct shared_message leave = { .type = SHARED_MESSAGE_LEAVE };

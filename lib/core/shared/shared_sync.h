@@ -23,8 +23,7 @@
 
 enum {
 	SHARED_LINKS_MAX = SHARED_MONITORS_MAX - 1,
-	SHARED_SYNC_REPLY =
-		SHARED_LINKS_MAX /* as a link: the origin of the current message */
+	SHARED_SYNC_REPLY = SHARED_LINKS_MAX /* as a link: the origin of the current message */
 };
 
 struct shared_time {
@@ -39,7 +38,7 @@ struct shared_view {
 	uint32_t rank; /* number of live monitors whose name sorts before this one's */
 	/*
 	 * False after a start or a stall, until the tables of all reachable monitors have arrived
-	 * or a few detection times have passed. Draw no conclusion from a missing entry before then.
+	 * or a few detection times have passed. Until then, a missing entry proves nothing.
 	 */
 	bool is_settled;
 };
@@ -112,7 +111,7 @@ bool shared_sync_receive(struct shared_sync *s, struct span name, struct span me
 /* Remove old entries, and send what is due. Return the monotonic time of the next call. */
 uint64_t shared_sync_tick(struct shared_sync *s, struct shared_time now);
 
-/* Send the pending changes once, and announce a shutdown. */
+/* Send the pending changes once, and announce a shutdown. The view becomes unsettled. */
 void shared_sync_leave(struct shared_sync *s, struct shared_time now);
 
 /* Return whether the link leads to another monitor that is live. */

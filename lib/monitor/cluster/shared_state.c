@@ -310,7 +310,7 @@ static void tick(void *arg)
 	struct shared_time now = time_now();
 
 	if (s->send == NULL && s->sync.link_count > 0)
-		return; /* shutting down; the view becomes unsettled, as after a stall */
+		return; /* shutting down */
 	loop_timer_set(s->timer, shared_sync_tick(&s->sync, now));
 	announce_view(s, now.ms);
 }

@@ -17,6 +17,7 @@ static const char *const names[] = {
 	[CAUSE_RECOVERED] = "recovered",
 	[CAUSE_ACKNOWLEDGED] = "acknowledged",
 	[CAUSE_FORGOTTEN] = "forgotten",
+	[CAUSE_MISCONFIGURED] = "misconfigured",
 	[CAUSE_HTTP_STATUS] = "status",
 	[CAUSE_TIMEOUT] = "late",
 	[CAUSE_CANCELLED] = "cancelled",

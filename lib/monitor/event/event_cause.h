@@ -30,6 +30,8 @@ enum event_cause_kind {
 	CAUSE_RECOVERED,
 	CAUSE_ACKNOWLEDGED,
 	CAUSE_FORGOTTEN,
+	/* Another monitor has a duplicate name or other observers. */
+	CAUSE_MISCONFIGURED,
 	/* Results of actions. */
 	CAUSE_HTTP_STATUS,
 	CAUSE_TIMEOUT,

@@ -17,6 +17,8 @@ enum {
 struct subject_table {
 	struct subject_table_config config;
 	const struct config_sections *sections;
+	subject_prepare_fn *prepare; /* may be NULL */
+	void *prepare_arg;
 	struct arena memory; /* holds the subjects, which live as long as the table */
 	struct key_table keys;
 	struct subject **all;
@@ -184,7 +186,7 @@ static void carry_over(struct subject *s, struct event *e)
 	if (state == PEER_UP && last.up_since_ms != 0 && !has_restarted)
 		e->since_ms = last.up_since_ms;
 	/* An acknowledgment lasts until the failure is over. */
-	if (state != PEER_UP && state != PEER_LEFT)
+	if (state != PEER_UP && state != PEER_LEFT && s->state != PEER_UNKNOWN)
 		e->is_acknowledged = last.is_acknowledged;
 	s->state = state;
 }
@@ -193,10 +195,16 @@ void subject_table_update(struct subject_table *s, const struct event *change)
 {
 	struct subject *subject = subject_table_find(s, span_str(change->name), change->type);
 	struct event e = *change;
+	bool is_new = subject == NULL || subject->state == PEER_UNKNOWN;
+	uint64_t maintenance_ms;
 
 	if (subject == NULL)
 		subject = add_subject(s, change);
 	carry_over(subject, &e);
+	maintenance_ms = s->prepare == NULL ? 0 : s->prepare(s->prepare_arg, subject, &e, is_new);
+	if (is_new && maintenance_ms > 0)
+		suppression_maintain(&subject->suppression,
+				     loop_now_ms(s->config.loop) + maintenance_ms);
 	post_event(subject, &e,
 		   suppression_change(&subject->suppression, e.state, event_cause_to_peer(e.cause),
 				      loop_now_ms(s->config.loop)));
@@ -234,10 +242,17 @@ void subject_set_maintenance(struct subject *s, uint64_t for_ms)
 		schedule_timer(s); /* on_due ends it, as if it had expired */
 		return;
 	}
-	suppression_maintain(&s->suppression,
-			     for_ms < UINT64_MAX - now_ms ? now_ms + for_ms : UINT64_MAX);
+	suppression_maintain(&s->suppression, now_ms + for_ms);
 	post_same_state(s, s->state, (struct event_cause){ .kind = CAUSE_MAINTENANCE },
 			SUPPRESSION_QUIET);
+}
+
+uint64_t subject_maintenance_ms(const struct subject *s)
+{
+	uint64_t now_ms = loop_now_ms(s->owner->config.loop);
+	uint64_t until_ms = s->suppression.maintenance_until_ms;
+
+	return until_ms > now_ms ? until_ms - now_ms : 0;
 }
 
 bool subject_set_degraded(struct subject *s, bool is_degraded)
@@ -280,6 +295,19 @@ bool subject_acknowledge(struct subject *s)
 	set_last(s, &last);
 	post_same_state(s, s->state, (struct event_cause){ .kind = CAUSE_ACKNOWLEDGED },
 			SUPPRESSION_QUIET);
+	return true;
+}
+
+bool subject_unacknowledge(struct subject *s)
+{
+	struct event last = subject_last_event(s);
+	struct event_cause reason = last.reason;
+
+	if (!last.is_acknowledged)
+		return false;
+	last.is_acknowledged = false;
+	set_last(s, &last);
+	post_same_state(s, s->state, reason, SUPPRESSION_QUIET);
 	return true;
 }
 
@@ -362,6 +390,12 @@ void subject_table_set_times(struct subject_table *s, uint64_t half_life_ms, uin
 		suppression_set_half_life(&s->all[i]->suppression, (uint32_t)half_life_ms);
 		schedule_timer(s->all[i]);
 	}
+}
+
+void subject_table_set_prepare(struct subject_table *s, subject_prepare_fn *prepare, void *arg)
+{
+	s->prepare = prepare;
+	s->prepare_arg = arg;
 }
 
 void subject_table_set_sections(struct subject_table *s, const struct config_sections *sections)

@@ -62,6 +62,16 @@ void subject_table_set_sections(struct subject_table *s, const struct config_sec
 /* Return the sections of the subject's table, or NULL if none have been set. */
 const struct config_sections *subject_sections(const struct subject *s);
 
+/*
+ * Prepare for a state change, just before it is posted. s->suppression and the last event are still
+ * the previous ones. is_new says that the subject was unknown or forgotten. The callback may set
+ * e->is_acknowledged, and returns how long a new subject is in maintenance, in milliseconds.
+ */
+typedef uint64_t subject_prepare_fn(void *arg, struct subject *s, struct event *e, bool is_new);
+
+/* Set the table's one subject_prepare_fn, or remove it with NULL. */
+void subject_table_set_prepare(struct subject_table *s, subject_prepare_fn *prepare, void *arg);
+
 /* Record a state change of a sender or job, and post it to the event queue. */
 void subject_table_update(struct subject_table *s, const struct event *change);
 
@@ -93,10 +103,13 @@ void subject_table_each(const struct subject_table *s, subject_fn *each, void *a
 /* --- Operator requests. Each posts an event, unless it returns false. */
 
 /*
- * Suppress announcements for for_ms. UINT64_MAX makes the maintenance indefinite. 0 ends it, and
- * the event is then posted later, from a timer.
+ * Suppress announcements for for_ms. 0 ends the maintenance, and the event is then posted later,
+ * from a timer.
  */
 void subject_set_maintenance(struct subject *s, uint64_t for_ms);
+
+/* Return the remaining time of the subject's maintenance in milliseconds, or 0. */
+uint64_t subject_maintenance_ms(const struct subject *s);
 
 /* Set or clear the degraded condition. Return false, and do nothing, unless the subject is up. */
 bool subject_set_degraded(struct subject *s, bool is_degraded);
@@ -109,6 +122,9 @@ bool subject_degrade(struct subject *s, struct event_cause cause, struct span ou
 
 /* Acknowledge the current failure. Return false if the subject is not down. */
 bool subject_acknowledge(struct subject *s);
+
+/* Withdraw the acknowledgment of the current failure. Return false if there is none. */
+bool subject_unacknowledge(struct subject *s);
 
 /* Hide the subject until its next state change. Return false unless it is down or has left. */
 bool subject_forget(struct subject *s);

@@ -1,0 +1,36 @@
+/*
+ * Reports the other monitors, and this monitor's quorum, as subjects.
+ *
+ * A monitor that stays out of contact is a SUBJECT_MONITOR that is down, and one whose list of
+ * observers differs is degraded. SUBJECT_QUORUM is down while too many monitors are down. Nothing
+ * is reported about a healthy cluster.
+ */
+#ifndef MONITOR_CLUSTER_CLUSTER_HEALTH_H
+#define MONITOR_CLUSTER_CLUSTER_HEALTH_H
+
+#include "daemon/metrics.h"
+#include "monitor/cluster/shared_state.h"
+#include "monitor/event/subject_table.h"
+
+struct cluster_health;
+
+struct cluster_health_config {
+	struct loop *loop;
+	struct shared_state *shared;
+	struct subject_table *subjects; /* already restored from the journal */
+	const char *observers; /* as given to shared_state_open; must outlive the result */
+};
+
+/* Start watching, and retire the restored subjects of monitors that are no longer listed. */
+struct cluster_health *cluster_health_new(const struct cluster_health_config *config);
+
+/* Free h, which may be NULL, after the loop has stopped. */
+void cluster_health_free(struct cluster_health *h);
+
+/* Return the name of the monitor on a link, or its address if it has no name of its own. */
+const char *cluster_health_name(const struct cluster_health *h, uint32_t link);
+
+/* Write the number of monitors, the quorum, and the size of the shared state. */
+void cluster_health_write_metrics(const struct cluster_health *h, struct metrics_writer *w);
+
+#endif

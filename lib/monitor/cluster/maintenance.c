@@ -1,0 +1,224 @@
+/*
+ * A rule is an entry of the topic SHARED_OPERATOR:
+ *
+ *	key	'n' and a plain name, or 'p' and any other selector
+ *	value	u64 time of the request, u64 end of the maintenance (Unix times in milliseconds)
+ *
+ * Rules for plain names are looked up, so only the patterns are tried on each subject.
+ */
+#include "monitor/cluster/maintenance.h"
+
+#include <fnmatch.h>
+#include <string.h>
+
+#include "base/assert.h"
+#include "base/mem.h"
+#include "monitor/event/subject_labels.h"
+#include "os/clock.h"
+
+#include "base/banned.h"
+
+enum {
+	RULE_BYTES = 16,
+	TOLERANCE_MS = 100 /* the error of converting between clocks; a smaller change is ignored */
+};
+
+/* How long a rule is kept at least, to overrule earlier ones that have not arrived yet. */
+static const uint64_t keep_ms = (uint64_t)30 * 24 * 3600000;
+
+struct rule {
+	uint64_t requested_ms, until_ms;
+};
+
+struct maintenance {
+	struct loop *loop;
+	struct shared_state *shared;
+	struct subject_table *subjects;
+	struct loop_timer *timer; /* applies a burst of patterns in one pass */
+	struct rule highest; /* the maximum of each field over all rules */
+};
+
+/* The search for the rule that decides about a subject. */
+struct search {
+	const struct subject *subject;
+	struct rule latest;
+};
+
+static bool matches(const char *pattern, const char *text)
+{
+	return text != NULL && (strcmp(pattern, text) == 0 || fnmatch(pattern, text, 0) == 0);
+}
+
+bool maintenance_selects(const char *selector, const struct subject *s)
+{
+	if (span_starts(span_str(selector), SPAN_LITERAL("group=")))
+		return matches(selector + strlen("group="), subject_labels(s).group);
+	if (span_starts(span_str(selector), SPAN_LITERAL("zone=")))
+		return matches(selector + strlen("zone="), subject_labels(s).zone);
+	return matches(selector, subject_name(s));
+}
+
+static struct span key_of(const char *selector, char room[static SHARED_KEY_BYTES])
+{
+	size_t size = strlen(selector);
+
+	assert(size <= MAINTENANCE_SELECTOR_BYTES);
+	room[0] = strpbrk(selector, "*?[\\=") == NULL ? 'n' : 'p';
+	memcpy(room + 1, selector, size);
+	return span_of(room, size + 1);
+}
+
+static bool read_rule(const struct shared_entry *e, struct rule *out)
+{
+	struct wire w = wire_reader(e->value);
+
+	out->requested_ms = wire_u64(&w);
+	out->until_ms = wire_u64(&w);
+	return wire_done(&w) == 0 && e->key.len > 1 && out->requested_ms <= INT64_MAX &&
+	       (e->key.data[0] == 'n' || e->key.data[0] == 'p');
+}
+
+static void consider(void *arg, const struct shared_entry *e)
+{
+	struct search *s = arg;
+	char selector[SHARED_KEY_BYTES] = "";
+	struct rule r;
+
+	if (!read_rule(e, &r) || r.requested_ms < s->latest.requested_ms ||
+	    (r.requested_ms == s->latest.requested_ms && r.until_ms >= s->latest.until_ms))
+		return;
+	memcpy(selector, e->key.data + 1, e->key.len - 1);
+	if (maintenance_selects(selector, s->subject))
+		s->latest = r;
+}
+
+uint64_t maintenance_remaining_ms(const struct maintenance *m, const struct subject *s)
+{
+	struct shared_entry entries[SHARED_MONITORS_MAX];
+	struct search search = { .subject = s };
+	char room[SHARED_KEY_BYTES];
+	uint64_t now_ms;
+	size_t count;
+
+	if (m->highest.until_ms == 0)
+		return 0;
+	count = shared_state_get(m->shared, SHARED_OPERATOR, key_of(subject_name(s), room),
+				 entries);
+	for (size_t i = 0; i < count; i++)
+		consider(&search, &entries[i]);
+	shared_state_each_prefix(m->shared, SHARED_OPERATOR, SPAN_LITERAL("p"), consider, &search);
+	now_ms = clock_wall_ms();
+	if (search.latest.until_ms <= now_ms)
+		return 0;
+	return search.latest.until_ms - now_ms < MAINTENANCE_MS_MAX
+		       ? search.latest.until_ms - now_ms
+		       : MAINTENANCE_MS_MAX;
+}
+
+static void apply(void *arg, struct subject *s)
+{
+	uint64_t wanted_ms = maintenance_remaining_ms(arg, s);
+	uint64_t current_ms = subject_maintenance_ms(s);
+
+	if ((wanted_ms == 0) != (current_ms == 0) || wanted_ms > current_ms + TOLERANCE_MS ||
+	    current_ms > wanted_ms + TOLERANCE_MS)
+		subject_set_maintenance(s, wanted_ms);
+}
+
+static void apply_to_name(struct maintenance *m, struct span name)
+{
+	for (int type = 0; type < SUBJECT_TYPES; type++) {
+		struct subject *s = subject_table_find(m->subjects, name, (enum subject_type)type);
+
+		if (s != NULL && s->state != PEER_UNKNOWN)
+			apply(m, s);
+	}
+}
+
+static void apply_to_all(void *arg)
+{
+	struct maintenance *m = arg;
+
+	subject_table_each(m->subjects, apply, m);
+}
+
+void maintenance_refresh(struct maintenance *m)
+{
+	apply_to_all(m);
+}
+
+static void raise_highest(struct maintenance *m, struct rule r)
+{
+	if (r.requested_ms > m->highest.requested_ms)
+		m->highest.requested_ms = r.requested_ms;
+	if (r.until_ms > m->highest.until_ms)
+		m->highest.until_ms = r.until_ms;
+}
+
+uint64_t maintenance_set(struct maintenance *m, const char *selector, uint64_t for_ms)
+{
+	uint64_t now_ms = clock_wall_ms(), position;
+	struct rule r = { .requested_ms = now_ms, .until_ms = for_ms == 0 ? 0 : now_ms + for_ms };
+	char room[SHARED_KEY_BYTES], value[RULE_BYTES];
+	struct wire_writer w = wire_writer(value, sizeof(value));
+	struct span key = key_of(selector, room);
+
+	/* A request follows all known ones, whatever the clocks of their monitors said. */
+	if (r.requested_ms <= m->highest.requested_ms)
+		r.requested_ms = m->highest.requested_ms + 1;
+	raise_highest(m, r);
+	wire_put_u64(&w, r.requested_ms);
+	wire_put_u64(&w, r.until_ms);
+	position = shared_state_put(m->shared, SHARED_OPERATOR, key, span_of(value, w.used),
+				    m->highest.until_ms > now_ms + keep_ms ? m->highest.until_ms
+									   : now_ms + keep_ms);
+	if (key.data[0] == 'n')
+		apply_to_name(m, span_from(key, 1));
+	else
+		apply_to_all(m);
+	return position;
+}
+
+static void on_restored(void *arg, const struct shared_entry *e)
+{
+	struct rule r;
+
+	if (read_rule(e, &r))
+		raise_highest(arg, r);
+}
+
+static void on_entry(void *arg, const struct shared_entry *e)
+{
+	struct maintenance *m = arg;
+	struct rule r;
+
+	if (!read_rule(e, &r))
+		return;
+	raise_highest(m, r);
+	if (e->key.data[0] == 'n')
+		apply_to_name(m, span_from(e->key, 1));
+	else
+		loop_timer_set(m->timer, loop_now_ms(m->loop));
+}
+
+struct maintenance *maintenance_new(struct loop *loop, struct shared_state *shared,
+				    struct subject_table *subjects)
+{
+	struct maintenance *m = mem_zalloc(1, sizeof(*m));
+
+	*m = (struct maintenance){ .loop = loop, .shared = shared, .subjects = subjects };
+	m->timer = loop_timer_new(loop, apply_to_all, m);
+	shared_state_each(shared, SHARED_OPERATOR, on_restored, m);
+	shared_state_subscribe(shared, SHARED_OPERATOR,
+			       &(struct shared_subscriber){ .on_entry = on_entry, .arg = m });
+	apply_to_all(m);
+	return m;
+}
+
+void maintenance_free(struct maintenance *m)
+{
+	if (m == NULL)
+		return;
+	loop_timer_free(m->timer);
+	mem_free(m);
+}

@@ -1,0 +1,238 @@
+#!/usr/bin/env bats
+# Three monitors on one host: shared maintenance and acknowledgments, dead monitors and the quorum.
+# shellcheck disable=SC2154,SC2030,SC2031 # set by run; each test has its own pids
+
+bats_require_minimum_version 1.5.0
+load ../../lib/common
+
+setup()
+{
+	setup_directory
+	pids=()
+	declare -gA address=() metrics=() pid=()
+	local name
+
+	make_key master
+	for name in mon1 mon2 mon3; do
+		address[$name]=127.0.0.1:$(free_port)
+		metrics[$name]=127.0.0.1:$(free_port)
+		mkdir -m 700 "$name.state"
+	done
+	observers=${address[mon1]},${address[mon2]},${address[mon3]}
+	detect=60s
+	printf '%s\n' '[sender db*]' 'group = data' >hbmon.conf
+}
+
+teardown()
+{
+	end_jobs "${pids[@]}"
+}
+
+# start NAME [OPTION...]: start a monitor, which appends its events to the file NAME.
+start()
+{
+	rm -f ready
+	mkfifo ready
+	hbmon watch --config hbmon.conf -n "${name_override:-$1}" -l "${address[$1]}" \
+		-k "${key:-master}" --observers "$observers" --detect "$detect" --state "$1.state" \
+		--metrics "${metrics[$1]}" --ready-fd 9 "${@:2}" \
+		9>ready >>"$1" 2>>"$1.log" 3>&- 4>&- &
+	pid[$1]=$!
+	pids+=("$!")
+	read -r _ <ready
+}
+
+# stop NAME [SIGNAL]
+stop()
+{
+	kill "-${2:-KILL}" "${pid[$1]}"
+	wait "${pid[$1]}" || :
+}
+
+# counts NAME N: succeed if the monitor is in contact with N monitors, including itself.
+counts()
+{
+	curl -s "http://${metrics[$1]}/metrics" | grep -qx "hbmon_monitors_live $2"
+}
+
+start_all()
+{
+	local name
+
+	for name in mon1 mon2 mon3; do
+		start "$name"
+	done
+	for name in mon1 mon2 mon3; do
+		wait_until 60 counts "$name" 3
+	done
+}
+
+send()
+{
+	hbmon key -k master "$1" >"$1.key"
+	hbmon send --interval 100ms -k "$1.key" "$observers" 2>/dev/null 3>&- 4>&- &
+	pid[$1]=$!
+	pids+=("$!")
+}
+
+# has MONITOR NAME STATE CAUSE: succeed if the monitor has written this event.
+has()
+{
+	cut -f 2,3,5 "$1" | grep -qxF "$2	$3	$4"
+}
+
+# shows MONITOR NAME WORD...: succeed if the subject's status has each of the words as a field.
+shows()
+{
+	local line word
+
+	line=$(hbmon status -l "${address[$1]}" "$2" 2>/dev/null) || return
+	for word in "${@:3}"; do
+		[[ $'\t'$line$'\t' == *$'\t'$word$'\t'* ]] || return
+	done
+}
+
+shows_not()
+{
+	shows "$1" "$2" && ! shows "$@"
+}
+
+all()
+{
+	"$1" mon1 "${@:2}" && "$1" mon2 "${@:2}" && "$1" mon3 "${@:2}"
+}
+
+# is_acknowledged MONITOR NAME 0|1: compare the flag in the subject's last stored event.
+is_acknowledged()
+{
+	awk -F '\t' -v name="$2" -v wanted="$3" '
+		{ for (i = 1; i <= NF; i++) if ($i == "is_acknowledged") flag = i }
+		{ for (i = 1; i <= 3; i++) if ($i == name) last = $flag }
+		END { exit last != wanted }' "$1.state/events"
+}
+
+@test "hbmon: maintenance reaches a monitor that was down, and covers later senders" {
+	start_all
+	send web1
+	wait_until 60 all shows web1 up
+	stop mon3 TERM
+	run -0 hbmon set -l "${address[mon1]}" 'web*' maintenance=on
+	assert_output_has 'maintenance ends in 24 hours'
+	assert_output_has 'monitor mon3 has not confirmed the change'
+	run -0 hbmon set -l "${address[mon2]}" group=data maintenance=on until=+1h
+	assert_output_has 'nothing matches yet'
+	wait_until 60 shows mon2 web1 maintenance
+	# mon3 can learn of the first request only through mon2.
+	stop mon1
+	start mon3
+	send db1
+	wait_until 60 shows mon3 web1 maintenance
+	wait_until 60 shows mon3 db1 maintenance
+	wait_until 60 shows mon2 db1 maintenance
+	# The later request wins, also on a monitor that has lost its disk.
+	hbmon set -l "${address[mon3]}" web1 maintenance=off
+	rm -r mon1.state/*
+	start mon1
+	send web2
+	wait_until 60 all shows web2 maintenance
+	wait_until 60 all shows_not web1 maintenance
+	wait_until 60 shows mon1 db1 maintenance
+}
+
+@test "hbmon: an acknowledgment is shared, and covers only its own failure" {
+	start_all
+	send web1
+	wait_until 60 all shows web1 up
+	stop web1
+	wait_until 90 all shows web1 down
+	hbmon ack -l "${address[mon1]}" web1
+	wait_until 60 all is_acknowledged web1 1
+	# mon3 misses the recovery and the next failure.
+	stop mon3 TERM
+	send web1
+	wait_until 60 shows mon1 web1 up
+	wait_until 60 shows mon2 web1 up
+	stop web1
+	wait_until 90 shows mon2 web1 down
+	wait_until 60 is_acknowledged mon2 web1 0
+	detect=500ms start mon3
+	wait_until 60 is_acknowledged mon3 web1 0
+	hbmon forget -l "${address[mon2]}" web1
+	wait_until 60 all has web1 unknown forgotten
+}
+
+@test "hbmon: restarting the monitors one after another, with a new key, raises nothing" {
+	make_key fresh
+	start_all
+	for name in mon1 mon2 mon3; do
+		stop "$name" TERM
+		key=fresh start "$name" --old-key-file master
+		wait_until 60 all counts 3
+	done
+	stop mon1 TERM
+	key=fresh start mon1
+	wait_until 60 all counts 3
+	[ -z "$(cat mon1 mon2 mon3)" ]
+}
+
+@test "hbmon: dead monitors and a lost quorum are reported, and so is their recovery" {
+	detect=500ms
+	start_all
+	stop mon3
+	wait_until 60 has mon1 mon3 down silent
+	wait_until 60 has mon2 mon3 down silent
+	stop mon2
+	wait_until 60 has mon1 mon1 down isolated
+	grep -q 'of 3 monitors are live, and the quorum is 2.*quorum$' mon1
+	stop mon1 TERM
+	start mon1
+	start mon2
+	start mon3
+	wait_until 60 shows mon1 mon1 up
+	wait_until 60 shows mon1 mon3 up
+	wait_until 60 shows mon2 mon3 up
+}
+
+@test "hbmon: a monitor that never appears, or stays stopped, is down" {
+	detect=500ms
+	# The list need not include the monitor itself.
+	observers=${address[mon2]},${address[mon3]} start mon1
+	start mon2
+	wait_until 60 counts mon1 2
+	stop mon2 TERM
+	wait_until 60 has mon1 "${address[mon3]}" down silent
+	wait_until 60 shows mon1 mon2 down
+	start mon3
+	wait_until 60 has mon1 "${address[mon3]}" up heard
+	wait_until 60 has mon1 "${address[mon3]}" unknown forgotten
+}
+
+@test "hbmon: monitors with the same name are reported" {
+	detect=500ms
+	start mon1
+	start mon2
+	name_override=mon2 start mon3
+	wait_until 60 has mon2 "${address[mon3]}" down misconfigured
+	wait_until 60 has mon3 "${address[mon2]}" down misconfigured
+	wait_until 60 grep -q 'its name mon2 is already in use' mon1
+}
+
+@test "hbmon: monitors with different lists are reported" {
+	detect=500ms
+	start mon1
+	observers=${address[mon1]} start mon2
+	wait_until 60 grep -q 'mon2.*misconfigured.*it has 2 with a quorum of 2, against 3' mon1
+	wait_until 60 shows mon2 mon1 degraded
+}
+
+@test "hbmon: a monitor with another key gets no shared state" {
+	make_key wrong
+	start mon1
+	key=wrong start mon2
+	start mon3
+	run -0 hbmon set -l "${address[mon1]}" web1 maintenance=on until=+1h
+	assert_output_has "monitor ${address[mon2]} has not confirmed"
+	wait_until 60 counts mon1 2
+	counts mon2 1
+	[ ! -e mon2.state/shared/events ]
+}
