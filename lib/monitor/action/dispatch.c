@@ -294,7 +294,7 @@ void dispatch_free(struct dispatch *d)
 	escalation_free(d->escalation);
 	for (size_t i = 0; i < QUEUES_MAX; i++)
 		hook_runner_free(d->runners[i]);
-	webhook_free(d->webhook);
+	action_webhook_free(d->webhook);
 	hmac_free(d->prepared_key);
 	mem_free(d);
 }

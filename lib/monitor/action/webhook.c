@@ -161,7 +161,7 @@ void webhook_set_target(struct webhook *w, const struct webhook_target *target)
 	w->has_private_ca = target->has_private_ca;
 }
 
-void webhook_free(struct webhook *w)
+void action_webhook_free(struct webhook *w)
 {
 	if (w == NULL)
 		return;

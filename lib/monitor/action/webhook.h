@@ -45,7 +45,7 @@ struct webhook *webhook_new(const struct webhook_config *config);
 void webhook_set_target(struct webhook *w, const struct webhook_target *target);
 
 /* Free the webhook, which may be NULL. Free config->http first. */
-void webhook_free(struct webhook *w);
+void action_webhook_free(struct webhook *w);
 
 /* Return the webhook's action queue, which the webhook owns. */
 struct action_queue *webhook_queue(const struct webhook *w);
