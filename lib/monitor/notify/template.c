@@ -102,9 +102,21 @@ bool template_syntax_of(const char *content_type, enum template_syntax *out)
 
 /* --- Checking. */
 
+/* Return whether a placeholder before rest is in the name of a member, if it is in a string. */
+static bool is_in_name(struct span rest)
+{
+	size_t i = 0;
+
+	while (i < rest.len && rest.data[i] != '"')
+		i += rest.data[i] == '\\' ? 2 : 1;
+	for (i++; i < rest.len && isspace((unsigned char)rest.data[i]);)
+		i++;
+	return i < rest.len && rest.data[i] == ':';
+}
+
 /*
- * Each placeholder is replaced by a letter that is valid JSON only inside a string and outside an
- * escape sequence. If that parses, so does every expansion.
+ * In the sample, each placeholder is replaced by a letter that is valid JSON only inside a string
+ * and outside an escape sequence. If the sample parses, so does every expansion.
  */
 static int check_json(struct span sample, struct err *err)
 {
@@ -123,6 +135,7 @@ int template_check(struct span text, enum template_syntax syntax, size_t *count_
 {
 	struct buf sample = BUF_INIT(TEMPLATE_BYTES);
 	size_t count = 0;
+	bool has_name = false;
 	struct piece p;
 	int r = 0;
 
@@ -133,11 +146,14 @@ int template_check(struct span text, enum template_syntax syntax, size_t *count_
 		buf_add(&sample, p.literal);
 		if (p.field < MESSAGE_FIELDS) {
 			buf_add_char(&sample, 'x');
+			has_name = has_name || (syntax == TEMPLATE_JSON && is_in_name(text));
 			count++;
 		}
 	}
 	if (r == 0 && syntax == TEMPLATE_JSON)
 		r = check_json(buf_span(&sample), err);
+	if (r == 0 && has_name) /* its value could duplicate another name */
+		r = err_set(err, -EINVAL, "a placeholder cannot be in the name of a JSON member");
 	buf_release(&sample);
 	if (r == 0 && count_out != NULL)
 		*count_out = count;

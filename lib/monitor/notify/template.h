@@ -13,7 +13,7 @@
 
 enum template_syntax {
 	TEMPLATE_PLAIN,
-	TEMPLATE_JSON, /* placeholders must be inside strings */
+	TEMPLATE_JSON, /* placeholders must be inside string values */
 	TEMPLATE_FORM, /* application/x-www-form-urlencoded */
 	TEMPLATE_XML, /* or HTML */
 	TEMPLATE_HEADER /* a value becomes one line of at most TEMPLATE_HEADER_VALUE_BYTES */
