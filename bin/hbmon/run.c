@@ -1,9 +1,8 @@
 /*
- * hbmon run: runs a periodic job and reports its start and end to a monitor, which detects missed
- * runs.
+ * hbmon run: runs a periodic job and reports its start and end to the monitors.
  *
- * The job never waits for the monitor. Unacknowledged reports are saved in a spool file and sent by
- * the next run.
+ * The job never waits for a monitor. Monitors share reports, so one acknowledgment is enough. If
+ * none arrives, the end report is saved in a spool file and sent by the next run.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -13,6 +12,7 @@
 #include "base/mem.h"
 #include "base/path.h"
 #include "client/open/options.h"
+#include "collections/map.h"
 #include "monitor/key_files.h"
 #include "monitor/sender/job_report.h"
 #include "monitor/sender/signal_forward.h"
@@ -28,6 +28,7 @@
 
 enum {
 	NOTICE_MS = 5000, /* time allowed for delivery after the job has ended */
+	LINGER_MS = 250, /* time allowed for the other monitors after the first has answered */
 	SPOOL_BYTES = 1 << 20 /* maximum size of the spool file */
 };
 
@@ -44,14 +45,14 @@ static const struct opt options[] = {
 	{ .name = "name", .letter = 'n', .kind = OPT_TEXT, .argument = "NAME",
 	  .offset = offsetof(struct run_config, name),
 	  .help = "name of the job (default: the name in the key file)" },
-	{ .name = "to", .kind = OPT_TEXT, .argument = "HOST:PORT",
-	  .offset = offsetof(struct run_config, to), .help = "address of the monitor" },
+	{ .name = "to", .kind = OPT_TEXT, .argument = "HOST:PORT,...",
+	  .offset = offsetof(struct run_config, to), .help = "addresses of the monitors" },
 	{ .name = "every", .kind = OPT_DURATION, .argument = "TIME", .min = 1000,
 	  .max = (uint64_t)INT32_MAX * 1000, .offset = offsetof(struct run_config, every_ms),
-	  .help = "expected time between the starts of two runs" },
+	  .help = "expected time between two starts, if hbmon.conf does not declare the job" },
 	{ .name = "max-late", .kind = OPT_DURATION, .argument = "TIME",
 	  .max = (uint64_t)INT32_MAX * 1000, .offset = offsetof(struct run_config, grace_ms),
-	  .help = "grace period before a late run counts as missed (default: 1h)" },
+	  .help = "with --every, grace period before a run counts as missed (default: 1h)" },
 	KEY_FILES_OPTION(struct run_config, "this job's key, from hbmon key"),
 	{ .name = "insecure", .kind = OPT_FLAG, .value = 1, .conflicts = "key-file",
 	  .offset = offsetof(struct run_config, is_insecure),
@@ -68,16 +69,19 @@ struct run_context {
 	struct local_sender sender;
 	struct signal_forward signals;
 	struct child_loop *commands;
-	struct job_reporter *job_reporter;
-	struct loop_timer *timer;
-	uint64_t start_ms;
+	struct job_outbox outbox;
+	struct span monitors[TARGETS_MAX];
+	struct job_reporter *reporters[TARGETS_MAX];
+	size_t monitor_count;
+	struct loop_timer *timer; /* ends the delivery */
+	uint64_t deadline_ms; /* of the timer */
+	uint64_t start_ms, start_us; /* on the monotonic clock, and as Unix time */
 	char output[HEARTBEAT_OUTPUT_BYTES]; /* the tail of the job's output */
 	size_t output_size;
 	enum exit_code code;
 	int output_error; /* first error in forwarding the output, or 0 */
-	bool has_ended, is_last; /* the command has exited; its end report has been queued */
-	char *path; /* path of the spool file, or NULL */
-	int spool; /* the locked spool file, or -1 */
+	bool has_backlog; /* the spool file had reports at the start */
+	char *path; /* path of the spool file */
 };
 
 /* Return the tail of the output, without a leading partial UTF-8 character. */
@@ -95,17 +99,18 @@ static void add_report(struct run_context *r, enum heartbeat_type type)
 {
 	struct heartbeat h = { .type = type,
 			       .incarnation = r->sender.incarnation,
-			       .sent_us = clock_wall_ms() * 1000,
+			       .sent_us =
+				       type == HEARTBEAT_JOB_BEGIN ? r->start_us : clock_wall_us(),
 			       .status = (uint8_t)r->code,
 			       .every_s = (uint32_t)(r->config->every_ms / 1000),
 			       .grace_s = (uint32_t)(r->config->grace_ms / 1000),
-			       .ran_s = (uint32_t)((clock_now_ms() - r->start_ms) / 1000),
+			       .number = clock_now_ms() - r->start_ms,
 			       .output = last_output(r),
 			       .name = r->sender.name };
 	uint8_t frame[HEARTBEAT_BYTES_MAX];
 	size_t size = heartbeat_sign(&h, NULL, frame);
 
-	buf_add(job_reporter_reports(r->job_reporter), span_of(frame, size));
+	buf_add(&r->outbox.reports, span_of(frame, size));
 }
 
 /* --- The spool file. */
@@ -124,6 +129,7 @@ static int open_spool(struct run_context *r)
 	char *own = r->config->spool == NULL ? store_options_own_path("hbmon-spool") : NULL;
 	int error = 0;
 
+	mem_free(r->path);
 	r->path = path_join(span_str(own == NULL ? r->config->spool : own), r->sender.name);
 	if (own != NULL)
 		error = shared_file_make_parents(r->path, NULL);
@@ -131,101 +137,168 @@ static int open_spool(struct run_context *r)
 	return error < 0 ? error : safe_path_open_locked(r->path, O_RDWR | O_CREAT, 0600);
 }
 
-/* Lock the spool file and queue its reports, so that they are sent before new ones. */
-static void load_spool(struct run_context *r)
+/*
+ * Lock the spool file, and append its valid reports to out, leaving room for those of this run.
+ * Return the descriptor or a negative errno. *ignored_out is the size of the rest of the file.
+ */
+static int read_spool(struct run_context *r, struct buf *out, size_t *ignored_out)
 {
-	struct buf kept = BUF_INIT(SPOOL_BYTES);
-	char *room = buf_room(&kept, SPOOL_BYTES);
-	size_t lost;
-	int64_t n;
+	char *bytes = mem_alloc(SPOOL_BYTES);
+	int fd = open_spool(r);
+	int64_t n = fd < 0 ? fd : fd_read_full(fd, bytes, SPOOL_BYTES);
+	struct span rest = span_of(bytes, n < 0 ? 0 : (size_t)n);
+	size_t size = 0;
+	struct heartbeat h;
 
-	r->spool = open_spool(r);
-	n = r->spool < 0 ? r->spool : fd_read_full(r->spool, room, SPOOL_BYTES);
-	/* A user without a home directory is warned only when a report is lost: see save_spool. */
-	if (n < 0 && r->has_ended && (r->spool >= 0 || r->config->spool != NULL))
-		warn_spool(r, (int)n);
-	if (n < 0) { /* saving would overwrite the reports that could not be read */
-		(void)fd_close(r->spool);
-		r->spool = -1;
+	while (job_report_next(&rest, &h) && h.type == HEARTBEAT_JOB_END &&
+	       span_equal(h.name, r->sender.name) &&
+	       (size_t)n - rest.len <= SPOOL_BYTES - 2 * HEARTBEAT_BYTES_MAX)
+		size = (size_t)n - rest.len;
+	buf_add(out, span_of(bytes, size));
+	mem_free(bytes);
+	if (n < 0) {
+		(void)fd_close(fd); /* nothing was written */
+		return (int)n;
 	}
-	buf_commit(&kept, n < 0 ? 0 : (size_t)n);
-	lost = job_reporter_load(r->job_reporter, buf_span(&kept));
-	if (n == SPOOL_BYTES)
-		lost += (size_t)(lseek(r->spool, 0, SEEK_END) - SPOOL_BYTES);
-	if (lost > 0)
+	*ignored_out = (size_t)lseek(fd, 0, SEEK_END) - size;
+	return fd;
+}
+
+static struct span id_of(const struct heartbeat *h)
+{
+	return span_of(&h->incarnation, sizeof(h->incarnation));
+}
+
+/* Append the end reports whose runs are not in `known` to out, and add those runs to it. */
+static void add_unknown(struct span reports, struct map *known, struct buf *out)
+{
+	struct heartbeat h;
+
+	for (struct span rest = reports; job_report_next(&rest, &h); reports = rest)
+		if (h.type == HEARTBEAT_JOB_END && map_add(known, id_of(&h), 0) && out != NULL)
+			buf_add(out, span_of(reports.data, reports.len - rest.len));
+}
+
+static int write_spool(int fd, struct span reports)
+{
+	int error = reports.len == 0 ? 0 : fd_write_at(fd, reports, 0);
+
+	if (error == 0 && ftruncate(fd, (off_t)reports.len) < 0)
+		error = -errno;
+	return error == 0 && reports.len > 0 ? fd_sync(fd) : error;
+}
+
+/*
+ * Remove the first `delivered` bytes of the outbox from the spool file, and add the rest. The file
+ * is read again, because an overlapping run may have changed it. Return 0 or a negative errno.
+ */
+static int update_spool(struct run_context *r, size_t delivered)
+{
+	struct buf stored = BUF_INIT(SPOOL_BYTES), left = BUF_INIT(2 * (size_t)SPOOL_BYTES);
+	struct span reports = buf_span(&r->outbox.reports);
+	size_t ignored = 0;
+	int fd = read_spool(r, &stored, &ignored), error = fd;
+	struct map known;
+
+	if (ignored > 0)
 		log_warning("--spool: %s: ignoring %zu bytes of malformed, foreign or excess "
 			    "reports",
-			    r->path, lost);
-	buf_release(&kept);
+			    r->path, ignored);
+	map_init(&known, 0);
+	add_unknown(span_of(reports.data, delivered), &known, NULL);
+	add_unknown(buf_span(&stored), &known, &left);
+	add_unknown(span_from(reports, delivered), &known, &left);
+	if (fd >= 0)
+		error = write_spool(fd, buf_span(&left));
+	(void)fd_close(fd); /* all writes have been synced */
+	map_release(&known);
+	buf_release(&stored);
+	buf_release(&left);
+	return error;
 }
 
-/* Close the spool file, which releases its lock for overlapping runs. */
-static void close_spool(struct run_context *r)
+/* --- Delivery. */
+
+/* Return how many bytes of the outbox need not be sent again. */
+static size_t delivered_size(const struct run_context *r)
 {
-	(void)fd_close(r->spool); /* all writes have been synced */
-	r->spool = -1;
-	mem_free(r->path);
-	r->path = NULL;
+	size_t recorded = 0, refused = SIZE_MAX;
+
+	for (size_t i = 0; i < r->monitor_count; i++) {
+		const struct job_delivery *d = job_reporter_delivery(r->reporters[i]);
+
+		if (!d->is_undeclared && d->answered > recorded)
+			recorded = d->answered;
+		if (d->answered < refused)
+			refused = d->answered;
+	}
+	return recorded > refused ? recorded : refused;
 }
 
-static void save_spool(struct run_context *r)
+static void set_deadline(struct run_context *r, uint64_t after_ms)
 {
-	struct span left = buf_span(job_reporter_reports(r->job_reporter));
-	int error = 0;
+	uint64_t at_ms = clock_now_ms() + after_ms;
 
-	if (left.len > 0)
-		log_warning("%s: %s%s", r->config->to,
-			    job_reporter_reason(r->job_reporter)[0] == '\0'
-				    ? "no response"
-				    : job_reporter_reason(r->job_reporter),
-			    r->spool < 0 ? "; the report is lost" : "");
-	if (r->spool < 0 && left.len > 0 && r->config->spool == NULL)
-		warn_spool(r, r->spool);
-	if (r->spool < 0)
-		return;
-	if (left.len > 0)
-		error = fd_write_at(r->spool, left, 0);
-	if (error == 0 && ftruncate(r->spool, (off_t)left.len) < 0)
-		error = -errno;
-	if (error == 0 && left.len > 0)
-		error = fd_sync(r->spool);
-	if (error < 0)
+	if (at_ms < r->deadline_ms)
+		r->deadline_ms = at_ms;
+	loop_timer_set(r->timer, r->deadline_ms);
+}
+
+static void on_reporter_done(void *arg)
+{
+	struct run_context *r = arg;
+	size_t done = 0;
+
+	for (size_t i = 0; i < r->monitor_count; i++)
+		done += job_reporter_delivery(r->reporters[i])->is_done;
+	if (done == r->monitor_count)
+		loop_stop(r->sender.loop);
+	else if (delivered_size(r) == r->outbox.reports.size)
+		set_deadline(r, LINGER_MS);
+}
+
+static void on_deadline(void *arg)
+{
+	const struct run_context *r = arg;
+
+	loop_stop(r->sender.loop);
+}
+
+static void warn_undelivered(const struct run_context *r, size_t index, bool is_lost)
+{
+	const struct job_delivery *d = job_reporter_delivery(r->reporters[index]);
+	struct span to = r->monitors[index], name = r->sender.name;
+
+	if (d->is_undeclared)
+		log_warning("%.*s: the job is not monitored, because it has no schedule; hint: add "
+			    "a section [job %.*s] to hbmon.conf, or specify --every, as in --every "
+			    "24h",
+			    (int)to.len, to.data, (int)name.len, name.data);
+	else if (d->answered < r->outbox.reports.size)
+		log_warning("%.*s: %s%s", (int)to.len, to.data,
+			    d->why.text[0] == '\0' ? "no response" : d->why.text,
+			    is_lost ? "; the report is lost" : "");
+}
+
+static void end_delivery(struct run_context *r)
+{
+	size_t delivered = delivered_size(r);
+	bool is_left = delivered < r->outbox.reports.size;
+	int error;
+
+	for (size_t i = 0; i < r->monitor_count; i++)
+		job_reporter_close(r->reporters[i]);
+	error = update_spool(r, delivered);
+	for (size_t i = 0; i < r->monitor_count; i++)
+		warn_undelivered(r, i, is_left && error < 0);
+	/* A user without a home directory is warned only if the spool file is needed. */
+	if (error < 0 && (is_left || r->has_backlog || r->config->spool != NULL))
 		warn_spool(r, error);
-	else if (left.len > 0)
+	else if (is_left)
 		log_warning("the report is kept in %s and will be sent by the next run", r->path);
 }
 
 /* --- The job. */
-
-static void on_idle(void *arg)
-{
-	struct run_context *r = arg;
-
-	if (r->is_last) {
-		loop_stop(r->sender.loop);
-		return;
-	}
-	if (!r->has_ended)
-		return;
-	r->is_last = true;
-	buf_reset(job_reporter_reports(r->job_reporter)); /* the end report implies the start */
-	load_spool(r);
-	add_report(r, HEARTBEAT_JOB_END);
-	job_reporter_begin(r->job_reporter);
-}
-
-static void on_timeout(void *arg)
-{
-	struct run_context *r = arg;
-
-	if (!r->is_last) {
-		r->is_last = true;
-		buf_reset(job_reporter_reports(r->job_reporter));
-		load_spool(r);
-		add_report(r, HEARTBEAT_JOB_END);
-	}
-	loop_stop(r->sender.loop);
-}
 
 static bool on_output(void *arg, int stream, struct span piece)
 {
@@ -259,71 +332,86 @@ static void on_command_end(void *arg, const struct child_result *result)
 		if (r->code == EXIT_YES)
 			r->code = EXIT_IO;
 	}
-	r->has_ended = true;
-	loop_timer_set(r->timer, loop_now_ms(r->sender.loop) + NOTICE_MS);
-	if (job_reporter_is_idle(r->job_reporter))
-		on_idle(r);
+	add_report(r, HEARTBEAT_JOB_END);
+	set_deadline(r, NOTICE_MS);
+	for (size_t i = 0; i < r->monitor_count; i++)
+		job_reporter_finish(r->reporters[i]);
 }
 
-/* Start the command. Its output is captured, and forwarded by on_output. */
-static void start_command(struct run_context *r, char *const *argv)
+/* Start the command, whose output on_output forwards. Return EXIT_YES, or why it did not start. */
+static enum exit_code start_command(struct run_context *r, char *const *argv)
 {
 	struct child_config command = { .argv = argv,
 					.streams = { CHILD_INHERIT, CHILD_PIPE, CHILD_PIPE } };
 	struct child_callbacks calls = { .on_output = on_output,
 					 .on_end = on_command_end,
 					 .arg = r };
-	struct child_result none = { .code = 0 };
 	struct err err;
 	int error = child_loop_start(r->commands, &command, &calls, &r->signals.command);
 
 	if (error == 0)
-		return;
+		return EXIT_YES;
 	(void)err_set_errno(&err, error);
 	log_error("%s: %s", argv[0], err.text);
-	none.code = exit_not_run(error);
-	on_command_end(r, &none);
+	return exit_not_run(error);
 }
 
 static void run_job(struct run_context *r, char *const *argv)
 {
 	struct loop *loop = r->sender.loop;
+	struct child_result not_run = { .code = 0 };
+	size_t ignored;
 
 	r->signals.loop = loop;
 	signal_forward_install(&r->signals);
 	r->commands = child_loop_new(loop);
-	r->timer = loop_timer_new(loop, on_timeout, r);
-	r->job_reporter = job_reporter_new(&r->sender, span_str(r->config->to), on_idle, r);
+	r->timer = loop_timer_new(loop, on_deadline, r);
+	r->deadline_ms = UINT64_MAX;
+	r->outbox =
+		(struct job_outbox){ .sender = &r->sender, .on_done = on_reporter_done, .arg = r };
+	buf_init(&r->outbox.reports, SPOOL_BYTES);
 	r->start_ms = clock_now_ms();
-	start_command(r, argv);
-	if (!r->has_ended) {
-		load_spool(r); /* the end of the previous run must arrive first */
-		close_spool(r);
-		add_report(r, HEARTBEAT_JOB_BEGIN);
-		job_reporter_begin(r->job_reporter);
-	}
+	r->start_us = clock_wall_us();
+	not_run.code = start_command(r, argv);
+	(void)fd_close(read_spool(r, &r->outbox.reports, &ignored)); /* end_delivery warns */
+	r->has_backlog = r->outbox.reports.size > 0;
+	add_report(r, HEARTBEAT_JOB_BEGIN);
+	for (size_t i = 0; i < r->monitor_count; i++)
+		r->reporters[i] = job_reporter_new(&r->outbox, r->monitors[i]);
+	if (not_run.code != EXIT_YES)
+		on_command_end(r, &not_run);
 	(void)loop_run(loop);
-	save_spool(r);
+	end_delivery(r);
 	if (loop_has_background(loop))
 		_exit((int)r->code); /* do not wait for a blocked name lookup */
-	job_reporter_free(r->job_reporter);
+	for (size_t i = 0; i < r->monitor_count; i++)
+		job_reporter_free(r->reporters[i]);
+	buf_release(&r->outbox.reports);
 	loop_timer_free(r->timer);
 	child_loop_free(r->commands);
-	close_spool(r);
+	mem_free(r->path);
+}
+
+static bool parse_monitors(const char *list, struct run_context *r)
+{
+	struct span rest = span_str(list), each;
+
+	while (span_cut(&rest, ',', &each)) {
+		if (r->monitor_count == TARGETS_MAX || !address_is_valid(each))
+			return false;
+		r->monitors[r->monitor_count++] = each;
+	}
+	return r->monitor_count > 0;
 }
 
 static enum exit_code check(const struct run_config *c, struct run_context *r, struct buf *text)
 {
 	enum exit_code code;
 
-	if (c->to == NULL || !address_is_valid(span_str(c->to)) || c->every_ms == 0) {
-		log_error("%s",
-			  c->every_ms == 0
-				  ? "--every is required; hint: specify how often the job runs, as "
-				    "in --every 24h"
-				  : "--to HOST:PORT is required; "
-				    "hint: specify the monitor, "
-				    "as in --to monitor:7788");
+	if (c->to == NULL || !parse_monitors(c->to, r)) {
+		log_error("--to HOST:PORT is required, for at most %d monitors; hint: specify them "
+			  "as in --to mon1:7788,mon2:7788",
+			  TARGETS_MAX);
 		return EXIT_USAGE;
 	}
 	code = key_files_find_sender(c->key_file, c->name, text, &r->sender.hmac, &r->sender.name);
@@ -349,7 +437,6 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 	(void)out; /* on_output forwards the command's output */
 	memcpy(argv, operands.items, operands.count * sizeof(argv[0]));
 	r->config = given;
-	r->spool = -1;
 	r->sender.is_insecure = r->config->is_insecure != 0;
 	r->sender.incarnation = clock_wall_ms() * 1000 + clock_now_us() % 1000;
 	if (code == EXIT_YES) {
@@ -367,7 +454,7 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 
 const struct opt_verb run_verb = {
 	.name = "run",
-	.summary = "Run a periodic job and report it to a monitor, which detects missed runs.",
+	.summary = "Run a periodic job and report it to monitors, which detect missed runs.",
 	.operands = "-- COMMAND [ARG...]",
 	.operands_min = 1,
 	.operands_max = SIZE_MAX,

@@ -115,6 +115,7 @@ static void check_shutdown(void *arg)
 static void begin_shutdown(struct watch_context *w)
 {
 	w->is_shutting_down = true;
+	job_tracker_stop(w->jobs);
 	input_stop(w->input);
 	control_free(w->control); /* a successor that binds the port needs this path too */
 	w->control = NULL;
@@ -243,6 +244,8 @@ static int reload(void *arg, const void *values, struct err *err)
 	if (r == 0)
 		r = dispatch_prepare(w->dispatch, &c.dispatch, err);
 	if (r == 0)
+		r = job_tracker_prepare(w->jobs, c.sections, err);
+	if (r == 0)
 		r = input_reload(w->input, &c.input, err); /* the last that can fail */
 	if (r < 0) {
 		tls_credentials_free(tls.server);
@@ -255,6 +258,7 @@ static int reload(void *arg, const void *values, struct err *err)
 	operator_requests_refresh(w->requests);
 	subject_table_set_times(w->subjects, c.half_life_ms, c.repeat_ms);
 	dispatch_adopt(w->dispatch, &c.dispatch);
+	job_tracker_adopt(w->jobs, c.input.detect_ms);
 	return 0;
 }
 
@@ -317,9 +321,12 @@ static void open_outputs(struct watch_context *w, int fd)
 	subject_table_set_sections(w->subjects, c->sections);
 	w->output = event_output_new(&output);
 	event_queue_subscribe(w->events, count_event, &w->metrics);
-	w->jobs = job_tracker_new(w->loop, w->subjects);
+	w->jobs = job_tracker_new(&(struct job_tracker_config){ .loop = w->loop,
+								.events = w->events,
+								.subjects = w->subjects,
+								.shared = w->shared });
 	w->journal = journal_new(&(struct journal_config){
-		.loop = w->loop, .events = w->events, .subjects = w->subjects, .jobs = w->jobs });
+		.loop = w->loop, .events = w->events, .subjects = w->subjects });
 	journal_subscribe(w->journal,
 			  &(struct journal_subscriber){ .on_progress = on_idle, .arg = w });
 	w->timer = loop_timer_new(w->loop, check_shutdown, w);
@@ -395,16 +402,16 @@ static void open_cluster(struct watch_context *w)
 static int open_inputs(struct watch_context *w, struct err *err)
 {
 	const struct watch_config *c = w->config;
-	struct input_outputs outputs = { .subjects = w->subjects,
-					 .jobs = w->jobs,
-					 .journal = w->journal,
-					 .shared = w->shared,
-					 .audit = w->audit };
+	struct input_outputs outputs = {
+		.subjects = w->subjects, .jobs = w->jobs, .shared = w->shared, .audit = w->audit
+	};
 	const struct metrics_source source = metrics_source_of(w);
 	int r;
 
 	daemon_raise_fd_limit();
-	r = input_open(&w->input, &c->input, &outputs, w->loop, err);
+	r = job_tracker_prepare(w->jobs, c->sections, err);
+	if (r == 0)
+		r = input_open(&w->input, &c->input, &outputs, w->loop, err);
 	if (r < 0)
 		return r;
 	r = input_listen(w->input, err);
@@ -418,6 +425,8 @@ static int open_inputs(struct watch_context *w, struct err *err)
 	if (r == 0)
 		r = metrics_server_open(&w->metrics_server, w->loop, c->daemon.metrics, &source,
 					&w->log, err);
+	if (r == 0)
+		job_tracker_adopt(w->jobs, c->input.detect_ms);
 	return r;
 }
 
@@ -445,9 +454,10 @@ static void close_monitor(struct watch_context *w)
 {
 	control_free(w->control);
 	metrics_server_free(w->metrics_server);
+	job_tracker_stop(w->jobs);
 	input_stop(w->input);
-	job_tracker_free(w->jobs);
 	event_queue_free(w->events);
+	job_tracker_free(w->jobs);
 	status_server_free(w->status_server);
 	dispatch_free(w->dispatch);
 	operator_requests_free(w->requests);
@@ -533,6 +543,8 @@ static enum exit_code check(const struct daemon_settings *settings, const struct
 		r = dispatch_check(&c->dispatch, &err);
 	if (r == 0)
 		r = input_check(&c->input, &err);
+	if (r == 0)
+		r = job_tracker_check(c->sections, &err);
 	if (r == 0 && c->state != NULL)
 		r = check_state(c->state, &err);
 	if (r == 0)

@@ -3,6 +3,7 @@
  */
 #include "watch_options.h"
 
+#include "monitor/job/job_section.h"
 #include <errno.h>
 
 #include "monitor/action/escalation.h"
@@ -128,6 +129,7 @@ const struct opt watch_options[] = {
 const struct config_section_type *const watch_section_types[] = {
 	&sender_section,
 	&monitor_section,
+	&job_section,
 	NULL,
 };
 /* clang-format on */

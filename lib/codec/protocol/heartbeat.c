@@ -24,7 +24,7 @@ enum {
 	FIELD_TOKEN = 6,
 	TOKEN_BYTES = 8,
 	VIEW_BYTES = 14, /* excluding the name */
-	TIMES_BYTES = 12,
+	TIMES_BYTES = 8,
 	FIELD_HEAD_BYTES = 4,
 	FIELDS_BYTES_MAX = HEARTBEAT_BYTES_MAX - HEARTBEAT_HEAD_BYTES - HEARTBEAT_MAC_BYTES
 };
@@ -135,7 +135,6 @@ static void put_fields(struct wire_writer *w, const struct heartbeat *h)
 		return;
 	wire_put_u32(&t, h->every_s);
 	wire_put_u32(&t, h->grace_s);
-	wire_put_u32(&t, h->ran_s);
 	put_field(w, FIELD_TIMES, span_of(times, sizeof(times)));
 	if (h->output.len > 0)
 		put_field(w, FIELD_OUTPUT, h->output);
@@ -191,7 +190,6 @@ static void read_times(struct heartbeat *h, struct span bytes)
 
 	h->every_s = wire_u32(&w);
 	h->grace_s = wire_u32(&w);
-	h->ran_s = wire_u32(&w);
 }
 
 static uint64_t read_token(struct span bytes)

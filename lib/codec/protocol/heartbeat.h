@@ -53,7 +53,7 @@ enum heartbeat_type {
 	HEARTBEAT_LEAVE, /* the sender is shutting down deliberately */
 	HEARTBEAT_EXIT, /* the sender's command has exited with `status` */
 	HEARTBEAT_JOB_BEGIN, /* run `incarnation` began `sent_us` microseconds ago */
-	HEARTBEAT_JOB_END, /* run `incarnation` ended `sent_us` microseconds ago with `status` */
+	HEARTBEAT_JOB_END, /* it ended `sent_us` microseconds ago, after `number` milliseconds */
 	HEARTBEAT_JOB_TAKEN, /* acknowledges a job report; `number` is the report's type */
 	HEARTBEAT_HUNG, /* the command has gone silent; a later beat cancels this */
 	/* Sent between monitors: `name` is the sending monitor, and `number` is a nonce. */
@@ -68,17 +68,18 @@ enum heartbeat_flag {
 	HEARTBEAT_TELL_ALL = 1, /* ping: respond to all monitors; the direct path may be broken */
 	HEARTBEAT_NO_LINK = 2, /* ping: the monitor has no connection from this sender */
 	HEARTBEAT_IS_HUNG = 4, /* pong: the command is hung */
-	HEARTBEAT_START_FAILED = 8 /* pong: the command failed with `status` before it was ready */
+	HEARTBEAT_START_FAILED = 8, /* pong: the command failed with `status` before it was ready */
+	HEARTBEAT_UNDECLARED = 128 /* HEARTBEAT_JOB_TAKEN: ignored, for lack of a schedule */
 };
 
 enum heartbeat_link {
 	HEARTBEAT_OF_PROCESS = 1, /* closing the stream means that the sender has terminated */
-	HEARTBEAT_OF_JOB /* the stream carries job reports */
+	HEARTBEAT_OF_JOB /* it carries job reports; closing it during a run means the same */
 };
 
 struct heartbeat {
 	enum heartbeat_type type;
-	uint16_t flags; /* ping and pong: a mask of enum heartbeat_flag */
+	uint16_t flags; /* a mask of enum heartbeat_flag */
 	uint16_t key_number; /* set by heartbeat_read; see heartbeat_key_number */
 	uint64_t incarnation; /* changes each time the sender starts */
 	uint64_t number; /* beat: sequence number from 1; ping and pong: the nonce */
@@ -86,7 +87,7 @@ struct heartbeat {
 	uint64_t token; /* HEARTBEAT_PONG: fencing token of the sender's lock, or 0 */
 	uint32_t interval_us; /* time until the sender's next beat */
 	uint8_t status; /* HEARTBEAT_EXIT, HEARTBEAT_JOB_END, HEARTBEAT_START_FAILED */
-	uint32_t every_s, grace_s, ran_s; /* HEARTBEAT_JOB_*: see core/detect/job.h */
+	uint32_t every_s, grace_s; /* job reports: the interval, or 0, and the grace period */
 	struct span output; /* a job's last output, or the payload of a later type; not copied */
 	struct span views; /* see heartbeat_view_next; a view of the frame */
 	struct span name; /* the sender's name; after heartbeat_read, a view of the frame */

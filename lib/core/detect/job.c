@@ -1,136 +1,303 @@
 /*
- * Each start moves the deadline for the next one, and a run's duration has no limit of its own. A
- * run that never ends is noticed when the next run starts or is missed.
+ * Every choice among runs breaks ties by start time and ID, so that it does not depend on their
+ * order in the history.
  */
 #include "core/detect/job.h"
 
-#include <inttypes.h>
-
-#include "base/num.h"
+#include "base/assert.h"
 
 #include "base/banned.h"
 
-enum {
-	FIXED_NUMBERS = 8,
-	NUMBERS = FIXED_NUMBERS + JOB_FAILURES
+static uint64_t earlier(uint64_t a, uint64_t b)
+{
+	return a < b ? a : b;
+}
+
+static uint64_t later(uint64_t a, uint64_t b)
+{
+	return a > b ? a : b;
+}
+
+/* The run with the highest key among those offered to choose(). */
+struct choice {
+	const struct job_run *run; /* NULL if none was offered */
+	uint64_t key;
 };
 
-static bool change(struct job_state *j, enum peer_state state, enum peer_cause cause)
+static void choose(struct choice *c, const struct job_run *run, uint64_t key)
 {
-	j->previous = j->state;
-	j->state = state;
-	j->cause = cause;
-	j->changes++;
-	return true;
+	bool is_better = c->run == NULL || key > c->key;
+
+	if (!is_better && key == c->key)
+		is_better = run->start_ms != c->run->start_ms ? run->start_ms > c->run->start_ms
+							      : run->id > c->run->id;
+	if (is_better)
+		*c = (struct choice){ .run = run, .key = key };
 }
 
-/* Return whether r is newer than the latest run. After a clock step, it may have a lower ID. */
-static bool is_later(const struct job_state *j, const struct job_run *r)
+static bool is_finished(const struct job_run *run)
 {
-	return r->run > j->run || (r->run < j->run && j->began_ms != 0 &&
-				   r->began_ms >= j->began_ms + r->every_ms / 2);
+	return run->phase == JOB_ENDED || run->phase == JOB_LOST;
 }
 
-bool job_begin(struct job_state *j, const struct job_run *r)
-{
-	bool has_no_end = j->run > j->ended;
+/* --- The set of runs. */
 
-	if (!is_later(j, r))
-		return false;
-	if (r->run < j->ended)
-		j->ended = 0;
-	j->run = r->run;
-	j->began_ms = r->began_ms;
-	j->due_ms = r->began_ms + r->every_ms + r->grace_ms;
-	return has_no_end && change(j, PEER_DOWN, PEER_GONE);
+const struct job_run *job_history_find(const struct job_history *h, uint64_t id)
+{
+	for (size_t i = 0; i < h->count; i++)
+		if (h->runs[i].id == id)
+			return &h->runs[i];
+	return NULL;
 }
 
-/* Return the oldest entry of j->failed, which is 0 if there is a free one. */
-static uint64_t *oldest_failure(struct job_state *j)
+/* Return the entry for the run's ID. A new entry is a copy of the run. */
+static struct job_run *entry_of(struct job_history *h, const struct job_run *run)
 {
-	uint64_t *oldest = &j->failed[0];
+	const struct job_run *known = job_history_find(h, run->id);
 
-	for (size_t i = 1; i < JOB_FAILURES; i++)
-		if (j->failed[i] < *oldest)
-			oldest = &j->failed[i];
-	return oldest;
+	if (known != NULL)
+		return &h->runs[known - h->runs];
+	assert(h->count < JOB_RUNS_MAX);
+	h->runs[h->count] = *run;
+	return &h->runs[h->count++];
 }
 
-static bool is_new_failure(struct job_state *j, uint64_t run)
+void job_history_observe(struct job_history *h, const struct job_run *run)
 {
-	for (size_t i = 0; i < JOB_FAILURES; i++)
-		if (j->failed[i] == run)
-			return false;
-	return run > *oldest_failure(j);
-}
+	struct job_run *known = entry_of(h, run);
 
-bool job_end(struct job_state *j, const struct job_run *r, uint8_t status)
-{
-	if (is_later(j, r)) {
-		j->ended = j->run; /* this result supersedes the missing end of the previous run */
-		(void)job_begin(j, r);
+	if (known->phase != JOB_ENDED) {
+		known->phase = run->phase;
+		known->phase_ms = run->phase_ms;
 	}
-	if (r->run > j->ended)
-		j->ended = r->run;
-	else if (status == 0 || !is_new_failure(j, r->run))
-		return false;
-	if (status != 0)
-		*oldest_failure(j) = r->run;
-	j->status = status;
-	if (status != 0)
-		return change(j, PEER_DOWN, PEER_EXIT);
-	return j->state != PEER_UP && change(j, PEER_UP, PEER_HEARD);
+	job_history_merge(h, run);
 }
 
-bool job_tick(struct job_state *j, uint64_t now_ms)
+/* A delay can only make a start or an end appear later, so the earliest time is the best. */
+void job_history_merge(struct job_history *h, const struct job_run *run)
 {
-	if (now_ms < j->due_ms)
-		return false;
-	j->due_ms = UINT64_MAX;
-	return change(j, PEER_DOWN, PEER_MISSED);
+	struct job_run *known = entry_of(h, run);
+
+	known->start_ms = earlier(known->start_ms, run->start_ms);
+	known->is_anonymous = known->is_anonymous || run->is_anonymous;
+	if (run->status > known->status)
+		known->status = run->status;
+	if (run->phase > known->phase) {
+		known->phase = run->phase;
+		known->phase_ms = run->phase_ms;
+	} else if (run->phase == known->phase) {
+		known->phase_ms = run->phase == JOB_ENDED ? earlier(known->phase_ms, run->phase_ms)
+							  : later(known->phase_ms, run->phase_ms);
+	}
 }
 
-void job_write(const struct job_state *j, struct span name, uint64_t ahead_ms, struct buf *out)
+const struct job_run *job_history_last_ended(const struct job_history *h)
 {
-	uint64_t due_ms = j->due_ms == UINT64_MAX ? 0 : j->due_ms + ahead_ms;
-	uint64_t began_ms = j->began_ms == 0 ? 0 : j->began_ms + ahead_ms;
+	struct choice last = { .run = NULL };
 
-	buf_add(out, name);
-	buf_addf(out, "\t%d\t%d\t%u\t%" PRIu64 "\t%" PRIu64 "\t%" PRIu64 "\t%" PRIu64 "\t%" PRIu64,
-		 (int)j->state, (int)j->cause, j->status, j->changes, j->run, j->ended, due_ms,
-		 began_ms);
-	for (size_t i = 0; i < JOB_FAILURES; i++)
-		buf_addf(out, "\t%" PRIu64, j->failed[i]);
+	for (size_t i = 0; i < h->count; i++)
+		if (h->runs[i].phase == JOB_ENDED)
+			choose(&last, &h->runs[i], h->runs[i].phase_ms);
+	return last.run;
 }
 
-bool job_read(struct job_state *j, struct span *name, uint64_t ahead_ms, struct span line)
+/* Return whether a run has neither finished, nor been ended by another anonymous run. */
+static bool is_open(const struct job_history *h, const struct job_run *run)
 {
-	static const uint64_t most[FIXED_NUMBERS] = { PEER_DOWN,      PEER_MISSED,   UINT8_MAX,
-						      UINT64_MAX,     UINT64_MAX,    UINT64_MAX,
-						      UINT64_MAX / 2, UINT64_MAX / 2 };
-	uint64_t numbers[NUMBERS];
-	struct span first, field;
-
-	if (!span_cut(&line, '\t', &first))
-		return false;
-	for (size_t i = 0; i < NUMBERS; i++)
-		if (!span_cut(&line, '\t', &field) ||
-		    num_parse(field, 0, i < FIXED_NUMBERS ? most[i] : UINT64_MAX, &numbers[i]) < 0)
+	for (size_t i = 0; run->is_anonymous && i < h->count; i++)
+		if (h->runs[i].is_anonymous && h->runs[i].phase == JOB_ENDED &&
+		    h->runs[i].phase_ms >= run->start_ms)
 			return false;
-	if (line.data != NULL || numbers[0] == PEER_SUSPECT)
-		return false;
-	*name = first;
-	*j = (struct job_state){ .state = (enum peer_state)numbers[0],
-				 .cause = (enum peer_cause)numbers[1],
-				 .status = (uint8_t)numbers[2],
-				 .changes = numbers[3],
-				 .run = numbers[4],
-				 .ended = numbers[5],
-				 .due_ms = numbers[6] == 0         ? UINT64_MAX
-					   : numbers[6] > ahead_ms ? numbers[6] - ahead_ms
-								   : 0,
-				 .began_ms = numbers[7] > ahead_ms ? numbers[7] - ahead_ms : 0 };
-	for (size_t i = 0; i < JOB_FAILURES; i++)
-		j->failed[i] = numbers[FIXED_NUMBERS + i];
-	return true;
+	return !is_finished(run);
+}
+
+const struct job_run *job_history_open_anonymous(const struct job_history *h)
+{
+	struct choice last = { .run = NULL };
+
+	for (size_t i = 0; i < h->count; i++)
+		if (h->runs[i].is_anonymous && is_open(h, &h->runs[i]))
+			choose(&last, &h->runs[i], h->runs[i].start_ms);
+	return last.run;
+}
+
+/*
+ * Return the run that matters least: the one that has been inactive longest, or else the connected
+ * run that started last. Runs that pile up thus cannot displace the one that will hang first.
+ */
+static const struct job_run *least_important(const struct job_history *h)
+{
+	struct choice finished = { .run = NULL }, started = finished, first_open = finished;
+	struct choice inactive = finished, attached = finished;
+	const struct job_run *end = h->runs + h->count;
+
+	for (const struct job_run *r = h->runs; r < end; r++) {
+		choose(&started, r, r->start_ms);
+		if (is_finished(r))
+			choose(&finished, r, r->phase_ms);
+	}
+	for (const struct job_run *r = h->runs; r < end; r++)
+		if (!is_finished(r) && r->start_ms > finished.key)
+			choose(&first_open, r, UINT64_MAX - r->start_ms);
+	for (const struct job_run *r = h->runs; r < end; r++) {
+		if (r == finished.run || r == started.run || r == first_open.run)
+			continue;
+		if (r->phase == JOB_ATTACHED)
+			choose(&attached, r, r->start_ms);
+		else
+			choose(&inactive, r, UINT64_MAX - r->phase_ms);
+	}
+	return inactive.run != NULL ? inactive.run : attached.run;
+}
+
+void job_history_trim(struct job_history *h)
+{
+	while (h->count > JOB_RUNS_KEPT) {
+		const struct job_run *victim = least_important(h);
+
+		h->dropped_ms = later(h->dropped_ms, victim->start_ms);
+		h->count--;
+		h->runs[victim - h->runs] = h->runs[h->count];
+	}
+}
+
+/* --- Due times. */
+
+/* Return the latest start that is not after limit_ms, or 0. */
+static uint64_t last_start_until(const struct job_history *h, uint64_t limit_ms)
+{
+	uint64_t start_ms = 0;
+
+	for (size_t i = 0; i < h->count; i++)
+		if (h->runs[i].start_ms <= limit_ms)
+			start_ms = later(start_ms, h->runs[i].start_ms);
+	return start_ms;
+}
+
+static uint64_t unmet_by_schedule(const struct job_history *h, const struct job_rule *rule,
+				  uint64_t after_ms)
+{
+	uint64_t met_ms = later(rule->since_ms, after_ms - earlier(after_ms, rule->grace_ms));
+
+	if (h->dropped_ms != 0)
+		met_ms = later(met_ms, h->dropped_ms + JOB_EARLY_MS);
+	for (;;) {
+		uint64_t due_ms = schedule_next(rule->schedule, met_ms);
+
+		if (due_ms == UINT64_MAX)
+			return 0;
+		met_ms = last_start_until(h, due_ms + rule->grace_ms);
+		if (met_ms == 0 || met_ms + JOB_EARLY_MS < due_ms)
+			return due_ms;
+		met_ms += JOB_EARLY_MS;
+	}
+}
+
+static uint64_t unmet_by_interval(const struct job_history *h, const struct job_rule *rule,
+				  uint64_t after_ms)
+{
+	uint64_t base_ms =
+		later(later(rule->since_ms, h->dropped_ms), last_start_until(h, after_ms));
+	uint64_t due_ms = base_ms + rule->every_ms;
+
+	if (base_ms == 0)
+		return 0;
+	if (due_ms + rule->grace_ms <= after_ms) /* the due times continue while nothing runs */
+		due_ms += ((after_ms - rule->grace_ms - due_ms) / rule->every_ms + 1) *
+			  rule->every_ms;
+	while (last_start_until(h, due_ms + rule->grace_ms) > base_ms) {
+		base_ms = last_start_until(h, due_ms + rule->grace_ms);
+		due_ms = base_ms + rule->every_ms;
+	}
+	return due_ms;
+}
+
+/* Return the first due time that no run has met and whose grace ends after after_ms, or 0. */
+static uint64_t first_unmet(const struct job_history *h, const struct job_rule *rule,
+			    uint64_t after_ms)
+{
+	return rule->schedule != NULL ? unmet_by_schedule(h, rule, after_ms)
+				      : unmet_by_interval(h, rule, after_ms);
+}
+
+/* --- The state. */
+
+/* Return the time of a run's outcome. It is in the future, or UINT64_MAX, if there is none yet. */
+static uint64_t outcome_ms(const struct job_history *h, const struct job_rule *rule,
+			   const struct job_run *run)
+{
+	uint64_t limit_ms = rule->max_run_ms;
+
+	if (is_finished(run))
+		return run->phase_ms;
+	if (limit_ms == 0 && run->phase == JOB_STARTED)
+		limit_ms = rule->grace_ms;
+	return limit_ms == 0 || !is_open(h, run) ? UINT64_MAX : run->start_ms + limit_ms;
+}
+
+static struct job_result result_of(const struct job_run *run)
+{
+	struct job_result result = { .state = PEER_UP, .cause = PEER_NO_CAUSE };
+
+	if (run == NULL)
+		return result;
+	result.id = run->id;
+	result.status = run->status;
+	if (run->phase == JOB_ENDED)
+		result.cause = run->status == 0 ? PEER_HEARD : PEER_EXIT;
+	else
+		result.cause = run->phase == JOB_LOST ? PEER_GONE : PEER_HUNG;
+	if (result.cause != PEER_HEARD)
+		result.state = PEER_DOWN;
+	return result;
+}
+
+/* Fill in the result, running and change_ms. Return the time of the latest outcome, or 0. */
+static uint64_t evaluate_runs(const struct job_history *h, const struct job_rule *rule,
+			      uint64_t now_ms, struct job_state *s)
+{
+	struct choice last = { .run = NULL }, hung = last, detached = last;
+
+	for (const struct job_run *r = h->runs; r < h->runs + h->count; r++) {
+		uint64_t time_ms = outcome_ms(h, rule, r);
+
+		if (is_finished(r) || time_ms <= now_ms) {
+			choose(&last, r, time_ms);
+			if (r->phase == JOB_ATTACHED)
+				choose(&hung, r, time_ms);
+		} else {
+			s->change_ms = earlier(s->change_ms, time_ms);
+		}
+		if (r->phase == JOB_DETACHED)
+			choose(&detached, r, r->phase_ms);
+		s->running += r->phase == JOB_ATTACHED ||
+			      (r->phase == JOB_STARTED && time_ms > now_ms && is_open(h, r));
+	}
+	s->result = result_of(last.run);
+	if (s->result.state == PEER_UP && hung.run != NULL)
+		s->result = result_of(hung.run);
+	if (s->result.state == PEER_UP && detached.run != NULL && detached.key >= last.key)
+		s->result = (struct job_result){ .state = PEER_SUSPECT,
+						 .cause = PEER_UNREACHABLE,
+						 .id = detached.run->id };
+	return last.key;
+}
+
+struct job_state job_evaluate(const struct job_history *h, const struct job_rule *rule,
+			      uint64_t now_ms)
+{
+	struct job_state s = { .change_ms = UINT64_MAX,
+			       .last_start_ms = last_start_until(h, UINT64_MAX) };
+
+	assert(rule->schedule != NULL || rule->every_ms > 0);
+	s.due_ms = first_unmet(h, rule, evaluate_runs(h, rule, now_ms, &s));
+	if (s.due_ms == 0)
+		return s;
+	if (s.due_ms + rule->grace_ms > now_ms) {
+		s.change_ms = earlier(s.change_ms, s.due_ms + rule->grace_ms);
+		return s;
+	}
+	s.missed_ms = s.due_ms;
+	s.due_ms = first_unmet(h, rule, now_ms);
+	return s;
 }

@@ -1,60 +1,115 @@
 /*
- * The state machine of a periodic job (a dead man's switch). The caller supplies all times, in
- * milliseconds.
+ * The state of a periodic job, as a function of its runs, its schedule and the time.
  *
- * A job is up after a run that exits with status 0. It is down after a failed run, if no run has
- * started by its due time plus a grace period, or if a run starts before the end of the previous
- * one was reported.
+ * A run has one of these outcomes, each at a point in time:
+ *
+ * - It succeeds or fails when it ends.
+ * - It is gone when its connection is lost, unless it ends or connects again.
+ * - It is hung when it exceeds the maximum run time, unless it ends or is gone.
+ *
+ * The latest outcome is the job's result, except that no success resolves a hung run that is still
+ * connected. The job is missed if, since the latest outcome, the grace period of a due time has
+ * expired without the start of a run.
+ *
+ * Nothing depends on the order in which runs are added, so monitors that have the same runs reach
+ * the same conclusion. All times are Unix times in milliseconds, and 0 stands for none.
  */
 #ifndef CORE_DETECT_JOB_H
 #define CORE_DETECT_JOB_H
 
-#include "base/buf.h"
+#include <stddef.h>
+
 #include "core/detect/peer.h"
+#include "core/schedule/schedule.h"
 
 enum {
-	JOB_FAILURES = 16 /* failed runs that are remembered, to recognize repeated reports */
+	JOB_RUNS_KEPT = 16, /* by job_history_trim */
+	JOB_RUNS_MAX = 16 * JOB_RUNS_KEPT, /* room for the histories of all monitors */
+	JOB_EARLY_MS = 30000 /* how early a run may start, because its host's clock is ahead */
 };
 
-/* The initial state is all zero, except that due_ms is UINT64_MAX. */
-struct job_state {
-	enum peer_state state, previous; /* PEER_UNKNOWN, PEER_UP or PEER_DOWN */
-	enum peer_cause cause;
-	uint8_t status; /* exit status of the last run that was applied */
-	uint64_t changes; /* number of changes reported */
-	uint64_t run; /* ID of the latest run that has started */
-	uint64_t ended; /* ID of the latest run that is known to have ended */
-	uint64_t failed[JOB_FAILURES]; /* private: the latest runs that failed, unordered; or 0 */
-	uint64_t began_ms; /* private: start time of the latest run, or 0 if unknown */
-	uint64_t due_ms; /* deadline for the next start; UINT64_MAX once it is missed */
-};
+/* What is known about a run. If monitors disagree, the phase that is listed last wins. */
+enum job_phase {
+	JOB_STARTED, /* it was started over HTTP, so it has no connection */
+	JOB_DETACHED, /* its connection is broken, and it may still connect again */
+	JOB_LOST, /* its connection was closed, or has stayed broken */
+	JOB_ATTACHED, /* it is connected */
+	JOB_ENDED
+} __attribute__((packed));
 
-/* The report of a run. Reports may be delayed or duplicated. */
 struct job_run {
-	uint64_t run; /* increasing ID, unless the clock of the job's host was set back */
-	uint64_t began_ms;
-	uint64_t every_ms, grace_ms; /* the period between starts, and the allowed lateness */
+	uint64_t id;
+	uint64_t start_ms;
+	uint64_t phase_ms; /* when it ended, or the last time at which it is known to have run */
+	enum job_phase phase;
+	uint8_t status; /* exit status, if it has ended */
+	/* The client gave no ID. The end of any such run also ends those that started earlier. */
+	bool is_anonymous;
+};
+
+/* A set of runs. A zeroed struct is empty. */
+struct job_history {
+	uint64_t dropped_ms; /* the latest start among the runs that were trimmed */
+	size_t count;
+	struct job_run runs[JOB_RUNS_MAX];
+};
+
+/* Return the run with this ID, or NULL. */
+const struct job_run *job_history_find(const struct job_history *h, uint64_t id);
+
+/*
+ * Record what this monitor has just observed. It replaces the run's phase, unless the run has
+ * ended. The history must not be full.
+ */
+void job_history_observe(struct job_history *h, const struct job_run *run);
+
+/* Add what any monitor knows about a run, in any order. The history must not be full. */
+void job_history_merge(struct job_history *h, const struct job_run *run);
+
+/* Keep the JOB_RUNS_KEPT runs that matter most, which include the latest start and outcome. */
+void job_history_trim(struct job_history *h);
+
+/* Return the run that ended last, or NULL. */
+const struct job_run *job_history_last_ended(const struct job_history *h);
+
+/* Return the anonymous run that an anonymous end belongs to, or NULL if none is in progress. */
+const struct job_run *job_history_open_anonymous(const struct job_history *h);
+
+/* What is expected of a job. */
+struct job_rule {
+	const struct schedule *schedule; /* NULL: a run is due every_ms after the last start */
+	uint64_t every_ms;
+	uint64_t grace_ms;
+	uint64_t max_run_ms; /* 0: no limit, except grace_ms for a run that is JOB_STARTED */
+	uint64_t since_ms; /* no run is due until after this time */
 };
 
 /*
- * Apply the start of a run, the end of a run, or the passage of time. Each function returns whether
- * there is a change to report.
+ * One of:
  *
- * Runs may overlap and end in any order. job_end reports each failure once, even if a later run has
- * already succeeded, unless JOB_FAILURES later runs have failed. The success of a run is ignored if
- * a later run has already ended.
+ *	PEER_UP       PEER_NO_CAUSE      no run has an outcome yet
+ *	PEER_UP       PEER_HEARD         the run has succeeded
+ *	PEER_SUSPECT  PEER_UNREACHABLE   the job is up, but the run is detached
+ *	PEER_DOWN     PEER_EXIT, PEER_GONE or PEER_HUNG
  */
-bool job_begin(struct job_state *j, const struct job_run *r);
-bool job_end(struct job_state *j, const struct job_run *r, uint8_t status);
-bool job_tick(struct job_state *j, uint64_t now_ms);
+struct job_result {
+	enum peer_state state;
+	enum peer_cause cause;
+	uint8_t status; /* for PEER_EXIT */
+	uint64_t id; /* of the run */
+};
 
-/*
- * Append the job to out as one line, without the newline. ahead_ms is added to each time, to
- * convert it from the caller's clock to the clock used in the file.
- */
-void job_write(const struct job_state *j, struct span name, uint64_t ahead_ms, struct buf *out);
+struct job_state {
+	struct job_result result;
+	uint64_t missed_ms; /* the first due time that was missed since the latest outcome, or 0 */
+	uint64_t due_ms; /* the next due time that a run can still meet, or 0 */
+	uint64_t change_ms; /* when time alone may change the state; UINT64_MAX for never */
+	uint64_t last_start_ms;
+	uint32_t running;
+};
 
-/* Parse a line from job_write; *name points into it. Return false if it is malformed. */
-bool job_read(struct job_state *j, struct span *name, uint64_t ahead_ms, struct span line);
+/* Return the state of a job at now_ms. */
+struct job_state job_evaluate(const struct job_history *h, const struct job_rule *rule,
+			      uint64_t now_ms);
 
 #endif

@@ -18,6 +18,7 @@ static const char *const names[] = {
 	[CAUSE_ACKNOWLEDGED] = "acknowledged",
 	[CAUSE_FORGOTTEN] = "forgotten",
 	[CAUSE_MISCONFIGURED] = "misconfigured",
+	[CAUSE_PENDING] = "pending",
 	[CAUSE_HTTP_STATUS] = "status",
 	[CAUSE_TIMEOUT] = "late",
 	[CAUSE_CANCELLED] = "cancelled",

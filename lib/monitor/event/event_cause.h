@@ -32,6 +32,7 @@ enum event_cause_kind {
 	CAUSE_FORGOTTEN,
 	/* Another monitor has a duplicate name or other observers. */
 	CAUSE_MISCONFIGURED,
+	CAUSE_PENDING, /* no run of a job has had an outcome yet */
 	/* Results of actions. */
 	CAUSE_HTTP_STATUS,
 	CAUSE_TIMEOUT,

@@ -256,9 +256,7 @@ int input_open(struct input **out, const struct input_config *config,
 			      config->sections, first_due_ms(r, config));
 		mark_missing_senders(r); /* only sets the timer */
 		monitor_restore(r->monitor);
-		journal_subscribe(outputs->journal,
-				  &(struct journal_subscriber){ .on_progress = acknowledge_reports,
-								.arg = r });
+		job_tracker_subscribe(outputs->jobs, acknowledge_reports, r);
 	}
 	if (error < 0)
 		input_free(r);

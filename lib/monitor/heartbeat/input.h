@@ -9,7 +9,7 @@
 #define MONITOR_HEARTBEAT_INPUT_H
 
 #include "daemon/metrics.h"
-#include "monitor/journal/journal.h"
+#include "monitor/job/job_tracker.h"
 #include "monitor/heartbeat/monitor.h"
 #include "net/tls/tls_options.h"
 
@@ -25,7 +25,6 @@ struct input_config {
 struct input_outputs {
 	struct subject_table *subjects; /* receives the state changes of senders */
 	struct job_tracker *jobs; /* receives job reports */
-	struct journal *journal; /* a job report is acknowledged once it is durable there */
 	struct shared_state *shared; /* is replicated to the observers */
 	struct audit *audit; /* records rejected heartbeats */
 };

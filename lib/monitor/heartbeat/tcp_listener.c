@@ -5,6 +5,9 @@
  * An authenticated sender's connection moves into its struct sender. Connections are polled through
  * two epoll sets, one for senders and one for the rest, because a loop watcher for each connection
  * would double the memory used per sender.
+ *
+ * A job stays connected while it runs. The monitor writes to that connection periodically, and
+ * checks only that the host's kernel acknowledges the data, so a job that is paused stays alive.
  */
 #include "monitor/heartbeat/tcp_listener.h"
 
@@ -15,6 +18,7 @@
 #include "collections/list.h"
 #include "monitor/heartbeat_stream.h"
 #include "net/listener.h"
+#include "net/socket.h"
 #include "os/clock.h"
 #include "os/fd.h"
 #include "os/log.h"
@@ -24,6 +28,7 @@
 enum {
 	AUTH_TIMEOUT_MS = 5000,
 	PENDING_MAX = 256,
+	JOB_CHECKS = 4, /* checks of a run's host per detection time */
 	EVENTS = 64 /* maximum events per callback */
 };
 
@@ -40,11 +45,13 @@ struct connection {
 	struct connection *next, **prev_next;
 	struct heartbeat_stream stream;
 	struct address from;
-	struct loop_timer *timer; /* authentication timeout */
+	struct loop_timer *timer; /* authentication timeout, or the next check of a run's host */
 	struct sender *sender; /* the claimed identity; NULL before the first frame */
 	uint64_t context; /* nonce context; unique, and counts down to avoid peer.changes */
 	uint64_t asked_us;
 	struct receipt *receipt; /* pending acknowledgment, or NULL */
+	struct job_link *run; /* the run in progress, or NULL */
+	uint32_t failed_checks; /* consecutive checks that the run's host has not answered */
 	bool is_authenticated; /* set only for jobs, as senders take over their connections */
 	bool is_job;
 };
@@ -148,10 +155,9 @@ static void unregister(const struct connection *c)
 		(void)epoll_ctl(c->owner->others.epoll, EPOLL_CTL_DEL, c->stream.fd, NULL);
 }
 
-static void drop(void *arg)
+static void drop(struct connection *c)
 {
-	struct connection *c = arg;
-
+	job_link_close(c->run, false);
 	LIST_UNLINK(c);
 	c->owner->pending_count -= !c->is_authenticated;
 	c->owner->receipt_count -= c->receipt != NULL;
@@ -161,6 +167,46 @@ static void drop(void *arg)
 	heartbeat_stream_release(&c->stream);
 	mem_free(c->receipt);
 	mem_free(c);
+}
+
+static void drop_dead(struct connection *c)
+{
+	job_link_close(c->run, true);
+	c->run = NULL;
+	drop(c);
+}
+
+static void schedule_check(const struct connection *c)
+{
+	uint64_t interval_ms = job_tracker_timeout_ms(c->owner->jobs) / JOB_CHECKS;
+
+	loop_timer_set(c->timer,
+		       c->run == NULL ? UINT64_MAX : loop_now_ms(c->owner->loop) + interval_ms);
+}
+
+/* Send a frame that the job ignores, so it needs no signature. */
+static void send_filler(const struct connection *c)
+{
+	struct heartbeat beat = { .type = HEARTBEAT_BEAT, .name = SPAN_LITERAL("-") };
+	uint8_t frame[HEARTBEAT_BYTES_MAX];
+
+	/* A broken connection is dropped when it is read. */
+	(void)heartbeat_stream_write(&c->stream,
+				     span_of(frame, heartbeat_sign(&beat, NULL, frame)));
+}
+
+static void on_timer(void *arg)
+{
+	struct connection *c = arg;
+
+	c->failed_checks = socket_unacked_bytes(c->stream.fd) == 0 ? 0 : c->failed_checks + 1;
+	if (!c->is_authenticated || c->failed_checks == JOB_CHECKS - 1) {
+		drop_dead(c);
+		return;
+	}
+	if (c->failed_checks == 0)
+		send_filler(c);
+	schedule_check(c);
 }
 
 static bool send_challenge(struct connection *c, const struct heartbeat *h)
@@ -200,19 +246,20 @@ static bool authenticate(struct connection *c, const struct heartbeat *pong)
 	return true;
 }
 
-/* Send the pending acknowledgment if its report is durable. Return false on a write error. */
-static bool send_receipt(struct connection *c)
+/*
+ * Send the pending acknowledgment if its report is durable. After a write error, the connection is
+ * still read to its end, because the job may have sent its last report just before it exited.
+ */
+static void send_receipt(struct connection *c)
 {
 	struct receipt *r = c->receipt;
-	bool is_sent;
 
 	if (r == NULL || !job_tracker_is_durable(c->owner->jobs, r->position))
-		return true;
-	is_sent = heartbeat_stream_write(&c->stream, span_of(r->frame, r->size));
+		return;
+	(void)heartbeat_stream_write(&c->stream, span_of(r->frame, r->size));
 	c->receipt = NULL;
 	c->owner->receipt_count--;
 	mem_free(r);
-	return is_sent;
 }
 
 static bool accept_report(struct connection *c, const struct heartbeat *h)
@@ -221,28 +268,32 @@ static bool accept_report(struct connection *c, const struct heartbeat *h)
 				   .incarnation = h->incarnation,
 				   .number = h->type,
 				   .name = h->name };
+	enum job_receipt result;
 	uint64_t position;
 
-	/* A job must wait for the acknowledgment before it sends the next report. */
-	if ((h->type != HEARTBEAT_JOB_BEGIN && h->type != HEARTBEAT_JOB_END) ||
-	    c->receipt != NULL || !job_tracker_add_report(c->owner->jobs, h, &position))
+	if (h->type != HEARTBEAT_JOB_BEGIN && h->type != HEARTBEAT_JOB_END)
 		return false;
-	c->receipt = mem_alloc(sizeof(*c->receipt));
+	result = job_tracker_add_report(c->owner->jobs, h, &c->run, &position);
+	if (result == JOB_RECEIPT_FULL)
+		return false;
+	if (result == JOB_RECEIPT_UNDECLARED)
+		taken.flags = HEARTBEAT_UNDECLARED;
+	schedule_check(c);
+	/* A job that is about to exit sends its end without waiting for an earlier receipt. */
+	if (c->receipt == NULL) {
+		c->receipt = mem_alloc(sizeof(*c->receipt));
+		c->owner->receipt_count++;
+	}
 	c->receipt->position = position;
 	c->receipt->size = monitor_sign(c->sender, &taken, c->receipt->frame);
-	c->owner->receipt_count++;
-	return send_receipt(c);
+	send_receipt(c);
+	return true;
 }
 
 void tcp_listener_acknowledge(struct tcp_listener *l)
 {
-	struct connection *next;
-
-	for (struct connection *c = l->first; c != NULL && l->receipt_count > 0; c = next) {
-		next = c->next;
-		if (!send_receipt(c))
-			drop(c);
-	}
+	for (struct connection *c = l->first; c != NULL && l->receipt_count > 0; c = c->next)
+		send_receipt(c);
 }
 
 /* Process a frame. Return false if c must be freed, after an error or a transfer to its sender. */
@@ -272,7 +323,9 @@ static void read_other(struct connection *c)
 	while ((r = heartbeat_stream_read(&c->stream, &frame)) == 1)
 		if (!read_frame(c, frame))
 			break;
-	if (r != -EAGAIN)
+	if (r == 0)
+		drop_dead(c); /* as for senders, only an orderly close is evidence */
+	else if (r != -EAGAIN)
 		drop(c);
 }
 
@@ -319,7 +372,7 @@ static void on_connection(void *arg, int fd, const struct address *from)
 				  .context = --owner->last_context };
 	LIST_PUSH(&owner->first, c);
 	owner->pending_count++;
-	c->timer = loop_timer_new(owner->loop, drop, c);
+	c->timer = loop_timer_new(owner->loop, on_timer, c);
 	loop_timer_set(c->timer, loop_now_ms(owner->loop) + AUTH_TIMEOUT_MS);
 	event.data.ptr = c;
 	if (epoll_ctl(owner->others.epoll, EPOLL_CTL_ADD, fd, &event) < 0)

@@ -3,7 +3,7 @@
  *
  * A sender identifies itself and authenticates by answering a ping. The connection then stays idle,
  * and an orderly close suggests that the process has died; a reset does not. A job uses its
- * connection to deliver reports.
+ * connection to deliver reports, and keeps it open while it runs.
  */
 #ifndef MONITOR_HEARTBEAT_TCP_LISTENER_H
 #define MONITOR_HEARTBEAT_TCP_LISTENER_H
@@ -25,7 +25,7 @@ int tcp_listener_listen(struct tcp_listener *l, const struct address_list *list,
 			struct address_list *bound_out, struct err *err)
 	__attribute__((warn_unused_result));
 
-/* Acknowledge the job reports that are now durable. Call this whenever the journal progresses. */
+/* Acknowledge the job reports that are now durable. See job_tracker_subscribe. */
 void tcp_listener_acknowledge(struct tcp_listener *l);
 
 /* Stop listening and free l, which may be NULL. monitor_free closes the senders' connections. */

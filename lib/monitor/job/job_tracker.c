@@ -1,200 +1,735 @@
 /*
- * Keeps a core/detect/job state and a timer for each job, and stores the state after every report.
+ * The tracker holds no state of its own about runs, apart from their connections. After any change,
+ * update() corrects this monitor's record, evaluates the merged records, and posts an event if the
+ * result differs from what the subject table shows. Restarts and reloads take the same path.
+ *
+ * A failure other than an exit status is inferred from the absence of a report. Such a failure is
+ * posted only if a quorum of monitors lacks the report, and if it cannot still be on its way.
  */
 #include "monitor/job/job_tracker.h"
 
+#include <stdio.h>
+
 #include "base/assert.h"
 #include "base/mem.h"
+#include "base/num.h"
 #include "base/printable.h"
+#include "codec/hash/xxh.h"
+#include "collections/list.h"
 #include "collections/map.h"
+#include "monitor/job/job_declaration.h"
+#include "monitor/job/job_store.h"
 #include "os/clock.h"
 #include "os/log.h"
 
 #include "base/banned.h"
 
 enum {
-	LINE_BYTES = 1024,
-	ESCAPED_BYTES = 4 * HEARTBEAT_OUTPUT_BYTES /* each byte may become \xNN */
+	TICK_MS = 1000, /* between checks for clock steps and stalls */
+	STEP_MS = 1000, /* the smallest change of the wall clock that counts as a step */
+	CATCH_UP_MS = 2000, /* allowed for delayed reports, such as after a start or a stall */
+	TIMEOUT_MIN_MS = 1000, /* well above the delay of a TCP acknowledgment */
+	ESCAPED_BYTES = 4 * JOB_RECORD_OUTPUT_BYTES /* each byte may become \xNN */
+};
+
+static_assert((int)HEARTBEAT_OUTPUT_BYTES == (int)JOB_RECORD_OUTPUT_BYTES, "output fits");
+
+struct job_link {
+	struct job_link *next, **prev_next;
+	struct job_entry *job;
+	struct job_run run;
 };
 
 struct job_entry {
-	struct job_state job;
-	char name[HEARTBEAT_NAME_BYTES + 1];
 	struct job_tracker *owner;
-	struct loop_timer *timer;
+	const struct job_declaration *declaration; /* NULL if the job is not declared */
+	struct job_link *links;
+	struct loop_timer *timer; /* runs update */
+	/* Times of the loop's clock. */
+	uint64_t reconnect_until_ms; /* a detached run is lost after this time */
+	uint64_t catch_up_until_ms; /* more spooled reports may follow until this time */
+	uint64_t missed_ms; /* as in struct job_state, at the last update */
+	bool is_written; /* this process has written times to the record */
+	bool is_shown; /* the subject existed after the last update */
+	char name[HEARTBEAT_NAME_BYTES + 1];
+};
+
+/* The strings of struct job_details. */
+struct job_texts {
+	char schedule[sizeof("every ") + NUM_TEXT_BYTES];
+	char output[ESCAPED_BYTES];
 };
 
 struct job_tracker {
-	struct loop *loop;
-	struct subject_table *subjects;
-	struct job_storage storage; /* all NULL if nothing is stored */
+	struct job_tracker_config config;
+	struct job_declarations declared, prepared;
 	struct map names; /* job name -> index in entries */
 	struct job_entry **entries;
 	size_t cap;
+	struct job_texts *texts;
+	struct loop_timer *tick_timer;
+	uint64_t timeout_ms;
+	uint64_t offset_ms; /* of the wall clock from the loop's clock, modulo 2^64 */
+	uint64_t ticked_ms, catch_up_until_ms; /* times of the loop's clock */
+	uint64_t ping_ms; /* Unix time that was given to the last ping */
+	bool is_running, has_warned_of_skew;
 };
 
-/* Return how far the wall clock, which stored lines use, is ahead of the loop's clock. */
-static uint64_t wall_offset_ms(void)
+/* --- Time. */
+
+/* Read both clocks, again if the process was paused between the two. */
+static uint64_t read_offset_ms(void)
 {
-	return clock_wall_ms() - clock_now_ms();
+	for (;;) {
+		uint64_t before_ms = clock_now_ms(), wall_ms = clock_wall_ms();
+
+		if (clock_now_ms() - before_ms < STEP_MS / 10)
+			return wall_ms - before_ms;
+	}
 }
 
-static uint64_t save(const struct job_entry *e)
+static void schedule_all(const struct job_tracker *j)
 {
-	const struct job_storage *c = &e->owner->storage;
-	struct buf line = BUF_INIT(LINE_BYTES);
-	uint64_t position = 0;
+	for (size_t i = 0; i < j->names.count; i++)
+		loop_timer_set(j->entries[i]->timer, 0);
+}
 
-	job_write(&e->job, span_str(e->name), wall_offset_ms(), &line);
-	assert(buf_error(&line) == 0); /* names are short enough */
-	if (c->save != NULL)
-		position = c->save(c->arg, buf_span(&line));
-	buf_release(&line);
-	return position;
+static uint64_t write_own(struct job_entry *e, struct job_record *own)
+{
+	e->is_written = true;
+	return job_store_write_own(e->owner->config.shared, span_str(e->name), own);
+}
+
+/* Move the times that were read from the clock before a step, so that durations stay the same. */
+static void follow_step(struct job_tracker *j, int64_t step_ms)
+{
+	struct job_record own;
+
+	j->offset_ms += (uint64_t)step_ms;
+	j->ping_ms = 0;
+	for (size_t i = 0; i < j->names.count; i++) {
+		struct job_entry *e = j->entries[i];
+
+		for (struct job_link *link = e->links; link != NULL; link = link->next)
+			link->run.start_ms += (uint64_t)step_ms;
+		if (!e->is_written)
+			continue;
+		job_store_read_own(j->config.shared, span_str(e->name), &own);
+		job_record_shift(&own, step_ms);
+		(void)write_own(e, &own); /* nothing waits for it */
+	}
+	schedule_all(j);
+}
+
+/* Return the Unix time, after dealing with a clock step or a stall since the last call. */
+static uint64_t read_clock(struct job_tracker *j)
+{
+	int64_t step_ms = (int64_t)(read_offset_ms() - j->offset_ms);
+	uint64_t now_ms = clock_now_ms();
+
+	if (step_ms >= STEP_MS || step_ms <= -STEP_MS)
+		follow_step(j, step_ms);
+	if (now_ms > j->ticked_ms + TICK_MS + CATCH_UP_MS && j->names.count > 0)
+		j->catch_up_until_ms = now_ms + CATCH_UP_MS;
+	j->ticked_ms = now_ms;
+	return now_ms + j->offset_ms;
+}
+
+static void on_tick(void *arg)
+{
+	struct job_tracker *j = arg;
+
+	(void)read_clock(j);
+	loop_timer_set(j->tick_timer, loop_now_ms(j->config.loop) + TICK_MS);
+}
+
+/* --- Correcting this monitor's record. */
+
+static bool is_linked(const struct job_entry *e, uint64_t id)
+{
+	for (const struct job_link *link = e->links; link != NULL; link = link->next)
+		if (link->run.id == id)
+			return true;
+	return false;
+}
+
+static void await_reconnection(struct job_entry *e)
+{
+	e->reconnect_until_ms = clock_now_ms() + e->owner->timeout_ms;
+	if (e->reconnect_until_ms < e->owner->catch_up_until_ms)
+		e->reconnect_until_ms = e->owner->catch_up_until_ms;
+}
+
+/* Detach the runs that an earlier process left attached, and give up on those that stay away. */
+static bool correct_runs(struct job_entry *e, struct job_history *h)
+{
+	bool is_changed = false;
+
+	for (struct job_run *run = h->runs; run < h->runs + h->count; run++) {
+		if (run->phase == JOB_ATTACHED && !is_linked(e, run->id)) {
+			run->phase = JOB_DETACHED;
+			await_reconnection(e);
+			is_changed = true;
+		} else if (run->phase == JOB_DETACHED && clock_now_ms() >= e->reconnect_until_ms) {
+			run->phase = JOB_LOST;
+			is_changed = true;
+		}
+	}
+	return is_changed;
+}
+
+/* Record a new or removed declaration. since_ms is when any live monitor first had it. */
+static bool correct_declaration(const struct job_entry *e, struct job_record *own,
+				uint64_t since_ms)
+{
+	uint64_t id = e->declaration == NULL ? 0 : e->declaration->id;
+
+	if (own->declaration == id && (id == 0 || own->declared_ms <= since_ms))
+		return false;
+	own->declaration = id;
+	own->declared_ms = id == 0 ? 0 : since_ms;
+	own->every_ms = 0;
+	return true;
+}
+
+static struct subject *find_subject(const struct job_entry *e)
+{
+	struct subject *s =
+		subject_table_find(e->owner->config.subjects, span_str(e->name), SUBJECT_JOB);
+
+	return s == NULL || s->state == PEER_UNKNOWN ? NULL : s;
+}
+
+static void correct_own(struct job_entry *e, uint64_t now_ms)
+{
+	struct job_record own;
+	bool is_changed;
+
+	job_store_read_own(e->owner->config.shared, span_str(e->name), &own);
+	is_changed = correct_runs(e, &own.history);
+	/* The clock was set back while the monitor was not running. */
+	if (job_record_latest_ms(&own) > now_ms + JOB_STORE_SKEW_MS) {
+		job_record_shift(&own, (int64_t)now_ms - (int64_t)job_record_latest_ms(&own));
+		is_changed = true;
+	}
+	if (e->is_shown && find_subject(e) == NULL) { /* an operator has forgotten the job */
+		own.forgotten_ms = now_ms;
+		is_changed = true;
+	}
+	if (is_changed)
+		(void)write_own(e, &own); /* nothing waits for it */
+}
+
+/* --- Evaluating. */
+
+/* A job as all monitors know it. */
+struct job_view {
+	struct job_record all;
+	struct job_rule rule;
+	struct job_state state; /* set only if is_tracked */
+	bool is_tracked; /* the job is declared, or has run with an interval */
+	const char *skewed_monitor; /* see job_store_read_all */
+};
+
+static void read_view(const struct job_entry *e, uint64_t now_ms, struct job_view *v)
+{
+	struct job_record *all = &v->all;
+
+	*all = (struct job_record){ .declaration =
+					    e->declaration == NULL ? 0 : e->declaration->id };
+	v->skewed_monitor =
+		job_store_read_all(e->owner->config.shared, span_str(e->name), now_ms, all);
+	if (all->declared_ms == 0)
+		all->declared_ms = now_ms;
+	v->rule = (struct job_rule){ .every_ms = all->every_ms, .grace_ms = all->grace_ms };
+	if (e->declaration != NULL) {
+		v->rule = e->declaration->rule;
+		v->rule.since_ms =
+			all->declared_ms > all->forgotten_ms ? all->declared_ms : all->forgotten_ms;
+	}
+	v->is_tracked = e->declaration != NULL || (all->every_ms != 0 && all->history.count > 0);
+	if (v->is_tracked)
+		v->state = job_evaluate(&all->history, &v->rule, now_ms);
 }
 
 /* The output is escaped here, because logs, pipes and hooks all carry it to terminals. */
-static void report_change(const struct job_entry *e, uint64_t run, struct span output)
+static struct span escaped_output(const struct job_entry *e, uint64_t run,
+				  char text[static ESCAPED_BYTES])
 {
-	char escaped[ESCAPED_BYTES];
-	size_t size = printable_copy(escaped, sizeof(escaped), &output, true);
+	struct span output = job_store_output(e->owner->config.shared, span_str(e->name), run);
+
+	return span_of(text, printable_copy(text, ESCAPED_BYTES, &output, true));
+}
+
+static struct event_cause cause_of(const struct job_result *r)
+{
+	struct event_cause pending = { .kind = CAUSE_PENDING };
+
+	return r->cause == PEER_NO_CAUSE ? pending : event_cause_from_peer(r->cause, r->status);
+}
+
+/* Return whether the subject shows this result. Each failure is new; a second success is not. */
+static bool is_shown(const struct subject *s, const struct job_result *r)
+{
+	struct event last;
+
+	if (s == NULL || s->state != r->state)
+		return false;
+	last = subject_last_event(s);
+	return last.reason.kind == cause_of(r).kind &&
+	       (r->state != PEER_DOWN || last.incarnation == r->id);
+}
+
+static void show(const struct job_entry *e, const struct job_result *r)
+{
+	const struct subject *s = find_subject(e);
+	char output[ESCAPED_BYTES];
 	struct event change = {
 		.name = e->name,
-		.state = e->job.state,
-		.previous = e->job.previous,
-		.cause = event_cause_from_peer(e->job.cause, e->job.status),
-		.output = span_of(escaped, size),
-		.blame = e->job.cause == PEER_EXIT && e->job.status != 0 ? "process" : "-",
-		.incarnation = run, /* if runs overlap, this is not always the latest */
 		.type = SUBJECT_JOB,
+		.state = r->state,
+		.previous = s == NULL ? PEER_UNKNOWN : s->state,
+		.cause = cause_of(r),
+		.blame = r->cause == PEER_EXIT || r->cause == PEER_HUNG ? "process" : "-",
+		.incarnation = r->id,
 	};
 
-	subject_table_update(e->owner->subjects, &change);
+	if (is_shown(s, r))
+		return;
+	if (r->cause == PEER_EXIT || r->cause == PEER_HEARD)
+		change.output = escaped_output(e, r->id, output);
+	subject_table_update(e->owner->config.subjects, &change);
 }
 
-static void on_due(void *arg)
+static uint64_t catch_up_until_ms(const struct job_entry *e)
+{
+	return e->catch_up_until_ms > e->owner->catch_up_until_ms ? e->catch_up_until_ms
+								  : e->owner->catch_up_until_ms;
+}
+
+/* Show as much of the state as this monitor can be sure of. */
+static void publish(const struct job_entry *e, const struct job_state *state,
+		    const struct shared_view *view)
+{
+	const struct subject *s = find_subject(e);
+	struct job_result r = state->result;
+	bool is_patient;
+
+	if (state->missed_ms != 0)
+		r = (struct job_result){ PEER_DOWN, PEER_MISSED, 0, state->missed_ms };
+	is_patient = !view->is_settled ||
+		     (r.cause != PEER_GONE && clock_now_ms() < catch_up_until_ms(e));
+	if (r.cause == PEER_NO_CAUSE) {
+		if (s == NULL ? e->declaration != NULL : view->is_settled)
+			show(e, &r);
+	} else if (r.cause == PEER_HEARD || r.cause == PEER_EXIT ||
+		   (r.state == PEER_DOWN && !is_patient && view->live >= view->quorum)) {
+		show(e, &r);
+	} else if (state->result.cause == PEER_EXIT && !is_shown(s, &r)) {
+		show(e, &state->result);
+	} else if (!is_patient && (s == NULL || s->state != PEER_DOWN)) {
+		r.state = PEER_SUSPECT;
+		show(e, &r);
+	}
+}
+
+/* While a spool file is being delivered, each old report makes the next one appear missed. */
+static void await_backlog(struct job_entry *e, const struct job_view *v, uint64_t now_ms)
+{
+	uint64_t missed_ms = v->state.missed_ms;
+
+	if (missed_ms != 0 && missed_ms != e->missed_ms &&
+	    missed_ms + v->rule.grace_ms + TICK_MS <= now_ms)
+		e->catch_up_until_ms = clock_now_ms() + CATCH_UP_MS;
+	e->missed_ms = missed_ms;
+}
+
+static void schedule_update(const struct job_entry *e, uint64_t change_ms)
+{
+	const uint64_t waits[] = { e->reconnect_until_ms, catch_up_until_ms(e) };
+	uint64_t at_ms = change_ms == UINT64_MAX ? UINT64_MAX : change_ms - e->owner->offset_ms;
+
+	for (size_t i = 0; i < sizeof(waits) / sizeof(waits[0]); i++)
+		if (waits[i] > loop_now_ms(e->owner->config.loop) && waits[i] < at_ms)
+			at_ms = waits[i];
+	loop_timer_set(e->timer, at_ms);
+}
+
+static void update(void *arg)
 {
 	struct job_entry *e = arg;
+	struct job_tracker *j = e->owner;
+	struct shared_view view = shared_state_view(j->config.shared);
+	uint64_t now_ms, change_ms = UINT64_MAX;
+	struct job_record own;
+	struct job_view v;
 
-	if (job_tick(&e->job, loop_now_ms(e->owner->loop))) {
-		report_change(e, e->job.run, (struct span){ .len = 0 });
-		(void)save(e); /* the position is not needed */
+	if (!j->is_running)
+		return;
+	now_ms = read_clock(j);
+	correct_own(e, now_ms);
+	read_view(e, now_ms, &v);
+	if (v.skewed_monitor != NULL && !j->has_warned_of_skew) {
+		log_warning("ignoring job reports from the monitor %s, because its clock is ahead; "
+			    "hint: synchronize the clocks of all monitors",
+			    v.skewed_monitor);
+		j->has_warned_of_skew = true;
 	}
-	loop_timer_set(e->timer, e->job.due_ms);
+	/* Until the view is settled, a write could replace a record that is about to come back. */
+	job_store_read_own(j->config.shared, span_str(e->name), &own);
+	if (view.is_settled && correct_declaration(e, &own, v.all.declared_ms))
+		(void)write_own(e, &own); /* nothing waits for it */
+	if (v.is_tracked) {
+		await_backlog(e, &v, now_ms);
+		publish(e, &v.state, &view);
+		change_ms = v.state.change_ms;
+	} else if (view.is_settled && find_subject(e) != NULL) {
+		subject_retire(find_subject(e));
+	}
+	if (v.skewed_monitor != NULL && now_ms + JOB_STORE_SKEW_MS < change_ms)
+		change_ms = now_ms + JOB_STORE_SKEW_MS;
+	e->is_shown = find_subject(e) != NULL;
+	schedule_update(e, change_ms);
 }
 
-/* Find or create the entry of a job. Return NULL if the tracker is full. */
-static struct job_entry *find(struct job_tracker *j, struct span name)
-{
-	size_t count = j->names.count;
-	uint64_t *index = map_find(&j->names, name);
-	struct job_entry *e;
+/* --- Entries. */
 
-	if (index != NULL)
-		return j->entries[*index];
-	if (count == LIMIT_HEARTBEAT_JOBS)
-		return NULL;
-	if (count == j->cap) {
-		j->cap = j->cap == 0 ? 16 : 2 * j->cap;
-		j->entries = mem_resize(j->entries, j->cap, sizeof(j->entries[0]));
-	}
+static struct job_entry *find(const struct job_tracker *j, struct span name)
+{
+	const uint64_t *index = map_find(&j->names, name);
+
+	return index == NULL ? NULL : j->entries[*index];
+}
+
+static struct job_entry *find_or_add(struct job_tracker *j, struct span name)
+{
+	struct job_entry *e = find(j, name);
+	size_t count = j->names.count;
+
+	if (e != NULL)
+		return e;
+	assert(name.len <= HEARTBEAT_NAME_BYTES);
+	if (count == 0)
+		on_tick(j); /* a monitor without jobs needs no timer */
 	e = mem_zalloc(1, sizeof(*e));
 	e->owner = j;
-	e->job.due_ms = UINT64_MAX;
 	memcpy(e->name, name.data, name.len);
-	e->timer = loop_timer_new(j->loop, on_due, e);
+	e->timer = loop_timer_new(j->config.loop, update, e);
+	await_reconnection(e);
+	j->entries = mem_room(j->entries, count, &j->cap, sizeof(j->entries[0]));
 	j->entries[count] = e;
 	(void)map_add(&j->names, name, count); /* the name is new */
 	return e;
 }
 
-bool job_tracker_add_report(struct job_tracker *j, const struct heartbeat *h,
-			    uint64_t *position_out)
+static void add_stored(void *arg, const struct shared_entry *entry)
 {
-	struct job_entry *e = find(j, h->name);
-	uint64_t now_ms = clock_now_ms(), ago_ms = h->sent_us / 1000;
-	struct job_run run = { .run = h->incarnation,
-			       .every_ms = (uint64_t)h->every_s * 1000,
-			       .grace_ms = (uint64_t)h->grace_s * 1000 };
-	bool is_changed;
+	if (heartbeat_name_is_valid(entry->key))
+		(void)find_or_add(arg, entry->key);
+}
 
-	if (e == NULL) {
-		log_error("cannot track another job: the limit is %d", LIMIT_HEARTBEAT_JOBS);
-		return false;
+static void add_subject(void *arg, struct subject *s)
+{
+	if (subject_type(s) == SUBJECT_JOB)
+		(void)find_or_add(arg, span_str(subject_name(s)));
+}
+
+static void on_entry(void *arg, const struct shared_entry *entry)
+{
+	struct job_tracker *j = arg;
+
+	if (j->is_running && heartbeat_name_is_valid(entry->key))
+		update(find_or_add(j, entry->key));
+}
+
+static void on_view(void *arg)
+{
+	schedule_all(arg);
+}
+
+static void on_event(void *arg, struct event *event)
+{
+	const struct job_entry *e;
+
+	if (event->type != SUBJECT_JOB || event->cause.kind != CAUSE_FORGOTTEN)
+		return;
+	e = find(arg, span_str(event->name));
+	if (e != NULL)
+		loop_timer_set(e->timer, 0);
+}
+
+/* --- Reports. */
+
+/* Add a run to own, which is this monitor's record, write it, and return the position. */
+static uint64_t record(struct job_entry *e, struct job_record *own, const struct job_run *run,
+		       struct span output)
+{
+	const struct job_run *last;
+	uint64_t position;
+
+	job_history_observe(&own->history, run);
+	last = job_history_last_ended(&own->history);
+	if (run->phase == JOB_ENDED && last->id == run->id) {
+		own->output_run = run->id;
+		own->output = output;
 	}
-	if (h->type == HEARTBEAT_JOB_END)
-		ago_ms += (uint64_t)h->ran_s * 1000;
-	run.began_ms = ago_ms < now_ms ? now_ms - ago_ms : 0;
-	is_changed = h->type == HEARTBEAT_JOB_BEGIN ? job_begin(&e->job, &run)
-						    : job_end(&e->job, &run, h->status);
-	loop_timer_set(e->timer, e->job.due_ms);
-	if (is_changed)
-		report_change(e, run.run, h->output);
-	*position_out = save(e);
-	return true;
+	if (run->phase == JOB_ENDED && run->status == 0 && run->phase_ms > own->success_ms)
+		own->success_ms = job_history_find(&own->history, run->id)->phase_ms;
+	position = write_own(e, own);
+	update(e);
+	return position;
+}
+
+static void free_link(struct job_link *link)
+{
+	LIST_UNLINK(link);
+	mem_free(link);
+}
+
+void job_link_close(struct job_link *link, bool is_dead)
+{
+	struct job_record own;
+	struct job_entry *e;
+	struct job_run run;
+	uint64_t now_ms;
+
+	if (link == NULL)
+		return;
+	e = link->job;
+	now_ms = read_clock(e->owner);
+	run = link->run;
+	free_link(link);
+	if (!e->owner->is_running || is_linked(e, run.id))
+		return;
+	run.phase = is_dead ? JOB_LOST : JOB_DETACHED;
+	run.phase_ms = now_ms;
+	if (!is_dead)
+		await_reconnection(e);
+	job_store_read_own(e->owner->config.shared, span_str(e->name), &own);
+	(void)record(e, &own, &run, span_of(NULL, 0)); /* nothing waits for it */
+}
+
+static uint64_t time_before(uint64_t time_ms, uint64_t duration_ms)
+{
+	return duration_ms < time_ms ? time_ms - duration_ms : 1;
+}
+
+/* Reports give ages rather than times, so the clock of the job's host does not matter. */
+static struct job_run run_of(const struct heartbeat *h, uint64_t now_ms)
+{
+	uint64_t time_ms = time_before(now_ms, h->sent_us / 1000);
+	struct job_run run = {
+		.id = h->incarnation, .start_ms = time_ms, .phase_ms = now_ms, .phase = JOB_ATTACHED
+	};
+
+	if (h->type == HEARTBEAT_JOB_END) {
+		run.start_ms = time_before(time_ms, h->number);
+		run.phase_ms = time_ms;
+		run.phase = JOB_ENDED;
+		run.status = h->status;
+	}
+	return run;
+}
+
+static void update_link(struct job_entry *e, struct job_link **link, const struct job_run *run)
+{
+	if (*link != NULL && (run->phase == JOB_ATTACHED || (*link)->run.id == run->id)) {
+		free_link(*link);
+		*link = NULL;
+	}
+	if (run->phase == JOB_ATTACHED) {
+		struct job_link *added = mem_alloc(sizeof(*added));
+
+		*added = (struct job_link){ .job = e, .run = *run };
+		LIST_PUSH(&e->links, added);
+		*link = added;
+	}
+}
+
+enum job_receipt job_tracker_add_report(struct job_tracker *j, const struct heartbeat *report,
+					struct job_link **link, uint64_t *position_out)
+{
+	struct job_entry *e = find(j, report->name);
+	struct job_run run = run_of(report, read_clock(j));
+	struct job_record own;
+
+	*position_out = 0;
+	if ((e == NULL || e->declaration == NULL) && report->every_s == 0) {
+		if (*link != NULL) /* the job's section was removed during the run */
+			free_link(*link);
+		*link = NULL;
+		return JOB_RECEIPT_UNDECLARED;
+	}
+	if (e == NULL && j->names.count >= LIMIT_HEARTBEAT_JOBS) {
+		log_error("cannot track another job: the limit is %d", LIMIT_HEARTBEAT_JOBS);
+		return JOB_RECEIPT_FULL;
+	}
+	e = find_or_add(j, report->name);
+	update_link(e, link, &run);
+	job_store_read_own(j->config.shared, report->name, &own);
+	if (e->declaration == NULL && (own.every_ms == 0 || run.start_ms >= own.every_start_ms)) {
+		own.declaration = 0;
+		own.every_ms = (uint64_t)report->every_s * 1000;
+		own.grace_ms = (uint64_t)report->grace_s * 1000;
+		own.every_start_ms = run.start_ms;
+	}
+	*position_out = record(e, &own, &run, report->output);
+	return JOB_RECEIPT_RECORDED;
+}
+
+/* Return the run that a ping is about. IDs stay below 2^53, which JSON readers keep exact. */
+static struct job_run run_of_ping(const struct job_entry *e, const struct job_ping *ping,
+				  uint64_t now_ms)
+{
+	struct span monitor = span_str(shared_state_name(e->owner->config.shared));
+	struct job_run run = { .start_ms = now_ms,
+			       .phase_ms = now_ms,
+			       .phase = JOB_STARTED,
+			       .is_anonymous = ping->run_id.len == 0 };
+	const struct job_run *started;
+	struct job_view v;
+
+	run.id = (run.is_anonymous ? xxh3(monitor, now_ms) : xxh3(ping->run_id, 0)) >> 11 | 1;
+	if (ping->kind == JOB_PING_START)
+		return run;
+	read_view(e, now_ms, &v);
+	started = run.is_anonymous ? job_history_open_anonymous(&v.all.history)
+				   : job_history_find(&v.all.history, run.id);
+	if (started != NULL) {
+		run.id = started->id;
+		run.start_ms = started->start_ms < now_ms ? started->start_ms : now_ms;
+	}
+	run.phase = JOB_ENDED;
+	run.status = ping->status;
+	return run;
 }
 
 bool job_tracker_add_ping(struct job_tracker *j, const struct job_ping *ping,
 			  uint64_t *position_out)
 {
-	(void)j;
-	(void)ping;
-	*position_out = 0;
-	return false; /* no job is declared */
+	struct job_entry *e = find(j, ping->name);
+	uint64_t now_ms = read_clock(j);
+	struct span output = ping->output;
+	struct job_record own;
+	struct job_run run;
+
+	if (e == NULL || e->declaration == NULL)
+		return false;
+	j->ping_ms = now_ms > j->ping_ms ? now_ms : j->ping_ms + 1; /* keeps pings in order */
+	if (output.len > JOB_RECORD_OUTPUT_BYTES)
+		output = span_from(output, output.len - JOB_RECORD_OUTPUT_BYTES);
+	run = run_of_ping(e, ping, j->ping_ms);
+	job_store_read_own(j->config.shared, ping->name, &own);
+	*position_out = record(e, &own, &run, output);
+	return true;
 }
 
 void job_tracker_subscribe(struct job_tracker *j, loop_fn *on_durable, void *arg)
 {
-	(void)j;
-	(void)on_durable;
-	(void)arg;
-}
-
-bool job_tracker_details(const struct job_tracker *j, struct span name, struct job_details *out)
-{
-	*out = (struct job_details){ .schedule = "", .last_status = -1 };
-	return map_find(&j->names, name) != NULL;
+	shared_state_subscribe(j->config.shared, SHARED_JOB,
+			       &(struct shared_subscriber){ .on_durable = on_durable, .arg = arg });
 }
 
 bool job_tracker_is_durable(const struct job_tracker *j, uint64_t position)
 {
-	return j->storage.is_durable == NULL || j->storage.is_durable(j->storage.arg, position);
+	return position == 0 || shared_state_is_durable(j->config.shared, position);
 }
 
-bool job_tracker_restore(struct job_tracker *j, struct span line)
+uint64_t job_tracker_timeout_ms(const struct job_tracker *j)
 {
-	struct span name;
-	struct job_entry *e = NULL;
-	struct job_state job;
+	return j->timeout_ms;
+}
 
-	if (job_read(&job, &name, wall_offset_ms(), line) && heartbeat_name_is_valid(name))
-		e = find(j, name);
+bool job_tracker_details(const struct job_tracker *j, struct span name, struct job_details *out)
+{
+	const struct job_entry *e = find(j, name);
+	const struct job_run *last;
+	char number[NUM_TEXT_BYTES];
+	struct job_view v;
+
 	if (e == NULL)
 		return false;
-	e->job = job;
-	loop_timer_set(e->timer, job.due_ms);
+	read_view(e, clock_now_ms() + j->offset_ms, &v);
+	if (!v.is_tracked)
+		return false;
+	(void)snprintf(j->texts->schedule, sizeof(j->texts->schedule), "every %s",
+		       num_duration_text(v.rule.every_ms, number));
+	*out = (struct job_details){
+		.schedule = e->declaration == NULL ? j->texts->schedule : e->declaration->text,
+		.last_start_ms = v.state.last_start_ms,
+		.last_success_ms = v.all.success_ms,
+		.next_due_ms = v.state.due_ms,
+		.last_status = -1,
+		.running = v.state.running,
+	};
+	last = job_history_last_ended(&v.all.history);
+	if (last != NULL) {
+		out->last_end_ms = last->phase_ms;
+		out->last_status = last->status;
+		out->output = escaped_output(e, last->id, j->texts->output);
+	}
 	return true;
 }
 
-void job_tracker_save_all(const struct job_tracker *j)
-{
-	for (size_t i = 0; i < j->names.count; i++)
-		(void)save(j->entries[i]); /* the position is not needed */
-}
+/* --- Lifecycle. */
 
-void job_tracker_set_storage(struct job_tracker *j, const struct job_storage *storage)
-{
-	j->storage = *storage;
-}
-
-struct job_tracker *job_tracker_new(struct loop *loop, struct subject_table *subjects)
+struct job_tracker *job_tracker_new(const struct job_tracker_config *config)
 {
 	struct job_tracker *j = mem_zalloc(1, sizeof(*j));
 
-	j->loop = loop;
-	j->subjects = subjects;
+	j->config = *config;
 	map_init(&j->names, 0); /* no seed: the names are authenticated */
+	j->texts = mem_alloc(sizeof(*j->texts));
+	j->tick_timer = loop_timer_new(config->loop, on_tick, j);
+	j->offset_ms = read_offset_ms();
+	event_queue_subscribe(config->events, on_event, j);
+	shared_state_subscribe(
+		config->shared, SHARED_JOB,
+		&(struct shared_subscriber){ .on_entry = on_entry, .on_view = on_view, .arg = j });
 	return j;
+}
+
+int job_tracker_check(const struct config_sections *sections, struct err *err)
+{
+	struct job_declarations list = { .all = NULL };
+	int r = job_declarations_read(&list, sections, err);
+
+	job_declarations_release(&list);
+	return r;
+}
+
+int job_tracker_prepare(struct job_tracker *j, const struct config_sections *sections,
+			struct err *err)
+{
+	job_declarations_release(&j->prepared);
+	return job_declarations_read(&j->prepared, sections, err);
+}
+
+void job_tracker_adopt(struct job_tracker *j, uint64_t detect_ms)
+{
+	j->timeout_ms = detect_ms > TIMEOUT_MIN_MS ? detect_ms : TIMEOUT_MIN_MS;
+	if (!j->is_running) {
+		j->is_running = true;
+		j->catch_up_until_ms = clock_now_ms() + CATCH_UP_MS;
+		shared_state_each(j->config.shared, SHARED_JOB, add_stored, j);
+		subject_table_each(j->config.subjects, add_subject, j);
+	}
+	for (size_t i = 0; i < j->names.count; i++)
+		j->entries[i]->declaration = NULL;
+	job_declarations_release(&j->declared);
+	j->declared = j->prepared;
+	j->prepared = (struct job_declarations){ .all = NULL };
+	for (size_t i = 0; i < j->declared.count; i++)
+		find_or_add(j, span_str(j->declared.all[i].name))->declaration =
+			&j->declared.all[i];
+	for (size_t i = 0; i < j->names.count; i++)
+		update(j->entries[i]);
+}
+
+void job_tracker_stop(struct job_tracker *j)
+{
+	if (j != NULL)
+		j->is_running = false;
 }
 
 void job_tracker_free(struct job_tracker *j)
@@ -202,9 +737,14 @@ void job_tracker_free(struct job_tracker *j)
 	if (j == NULL)
 		return;
 	for (size_t i = 0; i < j->names.count; i++) {
+		assert(j->entries[i]->links == NULL);
 		loop_timer_free(j->entries[i]->timer);
 		mem_free(j->entries[i]);
 	}
+	job_declarations_release(&j->declared);
+	job_declarations_release(&j->prepared);
+	loop_timer_free(j->tick_timer);
+	mem_free(j->texts);
 	mem_free(j->entries);
 	map_release(&j->names);
 	mem_free(j);

@@ -1,49 +1,82 @@
 /*
- * Tracks periodic jobs from their start and end reports, and detects missed and failed runs.
+ * Tracks periodic jobs. It records their reports in the shared state, evaluates the reports of all
+ * monitors (core/detect/job.h), and posts the changes to the subject table. See hbmon-jobs(5).
+ *
+ *	j = job_tracker_new(&config);
+ *	r = job_tracker_prepare(j, sections, &err);
+ *	job_tracker_adopt(j, detect_ms);      // after the subjects have been restored
  */
 #ifndef MONITOR_JOB_JOB_TRACKER_H
 #define MONITOR_JOB_JOB_TRACKER_H
 
 #include "base/err.h"
 #include "codec/protocol/heartbeat.h"
-#include "core/detect/job.h"
+#include "monitor/cluster/shared_state.h"
 #include "monitor/event/subject_table.h"
+#include "monitor/job/job_section.h"
 #include "net/loop.h"
 
 enum {
-	LIMIT_HEARTBEAT_JOBS = 10000 /* maximum number of jobs per monitor */
+	LIMIT_HEARTBEAT_JOBS = 10000 /* a monitor with this many jobs accepts only declared ones */
 };
 
 struct job_tracker;
 
-/* Where the state of jobs is stored; see journal_open. */
-struct job_storage {
-	/* Store a line that describes a job, and return its position. */
-	uint64_t (*save)(void *arg, struct span line);
-	/* Return whether the line at this position would survive a crash. */
-	bool (*is_durable)(void *arg, uint64_t position);
-	void *arg;
+/* Free events before the tracker, which subscribes to it, and the others afterwards. */
+struct job_tracker_config {
+	struct loop *loop;
+	struct event_queue *events;
+	struct subject_table *subjects;
+	struct shared_state *shared;
 };
 
-/* Create a tracker that reports state changes to subjects. It stores nothing by default. */
-struct job_tracker *job_tracker_new(struct loop *loop, struct subject_table *subjects);
+/* Create a tracker, which is idle until job_tracker_adopt. config is copied. */
+struct job_tracker *job_tracker_new(const struct job_tracker_config *config);
 
-/* Store all further changes through these callbacks. storage is copied. */
-void job_tracker_set_storage(struct job_tracker *j, const struct job_storage *storage);
+/* Validate the [job] sections. Return 0, or -EINVAL with the file and line in err. */
+int job_tracker_check(const struct config_sections *sections, struct err *err)
+	__attribute__((warn_unused_result));
 
-/* Free the tracker, which may be NULL. */
+/* Like job_tracker_check, and keep the declarations for job_tracker_adopt. */
+int job_tracker_prepare(struct job_tracker *j, const struct config_sections *sections,
+			struct err *err) __attribute__((warn_unused_result));
+
+/* Replace the declarations with the prepared ones, and evaluate every job. */
+void job_tracker_adopt(struct job_tracker *j, uint64_t detect_ms);
+
+/* Stop posting changes, because the monitor no longer receives reports. j may be NULL. */
+void job_tracker_stop(struct job_tracker *j);
+
+/* Free the tracker, which may be NULL. It must have no links. */
 void job_tracker_free(struct job_tracker *j);
 
-/* Restore a job from a stored line. Return false if the line is invalid or the tracker is full. */
-bool job_tracker_restore(struct job_tracker *j, struct span line);
+enum job_receipt {
+	JOB_RECEIPT_RECORDED,
+	JOB_RECEIPT_UNDECLARED, /* the job is not declared, and the report has no interval */
+	JOB_RECEIPT_FULL /* there are too many jobs */
+};
+
+/* Stands for the connection of a run in progress. */
+struct job_link;
 
 /*
- * Apply an authenticated start or end report, save the job's state, and set *position_out to the
- * position of the saved line. The report may be acknowledged once that position is durable. Return
- * false if there are too many jobs.
+ * Record an authenticated start or end report, and set *position_out. The report may be
+ * acknowledged once that position is durable.
+ *
+ * *link belongs to the connection, and is NULL at first. The start of a run sets it, and the end of
+ * that run resets it.
  */
-bool job_tracker_add_report(struct job_tracker *j, const struct heartbeat *report,
-			    uint64_t *position_out);
+enum job_receipt job_tracker_add_report(struct job_tracker *j, const struct heartbeat *report,
+					struct job_link **link, uint64_t *position_out);
+
+/*
+ * Free a link, which may be NULL, because its connection has ended. If is_dead is false, the run
+ * has the detection time to connect again.
+ */
+void job_link_close(struct job_link *link, bool is_dead);
+
+/* Return how long a run's host may be silent before the run counts as dead. */
+uint64_t job_tracker_timeout_ms(const struct job_tracker *j);
 
 /* A report over HTTP. */
 struct job_ping {
@@ -79,10 +112,7 @@ struct job_details {
 /* Describe a job, or return false if it is unknown. The strings are valid until the next call. */
 bool job_tracker_details(const struct job_tracker *j, struct span name, struct job_details *out);
 
-/* Return whether this position would survive a crash. Always true without storage. */
+/* Return whether this position would survive a crash. Always true without --state. */
 bool job_tracker_is_durable(const struct job_tracker *j, uint64_t position);
-
-/* Store every job again, for a checkpoint. */
-void job_tracker_save_all(const struct job_tracker *j);
 
 #endif

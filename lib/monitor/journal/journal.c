@@ -2,7 +2,6 @@
  * The first character of a log line gives its type:
  *
  * - E: an event
- * - J: the state of a job
  * - F: the column names for the events that follow
  *
  * Hooks start only when their event is durable, because otherwise a restart could lose the event
@@ -55,22 +54,6 @@ static void append_columns(struct journal *j)
 	out_char(&j->line, 'F');
 	event_save_columns(&j->line);
 	(void)event_log_append(j->log, out_drain(&j->line)); /* the position is not needed */
-}
-
-static uint64_t save_job(void *arg, struct span line)
-{
-	struct journal *j = arg;
-
-	out_char(&j->line, 'J');
-	out_add(&j->line, line);
-	return event_log_append(j->log, out_drain(&j->line));
-}
-
-static bool is_durable(void *arg, uint64_t position)
-{
-	const struct journal *j = arg;
-
-	return event_log_is_durable(j->log, position);
 }
 
 /* --- Delivering events once they are durable. */
@@ -194,7 +177,6 @@ static void write_checkpoint(void *arg)
 	for (size_t i = 0; i < j->subscriber_count; i++)
 		if (j->subscribers[i].list_completed != NULL)
 			j->subscribers[i].list_completed(j->subscribers[i].arg, save_completed, j);
-	job_tracker_save_all(j->config.jobs);
 }
 
 /* --- After a restart. */
@@ -223,8 +205,7 @@ static void load(void *arg, struct span line)
 	if (e != NULL) {
 		load_event(j, e);
 		event_release(e);
-	} else if (!span_starts(line, SPAN_LITERAL("J")) ||
-		   !job_tracker_restore(j->config.jobs, span_from(line, 1))) {
+	} else {
 		j->malformed_count++;
 	}
 }
@@ -255,7 +236,6 @@ int journal_open(struct journal *j, const char *directory, struct err *err)
 					.on_progress = deliver_durable,
 					.arg = j,
 					.syncs = &j->syncs };
-	struct job_storage storage = { .save = save_job, .is_durable = is_durable, .arg = j };
 	int r = event_log_open(&j->log, &log, err);
 
 	if (r < 0)
@@ -267,7 +247,6 @@ int journal_open(struct journal *j, const char *directory, struct err *err)
 	if (j->last_number > 0)
 		event_queue_set_next_number(j->config.events,
 					    (j->last_number / NUMBERS_LOST + 1) * NUMBERS_LOST + 1);
-	job_tracker_set_storage(j->config.jobs, &storage);
 	subject_table_start(j->config.subjects);
 	for (size_t i = 0; i < j->subscriber_count; i++)
 		if (j->subscribers[i].on_start != NULL)

@@ -1,6 +1,6 @@
 /*
  * The journal makes events durable and then delivers them to its subscribers, chiefly the action
- * queues. It also stores the state of jobs, and restores everything after a restart or a crash.
+ * queues. It restores the subjects and the queues after a restart or a crash.
  *
  *	journal = journal_new(&config);
  *	journal_subscribe(journal, &subscriber);
@@ -13,7 +13,6 @@
 #define MONITOR_JOURNAL_JOURNAL_H
 
 #include "daemon/metrics.h"
-#include "monitor/job/job_tracker.h"
 #include "monitor/event/subject_table.h"
 
 struct journal;
@@ -26,7 +25,6 @@ struct journal_config {
 	struct loop *loop;
 	struct event_queue *events; /* the journal subscribes to this queue */
 	struct subject_table *subjects;
-	struct job_tracker *jobs; /* needed only by journal_open */
 };
 
 /* Call each(each_arg, event) for the events that a subscriber needs in a checkpoint. */
@@ -59,7 +57,7 @@ struct journal *journal_new(const struct journal_config *config);
 void journal_subscribe(struct journal *j, const struct journal_subscriber *subscriber);
 
 /*
- * Restore the subjects, jobs and subscribers from directory, and store all further events there.
+ * Restore the subjects and subscribers from directory, and store all further events there.
  * The directory must exist, and the string must outlive the journal. Call this before any event is
  * posted. Return 0 or an error of event_log_open.
  */

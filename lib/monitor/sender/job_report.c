@@ -1,5 +1,6 @@
 /*
- * Each delivery uses a new connection, so a job that runs for hours does not hold one open.
+ * An attempt consists of a name lookup, a connection to the first address that works, a handshake,
+ * and the reports. Reports may be repeated, because monitors recognize runs by their IDs.
  */
 #include "monitor/sender/job_report.h"
 
@@ -15,244 +16,292 @@
 #include "base/banned.h"
 
 enum {
-	REPORTS_BYTES = 1 << 20, /* enough for about a thousand runs */
-	CONNECT_MS = 1500 /* connect timeout for each address but the last */
+	CONNECT_MS = 1500, /* connect timeout for each address but the last */
+	CONNECT_LAST_MS = 4000,
+	RETRY_MS = 500 /* between attempts; a monitor that has restarted waits for two seconds */
+};
+
+enum reporter_state {
+	REPORTER_WAITING, /* for the next attempt, unless the delivery is done */
+	REPORTER_RESOLVING,
+	REPORTER_CONNECTING,
+	REPORTER_GREETING, /* waiting for the monitor's challenge */
+	REPORTER_SENDING, /* waiting for the answer to the report at `next` */
+	REPORTER_IDLE /* connected, with nothing to send */
 };
 
 struct job_reporter {
-	struct local_sender *sender;
+	const struct job_outbox *outbox;
 	struct span text;
-	loop_fn *on_idle;
-	void *arg;
-	struct buf reports;
+	struct job_delivery delivery;
+	enum reporter_state state;
+	size_t next; /* offset of the first report that this attempt has yet to deliver */
+	size_t start; /* offset of the start report, once has_started is set */
+	bool has_ended; /* job_reporter_finish has been called */
+	bool is_last_attempt; /* this attempt began after that call */
 	struct address_list list;
 	uint32_t at;
 	struct heartbeat_stream stream; /* fd is -1 while disconnected */
 	struct loop_poll *poll;
-	struct loop_timer *connect_timer;
-	bool is_busy, is_connected;
-	struct err why;
+	struct loop_timer *timer; /* the connect timeout, or the next attempt */
 };
+
+bool job_report_next(struct span *reports, struct heartbeat *out)
+{
+	size_t size = heartbeat_size(*reports);
+
+	if (size == 0 || size > reports->len ||
+	    heartbeat_read(out, span_of(reports->data, size)) < 0)
+		return false;
+	*reports = span_from(*reports, size);
+	return true;
+}
+
+/* Parse the report at *offset, and advance the offset. Return false if there is none. */
+static bool read_report(const struct job_reporter *d, size_t *offset, struct heartbeat *out)
+{
+	struct span rest = span_from(buf_span(&d->outbox->reports), *offset);
+
+	if (!job_report_next(&rest, out))
+		return false;
+	*offset = d->outbox->reports.size - rest.len;
+	return true;
+}
 
 static void close_stream(struct job_reporter *d)
 {
 	loop_poll_free(d->poll);
 	d->poll = NULL;
-	loop_timer_set(d->connect_timer, UINT64_MAX);
-	(void)fd_close(d->stream.fd); /* unacknowledged reports stay queued */
+	loop_timer_set(d->timer, UINT64_MAX);
+	(void)fd_close(d->stream.fd); /* unanswered reports are sent again */
 	heartbeat_stream_release(&d->stream);
 	d->stream.fd = -1;
-	d->is_connected = false;
+	d->state = REPORTER_WAITING;
 }
 
-static void finish(struct job_reporter *d)
+static void end_attempt(struct job_reporter *d)
 {
+	bool is_complete = d->has_ended && d->delivery.answered == d->outbox->reports.size;
+
 	close_stream(d);
-	d->is_busy = false;
-	d->on_idle(d->arg);
+	if (is_complete || (d->is_last_attempt && !d->delivery.has_started)) {
+		d->delivery.is_done = true;
+		d->outbox->on_done(d->outbox->arg);
+		return;
+	}
+	loop_timer_set(d->timer, loop_now_ms(d->outbox->sender->loop) +
+					 (d->has_ended && !d->is_last_attempt ? 0 : RETRY_MS));
 }
 
-static bool send_frame(struct job_reporter *d, const struct heartbeat *h)
+static bool send_frame(const struct job_reporter *d, const struct heartbeat *h)
 {
 	uint8_t frame[HEARTBEAT_BYTES_MAX];
-	size_t size = heartbeat_sign(h, d->sender->hmac, frame);
+	size_t size = heartbeat_sign(h, d->outbox->sender->hmac, frame);
 
 	return heartbeat_stream_write(&d->stream, span_of(frame, size));
 }
 
-/* Parse the first queued report. Return false if there is none. */
-static bool peek_report(const struct job_reporter *d, struct heartbeat *out, size_t *size)
+static bool send_report(const struct job_reporter *d, struct heartbeat *h)
 {
-	struct span all = buf_span(&d->reports);
+	uint64_t now_us = clock_wall_us();
 
-	*size = heartbeat_size(all);
-	return *size > 0 && *size <= all.len && heartbeat_read(out, span_of(all.data, *size)) == 0;
+	h->sent_us = h->sent_us < now_us ? now_us - h->sent_us : 0;
+	return send_frame(d, h);
 }
 
-static bool send_first(struct job_reporter *d)
+/* Send the next report, if any. Return false if the attempt is complete or has failed. */
+static bool send_next(struct job_reporter *d)
 {
-	uint64_t now_us = clock_wall_ms() * 1000;
+	size_t after = d->next;
 	struct heartbeat h;
-	size_t size;
 
-	if (!peek_report(d, &h, &size))
+	while (read_report(d, &after, &h)) {
+		if (h.type == HEARTBEAT_JOB_END || !d->has_ended) {
+			d->state = REPORTER_SENDING;
+			return send_report(d, &h);
+		}
+		d->next = after; /* the end implies the start */
+	}
+	d->state = REPORTER_IDLE;
+	return !d->has_ended;
+}
+
+static bool read_answer(struct job_reporter *d, const struct heartbeat *h)
+{
+	struct heartbeat report;
+	size_t after = d->next;
+
+	if (h->type != HEARTBEAT_JOB_TAKEN || !read_report(d, &after, &report) ||
+	    h->incarnation != report.incarnation || h->number != (uint64_t)report.type)
 		return false;
-	h.sent_us = h.sent_us < now_us ? now_us - h.sent_us : 0;
-	return send_frame(d, &h);
+	d->delivery.is_undeclared = (h->flags & HEARTBEAT_UNDECLARED) != 0;
+	if (report.type == HEARTBEAT_JOB_BEGIN && !d->delivery.is_undeclared) {
+		d->delivery.has_started = true;
+		d->start = d->next;
+	}
+	d->delivery.answered = d->next = after;
+	return send_next(d);
 }
 
-static void drop_first(struct job_reporter *d)
-{
-	struct buf rest = BUF_INIT(REPORTS_BYTES);
-	struct heartbeat h;
-	size_t size;
-
-	if (peek_report(d, &h, &size))
-		buf_add(&rest, span_from(buf_span(&d->reports), size));
-	buf_release(&d->reports);
-	d->reports = rest;
-}
-
-/* Process a frame from the monitor. Return false if delivery is complete or has failed. */
+/* Process a frame from the monitor. Return false if the attempt is complete or has failed. */
 static bool read_frame(struct job_reporter *d, struct span frame)
 {
-	struct heartbeat h, report;
-	size_t size;
+	struct heartbeat h;
 
-	if (heartbeat_read(&h, frame) < 0 || !heartbeat_verify(d->sender->hmac, frame) ||
-	    !peek_report(d, &report, &size))
+	if (heartbeat_read(&h, frame) < 0)
 		return false;
-	if (h.type == HEARTBEAT_PING) {
-		h.type = HEARTBEAT_PONG;
-		return send_frame(d, &h) && send_first(d);
-	}
-	if (h.type != HEARTBEAT_JOB_TAKEN || h.incarnation != report.incarnation ||
-	    h.number != (uint64_t)report.type)
+	if (h.type == HEARTBEAT_BEAT)
+		return true; /* the monitor only checks that this host is alive */
+	if (!heartbeat_verify(d->outbox->sender->hmac, frame))
 		return false;
-	drop_first(d);
-	return d->reports.size > 0 && send_first(d);
+	if (d->state == REPORTER_SENDING)
+		return read_answer(d, &h);
+	if (d->state != REPORTER_GREETING || h.type != HEARTBEAT_PING)
+		return false;
+	h.type = HEARTBEAT_PONG;
+	d->next = d->delivery.has_started ? d->start : d->delivery.answered;
+	return send_frame(d, &h) && send_next(d);
 }
 
 static void connect_next(struct job_reporter *d);
 
-static void on_stream(void *arg, unsigned events)
+static void greet(struct job_reporter *d)
 {
-	struct job_reporter *d = arg;
 	struct heartbeat hello = { .type = HEARTBEAT_LINK,
-				   .incarnation = d->sender->incarnation,
+				   .incarnation = d->outbox->sender->incarnation,
 				   .number = HEARTBEAT_OF_JOB,
-				   .name = d->sender->name };
-	int r = d->is_connected ? 0 : socket_error(d->stream.fd);
-	struct span frame;
+				   .name = d->outbox->sender->name };
+	int r = socket_error(d->stream.fd);
 
-	(void)events;
-	if (r < 0) {
-		(void)err_set_errno(&d->why, r);
+	if (r < 0 || !send_frame(d, &hello)) {
+		(void)err_set_errno(&d->delivery.why, r < 0 ? r : -ECONNRESET);
 		connect_next(d);
 		return;
 	}
-	if (!d->is_connected) {
-		d->is_connected = send_frame(d, &hello);
-		loop_poll_set(d->poll, LOOP_READABLE);
-	}
-	while ((r = heartbeat_stream_read(&d->stream, &frame)) == 1)
-		if (!read_frame(d, frame)) {
-			finish(d);
-			return;
-		}
-	if (r != -EAGAIN) {
-		(void)err_set(&d->why, 0,
-			      "the monitor closed the connection, possibly because the keys do "
-			      "not match");
-		finish(d);
-	}
+	d->state = REPORTER_GREETING;
+	d->delivery.why.text[0] = '\0';
+	loop_timer_set(d->timer, UINT64_MAX);
+	loop_poll_set(d->poll, LOOP_READABLE);
+	socket_watch_host(d->stream.fd); /* notices if the monitor has given up on this host */
 }
 
-/* Start connecting. Return false, and set d->why, if this address cannot be used. */
+static void on_stream(void *arg, unsigned events)
+{
+	struct job_reporter *d = arg;
+	struct span frame;
+	int r;
+
+	(void)events;
+	if (d->state == REPORTER_CONNECTING) {
+		greet(d);
+		return;
+	}
+	while ((r = heartbeat_stream_read(&d->stream, &frame)) == 1)
+		if (!read_frame(d, frame))
+			break;
+	if (r == -EAGAIN)
+		return;
+	if (r != 1)
+		(void)err_set(&d->delivery.why, 0, "the monitor closed the connection%s",
+			      d->state == REPORTER_GREETING
+				      ? ", possibly because the keys do not match"
+				      : "");
+	end_attempt(d);
+}
+
+/* Start connecting. Return false, and set the reason, if this address cannot be used. */
 static bool connect_to(struct job_reporter *d, const struct address *to)
 {
-	if (!target_is_allowed(d->sender, to)) {
-		(void)err_set(&d->why, 0,
-			      "a non-loopback monitor requires --key-file or "
-			      "--insecure");
+	struct loop *loop = d->outbox->sender->loop;
+
+	if (!target_is_allowed(d->outbox->sender, to)) {
+		(void)err_set(&d->delivery.why, 0,
+			      "a non-loopback monitor requires --key-file or --insecure");
 		return false;
 	}
 	d->stream.fd = socket_connect(to);
 	if (d->stream.fd >= 0)
-		d->poll = loop_poll_new(d->sender->loop, d->stream.fd, on_stream, d);
+		d->poll = loop_poll_new(loop, d->stream.fd, on_stream, d);
 	if (d->poll == NULL) {
-		(void)err_set_errno(&d->why, d->stream.fd < 0 ? d->stream.fd : -ENOSPC);
+		(void)err_set_errno(&d->delivery.why, d->stream.fd < 0 ? d->stream.fd : -ENOSPC);
 		return false;
 	}
+	d->state = REPORTER_CONNECTING;
 	loop_poll_set(d->poll, LOOP_WRITABLE);
-	if (d->at < d->list.count)
-		loop_timer_set(d->connect_timer, loop_now_ms(d->sender->loop) + CONNECT_MS);
+	loop_timer_set(d->timer,
+		       loop_now_ms(loop) + (d->at < d->list.count ? CONNECT_MS : CONNECT_LAST_MS));
 	return true;
 }
 
 static void connect_next(struct job_reporter *d)
 {
-	close_stream(d);
-	while (d->at < d->list.count)
+	while (d->at < d->list.count) {
+		close_stream(d);
 		if (connect_to(d, &d->list.all[d->at++]))
 			return;
-	finish(d);
-}
-
-static void on_connect_timeout(void *arg)
-{
-	struct job_reporter *d = arg;
-
-	if (!socket_is_connected(d->stream.fd))
-		connect_next(d);
+	}
+	end_attempt(d);
 }
 
 static void on_resolved(void *arg, const struct lookup *found)
 {
 	struct job_reporter *d = arg;
 
-	d->why = found->err;
+	if (found->result < 0)
+		d->delivery.why = found->err;
 	d->list = found->list;
 	d->at = 0;
-	if (found->result == 0)
-		d->why.text[0] = '\0';
 	connect_next(d);
 }
 
-void job_reporter_begin(struct job_reporter *d)
+static void on_timer(void *arg)
 {
-	if (d->is_busy || d->reports.size == 0)
-		return;
-	d->is_busy = true;
-	d->why.text[0] = '\0';
-	lookup_begin(d->sender->loop, d->text, 0, on_resolved, d);
-}
+	struct job_reporter *d = arg;
 
-struct buf *job_reporter_reports(struct job_reporter *d)
-{
-	return &d->reports;
-}
-
-size_t job_reporter_load(struct job_reporter *d, struct span reports)
-{
-	struct heartbeat h;
-	size_t size = heartbeat_size(reports);
-
-	/* Leave room for a new report. */
-	while (size > 0 && size <= reports.len &&
-	       size + HEARTBEAT_BYTES_MAX <= buf_left(&d->reports) &&
-	       heartbeat_read(&h, span_of(reports.data, size)) == 0 &&
-	       span_equal(h.name, d->sender->name)) {
-		buf_add(&d->reports, span_of(reports.data, size));
-		reports = span_from(reports, size);
-		size = heartbeat_size(reports);
+	if (d->state == REPORTER_WAITING) {
+		d->state = REPORTER_RESOLVING;
+		d->is_last_attempt = d->has_ended;
+		lookup_begin(d->outbox->sender->loop, d->text, 0, on_resolved, d);
+	} else if (!socket_is_connected(d->stream.fd)) {
+		(void)err_set_errno(&d->delivery.why, -ETIMEDOUT);
+		connect_next(d);
 	}
-	return reports.len;
 }
 
-bool job_reporter_is_idle(const struct job_reporter *d)
-{
-	return !d->is_busy;
-}
-
-const char *job_reporter_reason(const struct job_reporter *d)
-{
-	return d->why.text;
-}
-
-struct job_reporter *job_reporter_new(struct local_sender *sender, struct span text,
-				      loop_fn *on_idle, void *arg)
+struct job_reporter *job_reporter_new(const struct job_outbox *outbox, struct span text)
 {
 	struct job_reporter *d = mem_zalloc(1, sizeof(*d));
 
-	*d = (struct job_reporter){ .sender = sender,
-				    .text = text,
-				    .on_idle = on_idle,
-				    .arg = arg,
-				    .stream = { .fd = -1 } };
-	d->connect_timer = loop_timer_new(sender->loop, on_connect_timeout, d);
-	buf_init(&d->reports, REPORTS_BYTES);
+	*d = (struct job_reporter){ .outbox = outbox, .text = text, .stream = { .fd = -1 } };
+	d->timer = loop_timer_new(outbox->sender->loop, on_timer, d);
+	loop_timer_set(d->timer, 0);
 	return d;
+}
+
+void job_reporter_finish(struct job_reporter *d)
+{
+	d->has_ended = true;
+	if (d->state == REPORTER_WAITING)
+		loop_timer_set(d->timer, 0);
+	else if (d->state == REPORTER_IDLE && !send_next(d))
+		end_attempt(d);
+}
+
+const struct job_delivery *job_reporter_delivery(const struct job_reporter *d)
+{
+	return &d->delivery;
+}
+
+void job_reporter_close(struct job_reporter *d)
+{
+	struct heartbeat h;
+	size_t offset = d->next;
+
+	if (d->state == REPORTER_SENDING && read_report(d, &offset, &h))
+		while (read_report(d, &offset, &h))
+			if (offset == d->outbox->reports.size)
+				(void)send_report(d, &h); /* there is no time for a retry */
+	close_stream(d);
 }
 
 void job_reporter_free(struct job_reporter *d)
@@ -260,7 +309,6 @@ void job_reporter_free(struct job_reporter *d)
 	if (d == NULL)
 		return;
 	close_stream(d);
-	loop_timer_free(d->connect_timer);
-	buf_release(&d->reports);
+	loop_timer_free(d->timer);
 	mem_free(d);
 }

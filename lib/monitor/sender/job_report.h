@@ -1,6 +1,8 @@
 /*
- * Delivers job reports to a monitor over TCP, one at a time. A report stays queued until the
- * monitor acknowledges it.
+ * Delivers the reports of a job to one monitor over TCP, one at a time.
+ *
+ * While the job runs, the reporter stays connected, because the monitor takes a closed connection
+ * for a killed run. It reconnects whenever the connection breaks, and repeats the start report.
  */
 #ifndef MONITOR_SENDER_JOB_REPORT_H
 #define MONITOR_SENDER_JOB_REPORT_H
@@ -8,44 +10,52 @@
 #include "base/buf.h"
 #include "monitor/sender/target.h"
 
+/* What the reporters of one run share. */
+struct job_outbox {
+	struct local_sender *sender;
+	/*
+	 * Consecutive unsigned frames, whose sent_us is a Unix time: the ends of earlier runs, the
+	 * start of this run, and eventually its end. The owner only appends.
+	 */
+	struct buf reports;
+	loop_fn *on_done; /* called when a reporter is done; see struct job_delivery */
+	void *arg;
+};
+
+/* The progress of one reporter. */
+struct job_delivery {
+	size_t answered; /* bytes of reports that the monitor has answered */
+	bool is_undeclared; /* the last answer said that the monitor does not know the job */
+	bool is_done; /* the end of the run has been answered, or the reporter has given up */
+	bool has_started; /* the monitor has recorded the start of the run */
+	struct err why; /* why the last attempt failed; empty if unknown */
+};
+
 struct job_reporter;
 
+/* Start delivering to the monitor at text, which is HOST:PORT. Both arguments are borrowed. */
+struct job_reporter *job_reporter_new(const struct job_outbox *outbox, struct span text);
+
 /*
- * Create a reporter for the monitor at text, which is HOST:PORT. sender and text must outlive it.
- * on_idle is called when all reports have been delivered, or delivery has failed.
+ * Announce that the end of the run has been appended to the reports. From now on, the reporter
+ * gives up after a failed attempt, unless the monitor is waiting for that end. The caller must set
+ * its own timeout.
  */
-struct job_reporter *job_reporter_new(struct local_sender *sender, struct span text,
-				      loop_fn *on_idle, void *arg);
+void job_reporter_finish(struct job_reporter *d);
+
+/* Return the progress. The result is valid as long as the reporter. */
+const struct job_delivery *job_reporter_delivery(const struct job_reporter *d);
+
+/*
+ * Close the connection after the loop has stopped. If the end of the run has not been sent yet,
+ * send it first, so that a slow monitor does not take the run for killed.
+ */
+void job_reporter_close(struct job_reporter *d);
 
 /* Free the reporter, which may be NULL. The loop must have no background work. */
 void job_reporter_free(struct job_reporter *d);
 
-/*
- * Return the buffer of unacknowledged reports: consecutive unsigned frames, whose sent_us is a Unix
- * time. The caller may modify it while the reporter is idle.
- */
-struct buf *job_reporter_reports(struct job_reporter *d);
-
-/*
- * Queue the saved reports of earlier runs. Stop at a report that is malformed, belongs to another
- * job or does not fit, and return the number of bytes that were not queued.
- */
-size_t job_reporter_load(struct job_reporter *d, struct span reports);
-
-/*
- * Start delivery, unless it is in progress or nothing is queued. on_idle is called later. A failed
- * delivery is not retried. Delivery has no overall timeout, so the caller must set its own.
- */
-void job_reporter_begin(struct job_reporter *d);
-
-/* Return whether no delivery is in progress. */
-bool job_reporter_is_idle(const struct job_reporter *d);
-
-/*
- * Return the last delivery's most recent error message, or "". To tell whether delivery succeeded,
- * check that job_reporter_reports is empty: an invalid response leaves no message, and a message
- * remains even if another address worked.
- */
-const char *job_reporter_reason(const struct job_reporter *d);
+/* Parse and consume the first of consecutive frames. Return false if there is no valid one. */
+bool job_report_next(struct span *reports, struct heartbeat *out);
 
 #endif

@@ -1,23 +1,31 @@
 /*
- * Fuzzes the parser for a line of the monitor's job state file. An accepted line must round-trip.
+ * Fuzzes the record of a job, which comes from other monitors and from disk. An accepted record
+ * must round-trip, and its evaluation must end with a next change that is in the future.
  */
-#include "core/detect/job.h"
+#include "core/detect/job_record.h"
 
 #include "fuzz/fuzz.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
-	struct buf line = BUF_INIT(1 << 17);
-	struct job_state j, again;
-	struct span name, name_again;
+	struct job_record one, all = { .declaration = 0 };
+	uint8_t bytes[JOB_RECORD_BYTES];
+	struct job_rule rule = { .max_run_ms = 1000 };
+	struct job_state state;
+	uint64_t now_ms;
 
-	if (size > 1 << 16 || !job_read(&j, &name, 0, span_of(data, size)))
+	if (!job_record_read(&one, span_of(data, size)))
 		return 0;
-	job_write(&j, name, 0, &line);
-	fuzz_require(job_read(&again, &name_again, 0, buf_span(&line)));
-	fuzz_require(span_equal(name, name_again));
-	fuzz_require(again.state == j.state && again.cause == j.cause && again.status == j.status);
-	fuzz_require(again.run == j.run && again.ended == j.ended && again.due_ms == j.due_ms);
-	buf_release(&line);
+	fuzz_require(
+		span_equal(span_of(bytes, job_record_write(&one, bytes)), span_of(data, size)));
+	job_record_merge(&all, &one, true);
+	job_record_merge(&all, &one, false);
+	job_record_finish(&all);
+	fuzz_require(all.history.count <= one.history.count);
+	rule.every_ms = one.every_ms == 0 ? 1 : one.every_ms;
+	rule.grace_ms = one.grace_ms;
+	now_ms = job_record_latest_ms(&one);
+	state = job_evaluate(&all.history, &rule, now_ms);
+	fuzz_require(state.change_ms > now_ms && state.missed_ms <= now_ms);
 	return 0;
 }

@@ -1,142 +1,326 @@
 /*
- * Tests for monitoring scheduled jobs: missed runs, and late or duplicate reports.
+ * Tests for the state of a job: examples, and random histories against a simulation.
  */
-#include "core/detect/job.h"
+#include "core/detect/job_record.h"
 
+#include "core/schedule/time_zone.h"
 #include "unit/unit.h"
 
+#define SECOND UINT64_C(1000)
+#define MINUTE (60 * SECOND)
+#define HOUR (60 * MINUTE)
+#define DAY (24 * HOUR)
+#define MONDAY (20451 * DAY) /* 2025-12-29 00:00 UTC */
+#define DUE (MONDAY + 2 * HOUR + 30 * MINUTE)
+
+static struct schedule *open_utc(const char *expression)
+{
+	struct time_zone *zone;
+	struct schedule *s;
+
+	assert_int_equal(time_zone_parse_rule(&zone, span_str("UTC0")), 0);
+	assert_int_equal(schedule_new_take(&s, span_str(expression), zone, NULL), 0);
+	return s;
+}
+
+/* Observe a run whose ID is its start time. */
+static void add(struct job_history *h, uint64_t start_ms, enum job_phase phase, uint64_t phase_ms)
+{
+	job_history_observe(h, &(struct job_run){ start_ms, start_ms, phase_ms, phase, 0, false });
+	job_history_trim(h);
+}
+
+static void test_job__a_manual_run_resolves_a_failure_but_excuses_no_due_time(void **state)
+{
+	struct schedule *s = open_utc("30 2 * * 1-5");
+	struct job_rule rule = { .schedule = s, .grace_ms = HOUR, .since_ms = MONDAY };
+	struct job_history h = { .count = 0 };
+
+	(void)state;
+	assert_int_equal(job_evaluate(&h, &rule, MONDAY).change_ms, DUE + HOUR);
+	add(&h, DUE - 2 * MINUTE, JOB_ENDED, DUE + MINUTE);
+	assert_int_equal(job_evaluate(&h, &rule, DUE + HOUR - 1).missed_ms, 0);
+	assert_int_equal(job_evaluate(&h, &rule, DUE + HOUR).missed_ms, DUE);
+	assert_int_equal(job_evaluate(&h, &rule, DUE + HOUR).due_ms, DUE + DAY);
+	assert_int_equal(job_evaluate(&h, &rule, DUE + 3 * DAY).missed_ms, DUE);
+	add(&h, DUE + 9 * HOUR, JOB_ENDED, DUE + 10 * HOUR);
+	assert_int_equal(job_evaluate(&h, &rule, DUE + 10 * HOUR).missed_ms, 0);
+	assert_int_equal(job_evaluate(&h, &rule, DUE + 10 * HOUR).due_ms, DUE + DAY);
+	add(&h, DUE + DAY - 20 * SECOND, JOB_ENDED, DUE + DAY - 10 * SECOND); /* a clock is ahead */
+	assert_int_equal(job_evaluate(&h, &rule, DUE + DAY).due_ms, DUE + 2 * DAY);
+	schedule_free(s);
+}
+
+static void test_job__runs_that_pile_up_are_hung_and_not_missed(void **state)
+{
+	struct job_rule rule = { .every_ms = MINUTE, .grace_ms = SECOND, .max_run_ms = HOUR };
+
+	(void)state;
+	for (int is_http = 0; is_http <= 1; is_http++) {
+		struct job_history h = { .count = 0 };
+
+		add(&h, MONDAY - MINUTE, JOB_ENDED, MONDAY - SECOND);
+		for (uint64_t now_ms = MONDAY; now_ms < MONDAY + 2 * HOUR; now_ms += MINUTE) {
+			struct job_state s;
+
+			add(&h, now_ms, is_http ? JOB_STARTED : JOB_ATTACHED, now_ms);
+			s = job_evaluate(&h, &rule, now_ms);
+			assert_int_equal(s.missed_ms, 0);
+			assert_int_equal(s.result.cause,
+					 now_ms < MONDAY + HOUR ? PEER_HEARD : PEER_HUNG);
+		}
+	}
+}
+
+static void test_job__an_anonymous_end_ends_a_start_that_reached_another_monitor(void **state)
+{
+	struct job_rule rule = { .every_ms = DAY, .grace_ms = HOUR };
+	struct job_history h = { .count = 0 };
+
+	(void)state;
+	job_history_merge(&h, &(struct job_run){ 1, MONDAY, MONDAY, JOB_STARTED, 0, true });
+	assert_int_equal(job_history_open_anonymous(&h)->id, 1);
+	assert_int_equal(job_evaluate(&h, &rule, MONDAY + HOUR).result.cause, PEER_HUNG);
+	job_history_merge(&h, &(struct job_run){ 2, MONDAY + 1, MONDAY + 1, JOB_ENDED, 0, true });
+	assert_null(job_history_open_anonymous(&h));
+	assert_int_equal(job_evaluate(&h, &rule, MONDAY + HOUR).result.cause, PEER_HEARD);
+}
+
+static enum peer_cause merged_cause(const struct job_record *live, const struct job_record *other,
+				    bool is_other_live)
+{
+	struct job_rule rule = { .every_ms = DAY, .grace_ms = HOUR };
+	struct job_record all = { .declaration = 0 };
+
+	job_record_merge(&all, live, true);
+	job_record_merge(&all, other, is_other_live);
+	job_record_finish(&all);
+	return job_evaluate(&all.history, &rule, MONDAY + HOUR).result.cause;
+}
+
+static void test_job__only_a_live_monitor_vouches_for_a_run(void **state)
+{
+	struct job_record none = { .declaration = 0 }, lost = none, attached = none;
+
+	(void)state;
+	add(&lost.history, MONDAY, JOB_LOST, MONDAY + MINUTE);
+	add(&attached.history, MONDAY, JOB_ATTACHED, MONDAY);
+	assert_int_equal(merged_cause(&lost, &attached, true), PEER_NO_CAUSE);
+	assert_int_equal(merged_cause(&lost, &attached, false), PEER_GONE);
+	assert_int_equal(merged_cause(&none, &attached, false), PEER_UNREACHABLE);
+}
+
+/* --- Random histories. Times are whole seconds since MONDAY. */
+
 enum {
-	HOUR = 3600000
+	MONITORS = 3,
+	RUNS_MAX = 48,
+	COPIES_MAX = 4,
+	PERIOD_S = 300
 };
 
-static struct job_run run_at(uint64_t hour)
+struct true_run {
+	uint64_t start_s, end_s; /* end_s is UINT64_MAX if it is still running */
+	bool is_killed;
+	uint8_t status;
+};
+
+struct world {
+	bool has_schedule;
+	uint64_t grace_s, max_run_s, declared_s, now_s;
+	struct true_run runs[RUNS_MAX]; /* in the order of their starts; the ID is the index + 1 */
+	size_t count;
+};
+
+static uint64_t ms_of(uint64_t seconds)
 {
-	return (struct job_run){
-		.run = hour, .began_ms = hour * HOUR, .every_ms = 24 * HOUR, .grace_ms = HOUR
-	};
+	return MONDAY + seconds * SECOND;
 }
 
-/* Report the start and the end of a run. Return whether the end caused a state change. */
-static bool pass(struct job_state *j, uint64_t hour, uint8_t status)
+/* Multiples of ten make coincidences of starts, ends and deadlines common. */
+static uint64_t some_seconds(uint64_t *seed, size_t below)
 {
-	struct job_run r = run_at(hour);
-
-	(void)job_begin(j, &r);
-	return job_end(j, &r, status);
+	return 10 * unit_below(seed, below / 10);
 }
 
-static void test_job__a_missed_run_is_reported_once(void **state)
+static void invent(struct world *w, uint64_t *seed)
 {
-	struct job_state j = { .due_ms = UINT64_MAX };
+	size_t endless = 0;
+
+	*w = (struct world){ .has_schedule = unit_below(seed, 2) == 0 };
+	w->grace_s = 10 + some_seconds(seed, unit_below(seed, 4) == 0 ? 900 : 100);
+	w->max_run_s = unit_below(seed, 2) == 0 ? 0 : 10 + some_seconds(seed, 600);
+	w->count = unit_below(seed, unit_below(seed, 4) == 0 ? RUNS_MAX : 6);
+	for (size_t i = 0; i < w->count; i++) {
+		struct true_run *r = &w->runs[i];
+
+		w->now_s += some_seconds(seed, 500);
+		r->start_s = w->now_s;
+		r->end_s = r->start_s + some_seconds(seed, unit_below(seed, 4) == 0 ? 900 : 50);
+		if (unit_below(seed, 10) == 0 && endless++ < 3)
+			r->end_s = UINT64_MAX;
+		r->is_killed = unit_below(seed, 6) == 0;
+		r->status = r->is_killed || unit_below(seed, 4) > 0 ? 0 : (uint8_t)(1 + i);
+	}
+	w->now_s += some_seconds(seed, 900);
+	w->declared_s = unit_below(seed, 4) == 0 ? some_seconds(seed, w->now_s + 10) : 0;
+}
+
+static bool has_start_between(const struct world *w, uint64_t from_s, uint64_t to_s)
+{
+	for (size_t i = 0; i < w->count; i++)
+		if (w->runs[i].start_s >= from_s && w->runs[i].start_s <= to_s)
+			return true;
+	return false;
+}
+
+static void simulate_outcomes(const struct world *w, uint64_t t, struct job_state *s)
+{
+	for (size_t i = 0; i < w->count; i++) {
+		const struct true_run *r = &w->runs[i];
+
+		if (t == r->end_s && r->is_killed)
+			s->result = (struct job_result){ PEER_DOWN, PEER_GONE, 0, i + 1 };
+		else if (t == r->end_s && r->status != 0)
+			s->result = (struct job_result){ PEER_DOWN, PEER_EXIT, r->status, i + 1 };
+		else if (t == r->end_s)
+			s->result = (struct job_result){ PEER_UP, PEER_HEARD, 0, i + 1 };
+		else if (w->max_run_s != 0 && t == r->start_s + w->max_run_s && t < r->end_s)
+			s->result = (struct job_result){ PEER_DOWN, PEER_HUNG, 0, i + 1 };
+		else
+			continue;
+		s->missed_ms = 0;
+	}
+}
+
+/* Follow the job through time, as an observer who sees everything when it happens. */
+static struct job_state simulate(const struct world *w)
+{
+	struct job_state s = { .result = { .state = PEER_UP } };
+	uint64_t due_s = w->has_schedule ? (w->declared_s / PERIOD_S + 1) * PERIOD_S
+					 : w->declared_s + PERIOD_S;
+
+	for (uint64_t t = 0; t <= w->now_s; t += 10) {
+		if (!w->has_schedule && t >= w->declared_s && has_start_between(w, t, t))
+			due_s = t + PERIOD_S;
+		if (t == due_s + w->grace_s) {
+			if (s.missed_ms == 0 &&
+			    !(w->has_schedule && has_start_between(w, due_s - 30, t)))
+				s.missed_ms = ms_of(due_s);
+			due_s += PERIOD_S;
+		}
+		simulate_outcomes(w, t, &s);
+	}
+	for (size_t i = w->count; i-- > 0;) {
+		if (w->runs[i].end_s <= w->now_s)
+			continue;
+		s.running++;
+		if (s.result.state == PEER_UP && w->max_run_s != 0 &&
+		    w->runs[i].start_s + w->max_run_s <= w->now_s)
+			s.result = (struct job_result){ PEER_DOWN, PEER_HUNG, 0, i + 1 };
+	}
+	return s;
+}
+
+/* One connection of a run to a monitor. The first copy is prompt and complete. */
+static void deliver(const struct world *w, size_t index, bool is_first, uint64_t *seed,
+		    struct job_history *h)
+{
+	const struct true_run *r = &w->runs[index];
+	uint64_t delay_ms = is_first ? 0 : unit_below(seed, 3 * SECOND);
+	struct job_run run = { .id = index + 1,
+			       .start_ms = ms_of(r->start_s) + delay_ms,
+			       .phase_ms = ms_of(r->start_s),
+			       .phase = JOB_ATTACHED };
+
+	if (r->end_s > w->now_s) {
+		job_history_observe(h, &run);
+		return;
+	}
+	if (unit_below(seed, 2) == 0)
+		job_history_observe(h, &run);
+	run.phase = JOB_LOST;
+	run.phase_ms = ms_of(r->end_s);
+	if (!r->is_killed && (is_first || unit_below(seed, 2) == 0)) {
+		run.phase = JOB_ENDED;
+		run.phase_ms += delay_ms;
+		run.status = r->status;
+	}
+	job_history_observe(h, &run);
+}
+
+/* Deliver each run to random monitors, several times and in random order. */
+static void deliver_all(const struct world *w, uint64_t *seed, struct job_record records[MONITORS])
+{
+	size_t left[RUNS_MAX * COPIES_MAX], count = 0;
+
+	for (size_t i = 0; i < w->count; i++)
+		for (size_t copy = 1 + unit_below(seed, COPIES_MAX); copy-- > 0;)
+			left[count++] = i * COPIES_MAX + copy;
+	while (count > 0) {
+		size_t at = unit_below(seed, count);
+		struct job_history *h = &records[unit_below(seed, MONITORS)].history;
+
+		deliver(w, left[at] / COPIES_MAX, left[at] % COPIES_MAX == 0, seed, h);
+		job_history_trim(h);
+		left[at] = left[--count];
+	}
+}
+
+static struct job_state evaluate_at(const struct job_record records[MONITORS], size_t first,
+				    const struct job_rule *rule, uint64_t now_ms)
+{
+	struct job_record all = { .declaration = 0 }, one;
+	uint8_t bytes[JOB_RECORD_BYTES];
+
+	for (size_t i = 0; i < MONITORS; i++) {
+		size_t size = job_record_write(&records[(first + i) % MONITORS], bytes);
+
+		assert_true(job_record_read(&one, span_of(bytes, size)));
+		job_record_merge(&all, &one, true);
+	}
+	job_record_finish(&all);
+	return job_evaluate(&all.history, rule, now_ms);
+}
+
+static void check_world(const struct world *w, const struct schedule *schedule, uint64_t *seed)
+{
+	struct job_record records[MONITORS] = { { .declaration = 0 } };
+	struct job_rule rule = { .schedule = w->has_schedule ? schedule : NULL,
+				 .every_ms = PERIOD_S * SECOND,
+				 .grace_ms = w->grace_s * SECOND,
+				 .max_run_ms = w->max_run_s * SECOND,
+				 .since_ms = ms_of(w->declared_s) };
+	struct job_state expected = simulate(w);
+
+	deliver_all(w, seed, records);
+	for (size_t i = 0; i < MONITORS; i++) {
+		struct job_state s = evaluate_at(records, i, &rule, ms_of(w->now_s)), before_change;
+		uint64_t change_ms = s.change_ms == UINT64_MAX ? MONDAY + DAY : s.change_ms;
+
+		assert_int_equal(s.result.state, expected.result.state);
+		assert_int_equal(s.result.cause, expected.result.cause);
+		assert_int_equal(s.result.status, expected.result.status);
+		assert_int_equal(s.result.id, expected.result.id);
+		assert_int_equal(s.missed_ms, expected.missed_ms);
+		assert_int_equal(s.running, expected.running);
+		assert_true(change_ms > ms_of(w->now_s));
+		before_change = evaluate_at(records, i, &rule, change_ms - 1);
+		assert_int_equal(before_change.result.id, s.result.id);
+		assert_int_equal(before_change.missed_ms, s.missed_ms);
+	}
+}
+
+static void test_job__all_monitors_agree_with_a_simulation(void **state)
+{
+	struct schedule *schedule = open_utc("*/5 * * * *");
+	uint64_t seed = unit_seed(1);
+	struct world w;
 
 	(void)state;
-	assert_true(pass(&j, 1, 0));
-	assert_int_equal(j.state, PEER_UP);
-	assert_false(job_tick(&j, 26 * HOUR - 1));
-	assert_true(job_tick(&j, 26 * HOUR));
-	assert_int_equal(j.cause, PEER_MISSED);
-	assert_false(job_tick(&j, 90 * HOUR));
-	assert_true(pass(&j, 91, 0));
-	assert_int_equal(j.state, PEER_UP);
-	assert_false(pass(&j, 115, 0)); /* a normal run is not a change */
-}
-
-static void test_job__each_failure_is_reported_and_duplicates_are_ignored(void **state)
-{
-	struct job_state j = { .due_ms = UINT64_MAX };
-	struct job_run first = run_at(1), second = run_at(25);
-
-	(void)state;
-	assert_true(pass(&j, 1, 3));
-	assert_int_equal(j.status, 3);
-	assert_false(job_end(&j, &first, 3));
-	assert_true(pass(&j, 25, 3));
-	assert_false(job_begin(&j, &second));
-	assert_false(job_begin(&j, &first));
-	assert_false(job_end(&j, &first, 0));
-	assert_int_equal(j.changes, 2);
-}
-
-static void test_job__an_unfinished_run_is_detected_when_the_next_starts(void **state)
-{
-	struct job_state j = { .due_ms = UINT64_MAX };
-	struct job_run first = run_at(1), second = run_at(25);
-
-	(void)state;
-	assert_false(job_begin(&j, &first));
-	assert_true(job_begin(&j, &second));
-	assert_int_equal(j.cause, PEER_GONE);
-	assert_true(job_end(&j, &second, 0));
-}
-
-static void test_job__the_failure_of_an_overtaken_run_is_reported_once(void **state)
-{
-	struct job_state j = { .due_ms = UINT64_MAX };
-	struct job_run slow = run_at(1), slower = run_at(2), slowest = run_at(3);
-
-	(void)state;
-	assert_false(job_begin(&j, &slow));
-	assert_true(pass(&j, 4, 0));
-	assert_true(job_end(&j, &slow, 3));
-	assert_int_equal(j.state, PEER_DOWN);
-	assert_int_equal(j.status, 3);
-	assert_false(job_end(&j, &slowest, 0)); /* an old success does not clear it */
-	assert_true(pass(&j, 5, 0));
-	assert_false(job_end(&j, &slow, 3));
-	assert_true(job_end(&j, &slower, 4)); /* its start was never reported */
-	assert_int_equal(j.due_ms, 30 * (uint64_t)HOUR);
-}
-
-static void test_job__resending_a_long_spool_changes_nothing(void **state)
-{
-	struct job_state j = { .due_ms = UINT64_MAX };
-
-	(void)state;
-	for (uint64_t hour = 1; hour <= 3 * JOB_FAILURES; hour++)
-		assert_true(pass(&j, hour, 1));
-	for (uint64_t hour = 1; hour <= 3 * JOB_FAILURES; hour++)
-		assert_false(pass(&j, hour, 1));
-}
-
-static void test_job__a_backward_clock_step_does_not_hide_a_run(void **state)
-{
-	struct job_state j = { .due_ms = UINT64_MAX };
-	struct job_run r = run_at(49), late = run_at(1);
-
-	(void)state;
-	assert_true(pass(&j, 25, 0));
-	r.run = 20;
-	assert_false(job_begin(&j, &r));
-	assert_true(job_end(&j, &r, 3));
-	assert_int_equal(j.due_ms, 74 * (uint64_t)HOUR);
-	assert_false(job_end(&j, &r, 3));
-	assert_false(job_end(&j, &late, 0)); /* an older run is still ignored */
-	r = run_at(73);
-	r.run = 10;
-	assert_true(job_end(&j, &r, 0)); /* its start report was lost */
-	assert_int_equal(j.state, PEER_UP);
-	assert_false(job_tick(&j, 98 * (uint64_t)HOUR - 1));
-}
-
-static void test_job__a_state_file_line_round_trips(void **state)
-{
-	struct job_state j = { .due_ms = UINT64_MAX }, read;
-	struct buf line = BUF_INIT(1000);
-	struct span name;
-
-	(void)state;
-	assert_true(pass(&j, 500, 3));
-	job_write(&j, SPAN_LITERAL("backup"), 1000, &line);
-	assert_true(job_read(&read, &name, 400, buf_span(&line)));
-	assert_span(name, "backup");
-	assert_int_equal(read.due_ms, j.due_ms + 600);
-	assert_int_equal(read.began_ms, j.began_ms + 600);
-	assert_int_equal(read.state, PEER_DOWN);
-	assert_int_equal(read.ended, 500);
-	assert_false(pass(&read, 500, 3));
-	for (size_t size = 0; size + 10 <= line.size; size++)
-		assert_false(job_read(&read, &name, 0, span_of(line.data, size)));
-	buf_add_str(&line, "\t1");
-	assert_false(job_read(&read, &name, 0, buf_span(&line)));
-	buf_release(&line);
+	for (size_t i = 0; i < unit_cases(5000); i++) {
+		invent(&w, &seed);
+		check_world(&w, schedule, &seed);
+	}
+	schedule_free(schedule);
 }

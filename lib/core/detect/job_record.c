@@ -1,0 +1,164 @@
+/*
+ * The encoding has the members of struct job_record in order, in the format of codec/wire.
+ */
+#include "core/detect/job_record.h"
+
+#include "base/assert.h"
+#include "codec/wire.h"
+
+#include "base/banned.h"
+
+/* The limit of times and durations, so that sums cannot overflow. It is in the year 6429. */
+static const uint64_t time_max_ms = UINT64_C(1) << 47;
+
+size_t job_record_write(const struct job_record *r, uint8_t bytes[static JOB_RECORD_BYTES])
+{
+	struct wire_writer w = wire_writer(bytes, JOB_RECORD_BYTES);
+
+	assert(r->history.count <= JOB_RUNS_KEPT);
+	assert(r->output.len <= JOB_RECORD_OUTPUT_BYTES);
+	wire_put_u64(&w, r->declaration);
+	wire_put_u64(&w, r->declared_ms);
+	wire_put_u64(&w, r->forgotten_ms);
+	wire_put_u64(&w, r->success_ms);
+	wire_put_u64(&w, r->every_ms);
+	wire_put_u64(&w, r->grace_ms);
+	wire_put_u64(&w, r->every_start_ms);
+	wire_put_u64(&w, r->output_run);
+	wire_put_bytes(&w, r->output);
+	wire_put_u64(&w, r->history.dropped_ms);
+	wire_put_u8(&w, (uint8_t)r->history.count);
+	for (size_t i = 0; i < r->history.count; i++) {
+		const struct job_run *run = &r->history.runs[i];
+
+		wire_put_u64(&w, run->id);
+		wire_put_u64(&w, run->start_ms);
+		wire_put_u64(&w, run->phase_ms);
+		wire_put_u8(&w, (uint8_t)run->phase);
+		wire_put_u8(&w, run->status);
+		wire_put_bool(&w, run->is_anonymous);
+	}
+	assert(wire_end(&w) == 0);
+	return w.used;
+}
+
+static uint64_t read_time(struct wire *w)
+{
+	uint64_t time_ms = wire_u64(w);
+
+	if (time_ms > time_max_ms)
+		wire_fail(w);
+	return time_ms;
+}
+
+static void read_run(struct wire *w, struct job_history *h)
+{
+	struct job_run run = { .id = wire_u64(w) };
+	uint8_t phase;
+
+	run.start_ms = read_time(w);
+	run.phase_ms = read_time(w);
+	phase = wire_u8(w);
+	run.phase = (enum job_phase)phase;
+	run.status = wire_u8(w);
+	run.is_anonymous = wire_bool(w);
+	if (phase > JOB_ENDED || h->count == JOB_RUNS_KEPT || job_history_find(h, run.id) != NULL)
+		wire_fail(w);
+	else
+		h->runs[h->count++] = run;
+}
+
+bool job_record_read(struct job_record *out, struct span bytes)
+{
+	struct wire w = wire_reader(bytes);
+
+	out->declaration = wire_u64(&w);
+	out->declared_ms = read_time(&w);
+	out->forgotten_ms = read_time(&w);
+	out->success_ms = read_time(&w);
+	out->every_ms = read_time(&w);
+	out->grace_ms = read_time(&w);
+	out->every_start_ms = read_time(&w);
+	out->output_run = wire_u64(&w);
+	out->output = wire_bytes(&w, JOB_RECORD_OUTPUT_BYTES);
+	out->history.dropped_ms = read_time(&w);
+	out->history.count = 0;
+	for (size_t left = wire_u8(&w); left > 0 && wire_error(&w) == 0; left--)
+		read_run(&w, &out->history);
+	return wire_done(&w) == 0;
+}
+
+static void raise_to(uint64_t *value, uint64_t other)
+{
+	if (other > *value)
+		*value = other;
+}
+
+void job_record_merge(struct job_record *all, const struct job_record *one, bool is_live)
+{
+	if (is_live && one->declaration == all->declaration &&
+	    (all->declared_ms == 0 || one->declared_ms < all->declared_ms))
+		all->declared_ms = one->declared_ms;
+	if (one->every_ms != 0 && one->every_start_ms > all->every_start_ms) {
+		all->every_ms = one->every_ms;
+		all->grace_ms = one->grace_ms;
+		all->every_start_ms = one->every_start_ms;
+	}
+	raise_to(&all->forgotten_ms, one->forgotten_ms);
+	raise_to(&all->success_ms, one->success_ms);
+	raise_to(&all->history.dropped_ms, one->history.dropped_ms);
+	for (size_t i = 0; i < one->history.count; i++) {
+		struct job_run run = one->history.runs[i];
+
+		if (run.phase == JOB_ATTACHED && !is_live)
+			run.phase = JOB_DETACHED;
+		job_history_merge(&all->history, &run);
+	}
+}
+
+/*
+ * A monitor that has missed the end of a run keeps it as unfinished. Trimming the merged history
+ * removes such a run when the monitors that saw its end have trimmed it.
+ */
+void job_record_finish(struct job_record *all)
+{
+	struct job_history *h = &all->history;
+	size_t kept = 0;
+
+	for (size_t i = 0; i < h->count; i++)
+		if (h->runs[i].phase_ms > all->forgotten_ms)
+			h->runs[kept++] = h->runs[i];
+	h->count = kept;
+	job_history_trim(h);
+}
+
+uint64_t job_record_latest_ms(const struct job_record *r)
+{
+	uint64_t latest_ms = r->declared_ms;
+
+	raise_to(&latest_ms, r->forgotten_ms);
+	for (size_t i = 0; i < r->history.count; i++)
+		raise_to(&latest_ms, r->history.runs[i].phase_ms);
+	return latest_ms;
+}
+
+static void shift(uint64_t *time_ms, int64_t step_ms)
+{
+	int64_t shifted_ms = (int64_t)*time_ms + step_ms;
+
+	if (*time_ms != 0)
+		*time_ms = shifted_ms < 1 ? 1 : (uint64_t)shifted_ms;
+}
+
+void job_record_shift(struct job_record *r, int64_t step_ms)
+{
+	shift(&r->declared_ms, step_ms);
+	shift(&r->forgotten_ms, step_ms);
+	shift(&r->success_ms, step_ms);
+	shift(&r->every_start_ms, step_ms);
+	shift(&r->history.dropped_ms, step_ms);
+	for (size_t i = 0; i < r->history.count; i++) {
+		shift(&r->history.runs[i].start_ms, step_ms);
+		shift(&r->history.runs[i].phase_ms, step_ms);
+	}
+}

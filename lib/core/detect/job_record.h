@@ -1,0 +1,53 @@
+/*
+ * What one monitor stores, and shares with the others, about one job. Each monitor writes only its
+ * own record, and evaluates (core/detect/job.h) the merged records of all monitors.
+ *
+ * All times are Unix times in milliseconds, and 0 stands for none.
+ */
+#ifndef CORE_DETECT_JOB_RECORD_H
+#define CORE_DETECT_JOB_RECORD_H
+
+#include "base/span.h"
+#include "core/detect/job.h"
+
+enum {
+	JOB_RECORD_OUTPUT_BYTES = 1000,
+	JOB_RECORD_BYTES = 2048 /* enough for any encoded record */
+};
+
+/* A zeroed struct is an empty record. */
+struct job_record {
+	uint64_t declaration; /* identifies the declared schedule; 0 if the job is not declared */
+	uint64_t declared_ms; /* when that schedule was first seen */
+	uint64_t forgotten_ms; /* when an operator discarded the runs */
+	uint64_t success_ms; /* the end of the last successful run */
+	/* The interval of a job that is not declared, and the start of the run that gave it. */
+	uint64_t every_ms, grace_ms, every_start_ms;
+	uint64_t output_run; /* the ID of the run that wrote the output */
+	struct span output; /* borrowed */
+	struct job_history history;
+};
+
+/* Encode a record whose history has been trimmed, and return the size. */
+size_t job_record_write(const struct job_record *r, uint8_t bytes[static JOB_RECORD_BYTES]);
+
+/* Decode a record, whose output then points into bytes. Return false if they are malformed. */
+bool job_record_read(struct job_record *out, struct span bytes);
+
+/*
+ * Merge one monitor's record into all, except for its output. all starts empty, apart from the
+ * declaration of the monitor that will evaluate it. If the writer is not live, its connections
+ * count as broken, and its declaration is ignored because it may be obsolete.
+ */
+void job_record_merge(struct job_record *all, const struct job_record *one, bool is_live);
+
+/* Drop the forgotten and the old runs. Call this after the last job_record_merge. */
+void job_record_finish(struct job_record *all);
+
+/* Return the latest time in the record. */
+uint64_t job_record_latest_ms(const struct job_record *r);
+
+/* Add step_ms to every time in the record, because the clock has been set. */
+void job_record_shift(struct job_record *r, int64_t step_ms);
+
+#endif

@@ -1,0 +1,65 @@
+/*
+ * The key of a record is the job's name. Records never expire, because a job that has stopped
+ * running must stay down.
+ */
+#include "monitor/job/job_store.h"
+
+#include "base/assert.h"
+
+#include "base/banned.h"
+
+static_assert((int)JOB_RECORD_BYTES <= (int)SHARED_VALUE_BYTES, "a record fits in an entry");
+static_assert((int)SHARED_MONITORS_MAX * (int)JOB_RUNS_KEPT <= (int)JOB_RUNS_MAX,
+	      "a history has room for the runs of all monitors");
+
+void job_store_read_own(const struct shared_state *s, struct span name, struct job_record *out)
+{
+	struct shared_entry entries[SHARED_MONITORS_MAX];
+	size_t count = shared_state_get(s, SHARED_JOB, name, entries);
+
+	for (size_t i = 0; i < count; i++)
+		if (entries[i].is_own && job_record_read(out, entries[i].value))
+			return;
+	*out = (struct job_record){ .declaration = 0 };
+}
+
+uint64_t job_store_write_own(struct shared_state *s, struct span name, struct job_record *r)
+{
+	uint8_t bytes[JOB_RECORD_BYTES];
+
+	job_history_trim(&r->history);
+	return shared_state_put(s, SHARED_JOB, name, span_of(bytes, job_record_write(r, bytes)),
+				UINT64_MAX);
+}
+
+const char *job_store_read_all(const struct shared_state *s, struct span name, uint64_t now_ms,
+			       struct job_record *all)
+{
+	struct shared_entry entries[SHARED_MONITORS_MAX];
+	size_t count = shared_state_get(s, SHARED_JOB, name, entries);
+	const char *skipped = NULL;
+	struct job_record one;
+
+	for (size_t i = 0; i < count; i++) {
+		if (!job_record_read(&one, entries[i].value))
+			continue;
+		if (job_record_latest_ms(&one) > now_ms + JOB_STORE_SKEW_MS)
+			skipped = entries[i].monitor;
+		else
+			job_record_merge(all, &one, entries[i].is_live);
+	}
+	job_record_finish(all);
+	return skipped;
+}
+
+struct span job_store_output(const struct shared_state *s, struct span name, uint64_t run)
+{
+	struct shared_entry entries[SHARED_MONITORS_MAX];
+	size_t count = shared_state_get(s, SHARED_JOB, name, entries);
+	struct job_record one;
+
+	for (size_t i = 0; i < count; i++)
+		if (job_record_read(&one, entries[i].value) && one.output_run == run)
+			return one.output;
+	return span_of(NULL, 0);
+}

@@ -1,0 +1,239 @@
+#!/usr/bin/env bats
+# Jobs: declarations, killed and hung runs, restarts of the monitor, and several monitors.
+# shellcheck disable=SC2154,SC2030,SC2031 # set by run; each test has its own pids
+# shellcheck disable=SC2016 # expanded by eval or by the job
+
+bats_require_minimum_version 1.5.0
+load ../../lib/common
+load ../../lib/hbmon
+load ../../lib/hosts
+
+teardown()
+{
+	((${#pids[@]} == 0)) || kill -KILL "${pids[@]}" 2>/dev/null || :
+	[ ! -e children ] || xargs kill <children 2>/dev/null || :
+	stop_hosts
+	end_jobs
+}
+
+# declare_job LINE...: declare the job "backup" in hbmon.conf.
+declare_job()
+{
+	printf '%s\n' '[job backup]' "$@" >hbmon.conf
+}
+
+# backup COMMAND...: run it, and report to $to or else to the only monitor.
+backup()
+{
+	hbmon run -n backup --to "${to:-$monitor}" --spool . -- "$@"
+}
+
+# start_backup [PREFIX...]: start a run that succeeds when finish_backup is called.
+start_backup()
+{
+	[ -p finish ] || mkfifo finish
+	"$@" hbmon run -n backup --to "${to:-$monitor}" --insecure --spool . -- \
+		sh -c 'echo $$ >>children; read -r _ <finish' >run.log 2>&1 3>&- 4>&- &
+	runner=$!
+	pids+=("$runner")
+}
+
+finish_backup()
+{
+	echo >finish
+	wait "$runner"
+}
+
+# shows STATE CAUSE [MONITOR]
+shows()
+{
+	[ "$(hbmon status -l "${3:-$monitor}" backup | cut -f 2,3)" = "$1	$2" ]
+}
+
+# is_attached MONITOR [PREFIX...]: whether the run has read the challenge and the first receipt.
+is_attached()
+{
+	"${@:2}" ss -HOtnip state established dport = ":${1##*:}" |
+		grep "^0 .*pid=$runner," | grep -qE 'data_segs_in:([2-9]|[0-9]{2})'
+}
+
+# restart [OPTION...]: kill the monitor, and start another.
+restart()
+{
+	kill -KILL "$watcher"
+	wait "$watcher" || :
+	rm ready
+	watch "$@"
+}
+
+# failure_id FILE CAUSE: print the incarnation of the job's last failure with this cause.
+failure_id()
+{
+	awk -F '\t' -v cause="$2" '$2 == "backup" && $3 == "down" && $5 == cause { id = $12 }
+		END { print id; exit id == "" }' "$1"
+}
+
+@test "jobs: an invalid declaration names its line, and run says if a job has no schedule" {
+	declare_job 'grace = 1m'
+	run -64 hbmon watch --config hbmon.conf --check-config
+	assert_output_has 'hbmon.conf:1: [job backup]: schedule or every is required'
+	declare_job 'grace = 1m' 'schedule = 30 25 * * *'
+	run -64 hbmon watch --config hbmon.conf --check-config
+	assert_output_has 'hbmon.conf:3: [job backup]'
+	declare_job 'schedule = 30 2 * * *' 'time-zone = Mars/Olympus'
+	run -64 hbmon watch --config hbmon.conf --check-config
+	assert_output_has 'hbmon.conf:3: [job backup]'
+	watch
+	run_tool backup true
+	assert_status 0
+	assert_stderr_has 'the job is not monitored, because it has no schedule'
+	[ ! -s backup ]
+}
+
+@test "jobs: a job that has never run is missed, counted from its first declaration" {
+	compile_preload old_clock
+	declare_job 'every = 30m' 'grace = 1m'
+	mkdir state
+	OLD_CLOCK=hbmon.conf LD_PRELOAD=$PWD/old_clock.so watch --config hbmon.conf --state state
+	shows up pending
+	kill "$watcher"
+	wait "$watcher"
+	rm ready
+	watch --config hbmon.conf --state state # one hour later
+	wait_until 60 shows down missed
+	(($(failure_id events missed) / 1000 < $(date +%s) - 1700))
+	# The declaration wins over --every, and a manual run resolves the failure.
+	hbmon run -n backup --to "$monitor" --every 1s --max-late 0 --spool . -- true
+	wait_until 60 shows up heard
+	hbmon run -n later --to "$monitor" --every 1s --max-late 1s --spool . -- true
+	wait_until 60 has later down missed
+	shows up heard
+	: >hbmon.conf
+	kill -HUP "$watcher"
+	wait_until 60 eval '! hbmon status -l "$monitor" backup'
+}
+
+@test "jobs: a step of the monitor's clock neither causes nor hides a failure" {
+	compile_preload old_clock
+	declare_job 'every = 30m' 'grace = 1m'
+	touch behind
+	OLD_CLOCK=behind LD_PRELOAD=$PWD/old_clock.so watch --config hbmon.conf
+	backup true
+	rm behind
+	hbmon run -n later --to "$monitor" --every 1s --max-late 2s --spool . -- true
+	wait_until 60 has later down missed
+	shows up heard
+	backup true
+	touch behind
+	run -3 backup sh -c 'exit 3'
+	wait_until 60 shows down exit:3
+}
+
+@test "jobs: overlapping runs are no failure, and a killed run is noticed immediately" {
+	declare_job 'every = 1h'
+	watch --config hbmon.conf --detect 10m
+	start_backup
+	wait_until 60 is_attached "$monitor"
+	backup true
+	wait_until 60 has backup up heard
+	run ! grep -w down events
+	kill -KILL "$runner"
+	wait_until 60 shows down gone
+	hbmon forget -l "$monitor" backup
+	wait_until 60 shows up pending
+}
+
+@test "jobs: a run is hung until it ends, even if another run succeeds" {
+	declare_job 'every = 1h' 'max-run-time = 100ms'
+	watch --config hbmon.conf
+	start_backup
+	wait_until 60 shows down hung
+	backup true
+	shows down hung
+	finish_backup
+	wait_until 60 shows up heard
+}
+
+@test "jobs: a run survives a restart of the monitor, unless it is killed meanwhile" {
+	declare_job 'every = 1h'
+	mkdir state
+	watch --config hbmon.conf --state state
+	start_backup
+	wait_until 60 is_attached "$monitor"
+	restart --config hbmon.conf --state state --detect 10m
+	wait_until 60 is_attached "$monitor"
+	run ! grep -w down events
+	kill -STOP "$watcher"
+	kill -KILL "$runner"
+	restart --config hbmon.conf --state state --detect 1s
+	wait_until 60 shows down gone
+}
+
+@test "jobs: a run whose host vanishes is gone, until the host comes back" {
+	start_hosts mon host
+	declare_job 'every = 1h'
+	exec_on mon hbmon watch -l 0.0.0.0:7788 --insecure --config hbmon.conf --detect 1s \
+		--control control >events 2>log 3>&- 4>&- &
+	pids+=("$!")
+	to=10.0.0.1:7788
+	start_backup exec_on host
+	wait_until 60 is_attached "$to" on host
+	cut_off host
+	wait_until 60 has backup down gone
+	heal host
+	wait_until 60 is_back backup
+	finish_backup
+	wait_until 60 has backup up heard
+}
+
+# start_monitors: start three monitors, with the arrays "address" and "process", and files events.N.
+start_monitors()
+{
+	address=("$monitor" "127.0.0.1:$(free_port)" "127.0.0.1:$(free_port)")
+	all=${address[0]},${address[1]},${address[2]}
+	for i in 0 1 2; do
+		hbmon watch -n "mon$i" -l "${address[i]}" --observers "$all" --config hbmon.conf \
+			>"events.$i" 2>"log.$i" 3>&- 4>&- &
+		process[i]=$!
+		pids+=("$!")
+	done
+	for i in 0 1 2; do
+		wait_until 60 grep -qw backup "events.$i"
+	done
+}
+
+@test "jobs: a report to one monitor counts on all, and a dead monitor does not hold up a run" {
+	declare_job 'every = 1h'
+	start_monitors
+	to=${address[1]} run -3 backup sh -c 'echo disk full; exit 3'
+	for i in 0 1 2; do
+		wait_until 60 failure_id "events.$i" exit:3
+		[ "$(failure_id "events.$i" exit:3)" = "$(failure_id events.0 exit:3)" ]
+		grep -q 'disk full' "events.$i"
+	done
+	kill -STOP "${process[0]}"
+	to=$all run_tool backup true
+	assert_status 0
+	assert_stderr_has "${address[0]}: no response"
+	[ ! -s backup ]
+	kill -CONT "${process[0]}"
+	wait_until 60 shows up heard "${address[0]}"
+	to=$all start_backup
+	wait_until 60 is_attached "${address[2]}"
+	kill -KILL "$runner"
+	wait_until 60 shows down gone "${address[0]}"
+}
+
+@test "jobs: without a quorum, a missed job is only suspect" {
+	local second third
+
+	second=127.0.0.1:$(free_port) third=127.0.0.1:$(free_port)
+	declare_job 'every = 1s' 'grace = 1ms'
+	set -- --observers "$monitor,$second,$third" --config hbmon.conf --detect 300ms
+	watch -n mon0 "$@"
+	wait_until 60 shows suspect missed
+	hbmon watch -n mon1 -l "$second" "$@" >events.1 2>log.1 3>&- 4>&- &
+	pids+=("$!")
+	wait_until 60 shows down missed
+	wait_until 60 eval '[ "$(failure_id events.1 missed)" = "$(failure_id events missed)" ]'
+}
