@@ -179,7 +179,7 @@ static void write_states(void *arg, struct out *out)
 {
 	const struct gossip_context *g = arg;
 
-	status_table_write(&(struct status_table){ .subjects = g->subjects }, out);
+	status_table_write(&(struct status_source){ .subjects = g->subjects }, out);
 }
 
 static bool change(void *arg, struct span request, struct out *out)

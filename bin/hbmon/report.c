@@ -1,5 +1,5 @@
 /*
- * hbmon report: computes the availability of senders and jobs from a monitor's stored events.
+ * hbmon report: computes the availability of subjects from a monitor's stored events.
  */
 #include <errno.h>
 #include <fnmatch.h>
@@ -10,6 +10,8 @@
 #include "core/detect/availability.h"
 #include "monitor/event/subject_table.h"
 #include "monitor/journal/event_log.h"
+#include "monitor/journal/uptime.h"
+#include "monitor/status/health.h"
 #include "os/clock.h"
 #include "os/log.h"
 #include "verbs.h"
@@ -44,26 +46,37 @@ static const struct opt options[] = {
 };
 /* clang-format on */
 
+/* The totals of one line of the report. */
+struct report_totals {
+	enum health health;
+	struct availability all;
+	struct availability acknowledged; /* down only while the failure is acknowledged */
+};
+
+/* The subjects of one type that match an --aggregate pattern. */
 struct report_group {
-	const char *pattern;
-	size_t up, down; /* number of members in each state */
-	struct availability total;
+	size_t members;
+	size_t up, down, acknowledged; /* number of members in each state */
+	struct report_totals totals;
 };
 
 struct report_entry {
 	char *name;
-	struct availability total;
+	enum subject_type type;
+	struct report_totals totals;
 };
 
 struct report {
 	const struct report_config *config;
 	struct opt_operands names;
-	uint64_t from_ms, to_ms, last_number;
+	struct report_totals empty; /* the initial totals, which hold the period */
+	uint64_t last_number;
+	uint64_t running_ms; /* the last time at which the monitor is known to have run */
 	struct event_columns columns;
 	struct map keys; /* subject key -> index in entries */
 	struct report_entry *entries;
 	size_t cap;
-	struct report_group groups[OPT_TEXTS_MAX];
+	struct report_group groups[OPT_TEXTS_MAX][SUBJECT_TYPES];
 };
 
 static bool matches(const char *pattern, const char *name)
@@ -81,60 +94,100 @@ static struct report_entry *find_or_add_entry(struct report *r, const struct eve
 	if (index != NULL)
 		return &r->entries[*index];
 	r->entries = mem_room(r->entries, count, &r->cap, sizeof(r->entries[0]));
-	r->entries[count] =
-		(struct report_entry){ .name = mem_copy(e->name, strlen(e->name)),
-				       .total = { .from_ms = r->from_ms, .to_ms = r->to_ms } };
+	r->entries[count] = (struct report_entry){ .name = mem_copy(e->name, strlen(e->name)),
+						   .type = e->type,
+						   .totals = r->empty };
 	(void)map_add(&r->keys, name, count); /* the key is new */
+	for (size_t i = 0; i < r->config->groups.count; i++)
+		if (matches(r->config->groups.items[i], e->name) &&
+		    r->groups[i][e->type].members++ == 0)
+			r->groups[i][e->type].totals = r->empty;
 	return &r->entries[count];
 }
 
-static enum availability_state state_of(const struct event *e)
+static void set_health(struct report_totals *t, enum health health, uint64_t now_ms)
 {
-	enum peer_state state = e->state;
-
-	if (e->maintenance_until_ms > e->time_ms)
-		return AVAILABILITY_NONE;
-	return state == PEER_DOWN                          ? AVAILABILITY_DOWN
-	       : state == PEER_UP || state == PEER_SUSPECT ? AVAILABILITY_UP
-							   : AVAILABILITY_NONE;
+	t->health = health;
+	availability_set(&t->all, health_availability(health), now_ms);
+	availability_set(&t->acknowledged,
+			 health == HEALTH_ACKNOWLEDGED ? AVAILABILITY_DOWN : AVAILABILITY_NONE,
+			 now_ms);
 }
 
-static void change_group(struct report_group *g, enum availability_state before,
-			 enum availability_state after, uint64_t now_ms)
+/* Return the counter of a group's members with this health, or NULL if they are not counted. */
+static size_t *counter_of(struct report_group *g, enum health health)
 {
-	g->up += after == AVAILABILITY_UP;
-	g->up -= before == AVAILABILITY_UP;
-	g->down += after == AVAILABILITY_DOWN;
-	g->down -= before == AVAILABILITY_DOWN;
-	availability_set(&g->total,
-			 g->up > 0     ? AVAILABILITY_UP
-			 : g->down > 0 ? AVAILABILITY_DOWN
-				       : AVAILABILITY_NONE,
-			 now_ms);
+	if (health_availability(health) == AVAILABILITY_NONE)
+		return NULL;
+	if (health_availability(health) == AVAILABILITY_UP)
+		return &g->up;
+	return health == HEALTH_ACKNOWLEDGED ? &g->acknowledged : &g->down;
+}
+
+static void change_group(struct report_group *g, enum health before, enum health after,
+			 uint64_t now_ms)
+{
+	size_t *from = counter_of(g, before), *to = counter_of(g, after);
+
+	if (from != NULL)
+		(*from)--;
+	if (to != NULL)
+		(*to)++;
+	set_health(&g->totals,
+		   g->up > 0             ? HEALTH_UP
+		   : g->down > 0         ? HEALTH_DOWN
+		   : g->acknowledged > 0 ? HEALTH_ACKNOWLEDGED
+					 : HEALTH_UNKNOWN,
+		   now_ms);
 }
 
 /* Account for a state change. Events that a checkpoint repeats are skipped by their number. */
 static void add_event(struct report *r, const struct event *e)
 {
 	struct report_entry *m;
-	enum availability_state before, after = state_of(e);
+	enum health before, after = health_of(e, false);
 
 	if (e->kind != EVENT_STATE_CHANGE || e->number <= r->last_number)
 		return;
 	r->last_number = e->number;
+	r->running_ms = e->time_ms;
 	m = find_or_add_entry(r, e);
-	before = m->total.state;
-	availability_set(&m->total, after, e->time_ms);
+	before = m->totals.health;
+	set_health(&m->totals, after, e->time_ms);
 	for (size_t i = 0; i < r->config->groups.count; i++)
-		if (matches(r->groups[i].pattern, e->name))
-			change_group(&r->groups[i], before, after, e->time_ms);
+		if (matches(r->config->groups.items[i], e->name))
+			change_group(&r->groups[i][e->type], before, after, e->time_ms);
+}
+
+static void exclude(struct report_totals *t, struct uptime_gap gap)
+{
+	enum health health = t->health;
+
+	set_health(t, HEALTH_UNKNOWN, gap.from_ms);
+	set_health(t, health, gap.to_ms);
+}
+
+/* Exclude a period during which the monitor was not running. */
+static void add_gap(struct report *r, struct uptime_gap gap)
+{
+	r->running_ms = gap.to_ms;
+	if (gap.from_ms == gap.to_ms)
+		return;
+	for (size_t i = 0; i < r->keys.count; i++)
+		exclude(&r->entries[i].totals, gap);
+	for (size_t i = 0; i < r->config->groups.count; i++)
+		for (size_t type = 0; type < SUBJECT_TYPES; type++)
+			exclude(&r->groups[i][type].totals, gap);
 }
 
 static void read_line(void *arg, struct span line)
 {
 	struct report *r = arg;
 	struct event *e = NULL;
+	struct uptime_gap gap;
 
+	if (uptime_parse(line, &gap))
+		add_gap(r, gap);
 	if (span_starts(line, SPAN_LITERAL("F")))
 		/* If the columns are invalid, the events that follow are skipped. */
 		(void)event_load_columns(span_from(line, 1), &r->columns);
@@ -146,21 +199,42 @@ static void read_line(void *arg, struct span line)
 	event_release(e);
 }
 
-static void write_total(const struct report *r, const char *name, struct availability *a,
-			struct out *out)
+static void write_line(const struct report *r, const char *name, enum subject_type type,
+		       struct report_totals *t, struct out *out)
 {
+	const struct availability *a = &t->all;
 	struct row row;
 
-	availability_end(a);
+	availability_end(&t->all);
+	availability_end(&t->acknowledged);
 	row_open(&row, out, r->config->is_json ? ROW_JSON : ROW_TABLE);
 	row_text(&row, "name", span_str(name));
-	row_decimal(&row, "available_percent", availability_percent(a));
+	if (a->up_ms + a->down_ms == 0)
+		row_nothing(&row, "available_percent");
+	else
+		row_decimal(&row, "available_percent", availability_percent(a));
 	row_number(&row, "failures", a->failures);
 	row_number(&row, "mtbf_s", availability_mtbf_ms(a) / 1000);
 	row_number(&row, "mttr_s", availability_mttr_ms(a) / 1000);
 	row_number(&row, "longest_s", a->longest_ms / 1000);
 	row_number(&row, "down_s", a->down_ms / 1000);
+	row_number(&row, "acknowledged_s", t->acknowledged.down_ms / 1000);
+	row_text(&row, "type", span_str(subject_type_names[type]));
 	row_close(&row);
+}
+
+/* Write a line for each type of subject that matches an --aggregate pattern. Return the count. */
+static size_t write_group(struct report *r, size_t index, struct out *out)
+{
+	size_t count = 0;
+
+	for (int type = 0; type < SUBJECT_TYPES; type++)
+		if (r->groups[index][type].members > 0) {
+			write_line(r, r->config->groups.items[index], (enum subject_type)type,
+				   &r->groups[index][type].totals, out);
+			count++;
+		}
+	return count;
 }
 
 static bool is_wanted(const struct report *r, const char *name)
@@ -172,20 +246,26 @@ static bool is_wanted(const struct report *r, const char *name)
 	return is_wanted;
 }
 
-static enum exit_code write_report(struct report *r, struct out *out)
+static enum exit_code write_report(struct report *r, uint64_t now_ms, struct out *out)
 {
-	size_t count = 0;
+	const char *missing = r->names.count == 0 ? NULL : r->names.items[0];
 
-	for (size_t i = 0; i < r->keys.count; i++)
-		if (is_wanted(r, r->entries[i].name)) {
-			write_total(r, r->entries[i].name, &r->entries[i].total, out);
-			count++;
+	if (uptime_is_overdue(r->running_ms, now_ms))
+		add_gap(r, (struct uptime_gap){ .from_ms = r->running_ms, .to_ms = now_ms });
+	for (size_t i = 0; i < r->keys.count; i++) {
+		struct report_entry *m = &r->entries[i];
+
+		if (is_wanted(r, m->name)) {
+			write_line(r, m->name, m->type, &m->totals, out);
+			missing = NULL;
 		}
+	}
 	for (size_t i = 0; i < r->config->groups.count; i++)
-		write_total(r, r->groups[i].pattern, &r->groups[i].total, out);
-	if (count > 0 || r->names.count == 0)
+		if (write_group(r, i, out) == 0)
+			missing = r->config->groups.items[i];
+	if (missing == NULL)
 		return EXIT_YES;
-	log_error("%s: no events for that name", r->names.items[0]);
+	log_error("%s: no events for that name", missing);
 	return EXIT_NO_INPUT;
 }
 
@@ -193,10 +273,13 @@ static enum exit_code run(const void *given, struct opt_operands names, struct o
 {
 	const struct report_config *c = given;
 	uint64_t now_ms = clock_wall_ms();
-	struct report r = { .config = c,
-			    .names = names,
-			    .from_ms = now_ms - c->since_ms,
-			    .to_ms = now_ms - c->until_ms };
+	const struct availability period = { .from_ms = now_ms - c->since_ms,
+					     .to_ms = now_ms - c->until_ms };
+	struct report r = {
+		.config = c,
+		.names = names,
+		.empty = { .health = HEALTH_UNKNOWN, .all = period, .acknowledged = period }
+	};
 	enum exit_code code;
 	struct err err;
 	int error;
@@ -211,14 +294,10 @@ static enum exit_code run(const void *given, struct opt_operands names, struct o
 		return EXIT_USAGE;
 	}
 	map_init(&r.keys, 0); /* no seed: the names are trusted */
-	for (size_t i = 0; i < c->groups.count; i++)
-		r.groups[i] = (struct report_group){ .pattern = c->groups.items[i],
-						     .total = { .from_ms = r.from_ms,
-								.to_ms = r.to_ms } };
 	error = event_log_read(c->state, read_line, &r, &err);
 	if (error < 0)
 		log_error("%s", err.text);
-	code = error < 0 ? exit_from_errno(error) : write_report(&r, out);
+	code = error < 0 ? exit_from_errno(error) : write_report(&r, now_ms, out);
 	for (size_t i = 0; i < r.keys.count; i++)
 		mem_free(r.entries[i].name);
 	mem_free(r.entries);
@@ -228,7 +307,7 @@ static enum exit_code run(const void *given, struct opt_operands names, struct o
 
 const struct opt_verb report_verb = {
 	.name = "report",
-	.summary = "Report the availability and failures of senders and jobs.",
+	.summary = "Report the availability and failures of senders, jobs and probes.",
 	.operands = "[NAME...]",
 	.operands_max = SIZE_MAX,
 	.options = options,

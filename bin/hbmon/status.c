@@ -1,7 +1,8 @@
 /*
- * hbmon status: prints the state of the senders and jobs of a monitor on this host.
+ * hbmon status: prints the state of the subjects of a monitor on this host.
  */
 #include <stddef.h>
+#include <unistd.h>
 
 #include "base/buf.h"
 #include "base/limit.h"
@@ -9,6 +10,7 @@
 #include "cli/nagios.h"
 #include "cli/row.h"
 #include "monitor/control.h"
+#include "monitor/status/health.h"
 #include "monitor/status_line.h"
 #include "os/log.h"
 #include "verbs.h"
@@ -17,7 +19,8 @@
 
 enum {
 	NAMES_MAX = 64,
-	NAMES_BYTES = 200 /* space for the names of failed senders in the Nagios summary */
+	SUMMARY_ALWAYS = 4,
+	NAMES_BYTES = 200 /* space for the names of unhealthy subjects in the Nagios summary */
 };
 
 struct status_config {
@@ -38,23 +41,37 @@ static const struct opt options[] = {
 };
 /* clang-format on */
 
-/* Totals for the selected senders. */
+/* The fields that are shown on a terminal, where all of them would not fit. */
+static const enum status_field terminal_fields[] = {
+	STATUS_NAME,   STATUS_TYPE,  STATUS_GROUP, STATUS_ZONE,      STATUS_STATE,
+	STATUS_HEALTH, STATUS_CAUSE, STATUS_BLAME, STATUS_CONDITION, STATUS_SINCE,
+};
+
+/* The order of the counts in the Nagios summary. The first SUMMARY_ALWAYS are shown even if 0. */
+static const enum health summary_order[HEALTH_COUNT] = {
+	HEALTH_UP,           HEALTH_SUSPECT,     HEALTH_DOWN,    HEALTH_LEFT,    HEALTH_DEGRADED,
+	HEALTH_ACKNOWLEDGED, HEALTH_MAINTENANCE, HEALTH_PENDING, HEALTH_UNKNOWN,
+};
+
+/* Totals for the selected subjects. */
 struct summary {
-	size_t up, suspect, down, left;
-	struct buf names; /* names of the senders that are suspect or down */
+	size_t total, counts[HEALTH_COUNT];
+	enum nagios level;
+	struct buf names; /* names of the subjects whose level is not OK */
 	bool has_more; /* some names did not fit */
 };
 
 static void count(struct summary *s, const struct status_line *line)
 {
-	bool is_suspect = span_equal(line->field[STATUS_STATE], SPAN_LITERAL("suspect"));
-	bool is_down = span_equal(line->field[STATUS_STATE], SPAN_LITERAL("down"));
+	enum health health = health_parse(line->field[STATUS_HEALTH]);
+	bool is_warning = span_equal(line->field[STATUS_SEVERITY],
+				     span_str(severity_names[SEVERITY_WARNING]));
+	enum nagios level = health_level(health, is_warning ? SEVERITY_WARNING : SEVERITY_CRITICAL);
 
-	s->up += span_equal(line->field[STATUS_STATE], SPAN_LITERAL("up"));
-	s->left += span_equal(line->field[STATUS_STATE], SPAN_LITERAL("left"));
-	s->suspect += is_suspect;
-	s->down += is_down;
-	if (!is_suspect && !is_down)
+	s->total++;
+	s->counts[health]++;
+	s->level = health_worse_level(s->level, level);
+	if (level == NAGIOS_OK)
 		return;
 	s->has_more = s->has_more || line->field[STATUS_NAME].len + 2 > buf_left(&s->names);
 	if (s->has_more)
@@ -63,19 +80,36 @@ static void count(struct summary *s, const struct status_line *line)
 	buf_add(&s->names, line->field[STATUS_NAME]);
 }
 
-/* Print one line. The monitor sends its fields unescaped. */
-static void print(const struct status_config *c, const struct status_line *line, struct out *out)
+static void print_field(struct row *row, const struct status_line *line, enum status_field field)
 {
-	struct row row;
+	const char *name = status_field_names[field];
+	struct span text = line->field[field];
 	uint64_t number;
 
+	if (text.len == 0)
+		row_nothing(row, name);
+	else if (field == STATUS_ACKNOWLEDGED)
+		row_boolean(row, name, span_equal(text, SPAN_LITERAL("true")));
+	else if ((field == STATUS_SILENT_MS || field == STATUS_NUMBER) &&
+		 num_parse(text, 0, UINT64_MAX, &number) == 0)
+		row_number(row, name, number);
+	else
+		row_text(row, name, text);
+}
+
+/* Print one line. The monitor sends its fields unescaped. */
+static void print(const struct status_config *c, const struct status_line *line, bool is_terminal,
+		  struct out *out)
+{
+	struct row row;
+
 	row_open(&row, out, c->is_json ? ROW_JSON : ROW_TABLE);
-	for (size_t i = 0; i < STATUS_FIELDS; i++)
-		if ((i == STATUS_SILENT_MS || i == STATUS_NUMBER) &&
-		    num_parse(line->field[i], 0, UINT64_MAX, &number) == 0)
-			row_number(&row, status_field_names[i], number);
-		else
-			row_text(&row, status_field_names[i], line->field[i]);
+	if (is_terminal && !c->is_json)
+		for (size_t i = 0; i < sizeof(terminal_fields) / sizeof(terminal_fields[0]); i++)
+			print_field(&row, line, terminal_fields[i]);
+	else
+		for (int i = 0; i < STATUS_FIELDS; i++)
+			print_field(&row, line, (enum status_field)i);
 	row_close(&row);
 }
 
@@ -93,7 +127,7 @@ static bool is_wanted(struct opt_operands names, struct span name, bool *is_foun
 static bool process_lines(const struct status_config *c, struct span text,
 			  struct opt_operands names, struct summary *s, struct out *out)
 {
-	bool is_found[NAMES_MAX] = { false }, is_all = true;
+	bool is_found[NAMES_MAX] = { false }, is_all = true, is_terminal = isatty(out->fd) == 1;
 	struct status_line line;
 
 	while (status_line_read(&text, &line)) {
@@ -101,11 +135,11 @@ static bool process_lines(const struct status_config *c, struct span text,
 			continue;
 		count(s, &line);
 		if (!c->is_plugin)
-			print(c, &line, out);
+			print(c, &line, is_terminal, out);
 	}
 	for (size_t i = 0; i < names.count; i++)
 		if (!is_found[i]) {
-			log_error("%s: no such sender or job", names.items[i]);
+			log_error("%s: no such sender, job or probe", names.items[i]);
 			is_all = false;
 		}
 	return is_all;
@@ -113,18 +147,21 @@ static bool process_lines(const struct status_config *c, struct span text,
 
 static enum exit_code print_summary(const struct summary *s, bool is_all, struct out *out)
 {
-	bool is_empty = s->up + s->suspect + s->down + s->left == 0;
-	enum nagios state = s->down > 0           ? NAGIOS_CRITICAL
-			    : !is_all || is_empty ? NAGIOS_UNKNOWN
-			    : s->suspect > 0      ? NAGIOS_WARNING
-						  : NAGIOS_OK;
+	enum nagios state =
+		is_all && s->total > 0 ? s->level : health_worse_level(s->level, NAGIOS_UNKNOWN);
 	struct buf line = BUF_INIT(LIMIT_LOG_LINE_BYTES);
 
-	buf_addf(&line, "HBMON %s - %zu up, %zu suspect, %zu down, %zu left", nagios_name(state),
-		 s->up, s->suspect, s->down, s->left);
+	buf_addf(&line, "HBMON %s", nagios_name(state));
+	for (size_t i = 0; i < HEALTH_COUNT; i++)
+		if (i < SUMMARY_ALWAYS || s->counts[summary_order[i]] > 0)
+			buf_addf(&line, "%s %zu %s", i == 0 ? " -" : ",",
+				 s->counts[summary_order[i]], health_names[summary_order[i]]);
 	buf_add(&line, buf_span(&s->names));
-	buf_addf(&line, "%s | up=%zu suspect=%zu down=%zu left=%zu\n", s->has_more ? " ..." : "",
-		 s->up, s->suspect, s->down, s->left);
+	buf_add_str(&line, s->has_more ? " ... |" : " |");
+	for (size_t i = 0; i < HEALTH_COUNT; i++)
+		buf_addf(&line, " %s=%zu", health_names[summary_order[i]],
+			 s->counts[summary_order[i]]);
+	buf_add_char(&line, '\n');
 	out_add(out, buf_span(&line));
 	buf_release(&line);
 	return (enum exit_code)state;
@@ -160,7 +197,7 @@ static enum exit_code run(const void *given, struct opt_operands names, struct o
 
 const struct opt_verb status_verb = {
 	.name = "status",
-	.summary = "Show the state of the senders and jobs of a local monitor.",
+	.summary = "Show the state of the senders, jobs and probes of a local monitor.",
 	.operands = "[NAME...]",
 	.operands_max = NAMES_MAX,
 	.options = options,

@@ -1,5 +1,5 @@
 /*
- * hbmon top: shows the state of all senders, refreshed every second.
+ * hbmon top: shows the state of all subjects, refreshed every second.
  *
  * It draws on the terminal's alternate screen, so the previous contents return on exit.
  */
@@ -17,6 +17,7 @@
 #include "base/num.h"
 #include "base/printable.h"
 #include "monitor/control.h"
+#include "monitor/status/health.h"
 #include "monitor/status_line.h"
 #include "net/loop.h"
 #include "os/clock.h"
@@ -29,8 +30,7 @@
 enum {
 	REFRESH_MS = 1000,
 	CELL_BYTES = 256,
-	SCREEN_BYTES = 1 << 18,
-	STATES = 5
+	SCREEN_BYTES = 1 << 18
 };
 
 struct top_config {
@@ -46,14 +46,32 @@ static const struct opt options[] = {
 };
 /* clang-format on */
 
-/* The states in display order. */
+static const char *const colours[HEALTH_COUNT] = {
+	[HEALTH_DOWN] = "\x1b[31;1m",       [HEALTH_UNKNOWN] = "\x1b[1m",
+	[HEALTH_ACKNOWLEDGED] = "\x1b[31m", [HEALTH_SUSPECT] = "\x1b[33m",
+	[HEALTH_DEGRADED] = "\x1b[35m",     [HEALTH_MAINTENANCE] = "\x1b[34m",
+	[HEALTH_UP] = "\x1b[32m",           [HEALTH_PENDING] = "\x1b[2m",
+	[HEALTH_LEFT] = "\x1b[2m",
+};
+
+/* The columns. If the terminal is too narrow, the last ones are cut off. */
 static const struct {
-	const char *name, *colour;
-} states[STATES] = { { "down", "\x1b[31;1m" },
-		     { "suspect", "\x1b[33m" },
-		     { "up", "\x1b[32m" },
-		     { "left", "\x1b[2m" },
-		     { "", "" } };
+	const char *heading;
+	enum status_field field;
+} columns[] = {
+	{ "HEALTH", STATUS_HEALTH }, { "NAME", STATUS_NAME },           { "TYPE", STATUS_TYPE },
+	{ "GROUP", STATUS_GROUP },   { "FOR", STATUS_SINCE },           { "CAUSE", STATUS_CAUSE },
+	{ "BLAME", STATUS_BLAME },   { "CONDITION", STATUS_CONDITION },
+};
+
+enum {
+	COLUMNS = sizeof(columns) / sizeof(columns[0])
+};
+
+struct top_row {
+	struct status_line line;
+	enum health health;
+};
 
 struct top {
 	const struct top_config *config;
@@ -65,80 +83,94 @@ struct top {
 	enum exit_code code;
 };
 
-static size_t rank(const struct status_line *line)
-{
-	size_t i = 0;
-
-	while (i < STATES - 1 && !span_equal(line->field[STATUS_STATE], span_str(states[i].name)))
-		i++;
-	return i;
-}
-
 static int compare(const void *a, const void *b)
 {
-	const struct status_line *left = a, *right = b;
-	size_t x = rank(left), y = rank(right);
+	const struct top_row *left = a, *right = b;
 
-	return x != y ? (x < y ? -1 : 1)
-		      : span_compare(left->field[STATUS_NAME], right->field[STATUS_NAME]);
+	return left->health != right->health ? (int)left->health - (int)right->health
+					     : span_compare(left->line.field[STATUS_NAME],
+							    right->line.field[STATUS_NAME]);
 }
 
-/* The text comes from the monitor, which may run as a less privileged user. */
-static void add_cell(struct buf *out, struct span text, int width)
+/*
+ * Format one cell of a row, or of the header if row is NULL, and return its length. The text comes
+ * from the monitor, which may run as a less privileged user.
+ */
+static int format_cell(const struct top_row *row, size_t column, char cell[static CELL_BYTES])
+{
+	struct span text = row == NULL ? span_str(columns[column].heading)
+				       : row->line.field[columns[column].field];
+	char time[NUM_TEXT_BYTES];
+
+	if (text.len == 0) {
+		text = span_str("-");
+	} else if (row != NULL && columns[column].field == STATUS_SINCE) {
+		uint64_t since_ms = status_time_ms(text), now_ms = clock_wall_ms();
+
+		text = span_str(num_format_time(now_ms > since_ms ? now_ms - since_ms : 0, time));
+	}
+	return (int)printable_copy(cell, CELL_BYTES, &text, false);
+}
+
+static void widen_columns(int widths[static COLUMNS], const struct top_row *row)
 {
 	char cell[CELL_BYTES];
-	int size = (int)printable_copy(cell, sizeof(cell), &text, false);
 
-	buf_addf(out, "%-*.*s ", width, size < width ? size : width, cell);
+	for (size_t i = 0; i < COLUMNS; i++) {
+		int width = format_cell(row, i, cell) + 2;
+
+		widths[i] = width > widths[i] ? width : widths[i];
+	}
 }
 
-static void add_line(struct buf *out, const struct status_line *line, int columns)
+/* Add a row, or the header if row is NULL, cut off after `room` columns of the terminal. */
+static void add_row(struct buf *out, const struct top_row *row, const int widths[static COLUMNS],
+		    int room)
 {
-	const char *colour = states[rank(line)].colour;
-	uint64_t since_ms = status_time_ms(line->field[STATUS_SINCE]), now_ms = clock_wall_ms();
-	char time[NUM_TEXT_BYTES];
-	uint64_t for_ms = now_ms > since_ms ? (now_ms - since_ms) / 1000 * 1000 : 0;
+	char cell[CELL_BYTES];
 
-	buf_add_str(out, colour);
-	add_cell(out, line->field[STATUS_STATE], 8);
-	buf_add_str(out, "\x1b[0m");
-	add_cell(out, span_str(num_duration_text(for_ms, time)), 9);
-	add_cell(out, line->field[STATUS_CAUSE], 12);
-	add_cell(out, line->field[STATUS_CONDITION], 12);
-	add_cell(out, line->field[STATUS_NAME], columns > 80 ? columns - 46 : 34);
-	buf_add_str(out, "\x1b[K\n");
+	buf_add_str(out, row == NULL ? "\x1b[7m" : colours[row->health]);
+	for (size_t i = 0; i < COLUMNS && room > 0; i++) {
+		int width = widths[i] < room ? widths[i] : room, size = format_cell(row, i, cell);
+
+		buf_addf(out, "%-*.*s", width, size < width ? size : width, cell);
+		if (row != NULL && i == 0)
+			buf_add_str(out, "\x1b[0m");
+		room -= width;
+	}
+	buf_add_str(out, "\x1b[K\x1b[0m\n");
 }
 
-static void draw(const struct top *t, struct status_line *lines, size_t count, struct buf *out)
+static void draw(const struct top *t, struct top_row *rows, size_t count, struct buf *out)
 {
 	struct winsize size = { .ws_row = 0 };
-	size_t counts[STATES] = { 0 }, rows;
+	size_t counts[HEALTH_COUNT] = { 0 }, shown;
+	int widths[COLUMNS] = { 0 }, room;
 	char time[CLOCK_TEXT_BYTES];
 
 	(void)ioctl(t->terminal, TIOCGWINSZ, &size); /* on failure, the size stays 0 */
-	rows = size.ws_row == 0 ? 21 : size.ws_row > 4 ? size.ws_row - 3U : 1;
+	shown = size.ws_row == 0 ? 21 : size.ws_row > 4 ? size.ws_row - 3U : 1;
+	shown = shown < count ? shown : count;
+	room = (size.ws_col == 0 ? 80 : size.ws_col) - 1;
 	if (count > 0)
-		qsort(lines, count, sizeof(lines[0]), compare);
+		qsort(rows, count, sizeof(rows[0]), compare);
 	for (size_t i = 0; i < count; i++)
-		counts[rank(&lines[i])]++;
+		counts[rows[i].health]++;
 	buf_add_str(out, "\x1b[H");
-	for (size_t i = 0; i < STATES - 1; i++)
-		buf_addf(out, "%s%zu %s\x1b[0m  ", counts[i] > 0 ? states[i].colour : "", counts[i],
-			 states[i].name);
-	buf_addf(out, " %s  %.8s UTC\x1b[K\n", control_target_name(&t->config->monitor),
+	for (size_t i = 0; i < HEALTH_COUNT; i++)
+		if (counts[i] > 0)
+			buf_addf(out, "%s%zu %s\x1b[0m  ", colours[i], counts[i], health_names[i]);
+	buf_addf(out, "%s  %.8s UTC\x1b[K\n", control_target_name(&t->config->monitor),
 		 clock_text(clock_wall_ms(), time) + 11);
-	buf_add_str(out, "\x1b[7m");
-	add_cell(out, SPAN_LITERAL("STATE"), 8);
-	add_cell(out, SPAN_LITERAL("FOR"), 9);
-	add_cell(out, SPAN_LITERAL("CAUSE"), 12);
-	add_cell(out, SPAN_LITERAL("CONDITION"), 12);
-	add_cell(out, SPAN_LITERAL("NAME"), 34);
-	buf_add_str(out, "\x1b[K\x1b[0m\n");
-	for (size_t i = 0; i < count && i < rows; i++)
-		add_line(out, &lines[i], size.ws_col);
+	widen_columns(widths, NULL);
+	for (size_t i = 0; i < shown; i++)
+		widen_columns(widths, &rows[i]);
+	add_row(out, NULL, widths, room);
+	for (size_t i = 0; i < shown; i++)
+		add_row(out, &rows[i], widths, room);
 	buf_add_str(out, "\x1b[J");
-	if (count > rows)
-		buf_addf(out, "and %zu more", count - rows);
+	if (count > shown)
+		buf_addf(out, "and %zu more", count - shown);
 }
 
 /* Write to the terminal, and quit if it is gone. */
@@ -152,7 +184,8 @@ static void refresh(void *arg)
 {
 	struct top *t = arg;
 	struct buf text = BUF_INIT(LIMIT_CONFIG_BYTES), out = BUF_INIT(SCREEN_BYTES);
-	struct status_line *lines = NULL;
+	struct top_row *rows = NULL;
+	struct status_line line;
 	struct err err;
 	int r = control_ask(&t->config->monitor, NULL, &text, &err);
 	struct span rest = buf_span(&text);
@@ -162,13 +195,15 @@ static void refresh(void *arg)
 		buf_addf(&out, "\x1b[H%s: %s\x1b[K\n\x1b[J",
 			 control_target_name(&t->config->monitor), err.text);
 	} else {
-		lines = mem_room(lines, count, &cap, sizeof(lines[0]));
-		while (status_line_read(&rest, &lines[count]))
-			lines = mem_room(lines, ++count, &cap, sizeof(lines[0]));
-		draw(t, lines, count, &out);
+		while (status_line_read(&rest, &line)) {
+			rows = mem_room(rows, count, &cap, sizeof(rows[0]));
+			rows[count].line = line;
+			rows[count++].health = health_parse(line.field[STATUS_HEALTH]);
+		}
+		draw(t, rows, count, &out);
 	}
 	write_to(t, buf_span(&out));
-	mem_free(lines);
+	mem_free(rows);
 	buf_release(&out);
 	buf_release(&text);
 	loop_timer_set(t->timer, loop_now_ms(t->loop) + REFRESH_MS);
@@ -233,7 +268,7 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 
 const struct opt_verb top_verb = {
 	.name = "top",
-	.summary = "Show a continuously updated table of senders and jobs.",
+	.summary = "Show a continuously updated table of senders, jobs and probes.",
 	.operands = "",
 	.options = options,
 	.config = &config,

@@ -116,6 +116,7 @@ static void begin_shutdown(struct watch_context *w)
 {
 	w->is_shutting_down = true;
 	job_tracker_stop(w->jobs);
+	journal_mark_uptime(w->journal);
 	input_stop(w->input);
 	control_free(w->control); /* a successor that binds the port needs this path too */
 	w->control = NULL;
@@ -156,7 +157,17 @@ static void check_written(struct watch_context *w)
 		w->code = EXIT_IO;
 }
 
-/* --- Metrics. */
+/* --- Status and metrics. */
+
+static struct status_source status_source_of(void *arg)
+{
+	const struct watch_context *w = arg;
+
+	return (struct status_source){ .subjects = w->subjects,
+				       .monitor = input_monitor(w->input),
+				       .jobs = w->jobs,
+				       .shared = w->shared };
+}
 
 static void count_event(void *arg, struct event *e)
 {
@@ -166,8 +177,9 @@ static void count_event(void *arg, struct event *e)
 static void write_metrics(void *arg, struct metrics_writer *writer)
 {
 	const struct watch_context *w = arg;
+	const struct status_source source = status_source_of(arg);
 
-	monitor_metrics_write(&w->metrics, w->subjects, writer);
+	monitor_metrics_write(&w->metrics, &source, writer);
 	input_write_metrics(w->input, writer);
 	cluster_health_write_metrics(w->health, writer);
 	dispatch_write_metrics(w->dispatch, writer);
@@ -266,11 +278,9 @@ static int reload(void *arg, const void *values, struct err *err)
 
 static void write_status(void *arg, struct out *out)
 {
-	const struct watch_context *w = arg;
+	const struct status_source source = status_source_of(arg);
 
-	status_table_write(&(struct status_table){ .monitor = input_monitor(w->input),
-						   .subjects = w->subjects },
-			   out);
+	status_table_write(&source, out);
 }
 
 static bool change(void *arg, struct span request, struct out *out)
@@ -376,7 +386,8 @@ static int open_journal(struct watch_context *w, struct err *err)
 		w->status_server = status_server_new(
 			&(struct status_server_config){ .loop = w->loop,
 							.events = w->events,
-							.subjects = w->subjects,
+							.get_source = status_source_of,
+							.arg = w,
 							.journal = w->journal,
 							.metrics = metrics_source_of(w),
 							.audit = w->audit });

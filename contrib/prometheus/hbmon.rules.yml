@@ -1,5 +1,8 @@
-# Prometheus alerting rules for hbmon watch. They cover the monitor itself, whose own hooks
-# report failed senders. The name of the scrape job must start with hbmon.
+# Prometheus alerting rules for hbmon watch. The name of the scrape job must start with hbmon.
+#
+# The first group covers the monitor itself. The second covers its senders, jobs and probes; remove
+# it if the monitor already reports them through a receiver. No rule fires for a subject that is in
+# maintenance or whose failure is acknowledged.
 groups:
   - name: hbmon
     rules:
@@ -39,13 +42,19 @@ groups:
           summary: "{{ $labels.instance }} has dropped {{ $labels.action }} actions."
           description: "Some state changes were not delivered. See hbmon report."
       - alert: HbmonSuspicionPersists
-        expr: hbmon_states{state="suspect"} > 0
+        expr: count by (job, instance) (hbmon_health{health="suspect"}) > 0
         for: 10m
         labels:
           severity: warning
         annotations:
-          summary: "Senders of {{ $labels.instance }} remain suspect."
+          summary: "Subjects of {{ $labels.instance }} remain suspect."
           description: "The monitor may be isolated or lack a quorum, and runs no hooks for them. See hbmon status."
+      - alert: HbmonAlertingImpaired
+        expr: hbmon_health{type=~"monitor|quorum|receiver",health="down"}
+        for: 1m
+        annotations:
+          summary: "{{ $labels.instance }} reports that the {{ $labels.type }} {{ $labels.name }} is down."
+          description: "Alerts may be delayed. The status page has the reason."
       - alert: HbmonHeartbeatsRejected
         expr: rate(hbmon_heartbeats_rejected_total{reason!="malformed"}[5m]) > 0
         for: 15m
@@ -96,3 +105,32 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has changed settings that need a restart."
           description: "Its log names the settings."
+  - name: hbmon-subjects
+    rules:
+      - alert: HbmonSubjectDown
+        expr: >-
+          max by (type, name, group, zone, severity)
+          (hbmon_health{type=~"sender|job|probe",health="down"})
+        annotations:
+          summary: "The {{ $labels.type }} {{ $labels.name }} is down."
+          description: "The status page has the cause and the blame."
+      - alert: HbmonSubjectDegraded
+        expr: >-
+          max by (type, name, group, zone, severity)
+          (hbmon_health{type=~"sender|job|probe",health="degraded"})
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The {{ $labels.type }} {{ $labels.name }} is degraded."
+          description: "The status page has the reason."
+      - alert: HbmonSubjectUnknown
+        expr: >-
+          max by (type, name, group, zone, severity)
+          (hbmon_health{type=~"sender|job|probe",health="unknown"})
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The {{ $labels.type }} {{ $labels.name }} has no data."
+          description: "It is declared, but its state is unknown."

@@ -129,6 +129,11 @@ void row_decimal(struct row *r, const char *name, double number)
 	add_digits(r, name, span_str(digits));
 }
 
+void row_boolean(struct row *r, const char *name, bool value)
+{
+	add_digits(r, name, span_str(value ? "true" : "false"));
+}
+
 void row_time(struct row *r, const char *name, uint64_t seconds)
 {
 	char text[CLOCK_TEXT_BYTES];

@@ -43,6 +43,9 @@ void row_number(struct row *r, const char *name, uint64_t number);
 void row_integer(struct row *r, const char *name, int64_t number);
 void row_decimal(struct row *r, const char *name, double number); /* with three decimals */
 
+/* Add true or false, which is not quoted in JSON. */
+void row_boolean(struct row *r, const char *name, bool value);
+
 /* Write seconds since the epoch as an RFC 3339 timestamp in UTC: 2026-12-24T03:12:45Z. */
 void row_time(struct row *r, const char *name, uint64_t seconds);
 

@@ -8,7 +8,8 @@
 #include "base/banned.h"
 
 const char *const status_field_names[STATUS_FIELDS] = {
-	"name", "state", "cause", "since", "silent_ms", "number", "address", "condition", "blame",
+	"name",  "state", "cause", "since", "silent_ms",    "number", "address",  "condition",
+	"blame", "type",  "group", "zone",  "acknowledged", "health", "severity",
 };
 
 bool status_line_read(struct span *text, struct status_line *out)

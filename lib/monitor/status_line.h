@@ -19,11 +19,17 @@ enum status_field {
 	STATUS_ADDRESS,
 	STATUS_CONDITION,
 	STATUS_BLAME,
+	STATUS_TYPE,
+	STATUS_GROUP,
+	STATUS_ZONE,
+	STATUS_ACKNOWLEDGED,
+	STATUS_HEALTH,
+	STATUS_SEVERITY,
 	STATUS_FIELDS
 };
 
 struct status_line {
-	/* Views of the text, which has no escapes; empty if missing. */
+	/* Views of the text, which has no escapes; empty if there is no value. */
 	struct span field[STATUS_FIELDS];
 };
 

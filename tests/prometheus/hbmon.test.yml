@@ -84,20 +84,41 @@ tests:
   - name: HbmonSuspicionPersists
     interval: 1m
     input_series:
-      - series: 'hbmon_states{instance="bad",state="suspect"}'
+      - series: 'hbmon_health{instance="bad",name="a",state="suspect",health="suspect"}'
         values: '1x20'
-      - series: 'hbmon_states{instance="good",state="suspect"}'
-        values: '1 1 1 0x20'
+      - series: 'hbmon_health{instance="good",name="a",state="suspect",health="suspect"}'
+        values: '1 1 1 stale'
+      - series: 'hbmon_health{instance="good",name="b",state="suspect",health="maintenance"}'
+        values: '1x20'
     alert_rule_test:
       - eval_time: 5m
         alertname: HbmonSuspicionPersists
       - eval_time: 11m
         alertname: HbmonSuspicionPersists
         exp_alerts:
-          - exp_labels: {instance: bad, state: suspect, severity: warning}
+          - exp_labels: {instance: bad, severity: warning}
             exp_annotations:
-              summary: "Senders of bad remain suspect."
+              summary: "Subjects of bad remain suspect."
               description: "The monitor may be isolated or lack a quorum, and runs no hooks for them. See hbmon status."
+  - name: HbmonAlertingImpaired
+    interval: 1m
+    input_series:
+      - series: 'hbmon_health{instance="bad",type="receiver",name="ops",health="down",severity="critical"}'
+        values: '1x10'
+      - series: 'hbmon_health{instance="good",type="monitor",name="mon2",health="maintenance",severity="critical"}'
+        values: '1x10'
+      - series: 'hbmon_health{instance="good",type="sender",name="ops",health="down",severity="critical"}'
+        values: '1x10'
+    alert_rule_test:
+      - eval_time: 0m
+        alertname: HbmonAlertingImpaired
+      - eval_time: 2m
+        alertname: HbmonAlertingImpaired
+        exp_alerts:
+          - exp_labels: {instance: bad, type: receiver, name: ops, health: down, severity: critical}
+            exp_annotations:
+              summary: "bad reports that the receiver ops is down."
+              description: "Alerts may be delayed. The status page has the reason."
   - name: HbmonHeartbeatsRejected
     interval: 1m
     input_series:
@@ -210,3 +231,66 @@ tests:
             exp_annotations:
               summary: "bad has changed settings that need a restart."
               description: "Its log names the settings."
+  - name: HbmonSubjectDown
+    interval: 1m
+    input_series:
+      - series: 'hbmon_health{instance="a",type="job",name="bad",group="db",health="down",severity="critical"}'
+        values: '1x20'
+      - series: 'hbmon_health{instance="b",type="job",name="bad",group="db",health="down",severity="critical"}'
+        values: '1x20'
+      - series: 'hbmon_health{instance="a",type="job",name="good",group="db",health="up",severity="critical"}'
+        values: '1x20'
+      - series: 'hbmon_health{instance="a",type="job",name="planned",group="db",health="maintenance",severity="critical"}'
+        values: '1x20'
+      - series: 'hbmon_health{instance="a",type="job",name="known",group="db",health="acknowledged",severity="critical"}'
+        values: '1x20'
+    alert_rule_test:
+      - eval_time: 11m
+        alertname: HbmonSubjectDown
+        exp_alerts:
+          - exp_labels: {type: job, name: bad, group: db, severity: critical}
+            exp_annotations:
+              summary: "The job bad is down."
+              description: "The status page has the cause and the blame."
+  - name: HbmonSubjectDegraded
+    interval: 1m
+    input_series:
+      - series: 'hbmon_health{instance="a",type="job",name="bad",group="db",health="degraded",severity="critical"}'
+        values: '1x20'
+      - series: 'hbmon_health{instance="b",type="job",name="bad",group="db",health="degraded",severity="critical"}'
+        values: '1x20'
+      - series: 'hbmon_health{instance="a",type="job",name="good",group="db",health="up",severity="critical"}'
+        values: '1x20'
+      - series: 'hbmon_health{instance="a",type="job",name="planned",group="db",health="maintenance",severity="critical"}'
+        values: '1x20'
+    alert_rule_test:
+      - eval_time: 3m
+        alertname: HbmonSubjectDegraded
+      - eval_time: 11m
+        alertname: HbmonSubjectDegraded
+        exp_alerts:
+          - exp_labels: {type: job, name: bad, group: db, severity: warning}
+            exp_annotations:
+              summary: "The job bad is degraded."
+              description: "The status page has the reason."
+  - name: HbmonSubjectUnknown
+    interval: 1m
+    input_series:
+      - series: 'hbmon_health{instance="a",type="job",name="bad",group="db",health="unknown",severity="critical"}'
+        values: '1x20'
+      - series: 'hbmon_health{instance="b",type="job",name="bad",group="db",health="unknown",severity="critical"}'
+        values: '1x20'
+      - series: 'hbmon_health{instance="a",type="job",name="good",group="db",health="up",severity="critical"}'
+        values: '1x20'
+      - series: 'hbmon_health{instance="a",type="job",name="planned",group="db",health="maintenance",severity="critical"}'
+        values: '1x20'
+    alert_rule_test:
+      - eval_time: 3m
+        alertname: HbmonSubjectUnknown
+      - eval_time: 11m
+        alertname: HbmonSubjectUnknown
+        exp_alerts:
+          - exp_labels: {type: job, name: bad, group: db, severity: warning}
+            exp_annotations:
+              summary: "The job bad has no data."
+              description: "It is declared, but its state is unknown."

@@ -403,6 +403,11 @@ void subject_table_set_sections(struct subject_table *s, const struct config_sec
 	s->sections = sections;
 }
 
+const struct config_sections *subject_table_sections(const struct subject_table *s)
+{
+	return s->sections;
+}
+
 const struct config_sections *subject_sections(const struct subject *s)
 {
 	return s->owner->sections;

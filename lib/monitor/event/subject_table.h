@@ -59,6 +59,9 @@ void subject_table_set_times(struct subject_table *s, uint64_t half_life_ms, uin
 /* Use these sections, which are borrowed, for the labels of subjects (see subject_labels.h). */
 void subject_table_set_sections(struct subject_table *s, const struct config_sections *sections);
 
+/* Return the sections, or NULL if none have been set. */
+const struct config_sections *subject_table_sections(const struct subject_table *s);
+
 /* Return the sections of the subject's table, or NULL if none have been set. */
 const struct config_sections *subject_sections(const struct subject *s);
 

@@ -3,6 +3,8 @@
  *
  * - E: an event
  * - F: the column names for the events that follow
+ * - H: a subscriber's summary of earlier events
+ * - U: the monitor's own uptime (uptime.h)
  *
  * Hooks start only when their event is durable, because otherwise a restart could lose the event
  * and reuse its number. If the disk fails or stalls, events are delivered without waiting.
@@ -14,6 +16,7 @@
 #include "base/assert.h"
 #include "base/mem.h"
 #include "monitor/journal/event_log.h"
+#include "os/clock.h"
 #include "os/log.h"
 
 #include "base/banned.h"
@@ -40,6 +43,8 @@ struct journal {
 	size_t malformed_count;
 	struct out line;
 	struct metrics_histogram syncs;
+	struct loop_timer *uptime_timer;
+	uint64_t running_ms; /* the last Unix time at which the monitor is known to have run */
 };
 
 static uint64_t append_event(struct journal *j, const struct event *e)
@@ -54,6 +59,56 @@ static void append_columns(struct journal *j)
 	out_char(&j->line, 'F');
 	event_save_columns(&j->line);
 	(void)event_log_append(j->log, out_drain(&j->line)); /* the position is not needed */
+}
+
+static void save_history(void *arg, struct span line)
+{
+	struct journal *j = arg;
+
+	out_char(&j->line, 'H');
+	out_add(&j->line, line);
+	(void)event_log_append(j->log, out_drain(&j->line)); /* nothing waits for it */
+}
+
+/* --- The monitor's own uptime. */
+
+/* Store a gap, which is empty if the monitor has kept running. */
+static void save_uptime(struct journal *j, struct uptime_gap gap)
+{
+	char line[UPTIME_LINE_BYTES];
+
+	if (j->log != NULL)
+		(void)event_log_append(j->log, uptime_format(gap, line)); /* nothing waits for it */
+}
+
+static void apply_uptime(struct journal *j, struct uptime_gap gap)
+{
+	j->running_ms = gap.to_ms;
+	for (size_t i = 0; i < j->subscriber_count && gap.from_ms < gap.to_ms; i++)
+		if (j->subscribers[i].on_gap != NULL)
+			j->subscribers[i].on_gap(j->subscribers[i].arg, gap);
+}
+
+static void mark_uptime(struct journal *j, bool has_restarted)
+{
+	uint64_t now_ms = clock_wall_ms();
+	bool has_gap = j->running_ms != 0 && j->running_ms < now_ms &&
+		       (has_restarted || uptime_is_overdue(j->running_ms, now_ms));
+	struct uptime_gap gap = { .from_ms = has_gap ? j->running_ms : now_ms, .to_ms = now_ms };
+
+	save_uptime(j, gap);
+	apply_uptime(j, gap);
+	loop_timer_set(j->uptime_timer, loop_now_ms(j->config.loop) + UPTIME_MARK_MS);
+}
+
+void journal_mark_uptime(struct journal *j)
+{
+	mark_uptime(j, false);
+}
+
+static void on_uptime_timer(void *arg)
+{
+	mark_uptime(arg, false);
 }
 
 /* --- Delivering events once they are durable. */
@@ -91,6 +146,8 @@ static void on_event(void *arg, struct event *e)
 	uint64_t position;
 	struct held_event *h;
 
+	if (uptime_is_overdue(j->running_ms, e->time_ms))
+		mark_uptime(j, false); /* a gap must precede the events that follow it */
 	if (j->log == NULL) {
 		deliver(j, e);
 		return;
@@ -177,12 +234,18 @@ static void write_checkpoint(void *arg)
 	for (size_t i = 0; i < j->subscriber_count; i++)
 		if (j->subscribers[i].list_completed != NULL)
 			j->subscribers[i].list_completed(j->subscribers[i].arg, save_completed, j);
+	for (size_t i = 0; i < j->subscriber_count; i++)
+		if (j->subscribers[i].list_history != NULL)
+			j->subscribers[i].list_history(j->subscribers[i].arg, save_history, j);
+	save_uptime(j, (struct uptime_gap){ .from_ms = j->running_ms, .to_ms = j->running_ms });
 }
 
 /* --- After a restart. */
 
 static void load_event(struct journal *j, struct event *e)
 {
+	if (e->time_ms > j->running_ms)
+		j->running_ms = e->time_ms;
 	if (e->number > j->last_number)
 		j->last_number = e->number;
 	if (e->kind == EVENT_STATE_CHANGE)
@@ -192,11 +255,30 @@ static void load_event(struct journal *j, struct event *e)
 			j->subscribers[i].on_replay(j->subscribers[i].arg, e);
 }
 
+/* Load a line of type H or U. Return false for any other line. */
+static bool load_history(struct journal *j, struct span line)
+{
+	struct uptime_gap gap;
+
+	if (uptime_parse(line, &gap)) {
+		apply_uptime(j, gap);
+		return true;
+	}
+	if (!span_starts(line, SPAN_LITERAL("H")))
+		return false;
+	for (size_t i = 0; i < j->subscriber_count; i++)
+		if (j->subscribers[i].on_history != NULL)
+			j->subscribers[i].on_history(j->subscribers[i].arg, span_from(line, 1));
+	return true;
+}
+
 static void load(void *arg, struct span line)
 {
 	struct journal *j = arg;
 	struct event *e = NULL;
 
+	if (load_history(j, line))
+		return;
 	if (span_starts(line, SPAN_LITERAL("F")) &&
 	    event_load_columns(span_from(line, 1), &j->columns))
 		return;
@@ -217,6 +299,7 @@ struct journal *journal_new(const struct journal_config *config)
 	j->config = *config;
 	j->last = &j->first;
 	out_open(&j->line, -1);
+	j->uptime_timer = loop_timer_new(config->loop, on_uptime_timer, j);
 	event_queue_subscribe(config->events, on_event, j);
 	return j;
 }
@@ -241,6 +324,7 @@ int journal_open(struct journal *j, const char *directory, struct err *err)
 	if (r < 0)
 		return r;
 	append_columns(j); /* the existing lines may have been written by another version */
+	mark_uptime(j, true);
 	if (j->malformed_count > 0)
 		log_warning("--state %s: skipped %zu unrecognized lines", directory,
 			    j->malformed_count);
@@ -296,6 +380,7 @@ void journal_free(struct journal *j)
 		event_release(h->event);
 		mem_free(h);
 	}
+	loop_timer_free(j->uptime_timer);
 	out_release(&j->line);
 	event_log_free(j->log);
 	mem_free(j);

@@ -14,6 +14,7 @@
 
 #include "daemon/metrics.h"
 #include "monitor/event/subject_table.h"
+#include "monitor/journal/uptime.h"
 
 struct journal;
 
@@ -30,6 +31,13 @@ struct journal_config {
 /* Call each(each_arg, event) for the events that a subscriber needs in a checkpoint. */
 typedef void journal_list_fn(void *arg, event_fn *each, void *each_arg);
 
+/* Receives a line of history, or a period during which the monitor was stopped or suspended. */
+typedef void journal_line_fn(void *arg, struct span line);
+typedef void journal_gap_fn(void *arg, struct uptime_gap gap);
+
+/* Call each(each_arg, line) for the lines of history that a subscriber needs in a checkpoint. */
+typedef void journal_history_fn(void *arg, journal_line_fn *each, void *each_arg);
+
 /* Every callback is optional. */
 struct journal_subscriber {
 	/* Receives each new event in order, once it is durable or the disk stalls or fails. */
@@ -44,6 +52,12 @@ struct journal_subscriber {
 	journal_list_fn *list_pending;
 	/* Lists events that record finished work. They are stored after the pending events. */
 	journal_list_fn *list_completed;
+	/* Receives each gap in the monitor's uptime; the stored ones during journal_open. */
+	journal_gap_fn *on_gap;
+	/* Lists lines that summarize the events which a checkpoint supersedes. */
+	journal_history_fn *list_history;
+	/* Receives those lines during journal_open, after the events of the checkpoint. */
+	journal_line_fn *on_history;
 	void *arg;
 };
 
@@ -66,6 +80,9 @@ int journal_open(struct journal *j, const char *directory, struct err *err)
 
 /* Store an event for the next start's on_replay, without delivering it to any subscriber now. */
 void journal_store(struct journal *j, const struct event *e);
+
+/* Record that the monitor is still running. Call this at shutdown; it is otherwise periodic. */
+void journal_mark_uptime(struct journal *j);
 
 /* Free the journal, which may be NULL. The loop must have no background work. */
 void journal_free(struct journal *j);

@@ -3,6 +3,8 @@
  */
 #include "monitor/status/monitor_metrics.h"
 
+#include "base/mem.h"
+
 #include "base/banned.h"
 
 static const uint64_t bucket_ms[MONITOR_METRICS_BUCKETS] = { 50,   100,  250,  500,
@@ -28,36 +30,142 @@ void monitor_metrics_count(struct monitor_metrics *m, const struct event *e)
 		add_change(m, e);
 }
 
-struct subject_totals {
+/* --- Metrics of each subject. */
+
+struct subject_writer {
+	const struct status_source *source;
 	const struct metrics_writer *writer;
 	size_t states[PEER_LEFT + 1];
+	/* Jobs and probes, which have further metrics. */
+	struct status_entry *detailed;
+	size_t count, cap;
 };
 
-static void write_subject(void *arg, struct subject *s)
-{
-	struct subject_totals *totals = arg;
-	const struct metrics_label label = { subject_type(s) == SUBJECT_JOB ? "job_name" : "sender",
-					     subject_name(s) };
+enum {
+	LABELS_MAX = 7
+};
 
-	totals->states[s->state]++;
-	metrics_sample(totals->writer, &label, 1, s->state == PEER_UP || s->state == PEER_SUSPECT);
+/* Store the labels that identify a subject, and return their number. */
+static size_t identify(const struct status_entry *entry,
+		       struct metrics_label out[static LABELS_MAX])
+{
+	size_t count = 0;
+
+	out[count++] = (struct metrics_label){ "type", subject_type_names[entry->type] };
+	out[count++] = (struct metrics_label){ "name", entry->name };
+	if (entry->labels.group != NULL)
+		out[count++] = (struct metrics_label){ "group", entry->labels.group };
+	if (entry->labels.zone != NULL)
+		out[count++] = (struct metrics_label){ "zone", entry->labels.zone };
+	return count;
 }
+
+static void write_up(void *arg, const struct status_entry *entry)
+{
+	const struct subject_writer *s = arg;
+	enum availability_state state = health_availability(entry->health);
+	struct metrics_label labels[LABELS_MAX];
+
+	if (state != AVAILABILITY_NONE || entry->health == HEALTH_UNKNOWN)
+		metrics_sample(s->writer, labels, identify(entry, labels),
+			       state == AVAILABILITY_UP);
+}
+
+static void write_health(void *arg, const struct status_entry *entry)
+{
+	struct subject_writer *s = arg;
+	enum peer_state state = entry->subject == NULL ? PEER_UNKNOWN : entry->subject->state;
+	struct metrics_label labels[LABELS_MAX];
+	size_t count = identify(entry, labels);
+
+	labels[count++] = (struct metrics_label){ "state", peer_state_names[state] };
+	labels[count++] = (struct metrics_label){ "health", health_names[entry->health] };
+	labels[count++] =
+		(struct metrics_label){ "severity", severity_names[entry->labels.severity] };
+	metrics_sample(s->writer, labels, count, 1);
+	s->states[state]++;
+	if (entry->type == SUBJECT_JOB || entry->type == SUBJECT_PROBE) {
+		s->detailed = mem_room(s->detailed, s->count, &s->cap, sizeof(s->detailed[0]));
+		s->detailed[s->count++] = *entry;
+	}
+}
+
+/* Store a value of a job or probe, in microseconds. Return false if the subject has none. */
+typedef bool detail_fn(const struct status_details *d, uint64_t *us_out);
+
+static bool last_success(const struct status_details *d, uint64_t *us_out)
+{
+	*us_out = d->job.last_success_ms * 1000;
+	return d->is_job;
+}
+
+static bool next_due(const struct status_details *d, uint64_t *us_out)
+{
+	*us_out = d->job.next_due_ms * 1000;
+	return *us_out != 0;
+}
+
+static bool latency(const struct status_details *d, uint64_t *us_out)
+{
+	*us_out = d->probe.latency_us;
+	return d->probe.checked_ms != 0;
+}
+
+static bool certificate_expiry(const struct status_details *d, uint64_t *us_out)
+{
+	*us_out = d->probe.certificate_expires_ms * 1000;
+	return *us_out != 0;
+}
+
+static const struct {
+	const char *name, *help;
+	detail_fn *get;
+} details[] = {
+	{ "job_last_success_timestamp_seconds", "End of a job's last successful run, or 0.",
+	  last_success },
+	{ "job_next_due_timestamp_seconds", "Time at which a job's next run is due.", next_due },
+	{ "probe_latency_seconds", "Duration of a probe's last check.", latency },
+	{ "probe_certificate_expiry_timestamp_seconds",
+	  "Time at which the certificate of a probe's target expires.", certificate_expiry },
+};
+
+static void write_detail(const struct subject_writer *s, detail_fn *get)
+{
+	for (size_t i = 0; i < s->count; i++) {
+		struct status_details d = status_source_details(s->source, &s->detailed[i]);
+		struct metrics_label labels[LABELS_MAX];
+		uint64_t us;
+
+		if (get(&d, &us))
+			metrics_sample_seconds(s->writer, labels, identify(&s->detailed[i], labels),
+					       us);
+	}
+}
+
+/* --- All metrics. */
 
 static void write_state(const struct metrics_writer *w, int state, uint64_t value)
 {
 	metrics_sample(w, &(struct metrics_label){ "state", peer_state_names[state] }, 1, value);
 }
 
-void monitor_metrics_write(const struct monitor_metrics *m, const struct subject_table *subjects,
+void monitor_metrics_write(const struct monitor_metrics *m, const struct status_source *source,
 			   struct metrics_writer *w)
 {
-	struct subject_totals totals = { .writer = w };
+	struct subject_writer s = { .source = source, .writer = w };
 
-	metrics_begin(w, "up", METRICS_GAUGE, "Whether a sender or job is up.");
-	subject_table_each(subjects, write_subject, &totals);
-	metrics_begin(w, "states", METRICS_GAUGE, "Senders and jobs in each state.");
-	for (int i = PEER_UP; i <= PEER_LEFT; i++)
-		write_state(w, i, totals.states[i]);
+	metrics_begin(w, "up", METRICS_GAUGE, "Whether a subject that is expected to be up is up.");
+	status_source_each(source, write_up, &s);
+	metrics_begin(w, "health", METRICS_GAUGE, "Always 1; the labels hold a subject's health.");
+	status_source_each(source, write_health, &s);
+	for (size_t i = 0; i < sizeof(details) / sizeof(details[0]); i++) {
+		metrics_begin(w, details[i].name, METRICS_GAUGE, details[i].help);
+		write_detail(&s, details[i].get);
+	}
+	mem_free(s.detailed);
+	metrics_begin(w, "states", METRICS_GAUGE, "Subjects in each state.");
+	for (int i = PEER_UNKNOWN; i <= PEER_LEFT; i++)
+		write_state(w, i, s.states[i]);
 	metrics_begin(w, "changes_total", METRICS_COUNTER, "Transitions into each state.");
 	for (int i = PEER_UP; i <= PEER_LEFT; i++)
 		write_state(w, i, m->changes[i]);

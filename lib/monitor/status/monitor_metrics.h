@@ -5,7 +5,7 @@
 #define MONITOR_STATUS_MONITOR_METRICS_H
 
 #include "daemon/metrics.h"
-#include "monitor/event/subject_table.h"
+#include "monitor/status/status_source.h"
 
 enum {
 	MONITOR_METRICS_BUCKETS = 8
@@ -22,7 +22,7 @@ struct monitor_metrics {
 void monitor_metrics_count(struct monitor_metrics *m, const struct event *e);
 
 /* Write the counters and the state of each subject. */
-void monitor_metrics_write(const struct monitor_metrics *m, const struct subject_table *subjects,
+void monitor_metrics_write(const struct monitor_metrics *m, const struct status_source *source,
 			   struct metrics_writer *w);
 
 #endif

@@ -1,68 +1,24 @@
 /*
- * The status page never relies on colour alone: each state also has a label and a distinct shape.
- *
- * A timeline is an SVG that is 3600 units wide, one per second, and is stretched to fill its row.
+ * The page has no scripts, so everything that a reader can select is a link with a query string.
+ * Links are relative, so that the page works behind a proxy under any path.
  */
 #include "monitor/status/status_page.h"
 
+#include <ctype.h>
 #include <inttypes.h>
-#include <stdlib.h>
 
-#include "base/mem.h"
+#include "base/limit.h"
 #include "codec/xml.h"
-#include "os/clock.h"
+#include "monitor/status/status_style.h"
 
 #include "base/banned.h"
 
-static const char style[] =
-	":root{color-scheme:light dark;--page:#f5f6f8;--card:#fff;--text:#1c2330;--soft:#667080;"
-	"--line:#e3e6eb;--up:#34a373;--suspect:#e3a008;--down:#d93f3f;--left:#b4bcc8;"
-	"--none:#eceef2}"
-	"@media(prefers-color-scheme:dark){:root{--page:#11151b;--card:#1a2029;--text:#e7ebf1;"
-	"--soft:#8f99a8;--line:#2a323e;--up:#3cb584;--suspect:#eab42e;--down:#ec5f5f;"
-	"--left:#5d6878;--none:#262d38}}"
-	"*{box-sizing:border-box}"
-	"body{margin:0;background:var(--page);color:var(--text);"
-	"font:15px/1.5 system-ui,-apple-system,'Segoe UI',Roboto,'Noto Sans','DejaVu Sans',"
-	"sans-serif;font-variant-numeric:tabular-nums}"
-	"main{max-width:64rem;margin:0 auto;padding:2rem 1.25rem 3rem}"
-	"h1{font-size:1.75rem;line-height:1.2;letter-spacing:-.01em;margin:0 0 .25rem}"
-	"header p{margin:0;color:var(--soft)}"
-	".sum{display:flex;flex-wrap:wrap;gap:.5rem;list-style:none;margin:1.25rem 0 1.5rem;"
-	"padding:0}"
-	".sum li{background:var(--card);border:1px solid var(--line);border-radius:999px;"
-	"padding:.2rem .85rem .2rem .65rem;display:flex;align-items:center;gap:.45rem}"
-	".sum b{font-weight:650}"
-	".all{list-style:none;margin:0;padding:0;background:var(--card);border:1px solid "
-	"var(--line);border-radius:14px;overflow:hidden}"
-	".all li{display:grid;grid-template-columns:1rem minmax(9rem,17rem) 1fr 4rem;"
-	"column-gap:.8rem;align-items:center;padding:.7rem 1.1rem;border-top:1px solid "
-	"var(--line)}"
-	".all li:first-child{border-top:0}"
-	".who{min-width:0}"
-	".who b{display:block;font-weight:600;line-height:1.35;overflow-wrap:anywhere}"
-	".who span{display:block;color:var(--soft);font-size:.85rem;line-height:1.35;"
-	"overflow-wrap:anywhere}"
-	".bar{display:block;width:100%;height:1.6rem;border-radius:5px;background:var(--none)}"
-	".pc{text-align:right;color:var(--soft);font-size:.9rem}"
-	".axis{display:grid;grid-template-columns:1rem minmax(9rem,17rem) 1fr 4rem;"
-	"column-gap:.8rem;padding:.4rem 1.15rem;color:var(--soft);font-size:.8rem}"
-	".axis p{grid-column:3;margin:0;display:flex;justify-content:space-between}"
-	".dot{width:.85rem;height:.85rem;flex:none}"
-	".up{fill:var(--up)}.suspect{fill:var(--suspect)}.down{fill:var(--down)}"
-	".left,.unknown{fill:var(--left)}.m{opacity:.4}"
-	"li.bad b{color:var(--down)}"
-	"footer{margin-top:1rem;color:var(--soft);font-size:.85rem}"
-	"@media(max-width:40rem){main{padding:1.25rem .9rem 2rem}h1{font-size:1.45rem}"
-	".all li{grid-template-columns:1rem 1fr auto;row-gap:.5rem;padding:.8rem .9rem}"
-	".all .bar{grid-column:1/-1;grid-row:2}"
-	".axis{display:block;padding:.4rem .95rem}}";
+#define DOT " \xc2\xb7 "
 
-/* The icon of each state, 16 units wide. */
-static const char *const icons[] = {
-	[PEER_UNKNOWN] = "<circle cx=8 cy=8 r=6 />",  [PEER_UP] = "<circle cx=8 cy=8 r=7 />",
-	[PEER_SUSPECT] = "<path d='M8 0 16 15H0z'/>", [PEER_DOWN] = "<path d='M1 1H15V15H1z'/>",
-	[PEER_LEFT] = "<path d='M1 6H15V10H1z'/>",
+struct page {
+	const struct status_view *view;
+	struct buf *out;
+	size_t row_count, incident_count;
 };
 
 /* --- Text. */
@@ -72,10 +28,31 @@ static void add_text(struct buf *out, const char *text)
 	xml_add_text(out, span_str(text));
 }
 
-/* Append a duration, rounded down to a readable precision. */
-static void add_duration(struct buf *out, uint64_t ms)
+static bool is_set(const char *text)
 {
-	uint64_t s = ms / 1000;
+	return text != NULL && text[0] != '\0' && strcmp(text, "-") != 0;
+}
+
+/* Append the prefix and the text, unless the text stands for no value. */
+static void add_optional(struct buf *out, const char *prefix, const char *text)
+{
+	if (!is_set(text))
+		return;
+	buf_add_str(out, prefix);
+	add_text(out, text);
+}
+
+static const char *label_of(enum health health)
+{
+	return health == HEALTH_UNKNOWN   ? "no data"
+	       : health == HEALTH_PENDING ? "not due yet"
+					  : health_names[health];
+}
+
+/* Append the time from one instant to another, rounded down to a readable precision. */
+static void add_duration(struct buf *out, uint64_t from_ms, uint64_t to_ms)
+{
+	uint64_t s = to_ms > from_ms ? (to_ms - from_ms) / 1000 : 0;
 
 	if (s < 60)
 		buf_addf(out, "%" PRIu64 " s", s);
@@ -87,202 +64,477 @@ static void add_duration(struct buf *out, uint64_t ms)
 		buf_addf(out, "%" PRIu64 " days", s / 86400);
 }
 
-static void add_icon(struct buf *out, enum peer_state state)
+static void add_date(struct buf *out, uint64_t time_ms)
 {
-	buf_addf(out, "<svg class='dot %s' viewBox='0 0 16 16' aria-hidden=true>%s</svg>",
-		 peer_state_names[state], icons[state]);
+	char text[CLOCK_TEXT_BYTES];
+
+	(void)clock_text(time_ms, text);
+	buf_addf(out, "%.10s %.8s UTC", text, text + 11);
 }
 
-/* --- Timelines. */
-
-static void add_bar(struct buf *out, const struct status_page *p, const struct event *e)
+/* Append a time relative to now. Its tooltip has the date. */
+static void add_time(const struct page *p, uint64_t time_ms)
 {
-	size_t count;
-	const struct timeline_change *c =
-		timeline_changes(p->timeline, span_str(e->name), e->type, &count);
-	uint64_t start_ms = p->now_ms - TIMELINE_MS, up_ms = 0, known_ms = 0;
+	uint64_t now_ms = p->view->now_ms;
 
-	buf_add_str(out, "<svg class=bar viewBox='0 0 3600 10' preserveAspectRatio=none role=img>"
-			 "<title>the last hour</title>");
-	for (size_t i = 0; i < count; i++) {
-		uint64_t from_ms = c[i].time_ms < start_ms ? start_ms : c[i].time_ms;
-		uint64_t end_ms = i + 1 == count ? p->now_ms : c[i + 1].time_ms;
-
-		if (end_ms <= from_ms)
-			continue;
-		/* Widen each segment, so that even a brief failure is visible. */
-		buf_addf(out, "<rect class='%s%s' x=%" PRIu64 " width=%" PRIu64 " height=10 />",
-			 peer_state_names[c[i].state], c[i].is_maintained ? " m" : "",
-			 (from_ms - start_ms) / 1000, (end_ms - from_ms) / 1000 + 8);
-		known_ms += end_ms - from_ms;
-		up_ms += c[i].state == PEER_DOWN ? 0 : end_ms - from_ms;
-	}
-	buf_add_str(out, "</svg><span class=pc>");
-	if (known_ms > 0 && up_ms == known_ms)
-		buf_add_str(out, "100 %");
-	else if (known_ms > 0)
-		buf_addf(out, "%.1f %%", (double)(up_ms * 1000 / known_ms) / 10);
-	buf_add_str(out, "</span>");
-}
-
-static bool is_maintained(const struct subject *s)
-{
-	return s->suppression.maintenance_until_ms != 0;
-}
-
-static void add_state(struct buf *out, const struct status_page *p, const struct subject *s,
-		      const struct event *e)
-{
-	char reason[EVENT_CAUSE_TEXT_BYTES];
-
-	buf_addf(out, "%s for ", peer_state_names[s->state]);
-	add_duration(out, p->now_ms > e->since_ms ? p->now_ms - e->since_ms : 0);
-	if (s->state == PEER_DOWN || s->state == PEER_SUSPECT) {
-		buf_add_str(out, ": ");
-		add_text(out, event_cause_text(e->reason, reason));
-	}
-	if (strcmp(e->blame, "-") != 0) {
-		buf_add_str(out, " (");
-		add_text(out, e->blame);
-		buf_add_char(out, ')');
-	}
-	if (e->condition != SUPPRESSION_CONDITION_NONE)
-		buf_addf(out, " \xc2\xb7 %s", suppression_condition_names[e->condition]);
-	if (e->is_acknowledged)
-		buf_add_str(out, " \xc2\xb7 acknowledged");
-}
-
-static void add_row(struct buf *out, const struct status_page *p, const struct subject *s)
-{
-	struct event last = subject_last_event(s);
-
-	buf_add_str(out, s->state == PEER_DOWN && !is_maintained(s) ? "<li class=bad>" : "<li>");
-	add_icon(out, s->state);
-	buf_add_str(out, "<div class=who><b>");
-	add_text(out, last.name);
-	buf_add_str(out, "</b><span>");
-	add_state(out, p, s, &last);
-	buf_add_str(out, "</span></div>");
-	add_bar(out, p, &last);
-	buf_add_str(out, "</li>\n");
-}
-
-/* --- The page, with the subjects that need attention first. */
-
-struct overview {
-	const struct subject **all;
-	size_t count, cap;
-	size_t states[PEER_LEFT + 1], maintained;
-};
-
-static void add_subject(void *arg, struct subject *s)
-{
-	struct overview *o = arg;
-
-	o->all = mem_room(o->all, o->count, &o->cap, sizeof(o->all[0]));
-	o->all[o->count++] = s;
-	if (is_maintained(s))
-		o->maintained++;
+	buf_add_str(p->out, "<span title='");
+	add_date(p->out, time_ms);
+	buf_add_str(p->out, time_ms > now_ms ? "'>in " : "'>");
+	if (time_ms > now_ms)
+		add_duration(p->out, now_ms, time_ms);
 	else
-		o->states[s->state]++;
+		add_duration(p->out, time_ms, now_ms);
+	buf_add_str(p->out, time_ms > now_ms ? "</span>" : " ago</span>");
 }
 
-static int rank(const struct subject *s)
+static void add_output(struct buf *out, struct span text)
 {
-	static const int ranks[] = { [PEER_UNKNOWN] = 4,
-				     [PEER_UP] = 3,
-				     [PEER_SUSPECT] = 1,
-				     [PEER_DOWN] = 0,
-				     [PEER_LEFT] = 5 };
+	struct span line;
 
-	const struct suppression *o = &s->suppression;
+	buf_add_str(out, "<pre>");
+	while (text.len > 0 && span_cut(&text, '\n', &line)) {
+		struct span field;
 
-	return is_maintained(s) || (s->state == PEER_UP && (o->is_flapping || o->is_degraded))
-		       ? 2
-		       : ranks[s->state];
-}
-
-static int compare(const void *a, const void *b)
-{
-	const struct subject *left = *(const struct subject *const *)a;
-	const struct subject *right = *(const struct subject *const *)b;
-	int by_rank = rank(left) - rank(right);
-
-	return by_rank != 0 ? by_rank : strcmp(subject_name(left), subject_name(right));
-}
-
-static void add_headline(struct buf *out, const struct overview *o)
-{
-	size_t down = o->states[PEER_DOWN], suspect = o->states[PEER_SUSPECT];
-
-	if (o->count == 0)
-		buf_add_str(out, "No senders yet");
-	else if (down > 0)
-		buf_addf(out, "%zu %s down", down, down == 1 ? "is" : "are");
-	else if (suspect > 0)
-		buf_addf(out, "%zu may be down", suspect);
-	else
-		buf_add_str(out, "All is well");
-}
-
-static void add_head(struct buf *out, const struct status_page *p, const struct overview *o)
-{
-	char time[CLOCK_TEXT_BYTES];
-	enum peer_state worst = o->states[PEER_DOWN] > 0      ? PEER_DOWN
-				: o->states[PEER_SUSPECT] > 0 ? PEER_SUSPECT
-							      : PEER_UP;
-	static const char *const colours[] = {
-		[PEER_UP] = "%2334a373", [PEER_SUSPECT] = "%23e3a008", [PEER_DOWN] = "%23d93f3f"
-	};
-
-	buf_add_str(out, "<!doctype html><html lang=en><meta charset=utf-8><meta name=viewport "
-			 "content='width=device-width,initial-scale=1'><meta http-equiv=refresh "
-			 "content=10><title>");
-	add_headline(out, o);
-	buf_add_str(out, " - ");
-	add_text(out, p->name);
-	buf_addf(out,
-		 "</title><link rel=icon href=\"data:image/svg+xml,<svg xmlns='http://www.w3.org/"
-		 "2000/svg' viewBox='0 0 16 16' fill='%s'>%s</svg>\"><style>%s</style>",
-		 colours[worst], icons[worst], style);
-	buf_add_str(out, "<main><header><h1>");
-	add_headline(out, o);
-	buf_add_str(out, "</h1><p>");
-	add_text(out, p->name);
-	(void)clock_text(p->now_ms, time);
-	buf_addf(out, ", %.10s %.8s UTC</p></header>\n<ul class=sum>", time, time + 11);
-	for (int state = PEER_UP; state <= PEER_LEFT; state++) {
-		if (o->states[state] == 0 && state != PEER_UP)
-			continue;
-		buf_add_str(out, "<li>");
-		add_icon(out, (enum peer_state)state);
-		buf_addf(out, "<span><b>%zu</b> %s</span></li>", o->states[state],
-			 peer_state_names[state]);
+		while (span_cut(&line, '\t', &field)) {
+			xml_add_text(out, field);
+			buf_add_char(out, line.data == NULL ? '\n' : '\t');
+		}
 	}
-	if (o->maintained > 0)
-		buf_addf(out, "<li><span><b>%zu</b> in maintenance</span></li>", o->maintained);
-	buf_add_str(out, "</ul>\n");
+	buf_add_str(out, "</pre>");
 }
 
-void status_page_write(const struct status_page *p, struct buf *out)
+/* Append the query string for a range and a group, which is NULL for all groups. */
+static void add_query(struct buf *out, const struct status_range *range, const char *group)
 {
-	struct overview o = { .count = 0 };
-	size_t rows;
+	buf_addf(out, "?range=%s", range->name);
+	if (group == NULL)
+		return;
+	buf_add_str(out, "&amp;group=");
+	for (const char *c = group; *c != '\0'; c++)
+		if (isalnum((unsigned char)*c) || strchr("-._", *c) != NULL)
+			buf_add_char(out, *c);
+		else
+			buf_addf(out, "%%%02X", (unsigned char)*c);
+}
 
-	subject_table_each(p->subjects, add_subject, &o);
-	if (o.count > 0)
-		qsort(o.all, o.count, sizeof(o.all[0]), compare);
-	rows = o.count < STATUS_PAGE_ROWS_MAX ? o.count : STATUS_PAGE_ROWS_MAX;
-	add_head(out, p, &o);
-	if (rows > 0)
-		buf_add_str(out, "<ol class=all>\n");
-	for (size_t i = 0; i < rows; i++)
-		add_row(out, p, o.all[i]);
-	if (rows > 0)
-		buf_add_str(out, "</ol><div class=axis><p><span>an hour ago</span><span>30 min"
-				 "</span><span>now</span></p></div>\n");
-	if (o.count > rows)
-		buf_addf(out, "<footer>and %zu more</footer>", o.count - rows);
-	buf_add_str(out, "</main></html>\n");
-	mem_free(o.all);
+static const char *selected_group(const struct status_view *v)
+{
+	return v->query.has_group ? v->query.group : NULL;
+}
+
+static void add_json_link(const struct page *p, const char *group)
+{
+	buf_add_str(p->out, "<a href='status.json");
+	add_query(p->out, p->view->query.range, group);
+	buf_add_str(p->out, "'>JSON</a>");
+}
+
+/* --- Subjects. */
+
+/* Append the history bar and the availability of count subjects. */
+static void add_history(const struct page *p, const struct status_entry *entries, size_t count)
+{
+	const struct status_view *v = p->view;
+	struct timeline_summary s = status_view_history(v, entries, count);
+	uint64_t cell_ms = v->query.range->ms / TIMELINE_CELLS;
+
+	buf_add_str(p->out, "<div class=bar role=img aria-label=history>");
+	for (size_t i = 0; i < TIMELINE_CELLS; i++) {
+		if (s.cells[i] == HEALTH_UP || s.cells[i] == HEALTH_UNKNOWN) {
+			buf_add_str(p->out,
+				    s.cells[i] == HEALTH_UP ? "<i></i>" : "<i class=unknown></i>");
+			continue;
+		}
+		buf_addf(p->out, "<i class=%s title='%s in the ", health_names[s.cells[i]],
+			 label_of(s.cells[i]));
+		add_duration(p->out, 0, cell_ms);
+		buf_add_str(p->out, " after ");
+		add_date(p->out, v->now_ms - (TIMELINE_CELLS - i) * cell_ms);
+		buf_add_str(p->out, "'></i>");
+	}
+	buf_add_str(p->out, "</div><span class=percent>");
+	if (s.up_ms + s.down_ms == 0)
+		buf_add_str(p->out, "\xe2\x80\x93");
+	else if (s.down_ms == 0)
+		buf_add_str(p->out, "100%");
+	else
+		buf_addf(p->out, "%.2f%%", timeline_summary_percent(&s, 100));
+	buf_add_str(p->out, "</span>");
+}
+
+/* Start an item of a list with its icon, name and type. */
+static void add_name(struct buf *out, enum health health, const char *name, enum subject_type type)
+{
+	status_style_add_icon(out, health);
+	buf_add_str(out, "<div><span class=name>");
+	add_text(out, name);
+	buf_addf(out, "</span><small>%s", subject_type_names[type]);
+}
+
+static void add_state(const struct page *p, const struct status_entry *entry, const struct event *e)
+{
+	char cause[EVENT_CAUSE_TEXT_BYTES];
+	struct buf *out = p->out;
+
+	buf_addf(out, "<span class=health>%s</span>", label_of(entry->health));
+	if (entry->health == HEALTH_MAINTENANCE && e->maintenance_until_ms != UINT64_MAX) {
+		buf_add_str(out, " ends ");
+		add_time(p, e->maintenance_until_ms);
+	}
+	if (e->state == PEER_UNKNOWN)
+		return;
+	if (entry->health == HEALTH_DEGRADED) {
+		if (e->cause.kind != CAUSE_DEGRADED)
+			add_optional(out, DOT, event_cause_text(e->cause, cause));
+		return;
+	}
+	if (entry->health == HEALTH_MAINTENANCE || entry->health == HEALTH_ACKNOWLEDGED)
+		buf_addf(out, DOT "%s", peer_state_names[e->state]);
+	buf_add_str(out, " for ");
+	add_duration(out, e->since_ms, p->view->now_ms);
+	if (e->state == PEER_DOWN || e->state == PEER_SUSPECT) {
+		add_optional(out, DOT, event_cause_text(e->reason, cause));
+		add_optional(out, DOT "blame: ", e->blame);
+	}
+	if (e->condition == SUPPRESSION_CONDITION_FLAPPING)
+		buf_add_str(out, DOT "flapping");
+}
+
+static void add_time_fact(const struct page *p, const char *label, uint64_t time_ms)
+{
+	if (time_ms == 0)
+		return;
+	buf_addf(p->out, "<li>%s <b>", label);
+	add_time(p, time_ms);
+	buf_add_str(p->out, "</b></li>");
+}
+
+static void add_job_facts(const struct page *p, const struct job_details *d)
+{
+	if (d->running > 0)
+		add_time_fact(p, "running, started", d->last_start_ms);
+	if (d->last_end_ms != 0) {
+		buf_add_str(p->out, "<li>last run <b>");
+		add_time(p, d->last_end_ms);
+		if (d->last_status >= 0)
+			buf_addf(p->out, ", exit status %d", d->last_status);
+		buf_add_str(p->out, "</b></li>");
+	}
+	if (d->last_success_ms != d->last_end_ms)
+		add_time_fact(p, "last success", d->last_success_ms);
+	add_time_fact(p, d->next_due_ms > p->view->now_ms ? "next due" : "was due", d->next_due_ms);
+	if (is_set(d->schedule)) {
+		add_optional(p->out, "<li>schedule <b>", d->schedule);
+		buf_add_str(p->out, "</b></li>");
+	}
+}
+
+static void add_probe_facts(const struct page *p, const struct probe_details *d)
+{
+	buf_add_str(p->out, "<li>");
+	add_optional(p->out, "", d->target);
+	buf_add_str(p->out, "</li>");
+	if (d->checked_ms != 0)
+		buf_addf(p->out, "<li>latency <b>%.*f ms</b></li>", d->latency_us < 10000,
+			 (double)d->latency_us / 1000);
+	add_time_fact(p,
+		      d->certificate_expires_ms > p->view->now_ms ? "certificate expires"
+								  : "certificate expired",
+		      d->certificate_expires_ms);
+}
+
+/* Append the details of a job or probe, and the output that explains a problem. */
+static void add_details(const struct page *p, const struct status_entry *entry, struct span output)
+{
+	struct status_details d = status_source_details(&p->view->source, entry);
+	bool has_problem = entry->health < HEALTH_MAINTENANCE;
+
+	if (d.job.output.len > 0)
+		output = d.job.output;
+	if (d.is_probe && output.len == 0 && d.probe.result != NULL)
+		output = span_str(d.probe.result);
+	if (!d.is_job && !d.is_probe && (!has_problem || output.len == 0))
+		return;
+	buf_add_str(p->out, "<div class='more meta'><ul class=facts>");
+	if (d.is_job)
+		add_job_facts(p, &d.job);
+	if (d.is_probe)
+		add_probe_facts(p, &d.probe);
+	buf_add_str(p->out, "</ul>");
+	if (output.len > 0 && has_problem) {
+		add_output(p->out, output);
+	} else if (output.len > 0 && d.is_job) {
+		buf_add_str(p->out, "<details><summary>output</summary>");
+		add_output(p->out, output);
+		buf_add_str(p->out, "</details>");
+	}
+	buf_add_str(p->out, "</div>");
+}
+
+static void add_entry(const struct page *p, const struct status_entry *entry, bool is_tile)
+{
+	struct event e = status_entry_event(entry);
+
+	buf_addf(p->out, "<li class='row %s%s'>", health_names[entry->health],
+		 is_tile ? " card" : "");
+	add_name(p->out, entry->health, entry->name, entry->type);
+	add_optional(p->out, DOT, entry->labels.zone);
+	buf_add_str(p->out, "</small><p class=meta>");
+	add_state(p, entry, &e);
+	buf_add_str(p->out, "</p></div>");
+	if (!is_tile)
+		add_history(p, entry, 1);
+	add_details(p, entry, e.output);
+	buf_add_str(p->out, "</li>\n");
+}
+
+/* --- Groups. */
+
+static void add_group_head(const struct page *p, const struct status_group *g)
+{
+	const struct status_view *v = p->view;
+	const char *separator = "";
+
+	buf_addf(p->out, "<div class='row %s'>", health_names[g->totals.worst->health]);
+	status_style_add_icon(p->out, g->totals.worst->health);
+	buf_add_str(p->out, "<div><h3><a href='");
+	add_query(p->out, v->query.range, g->name);
+	buf_add_str(p->out, "'>");
+	add_text(p->out, g->name[0] != '\0' ? g->name : "No group");
+	buf_add_str(p->out, "</a></h3><small>");
+	for (int i = 0; i < HEALTH_COUNT; i++)
+		if (g->totals.counts[i] > 0) {
+			buf_addf(p->out, "%s%zu %s", separator, g->totals.counts[i],
+				 label_of((enum health)i));
+			separator = ", ";
+		}
+	buf_add_str(p->out, "</small></div>");
+	add_history(p, g->entries, g->totals.count);
+	buf_add_str(p->out, "</div>");
+}
+
+/* Return how many of a group's subjects to show. */
+static size_t rows_of(const struct page *p, const struct status_group *g)
+{
+	size_t count = g->totals.count, room = STATUS_PAGE_ROWS_MAX - p->row_count;
+
+	if (!p->view->query.has_group && p->view->totals.count > STATUS_PAGE_OVERVIEW_MAX) {
+		count = 0;
+		while (count < g->totals.count && count < STATUS_PAGE_GROUP_ROWS_MAX &&
+		       g->entries[count].health < HEALTH_UP)
+			count++;
+	}
+	return count < room ? count : room;
+}
+
+static void add_group(struct page *p, const struct status_group *g)
+{
+	size_t count = rows_of(p, g), problems = 0;
+
+	buf_add_str(p->out, "<section class='card group'>");
+	add_group_head(p, g);
+	buf_add_str(p->out, "<ul>\n");
+	for (size_t i = 0; i < count; i++)
+		add_entry(p, &g->entries[i], false);
+	buf_add_str(p->out, "</ul>");
+	p->row_count += count;
+	for (size_t i = count; i < g->totals.count; i++)
+		problems += g->entries[i].health < HEALTH_MAINTENANCE;
+	if (count < g->totals.count) {
+		buf_addf(p->out, "<p class=note>%zu not shown, ", g->totals.count - count);
+		if (problems == 0)
+			buf_add_str(p->out, "none with a problem. ");
+		else
+			buf_addf(p->out, "%zu with a problem. ", problems);
+		if (p->view->query.has_group) {
+			buf_add_str(p->out, "All are in the ");
+			add_json_link(p, g->name);
+		} else {
+			buf_add_str(p->out, "<a href='");
+			add_query(p->out, p->view->query.range, g->name);
+			buf_add_str(p->out, "'>Show the group</a>");
+		}
+		buf_add_str(p->out, "</p>");
+	}
+	buf_add_str(p->out, "</section>\n");
+}
+
+static void add_groups(struct page *p)
+{
+	const struct status_view *v = p->view;
+
+	if (v->query.has_group) {
+		buf_add_str(p->out, "<p class=back><a href='");
+		add_query(p->out, v->query.range, NULL);
+		buf_add_str(p->out, "'>\xe2\x86\x90 All groups</a></p>");
+	}
+	if (v->group_count > 0)
+		buf_addf(p->out,
+			 "<p class='row axis'><span><small>%s ago</small><small>now</small></span>"
+			 "<small>available</small></p>\n",
+			 v->query.range->label);
+	else if (v->query.has_group)
+		buf_add_str(p->out,
+			    "<div class=card><p class=note>This group has no subjects.</p></div>");
+	for (size_t i = 0; i < v->group_count && i < STATUS_PAGE_GROUPS_MAX; i++)
+		add_group(p, &v->groups[i]);
+	if (v->group_count <= STATUS_PAGE_GROUPS_MAX)
+		return;
+	buf_addf(p->out, "<div class=card><p class=note>%zu more groups are in the ",
+		 v->group_count - STATUS_PAGE_GROUPS_MAX);
+	add_json_link(p, NULL);
+	buf_add_str(p->out, "</p></div>\n");
+}
+
+/* --- Incidents, monitors and receivers. */
+
+static void add_incident(void *arg, const struct incident *i)
+{
+	struct page *p = arg;
+	bool is_open = i->ended_ms == 0;
+	enum health health = is_open && i->is_acknowledged ? HEALTH_ACKNOWLEDGED
+							   : health_parse(span_str(i->state));
+
+	if (p->incident_count++ >= STATUS_PAGE_INCIDENTS_MAX)
+		return;
+	buf_addf(p->out, "<li class='row %s%s'>", health_names[health], is_open ? "" : " ended");
+	add_name(p->out, health, i->name, i->type);
+	add_optional(p->out, DOT, i->group);
+	add_optional(p->out, DOT, i->zone);
+	buf_add_str(p->out, "</small><p class=meta><span class=health>");
+	add_text(p->out, i->state);
+	buf_add_str(p->out, "</span>");
+	add_optional(p->out, DOT, i->cause);
+	add_optional(p->out, DOT "blame: ", i->blame);
+	buf_add_str(p->out, i->is_acknowledged ? DOT "acknowledged</p></div>" : "</p></div>");
+	buf_addf(p->out, "<div class='when meta'><p%s ",
+		 is_open ? " class=health>open for" : ">resolved after");
+	add_duration(p->out, i->started_ms, is_open ? p->view->now_ms : i->ended_ms);
+	buf_add_str(p->out, "</p><p title='incident ");
+	add_text(p->out, i->id);
+	buf_add_str(p->out, "'>");
+	add_date(p->out, i->started_ms);
+	buf_add_str(p->out, "</p></div></li>\n");
+}
+
+static void add_incidents(struct page *p)
+{
+	buf_addf(p->out,
+		 "<h2>Incidents<small>last %s</small></h2><section class=card id=incidents>",
+		 p->view->query.range->label);
+	buf_add_str(p->out, "<ul>");
+	status_view_each_incident(p->view, add_incident, p);
+	buf_add_str(p->out, "</ul>");
+	if (p->incident_count == 0)
+		buf_add_str(p->out, "<p class=note>No incidents.</p>");
+	if (p->incident_count > STATUS_PAGE_INCIDENTS_MAX) {
+		buf_addf(p->out, "<p class=note>%zu more incidents are in the ",
+			 p->incident_count - STATUS_PAGE_INCIDENTS_MAX);
+		add_json_link(p, selected_group(p->view));
+		buf_add_str(p->out, "</p>");
+	}
+	buf_add_str(p->out, "</section>\n");
+}
+
+static void add_services(const struct page *p)
+{
+	const struct status_view *v = p->view;
+
+	buf_add_str(p->out, "<h2>Monitors and receivers<small>");
+	if (v->monitors.count > 1)
+		buf_addf(p->out,
+			 "%" PRIu32 " of %" PRIu32 " monitors are live; the quorum is %" PRIu32,
+			 v->monitors.live, v->monitors.count, v->monitors.quorum);
+	buf_add_str(p->out, "</small></h2><ul class=tiles id=services><li class='row up card'>");
+	add_name(p->out, HEALTH_UP, v->name, SUBJECT_MONITOR);
+	buf_add_str(p->out, "</small><p class=meta>serves this page</p></div></li>\n");
+	for (size_t i = 0; i < v->service_count; i++)
+		add_entry(p, &v->services[i], true);
+	buf_add_str(p->out, "</ul>\n");
+}
+
+/* --- The page. */
+
+/* Return the health whose icon represents the whole page. */
+static enum health overall_health(const struct status_totals *t)
+{
+	if (t->worst == NULL)
+		return HEALTH_UNKNOWN;
+	return t->level == NAGIOS_OK ? HEALTH_UP : t->worst->health;
+}
+
+static void add_head(const struct page *p, struct span verdict)
+{
+	const struct status_view *v = p->view;
+
+	buf_add_str(p->out, "<!doctype html><html lang=en><meta charset=utf-8><meta name=viewport "
+			    "content='width=device-width,initial-scale=1'><meta http-equiv=refresh "
+			    "content=30><title>");
+	xml_add_text(p->out, verdict);
+	add_optional(p->out, " - ", v->name);
+	buf_add_str(p->out, "</title>");
+	status_style_add_favicon(p->out, overall_health(&v->totals));
+	buf_add_str(p->out, "<style>");
+	status_style_add_sheet(p->out);
+	buf_add_str(p->out, "</style>\n<main><header><p><b>");
+	add_text(p->out, v->name);
+	buf_add_str(p->out, "</b><small>");
+	add_date(p->out, v->now_ms);
+	buf_add_str(p->out, "</small></p><nav aria-label=range>");
+	for (size_t i = 0; i < STATUS_RANGES; i++) {
+		buf_add_str(p->out, "<a href='");
+		add_query(p->out, &status_ranges[i], selected_group(v));
+		buf_addf(p->out, "'%s>%s</a>",
+			 &status_ranges[i] == v->query.range ? " aria-current=page" : "",
+			 status_ranges[i].label);
+	}
+	buf_add_str(p->out, "</nav></header>\n");
+}
+
+static void add_verdict(const struct page *p, struct span verdict)
+{
+	const struct status_totals *t = &p->view->totals;
+
+	buf_addf(p->out, "<section id=verdict class='card %s'>",
+		 nagios_name(status_totals_level(t)));
+	status_style_add_icon(p->out, overall_health(t));
+	buf_add_str(p->out, "<div><h1>");
+	xml_add_text(p->out, verdict);
+	buf_add_str(p->out, "</h1><ul>");
+	for (int i = 0; i < HEALTH_COUNT; i++) {
+		if (t->counts[i] == 0)
+			continue;
+		buf_addf(p->out, "<li class=%s>", health_names[i]);
+		status_style_add_icon(p->out, (enum health)i);
+		buf_addf(p->out, "<span><b>%zu</b> %s</span></li>", t->counts[i],
+			 label_of((enum health)i));
+	}
+	buf_add_str(p->out, "</ul></div></section>\n");
+}
+
+static void add_footer(const struct page *p)
+{
+	buf_add_str(p->out, "<footer><ul><li><i></i>up</li>");
+	for (int i = 0; i < HEALTH_COUNT; i++)
+		if (i != HEALTH_UP && i != HEALTH_PENDING)
+			buf_addf(p->out, "<li><i class=%s></i>%s</li>", health_names[i],
+				 label_of((enum health)i));
+	buf_add_str(p->out, "</ul><p>");
+	add_json_link(p, selected_group(p->view));
+	buf_add_str(p->out, DOT "<a href=metrics>Metrics</a></p></footer></main></html>\n");
+}
+
+void status_page_write(const struct status_view *v, struct buf *out)
+{
+	struct buf verdict = BUF_INIT(LIMIT_LOG_LINE_BYTES);
+	struct page p = { .view = v, .out = out };
+
+	status_view_add_verdict(v, &verdict);
+	add_head(&p, buf_span(&verdict));
+	add_verdict(&p, buf_span(&verdict));
+	add_groups(&p);
+	add_incidents(&p);
+	add_services(&p);
+	add_footer(&p);
+	buf_release(&verdict);
 }

@@ -1,27 +1,22 @@
 /*
- * Renders the status page: self-contained HTML that shows the last hour of each sender and job,
- * failed ones first. All strings are escaped.
+ * Renders the status page: self-contained HTML without scripts, in which all strings are escaped.
  */
 #ifndef MONITOR_STATUS_STATUS_PAGE_H
 #define MONITOR_STATUS_STATUS_PAGE_H
 
 #include "base/buf.h"
-#include "monitor/event/subject_table.h"
-#include "monitor/status/timeline.h"
+#include "monitor/status/status_view.h"
 
+/* The page states how much it omits because of these limits. */
 enum {
+	STATUS_PAGE_OVERVIEW_MAX = 40, /* with more subjects, the overview hides the healthy ones */
+	STATUS_PAGE_GROUP_ROWS_MAX = 20, /* subjects of each group in such an overview */
 	STATUS_PAGE_ROWS_MAX = 500,
-	STATUS_PAGE_BYTES_MAX = 16 << 20
+	STATUS_PAGE_GROUPS_MAX = 100,
+	STATUS_PAGE_INCIDENTS_MAX = 25
 };
 
-struct status_page {
-	const char *name; /* the monitor's name */
-	const struct subject_table *subjects;
-	const struct timeline *timeline;
-	uint64_t now_ms; /* Unix time */
-};
-
-/* Append the page, with at most STATUS_PAGE_ROWS_MAX rows, to out. */
-void status_page_write(const struct status_page *p, struct buf *out);
+/* Append a filled view to out. */
+void status_page_write(const struct status_view *v, struct buf *out);
 
 #endif

@@ -5,41 +5,63 @@
 
 #include <stdio.h>
 
+#include "base/limit.h"
 #include "base/mem.h"
+#include "monitor/status/status_json.h"
 #include "monitor/status/status_page.h"
+#include "monitor/status/status_style.h"
 #include "net/http/http_server.h"
+#include "net/limit.h"
 #include "os/clock.h"
 
 #include "base/banned.h"
 
-/* These headers forbid scripts and external resources. */
-static const char page_headers[] =
-	"Content-Security-Policy: default-src 'none'; style-src 'unsafe-inline'; img-src data:; "
-	"frame-ancestors 'none'\r\nX-Content-Type-Options: nosniff\r\nCache-Control: no-store\r\n"
-	"Referrer-Policy: no-referrer\r\n";
-
 struct status_server {
 	struct status_server_config config;
 	char name[HEARTBEAT_NAME_BYTES + 1];
+	struct buf headers; /* of the page and its JSON view */
 	struct http_server *server;
 	struct timeline *timeline;
 };
 
-static void reply_page(const struct status_server *w, struct http_request *request)
+/* Append headers that forbid scripts, external resources, and any style but the page's own. */
+static void add_headers(struct buf *out)
 {
-	struct status_page page = { .name = w->name,
-				    .subjects = w->config.subjects,
-				    .timeline = w->timeline,
-				    .now_ms = clock_wall_ms() };
-	struct buf body = BUF_INIT(STATUS_PAGE_BYTES_MAX);
+	buf_add_str(out, "Content-Security-Policy: default-src 'none'; style-src '");
+	status_style_add_hash(out);
+	buf_add_str(out, "'; img-src data:; base-uri 'none'; form-action 'none'; "
+			 "frame-ancestors 'none'\r\nX-Content-Type-Options: nosniff\r\n"
+			 "Cache-Control: no-store\r\nReferrer-Policy: no-referrer\r\n");
+}
 
-	status_page_write(&page, &body);
-	request->headers = page_headers;
+static void reply_view(const struct status_server *w, struct http_request *request, bool is_json)
+{
+	struct status_view view = { .name = w->name,
+				    .source = w->config.get_source(w->config.arg),
+				    .timeline = w->timeline };
+	struct buf body = BUF_INIT(LIMIT_HTTP_REPLY_BYTES);
+
+	if (!status_query_parse(request->query, &view.query)) {
+		http_reply(
+			request, 400, "text/plain",
+			SPAN_LITERAL("invalid query; use range=1h, 24h or 30d, and group=NAME\n"));
+		return;
+	}
+	event_queue_flush(w->config.events); /* so that the history agrees with the states */
+	view.now_ms = clock_wall_ms();
+	status_view_fill(&view);
+	if (is_json)
+		status_json_write(&view, &body);
+	else
+		status_page_write(&view, &body);
+	status_view_release(&view);
+	request->headers = w->headers.data;
 	if (buf_error(&body) < 0) /* a partial page would look complete */
 		http_reply(request, 500, "text/plain",
-			   SPAN_LITERAL("response too large: too many senders\n"));
+			   SPAN_LITERAL("response too large: too many subjects\n"));
 	else
-		http_reply_buf(request, 200, "text/html; charset=utf-8", &body);
+		http_reply_buf(request, 200,
+			       is_json ? "application/json" : "text/html; charset=utf-8", &body);
 	buf_release(&body);
 }
 
@@ -52,10 +74,12 @@ static void on_request(void *arg, struct http_request *request)
 	if (!span_equal(request->method, SPAN_LITERAL("GET")))
 		http_reply(request, 405, "text/plain", SPAN_LITERAL("only GET\n"));
 	else if (span_equal(request->path, SPAN_LITERAL("/")))
-		reply_page(w, request);
+		reply_view(w, request, false);
+	else if (span_equal(request->path, SPAN_LITERAL("/status.json")))
+		reply_view(w, request, true);
 	else
 		http_reply(request, 404, "text/plain",
-			   SPAN_LITERAL("not found; try / or /metrics\n"));
+			   SPAN_LITERAL("not found; try /, /status.json or /metrics\n"));
 }
 
 static void add_to_timeline(void *arg, struct event *e)
@@ -64,6 +88,27 @@ static void add_to_timeline(void *arg, struct event *e)
 
 	if (e->kind == EVENT_STATE_CHANGE)
 		timeline_add(w->timeline, e);
+}
+
+static void add_gap(void *arg, struct uptime_gap gap)
+{
+	struct status_server *w = arg;
+
+	timeline_add_gap(w->timeline, gap.from_ms, gap.to_ms);
+}
+
+static void list_history(void *arg, journal_line_fn *each, void *each_arg)
+{
+	const struct status_server *w = arg;
+
+	timeline_save(w->timeline, each, each_arg);
+}
+
+static void restore_history(void *arg, struct span line)
+{
+	struct status_server *w = arg;
+
+	(void)timeline_restore(w->timeline, line); /* on failure, the page shows no data */
 }
 
 int status_server_listen(struct status_server *w, const char *address, const char *name,
@@ -84,6 +129,8 @@ struct status_server *status_server_new(const struct status_server_config *confi
 	struct status_server *w = mem_zalloc(1, sizeof(*w));
 
 	w->config = *config;
+	buf_init(&w->headers, LIMIT_LOG_LINE_BYTES);
+	add_headers(&w->headers);
 	w->timeline = timeline_new();
 	w->server = http_server_new(
 		&(struct http_server_config){ .loop = config->loop,
@@ -99,7 +146,11 @@ struct status_server *status_server_new(const struct status_server_config *confi
 					      .connections_max = 64 });
 	event_queue_subscribe(config->events, add_to_timeline, w);
 	journal_subscribe(config->journal,
-			  &(struct journal_subscriber){ .on_replay = add_to_timeline, .arg = w });
+			  &(struct journal_subscriber){ .on_replay = add_to_timeline,
+							.on_gap = add_gap,
+							.list_history = list_history,
+							.on_history = restore_history,
+							.arg = w });
 	return w;
 }
 
@@ -124,5 +175,6 @@ void status_server_free(struct status_server *w)
 		return;
 	http_server_free(w->server);
 	timeline_free(w->timeline);
+	buf_release(&w->headers);
 	mem_free(w);
 }

@@ -1,5 +1,5 @@
 /*
- * The HTTP server for --http, which serves a status page at /, and the routes of
+ * The HTTP server for --http, which serves a status page at / and /status.json, and the routes of
  * daemon/metrics_routes.h. Only TLS can authenticate its clients.
  */
 #ifndef MONITOR_STATUS_STATUS_SERVER_H
@@ -9,16 +9,17 @@
 #include "daemon/audit.h"
 #include "daemon/metrics_routes.h"
 #include "monitor/event/event_queue.h"
-#include "monitor/event/subject_table.h"
 #include "monitor/journal/journal.h"
+#include "monitor/status/status_source.h"
 
 struct status_server;
 
 struct status_server_config {
 	struct loop *loop;
 	struct event_queue *events;
-	const struct subject_table *subjects;
-	struct journal *journal; /* replays earlier events for the timelines */
+	struct status_source (*get_source)(void *arg); /* called for each request */
+	void *arg;
+	struct journal *journal; /* stores the history */
 	struct metrics_source metrics;
 	struct audit *audit; /* records refused clients */
 };

@@ -50,7 +50,7 @@ metrics_of()
 
 	for rules in "${rule_files[@]}"; do
 		tool=$(basename "$rules" .rules.yml)
-		for page in "$HOLDFAST_SOURCE/man/$tool"*.1; do
+		for page in "$HOLDFAST_SOURCE/man/$tool"*.[17]; do
 			documented_metrics "${page##*/}" "${tool//-/_}"
 		done >documented
 		metrics_of "$rules" | grep . >used

@@ -200,26 +200,6 @@ transitions()
 	exec 8>&-
 }
 
-@test "hbmon: the status page shows all senders in a browser and escapes their names" {
-	local page name="<script>alert('1')</script>&amp;"
-
-	page=127.0.0.1:$(free_port)
-	watch --http "$page"
-	send "$name"
-	wait_until 60 has_lines 1 events
-	wait_until 60 curl -sf -o metrics "http://$page/metrics"
-	grep -qF "hbmon_up{sender=\"$name\"} 1" metrics
-	grep -qx 'hbmon_actions_left{action="hook"} 0' metrics
-	[ "$(curl -s -o /dev/null -w '%{http_code}' "http://$page/none")" = 404 ]
-	command -v chromium >/dev/null || skip 'chromium is not installed'
-	timeout 60 chromium --headless=new --no-sandbox --disable-gpu --window-size=390,800 \
-		--user-data-dir="$PWD/profile" --dump-dom "http://$page/" >dom 2>browser.log
-	grep -qF '>All is well</h1>' dom
-	grep -qF "&lt;script&gt;alert('1')&lt;/script&gt;&amp;amp;</b>" dom
-	run -1 grep -qiE '<script|src=|url\(|@import' dom
-	grep -q '<rect class="up"' dom
-}
-
 @test "hbmon: report counts failures, and top shows them" {
 	mkdir state
 	watch --state state

@@ -146,7 +146,7 @@ load ../../lib/hbmon
 	wait_until 60 has_lines 2 events
 	run_tool hbmon status --listen "$monitor" --exit-code
 	assert_status 0
-	assert_output_is 'HBMON OK - 2 up, 0 suspect, 0 down, 0 left | up=2 suspect=0 down=0 left=0'
+	assert_output_has 'HBMON OK - 2 up, 0 suspect, 0 down, 0 left | up=2 suspect=0 down=0 '
 	kill -KILL "$sender"
 	wait_until 60 has b down gone
 	run_tool hbmon status --listen "$monitor" --exit-code

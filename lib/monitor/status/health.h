@@ -1,0 +1,52 @@
+/*
+ * Defines how a subject's state, maintenance, acknowledgement and degraded condition combine into
+ * its health. hbmon status, top and report, the metrics and the status page all use this
+ * definition, which hbmon-status(1) documents.
+ */
+#ifndef MONITOR_STATUS_HEALTH_H
+#define MONITOR_STATUS_HEALTH_H
+
+#include "cli/nagios.h"
+#include "core/detect/availability.h"
+#include "monitor/event/event.h"
+#include "monitor/event/subject_labels.h"
+
+/* In descending order of urgency. */
+enum health {
+	HEALTH_DOWN,
+	HEALTH_UNKNOWN, /* there is no data */
+	HEALTH_ACKNOWLEDGED, /* down, and an operator has acknowledged the failure */
+	HEALTH_SUSPECT,
+	HEALTH_DEGRADED,
+	HEALTH_MAINTENANCE, /* in any state */
+	HEALTH_UP,
+	HEALTH_PENDING, /* a job that has never run and is not due yet */
+	HEALTH_LEFT
+} __attribute__((packed));
+
+enum {
+	HEALTH_COUNT = HEALTH_LEFT + 1
+};
+
+/* The name of each health in output. */
+extern const char *const health_names[HEALTH_COUNT];
+
+/*
+ * Return the health of the subject whose latest event is e. is_not_due specifies whether the
+ * subject is a job whose next run is not overdue.
+ */
+enum health health_of(const struct event *e, bool is_not_due);
+
+/* Return the health with this name, or HEALTH_UNKNOWN if there is none. */
+enum health health_parse(struct span name);
+
+/* Return how serious a health is, for a subject whose failures have this severity. */
+enum nagios health_level(enum health health, enum severity severity);
+
+/* Return the more serious of two levels. The order is critical, unknown, warning, OK. */
+enum nagios health_worse_level(enum nagios a, enum nagios b);
+
+/* Return whether time with this health is uptime, is downtime, or is excluded. */
+enum availability_state health_availability(enum health health);
+
+#endif

@@ -1,0 +1,62 @@
+/*
+ * Gives the status table, the status page and the metrics one list of a monitor's subjects. Unlike
+ * the subject table, the list includes declared subjects that have had no event yet.
+ */
+#ifndef MONITOR_STATUS_STATUS_SOURCE_H
+#define MONITOR_STATUS_STATUS_SOURCE_H
+
+#include "monitor/alert/incident.h"
+#include "monitor/job/job_tracker.h"
+#include "monitor/probe/probe_table.h"
+#include "monitor/status/health.h"
+
+struct alerter;
+struct monitor;
+struct shared_state;
+
+/* The parts of a monitor. All but subjects may be NULL, as they are in hbmon gossip. */
+struct status_source {
+	const struct subject_table *subjects;
+	const struct monitor *monitor;
+	const struct job_tracker *jobs;
+	const struct probe_table *probes;
+	const struct shared_state *shared;
+	const struct alerter *alerter;
+	void (*each_incident)(const struct alerter *a, incident_fn *each, void *arg);
+};
+
+/* A subject. The pointers are valid until control returns to the loop. */
+struct status_entry {
+	const char *name;
+	const struct subject *subject; /* NULL if it has had no event */
+	struct subject_labels labels;
+	enum subject_type type;
+	enum health health;
+};
+
+/* The details of a job or probe. The member that does not apply is zeroed. */
+struct status_details {
+	bool is_job, is_probe;
+	struct job_details job;
+	struct probe_details probe;
+};
+
+typedef void status_entry_fn(void *arg, const struct status_entry *entry);
+
+/* Call each for every subject in the table, then for other declared senders, jobs and probes. */
+void status_source_each(const struct status_source *s, status_entry_fn *each, void *arg);
+
+/*
+ * Call each for the monitors and receivers that status_source_each omits because they have never
+ * failed.
+ */
+void status_source_each_unfailed(const struct status_source *s, status_entry_fn *each, void *arg);
+
+/* Return a subject's details, whose strings are valid until the next call. */
+struct status_details status_source_details(const struct status_source *s,
+					    const struct status_entry *entry);
+
+/* Return a subject's last event. If there is none, only the name, type and blame are set. */
+struct event status_entry_event(const struct status_entry *entry);
+
+#endif

@@ -1,0 +1,170 @@
+#!/usr/bin/env bats
+# The status page, its JSON view, the metrics, status and report, which must agree with each other.
+# shellcheck disable=SC2154,SC2016 # set by run and the library; expanded by another shell
+
+bats_require_minimum_version 1.5.0
+load ../../lib/common
+load ../../lib/hbmon
+
+# serve [OPTION...]: start a monitor with a page. Only a closed connection makes a sender fail.
+serve()
+{
+	page=127.0.0.1:$(free_port)
+	mkdir -p state
+	rm -f ready
+	watch --http "$page" --state state --detect 10m --flap-half-life 0 "$@"
+}
+
+# view FILTER [QUERY]: apply a jq filter to the JSON view.
+view()
+{
+	curl -sf "http://$page/status.json?${2-}" | jq -r "$1"
+}
+
+has_health()
+{
+	[ "$(hbmon status -l "$monitor" -j "$1" | jq -r .health)" = "$2" ]
+}
+
+# agree HEALTH EXIT-STATUS LEVEL UP: check what every output says about the only subject, web.
+agree()
+{
+	wait_until 60 has_health web "$1"
+	run_tool hbmon status -l "$monitor" --exit-code
+	assert_status "$2"
+	[ "$(view '.level + " " + .subjects[0].health')" = "$3 $1" ]
+	curl -sf -o page.html "http://$page/"
+	grep -q "id=verdict class='card ${3^^}'" page.html
+	grep -q "<li class='row $1'>" page.html
+	curl -sf -o metrics "http://$page/metrics"
+	grep '^hbmon_health{type="sender",name="web",group="shop",zone="east",' metrics |
+		grep -q "health=\"$1\""
+	[ "$(sed -n 's/^hbmon_up{.*} //p' metrics)" = "$4" ]
+}
+
+report_has()
+{
+	hbmon report --state state -j | jq -se "$1" >/dev/null
+}
+
+# store LINE...: append lines, in which | stands for a tab, to the journal with their checksums.
+store()
+{
+	python3 - "$@" >>state/events <<-'END'
+		import sys
+		for line in sys.argv[1:]:
+		    line, crc = line.replace("|", "\t"), 0xffffffff
+		    for byte in line.encode():
+		        crc ^= byte
+		        for _ in range(8):
+		            crc = crc >> 1 ^ (crc & 1) * 0x82f63b78
+		    print(f"{crc ^ 0xffffffff:08x}{line}")
+	END
+}
+
+@test "hbmon: all outputs honor maintenance and acknowledgements alike" {
+	printf '%s\n' '[sender web]' 'group = shop' 'zone = east' >hbmon.conf
+	serve --config hbmon.conf
+	agree unknown 3 unknown 0
+	send web
+	agree up 0 ok 1
+	hbmon status -l "$monitor" -j | jq -e '[.type, .group, .zone, .acknowledged, .condition] ==
+		["sender", "shop", "east", false, null]'
+	hbmon set -l "$monitor" web degraded=on
+	agree degraded 1 warning 1
+	kill -KILL "$sender"
+	agree down 2 critical 0
+	hbmon ack -l "$monitor" web
+	agree acknowledged 1 warning 0
+	[ "$(hbmon status -l "$monitor" | cut -f 10-)" = \
+		$'sender\tshop\teast\ttrue\tacknowledged\tcritical' ]
+	script -qec "hbmon status -l $monitor" /dev/null </dev/null >screen
+	grep -qE '^NAME +TYPE +GROUP +ZONE +STATE +HEALTH' screen
+	wait_until 60 report_has '.[0] | .acknowledged_s > 0 and .down_s >= .acknowledged_s'
+	hbmon set -l "$monitor" web maintenance=on
+	agree maintenance 0 ok ''
+}
+
+@test "hbmon: the page and report exclude the time when the monitor was not running" {
+	local now hour=3600000
+	local ranges='[.subjects[] | select(.type == "sender") | .history[].health]'
+
+	now=$(date +%s)000
+	mkdir state
+	store 'Ftime|name|state|number|type|is_acknowledged|condition' \
+		"E$((now - 20 * hour))|db|up|1|sender|0|-" \
+		"E$((now - 20 * hour))|db|up|2|probe|0|-" \
+		"E$((now - 14 * hour))|db|down|3|sender|0|-" \
+		"E$((now - 13 * hour))|db|down|4|sender|1|-" \
+		"E$((now - 12 * hour))|db|down|5|sender|1|maintenance" \
+		"E$((now - 10 * hour))|db|up|6|sender|0|-" \
+		"U$((now - 8 * hour))|$((now - 8 * hour))"
+	run_tool hbmon report --state state --aggregate 'd*'
+	[ "$(cut -f 1-3,7- <<<"$output" | tr '\t\n' ' ,')" = "$(printf '%s,' \
+		'db 80.000 1 7200 3600 sender' 'db 100.000 0 0 0 probe' \
+		'd* 80.000 1 7200 3600 sender' 'd* 100.000 0 0 0 probe')" ]
+	run -66 hbmon report --state state --aggregate 'web*'
+	[ "$(hbmon report --state state --since 1h -j | jq -s '.[0].available_percent')" = null ]
+
+	for _ in first second; do
+		serve
+		[ "$(view "${ranges}[:7] | join(\" \")")" = \
+			'unknown up down acknowledged maintenance up unknown' ]
+		[ "$(view '.subjects[] | select(.type == "sender") | .available_percent | round' \
+			range=30d)" = 80 ]
+		kill "$watcher"
+		wait "$watcher"
+	done
+	report_has '.[0].available_percent | round == 80'
+}
+
+@test "hbmon: the history of the page survives the rotation of the journal" {
+	local now filler
+
+	now=$(date +%s)000
+	mkdir state
+	store 'Ftime|name|state|number' "E$((now - 9000000))|db|down|1" \
+		"E$((now - 6000000))|db|left|2" "U$((now - 3000000))|$((now - 3000000))"
+	filler=$(tail -n 1 state/events)
+	awk -v line="$filler" 'BEGIN { for (i = 0; i < 500000; i++) print line }' >>state/events
+	serve
+	wait_until 60 test -e state/events.1
+	kill "$watcher"
+	wait "$watcher"
+	serve
+	[ "$(view '[.subjects[0].history[].health][:3] | join(" ")')" = 'unknown down left' ]
+	[ "$(view '.subjects[0].history[2].duration_s')" -le 4320 ]
+}
+
+@test "hbmon: a browser shows the status page, with hostile names and output as text" {
+	local name="<script>alert('1')</script>&amp;" text='</pre><img src=x onerror=alert(1)>'
+
+	command -v chromium >/dev/null || skip 'chromium is not installed'
+	printf '%s\n' '[sender <*]' "group = '\"><h1>" >hbmon.conf
+	serve --config hbmon.conf
+	send "$name"
+	wait_until 60 has_lines 1 events
+	run -3 hbmon run -n backup --to "$monitor" --every 1h --spool . -- \
+		sh -c 'echo "$1"; exit 3' - "$text"
+	wait_until 60 has backup down exit:3
+	[ "$(view '.subjects[] | select(.type == "sender") | .name')" = "$name" ]
+	[ "$(curl -s -o /dev/null -w '%{http_code}' "http://$page/none")" = 404 ]
+	[ "$(curl -s -o /dev/null -w '%{http_code}' "http://$page/?range=1y")" = 400 ]
+	curl -sf -o /dev/null -D headers "http://$page/"
+	grep -q "^Content-Security-Policy: default-src 'none'; style-src 'sha256-[^ ]*';" headers
+
+	# shellcheck disable=SC2046 # the option is empty unless the user is root
+	timeout 100 chromium --headless=new $([ "$EUID" != 0 ] || echo --no-sandbox) --disable-gpu \
+		--enable-logging=stderr --user-data-dir="$PWD/profile" --dump-dom "http://$page/" \
+		>dom 2>browser.log || {
+		! grep -qi 'sandbox' browser.log || skip 'the sandbox of chromium is not available'
+		false
+	}
+	run -1 grep -i 'Content.Security.Policy' browser.log
+	[ "$(grep -o '<h1>[^<]*' dom)" = '<h1>Job backup is down' ]
+	grep -qF "\"name\">&lt;script&gt;alert('1')&lt;/script&gt;&amp;amp;</span>" dom
+	grep -qF "group=%27%22%3E%3Ch1%3E\">'\"&gt;&lt;h1&gt;</a>" dom
+	grep -qF '<pre>&lt;/pre&gt;&lt;img src=x onerror=alert(1)&gt;' dom
+	grep -q 'last run .*exit status 3.*next due' dom
+	run -1 grep -iE '<script|<img|url\(|@import|href="(https?:)?//' dom
+}
