@@ -51,6 +51,7 @@ struct observer {
 	bool is_reported; /* a failure to reach it has been logged */
 	bool has_answered; /* since the last greeting */
 	bool is_silent; /* it did not answer between the last two greetings */
+	bool has_responded; /* to anything, ever */
 	bool has_new_key; /* since the last reload, it has responded with the current key */
 };
 
@@ -384,6 +385,7 @@ static void on_datagrams(void *arg, unsigned events)
 	for (int i = 0; i < count; i++) {
 		if (!read_frame(o, o->batch.datagrams[i], &h))
 			continue;
+		from->has_responded = true;
 		from->has_new_key = from->has_new_key || !is_signed_with_old_key(o, &h);
 		if (h.type == HEARTBEAT_VIEWS)
 			read_views(from, &h);
@@ -464,7 +466,7 @@ static void greet(void *arg)
 	for (uint32_t i = 0; i < o->count; i++) {
 		struct observer *to = &o->all[i];
 
-		if (o->number > 0 && to->fd >= 0 && to->name[0] == '\0' && !to->is_reported) {
+		if (o->number > 0 && to->fd >= 0 && !to->has_responded && !to->is_reported) {
 			to->is_reported = true;
 			log_warning("--observers: %.*s does not respond; hint: check that it "
 				    "is a monitor with the same --key-file and --observers",
