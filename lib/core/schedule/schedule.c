@@ -68,8 +68,8 @@ static int64_t find(const struct schedule *s, int64_t from_s)
 	return -1;
 }
 
-int schedule_new_take(struct schedule **out, struct span expression, struct time_zone *zone,
-		      struct err *err)
+int schedule_new(struct schedule **out, struct span expression, struct time_zone *zone,
+		 struct err *err)
 {
 	struct schedule *s = mem_zalloc(1, sizeof(*s));
 	int r = cron_parse(expression, &s->cron, err);

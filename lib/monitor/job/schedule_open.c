@@ -77,5 +77,5 @@ int schedule_open(struct schedule **out, const char *expression, const char *zon
 
 	if (r < 0)
 		return -ENOENT;
-	return schedule_new_take(out, span_str(expression), z, err);
+	return schedule_new(out, span_str(expression), z, err);
 }

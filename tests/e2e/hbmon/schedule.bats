@@ -1,0 +1,51 @@
+#!/usr/bin/env bats
+# Cron expressions and time zones, compared with independent implementations.
+# shellcheck disable=SC2154 # set by run
+
+bats_require_minimum_version 1.5.0
+load ../../lib/common
+
+# compare ORACLE
+compare()
+{
+	/usr/bin/python3 "$HOLDFAST_SOURCE/tests/lib/schedule_oracle.py" "$1" \
+		"$HOLDFAST_BUILD/tests/lib/schedule_times" "${HOLDFAST_SEED:-1}"
+}
+
+# first_noon ZONE: print the first noon of 1970 in this zone as a Unix time, or an error.
+first_noon()
+{
+	"$HOLDFAST_BUILD/tests/lib/schedule_times" <<<"$1 0 1 0 12 * * *"
+}
+
+@test "hbmon: schedules agree with a model of cron around daylight saving changes" {
+	compare model
+}
+
+@test "hbmon: schedules work with slim zone files" {
+	/usr/sbin/zic -b slim -d slim /usr/share/zoneinfo/tzdata.zi
+	TZDIR=$PWD/slim compare model
+}
+
+@test "hbmon: schedules agree with cronsim, which healthchecks uses" {
+	/usr/bin/python3 -c 'import cronsim' || skip 'python3-cronsim is not installed'
+	compare cronsim
+}
+
+@test "hbmon: a schedule without a zone follows TZ" {
+	[ "$(TZ=Asia/Tokyo first_noon -)" = 10800 ]
+	[ "$(TZ=:/usr/share/zoneinfo/Asia/Tokyo first_noon -)" = 10800 ]
+	[ "$(TZ=JST-9 first_noon -)" = 10800 ]
+	[ "$(TZ='' first_noon -)" = 43200 ]
+	[[ $(TZ=Asia/Tokio first_noon -) = *'invalid TZ variable'* ]]
+}
+
+@test "hbmon: a zone that cannot be used is an error, and UTC needs no file" {
+	local zone
+
+	for zone in Europe/Berlim Europe UTC/x ../zoneinfo/Europe/Berlin; do
+		[[ $(first_noon "$zone") = *"unknown time zone '$zone' (use a name"* ]]
+	done
+	[[ $(first_noon tzdata.zi) = *'cannot load time zone'* ]]
+	[ "$(TZDIR=$PWD first_noon UTC)" = 43200 ]
+}
