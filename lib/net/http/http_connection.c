@@ -302,6 +302,10 @@ static void reset_parser(struct http_connection *c)
 	http_parse_start(&c->parse);
 	if (c->owner->refuses_bodies)
 		c->parse.body_bytes_max = 0;
+	if (c->owner->body_tail_bytes > 0) {
+		c->parse.body_bytes_max = c->owner->body_tail_bytes;
+		c->parse.keeps_tail = true;
+	}
 }
 
 /*

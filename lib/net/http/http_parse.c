@@ -140,7 +140,8 @@ static int on_head(http_parser *parser)
 	parser->upgrade = 0; /* protocol upgrades are ignored */
 	if (parser->method == HTTP_CONNECT)
 		p->status = 400;
-	if (parser->content_length != UINT64_MAX && parser->content_length > p->body_bytes_max)
+	if (!p->keeps_tail && parser->content_length != UINT64_MAX &&
+	    parser->content_length > p->body_bytes_max)
 		p->status = 413;
 	return p->status == 0 ? 0 : -1;
 }
@@ -154,8 +155,17 @@ static int on_body(http_parser *parser, const char *at, size_t size)
 	if (p->body.size == 0)
 		p->body.from = (uint32_t)(at - p->data);
 	if (size > p->body_bytes_max - p->body.size) {
-		p->status = 413;
-		return -1;
+		size_t added = size < p->body_bytes_max ? size : p->body_bytes_max;
+		size_t kept = p->body_bytes_max - added;
+
+		if (!p->keeps_tail) {
+			p->status = 413;
+			return -1;
+		}
+		memmove(data + p->body.from, data + p->body.from + p->body.size - kept, kept);
+		p->body.size = (uint32_t)kept;
+		at += size - added;
+		size = added;
 	}
 	memmove(data + p->body.from + p->body.size, at, size);
 	p->body.size += (uint32_t)size;

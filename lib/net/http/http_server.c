@@ -527,6 +527,7 @@ struct http_server *http_server_new(const struct http_server_config *config)
 		s->config.stall_ms = 30 * 1000;
 	s->owner.loop = config->loop;
 	s->owner.refuses_bodies = config->refuses_bodies;
+	s->owner.body_tail_bytes = config->body_tail_bytes;
 	s->owner.stall_ms = s->config.stall_ms;
 	buf_init(&s->owner.head, HEAD_BYTES_MAX);
 	s->owner.on_request = on_request;

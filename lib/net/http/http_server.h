@@ -67,7 +67,7 @@ typedef void http_origin_fn(void *arg, const struct address *address, struct spa
 typedef void http_plaintext_fn(void *arg, const struct address *address);
 
 struct http_request {
-	/* Views that are valid only while the handler runs. The body is always complete. */
+	/* Views that are valid only while the handler runs. The whole body has arrived. */
 	struct span method, path, query, authorization, idempotency_key, body;
 	uint64_t timeout_ms; /* the client's timeout (Grpc-Timeout); 0: none */
 	bool requires_leader; /* the client sent the gRPC metadata "hasleader: true" */
@@ -120,6 +120,7 @@ struct http_server_config {
 	 */
 	uint32_t connections_max;
 	bool refuses_bodies; /* treat any body as oversized, for a server with only GET routes */
+	uint32_t body_tail_bytes; /* accept a body of any size, and keep only its end; 0: off */
 	uint64_t idle_ms; /* timeout for idle connections; 0: one hour */
 	uint64_t stall_ms; /* how far a transfer may lag behind 8 KB/s; 0: 30 s */
 };

@@ -1,7 +1,7 @@
 /*
- * Fuzzes the HTTP request parser. The first byte selects the chunk size, and the rest is what a
- * client sends. The requests must not depend on the chunk size, and their parts must lie within the
- * input.
+ * Fuzzes the HTTP request parser. The first byte selects the chunk size and whether only the end of
+ * a body is kept, and the rest is what a client sends. The requests must not depend on the chunk
+ * size, and their parts must lie within the input.
  */
 #include <string.h>
 
@@ -32,14 +32,23 @@ static void add_request(struct buf *found, const struct http_parse *p, const cha
 		 p->is_head);
 }
 
+static void start(struct http_parse *p, bool keeps_tail)
+{
+	http_parse_start(p);
+	p->keeps_tail = keeps_tail;
+	if (keeps_tail)
+		p->body_bytes_max = 5;
+}
+
 /* Parse the input in chunks of step bytes, as if it arrived on a connection. */
-static void parse_all(struct buf *found, const uint8_t *data, size_t size, size_t step)
+static void parse_all(struct buf *found, const uint8_t *data, size_t size, size_t step,
+		      bool keeps_tail)
 {
 	struct buf kept = BUF_INIT(1 << 20);
 	struct http_parse p;
 	enum http_parse_result result = HTTP_PARSE_MORE;
 
-	http_parse_start(&p);
+	start(&p, keeps_tail);
 	while (size > 0 && result != HTTP_PARSE_BAD) {
 		size_t piece = size < step ? size : step;
 
@@ -57,7 +66,7 @@ static void parse_all(struct buf *found, const uint8_t *data, size_t size, size_
 			add_request(found, &p, kept.data, kept.size);
 			kept.size -= p.used;
 			memmove(kept.data, kept.data + p.used, kept.size);
-			http_parse_start(&p);
+			start(&p, keeps_tail);
 		}
 	}
 	if (result == HTTP_PARSE_BAD)
@@ -71,8 +80,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 
 	if (size < 2 || size > 1 << 14)
 		return 0;
-	parse_all(&whole, data + 1, size - 1, size);
-	parse_all(&pieces, data + 1, size - 1, 1 + data[0] % 64);
+	parse_all(&whole, data + 1, size - 1, size, data[0] >= 128);
+	parse_all(&pieces, data + 1, size - 1, 1 + data[0] % 64, data[0] >= 128);
 	fuzz_require(buf_error(&whole) == 0);
 	fuzz_require(span_equal(buf_span(&whole), buf_span(&pieces)));
 	buf_release(&whole);
