@@ -113,6 +113,34 @@ bool key_table_add(struct key_table *t, key_table_fn *key_of, const void *things
 	return true;
 }
 
+/* Close the gap by moving later entries back (Knuth, volume 3, algorithm 6.4R). */
+void key_table_remove(struct key_table *t, key_table_fn *key_of, const void *things, size_t place)
+{
+	size_t mask = t->slot_count - 1, gap;
+
+	assert(place < t->count);
+	gap = find_slot(t, key_of, things, key_of(things, place));
+	for (size_t slot = (gap + 1) & mask; t->slots[slot] != 0; slot = (slot + 1) & mask) {
+		size_t home = (size_t)siphash(t->seed, key_of(things, t->slots[slot] - 1));
+
+		if (((slot - home) & mask) >= ((slot - gap) & mask)) {
+			t->slots[gap] = t->slots[slot];
+			gap = slot;
+		}
+	}
+	t->slots[gap] = 0;
+	if (place != --t->count)
+		t->slots[find_slot(t, key_of, things, key_of(things, t->count))] =
+			(uint32_t)place + 1;
+}
+
+void key_table_rebuild(struct key_table *t, key_table_fn *key_of, const void *things, size_t count)
+{
+	key_table_release(t);
+	for (size_t i = 0; i < count; i++)
+		(void)key_table_add(t, key_of, things, key_of(things, i)); /* keys are unique */
+}
+
 void key_table_release(struct key_table *t)
 {
 	mem_free(t->slots);

@@ -1,7 +1,7 @@
 /*
  * A hash index over an array that the caller owns. The table stores only array indexes ("places")
  * and obtains each element's key through a callback. collections/map.h is simpler to use, but
- * copies every key. Elements cannot be removed.
+ * copies every key.
  *
  *	static struct span name_of(const void *things, size_t place)
  *	...
@@ -41,6 +41,15 @@ size_t key_table_find(const struct key_table *t, key_table_fn *key_of, const voi
  * call on the table. Return false, without adding anything, if the key already exists.
  */
 bool key_table_add(struct key_table *t, key_table_fn *key_of, const void *things, struct span key);
+
+/*
+ * Remove the element at index `place`, and give that index to the last element. The caller must
+ * then move the last element, now at t->count, there before its next call on the table.
+ */
+void key_table_remove(struct key_table *t, key_table_fn *key_of, const void *things, size_t place);
+
+/* Index the first count elements anew, after the caller has removed others from its array. */
+void key_table_rebuild(struct key_table *t, key_table_fn *key_of, const void *things, size_t count);
 
 /* Free the table and leave it empty. The caller's array is not affected. */
 void key_table_release(struct key_table *t);

@@ -44,3 +44,14 @@ uint64_t *map_find(const struct map *m, struct span key)
 
 	return place == KEY_TABLE_NONE ? NULL : &m->entries[place].value;
 }
+
+void map_remove(struct map *m, struct span key)
+{
+	size_t place = key_table_find(&m->table, key_of, m->entries, key);
+
+	if (place == KEY_TABLE_NONE)
+		return;
+	key_table_remove(&m->table, key_of, m->entries, place);
+	mem_free((void *)(uintptr_t)m->entries[place].key.data);
+	m->entries[place] = m->entries[--m->count];
+}

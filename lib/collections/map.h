@@ -1,7 +1,6 @@
 /*
  * A hash map from byte strings to 64-bit integers. Keys are copied. The `entries` array is in
- * insertion order, so output that iterates over it never depends on the hash. Single entries cannot
- * be removed.
+ * insertion order, so output that iterates over it never depends on the hash.
  *
  *	struct map names;
  *	map_init(&names, seed);
@@ -43,9 +42,12 @@ void map_release(struct map *m);
 /* Add key with its value. Return false, without changing anything, if the key already exists. */
 bool map_add(struct map *m, struct span key, uint64_t value);
 
+/* Remove key, if it is present. The newest entry takes its position in `entries`. */
+void map_remove(struct map *m, struct span key);
+
 /*
  * Return a pointer to the value of key, or NULL if it is absent. The value can be read or modified
- * until the next map_add.
+ * until the next map_add or map_remove.
  */
 uint64_t *map_find(const struct map *m, struct span key);
 

@@ -181,3 +181,32 @@ static void test_map__a_released_map_is_empty_and_reusable(void **state)
 	assert_int_equal(*map_find(&m, SPAN_LITERAL("a")), 2);
 	map_release(&m);
 }
+
+static void test_map__removing_keys_leaves_all_others(void **state)
+{
+	enum {
+		KEYS = 700
+	};
+	bool is_present[KEYS] = { false };
+	uint32_t random = 1;
+	char text[16];
+	struct map m;
+
+	(void)state;
+	map_init(&m, 1);
+	for (unsigned step = 0; step < MANY; step++) {
+		unsigned i = ((random = random * 1664525 + 1013904223) >> 8) % KEYS;
+		const uint64_t *value = map_find(&m, numbered_key(i, text));
+
+		assert_int_equal(value == NULL ? KEYS : *value, is_present[i] ? i : KEYS);
+		is_present[i] = step % 3 != 0;
+		if (is_present[i])
+			(void)map_add(&m, numbered_key(i, text), i);
+		else
+			map_remove(&m, numbered_key(i, text));
+	}
+	for (unsigned i = 0; i < KEYS; i++)
+		map_remove(&m, numbered_key(i, text));
+	assert_int_equal(m.count, 0);
+	map_release(&m);
+}
