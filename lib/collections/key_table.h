@@ -48,7 +48,7 @@ bool key_table_add(struct key_table *t, key_table_fn *key_of, const void *things
  */
 void key_table_remove(struct key_table *t, key_table_fn *key_of, const void *things, size_t place);
 
-/* Index the first count elements anew, after the caller has removed others from its array. */
+/* Index the first count elements again, after the caller has removed others from its array. */
 void key_table_rebuild(struct key_table *t, key_table_fn *key_of, const void *things, size_t count);
 
 /* Free the table and leave it empty. The caller's array is not affected. */

@@ -445,6 +445,11 @@ static uint32_t line_of(const struct section *s, const char *key)
 	return line;
 }
 
+bool config_section_has_key(const struct config_section *s, const char *key)
+{
+	return line_of((const struct section *)s, key) != 0;
+}
+
 int config_section_error(const struct config_section *s, const char *key, struct err *err,
 			 const char *format, ...)
 {

@@ -83,6 +83,9 @@ const struct config_section_type *config_sections_type(const struct config_secti
 /* Return a hash of all headers and assignments. Comments and line numbers do not affect it. */
 uint64_t config_sections_hash(const struct config_sections *all);
 
+/* Return whether the section itself, as opposed to a pattern, has an assignment to key. */
+bool config_section_has_key(const struct config_section *s, const char *key);
+
 /*
  * Set err to "FILE:LINE: [job backup]: MESSAGE", and return -EINVAL. The line is the one that sets
  * key, possibly in a pattern, or that of the header if key is NULL or not set. The arguments may

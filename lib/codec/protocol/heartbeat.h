@@ -69,6 +69,7 @@ enum heartbeat_flag {
 	HEARTBEAT_NO_LINK = 2, /* ping: the monitor has no connection from this sender */
 	HEARTBEAT_IS_HUNG = 4, /* pong: the command is hung */
 	HEARTBEAT_START_FAILED = 8, /* pong: the command failed with `status` before it was ready */
+	HEARTBEAT_DUPLICATE = 16, /* ping: several processes use this name */
 	HEARTBEAT_UNDECLARED = 128 /* HEARTBEAT_JOB_TAKEN: ignored, for lack of a schedule */
 };
 

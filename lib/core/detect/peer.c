@@ -42,8 +42,8 @@ uint64_t peer_detect_us(const struct peer *p, const struct peer_rules *rules)
 	return larger(rules->detect_us, 3 * (uint64_t)p->detector.interval_us);
 }
 
-/* Return the silence that causes suspicion. It allows a heartbeat to be half an interval late. */
-static uint64_t suspect_within_us(const struct peer *p, const struct peer_rules *rules)
+/* A heartbeat may be half an interval late. */
+uint64_t peer_suspect_us(const struct peer *p, const struct peer_rules *rules)
 {
 	return larger(peer_detect_us(p, rules) * 2 / 5, (uint64_t)p->detector.interval_us * 3 / 2);
 }
@@ -66,7 +66,7 @@ static uint64_t deadline_us(const struct peer *p, uint64_t within_us)
  */
 static uint64_t ask_us(const struct peer *p, const struct peer_rules *rules)
 {
-	uint64_t within_us = suspect_within_us(p, rules);
+	uint64_t within_us = peer_suspect_us(p, rules);
 
 	if (p->detector.last_number != 0 &&
 	    detector_deadline(&p->detector, within_us) >= p->alive_us + within_us)
@@ -190,7 +190,7 @@ enum peer_step peer_apply_verdict(struct peer *p, enum peer_cause cause, uint64_
 /* Schedule the next ping. Pings are spread over the remaining time, and back off beyond it. */
 static void ask_again_later(struct peer *p, const struct peer_rules *rules, uint64_t now_us)
 {
-	uint64_t rest_us = peer_detect_us(p, rules) - suspect_within_us(p, rules);
+	uint64_t rest_us = peer_detect_us(p, rules) - peer_suspect_us(p, rules);
 
 	if (p->wait_until_us != 0)
 		rest_us = larger(rest_us, now_us - larger(p->alive_us, p->detector.last_at_us));
@@ -202,7 +202,7 @@ static void ask_again_later(struct peer *p, const struct peer_rules *rules, uint
 
 enum peer_step peer_tick(struct peer *p, const struct peer_rules *rules, uint64_t now_us)
 {
-	uint64_t within_us = suspect_within_us(p, rules);
+	uint64_t within_us = peer_suspect_us(p, rules);
 	enum peer_step step = PEER_PING;
 
 	if (p->state == PEER_UP && now_us < deadline_us(p, within_us)) {
@@ -228,7 +228,7 @@ uint64_t peer_due_us(const struct peer *p, const struct peer_rules *rules)
 	uint64_t end_us;
 
 	if (p->state == PEER_UP) {
-		end_us = deadline_us(p, suspect_within_us(p, rules));
+		end_us = deadline_us(p, peer_suspect_us(p, rules));
 		return ask_us(p, rules) < end_us ? ask_us(p, rules) : end_us;
 	}
 	if (p->state != PEER_SUSPECT)

@@ -71,6 +71,9 @@ struct peer {
 /* Return the effective detection time, which is at least three heartbeat intervals. */
 uint64_t peer_detect_us(const struct peer *p, const struct peer_rules *rules);
 
+/* Return the silence after which the sender becomes suspect. */
+uint64_t peer_suspect_us(const struct peer *p, const struct peer_rules *rules);
+
 /*
  * Restore the state from before a restart of the monitor; p must be PEER_UNKNOWN. A live sender
  * gets the full detection time, starting at now_us, to prove that it is still alive.

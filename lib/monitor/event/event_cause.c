@@ -19,6 +19,7 @@ static const char *const names[] = {
 	[CAUSE_FORGOTTEN] = "forgotten",
 	[CAUSE_MISCONFIGURED] = "misconfigured",
 	[CAUSE_PENDING] = "pending",
+	[CAUSE_DUPLICATE] = "duplicate",
 	[CAUSE_HTTP_STATUS] = "status",
 	[CAUSE_TIMEOUT] = "late",
 	[CAUSE_CANCELLED] = "cancelled",

@@ -33,6 +33,7 @@ enum event_cause_kind {
 	/* Another monitor has a duplicate name or other observers. */
 	CAUSE_MISCONFIGURED,
 	CAUSE_PENDING, /* no run of a job has had an outcome yet */
+	CAUSE_DUPLICATE, /* several senders use one name */
 	/* Results of actions. */
 	CAUSE_HTTP_STATUS,
 	CAUSE_TIMEOUT,

@@ -3,7 +3,6 @@
  */
 #include "monitor/event/subject_table.h"
 
-#include "base/arena.h"
 #include "base/mem.h"
 #include "collections/key_table.h"
 #include "os/clock.h"
@@ -19,7 +18,6 @@ struct subject_table {
 	const struct config_sections *sections;
 	subject_prepare_fn *prepare; /* may be NULL */
 	void *prepare_arg;
-	struct arena memory; /* holds the subjects, which live as long as the table */
 	struct key_table keys;
 	struct subject **all;
 	size_t cap;
@@ -58,7 +56,7 @@ static struct subject *add_subject(struct subject_table *s, const struct event *
 
 	(void)key_table_add(&s->keys, key_of, s->all, key); /* the key is new */
 	s->all = mem_room(s->all, count, &s->cap, sizeof(s->all[0]));
-	subject = arena_zalloc(&s->memory, 1, offsetof(struct subject, key) + key.len + 1);
+	subject = mem_zalloc(1, offsetof(struct subject, key) + key.len + 1);
 	memcpy(subject->key, key.data, key.len);
 	subject->owner = s;
 	subject->suppression.half_life_ms = (uint32_t)s->config.half_life_ms;
@@ -372,6 +370,26 @@ void subject_table_each(const struct subject_table *s, subject_fn *each, void *a
 
 /* --- Lifecycle. */
 
+static void free_subject(struct subject *s)
+{
+	loop_timer_free(s->timer);
+	mem_free(s->last);
+	mem_free(s);
+}
+
+void subject_table_remove_forgotten(struct subject_table *s, enum subject_type type)
+{
+	size_t kept = 0;
+
+	for (size_t i = 0; i < s->keys.count; i++)
+		if (s->all[i]->state == PEER_UNKNOWN && subject_type(s->all[i]) == type)
+			free_subject(s->all[i]);
+		else
+			s->all[kept++] = s->all[i];
+	if (kept < s->keys.count)
+		key_table_rebuild(&s->keys, key_of, s->all, kept);
+}
+
 struct subject_table *subject_table_new(const struct subject_table_config *config)
 {
 	struct subject_table *s = mem_zalloc(1, sizeof(*s));
@@ -417,12 +435,9 @@ void subject_table_free(struct subject_table *s)
 {
 	if (s == NULL)
 		return;
-	for (size_t i = 0; i < s->keys.count; i++) {
-		loop_timer_free(s->all[i]->timer);
-		mem_free(s->all[i]->last);
-	}
+	for (size_t i = 0; i < s->keys.count; i++)
+		free_subject(s->all[i]);
 	mem_free(s->all);
-	arena_release(&s->memory);
 	key_table_release(&s->keys);
 	mem_free(s);
 }

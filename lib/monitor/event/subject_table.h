@@ -93,7 +93,8 @@ struct span subject_key(struct span name, enum subject_type type,
 
 /*
  * Return the subject, or NULL if it is unknown. A forgotten subject is returned too, in the state
- * PEER_UNKNOWN. Subjects are valid until the table is freed.
+ * PEER_UNKNOWN. Subjects are valid until the table is freed, except that forgotten senders are
+ * removed periodically.
  */
 struct subject *subject_table_find(const struct subject_table *s, struct span name,
 				   enum subject_type type);
@@ -102,6 +103,9 @@ typedef void subject_fn(void *arg, struct subject *subject);
 
 /* Call each for every subject that has not been forgotten, in the order of their first events. */
 void subject_table_each(const struct subject_table *s, subject_fn *each, void *arg);
+
+/* Free the forgotten subjects of one type. */
+void subject_table_remove_forgotten(struct subject_table *s, enum subject_type type);
 
 /* --- Operator requests. Each posts an event, unless it returns false. */
 

@@ -9,8 +9,10 @@
 #include "collections/map.h"
 #include "monitor/key_files.h"
 #include "monitor/heartbeat/diagnosis.h"
+#include "monitor/heartbeat/expiry.h"
 #include "monitor/heartbeat/tcp_listener.h"
 #include "monitor/heartbeat/udp_listener.h"
+#include "os/clock.h"
 
 #include "base/banned.h"
 
@@ -35,6 +37,7 @@ struct input {
 	struct tcp_listener *tcp;
 	struct address_list bound;
 	struct loop_timer *missing_timer; /* runs mark_missing_senders */
+	struct loop_timer *expiry_timer; /* runs expire_senders */
 };
 
 enum {
@@ -99,6 +102,8 @@ static int read_files(struct input_files *out, const struct input_config *c, str
 
 	*out = (struct input_files){ .inventory = inventory_new(c->sections) };
 	map_init(&out->awaited, 1);
+	if (error == 0)
+		error = inventory_check(c->sections, err);
 	if (error == 0 && c->old_key_file != NULL && c->key_file == NULL)
 		error = err_set(err, -EINVAL, "--old-key-file requires --key-file");
 	if (error == 0 && c->key_file != NULL)
@@ -167,6 +172,26 @@ static void set_deadlines(struct input_files *files, const struct input_files *o
 static uint64_t first_due_ms(const struct input *r, const struct input_config *c)
 {
 	return loop_now_ms(r->loop) + FIRST_MS + FIRST_WAITS * c->detect_ms;
+}
+
+/* --- Expiry. */
+
+static struct expiry_pass expiry_pass_of(const struct input *r, const struct inventory *inventory)
+{
+	return (struct expiry_pass){ .monitor = r->monitor,
+				     .subjects = r->outputs.subjects,
+				     .inventory = inventory,
+				     .now_ms = clock_wall_ms() };
+}
+
+static void expire_senders(void *arg)
+{
+	struct input *r = arg;
+	const struct expiry_pass pass = expiry_pass_of(r, r->files.inventory);
+
+	tcp_listener_pin_senders(r->tcp);
+	expiry_run(&pass);
+	loop_timer_set(r->expiry_timer, loop_now_ms(r->loop) + expiry_interval_ms(pass.inventory));
 }
 
 /* --- Lifecycle. */
@@ -255,6 +280,8 @@ int input_open(struct input **out, const struct input_config *config,
 		set_deadlines(&r->files, &(struct input_files){ .inventory = NULL },
 			      config->sections, first_due_ms(r, config));
 		mark_missing_senders(r); /* only sets the timer */
+		r->expiry_timer = loop_timer_new(loop, expire_senders, r);
+		expire_senders(r); /* first, so that expired senders occupy no slots */
 		monitor_restore(r->monitor);
 		job_tracker_subscribe(outputs->jobs, acknowledge_reports, r);
 	}
@@ -269,6 +296,7 @@ int input_reload(struct input *r, const struct input_config *config, struct err 
 {
 	struct input_files files;
 	int error = read_files(&files, config, err);
+	const struct expiry_pass pass = expiry_pass_of(r, files.inventory);
 
 	if (error == 0 && !may_face_network(config) && check_loopback(&r->bound, err) < 0)
 		error = err_wrap(err, -EINVAL, "--listen %s", r->listen);
@@ -277,6 +305,7 @@ int input_reload(struct input *r, const struct input_config *config, struct err 
 		return error;
 	}
 	set_deadlines(&files, &r->files, config->sections, first_due_ms(r, config));
+	expiry_forget_removed(&pass, r->files.inventory);
 	release_files(&r->files);
 	r->files = files;
 	observers_reload(r->observers, config->detect_ms * 1000);
@@ -287,6 +316,7 @@ int input_reload(struct input *r, const struct input_config *config, struct err 
 						     .detect_us = config->detect_ms * 1000 });
 	monitor_reload(r->monitor, files.inventory, config->detect_ms);
 	mark_missing_senders(r);
+	expire_senders(r);
 	return 0;
 }
 
@@ -314,11 +344,12 @@ void input_stop(struct input *r)
 	if (r == NULL)
 		return;
 	loop_timer_free(r->missing_timer);
+	loop_timer_free(r->expiry_timer);
 	tcp_listener_free(r->tcp);
 	udp_listener_free(r->udp);
 	observers_stop(r->observers);
 	monitor_free(r->monitor);
-	r->missing_timer = NULL;
+	r->missing_timer = r->expiry_timer = NULL;
 	r->tcp = NULL;
 	r->udp = NULL;
 	r->monitor = NULL;

@@ -8,9 +8,16 @@
 
 #include "base/banned.h"
 
+enum {
+	LEFT_EXPIRY_MS = 86400000 /* unless a pattern sets `expire` */
+};
+
 struct sender_settings {
 	struct subject_labels labels;
+	uint64_t expire_ms; /* 0: never; UINT64_MAX: not specified */
 };
+
+static const struct sender_settings sender_defaults = { .expire_ms = UINT64_MAX };
 
 struct inventory {
 	const struct config_sections *sections;
@@ -20,6 +27,9 @@ struct inventory {
 /* clang-format off */
 static const struct opt sender_options[] = {
 	SUBJECT_LABEL_OPTIONS,
+	{ .name = "expire", .kind = OPT_DURATION, .argument = "TIME", .max = 3650ULL * 86400000,
+	  .offset = offsetof(struct sender_settings, expire_ms),
+	  .help = "forget an undeclared sender that has been down or gone for this long" },
 	{ .name = NULL },
 };
 
@@ -32,6 +42,7 @@ static const struct opt monitor_options[] = {
 const struct config_section_type sender_section = {
 	.name = "sender",
 	.options = sender_options,
+	.defaults = &sender_defaults,
 	.size = sizeof(struct sender_settings),
 };
 
@@ -40,6 +51,19 @@ const struct config_section_type monitor_section = {
 	.options = monitor_options,
 	.size = sizeof(struct subject_labels),
 };
+
+int inventory_check(const struct config_sections *sections, struct err *err)
+{
+	const struct config_section *s = NULL;
+
+	while ((s = config_sections_next(sections, &sender_section, s)) != NULL)
+		if (!s->is_pattern && config_section_has_key(s, "expire"))
+			return config_section_error(s, "expire", err,
+						    "a declared sender never expires; hint: set "
+						    "expire in a pattern, such as [sender %s*]",
+						    s->name);
+	return 0;
+}
 
 static void add_zones(struct inventory *p, const struct config_section_type *type)
 {
@@ -83,14 +107,39 @@ const char *inventory_zone(const struct inventory *p, enum subject_type type, st
 					    : subject_labels_find(p->sections, type, name).zone;
 }
 
-uint32_t inventory_zone_index(const struct inventory *p, enum subject_type type, struct span name)
+uint16_t inventory_zone_index(const struct inventory *p, enum subject_type type, struct span name)
 {
 	const char *zone = inventory_zone(p, type, name);
+	uint64_t index = zone == NULL ? 0 : *map_find(&p->zones, span_str(zone));
 
-	return zone == NULL ? 0 : (uint32_t)*map_find(&p->zones, span_str(zone));
+	return index > UINT16_MAX ? 0 : (uint16_t)index;
 }
 
 size_t inventory_zone_count(const struct inventory *p)
 {
 	return p == NULL ? 0 : p->zones.count;
+}
+
+uint64_t inventory_expiry_ms(const struct inventory *p, struct span name, enum peer_state state)
+{
+	struct sender_settings settings;
+
+	config_sections_resolve(p == NULL ? NULL : p->sections, &sender_section, name, &settings);
+	if (settings.expire_ms == UINT64_MAX && state == PEER_LEFT)
+		return LEFT_EXPIRY_MS;
+	return settings.expire_ms == 0 ? UINT64_MAX : settings.expire_ms;
+}
+
+uint64_t inventory_shortest_expiry_ms(const struct inventory *p)
+{
+	const struct config_section *s = NULL;
+	uint64_t shortest_ms = LEFT_EXPIRY_MS;
+
+	while (p != NULL && (s = config_sections_next(p->sections, &sender_section, s)) != NULL) {
+		const struct sender_settings *settings = s->values;
+
+		if (settings->expire_ms > 0 && settings->expire_ms < shortest_ms)
+			shortest_ms = settings->expire_ms;
+	}
+	return shortest_ms;
 }

@@ -15,6 +15,10 @@ extern const struct config_section_type sender_section, monitor_section;
 
 struct inventory;
 
+/* Validate the sections, which may be NULL. Return 0 or -EINVAL. */
+int inventory_check(const struct config_sections *sections, struct err *err)
+	__attribute__((warn_unused_result));
+
 /* Index the zones. sections may be NULL, and must outlive the result. */
 struct inventory *inventory_new(const struct config_sections *sections);
 
@@ -29,10 +33,22 @@ bool inventory_declares(const struct inventory *p, struct span name);
 /* Return the zone of a sender or monitor, or NULL if it has none. */
 const char *inventory_zone(const struct inventory *p, enum subject_type type, struct span name);
 
-/* Return the number, starting at 1, of the zone of a sender or monitor, or 0 if it has none. */
-uint32_t inventory_zone_index(const struct inventory *p, enum subject_type type, struct span name);
+/*
+ * Return the number, starting at 1, of the zone of a sender or monitor. Return 0 if it has no zone,
+ * or if its zone is not among the first 65,535.
+ */
+uint16_t inventory_zone_index(const struct inventory *p, enum subject_type type, struct span name);
 
 /* Return the highest number of a zone. */
 size_t inventory_zone_count(const struct inventory *p);
+
+/*
+ * Return how long an undeclared sender stays in a state, which is PEER_DOWN or PEER_LEFT, before it
+ * is forgotten. UINT64_MAX means forever.
+ */
+uint64_t inventory_expiry_ms(const struct inventory *p, struct span name, enum peer_state state);
+
+/* Return a lower bound of inventory_expiry_ms for all names. */
+uint64_t inventory_shortest_expiry_ms(const struct inventory *p);
 
 #endif

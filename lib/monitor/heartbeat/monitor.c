@@ -10,12 +10,12 @@
 #include <errno.h>
 #include <stdio.h>
 
-#include "base/arena.h"
 #include "base/assert.h"
 #include "base/mem.h"
 #include "base/num.h"
 #include "codec/wire.h"
 #include "collections/key_table.h"
+#include "monitor/heartbeat/duplicates.h"
 #include "monitor/heartbeat/port_probe.h"
 #include "net/socket.h"
 #include "net/udp.h"
@@ -31,6 +31,7 @@ enum {
 	ANSWER_US = 30000, /* time for a live process to reply, on top of the round trip */
 	STALL_US_MIN = 50000,
 	WAITS = 12,
+	GIVE_UP_DETECTS = 3, /* see monitor_has_given_up */
 	LINK_BEATS = 32
 };
 
@@ -41,7 +42,8 @@ struct monitor {
 	struct rate_goal rate_goal;
 	struct keyring_key last_key; /* key of the frame that was read last */
 	struct hmac *nonces;
-	struct arena memory; /* holds the senders, which live as long as the monitor */
+	struct duplicates *duplicates;
+	uint32_t first_changes; /* peer.changes of a new sender; above those of removed senders */
 	struct key_table names; /* sender name -> index in senders */
 	struct sender **senders;
 	size_t cap;
@@ -183,10 +185,11 @@ size_t monitor_ping(struct sender *s, uint64_t incarnation, uint64_t context,
 	bool is_known = incarnation == s->incarnation, is_suspect = s->peer.state == PEER_SUSPECT;
 	const struct keyring_key *key = is_known ? &s->key : &mon->last_key;
 	const struct rate *rate = rate_of(s);
+	uint16_t flags = (is_suspect ? HEARTBEAT_TELL_ALL : 0) |
+			 (is_known && !sender_is_connected(s) ? HEARTBEAT_NO_LINK : 0) |
+			 (duplicates_exist(mon->duplicates, s) ? HEARTBEAT_DUPLICATE : 0);
 	struct heartbeat ping = { .type = HEARTBEAT_PING,
-				  .flags = (is_suspect ? HEARTBEAT_TELL_ALL : 0) |
-					   (is_known && !sender_is_connected(s) ? HEARTBEAT_NO_LINK
-										: 0),
+				  .flags = flags,
 				  .incarnation = incarnation,
 				  .number = nonce_of(s, incarnation, context),
 				  .interval_us = rate == NULL ? 0 : rate->wanted_us,
@@ -208,6 +211,8 @@ static void send_ping(struct sender *s, uint64_t incarnation, const struct addre
 	/* Only datagrams from the listening socket pass a NAT or a stateful firewall. */
 	if (to->size > 0)
 		(void)udp_send(s->fd, to, span_of(frame, size)); /* lost pings are repeated */
+	if (incarnation != s->incarnation)
+		return;
 	if (s->port_probe != NULL)
 		port_probe_send(s->port_probe, span_of(frame, size));
 	link_send_ping(s, span_of(frame, size));
@@ -308,6 +313,7 @@ static void apply_step(struct sender *s, enum peer_step step)
 		if (s->peer.state == PEER_DOWN && s->peer.cause == PEER_SILENT)
 			sender_disconnect(s); /* a live process will reconnect */
 		post_change(s);
+		duplicates_report(s->monitor->duplicates, s);
 	}
 	if (step == PEER_PING || (step == PEER_CHANGED && s->peer.state == PEER_SUSPECT))
 		send_ping(s, s->incarnation, &s->address);
@@ -345,16 +351,109 @@ static struct peer_input input_of_pong(const struct heartbeat *pong, bool is_new
 	return in;
 }
 
-bool monitor_confirm(struct sender *s, const struct heartbeat *pong)
+bool monitor_has_given_up(const struct sender *s)
+{
+	return s->peer.state == PEER_SUSPECT &&
+	       clock_now_us() - s->heard_us >
+		       GIVE_UP_DETECTS * peer_detect_us(&s->peer, &s->monitor->rules);
+}
+
+const struct duplicate *monitor_find_duplicate(const struct sender *s, uint64_t incarnation)
+{
+	const struct duplicate *p = duplicates_find(s->monitor->duplicates, s, incarnation);
+
+	return p != NULL && p->is_confirmed ? p : NULL;
+}
+
+/* Make s track another process. The caller starts its state machine. */
+static void track(struct sender *s, const struct duplicate *process)
+{
+	const struct duplicate *known = monitor_find_duplicate(s, process->incarnation);
+	struct address address = process->address;
+	struct rate *rate = rate_of(s);
+
+	if (address.size == 0)
+		address = known != NULL ? known->address : s->address;
+	duplicates_exchange(s->monitor->duplicates, s, process->incarnation);
+	s->incarnation = process->incarnation;
+	s->token = process->token;
+	s->key = process->key;
+	s->address = address;
+	s->heard_us = process->heard_us;
+	s->window = (struct heartbeat_window){ .highest = 0 };
+	if (rate != NULL)
+		*rate = (struct rate){ .wanted_us = 0 };
+	sender_disconnect(s); /* the connection belongs to the previous process */
+}
+
+static void check_key(struct sender *s);
+
+/* Track a duplicate as if it had been heard at at_us, without an event. */
+static void track_duplicate(struct sender *s, const struct duplicate *process, uint64_t at_us)
+{
+	track(s, process);
+	check_key(s);
+	s->was_reset = true; /* without its connection, silence does not incriminate its host */
+	(void)peer_start(&s->peer, process->interval_us, at_us); /* the caller posts the change */
+}
+
+/* Make a silent duplicate suspect. It gets the usual time to answer pings. */
+static void examine_duplicate(struct sender *s, const struct duplicate *process)
+{
+	const struct peer other = { .detector.interval_us = process->interval_us };
+	uint64_t now_us = clock_now_us();
+
+	track_duplicate(s, process, now_us - peer_suspect_us(&other, &s->monitor->rules));
+	apply_input(s, &(struct peer_input){ .kind = PEER_INPUT_TICK, .at_us = now_us });
+}
+
+static void notify_of_duplicate(struct sender *s)
+{
+	send_ping(s, s->incarnation, &s->address);
+}
+
+/* Handle the pong of an untracked process. Return whether s now tracks that process. */
+static bool confirm_other(struct sender *s, const struct heartbeat *pong,
+			  const struct peer_input *in, const struct address *from)
 {
 	bool is_alive = s->peer.state == PEER_UP || s->peer.state == PEER_SUSPECT;
-	struct rate *rate = rate_of(s);
+	const struct duplicate *known = monitor_find_duplicate(s, pong->incarnation);
+	struct duplicate process = { .incarnation = pong->incarnation,
+				     .token = pong->token,
+				     .heard_us = in->at_us,
+				     .last_sent_us = pong->sent_us,
+				     .interval_us = pong->interval_us,
+				     .key = s->monitor->last_key };
+
+	if (from != NULL)
+		process.address = *from;
+	/* A process that has failed does not displace one that may be running. */
+	if (is_alive && in->kind != PEER_INPUT_START)
+		return false;
+	if (is_alive && !monitor_has_given_up(s) &&
+	    (known != NULL || pong->incarnation < s->incarnation)) {
+		duplicates_add_answer(s->monitor->duplicates, s, &process);
+		return false;
+	}
+	if (in->kind == PEER_INPUT_EXIT && s->peer.state != PEER_DOWN)
+		s->status = pong->status;
+	track(s, &process);
+	s->is_unconfirmed = false;
+	apply_input(s, in);
+	if (rate_of(s) == NULL)
+		check_interval(s);
+	return true;
+}
+
+bool monitor_confirm(struct sender *s, const struct heartbeat *pong, const struct address *from)
+{
 	bool is_new = pong->incarnation != s->incarnation;
 	struct peer_input in = input_of_pong(pong, is_new, clock_now_us());
 
-	/* A process that failed to start does not displace one that may be running. */
-	if (is_new && is_alive && in.kind == PEER_INPUT_EXIT)
-		return false;
+	if (is_new)
+		return confirm_other(s, pong, &in, from);
+	if (from != NULL)
+		s->address = *from;
 	/* An exit is final. Its datagram can overtake a pong that was sent over the connection. */
 	if (in.kind == PEER_INPUT_ANSWER && s->peer.state == PEER_DOWN &&
 	    s->peer.cause == PEER_EXIT)
@@ -363,28 +462,7 @@ bool monitor_confirm(struct sender *s, const struct heartbeat *pong)
 		s->status = pong->status;
 	s->heard_us = in.at_us;
 	s->is_unconfirmed = false;
-	if (!is_new) {
-		apply_input(s, &in);
-		return true;
-	}
-	if (is_alive && pong->incarnation < s->incarnation) {
-		if (!s->is_reported)
-			log_warning("%s: two senders have this name; tracking the one that "
-				    "started last",
-				    s->name);
-		s->is_reported = true;
-		return false;
-	}
-	s->incarnation = pong->incarnation;
-	s->token = pong->token;
-	s->key = s->monitor->last_key;
-	s->window = (struct heartbeat_window){ .highest = 0 };
-	if (rate != NULL)
-		*rate = (struct rate){ .wanted_us = 0 };
-	sender_disconnect(s); /* the connection belongs to the previous process */
 	apply_input(s, &in);
-	if (rate == NULL)
-		check_interval(s);
 	return true;
 }
 
@@ -407,8 +485,27 @@ void monitor_link_end(struct sender *s)
 	send_ping(s, s->incarnation, &s->address);
 }
 
+/* Handle the last frame of an untracked process. A duplicate that has failed becomes tracked. */
+static void end_other(struct sender *s, const struct heartbeat *h)
+{
+	const struct duplicate *known = duplicates_find(s->monitor->duplicates, s, h->incarnation);
+	bool has_failed =
+		h->type == HEARTBEAT_HUNG || (h->type == HEARTBEAT_EXIT && h->status != 0);
+	struct duplicate process;
+
+	if (known == NULL || known->has_ended || h->sent_us < known->last_sent_us)
+		return;
+	process = *known;
+	if (has_failed && process.is_confirmed)
+		track_duplicate(s, &process, clock_now_us());
+	else if (h->type != HEARTBEAT_HUNG)
+		duplicates_add_leave(s->monitor->duplicates, s, h->incarnation);
+}
+
 void monitor_sender_exit(struct sender *s, const struct heartbeat *h)
 {
+	if (h->incarnation != s->incarnation)
+		end_other(s, h);
 	if (h->incarnation != s->incarnation || !heartbeat_window_add(&s->window, h->number))
 		return;
 	s->status = h->status;
@@ -505,17 +602,67 @@ static struct sender *add_sender(struct monitor *mon, struct span name)
 		return NULL;
 	}
 	(void)key_table_add(&mon->names, name_of, mon->senders, name); /* the name is new */
-	bytes = arena_zalloc(&mon->memory, 1,
-			     rate_size + offsetof(struct sender, name) + name.len + 1);
+	bytes = mem_zalloc(1, rate_size + offsetof(struct sender, name) + name.len + 1);
 	mon->senders = mem_room(mon->senders, count, &mon->cap, sizeof(mon->senders[0]));
 	s = (void *)(bytes + rate_size);
 	memcpy(s->name, name.data, name.len);
 	s->monitor = mon;
+	s->peer.changes = mon->first_changes; /* old pongs of this name stay invalid */
 	s->zone_index = inventory_zone_index(mon->config.inventory, SUBJECT_SENDER, name);
 	s->is_unconfirmed = true;
 	s->fd = s->link.fd = -1;
 	mon->senders[count] = s;
 	return s;
+}
+
+static void free_sender(struct sender *s)
+{
+	struct rate *rate = rate_of(s);
+
+	timer_heap_set(&s->monitor->timers, &s->due, UINT64_MAX);
+	sender_disconnect(s);
+	port_probe_free(s->port_probe);
+	mem_free(s->suspicion);
+	mem_free(rate != NULL ? (void *)rate : s);
+}
+
+void monitor_pin(struct sender *s)
+{
+	s->is_pinned = true;
+}
+
+static bool is_forgotten(const struct sender *s)
+{
+	const struct subject *subject;
+
+	if (s->peer.state == PEER_UP || s->peer.state == PEER_SUSPECT || s->is_pinned ||
+	    sender_is_connected(s) || duplicates_refer_to(s->monitor->duplicates, s))
+		return false;
+	subject =
+		subject_table_find(s->monitor->config.subjects, span_str(s->name), SUBJECT_SENDER);
+	return subject == NULL || subject->state == PEER_UNKNOWN;
+}
+
+void monitor_remove_forgotten(struct monitor *m)
+{
+	size_t kept = 0;
+
+	for (size_t i = 0; i < m->names.count; i++) {
+		struct sender *s = m->senders[i];
+
+		if (!is_forgotten(s)) {
+			s->is_pinned = false;
+			m->senders[kept++] = s;
+			continue;
+		}
+		if (s->peer.state != PEER_UNKNOWN && s->peer.changes >= m->first_changes)
+			m->first_changes = s->peer.changes + 1;
+		free_sender(s);
+	}
+	if (kept == m->names.count)
+		return;
+	key_table_rebuild(&m->names, name_of, m->senders, kept);
+	m->is_full = false;
 }
 
 struct sender *monitor_find(const struct monitor *m, struct span name)
@@ -545,6 +692,8 @@ static void restore_sender(void *arg, struct subject *subject)
 					     .at_us = clock_now_us(),
 					     .a = last.state,
 					     .b = (uint32_t)last.interval_us });
+	if (last.cause.kind == CAUSE_DUPLICATE)
+		duplicates_restore(mon->duplicates, s);
 }
 
 void monitor_restore(struct monitor *mon)
@@ -571,6 +720,17 @@ void monitor_mark_missing(struct monitor *mon, struct span name)
 bool monitor_host_answers(const struct sender *s)
 {
 	return s->peer.state == PEER_SUSPECT && link_is_ping_acked(s);
+}
+
+enum locate_view monitor_view(const struct sender *s)
+{
+	if (s->peer.state == PEER_LEFT)
+		return LOCATE_LEFT;
+	if (s->peer.state == PEER_DOWN && s->blame == LOCATE_PROCESS && s->peer.cause != PEER_HUNG)
+		return LOCATE_GONE;
+	if (s->peer.is_link_closed)
+		return LOCATE_CLOSED;
+	return s->peer.cause == PEER_HUNG || monitor_host_answers(s) ? LOCATE_HUNG : LOCATE_SILENT;
 }
 
 /* A confirmed process must keep its key. Until confirmation, the most recent valid key is used. */
@@ -672,11 +832,9 @@ bool monitor_answer(struct sender *s, const struct heartbeat *pong, const struct
 {
 	if (!monitor_is_answer(s, pong, s->peer.changes))
 		return false;
-	if (from != NULL)
-		s->address = *from;
-	else
+	if (from == NULL)
 		check_udp_arrives(s);
-	(void)monitor_confirm(s, pong); /* a rejected pong needs no action */
+	(void)monitor_confirm(s, pong, from); /* a rejected pong needs no action */
 	return true;
 }
 
@@ -710,6 +868,12 @@ struct monitor *monitor_new(const struct monitor_config *config)
 	m->rate_goal = (struct rate_goal){ .detect_us = m->rules.detect_us,
 					   .mistake_every_us = config->mistake_every_ms * 1000 };
 	m->timer = loop_timer_new(config->loop, on_timer, m);
+	m->duplicates =
+		duplicates_new(&(struct duplicates_config){ .loop = config->loop,
+							    .subjects = config->subjects,
+							    .rules = &m->rules,
+							    .examine = examine_duplicate,
+							    .notify = notify_of_duplicate });
 	m->nonces = hmac_new(span_of(secret, sizeof(secret)));
 	return m;
 }
@@ -760,13 +924,10 @@ void monitor_free(struct monitor *m)
 {
 	if (m == NULL)
 		return;
-	for (size_t i = 0; i < m->names.count; i++) {
-		sender_disconnect(m->senders[i]);
-		port_probe_free(m->senders[i]->port_probe);
-		mem_free(m->senders[i]->suspicion);
-	}
+	duplicates_free(m->duplicates);
+	for (size_t i = 0; i < m->names.count; i++)
+		free_sender(m->senders[i]);
 	mem_free(m->senders);
-	arena_release(&m->memory);
 	key_table_release(&m->names);
 	loop_timer_free(m->timer);
 	timer_heap_release(&m->timers);

@@ -24,6 +24,7 @@ enum {
 	LIMIT_HEARTBEAT_SENDERS = 100000 /* maximum number of senders per monitor */
 };
 
+struct duplicate;
 struct monitor;
 struct suspicion;
 
@@ -46,9 +47,10 @@ struct sender {
 	/* shared with tcp_listener.c */
 	struct heartbeat_stream link; /* its TCP connection; fd is -1 if there is none */
 	uint32_t round_trip_us;
-	uint32_t zone_index; /* public; see inventory_zone_index */
+	uint16_t zone_index; /* public; see inventory_zone_index */
 	uint8_t ping_generation; /* low byte of peer.changes at the last TCP ping */
 	bool is_ping_acked : 1; /* the host acknowledged a ping of that generation */
+	bool is_pinned : 1; /* see monitor_pin */
 	/* public */
 	bool was_reset : 1; /* its last connection was reset, and it has not reconnected */
 	bool is_unconfirmed : 1; /* no ping has been answered, so heartbeats may be replays */
@@ -126,7 +128,8 @@ void monitor_restore(struct monitor *m);
 void monitor_mark_missing(struct monitor *m, struct span name);
 
 /*
- * Return the sender with this name, or NULL if it is unknown. Senders are valid until monitor_free.
+ * Return the sender with this name, or NULL if it is unknown. Senders are valid until the next
+ * monitor_remove_forgotten.
  */
 struct sender *monitor_find(const struct monitor *m, struct span name);
 
@@ -134,6 +137,21 @@ size_t monitor_count(const struct monitor *m);
 
 /* Call each for every sender, in the order of first contact. */
 void monitor_each(const struct monitor *m, monitor_fn *each, void *arg);
+
+/* Keep the next monitor_remove_forgotten from freeing s. */
+void monitor_pin(struct sender *s);
+
+/* Free the disconnected senders whose subjects have been forgotten or never existed. */
+void monitor_remove_forgotten(struct monitor *m);
+
+/* Return what this monitor tells other observers about the process that s tracks. */
+enum locate_view monitor_view(const struct sender *s);
+
+/* Return the record of a duplicate of s that is not being tracked (see duplicates.h), or NULL. */
+const struct duplicate *monitor_find_duplicate(const struct sender *s, uint64_t incarnation);
+
+/* Return whether the tracked process has been suspect for so long that any other replaces it. */
+bool monitor_has_given_up(const struct sender *s);
 
 /* --- For udp_listener.c and tcp_listener.c. */
 
@@ -165,10 +183,10 @@ size_t monitor_ping(struct sender *s, uint64_t incarnation, uint64_t context,
 bool monitor_is_answer(struct sender *s, const struct heartbeat *pong, uint64_t context);
 
 /*
- * Record that a process has answered a ping. Return false if another live process keeps the name,
- * or if this process has since reported its exit.
+ * Record that a process has answered a ping; from is NULL if the pong arrived over TCP. Return
+ * false if another live process stays tracked, or if this process has since reported its exit.
  */
-bool monitor_confirm(struct sender *s, const struct heartbeat *pong);
+bool monitor_confirm(struct sender *s, const struct heartbeat *pong, const struct address *from);
 
 /*
  * Process a heartbeat datagram that arrived at at_us (clock_now_us). A heartbeat from an
@@ -191,7 +209,7 @@ bool monitor_answer(struct sender *s, const struct heartbeat *pong, const struct
 /* Report that the sender's side closed the connection without announcing its exit. */
 void monitor_link_end(struct sender *s);
 
-/* Process a LEAVE, EXIT or HUNG frame. Duplicates and frames of other incarnations are ignored. */
+/* Process a LEAVE, EXIT or HUNG frame. Repeated frames and unknown processes are ignored. */
 void monitor_sender_exit(struct sender *s, const struct heartbeat *h);
 
 /* Check the sender's deadlines now. The monitor's own timer calls this when one is due. */

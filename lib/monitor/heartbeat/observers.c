@@ -14,6 +14,7 @@
 
 #include "base/assert.h"
 #include "base/mem.h"
+#include "monitor/heartbeat/duplicates.h"
 #include "net/lookup.h"
 #include "net/udp.h"
 #include "os/clock.h"
@@ -197,29 +198,21 @@ static void derive_keys(struct observers *o)
 
 /* --- Answers. */
 
-static enum locate_view view_of(const struct sender *s)
-{
-	if (s->peer.state == PEER_LEFT)
-		return LOCATE_LEFT;
-	if (s->peer.state == PEER_DOWN && s->blame == LOCATE_PROCESS && s->peer.cause != PEER_HUNG)
-		return LOCATE_GONE;
-	if (s->peer.is_link_closed)
-		return LOCATE_CLOSED;
-	return s->peer.cause == PEER_HUNG || monitor_host_answers(s) ? LOCATE_HUNG : LOCATE_SILENT;
-}
-
 /* Fill in this monitor's view of a sender. Knowledge of an earlier incarnation is not reported. */
 static void fill_view(const struct observers *o, struct heartbeat_view *v)
 {
 	const struct sender *s = monitor_find(o->config.monitor, v->name);
+	const struct duplicate *other =
+		s == NULL ? NULL : monitor_find_duplicate(s, v->incarnation);
 	uint64_t silent_ms;
 
 	v->view = LOCATE_NEVER_SEEN;
-	if (s == NULL || s->peer.state == PEER_UNKNOWN || s->incarnation < v->incarnation)
+	if (s == NULL || s->peer.state == PEER_UNKNOWN ||
+	    (other == NULL && s->incarnation < v->incarnation))
 		return;
-	silent_ms = (clock_now_us() - s->heard_us) / 1000;
+	silent_ms = (clock_now_us() - (other != NULL ? other->heard_us : s->heard_us)) / 1000;
 	v->silent_ms = silent_ms > UINT32_MAX ? UINT32_MAX : (uint32_t)silent_ms;
-	v->view = (uint8_t)view_of(s);
+	v->view = (uint8_t)(other != NULL ? other->view : monitor_view(s));
 }
 
 static void answer(struct observers *o, const struct heartbeat *question,

@@ -239,7 +239,7 @@ static bool authenticate(struct connection *c, const struct heartbeat *pong)
 	if (!monitor_is_answer(c->sender, pong, c->context))
 		return false;
 	if (!c->is_job)
-		return monitor_confirm(c->sender, pong) && transfer_to_sender(c);
+		return monitor_confirm(c->sender, pong, NULL) && transfer_to_sender(c);
 	c->is_authenticated = true;
 	c->owner->pending_count--;
 	loop_timer_set(c->timer, UINT64_MAX);
@@ -412,6 +412,13 @@ int tcp_listener_listen(struct tcp_listener *l, const struct address_list *list,
 	return l->senders.poll == NULL || l->others.poll == NULL
 		       ? err_set(err, -EMFILE, "cannot create an epoll set for connections")
 		       : listener_add(l->listener, list, bound_out, err);
+}
+
+void tcp_listener_pin_senders(const struct tcp_listener *l)
+{
+	for (const struct connection *c = l->first; c != NULL; c = c->next)
+		if (c->sender != NULL)
+			monitor_pin(c->sender);
 }
 
 void tcp_listener_free(struct tcp_listener *l)

@@ -31,4 +31,7 @@ void tcp_listener_acknowledge(struct tcp_listener *l);
 /* Stop listening and free l, which may be NULL. monitor_free closes the senders' connections. */
 void tcp_listener_free(struct tcp_listener *l);
 
+/* Call monitor_pin for each sender that a job or an unauthenticated connection refers to. */
+void tcp_listener_pin_senders(const struct tcp_listener *l);
+
 #endif

@@ -49,6 +49,7 @@ struct target {
 	uint64_t linked_ms; /* time at which the connection was established */
 	bool is_known; /* a ping has been answered, so the monitor knows this sender */
 	uint32_t requested_interval_us;
+	bool has_duplicate; /* according to the last ping */
 	bool is_reported; /* a failure to reach the monitor has been logged */
 };
 
@@ -111,6 +112,17 @@ static void schedule_retry(struct target *t, uint64_t after_ms)
 
 static void resolve(void *arg);
 
+static void warn_of_duplicate(struct target *t, bool has_duplicate)
+{
+	struct span name = t->sender->name;
+
+	if (has_duplicate && !t->has_duplicate)
+		log_warning("%.*s: another sender also uses the name %.*s; hint: give each sender "
+			    "its own --name",
+			    (int)t->text.len, t->text.data, (int)name.len, name.data);
+	t->has_duplicate = has_duplicate;
+}
+
 /*
  * Answer a ping. A sender whose command has failed answers only the first ping of a connection, so
  * that a monitor that has not heard of the failure learns of it.
@@ -135,6 +147,7 @@ static void answer_ping(struct target *t, struct span frame, bool is_udp)
 	for (size_t i = 0; i < s->target_count && (ping.flags & HEARTBEAT_TELL_ALL) != 0; i++)
 		if (s->targets[i] != t)
 			(void)send_frame(s->targets[i], &pong, true); /* relayed to the asker */
+	warn_of_duplicate(t, (ping.flags & HEARTBEAT_DUPLICATE) != 0);
 	if (ping.interval_us != t->requested_interval_us) {
 		t->requested_interval_us = ping.interval_us;
 		s->on_interval_request(s->arg);

@@ -81,6 +81,7 @@ start_tls_receiver()
 		64|http = nowhere|--http nowhere
 		64|tls-client-auth = required|requires --http and --tls-cert
 		64|[sendr web]|other:2: unknown section type sendr: did you mean sender
+		64|[sender a b]|other:2: a name must be
 		64|[sender]|other:2: the section needs a name
 		66|key-file = missing|missing
 		66|tls-ca = missing|missing

@@ -5,6 +5,7 @@
 #include <poll.h>
 #include <sys/socket.h>
 
+#include "monitor/heartbeat/expiry.h"
 #include "monitor/heartbeat/monitor.h"
 #include "monitor/heartbeat/udp_listener.h"
 #include "net/udp.h"
@@ -334,6 +335,171 @@ static void test_monitor__an_expected_sender_that_never_appears_is_down(void **s
 	monitor_mark_missing(w.monitor, SPAN_LITERAL("web1"));
 	assert_int_equal(peer_of(&w)->state, PEER_UP);
 	assert_int_equal(change_count(&w), 2);
+	stop(&w);
+}
+
+/* --- Duplicate names. */
+
+static struct subject *subject_of(const struct world *w)
+{
+	return subject_table_find(w->subjects, SPAN_LITERAL("web1"), SUBJECT_SENDER);
+}
+
+/* Send a frame at a given second of the process's own clock, and record it. */
+static void say_at(struct world *w, struct heartbeat h, uint64_t second)
+{
+	struct frame *f = &w->kept[w->count++];
+
+	h.sent_us = second * 1000000;
+	h.interval_us = 500000;
+	h.name = SPAN_LITERAL("web1");
+	f->size = heartbeat_sign(&h, w->own, f->bytes);
+	give(w, f);
+}
+
+/* Send a heartbeat as an untracked process, answer the ping, and return the ping's flags. */
+static uint16_t answer_at(struct world *w, uint64_t incarnation, uint64_t second)
+{
+	struct heartbeat h = { .type = HEARTBEAT_BEAT, .incarnation = incarnation, .number = 1 };
+	struct heartbeat ping;
+
+	w->count = 0;
+	say_at(w, h, second);
+	ping = hear(w);
+	h.type = HEARTBEAT_PONG;
+	h.number = ping.number;
+	say_at(w, h, second);
+	return ping.flags;
+}
+
+static void test_monitor__a_handover_is_not_a_duplicate(void **state)
+{
+	struct world w;
+
+	(void)state;
+	start(&w);
+	live(&w, 7);
+	live(&w, 8);
+	(void)answer_at(&w, 7, 100);
+	assert_int_equal(answer_at(&w, 7, 114), 0);
+	give(&w, &w.kept[1]);
+	say_at(&w,
+	       (struct heartbeat){
+		       .type = HEARTBEAT_EXIT, .incarnation = 7, .number = 9, .status = 1 },
+	       116);
+	assert_int_equal(change_count(&w), 2);
+	stop(&w);
+}
+
+static void test_monitor__the_failure_of_a_duplicate_is_announced_once(void **state)
+{
+	const struct heartbeat last_frame = {
+		.type = HEARTBEAT_EXIT, .incarnation = 7, .number = 9, .status = 3
+	};
+	struct event e;
+	struct world w;
+
+	(void)state;
+	start(&w);
+	live(&w, 8);
+	(void)answer_at(&w, 7, 100);
+	(void)answer_at(&w, 7, 115);
+	e = subject_last_event(subject_of(&w));
+	assert_int_equal(e.cause.kind, CAUSE_DUPLICATE);
+	assert_int_equal(e.condition, SUPPRESSION_CONDITION_DEGRADED);
+	assert_true(e.is_announced);
+	assert_int_equal(answer_at(&w, 7, 116), HEARTBEAT_DUPLICATE);
+	say_at(&w, last_frame, 50); /* older than its last pong */
+	assert_int_equal(change_count(&w), 2);
+	say_at(&w, last_frame, 117);
+	e = subject_last_event(subject_of(&w));
+	assert_int_equal(e.state, PEER_DOWN);
+	assert_int_equal(e.cause.status, 3);
+	assert_int_equal(e.incarnation, 7);
+	assert_true(e.is_announced);
+	(void)answer_at(&w, 8, 118);
+	say_at(&w, last_frame, 117);
+	e = subject_last_event(subject_of(&w));
+	assert_int_equal(e.state, PEER_UP);
+	assert_int_equal(e.condition, SUPPRESSION_CONDITION_NONE);
+	assert_int_equal(change_count(&w), 4);
+	stop(&w);
+}
+
+/* --- Expiry. */
+
+static void expire_after(struct world *w, uint64_t hours)
+{
+	expiry_run(&(struct expiry_pass){ .monitor = w->monitor,
+					  .subjects = w->subjects,
+					  .now_ms = clock_wall_ms() + hours * 3600000 });
+}
+
+static void test_monitor__a_sender_that_has_left_is_freed_after_a_day(void **state)
+{
+	struct world w;
+
+	(void)state;
+	start(&w);
+	live(&w, 7);
+	expire_after(&w, 25);
+	say(&w, HEARTBEAT_LEAVE, 7, 4);
+	expire_after(&w, 23);
+	assert_int_equal(change_count(&w), 2);
+	monitor_pin(monitor_find(w.monitor, SPAN_LITERAL("web1")));
+	expire_after(&w, 24);
+	assert_int_equal(change_count(&w), 3);
+	assert_int_equal(monitor_count(w.monitor), 1);
+	expire_after(&w, 24);
+	assert_int_equal(monitor_count(w.monitor), 0);
+	assert_null(subject_of(&w));
+	for (size_t i = 0; i < w.count; i++) /* a replay does not bring it back */
+		give(&w, &w.kept[i]);
+	assert_int_equal(change_count(&w), 3);
+	stop(&w);
+}
+
+static void test_monitor__a_sender_that_is_down_does_not_expire_by_default(void **state)
+{
+	struct world w;
+
+	(void)state;
+	start(&w);
+	live(&w, 7);
+	say(&w, HEARTBEAT_HUNG, 7, 4);
+	expire_after(&w, 10000);
+	assert_int_equal(subject_of(&w)->state, PEER_DOWN);
+	assert_int_equal(monitor_count(w.monitor), 1);
+	stop(&w);
+}
+
+static bool appears(struct world *w, unsigned number)
+{
+	uint8_t frame[HEARTBEAT_BYTES_MAX];
+	char name[16];
+	struct heartbeat h = { .type = HEARTBEAT_BEAT, .incarnation = 1 };
+
+	h.name = span_of(name, (size_t)snprintf(name, sizeof(name), "s%u", number));
+	return monitor_read(w->monitor, span_of(frame, heartbeat_sign(&h, NULL, frame)), &h) !=
+	       NULL;
+}
+
+static void test_monitor__freed_senders_do_not_count_towards_the_limit(void **state)
+{
+	struct world w;
+
+	(void)state;
+	start(&w);
+	keyring_release(&w.keys);
+	keyring_init(&w.keys, NULL, NULL);
+	for (unsigned i = 0; i < LIMIT_HEARTBEAT_SENDERS; i++)
+		assert_true(appears(&w, i));
+	assert_false(appears(&w, LIMIT_HEARTBEAT_SENDERS));
+	monitor_pin(monitor_find(w.monitor, SPAN_LITERAL("s77")));
+	expire_after(&w, 0);
+	assert_true(appears(&w, LIMIT_HEARTBEAT_SENDERS));
+	assert_true(appears(&w, 77));
+	assert_int_equal(monitor_count(w.monitor), 2);
 	stop(&w);
 }
 

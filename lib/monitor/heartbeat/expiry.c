@@ -1,0 +1,76 @@
+/*
+ * Periodic passes cost no memory per sender, and let the tables close all gaps at once. The age of
+ * a state comes from the subject's last event, so it includes the time before a restart.
+ */
+#include "monitor/heartbeat/expiry.h"
+
+#include "base/banned.h"
+
+enum {
+	INTERVAL_MIN_MS = 1000,
+	INTERVAL_MAX_MS = 60000,
+	PASSES_PER_EXPIRY = 10
+};
+
+struct comparison {
+	const struct inventory *old, *current;
+};
+
+static void forget_if_expired(void *arg, struct subject *subject)
+{
+	const struct expiry_pass *pass = arg;
+	struct span name = span_str(subject_name(subject));
+	const struct sender *s;
+	struct event last;
+
+	if (subject_type(subject) != SUBJECT_SENDER ||
+	    (subject->state != PEER_DOWN && subject->state != PEER_LEFT) ||
+	    inventory_declares(pass->inventory, name))
+		return;
+	last = subject_last_event(subject);
+	s = monitor_find(pass->monitor, name);
+	if (last.reason.kind == CAUSE_MISSED) { /* it was declared before a restart */
+		subject_retire(subject);
+		return;
+	}
+	/* A connected sender that is down is hung, so its process still exists. */
+	if (subject->suppression.maintenance_until_ms != 0 ||
+	    (s != NULL && sender_is_connected(s)) || pass->now_ms < last.since_ms)
+		return;
+	if (pass->now_ms - last.since_ms >= inventory_expiry_ms(pass->inventory, name, last.state))
+		subject_retire(subject);
+}
+
+void expiry_run(const struct expiry_pass *pass)
+{
+	struct expiry_pass copy = *pass;
+
+	subject_table_remove_forgotten(pass->subjects, SUBJECT_SENDER);
+	subject_table_each(pass->subjects, forget_if_expired, &copy);
+	monitor_remove_forgotten(pass->monitor);
+}
+
+uint64_t expiry_interval_ms(const struct inventory *inventory)
+{
+	uint64_t interval_ms = inventory_shortest_expiry_ms(inventory) / PASSES_PER_EXPIRY;
+
+	if (interval_ms < INTERVAL_MIN_MS)
+		return INTERVAL_MIN_MS;
+	return interval_ms < INTERVAL_MAX_MS ? interval_ms : INTERVAL_MAX_MS;
+}
+
+static void forget_if_removed(void *arg, struct subject *subject)
+{
+	const struct comparison *c = arg;
+	struct span name = span_str(subject_name(subject));
+
+	if (subject_type(subject) == SUBJECT_SENDER && inventory_declares(c->old, name) &&
+	    !inventory_declares(c->current, name))
+		(void)subject_forget(subject); /* a running sender stays, as an undeclared one */
+}
+
+void expiry_forget_removed(const struct expiry_pass *pass, const struct inventory *old)
+{
+	subject_table_each(pass->subjects, forget_if_removed,
+			   &(struct comparison){ .old = old, .current = pass->inventory });
+}

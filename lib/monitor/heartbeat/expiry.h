@@ -1,0 +1,30 @@
+/*
+ * Forgets undeclared senders that have left or have been down for long enough, and frees the memory
+ * of all forgotten senders. hbmon.conf(5) describes the rules.
+ */
+#ifndef MONITOR_HEARTBEAT_EXPIRY_H
+#define MONITOR_HEARTBEAT_EXPIRY_H
+
+#include "monitor/heartbeat/monitor.h"
+
+struct expiry_pass {
+	struct monitor *monitor;
+	struct subject_table *subjects;
+	const struct inventory *inventory;
+	uint64_t now_ms; /* Unix time */
+};
+
+/*
+ * Make one pass over all senders. Call monitor_pin first for each sender to which a pointer is
+ * held. A subject is freed by the pass after the one that forgets it, when its event has been
+ * delivered.
+ */
+void expiry_run(const struct expiry_pass *pass);
+
+/* Return the time between passes. */
+uint64_t expiry_interval_ms(const struct inventory *inventory);
+
+/* Forget the senders that are down or have left, and that only the old inventory declares. */
+void expiry_forget_removed(const struct expiry_pass *pass, const struct inventory *old);
+
+#endif

@@ -1,0 +1,128 @@
+#!/usr/bin/env bats
+# The names of senders: two processes that use the same one, and names that expire.
+# shellcheck disable=SC2154,SC2030,SC2031 # set by run; each test has its own pids
+# shellcheck disable=SC2016 # the variables of hooks are expanded by their own shell
+
+bats_require_minimum_version 1.5.0
+load ../../lib/common
+load ../../lib/hbmon
+
+# shows FILE NAME STATE CAUSE TOKEN: succeed if there is such an event. The arguments are regular
+# expressions. The tests tell processes apart by their fencing tokens.
+shows()
+{
+	cut -f 2,3,5,13 "$1" | grep -Ex "$2	$3	$4	$5" >/dev/null
+}
+
+# start_pair NAME: start the senders $older and $newer, with the tokens 1 and 2.
+start_pair()
+{
+	DLOCK_TOKEN=1 send "$1" --interval 50ms 2>"$1.1"
+	older=$sender
+	wait_until 60 shows events "$1" up heard 1
+	DLOCK_TOKEN=2 send "$1" --interval 50ms 2>"$1.2"
+	newer=$sender
+}
+
+# is_healthy NAME: succeed if the sender's last state change made it up, without a condition.
+is_healthy()
+{
+	cut -f 2,3,11 events | grep -E "^$1	(up|suspect|down|left)" | tail -n 1 |
+		grep -x "$1	up	-"
+}
+
+stop_monitor()
+{
+	kill "$watcher"
+	wait "$watcher"
+	rm ready
+}
+
+@test "hbmon: two senders with one name are warned, and neither hides the other's death" {
+	local name victims=() both=': 127.0.0.1:[0-9]+, 127.0.0.1:[0-9]+'
+
+	watch --detect 1s --flap-half-life 0s \
+		--hook 'echo "$HBMON_NAME $HBMON_STATE $HBMON_TOKEN" >>hooks'
+	start_pair old-dies
+	victims+=("$older")
+	start_pair new-dies
+	victims+=("$newer")
+	start_pair old-leaves
+	for name in old-dies new-dies old-leaves; do
+		wait_until 60 grep -q "another sender also uses the name $name" "$name.1"
+		wait_until 60 grep -q "another sender also uses the name $name" "$name.2"
+		wait_until 60 grep -Eq "	$name	up	up	duplicate	.*$both.*degraded" events
+	done
+	kill -KILL "${victims[@]}"
+	kill "$older"
+	wait_until 60 grep -qx 'old-dies down 1' hooks
+	wait_until 60 grep -qx 'new-dies down 2' hooks
+	for name in old-dies new-dies old-leaves; do
+		wait_until 60 is_healthy "$name"
+	done
+}
+
+@test "hbmon: observers agree on the death of a duplicate" {
+	local all other
+
+	other=127.0.0.1:$(free_port)
+	all=$monitor,$other
+	hbmon watch -n mon2 -l "$other" --observers "$all" --detect 1s >events2 2>log2 3>&- 4>&- &
+	pids+=("$!")
+	watch -n mon1 --observers "$all" --detect 1s --flap-half-life 0s
+	monitor=$all start_pair web
+	wait_until 60 shows events web up duplicate .
+	wait_until 60 shows events2 web up duplicate .
+	kill -KILL "$older"
+	wait_until 60 shows events web down '.*' 1
+	wait_until 60 shows events2 web down '.*' 1
+	wait_until 60 is_healthy web
+}
+
+@test "hbmon: a duplicate that ends while the monitor is stopped does not stay degraded" {
+	mkdir state
+	watch --detect 300ms --flap-half-life 0s --state state
+	start_pair web
+	wait_until 60 has web up duplicate
+	stop_monitor
+	kill -KILL "$older"
+	watch --detect 300ms --flap-half-life 0s --state state
+	wait_until 60 is_healthy web
+}
+
+@test "hbmon: undeclared senders expire, and stay forgotten after a restart" {
+	local name
+
+	mkdir state
+	printf '%s\n' '[sender w-*]' 'expire = 1ms' '[sender w-declared]' >conf
+	watch --config conf --state state --detect 1h
+	for name in w-declared other w-down w-left; do
+		send "$name"
+		wait_until 60 has "$name" up heard
+		[ "$name" = w-left ] || kill -KILL "$sender"
+	done
+	kill "$sender"
+	wait_until 60 has w-declared down gone
+	wait_until 60 has other down gone
+	wait_until 60 has w-down unknown forgotten
+	wait_until 60 has w-left unknown forgotten
+	stop_monitor
+	watch --config conf --state state --detect 1h
+	[ "$(hbmon status -l "$monitor" | cut -f 1 | sort | paste -s -d ' ')" = 'other w-declared' ]
+	send w-left
+	wait_until 60 has w-left up heard
+	printf '%s\n' '[sender o*]' 'expire = 0s' >conf
+	kill -HUP "$watcher"
+	wait_until 60 has w-declared unknown forgotten
+	stop_monitor
+	printf '%s\n' '[sender o*]' 'expire = 1ms' >conf
+	watch --config conf --state state --detect 1h
+	wait_until 60 has other unknown forgotten
+}
+
+@test "hbmon: expire in the section of a declared sender is an error" {
+	printf '%s\n' '[sender web]' 'group = a' 'expire = 1h' >conf
+	run_tool hbmon watch --config conf --check-config
+	assert_status 64
+	assert_stderr_has 'conf:3: [sender web]: a declared sender never expires'
+}
