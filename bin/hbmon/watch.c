@@ -166,7 +166,8 @@ static struct status_source status_source_of(void *arg)
 	return (struct status_source){ .subjects = w->subjects,
 				       .monitor = input_monitor(w->input),
 				       .jobs = w->jobs,
-				       .shared = w->shared };
+				       .shared = w->shared,
+				       .cluster = w->health };
 }
 
 static void count_event(void *arg, struct event *e)

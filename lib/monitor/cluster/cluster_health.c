@@ -101,6 +101,17 @@ const char *cluster_health_name(const struct cluster_health *h, uint32_t link)
 	return m->name;
 }
 
+void cluster_health_each(const struct cluster_health *h, cluster_health_monitor_fn *each, void *arg)
+{
+	for (uint32_t i = 0; i < h->sync->link_count; i++) {
+		const struct watched *m = &h->all[i];
+
+		if (m->link->role != SHARED_LINK_SELF)
+			each(arg, m->reported[0] != '\0' ? m->reported : cluster_health_name(h, i),
+			     shared_sync_is_live(h->sync, m->link, clock_now_ms()));
+	}
+}
+
 /* --- The other monitors. */
 
 static void post(const struct cluster_health *h, struct event *e)

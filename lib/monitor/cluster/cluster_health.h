@@ -30,6 +30,12 @@ void cluster_health_free(struct cluster_health *h);
 /* Return the name of the monitor on a link, or its address if it has no name of its own. */
 const char *cluster_health_name(const struct cluster_health *h, uint32_t link);
 
+typedef void cluster_health_monitor_fn(void *arg, const char *name, bool is_live);
+
+/* Call each for every other monitor. The names are valid until control returns to the loop. */
+void cluster_health_each(const struct cluster_health *h, cluster_health_monitor_fn *each,
+			 void *arg);
+
 /* Write the number of monitors, the quorum, and the size of the shared state. */
 void cluster_health_write_metrics(const struct cluster_health *h, struct metrics_writer *w);
 

@@ -74,16 +74,15 @@ static void write_up(void *arg, const struct status_entry *entry)
 static void write_health(void *arg, const struct status_entry *entry)
 {
 	struct subject_writer *s = arg;
-	enum peer_state state = entry->subject == NULL ? PEER_UNKNOWN : entry->subject->state;
 	struct metrics_label labels[LABELS_MAX];
 	size_t count = identify(entry, labels);
 
-	labels[count++] = (struct metrics_label){ "state", peer_state_names[state] };
+	labels[count++] = (struct metrics_label){ "state", peer_state_names[entry->state] };
 	labels[count++] = (struct metrics_label){ "health", health_names[entry->health] };
 	labels[count++] =
 		(struct metrics_label){ "severity", severity_names[entry->labels.severity] };
 	metrics_sample(s->writer, labels, count, 1);
-	s->states[state]++;
+	s->states[entry->state]++;
 	if (entry->type == SUBJECT_JOB || entry->type == SUBJECT_PROBE) {
 		s->detailed = mem_room(s->detailed, s->count, &s->cap, sizeof(s->detailed[0]));
 		s->detailed[s->count++] = *entry;

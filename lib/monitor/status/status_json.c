@@ -138,7 +138,7 @@ static void add_entry(struct buf *out, const struct status_view *v,
 	add_text(out, "zone", entry->labels.zone);
 	add_text(out, "severity", severity_names[entry->labels.severity]);
 	add_text(out, "health", health_names[entry->health]);
-	add_text(out, "state", peer_state_names[entry->health == HEALTH_UP ? PEER_UP : e.state]);
+	add_text(out, "state", peer_state_names[e.state]);
 	add_time(out, "since", e.since_ms);
 	add_field(out, "cause", event_cause_text(e.reason, cause));
 	add_field(out, "blame", e.blame);

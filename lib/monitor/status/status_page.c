@@ -181,7 +181,7 @@ static void add_state(const struct page *p, const struct status_entry *entry, co
 		buf_add_str(out, " ends ");
 		add_time(p, e->maintenance_until_ms);
 	}
-	if (e->state == PEER_UNKNOWN)
+	if (entry->subject == NULL)
 		return;
 	if (entry->health == HEALTH_DEGRADED) {
 		if (e->cause.kind != CAUSE_DEGRADED)

@@ -3,7 +3,7 @@
  */
 #include "monitor/status/status_source.h"
 
-#include "monitor/cluster/shared_state.h"
+#include "monitor/cluster/cluster_health.h"
 
 #include "base/banned.h"
 
@@ -17,7 +17,9 @@ struct event status_entry_event(const struct status_entry *entry)
 {
 	if (entry->subject != NULL)
 		return subject_last_event(entry->subject);
-	return (struct event){ .name = entry->name, .type = entry->type, .blame = "-" };
+	return (struct event){
+		.name = entry->name, .type = entry->type, .state = entry->state, .blame = "-"
+	};
 }
 
 struct status_details status_source_details(const struct status_source *s,
@@ -46,8 +48,7 @@ static void visit(const struct iteration *i, struct status_entry entry)
 
 	entry.labels = subject_labels_find(subject_table_sections(i->source->subjects), entry.type,
 					   span_str(entry.name));
-	if (entry.subject == NULL && entry.type >= SUBJECT_MONITOR)
-		last.state = PEER_UP; /* such a subject has no event until it fails */
+	entry.state = last.state;
 	entry.health =
 		health_of(&last, last.state == PEER_UNKNOWN && is_not_due(i->source, &entry));
 	i->each(i->arg, &entry);
@@ -60,15 +61,16 @@ static void visit_subject(void *arg, struct subject *s)
 }
 
 /* Visit a name unless subject_table_each lists it. */
-static void visit_unlisted(const struct iteration *i, const char *name, enum subject_type type)
+static void visit_unlisted(const struct iteration *i, const char *name, enum subject_type type,
+			   enum peer_state state)
 {
 	const struct subject *s = subject_table_find(i->source->subjects, span_str(name), type);
 
 	if (s == NULL || s->state == PEER_UNKNOWN)
-		visit(i, (struct status_entry){ .name = name, .type = type });
+		visit(i, (struct status_entry){ .name = name, .type = type, .state = state });
 }
 
-static void visit_declared(const struct iteration *i, enum subject_type type)
+static void visit_declared(const struct iteration *i, enum subject_type type, enum peer_state state)
 {
 	const struct config_sections *all = subject_table_sections(i->source->subjects);
 	const struct config_section_type *section_type =
@@ -77,7 +79,12 @@ static void visit_declared(const struct iteration *i, enum subject_type type)
 
 	while (section_type != NULL && (s = config_sections_next(all, section_type, s)) != NULL)
 		if (!s->is_pattern)
-			visit_unlisted(i, s->name, type);
+			visit_unlisted(i, s->name, type, state);
+}
+
+static void visit_monitor(void *arg, const char *name, bool is_live)
+{
+	visit_unlisted(arg, name, SUBJECT_MONITOR, is_live ? PEER_UP : PEER_UNKNOWN);
 }
 
 void status_source_each(const struct status_source *s, status_entry_fn *each, void *arg)
@@ -85,14 +92,16 @@ void status_source_each(const struct status_source *s, status_entry_fn *each, vo
 	struct iteration i = { .source = s, .each = each, .arg = arg };
 
 	subject_table_each(s->subjects, visit_subject, &i);
-	visit_declared(&i, SUBJECT_SENDER);
-	visit_declared(&i, SUBJECT_JOB);
-	visit_declared(&i, SUBJECT_PROBE);
+	visit_declared(&i, SUBJECT_SENDER, PEER_UNKNOWN);
+	visit_declared(&i, SUBJECT_JOB, PEER_UNKNOWN);
+	visit_declared(&i, SUBJECT_PROBE, PEER_UNKNOWN);
 }
 
 void status_source_each_unfailed(const struct status_source *s, status_entry_fn *each, void *arg)
 {
 	struct iteration i = { .source = s, .each = each, .arg = arg };
 
-	visit_declared(&i, SUBJECT_RECEIVER);
+	if (s->cluster != NULL)
+		cluster_health_each(s->cluster, visit_monitor, &i);
+	visit_declared(&i, SUBJECT_RECEIVER, PEER_UP);
 }

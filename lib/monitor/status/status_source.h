@@ -11,6 +11,7 @@
 #include "monitor/status/health.h"
 
 struct alerter;
+struct cluster_health;
 struct monitor;
 struct shared_state;
 
@@ -21,6 +22,7 @@ struct status_source {
 	const struct job_tracker *jobs;
 	const struct probe_table *probes;
 	const struct shared_state *shared;
+	const struct cluster_health *cluster;
 	const struct alerter *alerter;
 	void (*each_incident)(const struct alerter *a, incident_fn *each, void *arg);
 };
@@ -31,6 +33,7 @@ struct status_entry {
 	const struct subject *subject; /* NULL if it has had no event */
 	struct subject_labels labels;
 	enum subject_type type;
+	enum peer_state state;
 	enum health health;
 };
 
@@ -56,7 +59,7 @@ void status_source_each_unfailed(const struct status_source *s, status_entry_fn 
 struct status_details status_source_details(const struct status_source *s,
 					    const struct status_entry *entry);
 
-/* Return a subject's last event. If there is none, only the name, type and blame are set. */
+/* Return a subject's last event. If there is none, most fields are zero. */
 struct event status_entry_event(const struct status_entry *entry);
 
 #endif
