@@ -145,7 +145,7 @@ static void change_group(struct report_group *g, enum health before, enum health
 static void add_event(struct report *r, const struct event *e)
 {
 	struct report_entry *m;
-	enum health before, after = health_of(e, false);
+	enum health before, after = health_of(e);
 
 	if (e->kind != EVENT_STATE_CHANGE || e->number <= r->last_number)
 		return;

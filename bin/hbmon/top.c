@@ -92,6 +92,19 @@ static int compare(const void *a, const void *b)
 							    right->line.field[STATUS_NAME]);
 }
 
+/* Format the time since a timestamp, rounded down to a unit of which at least two have passed. */
+static const char *format_age(struct span since, char text[static NUM_TEXT_BYTES])
+{
+	static const uint64_t units_ms[] = { 86400000, 3600000, 60000, 1000 };
+	uint64_t since_ms = status_time_ms(since), now_ms = clock_wall_ms();
+	uint64_t age_ms = now_ms > since_ms ? now_ms - since_ms : 0;
+	size_t i = 0;
+
+	while (units_ms[i] > 1000 && age_ms < 2 * units_ms[i])
+		i++;
+	return num_duration_text(age_ms - age_ms % units_ms[i], text);
+}
+
 /*
  * Format one cell of a row, or of the header if row is NULL, and return its length. The text comes
  * from the monitor, which may run as a less privileged user.
@@ -102,13 +115,10 @@ static int format_cell(const struct top_row *row, size_t column, char cell[stati
 				       : row->line.field[columns[column].field];
 	char time[NUM_TEXT_BYTES];
 
-	if (text.len == 0) {
+	if (text.len == 0)
 		text = span_str("-");
-	} else if (row != NULL && columns[column].field == STATUS_SINCE) {
-		uint64_t since_ms = status_time_ms(text), now_ms = clock_wall_ms();
-
-		text = span_str(num_format_time(now_ms > since_ms ? now_ms - since_ms : 0, time));
-	}
+	else if (row != NULL && columns[column].field == STATUS_SINCE)
+		text = span_str(format_age(text, time));
 	return (int)printable_copy(cell, CELL_BYTES, &text, false);
 }
 

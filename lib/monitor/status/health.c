@@ -32,7 +32,7 @@ static const struct {
 	[HEALTH_LEFT] = { NAGIOS_OK, AVAILABILITY_NONE },
 };
 
-enum health health_of(const struct event *e, bool is_not_due)
+enum health health_of(const struct event *e)
 {
 	/* The flapping condition hides the degraded condition. */
 	bool is_degraded =
@@ -43,7 +43,9 @@ enum health health_of(const struct event *e, bool is_not_due)
 		return HEALTH_MAINTENANCE;
 	switch (e->state) {
 	case PEER_UP:
-		return is_degraded ? HEALTH_DEGRADED : HEALTH_UP;
+		if (is_degraded)
+			return HEALTH_DEGRADED;
+		return e->reason.kind == CAUSE_PENDING ? HEALTH_PENDING : HEALTH_UP;
 	case PEER_SUSPECT:
 		return HEALTH_SUSPECT;
 	case PEER_DOWN:
@@ -53,7 +55,7 @@ enum health health_of(const struct event *e, bool is_not_due)
 	case PEER_UNKNOWN:
 		break;
 	}
-	return is_not_due ? HEALTH_PENDING : HEALTH_UNKNOWN;
+	return HEALTH_UNKNOWN;
 }
 
 enum health health_parse(struct span name)

@@ -20,7 +20,7 @@ enum health {
 	HEALTH_DEGRADED,
 	HEALTH_MAINTENANCE, /* in any state */
 	HEALTH_UP,
-	HEALTH_PENDING, /* a job that has never run and is not due yet */
+	HEALTH_PENDING, /* a job that is not overdue, and none of whose runs has ended */
 	HEALTH_LEFT
 } __attribute__((packed));
 
@@ -31,11 +31,8 @@ enum {
 /* The name of each health in output. */
 extern const char *const health_names[HEALTH_COUNT];
 
-/*
- * Return the health of the subject whose latest event is e. is_not_due specifies whether the
- * subject is a job whose next run is not overdue.
- */
-enum health health_of(const struct event *e, bool is_not_due);
+/* Return the health of the subject whose latest event is e. */
+enum health health_of(const struct event *e);
 
 /* Return the health with this name, or HEALTH_UNKNOWN if there is none. */
 enum health health_parse(struct span name);

@@ -45,7 +45,7 @@ static void add_optional(struct buf *out, const char *prefix, const char *text)
 static const char *label_of(enum health health)
 {
 	return health == HEALTH_UNKNOWN   ? "no data"
-	       : health == HEALTH_PENDING ? "not due yet"
+	       : health == HEALTH_PENDING ? "no result yet"
 					  : health_names[health];
 }
 
@@ -140,9 +140,12 @@ static void add_history(const struct page *p, const struct status_entry *entries
 
 	buf_add_str(p->out, "<div class=bar role=img aria-label=history>");
 	for (size_t i = 0; i < TIMELINE_CELLS; i++) {
-		if (s.cells[i] == HEALTH_UP || s.cells[i] == HEALTH_UNKNOWN) {
-			buf_add_str(p->out,
-				    s.cells[i] == HEALTH_UP ? "<i></i>" : "<i class=unknown></i>");
+		if (s.cells[i] == HEALTH_UP) {
+			buf_add_str(p->out, "<i></i>");
+			continue;
+		}
+		if (s.cells[i] == HEALTH_UNKNOWN || s.cells[i] == HEALTH_PENDING) {
+			buf_add_str(p->out, "<i class=unknown></i>");
 			continue;
 		}
 		buf_addf(p->out, "<i class=%s title='%s in the ", health_names[s.cells[i]],
@@ -181,7 +184,7 @@ static void add_state(const struct page *p, const struct status_entry *entry, co
 		buf_add_str(out, " ends ");
 		add_time(p, e->maintenance_until_ms);
 	}
-	if (entry->subject == NULL)
+	if (entry->subject == NULL || entry->health == HEALTH_PENDING)
 		return;
 	if (entry->health == HEALTH_DEGRADED) {
 		if (e->cause.kind != CAUSE_DEGRADED)

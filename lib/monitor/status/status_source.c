@@ -35,13 +35,6 @@ struct status_details status_source_details(const struct status_source *s,
 	return d;
 }
 
-static bool is_not_due(const struct status_source *s, const struct status_entry *entry)
-{
-	struct status_details d = status_source_details(s, entry);
-
-	return d.is_job && (d.job.running > 0 || d.job.next_due_ms > clock_wall_ms());
-}
-
 static void visit(const struct iteration *i, struct status_entry entry)
 {
 	struct event last = status_entry_event(&entry);
@@ -49,8 +42,7 @@ static void visit(const struct iteration *i, struct status_entry entry)
 	entry.labels = subject_labels_find(subject_table_sections(i->source->subjects), entry.type,
 					   span_str(entry.name));
 	entry.state = last.state;
-	entry.health =
-		health_of(&last, last.state == PEER_UNKNOWN && is_not_due(i->source, &entry));
+	entry.health = health_of(&last);
 	i->each(i->arg, &entry);
 }
 

@@ -12,10 +12,10 @@
 /* The sheet has several parts because ISO C limits the length of a string. */
 static const char *const sheet[] = {
 	/* Colors and text. */
-	":root{color-scheme:light dark;--page:#f4f5f7;--card:#fff;--head:#fafbfc;--text:#171c26;"
+	":root{color-scheme:light dark;--page:#f7f8fa;--card:#fff;--head:#f0f2f6;--text:#171c26;"
 	"--soft:#5d6778;--line:#e2e5ea;--green:#14834f;--bar:#43bd86;--red:#d02b32;--amber:#a86400;"
 	"--violet:#8347d1;--blue:#1f6fd0;--gray:#677183;--none:#d3d8e0}"
-	"@media(prefers-color-scheme:dark){:root{--page:#0e1116;--card:#171b22;--head:#1b2029;"
+	"@media(prefers-color-scheme:dark){:root{--page:#0e1116;--card:#171b22;--head:#1f2530;"
 	"--text:#e8ebf0;--soft:#97a1b1;--line:#292f3a;--green:#45c78b;--bar:#2d9c69;--red:#ff6b6e;"
 	"--amber:#f0b232;--violet:#b88cf7;--blue:#62a8ff;--gray:#97a1b1;--none:#3a424f}}"
 	".up,.OK{--c:var(--green)}.down,.acknowledged,.CRITICAL{--c:var(--red)}"
@@ -70,11 +70,11 @@ static const char *const sheet[] = {
 	"i.down{height:26px;background:var(--c)}"
 	"i.acknowledged{height:26px;background:repeating-linear-gradient(135deg,var(--c) 0 2px,"
 	"transparent 2px 4.5px)}"
-	"i.suspect{height:26px;background:none;border:1.5px solid var(--c)}"
+	"i.suspect{height:26px;background:none;box-shadow:inset 0 0 0 1.5px var(--c)}"
 	"i.degraded{background:linear-gradient(var(--c) 0 7px,transparent 0 11px,var(--c) 0)}"
 	"i.maintenance{background:repeating-linear-gradient(var(--c) 0 2px,transparent 0 4px)}"
 	"i.unknown{height:4px;background:var(--none)}"
-	"i.left{height:10px;background:none;border:1px solid var(--c)}",
+	"i.left{height:10px;background:none;box-shadow:inset 0 0 0 1px var(--c)}",
 
 	/* Incidents, monitors and receivers. */
 	"#incidents .row{grid-template-columns:1.1rem minmax(0,1fr) auto}"

@@ -36,7 +36,7 @@ struct history {
 };
 
 struct timeline_row {
-	struct history history; /* empty if the subject has been forgotten */
+	struct history history;
 	char key[]; /* see subject_key */
 };
 
@@ -44,7 +44,6 @@ struct timeline {
 	struct key_table keys;
 	struct timeline_row **rows;
 	size_t cap;
-	size_t forgotten_count; /* an upper bound on the number of empty rows */
 	size_t total_cap; /* of the segments of all rows */
 	struct history monitor; /* up while the monitor was running, otherwise unknown */
 };
@@ -64,15 +63,6 @@ static struct history *find(const struct timeline *t, struct span name, enum sub
 	return index == KEY_TABLE_NONE ? NULL : &t->rows[index]->history;
 }
 
-static void add_row(struct timeline *t, struct timeline_row *row)
-{
-	size_t count = t->keys.count;
-
-	(void)key_table_add(&t->keys, key_of, t->rows, span_str(row->key)); /* the key is new */
-	t->rows = mem_room(t->rows, count, &t->cap, sizeof(t->rows[0]));
-	t->rows[count] = row;
-}
-
 static struct history *find_or_add(struct timeline *t, struct span name, enum subject_type type)
 {
 	struct history *h = find(t, name, type);
@@ -85,27 +75,26 @@ static struct history *find_or_add(struct timeline *t, struct span name, enum su
 	key = subject_key(name, type, text);
 	row = mem_zalloc(1, sizeof(*row) + key.len + 1);
 	memcpy(row->key, key.data, key.len);
-	add_row(t, row);
+	(void)key_table_add(&t->keys, key_of, t->rows, key); /* the key is new */
+	t->rows = mem_room(t->rows, t->keys.count - 1, &t->cap, sizeof(t->rows[0]));
+	t->rows[t->keys.count - 1] = row;
 	return &row->history;
 }
 
-/* Discard a history. The index cannot remove keys, so rebuild it when half its rows are empty. */
-static void forget(struct timeline *t, struct history *h)
+static void forget(struct timeline *t, struct span name, enum subject_type type)
 {
-	size_t count = t->keys.count;
+	char key[HEARTBEAT_NAME_BYTES + 1];
+	size_t index = key_table_find(&t->keys, key_of, t->rows, subject_key(name, type, key));
+	struct timeline_row *row;
 
-	t->total_cap -= h->cap;
-	mem_free(h->all);
-	*h = (struct history){ .all = NULL };
-	if (++t->forgotten_count <= count / 2)
+	if (index == KEY_TABLE_NONE)
 		return;
-	t->forgotten_count = 0;
-	key_table_release(&t->keys);
-	for (size_t i = 0; i < count; i++)
-		if (t->rows[i]->history.count > 0)
-			add_row(t, t->rows[i]);
-		else
-			mem_free(t->rows[i]);
+	row = t->rows[index];
+	key_table_remove(&t->keys, key_of, t->rows, index);
+	t->rows[index] = t->rows[t->keys.count];
+	t->total_cap -= row->history.cap;
+	mem_free(row->history.all);
+	mem_free(row);
 }
 
 /* --- Segments. */
@@ -205,12 +194,12 @@ static void append(struct timeline *t, struct history *h, struct segment added)
 
 void timeline_add(struct timeline *t, const struct event *e)
 {
-	struct history *h = find_or_add(t, span_str(e->name), e->type);
+	struct span name = span_str(e->name);
 
 	if (e->reason.kind == CAUSE_FORGOTTEN)
-		forget(t, h);
+		forget(t, name, e->type);
 	else
-		append(t, h, segment_of(e->time_ms, health_of(e, false)));
+		append(t, find_or_add(t, name, e->type), segment_of(e->time_ms, health_of(e)));
 }
 
 void timeline_add_gap(struct timeline *t, uint64_t from_ms, uint64_t to_ms)
@@ -326,9 +315,8 @@ void timeline_save(const struct timeline *t, timeline_line_fn *each, void *arg)
 	for (size_t i = 0; i < t->keys.count; i++) {
 		const struct timeline_row *row = t->rows[i];
 
-		if (row->history.count > 0)
-			each(arg, encode(&line, subject_type_names[row->key[0] - 'a'], row->key + 1,
-					 &row->history));
+		each(arg, encode(&line, subject_type_names[row->key[0] - 'a'], row->key + 1,
+				 &row->history));
 	}
 	buf_release(&line);
 }

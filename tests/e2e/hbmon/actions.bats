@@ -230,6 +230,8 @@ transitions()
 	wait "${pids[-1]}"
 	exec 8>&-
 	grep -q '2 up' screen
+	grep -qE 'HEALTH +NAME +TYPE +GROUP +FOR +CAUSE +BLAME' screen
+	grep -qE 'web2 +sender' screen
 }
 
 # ended_with STATE FILE...: succeed if the last event in each file is a hook for STATE.

@@ -6,7 +6,7 @@
 
 static void check(struct event e, const char *name, enum nagios level, enum availability_state time)
 {
-	enum health health = health_of(&e, false);
+	enum health health = health_of(&e);
 
 	assert_string_equal(health_names[health], name);
 	assert_int_equal(health_parse(span_str(name)), health);
@@ -35,9 +35,8 @@ static void test_health__follows_the_documented_table(void **state)
 	      "maintenance", NAGIOS_OK, AVAILABILITY_NONE);
 	check((struct event){ .state = PEER_UP }, "up", NAGIOS_OK, AVAILABILITY_UP);
 	check((struct event){ .state = PEER_LEFT }, "left", NAGIOS_OK, AVAILABILITY_NONE);
-	assert_int_equal(health_of(&(struct event){ .state = PEER_UNKNOWN }, true), HEALTH_PENDING);
-	assert_int_equal(health_of(&(struct event){ .state = PEER_DOWN }, true), HEALTH_DOWN);
-	assert_int_equal(health_level(HEALTH_PENDING, SEVERITY_CRITICAL), NAGIOS_OK);
+	check((struct event){ .state = PEER_UP, .reason = { .kind = CAUSE_PENDING } }, "pending",
+	      NAGIOS_OK, AVAILABILITY_NONE);
 	assert_int_equal(health_level(HEALTH_DOWN, SEVERITY_WARNING), NAGIOS_WARNING);
 }
 
