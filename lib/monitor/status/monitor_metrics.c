@@ -35,9 +35,7 @@ void monitor_metrics_count(struct monitor_metrics *m, const struct event *e)
 struct subject_writer {
 	const struct status_source *source;
 	const struct metrics_writer *writer;
-	size_t states[PEER_LEFT + 1];
-	/* Jobs and probes, which have further metrics. */
-	struct status_entry *detailed;
+	struct status_entry *all;
 	size_t count, cap;
 };
 
@@ -60,20 +58,25 @@ static size_t identify(const struct status_entry *entry,
 	return count;
 }
 
-static void write_up(void *arg, const struct status_entry *entry)
+static void add_entry(void *arg, const struct status_entry *entry)
 {
-	const struct subject_writer *s = arg;
+	struct subject_writer *s = arg;
+
+	s->all = mem_room(s->all, s->count, &s->cap, sizeof(s->all[0]));
+	s->all[s->count++] = *entry;
+}
+
+static void write_up(const struct metrics_writer *w, const struct status_entry *entry)
+{
 	enum availability_state state = health_availability(entry->health);
 	struct metrics_label labels[LABELS_MAX];
 
 	if (state != AVAILABILITY_NONE || entry->health == HEALTH_UNKNOWN)
-		metrics_sample(s->writer, labels, identify(entry, labels),
-			       state == AVAILABILITY_UP);
+		metrics_sample(w, labels, identify(entry, labels), state == AVAILABILITY_UP);
 }
 
-static void write_health(void *arg, const struct status_entry *entry)
+static void write_health(const struct metrics_writer *w, const struct status_entry *entry)
 {
-	struct subject_writer *s = arg;
 	struct metrics_label labels[LABELS_MAX];
 	size_t count = identify(entry, labels);
 
@@ -81,12 +84,7 @@ static void write_health(void *arg, const struct status_entry *entry)
 	labels[count++] = (struct metrics_label){ "health", health_names[entry->health] };
 	labels[count++] =
 		(struct metrics_label){ "severity", severity_names[entry->labels.severity] };
-	metrics_sample(s->writer, labels, count, 1);
-	s->states[entry->state]++;
-	if (entry->type == SUBJECT_JOB || entry->type == SUBJECT_PROBE) {
-		s->detailed = mem_room(s->detailed, s->count, &s->cap, sizeof(s->detailed[0]));
-		s->detailed[s->count++] = *entry;
-	}
+	metrics_sample(w, labels, count, 1);
 }
 
 /* Store a value of a job or probe, in microseconds. Return false if the subject has none. */
@@ -131,13 +129,12 @@ static const struct {
 static void write_detail(const struct subject_writer *s, detail_fn *get)
 {
 	for (size_t i = 0; i < s->count; i++) {
-		struct status_details d = status_source_details(s->source, &s->detailed[i]);
+		struct status_details d = status_source_details(s->source, &s->all[i]);
 		struct metrics_label labels[LABELS_MAX];
 		uint64_t us;
 
 		if (get(&d, &us))
-			metrics_sample_seconds(s->writer, labels, identify(&s->detailed[i], labels),
-					       us);
+			metrics_sample_seconds(s->writer, labels, identify(&s->all[i], labels), us);
 	}
 }
 
@@ -152,19 +149,25 @@ void monitor_metrics_write(const struct monitor_metrics *m, const struct status_
 			   struct metrics_writer *w)
 {
 	struct subject_writer s = { .source = source, .writer = w };
+	size_t states[PEER_LEFT + 1] = { 0 };
 
+	status_source_each(source, add_entry, &s);
 	metrics_begin(w, "up", METRICS_GAUGE, "Whether a subject that is expected to be up is up.");
-	status_source_each(source, write_up, &s);
+	for (size_t i = 0; i < s.count; i++)
+		write_up(w, &s.all[i]);
 	metrics_begin(w, "health", METRICS_GAUGE, "Always 1; the labels hold a subject's health.");
-	status_source_each(source, write_health, &s);
+	for (size_t i = 0; i < s.count; i++) {
+		write_health(w, &s.all[i]);
+		states[s.all[i].state]++;
+	}
 	for (size_t i = 0; i < sizeof(details) / sizeof(details[0]); i++) {
 		metrics_begin(w, details[i].name, METRICS_GAUGE, details[i].help);
 		write_detail(&s, details[i].get);
 	}
-	mem_free(s.detailed);
+	mem_free(s.all);
 	metrics_begin(w, "states", METRICS_GAUGE, "Subjects in each state.");
 	for (int i = PEER_UNKNOWN; i <= PEER_LEFT; i++)
-		write_state(w, i, s.states[i]);
+		write_state(w, i, states[i]);
 	metrics_begin(w, "changes_total", METRICS_COUNTER, "Transitions into each state.");
 	for (int i = PEER_UP; i <= PEER_LEFT; i++)
 		write_state(w, i, m->changes[i]);

@@ -127,11 +127,12 @@ store()
 		"E$((now - 6000000))|db|left|2" "U$((now - 3000000))|$((now - 3000000))"
 	filler=$(tail -n 1 state/events)
 	awk -v line="$filler" 'BEGIN { for (i = 0; i < 500000; i++) print line }' >>state/events
-	serve
+	echo '[sender db]' >hbmon.conf
+	serve --config hbmon.conf
 	wait_until 60 test -e state/events.1
 	kill "$watcher"
 	wait "$watcher"
-	serve
+	serve --config hbmon.conf
 	[ "$(view '[.subjects[0].history[].health][:3] | join(" ")')" = 'unknown down left' ]
 	[ "$(view '.subjects[0].history[2].duration_s')" -le 4320 ]
 }
