@@ -6,6 +6,9 @@
 #
 #	0 2 * * * watch-cron.sh job backup --every 24h -- /usr/local/bin/backup
 #
+# A job that is declared in hbmon.conf needs no --every, and is missed even if it has never run; see
+# hbmon-jobs(5).
+#
 # Environment:
 #	MONITOR		the monitor's address (default: 127.0.0.1:7788)
 #	KEY_FILE	the monitor's or the job's key (see hbmon key); optional on loopback

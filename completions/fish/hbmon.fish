@@ -21,7 +21,7 @@ function __hbmon_types
 end
 complete -c hbmon -n __fish_use_subcommand -a watch -d 'Monitor senders and jobs, print their state changes, and run hooks.'
 complete -c hbmon -n __fish_use_subcommand -a send -d 'Send heartbeats while a command runs, or until stopped.'
-complete -c hbmon -n __fish_use_subcommand -a run -d 'Run a periodic job and report it to a monitor, which detects missed runs.'
+complete -c hbmon -n __fish_use_subcommand -a run -d 'Run a periodic job and report it to monitors, which detect missed runs.'
 complete -c hbmon -n __fish_use_subcommand -a status -d 'Show the state of the senders, jobs and probes of a local monitor.'
 complete -c hbmon -n __fish_use_subcommand -a top -d 'Show a continuously updated table of senders, jobs and probes.'
 complete -c hbmon -n __fish_use_subcommand -a report -d 'Report the availability and failures of senders, jobs and probes.'
@@ -86,9 +86,9 @@ complete -c hbmon -n '__fish_seen_subcommand_from send' -l version -d 'show the 
 complete -c hbmon -n '__hbmon_types run -eq 0 --name -n --to --every --max-late --key-file -k --spool' -a '(__fish_complete_command)'
 complete -c hbmon -n '__hbmon_types run -ge 1 --name -n --to --every --max-late --key-file -k --spool' -F
 complete -c hbmon -n '__fish_seen_subcommand_from run' -s n -l name -x -d 'name of the job (default: the name in the key file)'
-complete -c hbmon -n '__fish_seen_subcommand_from run' -l to -x -d 'address of the monitor'
-complete -c hbmon -n '__fish_seen_subcommand_from run' -l every -x -d 'expected time between the starts of two runs'
-complete -c hbmon -n '__fish_seen_subcommand_from run' -l max-late -x -d 'grace period before a late run counts as missed (default: 1h)'
+complete -c hbmon -n '__fish_seen_subcommand_from run' -l to -x -d 'addresses of the monitors'
+complete -c hbmon -n '__fish_seen_subcommand_from run' -l every -x -d 'expected time between two starts, if hbmon.conf does not declare the job'
+complete -c hbmon -n '__fish_seen_subcommand_from run' -l max-late -x -d 'with --every, grace period before a run counts as missed (default: 1h)'
 complete -c hbmon -n '__fish_seen_subcommand_from run' -s k -l key-file -r -F -d 'this job\'s key, from hbmon key'
 complete -c hbmon -n '__fish_seen_subcommand_from run' -l insecure -d 'allow a non-loopback monitor without a key'
 complete -c hbmon -n '__fish_seen_subcommand_from run' -l spool -x -a '(__fish_complete_directories)' -d 'keep undelivered reports here (default: in the user\'s state directory)'
