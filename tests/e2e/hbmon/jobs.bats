@@ -92,7 +92,8 @@ failure_id()
 
 @test "jobs: a job that has never run is missed, counted from its first declaration" {
 	compile_preload old_clock
-	declare_job 'every = 30m' 'grace = 1m'
+	declare_job 'every = 30m' 'grace = 1m' \
+		'[job cron]' 'schedule = */10 * * * *' 'time-zone = UTC' 'grace = 10m'
 	mkdir state
 	OLD_CLOCK=hbmon.conf LD_PRELOAD=$PWD/old_clock.so watch --config hbmon.conf --state state
 	shows up pending
@@ -102,6 +103,8 @@ failure_id()
 	watch --config hbmon.conf --state state # one hour later
 	wait_until 60 shows down missed
 	(($(failure_id events missed) / 1000 < $(date +%s) - 1700))
+	wait_until 60 has cron down missed
+	(($(grep -w cron events | tail -n 1 | cut -f 12) % 600000 == 0))
 	# The declaration wins over --every, and a manual run resolves the failure.
 	hbmon run -n backup --to "$monitor" --every 1s --max-late 0 --spool . -- true
 	wait_until 60 shows up heard
