@@ -19,7 +19,7 @@ static struct schedule *open_utc(const char *expression)
 	struct schedule *s;
 
 	assert_int_equal(time_zone_parse_rule(&zone, span_str("UTC0")), 0);
-	assert_int_equal(schedule_new_take(&s, span_str(expression), zone, NULL), 0);
+	assert_int_equal(schedule_new(&s, span_str(expression), zone, NULL), 0);
 	return s;
 }
 
