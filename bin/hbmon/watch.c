@@ -3,7 +3,7 @@
  *
  *	input, job tracker -> subject table -> event queue -> journal -> action queues
  *
- * Standard output and the status server subscribe to the event queue.
+ * Standard output, the alerter and the status server subscribe to the event queue.
  */
 #include <errno.h>
 #include <unistd.h>
@@ -12,6 +12,7 @@
 #include "daemon/listen_check.h"
 #include "daemon/metrics_server.h"
 #include "daemon/run.h"
+#include "monitor/alert/alerter.h"
 #include "monitor/cluster/shared_state.h"
 #include "monitor/control.h"
 #include "monitor/journal/journal.h"
@@ -39,6 +40,7 @@ enum {
 static struct watch_config config = {
 	.input = { .listen = "127.0.0.1:7788", .detect_ms = 3000 },
 	.half_life_ms = SUPPRESSION_HALF_LIFE_MS,
+	.suspect_alert_ms = ALERTER_SUSPECT_MS,
 	.dispatch = { .hook_timeout_ms = 30000 },
 };
 
@@ -60,6 +62,7 @@ struct watch_context {
 	struct subject_table *subjects;
 	struct event_output *output;
 	struct dispatch *dispatch;
+	struct alerter *alerter; /* NULL until open_alerter */
 	struct journal *journal;
 	struct control *control; /* NULL if there is no control socket */
 	struct status_server *status_server; /* NULL without --http */
@@ -95,12 +98,15 @@ static void check_shutdown(void *arg)
 	bool has_hooks, is_busy;
 
 	event_queue_flush(w->events);
-	has_hooks = !dispatch_is_idle(w->dispatch);
+	/* The other monitors would repeat a delivery if its result did not reach them. */
+	if (alerter_is_idle(w->alerter))
+		input_stop(w->input);
+	has_hooks = !dispatch_is_idle(w->dispatch) || !alerter_is_idle(w->alerter);
 	is_busy = has_hooks || !is_disk_idle(w);
 	if (is_busy && now_ms >= w->grace_end_ms) {
 		log_warning("%s", has_hooks
-					  ? "waiting for hooks to finish; a second signal "
-					    "terminates them"
+					  ? "waiting for hooks and deliveries to finish; a second "
+					    "signal terminates them"
 					  : "waiting for the disk; a second signal ends the wait");
 		w->grace_end_ms = UINT64_MAX;
 	} else if (!is_busy && w->grace_end_ms == UINT64_MAX) {
@@ -117,7 +123,9 @@ static void begin_shutdown(struct watch_context *w)
 	w->is_shutting_down = true;
 	job_tracker_stop(w->jobs);
 	journal_mark_uptime(w->journal);
-	input_stop(w->input);
+	alerter_stop(w->alerter);
+	if (alerter_is_idle(w->alerter))
+		input_stop(w->input);
 	control_free(w->control); /* a successor that binds the port needs this path too */
 	w->control = NULL;
 	w->grace_end_ms = loop_now_ms(w->loop) + GRACE_MS;
@@ -164,6 +172,8 @@ static struct status_source status_source_of(void *arg)
 	const struct watch_context *w = arg;
 
 	return (struct status_source){ .subjects = w->subjects,
+				       .alerter = w->alerter,
+				       .each_incident = alerter_each_incident,
 				       .monitor = input_monitor(w->input),
 				       .jobs = w->jobs,
 				       .shared = w->shared,
@@ -184,6 +194,7 @@ static void write_metrics(void *arg, struct metrics_writer *writer)
 	input_write_metrics(w->input, writer);
 	cluster_health_write_metrics(w->health, writer);
 	dispatch_write_metrics(w->dispatch, writer);
+	alerter_write_metrics(w->alerter, writer);
 	journal_write_metrics(w->journal, writer);
 	metrics_tls_expiry(writer, w->tls.expiry);
 	metrics_tls_issuers(writer, w->tls.server);
@@ -244,6 +255,12 @@ static void warn_if_unprotected(const struct watch_config *c, bool had_tls)
 			    "removed");
 }
 
+static void adopt_alerter(struct watch_context *w, const struct watch_config *c)
+{
+	alerter_adopt(w->alerter, &(struct alerter_config){ .suspect_ms = c->suspect_alert_ms,
+							    .detect_ms = c->input.detect_ms });
+}
+
 static int reload(void *arg, const void *values, struct err *err)
 {
 	struct watch_context *w = arg;
@@ -254,6 +271,8 @@ static int reload(void *arg, const void *values, struct err *err)
 	if (w->is_shutting_down)
 		return err_set(err, -EBUSY, "the monitor is shutting down");
 	r = watch_tls_open(&tls, &c, err);
+	if (r == 0)
+		r = alerter_prepare(w->alerter, c.sections, err);
 	if (r == 0)
 		r = dispatch_prepare(w->dispatch, &c.dispatch, err);
 	if (r == 0)
@@ -271,6 +290,7 @@ static int reload(void *arg, const void *values, struct err *err)
 	operator_requests_refresh(w->requests);
 	subject_table_set_times(w->subjects, c.half_life_ms, c.repeat_ms);
 	dispatch_adopt(w->dispatch, &c.dispatch);
+	adopt_alerter(w, &c);
 	job_tracker_adopt(w->jobs, c.input.detect_ms);
 	return 0;
 }
@@ -397,6 +417,22 @@ static int open_journal(struct watch_context *w, struct err *err)
 	return c->state == NULL ? 0 : journal_open(w->journal, c->state, err);
 }
 
+static int open_alerter(struct watch_context *w, struct err *err)
+{
+	int r;
+
+	w->alerter = alerter_new(&(struct alerter_context){ .loop = w->loop,
+							    .events = w->events,
+							    .subjects = w->subjects,
+							    .shared = w->shared,
+							    .on_idle = on_idle,
+							    .arg = w });
+	r = alerter_prepare(w->alerter, w->config->sections, err);
+	if (r == 0)
+		adopt_alerter(w, w->config);
+	return r;
+}
+
 static void open_cluster(struct watch_context *w)
 {
 	w->health = cluster_health_new(
@@ -455,7 +491,13 @@ static void log_ready(const struct watch_context *w)
 static void warn_pending_actions(const struct watch_context *w)
 {
 	size_t left = w->dispatch == NULL ? 0 : dispatch_pending_count(w->dispatch);
+	size_t alerts = alerter_pending_count(w->alerter);
 
+	if (alerts > 0)
+		log_warning("%zu alerts are %s", alerts,
+			    w->config->state == NULL && w->config->input.observers == NULL
+				    ? "undelivered, and are lost without --state"
+				    : "left for the next start or for another monitor");
 	if (left > 0)
 		log_warning("%zu hooks or webhooks are %s", left,
 			    w->config->state == NULL ? "unfinished, and are lost without --state"
@@ -472,6 +514,7 @@ static void close_monitor(struct watch_context *w)
 	job_tracker_free(w->jobs);
 	status_server_free(w->status_server);
 	dispatch_free(w->dispatch);
+	alerter_free(w->alerter);
 	operator_requests_free(w->requests);
 	cluster_health_free(w->health);
 	subject_table_free(w->subjects);
@@ -507,6 +550,8 @@ static enum exit_code watch(struct daemon_settings *settings, const struct watch
 	r = watch_tls_open(&w.tls, c, &err);
 	if (r == 0)
 		r = open_journal(&w, &err);
+	if (r == 0)
+		r = open_alerter(&w, &err);
 	if (r == 0)
 		r = open_inputs(&w, &err);
 	if (r < 0) {
@@ -551,6 +596,8 @@ static enum exit_code check(const struct daemon_settings *settings, const struct
 	int r = watch_tls_open(&tls, c, &err);
 
 	tls_credentials_free(tls.server);
+	if (r == 0)
+		r = alerter_check(c->sections, &err);
 	if (r == 0)
 		r = dispatch_check(&c->dispatch, &err);
 	if (r == 0)

@@ -10,6 +10,7 @@
 #include "monitor/action/hook_runner.h"
 #include "monitor/action/webhook.h"
 #include "monitor/control.h"
+#include "monitor/notify/receiver.h"
 #include "monitor/probe/probe.h"
 
 #include "base/banned.h"
@@ -109,6 +110,10 @@ const struct opt watch_options[] = {
 	  .min = 0, .max = 86400000, .offset = offsetof(struct watch_config, half_life_ms),
 	  .is_reloadable = true,
 	  .help = "half-life of the flap penalty; 0 disables flap suppression (default: 15m)" },
+	{ .name = "suspect-alert", .kind = OPT_DURATION, .argument = "TIME",
+	  .min = 100, .max = 86400000, .offset = offsetof(struct watch_config, suspect_alert_ms),
+	  .is_reloadable = true,
+	  .help = "alert when a subject has been suspect for this long (default: 1m)" },
 	{ .name = "state", .kind = OPT_TEXT, .argument = "DIR", .hint = OPT_HINT_DIR,
 	  .offset = offsetof(struct watch_config, state),
 	  .help = "directory in which to persist events and state (default: none)" },
@@ -129,6 +134,7 @@ const struct opt watch_options[] = {
 const struct config_section_type *const watch_section_types[] = {
 	&sender_section,
 	&monitor_section,
+	&receiver_section,
 	&job_section,
 	NULL,
 };

@@ -16,6 +16,7 @@ struct watch_config {
 	const char *state, *http; /* state directory and address of the status page; NULL: none */
 	/* Half-life of the flap penalty, and interval for repeating a failure event; 0: off. */
 	uint64_t half_life_ms, repeat_ms;
+	uint64_t suspect_alert_ms;
 	const char *control; /* path of the control socket; NULL: named after the port */
 	struct dispatch_config dispatch;
 	struct daemon_options daemon;

@@ -56,6 +56,7 @@ complete -c hbmon -n '__fish_seen_subcommand_from watch' -l repeat -x -d 'announ
 complete -c hbmon -n '__fish_seen_subcommand_from watch' -l escalate -x -d 'run each COMMAND once a failure has lasted for its TIME'
 complete -c hbmon -n '__fish_seen_subcommand_from watch' -l restart -x -d 'run this command, with backoff, while a sender is down'
 complete -c hbmon -n '__fish_seen_subcommand_from watch' -l flap-half-life -x -d 'half-life of the flap penalty; 0 disables flap suppression (default: 15m)'
+complete -c hbmon -n '__fish_seen_subcommand_from watch' -l suspect-alert -x -d 'alert when a subject has been suspect for this long (default: 1m)'
 complete -c hbmon -n '__fish_seen_subcommand_from watch' -l state -x -a '(__fish_complete_directories)' -d 'directory in which to persist events and state (default: none)'
 complete -c hbmon -n '__fish_seen_subcommand_from watch' -l http -x -d 'serve a status page and metrics at this address, over TLS with --tls-cert'
 complete -c hbmon -n '__fish_seen_subcommand_from watch' -l tls-ca -r -F -d 'CA certificates for verifying TLS peers'

@@ -13,7 +13,7 @@
 #include <unistd.h>
 
 #include "codec/base64.h"
-#include "monitor/alert/incident.h"
+#include "monitor/event/incident.h"
 #include "monitor/notify/wording.h"
 #include "os/clock.h"
 

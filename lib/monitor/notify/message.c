@@ -9,7 +9,7 @@
 #include "base/num.h"
 #include "codec/hash/xxh.h"
 #include "codec/json/json_string.h"
-#include "monitor/alert/incident.h"
+#include "monitor/event/incident.h"
 #include "monitor/notify/wording.h"
 #include "os/clock.h"
 

@@ -19,7 +19,10 @@ struct notification {
 	const char *monitor; /* name of the sending monitor */
 	bool is_resolved;
 	bool is_test;
-	/* 0 for the first alert, and a different number for each reminder of it. */
+	/*
+	 * 0 for the first alert, and a different number for each reminder of it. A recovery notice
+	 * that is sent again after a late reminder has a different number too.
+	 */
 	uint64_t reminder;
 	/* If not NULL, this zone has failed as a whole, and the message is one alert about it. */
 	const char *zone;

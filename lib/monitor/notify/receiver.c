@@ -14,7 +14,7 @@
 #include "base/mem.h"
 #include "collections/list.h"
 #include "monitor/action/command_check.h"
-#include "monitor/alert/incident.h"
+#include "monitor/event/incident.h"
 #include "monitor/notify/alertmanager.h"
 #include "monitor/notify/command_delivery.h"
 #include "monitor/notify/mail.h"

@@ -8,7 +8,7 @@
 #include <string.h>
 
 #include "base/printable.h"
-#include "monitor/alert/incident.h"
+#include "monitor/event/incident.h"
 #include "os/clock.h"
 
 #include "base/banned.h"
@@ -311,8 +311,8 @@ void wording_add_summary(struct buf *out, const struct notification *n)
 {
 	struct buf line = BUF_INIT(DRAFT_BYTES);
 
-	buf_addf(&line, "%s%s%s: ", n->is_test ? "TEST " : "", n->reminder > 0 ? "STILL " : "",
-		 heading_of(n));
+	buf_addf(&line, "%s%s%s: ", n->is_test ? "TEST " : "",
+		 n->reminder > 0 && !n->is_resolved ? "STILL " : "", heading_of(n));
 	if (n->zone == NULL && n->incident_count == 1) {
 		add_clause(&line, n->incidents, n->is_resolved);
 		if (!n->is_resolved) {

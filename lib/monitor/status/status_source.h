@@ -5,7 +5,7 @@
 #ifndef MONITOR_STATUS_STATUS_SOURCE_H
 #define MONITOR_STATUS_STATUS_SOURCE_H
 
-#include "monitor/alert/incident.h"
+#include "monitor/event/incident.h"
 #include "monitor/job/job_tracker.h"
 #include "monitor/probe/probe_table.h"
 #include "monitor/status/health.h"

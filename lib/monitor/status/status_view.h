@@ -5,7 +5,7 @@
 #ifndef MONITOR_STATUS_STATUS_VIEW_H
 #define MONITOR_STATUS_STATUS_VIEW_H
 
-#include "monitor/alert/incident.h"
+#include "monitor/event/incident.h"
 #include "monitor/cluster/shared_state.h"
 #include "monitor/status/status_source.h"
 #include "monitor/status/timeline.h"

@@ -8,7 +8,7 @@
 #include "base/utf8.h"
 #include "codec/json/json_read.h"
 #include "fuzz/fuzz.h"
-#include "monitor/alert/incident.h"
+#include "monitor/event/incident.h"
 #include "monitor/notify/alertmanager.h"
 #include "monitor/notify/mail.h"
 #include "monitor/notify/template.h"

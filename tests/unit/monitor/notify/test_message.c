@@ -4,7 +4,7 @@
 #include <errno.h>
 
 #include "codec/json/json_read.h"
-#include "monitor/alert/incident.h"
+#include "monitor/event/incident.h"
 #include "monitor/notify/alertmanager.h"
 #include "monitor/notify/template.h"
 #include "monitor/notify/wording.h"

@@ -2,8 +2,8 @@
  * An incident is one failure of one subject, from its detection to its recovery. See
  * hbmon-alerts(7).
  */
-#ifndef MONITOR_ALERT_INCIDENT_H
-#define MONITOR_ALERT_INCIDENT_H
+#ifndef MONITOR_EVENT_INCIDENT_H
+#define MONITOR_EVENT_INCIDENT_H
 
 #include <stdbool.h>
 #include <stdint.h>

@@ -1,0 +1,198 @@
+/*
+ * Turns one monitor's observations into incidents, and decides which messages this monitor sends to
+ * each receiver. hbmon-alerts(7) states the rules and the guarantees.
+ *
+ * The core is level-triggered. It keeps no queue of messages, but compares each incident with what
+ * each receiver is known to have been told. Both are kept in a replicated store, in which every
+ * monitor writes its own entry for a key and reads those of all monitors. The store is also the
+ * only durable state.
+ *
+ * The core performs no I/O and reads no clock. After any call, the caller must call alert_tick at
+ * alert_due_ms.
+ */
+#ifndef CORE_ALERT_ALERT_H
+#define CORE_ALERT_ALERT_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include "base/span.h"
+#include "core/alert/alert_record.h"
+
+struct alert_core;
+
+enum {
+	ALERT_MONITORS_MAX = 16,
+	ALERT_SKEW_MS = 5000, /* tolerated difference between the monitors' clocks and views */
+	ALERT_RETRY_MS = 200, /* the first backoff */
+	ALERT_RETRY_MS_MAX = 30000,
+	ALERT_BATCH_MAX = 1000, /* incidents in one message, unless it is about a zone */
+	ALERT_QUIET_MS = 3000, /* related failures are collected until none comes for this long */
+	ALERT_HOLD_MS_MAX = 10000 /* but no failure is held back for longer than this */
+};
+
+struct alert_time {
+	uint64_t now_ms; /* monotonic */
+	uint64_t wall_ms; /* Unix time */
+};
+
+/* --- What the core needs from its caller. */
+
+enum alert_table {
+	ALERT_TABLE_INCIDENTS,
+	ALERT_TABLE_CLAIMS
+};
+
+/* One monitor's entry for a key. It is valid until the next put. */
+struct alert_entry {
+	const char *monitor;
+	bool is_own, is_live;
+	struct span value;
+};
+
+struct alert_view {
+	uint32_t count, live; /* configured and live monitors, including this one */
+	bool is_settled; /* the entries of all reachable monitors have arrived */
+};
+
+/* The number of subjects in a zone, as this monitor sees them. */
+struct alert_census {
+	uint32_t size, down, suspect;
+};
+
+struct alert_incident {
+	uint64_t id;
+	struct span details; /* from the observation that opened it */
+	uint64_t started_ms, ended_ms; /* Unix time; ended_ms is 0 while it is open */
+	bool is_acknowledged;
+};
+
+struct alert_message {
+	uint64_t id;
+	bool is_resolved;
+	/* Equal for repeated attempts, but different for a reminder and for a later recovery. */
+	uint64_t round;
+	struct span zone; /* empty unless the message is about a whole zone */
+	const struct alert_incident *incidents;
+	size_t count; /* at least 1 */
+};
+
+/* No callback may call the core. A receiver is its index in the last alert_set_receivers. */
+struct alert_host {
+	const char *name; /* of this monitor */
+	void *arg;
+	size_t (*get)(void *arg, enum alert_table table, struct span key,
+		      struct alert_entry out[static ALERT_MONITORS_MAX]);
+	/* Replace the own entry. Entries may reach the other monitors in any order. */
+	void (*put)(void *arg, enum alert_table table, struct span key, struct span value,
+		    uint64_t expires_ms);
+	/* Whether the incidents put so far would survive a crash, or are at all live monitors. */
+	bool (*is_durable)(void *arg);
+	bool (*is_replicated)(void *arg);
+	struct alert_view (*view)(void *arg);
+	struct alert_census (*census)(void *arg, struct span zone);
+	/* Return a bit for each receiver that selects an incident with these details. */
+	uint32_t (*route)(void *arg, struct span details);
+	/* This monitor has opened an incident that no receiver selects. */
+	void (*on_unrouted)(void *arg, struct span details);
+	/* Start an attempt, and call alert_sent later. m is valid during the call. */
+	void (*send)(void *arg, size_t receiver, const struct alert_message *m);
+};
+
+/* Create a core without receivers. host is copied, but its name is borrowed. */
+struct alert_core *alert_new(const struct alert_host *host);
+
+/* Free the core, which may be NULL. */
+void alert_free(struct alert_core *c);
+
+/* --- Configuration. */
+
+struct alert_route {
+	uint64_t key; /* identifies the receiver on all monitors */
+	uint64_t after_ms, repeat_ms, group_wait_ms, refresh_ms, timeout_ms;
+};
+
+/*
+ * Replace the receivers, of which there are at most ALERT_RECEIVERS_MAX. A receiver whose key
+ * remains keeps its running attempt. Do not call alert_sent for an attempt of a removed receiver.
+ */
+void alert_set_receivers(struct alert_core *c, const struct alert_route *routes, size_t count);
+
+/*
+ * Set the time within which every monitor notices a failure or a recovery. The core waits this long
+ * before it concludes anything from the absence of news.
+ */
+void alert_set_patience(struct alert_core *c, uint64_t patience_ms);
+
+/* --- Inputs. */
+
+enum alert_health {
+	ALERT_HEALTHY, /* resolves an incident */
+	ALERT_UNDECIDED, /* neither opens nor resolves one */
+	ALERT_FAILING /* opens one */
+};
+
+/* The current state of one subject with respect to one kind of incident. */
+struct alert_observation {
+	struct alert_failure failure; /* only kind and subject are used unless it is failing */
+	enum alert_health health;
+	uint64_t since_ms; /* Unix time at which the failure began; see also is_restored */
+	uint64_t delay_ms; /* the failure counts only if it lasts this much longer */
+	bool is_restored; /* it was made at since_ms, and says nothing about later failures */
+	bool is_acknowledged;
+	bool is_paused; /* in maintenance, which suspends reminders and escalation */
+};
+
+/* Record an observation, which is copied. A subject is healthy until it is observed otherwise. */
+void alert_observe(struct alert_core *c, const struct alert_observation *o, struct alert_time t);
+
+/* Report an entry of ALERT_TABLE_INCIDENTS that was restored or has arrived. */
+void alert_notice(struct alert_core *c, struct span key, struct span value);
+
+/* Report that the view, or the set of live monitors, has changed. */
+void alert_notice_view(struct alert_core *c);
+
+/* Report that an entry of ALERT_TABLE_CLAIMS has arrived, or that more puts are durable. */
+void alert_wake(struct alert_core *c);
+
+enum alert_result {
+	ALERT_DELIVERED,
+	ALERT_FAILED, /* the message may or may not have arrived */
+	ALERT_REJECTED /* the message will never be accepted */
+};
+
+/* Report the end of a receiver's attempt. */
+void alert_sent(struct alert_core *c, size_t receiver, enum alert_result result,
+		struct alert_time t);
+
+/* Do all work that is due. This takes time proportional to the unfinished incidents. */
+void alert_tick(struct alert_core *c, struct alert_time t);
+
+/* Return the monotonic time at which alert_tick must be called. It may be in the past. */
+uint64_t alert_due_ms(const struct alert_core *c);
+
+/* Withdraw this monitor's claims, and start no further attempts. */
+void alert_stop(struct alert_core *c);
+
+/* --- Results. */
+
+struct alert_receiver_status {
+	/* Failing if attempts have failed for some time, or the last message was rejected. */
+	enum alert_health health;
+	size_t pending; /* incidents for which a message is ready */
+	bool is_busy; /* an attempt is about to start, is running, or is being recorded */
+};
+
+/* Return the status of a receiver as of the last alert_tick. */
+struct alert_receiver_status alert_receiver_status(const struct alert_core *c, size_t receiver);
+
+typedef void alert_incident_fn(void *arg, const struct alert_incident *i);
+
+/*
+ * Call each for all open incidents and the newest ended_max ended ones, newest first. The callback
+ * must not change the store.
+ */
+void alert_each(const struct alert_core *c, size_t ended_max, alert_incident_fn *each, void *arg);
+
+#endif

@@ -1,0 +1,99 @@
+/*
+ * A monitor keeps the tickets for all receivers in one entry. It can therefore confirm the tickets
+ * for receivers that its own configuration lacks.
+ */
+#include "core/alert/alert_claim.h"
+
+#include "base/assert.h"
+
+#include "base/banned.h"
+
+static size_t get_claims(const struct alert_core *c,
+			 struct alert_entry out[static ALERT_MONITORS_MAX])
+{
+	return c->host.get(c->host.arg, ALERT_TABLE_CLAIMS, SPAN_LITERAL("claims"), out);
+}
+
+void alert_claim_read(struct alert_core *c)
+{
+	struct alert_entry entries[ALERT_MONITORS_MAX];
+	size_t count = get_claims(c, entries);
+	struct alert_claims claims;
+
+	for (size_t i = 0; i < count; i++) {
+		if (!alert_claims_decode(entries[i].value, &claims))
+			continue;
+		/* The own entry may be from before a restart, with obsolete tickets. */
+		if (claims.clock > c->clock)
+			c->have_claims_changed = true;
+		c->clock = alert_max(c->clock, claims.clock);
+	}
+}
+
+void alert_claim_request(struct alert_core *c, struct alert_queue *q)
+{
+	assert(q->phase == ALERT_IDLE);
+	q->phase = ALERT_CLAIMING;
+	q->phase_at = c->now_at;
+	q->ticket = ++c->clock;
+	c->have_claims_changed = true;
+}
+
+static bool is_ahead(const struct alert_core *c, const struct alert_queue *q, const char *monitor,
+		     const struct alert_claims *claims)
+{
+	for (size_t i = 0; i < claims->count; i++) {
+		uint64_t ticket = claims->items[i].ticket;
+
+		if (claims->items[i].receiver == q->route.key)
+			return ticket < q->ticket ||
+			       (ticket == q->ticket && strcmp(monitor, c->host.name) < 0);
+	}
+	return false;
+}
+
+bool alert_claim_is_granted(struct alert_core *c, const struct alert_queue *q)
+{
+	uint64_t turn_ms = 2 * ALERT_CLAIM_ANSWER_MS + ALERT_CLAIM_SYNC_MS + q->route.timeout_ms;
+	struct alert_entry entries[ALERT_MONITORS_MAX];
+	size_t count = get_claims(c, entries);
+	struct alert_claims claims;
+	uint32_t answered = 1;
+
+	assert(q->phase == ALERT_CLAIMING);
+	for (size_t i = 0; i < count; i++) {
+		if (entries[i].is_own || !entries[i].is_live ||
+		    !alert_claims_decode(entries[i].value, &claims))
+			continue;
+		if (is_ahead(c, q, entries[i].monitor, &claims))
+			return alert_state_is_time(c, q->phase_at + c->view.count * turn_ms);
+		answered += claims.clock >= q->ticket;
+	}
+	return answered >= c->view.live ||
+	       alert_state_is_time(c, q->phase_at + ALERT_CLAIM_ANSWER_MS);
+}
+
+void alert_claim_release(struct alert_core *c, struct alert_queue *q)
+{
+	c->have_claims_changed |= q->ticket != 0;
+	q->ticket = 0;
+	q->phase = ALERT_IDLE;
+}
+
+void alert_claim_publish(struct alert_core *c)
+{
+	struct alert_claims claims = { .clock = c->clock };
+	char room[ALERT_RECORD_BYTES];
+
+	if (!c->have_claims_changed || c->view.count <= 1)
+		return;
+	c->have_claims_changed = false;
+	for (size_t i = 0; i < c->queue_count; i++) {
+		if (c->queues[i].ticket == 0)
+			continue;
+		claims.items[claims.count].receiver = c->queues[i].route.key;
+		claims.items[claims.count++].ticket = c->queues[i].ticket;
+	}
+	c->host.put(c->host.arg, ALERT_TABLE_CLAIMS, SPAN_LITERAL("claims"),
+		    alert_claims_encode(&claims, room), c->wall_ms + ALERT_RETENTION_MS);
+}

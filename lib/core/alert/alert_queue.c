@@ -1,0 +1,379 @@
+/*
+ * The last message about an incident must be its recovery, even if monitors that cannot talk send
+ * in any order. Every attempt to send a firing message therefore raises the monitor's stamp, and a
+ * recovery notice records the sum of the stamps that it follows. Whenever the sum is higher than
+ * that, another notice is due. This does not depend on synchronized clocks.
+ */
+#include "core/alert/alert_queue.h"
+
+#include "base/assert.h"
+#include "base/backoff.h"
+#include "base/mem.h"
+#include "base/splitmix.h"
+#include "core/alert/alert_claim.h"
+#include "core/alert/alert_zone.h"
+
+#include "base/banned.h"
+
+enum {
+	POLL_MS = 5, /* for the replication of a result */
+	DOWN_AFTER_MS = 2000 /* a receiver is down once attempts have failed for this long */
+};
+
+/* The next message about one incident. */
+struct next_message {
+	enum alert_action action;
+	uint64_t ready_at; /* from then on, it may join a message that is sent anyway */
+	uint64_t due_at;
+};
+
+static const struct next_message nothing = { ALERT_NOTHING, ALERT_NEVER, ALERT_NEVER };
+
+/* --- What is due. */
+
+/* Return until when the first message about k waits for related failures. */
+static uint64_t held_until(const struct alert_core *c, const struct alert_case *k)
+{
+	const struct alert_track *zone = k->track->kind == ALERT_ZONE ? k->track : k->zone;
+	uint64_t at = zone == NULL ? 0 : zone->hold_at;
+
+	if (k->track->kind == ALERT_SUSPECT && c->next_suspect_at <= c->now_at + ALERT_QUIET_MS)
+		at = c->next_suspect_at + 1;
+	return alert_min(at, k->seen_at + ALERT_HOLD_MS_MAX);
+}
+
+static struct next_message first_message(const struct alert_core *c, const struct alert_case *k,
+					 size_t index)
+{
+	const struct alert_route *route = &c->queues[index].route;
+	uint64_t at = k->seen_at, ready_at;
+
+	if (k->ended_ms == 0)
+		at = alert_max(at, k->started_at + route->after_ms);
+	ready_at = alert_max(at, held_until(c, k));
+	return (struct next_message){ ALERT_FIRE, ready_at,
+				      alert_max(ready_at, at + route->group_wait_ms) };
+}
+
+static struct next_message next_for_ended(const struct alert_core *c, const struct alert_case *k,
+					  size_t index)
+{
+	uint32_t bit = (uint32_t)1 << index;
+
+	/* The records of its deliveries begin to expire. */
+	if (c->wall_ms > k->ended_ms + ALERT_RETENTION_MS - ALERT_DAY_MS)
+		return nothing;
+	if ((k->delivered & k->unresolved & bit) != 0)
+		return (struct next_message){ ALERT_RESOLVE, k->ended_at,
+					      k->ended_at + c->queues[index].route.group_wait_ms };
+	if ((k->delivered & bit) != 0)
+		return nothing;
+	if ((k->attempted & bit) != 0 || ((k->owed & bit) != 0 && !alert_zone_covers(k, bit)))
+		return first_message(c, k, index);
+	return nothing;
+}
+
+static struct next_message next_for(const struct alert_core *c, const struct alert_case *k,
+				    size_t index)
+{
+	const struct alert_route *route = &c->queues[index].route;
+	uint32_t bit = (uint32_t)1 << index;
+	bool is_muted = alert_case_is_muted(k);
+	uint64_t repeat_at = ALERT_NEVER;
+
+	if (k->ended_ms != 0)
+		return next_for_ended(c, k, index);
+	if ((k->delivered & bit) == 0) {
+		if ((k->selected & bit) == 0 || (route->after_ms > 0 && is_muted) ||
+		    ((k->attempted & bit) == 0 && alert_zone_covers(k, bit)))
+			return nothing;
+		return first_message(c, k, index);
+	}
+	if (route->repeat_ms > 0 && !is_muted && (k->selected & bit) != 0)
+		repeat_at = k->sent_at[index] + route->repeat_ms;
+	if ((k->stale & bit) != 0 && repeat_at > c->now_at)
+		return (struct next_message){ ALERT_REFRESH, c->now_at, c->now_at };
+	if (repeat_at == ALERT_NEVER)
+		return nothing;
+	return (struct next_message){ ALERT_FIRE, repeat_at, repeat_at };
+}
+
+bool alert_queue_has_work(const struct alert_core *c, const struct alert_case *k)
+{
+	for (size_t i = 0; i < c->queue_count; i++)
+		if (next_for_ended(c, k, i).action != ALERT_NOTHING)
+			return true;
+	return false;
+}
+
+/* Find each subject's oldest incident that has ended but is not finished at this receiver. */
+static void mark_oldest(struct alert_core *c, size_t index)
+{
+	c->survey++;
+	for (const struct alert_case *k = c->active; k != NULL; k = k->next) {
+		struct alert_track *t = k->track;
+
+		if (k->ended_ms == 0 || next_for_ended(c, k, index).action == ALERT_NOTHING)
+			continue;
+		if (t->survey != c->survey || k->started_ms < t->oldest->started_ms)
+			t->oldest = k;
+		t->survey = c->survey;
+	}
+}
+
+/* Like next_for, but a subject's next failure follows the recovery from the previous one. */
+static struct next_message next_in_order(const struct alert_core *c, const struct alert_case *k,
+					 size_t index)
+{
+	struct next_message m = next_for(c, k, index);
+
+	if (m.action == ALERT_FIRE && k->track->survey == c->survey && k->track->oldest != k)
+		return nothing;
+	return m;
+}
+
+/* Count the pending incidents, and return the one that has been due the longest, or NULL. */
+static struct alert_case *survey(struct alert_core *c, size_t index)
+{
+	struct alert_queue *q = &c->queues[index];
+	struct next_message best = nothing;
+	struct alert_case *first = NULL;
+
+	mark_oldest(c, index);
+	q->pending = 0;
+	for (struct alert_case *k = c->active; k != NULL; k = k->next) {
+		struct next_message m = next_in_order(c, k, index);
+
+		if (m.action == ALERT_NOTHING)
+			continue;
+		q->pending += m.ready_at <= c->now_at;
+		if (!alert_state_is_time(c, m.due_at))
+			continue;
+		if (m.due_at < best.due_at || (m.due_at == best.due_at && m.action < best.action)) {
+			best = m;
+			first = k;
+		}
+	}
+	return first;
+}
+
+static void schedule_refresh(struct alert_core *c, size_t index)
+{
+	struct alert_queue *q = &c->queues[index];
+
+	if (q->route.refresh_ms == 0)
+		return;
+	if (q->refresh_at <= c->now_at) {
+		q->refresh_at = c->now_at + q->route.refresh_ms;
+		for (struct alert_case *k = c->active; k != NULL; k = k->next)
+			k->stale |= k->delivered & ~k->rejected & (uint32_t)1 << index;
+	}
+	(void)alert_state_is_time(c, q->refresh_at);
+}
+
+/* --- Batches. */
+
+static void add_to_batch(const struct alert_core *c, struct alert_queue *q,
+			 const struct alert_case *k)
+{
+	struct alert_delivery total = alert_state_total(c, k, q->route.key);
+
+	q->batch = mem_room(q->batch, q->batch_count, &q->batch_cap, sizeof(q->batch[0]));
+	q->batch[q->batch_count++] = (struct alert_batch_item){ k->id, total.stamp };
+	q->round += q->action == ALERT_RESOLVE ? total.stamp : total.sent_ms;
+}
+
+/* Collect the incidents that are ready for the same action as first. A zone goes alone. */
+static void fill_batch(struct alert_core *c, size_t index, const struct alert_case *first)
+{
+	struct alert_queue *q = &c->queues[index];
+
+	q->action = next_for(c, first, index).action;
+	q->batch_count = 0;
+	q->round = 0;
+	add_to_batch(c, q, first);
+	if (first->track->kind == ALERT_ZONE)
+		return;
+	for (const struct alert_case *k = c->active; k != NULL && q->batch_count < q->batch_max;
+	     k = k->next) {
+		struct next_message m = next_in_order(c, k, index);
+
+		if (k != first && k->track->kind != ALERT_ZONE && m.action == q->action &&
+		    m.ready_at <= c->now_at)
+			add_to_batch(c, q, k);
+	}
+}
+
+/* Write an attempt to the records. ALERT_FAILED also describes one that has yet to be made. */
+static void record_batch(struct alert_core *c, size_t index, enum alert_result result)
+{
+	const struct alert_queue *q = &c->queues[index];
+
+	for (size_t i = 0; i < q->batch_count; i++) {
+		struct alert_case *k = alert_state_find(c, q->batch[i].id);
+		struct alert_delivery *d;
+		struct alert_record r;
+
+		if (k != NULL && result != ALERT_FAILED)
+			k->stale &= ~((uint32_t)1 << index);
+		if (k == NULL || q->action == ALERT_REFRESH ||
+		    (q->action == ALERT_RESOLVE && result == ALERT_FAILED) ||
+		    !alert_state_load(c, k, &r))
+			continue;
+		d = alert_record_delivery(&r, q->route.key);
+		if (q->action == ALERT_FIRE)
+			d->stamp = alert_max(d->stamp + 1, c->wall_ms);
+		else
+			d->resolved_stamps = q->batch[i].stamps;
+		if (result != ALERT_FAILED)
+			d->sent_ms = c->wall_ms;
+		d->is_rejected |= result == ALERT_REJECTED;
+		alert_state_store(c, k, &r);
+	}
+}
+
+/* --- Messages. */
+
+struct incident_list {
+	struct alert_incident *items;
+	size_t count, cap;
+};
+
+static void list_incident(const struct alert_core *c, const struct alert_case *k,
+			  struct incident_list *list)
+{
+	list->items = mem_room(list->items, list->count, &list->cap, sizeof(list->items[0]));
+	list->count += alert_state_describe(c, k, &list->items[list->count]);
+}
+
+/* List a zone's members. If the receiver's have all outlasted the zone's incident, list those. */
+static void list_members(const struct alert_core *c, const struct alert_case *z, size_t index,
+			 struct incident_list *list)
+{
+	for (int is_strict = 1; is_strict >= 0 && list->count == 0; is_strict--) {
+		for (const struct alert_case *k = z->track->members; k != NULL;
+		     k = k->next_in_zone) {
+			bool overlaps = k->ended_ms == 0 || k->ended_ms >= z->started_ms;
+
+			if ((k->selected >> index & 1) != 0 &&
+			    (is_strict ? alert_zone_contains(z, k) : overlaps))
+				list_incident(c, k, list);
+		}
+	}
+}
+
+static void send_batch(struct alert_core *c, size_t index)
+{
+	struct alert_queue *q = &c->queues[index];
+	struct alert_message m = { .is_resolved = q->action == ALERT_RESOLVE, .round = q->round };
+	struct incident_list list = { .count = 0 };
+
+	for (size_t i = 0; i < q->batch_count; i++) {
+		const struct alert_case *k = alert_state_find(c, q->batch[i].id);
+
+		m.id += q->batch_count == 1 ? q->batch[i].id : splitmix_of(q->batch[i].id);
+		if (k != NULL && k->track->kind == ALERT_ZONE) {
+			m.zone = alert_state_subject(k->track);
+			list_members(c, k, index, &list);
+		} else if (k != NULL) {
+			list_incident(c, k, &list);
+		}
+	}
+	for (size_t i = 0; i < list.count; i++)
+		if (!m.is_resolved || list.items[i].ended_ms == 0)
+			list.items[i].ended_ms = m.is_resolved ? c->wall_ms : 0;
+	m.incidents = list.items;
+	m.count = list.count;
+	q->phase = ALERT_SENDING;
+	q->phase_at = c->now_at;
+	if (m.count > 0)
+		c->host.send(c->host.arg, index, &m);
+	else
+		alert_queue_finish(c, index, ALERT_DELIVERED); /* its records have expired */
+	mem_free(list.items);
+}
+
+/* --- The phases. */
+
+static void reset_failures(struct alert_queue *q)
+{
+	q->failures = 0;
+	q->retry_at = 0;
+	q->health = q->rejected_ms == 0 ? ALERT_HEALTHY : ALERT_FAILING;
+}
+
+static bool try_release(struct alert_core *c, struct alert_queue *q)
+{
+	if (!c->host.is_replicated(c->host.arg) &&
+	    c->now_at < q->phase_at + ALERT_CLAIM_ANSWER_MS) {
+		(void)alert_state_is_time(c, c->now_at + POLL_MS);
+		return false;
+	}
+	alert_claim_release(c, q);
+	return true;
+}
+
+void alert_queue_tick(struct alert_core *c, size_t index)
+{
+	struct alert_queue *q = &c->queues[index];
+	const struct alert_case *first;
+
+	if (q->phase == ALERT_SENDING || (q->phase == ALERT_RELEASING && !try_release(c, q)))
+		return;
+	if (q->phase != ALERT_SYNCING) {
+		if (!c->view.is_settled) {
+			alert_claim_release(c, q);
+			return;
+		}
+		schedule_refresh(c, index);
+		first = survey(c, index);
+		if (first == NULL)
+			reset_failures(q);
+		if (first == NULL || c->is_stopped || !alert_state_is_time(c, q->retry_at)) {
+			alert_claim_release(c, q);
+			return;
+		}
+		if (q->phase == ALERT_IDLE)
+			alert_claim_request(c, q);
+		if (!alert_claim_is_granted(c, q))
+			return;
+		fill_batch(c, index, first);
+		/* After a crash, the record tells whether the receiver needs a recovery notice. */
+		record_batch(c, index, ALERT_FAILED);
+		q->phase = ALERT_SYNCING;
+		q->phase_at = c->now_at;
+	}
+	if (q->action != ALERT_FIRE || c->host.is_durable(c->host.arg) ||
+	    alert_state_is_time(c, q->phase_at + ALERT_CLAIM_SYNC_MS))
+		send_batch(c, index);
+}
+
+static void count_failure(const struct alert_core *c, struct alert_queue *q)
+{
+	if (q->failures == 0)
+		q->failing_at = q->phase_at;
+	q->retry_at = c->now_at + backoff_ms(ALERT_RETRY_MS, ALERT_RETRY_MS_MAX, q->failures++);
+	if (c->now_at >= q->failing_at + alert_min(DOWN_AFTER_MS, q->route.timeout_ms))
+		q->health = ALERT_FAILING;
+}
+
+void alert_queue_finish(struct alert_core *c, size_t index, enum alert_result result)
+{
+	struct alert_queue *q = &c->queues[index];
+
+	assert(q->phase == ALERT_SENDING);
+	if (result == ALERT_REJECTED && q->batch_count > 1) {
+		q->batch_max = q->batch_count / 2;
+	} else if (result == ALERT_FAILED) {
+		record_batch(c, index, result);
+		count_failure(c, q);
+	} else {
+		record_batch(c, index, result);
+		q->batch_max = alert_min(2 * q->batch_max, ALERT_BATCH_MAX);
+		q->rejected_ms = result == ALERT_REJECTED ? c->wall_ms : 0;
+		reset_failures(q);
+	}
+	q->phase = ALERT_RELEASING;
+	q->phase_at = c->now_at;
+	c->due_at = 0;
+}

@@ -1,0 +1,97 @@
+/*
+ * The values that monitors share about alerts, and their encoding.
+ *
+ * A monitor's record of an incident holds both its own view of the failure and its own deliveries,
+ * so that the two are replicated, and expire, together.
+ */
+#ifndef CORE_ALERT_ALERT_RECORD_H
+#define CORE_ALERT_ALERT_RECORD_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include "base/span.h"
+
+enum {
+	ALERT_RECEIVERS_MAX = 32,
+	ALERT_DELIVERIES_MAX = 48, /* in a record, which may name receivers that were removed */
+	ALERT_NAME_BYTES = 256, /* of a subject or a zone */
+	ALERT_DETAILS_BYTES = 1800,
+	ALERT_RECORD_BYTES = 4096
+};
+
+/* A subject has separate incidents of each kind. The numbers are stored and sent. */
+enum alert_kind {
+	ALERT_DOWN,
+	ALERT_DEGRADED,
+	ALERT_SUSPECT,
+	ALERT_ZONE /* the core derives these from the incidents of the zone's members */
+};
+
+struct alert_failure {
+	enum alert_kind kind;
+	struct span subject;
+	struct span zone; /* empty if none */
+	struct span details; /* opaque to the core */
+	uint64_t fact; /* a number that all monitors observe for this failure, or 0 */
+	bool is_fact_unique; /* no other failure of the subject can have this fact */
+	bool is_local; /* it concerns one monitor's view, which the others cannot overrule */
+	bool is_zone_blamed;
+};
+
+/* What the writer of a record has observed. */
+enum alert_role {
+	ALERT_ROLE_NONE, /* nothing; it has only delivered or ended the incident */
+	ALERT_ROLE_FAILING, /* the failure, and no recovery so far */
+	ALERT_ROLE_RECOVERED
+};
+
+/* What the writer of a record has told one receiver. */
+struct alert_delivery {
+	uint64_t receiver; /* its key */
+	/* Increases before and after each attempt to send the incident as firing; 0 if none. */
+	uint64_t stamp;
+	/* The sum of all monitors' stamps when the last delivered recovery notice was composed. */
+	uint64_t resolved_stamps;
+	uint64_t sent_ms; /* Unix time of the last delivery; 0 if none */
+	bool is_owed; /* the incident has ended, and the receiver must learn about it */
+	bool is_rejected; /* a message was rejected, and counts as delivered */
+};
+
+struct alert_record {
+	struct alert_failure failure;
+	uint32_t generation; /* counts the incidents with this kind, subject and fact */
+	enum alert_role role;
+	bool is_acknowledged, is_paused;
+	uint64_t started_ms, recovered_ms, ended_ms; /* Unix time; 0 if not yet */
+	size_t delivery_count;
+	struct alert_delivery deliveries[ALERT_DELIVERIES_MAX];
+};
+
+/* Encode a record, whose strings must be within the limits, and return the used part of room. */
+struct span alert_record_encode(const struct alert_record *r, char room[static ALERT_RECORD_BYTES]);
+
+/* Decode a record, whose strings then point into bytes. Return false if it is malformed. */
+bool alert_record_decode(struct span bytes, struct alert_record *out);
+
+/* Return the delivery for a receiver. A new one replaces the oldest if the record is full. */
+struct alert_delivery *alert_record_delivery(struct alert_record *r, uint64_t receiver);
+
+/* A monitor's requests for the exclusive right to send to receivers. */
+struct alert_claims {
+	uint64_t clock; /* the highest ticket that the monitor has taken or seen */
+	size_t count;
+	struct {
+		uint64_t receiver, ticket;
+	} items[ALERT_RECEIVERS_MAX];
+};
+
+/* Encode claims, and return the used part of room. */
+struct span alert_claims_encode(const struct alert_claims *claims,
+				char room[static ALERT_RECORD_BYTES]);
+
+/* Decode claims. Return false if they are malformed. */
+bool alert_claims_decode(struct span bytes, struct alert_claims *out);
+
+#endif

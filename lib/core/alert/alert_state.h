@@ -1,0 +1,209 @@
+/*
+ * The state that the modules of core/alert share, and the merging of the monitors' records into it.
+ * This header is private to the directory.
+ *
+ * Members that end in _ms are Unix times or durations. Members that end in _at are on the core's
+ * clock, which is the monotonic clock plus an offset, so that it can express times before the boot.
+ */
+#ifndef CORE_ALERT_ALERT_STATE_H
+#define CORE_ALERT_ALERT_STATE_H
+
+#include "collections/tree.h"
+#include "core/alert/alert.h"
+
+#define ALERT_NEVER UINT64_MAX
+#define ALERT_DAY_MS ((uint64_t)86400000)
+#define ALERT_RETENTION_MS (30 * ALERT_DAY_MS) /* lifetime of an entry after its last change */
+
+/* A failure that this monitor observes, or has observed but could not yet record. */
+struct alert_sighting {
+	struct alert_failure failure; /* its strings point into text */
+	uint64_t since_ms;
+	uint64_t recovered_ms; /* 0 while it lasts */
+	uint64_t counts_at; /* the end of the observation's delay */
+	bool is_recorded; /* it has opened or joined an incident */
+	char text[];
+};
+
+/* All incidents of one kind and subject. */
+struct alert_track {
+	struct alert_track *next, **prev_next; /* in core.waiting or core.zones, if is_listed */
+	struct tree_node *node; /* in core.tracks; the key is the kind and the subject */
+	struct alert_case *cases;
+	struct alert_sighting *sighting; /* may be NULL */
+	enum alert_kind kind;
+	enum alert_health health;
+	bool is_listed, is_acknowledged, is_paused;
+	/* For a queue: the incident that must be finished first, during one survey. */
+	uint64_t survey;
+	const struct alert_case *oldest;
+	/* For a zone. */
+	struct alert_case *members;
+	uint64_t hold_at; /* messages wait for further members until then */
+	bool has_changed; /* one of its own incidents has changed */
+};
+
+/* The merged records of one incident. Each set has one bit per receiver. */
+struct alert_case {
+	struct alert_case *next, **prev_next; /* in core.active, if is_active */
+	struct alert_case *next_in_track, *next_in_zone;
+	struct alert_track *track;
+	struct alert_track *zone; /* NULL unless it is a failure of a zone's member */
+	uint64_t id, fact;
+	uint64_t started_ms, ended_ms;
+	uint64_t own_started_ms; /* in this monitor's record */
+	uint64_t started_at, seen_at, ended_at; /* ended_at is when the end became known here */
+	uint64_t orphaned_at; /* since when no live monitor observes the failure; 0 if one does */
+	uint64_t *sent_at; /* the last delivery to each receiver; NULL unless it is open and sent */
+	uint32_t generation;
+	uint32_t selected, owed, attempted, delivered, rejected;
+	uint32_t unresolved; /* the last message may have been a firing one */
+	uint32_t stale; /* a refresh is due */
+	enum alert_role role; /* of this monitor */
+	uint8_t failing_count; /* other live monitors that observe the failure */
+	uint8_t recovered_count; /* monitors that have observed the recovery */
+	bool is_local, is_fact_unique, is_zone_blamed, is_acknowledged, is_paused;
+	bool is_active; /* it is open, or may need a message */
+	bool is_dirty; /* its records must be merged again */
+};
+
+enum alert_action {
+	ALERT_NOTHING,
+	ALERT_RESOLVE,
+	ALERT_FIRE,
+	ALERT_REFRESH /* a firing message that is not recorded */
+};
+
+enum alert_phase {
+	ALERT_IDLE,
+	ALERT_CLAIMING, /* waiting for the exclusive right to send */
+	ALERT_SYNCING, /* waiting until the record of the attempt is durable */
+	ALERT_SENDING,
+	ALERT_RELEASING /* waiting until the other monitors have the result */
+};
+
+struct alert_batch_item {
+	uint64_t id;
+	uint64_t stamps; /* for ALERT_RESOLVE: see alert_delivery.resolved_stamps */
+};
+
+/* One receiver. */
+struct alert_queue {
+	struct alert_route route;
+	enum alert_phase phase;
+	uint64_t phase_at; /* when the phase began */
+	uint64_t ticket; /* of its claim; 0 while it is idle */
+	enum alert_action action; /* of the batch */
+	uint64_t round; /* see struct alert_message */
+	struct alert_batch_item *batch;
+	size_t batch_count, batch_cap;
+	size_t batch_max; /* is lowered to find the incident that makes a message unacceptable */
+	uint64_t failures; /* consecutive failed attempts */
+	uint64_t failing_at, retry_at, refresh_at;
+	uint64_t rejected_ms; /* when a message was given up; 0 after a later delivery */
+	enum alert_health health;
+	size_t pending;
+};
+
+struct alert_core {
+	struct alert_host host;
+	struct alert_view view;
+	uint64_t now_at, wall_ms;
+	uint64_t due_at; /* of the next tick */
+	uint64_t rested_at; /* no tick is due before then, which bounds their share of the time */
+	uint64_t sweep_at;
+	uint64_t patience_ms;
+	struct tree tracks;
+	struct tree cases; /* by their key in the store */
+	struct alert_case *active;
+	struct alert_track *waiting; /* the tracks whose sighting needs a decision */
+	struct alert_track *zones; /* the zones with recent or unfinished incidents */
+	uint64_t next_suspect_at; /* when the next persistent suspicion begins to count */
+	uint64_t survey;
+	struct alert_queue queues[ALERT_RECEIVERS_MAX];
+	size_t queue_count;
+	uint64_t clock; /* see alert_claims.clock */
+	bool have_claims_changed, is_stopped;
+};
+
+static inline uint64_t alert_min(uint64_t a, uint64_t b)
+{
+	return a < b ? a : b;
+}
+
+static inline uint64_t alert_max(uint64_t a, uint64_t b)
+{
+	return a > b ? a : b;
+}
+
+/* Return whether an acknowledgement or maintenance suspends reminders and escalation. */
+static inline bool alert_case_is_muted(const struct alert_case *k)
+{
+	return k->is_acknowledged || k->is_paused || k->track->is_acknowledged ||
+	       k->track->is_paused;
+}
+
+/* Return whether the time has come. If it has not, make sure that there is a tick then. */
+bool alert_state_is_time(struct alert_core *c, uint64_t at);
+
+/* Return the track, or NULL if there is none. */
+struct alert_track *alert_state_find_track(const struct alert_core *c, enum alert_kind kind,
+					   struct span subject);
+
+/* Return the track, which is created if necessary. */
+struct alert_track *alert_state_add_track(struct alert_core *c, enum alert_kind kind,
+					  struct span subject);
+
+/* Return the name of a track's subject or zone. */
+struct span alert_state_subject(const struct alert_track *t);
+
+/* Have the next tick look at a zone, or at a track that has a sighting. */
+void alert_state_list_track(struct alert_core *c, struct alert_track *t);
+
+/* Undo alert_state_list_track, and free the track if it holds no information. */
+void alert_state_unlist_track(struct alert_core *c, struct alert_track *t);
+
+/* Return the incident with this ID, or NULL. */
+struct alert_case *alert_state_find(const struct alert_core *c, uint64_t id);
+
+/* Return the incident that a record describes, which is created if necessary. */
+struct alert_case *alert_state_add(struct alert_core *c, uint64_t id, const struct alert_record *r);
+
+/* Put an incident in the active list. */
+void alert_state_activate(struct alert_core *c, struct alert_case *k);
+
+/* Have the next tick merge the records of an incident again. */
+void alert_state_touch(struct alert_core *c, struct alert_case *k);
+
+/* Merge the records of an incident. Return false if it has none left. */
+bool alert_state_merge(struct alert_core *c, struct alert_case *k);
+
+/* Free an incident. */
+void alert_state_remove(struct alert_core *c, struct alert_case *k);
+
+/*
+ * Describe an incident, with the details of its earliest record. They are valid until the next
+ * put. Return false if it has no records.
+ */
+bool alert_state_describe(const struct alert_core *c, const struct alert_case *k,
+			  struct alert_incident *out);
+
+/* Return the sum of all monitors' stamps for a receiver, and the latest sent_ms. */
+struct alert_delivery alert_state_total(const struct alert_core *c, const struct alert_case *k,
+					uint64_t receiver);
+
+/*
+ * Read this monitor's record of an incident, or derive an empty one from another monitor's. Its
+ * strings are valid until the next put. Return false if the incident has no records.
+ */
+bool alert_state_load(const struct alert_core *c, const struct alert_case *k,
+		      struct alert_record *out);
+
+/* Write this monitor's record of an incident, and merge the records again. */
+void alert_state_store(struct alert_core *c, struct alert_case *k, const struct alert_record *r);
+
+/* Create the track's next incident from r, whose generation this sets. */
+struct alert_case *alert_state_open(struct alert_core *c, const struct alert_track *t,
+				    struct alert_record *r);
+
+#endif

@@ -1,0 +1,141 @@
+/*
+ * Membership is derived from the times in the records and is not itself recorded. If a zone's
+ * incident turns out to have ended earlier, or not to concern a receiver, its members are therefore
+ * delivered individually.
+ */
+#include "core/alert/alert_zone.h"
+
+#include "core/alert/alert_witness.h"
+
+#include "base/banned.h"
+
+enum {
+	CENSUS_MS = 250 /* interval for counting a zone's subjects while they are failing */
+};
+
+/* The open members of a zone. */
+struct zone_failures {
+	size_t count;
+	uint64_t
+		newest_at; /* when the newest appeared, if after the zone's last incident; else 0 */
+	bool is_blamed; /* one of the new ones is blamed on the zone */
+};
+
+bool alert_zone_contains(const struct alert_case *zone, const struct alert_case *member)
+{
+	if (member->ended_ms == 0)
+		return zone->ended_ms == 0;
+	return member->ended_ms >= zone->started_ms &&
+	       (zone->ended_ms == 0 || member->ended_ms <= zone->ended_ms);
+}
+
+bool alert_zone_covers(const struct alert_case *k, uint32_t receiver)
+{
+	for (const struct alert_case *z = k->zone == NULL ? NULL : k->zone->cases; z != NULL;
+	     z = z->next_in_track) {
+		uint32_t told = z->ended_ms == 0 ? z->selected : z->owed | z->attempted;
+
+		if ((told & ~z->rejected & receiver) != 0 && alert_zone_contains(z, k))
+			return true;
+	}
+	return false;
+}
+
+static struct zone_failures count_failures(const struct alert_track *zone)
+{
+	struct zone_failures f = { .count = 0 };
+	uint64_t last_ended_ms = 0;
+
+	for (const struct alert_case *z = zone->cases; z != NULL; z = z->next_in_track)
+		last_ended_ms = alert_max(last_ended_ms, z->ended_ms);
+	for (const struct alert_case *k = zone->members; k != NULL; k = k->next_in_zone) {
+		if (k->ended_ms != 0)
+			continue;
+		f.count++;
+		if (k->started_ms <= last_ended_ms)
+			continue;
+		f.newest_at = alert_max(f.newest_at, k->seen_at);
+		f.is_blamed |= k->is_zone_blamed;
+	}
+	return f;
+}
+
+/* Derive the routing of a zone's open incident from its members, and end it if it is over. */
+static void review_open(struct alert_core *c, struct alert_case *z)
+{
+	uint64_t recovered_at = 0, ended_ms = c->wall_ms;
+	bool has_open = false, is_muted = true;
+
+	z->selected = 0;
+	for (const struct alert_case *k = z->track->members; k != NULL; k = k->next_in_zone) {
+		if (!alert_zone_contains(z, k))
+			continue;
+		z->selected |= k->selected;
+		has_open |= k->ended_ms == 0;
+		is_muted &= alert_case_is_muted(k);
+		recovered_at = alert_max(recovered_at, k->ended_at);
+		ended_ms = alert_max(ended_ms, k->ended_ms);
+	}
+	z->is_paused = is_muted;
+	if (!has_open ||
+	    (recovered_at != 0 && alert_state_is_time(c, recovered_at + c->patience_ms)))
+		alert_witness_end(c, z, ended_ms);
+}
+
+static bool has_open_incident(const struct alert_track *zone)
+{
+	for (const struct alert_case *z = zone->cases; z != NULL; z = z->next_in_track)
+		if (z->ended_ms == 0)
+			return true;
+	return false;
+}
+
+/* Look at a zone whose members have recently failed: open its incident, and hold back messages. */
+static void review_failures(struct alert_core *c, struct alert_track *zone,
+			    const struct zone_failures *f)
+{
+	struct alert_census census = c->host.census(c->host.arg, alert_state_subject(zone));
+	bool is_all_down = census.size >= 2 && census.down == census.size;
+
+	if (census.size >= 2 && !is_all_down)
+		zone->hold_at = census.suspect > 0 ? ALERT_NEVER : f->newest_at + ALERT_QUIET_MS;
+	(void)alert_state_is_time(c, c->now_at + CENSUS_MS);
+	if ((f->is_blamed || (is_all_down && f->count >= 2)) && !has_open_incident(zone)) {
+		struct alert_record r = { .failure = { .kind = ALERT_ZONE,
+						       .subject = alert_state_subject(zone) },
+					  .started_ms = c->wall_ms };
+
+		(void)alert_state_open(c, zone, &r);
+	}
+}
+
+/* Return whether the zone needs another review even if nothing changes. */
+static bool review_zone(struct alert_core *c, struct alert_track *zone)
+{
+	struct zone_failures f = count_failures(zone);
+	bool is_recent = f.newest_at != 0 && c->now_at < f.newest_at + ALERT_HOLD_MS_MAX;
+
+	zone->hold_at = 0;
+	if (is_recent)
+		review_failures(c, zone, &f);
+	for (struct alert_case *z = zone->cases; z != NULL; z = z->next_in_track)
+		if (z->ended_ms == 0)
+			review_open(c, z);
+	for (struct alert_case *k = zone->members; k != NULL && zone->has_changed;
+	     k = k->next_in_zone)
+		if ((k->owed & ~k->delivered) != 0)
+			alert_state_activate(c, k); /* it may no longer be covered */
+	zone->has_changed = false;
+	return is_recent || has_open_incident(zone);
+}
+
+void alert_zone_tick(struct alert_core *c)
+{
+	struct alert_track *next;
+
+	for (struct alert_track *zone = c->zones; zone != NULL; zone = next) {
+		next = zone->next;
+		if (!review_zone(c, zone))
+			alert_state_unlist_track(c, zone);
+	}
+}

@@ -1,0 +1,22 @@
+/*
+ * Opens and ends the incidents of zones. This header is private to the directory.
+ *
+ * A zone's incident opens when a new failure is blamed on the zone, or when all its subjects are
+ * down. It ends when all members have recovered, or when some have and no other follows within the
+ * patience. Members keep their own incidents, but the zone's messages stand for theirs.
+ */
+#ifndef CORE_ALERT_ALERT_ZONE_H
+#define CORE_ALERT_ALERT_ZONE_H
+
+#include "core/alert/alert_state.h"
+
+/* Review the listed zones. The view must be settled. */
+void alert_zone_tick(struct alert_core *c);
+
+/* Return whether a member's incident began or ended within the zone's, and does not outlast it. */
+bool alert_zone_contains(const struct alert_case *zone, const struct alert_case *member);
+
+/* Return whether the messages of a zone's incident stand for k at the receiver with this bit. */
+bool alert_zone_covers(const struct alert_case *k, uint32_t receiver);
+
+#endif

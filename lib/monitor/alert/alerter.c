@@ -1,0 +1,564 @@
+/*
+ * Inputs only pass information to the core and set the timer. Messages are sent, and the events of
+ * receivers are posted, from the timer, so the core is never entered from one of its own callbacks.
+ */
+#include "monitor/alert/alerter.h"
+
+#include <stdio.h>
+
+#include "base/assert.h"
+#include "base/mem.h"
+#include "codec/hash/xxh.h"
+#include "monitor/alert/incident_details.h"
+#include "monitor/alert/subject_health.h"
+#include "monitor/alert/zone_census.h"
+#include "monitor/notify/receiver.h"
+#include "os/log.h"
+#include "process/child_loop.h"
+
+#include "base/banned.h"
+
+static_assert((int)ALERT_MONITORS_MAX == (int)SHARED_MONITORS_MAX, "entries are passed through");
+static_assert((int)ALERT_RECORD_BYTES <= (int)SHARED_VALUE_BYTES, "a record is one entry");
+
+enum {
+	ERROR_BYTES = 512,
+	RESULTS = ALERT_REJECTED + 1,
+	PATIENCE_DETECTIONS = 3 /* the least patience, in detection times */
+};
+
+/* What is kept about a receiver across reloads, for as long as its name is configured. */
+struct destination {
+	struct alerter *owner;
+	size_t index; /* in the alerter and in the core */
+	struct receiver *receiver;
+	struct receiver *sending; /* the receiver of the running attempt, or NULL */
+	uint64_t results[RESULTS];
+	char error[ERROR_BYTES]; /* of the last attempt; empty after a success */
+};
+
+struct receiver_list {
+	struct receiver *items[ALERT_RECEIVERS_MAX];
+	size_t count;
+};
+
+struct alerter {
+	struct alerter_context context;
+	struct alert_core *core;
+	struct loop_timer *timer;
+	struct child_loop *children; /* NULL until there is a receiver */
+	struct destination *destinations[ALERT_RECEIVERS_MAX];
+	size_t count;
+	struct receiver_list prepared;
+	struct zone_census census;
+	uint64_t suspect_ms;
+	uint64_t started_ms; /* Unix time */
+	uint64_t position, change; /* of the last record, on the disk and in the shared table */
+};
+
+static struct alert_time current_time(const struct alerter *a)
+{
+	return (struct alert_time){ loop_now_ms(a->context.loop), clock_wall_ms() };
+}
+
+static void schedule_tick(const struct alerter *a)
+{
+	loop_timer_set(a->timer, alert_due_ms(a->core));
+}
+
+/* --- The core's host. */
+
+static enum shared_topic topic_of(enum alert_table table)
+{
+	return table == ALERT_TABLE_INCIDENTS ? SHARED_INCIDENT : SHARED_DELIVERY;
+}
+
+static size_t get_entries(void *arg, enum alert_table table, struct span key,
+			  struct alert_entry out[static ALERT_MONITORS_MAX])
+{
+	const struct alerter *a = arg;
+	struct shared_entry e[SHARED_MONITORS_MAX];
+	size_t count = shared_state_get(a->context.shared, topic_of(table), key, e);
+
+	for (size_t i = 0; i < count; i++)
+		out[i] =
+			(struct alert_entry){ e[i].monitor, e[i].is_own, e[i].is_live, e[i].value };
+	return count;
+}
+
+static void put_entry(void *arg, enum alert_table table, struct span key, struct span value,
+		      uint64_t expires_ms)
+{
+	struct alerter *a = arg;
+	uint64_t position =
+		shared_state_put(a->context.shared, topic_of(table), key, value, expires_ms);
+
+	if (table != ALERT_TABLE_INCIDENTS)
+		return;
+	a->position = position;
+	a->change = shared_state_sync(a->context.shared)->table.last_number;
+}
+
+static bool is_durable(void *arg)
+{
+	const struct alerter *a = arg;
+
+	return shared_state_is_durable(a->context.shared, a->position) ||
+	       shared_state_is_stalled(a->context.shared);
+}
+
+static bool is_replicated(void *arg)
+{
+	const struct alerter *a = arg;
+	const struct shared_sync *sync = shared_state_sync(a->context.shared);
+
+	for (const struct shared_link *l = sync->links; l < sync->links + sync->link_count; l++)
+		if (shared_sync_is_live(sync, l, clock_now_ms()) && l->feed.received < a->change)
+			return false;
+	return true;
+}
+
+static struct alert_view get_view(void *arg)
+{
+	const struct alerter *a = arg;
+	struct shared_view v = shared_state_view(a->context.shared);
+
+	return (struct alert_view){ .count = v.count, .live = v.live, .is_settled = v.is_settled };
+}
+
+static struct alert_census count_zone(void *arg, struct span zone)
+{
+	struct alerter *a = arg;
+
+	return zone_census_get(&a->census, a->context.subjects, zone, loop_now_ms(a->context.loop));
+}
+
+static uint32_t route_incident(void *arg, struct span details)
+{
+	const struct alerter *a = arg;
+	struct incident i = incident_details_decode(&(struct alert_incident){ .details = details });
+	uint32_t selected = 0;
+
+	for (size_t j = 0; j < a->count; j++) {
+		const struct receiver *r = a->destinations[j]->receiver;
+		bool is_itself =
+			i.type == SUBJECT_RECEIVER && strcmp(i.name, receiver_name(r)) == 0;
+
+		selected |= (uint32_t)(!is_itself && receiver_matches(r, &i)) << j;
+	}
+	return selected;
+}
+
+static void warn_unrouted(void *arg, struct span details)
+{
+	struct incident i = incident_details_decode(&(struct alert_incident){ .details = details });
+
+	(void)arg;
+	log_warning("%s %s is %s, but no %sreceiver matches it (group %s, severity %s)",
+		    subject_type_names[i.type], i.name, i.state,
+		    i.type == SUBJECT_RECEIVER ? "other " : "", i.group == NULL ? "-" : i.group,
+		    severity_names[i.severity]);
+}
+
+static void on_sent(void *arg, const char *error, bool is_rejected)
+{
+	struct destination *d = arg;
+	const struct alerter *a = d->owner;
+	enum alert_result result = error == NULL ? ALERT_DELIVERED
+				   : is_rejected ? ALERT_REJECTED
+						 : ALERT_FAILED;
+
+	if (result == ALERT_REJECTED)
+		log_error("receiver %s has rejected a message: %s", receiver_name(d->receiver),
+			  error);
+	else if (result == ALERT_FAILED && strncmp(d->error, error, ERROR_BYTES - 1) != 0)
+		log_warning("cannot deliver to receiver %s, retrying: %s",
+			    receiver_name(d->receiver), error);
+	(void)snprintf(d->error, sizeof(d->error), "%s", error == NULL ? "" : error);
+	d->results[result]++;
+	receiver_release(d->sending);
+	d->sending = NULL;
+	alert_sent(a->core, d->index, result, current_time(a));
+	schedule_tick(a);
+}
+
+static void send_message(void *arg, size_t receiver, const struct alert_message *m)
+{
+	const struct alerter *a = arg;
+	struct destination *d = a->destinations[receiver];
+	struct incident *incidents = mem_zalloc(m->count, sizeof(incidents[0]));
+	char *zone = m->zone.len == 0 ? NULL : mem_copy(m->zone.data, m->zone.len);
+	struct notification n = { .monitor = shared_state_name(a->context.shared),
+				  .is_resolved = m->is_resolved,
+				  .reminder = m->round,
+				  .zone = zone,
+				  .incidents = incidents,
+				  .incident_count = m->count };
+
+	incident_details_format_id(m->id, n.id);
+	for (size_t i = 0; i < m->count; i++)
+		incidents[i] = incident_details_decode(&m->incidents[i]);
+	d->sending = receiver_retain(d->receiver);
+	receiver_send(d->receiver, &n, on_sent, d);
+	mem_free(zone);
+	mem_free(incidents);
+}
+
+/* --- Inputs. */
+
+static void observe(const struct alerter *a, const struct subject *s, const struct event *e,
+		    bool is_restored)
+{
+	struct alert_time t = current_time(a);
+	/* A restored suspicion counts from the start, because nothing could be heard before. */
+	uint64_t since_ms = e->since_ms > a->started_ms ? e->since_ms : a->started_ms;
+	uint64_t age_ms = t.wall_ms > since_ms ? t.wall_ms - since_ms : 0;
+
+	for (enum alert_kind kind = ALERT_DOWN; kind < ALERT_ZONE; kind++) {
+		struct subject_health_room room;
+		struct alert_observation o = subject_health_observe(s, e, kind, &room);
+
+		o.is_restored = is_restored;
+		if (kind == ALERT_SUSPECT && age_ms < a->suspect_ms)
+			o.delay_ms = a->suspect_ms - age_ms;
+		alert_observe(a->core, &o, t);
+	}
+}
+
+static void on_event(void *arg, struct event *e)
+{
+	const struct alerter *a = arg;
+	const struct subject *s =
+		subject_table_find(a->context.subjects, span_str(e->name), e->type);
+
+	if (e->kind != EVENT_STATE_CHANGE || s == NULL)
+		return;
+	observe(a, s, e, false);
+	schedule_tick(a);
+}
+
+static void observe_last_event(void *arg, struct subject *s)
+{
+	struct event e = subject_last_event(s);
+
+	observe(arg, s, &e, true);
+}
+
+static void on_incident_entry(void *arg, const struct shared_entry *e)
+{
+	const struct alerter *a = arg;
+
+	alert_notice(a->core, e->key, e->value);
+	schedule_tick(a);
+}
+
+static void on_view(void *arg)
+{
+	const struct alerter *a = arg;
+
+	alert_notice_view(a->core);
+	schedule_tick(a);
+}
+
+static void wake(void *arg)
+{
+	const struct alerter *a = arg;
+
+	alert_wake(a->core);
+	schedule_tick(a);
+}
+
+static void on_claims_entry(void *arg, const struct shared_entry *e)
+{
+	(void)e;
+	wake(arg);
+}
+
+static void update_receiver_subject(const struct alerter *a, const struct destination *d)
+{
+	enum alert_health health = alert_receiver_status(a->core, d->index).health;
+	const char *name = receiver_name(d->receiver);
+	const struct subject *s =
+		subject_table_find(a->context.subjects, span_str(name), SUBJECT_RECEIVER);
+	struct event e = { .name = name,
+			   .type = SUBJECT_RECEIVER,
+			   .previous = s == NULL ? PEER_UNKNOWN : s->state,
+			   .address = "-",
+			   .blame = "-" };
+
+	if (health == ALERT_FAILING && e.previous != PEER_DOWN) {
+		e.state = PEER_DOWN;
+		e.cause.kind = CAUSE_START_FAILED;
+		e.output = span_str(d->error);
+	} else if (health == ALERT_HEALTHY && e.previous == PEER_DOWN) {
+		e.state = PEER_UP;
+		e.cause.kind = CAUSE_HEARD;
+	} else {
+		return;
+	}
+	subject_table_update(a->context.subjects, &e);
+}
+
+static void on_timer(void *arg)
+{
+	const struct alerter *a = arg;
+
+	alert_tick(a->core, current_time(a));
+	for (size_t i = 0; i < a->count; i++)
+		update_receiver_subject(a, a->destinations[i]);
+	schedule_tick(a);
+	if (alerter_is_idle(a))
+		a->context.on_idle(a->context.arg);
+}
+
+/* --- Configuration. */
+
+static void release_receivers(struct receiver_list *list)
+{
+	while (list->count > 0)
+		receiver_release(list->items[--list->count]);
+}
+
+/* Open the receivers for an alerter, or only to validate them if a is NULL. */
+static int open_receivers(struct receiver_list *list, const struct config_sections *sections,
+			  struct alerter *a, struct err *err)
+{
+	const struct config_section *s = NULL;
+	struct receiver_context context = { .loop = NULL };
+	int r = 0;
+
+	while (r == 0 && (s = config_sections_next(sections, &receiver_section, s)) != NULL) {
+		if (s->is_pattern)
+			continue;
+		if (a != NULL && a->children == NULL) {
+			a->children = child_loop_new(a->context.loop);
+			child_loop_hide_inherited_fds();
+		}
+		if (a != NULL)
+			context = (struct receiver_context){ a->context.loop, a->children };
+		if (list->count == ALERT_RECEIVERS_MAX)
+			r = config_section_error(s, NULL, err, "more than %d receivers",
+						 ALERT_RECEIVERS_MAX);
+		else
+			r = receiver_open(&list->items[list->count], s, a == NULL ? NULL : &context,
+					  err);
+		list->count += r == 0;
+	}
+	if (r < 0)
+		release_receivers(list);
+	return r;
+}
+
+int alerter_check(const struct config_sections *sections, struct err *err)
+{
+	struct receiver_list list = { .count = 0 };
+	int r = open_receivers(&list, sections, NULL, err);
+
+	release_receivers(&list);
+	return r;
+}
+
+struct alerter *alerter_new(const struct alerter_context *context)
+{
+	struct alerter *a = mem_zalloc(1, sizeof(*a));
+
+	a->context = *context;
+	a->started_ms = clock_wall_ms();
+	a->timer = loop_timer_new(context->loop, on_timer, a);
+	a->core = alert_new(&(struct alert_host){ .name = shared_state_name(context->shared),
+						  .arg = a,
+						  .get = get_entries,
+						  .put = put_entry,
+						  .is_durable = is_durable,
+						  .is_replicated = is_replicated,
+						  .view = get_view,
+						  .census = count_zone,
+						  .route = route_incident,
+						  .on_unrouted = warn_unrouted,
+						  .send = send_message });
+	shared_state_subscribe(context->shared, SHARED_INCIDENT,
+			       &(struct shared_subscriber){ .on_entry = on_incident_entry,
+							    .on_view = on_view,
+							    .on_durable = wake,
+							    .arg = a });
+	shared_state_subscribe(
+		context->shared, SHARED_DELIVERY,
+		&(struct shared_subscriber){ .on_entry = on_claims_entry, .arg = a });
+	shared_state_each(context->shared, SHARED_INCIDENT, on_incident_entry, a);
+	event_queue_subscribe(context->events, on_event, a);
+	return a;
+}
+
+int alerter_prepare(struct alerter *a, const struct config_sections *sections, struct err *err)
+{
+	release_receivers(&a->prepared);
+	return open_receivers(&a->prepared, sections, a, err);
+}
+
+static void free_destination(struct destination *d)
+{
+	if (d == NULL)
+		return;
+	if (d->sending != NULL)
+		receiver_cancel(d->sending);
+	receiver_release(d->sending);
+	receiver_release(d->receiver);
+	mem_free(d);
+}
+
+/* Return where the destination with this name is stored, or NULL. */
+static struct destination **find_destination(struct alerter *a, const char *name)
+{
+	for (size_t i = 0; i < a->count; i++)
+		if (a->destinations[i] != NULL &&
+		    strcmp(receiver_name(a->destinations[i]->receiver), name) == 0)
+			return &a->destinations[i];
+	return NULL;
+}
+
+static void adopt_receivers(struct alerter *a)
+{
+	struct destination *kept[ALERT_RECEIVERS_MAX] = { NULL };
+	struct alert_route routes[ALERT_RECEIVERS_MAX] = { { .key = 0 } };
+
+	for (size_t i = 0; i < a->prepared.count; i++) {
+		struct receiver *r = a->prepared.items[i];
+		const struct receiver_route *route = receiver_route(r);
+		struct destination **old = find_destination(a, receiver_name(r));
+
+		kept[i] = old == NULL ? mem_zalloc(1, sizeof(*kept[i])) : *old;
+		if (old != NULL)
+			*old = NULL;
+		receiver_release(kept[i]->receiver);
+		kept[i]->owner = a;
+		kept[i]->index = i;
+		kept[i]->receiver = r;
+		routes[i] = (struct alert_route){ .key = xxh3(span_str(receiver_name(r)), 0),
+						  .after_ms = route->after_ms,
+						  .repeat_ms = route->repeat_ms,
+						  .group_wait_ms = route->group_wait_ms,
+						  .refresh_ms = route->refresh_ms,
+						  .timeout_ms = route->timeout_ms };
+	}
+	for (size_t i = 0; i < a->count; i++)
+		free_destination(a->destinations[i]);
+	memcpy(a->destinations, kept, sizeof(kept));
+	a->count = a->prepared.count;
+	a->prepared.count = 0;
+	alert_set_receivers(a->core, routes, a->count);
+}
+
+static void retire_if_removed(void *arg, struct subject *s)
+{
+	if (subject_type(s) == SUBJECT_RECEIVER && find_destination(arg, subject_name(s)) == NULL)
+		subject_retire(s);
+}
+
+void alerter_adopt(struct alerter *a, const struct alerter_config *config)
+{
+	uint64_t least_ms = PATIENCE_DETECTIONS * config->detect_ms;
+
+	adopt_receivers(a);
+	a->suspect_ms = config->suspect_ms;
+	alert_set_patience(a->core, config->suspect_ms > least_ms ? config->suspect_ms : least_ms);
+	event_queue_flush(a->context.events); /* older events must not follow the latest ones */
+	subject_table_each(a->context.subjects, observe_last_event, a);
+	subject_table_each(a->context.subjects, retire_if_removed, a);
+	schedule_tick(a);
+}
+
+void alerter_stop(struct alerter *a)
+{
+	alert_stop(a->core);
+	schedule_tick(a);
+}
+
+bool alerter_is_idle(const struct alerter *a)
+{
+	for (size_t i = 0; i < a->count; i++)
+		if (alert_receiver_status(a->core, i).is_busy)
+			return false;
+	return true;
+}
+
+size_t alerter_pending_count(const struct alerter *a)
+{
+	size_t count = 0;
+
+	for (size_t i = 0; i < a->count; i++)
+		count += alert_receiver_status(a->core, i).pending;
+	return count;
+}
+
+void alerter_free(struct alerter *a)
+{
+	if (a == NULL)
+		return;
+	for (size_t i = 0; i < a->count; i++)
+		free_destination(a->destinations[i]);
+	release_receivers(&a->prepared);
+	child_loop_free(a->children);
+	zone_census_release(&a->census);
+	alert_free(a->core);
+	loop_timer_free(a->timer);
+	mem_free(a);
+}
+
+/* --- Reports. */
+
+struct incident_visitor {
+	incident_fn *each;
+	void *arg;
+};
+
+static void visit_incident(void *arg, const struct alert_incident *from)
+{
+	const struct incident_visitor *v = arg;
+	struct incident i = incident_details_decode(from);
+
+	v->each(v->arg, &i);
+}
+
+void alerter_each_incident(const struct alerter *a, incident_fn *each, void *arg)
+{
+	alert_each(a->core, ALERTER_HISTORY_MAX, visit_incident,
+		   &(struct incident_visitor){ each, arg });
+}
+
+static void count_open(void *arg, const struct alert_incident *from)
+{
+	uint64_t *counts = arg;
+
+	counts[incident_details_decode(from).severity]++;
+}
+
+void alerter_write_metrics(const struct alerter *a, struct metrics_writer *w)
+{
+	static const char *const results[RESULTS] = { [ALERT_DELIVERED] = "delivered",
+						      [ALERT_FAILED] = "failed",
+						      [ALERT_REJECTED] = "rejected" };
+	uint64_t counts[SEVERITY_WARNING + 1] = { 0 };
+
+	alert_each(a->core, 0, count_open, counts);
+	metrics_begin(w, "incidents_open", METRICS_GAUGE, "Incidents that have not been resolved.");
+	for (size_t i = 0; i <= SEVERITY_WARNING; i++)
+		metrics_sample(w, &(struct metrics_label){ "severity", severity_names[i] }, 1,
+			       counts[i]);
+	metrics_begin(w, "notifications_total", METRICS_COUNTER,
+		      "Attempts of this monitor to deliver a message to a receiver.");
+	for (size_t i = 0; i < a->count * RESULTS; i++) {
+		const struct destination *d = a->destinations[i / RESULTS];
+		const struct metrics_label labels[] = { { "receiver", receiver_name(d->receiver) },
+							{ "result", results[i % RESULTS] } };
+
+		metrics_sample(w, labels, 2, d->results[i % RESULTS]);
+	}
+	metrics_begin(w, "notifications_pending", METRICS_GAUGE,
+		      "Incidents about which a receiver has yet to get a message.");
+	for (size_t i = 0; i < a->count; i++) {
+		const struct metrics_label label = { "receiver",
+						     receiver_name(a->destinations[i]->receiver) };
+
+		metrics_sample(w, &label, 1, alert_receiver_status(a->core, i).pending);
+	}
+}

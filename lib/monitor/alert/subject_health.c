@@ -1,0 +1,100 @@
+/*
+ * An event carries its subject's complete state, so the result does not depend on earlier events.
+ */
+#include "monitor/alert/subject_health.h"
+
+#include "monitor/alert/incident_details.h"
+
+#include "base/banned.h"
+
+/* Flapping and maintenance take precedence in the event's condition. */
+static bool is_degraded(const struct subject *s, const struct event *e)
+{
+	return e->condition == SUPPRESSION_CONDITION_DEGRADED ||
+	       (e->condition != SUPPRESSION_CONDITION_NONE && s->suppression.is_degraded);
+}
+
+/* Return the health that the event shows if maintenance is disregarded. */
+static enum alert_health judge_event(const struct subject *s, const struct event *e,
+				     enum alert_kind kind)
+{
+	bool is_flapping = e->condition == SUPPRESSION_CONDITION_FLAPPING;
+
+	if (e->state == PEER_UNKNOWN || e->state == PEER_LEFT)
+		return ALERT_HEALTHY;
+	if (e->state == PEER_SUSPECT)
+		return kind == ALERT_SUSPECT ? ALERT_FAILING : ALERT_UNDECIDED;
+	if (e->state == PEER_DOWN)
+		return kind == ALERT_DOWN && e->announced == PEER_DOWN && !e->has_hidden_failure
+			       ? ALERT_FAILING
+			       : ALERT_UNDECIDED;
+	if (kind == ALERT_DEGRADED && is_degraded(s, e))
+		return e->announced_degraded ? ALERT_FAILING : ALERT_UNDECIDED;
+	if (kind == ALERT_DEGRADED)
+		return is_flapping && e->announced_degraded ? ALERT_UNDECIDED : ALERT_HEALTHY;
+	return kind == ALERT_DOWN && is_flapping && e->announced == PEER_DOWN ? ALERT_UNDECIDED
+									      : ALERT_HEALTHY;
+}
+
+/* Return why the failure began. The event's own cause may be the end of a suppression. */
+static struct event_cause cause_of(const struct event *e, enum alert_kind kind)
+{
+	if (kind != ALERT_DEGRADED)
+		return e->reason;
+	if (e->cause.kind == CAUSE_MAINTENANCE || e->cause.kind == CAUSE_STABLE ||
+	    e->cause.kind == CAUSE_ACKNOWLEDGED || event_cause_to_peer(e->cause) != PEER_NO_CAUSE)
+		return (struct event_cause){ .kind = CAUSE_DEGRADED };
+	return e->cause;
+}
+
+static void describe_failure(const struct subject *s, const struct event *e,
+			     struct alert_failure *f, char room[static ALERT_DETAILS_BYTES])
+{
+	static const char *const states[] = {
+		[ALERT_DOWN] = "down", [ALERT_DEGRADED] = "degraded", [ALERT_SUSPECT] = "suspect"
+	};
+	const struct span zone_prefix = SPAN_LITERAL("zone:");
+	struct span blame = span_str(e->blame == NULL ? "-" : e->blame);
+	struct subject_labels labels = subject_labels(s);
+	char cause[EVENT_CAUSE_TEXT_BYTES];
+	struct incident i = { .type = e->type,
+			      .name = e->name,
+			      .state = states[f->kind],
+			      .group = labels.group,
+			      .zone = labels.zone,
+			      .severity = f->kind == ALERT_DOWN ? (enum severity)labels.severity
+								: SEVERITY_WARNING,
+			      .cause = event_cause_text(cause_of(e, f->kind), cause),
+			      .blame = blame.data,
+			      .output = e->output };
+
+	f->details = incident_details_encode(&i, room);
+	f->fact = e->incarnation;
+	f->is_fact_unique = f->kind == ALERT_DOWN && e->type == SUBJECT_JOB && f->fact != 0;
+	f->is_local = f->kind != ALERT_DOWN || e->type == SUBJECT_RECEIVER;
+	if (labels.zone == NULL)
+		return;
+	f->zone = span_str(labels.zone);
+	f->is_zone_blamed = span_starts(blame, zone_prefix) &&
+			    span_equal(span_from(blame, zone_prefix.len), f->zone);
+}
+
+struct alert_observation subject_health_observe(const struct subject *s, const struct event *e,
+						enum alert_kind kind,
+						struct subject_health_room *room)
+{
+	struct alert_observation o = {
+		.failure = { .kind = kind,
+			     .subject = subject_key(span_str(e->name), e->type, room->key) },
+		.health = judge_event(s, e, kind),
+		.since_ms = e->state == PEER_UP ? e->time_ms : e->since_ms,
+		.is_acknowledged = e->is_acknowledged,
+		.is_paused = e->condition == SUPPRESSION_CONDITION_MAINTENANCE
+	};
+
+	if (o.health == ALERT_FAILING && o.is_paused)
+		o.health = ALERT_UNDECIDED;
+	if (o.health == ALERT_FAILING)
+		describe_failure(s, e, &o.failure, room->details);
+	return o;
+}

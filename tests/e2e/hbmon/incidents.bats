@@ -1,0 +1,259 @@
+#!/usr/bin/env bats
+# Incidents and their delivery, by one monitor and by three. The simulator in tests/unit/core/alert
+# covers the protocol; these tests cover its connection to the rest of the monitor.
+# shellcheck disable=SC2154,SC2030,SC2031 # set by run; each test has its own pids
+# shellcheck disable=SC2094 # a monitor and its output file have the same name
+
+bats_require_minimum_version 1.5.0
+load ../../lib/common
+
+setup()
+{
+	setup_directory
+	pids=()
+	declare -gA address=() metrics=() pid=()
+	local name
+
+	for name in mon1 mon2 mon3; do
+		address[$name]=127.0.0.1:$(free_port)
+		metrics[$name]=127.0.0.1:$(free_port)
+		mkdir -m 700 "$name.state"
+	done
+	targets=${address[mon1]}
+	printf '%s\n' 'detect = 60s' 'flap-half-life = 0' >hbmon.conf
+	# A receiver appends its messages to the file with its name.
+	cat >deliver <<-'END'
+		#!/bin/sh
+		[ "$1" != "$BROKEN" ] || { echo 'out of order'; exit 1; }
+		[ ! -p "$1.gate" ] || { : >"$1.waiting"; cat "$1.gate"; }
+		echo "$HBMON_STATUS ${HBMON_NAME:-zone:$HBMON_ZONE} $HBMON_STATE $HBMON_ID" >>"$1"
+	END
+	chmod +x deliver
+}
+
+teardown()
+{
+	end_jobs "${pids[@]}"
+}
+
+# receiver NAME [LINE...]
+receiver()
+{
+	: >>"$1"
+	printf '%s\n' "[receiver $1]" 'type = command' "command = ./deliver $1" 'timeout = 2m' \
+		'group-wait = 0s' "${@:2}" >>hbmon.conf
+}
+
+# start NAME [OPTION...]: start a monitor, which appends its events to the file NAME.
+start()
+{
+	rm -f ready
+	mkfifo ready
+	hbmon watch --config hbmon.conf -n "$1" -l "${address[$1]}" --state "$1.state" \
+		--metrics "${metrics[$1]}" --ready-fd 9 "${@:2}" \
+		9>ready >>"$1" 2>>"$1.log" 3>&- 4>&- &
+	pid[$1]=$!
+	pids+=("$!")
+	read -r _ <ready
+}
+
+start_all()
+{
+	local name
+
+	targets=${address[mon1]},${address[mon2]},${address[mon3]}
+	for name in mon1 mon2 mon3; do
+		start "$name" --observers "$targets"
+	done
+	for name in mon1 mon2 mon3; do
+		wait_until 60 has_metric "$name" 'hbmon_monitors_live 3'
+	done
+}
+
+# stop NAME [SIGNAL]
+stop()
+{
+	kill "-${2:-KILL}" "${pid[$1]}"
+	wait "${pid[$1]}" || :
+}
+
+is_in_state()
+{
+	hbmon status -l "${address[$1]}" "$2" 2>/dev/null | grep -qw "$3"
+}
+
+# send NAME [MONITOR...]: start a sender, and wait until it is up.
+send()
+{
+	local name
+
+	hbmon send --name "$1" --interval 100ms "$targets" 2>/dev/null 3>&- 4>&- &
+	pid[$1]=$!
+	pids+=("$!")
+	for name in mon1 "${@:2}"; do
+		wait_until 60 is_in_state "$name" "$1" up
+	done
+}
+
+has_metric()
+{
+	curl -s "http://${metrics[$1]}/metrics" | grep -qxF "$2"
+}
+
+# got RECEIVER TEXT [COUNT]: succeed if at least COUNT messages start with TEXT.
+got()
+{
+	[ "$(grep -c "^$2 " "$1")" -ge "${3:-1}" ]
+}
+
+# assert_messages RECEIVER NAME MESSAGE...: compare the messages about NAME, without their IDs.
+assert_messages()
+{
+	diff <(printf '%s\n' "${@:3}") <(awk -v name="$2" '$2 == name { print $1, $3 }' "$1")
+}
+
+count_ids()
+{
+	awk -v name="$2" '$2 == name { print $4 }' "$1" | sort -u | wc -l
+}
+
+@test "hbmon: an outage during a receiver's failure is delivered after a crash, in order" {
+	receiver ops
+	receiver admin 'groups = none'
+	receiver spare
+	BROKEN=ops start mon1
+	send web1
+	stop web1
+	wait_until 60 got spare 'firing web1 down'
+	wait_until 60 got spare 'firing ops down'
+	grep -q $'\tops\tdown\t.*out of order.*\treceiver$' mon1
+	has_metric mon1 'hbmon_incidents_open{severity="critical"} 2'
+	has_metric mon1 'hbmon_notifications_pending{receiver="ops"} 1'
+	send web1
+	wait_until 60 got spare 'resolved web1'
+	wait_until 60 grep -q $'web1\tup\tdown' mon1.state/events
+	stop mon1
+	start mon1
+	wait_until 60 got ops 'resolved web1'
+	wait_until 60 got spare 'resolved ops'
+	assert_messages ops web1 'firing down' 'resolved down'
+	[ "$(cat ops spare | count_ids - web1)" = 1 ]
+	run -1 grep ' ops ' ops
+	[ ! -s admin ]
+}
+
+@test "hbmon: maintenance postpones an alert but not a recovery, and a warning is routed" {
+	receiver ops 'severities = critical'
+	start mon1
+	send web1
+	send web2
+	stop web1
+	wait_until 60 got ops 'firing web1'
+	hbmon set -l "${address[mon1]}" 'web*' maintenance=on
+	stop web2
+	wait_until 60 is_in_state mon1 web2 down
+	send web1
+	wait_until 60 got ops 'resolved web1'
+	run -1 grep web2 ops
+	hbmon set -l "${address[mon1]}" 'web*' maintenance=off
+	wait_until 60 got ops 'firing web2'
+	hbmon set -l "${address[mon1]}" web1 degraded=on
+	wait_until 60 grep -q 'sender web1 is degraded, but no receiver matches' mon1.log
+	hbmon forget -l "${address[mon1]}" web2
+	wait_until 60 got ops 'resolved web2'
+}
+
+@test "hbmon: a new receiver gets the open incidents, and an invalid one changes nothing" {
+	receiver ops
+	start mon1
+	send web1
+	send web2
+	stop web1
+	stop web2
+	wait_until 60 has_metric mon1 'hbmon_incidents_open{severity="critical"} 2'
+	send web1
+	wait_until 60 got ops 'resolved web1'
+	receiver new 'repeat = 1s'
+	echo '[receiver typeless]' >>hbmon.conf
+	run -64 hbmon watch --config hbmon.conf --check-config
+	kill -HUP "${pid[mon1]}"
+	wait_until 60 grep -q 'hbmon.conf:[0-9]*: .receiver typeless' mon1.log
+	sed -i '$d' hbmon.conf
+	kill -HUP "${pid[mon1]}"
+	wait_until 60 got new 'firing web2' 2
+	run -1 grep -v '^firing web2 ' new
+}
+
+@test "hbmon: a zone whose senders all die is one alert and one recovery" {
+	printf '%s\n' '[sender web*]' 'zone = east' >>hbmon.conf
+	receiver ops
+	start mon1
+	send web1
+	send web2
+	send web3
+	# The monitor finds all three dead at once, however slow this test is.
+	kill -STOP "${pid[mon1]}"
+	stop web1
+	stop web2
+	stop web3
+	kill -CONT "${pid[mon1]}"
+	wait_until 60 got ops 'firing zone:east'
+	send web1
+	send web2
+	send web3
+	wait_until 60 got ops 'resolved zone:east'
+	[ "$(wc -l <ops)" = 2 ]
+	[ "$(count_ids ops zone:east)" = 1 ]
+}
+
+@test "hbmon: shutdown waits for a hanging delivery, which delays no other receiver" {
+	receiver slow
+	receiver ops
+	mkfifo slow.gate
+	start mon1
+	send web1
+	stop web1
+	wait_until 60 test -e slow.waiting
+	wait_until 60 got ops 'firing web1'
+	kill -TERM "${pid[mon1]}"
+	wait_until 60 grep -q 'waiting for hooks and deliveries' mon1.log
+	: >slow.gate
+	wait "${pid[mon1]}"
+	rm slow.gate
+	start mon1
+	send web1
+	wait_until 60 got slow 'resolved web1'
+	assert_messages slow web1 'firing down' 'resolved down'
+}
+
+@test "hbmon: three monitors send each message once, also after one has stopped" {
+	receiver ops
+	start_all
+	send web1 mon2 mon3
+	stop web1
+	wait_until 60 got ops 'firing web1'
+	wait_until 60 is_in_state mon2 web1 down
+	wait_until 60 is_in_state mon3 web1 down
+	send web1 mon2 mon3
+	wait_until 60 got ops 'resolved web1'
+	stop mon3 TERM
+	stop web1
+	wait_until 60 got ops 'firing web1' 2
+	send web1 mon2
+	wait_until 60 got ops 'resolved web1' 2
+	stop mon2 TERM
+	stop mon1 TERM
+	assert_messages ops web1 'firing down' 'resolved down' 'firing down' 'resolved down'
+	[ "$(count_ids ops web1)" = 2 ]
+}
+
+@test "hbmon: a monitor without a quorum alerts on a suspicion that persists" {
+	receiver ops 'severities = warning'
+	start mon1 --observers "${address[mon2]},${address[mon3]}" --detect 300ms \
+		--suspect-alert 200ms
+	send web1
+	kill -STOP "${pid[web1]}"
+	wait_until 60 got ops 'firing web1 suspect'
+	kill -CONT "${pid[web1]}"
+	wait_until 60 got ops 'resolved web1 suspect'
+}
