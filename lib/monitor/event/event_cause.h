@@ -34,6 +34,16 @@ enum event_cause_kind {
 	CAUSE_MISCONFIGURED,
 	CAUSE_PENDING, /* no run of a job has had an outcome yet */
 	CAUSE_DUPLICATE, /* several senders use one name */
+	/* Failures and warnings of probes, which also use UNREACHABLE, EXIT and HTTP_STATUS. */
+	CAUSE_REFUSED,
+	CAUSE_NO_RESPONSE,
+	CAUSE_DNS,
+	CAUSE_TLS,
+	CAUSE_PROTOCOL,
+	CAUSE_BODY,
+	CAUSE_SLOW,
+	CAUSE_CERTIFICATE,
+	CAUSE_PARTIAL,
 	/* Results of actions. */
 	CAUSE_HTTP_STATUS,
 	CAUSE_TIMEOUT,
