@@ -3,6 +3,8 @@
  */
 #include "net/http/http_response.h"
 
+#include <strings.h>
+
 #include "base/assert.h"
 #include "net/http/http_library.h"
 #include "net/limit.h"
@@ -17,6 +19,37 @@ static http_parser *parser_of(struct http_response *r)
 	return (http_parser *)(void *)r->parser;
 }
 
+static const char location_name[] = "location";
+
+/* Names and values may arrive in several pieces. */
+static int on_name(http_parser *parser, const char *at, size_t size)
+{
+	struct http_response *r = parser->data;
+
+	if (r->name_size + size > sizeof(location_name) - 1 ||
+	    strncasecmp(at, location_name + r->name_size, size) != 0)
+		r->is_other_name = true;
+	r->name_size += size;
+	return 0;
+}
+
+static int on_value(http_parser *parser, const char *at, size_t size)
+{
+	struct http_response *r = parser->data;
+
+	if (r->name_size > 0) {
+		r->is_location = r->location != NULL && r->status == 0 && !r->is_other_name &&
+				 r->name_size == sizeof(location_name) - 1;
+		if (r->is_location)
+			buf_reset(r->location);
+		r->name_size = 0;
+		r->is_other_name = false;
+	}
+	if (r->is_location)
+		buf_add(r->location, span_of(at, size));
+	return 0;
+}
+
 static int on_head(http_parser *parser)
 {
 	struct http_response *r = parser->data;
@@ -25,7 +58,7 @@ static int on_head(http_parser *parser)
 		return -1; /* no upgrade was requested */
 	if (parser->status_code >= HTTP_STATUS_OK)
 		r->status = parser->status_code;
-	return 0;
+	return r->is_head ? 1 : 0; /* 1 tells the library that no body follows */
 }
 
 static int on_body(http_parser *parser, const char *at, size_t size)
@@ -45,7 +78,9 @@ static int on_end(http_parser *parser)
 	return http_library_pause(parser);
 }
 
-static const http_parser_settings settings = { .on_headers_complete = on_head,
+static const http_parser_settings settings = { .on_header_field = on_name,
+					       .on_header_value = on_value,
+					       .on_headers_complete = on_head,
 					       .on_body = on_body,
 					       .on_message_complete = on_end };
 

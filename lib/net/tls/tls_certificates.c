@@ -361,3 +361,17 @@ int tls_certificates_load(SSL_CTX *context, const struct tls_credentials_config 
 	*expiry_out = l.expiry;
 	return 0;
 }
+
+uint64_t tls_certificates_expiry_s(const STACK_OF(X509) * chain)
+{
+	const struct loader l = { .lib = tls_library_load(NULL) };
+	const OPENSSL_STACK *stack = (const OPENSSL_STACK *)chain;
+	uint64_t earliest_s = 0;
+
+	for (int i = 0; i < l.lib->OPENSSL_sk_num(stack); i++) {
+		const X509 *certificate = l.lib->OPENSSL_sk_value(stack, i);
+
+		keep_earlier(&earliest_s, seconds_of(&l, l.lib->X509_get0_notAfter(certificate)));
+	}
+	return earliest_s;
+}

@@ -21,4 +21,7 @@ int tls_certificates_load(SSL_CTX *context, const struct tls_credentials_config 
  */
 bool tls_certificates_are_revoked(const SSL_CTX *context, const STACK_OF(X509) * chain);
 
+/* Return the earliest expiry in chain, in seconds since the epoch, or 0 if chain is empty. */
+uint64_t tls_certificates_expiry_s(const STACK_OF(X509) * chain);
+
 #endif

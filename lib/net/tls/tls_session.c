@@ -16,6 +16,7 @@
 #include "base/buf.h"
 #include "base/mem.h"
 #include "net/tls/tls_binding.h"
+#include "net/tls/tls_certificates.h"
 #include "net/tls/tls_failure.h"
 
 #include "base/banned.h"
@@ -533,6 +534,13 @@ bool tls_session_is_authenticated(const struct tls_session *s)
 const char *tls_session_peer_name(const struct tls_session *s)
 {
 	return tls_session_is_authenticated(s) ? tls_session_claimed_name(s) : "";
+}
+
+uint64_t tls_session_peer_expiry_s(const struct tls_session *s)
+{
+	if (!s->is_established || s->binding.presented == NULL)
+		return 0;
+	return tls_certificates_expiry_s(s->binding.lib->SSL_get0_verified_chain(s->binding.ssl));
 }
 
 const char *tls_session_claimed_name(const struct tls_session *s)
