@@ -34,9 +34,9 @@ struct child_callbacks {
 };
 
 /*
- * Create the child manager of a loop. It uses one signal slot and one hook of the loop, and makes
- * this process ignore SIGPIPE. As process 1 it reaps all children, so none may be started
- * elsewhere.
+ * Create a child manager. It uses one signal slot and one hook of the loop, and makes this process
+ * ignore SIGPIPE. All managers must run in one thread. As process 1 they reap all children, so none
+ * may be started without a manager.
  */
 struct child_loop *child_loop_new(struct loop *loop);
 
