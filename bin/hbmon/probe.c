@@ -1,17 +1,16 @@
 /*
  * hbmon probe: runs health checks against a service, periodically or once as a Nagios plugin.
  */
-#include <errno.h>
 #include <inttypes.h>
 #include <signal.h>
 #include <stddef.h>
 #include <stdio.h>
 #include <string.h>
-#include <unistd.h>
 
 #include "base/mem.h"
 #include "base/num.h"
 #include "base/redact.h"
+#include "cli/nagios.h"
 #include "cli/row.h"
 #include "client/open/config_search.h"
 #include "core/detect/streak.h"
@@ -23,48 +22,33 @@
 #include "base/banned.h"
 
 struct probe_config {
-	uint64_t interval_ms, timeout_ms, rise, fall;
+	struct probe_settings settings; /* must be first; see PROBE_OPTIONS */
 	int is_once, is_json;
-	struct tls_options tls;
 };
 
-static struct probe_config config = {
-	.interval_ms = 10000, .timeout_ms = 3000, .rise = 2, .fall = 3
-};
+static struct probe_config config = { .settings = PROBE_SETTINGS_DEFAULTS };
 
 /* clang-format off */
 static const struct opt options[] = {
 	{ .name = "once", .kind = OPT_FLAG, .value = 1,
 	  .offset = offsetof(struct probe_config, is_once),
 	  .help = "check once, with the output and exit status of a Nagios plugin" },
-	{ .name = "interval", .kind = OPT_DURATION, .argument = "TIME",
-	  .min = 10, .max = 86400000, .offset = offsetof(struct probe_config, interval_ms),
-	  .help = "time between checks (default: 10s)" },
-	{ .name = "timeout", .letter = 't', .kind = OPT_SECONDS, .argument = "TIME",
-	  .min = 1, .max = 86400000, .offset = offsetof(struct probe_config, timeout_ms),
-	  .help = "time limit for each check (default: 3s)" },
-	{ .name = "rise", .kind = OPT_NUMBER, .argument = "N", .min = 1, .max = 1000000,
-	  .offset = offsetof(struct probe_config, rise),
-	  .help = "report up after N consecutive successes (default: 2)" },
-	{ .name = "fall", .kind = OPT_NUMBER, .argument = "N", .min = 1, .max = 1000000,
-	  .offset = offsetof(struct probe_config, fall),
-	  .help = "report down after N consecutive failures (default: 3)" },
 	OPT_JSON(probe_config),
-	TLS_OPTIONS(offsetof(struct probe_config, tls)),
+	PROBE_OPTIONS,
 	{ .name = NULL },
 };
 /* clang-format on */
 
 struct probe_context {
 	const struct probe_config *config;
-	const char *target;
-	char *shown; /* the target without its password */
+	char *shown; /* the target without its secrets */
 	struct loop *loop;
 	struct loop_timer *timer;
-	struct probe *probe;
+	struct probe_runner *runner;
+	struct probe_spec *spec;
 	struct streak streak;
 	uint64_t due_ms;
-	bool is_reported; /* an inconclusive check has been logged */
+	enum probe_outcome logged; /* of the previous check, so that a warning is logged once */
 	bool has_result; /* --once has printed its line */
 	struct out *out;
 	enum exit_code code;
@@ -77,6 +61,24 @@ static void add_text(struct out *out, const char *text)
 		out_char(out, *text == '|' || *text == '\n' ? ' ' : *text);
 }
 
+static enum nagios plugin_status(const struct probe_result *r)
+{
+	switch (r->outcome) {
+	case PROBE_PASSED:
+		return NAGIOS_OK;
+	case PROBE_DEGRADED:
+		return NAGIOS_WARNING;
+	case PROBE_FAILED:
+		return r->cause.kind == CAUSE_EXIT && r->cause.status == NAGIOS_WARNING
+			       ? NAGIOS_WARNING
+			       : NAGIOS_CRITICAL;
+	case PROBE_UNRESOLVED:
+	case PROBE_UNCHECKED:
+		break;
+	}
+	return NAGIOS_UNKNOWN;
+}
+
 static void print_plugin(struct probe_context *p, const struct probe_result *r)
 {
 	char took[2 * NUM_TEXT_BYTES];
@@ -87,15 +89,15 @@ static void print_plugin(struct probe_context *p, const struct probe_result *r)
 	(void)snprintf(took, sizeof(took), "%" PRIu64 ".%06" PRIu64, r->took_us / 1000000,
 		       r->took_us % 1000000);
 	out_add(p->out, SPAN_LITERAL("PROBE "));
-	out_add(p->out, span_str(nagios_name(r->state)));
+	out_add(p->out, span_str(nagios_name(plugin_status(r))));
 	out_add(p->out, SPAN_LITERAL(" - "));
 	add_text(p->out, p->shown);
 	out_add(p->out, SPAN_LITERAL(": "));
-	add_text(p->out, r->text);
+	add_text(p->out, r->detail.text);
 	out_add(p->out, SPAN_LITERAL(" | time="));
 	out_add(p->out, span_str(took));
 	out_add(p->out, SPAN_LITERAL("s;;;0\n"));
-	p->code = (enum exit_code)r->state;
+	p->code = (enum exit_code)plugin_status(r);
 	loop_stop(p->loop);
 }
 
@@ -109,7 +111,7 @@ static void print_change(struct probe_context *p, const struct probe_result *r)
 	row_text(&row, "target", span_str(p->shown));
 	row_text(&row, "state", span_str(peer_state_names[p->streak.state]));
 	row_text(&row, "previous", span_str(peer_state_names[p->streak.previous]));
-	row_text(&row, "cause", span_str(r->text));
+	row_text(&row, "cause", span_str(r->detail.text));
 	row_number(&row, "took_ms", r->took_us / 1000);
 	row_close(&row);
 	if (out_flush(p->out) < 0)
@@ -119,22 +121,24 @@ static void print_change(struct probe_context *p, const struct probe_result *r)
 static void on_done(void *arg, const struct probe_result *r)
 {
 	struct probe_context *p = arg;
-	const struct probe_config *c = p->config;
 	uint64_t now_ms = loop_now_ms(p->loop);
-	enum streak_result result = r->state == NAGIOS_OK        ? STREAK_GOOD
-				    : r->state == NAGIOS_UNKNOWN ? STREAK_UNKNOWN
-								 : STREAK_BAD;
+	bool is_good = r->outcome == PROBE_PASSED || r->outcome == PROBE_DEGRADED;
+	enum streak_result result = is_good                      ? STREAK_GOOD
+				    : r->outcome == PROBE_FAILED ? STREAK_BAD
+								 : STREAK_UNKNOWN;
 
-	if (c->is_once) {
+	if (p->config->is_once) {
 		print_plugin(p, r);
 		return;
 	}
-	if (r->state == NAGIOS_UNKNOWN && !p->is_reported)
-		log_warning("%s: check is inconclusive: %s", p->shown, r->text);
-	p->is_reported = r->state == NAGIOS_UNKNOWN;
-	if (streak_add(&p->streak, result, c->rise, c->fall))
+	if (r->outcome != p->logged && result == STREAK_UNKNOWN)
+		log_warning("%s: check is inconclusive: %s", p->shown, r->detail.text);
+	if (r->outcome != p->logged && r->outcome == PROBE_DEGRADED)
+		log_warning("%s: degraded: %s", p->shown, r->detail.text);
+	p->logged = r->outcome;
+	if (streak_add(&p->streak, result, p->spec->rise, p->spec->fall))
 		print_change(p, r);
-	p->due_ms += c->interval_ms;
+	p->due_ms += p->spec->interval_ms;
 	if (p->due_ms < now_ms)
 		p->due_ms = now_ms;
 	loop_timer_set(p->timer, p->due_ms);
@@ -144,52 +148,73 @@ static void start_probe(void *arg)
 {
 	struct probe_context *p = arg;
 
-	probe_start(p->probe);
+	(void)probe_start(p->runner, p->spec, on_done, p); /* it is never cancelled */
 }
 
 static void on_signal(void *arg)
 {
 	struct probe_context *p = arg;
+	const struct probe_result r = { .outcome = PROBE_UNCHECKED, .detail.text = "interrupted" };
 
 	if (p->config->is_once)
-		print_plugin(p, &(struct probe_result){ NAGIOS_UNKNOWN, 0, "interrupted" });
+		print_plugin(p, &r);
 	loop_stop(p->loop);
 }
 
-static int set_tls(const struct probe_context *p, struct err *err)
+/* An https target also takes its TLS files from the environment and holdfast.conf. */
+static int open_spec(struct probe_context *p, const char *target, struct err *err)
 {
-	struct tls_options files;
+	struct probe_settings settings = p->config->settings;
+	struct tls_options files = { .ca = NULL };
+	struct probe_url url;
+	const char *key;
 	int r;
 
-	if (!span_starts(span_str(p->target), SPAN_LITERAL("https://")))
-		return tls_options_is_specified(p->config->tls)
-			       ? err_set(err, -EINVAL, "TLS options require an https:// URL")
-			       : 0;
-	r = config_search_tls(&files, p->config->tls, err);
-	if (r < 0)
-		return r;
-	r = probe_set_tls(p->probe, &files, err);
+	settings.target = target;
+	if (probe_url_parse(span_str(target), &url) == NULL && url.scheme == PROBE_HTTPS) {
+		r = config_search_tls(&files, settings.tls, err);
+		if (r < 0)
+			return r;
+		settings.tls = files;
+	}
+	r = probe_spec_open(&p->spec, &settings, NULL, &key, err);
 	tls_options_release(&files);
+	if (r < 0 && strcmp(key, "target") != 0 &&
+	    !span_starts(span_str(key), SPAN_LITERAL("tls-")))
+		return err_wrap(err, r, "--%s", key);
 	return r;
+}
+
+/* A command is shown to the user who typed it. A malformed URL may have a password anywhere. */
+static char *shown_target(const char *target, const struct probe_spec *spec)
+{
+	struct redacted redacted;
+	char *shown;
+
+	if (spec == NULL) {
+		redacted = redact_address(span_str(target));
+		return mem_copy(redacted.text, strcspn(redacted.text, "?"));
+	}
+	if (spec->url.scheme != PROBE_EXEC)
+		return mem_copy(spec->shown, strlen(spec->shown));
+	shown = mem_copy(target, strlen(target));
+	redact_urls(shown);
+	return shown;
 }
 
 static enum exit_code run(const void *given, struct opt_operands operands, struct out *out)
 {
-	struct probe_context p = {
-		.config = given, .target = operands.items[0], .loop = loop_new(), .out = out
-	};
-	struct err err;
-	int r;
+	struct probe_context p = { .config = given, .loop = loop_new(), .out = out };
+	struct probe_result failure = { .outcome = PROBE_UNCHECKED };
+	int r = open_spec(&p, operands.items[0], &failure.detail);
 
-	p.shown = mem_copy(p.target, strlen(p.target));
-	redact_urls(p.shown);
+	p.shown = shown_target(operands.items[0], p.spec);
 	p.timer = loop_timer_new(p.loop, start_probe, &p);
-	p.probe = probe_new(p.loop, p.target, p.config->timeout_ms, on_done, &p, &err);
-	r = p.probe == NULL ? -EINVAL : set_tls(&p, &err);
+	p.runner = probe_runner_new(p.loop);
 	if (r < 0 && p.config->is_once) {
-		print_plugin(&p, &(struct probe_result){ NAGIOS_UNKNOWN, 0, err.text });
+		print_plugin(&p, &failure);
 	} else if (r < 0) {
-		log_error("%s: %s", redact_address(span_str(p.target)).text, err.text);
+		log_error("%s: %s", p.shown, failure.detail.text);
 		p.code = tls_options_exit(r);
 	} else {
 		loop_signal(p.loop, SIGTERM, on_signal, &p);
@@ -198,9 +223,8 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 		loop_timer_set(p.timer, p.due_ms);
 		(void)loop_run(p.loop);
 	}
-	if (loop_has_background(p.loop)) /* do not wait for a blocked name lookup */
-		_exit(out_flush(out) < 0 ? EXIT_IO : (int)p.code);
-	probe_free(p.probe);
+	probe_runner_free(p.runner);
+	probe_spec_release(p.spec);
 	loop_timer_free(p.timer);
 	loop_free(p.loop);
 	mem_free(p.shown);

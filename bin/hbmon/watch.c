@@ -18,6 +18,7 @@
 #include "monitor/journal/journal.h"
 #include "monitor/heartbeat/input.h"
 #include "monitor/key_files.h"
+#include "monitor/probe/probe_table.h"
 #include "monitor/status/event_output.h"
 #include "monitor/status/monitor_metrics.h"
 #include "monitor/status/operator_request.h"
@@ -57,6 +58,7 @@ struct watch_context {
 	/* Inputs. */
 	struct input *input; /* NULL until open_inputs */
 	struct job_tracker *jobs;
+	struct probe_table *probes;
 	/* Outputs. */
 	struct event_queue *events;
 	struct subject_table *subjects;
@@ -123,6 +125,7 @@ static void begin_shutdown(struct watch_context *w)
 	w->is_shutting_down = true;
 	job_tracker_stop(w->jobs);
 	journal_mark_uptime(w->journal);
+	probe_table_stop(w->probes);
 	alerter_stop(w->alerter);
 	if (alerter_is_idle(w->alerter))
 		input_stop(w->input);
@@ -176,6 +179,7 @@ static struct status_source status_source_of(void *arg)
 				       .each_incident = alerter_each_incident,
 				       .monitor = input_monitor(w->input),
 				       .jobs = w->jobs,
+				       .probes = w->probes,
 				       .shared = w->shared,
 				       .cluster = w->health };
 }
@@ -278,6 +282,8 @@ static int reload(void *arg, const void *values, struct err *err)
 	if (r == 0)
 		r = job_tracker_prepare(w->jobs, c.sections, err);
 	if (r == 0)
+		r = probe_table_prepare(w->probes, c.sections, err);
+	if (r == 0)
 		r = input_reload(w->input, &c.input, err); /* the last that can fail */
 	if (r < 0) {
 		tls_credentials_free(tls.server);
@@ -292,6 +298,7 @@ static int reload(void *arg, const void *values, struct err *err)
 	dispatch_adopt(w->dispatch, &c.dispatch);
 	adopt_alerter(w, &c);
 	job_tracker_adopt(w->jobs, c.input.detect_ms);
+	probe_table_adopt(w->probes);
 	return 0;
 }
 
@@ -356,6 +363,7 @@ static void open_outputs(struct watch_context *w, int fd)
 								.events = w->events,
 								.subjects = w->subjects,
 								.shared = w->shared });
+	w->probes = probe_table_new(w->loop, w->subjects, w->shared);
 	w->journal = journal_new(&(struct journal_config){
 		.loop = w->loop, .events = w->events, .subjects = w->subjects });
 	journal_subscribe(w->journal,
@@ -459,6 +467,8 @@ static int open_inputs(struct watch_context *w, struct err *err)
 	daemon_raise_fd_limit();
 	r = job_tracker_prepare(w->jobs, c->sections, err);
 	if (r == 0)
+		r = probe_table_prepare(w->probes, c->sections, err);
+	if (r == 0)
 		r = input_open(&w->input, &c->input, &outputs, w->loop, err);
 	if (r < 0)
 		return r;
@@ -475,6 +485,8 @@ static int open_inputs(struct watch_context *w, struct err *err)
 					&w->log, err);
 	if (r == 0)
 		job_tracker_adopt(w->jobs, c->input.detect_ms);
+	if (r == 0)
+		probe_table_adopt(w->probes);
 	return r;
 }
 
@@ -510,6 +522,7 @@ static void close_monitor(struct watch_context *w)
 	metrics_server_free(w->metrics_server);
 	job_tracker_stop(w->jobs);
 	input_stop(w->input);
+	probe_table_free(w->probes);
 	event_queue_free(w->events);
 	job_tracker_free(w->jobs);
 	status_server_free(w->status_server);
@@ -604,6 +617,8 @@ static enum exit_code check(const struct daemon_settings *settings, const struct
 		r = input_check(&c->input, &err);
 	if (r == 0)
 		r = job_tracker_check(c->sections, &err);
+	if (r == 0)
+		r = probe_table_check(c->sections, &err);
 	if (r == 0 && c->state != NULL)
 		r = check_state(c->state, &err);
 	if (r == 0)

@@ -11,7 +11,7 @@
 #include "monitor/action/webhook.h"
 #include "monitor/control.h"
 #include "monitor/notify/receiver.h"
-#include "monitor/probe/probe.h"
+#include "monitor/probe/probe_spec.h"
 
 #include "base/banned.h"
 
@@ -62,7 +62,7 @@ const struct opt watch_options[] = {
 	  .help = "monitors that must miss a sender before it is down (default: a majority)" },
 	{ .name = "canary", .kind = OPT_TEXT, .argument = "TARGET",
 	  .offset = offsetof(struct watch_config, input.canary),
-	  .validate = probe_validate_target,
+	  .validate = probe_spec_validate_target,
 	  .help = "probe target that responds whenever the network works" },
 	{ .name = "canary-public", .kind = OPT_FLAG, .value = 1, .is_reloadable = true,
 	  .offset = offsetof(struct watch_config, is_canary_public),
@@ -136,6 +136,7 @@ const struct config_section_type *const watch_section_types[] = {
 	&monitor_section,
 	&receiver_section,
 	&job_section,
+	&probe_section,
 	NULL,
 };
 /* clang-format on */

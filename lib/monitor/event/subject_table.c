@@ -203,6 +203,13 @@ void subject_table_update(struct subject_table *s, const struct event *change)
 	if (is_new && maintenance_ms > 0)
 		suppression_maintain(&subject->suppression,
 				     loop_now_ms(s->config.loop) + maintenance_ms);
+	/* A probe that was suspect only while its quorum was missing has not failed again. */
+	if (e.type == SUBJECT_PROBE && e.state == PEER_DOWN &&
+	    subject->suppression.state == PEER_DOWN) {
+		subject->suppression.is_suspect = false;
+		post_event(subject, &e, SUPPRESSION_QUIET);
+		return;
+	}
 	post_event(subject, &e,
 		   suppression_change(&subject->suppression, e.state, event_cause_to_peer(e.cause),
 				      loop_now_ms(s->config.loop)));
@@ -347,6 +354,8 @@ void subject_table_restore(struct subject_table *s, const struct event *e)
 	o = &subject->suppression;
 	if (state != PEER_SUSPECT)
 		o->state = state;
+	else if (o->state == PEER_UNKNOWN)
+		o->state = e->announced; /* the earlier events have been compacted away */
 	o->is_degraded = e->condition == SUPPRESSION_CONDITION_DEGRADED;
 	o->announced_state = e->announced;
 	o->announced_degraded = e->announced_degraded;

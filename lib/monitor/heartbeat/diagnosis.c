@@ -30,7 +30,8 @@ struct diagnosis {
 	struct diagnosis_config config;
 	struct host_set *zones; /* indexed by zone_index; entry 0 covers all hosts */
 	uint64_t counted_ms;
-	struct probe *canary; /* may be NULL */
+	struct probe_spec *canary; /* may be NULL */
+	struct probe_runner *runner; /* NULL without a canary */
 	bool is_checking;
 	uint64_t checked_ms, answered_us; /* start of the last canary check; last success */
 	bool is_reported; /* warn_isolated has logged */
@@ -108,7 +109,7 @@ static void on_canary_result(void *arg, const struct probe_result *result)
 	struct diagnosis *d = arg;
 
 	d->is_checking = false;
-	if (result->state == NAGIOS_OK)
+	if (result->outcome == PROBE_PASSED || result->outcome == PROBE_DEGRADED)
 		d->answered_us = clock_now_us();
 }
 
@@ -122,7 +123,7 @@ static void investigate(void *arg, struct sender *s)
 		return;
 	d->is_checking = true;
 	d->checked_ms = now_ms;
-	probe_start(d->canary);
+	(void)probe_start(d->runner, d->canary, on_canary_result, d); /* it is never cancelled */
 }
 
 /* --- The verdict. */
@@ -204,11 +205,29 @@ static struct locate_verdict decide(void *arg, const struct sender *s, uint64_t 
 	return v;
 }
 
-static int set_canary_tls(const struct diagnosis *d, const struct tls_options *tls, struct err *err)
+/* Replace the canary's spec. After an error, the previous one stays in use. */
+static int set_canary(struct diagnosis *d, const struct diagnosis_config *config, struct err *err)
 {
-	if (d->canary == NULL || !span_starts(span_str(d->config.canary), SPAN_LITERAL("https://")))
+	struct probe_settings settings = { .target = d->config.canary,
+					   .timeout_ms = config->detect_us / 1000 };
+	struct probe_spec *spec;
+	struct probe_url url;
+	const char *key;
+	int r;
+
+	if (settings.target == NULL)
 		return 0;
-	return probe_set_tls(d->canary, tls, err);
+	if (probe_url_parse(span_str(settings.target), &url) == NULL && probe_url_is_http(&url)) {
+		settings.status = "200-399";
+		if (url.scheme == PROBE_HTTPS)
+			settings.tls = config->canary_tls;
+	}
+	r = probe_spec_open(&spec, &settings, NULL, &key, err);
+	if (r < 0)
+		return r;
+	probe_spec_release(d->canary);
+	d->canary = spec;
+	return 0;
 }
 
 int diagnosis_open(struct diagnosis **out, const struct diagnosis_config *config, struct err *err)
@@ -217,14 +236,12 @@ int diagnosis_open(struct diagnosis **out, const struct diagnosis_config *config
 
 	d->config = *config;
 	d->zones = mem_zalloc(inventory_zone_count(config->inventory) + 1, sizeof(d->zones[0]));
-	if (config->canary != NULL) {
-		d->canary = probe_new(config->loop, config->canary, config->detect_us / 1000,
-				      on_canary_result, d, err);
-		if (d->canary == NULL || set_canary_tls(d, &config->canary_tls, err) < 0) {
-			diagnosis_free(d);
-			return err_wrap(err, -EINVAL, "--canary %s", config->canary);
-		}
+	if (set_canary(d, config, err) < 0) {
+		diagnosis_free(d);
+		return err_wrap(err, -EINVAL, "--canary");
 	}
+	if (d->canary != NULL)
+		d->runner = probe_runner_new(config->loop);
 	monitor_set_diagnosis(config->monitor,
 			      &(struct monitor_diagnosis){
 				      .investigate = investigate, .decide = decide, .arg = d });
@@ -237,10 +254,8 @@ void diagnosis_reload(struct diagnosis *d, const struct diagnosis_config *config
 	struct err err;
 
 	/* This fails only if a file has changed since it was validated. */
-	if (set_canary_tls(d, &config->canary_tls, &err) < 0)
+	if (set_canary(d, config, &err) < 0)
 		log_error("--canary: %s", err.text);
-	if (d->canary != NULL)
-		probe_set_timeout(d->canary, config->detect_us / 1000);
 	d->config.inventory = config->inventory;
 	d->config.quorum = config->quorum;
 	d->config.detect_us = config->detect_us;
@@ -253,7 +268,8 @@ void diagnosis_free(struct diagnosis *d)
 {
 	if (d == NULL)
 		return;
-	probe_free(d->canary);
+	probe_runner_free(d->runner);
+	probe_spec_release(d->canary);
 	mem_free(d->zones);
 	mem_free(d);
 }

@@ -1,278 +1,174 @@
 /*
- * Health checks. TCP and ICMP checks try each address of a name in turn.
- *
- * A check is inconclusive if the name cannot be resolved, because the name server may be what has
- * failed. It is also inconclusive if this host has no route to the target.
+ * While any check runs, a timer ticks, and its lateness measures how long this process was stalled:
+ * stopped, swapped out, suspended or busy. That time is not held against the target.
  */
 #include "monitor/probe/probe.h"
 
-#include <errno.h>
-#include <netinet/in.h>
-#include <stdio.h>
-#include <sys/socket.h>
+#include <inttypes.h>
+#include <limits.h>
+#include <sys/resource.h>
 
-#include "base/buf.h"
 #include "base/mem.h"
 #include "base/num.h"
-#include "codec/protocol/icmp.h"
-#include "net/http/http_loop.h"
-#include "net/lookup.h"
-#include "net/socket.h"
-#include "net/udp.h"
+#include "collections/list.h"
+#include "monitor/probe/probe_chain.h"
 #include "os/clock.h"
-#include "os/fd.h"
-#include "os/random.h"
 #include "process/child_loop.h"
 
 #include "base/banned.h"
 
 enum {
 	OUTPUT_BYTES = 1024, /* command output that is kept */
-	PACKET_BYTES = 512,
-	GRACE_MS = 1000
+	GRACE_MS = 1000, /* from SIGTERM to SIGKILL */
+	TICK_MS = 50,
+	LATENESS_MS = 10, /* a tick that is later than this indicates a stall */
+	TRIES_MAX = 3, /* of a check that stalls keep spoiling */
+	RESERVED_FDS = 32 /* for the journal, hooks and name lookups */
 };
 
-static const char expected_target[] =
-	"expected http://HOST/PATH, tcp://HOST:PORT, icmp://HOST or exec:COMMAND";
-
-enum kind {
-	TCP,
-	ICMP,
-	HTTP,
-	EXEC
+struct probe_runner {
+	struct loop *loop;
+	struct probe_resolver *resolver;
+	struct child_loop *children; /* created on first use */
+	struct probe *checks;
+	struct loop_timer *tick;
+	uint64_t tick_ms; /* when the tick is due; UINT64_MAX while no check runs */
+	uint64_t stalled_ms; /* the total of all stalls before tick_ms */
 };
 
 struct probe {
-	struct loop *loop;
-	enum kind kind;
-	const char *target, *rest; /* rest follows the scheme */
-	uint64_t timeout_ms;
-	probe_fn *on_done;
+	struct probe *next, **prev_next;
+	struct probe_runner *runner;
+	struct probe_spec *spec;
+	probe_fn *on_done; /* NULL once a command has been cancelled */
 	void *arg;
-	uint64_t start_us;
-	struct loop_timer *timer; /* the timeout of a TCP or ICMP check */
-	/* TCP and ICMP */
-	uint64_t number; /* identifies the current check, to discard stale lookups */
-	struct address_list list;
-	uint32_t at;
-	int fd;
-	struct loop_poll *poll;
-	uint64_t nonce;
-	/* HTTP and EXEC */
-	bool is_resolving;
-	struct err failure; /* request error that awaits the lookup; empty text if none */
-	struct http_loop *http;
-	struct child_loop *children;
+	struct loop_timer *timer;
+	unsigned tries;
+	uint64_t start_us, start_stalled_ms;
+	struct probe_chain *chain; /* or NULL */
+	struct child_task *task; /* or NULL */
+	int error; /* why the command could not be started */
 	struct buf output;
 };
 
-static void finish(struct probe *p, enum nagios state, const char *text)
-{
-	struct probe_result result = { .state = state,
-				       .took_us = clock_now_us() - p->start_us,
-				       .text = text };
+/* --- Stalls. */
 
-	p->number++;
-	loop_timer_set(p->timer, UINT64_MAX);
-	loop_poll_free(p->poll);
-	p->poll = NULL;
-	(void)fd_close(p->fd);
-	p->fd = -1;
-	p->on_done(p->arg, &result);
+static uint64_t stalled_ms(const struct probe_runner *r)
+{
+	uint64_t now_ms = clock_now_ms();
+	uint64_t late_ms = now_ms > r->tick_ms ? now_ms - r->tick_ms : 0;
+
+	return r->stalled_ms + (late_ms > LATENESS_MS ? late_ms : 0);
 }
 
-/* Return whether this host has a route to any address of the target. No packet is sent. */
-static bool has_route(const struct probe *p)
+static void on_tick(void *arg)
 {
-	bool has_one = false;
+	struct probe_runner *r = arg;
 
-	for (uint32_t i = 0; i < p->list.count && !has_one; i++) {
-		int fd = udp_connect(&p->list.all[i]);
-
-		has_one = fd >= 0;
-		(void)fd_close(fd);
-	}
-	return has_one;
+	r->stalled_ms = stalled_ms(r);
+	r->tick_ms = r->checks == NULL ? UINT64_MAX : clock_now_ms() + TICK_MS;
+	loop_timer_set(r->tick, r->tick_ms);
 }
 
-static void fail(struct probe *p, const char *why)
+/* Return whether a stall can explain the result. A server may hang up on a stalled client. */
+static bool may_be_due_to_stall(const struct probe_result *result)
 {
-	finish(p, has_route(p) ? NAGIOS_CRITICAL : NAGIOS_UNKNOWN, why);
+	enum event_cause_kind cause = result->cause.kind;
+
+	return cause == CAUSE_NO_RESPONSE || cause == CAUSE_DNS || cause == CAUSE_PROTOCOL ||
+	       cause == CAUSE_TLS || cause == CAUSE_PARTIAL ||
+	       (cause == CAUSE_HTTP_STATUS && result->cause.status == 408);
 }
 
-static void on_timeout(void *arg)
-{
-	struct probe *p = arg;
-	char text[LIMIT_ERR_BYTES], time[NUM_TEXT_BYTES];
+/* --- Results. */
 
-	(void)snprintf(text, sizeof(text), "no response within %s",
-		       num_duration_text(p->timeout_ms, time));
-	if (p->kind == EXEC)
-		finish(p, NAGIOS_CRITICAL, text);
-	else
-		fail(p, text);
+static void warn(struct probe_result *result, enum event_cause_kind cause, const char *text)
+{
+	struct err before = result->detail;
+
+	if (result->outcome == PROBE_PASSED)
+		result->cause.kind = cause;
+	result->outcome = PROBE_DEGRADED;
+	(void)err_set(&result->detail, 0, "%s; %s", before.text, text);
 }
 
-/* --- Connections and pings. */
-
-static void try_next(struct probe *p, int error);
-
-static void on_tcp(void *arg, unsigned events)
+static void add_warnings(const struct probe_spec *spec, struct probe_result *result)
 {
-	struct probe *p = arg;
-	int r = socket_error(p->fd);
-
-	(void)events;
-	if (r < 0)
-		try_next(p, r);
-	else
-		finish(p, NAGIOS_OK, "connected");
-}
-
-static bool is_v6(const struct probe *p)
-{
-	return address_sockaddr(&p->list.all[p->at])->sa_family == AF_INET6;
-}
-
-static void on_icmp(void *arg, unsigned events)
-{
-	struct probe *p = arg;
-	char packet[PACKET_BYTES];
-	int64_t n;
-
-	(void)events;
-	while ((n = socket_read(p->fd, packet, sizeof(packet))) > 0)
-		if (icmp_echo_is_answer(span_of(packet, (size_t)n), is_v6(p), p->nonce)) {
-			finish(p, NAGIOS_OK, "answers");
-			return;
-		}
-	if (n != -EAGAIN && n < 0)
-		try_next(p, (int)n);
-}
-
-/*
- * Send an echo request from an unprivileged ICMP socket, or else from a raw socket. Return the
- * descriptor, -EPERM if neither can be opened, or another negative errno.
- */
-static int open_icmp(struct probe *p)
-{
-	const struct address *to = &p->list.all[p->at];
-	int family = is_v6(p) ? AF_INET6 : AF_INET;
-	int protocol = is_v6(p) ? (int)IPPROTO_ICMPV6 : (int)IPPROTO_ICMP;
-	int fd = socket(family, SOCK_DGRAM | SOCK_NONBLOCK | SOCK_CLOEXEC, protocol), r;
-	uint8_t echo[ICMP_ECHO_BYTES];
-
-	if (fd < 0)
-		fd = socket(family, SOCK_RAW | SOCK_NONBLOCK | SOCK_CLOEXEC, protocol);
-	if (fd < 0)
-		return -EPERM;
-	icmp_echo_write(is_v6(p), p->nonce, echo);
-	if (connect(fd, address_sockaddr(to), to->size) == 0 &&
-	    send(fd, echo, sizeof(echo), MSG_NOSIGNAL) >= 0)
-		return fd;
-	r = -errno;
-	(void)fd_close(fd); /* report the earlier error */
-	return r;
-}
-
-static void try_address(struct probe *p)
-{
-	p->fd = p->kind == TCP ? socket_connect(&p->list.all[p->at]) : open_icmp(p);
-	if (p->fd == -EPERM && p->kind == ICMP) {
-		finish(p, NAGIOS_UNKNOWN,
-		       "this user may not send pings (see "
-		       "net.ipv4.ping_group_range)");
-		return;
-	}
-	if (p->fd >= 0)
-		p->poll = loop_poll_new(p->loop, p->fd, p->kind == TCP ? on_tcp : on_icmp, p);
-	if (p->poll == NULL)
-		try_next(p, p->fd < 0 ? p->fd : -ENOSPC);
-	else
-		loop_poll_set(p->poll, p->kind == TCP ? LOOP_WRITABLE : LOOP_READABLE);
-}
-
-static void try_next(struct probe *p, int error)
-{
+	uint64_t expires_ms = result->certificate_expires_ms;
+	char time[CLOCK_TEXT_BYTES];
 	struct err err;
 
-	loop_poll_free(p->poll);
-	p->poll = NULL;
-	(void)fd_close(p->fd);
-	p->fd = -1;
-	if (++p->at < p->list.count) {
-		try_address(p);
-		return;
+	if (expires_ms != 0 && spec->certificate_warning_ms != 0 &&
+	    expires_ms < clock_wall_ms() + spec->certificate_warning_ms) {
+		(void)err_set(&err, 0, "a certificate expires at %s", clock_text(expires_ms, time));
+		warn(result, CAUSE_CERTIFICATE, err.text);
 	}
-	(void)err_set_errno(&err, error);
-	fail(p, err.text);
+	if (spec->max_latency_ms != 0 && result->took_us / 1000 > spec->max_latency_ms) {
+		(void)err_set(&err, 0, "took %" PRIu64 "ms, but the limit is %s",
+			      result->took_us / 1000,
+			      num_duration_text(spec->max_latency_ms, time));
+		warn(result, CAUSE_SLOW, err.text);
+	}
 }
 
-static void on_resolved(void *arg, const struct lookup *found)
+static void set_unchecked(struct probe_result *result)
+{
+	result->outcome = PROBE_UNCHECKED;
+	result->cause = (struct event_cause){ .kind = CAUSE_START_FAILED };
+}
+
+static void free_check(struct probe *p)
+{
+	struct probe_result unused;
+
+	if (p->chain != NULL)
+		probe_chain_finish(p->chain, &unused);
+	LIST_UNLINK(p);
+	loop_timer_free(p->timer);
+	probe_spec_release(p->spec);
+	buf_release(&p->output);
+	mem_free(p);
+}
+
+static void start_try(struct probe *p);
+
+static void finish(struct probe *p, struct probe_result *result)
+{
+	uint64_t stall_ms = stalled_ms(p->runner) - p->start_stalled_ms;
+	uint64_t took_us = clock_now_us() - p->start_us;
+	probe_fn *on_done = p->on_done;
+	void *arg = p->arg;
+
+	if (stall_ms > p->spec->timeout_ms / 4 && may_be_due_to_stall(result)) {
+		if (p->tries < TRIES_MAX) {
+			start_try(p);
+			return;
+		}
+		set_unchecked(result);
+		(void)err_set(&result->detail, 0, "hbmon was stalled during the check");
+	}
+	result->took_us = took_us > stall_ms * 1000 ? took_us - stall_ms * 1000 : 0;
+	if (result->outcome == PROBE_PASSED || result->outcome == PROBE_DEGRADED)
+		add_warnings(p->spec, result);
+	free_check(p);
+	on_done(arg, result);
+}
+
+/* End a network check that is done or has timed out, or report a command that did not start. */
+static void on_end(void *arg)
 {
 	struct probe *p = arg;
+	struct probe_result result = { .took_us = 0 };
 
-	if (found->id != p->number)
-		return;
-	p->list = found->list;
-	p->is_resolving = true;
-	if (p->kind == HTTP && p->failure.text[0] == '\0')
-		return; /* a proxy may resolve a name that this host cannot */
-	if (found->result < 0)
-		finish(p, NAGIOS_UNKNOWN, found->err.text);
-	else if (p->kind == HTTP)
-		fail(p, p->failure.text);
-	else
-		try_address(p);
-}
-
-/* Write the HOST:PORT of the target URL to text. The port defaults to 80. */
-static void write_server(const struct probe *p, char text[static LIMIT_URL_BYTES])
-{
-	size_t size = strcspn(p->rest, "/?#");
-	const char *user = memchr(p->rest, '@', size), *host = user == NULL ? p->rest : user + 1;
-	const char *port;
-
-	size -= (size_t)(host - p->rest);
-	port = memrchr(host, ':', size);
-	if (port != NULL && memchr(port, ']', size - (size_t)(port - host)) != NULL)
-		port = NULL; /* the colon belongs to an IPv6 address */
-	(void)snprintf(text, LIMIT_URL_BYTES, "%.*s%s", (int)size, host, port == NULL ? ":80" : "");
-}
-
-static void start_network(struct probe *p)
-{
-	char text[LIMIT_URL_BYTES];
-
-	p->list.count = 0;
-	p->at = 0;
-	random_fill(&p->nonce, sizeof(p->nonce));
-	if (p->kind == HTTP)
-		write_server(p, text);
-	else
-		(void)snprintf(text, sizeof(text), p->kind == TCP ? "%s" : "%s:0", p->rest);
-	lookup_begin(p->loop, span_str(text), p->number, on_resolved, p);
-}
-
-/* --- HTTP requests. */
-
-static void on_http_response(void *arg, const struct http_answer *answer)
-{
-	struct probe *p = arg;
-	char text[LIMIT_ERR_BYTES];
-
-	if (answer->outcome == HTTP_UNKNOWN) {
-		finish(p, NAGIOS_CRITICAL, answer->reason);
-		return;
+	if (p->chain != NULL) {
+		probe_chain_finish(p->chain, &result);
+		p->chain = NULL;
+	} else {
+		set_unchecked(&result);
+		(void)err_set_errno(&result.detail, p->error);
+		(void)err_wrap(&result.detail, 0, "cannot start the command");
 	}
-	if (answer->outcome == HTTP_NOT_SENT) {
-		(void)err_set(&p->failure, 0, "%s", answer->reason);
-		if (p->is_resolving || answer->is_late)
-			fail(p, answer->reason);
-		return; /* otherwise on_resolved reports the failure */
-	}
-	(void)snprintf(text, sizeof(text), "status %u", answer->status);
-	finish(p, answer->status < 400 ? NAGIOS_OK : NAGIOS_CRITICAL, text);
+	finish(p, &result);
 }
 
 /* --- Commands. */
@@ -288,148 +184,146 @@ static bool on_output(void *arg, int stream, struct span piece)
 }
 
 /* Report the command's first line of output, without Nagios performance data. */
-static void on_command_end(void *arg, const struct child_result *result)
+static void on_command_end(void *arg, const struct child_result *end)
 {
 	struct probe *p = arg;
-	enum nagios state =
-		result->code <= NAGIOS_WARNING ? (enum nagios)result->code : NAGIOS_CRITICAL;
-	char text[LIMIT_ERR_BYTES];
-	struct span all = buf_span(&p->output), line = { .len = 0 }, words = { .len = 0 };
+	struct probe_result result = { .outcome = PROBE_PASSED };
+	struct span words = buf_span(&p->output);
+	char time[NUM_TEXT_BYTES];
 
-	if (result->is_late) {
-		on_timeout(p);
+	p->task = NULL;
+	if (p->on_done == NULL) {
+		free_check(p);
 		return;
 	}
-	if (all.len > 0 && span_cut(&all, '\n', &line))
-		(void)span_cut(&line, '|', &words);
+	words.len = span_find(words, '\n');
+	words.len = span_find(words, '|');
 	words = span_trim(words);
-	if (words.len == 0)
-		(void)snprintf(text, sizeof(text), "exit status %u", result->code);
-	else
-		(void)snprintf(text, sizeof(text), "%.*s", (int)words.len, words.data);
-	finish(p, state, text);
+	if (end->is_late) {
+		result.cause.kind = CAUSE_NO_RESPONSE;
+		(void)err_set(&result.detail, 0, "no response within %s",
+			      num_duration_text(p->spec->timeout_ms, time));
+	} else if (words.len == 0) {
+		(void)err_set(&result.detail, 0, "exit status %u", end->code);
+	} else {
+		(void)err_set(&result.detail, 0, "%.*s", (int)words.len, words.data);
+	}
+	if (!end->is_late && end->code != 0) {
+		result.cause = event_cause_from_peer(PEER_EXIT, (uint8_t)end->code);
+		result.blame = PROBE_BLAME_PROCESS;
+	}
+	if (result.cause.kind != CAUSE_NONE)
+		result.outcome = PROBE_FAILED;
+	finish(p, &result);
 }
 
 static void start_command(struct probe *p)
 {
-	struct child_config command = { .shell = p->rest,
+	struct probe_runner *r = p->runner;
+	struct child_config command = { .shell = p->spec->command,
 					.streams = { CHILD_DEV_NULL, CHILD_PIPE, CHILD_INHERIT },
 					.has_group = true,
-					.timeout_ms = p->timeout_ms,
+					.timeout_ms = p->spec->timeout_ms,
 					.grace_ms = GRACE_MS };
 	struct child_callbacks calls = { .on_output = on_output,
 					 .on_end = on_command_end,
 					 .arg = p };
-	struct child_task *task;
-	struct err err;
-	int r;
 
+	if (r->children == NULL)
+		r->children = child_loop_new(r->loop);
 	buf_reset(&p->output);
-	p->list.count = 1; /* there is no name to resolve */
-	r = child_loop_start(p->children, &command, &calls, &task);
-	if (r < 0) {
-		(void)err_set_errno(&err, r);
-		finish(p, NAGIOS_UNKNOWN, err.text);
+	p->error = child_loop_start(r->children, &command, &calls, &p->task);
+	if (p->error < 0)
+		loop_timer_set(p->timer, loop_now_ms(r->loop));
+}
+
+/* --- Starting. */
+
+/* Return the highest descriptor for a connection, so that hung targets cannot take them all. */
+static int highest_fd(void)
+{
+	struct rlimit limit;
+
+	if (getrlimit(RLIMIT_NOFILE, &limit) < 0 || limit.rlim_cur > INT_MAX)
+		return INT_MAX;
+	if (limit.rlim_cur < 4 * RESERVED_FDS)
+		return (int)(limit.rlim_cur - limit.rlim_cur / 4);
+	return (int)limit.rlim_cur - RESERVED_FDS;
+}
+
+static void start_try(struct probe *p)
+{
+	struct probe_runner *r = p->runner;
+
+	p->tries++;
+	p->start_us = clock_now_us();
+	p->start_stalled_ms = stalled_ms(r);
+	if (p->spec->url.scheme == PROBE_EXEC) {
+		start_command(p);
+		return;
 	}
+	p->chain = probe_chain_start(&(struct probe_chain_config){ .loop = r->loop,
+								   .resolver = r->resolver,
+								   .spec = p->spec,
+								   .fd_max = highest_fd(),
+								   .on_done = on_end,
+								   .arg = p });
+	loop_timer_set(p->timer, probe_chain_is_done(p->chain)
+					 ? loop_now_ms(r->loop)
+					 : p->start_us / 1000 + p->spec->timeout_ms);
 }
 
 /* --- Public functions. */
 
-int probe_set_tls(struct probe *p, const struct tls_options *options, struct err *err)
+struct probe_runner *probe_runner_new(struct loop *loop)
 {
-	return http_client_set_tls(http_loop_client(p->http), options, err);
+	struct probe_runner *r = mem_zalloc(1, sizeof(*r));
+
+	r->loop = loop;
+	r->resolver = probe_resolver_new(loop);
+	r->tick = loop_timer_new(loop, on_tick, r);
+	r->tick_ms = UINT64_MAX;
+	return r;
 }
 
-void probe_start(struct probe *p)
+void probe_runner_free(struct probe_runner *r)
 {
-	p->start_us = clock_now_us();
-	p->is_resolving = false;
-	p->failure.text[0] = '\0';
-	if (p->kind == EXEC) {
-		start_command(p);
+	if (r == NULL)
 		return;
-	}
-	start_network(p);
-	if (p->kind == HTTP)
-		(void)http_client_start(http_loop_client(p->http),
-					&(struct http_call){ .url = p->target,
-							     .timeout_ms = p->timeout_ms,
-							     .is_isolated = true,
-							     .on_done = on_http_response,
-							     .arg = p });
-	else
-		loop_timer_set(p->timer, loop_now_ms(p->loop) + p->timeout_ms);
+	child_loop_free(r->children);
+	while (r->checks != NULL)
+		free_check(r->checks);
+	probe_resolver_free(r->resolver);
+	loop_timer_free(r->tick);
+	mem_free(r);
 }
 
-static bool find_kind(struct probe *p)
-{
-	static const struct {
-		const char *scheme;
-		enum kind kind;
-	} kinds[] = { { "tcp://", TCP },
-		      { "icmp://", ICMP },
-		      { "http://", HTTP },
-		      { "https://", HTTP },
-		      { "exec:", EXEC } };
-	char text[LIMIT_URL_BYTES];
-
-	for (size_t i = 0; i < sizeof(kinds) / sizeof(kinds[0]); i++)
-		if (span_starts(span_str(p->target), span_str(kinds[i].scheme))) {
-			p->kind = kinds[i].kind;
-			p->rest = p->target + strlen(kinds[i].scheme);
-			(void)snprintf(text, sizeof(text), p->kind == ICMP ? "%s:0" : "%s",
-				       p->rest);
-			return p->rest[0] != '\0' &&
-			       (p->kind > ICMP || address_is_valid(span_str(text)));
-		}
-	return false;
-}
-
-const char *probe_validate_target(const char *target)
-{
-	return find_kind(&(struct probe){ .target = target }) ? NULL : expected_target;
-}
-
-struct probe *probe_new(struct loop *loop, const char *target, uint64_t timeout_ms,
-			probe_fn *on_done, void *arg, struct err *err)
+struct probe *probe_start(struct probe_runner *r, struct probe_spec *spec, probe_fn *on_done,
+			  void *arg)
 {
 	struct probe *p = mem_zalloc(1, sizeof(*p));
-	int r = 0;
 
-	*p = (struct probe){ .loop = loop,
-			     .target = target,
-			     .timeout_ms = timeout_ms,
+	*p = (struct probe){ .runner = r,
+			     .spec = probe_spec_retain(spec),
 			     .on_done = on_done,
 			     .arg = arg,
-			     .fd = -1 };
-	buf_init(&p->output, OUTPUT_BYTES);
-	p->timer = loop_timer_new(loop, on_timeout, p);
-	if (!find_kind(p))
-		r = err_set(err, -EINVAL, "invalid target; %s", expected_target);
-	else if (p->kind == HTTP)
-		r = http_loop_open(&p->http, loop, err);
-	else if (p->kind == EXEC)
-		p->children = child_loop_new(loop);
-	if (r == 0)
-		return p;
-	probe_free(p);
-	return NULL;
+			     .output = BUF_INIT(OUTPUT_BYTES) };
+	p->timer = loop_timer_new(r->loop, on_end, p);
+	LIST_PUSH(&r->checks, p);
+	if (r->tick_ms == UINT64_MAX)
+		on_tick(r);
+	start_try(p);
+	return p;
 }
 
-void probe_set_timeout(struct probe *p, uint64_t timeout_ms)
-{
-	p->timeout_ms = timeout_ms;
-}
-
-void probe_free(struct probe *p)
+void probe_cancel(struct probe *p)
 {
 	if (p == NULL)
 		return;
-	http_loop_free(p->http);
-	child_loop_free(p->children);
-	loop_poll_free(p->poll);
-	(void)fd_close(p->fd);
-	loop_timer_free(p->timer);
-	buf_release(&p->output);
-	mem_free(p);
+	if (p->task == NULL) {
+		free_check(p);
+		return;
+	}
+	p->on_done = NULL; /* on_command_end frees the check */
+	child_task_stop(p->task);
 }

@@ -1,64 +1,46 @@
 /*
- * An asynchronous health check with a timeout: a TCP connection, a ping, an HTTP request or a shell
- * command.
+ * Runs asynchronous health checks with a timeout:
  *
- *	c = probe_new(loop, "tcp://db1:5432", 3000, on_done, me, &err);
- *	probe_start(c);                      // call again only after on_done
+ *	tcp://HOST:PORT		passes if the connection is accepted
+ *	icmp://HOST		passes if a ping is answered
+ *	http[s]://HOST/PATH	passes if the response has the expected status and body
+ *	exec:COMMAND		passes if the shell command exits with status 0
+ *
+ * A check holds memory and descriptors only while it runs, and shares no connection, TLS session or
+ * cached address with earlier checks.
+ *
+ *	runner = probe_runner_new(loop);
+ *	check = probe_start(runner, spec, on_done, me);
  */
 #ifndef MONITOR_PROBE_PROBE_H
 #define MONITOR_PROBE_PROBE_H
 
-#include "base/err.h"
-#include "cli/nagios.h"
+#include "monitor/probe/probe_result.h"
+#include "monitor/probe/probe_spec.h"
 #include "net/loop.h"
-#include "net/tls/tls_options.h"
 
-struct probe;
+struct probe_runner; /* what the checks of one loop share */
+struct probe; /* a check in progress */
 
-struct probe_result {
-	/*
-	 * NAGIOS_UNKNOWN if the check was inconclusive: the name did not resolve, this host has no
-	 * route, pings are not permitted, or the command could not be started.
-	 */
-	enum nagios state;
-	uint64_t took_us;
-	const char *text; /* one line; valid only during the callback */
-};
-
+/* Receive the result, which is valid only during the call. The callback may start other checks. */
 typedef void probe_fn(void *arg, const struct probe_result *result);
 
-/* Return the reason why target is invalid, or NULL. This is a validator for struct opt. */
-const char *probe_validate_target(const char *target);
+/* Create a runner. */
+struct probe_runner *probe_runner_new(struct loop *loop);
+
+/* Free the runner, which may be NULL, and cancel its checks. The loop must have stopped. */
+void probe_runner_free(struct probe_runner *r);
 
 /*
- * Create a probe. target must outlive it, and timeout_ms limits each check. Return NULL and set err
- * if the target is invalid or the HTTP client cannot be created.
+ * Start a check, which holds a reference to spec. on_done is called once, later. The returned
+ * handle is valid until then.
  *
- *	tcp://HOST:PORT		OK if the connection is accepted
- *	icmp://HOST		OK if a ping is answered
- *	http[s]://HOST/PATH	OK if a GET returns a status below 400
- *	exec:COMMAND		OK for exit status 0, WARNING for 1, otherwise CRITICAL
+ * A check that fails while this process is stalled is repeated, because the stall may be the cause.
  */
-struct probe *probe_new(struct loop *loop, const char *target, uint64_t timeout_ms,
-			probe_fn *on_done, void *arg, struct err *err);
+struct probe *probe_start(struct probe_runner *r, struct probe_spec *spec, probe_fn *on_done,
+			  void *arg);
 
-/*
- * Set the TLS files of a probe with an https target; see http_client_set_tls. Return 0 or a
- * negative errno.
- */
-int probe_set_tls(struct probe *p, const struct tls_options *options, struct err *err)
-	__attribute__((warn_unused_result));
-
-/* Start a check. on_done is called once: later, or immediately if a command cannot be started. */
-void probe_start(struct probe *c);
-
-/* Change the timeout of later checks. */
-void probe_set_timeout(struct probe *p, uint64_t timeout_ms);
-
-/*
- * Free the probe, which may be NULL. Do not call this from on_done, or while the loop has
- * background work.
- */
-void probe_free(struct probe *c);
+/* End a check without calling on_done. p may be NULL. */
+void probe_cancel(struct probe *p);
 
 #endif

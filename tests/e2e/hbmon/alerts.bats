@@ -130,7 +130,7 @@ start_probe()
 }
 
 @test "hbmon: probe notices a closed listener although old connections still work" {
-	for host in 127.0.0.1 localhost; do # the second is reached through libcurl
+	for host in 127.0.0.1 localhost; do
 		port=$(free_port)
 		rm -f closed
 		perl "$HOLDFAST_SOURCE/tests/lib/keep_alive.pl" "$port" 3>&- 4>&- &

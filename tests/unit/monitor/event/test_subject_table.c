@@ -67,6 +67,20 @@ static void test_subject_table__a_false_suspicion_has_no_lasting_effect(void **s
 	end(&w);
 }
 
+static void test_subject_table__a_restored_suspicion_is_not_announced(void **state)
+{
+	struct world w;
+
+	(void)state;
+	begin(&w);
+	subject_table_restore(
+		w.subjects,
+		&(struct event){ .name = "a", .state = PEER_SUSPECT, .announced = PEER_UP });
+	(void)change(&w, PEER_UP, PEER_HEARD);
+	assert_int_equal(w.announced, 0);
+	end(&w);
+}
+
 static void test_subject_table__an_incident_keeps_its_number_until_recovery(void **state)
 {
 	struct world w;

@@ -1,0 +1,68 @@
+/*
+ * The part of a check that concerns one address: a TCP connection, a ping, or one HTTP request on a
+ * new connection. Private to probe.c, which enforces the timeout.
+ */
+#ifndef MONITOR_PROBE_PROBE_ATTEMPT_H
+#define MONITOR_PROBE_PROBE_ATTEMPT_H
+
+#include "monitor/probe/probe_result.h"
+#include "monitor/probe/probe_spec.h"
+#include "net/address.h"
+#include "net/http/http_response.h"
+#include "net/stream.h"
+
+struct probe_attempt;
+
+typedef void probe_attempt_fn(void *arg, struct probe_attempt *a);
+
+/* What the attempts for the addresses of one URL have in common. It must outlive them. */
+struct probe_step {
+	struct loop *loop;
+	const struct probe_spec *spec;
+	struct probe_url url;
+	struct buf request;
+	bool is_head;
+	struct tls_client *tls; /* NULL unless the scheme is https */
+	int fd_max; /* higher descriptors are left to the rest of the process */
+	probe_attempt_fn *on_done; /* may release the attempt */
+	void *arg;
+};
+
+enum probe_phase {
+	PROBE_PHASE_DONE,
+	PROBE_PHASE_CONNECT, /* or wait for the reply to a ping */
+	PROBE_PHASE_HANDSHAKE,
+	PROBE_PHASE_EXCHANGE
+};
+
+struct probe_attempt {
+	struct address address;
+	enum probe_phase phase;
+	/* Valid in PROBE_PHASE_DONE. */
+	struct probe_result result; /* without took_us */
+	bool is_redirect; /* the status is not an expected one, but is a redirect to location */
+	struct buf location;
+	/* private */
+	const struct probe_step *step;
+	struct stream *stream;
+	uint64_t nonce;
+	size_t sent, received; /* bytes of the request, and of the response body */
+	struct http_response response;
+	struct buf body;
+};
+
+/*
+ * Start an attempt in a, which is uninitialized. If it ends at once, its phase is PROBE_PHASE_DONE
+ * and on_done is not called. The outcome PROBE_UNCHECKED has the cause CAUSE_UNREACHABLE if this
+ * host has no route to the address.
+ */
+void probe_attempt_start(struct probe_attempt *a, const struct probe_step *step,
+			 const struct address *address);
+
+/* End an unfinished attempt as timed out, without calling on_done. */
+void probe_attempt_expire(struct probe_attempt *a);
+
+/* Close the connection, if it is still open, and free the buffers. */
+void probe_attempt_release(struct probe_attempt *a);
+
+#endif

@@ -1,0 +1,361 @@
+/*
+ * The first redirect from any address of a URL starts the next hop, without waiting for the other
+ * addresses. All addresses that redirect share the result of that hop, so a check makes at most one
+ * request per address and hop.
+ */
+#include "monitor/probe/probe_chain.h"
+
+#include <errno.h>
+#include <netinet/in.h>
+
+#include "base/assert.h"
+#include "base/mem.h"
+#include "base/num.h"
+#include "monitor/probe/probe_attempt.h"
+#include "monitor/probe/probe_http.h"
+
+#include "base/banned.h"
+
+struct hop {
+	struct probe_chain *chain;
+	size_t index;
+	struct probe_step step;
+	char *text; /* of step.url; NULL for the target itself */
+	const char *method;
+	struct span body;
+	struct probe_lookup lookup;
+	bool is_resolving;
+	struct probe_attempt *attempts;
+	size_t count; /* of attempts; 0 unless the name has been resolved */
+	struct probe_result result; /* set when the lookup fails, or by judge_hop */
+};
+
+struct probe_chain {
+	struct probe_chain_config config;
+	struct hop *hops[PROBE_REDIRECTS_MAX + 1];
+	size_t count;
+};
+
+/* --- Starting a hop. */
+
+static_assert(offsetof(struct sockaddr_in, sin_port) == offsetof(struct sockaddr_in6, sin6_port),
+	      "both families store the port in the same place");
+
+static void start_attempts(struct hop *h, const struct address_list *list)
+{
+	uint16_t port = htons(h->step.url.port);
+
+	h->attempts = mem_zalloc(list->count, sizeof(h->attempts[0]));
+	h->count = list->count;
+	for (size_t i = 0; i < h->count; i++) {
+		struct address address = list->all[i];
+
+		memcpy(address.bytes + offsetof(struct sockaddr_in, sin_port), &port, sizeof(port));
+		probe_attempt_start(&h->attempts[i], &h->step, &address);
+	}
+}
+
+static void fail_lookup(struct hop *h, int error, const char *text)
+{
+	bool is_local = error != -EHOSTUNREACH;
+
+	h->result.outcome = is_local ? PROBE_UNCHECKED : PROBE_UNRESOLVED;
+	h->result.cause.kind = is_local ? CAUSE_START_FAILED : CAUSE_DNS;
+	(void)err_set(&h->result.detail, 0, "cannot resolve %s%s", is_local ? "the name: " : "",
+		      text);
+}
+
+static void report_if_done(const struct probe_chain *c)
+{
+	if (probe_chain_is_done(c))
+		c->config.on_done(c->config.arg);
+}
+
+static void on_resolved(void *arg, const struct lookup *found)
+{
+	struct hop *h = arg;
+
+	h->is_resolving = false;
+	if (found->result < 0)
+		fail_lookup(h, found->result, found->err.text);
+	else
+		start_attempts(h, &found->list);
+	report_if_done(h->chain);
+}
+
+static void resolve(struct hop *h)
+{
+	struct span host = h->step.url.host;
+	char text[PROBE_URL_HOST_BYTES + sizeof(":0")];
+	struct address_list list = { .count = 1 };
+	struct err err;
+	int r;
+
+	(void)snprintf(text, sizeof(text), "%.*s:0", (int)host.len, host.data);
+	if (address_parse(span_str(text), &list.all[0])) {
+		start_attempts(h, &list);
+		return;
+	}
+	h->lookup = (struct probe_lookup){ .on_found = on_resolved, .arg = h };
+	r = probe_resolver_start(h->chain->config.resolver, host, &h->lookup);
+	h->is_resolving = r == 0;
+	if (r < 0)
+		fail_lookup(h, err_set_errno(&err, r), err.text);
+}
+
+/* Headers, the URL's password and the client certificate are all treated as credentials. */
+static void prepare_request(struct hop *h)
+{
+	const struct probe_spec *spec = h->step.spec;
+	struct probe_http_request request = { .method = h->method,
+					      .url = &h->step.url,
+					      .body = h->body };
+	bool is_trusted = probe_url_is_trusted(&spec->url, &h->step.url);
+
+	if (is_trusted) {
+		request.userinfo = spec->url.userinfo;
+		request.headers = buf_span(&spec->headers);
+	}
+	probe_http_write(&request, &h->step.request);
+	assert(buf_error(&h->step.request) == 0);
+	h->step.is_head = strcmp(h->method, "HEAD") == 0;
+	if (h->step.url.scheme == PROBE_HTTPS)
+		h->step.tls = probe_spec_tls(spec, is_trusted);
+}
+
+static void on_attempt_done(void *arg, struct probe_attempt *a);
+
+static struct hop *add_hop(struct probe_chain *c, const struct probe_url *url, const char *method,
+			   struct span body)
+{
+	struct hop *h = mem_zalloc(1, sizeof(*h));
+
+	h->chain = c;
+	h->index = c->count;
+	h->method = method;
+	h->body = body;
+	h->step = (struct probe_step){ .loop = c->config.loop,
+				       .spec = c->config.spec,
+				       .url = *url,
+				       .request = BUF_INIT(PROBE_HTTP_REQUEST_BYTES),
+				       .fd_max = c->config.fd_max,
+				       .on_done = on_attempt_done,
+				       .arg = h };
+	c->hops[c->count++] = h;
+	if (probe_url_is_http(url))
+		prepare_request(h);
+	resolve(h);
+	return h;
+}
+
+/* --- Redirects. */
+
+/* Start the next hop, unless another address has. Return NULL, or the reason for not following. */
+static const char *follow(struct hop *h, const struct probe_attempt *a, struct buf *text)
+{
+	const struct probe_spec *spec = h->step.spec;
+	unsigned status = a->result.cause.status;
+	/* RFC 9110, section 15.4 */
+	bool becomes_get =
+		status == 303 ? !h->step.is_head : status < 303 && strcmp(h->method, "POST") == 0;
+	struct span body = h->body;
+	struct probe_url url;
+
+	if (h->index == spec->redirects)
+		return h->index == 0 ? "redirects are turned off" : "too many redirects";
+	probe_url_resolve(&h->step.url, span_trim(buf_span(&a->location)), text);
+	if (buf_error(text) < 0 || probe_url_parse(buf_span(text), &url) != NULL ||
+	    !probe_url_is_http(&url))
+		return "the Location header is not a valid http or https URL";
+	if (becomes_get)
+		body.len = 0;
+	if (body.len > 0 && !probe_url_is_trusted(&spec->url, &url))
+		return "the request body is not sent to another server";
+	if (h->index + 1 == h->chain->count) {
+		struct hop *next = add_hop(h->chain, &url, becomes_get ? "GET" : h->method, body);
+
+		next->text = buf_detach(text, NULL);
+	}
+	return NULL;
+}
+
+static void on_attempt_done(void *arg, struct probe_attempt *a)
+{
+	struct hop *h = arg;
+	struct buf text = BUF_INIT(PROBE_URL_BYTES);
+	const char *why = a->is_redirect ? follow(h, a, &text) : NULL;
+
+	if (why != NULL) {
+		a->is_redirect = false;
+		(void)err_set(&a->result.detail, 0, "status %u: %s", a->result.cause.status, why);
+	}
+	buf_release(&text);
+	report_if_done(h->chain);
+}
+
+/* --- The result. */
+
+static bool has_no_route(const struct probe_attempt *a)
+{
+	return a->result.outcome == PROBE_UNCHECKED && a->result.cause.kind == CAUSE_UNREACHABLE;
+}
+
+/* Return whether this host has a route to any of the hop's addresses in the family of a. */
+static bool is_family_routed(const struct hop *h, const struct probe_attempt *a)
+{
+	for (size_t i = 0; i < h->count; i++)
+		if (h->attempts[i].address.size == a->address.size &&
+		    !has_no_route(&h->attempts[i]))
+			return true;
+	return false;
+}
+
+/* Return the result that counts for an attempt, or NULL if its address family is ignored. */
+static const struct probe_result *result_of(const struct hop *h, const struct probe_attempt *a)
+{
+	if (a->is_redirect)
+		return &h->chain->hops[h->index + 1]->result;
+	return has_no_route(a) && !is_family_routed(h, a) ? NULL : &a->result;
+}
+
+/* Append the address and the reason of a failed attempt to text. */
+static void describe_failure(const struct hop *h, const struct probe_attempt *a, struct err *text)
+{
+	char address[ADDRESS_TEXT_BYTES];
+	struct err before = *text;
+
+	(void)address_text(&a->address, address);
+	if (h->step.url.scheme == PROBE_ICMP)
+		*strrchr(address, ':') = '\0';
+	(void)err_set(text, 0, "%s%s%s: %s", before.text, before.text[0] == '\0' ? "" : "; ",
+		      address, result_of(h, a)->detail.text);
+}
+
+static bool is_success(const struct probe_result *r)
+{
+	return r->outcome == PROBE_PASSED || r->outcome == PROBE_DEGRADED;
+}
+
+/* Combine the results of the addresses. The following hop must have been judged. */
+static void judge_hop(struct hop *h)
+{
+	const struct probe_result *good = NULL, *bad = NULL, *unchecked = NULL;
+	struct err failures = { .text = "" };
+	size_t failed = 0, tried = 0;
+
+	for (size_t i = 0; i < h->count; i++) {
+		const struct probe_attempt *a = &h->attempts[i];
+		const struct probe_result *r = result_of(h, a);
+
+		tried += r != NULL;
+		if (r == NULL)
+			continue;
+		if (is_success(r)) {
+			good = good == NULL || r->outcome == PROBE_DEGRADED ? r : good;
+		} else if (r->outcome == PROBE_UNCHECKED && !has_no_route(a)) {
+			unchecked = r;
+		} else {
+			/* An address that has answered says the most about the failure. */
+			if (bad == NULL || bad->outcome == PROBE_UNCHECKED ||
+			    (bad->blame != PROBE_BLAME_PROCESS && r->blame == PROBE_BLAME_PROCESS))
+				bad = r;
+			failed++;
+			describe_failure(h, a, &failures);
+		}
+	}
+	if (good != NULL && failed > 0) {
+		h->result.outcome = PROBE_DEGRADED;
+		h->result.cause.kind = CAUSE_PARTIAL;
+		(void)err_set(&h->result.detail, 0, "%zu of %zu addresses failed: %s", failed,
+			      tried, failures.text);
+	} else if (good != NULL || unchecked != NULL) {
+		h->result = good != NULL ? *good : *unchecked;
+	} else {
+		h->result = bad != NULL ? *bad : h->attempts[0].result;
+		if (tried > 1)
+			h->result.detail = failures;
+	}
+}
+
+/* Say where a redirect led. Its path is omitted, because it may contain a token. */
+static void add_origin(struct hop *h)
+{
+	struct buf origin = BUF_INIT(PROBE_URL_BYTES);
+
+	probe_url_write_origin(&h->step.url, &origin);
+	(void)err_wrap(&h->result.detail, 0, "redirected to %s", origin.data);
+	buf_release(&origin);
+}
+
+static void finish_hop(struct hop *h)
+{
+	char time[NUM_TEXT_BYTES];
+	struct err err;
+
+	if (h->is_resolving) {
+		probe_resolver_cancel(&h->lookup);
+		(void)err_set(&err, 0, "%.*s: no response within %s", (int)h->step.url.host.len,
+			      h->step.url.host.data,
+			      num_duration_text(h->step.spec->timeout_ms, time));
+		fail_lookup(h, -EHOSTUNREACH, err.text);
+	}
+	for (size_t i = 0; i < h->count; i++)
+		probe_attempt_expire(&h->attempts[i]);
+	if (h->count > 0)
+		judge_hop(h);
+	if (h->index > 0 && h->result.outcome != PROBE_PASSED &&
+	    !span_starts(span_str(h->result.detail.text), SPAN_LITERAL("redirected")))
+		add_origin(h);
+}
+
+/* Free the hop, and lower *expires_ms to the earliest expiry of its certificates. */
+static void free_hop(struct hop *h, uint64_t *expires_ms)
+{
+	for (size_t i = 0; i < h->count; i++) {
+		uint64_t at_ms = h->attempts[i].result.certificate_expires_ms;
+
+		if (at_ms != 0 && (*expires_ms == 0 || at_ms < *expires_ms))
+			*expires_ms = at_ms;
+		probe_attempt_release(&h->attempts[i]);
+	}
+	buf_release(&h->step.request);
+	mem_free(h->attempts);
+	mem_free(h->text);
+	mem_free(h);
+}
+
+/* --- Public functions. */
+
+struct probe_chain *probe_chain_start(const struct probe_chain_config *config)
+{
+	struct probe_chain *c = mem_zalloc(1, sizeof(*c));
+	const struct probe_spec *spec = config->spec;
+
+	c->config = *config;
+	(void)add_hop(c, &spec->url, spec->method, buf_span(&spec->body)); /* c keeps the hop */
+	return c;
+}
+
+bool probe_chain_is_done(const struct probe_chain *c)
+{
+	for (size_t i = 0; i < c->count; i++) {
+		const struct hop *h = c->hops[i];
+
+		if (h->is_resolving)
+			return false;
+		for (size_t k = 0; k < h->count; k++)
+			if (h->attempts[k].phase != PROBE_PHASE_DONE)
+				return false;
+	}
+	return true;
+}
+
+void probe_chain_finish(struct probe_chain *c, struct probe_result *out)
+{
+	for (size_t i = c->count; i > 0; i--)
+		finish_hop(c->hops[i - 1]);
+	*out = c->hops[0]->result;
+	for (size_t i = 0; i < c->count; i++)
+		free_hop(c->hops[i], &out->certificate_expires_ms);
+	mem_free(c);
+}

@@ -1,0 +1,118 @@
+/*
+ * A shared vote is "passing", "unconfirmed", or "failing" followed by the number of the blame, the
+ * cause and the detail, separated by tabs.
+ */
+#include "monitor/probe/probe_health.h"
+
+#include "base/num.h"
+
+#include "base/banned.h"
+
+static const char *const vote_names[] = { [PROBE_VOTE_PASSING] = "passing",
+					  [PROBE_VOTE_UNCONFIRMED] = "unconfirmed",
+					  [PROBE_VOTE_FAILING] = "failing" };
+
+void probe_health_restore(struct probe_health *h, enum peer_state state, bool was_failing,
+			  bool was_degraded)
+{
+	*h = (struct probe_health){ .state = state };
+	if (was_failing)
+		h->failures.state = PEER_DOWN;
+	else if (state == PEER_UP)
+		h->failures.state = PEER_UP;
+	if (was_degraded)
+		h->warnings.state = PEER_DOWN;
+}
+
+void probe_health_add(struct probe_health *h, const struct probe_result *result, uint64_t rise,
+		      uint64_t fall)
+{
+	bool is_good = result->outcome == PROBE_PASSED || result->outcome == PROBE_DEGRADED;
+	bool is_new = h->failures.state == PEER_UNKNOWN && h->failures.previous == PEER_UNKNOWN;
+
+	if (result->outcome == PROBE_UNCHECKED) {
+		h->is_doubtful = ++h->unchecked >= fall || is_new;
+		h->is_confirmed = false;
+		return;
+	}
+	h->unchecked = 0;
+	(void)streak_add(&h->failures,
+			 is_good                           ? STREAK_GOOD
+			 : result->outcome == PROBE_FAILED ? STREAK_BAD
+							   : STREAK_UNKNOWN,
+			 is_new ? 1 : rise, fall); /* probe_health_decide finds the change */
+	h->is_confirmed = !is_good;
+	h->is_doubtful = !is_good && h->failures.state != PEER_UP;
+	/* An expiry date is not a transient condition, so it needs no confirmation. */
+	if (is_good)
+		(void)streak_add(&h->warnings,
+				 result->outcome == PROBE_PASSED ? STREAK_GOOD : STREAK_BAD, rise,
+				 result->cause.kind == CAUSE_CERTIFICATE ? 1 : fall);
+}
+
+void probe_health_expire(struct probe_health *h)
+{
+	h->is_confirmed = false;
+}
+
+enum probe_vote probe_health_vote(const struct probe_health *h)
+{
+	if (h->failures.state != PEER_DOWN)
+		return PROBE_VOTE_PASSING;
+	return h->is_confirmed ? PROBE_VOTE_FAILING : PROBE_VOTE_UNCONFIRMED;
+}
+
+bool probe_health_decide(struct probe_health *h, const struct probe_tally *tally)
+{
+	enum peer_state before = h->state;
+	bool stays_down =
+		before == PEER_DOWN &&
+		(!tally->is_settled || tally->failing + tally->unconfirmed >= tally->quorum);
+
+	if (stays_down || tally->failing >= tally->quorum) {
+		h->state = PEER_DOWN;
+		h->warnings = (struct streak){ .state = PEER_UNKNOWN };
+	} else if (h->is_doubtful) {
+		h->state = PEER_SUSPECT;
+	} else if (h->failures.state == PEER_UP) {
+		h->state = PEER_UP;
+	}
+	return h->state != before;
+}
+
+bool probe_health_is_degraded(const struct probe_health *h)
+{
+	return h->warnings.state == PEER_DOWN;
+}
+
+void probe_health_write_vote(enum probe_vote vote, const struct probe_result *failure,
+			     struct buf *out)
+{
+	char cause[EVENT_CAUSE_TEXT_BYTES];
+
+	buf_add_str(out, vote_names[vote]);
+	if (vote == PROBE_VOTE_FAILING)
+		buf_addf(out, "\t%d\t%s\t%s", (int)failure->blame,
+			 event_cause_text(failure->cause, cause), failure->detail.text);
+}
+
+enum probe_vote probe_health_read_vote(struct span text, struct probe_result *failure_out)
+{
+	struct span name, blame, cause, detail;
+	uint64_t number;
+
+	if (span_equal(text, span_str(vote_names[PROBE_VOTE_UNCONFIRMED])))
+		return PROBE_VOTE_UNCONFIRMED;
+	if (text.len > PROBE_VOTE_BYTES || !span_cut(&text, '\t', &name) ||
+	    !span_equal(name, span_str(vote_names[PROBE_VOTE_FAILING])) ||
+	    !span_cut(&text, '\t', &blame) || !span_cut(&text, '\t', &cause) ||
+	    !span_cut(&text, '\t', &detail) || num_parse(blame, 0, PROBE_BLAME_HOST, &number) < 0)
+		return PROBE_VOTE_PASSING;
+	if (failure_out != NULL) {
+		*failure_out = (struct probe_result){ .outcome = PROBE_FAILED,
+						      .cause = event_cause_parse(cause),
+						      .blame = (enum probe_blame)number };
+		(void)err_set(&failure_out->detail, 0, "%.*s", (int)detail.len, detail.data);
+	}
+	return PROBE_VOTE_FAILING;
+}

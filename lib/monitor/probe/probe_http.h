@@ -1,0 +1,52 @@
+/*
+ * The text of an HTTP check: its request, and the tests that the response must pass. This module
+ * does no I/O.
+ */
+#ifndef MONITOR_PROBE_PROBE_HTTP_H
+#define MONITOR_PROBE_PROBE_HTTP_H
+
+#include "base/buf.h"
+#include "base/err.h"
+#include "monitor/probe/probe_url.h"
+
+enum {
+	PROBE_HTTP_HEADERS_BYTES = 16 << 10,
+	PROBE_HTTP_BODY_BYTES = 64 << 10, /* of a request */
+	PROBE_HTTP_REQUEST_BYTES = 128 << 10, /* holds any request within the limits above */
+	PROBE_HTTP_READ_BYTES = 1 << 20 /* the rest of a response body is ignored */
+};
+
+struct probe_http_request {
+	const char *method;
+	const struct probe_url *url;
+	struct span userinfo; /* for Basic authentication, percent-encoded; may be empty */
+	struct span headers; /* from probe_http_add_header; they replace the default headers */
+	struct span body;
+};
+
+/* Return whether text is a token (RFC 9110, section 5.6.2), as methods and header names are. */
+bool probe_http_is_token(struct span text);
+
+/* Append a line "NAME: VALUE" to headers. Return NULL, or the reason why it is invalid. */
+const char *probe_http_add_header(struct buf *headers, struct span line);
+
+/* Append an HTTP/1.1 request that asks the server to close the connection. */
+void probe_http_write(const struct probe_http_request *request, struct buf *out);
+
+/*
+ * Return 1 if a list such as "200-299,401" includes the status, 0 if it does not, or -EINVAL if the
+ * list is malformed.
+ */
+int probe_http_status_is_listed(const char *list, unsigned status);
+
+/* Return 0 if pattern is a POSIX extended regular expression, and otherwise -EINVAL. */
+int probe_http_check_pattern(const char *pattern, struct err *err)
+	__attribute__((warn_unused_result));
+
+/*
+ * Return whether a line of body matches a valid pattern. Lines end at LF, CRLF or NUL. The time is
+ * linear in the size of body, whose contents are destroyed.
+ */
+bool probe_http_body_matches(const char *pattern, struct buf *body);
+
+#endif

@@ -1,0 +1,35 @@
+/*
+ * The result of one health check.
+ */
+#ifndef MONITOR_PROBE_PROBE_RESULT_H
+#define MONITOR_PROBE_PROBE_RESULT_H
+
+#include "base/err.h"
+#include "monitor/event/event_cause.h"
+
+enum probe_outcome {
+	PROBE_PASSED,
+	PROBE_DEGRADED, /* passed with a warning: CAUSE_PARTIAL, CAUSE_CERTIFICATE or CAUSE_SLOW */
+	PROBE_FAILED,
+	PROBE_UNRESOLVED, /* the name did not resolve, which may be the fault of the name server */
+	/* This host has no route, lacks a resource or a permission, or was stalled. */
+	PROBE_UNCHECKED
+};
+
+/* The component that has failed. The numbers are shared between monitors. */
+enum probe_blame {
+	PROBE_BLAME_UNKNOWN,
+	PROBE_BLAME_PROCESS,
+	PROBE_BLAME_HOST
+};
+
+struct probe_result {
+	enum probe_outcome outcome;
+	struct event_cause cause; /* CAUSE_NONE if the check passed */
+	enum probe_blame blame;
+	uint64_t took_us;
+	uint64_t certificate_expires_ms; /* Unix time; 0 if no certificate was verified */
+	struct err detail; /* one line without secrets, also if the check passed */
+};
+
+#endif

@@ -1,0 +1,85 @@
+/*
+ * The settings of a probe. One list of options serves both hbmon probe and the [probe] sections of
+ * hbmon.conf; see hbmon-probes(5).
+ */
+#ifndef MONITOR_PROBE_PROBE_SETTINGS_H
+#define MONITOR_PROBE_PROBE_SETTINGS_H
+
+#include "cli/opt.h"
+#include "monitor/event/subject_labels.h"
+#include "net/tls/tls_options.h"
+
+enum {
+	PROBE_DAY_MS = 86400000,
+	PROBE_REDIRECTS_MAX = 20
+};
+
+/* The strings are borrowed, and are NULL if they were not specified. */
+struct probe_settings {
+	struct subject_labels labels;
+	const char *target, *target_file;
+	uint64_t interval_ms, timeout_ms, rise, fall;
+	uint64_t max_latency_ms; /* 0: no limit */
+	const char *method, *header_file, *body, *body_file, *status, *body_match;
+	uint64_t redirects;
+	uint64_t certificate_warning_ms; /* 0: no warning */
+	struct tls_options tls;
+	struct opt_texts headers;
+};
+
+/* clang-format off */
+#define PROBE_SETTINGS_DEFAULTS \
+	{ .interval_ms = 10000, .timeout_ms = 3000, .rise = 2, .fall = 3, .redirects = 10, \
+	  .certificate_warning_ms = 14 * (uint64_t)PROBE_DAY_MS }
+
+#define PROBE_OFFSET(member) offsetof(struct probe_settings, member)
+
+/* The option table rows for a struct probe_settings at offset 0, without target and labels. */
+#define PROBE_OPTIONS \
+	{ .name = "interval", .kind = OPT_DURATION, .argument = "TIME", \
+	  .min = 10, .max = PROBE_DAY_MS, .offset = PROBE_OFFSET(interval_ms), \
+	  .help = "time between checks (default: 10s)" }, \
+	{ .name = "timeout", .letter = 't', .kind = OPT_SECONDS, .argument = "TIME", \
+	  .min = 1, .max = PROBE_DAY_MS, .offset = PROBE_OFFSET(timeout_ms), \
+	  .help = "time limit for each check (default: 3s)" }, \
+	{ .name = "rise", .kind = OPT_NUMBER, .argument = "N", .min = 1, .max = 1000000, \
+	  .offset = PROBE_OFFSET(rise), \
+	  .help = "report up after N consecutive successes (default: 2)" }, \
+	{ .name = "fall", .kind = OPT_NUMBER, .argument = "N", .min = 1, .max = 1000000, \
+	  .offset = PROBE_OFFSET(fall), \
+	  .help = "report down after N consecutive failures (default: 3)" }, \
+	{ .name = "max-latency", .kind = OPT_DURATION, .argument = "TIME", .max = PROBE_DAY_MS, \
+	  .offset = PROBE_OFFSET(max_latency_ms), \
+	  .help = "warn if a check takes longer than this" }, \
+	{ .name = "method", .kind = OPT_TEXT, .argument = "METHOD", \
+	  .offset = PROBE_OFFSET(method), \
+	  .help = "HTTP method (default: GET, or POST with a body)" }, \
+	{ .name = "header", .kind = OPT_TEXTS, .argument = "HEADER", \
+	  .offset = PROBE_OFFSET(headers), \
+	  .help = "request header, as NAME: VALUE (repeatable)" }, \
+	{ .name = "header-file", .kind = OPT_TEXT, .argument = "FILE", .hint = OPT_HINT_FILE, \
+	  .offset = PROBE_OFFSET(header_file), \
+	  .help = "read secret request headers from FILE, one per line" }, \
+	{ .name = "body", .kind = OPT_TEXT, .argument = "TEXT", .offset = PROBE_OFFSET(body), \
+	  .conflicts = "body-file", .help = "request body" }, \
+	{ .name = "body-file", .kind = OPT_TEXT, .argument = "FILE", .hint = OPT_HINT_FILE, \
+	  .offset = PROBE_OFFSET(body_file), .conflicts = "body", \
+	  .help = "read the request body from FILE" }, \
+	{ .name = "status", .kind = OPT_TEXT, .argument = "LIST", .offset = PROBE_OFFSET(status), \
+	  .help = "expected HTTP statuses, such as 200,401-403 (default: 200-299)" }, \
+	{ .name = "body-match", .kind = OPT_TEXT, .argument = "REGEX", \
+	  .offset = PROBE_OFFSET(body_match), \
+	  .help = "require a line of the response body to match REGEX" }, \
+	{ .name = "redirects", .kind = OPT_NUMBER, .argument = "N", .max = PROBE_REDIRECTS_MAX, \
+	  .offset = PROBE_OFFSET(redirects), \
+	  .help = "follow at most N redirects (default: 10)" }, \
+	{ .name = "certificate-warning", .kind = OPT_DURATION, .argument = "TIME", \
+	  .max = 36500 * (uint64_t)PROBE_DAY_MS, .offset = PROBE_OFFSET(certificate_warning_ms), \
+	  .help = "warn this long before a certificate expires (default: 14d)" }, \
+	TLS_OPTIONS(PROBE_OFFSET(tls))
+/* clang-format on */
+
+/* The [probe] section, whose values are a struct probe_settings. */
+extern const struct config_section_type probe_section;
+
+#endif

@@ -1,0 +1,132 @@
+#!/usr/bin/env bats
+# Single health checks, made with hbmon probe --once.
+# shellcheck disable=SC2154,SC2030,SC2031 # set by run; each test has its own pids
+# shellcheck disable=SC2016 # expanded by eval
+
+bats_require_minimum_version 1.5.0
+load ../../lib/common
+load ../../lib/hbmon
+load ../../lib/probes
+load ../../lib/tls
+
+# check STATUS TEXT ARGUMENT...: one check exits with STATUS and prints TEXT, but no secret.
+check()
+{
+	run "-$1" hbmon probe --once -t 60 "${@:3}"
+	assert_output_has "$2"
+	[[ $output != *secret* ]] || fail "$output"
+}
+
+# last_request FILE PATTERN: the last request that a server has received matches a shell pattern.
+last_request()
+{
+	# shellcheck disable=SC2053 # a pattern
+	[[ $(tail -n 1 "$1") == $2 ]] || fail "$(tail -n 1 "$1")"
+}
+
+@test "hbmon probe: the request has the specified method, headers, password and body" {
+	serve requests
+	check 0 "$url/a: status 200" "http://me:secret%2F@127.0.0.1:$port/a?token=secret#part"
+	last_request requests "GET /a?token=secret |Host: 127.0.0.1:$port|*"
+	last_request requests "*|Authorization: Basic $(printf me:secret/ | base64)|*"
+	(umask 077 && printf '# a comment\r\nX-Token: secret\r\n\r\nHost: shop\n' >headers)
+	check 0 'status 200' --header 'X-A: 1' --header 'X-B: 2' --header-file headers \
+		--body hi "$url"
+	last_request requests 'POST / *|X-A: 1|X-B: 2|X-Token: secret|Host: shop| body=hi *'
+	run -1 grep -F 'POST / |Host: 127' requests
+	printf 'from a file' >body
+	check 0 'status 200' --method PUT --body-file body "$url"
+	last_request requests 'PUT / *body=from a file *'
+	check 0 'status 200' --method HEAD "$url"
+}
+
+@test "hbmon probe: the status and the body of the response are tested" {
+	serve requests
+	check 2 'status 404, expected 200-299' "$url/status/404"
+	check 0 'status 402' --status 200,401-403 "$url/status/402"
+	check 2 'status 200, expected 401' --status 401 "$url"
+	check 0 'status 200' --body-match '"status": *"(ok|fine)",$' "$url"
+	check 2 'the body does not match ^queue' --body-match '^queue' "$url"
+	check 0 'status 200' "$url/endless"
+	check 2 'the first MiB of the body does not match' --body-match 'a.*b' "$url/endless"
+	check 2 'without a complete response' "$url/cut"
+	check 2 'not valid HTTP' "$url/garbage"
+	wait_until 60 eval "hbmon probe --once -t 60 --max-latency 1ms $url/slow |
+		grep 'WARNING.*but the limit is 1ms'"
+	wait_until 60 eval "hbmon probe --once -t 200ms $url/hold/never |
+		grep 'CRITICAL.*no response within 200ms'"
+}
+
+@test "hbmon probe: redirects are followed, and credentials stay with their server" {
+	local other secrets=(--header 'X-Token: secret' --body secret)
+
+	serve others
+	other=$url
+	serve requests
+	url=http://me:secret@127.0.0.1:$port
+	check 0 'status 200' "${secrets[@]}" "$url/redirect/307?../next"
+	last_request requests 'POST /next *|Authorization: *|X-Token: secret| body=secret *'
+	check 0 'status 200' "${secrets[@]}" "$url/redirect/302?$other/next"
+	last_request others 'GET /next *'
+	check 2 'the request body is not sent' "${secrets[@]}" "$url/redirect/307?$other/next"
+	check 2 "redirected to $other: status 500" "$url/redirect/301?$other/status/500"
+	run -1 grep -i 'secret\|authorization' others
+	check 2 'status 302: too many redirects' --redirects 3 "$url/redirect/302"
+	[ "$(grep -c '^GET /redirect/302 ' requests)" = 4 ]
+	check 2 'redirects are turned off' --redirects 0 "$url/redirect/302?/"
+	check 0 'status 301' --status 301 "$url/redirect/301?/status/500"
+	check 2 'not a valid http or https URL' "$url/redirect/302?tcp://127.0.0.1:$port"
+}
+
+@test "hbmon probe: any certificate of the chain that expires soon is a warning" {
+	local other tls=(--tls-ca ca.pem --tls-cert me.pem --tls-key me.key)
+
+	make_ca ca # for 365 days
+	make_certificate ca me me
+	make_certificate ca soon server '' -days 13
+	make_certificate ca late server '' -days 1000
+	serve others soon ca
+	other=$url
+	serve requests late ca
+	check 2 'untrusted CA' "$url"
+	check 0 'status 200' "${tls[@]}" "$url"
+	last_request requests '*client=me'
+	check 1 'a certificate expires at' "${tls[@]}" --certificate-warning 400d "$url"
+	check 1 "expires at $(openssl x509 -in soon.pem -noout -enddate -dateopt iso_8601 |
+		sed 's/.*=//; s/ /T/; s/Z//')" "${tls[@]}" "$other"
+	check 0 'status 200' "${tls[@]}" --certificate-warning 0 "$url/redirect/302?$other/next"
+	last_request others 'GET /next *client=-'
+}
+
+# TCP has no route to a multicast address.
+@test "hbmon probe: every address of a name is tried" {
+	serve requests
+	compile_preload listed_names
+	hbmon() { LD_PRELOAD=$PWD/listed_names.so command hbmon "$@"; }
+	for target in {tcp,http}"://a.test:$port"; do
+		ADDRESSES='127.0.0.1 127.0.0.2' check 1 \
+			"1 of 2 addresses failed: 127.0.0.2:$port: connection refused" "$target"
+	done
+	ADDRESSES='127.0.0.2 127.0.0.3' check 2 \
+		"127.0.0.2:$port: connection refused; 127.0.0.3:$port: connection refused" "$target"
+	ADDRESSES='127.0.0.2 127.0.0.1' check 1 "127.0.0.2:$port" "$url/redirect/302?$target"
+	ADDRESSES='ff0e::1 127.0.0.1' check 0 'status 200' "$target"
+	ADDRESSES='ff0e::1 127.0.0.2' check 2 'connection refused' "$target"
+	ADDRESSES='224.0.0.1 127.0.0.1' check 1 "224.0.0.1:$port" "$target"
+	ADDRESSES='ff0e::1' check 3 'PROBE UNKNOWN' "$target"
+}
+
+@test "hbmon probe: a check that times out while the process is stopped is repeated" {
+	local prober
+
+	serve requests
+	hbmon probe --once -t 2s "$url/hold/release" >result 3>&- 4>&- &
+	prober=$!
+	pids+=("$prober")
+	wait_until 60 grep -q hold requests
+	kill -STOP "$prober" || skip 'the check ended too early'
+	[ ! -s result ] || skip 'the check ended too early'
+	pass 2
+	kill -CONT "$prober"
+	wait_until 60 eval '(($(grep -c hold requests) > 1))'
+}

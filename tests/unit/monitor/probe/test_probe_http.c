@@ -1,0 +1,108 @@
+/*
+ * Tests of the URLs, redirects and response tests of probes.
+ */
+#include "monitor/probe/probe_http.h"
+
+#include <errno.h>
+
+#include "unit/unit.h"
+
+static struct probe_url url_of(const char *text)
+{
+	struct probe_url url;
+
+	assert_null(probe_url_parse(span_str(text), &url));
+	return url;
+}
+
+static void test_probe_url__malformed_urls_are_refused(void **state)
+{
+	static const char *const urls[] = { "ftp://a",    "http://",        "http://a:0",
+					    "http://a:",  "http://a:65536", "http://::1/",
+					    "http://[]/", "http://a b/",    "http://a/\r\nX: 1",
+					    "tcp://a",    "tcp://a:1/",     "tcp://me@a:1",
+					    "icmp://a:1" };
+	struct probe_url url;
+
+	(void)state;
+	for (size_t i = 0; i < sizeof(urls) / sizeof(urls[0]); i++)
+		assert_non_null(probe_url_parse(span_str(urls[i]), &url));
+	assert_int_equal(url_of("HTTPS://[::1]").port, 443);
+	assert_int_equal(url_of("tcp://[::1]:22").host.len, 5);
+}
+
+static void test_probe_url__a_location_is_resolved_against_its_base(void **state)
+{
+	static const char *const cases[][2] = {
+		{ "https://x/y", "https://x/y" },  { "//x", "http://x" },
+		{ "/y", "http://h:81/y" },         { "y?z:1", "http://h:81/a/b/y?z:1" },
+		{ "./y", "http://h:81/a/b/y" },    { "..", "http://h:81/a/" },
+		{ "../../../y", "http://h:81/y" }, { "?z", "http://h:81/a/b/c?z" },
+		{ "#z", "http://h:81/a/b/c?q#z" },
+	};
+	struct probe_url base = url_of("http://me:secret@h:81/a/b/c?q");
+	struct buf text = BUF_INIT(PROBE_URL_BYTES);
+
+	(void)state;
+	for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+		buf_reset(&text);
+		probe_url_resolve(&base, span_str(cases[i][0]), &text);
+		assert_string_equal(text.data, cases[i][1]);
+	}
+	buf_release(&text);
+}
+
+static bool is_trusted(const char *target, const char *other)
+{
+	struct probe_url a = url_of(target), b = url_of(other);
+
+	return probe_url_is_trusted(&a, &b);
+}
+
+static void test_probe_url__credentials_stay_with_their_origin(void **state)
+{
+	(void)state;
+	assert_true(is_trusted("https://a/x", "https://A:443/y"));
+	assert_true(is_trusted("http://a", "https://a"));
+	assert_false(is_trusted("https://a", "http://a"));
+	assert_false(is_trusted("https://a", "http://a:443"));
+	assert_false(is_trusted("http://a", "https://a:8443"));
+	assert_false(is_trusted("https://a", "https://a.b"));
+	assert_false(is_trusted("https://a", "https://a@b"));
+}
+
+static void test_probe_http__a_list_of_statuses_has_numbers_and_ranges(void **state)
+{
+	static const char *const malformed[] = { "", "200,", "2xx", "299-200", "200-", "100" };
+
+	(void)state;
+	assert_int_equal(probe_http_status_is_listed("200, 401-403", 403), 1);
+	assert_int_equal(probe_http_status_is_listed("200, 401-403", 404), 0);
+	for (size_t i = 0; i < sizeof(malformed) / sizeof(malformed[0]); i++)
+		assert_int_equal(probe_http_status_is_listed(malformed[i], 200), -EINVAL);
+}
+
+static bool matches(const char *pattern, struct span text)
+{
+	struct buf body = BUF_INIT(PROBE_HTTP_READ_BYTES);
+	bool is_found;
+
+	assert_int_equal(probe_http_check_pattern(pattern, NULL), 0);
+	buf_add(&body, text);
+	is_found = probe_http_body_matches(pattern, &body);
+	buf_release(&body);
+	return is_found;
+}
+
+static void test_probe_http__a_pattern_is_matched_against_each_line(void **state)
+{
+	(void)state;
+	assert_true(matches("^ok$", SPAN_LITERAL("a\nok\r\nb")));
+	assert_true(matches("x|^ok", SPAN_LITERAL("\xff\0ok")));
+	assert_true(matches("ok", SPAN_LITERAL("\xff ok")));
+	assert_true(matches("^$", SPAN_LITERAL("")));
+	assert_false(matches("^ok$", SPAN_LITERAL("not ok\n")));
+	assert_false(matches("a.b", SPAN_LITERAL("a\nb")));
+	assert_int_equal(probe_http_check_pattern(":)|ok", NULL), -EINVAL);
+	assert_int_equal(probe_http_check_pattern("(a)\\1", NULL), -EINVAL);
+}
