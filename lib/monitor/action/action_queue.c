@@ -58,6 +58,7 @@ static void append(struct action_slot *a, struct event *e)
 {
 	struct action_entry *w = mem_zalloc(1, sizeof(*w));
 
+	a->types |= (uint8_t)(1U << e->type);
 	w->event = event_retain(e);
 	*a->last = w;
 	a->last = &w->next;
@@ -138,6 +139,30 @@ void action_finish(struct action_slot *a, struct event_cause cause, struct span 
 		s->config.on_idle(s->config.idle_arg);
 }
 
+static void free_slot(struct action_slot *a)
+{
+	while (a->first != NULL)
+		drop_first(a);
+	action_retry_cancel(&a->retry);
+	mem_free(a->name);
+	mem_free(a);
+}
+
+/* Free a slot that has no work if all its subjects have been forgotten. */
+static void remove_if_unused(struct action_slot *a)
+{
+	struct action_queue *s = a->owner;
+	size_t index = *map_find(&s->names, span_str(a->name));
+
+	if (a->types != 0 || a->first != NULL)
+		return;
+	map_remove(&s->names, span_str(a->name));
+	s->all[index] = s->all[s->names.count];
+	if (index < s->names.count)
+		s->names.entries[index].value = index;
+	free_slot(a);
+}
+
 /* Advance to the sender's next event, now that the result of the first is durable. */
 static void complete(struct action_slot *a)
 {
@@ -149,7 +174,9 @@ static void complete(struct action_slot *a)
 	drop_first(a);
 	if (a->first != NULL)
 		push_ready(a);
-	else if (action_queue_is_idle(s))
+	else
+		remove_if_unused(a);
+	if (action_queue_is_idle(s))
 		s->config.on_idle(s->config.idle_arg);
 }
 
@@ -254,6 +281,17 @@ static bool is_completion(const struct action_queue *s, const struct event *e)
 	return e->is_done && e->kind == s->config.kind && e->step == s->config.step;
 }
 
+static void release_if_forgotten(const struct action_queue *s, const struct event *e)
+{
+	bool is_forgotten = e->kind == EVENT_STATE_CHANGE && e->state == PEER_UNKNOWN;
+	struct action_slot *a = is_forgotten ? find(s, span_str(e->name)) : NULL;
+
+	if (a == NULL)
+		return;
+	a->types &= (uint8_t)~(1U << e->type);
+	remove_if_unused(a);
+}
+
 /* Queue an announced event, or advance to a sender's next action once a result is durable. */
 static void on_event(void *arg, struct event *e)
 {
@@ -264,6 +302,7 @@ static void on_event(void *arg, struct event *e)
 		complete(a);
 	if (e->is_announced && !s->config.is_manual && !s->config.policy.is_retired)
 		action_queue_add(s, e);
+	release_if_forgotten(s, e);
 }
 
 void action_queue_cancel(struct action_queue *s, struct span name)
@@ -294,6 +333,7 @@ void action_queue_skip(struct action_queue *s, struct span name, uint64_t number
 
 	if (a->first != NULL || number <= a->last_completed)
 		return;
+	a->types = UINT8_MAX; /* the type is not known here */
 	a->last_completed = number;
 	end = completion_of(a);
 	journal_store(s->config.journal, &end);
@@ -342,9 +382,11 @@ static void on_replay(void *arg, struct event *e)
 		a->last_completed = e->number;
 	} else if (e->is_announced && !s->config.is_manual) {
 		a = find_or_add_slot(s, span_str(e->name));
+		a->types |= (uint8_t)(1U << e->type);
 		if (e->number > a->last_completed)
 			append(a, e);
 	}
+	release_if_forgotten(s, e);
 }
 
 static void on_start(void *arg)
@@ -412,13 +454,8 @@ void action_queue_free(struct action_queue *s)
 {
 	if (s == NULL)
 		return;
-	for (size_t i = 0; i < s->names.count; i++) {
-		while (s->all[i]->first != NULL)
-			drop_first(s->all[i]);
-		action_retry_cancel(&s->all[i]->retry);
-		mem_free(s->all[i]->name);
-		mem_free(s->all[i]);
-	}
+	for (size_t i = 0; i < s->names.count; i++)
+		free_slot(s->all[i]);
 	mem_free(s->all);
 	map_release(&s->names);
 	loop_timer_free(s->timer);

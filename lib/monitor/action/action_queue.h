@@ -33,6 +33,7 @@ struct action_slot {
 	char *name;
 	struct action_entry *first, **last;
 	uint64_t last_completed; /* number of the last event whose action has completed */
+	uint8_t types; /* a bit for each type of subject with this name, until it is forgotten */
 	bool is_cancelled; /* the first event must not be attempted again */
 	uint64_t started_us; /* start of the current attempt */
 	bool is_running, is_completing; /* completing: the result is not durable yet */

@@ -136,6 +136,32 @@ static uint64_t end_next(struct world *w)
 	return end_first(w, false);
 }
 
+static void forget(struct world *w, const char *name, enum subject_type type)
+{
+	(void)event_queue_post(w->events, &(struct event){ .name = name, .type = type });
+	event_queue_flush(w->events);
+}
+
+static void test_action_queue__a_forgotten_name_is_dropped_after_its_last_action(void **state)
+{
+	static const char *const names[] = { "a", "b", "c" };
+	struct world w;
+
+	(void)state;
+	begin(&w, false);
+	for (size_t i = 0; i < 3; i++)
+		announce(&w, names[i], i + 1);
+	forget(&w, "b", SUBJECT_SENDER);
+	for (size_t i = 0; i < 3; i++)
+		assert_int_equal(end_next(&w), i + 1);
+	forget(&w, "a", SUBJECT_SENDER);
+	forget(&w, "c", SUBJECT_JOB);
+	for (size_t i = 0; i < 3; i++)
+		assert_int_equal(action_queue_last_completed(w.actions, span_str(names[i])),
+				 i == 2 ? 3 : 0);
+	end(&w);
+}
+
 static void test_action_queue__overflow_keeps_the_newest_event_of_a_sender(void **state)
 {
 	struct world w;
