@@ -4,9 +4,35 @@
 #include "monitor/sender/signal_forward.h"
 
 #include <signal.h>
-#include <unistd.h>
 
 #include "base/banned.h"
+
+/* The loop does not report who sent a signal, so record_interrupt runs before its handler. */
+static struct {
+	void (*loop_handler)(int number);
+	volatile sig_atomic_t is_from_process;
+} interrupt;
+
+static void record_interrupt(int number, siginfo_t *info, void *context)
+{
+	(void)context;
+	if (info->si_code != SI_KERNEL)
+		interrupt.is_from_process = 1;
+	interrupt.loop_handler(number);
+}
+
+static void record_interrupts(void)
+{
+	struct sigaction action;
+
+	if (sigaction(SIGINT, NULL, &action) < 0 || action.sa_handler == SIG_IGN ||
+	    (action.sa_flags & SA_SIGINFO) != 0)
+		return;
+	interrupt.loop_handler = action.sa_handler;
+	action.sa_sigaction = record_interrupt;
+	action.sa_flags |= SA_SIGINFO;
+	(void)sigaction(SIGINT, &action, NULL); /* cannot fail for SIGINT */
+}
 
 static void forward(struct signal_forward *f, int number)
 {
@@ -29,13 +55,15 @@ static void on_hangup(void *arg)
 	forward(arg, SIGHUP);
 }
 
-/* In the foreground, the terminal has already sent SIGINT to the command. */
+/* A SIGINT from the terminal has reached the command already. */
 static void on_interrupt(void *arg)
 {
 	struct signal_forward *f = arg;
+	bool is_from_process = interrupt.is_from_process != 0;
 
+	interrupt.is_from_process = 0;
 	f->stop_signal = SIGINT;
-	if (f->command == NULL || tcgetpgrp(STDIN_FILENO) != getpgrp())
+	if (f->command == NULL || is_from_process)
 		forward(f, SIGINT);
 }
 
@@ -51,5 +79,6 @@ void signal_forward_install(struct signal_forward *f)
 {
 	catch_signal(f, SIGTERM, on_term);
 	catch_signal(f, SIGINT, on_interrupt);
+	record_interrupts();
 	catch_signal(f, SIGHUP, on_hangup);
 }

@@ -1,8 +1,7 @@
 /*
  * Forwards SIGTERM, SIGINT and SIGHUP to the running command, or stops the loop if there is none.
  *
- * SIGINT is not forwarded while this process is in the foreground of the terminal on its standard
- * input, because the terminal sends Ctrl-C to the command too.
+ * A SIGINT from the terminal is not forwarded, because Ctrl-C reaches the command too.
  */
 #ifndef MONITOR_SENDER_SIGNAL_FORWARD_H
 #define MONITOR_SENDER_SIGNAL_FORWARD_H

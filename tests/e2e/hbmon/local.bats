@@ -167,3 +167,18 @@ stop_with_stalled_disk()
 	exec {reader}<&-
 	[ "$result" = 74 ]
 }
+
+@test "hbmon: SIGINT from a process reaches the command of a sender in the foreground" {
+	cat >service <<-'END'
+		trap 'echo interrupted >>signals; exit' INT
+		echo "$PPID" >sender.pid
+		while kill -0 "$PPID"; do sleep 0.05; done
+	END
+	mkfifo keys
+	env --default-signal=INT script -qec "exec hbmon send -n web $monitor -- sh service" \
+		/dev/null <>keys >/dev/null 3>&- 4>&- &
+	pids+=("$!")
+	wait_until 60 test -s sender.pid
+	kill -INT "$(cat sender.pid)"
+	wait_until 60 test -s signals
+}
