@@ -18,7 +18,7 @@
 # If `hbmon send` itself hangs, a majority of the monitors must be running to break the lock.
 #
 # COMMAND must send READY=1 and then WATCHDOG=1 regularly, as a systemd service does (see
-# sd_notify(3)); a hang before the first WATCHDOG=1 is not detected. It should write its data
+# sd_notify(3)). It should write its data
 # through `dlock guard FILE "$DLOCK_TOKEN"`, which refuses a former holder that wakes up.
 set -eu
 

@@ -168,8 +168,7 @@ static void on_notification(void *arg, enum notify_message word)
 {
 	struct send_context *s = arg;
 
-	if (word == NOTIFY_READY)
-		open_targets(s);
+	open_targets(s);
 	s->sender.is_hung = word == NOTIFY_HUNG;
 	if (word == NOTIFY_HUNG) {
 		s->sender.number++;

@@ -24,7 +24,7 @@
 enum {
 	MESSAGE_BYTES = 4096,
 	WATCHDOG_US = 10000000,
-	STOP_PERIODS = 9 /* watchdog periods for a shutdown: by default 90 s, as in systemd */
+	CHANGE_PERIODS = 9 /* for starting or stopping: by default 90 s, as in systemd */
 };
 
 static const uint64_t watchdog_max_us = (uint64_t)1 << 50;
@@ -33,9 +33,10 @@ struct notify {
 	struct notify_config config;
 	int fd;
 	struct loop_poll *poll;
-	struct loop_timer *timer; /* the watchdog; starts with the first WATCHDOG=1 */
+	struct loop_timer *timer; /* the time limit for starting, and then the watchdog */
 	uint64_t watchdog_us;
-	bool is_ready, is_hung, has_watchdog, is_stopping;
+	bool is_ready, is_hung, is_stopping;
+	bool has_watchdog; /* a period was specified, or the command has sent WATCHDOG=1 */
 	char name[sizeof(((struct sockaddr_un *)0)->sun_path) + 1], period[NUM_TEXT_BYTES];
 	struct child_variable variables[3]; /* includes the terminator */
 };
@@ -64,12 +65,16 @@ static void on_watchdog_timeout(void *arg)
 	set_hung(arg, true);
 }
 
-static void restart_watchdog(struct notify *n)
+/* Restart the timer, with a time limit of at least least_us. */
+static void restart_watchdog(struct notify *n, uint64_t least_us)
 {
-	uint64_t limit_ms = n->watchdog_us / 1000 * (n->is_stopping ? STOP_PERIODS : 1);
+	uint64_t limit_us = n->watchdog_us * (n->is_stopping || !n->is_ready ? CHANGE_PERIODS : 1);
 
-	if (n->has_watchdog)
-		loop_timer_set(n->timer, loop_now_ms(n->config.loop) + limit_ms + 1);
+	if (limit_us < least_us)
+		limit_us = least_us;
+	loop_timer_set(n->timer, n->is_ready && !n->has_watchdog
+					 ? UINT64_MAX
+					 : loop_now_ms(n->config.loop) + limit_us / 1000 + 1);
 }
 
 static void read_line(struct notify *n, struct span line)
@@ -78,19 +83,26 @@ static void read_line(struct notify *n, struct span line)
 
 	if (span_equal(line, SPAN_LITERAL("READY=1")) && !n->is_ready) {
 		n->is_ready = true;
+		restart_watchdog(n, 0);
+		set_hung(n, false);
 		n->config.on_notification(n->config.arg, NOTIFY_READY);
 	} else if (span_equal(line, SPAN_LITERAL("WATCHDOG=1"))) {
 		n->has_watchdog = true;
-		restart_watchdog(n);
-		set_hung(n, false);
+		restart_watchdog(n, 0);
+		set_hung(n, n->is_hung && !n->is_ready); /* only READY=1 ends a late start */
 	} else if (span_equal(line, SPAN_LITERAL("WATCHDOG=trigger"))) {
 		set_hung(n, true);
 	} else if (span_equal(line, SPAN_LITERAL("STOPPING=1"))) {
 		n->is_stopping = true;
-		restart_watchdog(n);
+		restart_watchdog(n, 0);
 	} else if (span_starts(line, SPAN_LITERAL("WATCHDOG_USEC=")) &&
 		   num_parse(span_from(line, 14), 1000, watchdog_max_us, &period_us) == 0) {
 		n->watchdog_us = period_us;
+		n->has_watchdog = true;
+		restart_watchdog(n, 0);
+	} else if (span_starts(line, SPAN_LITERAL("EXTEND_TIMEOUT_USEC=")) &&
+		   num_parse(span_from(line, 20), 0, watchdog_max_us, &period_us) == 0) {
+		restart_watchdog(n, period_us);
 	}
 }
 
@@ -147,8 +159,10 @@ int notify_open(struct notify **out, const struct notify_config *config, struct 
 	int r;
 
 	*n = (struct notify){ .config = *config, .fd = -1 };
-	if (config->watchdog == NULL ||
-	    num_parse(span_str(config->watchdog), 1000, watchdog_max_us, &n->watchdog_us) < 0)
+	n->has_watchdog =
+		config->watchdog != NULL &&
+		num_parse(span_str(config->watchdog), 1000, watchdog_max_us, &n->watchdog_us) == 0;
+	if (!n->has_watchdog)
 		n->watchdog_us = WATCHDOG_US;
 	n->timer = loop_timer_new(config->loop, on_watchdog_timeout, n);
 	(void)snprintf(n->period, sizeof(n->period), "%" PRIu64, n->watchdog_us);
@@ -162,6 +176,7 @@ int notify_open(struct notify **out, const struct notify_config *config, struct 
 		return err_wrap(err, err_set_errno(err, r < 0 ? r : -ENOSPC), "--sd-notify");
 	}
 	loop_poll_set(n->poll, LOOP_READABLE);
+	restart_watchdog(n, 0);
 	*out = n;
 	return 0;
 }

@@ -51,7 +51,7 @@ stop_monitor()
 	for name in old-dies new-dies old-leaves; do
 		wait_until 60 grep -q "another sender also uses the name $name" "$name.1"
 		wait_until 60 grep -q "another sender also uses the name $name" "$name.2"
-		wait_until 60 grep -Eq "	$name	up	up	duplicate	.*$both.*degraded" events
+		wait_until 60 grep -Eq "$name.up.up.duplicate.*$both.*degraded" events
 	done
 	kill -KILL "${victims[@]}"
 	kill "$older"
