@@ -59,9 +59,13 @@ static void add_name(const struct metrics_writer *w)
 static void add_label(struct buf *out, bool is_first, const char *name, const char *value)
 {
 	bool is_utf8 = utf8_is_valid(span_str(value)); /* or Prometheus rejects the whole scrape */
+	size_t plain_size = is_utf8 ? strcspn(value, "\"\\\n") : 0;
 
-	buf_addf(out, "%c%s=\"", is_first ? '{' : ',', name);
-	for (const char *c = value; *c != '\0'; c++) {
+	buf_add_char(out, is_first ? '{' : ',');
+	buf_add_str(out, name);
+	buf_add_str(out, "=\"");
+	buf_add(out, span_of(value, plain_size));
+	for (const char *c = value + plain_size; *c != '\0'; c++) {
 		if (!is_utf8 && (unsigned char)*c > 0x7f) {
 			buf_addf(out, "\\\\x%02x", (unsigned char)*c);
 			continue;
