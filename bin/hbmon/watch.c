@@ -176,7 +176,6 @@ static struct status_source status_source_of(void *arg)
 
 	return (struct status_source){ .subjects = w->subjects,
 				       .alerter = w->alerter,
-				       .each_incident = alerter_each_incident,
 				       .monitor = input_monitor(w->input),
 				       .jobs = w->jobs,
 				       .probes = w->probes,

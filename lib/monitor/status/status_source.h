@@ -24,7 +24,6 @@ struct status_source {
 	const struct shared_state *shared;
 	const struct cluster_health *cluster;
 	const struct alerter *alerter;
-	void (*each_incident)(const struct alerter *a, incident_fn *each, void *arg);
 };
 
 /* A subject. The pointers are valid until control returns to the loop. */

@@ -7,6 +7,7 @@
 
 #include "base/mem.h"
 #include "codec/hex.h"
+#include "monitor/alert/alerter.h"
 
 #include "base/banned.h"
 
@@ -216,9 +217,9 @@ void status_view_each_incident(const struct status_view *v, incident_fn *each, v
 
 	if (v->source.alerter == NULL)
 		return;
-	v->source.each_incident(v->source.alerter, filter_incident, &f);
+	alerter_each_incident(v->source.alerter, filter_incident, &f);
 	f.wants_open = false;
-	v->source.each_incident(v->source.alerter, filter_incident, &f);
+	alerter_each_incident(v->source.alerter, filter_incident, &f);
 }
 
 void status_view_add_verdict(const struct status_view *v, struct buf *out)

@@ -21,6 +21,11 @@ view()
 	curl -sf "http://$page/status.json?${2-}" | jq -r "$1"
 }
 
+view_has()
+{
+	[ "$(view "$@")" = true ]
+}
+
 has_health()
 {
 	[ "$(hbmon status -l "$monitor" -j "$1" | jq -r .health)" = "$2" ]
@@ -137,6 +142,33 @@ store()
 	[ "$(view '.subjects[0].history[2].duration_s')" -le 4320 ]
 }
 
+@test "hbmon: the page lists incidents, monitors and receivers, and jobs without a result" {
+	local other
+
+	other=127.0.0.1:$(free_port)
+	printf '%s\n' '[job backup]' 'every = 24h' '[sender web]' 'group = shop' '[receiver *]' \
+		'type = command' 'group-wait = 0' '[receiver good]' 'command = true' >hbmon.conf
+	serve --config hbmon.conf --name mon1
+	wait_until 60 has_health backup pending
+	send web
+	wait_until 60 has_health web up
+	kill -KILL "$sender"
+	wait_until 60 view_has '.incidents | map([.name, .cause, .blame, .ended]) ==
+		[["web", "gone", "process", null]]'
+	send web
+	wait_until 60 view_has '.incidents[0].ended != null' group=shop
+	view_has '.incidents == [] and .level == "ok"' group=
+	view_has '.subjects | map([.name, .health, .available_percent]) ==
+		[["backup", "pending", null], ["good", "up", null]]' group=
+	kill "$watcher"
+	wait "$watcher"
+
+	serve --config hbmon.conf --name mon1 --observers "$other"
+	wait_until 60 view_has '.incidents[0].name == "web"' group=shop
+	view_has '.monitors == {count: 2, live: 1, quorum: 2}'
+	view_has '.subjects | map(select(.type == "monitor") | .health) == ["unknown"]'
+}
+
 @test "hbmon: a browser shows the status page, with hostile names and output as text" {
 	local name="<script>alert('1')</script>&amp;" text='</pre><img src=x onerror=alert(1)>'
 
@@ -149,6 +181,11 @@ store()
 		sh -c 'echo "$1"; exit 3' - "$text"
 	wait_until 60 has backup down exit:3
 	[ "$(view '.subjects[] | select(.type == "sender") | .name')" = "$name" ]
+	curl -sf -o metrics "http://$page/metrics"
+	grep -qF "hbmon_up{type=\"sender\",name=\"$name\",group=\"'\\\"><h1>\"} 1" metrics
+	grep -qE '^hbmon_job_last_success_timestamp_seconds\{.*"backup"\} 0(\.0*)?$' metrics
+	grep -qE '^hbmon_job_next_due_timestamp_seconds\{.*"backup"\} [0-9]{10}' metrics
+	wait_until 60 view_has '.incidents[0].name == "backup"'
 	[ "$(curl -s -o /dev/null -w '%{http_code}' "http://$page/none")" = 404 ]
 	[ "$(curl -s -o /dev/null -w '%{http_code}' "http://$page/?range=1y")" = 400 ]
 	curl -sf -o /dev/null -D headers "http://$page/"
@@ -167,5 +204,6 @@ store()
 	grep -qF "group=%27%22%3E%3Ch1%3E\">'\"&gt;&lt;h1&gt;</a>" dom
 	grep -qF '<pre>&lt;/pre&gt;&lt;img src=x onerror=alert(1)&gt;' dom
 	grep -q 'last run .*exit status 3.*next due' dom
+	grep -q 'id="incidents".*backup.*exit:3 .* blame: process.*open for' dom
 	run -1 grep -iE '<script|<img|url\(|@import|href="(https?:)?//' dom
 }
