@@ -1,11 +1,12 @@
 /*
- * hbmon key: derives a sender's key from the monitor's key.
+ * hbmon key: derives a sender's key, or a job's ping ID, from the monitor's key.
  */
 #include <stddef.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
 #include "monitor/key_files.h"
+#include "monitor/ping/ping_ids.h"
 #include "os/log.h"
 #include "verbs.h"
 
@@ -13,6 +14,7 @@
 
 struct key_config {
 	const char *key_file;
+	int is_ping;
 };
 
 static struct key_config config;
@@ -20,6 +22,9 @@ static struct key_config config;
 /* clang-format off */
 static const struct opt options[] = {
 	KEY_FILES_OPTION(struct key_config, "the monitor's key"),
+	{ .name = "ping", .kind = OPT_FLAG, .value = 1,
+	  .offset = offsetof(struct key_config, is_ping),
+	  .help = "print the ID with which the job NAME reports over HTTP" },
 	{ .name = NULL },
 };
 /* clang-format on */
@@ -35,12 +40,27 @@ static void restrict_output_file(void)
 		log_warning("cannot restrict the mode of the output file; other users can read it");
 }
 
+static void write_sender_key(struct hmac *monitor_key, struct span name, struct out *out)
+{
+	char text[HEARTBEAT_KEY_TEXT_BYTES] = "";
+	uint8_t key[HMAC_BYTES];
+
+	heartbeat_key(monitor_key, name, key);
+	out_add(out, span_of(text, heartbeat_key_write(name, key, text)));
+}
+
+static void write_ping_id(struct hmac *monitor_key, struct span name, struct out *out)
+{
+	char id[PING_IDS_UUID_BYTES] = "";
+
+	ping_ids_derive(monitor_key, name, id);
+	out_add(out, span_of(id, sizeof(id)));
+}
+
 static enum exit_code run(const void *given, struct opt_operands operands, struct out *out)
 {
 	const struct key_config *c = given;
 	struct span name = span_str(operands.items[0]);
-	char text[HEARTBEAT_KEY_TEXT_BYTES];
-	uint8_t key[HMAC_BYTES];
 	struct hmac *hmac = NULL;
 	struct err err;
 	int r;
@@ -58,11 +78,12 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 		log_error("%s", err.text);
 		return exit_from_errno(r);
 	}
-	heartbeat_key(hmac, name, key);
-	hmac_free(hmac);
 	restrict_output_file();
-	/* cppcheck-suppress uninitvar */
-	out_add(out, span_of(text, heartbeat_key_write(name, key, text)));
+	if (c->is_ping)
+		write_ping_id(hmac, name, out);
+	else
+		write_sender_key(hmac, name, out);
+	hmac_free(hmac);
 	out_char(out, '\n');
 	return EXIT_YES;
 }

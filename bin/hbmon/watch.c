@@ -59,6 +59,7 @@ struct watch_context {
 	struct input *input; /* NULL until open_inputs */
 	struct job_tracker *jobs;
 	struct probe_table *probes;
+	struct ping_server *pings;
 	/* Outputs. */
 	struct event_queue *events;
 	struct subject_table *subjects;
@@ -123,6 +124,7 @@ static void check_shutdown(void *arg)
 static void begin_shutdown(struct watch_context *w)
 {
 	w->is_shutting_down = true;
+	ping_server_stop(w->pings);
 	job_tracker_stop(w->jobs);
 	journal_mark_uptime(w->journal);
 	probe_table_stop(w->probes);
@@ -214,7 +216,9 @@ static const char *why_not_ready(void *arg)
 		return "shutting down";
 	if (journal_has_failed(w->journal) || shared_state_has_failed(w->shared))
 		return "cannot write to the state directory";
-	return w->tls.server == NULL ? NULL : tls_credentials_why_expired(w->tls.expiry);
+	if (w->tls.server == NULL && !ping_server_has_tls(w->pings))
+		return NULL;
+	return tls_credentials_why_expired(w->tls.expiry);
 }
 
 static struct metrics_source metrics_source_of(struct watch_context *w)
@@ -283,6 +287,8 @@ static int reload(void *arg, const void *values, struct err *err)
 	if (r == 0)
 		r = probe_table_prepare(w->probes, c.sections, err);
 	if (r == 0)
+		r = ping_server_prepare(w->pings, &c.ping, err);
+	if (r == 0)
 		r = input_reload(w->input, &c.input, err); /* the last that can fail */
 	if (r < 0) {
 		tls_credentials_free(tls.server);
@@ -298,6 +304,7 @@ static int reload(void *arg, const void *values, struct err *err)
 	adopt_alerter(w, &c);
 	job_tracker_adopt(w->jobs, c.input.detect_ms);
 	probe_table_adopt(w->probes);
+	ping_server_adopt(w->pings);
 	return 0;
 }
 
@@ -363,6 +370,8 @@ static void open_outputs(struct watch_context *w, int fd)
 								.subjects = w->subjects,
 								.shared = w->shared });
 	w->probes = probe_table_new(w->loop, w->subjects, w->shared);
+	w->pings = ping_server_new(&(struct ping_server_config){
+		.loop = w->loop, .jobs = w->jobs, .audit = w->audit, .log = &w->log });
 	w->journal = journal_new(&(struct journal_config){
 		.loop = w->loop, .events = w->events, .subjects = w->subjects });
 	journal_subscribe(w->journal,
@@ -480,6 +489,8 @@ static int open_inputs(struct watch_context *w, struct err *err)
 		r = status_server_listen(w->status_server, c->http,
 					 monitor_name(input_monitor(w->input)), err);
 	if (r == 0)
+		r = ping_server_start(w->pings, &c->ping, err);
+	if (r == 0)
 		r = metrics_server_open(&w->metrics_server, w->loop, c->daemon.metrics, &source,
 					&w->log, err);
 	if (r == 0)
@@ -519,6 +530,7 @@ static void close_monitor(struct watch_context *w)
 {
 	control_free(w->control);
 	metrics_server_free(w->metrics_server);
+	ping_server_free(w->pings);
 	job_tracker_stop(w->jobs);
 	input_stop(w->input);
 	probe_table_free(w->probes);
@@ -595,6 +607,8 @@ static int check_addresses(const struct watch_config *c, struct err *err)
 	if (r == 0)
 		r = listen_check_add(&ports, "--http", c->http, err);
 	if (r == 0)
+		r = listen_check_add(&ports, "--ping-listen", c->ping.listen, err);
+	if (r == 0)
 		r = listen_check_add(&ports, "--metrics", c->daemon.metrics, err);
 	if (r == 0 && c->control != NULL)
 		r = listen_check_socket("--control", c->control, c->control, err);
@@ -618,6 +632,8 @@ static enum exit_code check(const struct daemon_settings *settings, const struct
 		r = job_tracker_check(c->sections, &err);
 	if (r == 0)
 		r = probe_table_check(c->sections, &err);
+	if (r == 0)
+		r = ping_server_check(&c->ping, &err);
 	if (r == 0 && c->state != NULL)
 		r = check_state(c->state, &err);
 	if (r == 0)

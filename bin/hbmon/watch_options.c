@@ -120,6 +120,9 @@ const struct opt watch_options[] = {
 	{ .name = "http", .kind = OPT_TEXT, .argument = "ADDRESS",
 	  .offset = offsetof(struct watch_config, http),
 	  .help = "serve a status page and metrics at this address, over TLS with --tls-cert" },
+	{ .name = "ping-listen", .kind = OPT_TEXT, .argument = "ADDRESS",
+	  .offset = offsetof(struct watch_config, ping.listen),
+	  .help = "accept job reports from curl at this address, over TLS with --tls-cert" },
 	TLS_OPTIONS(offsetof(struct watch_config, tls)),
 	TLS_CLIENT_AUTH_OPTION(offsetof(struct watch_config, client_auth)),
 	{ .name = "allow-plaintext", .kind = OPT_FLAG, .value = 1, .is_reloadable = true,
@@ -149,7 +152,14 @@ struct watch_config watch_config_complete(const struct daemon_settings *settings
 	complete.sections = daemon_settings_sections(settings, c);
 	complete.input.sections = complete.sections;
 	complete.tls = tls_options_with_environment(c->tls);
-	complete.tls.is_server_cert = c->http != NULL;
+	complete.tls.is_server_cert = c->http != NULL || c->ping.listen != NULL;
+	complete.ping =
+		(struct ping_server_settings){ .listen = c->ping.listen,
+					       .key_files = { c->input.key_file,
+							      c->input.old_key_file },
+					       .sections = complete.sections,
+					       .tls = complete.tls,
+					       .allows_plaintext = c->allows_plaintext != 0 };
 	if (!c->is_webhook_public)
 		complete.dispatch.webhook_tls = complete.tls;
 	if (!c->is_canary_public)

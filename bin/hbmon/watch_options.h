@@ -9,10 +9,12 @@
 #include "daemon/options.h"
 #include "monitor/action/dispatch.h"
 #include "monitor/heartbeat/input.h"
+#include "monitor/ping/ping_server.h"
 #include "net/tls/tls_credentials.h"
 
 struct watch_config {
 	struct input_config input;
+	struct ping_server_settings ping; /* except for listen, set by watch_config_complete */
 	const char *state, *http; /* state directory and address of the status page; NULL: none */
 	/* Half-life of the flap penalty, and interval for repeating a failure event; 0: off. */
 	uint64_t half_life_ms, repeat_ms;

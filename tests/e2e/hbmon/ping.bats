@@ -1,0 +1,164 @@
+#!/usr/bin/env bats
+# Job reports over HTTP, sent with curl.
+# shellcheck disable=SC2154,SC2030,SC2031 # set by run; each test has its own pids
+
+bats_require_minimum_version 1.5.0
+load ../../lib/common
+load ../../lib/hbmon
+load ../../lib/tls
+
+# configure LINE...: write the configuration. The lines precede the section of the job "backup".
+configure()
+{
+	printf '%s\n' "$@" '[job backup]' 'every = 1d' >conf
+}
+
+# start LINE...: start a monitor, and set url to the ping URL of "backup".
+start()
+{
+	[ -e key ] || make_key key
+	pings=127.0.0.1:$(free_port)
+	page=127.0.0.1:$(free_port)
+	id=$(hbmon key --ping -k key backup)
+	url=http://$pings/ping/$id
+	configure 'key-file = key' "$@"
+	watch --config conf --ping-listen "$pings" --http "$page"
+}
+
+# responds STATUS CURL-ARGUMENT...
+responds()
+{
+	[ "$(curl -s -o /dev/null -w '%{http_code}' "${@:2}")" = "$1" ]
+}
+
+# has_running COUNT
+has_running()
+{
+	curl -sf "http://$page/status.json" |
+		jq -e --argjson count "$1" '[.. | .running? | numbers] == [$count]'
+}
+
+@test "hbmon: ping URLs report success, failure and exit statuses with any method" {
+	start
+	[[ $id =~ ^[0-9a-f]{8}-[0-9a-f]{4}-4[0-9a-f]{3}-[89ab][0-9a-f]{3}-[0-9a-f]{12}$ ]]
+	[ "$(curl -fsS "$url")" = OK ]
+	wait_until 60 grep -q $'\tbackup\tup\t' events
+	responds 200 --data 'disk full' "$url/fail"
+	wait_until 60 has backup down exit:1
+	grep -q 'disk full' events
+	responds 200 --head "$url/0"
+	wait_until 60 is_back backup
+	responds 200 --data $'half \e done\n' "$url/log"
+	responds 200 --http1.0 "$url/255"
+	wait_until 60 has backup down exit:255
+	wait_until 60 grep -F 'job message job=backup message="half \\x1b done"' log
+	responds 200 "$url/"
+	responds 400 "$url/256"
+	responds 400 "$url?rid="
+	responds 405 -X DELETE "$url"
+}
+
+@test "hbmon: rid keeps overlapping runs apart" {
+	start
+	responds 200 "$url/start?rid=a"
+	responds 200 "$url/start?create=1&rid=b"
+	responds 200 "$url/start?rid=b"
+	has_running 2
+	responds 200 "$url?rid=c"
+	has_running 2
+	responds 200 "$url/0?rid=a"
+	has_running 1
+}
+
+@test "hbmon: the end of a large ping body is the output" {
+	start
+	seq 1000000 >body
+	responds 200 --data-binary @body "$url/3"
+	wait_until 60 grep -F '999999\n1000000' events
+	responds 200 "$url"
+	wait_until 60 is_back backup
+	echo chunked >>body
+	responds 200 -X POST -T - "$url/4" <body
+	wait_until 60 grep -F '1000000\nchunked' events
+}
+
+@test "hbmon: an unknown ping URL is refused, and logged without the ID" {
+	local path
+
+	start
+	for path in '' metrics ping/ ping/backup "ping/${id%?}" "ping/$id/stop" "ping/$id/0/0" \
+		"ping/$(hbmon key --ping -k key undeclared)"; do
+		responds 404 "http://$pings/$path"
+	done
+	curl -s "${url}[1-300]" >/dev/null
+	kill "$watcher"
+	wait "$watcher"
+	grep -q 'unknown ping URL address=127.0.0.1' log
+	grep -q 'unknown ping URL suppressed=' log
+	run ! grep "${id:0:8}" log events
+}
+
+@test "hbmon: a reload rotates ping IDs" {
+	local new_url
+
+	start
+	(umask 077 && openssl rand -hex 32 >new)
+	new_url=http://$pings/ping/$(hbmon key --ping -k new backup)
+	responds 404 "$new_url"
+	configure 'key-file = new' 'old-key-file = key'
+	kill -HUP "$watcher"
+	wait_until 60 responds 200 "$new_url"
+	responds 200 "$url"
+	configure 'key-file = new'
+	kill -HUP "$watcher"
+	wait_until 60 responds 404 "$url"
+	configure 'key-file = new' '[job b*]' 'ping-id = 5bd2a1c07e94f3386a0c41'
+	kill -HUP "$watcher"
+	wait_until 60 responds 200 "http://$pings/ping/5bd2a1c07e94f3386a0c41"
+	responds 404 "$new_url"
+}
+
+@test "hbmon: a ping-id must be long and unique" {
+	configure '[job *]' 'ping-id = secret-but-short'
+	run_tool hbmon watch --config conf --check-config
+	assert_status 64
+	assert_stderr_has 'conf:2: [job backup]: ping-id must have 22 to 64'
+	[[ $stderr != *secret* ]]
+	configure '[job other]' 'every = 1d' '[job *]' 'ping-id = secret-5bd2a1c07e94f3386a0c41'
+	run_tool hbmon watch --config conf --check-config
+	assert_stderr_has 'conf:4: [job backup]: job other has the same ping ID'
+	[[ $stderr != *secret* ]]
+	configure
+	run_tool hbmon watch --config conf --check-config --ping-listen "127.0.0.1:$(free_port)"
+	assert_stderr_has '--ping-listen requires --key-file or a job with a ping-id'
+}
+
+@test "hbmon: pings use TLS without the client certificate that the page requires" {
+	make_ca ca
+	make_certificate ca mon mon
+	start 'tls-ca = ca.pem' 'tls-cert = mon.pem' 'tls-key = mon.key'
+	responds 200 --cacert ca.pem "${url/http/https}"
+	responds 400 "$url"
+	run ! curl -fs --cacert ca.pem "https://$page/"
+	kill -HUP "$watcher"
+	wait_until 60 grep -q reloaded log
+	responds 200 --cacert ca.pem "${url/http/https}"
+}
+
+@test "hbmon: a ping is answered only once it is on disk" {
+	local client disk
+
+	compile_preload bad_disk
+	mkdir state
+	LD_PRELOAD=$PWD/bad_disk.so BAD_DISK=$PWD/disk start 'state = state'
+	responds 200 "$url"
+	mkfifo disk
+	run -28 curl -s -m 1 "$url/start?rid=impatient"
+	curl -fsS --retry 3 "$url/7" >answer 3>&- 4>&- &
+	client=$!
+	wait_until 60 has backup down exit:7
+	exec {disk}<>disk
+	printf '%1000s' '' >&"$disk"
+	wait "$client"
+	[ "$(<answer)" = OK ]
+}
