@@ -111,6 +111,12 @@ is_acknowledged()
 		END { exit last != wanted }' "$1.state/events"
 }
 
+# stores MONITOR TEXT: succeed if the monitor's copy of the shared state contains the text.
+stores()
+{
+	cut -c 9- "$1.state/shared/events" | base64 -d | grep -a "$2" >/dev/null
+}
+
 @test "hbmon: maintenance reaches a monitor that was down, and covers later senders" {
 	start_all
 	send web1
@@ -234,5 +240,6 @@ is_acknowledged()
 	assert_output_has "monitor ${address[mon2]} has not confirmed"
 	wait_until 60 counts mon1 2
 	counts mon2 1
-	[ ! -e mon2.state/shared/events ]
+	wait_until 60 stores mon3 web1
+	run ! stores mon2 web1
 }
