@@ -17,7 +17,7 @@
 #include "daemon/ini_syntax.h"
 
 enum {
-	CONFIG_SOURCES_FILE_BYTES = 1 << 20,
+	CONFIG_SOURCES_FILE_BYTES = 8 << 20,
 	CONFIG_SOURCES_FRAGMENTS_MAX = 256
 };
 

@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "cli/opt.h"
+#include "daemon/config_sections.h"
 #include "daemon/options.h"
 
 struct demo_config {
@@ -25,6 +26,16 @@ static inline const char *demo_validate_method(const char *text)
 {
 	return strchr(text, '=') == NULL ? "expected NAME=COMMAND" : NULL;
 }
+
+/* The values of a [task NAME] section. */
+struct demo_task {
+	const char *hook, *token;
+	struct opt_texts methods;
+	uint64_t slots, every_ms;
+	int is_loud;
+};
+
+static const struct demo_task demo_task_defaults = { .slots = 8, .is_loud = 1 };
 
 /* clang-format off */
 #define DEMO_AT(member) .offset = offsetof(struct demo_config, member)
@@ -51,7 +62,33 @@ static const struct opt demo_recover_options[] = {
 	{ .name = "every", .kind = OPT_DURATION, .argument = "TIME", .max = 1000 },
 	{ .name = NULL },
 };
+
+#define DEMO_TASK_AT(member) .offset = offsetof(struct demo_task, member)
+
+static const struct opt demo_task_options[] = {
+	{ .name = "hook", .kind = OPT_TEXT, .argument = "COMMAND", DEMO_TASK_AT(hook) },
+	{ .name = "token", .kind = OPT_TEXT, .argument = "NAME=SECRET", DEMO_TASK_AT(token),
+	  .validate = demo_validate_method },
+	{ .name = "method", .kind = OPT_TEXTS, .argument = "NAME=COMMAND", DEMO_TASK_AT(methods),
+	  .max = 2, .validate = demo_validate_method },
+	{ .name = "slots", .kind = OPT_NUMBER, .argument = "N", .min = 1, .max = 100,
+	  DEMO_TASK_AT(slots) },
+	{ .name = "every", .kind = OPT_DURATION, .argument = "TIME", .min = 1, .max = 1000,
+	  .conflicts = "hook", DEMO_TASK_AT(every_ms) },
+	{ .name = "loud", .kind = OPT_FLAG, .value = 1, DEMO_TASK_AT(is_loud) },
+	{ .name = NULL },
+};
 /* clang-format on */
+
+static const struct config_section_type demo_task_section = {
+	.name = "task",
+	.options = demo_task_options,
+	.defaults = &demo_task_defaults,
+	.size = sizeof(struct demo_task),
+	.secrets = "token",
+};
+
+static const struct config_section_type *const demo_section_types[] = { &demo_task_section, NULL };
 
 static struct demo_config demo_command_line;
 

@@ -62,6 +62,30 @@ static void check_values(const struct demo_config *c)
 		fuzz_require(demo_validate_method(c->methods.items[i]) == NULL);
 }
 
+static void check_task(const struct demo_task *t)
+{
+	fuzz_require(t->slots >= 1 && t->slots <= 100);
+	fuzz_require(t->hook == NULL || t->every_ms == 0);
+	fuzz_require(t->methods.count <= 2);
+}
+
+static void check_sections(const struct config_sections *all)
+{
+	const struct config_section *s = NULL;
+	struct demo_task undeclared;
+	struct err err;
+
+	while ((s = config_sections_next(all, &demo_task_section, s)) != NULL) {
+		check_task(s->values);
+		fuzz_require(config_sections_find(all, s->type, span_str(s->name)) ==
+			     (s->is_pattern ? NULL : s));
+		(void)config_section_error(s, "slots", &err, "refused");
+		fuzz_require(strncmp(err.text, "f:", 2) == 0);
+	}
+	config_sections_resolve(all, &demo_task_section, SPAN_LITERAL("web1"), &undeclared);
+	check_task(&undeclared);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
 	struct span all = span_of(data, size);
@@ -70,6 +94,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 					      { "f", span_from(all, split + 1) } };
 	const struct config_merge_input input = { .verb = &demo_serve,
 						  .siblings = demo_siblings,
+						  .section_types = demo_section_types,
 						  .size = sizeof(struct demo_config),
 						  .given = demo_parse("--hook given").given,
 						  .sources = sources,
@@ -84,6 +109,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	r = config_merge_run(&merge, &input, &err);
 	if (r == 0) {
 		check_values(merge.values);
+		check_sections(merge.sections);
 	} else {
 		fuzz_require(r == -EINVAL);
 		fuzz_require(strncmp(err.text, "f:", 2) == 0 && strchr(err.text, '\n') == NULL);

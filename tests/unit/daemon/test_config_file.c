@@ -259,7 +259,7 @@ static void test_config_file__size_and_number_of_files_are_limited(void **state)
 	begin();
 	put("large", "");
 	assert_int_equal(truncate("large", CONFIG_SOURCES_FILE_BYTES + 1), 0);
-	refused("--config large", -EINVAL, "cannot load large: it is larger than 1048576 bytes");
+	refused("--config large", -EINVAL, "cannot load large: it is larger than 8388608 bytes");
 	put("demo.conf", "");
 	for (int i = 0; i < CONFIG_SOURCES_FRAGMENTS_MAX; i++) {
 		(void)snprintf(path, sizeof(path), "demo.conf.d/%d.conf", i);
