@@ -18,8 +18,8 @@
 # If `hbmon send` itself hangs, a majority of the monitors must be running to break the lock.
 #
 # COMMAND must send READY=1 and then WATCHDOG=1 regularly, as a systemd service does (see
-# sd_notify(3)). It should write its data
-# through `dlock guard FILE "$DLOCK_TOKEN"`, which refuses a former holder that wakes up.
+# sd_notify(3)). It should write its data through `dlock guard FILE "$DLOCK_TOKEN"`, which refuses
+# a former holder that wakes up.
 set -eu
 
 PATH=${HOLDFAST_BIN:-$(cd "$(dirname "$0")/.." && pwd)/build/bin}:$PATH

@@ -25,6 +25,22 @@ static const char *escalate_validate(const char *text)
 			 "0s:hookA,10m:hookB";
 }
 
+/* Print the type and the name of each key of the named sections, for dev/check-section-keys. */
+static enum exit_code dump_sections(const void *config, struct opt_operands operands,
+				    struct out *out)
+{
+	(void)config;
+	(void)operands;
+	for (size_t i = 0; watch_section_types[i] != NULL; i++)
+		for (const struct opt *o = watch_section_types[i]->options; o->name != NULL; o++) {
+			out_add(out, span_str(watch_section_types[i]->name));
+			out_char(out, '\t');
+			out_add(out, span_str(o->name));
+			out_char(out, '\n');
+		}
+	return EXIT_YES;
+}
+
 /* clang-format off */
 const struct opt watch_options[] = {
 	{ .name = "name", .letter = 'n', .kind = OPT_TEXT, .argument = "NAME",
@@ -129,6 +145,9 @@ const struct opt watch_options[] = {
 	  .offset = offsetof(struct watch_config, allows_plaintext),
 	  .help = "also accept HTTP clients that do not use TLS" },
 	CONTROL_PATH_OPTION(struct watch_config, control),
+	{ .name = "dump-sections", .kind = OPT_FLAG, .value = 1, .is_hidden = true,
+	  .offset = offsetof(struct watch_config, is_dump), .answer = dump_sections,
+	  .help = "print the keys of each type of section, then exit" },
 	OPT_JSON(watch_config),
 	DAEMON_OPTIONS(offsetof(struct watch_config, daemon)),
 	{ .name = NULL },

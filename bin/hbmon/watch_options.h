@@ -26,7 +26,7 @@ struct watch_config {
 	int client_auth; /* enum tls_client_auth */
 	int allows_plaintext;
 	int is_webhook_public, is_canary_public; /* the client ignores tls */
-	int is_json;
+	int is_json, is_dump;
 	const struct config_sections *sections; /* set by watch_config_complete */
 };
 

@@ -352,3 +352,13 @@ start_tls_receiver()
 	run -22 curl -sf -H 'Origin: http://bad.example' "http://$http/"
 	grep -q 'audit: origin not allowed .*detail=http://bad.example' log
 }
+
+@test "hbmon: the example sections of the installed file and of the manual are valid" {
+	sed -n '/^# Sections follow/,$s/^#\([^ ]\)/\1/p' "$HOLDFAST_SOURCE/contrib/etc/hbmon.conf" >conf
+	grep -q '^\[sender' conf
+	hbmon watch --config conf --check-config
+	make_key key
+	sed '1,/^\.Bd/d;/^\.Ed/,$d' "$HOLDFAST_SOURCE/man/hbmon.conf.5" >conf
+	grep -q '^\[sender' conf
+	hbmon watch --config conf --check-config --key-file key --state .
+}
