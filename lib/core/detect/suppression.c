@@ -110,6 +110,15 @@ enum suppression_result suppression_degrade(struct suppression *o, bool is_degra
 	return evaluate(o, true, now_ms);
 }
 
+enum suppression_result suppression_warn(struct suppression *o, uint64_t now_ms)
+{
+	if (o->state != PEER_UP || o->is_degraded)
+		return SUPPRESSION_QUIET;
+	o->is_degraded = true;
+	o->changed_ms = now_ms;
+	return evaluate(o, false, now_ms);
+}
+
 void suppression_maintain(struct suppression *o, uint64_t until_ms)
 {
 	o->maintenance_until_ms = until_ms;

@@ -68,6 +68,9 @@ enum suppression_result suppression_change(struct suppression *o, enum peer_stat
 enum suppression_result suppression_degrade(struct suppression *o, bool is_degraded,
 					    uint64_t now_ms);
 
+/* Set the degraded condition like suppression_degrade, but without a flap penalty. */
+enum suppression_result suppression_warn(struct suppression *o, uint64_t now_ms);
+
 /*
  * Start maintenance until the time until_ms, or move its end. 0 ends it now, and suppression_tick
  * then announces the state if it differs from the last announced one.

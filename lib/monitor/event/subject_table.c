@@ -277,6 +277,7 @@ bool subject_set_degraded(struct subject *s, bool is_degraded)
 
 bool subject_degrade(struct subject *s, struct event_cause cause, struct span output)
 {
+	uint64_t now_ms = loop_now_ms(s->owner->config.loop);
 	struct event e = subject_last_event(s);
 
 	if (s->suppression.state != PEER_UP)
@@ -285,8 +286,11 @@ bool subject_degrade(struct subject *s, struct event_cause cause, struct span ou
 	e.cause = cause;
 	e.number = 0;
 	e.output = output;
+	/* The death of one duplicate must not start flapping, which would delay that of the other. */
 	post_event(s, &e,
-		   suppression_degrade(&s->suppression, true, loop_now_ms(s->owner->config.loop)));
+		   cause.kind == CAUSE_DUPLICATE
+			   ? suppression_warn(&s->suppression, now_ms)
+			   : suppression_degrade(&s->suppression, true, now_ms));
 	return true;
 }
 
