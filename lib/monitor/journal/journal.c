@@ -4,6 +4,7 @@
  * - E: an event
  * - F: the column names for the events that follow
  * - H: a subscriber's summary of earlier events
+ * - N: the highest event number, whose event a checkpoint omits if its subject is forgotten
  * - U: the monitor's own uptime (uptime.h)
  *
  * Hooks start only when their event is durable, because otherwise a restart could lose the event
@@ -15,6 +16,7 @@
 
 #include "base/assert.h"
 #include "base/mem.h"
+#include "base/num.h"
 #include "monitor/journal/event_log.h"
 #include "os/clock.h"
 #include "os/log.h"
@@ -49,6 +51,8 @@ struct journal {
 
 static uint64_t append_event(struct journal *j, const struct event *e)
 {
+	if (e->number > j->last_number)
+		j->last_number = e->number;
 	out_char(&j->line, 'E');
 	event_save(e, &j->line);
 	return event_log_append(j->log, out_drain(&j->line));
@@ -59,6 +63,14 @@ static void append_columns(struct journal *j)
 	out_char(&j->line, 'F');
 	event_save_columns(&j->line);
 	(void)event_log_append(j->log, out_drain(&j->line)); /* the position is not needed */
+}
+
+static void append_last_number(struct journal *j)
+{
+	char line[1 + NUM_TEXT_BYTES] = "N";
+	size_t size = 1 + num_put(j->last_number, line + 1);
+
+	(void)event_log_append(j->log, span_of(line, size)); /* the position is not needed */
 }
 
 static void save_history(void *arg, struct span line)
@@ -218,6 +230,7 @@ static void write_checkpoint(void *arg)
 	struct event_selection selection = { .count = 0 };
 
 	append_columns(j);
+	append_last_number(j);
 	subject_table_each(j->config.subjects, select_last, &selection);
 	for (size_t i = 0; i < j->subscriber_count; i++)
 		if (j->subscribers[i].list_pending != NULL)
@@ -277,6 +290,9 @@ static void load(void *arg, struct span line)
 	struct journal *j = arg;
 	struct event *e = NULL;
 
+	if (span_starts(line, SPAN_LITERAL("N")) &&
+	    num_parse(span_from(line, 1), j->last_number, INT64_MAX, &j->last_number) == 0)
+		return;
 	if (load_history(j, line))
 		return;
 	if (span_starts(line, SPAN_LITERAL("F")) &&
