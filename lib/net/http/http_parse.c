@@ -11,6 +11,10 @@
 
 #include "base/banned.h"
 
+enum {
+	BEFORE_BODY_BYTES_MAX = LIMIT_HTTP_HEAD_BYTES + (128 << 10)
+};
+
 static_assert(sizeof(http_parser) <= sizeof(((struct http_parse *)0)->parser),
 	      "the parser state fits");
 
@@ -222,6 +226,9 @@ enum http_parse_result http_parse(struct http_parse *p, char *data, size_t *size
 	}
 	if (!p->has_head && p->used > LIMIT_HTTP_HEAD_BYTES)
 		p->status = 431;
+	/* Until the body has a byte, its framing stays in the buffer. llhttp does not limit it. */
+	if (p->status == 0 && (p->body.size == 0 ? p->used : p->body.from) > BEFORE_BODY_BYTES_MAX)
+		p->status = 400;
 	if (result != HTTP_PARSE_MORE || p->status != 0) {
 		p->status = p->status == 0 ? 400 : p->status;
 		return HTTP_PARSE_BAD;

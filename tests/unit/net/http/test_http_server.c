@@ -107,6 +107,13 @@ static void test_http_server__oversized_headers_get_431(void **state)
 		     "HTTP/1.1 431 ");
 }
 
+static void test_http_server__endless_chunk_framing_gets_400(void **state)
+{
+	(void)state;
+	expect_start("POST /echo HTTP/1.1\r\nTransfer-Encoding: chunked\r\n\r\n0\r\nX: ", 'x',
+		     2 * LIMIT_HTTP_BODY_BYTES, "", "HTTP/1.1 400 ");
+}
+
 static void test_http_server__a_body_at_the_size_limit_is_accepted(void **state)
 {
 	char before[128];
