@@ -179,6 +179,10 @@ static void add_state(const struct page *p, const struct status_entry *entry, co
 	char cause[EVENT_CAUSE_TEXT_BYTES];
 	struct buf *out = p->out;
 
+	if (entry->type == SUBJECT_RECEIVER && entry->subject == NULL) {
+		buf_add_str(out, "no failed deliveries"); /* it may never have been used */
+		return;
+	}
 	buf_addf(out, "<span class=health>%s</span>", label_of(entry->health));
 	if (entry->health == HEALTH_MAINTENANCE && e->maintenance_until_ms != UINT64_MAX) {
 		buf_add_str(out, " ends ");
@@ -407,7 +411,8 @@ static void add_incident(void *arg, const struct incident *i)
 	buf_add_str(p->out, "</small><p class=meta><span class=health>");
 	add_text(p->out, i->state);
 	buf_add_str(p->out, "</span>");
-	add_optional(p->out, DOT, i->cause);
+	if (i->cause != NULL && strcmp(i->cause, i->state) != 0)
+		add_optional(p->out, DOT, i->cause);
 	add_optional(p->out, DOT "blame: ", i->blame);
 	buf_add_str(p->out, i->is_acknowledged ? DOT "acknowledged</p></div>" : "</p></div>");
 	buf_addf(p->out, "<div class='when meta'><p%s ",
@@ -437,6 +442,14 @@ static void add_incidents(struct page *p)
 		buf_add_str(p->out, "</p>");
 	}
 	buf_add_str(p->out, "</section>\n");
+}
+
+static bool has_service_problem(const struct status_view *v)
+{
+	for (size_t i = 0; i < v->service_count; i++)
+		if (v->services[i].health < HEALTH_MAINTENANCE)
+			return true;
+	return false;
 }
 
 static void add_services(const struct page *p)
@@ -535,9 +548,12 @@ void status_page_write(const struct status_view *v, struct buf *out)
 	status_view_add_verdict(v, &verdict);
 	add_head(&p, buf_span(&verdict));
 	add_verdict(&p, buf_span(&verdict));
+	if (has_service_problem(v))
+		add_services(&p); /* first, because it puts the rest of the page in doubt */
 	add_groups(&p);
 	add_incidents(&p);
-	add_services(&p);
+	if (!has_service_problem(v))
+		add_services(&p);
 	add_footer(&p);
 	buf_release(&verdict);
 }

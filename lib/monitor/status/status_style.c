@@ -79,7 +79,8 @@ static const char *const sheet[] = {
 	/* Incidents, monitors and receivers. */
 	"#incidents .row{grid-template-columns:1.1rem minmax(0,1fr) auto}"
 	"#incidents .when{text-align:right}#incidents .ended{--c:var(--gray)}"
-	".tiles{display:grid;grid-template-columns:repeat(auto-fill,minmax(15rem,1fr));gap:.6rem}"
+	".tiles{display:grid;grid-template-columns:repeat(auto-fill,minmax(15rem,1fr));gap:.6rem;"
+	"align-items:start;margin-bottom:1.25rem}"
 	".tiles .row{grid-template-columns:1.1rem minmax(0,1fr);margin:0;align-content:start}"
 	"footer{display:flex;flex-wrap:wrap;gap:.6rem 2rem;justify-content:space-between;"
 	"margin-top:1.75rem}footer ul{display:flex;flex-wrap:wrap;gap:.1rem 1rem}"

@@ -105,9 +105,9 @@ static int compare_entries(const void *a, const void *b)
 					 : strcmp(group_of(left), group_of(right));
 	if (order == 0)
 		order = (int)left->health - (int)right->health;
-	if (order == 0)
-		order = strcmp(left->name, right->name);
-	return order != 0 ? order : (int)left->type - (int)right->type;
+	if (order == 0) /* senders last, so that they cannot crowd out the jobs and probes */
+		order = (int)right->type - (int)left->type;
+	return order != 0 ? order : strcmp(left->name, right->name);
 }
 
 /* Order groups with problems by urgency, and the others by name, with the unnamed group last. */

@@ -5,6 +5,7 @@
 bats_require_minimum_version 1.5.0
 load ../../lib/common
 load ../../lib/hbmon
+load ../../lib/tls
 
 # serve [OPTION...]: start a monitor with a page. Only a closed connection makes a sender fail.
 serve()
@@ -167,6 +168,29 @@ store()
 	wait_until 60 view_has '.incidents[0].name == "web"' group=shop
 	view_has '.monitors == {count: 2, live: 1, quorum: 2}'
 	view_has '.subjects | map(select(.type == "monitor") | .health) == ["unknown"]'
+}
+
+@test "hbmon: the page, the metrics and report show a probe's latency and certificate" {
+	local page expiry
+
+	make_ca ca
+	make_certificate ca mon mon
+	expiry=$(date -d "$(openssl x509 -in mon.pem -noout -enddate | cut -d = -f 2)" +%s)
+	page=127.0.0.1:$(free_port)
+	printf '%s\n' '[probe self]' "target = https://anna:secret@$page/livez" 'tls-ca = ca.pem' \
+		'interval = 10m' 'timeout = 2m' 'certificate-warning = 0' >hbmon.conf
+	mkdir state
+	watch --config hbmon.conf --state state --http "$page" --tls-cert mon.pem --tls-key mon.key \
+		--allow-plaintext
+	wait_until 60 has_health self up
+	view_has ".subjects[0].probe | .latency_us > 0 and
+		(.certificate_expires | .[:19] + \"Z\" | fromdate) == $expiry"
+	curl -sf "http://$page/" "http://$page/status.json" "http://$page/metrics" >all
+	grep -q 'latency <b>[0-9.]* ms.*certificate expires' all
+	grep -q '^hbmon_probe_latency_seconds{type="probe",name="self"} ' all
+	grep -q "^hbmon_probe_certificate_expiry_timestamp_seconds{.*} $expiry" all
+	run -1 grep secret all
+	wait_until 60 report_has '.[0] | .type == "probe" and .available_percent == 100'
 }
 
 @test "hbmon: a browser shows the status page, with hostile names and output as text" {
