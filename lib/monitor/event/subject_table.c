@@ -286,7 +286,7 @@ bool subject_degrade(struct subject *s, struct event_cause cause, struct span ou
 	e.cause = cause;
 	e.number = 0;
 	e.output = output;
-	/* The death of one duplicate must not start flapping, which would delay that of the other. */
+	/* One duplicate's death must not start flapping, which would hold back the other's. */
 	post_event(s, &e,
 		   cause.kind == CAUSE_DUPLICATE
 			   ? suppression_warn(&s->suppression, now_ms)

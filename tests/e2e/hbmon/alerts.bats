@@ -212,13 +212,14 @@ start_probe()
 }
 
 @test "hbmon: a service that hangs before its first keepalive is down" {
-	local ready='use Socket; socket(S, AF_UNIX, SOCK_DGRAM, 0);
-		send(S, "READY=1", 0, sockaddr_un($ENV{NOTIFY_SOCKET} =~ s/^@/\0/r)); sleep'
+	local ready='use POSIX; use Socket; socket(S, AF_UNIX, SOCK_DGRAM, 0);
+		send(S, "READY=1", 0, sockaddr_un($ENV{NOTIFY_SOCKET} =~ s/^@/\0/r)); pause'
 
 	watch
-	WATCHDOG_USEC=50000 hbmon send -n early --sd-notify "$monitor" -- perl -e sleep 3>&- 4>&- &
+	export WATCHDOG_USEC=50000
+	hbmon send -n early --sd-notify "$monitor" -- perl -MPOSIX -e pause 3>&- 4>&- &
 	pids+=("$!")
-	WATCHDOG_USEC=50000 hbmon send -n late --sd-notify "$monitor" -- perl -e "$ready" 3>&- 4>&- &
+	hbmon send -n late --sd-notify "$monitor" -- perl -e "$ready" 3>&- 4>&- &
 	pids+=("$!")
 	wait_until 60 has early down hung
 	wait_until 60 has late down hung

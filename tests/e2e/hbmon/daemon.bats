@@ -354,7 +354,8 @@ start_tls_receiver()
 }
 
 @test "hbmon: the example sections of the installed file and of the manual are valid" {
-	sed -n '/^# Sections follow/,$s/^#\([^ ]\)/\1/p' "$HOLDFAST_SOURCE/contrib/etc/hbmon.conf" >conf
+	sed -n '/^# Sections follow/,$s/^#\([^ ]\)/\1/p' \
+		"$HOLDFAST_SOURCE/contrib/etc/hbmon.conf" >conf
 	grep -q '^\[sender' conf
 	hbmon watch --config conf --check-config
 	make_key key

@@ -170,12 +170,15 @@ stop_with_stalled_disk()
 
 @test "hbmon: SIGINT from a process reaches the command of a sender in the foreground" {
 	cat >service <<-'END'
-		trap 'echo interrupted >>signals; exit' INT
-		echo "$PPID" >sender.pid
-		while kill -0 "$PPID"; do sleep 0.05; done
+		$SIG{INT} = sub { system 'echo interrupted >signals'; exit };
+		open my $file, '>', 'sender.pid' or die;
+		print $file getppid;
+		close $file;
+		POSIX::pause();
 	END
 	mkfifo keys
-	env --default-signal=INT script -qec "exec hbmon send -n web $monitor -- sh service" \
+	env --default-signal=INT script -qec \
+		"exec hbmon send -n web $monitor -- perl -MPOSIX service" \
 		/dev/null <>keys >/dev/null 3>&- 4>&- &
 	pids+=("$!")
 	wait_until 60 test -s sender.pid

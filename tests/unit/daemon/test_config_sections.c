@@ -95,8 +95,8 @@ static void test_config_sections__an_error_names_its_file_and_line(void **state)
 	static const char *const rows[][2] = {
 		{ "[tsak b]", "g:1: unknown section type tsak: did you mean task" },
 		{ "[task]", "g:1: the section needs a name: [task NAME]" },
-		{ "[task b c]",
-		  "g:1: a name must be 1 to 64 ASCII letters, digits and punctuation characters, without spaces" },
+		{ "[task b c]", "g:1: a name must be 1 to 64 ASCII letters, digits and punctuation "
+				"characters, without spaces" },
 		{ "\n[task a]", "g:2: [task a] is already defined at f:1" },
 		{ "[task b]\nslot = 1", "g:2: unknown key slot in [task b]: did you mean slots" },
 		{ "[task b]\nlisten = x",
