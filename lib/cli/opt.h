@@ -53,6 +53,12 @@ struct opt_texts {
 	const char *items[OPT_TEXTS_CAPACITY]; /* point into argv */
 };
 
+/* A smaller target for an OPT_TEXTS row without .max, for settings that exist in large numbers. */
+struct opt_few_texts {
+	size_t count;
+	const char *items[OPT_TEXTS_MAX];
+};
+
 /* What shell completion offers for an option's argument or a verb's operands. */
 enum opt_hint {
 	OPT_HINT_NONE,

@@ -42,6 +42,9 @@ static int parse_choice(const struct opt *o, const char *text, int *out)
 	return -EINVAL;
 }
 
+static_assert(offsetof(struct opt_few_texts, items) == offsetof(struct opt_texts, items),
+	      "a short list is the beginning of a long one");
+
 static size_t texts_max(const struct opt *o)
 {
 	assert(o->max <= OPT_TEXTS_CAPACITY);
@@ -182,11 +185,11 @@ static size_t value_size(const struct opt *o)
 		[OPT_DURATION] = sizeof(uint64_t),
 		[OPT_SECONDS] = sizeof(uint64_t),
 		[OPT_CHOICE] = sizeof(int),
-		[OPT_TEXTS] = sizeof(struct opt_texts),
+		[OPT_TEXTS] = sizeof(struct opt_few_texts),
 		[OPT_FD] = sizeof(int),
 	};
 
-	return sizes[o->kind];
+	return o->kind == OPT_TEXTS && o->max != 0 ? sizeof(struct opt_texts) : sizes[o->kind];
 }
 
 void opt_copy(const struct opt *o, void *to, const void *from)

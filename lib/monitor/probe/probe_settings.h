@@ -24,7 +24,7 @@ struct probe_settings {
 	uint64_t redirects;
 	uint64_t certificate_warning_ms; /* 0: no warning */
 	struct tls_options tls;
-	struct opt_texts headers;
+	struct opt_few_texts headers;
 };
 
 /* clang-format off */
