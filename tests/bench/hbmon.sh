@@ -1,6 +1,6 @@
 # Benchmarks of hbmon. Sourced by dev/bench. They measure the failure detection time, compared with
-# serf and keepalived, and the resources that a monitor uses. Each program records its own time of
-# detection.
+# serf and keepalived, and the resources that a monitor uses, compared with blackbox_exporter. Each
+# program records its own time of detection.
 # shellcheck shell=sh disable=SC2154,SC2016
 
 hbmon_helpers=${HOLDFAST_BUILD:-build/release}/tests/lib
@@ -64,13 +64,17 @@ when() {
 }
 
 hbmon_port=$("$hbmon_helpers/free_port")
+
+# start_monitor NAME [OPTION...]
 start_monitor() {
-	rm -f "$hbmon_dir/ready.$1"
-	mkfifo "$hbmon_dir/ready.$1"
-	hbmon watch --listen "127.0.0.1:$hbmon_port" --ready-fd 4 4>"$hbmon_dir/ready.$1" \
+	hbmon_ready=$hbmon_dir/ready.$1
+	shift
+	rm -f "$hbmon_ready"
+	mkfifo "$hbmon_ready"
+	hbmon watch --listen "127.0.0.1:$hbmon_port" "$@" --ready-fd 4 4>"$hbmon_ready" \
 		>"$hbmon_dir/events" 2>/dev/null &
 	hbmon_pid=$!
-	read -r _ <"$hbmon_dir/ready.$1"
+	read -r _ <"$hbmon_ready"
 }
 
 # memory PID: print the resident memory of the process, in MiB.
@@ -209,6 +213,72 @@ memory_of() {
 	wait "$hbmon_pid" || :
 }
 
+# cpu_us PID: print the CPU time that the process has used, in microseconds.
+cpu_us() {
+	awk -v hz="$(getconf CLK_TCK)" '{ printf("%d\n", ($14 + $15) * 1000000 / hz) }' "/proc/$1/stat"
+}
+
+# Start nginx at hbmon_web. It logs the path of each request.
+start_web_server() {
+	hbmon_web=127.0.0.1:$("$hbmon_helpers/free_port")
+	cat >"$hbmon_dir/nginx.conf" <<-END
+		daemon off; master_process off; pid nginx.pid; error_log nginx.log;
+		events {}
+		http {
+			log_format path \$uri; access_log requests path;
+			client_body_temp_path body; proxy_temp_path proxy; scgi_temp_path scgi;
+			fastcgi_temp_path fastcgi; uwsgi_temp_path uwsgi;
+			server { listen $hbmon_web; return 200 ok; }
+		}
+	END
+	/usr/sbin/nginx -p "$hbmon_dir" -c nginx.conf -e nginx.log &
+	hbmon_nginx=$!
+	wait_until curl -sf -o /dev/null "http://$hbmon_web/"
+}
+
+# cost_per_check SIDE PID START-US: append the CPU time per request to the file SIDE, and write the
+# resident memory to SIDE.memory.
+cost_per_check() {
+	echo "$((($(cpu_us "$2") - $3) / $(grep -c "^/$1/" "$hbmon_dir/requests")))" \
+		>"$hbmon_dir/$1"
+	memory "$2" >"$hbmon_dir/$1.memory"
+}
+
+# Both programs check 1,000 URLs of one server every 10 seconds, for 40 seconds. curl stands in for
+# the Prometheus server that blackbox_exporter needs, and its cost is not counted.
+compare_probes() {
+	start_web_server
+	hbmon_box=127.0.0.1:$("$hbmon_helpers/free_port")
+	echo 'modules: {http_2xx: {prober: http, http: {preferred_ip_protocol: ip4}}}' \
+		>"$hbmon_dir/blackbox.yml"
+	prometheus-blackbox-exporter --config.file "$hbmon_dir/blackbox.yml" \
+		--web.listen-address "$hbmon_box" 2>/dev/null &
+	hbmon_blackbox=$!
+	wait_until curl -sf -o /dev/null "http://$hbmon_box/"
+	for number in $(seq 1000); do
+		printf '[probe p%d]\ntarget = http://%s/ours/%d\n' "$number" "$hbmon_web" "$number"
+	done >"$hbmon_dir/probes.conf"
+	start_monitor probes --config "$hbmon_dir/probes.conf"
+	hbmon_our_start=$(cpu_us "$hbmon_pid")
+	hbmon_peer_start=$(cpu_us "$hbmon_blackbox")
+	for _ in 1 2 3 4; do
+		curl -sf --rate 100/s \
+			"http://$hbmon_box/probe?module=http_2xx&target=$hbmon_web/peer/[1-1000]"
+	done | grep -c '^probe_success 1' >"$hbmon_dir/passed" || :
+	if has 4000 cat "$hbmon_dir/passed" && has 1000 grep -c '	up	' "$hbmon_dir/events"; then
+		cost_per_check ours "$hbmon_pid" "$hbmon_our_start"
+		cost_per_check peer "$hbmon_blackbox" "$hbmon_peer_start"
+		compared '1,000 HTTP probes every 10 s: one check' blackbox_exporter cpu-us 2
+		mv "$hbmon_dir/ours.memory" "$hbmon_dir/ours"
+		mv "$hbmon_dir/peer.memory" "$hbmon_dir/peer"
+		compared '1,000 HTTP probes every 10 s: memory' blackbox_exporter MiB 3
+	else
+		failed '1,000 HTTP probes every 10 s'
+	fi
+	kill "$hbmon_pid" "$hbmon_blackbox" "$hbmon_nginx"
+	wait "$hbmon_pid" || :
+}
+
 # mistakes DETECTOR FILE [OPTION...]: simulate the detector, append its false suspicions per day to
 # FILE, and print its longest detection time in milliseconds.
 mistakes() {
@@ -261,6 +331,10 @@ if [ "$mode" = --write ]; then
 		echo 3 >"$hbmon_dir/peer"
 		budget compared "one of $hbmon_count hosts vanishes: down" 'the planned 3 s' wall -
 	done
+fi
+if [ "$mode" = --write ] && command -v prometheus-blackbox-exporter >/dev/null &&
+	[ -x /usr/sbin/nginx ]; then
+	compare_probes
 fi
 if [ "$mode" = --write ] && command -v serf >/dev/null; then
 	kill_serf_agents
