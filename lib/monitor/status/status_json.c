@@ -71,23 +71,21 @@ static void add_time(struct buf *out, const char *key, uint64_t time_ms)
 static void add_history(struct buf *out, const struct status_view *v,
 			const struct timeline_summary *s)
 {
-	size_t first = 0;
-
 	add_key(out, "available_percent");
 	if (s->up_ms + s->down_ms == 0)
 		buf_add_str(out, "null");
 	else
 		buf_addf(out, "%.3f", timeline_summary_percent(s, 1000));
 	add_raw(out, "history", "[");
-	for (size_t i = 1; i <= TIMELINE_CELLS; i++) {
-		if (i < TIMELINE_CELLS && s->cells[i] == s->cells[first])
+	for (size_t i = 0, count = 0; i < TIMELINE_CELLS; i++) {
+		count++;
+		if (i + 1 < TIMELINE_CELLS && s->cells[i + 1] == s->cells[i])
 			continue;
 		add_raw(out, NULL, "{");
-		add_text(out, "health", health_names[s->cells[first]]);
-		add_number(out, "duration_s",
-			   (i - first) * v->query.range->ms / TIMELINE_CELLS / 1000);
+		add_text(out, "health", health_names[s->cells[i]]);
+		add_number(out, "duration_s", count * v->query.range->ms / TIMELINE_CELLS / 1000);
 		buf_add_char(out, '}');
-		first = i;
+		count = 0;
 	}
 	buf_add_char(out, ']');
 }

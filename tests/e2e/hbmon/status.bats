@@ -1,5 +1,6 @@
 #!/usr/bin/env bats
 # The status page, its JSON view, the metrics, status and report, which must agree with each other.
+# shellcheck disable=SC2030,SC2031 # each test has its own page
 # shellcheck disable=SC2154,SC2016 # set by run and the library; expanded by another shell
 
 bats_require_minimum_version 1.5.0
@@ -171,7 +172,7 @@ store()
 }
 
 @test "hbmon: the page, the metrics and report show a probe's latency and certificate" {
-	local page expiry
+	local expiry
 
 	make_ca ca
 	make_certificate ca mon mon
@@ -180,8 +181,8 @@ store()
 	printf '%s\n' '[probe self]' "target = https://anna:secret@$page/livez" 'tls-ca = ca.pem' \
 		'interval = 10m' 'timeout = 2m' 'certificate-warning = 0' >hbmon.conf
 	mkdir state
-	watch --config hbmon.conf --state state --http "$page" --tls-cert mon.pem --tls-key mon.key \
-		--allow-plaintext
+	watch --config hbmon.conf --state state --http "$page" --tls-cert mon.pem \
+		--tls-key mon.key --allow-plaintext
 	wait_until 60 has_health self up
 	view_has ".subjects[0].probe | .latency_us > 0 and
 		(.certificate_expires | .[:19] + \"Z\" | fromdate) == $expiry"
