@@ -12,11 +12,15 @@
 #include <sys/sysmacros.h>
 #include <unistd.h>
 
-#include "base/mem.h"
+#include "base/buf.h"
 #include "os/fd.h"
 #include "os/safe_path.h"
 
 #include "base/banned.h"
+
+enum {
+	CHUNK_BYTES = 4096
+};
 
 static const char *concatenate(struct arena *memory, const char *a, const char *b, const char *c)
 {
@@ -47,21 +51,24 @@ static bool is_null_device(const struct stat *st)
 
 static int read_contents(struct config_sources *sources, int fd, const char *path, struct err *err)
 {
-	char *bytes = mem_alloc(CONFIG_SOURCES_FILE_BYTES + 1);
-	int64_t size = fd_read_full(fd, bytes, CONFIG_SOURCES_FILE_BYTES + 1);
+	struct buf text = BUF_INIT(CONFIG_SOURCES_FILE_BYTES);
+	char chunk[CHUNK_BYTES];
+	int64_t size;
+	int r = 0;
 
-	if (size >= 0 && size <= CONFIG_SOURCES_FILE_BYTES) {
-		const char *text = arena_copy(&sources->memory, span_of(bytes, (size_t)size));
-
-		sources->items[sources->count++] =
-			(struct ini_source){ .path = arena_copy(&sources->memory, span_str(path)),
-					     .text = span_of(text, (size_t)size) };
-	}
-	mem_free(bytes);
-	if (size > CONFIG_SOURCES_FILE_BYTES)
-		return err_set(err, -EINVAL, "it is larger than %d bytes",
-			       CONFIG_SOURCES_FILE_BYTES);
-	return size < 0 ? err_set_errno(err, (int)size) : 0;
+	while ((size = fd_read(fd, chunk, sizeof(chunk))) > 0 && buf_error(&text) == 0)
+		buf_add(&text, span_of(chunk, (size_t)size));
+	if (buf_error(&text) < 0)
+		r = err_set(err, -EINVAL, "it is larger than %d bytes", CONFIG_SOURCES_FILE_BYTES);
+	else if (size < 0)
+		r = err_set_errno(err, (int)size);
+	else
+		sources->items[sources->count++] = (struct ini_source){
+			.path = arena_copy(&sources->memory, span_str(path)),
+			.text = span_of(arena_copy(&sources->memory, buf_span(&text)), text.size)
+		};
+	buf_release(&text);
+	return r;
 }
 
 static int read_open_file(struct config_sources *sources, int fd, const char *path, struct err *err)
