@@ -3,6 +3,7 @@
  */
 #include "monitor/event/subject_table.h"
 
+#include "base/arena.h"
 #include "base/mem.h"
 #include "collections/key_table.h"
 #include "os/clock.h"
@@ -10,7 +11,13 @@
 #include "base/banned.h"
 
 enum {
-	KEY_BYTES = HEARTBEAT_NAME_BYTES + 1
+	KEY_BYTES = HEARTBEAT_NAME_BYTES + 1,
+	SIZE_STEP_BYTES = 16,
+	SIZE_CLASSES = (sizeof(struct subject) + KEY_BYTES) / SIZE_STEP_BYTES + 2
+};
+
+struct spare_block {
+	struct spare_block *next;
 };
 
 struct subject_table {
@@ -18,6 +25,9 @@ struct subject_table {
 	const struct config_sections *sections;
 	subject_prepare_fn *prepare; /* may be NULL */
 	void *prepare_arg;
+	/* Subjects come from an arena, because the heap's overhead would add a fifth to each. */
+	struct arena memory;
+	struct spare_block *spares[SIZE_CLASSES]; /* the memory of removed subjects */
 	struct key_table keys;
 	struct subject **all;
 	size_t cap;
@@ -47,6 +57,22 @@ struct subject *subject_table_find(const struct subject_table *s, struct span na
 	return index == KEY_TABLE_NONE ? NULL : s->all[index];
 }
 
+static size_t size_class(size_t key_size)
+{
+	return (offsetof(struct subject, key) + key_size + SIZE_STEP_BYTES) / SIZE_STEP_BYTES;
+}
+
+static struct subject *allocate_subject(struct subject_table *s, size_t key_size)
+{
+	size_t steps = size_class(key_size);
+	struct spare_block *spare = s->spares[steps];
+
+	if (spare == NULL)
+		return arena_zalloc(&s->memory, steps, SIZE_STEP_BYTES);
+	s->spares[steps] = spare->next;
+	return memset(spare, 0, steps * SIZE_STEP_BYTES);
+}
+
 static struct subject *add_subject(struct subject_table *s, const struct event *e)
 {
 	char text[KEY_BYTES];
@@ -56,7 +82,7 @@ static struct subject *add_subject(struct subject_table *s, const struct event *
 
 	(void)key_table_add(&s->keys, key_of, s->all, key); /* the key is new */
 	s->all = mem_room(s->all, count, &s->cap, sizeof(s->all[0]));
-	subject = mem_zalloc(1, offsetof(struct subject, key) + key.len + 1);
+	subject = allocate_subject(s, key.len);
 	memcpy(subject->key, key.data, key.len);
 	subject->owner = s;
 	subject->suppression.half_life_ms = (uint32_t)s->config.half_life_ms;
@@ -385,9 +411,12 @@ void subject_table_each(const struct subject_table *s, subject_fn *each, void *a
 
 static void free_subject(struct subject *s)
 {
+	struct spare_block **spares = &s->owner->spares[size_class(strlen(s->key))];
+	const struct spare_block spare = { .next = *spares };
+
 	loop_timer_free(s->timer);
 	mem_free(s->last);
-	mem_free(s);
+	*spares = memcpy(s, &spare, sizeof(spare));
 }
 
 void subject_table_remove_forgotten(struct subject_table *s, enum subject_type type)
@@ -451,6 +480,7 @@ void subject_table_free(struct subject_table *s)
 	for (size_t i = 0; i < s->keys.count; i++)
 		free_subject(s->all[i]);
 	mem_free(s->all);
+	arena_release(&s->memory);
 	key_table_release(&s->keys);
 	mem_free(s);
 }

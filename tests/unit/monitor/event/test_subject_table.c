@@ -106,3 +106,31 @@ static void test_subject_table__an_incident_keeps_its_number_until_recovery(void
 	assert_false(subject_forget(s));
 	end(&w);
 }
+
+static void test_subject_table__the_memory_of_a_removed_subject_is_reused(void **state)
+{
+	struct loop *loop = loop_new();
+	struct event_queue *events = event_queue_new(loop);
+	struct subject_table *table =
+		subject_table_new(&(struct subject_table_config){ .loop = loop, .events = events });
+	char name[HEARTBEAT_NAME_BYTES + 1] = "";
+
+	(void)state;
+	for (size_t size = 1; size <= HEARTBEAT_NAME_BYTES; size++) {
+		const struct event change = { .name = name, .state = PEER_LEFT };
+		struct subject *first;
+
+		memset(name, 'a', size);
+		subject_table_update(table, &change);
+		first = subject_table_find(table, span_str(name), SUBJECT_SENDER);
+		subject_retire(first);
+		subject_table_remove_forgotten(table, SUBJECT_SENDER);
+		assert_null(subject_table_find(table, span_str(name), SUBJECT_SENDER));
+		memset(name, 'b', size);
+		subject_table_update(table, &change);
+		assert_ptr_equal(subject_table_find(table, span_str(name), SUBJECT_SENDER), first);
+	}
+	event_queue_free(events);
+	subject_table_free(table);
+	loop_free(loop);
+}
