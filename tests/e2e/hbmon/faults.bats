@@ -146,7 +146,7 @@ all_see()
 		wait_until 10 sees mon3 "$name" suspect isolated zone:east
 	done
 	run -1 grep -E $'\tw[12]\tdown\t' mon1 mon2
-	run -1 grep -w down mon3
+	run -1 grep -E $'\t[ew][12]\tdown\t' mon3
 	for name in mon1 mon2 mon3 w1 w2 e1 e2; do
 		heal "$name"
 	done
