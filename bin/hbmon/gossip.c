@@ -93,6 +93,7 @@ struct gossip_context {
 	struct operator_requests *requests;
 	struct event_output *lines;
 	struct journal *journal; /* never opened: it only delivers events to the action queues */
+	struct child_loop *children;
 	struct dispatch *dispatch;
 	struct group *group;
 	struct control *control; /* NULL if there is no control socket */
@@ -268,14 +269,16 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 	(void)operands;
 	hangup_block();
 	begin_output(&g, c, out->fd);
-	r = dispatch_open(&g.dispatch, &c->dispatch,
-			  &(struct dispatch_context){ .loop = g.loop,
-						      .events = g.events,
-						      .journal = g.journal,
-						      .subjects = g.subjects,
-						      .on_idle = on_idle,
-						      .arg = &g },
-			  &err);
+	g.children = child_loop_new(g.loop);
+	child_loop_hide_inherited_fds();
+	g.dispatch = dispatch_new(&c->dispatch, &(struct dispatch_context){ .loop = g.loop,
+									    .children = g.children,
+									    .events = g.events,
+									    .journal = g.journal,
+									    .subjects = g.subjects,
+									    .on_idle = on_idle,
+									    .arg = &g });
+	r = dispatch_check(&c->dispatch, &err);
 	if (r == 0)
 		r = open_group(&g, c, &err);
 	if (r < 0) {
@@ -292,6 +295,7 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 	control_free(g.control);
 	event_queue_free(g.events);
 	dispatch_free(g.dispatch);
+	child_loop_free(g.children);
 	journal_free(g.journal);
 	operator_requests_free(g.requests);
 	shared_state_free(g.shared);

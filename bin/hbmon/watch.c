@@ -18,6 +18,7 @@
 #include "monitor/journal/journal.h"
 #include "monitor/heartbeat/input.h"
 #include "monitor/key_files.h"
+#include "monitor/notify/test_alert.h"
 #include "monitor/probe/probe_table.h"
 #include "monitor/status/event_output.h"
 #include "monitor/status/monitor_metrics.h"
@@ -49,6 +50,7 @@ struct watch_context {
 	const struct watch_config *config; /* as at start-up */
 	struct daemon_settings *settings;
 	struct loop *loop;
+	struct child_loop *children; /* for hooks and receivers */
 	struct daemon_log log;
 	struct audit *audit;
 	struct watch_tls tls;
@@ -68,6 +70,7 @@ struct watch_context {
 	struct alerter *alerter; /* NULL until open_alerter */
 	struct journal *journal;
 	struct control *control; /* NULL if there is no control socket */
+	struct test_alert_server tests;
 	struct status_server *status_server; /* NULL without --http */
 	struct metrics_server *metrics_server; /* NULL without --metrics */
 	struct monitor_metrics metrics;
@@ -131,6 +134,7 @@ static void begin_shutdown(struct watch_context *w)
 	alerter_stop(w->alerter);
 	if (alerter_is_idle(w->alerter))
 		input_stop(w->input);
+	test_alert_server_disconnect(&w->tests);
 	control_free(w->control); /* a successor that binds the port needs this path too */
 	w->control = NULL;
 	w->grace_end_ms = loop_now_ms(w->loop) + GRACE_MS;
@@ -247,7 +251,7 @@ static void adopt_tls(struct watch_context *w, struct watch_tls fresh, bool allo
 	tls_credentials_free(old);
 }
 
-/* A CA alone is valid, because webhooks and canaries use it, but it does not protect --http. */
+/* A CA alone is valid, because the canary uses it, but it does not protect --http. */
 static void warn_if_unprotected(const struct watch_config *c, bool had_tls)
 {
 	if (c->http == NULL || c->tls.cert != NULL)
@@ -281,7 +285,7 @@ static int reload(void *arg, const void *values, struct err *err)
 	if (r == 0)
 		r = alerter_prepare(w->alerter, c.sections, err);
 	if (r == 0)
-		r = dispatch_prepare(w->dispatch, &c.dispatch, err);
+		r = dispatch_check(&c.dispatch, err);
 	if (r == 0)
 		r = job_tracker_prepare(w->jobs, c.sections, err);
 	if (r == 0)
@@ -299,7 +303,7 @@ static int reload(void *arg, const void *values, struct err *err)
 	shared_state_configure(w->shared, c.input.detect_ms, c.input.quorum);
 	subject_table_set_sections(w->subjects, c.sections);
 	operator_requests_refresh(w->requests);
-	subject_table_set_times(w->subjects, c.half_life_ms, c.repeat_ms);
+	subject_table_set_half_life(w->subjects, c.half_life_ms);
 	dispatch_adopt(w->dispatch, &c.dispatch);
 	adopt_alerter(w, &c);
 	job_tracker_adopt(w->jobs, c.input.detect_ms);
@@ -331,6 +335,24 @@ static void write_pending(void *arg, struct out *out)
 	operator_requests_write_pending(w->requests, out);
 }
 
+static struct receiver *receiver_at(void *arg, size_t index)
+{
+	return alerter_receiver(arg, index);
+}
+
+static bool claim_test(void *arg, struct control_connection *connection, struct span request)
+{
+	struct watch_context *w = arg;
+	const struct config_sections *sections =
+		daemon_settings_sections(w->settings, daemon_settings_values(w->settings));
+	const struct test_alert_source source = { .monitor = shared_state_name(w->shared),
+						  .sections_hash = config_sections_hash(sections),
+						  .receiver_at = receiver_at,
+						  .arg = w->alerter };
+
+	return test_alert_server_handle(&w->tests, &source, connection, request);
+}
+
 static int open_control(struct watch_context *w, struct err *err)
 {
 	struct control_config control = { .loop = w->loop,
@@ -338,6 +360,7 @@ static int open_control(struct watch_context *w, struct err *err)
 					  .report = write_status,
 					  .report_pending = write_pending,
 					  .change = change,
+					  .claim = claim_test,
 					  .arg = w,
 					  .audit = w->audit };
 	char text[ADDRESS_TEXT_BYTES];
@@ -357,11 +380,8 @@ static void open_outputs(struct watch_context *w, int fd)
 					      .arg = w };
 
 	w->events = output.events = event_queue_new(w->loop);
-	w->subjects =
-		subject_table_new(&(struct subject_table_config){ .loop = w->loop,
-								  .events = w->events,
-								  .half_life_ms = c->half_life_ms,
-								  .repeat_ms = c->repeat_ms });
+	w->subjects = subject_table_new(&(struct subject_table_config){
+		.loop = w->loop, .events = w->events, .half_life_ms = c->half_life_ms });
 	subject_table_set_sections(w->subjects, c->sections);
 	w->output = event_output_new(&output);
 	event_queue_subscribe(w->events, count_event, &w->metrics);
@@ -410,15 +430,17 @@ static int open_journal(struct watch_context *w, struct err *err)
 {
 	const struct watch_config *c = w->config;
 	struct dispatch_context context = { .loop = w->loop,
+					    .children = w->children,
 					    .events = w->events,
 					    .journal = w->journal,
 					    .subjects = w->subjects,
 					    .on_idle = on_idle,
 					    .arg = w };
-	int r = dispatch_open(&w->dispatch, &c->dispatch, &context, err);
+	int r = dispatch_check(&c->dispatch, err);
 
 	if (r < 0)
 		return r;
+	w->dispatch = dispatch_new(&c->dispatch, &context);
 	if (c->http != NULL)
 		w->status_server = status_server_new(
 			&(struct status_server_config){ .loop = w->loop,
@@ -438,6 +460,7 @@ static int open_alerter(struct watch_context *w, struct err *err)
 	int r;
 
 	w->alerter = alerter_new(&(struct alerter_context){ .loop = w->loop,
+							    .children = w->children,
 							    .events = w->events,
 							    .subjects = w->subjects,
 							    .shared = w->shared,
@@ -521,7 +544,7 @@ static void warn_pending_actions(const struct watch_context *w)
 				    ? "undelivered, and are lost without --state"
 				    : "left for the next start or for another monitor");
 	if (left > 0)
-		log_warning("%zu hooks or webhooks are %s", left,
+		log_warning("%zu hooks or restarts are %s", left,
 			    w->config->state == NULL ? "unfinished, and are lost without --state"
 						     : "left for the next start");
 }
@@ -538,7 +561,9 @@ static void close_monitor(struct watch_context *w)
 	job_tracker_free(w->jobs);
 	status_server_free(w->status_server);
 	dispatch_free(w->dispatch);
+	test_alert_server_release(&w->tests);
 	alerter_free(w->alerter);
+	child_loop_free(w->children);
 	operator_requests_free(w->requests);
 	cluster_health_free(w->health);
 	subject_table_free(w->subjects);
@@ -569,6 +594,8 @@ static enum exit_code watch(struct daemon_settings *settings, const struct watch
 		loop_free(w.loop);
 		return daemon_fail(daemon_settings_locate(settings, r, &err), &err);
 	}
+	w.children = child_loop_new(w.loop);
+	child_loop_hide_inherited_fds();
 	w.audit = audit_new(&w.log, w.loop);
 	open_outputs(&w, output_fd);
 	r = watch_tls_open(&w.tls, c, &err);

@@ -6,24 +6,12 @@
 #include "monitor/job/job_section.h"
 #include <errno.h>
 
-#include "monitor/action/escalation.h"
 #include "monitor/action/hook_runner.h"
-#include "monitor/action/webhook.h"
 #include "monitor/control.h"
 #include "monitor/notify/receiver.h"
 #include "monitor/probe/probe_spec.h"
 
 #include "base/banned.h"
-
-static const char *escalate_validate(const char *text)
-{
-	struct escalation_step steps[ESCALATION_STEPS_MAX];
-
-	return escalation_parse(span_str(text), steps) > 0
-		       ? NULL
-		       : "expected up to 8 steps TIME:COMMAND in order of time, such as "
-			 "0s:hookA,10m:hookB";
-}
 
 /* Print the type and the name of each key of the named sections, for dev/check-section-keys. */
 static enum exit_code dump_sections(const void *config, struct opt_operands operands,
@@ -97,26 +85,6 @@ const struct opt watch_options[] = {
 	  .offset = offsetof(struct watch_config, dispatch.is_newest_only),
 	  .is_reloadable = true,
 	  .help = "skip a queued event if the sender has a newer one" },
-	{ .name = "webhook", .kind = OPT_TEXT, .argument = "URL",
-	  .offset = offsetof(struct watch_config, dispatch.webhook),
-	  .validate = webhook_validate_url,
-	  .is_reloadable = true,
-	  .help = "POST the events that trigger hooks to this URL as JSON" },
-	{ .name = "webhook-key", .kind = OPT_TEXT, .argument = "FILE", .hint = OPT_HINT_FILE,
-	  .offset = offsetof(struct watch_config, dispatch.webhook_key),
-	  .is_reloadable = true,
-	  .help = "sign webhook requests with this key" },
-	{ .name = "webhook-public", .kind = OPT_FLAG, .value = 1, .is_reloadable = true,
-	  .offset = offsetof(struct watch_config, is_webhook_public),
-	  .help = "verify the webhook with the system's CAs instead of the TLS options" },
-	{ .name = "repeat", .kind = OPT_DURATION, .argument = "TIME",
-	  .min = 1000, .max = 30ULL * 86400000, .offset = offsetof(struct watch_config, repeat_ms),
-	  .is_reloadable = true,
-	  .help = "announce a failure again at this interval while it lasts" },
-	{ .name = "escalate", .kind = OPT_TEXT, .argument = "TIME:COMMAND,...",
-	  .offset = offsetof(struct watch_config, dispatch.escalate), .validate = escalate_validate,
-	  .is_reloadable = true,
-	  .help = "run each COMMAND once a failure has lasted for its TIME" },
 	{ .name = "restart", .kind = OPT_TEXT, .argument = "COMMAND",
 	  .offset = offsetof(struct watch_config, dispatch.restart),
 	  .validate = hook_runner_validate_command,
@@ -156,9 +124,9 @@ const struct opt watch_options[] = {
 const struct config_section_type *const watch_section_types[] = {
 	&sender_section,
 	&monitor_section,
-	&receiver_section,
 	&job_section,
 	&probe_section,
+	&receiver_section,
 	NULL,
 };
 /* clang-format on */
@@ -179,8 +147,6 @@ struct watch_config watch_config_complete(const struct daemon_settings *settings
 					       .sections = complete.sections,
 					       .tls = complete.tls,
 					       .allows_plaintext = c->allows_plaintext != 0 };
-	if (!c->is_webhook_public)
-		complete.dispatch.webhook_tls = complete.tls;
 	if (!c->is_canary_public)
 		complete.input.canary_tls = complete.tls;
 	return complete;

@@ -16,16 +16,15 @@ struct watch_config {
 	struct input_config input;
 	struct ping_server_settings ping; /* except for listen, set by watch_config_complete */
 	const char *state, *http; /* state directory and address of the status page; NULL: none */
-	/* Half-life of the flap penalty, and interval for repeating a failure event; 0: off. */
-	uint64_t half_life_ms, repeat_ms;
 	uint64_t suspect_alert_ms;
+	uint64_t half_life_ms; /* of the flap penalty; 0: off */
 	const char *control; /* path of the control socket; NULL: named after the port */
 	struct dispatch_config dispatch;
 	struct daemon_options daemon;
 	struct tls_options tls;
 	int client_auth; /* enum tls_client_auth */
 	int allows_plaintext;
-	int is_webhook_public, is_canary_public; /* the client ignores tls */
+	int is_canary_public; /* the canary ignores tls */
 	int is_json, is_dump;
 	const struct config_sections *sections; /* set by watch_config_complete */
 };
@@ -37,7 +36,7 @@ extern const struct config_section_type *const watch_section_types[];
 
 /*
  * Return a copy of c, which belongs to settings, with its sections. The TLS options are completed
- * from the environment, and are passed on to the webhook and the canary. Its strings are borrowed.
+ * from the environment, and are passed on to the canary. Its strings are borrowed.
  */
 struct watch_config watch_config_complete(const struct daemon_settings *settings,
 					  const struct watch_config *c);

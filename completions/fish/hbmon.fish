@@ -5,7 +5,7 @@ function __hbmon_types
 	set -l verb none
 	set -l count 0
 	set -e words[1]
-	if contains -- "$words[1]" watch send run status top report ack set forget guard probe gossip key plan
+	if contains -- "$words[1]" watch send run status top report ack set forget guard probe gossip key test-alert plan
 		set verb $words[1]
 		set -e words[1]
 	end
@@ -32,6 +32,7 @@ complete -c hbmon -n __fish_use_subcommand -a guard -d 'Run a recovery command u
 complete -c hbmon -n __fish_use_subcommand -a probe -d 'Run health checks against a service that sends no heartbeats.'
 complete -c hbmon -n __fish_use_subcommand -a gossip -d 'Join a group whose members monitor each other without a server.'
 complete -c hbmon -n __fish_use_subcommand -a key -d 'Derive a sender\'s key from the monitor\'s key.'
+complete -c hbmon -n __fish_use_subcommand -a test-alert -d 'Send a test alert and its recovery to receivers, and print the results.'
 complete -c hbmon -n __fish_use_subcommand -a plan -d 'Compute the heartbeat interval for a detection time and false alarm rate.'
 complete -c hbmon -n __fish_use_subcommand -l help -d 'show the verbs'
 complete -c hbmon -n __fish_use_subcommand -l version -d 'show the version'
@@ -49,11 +50,6 @@ complete -c hbmon -n '__fish_seen_subcommand_from watch' -l canary-public -d 've
 complete -c hbmon -n '__fish_seen_subcommand_from watch' -l hook -x -d 'run this shell command when a sender becomes up, down or left'
 complete -c hbmon -n '__fish_seen_subcommand_from watch' -l hook-timeout -x -d 'terminate a hook and its children after this time (default: 30s)'
 complete -c hbmon -n '__fish_seen_subcommand_from watch' -l hook-newest -d 'skip a queued event if the sender has a newer one'
-complete -c hbmon -n '__fish_seen_subcommand_from watch' -l webhook -x -d 'POST the events that trigger hooks to this URL as JSON'
-complete -c hbmon -n '__fish_seen_subcommand_from watch' -l webhook-key -r -F -d 'sign webhook requests with this key'
-complete -c hbmon -n '__fish_seen_subcommand_from watch' -l webhook-public -d 'verify the webhook with the system\'s CAs instead of the TLS options'
-complete -c hbmon -n '__fish_seen_subcommand_from watch' -l repeat -x -d 'announce a failure again at this interval while it lasts'
-complete -c hbmon -n '__fish_seen_subcommand_from watch' -l escalate -x -d 'run each COMMAND once a failure has lasted for its TIME'
 complete -c hbmon -n '__fish_seen_subcommand_from watch' -l restart -x -d 'run this command, with backoff, while a sender is down'
 complete -c hbmon -n '__fish_seen_subcommand_from watch' -l flap-half-life -x -d 'half-life of the flap penalty; 0 disables flap suppression (default: 15m)'
 complete -c hbmon -n '__fish_seen_subcommand_from watch' -l suspect-alert -x -d 'alert when a subject has been suspect for this long (default: 1m)'
@@ -178,6 +174,14 @@ complete -c hbmon -n '__fish_seen_subcommand_from key' -s k -l key-file -r -F -d
 complete -c hbmon -n '__fish_seen_subcommand_from key' -l ping -d 'print the ID with which the job NAME reports over HTTP'
 complete -c hbmon -n '__fish_seen_subcommand_from key' -l help -d 'show this help'
 complete -c hbmon -n '__fish_seen_subcommand_from key' -l version -d 'show the version'
+complete -c hbmon -n '__fish_seen_subcommand_from test-alert' -l config -r -F -d 'read settings from FILE instead of the file in /etc/holdfast'
+complete -c hbmon -n '__fish_seen_subcommand_from test-alert' -s l -l listen -x -d 'the monitor\'s address; only the port is used (default: 127.0.0.1:7788)'
+complete -c hbmon -n '__fish_seen_subcommand_from test-alert' -l control -r -F -d 'the monitor\'s control socket (default: named after the port)'
+complete -c hbmon -n '__fish_seen_subcommand_from test-alert' -l no-monitor -d 'send from this process even if the monitor is running'
+complete -c hbmon -n '__fish_seen_subcommand_from test-alert' -l resolve-after -x -d 'wait this long between the alert and its recovery (default: 0)'
+complete -c hbmon -n '__fish_seen_subcommand_from test-alert' -s j -l json -d 'print one JSON object per line'
+complete -c hbmon -n '__fish_seen_subcommand_from test-alert' -l help -d 'show this help'
+complete -c hbmon -n '__fish_seen_subcommand_from test-alert' -l version -d 'show the version'
 complete -c hbmon -n '__fish_seen_subcommand_from plan' -l detect -x -d 'maximum time to detect a failure (default: 3s)'
 complete -c hbmon -n '__fish_seen_subcommand_from plan' -l mistake-every -x -d 'minimum mean time between false alarms (default: 30d)'
 complete -c hbmon -n '__fish_seen_subcommand_from plan' -l mistake-for -x -d 'maximum mean duration of a false alarm (default: 1m)'

@@ -130,9 +130,13 @@ static bool write_answer(const struct control *c, const struct control_connectio
 
 static void on_request(void *arg, struct control_connection *connection, struct span request)
 {
-	int fd = request.len == 0 ? -1 : memfd_create("hbmon", MFD_CLOEXEC);
+	const struct control *c = arg;
+	int fd;
 
-	if (fd >= 0 && write_answer(arg, connection, request, fd))
+	if (c->config.claim != NULL && c->config.claim(c->config.arg, connection, request))
+		return;
+	fd = request.len == 0 ? -1 : memfd_create("hbmon", MFD_CLOEXEC);
+	if (fd >= 0 && write_answer(c, connection, request, fd))
 		control_reply_file(connection, fd);
 	else
 		control_reply(connection, span_str(""));
@@ -218,9 +222,11 @@ static int check_server(int fd, const char *path, struct err *err)
 	return r;
 }
 
-static int ask_at(const char *path, const char *request, struct buf *text, struct err *err)
+static int ask_at(const struct control_target *target, const char *request, struct buf *text,
+		  struct err *err)
 {
-	struct timeval timeout = { .tv_sec = ANSWER_S };
+	struct timeval timeout = { .tv_sec = ANSWER_S + (time_t)(target->work_ms / 1000) };
+	const char *path = target->path;
 	int fd = unix_socket_try_connect(path, NULL), r;
 
 	if (fd == -ENOENT || fd == -ECONNREFUSED)
@@ -254,13 +260,14 @@ static int ask(const struct control_target *target, const char *request, struct 
 	if (target->path != NULL && target->address != NULL)
 		return err_set(err, -EINVAL, "--control and --listen cannot be used together");
 	if (target->path != NULL)
-		return ask_at(target->path, request, text, err);
+		return ask_at(target, request, text, err);
 	if (!control_port(span_str(control_target_name(target)), &port))
 		return err_set(err, -EINVAL, "invalid address; expected HOST:PORT");
 	for (int is_system = geteuid() == 0; is_system <= 1 && r == -ECONNREFUSED; is_system++) {
 		char *path = default_path(is_system != 0, port);
+		const struct control_target found = { .path = path, .work_ms = target->work_ms };
 
-		r = ask_at(path, request, text, err);
+		r = ask_at(&found, request, text, err);
 		mem_free(path);
 	}
 	return r;

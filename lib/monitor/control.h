@@ -17,6 +17,7 @@
 #include "os/out.h"
 
 struct control;
+struct control_connection;
 
 /*
  * Parse the port of a HOST:PORT address. Return false if the address is invalid or the port is 0.
@@ -29,6 +30,9 @@ typedef void control_fn(void *arg, struct out *out);
 /* Apply a request and write the response. Return false if it is invalid or matches nothing. */
 typedef bool control_change_fn(void *arg, struct span request, struct out *out);
 
+/* Return true to take over a request, and reply to it now or later; see daemon/control.h. */
+typedef bool control_claim_fn(void *arg, struct control_connection *c, struct span request);
+
 struct control_config {
 	struct loop *loop;
 	const char *path; /* socket path, or NULL for the default */
@@ -36,6 +40,7 @@ struct control_config {
 	control_fn *report; /* handles the status request */
 	control_fn *report_pending; /* handles the request "pending"; may be NULL */
 	control_change_fn *change; /* handles all other requests; may be NULL */
+	control_claim_fn *claim; /* sees each request first; may be NULL */
 	void *arg; /* passed to all callbacks */
 	struct audit *audit; /* records changes and refused connections; may be NULL */
 };
@@ -61,10 +66,11 @@ void control_free(struct control *c);
 
 /* --- Client side. */
 
-/* The monitor that a client queries. At most one field may be set. */
+/* The monitor that a client queries. At most one of address and path may be set. */
 struct control_target {
 	const char *address; /* --listen; selects the default socket for this port */
 	const char *path; /* --control */
+	uint64_t work_ms; /* additional time to wait for the response */
 };
 
 /* clang-format off */
@@ -87,7 +93,7 @@ const char *control_target_name(const struct control_target *target);
  *	-ECONNREFUSED	no monitor is running there
  *	-EACCES		one side does not trust the other's user
  *	-ENOENT		the request is invalid or matches nothing
- *	-ETIMEDOUT	the monitor did not respond within five seconds
+ *	-ETIMEDOUT	the monitor did not respond within five seconds plus work_ms
  */
 int control_ask(const struct control_target *target, const char *request, struct buf *text,
 		struct err *err) __attribute__((warn_unused_result));

@@ -25,13 +25,13 @@ tests:
   - name: HbmonActionsStuck
     interval: 1m
     input_series:
-      - series: 'hbmon_actions_left{instance="bad",action="webhook"}'
+      - series: 'hbmon_actions_left{instance="bad",action="hook"}'
         values: '3x30'
-      - series: 'hbmon_actions_left{instance="good",action="webhook"}'
+      - series: 'hbmon_actions_left{instance="good",action="hook"}'
         values: '3x30'
-      - series: 'hbmon_actions_total{instance="bad",action="webhook",result="done"}'
+      - series: 'hbmon_actions_total{instance="bad",action="hook",result="done"}'
         values: '5x30'
-      - series: 'hbmon_actions_total{instance="good",action="webhook",result="done"}'
+      - series: 'hbmon_actions_total{instance="good",action="hook",result="done"}'
         values: '5+1x30'
     alert_rule_test:
       - eval_time: 3m
@@ -39,9 +39,9 @@ tests:
       - eval_time: 15m
         alertname: HbmonActionsStuck
         exp_alerts:
-          - exp_labels: {instance: bad, action: webhook, severity: critical}
+          - exp_labels: {instance: bad, action: hook, severity: critical}
             exp_annotations:
-              summary: "The webhook queue of bad makes no progress."
+              summary: "The hook queue of bad makes no progress."
               description: "Failures may go unreported. The log of the monitor has the reason."
   - name: HbmonActionsFailing
     interval: 1m
@@ -67,9 +67,9 @@ tests:
   - name: HbmonActionsDropped
     interval: 1m
     input_series:
-      - series: 'hbmon_actions_dropped_total{instance="bad",action="webhook"}'
+      - series: 'hbmon_actions_dropped_total{instance="bad",action="hook"}'
         values: '0 0 0 1x30'
-      - series: 'hbmon_actions_dropped_total{instance="good",action="webhook"}'
+      - series: 'hbmon_actions_dropped_total{instance="good",action="hook"}'
         values: '2x30'
     alert_rule_test:
       - eval_time: 25m
@@ -77,9 +77,9 @@ tests:
       - eval_time: 4m
         alertname: HbmonActionsDropped
         exp_alerts:
-          - exp_labels: {instance: bad, action: webhook, severity: critical}
+          - exp_labels: {instance: bad, action: hook, severity: critical}
             exp_annotations:
-              summary: "bad has dropped webhook actions."
+              summary: "bad has dropped hook actions."
               description: "Some state changes were not delivered. See hbmon report."
   - name: HbmonSuspicionPersists
     interval: 1m

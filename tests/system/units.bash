@@ -167,14 +167,26 @@ hbmon_sends_mail_through_rpc()
 {
 	echo 'postfix postfix/main_mailer_type select Local only' | debconf-set-selections
 	apt-get install -qq postfix
-	echo 'method = mail,allow=hbmon=/usr/sbin/sendmail -i root' >"$ETC/rpc.conf.d/hbmon.conf"
-	echo 'hook = echo "Subject: $HBMON_NAME is $HBMON_STATE" | rpc call '$RPC' mail' \
+	echo 'method = mail,allow=hbmon=/usr/sbin/sendmail -i -t' >"$ETC/rpc.conf.d/hbmon.conf"
+	printf '%s\n' '[receiver root]' 'type = mail' 'to = root' "sendmail = rpc call $RPC mail" \
 		>"$ETC/hbmon.conf.d/mail.conf"
 	systemctl reload rpc-serve hbmon-watch
 	eventually has_logged rpc-serve reloaded
 	eventually has_logged hbmon-watch reloaded
 	systemctl stop hbmon-send@web-1
-	eventually grep -r 'Subject: web-1 is left' /var/mail
+	eventually hbmon test-alert
+	eventually grep -r 'Subject: TEST RESOLVED' /var/mail
+}
+
+hbmon_sends_mail_with_msmtp()
+{
+	apt-get install -qq msmtp
+	printf '%s\n' '[receiver root]' 'type = mail' 'to = root@localhost' 'from = smtp@localhost' \
+		'sendmail = msmtp --host=localhost --read-envelope-from -t' \
+		>"$ETC/hbmon.conf.d/mail.conf"
+	systemctl reload hbmon-watch
+	eventually hbmon test-alert
+	eventually grep -r 'From: smtp@localhost' /var/mail
 }
 
 hbmon_sends_mail_with_the_postfix_drop_in()

@@ -1,5 +1,5 @@
 /*
- * Decides which state changes of a sender or job are announced to hooks and webhooks. Three
+ * Decides which state changes of a sender or job are announced to hooks and receivers. Three
  * conditions qualify the state without changing it:
  *
  * - Maintenance: nothing is announced until a given time. The state is then announced if it differs

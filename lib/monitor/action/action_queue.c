@@ -1,15 +1,23 @@
 /*
- * Each sender has a FIFO of events. A ready list holds the senders whose first event can start.
+ * Each subject has a FIFO of events. A ready list holds the subjects whose first event can start.
  */
 #include "monitor/action/action_queue.h"
 
+#include "base/backoff.h"
 #include "base/err.h"
 #include "base/mem.h"
 #include "collections/map.h"
+#include "monitor/event/subject_table.h"
 #include "os/clock.h"
 #include "os/log.h"
 
 #include "base/banned.h"
+
+enum {
+	EXIT_STATUS_RETRY = 75,
+	BACKOFF_MS = 1000, /* before the second attempt; doubles with each further one */
+	BACKOFF_MS_MAX = 300000
+};
 
 struct action_entry {
 	struct action_entry *next;
@@ -19,9 +27,8 @@ struct action_entry {
 struct action_queue {
 	struct action_queue_config config;
 	const char *name;
-	char name_buffer[EVENT_TEXT_BYTES];
 	struct loop_timer *timer; /* runs start_next */
-	struct map names; /* sender name -> index in all */
+	struct map names; /* subject key -> index in all */
 	struct action_slot **all;
 	size_t cap;
 	struct action_slot *ready, **last_ready;
@@ -48,7 +55,7 @@ static void drop_first(struct action_slot *a)
 	if (a->first == NULL)
 		a->last = &a->first;
 	a->owner->count--;
-	a->retry.attempt = 1;
+	a->attempt = 1;
 	a->is_cancelled = false;
 	event_release(w->event);
 	mem_free(w);
@@ -58,10 +65,10 @@ static void append(struct action_slot *a, struct event *e)
 {
 	struct action_entry *w = mem_zalloc(1, sizeof(*w));
 
-	a->types |= (uint8_t)(1U << e->type);
 	w->event = event_retain(e);
 	*a->last = w;
 	a->last = &w->next;
+	a->is_forgotten = false;
 	a->owner->count++;
 }
 
@@ -72,7 +79,6 @@ static void post_result(const struct action_slot *a, struct event_cause cause, s
 {
 	struct event end = { .name = a->name,
 			     .kind = a->owner->config.kind,
-			     .step = a->owner->config.step,
 			     .previous = a->event->state,
 			     .cause = cause,
 			     .number = a->event->number,
@@ -87,8 +93,19 @@ static void retry_now(void *arg)
 {
 	struct action_slot *a = arg;
 
-	action_retry_cancel(&a->retry);
+	loop_timer_free(a->retry_timer);
+	a->retry_timer = NULL;
 	push_ready(a);
+}
+
+static void schedule_retry(struct action_slot *a)
+{
+	struct loop *loop = a->owner->config.loop;
+	uint64_t delay_ms = backoff_ms(BACKOFF_MS, BACKOFF_MS_MAX, a->attempt - 1);
+
+	a->attempt++;
+	a->retry_timer = loop_timer_new(loop, retry_now, a);
+	loop_timer_set(a->retry_timer, loop_now_ms(loop) + delay_ms);
 }
 
 /* Return whether the first event is to be skipped because a newer one is queued. */
@@ -107,17 +124,21 @@ static void count_attempt(const struct action_slot *a, struct event_cause cause)
 	metrics_observe(&stats->durations, clock_now_us() - a->started_us);
 }
 
-void action_finish(struct action_slot *a, struct event_cause cause, struct span output,
-		   enum action_result result)
+void action_finish(struct action_slot *a, struct event_cause cause, struct span output)
 {
 	struct action_queue *s = a->owner;
 	uint64_t now_ms = loop_now_ms(s->config.loop);
 	char text[EVENT_CAUSE_TEXT_BYTES];
-	bool must_yield = action_retry_record(&a->retry, result, s->config.policy.block_ms, now_ms);
-	bool will_retry = result != ACTION_DONE && !is_outdated(a) && !s->config.policy.is_retired;
+	bool wants_retry = cause.kind == CAUSE_EXIT && cause.status == EXIT_STATUS_RETRY;
+	bool will_retry = wants_retry && !is_outdated(a) && !s->config.policy.is_retired;
 
 	count_attempt(a, cause);
-	if (will_retry && must_yield && a->first->next != NULL) {
+	if (!wants_retry)
+		a->failing_since_ms = 0;
+	else if (a->failing_since_ms == 0)
+		a->failing_since_ms = now_ms;
+	if (will_retry && a->first->next != NULL &&
+	    now_ms - a->failing_since_ms >= s->config.policy.block_ms) {
 		log_error(
 			"--%s: dropped an event that blocks newer ones: name=%s state=%s cause=%s",
 			s->name, a->name, peer_state_names[a->event->state],
@@ -130,7 +151,7 @@ void action_finish(struct action_slot *a, struct event_cause cause, struct span 
 	s->running--;
 	loop_timer_set(s->timer, now_ms); /* another action can start */
 	if (will_retry) {
-		action_retry_schedule(&a->retry, s->config.loop, retry_now, a);
+		schedule_retry(a);
 	} else {
 		a->is_completing = true;
 		s->completing++;
@@ -143,27 +164,29 @@ static void free_slot(struct action_slot *a)
 {
 	while (a->first != NULL)
 		drop_first(a);
-	action_retry_cancel(&a->retry);
+	loop_timer_free(a->retry_timer);
 	mem_free(a->name);
 	mem_free(a);
 }
 
-/* Free a slot that has no work if all its subjects have been forgotten. */
+/* Free a slot that has no work if its subject has been forgotten. */
 static void remove_if_unused(struct action_slot *a)
 {
 	struct action_queue *s = a->owner;
-	size_t index = *map_find(&s->names, span_str(a->name));
+	char text[HEARTBEAT_NAME_BYTES + 1];
+	struct span key = subject_key(span_str(a->name), a->type, text);
+	size_t index = *map_find(&s->names, key);
 
-	if (a->types != 0 || a->first != NULL)
+	if (!a->is_forgotten || a->first != NULL)
 		return;
-	map_remove(&s->names, span_str(a->name));
+	map_remove(&s->names, key);
 	s->all[index] = s->all[s->names.count];
 	if (index < s->names.count)
 		s->names.entries[index].value = index;
 	free_slot(a);
 }
 
-/* Advance to the sender's next event, now that the result of the first is durable. */
+/* Advance to the subject's next event, now that the result of the first is durable. */
 static void complete(struct action_slot *a)
 {
 	struct action_queue *s = a->owner;
@@ -200,44 +223,48 @@ static void start_next(void *arg)
 		s->running++;
 		if (a->is_cancelled) {
 			action_finish(a, (struct event_cause){ .kind = CAUSE_CANCELLED },
-				      span_of(NULL, 0), ACTION_DONE);
+				      span_of(NULL, 0));
 			continue;
 		}
 		r = s->config.start(s->config.start_arg, a);
 		if (r < 0)
 			action_finish(a, (struct event_cause){ .kind = CAUSE_START_FAILED },
-				      span_str((err_set_errno(&err, r), err.text)), ACTION_DONE);
+				      span_str((err_set_errno(&err, r), err.text)));
 	}
 }
 
 /* --- The queue. */
 
-static struct action_slot *find(const struct action_queue *s, struct span name)
+static struct action_slot *find(const struct action_queue *s, const struct event *e)
 {
-	const uint64_t *index = map_find(&s->names, name);
+	char key[HEARTBEAT_NAME_BYTES + 1];
+	const uint64_t *index = map_find(&s->names, subject_key(span_str(e->name), e->type, key));
 
 	return index == NULL ? NULL : s->all[*index];
 }
 
-static struct action_slot *find_or_add_slot(struct action_queue *s, struct span name)
+static struct action_slot *find_or_add_slot(struct action_queue *s, const struct event *e)
 {
+	char key[HEARTBEAT_NAME_BYTES + 1];
+	struct span name = span_str(e->name);
 	size_t count = s->names.count;
-	struct action_slot *a = find(s, name);
+	struct action_slot *a = find(s, e);
 
 	if (a != NULL)
 		return a;
 	s->all = mem_room(s->all, count, &s->cap, sizeof(struct action_slot *));
 	a = mem_zalloc(1, sizeof(*a));
 	a->owner = s;
-	a->retry.attempt = 1;
+	a->attempt = 1;
 	a->name = mem_copy(name.data, name.len);
+	a->type = e->type;
 	a->last = &a->first;
 	s->all[count] = a;
-	(void)map_add(&s->names, name, count); /* the name is new */
+	(void)map_add(&s->names, subject_key(name, e->type, key), count); /* the key is new */
 	return a;
 }
 
-/* Drop all of a sender's events except the first, which may be running. */
+/* Drop all of a subject's events except the first, which may be running. */
 static void drop_queued(struct action_slot *a)
 {
 	struct action_entry *first = a->first;
@@ -257,19 +284,19 @@ static void drop_queued(struct action_slot *a)
 
 void action_queue_add(struct action_queue *s, struct event *e)
 {
-	struct action_slot *a = find_or_add_slot(s, span_str(e->name));
+	struct action_slot *a = find_or_add_slot(s, e);
 
 	if (s->count >= LIMIT_HOOKS) {
 		if (!s->is_full)
 			log_error("--%s: the queue is full with %zu events; keeping only each "
-				  "sender's newest",
+				  "subject's newest",
 				  s->name, s->count);
 		drop_queued(a);
 	}
 	s->is_full = s->count >= LIMIT_HOOKS;
 	append(a, e);
-	if (a->retry.timer !=
-	    NULL) /* do not make the new event wait for the backoff of an old one */
+	/* Do not make the new event wait for the backoff of an old one. */
+	if (a->retry_timer != NULL)
 		retry_now(a);
 	else if (a->first->event == e)
 		push_ready(a);
@@ -278,25 +305,25 @@ void action_queue_add(struct action_queue *s, struct event *e)
 /* Return whether the event reports that an action of this queue needs no further attempt. */
 static bool is_completion(const struct action_queue *s, const struct event *e)
 {
-	return e->is_done && e->kind == s->config.kind && e->step == s->config.step;
+	return e->is_done && e->kind == s->config.kind;
 }
 
 static void release_if_forgotten(const struct action_queue *s, const struct event *e)
 {
 	bool is_forgotten = e->kind == EVENT_STATE_CHANGE && e->state == PEER_UNKNOWN;
-	struct action_slot *a = is_forgotten ? find(s, span_str(e->name)) : NULL;
+	struct action_slot *a = is_forgotten ? find(s, e) : NULL;
 
 	if (a == NULL)
 		return;
-	a->types &= (uint8_t)~(1U << e->type);
+	a->is_forgotten = true;
 	remove_if_unused(a);
 }
 
-/* Queue an announced event, or advance to a sender's next action once a result is durable. */
+/* Queue an announced event, or advance to a subject's next action once a result is durable. */
 static void on_event(void *arg, struct event *e)
 {
 	struct action_queue *s = arg;
-	struct action_slot *a = is_completion(s, e) ? find(s, span_str(e->name)) : NULL;
+	struct action_slot *a = is_completion(s, e) ? find(s, e) : NULL;
 
 	if (a != NULL && a->is_completing)
 		complete(a);
@@ -305,52 +332,44 @@ static void on_event(void *arg, struct event *e)
 	release_if_forgotten(s, e);
 }
 
-void action_queue_cancel(struct action_queue *s, struct span name)
+void action_queue_cancel(struct action_queue *s, const struct event *e)
 {
-	struct action_slot *a = find(s, name);
+	struct action_slot *a = find(s, e);
 
 	if (a == NULL || a->first == NULL)
 		return;
 	a->is_cancelled = true;
-	if (a->retry.timer != NULL)
+	if (a->retry_timer != NULL)
 		retry_now(a);
 }
 
-/* Return the event that stands for all completed actions of a sender in the journal. */
+/* Return the event that stands for all completed actions of a subject in the journal. */
 static struct event completion_of(const struct action_slot *a)
 {
 	return (struct event){ .name = a->name,
 			       .kind = a->owner->config.kind,
-			       .step = a->owner->config.step,
+			       .type = a->type,
 			       .number = a->last_completed,
 			       .is_done = true };
 }
 
-void action_queue_skip(struct action_queue *s, struct span name, uint64_t number)
+void action_queue_skip(struct action_queue *s, const struct event *e)
 {
-	struct action_slot *a = find_or_add_slot(s, name);
+	struct action_slot *a = find_or_add_slot(s, e);
 	struct event end;
 
-	if (a->first != NULL || number <= a->last_completed)
+	if (a->first != NULL || e->number <= a->last_completed)
 		return;
-	a->types = UINT8_MAX; /* the type is not known here */
-	a->last_completed = number;
+	a->last_completed = e->number;
 	end = completion_of(a);
 	journal_store(s->config.journal, &end);
 }
 
-bool action_queue_has_pending(const struct action_queue *s, struct span name)
+bool action_queue_has_pending(const struct action_queue *s, const struct event *e)
 {
-	const struct action_slot *a = find(s, name);
+	const struct action_slot *a = find(s, e);
 
 	return a != NULL && a->first != NULL;
-}
-
-uint64_t action_queue_last_completed(const struct action_queue *s, struct span name)
-{
-	const struct action_slot *a = find(s, name);
-
-	return a == NULL ? 0 : a->last_completed;
 }
 
 const char *action_queue_name(const struct action_queue *s)
@@ -376,13 +395,12 @@ static void on_replay(void *arg, struct event *e)
 	struct action_slot *a;
 
 	if (is_completion(s, e)) {
-		a = find_or_add_slot(s, span_str(e->name));
+		a = find_or_add_slot(s, e);
 		while (a->first != NULL && a->first->event->number <= e->number)
 			drop_first(a);
 		a->last_completed = e->number;
 	} else if (e->is_announced && !s->config.is_manual) {
-		a = find_or_add_slot(s, span_str(e->name));
-		a->types |= (uint8_t)(1U << e->type);
+		a = find_or_add_slot(s, e);
 		if (e->number > a->last_completed)
 			append(a, e);
 	}
@@ -395,7 +413,7 @@ static void on_start(void *arg)
 
 	for (size_t i = 0; i < s->names.count; i++)
 		if (s->all[i]->first != NULL) {
-			s->all[i]->retry.attempt = 2; /* it may have run before the restart */
+			s->all[i]->attempt = 2; /* it may have run before the restart */
 			push_ready(s->all[i]);
 		}
 }
@@ -428,7 +446,7 @@ struct action_queue *action_queue_new(const struct action_queue_config *config)
 	struct action_queue *s = mem_zalloc(1, sizeof(*s));
 
 	s->config = *config;
-	s->name = event_kind_text(config->kind, config->step, s->name_buffer);
+	s->name = event_kind_names[config->kind];
 	s->last_ready = &s->ready;
 	s->timer = loop_timer_new(config->loop, start_next, s);
 	map_init(&s->names, 0); /* no seed: the names are authenticated */
@@ -446,7 +464,7 @@ void action_queue_set_policy(struct action_queue *s, const struct action_policy 
 {
 	s->config.policy = *policy;
 	for (size_t i = 0; i < s->names.count; i++)
-		if (s->all[i]->retry.timer != NULL)
+		if (s->all[i]->retry_timer != NULL)
 			retry_now(s->all[i]);
 }
 

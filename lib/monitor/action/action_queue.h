@@ -1,19 +1,20 @@
 /*
- * Schedules one kind of action, such as a hook or a webhook, for the events that the journal
- * delivers. The actions of one sender run in order; those of different senders run concurrently, at
- * most ACTION_QUEUE_RUNNING_MAX at a time. A job counts as a sender here, and shares its place in
- * the queue with a sender of the same name.
+ * Schedules one kind of action, hooks or restarts, for the events that the journal delivers. The
+ * actions of one subject run in order; those of different subjects run concurrently, at most
+ * ACTION_QUEUE_RUNNING_MAX at a time.
  *
- * The result of each attempt is posted as an event, and a sender's next action starts only when
+ * An attempt that exits with status 75 (EX_TEMPFAIL) is retried with exponential backoff. A
+ * subject's newest event is retried indefinitely, but an older one may block it only for block_ms.
+ *
+ * The result of each attempt is posted as an event, and a subject's next action starts only when
  * that event is durable. After a restart, the unfinished actions run again unless is_manual is set.
- * Only each sender's first action can be a duplicate, and it starts as attempt 2. These guarantees
+ * Only each subject's first action can be a duplicate, and it starts as attempt 2. These guarantees
  * need an open journal whose disk neither stalls nor fails.
  */
 #ifndef MONITOR_ACTION_ACTION_QUEUE_H
 #define MONITOR_ACTION_ACTION_QUEUE_H
 
 #include "daemon/metrics.h"
-#include "monitor/action/action_retry.h"
 #include "monitor/journal/journal.h"
 
 struct action_queue;
@@ -23,17 +24,20 @@ enum {
 	ACTION_QUEUE_RUNNING_MAX = 8
 };
 
-/* The actions of one sender. event is the one that is running or about to run. */
+/* The actions of one subject. event is the one that is running or about to run. */
 struct action_slot {
 	const struct event *event;
-	struct action_retry retry;
+	uint64_t attempt; /* starts at 1; above 1, the action may already have taken effect */
 	/* private */
+	uint64_t failing_since_ms; /* when the current series of retries began, or 0 */
+	struct loop_timer *retry_timer; /* NULL unless a retry is scheduled */
 	struct action_queue *owner;
 	struct action_slot *next_ready;
 	char *name;
+	enum subject_type type;
 	struct action_entry *first, **last;
 	uint64_t last_completed; /* number of the last event whose action has completed */
-	uint8_t types; /* a bit for each type of subject with this name, until it is forgotten */
+	bool is_forgotten; /* the subject is gone, so the slot is freed once it has no work */
 	bool is_cancelled; /* the first event must not be attempted again */
 	uint64_t started_us; /* start of the current attempt */
 	bool is_running, is_completing; /* completing: the result is not durable yet */
@@ -45,7 +49,7 @@ struct action_slot {
  */
 typedef int action_start_fn(void *arg, struct action_slot *a);
 
-/* Counters that several queues may share. They must start zeroed. */
+/* The counters of a queue. They must start zeroed. */
 struct action_stats {
 	uint64_t done, failed; /* successful and failed attempts */
 	uint64_t dropped; /* events discarded to make room for newer ones */
@@ -54,8 +58,8 @@ struct action_stats {
 
 /* The settings of a queue that can change while it runs. */
 struct action_policy {
-	uint64_t block_ms; /* see ACTION_FAILED */
-	bool is_newest_only; /* skip an event if the sender has a newer one queued */
+	uint64_t block_ms; /* how long the retries of an event may hold up newer ones */
+	bool is_newest_only; /* skip an event if the subject has a newer one queued */
 	bool is_retired; /* ignore announced events, and do not retry the remaining actions */
 };
 
@@ -64,7 +68,6 @@ struct action_queue_config {
 	struct event_queue *events; /* receives the results */
 	struct journal *journal; /* the queue subscribes to it */
 	enum event_kind kind; /* kind of the events that report results */
-	uint8_t step; /* see struct event */
 	action_start_fn *start;
 	void *start_arg;
 	struct action_policy policy;
@@ -88,31 +91,27 @@ void action_queue_set_policy(struct action_queue *s, const struct action_policy 
 
 /*
  * Queue an action for e, which is retained. Once LIMIT_HOOKS events are queued, a new event
- * replaces all of its sender's queued events except the first.
+ * replaces all of its subject's queued events except the first.
  */
 void action_queue_add(struct action_queue *s, struct event *e);
 
-/* Skip any further attempts at this sender's first event. A running attempt is not interrupted. */
-void action_queue_cancel(struct action_queue *s, struct span name);
+/* Skip further attempts at the first event of e's subject. A running attempt continues. */
+void action_queue_cancel(struct action_queue *s, const struct event *e);
 
 /*
- * Record that a sender's events up to this number need no action, so that a restart does not queue
- * them. Do nothing if the sender has pending actions.
+ * Record that e and the earlier events of its subject need no action, so that a restart does not
+ * queue them. Do nothing if the subject has pending actions.
  */
-void action_queue_skip(struct action_queue *s, struct span name, uint64_t number);
+void action_queue_skip(struct action_queue *s, const struct event *e);
 
-/* Return whether an action is running or queued for this sender. */
-bool action_queue_has_pending(const struct action_queue *s, struct span name);
+/* Return whether an action is running or queued for the subject of e. */
+bool action_queue_has_pending(const struct action_queue *s, const struct event *e);
 
-/* Return the number of this sender's last event whose action has completed, or 0. */
-uint64_t action_queue_last_completed(const struct action_queue *s, struct span name);
-
-/* Return the name of the queue for log messages, such as "hook" or "escalate:2". */
+/* Return the name of the queue for log messages: "hook" or "restart". */
 const char *action_queue_name(const struct action_queue *s);
 
 /* Finish the current attempt. cause and output are copied into the event that reports it. */
-void action_finish(struct action_slot *a, struct event_cause cause, struct span output,
-		   enum action_result result);
+void action_finish(struct action_slot *a, struct event_cause cause, struct span output);
 
 /* Return whether no action is running, completing or ready. Scheduled retries do not count. */
 bool action_queue_is_idle(const struct action_queue *s);

@@ -58,7 +58,7 @@ static void build_environment(struct hook_environment *env, const struct action_
 			env->names[count], event_field_text(a->event, f, env->values[count]).data
 		};
 	}
-	env->attempt[num_put(a->retry.attempt, env->attempt)] = '\0';
+	env->attempt[num_put(a->attempt, env->attempt)] = '\0';
 	env->variables[count++] = (struct child_variable){ "HBMON_ATTEMPT", env->attempt };
 	env->variables[count] = (struct child_variable){ NULL, NULL };
 }
@@ -104,7 +104,7 @@ static void on_end(void *arg, const struct child_result *result)
 				    result->code);
 	}
 	run->action = NULL;
-	action_finish(a, cause, buf_span(&run->output), action_retry_classify_hook(cause));
+	action_finish(a, cause, buf_span(&run->output));
 }
 
 static int start(void *arg, struct action_slot *a)

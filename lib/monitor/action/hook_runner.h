@@ -35,7 +35,7 @@ struct hook_runner *hook_runner_new(const struct hook_runner_config *config);
  */
 void hook_runner_set_command(struct hook_runner *h, struct span command, uint64_t timeout_ms);
 
-/* Free the runner, which may be NULL. Free config->children first. */
+/* Free the runner, which may be NULL. The loop must have stopped. */
 void hook_runner_free(struct hook_runner *h);
 
 /* Return the runner's action queue, which the runner owns. */

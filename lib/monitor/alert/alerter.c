@@ -14,7 +14,6 @@
 #include "monitor/alert/zone_census.h"
 #include "monitor/notify/receiver.h"
 #include "os/log.h"
-#include "process/child_loop.h"
 
 #include "base/banned.h"
 
@@ -46,7 +45,6 @@ struct alerter {
 	struct alerter_context context;
 	struct alert_core *core;
 	struct loop_timer *timer;
-	struct child_loop *children; /* NULL until there is a receiver */
 	struct destination *destinations[ALERT_RECEIVERS_MAX];
 	size_t count;
 	struct receiver_list prepared;
@@ -330,12 +328,8 @@ static int open_receivers(struct receiver_list *list, const struct config_sectio
 	while (r == 0 && (s = config_sections_next(sections, &receiver_section, s)) != NULL) {
 		if (s->is_pattern)
 			continue;
-		if (a != NULL && a->children == NULL) {
-			a->children = child_loop_new(a->context.loop);
-			child_loop_hide_inherited_fds();
-		}
 		if (a != NULL)
-			context = (struct receiver_context){ a->context.loop, a->children };
+			context = (struct receiver_context){ a->context.loop, a->context.children };
 		if (list->count == ALERT_RECEIVERS_MAX)
 			r = config_section_error(s, NULL, err, "more than %d receivers",
 						 ALERT_RECEIVERS_MAX);
@@ -467,6 +461,11 @@ void alerter_adopt(struct alerter *a, const struct alerter_config *config)
 	schedule_tick(a);
 }
 
+struct receiver *alerter_receiver(const struct alerter *a, size_t index)
+{
+	return index < a->count ? a->destinations[index]->receiver : NULL;
+}
+
 void alerter_stop(struct alerter *a)
 {
 	alert_stop(a->core);
@@ -497,7 +496,6 @@ void alerter_free(struct alerter *a)
 	for (size_t i = 0; i < a->count; i++)
 		free_destination(a->destinations[i]);
 	release_receivers(&a->prepared);
-	child_loop_free(a->children);
 	zone_census_release(&a->census);
 	alert_free(a->core);
 	loop_timer_free(a->timer);

@@ -13,6 +13,8 @@
 #include "monitor/cluster/shared_state.h"
 
 struct alerter;
+struct child_loop;
+struct receiver;
 
 enum {
 	ALERTER_SUSPECT_MS = 60000, /* the default of suspect_ms */
@@ -27,6 +29,7 @@ struct alerter_config {
 /* The parts of the monitor that the alerter connects to. */
 struct alerter_context {
 	struct loop *loop;
+	struct child_loop *children;
 	struct event_queue *events;
 	struct subject_table *subjects;
 	struct shared_state *shared;
@@ -56,6 +59,9 @@ int alerter_prepare(struct alerter *a, const struct config_sections *sections, s
  * unless their receiver was removed.
  */
 void alerter_adopt(struct alerter *a, const struct alerter_config *config);
+
+/* Return the configured receiver with this index, or NULL after the last. It is borrowed. */
+struct receiver *alerter_receiver(const struct alerter *a, size_t index);
 
 /* Start no further attempts, at shutdown. */
 void alerter_stop(struct alerter *a);

@@ -33,12 +33,10 @@
 /* Widths in the numeric form of a state or cause. The common values fit in one packed byte. */
 enum {
 	STATE_BITS = 3,
-	KIND_BITS = 3,
 	CAUSE_BITS = 6
 };
 
-static_assert(PEER_LEFT < 1 << STATE_BITS && EVENT_DROPPED < 1 << KIND_BITS &&
-		      CAUSE_UNREAD < 1 << CAUSE_BITS,
+static_assert(PEER_LEFT < 1 << STATE_BITS && CAUSE_UNREAD < 1 << CAUSE_BITS,
 	      "each enum fits its bits");
 static_assert(sizeof(enum peer_state) == 1 && sizeof(enum suppression_condition) == 1 &&
 		      sizeof(enum subject_type) == 1,
@@ -47,9 +45,11 @@ static_assert(EVENT_TEXT_BYTES >= (int)NUM_TEXT_BYTES &&
 		      EVENT_TEXT_BYTES >= (int)EVENT_CAUSE_TEXT_BYTES,
 	      "one buffer fits every field");
 
-static const char *const kind_names[] = {
-	[EVENT_STATE_CHANGE] = "-",    [EVENT_HOOK] = "hook",       [EVENT_WEBHOOK] = "webhook",
-	[EVENT_ESCALATE] = "escalate", [EVENT_RESTART] = "restart", [EVENT_DROPPED] = "dropped",
+const char *const event_kind_names[] = {
+	[EVENT_STATE_CHANGE] = "-",
+	[EVENT_HOOK] = "hook",
+	[EVENT_RESTART] = "restart",
+	[EVENT_DROPPED] = "dropped",
 };
 
 const char *const subject_type_names[] = {
@@ -101,7 +101,7 @@ uint64_t event_field_number(const struct event *e, const struct event_field *f)
 	if (f->type == EVENT_FIELD_ENUM)
 		return *(const uint8_t *)member;
 	if (f->type == EVENT_FIELD_STATE)
-		return ((uint64_t)e->step << KIND_BITS | e->kind) << STATE_BITS | e->state;
+		return (uint64_t)e->kind << STATE_BITS | e->state;
 	if (f->type == EVENT_FIELD_CAUSE) {
 		const struct event_cause *cause = member;
 
@@ -121,8 +121,7 @@ static void set_number(struct event *e, const struct event_field *f, uint64_t nu
 		*(uint8_t *)member = (uint8_t)number;
 	} else if (f->type == EVENT_FIELD_STATE) {
 		e->state = (enum peer_state)(number % (1 << STATE_BITS));
-		e->kind = (enum event_kind)((number >> STATE_BITS) % (1 << KIND_BITS));
-		e->step = (uint8_t)(number >> (STATE_BITS + KIND_BITS));
+		e->kind = (enum event_kind)(number >> STATE_BITS);
 	} else if (f->type == EVENT_FIELD_CAUSE) {
 		struct event_cause *cause = member;
 
@@ -148,15 +147,6 @@ static bool is_bytes(const struct event_field *f)
 	return f->type == EVENT_FIELD_TEXT || f->type == EVENT_FIELD_BYTES;
 }
 
-const char *event_kind_text(enum event_kind kind, uint8_t step,
-			    char buffer[static EVENT_TEXT_BYTES])
-{
-	if (kind != EVENT_ESCALATE)
-		return kind_names[kind];
-	(void)snprintf(buffer, EVENT_TEXT_BYTES, "%s:%u", kind_names[kind], step);
-	return buffer;
-}
-
 struct span event_field_text(const struct event *e, const struct event_field *f,
 			     char buffer[static EVENT_TEXT_BYTES])
 {
@@ -172,9 +162,8 @@ struct span event_field_text(const struct event *e, const struct event_field *f,
 		return span_str(e->kind == EVENT_DROPPED ? "-"
 							 : f->names[event_field_number(e, f)]);
 	case EVENT_FIELD_STATE:
-		return span_str(e->kind == EVENT_STATE_CHANGE
-					? peer_state_names[e->state]
-					: event_kind_text(e->kind, e->step, buffer));
+		return span_str(e->kind == EVENT_STATE_CHANGE ? peer_state_names[e->state]
+							      : event_kind_names[e->kind]);
 	case EVENT_FIELD_CAUSE:
 		return span_str(
 			event_cause_text(*(const struct event_cause *)member_of(e, f), buffer));
@@ -432,24 +421,17 @@ static size_t find_name(const char *const *names, size_t count, struct span text
 	return i;
 }
 
-/* Parse the state column into kind, step and state. Return false if the text is not recognized. */
+/* Parse the state column into kind and state. Return false if the text is not recognized. */
 static bool parse_state(struct event *e, struct span text)
 {
-	size_t colon = span_find(text, ':');
 	size_t state = find_name(peer_state_names, PEER_LEFT + 1, text);
-	size_t kind = find_name(kind_names, EVENT_DROPPED + 1, span_of(text.data, colon));
-	uint64_t step = 0;
+	size_t kind = find_name(event_kind_names, EVENT_DROPPED + 1, text);
 
 	if (state <= PEER_LEFT)
 		kind = EVENT_STATE_CHANGE;
-	else if (kind == EVENT_STATE_CHANGE || kind > EVENT_DROPPED ||
-		 (kind == EVENT_ESCALATE) != (colon < text.len))
-		return false;
-	if (kind == EVENT_ESCALATE &&
-	    num_parse(span_from(text, colon + 1), 1, UINT8_MAX, &step) < 0)
+	else if (kind == EVENT_STATE_CHANGE || kind > EVENT_DROPPED)
 		return false;
 	e->kind = (enum event_kind)kind;
-	e->step = (uint8_t)step;
 	e->state = kind == EVENT_STATE_CHANGE ? (enum peer_state)state : PEER_UNKNOWN;
 	return true;
 }

@@ -22,8 +22,6 @@ enum event_kind {
 	EVENT_STATE_CHANGE, /* of a sender or job */
 	/* The result of one attempt at an action. */
 	EVENT_HOOK,
-	EVENT_WEBHOOK,
-	EVENT_ESCALATE,
 	EVENT_RESTART,
 	EVENT_DROPPED /* events were omitted from standard output; number is their count */
 } __attribute__((packed));
@@ -42,6 +40,9 @@ enum {
 	SUBJECT_TYPES = SUBJECT_RECEIVER + 1
 };
 
+/* The name of each kind of event, other than a state change, in output. */
+extern const char *const event_kind_names[];
+
 /* The name of each type in output. */
 extern const char *const subject_type_names[];
 
@@ -49,7 +50,6 @@ struct event {
 	uint64_t time_ms; /* Unix time */
 	const char *name;
 	enum event_kind kind;
-	uint8_t step; /* of EVENT_ESCALATE, starting at 1; otherwise 0 */
 	enum peer_state state; /* of EVENT_STATE_CHANGE; otherwise PEER_UNKNOWN */
 	enum peer_state previous; /* for an action result, the state that triggered the action */
 	struct event_cause cause;
@@ -70,7 +70,7 @@ struct event {
 	struct event_cause reason; /* why the state began; later events may have another cause */
 	uint64_t incident; /* number of the event that began the failure, or 0 */
 	uint64_t interval_us; /* the sender's heartbeat interval */
-	bool is_announced; /* this event triggers hooks and webhooks */
+	bool is_announced; /* this event triggers hooks */
 	bool announced_degraded;
 	bool has_hidden_failure; /* see struct suppression */
 	bool is_acknowledged; /* an operator has acknowledged the failure */
@@ -85,7 +85,7 @@ enum event_field_type {
 	EVENT_FIELD_FLAG, /* 0 or 1 */
 	EVENT_FIELD_BYTES,
 	EVENT_FIELD_ENUM, /* a one-byte enum */
-	EVENT_FIELD_STATE, /* kind, step and state, which share one column */
+	EVENT_FIELD_STATE, /* kind and state, which share one column */
 	EVENT_FIELD_CAUSE
 };
 
@@ -116,10 +116,6 @@ uint64_t event_field_number(const struct event *e, const struct event_field *f);
  */
 struct span event_field_text(const struct event *e, const struct event_field *f,
 			     char buffer[static EVENT_TEXT_BYTES]);
-
-/* Return the name of an action, such as "hook" or "escalate:2". May use the buffer. */
-const char *event_kind_text(enum event_kind kind, uint8_t step,
-			    char buffer[static EVENT_TEXT_BYTES]);
 
 /* Return a deep copy with a reference count of 1. */
 struct event *event_copy(const struct event *e);

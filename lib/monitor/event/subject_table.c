@@ -128,21 +128,10 @@ static uint64_t until_loop_ms(uint64_t until_ms)
 
 static void on_due(void *arg);
 
-/* Return whether the subject's failure is to be announced again for --repeat. */
-static bool is_repeated(const struct subject *s)
-{
-	return s->owner->config.repeat_ms > 0 && s->state == PEER_DOWN &&
-	       s->suppression.announced_state == PEER_DOWN && !s->suppression.has_hidden_failure &&
-	       s->suppression.maintenance_until_ms == 0 && !subject_last_event(s).is_acknowledged;
-}
-
 static void schedule_timer(struct subject *s)
 {
 	uint64_t due_ms = suppression_due_ms(&s->suppression);
-	uint64_t repeat_ms = loop_now_ms(s->owner->config.loop) + s->owner->config.repeat_ms;
 
-	if (is_repeated(s) && repeat_ms < due_ms)
-		due_ms = repeat_ms;
 	if (due_ms != UINT64_MAX && s->timer == NULL)
 		s->timer = loop_timer_new(s->owner->config.loop, on_due, s);
 	if (s->timer != NULL)
@@ -247,7 +236,6 @@ static void on_due(void *arg)
 	enum peer_state before = s->suppression.announced_state;
 	bool was_maintained = s->suppression.maintenance_until_ms != 0;
 	uint64_t now_ms = loop_now_ms(s->owner->config.loop);
-	bool is_repeat = now_ms < suppression_due_ms(&s->suppression) && is_repeated(s);
 	enum suppression_result news = suppression_tick(&s->suppression, now_ms);
 	struct event last = subject_last_event(s);
 
@@ -258,8 +246,6 @@ static void on_due(void *arg)
 	else if (was_maintained && s->suppression.maintenance_until_ms == 0)
 		post_same_state(s, last.state, (struct event_cause){ .kind = CAUSE_MAINTENANCE },
 				news);
-	else if (is_repeat)
-		post_same_state(s, last.state, last.cause, SUPPRESSION_CHANGED);
 	else
 		schedule_timer(s);
 }
@@ -440,12 +426,11 @@ struct subject_table *subject_table_new(const struct subject_table_config *confi
 	return s;
 }
 
-void subject_table_set_times(struct subject_table *s, uint64_t half_life_ms, uint64_t repeat_ms)
+void subject_table_set_half_life(struct subject_table *s, uint64_t half_life_ms)
 {
-	if (half_life_ms == s->config.half_life_ms && repeat_ms == s->config.repeat_ms)
-		return; /* rescheduling would postpone every reminder */
+	if (half_life_ms == s->config.half_life_ms)
+		return;
 	s->config.half_life_ms = half_life_ms;
-	s->config.repeat_ms = repeat_ms;
 	for (size_t i = 0; i < s->keys.count; i++) {
 		suppression_set_half_life(&s->all[i]->suppression, (uint32_t)half_life_ms);
 		schedule_timer(s->all[i]);

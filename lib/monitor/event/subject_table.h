@@ -44,7 +44,6 @@ struct subject_table_config {
 	struct loop *loop;
 	struct event_queue *events;
 	uint64_t half_life_ms; /* half-life of the flap penalty; 0 disables flap suppression */
-	uint64_t repeat_ms; /* interval for announcing an ongoing failure again, or 0 */
 };
 
 /* Create an empty table. config is copied. */
@@ -53,8 +52,8 @@ struct subject_table *subject_table_new(const struct subject_table_config *confi
 /* Free the table, which may be NULL, and all its subjects. */
 void subject_table_free(struct subject_table *s);
 
-/* Change the two times of struct subject_table_config, for existing subjects too. */
-void subject_table_set_times(struct subject_table *s, uint64_t half_life_ms, uint64_t repeat_ms);
+/* Change the half-life of the flap penalty, for existing subjects too. */
+void subject_table_set_half_life(struct subject_table *s, uint64_t half_life_ms);
 
 /* Use these sections, which are borrowed, for the labels of subjects (see subject_labels.h). */
 void subject_table_set_sections(struct subject_table *s, const struct config_sections *sections);

@@ -35,6 +35,7 @@ static const struct {
 	{ SUBJECT_SENDER, "missed", "it is expected, but has not appeared" },
 	{ SUBJECT_SENDER, "hung", "its host responds, but the process does not" },
 	{ SUBJECT_SENDER, "degraded", "it has been marked as impaired" },
+	{ SUBJECT_SENDER, "duplicate", "two processes send under this name" },
 	{ SUBJECT_TYPES, "unreachable", "this monitor cannot reach it" },
 	{ SUBJECT_TYPES, "isolated", "this monitor may be cut off from the network" },
 	{ SUBJECT_TYPES, "test", "this is only a test, and nothing has failed" },

@@ -1,5 +1,5 @@
 /*
- * Runs net/http/http_client on net/loop, for daemons that probe URLs and call webhooks. It is a
+ * Runs net/http/http_client on net/loop, for daemons that probe URLs. It is a
  * separate module so that short-lived tools need not load libuv.
  *
  *	http_loop_open(&http, loop, &err);

@@ -31,7 +31,8 @@ assert_hidden()
 	for password in "${passwords[@]}"; do
 		url=http://me:$password@127.0.0.1:1
 		assert_hidden hbmon probe --once "$url"
-		assert_hidden hbmon watch --webhook "${url#http://}"
+		printf '[receiver r]\ntype = webhook\nurl = %s\n' "$url" >hbmon.conf
+		assert_hidden hbmon test-alert --config hbmon.conf --no-monitor
 		assert_hidden rpc call -r 0 "${url/,/}" method
 		assert_hidden paxosctl member add --store http://127.0.0.1:1 name "$url"
 		assert_hidden ckcheck sum "${url}x"

@@ -39,41 +39,9 @@ has_no_zombie()
 	[[ $(grep -w hook events | cut -f 9) =~ ^x{8192}$ ]]
 }
 
-@test "hbmon: a webhook is signed, and retried with the same ID until it is accepted" {
-	local port secret
-
-	port=$(free_port)
-	secret=0123456789abcdef0123456789abcdef
-	(umask 077 && echo "$secret" >key)
-	"$HOLDFAST_BUILD/tests/lib/receiver" "$port" 503 204 >requests 3>&- 4>&- &
-	pids+=("$!")
-	watch --webhook "http://127.0.0.1:$port/in" --webhook-key key
-	hbmon run -n job --to "$monitor" --every 1h -- true
-	wait_until 60 has job webhook status:204
-	has job webhook status:503
-	[ "$(grep -a '^webhook-id: job/1/' requests | sort -u | wc -l)" = 1 ]
-	[ "$(grep -ac '^POST /in HTTP/1.1' requests)" = 2 ]
-	[ "$(tail -n 1 requests | jq -r '.name, .state' | paste -s -d ' ')" = 'job up' ]
-	header() { tr -d '\r' <requests | sed -n "s/^$1: //p" | tail -n 1; }
-	{
-		printf '%s.%s.' "$(header webhook-id)" "$(header webhook-timestamp)"
-		tail -n 1 requests
-	} | openssl dgst -sha256 -hmac "$secret" -binary | base64 >expected
-	[ "$(header webhook-signature)" = "v1,$(cat expected)" ]
-	# A URL with a host name takes a different code path, through libcurl.
-	kill "$watcher"
-	wait "$watcher"
-	rm ready
-	watch --webhook "http://localhost:$port/named" --webhook-key key
-	hbmon run -n job --to "$monitor" --every 1h -- true
-	wait_until 60 has job webhook status:204
-	grep -qa '^POST /named HTTP/1.1' requests
-	[ "$(grep -ac '^webhook-signature: v1,' requests)" = 3 ]
-}
-
-@test "hbmon: a lasting failure is repeated and escalated, and --restart ends it" {
+@test "hbmon: --restart revives a sender that is down" {
 	export monitor
-	watch --repeat 1s --escalate '0s:echo first, here,1s:echo second' --restart '
+	watch --restart '
 		hbmon send -n "$HBMON_NAME" "$monitor" -- tail -f /dev/null &
 		echo $! >restarted'
 	send web1
@@ -81,25 +49,12 @@ has_no_zombie()
 	kill -KILL "$sender"
 	wait_until 60 grep -q $'up\tdown\theard' events
 	pids+=("$(cat restarted)")
-	has web1 escalate:1 exit:0
-	grep -q 'first, here' events
-	job false || :
-	wait_until 60 has backup escalate:2 exit:0
-	wait_until 60 grep -q $'backup\tdown\tdown' events
-}
-
-@test "hbmon: escalation continues when the clock is set back" {
-	compile_preload old_clock
-	LD_PRELOAD=$PWD/old_clock.so OLD_CLOCK=$PWD/back watch --escalate '0s:true,2s:true'
-	job false || :
-	wait_until 60 has backup escalate:1 exit:0
-	touch back
-	wait_until 60 has backup escalate:2 exit:0
+	wait_until 60 has web1 restart exit:0
 }
 
 @test "hbmon: maintenance suppresses hooks across a restart; they resume when it ends" {
 	mkdir state
-	set -- --state state --repeat 1s --hook 'echo "$HBMON_NAME $HBMON_STATE" >>hooks'
+	set -- --state state --hook 'echo "$HBMON_NAME $HBMON_STATE" >>hooks'
 	watch "$@"
 	send a
 	wait_until 60 has_lines 1 hooks
@@ -113,7 +68,7 @@ has_no_zombie()
 	[ "$(hbmon status --listen "$monitor" | cut -f 2,8)" = $'down\tmaintenance' ]
 	has_lines 1 hooks
 	hbmon set --listen "$monitor" a maintenance=off
-	wait_until 60 has_lines 3 hooks # includes a reminder
+	wait_until 60 has_lines 2 hooks
 	hbmon ack --listen "$monitor" a
 	wait_until 60 has a down acknowledged
 	grep -qx 'a down' hooks

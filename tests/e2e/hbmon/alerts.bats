@@ -38,14 +38,13 @@ load ../../lib/hbmon
 	[ "$(paste -s -d , hooks)" = 'up -,left -,up -,left -,up -,down -' ]
 }
 
-@test "hbmon: a failure that lasts is announced and repeated while the job is flapping" {
-	watch --flap-half-life 1m --repeat 1s \
+@test "hbmon: a failure that lasts is announced while the job is flapping" {
+	watch --flap-half-life 1m \
 		--hook 'echo "$HBMON_STATE $HBMON_CONDITION $HBMON_OUTPUT" >>hooks'
 	for command in true false true false true false true 'printf full; false'; do
 		hbmon run -n job --to "$monitor" --every 1h --spool . -- sh -c "$command" || :
 	done
 	wait_until 30 grep -qx 'down flapping full' hooks
-	wait_until 30 eval 'grep -A 1 full hooks | grep -qx "down flapping "'
 }
 
 @test "hbmon: stopping send with a command is not a failure, but killing the command is" {
@@ -73,39 +72,6 @@ load ../../lib/hbmon
 	has INT left leave
 	has command down exit:143
 	assert_file_is statuses $'143\n130\n143\n3'
-}
-
-# start_receiver STATUS...: start a webhook receiver at $url that responds with these statuses in
-# turn.
-start_receiver()
-{
-	local port
-
-	port=$(free_port)
-	url=http://127.0.0.1:$port/
-	"$HOLDFAST_BUILD/tests/lib/receiver" "$port" 204 "$@" >requests 3>&- 4>&- &
-	pids+=("$!")
-	wait_until 60 curl -sf -d ready "$url"
-}
-
-# Print the state and the result of each webhook request that got a response.
-deliveries()
-{
-	awk -F '\t' '$3 == "webhook" && $5 != "unreachable" { print $4, $5 }' events | paste -s -d ,
-}
-
-@test "hbmon: a rejected webhook does not block newer ones, and an outage loses none" {
-	start_receiver 503 '400 no such channel' '400 no such channel' 204
-	kill -STOP "${pids[0]}" # until both events are queued
-	watch --webhook "$url"
-	hbmon send -n web "$monitor" -- false || :
-	wait_until 60 has web down exit:1
-	kill -CONT "${pids[0]}"
-	wait_until 60 has web webhook status:204
-	[ "$(deliveries)" = 'up status:503,up status:400,down status:400,down status:204' ] ||
-		fail "$(cat events log)"
-	grep -q 'dropped an event that blocks newer ones: name=web state=up' log
-	grep -q 'no such channel' log
 }
 
 @test "hbmon: a hook that keeps asking for a retry blocks newer events only for a while" {

@@ -90,7 +90,6 @@ start_tls_receiver()
 		64|http = *:7788|conflicts with --listen
 		64|hook = echo "unclosed|other:2: --hook is not a valid shell command: sh:
 		64|restart = if true|other:2: --restart is not a valid
-		64|escalate = 0s:true,1m:echo (|other:2: --escalate is not a valid
 		0|hook = /no/such/prog|warning: --hook: cannot find the program /no/such/prog
 		0|hook = ./key now|warning: --hook: cannot find the program ./key
 		0|restart = no-such-prog; true|warning: --restart: cannot find
@@ -129,19 +128,15 @@ start_tls_receiver()
 }
 
 @test "hbmon: a reload adds actions for a current failure, and ends the retries of removed ones" {
-	start 'webhook = http://127.0.0.1:1/'
+	start 'hook = exit 75' 'hook-timeout = 1h'
 	hbmon send -n db "$monitor" -- false || :
 	wait_until 60 has db down exit:1
-	wait_until 60 exports 'actions_left{action="webhook"} 2'
-	reload 'escalate = 0s:echo first >>steps' 'restart = touch restarted' 'repeat = 1s'
+	wait_until 60 exports 'actions_left{action="hook"} 2'
+	reload 'restart = touch restarted'
 	wait_until 60 test -e restarted
-	wait_until 60 has db escalate:1 exit:0
-	wait_until 60 exports 'actions_left{action="webhook"} 0'
-	wait_until 60 grep -q $'db\tdown\tdown' events
-	reload 'escalate = 0s:echo again >>steps,0s:echo second >>steps'
-	wait_until 60 has db escalate:2 exit:0
-	[ "$(paste -s -d , steps)" = first,second ]
-	[ "$(grep -c $'db\twebhook\tdown' events)" = 1 ]
+	wait_until 60 exports 'actions_left{action="hook"} 0'
+	wait_until 60 grep -q $'db\thook\tdown' events
+	[ "$(grep -c $'db\thook\tdown' events)" = 1 ]
 }
 
 @test "hbmon: a hook that a reload adds does not run for earlier events after a restart" {
@@ -253,46 +248,31 @@ start_tls_receiver()
 	curl -sf --cacert next.pem "https://$page/readyz"
 }
 
-@test "hbmon: a private CA for the page does not prevent a public webhook" {
-	make_ca ca
-	make_ca public
-	make_certificate ca mon mon
-	make_certificate public hook hook
-	make_crl ca
-	start_tls_receiver hook ca
-	set -- "http = 127.0.0.1:$(free_port)" 'tls-ca = ca.pem' 'tls-cert = mon.pem' \
-		'tls-key = mon.key' 'tls-crl = ca.crl' "webhook = $url"
-	SSL_CERT_FILE=public.pem start "$@"
-	send web
-	wait_until 60 grep -q -e 'use --webhook-public' log
-	reload "$@" 'webhook-public = yes'
-	wait_until 60 has web webhook status:204
-	assert_file_is received $'ready\nPOST -'
-}
-
-@test "hbmon: a page certificate that is only for servers does not prevent the webhook" {
+@test "hbmon: a page certificate that is only for servers does not prevent the canary" {
 	make_ca ca
 	make_restricted_certificate ca mon mon serverAuth
 	make_certificate ca hook hook
 	start_tls_receiver hook ca
-	set -- 'tls-ca = ca.pem' 'tls-cert = mon.pem' 'tls-key = mon.key' "webhook = $url"
-	start "$@" "http = 127.0.0.1:$(free_port)"
-	send web
-	wait_until 60 has web webhook status:204
-	assert_file_is received $'ready\nPOST -'
+	set -- 'tls-ca = ca.pem' 'tls-cert = mon.pem' 'tls-key = mon.key' "canary = $url"
+	start "$@" "http = 127.0.0.1:$(free_port)" 'detect = 1s'
+	send web --interval 100ms
+	wait_until 60 has web up heard
+	kill -STOP "$sender"
+	wait_until 60 grep -q 'GET -' received
+	kill -CONT "$sender"
 	printf '%s\n' "$@" >client.conf
 	run -77 hbmon watch --config client.conf --check-config
 }
 
-@test "hbmon: the webhook and the canary use the TLS options" {
+@test "hbmon: the canary uses the TLS options" {
 	make_ca ca
 	make_certificate ca mon mon
 	make_certificate ca hook hook
 	start_tls_receiver hook ca
-	start 'tls-ca = ca.pem' 'tls-cert = mon.pem' 'tls-key = mon.key' "webhook = $url" \
+	start 'tls-ca = ca.pem' 'tls-cert = mon.pem' 'tls-key = mon.key' \
 		"canary = $url" 'detect = 1s'
 	send web --interval 100ms
-	wait_until 60 grep -q 'POST mon' received
+	wait_until 60 has web up heard
 	kill -STOP "$sender"
 	wait_until 60 grep -q 'GET mon' received
 	kill -CONT "$sender"

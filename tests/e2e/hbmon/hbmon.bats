@@ -163,7 +163,7 @@ load ../../lib/hbmon
 }
 
 @test "hbmon: an invalid option is refused at startup, not at the first failure" {
-	for option in --hook= --restart= --webhook=web1 --webhook= --escalate=now --canary=web1; do
+	for option in --hook= --restart= --canary=web1; do
 		run_tool hbmon watch --listen "$monitor" "$option"
 		assert_status 64
 	done

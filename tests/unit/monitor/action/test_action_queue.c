@@ -84,7 +84,8 @@ static uint64_t end_first(struct world *w, bool is_again)
 	uint64_t number = a->event->number;
 
 	memmove(w->running, w->running + 1, --w->running_count * sizeof(w->running[0]));
-	action_finish(a, (struct event_cause){ .kind = CAUSE_EXIT }, span_of(NULL, 0), is_again);
+	action_finish(a, (struct event_cause){ .kind = CAUSE_EXIT, .status = is_again ? 75 : 0 },
+		      span_of(NULL, 0));
 	return number;
 }
 
@@ -111,6 +112,23 @@ static void test_action_queue__actions_are_serialized_per_sender(void **state)
 	end(&w);
 }
 
+static void test_action_queue__a_job_does_not_supersede_a_sender_of_the_same_name(void **state)
+{
+	struct world w;
+
+	(void)state;
+	begin(&w, true);
+	announce(&w, "a", 1);
+	(void)event_queue_post(w.events, &(struct event){ .name = "a",
+							  .type = SUBJECT_JOB,
+							  .state = PEER_DOWN,
+							  .number = 2,
+							  .is_announced = true });
+	(void)loop_run(w.loop);
+	assert_int_equal(w.running_count, 2);
+	end(&w);
+}
+
 static void test_action_queue__a_superseded_action_is_not_retried(void **state)
 {
 	struct world w;
@@ -124,7 +142,7 @@ static void test_action_queue__a_superseded_action_is_not_retried(void **state)
 	announce(&w, "a", 3);
 	while (w.running_count == 0)
 		(void)loop_run(w.loop);
-	assert_int_equal(w.running[0]->retry.attempt, 1);
+	assert_int_equal(w.running[0]->attempt, 1);
 	assert_int_equal(end_first(&w, false), 3);
 	end(&w);
 }

@@ -118,8 +118,8 @@ static void test_monitor_event__states_and_causes_keep_their_journal_names(void 
 	check_columns("a\tleft\texit:0", "left", "exit:0");
 	check_columns("a\tunknown\tforgotten", "unknown", "forgotten");
 	check_columns("a\thook\tlate", "hook", "late");
-	check_columns("a\twebhook\tstatus:503", "webhook", "status:503");
-	check_columns("a\tescalate:8\texit:255", "escalate:8", "exit:255");
+	check_columns("a\tdown\tstatus:503", "down", "status:503");
+	check_columns("a\thook\texit:255", "hook", "exit:255");
 	check_columns("a\trestart\t-", "restart", "-");
 }
 
@@ -131,6 +131,5 @@ static void test_monitor_event__only_an_unknown_state_rejects_a_line(void **stat
 	check_columns("a\tdown\tgone:1", "down", "-");
 	check_columns("a\tsideways\tgone", NULL, NULL);
 	check_columns("a\t-\tgone", NULL, NULL);
-	check_columns("a\tescalate\tlate", NULL, NULL);
 	check_columns("a\thook:1\tlate", NULL, NULL);
 }

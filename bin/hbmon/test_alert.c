@@ -1,0 +1,318 @@
+/*
+ * hbmon test-alert: sends a test alert and its recovery to receivers.
+ *
+ * The running monitor sends them if there is one, because its user, sandbox and environment decide
+ * whether real alerts arrive.
+ */
+#include <errno.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/arena.h"
+#include "base/mem.h"
+#include "base/num.h"
+#include "cli/row.h"
+#include "daemon/run.h"
+#include "monitor/control.h"
+#include "monitor/key_files.h"
+#include "monitor/notify/test_alert.h"
+#include "os/clock.h"
+#include "os/log.h"
+#include "os/random.h"
+#include "process/child_loop.h"
+#include "verbs.h"
+#include "watch_options.h"
+
+#include "base/banned.h"
+
+enum {
+	ANSWER_BYTES = 64 << 20,
+	REQUEST_BYTES = 256
+};
+
+struct test_alert_config {
+	const char *config;
+	struct control_target monitor;
+	int is_direct;
+	uint64_t resolve_after_ms;
+	int is_json;
+};
+
+static struct test_alert_config config;
+
+/* clang-format off */
+static const struct opt options[] = {
+	{ .name = "config", .kind = OPT_TEXT, .argument = "FILE", .hint = OPT_HINT_FILE,
+	  .offset = offsetof(struct test_alert_config, config),
+	  .help = "read settings from FILE instead of the file in /etc/holdfast" },
+	CONTROL_OPTIONS(struct test_alert_config),
+	{ .name = "no-monitor", .kind = OPT_FLAG, .value = 1, .conflicts = "listen control",
+	  .offset = offsetof(struct test_alert_config, is_direct),
+	  .help = "send from this process even if the monitor is running" },
+	{ .name = "resolve-after", .kind = OPT_DURATION, .argument = "TIME", .max = 3600000,
+	  .offset = offsetof(struct test_alert_config, resolve_after_ms),
+	  .help = "wait this long between the alert and its recovery (default: 0)" },
+	OPT_JSON(test_alert_config),
+	{ .name = NULL },
+};
+/* clang-format on */
+
+struct candidate {
+	const char *name;
+	uint64_t timeout_ms; /* in the running monitor */
+	struct receiver *receiver; /* NULL if the monitor sends */
+	bool is_selected, has_failed;
+};
+
+struct test_run {
+	const struct test_alert_config *config;
+	struct daemon_settings *settings; /* NULL if only the monitor is asked */
+	const struct config_sections *sections;
+	struct control_target target;
+	struct arena arena;
+	struct candidate *candidates;
+	size_t count, cap;
+	/* For sending from this process. loop is NULL otherwise. */
+	struct receiver_context context;
+	char name[HEARTBEAT_NAME_BYTES + 1];
+	struct err error; /* of the last attempt; empty after a success */
+};
+
+/* --- Finding the receivers. */
+
+static struct candidate *add_candidate(struct test_run *t, struct span name)
+{
+	t->candidates = mem_room(t->candidates, t->count, &t->cap, sizeof(t->candidates[0]));
+	t->candidates[t->count] = (struct candidate){ .name = arena_copy(&t->arena, name) };
+	return &t->candidates[t->count++];
+}
+
+/* Load the configuration as hbmon watch does, and take the monitor's address from it. */
+static int load_settings(struct test_run *t, struct err *err)
+{
+	struct watch_config *defaults = watch_verb.config;
+	const struct daemon_settings_spec spec = { .tool = "hbmon",
+						   .verb = &watch_verb,
+						   .section_types = watch_section_types,
+						   .size = sizeof(*defaults),
+						   .options = &defaults->daemon };
+	const struct watch_config *c;
+	int r;
+
+	defaults->daemon.config = t->config->config;
+	r = daemon_settings_load(&t->settings, &spec, err);
+	if (r < 0)
+		return r;
+	c = daemon_settings_values(t->settings);
+	t->sections = daemon_settings_sections(t->settings, c);
+	if (t->target.path == NULL && t->target.address == NULL) {
+		t->target.path = c->control;
+		t->target.address = c->control == NULL ? c->input.listen : NULL;
+	}
+	return key_files_find_name(c->input.name, t->name, err);
+}
+
+/* Return 0, an error of control_ask, or -ESTALE if the monitor runs another configuration. */
+static int ask_for_receivers(struct test_run *t, struct err *err)
+{
+	struct buf text = BUF_INIT(ANSWER_BYTES);
+	int r = control_ask(&t->target, "receivers", &text, err);
+	struct span rest = buf_span(&text), line, name;
+	uint64_t hash = 0;
+
+	if (r == 0 && (!span_cut(&rest, '\n', &line) || num_parse(line, 0, UINT64_MAX, &hash) < 0))
+		r = err_set(err, -EBADMSG, "invalid response");
+	if (r == 0 && t->settings != NULL && hash != config_sections_hash(t->sections))
+		r = err_set(err, -ESTALE, "the running monitor has a different configuration");
+	while (r == 0 && span_cut(&rest, '\n', &line) && line.len > 0)
+		if (!span_cut(&line, '\t', &name) ||
+		    num_parse(line, 0, UINT32_MAX, &add_candidate(t, name)->timeout_ms) < 0)
+			r = err_set(err, -EBADMSG, "invalid response");
+	buf_release(&text);
+	return r;
+}
+
+static int open_receivers(struct test_run *t, struct err *err)
+{
+	const struct config_section *s = NULL;
+	int r = 0;
+
+	t->context.loop = loop_new();
+	t->context.children = child_loop_new(t->context.loop);
+	while (r == 0 && (s = config_sections_next(t->sections, &receiver_section, s)) != NULL)
+		if (!s->is_pattern)
+			r = receiver_open(&add_candidate(t, span_str(s->name))->receiver, s,
+					  &t->context, err);
+	return r;
+}
+
+static enum exit_code find_receivers(struct test_run *t)
+{
+	bool has_target = t->target.path != NULL || t->target.address != NULL;
+	struct err err;
+	int r = has_target && t->config->config == NULL ? 0 : load_settings(t, &err);
+
+	if (r < 0)
+		return daemon_fail(r, &err);
+	r = t->config->is_direct ? -ECONNREFUSED : ask_for_receivers(t, &err);
+	if (r == -ECONNREFUSED && !has_target) {
+		r = open_receivers(t, &err);
+		return r < 0 ? daemon_fail(r, &err) : EXIT_YES;
+	}
+	if (r == 0)
+		return EXIT_YES;
+	log_error("%s: %s", control_target_name(&t->target), err.text);
+	if (r != -ESTALE)
+		return control_exit(r);
+	log_error("hint: reload the monitor, or test only the file with --no-monitor");
+	return EXIT_NO;
+}
+
+static enum exit_code select_receivers(struct test_run *t, struct opt_operands names)
+{
+	if (t->count == 0) {
+		log_error("no receiver is configured; see hbmon-receivers(5)");
+		return EXIT_NO_INPUT;
+	}
+	for (size_t i = 0; i < t->count; i++)
+		t->candidates[i].is_selected = names.count == 0;
+	for (size_t k = 0; k < names.count; k++) {
+		size_t i = 0;
+
+		while (i < t->count && strcmp(t->candidates[i].name, names.items[k]) != 0)
+			i++;
+		if (i == t->count) {
+			log_error("%s: no such receiver", names.items[k]);
+			return EXIT_NO_INPUT;
+		}
+		t->candidates[i].is_selected = true;
+	}
+	return EXIT_YES;
+}
+
+/* --- Sending. */
+
+static void send_through_monitor(struct test_run *t, const struct candidate *c,
+				 const struct test_alert *test)
+{
+	struct buf text = BUF_INIT(ANSWER_BYTES);
+	struct control_target target = t->target;
+	char request[REQUEST_BYTES];
+	struct span reason;
+
+	(void)snprintf(request, sizeof(request), "test-alert\t%s\t%" PRIu64 "\t%" PRIu64 "\t%s",
+		       test->is_resolved ? "resolved" : "firing", test->number, test->started_ms,
+		       c->name);
+	target.work_ms = c->timeout_ms;
+	if (control_ask(&target, request, &text, &t->error) < 0) {
+		(void)err_wrap(&t->error, 0, "no result from the monitor");
+	} else if (!span_equal(buf_span(&text), SPAN_LITERAL("ok\n"))) {
+		reason = span_from(buf_span(&text), span_find(buf_span(&text), '\t') + 1);
+		(void)err_set(&t->error, 0, "%.*s", (int)span_find(reason, '\n'),
+			      reason.len > 0 ? reason.data : "");
+		if (t->error.text[0] == '\0')
+			(void)err_set(&t->error, 0, "invalid response from the monitor");
+	}
+	buf_release(&text);
+}
+
+static void on_done(void *arg, const char *error, bool is_rejected)
+{
+	struct test_run *t = arg;
+
+	(void)is_rejected;
+	if (error != NULL)
+		(void)err_set(&t->error, 0, "%s", error);
+	loop_stop(t->context.loop);
+}
+
+static void test_receiver(struct test_run *t, struct candidate *c, const struct test_alert *test,
+			  struct out *out)
+{
+	struct row row;
+
+	t->error.text[0] = '\0';
+	if (c->receiver == NULL) {
+		send_through_monitor(t, c, test);
+	} else {
+		test_alert_send(c->receiver, t->name, test, on_done, t);
+		(void)loop_run(t->context.loop); /* always 0 */
+	}
+	c->has_failed = t->error.text[0] != '\0';
+	row_open(&row, out, t->config->is_json ? ROW_JSON : ROW_TSV);
+	row_text(&row, "receiver", span_str(c->name));
+	row_text(&row, "status", span_str(test->is_resolved ? "resolved" : "firing"));
+	row_text(&row, "via", span_str(c->receiver == NULL ? "monitor" : "direct"));
+	row_text(&row, "result", span_str(c->has_failed ? "failed" : "ok"));
+	if (c->has_failed)
+		row_text(&row, "error", span_str(t->error.text));
+	else
+		row_nothing(&row, "error");
+	row_close(&row);
+	(void)row_flush(out); /* opt_main reports a write error */
+}
+
+/* Send one message to each selected receiver that has not failed. Return whether none has. */
+static bool test_receivers(struct test_run *t, const struct test_alert *test, struct out *out)
+{
+	bool is_good = true;
+
+	for (struct candidate *c = t->candidates; c < t->candidates + t->count; c++) {
+		if (c->is_selected && !c->has_failed)
+			test_receiver(t, c, test, out);
+		is_good = is_good && !c->has_failed;
+	}
+	return is_good;
+}
+
+static enum exit_code send_tests(struct test_run *t, struct out *out)
+{
+	struct test_alert test = { .started_ms = clock_wall_ms() };
+	char time[NUM_TEXT_BYTES];
+
+	if (t->context.loop != NULL && !t->config->is_direct)
+		log_warning("no monitor is running, so this process sends as user %u; the "
+			    "monitor's user and sandbox are not tested",
+			    geteuid());
+	random_fill(&test.number, sizeof(test.number));
+	(void)test_receivers(t, &test, out); /* the second round includes these failures */
+	if (t->config->resolve_after_ms > 0) {
+		log_warning("waiting %s before the recovery",
+			    num_duration_text(t->config->resolve_after_ms, time));
+		clock_pause(t->config->resolve_after_ms);
+	}
+	test.is_resolved = true;
+	return test_receivers(t, &test, out) ? EXIT_YES : EXIT_NO;
+}
+
+static enum exit_code run(const void *given, struct opt_operands operands, struct out *out)
+{
+	const struct test_alert_config *c = given;
+	struct test_run t = { .config = c, .target = c->monitor };
+	enum exit_code code = find_receivers(&t);
+
+	if (code == EXIT_YES)
+		code = select_receivers(&t, operands);
+	if (code == EXIT_YES)
+		code = send_tests(&t, out);
+	for (size_t i = 0; i < t.count; i++)
+		receiver_release(t.candidates[i].receiver);
+	child_loop_free(t.context.children);
+	loop_free(t.context.loop);
+	mem_free(t.candidates);
+	arena_release(&t.arena);
+	daemon_settings_free(t.settings);
+	return code;
+}
+
+const struct opt_verb test_alert_verb = {
+	.name = "test-alert",
+	.summary = "Send a test alert and its recovery to receivers, and print the results.",
+	.operands = "[RECEIVER...]",
+	.operands_max = SIZE_MAX,
+	.options = options,
+	.config = &config,
+	.run = run,
+};
