@@ -178,7 +178,9 @@ static size_t deactivate_finished(struct alert_core *c)
 
 	for (struct alert_case *k = c->active; k != NULL; k = next) {
 		next = k->next;
-		if (!c->view.is_settled || k->ended_ms == 0 || k->is_dirty ||
+		if (k->merge_at != 0 && alert_state_is_time(c, k->merge_at))
+			alert_state_touch(c, k);
+		if (!c->view.is_settled || k->ended_ms == 0 || k->is_dirty || k->merge_at != 0 ||
 		    alert_queue_has_work(c, k)) {
 			count++;
 		} else {

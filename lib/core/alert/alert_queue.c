@@ -121,15 +121,15 @@ static void mark_oldest(struct alert_core *c, size_t index)
 	}
 }
 
-/* Like next_for, but a subject's next failure follows the recovery from the previous one. */
+/* Like next_for, but a failure follows the previous recovery of its subject and its zone. */
 static struct next_message next_in_order(const struct alert_core *c, const struct alert_case *k,
 					 size_t index)
 {
 	struct next_message m = next_for(c, k, index);
+	bool must_wait = (k->track->survey == c->survey && k->track->oldest != k) ||
+			 (k->zone != NULL && k->zone->survey == c->survey);
 
-	if (m.action == ALERT_FIRE && k->track->survey == c->survey && k->track->oldest != k)
-		return nothing;
-	return m;
+	return m.action == ALERT_FIRE && must_wait ? nothing : m;
 }
 
 /* Count the pending incidents, and return the one that has been due the longest, or NULL. */
@@ -176,7 +176,7 @@ static void schedule_refresh(struct alert_core *c, size_t index)
 static void add_to_batch(const struct alert_core *c, struct alert_queue *q,
 			 const struct alert_case *k)
 {
-	struct alert_delivery total = alert_state_total(c, k, q->route.key);
+	struct alert_delivery total = alert_state_total(c, k, &q->route);
 
 	q->batch = mem_room(q->batch, q->batch_count, &q->batch_cap, sizeof(q->batch[0]));
 	q->batch[q->batch_count++] = (struct alert_batch_item){ k->id, total.stamp };
@@ -221,10 +221,12 @@ static void record_batch(struct alert_core *c, size_t index, enum alert_result r
 		    !alert_state_load(c, k, &r))
 			continue;
 		d = alert_record_delivery(&r, q->route.key);
-		if (q->action == ALERT_FIRE)
-			d->stamp = alert_max(d->stamp + 1, c->wall_ms);
-		else
+		if (q->action == ALERT_FIRE) {
+			d->stamp = alert_max(d->stamp + 2, c->wall_ms); /* a reader may add 1 */
+			d->is_sending = q->phase == ALERT_CLAIMING;
+		} else {
 			d->resolved_stamps = q->batch[i].stamps;
+		}
 		if (result != ALERT_FAILED)
 			d->sent_ms = c->wall_ms;
 		d->is_rejected |= result == ALERT_REJECTED;
@@ -363,6 +365,7 @@ void alert_queue_finish(struct alert_core *c, size_t index, enum alert_result re
 
 	assert(q->phase == ALERT_SENDING);
 	if (result == ALERT_REJECTED && q->batch_count > 1) {
+		record_batch(c, index, ALERT_FAILED);
 		q->batch_max = q->batch_count / 2;
 	} else if (result == ALERT_FAILED) {
 		record_batch(c, index, result);

@@ -64,6 +64,7 @@ struct span alert_record_encode(const struct alert_record *r, char room[static A
 		wire_put_u64(&w, d->stamp);
 		wire_put_u64(&w, d->resolved_stamps);
 		wire_put_u64(&w, d->sent_ms);
+		wire_put_bool(&w, d->is_sending);
 		wire_put_bool(&w, d->is_owed);
 		wire_put_bool(&w, d->is_rejected);
 	}
@@ -97,6 +98,7 @@ bool alert_record_decode(struct span bytes, struct alert_record *out)
 		d->stamp = read_number(&w, number_max);
 		d->resolved_stamps = wire_u64(&w);
 		d->sent_ms = read_number(&w, number_max);
+		d->is_sending = wire_bool(&w);
 		d->is_owed = wire_bool(&w);
 		d->is_rejected = wire_bool(&w);
 	}

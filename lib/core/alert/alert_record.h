@@ -17,7 +17,7 @@ enum {
 	ALERT_RECEIVERS_MAX = 32,
 	ALERT_DELIVERIES_MAX = 48, /* in a record, which may name receivers that were removed */
 	ALERT_NAME_BYTES = 256, /* of a subject or a zone */
-	ALERT_DETAILS_BYTES = 1800,
+	ALERT_DETAILS_BYTES = 1600,
 	ALERT_RECORD_BYTES = 4096
 };
 
@@ -55,6 +55,7 @@ struct alert_delivery {
 	/* The sum of all monitors' stamps when the last delivered recovery notice was composed. */
 	uint64_t resolved_stamps;
 	uint64_t sent_ms; /* Unix time of the last delivery; 0 if none */
+	bool is_sending; /* the stamp is from before an attempt whose result is not recorded */
 	bool is_owed; /* the incident has ended, and the receiver must learn about it */
 	bool is_rejected; /* a message was rejected, and counts as delivered */
 };

@@ -23,6 +23,7 @@ struct delivery_totals {
 	uint64_t stamps[ALERT_RECEIVERS_MAX];
 	uint64_t resolved_stamps[ALERT_RECEIVERS_MAX];
 	uint64_t sent_ms[ALERT_RECEIVERS_MAX];
+	uint64_t in_flight_ms;
 };
 
 bool alert_state_is_time(struct alert_core *c, uint64_t at)
@@ -218,6 +219,22 @@ static bool read_earliest(const struct alert_entry *entries, size_t count, struc
 	return best != NULL && alert_record_decode(best->value, out);
 }
 
+/* Return for how long the message of an attempt without a recorded result may still arrive. */
+static uint64_t in_flight_ms(const struct alert_core *c, const struct alert_delivery *d,
+			     const struct alert_route *route)
+{
+	uint64_t over_ms = d->stamp + route->timeout_ms + 2 * (uint64_t)ALERT_SKEW_MS;
+
+	return d->is_sending && over_ms > c->wall_ms ? over_ms - c->wall_ms : 0;
+}
+
+/* A monitor that crashes during an attempt cannot raise its stamp afterwards, so readers do. */
+static uint64_t stamp_of(const struct alert_core *c, const struct alert_delivery *d,
+			 const struct alert_route *route)
+{
+	return d->stamp + (d->is_sending && in_flight_ms(c, d, route) == 0);
+}
+
 static void merge_deliveries(struct alert_core *c, struct alert_case *k,
 			     const struct alert_record *r, struct delivery_totals *totals)
 {
@@ -233,7 +250,9 @@ static void merge_deliveries(struct alert_core *c, struct alert_case *k,
 		k->attempted |= (uint32_t)(d->stamp != 0) << i;
 		k->delivered |= (uint32_t)(d->sent_ms != 0) << i;
 		k->rejected |= (uint32_t)d->is_rejected << i;
-		totals->stamps[i] += d->stamp;
+		totals->in_flight_ms =
+			alert_max(totals->in_flight_ms, in_flight_ms(c, d, &c->queues[i].route));
+		totals->stamps[i] += stamp_of(c, d, &c->queues[i].route);
 		totals->resolved_stamps[i] =
 			alert_max(totals->resolved_stamps[i], d->resolved_stamps);
 		totals->sent_ms[i] = alert_max(totals->sent_ms[i], d->sent_ms);
@@ -250,6 +269,9 @@ static void merge_view(struct alert_case *k, const struct alert_entry *e,
 	if (e->is_own) {
 		k->role = r->role;
 		k->own_started_ms = r->started_ms;
+		k->own_recovered_ms = r->recovered_ms;
+		k->is_own_acknowledged = r->is_acknowledged;
+		k->is_own_paused = r->is_paused;
 	} else if (is_witness) {
 		k->failing_count++;
 	}
@@ -265,6 +287,7 @@ static void merge_view(struct alert_case *k, const struct alert_entry *e,
 static void apply_totals(const struct alert_core *c, struct alert_case *k,
 			 const struct delivery_totals *totals)
 {
+	k->merge_at = totals->in_flight_ms == 0 ? 0 : c->now_at + totals->in_flight_ms;
 	mem_free(k->sent_at);
 	k->sent_at = NULL;
 	if (k->ended_ms == 0 && k->delivered != 0)
@@ -274,6 +297,22 @@ static void apply_totals(const struct alert_core *c, struct alert_case *k,
 		if (k->sent_at != NULL)
 			k->sent_at[i] = to_core_time(c, totals->sent_ms[i]);
 	}
+}
+
+/* Return whether a message with this ID may have described a later failure. */
+static bool is_usurped(const struct alert_case *k, const struct alert_entry *entries, size_t count)
+{
+	struct alert_record r;
+
+	for (size_t i = 0; i < count && k->ended_ms != 0; i++) {
+		if (!alert_record_decode(entries[i].value, &r) ||
+		    r.started_ms <= k->ended_ms + ALERT_SKEW_MS)
+			continue;
+		for (size_t j = 0; j < r.delivery_count; j++)
+			if (r.deliveries[j].sent_ms != 0 && r.deliveries[j].stamp != 0)
+				return true;
+	}
+	return false;
 }
 
 /* Schedule everything that depends on an incident. */
@@ -316,6 +355,7 @@ bool alert_state_merge(struct alert_core *c, struct alert_case *k)
 	}
 	if (k->ended_ms != 0 && k->ended_at == 0)
 		k->ended_at = c->now_at;
+	k->is_usurped = is_usurped(k, entries, count);
 	apply_totals(c, k, &totals);
 	propagate(c, k);
 	return true;
@@ -339,11 +379,11 @@ bool alert_state_describe(const struct alert_core *c, const struct alert_case *k
 }
 
 struct alert_delivery alert_state_total(const struct alert_core *c, const struct alert_case *k,
-					uint64_t receiver)
+					const struct alert_route *route)
 {
 	struct alert_entry entries[ALERT_MONITORS_MAX];
 	size_t count = get_entries(c, k->id, entries);
-	struct alert_delivery total = { .receiver = receiver };
+	struct alert_delivery total = { .receiver = route->key };
 
 	for (size_t i = 0; i < count; i++) {
 		const struct alert_delivery *d;
@@ -351,8 +391,8 @@ struct alert_delivery alert_state_total(const struct alert_core *c, const struct
 
 		if (!alert_record_decode(entries[i].value, &r))
 			continue;
-		d = alert_record_delivery(&r, receiver);
-		total.stamp += d->stamp;
+		d = alert_record_delivery(&r, route->key);
+		total.stamp += stamp_of(c, d, route);
 		total.sent_ms = alert_max(total.sent_ms, d->sent_ms);
 	}
 	return total;

@@ -21,6 +21,7 @@ struct alert_sighting {
 	uint64_t since_ms;
 	uint64_t recovered_ms; /* 0 while it lasts */
 	uint64_t counts_at; /* the end of the observation's delay */
+	bool is_restored;
 	bool is_recorded; /* it has opened or joined an incident */
 	char text[];
 };
@@ -51,9 +52,10 @@ struct alert_case {
 	struct alert_track *zone; /* NULL unless it is a failure of a zone's member */
 	uint64_t id, fact;
 	uint64_t started_ms, ended_ms;
-	uint64_t own_started_ms; /* in this monitor's record */
+	uint64_t own_started_ms, own_recovered_ms; /* in this monitor's record */
 	uint64_t started_at, seen_at, ended_at; /* ended_at is when the end became known here */
 	uint64_t orphaned_at; /* since when no live monitor observes the failure; 0 if one does */
+	uint64_t merge_at; /* when an attempt without a result is certainly over; 0 if none */
 	uint64_t *sent_at; /* the last delivery to each receiver; NULL unless it is open and sent */
 	uint32_t generation;
 	uint32_t selected, owed, attempted, delivered, rejected;
@@ -63,6 +65,8 @@ struct alert_case {
 	uint8_t failing_count; /* other live monitors that observe the failure */
 	uint8_t recovered_count; /* monitors that have observed the recovery */
 	bool is_local, is_fact_unique, is_zone_blamed, is_acknowledged, is_paused;
+	bool is_own_acknowledged, is_own_paused; /* in this monitor's record */
+	bool is_usurped; /* a later failure was sent with the same ID */
 	bool is_active; /* it is open, or may need a message */
 	bool is_dirty; /* its records must be merged again */
 };
@@ -190,7 +194,7 @@ bool alert_state_describe(const struct alert_core *c, const struct alert_case *k
 
 /* Return the sum of all monitors' stamps for a receiver, and the latest sent_ms. */
 struct alert_delivery alert_state_total(const struct alert_core *c, const struct alert_case *k,
-					uint64_t receiver);
+					const struct alert_route *route);
 
 /*
  * Read this monitor's record of an incident, or derive an empty one from another monitor's. Its

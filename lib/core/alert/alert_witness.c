@@ -60,6 +60,15 @@ static void set_role(struct alert_core *c, struct alert_case *k, enum alert_role
 	alert_state_store(c, k, &r);
 }
 
+/* A witness tells the others about an acknowledgement and about maintenance. */
+static void publish_muting(struct alert_core *c, struct alert_case *k)
+{
+	if (k->role == ALERT_ROLE_FAILING && k->ended_ms == 0 &&
+	    (k->is_own_acknowledged != k->track->is_acknowledged ||
+	     k->is_own_paused != k->track->is_paused))
+		set_role(c, k, ALERT_ROLE_FAILING);
+}
+
 /* --- Sightings. */
 
 static struct span copy_to(char **room, struct span text)
@@ -128,6 +137,14 @@ static void join_incident(struct alert_core *c, struct alert_case *k,
 	alert_state_store(c, k, &r);
 }
 
+/* Return whether this monitor has recorded the sighting in k, possibly before a restart. */
+static bool is_recorded_in(const struct alert_case *k, const struct alert_sighting *s)
+{
+	return k->role == ALERT_ROLE_FAILING ||
+	       (k->role == ALERT_ROLE_RECOVERED && s->is_restored &&
+		s->since_ms <= k->own_recovered_ms);
+}
+
 /* Return the open incident that a sighting belongs to, or NULL. */
 static struct alert_case *find_open(const struct alert_track *t, const struct alert_sighting *s)
 {
@@ -136,10 +153,10 @@ static struct alert_case *find_open(const struct alert_track *t, const struct al
 	for (struct alert_case *k = t->cases; k != NULL; k = k->next_in_track) {
 		bool has_lasted = k->failing_count > 0 && k->fact == s->failure.fact;
 
+		if (k->ended_ms == 0 && is_recorded_in(k, s))
+			return k;
 		if (k->ended_ms != 0 || (k->role == ALERT_ROLE_RECOVERED && !has_lasted))
 			continue;
-		if (k->role == ALERT_ROLE_FAILING)
-			return k;
 		if (found == NULL || k->fact == s->failure.fact)
 			found = k;
 	}
@@ -160,7 +177,7 @@ static uint64_t doubt_ends_at(const struct alert_core *c, const struct alert_tra
 
 		if (k->ended_ms == 0)
 			continue;
-		if (k->role == ALERT_ROLE_FAILING ||
+		if (is_recorded_in(k, s) ||
 		    (is_alike && (k->is_fact_unique || s->since_ms <= k->ended_ms)))
 			at = alert_max(at, is_overruled(c, k) ? ALERT_NEVER
 							      : k->ended_at + c->patience_ms);
@@ -229,39 +246,41 @@ static void update_sighting(struct alert_core *c, struct alert_track *t,
 			return;
 		drop_sighting(t);
 		t->sighting = new_sighting(&o->failure, o->since_ms);
+		t->sighting->is_restored = o->is_restored;
 		t->sighting->counts_at = c->now_at + o->delay_ms;
-	} else if (!counts || s->is_recorded || (t->kind == ALERT_SUSPECT && c->view.is_settled)) {
+	} else if (!counts || s->is_recorded || c->view.is_settled ||
+		   (s->is_restored && o->health == ALERT_UNDECIDED)) {
 		drop_sighting(t);
 	} else if (o->health == ALERT_HEALTHY && s->recovered_ms == 0) {
-		s->recovered_ms = c->wall_ms;
+		s->recovered_ms = c->wall_ms; /* it is recorded once the view has settled */
 	}
 }
 
 void alert_witness_observe(struct alert_core *c, const struct alert_observation *o)
 {
 	struct alert_track *t = alert_state_find_track(c, o->failure.kind, o->failure.subject);
-	bool has_news;
 
 	assert(o->failure.kind != ALERT_ZONE);
 	if (t == NULL && o->health == ALERT_HEALTHY)
 		return;
 	if (t == NULL)
 		t = alert_state_add_track(c, o->failure.kind, o->failure.subject);
-	has_news = t->is_acknowledged != o->is_acknowledged || t->is_paused != o->is_paused;
+	for (struct alert_case *k = t->cases; k != NULL; k = k->next_in_track)
+		if (k->is_dirty)
+			(void)alert_state_merge(c, k); /* the next tick removes an expired one */
+	(void)decide(c, t); /* the previous sighting may have become due since the last tick */
 	t->health = o->health;
 	t->is_acknowledged = o->is_acknowledged;
 	t->is_paused = o->is_paused;
 	update_sighting(c, t, o);
 	for (struct alert_case *k = t->cases; k != NULL; k = k->next_in_track) {
-		if (k->is_dirty)
-			(void)alert_state_merge(c, k); /* the next tick removes an expired one */
 		if (o->is_restored && o->health == ALERT_HEALTHY &&
 		    o->since_ms <= k->own_started_ms)
 			continue;
 		if (k->role == ALERT_ROLE_FAILING && o->health == ALERT_HEALTHY)
 			set_role(c, k, ALERT_ROLE_RECOVERED);
-		else if (k->role == ALERT_ROLE_FAILING && k->ended_ms == 0 && has_news)
-			set_role(c, k, ALERT_ROLE_FAILING);
+		else
+			publish_muting(c, k);
 	}
 	if (t->sighting != NULL || t->cases != NULL)
 		c->due_at = 0;
@@ -284,9 +303,18 @@ static bool overlaps_another(const struct alert_case *k, const struct alert_sigh
 }
 
 /*
- * The failure that this monitor recorded began after the incident had ended elsewhere, so the two
- * sides of a partition have given one ID to different failures. Move this one to a new incident.
+ * Return whether the two sides of a partition have given one ID to different failures, and this
+ * monitor's is the later one or may have been left out of the messages.
  */
+static bool has_collided(const struct alert_case *k)
+{
+	if (k->ended_ms == 0 || k->role == ALERT_ROLE_NONE || k->is_fact_unique)
+		return false;
+	return k->own_started_ms > k->ended_ms + ALERT_SKEW_MS ||
+	       (k->is_usurped && k->role == ALERT_ROLE_RECOVERED);
+}
+
+/* Move this monitor's failure to a new incident. One that still lasts is decided afresh. */
 static void separate(struct alert_core *c, struct alert_case *k)
 {
 	struct alert_record r;
@@ -323,10 +351,10 @@ static void review(struct alert_core *c, struct alert_case *k)
 	/* This monitor has lost its view in a restart, so it has not observed a recovery. */
 	if (k->role == ALERT_ROLE_FAILING && k->track->health == ALERT_HEALTHY)
 		set_role(c, k, ALERT_ROLE_NONE);
+	publish_muting(c, k);
 	if (k->ended_ms == 0 && is_over(c, k))
 		alert_witness_end(c, k, c->wall_ms);
-	if (k->ended_ms != 0 && k->role != ALERT_ROLE_NONE && !k->is_fact_unique &&
-	    k->own_started_ms > k->ended_ms + ALERT_SKEW_MS)
+	if (has_collided(k))
 		separate(c, k);
 	/* Partitioned monitors may each have opened an incident for the same failure. */
 	if (k->ended_ms == 0 && k->role == ALERT_ROLE_NONE && k->failing_count == 0 && s != NULL &&

@@ -1,0 +1,443 @@
+/*
+ * Tests for the rules of core/alert that random schedules do not cover: grouping, zones, reminders,
+ * failing receivers, reloads, IDs and cost.
+ */
+#include "core/alert/alert.h"
+
+#include "unit/core/alert/world.h"
+
+static const uint64_t day_ms = 86400000;
+
+static struct tag down(uint32_t subject)
+{
+	return (struct tag){ .subject = subject, .kind = ALERT_DOWN, .receivers = 3 };
+}
+
+static void observe_all(struct world *w, struct tag tag, struct alert_observation o)
+{
+	for (size_t i = 0; i < w->count; i++)
+		if (w->nodes[i].core != NULL)
+			node_observe(&w->nodes[i], tag, o);
+}
+
+static const struct alert_observation failing = { .health = ALERT_FAILING };
+static const struct alert_observation healthy = { .health = ALERT_HEALTHY };
+
+static void fail_in_zone(struct world *w, uint32_t subject, bool is_blamed)
+{
+	struct alert_observation o = failing;
+
+	o.failure.zone = SPAN_LITERAL("east");
+	o.failure.is_zone_blamed = is_blamed;
+	w->census.down++;
+	observe_all(w, down(subject), o);
+}
+
+/* Compare the messages so far with text such as "F2 R1 ZF3": zone, status, number of incidents. */
+static void assert_messages(const struct world *w, size_t receiver, const char *expected)
+{
+	char text[1024] = "";
+	size_t size = 0, count = 0;
+
+	for (const struct notice *n = w->notices; n < w->notices + w->notice_count; n++) {
+		if (n->receiver != receiver)
+			continue;
+		count++;
+		if (n + 1 < w->notices + w->notice_count && n[1].message == n->message)
+			continue;
+		size += (size_t)snprintf(text + size, sizeof(text) - size, "%s%s%c%zu",
+					 size > 0 ? " " : "", n->is_zone ? "Z" : "",
+					 n->is_resolved ? 'R' : 'F', count);
+		assert_true(size < sizeof(text));
+		count = 0;
+	}
+	assert_string_equal(text, expected);
+}
+
+static enum alert_health health(const struct world *w, size_t monitor, size_t receiver)
+{
+	return alert_receiver_status(w->nodes[monitor].core, receiver).health;
+}
+
+static void test_alert__incidents_within_the_group_wait_share_a_message(void **state)
+{
+	struct world w = { .count = 3, .receiver_count = 1, .routes[0].group_wait_ms = 5000 };
+
+	(void)state;
+	world_start(&w);
+	for (uint32_t i = 1; i <= 4; i++) {
+		observe_all(&w, down(i), failing);
+		world_run(&w, SECOND);
+	}
+	observe_all(&w, down(1), healthy); /* before it was sent */
+	world_run(&w, 10 * SECOND);
+	assert_messages(&w, 0, "F4 R1");
+	world_release(&w);
+}
+
+static void test_alert__a_zone_that_fails_over_seconds_is_one_alert(void **state)
+{
+	struct world w = { .count = 3, .receiver_count = 1, .census.size = 5 };
+
+	(void)state;
+	world_start(&w);
+	for (uint32_t i = 1; i <= 5; i++) {
+		fail_in_zone(&w, i, false);
+		world_run(&w, 1500);
+	}
+	world_run(&w, 20 * SECOND);
+	assert_messages(&w, 0, "ZF5");
+	for (uint32_t i = 1; i <= 5; i++) {
+		w.census.down--;
+		observe_all(&w, down(i), healthy);
+		world_run(&w, PATIENCE_MS / 2);
+	}
+	assert_messages(&w, 0, "ZF5 ZR5");
+	assert_int_equal(w.notices[0].message_id, w.notices[5].message_id);
+	world_release(&w);
+}
+
+static void test_alert__a_member_that_outlasts_its_zone_gets_its_own_alert(void **state)
+{
+	struct world w = { .count = 3, .receiver_count = 1, .census.size = 9 };
+
+	(void)state;
+	world_start(&w);
+	fail_in_zone(&w, 1, false);
+	fail_in_zone(&w, 2, true);
+	world_run(&w, 20 * SECOND);
+	fail_in_zone(&w, 3, true);
+	world_run(&w, 20 * SECOND);
+	assert_messages(&w, 0, "ZF2");
+	observe_all(&w, down(1), healthy);
+	observe_all(&w, down(2), healthy);
+	world_run(&w, 2 * PATIENCE_MS);
+	assert_messages(&w, 0, "ZF2 ZR2 F1");
+	observe_all(&w, down(3), healthy);
+	world_run(&w, 5 * SECOND);
+	assert_messages(&w, 0, "ZF2 ZR2 F1 R1");
+	world_release(&w);
+}
+
+static void test_alert__a_zone_outage_is_delivered_late_and_after_a_restart(void **state)
+{
+	struct world w = { .count = 1, .receiver_count = 1, .census.size = 2 };
+
+	(void)state;
+	world_start(&w);
+	w.nodes[0].faults[0] = REFUSES;
+	fail_in_zone(&w, 1, false);
+	fail_in_zone(&w, 2, false);
+	world_run(&w, 5 * SECOND);
+	observe_all(&w, down(1), healthy);
+	observe_all(&w, down(2), healthy);
+	world_run(&w, 5 * SECOND);
+	node_crash(&w.nodes[0], false);
+	w.nodes[0].faults[0] = WORKS;
+	node_start(&w.nodes[0]);
+	world_run(&w, 20 * SECOND);
+	assert_messages(&w, 0, "ZF2 ZR2");
+	world_release(&w);
+}
+
+static void test_alert__a_suspect_zone_holds_an_alert_back_for_a_limited_time(void **state)
+{
+	struct world w = { .count = 1, .receiver_count = 1, .census = { .size = 3, .suspect = 1 } };
+
+	(void)state;
+	world_start(&w);
+	fail_in_zone(&w, 1, false);
+	world_run(&w, ALERT_HOLD_MS_MAX - SECOND);
+	assert_messages(&w, 0, "");
+	world_run(&w, 2 * SECOND);
+	assert_messages(&w, 0, "F1");
+	world_release(&w);
+}
+
+static void test_alert__suspicions_that_persist_together_are_one_message(void **state)
+{
+	struct world w = { .count = 1, .receiver_count = 1 };
+	struct alert_observation o = { .health = ALERT_FAILING, .delay_ms = 20 * SECOND };
+
+	(void)state;
+	world_start(&w);
+	for (uint32_t i = 1; i <= 4; i++) {
+		observe_all(&w, (struct tag){ i, 0, ALERT_SUSPECT, 1 }, o);
+		world_run(&w, 2 * SECOND);
+	}
+	observe_all(&w, (struct tag){ 4, 0, ALERT_SUSPECT, 1 }, healthy);
+	world_run(&w, 30 * SECOND);
+	assert_messages(&w, 0, "F3");
+	world_release(&w);
+}
+
+static void test_alert__an_acknowledgement_stops_reminders_and_escalation(void **state)
+{
+	struct world w = { .count = 3,
+			   .receiver_count = 2,
+			   .routes = { { .repeat_ms = 10 * SECOND },
+				       { .after_ms = 40 * SECOND } } };
+	struct alert_observation acknowledged = { .health = ALERT_FAILING,
+						  .is_acknowledged = true };
+
+	(void)state;
+	world_start(&w);
+	observe_all(&w, down(1), failing);
+	world_run(&w, 29 * SECOND);
+	assert_messages(&w, 0, "F1 F1 F1");
+	assert_int_equal(w.notices[0].round, 0);
+	assert_true(w.notices[1].round != 0 && w.notices[1].round != w.notices[2].round);
+	node_observe(&w.nodes[2], down(1), acknowledged);
+	world_run(&w, 60 * SECOND);
+	assert_messages(&w, 0, "F1 F1 F1");
+	assert_messages(&w, 1, "");
+	node_observe(&w.nodes[2], down(1), failing);
+	world_run(&w, 5 * SECOND);
+	observe_all(&w, down(1), acknowledged);
+	observe_all(&w, down(1), healthy);
+	world_run(&w, 5 * SECOND);
+	assert_messages(&w, 0, "F1 F1 F1 F1 R1");
+	assert_messages(&w, 1, "F1 R1");
+	world_release(&w);
+}
+
+static void test_alert__a_refresh_continues_after_an_acknowledgement(void **state)
+{
+	struct world w = { .count = 1, .receiver_count = 1, .routes[0].refresh_ms = 10 * SECOND };
+
+	(void)state;
+	world_start(&w);
+	observe_all(&w, down(1),
+		    (struct alert_observation){ .health = ALERT_FAILING, .is_acknowledged = true });
+	world_run(&w, 25 * SECOND);
+	observe_all(&w, down(1), healthy);
+	world_run(&w, 25 * SECOND);
+	assert_messages(&w, 0, "F1 F1 F1 R1");
+	world_release(&w);
+}
+
+static void test_alert__a_rejected_incident_blocks_no_other(void **state)
+{
+	struct world w = { .count = 1, .receiver_count = 1, .poison = 7 };
+
+	(void)state;
+	world_start(&w);
+	for (uint32_t i = 1; i <= 20; i++)
+		observe_all(&w, down(i), failing);
+	world_run(&w, 20 * SECOND);
+	assert_int_equal(w.notice_count, 19);
+	assert_true(w.attempt_count < 20);
+	observe_all(&w, down(7), healthy);
+	world_run(&w, 20 * SECOND);
+	assert_int_equal(health(&w, 0, 0), ALERT_FAILING);
+	observe_all(&w, down(1), healthy);
+	world_run(&w, SECOND);
+	assert_int_equal(health(&w, 0, 0), ALERT_HEALTHY);
+	world_release(&w);
+}
+
+static void test_alert__a_receiver_recovers_when_another_monitor_delivers(void **state)
+{
+	struct world w = { .count = 3, .receiver_count = 2 };
+
+	(void)state;
+	world_start(&w);
+	for (size_t i = 0; i < MONITORS; i++)
+		w.nodes[i].faults[0] = i == 0 ? HANGS : REFUSES;
+	observe_all(&w, down(1), failing);
+	world_run(&w, 2 * SECOND);
+	assert_messages(&w, 1, "F1");
+	world_run(&w, 300 * SECOND);
+	assert_int_equal(health(&w, 0, 0), ALERT_FAILING);
+	assert_true(w.attempt_count < MONITORS * 20);
+	w.nodes[2].faults[0] = WORKS;
+	world_run(&w, ALERT_RETRY_MS_MAX + 3 * TIMEOUT_MS);
+	assert_messages(&w, 0, "F1");
+	assert_int_equal(health(&w, 0, 0), ALERT_HEALTHY);
+	world_release(&w);
+}
+
+static void test_alert__a_new_receiver_gets_open_incidents_but_no_history(void **state)
+{
+	struct world w = { .count = 1, .receiver_count = 1 };
+
+	(void)state;
+	world_start(&w);
+	observe_all(&w, down(1), failing);
+	observe_all(&w, (struct tag){ 2, 0, ALERT_DOWN, 2 }, failing);
+	world_run(&w, SECOND);
+	assert_int_equal(w.unrouted_count, 1);
+	observe_all(&w, down(1), healthy);
+	world_run(&w, SECOND);
+	w.receiver_count = 2;
+	alert_set_receivers(w.nodes[0].core, w.routes, 2);
+	world_run(&w, 5 * SECOND);
+	assert_messages(&w, 0, "F1 R1");
+	assert_messages(&w, 1, "F1");
+	world_release(&w);
+}
+
+static void test_alert__isolated_monitors_choose_the_same_id(void **state)
+{
+	struct world w = { .count = 3, .receiver_count = 1 };
+	struct alert_observation o = { .health = ALERT_FAILING, .failure.fact = 1 };
+
+	(void)state;
+	world_start(&w);
+	w.nodes[0].is_isolated = w.nodes[1].is_isolated = true;
+	world_run(&w, 2 * DETECT_MS);
+	node_observe(&w.nodes[0], down(1), o); /* an outage that the others miss */
+	node_observe(&w.nodes[0], down(1), healthy);
+	world_run(&w, 10 * SECOND);
+	o.failure.fact = 2;
+	observe_all(&w, down(1), o);
+	world_run(&w, 5 * SECOND);
+	assert_messages(&w, 0, "F1 R1 F1 F1 F1");
+	assert_true(w.notices[2].id != w.notices[0].id);
+	assert_true(w.notices[2].id == w.notices[3].id && w.notices[3].id == w.notices[4].id);
+	world_release(&w);
+}
+
+static void test_alert__a_failure_with_a_reused_id_is_delivered_under_a_new_one(void **state)
+{
+	struct world w = { .count = 3, .receiver_count = 1 };
+
+	(void)state;
+	world_start(&w);
+	w.nodes[0].is_isolated = true;
+	w.nodes[0].faults[0] = REFUSES;
+	for (size_t i = 2; i-- > 0;) {
+		node_observe(&w.nodes[i], down(1), failing);
+		world_run(&w, 10 * SECOND);
+		node_observe(&w.nodes[i], down(1), healthy);
+		world_run(&w, 10 * SECOND);
+	}
+	w.nodes[0].is_isolated = false;
+	world_run(&w, 10 * SECOND);
+	/* The refused attempts might have arrived, so the first recovery is repeated. */
+	assert_messages(&w, 0, "F1 R1 R1 F1 R1");
+	assert_true(w.notices[3].id != w.notices[0].id);
+	world_release(&w);
+}
+
+static void test_alert__a_failure_whose_id_was_used_for_a_later_one_is_delivered(void **state)
+{
+	struct world w = { .count = 3, .receiver_count = 1 };
+	size_t count = 0;
+
+	(void)state;
+	world_start(&w);
+	w.nodes[0].is_isolated = true;
+	w.nodes[0].faults[0] = REFUSES;
+	for (uint32_t i = 0; i < 2; i++) {
+		node_observe(&w.nodes[i], (struct tag){ 1, i, ALERT_DOWN, 1 }, failing);
+		world_run(&w, 10 * SECOND);
+		node_observe(&w.nodes[i], down(1), healthy);
+		world_run(&w, 10 * SECOND);
+	}
+	w.nodes[0].is_isolated = false;
+	world_run(&w, 20 * SECOND);
+	for (size_t i = 0; i < w.notice_count; i++)
+		count += !w.notices[i].is_resolved && w.notices[i].tag.outage == 0;
+	assert_int_equal(count, 1);
+	world_release(&w);
+}
+
+static void test_alert__a_single_monitor_without_a_disk_does_not_reuse_ids(void **state)
+{
+	struct world w = { .count = 1, .receiver_count = 1 };
+
+	(void)state;
+	world_start(&w);
+	for (int i = 0; i < 2; i++) {
+		observe_all(&w, down(1), failing);
+		world_run(&w, SECOND);
+		node_crash(&w.nodes[0], true);
+		node_start(&w.nodes[0]);
+	}
+	assert_messages(&w, 0, "F1 F1");
+	assert_true(w.notices[0].id != w.notices[1].id);
+	world_release(&w);
+}
+
+static void test_alert__an_incident_outlives_its_only_witness_by_the_patience(void **state)
+{
+	struct world w = { .count = 3, .receiver_count = 1 };
+
+	(void)state;
+	world_start(&w);
+	node_observe(&w.nodes[0], down(1), failing);
+	node_observe(&w.nodes[1], down(1), healthy);
+	world_run(&w, 3 * PATIENCE_MS);
+	node_crash(&w.nodes[0], true);
+	world_run(&w, PATIENCE_MS);
+	assert_messages(&w, 0, "F1");
+	world_run(&w, 2 * DETECT_MS);
+	assert_messages(&w, 0, "F1 R1");
+	world_release(&w);
+}
+
+static void test_alert__a_majority_overrules_a_witness_unless_the_failure_is_local(void **state)
+{
+	struct world w = { .count = 3, .receiver_count = 1 };
+
+	(void)state;
+	world_start(&w);
+	observe_all(&w, down(1), failing);
+	observe_all(
+		&w, down(2),
+		(struct alert_observation){ .health = ALERT_FAILING, .failure.is_local = true });
+	world_run(&w, 5 * SECOND);
+	for (size_t i = 0; i < 4; i++)
+		node_observe(&w.nodes[i / 2], down(1 + i % 2), healthy);
+	world_run(&w, 5 * PATIENCE_MS);
+	assert_messages(&w, 0, "F2 R1");
+	assert_int_equal(w.notices[2].tag.subject, 1);
+	world_release(&w);
+}
+
+static void count_incident(void *arg, const struct alert_incident *i)
+{
+	(void)i;
+	++*(size_t *)arg;
+}
+
+static void test_alert__an_open_incident_is_kept_and_an_ended_one_expires(void **state)
+{
+	struct world w = { .count = 1, .receiver_count = 1 };
+	size_t count = 0;
+
+	(void)state;
+	world_start(&w);
+	observe_all(&w, down(1), failing);
+	observe_all(&w, down(2), failing);
+	observe_all(&w, down(2), healthy);
+	for (int day = 0; day < 70; day++) {
+		world_run(&w, 2 * SECOND);
+		w.now_ms += day_ms;
+	}
+	alert_each(w.nodes[0].core, 10, count_incident, &count);
+	assert_int_equal(count, 1);
+	assert_messages(&w, 0, "F2 R1");
+	world_release(&w);
+}
+
+static void test_alert__many_incidents_take_linear_work_and_few_messages(void **state)
+{
+	struct world w = { .count = 3, .receiver_count = 1, .routes[0].group_wait_ms = 2000 };
+	const uint32_t count = (uint32_t)unit_cases(10000);
+
+	(void)state;
+	world_start(&w);
+	for (uint32_t i = 0; i < 2 * count; i++) {
+		observe_all(&w, down(i % count), i < count ? failing : healthy);
+		if (i % 200 == 0)
+			world_step(&w);
+		if (i % count == count - 1)
+			world_run(&w, 30 * SECOND);
+	}
+	assert_int_equal(w.notice_count, 2 * count);
+	assert_true(w.message_count <= 2 * (count / ALERT_BATCH_MAX + 3));
+	assert_true(w.get_count < 100 * count + 10000);
+	world_release(&w);
+}

@@ -1,0 +1,372 @@
+/*
+ * Runs three monitors through random schedules of faults, and compares the messages that arrive
+ * with the true history of the subjects. A failure prints the seed of its run.
+ */
+#include "core/alert/alert.h"
+
+#include "unit/core/alert/world.h"
+
+enum {
+	SUBJECTS =
+		4, /* an even one gets a new incarnation with each recovery, an odd one has none */
+	OUTAGES_MAX = 128,
+	LAG_MS = 1500, /* a monitor notices a change within this time */
+	SLACK_MS = LAG_MS + SECOND, /* and the clocks differ too */
+	AFTER_MS = 12000, /* of the second receiver */
+	FAULTS_MS = 150000,
+	CALM_MS = 70000
+};
+
+enum level {
+	RECEIVER_FAULTS,
+	CRASHES, /* of one monitor at a time */
+	PARTITIONS /* and any number of crashes */
+};
+
+struct outage {
+	uint32_t subject;
+	uint64_t started_ms, ended_ms; /* ended_ms is 0 while it lasts */
+	bool is_witnessed; /* a monitor has observed it for long enough that it must be delivered */
+	bool is_announced; /* a monitor has observed it outside maintenance */
+};
+
+struct truth {
+	uint32_t outage; /* the current one, or 0 */
+	uint64_t incarnation, changed_ms;
+	bool is_maintained;
+};
+
+/* What one monitor believes about a subject. */
+struct belief {
+	uint32_t outage;
+	uint64_t incarnation, since_ms, observed_ms, update_ms;
+	bool is_maintained, is_suspect, is_known, has_lasted;
+	bool is_continued; /* it has missed a recovery, and believes in one long failure */
+};
+
+struct run {
+	struct world world;
+	uint64_t seed;
+	enum level level;
+	struct truth truths[SUBJECTS];
+	struct belief beliefs[MONITORS][SUBJECTS];
+	struct outage outages[OUTAGES_MAX];
+	uint32_t outage_count;
+};
+
+static void require(const struct run *r, bool holds, const char *rule)
+{
+	if (holds)
+		return;
+	for (const struct outage *o = r->outages + 1; o <= r->outages + r->outage_count; o++)
+		print_message("# outage %td of subject %u: %llu to %llu ms\n", o - r->outages,
+			      o->subject, (unsigned long long)o->started_ms,
+			      (unsigned long long)o->ended_ms);
+	for (const struct notice *n = r->world.notices;
+	     n < r->world.notices + r->world.notice_count; n++)
+		print_message(
+			"# %6llu ms: monitor %zu to %zu: %s subject %u outage %u kind %u %llx\n",
+			(unsigned long long)n->at_ms, n->monitor, n->receiver,
+			n->is_resolved ? "resolved" : "firing", n->tag.subject, n->tag.outage,
+			n->tag.kind, (unsigned long long)n->id);
+	fail_msg("HOLDFAST_SEED=%llu, level %d: %s", (unsigned long long)r->seed, r->level, rule);
+}
+
+/* --- The subjects, and the monitors' beliefs. */
+
+static void report(struct run *r, struct node *n, uint32_t subject, bool is_restored)
+{
+	const struct belief *b = &r->beliefs[n->index][subject];
+	struct tag tag = { subject, b->outage, ALERT_DOWN, 3 };
+	struct alert_observation o = { .failure.fact = b->incarnation,
+				       .since_ms = b->since_ms,
+				       .is_restored = is_restored,
+				       .is_paused = b->is_maintained };
+
+	if (b->outage != 0)
+		o.health = b->is_maintained || b->is_suspect ? ALERT_UNDECIDED : ALERT_FAILING;
+	r->outages[b->outage].is_announced |= o.health == ALERT_FAILING;
+	node_observe(n, tag, o);
+	tag.kind = ALERT_SUSPECT;
+	o.delay_ms = 5 * SECOND;
+	if (b->outage != 0)
+		o.health = b->is_suspect && !b->is_maintained ? ALERT_FAILING : ALERT_UNDECIDED;
+	node_observe(n, tag, o);
+}
+
+/* An isolated monitor cannot reach subject 0, and hears nothing new about subject 1. */
+static void update_belief(struct run *r, struct node *n, uint32_t subject)
+{
+	struct belief *b = &r->beliefs[n->index][subject];
+	const struct truth *t = &r->truths[subject];
+	uint64_t now_ms = r->world.now_ms;
+	bool is_suspect = n->is_isolated && subject == 0 && t->outage != 0;
+
+	if (b->is_known && b->outage == t->outage && b->is_maintained == t->is_maintained &&
+	    b->is_suspect == is_suspect) {
+		b->has_lasted |= b->outage != 0 && !b->is_maintained && !b->is_suspect &&
+				 now_ms > b->observed_ms + ALERT_SKEW_MS + DETECT_MS;
+		return;
+	}
+	if (b->update_ms == 0)
+		b->update_ms = now_ms + unit_below(&r->world.random, LAG_MS);
+	if (now_ms < b->update_ms || (n->is_isolated && subject == 1))
+		return;
+	if (t->outage == 0 && b->has_lasted && !b->is_continued &&
+	    r->outages[b->outage].ended_ms == t->changed_ms)
+		r->outages[b->outage].is_witnessed = true;
+	*b = (struct belief){ .outage = t->outage,
+			      .incarnation = t->incarnation,
+			      .since_ms = b->outage != 0 && t->outage != 0 ? b->since_ms
+									   : time_of(n).wall_ms,
+			      .observed_ms = now_ms,
+			      .is_maintained = t->is_maintained,
+			      .is_suspect = is_suspect,
+			      .is_continued = b->outage != 0 && t->outage != 0 &&
+					      (b->is_continued || b->outage != t->outage),
+			      .is_known = true };
+	report(r, n, subject, false);
+}
+
+static void flip_subject(struct run *r, uint32_t subject)
+{
+	struct truth *t = &r->truths[subject];
+
+	t->changed_ms = r->world.now_ms;
+	if (t->outage != 0) {
+		r->outages[t->outage].ended_ms = t->changed_ms;
+		t->outage = 0;
+		t->incarnation += subject % 2 == 0;
+	} else if (r->outage_count + 1 < OUTAGES_MAX) {
+		t->outage = ++r->outage_count;
+		r->outages[t->outage] = (struct outage){ subject, t->changed_ms, 0, false, false };
+	}
+}
+
+/* --- Faults. */
+
+static void restart(struct run *r, struct node *n)
+{
+	node_start(n);
+	for (uint32_t i = 0; i < SUBJECTS; i++) {
+		r->beliefs[n->index][i].observed_ms = r->world.now_ms;
+		r->beliefs[n->index][i].update_ms = 0;
+		if (r->beliefs[n->index][i].is_known)
+			report(r, n, i, true);
+	}
+}
+
+/* No design can keep what exists only on a disk that is lost. */
+static bool is_all_saved(const struct world *w)
+{
+	for (const struct node *n = w->nodes; n < w->nodes + MONITORS; n++)
+		for (size_t i = 0; i <= MONITORS; i++)
+			if (n->core == NULL || n->queues[i].count > 0)
+				return false;
+	return true;
+}
+
+static bool may_crash(const struct run *r)
+{
+	for (const struct node *n = r->world.nodes; n < r->world.nodes + MONITORS; n++)
+		if (n->core == NULL || r->world.now_ms < n->booted_ms + DETECT_MS)
+			return r->level == PARTITIONS;
+	return r->level >= CRASHES;
+}
+
+static void inject_faults(struct run *r)
+{
+	struct world *w = &r->world;
+	struct node *n = &w->nodes[unit_below(&w->random, MONITORS)];
+	uint32_t subject = (uint32_t)unit_below(&w->random, SUBJECTS);
+	size_t receiver = unit_below(&w->random, RECEIVERS);
+	enum fault fault = (enum fault)unit_below(&w->random, r->level == RECEIVER_FAULTS ? 3 : 4);
+
+	if (one_in(w, 60) && w->now_ms > r->truths[subject].changed_ms + 2 * LAG_MS)
+		flip_subject(r, subject);
+	if (one_in(w, r->truths[subject].is_maintained ? 80 : 600))
+		r->truths[subject].is_maintained ^= true;
+	if (one_in(w, 150))
+		n->faults[receiver] = fault;
+	if (one_in(w, 200))
+		for (size_t i = 0; i < MONITORS; i++)
+			w->nodes[i].faults[receiver] = one_in(w, 4) ? WORKS : fault;
+	if (r->level >= PARTITIONS && one_in(w, n->is_isolated ? 250 : 400))
+		n->is_isolated ^= true;
+	if (n->core == NULL && one_in(w, 80)) {
+		restart(r, n);
+	} else if (n->core != NULL && may_crash(r) &&
+		   one_in(w, n->attempts[receiver].notices != NULL ? 60 : 400)) {
+		bool loses_disk = is_all_saved(w) && one_in(w, 2);
+
+		node_crash(n, loses_disk);
+		if (loses_disk)
+			memset(r->beliefs[n->index], 0, sizeof(r->beliefs[0]));
+	}
+}
+
+static void advance(struct run *r, uint64_t for_ms, bool has_faults)
+{
+	struct world *w = &r->world;
+
+	for (uint64_t until_ms = w->now_ms + for_ms; w->now_ms < until_ms; world_step(w)) {
+		if (has_faults)
+			inject_faults(r);
+		for (struct node *n = w->nodes; n < w->nodes + MONITORS; n++)
+			for (uint32_t i = 0; i < SUBJECTS && n->core != NULL; i++)
+				update_belief(r, n, i);
+	}
+}
+
+static void repair(struct run *r)
+{
+	for (struct node *n = r->world.nodes; n < r->world.nodes + MONITORS; n++) {
+		n->is_isolated = false;
+		n->faults[0] = n->faults[1] = WORKS;
+		if (n->core == NULL)
+			restart(r, n);
+	}
+	for (size_t i = 0; i < SUBJECTS; i++)
+		r->truths[i].is_maintained = false;
+}
+
+/* --- The rules. */
+
+/* Return the neighboring notice about the same incident at the same receiver, or NULL. */
+static const struct notice *neighbor(const struct world *w, const struct notice *n, int direction)
+{
+	for (size_t i = (size_t)(n - w->notices + direction); i < w->notice_count;
+	     i += (size_t)direction)
+		if (w->notices[i].id == n->id && w->notices[i].receiver == n->receiver)
+			return &w->notices[i];
+	return NULL;
+}
+
+static void check_receivers_know_the_truth(const struct run *r)
+{
+	const struct world *w = &r->world;
+	bool is_firing[RECEIVERS][SUBJECTS] = { { false } };
+
+	for (const struct notice *n = w->notices; n < w->notices + w->notice_count; n++) {
+		if (n->is_resolved || neighbor(w, n, 1) != NULL)
+			continue;
+		require(r, r->truths[n->tag.subject].outage != 0, "an alert has no recovery");
+		is_firing[n->receiver][n->tag.subject] |= n->tag.kind == ALERT_DOWN;
+	}
+	for (size_t i = 0; i < SUBJECTS; i++)
+		require(r, r->truths[i].outage == 0 || (is_firing[0][i] && is_firing[1][i]),
+			"a failure is not firing");
+}
+
+/* Outages may share an incident if they are close together, or if a recovery was missed. */
+static bool was_delivered(const struct run *r, const struct outage *o)
+{
+	const struct world *w = &r->world;
+	uint64_t margin_ms = r->level == PARTITIONS ? ALERT_SKEW_MS + SLACK_MS : 0;
+
+	for (const struct notice *n = w->notices; n < w->notices + w->notice_count; n++) {
+		if (n->receiver != 0 || n->tag.kind != ALERT_DOWN || n->tag.subject != o->subject)
+			continue;
+		if (&r->outages[n->tag.outage] == o)
+			return true;
+		if (n->is_resolved && n->started_ms <= o->ended_ms + SLACK_MS + margin_ms &&
+		    n->ended_ms + margin_ms >= o->started_ms)
+			return true;
+		if (!n->is_resolved && r->level == PARTITIONS && n->at_ms <= o->ended_ms &&
+		    neighbor(w, n, 1)->at_ms >= o->started_ms)
+			return true;
+	}
+	return false;
+}
+
+static void check_notice(const struct run *r, const struct notice *n)
+{
+	const struct notice *before = neighbor(&r->world, n, -1);
+	const struct outage *o = &r->outages[n->tag.outage];
+
+	require(r, before != NULL || !n->is_resolved, "a recovery precedes its alert");
+	require(r, o->is_announced || n->tag.kind != ALERT_DOWN, "an alert during maintenance");
+	if (r->level == PARTITIONS)
+		return;
+	require(r, !n->is_resolved || n->ended_ms >= o->ended_ms, "a recovery is premature");
+	for (const struct notice *m = r->world.notices; m < n; m++)
+		require(r, m->id == n->id || m->tag.outage != n->tag.outage,
+			"an outage has two IDs");
+	if (r->level == CRASHES)
+		return;
+	require(r, before == NULL || (n->is_resolved && !before->is_resolved), "a duplicate");
+	require(r, n->receiver == 0 || o->ended_ms + SLACK_MS >= o->started_ms + AFTER_MS,
+		"a short outage was escalated");
+	for (const struct notice *m = r->world.notices; m < n; m++) {
+		if (m->receiver != n->receiver || m->tag.subject != n->tag.subject)
+			continue;
+		require(r, m->tag.outage <= n->tag.outage, "outages are out of order");
+		require(r, m->id != n->id || m->tag.outage == n->tag.outage, "an ID is reused");
+	}
+}
+
+static void simulate(uint64_t seed, enum level level)
+{
+	struct run r = {
+		.world = { .random = seed, .count = MONITORS, .receiver_count = RECEIVERS },
+		.seed = seed,
+		.level = level
+	};
+	struct world *w = &r.world;
+
+	w->routes[0].group_wait_ms = unit_below(&w->random, 3) * SECOND;
+	w->routes[0].repeat_ms = level != RECEIVER_FAULTS && one_in(w, 2) ? 9 * SECOND : 0;
+	w->routes[1].after_ms = AFTER_MS;
+	world_start(w);
+	advance(&r, FAULTS_MS, true);
+	repair(&r);
+	advance(&r, CALM_MS, false);
+	check_receivers_know_the_truth(&r);
+	/* One monitor may be lost for good, and take the only view of a failure with it. */
+	while (!is_all_saved(w))
+		advance(&r, STEP_MS, false);
+	if (level >= CRASHES)
+		node_crash(&w->nodes[unit_below(&w->random, MONITORS)], true);
+	for (uint32_t i = 0; i < SUBJECTS; i++)
+		if (r.truths[i].outage != 0)
+			flip_subject(&r, i);
+	advance(&r, CALM_MS, false);
+	check_receivers_know_the_truth(&r);
+	for (uint32_t i = 1; i <= r.outage_count; i++) {
+		const struct outage *o = &r.outages[i];
+		bool is_due = level == RECEIVER_FAULTS ? o->is_announced : o->is_witnessed;
+
+		require(&r, !is_due || was_delivered(&r, o), "an outage was lost");
+	}
+	for (size_t i = 0; i < w->notice_count; i++)
+		check_notice(&r, &w->notices[i]);
+	world_release(w);
+}
+
+static void simulate_many(enum level level)
+{
+	const char *runs = getenv("HOLDFAST_RUNS");
+	size_t count = runs == NULL ? unit_cases(150) : strtoul(runs, NULL, 10);
+	uint64_t seed = unit_seed(1);
+
+	for (size_t i = 0; i < count; i++)
+		simulate(seed + i, level);
+}
+
+static void test_alert__each_message_is_sent_once_if_only_receivers_fail(void **state)
+{
+	(void)state;
+	simulate_many(RECEIVER_FAULTS);
+}
+
+static void test_alert__crashes_lose_no_alert_and_cause_no_false_recovery(void **state)
+{
+	(void)state;
+	simulate_many(CRASHES);
+}
+
+static void test_alert__partitions_lose_no_alert_and_no_recovery(void **state)
+{
+	(void)state;
+	simulate_many(PARTITIONS);
+}
