@@ -265,6 +265,8 @@ static bool was_delivered(const struct run *r, const struct outage *o)
 	uint64_t margin_ms = r->level == PARTITIONS ? ALERT_SKEW_MS + SLACK_MS : 0;
 
 	for (const struct notice *n = w->notices; n < w->notices + w->notice_count; n++) {
+		const struct notice *next = neighbor(w, n, 1);
+
 		if (n->receiver != 0 || n->tag.kind != ALERT_DOWN || n->tag.subject != o->subject)
 			continue;
 		if (&r->outages[n->tag.outage] == o)
@@ -273,7 +275,7 @@ static bool was_delivered(const struct run *r, const struct outage *o)
 		    n->ended_ms + margin_ms >= o->started_ms)
 			return true;
 		if (!n->is_resolved && r->level == PARTITIONS && n->at_ms <= o->ended_ms &&
-		    neighbor(w, n, 1)->at_ms >= o->started_ms)
+		    next != NULL && next->at_ms >= o->started_ms)
 			return true;
 	}
 	return false;
