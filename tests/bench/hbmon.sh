@@ -215,7 +215,8 @@ memory_of() {
 
 # cpu_us PID: print the CPU time that the process has used, in microseconds.
 cpu_us() {
-	awk -v hz="$(getconf CLK_TCK)" '{ printf("%d\n", ($14 + $15) * 1000000 / hz) }' "/proc/$1/stat"
+	awk -v hz="$(getconf CLK_TCK)" '{ printf("%d\n", ($14 + $15) * 1000000 / hz) }' \
+		"/proc/$1/stat"
 }
 
 # Start nginx at hbmon_web. It logs the path of each request.
@@ -265,7 +266,8 @@ compare_probes() {
 		curl -sf --rate 100/s \
 			"http://$hbmon_box/probe?module=http_2xx&target=$hbmon_web/peer/[1-1000]"
 	done | grep -c '^probe_success 1' >"$hbmon_dir/passed" || :
-	if has 4000 cat "$hbmon_dir/passed" && has 1000 grep -c '	up	' "$hbmon_dir/events"; then
+	if has 4000 cat "$hbmon_dir/passed" &&
+		has 1000 grep -c '	up	' "$hbmon_dir/events"; then
 		cost_per_check ours "$hbmon_pid" "$hbmon_our_start"
 		cost_per_check peer "$hbmon_blackbox" "$hbmon_peer_start"
 		compared '1,000 HTTP probes every 10 s: one check' blackbox_exporter cpu-us 2
