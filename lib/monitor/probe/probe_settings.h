@@ -51,7 +51,7 @@ struct probe_settings {
 	{ .name = "max-latency", .kind = OPT_DURATION, .argument = "TIME", .max = PROBE_DAY_MS, \
 	  .offset = PROBE_OFFSET(max_latency_ms), \
 	  .help = "warn if a check takes longer than this" }, \
-	{ .name = "method", .kind = OPT_TEXT, .argument = "METHOD", \
+	{ .name = "http-method", .kind = OPT_TEXT, .argument = "METHOD", \
 	  .offset = PROBE_OFFSET(method), \
 	  .help = "HTTP method (default: GET, or POST with a body)" }, \
 	{ .name = "header", .kind = OPT_TEXTS, .argument = "HEADER", \
@@ -65,7 +65,8 @@ struct probe_settings {
 	{ .name = "body-file", .kind = OPT_TEXT, .argument = "FILE", .hint = OPT_HINT_FILE, \
 	  .offset = PROBE_OFFSET(body_file), .conflicts = "body", \
 	  .help = "read the request body from FILE" }, \
-	{ .name = "status", .kind = OPT_TEXT, .argument = "LIST", .offset = PROBE_OFFSET(status), \
+	{ .name = "http-status", .kind = OPT_TEXT, .argument = "LIST", \
+	  .offset = PROBE_OFFSET(status), \
 	  .help = "expected HTTP statuses, such as 200,401-403 (default: 200-299)" }, \
 	{ .name = "body-match", .kind = OPT_TEXT, .argument = "REGEX", \
 	  .offset = PROBE_OFFSET(body_match), \

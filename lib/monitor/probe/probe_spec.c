@@ -205,10 +205,12 @@ static int refuse_http_keys(struct builder *b)
 	const struct {
 		const char *key;
 		bool is_set;
-	} keys[] = { { "method", c->method != NULL },           { "header", c->headers.count > 0 },
-		     { "header-file", c->header_file != NULL }, { "body", c->body != NULL },
-		     { "body-file", c->body_file != NULL },     { "status", c->status != NULL },
-		     { "body-match", c->body_match != NULL } };
+	} keys[] = {
+		{ "http-method", c->method != NULL },      { "header", c->headers.count > 0 },
+		{ "header-file", c->header_file != NULL }, { "body", c->body != NULL },
+		{ "body-file", c->body_file != NULL },     { "http-status", c->status != NULL },
+		{ "body-match", c->body_match != NULL }
+	};
 
 	for (size_t i = 0; i < sizeof(keys) / sizeof(keys[0]); i++)
 		if (keys[i].is_set)
@@ -278,9 +280,11 @@ static int set_http(struct builder *b)
 	s->status = copy_text(c->status != NULL ? c->status : "200-299");
 	s->body_match = copy_text(c->body_match);
 	if (!probe_http_is_token(span_str(s->method)) || strlen(s->method) > METHOD_BYTES)
-		return refuse(b, "method", "expected an HTTP method, such as GET, HEAD or POST");
+		return refuse(b, "http-method",
+			      "expected an HTTP method, such as GET, HEAD or POST");
 	if (probe_http_status_is_listed(s->status, 0) < 0)
-		return refuse(b, "status", "expected statuses from 200 up, such as 200,401-403");
+		return refuse(b, "http-status",
+			      "expected statuses from 200 up, such as 200,401-403");
 	if (s->body_match != NULL && strcmp(s->method, "HEAD") == 0)
 		return refuse(b, "body-match", "the response to HEAD has no body");
 	b->key = "body-match";

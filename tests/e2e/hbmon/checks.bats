@@ -35,16 +35,16 @@ last_request()
 	last_request requests 'POST / *|X-A: 1|X-B: 2|X-Token: secret|Host: shop| body=hi *'
 	run -1 grep -F 'POST / |Host: 127' requests
 	printf 'from a file' >body
-	check 0 'status 200' --method PUT --body-file body "$url"
+	check 0 'status 200' --http-method PUT --body-file body "$url"
 	last_request requests 'PUT / *body=from a file *'
-	check 0 'status 200' --method HEAD "$url"
+	check 0 'status 200' --http-method HEAD "$url"
 }
 
 @test "hbmon probe: the status and the body of the response are tested" {
 	serve requests
 	check 2 'status 404, expected 200-299' "$url/status/404"
-	check 0 'status 402' --status 200,401-403 "$url/status/402"
-	check 2 'status 200, expected 401' --status 401 "$url"
+	check 0 'status 402' --http-status 200,401-403 "$url/status/402"
+	check 2 'status 200, expected 401' --http-status 401 "$url"
 	check 0 'status 200' --body-match '"status": *"(ok|fine)",$' "$url"
 	check 2 'the body does not match ^queue' --body-match '^queue' "$url"
 	check 0 'status 200' "$url/endless"
@@ -74,7 +74,7 @@ last_request()
 	check 2 'status 302: too many redirects' --redirects 3 "$url/redirect/302"
 	[ "$(grep -c '^GET /redirect/302 ' requests)" = 4 ]
 	check 2 'redirects are turned off' --redirects 0 "$url/redirect/302?/"
-	check 0 'status 301' --status 301 "$url/redirect/301?/status/500"
+	check 0 'status 301' --http-status 301 "$url/redirect/301?/status/500"
 	check 2 'not a valid http or https URL' "$url/redirect/302?tcp://127.0.0.1:$port"
 }
 

@@ -118,9 +118,9 @@ await_checks()
 		66|conf:3: [probe a]: body-file: missing|target = http://a\nbody-file = missing
 		66|conf:3: [probe a]: tls-ca: |target = https://a\ntls-ca = missing
 		64|require an https:// URL|target = http://a\ntls-ca = missing
-		64|conf:3: [probe a]: status: expected|target = http://a\nstatus = 2xx
+		64|conf:3: [probe a]: http-status: expected|target = http://a\nhttp-status = 2xx
 		64|conf:3: [probe a]: body-match: |target = http://a\nbody-match = (
-		64|status: requires an http|target = tcp://a:1\nstatus = 200
+		64|http-status: requires an http|target = tcp://a:1\nhttp-status = 200
 	END
 }
 
