@@ -5,6 +5,7 @@
 
 #include <errno.h>
 #include <netinet/in.h>
+#include <sys/eventfd.h>
 #include <sys/socket.h>
 
 #include "base/num.h"
@@ -212,6 +213,17 @@ static void end_handshake(struct probe_attempt *a)
 
 /* --- Connections and pings. */
 
+/* Return 0 if the next descriptor will be at most fd_max, and otherwise a negative errno. */
+static int check_descriptors(int fd_max)
+{
+	int fd = eventfd(0, EFD_CLOEXEC);
+
+	if (fd < 0)
+		return -errno;
+	(void)fd_close(fd); /* only its number was needed */
+	return fd > fd_max ? -EMFILE : 0;
+}
+
 static bool is_v6(const struct probe_attempt *a)
 {
 	return address_sockaddr(&a->address)->sa_family == AF_INET6;
@@ -299,11 +311,9 @@ void probe_attempt_start(struct probe_attempt *a, const struct probe_step *step,
 				     .location = BUF_INIT(PROBE_URL_BYTES),
 				     .step = step,
 				     .body = BUF_INIT(PROBE_HTTP_READ_BYTES) };
-	fd = is_ping ? send_ping(a) : socket_connect(address);
-	if (fd > step->fd_max) {
-		(void)fd_close(fd); /* nothing was written */
-		fd = -EMFILE;
-	}
+	fd = check_descriptors(step->fd_max);
+	if (fd == 0)
+		fd = is_ping ? send_ping(a) : socket_connect(address);
 	if (fd >= 0)
 		a->stream = stream_new(step->loop, fd, on_event, a);
 	if (a->stream == NULL)

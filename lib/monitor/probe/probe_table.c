@@ -228,11 +228,24 @@ static void schedule(struct entry *e, uint64_t at_ms)
 	loop_timer_set(e->timer, at_ms);
 }
 
+static void assign_phase(struct entry *e)
+{
+	e->phase = e->owner->next_phase;
+	e->owner->next_phase = (e->phase + GOLDEN_STEPS) % PHASE_STEPS;
+}
+
+/* Schedule a check for the next time at which the probe's phase comes around. */
+static void schedule_next(struct entry *e)
+{
+	uint64_t interval_ms = e->spec->interval_ms, now_ms = loop_now_ms(e->owner->loop);
+	uint64_t offset_ms = (uint64_t)e->phase * BATCHES / PHASE_STEPS * interval_ms / BATCHES;
+
+	schedule(e, now_ms + interval_ms - (now_ms + offset_ms) % interval_ms);
+}
+
 static void on_result(void *arg, const struct probe_result *result)
 {
 	struct entry *e = arg;
-	uint64_t interval_ms = e->spec->interval_ms, now_ms = loop_now_ms(e->owner->loop);
-	uint64_t offset_ms = (uint64_t)e->phase * BATCHES / PHASE_STEPS * interval_ms / BATCHES;
 
 	e->check = NULL;
 	e->outcome = result->outcome;
@@ -245,7 +258,10 @@ static void on_result(void *arg, const struct probe_result *result)
 	/* An outage does not make the certificate's expiry unknown. */
 	if (result->certificate_expires_ms != 0 || result->outcome == PROBE_PASSED)
 		e->certificate_expires_ms = result->certificate_expires_ms;
-	schedule(e, now_ms + interval_ms - (now_ms + offset_ms) % interval_ms);
+	/* Hung checks may use up the descriptors at the same point of every interval. */
+	if (result->cause.kind == CAUSE_START_FAILED)
+		assign_phase(e);
+	schedule_next(e);
 	probe_health_add(&e->health, result, e->spec->rise, e->spec->fall);
 	decide(e);
 }
@@ -386,8 +402,7 @@ static void start_entry(struct probe_table *t, struct entry *e, const struct ent
 
 	e->owner = t;
 	e->timer = loop_timer_new(t->loop, on_due, e);
-	e->phase = t->next_phase;
-	t->next_phase = (t->next_phase + GOLDEN_STEPS) % PHASE_STEPS;
+	assign_phase(e);
 	subject = subject_of(e);
 	if (subject != NULL) {
 		e->is_degraded = subject->suppression.is_degraded;
