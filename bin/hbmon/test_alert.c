@@ -201,13 +201,14 @@ static void send_through_monitor(struct test_run *t, const struct candidate *c,
 	struct control_target target = t->target;
 	char request[REQUEST_BYTES];
 	struct span reason;
+	struct err err;
 
 	(void)snprintf(request, sizeof(request), "test-alert\t%s\t%" PRIu64 "\t%" PRIu64 "\t%s",
 		       test->is_resolved ? "resolved" : "firing", test->number, test->started_ms,
 		       c->name);
 	target.work_ms = c->timeout_ms;
-	if (control_ask(&target, request, &text, &t->error) < 0) {
-		(void)err_wrap(&t->error, 0, "no result from the monitor");
+	if (control_ask(&target, request, &text, &err) < 0) {
+		(void)err_set(&t->error, 0, "no result from the monitor: %s", err.text);
 	} else if (!span_equal(buf_span(&text), SPAN_LITERAL("ok\n"))) {
 		reason = span_from(buf_span(&text), span_find(buf_span(&text), '\t') + 1);
 		(void)err_set(&t->error, 0, "%.*s", (int)span_find(reason, '\n'),

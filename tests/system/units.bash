@@ -181,7 +181,8 @@ hbmon_sends_mail_through_rpc()
 hbmon_sends_mail_with_msmtp()
 {
 	apt-get install -qq msmtp
-	printf '%s\n' '[receiver root]' 'type = mail' 'to = root@localhost' 'from = smtp@localhost' \
+	printf '%s\n' '[receiver root]' 'type = mail' 'to = root@localhost' \
+		'from = smtp@localhost' \
 		'sendmail = msmtp --host=localhost --read-envelope-from -t' \
 		>"$ETC/hbmon.conf.d/mail.conf"
 	systemctl reload hbmon-watch

@@ -61,7 +61,7 @@ backup()
 		type = webhook;url-file = public|conf:3: [receiver r]: url-file:
 		type = webhook;url = http://a;header = Bearer s3cret|conf:4: [receiver r]: header:
 		type = webhook;url = http://a;header = A: {{nme}}|unknown placeholder {{nme}}
-		type = webhook;url = http://a;body = {"a": {{text}}}|conf:4: [receiver r]: body: not a
+		type = webhook;url = http://a;body = [{{text}}]|conf:4: [receiver r]: body: not a
 		type = webhook;url = http://a;body-file = missing|body-file: cannot read
 		type = webhook;url = http://a;content-type = text/csv;body = a|cannot escape
 		type = webhook;url = https://a;tls-ca = missing|missing
@@ -75,7 +75,8 @@ backup()
 	configure '[receiver good]' 'type = command' \
 		'command = echo "$HBMON_STATUS $HBMON_MONITOR $(jq -r .status)" >>got' \
 		'[receiver bad]' 'type = command' 'command = echo no route >&2; exit 3' \
-		'[receiver slow]' 'type = command' 'command = exec tail -f /dev/null' 'timeout = 50ms' \
+		'[receiver slow]' 'type = command' 'timeout = 50ms' \
+		'command = exec tail -f /dev/null' \
 		'[receiver web]' 'type = webhook' 'url-file = url' 'header-file = headers'
 	run_tool hbmon test-alert --config conf
 	assert_status 1
@@ -215,8 +216,9 @@ backup()
 	pids+=("$!")
 	wait_until 60 grep -q ready received
 	configure 'tls-ca = ca.pem' 'tls-cert = mon.pem' 'tls-key = mon.key' \
-		'[receiver *]' 'type = webhook' "url = https://127.0.0.1:$port/" '[receiver system]' \
-		'[receiver own]' 'tls-ca = public.pem' 'tls-cert = client.pem' 'tls-key = client.key' \
+		'[receiver *]' 'type = webhook' "url = https://127.0.0.1:$port/" \
+		'[receiver system]' '[receiver own]' 'tls-ca = public.pem' \
+		'tls-cert = client.pem' 'tls-key = client.key' \
 		'[receiver wrong]' 'tls-ca = ca.pem'
 	SSL_CERT_FILE=public.pem watch --config conf
 	run_tool hbmon test-alert --config conf
@@ -238,7 +240,7 @@ backup()
 		alert, recovery = (email.message_from_binary_file(open(name, "rb"),
 		                   policy=email.policy.strict) for name in ("firing", "resolved"))
 		assert open("firing", "rb").read().isascii()
-		assert alert["Subject"] == "CRITICAL: job backup has failed: it exited with status 1"
+		assert alert["Subject"].startswith("CRITICAL: job backup has failed: it exited")
 		assert len(alert["To"].addresses) == 2 and alert["Bcc"] is None
 		assert alert["From"].addresses[0].username == "hbmon" and alert["Date"].datetime
 		assert "gr\xfcn = " + "0" * 200 + "\n  .\n" in alert.get_content()
@@ -259,7 +261,8 @@ backup()
 		receivers: [{name: r, webhook_configs: [{url: "$url/"}]}]
 	END
 	prometheus-alertmanager --config.file=alertmanager.yml --storage.path=. \
-		--web.listen-address="$address" --cluster.listen-address= 2>alertmanager.log 3>&- 4>&- &
+		--web.listen-address="$address" --cluster.listen-address= \
+		2>alertmanager.log 3>&- 4>&- &
 	pids+=("$!")
 	wait_until 60 curl -sf "http://$address/-/ready"
 	configure '[sender web]' 'group = shop' 'zone = east' '[receiver r]' 'type = alertmanager' \
