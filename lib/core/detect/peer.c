@@ -10,6 +10,7 @@
 
 enum {
 	PINGS = 12,
+	BACKOFF_DETECTS = 4, /* after the backoff, PINGS take this many detection times */
 	LINK_PINGS = 8, /* after a closed connection, ping every eighth of the remaining wait */
 	LINK_PING_US = 1000
 };
@@ -187,13 +188,18 @@ enum peer_step peer_apply_verdict(struct peer *p, enum peer_cause cause, uint64_
 	return step;
 }
 
-/* Schedule the next ping. Pings are spread over the remaining time, and back off beyond it. */
+/*
+ * Schedule the next ping. Pings are spread over the remaining time, and back off beyond it. The
+ * backoff is limited, because each ping also refreshes the views of the other observers.
+ */
 static void ask_again_later(struct peer *p, const struct peer_rules *rules, uint64_t now_us)
 {
 	uint64_t rest_us = peer_detect_us(p, rules) - peer_suspect_us(p, rules);
 
 	if (p->wait_until_us != 0)
 		rest_us = larger(rest_us, now_us - larger(p->alive_us, p->detector.last_at_us));
+	if (p->wait_until_us != 0 && rest_us > BACKOFF_DETECTS * rules->detect_us)
+		rest_us = BACKOFF_DETECTS * rules->detect_us;
 	p->next_ping_us = now_us + 1;
 	p->next_ping_us += p->is_link_closed
 				   ? larger((p->wait_until_us - now_us) / LINK_PINGS, LINK_PING_US)

@@ -540,13 +540,18 @@ static void detect_stall(struct monitor *mon, uint64_t due_us, uint64_t now_us)
 	discount_stall(mon, now_us, now_us - since_us);
 }
 
-/* Apply the diagnosis's verdict. If the sender stays suspect, recheck it at growing intervals. */
+/*
+ * Apply the diagnosis's verdict. If the sender stays suspect, recheck it at growing intervals, but
+ * at least once per detection time: the sender may die while a link to it is broken.
+ */
 static void diagnose(struct sender *s, uint64_t now_us)
 {
 	const struct monitor *mon = s->monitor;
 	struct locate_verdict v = mon->diagnosis.decide(mon->diagnosis.arg, s, now_us);
 	uint64_t wait_us = (now_us - s->heard_us) / WAITS + 1;
 
+	if (wait_us > mon->rules.detect_us)
+		wait_us = mon->rules.detect_us;
 	s->blame = v.blame; /* even if the state does not change */
 	apply_input(s, &(struct peer_input){ .kind = PEER_INPUT_VERDICT,
 					     .at_us = now_us,

@@ -256,6 +256,22 @@ static void test_detect_peer__a_verdict_decides_what_silence_means(void **state)
 	assert_int_equal(peer_apply_verdict(&w.peer, PEER_GONE, 0), PEER_QUIET);
 }
 
+/* Pings carry the questions to other observers, whose answers last half a detection time. */
+static void test_detect_peer__a_lasting_suspicion_keeps_the_answers_fresh(void **state)
+{
+	struct world w = start();
+
+	(void)state;
+	pass(&w, w.now_us + 2900 * MS);
+	see(&w, peer_apply_verdict(&w.peer, PEER_UNREACHABLE, UINT64_MAX - 1));
+	pass(&w, w.now_us + 3600ULL * SECOND);
+	for (int i = 0; i < 100; i++) {
+		w.pings = 0;
+		pass(&w, w.now_us + rules.detect_us / 2);
+		assert_in_range(w.pings, 1, 2);
+	}
+}
+
 static void test_detect_peer__a_long_interval_extends_the_detection_time(void **state)
 {
 	struct peer p = { .state = PEER_UNKNOWN };
