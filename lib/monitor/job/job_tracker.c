@@ -48,6 +48,8 @@ struct job_entry {
 	/* Times of the loop's clock. */
 	uint64_t reconnect_until_ms; /* a detached run is lost after this time */
 	uint64_t catch_up_until_ms; /* more spooled reports may follow until this time */
+	uint64_t held_until_ms; /* see holds_failure */
+	uint64_t held_run, reported_run; /* IDs of that failure, and of the last direct report */
 	uint64_t missed_ms; /* as in struct job_state, at the last update */
 	bool is_written; /* this process has written times to the record */
 	bool is_shown; /* the subject existed after the last update */
@@ -344,9 +346,30 @@ static void await_backlog(struct job_entry *e, const struct job_view *v, uint64_
 	e->missed_ms = missed_ms;
 }
 
+/*
+ * Return whether to wait before showing a failed run that was not reported to this process. After a
+ * start or a partition, the records of the other monitors arrive one by one, and the next may hold
+ * the success that ended the failure long ago.
+ */
+static bool holds_failure(struct job_entry *e, const struct job_view *v, bool is_settled,
+			  uint64_t now_ms)
+{
+	const struct job_result *r = &v->state.result;
+	const struct job_run *run = job_history_find(&v->all.history, r->id);
+
+	if (r->cause != PEER_EXIT || r->id == e->reported_run || run == NULL)
+		return false;
+	if (r->id != e->held_run && run->phase_ms + TICK_MS <= now_ms &&
+	    !is_shown(find_subject(e), r)) {
+		e->held_run = r->id;
+		e->held_until_ms = clock_now_ms() + CATCH_UP_MS;
+	}
+	return !is_settled || (r->id == e->held_run && clock_now_ms() < e->held_until_ms);
+}
+
 static void schedule_update(const struct job_entry *e, uint64_t change_ms)
 {
-	const uint64_t waits[] = { e->reconnect_until_ms, catch_up_until_ms(e) };
+	const uint64_t waits[] = { e->reconnect_until_ms, catch_up_until_ms(e), e->held_until_ms };
 	uint64_t at_ms = change_ms == UINT64_MAX ? UINT64_MAX : change_ms - e->owner->offset_ms;
 
 	for (size_t i = 0; i < sizeof(waits) / sizeof(waits[0]); i++)
@@ -381,7 +404,8 @@ static void update(void *arg)
 		(void)write_own(e, &own); /* nothing waits for it */
 	if (v.is_tracked) {
 		await_backlog(e, &v, now_ms);
-		publish(e, &v.state, &view);
+		if (!holds_failure(e, &v, view.is_settled, now_ms))
+			publish(e, &v.state, &view);
 		change_ms = v.state.change_ms;
 	} else if (view.is_settled && find_subject(e) != NULL) {
 		subject_retire(find_subject(e));
@@ -475,6 +499,8 @@ static uint64_t record(struct job_entry *e, struct job_record *own, const struct
 	}
 	if (run->phase == JOB_ENDED && run->status == 0 && run->phase_ms > own->success_ms)
 		own->success_ms = job_history_find(&own->history, run->id)->phase_ms;
+	if (run->phase == JOB_ENDED)
+		e->reported_run = run->id;
 	position = write_own(e, own);
 	update(e);
 	return position;
