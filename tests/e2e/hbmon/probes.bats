@@ -261,9 +261,9 @@ is_in()
 }
 
 @test "hbmon: as process 1, the monitor receives the exit status of hooks and of probes" {
-	unshare -fp true 2>/dev/null || skip 'no PID namespaces here'
+	unshare -fp --mount-proc true 2>/dev/null || skip 'no PID namespaces here'
 	configure '[probe web]' 'target = exec:echo >>checks; test ! -e broken'
-	hbmon() { exec unshare -fp --kill-child hbmon "$@"; }
+	hbmon() { exec unshare -fp --mount-proc --kill-child hbmon "$@"; }
 	watch --config conf
 	unset -f hbmon
 	pids+=("$(pgrep -P "$watcher")") # unshare waits for this process
