@@ -77,6 +77,7 @@ static struct span host_of(const char *url)
 static int add_url(struct http_delivery *d, struct span text, struct err *err)
 {
 	const char *url = arena_copy(&d->arena, text);
+	struct span authority;
 
 	if ((!span_starts(text, SPAN_LITERAL("http://")) &&
 	     !span_starts(text, SPAN_LITERAL("https://"))) ||
@@ -85,6 +86,13 @@ static int add_url(struct http_delivery *d, struct span text, struct err *err)
 	for (size_t i = 0; i < text.len; i++)
 		if ((unsigned char)url[i] <= ' ' || url[i] == 0x7f || url[i] == '{')
 			return err_set(err, -EINVAL, "a URL cannot have spaces or placeholders");
+	/* If a password contains / or ?, its start looks like the port, which messages show. */
+	authority = authority_of(url);
+	if (span_find(authority, ':') < authority.len &&
+	    strchr(authority.data + authority.len, '@') != NULL)
+		return err_set(err, -EINVAL,
+			       "the URL is ambiguous; hint: percent-encode the password, and "
+			       "write @ in the path as %%40");
 	if (text.len > URL_BYTES || d->urls.count == LINES_MAX)
 		return err_set(err, -EINVAL, "more than %d URLs, or a URL longer than %d bytes",
 			       LINES_MAX, URL_BYTES);

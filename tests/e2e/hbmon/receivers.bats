@@ -58,6 +58,7 @@ backup()
 		type = webhook|url or url-file is missing
 		type = webhook;url = example.org/s3cret|conf:3: [receiver r]: url: expected http://
 		type = webhook;url = http://a/s3cret;url = http://b|a webhook has one URL
+		type = webhook;url = http://me:s3cret/x@a|conf:3: [receiver r]: url: the URL is
 		type = webhook;url-file = public|conf:3: [receiver r]: url-file:
 		type = webhook;url = http://a;header = Bearer s3cret|conf:4: [receiver r]: header:
 		type = webhook;url = http://a;header = A: {{nme}}|unknown placeholder {{nme}}
