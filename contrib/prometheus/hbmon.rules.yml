@@ -23,7 +23,7 @@ groups:
           severity: critical
         annotations:
           summary: "The {{ $labels.action }} queue of {{ $labels.instance }} makes no progress."
-          description: "Failures may go unreported. The log of the monitor has the reason."
+          description: "Automatic reactions are delayed. The log of the monitor has the reason."
       - alert: HbmonActionsFailing
         expr: >-
           increase(hbmon_actions_total{result="failed"}[15m]) > 0
@@ -40,7 +40,14 @@ groups:
           severity: critical
         annotations:
           summary: "{{ $labels.instance }} has dropped {{ $labels.action }} actions."
-          description: "Some state changes were not delivered. See hbmon report."
+          description: "The command did not run for some state changes. See hbmon report."
+      - alert: HbmonNotificationsRejected
+        expr: increase(hbmon_notifications_total{result="rejected"}[15m]) > 0
+        labels:
+          severity: critical
+        annotations:
+          summary: "The receiver {{ $labels.receiver }} has rejected a message from {{ $labels.instance }}."
+          description: "The log of the monitor has the reason. Run hbmon test-alert."
       - alert: HbmonSuspicionPersists
         expr: count by (job, instance) (hbmon_health{health="suspect"}) > 0
         for: 10m

@@ -42,7 +42,7 @@ tests:
           - exp_labels: {instance: bad, action: hook, severity: critical}
             exp_annotations:
               summary: "The hook queue of bad makes no progress."
-              description: "Failures may go unreported. The log of the monitor has the reason."
+              description: "Automatic reactions are delayed. The log of the monitor has the reason."
   - name: HbmonActionsFailing
     interval: 1m
     input_series:
@@ -80,7 +80,24 @@ tests:
           - exp_labels: {instance: bad, action: hook, severity: critical}
             exp_annotations:
               summary: "bad has dropped hook actions."
-              description: "Some state changes were not delivered. See hbmon report."
+              description: "The command did not run for some state changes. See hbmon report."
+  - name: HbmonNotificationsRejected
+    interval: 1m
+    input_series:
+      - series: 'hbmon_notifications_total{instance="bad",receiver="ops",result="rejected"}'
+        values: '0 0 0 1x30'
+      - series: 'hbmon_notifications_total{instance="good",receiver="ops",result="delivered"}'
+        values: '0+1x30'
+    alert_rule_test:
+      - eval_time: 25m
+        alertname: HbmonNotificationsRejected
+      - eval_time: 4m
+        alertname: HbmonNotificationsRejected
+        exp_alerts:
+          - exp_labels: {instance: bad, receiver: ops, result: rejected, severity: critical}
+            exp_annotations:
+              summary: "The receiver ops has rejected a message from bad."
+              description: "The log of the monitor has the reason. Run hbmon test-alert."
   - name: HbmonSuspicionPersists
     interval: 1m
     input_series:
