@@ -235,7 +235,7 @@ static void assign_phase(struct entry *e)
 }
 
 /* Schedule a check for the next time at which the probe's phase comes around. */
-static void schedule_next(struct entry *e)
+static void schedule_in_phase(struct entry *e)
 {
 	uint64_t interval_ms = e->spec->interval_ms, now_ms = loop_now_ms(e->owner->loop);
 	uint64_t offset_ms = (uint64_t)e->phase * BATCHES / PHASE_STEPS * interval_ms / BATCHES;
@@ -261,7 +261,7 @@ static void on_result(void *arg, const struct probe_result *result)
 	/* Hung checks may use up the descriptors at the same point of every interval. */
 	if (result->cause.kind == CAUSE_START_FAILED)
 		assign_phase(e);
-	schedule_next(e);
+	schedule_in_phase(e);
 	probe_health_add(&e->health, result, e->spec->rise, e->spec->fall);
 	decide(e);
 }
