@@ -62,6 +62,24 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} reports that the {{ $labels.type }} {{ $labels.name }} is down."
           description: "Alerts may be delayed. The status page has the reason."
+      - alert: HbmonNotificationsStuck
+        expr: >-
+          min_over_time(hbmon_notifications_pending[10m]) > 0
+          and on (job, instance, receiver)
+          increase(hbmon_notifications_total{result="delivered"}[10m]) == 0
+        for: 5m
+        labels:
+          severity: critical
+        annotations:
+          summary: "Alerts of {{ $labels.instance }} do not reach {{ $labels.receiver }}."
+          description: "The monitor keeps trying. Its log has the reason."
+      - alert: HbmonNotificationsRejected
+        expr: increase(hbmon_notifications_total{result="rejected"}[15m]) > 0
+        labels:
+          severity: critical
+        annotations:
+          summary: "{{ $labels.receiver }} has rejected alerts of {{ $labels.instance }}."
+          description: "A rejected alert is not sent again. The log of the monitor has the reason."
       - alert: HbmonHeartbeatsRejected
         expr: rate(hbmon_heartbeats_rejected_total{reason!="malformed"}[5m]) > 0
         for: 15m

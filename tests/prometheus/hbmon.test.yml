@@ -136,6 +136,44 @@ tests:
             exp_annotations:
               summary: "bad reports that the receiver ops is down."
               description: "Alerts may be delayed. The status page has the reason."
+  - name: HbmonNotificationsStuck
+    interval: 1m
+    input_series:
+      - series: 'hbmon_notifications_pending{instance="bad",receiver="ops"}'
+        values: '3x30'
+      - series: 'hbmon_notifications_pending{instance="good",receiver="ops"}'
+        values: '3x30'
+      - series: 'hbmon_notifications_total{instance="bad",receiver="ops",result="delivered"}'
+        values: '5x30'
+      - series: 'hbmon_notifications_total{instance="good",receiver="ops",result="delivered"}'
+        values: '5+1x30'
+    alert_rule_test:
+      - eval_time: 3m
+        alertname: HbmonNotificationsStuck
+      - eval_time: 15m
+        alertname: HbmonNotificationsStuck
+        exp_alerts:
+          - exp_labels: {instance: bad, receiver: ops, severity: critical}
+            exp_annotations:
+              summary: "Alerts of bad do not reach ops."
+              description: "The monitor keeps trying. Its log has the reason."
+  - name: HbmonNotificationsRejected
+    interval: 1m
+    input_series:
+      - series: 'hbmon_notifications_total{instance="bad",receiver="ops",result="rejected"}'
+        values: '0 0 0 1x10'
+      - series: 'hbmon_notifications_total{instance="good",receiver="ops",result="rejected"}'
+        values: '2x13'
+    alert_rule_test:
+      - eval_time: 2m
+        alertname: HbmonNotificationsRejected
+      - eval_time: 5m
+        alertname: HbmonNotificationsRejected
+        exp_alerts:
+          - exp_labels: {instance: bad, receiver: ops, result: rejected, severity: critical}
+            exp_annotations:
+              summary: "ops has rejected alerts of bad."
+              description: "A rejected alert is not sent again. The log of the monitor has the reason."
   - name: HbmonHeartbeatsRejected
     interval: 1m
     input_series:

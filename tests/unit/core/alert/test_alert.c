@@ -396,6 +396,72 @@ static void test_alert__a_majority_overrules_a_witness_unless_the_failure_is_loc
 	world_release(&w);
 }
 
+static void test_alert__a_recovery_follows_the_late_message_of_a_lost_monitor(void **state)
+{
+	struct world w = { .count = 3, .receiver_count = 1 };
+
+	(void)state;
+	world_start(&w);
+	w.nodes[0].faults[0] = LOSES_RESPONSE;
+	observe_all(&w, down(1), failing);
+	world_run(&w, SECOND);
+	assert_non_null(w.nodes[0].attempts[0].notices);
+	w.nodes[0].attempts[0].ends_ms = UINT64_MAX;
+	w.nodes[0].is_isolated = true;
+	observe_all(&w, down(1), healthy);
+	world_run(&w, DETECT_MS + 3 * SECOND);
+	node_crash(&w.nodes[0], true);
+	assert_messages(&w, 0, "F1 R1 F1");
+	world_run(&w, 20 * SECOND);
+	assert_messages(&w, 0, "F1 R1 F1 R1");
+	world_release(&w);
+}
+
+static void test_alert__a_monitor_without_its_disk_waits_for_the_generations(void **state)
+{
+	struct world w = { .count = 3, .receiver_count = 1 };
+
+	(void)state;
+	world_start(&w);
+	observe_all(&w, down(1), failing);
+	observe_all(&w, down(1), healthy);
+	world_run(&w, 10 * SECOND);
+	node_crash(&w.nodes[0], true);
+	node_start(&w.nodes[0]);
+	node_observe(&w.nodes[0], down(1), failing);
+	node_observe(&w.nodes[0], down(1), healthy);
+	world_run(&w, 20 * SECOND);
+	assert_messages(&w, 0, "F1 R1 F1 R1");
+	assert_true(w.notices[0].id != w.notices[2].id);
+	world_release(&w);
+}
+
+/* The journal and the shared state are written separately, so either may be behind. */
+static void test_alert__a_restored_state_counts_only_if_it_is_newer(void **state)
+{
+	struct world w = { .count = 1, .receiver_count = 1, .routes[0].after_ms = SECOND };
+	struct alert_observation restored = { .is_restored = true, .since_ms = epoch_ms };
+
+	(void)state;
+	world_start(&w);
+	observe_all(&w, down(1), failing);
+	observe_all(&w, down(2), failing);
+	observe_all(&w, down(3),
+		    (struct alert_observation){ .health = ALERT_FAILING, .is_paused = true });
+	world_run(&w, 3 * SECOND);
+	node_crash(&w.nodes[0], false);
+	node_start(&w.nodes[0]);
+	observe_all(&w, down(1), restored);
+	restored.since_ms = time_of(&w.nodes[0]).wall_ms;
+	observe_all(&w, down(2), restored);
+	restored.health = ALERT_FAILING;
+	observe_all(&w, down(3), restored);
+	world_run(&w, PATIENCE_MS / 2);
+	assert_messages(&w, 0, "F2 F1 R1");
+	assert_int_equal(w.notices[3].tag.subject, 2);
+	world_release(&w);
+}
+
 static void count_incident(void *arg, const struct alert_incident *i)
 {
 	(void)i;
