@@ -252,7 +252,7 @@ static struct job_result result_of(const struct job_run *run)
 	return result;
 }
 
-/* Fill in the result, running and change_ms. Return the time of the latest outcome, or 0. */
+/* Fill in all that does not concern due times. Return the time of the latest outcome, or 0. */
 static uint64_t evaluate_runs(const struct job_history *h, const struct job_rule *rule,
 			      uint64_t now_ms, struct job_state *s)
 {
@@ -274,8 +274,11 @@ static uint64_t evaluate_runs(const struct job_history *h, const struct job_rule
 			      (r->phase == JOB_STARTED && time_ms > now_ms && is_open(h, r));
 	}
 	s->result = result_of(last.run);
-	if (s->result.state == PEER_UP && hung.run != NULL)
+	s->outcome_ms = last.key;
+	if (s->result.state == PEER_UP && hung.run != NULL) {
 		s->result = result_of(hung.run);
+		s->outcome_ms = hung.key;
+	}
 	if (s->result.state == PEER_UP && detached.run != NULL && detached.key >= last.key)
 		s->result = (struct job_result){ .state = PEER_SUSPECT,
 						 .cause = PEER_UNREACHABLE,

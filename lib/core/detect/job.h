@@ -101,6 +101,7 @@ struct job_result {
 
 struct job_state {
 	struct job_result result;
+	uint64_t outcome_ms; /* when the run of the result had its outcome, or 0 */
 	uint64_t missed_ms; /* the first due time that was missed since the latest outcome, or 0 */
 	uint64_t due_ms; /* the next due time that a run can still meet, or 0 */
 	uint64_t change_ms; /* when time alone may change the state; UINT64_MAX for never */

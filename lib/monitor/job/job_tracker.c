@@ -73,6 +73,7 @@ struct job_tracker {
 	uint64_t timeout_ms;
 	uint64_t offset_ms; /* of the wall clock from the loop's clock, modulo 2^64 */
 	uint64_t ticked_ms, catch_up_until_ms; /* times of the loop's clock */
+	uint64_t stalled_ms; /* when the last stall began, on the loop's clock; or 0 */
 	uint64_t ping_ms; /* Unix time that was given to the last ping */
 	bool is_running, has_warned_of_skew;
 };
@@ -131,8 +132,10 @@ static uint64_t read_clock(struct job_tracker *j)
 
 	if (step_ms >= STEP_MS || step_ms <= -STEP_MS)
 		follow_step(j, step_ms);
-	if (now_ms > j->ticked_ms + TICK_MS + CATCH_UP_MS && j->names.count > 0)
+	if (now_ms > j->ticked_ms + TICK_MS + CATCH_UP_MS && j->names.count > 0) {
+		j->stalled_ms = j->ticked_ms;
 		j->catch_up_until_ms = now_ms + CATCH_UP_MS;
+	}
 	j->ticked_ms = now_ms;
 	return now_ms + j->offset_ms;
 }
@@ -347,20 +350,23 @@ static void await_backlog(struct job_entry *e, const struct job_view *v, uint64_
 }
 
 /*
- * Return whether to wait before showing a failed run that was not reported to this process. After a
- * start or a partition, the records of the other monitors arrive one by one, and the next may hold
- * the success that ended the failure long ago.
+ * Return whether to wait before showing an old failure that was not reported to this process. After
+ * a start, a stall or a partition, the monitors' records arrive one by one, and the next may show
+ * that the failure is long over.
  */
-static bool holds_failure(struct job_entry *e, const struct job_view *v, bool is_settled,
+static bool holds_failure(struct job_entry *e, const struct job_state *state, bool is_settled,
 			  uint64_t now_ms)
 {
-	const struct job_result *r = &v->state.result;
-	const struct job_run *run = job_history_find(&v->all.history, r->id);
+	const struct job_result *r = &state->result;
+	const struct subject *s = find_subject(e);
 
-	if (r->cause != PEER_EXIT || r->id == e->reported_run || run == NULL)
+	if (r->state != PEER_DOWN || r->id == e->reported_run)
 		return false;
-	if (r->id != e->held_run && run->phase_ms + TICK_MS <= now_ms &&
-	    !is_shown(find_subject(e), r)) {
+	/* The job is down already, or has been suspect while this run could reconnect. */
+	if (s != NULL &&
+	    (s->state == PEER_DOWN || (s->state == PEER_SUSPECT && r->cause == PEER_GONE)))
+		return false;
+	if (r->id != e->held_run && state->outcome_ms + TICK_MS <= now_ms) {
 		e->held_run = r->id;
 		e->held_until_ms = clock_now_ms() + CATCH_UP_MS;
 	}
@@ -404,7 +410,7 @@ static void update(void *arg)
 		(void)write_own(e, &own); /* nothing waits for it */
 	if (v.is_tracked) {
 		await_backlog(e, &v, now_ms);
-		if (!holds_failure(e, &v, view.is_settled, now_ms))
+		if (!holds_failure(e, &v.state, view.is_settled, now_ms))
 			publish(e, &v.state, &view);
 		change_ms = v.state.change_ms;
 	} else if (view.is_settled && find_subject(e) != NULL) {
@@ -412,6 +418,8 @@ static void update(void *arg)
 	}
 	if (v.skewed_monitor != NULL && now_ms + JOB_STORE_SKEW_MS < change_ms)
 		change_ms = now_ms + JOB_STORE_SKEW_MS;
+	if (v.is_tracked && v.state.result.state != PEER_DOWN)
+		e->held_run = 0;
 	e->is_shown = find_subject(e) != NULL;
 	schedule_update(e, change_ms);
 }
@@ -529,6 +537,10 @@ void job_link_close(struct job_link *link, bool is_dead)
 		return;
 	run.phase = is_dead ? JOB_LOST : JOB_DETACHED;
 	run.phase_ms = now_ms;
+	/* The connection may have ended at any time during a stall, and before a later success. */
+	if (e->owner->stalled_ms != 0 && clock_now_ms() < e->owner->catch_up_until_ms &&
+	    e->owner->stalled_ms + e->owner->offset_ms >= run.start_ms)
+		run.phase_ms = e->owner->stalled_ms + e->owner->offset_ms;
 	if (!is_dead)
 		await_reconnection(e);
 	job_store_read_own(e->owner->config.shared, span_str(e->name), &own);
