@@ -276,6 +276,12 @@ TRANSACTIONS ?= 500
 tpc-chaos: all
 	@TPC_TRANSACTIONS=$(TRANSACTIONS) dev/run-bats tpc-coord/chaos
 
+# Check the alerts of three monitors against random failures: `make alert-model STEPS=300`.
+STEPS ?= 1000
+.PHONY: alert-model
+alert-model: all
+	@tests/system/alert-model --steps $(STEPS)
+
 # Corrupt the files of a member, one byte at a time: `make damage FLIPS=1000`.
 .PHONY: damage
 damage: all
@@ -330,8 +336,8 @@ test-full:
 	@dev/stages --continue $(LONG_CHECKS)
 test-system:
 	@dev/packages --install build test system
-	@dev/stages chaos tpc-chaos damage soak hostile test-production test-package test-units \
-		test-container test-debian13
+	@dev/stages chaos tpc-chaos damage soak hostile alert-model test-production test-package \
+		test-units test-container test-debian13
 .PHONY: test-package test-units
 DEB = build/deb/holdfast_$(VERSION)_$(shell dpkg --print-architecture).deb
 test-package: deb
