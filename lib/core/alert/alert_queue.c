@@ -318,11 +318,12 @@ static bool try_release(struct alert_core *c, struct alert_queue *q)
 void alert_queue_tick(struct alert_core *c, size_t index)
 {
 	struct alert_queue *q = &c->queues[index];
-	const struct alert_case *first;
 
 	if (q->phase == ALERT_SENDING || (q->phase == ALERT_RELEASING && !try_release(c, q)))
 		return;
 	if (q->phase != ALERT_SYNCING) {
+		const struct alert_case *first;
+
 		if (!c->view.is_settled) {
 			alert_claim_release(c, q);
 			return;

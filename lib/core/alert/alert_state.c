@@ -229,8 +229,8 @@ static uint64_t in_flight_ms(const struct alert_core *c, const struct alert_deli
 }
 
 /* A monitor that crashes during an attempt cannot raise its stamp afterwards, so readers do. */
-static uint64_t stamp_of(const struct alert_core *c, const struct alert_delivery *d,
-			 const struct alert_route *route)
+static uint64_t effective_stamp(const struct alert_core *c, const struct alert_delivery *d,
+				const struct alert_route *route)
 {
 	return d->stamp + (d->is_sending && in_flight_ms(c, d, route) == 0);
 }
@@ -252,7 +252,7 @@ static void merge_deliveries(struct alert_core *c, struct alert_case *k,
 		k->rejected |= (uint32_t)d->is_rejected << i;
 		totals->in_flight_ms =
 			alert_max(totals->in_flight_ms, in_flight_ms(c, d, &c->queues[i].route));
-		totals->stamps[i] += stamp_of(c, d, &c->queues[i].route);
+		totals->stamps[i] += effective_stamp(c, d, &c->queues[i].route);
 		totals->resolved_stamps[i] =
 			alert_max(totals->resolved_stamps[i], d->resolved_stamps);
 		totals->sent_ms[i] = alert_max(totals->sent_ms[i], d->sent_ms);
@@ -392,7 +392,7 @@ struct alert_delivery alert_state_total(const struct alert_core *c, const struct
 		if (!alert_record_decode(entries[i].value, &r))
 			continue;
 		d = alert_record_delivery(&r, route->key);
-		total.stamp += stamp_of(c, d, route);
+		total.stamp += effective_stamp(c, d, route);
 		total.sent_ms = alert_max(total.sent_ms, d->sent_ms);
 	}
 	return total;
