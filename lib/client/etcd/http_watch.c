@@ -5,7 +5,8 @@
  * repeated. An idle watch receives progress notifications, which keep it ahead of compaction.
  *
  * A server that hangs or is partitioned from its cluster keeps its connections open. When a stream
- * has been idle for a while, the server is therefore probed with a linearizable read.
+ * has been idle for a while, the server is therefore probed with a linearizable read. If another
+ * request gives up on the server first, the watch follows that request to the next server.
  *
  * Login tokens expire, and etcd also invalidates them when it restarts or its users change. A watch
  * that is denied therefore logs in and tries again.
@@ -404,6 +405,10 @@ static uint64_t run_due(struct http_watch *w, uint64_t now)
 		else
 			start_stream(w);
 		return w->ended == STORE_DONE ? silence_max_ms(w) : 0;
+	}
+	if (w->is_created && w->server != endpoints_current(w->store->cluster)) {
+		cancel_stream(w);
+		return 0;
 	}
 	if (silent_ms < silence_max_ms(w))
 		return silence_max_ms(w) - silent_ms;

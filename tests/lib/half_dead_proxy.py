@@ -1,0 +1,42 @@
+"""Serves one store at two URLs, which it prints. The first to receive a watch then fails.
+
+That server confirms the watch but delivers no events, and refuses to renew leases. It still answers
+reads, so the watch's own probe never finds fault with it. It creates the file `watching`.
+
+    half_dead_proxy.py STORE-URL
+"""
+
+import http.server
+import pathlib
+import sys
+import threading
+import urllib.error
+import urllib.request
+
+failed_servers = []
+
+
+class Handler(http.server.BaseHTTPRequestHandler):
+    def do_POST(self):
+        body = self.rfile.read(int(self.headers["Content-Length"]))
+        if self.server in failed_servers and self.path.endswith("/keepalive"):
+            return  # close the connection without a response
+        opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
+        try:
+            response = opener.open(sys.argv[1] + self.path, body)
+        except urllib.error.HTTPError as error:
+            response = error
+        self.send_response(response.status)
+        self.end_headers()
+        for line in response:
+            self.wfile.write(line)
+            if self.path.endswith("/watch") and failed_servers in ([], [self.server]):
+                failed_servers[:] = [self.server]
+                pathlib.Path("watching").touch()
+                threading.Event().wait()
+
+
+servers = [http.server.ThreadingHTTPServer(("127.0.0.1", 0), Handler) for _ in range(2)]
+print(",".join(f"http://127.0.0.1:{server.server_port}" for server in servers), flush=True)
+threading.Thread(target=servers[0].serve_forever, daemon=True).start()
+servers[1].serve_forever()
