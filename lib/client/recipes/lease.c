@@ -1,5 +1,6 @@
 /*
- * A lease is renewed after a third of its TTL, which leaves time to retry.
+ * A lease is renewed after a third of its TTL, which leaves time to retry. A short lease is renewed
+ * sooner, so that the remaining time still covers an election in the store.
  */
 #include "client/recipes/lease.h"
 
@@ -9,6 +10,8 @@
 
 enum {
 	RENEWALS = 3, /* per TTL */
+	SHORT_MS = 2000,
+	SHORT_RENEWALS = 8, /* per TTL of at most SHORT_MS */
 	AGAIN_MS = 100 /* retry delay after a failure */
 };
 
@@ -25,7 +28,7 @@ static void count_from(struct lease *l, uint64_t sent_ms)
 	uint64_t time_ms = l->ttl_s > l->margin_s ? (l->ttl_s - l->margin_s) * 1000 : 0;
 
 	l->deadline_ms = sent_ms + time_ms;
-	l->renewal_ms = sent_ms + time_ms / RENEWALS;
+	l->renewal_ms = sent_ms + time_ms / (time_ms <= SHORT_MS ? SHORT_RENEWALS : RENEWALS);
 }
 
 void lease_set_margin(struct lease *l, uint64_t margin_s)

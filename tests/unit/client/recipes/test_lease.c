@@ -63,3 +63,16 @@ static void test_lease__a_failed_renewal_keeps_the_deadline_and_a_rejection_expi
 	assert_int_equal(lease_renew_if_due(&l, &err), STORE_REFUSED);
 	assert_int_equal(lease_left_ms(&l), 0);
 }
+
+static void test_lease__a_short_lease_is_renewed_early_enough_to_survive_an_election(void **state)
+{
+	struct store s = { .backend = &backend };
+	struct lease l;
+	struct err err;
+
+	(void)state;
+	answer_ttl_s = 2;
+	answer_result = STORE_DONE;
+	assert_int_equal(lease_adopt(&l, &s, 1, &err), STORE_DONE);
+	assert_int_equal(l.deadline_ms - l.renewal_ms, 1750);
+}
