@@ -416,7 +416,7 @@ pictures: all
 # --- Install. Directory names may contain spaces. uninstall removes only what install created.
 # DOCDIR has the layout of the source tree, so that the links in the documents work.
 DOCS := README.md INSTALL CONTRIBUTING.md CHANGELOG.md $(MAN_PAGES) \
-        $(call find,docs,%.md %.svg %.png %.gif) $(wildcard examples/*.sh contrib/prometheus/*.yml)
+        $(call find,docs,%.md %.svg %.png %.gif) $(wildcard examples/*.sh examples/*.service contrib/prometheus/*.yml)
 SYSTEMD_UNITS := $(patsubst contrib/systemd/%.in,%,$(wildcard contrib/systemd/*.in))
 CONFIGS       := $(notdir $(wildcard contrib/etc/*))
 # BINDIR for a unit file, in which a space must be escaped.

@@ -351,3 +351,28 @@ if [ "$mode" = --write ] && command -v keepalived >/dev/null && unshare -n true 
 	cp "$hbmon_dir/killed" "$hbmon_dir/ours"
 	compared "$hbmon_kill" 'keepalived with defaults' wall 50
 fi
+
+# move_address TOOL FAULT FILE: write the times that a virtual IP address takes to move to FILE.
+move_address() {
+	tests/bench/virtual_ip.bash "$1" "$2" "$rounds" >"$hbmon_dir/$3" ||
+		failed "moving a virtual IP with $1: $2"
+}
+
+if [ "$mode" = --write ] && command -v keepalived >/dev/null && command -v arping >/dev/null &&
+	unshare -n true 2>/dev/null; then
+	move_address keepalived vanish vanished
+	move_address holdfast vanish ours
+	cp "$hbmon_dir/vanished" "$hbmon_dir/peer"
+	compared 'a virtual IP moves after its host vanishes' 'keepalived with defaults' wall 1
+	move_address holdfast vanish-leader ours
+	cp "$hbmon_dir/vanished" "$hbmon_dir/peer"
+	compared "a virtual IP moves after its host, the store's leader, vanishes" \
+		'keepalived with defaults' wall 1
+	move_address holdfast crash crashed
+	move_address keepalived crash peer
+	cp "$hbmon_dir/crashed" "$hbmon_dir/ours"
+	compared 'a virtual IP moves after its service crashes' 'keepalived with a track script' wall 1
+	cp "$hbmon_dir/crashed" "$hbmon_dir/ours"
+	echo 0.5 >"$hbmon_dir/peer"
+	budget compared 'a virtual IP moves after its service crashes' 'a limit of 0.5 s' wall 1
+fi

@@ -1,0 +1,174 @@
+#!/bin/bash
+# Keep a virtual IPv4 address on one host whose service is healthy. Run this on every such host;
+# docs/guide/howto/move-virtual-ip.md describes the setup and the limits.
+#
+#	virtual-ip.sh ADDRESS/PREFIX INTERFACE CHECK
+#
+# CHECK is a shell command that succeeds if the service on this host works. It runs up to ten times
+# a second, and must not depend on the virtual address.
+#
+# Environment:
+#	HOLDFAST_STORE	all members of the store
+#	TTL		whole seconds until the lock of a lost host expires (default and minimum: 2)
+#	CHECK_TIMEOUT	whole seconds after which CHECK counts as failed (default: 1)
+#
+# Three mechanisms keep the address off a second host:
+#  1. A host has the address only while it holds a lock. Two processes run under the lock, and each
+#     removes the address if the other one exits or stops.
+#  2. The address has a lifetime that ends before the lock expires, so the kernel removes it even if
+#     all processes are killed.
+#  3. A new holder does not add the address while another host answers ARP requests for it.
+set -u
+
+: "${TTL:=2}" "${CHECK_TIMEOUT:=1}"
+
+log()
+{
+	echo "virtual-ip: $address: $*" >&2
+}
+
+remove_address()
+{
+	ip -4 address flush dev "$interface" to "$address"
+}
+
+has_address()
+{
+	[ -n "$(ip -4 -oneline address show dev "$interface" to "$address")" ]
+}
+
+is_healthy()
+{
+	[[ $(ip -oneline link show dev "$interface") == *LOWER_UP* ]] &&
+		timeout --signal KILL "$CHECK_TIMEOUT" sh -c "$check" </dev/null >/dev/null 2>&1
+}
+
+# Succeed if an ARP request for the address gets no response. On a busy host, arping may need more
+# time to send the request.
+is_unused()
+{
+	local limit report
+
+	for limit in 0.05 0.2 1 5; do
+		report=$(LC_ALL=C timeout "$limit" arping -D -I "$interface" "$address")
+		[[ $report != *Sent\ [1-9]* ]] || break
+	done
+	[[ $report == *Sent\ [1-9]*'Received 0 '* ]]
+}
+
+# Add the address, print a line, and keep extending the lifetime of the address. Each line of input
+# reports a successful health check. Times are in milliseconds since boot.
+keep_address()
+{
+	local deadline=$DLOCK_DEADLINE now uptime lifetime checked='' announced=''
+
+	trap 'trap "" TERM; remove_address; kill $(jobs -p) $$ 2>/dev/null; kill -CONT $$' EXIT
+	trap exit TERM INT HUP PIPE
+	while :; do
+		while read -r -t 0 -u "$DLOCK_LEASE_FD"; do
+			read -r -u "$DLOCK_LEASE_FD" deadline || exit
+		done
+		read -r uptime _ </proc/uptime
+		now=$((10#${uptime/./} * 10))
+		((now - ${checked:=$now} < (CHECK_TIMEOUT + TTL) * 1000)) || exit
+		# The kernel's timer is less precise for long lifetimes.
+		lifetime=$(((deadline - now) / 1000))
+		((lifetime <= 10)) || lifetime=10
+		if ((lifetime > 0)); then
+			ip -4 address replace "$prefix" dev "$interface" \
+				valid_lft "$lifetime" preferred_lft "$lifetime" || exit
+			[ -n "$announced" ] || echo added
+			# Repeat the gratuitous ARP for clients that missed it, as in a partition.
+			if [ -z "$announced" ] || ((now - announced >= 2000)); then
+				arping -q -U -c 1 -I "$interface" "$address" >&2 &
+				announced=$now
+			fi
+		fi
+		if read -r -t 0.1; then
+			checked=''
+		elif [ $? -le 128 ]; then
+			exit
+		fi
+	done
+}
+
+# Stop keep_address before removing the address, so that it cannot add the address again.
+release()
+{
+	trap '' TERM
+	kill "$keeper" 2>/dev/null && kill -CONT "$keeper" 2>/dev/null
+	wait
+	remove_address
+	log released
+}
+
+# Hold the address for as long as the service is healthy. This runs under the lock.
+hold()
+{
+	is_healthy || exit
+	if ! is_unused; then
+		log 'cannot take the address: another host uses it, or arping failed'
+		exit 1
+	fi
+	trap exit TERM INT HUP PIPE
+	coproc keep_address
+	keeper=$!
+	trap release EXIT
+	exec {from_keeper}<&"${COPROC[0]}" {to_keeper}>&"${COPROC[1]}"
+	read -r -t "$TTL" -u "$from_keeper" || exit
+	log acquired
+	while has_address; do
+		is_healthy || { log 'the health check failed' && exit 1; }
+		echo >&"$to_keeper"
+		read -r -t 0.1 -u "$from_keeper" # pause, unless keep_address exits
+		[ $? -gt 128 ] || exit
+	done
+}
+
+# Queue for the lock whenever the service is healthy.
+compete()
+{
+	local status
+
+	remove_address || exit 71 # an earlier run may have left it behind
+	trap 'kill $(jobs -p) 2>/dev/null; wait; remove_address; exit 0' TERM INT HUP
+	while :; do
+		if ! is_healthy; then
+			log 'waiting for the health check to succeed'
+			until is_healthy; do sleep 0.5; done
+		fi
+		# The short timeout leaves time to renew the lock through another member.
+		dlock --ttl "$TTL" --timeout "$((TTL * 500))ms" --grace "$((TTL * 100))ms" \
+			"virtual-ip/$address" -- "$BASH" "$0" --hold "$prefix" "$interface" "$check" &
+		wait $!
+		status=$?
+		remove_address
+		case $status in 64 | 77) exit "$status" ;; esac
+		sleep 0.5
+	done
+}
+
+action=compete
+if [ "${1:-}" = --hold ]; then
+	action=hold
+	shift
+fi
+if [ $# != 3 ] || [[ ! $1 =~ ^([0-9]+\.){3}[0-9]+/[0-9]+$ ]] || [ -z "$3" ]; then
+	echo "usage: ${0##*/} IPV4-ADDRESS/PREFIX INTERFACE CHECK" >&2
+	exit 64
+fi
+prefix=$1 address=${1%/*} interface=$2 check=$3
+if [[ ! $TTL =~ ^[1-9][0-9]*$ || ! $CHECK_TIMEOUT =~ ^[1-9][0-9]*$ ]] || ((TTL < 2)); then
+	log 'TTL (at least 2) and CHECK_TIMEOUT (at least 1) must be whole numbers of seconds'
+	exit 64
+fi
+# The default store is local, so every host would get the lock.
+if [[ ${HOLDFAST_STORE:-} != http* ]]; then
+	log 'HOLDFAST_STORE must list the members of a cluster'
+	exit 64
+fi
+if ! hash dlock ip arping; then
+	log 'holdfast, iproute2 and iputils-arping must be installed'
+	exit 69
+fi
+if [ "$action" = hold ]; then hold; else compete; fi
