@@ -139,7 +139,8 @@ compete()
 		fi
 		# The short timeout leaves time to renew the lock through another member.
 		dlock --ttl "$TTL" --timeout "$((TTL * 500))ms" --grace "$((TTL * 100))ms" \
-			"virtual-ip/$address" -- "$BASH" "$0" --hold "$prefix" "$interface" "$check" &
+			"virtual-ip/$address" -- \
+			"$BASH" "$0" --hold "$prefix" "$interface" "$check" &
 		wait $!
 		status=$?
 		remove_address

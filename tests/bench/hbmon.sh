@@ -354,7 +354,7 @@ fi
 
 # move_address TOOL FAULT FILE: write the times that a virtual IP address takes to move to FILE.
 move_address() {
-	tests/bench/virtual_ip.bash "$1" "$2" "$rounds" >"$hbmon_dir/$3" ||
+	tests/bench/move-address "$1" "$2" "$rounds" >"$hbmon_dir/$3" ||
 		failed "moving a virtual IP with $1: $2"
 }
 
@@ -371,7 +371,8 @@ if [ "$mode" = --write ] && command -v keepalived >/dev/null && command -v arpin
 	move_address holdfast crash crashed
 	move_address keepalived crash peer
 	cp "$hbmon_dir/crashed" "$hbmon_dir/ours"
-	compared 'a virtual IP moves after its service crashes' 'keepalived with a track script' wall 1
+	compared 'a virtual IP moves after its service crashes' \
+		'keepalived with a track script' wall 1
 	cp "$hbmon_dir/crashed" "$hbmon_dir/ours"
 	echo 0.5 >"$hbmon_dir/peer"
 	budget compared 'a virtual IP moves after its service crashes' 'a limit of 0.5 s' wall 1

@@ -3,7 +3,7 @@
 # address changes must show that the two hosts never had the address at the same time.
 #
 # On a slow host, a short TTL can move the address at any time. The tests therefore make the failure
-# permanent, and wait for the only possible outcome. tests/bench/virtual_ip.bash measures the times.
+# permanent, and wait for the only possible outcome. tests/bench/move-address measures the times.
 
 bats_require_minimum_version 1.5.0
 load ../../lib/common
@@ -74,7 +74,8 @@ follow()
 	mkdir bin
 	ln -s "$HOLDFAST_BIN"/* "$HOLDFAST_SOURCE/examples/virtual-ip.sh" bin
 	HOLDFAST_BIN=$PWD/bin "$HOLDFAST_SOURCE/dev/run-guide" \
-		--host "web1=nsenter -t ${host_pid[a]} -n" --host "web2=nsenter -t ${host_pid[b]} -n" \
+		--host "web1=nsenter -t ${host_pid[a]} -n" \
+		--host "web2=nsenter -t ${host_pid[b]} -n" \
 		--host "client=nsenter -t ${host_pid[client]} -n" \
 		"$HOLDFAST_SOURCE/docs/guide/howto/$1.md"
 }
