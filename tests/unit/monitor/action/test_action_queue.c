@@ -174,9 +174,14 @@ static void test_action_queue__a_forgotten_name_is_dropped_after_its_last_action
 		assert_int_equal(end_next(&w), i + 1);
 	forget(&w, "a", SUBJECT_SENDER);
 	forget(&w, "c", SUBJECT_JOB);
-	for (size_t i = 0; i < 3; i++)
-		assert_int_equal(action_queue_last_completed(w.actions, span_str(names[i])),
-				 i == 2 ? 3 : 0);
+	/* Only the slot that was kept remembers its last action. */
+	for (size_t i = 0; i < 3; i++) {
+		announce(&w, names[i], i + 4);
+		while (w.running_count == 0)
+			(void)loop_run(w.loop);
+		assert_int_equal(w.running[0]->last_completed, i == 2 ? 3 : 0);
+		assert_int_equal(end_next(&w), i + 4);
+	}
 	end(&w);
 }
 
