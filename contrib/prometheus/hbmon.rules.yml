@@ -73,13 +73,6 @@ groups:
         annotations:
           summary: "Alerts of {{ $labels.instance }} do not reach {{ $labels.receiver }}."
           description: "The monitor keeps trying. Its log has the reason."
-      - alert: HbmonNotificationsRejected
-        expr: increase(hbmon_notifications_total{result="rejected"}[15m]) > 0
-        labels:
-          severity: critical
-        annotations:
-          summary: "{{ $labels.receiver }} has rejected alerts of {{ $labels.instance }}."
-          description: "A rejected alert is not sent again. The log of the monitor has the reason."
       - alert: HbmonHeartbeatsRejected
         expr: rate(hbmon_heartbeats_rejected_total{reason!="malformed"}[5m]) > 0
         for: 15m

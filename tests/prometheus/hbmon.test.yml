@@ -157,23 +157,6 @@ tests:
             exp_annotations:
               summary: "Alerts of bad do not reach ops."
               description: "The monitor keeps trying. Its log has the reason."
-  - name: HbmonNotificationsRejected
-    interval: 1m
-    input_series:
-      - series: 'hbmon_notifications_total{instance="bad",receiver="ops",result="rejected"}'
-        values: '0 0 0 1x10'
-      - series: 'hbmon_notifications_total{instance="good",receiver="ops",result="rejected"}'
-        values: '2x13'
-    alert_rule_test:
-      - eval_time: 2m
-        alertname: HbmonNotificationsRejected
-      - eval_time: 5m
-        alertname: HbmonNotificationsRejected
-        exp_alerts:
-          - exp_labels: {instance: bad, receiver: ops, result: rejected, severity: critical}
-            exp_annotations:
-              summary: "ops has rejected alerts of bad."
-              description: "A rejected alert is not sent again. The log of the monitor has the reason."
   - name: HbmonHeartbeatsRejected
     interval: 1m
     input_series:

@@ -92,8 +92,12 @@ void alert_set_receivers(struct alert_core *c, const struct alert_route *routes,
 	c->queue_count = count;
 	c->have_claims_changed = true;
 	c->due_at = 0;
-	for (struct tree_node *n = tree_first(&c->cases); n != NULL; n = tree_next(n))
-		alert_state_touch(c, n->value);
+	for (struct tree_node *n = tree_first(&c->cases); n != NULL; n = tree_next(n)) {
+		struct alert_case *k = n->value;
+
+		k->given_up = 0;
+		alert_state_touch(c, k);
+	}
 }
 
 void alert_set_patience(struct alert_core *c, uint64_t patience_ms)

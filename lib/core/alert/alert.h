@@ -116,6 +116,7 @@ struct alert_route {
 /*
  * Replace the receivers, of which there are at most ALERT_RECEIVERS_MAX. A receiver whose key
  * remains keeps its running attempt. Do not call alert_sent for an attempt of a removed receiver.
+ * Open incidents that were rejected are sent again.
  */
 void alert_set_receivers(struct alert_core *c, const struct alert_route *routes, size_t count);
 
@@ -159,7 +160,7 @@ void alert_wake(struct alert_core *c);
 enum alert_result {
 	ALERT_DELIVERED,
 	ALERT_FAILED, /* the message may or may not have arrived */
-	ALERT_REJECTED /* the message will never be accepted */
+	ALERT_REJECTED /* the message is invalid with the current configuration */
 };
 
 /* Report the end of a receiver's attempt. */

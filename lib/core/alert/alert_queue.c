@@ -83,7 +83,7 @@ static struct next_message next_for(const struct alert_core *c, const struct ale
 
 	if (k->ended_ms != 0)
 		return next_for_ended(c, k, index);
-	if ((k->delivered & bit) == 0) {
+	if ((k->delivered & bit) == 0 || (k->rejected & ~k->given_up & bit) != 0) {
 		if ((k->selected & bit) == 0 || (route->after_ms > 0 && is_muted) ||
 		    ((k->attempted & bit) == 0 && alert_zone_covers(k, bit)))
 			return nothing;
@@ -180,7 +180,10 @@ static void add_to_batch(const struct alert_core *c, struct alert_queue *q,
 
 	q->batch = mem_room(q->batch, q->batch_count, &q->batch_cap, sizeof(q->batch[0]));
 	q->batch[q->batch_count++] = (struct alert_batch_item){ k->id, total.stamp };
-	q->round += q->action == ALERT_RESOLVE ? total.stamp : total.sent_ms;
+	if (q->action == ALERT_RESOLVE)
+		q->round += total.stamp;
+	else if ((k->rejected >> (q - c->queues) & 1) == 0)
+		q->round += total.sent_ms;
 }
 
 /* Collect the incidents that are ready for the same action as first. A zone goes alone. */
@@ -227,9 +230,12 @@ static void record_batch(struct alert_core *c, size_t index, enum alert_result r
 		} else {
 			d->resolved_stamps = q->batch[i].stamps;
 		}
-		if (result != ALERT_FAILED)
+		if (result != ALERT_FAILED) {
 			d->sent_ms = c->wall_ms;
-		d->is_rejected |= result == ALERT_REJECTED;
+			d->is_rejected = result == ALERT_REJECTED;
+			d->is_accepted |= q->action == ALERT_FIRE && !d->is_rejected;
+		}
+		k->given_up |= (uint32_t)(result == ALERT_REJECTED) << index;
 		alert_state_store(c, k, &r);
 	}
 }

@@ -57,7 +57,8 @@ struct alert_delivery {
 	uint64_t sent_ms; /* Unix time of the last delivery; 0 if none */
 	bool is_sending; /* the stamp is from before an attempt whose result is not recorded */
 	bool is_owed; /* the incident has ended, and the receiver must learn about it */
-	bool is_rejected; /* a message was rejected, and counts as delivered */
+	bool is_rejected; /* the last delivery was a rejection */
+	bool is_accepted; /* a firing message was delivered and not rejected */
 };
 
 struct alert_record {

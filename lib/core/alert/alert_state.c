@@ -24,6 +24,7 @@ struct delivery_totals {
 	uint64_t resolved_stamps[ALERT_RECEIVERS_MAX];
 	uint64_t sent_ms[ALERT_RECEIVERS_MAX];
 	uint64_t in_flight_ms;
+	uint32_t accepted;
 };
 
 bool alert_state_is_time(struct alert_core *c, uint64_t at)
@@ -249,7 +250,7 @@ static void merge_deliveries(struct alert_core *c, struct alert_case *k,
 		k->owed |= (uint32_t)d->is_owed << i;
 		k->attempted |= (uint32_t)(d->stamp != 0) << i;
 		k->delivered |= (uint32_t)(d->sent_ms != 0) << i;
-		k->rejected |= (uint32_t)d->is_rejected << i;
+		totals->accepted |= (uint32_t)d->is_accepted << i;
 		totals->in_flight_ms =
 			alert_max(totals->in_flight_ms, in_flight_ms(c, d, &c->queues[i].route));
 		totals->stamps[i] += effective_stamp(c, d, &c->queues[i].route);
@@ -287,6 +288,7 @@ static void merge_view(struct alert_case *k, const struct alert_entry *e,
 static void apply_totals(const struct alert_core *c, struct alert_case *k,
 			 const struct delivery_totals *totals)
 {
+	k->rejected = k->delivered & ~totals->accepted;
 	k->merge_at = totals->in_flight_ms == 0 ? 0 : c->now_at + totals->in_flight_ms;
 	mem_free(k->sent_at);
 	k->sent_at = NULL;
@@ -344,7 +346,7 @@ bool alert_state_merge(struct alert_core *c, struct alert_case *k)
 	if (k->track->kind != ALERT_ZONE)
 		k->selected = c->host.route(c->host.arg, r.failure.details);
 	k->role = ALERT_ROLE_NONE;
-	k->owed = k->attempted = k->delivered = k->rejected = k->unresolved = 0;
+	k->owed = k->attempted = k->delivered = k->unresolved = 0;
 	k->failing_count = k->recovered_count = 0;
 	k->is_acknowledged = k->is_paused = k->is_dirty = false;
 	for (size_t i = 0; i < count; i++) {

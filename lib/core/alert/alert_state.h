@@ -58,7 +58,9 @@ struct alert_case {
 	uint64_t merge_at; /* when an attempt without a result is certainly over; 0 if none */
 	uint64_t *sent_at; /* the last delivery to each receiver; NULL unless it is open and sent */
 	uint32_t generation;
-	uint32_t selected, owed, attempted, delivered, rejected;
+	uint32_t selected, owed, attempted, delivered;
+	uint32_t rejected; /* it counts as delivered, but no firing message was accepted */
+	uint32_t given_up; /* this monitor has had a rejection since its receivers were set */
 	uint32_t unresolved; /* the last message may have been a firing one */
 	uint32_t stale; /* a refresh is due */
 	enum alert_role role; /* of this monitor */

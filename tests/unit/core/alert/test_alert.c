@@ -507,3 +507,25 @@ static void test_alert__many_incidents_take_linear_work_and_few_messages(void **
 	assert_true(w.get_count < 100 * count + 10000);
 	world_release(&w);
 }
+
+static void test_alert__a_rejected_alert_is_sent_again_after_a_reload(void **state)
+{
+	struct world w = { .count = 3, .receiver_count = 1, .poison = 7 };
+
+	(void)state;
+	world_start(&w);
+	observe_all(&w, down(7), failing);
+	world_run(&w, 60 * SECOND);
+	assert_true(w.attempt_count <= MONITORS);
+	w.poison = 0;
+	for (size_t i = MONITORS; i-- > 0;) {
+		alert_set_receivers(w.nodes[i].core, w.routes, 1);
+		world_run(&w, 5 * SECOND);
+		assert_messages(&w, 0, "F1");
+	}
+	assert_int_equal(w.notices[0].round, 0); /* it is not a reminder */
+	observe_all(&w, down(7), healthy);
+	world_run(&w, 5 * SECOND);
+	assert_messages(&w, 0, "F1 R1");
+	world_release(&w);
+}
