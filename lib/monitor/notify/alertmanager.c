@@ -44,7 +44,9 @@ static void add_labels(struct buf *out, const struct notification *n, const stru
 
 	buf_addf(out, "\"labels\":{\"alertname\":\"%s\"", n->is_test ? "HbmonTest" : name);
 	add_member(out, "incident", n->id);
-	add_field(out, m, MESSAGE_SEVERITY);
+	/* The members of a zone, and with them their highest severity, change during its alert. */
+	add_member(out, "severity",
+		   severity_names[n->zone != NULL ? SEVERITY_CRITICAL : n->incidents->severity]);
 	add_field(out, m, MESSAGE_ZONE);
 	if (n->zone == NULL) {
 		add_field(out, m, MESSAGE_NAME);

@@ -163,3 +163,22 @@ static void test_message__a_template_that_could_break_is_refused(void **state)
 		if (template_check(span_str(templates[i]), TEMPLATE_JSON, NULL, NULL) != -EINVAL)
 			fail_msg("accepted: %s", templates[i]);
 }
+
+static void test_message__the_labels_of_a_zone_do_not_depend_on_its_members(void **state)
+{
+	struct incident member = backup;
+	struct notification n = about(&member, 1);
+
+	(void)state;
+	n.zone = "east";
+	for (int i = 0; i < 2; i++) {
+		struct buf out = BUF_INIT(65536);
+
+		member.severity = i == 0 ? SEVERITY_CRITICAL : SEVERITY_WARNING;
+		alertmanager_write(&n, &out);
+		buf_add_char(&out, '\0');
+		assert_non_null(strstr(buf_span(&out).data,
+				       "\"severity\":\"critical\",\"zone\":\"east\"},"));
+		buf_release(&out);
+	}
+}
