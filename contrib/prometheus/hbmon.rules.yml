@@ -73,6 +73,16 @@ groups:
         annotations:
           summary: "Alerts of {{ $labels.instance }} do not reach {{ $labels.receiver }}."
           description: "The monitor keeps trying. Its log has the reason."
+      - alert: HbmonSharedStateFull
+        expr: >-
+          hbmon_shared_bytes > 0.9 * hbmon_shared_limit_bytes
+          or increase(hbmon_shared_refused_total[10m]) > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }} is running out of room for {{ $labels.topic }} entries."
+          description: "Monitors may disagree and send duplicate alerts. See hbmon-alerts(7)."
       - alert: HbmonHeartbeatsRejected
         expr: rate(hbmon_heartbeats_rejected_total{reason!="malformed"}[5m]) > 0
         for: 15m

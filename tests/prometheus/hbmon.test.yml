@@ -157,6 +157,33 @@ tests:
             exp_annotations:
               summary: "Alerts of bad do not reach ops."
               description: "The monitor keeps trying. Its log has the reason."
+  - name: HbmonSharedStateFull
+    interval: 1m
+    input_series:
+      - series: 'hbmon_shared_bytes{instance="bad",topic="incident"}'
+        values: '95x10'
+      - series: 'hbmon_shared_limit_bytes{instance="bad",topic="incident"}'
+        values: '100x10'
+      - series: 'hbmon_shared_refused_total{instance="bad",topic="job"}'
+        values: '0+1x10'
+      - series: 'hbmon_shared_bytes{instance="good",topic="incident"}'
+        values: '50x10'
+      - series: 'hbmon_shared_limit_bytes{instance="good",topic="incident"}'
+        values: '100x10'
+    alert_rule_test:
+      - eval_time: 2m
+        alertname: HbmonSharedStateFull
+      - eval_time: 8m
+        alertname: HbmonSharedStateFull
+        exp_alerts:
+          - exp_labels: {instance: bad, topic: incident, severity: warning}
+            exp_annotations:
+              summary: "bad is running out of room for incident entries."
+              description: "Monitors may disagree and send duplicate alerts. See hbmon-alerts(7)."
+          - exp_labels: {instance: bad, topic: job, severity: warning}
+            exp_annotations:
+              summary: "bad is running out of room for job entries."
+              description: "Monitors may disagree and send duplicate alerts. See hbmon-alerts(7)."
   - name: HbmonHeartbeatsRejected
     interval: 1m
     input_series:

@@ -12,6 +12,7 @@
 #include "codec/wire.h"
 #include "collections/list.h"
 #include "core/alert/alert_claim.h"
+#include "core/alert/alert_history.h"
 #include "core/alert/alert_queue.h"
 #include "core/alert/alert_witness.h"
 #include "core/alert/alert_zone.h"
@@ -215,8 +216,9 @@ void alert_tick(struct alert_core *c, struct alert_time t)
 	}
 	for (size_t i = 0; i < c->queue_count; i++)
 		alert_queue_tick(c, i);
-	alert_claim_publish(c);
 	visits = deactivate_finished(c);
+	alert_history_tick(c);
+	alert_claim_publish(c);
 	for (const struct alert_track *w = c->waiting; w != NULL; w = w->next)
 		visits++;
 	c->rested_at = c->now_at + visits / VISITS_PER_MS;

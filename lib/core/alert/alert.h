@@ -81,12 +81,15 @@ struct alert_message {
 /* No callback may call the core. A receiver is its index in the last alert_set_receivers. */
 struct alert_host {
 	const char *name; /* of this monitor */
+	size_t history_max; /* finished incidents to keep; see alert_history.h */
 	void *arg;
 	size_t (*get)(void *arg, enum alert_table table, struct span key,
 		      struct alert_entry out[static ALERT_MONITORS_MAX]);
 	/* Replace the own entry. Entries may reach the other monitors in any order. */
 	void (*put)(void *arg, enum alert_table table, struct span key, struct span value,
 		    uint64_t expires_ms);
+	/* Remove all monitors' entries for an incident, from this monitor's replica only. */
+	void (*forget)(void *arg, struct span key);
 	/* Whether the incidents put so far would survive a crash, or are at all live monitors. */
 	bool (*is_durable)(void *arg);
 	bool (*is_replicated)(void *arg);

@@ -24,9 +24,11 @@ void alert_claim_read(struct alert_core *c)
 		if (!alert_claims_decode(entries[i].value, &claims))
 			continue;
 		/* The own entry may be from before a restart, with obsolete tickets. */
-		if (claims.clock > c->clock)
+		if (claims.clock > c->clock || claims.generation_floor > c->generation_floor)
 			c->have_claims_changed = true;
 		c->clock = alert_max(c->clock, claims.clock);
+		if (claims.generation_floor > c->generation_floor)
+			c->generation_floor = claims.generation_floor;
 	}
 }
 
@@ -82,7 +84,7 @@ void alert_claim_release(struct alert_core *c, struct alert_queue *q)
 
 void alert_claim_publish(struct alert_core *c)
 {
-	struct alert_claims claims = { .clock = c->clock };
+	struct alert_claims claims = { .clock = c->clock, .generation_floor = c->generation_floor };
 	char room[ALERT_RECORD_BYTES];
 
 	if (!c->have_claims_changed || c->view.count <= 1)

@@ -18,7 +18,10 @@ enum {
 	ALERT_CLAIM_SYNC_MS = 2000 /* time limit for the disk, while the claim is held */
 };
 
-/* Advance the clock past the tickets of the other monitors. Call this before taking a ticket. */
+/*
+ * Advance the clock and the generation floor to those of the other monitors. Call this before taking
+ * a ticket or opening an incident.
+ */
 void alert_claim_read(struct alert_core *c);
 
 /* Take a ticket for an idle queue, which enters ALERT_CLAIMING. */

@@ -129,6 +129,8 @@ static struct next_message next_in_order(const struct alert_core *c, const struc
 	bool must_wait = (k->track->survey == c->survey && k->track->oldest != k) ||
 			 (k->zone != NULL && k->zone->survey == c->survey);
 
+	m.ready_at = alert_max(m.ready_at, k->complete_at);
+	m.due_at = alert_max(m.due_at, k->complete_at);
 	return m.action == ALERT_FIRE && must_wait ? nothing : m;
 }
 

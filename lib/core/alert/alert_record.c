@@ -127,6 +127,7 @@ struct span alert_claims_encode(const struct alert_claims *claims,
 	struct wire_writer w = wire_writer(room, ALERT_RECORD_BYTES);
 
 	wire_put_u64(&w, claims->clock);
+	wire_put_u32(&w, claims->generation_floor);
 	wire_put_u8(&w, (uint8_t)claims->count);
 	for (size_t i = 0; i < claims->count; i++) {
 		wire_put_u64(&w, claims->items[i].receiver);
@@ -140,6 +141,7 @@ bool alert_claims_decode(struct span bytes, struct alert_claims *out)
 	struct wire w = wire_reader(bytes);
 
 	out->clock = read_number(&w, number_max);
+	out->generation_floor = wire_u32(&w);
 	out->count = read_small(&w, ALERT_RECEIVERS_MAX);
 	for (size_t i = 0; i < out->count; i++) {
 		out->items[i].receiver = wire_u64(&w);

@@ -83,6 +83,7 @@ struct alert_delivery *alert_record_delivery(struct alert_record *r, uint64_t re
 /* A monitor's requests for the exclusive right to send to receivers. */
 struct alert_claims {
 	uint64_t clock; /* the highest ticket that the monitor has taken or seen */
+	uint32_t generation_floor; /* the highest generation that any monitor has forgotten */
 	size_t count;
 	struct {
 		uint64_t receiver, ticket;

@@ -153,10 +153,16 @@ struct alert_case *alert_state_add(struct alert_core *c, uint64_t id, const stru
 	k->is_fact_unique = f->is_fact_unique;
 	k->track = alert_state_add_track(c, f->kind, f->subject);
 	k->next_in_track = k->track->cases;
+	if (k->next_in_track != NULL)
+		k->next_in_track->prev_in_track = &k->next_in_track;
+	k->prev_in_track = &k->track->cases;
 	k->track->cases = k;
 	if (f->kind == ALERT_DOWN && f->zone.len > 0) {
 		k->zone = alert_state_add_track(c, ALERT_ZONE, f->zone);
 		k->next_in_zone = k->zone->members;
+		if (k->next_in_zone != NULL)
+			k->next_in_zone->prev_in_zone = &k->next_in_zone;
+		k->prev_in_zone = &k->zone->members;
 		k->zone->members = k;
 	}
 	return k;
@@ -178,19 +184,18 @@ void alert_state_touch(struct alert_core *c, struct alert_case *k)
 
 void alert_state_remove(struct alert_core *c, struct alert_case *k)
 {
-	struct alert_case **link = &k->track->cases;
 	char room[ID_BYTES];
 
-	while (*link != k)
-		link = &(*link)->next_in_track;
-	*link = k->next_in_track;
+	*k->prev_in_track = k->next_in_track;
+	if (k->next_in_track != NULL)
+		k->next_in_track->prev_in_track = k->prev_in_track;
 	if (k->track->sighting != NULL)
 		alert_state_list_track(c, k->track);
 	free_if_unused(c, k->track);
 	if (k->zone != NULL) {
-		for (link = &k->zone->members; *link != k;)
-			link = &(*link)->next_in_zone;
-		*link = k->next_in_zone;
+		*k->prev_in_zone = k->next_in_zone;
+		if (k->next_in_zone != NULL)
+			k->next_in_zone->prev_in_zone = k->prev_in_zone;
 		free_if_unused(c, k->zone);
 	}
 	if (k->is_active)
@@ -198,6 +203,25 @@ void alert_state_remove(struct alert_core *c, struct alert_case *k)
 	tree_remove(&c->cases, tree_find(&c->cases, id_key(k->id, room)));
 	mem_free(k->sent_at);
 	mem_free(k);
+}
+
+void alert_state_forget(struct alert_core *c, struct alert_case *k)
+{
+	char room[ID_BYTES];
+
+	c->host.forget(c->host.arg, id_key(k->id, room));
+	alert_state_remove(c, k);
+}
+
+bool alert_state_are_writers_live(const struct alert_core *c, const struct alert_case *k)
+{
+	struct alert_entry entries[ALERT_MONITORS_MAX];
+	size_t count = get_entries(c, k->id, entries);
+
+	for (size_t i = 0; i < count; i++)
+		if (!entries[i].is_live)
+			return false;
+	return true;
 }
 
 /* --- Merging. */
@@ -340,6 +364,10 @@ bool alert_state_merge(struct alert_core *c, struct alert_case *k)
 		return false;
 	if (k->seen_at == 0 || r.started_ms != k->started_ms)
 		k->started_at = to_core_time(c, r.started_ms);
+	/* Only alert_notice makes a new incident dirty, so this does not delay one opened here. */
+	if (k->seen_at == 0 && k->is_dirty && c->view.count > 1 &&
+	    k->started_at + ALERT_HISTORY_MS < c->now_at)
+		k->complete_at = c->now_at + ALERT_HOLD_MS_MAX;
 	if (k->seen_at == 0)
 		k->seen_at = c->now_at;
 	k->started_ms = r.started_ms;
@@ -348,7 +376,7 @@ bool alert_state_merge(struct alert_core *c, struct alert_case *k)
 	k->role = ALERT_ROLE_NONE;
 	k->owed = k->attempted = k->delivered = k->unresolved = 0;
 	k->failing_count = k->recovered_count = 0;
-	k->is_acknowledged = k->is_paused = k->is_dirty = false;
+	k->is_acknowledged = k->is_paused = k->is_dirty = k->is_removable = false;
 	for (size_t i = 0; i < count; i++) {
 		if (!alert_record_decode(entries[i].value, &r))
 			continue;
@@ -454,7 +482,7 @@ struct alert_case *alert_state_open(struct alert_core *c, const struct alert_tra
 {
 	struct alert_case *k;
 
-	r->generation = 1;
+	r->generation = c->generation_floor + 1;
 	for (k = t->cases; k != NULL; k = k->next_in_track)
 		if (k->fact == r->failure.fact && k->generation >= r->generation)
 			r->generation = k->generation + 1;

@@ -14,6 +14,7 @@
 #define ALERT_NEVER UINT64_MAX
 #define ALERT_DAY_MS ((uint64_t)86400000)
 #define ALERT_RETENTION_MS (30 * ALERT_DAY_MS) /* lifetime of an entry after its last change */
+#define ALERT_HISTORY_MS 30000 /* between reviews of the history; no younger incident is removed */
 
 /* A failure that this monitor observes, or has observed but could not yet record. */
 struct alert_sighting {
@@ -47,7 +48,7 @@ struct alert_track {
 /* The merged records of one incident. Each set has one bit per receiver. */
 struct alert_case {
 	struct alert_case *next, **prev_next; /* in core.active, if is_active */
-	struct alert_case *next_in_track, *next_in_zone;
+	struct alert_case *next_in_track, **prev_in_track, *next_in_zone, **prev_in_zone;
 	struct alert_track *track;
 	struct alert_track *zone; /* NULL unless it is a failure of a zone's member */
 	uint64_t id, fact;
@@ -56,6 +57,7 @@ struct alert_case {
 	uint64_t started_at, seen_at, ended_at; /* ended_at is when the end became known here */
 	uint64_t orphaned_at; /* since when no live monitor observes the failure; 0 if one does */
 	uint64_t merge_at; /* when an attempt without a result is certainly over; 0 if none */
+	uint64_t complete_at; /* until then, entries that others have long had may be missing */
 	uint64_t *sent_at; /* the last delivery to each receiver; NULL unless it is open and sent */
 	uint32_t generation;
 	uint32_t selected, owed, attempted, delivered;
@@ -70,6 +72,7 @@ struct alert_case {
 	bool is_own_acknowledged, is_own_paused; /* in this monitor's record */
 	bool is_usurped; /* a later failure was sent with the same ID */
 	bool is_active; /* it is open, or may need a message */
+	bool is_removable; /* at the last review of the history, and unchanged since */
 	bool is_dirty; /* its records must be merged again */
 };
 
@@ -117,7 +120,7 @@ struct alert_core {
 	uint64_t now_at, wall_ms;
 	uint64_t due_at; /* of the next tick */
 	uint64_t rested_at; /* no tick is due before then, which bounds their share of the time */
-	uint64_t sweep_at;
+	uint64_t sweep_at, history_at;
 	uint64_t patience_ms;
 	struct tree tracks;
 	struct tree cases; /* by their key in the store */
@@ -129,6 +132,7 @@ struct alert_core {
 	struct alert_queue queues[ALERT_RECEIVERS_MAX];
 	size_t queue_count;
 	uint64_t clock; /* see alert_claims.clock */
+	uint32_t generation_floor; /* see alert_claims.generation_floor */
 	bool have_claims_changed, is_stopped;
 };
 
@@ -186,6 +190,12 @@ bool alert_state_merge(struct alert_core *c, struct alert_case *k);
 
 /* Free an incident. */
 void alert_state_remove(struct alert_core *c, struct alert_case *k);
+
+/* Free an incident, and remove its records from this monitor's replica. */
+void alert_state_forget(struct alert_core *c, struct alert_case *k);
+
+/* Return whether all monitors that have a record of an incident are live. */
+bool alert_state_are_writers_live(const struct alert_core *c, const struct alert_case *k);
 
 /*
  * Describe an incident, with the details of its earliest record. They are valid until the next

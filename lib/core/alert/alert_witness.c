@@ -7,6 +7,7 @@
 
 #include "base/assert.h"
 #include "base/mem.h"
+#include "core/alert/alert_claim.h"
 
 #include "base/banned.h"
 
@@ -113,8 +114,10 @@ static void open_incident(struct alert_core *c, const struct alert_track *t,
 				  .is_paused = t->is_paused,
 				  .started_ms = s->since_ms,
 				  .recovered_ms = s->recovered_ms };
-	struct alert_case *k = alert_state_open(c, t, &r);
+	struct alert_case *k;
 
+	alert_claim_read(c);
+	k = alert_state_open(c, t, &r);
 	if (k->selected == 0 && c->queue_count > 0)
 		c->host.on_unrouted(c->host.arg, s->failure.details);
 	if (s->recovered_ms != 0)

@@ -224,12 +224,10 @@ static void merge_batch(struct shared_sync *s, struct shared_message *m, struct 
 		enum shared_merge result =
 			shared_table_merge(&s->table, &r, m->session, now.wall_ms);
 
-		if (result == SHARED_MERGE_REFUSED) {
-			s->refused_count++;
+		if (result == SHARED_MERGE_REFUSED)
 			s->renew_ms = min_ms(s->renew_ms, now.ms + REFUSED_MS);
-		} else if (result != SHARED_MERGE_KNOWN) {
+		else if (result != SHARED_MERGE_KNOWN)
 			s->config.on_merge(s->config.arg, &r, result);
-		}
 	}
 	if (from != NULL && from->retry_ms > RETRY_MS)
 		from->retry_ms = RETRY_MS; /* this batch may have made this monitor current */
@@ -485,7 +483,8 @@ void shared_sync_leave(struct shared_sync *s, struct shared_time now)
 void shared_sync_init(struct shared_sync *s, const struct shared_sync_config *config)
 {
 	s->config = *config;
-	s->table.bytes_max = config->bytes_max;
+	for (size_t i = 0; i < SHARED_TOPICS_MAX; i++)
+		s->table.topics[i].bytes_max = config->bytes_max;
 	renew_session(s);
 }
 

@@ -65,7 +65,7 @@ struct shared_link {
 struct shared_sync_config {
 	const char *name; /* must outlive the struct */
 	uint64_t seed; /* random, and different at each start */
-	size_t bytes_max; /* of the table */
+	size_t bytes_max; /* the initial limit of each topic */
 	/* Send a message over a link, or to SHARED_SYNC_REPLY. It may be lost. */
 	void (*send)(void *arg, uint32_t link, struct span message);
 	/* Report a change of the table that a message has caused. It may call shared_sync_put. */
@@ -74,12 +74,12 @@ struct shared_sync_config {
 };
 
 struct shared_sync {
-	struct shared_table table; /* the caller may read it, and merge records from the disk */
+	struct shared_table
+		table; /* the caller may read, restore and forget entries, and set limits */
 	struct shared_link links[SHARED_LINKS_MAX];
 	uint32_t link_count;
 	uint64_t detect_ms;
 	uint64_t unsettled_ms; /* time of the start, or of the end of the last stall */
-	uint64_t refused_count; /* records that did not fit the table */
 	/* private */
 	struct shared_sync_config config;
 	uint32_t quorum;

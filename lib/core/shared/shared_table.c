@@ -59,8 +59,9 @@ bool shared_record_read(struct wire *w, struct shared_record *out)
 	r.key = wire_raw(w, key_size);
 	r.writer = wire_raw(w, writer_size);
 	r.value = wire_raw(w, value_size);
-	if (wire_error(w) < 0 || key_size > SHARED_KEY_BYTES || value_size > SHARED_VALUE_BYTES ||
-	    !heartbeat_name_is_valid(r.writer) || r.keep_ms < r.expires_ms || r.stamp > INT64_MAX)
+	if (wire_error(w) < 0 || r.topic >= SHARED_TOPICS_MAX || key_size > SHARED_KEY_BYTES ||
+	    value_size > SHARED_VALUE_BYTES || !heartbeat_name_is_valid(r.writer) ||
+	    r.keep_ms < r.expires_ms || r.stamp > INT64_MAX)
 		return false;
 	*out = r;
 	return true;
@@ -113,7 +114,7 @@ static void remove_item(struct shared_table *t, struct shared_item *item)
 		before->next = item->next;
 	tree_remove(&t->changes, item->change_node);
 	timer_heap_set(&t->removals, &item->removal, UINT64_MAX);
-	t->bytes -= cost_of(&item->record);
+	t->topics[item->record.topic].bytes -= cost_of(&item->record);
 	mem_free(item);
 }
 
@@ -157,7 +158,7 @@ static struct shared_item *store(struct shared_table *t, const struct shared_rec
 	item->change_node = tree_add(&t->changes, number_key(item->number, room));
 	item->change_node->value = item;
 	timer_heap_set(&t->removals, &item->removal, item->record.keep_ms);
-	t->bytes += cost_of(&item->record);
+	t->topics[item->record.topic].bytes += cost_of(&item->record);
 	return item;
 }
 
@@ -193,7 +194,8 @@ void shared_table_release(struct shared_table *t)
 	tree_release(&t->changes);
 	tree_release(&t->keys);
 	timer_heap_release(&t->removals);
-	t->bytes = 0;
+	for (size_t i = 0; i < SHARED_TOPICS_MAX; i++)
+		t->topics[i].bytes = 0;
 }
 
 const struct shared_item *shared_table_put(struct shared_table *t, const struct shared_record *r,
@@ -203,6 +205,7 @@ const struct shared_item *shared_table_put(struct shared_table *t, const struct 
 	size_t others;
 	struct shared_item *item = find_version(t, r, &others);
 
+	assert(r->topic < SHARED_TOPICS_MAX);
 	assert(r->value.len <= SHARED_VALUE_BYTES);
 	assert(heartbeat_name_is_valid(r->writer));
 	fresh.stamp = wall_ms;
@@ -244,6 +247,7 @@ enum shared_merge shared_table_merge(struct shared_table *t, const struct shared
 				     uint64_t source, uint64_t wall_ms)
 {
 	struct shared_record adopted = *r;
+	struct shared_quota *quota = &t->topics[r->topic];
 	size_t others;
 	struct shared_item *item = find_version(t, r, &others);
 	size_t freed = item == NULL ? 0 : cost_of(&item->record);
@@ -254,10 +258,11 @@ enum shared_merge shared_table_merge(struct shared_table *t, const struct shared
 	}
 	if (item != NULL && (item->restamps_left > 0 || compare_versions(r, &item->record) <= 0))
 		return defend(t, item, r);
-	if (item == NULL && others >= SHARED_MONITORS_MAX)
+	if ((item == NULL && others >= SHARED_MONITORS_MAX) ||
+	    (cost_of(r) > freed && quota->bytes - freed + cost_of(r) > quota->bytes_max)) {
+		quota->refused_count++;
 		return SHARED_MERGE_REFUSED;
-	if (cost_of(r) > freed && t->bytes - freed + cost_of(r) > t->bytes_max)
-		return SHARED_MERGE_REFUSED;
+	}
 	if (item != NULL && item->record.keep_ms > r->keep_ms) {
 		adopted.keep_ms = item->record.keep_ms;
 		source = 0;
@@ -278,6 +283,18 @@ void shared_table_expire(struct shared_table *t, uint64_t wall_ms)
 		if (node->value == NULL)
 			tree_remove(&t->keys, node);
 	}
+}
+
+void shared_table_forget(struct shared_table *t, uint8_t topic, struct span key)
+{
+	char room[1 + SHARED_KEY_BYTES];
+	struct tree_node *node = tree_find(&t->keys, topic_key(topic, key, room));
+
+	if (node == NULL)
+		return;
+	while (node->value != NULL)
+		remove_item(t, node->value);
+	tree_remove(&t->keys, node);
 }
 
 const struct shared_item *shared_table_find(const struct shared_table *t, uint8_t topic,

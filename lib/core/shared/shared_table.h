@@ -19,6 +19,7 @@
 
 enum {
 	SHARED_MONITORS_MAX = 16,
+	SHARED_TOPICS_MAX = 8,
 	SHARED_NAME_BYTES = 64,
 	SHARED_KEY_BYTES = 200,
 	SHARED_VALUE_BYTES = 4096,
@@ -29,7 +30,7 @@ enum {
 
 /* One version of an entry. */
 struct shared_record {
-	uint8_t topic;
+	uint8_t topic; /* below SHARED_TOPICS_MAX */
 	struct span key, writer, value;
 	uint64_t stamp; /* orders the versions of the entry */
 	uint64_t expires_ms; /* when it becomes invisible */
@@ -57,10 +58,16 @@ struct shared_item {
 	char bytes[]; /* private */
 };
 
-/* Zero the struct and set bytes_max to initialize it. */
-struct shared_table {
-	size_t bytes_max; /* shared_table_merge does not grow the table beyond this */
+/* Each topic has its own limit, so that it cannot take the room of another. */
+struct shared_quota {
+	size_t bytes_max; /* shared_table_merge does not grow the topic beyond this */
 	size_t bytes; /* approximate memory in use */
+	uint64_t refused_count; /* results of SHARED_MERGE_REFUSED */
+};
+
+/* Zero the struct and set the limits of the topics to initialize it. */
+struct shared_table {
+	struct shared_quota topics[SHARED_TOPICS_MAX];
 	uint64_t last_number; /* of the latest change */
 	uint64_t dropped_ms; /* the highest keep_ms of the records that were dropped as too old */
 	struct tree keys, changes; /* private, except that changes.count is the number of entries */
@@ -78,7 +85,7 @@ enum shared_merge {
 	SHARED_MERGE_KNOWN, /* nothing has changed */
 	SHARED_MERGE_ADOPTED, /* the record is now the current version */
 	SHARED_MERGE_AMENDED, /* the current value stays, with a new stamp or keep_ms */
-	SHARED_MERGE_REFUSED /* the table is full, or the key has too many writers */
+	SHARED_MERGE_REFUSED /* the topic is full, or the key has too many writers */
 };
 
 /*
@@ -91,6 +98,9 @@ enum shared_merge shared_table_merge(struct shared_table *t, const struct shared
 
 /* Remove the entries whose keep_ms has passed. */
 void shared_table_expire(struct shared_table *t, uint64_t wall_ms);
+
+/* Remove all writers' entries for the key from this copy only. A merge can bring them back. */
+void shared_table_forget(struct shared_table *t, uint8_t topic, struct span key);
 
 /* Return the first writer's entry for the key, or NULL. Expired entries are included. */
 const struct shared_item *shared_table_find(const struct shared_table *t, uint8_t topic,

@@ -97,6 +97,13 @@ static void put_entry(void *arg, enum alert_table table, struct span key, struct
 	a->change = shared_state_sync(a->context.shared)->table.last_number;
 }
 
+static void forget_incident(void *arg, struct span key)
+{
+	const struct alerter *a = arg;
+
+	shared_state_forget(a->context.shared, SHARED_INCIDENT, key);
+}
+
 static bool is_durable(void *arg)
 {
 	const struct alerter *a = arg;
@@ -360,9 +367,11 @@ struct alerter *alerter_new(const struct alerter_context *context)
 	a->started_ms = clock_wall_ms();
 	a->timer = loop_timer_new(context->loop, on_timer, a);
 	a->core = alert_new(&(struct alert_host){ .name = shared_state_name(context->shared),
+						  .history_max = ALERTER_HISTORY_MAX,
 						  .arg = a,
 						  .get = get_entries,
 						  .put = put_entry,
+						  .forget = forget_incident,
 						  .is_durable = is_durable,
 						  .is_replicated = is_replicated,
 						  .view = get_view,

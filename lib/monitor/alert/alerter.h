@@ -18,7 +18,7 @@ struct receiver;
 
 enum {
 	ALERTER_SUSPECT_MS = 60000, /* the default of suspect_ms */
-	ALERTER_HISTORY_MAX = 1000 /* ended incidents that alerter_each_incident reports */
+	ALERTER_HISTORY_MAX = 1000 /* ended incidents that are kept and reported */
 };
 
 struct alerter_config {

@@ -345,6 +345,27 @@ void cluster_health_free(struct cluster_health *h)
 	mem_free(h);
 }
 
+static void write_topic_sample(struct metrics_writer *w, size_t topic, uint64_t value)
+{
+	metrics_sample(w, &(struct metrics_label){ "topic", shared_topic_names[topic] }, 1, value);
+}
+
+static void write_quota_metrics(const struct shared_quota *topics, struct metrics_writer *w)
+{
+	metrics_begin(w, "shared_bytes", METRICS_GAUGE,
+		      "Memory that the state shared between monitors uses.");
+	for (size_t i = 0; i < SHARED_TOPICS; i++)
+		write_topic_sample(w, i, topics[i].bytes);
+	metrics_begin(w, "shared_limit_bytes", METRICS_GAUGE,
+		      "Memory above which entries of other monitors are refused.");
+	for (size_t i = 0; i < SHARED_TOPICS; i++)
+		write_topic_sample(w, i, topics[i].bytes_max);
+	metrics_begin(w, "shared_refused_total", METRICS_COUNTER,
+		      "Entries of other monitors that did not fit the shared state.");
+	for (size_t i = 0; i < SHARED_TOPICS; i++)
+		write_topic_sample(w, i, topics[i].refused_count);
+}
+
 void cluster_health_write_metrics(const struct cluster_health *h, struct metrics_writer *w)
 {
 	struct shared_view v = shared_state_view(h->config.shared);
@@ -354,9 +375,5 @@ void cluster_health_write_metrics(const struct cluster_health *h, struct metrics
 		      v.live);
 	metrics_gauge(w, "monitors_quorum", "Live monitors that are needed for a quorum.",
 		      v.quorum);
-	metrics_gauge(w, "shared_bytes", "Memory that the state shared between monitors uses.",
-		      h->sync->table.bytes);
-	metrics_counter(w, "shared_refused_total",
-			"Entries of other monitors that did not fit the shared state.",
-			h->sync->refused_count);
+	write_quota_metrics(h->sync->table.topics, w);
 }

@@ -26,10 +26,23 @@
 #include "base/banned.h"
 
 enum {
-	TABLE_BYTES = 32 << 20, /* keeps a checkpoint below the size that the log can load */
+	FULL_REPORT_MS = 600000, /* between errors about the same full topic */
 	FILE_BYTES = 8 << 20,
 	LINE_BYTES = (SHARED_RECORD_BYTES + 2) / 3 * 4,
 	DETECT_MS_MIN = 500 /* a shorter time would make monitors fail whenever a host is busy */
+};
+
+static_assert((int)SHARED_TOPICS <= (int)SHARED_TOPICS_MAX, "each topic has a quota");
+
+const char *const shared_topic_names[SHARED_TOPICS] = {
+	[SHARED_OPERATOR] = "operator", [SHARED_JOB] = "job",           [SHARED_PROBE] = "probe",
+	[SHARED_INCIDENT] = "incident", [SHARED_DELIVERY] = "delivery", [SHARED_MONITOR] = "monitor"
+};
+
+/* The sum keeps a checkpoint, which is in base64, below the size that the log can load. */
+static const size_t topic_bytes_max[SHARED_TOPICS_MAX] = {
+	[SHARED_OPERATOR] = 5 << 20,  [SHARED_JOB] = 8 << 20,        [SHARED_PROBE] = 6 << 20,
+	[SHARED_INCIDENT] = 28 << 20, [SHARED_DELIVERY] = 256 << 10, [SHARED_MONITOR] = 256 << 10
 };
 
 struct subscription {
@@ -50,7 +63,7 @@ struct shared_state {
 	struct shared_view announced_view;
 	uint32_t announced_live; /* a bit for each live link */
 	uint64_t announced_stall_ms;
-	bool is_full_reported;
+	uint64_t reported_refusals[SHARED_TOPICS], next_report_ms[SHARED_TOPICS];
 	struct shared_sync sync;
 };
 
@@ -196,6 +209,11 @@ uint64_t shared_state_put(struct shared_state *s, enum shared_topic topic, struc
 	return save(s, shared_sync_put(&s->sync, &r, time_now()));
 }
 
+void shared_state_forget(struct shared_state *s, enum shared_topic topic, struct span key)
+{
+	shared_table_forget(&s->sync.table, (uint8_t)topic, key);
+}
+
 size_t shared_state_get(const struct shared_state *s, enum shared_topic topic, struct span key,
 			struct shared_entry out[static SHARED_MONITORS_MAX])
 {
@@ -336,16 +354,26 @@ void shared_state_disconnect(struct shared_state *s)
 	s->send = NULL;
 }
 
+static void report_full_topics(struct shared_state *s)
+{
+	for (size_t i = 0; i < SHARED_TOPICS; i++) {
+		uint64_t count = s->sync.table.topics[i].refused_count;
+
+		if (count == s->reported_refusals[i] || loop_now_ms(s->loop) < s->next_report_ms[i])
+			continue;
+		log_error("the shared state is full: %s entries of other monitors are refused",
+			  shared_topic_names[i]);
+		s->reported_refusals[i] = count;
+		s->next_report_ms[i] = loop_now_ms(s->loop) + FULL_REPORT_MS;
+	}
+}
+
 void shared_state_receive(struct shared_state *s, struct span name, struct span message)
 {
 	if (s->send == NULL || !shared_sync_receive(&s->sync, name, message, time_now()))
 		return;
 	loop_timer_set(s->timer, loop_now_ms(s->loop));
-	if (s->sync.refused_count > 0 && !s->is_full_reported) {
-		log_error("the shared state is full: entries of other monitors are refused until "
-			  "old ones expire");
-		s->is_full_reported = true;
-	}
+	report_full_topics(s);
 }
 
 /* --- Lifecycle. */
@@ -362,7 +390,7 @@ int shared_state_open(struct shared_state **out, const struct shared_state_confi
 {
 	struct shared_state *s = mem_zalloc(1, sizeof(*s));
 	struct shared_sync_config sync = { .name = s->name,
-					   .bytes_max = TABLE_BYTES,
+					   .bytes_max = SIZE_MAX,
 					   .send = send_message,
 					   .on_merge = on_merge,
 					   .arg = s };
@@ -383,6 +411,9 @@ int shared_state_open(struct shared_state **out, const struct shared_state_confi
 	shared_state_configure(s, config->detect_ms, config->quorum);
 	s->announced_view = shared_state_view(s);
 	r = config->directory == NULL ? 0 : open_log(s, config->directory, err);
+	/* The log also holds forgotten entries, which must not keep newer ones from loading. */
+	for (size_t i = 0; i < SHARED_TOPICS_MAX; i++)
+		s->sync.table.topics[i].bytes_max = topic_bytes_max[i];
 	if (r < 0)
 		shared_state_free(s);
 	else

@@ -36,6 +36,9 @@ enum shared_topic {
 	SHARED_TOPICS
 };
 
+/* The names of the topics, for the log and the metrics. */
+extern const char *const shared_topic_names[SHARED_TOPICS];
+
 enum {
 	SHARED_SUBSCRIBERS_MAX = 16 /* of all topics together */
 };
@@ -84,6 +87,12 @@ void shared_state_free(struct shared_state *s);
  */
 uint64_t shared_state_put(struct shared_state *s, enum shared_topic topic, struct span key,
 			  struct span value, uint64_t expires_ms);
+
+/*
+ * Remove all monitors' entries for the key, at this monitor only. They return if another monitor
+ * sends them again, or in a restart before the next checkpoint.
+ */
+void shared_state_forget(struct shared_state *s, enum shared_topic topic, struct span key);
 
 /* Return whether the put at this position would survive a crash. Always true without --state. */
 bool shared_state_is_durable(const struct shared_state *s, uint64_t position);

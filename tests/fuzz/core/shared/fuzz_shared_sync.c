@@ -75,7 +75,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		fuzz_require(shared_sync_tick(s, now) > now.ms);
 		v = shared_sync_view(s, now.ms);
 		fuzz_require(v.rank < v.live && v.live <= v.count && v.count >= 3);
-		fuzz_require(s->table.bytes <= TABLE_BYTES);
+		for (size_t i = 0; i < SHARED_TOPICS_MAX; i++)
+			fuzz_require(s->table.topics[i].bytes <= TABLE_BYTES);
 	}
 	shared_sync_release(s);
 	mem_free(s);

@@ -529,3 +529,114 @@ static void test_alert__a_rejected_alert_is_sent_again_after_a_reload(void **sta
 	assert_messages(&w, 0, "F1 R1");
 	world_release(&w);
 }
+
+/* Return the number of incidents of which a monitor stores an entry. */
+static size_t count_stored(struct node *n)
+{
+	struct alert_entry entries[ALERT_MONITORS_MAX];
+	size_t count = 0;
+
+	for (const struct tree_node *t = tree_first(&n->items); t != NULL; t = tree_next(t))
+		count += host_get(n, ALERT_TABLE_INCIDENTS, span_from(tree_key(t), 1), entries) > 0;
+	return count;
+}
+
+/* Let some subjects fail and recover together, and wait until their history has been trimmed. */
+static void run_outage(struct world *w, uint32_t first, uint32_t count)
+{
+	for (uint32_t i = 0; i < 2 * count; i++) {
+		observe_all(w, down(first + i % count), i < count ? failing : healthy);
+		if (i % count == count - 1)
+			world_run(w, 10 * SECOND);
+	}
+	world_run(w, 120 * SECOND);
+}
+
+static void test_alert__the_history_is_bounded_and_ids_are_not_reused(void **state)
+{
+	struct world w = { .count = 3, .receiver_count = 1, .history_max = 5 };
+
+	(void)state;
+	world_start(&w);
+	for (int i = 0; i < 3; i++) {
+		run_outage(&w, 1, 50);
+		for (size_t j = 0; j < MONITORS; j++)
+			assert_int_equal(count_stored(&w.nodes[j]), 5);
+		node_crash(&w.nodes[i], i == 1);
+		node_start(&w.nodes[i]);
+		world_run(&w, 120 * SECOND);
+	}
+	assert_int_equal(w.notice_count, 300);
+	for (size_t i = 0; i < w.notice_count; i++)
+		for (size_t j = 0; j < i; j++)
+			assert_true(w.notices[i].id != w.notices[j].id ||
+				    w.notices[i].is_resolved != w.notices[j].is_resolved);
+	world_release(&w);
+}
+
+static void test_alert__an_undelivered_incident_is_not_history(void **state)
+{
+	struct world w = { .count = 1, .receiver_count = 1, .history_max = 1 };
+
+	(void)state;
+	world_start(&w);
+	w.nodes[0].faults[0] = REFUSES;
+	run_outage(&w, 1, 20);
+	w.nodes[0].faults[0] = WORKS;
+	world_run(&w, 150 * SECOND);
+	assert_messages(&w, 0, "F20 R20");
+	assert_int_equal(count_stored(&w.nodes[0]), 1);
+	world_release(&w);
+}
+
+static void test_alert__a_monitor_that_returns_after_days_causes_no_message(void **state)
+{
+	struct world w = { .count = 3, .receiver_count = 1, .history_max = 5 };
+
+	(void)state;
+	world_start(&w);
+	run_outage(&w, 100, 20);
+	for (uint32_t i = 1; i <= 10; i++)
+		observe_all(&w, down(i), failing);
+	world_run(&w, 10 * SECOND);
+	node_crash(&w.nodes[2], false); /* it keeps ten open incidents */
+	for (uint32_t i = 1; i <= 10; i++)
+		observe_all(&w, down(i), healthy);
+	for (int day = 0; day < 3; day++) {
+		run_outage(&w, 200, 50);
+		assert_true(count_stored(&w.nodes[0]) <= 5 + 10 + 5);
+		w.now_ms += day_ms;
+		world_run(&w, 10 * SECOND);
+	}
+	node_start(&w.nodes[2]);
+	world_run(&w, 150 * SECOND);
+	assert_int_equal(w.notice_count, 2 * (20 + 10 + 150));
+	for (size_t i = 0; i < MONITORS; i++)
+		assert_int_equal(count_stored(&w.nodes[i]), 5);
+	world_release(&w);
+}
+
+static void test_alert__a_forgotten_incident_that_returns_in_parts_is_not_sent(void **state)
+{
+	struct world w = { .count = 3, .receiver_count = 1, .history_max = 1 };
+	struct node *n = &w.nodes[0];
+
+	(void)state;
+	world_start(&w);
+	w.nodes[1].faults[0] = w.nodes[2].faults[0] = REFUSES;
+	run_outage(&w, 1, 5);
+	for (size_t writer = MONITORS; writer-- > 0; world_run(&w, 2 * SECOND)) {
+		for (struct tree_node *t = tree_first(&n->items); t != NULL; t = tree_next(t)) {
+			struct item *item = t->value;
+			const struct value *v = &item->disk[writer];
+
+			if (item->memory[writer].version == 0) {
+				copy_value(&item->memory[writer], v);
+				announce(n, tree_key(t), v);
+			}
+		}
+	}
+	world_run(&w, 30 * SECOND);
+	assert_int_equal(w.notice_count, 10);
+	world_release(&w);
+}

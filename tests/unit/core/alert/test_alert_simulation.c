@@ -318,6 +318,7 @@ static void simulate(uint64_t seed, enum level level)
 
 	w->routes[0].group_wait_ms = unit_below(&w->random, 3) * SECOND;
 	w->routes[0].repeat_ms = level != RECEIVER_FAULTS && one_in(w, 2) ? 9 * SECOND : 0;
+	w->history_max = seed % 2;
 	w->routes[1].after_ms = AFTER_MS;
 	world_start(w);
 	advance(&r, FAULTS_MS, true);

@@ -83,6 +83,7 @@ struct node {
 struct world {
 	uint64_t random, now_ms, version;
 	size_t count, receiver_count;
+	size_t history_max; /* 0 means no limit */
 	struct node nodes[MONITORS];
 	struct alert_route routes[RECEIVERS];
 	struct alert_census census;
@@ -184,6 +185,18 @@ static inline void host_put(void *arg, enum alert_table table, struct span key, 
 
 	assert_true(merge_value(n, table_key(table, key, room), n->index, &v));
 	mem_free(v.bytes);
+}
+
+/* The disk keeps the entries, like a log before its next checkpoint. */
+static inline void host_forget(void *arg, struct span key)
+{
+	const struct node *n = arg;
+	char room[16];
+	struct item *item =
+		tree_find(&n->items, table_key(ALERT_TABLE_INCIDENTS, key, room))->value;
+
+	for (size_t i = 0; i < MONITORS; i++)
+		copy_value(&item->memory[i], &(struct value){ .version = 0 });
 }
 
 static inline bool host_is_durable(void *arg)
@@ -370,11 +383,14 @@ static inline enum alert_result end_attempt(struct world *w, struct attempt *a)
 static inline void node_start(struct node *n)
 {
 	struct world *w = n->world;
+	size_t history_max = w->history_max == 0 ? SIZE_MAX : w->history_max;
 
 	n->core = alert_new(&(struct alert_host){ .name = n->name,
+						  .history_max = history_max,
 						  .arg = n,
 						  .get = host_get,
 						  .put = host_put,
+						  .forget = host_forget,
 						  .is_durable = host_is_durable,
 						  .is_replicated = host_is_replicated,
 						  .view = host_view,

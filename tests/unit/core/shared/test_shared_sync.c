@@ -150,7 +150,7 @@ static struct world *world_new(size_t count, uint64_t seed)
 
 		n->world = w;
 		n->name = names[i];
-		n->disk.bytes_max = SIZE_MAX;
+		n->disk.topics[0].bytes_max = SIZE_MAX;
 		for (size_t k = 0; k < count; k++)
 			if (k != i || i % 2 == 0)
 				n->targets[n->target_count++] = k;
@@ -511,7 +511,8 @@ static void test_shared_sync__a_full_table_refuses_entries_until_there_is_room(v
 	for (uint64_t key = 0; key < 100; key++)
 		(void)put(&w->nodes[0], key, 4000, key < 90 ? epoch_ms + 5000 : UINT64_MAX);
 	run(w, DETECT_MS);
-	assert_true(full->refused_count > 0 && full->table.bytes <= w->bytes_max);
+	assert_true(full->table.topics[0].refused_count > 0);
+	assert_true(full->table.topics[0].bytes <= w->bytes_max);
 	w->nodes[0].clock_offset_ms = w->nodes[1].clock_offset_ms = 2 * HOUR_MS;
 	run(w, 61000);
 	assert_int_equal(full->table.changes.count, 10);
@@ -567,5 +568,40 @@ static void test_shared_sync__different_lists_are_noticed(void **state)
 	start_all(w);
 	run(w, 4 * DETECT_MS);
 	assert_true(is_mismatched(&w->nodes[0], 1));
+	world_free(w);
+}
+
+static void test_shared_sync__a_full_topic_leaves_room_for_the_others(void **state)
+{
+	struct world *w = world_new(2, 1);
+	struct shared_record r = { .topic = 1, .key = SPAN_LITERAL("k"), .expires_ms = UINT64_MAX };
+
+	(void)state;
+	w->bytes_max = 10000;
+	start_all(w);
+	for (uint64_t key = 0; key < 100; key++)
+		(void)put(&w->nodes[1], key, 4000, UINT64_MAX);
+	(void)shared_sync_put(w->nodes[0].sync, &r, time_of(&w->nodes[0]));
+	run(w, DETECT_MS);
+	assert_non_null(shared_table_find(&w->nodes[1].sync->table, r.topic, r.key));
+	world_free(w);
+}
+
+static void test_shared_sync__a_forgotten_key_leaves_nothing_behind(void **state)
+{
+	struct world *w = world_new(2, 1);
+	const uint64_t key = 7;
+	struct shared_table *t;
+
+	(void)state;
+	start_all(w);
+	t = &w->nodes[0].sync->table;
+	(void)put(&w->nodes[0], key, 8, UINT64_MAX);
+	(void)put(&w->nodes[1], key, 8, UINT64_MAX);
+	run(w, DETECT_MS);
+	shared_table_forget(t, 0, span_of(&key, sizeof(key)));
+	run(w, 3 * DETECT_MS);
+	assert_int_equal(t->topics[0].bytes + t->keys.count + t->changes.count, 0);
+	assert_int_equal(w->nodes[1].sync->table.changes.count, 2);
 	world_free(w);
 }
