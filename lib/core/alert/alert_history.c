@@ -19,7 +19,7 @@ static bool is_needed_by_zone(const struct alert_case *k)
 			return true;
 	for (const struct alert_case *z = k->zone == NULL ? NULL : k->zone->cases; z != NULL;
 	     z = z->next_in_track)
-		if (z->is_active && alert_zone_contains(z, k))
+		if (z->is_active && alert_zone_overlaps(z, k))
 			return true;
 	return false;
 }

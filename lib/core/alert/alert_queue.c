@@ -55,13 +55,19 @@ static struct next_message first_message(const struct alert_core *c, const struc
 				      alert_max(ready_at, at + route->group_wait_ms) };
 }
 
+/* The records of a zone's incident can arrive before those of its members. */
+static bool lacks_members(const struct alert_case *k, uint32_t receiver)
+{
+	return k->track->kind == ALERT_ZONE && !alert_zone_has_member(k, receiver);
+}
+
 static struct next_message next_for_ended(const struct alert_core *c, const struct alert_case *k,
 					  size_t index)
 {
 	uint32_t bit = (uint32_t)1 << index;
 
 	/* The records of its deliveries begin to expire. */
-	if (c->wall_ms > k->ended_ms + ALERT_RETENTION_MS - ALERT_DAY_MS)
+	if (c->wall_ms > k->ended_ms + ALERT_RETENTION_MS - ALERT_DAY_MS || lacks_members(k, bit))
 		return nothing;
 	if ((k->delivered & k->unresolved & bit) != 0)
 		return (struct next_message){ ALERT_RESOLVE, k->ended_at,
@@ -83,6 +89,8 @@ static struct next_message next_for(const struct alert_core *c, const struct ale
 
 	if (k->ended_ms != 0)
 		return next_for_ended(c, k, index);
+	if (lacks_members(k, bit))
+		return nothing;
 	if ((k->delivered & bit) == 0 || (k->rejected & ~k->given_up & bit) != 0) {
 		if ((k->selected & bit) == 0 || (route->after_ms > 0 && is_muted) ||
 		    ((k->attempted & bit) == 0 && alert_zone_covers(k, bit)))
@@ -263,10 +271,8 @@ static void list_members(const struct alert_core *c, const struct alert_case *z,
 	for (int is_strict = 1; is_strict >= 0 && list->count == 0; is_strict--) {
 		for (const struct alert_case *k = z->track->members; k != NULL;
 		     k = k->next_in_zone) {
-			bool overlaps = k->ended_ms == 0 || k->ended_ms >= z->started_ms;
-
 			if ((k->selected >> index & 1) != 0 &&
-			    (is_strict ? alert_zone_contains(z, k) : overlaps))
+			    (is_strict ? alert_zone_contains(z, k) : alert_zone_overlaps(z, k)))
 				list_incident(c, k, list);
 		}
 	}
@@ -298,8 +304,8 @@ static void send_batch(struct alert_core *c, size_t index)
 	q->phase_at = c->now_at;
 	if (m.count > 0)
 		c->host.send(c->host.arg, index, &m);
-	else
-		alert_queue_finish(c, index, ALERT_DELIVERED); /* its records have expired */
+	else /* the records have expired or changed since the batch was filled */
+		alert_queue_finish(c, index, m.zone.len > 0 ? ALERT_FAILED : ALERT_DELIVERED);
 	mem_free(list.items);
 }
 
@@ -354,7 +360,8 @@ void alert_queue_tick(struct alert_core *c, size_t index)
 		q->phase = ALERT_SYNCING;
 		q->phase_at = c->now_at;
 	}
-	if (q->action != ALERT_FIRE || c->host.is_durable(c->host.arg) ||
+	/* A recovery waits too: if a crash lost the end, the incident would go on unannounced. */
+	if (q->action == ALERT_REFRESH || c->host.is_durable(c->host.arg) ||
 	    alert_state_is_time(c, q->phase_at + ALERT_CLAIM_SYNC_MS))
 		send_batch(c, index);
 }

@@ -29,13 +29,29 @@ bool alert_zone_contains(const struct alert_case *zone, const struct alert_case 
 	       (zone->ended_ms == 0 || member->ended_ms <= zone->ended_ms);
 }
 
+bool alert_zone_overlaps(const struct alert_case *zone, const struct alert_case *member)
+{
+	return (member->ended_ms == 0 || member->ended_ms + ALERT_SKEW_MS >= zone->started_ms) &&
+	       (zone->ended_ms == 0 || member->started_ms <= zone->ended_ms + ALERT_SKEW_MS);
+}
+
+bool alert_zone_has_member(const struct alert_case *zone, uint32_t receiver)
+{
+	for (const struct alert_case *k = zone->track->members; k != NULL; k = k->next_in_zone)
+		if ((k->selected & receiver) != 0 && alert_zone_overlaps(zone, k))
+			return true;
+	return false;
+}
+
 bool alert_zone_covers(const struct alert_case *k, uint32_t receiver)
 {
 	for (const struct alert_case *z = k->zone == NULL ? NULL : k->zone->cases; z != NULL;
 	     z = z->next_in_track) {
 		uint32_t told = z->ended_ms == 0 ? z->selected : z->owed | z->attempted;
 
-		if ((told & ~z->rejected & receiver) != 0 && alert_zone_contains(z, k))
+		/* The messages of a usurped incident may have been about a later failure. */
+		if ((told & ~z->rejected & receiver) != 0 && !z->is_usurped &&
+		    alert_zone_contains(z, k))
 			return true;
 	}
 	return false;
@@ -121,6 +137,8 @@ static bool review_zone(struct alert_core *c, struct alert_track *zone)
 	for (struct alert_case *z = zone->cases; z != NULL; z = z->next_in_track)
 		if (z->ended_ms == 0)
 			review_open(c, z);
+		else if ((z->unresolved | (z->owed & ~z->delivered)) != 0)
+			alert_state_activate(c, z); /* its first member may have arrived */
 	for (struct alert_case *k = zone->members; k != NULL && zone->has_changed;
 	     k = k->next_in_zone)
 		if ((k->owed & ~k->delivered) != 0)

@@ -16,6 +16,12 @@ void alert_zone_tick(struct alert_core *c);
 /* Return whether a member's incident began or ended within the zone's, and does not outlast it. */
 bool alert_zone_contains(const struct alert_case *zone, const struct alert_case *member);
 
+/* Return whether a member's incident overlaps the zone's, allowing for clock skew. */
+bool alert_zone_overlaps(const struct alert_case *zone, const struct alert_case *member);
+
+/* Return whether a message about a zone's incident would have a member for this receiver bit. */
+bool alert_zone_has_member(const struct alert_case *zone, uint32_t receiver);
+
 /* Return whether the messages of a zone's incident stand for k at the receiver with this bit. */
 bool alert_zone_covers(const struct alert_case *k, uint32_t receiver);
 

@@ -38,6 +38,7 @@ struct value {
 struct item {
 	struct value memory[MONITORS], disk[MONITORS];
 	bool is_queued[MONITORS + 1]; /* for each monitor, and for the disk */
+	uint64_t queued_ms[MONITORS + 1];
 };
 
 struct nodes {
@@ -78,6 +79,7 @@ struct node {
 	bool is_live[MONITORS], is_settled, is_isolated;
 	struct attempt attempts[RECEIVERS];
 	enum fault faults[RECEIVERS];
+	struct alert_census census; /* replaces that of the world, unless its size is 0 */
 };
 
 struct world {
@@ -127,6 +129,7 @@ static inline void enqueue(struct node *n, size_t to, struct tree_node *node)
 	if (to == n->index || item->is_queued[to])
 		return;
 	item->is_queued[to] = true;
+	item->queued_ms[to] = n->world->now_ms;
 	q->items = mem_room(q->items, q->count, &q->cap, sizeof(q->items[0]));
 	q->items[q->count++] = node;
 }
@@ -238,6 +241,7 @@ static inline void announce(struct node *n, struct span key, const struct value 
 static inline void transfer(struct node *from, struct node *to)
 {
 	struct nodes *q = &from->queues[to->index];
+	uint64_t current_ms = from->world->now_ms; /* all that is older has arrived */
 	size_t kept = 0;
 
 	for (size_t i = 0; i < q->count; i++) {
@@ -246,6 +250,8 @@ static inline void transfer(struct node *from, struct node *to)
 
 		if (one_in(from->world, 3)) {
 			q->items[kept++] = q->items[i];
+			if (item->queued_ms[to->index] < current_ms)
+				current_ms = item->queued_ms[to->index];
 			continue;
 		}
 		item->is_queued[to->index] = false;
@@ -254,8 +260,8 @@ static inline void transfer(struct node *from, struct node *to)
 				announce(to, key, &item->memory[writer]);
 	}
 	q->count = kept;
-	if (kept == 0)
-		to->current_ms[from->index] = from->world->now_ms;
+	if (current_ms > to->booted_ms && current_ms > from->booted_ms)
+		to->current_ms[from->index] = current_ms;
 }
 
 static inline void sync_disk(struct node *n)
@@ -322,7 +328,7 @@ static inline struct alert_census host_census(void *arg, struct span zone)
 	const struct node *n = arg;
 
 	(void)zone;
-	return n->world->census;
+	return n->census.size > 0 ? n->census : n->world->census;
 }
 
 static inline void host_send(void *arg, size_t receiver, const struct alert_message *m)
