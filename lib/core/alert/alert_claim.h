@@ -19,8 +19,8 @@ enum {
 };
 
 /*
- * Advance the clock and the generation floor to those of the other monitors. Call this before taking
- * a ticket or opening an incident.
+ * Advance the clock and the generation floor to those of the other monitors. Call this before
+ * taking a ticket or opening an incident.
  */
 void alert_claim_read(struct alert_core *c);
 

@@ -1,6 +1,6 @@
 /*
- * An incident must be removable at two consecutive reviews. That gives the other monitors, including
- * one that has just returned, the time to receive its final entries.
+ * An incident must be removable at two consecutive reviews. That gives the other monitors,
+ * including one that has just returned, the time to receive its final entries.
  */
 #include "core/alert/alert_history.h"
 
