@@ -83,8 +83,9 @@ into_root()
 	"$HOLDFAST_SOURCE/dev/gen-default-configs" --check
 	for tool in paxosd hbmon rpc tpc-coord; do
 		"$tool" --dump-options | awk '$1 == "key" { print $3 }' | sort -u >keys
-		sed -n 's/^#\?\([a-z-]*\) = .*/\1/p' "$HOLDFAST_SOURCE/contrib/etc/$tool.conf" |
-			sort | diff keys -
+		# The sections at the end are only examples.
+		sed -n '/^#\[/q; s/^#\?\([a-z-]*\) = .*/\1/p' \
+			"$HOLDFAST_SOURCE/contrib/etc/$tool.conf" | sort | diff keys -
 	done
 }
 
