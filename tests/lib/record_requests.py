@@ -4,12 +4,18 @@ usage: record_requests.py PORT
 
 It prints nothing else, and creates the file PORT.ready once it listens. While the file
 PORT.response exists, its first word is the status of each response, and the rest is the body.
-Otherwise the status is 204.
+Otherwise the status is 204. The first part of a path may ask for misbehavior:
+
+/hang     never respond
+/endless  send a body that never ends
+/echo     append the Authorization header to the body
 """
+import contextlib
 import http.server
 import json
 import pathlib
 import sys
+import threading
 
 
 class Handler(http.server.BaseHTTPRequestHandler):
@@ -21,8 +27,19 @@ class Handler(http.server.BaseHTTPRequestHandler):
             status, text = "204", ""
         headers = {name.lower(): ", ".join(self.headers.get_all(name)) for name in self.headers}
         request = {"method": self.command, "path": self.path, "headers": headers, "body": body}
-        print(json.dumps({**request, "status": int(status)}), flush=True)
+        with output_lock:
+            print(json.dumps({**request, "status": int(status)}), flush=True)
+        if self.path.startswith("/hang"):
+            threading.Event().wait()
+        if self.path.startswith("/echo"):
+            text += " " + headers["authorization"]
         self.send_response(int(status))
+        if self.path.startswith("/endless"):
+            self.end_headers()
+            with contextlib.suppress(OSError):
+                while True:
+                    self.wfile.write(b"x" * 65536)
+            return
         self.send_header("Content-Length", str(len(text.encode())))
         self.end_headers()
         self.wfile.write(text.encode())
@@ -34,6 +51,7 @@ class Handler(http.server.BaseHTTPRequestHandler):
 
 
 port = sys.argv[1]
-server = http.server.HTTPServer(("127.0.0.1", int(port)), Handler)
+output_lock = threading.Lock()
+server = http.server.ThreadingHTTPServer(("127.0.0.1", int(port)), Handler)
 pathlib.Path(port + ".ready").touch()
 server.serve_forever()

@@ -3,7 +3,8 @@
  * from a timer, so that the callback may free the receiver and its HTTP client.
  *
  * An attempt succeeds as soon as one member of an Alertmanager cluster has accepted it, so that a
- * member that hangs delays nothing. A test needs all of them.
+ * member that hangs delays nothing. A test needs all of them. An attempt holds a reference to its
+ * receiver only until it has reported its result, so the remaining requests end with the receiver.
  */
 #include "monitor/notify/receiver.h"
 
@@ -53,6 +54,29 @@ struct receiver {
 	struct webhook *webhook;
 	bool has_failing_member; /* the last attempt succeeded at only some URLs */
 };
+
+static void free_attempt(struct attempt *a)
+{
+	LIST_UNLINK(a);
+	command_delivery_cancel(a->command);
+	loop_timer_free(a->timer);
+	buf_release(&a->body);
+	mem_free(a);
+}
+
+/* Abort all attempts, and return the number of references that they held. */
+static size_t abort_attempts(struct receiver *r)
+{
+	size_t references = 0;
+
+	if (r->http != NULL)
+		http_delivery_cancel(r->http);
+	while (r->attempts != NULL) {
+		references += r->attempts->on_done != NULL;
+		free_attempt(r->attempts);
+	}
+	return references;
+}
 
 /* --- Configuration. */
 
@@ -130,7 +154,7 @@ void receiver_release(struct receiver *r)
 {
 	if (r == NULL || --r->references > 0)
 		return;
-	assert(r->attempts == NULL);
+	(void)abort_attempts(r); /* none holds a reference */
 	webhook_free(r->webhook);
 	http_delivery_free(r->http);
 	arena_release(&r->arena);
@@ -155,16 +179,6 @@ bool receiver_matches(const struct receiver *r, const struct incident *i)
 
 /* --- Attempts. */
 
-static void free_attempt(struct attempt *a)
-{
-	LIST_UNLINK(a);
-	command_delivery_cancel(a->command);
-	loop_timer_free(a->timer);
-	buf_release(&a->body);
-	receiver_release(a->owner);
-	mem_free(a);
-}
-
 /* Log the failure of some members of a cluster when it begins, because the caller cannot see it. */
 static void note_partial_failure(const struct attempt *a)
 {
@@ -180,18 +194,22 @@ static void note_partial_failure(const struct attempt *a)
 static void settle(void *arg)
 {
 	struct attempt *a = arg;
+	struct receiver *r = a->owner;
 	receiver_done_fn *on_done = a->on_done;
 	bool is_success = a->is_test ? a->running == 0 && a->failed == 0 : a->accepted > 0;
 
-	if (on_done != NULL && (is_success || a->running == 0)) {
-		a->on_done = NULL;
+	if (on_done != NULL && !is_success && a->running > 0)
+		return;
+	a->on_done = NULL;
+	if (on_done != NULL)
 		on_done(a->arg, is_success ? NULL : a->error.text,
 			a->accepted == 0 && a->rejected == a->failed);
-	}
 	if (a->running == 0) {
 		note_partial_failure(a);
 		free_attempt(a);
 	}
+	if (on_done != NULL)
+		receiver_release(r);
 }
 
 /* The usual sendmail is a set-ID program, which systemd's NoNewPrivileges disables. */
@@ -281,10 +299,10 @@ void receiver_send(struct receiver *r, const struct notification *n, receiver_do
 
 void receiver_cancel(struct receiver *r)
 {
-	(void)receiver_retain(r); /* the attempts may hold the last references */
-	if (r->http != NULL)
-		http_delivery_cancel(r->http);
-	while (r->attempts != NULL)
-		free_attempt(r->attempts);
+	size_t references = abort_attempts(r);
+
+	if (references == 0)
+		return;
+	r->references -= references - 1;
 	receiver_release(r);
 }

@@ -57,7 +57,10 @@ int receiver_open(struct receiver **out, const struct config_section *section,
 /* Add a reference, and return r. */
 struct receiver *receiver_retain(struct receiver *r);
 
-/* Drop a reference. Each running attempt holds its own. r may be NULL. */
+/*
+ * Drop a reference. An attempt holds its own until it reports its result. Dropping the last one
+ * aborts any requests to the slower members of an Alertmanager cluster. r may be NULL.
+ */
 void receiver_release(struct receiver *r);
 
 /* Return the name of the section. */

@@ -30,6 +30,12 @@ has_request()
 	jq -se "any($1)" requests >/dev/null
 }
 
+# has_delivered ADDRESS COUNT: succeed if the metrics show at least COUNT deliveries.
+has_delivered()
+{
+	[ "$(curl -sf "http://$1/metrics" | sed -n 's/.*result="delivered"} //p')" -ge "$2" ]
+}
+
 # backup SCRIPT: run a job that is not due again during the test.
 backup()
 {
@@ -281,4 +287,23 @@ backup()
 	run_tool hbmon test-alert --config conf
 	assert_status 1
 	assert_output_has $'failed\t127.0.0.1:1: '
+}
+
+@test "hbmon: a monitor can reload and stop while a member of an Alertmanager cluster hangs" {
+	local metrics
+
+	start_server
+	metrics=127.0.0.1:$(free_port)
+	configure '[receiver r]' 'type = alertmanager' "url = $url/hang" "url = $url" \
+		'group-wait = 0' 'timeout = 10m'
+	watch --config conf --metrics "$metrics"
+	backup false
+	wait_until 60 has_delivered "$metrics" 1
+	kill -HUP "$watcher"
+	wait_until 60 grep -q reloaded log
+	backup true
+	wait_until 60 has_request '.path == "/api/v2/alerts" and (.body | contains("endsAt"))'
+	wait_until 60 has_delivered "$metrics" 2
+	kill "$watcher"
+	wait "$watcher"
 }
