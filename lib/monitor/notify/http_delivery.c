@@ -40,6 +40,7 @@ struct request {
 	struct http_delivery *owner;
 	struct http_exchange *exchange;
 	const char *url;
+	struct buf response; /* the start of the body */
 	receiver_done_fn *on_done;
 	void *arg;
 };
@@ -237,16 +238,22 @@ static void add_redacted(struct buf *out, const struct request *r, struct span t
 	mem_free(user);
 }
 
+/* Return the final status, even if the body is incomplete, or 0 if none has arrived. */
+static unsigned status_of(const struct http_answer *answer)
+{
+	return answer->status >= 200 ? answer->status : 0;
+}
+
 static void describe(const struct request *r, const struct http_answer *answer, struct err *err)
 {
 	struct buf text = BUF_INIT(LIMIT_ERR_BYTES);
 	struct span host = host_of(r->url), reason;
 	char time[NUM_TEXT_BYTES];
 
-	if (answer->outcome == HTTP_ANSWERED) {
+	if (status_of(answer) != 0) {
 		buf_addf(&text, "HTTP status %u%s", answer->status,
-			 answer->body.len > 0 ? ": " : "");
-		add_redacted(&text, r, answer->body);
+			 r->response.size > 0 ? ": " : "");
+		add_redacted(&text, r, buf_span(&r->response));
 	} else if (answer->is_late) {
 		buf_addf(&text, "timed out after %s",
 			 num_duration_text(r->owner->timeout_ms, time));
@@ -260,10 +267,25 @@ static void describe(const struct request *r, const struct http_answer *answer, 
 
 /* --- Requests. */
 
+static void free_request(struct request *r)
+{
+	buf_release(&r->response);
+	mem_free(r);
+}
+
+static bool on_body(void *arg, struct span piece)
+{
+	struct request *r = arg;
+	size_t room = RESPONSE_SEARCH_BYTES - r->response.size;
+
+	buf_add(&r->response, span_of(piece.data, piece.len < room ? piece.len : room));
+	return piece.len < room;
+}
+
 static void on_answer(void *arg, const struct http_answer *answer)
 {
 	struct request *r = arg;
-	unsigned status = answer->outcome == HTTP_ANSWERED ? answer->status : 0;
+	unsigned status = status_of(answer);
 	struct err err;
 
 	LIST_UNLINK(r);
@@ -271,7 +293,7 @@ static void on_answer(void *arg, const struct http_answer *answer)
 		describe(r, answer, &err);
 	r->on_done(r->arg, status / 100 == 2 ? NULL : err.text,
 		   status == 400 || status == 413 || status == 422);
-	mem_free(r);
+	free_request(r);
 }
 
 static void run_client(void *arg)
@@ -310,6 +332,7 @@ void http_delivery_start(struct http_delivery *d, const struct http_delivery_req
 				  .body = request->body.len > 0 ? request->body : SPAN_LITERAL(""),
 				  .timeout_ms = d->timeout_ms,
 				  .is_isolated = true,
+				  .on_body = on_body,
 				  .on_done = on_answer,
 				  .arg = r };
 
@@ -317,6 +340,7 @@ void http_delivery_start(struct http_delivery *d, const struct http_delivery_req
 			       .url = d->urls.items[request->url_index],
 			       .on_done = request->on_done,
 			       .arg = request->arg };
+	buf_init(&r->response, RESPONSE_SEARCH_BYTES);
 	add_target(&url, r->url, request->path);
 	buf_add_str(&headers, request->headers);
 	for (size_t i = 0; i < d->headers.count; i++) {
@@ -340,7 +364,7 @@ void http_delivery_cancel(struct http_delivery *d)
 
 		d->requests = r->next;
 		http_client_cancel(d->client, r->exchange);
-		mem_free(r);
+		free_request(r);
 	}
 }
 

@@ -307,3 +307,16 @@ backup()
 	kill "$watcher"
 	wait "$watcher"
 }
+
+@test "hbmon: only the start of an endless response is read, and its status counts" {
+	start_server
+	configure '[receiver *]' 'type = webhook' '[receiver direct]' "url = $url/endless" \
+		'[receiver curl]' "url = http://localhost:$port/endless"
+	echo 200 >"$port.response"
+	run_tool hbmon test-alert --config conf
+	assert_status 0
+	echo 500 >"$port.response"
+	run_tool hbmon test-alert --config conf
+	assert_status 1
+	[ "$(grep -c 'HTTP status 500: x\{200\}$' <<<"$output")" = 2 ]
+}
