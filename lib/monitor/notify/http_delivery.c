@@ -13,6 +13,7 @@
 #include "base/num.h"
 #include "collections/list.h"
 #include "monitor/notify/receiver_settings.h"
+#include "monitor/notify/secret_mask.h"
 #include "monitor/notify/template.h"
 #include "monitor/notify/wording.h"
 #include "net/http/http_client.h"
@@ -25,7 +26,6 @@ enum {
 	LINES_MAX = 16, /* URLs, and headers */
 	URL_BYTES = 4096,
 	HEADERS_BYTES = 8192, /* after expansion */
-	SECRET_BYTES_MIN = 6, /* shorter parts of URLs and headers are not hidden */
 	RESPONSE_BYTES = 200, /* of an error response, in the error message */
 	RESPONSE_SEARCH_BYTES = 16384 /* exceeds RESPONSE_BYTES by the length of any secret */
 };
@@ -202,40 +202,21 @@ static int configure(struct http_delivery *d, const struct config_section *secti
 
 /* --- Error messages. */
 
-/* Mark each occurrence in text of a long enough word of secret. */
-static void mark_words(struct span text, const char *secret, bool *is_hidden)
-{
-	while (*secret != '\0') {
-		struct span word = span_of(secret, strcspn(secret, " /?&=:@#"));
-
-		for (size_t i = 0; word.len >= SECRET_BYTES_MIN && i < text.len; i++)
-			if (span_starts(span_from(text, i), word))
-				memset(is_hidden + i, true, word.len);
-		secret += word.len > 0 ? word.len : 1;
-	}
-}
-
 /* Append the start of the server's text as one line, without the parts that may be secrets. */
 static void add_redacted(struct buf *out, const struct request *r, struct span text)
 {
 	const struct http_delivery *d = r->owner;
 	struct span host = host_of(r->url), authority = authority_of(r->url);
-	char *user = mem_copy(authority.data, (size_t)(host.data - authority.data));
-	bool *is_hidden = mem_zalloc(RESPONSE_SEARCH_BYTES, sizeof(bool));
+	struct secret_mask *mask = secret_mask_new(text, wording_head(text, RESPONSE_BYTES).len);
 
-	text = wording_head(text, RESPONSE_SEARCH_BYTES);
-	mark_words(text, user, is_hidden);
-	mark_words(text, host.data + host.len, is_hidden);
+	if (host.len < authority.len)
+		secret_mask_add_user(mask, span_of(authority.data, authority.len - host.len - 1));
+	secret_mask_add_words(mask, span_str(host.data + host.len));
 	for (size_t i = 0; i < d->headers.count; i++)
-		mark_words(text, strchr(d->headers.items[i], ':'), is_hidden);
-	text = wording_head(text, RESPONSE_BYTES);
-	for (size_t i = 0; i < text.len; i++)
-		if (!is_hidden[i])
-			buf_add_char(out, (unsigned char)text.data[i] < ' ' ? ' ' : text.data[i]);
-		else if (i == 0 || !is_hidden[i - 1])
-			buf_add_str(out, "***");
-	mem_free(is_hidden);
-	mem_free(user);
+		secret_mask_add_words(mask,
+				      span_trim(span_str(strchr(d->headers.items[i], ':') + 1)));
+	secret_mask_write(mask, out);
+	secret_mask_free(mask);
 }
 
 /* Return the final status, even if the body is incomplete, or 0 if none has arrived. */

@@ -320,3 +320,14 @@ backup()
 	assert_status 1
 	[ "$(grep -c 'HTTP status 500: x\{200\}$' <<<"$output")" = 2 ]
 }
+
+@test "hbmon: an error hides a password that the server repeats in another encoding" {
+	start_server
+	printf '%s\n' '401 a p@ss/w"ord b p@ss\/w\"ord c p\u0040ss/w\u0022ord d p%40ss%2fw%22ord' \
+		'e YWIvY2QrZWYvZ2g= f ab\/cd+ef\/gh' >"$port.response"
+	configure '[receiver r]' 'type = webhook' 'header = X-Key: ab/cd+ef/gh' \
+		"url = http://me:p%40ss%2Fw%22ord@127.0.0.1:$port/echo"
+	run_tool hbmon test-alert --config conf
+	assert_output_has 'HTTP status 401: a *** b *** c *** d *** e *** f *** Basic ***'
+	[[ $output == *'***' ]]
+}
