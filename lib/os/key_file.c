@@ -47,3 +47,12 @@ int key_file_read(const char *path, size_t size_min, struct buf *out, struct err
 			    size_min);
 	return r < 0 ? err_wrap(err, r, "%s", path) : 0;
 }
+
+int key_file_check_exists(const char *path, struct err *err)
+{
+	int r = strcmp(path, "-") == 0 || access(path, F_OK) == 0 ? 0 : -errno;
+
+	if (r != -ENOENT && r != -ENAMETOOLONG && r != -ENOTDIR)
+		return 0; /* the caller reports other errors when it opens the file */
+	return err_set(err, r, "no such file; hint: specify the name of a file, not its content");
+}

@@ -32,4 +32,10 @@ int key_file_check_mode(const char *path, struct err *err) __attribute__((warn_u
 int key_file_read(const char *path, size_t size_min, struct buf *out, struct err *err)
 	__attribute__((warn_unused_result));
 
+/*
+ * Check that path exists, for a setting in which a user may mistakenly write the secret itself.
+ * Return 0 or a negative errno. The text in err does not contain path.
+ */
+int key_file_check_exists(const char *path, struct err *err) __attribute__((warn_unused_result));
+
 #endif

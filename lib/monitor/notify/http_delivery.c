@@ -168,7 +168,9 @@ static int read_lines(struct http_delivery *d, const struct config_section *sect
 						    source->key, err->text);
 	if (source->path == NULL)
 		return 0;
-	r = key_file_read(source->path, 1, &text, err);
+	r = key_file_check_exists(source->path, err);
+	if (r == 0)
+		r = key_file_read(source->path, 1, &text, err);
 	for (rest = buf_span(&text); r == 0 && span_cut(&rest, '\n', &line);)
 		if (span_trim(line).len > 0)
 			r = source->add(d, span_trim(line), err);

@@ -17,6 +17,7 @@
 #include "monitor/notify/template.h"
 #include "os/clock.h"
 #include "os/file.h"
+#include "os/key_file.h"
 
 #include "base/banned.h"
 
@@ -97,7 +98,8 @@ static int configure(struct webhook *w, const struct config_section *section, st
 	if (w->body.data == NULL && w->syntax != TEMPLATE_JSON)
 		return config_section_error(section, "content-type", err,
 					    "this content-type requires body or body-file");
-	if (s->key_file != NULL && key_files_open_monitor(s->key_file, &w->key, err) < 0)
+	if (s->key_file != NULL && (key_file_check_exists(s->key_file, err) < 0 ||
+				    key_files_open_monitor(s->key_file, &w->key, err) < 0))
 		return config_section_error(section, "key-file", err, "key-file: %s", err->text);
 	return 0;
 }

@@ -163,8 +163,10 @@ static char *shown_target(const struct probe_url *url, bool is_secret)
 
 static int read_secret(struct builder *b, const char *key, const char *path, struct buf *out)
 {
+	int r = key_file_check_exists(path, b->err);
+
 	b->key = key;
-	return key_file_read(path, 1, out, b->err);
+	return r < 0 ? r : key_file_read(path, 1, out, b->err);
 }
 
 static int set_target(struct builder *b)

@@ -67,12 +67,19 @@ backup()
 		type = webhook;url = http://me:s3cret/x@a|conf:3: [receiver r]: url: the URL is
 		type = webhook;url-file = public|conf:3: [receiver r]: url-file:
 		type = webhook;url = http://a;header = Bearer s3cret|conf:4: [receiver r]: header:
+		type = webhook;url = http://a;header-file = A: Bearer s3cret|header-file: no such
+		type = webhook;url-file = https://a/s3cret|url-file: no such file
+		type = webhook;url = http://a;key-file = s3cret|key-file: no such file
 		type = webhook;url = http://a;header = A: {{nme}}|unknown placeholder {{nme}}
 		type = webhook;url = http://a;body = [{{text}}]|conf:4: [receiver r]: body: not a
 		type = webhook;url = http://a;body-file = missing|body-file: cannot read
 		type = webhook;url = http://a;content-type = text/csv;body = a|cannot escape
 		type = webhook;url = https://a;tls-ca = missing|missing
 	END
+	configure '[probe p]' 'target-file = http://a/s3cret'
+	run_tool hbmon watch --config conf --check-config
+	assert_stderr_has 'target-file: no such file'
+	[[ $stderr != *s3cret* ]]
 }
 
 @test "hbmon: test-alert reports each receiver, with the error of the other side" {
