@@ -18,6 +18,7 @@
 #include "monitor/journal/journal.h"
 #include "monitor/heartbeat/input.h"
 #include "monitor/key_files.h"
+#include "monitor/notify/config_warnings.h"
 #include "monitor/notify/test_alert.h"
 #include "monitor/probe/probe_table.h"
 #include "monitor/status/event_output.h"
@@ -254,6 +255,7 @@ static void adopt_tls(struct watch_context *w, struct watch_tls fresh, bool allo
 /* A CA alone is valid, because the canary uses it, but it does not protect --http. */
 static void warn_if_unprotected(const struct watch_config *c, bool had_tls)
 {
+	config_warnings_log_secrets(c->sections);
 	if (c->http == NULL || c->tls.cert != NULL)
 		return;
 	if (c->tls.ca != NULL && c->client_auth != TLS_CLIENT_AUTH_NONE)
@@ -665,8 +667,10 @@ static enum exit_code check(const struct daemon_settings *settings, const struct
 		r = check_state(c->state, &err);
 	if (r == 0)
 		r = check_addresses(c, &err);
-	if (r == 0)
+	if (r == 0) {
 		warn_if_unprotected(c, false);
+		config_warnings_log_routes(c->sections);
+	}
 	return r < 0 ? daemon_fail(daemon_settings_locate(settings, r, &err), &err) : EXIT_YES;
 }
 

@@ -450,6 +450,22 @@ bool config_section_has_key(const struct config_section *s, const char *key)
 	return line_of((const struct section *)s, key) != 0;
 }
 
+const char *config_section_path(const struct config_section *s)
+{
+	return ((const struct section *)s)->path;
+}
+
+const char *config_section_find_key(const struct config_section *s,
+				    bool (*is_match)(const char *key, const char *value))
+{
+	const struct section *own = (const struct section *)s;
+
+	for (const struct assignment *a = own->assignments; a != NULL; a = a->next)
+		if (is_match(a->option->name, a->text))
+			return a->option->name;
+	return NULL;
+}
+
 int config_section_error(const struct config_section *s, const char *key, struct err *err,
 			 const char *format, ...)
 {

@@ -86,6 +86,13 @@ uint64_t config_sections_hash(const struct config_sections *all);
 /* Return whether the section itself, as opposed to a pattern, has an assignment to key. */
 bool config_section_has_key(const struct config_section *s, const char *key);
 
+/* Return the name of the file that contains the section. */
+const char *config_section_path(const struct config_section *s);
+
+/* Return the first key that the section itself sets to a value that matches, or NULL. */
+const char *config_section_find_key(const struct config_section *s,
+				    bool (*is_match)(const char *key, const char *value));
+
 /*
  * Set err to "FILE:LINE: [job backup]: MESSAGE", and return -EINVAL. The line is the one that sets
  * key, possibly in a pattern, or that of the header if key is NULL or not set. The arguments may

@@ -338,3 +338,41 @@ backup()
 	assert_output_has 'HTTP status 401: a *** b *** c *** d *** e *** f *** Basic ***'
 	[[ $output == *'***' ]]
 }
+
+@test "hbmon: a world-readable configuration with a secret causes a warning" {
+	local lines
+
+	while read -r lines; do
+		tr ';' '\n' <<<"$lines" >conf
+		chmod 640 conf
+		run_tool hbmon watch --config conf --check-config
+		assert_status 0
+		[ -z "$stderr" ]
+		chmod 644 conf
+		run_tool hbmon watch --config conf --check-config
+		assert_status 0
+		assert_stderr_has 'has a secret, but the file is world-readable'
+		[[ $stderr != *s3cret* ]]
+	done <<-'END'
+		[job j];every = 1h;ping-id = s3cret-0123456789abcdef
+		[receiver r];type = webhook;url = http://me:s3cret@a/
+		[probe *];header = authorization: Bearer s3cret
+	END
+	configure '[receiver r]' 'type = webhook' 'url = http://me:s3cret@a/'
+	watch --config conf
+	wait_until 60 grep -q 'conf:5: .* world-readable' log
+}
+
+@test "hbmon: --check-config warns about routes that lead nowhere" {
+	configure '[sender w*]' 'group = web' '[sender db1]' 'group = db' '[sender db2]' \
+		'group = db' '[receiver r]' 'type = command' 'command = true' \
+		'groups = web, bd, -'
+	run_tool hbmon watch --config conf --check-config
+	assert_status 0
+	assert_stderr_has 'conf:12: [receiver r]: groups: bd matches the group of no section'
+	assert_stderr_has '[sender db1]: no receiver matches its failures (group db, severity crit'
+	assert_stderr_has '2 subjects in all'
+	sed -i 's/bd/d?/' conf
+	run_tool hbmon watch --config conf --check-config
+	[ -z "$stderr" ]
+}
