@@ -167,12 +167,12 @@ static void report_down(const struct cluster_health *h, struct watched *m, uint6
 	} else if (shared_sync_is_heard(h->sync, m->link, now_ms)) {
 		m->cause = CAUSE_MISCONFIGURED;
 		output = "it responds, but does not send its state; hint: check that its "
-			 "--observers include this monitor";
+			 "--observers list all monitors";
 	} else if (m->link->left_ms != 0) {
 		m->cause = CAUSE_LEAVE;
 		output = "it was stopped and has not returned";
 	} else if (m->link->name[0] == '\0') {
-		output = "it has not responded since this monitor started; hint: check that it "
+		output = "it has not responded since its observer started; hint: check that it "
 			 "runs with the same --key-file and --observers";
 	}
 	post_monitor(h, m, PEER_DOWN, output);

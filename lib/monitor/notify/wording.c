@@ -1,12 +1,14 @@
 /*
  * The first incidents of a notification are described in full if there are few, and otherwise with
- * one line each.
+ * one line each. Both the summary and the text begin with the most important incident.
  */
 #include "monitor/notify/wording.h"
 
 #include <inttypes.h>
+#include <stdlib.h>
 #include <string.h>
 
+#include "base/mem.h"
 #include "base/printable.h"
 #include "monitor/event/incident.h"
 #include "os/clock.h"
@@ -18,6 +20,8 @@ enum {
 	DETAILED_MAX = 3, /* incidents that are described in full */
 	LISTED_MAX = 20, /* incidents that get a line each */
 	NAMED_MAX = 3, /* incidents that are named in the summary */
+	LEAD_BYTES = 130, /* of the first of several incidents in the summary */
+	COUNT_BYTES = 24, /* reserved for the count of the incidents that the summary omits */
 	FOOTER_BYTES = 400 /* reserved for the count of omitted incidents and the monitor's name */
 };
 
@@ -36,8 +40,8 @@ static const struct {
 	{ SUBJECT_SENDER, "hung", "its host responds, but the process does not" },
 	{ SUBJECT_SENDER, "degraded", "it has been marked as impaired" },
 	{ SUBJECT_SENDER, "duplicate", "two processes send under this name" },
-	{ SUBJECT_TYPES, "unreachable", "this monitor cannot reach it" },
-	{ SUBJECT_TYPES, "isolated", "this monitor may be cut off from the network" },
+	{ SUBJECT_TYPES, "unreachable", "one of the monitors cannot reach it" },
+	{ SUBJECT_TYPES, "isolated", "the monitor that misses it may be cut off from the network" },
 	{ SUBJECT_TYPES, "test", "this is only a test, and nothing has failed" },
 };
 
@@ -187,6 +191,16 @@ static void add_cause(struct buf *out, const struct incident *i)
 		add_name(out, cause);
 }
 
+/* Append the clause, and the cause unless the incident has ended. */
+static void add_statement(struct buf *out, const struct incident *i, bool is_resolved)
+{
+	add_clause(out, i, is_resolved);
+	if (!is_resolved) {
+		buf_add_str(out, ": ");
+		add_cause(out, i);
+	}
+}
+
 static void add_blame(struct buf *out, const char *blame)
 {
 	for (size_t k = 0; k < sizeof(blames) / sizeof(blames[0]); k++)
@@ -257,11 +271,7 @@ static void add_line(struct buf *out, const struct notification *n, const struct
 {
 	struct buf line = BUF_INIT(DRAFT_BYTES);
 
-	add_clause(&line, i, n->is_resolved);
-	if (!n->is_resolved) {
-		buf_add_str(&line, ": ");
-		add_cause(&line, i);
-	}
+	add_statement(&line, i, n->is_resolved);
 	buf_add_str(out, "- ");
 	add_limited(out, buf_span(&line), WORDING_SUMMARY_BYTES);
 	buf_addf(out, " (incident %s)\n", i->id);
@@ -285,20 +295,51 @@ struct wording_totals wording_totals(const struct notification *n)
 	return t;
 }
 
-/* Append a clause about a zone or another batch, such as "zone a is down, with 50 incidents". */
-static void add_batch_clause(struct buf *out, const struct notification *n)
+/* A lost quorum explains other incidents. Other failures of the monitoring itself come last. */
+static unsigned rank_of(const struct incident *i)
+{
+	static const unsigned types[SUBJECT_TYPES] = {
+		[SUBJECT_QUORUM] = 0, [SUBJECT_SENDER] = 1,  [SUBJECT_JOB] = 1,
+		[SUBJECT_PROBE] = 1,  [SUBJECT_MONITOR] = 2, [SUBJECT_RECEIVER] = 3
+	};
+
+	return (i->severity == SEVERITY_CRITICAL ? 0U : 8U) +
+	       (strcmp(i->state, "down") == 0 ? 0U : 4U) + types[i->type];
+}
+
+static int compare_importance(const void *left, const void *right)
+{
+	const struct incident *a = left, *b = right;
+
+	if (rank_of(a) != rank_of(b))
+		return rank_of(a) < rank_of(b) ? -1 : 1;
+	if (a->started_ms != b->started_ms)
+		return a->started_ms < b->started_ms ? -1 : 1;
+	return strcmp(a->name, b->name) != 0 ? strcmp(a->name, b->name) : strcmp(a->id, b->id);
+}
+
+/* Return a copy of the incidents, most important first. The caller frees it. */
+static struct incident *sort_incidents(const struct notification *n)
+{
+	struct incident *sorted = mem_zalloc(n->incident_count, sizeof(sorted[0]));
+
+	memcpy(sorted, n->incidents, n->incident_count * sizeof(sorted[0]));
+	qsort(sorted, n->incident_count, sizeof(sorted[0]), compare_importance);
+	return sorted;
+}
+
+/* Append a clause such as "zone a is down, with 50 incidents". */
+static void add_zone_clause(struct buf *out, const struct notification *n)
 {
 	struct wording_totals t = wording_totals(n);
 
-	if (n->zone != NULL) {
-		buf_add_str(out, "zone ");
-		add_name(out, n->zone);
-		buf_add_str(out, n->is_resolved ? " was down for " : " is down");
-		if (n->is_resolved)
-			add_duration(out, t.started_ms, t.ended_ms);
-		buf_add_str(out, ", with ");
-	}
-	buf_addf(out, "%zu incident%s", n->incident_count, n->incident_count == 1 ? "" : "s");
+	buf_add_str(out, "zone ");
+	add_name(out, n->zone);
+	buf_add_str(out, n->is_resolved ? " was down for " : " is down");
+	if (n->is_resolved)
+		add_duration(out, t.started_ms, t.ended_ms);
+	buf_addf(out, ", with %zu incident%s", n->incident_count,
+		 n->incident_count == 1 ? "" : "s");
 }
 
 static const char *heading_of(const struct notification *n)
@@ -308,28 +349,53 @@ static const char *heading_of(const struct notification *n)
 	return wording_totals(n).severity == SEVERITY_CRITICAL ? "CRITICAL" : "WARNING";
 }
 
+static void summarize_zone(struct buf *line, const struct notification *n,
+			   const struct incident *sorted)
+{
+	add_zone_clause(line, n);
+	for (size_t i = 0; i < n->incident_count && i < NAMED_MAX; i++) {
+		buf_add_str(line, i == 0 ? ": " : ", ");
+		add_name(line, sorted[i].name);
+	}
+	if (n->incident_count > NAMED_MAX)
+		buf_addf(line, " and %zu more", n->incident_count - NAMED_MAX);
+}
+
+/* State the first incident with its cause, then as many others as fit, and count the rest. */
+static void summarize_incidents(struct buf *line, const struct notification *n,
+				const struct incident *sorted)
+{
+	struct buf part = BUF_INIT(DRAFT_BYTES);
+	size_t shown = 1;
+
+	add_statement(&part, sorted, n->is_resolved);
+	add_limited(line, buf_span(&part),
+		    n->incident_count == 1 ? WORDING_SUMMARY_BYTES : LEAD_BYTES);
+	for (; shown < n->incident_count && shown < NAMED_MAX; shown++) {
+		size_t reserved = shown + 1 < n->incident_count ? COUNT_BYTES : 0;
+
+		buf_reset(&part);
+		buf_add_str(&part, "; ");
+		add_clause(&part, &sorted[shown], n->is_resolved);
+		if (line->size + part.size + reserved > WORDING_SUMMARY_BYTES)
+			break;
+		buf_add(line, buf_span(&part));
+	}
+	if (shown < n->incident_count)
+		buf_addf(line, "; and %zu more", n->incident_count - shown);
+	buf_release(&part);
+}
+
 void wording_add_summary(struct buf *out, const struct notification *n)
 {
 	struct buf line = BUF_INIT(DRAFT_BYTES);
+	struct incident *sorted = sort_incidents(n);
 
 	buf_addf(&line, "%s%s%s: ", n->is_test ? "TEST " : "",
 		 n->reminder > 0 && !n->is_resolved ? "STILL " : "", heading_of(n));
-	if (n->zone == NULL && n->incident_count == 1) {
-		add_clause(&line, n->incidents, n->is_resolved);
-		if (!n->is_resolved) {
-			buf_add_str(&line, ": ");
-			add_cause(&line, n->incidents);
-		}
-	} else {
-		add_batch_clause(&line, n);
-		for (size_t i = 0; i < n->incident_count && i < NAMED_MAX; i++) {
-			buf_add_str(&line, i == 0 ? ": " : ", ");
-			add_name(&line, n->incidents[i].name);
-		}
-		if (n->incident_count > NAMED_MAX)
-			buf_addf(&line, " and %zu more", n->incident_count - NAMED_MAX);
-	}
+	(n->zone != NULL ? summarize_zone : summarize_incidents)(&line, n, sorted);
 	add_limited(out, buf_span(&line), WORDING_SUMMARY_BYTES);
+	mem_free(sorted);
 	buf_release(&line);
 }
 
@@ -337,11 +403,13 @@ static void add_introduction(struct buf *out, const struct notification *n)
 {
 	struct wording_totals t = wording_totals(n);
 
-	if (n->zone != NULL)
+	if (n->zone != NULL) {
 		buf_add_str(out, "The ");
-	add_batch_clause(out, n);
-	if (n->zone == NULL)
-		buf_add_str(out, n->is_resolved ? " have ended" : " are open");
+		add_zone_clause(out, n);
+	} else {
+		buf_addf(out, "This message is about %zu incidents%s", n->incident_count,
+			 n->is_resolved ? " that have ended" : "");
+	}
 	buf_add_char(out, '.');
 	add_period(out, t.started_ms, t.ended_ms, n->is_resolved);
 	if (n->zone != NULL)
@@ -353,13 +421,14 @@ void wording_add_text(struct buf *out, const struct notification *n)
 {
 	struct buf text = BUF_INIT(DRAFT_BYTES), entry = BUF_INIT(DRAFT_BYTES);
 	bool is_detailed = n->incident_count <= DETAILED_MAX;
+	struct incident *sorted = sort_incidents(n);
 	size_t shown = 0;
 
 	if (n->zone != NULL || n->incident_count > 1)
 		add_introduction(&text, n);
 	for (; shown < n->incident_count && shown < LISTED_MAX; shown++) {
 		buf_reset(&entry);
-		(is_detailed ? add_details : add_line)(&entry, n, &n->incidents[shown]);
+		(is_detailed ? add_details : add_line)(&entry, n, &sorted[shown]);
 		if (shown > 0 && text.size + entry.size > WORDING_TEXT_BYTES - FOOTER_BYTES)
 			break;
 		buf_add(&text, buf_span(&entry));
@@ -372,6 +441,7 @@ void wording_add_text(struct buf *out, const struct notification *n)
 	add_name(&text, n->monitor);
 	buf_add_str(&text, ".\n");
 	add_limited(out, buf_span(&text), WORDING_TEXT_BYTES);
+	mem_free(sorted);
 	buf_release(&entry);
 	buf_release(&text);
 }

@@ -225,9 +225,9 @@ void status_view_each_incident(const struct status_view *v, incident_fn *each, v
 void status_view_add_verdict(const struct status_view *v, struct buf *out)
 {
 	static const char *const subjects[SUBJECT_TYPES] = {
-		[SUBJECT_SENDER] = "Sender",        [SUBJECT_JOB] = "Job",
-		[SUBJECT_PROBE] = "Probe",          [SUBJECT_MONITOR] = "Monitor",
-		[SUBJECT_QUORUM] = "The quorum of", [SUBJECT_RECEIVER] = "Receiver",
+		[SUBJECT_SENDER] = "Sender",  [SUBJECT_JOB] = "Job",
+		[SUBJECT_PROBE] = "Probe",    [SUBJECT_MONITOR] = "Monitor",
+		[SUBJECT_QUORUM] = "Monitor", [SUBJECT_RECEIVER] = "Receiver",
 	};
 	const struct status_entry *worst = v->totals.worst;
 	const char *health;
@@ -242,6 +242,10 @@ void status_view_add_verdict(const struct status_view *v, struct buf *out)
 	if (v->totals.level == NAGIOS_OK)
 		buf_add_str(out, v->totals.counts[HEALTH_UP] == v->totals.count ? "Everything is up"
 										: "No problems");
+	else if (worst->type == SUBJECT_QUORUM && worst->state == PEER_DOWN &&
+		 v->totals.counts[worst->health] == 1)
+		buf_addf(out, "Monitor %s has no quorum%s", worst->name,
+			 worst->health == HEALTH_ACKNOWLEDGED ? " (acknowledged)" : "");
 	else if (v->totals.counts[worst->health] == 1)
 		buf_addf(out, "%s %s is %s", subjects[worst->type], worst->name, health);
 	else

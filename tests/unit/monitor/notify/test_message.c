@@ -104,12 +104,47 @@ static void test_message__a_zone_is_one_alert_and_its_list_is_cut_with_a_count(v
 	n.zone = "east";
 	assert_int_equal(alertmanager_count(&n), 1);
 	message_render(&m, &n);
-	assert_string_equal(m.fields[MESSAGE_SUMMARY],
-			    "CRITICAL: zone east is down, with 50 incidents: backup, other, backup "
-			    "and 47 more");
+	assert_string_equal(
+		m.fields[MESSAGE_SUMMARY],
+		"CRITICAL: zone east is down, with 50 incidents: backup, backup, backup "
+		"and 47 more");
 	assert_non_null(strstr(m.fields[MESSAGE_TEXT], "\n- and 30 more"));
 	assert_string_equal(m.fields[MESSAGE_NAME], "");
 	assert_string_equal(m.fields[MESSAGE_GROUP], "db");
+	message_release(&m);
+}
+
+static void test_message__a_summary_leads_with_the_most_important_incident(void **state)
+{
+	struct incident incidents[] = {
+		{ .type = SUBJECT_SENDER,
+		  .name = "web",
+		  .state = "suspect",
+		  .severity = SEVERITY_WARNING },
+		{ .type = SUBJECT_MONITOR, .name = "mon2", .state = "down" },
+		{ .type = SUBJECT_MONITOR, .name = "mon1", .state = "down" },
+		{ .type = SUBJECT_QUORUM,
+		  .name = "mon3",
+		  .state = "down",
+		  .output = { "1 of 3", 6 } },
+	};
+	struct notification n = about(incidents, 4);
+	char reason[400];
+	struct message m;
+
+	(void)state;
+	message_render(&m, &n);
+	assert_string_equal(m.fields[MESSAGE_SUMMARY],
+			    "CRITICAL: monitor mon3 is without a quorum: 1 of 3; "
+			    "monitor mon1 is down; monitor mon2 is down; and 1 more");
+	assert_true(span_starts(span_str(m.fields[MESSAGE_TEXT]),
+				SPAN_LITERAL("This message is about 4 incidents.\n")));
+	message_release(&m);
+	memset(reason, 'x', sizeof(reason));
+	incidents[3].output = span_of(reason, sizeof(reason));
+	message_render(&m, &n);
+	assert_true(span_ends(span_str(m.fields[MESSAGE_SUMMARY]),
+			      SPAN_LITERAL("x...; monitor mon1 is down; and 2 more")));
 	message_release(&m);
 }
 
