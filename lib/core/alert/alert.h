@@ -65,6 +65,7 @@ struct alert_incident {
 	uint64_t id;
 	struct span details; /* from the observation that opened it */
 	uint64_t started_ms, ended_ms; /* Unix time; ended_ms is 0 while it is open */
+	bool is_retired; /* it ended because the subject is no longer monitored */
 	bool is_acknowledged;
 };
 
@@ -143,6 +144,7 @@ struct alert_observation {
 	enum alert_health health;
 	uint64_t since_ms; /* Unix time at which the failure began; see also is_restored */
 	uint64_t delay_ms; /* the failure counts only if it lasts this much longer */
+	bool is_retired; /* it is healthy only because it is no longer monitored */
 	bool is_restored; /* it was made at since_ms, and says nothing about later failures */
 	bool is_acknowledged;
 	bool is_paused; /* in maintenance, which suspends reminders and escalation */

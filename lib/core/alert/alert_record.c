@@ -8,6 +8,10 @@
 
 #include "base/banned.h"
 
+enum {
+	ROLE_RETIRED = ALERT_ROLE_RECOVERED + 1 /* encodes that role with is_retired */
+};
+
 static const uint64_t number_max = (uint64_t)1 << 56;
 
 static struct span finish(struct wire_writer *w, const char *room)
@@ -50,7 +54,8 @@ struct span alert_record_encode(const struct alert_record *r, char room[static A
 	wire_put_bool(&w, r->failure.is_local);
 	wire_put_bool(&w, r->failure.is_zone_blamed);
 	wire_put_u32(&w, r->generation);
-	wire_put_u8(&w, (uint8_t)r->role);
+	wire_put_u8(&w, r->role == ALERT_ROLE_RECOVERED && r->is_retired ? ROLE_RETIRED
+									 : (uint8_t)r->role);
 	wire_put_bool(&w, r->is_acknowledged);
 	wire_put_bool(&w, r->is_paused);
 	wire_put_u64(&w, r->started_ms);
@@ -75,6 +80,7 @@ struct span alert_record_encode(const struct alert_record *r, char room[static A
 bool alert_record_decode(struct span bytes, struct alert_record *out)
 {
 	struct wire w = wire_reader(bytes);
+	uint8_t role;
 
 	out->failure.kind = (enum alert_kind)read_small(&w, ALERT_ZONE);
 	out->failure.subject = wire_bytes(&w, ALERT_NAME_BYTES);
@@ -85,7 +91,9 @@ bool alert_record_decode(struct span bytes, struct alert_record *out)
 	out->failure.is_local = wire_bool(&w);
 	out->failure.is_zone_blamed = wire_bool(&w);
 	out->generation = wire_u32(&w);
-	out->role = (enum alert_role)read_small(&w, ALERT_ROLE_RECOVERED);
+	role = read_small(&w, ROLE_RETIRED);
+	out->is_retired = role == ROLE_RETIRED;
+	out->role = out->is_retired ? ALERT_ROLE_RECOVERED : (enum alert_role)role;
 	out->is_acknowledged = wire_bool(&w);
 	out->is_paused = wire_bool(&w);
 	out->started_ms = read_number(&w, number_max);

@@ -65,6 +65,7 @@ struct alert_record {
 	struct alert_failure failure;
 	uint32_t generation; /* counts the incidents with this kind, subject and fact */
 	enum alert_role role;
+	bool is_retired; /* ALERT_ROLE_RECOVERED stands for the removal of the subject */
 	bool is_acknowledged, is_paused;
 	uint64_t started_ms, recovered_ms, ended_ms; /* Unix time; 0 if not yet */
 	size_t delivery_count;

@@ -391,6 +391,23 @@ bool alert_state_merge(struct alert_core *c, struct alert_case *k)
 	return true;
 }
 
+/* Return whether a monitor has seen the subject removed, and none has seen it recover. */
+static bool is_retired(const struct alert_entry *entries, size_t count)
+{
+	bool is_found = false;
+
+	for (size_t i = 0; i < count; i++) {
+		struct alert_record r;
+
+		if (!alert_record_decode(entries[i].value, &r) || r.role != ALERT_ROLE_RECOVERED)
+			continue;
+		if (!r.is_retired)
+			return false;
+		is_found = true;
+	}
+	return is_found;
+}
+
 bool alert_state_describe(const struct alert_core *c, const struct alert_case *k,
 			  struct alert_incident *out)
 {
@@ -404,6 +421,8 @@ bool alert_state_describe(const struct alert_core *c, const struct alert_case *k
 					.details = r.failure.details,
 					.started_ms = r.started_ms,
 					.ended_ms = k->ended_ms,
+					.is_retired =
+						k->ended_ms != 0 && is_retired(entries, count),
 					.is_acknowledged = k->is_acknowledged };
 	return true;
 }

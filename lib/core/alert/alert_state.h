@@ -43,6 +43,7 @@ struct alert_track {
 	struct alert_case *members;
 	uint64_t hold_at; /* messages wait for further members until then */
 	bool has_changed; /* one of its own incidents has changed */
+	bool is_retired; /* in the last observation */
 };
 
 /* The merged records of one incident. Each set has one bit per receiver. */

@@ -53,6 +53,7 @@ static void set_role(struct alert_core *c, struct alert_case *k, enum alert_role
 	if (!alert_state_load(c, k, &r))
 		return;
 	r.role = role;
+	r.is_retired = k->track->is_retired;
 	r.recovered_ms = role == ALERT_ROLE_RECOVERED ? c->wall_ms : 0;
 	if (role == ALERT_ROLE_FAILING) {
 		r.is_acknowledged = k->track->is_acknowledged;
@@ -273,6 +274,7 @@ void alert_witness_observe(struct alert_core *c, const struct alert_observation 
 			(void)alert_state_merge(c, k); /* the next tick removes an expired one */
 	(void)decide(c, t); /* the previous sighting may have become due since the last tick */
 	t->health = o->health;
+	t->is_retired = o->is_retired;
 	t->is_acknowledged = o->is_acknowledged;
 	t->is_paused = o->is_paused;
 	update_sighting(c, t, o);

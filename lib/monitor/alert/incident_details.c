@@ -82,6 +82,7 @@ struct incident incident_details_decode(const struct alert_incident *from)
 	incident_details_format_id(from->id, i.id);
 	i.started_ms = from->started_ms;
 	i.ended_ms = from->ended_ms;
+	i.is_retired = from->is_retired;
 	i.is_acknowledged = from->is_acknowledged;
 	return i;
 }

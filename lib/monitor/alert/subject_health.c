@@ -88,6 +88,7 @@ struct alert_observation subject_health_observe(const struct subject *s, const s
 			     .subject = subject_key(span_str(e->name), e->type, room->key) },
 		.health = judge_event(s, e, kind),
 		.since_ms = e->state == PEER_UP ? e->time_ms : e->since_ms,
+		.is_retired = e->reason.kind == CAUSE_FORGOTTEN,
 		.is_acknowledged = e->is_acknowledged,
 		.is_paused = e->condition == SUPPRESSION_CONDITION_MAINTENANCE
 	};

@@ -27,6 +27,7 @@ struct incident {
 	const char *cause, *blame; /* as in events */
 	struct span output; /* a job's output, or the reason why a probe or receiver failed */
 	uint64_t started_ms, ended_ms; /* Unix time; ended_ms is 0 while it lasts */
+	bool is_retired; /* it ended because the subject is no longer monitored */
 	bool is_acknowledged;
 };
 

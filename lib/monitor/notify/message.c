@@ -145,7 +145,7 @@ static void add_incident(struct buf *out, const struct incident *i, bool is_reso
 	}
 	add_member(out, MESSAGE_STARTED, span_str(clock_text(i->started_ms, time)));
 	add_member(out, MESSAGE_ENDED, span_str(is_resolved ? clock_text(i->ended_ms, time) : ""));
-	buf_add_char(out, '}');
+	buf_addf(out, ",\"retired\":%s}", is_resolved && i->is_retired ? "true" : "false");
 }
 
 void message_write_json(const struct message *m, const struct notification *n, struct buf *out)

@@ -144,6 +144,10 @@ static void add_clause(struct buf *out, const struct incident *i, bool is_resolv
 
 	buf_addf(out, "%s ", i->type == SUBJECT_QUORUM ? "monitor" : subject_type_names[i->type]);
 	add_name(out, i->name);
+	if (is_resolved && i->is_retired) {
+		buf_add_str(out, " is no longer monitored");
+		return;
+	}
 	if (i->type == SUBJECT_QUORUM)
 		buf_addf(out, " %s without a quorum", verb);
 	else if (is_down && i->type == SUBJECT_JOB)
@@ -282,7 +286,9 @@ static void add_line(struct buf *out, const struct notification *n, const struct
 
 struct wording_totals wording_totals(const struct notification *n)
 {
-	struct wording_totals t = { .severity = SEVERITY_WARNING, .started_ms = UINT64_MAX };
+	struct wording_totals t = { .severity = SEVERITY_WARNING,
+				    .started_ms = UINT64_MAX,
+				    .is_retired = true };
 
 	for (const struct incident *i = n->incidents; i < n->incidents + n->incident_count; i++) {
 		if (i->severity == SEVERITY_CRITICAL)
@@ -291,6 +297,7 @@ struct wording_totals wording_totals(const struct notification *n)
 			t.started_ms = i->started_ms;
 		if (i->ended_ms > t.ended_ms)
 			t.ended_ms = i->ended_ms;
+		t.is_retired = t.is_retired && i->is_retired;
 	}
 	return t;
 }
@@ -335,9 +342,14 @@ static void add_zone_clause(struct buf *out, const struct notification *n)
 
 	buf_add_str(out, "zone ");
 	add_name(out, n->zone);
-	buf_add_str(out, n->is_resolved ? " was down for " : " is down");
-	if (n->is_resolved)
+	if (!n->is_resolved) {
+		buf_add_str(out, " is down");
+	} else if (t.is_retired) {
+		buf_add_str(out, " is no longer monitored");
+	} else {
+		buf_add_str(out, " was down for ");
 		add_duration(out, t.started_ms, t.ended_ms);
+	}
 	buf_addf(out, ", with %zu incident%s", n->incident_count,
 		 n->incident_count == 1 ? "" : "s");
 }
@@ -345,7 +357,7 @@ static void add_zone_clause(struct buf *out, const struct notification *n)
 static const char *heading_of(const struct notification *n)
 {
 	if (n->is_resolved)
-		return "RESOLVED";
+		return wording_totals(n).is_retired ? "CLOSED" : "RESOLVED";
 	return wording_totals(n).severity == SEVERITY_CRITICAL ? "CRITICAL" : "WARNING";
 }
 

@@ -18,6 +18,7 @@ enum {
 struct wording_totals {
 	enum severity severity; /* the highest */
 	uint64_t started_ms, ended_ms; /* the earliest start and the latest end */
+	bool is_retired; /* no subject is monitored any longer */
 };
 
 /* Compute the totals of n. */

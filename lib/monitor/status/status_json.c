@@ -197,6 +197,7 @@ static void add_incident(void *arg, const struct incident *i)
 	add_bytes(out, "output", i->output);
 	add_time(out, "started", i->started_ms);
 	add_time(out, "ended", i->ended_ms);
+	add_raw(out, "retired", i->is_retired ? "true" : "false");
 	add_raw(out, "acknowledged", i->is_acknowledged ? "true" : "false");
 	buf_add_char(out, '}');
 }

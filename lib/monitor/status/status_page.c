@@ -416,7 +416,9 @@ static void add_incident(void *arg, const struct incident *i)
 	add_optional(p->out, DOT "blame: ", i->blame);
 	buf_add_str(p->out, i->is_acknowledged ? DOT "acknowledged</p></div>" : "</p></div>");
 	buf_addf(p->out, "<div class='when meta'><p%s ",
-		 is_open ? " class=health>open for" : ">resolved after");
+		 is_open         ? " class=health>open for"
+		 : i->is_retired ? ">no longer monitored after"
+				 : ">resolved after");
 	add_duration(p->out, i->started_ms, is_open ? p->view->now_ms : i->ended_ms);
 	buf_add_str(p->out, "</p><p title='incident ");
 	add_text(p->out, i->id);

@@ -376,3 +376,16 @@ backup()
 	run_tool hbmon watch --config conf --check-config
 	[ -z "$stderr" ]
 }
+
+@test "hbmon: a subject that is removed is not announced as recovered" {
+	start_server
+	configure '[receiver r]' 'type = webhook' "url = $url" 'group-wait = 0' \
+		'[probe p]' 'target = tcp://127.0.0.1:1' 'fall = 1'
+	watch --config conf
+	wait_until 60 has_request '.body | contains("CRITICAL: probe p")'
+	configure '[receiver r]' 'type = webhook' "url = $url" 'group-wait = 0'
+	kill -HUP "$watcher"
+	wait_until 60 has_request '.body | fromjson | .status == "resolved"'
+	has_request '.body | fromjson | .incidents[0].retired and
+		.summary == "CLOSED: probe p is no longer monitored"'
+}

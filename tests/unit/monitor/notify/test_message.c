@@ -71,7 +71,8 @@ static void test_message__the_json_object_has_the_documented_members(void **stat
 			    "\"name\":\"backup\",\"state\":\"down\",\"group\":\"db\",\"zone\":null,"
 			    "\"severity\":\"critical\",\"cause\":\"exit:2\",\"blame\":\"process\","
 			    "\"output\":\"a\\u000a\\\"<b>&\\\" \\\\xff\\u000a\","
-			    "\"started\":\"1970-01-02T00:00:00.000Z\",\"ended\":null}]}\n");
+			    "\"started\":\"1970-01-02T00:00:00.000Z\",\"ended\":null,"
+			    "\"retired\":false}]}\n");
 	buf_release(&out);
 	message_release(&m);
 }
