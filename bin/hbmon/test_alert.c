@@ -29,18 +29,19 @@
 
 enum {
 	ANSWER_BYTES = 64 << 20,
-	REQUEST_BYTES = 256
+	REQUEST_BYTES = 256,
+	ALERTMANAGER_WAIT_MS = 45000 /* exceeds its default group_wait of 30 seconds */
 };
 
 struct test_alert_config {
 	const char *config;
 	struct control_target monitor;
 	int is_direct;
-	uint64_t resolve_after_ms;
+	uint64_t resolve_after_ms; /* UINT64_MAX if it is not specified */
 	int is_json;
 };
 
-static struct test_alert_config config;
+static struct test_alert_config config = { .resolve_after_ms = UINT64_MAX };
 
 /* clang-format off */
 static const struct opt options[] = {
@@ -53,7 +54,7 @@ static const struct opt options[] = {
 	  .help = "send from this process even if the monitor is running" },
 	{ .name = "resolve-after", .kind = OPT_DURATION, .argument = "TIME", .max = 3600000,
 	  .offset = offsetof(struct test_alert_config, resolve_after_ms),
-	  .help = "wait this long between the alert and its recovery (default: 0)" },
+	  .help = "wait this long before the recovery (default: 45s with Alertmanager, else 0)" },
 	OPT_JSON(test_alert_config),
 	{ .name = NULL },
 };
@@ -62,6 +63,7 @@ static const struct opt options[] = {
 struct candidate {
 	const char *name;
 	uint64_t timeout_ms; /* in the running monitor */
+	uint64_t refresh_ms; /* likewise; nonzero only for Alertmanager */
 	struct receiver *receiver; /* NULL if the monitor sends */
 	bool is_selected, has_failed;
 };
@@ -114,12 +116,24 @@ static int load_settings(struct test_run *t, struct err *err)
 	return key_files_find_name(c->input.name, t->name, err);
 }
 
+static bool parse_candidate(struct test_run *t, struct span line)
+{
+	struct span name, timeout;
+	struct candidate *c;
+
+	if (!span_cut(&line, '\t', &name) || !span_cut(&line, '\t', &timeout))
+		return false;
+	c = add_candidate(t, name);
+	return num_parse(timeout, 0, UINT32_MAX, &c->timeout_ms) == 0 &&
+	       num_parse(line, 0, UINT32_MAX, &c->refresh_ms) == 0;
+}
+
 /* Return 0, an error of control_ask, or -ESTALE if the monitor runs another configuration. */
 static int ask_for_receivers(struct test_run *t, struct err *err)
 {
 	struct buf text = BUF_INIT(ANSWER_BYTES);
 	int r = control_ask(&t->target, "receivers", &text, err);
-	struct span rest = buf_span(&text), line, name;
+	struct span rest = buf_span(&text), line;
 	uint64_t hash = 0;
 
 	if (r == 0 && (!span_cut(&rest, '\n', &line) || num_parse(line, 0, UINT64_MAX, &hash) < 0))
@@ -127,8 +141,7 @@ static int ask_for_receivers(struct test_run *t, struct err *err)
 	if (r == 0 && t->settings != NULL && hash != config_sections_hash(t->sections))
 		r = err_set(err, -ESTALE, "the running monitor has a different configuration");
 	while (r == 0 && span_cut(&rest, '\n', &line) && line.len > 0)
-		if (!span_cut(&line, '\t', &name) ||
-		    num_parse(line, 0, UINT32_MAX, &add_candidate(t, name)->timeout_ms) < 0)
+		if (!parse_candidate(t, line))
 			r = err_set(err, -EBADMSG, "invalid response");
 	buf_release(&text);
 	return r;
@@ -268,10 +281,38 @@ static bool test_receivers(struct test_run *t, const struct test_alert *test, st
 	return is_good;
 }
 
+static bool has_reached_alertmanager(const struct test_run *t)
+{
+	for (const struct candidate *c = t->candidates; c < t->candidates + t->count; c++) {
+		uint64_t refresh_ms = c->receiver == NULL ? c->refresh_ms
+							  : receiver_route(c->receiver)->refresh_ms;
+
+		if (c->is_selected && !c->has_failed && refresh_ms > 0)
+			return true;
+	}
+	return false;
+}
+
+static void wait_before_recovery(const struct test_run *t)
+{
+	bool has_alertmanager = has_reached_alertmanager(t);
+	uint64_t wait_ms = t->config->resolve_after_ms;
+	char time[NUM_TEXT_BYTES];
+
+	if (wait_ms == UINT64_MAX)
+		wait_ms = has_alertmanager ? ALERTMANAGER_WAIT_MS : 0;
+	if (wait_ms > 0)
+		log_warning("waiting %s before the recovery", num_duration_text(wait_ms, time));
+	if (has_alertmanager)
+		log_warning("Alertmanager passes the alert on only if --resolve-after exceeds "
+			    "its group_wait (30s by default)");
+	if (wait_ms > 0)
+		clock_pause(wait_ms);
+}
+
 static enum exit_code send_tests(struct test_run *t, struct out *out)
 {
 	struct test_alert test = { .started_ms = clock_wall_ms() };
-	char time[NUM_TEXT_BYTES];
 
 	if (t->context.loop != NULL && !t->config->is_direct)
 		log_warning("no monitor is running, so this process sends as user %u; the "
@@ -279,11 +320,7 @@ static enum exit_code send_tests(struct test_run *t, struct out *out)
 			    geteuid());
 	random_fill(&test.number, sizeof(test.number));
 	(void)test_receivers(t, &test, out); /* the second round includes these failures */
-	if (t->config->resolve_after_ms > 0) {
-		log_warning("waiting %s before the recovery",
-			    num_duration_text(t->config->resolve_after_ms, time));
-		clock_pause(t->config->resolve_after_ms);
-	}
+	wait_before_recovery(t);
 	test.is_resolved = true;
 	return test_receivers(t, &test, out) ? EXIT_YES : EXIT_NO;
 }

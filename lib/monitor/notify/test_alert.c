@@ -54,8 +54,8 @@ static void list_receivers(const struct test_alert_source *source, struct contro
 
 	buf_addf(&text, "%" PRIu64 "\n", source->sections_hash);
 	for (size_t i = 0; (r = source->receiver_at(source->arg, i)) != NULL; i++)
-		buf_addf(&text, "%s\t%" PRIu64 "\n", receiver_name(r),
-			 receiver_route(r)->timeout_ms);
+		buf_addf(&text, "%s\t%" PRIu64 "\t%" PRIu64 "\n", receiver_name(r),
+			 receiver_route(r)->timeout_ms, receiver_route(r)->refresh_ms);
 	if (fd >= 0 && fd_write(fd, buf_span(&text)) == 0)
 		control_reply_file(c, fd);
 	else

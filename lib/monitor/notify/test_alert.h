@@ -3,8 +3,8 @@
  *
  * The requests and responses are lines of tab-separated fields:
  *
- *	receivers			HASH of the monitor's sections, then NAME and TIMEOUT_MS of
- *					each receiver
+ *	receivers			HASH of the monitor's sections, then NAME, TIMEOUT_MS and
+ *					REFRESH_MS of each receiver
  *	test-alert STATUS NUMBER	"ok", or "failed" and the error, once the attempt has ended
  *		STARTED_MS NAME
  */

@@ -389,3 +389,15 @@ backup()
 	has_request '.body | fromjson | .incidents[0].retired and
 		.summary == "CLOSED: probe p is no longer monitored"'
 }
+
+@test "hbmon: test-alert outlasts the group_wait of Alertmanager by default" {
+	start_server
+	configure '[receiver r]' 'type = alertmanager' "url = $url"
+	watch --config conf
+	hbmon test-alert --config conf >result 2>messages 3>&- 4>&- &
+	pids+=("$!")
+	wait_until 60 grep -q 'waiting 45s before the recovery' messages
+	run_tool hbmon test-alert --config conf --no-monitor --resolve-after 0
+	assert_status 0
+	assert_stderr_has 'only if --resolve-after exceeds its group_wait'
+}
