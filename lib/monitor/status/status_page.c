@@ -395,12 +395,23 @@ static void add_groups(struct page *p)
 
 /* --- Incidents, monitors and receivers. */
 
+static enum health incident_health(const struct page *p, const struct incident *i)
+{
+	const struct subject *s =
+		subject_table_find(p->view->source.subjects, span_str(i->name), i->type);
+
+	if (i->ended_ms != 0)
+		return health_parse(span_str(i->state));
+	if (s != NULL && subject_last_event(s).condition == SUPPRESSION_CONDITION_MAINTENANCE)
+		return HEALTH_MAINTENANCE;
+	return i->is_acknowledged ? HEALTH_ACKNOWLEDGED : health_parse(span_str(i->state));
+}
+
 static void add_incident(void *arg, const struct incident *i)
 {
 	struct page *p = arg;
 	bool is_open = i->ended_ms == 0;
-	enum health health = is_open && i->is_acknowledged ? HEALTH_ACKNOWLEDGED
-							   : health_parse(span_str(i->state));
+	enum health health = incident_health(p, i);
 
 	if (p->incident_count++ >= STATUS_PAGE_INCIDENTS_MAX)
 		return;
@@ -414,6 +425,8 @@ static void add_incident(void *arg, const struct incident *i)
 	if (i->cause != NULL && strcmp(i->cause, i->state) != 0)
 		add_optional(p->out, DOT, i->cause);
 	add_optional(p->out, DOT "blame: ", i->blame);
+	if (health == HEALTH_MAINTENANCE)
+		buf_add_str(p->out, DOT "in maintenance");
 	buf_add_str(p->out, i->is_acknowledged ? DOT "acknowledged</p></div>" : "</p></div>");
 	buf_addf(p->out, "<div class='when meta'><p%s ",
 		 is_open         ? " class=health>open for"

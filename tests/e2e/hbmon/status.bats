@@ -90,6 +90,7 @@ store()
 	wait_until 60 report_has '.[0] | .acknowledged_s > 0 and .down_s >= .acknowledged_s'
 	hbmon set -l "$monitor" web maintenance=on
 	agree maintenance 0 ok ''
+	grep -q "<li class='row maintenance'>.*in maintenance.*open for" page.html
 }
 
 @test "hbmon: the page and report exclude the time when the monitor was not running" {
