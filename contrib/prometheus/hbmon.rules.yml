@@ -56,8 +56,9 @@ groups:
         annotations:
           summary: "Subjects of {{ $labels.instance }} remain suspect."
           description: "The monitor may be isolated or lack a quorum, and runs no hooks for them. See hbmon status."
+      # A monitor that is dead is left to HbmonDown. One that runs but is cut off loses its quorum.
       - alert: HbmonAlertingImpaired
-        expr: hbmon_health{type=~"monitor|quorum|receiver",health="down"}
+        expr: hbmon_health{type=~"quorum|receiver",health="down"}
         for: 1m
         annotations:
           summary: "{{ $labels.instance }} reports that the {{ $labels.type }} {{ $labels.name }} is down."

@@ -122,7 +122,9 @@ tests:
     input_series:
       - series: 'hbmon_health{instance="bad",type="receiver",name="ops",health="down",severity="critical"}'
         values: '1x10'
-      - series: 'hbmon_health{instance="good",type="monitor",name="mon2",health="maintenance",severity="critical"}'
+      - series: 'hbmon_health{instance="good",type="monitor",name="mon3",health="down",severity="critical"}'
+        values: '1x10'
+      - series: 'hbmon_health{instance="good",type="quorum",name="mon2",health="maintenance",severity="critical"}'
         values: '1x10'
       - series: 'hbmon_health{instance="good",type="sender",name="ops",health="down",severity="critical"}'
         values: '1x10'
