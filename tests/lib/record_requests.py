@@ -8,6 +8,7 @@ Otherwise the status is 204. The first part of a path may ask for misbehavior:
 
 /hang     never respond
 /endless  send a body that never ends
+/busy     ask the client to retry after 2 seconds
 /echo     append the Authorization header to the body
 """
 import contextlib
@@ -16,6 +17,7 @@ import json
 import pathlib
 import sys
 import threading
+import time
 
 
 class Handler(http.server.BaseHTTPRequestHandler):
@@ -27,6 +29,7 @@ class Handler(http.server.BaseHTTPRequestHandler):
             status, text = "204", ""
         headers = {name.lower(): ", ".join(self.headers.get_all(name)) for name in self.headers}
         request = {"method": self.command, "path": self.path, "headers": headers, "body": body}
+        request["time"] = time.monotonic()
         with output_lock:
             print(json.dumps({**request, "status": int(status)}), flush=True)
         if self.path.startswith("/hang"):
@@ -34,6 +37,8 @@ class Handler(http.server.BaseHTTPRequestHandler):
         if self.path.startswith("/echo"):
             text += " " + headers["authorization"]
         self.send_response(int(status))
+        if self.path.startswith("/busy"):
+            self.send_header("Retry-After", "2")
         if self.path.startswith("/endless"):
             self.end_headers()
             with contextlib.suppress(OSError):

@@ -146,6 +146,13 @@ void alert_sent(struct alert_core *c, size_t receiver, enum alert_result result,
 	alert_queue_finish(c, receiver, result);
 }
 
+void alert_postpone(struct alert_core *c, size_t receiver, uint64_t delay_ms)
+{
+	assert(receiver < c->queue_count);
+	c->queues[receiver].retry_at =
+		alert_max(c->queues[receiver].retry_at, c->now_at + delay_ms);
+}
+
 /* Renew the records of open incidents before they expire, and look for expired incidents. */
 static void sweep(struct alert_core *c)
 {

@@ -172,6 +172,9 @@ enum alert_result {
 void alert_sent(struct alert_core *c, size_t receiver, enum alert_result result,
 		struct alert_time t);
 
+/* After alert_sent has reported a failure, do not retry for at least delay_ms. */
+void alert_postpone(struct alert_core *c, size_t receiver, uint64_t delay_ms);
+
 /* Do all work that is due. This takes time proportional to the unfinished incidents. */
 void alert_tick(struct alert_core *c, struct alert_time t);
 

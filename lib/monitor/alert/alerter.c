@@ -184,6 +184,8 @@ static void on_sent(void *arg, const char *error, bool is_rejected)
 	receiver_release(d->sending);
 	d->sending = NULL;
 	alert_sent(a->core, d->index, result, current_time(a));
+	if (result == ALERT_FAILED)
+		alert_postpone(a->core, d->index, receiver_retry_after_ms(d->receiver));
 	schedule_tick(a);
 }
 

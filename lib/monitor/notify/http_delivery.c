@@ -25,6 +25,7 @@
 enum {
 	LINES_MAX = 16, /* URLs, and headers */
 	URL_BYTES = 4096,
+	RETRY_AFTER_S_MAX = 60,
 	HEADERS_BYTES = 8192, /* after expansion */
 	RESPONSE_BYTES = 200, /* of an error response, in the error message */
 	RESPONSE_SEARCH_BYTES = 16384 /* exceeds RESPONSE_BYTES by the length of any secret */
@@ -50,6 +51,7 @@ struct http_delivery {
 	struct lines urls, headers;
 	size_t headers_bytes; /* upper bound after expansion */
 	uint64_t timeout_ms;
+	uint64_t retry_after_s; /* of the last response */
 	struct http_client *client;
 	struct loop_poll *poll;
 	struct loop_timer *timer;
@@ -272,6 +274,7 @@ static void on_answer(void *arg, const struct http_answer *answer)
 	struct err err;
 
 	LIST_UNLINK(r);
+	r->owner->retry_after_s = status == 429 || status == 503 ? answer->retry_after_s : 0;
 	if (status / 100 != 2)
 		describe(r, answer, &err);
 	r->on_done(r->arg, status / 100 == 2 ? NULL : err.text,
@@ -390,6 +393,13 @@ void http_delivery_free(struct http_delivery *d)
 size_t http_delivery_url_count(const struct http_delivery *d)
 {
 	return d->urls.count;
+}
+
+uint64_t http_delivery_retry_after_ms(const struct http_delivery *d)
+{
+	if (d->urls.count > 1)
+		return 0; /* another member of the cluster may be ready sooner */
+	return 1000 * (d->retry_after_s < RETRY_AFTER_S_MAX ? d->retry_after_s : RETRY_AFTER_S_MAX);
 }
 
 bool http_delivery_has_header(const struct http_delivery *d, const char *name)

@@ -37,6 +37,9 @@ void http_delivery_free(struct http_delivery *d);
 /* Return the number of URLs, which is at least 1. */
 size_t http_delivery_url_count(const struct http_delivery *d);
 
+/* Return the pause that the last response has asked for, up to a minute, or 0. */
+uint64_t http_delivery_retry_after_ms(const struct http_delivery *d);
+
 /* Return whether the section has a header with this name. */
 bool http_delivery_has_header(const struct http_delivery *d, const char *name);
 

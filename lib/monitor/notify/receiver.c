@@ -297,6 +297,11 @@ void receiver_send(struct receiver *r, const struct notification *n, receiver_do
 	message_release(&m);
 }
 
+uint64_t receiver_retry_after_ms(const struct receiver *r)
+{
+	return r->http == NULL ? 0 : http_delivery_retry_after_ms(r->http);
+}
+
 void receiver_cancel(struct receiver *r)
 {
 	size_t references = abort_attempts(r);

@@ -87,6 +87,9 @@ typedef void receiver_done_fn(void *arg, const char *error, bool is_rejected);
 void receiver_send(struct receiver *r, const struct notification *n, receiver_done_fn *on_done,
 		   void *arg);
 
+/* After a failed attempt, return the pause that the destination has asked for, or 0. */
+uint64_t receiver_retry_after_ms(const struct receiver *r);
+
 /*
  * Abort all running attempts of r without calling their callbacks, and kill their commands. Call it
  * at shutdown, after the loop has stopped.

@@ -38,6 +38,7 @@ enum http_outcome {
 struct http_answer {
 	enum http_outcome outcome;
 	unsigned status; /* HTTP status; 0 if none arrived */
+	uint64_t retry_after_s; /* Retry-After; 0 if it is absent, and possibly if it is a date */
 	bool is_late; /* the request timed out */
 	/* One side refused the other's certificate, so an immediate retry would fail too. */
 	bool is_denied;

@@ -254,12 +254,15 @@ static const char *reason_of(const struct request *r, CURLcode result)
 static void finish(struct request *r, CURLcode result)
 {
 	struct http_answer answer = { .outcome = HTTP_ANSWERED, .body = buf_span(&r->x.body) };
+	curl_off_t retry_after_s = 0;
 	long status = 0;
 	struct err err;
 	int error;
 
 	r->curl->curl_easy_getinfo(r->easy, CURLINFO_RESPONSE_CODE, &status);
 	answer.status = (unsigned)status;
+	r->curl->curl_easy_getinfo(r->easy, CURLINFO_RETRY_AFTER, &retry_after_s);
+	answer.retry_after_s = retry_after_s > 0 ? (uint64_t)retry_after_s : 0;
 	answer.is_late = result == CURLE_OPERATION_TIMEDOUT;
 	if (result != CURLE_OK) {
 		answer.reason = reason_of(r, result);

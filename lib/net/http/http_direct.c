@@ -205,6 +205,7 @@ static void report_done(struct http_direct *d, struct http_wire *w)
 	bool is_answered = w->outcome == HTTP_ANSWERED;
 	struct http_answer answer = { .outcome = w->outcome,
 				      .status = w->response.status,
+				      .retry_after_s = w->response.retry_after_s,
 				      .is_late = w->is_late,
 				      .is_denied = w->error == -EKEYREJECTED };
 	struct http_call call = w->x.call;

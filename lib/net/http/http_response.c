@@ -3,6 +3,7 @@
  */
 #include "net/http/http_response.h"
 
+#include <string.h>
 #include <strings.h>
 
 #include "base/assert.h"
@@ -19,18 +20,38 @@ static http_parser *parser_of(struct http_response *r)
 	return (http_parser *)(void *)r->parser;
 }
 
-static const char location_name[] = "location";
+enum {
+	RETRY_AFTER_S_MAX = 100000000
+};
 
 /* Names and values may arrive in several pieces. */
 static int on_name(http_parser *parser, const char *at, size_t size)
 {
 	struct http_response *r = parser->data;
 
-	if (r->name_size + size > sizeof(location_name) - 1 ||
-	    strncasecmp(at, location_name + r->name_size, size) != 0)
-		r->is_other_name = true;
+	for (size_t i = 0; i < size && r->name_size + i < sizeof(r->name); i++)
+		r->name[r->name_size + i] = at[i];
 	r->name_size += size;
 	return 0;
+}
+
+static bool has_name(const struct http_response *r, const char *name)
+{
+	return r->status == 0 && r->name_size == strlen(name) &&
+	       strncasecmp(r->name, name, r->name_size) == 0;
+}
+
+static void add_retry_after(struct http_response *r, struct span piece)
+{
+	for (size_t i = 0; i < piece.len && r->is_retry_after; i++) {
+		char c = piece.data[i];
+
+		r->is_retry_after = c >= '0' && c <= '9';
+		if (!r->is_retry_after && c != ' ')
+			r->retry_after_s = 0;
+		else if (r->is_retry_after && r->retry_after_s < RETRY_AFTER_S_MAX)
+			r->retry_after_s = 10 * r->retry_after_s + (uint32_t)(c - '0');
+	}
 }
 
 static int on_value(http_parser *parser, const char *at, size_t size)
@@ -38,15 +59,17 @@ static int on_value(http_parser *parser, const char *at, size_t size)
 	struct http_response *r = parser->data;
 
 	if (r->name_size > 0) {
-		r->is_location = r->location != NULL && r->status == 0 && !r->is_other_name &&
-				 r->name_size == sizeof(location_name) - 1;
+		r->is_location = r->location != NULL && has_name(r, "location");
 		if (r->is_location)
 			buf_reset(r->location);
+		r->is_retry_after = has_name(r, "retry-after");
+		if (r->is_retry_after)
+			r->retry_after_s = 0;
 		r->name_size = 0;
-		r->is_other_name = false;
 	}
 	if (r->is_location)
 		buf_add(r->location, span_of(at, size));
+	add_retry_after(r, span_of(at, size));
 	return 0;
 }
 

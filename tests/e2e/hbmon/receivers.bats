@@ -401,3 +401,15 @@ backup()
 	assert_status 0
 	assert_stderr_has 'only if --resolve-after exceeds its group_wait'
 }
+
+@test "hbmon: a retry waits for as long as Retry-After asks" {
+	start_server
+	echo 429 >"$port.response"
+	configure '[receiver *]' 'type = webhook' 'group-wait = 0' \
+		'[receiver direct]' "url = $url/busy/direct" \
+		'[receiver curl]' "url = http://localhost:$port/busy/curl"
+	watch --config conf
+	backup false
+	wait_until 60 jq -se 'group_by(.path) | map(select(length > 1)) | length == 2' requests
+	jq -se 'group_by(.path) | all(.[1].time - .[0].time > 1.9)' requests
+}
