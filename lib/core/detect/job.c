@@ -222,16 +222,29 @@ static uint64_t first_unmet(const struct job_history *h, const struct job_rule *
 
 /* --- The state. */
 
+uint64_t job_run_limit_ms(const struct job_rule *rule, const struct job_run *run)
+{
+	return rule->max_run_ms == 0 && run->phase == JOB_STARTED ? rule->grace_ms
+								  : rule->max_run_ms;
+}
+
+/* Return until when a run whose outcome was at time_ms outweighs later successes, or 0. */
+static uint64_t hangs_until_ms(const struct job_rule *rule, const struct job_run *run,
+			       uint64_t time_ms)
+{
+	if (run->phase == JOB_STARTED)
+		return time_ms + later(job_run_limit_ms(rule, run), JOB_HANG_MIN_MS);
+	return run->phase == JOB_ATTACHED ? UINT64_MAX : 0;
+}
+
 /* Return the time of a run's outcome. It is in the future, or UINT64_MAX, if there is none yet. */
 static uint64_t outcome_ms(const struct job_history *h, const struct job_rule *rule,
 			   const struct job_run *run)
 {
-	uint64_t limit_ms = rule->max_run_ms;
+	uint64_t limit_ms = job_run_limit_ms(rule, run);
 
 	if (is_finished(run))
 		return run->phase_ms;
-	if (limit_ms == 0 && run->phase == JOB_STARTED)
-		limit_ms = rule->grace_ms;
 	return limit_ms == 0 || !is_open(h, run) ? UINT64_MAX : run->start_ms + limit_ms;
 }
 
@@ -262,9 +275,13 @@ static uint64_t evaluate_runs(const struct job_history *h, const struct job_rule
 		uint64_t time_ms = outcome_ms(h, rule, r);
 
 		if (is_finished(r) || time_ms <= now_ms) {
+			uint64_t until_ms = hangs_until_ms(rule, r, time_ms);
+
 			choose(&last, r, time_ms);
-			if (r->phase == JOB_ATTACHED)
+			if (until_ms > now_ms) {
 				choose(&hung, r, time_ms);
+				s->change_ms = earlier(s->change_ms, until_ms);
+			}
 		} else {
 			s->change_ms = earlier(s->change_ms, time_ms);
 		}

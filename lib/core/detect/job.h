@@ -8,8 +8,9 @@
  * - It is hung when it exceeds the maximum run time, unless it ends or is gone.
  *
  * The latest outcome is the job's result, except that no success resolves a hung run that is still
- * connected. The job is missed if, since the latest outcome, the grace period of a due time has
- * expired without the start of a run.
+ * connected. A hung run without a connection may have been killed, so it has that effect only for
+ * its limit again, or JOB_HANG_MIN_MS if that is longer. The job is missed if, since the latest
+ * outcome, the grace period of a due time has expired without the start of a run.
  *
  * Nothing depends on the order in which runs are added, so monitors that have the same runs reach
  * the same conclusion. All times are Unix times in milliseconds, and 0 stands for none.
@@ -25,6 +26,7 @@
 enum {
 	JOB_RUNS_KEPT = 16, /* by job_history_trim */
 	JOB_RUNS_MAX = 16 * JOB_RUNS_KEPT, /* room for the histories of all monitors */
+	JOB_HANG_MIN_MS = 3600000,
 	JOB_EARLY_MS = 30000 /* how early a run may start, because its host's clock is ahead */
 };
 
@@ -83,6 +85,9 @@ struct job_rule {
 	uint64_t max_run_ms; /* 0: no limit, except grace_ms for a run that is JOB_STARTED */
 	uint64_t since_ms; /* no run is due until after this time */
 };
+
+/* Return how long a run may take, or 0 if it has no limit. */
+uint64_t job_run_limit_ms(const struct job_rule *rule, const struct job_run *run);
 
 /*
  * One of:

@@ -38,6 +38,8 @@ size_t job_record_write(const struct job_record *r, uint8_t bytes[static JOB_REC
 		wire_put_u8(&w, run->status);
 		wire_put_bool(&w, run->is_anonymous);
 	}
+	wire_put_u64(&w, r->host_since_ms);
+	wire_put_bytes(&w, r->host);
 	assert(wire_end(&w) == 0);
 	return w.used;
 }
@@ -85,6 +87,8 @@ bool job_record_read(struct job_record *out, struct span bytes)
 	out->history.count = 0;
 	for (size_t left = wire_u8(&w); left > 0 && wire_error(&w) == 0; left--)
 		read_run(&w, &out->history);
+	out->host_since_ms = read_time(&w);
+	out->host = wire_bytes(&w, JOB_RECORD_HOST_BYTES);
 	return wire_done(&w) == 0;
 }
 
@@ -92,6 +96,19 @@ static void raise_to(uint64_t *value, uint64_t other)
 {
 	if (other > *value)
 		*value = other;
+}
+
+void job_record_set_host(struct job_record *r, uint64_t run, struct span host)
+{
+	if (host.len > JOB_RECORD_HOST_BYTES)
+		host.len = JOB_RECORD_HOST_BYTES;
+	if (span_equal(host, r->host))
+		return;
+	r->host = host;
+	r->host_since_ms = 0;
+	for (size_t i = 0; i < r->history.count; i++)
+		if (r->history.runs[i].id != run)
+			raise_to(&r->host_since_ms, r->history.runs[i].start_ms + 1);
 }
 
 void job_record_merge(struct job_record *all, const struct job_record *one, bool is_live)
@@ -156,6 +173,7 @@ void job_record_shift(struct job_record *r, int64_t step_ms)
 	shift(&r->forgotten_ms, step_ms);
 	shift(&r->success_ms, step_ms);
 	shift(&r->every_start_ms, step_ms);
+	shift(&r->host_since_ms, step_ms);
 	shift(&r->history.dropped_ms, step_ms);
 	for (size_t i = 0; i < r->history.count; i++) {
 		shift(&r->history.runs[i].start_ms, step_ms);

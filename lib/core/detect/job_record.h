@@ -12,6 +12,7 @@
 
 enum {
 	JOB_RECORD_OUTPUT_BYTES = 1000,
+	JOB_RECORD_HOST_BYTES = 64,
 	JOB_RECORD_BYTES = 2048 /* enough for any encoded record */
 };
 
@@ -26,17 +27,22 @@ struct job_record {
 	uint64_t output_run; /* the ID of the run that wrote the output */
 	struct span output; /* borrowed */
 	struct job_history history;
+	uint64_t host_since_ms; /* the runs that started at this time or later ran on host */
+	struct span host; /* borrowed; empty if unknown */
 };
 
 /* Encode a record whose history has been trimmed, and return the size. */
 size_t job_record_write(const struct job_record *r, uint8_t bytes[static JOB_RECORD_BYTES]);
 
-/* Decode a record, whose output then points into bytes. Return false if they are malformed. */
+/* Decode a record, whose spans then point into bytes. Return false if they are malformed. */
 bool job_record_read(struct job_record *out, struct span bytes);
 
+/* Note the host of a run that is starting. host is borrowed, and truncated if necessary. */
+void job_record_set_host(struct job_record *r, uint64_t run, struct span host);
+
 /*
- * Merge one monitor's record into all, except for its output. all starts empty, apart from the
- * declaration of the monitor that will evaluate it. If the writer is not live, its connections
+ * Merge one monitor's record into all, except for its output and host. all starts empty, apart from
+ * the declaration of the monitor that will evaluate it. If the writer is not live, its connections
  * count as broken, and its declaration is ignored because it may be obsolete.
  */
 void job_record_merge(struct job_record *all, const struct job_record *one, bool is_live);

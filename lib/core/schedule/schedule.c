@@ -102,3 +102,8 @@ uint64_t schedule_next(const struct schedule *s, uint64_t after_ms)
 
 	return next_s >= 0 && num_mul((uint64_t)next_s, 1000, &next_ms) ? next_ms : UINT64_MAX;
 }
+
+int32_t schedule_offset_s(const struct schedule *s, uint64_t time_ms)
+{
+	return time_zone_period(s->zone, (int64_t)(time_ms / 1000)).offset_s;
+}

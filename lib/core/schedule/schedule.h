@@ -38,4 +38,7 @@ void schedule_free(struct schedule *s);
  */
 uint64_t schedule_next(const struct schedule *s, uint64_t after_ms);
 
+/* Return local time minus UTC in the schedule's zone, at a Unix time in milliseconds. */
+int32_t schedule_offset_s(const struct schedule *s, uint64_t time_ms);
+
 #endif

@@ -63,3 +63,21 @@ struct span job_store_output(const struct shared_state *s, struct span name, uin
 			return one.output;
 	return span_of(NULL, 0);
 }
+
+struct span job_store_host(const struct shared_state *s, struct span name, uint64_t run)
+{
+	struct shared_entry entries[SHARED_MONITORS_MAX];
+	size_t count = shared_state_get(s, SHARED_JOB, name, entries);
+	struct job_record one;
+
+	for (size_t i = 0; i < count; i++) {
+		const struct job_run *known;
+
+		if (!job_record_read(&one, entries[i].value) || one.host.len == 0)
+			continue;
+		known = job_history_find(&one.history, run);
+		if (known != NULL && known->start_ms >= one.host_since_ms)
+			return one.host;
+	}
+	return span_of(NULL, 0);
+}

@@ -30,4 +30,7 @@ const char *job_store_read_all(const struct shared_state *s, struct span name, u
 /* Return the output of a run, or an empty span if no monitor has it. */
 struct span job_store_output(const struct shared_state *s, struct span name, uint64_t run);
 
+/* Return the host of a run, or an empty span if no monitor knows it. */
+struct span job_store_host(const struct shared_state *s, struct span name, uint64_t run);
+
 #endif

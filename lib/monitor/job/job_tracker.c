@@ -18,6 +18,7 @@
 #include "collections/list.h"
 #include "collections/map.h"
 #include "monitor/job/job_declaration.h"
+#include "monitor/job/job_explanation.h"
 #include "monitor/job/job_store.h"
 #include "os/clock.h"
 #include "os/log.h"
@@ -29,6 +30,9 @@ enum {
 	STEP_MS = 1000, /* the smallest change of the wall clock that counts as a step */
 	CATCH_UP_MS = 2000, /* allowed for delayed reports, such as after a start or a stall */
 	TIMEOUT_MIN_MS = 1000, /* well above the delay of a TCP acknowledgment */
+	REPORT_INTERVAL_MS = 100, /* the sustained rate of one job's reports */
+	REPORT_BURST = 300,
+	RATE_WARNING_MS = 60000, /* between warnings about one job's rate */
 	ESCAPED_BYTES = 4 * JOB_RECORD_OUTPUT_BYTES /* each byte may become \xNN */
 };
 
@@ -51,6 +55,12 @@ struct job_entry {
 	uint64_t held_until_ms; /* see holds_failure */
 	uint64_t held_run, reported_run; /* IDs of that failure, and of the last direct report */
 	uint64_t missed_ms; /* as in struct job_state, at the last update */
+	/* When each rate limit is fully restored. A leaked ping ID cannot block hbmon run. */
+	uint64_t pings_paid_ms, reports_paid_ms;
+	uint64_t quiet_until_ms; /* no warning about the rate until this time */
+	uint64_t ping_ms; /* Unix time that was given to the last ping */
+	uint64_t set_back_ms; /* how far backward clock steps have moved the record */
+	bool is_restored_down; /* see awaits_success */
 	bool is_written; /* this process has written times to the record */
 	bool is_shown; /* the subject existed after the last update */
 	char name[HEARTBEAT_NAME_BYTES + 1];
@@ -74,7 +84,6 @@ struct job_tracker {
 	uint64_t offset_ms; /* of the wall clock from the loop's clock, modulo 2^64 */
 	uint64_t ticked_ms, catch_up_until_ms; /* times of the loop's clock */
 	uint64_t stalled_ms; /* when the last stall began, on the loop's clock; or 0 */
-	uint64_t ping_ms; /* Unix time that was given to the last ping */
 	bool is_running, has_warned_of_skew;
 };
 
@@ -103,22 +112,39 @@ static uint64_t write_own(struct job_entry *e, struct job_record *own)
 	return job_store_write_own(e->owner->config.shared, span_str(e->name), own);
 }
 
+/*
+ * Return how far a clock step moves the times of a job. A forward step may be time that has really
+ * passed, as for a paused virtual machine, and must not skip the due times of a schedule. For such
+ * a job, it only undoes backward steps.
+ */
+static int64_t shift_for_step(struct job_entry *e, int64_t step_ms)
+{
+	int64_t undone_ms = step_ms < (int64_t)e->set_back_ms ? step_ms : (int64_t)e->set_back_ms;
+
+	e->set_back_ms -= (uint64_t)undone_ms;
+	return e->declaration != NULL && e->declaration->rule.schedule != NULL ? undone_ms
+									       : step_ms;
+}
+
 /* Move the times that were read from the clock before a step, so that durations stay the same. */
 static void follow_step(struct job_tracker *j, int64_t step_ms)
 {
 	struct job_record own;
 
 	j->offset_ms += (uint64_t)step_ms;
-	j->ping_ms = 0;
 	for (size_t i = 0; i < j->names.count; i++) {
 		struct job_entry *e = j->entries[i];
+		int64_t shift_ms = shift_for_step(e, step_ms);
 
+		e->ping_ms = 0;
+		if (shift_ms != step_ms) /* reports from the skipped time may be on their way */
+			e->catch_up_until_ms = clock_now_ms() + CATCH_UP_MS;
 		for (struct job_link *link = e->links; link != NULL; link = link->next)
-			link->run.start_ms += (uint64_t)step_ms;
-		if (!e->is_written)
+			link->run.start_ms += (uint64_t)shift_ms;
+		if (!e->is_written || shift_ms == 0)
 			continue;
 		job_store_read_own(j->config.shared, span_str(e->name), &own);
-		job_record_shift(&own, step_ms);
+		job_record_shift(&own, shift_ms);
 		(void)write_own(e, &own); /* nothing waits for it */
 	}
 	schedule_all(j);
@@ -214,7 +240,9 @@ static void correct_own(struct job_entry *e, uint64_t now_ms)
 	is_changed = correct_runs(e, &own.history);
 	/* The clock was set back while the monitor was not running. */
 	if (job_record_latest_ms(&own) > now_ms + JOB_STORE_SKEW_MS) {
-		job_record_shift(&own, (int64_t)now_ms - (int64_t)job_record_latest_ms(&own));
+		job_record_shift(
+			&own,
+			shift_for_step(e, (int64_t)now_ms - (int64_t)job_record_latest_ms(&own)));
 		is_changed = true;
 	}
 	if (e->is_shown && find_subject(e) == NULL) { /* an operator has forgotten the job */
@@ -240,6 +268,7 @@ static void read_view(const struct job_entry *e, uint64_t now_ms, struct job_vie
 {
 	struct job_record *all = &v->all;
 
+	v->state = (struct job_state){ .change_ms = UINT64_MAX };
 	*all = (struct job_record){ .declaration =
 					    e->declaration == NULL ? 0 : e->declaration->id };
 	v->skewed_monitor =
@@ -266,6 +295,27 @@ static struct span escaped_output(const struct job_entry *e, uint64_t run,
 	return span_of(text, printable_copy(text, ESCAPED_BYTES, &output, true));
 }
 
+static struct span escaped_explanation(const struct job_entry *e, const struct job_view *v,
+				       const struct job_result *r, char text[static ESCAPED_BYTES])
+{
+	struct job_explanation x = {
+		.result = r,
+		.record = &v->all,
+		.rule = &v->rule,
+		.schedule = e->declaration == NULL ? NULL : e->declaration->text,
+		.host = job_store_host(e->owner->config.shared, span_str(e->name), r->id),
+	};
+	struct buf line = BUF_INIT(JOB_RECORD_OUTPUT_BYTES);
+	struct span rest;
+	size_t size;
+
+	job_explanation_write(&x, &line);
+	rest = buf_span(&line);
+	size = printable_copy(text, ESCAPED_BYTES, &rest, true);
+	buf_release(&line);
+	return span_of(text, size);
+}
+
 static struct event_cause cause_of(const struct job_result *r)
 {
 	struct event_cause pending = { .kind = CAUSE_PENDING };
@@ -285,7 +335,7 @@ static bool is_shown(const struct subject *s, const struct job_result *r)
 	       (r->state != PEER_DOWN || last.incarnation == r->id);
 }
 
-static void show(const struct job_entry *e, const struct job_result *r)
+static void show(const struct job_entry *e, const struct job_view *v, const struct job_result *r)
 {
 	const struct subject *s = find_subject(e);
 	char output[ESCAPED_BYTES];
@@ -303,6 +353,8 @@ static void show(const struct job_entry *e, const struct job_result *r)
 		return;
 	if (r->cause == PEER_EXIT || r->cause == PEER_HEARD)
 		change.output = escaped_output(e, r->id, output);
+	else
+		change.output = escaped_explanation(e, v, r, output);
 	subject_table_update(e->owner->config.subjects, &change);
 }
 
@@ -313,9 +365,10 @@ static uint64_t catch_up_until_ms(const struct job_entry *e)
 }
 
 /* Show as much of the state as this monitor can be sure of. */
-static void publish(const struct job_entry *e, const struct job_state *state,
+static void publish(const struct job_entry *e, const struct job_view *v,
 		    const struct shared_view *view)
 {
+	const struct job_state *state = &v->state;
 	const struct subject *s = find_subject(e);
 	struct job_result r = state->result;
 	bool is_patient;
@@ -326,15 +379,15 @@ static void publish(const struct job_entry *e, const struct job_state *state,
 		     (r.cause != PEER_GONE && clock_now_ms() < catch_up_until_ms(e));
 	if (r.cause == PEER_NO_CAUSE) {
 		if (s == NULL ? e->declaration != NULL : view->is_settled)
-			show(e, &r);
+			show(e, v, &r);
 	} else if (r.cause == PEER_HEARD || r.cause == PEER_EXIT ||
 		   (r.state == PEER_DOWN && !is_patient && view->live >= view->quorum)) {
-		show(e, &r);
+		show(e, v, &r);
 	} else if (state->result.cause == PEER_EXIT && !is_shown(s, &r)) {
-		show(e, &state->result);
+		show(e, v, &state->result);
 	} else if (!is_patient && (s == NULL || s->state != PEER_DOWN)) {
 		r.state = PEER_SUSPECT;
-		show(e, &r);
+		show(e, v, &r);
 	}
 }
 
@@ -373,6 +426,39 @@ static bool holds_failure(struct job_entry *e, const struct job_state *state, bo
 	return !is_settled || (r->id == e->held_run && clock_now_ms() < e->held_until_ms);
 }
 
+/* Return whether the records contain the failure that an event shows, or something after it. */
+static bool accounts_for(const struct job_view *v, const struct event *failure)
+{
+	const struct job_run *run = job_history_find(&v->all.history, failure->incarnation);
+	uint64_t early_ms = v->rule.schedule == NULL ? 0 : JOB_EARLY_MS;
+
+	if (v->all.success_ms >= failure->since_ms || v->all.forgotten_ms >= failure->since_ms)
+		return true;
+	if (failure->reason.kind == CAUSE_MISSED)
+		return v->state.last_start_ms + early_ms >= failure->incarnation;
+	return run != NULL && (run->phase == JOB_ENDED || failure->reason.kind != CAUSE_EXIT);
+}
+
+/*
+ * Return whether to keep a failure that was restored from the journal. The records may have lost it
+ * because the disk was full, and their older state is no evidence of a recovery.
+ */
+static bool awaits_success(struct job_entry *e, const struct job_view *v, bool was_declared)
+{
+	const struct subject *s = find_subject(e);
+	struct event failure;
+
+	e->is_restored_down = e->is_restored_down && s != NULL && s->state == PEER_DOWN;
+	if (!e->is_restored_down)
+		return false;
+	if (!v->is_tracked)
+		return !was_declared && v->all.history.count == 0 && v->all.forgotten_ms == 0;
+	if (v->state.missed_ms != 0 || v->state.result.state == PEER_DOWN)
+		return false;
+	failure = subject_last_event(s);
+	return !accounts_for(v, &failure);
+}
+
 static void schedule_update(const struct job_entry *e, uint64_t change_ms)
 {
 	const uint64_t waits[] = { e->reconnect_until_ms, catch_up_until_ms(e), e->held_until_ms };
@@ -392,6 +478,7 @@ static void update(void *arg)
 	uint64_t now_ms, change_ms = UINT64_MAX;
 	struct job_record own;
 	struct job_view v;
+	bool is_kept_down;
 
 	if (!j->is_running)
 		return;
@@ -406,14 +493,15 @@ static void update(void *arg)
 	}
 	/* Until the view is settled, a write could replace a record that is about to come back. */
 	job_store_read_own(j->config.shared, span_str(e->name), &own);
+	is_kept_down = awaits_success(e, &v, own.declaration != 0);
 	if (view.is_settled && correct_declaration(e, &own, v.all.declared_ms))
 		(void)write_own(e, &own); /* nothing waits for it */
 	if (v.is_tracked) {
 		await_backlog(e, &v, now_ms);
-		if (!holds_failure(e, &v.state, view.is_settled, now_ms))
-			publish(e, &v.state, &view);
+		if (!is_kept_down && !holds_failure(e, &v.state, view.is_settled, now_ms))
+			publish(e, &v, &view);
 		change_ms = v.state.change_ms;
-	} else if (view.is_settled && find_subject(e) != NULL) {
+	} else if (view.is_settled && !is_kept_down && find_subject(e) != NULL) {
 		subject_retire(find_subject(e));
 	}
 	if (v.skewed_monitor != NULL && now_ms + JOB_STORE_SKEW_MS < change_ms)
@@ -463,7 +551,8 @@ static void add_stored(void *arg, const struct shared_entry *entry)
 static void add_subject(void *arg, struct subject *s)
 {
 	if (subject_type(s) == SUBJECT_JOB)
-		(void)find_or_add(arg, span_str(subject_name(s)));
+		find_or_add(arg, span_str(subject_name(s)))->is_restored_down =
+			s->state == PEER_DOWN;
 }
 
 static void on_entry(void *arg, const struct shared_entry *entry)
@@ -491,6 +580,23 @@ static void on_event(void *arg, struct event *event)
 }
 
 /* --- Reports. */
+
+/* Charge one report to a rate limit, or return false if the limit is exhausted. */
+static bool admit(struct job_entry *e, uint64_t *paid_ms)
+{
+	uint64_t now_ms = clock_now_ms();
+
+	if (*paid_ms < now_ms + (uint64_t)REPORT_BURST * REPORT_INTERVAL_MS) {
+		*paid_ms = (*paid_ms > now_ms ? *paid_ms : now_ms) + REPORT_INTERVAL_MS;
+		return true;
+	}
+	if (now_ms >= e->quiet_until_ms) {
+		log_warning("refusing reports of the job %s: it sends more than %d per second",
+			    e->name, 1000 / REPORT_INTERVAL_MS);
+		e->quiet_until_ms = now_ms + RATE_WARNING_MS;
+	}
+	return false;
+}
 
 /* Add a run to own, which is this monitor's record, write it, and return the position. */
 static uint64_t record(struct job_entry *e, struct job_record *own, const struct job_run *run,
@@ -603,8 +709,14 @@ enum job_receipt job_tracker_add_report(struct job_tracker *j, const struct hear
 		return JOB_RECEIPT_FULL;
 	}
 	e = find_or_add(j, report->name);
+	/* The end of a connected run is always accepted, or the run would appear killed. */
+	if ((run.phase != JOB_ENDED || *link == NULL || (*link)->run.id != run.id) &&
+	    !admit(e, &e->reports_paid_ms))
+		return JOB_RECEIPT_FULL;
 	update_link(e, link, &run);
 	job_store_read_own(j->config.shared, report->name, &own);
+	if (run.phase == JOB_ATTACHED)
+		job_record_set_host(&own, run.id, report->output);
 	if (e->declaration == NULL && (own.every_ms == 0 || run.start_ms >= own.every_start_ms)) {
 		own.declaration = 0;
 		own.every_ms = (uint64_t)report->every_s * 1000;
@@ -642,6 +754,13 @@ static struct job_run run_of_ping(const struct job_entry *e, const struct job_pi
 	return run;
 }
 
+bool job_tracker_admit_ping(struct job_tracker *j, struct span name)
+{
+	struct job_entry *e = find(j, name);
+
+	return e == NULL || admit(e, &e->pings_paid_ms);
+}
+
 bool job_tracker_add_ping(struct job_tracker *j, const struct job_ping *ping,
 			  uint64_t *position_out)
 {
@@ -653,11 +772,14 @@ bool job_tracker_add_ping(struct job_tracker *j, const struct job_ping *ping,
 
 	if (e == NULL || e->declaration == NULL)
 		return false;
-	j->ping_ms = now_ms > j->ping_ms ? now_ms : j->ping_ms + 1; /* keeps pings in order */
+	/* Keep the job's pings in order. The rate limit bounds the lead at REPORT_BURST ms. */
+	e->ping_ms = now_ms > e->ping_ms ? now_ms : e->ping_ms + 1;
 	if (output.len > JOB_RECORD_OUTPUT_BYTES)
 		output = span_from(output, output.len - JOB_RECORD_OUTPUT_BYTES);
-	run = run_of_ping(e, ping, j->ping_ms);
+	run = run_of_ping(e, ping, e->ping_ms);
 	job_store_read_own(j->config.shared, ping->name, &own);
+	if (ping->kind == JOB_PING_START)
+		job_record_set_host(&own, run.id, ping->host);
 	*position_out = record(e, &own, &run, output);
 	return true;
 }

@@ -53,7 +53,7 @@ void job_tracker_free(struct job_tracker *j);
 enum job_receipt {
 	JOB_RECEIPT_RECORDED,
 	JOB_RECEIPT_UNDECLARED, /* the job is not declared, and the report has no interval */
-	JOB_RECEIPT_FULL /* there are too many jobs */
+	JOB_RECEIPT_FULL /* there are too many jobs, or this job exceeds its rate limit */
 };
 
 /* Stands for the connection of a run in progress. */
@@ -86,9 +86,13 @@ struct job_ping {
 		JOB_PING_END
 	} kind;
 	uint8_t status; /* exit status, for JOB_PING_END */
+	struct span host; /* the client's address */
 	struct span run_id; /* chosen by the client, or empty */
 	struct span output; /* only the last HEARTBEAT_OUTPUT_BYTES are kept */
 };
+
+/* Count an HTTP request for a job. Return false if it exceeds the job's rate limit. */
+bool job_tracker_admit_ping(struct job_tracker *j, struct span name);
 
 /*
  * Record a report over HTTP, and set *position_out. The client may be answered once that position

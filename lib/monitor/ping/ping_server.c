@@ -21,7 +21,7 @@
 enum {
 	CONNECTIONS_MAX = 1024,
 	IDLE_MS = 60000,
-	DISK_WAIT_MS = 30000, /* a failed disk must not hold up a job that reports its start */
+	DISK_WAIT_MS = 4000, /* well below the timeout of a typical client */
 	LOG_TEXT_BYTES = 200 /* of the body of a /log request */
 };
 
@@ -50,8 +50,12 @@ struct ping_server {
 
 static void reply(struct http_request *request, unsigned status, const char *text)
 {
-	request->headers =
-		status == 405 ? "Allow: GET, HEAD, POST\r\n" : "Cache-Control: no-store\r\n";
+	if (status == 405)
+		request->headers = "Allow: GET, HEAD, POST\r\n";
+	else if (status == 429)
+		request->headers = "Retry-After: 1\r\n";
+	else
+		request->headers = "Cache-Control: no-store\r\n";
 	http_reply(request, status, "text/plain; charset=utf-8", span_str(text));
 }
 
@@ -125,11 +129,23 @@ static void log_message(const struct ping_server *s, const char *name, struct sp
 	DAEMON_LOG(s->config.log, INFO, "ping", "job message", "job", name, "message", text);
 }
 
+/* Return the client's address without the port, or an empty span. */
+static struct span client_host(const struct http_request *request,
+			       char text[static ADDRESS_TEXT_BYTES])
+{
+	const struct address *address = http_peer_address(request);
+	const char *colon = address == NULL ? NULL : strrchr(address_text(address, text), ':');
+
+	return span_of(text, colon == NULL ? 0 : (size_t)(colon - text));
+}
+
 static void record(struct ping_server *s, struct http_request *request, const struct ping_url *url)
 {
 	const char *name = ping_ids_find(s->access.ids, url->id);
+	char host[ADDRESS_TEXT_BYTES] = "";
 	struct job_ping ping = { .kind = url->action == PING_START ? JOB_PING_START : JOB_PING_END,
 				 .status = url->status,
+				 .host = client_host(request, host),
 				 .run_id = url->run_id,
 				 .output = request->body };
 	uint64_t position = 0;
@@ -140,7 +156,9 @@ static void record(struct ping_server *s, struct http_request *request, const st
 	}
 	request->is_anonymous = false;
 	ping.name = span_str(name);
-	if (url->action == PING_LOG) {
+	if (!job_tracker_admit_ping(s->config.jobs, ping.name)) {
+		reply(request, 429, "too many reports for this job\n");
+	} else if (url->action == PING_LOG) {
 		log_message(s, name, request->body);
 		reply(request, 200, "OK");
 	} else if (job_tracker_add_ping(s->config.jobs, &ping, &position)) {

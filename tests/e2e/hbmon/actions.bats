@@ -225,5 +225,6 @@ ended_with()
 	watch
 	echo given >file
 	[ "$(hbmon send -n a "$monitor" -- sh -c 'cat <&7' 7<file)" = given ]
-	[ "$(hbmon run -n b --to "$monitor" --every 1h -- sh -c 'cat <&7' 7<file)" = given ]
+	[ "$(hbmon run -n b --to "$monitor" --every 1h --retry-for 0 -- \
+		sh -c 'cat <&7' 7<file)" = given ]
 }

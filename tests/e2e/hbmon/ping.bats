@@ -70,6 +70,31 @@ has_running()
 	has_running 1
 }
 
+@test "hbmon: a flood of pings is refused, and does not affect another job" {
+	local other
+
+	start '[job other]' 'every = 1d'
+	other=http://$pings/ping/$(hbmon key --ping -k key other)
+	curl -s -D headers "$other/0?n=[1-3000]" >/dev/null
+	responds 200 "$url"
+	run -3 hbmon run -k <(hbmon key -k key backup) --to "$monitor" --spool . -- sh -c 'exit 3'
+	wait_until 20 has backup down exit:3
+	(($(grep -c '^HTTP/1.1 200' headers) >= 300))
+	grep -q '^HTTP/1.1 429' headers
+	grep -q '^Retry-After: 1' headers
+	curl -fsS --retry 3 "$other/4"
+}
+
+@test "hbmon: another run's success does not resolve a hung run with a rid" {
+	start '[job b*]' 'max-run-time = 100ms'
+	responds 200 "$url/start?rid=a"
+	wait_until 20 grep -E 'hung.*limit: 100ms; host: 127.0.0.1\s' events
+	responds 200 "$url/0?rid=b"
+	[ "$(hbmon status -l "$monitor" backup | cut -f 3)" = hung ]
+	responds 200 "$url/0?rid=a"
+	wait_until 60 is_back backup
+}
+
 @test "hbmon: the end of a large ping body is the output" {
 	start
 	seq 1000000 >body
@@ -154,6 +179,7 @@ has_running()
 	responds 200 "$url"
 	mkfifo disk
 	run -28 curl -s -m 1 "$url/start?rid=impatient"
+	responds 503 -m 25 "$url/start?rid=patient"
 	curl -fsS --retry 3 "$url/7" >answer 3>&- 4>&- &
 	client=$!
 	wait_until 60 has backup down exit:7

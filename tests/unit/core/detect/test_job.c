@@ -86,6 +86,19 @@ static void test_job__an_anonymous_end_ends_a_start_that_reached_another_monitor
 	assert_int_equal(job_evaluate(&h, &rule, MONDAY + HOUR).result.cause, PEER_HEARD);
 }
 
+static void test_job__a_hung_http_run_outweighs_a_success_for_a_limited_time(void **state)
+{
+	struct job_rule rule = { .every_ms = DAY, .grace_ms = HOUR, .max_run_ms = 2 * HOUR };
+	struct job_history h = { .count = 0 };
+
+	(void)state;
+	add(&h, MONDAY, JOB_STARTED, MONDAY);
+	add(&h, MONDAY + 3 * HOUR, JOB_ENDED, MONDAY + 3 * HOUR);
+	assert_int_equal(job_evaluate(&h, &rule, MONDAY + 3 * HOUR).result.cause, PEER_HUNG);
+	assert_int_equal(job_evaluate(&h, &rule, MONDAY + 3 * HOUR).change_ms, MONDAY + 4 * HOUR);
+	assert_int_equal(job_evaluate(&h, &rule, MONDAY + 4 * HOUR).result.cause, PEER_HEARD);
+}
+
 static enum peer_cause merged_cause(const struct job_record *live, const struct job_record *other,
 				    bool is_other_live)
 {
