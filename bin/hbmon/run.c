@@ -2,31 +2,36 @@
  * hbmon run: runs a periodic job and reports its start and end to the monitors.
  *
  * The job never waits for a monitor. Monitors share reports, so one acknowledgment is enough. If
- * none arrives, the end report is saved in a spool file and sent by the next run.
+ * none arrives, the end report is saved in a spool file. A detached process then keeps sending it
+ * for a limited time, and so does the next run.
  */
 #include <errno.h>
 #include <fcntl.h>
+#include <limits.h>
+#include <signal.h>
 #include <stddef.h>
 #include <unistd.h>
 
 #include "base/mem.h"
+#include "base/num.h"
 #include "base/path.h"
 #include "client/open/options.h"
 #include "collections/map.h"
 #include "monitor/key_files.h"
+#include "monitor/sender/job_output.h"
 #include "monitor/sender/job_report.h"
 #include "monitor/sender/signal_forward.h"
 #include "os/clock.h"
 #include "os/fd.h"
 #include "os/log.h"
 #include "os/safe_path.h"
-#include "os/terminal.h"
 #include "storage/shared_file.h"
 #include "verbs.h"
 
 #include "base/banned.h"
 
 enum {
+	LATE_OUTPUT_MS = 1000, /* how long the report waits for the output of descendants */
 	NOTICE_MS = 5000, /* time allowed for delivery after the job has ended */
 	LINGER_MS = 250, /* time allowed for the other monitors after the first has answered */
 	SPOOL_BYTES = 1 << 20 /* maximum size of the spool file */
@@ -34,11 +39,11 @@ enum {
 
 struct run_config {
 	const char *name, *to, *key_file, *spool;
-	uint64_t every_ms, grace_ms;
+	uint64_t every_ms, grace_ms, retry_ms;
 	int is_insecure;
 };
 
-static struct run_config config = { .grace_ms = 3600000 };
+static struct run_config config = { .grace_ms = 3600000, .retry_ms = 3600000 };
 
 /* clang-format off */
 static const struct opt options[] = {
@@ -60,6 +65,9 @@ static const struct opt options[] = {
 	{ .name = "spool", .kind = OPT_TEXT, .argument = "DIR", .hint = OPT_HINT_DIR,
 	  .offset = offsetof(struct run_config, spool),
 	  .help = "keep undelivered reports here (default: in the user's state directory)" },
+	{ .name = "retry-for", .kind = OPT_DURATION, .argument = "TIME",
+	  .max = (uint64_t)INT32_MAX * 1000, .offset = offsetof(struct run_config, retry_ms),
+	  .help = "keep sending an undelivered report in the background (default: 1h)" },
 	{ .name = NULL },
 };
 /* clang-format on */
@@ -76,36 +84,27 @@ struct run_context {
 	struct loop_timer *timer; /* ends the delivery */
 	uint64_t deadline_ms; /* of the timer */
 	uint64_t start_ms, start_us; /* on the monotonic clock, and as Unix time */
-	char output[HEARTBEAT_OUTPUT_BYTES]; /* the tail of the job's output */
-	size_t output_size;
+	uint64_t end_ms, end_us; /* likewise; 0 until the command has exited */
+	struct job_output *output;
+	struct loop_timer *output_timer; /* ends the wait for late output */
 	enum exit_code code;
-	int output_error; /* first error in forwarding the output, or 0 */
+	bool has_end_report;
 	bool has_backlog; /* the spool file had reports at the start */
 	char *path; /* path of the spool file */
 };
 
-/* Return the tail of the output, without a leading partial UTF-8 character. */
-static struct span last_output(const struct run_context *r)
+/* The output field of a start report is the name of the host. */
+static void add_report(struct run_context *r, enum heartbeat_type type, struct span output)
 {
-	struct span output = span_of(r->output, r->output_size);
-
-	while (r->output_size == sizeof(r->output) && output.len > 0 &&
-	       ((uint8_t)output.data[0] & 0xc0) == 0x80)
-		output = span_from(output, 1);
-	return output;
-}
-
-static void add_report(struct run_context *r, enum heartbeat_type type)
-{
+	bool is_start = type == HEARTBEAT_JOB_BEGIN;
 	struct heartbeat h = { .type = type,
 			       .incarnation = r->sender.incarnation,
-			       .sent_us =
-				       type == HEARTBEAT_JOB_BEGIN ? r->start_us : clock_wall_us(),
+			       .sent_us = is_start ? r->start_us : r->end_us,
 			       .status = (uint8_t)r->code,
 			       .every_s = (uint32_t)(r->config->every_ms / 1000),
 			       .grace_s = (uint32_t)(r->config->grace_ms / 1000),
-			       .number = clock_now_ms() - r->start_ms,
-			       .output = last_output(r),
+			       .number = is_start ? 0 : r->end_ms - r->start_ms,
+			       .output = output,
 			       .name = r->sender.name };
 	uint8_t frame[HEARTBEAT_BYTES_MAX];
 	size_t size = heartbeat_sign(&h, NULL, frame);
@@ -264,6 +263,37 @@ static void on_deadline(void *arg)
 	loop_stop(r->sender.loop);
 }
 
+/* Prepare a delivery on the current loop, with the spooled reports in the outbox. */
+static void open_outbox(struct run_context *r)
+{
+	size_t ignored;
+
+	r->timer = loop_timer_new(r->sender.loop, on_deadline, r);
+	r->deadline_ms = UINT64_MAX;
+	r->outbox =
+		(struct job_outbox){ .sender = &r->sender, .on_done = on_reporter_done, .arg = r };
+	buf_init(&r->outbox.reports, SPOOL_BYTES);
+	(void)fd_close(read_spool(r, &r->outbox.reports, &ignored)); /* end_delivery warns */
+	for (size_t i = 0; i < r->monitor_count; i++)
+		r->reporters[i] = job_reporter_new(&r->outbox, r->monitors[i]);
+}
+
+static void finish_outbox(struct run_context *r)
+{
+	set_deadline(r, NOTICE_MS);
+	for (size_t i = 0; i < r->monitor_count; i++)
+		job_reporter_finish(r->reporters[i]);
+}
+
+/* The loop must have no background work. */
+static void free_outbox(struct run_context *r)
+{
+	for (size_t i = 0; i < r->monitor_count; i++)
+		job_reporter_free(r->reporters[i]);
+	buf_release(&r->outbox.reports);
+	loop_timer_free(r->timer);
+}
+
 static void warn_undelivered(const struct run_context *r, size_t index, bool is_lost)
 {
 	const struct job_delivery *d = job_reporter_delivery(r->reporters[index]);
@@ -280,8 +310,10 @@ static void warn_undelivered(const struct run_context *r, size_t index, bool is_
 			    is_lost ? "; the report is lost" : "");
 }
 
-static void end_delivery(struct run_context *r)
+/* Return whether reports have been left in the spool file. */
+static bool end_delivery(struct run_context *r)
 {
+	char number[NUM_TEXT_BYTES];
 	size_t delivered = delivered_size(r);
 	bool is_left = delivered < r->outbox.reports.size;
 	int error;
@@ -294,27 +326,114 @@ static void end_delivery(struct run_context *r)
 	/* A user without a home directory is warned only if the spool file is needed. */
 	if (error < 0 && (is_left || r->has_backlog || r->config->spool != NULL))
 		warn_spool(r, error);
-	else if (is_left)
+	else if (is_left && r->config->retry_ms == 0)
 		log_warning("the report is kept in %s and will be sent by the next run", r->path);
+	else if (is_left)
+		log_warning("the report is kept in %s and will be retried in the background for %s",
+			    r->path, num_duration_text(r->config->retry_ms, number));
+	return is_left && error == 0;
+}
+
+/* --- Retrying in the background. */
+
+/* The run that has spooled the last report delivers all, so that retrying runs do not pile up. */
+static bool is_last_in_outbox(const struct run_context *r)
+{
+	struct span rest = buf_span(&r->outbox.reports);
+	uint64_t last = 0;
+	struct heartbeat h;
+
+	while (job_report_next(&rest, &h))
+		last = h.incarnation;
+	return last == r->sender.incarnation;
+}
+
+/* Send the spool file for up to NOTICE_MS. Return false if this run has nothing more to do. */
+static bool retry_once(struct run_context *r)
+{
+	size_t delivered;
+
+	r->sender.loop = loop_new();
+	open_outbox(r);
+	if (!is_last_in_outbox(r))
+		return false;
+	r->outbox.is_persistent = true;
+	finish_outbox(r);
+	(void)loop_run(r->sender.loop);
+	delivered = delivered_size(r);
+	if (delivered > 0 && update_spool(r, delivered) < 0)
+		return false;
+	/* A late name lookup would use the reporters, so a new process takes over from this one. */
+	if (loop_has_background(r->sender.loop)) {
+		for (size_t i = 0; i < r->monitor_count; i++)
+			job_reporter_close(r->reporters[i]);
+		if (fork() != 0)
+			_exit(0);
+		fd_close_others(NULL, 0);
+		return true;
+	}
+	free_outbox(r);
+	loop_free(r->sender.loop);
+	return true;
+}
+
+/* Give up the job's session, descriptors and directory, so that nothing waits for this process. */
+static bool detach(const char *directory)
+{
+	static const int caught[] = { SIGHUP, SIGINT, SIGTERM, SIGCHLD };
+	int null = fd_open("/dev/null", O_RDWR, 0);
+
+	(void)setsid(); /* cannot fail in a new process */
+	for (size_t i = 0; i < sizeof(caught) / sizeof(caught[0]); i++)
+		(void)sigaction(caught[i], &(struct sigaction){ .sa_handler = SIG_DFL }, NULL);
+	for (int fd = 0; fd < 3; fd++)
+		if (dup2(null, fd) < 0)
+			return false;
+	fd_close_others(NULL, 0);
+	return chdir(directory) == 0;
+}
+
+/* If no process can be started, the next run still sends the report. */
+static void retry_in_background(struct run_context *r)
+{
+	uint64_t until_ms = clock_now_ms() + r->config->retry_ms;
+	struct run_config detached = *r->config;
+	char *directory;
+
+	if (r->config->retry_ms == 0 || fork() != 0)
+		return;
+	directory = path_dir(r->path);
+	detached.spool = ".";
+	r->config = &detached;
+	if (detach(directory))
+		while (clock_now_ms() < until_ms && retry_once(r))
+			continue;
+	mem_free(directory);
+	_exit(0);
 }
 
 /* --- The job. */
 
-static bool on_output(void *arg, int stream, struct span piece)
+/* Report the end, unless the command is still running or its end has been reported. */
+static void report_end(void *arg)
 {
 	struct run_context *r = arg;
-	size_t size = piece.len < sizeof(r->output) ? piece.len : sizeof(r->output);
-	size_t kept = sizeof(r->output) - size;
 
-	int error = terminal_forward(stream, piece);
+	if (r->end_us == 0 || r->has_end_report)
+		return;
+	r->has_end_report = true;
+	(void)job_output_flush(r->output); /* later output is forwarded, but not reported */
+	/* A job whose output was lost has failed, and is reported as such. */
+	if (job_output_error(r->output) != 0) {
+		struct err err;
 
-	if (r->output_error == 0)
-		r->output_error = error;
-	kept = r->output_size < kept ? r->output_size : kept;
-	memmove(r->output, r->output + r->output_size - kept, kept);
-	memcpy(r->output + kept, span_from(piece, piece.len - size).data, size);
-	r->output_size = kept + size;
-	return true;
+		(void)err_set_errno(&err, job_output_error(r->output));
+		log_error("cannot write output: %s", err.text);
+		if (r->code == EXIT_YES)
+			r->code = EXIT_IO;
+	}
+	add_report(r, HEARTBEAT_JOB_END, job_output_tail(r->output));
+	finish_outbox(r);
 }
 
 static void on_command_end(void *arg, const struct child_result *result)
@@ -323,72 +442,70 @@ static void on_command_end(void *arg, const struct child_result *result)
 
 	r->signals.command = NULL;
 	r->code = (enum exit_code)result->code;
-	/* A job whose output was lost has failed, and is reported as such. */
-	if (r->output_error != 0) {
-		struct err err;
-
-		(void)err_set_errno(&err, r->output_error);
-		log_error("cannot write output: %s", err.text);
-		if (r->code == EXIT_YES)
-			r->code = EXIT_IO;
-	}
-	add_report(r, HEARTBEAT_JOB_END);
-	set_deadline(r, NOTICE_MS);
-	for (size_t i = 0; i < r->monitor_count; i++)
-		job_reporter_finish(r->reporters[i]);
+	r->end_ms = clock_now_ms();
+	r->end_us = clock_wall_us();
+	if (job_output_flush(r->output))
+		loop_timer_set(r->output_timer, clock_now_ms() + LATE_OUTPUT_MS);
+	else
+		report_end(r);
 }
 
-/* Start the command, whose output on_output forwards. Return EXIT_YES, or why it did not start. */
+/* Start the command. Return EXIT_YES, or the exit status for a command that did not start. */
 static enum exit_code start_command(struct run_context *r, char *const *argv)
 {
-	struct child_config command = { .argv = argv,
-					.streams = { CHILD_INHERIT, CHILD_PIPE, CHILD_PIPE } };
-	struct child_callbacks calls = { .on_output = on_output,
-					 .on_end = on_command_end,
-					 .arg = r };
+	struct child_config command = { .argv = argv };
+	struct child_callbacks calls = { .on_end = on_command_end, .arg = r };
 	struct err err;
-	int error = child_loop_start(r->commands, &command, &calls, &r->signals.command);
+	int error = job_output_open(r->output, command.streams);
 
+	if (error == 0)
+		error = child_loop_start(r->commands, &command, &calls, &r->signals.command);
+	job_output_close_writers(r->output);
 	if (error == 0)
 		return EXIT_YES;
 	(void)err_set_errno(&err, error);
 	log_error("%s: %s", argv[0], err.text);
+	(void)err_wrap(&err, error, "cannot run %s", argv[0]);
+	job_output_append(r->output, span_str(err.text));
 	return exit_not_run(error);
 }
 
 static void run_job(struct run_context *r, char *const *argv)
 {
-	struct loop *loop = r->sender.loop;
+	struct loop *loop = loop_new();
 	struct child_result not_run = { .code = 0 };
-	size_t ignored;
+	char host[HOST_NAME_MAX + 1] = "";
+	bool is_spooled, is_blocked;
 
-	r->signals.loop = loop;
+	r->sender.loop = r->signals.loop = loop;
 	signal_forward_install(&r->signals);
 	r->commands = child_loop_new(loop);
-	r->timer = loop_timer_new(loop, on_deadline, r);
-	r->deadline_ms = UINT64_MAX;
-	r->outbox =
-		(struct job_outbox){ .sender = &r->sender, .on_done = on_reporter_done, .arg = r };
-	buf_init(&r->outbox.reports, SPOOL_BYTES);
+	r->output = job_output_new(loop, report_end, r);
+	r->output_timer = loop_timer_new(loop, report_end, r);
 	r->start_ms = clock_now_ms();
 	r->start_us = clock_wall_us();
 	not_run.code = start_command(r, argv);
-	(void)fd_close(read_spool(r, &r->outbox.reports, &ignored)); /* end_delivery warns */
+	open_outbox(r);
 	r->has_backlog = r->outbox.reports.size > 0;
-	add_report(r, HEARTBEAT_JOB_BEGIN);
-	for (size_t i = 0; i < r->monitor_count; i++)
-		r->reporters[i] = job_reporter_new(&r->outbox, r->monitors[i]);
+	(void)gethostname(host, sizeof(host) - 1); /* the name is optional */
+	add_report(r, HEARTBEAT_JOB_BEGIN, span_str(host));
 	if (not_run.code != EXIT_YES)
 		on_command_end(r, &not_run);
 	(void)loop_run(loop);
-	end_delivery(r);
-	if (loop_has_background(loop))
+	report_end(r); /* a signal may have ended the wait for late output */
+	job_output_free(r->output);
+	is_spooled = end_delivery(r);
+	is_blocked = loop_has_background(loop);
+	if (!is_blocked) {
+		free_outbox(r);
+		loop_timer_free(r->output_timer);
+		child_loop_free(r->commands);
+		loop_free(loop);
+	}
+	if (is_spooled)
+		retry_in_background(r);
+	if (is_blocked)
 		_exit((int)r->code); /* do not wait for a blocked name lookup */
-	for (size_t i = 0; i < r->monitor_count; i++)
-		job_reporter_free(r->reporters[i]);
-	buf_release(&r->outbox.reports);
-	loop_timer_free(r->timer);
-	child_loop_free(r->commands);
 	mem_free(r->path);
 }
 
@@ -434,15 +551,13 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 	char **argv = mem_zalloc(operands.count + 1, sizeof(argv[0]));
 	enum exit_code code = check(given, r, &text);
 
-	(void)out; /* on_output forwards the command's output */
+	(void)out; /* job_output forwards the command's output */
 	memcpy(argv, operands.items, operands.count * sizeof(argv[0]));
 	r->config = given;
 	r->sender.is_insecure = r->config->is_insecure != 0;
 	r->sender.incarnation = clock_wall_ms() * 1000 + clock_now_us() % 1000;
 	if (code == EXIT_YES) {
-		r->sender.loop = loop_new();
 		run_job(r, argv);
-		loop_free(r->sender.loop);
 		code = r->code;
 	}
 	hmac_free(r->sender.hmac);

@@ -81,8 +81,8 @@ complete -c hbmon -n '__fish_seen_subcommand_from send' -l sd-notify -d 'accept 
 complete -c hbmon -n '__fish_seen_subcommand_from send' -l insecure -d 'allow non-loopback monitors without a key'
 complete -c hbmon -n '__fish_seen_subcommand_from send' -l help -d 'show this help'
 complete -c hbmon -n '__fish_seen_subcommand_from send' -l version -d 'show the version'
-complete -c hbmon -n '__hbmon_types run -eq 0 --name -n --to --every --max-late --key-file -k --spool' -a '(__fish_complete_command)'
-complete -c hbmon -n '__hbmon_types run -ge 1 --name -n --to --every --max-late --key-file -k --spool' -F
+complete -c hbmon -n '__hbmon_types run -eq 0 --name -n --to --every --max-late --key-file -k --spool --retry-for' -a '(__fish_complete_command)'
+complete -c hbmon -n '__hbmon_types run -ge 1 --name -n --to --every --max-late --key-file -k --spool --retry-for' -F
 complete -c hbmon -n '__fish_seen_subcommand_from run' -s n -l name -x -d 'name of the job (default: the name in the key file)'
 complete -c hbmon -n '__fish_seen_subcommand_from run' -l to -x -d 'addresses of the monitors'
 complete -c hbmon -n '__fish_seen_subcommand_from run' -l every -x -d 'expected time between two starts, if hbmon.conf does not declare the job'
@@ -90,6 +90,7 @@ complete -c hbmon -n '__fish_seen_subcommand_from run' -l max-late -x -d 'with -
 complete -c hbmon -n '__fish_seen_subcommand_from run' -s k -l key-file -r -F -d 'this job\'s key, from hbmon key'
 complete -c hbmon -n '__fish_seen_subcommand_from run' -l insecure -d 'allow a non-loopback monitor without a key'
 complete -c hbmon -n '__fish_seen_subcommand_from run' -l spool -x -a '(__fish_complete_directories)' -d 'keep undelivered reports here (default: in the user\'s state directory)'
+complete -c hbmon -n '__fish_seen_subcommand_from run' -l retry-for -x -d 'keep sending an undelivered report in the background (default: 1h)'
 complete -c hbmon -n '__fish_seen_subcommand_from run' -l help -d 'show this help'
 complete -c hbmon -n '__fish_seen_subcommand_from run' -l version -d 'show the version'
 complete -c hbmon -n '__fish_seen_subcommand_from status' -s l -l listen -x -d 'the monitor\'s address; only the port is used (default: 127.0.0.1:7788)'

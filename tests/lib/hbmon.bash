@@ -59,5 +59,5 @@ pass()
 # job COMMAND...: run COMMAND as the job "backup", which is due every second.
 job()
 {
-	hbmon run -n backup --to "$monitor" --every 1s --max-late 1s --spool . -- "$@"
+	hbmon run -n backup --to "$monitor" --every 1s --max-late 1s --spool . --retry-for 0 -- "$@"
 }

@@ -84,7 +84,8 @@ static void end_attempt(struct job_reporter *d)
 	bool is_complete = d->has_ended && d->delivery.answered == d->outbox->reports.size;
 
 	close_stream(d);
-	if (is_complete || (d->is_last_attempt && !d->delivery.has_started)) {
+	if (is_complete ||
+	    (d->is_last_attempt && !d->delivery.has_started && !d->outbox->is_persistent)) {
 		d->delivery.is_done = true;
 		d->outbox->on_done(d->outbox->arg);
 		return;

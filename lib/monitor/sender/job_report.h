@@ -18,6 +18,7 @@ struct job_outbox {
 	 * start of this run, and eventually its end. The owner only appends.
 	 */
 	struct buf reports;
+	bool is_persistent; /* never give up after a failed attempt */
 	loop_fn *on_done; /* called when a reporter is done; see struct job_delivery */
 	void *arg;
 };

@@ -114,7 +114,7 @@ load ../../lib/rpc
 
 @test "hbmon: run does not overwrite a spool file that it cannot read" {
 	compile_preload during_read
-	job=(hbmon run -n nightly --to "$server" --every 1h --spool . --)
+	job=(hbmon run -n nightly --to "$server" --every 1h --spool . --retry-for 0 --)
 	run -1 "${job[@]}" false
 	cp nightly before
 	run_tool during_read /nightly false "${job[@]}" true

@@ -189,7 +189,8 @@ load ../../lib/hbmon
 }
 
 @test "hbmon: a failed or missed job is detected, even if the monitor was down" {
-	run_tool sh -c "hbmon run -n full --to $monitor --every 1h --spool . -- echo hi >/dev/full"
+	run_tool sh -c "hbmon run -n full --to $monitor --every 1h --spool . --retry-for 0 \
+		-- echo hi >/dev/full"
 	assert_status 74
 	assert_stderr_has 'cannot write output: no space left on device'
 	run_tool hbmon run -n lost --to "$monitor" --every 1h --spool no-such -- true

@@ -132,6 +132,110 @@ failure_id()
 	wait_until 60 shows down exit:3
 }
 
+@test "jobs: a forward clock step does not excuse a scheduled run, whose due time is reported" {
+	local minute due
+
+	compile_preload old_clock
+	due=$((($(date +%s) - 1800) / 60 * 60))
+	minute=$(TZ=Asia/Kolkata date -d "@$due" +%-M)
+	declare_job "schedule = $minute * * * *" 'time-zone = Asia/Kolkata' 'grace = 1m'
+	touch behind
+	OLD_CLOCK=behind LD_PRELOAD=$PWD/old_clock.so watch --config hbmon.conf
+	backup true
+	rm behind
+	wait_until 20 has backup down missed
+	grep -F "due: $(TZ=Asia/Kolkata date -d "@$due" '+%F %T %z'); schedule: $minute * * * *" \
+		events | grep -E 'last success: [-0-9]+ [:0-9]+ \+0530'
+}
+
+@test "jobs: output that follows the exit is forwarded and reported" {
+	declare_job 'every = 1h'
+	watch --config hbmon.conf
+	run -1 backup bash -c 'exec > >(tee job.log) 2>&1; echo FATAL; exit 1'
+	[ "$output" = FATAL ]
+	[ "$(<job.log)" = FATAL ]
+	# The writer waits until the command has been reaped. A pause can exceed the time allowed.
+	late() {
+		backup sh -c '(while kill -0 $$; do :; done 2>/dev/null; echo late) & exit 2' || :
+		grep -q 'exit:2.*late' events
+	}
+	wait_until 20 late
+}
+
+@test "jobs: a background process outlives run, and keeps its output" {
+	declare_job 'every = 1h'
+	watch --config hbmon.conf
+	mkfifo finish
+	backup sh -c '(read -r _ <finish; echo out; echo err >&2; touch uploaded) &
+		echo $! >children' >out 2>err 3>&- 4>&-
+	echo >finish
+	wait_until 20 test -e uploaded
+	wait_until 20 grep -qx out out
+	wait_until 20 grep -qx err err
+}
+
+@test "jobs: run preserves the order of output, and passes on a broken pipe" {
+	declare_job 'every = 1h'
+	watch --config hbmon.conf
+	backup sh -c 'for i in $(seq 50); do echo $i; echo $i >&2; done' >both 2>&1
+	seq 50 | sed p | cmp - <(head -n 100 both)
+	backup timeout 20 yes | head -n 1
+	wait_until 20 has backup down exit:141
+}
+
+@test "jobs: the report of a command that cannot start says why" {
+	declare_job 'every = 1h'
+	watch --config hbmon.conf
+	run -127 backup ./no-such
+	wait_until 20 grep -F 'cannot run ./no-such: no such file' events
+}
+
+@test "jobs: a run that ends while the monitor is down is delivered without another run" {
+	declare_job 'every = 1h'
+	export TSAN_OPTIONS="${TSAN_OPTIONS-} die_after_fork=0"
+	run -0 backup true # returns only when no process holds the output
+	assert_output_has 'the report is kept in ./backup'
+	watch --config hbmon.conf
+	wait_until 20 shows up heard
+	wait_until 20 test ! -s backup
+}
+
+@test "jobs: a flood of runs is limited, and its last report still arrives" {
+	declare_job 'every = 1h'
+	watch --config hbmon.conf
+	hbmon run -n backup --to "127.0.0.1:$(free_port)" --spool . --retry-for 0 true
+	cp backup report
+	export TSAN_OPTIONS="${TSAN_OPTIONS-} die_after_fork=0"
+	flood() {
+		for _ in {1..310}; do echo report; done | xargs cat >backup
+		backup sh -c 'exit 5' || :
+		grep -q 'refusing reports of the job backup' log
+	}
+	wait_until 20 flood
+	wait_until 60 shows down exit:5
+}
+
+@test "jobs: a failure that the records have lost lasts until a run succeeds" {
+	declare_job 'every = 1h' '[job never]' 'every = 1h'
+	mkdir state
+	watch --config hbmon.conf --state state
+	backup true
+	cp -a state/shared before
+	run -3 backup sh -c 'exit 3'
+	run -4 hbmon run -n never --to "$monitor" --spool . -- sh -c 'exit 4'
+	run -5 hbmon run -n undeclared --every 1h --to "$monitor" --spool . -- sh -c 'exit 5'
+	kill "$watcher"
+	wait "$watcher"
+	rm -r ready state/shared
+	mv before state/shared # as if the disk had been full
+	watch --config hbmon.conf --state state
+	hbmon run -n later --to "$monitor" --every 1s --max-late 1s --spool . -- true
+	wait_until 60 has later down missed
+	[ "$(hbmon status -l "$monitor" | cut -f 2,3 | grep -c '^down	exit:[345]')" = 3 ]
+	backup true
+	wait_until 60 shows up heard
+}
+
 @test "jobs: overlapping runs are no failure, and a killed run is noticed immediately" {
 	declare_job 'every = 1h'
 	watch --config hbmon.conf --detect 10m
@@ -142,6 +246,7 @@ failure_id()
 	run ! grep -w down events
 	kill -KILL "$runner"
 	wait_until 60 shows down gone
+	wait_until 20 grep -E "gone.*started: 2.*; limit: none; host: $(uname -n)" events
 	hbmon forget -l "$monitor" backup
 	wait_until 60 shows up pending
 }
@@ -151,6 +256,7 @@ failure_id()
 	watch --config hbmon.conf
 	start_backup
 	wait_until 60 shows down hung
+	wait_until 20 grep -E "hung.*started: 2.*; limit: 100ms; host: $(uname -n)" events
 	backup true
 	shows down hung
 	finish_backup

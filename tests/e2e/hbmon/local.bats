@@ -94,7 +94,8 @@ watch_as()
 	run -69 as 0 /run/hbmon.bin status -l "$monitor"
 
 	as 1002 mkdir /var/tmp/hbmon-1001
-	run -0 as 1001 /run/hbmon.bin run -n job --to "127.0.0.1:$(free_port)" --every 1h true
+	run -0 as 1001 /run/hbmon.bin run -n job --to "127.0.0.1:$(free_port)" --every 1h \
+		--retry-for 0 true
 	assert_output_has 'the report is kept in /run/home1001/'
 }
 
