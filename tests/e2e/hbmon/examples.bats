@@ -55,7 +55,7 @@ start_monitor()
 	"$recipe" job backup "${schedule[@]}" -- true
 	run -3 "$recipe" job backup "${schedule[@]}" -- sh -c 'echo the disk is full; exit 3'
 	wait_until 60 has_lines 3 mail.log
-	run -0 sed 's/: $//' mail.log
+	run -0 sed 's/: $//; s/: due: .*; last success: .*//' mail.log
 	assert_output_is "ops: backup is up (heard)
 ops: backup is down (exit:3): the disk is full
 ops: backup is down (missed)"
