@@ -73,8 +73,8 @@ void config_warnings_log_secrets(const struct config_sections *all)
 		seen[count++] = path;
 		if (stat(path, &st) < 0 || !S_ISREG(st.st_mode) || (st.st_mode & S_IROTH) == 0)
 			continue;
-		(void)config_section_error(s, key, &err,
-					   "%s has a secret, but the file is world-readable", key);
+		(void)config_section_error(
+			s, key, &err, "%s is confidential, but the file is world-readable", key);
 		log_warning("%s; hint: give it the monitor's group, and chmod o-r %s", err.text,
 			    path);
 	}

@@ -351,7 +351,7 @@ backup()
 		chmod 644 conf
 		run_tool hbmon watch --config conf --check-config
 		assert_status 0
-		assert_stderr_has 'has a secret, but the file is world-readable'
+		assert_stderr_has 'is confidential, but the file is world-readable'
 		[[ $stderr != *s3cret* ]]
 	done <<-'END'
 		[job j];every = 1h;ping-id = s3cret-0123456789abcdef
