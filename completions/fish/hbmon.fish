@@ -179,7 +179,7 @@ complete -c hbmon -n '__fish_seen_subcommand_from test-alert' -l config -r -F -d
 complete -c hbmon -n '__fish_seen_subcommand_from test-alert' -s l -l listen -x -d 'the monitor\'s address; only the port is used (default: 127.0.0.1:7788)'
 complete -c hbmon -n '__fish_seen_subcommand_from test-alert' -l control -r -F -d 'the monitor\'s control socket (default: named after the port)'
 complete -c hbmon -n '__fish_seen_subcommand_from test-alert' -l no-monitor -d 'send from this process even if the monitor is running'
-complete -c hbmon -n '__fish_seen_subcommand_from test-alert' -l resolve-after -x -d 'wait this long between the alert and its recovery (default: 0)'
+complete -c hbmon -n '__fish_seen_subcommand_from test-alert' -l resolve-after -x -d 'wait this long before the recovery (default: 45s with Alertmanager, else 0)'
 complete -c hbmon -n '__fish_seen_subcommand_from test-alert' -s j -l json -d 'print one JSON object per line'
 complete -c hbmon -n '__fish_seen_subcommand_from test-alert' -l help -d 'show this help'
 complete -c hbmon -n '__fish_seen_subcommand_from test-alert' -l version -d 'show the version'
