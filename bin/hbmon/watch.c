@@ -342,6 +342,11 @@ static struct receiver *receiver_at(void *arg, size_t index)
 	return alerter_receiver(arg, index);
 }
 
+static void on_test_accepted(void *arg, const struct receiver *r)
+{
+	alerter_confirm(arg, r);
+}
+
 static bool claim_test(void *arg, struct control_connection *connection, struct span request)
 {
 	struct watch_context *w = arg;
@@ -350,6 +355,7 @@ static bool claim_test(void *arg, struct control_connection *connection, struct 
 	const struct test_alert_source source = { .monitor = shared_state_name(w->shared),
 						  .sections_hash = config_sections_hash(sections),
 						  .receiver_at = receiver_at,
+						  .on_accepted = on_test_accepted,
 						  .arg = w->alerter };
 
 	return test_alert_server_handle(&w->tests, &source, connection, request);

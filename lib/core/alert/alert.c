@@ -85,7 +85,7 @@ void alert_set_receivers(struct alert_core *c, const struct alert_route *routes,
 		queues[i].route = routes[i];
 		queues[i].batch_max = ALERT_BATCH_MAX;
 		/* The new settings may have repaired the receiver. */
-		queues[i].retry_at = queues[i].refresh_at = queues[i].rejected_ms = 0;
+		queues[i].retry_at = queues[i].refresh_at = queues[i].rejected_at = 0;
 	}
 	for (size_t i = 0; i < c->queue_count; i++)
 		mem_free(c->queues[i].batch);
@@ -99,6 +99,24 @@ void alert_set_receivers(struct alert_core *c, const struct alert_route *routes,
 		k->given_up = 0;
 		alert_state_touch(c, k);
 	}
+}
+
+void alert_restore_failure(struct alert_core *c, size_t receiver, uint64_t since_ms)
+{
+	struct alert_queue *q = &c->queues[receiver];
+
+	assert(receiver < c->queue_count);
+	if (q->health != ALERT_UNDECIDED)
+		return;
+	q->health = ALERT_FAILING;
+	q->doubted_ms = since_ms;
+}
+
+void alert_confirm_receiver(struct alert_core *c, size_t receiver)
+{
+	assert(receiver < c->queue_count);
+	c->queues[receiver].is_confirmed = true;
+	c->due_at = 0;
 }
 
 void alert_set_patience(struct alert_core *c, uint64_t patience_ms)

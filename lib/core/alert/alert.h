@@ -124,6 +124,12 @@ struct alert_route {
  */
 void alert_set_receivers(struct alert_core *c, const struct alert_route *routes, size_t count);
 
+/* Declare a receiver that was just added to be failing, unless it got a message after since_ms. */
+void alert_restore_failure(struct alert_core *c, size_t receiver, uint64_t since_ms);
+
+/* Report that a receiver has accepted a message that did not come from the core. */
+void alert_confirm_receiver(struct alert_core *c, size_t receiver);
+
 /*
  * Set the time within which every monitor notices a failure or a recovery. The core waits this long
  * before it concludes anything from the absence of news.
@@ -165,7 +171,7 @@ void alert_wake(struct alert_core *c);
 enum alert_result {
 	ALERT_DELIVERED,
 	ALERT_FAILED, /* the message may or may not have arrived */
-	ALERT_REJECTED /* the message is invalid with the current configuration */
+	ALERT_REJECTED /* the receiver calls the message invalid; it is retried slowly */
 };
 
 /* Report the end of a receiver's attempt. */
@@ -187,7 +193,7 @@ void alert_stop(struct alert_core *c);
 /* --- Results. */
 
 struct alert_receiver_status {
-	/* Failing if attempts have failed for some time, or the last message was rejected. */
+	/* Failing after a rejection or some time of failed attempts, until a delivery. */
 	enum alert_health health;
 	size_t pending; /* incidents for which a message is ready */
 	bool is_busy; /* an attempt is about to start, is running, or is being recorded */

@@ -17,7 +17,11 @@
 
 enum {
 	POLL_MS = 5, /* for the replication of a result */
-	DOWN_AFTER_MS = 2000 /* a receiver is down once attempts have failed for this long */
+	DOWN_AFTER_MS = 2000, /* a receiver is down once attempts have failed for this long */
+	REJECTED_MS = 5000, /* the least backoff of a rejected message */
+	REJECTED_MS_MAX = 300000,
+	REJECTED_GAP_MS = 1000, /* between a rejection and the retry of any rejected message */
+	REJECTED_RECOVERY_MS = 3600000 /* a rejected recovery notice is retried for this long */
 };
 
 /* The next message about one incident. */
@@ -55,6 +59,31 @@ static struct next_message first_message(const struct alert_core *c, const struc
 				      alert_max(ready_at, at + route->group_wait_ms) };
 }
 
+/* Retry a rejected message after as long as it has been rejected, which doubles the interval. */
+static struct next_message retry_rejected(const struct alert_core *c, const struct alert_case *k,
+					  size_t index, enum alert_action action)
+{
+	uint64_t sent_at = k->sent_at[index];
+	uint64_t age_ms =
+		sent_at - alert_min(sent_at, k->ended_ms == 0 ? k->started_at : k->ended_at);
+	uint64_t due_at = sent_at + alert_min(alert_max(age_ms, REJECTED_MS), REJECTED_MS_MAX);
+
+	return (struct next_message){
+		action, alert_max(due_at, c->queues[index].rejected_at + REJECTED_GAP_MS), due_at
+	};
+}
+
+/* Return whether a recovery notice is too old to retry, or would follow the next failure. */
+static bool is_obsolete(const struct alert_core *c, const struct alert_case *k)
+{
+	if (c->wall_ms > k->ended_ms + REJECTED_RECOVERY_MS)
+		return true;
+	for (const struct alert_case *n = k->track->cases; n != NULL; n = n->next_in_track)
+		if (n->started_ms > k->started_ms && n->attempted != 0)
+			return true;
+	return false;
+}
+
 /* The records of a zone's incident can arrive before those of its members. */
 static bool lacks_members(const struct alert_case *k, uint32_t receiver)
 {
@@ -69,9 +98,13 @@ static struct next_message next_for_ended(const struct alert_core *c, const stru
 	/* The records of its deliveries begin to expire. */
 	if (c->wall_ms > k->ended_ms + ALERT_RETENTION_MS - ALERT_DAY_MS || lacks_members(k, bit))
 		return nothing;
+	if ((k->rejected & ~k->given_up & k->unresolved & bit) != 0 && k->track->kind != ALERT_ZONE)
+		return first_message(c, k, index);
 	if ((k->delivered & k->unresolved & bit) != 0)
 		return (struct next_message){ ALERT_RESOLVE, k->ended_at,
 					      k->ended_at + c->queues[index].route.group_wait_ms };
+	if ((k->refused & ~k->rejected & bit) != 0 && !is_obsolete(c, k))
+		return retry_rejected(c, k, index, ALERT_RESOLVE);
 	if ((k->delivered & bit) != 0)
 		return nothing;
 	if ((k->attempted & bit) != 0 || ((k->owed & bit) != 0 && !alert_zone_covers(k, bit)))
@@ -91,11 +124,15 @@ static struct next_message next_for(const struct alert_core *c, const struct ale
 		return next_for_ended(c, k, index);
 	if (lacks_members(k, bit))
 		return nothing;
-	if ((k->delivered & bit) == 0 || (k->rejected & ~k->given_up & bit) != 0) {
+	if ((k->delivered & bit) == 0 || (k->rejected & bit) != 0) {
 		if ((k->selected & bit) == 0 || (route->after_ms > 0 && is_muted) ||
 		    ((k->attempted & bit) == 0 && alert_zone_covers(k, bit)))
 			return nothing;
-		return first_message(c, k, index);
+		if ((k->rejected & k->given_up & bit) == 0)
+			return first_message(c, k, index);
+		/* The members of a rejected zone are sent individually. */
+		return k->track->kind == ALERT_ZONE ? nothing
+						    : retry_rejected(c, k, index, ALERT_FIRE);
 	}
 	if (route->repeat_ms > 0 && !is_muted && (k->selected & bit) != 0)
 		repeat_at = k->sent_at[index] + route->repeat_ms;
@@ -123,6 +160,8 @@ static void mark_oldest(struct alert_core *c, size_t index)
 
 		if (k->ended_ms == 0 || next_for_ended(c, k, index).action == ALERT_NOTHING)
 			continue;
+		if (((k->refused & ~k->unresolved) >> index & 1) != 0)
+			continue; /* a rejected recovery notice blocks nothing */
 		if (t->survey != c->survey || k->started_ms < t->oldest->started_ms)
 			t->oldest = k;
 		t->survey = c->survey;
@@ -151,13 +190,15 @@ static struct alert_case *survey(struct alert_core *c, size_t index)
 
 	mark_oldest(c, index);
 	q->pending = 0;
+	q->has_rejections = false;
 	for (struct alert_case *k = c->active; k != NULL; k = k->next) {
 		struct next_message m = next_in_order(c, k, index);
 
 		if (m.action == ALERT_NOTHING)
 			continue;
 		q->pending += m.ready_at <= c->now_at;
-		if (!alert_state_is_time(c, m.due_at))
+		q->has_rejections |= k->ended_ms == 0 && (k->rejected >> index & 1) != 0;
+		if (!alert_state_is_time(c, alert_max(m.ready_at, m.due_at)))
 			continue;
 		if (m.due_at < best.due_at || (m.due_at == best.due_at && m.action < best.action)) {
 			best = m;
@@ -204,6 +245,7 @@ static void fill_batch(struct alert_core *c, size_t index, const struct alert_ca
 	q->action = next_for(c, first, index).action;
 	q->batch_count = 0;
 	q->round = 0;
+	q->attempt_accepted_ms = q->accepted_ms;
 	add_to_batch(c, q, first);
 	if (first->track->kind == ALERT_ZONE)
 		return;
@@ -315,7 +357,15 @@ static void reset_failures(struct alert_queue *q)
 {
 	q->failures = 0;
 	q->retry_at = 0;
-	q->health = q->rejected_ms == 0 ? ALERT_HEALTHY : ALERT_FAILING;
+}
+
+/* A failing receiver recovers only through a delivery, and not because nothing is due. */
+static void review_health(struct alert_queue *q, bool is_idle)
+{
+	bool was_reached = q->health != ALERT_FAILING || q->accepted_ms > q->doubted_ms;
+
+	if (!q->has_rejections && (q->is_confirmed || (is_idle && was_reached)))
+		q->health = ALERT_HEALTHY;
 }
 
 static bool try_release(struct alert_core *c, struct alert_queue *q)
@@ -344,6 +394,7 @@ void alert_queue_tick(struct alert_core *c, size_t index)
 		}
 		schedule_refresh(c, index);
 		first = survey(c, index);
+		review_health(q, first == NULL);
 		if (first == NULL)
 			reset_failures(q);
 		if (first == NULL || c->is_stopped || !alert_state_is_time(c, q->retry_at)) {
@@ -380,6 +431,8 @@ void alert_queue_finish(struct alert_core *c, size_t index, enum alert_result re
 	struct alert_queue *q = &c->queues[index];
 
 	assert(q->phase == ALERT_SENDING);
+	q->is_confirmed = result == ALERT_DELIVERED;
+	q->doubted_ms = q->attempt_accepted_ms;
 	if (result == ALERT_REJECTED && q->batch_count > 1) {
 		record_batch(c, index, ALERT_FAILED);
 		q->batch_max = q->batch_count / 2;
@@ -389,7 +442,9 @@ void alert_queue_finish(struct alert_core *c, size_t index, enum alert_result re
 	} else {
 		record_batch(c, index, result);
 		q->batch_max = alert_min(2 * q->batch_max, ALERT_BATCH_MAX);
-		q->rejected_ms = result == ALERT_REJECTED ? c->wall_ms : 0;
+		q->rejected_at = result == ALERT_REJECTED ? c->now_at : 0;
+		if (result == ALERT_REJECTED)
+			q->health = ALERT_FAILING;
 		reset_failures(q);
 	}
 	q->phase = ALERT_RELEASING;

@@ -24,7 +24,7 @@ struct delivery_totals {
 	uint64_t resolved_stamps[ALERT_RECEIVERS_MAX];
 	uint64_t sent_ms[ALERT_RECEIVERS_MAX];
 	uint64_t in_flight_ms;
-	uint32_t accepted;
+	uint32_t accepted, refused;
 };
 
 bool alert_state_is_time(struct alert_core *c, uint64_t at)
@@ -280,9 +280,13 @@ static void merge_deliveries(struct alert_core *c, struct alert_case *k,
 		totals->stamps[i] += effective_stamp(c, d, &c->queues[i].route);
 		totals->resolved_stamps[i] =
 			alert_max(totals->resolved_stamps[i], d->resolved_stamps);
-		totals->sent_ms[i] = alert_max(totals->sent_ms[i], d->sent_ms);
-		if (!d->is_rejected && d->sent_ms > c->queues[i].rejected_ms)
-			c->queues[i].rejected_ms = 0;
+		if (d->sent_ms > totals->sent_ms[i]) {
+			totals->sent_ms[i] = d->sent_ms;
+			totals->refused &= ~((uint32_t)1 << i);
+			totals->refused |= (uint32_t)d->is_rejected << i;
+		}
+		if (!d->is_rejected)
+			c->queues[i].accepted_ms = alert_max(c->queues[i].accepted_ms, d->sent_ms);
 	}
 }
 
@@ -313,10 +317,11 @@ static void apply_totals(const struct alert_core *c, struct alert_case *k,
 			 const struct delivery_totals *totals)
 {
 	k->rejected = k->delivered & ~totals->accepted;
+	k->refused = totals->refused;
 	k->merge_at = totals->in_flight_ms == 0 ? 0 : c->now_at + totals->in_flight_ms;
 	mem_free(k->sent_at);
 	k->sent_at = NULL;
-	if (k->ended_ms == 0 && k->delivered != 0)
+	if ((k->ended_ms == 0 ? k->delivered : k->refused) != 0)
 		k->sent_at = mem_zalloc(c->queue_count, sizeof(k->sent_at[0]));
 	for (size_t i = 0; i < c->queue_count; i++) {
 		k->unresolved |= (uint32_t)(totals->resolved_stamps[i] < totals->stamps[i]) << i;
@@ -383,8 +388,10 @@ bool alert_state_merge(struct alert_core *c, struct alert_case *k)
 		merge_view(k, &entries[i], &r);
 		merge_deliveries(c, k, &r, &totals);
 	}
-	if (k->ended_ms != 0 && k->ended_at == 0)
+	if (k->ended_ms != 0 && k->ended_at == 0) {
 		k->ended_at = c->now_at;
+		k->given_up = 0;
+	}
 	k->is_usurped = is_usurped(k, entries, count);
 	apply_totals(c, k, &totals);
 	propagate(c, k);

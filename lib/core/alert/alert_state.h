@@ -59,11 +59,12 @@ struct alert_case {
 	uint64_t orphaned_at; /* since when no live monitor observes the failure; 0 if one does */
 	uint64_t merge_at; /* when an attempt without a result is certainly over; 0 if none */
 	uint64_t complete_at; /* until then, entries that others have long had may be missing */
-	uint64_t *sent_at; /* the last delivery to each receiver; NULL unless it is open and sent */
+	uint64_t *sent_at; /* the last delivery to each receiver; NULL unless another may follow */
 	uint32_t generation;
 	uint32_t selected, owed, attempted, delivered;
 	uint32_t rejected; /* it counts as delivered, but no firing message was accepted */
-	uint32_t given_up; /* this monitor has had a rejection since its receivers were set */
+	uint32_t refused; /* the latest message was rejected */
+	uint32_t given_up; /* this monitor has had a rejection since the end or the last reload */
 	uint32_t unresolved; /* the last message may have been a firing one */
 	uint32_t stale; /* a refresh is due */
 	enum alert_role role; /* of this monitor */
@@ -110,7 +111,12 @@ struct alert_queue {
 	size_t batch_max; /* is lowered to find the incident that makes a message unacceptable */
 	uint64_t failures; /* consecutive failed attempts */
 	uint64_t failing_at, retry_at, refresh_at;
-	uint64_t rejected_ms; /* when a message was given up; 0 after a later delivery */
+	uint64_t rejected_at; /* of the last rejection; 0 after a later delivery */
+	uint64_t accepted_ms; /* the latest delivery by any monitor */
+	uint64_t attempt_accepted_ms; /* accepted_ms when the last attempt began */
+	uint64_t doubted_ms; /* while it fails, a later accepted_ms shows that it works again */
+	bool is_confirmed; /* this monitor's last attempt has succeeded */
+	bool has_rejections; /* the first message about an open incident is still rejected */
 	enum alert_health health;
 	size_t pending;
 };

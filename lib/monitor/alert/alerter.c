@@ -172,11 +172,12 @@ static void on_sent(void *arg, const char *error, bool is_rejected)
 	enum alert_result result = error == NULL ? ALERT_DELIVERED
 				   : is_rejected ? ALERT_REJECTED
 						 : ALERT_FAILED;
+	bool is_news = error != NULL && strncmp(d->error, error, ERROR_BYTES - 1) != 0;
 
-	if (result == ALERT_REJECTED)
+	if (result == ALERT_REJECTED && is_news)
 		log_error("receiver %s has rejected a message: %s", receiver_name(d->receiver),
 			  error);
-	else if (result == ALERT_FAILED && strncmp(d->error, error, ERROR_BYTES - 1) != 0)
+	else if (is_news)
 		log_warning("cannot deliver to receiver %s, retrying: %s",
 			    receiver_name(d->receiver), error);
 	(void)snprintf(d->error, sizeof(d->error), "%s", error == NULL ? "" : error);
@@ -451,6 +452,14 @@ static void adopt_receivers(struct alerter *a)
 	a->count = a->prepared.count;
 	a->prepared.count = 0;
 	alert_set_receivers(a->core, routes, a->count);
+	for (size_t i = 0; i < a->count; i++) {
+		const struct subject *s = subject_table_find(
+			a->context.subjects, span_str(receiver_name(kept[i]->receiver)),
+			SUBJECT_RECEIVER);
+
+		if (s != NULL && s->state == PEER_DOWN)
+			alert_restore_failure(a->core, i, subject_last_event(s).since_ms);
+	}
 }
 
 static void retire_if_removed(void *arg, struct subject *s)
@@ -475,6 +484,14 @@ void alerter_adopt(struct alerter *a, const struct alerter_config *config)
 struct receiver *alerter_receiver(const struct alerter *a, size_t index)
 {
 	return index < a->count ? a->destinations[index]->receiver : NULL;
+}
+
+void alerter_confirm(struct alerter *a, const struct receiver *r)
+{
+	for (size_t i = 0; i < a->count; i++)
+		if (a->destinations[i]->receiver == r)
+			alert_confirm_receiver(a->core, i);
+	schedule_tick(a);
 }
 
 void alerter_stop(struct alerter *a)

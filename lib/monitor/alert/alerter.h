@@ -63,6 +63,9 @@ void alerter_adopt(struct alerter *a, const struct alerter_config *config);
 /* Return the configured receiver with this index, or NULL after the last. It is borrowed. */
 struct receiver *alerter_receiver(const struct alerter *a, size_t index);
 
+/* Report that a receiver has accepted a test message, which ends its failure. */
+void alerter_confirm(struct alerter *a, const struct receiver *r);
+
 /* Start no further attempts, at shutdown. */
 void alerter_stop(struct alerter *a);
 

@@ -22,6 +22,8 @@ struct test_alert_request {
 	struct test_alert_request *next, **prev_next;
 	struct control_connection *connection; /* NULL if the control socket has been closed */
 	struct receiver *receiver;
+	void (*on_accepted)(void *arg, const struct receiver *r);
+	void *arg;
 };
 
 void test_alert_send(struct receiver *r, const char *monitor, const struct test_alert *test,
@@ -79,6 +81,8 @@ static void on_done(void *arg, const char *error, bool is_rejected)
 	(void)is_rejected;
 	if (error != NULL)
 		(void)snprintf(reply, sizeof(reply), "failed\t%s\n", error);
+	else if (request->on_accepted != NULL)
+		request->on_accepted(request->arg, request->receiver);
 	if (request->connection != NULL)
 		control_reply(request->connection, span_str(reply));
 	free_request(request);
@@ -127,6 +131,8 @@ bool test_alert_server_handle(struct test_alert_server *s, const struct test_ale
 	pending = mem_zalloc(1, sizeof(*pending));
 	pending->connection = connection;
 	pending->receiver = receiver_retain(r);
+	pending->on_accepted = source->on_accepted;
+	pending->arg = source->arg;
 	LIST_PUSH(&s->requests, pending);
 	test_alert_send(r, source->monitor, &test, on_done, pending);
 	return true;

@@ -31,6 +31,8 @@ struct test_alert_source {
 	uint64_t sections_hash;
 	/* Return the running receiver with this index, or NULL after the last. */
 	struct receiver *(*receiver_at)(void *arg, size_t index);
+	/* Optional. It is called later, if the receiver accepts the test, and needs arg then. */
+	void (*on_accepted)(void *arg, const struct receiver *r);
 	void *arg;
 };
 

@@ -226,7 +226,7 @@ static void test_alert__a_rejected_incident_blocks_no_other(void **state)
 		observe_all(&w, down(i), failing);
 	world_run(&w, 20 * SECOND);
 	assert_int_equal(w.notice_count, 19);
-	assert_true(w.attempt_count < 20);
+	assert_true(w.attempt_count < 24);
 	observe_all(&w, down(7), healthy);
 	world_run(&w, 20 * SECOND);
 	assert_int_equal(health(&w, 0, 0), ALERT_FAILING);
@@ -516,7 +516,7 @@ static void test_alert__a_rejected_alert_is_sent_again_after_a_reload(void **sta
 	world_start(&w);
 	observe_all(&w, down(7), failing);
 	world_run(&w, 60 * SECOND);
-	assert_true(w.attempt_count <= MONITORS);
+	assert_true(w.attempt_count <= MONITORS + 4);
 	w.poison = 0;
 	for (size_t i = MONITORS; i-- > 0;) {
 		alert_set_receivers(w.nodes[i].core, w.routes, 1);
@@ -528,6 +528,93 @@ static void test_alert__a_rejected_alert_is_sent_again_after_a_reload(void **sta
 	world_run(&w, 5 * SECOND);
 	assert_messages(&w, 0, "F1 R1");
 	world_release(&w);
+}
+
+static void test_alert__a_rejected_message_is_retried_slowly(void **state)
+{
+	struct world w = { .count = 3, .receiver_count = 1, .poison = 7 };
+
+	(void)state;
+	world_start(&w);
+	observe_all(&w, down(7), failing);
+	world_run(&w, 1000 * SECOND);
+	assert_true(w.attempt_count < 20);
+	w.poison = 0;
+	world_run(&w, 310 * SECOND);
+	assert_messages(&w, 0, "F1");
+	w.poison = 7;
+	observe_all(&w, down(7), healthy);
+	world_run(&w, 2 * SECOND);
+	w.poison = 0;
+	world_run(&w, 60 * SECOND);
+	assert_messages(&w, 0, "F1 R1");
+	world_release(&w);
+}
+
+static void test_alert__a_rejected_alert_still_precedes_its_recovery(void **state)
+{
+	struct world w = { .count = 1, .receiver_count = 1, .poison = 7 };
+
+	(void)state;
+	world_start(&w);
+	observe_all(&w, down(7), failing);
+	world_run(&w, SECOND);
+	w.poison = 0;
+	observe_all(&w, down(7), healthy);
+	world_run(&w, 20 * SECOND);
+	assert_messages(&w, 0, "F1 R1");
+	world_release(&w);
+}
+
+static void test_alert__a_rejected_recovery_is_not_sent_after_the_next_failure(void **state)
+{
+	struct world w = { .count = 1, .receiver_count = 1 };
+
+	(void)state;
+	world_start(&w);
+	observe_all(&w, down(7), failing);
+	world_run(&w, SECOND);
+	w.poison = 7;
+	observe_all(&w, down(7), healthy);
+	world_run(&w, SECOND);
+	w.poison = 0;
+	observe_all(&w, down(7), failing);
+	world_run(&w, 60 * SECOND);
+	assert_messages(&w, 0, "F1 F1");
+	world_release(&w);
+}
+
+static void test_alert__only_a_delivery_shows_that_a_receiver_has_recovered(void **state)
+{
+	for (int is_rejected = 0; is_rejected < 2; is_rejected++) {
+		struct world w = { .count = 1,
+				   .receiver_count = 1,
+				   .routes[0].group_wait_ms = 5000 };
+		struct node *n = &w.nodes[0];
+
+		world_start(&w);
+		w.poison = is_rejected ? 7 : 0;
+		n->faults[0] = is_rejected ? WORKS : REFUSES;
+		observe_all(&w, down(7), failing);
+		for (int i = 0; i < 1000; i++) {
+			world_step(&w);
+			if (i == 400)
+				alert_set_receivers(n->core, w.routes, 1);
+			if (i == 700) {
+				node_crash(n, false);
+				node_start(n);
+				observe_all(&w, down(7), failing);
+				alert_restore_failure(n->core, 0, epoch_ms + 10 * SECOND);
+			}
+			assert_true(i < 300 || health(&w, 0, 0) == ALERT_FAILING);
+		}
+		w.poison = 0;
+		n->faults[0] = WORKS;
+		world_run(&w, 100 * SECOND);
+		assert_int_equal(health(&w, 0, 0), ALERT_HEALTHY);
+		world_release(&w);
+	}
+	(void)state;
 }
 
 /* Return the number of incidents of which a monitor stores an entry. */
