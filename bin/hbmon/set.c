@@ -195,7 +195,7 @@ static enum exit_code send_requests(const struct set_config *c, const char *word
 
 static enum exit_code run_ack(const void *given, struct opt_operands names, struct out *out)
 {
-	return send_requests(given, "acknowledge", "down", names, out);
+	return send_requests(given, "acknowledge", "down or has a warning", names, out);
 }
 
 static enum exit_code run_forget(const void *given, struct opt_operands names, struct out *out)

@@ -480,6 +480,13 @@ static int open_alerter(struct watch_context *w, struct err *err)
 	return r;
 }
 
+static bool acknowledge_warnings(void *arg, const struct subject *s, uint64_t *position_out)
+{
+	const struct watch_context *w = arg;
+
+	return alerter_acknowledge(w->alerter, s, position_out);
+}
+
 static void open_cluster(struct watch_context *w)
 {
 	w->health = cluster_health_new(
@@ -487,11 +494,13 @@ static void open_cluster(struct watch_context *w)
 						 .shared = w->shared,
 						 .subjects = w->subjects,
 						 .observers = w->config->input.observers });
-	w->requests =
-		operator_requests_new(&(struct operator_requests_config){ .loop = w->loop,
-									  .shared = w->shared,
-									  .subjects = w->subjects,
-									  .health = w->health });
+	w->requests = operator_requests_new(
+		&(struct operator_requests_config){ .loop = w->loop,
+						    .shared = w->shared,
+						    .subjects = w->subjects,
+						    .health = w->health,
+						    .acknowledge_warnings = acknowledge_warnings,
+						    .arg = w });
 }
 
 static int open_inputs(struct watch_context *w, struct err *err)

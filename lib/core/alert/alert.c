@@ -44,6 +44,7 @@ void alert_free(struct alert_core *c)
 	for (struct tree_node *n = tree_first(&c->cases); n != NULL; n = tree_next(n)) {
 		struct alert_case *k = n->value;
 
+		mem_free(k->own_record);
 		mem_free(k->sent_at);
 		mem_free(k);
 	}
@@ -62,9 +63,17 @@ void alert_free(struct alert_core *c)
 
 static void set_time(struct alert_core *c, struct alert_time t)
 {
+	bool has_jumped = c->wall_ms != 0 && t.wall_ms > c->wall_ms + ALERT_DAY_MS;
+
 	c->now_at = t.now_ms + clock_offset_ms;
 	c->wall_ms = t.wall_ms;
 	c->view = c->host.view(c->host.arg);
+	if (!has_jumped)
+		return;
+	/* Entries expire by the wall clock, and a step leaves no time for a sweep to renew them. */
+	c->have_claims_changed = true;
+	for (struct alert_case *k = c->active; k != NULL; k = k->next)
+		alert_state_revive(c, k);
 }
 
 /* --- Configuration. */
@@ -131,6 +140,12 @@ void alert_observe(struct alert_core *c, const struct alert_observation *o, stru
 {
 	set_time(c, t);
 	alert_witness_observe(c, o);
+}
+
+bool alert_acknowledge_warnings(struct alert_core *c, struct span subject, struct alert_time t)
+{
+	set_time(c, t);
+	return alert_witness_acknowledge(c, subject);
 }
 
 void alert_notice(struct alert_core *c, struct span key, struct span value)

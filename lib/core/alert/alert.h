@@ -63,7 +63,7 @@ struct alert_census {
 
 struct alert_incident {
 	uint64_t id;
-	struct span details; /* from the observation that opened it */
+	struct span details; /* from the observation that opened or last updated it */
 	uint64_t started_ms, ended_ms; /* Unix time; ended_ms is 0 while it is open */
 	bool is_retired; /* it ended because the subject is no longer monitored */
 	bool is_acknowledged;
@@ -152,12 +152,19 @@ struct alert_observation {
 	uint64_t delay_ms; /* the failure counts only if it lasts this much longer */
 	bool is_retired; /* it is healthy only because it is no longer monitored */
 	bool is_restored; /* it was made at since_ms, and says nothing about later failures */
+	bool is_update; /* its details replace those of an incident that is already open */
 	bool is_acknowledged;
 	bool is_paused; /* in maintenance, which suspends reminders and escalation */
 };
 
 /* Record an observation, which is copied. A subject is healthy until it is observed otherwise. */
 void alert_observe(struct alert_core *c, const struct alert_observation *o, struct alert_time t);
+
+/*
+ * Acknowledge a subject's open degraded and suspect incidents on all monitors, until they end or
+ * get a new cause. Return false if there is none, or if the subject is known to be down.
+ */
+bool alert_acknowledge_warnings(struct alert_core *c, struct span subject, struct alert_time t);
 
 /* Report an entry of ALERT_TABLE_INCIDENTS that was restored or has arrived. */
 void alert_notice(struct alert_core *c, struct span key, struct span value);

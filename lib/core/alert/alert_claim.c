@@ -6,6 +6,8 @@
 
 #include "base/assert.h"
 
+#include "codec/hash/xxh.h"
+
 #include "base/banned.h"
 
 static size_t get_claims(const struct alert_core *c,
@@ -20,7 +22,11 @@ void alert_claim_read(struct alert_core *c)
 	size_t count = get_claims(c, entries);
 	struct alert_claims claims;
 
+	/* Every monitor has this entry, and the others keep it while the monitor is absent. */
+	c->salt = xxh3(span_str(c->host.name), 0);
 	for (size_t i = 0; i < count; i++) {
+		if (!entries[i].is_own)
+			c->salt += xxh3(span_str(entries[i].monitor), 0);
 		if (!alert_claims_decode(entries[i].value, &claims))
 			continue;
 		/* The own entry may be from before a restart, with obsolete tickets. */

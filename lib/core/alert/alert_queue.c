@@ -90,6 +90,12 @@ static bool lacks_members(const struct alert_case *k, uint32_t receiver)
 	return k->track->kind == ALERT_ZONE && !alert_zone_has_member(k, receiver);
 }
 
+static struct next_message new_cause_message(const struct alert_case *k,
+					     const struct alert_route *route)
+{
+	return (struct next_message){ ALERT_FIRE, k->cause_at, k->cause_at + route->group_wait_ms };
+}
+
 static struct next_message next_for_ended(const struct alert_core *c, const struct alert_case *k,
 					  size_t index)
 {
@@ -136,6 +142,10 @@ static struct next_message next_for(const struct alert_core *c, const struct ale
 	}
 	if (route->repeat_ms > 0 && !is_muted && (k->selected & bit) != 0)
 		repeat_at = k->sent_at[index] + route->repeat_ms;
+	if ((k->outdated & k->selected & bit) != 0 && !is_muted)
+		return (k->refused & k->given_up & bit) != 0
+			       ? retry_rejected(c, k, index, ALERT_FIRE)
+			       : new_cause_message(k, route);
 	if ((k->stale & bit) != 0 && repeat_at > c->now_at)
 		return (struct next_message){ ALERT_REFRESH, c->now_at, c->now_at };
 	if (repeat_at == ALERT_NEVER)
@@ -230,7 +240,7 @@ static void add_to_batch(const struct alert_core *c, struct alert_queue *q,
 	struct alert_delivery total = alert_state_total(c, k, &q->route);
 
 	q->batch = mem_room(q->batch, q->batch_count, &q->batch_cap, sizeof(q->batch[0]));
-	q->batch[q->batch_count++] = (struct alert_batch_item){ k->id, total.stamp };
+	q->batch[q->batch_count++] = (struct alert_batch_item){ k->id, total.stamp, k->causes };
 	if (q->action == ALERT_RESOLVE)
 		q->round += total.stamp;
 	else if ((k->rejected >> (q - c->queues) & 1) == 0)
@@ -285,6 +295,7 @@ static void record_batch(struct alert_core *c, size_t index, enum alert_result r
 		if (result != ALERT_FAILED) {
 			d->sent_ms = c->wall_ms;
 			d->is_rejected = result == ALERT_REJECTED;
+			d->causes |= d->is_rejected ? 0 : q->batch[i].causes;
 			d->is_accepted |= q->action == ALERT_FIRE && !d->is_rejected;
 		}
 		k->given_up |= (uint32_t)(result == ALERT_REJECTED) << index;
@@ -310,9 +321,13 @@ static void list_incident(const struct alert_core *c, const struct alert_case *k
 static void list_members(const struct alert_core *c, const struct alert_case *z, size_t index,
 			 struct incident_list *list)
 {
+	bool is_reminder = z->ended_ms == 0 && (z->delivered >> index & 1) != 0;
+
 	for (int is_strict = 1; is_strict >= 0 && list->count == 0; is_strict--) {
 		for (const struct alert_case *k = z->track->members; k != NULL;
 		     k = k->next_in_zone) {
+			if (is_strict && is_reminder && k->ended_ms != 0)
+				continue;
 			if ((k->selected >> index & 1) != 0 &&
 			    (is_strict ? alert_zone_contains(z, k) : alert_zone_overlaps(z, k)))
 				list_incident(c, k, list);

@@ -50,6 +50,7 @@ struct span alert_record_encode(const struct alert_record *r, char room[static A
 	wire_put_bytes(&w, r->failure.zone);
 	wire_put_bytes(&w, r->failure.details);
 	wire_put_u64(&w, r->failure.fact);
+	wire_put_u16(&w, r->failure.causes);
 	wire_put_bool(&w, r->failure.is_fact_unique);
 	wire_put_bool(&w, r->failure.is_local);
 	wire_put_bool(&w, r->failure.is_zone_blamed);
@@ -58,9 +59,11 @@ struct span alert_record_encode(const struct alert_record *r, char room[static A
 									 : (uint8_t)r->role);
 	wire_put_bool(&w, r->is_acknowledged);
 	wire_put_bool(&w, r->is_paused);
+	wire_put_u16(&w, r->acknowledged_causes);
 	wire_put_u64(&w, r->started_ms);
 	wire_put_u64(&w, r->recovered_ms);
 	wire_put_u64(&w, r->ended_ms);
+	wire_put_u64(&w, r->updated_ms);
 	wire_put_u8(&w, (uint8_t)r->delivery_count);
 	for (size_t i = 0; i < r->delivery_count; i++) {
 		const struct alert_delivery *d = &r->deliveries[i];
@@ -69,6 +72,7 @@ struct span alert_record_encode(const struct alert_record *r, char room[static A
 		wire_put_u64(&w, d->stamp);
 		wire_put_u64(&w, d->resolved_stamps);
 		wire_put_u64(&w, d->sent_ms);
+		wire_put_u16(&w, d->causes);
 		wire_put_bool(&w, d->is_sending);
 		wire_put_bool(&w, d->is_owed);
 		wire_put_bool(&w, d->is_rejected);
@@ -87,6 +91,7 @@ bool alert_record_decode(struct span bytes, struct alert_record *out)
 	out->failure.zone = wire_bytes(&w, ALERT_NAME_BYTES);
 	out->failure.details = wire_bytes(&w, ALERT_DETAILS_BYTES);
 	out->failure.fact = wire_u64(&w);
+	out->failure.causes = wire_u16(&w);
 	out->failure.is_fact_unique = wire_bool(&w);
 	out->failure.is_local = wire_bool(&w);
 	out->failure.is_zone_blamed = wire_bool(&w);
@@ -96,9 +101,11 @@ bool alert_record_decode(struct span bytes, struct alert_record *out)
 	out->role = out->is_retired ? ALERT_ROLE_RECOVERED : (enum alert_role)role;
 	out->is_acknowledged = wire_bool(&w);
 	out->is_paused = wire_bool(&w);
+	out->acknowledged_causes = wire_u16(&w);
 	out->started_ms = read_number(&w, number_max);
 	out->recovered_ms = read_number(&w, number_max);
 	out->ended_ms = read_number(&w, number_max);
+	out->updated_ms = read_number(&w, number_max);
 	out->delivery_count = read_small(&w, ALERT_DELIVERIES_MAX);
 	for (size_t i = 0; i < out->delivery_count; i++) {
 		struct alert_delivery *d = &out->deliveries[i];
@@ -107,6 +114,7 @@ bool alert_record_decode(struct span bytes, struct alert_record *out)
 		d->stamp = read_number(&w, number_max);
 		d->resolved_stamps = wire_u64(&w);
 		d->sent_ms = read_number(&w, number_max);
+		d->causes = wire_u16(&w);
 		d->is_sending = wire_bool(&w);
 		d->is_owed = wire_bool(&w);
 		d->is_rejected = wire_bool(&w);

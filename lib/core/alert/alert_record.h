@@ -18,7 +18,8 @@ enum {
 	ALERT_DELIVERIES_MAX = 48, /* in a record, which may name receivers that were removed */
 	ALERT_NAME_BYTES = 256, /* of a subject or a zone */
 	ALERT_DETAILS_BYTES = 1600,
-	ALERT_RECORD_BYTES = 4096
+	ALERT_RECORD_BYTES = 4096,
+	ALERT_CAUSE_ANY = 1 /* the cause that every incident has */
 };
 
 /* A subject has separate incidents of each kind. The numbers are stored and sent. */
@@ -35,6 +36,7 @@ struct alert_failure {
 	struct span zone; /* empty if none */
 	struct span details; /* opaque to the core */
 	uint64_t fact; /* a number that all monitors observe for this failure, or 0 */
+	uint16_t causes; /* a set of bits other than ALERT_CAUSE_ANY; each new one is announced */
 	bool is_fact_unique; /* no other failure of the subject can have this fact */
 	bool is_local; /* it concerns one monitor's view, which the others cannot overrule */
 	bool is_zone_blamed;
@@ -55,6 +57,7 @@ struct alert_delivery {
 	/* The sum of all monitors' stamps when the last delivered recovery notice was composed. */
 	uint64_t resolved_stamps;
 	uint64_t sent_ms; /* Unix time of the last delivery; 0 if none */
+	uint16_t causes; /* those that the receiver has accepted */
 	bool is_sending; /* the stamp is from before an attempt whose result is not recorded */
 	bool is_owed; /* the incident has ended, and the receiver must learn about it */
 	bool is_rejected; /* the last delivery was a rejection */
@@ -67,7 +70,9 @@ struct alert_record {
 	enum alert_role role;
 	bool is_retired; /* ALERT_ROLE_RECOVERED stands for the removal of the subject */
 	bool is_acknowledged, is_paused;
+	uint16_t acknowledged_causes; /* by an acknowledgement of the incident, not its subject */
 	uint64_t started_ms, recovered_ms, ended_ms; /* Unix time; 0 if not yet */
+	uint64_t updated_ms; /* when the details were replaced; 0 if never */
 	size_t delivery_count;
 	struct alert_delivery deliveries[ALERT_DELIVERIES_MAX];
 };

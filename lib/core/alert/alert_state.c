@@ -23,6 +23,7 @@ struct delivery_totals {
 	uint64_t stamps[ALERT_RECEIVERS_MAX];
 	uint64_t resolved_stamps[ALERT_RECEIVERS_MAX];
 	uint64_t sent_ms[ALERT_RECEIVERS_MAX];
+	uint16_t causes[ALERT_RECEIVERS_MAX];
 	uint64_t in_flight_ms;
 	uint32_t accepted, refused;
 };
@@ -201,6 +202,7 @@ void alert_state_remove(struct alert_core *c, struct alert_case *k)
 	if (k->is_active)
 		LIST_UNLINK(k);
 	tree_remove(&c->cases, tree_find(&c->cases, id_key(k->id, room)));
+	mem_free(k->own_record);
 	mem_free(k->sent_at);
 	mem_free(k);
 }
@@ -277,6 +279,7 @@ static void merge_deliveries(struct alert_core *c, struct alert_case *k,
 		totals->accepted |= (uint32_t)d->is_accepted << i;
 		totals->in_flight_ms =
 			alert_max(totals->in_flight_ms, in_flight_ms(c, d, &c->queues[i].route));
+		totals->causes[i] |= d->causes;
 		totals->stamps[i] += effective_stamp(c, d, &c->queues[i].route);
 		totals->resolved_stamps[i] =
 			alert_max(totals->resolved_stamps[i], d->resolved_stamps);
@@ -301,6 +304,11 @@ static void merge_view(struct alert_case *k, const struct alert_entry *e,
 		k->own_recovered_ms = r->recovered_ms;
 		k->is_own_acknowledged = r->is_acknowledged;
 		k->is_own_paused = r->is_paused;
+		k->has_own_acknowledgement = r->acknowledged_causes != 0;
+		if (r->ended_ms == 0) {
+			k->own_record = mem_copy(e->value.data, e->value.len);
+			k->own_record_size = (uint32_t)e->value.len;
+		}
 	} else if (is_witness) {
 		k->failing_count++;
 	}
@@ -308,6 +316,8 @@ static void merge_view(struct alert_case *k, const struct alert_entry *e,
 		k->recovered_count++;
 	if (r->ended_ms != 0 && (k->ended_ms == 0 || r->ended_ms < k->ended_ms))
 		k->ended_ms = r->ended_ms;
+	k->causes |= r->failure.causes;
+	k->acknowledged_causes |= r->acknowledged_causes;
 	k->is_zone_blamed |= r->failure.is_zone_blamed;
 	k->is_acknowledged |= (is_witness || r->role == ALERT_ROLE_RECOVERED) && r->is_acknowledged;
 	k->is_paused |= is_witness && r->is_paused;
@@ -325,6 +335,7 @@ static void apply_totals(const struct alert_core *c, struct alert_case *k,
 		k->sent_at = mem_zalloc(c->queue_count, sizeof(k->sent_at[0]));
 	for (size_t i = 0; i < c->queue_count; i++) {
 		k->unresolved |= (uint32_t)(totals->resolved_stamps[i] < totals->stamps[i]) << i;
+		k->outdated |= (uint32_t)((k->causes & ~totals->causes[i]) != 0) << i;
 		if (k->sent_at != NULL)
 			k->sent_at[i] = to_core_time(c, totals->sent_ms[i]);
 	}
@@ -363,6 +374,7 @@ bool alert_state_merge(struct alert_core *c, struct alert_case *k)
 	struct alert_entry entries[ALERT_MONITORS_MAX];
 	size_t count = get_entries(c, k->id, entries);
 	struct delivery_totals totals = { .stamps = { 0 } };
+	uint16_t known_causes = k->causes;
 	struct alert_record r;
 
 	if (!read_earliest(entries, count, &r))
@@ -381,6 +393,9 @@ bool alert_state_merge(struct alert_core *c, struct alert_case *k)
 	k->role = ALERT_ROLE_NONE;
 	k->owed = k->attempted = k->delivered = k->unresolved = 0;
 	k->failing_count = k->recovered_count = 0;
+	k->outdated = k->acknowledged_causes = 0;
+	mem_free(k->own_record);
+	k->own_record = NULL;
 	k->is_acknowledged = k->is_paused = k->is_dirty = k->is_removable = false;
 	for (size_t i = 0; i < count; i++) {
 		if (!alert_record_decode(entries[i].value, &r))
@@ -392,6 +407,9 @@ bool alert_state_merge(struct alert_core *c, struct alert_case *k)
 		k->ended_at = c->now_at;
 		k->given_up = 0;
 	}
+	if (k->causes != known_causes)
+		k->cause_at = c->now_at;
+	k->is_acknowledged |= ((k->causes | ALERT_CAUSE_ANY) & ~k->acknowledged_causes) == 0;
 	k->is_usurped = is_usurped(k, entries, count);
 	apply_totals(c, k, &totals);
 	propagate(c, k);
@@ -421,6 +439,7 @@ bool alert_state_describe(const struct alert_core *c, const struct alert_case *k
 	struct alert_entry entries[ALERT_MONITORS_MAX];
 	size_t count = get_entries(c, k->id, entries);
 	struct alert_record r;
+	uint64_t updated_ms = 0;
 
 	if (!read_earliest(entries, count, &r))
 		return false;
@@ -431,6 +450,12 @@ bool alert_state_describe(const struct alert_core *c, const struct alert_case *k
 					.is_retired =
 						k->ended_ms != 0 && is_retired(entries, count),
 					.is_acknowledged = k->is_acknowledged };
+	for (size_t i = 0; i < count; i++) {
+		if (alert_record_decode(entries[i].value, &r) && r.updated_ms > updated_ms) {
+			updated_ms = r.updated_ms;
+			out->details = r.failure.details;
+		}
+	}
 	return true;
 }
 
@@ -470,6 +495,7 @@ bool alert_state_load(const struct alert_core *c, const struct alert_case *k,
 			return false;
 		out->role = ALERT_ROLE_NONE;
 		out->recovered_ms = 0;
+		out->acknowledged_causes = 0;
 		out->delivery_count = 0;
 	}
 	/* The record will outlive the older ones, so it must not reopen the incident then. */
@@ -489,6 +515,28 @@ void alert_state_store(struct alert_core *c, struct alert_case *k, const struct 
 	c->due_at = 0;
 }
 
+void alert_state_acknowledge(struct alert_core *c, struct alert_case *k, uint16_t causes)
+{
+	struct alert_record r;
+
+	if (!alert_state_load(c, k, &r))
+		return;
+	r.acknowledged_causes = causes;
+	alert_state_store(c, k, &r);
+}
+
+void alert_state_revive(struct alert_core *c, struct alert_case *k)
+{
+	char key[ID_BYTES];
+
+	if (k->own_record != NULL && k->ended_ms == 0)
+		c->host.put(c->host.arg, ALERT_TABLE_INCIDENTS, id_key(k->id, key),
+			    span_of(k->own_record, k->own_record_size),
+			    c->wall_ms + ALERT_RETENTION_MS);
+	k->complete_at = c->view.count > 1 ? c->now_at + ALERT_HOLD_MS_MAX : 0;
+	alert_state_touch(c, k);
+}
+
 /*
  * A single monitor has no other to agree with, so it includes the time. Its IDs are then unique
  * even if it forgets the generations in a restart.
@@ -496,7 +544,7 @@ void alert_state_store(struct alert_core *c, struct alert_case *k, const struct 
 static uint64_t derive_id(const struct alert_core *c, const struct alert_track *t,
 			  const struct alert_record *r)
 {
-	uint64_t id = xxh3(tree_key(t->node), 0);
+	uint64_t id = xxh3(tree_key(t->node), c->salt);
 
 	id = splitmix_of(id ^ r->failure.fact);
 	id = splitmix_of(id ^ r->generation);

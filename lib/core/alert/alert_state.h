@@ -23,6 +23,7 @@ struct alert_sighting {
 	uint64_t recovered_ms; /* 0 while it lasts */
 	uint64_t counts_at; /* the end of the observation's delay */
 	bool is_restored;
+	bool is_update; /* its details have yet to replace those of the incident */
 	bool is_recorded; /* it has opened or joined an incident */
 	char text[];
 };
@@ -35,7 +36,8 @@ struct alert_track {
 	struct alert_sighting *sighting; /* may be NULL */
 	enum alert_kind kind;
 	enum alert_health health;
-	bool is_listed, is_acknowledged, is_paused;
+	bool is_listed, is_paused;
+	bool is_acknowledged; /* for a zone: its open incident is, which covers the members */
 	/* For a queue: the incident that must be finished first, during one survey. */
 	uint64_t survey;
 	const struct alert_case *oldest;
@@ -60,18 +62,24 @@ struct alert_case {
 	uint64_t merge_at; /* when an attempt without a result is certainly over; 0 if none */
 	uint64_t complete_at; /* until then, entries that others have long had may be missing */
 	uint64_t *sent_at; /* the last delivery to each receiver; NULL unless another may follow */
+	uint64_t cause_at; /* when its newest cause became known here */
+	char *own_record; /* a copy while it is open, in case a step of the clock expires it */
+	uint32_t own_record_size;
+	uint16_t causes, acknowledged_causes;
 	uint32_t generation;
 	uint32_t selected, owed, attempted, delivered;
 	uint32_t rejected; /* it counts as delivered, but no firing message was accepted */
 	uint32_t refused; /* the latest message was rejected */
 	uint32_t given_up; /* this monitor has had a rejection since the end or the last reload */
 	uint32_t unresolved; /* the last message may have been a firing one */
+	uint32_t outdated; /* it has a cause that the receiver has not accepted */
 	uint32_t stale; /* a refresh is due */
 	enum alert_role role; /* of this monitor */
 	uint8_t failing_count; /* other live monitors that observe the failure */
 	uint8_t recovered_count; /* monitors that have observed the recovery */
 	bool is_local, is_fact_unique, is_zone_blamed, is_acknowledged, is_paused;
 	bool is_own_acknowledged, is_own_paused; /* in this monitor's record */
+	bool has_own_acknowledgement; /* this monitor's record has acknowledged_causes */
 	bool is_usurped; /* a later failure was sent with the same ID */
 	bool is_active; /* it is open, or may need a message */
 	bool is_removable; /* at the last review of the history, and unchanged since */
@@ -96,6 +104,7 @@ enum alert_phase {
 struct alert_batch_item {
 	uint64_t id;
 	uint64_t stamps; /* for ALERT_RESOLVE: see alert_delivery.resolved_stamps */
+	uint16_t causes;
 };
 
 /* One receiver. */
@@ -129,6 +138,7 @@ struct alert_core {
 	uint64_t rested_at; /* no tick is due before then, which bounds their share of the time */
 	uint64_t sweep_at, history_at;
 	uint64_t patience_ms;
+	uint64_t salt; /* of IDs; a hash of the names of all monitors */
 	struct tree tracks;
 	struct tree cases; /* by their key in the store */
 	struct alert_case *active;
@@ -157,7 +167,7 @@ static inline uint64_t alert_max(uint64_t a, uint64_t b)
 static inline bool alert_case_is_muted(const struct alert_case *k)
 {
 	return k->is_acknowledged || k->is_paused || k->track->is_acknowledged ||
-	       k->track->is_paused;
+	       k->track->is_paused || (k->zone != NULL && k->zone->is_acknowledged);
 }
 
 /* Return whether the time has come. If it has not, make sure that there is a tick then. */
@@ -205,7 +215,7 @@ void alert_state_forget(struct alert_core *c, struct alert_case *k);
 bool alert_state_are_writers_live(const struct alert_core *c, const struct alert_case *k);
 
 /*
- * Describe an incident, with the details of its earliest record. They are valid until the next
+ * Describe an incident, with its latest details. They are valid until the next
  * put. Return false if it has no records.
  */
 bool alert_state_describe(const struct alert_core *c, const struct alert_case *k,
@@ -224,6 +234,12 @@ bool alert_state_load(const struct alert_core *c, const struct alert_case *k,
 
 /* Write this monitor's record of an incident, and merge the records again. */
 void alert_state_store(struct alert_core *c, struct alert_case *k, const struct alert_record *r);
+
+/* Write the causes that this monitor acknowledges for an incident, or 0 for none. */
+void alert_state_acknowledge(struct alert_core *c, struct alert_case *k, uint16_t causes);
+
+/* Write this monitor's record of an open incident again, even if it has expired. */
+void alert_state_revive(struct alert_core *c, struct alert_case *k);
 
 /* Create the track's next incident from r, whose generation this sets. */
 struct alert_case *alert_state_open(struct alert_core *c, const struct alert_track *t,

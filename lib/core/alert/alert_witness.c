@@ -141,6 +141,25 @@ static void join_incident(struct alert_core *c, struct alert_case *k,
 	alert_state_store(c, k, &r);
 }
 
+/* Record the details of a sighting, if they are an update or have a cause that is new. */
+static void update_incident(struct alert_core *c, struct alert_case *k,
+			    const struct alert_sighting *s, bool is_update)
+{
+	struct alert_incident current;
+	struct alert_record r;
+
+	if ((s->failure.causes & ~k->causes) == 0 &&
+	    (!is_update || !alert_state_describe(c, k, &current) ||
+	     span_equal(current.details, s->failure.details)))
+		return;
+	if (!alert_state_load(c, k, &r))
+		return;
+	r.failure.details = s->failure.details;
+	r.failure.causes |= s->failure.causes;
+	r.updated_ms = alert_max(c->wall_ms, r.updated_ms + 1);
+	alert_state_store(c, k, &r);
+}
+
 /* Return whether this monitor has recorded the sighting in k, possibly before a restart. */
 static bool is_recorded_in(const struct alert_case *k, const struct alert_sighting *s)
 {
@@ -192,10 +211,9 @@ static uint64_t doubt_ends_at(const struct alert_core *c, const struct alert_tra
 }
 
 /* Return whether a subject is known to be down, which makes a suspicion redundant. */
-static bool is_known_down(const struct alert_core *c, const struct alert_track *t)
+static bool is_known_down(const struct alert_core *c, struct span subject)
 {
-	const struct alert_track *down =
-		alert_state_find_track(c, ALERT_DOWN, alert_state_subject(t));
+	const struct alert_track *down = alert_state_find_track(c, ALERT_DOWN, subject);
 
 	for (const struct alert_case *k = down == NULL ? NULL : down->cases; k != NULL;
 	     k = k->next_in_track)
@@ -229,14 +247,35 @@ static bool decide(struct alert_core *c, struct alert_track *t)
 		return true;
 	}
 	if (k == NULL && (!alert_state_is_time(c, doubt_at) ||
-			  (t->kind == ALERT_SUSPECT && is_known_down(c, t))))
+			  (t->kind == ALERT_SUSPECT && is_known_down(c, alert_state_subject(t)))))
 		return false;
 	if (k == NULL)
 		open_incident(c, t, s);
 	else if (k->role != ALERT_ROLE_FAILING)
 		join_incident(c, k, s);
+	if (k != NULL)
+		update_incident(c, k, s, s->is_update);
 	s->is_recorded = true;
+	s->is_update = false;
 	return true;
+}
+
+/* Replace the details of a track's sighting, which remains the same failure. */
+static void renew_sighting(struct alert_track *t, const struct alert_failure *update)
+{
+	const struct alert_sighting *old = t->sighting;
+	struct alert_failure f = old->failure;
+	struct alert_sighting *s;
+
+	f.details = update->details;
+	f.causes = update->causes;
+	s = new_sighting(&f, old->since_ms);
+	s->counts_at = old->counts_at;
+	s->is_restored = old->is_restored;
+	s->is_recorded = old->is_recorded;
+	s->is_update = true;
+	drop_sighting(t);
+	t->sighting = s;
 }
 
 static void update_sighting(struct alert_core *c, struct alert_track *t,
@@ -246,11 +285,15 @@ static void update_sighting(struct alert_core *c, struct alert_track *t,
 	bool counts = s != NULL && s->counts_at <= c->now_at;
 
 	if (o->health == ALERT_FAILING) {
-		if (counts && s->recovered_ms == 0)
+		if (counts && s->recovered_ms == 0) {
+			if (o->is_update)
+				renew_sighting(t, &o->failure);
 			return;
+		}
 		drop_sighting(t);
 		t->sighting = new_sighting(&o->failure, o->since_ms);
 		t->sighting->is_restored = o->is_restored;
+		t->sighting->is_update = o->is_update;
 		t->sighting->counts_at = c->now_at + o->delay_ms;
 	} else if (!counts || s->is_recorded || c->view.is_settled ||
 		   (s->is_restored && o->health == ALERT_UNDECIDED)) {
@@ -293,6 +336,26 @@ void alert_witness_observe(struct alert_core *c, const struct alert_observation 
 		alert_state_unlist_track(c, t);
 	else
 		alert_state_list_track(c, t);
+}
+
+bool alert_witness_acknowledge(struct alert_core *c, struct span subject)
+{
+	bool has_open = false;
+
+	if (is_known_down(c, subject))
+		return false;
+	for (enum alert_kind kind = ALERT_DEGRADED; kind <= ALERT_SUSPECT; kind++) {
+		const struct alert_track *t = alert_state_find_track(c, kind, subject);
+
+		for (struct alert_case *k = t == NULL ? NULL : t->cases; k != NULL;
+		     k = k->next_in_track) {
+			if (k->ended_ms != 0)
+				continue;
+			alert_state_acknowledge(c, k, k->causes | ALERT_CAUSE_ANY);
+			has_open = true;
+		}
+	}
+	return has_open;
 }
 
 /* --- Review. */

@@ -21,4 +21,7 @@ void alert_witness_tick(struct alert_core *c);
 /* End an open incident at ended_ms, and record which receivers must learn about it. */
 void alert_witness_end(struct alert_core *c, struct alert_case *k, uint64_t ended_ms);
 
+/* See alert_acknowledge_warnings. */
+bool alert_witness_acknowledge(struct alert_core *c, struct span subject);
+
 #endif

@@ -76,12 +76,39 @@ static struct zone_failures count_failures(const struct alert_track *zone)
 	return f;
 }
 
+static bool is_acknowledged(const struct alert_case *member)
+{
+	return member->is_acknowledged || (member->ended_ms == 0 && member->track->is_acknowledged);
+}
+
+/* A zone's incident is acknowledged once all its members are, and for as long as any is. */
+static void review_acknowledgement(struct alert_core *c, struct alert_case *z)
+{
+	bool has_any = false, has_all = true, has_new = false;
+
+	for (const struct alert_case *k = z->track->members; k != NULL; k = k->next_in_zone) {
+		if (!alert_zone_contains(z, k))
+			continue;
+		has_any |= is_acknowledged(k);
+		has_all &= is_acknowledged(k);
+		has_new |= k->started_ms + ALERT_HOLD_MS_MAX >= z->started_ms;
+	}
+	/* The members that have opened the zone's incident may arrive after it. */
+	if (has_any && has_all && !z->is_acknowledged &&
+	    (has_new || alert_state_is_time(c, z->seen_at + ALERT_HOLD_MS_MAX)))
+		alert_state_acknowledge(c, z, ALERT_CAUSE_ANY);
+	else if (!has_any && z->has_own_acknowledgement)
+		alert_state_acknowledge(c, z, 0);
+}
+
 /* Derive the routing of a zone's open incident from its members, and end it if it is over. */
 static void review_open(struct alert_core *c, struct alert_case *z)
 {
 	uint64_t recovered_at = 0, ended_ms = c->wall_ms;
-	bool has_open = false, is_muted = true;
+	uint64_t first_recovery_ms = ALERT_NEVER, last_failure_ms = 0;
+	bool has_open = false, is_muted = true, is_waiting;
 
+	review_acknowledgement(c, z);
 	z->selected = 0;
 	for (const struct alert_case *k = z->track->members; k != NULL; k = k->next_in_zone) {
 		if (!alert_zone_contains(z, k))
@@ -91,11 +118,18 @@ static void review_open(struct alert_core *c, struct alert_case *z)
 		is_muted &= alert_case_is_muted(k);
 		recovered_at = alert_max(recovered_at, k->ended_at);
 		ended_ms = alert_max(ended_ms, k->ended_ms);
+		if (k->ended_ms != 0)
+			first_recovery_ms = alert_min(first_recovery_ms, k->ended_ms);
+		else if (!is_acknowledged(k))
+			last_failure_ms = alert_max(last_failure_ms, k->started_ms);
 	}
 	z->is_paused = is_muted;
-	if (!has_open ||
-	    (recovered_at != 0 && alert_state_is_time(c, recovered_at + c->patience_ms)))
+	/* An acknowledged zone waits for its remaining members, unless that hides a new failure. */
+	is_waiting =
+		recovered_at == 0 || (z->is_acknowledged && last_failure_ms <= first_recovery_ms);
+	if (!has_open || (!is_waiting && alert_state_is_time(c, recovered_at + c->patience_ms)))
 		alert_witness_end(c, z, ended_ms);
+	z->track->is_acknowledged |= z->is_acknowledged && z->ended_ms == 0;
 }
 
 static bool has_open_incident(const struct alert_track *zone)
@@ -132,6 +166,7 @@ static bool review_zone(struct alert_core *c, struct alert_track *zone)
 	bool is_recent = f.newest_at != 0 && c->now_at < f.newest_at + ALERT_HOLD_MS_MAX;
 
 	zone->hold_at = 0;
+	zone->is_acknowledged = false;
 	if (is_recent)
 		review_failures(c, zone, &f);
 	for (struct alert_case *z = zone->cases; z != NULL; z = z->next_in_track)

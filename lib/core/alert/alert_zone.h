@@ -3,7 +3,8 @@
  *
  * A zone's incident opens when a new failure is blamed on the zone, or when all its subjects are
  * down. It ends when all members have recovered, or when some have and no other follows within the
- * patience. Members keep their own incidents, but the zone's messages stand for theirs.
+ * patience and it is not acknowledged. Members keep their own incidents, but the zone's
+ * messages stand for theirs.
  */
 #ifndef CORE_ALERT_ALERT_ZONE_H
 #define CORE_ALERT_ALERT_ZONE_H

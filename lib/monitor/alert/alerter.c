@@ -227,6 +227,7 @@ static void observe(const struct alerter *a, const struct subject *s, const stru
 		struct alert_observation o = subject_health_observe(s, e, kind, &room);
 
 		o.is_restored = is_restored;
+		o.is_update &= !is_restored;
 		if (kind == ALERT_SUSPECT && age_ms < a->suspect_ms)
 			o.delay_ms = a->suspect_ms - age_ms;
 		alert_observe(a->core, &o, t);
@@ -492,6 +493,15 @@ void alerter_confirm(struct alerter *a, const struct receiver *r)
 		if (a->destinations[i]->receiver == r)
 			alert_confirm_receiver(a->core, i);
 	schedule_tick(a);
+}
+
+bool alerter_acknowledge(struct alerter *a, const struct subject *s, uint64_t *position_out)
+{
+	if (!alert_acknowledge_warnings(a->core, span_str(s->key), current_time(a)))
+		return false;
+	*position_out = a->position;
+	schedule_tick(a);
+	return true;
 }
 
 void alerter_stop(struct alerter *a)

@@ -66,6 +66,12 @@ struct receiver *alerter_receiver(const struct alerter *a, size_t index);
 /* Report that a receiver has accepted a test message, which ends its failure. */
 void alerter_confirm(struct alerter *a, const struct receiver *r);
 
+/*
+ * Acknowledge the subject's degraded and suspect incidents, and store the position of that in the
+ * shared state. Return false if it has none, or is known to be down.
+ */
+bool alerter_acknowledge(struct alerter *a, const struct subject *s, uint64_t *position_out);
+
 /* Start no further attempts, at shutdown. */
 void alerter_stop(struct alerter *a);
 

@@ -7,11 +7,16 @@
 
 #include "base/banned.h"
 
-/* Flapping and maintenance take precedence in the event's condition. */
+/*
+ * Flapping and maintenance take precedence in the event's condition. A subject that returns
+ * degraded reports that in a second event, which s already reflects.
+ */
 static bool is_degraded(const struct subject *s, const struct event *e)
 {
+	bool is_hidden = e->condition != SUPPRESSION_CONDITION_NONE || e->previous != PEER_UP;
+
 	return e->condition == SUPPRESSION_CONDITION_DEGRADED ||
-	       (e->condition != SUPPRESSION_CONDITION_NONE && s->suppression.is_degraded);
+	       (is_hidden && s->suppression.is_degraded);
 }
 
 /* Return the health that the event shows if maintenance is disregarded. */
@@ -47,6 +52,27 @@ static struct event_cause cause_of(const struct event *e, enum alert_kind kind)
 	return e->cause;
 }
 
+/* Return the bit for the cause of a warning, or 0 if it has none. The bits are stored and sent. */
+static uint16_t warning_bit(enum event_cause_kind cause)
+{
+	static const enum event_cause_kind causes[] = { CAUSE_MISCONFIGURED, CAUSE_DUPLICATE,
+							CAUSE_SLOW, CAUSE_CERTIFICATE,
+							CAUSE_PARTIAL };
+	size_t i = 0;
+
+	while (i < sizeof(causes) / sizeof(causes[0]) && causes[i] != cause)
+		i++;
+	return cause == CAUSE_DEGRADED ? 0 : (uint16_t)(2U << i);
+}
+
+/* Return whether an event reports a result. Others, such as an acknowledgement, lack the output. */
+static bool is_report(const struct event *e, enum alert_kind kind)
+{
+	if (kind == ALERT_DEGRADED)
+		return cause_of(e, kind).kind != CAUSE_DEGRADED;
+	return e->cause.kind == e->reason.kind && (e->is_announced || e->output.len > 0);
+}
+
 static void describe_failure(const struct subject *s, const struct event *e,
 			     struct alert_failure *f, char room[static ALERT_DETAILS_BYTES])
 {
@@ -70,6 +96,7 @@ static void describe_failure(const struct subject *s, const struct event *e,
 
 	f->details = incident_details_encode(&i, room);
 	f->fact = e->incarnation;
+	f->causes = f->kind == ALERT_DEGRADED ? warning_bit(cause_of(e, f->kind).kind) : 0;
 	f->is_fact_unique = f->kind == ALERT_DOWN && e->type == SUBJECT_JOB && f->fact != 0;
 	f->is_local = f->kind != ALERT_DOWN || e->type == SUBJECT_RECEIVER;
 	if (labels.zone == NULL)
@@ -89,6 +116,7 @@ struct alert_observation subject_health_observe(const struct subject *s, const s
 		.health = judge_event(s, e, kind),
 		.since_ms = e->state == PEER_UP ? e->time_ms : e->since_ms,
 		.is_retired = e->reason.kind == CAUSE_FORGOTTEN,
+		.is_update = is_report(e, kind),
 		.is_acknowledged = e->is_acknowledged,
 		.is_paused = e->condition == SUPPRESSION_CONDITION_MAINTENANCE
 	};

@@ -26,6 +26,8 @@ enum {
 };
 
 static const uint64_t lifetime_ms = (uint64_t)30 * 24 * 3600000;
+/* Each failed run is a new failure, and must not go unnoticed for a month. */
+static const uint64_t job_lifetime_ms = (uint64_t)24 * 3600000;
 
 struct mark_record {
 	enum failure_mark mark;
@@ -41,6 +43,7 @@ struct failure_marks {
 		waiting; /* marks without a failure here, and until when (loop time) they wait */
 	struct tree recoveries; /* the Unix time of each subject's last recovery */
 	struct loop_timer *forget_timer, *review_timer;
+	uint64_t review_ms; /* the Unix time of the next review, while one is running */
 };
 
 /* --- Times by key. */
@@ -99,6 +102,14 @@ static struct subject *subject_of(const struct failure_marks *f, struct span key
 	return s == NULL || s->state == PEER_UNKNOWN ? NULL : s;
 }
 
+/* Return the Unix time at which a mark stops counting, although its record remains. */
+static uint64_t lapses_ms(struct span key, const struct mark_record *r)
+{
+	return r->mark == FAILURE_MARK_ACKNOWLEDGED && key.data[1] == 'a' + SUBJECT_JOB
+		       ? r->time_ms + job_lifetime_ms
+		       : UINT64_MAX;
+}
+
 static struct mark_record latest_record(const struct failure_marks *f, struct span key)
 {
 	struct shared_entry entries[SHARED_MONITORS_MAX];
@@ -117,6 +128,8 @@ static struct mark_record latest_record(const struct failure_marks *f, struct sp
 		     (r.time_ms == latest.time_ms && r.mark < latest.mark)))
 			latest = r;
 	}
+	if (lapses_ms(key, &latest) <= clock_wall_ms())
+		latest.mark = FAILURE_MARK_NONE;
 	return latest;
 }
 
@@ -268,11 +281,19 @@ void failure_marks_prepare(struct failure_marks *f, struct subject *s, struct ev
 
 static void review_subject(void *arg, struct subject *s)
 {
+	struct failure_marks *f = arg;
 	char room[KEY_BYTES];
+	struct mark_record r;
+	struct span key;
 
-	if (s->suppression.state == PEER_DOWN &&
-	    latest_record(arg, key_of(s, room)).mark != FAILURE_MARK_ACKNOWLEDGED)
+	if (s->suppression.state != PEER_DOWN)
+		return;
+	key = key_of(s, room);
+	r = latest_record(f, key);
+	if (r.mark != FAILURE_MARK_ACKNOWLEDGED)
 		(void)subject_unacknowledge(s);
+	else if (lapses_ms(key, &r) < f->review_ms)
+		f->review_ms = lapses_ms(key, &r);
 }
 
 /* End the acknowledgments that have been withdrawn or have lapsed, and free old bookkeeping. */
@@ -281,10 +302,13 @@ static void review(void *arg)
 	struct failure_marks *f = arg;
 	uint64_t wall_ms = clock_wall_ms();
 
+	f->review_ms = wall_ms + REVIEW_MS;
 	subject_table_each(f->subjects, review_subject, f);
 	remove_up_to(&f->waiting, loop_now_ms(f->loop));
 	remove_up_to(&f->recoveries, wall_ms > lifetime_ms ? wall_ms - lifetime_ms : 0);
-	loop_timer_set(f->review_timer, loop_now_ms(f->loop) + REVIEW_MS);
+	loop_timer_set(f->review_timer,
+		       loop_now_ms(f->loop) +
+			       (f->review_ms > wall_ms ? f->review_ms - wall_ms : 0));
 }
 
 /* --- Lifecycle. */

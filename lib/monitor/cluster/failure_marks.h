@@ -14,7 +14,7 @@
 /* The numbers are stored and sent. */
 enum failure_mark {
 	FAILURE_MARK_NONE,
-	FAILURE_MARK_ACKNOWLEDGED, /* lapses after 30 days */
+	FAILURE_MARK_ACKNOWLEDGED, /* lapses after 30 days, or after 24 hours for a job */
 	FAILURE_MARK_FORGOTTEN
 };
 

@@ -80,7 +80,9 @@ static void apply(void *arg, struct subject *s)
 
 	if (is_applied && r->kind == ACKNOWLEDGE)
 		is_applied =
-			failure_marks_set(o->marks, s, FAILURE_MARK_ACKNOWLEDGED, &o->position);
+			failure_marks_set(o->marks, s, FAILURE_MARK_ACKNOWLEDGED, &o->position) ||
+			(o->config.acknowledge_warnings != NULL &&
+			 o->config.acknowledge_warnings(o->config.arg, s, &o->position));
 	else if (is_applied && r->kind == FORGET)
 		is_applied = failure_marks_set(o->marks, s, FAILURE_MARK_FORGOTTEN, &o->position);
 	else if (is_applied && r->kind == DEGRADE)

@@ -21,6 +21,9 @@ struct operator_requests_config {
 	struct shared_state *shared;
 	struct subject_table *subjects; /* already restored; its subject_prepare_fn gets set */
 	const struct cluster_health *health; /* may be NULL without observers */
+	/* Optional. Acknowledge the warnings of a subject that is not down; see alerter.h. */
+	bool (*acknowledge_warnings)(void *arg, const struct subject *s, uint64_t *position_out);
+	void *arg;
 };
 
 /* Start applying the requests of this and the other monitors, including the stored ones. */
@@ -34,7 +37,7 @@ void operator_requests_refresh(struct operator_requests *o);
 
 /*
  * Apply a request to each matching subject, and write their names, one per line. acknowledge skips
- * subjects that are not down, degrade those that are not up, and forget those that are neither down
+ * subjects without a failure, degrade those that are not up, and forget those that are neither down
  * nor have left. Return false if the request is invalid or has had no effect. maintain always has
  * an effect, because it also covers later subjects.
  */

@@ -177,6 +177,42 @@ backup()
 	wait_until 60 has_request '.body | contains("sender web is down")'
 }
 
+@test "hbmon: a test alert that is accepted ends the failure of a receiver" {
+	start_server
+	echo 404 >"$port.response"
+	configure '[receiver r]' 'type = webhook' "url = $url" 'group-wait = 0' 'timeout = 1s'
+	watch --config conf
+	backup false
+	wait_until 60 has r down failed
+	echo 'groups = other' >>conf
+	kill -HUP "$watcher"
+	rm "$port.response"
+	wait_until 60 hbmon test-alert --config conf r
+	wait_until 60 is_back r
+}
+
+@test "hbmon: a reminder has the result of the latest run" {
+	start_server
+	configure '[receiver r]' 'type = webhook' "url = $url" 'group-wait = 0' 'repeat = 1s'
+	watch --config conf
+	backup 'echo first; exit 1'
+	wait_until 60 has_request '.body | contains("first")'
+	backup 'echo second; exit 9'
+	wait_until 60 has_request '.body | contains("second") and contains("status 9")'
+}
+
+@test "hbmon: a degraded subject can be acknowledged, which does not cover its failure" {
+	start_server
+	configure '[receiver r]' 'type = webhook' "url = $url" 'group-wait = 0' 'repeat = 1s'
+	watch --config conf --control ctl --detect 60s
+	send web
+	wait_until 60 hbmon set --control ctl web degraded=on
+	wait_until 60 has_request '.body | contains("degraded")'
+	[ "$(hbmon ack --control ctl web)" = web ]
+	kill -KILL "$sender"
+	wait_until 60 has_request '.body | contains("STILL CRITICAL")'
+}
+
 @test "hbmon: a reminder is a new message, and escalation survives a clock that is set back" {
 	compile_preload old_clock
 	start_server

@@ -727,3 +727,198 @@ static void test_alert__a_forgotten_incident_that_returns_in_parts_is_not_sent(v
 	assert_int_equal(w.notice_count, 10);
 	world_release(&w);
 }
+
+static void acknowledge_in_zone(struct world *w, uint32_t subject)
+{
+	observe_all(w, down(subject),
+		    (struct alert_observation){ .health = ALERT_FAILING, .is_acknowledged = true });
+}
+
+/* Members 1 and 2 fail and are acknowledged, and then member 3 fails. */
+static void start_acknowledged_zone(struct world *w)
+{
+	*w = (struct world){ .count = 3,
+			     .receiver_count = 2,
+			     .census.size = 9,
+			     .routes = { { .repeat_ms = 30 * SECOND },
+					 { .after_ms = 40 * SECOND } } };
+	world_start(w);
+	fail_in_zone(w, 1, true);
+	fail_in_zone(w, 2, true);
+	world_run(w, 10 * SECOND);
+	acknowledge_in_zone(w, 1);
+	acknowledge_in_zone(w, 2);
+	world_run(w, SECOND);
+	fail_in_zone(w, 3, true);
+	world_run(w, 100 * SECOND);
+	assert_messages(w, 0, "ZF2");
+	assert_messages(w, 1, "");
+}
+
+static void test_alert__an_acknowledged_zone_stays_quiet_until_it_has_recovered(void **state)
+{
+	struct world w;
+
+	(void)state;
+	start_acknowledged_zone(&w);
+	for (uint32_t i = 1; i <= 3; i++) {
+		assert_messages(&w, 0, "ZF2");
+		observe_all(&w, down(i), healthy);
+		world_run(&w, 100 * SECOND);
+	}
+	assert_messages(&w, 0, "ZF2 ZR3");
+	assert_messages(&w, 1, "");
+	world_release(&w);
+}
+
+static void test_alert__an_acknowledged_zone_does_not_hide_a_failure_after_a_recovery(void **state)
+{
+	struct world w;
+
+	(void)state;
+	start_acknowledged_zone(&w);
+	observe_all(&w, down(1), healthy);
+	observe_all(&w, down(3), healthy);
+	world_run(&w, 100 * SECOND);
+	fail_in_zone(&w, 1, false);
+	world_run(&w, 50 * SECOND);
+	assert_messages(&w, 1, "F1");
+	world_release(&w);
+}
+
+static void test_alert__an_old_acknowledgement_does_not_cover_a_zone(void **state)
+{
+	struct world w = { .count = 3, .receiver_count = 1, .census.size = 9 };
+
+	(void)state;
+	world_start(&w);
+	fail_in_zone(&w, 1, false);
+	acknowledge_in_zone(&w, 1);
+	world_run(&w, 100 * SECOND);
+	fail_in_zone(&w, 2, true);
+	world_run(&w, 20 * SECOND);
+	observe_all(&w, down(2), healthy);
+	world_run(&w, 2 * PATIENCE_MS);
+	assert_messages(&w, 0, "F1 ZF2 ZR1");
+	world_release(&w);
+}
+
+static void test_alert__an_open_incident_survives_a_step_of_the_clock(void **state)
+{
+	for (size_t count = 1; count <= MONITORS; count += 2) {
+		struct world w = { .count = count,
+				   .receiver_count = 2,
+				   .routes[1].after_ms = 20 * SECOND };
+
+		world_start(&w);
+		observe_all(&w, down(1), failing);
+		world_run(&w, 5 * SECOND);
+		for (size_t i = 0; i < count; i++)
+			w.nodes[i].skew_ms += 400 * day_ms;
+		world_run(&w, 30 * SECOND);
+		observe_all(&w, down(1), healthy);
+		world_run(&w, 30 * SECOND);
+		assert_messages(&w, 0, "F1 R1");
+		assert_messages(&w, 1, "F1 R1");
+		world_release(&w);
+	}
+	(void)state;
+}
+
+static void test_alert__an_outage_of_months_is_one_incident(void **state)
+{
+	struct world w = { .count = 3, .receiver_count = 1 };
+
+	(void)state;
+	world_start(&w);
+	observe_all(&w, down(1), failing);
+	for (int i = 0; i < 4 * 70; i++) {
+		world_run(&w, 2 * SECOND);
+		w.now_ms += day_ms / 4;
+	}
+	observe_all(&w, down(1), healthy);
+	world_run(&w, 5 * SECOND);
+	assert_messages(&w, 0, "F1 R1");
+	world_release(&w);
+}
+
+static void test_alert__monitors_with_other_names_choose_other_ids(void **state)
+{
+	uint64_t ids[2];
+
+	(void)state;
+	for (size_t i = 0; i < 2; i++) {
+		struct world w = { .count = 2 + i, .receiver_count = 1 };
+
+		world_start(&w);
+		observe_all(&w, down(1), failing);
+		world_run(&w, 5 * SECOND);
+		assert_messages(&w, 0, "F1");
+		ids[i] = w.notices[0].id;
+		world_release(&w);
+	}
+	assert_true(ids[0] != ids[1]);
+}
+
+static void test_alert__a_reminder_has_the_latest_details(void **state)
+{
+	struct world w = { .count = 3, .receiver_count = 1, .routes[0].repeat_ms = 20 * SECOND };
+	struct alert_observation o = { .health = ALERT_FAILING, .is_update = true };
+
+	(void)state;
+	world_start(&w);
+	for (uint32_t run = 1; run <= 3; run++) {
+		node_observe(&w.nodes[run % 2], (struct tag){ 1, run, ALERT_DOWN, 1 }, o);
+		world_run(&w, run == 1 ? 5 * SECOND : 20 * SECOND);
+	}
+	assert_messages(&w, 0, "F1 F1 F1");
+	assert_int_equal(w.notices[2].tag.outage, 3);
+	assert_int_equal(w.notices[2].id, w.notices[0].id);
+	world_release(&w);
+}
+
+static void degrade(struct world *w, uint16_t cause)
+{
+	observe_all(w, (struct tag){ 1, cause, ALERT_DEGRADED, 3 },
+		    (struct alert_observation){
+			    .health = ALERT_FAILING, .failure.causes = cause, .is_update = true });
+	world_run(w, 5 * SECOND);
+}
+
+static void test_alert__each_cause_of_a_warning_is_sent_once(void **state)
+{
+	struct world w = { .count = 3, .receiver_count = 1 };
+
+	(void)state;
+	world_start(&w);
+	for (int i = 0; i < 6; i++)
+		degrade(&w, i % 2 == 0 ? 2 : 4);
+	assert_messages(&w, 0, "F1 F1");
+	assert_int_equal(w.notices[1].tag.outage, 4);
+	world_release(&w);
+}
+
+static void test_alert__an_acknowledged_warning_covers_no_new_cause_and_no_failure(void **state)
+{
+	struct world w = { .count = 3, .receiver_count = 1, .routes[0].repeat_ms = 20 * SECOND };
+	struct node *n = &w.nodes[1];
+	const uint32_t subject = 1;
+	const struct span name = span_of(&subject, sizeof(subject));
+
+	(void)state;
+	world_start(&w);
+	assert_false(alert_acknowledge_warnings(n->core, name, time_of(n)));
+	degrade(&w, 2);
+	assert_true(alert_acknowledge_warnings(n->core, name, time_of(n)));
+	world_run(&w, 100 * SECOND);
+	assert_messages(&w, 0, "F1");
+	degrade(&w, 4);
+	world_run(&w, 20 * SECOND);
+	assert_messages(&w, 0, "F1 F1 F1");
+	assert_true(alert_acknowledge_warnings(n->core, name, time_of(n)));
+	observe_all(&w, down(1), failing);
+	world_run(&w, 30 * SECOND);
+	assert_messages(&w, 0, "F1 F1 F1 F1 F1");
+	assert_int_equal(w.notices[4].tag.kind, ALERT_DOWN);
+	world_release(&w);
+}

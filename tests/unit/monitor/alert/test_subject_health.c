@@ -128,3 +128,18 @@ static void test_subject_health__a_degraded_subject_is_a_warning_with_its_reason
 	assert_true(unit_same(i.output, SPAN_LITERAL("why")));
 	finish(&f);
 }
+
+static void test_subject_health__a_subject_that_returns_degraded_has_not_recovered(void **state)
+{
+	struct fixture f = start(0);
+	struct subject_health_room room;
+	struct event up = { .name = "web1", .state = PEER_UP, .previous = PEER_DOWN };
+
+	(void)state;
+	change(&f, PEER_DOWN);
+	change(&f, PEER_UP);
+	assert_true(subject_set_degraded(f.subject, true)); /* before `up` is dispatched */
+	assert_int_equal(subject_health_observe(f.subject, &up, ALERT_DEGRADED, &room).health,
+			 ALERT_UNDECIDED);
+	finish(&f);
+}

@@ -68,14 +68,15 @@ static bool change(const struct fixture *f, enum peer_state state, uint64_t inca
 	return last_event(f).is_acknowledged;
 }
 
-/* Receive the mark that mon2 set a minute ago on incarnation 1 of web1. */
-static void receive_mark(const struct fixture *f, enum failure_mark mark)
+/* Receive a mark that mon2 has set on incarnation 1 of a subject. */
+static void receive_old_mark(const struct fixture *f, enum failure_mark mark, const char *key,
+			     uint64_t age_ms)
 {
 	uint8_t value[17], record[SHARED_BODY_BYTES], room[SHARED_MESSAGE_BYTES];
 	struct wire_writer v = wire_writer(value, sizeof(value));
 	struct wire_writer w = wire_writer(record, sizeof(record));
 	struct shared_record r = { .topic = SHARED_OPERATOR,
-				   .key = SPAN_LITERAL("saweb1"),
+				   .key = span_str(key),
 				   .writer = SPAN_LITERAL("mon2"),
 				   .value = span_of(value, sizeof(value)),
 				   .expires_ms = UINT64_MAX,
@@ -83,11 +84,16 @@ static void receive_mark(const struct fixture *f, enum failure_mark mark)
 	struct shared_message m = { .type = SHARED_MESSAGE_RECORDS, .session = 1 };
 
 	wire_put_u8(&v, (uint8_t)mark);
-	wire_put_u64(&v, clock_wall_ms() - 60000);
+	wire_put_u64(&v, clock_wall_ms() - age_ms);
 	wire_put_u64(&v, 1);
 	shared_record_write(&r, &w);
 	m.body = span_of(record, w.used);
 	shared_state_receive(f->shared, r.writer, shared_message_write(&m, room));
+}
+
+static void receive_mark(const struct fixture *f, enum failure_mark mark)
+{
+	receive_old_mark(f, mark, "saweb1", 60000);
 }
 
 static void stop(void *arg)
@@ -175,4 +181,26 @@ static void test_failure_marks__a_failure_that_is_detected_late_is_forgotten_onc
 	f.marks = failure_marks_new(f.loop, f.shared, f.subjects);
 	assert_int_equal(last_event(&f).state, PEER_DOWN);
 	tear_down(&f);
+}
+
+static void test_failure_marks__the_acknowledgement_of_a_job_lapses_after_a_day(void **state)
+{
+	const struct event failure = { .name = "web1", .type = SUBJECT_JOB, .state = PEER_DOWN };
+
+	(void)state;
+	for (uint64_t hours = 23; hours <= 25; hours += 2) {
+		struct fixture f;
+		struct subject *s;
+
+		set_up(&f);
+		subject_table_update(f.subjects, &failure);
+		s = subject_table_find(f.subjects, SPAN_LITERAL("web1"), SUBJECT_JOB);
+		assert_true(subject_acknowledge(s));
+		receive_old_mark(&f, FAILURE_MARK_ACKNOWLEDGED, "sbweb1", hours * 3600000);
+		subject_table_update(f.subjects, &failure);
+		failure_marks_free(f.marks); /* a start reviews the marks */
+		f.marks = failure_marks_new(f.loop, f.shared, f.subjects);
+		assert_int_equal(subject_last_event(s).is_acknowledged, hours < 24);
+		tear_down(&f);
+	}
 }
