@@ -71,7 +71,7 @@ LIB       := $(B)/libholdfast.a
 PROTO     := $(patsubst proto/%.proto,$(B)/proto/%.pb-c,$(wildcard proto/*.proto))
 
 # --- Flags. CFLAGS, CPPFLAGS and LDFLAGS belong to the user; the project adds its own to them.
-PKG_CFLAGS    := $(shell $(PKG_CONFIG) --cflags libcrypto libisal libxxhash jansson libprotobuf-c libuv zlib libpq libmariadb 2>/dev/null)
+PKG_CFLAGS    := $(shell $(PKG_CONFIG) --cflags libcrypto libisal libxxhash jansson libprotobuf-c libuv zlib libpcre2-8 libpq libmariadb 2>/dev/null)
 # Use llhttp if it is installed, and otherwise its predecessor http-parser.
 LLHTTP        := $(shell $(PKG_CONFIG) --exists libllhttp 2>/dev/null && echo llhttp)
 PKG_CFLAGS    += $(if $(LLHTTP),-DHAVE_LLHTTP $(shell $(PKG_CONFIG) --cflags libllhttp))

@@ -75,3 +75,11 @@ struct timespec clock_deadline(uint64_t after_ms)
 	}
 	return point;
 }
+
+uint64_t clock_thread_cpu_ms(void)
+{
+	struct timespec now;
+
+	(void)clock_gettime(CLOCK_THREAD_CPUTIME_ID, &now); /* this clock always exists */
+	return (uint64_t)now.tv_sec * 1000 + (uint64_t)now.tv_nsec / 1000000;
+}

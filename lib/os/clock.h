@@ -34,4 +34,7 @@ const char *clock_text(uint64_t wall_ms, char text[static CLOCK_TEXT_BYTES]);
 /* Return the CLOCK_MONOTONIC time after_ms from now, for a condition variable on that clock. */
 struct timespec clock_deadline(uint64_t after_ms);
 
+/* Return the CPU time that the calling thread has used. */
+uint64_t clock_thread_cpu_ms(void);
+
 #endif

@@ -12,6 +12,7 @@ headers, the body and the common name of the client. The path selects the respon
 /slow            status 200 after 0.2 seconds
 /hold/FILE       status 200 once FILE exists
 /endless         a body that never ends
+/random          an endless line of random hexadecimal digits
 /cut             half of a body
 /garbage         something other than HTTP
 anything else    status 200, and a body of two lines
@@ -54,11 +55,13 @@ class Handler(http.server.BaseHTTPRequestHandler):
         self.send_response(status)
         if kind == "redirect":
             self.send_header("location", query or self.path)
-        if kind != "endless":
+        if kind not in ("endless", "random"):
             self.send_header("Content-Length", len(BODY) * (2 if kind == "cut" else 1))
         self.end_headers()
         while kind == "endless":
             self.wfile.write(b"a" * 65536)
+        while kind == "random":
+            self.wfile.write(os.urandom(32768).hex().encode())
         if self.command != "HEAD":
             self.wfile.write(BODY)
 

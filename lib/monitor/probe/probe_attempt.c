@@ -11,6 +11,7 @@
 #include "base/num.h"
 #include "codec/protocol/icmp.h"
 #include "monitor/probe/probe_http.h"
+#include "monitor/probe/probe_match.h"
 #include "net/socket.h"
 #include "os/fd.h"
 #include "os/random.h"
@@ -121,9 +122,16 @@ static void reject_status(struct probe_attempt *a, unsigned status)
 static void judge_body(struct probe_attempt *a, unsigned status)
 {
 	const char *pattern = a->step->spec->body_match;
-	struct err err;
+	struct err err, limit;
+	int r = pattern == NULL ? 1 : probe_match(pattern, buf_span(&a->body), &limit);
 
-	if (pattern == NULL || probe_http_body_matches(pattern, &a->body)) {
+	if (r < 0) {
+		(void)err_set(&err, 0, "status %u, but matching the body exceeded %s", status,
+			      limit.text);
+		end(a, PROBE_FAILED, CAUSE_BODY, err.text);
+		return;
+	}
+	if (r == 1) {
 		(void)err_set(&err, 0, "status %u", status);
 		end(a, PROBE_PASSED, CAUSE_NONE, err.text);
 		return;

@@ -1,12 +1,10 @@
 /*
- * A pattern is compiled for each check. A compiled expression caches the states of its automaton
- * without limit, which would make every idle probe hold tens of kilobytes.
+ * Requests follow RFC 9112.
  */
 #include "monitor/probe/probe_http.h"
 
 #include <ctype.h>
 #include <errno.h>
-#include <regex.h>
 #include <string.h>
 #include <strings.h>
 
@@ -19,7 +17,6 @@
 #include "base/banned.h"
 
 enum {
-	PATTERN_BYTES = 1024,
 	STATUS_MIN = 200,
 	STATUS_MAX = 999
 };
@@ -148,67 +145,4 @@ int probe_http_status_is_listed(const char *list, unsigned status)
 		is_listed |= low <= status && status <= high;
 	}
 	return is_listed;
-}
-
-/* Compile pattern between two fixed texts. Return 0 or an error of regcomp. */
-static int compile(regex_t *regex, const char *before, const char *pattern, const char *after)
-{
-	char text[2 * PATTERN_BYTES];
-
-	(void)snprintf(text, sizeof(text), "%s%s%s", before, pattern, after);
-	return regcomp(regex, text, REG_EXTENDED | REG_NOSUB);
-}
-
-/* Back-references are a GNU extension, and can take exponential time. */
-static bool has_back_reference(const char *pattern)
-{
-	for (; *pattern != '\0'; pattern++)
-		if (pattern[0] == '\\' && pattern[1] != '\0' && isdigit((unsigned char)*++pattern))
-			return true;
-	return false;
-}
-
-int probe_http_check_pattern(const char *pattern, struct err *err)
-{
-	char why[LIMIT_ERR_BYTES];
-	regex_t regex;
-	int r;
-
-	if (pattern[0] == '\0' || strlen(pattern) > PATTERN_BYTES)
-		return err_set(err, -EINVAL, "expected 1 to %d bytes", PATTERN_BYTES);
-	if (has_back_reference(pattern))
-		return err_set(err, -EINVAL, "back-references are not supported");
-	r = compile(&regex, "", pattern, "");
-	if (r != 0) {
-		(void)regerror(r, &regex, why, sizeof(why)); /* the text fits */
-		why[0] = (char)tolower((unsigned char)why[0]);
-		return err_set(err, -EINVAL, "%s", why);
-	}
-	regfree(&regex);
-	/* On its own an unmatched ")" is an ordinary character, but it would close our group. */
-	if (compile(&regex, "(", pattern, "") != 0)
-		return 0;
-	regfree(&regex);
-	return err_set(err, -EINVAL, "unmatched ); hint: write \\) to match a parenthesis");
-}
-
-bool probe_http_body_matches(const char *pattern, struct buf *body)
-{
-	bool is_found;
-	regex_t regex;
-
-	/* Without the anchor, regexec would start again at every byte, in quadratic time. */
-	if (compile(&regex, "^.*(", pattern, ")") != 0)
-		return false;
-	is_found = body->size == 0 && regexec(&regex, "", 0, NULL, 0) == 0;
-	for (size_t at = 0; at < body->size && !is_found;) {
-		char *line = body->data + at;
-		size_t size = strcspn(line, "\n");
-
-		at += size + 1;
-		line[size - (size > 0 && line[size - 1] == '\r')] = '\0';
-		is_found = regexec(&regex, line, 0, NULL, 0) == 0;
-	}
-	regfree(&regex);
-	return is_found;
 }

@@ -1,6 +1,6 @@
 /*
- * The text of an HTTP check: its request, and the tests that the response must pass. This module
- * does no I/O.
+ * The text of an HTTP check: its request, and the statuses that it expects. This module does no
+ * I/O.
  */
 #ifndef MONITOR_PROBE_PROBE_HTTP_H
 #define MONITOR_PROBE_PROBE_HTTP_H
@@ -38,15 +38,5 @@ void probe_http_write(const struct probe_http_request *request, struct buf *out)
  * list is malformed.
  */
 int probe_http_status_is_listed(const char *list, unsigned status);
-
-/* Return 0 if pattern is a POSIX extended regular expression, and otherwise -EINVAL. */
-int probe_http_check_pattern(const char *pattern, struct err *err)
-	__attribute__((warn_unused_result));
-
-/*
- * Return whether a line of body matches a valid pattern. Lines end at LF, CRLF or NUL. The time is
- * linear in the size of body, whose contents are destroyed.
- */
-bool probe_http_body_matches(const char *pattern, struct buf *body);
 
 #endif

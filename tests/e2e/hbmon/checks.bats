@@ -48,13 +48,23 @@ last_request()
 	check 0 'status 200' --body-match '"status": *"(ok|fine)",$' "$url"
 	check 2 'the body does not match ^queue' --body-match '^queue' "$url"
 	check 0 'status 200' "$url/endless"
-	check 2 'the first MiB of the body does not match' --body-match 'a.*b' "$url/endless"
+	check 2 'the first MiB of the body does not match' --body-match '^b' "$url/endless"
 	check 2 'without a complete response' "$url/cut"
 	check 2 'not valid HTTP' "$url/garbage"
 	wait_until 60 eval "hbmon probe --once -t 60 --max-latency 1ms $url/slow |
 		grep 'WARNING.*but the limit is 1ms'"
 	wait_until 60 eval "hbmon probe --once -t 200ms $url/hold/never |
 		grep 'CRITICAL.*no response within 200ms'"
+}
+
+@test "hbmon probe: matching a hostile body takes limited time and memory" {
+	serve requests
+	# shellcheck disable=SC2317 # check calls it
+	hbmon() { prlimit --cpu=10 hbmon "$@"; }
+	check 2 'status 200, but ' --body-match '[a-f][0-9a-f]{31} ok' "$url/random"
+	check 2 'exceeded the limit of 100ms of CPU time' --body-match 'a.*[bc]' "$url/endless"
+	check 2 'exceeded the limit of 100ms of CPU time' --body-match 'a[^b]*+[bc]' "$url/endless"
+	check 2 'exceeded the limit of 8 MiB of memory' --body-match '^(a|b)*[cd]' "$url/endless"
 }
 
 @test "hbmon probe: redirects are followed, and credentials stay with their server" {

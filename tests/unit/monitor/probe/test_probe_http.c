@@ -5,6 +5,7 @@
 
 #include <errno.h>
 
+#include "monitor/probe/probe_match.h"
 #include "unit/unit.h"
 
 static struct probe_url url_of(const char *text)
@@ -84,14 +85,12 @@ static void test_probe_http__a_list_of_statuses_has_numbers_and_ranges(void **st
 
 static bool matches(const char *pattern, struct span text)
 {
-	struct buf body = BUF_INIT(PROBE_HTTP_READ_BYTES);
-	bool is_found;
+	int r;
 
-	assert_int_equal(probe_http_check_pattern(pattern, NULL), 0);
-	buf_add(&body, text);
-	is_found = probe_http_body_matches(pattern, &body);
-	buf_release(&body);
-	return is_found;
+	assert_int_equal(probe_match_check(pattern, NULL), 0);
+	r = probe_match(pattern, text, NULL);
+	assert_true(r >= 0);
+	return r == 1;
 }
 
 static void test_probe_http__a_pattern_is_matched_against_each_line(void **state)
@@ -103,6 +102,6 @@ static void test_probe_http__a_pattern_is_matched_against_each_line(void **state
 	assert_true(matches("^$", SPAN_LITERAL("")));
 	assert_false(matches("^ok$", SPAN_LITERAL("not ok\n")));
 	assert_false(matches("a.b", SPAN_LITERAL("a\nb")));
-	assert_int_equal(probe_http_check_pattern(":)|ok", NULL), -EINVAL);
-	assert_int_equal(probe_http_check_pattern("(a)\\1", NULL), -EINVAL);
+	assert_int_equal(probe_match_check(":)|ok", NULL), -EINVAL);
+	assert_int_equal(probe_match_check("(a)\\1", NULL), -EINVAL);
 }

@@ -1,0 +1,159 @@
+/*
+ * The regexec of the C library cannot be interrupted, and its memory grows with the input. The
+ * match limit of PCRE2 is not sufficient either, because it starts again at each position of each
+ * line. PCRE2 therefore calls back before every item of the pattern, and the callback watches the
+ * thread's CPU time, which a busy or suspended host does not use up.
+ *
+ * A pattern is compiled for each check, so that an idle probe holds no memory for it.
+ */
+#include "monitor/probe/probe_match.h"
+
+#define PCRE2_CODE_UNIT_WIDTH 8
+#include <errno.h>
+#include <pcre2.h>
+#include <stdbool.h>
+#include <string.h>
+
+#include "os/clock.h"
+#include "os/dynlib.h"
+
+#include "base/banned.h"
+
+enum {
+	PATTERN_BYTES = 1024,
+	STEPS_PER_READING = 512, /* of the clock, which takes a system call */
+	BYTES_PER_STEP = 64
+};
+
+#define PCRE_FUNCTIONS(X) \
+	X(pcre2_compile_8) \
+	X(pcre2_code_free_8) \
+	X(pcre2_get_error_message_8) \
+	X(pcre2_pattern_info_8) \
+	X(pcre2_match_8) \
+	X(pcre2_match_context_create_8) \
+	X(pcre2_match_context_free_8) \
+	X(pcre2_match_data_create_8) \
+	X(pcre2_match_data_free_8) \
+	X(pcre2_set_callout_8) \
+	X(pcre2_set_heap_limit_8)
+
+static struct {
+	PCRE_FUNCTIONS(DYNLIB_MEMBER)
+} pcre;
+static const char *const functions[] = { PCRE_FUNCTIONS(DYNLIB_NAME) NULL };
+static struct dynlib library = DYNLIB_INIT(functions, &pcre, "libpcre2-8-0", "libpcre2-8.so.0");
+
+struct budget {
+	uint64_t until_ms; /* CPU time */
+	size_t steps; /* since the clock was last read */
+	size_t position; /* in the line, at the last callback */
+};
+
+/* Account for a step that has passed over some bytes. Return false if the time is used up. */
+static bool spend(struct budget *b, size_t bytes)
+{
+	b->steps += 1 + bytes / BYTES_PER_STEP;
+	if (b->steps < STEPS_PER_READING)
+		return true;
+	b->steps = 0;
+	return clock_thread_cpu_ms() < b->until_ms;
+}
+
+static int on_item(pcre2_callout_block *block, void *arg)
+{
+	struct budget *b = arg;
+	size_t from = b->position, to = block->current_position;
+
+	b->position = to;
+	return spend(b, to > from ? to - from : from - to) ? 0 : PCRE2_ERROR_CALLOUT;
+}
+
+static int compile(pcre2_code **out, const char *pattern, struct err *err)
+{
+	const uint32_t options = PCRE2_AUTO_CALLOUT | PCRE2_DOTALL | PCRE2_NEVER_UTF;
+	PCRE2_UCHAR why[LIMIT_ERR_BYTES];
+	PCRE2_SIZE offset;
+	int r = dynlib_load(&library, err);
+
+	if (r < 0)
+		return r;
+	*out = pcre.pcre2_compile_8((PCRE2_SPTR)pattern, strlen(pattern), options, &r, &offset, NULL);
+	if (*out != NULL)
+		return 0;
+	(void)pcre.pcre2_get_error_message_8(r, why, sizeof(why)); /* the text fits */
+	return err_set(err, -EINVAL, "%s at offset %zu", (const char *)why, offset);
+}
+
+int probe_match_check(const char *pattern, struct err *err)
+{
+	pcre2_code *code = NULL;
+	uint32_t references = 0;
+	int r;
+
+	if (pattern[0] == '\0' || strlen(pattern) > PATTERN_BYTES)
+		return err_set(err, -EINVAL, "expected 1 to %d bytes", PATTERN_BYTES);
+	r = compile(&code, pattern, err);
+	if (r < 0)
+		return r;
+	(void)pcre.pcre2_pattern_info_8(code, PCRE2_INFO_BACKREFMAX, &references); /* cannot fail */
+	pcre.pcre2_code_free_8(code);
+	/* A back-reference can compare much of the body in one step. */
+	return references == 0 ? 0 : err_set(err, -EINVAL, "back-references are not supported");
+}
+
+/* Remove the first line from rest, and return it without its terminator. */
+static struct span cut_line(struct span *rest)
+{
+	struct span line = span_of(rest->len == 0 ? "" : rest->data, 0);
+
+	while (line.len < rest->len && line.data[line.len] != '\n' && line.data[line.len] != '\0')
+		line.len++;
+	*rest = line.len < rest->len ? span_from(*rest, line.len + 1) : span_of("", 0);
+	if (line.len > 0 && line.data[line.len - 1] == '\r')
+		line.len--;
+	return line;
+}
+
+/* Return the result of pcre2_match for the first line that does not yield PCRE2_ERROR_NOMATCH. */
+static int match_lines(const pcre2_code *code, struct span body, pcre2_match_data *data,
+		       pcre2_match_context *context)
+{
+	struct budget budget = { .until_ms = clock_thread_cpu_ms() + PROBE_MATCH_CPU_MS };
+	int r;
+
+	(void)pcre.pcre2_set_callout_8(context, on_item, &budget); /* neither can fail */
+	(void)pcre.pcre2_set_heap_limit_8(context, PROBE_MATCH_MEMORY_MIB * 1024);
+	do {
+		struct span line = cut_line(&body);
+
+		if (!spend(&budget, line.len))
+			return PCRE2_ERROR_CALLOUT;
+		r = pcre.pcre2_match_8(code, (PCRE2_SPTR)line.data, line.len, 0, 0, data, context);
+	} while (r == PCRE2_ERROR_NOMATCH && body.len > 0);
+	return r;
+}
+
+int probe_match(const char *pattern, struct span body, struct err *err)
+{
+	pcre2_match_context *context;
+	pcre2_match_data *data;
+	pcre2_code *code = NULL;
+	int r = PCRE2_ERROR_NOMEMORY;
+
+	if (compile(&code, pattern, err) < 0)
+		return -ENOMEM; /* the pattern is valid */
+	context = pcre.pcre2_match_context_create_8(NULL);
+	data = pcre.pcre2_match_data_create_8(1, NULL);
+	if (context != NULL && data != NULL)
+		r = match_lines(code, body, data, context);
+	pcre.pcre2_match_data_free_8(data);
+	pcre.pcre2_match_context_free_8(context);
+	pcre.pcre2_code_free_8(code);
+	if (r >= 0 || r == PCRE2_ERROR_NOMATCH)
+		return r >= 0;
+	if (r == PCRE2_ERROR_HEAPLIMIT || r == PCRE2_ERROR_NOMEMORY || r == PCRE2_ERROR_DEPTHLIMIT)
+		return err_set(err, -ENOMEM, "the limit of %d MiB of memory",
+			       PROBE_MATCH_MEMORY_MIB);
+	return err_set(err, -ETIME, "the limit of %dms of CPU time", PROBE_MATCH_CPU_MS);
+}
