@@ -112,8 +112,9 @@ enum suppression_result suppression_degrade(struct suppression *o, bool is_degra
 
 enum suppression_result suppression_warn(struct suppression *o, uint64_t now_ms)
 {
-	if (o->state != PEER_UP || o->is_degraded)
+	if (o->state != PEER_UP)
 		return SUPPRESSION_QUIET;
+	o->has_hidden_failure = o->is_degraded; /* until announce() */
 	o->is_degraded = true;
 	o->changed_ms = now_ms;
 	return evaluate(o, false, now_ms);

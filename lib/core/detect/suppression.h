@@ -51,7 +51,7 @@ struct suppression {
 	bool is_degraded;
 	bool is_flapping;
 	bool is_suspect;
-	bool has_hidden_failure; /* it is down, and this failure has not been announced */
+	bool has_hidden_failure; /* its failure, or a further warning, has not been announced */
 	enum peer_state announced_state;
 	bool announced_degraded;
 };
@@ -68,7 +68,10 @@ enum suppression_result suppression_change(struct suppression *o, enum peer_stat
 enum suppression_result suppression_degrade(struct suppression *o, bool is_degraded,
 					    uint64_t now_ms);
 
-/* Set the degraded condition like suppression_degrade, but without a flap penalty. */
+/*
+ * Set the degraded condition like suppression_degrade, but without a flap penalty. If it is set
+ * already, there is a further reason for it, which is announced too.
+ */
 enum suppression_result suppression_warn(struct suppression *o, uint64_t now_ms);
 
 /*

@@ -298,11 +298,13 @@ bool subject_degrade(struct subject *s, struct event_cause cause, struct span ou
 	e.cause = cause;
 	e.number = 0;
 	e.output = output;
+	if (cause.kind == CAUSE_DUPLICATE && s->suppression.is_degraded)
+		post_event(s, &e, SUPPRESSION_QUIET);
 	/* One duplicate's death must not start flapping, which would hold back the other's. */
-	post_event(s, &e,
-		   cause.kind == CAUSE_DUPLICATE
-			   ? suppression_warn(&s->suppression, now_ms)
-			   : suppression_degrade(&s->suppression, true, now_ms));
+	else if (cause.kind == CAUSE_DUPLICATE || s->suppression.is_degraded)
+		post_event(s, &e, suppression_warn(&s->suppression, now_ms));
+	else
+		post_event(s, &e, suppression_degrade(&s->suppression, true, now_ms));
 	return true;
 }
 

@@ -121,8 +121,9 @@ uint64_t subject_maintenance_ms(const struct subject *s);
 bool subject_set_degraded(struct subject *s, bool is_degraded);
 
 /*
- * Set the degraded condition, with a cause and an explanation for the event's output field. Return
- * false, and do nothing, unless the subject is up.
+ * Set the degraded condition, with a cause and an explanation for the event's output field. Except
+ * for CAUSE_DUPLICATE, the event is announced even if the subject is degraded already.
+ * Return false, and do nothing, unless the subject is up.
  */
 bool subject_degrade(struct subject *s, struct event_cause cause, struct span output);
 

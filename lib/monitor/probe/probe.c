@@ -6,6 +6,7 @@
 
 #include <inttypes.h>
 #include <limits.h>
+#include <string.h>
 #include <sys/resource.h>
 
 #include "base/mem.h"
@@ -19,6 +20,7 @@
 
 enum {
 	OUTPUT_BYTES = 1024, /* command output that is kept */
+	PARTIAL_BYTES = 200, /* of the failed addresses, if other warnings must fit after them */
 	GRACE_MS = 1000, /* from SIGTERM to SIGKILL */
 	TICK_MS = 50,
 	LATENESS_MS = 10, /* a tick that is later than this indicates a stall */
@@ -82,13 +84,17 @@ static bool may_be_due_to_stall(const struct probe_result *result)
 
 /* --- Results. */
 
-static void warn(struct probe_result *result, enum event_cause_kind cause, const char *text)
+static void warn(struct probe_result *result, enum probe_warning warning,
+		 enum event_cause_kind cause, const char *text)
 {
 	struct err before = result->detail;
 
 	if (result->outcome == PROBE_PASSED)
 		result->cause.kind = cause;
+	if (result->warnings == 1U << PROBE_WARNING_PARTIAL && strlen(before.text) > PARTIAL_BYTES)
+		memcpy(before.text + PARTIAL_BYTES - strlen("..."), "...", sizeof("..."));
 	result->outcome = PROBE_DEGRADED;
+	result->warnings |= 1U << warning;
 	(void)err_set(&result->detail, 0, "%s; %s", before.text, text);
 }
 
@@ -100,14 +106,14 @@ static void add_warnings(const struct probe_spec *spec, struct probe_result *res
 
 	if (expires_ms != 0 && spec->certificate_warning_ms != 0 &&
 	    expires_ms < clock_wall_ms() + spec->certificate_warning_ms) {
-		(void)err_set(&err, 0, "a certificate expires at %s", clock_text(expires_ms, time));
-		warn(result, CAUSE_CERTIFICATE, err.text);
+		(void)err_set(&err, 0, PROBE_CERTIFICATE_TEXT "%s", clock_text(expires_ms, time));
+		warn(result, PROBE_WARNING_CERTIFICATE, CAUSE_CERTIFICATE, err.text);
 	}
 	if (spec->max_latency_ms != 0 && result->took_us / 1000 > spec->max_latency_ms) {
-		(void)err_set(&err, 0, "took %" PRIu64 "ms, but the limit is %s",
+		(void)err_set(&err, 0, "took %" PRIu64 "ms" PROBE_SLOW_TEXT "%s",
 			      result->took_us / 1000,
 			      num_duration_text(spec->max_latency_ms, time));
-		warn(result, CAUSE_SLOW, err.text);
+		warn(result, PROBE_WARNING_SLOW, CAUSE_SLOW, err.text);
 	}
 }
 

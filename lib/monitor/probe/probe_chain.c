@@ -266,7 +266,8 @@ static void judge_hop(struct hop *h)
 	if (good != NULL && failed > 0) {
 		h->result.outcome = PROBE_DEGRADED;
 		h->result.cause.kind = CAUSE_PARTIAL;
-		(void)err_set(&h->result.detail, 0, "%zu of %zu addresses failed: %s", failed,
+		h->result.warnings = 1U << PROBE_WARNING_PARTIAL;
+		(void)err_set(&h->result.detail, 0, "%zu of %zu" PROBE_PARTIAL_TEXT "%s", failed,
 			      tried, failures.text);
 	} else if (good != NULL || unchecked != NULL) {
 		h->result = good != NULL ? *good : *unchecked;

@@ -4,6 +4,8 @@
  */
 #include "monitor/probe/probe_health.h"
 
+#include <string.h>
+
 #include "base/num.h"
 
 #include "base/banned.h"
@@ -11,6 +13,15 @@
 static const char *const vote_names[] = { [PROBE_VOTE_PASSING] = "passing",
 					  [PROBE_VOTE_UNCONFIRMED] = "unconfirmed",
 					  [PROBE_VOTE_FAILING] = "failing" };
+
+static const struct {
+	enum event_cause_kind cause;
+	const char *text;
+} warnings[PROBE_WARNINGS] = {
+	[PROBE_WARNING_PARTIAL] = { CAUSE_PARTIAL, PROBE_PARTIAL_TEXT },
+	[PROBE_WARNING_CERTIFICATE] = { CAUSE_CERTIFICATE, PROBE_CERTIFICATE_TEXT },
+	[PROBE_WARNING_SLOW] = { CAUSE_SLOW, PROBE_SLOW_TEXT },
+};
 
 void probe_health_restore(struct probe_health *h, enum peer_state state, bool was_failing,
 			  bool was_degraded)
@@ -22,6 +33,34 @@ void probe_health_restore(struct probe_health *h, enum peer_state state, bool wa
 		h->failures.state = PEER_UP;
 	if (was_degraded)
 		h->warnings.state = PEER_DOWN;
+}
+
+void probe_health_restore_warnings(struct probe_health *h, struct span output)
+{
+	for (unsigned i = 0; i < PROBE_WARNINGS && output.len > 0; i++)
+		if (memmem(output.data, output.len, warnings[i].text, strlen(warnings[i].text)) !=
+		    NULL) {
+			h->reasons[i].state = PEER_DOWN;
+			h->reported |= 1U << i;
+		}
+}
+
+/* An expiry date is not a transient condition, so it needs no confirmation. */
+static void add_warnings(struct probe_health *h, const struct probe_result *result, uint64_t rise,
+			 uint64_t fall)
+{
+	h->present = result->warnings;
+	(void)streak_add(&h->warnings, result->outcome == PROBE_PASSED ? STREAK_GOOD : STREAK_BAD,
+			 rise, h->present & 1U << PROBE_WARNING_CERTIFICATE ? 1 : fall);
+	for (unsigned i = 0; i < PROBE_WARNINGS; i++) {
+		bool is_present = h->present & 1U << i;
+
+		(void)streak_add(
+			&h->reasons[i], is_present ? STREAK_BAD : STREAK_GOOD, rise,
+			i == PROBE_WARNING_CERTIFICATE ? 1 : fall); /* the state is read below */
+		if (h->reasons[i].state == PEER_UP)
+			h->reported &= ~(1U << i);
+	}
 }
 
 void probe_health_add(struct probe_health *h, const struct probe_result *result, uint64_t rise,
@@ -43,11 +82,8 @@ void probe_health_add(struct probe_health *h, const struct probe_result *result,
 			 is_new ? 1 : rise, fall); /* probe_health_decide finds the change */
 	h->is_confirmed = !is_good;
 	h->is_doubtful = !is_good && h->failures.state != PEER_UP;
-	/* An expiry date is not a transient condition, so it needs no confirmation. */
 	if (is_good)
-		(void)streak_add(&h->warnings,
-				 result->outcome == PROBE_PASSED ? STREAK_GOOD : STREAK_BAD, rise,
-				 result->cause.kind == CAUSE_CERTIFICATE ? 1 : fall);
+		add_warnings(h, result, rise, fall);
 }
 
 void probe_health_expire(struct probe_health *h)
@@ -72,6 +108,8 @@ bool probe_health_decide(struct probe_health *h, const struct probe_tally *tally
 	if (stays_down || tally->failing >= tally->quorum) {
 		h->state = PEER_DOWN;
 		h->warnings = (struct streak){ .state = PEER_UNKNOWN };
+		memset(h->reasons, 0, sizeof(h->reasons));
+		h->reported = 0;
 	} else if (h->is_doubtful) {
 		h->state = PEER_SUSPECT;
 	} else if (h->failures.state == PEER_UP) {
@@ -83,6 +121,22 @@ bool probe_health_decide(struct probe_health *h, const struct probe_tally *tally
 bool probe_health_is_degraded(const struct probe_health *h)
 {
 	return h->warnings.state == PEER_DOWN;
+}
+
+enum event_cause_kind probe_health_new_warning(const struct probe_health *h)
+{
+	for (unsigned i = 0; i < PROBE_WARNINGS; i++)
+		if (h->reasons[i].state == PEER_DOWN && (h->present & ~h->reported & 1U << i))
+			return warnings[i].cause;
+	return CAUSE_NONE;
+}
+
+void probe_health_mark_reported(struct probe_health *h)
+{
+	h->reported |= h->present;
+	for (unsigned i = 0; i < PROBE_WARNINGS; i++)
+		if (h->present & 1U << i)
+			h->reasons[i].state = PEER_DOWN;
 }
 
 void probe_health_write_vote(enum probe_vote vote, const struct probe_result *failure,

@@ -28,6 +28,8 @@ struct probe_health {
 	enum peer_state state; /* the result of probe_health_decide */
 	/* private */
 	struct streak failures, warnings;
+	struct streak reasons[PROBE_WARNINGS];
+	unsigned present, reported; /* sets of warnings: of the last result, and of the events */
 	uint64_t unchecked; /* consecutive results of PROBE_UNCHECKED */
 	bool is_doubtful; /* the last result gives grounds for suspicion */
 	bool is_confirmed; /* the last result was a failure, and is current */
@@ -61,6 +63,18 @@ bool probe_health_decide(struct probe_health *h, const struct probe_tally *tally
 
 /* Return whether the warnings have lasted long enough to be reported. */
 bool probe_health_is_degraded(const struct probe_health *h);
+
+/* Mark the warnings as reported that the output of an earlier event describes. */
+void probe_health_restore_warnings(struct probe_health *h, struct span output);
+
+/*
+ * Return the cause of a lasting warning that has not been reported yet, or CAUSE_NONE. A warning is
+ * reported again only after it has been absent from `rise` checks.
+ */
+enum event_cause_kind probe_health_new_warning(const struct probe_health *h);
+
+/* Mark all warnings of the last result as reported. */
+void probe_health_mark_reported(struct probe_health *h);
 
 /* Append a vote, with the cause, blame and detail of a failure, for the shared state. */
 void probe_health_write_vote(enum probe_vote vote, const struct probe_result *failure,

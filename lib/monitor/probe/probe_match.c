@@ -78,7 +78,8 @@ static int compile(pcre2_code **out, const char *pattern, struct err *err)
 
 	if (r < 0)
 		return r;
-	*out = pcre.pcre2_compile_8((PCRE2_SPTR)pattern, strlen(pattern), options, &r, &offset, NULL);
+	*out = pcre.pcre2_compile_8((PCRE2_SPTR)pattern, strlen(pattern), options, &r, &offset,
+				    NULL);
 	if (*out != NULL)
 		return 0;
 	(void)pcre.pcre2_get_error_message_8(r, why, sizeof(why)); /* the text fits */

@@ -16,6 +16,22 @@ enum probe_outcome {
 	PROBE_UNCHECKED
 };
 
+/* The reasons for PROBE_DEGRADED, by precedence. A set has the bit 1 << reason for each. */
+enum probe_warning {
+	PROBE_WARNING_PARTIAL,
+	PROBE_WARNING_CERTIFICATE,
+	PROBE_WARNING_SLOW
+};
+
+enum {
+	PROBE_WARNINGS = PROBE_WARNING_SLOW + 1
+};
+
+/* The words that identify each warning in a detail, and thus in the output of a stored event. */
+#define PROBE_PARTIAL_TEXT " addresses failed: "
+#define PROBE_CERTIFICATE_TEXT "a certificate expires at "
+#define PROBE_SLOW_TEXT ", but the limit is "
+
 /* The component that has failed. The numbers are shared between monitors. */
 enum probe_blame {
 	PROBE_BLAME_UNKNOWN,
@@ -27,6 +43,7 @@ struct probe_result {
 	enum probe_outcome outcome;
 	struct event_cause cause; /* CAUSE_NONE if the check passed */
 	enum probe_blame blame;
+	unsigned warnings; /* the set of all reasons for PROBE_DEGRADED */
 	uint64_t took_us;
 	uint64_t certificate_expires_ms; /* Unix time; 0 if no certificate was verified */
 	struct err detail; /* one line without secrets, also if the check passed */

@@ -190,18 +190,22 @@ static void report_state(struct entry *e, const struct probe_result *failure, ui
 static void report_degraded(struct entry *e)
 {
 	bool is_degraded = probe_health_is_degraded(&e->health);
-	struct subject *subject;
+	struct event_cause cause = { .kind = probe_health_new_warning(&e->health) };
 	struct err output;
 
-	if (e->health.state != PEER_UP || is_degraded == e->is_degraded ||
-	    (is_degraded && e->outcome != PROBE_DEGRADED))
+	if (e->health.state != PEER_UP)
 		return;
-	subject = subject_of(e);
-	e->is_degraded = is_degraded;
-	if (is_degraded) /* both succeed, because the subject is up */
-		(void)subject_degrade(subject, e->cause, describe(e, e->detail, &output));
-	else
-		(void)subject_set_degraded(subject, false);
+	if (!is_degraded && e->is_degraded) {
+		e->is_degraded = false;
+		(void)subject_set_degraded(subject_of(e), false); /* the subject is up */
+	}
+	if (!is_degraded || e->outcome != PROBE_DEGRADED ||
+	    (e->is_degraded && cause.kind == CAUSE_NONE))
+		return;
+	e->is_degraded = true;
+	probe_health_mark_reported(&e->health);
+	(void)subject_degrade(subject_of(e), cause.kind == CAUSE_NONE ? e->cause : cause,
+			      describe(e, e->detail, &output)); /* the subject is up */
 }
 
 static void decide(struct entry *e)
@@ -408,6 +412,9 @@ static void start_entry(struct probe_table *t, struct entry *e, const struct ent
 		e->is_degraded = subject->suppression.is_degraded;
 		probe_health_restore(&e->health, subject->state,
 				     subject->suppression.state == PEER_DOWN, e->is_degraded);
+		if (e->is_degraded)
+			probe_health_restore_warnings(&e->health,
+						      subject_last_event(subject).output);
 	}
 	e->vote = old == NULL ? PROBE_VOTE_PASSING : old->vote;
 	share_vote(e);

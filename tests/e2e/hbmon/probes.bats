@@ -94,6 +94,33 @@ await_checks()
 	run -1 grep -r secret events log state
 }
 
+@test "hbmon: a further warning of a degraded probe is announced, once" {
+	local probe
+
+	make_ca ca
+	make_certificate ca soon server DNS:a.test -days 3
+	serve requests soon ca
+	compile_preload listed_names
+	ADDRESSES=$(echo 127.0.0.{1..16})
+	export ADDRESSES
+	hbmon() { LD_PRELOAD=$PWD/listed_names.so exec hbmon "$@"; }
+	probe=('[probe web]' "target = https://a.test:$port/" 'tls-ca = ca.pem')
+	configure "${probe[@]}" 'certificate-warning = 1d'
+	mkdir state
+	watch --config conf --state state
+	reports web up partial degraded '15 of 16 addresses failed'
+	configure "${probe[@]}"
+	kill -HUP "$watcher"
+	reports web up certificate degraded '15 of 16 addresses failed'
+	reports web up certificate degraded 'a certificate expires at'
+	wait_until 60 has_lines 3 hooks
+	await_checks requests
+	[ "$(states_of web events)" = 'up up up' ]
+	restart --state state
+	await_checks requests
+	[ -z "$(states_of web events)" ]
+}
+
 @test "hbmon: an invalid probe is refused with its line, and without its secrets" {
 	local wanted message lines
 
