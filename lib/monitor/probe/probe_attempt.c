@@ -63,13 +63,20 @@ static void fail_to_connect(struct probe_attempt *a, int error)
 		a->result.blame = PROBE_BLAME_HOST;
 }
 
+/* Return whether the error means that this process or host has run out of something. */
+static bool is_shortage(int error)
+{
+	return error == -EMFILE || error == -ENFILE || error == -ENOMEM || error == -ENOBUFS ||
+	       error == -ENOSPC || error == -EAGAIN;
+}
+
 /* Handle an error that occurred before any packet left this host. */
 static void fail_to_start(struct probe_attempt *a, int error)
 {
 	if (error == -ECONNREFUSED)
 		fail_to_connect(a, error);
 	else if (error == -ENETUNREACH || error == -EHOSTUNREACH || error == -EAFNOSUPPORT ||
-		 error == -EADDRNOTAVAIL)
+		 error == -EADDRNOTAVAIL || (a->step->is_redirected && !is_shortage(error)))
 		end_with_errno(a, PROBE_UNCHECKED, CAUSE_UNREACHABLE, error);
 	else if ((error == -EPERM || error == -EACCES) && a->step->url.scheme == PROBE_ICMP)
 		end(a, PROBE_UNCHECKED, CAUSE_START_FAILED,

@@ -22,6 +22,7 @@ struct probe_step {
 	struct probe_url url;
 	struct buf request;
 	bool is_head;
+	bool is_redirected; /* the server has chosen the URL */
 	struct tls_client *tls; /* NULL unless the scheme is https */
 	int fd_max; /* higher descriptors are left to the rest of the process */
 	probe_attempt_fn *on_done; /* may release the attempt */
@@ -54,7 +55,7 @@ struct probe_attempt {
 /*
  * Start an attempt in a, which is uninitialized. If it ends at once, its phase is PROBE_PHASE_DONE
  * and on_done is not called. The outcome PROBE_UNCHECKED has the cause CAUSE_UNREACHABLE if this
- * host has no route to the address.
+ * host has no route to the address, or if a redirect has led to an unusable address.
  */
 void probe_attempt_start(struct probe_attempt *a, const struct probe_step *step,
 			 const struct address *address);

@@ -137,6 +137,7 @@ static struct hop *add_hop(struct probe_chain *c, const struct probe_url *url, c
 	h->step = (struct probe_step){ .loop = c->config.loop,
 				       .spec = c->config.spec,
 				       .url = *url,
+				       .is_redirected = h->index > 0,
 				       .request = BUF_INIT(PROBE_HTTP_REQUEST_BYTES),
 				       .fd_max = c->config.fd_max,
 				       .on_done = on_attempt_done,
@@ -304,6 +305,12 @@ static void finish_hop(struct hop *h)
 		probe_attempt_expire(&h->attempts[i]);
 	if (h->count > 0)
 		judge_hop(h);
+	/* Otherwise a server could avoid ever being down by redirecting to such an address. */
+	if (h->index > 0 && h->result.outcome == PROBE_UNCHECKED &&
+	    h->result.cause.kind == CAUSE_UNREACHABLE) {
+		h->result.outcome = PROBE_FAILED;
+		h->result.blame = PROBE_BLAME_PROCESS;
+	}
 	if (h->index > 0 && h->result.outcome != PROBE_PASSED &&
 	    !span_starts(span_str(h->result.detail.text), SPAN_LITERAL("redirected")))
 		add_origin(h);

@@ -86,6 +86,9 @@ last_request()
 	check 2 'redirects are turned off' --redirects 0 "$url/redirect/302?/"
 	check 0 'status 301' --http-status 301 "$url/redirect/301?/status/500"
 	check 2 'not a valid http or https URL' "$url/redirect/302?tcp://127.0.0.1:$port"
+	for other in http://{224.0.0.1,255.255.255.255,'[fe80::1]','[ff0e::1]'}; do
+		check 2 "redirected to $other" "$url/redirect/302?$other/"
+	done
 }
 
 @test "hbmon probe: any certificate of the chain that expires soon is a warning" {
