@@ -1,6 +1,7 @@
 /*
  * hbmon probe: runs health checks against a service, periodically or once as a Nagios plugin.
  */
+#include <errno.h>
 #include <inttypes.h>
 #include <signal.h>
 #include <stddef.h>
@@ -168,10 +169,15 @@ static int open_spec(struct probe_context *p, const char *target, struct err *er
 	struct tls_options files = { .ca = NULL };
 	struct probe_url url;
 	const char *key;
+	bool is_https;
 	int r;
 
 	settings.target = target;
-	if (probe_url_parse(span_str(target), &url) == NULL && url.scheme == PROBE_HTTPS) {
+	is_https = probe_url_parse(span_str(target), &url) == NULL && url.scheme == PROBE_HTTPS;
+	/* As in the other tools, a TLS option on the command line never results in plain text. */
+	if (!is_https && tls_options_is_specified(settings.tls))
+		return err_set(err, -EINVAL, "TLS options require an https:// URL");
+	if (is_https) {
 		r = config_search_tls(&files, settings.tls, err);
 		if (r < 0)
 			return r;

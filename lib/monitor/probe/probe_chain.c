@@ -16,6 +16,10 @@
 
 #include "base/banned.h"
 
+enum {
+	LOCATION_TEXT_BYTES = 120 /* of a URL in a result, so that the reason fits after it */
+};
+
 struct hop {
 	struct probe_chain *chain;
 	size_t index;
@@ -279,14 +283,17 @@ static void judge_hop(struct hop *h)
 	}
 }
 
-/* Say where a redirect led. Its path is omitted, because it may contain a token. */
-static void add_origin(struct hop *h)
+/* Say where a redirect led. Its query is omitted, because it may contain a token. */
+static void add_location(struct hop *h)
 {
-	struct buf origin = BUF_INIT(PROBE_URL_BYTES);
+	struct buf url = BUF_INIT(2 * PROBE_URL_BYTES);
 
-	probe_url_write_origin(&h->step.url, &origin);
-	(void)err_wrap(&h->result.detail, 0, "redirected to %s", origin.data);
-	buf_release(&origin);
+	probe_url_write_origin(&h->step.url, &url);
+	if (!h->step.spec->is_path_secret)
+		buf_add(&url, h->step.url.path);
+	(void)err_wrap(&h->result.detail, 0, "redirected to %.*s%s", LOCATION_TEXT_BYTES, url.data,
+		       url.size > LOCATION_TEXT_BYTES ? "..." : "");
+	buf_release(&url);
 }
 
 static void finish_hop(struct hop *h)
@@ -313,7 +320,7 @@ static void finish_hop(struct hop *h)
 	}
 	if (h->index > 0 && h->result.outcome != PROBE_PASSED &&
 	    !span_starts(span_str(h->result.detail.text), SPAN_LITERAL("redirected")))
-		add_origin(h);
+		add_location(h);
 }
 
 /* Free the hop, and lower *expires_ms to the earliest expiry of its certificates. */

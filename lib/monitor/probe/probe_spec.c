@@ -102,7 +102,7 @@ static const char *first_tls_key(const struct tls_options *o)
 				 : "target";
 }
 
-/* An http target gets a client too, for redirects. It loads nothing until it is used. */
+/* An http target gets a client too, for redirects. It loads the system's CAs on first use. */
 static int set_tls(struct builder *b, struct probe_tls_pool *pool)
 {
 	const struct tls_options *o = &b->settings->tls;
@@ -110,15 +110,15 @@ static int set_tls(struct builder *b, struct probe_tls_pool *pool)
 	struct tls_credentials *credentials;
 
 	b->key = first_tls_key(o);
-	if (s->url.scheme != PROBE_HTTPS && tls_options_is_specified(*o))
-		return refuse(b, b->key, "TLS options require an https:// URL");
+	if (!probe_url_is_http(&s->url) && tls_options_is_specified(*o))
+		return refuse(b, b->key, "TLS options require an http:// or https:// URL");
 	if (!probe_url_is_http(&s->url))
 		return 0;
 	s->tls = find_tls(pool, o);
 	if (s->tls == NULL)
 		s->tls = new_tls(pool, o);
 	s->tls->references++;
-	if (s->url.scheme != PROBE_HTTPS)
+	if (s->url.scheme != PROBE_HTTPS && !tls_options_is_specified(*o))
 		return 0;
 	return tls_client_credentials(s->tls->client, &credentials, b->err);
 }
@@ -196,7 +196,8 @@ static int set_target(struct builder *b)
 		return refuse(b, b->key, why);
 	if (s->url.scheme == PROBE_EXEC)
 		s->command = s->target + strlen(COMMAND_PREFIX);
-	s->shown = shown_target(&s->url, c->target_file != NULL);
+	s->is_path_secret = c->target_file != NULL;
+	s->shown = shown_target(&s->url, s->is_path_secret);
 	return 0;
 }
 

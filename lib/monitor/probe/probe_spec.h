@@ -21,6 +21,7 @@ struct probe_spec {
 	char *target; /* may contain secrets */
 	char *shown; /* the target without user, password, query or command */
 	struct probe_url url; /* views of target; only the scheme is set for PROBE_EXEC */
+	bool is_path_secret; /* also that of a redirect, which may repeat it */
 	const char *command; /* of PROBE_EXEC */
 	uint64_t interval_ms, timeout_ms, rise, fall, max_latency_ms;
 	uint64_t hash; /* of everything that determines how the target is checked */

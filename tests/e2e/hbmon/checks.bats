@@ -79,8 +79,10 @@ last_request()
 	check 0 'status 200' "${secrets[@]}" "$url/redirect/302?$other/next"
 	last_request others 'GET /next *'
 	check 2 'the request body is not sent' "${secrets[@]}" "$url/redirect/307?$other/next"
-	check 2 "redirected to $other: status 500" "$url/redirect/301?$other/status/500"
-	run -1 grep -i 'secret\|authorization' others
+	check 2 "redirected to $other/status/500: status 500" \
+		"$url/redirect/301?$other/status/500?secret"
+	check 2 '000...: status 500' "$url/redirect/301?$other/status/$(printf %01000d 500)"
+	run -1 grep -i ': secret\|=secret\|authorization' others
 	check 2 'status 302: too many redirects' --redirects 3 "$url/redirect/302"
 	[ "$(grep -c '^GET /redirect/302 ' requests)" = 4 ]
 	check 2 'redirects are turned off' --redirects 0 "$url/redirect/302?/"

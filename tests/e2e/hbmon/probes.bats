@@ -65,7 +65,7 @@ await_checks()
 	serve secure soon ca
 	local secure=$url
 	serve requests
-	(umask 077 && echo "$url/unless/secret" >target)
+	(umask 077 && echo "$url/redirect/302?/unless/secret" >target)
 	configure '[probe web]' "target = http://me:secret@127.0.0.1:$port/unless/broken?secret" \
 		'[probe hidden]' 'target-file = target' \
 		'[probe closed]' "target = tcp://127.0.0.1:$(free_port)" \
@@ -74,19 +74,21 @@ await_checks()
 		'[probe slow]' "target = $url/slow" 'max-latency = 1ms' 'fall = 1' \
 		'[probe foreign]' "target = $secure" \
 		'[probe expiring]' "target = $secure" 'tls-ca = ca.pem' \
+		'[probe upgraded]' "target = $url/redirect/301?$secure/" 'tls-ca = ca.pem' \
 		'[probe command]' 'target = exec:echo disk full; exit 2 # secret'
 	mkdir state
 	watch --config conf --state state
 	wait_until 60 has web up heard
 	touch broken secret
 	reports web down status:503 process "$url/unless/broken: status 503, expected 200-299"
-	reports hidden down status:503 process "$url: status 503"
+	reports hidden down status:503 process "$url: redirected to $url: status 503"
 	reports closed down refused process 'connection refused'
 	reports text down body process 'does not match ^fine'
 	reports hung down timeout process 'no response within 200ms'
 	reports slow up slow degraded 'but the limit is 1ms'
 	reports foreign down tls process 'untrusted CA'
 	reports expiring up certificate degraded 'a certificate expires at'
+	reports upgraded up certificate degraded 'a certificate expires at'
 	reports command down exit:2 process 'disk full'
 	rm broken
 	wait_until 60 is_back web
@@ -144,7 +146,8 @@ await_checks()
 		77|conf:3: [probe a]: header-file: |target = http://a\nheader-file = public
 		66|conf:3: [probe a]: body-file: missing|target = http://a\nbody-file = missing
 		66|conf:3: [probe a]: tls-ca: |target = https://a\ntls-ca = missing
-		64|require an https:// URL|target = http://a\ntls-ca = missing
+		66|conf:3: [probe a]: tls-ca: |target = http://a\ntls-ca = missing
+		64|require an http:// or https:// URL|target = tcp://a:1\ntls-ca = missing
 		64|conf:3: [probe a]: http-status: expected|target = http://a\nhttp-status = 2xx
 		64|conf:3: [probe a]: body-match: |target = http://a\nbody-match = (
 		64|http-status: requires an http|target = tcp://a:1\nhttp-status = 200
