@@ -113,6 +113,21 @@ last_request()
 	last_request others 'GET /next *client=-'
 }
 
+@test "hbmon probe: the names in a hostile certificate do not reach the output" {
+	local name names
+
+	make_ca ca
+	names=$(printf 'DNS:secret%0200d.test,' {1..300})$'DNS:secret\e[2J\t|.test'
+	make_certificate ca foreign $'secret\e[2J\t|%s\r' "$names"
+	make_certificate ca valid $'secret\e[2J\t|%s\r' "$names,IP:127.0.0.1" -days 1
+	make_self_signed_certificate own $'secret\e[2J\nPROBE OK'
+	for name in 2:foreign 1:valid 2:own; do
+		serve "$name" "${name#*:}" ca
+		check "${name%:*}" certificate --tls-ca ca.pem "$url"
+		[[ $output != *[[:cntrl:]]* && ${#output} -lt 300 ]] || fail "$output"
+	done
+}
+
 # TCP has no route to a multicast address.
 @test "hbmon probe: every address of a name is tried" {
 	serve requests
