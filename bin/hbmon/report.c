@@ -2,24 +2,24 @@
  * hbmon report: computes the availability of subjects from a monitor's stored events.
  */
 #include <errno.h>
-#include <fnmatch.h>
 #include <stddef.h>
 
 #include "base/mem.h"
 #include "collections/map.h"
 #include "core/detect/availability.h"
-#include "monitor/event/subject_table.h"
+#include "monitor/event/subject_labels.h"
 #include "monitor/journal/event_log.h"
 #include "monitor/journal/uptime.h"
 #include "monitor/status/health.h"
 #include "os/clock.h"
 #include "os/log.h"
 #include "verbs.h"
+#include "watch_options.h"
 
 #include "base/banned.h"
 
 struct report_config {
-	const char *state;
+	const char *state, *config;
 	uint64_t since_ms, until_ms; /* relative to now, counting backwards */
 	struct opt_texts groups;
 	int is_json;
@@ -32,6 +32,9 @@ static const struct opt options[] = {
 	{ .name = "state", .kind = OPT_TEXT, .argument = "DIR", .hint = OPT_HINT_DIR,
 	  .offset = offsetof(struct report_config, state),
 	  .help = "state directory of hbmon watch" },
+	{ .name = "config", .kind = OPT_TEXT, .argument = "FILE", .hint = OPT_HINT_FILE,
+	  .offset = offsetof(struct report_config, config),
+	  .help = "read groups and zones from FILE instead of the file in /etc/holdfast" },
 	{ .name = "since", .kind = OPT_DURATION, .argument = "TIME",
 	  .min = 1, .max = 20000ULL * 86400000, .offset = offsetof(struct report_config, since_ms),
 	  .help = "start the period this long ago (default: 30d)" },
@@ -63,12 +66,15 @@ struct report_group {
 struct report_entry {
 	char *name;
 	enum subject_type type;
+	struct subject_labels labels;
 	struct report_totals totals;
 };
 
 struct report {
 	const struct report_config *config;
 	struct opt_operands names;
+	struct daemon_settings *settings; /* NULL unless a selector needs the labels */
+	const struct config_sections *sections;
 	struct report_totals empty; /* the initial totals, which hold the period */
 	uint64_t last_number;
 	uint64_t running_ms; /* the last time at which the monitor is known to have run */
@@ -79,9 +85,9 @@ struct report {
 	struct report_group groups[OPT_TEXTS_MAX][SUBJECT_TYPES];
 };
 
-static bool matches(const char *pattern, const char *name)
+static bool selects(const char *selector, const struct report_entry *m)
 {
-	return strcmp(pattern, name) == 0 || fnmatch(pattern, name, 0) == 0;
+	return subject_labels_select(selector, m->name, &m->labels);
 }
 
 static struct report_entry *find_or_add_entry(struct report *r, const struct event *e)
@@ -97,9 +103,10 @@ static struct report_entry *find_or_add_entry(struct report *r, const struct eve
 	r->entries[count] = (struct report_entry){ .name = mem_copy(e->name, strlen(e->name)),
 						   .type = e->type,
 						   .totals = r->empty };
+	r->entries[count].labels = subject_labels_find(r->sections, e->type, span_str(e->name));
 	(void)map_add(&r->keys, name, count); /* the key is new */
 	for (size_t i = 0; i < r->config->groups.count; i++)
-		if (matches(r->config->groups.items[i], e->name) &&
+		if (selects(r->config->groups.items[i], &r->entries[count]) &&
 		    r->groups[i][e->type].members++ == 0)
 			r->groups[i][e->type].totals = r->empty;
 	return &r->entries[count];
@@ -155,7 +162,7 @@ static void add_event(struct report *r, const struct event *e)
 	before = m->totals.health;
 	set_health(&m->totals, after, e->time_ms);
 	for (size_t i = 0; i < r->config->groups.count; i++)
-		if (matches(r->config->groups.items[i], e->name))
+		if (selects(r->config->groups.items[i], m))
 			change_group(&r->groups[i][e->type], before, after, e->time_ms);
 }
 
@@ -237,29 +244,36 @@ static size_t write_group(struct report *r, size_t index, struct out *out)
 	return count;
 }
 
-static bool is_wanted(const struct report *r, const char *name)
+/* Write the lines of the selected subjects. Return a selector that matches none, or NULL. */
+static const char *write_entries(struct report *r, struct out *out)
 {
-	bool is_wanted = r->names.count == 0;
+	bool *is_found = mem_zalloc(r->names.count + 1, sizeof(*is_found));
+	const char *missing = NULL;
 
-	for (size_t i = 0; i < r->names.count && !is_wanted; i++)
-		is_wanted = matches(r->names.items[i], name);
-	return is_wanted;
+	for (size_t i = 0; i < r->keys.count; i++) {
+		struct report_entry *m = &r->entries[i];
+		bool is_wanted = r->names.count == 0;
+
+		for (size_t k = 0; k < r->names.count; k++)
+			if (selects(r->names.items[k], m))
+				is_wanted = is_found[k] = true;
+		if (is_wanted)
+			write_line(r, m->name, m->type, &m->totals, out);
+	}
+	for (size_t k = 0; k < r->names.count && missing == NULL; k++)
+		if (!is_found[k])
+			missing = r->names.items[k];
+	mem_free(is_found);
+	return missing;
 }
 
 static enum exit_code write_report(struct report *r, uint64_t now_ms, struct out *out)
 {
-	const char *missing = r->names.count == 0 ? NULL : r->names.items[0];
+	const char *missing;
 
 	if (uptime_is_overdue(r->running_ms, now_ms))
 		add_gap(r, (struct uptime_gap){ .from_ms = r->running_ms, .to_ms = now_ms });
-	for (size_t i = 0; i < r->keys.count; i++) {
-		struct report_entry *m = &r->entries[i];
-
-		if (is_wanted(r, m->name)) {
-			write_line(r, m->name, m->type, &m->totals, out);
-			missing = NULL;
-		}
-	}
+	missing = write_entries(r, out);
 	for (size_t i = 0; i < r->config->groups.count; i++)
 		if (write_group(r, i, out) == 0)
 			missing = r->config->groups.items[i];
@@ -267,6 +281,25 @@ static enum exit_code write_report(struct report *r, uint64_t now_ms, struct out
 		return EXIT_YES;
 	log_error("%s: no events for that name", missing);
 	return EXIT_NO_INPUT;
+}
+
+/* Events do not record labels, so they come from the configuration, if they are needed. */
+static int load_labels(struct report *r, struct err *err)
+{
+	bool is_needed = r->config->config != NULL;
+	int error;
+
+	for (size_t i = 0; i < r->names.count; i++)
+		is_needed |= subject_labels_is_selector(r->names.items[i]);
+	for (size_t i = 0; i < r->config->groups.count; i++)
+		is_needed |= subject_labels_is_selector(r->config->groups.items[i]);
+	if (!is_needed)
+		return 0;
+	error = watch_settings_load(&r->settings, r->config->config, err);
+	if (error == 0)
+		r->sections =
+			daemon_settings_sections(r->settings, daemon_settings_values(r->settings));
+	return error;
 }
 
 static enum exit_code run(const void *given, struct opt_operands names, struct out *out)
@@ -294,7 +327,9 @@ static enum exit_code run(const void *given, struct opt_operands names, struct o
 		return EXIT_USAGE;
 	}
 	map_init(&r.keys, 0); /* no seed: the names are trusted */
-	error = event_log_read(c->state, read_line, &r, &err);
+	error = load_labels(&r, &err);
+	if (error == 0)
+		error = event_log_read(c->state, read_line, &r, &err);
 	if (error < 0)
 		log_error("%s", err.text);
 	code = error < 0 ? exit_from_errno(error) : write_report(&r, now_ms, out);
@@ -302,6 +337,7 @@ static enum exit_code run(const void *given, struct opt_operands names, struct o
 		mem_free(r.entries[i].name);
 	mem_free(r.entries);
 	map_release(&r.keys);
+	daemon_settings_free(r.settings);
 	return code;
 }
 

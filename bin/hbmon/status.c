@@ -2,6 +2,7 @@
  * hbmon status: prints the state of the subjects of a monitor on this host.
  */
 #include <stddef.h>
+#include <stdio.h>
 #include <unistd.h>
 
 #include "base/buf.h"
@@ -10,6 +11,7 @@
 #include "cli/nagios.h"
 #include "cli/row.h"
 #include "monitor/control.h"
+#include "monitor/event/subject_labels.h"
 #include "monitor/status/health.h"
 #include "monitor/status_line.h"
 #include "os/log.h"
@@ -113,17 +115,30 @@ static void print(const struct status_config *c, const struct status_line *line,
 	row_close(&row);
 }
 
-static bool is_wanted(struct opt_operands names, struct span name, bool *is_found)
+/* Copy a name or a label to room. Return NULL if the field is empty. */
+static const char *text_of(struct span field, char room[static HEARTBEAT_NAME_BYTES + 1])
 {
+	if (field.len == 0)
+		return NULL;
+	(void)snprintf(room, HEARTBEAT_NAME_BYTES + 1, "%.*s", (int)field.len, field.data);
+	return room;
+}
+
+static bool is_wanted(struct opt_operands names, const struct status_line *line, bool *is_found)
+{
+	char room[3][HEARTBEAT_NAME_BYTES + 1];
+	const char *name = text_of(line->field[STATUS_NAME], room[0]);
+	const struct subject_labels labels = { .group = text_of(line->field[STATUS_GROUP], room[1]),
+					       .zone = text_of(line->field[STATUS_ZONE], room[2]) };
 	bool is_wanted = names.count == 0;
 
 	for (size_t i = 0; i < names.count; i++)
-		if (span_equal(span_str(names.items[i]), name))
+		if (subject_labels_select(names.items[i], name, &labels))
 			is_wanted = is_found[i] = true;
 	return is_wanted;
 }
 
-/* Count and print the selected lines. Return false if a requested name is missing. */
+/* Count and print the selected lines. Return false if a selector matches nothing. */
 static bool process_lines(const struct status_config *c, struct span text,
 			  struct opt_operands names, struct summary *s, struct out *out)
 {
@@ -131,7 +146,7 @@ static bool process_lines(const struct status_config *c, struct span text,
 	struct status_line line;
 
 	while (status_line_read(&text, &line)) {
-		if (!is_wanted(names, line.field[STATUS_NAME], is_found))
+		if (!is_wanted(names, &line, is_found))
 			continue;
 		count(s, &line);
 		if (!c->is_plugin)

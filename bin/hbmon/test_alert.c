@@ -94,17 +94,9 @@ static struct candidate *add_candidate(struct test_run *t, struct span name)
 /* Load the configuration as hbmon watch does, and take the monitor's address from it. */
 static int load_settings(struct test_run *t, struct err *err)
 {
-	struct watch_config *defaults = watch_verb.config;
-	const struct daemon_settings_spec spec = { .tool = "hbmon",
-						   .verb = &watch_verb,
-						   .section_types = watch_section_types,
-						   .size = sizeof(*defaults),
-						   .options = &defaults->daemon };
 	const struct watch_config *c;
-	int r;
+	int r = watch_settings_load(&t->settings, t->config->config, err);
 
-	defaults->daemon.config = t->config->config;
-	r = daemon_settings_load(&t->settings, &spec, err);
 	if (r < 0)
 		return r;
 	c = daemon_settings_values(t->settings);

@@ -10,6 +10,7 @@
 #include "monitor/control.h"
 #include "monitor/notify/receiver.h"
 #include "monitor/probe/probe_spec.h"
+#include "verbs.h"
 
 #include "base/banned.h"
 
@@ -178,4 +179,17 @@ int watch_tls_open(struct watch_tls *out, const struct watch_config *c, struct e
 	else
 		tls_credentials_free(credentials); /* HTTP clients read the files themselves */
 	return 0;
+}
+
+int watch_settings_load(struct daemon_settings **out, const char *path, struct err *err)
+{
+	struct watch_config *defaults = watch_verb.config;
+	const struct daemon_settings_spec spec = { .tool = "hbmon",
+						   .verb = &watch_verb,
+						   .section_types = watch_section_types,
+						   .size = sizeof(*defaults),
+						   .options = &defaults->daemon };
+
+	defaults->daemon.config = path;
+	return daemon_settings_load(out, &spec, err);
 }

@@ -53,4 +53,8 @@ struct watch_tls {
 int watch_tls_open(struct watch_tls *out, const struct watch_config *c, struct err *err)
 	__attribute__((warn_unused_result));
 
+/* Load the configuration of hbmon watch for another verb. path is NULL for the default file. */
+int watch_settings_load(struct daemon_settings **out, const char *path, struct err *err)
+	__attribute__((warn_unused_result));
+
 #endif

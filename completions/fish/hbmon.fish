@@ -104,6 +104,7 @@ complete -c hbmon -n '__fish_seen_subcommand_from top' -l control -r -F -d 'the 
 complete -c hbmon -n '__fish_seen_subcommand_from top' -l help -d 'show this help'
 complete -c hbmon -n '__fish_seen_subcommand_from top' -l version -d 'show the version'
 complete -c hbmon -n '__fish_seen_subcommand_from report' -l state -x -a '(__fish_complete_directories)' -d 'state directory of hbmon watch'
+complete -c hbmon -n '__fish_seen_subcommand_from report' -l config -r -F -d 'read groups and zones from FILE instead of the file in /etc/holdfast'
 complete -c hbmon -n '__fish_seen_subcommand_from report' -l since -x -d 'start the period this long ago (default: 30d)'
 complete -c hbmon -n '__fish_seen_subcommand_from report' -l before -x -d 'end the period this long ago (default: now)'
 complete -c hbmon -n '__fish_seen_subcommand_from report' -l aggregate -x -d 'add a combined line for the matching names, down only when all are down'

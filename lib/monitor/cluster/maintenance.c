@@ -8,7 +8,6 @@
  */
 #include "monitor/cluster/maintenance.h"
 
-#include <fnmatch.h>
 #include <string.h>
 
 #include "base/assert.h"
@@ -44,18 +43,13 @@ struct search {
 	struct rule latest;
 };
 
-static bool matches(const char *pattern, const char *text)
-{
-	return text != NULL && (strcmp(pattern, text) == 0 || fnmatch(pattern, text, 0) == 0);
-}
-
 bool maintenance_selects(const char *selector, const struct subject *s)
 {
-	if (span_starts(span_str(selector), SPAN_LITERAL("group=")))
-		return matches(selector + strlen("group="), subject_labels(s).group);
-	if (span_starts(span_str(selector), SPAN_LITERAL("zone=")))
-		return matches(selector + strlen("zone="), subject_labels(s).zone);
-	return matches(selector, subject_name(s));
+	struct subject_labels labels = { .group = NULL };
+
+	if (subject_labels_is_selector(selector))
+		labels = subject_labels(s);
+	return subject_labels_select(selector, subject_name(s), &labels);
 }
 
 static struct span key_of(const char *selector, char room[static SHARED_KEY_BYTES])

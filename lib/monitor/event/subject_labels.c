@@ -3,6 +3,7 @@
  */
 #include "monitor/event/subject_labels.h"
 
+#include <fnmatch.h>
 #include <string.h>
 
 #include "base/mem.h"
@@ -41,4 +42,25 @@ struct subject_labels subject_labels_find(const struct config_sections *sections
 	memcpy(&labels, values, sizeof(labels));
 	mem_free(values);
 	return labels;
+}
+
+static bool matches(const char *pattern, const char *text)
+{
+	return text != NULL && (strcmp(pattern, text) == 0 || fnmatch(pattern, text, 0) == 0);
+}
+
+bool subject_labels_is_selector(const char *selector)
+{
+	return span_starts(span_str(selector), SPAN_LITERAL("group=")) ||
+	       span_starts(span_str(selector), SPAN_LITERAL("zone="));
+}
+
+bool subject_labels_select(const char *selector, const char *name,
+			   const struct subject_labels *labels)
+{
+	if (span_starts(span_str(selector), SPAN_LITERAL("group=")))
+		return matches(selector + strlen("group="), labels->group);
+	if (span_starts(span_str(selector), SPAN_LITERAL("zone=")))
+		return matches(selector + strlen("zone="), labels->zone);
+	return matches(selector, name);
 }

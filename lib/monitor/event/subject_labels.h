@@ -48,4 +48,14 @@ struct subject_labels subject_labels(const struct subject *s);
 struct subject_labels subject_labels_find(const struct config_sections *sections,
 					  enum subject_type type, struct span name);
 
+/* Return whether a selector refers to a label, and not to names. */
+bool subject_labels_is_selector(const char *selector);
+
+/*
+ * Return whether a selector selects a subject: a name, a shell pattern for names, group=PATTERN or
+ * zone=PATTERN. labels is read only if subject_labels_is_selector is true.
+ */
+bool subject_labels_select(const char *selector, const char *name,
+			   const struct subject_labels *labels);
+
 #endif

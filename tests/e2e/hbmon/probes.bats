@@ -303,3 +303,25 @@ is_in()
 	wait_until 60 has web down exit:1
 	wait_until 60 are_hooks hooks 'web up' 'web down'
 }
+
+@test "hbmon: status and report select subjects by pattern, group and zone" {
+	local verb
+
+	configure '[probe web*]' 'target = exec:true' 'group = shop' '[probe web1]' 'zone = east' \
+		'[probe web2]' '[probe db]' 'target = exec:false' 'zone = east'
+	mkdir state
+	watch --config conf --state state
+	wait_until 60 has_lines 3 hooks
+	for verb in "status --listen $monitor" 'report --state state --config conf'; do
+		read -ra verb <<<"$verb"
+		[ "$(hbmon "${verb[@]}" group=shop | cut -f 1 | sort | xargs)" = 'web1 web2' ]
+		[ "$(hbmon "${verb[@]}" zone=east | cut -f 1 | sort | xargs)" = 'db web1' ]
+		[ "$(hbmon "${verb[@]}" 'w*2' 'd?' | cut -f 1 | sort | xargs)" = 'db web2' ]
+		run -66 hbmon "${verb[@]}" db group=none
+	done
+	run -0 hbmon status --listen "$monitor" --exit-code group=shop
+	run -2 hbmon status --listen "$monitor" --exit-code zone=east
+	run -3 hbmon status --listen "$monitor" --exit-code group=shop zone=none
+	run -0 hbmon report --state state --config conf --aggregate group=shop db
+	assert_output_has $'group=shop\t100'
+}
