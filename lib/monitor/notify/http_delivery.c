@@ -229,6 +229,21 @@ static unsigned status_of(const struct http_answer *answer)
 	return answer->status >= 200 ? answer->status : 0;
 }
 
+/* Append the reason for a failed request, without the address if that only repeats host. */
+static void add_reason(struct buf *out, struct span host, const char *reason)
+{
+	struct span rest = wording_head(span_str(reason), LIMIT_ERR_BYTES);
+	struct err repeated;
+
+	(void)err_set(&repeated, 0, "cannot connect to %.*s:", (int)host.len, host.data);
+	if (span_starts(rest, span_str(repeated.text)) &&
+	    span_starts(span_from(rest, strlen(repeated.text)), SPAN_LITERAL(" "))) {
+		buf_add_str(out, "cannot connect:");
+		rest = span_from(rest, strlen(repeated.text));
+	}
+	buf_add(out, rest);
+}
+
 static void describe(const struct request *r, const struct http_answer *answer, struct err *err)
 {
 	struct buf text = BUF_INIT(LIMIT_ERR_BYTES);
@@ -243,7 +258,7 @@ static void describe(const struct request *r, const struct http_answer *answer, 
 		buf_addf(&text, "timed out after %s",
 			 num_duration_text(r->owner->timeout_ms, time));
 	} else {
-		buf_add(&text, wording_head(span_str(answer->reason), LIMIT_ERR_BYTES));
+		add_reason(&text, host, answer->reason);
 	}
 	reason = span_trim(buf_span(&text));
 	(void)err_set(err, 0, "%.*s: %.*s", (int)host.len, host.data, (int)reason.len, reason.data);

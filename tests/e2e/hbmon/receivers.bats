@@ -329,7 +329,7 @@ backup()
 	grep -q '1 of 2 URLs failed: 127.0.0.1:1' log
 	run_tool hbmon test-alert --config conf
 	assert_status 1
-	assert_output_has $'failed\t127.0.0.1:1: '
+	assert_output_has $'failed\t127.0.0.1:1: cannot connect: connection refused'
 }
 
 @test "hbmon: a monitor can reload and stop while a member of an Alertmanager cluster hangs" {
