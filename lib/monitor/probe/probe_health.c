@@ -107,7 +107,9 @@ bool probe_health_decide(struct probe_health *h, const struct probe_tally *tally
 
 	if (stays_down || tally->failing >= tally->quorum) {
 		h->state = PEER_DOWN;
-		h->warnings = (struct streak){ .state = PEER_UNKNOWN };
+		/* A warning that outlasts the failure needs no new confirmation. */
+		if (!probe_health_is_degraded(h))
+			h->warnings = (struct streak){ .state = PEER_UNKNOWN };
 		memset(h->reasons, 0, sizeof(h->reasons));
 		h->reported = 0;
 	} else if (h->is_doubtful) {

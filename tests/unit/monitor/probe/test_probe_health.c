@@ -56,6 +56,9 @@ static void test_probe_health__changes_need_consecutive_results(void **state)
 	expect("---+", "ssdd");
 	expect("-+", "su");
 	expect("ww+www++", "uuuuuwwu");
+	expect("www---ww", "uuwwwddw"); /* it is not briefly healthy after the failure */
+	expect("www---++", "uuwwwddu");
+	expect("ww---ww", "uuuuddu");
 }
 
 static void test_probe_health__an_unresolved_name_fails_after_twice_as_many(void **state)
