@@ -240,7 +240,8 @@ static void on_event(void *arg, struct event *e)
 	const struct subject *s =
 		subject_table_find(a->context.subjects, span_str(e->name), e->type);
 
-	if (e->kind != EVENT_STATE_CHANGE || s == NULL)
+	/* A forgotten subject may have been freed since its last event was posted. */
+	if (e->kind != EVENT_STATE_CHANGE || (s == NULL && e->state != PEER_UNKNOWN))
 		return;
 	observe(a, s, e, false);
 	schedule_tick(a);

@@ -16,7 +16,7 @@ struct subject_health_room {
 /*
  * Return what an event means for incidents of one kind. A failure counts once it is announced. A
  * recovery counts unless flap suppression hides it, and so also during maintenance. The result has
- * no delay, and is valid until the next reload.
+ * no delay, and is valid until the next reload. s may be NULL if the event forgets the subject.
  */
 struct alert_observation subject_health_observe(const struct subject *s, const struct event *e,
 						enum alert_kind kind,

@@ -257,3 +257,15 @@ count_ids()
 	kill -CONT "${pid[web1]}"
 	wait_until 60 got ops 'resolved web1 suspect'
 }
+
+@test "hbmon: removing a dead sender's section resolves its incident" {
+	receiver ops
+	echo '[sender old]' >>hbmon.conf
+	start mon1
+	send old
+	stop old
+	wait_until 60 got ops 'firing old'
+	sed -i '/sender old/d' hbmon.conf
+	kill -HUP "${pid[mon1]}"
+	wait_until 30 got ops 'resolved old'
+}
