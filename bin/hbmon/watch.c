@@ -506,9 +506,11 @@ static void open_cluster(struct watch_context *w)
 static int open_inputs(struct watch_context *w, struct err *err)
 {
 	const struct watch_config *c = w->config;
-	struct input_outputs outputs = {
-		.subjects = w->subjects, .jobs = w->jobs, .shared = w->shared, .audit = w->audit
-	};
+	struct input_outputs outputs = { .events = w->events,
+					 .subjects = w->subjects,
+					 .jobs = w->jobs,
+					 .shared = w->shared,
+					 .audit = w->audit };
 	const struct metrics_source source = metrics_source_of(w);
 	int r;
 

@@ -69,6 +69,7 @@ enum locate_blame {
 } __attribute__((packed));
 
 struct locate_verdict {
+	bool is_unwitnessed; /* it stays suspect, and no observer that has answered knows it */
 	bool is_down; /* otherwise the sender stays suspect */
 	enum peer_cause cause;
 	enum locate_blame blame;

@@ -146,6 +146,12 @@ enum peer_step peer_refused(struct peer *p)
 	return change(p, PEER_DOWN, PEER_GONE);
 }
 
+enum peer_step peer_declare_down(struct peer *p, enum peer_cause cause)
+{
+	detector_reset(&p->detector);
+	return change(p, PEER_DOWN, cause);
+}
+
 enum peer_step peer_miss(struct peer *p)
 {
 	return p->state == PEER_UNKNOWN ? change(p, PEER_DOWN, PEER_MISSED) : PEER_QUIET;

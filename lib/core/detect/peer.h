@@ -98,6 +98,9 @@ enum peer_step peer_link_end(struct peer *p, uint64_t now_us, uint64_t wait_us);
 /* Record that the sender's UDP port is closed. This counts only after its connection has closed. */
 enum peer_step peer_refused(struct peer *p);
 
+/* Declare the sender down in any state, on the word of another monitor or of an operator. */
+enum peer_step peer_declare_down(struct peer *p, enum peer_cause cause);
+
 /* Declare an expected sender down if it has never appeared. */
 enum peer_step peer_miss(struct peer *p);
 

@@ -35,14 +35,17 @@ enum {
 static_assert((int)SHARED_TOPICS <= (int)SHARED_TOPICS_MAX, "each topic has a quota");
 
 const char *const shared_topic_names[SHARED_TOPICS] = {
-	[SHARED_OPERATOR] = "operator", [SHARED_JOB] = "job",           [SHARED_PROBE] = "probe",
-	[SHARED_INCIDENT] = "incident", [SHARED_DELIVERY] = "delivery", [SHARED_MONITOR] = "monitor"
+	[SHARED_OPERATOR] = "operator", [SHARED_JOB] = "job",
+	[SHARED_PROBE] = "probe",       [SHARED_INCIDENT] = "incident",
+	[SHARED_DELIVERY] = "delivery", [SHARED_MONITOR] = "monitor",
+	[SHARED_SENDER] = "sender"
 };
 
 /* The sum keeps a checkpoint, which is in base64, below the size that the log can load. */
 static const size_t topic_bytes_max[SHARED_TOPICS_MAX] = {
 	[SHARED_OPERATOR] = 5 << 20,  [SHARED_JOB] = 8 << 20,        [SHARED_PROBE] = 6 << 20,
-	[SHARED_INCIDENT] = 28 << 20, [SHARED_DELIVERY] = 256 << 10, [SHARED_MONITOR] = 256 << 10
+	[SHARED_INCIDENT] = 28 << 20, [SHARED_DELIVERY] = 256 << 10, [SHARED_MONITOR] = 256 << 10,
+	[SHARED_SENDER] = 1 << 20
 };
 
 struct subscription {

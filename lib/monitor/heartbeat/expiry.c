@@ -22,9 +22,11 @@ static void forget_if_expired(void *arg, struct subject *subject)
 	struct span name = span_str(subject_name(subject));
 	const struct sender *s;
 	struct event last;
+	bool is_hung;
 
 	if (subject_type(subject) != SUBJECT_SENDER ||
-	    (subject->state != PEER_DOWN && subject->state != PEER_LEFT) ||
+	    (subject->state != PEER_DOWN && subject->state != PEER_LEFT &&
+	     !subject->is_unwitnessed) ||
 	    inventory_declares(pass->inventory, name))
 		return;
 	last = subject_last_event(subject);
@@ -34,8 +36,10 @@ static void forget_if_expired(void *arg, struct subject *subject)
 		return;
 	}
 	/* A connected sender that is down is hung, so its process still exists. */
-	if (subject->suppression.maintenance_until_ms != 0 ||
-	    (s != NULL && sender_is_connected(s)) || pass->now_ms < last.since_ms)
+	is_hung = s != NULL && sender_is_connected(s) &&
+		  (!subject->is_unwitnessed || last.reason.kind == CAUSE_HUNG);
+	if (subject->suppression.maintenance_until_ms != 0 || is_hung ||
+	    pass->now_ms < last.since_ms)
 		return;
 	if (pass->now_ms - last.since_ms >= inventory_expiry_ms(pass->inventory, name, last.state))
 		subject_retire(subject);

@@ -10,6 +10,7 @@
 #include "monitor/key_files.h"
 #include "monitor/heartbeat/diagnosis.h"
 #include "monitor/heartbeat/expiry.h"
+#include "monitor/heartbeat/sender_sync.h"
 #include "monitor/heartbeat/tcp_listener.h"
 #include "monitor/heartbeat/udp_listener.h"
 #include "os/clock.h"
@@ -32,6 +33,7 @@ struct input {
 	struct input_files files;
 	struct monitor *monitor;
 	struct observers *observers; /* may be NULL */
+	struct sender_sync *sync; /* NULL without observers */
 	struct diagnosis *diagnosis;
 	struct udp_listener *udp;
 	struct tcp_listener *tcp;
@@ -285,6 +287,13 @@ int input_open(struct input **out, const struct input_config *config,
 		monitor_restore(r->monitor);
 		job_tracker_subscribe(outputs->jobs, acknowledge_reports, r);
 	}
+	if (error == 0 && r->observers != NULL)
+		r->sync =
+			sender_sync_new(&(struct sender_sync_config){ .loop = loop,
+								      .shared = outputs->shared,
+								      .events = outputs->events,
+								      .subjects = outputs->subjects,
+								      .monitor = r->monitor });
 	if (error < 0)
 		input_free(r);
 	else
@@ -348,6 +357,7 @@ void input_stop(struct input *r)
 	tcp_listener_free(r->tcp);
 	udp_listener_free(r->udp);
 	observers_stop(r->observers);
+	sender_sync_stop(r->sync);
 	monitor_free(r->monitor);
 	r->missing_timer = r->expiry_timer = NULL;
 	r->tcp = NULL;
@@ -360,6 +370,7 @@ void input_free(struct input *r)
 	if (r == NULL)
 		return;
 	input_stop(r);
+	sender_sync_free(r->sync);
 	diagnosis_free(r->diagnosis);
 	observers_free(r->observers);
 	release_files(&r->files);

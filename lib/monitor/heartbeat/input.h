@@ -23,6 +23,7 @@ struct input_config {
 };
 
 struct input_outputs {
+	struct event_queue *events; /* of the subjects; required with observers */
 	struct subject_table *subjects; /* receives the state changes of senders */
 	struct job_tracker *jobs; /* receives job reports */
 	struct shared_state *shared; /* is replicated to the observers */

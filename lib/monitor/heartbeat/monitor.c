@@ -516,6 +516,33 @@ void monitor_sender_exit(struct sender *s, const struct heartbeat *h)
 					     .a = h->status });
 }
 
+static struct subject *subject_of(const struct sender *s)
+{
+	return subject_table_find(s->monitor->config.subjects, span_str(s->name), SUBJECT_SENDER);
+}
+
+static bool has_subject(const struct sender *s)
+{
+	const struct subject *subject = subject_of(s);
+
+	return subject != NULL && subject->state != PEER_UNKNOWN;
+}
+
+void monitor_forget(struct sender *s)
+{
+	if (has_subject(s))
+		subject_retire(subject_of(s));
+	if (s->peer.state == PEER_LEFT)
+		return;
+	(void)peer_declare_down(&s->peer, PEER_SILENT); /* the change is not posted */
+	s->blame = LOCATE_UNKNOWN;
+	port_probe_free(s->port_probe);
+	s->port_probe = NULL;
+	mem_free(s->suspicion);
+	s->suspicion = NULL;
+	sender_disconnect(s); /* a live process will reconnect */
+}
+
 /* --- Time. */
 
 /* Exclude a period from every sender's silence, because this monitor could not receive then. */
@@ -558,6 +585,8 @@ static void diagnose(struct sender *s, uint64_t now_us)
 					     .a = v.cause,
 					     .b = v.is_down ? 0 : now_us + wait_us,
 					     .c = v.blame });
+	if (has_subject(s))
+		subject_of(s)->is_unwitnessed = v.is_unwitnessed;
 }
 
 void monitor_report_drops(struct monitor *m)
@@ -572,6 +601,8 @@ void monitor_tick(struct sender *s)
 
 	timer_heap_set(&mon->timers, &s->due, UINT64_MAX);
 	detect_stall(mon, due_us, now_us);
+	if (s->peer.state == PEER_SUSPECT && !has_subject(s))
+		monitor_forget(s);
 	if (mon->diagnosis.decide != NULL && peer_has_timed_out(&s->peer, &mon->rules, now_us))
 		diagnose(s, now_us);
 	apply_input(s, &(struct peer_input){ .kind = PEER_INPUT_TICK, .at_us = now_us });
@@ -638,14 +669,10 @@ void monitor_pin(struct sender *s)
 
 static bool is_forgotten(const struct sender *s)
 {
-	const struct subject *subject;
-
 	if (s->peer.state == PEER_UP || s->peer.state == PEER_SUSPECT || s->is_pinned ||
 	    sender_is_connected(s) || duplicates_refer_to(s->monitor->duplicates, s))
 		return false;
-	subject =
-		subject_table_find(s->monitor->config.subjects, span_str(s->name), SUBJECT_SENDER);
-	return subject == NULL || subject->state == PEER_UNKNOWN;
+	return !has_subject(s);
 }
 
 void monitor_remove_forgotten(struct monitor *m)
@@ -720,6 +747,28 @@ void monitor_mark_missing(struct monitor *mon, struct span name)
 	if (s != NULL && s->peer.state == PEER_UNKNOWN)
 		apply_input(s, &(struct peer_input){ .kind = PEER_INPUT_MISSED,
 						     .at_us = clock_now_us() });
+}
+
+void monitor_adopt(struct monitor *mon, struct span name, uint64_t incarnation,
+		   struct event_cause cause)
+{
+	struct sender *s = monitor_find(mon, name);
+
+	if (s == NULL)
+		s = add_sender(mon, name);
+	if (s == NULL || s->peer.state == PEER_UP || s->peer.state == PEER_SUSPECT)
+		return;
+	sender_disconnect(s);
+	s->key = keyring_newest(mon->config.keys, KEYRING_SENDER, name);
+	s->incarnation = incarnation;
+	s->token = s->heard_us = 0;
+	s->address.size = 0;
+	s->window = (struct heartbeat_window){ .highest = 0 };
+	s->is_unconfirmed = true;
+	s->status = (uint8_t)cause.status;
+	s->blame = locate_by_cause(PEER_DOWN, event_cause_to_peer(cause));
+	s->peer = (struct peer){ .changes = s->peer.changes };
+	apply_step(s, peer_declare_down(&s->peer, event_cause_to_peer(cause)));
 }
 
 bool monitor_host_answers(const struct sender *s)

@@ -127,6 +127,13 @@ void monitor_restore(struct monitor *m);
 /* Declare an expected sender down, with the cause PEER_MISSED, if it has never appeared. */
 void monitor_mark_missing(struct monitor *m, struct span name);
 
+/* Declare a process down that another monitor has seen fail. The name must not be up or suspect. */
+void monitor_adopt(struct monitor *m, struct span name, uint64_t incarnation,
+		   struct event_cause cause);
+
+/* Forget a sender in any state. It reappears if it answers a ping. */
+void monitor_forget(struct sender *s);
+
 /*
  * Return the sender with this name, or NULL if it is unknown. Senders are valid until the next
  * monitor_remove_forgotten.

@@ -55,6 +55,13 @@ counts()
 	curl -s "http://${metrics[$1]}/metrics" | grep -qx "hbmon_monitors_live $2"
 }
 
+# has_incidents NAME N: succeed if the monitor knows of N open critical incidents.
+has_incidents()
+{
+	curl -s "http://${metrics[$1]}/metrics" |
+		grep -qxF "hbmon_incidents_open{severity=\"critical\"} $2"
+}
+
 start_all()
 {
 	local name
@@ -242,4 +249,76 @@ stores()
 	counts mon2 1
 	wait_until 60 stores mon3 web1
 	run ! stores mon2 web1
+}
+
+@test "hbmon: a monitor that was away forgets the senders that the others have forgotten" {
+	printf '%s\n' '[sender worker*]' 'expire = 1s' >>hbmon.conf
+	start_all
+	for name in worker1 worker2 old; do
+		send "$name"
+		wait_until 60 all shows "$name" up
+	done
+	stop mon3 TERM
+	stop worker1 TERM
+	stop worker2
+	stop old
+	wait_until 90 shows mon1 old down
+	hbmon forget -l "${address[mon1]}" old
+	wait_until 90 has mon1 worker1 unknown forgotten
+	wait_until 90 has mon1 worker2 unknown forgotten
+	start mon3
+	for name in worker1 worker2 old; do
+		wait_until 20 has mon3 "$name" unknown forgotten
+	done
+}
+
+@test "hbmon: a suspect that no other monitor knows expires, and can be forgotten" {
+	printf '%s\n' '[sender worker*]' 'expire = 1s' >>hbmon.conf
+	start mon1
+	for name in worker1 web1; do
+		observers=${address[mon1]} send "$name"
+		wait_until 60 shows mon1 "$name" up
+	done
+	stop mon1 TERM
+	stop worker1
+	stop web1
+	detect=500ms
+	start_all
+	wait_until 30 has mon1 worker1 unknown forgotten
+	wait_until 30 hbmon forget -l "${address[mon1]}" web1
+	observers=${address[mon1]} send web1
+	wait_until 60 shows mon1 web1 up
+}
+
+@test "hbmon: monitors with new disks adopt a dead sender, and see it recover" {
+	start_all
+	send web1
+	wait_until 60 all shows web1 up
+	stop web1
+	wait_until 90 all shows web1 down
+	for name in mon1 mon2 mon3; do
+		stop "$name" TERM
+		rm -r "$name.state"/*
+		start "$name"
+		wait_until 30 shows "$name" web1 down gone
+		run -2 hbmon status -l "${address[$name]}" --exit-code
+	done
+	hbmon ack -l "${address[mon3]}" web1
+	wait_until 60 all is_acknowledged web1 1
+	all has_incidents 1
+	send web1
+	wait_until 60 all shows web1 up
+	wait_until 60 all has_incidents 0
+}
+
+@test "hbmon: an adopted sender is forgotten when it recovers at another monitor only" {
+	start_all
+	observers=${address[mon1]} send web1
+	wait_until 60 shows mon1 web1 up
+	stop web1
+	wait_until 90 all shows web1 down
+	observers=${address[mon1]} send web1
+	wait_until 60 has mon2 web1 unknown forgotten
+	wait_until 60 all has_incidents 0
+	shows mon1 web1 up
 }
