@@ -60,6 +60,7 @@ struct summary {
 	size_t total, counts[HEALTH_COUNT];
 	enum nagios level;
 	struct buf names; /* names of the subjects whose level is not OK */
+	bool has_names; /* the operands select the subjects */
 	bool has_more; /* some names did not fit */
 };
 
@@ -70,7 +71,10 @@ static void count(struct summary *s, const struct status_line *line)
 				     span_str(severity_names[SEVERITY_WARNING]));
 	enum nagios level = health_level(health, is_warning ? SEVERITY_WARNING : SEVERITY_CRITICAL);
 
-	s->total++;
+	/* Monitors that have nothing to monitor are not a success. */
+	s->total += s->has_names || level != NAGIOS_OK ||
+		    !span_equal(line->field[STATUS_TYPE],
+				span_str(subject_type_names[SUBJECT_MONITOR]));
 	s->counts[health]++;
 	s->level = health_worse_level(s->level, level);
 	if (level == NAGIOS_OK)
@@ -185,7 +189,7 @@ static enum exit_code print_summary(const struct summary *s, bool is_all, struct
 static enum exit_code run(const void *given, struct opt_operands names, struct out *out)
 {
 	const struct status_config *c = given;
-	struct summary s = { .names = BUF_INIT(NAMES_BYTES) };
+	struct summary s = { .names = BUF_INIT(NAMES_BYTES), .has_names = names.count > 0 };
 	struct buf text = BUF_INIT(LIMIT_CONFIG_BYTES);
 	struct err err;
 	int r = control_ask(&c->monitor, NULL, &text, &err);

@@ -213,13 +213,18 @@ static void write_metrics(void *arg, struct metrics_writer *writer)
 	daemon_settings_write_metrics(w->settings, writer);
 }
 
+static bool has_disk_failed(const struct watch_context *w)
+{
+	return journal_has_failed(w->journal) || shared_state_has_failed(w->shared);
+}
+
 static const char *why_not_ready(void *arg)
 {
 	const struct watch_context *w = arg;
 
 	if (w->is_shutting_down)
 		return "shutting down";
-	if (journal_has_failed(w->journal) || shared_state_has_failed(w->shared))
+	if (has_disk_failed(w))
 		return "cannot write to the state directory";
 	if (w->tls.server == NULL && !ping_server_has_tls(w->pings))
 		return NULL;
@@ -232,6 +237,16 @@ static struct metrics_source metrics_source_of(struct watch_context *w)
 					.write_metrics = write_metrics,
 					.why_not_ready = why_not_ready,
 					.arg = w };
+}
+
+static void update_faults(void *arg)
+{
+	const struct watch_context *w = arg;
+	const struct cluster_health_faults faults = { .has_disk_failed = has_disk_failed(w),
+						      .reload_error = daemon_settings_reload_error(
+							      w->settings) };
+
+	cluster_health_set_faults(w->health, faults);
 }
 
 /* --- Reload. */
@@ -494,6 +509,11 @@ static void open_cluster(struct watch_context *w)
 						 .shared = w->shared,
 						 .subjects = w->subjects,
 						 .observers = w->config->input.observers });
+	journal_subscribe(w->journal,
+			  &(struct journal_subscriber){ .on_progress = update_faults, .arg = w });
+	shared_state_subscribe(
+		w->shared, SHARED_MONITOR,
+		&(struct shared_subscriber){ .on_durable = update_faults, .arg = w });
 	w->requests = operator_requests_new(
 		&(struct operator_requests_config){ .loop = w->loop,
 						    .shared = w->shared,
@@ -635,6 +655,7 @@ static enum exit_code watch(struct daemon_settings *settings, const struct watch
 						    .ready_fd = c->daemon.ready_fd,
 						    .settings = settings,
 						    .apply = reload,
+						    .on_reloaded = update_faults,
 						    .log = &w.log });
 		check_written(&w);
 		warn_pending_actions(&w);

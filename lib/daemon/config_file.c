@@ -27,6 +27,7 @@ struct daemon_settings {
 	const struct config_merge *pending; /* while a reload is being applied */
 	struct config_contents contents; /* as of the start or the last successful reload */
 	bool has_failed; /* the last reload */
+	struct err failure; /* why it has failed */
 	bool needs_restart;
 };
 
@@ -227,6 +228,7 @@ int daemon_settings_reload(struct daemon_settings *s, daemon_apply_fn *apply, vo
 			config_merge_locate(&reload.merge, &err);
 	}
 	s->has_failed = r < 0;
+	s->failure = err;
 	if (r < 0) {
 		config_merge_release(&reload.merge);
 		DAEMON_LOG(log, ERROR, "config", "reload failed", "error", err.text);
@@ -234,6 +236,11 @@ int daemon_settings_reload(struct daemon_settings *s, daemon_apply_fn *apply, vo
 	}
 	adopt(s, &reload, log);
 	return 0;
+}
+
+const char *daemon_settings_reload_error(const struct daemon_settings *s)
+{
+	return s->has_failed ? s->failure.text : NULL;
 }
 
 void daemon_settings_write_metrics(const struct daemon_settings *s, struct metrics_writer *w)

@@ -88,6 +88,9 @@ typedef int daemon_apply_fn(void *arg, const void *values, struct err *err);
 int daemon_settings_reload(struct daemon_settings *s, daemon_apply_fn *apply, void *arg,
 			   struct daemon_log *log);
 
+/* Return why the last reload has failed, or NULL if it has not. */
+const char *daemon_settings_reload_error(const struct daemon_settings *s);
+
 /* Write the gauges config_last_reload_successful and config_restart_required. */
 void daemon_settings_write_metrics(const struct daemon_settings *s, struct metrics_writer *w);
 

@@ -59,6 +59,8 @@ static void on_hangup(void *arg)
 		log_warning("ignoring SIGHUP: there is no configuration file to reload");
 	else /* A failure is logged, and the daemon continues with its old settings. */
 		(void)daemon_settings_reload(c->settings, c->apply, c->arg, c->log);
+	if (c->on_reloaded != NULL)
+		c->on_reloaded(c->arg);
 	readiness_notify(state->notify_socket, "READY=1");
 }
 

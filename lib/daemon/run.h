@@ -23,11 +23,12 @@ struct daemon_config {
 	struct loop *loop;
 	/* Called for each SIGTERM and SIGINT; must eventually stop the loop. */
 	loop_fn *on_shutdown;
-	void *arg; /* passed to on_shutdown and apply */
+	void *arg; /* passed to the callbacks */
 	int ready_fd; /* the value of --ready-fd, or 0 */
 	/* Reloaded on SIGHUP. If it is NULL, SIGHUP only logs a warning. */
 	struct daemon_settings *settings;
 	daemon_apply_fn *apply; /* required with settings */
+	loop_fn *on_reloaded; /* optional; called after each SIGHUP, whatever the result */
 	struct daemon_log *log; /* required with settings */
 };
 

@@ -20,7 +20,8 @@ enum {
 	GRACE_DETECTS = 10, /* after a start or an orderly stop, in detection times */
 	CONFIRM_DETECTS = 2, /* for a difference in configuration, and after a stall */
 	CHECKS_PER_DETECT = 4,
-	OUTPUT_BYTES = 300
+	OUTPUT_BYTES = 300,
+	FAULT_BYTES = 1000
 };
 
 static const uint64_t name_lifetime_ms = (uint64_t)365 * 24 * 3600000;
@@ -43,6 +44,9 @@ struct cluster_health {
 	struct loop_timer *timer;
 	struct watched all[SHARED_LINKS_MAX];
 	bool is_quorum_down;
+	enum event_cause_kind fault_cause;
+	char fault[FAULT_BYTES]; /* what is wrong with this monitor; empty if nothing */
+	bool is_fault_reported;
 };
 
 static uint64_t later_ms(uint64_t a, uint64_t b)
@@ -194,6 +198,14 @@ static void report_up(const struct cluster_health *h, struct watched *m)
 	m->reported[0] = '\0';
 }
 
+/* Give a live monitor its subject, so that requests can select it and its uptime is counted. */
+static void introduce(const struct cluster_health *h, struct watched *m)
+{
+	if (m->link->role == SHARED_LINK_OTHER && subject_of(h, m) == NULL &&
+	    strcmp(cluster_health_name(h, (uint32_t)(m - h->all)), m->link->name) == 0)
+		post_monitor(h, m, PEER_UP, "");
+}
+
 static void check_roster(const struct cluster_health *h, struct watched *m, struct shared_view v,
 			 uint64_t now_ms)
 {
@@ -234,6 +246,7 @@ static void check_monitor(const struct cluster_health *h, struct watched *m, str
 	if (l->role == SHARED_LINK_SELF || shared_sync_is_live(h->sync, l, now_ms)) {
 		m->due_ms = 0;
 		report_up(h, m);
+		introduce(h, m);
 		check_roster(h, m, v, now_ms);
 		return;
 	}
@@ -246,6 +259,54 @@ static void check_monitor(const struct cluster_health *h, struct watched *m, str
 	if (v.is_settled && now_ms >= m->due_ms &&
 	    (!m->is_down || (is_duplicate && m->cause != CAUSE_MISCONFIGURED)))
 		report_down(h, m, now_ms);
+}
+
+/* --- This monitor. */
+
+void cluster_health_set_faults(struct cluster_health *h, struct cluster_health_faults faults)
+{
+	bool has_error = faults.reload_error != NULL;
+	char text[FAULT_BYTES];
+
+	(void)snprintf(
+		text, sizeof(text), "%s%s%s%s",
+		faults.has_disk_failed
+			? "it cannot write to its state directory, so a restart would lose events"
+			: "",
+		faults.has_disk_failed && has_error ? "; " : "",
+		has_error ? "it still uses its previous configuration, because the reload failed: "
+			  : "",
+		has_error ? faults.reload_error : "");
+	if (strcmp(text, h->fault) == 0)
+		return;
+	memcpy(h->fault, text, strlen(text) + 1);
+	h->fault_cause = faults.has_disk_failed ? CAUSE_START_FAILED : CAUSE_MISCONFIGURED;
+	h->is_fault_reported = false;
+	loop_timer_set(h->timer, loop_now_ms(h->config.loop));
+}
+
+static void check_self(struct cluster_health *h, struct shared_view v)
+{
+	const char *name = shared_state_name(h->config.shared);
+	struct subject *s = subject_table_find(h->config.subjects, span_str(name), SUBJECT_MONITOR);
+	bool has_fault = h->fault[0] != '\0';
+
+	if (s == NULL || s->state != PEER_UP) {
+		if (!has_fault && (v.count == 1 || (v.live == 1 && !v.is_settled)))
+			return;
+		post(h, &(struct event){ .name = name,
+					 .type = SUBJECT_MONITOR,
+					 .state = PEER_UP,
+					 .cause.kind = CAUSE_HEARD,
+					 .address = "-" });
+		s = subject_table_find(h->config.subjects, span_str(name), SUBJECT_MONITOR);
+	}
+	if (has_fault && !(h->is_fault_reported && s->suppression.is_degraded))
+		(void)subject_degrade(s, (struct event_cause){ .kind = h->fault_cause },
+				      span_str(h->fault));
+	else if (!has_fault && s->suppression.is_degraded && !h->is_fault_reported)
+		(void)subject_set_degraded(s, false);
+	h->is_fault_reported = true;
 }
 
 /* --- The quorum. */
@@ -279,6 +340,7 @@ static void check(void *arg)
 		update_name(h, &h->all[i]);
 	for (uint32_t i = 0; i < h->sync->link_count; i++)
 		check_monitor(h, &h->all[i], v, now_ms);
+	check_self(h, v);
 	check_quorum(h, v);
 	if (h->sync->link_count > 0)
 		loop_timer_set(h->timer, now_ms + h->sync->detect_ms / CHECKS_PER_DETECT);
@@ -300,6 +362,9 @@ static void restore_subject(void *arg, struct subject *s)
 	if (subject_type(s) != SUBJECT_MONITOR)
 		return;
 	address = subject_last_event(s).address;
+	if (strcmp(subject_name(s), shared_state_name(h->config.shared)) == 0 &&
+	    (address == NULL || strcmp(address, "-") == 0))
+		return;
 	for (uint32_t i = 0; address != NULL && i < h->sync->link_count; i++) {
 		struct watched *m = &h->all[i];
 

@@ -2,8 +2,9 @@
  * Reports the other monitors, and this monitor's quorum, as subjects.
  *
  * A monitor that stays out of contact is a SUBJECT_MONITOR that is down, and one whose list of
- * observers differs is degraded. SUBJECT_QUORUM is down while too many monitors are down. Nothing
- * is reported about a healthy cluster.
+ * observers differs is degraded. SUBJECT_QUORUM is down while too many monitors are down. This
+ * monitor's own SUBJECT_MONITOR is degraded while it has a fault. In a cluster, each monitor gets
+ * one up event when it is first in contact. A healthy single monitor reports nothing.
  */
 #ifndef MONITOR_CLUSTER_CLUSTER_HEALTH_H
 #define MONITOR_CLUSTER_CLUSTER_HEALTH_H
@@ -26,6 +27,15 @@ struct cluster_health *cluster_health_new(const struct cluster_health_config *co
 
 /* Free h, which may be NULL, after the loop has stopped. */
 void cluster_health_free(struct cluster_health *h);
+
+/* The faults of this monitor itself. */
+struct cluster_health_faults {
+	bool has_disk_failed;
+	const char *reload_error; /* NULL if there is none */
+};
+
+/* Replace this monitor's faults. They are reported later, so this may be called at any time. */
+void cluster_health_set_faults(struct cluster_health *h, struct cluster_health_faults faults);
 
 /* Return the name of the monitor on a link, or its address if it has no name of its own. */
 const char *cluster_health_name(const struct cluster_health *h, uint32_t link);

@@ -31,7 +31,7 @@ enum subject_type {
 	SUBJECT_SENDER,
 	SUBJECT_JOB,
 	SUBJECT_PROBE,
-	SUBJECT_MONITOR, /* another monitor */
+	SUBJECT_MONITOR, /* this or another monitor */
 	SUBJECT_QUORUM, /* named after a monitor; down while that monitor has no quorum */
 	SUBJECT_RECEIVER /* a destination of alerts; down while deliveries fail */
 } __attribute__((packed));

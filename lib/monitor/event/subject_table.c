@@ -210,6 +210,7 @@ void subject_table_update(struct subject_table *s, const struct event *change)
 	struct subject *subject = subject_table_find(s, span_str(change->name), change->type);
 	struct event e = *change;
 	bool is_new = subject == NULL || subject->state == PEER_UNKNOWN;
+	enum suppression_result news;
 	uint64_t maintenance_ms;
 
 	if (subject == NULL)
@@ -226,9 +227,12 @@ void subject_table_update(struct subject_table *s, const struct event *change)
 		post_event(subject, &e, SUPPRESSION_QUIET);
 		return;
 	}
-	post_event(subject, &e,
-		   suppression_change(&subject->suppression, e.state, event_cause_to_peer(e.cause),
-				      loop_now_ms(s->config.loop)));
+	news = suppression_change(&subject->suppression, e.state, event_cause_to_peer(e.cause),
+				  loop_now_ms(s->config.loop));
+	/* The first contact with a monitor runs no hooks. */
+	if (is_new && e.type == SUBJECT_MONITOR && e.state == PEER_UP)
+		news = SUPPRESSION_QUIET;
+	post_event(subject, &e, news);
 }
 
 static void on_due(void *arg)

@@ -91,7 +91,7 @@ static void apply(void *arg, struct subject *s)
 		write_name(r, subject_name(s));
 }
 
-/* Write the name of the monitor that the request names. A healthy monitor is not a subject yet. */
+/* Write the name of the monitor that the request names. It may not be a subject yet. */
 static void write_monitor(struct operator_request *r)
 {
 	const struct shared_sync *sync = shared_state_sync(r->owner->config.shared);

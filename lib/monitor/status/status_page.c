@@ -467,6 +467,15 @@ static bool has_service_problem(const struct status_view *v)
 	return false;
 }
 
+static bool lists_own_monitor(const struct status_view *v)
+{
+	for (size_t i = 0; i < v->service_count; i++)
+		if (v->services[i].type == SUBJECT_MONITOR &&
+		    strcmp(v->services[i].name, v->name) == 0)
+			return true;
+	return false;
+}
+
 static void add_services(const struct page *p)
 {
 	const struct status_view *v = p->view;
@@ -476,9 +485,12 @@ static void add_services(const struct page *p)
 		buf_addf(p->out,
 			 "%" PRIu32 " of %" PRIu32 " monitors are live; the quorum is %" PRIu32,
 			 v->monitors.live, v->monitors.count, v->monitors.quorum);
-	buf_add_str(p->out, "</small></h2><ul class=tiles id=services><li class='row up card'>");
-	add_name(p->out, HEALTH_UP, v->name, SUBJECT_MONITOR);
-	buf_add_str(p->out, "</small><p class=meta>serves this page</p></div></li>\n");
+	buf_add_str(p->out, "</small></h2><ul class=tiles id=services>");
+	if (!lists_own_monitor(v)) {
+		buf_add_str(p->out, "<li class='row up card'>");
+		add_name(p->out, HEALTH_UP, v->name, SUBJECT_MONITOR);
+		buf_add_str(p->out, "</small><p class=meta>serves this page</p></div></li>\n");
+	}
 	for (size_t i = 0; i < v->service_count; i++)
 		add_entry(p, &v->services[i], true);
 	buf_add_str(p->out, "</ul>\n");

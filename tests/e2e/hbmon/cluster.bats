@@ -185,7 +185,11 @@ stores()
 	stop mon1 TERM
 	key=fresh start mon1
 	wait_until 60 all counts 3
-	[ -z "$(cat mon1 mon2 mon3)" ]
+	# Each monitor has reported each monitor once.
+	for name in mon1 mon2 mon3; do
+		wait_until 60 all has "$name" up heard
+	done
+	[ "$(cat mon1 mon2 mon3 | wc -l)" = 9 ]
 }
 
 @test "hbmon: dead monitors and a lost quorum are reported, and so is their recovery" {
@@ -321,4 +325,21 @@ stores()
 	wait_until 60 has mon2 web1 unknown forgotten
 	wait_until 60 all has_incidents 0
 	shows mon1 web1 up
+}
+
+@test "hbmon: healthy monitors are subjects on every monitor, and run no hooks" {
+	echo 'hook = touch hooked' | cat - hbmon.conf >new.conf
+	mv new.conf hbmon.conf
+	start_all
+	for name in mon1 mon2 mon3; do
+		wait_until 20 all shows "$name" up
+	done
+	run -0 hbmon status -l "${address[mon1]}" --exit-code mon2
+	run -3 hbmon status -l "${address[mon1]}" --exit-code
+	run -0 hbmon set -l "${address[mon1]}" 'mon[12]' maintenance=on until=+1h
+	wait_until 60 all shows mon1 maintenance
+	stop mon1 TERM
+	run -0 hbmon report --state mon1.state --json mon3
+	assert_output_has '"available_percent":100'
+	[ ! -e hooked ]
 }

@@ -164,7 +164,7 @@ start_tls_receiver()
 	exports 'config_last_reload_successful 0'
 	send web
 	wait_until 60 has web hook exit:0
-	assert_file_is hooks old
+	[ "$(sort -u hooks)" = old ] # the hook also runs for the degraded monitor
 }
 
 @test "hbmon: a reload cannot remove the key of a monitor that faces the network" {

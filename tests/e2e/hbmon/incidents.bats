@@ -173,12 +173,15 @@ count_ids()
 	wait_until 60 has_metric mon1 'hbmon_incidents_open{severity="critical"} 2'
 	send web1
 	wait_until 60 got ops 'resolved web1'
-	receiver new 'repeat = 1s'
 	echo '[receiver typeless]' >>hbmon.conf
 	run -64 hbmon watch --config hbmon.conf --check-config
 	kill -HUP "${pid[mon1]}"
 	wait_until 60 grep -q 'hbmon.conf:[0-9]*: .receiver typeless' mon1.log
+	wait_until 60 got ops 'firing mon1 degraded'
 	sed -i '$d' hbmon.conf
+	kill -HUP "${pid[mon1]}"
+	wait_until 60 got ops 'resolved mon1 degraded'
+	receiver new 'repeat = 1s'
 	kill -HUP "${pid[mon1]}"
 	wait_until 60 got new 'firing web2' 2
 	run -1 grep -v '^firing web2 ' new
@@ -268,4 +271,35 @@ count_ids()
 	sed -i '/sender old/d' hbmon.conf
 	kill -HUP "${pid[mon1]}"
 	wait_until 30 got ops 'resolved old'
+}
+
+@test "hbmon: a failed reload is an incident of that monitor until a reload succeeds" {
+	receiver ops
+	start_all
+	echo 'intervall = 3s' >>hbmon.conf
+	kill -HUP "${pid[mon1]}"
+	wait_until 30 got ops 'firing mon1 degraded'
+	grep -q 'misconfigured.*reload failed.*intervall' mon1
+	run -1 hbmon status -l "${address[mon1]}" --exit-code
+	sed -i '$d' hbmon.conf
+	kill -HUP "${pid[mon1]}"
+	wait_until 60 got ops 'resolved mon1 degraded'
+	run -0 hbmon status -l "${address[mon1]}" --exit-code mon1
+	assert_messages ops mon1 'firing degraded' 'resolved degraded'
+}
+
+@test "hbmon: a state directory that cannot be written is an incident of the monitor" {
+	receiver ops
+	trap '' XFSZ
+	mkfifo mon1
+	cat mon1 >events 3>&- 4>&- &
+	start mon1
+	# This limit also breaks hbmon status and the receiver, but not the metrics.
+	prlimit --pid "${pid[mon1]}" --fsize=1:
+	hbmon send --name web1 "$targets" 2>/dev/null 3>&- 4>&- &
+	wait_until 30 has_metric mon1 'hbmon_incidents_open{severity="warning"} 1'
+	wait_until 60 grep -q 'cannot write to its state directory' events
+	prlimit --pid "${pid[mon1]}" --fsize=unlimited:
+	wait_until 90 got ops 'resolved mon1 degraded'
+	grep -q 'firing mon1 degraded' ops # a failed attempt may have written one byte
 }
