@@ -527,12 +527,13 @@ void alert_state_acknowledge(struct alert_core *c, struct alert_case *k, uint16_
 
 void alert_state_revive(struct alert_core *c, struct alert_case *k)
 {
-	char key[ID_BYTES];
+	if (k->own_record != NULL && k->ended_ms == 0) {
+		char key[ID_BYTES];
 
-	if (k->own_record != NULL && k->ended_ms == 0)
 		c->host.put(c->host.arg, ALERT_TABLE_INCIDENTS, id_key(k->id, key),
 			    span_of(k->own_record, k->own_record_size),
 			    c->wall_ms + ALERT_RETENTION_MS);
+	}
 	k->complete_at = c->view.count > 1 ? c->now_at + ALERT_HOLD_MS_MAX : 0;
 	alert_state_touch(c, k);
 }
