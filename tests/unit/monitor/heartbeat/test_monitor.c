@@ -401,7 +401,7 @@ static void test_monitor__the_failure_of_a_duplicate_is_announced_once(void **st
 
 	(void)state;
 	start(&w);
-	subject_table_set_times(w.subjects, SUPPRESSION_HALF_LIFE_MS, 0);
+	subject_table_set_half_life(w.subjects, SUPPRESSION_HALF_LIFE_MS);
 	live(&w, 8);
 	(void)answer_at(&w, 7, 100);
 	(void)answer_at(&w, 7, 115);
