@@ -144,6 +144,10 @@ start_tls_receiver()
 	start 'state = state'
 	hbmon send -n db "$monitor" -- false || :
 	wait_until 60 has db down exit:1
+	kill "$watcher" # otherwise the event may still be on its way to the disk, and to the hook
+	wait "$watcher"
+	rm ready
+	watch --config conf
 	reload 'state = state' 'hook = echo "$HBMON_NAME" >>hooks'
 	kill "$watcher"
 	wait "$watcher"
