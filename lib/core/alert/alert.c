@@ -105,7 +105,8 @@ void alert_set_receivers(struct alert_core *c, const struct alert_route *routes,
 	for (struct tree_node *n = tree_first(&c->cases); n != NULL; n = tree_next(n)) {
 		struct alert_case *k = n->value;
 
-		k->given_up = 0;
+		k->given_up = k->ever_attempted = 0;
+		alert_state_note_attempts(c, k);
 		alert_state_touch(c, k);
 	}
 }
@@ -154,8 +155,12 @@ void alert_notice(struct alert_core *c, struct span key, struct span value)
 	uint64_t id = wire_u64(&w);
 	struct alert_record r;
 
-	if (wire_done(&w) == 0 && alert_record_decode(value, &r))
-		alert_state_touch(c, alert_state_add(c, id, &r));
+	if (wire_done(&w) == 0 && alert_record_decode(value, &r)) {
+		struct alert_case *k = alert_state_add(c, id, &r);
+
+		alert_state_note_attempts(c, k);
+		alert_state_touch(c, k);
+	}
 }
 
 void alert_notice_view(struct alert_core *c)
@@ -212,6 +217,8 @@ static void merge_changes(struct alert_core *c)
 		next = k->next;
 		if (k->is_dirty && !alert_state_merge(c, k))
 			alert_state_remove(c, k);
+		else
+			alert_state_restore_attempts(c, k);
 	}
 }
 

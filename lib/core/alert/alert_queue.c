@@ -101,8 +101,7 @@ static struct next_message next_for_ended(const struct alert_core *c, const stru
 {
 	uint32_t bit = (uint32_t)1 << index;
 
-	/* The records of its deliveries begin to expire. */
-	if (c->wall_ms > k->ended_ms + ALERT_RETENTION_MS - ALERT_DAY_MS || lacks_members(k, bit))
+	if (alert_case_is_expiring(c, k) || lacks_members(k, bit))
 		return nothing;
 	if ((k->rejected & ~k->given_up & k->unresolved & bit) != 0 && k->track->kind != ALERT_ZONE)
 		return first_message(c, k, index);

@@ -525,6 +525,38 @@ void alert_state_acknowledge(struct alert_core *c, struct alert_case *k, uint16_
 	alert_state_store(c, k, &r);
 }
 
+void alert_state_note_attempts(const struct alert_core *c, struct alert_case *k)
+{
+	struct alert_entry entries[ALERT_MONITORS_MAX];
+	size_t count = get_entries(c, k->id, entries);
+
+	for (size_t i = 0; i < count; i++) {
+		struct alert_record r;
+
+		if (!alert_record_decode(entries[i].value, &r))
+			continue;
+		for (size_t j = 0; j < r.delivery_count; j++)
+			for (size_t q = 0; q < c->queue_count; q++)
+				if (r.deliveries[j].stamp != 0 &&
+				    r.deliveries[j].receiver == c->queues[q].route.key)
+					k->ever_attempted |= (uint32_t)1 << q;
+	}
+}
+
+void alert_state_restore_attempts(struct alert_core *c, struct alert_case *k)
+{
+	uint32_t lost = k->ever_attempted & ~k->attempted;
+	struct alert_record r;
+
+	k->ever_attempted = k->attempted;
+	if (lost == 0 || alert_case_is_expiring(c, k) || !alert_state_load(c, k, &r))
+		return;
+	for (size_t i = 0; i < c->queue_count; i++)
+		if ((lost >> i & 1) != 0)
+			alert_record_delivery(&r, c->queues[i].route.key)->stamp = c->wall_ms;
+	alert_state_store(c, k, &r);
+}
+
 void alert_state_revive(struct alert_core *c, struct alert_case *k)
 {
 	if (k->own_record != NULL && k->ended_ms == 0) {

@@ -68,6 +68,7 @@ struct alert_case {
 	uint16_t causes, acknowledged_causes;
 	uint32_t generation;
 	uint32_t selected, owed, attempted, delivered;
+	uint32_t ever_attempted; /* also according to records that have since been replaced */
 	uint32_t rejected; /* it counts as delivered, but no firing message was accepted */
 	uint32_t refused; /* the latest message was rejected */
 	uint32_t given_up; /* this monitor has had a rejection since the end or the last reload */
@@ -170,6 +171,12 @@ static inline bool alert_case_is_muted(const struct alert_case *k)
 	       k->track->is_paused || (k->zone != NULL && k->zone->is_acknowledged);
 }
 
+/* Return whether an incident ended so long ago that the records of its deliveries may expire. */
+static inline bool alert_case_is_expiring(const struct alert_core *c, const struct alert_case *k)
+{
+	return k->ended_ms != 0 && c->wall_ms > k->ended_ms + ALERT_RETENTION_MS - ALERT_DAY_MS;
+}
+
 /* Return whether the time has come. If it has not, make sure that there is a tick then. */
 bool alert_state_is_time(struct alert_core *c, uint64_t at);
 
@@ -237,6 +244,15 @@ void alert_state_store(struct alert_core *c, struct alert_case *k, const struct 
 
 /* Write the causes that this monitor acknowledges for an incident, or 0 for none. */
 void alert_state_acknowledge(struct alert_core *c, struct alert_case *k, uint16_t causes);
+
+/* Add the attempts in the current records of an incident to its ever_attempted. */
+void alert_state_note_attempts(const struct alert_core *c, struct alert_case *k);
+
+/*
+ * Record as this monitor's own the attempts that have vanished from the merged records, so that a
+ * recovery follows them. A monitor that has lost its disk may overwrite its earlier record.
+ */
+void alert_state_restore_attempts(struct alert_core *c, struct alert_case *k);
 
 /* Write this monitor's record of an open incident again, even if it has expired. */
 void alert_state_revive(struct alert_core *c, struct alert_case *k);

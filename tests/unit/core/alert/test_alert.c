@@ -922,3 +922,48 @@ static void test_alert__an_acknowledged_warning_covers_no_new_cause_and_no_failu
 	assert_int_equal(w.notices[4].tag.kind, ALERT_DOWN);
 	world_release(&w);
 }
+
+/* Simulate a contact that ends before any incident is transferred. */
+static void copy_claims(const struct node *from, struct node *to)
+{
+	for (struct tree_node *t = tree_first(&from->items); t != NULL; t = tree_next(t))
+		for (size_t i = 0; i < MONITORS && tree_key(t).data[0] == ALERT_TABLE_CLAIMS; i++)
+			(void)merge_value(to, tree_key(t), i,
+					  &((const struct item *)t->value)->memory[i]);
+}
+
+/* The escalation is known only from the record that the monitor with the new disk overwrites. */
+static void test_alert__a_recovery_follows_an_alert_whose_record_was_overwritten(void **state)
+{
+	(void)state;
+	for (int do_others_restart = 0; do_others_restart <= 1; do_others_restart++) {
+		struct world w = { .count = 3,
+				   .receiver_count = 1,
+				   .routes[0].after_ms = 60 * SECOND };
+		struct node *n = &w.nodes[0];
+
+		world_start(&w);
+		w.nodes[1].skew_ms = w.nodes[2].skew_ms = 0;
+		n->skew_ms = SECOND; /* its escalation is due first */
+		node_observe(n, down(1), failing);
+		world_run(&w, 70 * SECOND);
+		assert_messages(&w, 0, "F1");
+		assert_int_equal(w.notices[0].monitor, 0);
+		node_crash(n, true);
+		n->is_isolated = true;
+		node_start(n);
+		copy_claims(&w.nodes[1], n);
+		node_observe(n, down(1), failing);
+		world_run(&w, 4 * SECOND);
+		node_observe(n, down(1), healthy);
+		n->is_isolated = false;
+		for (size_t i = 1; i < w.count && do_others_restart; i++) {
+			node_crash(&w.nodes[i], false);
+			node_start(&w.nodes[i]);
+		}
+		world_run(&w, 60 * SECOND);
+		assert_true(w.notices[w.notice_count - 1].is_resolved);
+		assert_int_equal(w.notices[w.notice_count - 1].id, w.notices[0].id);
+		world_release(&w);
+	}
+}
