@@ -242,7 +242,10 @@ static struct metrics_source metrics_source_of(struct watch_context *w)
 static void update_faults(void *arg)
 {
 	const struct watch_context *w = arg;
+	bool is_disk_full =
+		journal_is_disk_full(w->journal) || shared_state_is_disk_full(w->shared);
 	const struct cluster_health_faults faults = { .has_disk_failed = has_disk_failed(w),
+						      .is_disk_full = is_disk_full,
 						      .reload_error = daemon_settings_reload_error(
 							      w->settings) };
 
@@ -514,6 +517,7 @@ static void open_cluster(struct watch_context *w)
 	shared_state_subscribe(
 		w->shared, SHARED_MONITOR,
 		&(struct shared_subscriber){ .on_durable = update_faults, .arg = w });
+	update_faults(w);
 	w->requests = operator_requests_new(
 		&(struct operator_requests_config){ .loop = w->loop,
 						    .shared = w->shared,

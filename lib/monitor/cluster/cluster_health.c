@@ -263,24 +263,30 @@ static void check_monitor(const struct cluster_health *h, struct watched *m, str
 
 /* --- This monitor. */
 
+static const char *describe_disk(struct cluster_health_faults faults)
+{
+	if (faults.has_disk_failed)
+		return "it cannot write to its state directory, so a restart would lose events";
+	if (faults.is_disk_full)
+		return "the disk of its state directory is full, and it is using up its reserve";
+	return "";
+}
+
 void cluster_health_set_faults(struct cluster_health *h, struct cluster_health_faults faults)
 {
+	const char *disk = describe_disk(faults);
 	bool has_error = faults.reload_error != NULL;
 	char text[FAULT_BYTES];
 
 	(void)snprintf(
-		text, sizeof(text), "%s%s%s%s",
-		faults.has_disk_failed
-			? "it cannot write to its state directory, so a restart would lose events"
-			: "",
-		faults.has_disk_failed && has_error ? "; " : "",
+		text, sizeof(text), "%s%s%s%s", disk, disk[0] != '\0' && has_error ? "; " : "",
 		has_error ? "it still uses its previous configuration, because the reload failed: "
 			  : "",
 		has_error ? faults.reload_error : "");
 	if (strcmp(text, h->fault) == 0)
 		return;
 	memcpy(h->fault, text, strlen(text) + 1);
-	h->fault_cause = faults.has_disk_failed ? CAUSE_START_FAILED : CAUSE_MISCONFIGURED;
+	h->fault_cause = disk[0] != '\0' ? CAUSE_START_FAILED : CAUSE_MISCONFIGURED;
 	h->is_fault_reported = false;
 	loop_timer_set(h->timer, loop_now_ms(h->config.loop));
 }

@@ -31,6 +31,7 @@ void cluster_health_free(struct cluster_health *h);
 /* The faults of this monitor itself. */
 struct cluster_health_faults {
 	bool has_disk_failed;
+	bool is_disk_full; /* the monitor is using up its reserved space */
 	const char *reload_error; /* NULL if there is none */
 };
 

@@ -182,6 +182,11 @@ bool shared_state_has_failed(const struct shared_state *s)
 	return s->log != NULL && event_log_has_failed(s->log);
 }
 
+bool shared_state_is_disk_full(const struct shared_state *s)
+{
+	return s->log != NULL && event_log_is_disk_full(s->log);
+}
+
 bool shared_state_is_idle(const struct shared_state *s)
 {
 	return s->log == NULL || event_log_is_idle(s->log);

@@ -104,6 +104,9 @@ bool shared_state_is_stalled(const struct shared_state *s);
 /* Return whether a write has failed, so that a restart would lose entries. */
 bool shared_state_has_failed(const struct shared_state *s);
 
+/* Return whether new entries are stored in reserved space, because the disk is full. */
+bool shared_state_is_disk_full(const struct shared_state *s);
+
 /* Return whether no write is pending. */
 bool shared_state_is_idle(const struct shared_state *s);
 

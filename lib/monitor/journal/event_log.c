@@ -4,6 +4,8 @@
  *
  * After a write error the current file is not trusted. Once the disk works again, the log starts a
  * new file in the same way.
+ *
+ * The spare blocks belong to the current file, so the process that fills the disk cannot take them.
  */
 #include "monitor/journal/event_log.h"
 
@@ -27,6 +29,7 @@
 #include "os/fd.h"
 #include "os/file.h"
 #include "os/log.h"
+#include "storage/prealloc.h"
 #include "storage/unlink_check.h"
 
 #include "base/banned.h"
@@ -40,7 +43,8 @@ struct event_log {
 	struct event_log_config config;
 	int directory_fd; /* holds the lock */
 	struct writer *writer;
-	struct loop_timer *timer; /* detects a stall, or retries after a failure */
+	struct loop_timer
+		*timer; /* detects a stall, or retries after a failure or on a full disk */
 	uint64_t writer_base; /* total bytes queued to previous writers */
 	uint64_t checkpoint_bytes;
 	struct buf *checkpoint; /* collects appended lines during a rotation, otherwise NULL */
@@ -48,6 +52,7 @@ struct event_log {
 	bool has_failed; /* lines are discarded until a new file is started */
 	bool is_recovering; /* that new file is not durable yet */
 	_Atomic uint64_t sync_us; /* duration of a sync that is not in config.syncs yet, or 0 */
+	_Atomic bool is_disk_full; /* the spare blocks could not be replenished */
 	/* The writer thread owns these fields while it is busy. */
 	int fd; /* -1 if the next write starts a new file */
 	uint64_t file_bytes;
@@ -115,7 +120,7 @@ static int read_lines(const char *path, event_log_fn *each, void *arg, uint64_t 
 		(void)snprintf(digits, sizeof(digits), "%08x", crc);
 		if (end > CRC_DIGITS && span_starts(line, span_str(digits)))
 			each(arg, span_from(line, CRC_DIGITS));
-		else
+		else if (end > 0)
 			bad++;
 		rest = span_from(rest, end + 1);
 		*size_out += end + 1;
@@ -197,6 +202,14 @@ static int sync_file(struct event_log *l, bool is_new)
 	return r;
 }
 
+static void reserve_space(struct event_log *l)
+{
+	char *path = path_of(l->config.directory, "events");
+
+	atomic_store(&l->is_disk_full, prealloc_reserve(path, 0, NULL) < 0);
+	mem_free(path);
+}
+
 static int write_lines(void *arg, struct span lines)
 {
 	struct event_log *l = arg;
@@ -217,6 +230,8 @@ static int write_lines(void *arg, struct span lines)
 		r = is_new ? replace_file(l) : fd_check_name(l->fd);
 	if (r == 0 && is_new)
 		r = fd_sync(l->directory_fd);
+	if (r == 0)
+		reserve_space(l);
 	l->file_bytes += lines.len;
 	return r;
 }
@@ -274,6 +289,10 @@ static void on_written(void *arg)
 		loop_timer_set(l->timer, now_ms + EVENT_LOG_STALL_MS);
 	} else if (l->has_failed) {
 		loop_timer_set(l->timer, now_ms + l->config.retry_ms);
+	} else if (event_log_is_disk_full(l)) {
+		/* A new file would not fit, so the current one may exceed its limit. */
+		l->is_stalled = l->is_recovering = false;
+		loop_timer_set(l->timer, now_ms + l->config.retry_ms);
 	} else {
 		l->is_stalled = l->is_recovering = false;
 		loop_timer_set(l->timer, UINT64_MAX);
@@ -288,6 +307,12 @@ static void on_timer(void *arg)
 {
 	struct event_log *l = arg;
 
+	if (event_log_is_idle(l) && !l->has_failed && writer_error(l->writer) == 0) {
+		/* An empty line makes the writer thread check whether the disk is still full. */
+		loop_timer_set(l->timer, loop_now_ms(l->config.loop) + EVENT_LOG_STALL_MS);
+		l->has_failed = !writer_add(l->writer, SPAN_LITERAL("\n"));
+		return;
+	}
 	if (event_log_is_idle(l)) {
 		l->has_failed = false;
 		l->is_recovering = true;
@@ -342,6 +367,11 @@ bool event_log_has_failed(const struct event_log *l)
 	return l->has_failed || l->is_recovering;
 }
 
+bool event_log_is_disk_full(const struct event_log *l)
+{
+	return atomic_load(&l->is_disk_full);
+}
+
 /* Lock the directory. Retry briefly, because a killed monitor may still be exiting. */
 static int lock_directory(const struct event_log *l)
 {
@@ -368,8 +398,14 @@ static int open_file(struct event_log *l, struct err *err)
 	if (r == 0) {
 		l->fd = fd_open(path, O_WRONLY | O_APPEND, 0);
 		r = l->fd < 0 ? l->fd : 0;
-		if (r == 0 && ftruncate(l->fd, (off_t)l->file_bytes) < 0)
+		/* Even a truncation to the same size would release the spare blocks. */
+		if (r == 0 && lseek(l->fd, 0, SEEK_END) != (off_t)l->file_bytes &&
+		    ftruncate(l->fd, (off_t)l->file_bytes) < 0)
 			r = -errno;
+		if (r == 0)
+			reserve_space(l);
+		if (event_log_is_disk_full(l))
+			loop_timer_set(l->timer, loop_now_ms(l->config.loop) + l->config.retry_ms);
 	} else if (r == -ENOENT) {
 		r = faccessat(l->directory_fd, ".", W_OK, 0) < 0 ? -errno : 0;
 		/* Warn, because an empty directory may be a disk that is not mounted. */

@@ -6,7 +6,9 @@
  *	DIR/events.1, .2, ...	rotated files, of which EVENT_LOG_FILES_MAX are kept
  *
  * Each line starts with its CRC-32C. A partial last line, left by a crash, is discarded. Other
- * corrupt lines are skipped with a warning.
+ * corrupt lines are skipped with a warning, and empty lines silently.
+ *
+ * The current file has spare blocks beyond its end, so it can grow a little on a full disk.
  */
 #ifndef MONITOR_JOURNAL_EVENT_LOG_H
 #define MONITOR_JOURNAL_EVENT_LOG_H
@@ -66,6 +68,9 @@ bool event_log_is_stalled(const struct event_log *l);
 
 /* Return whether lines are being discarded, or may be lost, because a write has failed. */
 bool event_log_has_failed(const struct event_log *l);
+
+/* Return whether the log is using up its spare blocks. It checks again every retry_ms. */
+bool event_log_is_disk_full(const struct event_log *l);
 
 /* Return whether all lines have been written, or writing has failed. */
 bool event_log_is_idle(const struct event_log *l);

@@ -375,6 +375,11 @@ bool journal_has_failed(const struct journal *j)
 	return j->log != NULL && event_log_has_failed(j->log);
 }
 
+bool journal_is_disk_full(const struct journal *j)
+{
+	return j->log != NULL && event_log_is_disk_full(j->log);
+}
+
 void journal_write_metrics(const struct journal *j, struct metrics_writer *w)
 {
 	metrics_begin(w, "journal_fsync_duration_seconds", METRICS_HISTOGRAM,

@@ -96,6 +96,9 @@ bool journal_is_saved(const struct journal *j);
 /* Return whether new events cannot be stored, because a write has failed. */
 bool journal_has_failed(const struct journal *j);
 
+/* Return whether new events are stored in reserved space, because the disk is full. */
+bool journal_is_disk_full(const struct journal *j);
+
 /* Write the duration of syncs, and whether the journal has failed. */
 void journal_write_metrics(const struct journal *j, struct metrics_writer *w);
 

@@ -34,6 +34,7 @@ setup()
 teardown()
 {
 	end_jobs "${pids[@]}"
+	[ -z "${mounted-}" ] || umount -l "$mounted"
 }
 
 # receiver NAME [LINE...]
@@ -302,4 +303,35 @@ count_ids()
 	prlimit --pid "${pid[mon1]}" --fsize=unlimited:
 	wait_until 90 got ops 'resolved mon1 degraded'
 	grep -q 'firing mon1 degraded' ops # a failed attempt may have written one byte
+}
+
+@test "hbmon: a failure on a full state disk is resolved after a restart" {
+	local state=$PWD/mon1.state
+
+	mount -t tmpfs -o size=2m,mode=700 none "$state" 2>/dev/null ||
+		skip 'nothing can be mounted here'
+	mounted=$state
+	printf '%s\n' '[job backup]' 'every = 1h' >>hbmon.conf
+	receiver ops
+	start mon1
+	hbmon run -n backup --to "$targets" --spool . -- true
+	stop mon1 TERM
+	cat /dev/zero >"$state/rest" 2>/dev/null || :
+	start mon1
+	# These reports are larger than the rest of a block.
+	for _ in {1..8}; do
+		run -1 hbmon run -n backup --to "$targets" --spool . -- sh -c 'seq 300; exit 1'
+	done
+	wait_until 60 got ops 'firing backup'
+	wait_until 60 got ops 'firing mon1 degraded'
+	wait_until 60 grep -q 'the disk of its state directory is full' mon1
+	kill "${pid[mon1]}"
+	wait "${pid[mon1]}"
+	start mon1
+	is_in_state mon1 backup down
+	hbmon run -n backup --to "$targets" --spool . -- true
+	wait_until 60 got ops 'resolved backup'
+	assert_messages ops mon1 'firing degraded'
+	rm "$state/rest"
+	wait_until 60 got ops 'resolved mon1 degraded'
 }
