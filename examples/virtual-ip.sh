@@ -2,13 +2,11 @@
 # Keep a virtual IPv4 address on one host whose service is healthy. Run this on every such host;
 # docs/guide/howto/move-virtual-ip.md describes the setup and the limits.
 #
-#	virtual-ip.sh ADDRESS/PREFIX INTERFACE CHECK
-#
-# CHECK is a shell command that succeeds if the service on this host works. It runs up to ten times
-# a second, and must not depend on the virtual address.
+#	CHECK=COMMAND virtual-ip.sh ADDRESS INTERFACE
 #
 # Environment:
-#	HOLDFAST_STORE	all members of the store
+#	CHECK		a shell command that succeeds if the service on this host works. It runs up
+#			to ten times a second, and must not depend on the virtual address.
 #	TTL		whole seconds until the lock of a lost host expires (default and minimum: 2)
 #	CHECK_TIMEOUT	whole seconds after which CHECK counts as failed (default: 1)
 #
@@ -37,10 +35,32 @@ has_address()
 	[ -n "$(ip -4 -oneline address show dev "$interface" to "$address")" ]
 }
 
+# read_line SECONDS FD: wait for a line. The subshell avoids a crash in bash 5.2: if a trap exits
+# during "read -t", the timer stays armed, and later jumps back into the abandoned read.
+read_line()
+{
+	_=$(read -r -t "$1" -u "$2")
+}
+
+# Run the check, and log the reason if it starts failing. Its text stays out of all command lines,
+# where "pgrep -f" would find it.
 is_healthy()
 {
-	[[ $(ip -oneline link show dev "$interface") == *LOWER_UP* ]] &&
-		timeout --signal KILL "$CHECK_TIMEOUT" sh -c "$check" </dev/null >/dev/null 2>&1
+	local previous=${failure:-}
+
+	failure=''
+	if [[ $(ip -oneline link show dev "$interface") != *LOWER_UP* ]]; then
+		failure="$interface is down"
+	else
+		# shellcheck disable=SC2016 # sh expands it
+		_=$(unset HOLDFAST_USER && exec timeout --signal KILL "$CHECK_TIMEOUT" \
+			sh -c 'eval "$CHECK"' </dev/null >/dev/null 2>"/dev/fd/$errors") && return
+		failure="status $?"
+		[ "$failure" != 'status 137' ] || failure='timed out or killed'
+		[ ! -s "/dev/fd/$errors" ] || failure+=": $(tail -c 500 "/dev/fd/$errors")"
+	fi
+	[ -n "$previous" ] || log "the health check failed: $failure"
+	return 1
 }
 
 # Succeed if an ARP request for the address gets no response. On a busy host, arping may need more
@@ -62,7 +82,8 @@ keep_address()
 {
 	local deadline=$DLOCK_DEADLINE now uptime lifetime checked='' announced=''
 
-	trap 'trap "" TERM; remove_address; kill $(jobs -p) $$ 2>/dev/null; kill -CONT $$' EXIT
+	trap 'trap "" TERM; remove_address; kill $(jobs -p) $$ 2>/dev/null
+		kill -CONT $$; wait' EXIT
 	trap exit TERM INT HUP PIPE
 	while :; do
 		while read -r -t 0 -u "$DLOCK_LEASE_FD"; do
@@ -75,7 +96,8 @@ keep_address()
 		lifetime=$(((deadline - now) / 1000))
 		((lifetime <= 10)) || lifetime=10
 		if ((lifetime > 0)); then
-			ip -4 address replace "$prefix" dev "$interface" \
+			# Unless it is a /32, removing it can remove others in its subnet.
+			ip -4 address replace "$address/32" dev "$interface" \
 				valid_lft "$lifetime" preferred_lft "$lifetime" || exit
 			[ -n "$announced" ] || echo added
 			# Repeat the gratuitous ARP for clients that missed it, as in a partition.
@@ -84,7 +106,7 @@ keep_address()
 				announced=$now
 			fi
 		fi
-		if read -r -t 0.1; then
+		if read_line 0.1 0; then
 			checked=''
 		elif [ $? -le 128 ]; then
 			exit
@@ -95,8 +117,9 @@ keep_address()
 # Stop keep_address before removing the address, so that it cannot add the address again.
 release()
 {
-	trap '' TERM
-	kill "$keeper" 2>/dev/null && kill -CONT "$keeper" 2>/dev/null
+	trap '' TERM PIPE
+	# The line wakes it up.
+	{ kill "$keeper" && kill -CONT "$keeper" && echo >&"${to_keeper:-2}"; } 2>/dev/null
 	wait
 	remove_address
 	log released
@@ -115,36 +138,40 @@ hold()
 	keeper=$!
 	trap release EXIT
 	exec {from_keeper}<&"${COPROC[0]}" {to_keeper}>&"${COPROC[1]}"
-	read -r -t "$TTL" -u "$from_keeper" || exit
+	read_line "$TTL" "$from_keeper" || exit
 	log acquired
 	while has_address; do
-		is_healthy || { log 'the health check failed' && exit 1; }
+		is_healthy || exit
 		echo >&"$to_keeper"
-		read -r -t 0.1 -u "$from_keeper" # pause, unless keep_address exits
+		read_line 0.1 "$from_keeper" # pause, unless keep_address exits
 		[ $? -gt 128 ] || exit
 	done
 }
 
-# Queue for the lock whenever the service is healthy.
+# Queue for the lock whenever the service is healthy. Retry after every failure of dlock: even a
+# refused certificate may concern only one member of the store.
 compete()
 {
-	local status
-
+	# The default store is local, so every host would get the lock.
+	if [[ $(dlock --show-store) != http* ]]; then
+		log '/etc/holdfast.conf or HOLDFAST_STORE must list the members of a cluster'
+		exit 64
+	fi
+	# This script never sets a lifetime above 10 seconds.
+	if ip -4 -oneline address show to "$address" | grep -Eqv 'valid_lft ([0-9]|10)sec'; then
+		log 'this host already has the address, permanently or from DHCP'
+		exit 64
+	fi
 	remove_address || exit 71 # an earlier run may have left it behind
 	trap 'kill $(jobs -p) 2>/dev/null; wait; remove_address; exit 0' TERM INT HUP
 	while :; do
-		if ! is_healthy; then
-			log 'waiting for the health check to succeed'
-			until is_healthy; do sleep 0.5; done
-		fi
+		until is_healthy; do sleep 0.5; done
 		# The short timeout leaves time to renew the lock through another member.
 		dlock --ttl "$TTL" --timeout "$((TTL * 500))ms" --grace "$((TTL * 100))ms" \
-			"virtual-ip/$address" -- \
-			"$BASH" "$0" --hold "$prefix" "$interface" "$check" &
+			--leftovers kill "virtual-ip/$address" -- \
+			"$BASH" "$0" --hold "$address" "$interface" &
 		wait $!
-		status=$?
 		remove_address
-		case $status in 64 | 77) exit "$status" ;; esac
 		sleep 0.5
 	done
 }
@@ -154,22 +181,19 @@ if [ "${1:-}" = --hold ]; then
 	action=hold
 	shift
 fi
-if [ $# != 3 ] || [[ ! $1 =~ ^([0-9]+\.){3}[0-9]+/[0-9]+$ ]] || [ -z "$3" ]; then
-	echo "usage: ${0##*/} IPV4-ADDRESS/PREFIX INTERFACE CHECK" >&2
+if [ $# != 2 ] || [[ ! $1 =~ ^([0-9]+\.){3}[0-9]+$ ]] || [ -z "${CHECK:-}" ]; then
+	echo "usage: CHECK=COMMAND ${0##*/} IPV4-ADDRESS INTERFACE" >&2
 	exit 64
 fi
-prefix=$1 address=${1%/*} interface=$2 check=$3
+address=$1 interface=$2
 if [[ ! $TTL =~ ^[1-9][0-9]*$ || ! $CHECK_TIMEOUT =~ ^[1-9][0-9]*$ ]] || ((TTL < 2)); then
 	log 'TTL (at least 2) and CHECK_TIMEOUT (at least 1) must be whole numbers of seconds'
-	exit 64
-fi
-# The default store is local, so every host would get the lock.
-if [[ ${HOLDFAST_STORE:-} != http* ]]; then
-	log 'HOLDFAST_STORE must list the members of a cluster'
 	exit 64
 fi
 if ! hash dlock ip arping; then
 	log 'holdfast, iproute2 and iputils-arping must be installed'
 	exit 69
 fi
+# The check's errors go to a file, because a process that it leaves behind would keep a pipe open.
+file=$(mktemp -p /dev/shm) && exec {errors}<"$file" && rm "$file" || exit 71
 if [ "$action" = hold ]; then hold; else compete; fi

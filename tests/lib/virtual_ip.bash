@@ -4,6 +4,7 @@
 # connects to it. Files are created in the current directory.
 
 VIP=10.0.0.100
+VIP_RECIPE=$HOLDFAST_SOURCE/examples/virtual-ip.sh
 VIP_CHECK='curl -fsS http://127.0.0.1/'
 declare -gA service_pid recipe_pid
 
@@ -59,11 +60,10 @@ start_service()
 	wait_until 60 on "$1" sh -c "$VIP_CHECK"
 }
 
-# start_recipe HOST: run the recipe in a session of its own.
+# start_recipe HOST [CHECK]: run the recipe in a session of its own.
 start_recipe()
 {
-	exec_on "$1" setsid "$HOLDFAST_SOURCE/examples/virtual-ip.sh" "$VIP/24" eth0 "$VIP_CHECK" \
-		2>>"$1.log" 3>&- &
+	CHECK=${2:-$VIP_CHECK} exec_on "$1" setsid "$VIP_RECIPE" "$VIP" eth0 2>>"$1.log" 3>&- &
 	recipe_pid[$1]=$!
 }
 

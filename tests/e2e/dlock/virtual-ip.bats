@@ -2,8 +2,9 @@
 # Runs examples/virtual-ip.sh in network namespaces. After every test, the kernels' record of
 # address changes must show that the two hosts never had the address at the same time.
 #
-# On a slow host, a short TTL can move the address at any time. The tests therefore make the failure
-# permanent, and wait for the only possible outcome. tests/bench/move-address measures the times.
+# The timeouts are long unless a test waits for one. On a slow host, a short timeout can move the
+# address at any time, so those tests make the failure permanent and wait for the only possible
+# outcome. tests/bench/move-address measures the times.
 
 bats_require_minimum_version 1.5.0
 load ../../lib/common
@@ -14,6 +15,7 @@ setup()
 {
 	setup_directory
 	command -v arping >/dev/null || skip 'iputils-arping is not installed'
+	export TTL=30 CHECK_TIMEOUT=30
 	start_network
 	start_store
 	start_service a
@@ -26,6 +28,15 @@ teardown()
 {
 	stop_network
 	tail -n 20 ./?.log 2>/dev/null || :
+}
+
+# wrap PROGRAM CODE: make later calls of PROGRAM run this shell code first.
+wrap()
+{
+	mkdir -p wrappers
+	printf '#!/bin/sh\n%s\nexec %s "$@"\n' "$2" "$(command -v "$1")" >"wrappers/$1"
+	chmod +x "wrappers/$1"
+	PATH=$PWD/wrappers:$PATH
 }
 
 # Make a the holder and b the standby, and fill the client's ARP cache.
@@ -56,8 +67,8 @@ holder_pids()
 # signal_holder SIGNAL LINES: signal these lines of holder_pids, and keep a from queuing again.
 signal_holder()
 {
-	wait_until 60 finds_holder
 	kill -STOP "${recipe_pid[a]}"
+	wait_until 60 finds_holder
 	# shellcheck disable=SC2046 # a list of process IDs
 	kill "-$1" $(sed -n "$2p" pids) || :
 }
@@ -68,14 +79,36 @@ finds_holder()
 	holder_pids >pids || is_served_by b
 }
 
-# follow NAME: run the guide of this name.
+# survives FAULT...: apply each fault with signal_holder, and move the address back in between.
+survives()
+{
+	local fault
+
+	start_recipe a
+	for fault; do
+		moves_to a
+		start_recipe b
+		wait_until 60 has_queue 2
+		# shellcheck disable=SC2086 # two arguments
+		signal_holder $fault
+		moves_to b
+		kill -CONT "${recipe_pid[a]}"
+		kill -TERM "${recipe_pid[b]}"
+		wait "${recipe_pid[b]}"
+	done
+}
+
+# follow NAME: run the guide of this name, with the store in a configuration file.
 follow()
 {
-	mkdir bin
-	ln -s "$HOLDFAST_BIN"/* "$HOLDFAST_SOURCE/examples/virtual-ip.sh" bin
-	HOLDFAST_BIN=$PWD/bin "$HOLDFAST_SOURCE/dev/run-guide" \
-		--host "web1=nsenter -t ${host_pid[a]} -n" \
-		--host "web2=nsenter -t ${host_pid[b]} -n" \
+	local settings="env TTL=$TTL CHECK_TIMEOUT=$CHECK_TIMEOUT XDG_CONFIG_HOME=$PWD/config"
+
+	mkdir bin config
+	echo "store = $HOLDFAST_STORE" >config/holdfast.conf
+	ln -s "$HOLDFAST_BIN"/* "$VIP_RECIPE" bin
+	HOLDFAST_BIN=$PWD/bin env -u HOLDFAST_STORE "$HOLDFAST_SOURCE/dev/run-guide" \
+		--host "web1=$settings nsenter -t ${host_pid[a]} -n" \
+		--host "web2=$settings nsenter -t ${host_pid[b]} -n" \
 		--host "client=nsenter -t ${host_pid[client]} -n" \
 		"$HOLDFAST_SOURCE/docs/guide/howto/$1.md"
 }
@@ -84,6 +117,7 @@ follow()
 	start_both
 	kill -KILL "${service_pid[a]}"
 	moves_to b
+	grep 'the health check failed: status [0-9]*: curl: ' a.log
 	kill -KILL "${service_pid[b]}"
 	for name in a b; do
 		wait_until 60 lacks_address "$name"
@@ -94,6 +128,8 @@ follow()
 }
 
 @test "virtual-ip: a host whose service fails while it waits never takes the address" {
+	# A release that outlasts the timeout of an interrupted read must not crash bash.
+	wrap ip 'case $* in *flush*) sleep 0.15 ;; esac'
 	start_both
 	kill -KILL "${service_pid[b]}"
 	wait_until 60 is_served_by a
@@ -101,25 +137,27 @@ follow()
 	kill -TERM "${recipe_pid[a]}"
 	wait "${recipe_pid[a]}"
 	lacks_address a
+	run -1 grep Segmentation a.log
 	wait_until 60 has_queue 0
 	address_changes | grep ' b added' | diff before -
 }
 
 @test "virtual-ip: the address moves when the service and its check hang" {
-	start_both
+	# The inner timeout has its own process group, so it outlives the check.
+	VIP_CHECK="timeout 600 $VIP_CHECK" TTL=10 CHECK_TIMEOUT=2 start_both
 	kill -STOP "${service_pid[a]}"
 	moves_to b
 }
 
 @test "virtual-ip: the address moves when its host vanishes together with the store's leader" {
 	lead a
-	start_both
+	TTL=3 start_both
 	vanish a
 	moves_to b
 }
 
 @test "virtual-ip: a host that is partitioned from the store gives up the address" {
-	start_both
+	TTL=3 start_both
 	part a 'b c'
 	moves_to b
 	heal a
@@ -129,23 +167,16 @@ follow()
 	moves_to a
 }
 
-@test "virtual-ip: the address moves when either script under the lock is killed or stopped" {
-	start_both
-	for fault in 'KILL 1' 'KILL 2' 'KILL 1,2' 'STOP 1' 'STOP 2'; do
-		# shellcheck disable=SC2086 # two arguments
-		signal_holder $fault
-		moves_to b
-		kill -CONT "${recipe_pid[a]}"
-		kill -TERM "${recipe_pid[b]}"
-		wait "${recipe_pid[b]}"
-		moves_to a
-		start_recipe b
-		wait_until 60 has_queue 2
-	done
+@test "virtual-ip: the address moves when either script under the lock is killed" {
+	survives 'KILL 1' 'KILL 2'
+}
+
+@test "virtual-ip: the address moves when either script is stopped, or both are killed" {
+	TTL=3 CHECK_TIMEOUT=2 survives 'STOP 1' 'STOP 2' 'KILL 1,2'
 }
 
 @test "virtual-ip: the address moves when dlock and the scripts are stopped" {
-	start_both
+	TTL=3 start_both
 	kill -STOP -- "-${recipe_pid[a]}"
 	moves_to b
 }
@@ -153,7 +184,7 @@ follow()
 @test "virtual-ip: the kernel removes the address when every process is killed" {
 	local guard
 
-	start_both
+	TTL=3 start_both
 	# Stop them first, so that none can react to the death of another.
 	kill -STOP -- "-${recipe_pid[a]}"
 	guard=$(pgrep -P "$(pgrep -d , -s "${recipe_pid[a]}")" -x lease-guard) || :
@@ -161,17 +192,36 @@ follow()
 	moves_to b
 }
 
-@test "virtual-ip: a stale address is not duplicated, and is removed at the start" {
-	on a ip address add "$VIP/24" dev eth0
-	kill -KILL "${service_pid[a]}"
+@test "virtual-ip: an address that was configured by other means is not duplicated or removed" {
+	for lifetime in forever 3600; do
+		on a ip address replace "$VIP/24" dev eth0 valid_lft $lifetime preferred_lft 60
+		CHECK=true run -64 on a timeout 60 "$VIP_RECIPE" "$VIP" eth0
+		has_address a
+	done
 	start_recipe b
 	wait_until 60 grep -q 'another host uses it' b.log
-	kill -TERM "${recipe_pid[b]}"
-	wait "${recipe_pid[b]}"
-	start_recipe a
-	wait_until 60 lacks_address a
-	start_recipe b
+	on a ip address del "$VIP/24" dev eth0
 	moves_to b
+}
+
+@test "virtual-ip: a refused certificate is retried, and a release spares the rest of the subnet" {
+	# shellcheck disable=SC2016 # the wrapper expands it
+	wrap dlock '[ "$1" = --show-store ] || ! mkdir refused 2>/dev/null || exit 77'
+	VIP=10.5.0.100 start_recipe a
+	VIP=10.5.0.100 wait_until 60 has_address a
+	on a ip address add 10.5.0.1/24 dev eth0
+	kill -TERM "${recipe_pid[a]}"
+	wait "${recipe_pid[a]}"
+	VIP=10.5.0.100 lacks_address a
+	VIP=10.5.0.1 has_address a
+}
+
+@test "virtual-ip: the check sees neither its own text nor the password, and is logged once" {
+	# shellcheck disable=SC2016 # the check expands it
+	HOLDFAST_USER=name:secret start_recipe a \
+		'echo >>runs; echo "user=$HOLDFAST_USER." >&2; pgrep -s 0 -f no-such-service'
+	wait_until 60 awk 'END { exit NR < 3 }' runs
+	[ "$(cat a.log)" = "virtual-ip: $VIP: the health check failed: status 1: user=." ]
 }
 
 @test "virtual-ip: the guide works" {
