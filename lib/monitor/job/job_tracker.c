@@ -377,6 +377,9 @@ static void publish(const struct job_entry *e, const struct job_view *v,
 		r = (struct job_result){ PEER_DOWN, PEER_MISSED, 0, state->missed_ms };
 	is_patient = !view->is_settled ||
 		     (r.cause != PEER_GONE && clock_now_ms() < catch_up_until_ms(e));
+	/* A monitor that has lost its disk must not take a partial history for a recovery. */
+	if (s == NULL && !view->is_settled && (r.id == 0 || r.id != e->reported_run))
+		return;
 	if (r.cause == PEER_NO_CAUSE) {
 		if (s == NULL ? e->declaration != NULL : view->is_settled)
 			show(e, v, &r);
