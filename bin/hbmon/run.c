@@ -126,12 +126,11 @@ static void warn_spool(const struct run_context *r, int error)
 static int open_spool(struct run_context *r)
 {
 	char *own = r->config->spool == NULL ? store_options_own_path("hbmon-spool") : NULL;
-	int error = 0;
+	int error;
 
 	mem_free(r->path);
 	r->path = path_join(span_str(own == NULL ? r->config->spool : own), r->sender.name);
-	if (own != NULL)
-		error = shared_file_make_parents(r->path, NULL);
+	error = shared_file_make_parents(r->path, NULL);
 	mem_free(own);
 	return error < 0 ? error : safe_path_open_locked(r->path, O_RDWR | O_CREAT, 0600);
 }

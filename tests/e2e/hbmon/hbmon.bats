@@ -193,7 +193,10 @@ load ../../lib/hbmon
 		-- echo hi >/dev/full"
 	assert_status 74
 	assert_stderr_has 'cannot write output: no space left on device'
-	run_tool hbmon run -n lost --to "$monitor" --every 1h --spool no-such -- true
+	run_tool hbmon run -n kept --to "$monitor" --every 1h --spool new/spool --retry-for 0 true
+	assert_stderr_has 'the report is kept in new/spool/kept'
+	[ -s new/spool/kept ]
+	run_tool hbmon run -n lost --to "$monitor" --every 1h --spool /dev/null/spool -- true
 	assert_status 0
 	assert_stderr_has "$monitor: connection refused; the report is lost"
 	run_tool job sh -c 'echo some; echo more >&2; exit 4'
