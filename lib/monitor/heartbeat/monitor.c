@@ -545,6 +545,11 @@ void monitor_forget(struct sender *s)
 
 /* --- Time. */
 
+uint64_t monitor_detect_ms(const struct monitor *m)
+{
+	return m->rules.detect_us / 1000;
+}
+
 /* Exclude a period from every sender's silence, because this monitor could not receive then. */
 static void discount_stall(struct monitor *mon, uint64_t now_us, uint64_t stall_us)
 {

@@ -131,6 +131,9 @@ void monitor_mark_missing(struct monitor *m, struct span name);
 void monitor_adopt(struct monitor *m, struct span name, uint64_t incarnation,
 		   struct event_cause cause);
 
+/* Return the detection time. */
+uint64_t monitor_detect_ms(const struct monitor *m);
+
 /* Forget a sender in any state. It reappears if it answers a ping. */
 void monitor_forget(struct sender *s);
 

@@ -39,13 +39,15 @@ struct sender_note {
 
 struct listed_sender {
 	uint64_t incident_key, started_ms; /* of its latest incident; started_ms is 0 if none */
-	uint64_t release_ms; /* loop time at which an adopted sender is forgotten, or 0 */
+	uint64_t release_ms; /* loop time at which a recovered sender is forgotten, or 0 */
 };
 
 /* What the records of an incident say together. */
 struct shared_failure {
 	bool is_witnessed; /* a live monitor observes the failure */
 	bool is_over; /* it has ended, or a monitor has observed a recovery */
+	bool has_ended;
+	uint64_t recovered_ms; /* when a monitor last observed a recovery, or 0 */
 	uint64_t started_ms, incarnation;
 	struct event_cause cause;
 };
@@ -53,6 +55,7 @@ struct shared_failure {
 struct sender_sync {
 	struct sender_sync_config config; /* monitor is NULL after sender_sync_stop */
 	struct tree listed; /* name -> struct listed_sender */
+	struct tree released; /* names that release has forgotten, until their events arrive */
 	struct loop_timer *timer; /* runs review */
 	uint64_t due_ms;
 };
@@ -182,6 +185,10 @@ static struct shared_failure read_failure(const struct sender_sync *y,
 			continue;
 		f.is_witnessed |= r.role == ALERT_ROLE_FAILING && entries[i].is_live;
 		f.is_over |= r.role == ALERT_ROLE_RECOVERED || r.ended_ms != 0;
+		f.has_ended |= r.ended_ms != 0;
+		if (r.role == ALERT_ROLE_RECOVERED && !r.is_retired &&
+		    r.recovered_ms > f.recovered_ms)
+			f.recovered_ms = r.recovered_ms;
 		if (r.started_ms >= f.started_ms)
 			continue;
 		f.started_ms = r.started_ms;
@@ -191,24 +198,35 @@ static struct shared_failure read_failure(const struct sender_sync *y,
 	return f;
 }
 
-/* Forget an adopted sender whose failure is over. Return whether it is still adopted. */
-static bool release(const struct sender_sync *y, struct sender *s, struct listed_sender *l,
-		    bool is_over)
+/* Return whether a recovery that this monitor has missed has ended the failure of the event. */
+static bool is_resolved(const struct shared_failure *f, const struct event *down)
+{
+	return f->has_ended && f->recovered_ms > down->since_ms &&
+	       f->incarnation >= down->incarnation;
+}
+
+/*
+ * Forget a sender, on this monitor only, once its failure has been over for wait_ms. Return whether
+ * it is still down.
+ */
+static bool release(struct sender_sync *y, struct sender *s, struct listed_sender *l, bool is_over,
+		    uint64_t wait_ms)
 {
 	uint64_t now_ms = loop_now_ms(y->config.loop);
 
 	if (!is_over)
 		l->release_ms = 0;
 	else if (l->release_ms == 0)
-		l->release_ms = now_ms + RETURN_MS;
+		l->release_ms = now_ms + wait_ms;
 	if (!is_over || now_ms < l->release_ms)
 		return true;
+	(void)tree_add(&y->released, span_str(s->name));
 	monitor_forget(s);
 	return false;
 }
 
 /* Bring a sender in line with its latest incident. Return whether to review it again. */
-static bool follow_incident(const struct sender_sync *y, struct span name, struct listed_sender *l)
+static bool follow_incident(struct sender_sync *y, struct span name, struct listed_sender *l)
 {
 	const struct subject *subject =
 		subject_table_find(y->config.subjects, name, SUBJECT_SENDER);
@@ -221,8 +239,12 @@ static bool follow_incident(const struct sender_sync *y, struct span name, struc
 		last = subject_last_event(subject);
 	f.is_over |= note.kind == NOTE_HEARD && note.time_ms > f.started_ms &&
 		     note.incarnation >= f.incarnation;
+	if (last.state == PEER_DOWN && is_adopted(&last))
+		return s != NULL && release(y, s, l, f.is_over, RETURN_MS);
 	if (last.state == PEER_DOWN)
-		return s != NULL && is_adopted(&last) && release(y, s, l, f.is_over);
+		return s != NULL && is_resolved(&f, &last) &&
+		       release(y, s, l, true, monitor_detect_ms(y->config.monitor));
+	l->release_ms = 0;
 	if (f.is_over || is_forgotten_by(note, f.incarnation) ||
 	    (f.incarnation == 0 && !is_declared(y, name)))
 		return false;
@@ -265,10 +287,16 @@ static void review(void *arg)
 
 static void on_event(void *arg, struct event *e)
 {
-	const struct sender_sync *y = arg;
+	struct sender_sync *y = arg;
 	struct span name = span_str(e->name);
+	struct tree_node *released;
 
-	if (e->kind != EVENT_STATE_CHANGE || e->type != SUBJECT_SENDER || e->incarnation == 0)
+	if (e->kind != EVENT_STATE_CHANGE || e->type != SUBJECT_SENDER)
+		return;
+	released = e->state == PEER_UNKNOWN ? tree_find(&y->released, name) : NULL;
+	if (released != NULL)
+		tree_remove(&y->released, released);
+	if (released != NULL || e->incarnation == 0)
 		return;
 	if (e->state == PEER_UNKNOWN && !is_adopted(e) &&
 	    !is_forgotten_by(latest_note(y, name), e->incarnation))
@@ -336,6 +364,7 @@ void sender_sync_free(struct sender_sync *y)
 	for (struct tree_node *n = tree_first(&y->listed); n != NULL; n = tree_next(n))
 		mem_free(n->value);
 	tree_release(&y->listed);
+	tree_release(&y->released);
 	loop_timer_free(y->timer);
 	mem_free(y);
 }

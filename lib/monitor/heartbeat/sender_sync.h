@@ -3,8 +3,8 @@
  *
  * - A monitor that forgets a sender records that in the shared state. A monitor that has not heard
  *   from the process since then forgets it too.
- * - A monitor that does not know a sender adopts it as down if an open incident says so. It forgets
- *   an adopted sender that has recovered without contacting this monitor.
+ * - A monitor that does not know a sender adopts it as down if an open incident says so.
+ * - A monitor forgets a sender that is down here, but has recovered without contacting it.
  */
 #ifndef MONITOR_HEARTBEAT_SENDER_SYNC_H
 #define MONITOR_HEARTBEAT_SENDER_SYNC_H

@@ -327,6 +327,30 @@ stores()
 	shows mon1 web1 up
 }
 
+@test "hbmon: a monitor follows the others when a sender recovers or leaves without it" {
+	start_all
+	for name in web1 web2 web3; do
+		send "$name"
+		wait_until 60 all shows "$name" up
+		stop "$name"
+		wait_until 90 all shows "$name" down
+	done
+	wait_until 60 all has_incidents 3
+	stop mon3 TERM
+	for name in web1 web2; do
+		observers=${address[mon1]},${address[mon2]} send "$name"
+		wait_until 60 shows mon1 "$name" up
+		wait_until 60 shows mon2 "$name" up
+	done
+	stop web1 TERM
+	detect=1s start mon3
+	wait_until 30 has mon3 web1 unknown forgotten
+	wait_until 30 has mon3 web2 unknown forgotten
+	shows mon1 web1 left
+	shows mon1 web2 up
+	all shows web3 down
+}
+
 @test "hbmon: healthy monitors are subjects on every monitor, and run no hooks" {
 	echo 'hook = touch hooked' | cat - hbmon.conf >new.conf
 	mv new.conf hbmon.conf
