@@ -200,7 +200,10 @@ static enum exit_code run_ack(const void *given, struct opt_operands names, stru
 
 static enum exit_code run_forget(const void *given, struct opt_operands names, struct out *out)
 {
-	return send_requests(given, "forget", "down or has left", names, out);
+	return send_requests(given, "forget",
+			     "down or has left, or it is declared; hint: if it is declared, "
+			     "remove its section and reload, or use ack or maintenance",
+			     names, out);
 }
 
 const struct opt_verb set_verb = {

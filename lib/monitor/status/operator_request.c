@@ -9,6 +9,7 @@
 #include "base/num.h"
 #include "monitor/cluster/failure_marks.h"
 #include "monitor/cluster/maintenance.h"
+#include "monitor/event/subject_labels.h"
 
 #include "base/banned.h"
 
@@ -72,6 +73,19 @@ static void write_name(struct operator_request *r, const char *name)
 	r->count++;
 }
 
+/* A declared subject would reappear as unknown or failed if it were forgotten. */
+static bool is_declared(const struct subject *s)
+{
+	const struct config_sections *sections = subject_sections(s);
+	enum subject_type type = subject_type(s);
+
+	if (type != SUBJECT_SENDER && type != SUBJECT_JOB && type != SUBJECT_PROBE)
+		return false;
+	return config_sections_find(sections,
+				    config_sections_type(sections, subject_type_names[type]),
+				    span_str(subject_name(s))) != NULL;
+}
+
 static void apply(void *arg, struct subject *s)
 {
 	struct operator_request *r = arg;
@@ -84,7 +98,8 @@ static void apply(void *arg, struct subject *s)
 			(o->config.acknowledge_warnings != NULL &&
 			 o->config.acknowledge_warnings(o->config.arg, s, &o->position));
 	else if (is_applied && r->kind == FORGET)
-		is_applied = failure_marks_set(o->marks, s, FAILURE_MARK_FORGOTTEN, &o->position);
+		is_applied = !is_declared(s) &&
+			     failure_marks_set(o->marks, s, FAILURE_MARK_FORGOTTEN, &o->position);
 	else if (is_applied && r->kind == DEGRADE)
 		is_applied = subject_set_degraded(s, r->is_on);
 	if (is_applied)

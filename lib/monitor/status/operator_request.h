@@ -37,9 +37,9 @@ void operator_requests_refresh(struct operator_requests *o);
 
 /*
  * Apply a request to each matching subject, and write their names, one per line. acknowledge skips
- * subjects without a failure, degrade those that are not up, and forget those that are neither down
- * nor have left. Return false if the request is invalid or has had no effect. maintain always has
- * an effect, because it also covers later subjects.
+ * subjects without a failure, degrade those that are not up, and forget those that are declared, or
+ * are neither down nor have left. Return false if the request is invalid or has had no effect.
+ * maintain always has an effect, because it also covers later subjects.
  */
 bool operator_requests_apply(struct operator_requests *o, struct span request, struct out *out);
 

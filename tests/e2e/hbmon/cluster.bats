@@ -351,6 +351,21 @@ stores()
 	all shows web3 down
 }
 
+@test "hbmon: a declared sender cannot be forgotten" {
+	echo '[sender web1]' >>hbmon.conf
+	start mon1
+	for name in web1 db1; do
+		observers=${address[mon1]} send "$name"
+		wait_until 60 shows mon1 "$name" up
+		stop "$name" TERM
+		wait_until 60 shows mon1 "$name" left
+	done
+	run -66 hbmon forget -l "${address[mon1]}" web1
+	assert_output_has 'remove its section'
+	[ "$(hbmon forget -l "${address[mon1]}" '*1' 2>/dev/null)" = db1 ]
+	shows mon1 web1 left
+}
+
 @test "hbmon: healthy monitors are subjects on every monitor, and run no hooks" {
 	echo 'hook = touch hooked' | cat - hbmon.conf >new.conf
 	mv new.conf hbmon.conf

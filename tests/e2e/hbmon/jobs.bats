@@ -247,8 +247,9 @@ failure_id()
 	kill -KILL "$runner"
 	wait_until 60 shows down gone
 	wait_until 20 grep -E "gone.*started: 2.*; limit: none; host: $(uname -n)" events
-	hbmon forget -l "$monitor" backup
-	wait_until 60 shows up pending
+	run -66 hbmon forget -l "$monitor" backup
+	assert_output_has 'remove its section'
+	shows down gone
 }
 
 @test "jobs: a run is hung until it ends, even if another run succeeds" {
