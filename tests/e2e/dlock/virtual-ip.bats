@@ -129,7 +129,7 @@ follow()
 
 @test "virtual-ip: a host whose service fails while it waits never takes the address" {
 	# A release that outlasts the timeout of an interrupted read must not crash bash.
-	wrap ip 'case $* in *flush*) sleep 0.15 ;; esac'
+	wrap ip 'case $* in *flush*) timeout 0.15 tail -f /dev/null || : ;; esac'
 	start_both
 	kill -KILL "${service_pid[b]}"
 	wait_until 60 is_served_by a
