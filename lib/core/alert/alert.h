@@ -155,6 +155,7 @@ struct alert_observation {
 	bool is_update; /* its details replace those of an incident that is already open */
 	bool is_acknowledged;
 	bool is_paused; /* in maintenance, which suspends reminders and escalation */
+	bool is_recovering; /* it is undecided only because flap suppression delays its recovery */
 };
 
 /* Record an observation, which is copied. A subject is healthy until it is observed otherwise. */

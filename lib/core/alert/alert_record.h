@@ -69,7 +69,7 @@ struct alert_record {
 	uint32_t generation; /* counts the incidents with this kind, subject and fact */
 	enum alert_role role;
 	bool is_retired; /* ALERT_ROLE_RECOVERED stands for the removal of the subject */
-	bool is_acknowledged, is_paused;
+	bool is_acknowledged, is_paused, is_recovering;
 	uint16_t acknowledged_causes; /* by an acknowledgement of the incident, not its subject */
 	uint64_t started_ms, recovered_ms, ended_ms; /* Unix time; 0 if not yet */
 	uint64_t updated_ms; /* when the details were replaced; 0 if never */

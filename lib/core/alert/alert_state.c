@@ -304,6 +304,7 @@ static void merge_view(struct alert_case *k, const struct alert_entry *e,
 		k->own_recovered_ms = r->recovered_ms;
 		k->is_own_acknowledged = r->is_acknowledged;
 		k->is_own_paused = r->is_paused;
+		k->is_own_recovering = r->is_recovering;
 		k->has_own_acknowledgement = r->acknowledged_causes != 0;
 		if (r->ended_ms == 0) {
 			k->own_record = mem_copy(e->value.data, e->value.len);
@@ -355,6 +356,24 @@ static bool is_usurped(const struct alert_case *k, const struct alert_entry *ent
 				return true;
 	}
 	return false;
+}
+
+/* Return whether a recovery has been delayed, and no live witness has a failure to escalate. */
+static bool is_recovering(const struct alert_entry *entries, size_t count)
+{
+	bool is_found = false;
+
+	for (size_t i = 0; i < count; i++) {
+		struct alert_record r;
+
+		if (!alert_record_decode(entries[i].value, &r) || r.role == ALERT_ROLE_NONE ||
+		    (r.role == ALERT_ROLE_FAILING && !entries[i].is_live))
+			continue;
+		if (r.role == ALERT_ROLE_FAILING && !r.is_recovering && !r.is_acknowledged)
+			return false;
+		is_found |= r.is_recovering;
+	}
+	return is_found;
 }
 
 /* Schedule everything that depends on an incident. */
@@ -411,6 +430,7 @@ bool alert_state_merge(struct alert_core *c, struct alert_case *k)
 		k->cause_at = c->now_at;
 	k->is_acknowledged |= ((k->causes | ALERT_CAUSE_ANY) & ~k->acknowledged_causes) == 0;
 	k->is_usurped = is_usurped(k, entries, count);
+	k->is_recovering = is_recovering(entries, count);
 	apply_totals(c, k, &totals);
 	propagate(c, k);
 	return true;

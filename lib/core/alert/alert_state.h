@@ -36,7 +36,7 @@ struct alert_track {
 	struct alert_sighting *sighting; /* may be NULL */
 	enum alert_kind kind;
 	enum alert_health health;
-	bool is_listed, is_paused;
+	bool is_listed, is_paused, is_recovering;
 	bool is_acknowledged; /* for a zone: its open incident is, which covers the members */
 	/* For a queue: the incident that must be finished first, during one survey. */
 	uint64_t survey;
@@ -79,7 +79,8 @@ struct alert_case {
 	uint8_t failing_count; /* other live monitors that observe the failure */
 	uint8_t recovered_count; /* monitors that have observed the recovery */
 	bool is_local, is_fact_unique, is_zone_blamed, is_acknowledged, is_paused;
-	bool is_own_acknowledged, is_own_paused; /* in this monitor's record */
+	bool is_recovering; /* flap suppression delays, or has delayed, its end */
+	bool is_own_acknowledged, is_own_paused, is_own_recovering; /* in this monitor's record */
 	bool has_own_acknowledgement; /* this monitor's record has acknowledged_causes */
 	bool is_usurped; /* a later failure was sent with the same ID */
 	bool is_active; /* it is open, or may need a message */
@@ -164,11 +165,12 @@ static inline uint64_t alert_max(uint64_t a, uint64_t b)
 	return a > b ? a : b;
 }
 
-/* Return whether an acknowledgement or maintenance suspends reminders and escalation. */
+/* Return whether reminders and escalation are suspended. */
 static inline bool alert_case_is_muted(const struct alert_case *k)
 {
-	return k->is_acknowledged || k->is_paused || k->track->is_acknowledged ||
-	       k->track->is_paused || (k->zone != NULL && k->zone->is_acknowledged);
+	return k->is_acknowledged || k->is_paused || k->is_recovering ||
+	       k->track->is_acknowledged || k->track->is_paused ||
+	       (k->zone != NULL && k->zone->is_acknowledged);
 }
 
 /* Return whether an incident ended so long ago that the records of its deliveries may expire. */

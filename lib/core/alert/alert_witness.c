@@ -58,16 +58,18 @@ static void set_role(struct alert_core *c, struct alert_case *k, enum alert_role
 	if (role == ALERT_ROLE_FAILING) {
 		r.is_acknowledged = k->track->is_acknowledged;
 		r.is_paused = k->track->is_paused;
+		r.is_recovering = k->track->is_recovering;
 	}
 	alert_state_store(c, k, &r);
 }
 
-/* A witness tells the others about an acknowledgement and about maintenance. */
+/* A witness tells the others about an acknowledgement, maintenance and a delayed recovery. */
 static void publish_muting(struct alert_core *c, struct alert_case *k)
 {
 	if (k->role == ALERT_ROLE_FAILING && k->ended_ms == 0 &&
 	    (k->is_own_acknowledged != k->track->is_acknowledged ||
-	     k->is_own_paused != k->track->is_paused))
+	     k->is_own_paused != k->track->is_paused ||
+	     k->is_own_recovering != k->track->is_recovering))
 		set_role(c, k, ALERT_ROLE_FAILING);
 }
 
@@ -138,6 +140,7 @@ static void join_incident(struct alert_core *c, struct alert_case *k,
 	r.recovered_ms = 0;
 	r.is_acknowledged = k->track->is_acknowledged;
 	r.is_paused = k->track->is_paused;
+	r.is_recovering = false;
 	alert_state_store(c, k, &r);
 }
 
@@ -303,6 +306,15 @@ static void update_sighting(struct alert_core *c, struct alert_track *t,
 	}
 }
 
+/* Return whether this monitor has recorded an acknowledgement of the track's open incident. */
+static bool was_acknowledged(const struct alert_track *t)
+{
+	for (const struct alert_case *k = t->cases; k != NULL; k = k->next_in_track)
+		if (k->ended_ms == 0 && k->role == ALERT_ROLE_FAILING && k->is_own_acknowledged)
+			return true;
+	return false;
+}
+
 void alert_witness_observe(struct alert_core *c, const struct alert_observation *o)
 {
 	struct alert_track *t = alert_state_find_track(c, o->failure.kind, o->failure.subject);
@@ -318,7 +330,9 @@ void alert_witness_observe(struct alert_core *c, const struct alert_observation 
 	(void)decide(c, t); /* the previous sighting may have become due since the last tick */
 	t->health = o->health;
 	t->is_retired = o->is_retired;
-	t->is_acknowledged = o->is_acknowledged;
+	/* A recovery clears the subject's acknowledgement, but the incident still needs it. */
+	t->is_acknowledged = o->is_acknowledged || (o->is_recovering && was_acknowledged(t));
+	t->is_recovering = o->is_recovering;
 	t->is_paused = o->is_paused;
 	update_sighting(c, t, o);
 	for (struct alert_case *k = t->cases; k != NULL; k = k->next_in_track) {

@@ -107,6 +107,7 @@ static void review_open(struct alert_core *c, struct alert_case *z)
 	uint64_t recovered_at = 0, ended_ms = c->wall_ms;
 	uint64_t first_recovery_ms = ALERT_NEVER, last_failure_ms = 0;
 	bool has_open = false, is_muted = true, is_waiting;
+	bool has_recovering = false, has_failing = false, is_delayed = false;
 
 	review_acknowledgement(c, z);
 	z->selected = 0;
@@ -116,6 +117,9 @@ static void review_open(struct alert_core *c, struct alert_case *z)
 		z->selected |= k->selected;
 		has_open |= k->ended_ms == 0;
 		is_muted &= alert_case_is_muted(k);
+		has_recovering |= k->is_recovering;
+		is_delayed |= k->is_recovering && k->ended_ms == 0;
+		has_failing |= k->ended_ms == 0 && !k->is_recovering;
 		recovered_at = alert_max(recovered_at, k->ended_at);
 		ended_ms = alert_max(ended_ms, k->ended_ms);
 		if (k->ended_ms != 0)
@@ -123,11 +127,12 @@ static void review_open(struct alert_core *c, struct alert_case *z)
 		else if (!is_acknowledged(k))
 			last_failure_ms = alert_max(last_failure_ms, k->started_ms);
 	}
-	z->is_paused = is_muted;
+	z->is_paused = is_muted || (has_recovering && !has_failing);
 	/* An acknowledged zone waits for its remaining members, unless that hides a new failure. */
 	is_waiting =
 		recovered_at == 0 || (z->is_acknowledged && last_failure_ms <= first_recovery_ms);
-	if (!has_open || (!is_waiting && alert_state_is_time(c, recovered_at + c->patience_ms)))
+	if (!has_open ||
+	    (!is_waiting && !is_delayed && alert_state_is_time(c, recovered_at + c->patience_ms)))
 		alert_witness_end(c, z, ended_ms);
 	z->track->is_acknowledged |= z->is_acknowledged && z->ended_ms == 0;
 }

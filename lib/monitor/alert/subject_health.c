@@ -121,6 +121,8 @@ struct alert_observation subject_health_observe(const struct subject *s, const s
 		.is_paused = e->condition == SUPPRESSION_CONDITION_MAINTENANCE
 	};
 
+	o.is_recovering = o.health == ALERT_UNDECIDED && e->state == PEER_UP &&
+			  (kind == ALERT_DOWN || !is_degraded(s, e));
 	if (o.health == ALERT_FAILING && o.is_paused)
 		o.health = ALERT_UNDECIDED;
 	if (o.health == ALERT_FAILING)

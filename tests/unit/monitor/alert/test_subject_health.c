@@ -40,15 +40,18 @@ static void change(struct fixture *f, enum peer_state state)
 	f->subject = subject_table_find(f->subjects, SPAN_LITERAL("web1"), SUBJECT_SENDER);
 }
 
-/* Compare the health for down, degraded and suspect: Healthy, Undecided or Failing. */
+/* Compare the health for down, degraded and suspect: Healthy, Undecided, Failing or Recovering. */
 static void assert_health(const struct fixture *f, const char *expected)
 {
 	struct event e = subject_last_event(f->subject);
 	struct subject_health_room room;
 	char text[] = "???";
 
-	for (enum alert_kind kind = ALERT_DOWN; kind < ALERT_ZONE; kind++)
-		text[kind] = "HUF"[subject_health_observe(f->subject, &e, kind, &room).health];
+	for (enum alert_kind kind = ALERT_DOWN; kind < ALERT_ZONE; kind++) {
+		struct alert_observation o = subject_health_observe(f->subject, &e, kind, &room);
+
+		text[kind] = (o.is_recovering ? "?R?" : "HUF")[o.health];
+	}
 	assert_string_equal(text, expected);
 }
 
@@ -81,7 +84,7 @@ static void test_subject_health__flapping_hides_a_brief_recovery(void **state)
 		assert_health(&f, "FUU");
 	}
 	change(&f, PEER_UP);
-	assert_health(&f, "UHH");
+	assert_health(&f, "RHH");
 	change(&f, PEER_DOWN);
 	assert_health(&f, "UUU");
 	finish(&f);
