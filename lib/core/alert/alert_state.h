@@ -82,6 +82,7 @@ struct alert_case {
 	bool is_recovering; /* flap suppression delays, or has delayed, its end */
 	bool is_own_acknowledged, is_own_paused, is_own_recovering; /* in this monitor's record */
 	bool has_own_acknowledgement; /* this monitor's record has acknowledged_causes */
+	bool is_relapse; /* it began after its acknowledged zone had begun to recover */
 	bool is_usurped; /* a later failure was sent with the same ID */
 	bool is_active; /* it is open, or may need a message */
 	bool is_removable; /* at the last review of the history, and unchanged since */
@@ -170,7 +171,7 @@ static inline bool alert_case_is_muted(const struct alert_case *k)
 {
 	return k->is_acknowledged || k->is_paused || k->is_recovering ||
 	       k->track->is_acknowledged || k->track->is_paused ||
-	       (k->zone != NULL && k->zone->is_acknowledged);
+	       (k->zone != NULL && k->zone->is_acknowledged && !k->is_relapse);
 }
 
 /* Return whether an incident ended so long ago that the records of its deliveries may expire. */

@@ -45,6 +45,8 @@ bool alert_zone_has_member(const struct alert_case *zone, uint32_t receiver)
 
 bool alert_zone_covers(const struct alert_case *k, uint32_t receiver)
 {
+	if (k->is_relapse && k->ended_ms == 0)
+		return false;
 	for (const struct alert_case *z = k->zone == NULL ? NULL : k->zone->cases; z != NULL;
 	     z = z->next_in_track) {
 		uint32_t told = z->ended_ms == 0 ? z->selected : z->owed | z->attempted;
@@ -101,15 +103,35 @@ static void review_acknowledgement(struct alert_core *c, struct alert_case *z)
 		alert_state_acknowledge(c, z, 0);
 }
 
+/*
+ * Mark the open members that an acknowledged zone must not hide, because they have failed after
+ * another has recovered. Return whether the acknowledgement covers any other open member.
+ */
+static bool review_relapses(const struct alert_case *z)
+{
+	uint64_t first_recovery_ms = ALERT_NEVER;
+	bool has_covered = false;
+
+	for (const struct alert_case *k = z->track->members; k != NULL; k = k->next_in_zone)
+		if (k->ended_ms != 0 && alert_zone_contains(z, k))
+			first_recovery_ms = alert_min(first_recovery_ms, k->ended_ms);
+	for (struct alert_case *k = z->track->members; k != NULL; k = k->next_in_zone) {
+		k->is_relapse = z->is_acknowledged && k->ended_ms == 0 && !is_acknowledged(k) &&
+				k->started_ms > first_recovery_ms;
+		has_covered |= k->ended_ms == 0 && !k->is_relapse;
+	}
+	return z->is_acknowledged && has_covered;
+}
+
 /* Derive the routing of a zone's open incident from its members, and end it if it is over. */
 static void review_open(struct alert_core *c, struct alert_case *z)
 {
 	uint64_t recovered_at = 0, ended_ms = c->wall_ms;
-	uint64_t first_recovery_ms = ALERT_NEVER, last_failure_ms = 0;
 	bool has_open = false, is_muted = true, is_waiting;
-	bool has_recovering = false, has_failing = false, is_delayed = false;
+	bool has_recovering = false, has_failing = false;
 
 	review_acknowledgement(c, z);
+	is_waiting = review_relapses(z);
 	z->selected = 0;
 	for (const struct alert_case *k = z->track->members; k != NULL; k = k->next_in_zone) {
 		if (!alert_zone_contains(z, k))
@@ -118,21 +140,14 @@ static void review_open(struct alert_core *c, struct alert_case *z)
 		has_open |= k->ended_ms == 0;
 		is_muted &= alert_case_is_muted(k);
 		has_recovering |= k->is_recovering;
-		is_delayed |= k->is_recovering && k->ended_ms == 0;
+		is_waiting |= k->is_recovering && k->ended_ms == 0;
 		has_failing |= k->ended_ms == 0 && !k->is_recovering;
 		recovered_at = alert_max(recovered_at, k->ended_at);
 		ended_ms = alert_max(ended_ms, k->ended_ms);
-		if (k->ended_ms != 0)
-			first_recovery_ms = alert_min(first_recovery_ms, k->ended_ms);
-		else if (!is_acknowledged(k))
-			last_failure_ms = alert_max(last_failure_ms, k->started_ms);
 	}
 	z->is_paused = is_muted || (has_recovering && !has_failing);
-	/* An acknowledged zone waits for its remaining members, unless that hides a new failure. */
-	is_waiting =
-		recovered_at == 0 || (z->is_acknowledged && last_failure_ms <= first_recovery_ms);
-	if (!has_open ||
-	    (!is_waiting && !is_delayed && alert_state_is_time(c, recovered_at + c->patience_ms)))
+	is_waiting |= recovered_at == 0;
+	if (!has_open || (!is_waiting && alert_state_is_time(c, recovered_at + c->patience_ms)))
 		alert_witness_end(c, z, ended_ms);
 	z->track->is_acknowledged |= z->is_acknowledged && z->ended_ms == 0;
 }

@@ -784,7 +784,15 @@ static void test_alert__an_acknowledged_zone_does_not_hide_a_failure_after_a_rec
 	world_run(&w, 100 * SECOND);
 	fail_in_zone(&w, 1, false);
 	world_run(&w, 50 * SECOND);
+	assert_messages(&w, 0, "ZF2 F1 F1");
 	assert_messages(&w, 1, "F1");
+	observe_all(&w, down(1), healthy);
+	world_run(&w, 100 * SECOND);
+	assert_messages(&w, 0, "ZF2 F1 F1 R1");
+	observe_all(&w, down(2), healthy);
+	world_run(&w, 10 * SECOND);
+	assert_messages(&w, 0, "ZF2 F1 F1 R1 ZR4");
+	assert_messages(&w, 1, "F1 R1");
 	world_release(&w);
 }
 
