@@ -122,10 +122,13 @@ void alert_restore_failure(struct alert_core *c, size_t receiver, uint64_t since
 	q->doubted_ms = since_ms;
 }
 
-void alert_confirm_receiver(struct alert_core *c, size_t receiver)
+void alert_confirm_receiver(struct alert_core *c, size_t receiver, struct alert_time t)
 {
 	assert(receiver < c->queue_count);
+	set_time(c, t);
 	c->queues[receiver].is_confirmed = true;
+	c->queues[receiver].tested_ms = c->wall_ms;
+	c->have_claims_changed = true;
 	c->due_at = 0;
 }
 

@@ -127,8 +127,8 @@ void alert_set_receivers(struct alert_core *c, const struct alert_route *routes,
 /* Declare a receiver that was just added to be failing, unless it got a message after since_ms. */
 void alert_restore_failure(struct alert_core *c, size_t receiver, uint64_t since_ms);
 
-/* Report that a receiver has accepted a message that did not come from the core. */
-void alert_confirm_receiver(struct alert_core *c, size_t receiver);
+/* Tell all monitors that a receiver has accepted a message that did not come from the core. */
+void alert_confirm_receiver(struct alert_core *c, size_t receiver, struct alert_time t);
 
 /*
  * Set the time within which every monitor notices a failure or a recovery. The core waits this long

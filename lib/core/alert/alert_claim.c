@@ -16,6 +16,15 @@ static size_t get_claims(const struct alert_core *c,
 	return c->host.get(c->host.arg, ALERT_TABLE_CLAIMS, SPAN_LITERAL("claims"), out);
 }
 
+static void read_tests(struct alert_core *c, const struct alert_claims *claims)
+{
+	for (size_t i = 0; i < claims->test_count; i++)
+		for (struct alert_queue *q = c->queues; q < c->queues + c->queue_count; q++)
+			if (q->route.key == claims->tests[i].receiver)
+				q->accepted_ms =
+					alert_max(q->accepted_ms, claims->tests[i].accepted_ms);
+}
+
 void alert_claim_read(struct alert_core *c)
 {
 	struct alert_entry entries[ALERT_MONITORS_MAX];
@@ -29,6 +38,7 @@ void alert_claim_read(struct alert_core *c)
 			c->salt += xxh3(span_str(entries[i].monitor), 0);
 		if (!alert_claims_decode(entries[i].value, &claims))
 			continue;
+		read_tests(c, &claims);
 		/* The own entry may be from before a restart, with obsolete tickets. */
 		if (claims.clock > c->clock || claims.generation_floor > c->generation_floor)
 			c->have_claims_changed = true;
@@ -97,6 +107,10 @@ void alert_claim_publish(struct alert_core *c)
 		return;
 	c->have_claims_changed = false;
 	for (size_t i = 0; i < c->queue_count; i++) {
+		if (c->queues[i].tested_ms != 0) {
+			claims.tests[claims.test_count].receiver = c->queues[i].route.key;
+			claims.tests[claims.test_count++].accepted_ms = c->queues[i].tested_ms;
+		}
 		if (c->queues[i].ticket == 0)
 			continue;
 		claims.items[claims.count].receiver = c->queues[i].route.key;

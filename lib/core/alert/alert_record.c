@@ -154,6 +154,11 @@ struct span alert_claims_encode(const struct alert_claims *claims,
 		wire_put_u64(&w, claims->items[i].receiver);
 		wire_put_u64(&w, claims->items[i].ticket);
 	}
+	wire_put_u8(&w, (uint8_t)claims->test_count);
+	for (size_t i = 0; i < claims->test_count; i++) {
+		wire_put_u64(&w, claims->tests[i].receiver);
+		wire_put_u64(&w, claims->tests[i].accepted_ms);
+	}
 	return finish(&w, room);
 }
 
@@ -167,6 +172,11 @@ bool alert_claims_decode(struct span bytes, struct alert_claims *out)
 	for (size_t i = 0; i < out->count; i++) {
 		out->items[i].receiver = wire_u64(&w);
 		out->items[i].ticket = read_number(&w, number_max);
+	}
+	out->test_count = read_small(&w, ALERT_RECEIVERS_MAX);
+	for (size_t i = 0; i < out->test_count; i++) {
+		out->tests[i].receiver = wire_u64(&w);
+		out->tests[i].accepted_ms = read_number(&w, number_max);
 	}
 	return wire_done(&w) == 0;
 }

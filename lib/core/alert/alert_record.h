@@ -94,6 +94,10 @@ struct alert_claims {
 	struct {
 		uint64_t receiver, ticket;
 	} items[ALERT_RECEIVERS_MAX];
+	size_t test_count;
+	struct {
+		uint64_t receiver, accepted_ms;
+	} tests[ALERT_RECEIVERS_MAX]; /* the last test message that each receiver has accepted */
 };
 
 /* Encode claims, and return the used part of room. */

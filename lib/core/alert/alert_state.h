@@ -125,6 +125,7 @@ struct alert_queue {
 	uint64_t failing_at, retry_at, refresh_at;
 	uint64_t rejected_at; /* of the last rejection; 0 after a later delivery */
 	uint64_t accepted_ms; /* the latest delivery by any monitor */
+	uint64_t tested_ms; /* of the last alert_confirm_receiver; 0 if none */
 	uint64_t attempt_accepted_ms; /* accepted_ms when the last attempt began */
 	uint64_t doubted_ms; /* while it fails, a later accepted_ms shows that it works again */
 	bool is_confirmed; /* this monitor's last attempt has succeeded */

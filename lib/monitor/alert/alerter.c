@@ -492,7 +492,7 @@ void alerter_confirm(struct alerter *a, const struct receiver *r)
 {
 	for (size_t i = 0; i < a->count; i++)
 		if (a->destinations[i]->receiver == r)
-			alert_confirm_receiver(a->core, i);
+			alert_confirm_receiver(a->core, i, current_time(a));
 	schedule_tick(a);
 }
 

@@ -872,6 +872,25 @@ static void test_alert__a_zone_waits_for_a_delayed_recovery(void **state)
 	world_release(&w);
 }
 
+static void test_alert__a_test_message_counts_on_all_monitors(void **state)
+{
+	struct world w = { .count = 3, .receiver_count = 1, .poison = 7 };
+
+	(void)state;
+	world_start(&w);
+	observe_all(&w, down(7), failing);
+	world_run(&w, 20 * SECOND);
+	observe_all(&w, down(7), healthy);
+	world_run(&w, 20 * SECOND);
+	for (size_t i = 0; i < MONITORS; i++)
+		assert_int_equal(health(&w, i, 0), ALERT_FAILING);
+	alert_confirm_receiver(w.nodes[0].core, 0, time_of(&w.nodes[0]));
+	world_run(&w, 5 * SECOND);
+	for (size_t i = 0; i < MONITORS; i++)
+		assert_int_equal(health(&w, i, 0), ALERT_HEALTHY);
+	world_release(&w);
+}
+
 static void test_alert__an_old_acknowledgement_does_not_cover_a_zone(void **state)
 {
 	struct world w = { .count = 3, .receiver_count = 1, .census.size = 9 };
