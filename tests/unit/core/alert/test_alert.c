@@ -4,57 +4,9 @@
  */
 #include "core/alert/alert.h"
 
-#include "unit/core/alert/world.h"
+#include "unit/core/alert/scenario.h"
 
 static const uint64_t day_ms = 86400000;
-
-static struct tag down(uint32_t subject)
-{
-	return (struct tag){ .subject = subject, .kind = ALERT_DOWN, .receivers = 3 };
-}
-
-static void observe_all(struct world *w, struct tag tag, struct alert_observation o)
-{
-	for (size_t i = 0; i < w->count; i++)
-		if (w->nodes[i].core != NULL)
-			node_observe(&w->nodes[i], tag, o);
-}
-
-static const struct alert_observation failing = { .health = ALERT_FAILING };
-static const struct alert_observation healthy = { .health = ALERT_HEALTHY };
-static const struct alert_observation recovering = { .health = ALERT_UNDECIDED,
-						     .is_recovering = true };
-
-static void fail_in_zone(struct world *w, uint32_t subject, bool is_blamed)
-{
-	struct alert_observation o = failing;
-
-	o.failure.zone = SPAN_LITERAL("east");
-	o.failure.is_zone_blamed = is_blamed;
-	w->census.down++;
-	observe_all(w, down(subject), o);
-}
-
-/* Compare the messages so far with text such as "F2 R1 ZF3": zone, status, number of incidents. */
-static void assert_messages(const struct world *w, size_t receiver, const char *expected)
-{
-	char text[1024] = "";
-	size_t size = 0, count = 0;
-
-	for (const struct notice *n = w->notices; n < w->notices + w->notice_count; n++) {
-		if (n->receiver != receiver)
-			continue;
-		count++;
-		if (n + 1 < w->notices + w->notice_count && n[1].message == n->message)
-			continue;
-		size += (size_t)snprintf(text + size, sizeof(text) - size, "%s%s%c%zu",
-					 size > 0 ? " " : "", n->is_zone ? "Z" : "",
-					 n->is_resolved ? 'R' : 'F', count);
-		assert_true(size < sizeof(text));
-		count = 0;
-	}
-	assert_string_equal(text, expected);
-}
 
 static enum alert_health health(const struct world *w, size_t monitor, size_t receiver)
 {
@@ -620,6 +572,25 @@ static void test_alert__only_a_delivery_shows_that_a_receiver_has_recovered(void
 }
 
 /* Return the number of incidents of which a monitor stores an entry. */
+static void test_alert__a_test_message_counts_on_all_monitors(void **state)
+{
+	struct world w = { .count = 3, .receiver_count = 1, .poison = 7 };
+
+	(void)state;
+	world_start(&w);
+	observe_all(&w, down(7), failing);
+	world_run(&w, 20 * SECOND);
+	observe_all(&w, down(7), healthy);
+	world_run(&w, 20 * SECOND);
+	for (size_t i = 0; i < MONITORS; i++)
+		assert_int_equal(health(&w, i, 0), ALERT_FAILING);
+	alert_confirm_receiver(w.nodes[0].core, 0, time_of(&w.nodes[0]));
+	world_run(&w, 5 * SECOND);
+	for (size_t i = 0; i < MONITORS; i++)
+		assert_int_equal(health(&w, i, 0), ALERT_HEALTHY);
+	world_release(&w);
+}
+
 static size_t count_stored(struct node *n)
 {
 	struct alert_entry entries[ALERT_MONITORS_MAX];
@@ -727,184 +698,6 @@ static void test_alert__a_forgotten_incident_that_returns_in_parts_is_not_sent(v
 	}
 	world_run(&w, 30 * SECOND);
 	assert_int_equal(w.notice_count, 10);
-	world_release(&w);
-}
-
-static void acknowledge_in_zone(struct world *w, uint32_t subject)
-{
-	observe_all(w, down(subject),
-		    (struct alert_observation){ .health = ALERT_FAILING, .is_acknowledged = true });
-}
-
-/* Members 1 and 2 fail and are acknowledged, and then member 3 fails. */
-static void start_acknowledged_zone(struct world *w)
-{
-	*w = (struct world){ .count = 3,
-			     .receiver_count = 2,
-			     .census.size = 9,
-			     .routes = { { .repeat_ms = 30 * SECOND },
-					 { .after_ms = 40 * SECOND } } };
-	world_start(w);
-	fail_in_zone(w, 1, true);
-	fail_in_zone(w, 2, true);
-	world_run(w, 10 * SECOND);
-	acknowledge_in_zone(w, 1);
-	acknowledge_in_zone(w, 2);
-	world_run(w, SECOND);
-	fail_in_zone(w, 3, true);
-	world_run(w, 100 * SECOND);
-	assert_messages(w, 0, "ZF2");
-	assert_messages(w, 1, "");
-}
-
-static void test_alert__an_acknowledged_zone_stays_quiet_until_it_has_recovered(void **state)
-{
-	struct world w;
-
-	(void)state;
-	start_acknowledged_zone(&w);
-	for (uint32_t i = 1; i <= 3; i++) {
-		assert_messages(&w, 0, "ZF2");
-		observe_all(&w, down(i), healthy);
-		world_run(&w, 100 * SECOND);
-	}
-	assert_messages(&w, 0, "ZF2 ZR3");
-	assert_messages(&w, 1, "");
-	world_release(&w);
-}
-
-static void test_alert__an_acknowledged_zone_does_not_hide_a_failure_after_a_recovery(void **state)
-{
-	struct world w;
-
-	(void)state;
-	start_acknowledged_zone(&w);
-	observe_all(&w, down(1), healthy);
-	observe_all(&w, down(3), healthy);
-	world_run(&w, 100 * SECOND);
-	fail_in_zone(&w, 1, false);
-	world_run(&w, 50 * SECOND);
-	assert_messages(&w, 0, "ZF2 F1 F1");
-	assert_messages(&w, 1, "F1");
-	observe_all(&w, down(1), healthy);
-	world_run(&w, 100 * SECOND);
-	assert_messages(&w, 0, "ZF2 F1 F1 R1");
-	observe_all(&w, down(2), healthy);
-	world_run(&w, 10 * SECOND);
-	assert_messages(&w, 0, "ZF2 F1 F1 R1 ZR4");
-	assert_messages(&w, 1, "F1 R1");
-	world_release(&w);
-}
-
-static void test_alert__a_delayed_recovery_does_not_escalate(void **state)
-{
-	struct world w = { .count = 3,
-			   .receiver_count = 2,
-			   .routes = { { .repeat_ms = 30 * SECOND },
-				       { .after_ms = 40 * SECOND } } };
-
-	(void)state;
-	world_start(&w);
-	observe_all(&w, down(1), failing);
-	world_run(&w, 10 * SECOND);
-	observe_all(&w, down(1), recovering);
-	world_run(&w, 100 * SECOND);
-	observe_all(&w, down(1), healthy);
-	world_run(&w, 10 * SECOND);
-	assert_messages(&w, 0, "F1 R1");
-	assert_messages(&w, 1, "");
-	world_release(&w);
-}
-
-static void test_alert__a_failure_during_a_delayed_recovery_escalates(void **state)
-{
-	struct world w = { .count = 3, .receiver_count = 1, .routes[0].after_ms = 40 * SECOND };
-
-	(void)state;
-	world_start(&w);
-	acknowledge_in_zone(&w, 1);
-	world_run(&w, 100 * SECOND);
-	observe_all(&w, down(1), recovering);
-	world_run(&w, 10 * SECOND);
-	assert_messages(&w, 0, "");
-	observe_all(&w, down(1), (struct alert_observation){ .health = ALERT_UNDECIDED });
-	world_run(&w, 10 * SECOND);
-	assert_messages(&w, 0, "F1");
-	world_release(&w);
-}
-
-static void test_alert__a_delayed_recovery_keeps_a_zone_acknowledged(void **state)
-{
-	struct world w;
-
-	(void)state;
-	start_acknowledged_zone(&w);
-	observe_all(&w, down(1), recovering);
-	observe_all(&w, down(2), recovering);
-	world_run(&w, 20 * SECOND);
-	for (uint32_t i = 1; i <= 3; i++) {
-		observe_all(&w, down(i), healthy);
-		world_run(&w, 100 * SECOND);
-	}
-	assert_messages(&w, 0, "ZF2 ZR3");
-	assert_messages(&w, 1, "");
-	world_release(&w);
-}
-
-static void test_alert__a_zone_waits_for_a_delayed_recovery(void **state)
-{
-	struct world w = {
-		.count = 3, .receiver_count = 2, .census.size = 9, .routes[1].after_ms = 40 * SECOND
-	};
-
-	(void)state;
-	world_start(&w);
-	fail_in_zone(&w, 1, true);
-	fail_in_zone(&w, 2, true);
-	world_run(&w, 10 * SECOND);
-	observe_all(&w, down(1), healthy);
-	observe_all(&w, down(2), recovering);
-	world_run(&w, 100 * SECOND);
-	observe_all(&w, down(2), healthy);
-	world_run(&w, 10 * SECOND);
-	assert_messages(&w, 0, "ZF2 ZR2");
-	assert_messages(&w, 1, "");
-	world_release(&w);
-}
-
-static void test_alert__a_test_message_counts_on_all_monitors(void **state)
-{
-	struct world w = { .count = 3, .receiver_count = 1, .poison = 7 };
-
-	(void)state;
-	world_start(&w);
-	observe_all(&w, down(7), failing);
-	world_run(&w, 20 * SECOND);
-	observe_all(&w, down(7), healthy);
-	world_run(&w, 20 * SECOND);
-	for (size_t i = 0; i < MONITORS; i++)
-		assert_int_equal(health(&w, i, 0), ALERT_FAILING);
-	alert_confirm_receiver(w.nodes[0].core, 0, time_of(&w.nodes[0]));
-	world_run(&w, 5 * SECOND);
-	for (size_t i = 0; i < MONITORS; i++)
-		assert_int_equal(health(&w, i, 0), ALERT_HEALTHY);
-	world_release(&w);
-}
-
-static void test_alert__an_old_acknowledgement_does_not_cover_a_zone(void **state)
-{
-	struct world w = { .count = 3, .receiver_count = 1, .census.size = 9 };
-
-	(void)state;
-	world_start(&w);
-	fail_in_zone(&w, 1, false);
-	acknowledge_in_zone(&w, 1);
-	world_run(&w, 100 * SECOND);
-	fail_in_zone(&w, 2, true);
-	world_run(&w, 20 * SECOND);
-	observe_all(&w, down(2), healthy);
-	world_run(&w, 2 * PATIENCE_MS);
-	assert_messages(&w, 0, "F1 ZF2 ZR1");
 	world_release(&w);
 }
 
