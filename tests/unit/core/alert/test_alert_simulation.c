@@ -334,8 +334,12 @@ static bool was_delivered(const struct run *r, const struct outage *o)
 		if (n->is_resolved && n->started_ms <= o->ended_ms + SLACK_MS + margin_ms &&
 		    n->ended_ms + margin_ms >= o->started_ms)
 			return true;
-		if (!n->is_resolved && r->level == PARTITIONS && n->at_ms <= o->ended_ms &&
-		    next != NULL && next->at_ms >= o->started_ms)
+		if (n->is_resolved || n->at_ms > o->ended_ms || next == NULL)
+			continue;
+		if (r->level == PARTITIONS && next->at_ms >= o->started_ms)
+			return true;
+		/* The zone's alert was firing when the outage ended, apart from the clock skew. */
+		if (n->is_zone && next->at_ms + SECOND >= o->ended_ms)
 			return true;
 	}
 	return false;
@@ -472,4 +476,11 @@ static void test_alert__a_zone_whose_id_was_reused_does_not_cover_its_members(vo
 {
 	(void)state;
 	simulate(1187, PARTITIONS, true);
+}
+
+/* In this run, a member recovered just as the zone's alert ended, so no message named it. */
+static void test_alert__a_firing_zone_covers_an_outage_that_it_does_not_name(void **state)
+{
+	(void)state;
+	simulate(4420, RECEIVER_FAULTS, true);
 }
