@@ -112,7 +112,7 @@ static struct next_message next_for_ended(const struct alert_core *c, const stru
 		return retry_rejected(c, k, index, ALERT_RESOLVE);
 	if ((k->delivered & bit) != 0)
 		return nothing;
-	if ((k->attempted & bit) != 0 || ((k->owed & bit) != 0 && !alert_zone_covers(k, bit)))
+	if ((k->attempted & bit) != 0 || ((k->owed & bit) != 0 && !alert_zone_covers(c, k, index)))
 		return first_message(c, k, index);
 	return nothing;
 }
@@ -131,7 +131,7 @@ static struct next_message next_for(const struct alert_core *c, const struct ale
 		return nothing;
 	if ((k->delivered & bit) == 0 || (k->rejected & bit) != 0) {
 		if ((k->selected & bit) == 0 || (route->after_ms > 0 && is_muted) ||
-		    ((k->attempted & bit) == 0 && alert_zone_covers(k, bit)))
+		    ((k->attempted & bit) == 0 && alert_zone_covers(c, k, index)))
 			return nothing;
 		if ((k->rejected & k->given_up & bit) == 0)
 			return first_message(c, k, index);

@@ -499,6 +499,42 @@ struct alert_delivery alert_state_total(const struct alert_core *c, const struct
 	return total;
 }
 
+static bool has_witnessed(const struct alert_core *c, const struct alert_case *k,
+			  const char *monitor)
+{
+	struct alert_entry entries[ALERT_MONITORS_MAX];
+	size_t count = get_entries(c, k->id, entries);
+	struct alert_record r;
+
+	for (size_t i = 0; i < count; i++)
+		if (strcmp(entries[i].monitor, monitor) == 0)
+			return alert_record_decode(entries[i].value, &r) &&
+			       r.role != ALERT_ROLE_NONE;
+	return false;
+}
+
+bool alert_state_has_reported(const struct alert_core *c, const struct alert_case *zone,
+			      const struct alert_case *member, const struct alert_route *route)
+{
+	struct alert_entry entries[ALERT_MONITORS_MAX];
+	size_t count = get_entries(c, zone->id, entries);
+
+	for (size_t i = 0; i < count; i++) {
+		const struct alert_delivery *d;
+		struct alert_record r;
+
+		/* A monitor that opened the zone's incident later has omitted the member. */
+		if (!alert_record_decode(entries[i].value, &r) ||
+		    r.started_ms > member->ended_ms + ALERT_SKEW_MS)
+			continue;
+		d = alert_record_delivery(&r, route->key);
+		if (d->is_accepted &&
+		    (d->stamp <= member->ended_ms || has_witnessed(c, member, entries[i].monitor)))
+			return true;
+	}
+	return false;
+}
+
 /* --- Writing. */
 
 bool alert_state_load(const struct alert_core *c, const struct alert_case *k,

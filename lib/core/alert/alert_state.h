@@ -237,6 +237,13 @@ struct alert_delivery alert_state_total(const struct alert_core *c, const struct
 					const struct alert_route *route);
 
 /*
+ * Return whether the delivered alert about a zone certainly stands for a member that has ended:
+ * either the alert was firing by then, or a witness of the member has sent it.
+ */
+bool alert_state_has_reported(const struct alert_core *c, const struct alert_case *zone,
+			      const struct alert_case *member, const struct alert_route *route);
+
+/*
  * Read this monitor's record of an incident, or derive an empty one from another monitor's. Its
  * strings are valid until the next put. Return false if the incident has no records.
  */

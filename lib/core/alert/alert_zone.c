@@ -43,8 +43,10 @@ bool alert_zone_has_member(const struct alert_case *zone, uint32_t receiver)
 	return false;
 }
 
-bool alert_zone_covers(const struct alert_case *k, uint32_t receiver)
+bool alert_zone_covers(const struct alert_core *c, const struct alert_case *k, size_t index)
 {
+	uint32_t receiver = (uint32_t)1 << index;
+
 	if (k->is_relapse && k->ended_ms == 0)
 		return false;
 	for (const struct alert_case *z = k->zone == NULL ? NULL : k->zone->cases; z != NULL;
@@ -52,8 +54,12 @@ bool alert_zone_covers(const struct alert_case *k, uint32_t receiver)
 		uint32_t told = z->ended_ms == 0 ? z->selected : z->owed | z->attempted;
 
 		/* The messages of a usurped incident may have been about a later failure. */
-		if ((told & ~z->rejected & receiver) != 0 && !z->is_usurped &&
-		    alert_zone_contains(z, k))
+		if ((told & ~z->rejected & receiver) == 0 || z->is_usurped ||
+		    !alert_zone_contains(z, k))
+			continue;
+		/* A message that was sent late, during a partition, may have omitted the member. */
+		if (z->ended_ms == 0 || (z->delivered & receiver) == 0 || c->view.count == 1 ||
+		    alert_state_has_reported(c, z, k, &c->queues[index].route))
 			return true;
 	}
 	return false;

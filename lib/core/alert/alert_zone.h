@@ -23,7 +23,7 @@ bool alert_zone_overlaps(const struct alert_case *zone, const struct alert_case 
 /* Return whether a message about a zone's incident would have a member for this receiver bit. */
 bool alert_zone_has_member(const struct alert_case *zone, uint32_t receiver);
 
-/* Return whether the messages of a zone's incident stand for k at the receiver with this bit. */
-bool alert_zone_covers(const struct alert_case *k, uint32_t receiver);
+/* Return whether the messages of a zone's incident stand for k at the receiver with this index. */
+bool alert_zone_covers(const struct alert_core *c, const struct alert_case *k, size_t index);
 
 #endif

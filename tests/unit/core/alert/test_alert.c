@@ -94,6 +94,37 @@ static void test_alert__a_zone_outage_is_delivered_late_and_after_a_restart(void
 	world_release(&w);
 }
 
+static void test_alert__a_late_zone_alert_does_not_cover_an_outage_that_it_omits(void **state)
+{
+	struct world w = { .count = 3, .receiver_count = 1, .census.size = 9 };
+	struct alert_observation o = { .health = ALERT_FAILING,
+				       .failure.zone = SPAN_LITERAL("east") };
+
+	(void)state;
+	world_start(&w);
+	w.nodes[0].faults[0] = w.nodes[1].faults[0] = w.nodes[2].faults[0] = REFUSES;
+	w.nodes[2].is_isolated = true;
+	node_observe(&w.nodes[2], down(3), failing); /* its retries hold up the zone's alert */
+	world_run(&w, 2 * DETECT_MS);
+	fail_in_zone(&w, 1, true);
+	world_run(&w, 10 * SECOND);
+	node_observe(&w.nodes[2], down(2), o); /* an outage that the others miss */
+	world_run(&w, 10 * SECOND);
+	node_observe(&w.nodes[2], down(2), healthy);
+	world_run(&w, SECOND);
+	observe_all(&w, down(1), healthy);
+	world_run(&w, 10 * SECOND);
+	w.nodes[0].faults[0] = WORKS;
+	world_run(&w, 60 * SECOND);
+	assert_messages(&w, 0, "ZF1 ZR1");
+	w.nodes[2].is_isolated = false;
+	w.nodes[2].faults[0] = WORKS;
+	world_run(&w, 60 * SECOND);
+	assert_messages(&w, 0, "ZF1 ZR1 F2 R1");
+	assert_int_equal(w.notices[w.notice_count - 1].tag.subject, 2);
+	world_release(&w);
+}
+
 static void test_alert__a_suspect_zone_holds_an_alert_back_for_a_limited_time(void **state)
 {
 	struct world w = { .count = 1, .receiver_count = 1, .census = { .size = 3, .suspect = 1 } };

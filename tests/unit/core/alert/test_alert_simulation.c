@@ -484,3 +484,10 @@ static void test_alert__a_firing_zone_covers_an_outage_that_it_does_not_name(voi
 	(void)state;
 	simulate(4420, RECEIVER_FAULTS, true);
 }
+
+/* In this run, a late zone message came from a monitor that had not heard of a member's outage. */
+static void test_alert__a_late_zone_message_does_not_cover_an_unknown_outage(void **state)
+{
+	(void)state;
+	simulate(5950, PARTITIONS, true);
+}
