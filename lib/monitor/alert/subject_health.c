@@ -62,7 +62,7 @@ static uint16_t warning_bit(enum event_cause_kind cause)
 
 	while (i < sizeof(causes) / sizeof(causes[0]) && causes[i] != cause)
 		i++;
-	return cause == CAUSE_DEGRADED ? 0 : (uint16_t)(2U << i);
+	return (uint16_t)(cause == CAUSE_DEGRADED ? 0 : 2U << i);
 }
 
 /* Return whether an event reports a result. Others, such as an acknowledgement, lack the output. */
