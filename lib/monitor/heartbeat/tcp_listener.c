@@ -189,10 +189,10 @@ static void send_filler(const struct connection *c)
 {
 	struct heartbeat beat = { .type = HEARTBEAT_BEAT, .name = SPAN_LITERAL("-") };
 	uint8_t frame[HEARTBEAT_BYTES_MAX];
+	size_t size = heartbeat_sign(&beat, NULL, frame);
 
 	/* A broken connection is dropped when it is read. */
-	(void)heartbeat_stream_write(&c->stream,
-				     span_of(frame, heartbeat_sign(&beat, NULL, frame)));
+	(void)heartbeat_stream_write(&c->stream, span_of(frame, size));
 }
 
 static void on_timer(void *arg)

@@ -26,10 +26,11 @@ void job_store_read_own(const struct shared_state *s, struct span name, struct j
 uint64_t job_store_write_own(struct shared_state *s, struct span name, struct job_record *r)
 {
 	uint8_t bytes[JOB_RECORD_BYTES];
+	size_t size;
 
 	job_history_trim(&r->history);
-	return shared_state_put(s, SHARED_JOB, name, span_of(bytes, job_record_write(r, bytes)),
-				UINT64_MAX);
+	size = job_record_write(r, bytes);
+	return shared_state_put(s, SHARED_JOB, name, span_of(bytes, size), UINT64_MAX);
 }
 
 const char *job_store_read_all(const struct shared_state *s, struct span name, uint64_t now_ms,

@@ -291,8 +291,9 @@ static struct span escaped_output(const struct job_entry *e, uint64_t run,
 				  char text[static ESCAPED_BYTES])
 {
 	struct span output = job_store_output(e->owner->config.shared, span_str(e->name), run);
+	size_t size = printable_copy(text, ESCAPED_BYTES, &output, true);
 
-	return span_of(text, printable_copy(text, ESCAPED_BYTES, &output, true));
+	return span_of(text, size);
 }
 
 static struct span escaped_explanation(const struct job_entry *e, const struct job_view *v,

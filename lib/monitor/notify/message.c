@@ -91,6 +91,7 @@ void message_render(struct message *m, const struct notification *n)
 	struct wording_totals totals = wording_totals(n);
 	struct buf text = BUF_INIT(MESSAGE_BODY_BYTES);
 	char number[NUM_TEXT_BYTES], time[CLOCK_TEXT_BYTES];
+	size_t number_len = num_put(n->incident_count, number);
 
 	*m = (struct message){ .arena = ARENA_INIT };
 	set_field(m, MESSAGE_ID, span_str(n->id));
@@ -102,7 +103,7 @@ void message_render(struct message *m, const struct notification *n)
 	wording_add_text(&text, n);
 	set_field(m, MESSAGE_TEXT, buf_span(&text));
 	buf_release(&text);
-	set_field(m, MESSAGE_COUNT, span_of(number, num_put(n->incident_count, number)));
+	set_field(m, MESSAGE_COUNT, span_of(number, number_len));
 	set_field(m, MESSAGE_SEVERITY, span_str(severity_names[totals.severity]));
 	set_field(m, MESSAGE_PRIORITY, span_str(priority_of(n, totals.severity)));
 	set_field(m, MESSAGE_STARTED, span_str(clock_text(totals.started_ms, time)));

@@ -70,9 +70,10 @@ static void write_up(const struct metrics_writer *w, const struct status_entry *
 {
 	enum availability_state state = health_availability(entry->health);
 	struct metrics_label labels[LABELS_MAX];
+	size_t count = identify(entry, labels);
 
 	if (state != AVAILABILITY_NONE || entry->health == HEALTH_UNKNOWN)
-		metrics_sample(w, labels, identify(entry, labels), state == AVAILABILITY_UP);
+		metrics_sample(w, labels, count, state == AVAILABILITY_UP);
 }
 
 static void write_health(const struct metrics_writer *w, const struct status_entry *entry)
@@ -131,10 +132,13 @@ static void write_detail(const struct subject_writer *s, detail_fn *get)
 	for (size_t i = 0; i < s->count; i++) {
 		struct status_details d = status_source_details(s->source, &s->all[i]);
 		struct metrics_label labels[LABELS_MAX];
+		size_t count;
 		uint64_t us;
 
-		if (get(&d, &us))
-			metrics_sample_seconds(s->writer, labels, identify(&s->all[i], labels), us);
+		if (!get(&d, &us))
+			continue;
+		count = identify(&s->all[i], labels);
+		metrics_sample_seconds(s->writer, labels, count, us);
 	}
 }
 
