@@ -102,12 +102,18 @@ static bool has_file(const char *dir, const char *name)
 }
 
 /*
- * Classify a directory without a meta file: -ENOENT if it is new, or -EBADMSG if it has a log and
+ * Like read_meta, but return -ENOENT only if the directory is new, and -EBADMSG if it has a log and
  * has therefore lost the file.
  */
-static int check_new_directory(const char *dir, struct err *err)
+static int read_meta_unless_new(struct data_directory *f, const char *dir, struct err *err)
 {
-	return has_file(dir, "log") ? err_set(err, -EBADMSG, "the meta file is missing") : -ENOENT;
+	int r = read_meta(f, dir, err);
+
+	if (r != -ENOENT || !has_file(dir, "log"))
+		return r;
+	/* Unless the caller holds the lock, another process may have just created both. */
+	r = read_meta(f, dir, err);
+	return r == -ENOENT ? err_set(err, -EBADMSG, "the meta file is missing") : r;
 }
 
 /* Initialize the identity and the secret of a new directory. */
@@ -156,8 +162,7 @@ int data_directory_open(struct data_directory *f, const char *dir,
 	if (r == 0)
 		r = lock(f, dir, O_CREAT, err);
 	if (r == 0) {
-		r = read_meta(f, dir, err);
-		r = r == -ENOENT ? check_new_directory(dir, err) : r;
+		r = read_meta_unless_new(f, dir, err);
 		if (r == -ENOENT) {
 			make_new(f, identity);
 			r = 0;
@@ -193,10 +198,8 @@ int data_directory_mark_log_created(struct data_directory *f, const char *dir, s
 /* Read the meta file unless r is already an error. Release f on failure. */
 static int inspect(struct data_directory *f, const char *dir, int r, struct err *err)
 {
-	if (r == 0) {
-		r = read_meta(f, dir, err);
-		r = r == -ENOENT ? check_new_directory(dir, err) : r;
-	}
+	if (r == 0)
+		r = read_meta_unless_new(f, dir, err);
 	if (r == -ENOENT && access(dir, F_OK) == 0)
 		err_set(err, r, "not a paxosd data directory");
 	if (r < 0) {

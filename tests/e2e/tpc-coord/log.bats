@@ -390,3 +390,14 @@ is_all_ended()
 	run_tool tpc-coord orphans --log log
 	assert_status 3
 }
+
+# The injected error is what a reader sees just before another process creates the log.
+@test "tpc-coord: a log that is created while it is being read is not corrupt" {
+	[ "$HOLDFAST_MODE" = release ] || skip 'sanitizers do not want to be traced'
+	strace -o trace true 2>/dev/null || skip 'nothing can be traced here'
+	tpc-coord run --log log --gid first plan
+	run_tool strace -o trace -P "$PWD/log/0/meta" -e inject=openat:error=ENOENT:when=1 \
+		tpc-coord dump --log "$PWD/log"
+	grep -q INJECTED trace
+	assert_status 0
+}
