@@ -1,0 +1,253 @@
+/*
+ * Only a newer mtime is evidence of an edit, and only if the file is not part of a copy
+ * (copy_evidence.h). That depends on the other files, so differences are collected first and
+ * classified later. A renamed file is compared with the entry for its old name (origins.h). If the
+ * evidence is inconclusive, the old checksum is kept.
+ */
+#include "integrity/update/classify.h"
+
+#include <string.h>
+
+#include "base/mem.h"
+#include "base/path.h"
+#include "integrity/update/report.h"
+
+#include "base/banned.h"
+
+/* Format a manifest line. The result is valid until the next call. */
+static struct span make_text(struct update *u, enum manifest_style style, uint32_t alg,
+			     const char *path, const uint8_t *digest)
+{
+	struct span text;
+
+	manifest_write(&u->text, style, u->lines.is_zero, (enum digest_id)__builtin_ctz(alg),
+		       span_str(path), digest);
+	text = out_drain(&u->text);
+	return span_of(text.data, text.len - 1); /* drop the terminator */
+}
+
+void classify_record_contents(struct update *u, const struct difference *d, const char *from)
+{
+	struct manifest_edit_line *l;
+	struct span text;
+	uint32_t alg;
+
+	u->lines.is_changed = true;
+	if (d->line == NO_LINE) {
+		size_t first = u->lines.count;
+
+		for (uint32_t algs = d->algs; algs != 0; algs &= algs - 1) {
+			alg = algs & -algs;
+			text = make_text(u, u->lines.style, alg, d->path,
+					 difference_digest(d, alg));
+			l = manifest_edit_add(&u->lines, text);
+			l->first = first;
+			l->stamp = stamp_to_record(&d->stamp);
+		}
+		update_report_change(u, from == NULL ? "NEW" : "MOVED", d->path, from);
+		return;
+	}
+	l = &u->lines.items[d->line];
+	alg = manifest_edit_resolve_alg(&u->lines, l);
+	text = make_text(u, l->style, alg, d->path, difference_digest(d, alg));
+	l->text = span_of(arena_copy(&u->lines.arena, text), text.len);
+	l->stamp = stamp_to_record(&d->stamp);
+	if (!u->lines.items[l->first].is_change_reported)
+		update_report_change(u, from == NULL ? "CHANGED" : "MOVED", d->path, from);
+	u->lines.items[l->first].is_change_reported = true;
+}
+
+bool classify_is_accepted(const struct update *u, const char *path)
+{
+	struct span name = path_strip_dot(path);
+
+	for (size_t i = 0; i < u->config->accepted.count; i++) {
+		struct span start = path_strip_dot(u->config->accepted.items[i]);
+
+		if (u->config->accepted.items[i][0] == '\0')
+			continue;
+		if (start.len == 0 || span_equal(start, SPAN_LITERAL(".")))
+			return true;
+		while (span_ends(start, SPAN_LITERAL("/")))
+			start.len--;
+		if (span_starts(name, start) &&
+		    (name.len == start.len || name.data[start.len] == '/'))
+			return true;
+	}
+	return false;
+}
+
+static enum suspicion find_suspicion(const struct update *u, const struct difference *d,
+				     const struct stamp *then)
+{
+	enum stamp_age age = stamp_age(&d->stamp, then);
+
+	if (classify_is_accepted(u, d->path))
+		return SUSPICION_NONE;
+	for (uint32_t algs = d->algs; algs != 0; algs &= algs - 1)
+		if (age == STAMP_NEWER &&
+		    stamp_has_failed_with(then, difference_first_digest(d, algs)))
+			return SUSPICION_FAILED_BEFORE;
+	if (age == STAMP_NEWER)
+		return copy_evidence_explains(&u->copies, &d->stamp, then) ? SUSPICION_COPY
+									   : SUSPICION_NONE;
+	return age == STAMP_SAME || stamp_is_none(then) ? SUSPICION_SAME_TIME
+							: SUSPICION_OLDER_TIME;
+}
+
+/* Classify a listed file by comparing it with its own line. */
+static void classify_listed(struct update *u, const struct difference *d)
+{
+	struct manifest_edit_line *l = &u->lines.items[d->line], *first = &u->lines.items[l->first];
+	enum suspicion suspicion = find_suspicion(u, d, &l->stamp);
+
+	if (suspicion == SUSPICION_NONE) {
+		classify_record_contents(u, d, NULL);
+		return;
+	}
+	/* The next update must fail too, although it will see no evidence of a copy. */
+	l->stamp = stamp_of_failed(&d->stamp, &l->stamp, difference_first_digest(d, l->algs));
+	u->lines.is_cache_changed = true;
+	if (!first->is_failure_reported)
+		update_report_failed(u, d->path, suspicion);
+	first->is_failure_reported = true;
+}
+
+/* Return whether the file matches all comparable lines of an entry, and at least one. */
+static bool matches_entry(const struct update *u, const struct difference *d, size_t index)
+{
+	bool is_compared = false;
+
+	do {
+		const struct manifest_edit_line *l = &u->lines.items[index];
+		uint32_t alg = manifest_edit_alg_of(&u->lines, l) & d->algs;
+
+		if (alg != 0 &&
+		    memcmp(difference_digest(d, alg), l->digest.data, l->digest.len) != 0)
+			return false;
+		is_compared |= alg != 0;
+		index = l->next;
+	} while (index != 0);
+	return is_compared;
+}
+
+/* List a renamed file that failed verification under its new name, with its old checksums. */
+static void carry_entry(struct update *u, const struct difference *d, const struct origin *origin)
+{
+	size_t first = u->lines.count, index = origin->line;
+
+	if (d->line != NO_LINE)
+		u->lines.items[u->lines.items[d->line].first].state = LINE_REMOVED;
+	do {
+		const struct manifest_edit_line old = u->lines.items[index];
+		struct manifest_edit_line *l = manifest_edit_add(
+			&u->lines, make_text(u, old.style, manifest_edit_alg_of(&u->lines, &old),
+					     d->path, (const uint8_t *)old.digest.data));
+
+		l->first = first;
+		l->stamp = stamp_of_failed(&d->stamp, &origin->stamp,
+					   difference_first_digest(d, old.algs));
+		index = old.next;
+	} while (index != 0);
+	u->lines.is_changed = true;
+	update_report_change(u, "MOVED", d->path, u->lines.items[origin->line].name);
+}
+
+const char *classify_claim_entry(struct update *u, size_t index)
+{
+	struct manifest_edit_line *l = &u->lines.items[index];
+
+	if (l->state != LINE_MISSING)
+		return NULL;
+	l->state = LINE_REMOVED;
+	u->is_lost = false;
+	return l->name;
+}
+
+/* Return the entry of another name that describes this file, or NULL. */
+static const struct origin *find_origin(struct update *u, const struct difference *d)
+{
+	const struct origin *origin = origins_find(&u->origins, d->path, &d->stamp, &u->copies);
+	const struct manifest_edit_line *sidecars =
+		d->line == NO_LINE ? NULL : &u->lines.items[d->line];
+
+	if (origin == NULL || sidecars == NULL)
+		return origin;
+	if (origin->line == sidecars->first)
+		return NULL;
+	if (matches_entry(u, d, origin->line))
+		return origin;
+	/* Give up the file's own checksum only if its metadata fits the other entry better. */
+	if (stamp_age(&d->stamp, &sidecars->stamp) == STAMP_SAME ||
+	    stamp_age(&d->stamp, &origin->stamp) == STAMP_NEWER)
+		return NULL;
+	return origin;
+}
+
+static void classify(struct update *u, const struct difference *d)
+{
+	const struct origin *origin = find_origin(u, d);
+	enum suspicion suspicion = SUSPICION_NONE;
+
+	if (origin == NULL && d->line != NO_LINE) {
+		classify_listed(u, d);
+		return;
+	}
+	if (origin != NULL && !matches_entry(u, d, origin->line))
+		suspicion = find_suspicion(u, d, &origin->stamp);
+	if (suspicion == SUSPICION_NONE) {
+		classify_record_contents(
+			u, d, origin == NULL ? NULL : classify_claim_entry(u, origin->line));
+		return;
+	}
+	(void)classify_claim_entry(u, origin->line); /* carry_entry reports the old name */
+	carry_entry(u, d, origin);
+	update_report_failed(u, d->path, suspicion);
+}
+
+static bool has_other_inode(const struct stamp *now, const struct stamp *then)
+{
+	return !stamp_is_none(then) && now->inode != then->inode;
+}
+
+void classify_rewritten_files(struct update *u)
+{
+	size_t waiting = 0;
+
+	for (size_t i = 0; i < u->difference_count; i++) {
+		const struct difference *d = &u->differences[i];
+		const struct manifest_edit_line *l = &u->lines.items[d->line];
+
+		if (!has_other_inode(&d->stamp, &l->stamp)) {
+			classify_listed(u, d);
+			continue;
+		}
+		if (l->first == d->line)
+			origins_add(&u->origins, d->line);
+		u->differences[waiting++] = *d;
+	}
+	u->difference_count = waiting;
+}
+
+void classify_remaining_files(struct update *u)
+{
+	for (size_t i = 0; i < u->difference_count; i++) {
+		const struct difference *d = &u->differences[i];
+
+		if (d->line == NO_LINE ||
+		    manifest_edit_is_retained(&u->lines, &u->lines.items[d->line]))
+			classify(u, d);
+	}
+	u->difference_count = 0;
+}
+
+void classify_later(struct update *u, struct difference d)
+{
+	size_t size = (size_t)(difference_digest(&d, (uint32_t)1 << DIGEST_COUNT) - d.digests);
+
+	d.path = arena_copy(&u->lines.arena, span_str(d.path));
+	d.digests = (const uint8_t *)arena_copy(&u->lines.arena, span_of(d.digests, size));
+	u->differences = mem_room(u->differences, u->difference_count, &u->difference_cap,
+				  sizeof(u->differences[0]));
+	u->differences[u->difference_count++] = d;
+}

@@ -1,0 +1,31 @@
+/*
+ * Decides whether a file that no longer matches its checksum was edited or corrupted, and records
+ * the result in the manifest.
+ */
+#ifndef INTEGRITY_UPDATE_CLASSIFY_H
+#define INTEGRITY_UPDATE_CLASSIFY_H
+
+#include "integrity/update/context.h"
+
+/* Record the current contents of a file. `from` is its previous name, or NULL. */
+void classify_record_contents(struct update *u, const struct difference *d, const char *from);
+
+/* Return whether --accept names this file or a directory above it. */
+bool classify_is_accepted(const struct update *u, const char *path);
+
+/* Remove the entry of a missing file that has been found. Return its name, or NULL if it stays. */
+const char *classify_claim_entry(struct update *u, size_t index);
+
+/*
+ * Classify the listed files that still have their inodes. The other differences wait until the
+ * directories have been walked, because the previous file may turn up there under a new name.
+ */
+void classify_rewritten_files(struct update *u);
+
+/* Classify all queued differences. Call this after the directories have been walked. */
+void classify_remaining_files(struct update *u);
+
+/* Queue a copy of a difference, to be classified when more files have been read. */
+void classify_later(struct update *u, struct difference d);
+
+#endif

@@ -1,0 +1,43 @@
+/*
+ * The digests are packed, because a first update of a large tree holds many differences.
+ */
+#include "integrity/update/difference.h"
+
+#include <string.h>
+
+#include "base/banned.h"
+
+const uint8_t *difference_digest(const struct difference *d, uint32_t alg)
+{
+	const uint8_t *digest = d->digests;
+
+	for (uint32_t before = d->algs & (alg - 1); before != 0; before &= before - 1)
+		digest += digest_alg((enum digest_id)__builtin_ctz(before))->size;
+	return digest;
+}
+
+struct span difference_first_digest(const struct difference *d, uint32_t algs)
+{
+	int id = __builtin_ctz((d->algs & algs) != 0 ? d->algs & algs : d->algs);
+
+	return span_of(difference_digest(d, (uint32_t)1 << id),
+		       digest_alg((enum digest_id)id)->size);
+}
+
+struct difference difference_of_job(const struct update_job *job, uint32_t algs,
+				    uint8_t buffer[static DIGEST_COUNT * LIMIT_DIGEST_BYTES])
+{
+	size_t size = 0;
+
+	for (uint32_t left = algs; left != 0; left &= left - 1) {
+		enum digest_id id = (enum digest_id)__builtin_ctz(left);
+
+		memcpy(buffer + size, job->hash.digests[id], digest_alg(id)->size);
+		size += digest_alg(id)->size;
+	}
+	return (struct difference){ .path = job->hash.path,
+				    .line = job->line,
+				    .stamp = job->stamp,
+				    .algs = algs,
+				    .digests = buffer };
+}

@@ -1,0 +1,39 @@
+/*
+ * Describes a file whose current contents are not recorded in the manifest.
+ */
+#ifndef INTEGRITY_UPDATE_DIFFERENCE_H
+#define INTEGRITY_UPDATE_DIFFERENCE_H
+
+#include <stddef.h>
+#include <stdint.h>
+
+#include "integrity/manifest/stat_cache.h"
+#include "integrity/scan/hash_file.h"
+
+#define NO_LINE SIZE_MAX /* line index of an unlisted file */
+
+struct update_job {
+	struct hash_job hash; /* must be first, as hash_pool requires */
+	struct stamp stamp; /* taken before the file is read */
+	size_t line;
+};
+
+struct difference {
+	const char *path;
+	size_t line; /* index of the mismatching line, or NO_LINE */
+	struct stamp stamp;
+	uint32_t algs;
+	const uint8_t *digests; /* one for each bit of algs, lowest first, without padding */
+};
+
+/* Return the digest by `alg`, which is one bit of d->algs. */
+const uint8_t *difference_digest(const struct difference *d, uint32_t alg);
+
+/* Return the file's first digest among `algs`, or its first digest if it has none of those. */
+struct span difference_first_digest(const struct difference *d, uint32_t algs);
+
+/* Describe a file that was hashed with `algs`. The result points into `job` and `buffer`. */
+struct difference difference_of_job(const struct update_job *job, uint32_t algs,
+				    uint8_t buffer[static DIGEST_COUNT * LIMIT_DIGEST_BYTES]);
+
+#endif

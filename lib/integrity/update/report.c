@@ -1,0 +1,73 @@
+/*
+ * Rows go to standard output as they are decided. The summary goes to standard error at the end.
+ */
+#include "integrity/update/report.h"
+
+#include "os/log.h"
+
+#include "base/banned.h"
+
+void update_report_row(const struct update *u, const char *verdict, const char *path)
+{
+	verify_write_row(&u->config->check, u->out, verdict, path, NULL);
+}
+
+void update_report_change(const struct update *u, const char *verdict, const char *path,
+			  const char *from)
+{
+	if (!u->config->check.is_quiet)
+		verify_write_row(&u->config->check, u->out, verdict, path, from);
+}
+
+void update_report_failed(struct update *u, const char *path, enum suspicion suspicion)
+{
+	u->failed[suspicion]++;
+	failure_sample_add(&u->names_failed[suspicion], path);
+	update_report_row(u, "FAILED", path);
+}
+
+static void report_suspicions(struct update *u)
+{
+	static const char *const reasons[SUSPICION_COUNT] = {
+		[SUSPICION_SAME_TIME] = "contents changed without a newer modification time",
+		[SUSPICION_OLDER_TIME] =
+			"contents changed and the modification time went backwards",
+		[SUSPICION_COPY] =
+			"contents changed in what looks like a copy, as other files have "
+			"new modification times but unchanged contents",
+		[SUSPICION_FAILED_BEFORE] =
+			"contents are the same as when an earlier update failed",
+	};
+	bool has_failed = false;
+
+	for (unsigned suspicion = 0; suspicion < SUSPICION_COUNT; suspicion++) {
+		if (u->failed[suspicion] == 0)
+			continue;
+		has_failed = true;
+		log_error("%s: %llu FAILED (%s)%s", u->lines.name,
+			  (unsigned long long)u->failed[suspicion], reasons[suspicion],
+			  failure_sample_text(&u->names_failed[suspicion]));
+	}
+	if (!has_failed)
+		return;
+	u->code = exit_worse(u->code, EXIT_NO);
+	log_error("hint: the old checksums are kept; restore each corrupt file, and accept each "
+		  "deliberate change by running the update again with --accept PATH");
+}
+
+void update_report_summary(struct update *u, bool has_directories)
+{
+	const char *name = u->lines.name;
+
+	if (u->missing > 0)
+		u->code = exit_worse(u->code, EXIT_NO);
+	(void)out_flush(u->out); /* print rows before the summary; errors are reported at exit */
+	report_suspicions(u);
+	if (u->missing > 0)
+		log_error("%s: %llu MISSING%s; hint: their entries are kept; use --delete to "
+			  "remove them%s",
+			  name, (unsigned long long)u->missing,
+			  failure_sample_text(&u->names_missing),
+			  has_directories ? ""
+					  : ", or specify a DIRECTORY to search for moved files");
+}

@@ -1,0 +1,22 @@
+/*
+ * Prints the verdicts of an update, and the summary of its failures.
+ */
+#ifndef INTEGRITY_UPDATE_REPORT_H
+#define INTEGRITY_UPDATE_REPORT_H
+
+#include "integrity/update/context.h"
+
+/* Print a verdict that --quiet does not suppress. */
+void update_report_row(const struct update *u, const char *verdict, const char *path);
+
+/* Report a change that has been recorded in the manifest, unless --quiet is set. */
+void update_report_change(const struct update *u, const char *verdict, const char *path,
+			  const char *from);
+
+/* Print FAILED for a file, and count it for the summary. */
+void update_report_failed(struct update *u, const char *path, enum suspicion suspicion);
+
+/* Log the failed and missing files with hints, and worsen u->code if there are any. */
+void update_report_summary(struct update *u, bool has_directories);
+
+#endif

@@ -1,0 +1,188 @@
+/*
+ * An update first reads the listed files whose stamps (size, timestamps and inode) have changed,
+ * and then the new files in the directories. The manifest is replaced at the end and at periodic
+ * checkpoints, so a long update that is killed resumes near where it stopped.
+ */
+#include "integrity/update/update.h"
+
+#include "base/mem.h"
+#include "integrity/manifest/mac.h"
+#include "integrity/scan/chdir.h"
+#include "integrity/scan/walk.h"
+#include "integrity/update/classify.h"
+#include "integrity/update/read.h"
+#include "integrity/update/report.h"
+#include "integrity/update/survey.h"
+#include "os/clock.h"
+#include "os/log.h"
+
+#include "base/banned.h"
+
+/* Report the files that are still missing, and remove their entries if --delete is set. */
+static void resolve_missing(struct update *u)
+{
+	for (size_t i = 0; i < u->lines.count; i++) {
+		struct manifest_edit_line *l = &u->lines.items[i];
+
+		if (l->state != LINE_MISSING || l->first != i)
+			continue;
+		if (u->config->is_deleting) {
+			l->state = LINE_REMOVED;
+			u->lines.is_changed = true;
+			update_report_change(u, "REMOVED", l->name, NULL);
+		} else {
+			u->missing++;
+			failure_sample_add(&u->names_missing, l->name);
+			update_report_row(u, "MISSING", l->name);
+		}
+	}
+}
+
+/* Check that every candidate algorithm is available, before any file is read or written. */
+static enum exit_code probe_algorithms(const struct update *u)
+{
+	uint32_t algs = u->algs_new;
+	struct err err;
+
+	for (size_t i = 0; i < u->lines.count; i++)
+		algs |= u->lines.items[i].algs | u->lines.items[i].algs_fallback;
+	if (hash_probe(algs, &err) == 0)
+		return EXIT_YES;
+	log_error("cannot update %s: %s", u->lines.name, err.text);
+	return EXIT_UNAVAILABLE;
+}
+
+/* Return false, after logging, if the manifest appears to use an unsupported algorithm. */
+static bool is_supported(struct update *u)
+{
+	const char *name = manifest_edit_unsupported(&u->lines);
+
+	if (name == NULL)
+		return true;
+	log_error("cannot update %s: its name indicates %s, which is not supported; hint: if "
+		  "it uses another algorithm, specify that with -a",
+		  u->lines.name, name);
+	u->code = exit_worse(u->code, EXIT_UNAVAILABLE);
+	return false;
+}
+
+static void read_files(struct update *u, struct opt_operands directories)
+{
+	const struct verify_config *c = &u->config->check;
+	const struct walk_sizes sizes = { .paths = directories,
+					  .limits = &c->limits,
+					  .follows_links = c->follows_links != 0 };
+	struct hash_pool_config config = { .jobs = c->jobs,
+					   .job_size = sizeof(struct update_job),
+					   .done = read_on_digest,
+					   .out = u->out,
+					   .context = u,
+					   .progress = (enum progress_mode)c->progress,
+					   .reading = (enum hash_cache_mode)c->reading,
+					   .bytes_total = u->bytes,
+					   .count = u->lines.exists ? NULL : walk_count,
+					   .count_context = &sizes };
+
+	u->saved_ms = clock_now_ms();
+	u->copies.unchanged = u->lines.counts;
+	u->pool = hash_pool_open(&config);
+	read_listed_files(u);
+	if (!is_supported(u)) {
+		hash_pool_close(u->pool);
+		return;
+	}
+	u->is_second_round = true;
+	if (u->is_undecided)
+		read_listed_files(u);
+	classify_rewritten_files(u);
+	read_new_files(u, directories);
+	hash_pool_close(u->pool);
+	classify_remaining_files(u);
+	u->lines.is_cache_changed |= u->lines.counts.touched > 0;
+	u->lines.counts = (struct stamp_counts){ .touched = 0 };
+	if (u->is_lost && (!u->lines.is_changed || u->config->is_deleting)) {
+		verify_log_no_files(u->lines.name, "update");
+		u->code = exit_worse(u->code, EXIT_NO);
+		return;
+	}
+	for (size_t i = 0; i < directories.count && u->config->is_deleting; i++) {
+		if (!manifest_edit_all_missing_below(&u->lines, directories.items[i]))
+			continue;
+		log_error("cannot update %s: all listed files in %s are missing; hint: check "
+			  "that the disk is mounted; if the files were deleted, omit this "
+			  "directory from the command",
+			  u->lines.name, directories.items[i]);
+		u->code = exit_worse(u->code, EXIT_NO);
+		return;
+	}
+	resolve_missing(u);
+	if (!manifest_edit_has_entries(&u->lines)) {
+		log_error("cannot write %s: no files to list", u->lines.name);
+		u->code = exit_worse(u->code, EXIT_NO_INPUT);
+	} else {
+		u->code = exit_worse(u->code, manifest_edit_save(&u->lines));
+	}
+}
+
+/* Set up a new manifest, in the same form that `sum -r` would write. */
+static enum exit_code begin_manifest(struct update *u, struct opt_operands directories)
+{
+	int alg = u->config->check.alg;
+
+	if (directories.count == 0) {
+		log_error("cannot update %s: no such file; hint: specify a DIRECTORY to create "
+			  "the manifest",
+			  u->lines.name);
+		return EXIT_NO_INPUT;
+	}
+
+	u->algs_new = (uint32_t)1 << (alg < 0 ? DIGEST_SHA256 : alg);
+	if (u->lines.key.size > 0 && !mac_accepts(u->algs_new))
+		return EXIT_USAGE;
+	u->lines.verified_algs = u->algs_new;
+	u->lines.has_dot_prefix = true;
+	u->lines.is_zero = u->config->check.is_zero != 0;
+	return EXIT_YES;
+}
+
+enum exit_code update_run(const struct update_config *c, struct opt_operands operands,
+			  struct out *out)
+{
+	const struct opt_operands manifest = { .items = operands.items, .count = 1 };
+	const struct opt_operands directories = { .items = operands.items + 1,
+						  .count = operands.count - 1 };
+	struct update u = { .config = c, .out = out };
+	struct chdir_scope visit;
+
+	u.code = manifest_edit_open(&u.lines, operands.items[0], c->state, c->check.hmac);
+	sidecars_add_manifest(&u.sidecars, operands.items[0]);
+	sidecars_add(&u.sidecars, u.lines.state);
+	out_open(&u.text, -1);
+	map_init(&u.new_files, 0);
+	move_detect_init(&u.moves);
+	origins_init(&u.origins, &u.lines);
+	if (u.code == EXIT_YES && u.lines.exists)
+		u.code = manifest_edit_read(&u.lines, &c->check, manifest, out);
+	else if (u.code == EXIT_YES)
+		u.code = begin_manifest(&u, directories);
+	if (u.code == EXIT_YES)
+		u.code = probe_algorithms(&u);
+	if (u.code == EXIT_YES && !chdir_enter(&visit, c->check.directory)) {
+		u.code = EXIT_NO_INPUT;
+	} else if (u.code == EXIT_YES) {
+		survey_listed_files(&u);
+		read_files(&u, directories);
+		update_report_summary(&u, directories.count > 0);
+		chdir_leave(&visit);
+	}
+	out_release(&u.text);
+	map_release(&u.new_files);
+	move_detect_release(&u.moves);
+	origins_release(&u.origins);
+	mem_free(u.differences);
+	manifest_edit_release(&u.lines);
+	failure_sample_release(&u.names_missing);
+	for (unsigned suspicion = 0; suspicion < SUSPICION_COUNT; suspicion++)
+		failure_sample_release(&u.names_failed[suspicion]);
+	return u.code;
+}
