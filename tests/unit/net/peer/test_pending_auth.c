@@ -3,6 +3,7 @@
  */
 #include "net/peer/pending_auth.h"
 
+#include <sys/socket.h>
 #include <unistd.h>
 
 #include "net/socket.h"
@@ -165,7 +166,8 @@ static void speak(void *arg)
 		loop_stop(w->loop);
 		return;
 	}
-	(void)!write(w->stranger, w->said < sizeof(head) ? &head[w->said] : "", 1);
+	/* The member may have reset the connection, which the next call notices. */
+	(void)!send(w->stranger, w->said < sizeof(head) ? &head[w->said] : "", 1, MSG_NOSIGNAL);
 	w->said++;
 	loop_timer_set(w->step, loop_now_ms(w->loop) + STEP_MS);
 }
