@@ -50,6 +50,9 @@ stages_make()
 	run -1 "$dev/stages" bad
 	run -1 "$dev/stages" --continue good
 	[ "${lines[-1]}" = '3 passed, 1 failed' ]
+	assert_output_has $'failed in bad:\n    not ok - b\n'
+	run -0 "$dev/stages" good
+	[[ $output != *'failed in'* ]]
 }
 
 @test "stages: a suite that runs nothing fails" {
