@@ -80,6 +80,13 @@
 	  .hint = OPT_HINT_FILE, \
 	  .offset = offsetof(struct config, state), \
 	  .help = "keep the state in FILE (default: MANIFEST" end ")" }
+#define RECOVERY_DIR(config) \
+	{ .name = "recovery-dir", \
+	  .kind = OPT_TEXT, \
+	  .argument = "DIR", \
+	  .hint = OPT_HINT_DIR, \
+	  .offset = offsetof(struct config, recovery), \
+	  .help = "directory of the recovery data (default: MANIFEST.recovery)" }
 #define PROGRESS(config) \
 	FLAG(config, progress, PROGRESS_ON, "progress", 0, "show progress on standard error"), \
 		FLAG(config, progress, PROGRESS_OFF, "no-progress", 0, "do not show progress")

@@ -269,7 +269,7 @@ static enum exit_code sum_operands(struct sum *s, struct opt_operands operands)
  */
 static void remove_stat_cache(const char *manifest)
 {
-	char *path = sidecars_path(manifest, SIDECAR_UPDATE_STATE);
+	char *path = sidecars_path(manifest, SIDECAR_STATE);
 
 	(void)unlink(path); /* usually it does not exist */
 	mem_free(path);

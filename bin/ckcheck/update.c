@@ -28,7 +28,7 @@ static const struct opt update_options[] = {
 	  .help = "record the current contents of FAILED files at or below PATH (up to 16 times)" },
 	FLAG(verify_config, is_quiet, 1, "quiet", 'q', "list only failures and missing files"),
 	ZERO(verify_config, "end records with NUL, in the output and in a new manifest"),
-	STATE(update_config, SIDECAR_UPDATE_STATE),
+	STATE(update_config, SIDECAR_STATE),
 	CHDIR_OPTION(verify_config, directory),
 	MAC_OPTION(verify_config, hmac,
 		   "verify the manifest's HMAC with this key, and write a new one"),

@@ -96,7 +96,7 @@ complete -c ckcheck -n '__fish_seen_subcommand_from update' -l delete -d 'remove
 complete -c ckcheck -n '__fish_seen_subcommand_from update' -l accept -r -F -d 'record the current contents of FAILED files at or below PATH (up to 16 times)'
 complete -c ckcheck -n '__fish_seen_subcommand_from update' -s q -l quiet -d 'list only failures and missing files'
 complete -c ckcheck -n '__fish_seen_subcommand_from update' -s z -l zero -d 'end records with NUL, in the output and in a new manifest'
-complete -c ckcheck -n '__fish_seen_subcommand_from update' -l state -r -F -d 'keep the state in FILE (default: MANIFEST.update-state)'
+complete -c ckcheck -n '__fish_seen_subcommand_from update' -l state -r -F -d 'keep the state in FILE (default: MANIFEST.state)'
 complete -c ckcheck -n '__fish_seen_subcommand_from update' -s C -l directory -x -a '(__fish_complete_directories)' -d 'resolve file names relative to DIR'
 complete -c ckcheck -n '__fish_seen_subcommand_from update' -l hmac -r -F -d 'verify the manifest\'s HMAC with this key, and write a new one'
 complete -c ckcheck -n '__fish_seen_subcommand_from update' -s j -l jobs -x -d 'number of threads (default: one per processor)'

@@ -10,12 +10,14 @@
 
 #include "base/mem.h"
 #include "base/path.h"
+#include "integrity/manifest/backup.h"
 #include "integrity/manifest/entry_name.h"
 #include "integrity/manifest/mac.h"
 #include "integrity/manifest/manifest_file.h"
 #include "integrity/manifest/path_aliases.h"
 #include "integrity/scan/sidecars.h"
 #include "net/http/download.h"
+#include "os/clock.h"
 #include "os/fd.h"
 #include "os/file.h"
 #include "os/log.h"
@@ -23,19 +25,33 @@
 
 #include "base/banned.h"
 
-enum exit_code manifest_edit_open(struct manifest_edit *l, const char *manifest, const char *state,
-				  const char *hmac)
+/* The parts of an entry that only formats which cannot be updated have. */
+struct extra {
+	struct checksum checksum;
+	bool has_size;
+	uint64_t size;
+};
+
+enum exit_code manifest_edit_open(struct manifest_edit *l,
+				  const struct manifest_edit_options *options)
 {
+	const char *manifest = options->manifest, *state = options->state;
+
 	*l = (struct manifest_edit){ .name = manifest,
+				     .mode = options->mode,
 				     .is_bagit = entry_name_is_bagit_manifest(manifest),
 				     .path = sidecars_path(manifest, ""),
 				     .key = BUF_INIT(LIMIT_KEY_FILE_BYTES) };
-	l->state = state == NULL ? sidecars_path(manifest, SIDECAR_UPDATE_STATE)
-				 : sidecars_path(state, "");
+	out_open(&l->text, -1);
+	l->state =
+		state == NULL ? sidecars_path(manifest, SIDECAR_STATE) : sidecars_path(state, "");
+	l->recovery = options->recovery == NULL ? sidecars_path(manifest, SIDECAR_RECOVERY)
+						: sidecars_path(options->recovery, "");
 	l->style = l->is_bagit ? MANIFEST_BAGIT : MANIFEST_UNTAGGED;
 	l->exists = stat(l->path, &l->before) == 0;
 	if (strcmp(manifest, "-") == 0 || (!l->exists && download_is_url(manifest))) {
-		log_error("cannot update %s: the manifest must be a local file", manifest);
+		log_error("cannot %s %s: the manifest must be a local file",
+			  l->mode == EDIT_MANIFEST ? "update" : "use", manifest);
 		return EXIT_USAGE;
 	}
 	if (state != NULL && sidecars_are_same(state, manifest)) {
@@ -44,7 +60,7 @@ enum exit_code manifest_edit_open(struct manifest_edit *l, const char *manifest,
 	}
 	if (state != NULL && !sidecars_may_hold_state(state, STAT_CACHE_HEAD))
 		return EXIT_USAGE;
-	return mac_read_key(hmac, &l->key);
+	return mac_read_key(options->hmac, &l->key);
 }
 
 void manifest_edit_release(struct manifest_edit *l)
@@ -56,9 +72,11 @@ void manifest_edit_release(struct manifest_edit *l)
 	mem_free(l->items);
 	mem_free(l->path);
 	mem_free(l->state);
+	mem_free(l->recovery);
+	out_release(&l->text);
 }
 
-struct manifest_edit_line *manifest_edit_add(struct manifest_edit *l, struct span text)
+static struct manifest_edit_line *append_line(struct manifest_edit *l, struct span text)
 {
 	struct manifest_edit_line *line;
 
@@ -82,28 +100,136 @@ bool manifest_edit_has_name(const struct manifest_edit *l, struct span name)
 	return key_table_find(&l->names, name_at, l, name) != KEY_TABLE_NONE;
 }
 
-/*
- * Return the index of the first line with this name. If the name is new, register `index` as that
- * line.
- */
-static size_t find_or_add_name(struct manifest_edit *l, struct span name, size_t index)
+struct manifest_edit_line *manifest_edit_find(const struct manifest_edit *l, struct span name)
 {
-	size_t count = l->names.count;
+	size_t place = key_table_find(&l->names, name_at, l, entry_name_strip_dot(name));
+	struct manifest_edit_line *line;
 
-	if (!key_table_add(&l->names, name_at, l, name))
-		return l->firsts[key_table_find(&l->names, name_at, l, name)];
-	l->firsts = mem_room(l->firsts, count, &l->firsts_cap, sizeof(l->firsts[0]));
-	l->firsts[count] = index;
-	return index;
+	if (place == KEY_TABLE_NONE)
+		return NULL;
+	line = &l->items[l->firsts[place]];
+	return line->state == LINE_REMOVED ? NULL : line;
+}
+
+/* Name the last line, and link it to the retained lines that have the same name. */
+static void name_last_line(struct manifest_edit *l, struct span name)
+{
+	size_t index = l->count - 1, place = l->names.count;
+	struct manifest_edit_line *line = &l->items[index];
+
+	line->name = span_ends(line->text, name) ? line->text.data + line->text.len - name.len
+						 : arena_copy(&l->arena, name);
+	name = path_strip_dot(line->name);
+	if (key_table_add(&l->names, name_at, l, name)) {
+		l->firsts = mem_room(l->firsts, place, &l->firsts_cap, sizeof(l->firsts[0]));
+		l->firsts[place] = index;
+		return;
+	}
+	place = key_table_find(&l->names, name_at, l, name);
+	if (l->items[l->firsts[place]].state == LINE_REMOVED) {
+		l->firsts[place] = index;
+		return;
+	}
+	line->first = l->firsts[place];
+	line->next = l->items[line->first].next;
+	l->items[line->first].next = index;
+}
+
+/* Format an entry. The result is valid until the next call. */
+static struct span format_entry(struct manifest_edit *l, const char *name,
+				enum manifest_style style, uint32_t alg, const uint8_t *digest)
+{
+	struct span text;
+
+	manifest_write(&l->text, style, l->is_zero, (enum digest_id)__builtin_ctz(alg),
+		       span_str(name), digest);
+	text = out_drain(&l->text);
+	return span_of(text.data, text.len - 1); /* drop the terminator */
+}
+
+static void set_digest(struct manifest_edit *l, struct manifest_edit_line *line, uint32_t alg,
+		       const uint8_t *digest)
+{
+	size_t size = digest_alg((enum digest_id)__builtin_ctz(alg))->size;
+
+	line->digest = span_of(arena_copy(&l->arena, span_of(digest, size)), size);
+	line->algs = alg;
+	line->algs_fallback = 0;
+	l->is_changed = true;
+}
+
+struct manifest_edit_line *manifest_edit_add(struct manifest_edit *l, const char *name,
+					     enum manifest_style style, uint32_t alg,
+					     const uint8_t *digest)
+{
+	struct manifest_edit_line *line = append_line(l, format_entry(l, name, style, alg, digest));
+
+	line->style = style;
+	set_digest(l, line, alg, digest);
+	name_last_line(l, span_str(name));
+	return line;
+}
+
+void manifest_edit_rewrite(struct manifest_edit *l, struct manifest_edit_line *line, uint32_t alg,
+			   const uint8_t *digest)
+{
+	struct span text = format_entry(l, line->name, line->style, alg, digest);
+
+	line->text = span_of(arena_copy(&l->arena, text), text.len);
+	set_digest(l, line, alg, digest);
+}
+
+void manifest_edit_set_verified(struct manifest_edit *l, struct manifest_edit_line *line,
+				struct stamp stamp)
+{
+	line->stamp = stamp;
+	line->verified_s = (uint32_t)(clock_wall_ms() / 1000);
+	line->condition = CONDITION_GOOD;
+	l->is_cache_changed = true;
+}
+
+void manifest_edit_prepare_job(const struct manifest_edit *l, const struct manifest_edit_line *line,
+			       struct hash_job *job)
+{
+	uint32_t algs = line->algs | line->algs_fallback, likely = algs & l->verified_algs;
+	struct extra extra = { .has_size = false };
+
+	if (line->has_extra)
+		memcpy(&extra, line->digest.data - sizeof(extra), sizeof(extra));
+	job->source = HASH_LISTED;
+	job->algs = likely != 0 ? likely : line->algs;
+	job->algs_fallback = algs & ~job->algs;
+	job->checksum = extra.checksum;
+	job->expects_size = extra.has_size;
+	job->expected_size = extra.size;
+	memcpy(job->expected, line->digest.data, line->digest.len);
+}
+
+static void load_digest(struct manifest_edit *l, struct manifest_edit_line *line,
+			const struct manifest_entry *e)
+{
+	size_t extra_size = e->algs == 0 || e->has_size ? sizeof(struct extra) : 0;
+	char *memory = arena_alloc(&l->arena, extra_size + e->digest_size, 1);
+
+	line->has_extra = extra_size > 0;
+	if (line->has_extra) {
+		const struct extra extra = { .checksum = e->checksum,
+					     .has_size = e->has_size,
+					     .size = e->has_size ? e->size : 0 };
+
+		memcpy(memory, &extra, sizeof(extra));
+	}
+	memcpy(memory + extra_size, e->digest, e->digest_size);
+	line->digest = span_of(memory + extra_size, e->digest_size);
+	line->algs = e->algs;
+	line->algs_fallback = e->algs_fallback;
 }
 
 static enum verify_action on_record(void *context, struct span record,
 				    const struct manifest_entry *e)
 {
 	struct manifest_edit *l = context;
-	struct manifest_edit_line *line = manifest_edit_add(l, record);
-	struct span name;
-	char *digest;
+	struct manifest_edit_line *line = append_line(l, record);
 
 	if (e == NULL) {
 		l->is_signed |= span_starts(record, SPAN_LITERAL("-----BEGIN PGP SIGN")) ||
@@ -114,7 +240,7 @@ static enum verify_action on_record(void *context, struct span record,
 		}
 		return VERIFY_SKIP;
 	}
-	if (e->algs == 0 || e->style == MANIFEST_HASHDEEP) {
+	if (l->mode == EDIT_MANIFEST && (e->algs == 0 || e->style == MANIFEST_HASHDEEP)) {
 		if (l->code == EXIT_YES)
 			log_error("cannot update %s: unsupported manifest format; hint: "
 				  "recreate the manifest with 'ckcheck sum'",
@@ -122,13 +248,7 @@ static enum verify_action on_record(void *context, struct span record,
 		l->code = EXIT_USAGE;
 		return VERIFY_SKIP;
 	}
-	line->name = span_ends(line->text, e->name) ? line->text.data + line->text.len - e->name.len
-						    : arena_copy(&l->arena, e->name);
-	digest = arena_alloc(&l->arena, e->digest_size, 1);
-	memcpy(digest, e->digest, e->digest_size);
-	line->digest = span_of(digest, e->digest_size);
-	line->algs = e->algs;
-	line->algs_fallback = e->algs_fallback;
+	load_digest(l, line, e);
 	line->stamp = stat_cache_find(&l->stamps, line->text);
 	if (!stamp_is_none(&line->stamp))
 		l->verified_algs = l->stamps.algs; /* the cache belongs to this manifest */
@@ -137,17 +257,10 @@ static enum verify_action on_record(void *context, struct span record,
 	line->style = l->style =
 		e->style == MANIFEST_UNTAGGED && l->is_bagit ? MANIFEST_BAGIT : e->style;
 	l->is_zero = e->is_zero;
-	if (span_equal(e->name, SPAN_LITERAL("-"))) {
-		line->name = NULL; /* standard input: preserve the line like a comment */
-		return VERIFY_SKIP;
-	}
-	name = path_strip_dot(line->name);
-	l->has_dot_prefix = name.data != line->name;
-	line->first = find_or_add_name(l, name, line->first);
-	if (line->first != l->count - 1) {
-		line->next = l->items[line->first].next;
-		l->items[line->first].next = l->count - 1;
-	}
+	if (span_equal(e->name, SPAN_LITERAL("-")))
+		return VERIFY_SKIP; /* standard input: preserve the line like a comment */
+	name_last_line(l, e->name);
+	l->has_dot_prefix = path_strip_dot(line->name).data != line->name;
 	return VERIFY_SKIP;
 }
 
@@ -172,7 +285,7 @@ enum exit_code manifest_edit_read(struct manifest_edit *l, const struct verify_c
 
 	l->is_zero = config->is_zero != 0;
 	l->is_alg_given = config->alg >= 0;
-	if (S_ISREG(l->before.st_mode))
+	if (l->mode == EDIT_MANIFEST && S_ISREG(l->before.st_mode))
 		recoding = manifest_file_conversion_hint(l->path);
 	if (recoding != NULL) {
 		log_error("cannot update %s: %s", l->name, recoding);
@@ -190,6 +303,12 @@ enum exit_code manifest_edit_read(struct manifest_edit *l, const struct verify_c
 	code = verify_with_listener(config, manifest, out, &listener);
 	code = exit_worse(code, l->code);
 	stat_cache_release(&l->stamps);
+	l->loaded_count = l->count;
+	if (l->mode != EDIT_MANIFEST) {
+		if (code == EXIT_MALFORMED && l->names.count > 0)
+			l->read_code = code;
+		return l->read_code == EXIT_YES ? code : EXIT_YES;
+	}
 	if (code == EXIT_YES && l->is_signed) {
 		log_error("cannot update %s: a change would invalidate its signature; hint: "
 			  "recreate the manifest with 'ckcheck sum' and sign it again",
@@ -222,14 +341,12 @@ bool manifest_edit_is_retained(const struct manifest_edit *l, const struct manif
 	return line->state != LINE_REMOVED && l->items[line->first].state != LINE_REMOVED;
 }
 
-/* Added entries have no name, so they are recognized by their stamps. */
 bool manifest_edit_has_entries(const struct manifest_edit *l)
 {
 	for (size_t i = 0; i < l->count; i++) {
 		const struct manifest_edit_line *line = &l->items[i];
 
-		if (manifest_edit_is_retained(l, line) &&
-		    (line->name != NULL || !stamp_is_none(&line->stamp)))
+		if (manifest_edit_is_retained(l, line) && line->name != NULL)
 			return true;
 	}
 	return false;
@@ -242,7 +359,7 @@ static bool are_missing_below(const struct manifest_edit *l, const char *directo
 
 	while (span_ends(start, SPAN_LITERAL("/")))
 		start.len--;
-	for (size_t i = 0; i < l->count; i++) {
+	for (size_t i = 0; i < l->loaded_count; i++) {
 		const struct manifest_edit_line *line = &l->items[i];
 		struct span name = path_strip_dot(line->name == NULL ? "" : line->name);
 
@@ -397,4 +514,25 @@ enum exit_code manifest_edit_save(struct manifest_edit *l)
 	if (r == 0)
 		l->is_changed = l->is_cache_changed = false;
 	return r == -EAGAIN ? EXIT_RETRY : r < 0 ? exit_not_written(r) : EXIT_YES;
+}
+
+enum exit_code manifest_edit_save_state(struct manifest_edit *l)
+{
+	struct err err;
+	int r = save(l, false, &err);
+
+	if (r < 0) {
+		log_error("cannot write %s: %s; hint: choose another location with --state FILE",
+			  l->state, err.text);
+		return exit_not_written(r);
+	}
+	l->is_cache_changed = false;
+	return EXIT_YES;
+}
+
+enum exit_code manifest_edit_save_backup(struct manifest_edit *l)
+{
+	enum exit_code code = backup_refresh(l->path, l->recovery, RECOVERY_MANIFEST_COPY);
+
+	return code != EXIT_YES ? code : backup_refresh(l->state, l->recovery, RECOVERY_STATE_COPY);
 }

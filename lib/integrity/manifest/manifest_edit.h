@@ -4,9 +4,9 @@
  * preserved byte for byte, except that an HMAC line is recomputed and every line gets the same
  * terminator.
  *
- *	code = manifest_edit_open(&l, "SUMS", NULL, NULL);
+ *	code = manifest_edit_open(&l, &(struct manifest_edit_options){ .manifest = "SUMS" });
  *	code = manifest_edit_read(&l, config, operands, out);
- *	...manifest_edit_add(&l, text)->stamp = ...; l.is_changed = true;
+ *	...manifest_edit_add(&l, name, style, alg, digest)->stamp = ...;
  *	code = manifest_edit_save(&l);
  *	manifest_edit_release(&l);
  */
@@ -31,22 +31,57 @@ enum manifest_edit_state {
 	LINE_REMOVED /* not written, nor are later lines of the same file */
 };
 
+/* What update or scrub found when it last examined a file. The values are stored in the state. */
+enum file_condition {
+	CONDITION_GOOD,
+	CONDITION_EDITED, /* seen by scrub; the next update records the edit */
+	CONDITION_MISSING,
+	CONDITION_CORRUPT,
+	CONDITION_DOUBTFUL, /* differs, but may have been edited (CHANGE_DOUBTFUL) */
+	CONDITION_UNREADABLE,
+	CONDITION_COUNT
+};
+
+/* What the caller may write. */
+enum manifest_edit_mode {
+	EDIT_MANIFEST, /* the manifest and the state, as update does */
+	EDIT_STATE, /* only the state, as scrub does; any readable manifest is accepted */
+	EDIT_NOTHING /* like EDIT_STATE, but nothing is written or locked */
+};
+
+struct manifest_edit_options {
+	const char *manifest;
+	const char *state; /* NULL: MANIFEST.state */
+	const char *recovery; /* the recovery directory; NULL: MANIFEST.recovery */
+	const char *hmac; /* path of the HMAC key file, or NULL */
+	enum manifest_edit_mode mode;
+	bool is_dry_run; /* take no lock; the caller does not save */
+};
+
 struct manifest_edit_line {
 	struct span text; /* without the terminator */
-	const char *name; /* NULL for comments and for lines from manifest_edit_add */
+	const char *name; /* NULL for comments */
 	struct span digest;
 	size_t first; /* index of the first line with this name */
 	size_t next; /* index of another line with this name; 0 ends the list */
 	struct stamp stamp;
 	uint32_t algs, algs_fallback; /* as in struct manifest_entry */
+	/*
+	 * Wall time at which the contents last matched the digest, or 0 for never. A time in the
+	 * future is loaded as 0.
+	 */
+	uint32_t verified_s;
 	enum manifest_style style;
+	uint8_t condition; /* enum file_condition */
 	uint8_t state; /* enum manifest_edit_state */
+	bool has_extra; /* private: a size or a simple checksum precedes the digest in memory */
 	bool is_change_reported, is_failure_reported; /* set only in a file's first line */
 };
 
 struct manifest_edit {
 	struct manifest_edit_line *items;
 	size_t count;
+	size_t loaded_count; /* lines that were read; those after them were added */
 	uint32_t verified_algs; /* bit set of the algorithms by which files have matched */
 	enum manifest_style style; /* style of the last entry */
 	bool has_dot_prefix; /* names start with "./" */
@@ -54,26 +89,37 @@ struct manifest_edit {
 	bool exists; /* the manifest existed, or was saved */
 	bool is_changed, is_cache_changed; /* which files manifest_edit_save must write */
 	struct stamp_counts counts; /* read from the state file, and saved to it */
+	struct archive_history history; /* likewise */
+	bool has_state; /* a state file or its backup copy was loaded */
+	/*
+	 * EXIT_MALFORMED if manifest_edit_read has reported and skipped malformed lines, which it
+	 * does in every mode but EDIT_MANIFEST. The caller includes this in its exit status.
+	 */
+	enum exit_code read_code;
 	struct stat before; /* metadata of the manifest when it was opened or last saved */
 	const char *name; /* the manifest's name, as the user typed it */
-	char *path, *state; /* absolute paths of the manifest and the stat cache */
+	char *path, *state, *recovery; /* absolute paths; the last two need not exist */
 	struct arena arena; /* private, like all fields below */
 	size_t cap, firsts_cap;
 	struct key_table names; /* the listed names, without "./" */
 	size_t *firsts; /* for each of `names`, the index of its first line */
 	struct stat_cache stamps;
+	enum manifest_edit_mode mode;
+	struct out text; /* scratch space for formatting a line */
 	enum exit_code code;
 	bool is_signed, has_mac, is_bagit, is_alg_given;
 	struct buf key; /* HMAC key; empty without --hmac */
 };
 
 /*
- * Prepare to edit `manifest`, which need not exist. `state` is the path of the stat cache, or NULL
- * for the default next to the manifest. `hmac` is the path of the key file, or NULL. On failure,
- * log the error and return its exit status. Call manifest_edit_release in either case.
+ * Prepare to edit a manifest, which need not exist. On failure, log the error and return its exit
+ * status. Call manifest_edit_release in either case.
+ *
+ * Unless the mode is EDIT_NOTHING or is_dry_run is set, first wait until no other process edits the
+ * manifest, and keep others waiting until manifest_edit_release. Return EXIT_RETRY on a timeout.
  */
-enum exit_code manifest_edit_open(struct manifest_edit *l, const char *manifest, const char *state,
-				  const char *hmac);
+enum exit_code manifest_edit_open(struct manifest_edit *l,
+				  const struct manifest_edit_options *options);
 void manifest_edit_release(struct manifest_edit *l);
 
 /*
@@ -85,26 +131,43 @@ void manifest_edit_release(struct manifest_edit *l);
 enum exit_code manifest_edit_read(struct manifest_edit *l, const struct verify_config *config,
 				  struct opt_operands manifest, struct out *out);
 
-/*
- * Return whether the loaded manifest lists `name`, which must not start with "./". Lines that were
- * added or removed since loading do not affect the result.
- */
+/* Return whether any line, even a removed one, has `name`, which must not start with "./". */
 bool manifest_edit_has_name(const struct manifest_edit *l, struct span name);
 
-/* Append a line with a copy of `text`, and return it. Invalidates earlier pointers to lines. */
-struct manifest_edit_line *manifest_edit_add(struct manifest_edit *l, struct span text);
+/* Return the first retained line with this name, or NULL. A leading "./" is ignored. */
+struct manifest_edit_line *manifest_edit_find(const struct manifest_edit *l, struct span name);
+
+/*
+ * Append an entry, set is_changed, and return the line. `alg` is a bit (1 << id). If a retained
+ * line has the same name, the new line joins its list. Invalidates earlier pointers to lines.
+ */
+struct manifest_edit_line *manifest_edit_add(struct manifest_edit *l, const char *name,
+					     enum manifest_style style, uint32_t alg,
+					     const uint8_t *digest);
+
+/* Replace the digest of an entry, and set is_changed. The caller sets the stamp. */
+void manifest_edit_rewrite(struct manifest_edit *l, struct manifest_edit_line *line, uint32_t alg,
+			   const uint8_t *digest);
+
+/*
+ * Record that the file matched the line just now: set its stamp, verified_s and CONDITION_GOOD, and
+ * is_cache_changed.
+ */
+void manifest_edit_set_verified(struct manifest_edit *l, struct manifest_edit_line *line,
+				struct stamp stamp);
+
+/* Set the source, algorithms and expected result of a job that verifies this line. */
+void manifest_edit_prepare_job(const struct manifest_edit *l, const struct manifest_edit_line *line,
+			       struct hash_job *job);
 
 /* Return whether the line will be written when the manifest is saved. */
 bool manifest_edit_is_retained(const struct manifest_edit *l,
 			       const struct manifest_edit_line *line);
 
-/*
- * Return whether at least one entry, as opposed to a comment, will be written. A line from
- * manifest_edit_add counts only once it has a stamp.
- */
+/* Return whether at least one entry, as opposed to a comment, will be written. */
 bool manifest_edit_has_entries(const struct manifest_edit *l);
 
-/* Return whether the manifest lists files below `directory` and all of them are LINE_MISSING. */
+/* Return whether lines were loaded for files below `directory`, and all are LINE_MISSING. */
 bool manifest_edit_all_missing_below(const struct manifest_edit *l, const char *directory);
 
 /*
@@ -140,5 +203,14 @@ uint32_t manifest_edit_resolve_alg(struct manifest_edit *l, const struct manifes
  * EXIT_RETRY.
  */
 enum exit_code manifest_edit_save(struct manifest_edit *l);
+
+/* Replace only the state file, whether or not it has changed. Errors are handled as above. */
+enum exit_code manifest_edit_save_state(struct manifest_edit *l);
+
+/*
+ * Copy the saved manifest and state into the recovery directory, which must exist, unless the
+ * copies there are identical. Errors are handled as above.
+ */
+enum exit_code manifest_edit_save_backup(struct manifest_edit *l);
 
 #endif

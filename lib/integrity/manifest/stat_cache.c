@@ -117,6 +117,21 @@ enum stamp_age stamp_age(const struct stamp *now, const struct stamp *then)
 	return (int64_t)now_ns > (int64_t)then_ns ? STAMP_NEWER : STAMP_OLDER;
 }
 
+enum change_kind change_classify(const struct stamp *now, const struct stamp *then)
+{
+	enum stamp_age age = stamp_age(now, then);
+
+	if (age == STAMP_NEWER)
+		return CHANGE_EDIT;
+	/* A failed stamp describes the file that failed, and not the one that was verified. */
+	if (age == STAMP_OLDER || stamp_is_none(then) || stamp_has_failed(then))
+		return CHANGE_DOUBTFUL;
+	if (now->mtime_ns == then->mtime_ns && now->ctime_ns == then->ctime_ns &&
+	    now->inode == then->inode)
+		return CHANGE_CORRUPTION;
+	return now->size <= then->size ? CHANGE_LIKELY_CORRUPTION : CHANGE_DOUBTFUL;
+}
+
 static void add_line(struct stat_cache *s, struct span line)
 {
 	uint64_t numbers[NUMBERS];

@@ -45,6 +45,28 @@ struct stamp_counts {
 	uint64_t replaced; /* the subset that has a new or unknown inode */
 };
 
+/* Why a file no longer matches its checksum, as far as its stamp shows. */
+enum change_kind {
+	CHANGE_EDIT, /* a newer mtime */
+	CHANGE_CORRUPTION, /* the same mtime, ctime and inode, so no process wrote the file */
+	/*
+	 * The same or a rounded mtime, and the same or a smaller size, but another ctime or inode.
+	 * This is corruption after a chmod or `cp -a`, or an edit that preserved the mtime.
+	 */
+	CHANGE_LIKELY_CORRUPTION,
+	CHANGE_DOUBTFUL /* anything else: an older mtime, a file that grew, or no usable stamp */
+};
+
+/* The record of past runs. Times are wall times in seconds, and 0 means never. */
+struct archive_history {
+	uint64_t created_s; /* when the state was first saved */
+	uint64_t updated_s; /* when update last finished */
+	uint64_t scrubbed_s; /* when scrub last finished */
+	uint64_t repaired_s; /* when a file or a recovery set was last repaired */
+	uint64_t repaired_files, repaired_sets; /* totals */
+	uint64_t damaged_sets; /* sets that scrub has found damaged, and has not rewritten */
+};
+
 struct stat_cache {
 	struct stat_cache_item {
 		uint64_t line;
@@ -91,6 +113,13 @@ bool stamp_has_failed_with(const struct stamp *s, struct span digest);
  * cases, such as an mtime in the future.
  */
 enum stamp_age stamp_age(const struct stamp *now, const struct stamp *then);
+
+/*
+ * Classify a file that does not match its checksum, from its current stamp (`now`) and the recorded
+ * one (`then`). For CHANGE_EDIT, callers also consult stamp_has_failed_with. A stamp made by
+ * stamp_of_failed never yields corruption, so keep the old stamp of a file that is to be repaired.
+ */
+enum change_kind change_classify(const struct stamp *now, const struct stamp *then);
 
 /*
  * Read a cache file. A missing file and malformed lines yield no stamps. Return 0, or a negative

@@ -46,7 +46,8 @@ void sidecars_add_fd(struct sidecars *o, int fd)
 
 void sidecars_add_manifest(struct sidecars *o, const char *manifest)
 {
-	static const char *const ends[] = { "", SIDECAR_UPDATE_STATE, SIDECAR_SCRUB_STATE };
+	static const char *const ends[] = { "",           SIDECAR_STATE,    SIDECAR_PREVIOUS,
+					    SIDECAR_LOCK, SIDECAR_RECOVERY, SIDECAR_SCRUB_STATE };
 
 	for (size_t i = 0; i < sizeof(ends) / sizeof(ends[0]); i++) {
 		char *path = sidecars_path(manifest, ends[i]);

@@ -10,7 +10,7 @@
 #include <sys/stat.h>
 
 enum {
-	SIDECARS_MAX = 8 /* enough for one manifest, unless it has hard links */
+	SIDECARS_MAX = 16 /* enough for one manifest, unless it has hard links */
 };
 
 struct sidecars {
@@ -21,9 +21,16 @@ struct sidecars {
 	unsigned count;
 };
 
-/* The suffixes that are appended to a manifest's name to form those of its state files. */
-#define SIDECAR_UPDATE_STATE ".update-state"
+/* The suffixes that are appended to a manifest's name to form those of its sidecars. */
+#define SIDECAR_STATE ".state"
+#define SIDECAR_LOCK ".state.lock" /* exists only while update or scrub runs */
+#define SIDECAR_PREVIOUS ".previous"
+#define SIDECAR_RECOVERY ".recovery" /* a directory, or a symbolic link to one */
 #define SIDECAR_SCRUB_STATE ".scrub-state"
+
+/* The names of the backup copies in the recovery directory. */
+#define RECOVERY_MANIFEST_COPY "manifest"
+#define RECOVERY_STATE_COPY "state"
 
 /* Add the file at `path`, if it exists. */
 void sidecars_add(struct sidecars *o, const char *path);

@@ -14,44 +14,25 @@
 
 #include "base/banned.h"
 
-/* Format a manifest line. The result is valid until the next call. */
-static struct span make_text(struct update *u, enum manifest_style style, uint32_t alg,
-			     const char *path, const uint8_t *digest)
-{
-	struct span text;
-
-	manifest_write(&u->text, style, u->lines.is_zero, (enum digest_id)__builtin_ctz(alg),
-		       span_str(path), digest);
-	text = out_drain(&u->text);
-	return span_of(text.data, text.len - 1); /* drop the terminator */
-}
-
 void classify_record_contents(struct update *u, const struct difference *d, const char *from)
 {
 	struct manifest_edit_line *l;
-	struct span text;
 	uint32_t alg;
 
-	u->lines.is_changed = true;
 	if (d->line == NO_LINE) {
-		size_t first = u->lines.count;
-
 		for (uint32_t algs = d->algs; algs != 0; algs &= algs - 1) {
 			alg = algs & -algs;
-			text = make_text(u, u->lines.style, alg, d->path,
-					 difference_digest(d, alg));
-			l = manifest_edit_add(&u->lines, text);
-			l->first = first;
-			l->stamp = stamp_to_record(&d->stamp);
+			l = manifest_edit_add(&u->lines, d->path, u->lines.style, alg,
+					      difference_digest(d, alg));
+			manifest_edit_set_verified(&u->lines, l, stamp_to_record(&d->stamp));
 		}
 		update_report_change(u, from == NULL ? "NEW" : "MOVED", d->path, from);
 		return;
 	}
 	l = &u->lines.items[d->line];
 	alg = manifest_edit_resolve_alg(&u->lines, l);
-	text = make_text(u, l->style, alg, d->path, difference_digest(d, alg));
-	l->text = span_of(arena_copy(&u->lines.arena, text), text.len);
-	l->stamp = stamp_to_record(&d->stamp);
+	manifest_edit_rewrite(&u->lines, l, alg, difference_digest(d, alg));
+	manifest_edit_set_verified(&u->lines, l, stamp_to_record(&d->stamp));
 	if (!u->lines.items[l->first].is_change_reported)
 		update_report_change(u, from == NULL ? "CHANGED" : "MOVED", d->path, from);
 	u->lines.items[l->first].is_change_reported = true;
@@ -134,17 +115,16 @@ static bool matches_entry(const struct update *u, const struct difference *d, si
 /* List a renamed file that failed verification under its new name, with its old checksums. */
 static void carry_entry(struct update *u, const struct difference *d, const struct origin *origin)
 {
-	size_t first = u->lines.count, index = origin->line;
+	size_t index = origin->line;
 
 	if (d->line != NO_LINE)
 		u->lines.items[u->lines.items[d->line].first].state = LINE_REMOVED;
 	do {
 		const struct manifest_edit_line old = u->lines.items[index];
 		struct manifest_edit_line *l = manifest_edit_add(
-			&u->lines, make_text(u, old.style, manifest_edit_alg_of(&u->lines, &old),
-					     d->path, (const uint8_t *)old.digest.data));
+			&u->lines, d->path, old.style, manifest_edit_alg_of(&u->lines, &old),
+			(const uint8_t *)old.digest.data);
 
-		l->first = first;
 		l->stamp = stamp_of_failed(&d->stamp, &origin->stamp,
 					   difference_first_digest(d, old.algs));
 		index = old.next;

@@ -49,7 +49,6 @@ struct update {
 	struct sidecars sidecars;
 	struct path_aliases directory; /* the directory being walked */
 	struct hash_pool *pool;
-	struct out text; /* scratch buffer for formatting one line */
 	uint32_t algs_new; /* bit set of the algorithms for new files */
 	bool is_undecided; /* a mismatching line has an ambiguous algorithm */
 	bool is_second_round;

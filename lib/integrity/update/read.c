@@ -61,8 +61,7 @@ static void on_listed_file(struct update *u, const struct update_job *job)
 	u->lines.verified_algs |= (uint32_t)1 << alg;
 	if (l->first == job->line)
 		copy_evidence_add_unchanged(&u->copies, &job->stamp, &l->stamp);
-	l->stamp = stamp_to_record(&job->stamp);
-	u->lines.is_cache_changed = true;
+	manifest_edit_set_verified(&u->lines, l, stamp_to_record(&job->stamp));
 }
 
 /* Handle an unlisted file, which is either new or a listed file that has moved. */
@@ -123,7 +122,6 @@ void read_listed_files(struct update *u)
 {
 	for (size_t i = 0; i < u->lines.count; i++) {
 		const struct manifest_edit_line *l = &u->lines.items[i];
-		uint32_t algs = l->algs | l->algs_fallback, likely = algs & u->lines.verified_algs;
 		struct update_job *job;
 		struct stat st;
 
@@ -133,10 +131,7 @@ void read_listed_files(struct update *u)
 		if (stat(l->name, &st) == 0)
 			job->stamp = stamp_of(&st);
 		job->line = i;
-		job->hash.source = HASH_LISTED;
-		job->hash.algs = likely != 0 ? likely : l->algs;
-		job->hash.algs_fallback = algs & ~job->hash.algs;
-		memcpy(job->hash.expected, l->digest.data, l->digest.len);
+		manifest_edit_prepare_job(&u->lines, l, &job->hash);
 		hash_pool_submit(u->pool);
 	}
 	hash_pool_drain(u->pool);

@@ -151,13 +151,15 @@ enum exit_code update_run(const struct update_config *c, struct opt_operands ope
 	const struct opt_operands manifest = { .items = operands.items, .count = 1 };
 	const struct opt_operands directories = { .items = operands.items + 1,
 						  .count = operands.count - 1 };
+	const struct manifest_edit_options options = { .manifest = operands.items[0],
+						       .state = c->state,
+						       .hmac = c->check.hmac };
 	struct update u = { .config = c, .out = out };
 	struct chdir_scope visit;
 
-	u.code = manifest_edit_open(&u.lines, operands.items[0], c->state, c->check.hmac);
+	u.code = manifest_edit_open(&u.lines, &options);
 	sidecars_add_manifest(&u.sidecars, operands.items[0]);
 	sidecars_add(&u.sidecars, u.lines.state);
-	out_open(&u.text, -1);
 	map_init(&u.new_files, 0);
 	move_detect_init(&u.moves);
 	origins_init(&u.origins, &u.lines);
@@ -175,7 +177,6 @@ enum exit_code update_run(const struct update_config *c, struct opt_operands ope
 		update_report_summary(&u, directories.count > 0);
 		chdir_leave(&visit);
 	}
-	out_release(&u.text);
 	map_release(&u.new_files);
 	move_detect_release(&u.moves);
 	origins_release(&u.origins);

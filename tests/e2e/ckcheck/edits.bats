@@ -50,7 +50,7 @@ expect_failed()
 
 @test "ckcheck update: without a state file, a corrupt file is followed by its base name" {
 	make_tree
-	rm S.update-state
+	rm S.state
 	rot p/d/a
 	mv p/d p/x
 	expect_failed p/x/a
@@ -69,10 +69,10 @@ expect_failed()
 
 @test "ckcheck update: a rounded or older mtime is not an edit" {
 	make_tree
-	cp S.update-state state
+	cp S.state state
 	rot p/d/a
 	for time in 10.1234567 10.1234568 10.123457 10.124 10.13 11 12 05; do
-		cp state S.update-state
+		cp state S.state
 		touch -d "2020-01-01 12:00:$time" p/d/a
 		expect_failed p/d/a
 	done
@@ -103,7 +103,7 @@ expect_failed()
 		esac
 		case $variant in
 		renamed) mv p/d p/x && corrupt=p/x/a ;;
-		stateless) rm S.update-state && touch -d 2021-01-01 S ;;
+		stateless) rm S.state && touch -d 2021-01-01 S ;;
 		esac
 		expect_failed "$corrupt"
 	done
@@ -132,7 +132,7 @@ expect_failed()
 
 @test "ckcheck update: saving the manifest does not make unread edits look corrupt" {
 	make_tree
-	rm S.update-state
+	rm S.state
 	touch -d 2021-01-01 S
 	echo edited | tee p/e >p/i
 	touch -d 2022-01-01 p/e p/i
@@ -147,7 +147,7 @@ expect_failed()
 @test "ckcheck update: a first update that saves checkpoints accepts edits" {
 	compile_preload fast_clock
 	make_tree
-	rm S.update-state
+	rm S.state
 	touch -d 2021-01-01 S
 	echo edited | tee p/d/a p/f >p/i
 	touch -d 2022-01-01 p/d/a p/f p/i
@@ -160,11 +160,11 @@ expect_failed()
 	compile_preload fast_clock
 	compile_preload die_at
 	make_tree
-	cp S.update-state state
+	cp S.state state
 	rot p/i
 	find p -type f -exec touch -d 2021-01-01 {} +
 	for ((step = 1, code = 137; code == 137; step += 2)); do
-		cp state S.update-state
+		cp state S.state
 		code=0
 		DIE_AT=$step LD_PRELOAD="$PWD/die_at.so $PWD/fast_clock.so" \
 			ckcheck update -j 1 S p || code=$?

@@ -255,7 +255,7 @@ hint: choose another location with --state FILE"
 	make_tree
 	ckcheck update SUMS tree
 	cp SUMS old
-	cp SUMS.update-state old-state
+	cp SUMS.state old-state
 	echo other >tree/a
 	echo new >tree/new
 	ckcheck update -q SUMS tree
@@ -263,7 +263,7 @@ hint: choose another location with --state FILE"
 	for call in write fsync linkat renameat; do
 		for ((count = 1; ; count++)); do
 			cp old SUMS
-			cp old-state SUMS.update-state
+			cp old-state SUMS.state
 			run_tool strace -o trace -e "inject=$call:signal=KILL:when=$count" \
 				ckcheck update -q -j 1 SUMS tree
 			cmp -s SUMS old || cmp SUMS new

@@ -10,6 +10,7 @@
 
 #define LINE_A "900150983cd24fb0d6963f7d28e17f72  a\n"
 #define LINE_B "d41d8cd98f00b204e9800998ecf8427e  ./b\n"
+#define LINE_NEW "01000000000000000000000000000000  a\n"
 
 static const struct verify_config config = { .alg = -1, .jobs = 1 };
 
@@ -35,10 +36,11 @@ static void expect_file(const char *path, const char *text)
 static void open_lines(struct manifest_edit *l, char *path)
 {
 	const struct opt_operands manifest = { .items = &path, .count = 1 };
+	const struct manifest_edit_options options = { .manifest = path };
 	struct out out;
 
 	out_open(&out, -1);
-	assert_int_equal(manifest_edit_open(l, path, NULL, NULL), EXIT_YES);
+	assert_int_equal(manifest_edit_open(l, &options), EXIT_YES);
 	assert_true(l->exists);
 	assert_int_equal(manifest_edit_read(l, &config, manifest, &out), EXIT_YES);
 	out_release(&out);
@@ -57,14 +59,15 @@ static void test_lines__unchanged_lines_are_written_verbatim(void **state)
 	assert_string_equal(l.items[3].name, "./b");
 	assert_true(l.has_dot_prefix);
 	l.items[1].state = LINE_REMOVED;
-	manifest_edit_add(&l, SPAN_LITERAL("new"))->stamp.inode = 7;
-	l.is_changed = true;
+	assert_null(manifest_edit_find(&l, SPAN_LITERAL("a")));
+	(void)manifest_edit_add(&l, "a", MANIFEST_UNTAGGED, 1u << DIGEST_MD5, (uint8_t[16]){ 1 });
+	assert_ptr_equal(manifest_edit_find(&l, SPAN_LITERAL("./a")), &l.items[4]);
 	assert_int_equal(manifest_edit_save(&l), EXIT_YES);
-	expect_file(path, "# comment\n\n" LINE_B "new\n");
+	expect_file(path, "# comment\n\n" LINE_B LINE_NEW);
 	l.items[3].state = LINE_REMOVED;
 	l.is_changed = true;
 	assert_int_equal(manifest_edit_save(&l), EXIT_YES); /* its own save is no conflict */
-	expect_file(path, "# comment\n\nnew\n");
+	expect_file(path, "# comment\n\n" LINE_NEW);
 	manifest_edit_release(&l);
 	mem_free(path);
 	unit_dir_remove(&dir);

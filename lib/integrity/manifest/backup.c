@@ -1,0 +1,77 @@
+/*
+ * The contents are compared on every call, because the copy can become corrupt like any other file.
+ */
+#include "integrity/manifest/backup.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <string.h>
+#include <sys/stat.h>
+
+#include "base/limit.h"
+#include "base/mem.h"
+#include "base/path.h"
+#include "os/fd.h"
+#include "os/file.h"
+#include "os/log.h"
+
+#include "base/banned.h"
+
+/* Return whether `path` is readable and has the contents of `source`. `blocks` holds two blocks. */
+static bool is_identical(int source, const char *path, char *blocks)
+{
+	int fd = fd_open(path, O_RDONLY | O_NONBLOCK | O_NOCTTY, 0);
+	char *other = blocks + LIMIT_BLOCK_BYTES;
+	bool is_same = fd >= 0;
+	int64_t n = 1;
+
+	for (uint64_t offset = 0; is_same && n > 0; offset += (uint64_t)n) {
+		n = fd_read_at(source, blocks, LIMIT_BLOCK_BYTES, offset);
+		is_same = n >= 0 && fd_read_at(fd, other, LIMIT_BLOCK_BYTES, offset) == n &&
+			  memcmp(blocks, other, (size_t)n) == 0;
+	}
+	(void)fd_close(fd); /* read-only descriptor */
+	return is_same;
+}
+
+static int copy_contents(int source, int target, char *block)
+{
+	struct stat st;
+	int r = fstat(source, &st) < 0 ? -errno : 0;
+	int64_t n = 1;
+
+	for (uint64_t offset = 0; r == 0 && n > 0; offset += (uint64_t)n) {
+		n = fd_read_at(source, block, LIMIT_BLOCK_BYTES, offset);
+		r = n < 0 ? (int)n : fd_write(target, span_of(block, (size_t)n));
+	}
+	if (r == 0) {
+		const struct timespec times[2] = { st.st_atim, st.st_mtim };
+
+		(void)futimens(target, times); /* some file systems do not support it */
+	}
+	return r;
+}
+
+enum exit_code backup_refresh(const char *source, const char *directory, const char *name)
+{
+	char *path = path_join(span_str(directory), span_str(name));
+	char *blocks = mem_alloc((size_t)2 * LIMIT_BLOCK_BYTES);
+	struct file_replace file = FILE_REPLACE_INIT;
+	struct err err;
+	int fd = fd_open(source, O_RDONLY, 0), r = fd < 0 ? err_set_errno(&err, fd) : 0;
+
+	if (r == 0 && !is_identical(fd, path, blocks)) {
+		r = file_replace_open(&file, path, &err);
+		if (r == 0) {
+			r = copy_contents(fd, file.fd, blocks);
+			r = r < 0 ? err_set_errno(&err, r) : file_replace_commit(&file, &err);
+		}
+	}
+	if (r < 0)
+		log_error("cannot copy %s to %s: %s", source, path, err.text);
+	file_replace_release(&file);
+	(void)fd_close(fd); /* read-only descriptor */
+	mem_free(blocks);
+	mem_free(path);
+	return r < 0 ? exit_not_written(r) : EXIT_YES;
+}
