@@ -1,0 +1,54 @@
+/*
+ * Repairs files of an archive from its recovery sets, by the rules in ckcheck-archive(7).
+ *
+ * Only the requested files are written. The other members of a set only supply blocks, even if they
+ * were edited, and so do moved and duplicate files. The result is checked against the manifest, and
+ * then replaces the file atomically. Names are relative to the current directory.
+ */
+#ifndef INTEGRITY_RECOVERY_RECOVERY_REPAIR_H
+#define INTEGRITY_RECOVERY_RECOVERY_REPAIR_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include "integrity/manifest/manifest_edit.h"
+
+struct progress;
+struct recovery;
+struct recovery_set;
+
+enum repair_outcome {
+	OUTCOME_LOST, /* the set cannot supply the contents */
+	OUTCOME_REFUSED, /* the file was edited or deleted, or may have been edited */
+	OUTCOME_FAILED, /* an error, which has been logged */
+	OUTCOME_INTACT, /* the file matches its checksum after all */
+	OUTCOME_REPAIRED
+};
+
+/* A file to repair. Zero the fields that are not set. */
+struct repair_target {
+	struct manifest_edit_line *line;
+	/* Optional: the line's stamp from before this run marked it as failed. */
+	struct stamp recorded;
+	enum repair_outcome outcome; /* result */
+};
+
+struct recovery_repair_options {
+	bool is_forced; /* also replace files that are doubtful, edited or missing */
+	uint64_t jobs; /* number of threads; 0: one per processor */
+	struct progress *progress; /* or NULL */
+};
+
+/*
+ * Repair the targets from `set`, and store each outcome. The targets need not have been classified:
+ * each file is read again, and its line gets the resulting condition and stamp. Targets that are
+ * already OUTCOME_INTACT or OUTCOME_REPAIRED are skipped, so the same array can be passed with
+ * another set. The reason for a failure is logged. The caller prints the verdicts and saves the
+ * state.
+ */
+void recovery_repair(struct recovery *r, const struct recovery_set *set,
+		     struct repair_target *targets, size_t count,
+		     const struct recovery_repair_options *options);
+
+#endif
