@@ -288,8 +288,47 @@ static int search_sources(struct blocks *b, struct opt_operands others)
 	return r;
 }
 
+/* Return the number of bytes of a file's slice, without the padding. */
+static uint64_t slice_length(const struct par2_set *set, const struct par2_file *file,
+			     size_t number)
+{
+	uint64_t left = file->size - number * set->slice_size;
+
+	return left < set->slice_size ? left : set->slice_size;
+}
+
+/* Locate the lost slices of a file that are at their original positions with one wrong byte. */
+static void correct_file(struct blocks *b, size_t f)
+{
+	const struct par2_set *set = b->volumes->set;
+	const struct par2_file *file = &set->files[f];
+
+	for (size_t i = 0; i < file->slice_count; i++) {
+		struct block_location *p = &b->locations[file->slice_first + i];
+		const struct damaged_slice slice = { .path = b->sources[f],
+						     .offset = i * set->slice_size,
+						     .length = slice_length(set, file, i),
+						     .slice_size = set->slice_size,
+						     .expected = &file->slices[i] };
+
+		if (p->is_known || slice.offset >= (uint64_t)b->stats[f].st_size ||
+		    !byte_correct_find(&slice, &p->correction))
+			continue;
+		p->is_known = p->is_corrected = true;
+		p->source = (uint32_t)f;
+		p->offset = slice.offset;
+		b->lost--;
+	}
+}
+
 int blocks_find(struct blocks *b, const struct volumes *volumes, struct opt_operands others,
 		uint64_t jobs, struct err *err)
+{
+	return blocks_find_at(b, volumes, NULL, others, jobs, err);
+}
+
+int blocks_find_at(struct blocks *b, const struct volumes *volumes, char *const *paths,
+		   struct opt_operands others, uint64_t jobs, struct err *err)
 {
 	const struct par2_set *set = volumes->set;
 	int r = 0;
@@ -301,7 +340,7 @@ int blocks_find(struct blocks *b, const struct volumes *volumes, struct opt_oper
 	for (size_t f = 0; f < set->file_count; f++) {
 		char *path = volumes_path(volumes, set->files[f].name);
 
-		add_source(b, path);
+		add_source(b, paths == NULL ? path : paths[f]);
 		mem_free(path);
 	}
 	read_files(b, jobs);
@@ -309,6 +348,9 @@ int blocks_find(struct blocks *b, const struct volumes *volumes, struct opt_oper
 		b->lost += !b->locations[i].is_known;
 	if (b->lost > 0)
 		r = search_sources(b, others);
+	for (size_t f = 0; f < set->file_count && b->lost > 0; f++)
+		if (b->states[f] == FILE_DAMAGED || b->states[f] == FILE_READ_ERROR)
+			correct_file(b, f);
 	return r < 0 ? err_set_errno(err, r) : 0;
 }
 
@@ -344,13 +386,14 @@ int blocks_read(const struct blocks *b, struct slice_reader *reader, size_t slic
 {
 	const struct par2_set *set = b->volumes->set;
 	const struct par2_file *file = file_of(set, slice);
-	uint64_t start = (slice - file->slice_first) * set->slice_size;
-	uint64_t length =
-		file->size - start < set->slice_size ? file->size - start : set->slice_size;
+	uint64_t length = slice_length(set, file, slice - file->slice_first);
 	const struct block_location *p = &b->locations[slice];
+	int r = slice_read(reader, b->sources[p->source], p->offset + at, p->offset + length, to,
+			   size);
 
-	return slice_read(reader, b->sources[p->source], p->offset + at, p->offset + length, to,
-			  size);
+	if (r == 0 && p->is_corrected)
+		byte_correct_apply(&p->correction, at, to, size);
+	return r;
 }
 
 bool blocks_are_in_place(const struct blocks *b)
@@ -374,6 +417,7 @@ bool blocks_file_has_own(const struct blocks *b, size_t file)
 
 	for (size_t i = 0; i < f->slice_count; i++)
 		if (b->locations[f->slice_first + i].is_known &&
+		    !b->locations[f->slice_first + i].is_corrected &&
 		    b->locations[f->slice_first + i].source == file)
 			return true;
 	return false;

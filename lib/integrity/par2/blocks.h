@@ -12,14 +12,17 @@
 
 #include "base/err.h"
 #include "cli/opt.h"
+#include "integrity/par2/byte_correct.h"
 #include "integrity/par2/volumes.h"
 #include "integrity/repair/repair_rules.h"
 
 /* Where a slice was found. `source` is an index into blocks.sources. */
 struct block_location {
 	bool is_known;
+	bool is_corrected; /* one byte there is wrong, and `correction` replaces it */
 	uint32_t source;
 	uint64_t offset;
+	struct byte_correction correction;
 };
 
 struct blocks {
@@ -35,13 +38,18 @@ struct blocks {
 /*
  * Verify all files of the set with `jobs` threads (0: one per processor). If slices are missing,
  * search for them in the FILE_DAMAGED files, in the files named by `others`, and in the files that
- * have the size and directory of a missing file.
+ * have the size and directory of a missing file. A slice with one wrong byte counts as found.
  *
  * Return 0 or a negative errno; release `b` in either case. An unreadable file is not an error: it
  * is logged and recorded in b->states. `volumes` must outlive `b`.
  */
 int blocks_find(struct blocks *b, const struct volumes *volumes, struct opt_operands others,
 		uint64_t jobs, struct err *err) __attribute__((warn_unused_result));
+
+/* Like blocks_find, but expect the set's file i at paths[i] instead of under its own name. */
+int blocks_find_at(struct blocks *b, const struct volumes *volumes, char *const *paths,
+		   struct opt_operands others, uint64_t jobs, struct err *err)
+	__attribute__((warn_unused_result));
 void blocks_release(struct blocks *b);
 
 /*
@@ -55,8 +63,8 @@ int blocks_read(const struct blocks *b, struct slice_reader *reader, size_t slic
 bool blocks_are_in_place(const struct blocks *b);
 
 /*
- * Return whether the set's file with index `file` contains any of its own slices. If not, it may be
- * an unrelated file.
+ * Return whether the set's file with index `file` contains any of its own slices intact. If not, it
+ * may be an unrelated file.
  */
 bool blocks_file_has_own(const struct blocks *b, size_t file);
 

@@ -20,10 +20,8 @@
 
 #include "base/err.h"
 #include "base/mem.h"
-#include "base/path.h"
-#include "codec/crc/crc.h"
 #include "integrity/par2/blocks.h"
-#include "integrity/par2/reconstruct.h"
+#include "integrity/par2/rebuild.h"
 #include "integrity/repair/restore.h"
 #include "integrity/repair/writers.h"
 #include "os/fd.h"
@@ -32,86 +30,19 @@
 
 #include "base/banned.h"
 
-enum {
-	PIECE_BYTES = 256 << 10
-};
-
 struct repair {
 	const struct repair_config *config;
 	const struct volumes *volumes;
 	struct blocks blocks;
 	enum repair_plan *plans; /* for each file */
-	struct file_replace reconstructed; /* the lost blocks, concatenated; never committed */
+	struct rebuild rebuild;
 	int reconstruct_error; /* 0, -ENODATA if too many blocks are lost, or another error */
-	size_t *numbers; /* for each lost slice, its index in `reconstructed` */
 	bool is_in_place; /* all located slices are at their original positions */
 	char **copies; /* paths of the damaged originals */
 	size_t copy_count;
-	char *piece;
 };
 
-/* Read part of a reconstructed slice into r->piece. */
-static int read_reconstructed(struct repair *r, size_t slice, uint64_t at, size_t size)
-{
-	int64_t n = fd_read_at(r->reconstructed.fd, r->piece, size,
-			       r->numbers[slice] * r->volumes->set->slice_size + at);
-
-	if (n != (int64_t)size)
-		return n < 0 ? (int)n : -EIO;
-	progress_add(r->volumes->progress, r->volumes->paths[0], size);
-	return 0;
-}
-
 /* --- Rebuilding a file. */
-
-/* Read part of a slice into r->piece, from its location or from the reconstructed blocks. */
-static int read_slice(struct repair *r, struct slice_reader *reader, size_t slice, uint64_t at,
-		      size_t size)
-{
-	if (r->blocks.locations[slice].is_known)
-		return blocks_read(&r->blocks, reader, slice, at, r->piece, size);
-	return read_reconstructed(r, slice, at, size);
-}
-
-/* Append a slice to fd, without the padding of the last one. Return -EAGAIN if its CRC is wrong. */
-static int write_slice(struct repair *r, struct slice_reader *reader, const struct par2_file *file,
-		       size_t number, int fd)
-{
-	uint64_t slice_size = r->volumes->set->slice_size;
-	uint64_t left = file->size - number * slice_size;
-	uint32_t crc = 0;
-	int error = 0;
-
-	for (uint64_t at = 0; at < slice_size && error == 0; at += PIECE_BYTES) {
-		size_t size =
-			slice_size - at < PIECE_BYTES ? (size_t)(slice_size - at) : PIECE_BYTES;
-		size_t in_file = left < size ? (size_t)left : size;
-
-		error = read_slice(r, reader, file->slice_first + number, at, size);
-		crc = crc32(crc, span_of(r->piece, size));
-		if (error == 0)
-			error = fd_write(fd, span_of(r->piece, in_file));
-		left -= in_file;
-	}
-	return error == 0 && crc != file->slices[number].crc ? -EAGAIN : error;
-}
-
-/* Write the complete contents of file f to fd. */
-static int assemble_file(struct repair *r, size_t f, int fd, struct err *err)
-{
-	const struct par2_file *file = &r->volumes->set->files[f];
-	struct slice_reader reader = SLICE_READER_INIT(r->volumes->progress);
-	int error = 0;
-
-	for (size_t i = 0; i < file->slice_count && error == 0; i++)
-		error = write_slice(r, &reader, file, i, fd);
-	slice_reader_release(&reader);
-	if (error == -EAGAIN)
-		return err_set(err, error,
-			       "a file changed during the repair; hint: run the "
-			       "repair again");
-	return error < 0 ? err_set_errno(err, error) : 0;
-}
 
 static bool is_symbolic_link(const char *path)
 {
@@ -152,7 +83,7 @@ static int replace_file(struct repair *r, size_t f, struct err *err)
 	int error = restore_open(&file, &place, err);
 
 	if (error == 0)
-		error = assemble_file(r, f, file.file.fd, err);
+		error = rebuild_write(&r->rebuild, f, file.file.fd, err);
 	if (error == 0)
 		error = restore_commit(&file, err);
 	if (file.copy != NULL) {
@@ -219,29 +150,10 @@ static void mark_links_repaired(struct repair *r, size_t f)
 
 /* --- Repairing a file in place. */
 
-static int write_reconstructed(struct repair *r, const struct par2_file *file, size_t number,
-			       int fd)
-{
-	uint64_t slice_size = r->volumes->set->slice_size, start = number * slice_size;
-	uint64_t size_all = file->size - start < slice_size ? file->size - start : slice_size;
-	int error = 0;
-
-	for (uint64_t at = 0; at < size_all && error == 0; at += PIECE_BYTES) {
-		uint64_t left = size_all - at;
-		size_t size = left < PIECE_BYTES ? (size_t)left : PIECE_BYTES;
-
-		error = read_reconstructed(r, file->slice_first + number, at, size);
-		if (error == 0)
-			error = fd_write_at(fd, span_of(r->piece, size), start + at);
-	}
-	return error;
-}
-
 /* Write the lost blocks. Set the size first, so that a concurrent append is not truncated later. */
 static int write_lost(struct repair *r, size_t f, int fd, struct err *err)
 {
 	const struct par2_file *file = &r->volumes->set->files[f];
-	const struct block_location *locations = r->blocks.locations + file->slice_first;
 	struct stat old;
 	int error = fd_stat(fd, &old);
 
@@ -251,8 +163,8 @@ static int write_lost(struct repair *r, size_t f, int fd, struct err *err)
 	if (error == 0 && (uint64_t)old.st_size != file->size &&
 	    ftruncate(fd, (off_t)file->size) < 0)
 		error = -errno;
-	for (size_t i = 0; i < file->slice_count && error == 0; i++)
-		error = locations[i].is_known ? 0 : write_reconstructed(r, file, i, fd);
+	if (error == 0)
+		error = rebuild_patch(&r->rebuild, f, fd);
 	if (error == 0)
 		error = fd_sync(fd);
 	return error < 0 ? err_set_errno(err, error) : 0;
@@ -394,25 +306,16 @@ static bool are_copies_needed(const struct repair *r)
 static int reconstruct_lost(struct repair *r, const char *path)
 {
 	const struct par2_set *set = r->volumes->set;
-	size_t number = 0, needed = 0;
+	size_t needed = 0;
 	struct err err;
-	char *place;
-	int error = 0;
+	int error;
 
 	for (size_t f = 0; f < set->file_count; f++)
 		needed += needs_repair(r, f) ? blocks_count_lost(&r->blocks, &set->files[f]) : 0;
 	if (needed == 0)
 		return 0;
-	r->numbers = mem_zalloc(set->slice_count, sizeof(*r->numbers));
-	for (size_t i = 0; i < set->slice_count; i++)
-		if (!r->blocks.locations[i].is_known)
-			r->numbers[i] = number++;
-	place = path_join(span_str(r->volumes->directory), SPAN_LITERAL("ckcheck-repair"));
-	if (!r->config->is_dry_run)
-		error = file_replace_open_secret(&r->reconstructed, place, &err);
-	if (error == 0)
-		error = reconstruct_blocks(&r->blocks, r->reconstructed.fd, r->config->jobs, &err);
-	mem_free(place);
+	error = rebuild_solve(&r->rebuild, r->config->is_dry_run ? NULL : r->volumes->directory,
+			      r->config->jobs, &err);
 	if (error < 0)
 		log_error("cannot repair from %s: %s", path, err.text);
 	return error;
@@ -479,7 +382,7 @@ static enum exit_code repair_set(struct repair *r, const char *path, struct out 
 	const struct par2_set *set = r->volumes->set;
 	enum exit_code code;
 
-	r->piece = mem_alloc(PIECE_BYTES);
+	rebuild_init(&r->rebuild, &r->blocks);
 	r->copies = mem_zalloc(set->file_count, sizeof(*r->copies));
 	r->is_in_place = blocks_are_in_place(&r->blocks);
 	for (size_t f = 0; f < set->file_count && !r->config->is_dry_run; f++) {
@@ -495,18 +398,14 @@ static enum exit_code repair_set(struct repair *r, const char *path, struct out 
 	code = restore_files(r, out);
 	restore_finish_copies(r->copies, r->copy_count, r->config->is_purging != 0,
 			      code == EXIT_YES && !are_copies_needed(r), path);
-	mem_free(r->numbers);
-	mem_free(r->piece);
-	file_replace_release(&r->reconstructed);
+	rebuild_release(&r->rebuild);
 	return code;
 }
 
 enum exit_code par2_repair(const struct volumes *volumes, const char *path,
 			   const struct par2_repair_request *request, struct out *out)
 {
-	struct repair r = { .config = request->config,
-			    .volumes = volumes,
-			    .reconstructed = FILE_REPLACE_INIT };
+	struct repair r = { .config = request->config, .volumes = volumes };
 	enum exit_code code = EXIT_IO;
 	struct err err;
 

@@ -90,7 +90,7 @@ $PWD/sub/large.damaged; remove it when you no longer need it"
 	unshare -m mount -t tmpfs none disk 2>/dev/null || skip 'nothing can be mounted'
 	run_tool unshare -m sh -c 'mount -t tmpfs -o size=1M none disk && seq 50000 >disk/x &&
 		ckcheck protect disk/x &&
-		printf Z | dd of=disk/x bs=1 seek=9 conv=notrunc status=none
+		printf ZZ | dd of=disk/x bs=1 seek=9 conv=notrunc status=none
 		touch -d 2020-01-01 disk/x
 		cat /dev/zero >disk/filler 2>/dev/null
 		ckcheck repair disk/x.par2
@@ -340,7 +340,7 @@ harm()
 {
 	case $1 in
 	'as many blocks as there are recovery blocks') overwrite sub/large 4096 32768 ;;
-	'one block more') overwrite sub/large 4096 32769 ;;
+	'one block more') overwrite sub/large 4096 32800 ;;
 	'inserted bytes')
 		{ head -c 9000 sub/large; echo inserted; tail -c +9001 sub/large; } >new
 		keep_mtime sub/large mv new sub/large

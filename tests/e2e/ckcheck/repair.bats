@@ -212,3 +212,26 @@ from_windows()
 		done
 	done
 }
+
+@test "ckcheck repair: one wrong byte per block needs no recovery block" {
+	seq 100000 >good
+	for purge in -q --purge; do
+		rm -f data*
+		cp good data
+		touch -d 2020-01-01 data
+		ckcheck protect --block-size 100000 --redundancy 1 data
+		# The first and last byte of a block, both sides of a 64 KiB boundary, and the last byte.
+		for offset in 0 199999 265535 365536 588894; do
+			rot data $offset
+		done
+		rot data 400000
+		rot data 400001 # this block uses the only recovery block
+		run -0 ckcheck repair "$purge" data.par2
+		cmp good data
+	done
+	for offset in 0 1 100000 100001; do
+		rot data $offset
+	done
+	run -1 --separate-stderr ckcheck repair data.par2
+	assert_output_is $'LOST\tdata'
+}
