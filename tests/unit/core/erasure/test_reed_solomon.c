@@ -11,7 +11,7 @@
 enum {
 	WORDS = 410, /* larger than any kernel's tile */
 	INPUTS = 35,
-	OUTPUTS = 40,
+	OUTPUTS = 140,
 	LOST = 12
 };
 
@@ -57,11 +57,14 @@ static void test_gf16__each_kernel_matches_scalar_multiplication(void **state)
 	for (size_t o = 0; o < OUTPUTS; o++)
 		outputs[o] = (char *)out[o];
 	for (const struct gf16_kernel *k = gf16_kernels(); k->name != NULL; k++) {
-		for (size_t count = 0; count <= WORDS; count += count < 80 ? 1 : 55) {
+		for (size_t count = 0; count <= WORDS; count += count < 80 ? 1 : 22) {
 			size_t first = count % 3, end = first + unit_random(&seed) % (OUTPUTS - 2);
 
+			if (count == WORDS)
+				end = OUTPUTS;
 			sums.size = count * 2;
-			sums.input_count = 1 + unit_random(&seed) % INPUTS;
+			sums.input_count =
+				count == WORDS ? INPUTS : 1 + unit_random(&seed) % INPUTS;
 			fill(in, sizeof(in), &seed);
 			fill(factors, sizeof(factors), &seed);
 			fill(out, sizeof(out), &seed);

@@ -1,0 +1,215 @@
+/*
+ * A template for a GF(2^16) kernel that uses the method of gf16_toom.h. The including file defines
+ * these names:
+ *
+ *	KERNEL        the name of the function to generate
+ *	vector        the type of a register
+ *	INTRINSIC(f)  the intrinsic f for that type
+ *	table_at      a function that loads 16 bytes into every lane of a register
+ *	add_two       a function that returns the XOR of three registers
+ *
+ * The regions are processed in steps. The innermost loops work on one point at a time, so that the
+ * values of all inputs stay in the L1 cache while every output uses them.
+ */
+#include <string.h>
+
+#include "base/assert.h"
+#include "core/erasure/gf16_toom.h"
+
+enum {
+	STEP = 512, /* bytes of a region per step */
+	VECTORS = STEP / 2 / sizeof(vector), /* registers that hold one byte per word of a step */
+	CACHE_LINE = 64
+};
+
+/* The values at one point of the words of a step: in the low nibbles, or in both for a pair. */
+struct plane {
+	vector v[VECTORS];
+};
+
+struct workspace {
+	struct gf16_toom tables;
+	struct gf16_toom_factors factors;
+	/* The extra planes keep the points from competing for the same cache sets. */
+	struct plane inputs[GF16_TOOM_POINTS][GF16_TOOM_INPUTS + 1];
+	struct plane sums[GF16_TOOM_POINTS][GF16_TOOM_PAIRS + 1];
+};
+
+static vector load(const char *from)
+{
+	vector v;
+
+	memcpy(&v, from, sizeof(v));
+	return v;
+}
+
+static void add_to(char *to, vector v)
+{
+	v ^= load(to);
+	memcpy(to, &v, sizeof(v));
+}
+
+/* Return the low nibbles of the bytes for a shift of 0, or the high nibbles for a shift of 4. */
+static vector nibbles_of(vector bytes, int shift)
+{
+	return INTRINSIC(srli_epi16)(bytes, shift) & INTRINSIC(set1_epi8)(15);
+}
+
+static vector look_up(const uint8_t *table, vector nibbles)
+{
+	return INTRINSIC(shuffle_epi8)(table_at(table), nibbles);
+}
+
+static void prefetch(const char *step)
+{
+#pragma GCC unroll 8
+	for (unsigned line = 0; line < STEP; line += CACHE_LINE)
+		__builtin_prefetch(step + line, 0, 2);
+}
+
+/* Evaluate one step of an input at all points. */
+static void evaluate(struct workspace *w, size_t input, const char *from)
+{
+	static const uint8_t order[16] = { 0, 2, 4, 6, 8, 10, 12, 14, 1, 3, 5, 7, 9, 11, 13, 15 };
+
+	for (unsigned v = 0; v < VECTORS; v++, from += 2 * sizeof(vector)) {
+		vector a = INTRINSIC(shuffle_epi8)(load(from), table_at(order));
+		vector b = INTRINSIC(shuffle_epi8)(load(from + sizeof(vector)), table_at(order));
+		vector low = INTRINSIC(unpacklo_epi64)(a, b),
+		       high = INTRINSIC(unpackhi_epi64)(a, b);
+
+#pragma GCC unroll 4
+		for (unsigned point = 0; point < GF16_TOOM_POINTS; point += 2) {
+			uint8_t(*t)[16] = w->tables.evaluation[point / 2];
+			vector two = look_up(t[0], nibbles_of(low, 0)) ^
+				     look_up(t[1], nibbles_of(low, 4)) ^
+				     look_up(t[2], nibbles_of(high, 0)) ^
+				     look_up(t[3], nibbles_of(high, 4));
+
+			w->inputs[point][input].v[v] = nibbles_of(two, 0);
+			if (point + 1 < GF16_TOOM_POINTS)
+				w->inputs[point + 1][input].v[v] = nibbles_of(two, 4);
+		}
+	}
+}
+
+/* Compute the sums of a pair of outputs at one point. An odd count is rounded up. */
+static void multiply(struct workspace *w, unsigned point, size_t pair, size_t input_count)
+{
+	const uint8_t *products = (const uint8_t *)w->tables.products;
+	const uint16_t *rows = w->factors.rows[point][pair];
+	const struct plane *in = w->inputs[point];
+	vector sum[VECTORS] = { 0 };
+
+	for (size_t i = 0; i < input_count; i += 2) {
+#pragma GCC unroll 8
+		for (unsigned v = 0; v < VECTORS; v++)
+			sum[v] = add_two(sum[v], look_up(products + rows[i], in[i].v[v]),
+					 look_up(products + rows[i + 1], in[i + 1].v[v]));
+	}
+#pragma GCC unroll 8
+	for (unsigned v = 0; v < VECTORS; v++)
+		w->sums[point][pair].v[v] = sum[v];
+}
+
+/* Interpolate the sums of an output, which is counted from the start of the batch, into `to`. */
+static void interpolate(const struct workspace *w, size_t output, char *to)
+{
+	const vector shift = INTRINSIC(set1_epi32)(output % 2 == 0 ? 0 : 4);
+
+	for (unsigned v = 0; v < VECTORS; v++, to += 2 * sizeof(vector)) {
+		vector low = { 0 }, high = { 0 };
+
+#pragma GCC unroll 7
+		for (unsigned point = 0; point < GF16_TOOM_POINTS; point++) {
+			vector both = w->sums[point][output / 2].v[v];
+			vector values = nibbles_of(INTRINSIC(srlv_epi32)(both, shift), 0);
+
+			low ^= look_up(w->tables.interpolation[point][0], values);
+			high ^= look_up(w->tables.interpolation[point][1], values);
+		}
+		add_to(to, INTRINSIC(unpacklo_epi8)(low, high));
+		add_to(to + sizeof(vector), INTRINSIC(unpackhi_epi8)(low, high));
+	}
+}
+
+/*
+ * Multiply all inputs of a step into all outputs. Meanwhile, fetch this step of the outputs and the
+ * next step of the inputs, since there are too many regions for the hardware prefetcher.
+ */
+static void multiply_all(struct workspace *w, const struct gf16_sums *sums, size_t at, size_t first,
+			 size_t end)
+{
+	size_t output = first, input = sums->size - at > STEP ? 0 : sums->input_count;
+
+	for (unsigned point = 0; point < GF16_TOOM_POINTS; point++) {
+		for (size_t pair = 0; first + 2 * pair < end; pair++) {
+			if (output < end)
+				prefetch(sums->outputs[output++] + at);
+			else if (input < sums->input_count)
+				prefetch(sums->inputs[input++] + at + STEP);
+			multiply(w, point, pair, sums->input_count);
+		}
+	}
+}
+
+/* Process the step at offset `at` of every region. The last step may be partial. */
+static void add_step(struct workspace *w, const struct gf16_sums *sums, size_t at, size_t first,
+		     size_t end)
+{
+	size_t left = sums->size - at;
+	char padded[STEP];
+
+	if (left < STEP)
+		memset(padded, 0, STEP);
+	for (size_t i = 0; i < sums->input_count; i++) {
+		const char *in = sums->inputs[i] + at;
+
+		evaluate(w, i, left < STEP ? memcpy(padded, in, left) : in);
+	}
+	multiply_all(w, sums, at, first, end);
+	for (size_t o = first; o < end; o++) {
+		char *out = sums->outputs[o] + at;
+
+		interpolate(w, o - first, left < STEP ? memcpy(padded, out, left) : out);
+		if (left < STEP)
+			memcpy(out, padded, left);
+	}
+}
+
+/* Process a batch that fits in the workspace. */
+static void add_batch(struct workspace *w, const struct gf16_sums *sums, size_t first, size_t end)
+{
+	gf16_toom_convert(&w->tables, sums, first, end, &w->factors);
+	for (unsigned point = 0; point < GF16_TOOM_POINTS; point++)
+		memset(&w->inputs[point][sums->input_count], 0, sizeof(struct plane));
+	for (size_t at = 0; at < sums->size; at += STEP)
+		add_step(w, sums, at, first, end);
+}
+
+static void add_batches(const struct gf16_sums *sums, size_t first, size_t end)
+{
+	const size_t outputs = 2 * GF16_TOOM_PAIRS;
+	struct gf16_sums batch = *sums;
+	struct workspace w;
+
+	gf16_toom_init(&w.tables);
+	for (size_t i = 0; i < sums->input_count; i += GF16_TOOM_INPUTS) {
+		size_t left = sums->input_count - i;
+
+		batch.inputs = sums->inputs + i;
+		batch.input_count = left < GF16_TOOM_INPUTS ? left : GF16_TOOM_INPUTS;
+		batch.factors = sums->factors + i * sums->stride;
+		for (size_t o = first; o < end; o += outputs)
+			add_batch(&w, &batch, o, end - o < outputs ? end : o + outputs);
+	}
+}
+
+void KERNEL(const struct gf16_sums *sums, size_t first, size_t end)
+{
+	assert(sums->size % 2 == 0);
+	if (gf16_toom_is_faster(sums, end - first))
+		add_batches(sums, first, end);
+	else
+		gf16_add_avx2(sums, first, end);
+}
