@@ -1,6 +1,6 @@
 /*
  * Loading is double-buffered: the next batch of slices is read while the pool multiplies the
- * current one. Each job owns a range of the sums, so threads need no locking within a batch.
+ * current one. Each job owns a part of the sums, so threads need no locking within a batch.
  */
 #include "integrity/repair/encode.h"
 
@@ -18,6 +18,8 @@ enum {
 	SHARES = 2, /* jobs per thread, so that others can take over from a slow thread */
 	COLUMN_BYTES_MAX = 1 << 20,
 	COLUMN_BYTES_MIN = 4096,
+	STRIP_BYTES_MIN = 8192, /* enough to make up for converting the factors in each job */
+	STRIP_ALIGNMENT = 512,
 	SUMS_BYTES_MAX = 256 << 20,
 	ALIGNMENT = 64
 };
@@ -31,13 +33,34 @@ struct batch {
 	uint64_t at;
 };
 
-/* A pool job: either compute the sums in [first, end), or call the `loaded` callback. */
+/* A pool job: either compute a part of the sums, or call the `loaded` callback. */
 struct share {
 	const struct gf16_sums *sums; /* NULL for the callback */
-	size_t first, end;
+	size_t first, end; /* the range of sums */
+	size_t at, size; /* the range of bytes in each */
 	const struct encode_job *r;
 	const struct batch *batch;
 };
+
+static void add_share(const struct share *s)
+{
+	const size_t count = s->end - s->first;
+	const char **inputs = mem_zalloc(s->sums->input_count + 1, sizeof(*inputs));
+	char **outputs = mem_zalloc(count, sizeof(*outputs));
+	struct gf16_sums part = *s->sums;
+
+	for (size_t i = 0; i < part.input_count; i++)
+		inputs[i] = part.inputs[i] + s->at;
+	for (size_t o = 0; o < count; o++)
+		outputs[o] = part.outputs[s->first + o] + s->at;
+	part.inputs = inputs;
+	part.outputs = outputs;
+	part.factors += s->first;
+	part.size = s->size;
+	gf16_add(&part, 0, count);
+	mem_free(inputs);
+	mem_free(outputs);
+}
 
 static void work(void *context, void *job, unsigned thread)
 {
@@ -47,7 +70,7 @@ static void work(void *context, void *job, unsigned thread)
 	(void)context;
 	(void)thread;
 	if (s->sums != NULL)
-		gf16_add(s->sums, s->first, s->end);
+		add_share(s);
 	else
 		s->r->loaded(s->r->context, b->first, b->inputs, b->sums.input_count, b->at,
 			     b->sums.size);
@@ -59,18 +82,32 @@ static void ignore(void *context, void *job)
 	(void)job;
 }
 
+/*
+ * Divide the work into strips of bytes, because a kernel then reads and converts each input only
+ * once. If the regions are too short for that, also divide the sums.
+ */
 static void submit(struct thread_pool *pool, const struct gf16_sums *sums, size_t count)
 {
-	size_t shares = SHARES * (size_t)thread_pool_size(pool);
+	const size_t shares = SHARES * (size_t)thread_pool_size(pool);
+	size_t width = (sums->size / shares / STRIP_ALIGNMENT + 1) * STRIP_ALIGNMENT, groups = 1;
 
-	shares = count < shares ? count : shares;
-	for (size_t i = 0; i < shares; i++) {
-		struct share *s = thread_pool_job(pool);
+	if (width < STRIP_BYTES_MIN) {
+		width = STRIP_BYTES_MIN;
+		groups = thread_pool_size(pool) / (sums->size / width + 1);
+		groups = groups < 1 ? 1 : groups > count ? count : groups;
+	}
+	for (size_t at = 0; at < sums->size; at += width) {
+		for (size_t i = 0; i < groups; i++) {
+			struct share *s = thread_pool_job(pool);
+			size_t left = sums->size - at;
 
-		*s = (struct share){ .sums = sums,
-				     .first = count * i / shares,
-				     .end = count * (i + 1) / shares };
-		thread_pool_submit(pool);
+			*s = (struct share){ .sums = sums,
+					     .first = count * i / groups,
+					     .end = count * (i + 1) / groups,
+					     .at = at,
+					     .size = left < width ? left : width };
+			thread_pool_submit(pool);
+		}
 	}
 }
 
