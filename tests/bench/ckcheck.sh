@@ -98,31 +98,56 @@ if [ "$mode" = --write ] && [ -x /usr/bin/time ]; then
 	rm -r "$bench_dir/million"
 fi
 
-# par2 takes minutes.
-if [ "$mode" = --write ] && command -v par2 >/dev/null 2>&1; then
+# par2_rows PROGRAM NAME CREATE VERIFY REPAIR: compare with a PAR2 program, given three targets.
+par2_rows() {
 	set=$bench_dir/set
 	mkdir "$set"
 	head -c $((bench_bytes / 4)) "$big" >"$set/data"
-	row wall 13 'protect, 512 MiB, 5 % of parity' \
+	row wall "$3" 'protect, 512 MiB, 5 % of parity' \
 		"rm -f $set/*.par2; ckcheck protect -o $set/data.par2 $set/data" \
-		'par2 create' "rm -f $set/*.par2; par2 create -qq -r5 $set/data.par2 $set/data"
+		"$2 create" "rm -f $set/*.par2; '$1' create -qq -r5 $set/data.par2 $set/data"
 	rm "$set"/*.par2
 	ckcheck protect -o "$set/data.par2" "$set/data"
-	row wall "$par2_verify" 'check, 512 MiB with parity, undamaged' \
-		"ckcheck check $set/data.par2" 'par2 verify' "par2 verify -qq $set/data.par2"
+	row wall "$4" 'check, 512 MiB with parity, undamaged' \
+		"ckcheck check $set/data.par2" "$2 verify" "'$1' verify -qq $set/data.par2"
 	# Each tool gets its own files. par2 does not sync, so the next sync of a shared file would
 	# wait for its writes.
 	cp -r "$set" "$bench_dir/peer"
-	damage='dd if=/dev/zero bs=1M seek=100 count=13 conv=notrunc 2>/dev/null of'
-	par2_repair="$damage=$bench_dir/peer/data; par2 repair -qq $bench_dir/peer/data.par2
+	damage="dd if=/dev/zero bs=$((bench_bytes / 2048)) seek=100 count=13 conv=notrunc"
+	damage="$damage 2>/dev/null of"
+	par2_repair="$damage=$bench_dir/peer/data; '$1' repair -qq $bench_dir/peer/data.par2
 		rm -f $bench_dir/peer/data.[0-9]*"
-	row wall 10 'repair, 13 MiB of 512 MiB, in place' \
+	row wall "$5" 'repair, 13 MiB of 512 MiB, in place' \
 		"$damage=$set/data
 			ckcheck repair --overwrite-newer --purge $set/data.par2" \
-		'par2 repair' "$par2_repair"
-	row wall 10 'repair, 13 MiB of 512 MiB, keeping the damaged file' \
+		"$2 repair" "$par2_repair"
+	row wall "$5" 'repair, 13 MiB of 512 MiB, keeping the damaged file' \
 		"$damage=$set/data
 			ckcheck repair --overwrite-newer $set/data.par2 2>/dev/null
 			rm $set/data.damaged" \
-		'par2 repair' "$par2_repair"
+		"$2 repair" "$par2_repair"
+	rm -r "$set" "$bench_dir/peer"
+}
+
+# find_par2 VERSION: print the first par2 on PATH whose version line starts with VERSION.
+# par2cmdline and par2cmdline-turbo install programs of the same name.
+find_par2() (
+	IFS=:
+	for directory in $PATH; do
+		case $("$directory/par2" -V 2>/dev/null) in
+		"$1"*)
+			echo "$directory/par2"
+			return 0
+			;;
+		esac
+	done
+	return 1
+)
+
+# par2 takes minutes.
+if [ "$mode" = --write ] && program=$(find_par2 'par2cmdline version'); then
+	par2_rows "$program" par2 13 "$par2_verify" 10
+fi
+if program=$(find_par2 par2cmdline-turbo); then
+	par2_rows "$program" par2cmdline-turbo 1.2 7 1.2
 fi
