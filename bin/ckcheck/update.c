@@ -3,6 +3,7 @@
  */
 #include "update.h"
 
+#include "integrity/update/guard.h"
 #include "integrity/update/update.h"
 #include "common_options.h"
 
@@ -25,7 +26,16 @@ static const struct opt update_options[] = {
 	  .argument = "PATH",
 	  .hint = OPT_HINT_FILE,
 	  .offset = offsetof(struct update_config, accepted),
-	  .help = "record the current contents of FAILED files at or below PATH (up to 16 times)" },
+	  .help = "record all changes at or below PATH, even FAILED ones (up to 16 times)" },
+	{ .name = "max-changes",
+	  .kind = OPT_TEXT,
+	  .argument = "LIMIT",
+	  .validate = guard_validate_limit,
+	  .offset = offsetof(struct update_config, changes_max),
+	  .help = "stop if more files changed or vanished, such as 500 or 10%" },
+	FLAG(update_config, is_forced, 1, "force", 0,
+	     "do not stop for many changes, emptied directories or emptied files"),
+	FLAG(update_config, is_dry_run, 1, "dry-run", 0, "print the verdicts, but write nothing"),
 	FLAG(verify_config, is_quiet, 1, "quiet", 'q', "list only failures and missing files"),
 	ZERO(verify_config, "end records with NUL, in the output and in a new manifest"),
 	STATE(update_config, SIDECAR_STATE),

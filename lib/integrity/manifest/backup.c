@@ -7,13 +7,16 @@
 #include <fcntl.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 #include "base/limit.h"
 #include "base/mem.h"
 #include "base/path.h"
+#include "integrity/scan/sidecars.h"
 #include "os/fd.h"
 #include "os/file.h"
 #include "os/log.h"
+#include "os/permissions.h"
 
 #include "base/banned.h"
 
@@ -34,12 +37,26 @@ static bool is_identical(int source, const char *path, char *blocks)
 	return is_same;
 }
 
+/* Give the copy the owner and mode of the source, but no wider access. */
+static void copy_permissions(int source, int target, const struct stat *st)
+{
+	mode_t mode = st->st_mode & 0666;
+	bool has_group = fchown(target, st->st_uid, st->st_gid) == 0 ||
+			 fchown(target, (uid_t)-1, st->st_gid) == 0;
+
+	if (!has_group || permissions_has_acl(source))
+		mode = permissions_limit_group(mode);
+	(void)fchmod(target, mode); /* some file systems do not support it */
+}
+
 static int copy_contents(int source, int target, char *block)
 {
 	struct stat st;
 	int r = fstat(source, &st) < 0 ? -errno : 0;
 	int64_t n = 1;
 
+	if (r == 0)
+		copy_permissions(source, target, &st);
 	for (uint64_t offset = 0; r == 0 && n > 0; offset += (uint64_t)n) {
 		n = fd_read_at(source, block, LIMIT_BLOCK_BYTES, offset);
 		r = n < 0 ? (int)n : fd_write(target, span_of(block, (size_t)n));
@@ -52,9 +69,9 @@ static int copy_contents(int source, int target, char *block)
 	return r;
 }
 
-enum exit_code backup_refresh(const char *source, const char *directory, const char *name)
+/* Copy `source` to `path`, and free `path`. */
+static enum exit_code copy_and_free(const char *source, char *path)
 {
-	char *path = path_join(span_str(directory), span_str(name));
 	char *blocks = mem_alloc((size_t)2 * LIMIT_BLOCK_BYTES);
 	struct file_replace file = FILE_REPLACE_INIT;
 	struct err err;
@@ -74,4 +91,14 @@ enum exit_code backup_refresh(const char *source, const char *directory, const c
 	mem_free(blocks);
 	mem_free(path);
 	return r < 0 ? exit_not_written(r) : EXIT_YES;
+}
+
+enum exit_code backup_refresh(const char *source, const char *directory, const char *name)
+{
+	return copy_and_free(source, path_join(span_str(directory), span_str(name)));
+}
+
+enum exit_code backup_keep_previous(const char *path)
+{
+	return copy_and_free(path, sidecars_path(path, SIDECAR_PREVIOUS));
 }

@@ -1,5 +1,6 @@
 /*
- * Keeps the backup copies of a manifest and its state in the recovery directory.
+ * Keeps the backup copies of a manifest and its state in the recovery directory, and the
+ * previous version of the manifest.
  */
 #ifndef INTEGRITY_MANIFEST_BACKUP_H
 #define INTEGRITY_MANIFEST_BACKUP_H
@@ -12,5 +13,11 @@
  * return its exit status.
  */
 enum exit_code backup_refresh(const char *source, const char *directory, const char *name);
+
+/*
+ * Atomically replace MANIFEST.previous with a copy of the manifest at `path`. The copy keeps the
+ * mtime and the permissions of the manifest. Errors are handled as above.
+ */
+enum exit_code backup_keep_previous(const char *path);
 
 #endif

@@ -74,6 +74,7 @@ struct manifest_edit_line {
 	enum manifest_style style;
 	uint8_t condition; /* enum file_condition */
 	uint8_t state; /* enum manifest_edit_state */
+	uint8_t marks; /* evidence of a copy, which update collects (update/copy_evidence.h) */
 	bool has_extra; /* private: a size or a simple checksum precedes the digest in memory */
 	bool is_change_reported, is_failure_reported; /* set only in a file's first line */
 };

@@ -6,6 +6,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <fnmatch.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/xattr.h>
@@ -239,6 +240,17 @@ static int copy_stem_size(const char *path)
 	while (size > 0 && (name[size] & 0xc0) == 0x80)
 		size--;
 	return (int)(name + size - path);
+}
+
+size_t restore_original_size(const char *path, bool *is_cut)
+{
+	const char *name = path_name(path), *dot = strrchr(name, '.');
+
+	if (dot == NULL || dot == name || fnmatch(".damaged?(-+([0-9]))", dot, FNM_EXTMATCH) != 0)
+		return 0;
+	/* copy_stem_size drops up to three more bytes of a UTF-8 character. */
+	*is_cut = (size_t)(dot - name) + 3 >= NAME_MAX - strlen(".damaged-999");
+	return (size_t)(dot - path);
 }
 
 /* Link the damaged file as NAME.damaged or NAME.damaged-N, so that it survives the replacement. */

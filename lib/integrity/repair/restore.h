@@ -102,4 +102,10 @@ void restore_release(struct restore *r);
 void restore_finish_copies(char **copies, size_t count, bool is_purging, bool is_intact,
 			   const char *subject);
 
+/*
+ * If `path` has the form of a damaged original (NAME.damaged or NAME.damaged-N), return the length
+ * of NAME, and set *is_cut if NAME is so long that it may have been shortened. Otherwise return 0.
+ */
+size_t restore_original_size(const char *path, bool *is_cut);
+
 #endif

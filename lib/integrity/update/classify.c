@@ -10,52 +10,46 @@
 
 #include "base/mem.h"
 #include "base/path.h"
+#include "integrity/update/guard.h"
+#include "integrity/update/racy.h"
 #include "integrity/update/report.h"
 
 #include "base/banned.h"
 
-void classify_record_contents(struct update *u, const struct difference *d, const char *from)
+static void rewrite_line(struct update *u, const struct difference *d)
 {
-	struct manifest_edit_line *l;
-	uint32_t alg;
+	struct manifest_edit_line *l = &u->lines.items[d->line];
+	uint32_t alg = manifest_edit_resolve_alg(&u->lines, l);
 
-	if (d->line == NO_LINE) {
-		for (uint32_t algs = d->algs; algs != 0; algs &= algs - 1) {
-			alg = algs & -algs;
-			l = manifest_edit_add(&u->lines, d->path, u->lines.style, alg,
-					      difference_digest(d, alg));
-			manifest_edit_set_verified(&u->lines, l, stamp_to_record(&d->stamp));
-		}
-		update_report_change(u, from == NULL ? "NEW" : "MOVED", d->path, from);
-		return;
-	}
-	l = &u->lines.items[d->line];
-	alg = manifest_edit_resolve_alg(&u->lines, l);
 	manifest_edit_rewrite(&u->lines, l, alg, difference_digest(d, alg));
-	manifest_edit_set_verified(&u->lines, l, stamp_to_record(&d->stamp));
-	if (!u->lines.items[l->first].is_change_reported)
-		update_report_change(u, from == NULL ? "CHANGED" : "MOVED", d->path, from);
-	u->lines.items[l->first].is_change_reported = true;
+	manifest_edit_set_verified(&u->lines, l, racy_stamp(&d->stamp, d->is_racy));
 }
 
-bool classify_is_accepted(const struct update *u, const char *path)
+/* Report a listed file's new contents once, however many lines it has. */
+static void report_rewrite(struct update *u, const struct difference *d, const char *from,
+			   bool is_edit)
 {
-	struct span name = path_strip_dot(path);
+	struct manifest_edit_line *first = &u->lines.items[u->lines.items[d->line].first];
 
-	for (size_t i = 0; i < u->config->accepted.count; i++) {
-		struct span start = path_strip_dot(u->config->accepted.items[i]);
+	if (first->is_change_reported)
+		return;
+	first->is_change_reported = true;
+	update_report_change(u, from == NULL ? "CHANGED" : "MOVED", d->path, from);
+	if (is_edit)
+		guard_add_edit(u, d);
+}
 
-		if (u->config->accepted.items[i][0] == '\0')
-			continue;
-		if (start.len == 0 || span_equal(start, SPAN_LITERAL(".")))
-			return true;
-		while (span_ends(start, SPAN_LITERAL("/")))
-			start.len--;
-		if (span_starts(name, start) &&
-		    (name.len == start.len || name.data[start.len] == '/'))
-			return true;
+void classify_add_file(struct update *u, const struct difference *d, const char *from)
+{
+	for (uint32_t algs = d->algs; algs != 0; algs &= algs - 1) {
+		uint32_t alg = algs & -algs;
+		struct manifest_edit_line *l = manifest_edit_add(&u->lines, d->path, u->lines.style,
+								 alg, difference_digest(d, alg));
+
+		manifest_edit_set_verified(&u->lines, l, racy_stamp(&d->stamp, d->is_racy));
+		l->marks = d->marks;
 	}
-	return false;
+	update_report_change(u, from == NULL ? "NEW" : "MOVED", d->path, from);
 }
 
 static enum suspicion find_suspicion(const struct update *u, const struct difference *d,
@@ -63,28 +57,32 @@ static enum suspicion find_suspicion(const struct update *u, const struct differ
 {
 	enum stamp_age age = stamp_age(&d->stamp, then);
 
-	if (classify_is_accepted(u, d->path))
+	if (update_is_accepted(u->config, d->path))
 		return SUSPICION_NONE;
 	for (uint32_t algs = d->algs; algs != 0; algs &= algs - 1)
 		if (age == STAMP_NEWER &&
 		    stamp_has_failed_with(then, difference_first_digest(d, algs)))
 			return SUSPICION_FAILED_BEFORE;
 	if (age == STAMP_NEWER)
-		return copy_evidence_explains(&u->copies, &d->stamp, then) ? SUSPICION_COPY
-									   : SUSPICION_NONE;
+		return copy_evidence_explains(&u->copies, d->path, &d->stamp, then)
+			       ? SUSPICION_COPY
+			       : SUSPICION_NONE;
 	return age == STAMP_SAME || stamp_is_none(then) ? SUSPICION_SAME_TIME
 							: SUSPICION_OLDER_TIME;
 }
 
-/* Classify a listed file by comparing it with its own line. */
-static void classify_listed(struct update *u, const struct difference *d)
+/*
+ * Classify a listed file by comparing it with its own line. Return true for an edit, which the
+ * caller must record.
+ */
+static bool classify_listed(struct update *u, const struct difference *d)
 {
 	struct manifest_edit_line *l = &u->lines.items[d->line], *first = &u->lines.items[l->first];
 	enum suspicion suspicion = find_suspicion(u, d, &l->stamp);
 
 	if (suspicion == SUSPICION_NONE) {
-		classify_record_contents(u, d, NULL);
-		return;
+		report_rewrite(u, d, NULL, true);
+		return true;
 	}
 	/* The next update must fail too, although it will see no evidence of a copy. */
 	l->stamp = stamp_of_failed(&d->stamp, &l->stamp, difference_first_digest(d, l->algs));
@@ -92,6 +90,7 @@ static void classify_listed(struct update *u, const struct difference *d)
 	if (!first->is_failure_reported)
 		update_report_failed(u, d->path, suspicion);
 	first->is_failure_reported = true;
+	return false;
 }
 
 /* Return whether the file matches all comparable lines of an entry, and at least one. */
@@ -164,20 +163,35 @@ static const struct origin *find_origin(struct update *u, const struct differenc
 	return origin;
 }
 
-static void classify(struct update *u, const struct difference *d)
+/* Record a file that is described by `origin`, or a new file if that is NULL. */
+static void record_file(struct update *u, struct difference *d, const struct origin *origin)
+{
+	bool is_edit = origin != NULL && !matches_entry(u, d, origin->line);
+	const char *from = origin == NULL ? NULL : classify_claim_entry(u, origin->line);
+
+	if (d->line != NO_LINE) {
+		d->is_accepted = true;
+		report_rewrite(u, d, from, is_edit);
+		return;
+	}
+	classify_add_file(u, d, from);
+	if (is_edit)
+		guard_add_edit(u, d);
+}
+
+static void classify(struct update *u, struct difference *d)
 {
 	const struct origin *origin = find_origin(u, d);
 	enum suspicion suspicion = SUSPICION_NONE;
 
 	if (origin == NULL && d->line != NO_LINE) {
-		classify_listed(u, d);
+		d->is_accepted = classify_listed(u, d);
 		return;
 	}
 	if (origin != NULL && !matches_entry(u, d, origin->line))
 		suspicion = find_suspicion(u, d, &origin->stamp);
 	if (suspicion == SUSPICION_NONE) {
-		classify_record_contents(
-			u, d, origin == NULL ? NULL : classify_claim_entry(u, origin->line));
+		record_file(u, d, origin);
 		return;
 	}
 	(void)classify_claim_entry(u, origin->line); /* carry_entry reports the old name */
@@ -190,20 +204,42 @@ static bool has_other_inode(const struct stamp *now, const struct stamp *then)
 	return !stamp_is_none(then) && now->inode != then->inode;
 }
 
+/* Count the evidence of a copy, for the directories of the queued differences. */
+static void count_evidence(struct update *u)
+{
+	copy_evidence_release(&u->copies);
+	for (size_t i = 0; i < u->difference_count; i++)
+		copy_evidence_watch(&u->copies, u->differences[i].path);
+	for (size_t i = 0; i < u->difference_count; i++)
+		if (u->differences[i].line == NO_LINE)
+			copy_evidence_count(&u->copies, u->differences[i].path,
+					    u->differences[i].marks);
+	for (size_t i = 0; i < u->lines.count && u->difference_count > 0; i++) {
+		const struct manifest_edit_line *l = &u->lines.items[i];
+
+		if (l->name != NULL && l->first == i && l->state == LINE_KEPT)
+			copy_evidence_count(&u->copies, l->name, l->marks);
+	}
+	u->copies.tree.touched += u->resumed.touched;
+	u->copies.tree.touched_replaced += u->resumed.replaced;
+}
+
 void classify_rewritten_files(struct update *u)
 {
 	size_t waiting = 0;
 
+	count_evidence(u);
 	for (size_t i = 0; i < u->difference_count; i++) {
-		const struct difference *d = &u->differences[i];
+		struct difference *d = &u->differences[i];
 		const struct manifest_edit_line *l = &u->lines.items[d->line];
 
 		if (!has_other_inode(&d->stamp, &l->stamp)) {
-			classify_listed(u, d);
-			continue;
-		}
-		if (l->first == d->line)
+			d->is_accepted = classify_listed(u, d);
+			if (!d->is_accepted)
+				continue;
+		} else if (l->first == d->line) {
 			origins_add(&u->origins, d->line);
+		}
 		u->differences[waiting++] = *d;
 	}
 	u->difference_count = waiting;
@@ -211,13 +247,19 @@ void classify_rewritten_files(struct update *u)
 
 void classify_remaining_files(struct update *u)
 {
+	count_evidence(u);
 	for (size_t i = 0; i < u->difference_count; i++) {
-		const struct difference *d = &u->differences[i];
+		struct difference *d = &u->differences[i];
 
 		if (d->line == NO_LINE ||
-		    manifest_edit_is_retained(&u->lines, &u->lines.items[d->line]))
+		    (!d->is_accepted &&
+		     manifest_edit_is_retained(&u->lines, &u->lines.items[d->line])))
 			classify(u, d);
 	}
+	/* Files may have swapped names, so the old checksums were needed until now. */
+	for (size_t i = 0; i < u->difference_count; i++)
+		if (u->differences[i].is_accepted)
+			rewrite_line(u, &u->differences[i]);
 	u->difference_count = 0;
 }
 

@@ -7,11 +7,8 @@
 
 #include "integrity/update/context.h"
 
-/* Record the current contents of a file. `from` is its previous name, or NULL. */
-void classify_record_contents(struct update *u, const struct difference *d, const char *from);
-
-/* Return whether --accept names this file or a directory above it. */
-bool classify_is_accepted(const struct update *u, const char *path);
+/* Add an entry for an unlisted file. `from` is its previous name, or NULL. */
+void classify_add_file(struct update *u, const struct difference *d, const char *from);
 
 /* Remove the entry of a missing file that has been found. Return its name, or NULL if it stays. */
 const char *classify_claim_entry(struct update *u, size_t index);
@@ -19,10 +16,14 @@ const char *classify_claim_entry(struct update *u, size_t index);
 /*
  * Classify the listed files that still have their inodes. The other differences wait until the
  * directories have been walked, because the previous file may turn up there under a new name.
+ * Edits are reported but not yet recorded, so that no checkpoint contains them.
  */
 void classify_rewritten_files(struct update *u);
 
-/* Classify all queued differences. Call this after the directories have been walked. */
+/*
+ * Classify all queued differences, and record the edits in memory. Call this after the last
+ * checkpoint.
+ */
 void classify_remaining_files(struct update *u);
 
 /* Queue a copy of a difference, to be classified when more files have been read. */

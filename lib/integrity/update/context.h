@@ -8,10 +8,10 @@
 #include <stdint.h>
 
 #include "collections/map.h"
-#include "integrity/manifest/copy_evidence.h"
+#include "integrity/update/copy_evidence.h"
 #include "integrity/manifest/manifest_edit.h"
 #include "integrity/manifest/move_detect.h"
-#include "integrity/manifest/origins.h"
+#include "integrity/update/origins.h"
 #include "integrity/manifest/path_aliases.h"
 #include "integrity/manifest/verify.h"
 #include "integrity/scan/failure_sample.h"
@@ -22,6 +22,9 @@
 struct update_config {
 	struct verify_config check; /* must be first: shared option rows use its offsets */
 	int is_deleting; /* remove the entries of missing files */
+	int is_dry_run; /* write nothing */
+	int is_forced; /* disable the guard */
+	const char *changes_max; /* the guard's limit, as a number or a percentage; NULL: default */
 	struct opt_texts accepted; /* files and directories whose changes are all deliberate */
 	const char *state; /* NULL: next to the manifest */
 };
@@ -44,20 +47,39 @@ struct update {
 	struct move_detect moves; /* digests of missing files -> index of their first line */
 	struct origins origins;
 	struct copy_evidence copies;
+	struct stamp_counts resumed; /* evidence from the checkpoint of an interrupted update */
 	struct difference *differences; /* not classified yet */
 	size_t difference_count, difference_cap;
+	struct {
+		uint64_t changed, emptied;
+		struct failure_sample names_changed, names_emptied;
+	} edits; /* counted for the guard */
 	struct sidecars sidecars;
 	struct path_aliases directory; /* the directory being walked */
 	struct hash_pool *pool;
 	uint32_t algs_new; /* bit set of the algorithms for new files */
 	bool is_undecided; /* a mismatching line has an ambiguous algorithm */
 	bool is_second_round;
+	bool has_kept_previous;
 	bool is_lost; /* no listed file was found, so the disk may not be mounted */
 	uint64_t bytes; /* total size of the listed files to read */
 	uint64_t saved_ms;
+	uint64_t waited_ms; /* for racy timestamps */
+	uint64_t originals_skipped; /* NAME.damaged files */
+	struct failure_sample names_skipped;
 	uint64_t missing, failed[SUSPICION_COUNT];
 	struct failure_sample names_missing, names_failed[SUSPICION_COUNT];
 	enum exit_code code;
 };
+
+/* Return whether --accept names this path or a directory above it. */
+bool update_is_accepted(const struct update_config *config, const char *path);
+
+/*
+ * Save what has changed in the manifest and the state, or nothing in a dry run. Before the first
+ * change to an existing manifest, copy it to MANIFEST.previous. Return false, after logging the
+ * error and worsening u->code, on failure.
+ */
+bool update_save(struct update *u);
 
 #endif

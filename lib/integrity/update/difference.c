@@ -38,6 +38,7 @@ struct difference difference_of_job(const struct update_job *job, uint32_t algs,
 	return (struct difference){ .path = job->hash.path,
 				    .line = job->line,
 				    .stamp = job->stamp,
+				    .is_racy = job->is_racy,
 				    .algs = algs,
 				    .digests = buffer };
 }

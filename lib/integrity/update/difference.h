@@ -15,6 +15,7 @@
 struct update_job {
 	struct hash_job hash; /* must be first, as hash_pool requires */
 	struct stamp stamp; /* taken before the file is read */
+	bool is_racy; /* the file could still be written without a change in its stamp */
 	size_t line;
 };
 
@@ -22,6 +23,9 @@ struct difference {
 	const char *path;
 	size_t line; /* index of the mismatching line, or NO_LINE */
 	struct stamp stamp;
+	bool is_racy; /* as in struct update_job */
+	bool is_accepted; /* classified, and waiting to replace the checksum of its line */
+	uint8_t marks; /* of an unlisted file: its evidence of a copy */
 	uint32_t algs;
 	const uint8_t *digests; /* one for each bit of algs, lowest first, without padding */
 };

@@ -3,12 +3,15 @@
  */
 #include "integrity/update/read.h"
 
-#include <string.h>
+#include <errno.h>
 #include <sys/stat.h>
 
+#include "base/mem.h"
 #include "base/path.h"
+#include "integrity/repair/restore.h"
 #include "integrity/scan/walk.h"
 #include "integrity/update/classify.h"
+#include "integrity/update/racy.h"
 #include "integrity/update/report.h"
 #include "os/clock.h"
 #include "os/log.h"
@@ -29,8 +32,7 @@ static void on_difference(struct update *u, struct manifest_edit_line *l,
 		u->is_undecided = true;
 		return;
 	}
-	if (l->first == job->line)
-		copy_evidence_add_changed(&u->copies, &job->stamp, &l->stamp);
+	l->marks = copy_evidence_marks(&job->stamp, &l->stamp, true);
 	classify_later(u, difference_of_job(job, l->algs | l->algs_fallback, buffer));
 }
 
@@ -59,9 +61,10 @@ static void on_listed_file(struct update *u, const struct update_job *job)
 		return;
 	}
 	u->lines.verified_algs |= (uint32_t)1 << alg;
-	if (l->first == job->line)
-		copy_evidence_add_unchanged(&u->copies, &job->stamp, &l->stamp);
-	manifest_edit_set_verified(&u->lines, l, stamp_to_record(&job->stamp));
+	l->marks = copy_evidence_marks(&job->stamp, &l->stamp, false);
+	u->lines.counts.touched += l->first == job->line && (l->marks & MARK_TOUCHED) != 0;
+	u->lines.counts.replaced += l->first == job->line && (l->marks & MARK_REPLACED) != 0;
+	manifest_edit_set_verified(&u->lines, l, racy_stamp(&job->stamp, job->is_racy));
 }
 
 /* Handle an unlisted file, which is either new or a listed file that has moved. */
@@ -84,18 +87,17 @@ static void on_new_file(struct update *u, const struct update_job *job)
 	d = difference_of_job(job, u->algs_new, buffer);
 	id = move_detect_pop(&u->moves, &job->hash);
 	if (id != MOVE_DETECT_NONE) {
-		u->copies.found++;
-		copy_evidence_add_unchanged(&u->copies, &d.stamp, &u->lines.items[id].stamp);
-		classify_record_contents(u, &d, classify_claim_entry(u, (size_t)id));
+		d.marks = copy_evidence_marks(&d.stamp, &u->lines.items[id].stamp, false);
+		classify_add_file(u, &d, classify_claim_entry(u, (size_t)id));
 		return;
 	}
 	origin = origins_find(&u->origins, d.path, &d.stamp, NULL);
 	if (origin == NULL) {
-		classify_record_contents(u, &d, NULL);
+		d.marks = MARK_NEW;
+		classify_add_file(u, &d, NULL);
 		return;
 	}
-	u->copies.found++;
-	copy_evidence_add_changed(&u->copies, &d.stamp, &origin->stamp);
+	d.marks = copy_evidence_marks(&d.stamp, &origin->stamp, true);
 	classify_later(u, d);
 }
 
@@ -110,10 +112,10 @@ void read_on_digest(void *context, void *arg)
 		on_listed_file(u, job);
 	/*
 	 * Save a checkpoint, except for a new manifest, which must not appear until it is complete.
+	 * It has the new and moved files, but no edit or deletion, as the guard has not seen those.
 	 */
 	if (u->lines.exists && clock_now_ms() - u->saved_ms >= SAVE_EVERY_MS) {
-		u->lines.counts = u->copies.unchanged; /* these files will not be read again */
-		u->code = exit_worse(u->code, manifest_edit_save(&u->lines));
+		(void)update_save(u); /* a failure is in u->code */
 		u->saved_ms = clock_now_ms();
 	}
 }
@@ -130,6 +132,7 @@ void read_listed_files(struct update *u)
 		job = hash_pool_job(u->pool, span_str(l->name));
 		if (stat(l->name, &st) == 0)
 			job->stamp = stamp_of(&st);
+		job->is_racy = !racy_wait(&job->stamp, &u->waited_ms);
 		job->line = i;
 		manifest_edit_prepare_job(&u->lines, l, &job->hash);
 		hash_pool_submit(u->pool);
@@ -137,18 +140,50 @@ void read_listed_files(struct update *u)
 	hash_pool_drain(u->pool);
 }
 
+/* Return whether `path` is the damaged original that a repair has left next to a file. */
+static bool is_damaged_original(const struct update *u, const char *path)
+{
+	bool is_cut, is_original;
+	size_t size = restore_original_size(path, &is_cut);
+	struct stat st;
+	char *name;
+
+	if (size == 0 || update_is_accepted(u->config, path))
+		return false;
+	name = mem_copy(path, size);
+	is_original = is_cut || manifest_edit_has_name(&u->lines, path_strip_dot(name)) ||
+		      (stat(name, &st) == 0 && S_ISREG(st.st_mode));
+	mem_free(name);
+	return is_original;
+}
+
+/* Handle a file that the walk has found. `st` may be NULL: the survey has seen listed files. */
 static bool on_file(void *context, const char *path, const struct stat *st)
 {
 	struct update *u = context;
 	struct span name = path_strip_dot(path);
 	struct update_job *job;
+	struct stat own;
 
 	for (size_t i = 0; i < u->directory.count; i++)
 		if (manifest_edit_has_name(&u->lines, path_aliases_name(&u->directory, i, path)))
 			return true;
+	if (st == NULL) {
+		if (lstat(path, &own) < 0) {
+			if (errno == ENOENT)
+				return true;
+			own = (struct stat){ .st_size = 0 }; /* the read will report the error */
+		}
+		st = &own;
+	}
 	if (sidecars_has(&u->sidecars, st) ||
 	    !map_add(&u->new_files, name, 0)) /* directories may overlap */
 		return true;
+	if (is_damaged_original(u, path)) {
+		u->originals_skipped++;
+		failure_sample_add(&u->names_skipped, path);
+		return true;
+	}
 	if (u->lines.exists) /* otherwise walk_count has counted the file */
 		progress_expect(hash_pool_progress(u->pool), (uint64_t)st->st_size);
 	/* Keep the "./" of a file named "-", which would otherwise mean standard input. */
@@ -156,6 +191,7 @@ static bool on_file(void *context, const char *path, const struct stat *st)
 					     ? span_str(path)
 					     : name);
 	job->stamp = stamp_of(st);
+	job->is_racy = !racy_wait(&job->stamp, &u->waited_ms);
 	job->line = NO_LINE;
 	job->hash.source = u->config->check.follows_links ? HASH_LISTED : HASH_WALKED;
 	job->hash.algs = u->algs_new;
@@ -167,6 +203,7 @@ void read_new_files(struct update *u, struct opt_operands directories)
 {
 	struct walk_config config = { .fn = on_file,
 				      .context = u,
+				      .needs_names_only = true,
 				      .limits = &u->config->check.limits,
 				      .follows_links = u->config->check.follows_links != 0 };
 
@@ -179,6 +216,12 @@ void read_new_files(struct update *u, struct opt_operands directories)
 	hash_pool_drain(u->pool);
 	if (!u->config->check.is_quiet)
 		walk_log_links(&config);
+	if (!u->config->check.is_quiet && u->originals_skipped > 0)
+		log_warning("%llu damaged original%s of a repair skipped%s; hint: to list such a "
+			    "file anyway, use --accept PATH",
+			    (unsigned long long)u->originals_skipped,
+			    u->originals_skipped == 1 ? "" : "s",
+			    failure_sample_text(&u->names_skipped));
 	if (config.failures > 0)
 		u->code = exit_worse(u->code, EXIT_IO);
 }

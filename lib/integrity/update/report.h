@@ -9,7 +9,7 @@
 /* Print a verdict that --quiet does not suppress. */
 void update_report_row(const struct update *u, const char *verdict, const char *path);
 
-/* Report a change that has been recorded in the manifest, unless --quiet is set. */
+/* Report a change to the tree, unless --quiet is set. */
 void update_report_change(const struct update *u, const char *verdict, const char *path,
 			  const char *from);
 

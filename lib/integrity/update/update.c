@@ -10,6 +10,7 @@
 #include "integrity/scan/chdir.h"
 #include "integrity/scan/walk.h"
 #include "integrity/update/classify.h"
+#include "integrity/update/guard.h"
 #include "integrity/update/read.h"
 #include "integrity/update/report.h"
 #include "integrity/update/survey.h"
@@ -66,7 +67,8 @@ static bool is_supported(struct update *u)
 	return false;
 }
 
-static void read_files(struct update *u, struct opt_operands directories)
+/* Hash and classify the files. Return false if the update cannot continue. */
+static bool read_files(struct update *u, struct opt_operands directories)
 {
 	const struct verify_config *c = &u->config->check;
 	const struct walk_sizes sizes = { .paths = directories,
@@ -84,12 +86,12 @@ static void read_files(struct update *u, struct opt_operands directories)
 					   .count_context = &sizes };
 
 	u->saved_ms = clock_now_ms();
-	u->copies.unchanged = u->lines.counts;
+	u->resumed = u->lines.counts;
 	u->pool = hash_pool_open(&config);
 	read_listed_files(u);
 	if (!is_supported(u)) {
 		hash_pool_close(u->pool);
-		return;
+		return false;
 	}
 	u->is_second_round = true;
 	if (u->is_undecided)
@@ -100,28 +102,26 @@ static void read_files(struct update *u, struct opt_operands directories)
 	classify_remaining_files(u);
 	u->lines.is_cache_changed |= u->lines.counts.touched > 0;
 	u->lines.counts = (struct stamp_counts){ .touched = 0 };
-	if (u->is_lost && (!u->lines.is_changed || u->config->is_deleting)) {
+	return true;
+}
+
+/* Save the changes if the guard allows them. Return whether they were, or would be, saved. */
+static bool record_changes(struct update *u, struct opt_operands directories)
+{
+	if (u->is_lost && u->lines.count == u->lines.loaded_count) {
 		verify_log_no_files(u->lines.name, "update");
 		u->code = exit_worse(u->code, EXIT_NO);
-		return;
+		return false;
 	}
-	for (size_t i = 0; i < directories.count && u->config->is_deleting; i++) {
-		if (!manifest_edit_all_missing_below(&u->lines, directories.items[i]))
-			continue;
-		log_error("cannot update %s: all listed files in %s are missing; hint: check "
-			  "that the disk is mounted; if the files were deleted, omit this "
-			  "directory from the command",
-			  u->lines.name, directories.items[i]);
-		u->code = exit_worse(u->code, EXIT_NO);
-		return;
-	}
+	if (!guard_allows(u, directories))
+		return false;
 	resolve_missing(u);
 	if (!manifest_edit_has_entries(&u->lines)) {
 		log_error("cannot write %s: no files to list", u->lines.name);
 		u->code = exit_worse(u->code, EXIT_NO_INPUT);
-	} else {
-		u->code = exit_worse(u->code, manifest_edit_save(&u->lines));
+		return false;
 	}
+	return update_save(u);
 }
 
 /* Set up a new manifest, in the same form that `sum -r` would write. */
@@ -145,6 +145,22 @@ static enum exit_code begin_manifest(struct update *u, struct opt_operands direc
 	return EXIT_YES;
 }
 
+static void release_update(struct update *u)
+{
+	map_release(&u->new_files);
+	move_detect_release(&u->moves);
+	origins_release(&u->origins);
+	copy_evidence_release(&u->copies);
+	failure_sample_release(&u->edits.names_changed);
+	failure_sample_release(&u->edits.names_emptied);
+	failure_sample_release(&u->names_skipped);
+	mem_free(u->differences);
+	manifest_edit_release(&u->lines);
+	failure_sample_release(&u->names_missing);
+	for (unsigned suspicion = 0; suspicion < SUSPICION_COUNT; suspicion++)
+		failure_sample_release(&u->names_failed[suspicion]);
+}
+
 enum exit_code update_run(const struct update_config *c, struct opt_operands operands,
 			  struct out *out)
 {
@@ -153,7 +169,8 @@ enum exit_code update_run(const struct update_config *c, struct opt_operands ope
 						  .count = operands.count - 1 };
 	const struct manifest_edit_options options = { .manifest = operands.items[0],
 						       .state = c->state,
-						       .hmac = c->check.hmac };
+						       .hmac = c->check.hmac,
+						       .is_dry_run = c->is_dry_run != 0 };
 	struct update u = { .config = c, .out = out };
 	struct chdir_scope visit;
 
@@ -173,17 +190,11 @@ enum exit_code update_run(const struct update_config *c, struct opt_operands ope
 		u.code = EXIT_NO_INPUT;
 	} else if (u.code == EXIT_YES) {
 		survey_listed_files(&u);
-		read_files(&u, directories);
+		if (read_files(&u, directories))
+			(void)record_changes(&u, directories); /* a failure is in u.code */
 		update_report_summary(&u, directories.count > 0);
 		chdir_leave(&visit);
 	}
-	map_release(&u.new_files);
-	move_detect_release(&u.moves);
-	origins_release(&u.origins);
-	mem_free(u.differences);
-	manifest_edit_release(&u.lines);
-	failure_sample_release(&u.names_missing);
-	for (unsigned suspicion = 0; suspicion < SUSPICION_COUNT; suspicion++)
-		failure_sample_release(&u.names_failed[suspicion]);
+	release_update(&u);
 	return u.code;
 }

@@ -109,6 +109,28 @@ expect_failed()
 	done
 }
 
+@test "ckcheck update: new mtimes in one small directory are not edits" {
+	for variant in touched pair shallow among-edits; do
+		echo "$variant"
+		rm -rf p S*
+		make_tree
+		[ $variant != pair ] || mv p/d/c p/c
+		[ $variant != shallow ] || { mkdir p/d/sub && mv p/[efg] p/d/sub; }
+		ckcheck update -q S p
+		rot p/d/a
+		if [ $variant = among-edits ]; then
+			cp -r p/d q && rm -r p/d && mv q p/d
+			sed -i 's/ /x/' p/[efg]
+		else
+			touch p/d/[abc]
+		fi
+		for _ in 1 2; do
+			run -1 --separate-stderr ckcheck update -q S p
+			assert_output_is $'FAILED\tp/d/a'
+		done
+	done
+}
+
 @test "ckcheck update: an edit is accepted next to a few files that were only touched" {
 	make_tree
 	touch p/e p/f

@@ -354,7 +354,10 @@ hint: choose another location with --state FILE"
 	cp SUMS old
 	rm other/x
 	run -1 --separate-stderr ckcheck update --delete SUMS tree ./other/
-	assert_stderr_has 'all listed files in ./other/ are missing'
+	assert_stderr_has '(is a disk not mounted?): other'
+	rmdir other
+	run -74 --separate-stderr ckcheck update --delete SUMS tree ./other/
+	assert_stderr_has '(is a disk not mounted?): ./other/'
 	cmp SUMS old
 	run -0 ckcheck update --delete SUMS tree
 	assert_output_is $'REMOVED\tother/x'
@@ -366,7 +369,7 @@ hint: choose another location with --state FILE"
 	ckcheck sum -a blake3 -o SUMS a
 	echo b >a
 	echo c >./-
-	run -0 --separate-stderr ckcheck update SUMS . </dev/null
+	run -0 --separate-stderr ckcheck update --exclude 'separate-*' SUMS . </dev/null
 	assert_stderr_has 'the algorithm is assumed to be sha256'
 	sha256sum -c SUMS </dev/null
 }

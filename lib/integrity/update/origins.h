@@ -4,14 +4,14 @@
  *
  * The candidates are the entries whose file is missing, or whose name now leads to another inode.
  */
-#ifndef INTEGRITY_MANIFEST_ORIGINS_H
-#define INTEGRITY_MANIFEST_ORIGINS_H
+#ifndef INTEGRITY_UPDATE_ORIGINS_H
+#define INTEGRITY_UPDATE_ORIGINS_H
 
 #include <stdbool.h>
 #include <stddef.h>
 
 #include "collections/map.h"
-#include "integrity/manifest/copy_evidence.h"
+#include "integrity/update/copy_evidence.h"
 #include "integrity/manifest/manifest_edit.h"
 
 struct origin {

@@ -2,7 +2,7 @@
  * Each entry is linked into up to three hash chains. The keys only narrow the search; score()
  * decides whether a file matches.
  */
-#include "integrity/manifest/origins.h"
+#include "integrity/update/origins.h"
 
 #include <string.h>
 
@@ -118,7 +118,7 @@ static bool matches_name(const struct origins *o, const struct origin *item, con
 		return false;
 	if (age == STAMP_NEWER)
 		return s->copies == NULL || stamp_has_failed(then) ||
-		       copy_evidence_explains(s->copies, s->now, then);
+		       copy_evidence_explains(s->copies, s->path, s->now, then);
 	return age == STAMP_SAME || stamp_is_none(then);
 }
 

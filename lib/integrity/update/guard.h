@@ -1,0 +1,30 @@
+/*
+ * Stops an update whose changes look like an accident, such as an unmounted disk or ransomware.
+ *
+ * The guard stops the update if:
+ *
+ * - too many files changed or vanished (additions and moves do not count);
+ * - a directory exists, but all its listed files are gone; or
+ * - a file became empty.
+ *
+ * Paths given to --accept are exempt, and --force disables the guard.
+ */
+#ifndef INTEGRITY_UPDATE_GUARD_H
+#define INTEGRITY_UPDATE_GUARD_H
+
+#include "integrity/update/context.h"
+
+/* Return why `text` is not a valid argument for --max-changes, or NULL if it is valid. */
+const char *guard_validate_limit(const char *text);
+
+/* Count a file whose new contents are about to replace its checksum. */
+void guard_add_edit(struct update *u, const struct difference *d);
+
+/*
+ * Return whether the changes may be recorded. If not, log the reasons and how to proceed, and
+ * worsen u->code. Call this when all files have been classified, and before the entries of missing
+ * files are removed. `directories` are the operands that were searched.
+ */
+bool guard_allows(struct update *u, struct opt_operands directories);
+
+#endif

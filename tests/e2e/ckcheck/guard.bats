@@ -1,0 +1,243 @@
+# The safety features of ckcheck update: the guard, --dry-run and the previous manifest.
+# shellcheck disable=SC2154 # status, output and stderr are set by run
+
+bats_require_minimum_version 1.5.0
+load ../../lib/common
+load ../../lib/rot
+
+# fill DIRECTORY COUNT: create the files 1 to COUNT, with distinct contents and old mtimes.
+fill()
+{
+	local i
+
+	mkdir -p "$1"
+	for ((i = 1; i <= $2; i++)); do
+		printf '%-100s' "$1/$i" >"$1/$i"
+	done
+	touch -d "2020-01-01 12:0$((fills++)):00.123456789" "$1"/*
+}
+
+# Create the manifest S of the tree p, and keep a copy.
+record()
+{
+	ckcheck update -q S p
+	cp S old
+}
+
+# edit FILE...: append a line to each file.
+edit()
+{
+	echo edited | tee -a "$@" >/dev/null
+}
+
+expect_silence()
+{
+	run -0 --separate-stderr ckcheck update -q --delete "$@" S p
+	assert_output_is ''
+	assert_stderr_is ''
+	ckcheck audit -q S p
+}
+
+# expect_stop TEXT OPTION...: repeated updates stop with TEXT, and leave the manifest alone.
+expect_stop()
+{
+	for _ in 1 2; do
+		run -1 --separate-stderr ckcheck update -q --delete "${@:2}" S p
+		assert_output_is ''
+		assert_stderr_has "$1"
+		assert_stderr_has '--force'
+		cmp S old
+	done
+}
+
+@test "ckcheck update: the guard lets ordinary changes pass in silence" {
+	fill p/a 35
+	fill p/b 5
+	record
+	rm p/a/{1,2,3}
+	edit p/a/4
+	expect_silence
+	rm -r p/b
+	expect_silence
+	fill p/new 100
+	mkdir p/moved
+	mv p/a/* p/moved
+	expect_silence
+	# Renumbering changes the contents under every name.
+	for ((i = 100; i > 0; i--)); do
+		mv p/new/$i p/new/$((i + 1))
+	done
+	expect_silence
+}
+
+@test "ckcheck update: the guard stops for a small unmounted subdirectory" {
+	fill p/a 100
+	fill p/disk/x 2
+	record
+	mv p/disk away
+	mkdir p/disk
+	expect_stop 'missing from 1 directory (is a disk not mounted?): p/disk'
+	echo stray >p/disk/stray
+	expect_stop ': p/disk' --max-changes 100%
+	rm -r p/disk
+	ln -s /nonexistent p/disk
+	expect_stop ': p/disk'
+	rm p/disk
+	mkdir p/disk
+	expect_silence --accept p/disk
+}
+
+@test "ckcheck update: the guard stops for ransomware in a small tree" {
+	fill p 12
+	record
+	edit p/*
+	expect_stop '12 of 12 files changed or vanished, and the limit is 5'
+	assert_stderr_has '--max-changes 12'
+	for f in p/*; do
+		tr 0-9 a-j <"$f" >"$f.locked"
+		rm "$f"
+	done
+	expect_stop '12 vanished: p/1, '
+	run -1 ckcheck update S p
+	assert_output_has $'MISSING\tp/1'
+	cmp S old
+	expect_silence --force
+	cmp S.previous old
+}
+
+@test "ckcheck update: the guard stops for a file that became empty" {
+	fill p 40
+	: >p/empty
+	record
+	touch p/empty
+	: >p/new
+	: >p/7
+	expect_stop '1 file became empty: p/7' --max-changes 100%
+	rm p/7
+	touch p/7
+	expect_stop '1 file became empty: p/7' --accept p/8
+	expect_silence --accept p/7
+}
+
+@test "ckcheck update: --max-changes and --accept adjust the limit" {
+	fill p/a 20
+	fill p/b 20
+	record
+	edit p/a/{1..9}
+	rm p/b/{1,2}
+	expect_stop '11 of 40 files changed or vanished, and the limit is 10'
+	expect_stop 'the limit is 10' --max-changes 27%
+	expect_stop '2 of 40 files' --max-changes 1 --accept p/a
+	for limit in 11 27.5%; do
+		run -0 ckcheck update --dry-run --delete --max-changes $limit S p
+	done
+	for limit in '' -1 101% 5K; do
+		run -64 ckcheck update --max-changes="$limit" S p
+	done
+	expect_silence --accept p/b
+}
+
+@test "ckcheck update: the default limit is 200 files in a tree of thousands" {
+	mkdir p
+	seq -f p/%.0f 5000 | xargs touch -d 2020-01-01
+	record
+	rm p/{4001..4201}
+	expect_stop '201 of 5000 files changed or vanished, and the limit is 200'
+	touch p/4201
+	expect_silence
+}
+
+@test "ckcheck update: checkpoints record nothing that the guard would stop" {
+	compile_preload fast_clock
+	fill p 12
+	record
+	edit p/{1..6}
+	rm p/{7,8}
+	fill p/new 3
+	run -1 env LD_PRELOAD="$PWD/fast_clock.so" ckcheck update --delete -j 1 S p
+	grep -v p/new/ S | cmp - old
+	[ "$(grep -c p/new/ S)" = 3 ]
+	cmp S.previous old
+	cp S old
+	expect_stop '8 of 15 files'
+}
+
+@test "ckcheck update: --dry-run gives the same verdicts and status, and writes nothing" {
+	compile_preload fast_clock
+	mkdir home
+	# compare STATUS OPTION...: a dry run predicts a real one.
+	compare()
+	{
+		local before predicted
+
+		before=$(find home -printf '%p %i %C@\n')
+		run "-$1" env LD_PRELOAD="$PWD/fast_clock.so" \
+			ckcheck update --dry-run "${@:2}" home/S p
+		predicted=$output
+		[ "$(find home -printf '%p %i %C@\n')" = "$before" ]
+		run "-$1" ckcheck update "${@:2}" home/S p
+		assert_output_is "$predicted"
+	}
+	fill p 12
+	compare 0
+	edit p/1
+	mv p/2 p/moved
+	rm p/3
+	echo new >p/new
+	compare 0 --delete
+	rot p/4
+	compare 1
+	edit p/*
+	compare 1
+}
+
+@test "ckcheck update: keeps the previous manifest, with its mode, until the next change" {
+	fill p 3
+	ckcheck update -q p/S p
+	[ ! -e p/S.previous ]
+	chmod 600 p/S
+	cp -p p/S old
+	edit p/1
+	for _ in 1 2; do
+		ckcheck update -q p/S p
+		cmp p/S.previous old
+	done
+	[ "$(stat -c '%a %y' p/S.previous)" = "$(stat -c '%a %y' old)" ]
+	[ "$(wc -l <p/S)" = 3 ]
+	ckcheck audit -q p/S p
+}
+
+@test "ckcheck update: rewrites nothing if nothing has changed since files were just written" {
+	mkdir p
+	echo 1 >p/1
+	echo 2 >p/2
+	touch -d "@$(date +%s)" p/2 # as on a file system with coarse timestamps
+	touch -d tomorrow p/3
+	record
+	(($(date +%s) >= $(stat -c %Y p/2) + 2))
+	before=$(stat -c '%i %z' S)
+	if [ "$HOLDFAST_MODE" = release ] && strace -o trace true 2>/dev/null; then
+		strace -f -e trace=openat -o trace ckcheck update S p
+		run -1 grep '"p/[123]"' trace
+	fi
+	expect_silence
+	[ "$(stat -c '%i %z' S)" = "$before" ]
+}
+
+@test "ckcheck update: skips the damaged originals that repair leaves" {
+	fill p 3
+	echo photo >p/car.damaged
+	record
+	ckcheck protect -o set.par2 --redundancy 100 p/[123]
+	for _ in 1 2; do
+		rot p/1 "$((++offset))"
+		ckcheck repair set.par2
+	done
+	run -0 --separate-stderr ckcheck update S p
+	assert_output_is ''
+	assert_stderr_has '2 damaged originals of a repair skipped: p/1.damaged, p/1.damaged-2'
+	cmp S old
+	grep -q car.damaged S
+	run -0 --separate-stderr ckcheck update --accept p/1.damaged S p
+	assert_output_is $'NEW\tp/1.damaged'
+}
