@@ -4,6 +4,7 @@
  */
 #include "check.h"
 
+#include "integrity/manifest/discover.h"
 #include "integrity/manifest/verify.h"
 #include "integrity/par2/blocks.h"
 #include "integrity/par2/volumes.h"
@@ -73,6 +74,7 @@ static enum exit_code check_par2_set(const struct verify_config *config, const c
 
 	if (code != EXIT_YES)
 		return code;
+	volumes_match_names(&v);
 	if (blocks_find(&b, &v, (struct opt_operands){ .count = 0 }, config->jobs, &err) < 0) {
 		log_error("%s: %s", path, err.text);
 		code = EXIT_IO;
@@ -108,6 +110,8 @@ static enum exit_code check_raid_set(const struct verify_config *config, const c
 	struct failure_sample names = { .count = 0 };
 	size_t bad = 0, lost = 0, newer = 0;
 
+	if (code == EXIT_YES && config->is_recursive)
+		raid_set_locate(&m, path);
 	if (code == EXIT_YES)
 		code = raid_set_check(&m, config->directory, config->jobs, &visit);
 	for (size_t f = 0; f < m.count; f++) {
@@ -148,15 +152,35 @@ static enum exit_code check_set(const struct verify_config *config, const char *
 				  : check_raid_set(config, path, progress, out);
 }
 
-static enum exit_code check_run(const void *config, struct opt_operands operands, struct out *out)
+static enum exit_code check_run(const void *arg, struct opt_operands operands, struct out *out)
 {
-	return verify_all(config, operands, out, check_set);
+	const struct verify_config *config = arg;
+	struct discovered found;
+	enum exit_code code;
+
+	if (!config->is_recursive)
+		return verify_all(config, operands, out, check_set);
+	code = discover(&found, config, operands);
+	operands.items = found.paths;
+	operands.count = found.count;
+	if (found.count > 0)
+		code = exit_worse(code, verify_all(config, operands, out, check_set));
+	discover_release(&found);
+	return code;
 }
 
 static struct verify_config check_config = { .alg = -1, .size_max = LIMIT_DOWNLOAD_BYTES };
 
 static const struct opt check_options[] = {
 	DIGEST(verify_config, "require this algorithm on every line (default: detect it)"),
+	{ .name = "recursive",
+	  .letter = 'r',
+	  .kind = OPT_FLAG,
+	  .value = 1,
+	  .conflicts = "directory base",
+	  .offset = offsetof(struct verify_config, is_recursive),
+	  .help = "check all manifests and sets below the given directories" },
+	WALKING,
 	QUIET(verify_config),
 	STATUS(verify_config),
 	FLAG(verify_config, is_lenient, 0, "strict", 0,

@@ -159,6 +159,7 @@ static void open_par2_set(struct repair_context *j, const char *path)
 	j->code = exit_worse(j->code, code);
 	if (code != EXIT_YES)
 		return;
+	volumes_match_names(&s.volumes);
 	for (size_t i = 0; i < s.volumes.count && !s.volumes.has_foreign_packets; i++)
 		add_path(&j->set_files, NULL, s.volumes.paths[i]);
 	j->sets[j->set_count++] = s;

@@ -40,6 +40,10 @@ complete -c ckcheck -n '__fish_seen_subcommand_from sum' -l help -d 'show this h
 complete -c ckcheck -n '__fish_seen_subcommand_from sum' -l version -d 'show the version'
 complete -c ckcheck -n '__fish_seen_subcommand_from check' -F
 complete -c ckcheck -n '__fish_seen_subcommand_from check' -s a -l algorithm -x -a 'sha256 sha512 sha1 md5 blake2b crc32 crc32c xxh3 blake3 xxh64 xxh128 xxh32 sha224 sha384' -d 'require this algorithm on every line (default: detect it)'
+complete -c ckcheck -n '__fish_seen_subcommand_from check' -s r -l recursive -d 'check all manifests and sets below the given directories'
+complete -c ckcheck -n '__fish_seen_subcommand_from check' -s L -l dereference -d 'follow symbolic links in directories'
+complete -c ckcheck -n '__fish_seen_subcommand_from check' -l exclude -x -d 'skip files and directories that match PATTERN (up to 16 times)'
+complete -c ckcheck -n '__fish_seen_subcommand_from check' -s x -l one-file-system -d 'skip directories on other file systems'
 complete -c ckcheck -n '__fish_seen_subcommand_from check' -s q -l quiet -d 'do not list files that are OK'
 complete -c ckcheck -n '__fish_seen_subcommand_from check' -s s -l status -d 'print no verdicts; only set the exit status'
 complete -c ckcheck -n '__fish_seen_subcommand_from check' -l strict -d 'treat malformed lines as an error (default)'

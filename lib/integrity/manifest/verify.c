@@ -23,6 +23,7 @@
 #include "integrity/scan/chdir.h"
 #include "integrity/scan/hash_pool.h"
 #include "integrity/scan/download_setup.h"
+#include "integrity/scan/unicode_names.h"
 #include "net/http/download.h"
 #include "os/log.h"
 
@@ -32,6 +33,12 @@ enum {
 	LIMIT_MANIFEST_COMPLAINTS = 20 /* malformed lines that are reported individually */
 };
 
+/* An entry that is verified at the end of its manifest; see defer_entry. */
+struct deferred_entry {
+	struct manifest_entry entry;
+	char *name; /* owned; entry.name points to it */
+};
+
 struct verifier {
 	const struct verify_config *config;
 	const struct verify_listener *listener; /* or NULL */
@@ -39,6 +46,11 @@ struct verifier {
 	struct hash_pool *hash_pool;
 	struct out *out;
 	const char *manifest; /* name as the user typed it */
+	char *prefix; /* with is_recursive: the manifest's directory, if it has one; or NULL */
+	struct buf shown; /* scratch space for shown_path */
+	struct unicode_names spellings;
+	struct deferred_entry *deferred;
+	size_t deferred_count, deferred_cap;
 	struct manifest_reader reader;
 	struct buf names;
 	struct buf path; /* scratch space for entry_name_on_disk */
@@ -65,6 +77,16 @@ void verify_write_row(const struct verify_config *config, struct out *out, const
 	row_close(&row);
 }
 
+/* Return a listed path as seen from the user's directory. It is valid until the next call. */
+static const char *shown_path(struct verifier *c, const char *path)
+{
+	if (c->prefix == NULL || path[0] == '/')
+		return path;
+	buf_reset(&c->shown);
+	buf_addf(&c->shown, "%s/%s", c->prefix, path_strip_dot(path).data);
+	return buf_error(&c->shown) < 0 ? path : c->shown.data;
+}
+
 /* Count a missing file. If its name is a URL, remember the directory for a hint about --base. */
 static void note_missing(struct verifier *c, const char *path)
 {
@@ -88,7 +110,7 @@ static void write_verdict(struct verifier *c, const char *verdict, const struct 
 
 	row_open(&row, c->out, is_json ? ROW_JSON : c->config->is_zero ? ROW_ZERO : ROW_TSV);
 	row_text(&row, "verdict", span_str(verdict));
-	row_text(&row, "path", span_str(url != NULL ? url : job->path));
+	row_text(&row, "path", span_str(url != NULL ? url : shown_path(c, job->path)));
 	if (is_json && alg != NULL)
 		row_text(&row, "alg", span_str(alg));
 	if (is_json && job->verdict != HASH_DONE)
@@ -175,11 +197,11 @@ static void check_done(void *context, void *arg)
 		break;
 	}
 	if (job->verdict == HASH_UNREADABLE || job->verdict == HASH_UNSTABLE)
-		log_error("%s: %s", job->path, job->err.text);
+		log_error("%s: %s", shown_path(c, job->path), job->err.text);
 	if (!c->config->is_status && !(c->config->is_quiet && alg != NULL))
 		write_verdict(c, verdict, job, alg);
 	if (alg == NULL)
-		tally_add_failure(&c->tally, job->path);
+		tally_add_failure(&c->tally, shown_path(c, job->path));
 }
 
 static void report_malformed(struct verifier *c, uint64_t number, const char *why)
@@ -215,17 +237,12 @@ static bool escapes_base(const struct verifier *c, struct span name)
 	       (c->config->base == NULL && span_equal(name, SPAN_LITERAL("-")));
 }
 
-static void submit_entry(struct verifier *c, struct span record, struct manifest_entry *entry)
+static void submit_job(struct verifier *c, const struct manifest_entry *entry)
 {
-	enum verify_action wish = notify_listener(c, record, entry);
 	const char *base = c->config->base;
 	struct hash_job *job;
 	char *url = NULL;
 
-	if (wish == VERIFY_SKIP) {
-		c->tally.ignored++;
-		return;
-	}
 	if (base != NULL && entry_name_relative_to(base, entry->name).len == entry->name.len)
 		url = download_url(base, entry->name);
 	else if (base != NULL && strchr(base, '@') != NULL) /* the name may lack the password */
@@ -242,6 +259,54 @@ static void submit_entry(struct verifier *c, struct span record, struct manifest
 	job->expected_size = entry->has_size ? entry->size : 0;
 	memcpy(job->expected, entry->digest, sizeof(job->expected));
 	hash_pool_submit(c->hash_pool);
+}
+
+/*
+ * Set an entry aside if its file exists only in another Unicode normalization form, and return
+ * whether it was. A later line may list that file under its exact name.
+ */
+static bool defer_entry(struct verifier *c, const struct manifest_entry *entry)
+{
+	struct deferred_entry *copy;
+
+	if (c->config->base != NULL || (c->listener != NULL && c->listener->record != NULL))
+		return false;
+	unicode_names_add(&c->spellings, entry->name);
+	if (!unicode_names_has_variant(&c->spellings, entry->name))
+		return false;
+	c->deferred = mem_room(c->deferred, c->deferred_count, &c->deferred_cap, sizeof(*copy));
+	copy = &c->deferred[c->deferred_count++];
+	copy->entry = *entry;
+	copy->name = mem_copy(entry->name.data, entry->name.len);
+	copy->entry.name.data = copy->name;
+	return true;
+}
+
+static void submit_deferred(struct verifier *c)
+{
+	for (size_t i = 0; i < c->deferred_count; i++) {
+		struct manifest_entry entry = c->deferred[i].entry;
+		char *match = unicode_names_match(&c->spellings, entry.name);
+
+		if (match != NULL)
+			entry.name = span_str(match);
+		if (c->out->error == 0)
+			submit_job(c, &entry);
+		mem_free(match);
+		mem_free(c->deferred[i].name);
+	}
+	c->deferred_count = 0;
+	unicode_names_release(&c->spellings);
+}
+
+static void submit_entry(struct verifier *c, struct span record, struct manifest_entry *entry)
+{
+	enum verify_action wish = notify_listener(c, record, entry);
+
+	if (wish == VERIFY_SKIP)
+		c->tally.ignored++;
+	else if (!defer_entry(c, entry))
+		submit_job(c, entry);
 	if (wish == VERIFY_READ_AND_WAIT)
 		hash_pool_drain(c->hash_pool);
 }
@@ -265,6 +330,8 @@ static bool submit_record(void *context, struct span record, uint64_t number)
 	case MANIFEST_ENTRY:
 		if (c->config->is_basename)
 			entry.name = entry_name_basename(entry.name);
+		if (c->config->is_recursive && span_equal(entry.name, SPAN_LITERAL("-")))
+			entry.name = SPAN_LITERAL("./-"); /* never wait for standard input */
 		entry.name = entry_name_on_disk(entry.name, c->is_bagit, &c->path);
 		if (span_equal(entry.name, SPAN_LITERAL("-")) && strcmp(c->manifest, "-") == 0)
 			report_malformed(c, number, "standard input is the manifest itself");
@@ -294,6 +361,7 @@ static int read_records(struct verifier *c, int fd, struct err *err)
 	const struct manifest_reader start = c->reader;
 	int r = manifest_file_read(fd, &reading, err);
 
+	submit_deferred(c);
 	hash_pool_drain(c->hash_pool);
 	while (r == 0 && c->listener != NULL && c->listener->again != NULL &&
 	       c->listener->again(c->listener->context)) {
@@ -327,6 +395,11 @@ static void hint_at_directory(const struct verifier *c)
 		log_error("%s: the files were not found on this host; hint: use --base %s/ to "
 			  "download them",
 			  c->manifest, directory);
+	else if (c->config->is_recursive)
+		log_error(
+			"%s: with -r, names are relative to the manifest's directory; hint: check "
+			"it separately with -C DIR, or skip it with --exclude",
+			c->manifest);
 	else if (c->config->directory == NULL)
 		log_error("%s: names are relative to the current directory; hint: use -C %s to "
 			  "change that, or --basename to ignore their directories",
@@ -402,7 +475,9 @@ static enum exit_code check_manifest(struct verifier *c, const char *path)
 	c->has_mac = false;
 	c->denied = 0;
 	c->is_bagit = entry_name_is_bagit_manifest(path);
-	if (!chdir_enter(&visit, c->config->directory)) {
+	mem_free(c->prefix);
+	c->prefix = c->config->is_recursive && strchr(path, '/') != NULL ? path_dir(path) : NULL;
+	if (!chdir_enter(&visit, c->prefix != NULL ? c->prefix : c->config->directory)) {
 		c->code = EXIT_NO_INPUT;
 	} else {
 		r = read_records(c, fd, &err);
@@ -450,6 +525,7 @@ static enum exit_code check_operands(const struct verify_config *cc, struct opt_
 			      .out = out,
 			      .names = BUF_INIT(LIMIT_RECORD_BYTES),
 			      .path = BUF_INIT(LIMIT_RECORD_BYTES),
+			      .shown = BUF_INIT(LIMIT_RECORD_BYTES),
 			      .key = BUF_INIT(LIMIT_KEY_FILE_BYTES) };
 	const struct verify_sizes sizes = { .config = cc,
 					    .manifests = operands,
@@ -476,6 +552,7 @@ static enum exit_code check_operands(const struct verify_config *cc, struct opt_
 		buf_release(&c.key);
 		return code;
 	}
+	unicode_names_init(&c.spellings, NULL);
 	c.hash_pool = hash_pool_open(&hash_pool);
 	if (operands.count == 0)
 		code = check_manifest(&c, "-");
@@ -487,6 +564,9 @@ static enum exit_code check_operands(const struct verify_config *cc, struct opt_
 	buf_release(&c.path);
 	tally_release(&c.tally);
 	mem_free(c.site);
+	mem_free(c.prefix);
+	mem_free(c.deferred);
+	buf_release(&c.shown);
 	buf_release(&c.key);
 	return code;
 }

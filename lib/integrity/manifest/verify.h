@@ -21,13 +21,14 @@ struct verify_config {
 	int ignores_missing; /* missing files get no verdict */
 	int is_basename; /* ignore the directory part of names */
 	const char *directory; /* base directory; NULL: the current directory */
+	int is_recursive; /* each manifest's names are relative to its own directory instead */
 	int is_zero; /* end rows with NUL, and expect NUL-terminated manifest lines */
 	int is_json;
 	uint64_t jobs; /* number of hashing threads; 0: one per processor */
 	int progress; /* enum progress_mode */
 	int reading; /* enum hash_cache_mode */
-	struct walk_limits limits; /* for audit and update */
-	int follows_links; /* for audit and update */
+	struct walk_limits limits; /* for walks */
+	int follows_links; /* for walks */
 	const char *hmac; /* path of the HMAC key file, or NULL */
 	const char *base; /* base URL of the files; NULL: they are local */
 	uint64_t size_max; /* maximum size of a download, in bytes */

@@ -81,6 +81,13 @@ static bool add_manifest(struct size_counter *c, int directory, const char *path
 	struct stat st;
 	bool is_read;
 
+	if (c->config->is_recursive) {
+		char *own = path_dir(path);
+
+		(void)fd_close(c->directory); /* O_PATH descriptor */
+		c->directory = open_below(directory, own, O_PATH | O_DIRECTORY);
+		mem_free(own);
+	}
 	c->reader = verify_manifest_reader(c->config, path);
 	is_read = fd >= 0 && fstat(fd, &st) == 0 && S_ISREG(st.st_mode) &&
 		  manifest_file_read(fd, &reading, NULL) == 0;

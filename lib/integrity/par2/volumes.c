@@ -16,6 +16,7 @@
 #include "base/path.h"
 #include "integrity/par2/packets.h"
 #include "integrity/repair/repair_rules.h"
+#include "integrity/scan/unicode_names.h"
 #include "os/fd.h"
 #include "os/log.h"
 
@@ -353,6 +354,18 @@ enum exit_code volumes_open(struct volumes *v, const char *path, const char *dir
 	log_error("%s: %s", path, err.text);
 	volumes_release(v);
 	return r == -ELIBACC ? EXIT_UNAVAILABLE : exit_from_errno(r);
+}
+
+void volumes_match_names(struct volumes *v)
+{
+	struct unicode_names names;
+
+	unicode_names_init(&names, v->directory);
+	for (size_t f = 0; f < v->set->file_count; f++)
+		unicode_names_add(&names, span_str(v->set->files[f].name));
+	for (size_t f = 0; f < v->set->file_count; f++)
+		unicode_names_replace(&names, &v->set->files[f].name);
+	unicode_names_release(&names);
 }
 
 void volumes_log_no_recovery(const char *path)

@@ -54,6 +54,9 @@ enum exit_code volumes_open(struct volumes *v, const char *path, const char *dir
 			    struct progress *progress) __attribute__((warn_unused_result));
 void volumes_release(struct volumes *v);
 
+/* Rename the set's files to the Unicode normalization form that they have on disk. */
+void volumes_match_names(struct volumes *v);
+
 /* Return the path of the set's file `name`. The caller frees it with mem_free. */
 char *volumes_path(const struct volumes *v, const char *name);
 

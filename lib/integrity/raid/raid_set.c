@@ -11,8 +11,10 @@
 #include <sys/stat.h>
 
 #include "base/mem.h"
+#include "base/path.h"
 #include "codec/crc/crc.h"
 #include "integrity/repair/slices.h"
+#include "integrity/scan/unicode_names.h"
 #include "os/fd.h"
 #include "os/log.h"
 #include "os/thread_pool.h"
@@ -241,8 +243,7 @@ static void log_reason(void *context, void *arg)
 	log_error("%s: %s", m->set->files[job->file].name, err.text);
 }
 
-static int load_set(struct raid_set *m, const char *path, struct progress *progress,
-		    struct err *err)
+int raid_set_load(struct raid_set *m, const char *path, struct progress *progress, struct err *err)
 {
 	int fd = fd_open(path, O_RDONLY, 0), r;
 	struct stat st;
@@ -262,6 +263,19 @@ static int load_set(struct raid_set *m, const char *path, struct progress *progr
 	(void)fd_close(fd); /* read-only descriptor */
 	m->count = r < 0 ? 0 : m->set->data_count + m->set->parity_count;
 	return r;
+}
+
+/* Rename the files to the Unicode normalization form that they have on disk. */
+static void match_names(struct raid_set *m)
+{
+	struct unicode_names names;
+
+	unicode_names_init(&names, NULL);
+	for (size_t f = 0; f < m->count; f++)
+		unicode_names_add(&names, span_str(m->set->files[f].name));
+	for (size_t f = 0; f < m->count; f++)
+		unicode_names_replace(&names, &m->set->files[f].name);
+	unicode_names_release(&names);
 }
 
 static void check_files(struct raid_set *m, uint64_t jobs)
@@ -302,12 +316,64 @@ void raid_set_release(struct raid_set *m)
 enum exit_code raid_set_open(struct raid_set *m, const char *path, struct progress *progress)
 {
 	struct err err;
-	int r = load_set(m, path, progress, &err);
+	int r = raid_set_load(m, path, progress, &err);
 
 	if (r == 0)
 		return EXIT_YES;
 	log_error("%s: %s", path, err.text);
 	return exit_from_errno(r);
+}
+
+/*
+ * Return the directory from which `name` leads to the file at `path`, or NULL. The current
+ * directory is "". The caller frees the result with mem_free.
+ */
+static char *find_base(const char *path, const char *name)
+{
+	struct span whole = span_str(path), end = span_str(name);
+	struct buf base = BUF_INIT(LIMIT_RECORD_BYTES);
+	struct stat wanted, st;
+	char *found, *candidate;
+
+	if (span_ends(whole, end) && (whole.len == end.len || path[whole.len - end.len - 1] == '/'))
+		return mem_copy(path, whole.len - end.len);
+	buf_add(&base, span_of(path, (size_t)(path_name(path) - path)));
+	for (const char *slash = strchr(name, '/'); slash != NULL; slash = strchr(slash + 1, '/'))
+		buf_add_str(&base, "../");
+	candidate = path_join(buf_span(&base), end);
+	found = stat(path, &wanted) == 0 && stat(candidate, &st) == 0 &&
+				st.st_dev == wanted.st_dev && st.st_ino == wanted.st_ino
+			? mem_copy(buf_span(&base).data, base.size)
+			: NULL;
+	mem_free(candidate);
+	buf_release(&base);
+	return found;
+}
+
+void raid_set_locate(struct raid_set *m, const char *path)
+{
+	char *base = NULL;
+
+	for (size_t f = m->set->data_count; f < m->count; f++) {
+		char *found = find_base(path, m->set->files[f].name);
+
+		/* Of "p" and "disk/p", the longer name is the one that fits "disk/p". */
+		if (found != NULL && (base == NULL || strlen(found) < strlen(base))) {
+			mem_free(base);
+			base = found;
+		} else {
+			mem_free(found);
+		}
+	}
+	if (base == NULL)
+		base = mem_copy(path, (size_t)(path_name(path) - path));
+	for (size_t f = 0; f < m->count; f++) {
+		char *name = m->set->files[f].name;
+
+		m->set->files[f].name = path_join(span_str(base), span_str(name));
+		mem_free(name);
+	}
+	mem_free(base);
 }
 
 enum exit_code raid_set_check(struct raid_set *m, const char *directory, uint64_t jobs,
@@ -317,6 +383,7 @@ enum exit_code raid_set_check(struct raid_set *m, const char *directory, uint64_
 		m->count = 0;
 		return EXIT_NO_INPUT;
 	}
+	match_names(m);
 	check_files(m, jobs);
 	return EXIT_YES;
 }

@@ -39,6 +39,16 @@ bool is_raid_file(const char *path);
 enum exit_code raid_set_open(struct raid_set *m, const char *path, struct progress *progress)
 	__attribute__((warn_unused_result));
 
+/* Like raid_set_open, but log nothing, and return 0 or a negative errno. */
+int raid_set_load(struct raid_set *m, const char *path, struct progress *progress, struct err *err)
+	__attribute__((warn_unused_result));
+
+/*
+ * Prefix the names with the set's base directory, given the `path` of a parity file. The base is
+ * where the name that the set records for that file leads to it, or else the file's own directory.
+ */
+void raid_set_locate(struct raid_set *m, const char *path);
+
 /*
  * Enter `directory` (unless it is NULL) and verify all files with `jobs` threads (0: one for each
  * processor). The caller must pass `visit` to chdir_leave. On failure, log the error and set

@@ -1,0 +1,35 @@
+/*
+ * Finds the manifests, PAR2 sets and parity sets in directory trees, for `check -r`.
+ *
+ * Manifests and PAR2 files are recognized by their names, so that a corrupt one is reported instead
+ * of overlooked. Parity files have no conventional name and are recognized by their contents.
+ * Recovery directories are skipped, because the base directories of their sets are elsewhere.
+ */
+#ifndef INTEGRITY_MANIFEST_DISCOVER_H
+#define INTEGRITY_MANIFEST_DISCOVER_H
+
+#include <stddef.h>
+
+#include "base/exit.h"
+#include "cli/opt.h"
+#include "integrity/manifest/verify.h"
+
+struct discovered {
+	char **paths; /* in the order of the walk, with one path for each set; NULL-terminated */
+	size_t count;
+	size_t cap; /* private */
+};
+
+/*
+ * Search the directories, or the current directory if there are none. An operand that is not a
+ * directory is added as it is. With config->hmac, only manifests are found.
+ *
+ * Return EXIT_YES, or log the errors and return EXIT_NO_INPUT if an operand is missing or contains
+ * nothing to check, or EXIT_IO if a directory is unreadable. In every case `found` holds what was
+ * found, and the caller must release it.
+ */
+enum exit_code discover(struct discovered *found, const struct verify_config *config,
+			struct opt_operands directories) __attribute__((warn_unused_result));
+void discover_release(struct discovered *found);
+
+#endif
