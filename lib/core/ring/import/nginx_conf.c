@@ -6,49 +6,52 @@
 
 #include "base/banned.h"
 
-/* Consume the next token: a quoted string without its quotes, one of ; { }, or a plain word. */
-static bool nginx_word(struct span *rest, struct span *word)
+static bool is_terminator(char c)
 {
-	bool in_variable = false; /* inside ${NAME} */
+	return c == ';' || c == '{' || c == '}';
+}
+
+static void skip_space_and_comments(struct span *rest)
+{
 	size_t i = 0;
-	char c;
 
 	while (i < rest->len && (rest->data[i] == '#' || (unsigned char)rest->data[i] <= ' '))
 		i += rest->data[i] == '#' ? span_find(span_from(*rest, i), '\n') : 1;
 	*rest = span_from(*rest, i);
-	if (rest->len == 0)
-		return false;
-	c = rest->data[0];
-	if (c == '"' || c == '\'') {
-		size_t end = span_find(span_from(*rest, 1), c);
+}
 
-		*word = span_of(rest->data + 1, end);
-		*rest = span_from(*rest, end + 2);
-		return true;
-	}
-	for (i = 0; i < rest->len && (unsigned char)rest->data[i] > ' '; i++) {
-		c = rest->data[i];
-		if (c == '{' && i > 0 && rest->data[i - 1] == '$')
-			in_variable = true;
-		else if (c == '}' && in_variable)
-			in_variable = false;
-		else if (c == ';' || c == '{' || c == '}')
-			break;
-	}
-	*word = span_of(rest->data, i > 0 ? i : 1);
-	*rest = span_from(*rest, word->len);
-	return true;
+/* Return true if the character at i ends an unquoted word. The brace in ${NAME} does not. */
+static bool ends_word(struct span text, size_t i)
+{
+	char c = text.data[i];
+
+	return (unsigned char)c <= ' ' || c == ';' || (c == '{' && text.data[i - 1] != '$');
+}
+
+/* Consume a word and return it without quotes. rest must not start with a space or terminator. */
+static struct span cut_word(struct span *rest)
+{
+	struct span text = *rest;
+	size_t quotes = text.data[0] == '"' || text.data[0] == '\'', i = quotes;
+
+	while (i < text.len && (quotes > 0 ? text.data[i] != text.data[0] : !ends_word(text, i)))
+		i += text.data[i] == '\\' && i + 1 < text.len ? 2 : 1;
+	*rest = span_from(text, i + quotes);
+	return span_of(text.data + quotes, i - quotes);
 }
 
 bool nginx_cut_directive(struct span *text, struct nginx_directive *out)
 {
-	struct span word;
-
 	*out = (struct nginx_directive){ .count = 0 };
-	while (nginx_word(text, &word)) {
-		out->end = word.len == 1 ? word.data[0] : '\0';
-		if (out->end == ';' || out->end == '{' || out->end == '}')
+	for (skip_space_and_comments(text); text->len > 0; skip_space_and_comments(text)) {
+		struct span word;
+
+		if (is_terminator(text->data[0])) {
+			out->end = text->data[0];
+			*text = span_from(*text, 1);
 			return true;
+		}
+		word = cut_word(text);
 		if (out->count < LIMIT_NGINX_WORDS)
 			out->words[out->count++] = word;
 		else

@@ -22,7 +22,7 @@ struct nginx_directive {
 
 /*
  * Consume the next directive from text. Return false if no complete directive remains. Comments are
- * skipped, and backslash escapes are not interpreted.
+ * skipped. A backslash protects the next character, and remains in the word.
  */
 bool nginx_cut_directive(struct span *text, struct nginx_directive *out);
 

@@ -63,6 +63,23 @@ static void test_ring_import__imports_an_nginx_upstream(void **state)
 		       "no upstream with a hash directive");
 }
 
+static void test_ring_import__quotes_and_backslashes_protect_nginx_punctuation(void **state)
+{
+	static const char *const keys[] = { "\";\"", "'{'",     "\"}\"",     "\"a\\\";b\"",
+					    "a\\;b", "'a\\\\'", "\"it's;\"", "a}b" };
+
+	(void)state;
+	for (size_t i = 0; i < sizeof(keys) / sizeof(keys[0]); i++) {
+		char text[200];
+
+		snprintf(text, sizeof(text),
+			 "set $a %s; upstream a { hash %s consistent; server b; }", keys[i],
+			 keys[i]);
+		expect_ring(RING_IMPORT_NGINX, text, "",
+			    "hashring 1\nlayout nginx-consistent\nnode b\n");
+	}
+}
+
 static void test_ring_import__the_last_method_of_an_upstream_wins(void **state)
 {
 	(void)state;
