@@ -32,6 +32,8 @@ struct spec_parser {
 	struct key_table addresses, labels;
 	struct map settings, tokens;
 	uint32_t line; /* current line; 0 for an inline list */
+	const uint32_t *source_lines; /* see ring_spec_parse_generated; otherwise NULL */
+	size_t source_line_count;
 	struct err *err;
 	struct layout_given given;
 };
@@ -355,9 +357,10 @@ static bool is_file_head(struct span line, struct span *version_out)
 	return true;
 }
 
-int ring_spec_parse(struct ring_spec *spec, struct span text, int layout, struct err *err)
+static int read_text(struct spec_parser *r, struct span text, int layout)
 {
-	struct spec_parser r = reader_start(spec, layout, err);
+	struct ring_spec *spec = r->spec;
+	struct err *err = r->err;
 	struct span line, version;
 	bool is_file = false, is_first = true;
 	int result = 0;
@@ -365,8 +368,11 @@ int ring_spec_parse(struct ring_spec *spec, struct span text, int layout, struct
 	if (utf8_is_utf16(text))
 		result = err_set(err, -EBADMSG, "UTF-16, not UTF-8");
 	text = utf8_skip_bom(text);
-	while (result == 0 && span_cut(&text, '\n', &line)) {
-		r.line++;
+	for (uint32_t i = 0; result == 0 && span_cut(&text, '\n', &line); i++) {
+		if (r->source_lines == NULL)
+			r->line = i + 1;
+		else
+			r->line = i < r->source_line_count ? r->source_lines[i] : 0;
 		line = span_trim(ring_spec_without_comment(line));
 		if (line.len == 0)
 			continue;
@@ -381,14 +387,31 @@ int ring_spec_parse(struct ring_spec *spec, struct span text, int layout, struct
 			else if (!span_equal(version, SPAN_LITERAL("1")))
 				result = err_set(err, -EBADMSG, "version must be 1");
 		} else {
-			result = is_file ? read_file_line(&r, line) : read_bare_line(&r, line);
+			result = is_file ? read_file_line(r, line) : read_bare_line(r, line);
 		}
 		is_first = false;
 	}
 	spec->is_bare = !is_file;
-	if (result < 0 && r.line > 0)
-		err_wrap(err, result, "line %u", r.line);
-	return reader_finish(&r, result);
+	if (result < 0 && r->line > 0)
+		err_wrap(err, result, "line %u", r->line);
+	return reader_finish(r, result);
+}
+
+int ring_spec_parse(struct ring_spec *spec, struct span text, int layout, struct err *err)
+{
+	struct spec_parser r = reader_start(spec, layout, err);
+
+	return read_text(&r, text, layout);
+}
+
+int ring_spec_parse_generated(struct ring_spec *spec, struct span text, const uint32_t *lines,
+			      size_t count, struct err *err)
+{
+	struct spec_parser r = reader_start(spec, -1, err);
+
+	r.source_lines = lines;
+	r.source_line_count = count;
+	return read_text(&r, text, -1);
 }
 
 /*

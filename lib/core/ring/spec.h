@@ -134,6 +134,14 @@ int ring_spec_parse(struct ring_spec *spec, struct span text, int layout, struct
 	__attribute__((warn_unused_result));
 
 /*
+ * Parse a ring file that was generated from another file, as ring_spec_parse does. Errors cite the
+ * lines of that other file: lines[i] is the source of line i + 1 of text. No line is cited if
+ * lines[i] is 0, or if i is not less than count.
+ */
+int ring_spec_parse_generated(struct ring_spec *spec, struct span text, const uint32_t *lines,
+			      size_t count, struct err *err) __attribute__((warn_unused_result));
+
+/*
  * Parse an inline list such as "n1,n2:weight,10.0.0.1:11211:2", with the same results as
  * ring_spec_parse. Each item is NAME, NAME:WEIGHT or HOST:PORT:WEIGHT. So that a port is not
  * mistaken for a weight, the list is rejected if:

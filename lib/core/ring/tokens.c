@@ -13,7 +13,7 @@
 
 static const uint64_t middle = (uint64_t)1 << 63; /* position of token 0 */
 
-static bool read_token(struct span text, uint64_t *at)
+bool ring_token_parse(struct span text, uint64_t *at)
 {
 	bool is_negative = span_starts(text, SPAN_LITERAL("-"));
 	uint64_t size;
@@ -40,7 +40,7 @@ int ring_tokens_add(struct ring_spec *spec, struct span text, uint32_t node, str
 	while (span_cut(&text, ',', &word)) {
 		int shown = (int)(word.len > 40 ? 40 : word.len);
 
-		if (!read_token(word, &at))
+		if (!ring_token_parse(word, &at))
 			return err_set(err, -EBADMSG,
 				       "tokens must be numbers from -2^63 to 2^63 - 1, not %.*s",
 				       shown, word.data);

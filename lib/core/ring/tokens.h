@@ -10,6 +10,9 @@
 #include "collections/map.h"
 #include "core/ring/spec.h"
 
+/* Parse a signed decimal token into its position on the circle. Return false if it is invalid. */
+bool ring_token_parse(struct span text, uint64_t *at);
+
 /*
  * Assign a list of tokens, such as "-9223372036854775808,42", to a node. known is the set of tokens
  * assigned so far, and is updated. Return 0, or -EBADMSG if the list is malformed, a token already

@@ -14,6 +14,7 @@
 #include "core/ring/import/nodetool.h"
 #include "core/ring/import/sections.h"
 #include "core/ring/spec.h"
+#include "core/ring/tokens.h"
 
 #include "base/banned.h"
 
@@ -107,6 +108,8 @@ static void add_twemproxy_server(struct sections *m, struct span value)
 		return;
 	for (colon = server.len; colon > 0 && server.data[colon - 1] != ':';)
 		colon--;
+	if (colon <= 1)
+		sections_refuse(m, server, "expected HOST:PORT:WEIGHT");
 	sections_begin_node(m, span_of(server.data, colon > 0 ? colon - 1 : 0));
 	sections_add_fact(m, "weight", span_from(server, colon));
 	if (span_word(&value, &name))
@@ -137,6 +140,9 @@ static void read_twemproxy(struct sections *m, struct span text)
 			m->layout = SPAN_LITERAL("twemproxy");
 		} else if (span_equal(key, SPAN_LITERAL("hash"))) {
 			m->hash = yaml_value(line);
+		} else if (span_equal(key, SPAN_LITERAL("servers")) && span_trim(line).len > 0 &&
+			   span_trim(line).data[0] != '&') {
+			sections_add_unread(m, key); /* a list in brackets, or an alias */
 		} else if (span_equal(key, SPAN_LITERAL("hash_tag"))) {
 			m->tag = yaml_value(line);
 		} else if (span_equal(key, SPAN_LITERAL("distribution")) &&
@@ -200,15 +206,22 @@ struct owner {
 
 struct owners {
 	struct map places; /* maps an address to its index in items */
+	struct map tokens; /* the tokens seen so far, as text */
 	struct owner *items;
 	size_t count, cap;
 };
 
-static void add_token(struct owners *o, const struct nodetool_line *line)
+/* Tokens are checked here, because the ring file has all tokens of a node on one line. */
+static void add_token(struct sections *m, struct owners *o, const struct nodetool_line *line)
 {
 	uint64_t *place = map_find(&o->places, line->address);
 	struct owner *owner;
+	uint64_t at;
 
+	if (!ring_token_parse(line->token, &at))
+		sections_refuse(m, line->token, "not a token of Murmur3Partitioner");
+	else if (!map_add(&o->tokens, line->token, 0))
+		sections_refuse(m, line->token, "this token already has an owner");
 	if (place == NULL) {
 		(void)map_add(&o->places, line->address, o->count);
 		o->items = mem_room(o->items, o->count, &o->cap, sizeof(o->items[0]));
@@ -242,6 +255,8 @@ static void end_datacenter(struct sections *m, struct owners *o)
 	o->count = 0;
 	map_release(&o->places);
 	map_init(&o->places, 0);
+	map_release(&o->tokens);
+	map_init(&o->tokens, 0);
 	sections_end(m);
 }
 
@@ -256,13 +271,14 @@ static void read_cassandra(struct sections *m, struct span text)
 	struct span line, word;
 
 	map_init(&owners.places, 0);
+	map_init(&owners.tokens, 0);
 	while (span_cut(&text, '\n', &line)) {
 		int r = nodetool_read_line(line, &owner);
 
 		if (r < 0)
 			sections_add_unread(m, owner.address);
 		else if (r > 0 && !span_equal(owner.state, SPAN_LITERAL("Joining")))
-			add_token(&owners, &owner);
+			add_token(m, &owners, &owner);
 		if (r != 0 || !span_word(&line, &word) ||
 		    !span_equal(word, SPAN_LITERAL("Datacenter:")))
 			continue;
@@ -271,6 +287,7 @@ static void read_cassandra(struct sections *m, struct span text)
 	}
 	end_datacenter(m, &owners);
 	map_release(&owners.places);
+	map_release(&owners.tokens);
 	mem_free(owners.items);
 }
 
@@ -325,13 +342,32 @@ static int refuse_line(struct span text, struct sections_error fault, struct err
 		       (int)(line.len > 100 ? 100 : line.len), line.data);
 }
 
+/* Check that exactly one section was written to m->to, and that it is a valid ring. */
+static int check_result(struct sections *m, enum ring_import_format format, struct err *err)
+{
+	struct ring_spec spec;
+	int r;
+
+	if (m->found != 1)
+		return refuse_sections(m, format, err);
+	if (m->refused.at != NULL)
+		return refuse_line(m->text, m->refused, err);
+	if (m->error < 0 || buf_error(m->to) < 0)
+		return err_set(err, -EBADMSG, "too large");
+	r = ring_spec_parse_generated(&spec, buf_span(m->to), m->ring_lines.numbers,
+				      m->ring_lines.count, err);
+	if (r == 0)
+		ring_spec_release(&spec);
+	return r;
+}
+
 int ring_import(enum ring_import_format format, struct span text,
 		struct ring_import_section *section, struct buf *to, struct err *err)
 {
-	struct sections m = { .wanted = section->name,
+	struct sections m = { .text = text,
+			      .wanted = section->name,
 			      .nodes = BUF_INIT(LIMIT_CONFIG_BYTES),
 			      .to = to };
-	struct ring_spec spec;
 	int r = 0;
 
 	switch (format) {
@@ -354,19 +390,11 @@ int ring_import(enum ring_import_format format, struct span text,
 		r = read_ketama(&m, text, err);
 		break;
 	}
-	buf_release(&m.nodes);
+	if (r == 0)
+		r = check_result(&m, format, err);
+	sections_release(&m);
 	if (r < 0)
 		return r;
-	if (m.found != 1)
-		return refuse_sections(&m, format, err);
-	if (m.refused.at != NULL)
-		return refuse_line(text, m.refused, err);
-	if (m.error < 0 || buf_error(to) < 0)
-		return err_set(err, -EBADMSG, "too large");
-	r = ring_spec_parse(&spec, buf_span(to), -1, err);
-	if (r < 0)
-		return err_wrap(err, r, "the result is not a valid ring");
-	ring_spec_release(&spec);
 	*section = (struct ring_import_section){
 		.name = m.taken, .key = m.taken_key, .warning = m.warning, .skipped = m.count - 1
 	};

@@ -20,7 +20,16 @@ struct sections_error {
 	const char *why; /* static message */
 };
 
+/* For each line of generated text, the number of the input line that it comes from, or 0. */
+struct sections_lines {
+	uint32_t *numbers;
+	size_t count, cap;
+};
+
 struct sections {
+	struct span text; /* the whole input */
+	size_t counted_bytes; /* the prefix of text whose newlines have been counted */
+	uint32_t counted_lines;
 	struct span wanted; /* requested section name; empty for any */
 	struct span section; /* current section name; data is NULL outside a section */
 	struct span layout, hash, tag; /* settings of the current section; empty if unspecified */
@@ -30,6 +39,7 @@ struct sections {
 	struct sections_error fault; /* first error in the current section */
 	struct buf nodes; /* node lines of the current section */
 	struct buf *to; /* receives the ring file */
+	struct sections_lines node_lines, ring_lines; /* the sources of nodes and of to */
 	struct sections_error refused; /* first error in the selected section */
 	struct span taken, taken_key; /* name and key expression of the selected section */
 	struct balance taken_balance; /* balance method of the selected section */
@@ -37,6 +47,12 @@ struct sections {
 	unsigned found, count; /* numbers of matching sections and of all sections */
 	int error; /* -EMSGSIZE if the selected section's nodes overflowed, else 0 */
 };
+
+/* Free the buffers of m. */
+void sections_release(struct sections *m);
+
+/* Return the number of the input line that contains `at`, or 0 if `at` is not in m->text. */
+uint32_t sections_line_of(struct sections *m, const char *at);
 
 /* Start a section and reset the per-section state. name is retained as a view. */
 void sections_begin(struct sections *m, struct span name);
@@ -62,7 +78,10 @@ void sections_end(struct sections *m);
 /* Append the attribute key=value to the current node line. */
 void sections_add_fact(struct sections *m, const char *key, struct span value);
 
-/* Start a node line in m->nodes. The caller appends the newline. */
+/*
+ * Start a node line in m->nodes. The caller appends the newline. Errors in this node will cite the
+ * input line that contains address.
+ */
 void sections_begin_node(struct sections *m, struct span address);
 
 #endif

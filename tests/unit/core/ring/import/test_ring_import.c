@@ -117,7 +117,7 @@ static void test_ring_import__imports_a_haproxy_backend(void **state)
 		"node 10.0.0.2:80 weight=5\n");
 	expect_refused(RING_IMPORT_HAPROXY,
 		       "backend a\n balance uri\n hash-type consistent md4\n server x y\n",
-		       "the result is not a valid ring: line 3: unknown hash md4");
+		       "line 3: unknown hash md4");
 }
 
 #define HASHING " balance hdr(host)\n hash-type consistent\n"
@@ -199,7 +199,7 @@ static void test_ring_import__imports_the_nodes_of_a_redis_cluster(void **state)
 		    "hashring 1\nlayout redis\nnode 127.0.0.1:2 slots=5461-16383\n"
 		    "node 127.0.0.1:1 slots=0-5459,5460\n");
 	expect_refused(RING_IMPORT_REDIS, "67ed 127.0.0.1:2@12 master - 0 1 2 connected 1-16383\n",
-		       "the result is not a valid ring: slot 0 has no owner");
+		       "slot 0 has no owner");
 }
 
 /* A failed master keeps its slots until a replica takes over, and then stays listed without any. */
@@ -291,6 +291,48 @@ static void test_ring_import__an_unknown_line_that_may_define_nodes_is_an_error(
 		       " server-template w 1-3 10.0.1.1:80\n",
 		       "line 4: unsupported line that may define nodes: "
 		       "server-template w 1-3 10.0.1.1:80");
+}
+
+static void test_ring_import__errors_cite_the_line_of_the_input(void **state)
+{
+	static const struct {
+		enum ring_import_format format;
+		const char *text, *why;
+	} cases[] = {
+		{ RING_IMPORT_NGINX,
+		  "upstream a { server b; }\n\n\n\nupstream b {\n server c;\n\n server d weight=x;\n"
+		  " hash $uri;\n}\n",
+		  "line 8: weight x: not a whole number from 0 to 1000000" },
+		{ RING_IMPORT_HAPROXY, "#\n\n\nbackend a\n" HASHING " server x x weight 300\n",
+		  "line 7: layout haproxy allows weights up to 256: node x" },
+		{ RING_IMPORT_HAPROXY,
+		  "\n\nbackend a\n server x x id 2\n server y y id 2\n\n" HASHING,
+		  "line 5: duplicate node id=2" },
+		{ RING_IMPORT_HAPROXY,
+		  "defaults\n hash-type consistent md5\nbackend a\n balance uri\n server x x\n",
+		  "line 2: layout haproxy does not use hash md5" },
+		{ RING_IMPORT_TWEMPROXY, "a:\n  servers:\n  - a:1:1\n\n\n  hash_tag: \"{\"\n",
+		  "line 6: tag must be two characters, not {" },
+		{ RING_IMPORT_TWEMPROXY, "a:\n  servers:\n\n\n  - a:1:1 x\n  - b:1:1 x\n",
+		  "line 6: duplicate node name x" },
+		{ RING_IMPORT_TWEMPROXY, "a:\n  servers:\n  - a\n",
+		  "line 3: expected HOST:PORT:WEIGHT: - a" },
+		{ RING_IMPORT_TWEMPROXY, "a:\n  servers: [a:1:1]\n",
+		  "line 2: unsupported line that may define nodes: servers: [a:1:1]" },
+		{ RING_IMPORT_CASSANDRA,
+		  "Datacenter: a\n::1 r Up Normal ? ? 1\n::1 r Up Normal ? ? x\n",
+		  "line 3: not a token of Murmur3Partitioner: ::1 r Up Normal ? ? x" },
+		{ RING_IMPORT_CASSANDRA,
+		  "Datacenter: a\n::1 r Up Normal ? ? 1\n::1 r Up Normal ? ? 1\n",
+		  "line 3: this token already has an owner: ::1 r Up Normal ? ? 1" },
+		{ RING_IMPORT_REDIS,
+		  "1 a:1@2 master - 0 1 2 connected 0-16383\n2 b:1@2 master - 0 1 2 connected 7\n",
+		  "line 2: slot 7 already has an owner" },
+	};
+
+	(void)state;
+	for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++)
+		expect_refused(cases[i].format, cases[i].text, cases[i].why);
 }
 
 static void test_ring_import__the_output_of_the_wrong_command_is_refused(void **state)
