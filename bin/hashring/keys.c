@@ -39,12 +39,11 @@ size_t keys_check(const struct ring *ring, const struct span *keys, size_t count
 	size_t good = ring_count_valid_keys(ring, keys, count);
 
 	if (good < count && number == 0)
-		log_error("%.*s: not an IP address, which balance source needs",
-			  (int)keys[good].len, keys[good].data);
+		log_error("%.*s: not an IP address, which this ring needs", (int)keys[good].len,
+			  keys[good].data);
 	else if (good < count)
-		log_error(
-			"input line %llu: the key is not an IP address, which balance source needs",
-			(unsigned long long)(number + good));
+		log_error("input line %llu: the key is not an IP address, which this ring needs",
+			  (unsigned long long)(number + good));
 	return good;
 }
 

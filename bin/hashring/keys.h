@@ -46,7 +46,7 @@ size_t keys_cut(const struct key_choice *choice, const struct span *records, siz
 
 /*
  * Return count if all keys are valid for the ring. Otherwise log an error for the first invalid key
- * and return its index. Only "balance source" restricts keys, to IP addresses. number is the input
+ * and return its index. Some rings accept only IP addresses as keys. number is the input
  * line of the first key, or 0 if the keys are operands.
  */
 size_t keys_check(const struct ring *ring, const struct span *keys, size_t count, uint64_t number);

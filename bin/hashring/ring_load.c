@@ -28,8 +28,19 @@ static enum exit_code load_file(const char *path, int layout, struct ring_spec *
 	return r < 0 ? exit_from_errno(r) : EXIT_YES;
 }
 
+/*
+ * Return true if text specifies a number of Kafka partitions. With these layouts, an operand that
+ * consists of digits is not a file name.
+ */
+static bool is_partition_count(const char *text, int layout)
+{
+	return layout >= 0 && ring_is_kafka((enum ring_layout)layout) && text[0] != '\0' &&
+	       text[strspn(text, "0123456789")] == '\0';
+}
+
 enum exit_code ring_load(const char *path, const char *nodes, int layout, struct ring_spec *spec)
 {
+	const char *given = path != NULL ? path : nodes;
 	struct err err;
 
 	if ((path == NULL) == (nodes == NULL)) {
@@ -39,10 +50,20 @@ enum exit_code ring_load(const char *path, const char *nodes, int layout, struct
 					 "not both");
 		return EXIT_USAGE;
 	}
+	if (is_partition_count(given, layout)) {
+		if (ring_spec_partitions(spec, span_str(given), (enum ring_layout)layout, &err) ==
+		    0)
+			return EXIT_YES;
+		log_error("%s: %s", given, err.text);
+		return EXIT_USAGE;
+	}
 	if (path != NULL)
 		return load_file(path, layout, spec);
 	if (ring_spec_list(spec, span_str(nodes), layout, &err) < 0) {
-		log_error("-N: %s", err.text);
+		log_error("-N: %s%s", err.text,
+			  layout >= 0 && ring_is_kafka((enum ring_layout)layout)
+				  ? "; hint: give the number of partitions, as in -N 12"
+				  : "");
 		return EXIT_USAGE;
 	}
 	return EXIT_YES;

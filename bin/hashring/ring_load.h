@@ -12,8 +12,8 @@
 
 /*
  * Parse either the file path ("-" for standard input) or the inline list nodes; exactly one must be
- * non-NULL. layout is an enum ring_layout, or -1 for the default. On success, the caller calls
- * ring_spec_release.
+ * non-NULL. layout is an enum ring_layout, or -1 for the default. With a Kafka layout, either
+ * may be a number of partitions instead. On success, the caller calls ring_spec_release.
  */
 enum exit_code ring_load(const char *path, const char *nodes, int layout, struct ring_spec *spec);
 

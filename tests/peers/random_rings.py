@@ -142,6 +142,12 @@ def http_request(uri):
     return 'GET %s HTTP/1.1\r\nHost: h\r\nConnection: close\r\n\r\n' % uri
 
 
+def proxied_request(source, uri):
+    """Returns a request whose PROXY header names source as the client."""
+    family, target = ('6', '::1') if ':' in source else ('4', '127.0.0.1')
+    return 'PROXY TCP%s %s %s 1 1\r\n' % (family, source, target) + http_request(uri)
+
+
 # Each peer returns a ring file, keys, and for each key its nodes separated by tabs.
 
 def nginx(layout, count, _):
@@ -150,13 +156,20 @@ def nginx(layout, count, _):
                       for n in nodes)
     paths = ''.join('%s_temp_path t;\n' % name
                     for name in ('client_body', 'proxy', 'fastcgi', 'uwsgi', 'scgi'))
+    method = {'nginx': 'hash $arg_k', 'nginx-consistent': 'hash $arg_k consistent',
+              'nginx-ip-hash': 'ip_hash'}[layout]
     ring = imported('nginx', '''daemon off; master_process off; pid pid; events { }
-        http { access_log off; %s upstream u { hash $arg_k%s; %s }
-        server { listen %s:8080; location / { proxy_pass http://u; } } }
-        ''' % (paths, ' consistent' if layout == 'nginx-consistent' else '', servers, FRONT))
+        http { access_log off; %s upstream u { %s; %s }
+        set_real_ip_from 0.0.0.0/0; real_ip_header proxy_protocol;
+        server { listen %s:8080 proxy_protocol; location / { proxy_pass http://u; } } }
+        ''' % (paths, method, servers, FRONT))
+    if layout == 'nginx-ip-hash':
+        keys = [random_address() for _ in keys]
+    requests = [proxied_request(key, '/') if layout == 'nginx-ip-hash' else
+                proxied_request('::1', '/?k=' + key) for key in keys]
     with backends(nodes, http_reply), daemon(8080, 'nginx', '-p', '.', '-e', 'stderr',
                                              '-c', 'peer.conf'):
-        return ring, keys, ask(8080, (http_request('/?k=' + key) for key in keys))
+        return ring, keys, ask(8080, requests)
 
 
 def random_uri():
@@ -173,24 +186,20 @@ def random_address():
 
 def haproxy_requests(round_number):
     """Returns a balance method, keys, and a request with a PROXY header for each key."""
-    def request(source, uri):
-        family, target = ('6', '::1') if ':' in source else ('4', '127.0.0.1')
-        return 'PROXY TCP%s %s %s 1 1\r\n' % (family, source, target) + http_request(uri)
-
     if round_number % 4 == 0:
         keys = [random_address() for _ in range(KEYS)]
-        return 'source', keys, [request(key, '/') for key in keys]
+        return 'source', keys, [proxied_request(key, '/') for key in keys]
     if round_number % 4 == 1:
         keys = random_keys()
-        return 'url_param k', keys, [request('::1', '/?k=' + key) for key in keys]
+        return 'url_param k', keys, [proxied_request('::1', '/?k=' + key) for key in keys]
     options = ['whole', 'path-only', 'len %d' % random.randint(5, 25),
                'depth %d' % random.randint(1, 3)]
     chosen = random.sample(options, random.randint(1, 4) if round_number % 4 == 3 else 0)
     keys = [random_uri() for _ in range(KEYS)]
-    return ' '.join(['uri'] + chosen), keys, [request('::1', key) for key in keys]
+    return ' '.join(['uri'] + chosen), keys, [proxied_request('::1', key) for key in keys]
 
 
-def haproxy(_, count, round_number):
+def haproxy(layout, count, round_number):
     nodes = random_nodes(count, ports=(8080, 8081), net=NET)
     balance, keys, requests = haproxy_requests(round_number)
     function = random.choice(('', 'sdbm', 'djb2', 'wt6', 'crc32'))
@@ -204,15 +213,16 @@ def haproxy(_, count, round_number):
         mode http
         bind %s:8080 accept-proxy
         balance %s
-        hash-type consistent %s%s\n%s''' % (
-        FRONT, balance, function, random.choice(('', ' avalanche')) if function else '', servers))
+        hash-type %s %s%s\n%s''' % (
+        FRONT, balance, 'consistent' if layout == 'haproxy' else 'map-based', function,
+        random.choice(('', ' avalanche')) if function else '', servers))
     version = run('haproxy', '-v').split()[2].split('.')[0]
     ring = ring.replace('layout haproxy\n', 'layout haproxy\nversion %s\n' % version)
     with backends(nodes, http_reply), daemon(8080, 'haproxy', '-db', '-f', 'peer.conf'):
         return ring, keys, ask(8080, requests)
 
 
-def twemproxy(_, count, __):
+def twemproxy(layout, count, __):
     def reply(request, address):
         return b'VALUE %s 0 %d\r\n<%s>\r\nEND\r\n' % (request.split()[1], len(address) + 2, address)
 
@@ -222,11 +232,12 @@ def twemproxy(_, count, __):
     function = random.choice('one_at_a_time md5 crc16 crc32 crc32a fnv1_64 fnv1a_64 fnv1_32 '
                              'fnv1a_32 hsieh murmur jenkins'.split())
     # twemproxy treats an ejected server like one that is not configured.
-    write('peer.conf', 'u:\n  listen: %s:22121\n  hash: %s\n  servers:\n' % (FRONT, function) +
+    write('peer.conf', 'u:\n  listen: %s:22121\n  hash: %s\n  distribution: %s\n  servers:\n' % (
+              FRONT, function, 'ketama' if layout == 'twemproxy' else 'modula') +
           ''.join('   - %s:%d%s\n' % (n.address, n.weight, ' ' + n.name if n.name else '')
                   for n in nodes if n.is_up))
     with backends(nodes, reply), daemon(22121, 'nutcracker', '-c', 'peer.conf', '-a', FRONT):
-        return (ring_file('twemproxy\nhash ' + function, nodes), keys,
+        return (ring_file(layout + '\nhash ' + function, nodes), keys,
                 ask(22121, ('get %s\r\n' % key for key in keys)))
 
 
@@ -330,12 +341,54 @@ def cassandra(_, count, __):
                         for key in keys]
 
 
+def unicode_keys():
+    """Returns keys of many lengths, most of which end in a character of two to four bytes."""
+    return [key[:random.randint(1, 70)] + random.choice(('', '\u00fc', '\u20ac', '\U0001f511'))
+            for key in random_keys()]
+
+
+def pymemcache(layout, count, _):
+    from pymemcache.client.hash import HashClient
+
+    nodes, keys = random_nodes(count, weights=False), unicode_keys()[:KEYS // 5]
+    for i, node in enumerate(nodes):
+        node.address = random.choice((node.address, node.host, '[fd00::%x]:80' % i,
+                                      '[fd00::%x]' % i, '/run/%d' % i, 'unix:/run/\u00fc%d' % i))
+    up = [node.address for node in nodes if node.is_up]  # a dead server is removed from the hash
+    client = HashClient(up, allow_unicode_keys=True)
+    addresses = dict(zip(client.clients.values(), up, strict=True))
+    return ring_file(layout, nodes), keys, [addresses[client._get_client(key)] for key in keys]
+
+
+def kafka_ring(layout, count):
+    return 'hashring 1\nlayout %s\n' % layout + ''.join('node %d\n' % i for i in range(count))
+
+
+def kafka(layout, count, _):
+    """The peer is kafka-python's port of the Java client's partitioner."""
+    from kafka.partitioner import DefaultPartitioner
+
+    keys, partitions = unicode_keys() + [''], list(range(count))
+    return kafka_ring(layout, count), keys, [
+        str(DefaultPartitioner()(key.encode(), partitions, partitions)) for key in keys]
+
+
+def librdkafka(layout, count, _):
+    partition = ctypes.CDLL('librdkafka.so.1').rd_kafka_msg_partitioner_consistent
+    keys = unicode_keys() + ['']
+    return kafka_ring(layout, count), keys, [
+        str(partition(None, key, ctypes.c_size_t(len(key)), count, None, None))
+        for key in map(str.encode, keys)]
+
+
 PEERS = {
     'nginx': nginx, 'nginx-consistent': nginx, 'haproxy': haproxy, 'twemproxy': twemproxy,
     'libmemcached': libmemcached, 'libmemcached-unweighted': libmemcached,
     'libmemcached-spy': libmemcached, 'dalli': dalli, 'redis': redis, 'cassandra': cassandra,
     'carbon_ch': carbon_c_relay, 'fnv1a_ch': carbon_c_relay, 'jump_fnv1a_ch': carbon_c_relay,
     'carbon-relay': carbon_relay, 'carbon-relay-fnv1a': carbon_relay,
+    'nginx-ip-hash': nginx, 'haproxy-map-based': haproxy, 'twemproxy-modula': twemproxy,
+    'pymemcache': pymemcache, 'kafka': kafka, 'librdkafka': librdkafka,
 }
 
 

@@ -264,7 +264,7 @@ static void print_sums(const struct comparison_context *p, double moved, double 
 	log_error("%.2f %% of the keys move%s, %.2f %% would be ideal; %.2f %% move between "
 		  "unchanged nodes",
 		  moved * 100, how, ideal(p) * 100, needless * 100);
-	if (p->new.spec->layout != RING_LAYOUT_MODULO)
+	if (p->new.spec->layout != RING_LAYOUT_MODULO && !ring_is_kafka(p->new.spec->layout))
 		log_error("modulo would move %.2f %%",
 			  modulo_moved(p->old.spec, p->new.spec) * 100);
 	for (size_t i = 0; i < p->moves.count; i++)

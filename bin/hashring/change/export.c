@@ -98,8 +98,12 @@ static void write_nginx(const struct export_config *c, const struct ring_spec *s
 	const char *key = c->key != NULL ? c->key : "$request_uri";
 	const char *quote = is_plain(key, " ;{}#'") ? "" : "\"";
 
-	ADD(out, "upstream ", c->name, " {\n\thash ", quote, key, quote,
-	    s->layout == RING_LAYOUT_NGINX_CONSISTENT ? " consistent;\n" : ";\n");
+	ADD(out, "upstream ", c->name, " {\n");
+	if (s->layout == RING_LAYOUT_NGINX_IP_HASH)
+		ADD(out, "\tip_hash;\n");
+	else
+		ADD(out, "\thash ", quote, key, quote,
+		    s->layout == RING_LAYOUT_NGINX_CONSISTENT ? " consistent;\n" : ";\n");
 	for (uint32_t i = 0; i < s->node_count; i++) {
 		const struct ring_node *n = &s->nodes[i];
 
@@ -112,11 +116,12 @@ static void write_nginx(const struct export_config *c, const struct ring_spec *s
 }
 
 /*
- * Write a haproxy backend. Every server gets an explicit ID, so that removing one does not move the
- * keys of the others.
+ * Write a haproxy backend. With consistent hashing, every server gets an explicit ID, so that
+ * removing one does not move the keys of the others.
  */
 static void write_haproxy(const struct export_config *c, const struct ring_spec *s, struct out *out)
 {
+	bool is_consistent = s->layout == RING_LAYOUT_HAPROXY;
 	const char *hash = layout_hash_name(s);
 	struct span function = span_of(hash, span_find(span_str(hash), '+'));
 	struct buf own = BUF_INIT(LIMIT_NAME_BYTES);
@@ -131,15 +136,17 @@ static void write_haproxy(const struct export_config *c, const struct ring_spec 
 	if (span_starts(span_str(balance), SPAN_LITERAL("ur")) ||
 	    span_starts(span_str(balance), SPAN_LITERAL("hdr")))
 		ADD(out, "\tmode http\n");
-	ADD(out, "\tbalance ", balance, "\n\thash-type consistent ");
+	ADD(out, "\tbalance ", balance, "\n\thash-type ",
+	    is_consistent ? "consistent " : "map-based ");
 	out_add(out, function);
 	ADD(out, s->is_avalanched ? " avalanche\n" : "\n");
 	for (uint32_t i = 0; i < s->node_count; i++) {
 		const struct ring_node *n = &s->nodes[i];
 
-		add_number(out, "\tserver s", n->id);
+		add_number(out, "\tserver s", is_consistent ? n->id : i + 1);
 		ADD(out, " ", n->address);
-		add_number(out, " id ", n->id);
+		if (is_consistent)
+			add_number(out, " id ", n->id);
 		if (n->weight != 1)
 			add_number(out, " weight ", n->weight);
 		if (n->state != RING_STATE_UP)
@@ -155,7 +162,7 @@ static void write_twemproxy(const struct export_config *c, const struct ring_spe
 	const char tag[] = { s->tag_open, s->tag_close, '\0' };
 
 	ADD(out, c->name, ":\n  listen: 127.0.0.1:22121\n  hash: ", layout_hash_name(s),
-	    "\n  distribution: ketama\n");
+	    "\n  distribution: ", s->layout == RING_LAYOUT_TWEMPROXY ? "ketama\n" : "modula\n");
 	if (tag[0] != '\0')
 		ADD(out, "  hash_tag: \"", tag, "\"\n");
 	ADD(out, "  servers:\n");
@@ -269,7 +276,10 @@ static write_fn *const writers[RING_LAYOUT_MODULO + 1] = {
 	[RING_LAYOUT_LIBMEMCACHED] = write_list,
 	[RING_LAYOUT_NGINX] = write_nginx,
 	[RING_LAYOUT_NGINX_CONSISTENT] = write_nginx,
+	[RING_LAYOUT_NGINX_IP_HASH] = write_nginx,
 	[RING_LAYOUT_HAPROXY] = write_haproxy,
+	[RING_LAYOUT_HAPROXY_MAP] = write_haproxy,
+	[RING_LAYOUT_TWEMPROXY_MODULA] = write_twemproxy,
 	[RING_LAYOUT_TWEMPROXY] = write_twemproxy,
 	[RING_LAYOUT_LIBMEMCACHED_EQUAL] = write_list,
 	[RING_LAYOUT_LIBMEMCACHED_SPY] = write_list,
@@ -304,11 +314,12 @@ static bool can_hash_key(const struct export_config *c, const struct ring_spec *
 {
 	struct balance given = { .method = BALANCE_KEY };
 
-	if (c->key == NULL || writers[s->layout] == write_nginx)
+	if (c->key == NULL || s->layout == RING_LAYOUT_NGINX ||
+	    s->layout == RING_LAYOUT_NGINX_CONSISTENT)
 		return true;
 	(void)balance_parse(span_str(c->key), &given); /* other methods hash the whole key */
-	if (s->layout != RING_LAYOUT_HAPROXY)
-		log_error("--hash-key: supported only for nginx and haproxy");
+	if (!ring_is_haproxy(s->layout))
+		log_error("--hash-key: not supported by layout %s", ring_layout_names[s->layout]);
 	else if (!haproxy_is_hashing(span_str(c->key)))
 		log_error("--hash-key %s: haproxy needs a hashing balance method, such as "
 			  "'url_param id'",
@@ -327,7 +338,7 @@ static bool can_export(const struct export_config *c, const struct ring_spec *s,
 {
 	const char *layout = ring_layout_names[s->layout];
 	const char tag[] = { s->tag_open, s->tag_close, '\0' };
-	bool has_tags = s->layout == RING_LAYOUT_TWEMPROXY || s->layout == RING_LAYOUT_REDIS;
+	bool has_tags = ring_is_twemproxy(s->layout) || s->layout == RING_LAYOUT_REDIS;
 
 	if (writers[s->layout] == NULL) {
 		log_error("cannot export %s: layout %s has no export format%s", path, layout,

@@ -51,7 +51,7 @@ static enum exit_code import_run(const void *config, struct opt_operands operand
 			    path, (int)section.key.len, section.key.data);
 	if (r == 0 && section.warning != NULL)
 		log_warning("%s: %s", path, section.warning);
-	if (r == 0 && c->format == RING_IMPORT_HAPROXY)
+	if (r == 0 && section.layout == RING_LAYOUT_HAPROXY)
 		log_warning("%s: this ring is for haproxy 2; hint: for haproxy 3.0, add the line "
 			    "\"version 3\" after the layout",
 			    path);

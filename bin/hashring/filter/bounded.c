@@ -43,9 +43,9 @@ enum exit_code bounded_new(struct bounded **out, struct loaded_ring *loaded, uin
 	uint32_t takers = 0;
 
 	*out = NULL;
-	if (spec->layout == RING_LAYOUT_REDIS) {
-		log_error("--cap: not supported by layout redis, where only the slot's master "
-			  "can hold a key");
+	if (ring_has_fixed_owners(spec->layout)) {
+		log_error("--cap: not supported by layout %s, where only one node can hold a key",
+			  ring_layout_names[spec->layout]);
 		return EXIT_USAGE;
 	}
 	b = mem_zalloc(1, sizeof(*b));

@@ -34,7 +34,7 @@ static bool find_next(struct ring_spec *spec, struct span key, uint32_t node, ui
 	struct ring *ring;
 	int r;
 
-	if (spec->layout == RING_LAYOUT_REDIS)
+	if (ring_has_fixed_owners(spec->layout))
 		return false;
 	spec->nodes[node].state = RING_STATE_DOWN;
 	r = ring_new(&ring, spec, 1, NULL);

@@ -99,18 +99,27 @@ struct span balance_uri_part(const struct balance *b, struct span uri)
 	return uri;
 }
 
-bool balance_source_hash(struct span address, uint32_t *hash_out)
+size_t balance_parse_address(struct span address, uint8_t bytes[static 16])
 {
 	char text[INET6_ADDRSTRLEN];
-	uint8_t bytes[16] = { 0 };
-	uint32_t hash = 0;
+	bool is_ipv6 = span_find(address, ':') < address.len;
 
 	if (address.len == 0 || address.len >= sizeof(text) ||
 	    span_find(address, '\0') < address.len)
-		return false;
+		return 0;
 	memcpy(text, address.data, address.len);
 	text[address.len] = '\0';
-	if (inet_pton(strchr(text, ':') == NULL ? AF_INET : AF_INET6, text, bytes) != 1)
+	if (inet_pton(is_ipv6 ? AF_INET6 : AF_INET, text, bytes) != 1)
+		return 0;
+	return is_ipv6 ? 16 : 4;
+}
+
+bool balance_source_hash(struct span address, uint32_t *hash_out)
+{
+	uint8_t bytes[16] = { 0 };
+	uint32_t hash = 0;
+
+	if (balance_parse_address(address, bytes) == 0)
 		return false;
 	for (unsigned i = 0; i < sizeof(bytes); i++)
 		hash ^= (uint32_t)bytes[i] << (24 - 8 * (i % 4));

@@ -36,6 +36,9 @@ bool balance_equal(const struct balance *a, const struct balance *b);
 /* Return the part of uri that haproxy hashes, as a view of uri. */
 struct span balance_uri_part(const struct balance *b, struct span uri);
 
+/* Parse an IPv4 or IPv6 address into bytes. Return their number, 4 or 16, or 0 for other text. */
+size_t balance_parse_address(struct span address, uint8_t bytes[static 16]);
+
 /*
  * Compute the hash of "balance source", the exclusive or of the 32-bit words of an IPv4 or IPv6
  * address. Return false if the text is not such an address.

@@ -10,6 +10,7 @@
 #include "codec/hash/sha1.h"
 #include "codec/hash/xxh.h"
 #include "core/ring/balance.h"
+#include "core/ring/ip_hash.h"
 
 #include "base/banned.h"
 
@@ -91,12 +92,11 @@ static uint64_t fnv1a(struct span key, uint64_t hash, uint64_t prime)
 	return hash;
 }
 
-static uint32_t murmur(struct span key)
+static uint32_t murmur2(struct span key, uint32_t seed)
 {
 	const unsigned char *at = (const unsigned char *)key.data;
 	const uint32_t m = 0x5bd1e995;
-	uint32_t length = (uint32_t)key.len;
-	uint32_t hash = 0xdeadbeef * length ^ length;
+	uint32_t hash = seed ^ (uint32_t)key.len;
 	size_t left = key.len;
 
 	for (; left >= 4; left -= 4, at += 4) {
@@ -305,6 +305,13 @@ static uint32_t number(struct span key)
 	return (uint32_t)(is_negative ? -value : value);
 }
 
+static uint32_t first_ip_hash(struct span address)
+{
+	struct ip_hash state = ip_hash_begin(address);
+
+	return ip_hash_next(&state);
+}
+
 uint32_t key_hash_avalanche(uint32_t a)
 {
 	a = (a + 0x7ed55d16) + (a << 12);
@@ -344,6 +351,7 @@ uint32_t key_hash32(enum ring_hash hash, struct span key)
 	case RING_HASH_FNV1A_MIXED:
 	case RING_HASH_FNV1A:
 	case RING_HASH_TOKEN:
+	case RING_HASH_SCORE:
 		break;
 	case RING_HASH_MD5:
 		return md5(key).words[0];
@@ -372,7 +380,9 @@ uint32_t key_hash32(enum ring_hash hash, struct span key)
 	case RING_HASH_FNV1A_64:
 		return fnv(key, 0x84222325, 0x1b3, true);
 	case RING_HASH_MURMUR:
-		return murmur(key);
+		return murmur2(key, 0xdeadbeef * (uint32_t)key.len);
+	case RING_HASH_KAFKA:
+		return murmur2(key, 0x9747b28c) & 0x7fffffff;
 	case RING_HASH_JENKINS:
 		return jenkins(key);
 	case RING_HASH_SDBM:
@@ -385,6 +395,8 @@ uint32_t key_hash32(enum ring_hash hash, struct span key)
 		return wt6(key);
 	case RING_HASH_ADDRESS:
 		return balance_source_hash(key, &word) ? word : sdbm(key);
+	case RING_HASH_IP_HASH:
+		return first_ip_hash(key);
 	case RING_HASH_NUMBER:
 		return number(key);
 	}

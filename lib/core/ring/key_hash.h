@@ -37,12 +37,15 @@ enum ring_hash {
 	RING_HASH_FNV1_64, /* low 32 bits */
 	RING_HASH_FNV1A_64, /* low 32 bits */
 	RING_HASH_MURMUR, /* MurmurHash2, seeded from the key's length */
+	RING_HASH_KAFKA, /* MurmurHash2 with Kafka's seed, without the top bit */
 	RING_HASH_JENKINS, /* lookup3 */
 	RING_HASH_HSIEH, /* SuperFastHash with initial value 0 */
 	RING_HASH_SDBM,
 	RING_HASH_DJB2,
 	RING_HASH_WT6,
 	RING_HASH_ADDRESS, /* haproxy's "balance source"; SDBM if the key is not an IP address */
+	RING_HASH_IP_HASH, /* nginx's first attempt; see ip_hash.h */
+	RING_HASH_SCORE, /* pymemcache hashes node and key together; not computed by this module */
 	RING_HASH_NUMBER /* the decimal number at the start of the key */
 };
 

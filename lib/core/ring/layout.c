@@ -7,6 +7,7 @@
 
 #include <errno.h>
 
+#include "base/num.h"
 #include "collections/map.h"
 #include "core/ring/slots.h"
 #include "core/ring/tokens.h"
@@ -40,6 +41,12 @@ const char *const ring_layout_names[] = {
 	[RING_LAYOUT_CARBON] = "carbon_ch",
 	[RING_LAYOUT_CARBON_FNV1A] = "fnv1a_ch",
 	[RING_LAYOUT_CARBON_JUMP] = "jump_fnv1a_ch",
+	[RING_LAYOUT_NGINX_IP_HASH] = "nginx-ip-hash",
+	[RING_LAYOUT_HAPROXY_MAP] = "haproxy-map-based",
+	[RING_LAYOUT_TWEMPROXY_MODULA] = "twemproxy-modula",
+	[RING_LAYOUT_PYMEMCACHE] = "pymemcache",
+	[RING_LAYOUT_KAFKA] = "kafka",
+	[RING_LAYOUT_LIBRDKAFKA] = "librdkafka",
 	[RING_LAYOUT_MODULO] = "modulo",
 	NULL,
 };
@@ -97,17 +104,29 @@ static const struct hash_name twemproxy_hashes[] = { { "fnv1a_64", RING_HASH_FNV
 						     { "jenkins", RING_HASH_JENKINS, false },
 						     { "hsieh", RING_HASH_HSIEH, false },
 						     { .name = NULL } };
+static const struct hash_name ip_hash[] = { { "ip_hash", RING_HASH_IP_HASH, false },
+					    { .name = NULL } };
+static const struct hash_name pymemcache_hash[] = { { "murmur3", RING_HASH_SCORE, false },
+						    { .name = NULL } };
+static const struct hash_name kafka_hash[] = { { "murmur2", RING_HASH_KAFKA, false },
+					       { .name = NULL } };
+
+/* The common tail of the hash lists of the two haproxy layouts, which differ in their default. */
+#define HAPROXY_HASHES \
+	{ "djb2", RING_HASH_DJB2, false }, { "djb2+avalanche", RING_HASH_DJB2, true }, \
+		{ "wt6", RING_HASH_WT6, false }, { "wt6+avalanche", RING_HASH_WT6, true }, \
+		{ "crc32", RING_HASH_CRC32, false }, { "crc32+avalanche", RING_HASH_CRC32, true }, \
+		{ "none", RING_HASH_NUMBER, false }, { "none+avalanche", RING_HASH_NUMBER, true }, \
+	{ \
+		.name = NULL \
+	}
+
 static const struct hash_name haproxy_hashes[] = { { "sdbm+avalanche", RING_HASH_SDBM, true },
 						   { "sdbm", RING_HASH_SDBM, false },
-						   { "djb2", RING_HASH_DJB2, false },
-						   { "djb2+avalanche", RING_HASH_DJB2, true },
-						   { "wt6", RING_HASH_WT6, false },
-						   { "wt6+avalanche", RING_HASH_WT6, true },
-						   { "crc32", RING_HASH_CRC32, false },
-						   { "crc32+avalanche", RING_HASH_CRC32, true },
-						   { "none", RING_HASH_NUMBER, false },
-						   { "none+avalanche", RING_HASH_NUMBER, true },
-						   { .name = NULL } };
+						   HAPROXY_HASHES };
+static const struct hash_name haproxy_map_hashes[] = { { "sdbm", RING_HASH_SDBM, false },
+						       { "sdbm+avalanche", RING_HASH_SDBM, true },
+						       HAPROXY_HASHES };
 
 struct traits {
 	const struct hash_name *hashes;
@@ -187,6 +206,19 @@ static const struct traits layouts[] = {
 	[RING_LAYOUT_CARBON_JUMP] = { .hashes = carbon_jump_hash,
 				      .has_names = true,
 				      .has_states = true },
+	[RING_LAYOUT_NGINX_IP_HASH] = { .hashes = ip_hash,
+					.has_weights = true,
+					.has_states = true },
+	[RING_LAYOUT_HAPROXY_MAP] = { .hashes = haproxy_map_hashes,
+				      .has_weights = true,
+				      .has_states = true },
+	[RING_LAYOUT_TWEMPROXY_MODULA] = { .hashes = twemproxy_hashes,
+					   .has_weights = true,
+					   .has_names = true,
+					   .has_states = true },
+	[RING_LAYOUT_PYMEMCACHE] = { .hashes = pymemcache_hash, .has_states = true },
+	[RING_LAYOUT_KAFKA] = { .hashes = kafka_hash },
+	[RING_LAYOUT_LIBRDKAFKA] = { .hashes = crc32_hash },
 	[RING_LAYOUT_MODULO] = { .hashes = jump_hashes,
 				 .has_seed = true,
 				 .has_weights = true,
@@ -218,11 +250,34 @@ const char *layout_hash_name(const struct ring_spec *spec)
 	return h->name;
 }
 
+/* Check that a Kafka partition is named by its position, which is what the partitioners return. */
+static int check_partition(const struct ring_spec *spec, const struct ring_node *n, struct err *err)
+{
+	const char *layout = ring_layout_names[spec->layout];
+	char digits[NUM_TEXT_BYTES];
+	/* cppcheck-suppress uninitvar */
+	struct span number = span_of(digits, num_put((uint64_t)(n - spec->nodes), digits));
+
+	if (!span_equal(span_str(n->address), number))
+		return err_set(
+			err, -EBADMSG,
+			"layout %s numbers its partitions from 0: expected node %.*s, not %s",
+			layout, (int)number.len, number.data, n->address);
+	if (n->state != RING_STATE_UP)
+		return err_set(err, -EBADMSG,
+			       "layout %s does not use state=: a key never fails over to another "
+			       "partition",
+			       layout);
+	return 0;
+}
+
 static int check_node(const struct ring_spec *spec, const struct ring_node *n, struct err *err)
 {
 	const struct traits *t = &layouts[spec->layout];
 	const char *layout = ring_layout_names[spec->layout];
 
+	if (ring_is_kafka(spec->layout) && check_partition(spec, n, err) < 0)
+		return -EBADMSG;
 	if (!t->has_weights && n->weight != 1)
 		return err_set(err, -EBADMSG, "layout %s has no weights: node %s%s", layout,
 			       n->address,
@@ -239,11 +294,11 @@ static int check_node(const struct ring_spec *spec, const struct ring_node *n, s
 		return err_set(err, -EBADMSG,
 			       "layout %s does not use state=: move the slots of node %s", layout,
 			       n->address);
-	if (spec->layout != RING_LAYOUT_HAPROXY && n->state == RING_STATE_BACKUP)
+	if (!ring_is_haproxy(spec->layout) && n->state == RING_STATE_BACKUP)
 		return err_set(err, -EBADMSG, "layout %s does not use state=backup: node %s",
 			       layout, n->address);
-	if (spec->layout == RING_LAYOUT_HAPROXY && n->weight > LIMIT_HAPROXY_WEIGHT)
-		return err_set(err, -EBADMSG, "layout haproxy allows weights up to %d: node %s",
+	if (ring_is_haproxy(spec->layout) && n->weight > LIMIT_HAPROXY_WEIGHT)
+		return err_set(err, -EBADMSG, "layout %s allows weights up to %d: node %s", layout,
 			       LIMIT_HAPROXY_WEIGHT, n->address);
 	return 0;
 }
@@ -309,7 +364,7 @@ static int check_given(const struct ring_spec *spec, const struct layout_given *
 	    (spec->tag_open != '{' || spec->tag_close != '}'))
 		return in_line(given->tag_line, err,
 			       err_set(err, -EBADMSG, "layout %s always has the tag {}", layout));
-	if (given->balance_line > 0 && spec->layout != RING_LAYOUT_HAPROXY)
+	if (given->balance_line > 0 && !ring_is_haproxy(spec->layout))
 		return in_line(given->balance_line, err,
 			       err_set(err, -EBADMSG, "layout %s does not use balance", layout));
 	if (given->version_line > 0 && spec->layout != RING_LAYOUT_HAPROXY)

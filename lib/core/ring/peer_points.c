@@ -29,7 +29,7 @@ enum {
 	HAPROXY_ID_STEP = 4096,
 	ENVOY_RING_MIN = 1024,
 	ENVOY_RING_MAX = 8 << 20,
-	TEXT_ROOM = LIMIT_NAME_BYTES + 32
+	TEXT_ROOM = PEER_NAME_BYTES + 24
 };
 
 /* Return false for a node that the peer leaves out when it builds its ring. */
@@ -159,6 +159,12 @@ uint64_t peer_points_count(const struct ring_spec *spec, uint32_t node, struct p
 	case RING_LAYOUT_MAGLEV:
 	case RING_LAYOUT_NGINX:
 	case RING_LAYOUT_ENVOY_MAGLEV:
+	case RING_LAYOUT_NGINX_IP_HASH:
+	case RING_LAYOUT_HAPROXY_MAP:
+	case RING_LAYOUT_TWEMPROXY_MODULA:
+	case RING_LAYOUT_PYMEMCACHE:
+	case RING_LAYOUT_KAFKA:
+	case RING_LAYOUT_LIBRDKAFKA:
 	case RING_LAYOUT_MODULO:
 		break;
 	}
@@ -166,11 +172,7 @@ uint64_t peer_points_count(const struct ring_spec *spec, uint32_t node, struct p
 	return 0;
 }
 
-/*
- * Write the prefix that memcached clients hash for a server's points, and return its length. Most
- * clients omit the default port.
- */
-static size_t memcached_name(char *text, const struct ring_spec *spec, uint32_t node)
+size_t peer_memcached_name(char *text, const struct ring_spec *spec, uint32_t node)
 {
 	const struct ring_node *n = &spec->nodes[node];
 	struct span name = span_str(n->label), port = SPAN_LITERAL(":11211");
@@ -187,9 +189,8 @@ static size_t memcached_name(char *text, const struct ring_spec *spec, uint32_t 
 		memcpy(text + size, port.data, port.len);
 		size += port.len;
 	}
-	if (spec->layout == RING_LAYOUT_TWEMPROXY && !n->has_name && name.data[0] == '/')
+	if (ring_is_twemproxy(spec->layout) && !n->has_name && name.data[0] == '/')
 		text[size++] = ':'; /* a Unix socket has an empty port */
-	text[size++] = '-';
 	return size;
 }
 
@@ -202,8 +203,9 @@ static struct point *add_memcached(struct point *p, const struct ring_spec *spec
 {
 	unsigned step = spec->layout == RING_LAYOUT_LIBMEMCACHED_EQUAL ? 1 : POINTS_A_HASH;
 	char text[TEXT_ROOM];
-	size_t stem = memcached_name(text, spec, node);
+	size_t stem = peer_memcached_name(text, spec, node);
 
+	text[stem++] = '-';
 	for (uint32_t k = 0; k < count / step; k++) {
 		struct span all = span_of(text, stem + num_put(k, text + stem));
 		struct md5 hash = { .words = { 0 } };

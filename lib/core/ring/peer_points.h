@@ -8,7 +8,18 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "base/limit.h"
 #include "core/ring/points.h"
+
+enum {
+	PEER_NAME_BYTES = LIMIT_NAME_BYTES + 8
+};
+
+/*
+ * Write the name by which a memcached client or twemproxy knows a server, and return its length, at
+ * most PEER_NAME_BYTES. Most of these programs omit the default port. No NUL is written.
+ */
+size_t peer_memcached_name(char *text, const struct ring_spec *spec, uint32_t node);
 
 /* Totals over all nodes, and the running state for Envoy's point counts. */
 struct peer_sums {

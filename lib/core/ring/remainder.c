@@ -1,49 +1,172 @@
 /*
- * Finds the node for a remainder by binary search over the cumulative weights.
+ * Builds the ranges of each layout, and finds the range of a remainder by binary search.
  */
 #include "core/ring/remainder.h"
 
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+
 #include "base/assert.h"
+#include "base/limit.h"
 #include "base/mem.h"
 #include "base/num.h"
 #include "codec/crc/crc.h"
+#include "core/ring/ip_hash.h"
+#include "core/ring/peer_points.h"
 
 #include "base/banned.h"
 
 enum {
-	NGINX_ATTEMPTS = 20
+	NGINX_ATTEMPTS = 20,
+	LIMIT_INTERLEAVE_STEPS = 1 << 30 /* nodes times total weight; about a second */
 };
 
-void remainder_init(struct remainder *r, const struct ring_spec *spec, const bool *takes_keys)
-{
-	uint64_t end = 0;
+/* --- Building the ranges */
 
-	*r = (struct remainder){ .ends = mem_resize(NULL, spec->node_count, sizeof(r->ends[0])),
-				 .node_count = spec->node_count,
-				 .takes_keys = takes_keys };
-	for (uint32_t i = 0; i < spec->node_count; i++) {
-		if (takes_keys[i] || spec->layout == RING_LAYOUT_NGINX)
-			end += spec->nodes[i].weight;
-		r->ends[i] = end;
+bool remainder_has_layout(enum ring_layout layout)
+{
+	return layout == RING_LAYOUT_MODULO || layout == RING_LAYOUT_NGINX ||
+	       layout == RING_LAYOUT_NGINX_IP_HASH || layout == RING_LAYOUT_HAPROXY_MAP ||
+	       layout == RING_LAYOUT_TWEMPROXY_MODULA || ring_is_kafka(layout);
+}
+
+/* Return the number of remainders that belong to a node. */
+static uint32_t length_of(const struct ring_spec *spec, uint32_t node)
+{
+	const struct ring_node *n = &spec->nodes[node];
+
+	return n->state == RING_STATE_UP || ring_is_nginx(spec->layout) ? n->weight : 0;
+}
+
+static uint64_t total_length(const struct ring_spec *spec)
+{
+	uint64_t total = 0;
+
+	for (uint32_t i = 0; i < spec->node_count; i++)
+		total += length_of(spec, i);
+	return total;
+}
+
+int remainder_check(const struct ring_spec *spec, struct err *err)
+{
+	if (spec->layout != RING_LAYOUT_HAPROXY_MAP ||
+	    total_length(spec) * spec->node_count <= LIMIT_INTERLEAVE_STEPS)
+		return 0;
+	return err_set(err, -EBADMSG, "the number of nodes times their total weight exceeds %d",
+		       LIMIT_INTERLEAVE_STEPS);
+}
+
+static void add_range(struct remainder *r, const struct ring_spec *spec, uint32_t node,
+		      uint32_t length)
+{
+	uint64_t start = r->count > 0 ? r->ranges[r->count - 1].end : 0;
+
+	if (length > 0)
+		r->ranges[r->count++] =
+			(struct remainder_range){ .end = start + length,
+						  .node = node,
+						  .is_active = spec->nodes[node].state ==
+							       RING_STATE_UP };
+}
+
+/*
+ * Interleave the nodes as haproxy does, by a weighted round robin. In each turn every node earns
+ * its weight in credit, and the winner pays the total weight. Credits are compared only in whole
+ * multiples of the total, and the earliest node wins a tie.
+ */
+static void interleave(struct remainder *r, const struct ring_spec *spec)
+{
+	uint64_t total = total_length(spec);
+	/* Each credit is offset by total, so that it is never negative. */
+	uint64_t *credits = mem_resize(NULL, spec->node_count, sizeof(*credits));
+
+	r->ranges = mem_resize(NULL, total, sizeof(r->ranges[0]));
+	for (uint32_t i = 0; i < spec->node_count; i++)
+		credits[i] = total;
+	for (uint64_t turn = 0; turn < total; turn++) {
+		uint64_t needed = 0; /* the credit that would beat the winner so far */
+		uint32_t winner = 0;
+
+		for (uint32_t i = 0; i < spec->node_count; i++) {
+			uint32_t weight = length_of(spec, i);
+
+			credits[i] += weight;
+			if (weight > 0 && credits[i] >= needed) {
+				winner = i;
+				needed = (credits[i] / total + 1) * total;
+			}
+		}
+		credits[winner] -= total;
+		add_range(r, spec, winner, 1);
 	}
+	mem_free(credits);
+}
+
+/* The context of qsort_r for compare_server_names. */
+struct server_order {
+	const struct ring_spec *spec;
+};
+
+/* Order twemproxy's servers as it does: by the length of their names, and then by the bytes. */
+static int compare_server_names(const void *left, const void *right, void *arg)
+{
+	const struct ring_spec *spec = ((const struct server_order *)arg)->spec;
+	uint32_t a = *(const uint32_t *)left, b = *(const uint32_t *)right;
+	char name_a[PEER_NAME_BYTES], name_b[PEER_NAME_BYTES];
+	size_t size_a = peer_memcached_name(name_a, spec, a);
+	size_t size_b = peer_memcached_name(name_b, spec, b);
+	int order = size_a == size_b ? memcmp(name_a, name_b, size_a) : size_a < size_b ? -1 : 1;
+
+	return order != 0 ? order : (a > b) - (a < b);
+}
+
+/* Give each node one range. */
+static void concatenate(struct remainder *r, const struct ring_spec *spec)
+{
+	uint32_t *order = mem_resize(NULL, spec->node_count, sizeof(*order));
+
+	for (uint32_t i = 0; i < spec->node_count; i++)
+		order[i] = i;
+	if (spec->layout == RING_LAYOUT_TWEMPROXY_MODULA)
+		qsort_r(order, spec->node_count, sizeof(*order), compare_server_names,
+			&(struct server_order){ spec });
+	r->ranges = mem_resize(NULL, spec->node_count, sizeof(r->ranges[0]));
+	for (uint32_t i = 0; i < spec->node_count; i++)
+		add_range(r, spec, order[i], length_of(spec, order[i]));
+	mem_free(order);
+}
+
+void remainder_init(struct remainder *r, const struct ring_spec *spec)
+{
+	*r = (struct remainder){ .count = 0 };
+	if (spec->layout == RING_LAYOUT_HAPROXY_MAP)
+		interleave(r, spec);
+	else
+		concatenate(r, spec);
+	assert(r->count > 0);
 }
 
 void remainder_release(struct remainder *r)
 {
-	mem_free(r->ends);
-	r->ends = NULL;
+	mem_free(r->ranges);
+	r->ranges = NULL;
 }
 
-/* Return the first node whose cumulative weight exceeds the hash's remainder. */
-static uint32_t node_of(const struct remainder *r, uint64_t hash)
-{
-	uint64_t rest = hash % r->ends[r->node_count - 1];
-	uint32_t low = 0, high = r->node_count - 1;
+/* --- Lookups */
 
+/* Return the index of the range that contains the hash's remainder. */
+static uint32_t range_of(const struct remainder *r, uint64_t hash)
+{
+	uint64_t total = r->ranges[r->count - 1].end, rest = hash % total;
+	uint32_t low = 0, high = r->count - 1;
+
+	if (total == r->count)
+		return (uint32_t)rest; /* all ranges have length 1 */
 	while (low < high) {
 		uint32_t middle = low + (high - low) / 2;
 
-		if (r->ends[middle] > rest)
+		if (r->ranges[middle].end > rest)
 			high = middle;
 		else
 			low = middle + 1;
@@ -51,32 +174,33 @@ static uint32_t node_of(const struct remainder *r, uint64_t hash)
 	return low;
 }
 
-static bool is_new(const struct remainder *r, uint32_t node, const uint32_t *nodes, uint32_t found)
+/* Append a range's node to nodes[0..found) if it is active and new. Return the new count. */
+static uint32_t add_node(const struct remainder_range *range, uint32_t *nodes, uint32_t found)
 {
-	return r->takes_keys[node] && !ring_is_among(nodes, found, node);
+	if (range->is_active && !ring_is_among(nodes, found, range->node))
+		nodes[found++] = range->node;
+	return found;
 }
 
-static void add_following_nodes(const struct remainder *r, uint32_t node, uint32_t found,
+static void add_following_nodes(const struct remainder *r, uint32_t range, uint32_t found,
 				uint32_t count, uint32_t *nodes)
 {
-	for (uint32_t i = 0; i < r->node_count && found < count; i++) {
-		uint32_t next = (uint32_t)(((uint64_t)node + i) % r->node_count);
-
-		if (is_new(r, next, nodes, found))
-			nodes[found++] = next;
+	for (uint32_t i = 0; i < r->count && found < count; i++) {
+		found = add_node(&r->ranges[range], nodes, found);
+		range = range + 1 < r->count ? range + 1 : 0;
 	}
 	assert(found == count);
 }
 
 void remainder_nodes(const struct remainder *r, uint64_t hash, uint32_t count, uint32_t *nodes)
 {
-	add_following_nodes(r, node_of(r, hash), 0, count, nodes);
+	add_following_nodes(r, range_of(r, hash), 0, count, nodes);
 }
 
 void remainder_nginx_nodes(const struct remainder *r, struct span key, uint32_t count,
 			   uint32_t *nodes)
 {
-	uint32_t sum = 0, found = 0, node = 0;
+	uint32_t sum = 0, found = 0, range = 0;
 
 	for (uint32_t attempt = 0; attempt <= NGINX_ATTEMPTS && found < count; attempt++) {
 		char digits[NUM_TEXT_BYTES];
@@ -85,10 +209,21 @@ void remainder_nginx_nodes(const struct remainder *r, struct span key, uint32_t 
 			attempt == 0 ? 0 : crc32(0, span_of(digits, num_put(attempt, digits)));
 
 		sum += crc32(start, key) >> 16 & 0x7fff;
-		node = node_of(r, sum);
-		if (is_new(r, node, nodes, found))
-			nodes[found++] = node;
+		range = range_of(r, sum);
+		found = add_node(&r->ranges[range], nodes, found);
 	}
-	if (found < count)
-		add_following_nodes(r, node, found, count, nodes);
+	add_following_nodes(r, range, found, count, nodes);
+}
+
+void remainder_ip_hash_nodes(const struct remainder *r, struct span address, uint32_t count,
+			     uint32_t *nodes)
+{
+	struct ip_hash state = ip_hash_begin(address);
+	uint32_t found = 0, range = 0;
+
+	for (uint32_t attempt = 0; attempt <= NGINX_ATTEMPTS && found < count; attempt++) {
+		range = range_of(r, ip_hash_next(&state));
+		found = add_node(&r->ranges[range], nodes, found);
+	}
+	add_following_nodes(r, range, found, count, nodes);
 }

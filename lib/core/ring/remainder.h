@@ -1,6 +1,9 @@
 /*
- * Implements the layouts modulo and nginx, which select a node by the hash modulo the total weight.
- * Internal to core/ring.
+ * Implements the layouts that select a node by the remainder of a hash: modulo, nginx,
+ * nginx-ip-hash, haproxy-map-based, twemproxy-modula and the Kafka layouts. Internal to core/ring.
+ *
+ * The remainders are divided into consecutive ranges. In most layouts each node has one range, as
+ * long as its weight. haproxy interleaves the nodes instead, in ranges of length 1.
  */
 #ifndef CORE_RING_REMAINDER_H
 #define CORE_RING_REMAINDER_H
@@ -8,25 +11,35 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "base/err.h"
 #include "base/span.h"
 #include "core/ring/spec.h"
 
-struct remainder {
-	uint64_t *ends; /* cumulative weight up to and including each node */
-	uint32_t node_count;
-	const bool *takes_keys; /* per node; borrowed from the caller */
+struct remainder_range {
+	uint64_t end; /* the first remainder of the next range */
+	uint32_t node;
+	bool is_active; /* false only for nginx, where a server that is down keeps its range */
 };
 
-/*
- * Initialize r. takes_keys must outlive it. The weight of an inactive node counts in layout nginx,
- * but not in layout modulo.
- */
-void remainder_init(struct remainder *r, const struct ring_spec *spec, const bool *takes_keys);
+struct remainder {
+	struct remainder_range *ranges; /* none is empty */
+	uint32_t count;
+};
+
+/* Return true for the layouts that this module implements. */
+bool remainder_has_layout(enum ring_layout layout);
+
+/* Return 0, or -EBADMSG if building the ranges of spec would take too long. */
+int remainder_check(const struct ring_spec *spec, struct err *err)
+	__attribute__((warn_unused_result));
+
+/* Build the ranges of spec, which must have passed remainder_check and is not retained. */
+void remainder_init(struct remainder *r, const struct ring_spec *spec);
 void remainder_release(struct remainder *r);
 
 /*
- * Store count distinct active nodes: the hash's owner, then its successors in file order. At least
- * count nodes must be active, here and in remainder_nginx_nodes.
+ * Store count distinct active nodes: the hash's owner, then the owners of the following ranges. At
+ * least count nodes must be active, here and in the functions below.
  */
 void remainder_nodes(const struct remainder *r, uint64_t hash, uint32_t count, uint32_t *nodes);
 
@@ -38,5 +51,12 @@ void remainder_nodes(const struct remainder *r, uint64_t hash, uint32_t count, u
  */
 void remainder_nginx_nodes(const struct remainder *r, struct span key, uint32_t count,
 			   uint32_t *nodes);
+
+/*
+ * Like remainder_nginx_nodes, but for nginx's `ip_hash` directive. Each retry hashes the client's
+ * address again, starting from the previous hash.
+ */
+void remainder_ip_hash_nodes(const struct remainder *r, struct span address, uint32_t count,
+			     uint32_t *nodes);
 
 #endif

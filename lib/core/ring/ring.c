@@ -16,6 +16,7 @@
 #include "core/ring/maglev.h"
 #include "core/ring/partitions.h"
 #include "core/ring/points.h"
+#include "core/ring/pymemcache.h"
 #include "core/ring/remainder.h"
 #include "core/ring/spread.h"
 #include "core/ring/straws.h"
@@ -25,12 +26,14 @@
 enum {
 	BATCH = 256,
 	DALLI_ATTEMPTS = 20,
+	PARTITION_PAIRS_MAX = 1 << 20, /* for comparing Kafka rings exactly */
 	SEARCHED_MAX = 4, /* beyond this many keys, building the tables is faster */
 };
 
 struct ring {
 	enum ring_layout layout;
 	enum ring_hash hash;
+	unsigned hash_shift; /* 64 minus the width of the hash */
 	bool is_avalanched;
 	uint64_t seed;
 	char tag_open, tag_close;
@@ -43,7 +46,8 @@ struct ring {
 	size_t searched; /* keys looked up before the tables were built */
 	bool is_finished;
 	struct circle circle; /* empty if the layout does not use it */
-	struct remainder remainder; /* modulo and nginx */
+	struct remainder remainder; /* see remainder_has_layout */
+	struct pymemcache *pymemcache;
 	struct straws *straws; /* rendezvous and tree */
 	uint32_t *places; /* maglev and envoy-maglev; jump_fnv1a_ch: the node of each bucket */
 };
@@ -80,7 +84,7 @@ static void find_by_jump(const struct ring *ring, uint64_t hash, uint32_t *nodes
 
 static void find_by_remainder(const struct ring *ring, uint64_t hash, uint32_t *nodes)
 {
-	remainder_nodes(&ring->remainder, hash, ring->replicas, nodes);
+	remainder_nodes(&ring->remainder, hash >> ring->hash_shift, ring->replicas, nodes);
 }
 
 static void find_by_maglev(const struct ring *ring, uint64_t hash, uint32_t *nodes)
@@ -123,6 +127,35 @@ static void find_by_rehash(const struct ring *ring, struct span key, uint32_t *n
 	}
 }
 
+static void find_by_nginx_hash(const struct ring *ring, struct span key, uint32_t *nodes)
+{
+	remainder_nginx_nodes(&ring->remainder, key, ring->replicas, nodes);
+}
+
+static void find_by_ip_hash(const struct ring *ring, struct span key, uint32_t *nodes)
+{
+	remainder_ip_hash_nodes(&ring->remainder, key, ring->replicas, nodes);
+}
+
+static void find_by_scores(const struct ring *ring, struct span key, uint32_t *nodes)
+{
+	(void)pymemcache_nodes(ring->pymemcache, key, ring->replicas, nodes);
+}
+
+/* A function that computes the nodes of a key, for layouts that may hash it more than once. */
+typedef void find_key_fn(const struct ring *ring, struct span key, uint32_t *nodes);
+
+static find_key_fn *key_finder_of(const struct ring *ring)
+{
+	if (ring->layout == RING_LAYOUT_NGINX)
+		return find_by_nginx_hash;
+	if (ring->layout == RING_LAYOUT_NGINX_IP_HASH)
+		return find_by_ip_hash;
+	if (ring->layout == RING_LAYOUT_PYMEMCACHE)
+		return find_by_scores;
+	return ring->is_rehashing ? find_by_rehash : NULL;
+}
+
 /* A function that computes the nodes of a hash, for layouts that do not use arcs. */
 typedef void find_fn(const struct ring *ring, uint64_t hash, uint32_t *nodes);
 
@@ -136,6 +169,10 @@ static find_fn *finder_of(enum ring_layout layout)
 		[RING_LAYOUT_CARBON_JUMP] = find_by_jump,
 		[RING_LAYOUT_MAGLEV] = find_by_maglev,
 		[RING_LAYOUT_ENVOY_MAGLEV] = find_by_maglev,
+		[RING_LAYOUT_HAPROXY_MAP] = find_by_remainder,
+		[RING_LAYOUT_TWEMPROXY_MODULA] = find_by_remainder,
+		[RING_LAYOUT_KAFKA] = find_by_remainder,
+		[RING_LAYOUT_LIBRDKAFKA] = find_by_remainder,
 		[RING_LAYOUT_MODULO] = find_by_remainder,
 	};
 
@@ -183,6 +220,9 @@ static int check_replicas(const struct ring *ring, const struct ring_spec *spec,
 	/* In these layouts, a node loses all its points to another with the same hashed text. */
 	if (replicas > 1 && takers >= replicas && graphite_is_c_relay(ring->layout))
 		takers = count_point_owners(ring, spec);
+	if (ring_is_kafka(ring->layout) && replicas > 1)
+		return err_set(err, -EBADMSG, "layout %s gives a key one partition, not %u",
+			       ring_layout_names[ring->layout], replicas);
 	if (takers < replicas)
 		return err_set(err, -EBADMSG,
 			       "%u replicas requested, but only %u node%s receive%s keys", replicas,
@@ -236,8 +276,10 @@ static void finish(struct ring *ring, const struct ring_spec *spec)
 				  ring->replicas);
 	else if (ring->layout == RING_LAYOUT_RENDEZVOUS || ring->layout == RING_LAYOUT_TREE)
 		ring->straws = straws_new(spec, ring->takes_keys);
-	else if (ring->layout == RING_LAYOUT_NGINX || ring->layout == RING_LAYOUT_MODULO)
-		remainder_init(&ring->remainder, spec, ring->takes_keys);
+	else if (remainder_has_layout(ring->layout))
+		remainder_init(&ring->remainder, spec);
+	else if (ring->layout == RING_LAYOUT_PYMEMCACHE)
+		ring->pymemcache = pymemcache_new(spec);
 	else if (ring->layout == RING_LAYOUT_MAGLEV || ring->layout == RING_LAYOUT_ENVOY_MAGLEV)
 		ring->places = maglev_new(spec, ring->takes_keys);
 	else if (ring->layout == RING_LAYOUT_CARBON_JUMP)
@@ -247,8 +289,8 @@ static void finish(struct ring *ring, const struct ring_spec *spec)
 static bool has_points(enum ring_layout layout)
 {
 	return layout == RING_LAYOUT_MULTI_PROBE ||
-	       (finder_of(layout) == NULL && layout != RING_LAYOUT_NGINX &&
-		layout != RING_LAYOUT_BALANCED);
+	       (finder_of(layout) == NULL && !remainder_has_layout(layout) &&
+		layout != RING_LAYOUT_PYMEMCACHE && layout != RING_LAYOUT_BALANCED);
 }
 
 int ring_begin(struct ring **out, const struct ring_spec *spec, uint32_t replicas, struct err *err)
@@ -260,6 +302,7 @@ int ring_begin(struct ring **out, const struct ring_spec *spec, uint32_t replica
 	assert(replicas <= LIMIT_RING_REPLICAS);
 	ring->layout = spec->layout;
 	ring->hash = spec->balance.method == BALANCE_SOURCE ? RING_HASH_ADDRESS : spec->hash;
+	ring->hash_shift = 64 - key_hash_bits(ring->hash);
 	ring->balance = spec->balance;
 	ring->is_avalanched = spec->is_avalanched;
 	ring->seed = spec->seed;
@@ -279,6 +322,8 @@ int ring_begin(struct ring **out, const struct ring_spec *spec, uint32_t replica
 			spec->nodes[i].state == RING_STATE_UP && ring->point_counts[i] > 0;
 	for (uint32_t i = 0; i < spec->node_count && spec->layout == RING_LAYOUT_DALLI; i++)
 		ring->is_rehashing = ring->is_rehashing || spec->nodes[i].state == RING_STATE_DOWN;
+	if (r == 0)
+		r = remainder_check(spec, err);
 	if (r == 0)
 		r = check_replicas(ring, spec, err);
 	if (r < 0) {
@@ -329,6 +374,7 @@ void ring_free(struct ring *ring)
 		return;
 	circle_release(&ring->circle);
 	remainder_release(&ring->remainder);
+	pymemcache_free(ring->pymemcache);
 	straws_free(ring->straws);
 	mem_free(ring->places);
 	mem_free(ring->takes_keys);
@@ -366,10 +412,11 @@ struct span ring_hashed_part(const struct ring *ring, struct span key)
 
 size_t ring_count_valid_keys(const struct ring *ring, const struct span *keys, size_t count)
 {
-	uint32_t hash;
+	bool needs_address = ring->hash == RING_HASH_ADDRESS || ring->hash == RING_HASH_IP_HASH;
+	uint8_t bytes[16];
 
-	for (size_t i = 0; ring->hash == RING_HASH_ADDRESS && i < count; i++)
-		if (!balance_source_hash(keys[i], &hash))
+	for (size_t i = 0; needs_address && i < count; i++)
+		if (balance_parse_address(keys[i], bytes) == 0)
 			return i;
 	return count;
 }
@@ -403,7 +450,10 @@ uint64_t ring_hash_key(const struct ring *ring, struct span key)
 {
 	struct span part;
 	uint64_t hash;
+	uint32_t node;
 
+	if (ring->layout == RING_LAYOUT_PYMEMCACHE)
+		return pymemcache_nodes(ring->pymemcache, ring_hashed_part(ring, key), 1, &node);
 	hash_parts(ring, hashed_parts(ring, &key, 1, &part), 1, &hash);
 	return hash >> (64 - key_hash_bits(ring->hash));
 }
@@ -455,6 +505,23 @@ bool ring_hash_alike(const struct ring *a, const struct ring *b)
 }
 
 /*
+ * Compare two partition counts. The pairs of remainders repeat after the least common multiple of
+ * the counts, and each pair in that period is equally likely.
+ */
+static int compare_partitions(uint64_t count_a, uint64_t count_b, ring_arc_fn *fn, void *arg)
+{
+	uint64_t period = count_a;
+
+	while (period % count_b != 0)
+		period += count_a;
+	if (period > PARTITION_PAIRS_MAX)
+		return -ENOTSUP;
+	for (uint64_t i = 0; i < period; i++)
+		fn(arg, (uint32_t)(i % count_a), (uint32_t)(i % count_b), 1 / (double)period);
+	return 0;
+}
+
+/*
  * Walk both circles in parallel. Arc lengths are measured in the hash's own width, which may be
  * less than 64 bits.
  */
@@ -466,6 +533,8 @@ int ring_compare(const struct ring *a, const struct ring *b, ring_arc_fn *fn, vo
 	uint64_t done = 0; /* all lower hashes have been compared */
 	size_t i = 0, j = 0;
 
+	if (ring_is_kafka(a->layout) && a->layout == b->layout && ring_hash_alike(a, b))
+		return compare_partitions(a->node_count, b->node_count, fn, arg);
 	if (!ring_has_points(a) || !ring_has_points(b) || !ring_hash_alike(a, b) ||
 	    a->hash == RING_HASH_CRC32_MIDDLE)
 		return -ENOTSUP;
@@ -491,19 +560,14 @@ static void map_batch(const struct ring *ring, const struct span *keys, size_t c
 	struct span room[BATCH];
 	const struct span *parts = hashed_parts(ring, keys, count, room);
 	const struct circle *c = &ring->circle;
+	find_key_fn *find_key = key_finder_of(ring);
 	find_fn *find = finder_of(ring->layout);
 	uint32_t replicas = ring->replicas;
 	uint64_t hashes[BATCH];
 
-	if (ring->layout == RING_LAYOUT_NGINX) {
+	if (find_key != NULL) {
 		for (size_t i = 0; i < count; i++)
-			remainder_nginx_nodes(&ring->remainder, parts[i], replicas,
-					      &nodes[i * replicas]);
-		return;
-	}
-	if (ring->is_rehashing) {
-		for (size_t i = 0; i < count; i++)
-			find_by_rehash(ring, parts[i], &nodes[i * replicas]);
+			find_key(ring, parts[i], &nodes[i * replicas]);
 		return;
 	}
 	hash_parts(ring, parts, count, hashes);

@@ -12,7 +12,7 @@
  *   hashes per key. The hash that most closely precedes a point wins.
  * - balanced, rendezvous, tree and maglev: see partitions.h, straws.h and maglev.h.
  * - Compatibility layouts, which reproduce another program, the "peer", bit for bit: see
- *   peer_points.h and remainder.h.
+ *   peer_points.h, remainder.h and pymemcache.h.
  *
  * In layouts with points, a key belongs to the first point at or above its hash, wrapping around.
  * Its replicas are the next distinct nodes on the circle. Layout jump finds replicas by remixing
@@ -86,7 +86,8 @@ struct span ring_hashed_part(const struct ring *ring, struct span key);
 
 /*
  * Return the index of the first key that the ring's peer could not receive, or count. Only "balance
- * source" restricts keys, to IP addresses. ring_map accepts any key, so that shares can be sampled.
+ * source" and nginx-ip-hash restrict keys, to IP addresses. ring_map accepts any key, so that
+ * shares can be sampled.
  */
 size_t ring_count_valid_keys(const struct ring *ring, const struct span *keys, size_t count);
 
@@ -97,7 +98,10 @@ size_t ring_count_valid_keys(const struct ring *ring, const struct span *keys, s
  */
 bool ring_has_points(const struct ring *ring);
 
-/* Return a key's hash, right-aligned in the hash function's own width. */
+/*
+ * Return a key's hash, right-aligned in the hash function's own width. For pymemcache, this is the
+ * score of the key's owner, and the ring must come from ring_new.
+ */
 uint64_t ring_hash_key(const struct ring *ring, struct span key);
 
 /*
@@ -125,6 +129,9 @@ typedef void ring_arc_fn(void *arg, uint32_t node_a, uint32_t node_b, double sha
  * Overlay two rings, and call fn for each arc on which neither ring's owner changes. Return 0, or
  * -ENOTSUP without calling fn if ring_has_points is false for either ring, ring_hash_alike is
  * false, or the hash is twemproxy's crc32, which covers only part of the circle.
+ *
+ * Two rings of the same Kafka layout are compared too, by remainders instead of arcs, unless the
+ * least common multiple of their partition counts exceeds about a million.
  */
 int ring_compare(const struct ring *a, const struct ring *b, ring_arc_fn *fn, void *arg)
 	__attribute__((warn_unused_result));

@@ -498,6 +498,23 @@ int ring_spec_list(struct ring_spec *spec, struct span list, int layout, struct 
 	return reader_finish(&r, result);
 }
 
+int ring_spec_partitions(struct ring_spec *spec, struct span count, enum ring_layout layout,
+			 struct err *err)
+{
+	struct spec_parser r = reader_start(spec, (int)layout, err);
+	uint64_t partitions = 0;
+	int result =
+		read_number(&r, "the partition count", count, 1, LIMIT_RING_NODES, &partitions);
+
+	for (uint64_t i = 0; result == 0 && i < partitions; i++) {
+		char digits[NUM_TEXT_BYTES];
+
+		/* cppcheck-suppress uninitvar */
+		result = read_list_item(&r, span_of(digits, num_put(i, digits)));
+	}
+	return reader_finish(&r, result);
+}
+
 void ring_spec_release(struct ring_spec *spec)
 {
 	for (uint32_t i = 0; i < spec->node_count; i++) {

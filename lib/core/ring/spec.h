@@ -35,7 +35,7 @@
 enum {
 	LIMIT_RING_NODES = 65536, /* nodes per ring */
 	LIMIT_RING_WEIGHT = 1000000, /* weight of one node */
-	LIMIT_HAPROXY_WEIGHT = 256, /* weight of one node in layout haproxy */
+	LIMIT_HAPROXY_WEIGHT = 256, /* weight of one node in the haproxy layouts */
 	LIMIT_RING_VNODES = 65536, /* virtual nodes per unit of weight */
 	LIMIT_RING_POINTS = 1 << 24, /* points per ring */
 	LIMIT_RING_REPLICAS = 64, /* nodes returned per key */
@@ -69,8 +69,45 @@ enum ring_layout {
 	RING_LAYOUT_CARBON, /* carbon-c-relay: carbon_ch */
 	RING_LAYOUT_CARBON_FNV1A, /* fnv1a_ch */
 	RING_LAYOUT_CARBON_JUMP, /* jump_fnv1a_ch */
+	RING_LAYOUT_NGINX_IP_HASH, /* ip_hash; */
+	RING_LAYOUT_HAPROXY_MAP, /* hash-type map-based */
+	RING_LAYOUT_TWEMPROXY_MODULA, /* distribution: modula */
+	RING_LAYOUT_PYMEMCACHE, /* HashClient */
+	RING_LAYOUT_KAFKA, /* the Java client's default partitioner */
+	RING_LAYOUT_LIBRDKAFKA, /* partitioner=consistent or consistent_random */
 	RING_LAYOUT_MODULO /* the hash modulo the total weight */
 };
+
+/* Return true for any of the layouts of nginx. */
+static inline bool ring_is_nginx(enum ring_layout layout)
+{
+	return layout == RING_LAYOUT_NGINX || layout == RING_LAYOUT_NGINX_CONSISTENT ||
+	       layout == RING_LAYOUT_NGINX_IP_HASH;
+}
+
+/* Return true for either layout of haproxy. */
+static inline bool ring_is_haproxy(enum ring_layout layout)
+{
+	return layout == RING_LAYOUT_HAPROXY || layout == RING_LAYOUT_HAPROXY_MAP;
+}
+
+/* Return true for either layout of twemproxy. */
+static inline bool ring_is_twemproxy(enum ring_layout layout)
+{
+	return layout == RING_LAYOUT_TWEMPROXY || layout == RING_LAYOUT_TWEMPROXY_MODULA;
+}
+
+/* Return true if the nodes are Kafka partitions, which are named 0, 1, 2 and so on. */
+static inline bool ring_is_kafka(enum ring_layout layout)
+{
+	return layout == RING_LAYOUT_KAFKA || layout == RING_LAYOUT_LIBRDKAFKA;
+}
+
+/* Return true if a key has exactly one possible node, and no other node can stand in for it. */
+static inline bool ring_has_fixed_owners(enum ring_layout layout)
+{
+	return layout == RING_LAYOUT_REDIS || ring_is_kafka(layout);
+}
 
 /* The layout names, indexed by enum ring_layout and terminated by NULL. */
 extern const char *const ring_layout_names[];
@@ -153,6 +190,13 @@ int ring_spec_parse_generated(struct ring_spec *spec, struct span text, const ui
  */
 int ring_spec_list(struct ring_spec *spec, struct span list, int layout, struct err *err)
 	__attribute__((warn_unused_result));
+
+/*
+ * Make a specification with count partitions, for a layout for which ring_is_kafka is true. Return
+ * 0, or -EBADMSG if count is not a number from 1 to LIMIT_RING_NODES.
+ */
+int ring_spec_partitions(struct ring_spec *spec, struct span count, enum ring_layout layout,
+			 struct err *err) __attribute__((warn_unused_result));
 
 /* Free the contents of spec and leave it empty. */
 void ring_spec_release(struct ring_spec *spec);

@@ -233,22 +233,53 @@ needs_python_module() {
 
 @test "hashring and nginx agree on random rings" {
 	needs nginx
-	random_rings 2 nginx nginx-consistent
+	random_rings 2 nginx nginx-consistent nginx-ip-hash
 }
 
 @test "hashring and haproxy agree on random rings, with balance source, uri and url_param" {
 	needs haproxy
-	random_rings 4 haproxy
+	random_rings 4 haproxy haproxy-map-based
 }
 
 @test "hashring and twemproxy agree on random rings" {
 	needs nutcracker
-	random_rings 4 twemproxy
+	random_rings 4 twemproxy twemproxy-modula
 }
 
 @test "hashring and libmemcached agree on random rings" {
 	pkg-config --exists libmemcached || skip 'libmemcached-dev is not installed'
 	random_rings 4 libmemcached libmemcached-unweighted libmemcached-spy
+}
+
+@test "hashring and pymemcache agree on random rings" {
+	needs_python_module pymemcache
+	random_rings 4 pymemcache
+}
+
+@test "hashring and kafka-python agree on random partition counts" {
+	needs_python_module kafka
+	random_rings 4 kafka
+}
+
+@test "hashring and librdkafka agree on random partition counts" {
+	needs kcat
+	random_rings 4 librdkafka
+}
+
+# The mock cluster of librdkafka creates topics with four partitions.
+@test "hashring predicts the partitions to which kcat produces" {
+	needs kcat
+	kcat -C -b unused -t idle -X test.mock.num.brokers=1 -d mock </dev/null &>log 3>&- &
+	started+=("$!")
+	wait_until 60 grep -q 'bootstrap.servers=.*:[0-9]' log
+	broker=$(grep -o -m 1 'bootstrap.servers=[0-9.:]*' log)
+	sed 's/$/\tvalue/' keys >messages
+	kcat -P -X "$broker" -t librdkafka -K '\t' <messages
+	kcat -P -X "$broker" -t kafka -K '\t' -X partitioner=murmur2_random <messages
+	for layout in librdkafka kafka; do
+		kcat -C -X "$broker" -t "$layout" -o beginning -c 3000 -q -f '%k\t%p\n' | sort |
+			cmp - <(hashring map -l "$layout" -N 4 <keys | sort)
+	done
 }
 
 @test "hashring and dalli agree on random rings" {

@@ -12,6 +12,7 @@
 
 /* The settings of a server or default-server line. An empty span means unspecified. */
 struct haproxy_server {
+	struct span address;
 	struct span weight, id, hash_key;
 	bool is_disabled, is_backup;
 };
@@ -30,6 +31,8 @@ struct settings {
 struct haproxy_parser {
 	struct sections *sections;
 	struct settings now; /* settings of the current section */
+	struct haproxy_server *servers; /* of the current section */
+	size_t server_count, server_cap;
 	bool is_in_defaults;
 	bool has_dual_stack, has_uri_rewrite; /* in any section */
 	struct settings *defaults; /* all completed defaults sections */
@@ -114,29 +117,38 @@ static void read_server_words(struct haproxy_server *s, struct span rest)
 }
 
 /*
- * Parse "server NAME ADDRESS [KEYWORD...]". Backup servers are kept, because they affect the
- * automatic IDs.
+ * Parse "server NAME ADDRESS [KEYWORD...]". The server is written when its section ends, because
+ * hash-type may follow it.
  */
 static void add_server(struct haproxy_parser *r, struct span keyword, struct span rest)
 {
-	struct sections *m = r->sections;
 	struct haproxy_server s = r->now.server;
-	struct span name, address;
+	struct span name;
 
-	if (!cut_word(&rest, &name) || !cut_word(&rest, &address)) {
-		sections_add_unread(m, keyword);
+	if (!cut_word(&rest, &name) || !cut_word(&rest, &s.address)) {
+		sections_add_unread(r->sections, keyword);
 		return;
 	}
 	read_server_words(&s, rest);
-	if (s.hash_key.len > 0 && !is_one_of(s.hash_key, "id"))
-		sections_refuse(m, s.hash_key, "only hash-key id is supported");
-	sections_begin_node(m, address);
-	if (s.weight.len > 0)
-		sections_add_fact(m, "weight", s.weight);
-	if (s.id.len > 0)
-		sections_add_fact(m, "id", s.id);
-	if (s.is_disabled || s.is_backup)
-		sections_add_fact(m, "state", span_str(s.is_disabled ? "down" : "backup"));
+	r->servers = mem_room(r->servers, r->server_count, &r->server_cap, sizeof(r->servers[0]));
+	r->servers[r->server_count++] = s;
+}
+
+/*
+ * Write a server's node line. Only consistent hashing uses IDs. Backup servers are kept, because
+ * they affect the automatic IDs.
+ */
+static void write_server(struct sections *m, const struct haproxy_server *s, bool is_consistent)
+{
+	if (is_consistent && s->hash_key.len > 0 && !is_one_of(s->hash_key, "id"))
+		sections_refuse(m, s->hash_key, "only hash-key id is supported");
+	sections_begin_node(m, s->address);
+	if (s->weight.len > 0)
+		sections_add_fact(m, "weight", s->weight);
+	if (is_consistent && s->id.len > 0)
+		sections_add_fact(m, "id", s->id);
+	if (s->is_disabled || s->is_backup)
+		sections_add_fact(m, "state", span_str(s->is_disabled ? "down" : "backup"));
 	buf_add_char(&m->nodes, '\n');
 }
 
@@ -243,15 +255,18 @@ static void end_section(struct haproxy_parser *r)
 		r->defaults[r->count++] = *s;
 	}
 	/* An unsupported line may hide the balance method, so treat the section as a candidate. */
-	if (s->is_consistent && (s->is_hashing || s->unread.data != NULL))
-		m->layout = SPAN_LITERAL("haproxy");
+	if (s->is_hashing || (s->is_consistent && s->unread.data != NULL))
+		m->layout = span_str(s->is_consistent ? "haproxy" : "haproxy-map-based");
+	for (size_t i = 0; i < r->server_count; i++)
+		write_server(m, &r->servers[i], s->is_consistent);
+	r->server_count = 0;
 	if (s->is_hashing)
 		set_key(m, s->balance);
 	m->hash = s->function;
 	m->is_avalanched = s->is_avalanched;
 	if (s->unread.data != NULL)
 		sections_add_unread(m, s->unread);
-	if (s->factor.data != NULL)
+	if (s->is_consistent && s->factor.data != NULL)
 		sections_refuse(m, s->factor,
 				"placement depends on load, as with map --cap; import a copy "
 				"without this line");
@@ -318,4 +333,5 @@ void haproxy_read(struct sections *m, struct span text)
 			     "hint: give hashring the rewritten URI";
 	map_release(&r.places);
 	mem_free(r.defaults);
+	mem_free(r.servers);
 }

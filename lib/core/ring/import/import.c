@@ -42,12 +42,11 @@ static void add_nginx_server(struct sections *m, const struct span *words, size_
 	buf_add_char(&m->nodes, '\n');
 }
 
-/* Return true for balancing methods other than hash. nginx uses the last method in an upstream. */
+/* Return true for balancing methods that do not hash. nginx uses the last method in an upstream. */
 static bool is_other_nginx_method(struct span word)
 {
 	return span_equal(word, SPAN_LITERAL("least_conn")) ||
 	       span_equal(word, SPAN_LITERAL("least_time")) ||
-	       span_equal(word, SPAN_LITERAL("ip_hash")) ||
 	       span_equal(word, SPAN_LITERAL("random"));
 }
 
@@ -60,6 +59,17 @@ static void set_nginx_hash(struct sections *m, const struct nginx_directive *d)
 	m->key = d->words[1];
 	if (memmem(m->key.data, m->key.len, binary.data, binary.len) != NULL)
 		sections_refuse(m, m->key, "a binary key cannot be given as a line of text");
+}
+
+/* Apply a balancing method other than "hash". Other directives are ignored. */
+static void set_nginx_method(struct sections *m, struct span word)
+{
+	if (span_equal(word, SPAN_LITERAL("ip_hash"))) {
+		m->layout = SPAN_LITERAL("nginx-ip-hash");
+		m->key = span_of(NULL, 0);
+	} else if (is_other_nginx_method(word)) {
+		m->layout = span_of(NULL, 0);
+	}
 }
 
 static void read_nginx(struct sections *m, struct span text)
@@ -83,8 +93,8 @@ static void read_nginx(struct sections *m, struct span text)
 			sections_add_unread(m, d.words[0]);
 		else if (is_line && span_equal(d.words[0], SPAN_LITERAL("hash")))
 			set_nginx_hash(m, &d);
-		else if (d.end == ';' && d.count > 0 && is_other_nginx_method(d.words[0]))
-			m->layout = span_of(NULL, 0);
+		else if (d.end == ';' && d.count > 0)
+			set_nginx_method(m, d.words[0]);
 	}
 }
 
@@ -117,6 +127,16 @@ static void add_twemproxy_server(struct sections *m, struct span value)
 	buf_add_char(&m->nodes, '\n');
 }
 
+/* Return the layout for a distribution, or an empty span if it does not hash. */
+static struct span twemproxy_layout(struct span distribution)
+{
+	if (span_equal(distribution, SPAN_LITERAL("ketama")))
+		return SPAN_LITERAL("twemproxy");
+	if (span_equal(distribution, SPAN_LITERAL("modula")))
+		return SPAN_LITERAL("twemproxy-modula");
+	return span_of(NULL, 0);
+}
+
 static void read_twemproxy(struct sections *m, struct span text)
 {
 	struct span line, key;
@@ -137,7 +157,7 @@ static void read_twemproxy(struct sections *m, struct span text)
 		if (is_pool) {
 			sections_end(m);
 			sections_begin(m, key);
-			m->layout = SPAN_LITERAL("twemproxy");
+			m->layout = SPAN_LITERAL("twemproxy"); /* ketama is the default */
 		} else if (span_equal(key, SPAN_LITERAL("hash"))) {
 			m->hash = yaml_value(line);
 		} else if (span_equal(key, SPAN_LITERAL("servers")) && span_trim(line).len > 0 &&
@@ -145,9 +165,8 @@ static void read_twemproxy(struct sections *m, struct span text)
 			sections_add_unread(m, key); /* a list in brackets, or an alias */
 		} else if (span_equal(key, SPAN_LITERAL("hash_tag"))) {
 			m->tag = yaml_value(line);
-		} else if (span_equal(key, SPAN_LITERAL("distribution")) &&
-			   !span_equal(yaml_value(line), SPAN_LITERAL("ketama"))) {
-			m->layout = span_of(NULL, 0); /* ketama is the default */
+		} else if (span_equal(key, SPAN_LITERAL("distribution"))) {
+			m->layout = twemproxy_layout(yaml_value(line));
 		}
 	}
 	sections_end(m);
@@ -314,9 +333,9 @@ static int refuse_sections(const struct sections *m, enum ring_import_format for
 			   struct err *err)
 {
 	static const char *const kinds[][2] = {
-		{ "upstream", " with a hash directive" },
-		{ "backend", " with hash-type consistent and a hashing balance method" },
-		{ "pool", " with distribution: ketama" },
+		{ "upstream", " with hash or ip_hash" },
+		{ "backend", " with a hashing balance method" },
+		{ "pool", " with distribution ketama or modula" },
 		{ "master", " as 'redis-cli cluster nodes' prints them" },
 		{ "datacenter", " with tokens as 'nodetool ring' prints them" },
 		{ "section", " in a list of servers" }
@@ -343,7 +362,8 @@ static int refuse_line(struct span text, struct sections_error fault, struct err
 }
 
 /* Check that exactly one section was written to m->to, and that it is a valid ring. */
-static int check_result(struct sections *m, enum ring_import_format format, struct err *err)
+static int check_result(struct sections *m, enum ring_import_format format,
+			enum ring_layout *layout_out, struct err *err)
 {
 	struct ring_spec spec;
 	int r;
@@ -356,9 +376,11 @@ static int check_result(struct sections *m, enum ring_import_format format, stru
 		return err_set(err, -EBADMSG, "too large");
 	r = ring_spec_parse_generated(&spec, buf_span(m->to), m->ring_lines.numbers,
 				      m->ring_lines.count, err);
-	if (r == 0)
-		ring_spec_release(&spec);
-	return r;
+	if (r < 0)
+		return r;
+	*layout_out = spec.layout;
+	ring_spec_release(&spec);
+	return 0;
 }
 
 int ring_import(enum ring_import_format format, struct span text,
@@ -368,6 +390,7 @@ int ring_import(enum ring_import_format format, struct span text,
 			      .wanted = section->name,
 			      .nodes = BUF_INIT(LIMIT_CONFIG_BYTES),
 			      .to = to };
+	enum ring_layout layout = RING_LAYOUT_RING;
 	int r = 0;
 
 	switch (format) {
@@ -391,12 +414,14 @@ int ring_import(enum ring_import_format format, struct span text,
 		break;
 	}
 	if (r == 0)
-		r = check_result(&m, format, err);
+		r = check_result(&m, format, &layout, err);
 	sections_release(&m);
 	if (r < 0)
 		return r;
-	*section = (struct ring_import_section){
-		.name = m.taken, .key = m.taken_key, .warning = m.warning, .skipped = m.count - 1
-	};
+	*section = (struct ring_import_section){ .name = m.taken,
+						 .key = m.taken_key,
+						 .warning = m.warning,
+						 .layout = layout,
+						 .skipped = m.count - 1 };
 	return 0;
 }

@@ -8,11 +8,12 @@
 #include "base/buf.h"
 #include "base/err.h"
 #include "base/span.h"
+#include "core/ring/spec.h"
 
 enum ring_import_format {
-	RING_IMPORT_NGINX, /* an upstream block with "hash" */
-	RING_IMPORT_HAPROXY, /* a backend or listen section with "hash-type consistent" */
-	RING_IMPORT_TWEMPROXY, /* a pool of nutcracker.yml with "distribution: ketama" */
+	RING_IMPORT_NGINX, /* an upstream block with "hash" or "ip_hash" */
+	RING_IMPORT_HAPROXY, /* a backend or listen section with a hashing balance method */
+	RING_IMPORT_TWEMPROXY, /* a pool of nutcracker.yml with distribution ketama or modula */
 	RING_IMPORT_REDIS, /* the output of CLUSTER NODES */
 	RING_IMPORT_CASSANDRA, /* one datacenter in the output of `nodetool ring` */
 	RING_IMPORT_KETAMA /* ketama.servers, with ADDRESS WEIGHT on each line */
@@ -30,6 +31,7 @@ struct ring_import_section {
 	struct span name;
 	struct span key; /* result: the expression whose value the peer hashes, or empty */
 	const char *warning; /* result: static text on how the peer changes keys, or NULL */
+	enum ring_layout layout; /* result */
 	unsigned skipped; /* result: the number of other sections */
 };
 

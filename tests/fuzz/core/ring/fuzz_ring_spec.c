@@ -26,7 +26,7 @@ static bool is_small(const struct ring_spec *spec)
 		points += spec->layout == RING_LAYOUT_RING
 				  ? (uint64_t)spec->nodes[i].weight * spec->vnodes
 			  : spec->layout == RING_LAYOUT_NGINX_CONSISTENT ||
-					  spec->layout == RING_LAYOUT_HAPROXY ||
+					  ring_is_haproxy(spec->layout) ||
 					  spec->layout == RING_LAYOUT_MULTI_PROBE
 				  ? (uint64_t)spec->nodes[i].weight * 160
 				  : 160;
@@ -84,7 +84,7 @@ static void check_spec(const struct ring_spec *spec, struct span text)
 
 		if (ring_new(&ring, spec, replicas, &err) < 0) {
 			fuzz_require(err.text[0] != '\0');
-			fuzz_require(replicas > takers || spec->layout == RING_LAYOUT_REDIS ||
+			fuzz_require(replicas > takers || ring_has_fixed_owners(spec->layout) ||
 				     spec->layout == RING_LAYOUT_CARBON_JUMP ||
 				     spec->layout == RING_LAYOUT_KETAMA ||
 				     spec->layout == RING_LAYOUT_LIBMEMCACHED ||

@@ -58,9 +58,9 @@ static void test_ring_import__imports_an_nginx_upstream(void **state)
 	expect_ring(RING_IMPORT_NGINX, text, "two", "hashring 1\nlayout nginx\nnode c\n");
 	expect_refused(
 		RING_IMPORT_NGINX, text,
-		"more than one upstream with a hash directive; hint: select one with --section");
+		"more than one upstream with hash or ip_hash; hint: select one with --section");
 	expect_refused(RING_IMPORT_NGINX, "upstream a { server b; }",
-		       "no upstream with a hash directive");
+		       "no upstream with hash or ip_hash");
 }
 
 static void test_ring_import__quotes_and_backslashes_protect_nginx_punctuation(void **state)
@@ -84,7 +84,7 @@ static void test_ring_import__the_last_method_of_an_upstream_wins(void **state)
 {
 	(void)state;
 	expect_refused(RING_IMPORT_NGINX, "upstream a { hash $uri; least_conn; server b; }",
-		       "no upstream with a hash directive");
+		       "no upstream with hash or ip_hash");
 	expect_ring(RING_IMPORT_NGINX, "upstream a { random two; hash $uri; server b; }", "",
 		    "hashring 1\nlayout nginx\nnode b\n");
 }
@@ -109,7 +109,7 @@ static void test_ring_import__imports_a_haproxy_backend(void **state)
 	expect_ring(
 		RING_IMPORT_HAPROXY,
 		"defaults\n balance source\n default-server weight 3\n default-server inter 2s\n"
-		"backend a\n default-server weight 9\n"
+		"backend a\n balance first\n default-server weight 9\n"
 		"backend b\n hash-type consistent\n server x 10.0.0.1:80\n"
 		" default-server weight 5\n default-server inter 2s\n server y 10.0.0.2:80\n",
 		"",
@@ -153,14 +153,12 @@ static void test_ring_import__a_server_option_value_is_not_read_as_a_keyword(voi
 
 static void test_ring_import__unsupported_balancing_is_refused(void **state)
 {
-	static const char none[] =
-		"no backend with hash-type consistent and a hashing balance method";
+	static const char none[] = "no backend with a hashing balance method";
 
 	(void)state;
 	expect_refused(RING_IMPORT_HAPROXY, "backend a\n hash-type consistent\n server x x\n",
 		       none);
 	expect_refused(RING_IMPORT_HAPROXY, "backend a\n" HASHING " balance random\n", none);
-	expect_refused(RING_IMPORT_HAPROXY, "backend a\n" HASHING " hash-type map-based\n", none);
 	expect_refused(RING_IMPORT_HAPROXY, "backend a\n" HASHING " server x x hash-key addr\n",
 		       "line 4: only hash-key id is supported: server x x hash-key addr");
 	expect_refused(
@@ -175,7 +173,7 @@ static void test_ring_import__imports_a_twemproxy_pool(void **state)
 {
 	(void)state;
 	expect_ring(RING_IMPORT_TWEMPROXY,
-		    "beta:\n  distribution: modula\n  servers:\n  - 127.0.0.1:1:1\n"
+		    "beta:\n  distribution: random\n  servers:\n  - 127.0.0.1:1:1\n"
 		    "alpha:\n  hash: murmur\n  hash_tag: \"{}\"\n  distribution: ketama # yes\n"
 		    "  servers:\n   - 127.0.0.1:11211:1 server1\n   - 127.0.0.1:11212:2\n",
 		    "",
@@ -185,7 +183,25 @@ static void test_ring_import__imports_a_twemproxy_pool(void **state)
 	expect_ring(RING_IMPORT_TWEMPROXY, "a:\n  servers:\n  - 127.0.0.1:1:1\n", "",
 		    "hashring 1\nlayout twemproxy\nnode 127.0.0.1:1 weight=1\n");
 	expect_refused(RING_IMPORT_TWEMPROXY, "a:\n  distribution: random\n",
-		       "no pool with distribution: ketama");
+		       "no pool with distribution ketama or modula");
+}
+
+static void test_ring_import__recognizes_the_methods_that_use_a_remainder(void **state)
+{
+	(void)state;
+	expect_ring(RING_IMPORT_NGINX,
+		    "upstream a { hash $uri; ip_hash; server b weight=2; server c down; }", "",
+		    "hashring 1\nlayout nginx-ip-hash\nnode b weight=2\nnode c state=down\n");
+	expect_ring(RING_IMPORT_TWEMPROXY, "a:\n  distribution: modula\n  servers:\n  - b:1:2 c\n",
+		    "", "hashring 1\nlayout twemproxy-modula\nnode b:1 weight=2 name=c\n");
+	/* map-based is the default, and it ignores IDs and the options of consistent hashing. */
+	expect_ring(RING_IMPORT_HAPROXY,
+		    "backend a\n balance source\n hash-balance-factor 150\n"
+		    " server x x id 7 hash-key addr\n",
+		    "", "hashring 1\nlayout haproxy-map-based\nbalance source\nnode x\n");
+	expect_ring(RING_IMPORT_HAPROXY,
+		    "backend a\n" HASHING " server x x id 7\n hash-type map-based wt6 avalanche\n",
+		    "", "hashring 1\nlayout haproxy-map-based\nhash wt6+avalanche\nnode x\n");
 }
 
 static void test_ring_import__imports_the_nodes_of_a_redis_cluster(void **state)
@@ -300,8 +316,8 @@ static void test_ring_import__errors_cite_the_line_of_the_input(void **state)
 		const char *text, *why;
 	} cases[] = {
 		{ RING_IMPORT_NGINX,
-		  "upstream a { server b; }\n\n\n\nupstream b {\n server c;\n\n server d weight=x;\n"
-		  " hash $uri;\n}\n",
+		  "upstream a { server b; }\n\n\n\nupstream b {\n server c;\n\n"
+		  " server d weight=x;\n hash $uri;\n}\n",
 		  "line 8: weight x: not a whole number from 0 to 1000000" },
 		{ RING_IMPORT_HAPROXY, "#\n\n\nbackend a\n" HASHING " server x x weight 300\n",
 		  "line 7: layout haproxy allows weights up to 256: node x" },
@@ -359,6 +375,6 @@ static void test_ring_import__a_missing_section_is_reported(void **state)
 			    "no datacenter DC3 with tokens as 'nodetool ring' prints them");
 	assert_int_equal(import(RING_IMPORT_NGINX, "upstream a { server b; }", "a", &to, &err),
 			 -EBADMSG);
-	assert_string_equal(err.text, "no upstream a with a hash directive");
+	assert_string_equal(err.text, "no upstream a with hash or ip_hash");
 	buf_release(&to);
 }
