@@ -259,6 +259,9 @@ static uint64_t enforce(struct parent *p)
 	if (now_ms >= kill_ms) {
 		if (p->command > 0)
 			p->page->status = SIGKILL;
+		else if (p->page->left == 0 &&
+			 !p->is_terminating) /* there was no time for SIGTERM */
+			p->page->left = (unsigned)descendants_signal(SIGKILL);
 		descendants_kill_all();
 		return now_ms;
 	}

@@ -207,6 +207,18 @@ static void test_supervisor__leftover_processes_can_be_kept_or_killed(void **sta
 	wait_until_dead(&left);
 }
 
+/* Without a grace period, SIGKILL is due together with SIGTERM, as it is after a stall. */
+static void test_supervisor__leftovers_that_get_no_sigterm_are_counted(void **state)
+{
+	struct supervisor *l = open_with("tail -f /dev/null & exit 3", 0, SUPERVISOR_KILL);
+	uint64_t end_ms = clock_now_ms() + LONG_MS;
+
+	(void)state;
+	supervisor_extend(l, end_ms, end_ms);
+	supervisor_run(l, (const char *const[]){ NULL });
+	assert_int_equal(wait_for_end(l).left, 1);
+}
+
 static void test_supervisor__awaited_leftovers_are_killed_on_expiry(void **state)
 {
 	struct leftover left = leave_behind("trap '' TERM; setsid", SUPERVISOR_WAIT);
