@@ -134,12 +134,22 @@ static inline void client_send(int fd, struct span text)
 	}
 }
 
+/* With a timeout set, recv fails with EINTR if the process is stopped and continued. */
+static inline ssize_t client_receive(int fd, void *bytes, size_t size)
+{
+	ssize_t n;
+
+	while ((n = recv(fd, bytes, size, 0)) < 0 && errno == EINTR)
+		;
+	return n;
+}
+
 /* Read until the server closes the connection. */
 static inline void client_read_all(struct world *w, int fd)
 {
 	ssize_t n;
 
-	while ((n = recv(fd, w->said + w->size, sizeof(w->said) - 1 - w->size, 0)) > 0)
+	while ((n = client_receive(fd, w->said + w->size, sizeof(w->said) - 1 - w->size)) > 0)
 		w->size += (size_t)n;
 	w->said[w->size] = '\0';
 	assert_true(n == 0 || errno == ECONNRESET); /* it may close before reading */
@@ -175,7 +185,7 @@ static inline void client_obey(struct world *w)
 
 	client_send(fd, span_of(w->text.data, w->text.len - 1));
 	while (n > 0 && !span_ends(span_of(w->said, w->size), SPAN_LITERAL("\r\n\r\n"))) {
-		n = recv(fd, w->said + w->size, 1, 0);
+		n = client_receive(fd, w->said + w->size, 1);
 		w->size += n > 0;
 	}
 	client_send(fd, span_from(w->text, w->text.len - 1));

@@ -42,7 +42,7 @@ static void client_and_another(struct world *w)
 	char byte = '!';
 
 	client_send(first, w->text);
-	while (w->text.len > 0 && recv(first, &byte, 1, 0) == 1 && byte != '!')
+	while (w->text.len > 0 && client_receive(first, &byte, 1) == 1 && byte != '!')
 		;
 	second = client_connect(w);
 	client_send(second, span_str(once_more));
@@ -87,7 +87,7 @@ static void client_until_let_in(struct world *w)
 	char byte = 0;
 
 	client_send(first, w->text);
-	while (recv(first, &byte, 1, 0) == 1 && byte != '!')
+	while (client_receive(first, &byte, 1) == 1 && byte != '!')
 		;
 	w->text = span_str(once_more);
 	do {
@@ -95,7 +95,7 @@ static void client_until_let_in(struct world *w)
 		poll(NULL, 0, 20);
 		client_ask(w);
 	} while (!span_starts(span_of(w->said, w->size), SPAN_LITERAL("HTTP/1.1 200 ")));
-	assert_int_equal(recv(first, &byte, 1, 0), 0);
+	assert_int_equal(client_receive(first, &byte, 1), 0);
 	close(first);
 }
 

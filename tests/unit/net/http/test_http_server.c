@@ -181,7 +181,7 @@ static void client_squeeze(struct world *w)
 	ssize_t n;
 
 	client_send(fd, w->text);
-	while ((n = recv(fd, piece, sizeof(piece), 0)) > 0)
+	while ((n = client_receive(fd, piece, sizeof(piece))) > 0)
 		for (ssize_t i = 0; i < n; i++)
 			if (piece[i] == 'x' && w->size > 0 && w->said[w->size - 1] == 'x')
 				w->squeezed++;
