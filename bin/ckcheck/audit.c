@@ -148,6 +148,7 @@ static void walk_directories(struct audit *a, struct opt_operands directories)
 	struct walk_config config = { .fn = on_file,
 				      .context = a,
 				      .limits = &a->config->limits,
+				      .sidecars = &a->sidecars,
 				      .follows_links = a->config->follows_links != 0 };
 
 	for (size_t i = 0; i == 0 || i < directories.count; i++) {

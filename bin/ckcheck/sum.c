@@ -77,8 +77,8 @@ struct sum {
 	struct hash_pool *hash_pool;
 	struct download_tls tls;
 	struct out *out;
-	struct sidecars outputs; /* the output file, which is skipped with a warning */
-	struct sidecars sidecars; /* the manifest's state files, which are skipped silently */
+	/* The output file, which is skipped with a warning. Walks skip its sidecars silently. */
+	struct sidecars outputs;
 	struct walk_config walk;
 	uint64_t summed, failures;
 	bool has_bad_operand;
@@ -114,10 +114,8 @@ static bool is_skipped(struct sum *s, const struct hash_job *job)
 		log_warning("%s: skipped: not a regular file", job->path);
 	} else if (sidecars_has(&s->outputs, &st)) {
 		log_warning("%s: skipped: it is the output file", job->path);
-		/* The walk reaches its state files next. */
-		sidecars_add_manifest(&s->sidecars, job->path);
 	} else {
-		return sidecars_has(&s->sidecars, &st);
+		return false;
 	}
 	return true;
 }
@@ -234,6 +232,7 @@ static enum exit_code sum_operands(struct sum *s, struct opt_operands operands)
 	s->walk = (struct walk_config){
 		.fn = submit_walked,
 		.needs_names_only = true,
+		.sidecars = &s->outputs,
 		.context = s,
 		.limits = &s->config->limits,
 		.follows_links = s->config->follows_links != 0,
@@ -264,29 +263,36 @@ static enum exit_code sum_operands(struct sum *s, struct opt_operands operands)
 }
 
 /*
- * Remove the stat cache of `update`. Its stamps predate the new manifest, so they would make later
- * corruption look like an edit.
+ * Remove the state of the old manifest, and its backup copy. Their stamps predate the new manifest,
+ * so they would make later corruption look like an edit.
  */
-static void remove_stat_cache(const char *manifest)
+static void remove_state(const char *manifest)
 {
-	char *path = sidecars_path(manifest, SIDECAR_STATE);
+	static const char *const ends[] = { SIDECAR_STATE, SIDECAR_STATE SIDECAR_PENDING,
+					    SIDECAR_RECOVERY "/" RECOVERY_STATE_COPY };
 
-	(void)unlink(path); /* usually it does not exist */
-	mem_free(path);
+	for (size_t i = 0; i < sizeof(ends) / sizeof(ends[0]); i++) {
+		char *path = sidecars_path(manifest, ends[i]);
+
+		(void)unlink(path); /* usually it does not exist */
+		mem_free(path);
+	}
 }
 
 /* Write the manifest to a temporary file, and replace the output file with it on success. */
 static enum exit_code sum_into_file(struct sum *s, struct opt_operands operands)
 {
 	const char *path = s->config->output;
+	char *recovery = sidecars_path(path, SIDECAR_RECOVERY);
 	struct file_replace file;
 	struct out out;
 	struct err err;
 	enum exit_code code;
 	int r;
 
-	sidecars_add_manifest(&s->sidecars, path);
 	sidecars_add(&s->outputs, path);
+	sidecars_add(&s->outputs, recovery);
+	mem_free(recovery);
 	r = file_replace_open(&file, path, &err);
 	if (r < 0) {
 		log_error("cannot write %s: %s", path, err.text);
@@ -314,7 +320,7 @@ static enum exit_code sum_into_file(struct sum *s, struct opt_operands operands)
 		log_error("cannot write %s: %s", path, err.text);
 		code = EXIT_IO;
 	} else {
-		remove_stat_cache(path);
+		remove_state(path);
 		if (s->failures > 0)
 			log_error("%s is incomplete: files omitted because of the errors "
 				  "above: %llu",

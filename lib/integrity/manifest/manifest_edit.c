@@ -1,27 +1,22 @@
 /*
- * The manifest and the stat cache need not be replaced together. Each stamp is keyed by a hash of
- * its whole line, so after a crash between the two writes, stale stamps are at worst ignored.
+ * Opens a manifest, and loads and edits its lines. manifest_save.c writes them back.
  */
 #include "integrity/manifest/manifest_edit.h"
 
-#include <errno.h>
-#include <fcntl.h>
 #include <string.h>
 
 #include "base/mem.h"
 #include "base/path.h"
-#include "integrity/manifest/backup.h"
 #include "integrity/manifest/entry_name.h"
 #include "integrity/manifest/mac.h"
 #include "integrity/manifest/manifest_file.h"
+#include "integrity/manifest/manifest_state.h"
 #include "integrity/manifest/path_aliases.h"
 #include "integrity/scan/sidecars.h"
 #include "net/http/download.h"
 #include "os/clock.h"
 #include "os/fd.h"
-#include "os/file.h"
 #include "os/log.h"
-#include "os/safe_path.h"
 
 #include "base/banned.h"
 
@@ -32,10 +27,27 @@ struct extra {
 	uint64_t size;
 };
 
+/*
+ * Lock next to both files. Two processes may use different state files, and a process that cannot
+ * write next to the manifest must still exclude others that use the same state.
+ */
+static enum exit_code acquire_locks(struct manifest_edit *l)
+{
+	char *first = sidecars_path(l->path, SIDECAR_STATE SIDECAR_LOCK);
+	char *second = sidecars_path(l->state, SIDECAR_LOCK);
+	enum exit_code code = state_lock_acquire(&l->locks[0], first);
+
+	if (code == EXIT_YES && (l->locks[0].path == NULL || !fd_is_at(l->locks[0].fd, second)))
+		return state_lock_acquire(&l->locks[1], second);
+	mem_free(second);
+	return code;
+}
+
 enum exit_code manifest_edit_open(struct manifest_edit *l,
 				  const struct manifest_edit_options *options)
 {
 	const char *manifest = options->manifest, *state = options->state;
+	enum exit_code code;
 
 	*l = (struct manifest_edit){ .name = manifest,
 				     .mode = options->mode,
@@ -58,13 +70,22 @@ enum exit_code manifest_edit_open(struct manifest_edit *l,
 		log_error("--state: %s is the manifest itself", state);
 		return EXIT_USAGE;
 	}
-	if (state != NULL && !sidecars_may_hold_state(state, STAT_CACHE_HEAD))
+	if (state != NULL && !sidecars_may_hold_state(state, STATE_FILE_MAGIC))
 		return EXIT_USAGE;
-	return mac_read_key(options->hmac, &l->key);
+	code = mac_read_key(options->hmac, &l->key);
+	l->is_writing = l->mode != EDIT_NOTHING && !options->is_dry_run;
+	if (code == EXIT_YES && l->is_writing) {
+		code = acquire_locks(l);
+		l->exists =
+			stat(l->path, &l->before) == 0; /* it may have been replaced meanwhile */
+	}
+	return code == EXIT_YES && !l->exists ? manifest_state_check_missing(l) : code;
 }
 
 void manifest_edit_release(struct manifest_edit *l)
 {
+	state_lock_release(&l->locks[1]);
+	state_lock_release(&l->locks[0]);
 	key_table_release(&l->names);
 	mem_free(l->firsts);
 	buf_release(&l->key);
@@ -249,11 +270,6 @@ static enum verify_action on_record(void *context, struct span record,
 		return VERIFY_SKIP;
 	}
 	load_digest(l, line, e);
-	line->stamp = stat_cache_find(&l->stamps, line->text);
-	if (!stamp_is_none(&line->stamp))
-		l->verified_algs = l->stamps.algs; /* the cache belongs to this manifest */
-	else if (line->stamp.mtime_ns == 0) /* saving will change the manifest's mtime */
-		line->stamp.mtime_ns = stamp_of(&l->before).mtime_ns;
 	line->style = l->style =
 		e->style == MANIFEST_UNTAGGED && l->is_bagit ? MANIFEST_BAGIT : e->style;
 	l->is_zero = e->is_zero;
@@ -280,8 +296,7 @@ enum exit_code manifest_edit_read(struct manifest_edit *l, const struct verify_c
 						  .context = l };
 	enum exit_code code;
 	const char *recoding = NULL;
-	struct err err;
-	int r;
+	struct state_source source;
 
 	l->is_zero = config->is_zero != 0;
 	l->is_alg_given = config->alg >= 0;
@@ -291,18 +306,16 @@ enum exit_code manifest_edit_read(struct manifest_edit *l, const struct verify_c
 		log_error("cannot update %s: %s", l->name, recoding);
 		return EXIT_USAGE;
 	}
-	r = stat_cache_read(&l->stamps, l->state);
-	if (r < 0) {
-		(void)err_set_errno(&err, r);
-		log_error("cannot read %s: %s; hint: choose another location with --state FILE",
-			  l->state, err.text);
-		stat_cache_release(&l->stamps);
-		return exit_from_errno(r);
+	code = manifest_state_open(l, &source);
+	if (code == EXIT_YES) {
+		code = verify_with_listener(config, manifest, out, &listener);
+		code = exit_worse(code, l->code);
+		manifest_state_load(l, &source);
 	}
-	l->counts = l->stamps.counts;
-	code = verify_with_listener(config, manifest, out, &listener);
-	code = exit_worse(code, l->code);
-	stat_cache_release(&l->stamps);
+	state_source_close(&source);
+	/* Finish the save of a killed update now, because the next save overwrites STATE.new. */
+	if (code == EXIT_YES && source.is_pending && l->is_writing)
+		code = manifest_edit_save_state(l);
 	l->loaded_count = l->count;
 	if (l->mode != EDIT_MANIFEST) {
 		if (code == EXIT_MALFORMED && l->names.count > 0)
@@ -321,19 +334,6 @@ enum exit_code manifest_edit_read(struct manifest_edit *l, const struct verify_c
 		code = EXIT_NO;
 	}
 	return code;
-}
-
-/* Return whether no other process has created, replaced or modified the manifest. */
-static bool is_unmodified(const struct manifest_edit *l)
-{
-	const struct stat *old = &l->before;
-	struct stat now;
-
-	if (stat(l->path, &now) < 0)
-		return !l->exists;
-	return l->exists && now.st_ino == old->st_ino && now.st_dev == old->st_dev &&
-	       now.st_size == old->st_size && now.st_mtim.tv_sec == old->st_mtim.tv_sec &&
-	       now.st_mtim.tv_nsec == old->st_mtim.tv_nsec;
 }
 
 bool manifest_edit_is_retained(const struct manifest_edit *l, const struct manifest_edit_line *line)
@@ -432,107 +432,4 @@ uint32_t manifest_edit_resolve_alg(struct manifest_edit *l, const struct manifes
 			    l->name, digest_names[__builtin_ctz(alg)]);
 	l->verified_algs |= alg;
 	return alg;
-}
-
-static void write_lines(const struct manifest_edit *l, struct out *out)
-{
-	for (size_t i = 0; i < l->count; i++)
-		if (manifest_edit_is_retained(l, &l->items[i])) {
-			out_add(out, l->items[i].text);
-			out_char(out, l->is_zero ? '\0' : '\n');
-		}
-}
-
-static void write_stat_cache(const struct manifest_edit *l, struct out *out)
-{
-	stat_cache_write_algs(out, l->verified_algs);
-	stat_cache_write_counts(out, &l->counts);
-	for (size_t i = 0; i < l->count; i++) {
-		const struct manifest_edit_line *line = &l->items[i];
-
-		if (manifest_edit_is_retained(l, line) &&
-		    (!stamp_is_none(&line->stamp) || line->stamp.mtime_ns != 0))
-			stat_cache_write(out, line->text, &line->stamp);
-	}
-}
-
-static int save_manifest(struct manifest_edit *l, struct file_replace *file, struct err *err)
-{
-	/* Exclude concurrent updates between the check and the commit, if locking is supported. */
-	int lock = safe_path_open_locked(l->path, O_RDONLY, 0), r = 0;
-
-	if (!is_unmodified(l))
-		r = err_set(err, -EAGAIN,
-			    "modified by another process; hint: run the update "
-			    "again");
-	else
-		r = file_replace_commit(file, err);
-	if (r == 0)
-		l->exists = stat(l->path, &l->before) == 0;
-	(void)fd_close(lock); /* read-only descriptor */
-	return r;
-}
-
-static int save(struct manifest_edit *l, bool is_manifest, struct err *err)
-{
-	struct file_replace file;
-	struct out out;
-	int r = file_replace_open(&file, is_manifest ? l->path : l->state, err);
-
-	if (r == 0) {
-		out_open(&out, file.fd);
-		if (is_manifest)
-			write_lines(l, &out);
-		else
-			write_stat_cache(l, &out);
-		r = out_finish(&out);
-		if (r < 0)
-			(void)err_set_errno(err, r);
-		else if (is_manifest && l->key.size > 0)
-			r = mac_append(file.fd, buf_span(&l->key), l->is_zero, err);
-	}
-	if (r == 0)
-		r = is_manifest ? save_manifest(l, &file, err) : file_replace_commit(&file, err);
-	file_replace_release(&file);
-	return r;
-}
-
-enum exit_code manifest_edit_save(struct manifest_edit *l)
-{
-	struct err err;
-	int r = l->is_changed ? save(l, true, &err) : 0;
-
-	if (r < 0) {
-		log_error("cannot write %s: %s", l->name, err.text);
-	} else if (l->is_changed || l->is_cache_changed) {
-		r = save(l, false, &err);
-		if (r < 0)
-			log_error("cannot write %s: %s; hint: choose another location with "
-				  "--state FILE",
-				  l->state, err.text);
-	}
-	if (r == 0)
-		l->is_changed = l->is_cache_changed = false;
-	return r == -EAGAIN ? EXIT_RETRY : r < 0 ? exit_not_written(r) : EXIT_YES;
-}
-
-enum exit_code manifest_edit_save_state(struct manifest_edit *l)
-{
-	struct err err;
-	int r = save(l, false, &err);
-
-	if (r < 0) {
-		log_error("cannot write %s: %s; hint: choose another location with --state FILE",
-			  l->state, err.text);
-		return exit_not_written(r);
-	}
-	l->is_cache_changed = false;
-	return EXIT_YES;
-}
-
-enum exit_code manifest_edit_save_backup(struct manifest_edit *l)
-{
-	enum exit_code code = backup_refresh(l->path, l->recovery, RECOVERY_MANIFEST_COPY);
-
-	return code != EXIT_YES ? code : backup_refresh(l->state, l->recovery, RECOVERY_STATE_COPY);
 }

@@ -1,6 +1,6 @@
 /*
- * Edits a manifest in memory. The manifest is loaded together with the stamps of its files
- * (stat_cache.h), modified line by line, and replaced atomically. Comments and unchanged lines are
+ * Edits a manifest in memory. The manifest is loaded together with the state of its files
+ * (state_file.h), modified line by line, and replaced atomically. Comments and unchanged lines are
  * preserved byte for byte, except that an HMAC line is recomputed and every line gets the same
  * terminator.
  *
@@ -21,7 +21,8 @@
 #include "base/buf.h"
 #include "codec/manifest/manifest.h"
 #include "collections/key_table.h"
-#include "integrity/manifest/stat_cache.h"
+#include "integrity/manifest/state_file.h"
+#include "integrity/manifest/state_lock.h"
 #include "integrity/manifest/verify.h"
 
 enum manifest_edit_state {
@@ -29,17 +30,6 @@ enum manifest_edit_state {
 	LINE_PENDING, /* its file must be read */
 	LINE_MISSING, /* its file does not exist */
 	LINE_REMOVED /* not written, nor are later lines of the same file */
-};
-
-/* What update or scrub found when it last examined a file. The values are stored in the state. */
-enum file_condition {
-	CONDITION_GOOD,
-	CONDITION_EDITED, /* seen by scrub; the next update records the edit */
-	CONDITION_MISSING,
-	CONDITION_CORRUPT,
-	CONDITION_DOUBTFUL, /* differs, but may have been edited (CHANGE_DOUBTFUL) */
-	CONDITION_UNREADABLE,
-	CONDITION_COUNT
 };
 
 /* What the caller may write. */
@@ -104,11 +94,13 @@ struct manifest_edit {
 	size_t cap, firsts_cap;
 	struct key_table names; /* the listed names, without "./" */
 	size_t *firsts; /* for each of `names`, the index of its first line */
-	struct stat_cache stamps;
+	struct manifest_identity identity; /* of the manifest as it was read or last saved */
+	struct state_lock
+		locks[2]; /* next to the manifest, and next to a state that is elsewhere */
 	enum manifest_edit_mode mode;
 	struct out text; /* scratch space for formatting a line */
 	enum exit_code code;
-	bool is_signed, has_mac, is_bagit, is_alg_given;
+	bool is_signed, has_mac, is_bagit, is_alg_given, is_writing;
 	struct buf key; /* HMAC key; empty without --hmac */
 };
 
@@ -124,10 +116,10 @@ enum exit_code manifest_edit_open(struct manifest_edit *l,
 void manifest_edit_release(struct manifest_edit *l);
 
 /*
- * Load an existing manifest and its stat cache, without reading the listed files. `manifest` must
+ * Load an existing manifest and its state, without reading the listed files. `manifest` must
  * hold the one path that was passed to manifest_edit_open. Return EXIT_YES on success. If the
- * manifest cannot be read or cannot be updated (for example, it is compressed or signed), log the
- * reason and return an exit status.
+ * manifest cannot be read, is corrupt, or cannot be updated (for example, it is compressed or
+ * signed), log the reason and return an exit status.
  */
 enum exit_code manifest_edit_read(struct manifest_edit *l, const struct verify_config *config,
 				  struct opt_operands manifest, struct out *out);
@@ -197,15 +189,17 @@ uint32_t manifest_edit_alg_of(const struct manifest_edit *l, const struct manife
 uint32_t manifest_edit_resolve_alg(struct manifest_edit *l, const struct manifest_edit_line *line);
 
 /*
- * Replace the manifest and then the stat cache, each atomically. The manifest is written if
- * is_changed is set, and the cache if is_changed or is_cache_changed is. Return EXIT_YES, or log
- * the error and return its exit status; the manifest may then have been replaced without the cache.
- * If another process has modified the manifest since it was read, leave it alone and return
- * EXIT_RETRY.
+ * Replace the manifest if is_changed is set, and the state if is_changed or is_cache_changed is.
+ * After a crash or an error, the next reader finds either both old versions or both new ones.
+ * Return EXIT_YES, or log the error and return its exit status. If another process has modified the
+ * manifest since it was read, leave it alone and return EXIT_RETRY.
  */
 enum exit_code manifest_edit_save(struct manifest_edit *l);
 
-/* Replace only the state file, whether or not it has changed. Errors are handled as above. */
+/*
+ * Replace only the state file, whether or not it has changed. The lines must not have been changed
+ * since they were loaded or saved. Errors are handled as above.
+ */
 enum exit_code manifest_edit_save_state(struct manifest_edit *l);
 
 /*

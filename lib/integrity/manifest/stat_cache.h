@@ -1,11 +1,7 @@
 /*
- * Caches the metadata of each file at the time its manifest line was verified. This metadata (size,
- * mtime, ctime and inode) is called a stamp. A file whose stamp is unchanged has not been written
- * since, so `update` need not read it.
- *
- * The cache is a file next to the manifest. It is keyed by a hash of the whole manifest line, so
- * editing a line invalidates its stamp. Without the cache, mtimes are compared with the manifest's,
- * and a corrupt file that was renamed is recognized only by its base name.
+ * Compares the metadata of a file with what it was when the file was last verified. This metadata
+ * (size, mtime, ctime and inode) is called a stamp. A file whose stamp is unchanged has not been
+ * written since, so `update` need not read it. Stamps are kept in the state file (state_file.h).
  */
 #ifndef INTEGRITY_MANIFEST_STAT_CACHE_H
 #define INTEGRITY_MANIFEST_STAT_CACHE_H
@@ -16,10 +12,6 @@
 #include <sys/stat.h>
 
 #include "base/span.h"
-#include "os/out.h"
-
-/* The first bytes of a cache file. */
-#define STAT_CACHE_HEAD "algorithm\t"
 
 /*
  * For a file that has never been read, only mtime_ns is set (see stamp_is_none). It then holds
@@ -38,7 +30,7 @@ enum stamp_age {
 
 /*
  * Counts of the files with a newer mtime and unchanged contents (see copy_evidence.h). They are
- * saved in the cache so that the next update can continue an interrupted one.
+ * saved in the state so that the next update can continue an interrupted one.
  */
 struct stamp_counts {
 	uint64_t touched;
@@ -55,26 +47,6 @@ enum change_kind {
 	 */
 	CHANGE_LIKELY_CORRUPTION,
 	CHANGE_DOUBTFUL /* anything else: an older mtime, a file that grew, or no usable stamp */
-};
-
-/* The record of past runs. Times are wall times in seconds, and 0 means never. */
-struct archive_history {
-	uint64_t created_s; /* when the state was first saved */
-	uint64_t updated_s; /* when update last finished */
-	uint64_t scrubbed_s; /* when scrub last finished */
-	uint64_t repaired_s; /* when a file or a recovery set was last repaired */
-	uint64_t repaired_files, repaired_sets; /* totals */
-	uint64_t damaged_sets; /* sets that scrub has found damaged, and has not rewritten */
-};
-
-struct stat_cache {
-	struct stat_cache_item {
-		uint64_t line;
-		struct stamp stamp;
-	} *items; /* private, sorted by line hash */
-	size_t count, cap;
-	uint32_t algs; /* bit set of the algorithms by which files have matched */
-	struct stamp_counts counts;
 };
 
 /* Return the stamp for the result of stat(2). */
@@ -116,24 +88,9 @@ enum stamp_age stamp_age(const struct stamp *now, const struct stamp *then);
 
 /*
  * Classify a file that does not match its checksum, from its current stamp (`now`) and the recorded
- * one (`then`). For CHANGE_EDIT, callers also consult stamp_has_failed_with. A stamp made by
- * stamp_of_failed never yields corruption, so keep the old stamp of a file that is to be repaired.
+ * one (`then`). For CHANGE_EDIT, callers also consult stamp_has_failed_with. If `then` was made by
+ * stamp_of_failed, corruption is reported as CHANGE_LIKELY_CORRUPTION.
  */
 enum change_kind change_classify(const struct stamp *now, const struct stamp *then);
-
-/*
- * Read a cache file. A missing file and malformed lines yield no stamps. Return 0, or a negative
- * errno if the file cannot be read. Release `s` in either case.
- */
-int stat_cache_read(struct stat_cache *s, const char *path) __attribute__((warn_unused_result));
-void stat_cache_release(struct stat_cache *s);
-
-/* Return the stamp for a manifest line, or an all-zero stamp if there is none. */
-struct stamp stat_cache_find(const struct stat_cache *s, struct span line);
-
-/* Write a cache file: first the algorithms, then the counts, and then one stamp per line. */
-void stat_cache_write_algs(struct out *out, uint32_t algs);
-void stat_cache_write_counts(struct out *out, const struct stamp_counts *counts);
-void stat_cache_write(struct out *out, struct span line, const struct stamp *stamp);
 
 #endif

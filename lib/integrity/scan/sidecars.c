@@ -1,5 +1,7 @@
 /*
- * Files are identified by device and inode, so the spelling of their paths does not matter.
+ * Files are identified by device and inode, so the spelling of their paths does not matter. The
+ * manifest and the state may be created or replaced during a walk, so they are also identified by
+ * their directory and name.
  */
 #include "integrity/scan/sidecars.h"
 
@@ -44,17 +46,97 @@ void sidecars_add_fd(struct sidecars *o, int fd)
 		add(o, &st);
 }
 
+static bool stat_directory(const char *path, struct stat *st)
+{
+	char *directory = path_dir(path);
+	bool exists = stat(directory, st) == 0;
+
+	mem_free(directory);
+	return exists;
+}
+
+static void add_name(struct sidecars *o, const char *path)
+{
+	const char *name = path_name(path);
+	struct sidecar_name *n = &o->names[o->name_count];
+	struct stat st;
+
+	sidecars_add(o, path);
+	if (o->name_count == sizeof(o->names) / sizeof(o->names[0]) || strlen(name) > NAME_MAX ||
+	    !stat_directory(path, &st))
+		return;
+	n->device = st.st_dev;
+	n->inode = st.st_ino;
+	memcpy(n->name, name, strlen(name) + 1);
+	o->name_count++;
+}
+
 void sidecars_add_manifest(struct sidecars *o, const char *manifest)
 {
-	static const char *const ends[] = { "",           SIDECAR_STATE,    SIDECAR_PREVIOUS,
-					    SIDECAR_LOCK, SIDECAR_RECOVERY, SIDECAR_SCRUB_STATE };
+	char *recovery = sidecars_path(manifest, SIDECAR_RECOVERY);
+
+	add_name(o, manifest);
+	sidecars_add(o, recovery); /* it may be a link to a directory inside the tree */
+	mem_free(recovery);
+}
+
+void sidecars_add_state(struct sidecars *o, const char *state)
+{
+	static const char *const ends[] = { "", SIDECAR_LOCK, SIDECAR_PENDING };
 
 	for (size_t i = 0; i < sizeof(ends) / sizeof(ends[0]); i++) {
-		char *path = sidecars_path(manifest, ends[i]);
+		char *path = sidecars_path(state, ends[i]);
 
-		sidecars_add(o, path);
+		add_name(o, path);
 		mem_free(path);
 	}
+}
+
+/* Return whether `path`, whose last component is shortened to `name`, is among o->names. */
+static bool is_named(const struct sidecars *o, const char *path, struct span name)
+{
+	for (unsigned i = 0; i < o->name_count; i++) {
+		const struct sidecar_name *n = &o->names[i];
+		struct stat st;
+
+		if (span_equal(name, span_str(n->name)) && stat_directory(path, &st) &&
+		    st.st_ino == n->inode && st.st_dev == n->device)
+			return true;
+	}
+	return false;
+}
+
+/* Return whether `path` without its last `cut` bytes names a regular file that was added. */
+static bool has_stem(const struct sidecars *o, const char *path, size_t cut)
+{
+	char *stem = mem_copy(path, strlen(path) - cut);
+	struct stat st;
+	bool has = stat(stem, &st) == 0 && S_ISREG(st.st_mode) && sidecars_has(o, &st);
+
+	mem_free(stem);
+	return has;
+}
+
+bool sidecars_has_name(const struct sidecars *o, const char *path)
+{
+	static const char *const ends[] = {
+		SIDECAR_STATE,    SIDECAR_STATE SIDECAR_LOCK, SIDECAR_STATE SIDECAR_PENDING,
+		SIDECAR_PREVIOUS, SIDECAR_RECOVERY,           SIDECAR_SCRUB_STATE
+	};
+	struct span name = span_str(path_name(path));
+
+	if (is_named(o, path, name) || (span_starts(name, SPAN_LITERAL(".holdfast-")) &&
+					span_ends(name, SPAN_LITERAL(".tmp"))))
+		return true;
+	for (size_t i = 0; i < sizeof(ends) / sizeof(ends[0]); i++) {
+		size_t cut = strlen(ends[i]);
+
+		if (span_ends(name, span_of(ends[i], cut)) &&
+		    (is_named(o, path, span_of(name.data, name.len - cut)) ||
+		     has_stem(o, path, cut)))
+			return true;
+	}
+	return false;
 }
 
 bool sidecars_has(const struct sidecars *o, const struct stat *st)

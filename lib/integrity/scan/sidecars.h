@@ -1,11 +1,12 @@
 /*
- * Identifies a manifest and its sidecar files, which hold the state of `update` and `scrub`, so
- * that directory walks can skip them. Zero-initialize the struct before use. Files beyond
- * SIDECARS_MAX are silently ignored.
+ * Identifies a manifest and its sidecars, which are the files and the directory that `update` and
+ * `scrub` keep next to it, so that directory walks can skip them. Zero-initialize the struct before
+ * use. Files beyond SIDECARS_MAX are silently ignored.
  */
 #ifndef INTEGRITY_SCAN_SIDECARS_H
 #define INTEGRITY_SCAN_SIDECARS_H
 
+#include <limits.h>
 #include <stdbool.h>
 #include <sys/stat.h>
 
@@ -17,16 +18,24 @@ struct sidecars {
 	struct {
 		dev_t device;
 		ino_t inode;
-	} items[SIDECARS_MAX]; /* private, like count */
-	unsigned count;
+	} items[SIDECARS_MAX]; /* private, like all fields */
+	struct sidecar_name {
+		dev_t device; /* with inode: identifies the directory */
+		ino_t inode;
+		char name[NAME_MAX + 1];
+	} names[4]; /* of the manifest, and of the state with its two suffixes */
+	unsigned count, name_count;
 };
 
 /* The suffixes that are appended to a manifest's name to form those of its sidecars. */
 #define SIDECAR_STATE ".state"
-#define SIDECAR_LOCK ".state.lock" /* exists only while update or scrub runs */
 #define SIDECAR_PREVIOUS ".previous"
 #define SIDECAR_RECOVERY ".recovery" /* a directory, or a symbolic link to one */
 #define SIDECAR_SCRUB_STATE ".scrub-state"
+
+/* The suffixes that are appended to the name of the state file while update or scrub runs. */
+#define SIDECAR_LOCK ".lock"
+#define SIDECAR_PENDING ".new"
 
 /* The names of the backup copies in the recovery directory. */
 #define RECOVERY_MANIFEST_COPY "manifest"
@@ -38,8 +47,20 @@ void sidecars_add(struct sidecars *o, const char *path);
 /* Add the open file, if it is a regular file. */
 void sidecars_add_fd(struct sidecars *o, int fd);
 
-/* Add a manifest and its default state files, skipping any that do not exist. */
+/* Add a manifest and its default sidecars, which need not exist yet. */
 void sidecars_add_manifest(struct sidecars *o, const char *manifest);
+
+/* Add the state file that --state names, which need not exist yet. */
+void sidecars_add_state(struct sidecars *o, const char *state);
+
+/*
+ * Return whether a walk must skip `path` because of its name. Such a name is one of these:
+ *
+ * - that of an added manifest or state file;
+ * - that of any added file, followed by the suffix of a sidecar;
+ * - that of a temporary file from os/file.h, which a killed process may have left.
+ */
+bool sidecars_has_name(const struct sidecars *o, const char *path);
 
 /* Return whether the file with this device and inode has been added. */
 bool sidecars_has(const struct sidecars *o, const struct stat *st);

@@ -20,6 +20,7 @@
 #include "base/path.h"
 #include "collections/map.h"
 #include "collections/text_sort.h"
+#include "integrity/scan/sidecars.h"
 #include "os/log.h"
 
 #include "base/banned.h"
@@ -171,6 +172,8 @@ static bool is_excluded(const struct walker *w, const char *path, const struct s
 	const struct walk_limits *limits = w->config->limits;
 	bool is_directory = st != NULL && S_ISDIR(st->st_mode);
 
+	if (is_directory && w->config->sidecars != NULL && sidecars_has(w->config->sidecars, st))
+		return true;
 	if (limits == NULL)
 		return false;
 	for (size_t i = 0; i < limits->excluded.count; i++)
@@ -188,7 +191,9 @@ static bool visit(struct walker *w, const char *name)
 	const char *why;
 	struct stat st;
 
-	if (w->config->needs_names_only && name[-1] == DT_REG) {
+	if (w->config->sidecars != NULL && sidecars_has_name(w->config->sidecars, path)) {
+		; /* skipped silently */
+	} else if (w->config->needs_names_only && name[-1] == DT_REG) {
 		continues =
 			is_excluded(w, path, NULL) || w->config->fn(w->config->context, path, NULL);
 	} else if ((follows ? stat(path, &st) : lstat(path, &st)) < 0) {

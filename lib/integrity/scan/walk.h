@@ -17,6 +17,8 @@
 #include "cli/opt.h"
 #include "cli/progress.h"
 
+struct sidecars;
+
 /*
  * Called for each regular file. path and st are valid only during the call. Return false to stop
  * the walk.
@@ -47,6 +49,7 @@ struct walk_config {
 	walk_fn *fn;
 	void *context;
 	const struct walk_limits *limits; /* or NULL */
+	const struct sidecars *sidecars; /* names and directories to skip silently, or NULL */
 	bool follows_links;
 	bool needs_names_only; /* fn accepts a NULL st, which saves a stat call per file */
 	bool is_silent;

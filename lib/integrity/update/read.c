@@ -205,6 +205,7 @@ void read_new_files(struct update *u, struct opt_operands directories)
 				      .context = u,
 				      .needs_names_only = true,
 				      .limits = &u->config->check.limits,
+				      .sidecars = &u->sidecars,
 				      .follows_links = u->config->check.follows_links != 0 };
 
 	for (size_t i = 0; i < u->lines.count; i++)

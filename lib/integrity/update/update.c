@@ -176,7 +176,8 @@ enum exit_code update_run(const struct update_config *c, struct opt_operands ope
 
 	u.code = manifest_edit_open(&u.lines, &options);
 	sidecars_add_manifest(&u.sidecars, operands.items[0]);
-	sidecars_add(&u.sidecars, u.lines.state);
+	sidecars_add_state(&u.sidecars, u.lines.state);
+	sidecars_add(&u.sidecars, u.lines.recovery);
 	map_init(&u.new_files, 0);
 	move_detect_init(&u.moves);
 	origins_init(&u.origins, &u.lines);

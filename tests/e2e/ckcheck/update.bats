@@ -207,8 +207,8 @@ hint: their entries are kept; use --delete to remove them'
 	assert_status 74
 	assert_stderr_is 'ckcheck: cannot write no/SUMS: no such file or directory'
 	for verb in update scrub; do
-		mkdir -p SUMS.$verb-state
-		run_tool ckcheck $verb SUMS
+		mkdir -p $verb-state
+		run_tool ckcheck $verb --state $verb-state SUMS
 		assert_status 74
 		assert_stderr_has "$verb-state: is a directory
 hint: choose another location with --state FILE"

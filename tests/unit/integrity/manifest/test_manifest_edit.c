@@ -91,27 +91,6 @@ static void test_lines__a_concurrent_change_is_not_overwritten(void **state)
 	unit_dir_remove(&dir);
 }
 
-static void test_lines__corrupt_stat_cache_entries_are_ignored(void **state)
-{
-	struct unit_dir dir = unit_dir_make();
-	char *path = unit_path(&dir, "stamps");
-	struct stat_cache s;
-
-	(void)state;
-	write_file(path, "algorithm\tmd5\nalgorithm\tnone\n1\t2\t3\t4\n1\t2\t3\t4\tx\n\t\n"
-			 "18446744073709551616\t1\t1\t1\t1\n7\t1\t2\t3\t4\n1\t2");
-	assert_int_equal(stat_cache_read(&s, path), 0);
-	assert_int_equal(s.count, 1);
-	assert_int_equal(s.algs, 1u << DIGEST_MD5);
-	stat_cache_release(&s);
-	assert_int_equal(unlink(path), 0);
-	assert_int_equal(stat_cache_read(&s, path), 0);
-	assert_int_equal(s.count, 0);
-	stat_cache_release(&s);
-	mem_free(path);
-	unit_dir_remove(&dir);
-}
-
 static void test_lines__cached_stamps_apply_only_to_unchanged_lines(void **state)
 {
 	struct unit_dir dir = unit_dir_make();

@@ -1,0 +1,185 @@
+/*
+ * Implements the functions of manifest_edit.h that write files.
+ *
+ * Two files cannot be replaced atomically, so a change of the manifest takes these steps:
+ *
+ * 1. The new state is written to STATE.new. It records the checksum of the new manifest.
+ * 2. The manifest is replaced. From now on, readers use STATE.new (state_source.h).
+ * 3. The state file is replaced, and STATE.new is removed.
+ *
+ * Step 3 writes the state again, because a rename would lose the permissions of the state file.
+ */
+#include "integrity/manifest/manifest_edit.h"
+
+#include <errno.h>
+#include <unistd.h>
+
+#include "base/mem.h"
+#include "integrity/manifest/backup.h"
+#include "integrity/manifest/mac.h"
+#include "integrity/manifest/manifest_state.h"
+#include "integrity/scan/sidecars.h"
+#include "os/clock.h"
+#include "os/file.h"
+#include "os/log.h"
+
+#include "base/banned.h"
+
+enum {
+	TICK_MS = 11, /* more than the longest tick of the kernel's clock for timestamps */
+	COARSE_TICK_MS = 2000 + TICK_MS /* for a file system that keeps whole seconds */
+};
+
+/* Return whether no other process has created, replaced or modified the manifest. */
+static bool is_unmodified(const struct manifest_edit *l)
+{
+	const struct stat *old = &l->before;
+	struct stat now;
+
+	if (stat(l->path, &now) < 0)
+		return !l->exists;
+	return l->exists && now.st_ino == old->st_ino && now.st_dev == old->st_dev &&
+	       now.st_size == old->st_size && now.st_mtim.tv_sec == old->st_mtim.tv_sec &&
+	       now.st_mtim.tv_nsec == old->st_mtim.tv_nsec;
+}
+
+static void write_lines(const struct manifest_edit *l, struct out *out)
+{
+	for (size_t i = 0; i < l->count; i++)
+		if (manifest_edit_is_retained(l, &l->items[i])) {
+			out_add(out, l->items[i].text);
+			out_char(out, l->is_zero ? '\0' : '\n');
+		}
+}
+
+/* Write the new manifest to `file` without committing it, and describe it in *identity. */
+static int write_manifest(const struct manifest_edit *l, struct file_replace *file,
+			  struct manifest_identity *identity, struct err *err)
+{
+	struct out out;
+	int r = file_replace_open(file, l->path, err);
+
+	if (r < 0)
+		return r;
+	out_open(&out, file->fd);
+	write_lines(l, &out);
+	r = out_finish(&out);
+	if (r < 0)
+		return err_set_errno(err, r);
+	if (l->key.size > 0)
+		r = mac_append(file->fd, buf_span(&l->key), l->is_zero, err);
+	if (r < 0)
+		return r;
+	r = manifest_identity_of(file->fd, identity);
+	return r < 0 ? err_set_errno(err, r) : 0;
+}
+
+static enum exit_code write_state(struct manifest_edit *l, const char *path,
+				  const struct manifest_identity *identity)
+{
+	struct file_replace file;
+	struct out out;
+	struct err err;
+	int r = file_replace_open(&file, path, &err);
+
+	if (l->history.created_s == 0)
+		l->history.created_s = clock_wall_ms() / 1000;
+	if (r == 0) {
+		out_open(&out, file.fd);
+		manifest_state_write(l, identity, &out);
+		r = out_finish(&out);
+		r = r < 0 ? err_set_errno(&err, r) : file_replace_commit(&file, &err);
+	}
+	file_replace_release(&file);
+	if (r == 0)
+		return EXIT_YES;
+	log_error("cannot write %s: %s; hint: choose another location with --state FILE", path,
+		  err.text);
+	return exit_not_written(r);
+}
+
+static int commit_manifest(struct manifest_edit *l, struct file_replace *file, struct err *err)
+{
+	int r;
+
+	if (!is_unmodified(l))
+		return err_set(err, -EAGAIN,
+			       "modified by another process; hint: run the update again");
+	r = file_replace_commit(file, err);
+	if (r == 0)
+		l->exists = stat(l->path, &l->before) == 0;
+	return r;
+}
+
+/* Perform steps 1 and 2. */
+static enum exit_code save_manifest(struct manifest_edit *l)
+{
+	char *pending = sidecars_path(l->state, SIDECAR_PENDING);
+	struct manifest_identity identity = { .size = 0 };
+	enum exit_code code = EXIT_YES;
+	struct file_replace file;
+	struct err err;
+	int r = write_manifest(l, &file, &identity, &err);
+
+	if (r == 0)
+		code = write_state(l, pending, &identity);
+	if (r == 0 && code == EXIT_YES)
+		r = commit_manifest(l, &file, &err);
+	file_replace_release(&file);
+	mem_free(pending);
+	if (r < 0) {
+		log_error("cannot write %s: %s", l->name, err.text);
+		return r == -EAGAIN ? EXIT_RETRY : exit_not_written(r);
+	}
+	if (code == EXIT_YES) {
+		l->identity = identity;
+		l->identity.mtime_ns =
+			stamp_of(&l->before).mtime_ns; /* NFS sets it when flushing */
+		l->is_changed = false;
+	}
+	return code;
+}
+
+/*
+ * Wait until a write would give the manifest another mtime. An edit right after this run would
+ * otherwise look like corruption.
+ */
+static void outlast_mtime(uint64_t mtime_ns)
+{
+	uint64_t tick_ms = mtime_ns % 1000000000 == 0 ? COARSE_TICK_MS : TICK_MS;
+	uint64_t age_ms = clock_wall_ms() - mtime_ns / 1000000; /* huge for a future mtime */
+
+	if (age_ms < tick_ms)
+		clock_pause(tick_ms - age_ms);
+}
+
+enum exit_code manifest_edit_save(struct manifest_edit *l)
+{
+	enum exit_code code = EXIT_YES;
+
+	l->is_cache_changed |= l->is_changed;
+	if (l->is_changed)
+		code = save_manifest(l);
+	return code == EXIT_YES && l->is_cache_changed ? manifest_edit_save_state(l) : code;
+}
+
+enum exit_code manifest_edit_save_state(struct manifest_edit *l)
+{
+	char *pending = sidecars_path(l->state, SIDECAR_PENDING);
+	enum exit_code code = write_state(l, l->state, &l->identity);
+
+	if (code == EXIT_YES) {
+		(void)unlink(pending); /* usually it does not exist */
+		l->is_cache_changed = false;
+		outlast_mtime(l->identity.mtime_ns);
+	}
+	mem_free(pending);
+	return code;
+}
+
+enum exit_code manifest_edit_save_backup(struct manifest_edit *l)
+{
+	enum exit_code code = backup_refresh(l->path, l->recovery, RECOVERY_MANIFEST_COPY);
+
+	return code != EXIT_YES ? code : backup_refresh(l->state, l->recovery, RECOVERY_STATE_COPY);
+}

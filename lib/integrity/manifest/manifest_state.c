@@ -1,0 +1,173 @@
+/*
+ * The records are normally in the order of the lines, so they are applied as they are read, without
+ * an index. An index of the lines is built only when a record is out of place.
+ */
+#include "integrity/manifest/manifest_state.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <unistd.h>
+
+#include "base/mem.h"
+#include "base/path.h"
+#include "integrity/scan/sidecars.h"
+#include "os/clock.h"
+#include "os/fd.h"
+#include "os/log.h"
+
+#include "base/banned.h"
+
+struct loader {
+	struct manifest_edit *lines;
+	size_t next; /* the line that the next record is expected to describe */
+	uint64_t now_s;
+	struct key_table table; /* indexes `keys` */
+	struct line_key {
+		uint64_t key;
+		size_t line;
+	} *keys; /* NULL until the index is built */
+};
+
+enum exit_code manifest_state_check_missing(const struct manifest_edit *l)
+{
+	char *backup = path_join(span_str(l->recovery), SPAN_LITERAL(RECOVERY_MANIFEST_COPY));
+	bool has_backup = access(backup, F_OK) == 0;
+
+	if (has_backup)
+		log_error("%s: the manifest is missing, but it has recovery data; hint: restore it "
+			  "with 'cp -p %s %s', or remove %s to start a new archive",
+			  l->name, backup, l->name, l->recovery);
+	mem_free(backup);
+	return has_backup ? EXIT_NO_INPUT : EXIT_YES;
+}
+
+enum exit_code manifest_state_open(struct manifest_edit *l, struct state_source *source)
+{
+	const struct state_paths paths = { .manifest = l->path,
+					   .state = l->state,
+					   .recovery = l->recovery };
+	int fd = S_ISREG(l->before.st_mode) ? fd_open(l->path, O_RDONLY, 0) : -1, r;
+	struct err err;
+
+	if (fd >= 0 && manifest_identity_of(fd, &l->identity) < 0)
+		l->identity.size = 0; /* parsing the manifest will report the error */
+	(void)fd_close(fd); /* read-only descriptor */
+	r = state_source_open(source, &paths, &l->identity);
+	if (r < 0) {
+		(void)err_set_errno(&err, r);
+		log_error("cannot read %s: %s; hint: choose another location with --state FILE",
+			  l->state, err.text);
+		return exit_from_errno(r);
+	}
+	return state_source_check_manifest(source, &paths, &l->identity, l->name) ? EXIT_YES
+										  : EXIT_MALFORMED;
+}
+
+static struct span key_at(const void *keys, size_t place)
+{
+	return span_of(&((const struct line_key *)keys)[place].key, sizeof(uint64_t));
+}
+
+static void build_index(struct loader *d)
+{
+	const struct manifest_edit *l = d->lines;
+
+	d->keys = mem_alloc((l->count + 1) * sizeof(d->keys[0]));
+	for (size_t i = 0; i < l->count; i++) {
+		struct line_key *slot = &d->keys[d->table.count];
+
+		*slot = (struct line_key){ .key = state_file_key(l->items[i].text), .line = i };
+		/* Of identical lines, only the first is indexed. */
+		(void)key_table_add(&d->table, key_at, d->keys, key_at(slot, 0));
+	}
+}
+
+/* Return the line that has this key, or NULL. */
+static struct manifest_edit_line *find_line(struct loader *d, uint64_t key)
+{
+	struct manifest_edit *l = d->lines;
+	size_t place;
+
+	while (d->next < l->count && l->items[d->next].name == NULL)
+		d->next++;
+	if (d->next < l->count && state_file_key(l->items[d->next].text) == key)
+		return &l->items[d->next++];
+	if (d->keys == NULL)
+		build_index(d);
+	place = key_table_find(&d->table, key_at, d->keys, span_of(&key, sizeof(key)));
+	if (place == KEY_TABLE_NONE)
+		return NULL;
+	d->next = d->keys[place].line;
+	return &l->items[d->next++];
+}
+
+static bool has_record(const struct manifest_edit_line *line)
+{
+	return !stamp_is_none(&line->stamp) || line->stamp.mtime_ns != 0;
+}
+
+static void on_record(void *context, const struct state_record *record)
+{
+	struct loader *d = context;
+	struct manifest_edit_line *line = find_line(d, record->key);
+
+	if (line == NULL || line->name == NULL || has_record(line))
+		return;
+	line->stamp = record->stamp;
+	line->verified_s = record->verified_s <= d->now_s ? record->verified_s : 0;
+	line->condition = record->condition;
+}
+
+void manifest_state_load(struct manifest_edit *l, struct state_source *source)
+{
+	struct loader d = { .lines = l, .now_s = clock_wall_ms() / 1000 };
+
+	state_source_read(source, on_record, &d);
+	key_table_release(&d.table);
+	mem_free(d.keys);
+	for (size_t i = 0; i < l->count; i++) {
+		struct manifest_edit_line *line = &l->items[i];
+
+		if (!stamp_is_none(&line->stamp) || line->verified_s != 0)
+			l->verified_algs = source->header.algs; /* the state is of this manifest */
+		if (line->name != NULL &&
+		    !has_record(line)) /* saving changes the manifest's mtime */
+			line->stamp.mtime_ns = stamp_of(&l->before).mtime_ns;
+	}
+	l->has_state = source->exists;
+	l->counts = source->header.counts;
+	l->history = source->header.history;
+	l->is_cache_changed |= source->exists && !source->is_current;
+	if (source->is_damaged)
+		log_warning("%s is damaged; %s", l->state,
+			    l->is_writing ? "replacing it"
+					  : "the next update or scrub replaces it");
+}
+
+static bool is_recorded(const struct manifest_edit *l, const struct manifest_edit_line *line)
+{
+	return line->name != NULL && manifest_edit_is_retained(l, line);
+}
+
+void manifest_state_write(const struct manifest_edit *l, const struct manifest_identity *manifest,
+			  struct out *out)
+{
+	struct state_header header = { .manifest = *manifest,
+				       .algs = l->verified_algs,
+				       .counts = l->counts,
+				       .history = l->history };
+
+	for (size_t i = 0; i < l->count; i++)
+		header.record_count += is_recorded(l, &l->items[i]);
+	state_file_write_header(out, &header);
+	for (size_t i = 0; i < l->count; i++) {
+		const struct manifest_edit_line *line = &l->items[i];
+		const struct state_record record = { .key = state_file_key(line->text),
+						     .stamp = line->stamp,
+						     .verified_s = line->verified_s,
+						     .condition = line->condition };
+
+		if (is_recorded(l, line))
+			state_file_write_record(out, &record);
+	}
+}

@@ -1,0 +1,157 @@
+/*
+ * All integers are big-endian.
+ *
+ *	header	the magic, the 64-bit fields in the order of list_fields, the algorithms (32 bits),
+ *		zeros, and a checksum
+ *	record	key, size, mtime, ctime and inode (64 bits each), the verification time (32 bits),
+ *		the condition (8 bits), and a checksum
+ *
+ * A checksum is the low 32 bits of the XXH3 of the preceding bytes of the header or record.
+ */
+#include "integrity/manifest/state_file.h"
+
+#include <errno.h>
+#include <sys/stat.h>
+
+#include "base/assert.h"
+#include "base/mem.h"
+#include "codec/digest/digest.h"
+#include "codec/hash/xxh.h"
+#include "codec/wire.h"
+#include "os/fd.h"
+
+#include "base/banned.h"
+
+enum {
+	CHECKSUM_SIZE = 4,
+	FIELDS_MAX = 24,
+	BATCH_BYTES = 1024 * STATE_RECORD_BYTES
+};
+
+/* Store the addresses of the header's 64-bit fields, followed by NULL. */
+static void list_fields(struct state_header *h, uint64_t *fields[static FIELDS_MAX])
+{
+	uint64_t *const all[FIELDS_MAX] = {
+		&h->manifest.size,        &h->manifest.mtime_ns,      &h->manifest.checksum,
+		&h->record_count,         &h->counts.touched,         &h->counts.replaced,
+		&h->history.created_s,    &h->history.updated_s,      &h->history.scrubbed_s,
+		&h->history.repaired_s,   &h->history.repaired_files, &h->history.repaired_sets,
+		&h->history.damaged_sets,
+	};
+
+	for (size_t i = 0; i < FIELDS_MAX; i++)
+		fields[i] = all[i];
+}
+
+static uint32_t checksum_of(const char *bytes, size_t size)
+{
+	return (uint32_t)xxh3(span_of(bytes, size - CHECKSUM_SIZE), 0);
+}
+
+static bool is_intact(const char *bytes, size_t size)
+{
+	struct wire w = wire_reader(span_of(bytes + size - CHECKSUM_SIZE, CHECKSUM_SIZE));
+
+	return wire_u32(&w) == checksum_of(bytes, size);
+}
+
+/* Fill in the checksum at the end of `bytes`, and write them. */
+static void write_with_checksum(struct out *out, char *bytes, size_t size)
+{
+	struct wire_writer w = wire_writer(bytes + size - CHECKSUM_SIZE, CHECKSUM_SIZE);
+
+	wire_put_u32(&w, checksum_of(bytes, size));
+	out_add(out, span_of(bytes, size));
+}
+
+uint64_t state_file_key(struct span line)
+{
+	return xxh3(line, 0);
+}
+
+int state_file_read_header(int fd, struct state_header *out)
+{
+	const struct span magic = SPAN_LITERAL(STATE_FILE_MAGIC);
+	char bytes[STATE_HEADER_BYTES] = { 0 };
+	int64_t n = fd_read_at(fd, bytes, sizeof(bytes), 0);
+	struct wire w = wire_reader(span_of(bytes, sizeof(bytes)));
+	uint64_t *fields[FIELDS_MAX];
+
+	if (n < 0)
+		return (int)n;
+	if (n < STATE_HEADER_BYTES || !is_intact(bytes, sizeof(bytes)) ||
+	    !span_equal(wire_raw(&w, magic.len), magic))
+		return -EBADMSG;
+	list_fields(out, fields);
+	for (size_t i = 0; fields[i] != NULL; i++)
+		*fields[i] = wire_u64(&w);
+	out->algs = wire_u32(&w) & (((uint32_t)1 << DIGEST_COUNT) - 1);
+	return 0;
+}
+
+static bool parse_record(const char *bytes, struct state_record *r)
+{
+	struct wire w = wire_reader(span_of(bytes, STATE_RECORD_BYTES));
+
+	r->key = wire_u64(&w);
+	r->stamp.size = wire_u64(&w);
+	r->stamp.mtime_ns = wire_u64(&w);
+	r->stamp.ctime_ns = wire_u64(&w);
+	r->stamp.inode = wire_u64(&w);
+	r->verified_s = wire_u32(&w);
+	r->condition = wire_u8(&w);
+	return r->condition < CONDITION_COUNT && is_intact(bytes, STATE_RECORD_BYTES);
+}
+
+uint64_t state_file_read_records(int fd, state_record_fn *fn, void *context)
+{
+	char *batch = mem_alloc(BATCH_BYTES);
+	struct stat st;
+	uint64_t size = fstat(fd, &st) == 0 ? (uint64_t)st.st_size : 0, count = 0;
+
+	for (uint64_t offset = STATE_HEADER_BYTES; offset < size; offset += BATCH_BYTES) {
+		int64_t n = fd_read_at(fd, batch, BATCH_BYTES, offset);
+
+		for (int64_t at = 0; at + STATE_RECORD_BYTES <= n; at += STATE_RECORD_BYTES) {
+			struct state_record record;
+
+			if (!parse_record(batch + at, &record))
+				continue;
+			fn(context, &record);
+			count++;
+		}
+	}
+	mem_free(batch);
+	return count;
+}
+
+void state_file_write_header(struct out *out, const struct state_header *header)
+{
+	char bytes[STATE_HEADER_BYTES] = { 0 };
+	struct wire_writer w = wire_writer(bytes, sizeof(bytes));
+	struct state_header copy = *header;
+	uint64_t *fields[FIELDS_MAX];
+
+	list_fields(&copy, fields);
+	wire_put_raw(&w, SPAN_LITERAL(STATE_FILE_MAGIC));
+	for (size_t i = 0; fields[i] != NULL; i++)
+		wire_put_u64(&w, *fields[i]);
+	wire_put_u32(&w, header->algs);
+	write_with_checksum(out, bytes, sizeof(bytes));
+}
+
+void state_file_write_record(struct out *out, const struct state_record *record)
+{
+	char bytes[STATE_RECORD_BYTES] = { 0 };
+	struct wire_writer w = wire_writer(bytes, sizeof(bytes));
+
+	wire_put_u64(&w, record->key);
+	wire_put_u64(&w, record->stamp.size);
+	wire_put_u64(&w, record->stamp.mtime_ns);
+	wire_put_u64(&w, record->stamp.ctime_ns);
+	wire_put_u64(&w, record->stamp.inode);
+	wire_put_u32(&w, record->verified_s);
+	wire_put_u8(&w, record->condition);
+	assert(w.used == STATE_RECORD_BYTES - CHECKSUM_SIZE);
+	write_with_checksum(out, bytes, sizeof(bytes));
+}

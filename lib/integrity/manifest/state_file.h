@@ -1,0 +1,88 @@
+/*
+ * Reads and writes the state file of an archive (ckcheck-archive(7)).
+ *
+ * The file is a header followed by one record for each entry of the manifest, in the same order.
+ * The header and every record have a fixed size and their own checksum, so damage costs only the
+ * records that it touches. A record is keyed by a hash of its whole manifest line, so editing a
+ * line invalidates its record.
+ */
+#ifndef INTEGRITY_MANIFEST_STATE_FILE_H
+#define INTEGRITY_MANIFEST_STATE_FILE_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "base/span.h"
+#include "integrity/manifest/stat_cache.h"
+#include "os/out.h"
+
+/* The first bytes of a state file. */
+#define STATE_FILE_MAGIC "ckcheck state 1\n"
+
+enum {
+	STATE_HEADER_BYTES = 256,
+	STATE_RECORD_BYTES = 49
+};
+
+/* What update or scrub found when it last examined a file. The values are stored in the state. */
+enum file_condition {
+	CONDITION_GOOD,
+	CONDITION_EDITED, /* seen by scrub; the next update records the edit */
+	CONDITION_MISSING,
+	CONDITION_CORRUPT,
+	CONDITION_DOUBTFUL, /* differs, but may have been edited (CHANGE_DOUBTFUL) */
+	CONDITION_UNREADABLE,
+	CONDITION_COUNT
+};
+
+/* The record of past runs. Times are wall times in seconds, and 0 means never. */
+struct archive_history {
+	uint64_t created_s; /* when the state was first saved */
+	uint64_t updated_s; /* when update last finished */
+	uint64_t scrubbed_s; /* when scrub last finished */
+	uint64_t repaired_s; /* when a file or a recovery set was last repaired */
+	uint64_t repaired_files, repaired_sets; /* totals */
+	uint64_t damaged_sets; /* sets that scrub has found damaged, and has not rewritten */
+};
+
+/* Identifies one version of a manifest. */
+struct manifest_identity {
+	uint64_t size, mtime_ns;
+	uint64_t checksum; /* XXH3 of the whole file */
+};
+
+struct state_header {
+	struct manifest_identity manifest;
+	uint64_t record_count;
+	uint32_t algs; /* bit set of the algorithms by which files have matched */
+	struct stamp_counts counts;
+	struct archive_history history;
+};
+
+struct state_record {
+	uint64_t key; /* from state_file_key */
+	struct stamp stamp;
+	uint32_t verified_s;
+	uint8_t condition; /* enum file_condition */
+};
+
+/* Called for each intact record, which is valid only during the call. */
+typedef void state_record_fn(void *context, const struct state_record *record);
+
+/* Return the key for a manifest line without its terminator. */
+uint64_t state_file_key(struct span line);
+
+/* Read the header. Return 0, -EBADMSG if it is damaged, or another negative errno. */
+int state_file_read_header(int fd, struct state_header *out) __attribute__((warn_unused_result));
+
+/*
+ * Pass the intact records to fn, even if the header is damaged. Unreadable sectors are skipped.
+ * Return the number of records that were passed.
+ */
+uint64_t state_file_read_records(int fd, state_record_fn *fn, void *context);
+
+/* Write a state file: first the header, and then header->record_count records. */
+void state_file_write_header(struct out *out, const struct state_header *header);
+void state_file_write_record(struct out *out, const struct state_record *record);
+
+#endif

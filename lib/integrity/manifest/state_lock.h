@@ -1,0 +1,30 @@
+/*
+ * Keeps two processes from changing the same archive at once.
+ *
+ * The lock is flock(2) on a file that exists only while it is held, or after its holder was killed.
+ * The manifest and the state cannot be locked themselves, because they are replaced during a run.
+ */
+#ifndef INTEGRITY_MANIFEST_STATE_LOCK_H
+#define INTEGRITY_MANIFEST_STATE_LOCK_H
+
+#include "base/exit.h"
+
+/* A zeroed struct holds no lock. */
+struct state_lock {
+	char *path; /* NULL unless the lock is held */
+	int fd;
+};
+
+/*
+ * Lock the file `path`, and take ownership of that string. Wait for up to 12 hours. Return
+ * EXIT_YES, or log the error and return its exit status, which is EXIT_RETRY for a timeout.
+ *
+ * If the file does not exist and cannot be created, as on a read-only disk, or if the file system
+ * has no locks, succeed without a lock.
+ */
+enum exit_code state_lock_acquire(struct state_lock *lock, char *path);
+
+/* Remove the lock file and release the lock, if it is held. */
+void state_lock_release(struct state_lock *lock);
+
+#endif
