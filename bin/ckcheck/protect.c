@@ -197,13 +197,7 @@ static bool split_into_slices(struct protect *p)
 			  PAR2_SLICES_MAX);
 		return false;
 	}
-	p->set->slice_size = size;
-	for (size_t f = 0; f < p->set->file_count; f++) {
-		struct par2_file *file = &p->set->files[f];
-
-		file->slice_count = (size_t)par2_slices_of(file->size, size);
-		file->slices = mem_zalloc(file->slice_count, sizeof(*file->slices));
-	}
+	par2_split(p->set, size);
 	return true;
 }
 

@@ -28,7 +28,7 @@ static const char magic[8] = { 'P', 'A', 'R', '2', '\0', 'P', 'K', 'T' };
 static const char types[PAR2_OTHER][TYPE_BYTES + 1] = {
 	[PAR2_MAIN] = "PAR 2.0\0Main\0\0\0\0",      [PAR2_FILE] = "PAR 2.0\0FileDesc",
 	[PAR2_CHECKSUMS] = "PAR 2.0\0IFSC\0\0\0\0", [PAR2_RECOVERY] = "PAR 2.0\0RecvSlic",
-	[PAR2_CREATOR] = "PAR 2.0\0Creator\0",
+	[PAR2_CREATOR] = "PAR 2.0\0Creator\0",      [PAR2_MEMBERS] = "holdfast\0Members",
 };
 
 /* The metadata collected from packets, in arrival order. */
@@ -216,6 +216,7 @@ int par2_add(struct par2_set *set, enum par2_type type, struct span body, struct
 		return add_checksums(set->packets, body, err);
 	case PAR2_RECOVERY:
 	case PAR2_CREATOR:
+	case PAR2_MEMBERS:
 	case PAR2_OTHER:
 		return 0;
 	}
@@ -269,6 +270,17 @@ struct par2_file *par2_add_file(struct par2_set *set)
 	set->files = mem_resize(set->files, set->file_count + 1, sizeof(*set->files));
 	set->files[set->file_count] = (struct par2_file){ .size = 0 };
 	return &set->files[set->file_count++];
+}
+
+void par2_split(struct par2_set *set, uint64_t slice_size)
+{
+	set->slice_size = slice_size;
+	for (size_t f = 0; f < set->file_count; f++) {
+		struct par2_file *file = &set->files[f];
+
+		file->slice_count = (size_t)par2_slices_of(file->size, slice_size);
+		file->slices = mem_zalloc(file->slice_count, sizeof(*file->slices));
+	}
 }
 
 static int compare_ids(const void *left, const void *right)
@@ -333,9 +345,8 @@ void par2_put_hash(char *packet, const struct md5 *hash)
 	memcpy(packet + 16, hash, ID_BYTES);
 }
 
-/* Append a packet with this body to `to`, and reset the body for reuse. */
-static void write_packet(const struct par2_set *set, enum par2_type type, struct buf *body,
-			 struct buf *to)
+void par2_write_packet(const struct par2_set *set, enum par2_type type, struct buf *body,
+		       struct buf *to)
 {
 	char header[PAR2_HEADER_BYTES];
 	size_t start = to->size;
@@ -362,13 +373,13 @@ static void write_file(const struct par2_set *set, const struct par2_file *file,
 	buf_add(&body, span_of(&file->md5_first, ID_BYTES));
 	add_number(&body, 8, file->size);
 	buf_add_str(&body, file->name);
-	write_packet(set, PAR2_FILE, &body, to);
+	par2_write_packet(set, PAR2_FILE, &body, to);
 	buf_add(&body, span_of(&file->id, ID_BYTES));
 	for (size_t i = 0; i < file->slice_count; i++) {
 		buf_add(&body, span_of(&file->slices[i].md5, ID_BYTES));
 		add_number(&body, 4, file->slices[i].crc);
 	}
-	write_packet(set, PAR2_CHECKSUMS, &body, to);
+	par2_write_packet(set, PAR2_CHECKSUMS, &body, to);
 	buf_release(&body);
 }
 
@@ -377,11 +388,11 @@ void par2_write(const struct par2_set *set, const char *creator, struct buf *to)
 	struct buf body = BUF_INIT(LIMIT_PAR2_PACKET_BYTES);
 
 	write_main(set, &body);
-	write_packet(set, PAR2_MAIN, &body, to);
+	par2_write_packet(set, PAR2_MAIN, &body, to);
 	for (size_t i = 0; i < set->file_count; i++)
 		write_file(set, &set->files[i], to);
 	buf_add_str(&body, creator);
-	write_packet(set, PAR2_CREATOR, &body, to);
+	par2_write_packet(set, PAR2_CREATOR, &body, to);
 	buf_release(&body);
 }
 

@@ -6,8 +6,8 @@
  * par2_header_read, verify the packet's hash, and call par2_add. Then call par2_finish. The caller
  * must also skip the packets of other sets, and set set->id if it is needed.
  *
- * To write a set, call par2_add_file for each file, and then par2_seal. Fill in each file's md5 and
- * slices before par2_write.
+ * To write a set, call par2_add_file for each file, and then par2_split and par2_seal. Fill in each
+ * file's md5 and slices before par2_write.
  *
  * Files are divided into slices, which messages and manuals call blocks. The last slice of a file
  * is padded with zeros.
@@ -44,6 +44,7 @@ enum par2_type {
 	PAR2_CHECKSUMS,
 	PAR2_RECOVERY,
 	PAR2_CREATOR,
+	PAR2_MEMBERS, /* specific to holdfast: integrity/recovery/member_packet.h */
 	PAR2_OTHER
 };
 
@@ -110,11 +111,18 @@ uint64_t par2_slices_of(uint64_t size, uint64_t slice_size);
  */
 struct par2_file *par2_add_file(struct par2_set *set);
 
+/* Set the slice size of a set that will be written, and allocate the slices of its files. */
+void par2_split(struct par2_set *set, uint64_t slice_size);
+
 /*
  * Compute the IDs of the files and the set, sort the files and number their slices. Call this only
- * once. The caller must have set slice_size, and each file's name, size, slice_count and md5_first.
+ * once. The caller must have called par2_split, and set each file's name, size and md5_first.
  */
 void par2_seal(struct par2_set *set);
+
+/* Append one packet to `to`, and reset `body` for reuse. The set must be sealed. */
+void par2_write_packet(const struct par2_set *set, enum par2_type type, struct buf *body,
+		       struct buf *to);
 
 /* Append all packets except the recovery slices. Use buf_error to detect overflow. */
 void par2_write(const struct par2_set *set, const char *creator, struct buf *to);

@@ -69,13 +69,31 @@ static uint64_t copies_before(size_t number)
 static uint64_t offset_of(const struct write_context *w, size_t number)
 {
 	uint64_t packet = PAR2_RECOVERY_HEAD_BYTES + w->config->set->slice_size;
+	uint64_t copies = w->config->has_one_volume ? 1 : copies_before(number);
 
-	return number * packet + copies_before(number) * w->packets.size;
+	return number * packet + copies * w->packets.size;
+}
+
+static char *volume_path(const char *stem, const struct volume *v, size_t total, size_t largest)
+{
+	struct buf name = BUF_INIT(LIMIT_RECORD_BYTES);
+
+	buf_addf(&name, "%s.vol%0*zu+%0*zu.par2", stem, (int)digits(total), v->first,
+		 (int)digits(largest), v->count);
+	return buf_detach(&name, NULL);
+}
+
+char *protect_write_volume_path(const char *stem, size_t recovery_count)
+{
+	const struct volume only = { .count = recovery_count };
+
+	return volume_path(stem, &only, recovery_count, recovery_count);
 }
 
 static int open_volumes(struct write_context *w, struct err *err)
 {
-	size_t total = w->config->recovery_count, largest = 0, count = 1;
+	size_t total = w->config->recovery_count, largest = 0;
+	size_t count = w->config->has_one_volume ? total : 1;
 	int r = 0;
 
 	for (size_t first = 0; first < total; first += count, count *= 2) {
@@ -88,17 +106,14 @@ static int open_volumes(struct write_context *w, struct err *err)
 	}
 	for (size_t i = 0; i < w->volume_count && r == 0; i++) {
 		struct volume *v = &w->volumes[i];
-		struct buf name = BUF_INIT(LIMIT_RECORD_BYTES);
 
-		buf_addf(&name, "%s.vol%0*zu+%0*zu.par2", w->config->stem, (int)digits(total),
-			 v->first, (int)digits(largest), v->count);
-		r = file_replace_open_secret(&v->file, name.data, err);
+		v->name = volume_path(w->config->stem, v, total, largest);
+		r = file_replace_open_secret(&v->file, v->name, err);
 		if (r < 0)
-			r = err_wrap(err, r, "%s", name.data);
+			r = err_wrap(err, r, "%s", v->name);
 		else
-			restore_restrict(v->file.fd, name.data, w->config->stats,
+			restore_restrict(v->file.fd, v->name, w->config->stats,
 					 w->config->set->file_count);
-		v->name = buf_detach(&name, NULL);
 	}
 	return r;
 }
@@ -183,6 +198,7 @@ static int begin_hashes(struct write_context *w, struct err *err)
 /* Write the rest of a volume: the recovery packet headers and the descriptive packets. */
 static int end_volume(struct write_context *w, const struct volume *v)
 {
+	size_t last_copy = w->config->has_one_volume ? 0 : v->count;
 	char head[PAR2_RECOVERY_HEAD_BYTES];
 	uint8_t hash[LIMIT_DIGEST_BYTES];
 	struct md5 md5;
@@ -196,23 +212,31 @@ static int end_volume(struct write_context *w, const struct volume *v)
 		if (r == 0)
 			r = fd_write_at(v->file.fd, span_of(head, sizeof(head)), offset_of(w, n));
 	}
-	for (size_t n = 0; n <= v->count && r == 0; n = n == 0 ? 1 : 2 * n)
+	for (size_t n = 0; n <= last_copy && r == 0; n = n == 0 ? 1 : 2 * n)
 		r = fd_write_at(v->file.fd, buf_span(&w->packets),
 				offset_of(w, n) - w->packets.size);
 	return r;
+}
+
+static void write_packets(struct write_context *w)
+{
+	buf_reset(&w->packets);
+	if (w->config->first_packet.len > 0)
+		buf_add(&w->packets, w->config->first_packet);
+	par2_write(w->config->set, CREATOR, &w->packets);
 }
 
 /* Rebuild the descriptive packets with the final checksums, which does not change their size. */
 static int build_packets(struct write_context *w, struct err *err)
 {
 	const struct par2_set *set = w->config->set;
-	int r = w->config->confirm(w->config->context, err);
+	int r;
 
 	for (size_t f = 0; f < set->file_count; f++)
 		memcpy(set->files[f].slices, w->slices + set->files[f].slice_first,
 		       set->files[f].slice_count * sizeof(*w->slices));
-	buf_reset(&w->packets);
-	par2_write(set, CREATOR, &w->packets);
+	r = w->config->confirm(w->config->context, err);
+	write_packets(w);
 	return r;
 }
 
@@ -312,7 +336,7 @@ int protect_write(const struct protect_write *config, struct err *err)
 				   .reader = SLICE_READER_INIT(config->progress) };
 	int r;
 
-	par2_write(config->set, CREATOR, &w.packets);
+	write_packets(&w);
 	r = buf_error(&w.packets);
 	if (r < 0) {
 		buf_release(&w.packets);

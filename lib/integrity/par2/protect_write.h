@@ -1,10 +1,11 @@
 /*
  * Writes a new PAR2 set: an index file that holds only the checksums, and volumes that hold 1, 2,
- * 4, ... recovery blocks.
+ * 4, ... recovery blocks, or one volume that holds them all.
  */
 #ifndef INTEGRITY_PAR2_PROTECT_WRITE_H
 #define INTEGRITY_PAR2_PROTECT_WRITE_H
 
+#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <sys/stat.h>
@@ -21,12 +22,15 @@ struct protect_write {
 	const struct stat *stats;
 	const char *stem; /* the new files are "STEM.par2" and "STEM.vol..." */
 	size_t recovery_count; /* total number of recovery blocks */
+	bool has_one_volume; /* which holds the checksums only once, at its start */
+	struct span first_packet; /* written before each copy of the checksums; may be empty */
 	uint64_t jobs; /* number of threads; 0: one per processor */
 	struct progress *progress; /* counts the bytes read; may be NULL */
 	struct out *json; /* if not NULL, receives one row per file after the commit */
 	/*
-	 * Called after all slices have been read. It must store the file MD5s in the set and check
-	 * that no input has changed. If it returns a negative errno, no file is committed.
+	 * Called after the checksums of all slices have been stored in the set. It must store the
+	 * file MD5s there, and check that no input has changed. If it returns a negative errno, no
+	 * file is committed.
 	 */
 	int (*confirm)(void *context, struct err *err);
 	void *context;
@@ -38,6 +42,9 @@ struct protect_write {
  */
 int protect_write(const struct protect_write *config, struct err *err)
 	__attribute__((warn_unused_result));
+
+/* Return the path of the only volume of a set with has_one_volume. The caller frees it. */
+char *protect_write_volume_path(const char *stem, size_t recovery_count);
 
 /* Write the JSON row for a newly written file that holds `blocks` recovery blocks. */
 void protect_write_row(struct out *out, const char *path, uint64_t blocks, uint64_t block_size);
