@@ -43,7 +43,7 @@ struct recovery_set {
 	const char *name; /* NAME, without a directory or suffix */
 	const char *path; /* of the index file, which may be missing */
 	const char *volume_path; /* NULL if the volume is missing */
-	/* What precedes a member's name in the manifest: empty, or a directory with a final slash. */
+	/* What precedes a member's name in the manifest: empty, or a path ending in a slash. */
 	const char *base;
 	/* Sorted by name, which is not the order of the PAR2 files. */
 	struct recovery_member *members;
@@ -106,6 +106,12 @@ const struct recovery_member *recovery_member_of(const struct recovery *r,
 /* Return the line for which a member is live, or NULL if the member is dead. */
 struct manifest_edit_line *recovery_line_of(const struct recovery *r,
 					    const struct recovery_member *member);
+
+/* Return whether a line is not NULL, and its file is believed to exist and to match it. */
+bool recovery_is_intact(const struct manifest_edit_line *line);
+
+/* Return the size of a line's file according to its stamp, or else to stat(2), or else 0. */
+uint64_t recovery_size_of(const struct manifest_edit_line *line);
 
 /* Return the digest of a member. */
 static inline struct span recovery_digest_of(const struct recovery_member *member)

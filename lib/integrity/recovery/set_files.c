@@ -1,0 +1,213 @@
+/*
+ * The files of a set are NAME.par2 and NAME.volFIRST+COUNT.par2. Either one alone makes the set
+ * part of the inventory, so that the remains of an interrupted run are found and removed.
+ */
+#include "integrity/recovery/set_files.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/mem.h"
+#include "base/path.h"
+#include "codec/manifest/par2.h"
+#include "integrity/recovery/member_packet.h"
+#include "os/fd.h"
+#include "os/file.h"
+#include "os/log.h"
+
+#include "base/banned.h"
+
+static const char *join(struct recovery *r, struct span name, const char *suffix)
+{
+	struct buf path = BUF_INIT(LIMIT_RECORD_BYTES);
+	const char *copy;
+
+	buf_addf(&path, "%s/%.*s%s", r->directory, (int)name.len, name.data, suffix);
+	copy = arena_copy(&r->arena, buf_span(&path));
+	buf_release(&path);
+	return copy;
+}
+
+struct recovery_set *set_files_add(struct recovery *r, struct span name)
+{
+	r->sets = mem_room(r->sets, r->set_count, &r->set_cap, sizeof(*r->sets));
+	r->sets[r->set_count] = (struct recovery_set){ .name = arena_copy(&r->arena, name),
+						       .path = join(r, name, ".par2"),
+						       .base = "" };
+	return &r->sets[r->set_count++];
+}
+
+static bool is_set_file(const char *name)
+{
+	if (strspn(name, "0123456789abcdef") != RECOVERY_NAME_LENGTH)
+		return false;
+	name += RECOVERY_NAME_LENGTH;
+	if (strncmp(name, ".vol", 4) == 0)
+		name += 4 + strspn(name + 4, "0123456789+");
+	return strcmp(name, ".par2") == 0;
+}
+
+static int compare_strings(const void *a, const void *b)
+{
+	return strcmp(*(char *const *)a, *(char *const *)b);
+}
+
+static void add_files(struct recovery *r, char **names, size_t count)
+{
+	struct recovery_set *set = NULL;
+
+	if (count > 0)
+		qsort(names, count, sizeof(*names), compare_strings);
+	for (size_t i = 0; i < count; i++) {
+		struct span name = span_of(names[i], RECOVERY_NAME_LENGTH);
+
+		if (set == NULL || !span_equal(name, span_str(set->name)))
+			set = set_files_add(r, name);
+		if (strcmp(names[i] + name.len, ".par2") != 0)
+			set->volume_path = join(r, name, names[i] + name.len);
+	}
+}
+
+int set_files_list(struct recovery *r)
+{
+	DIR *dir = opendir(r->directory);
+	struct arena arena = ARENA_INIT;
+	const struct dirent *entry;
+	size_t count = 0, cap = 0;
+	char **names = NULL;
+	int error;
+
+	if (dir == NULL)
+		return -errno;
+	for (errno = 0; (entry = readdir(dir)) != NULL; errno = 0) {
+		if (!is_set_file(entry->d_name))
+			continue;
+		names = mem_room(names, count, &cap, sizeof(*names));
+		names[count++] = arena_copy(&arena, span_str(entry->d_name));
+	}
+	error = -errno;
+	(void)closedir(dir); /* read-only */
+	add_files(r, names, count);
+	mem_free(names);
+	arena_release(&arena);
+	return error;
+}
+
+static int read_packet(int fd, struct buf *body)
+{
+	char bytes[PAR2_HEADER_BYTES];
+	struct par2_header header;
+	int64_t n = fd_read_at(fd, bytes, sizeof(bytes), 0);
+	size_t size;
+	struct md5 hash;
+	char *room;
+
+	if (n != sizeof(bytes) || !par2_header_read(bytes, &header) ||
+	    header.type != PAR2_MEMBERS || header.size > LIMIT_MEMBER_PACKET_BYTES)
+		return n < 0 ? (int)n : -EBADMSG;
+	size = (size_t)header.size - PAR2_HASHED_FROM;
+	room = buf_room(body, size);
+	n = room == NULL ? 0 : fd_read_at(fd, room, size, PAR2_HASHED_FROM);
+	if (room == NULL || n != (int64_t)size)
+		return n < 0 ? (int)n : -EBADMSG;
+	hash = md5(span_of(room, size));
+	if (memcmp(&hash, &header.hash, sizeof(hash)) != 0)
+		return -EBADMSG;
+	size = (size_t)header.size - PAR2_HEADER_BYTES;
+	memmove(room, room + PAR2_HEADER_BYTES - PAR2_HASHED_FROM, size);
+	buf_commit(body, size);
+	return 0;
+}
+
+int set_files_read_members(const char *path, struct buf *body, uint64_t *size_out)
+{
+	int fd = fd_open(path, O_RDONLY | O_NONBLOCK | O_NOCTTY, 0);
+	struct stat st;
+	int r;
+
+	*size_out = 0;
+	buf_reset(body);
+	if (fd < 0)
+		return fd;
+	r = fd_stat(fd, &st);
+	if (r == 0 && !S_ISREG(st.st_mode))
+		r = -EBADMSG;
+	if (r == 0) {
+		*size_out = (uint64_t)st.st_size;
+		r = read_packet(fd, body);
+	}
+	(void)fd_close(fd); /* read-only descriptor */
+	return r;
+}
+
+static enum exit_code remove_file(const char *path)
+{
+	struct err err;
+	int error;
+
+	if (path == NULL || unlink(path) == 0 || errno == ENOENT)
+		return EXIT_YES;
+	error = err_set_errno(&err, -errno);
+	log_error("cannot remove %s: %s", path, err.text);
+	return exit_not_written(error);
+}
+
+enum exit_code set_files_remove(struct recovery_set *set)
+{
+	enum exit_code code = remove_file(set->path);
+
+	if (code == EXIT_YES)
+		code = remove_file(set->volume_path);
+	set->is_removed = code == EXIT_YES;
+	return code;
+}
+
+static int replace_file(const char *path, struct span contents, struct err *err)
+{
+	struct file_replace file;
+	int r = file_replace_open(&file, path, err);
+
+	if (r == 0) {
+		r = fd_write(file.fd, contents);
+		r = r < 0 ? err_set_errno(err, r) : file_replace_commit(&file, err);
+	}
+	file_replace_release(&file);
+	return r;
+}
+
+enum exit_code set_files_refresh(const char *directory, const char *name, struct span contents)
+{
+	char *path = path_join(span_str(directory), span_str(name));
+	struct buf old = BUF_INIT(contents.len + 1);
+	struct err err;
+	int r = 0;
+
+	if (file_refuse_named_pipe(path, NULL) < 0 || file_read(path, &old, NULL) < 0 ||
+	    !span_equal(buf_span(&old), contents))
+		r = replace_file(path, contents, &err);
+	if (r < 0)
+		log_error("cannot write %s: %s", path, err.text);
+	buf_release(&old);
+	mem_free(path);
+	return r < 0 ? exit_not_written(r) : EXIT_YES;
+}
+
+void set_files_remove_temporary(const char *directory)
+{
+	DIR *dir = opendir(directory);
+	const struct dirent *entry;
+
+	while (dir != NULL && (entry = readdir(dir)) != NULL) {
+		struct span name = span_str(entry->d_name);
+
+		if (span_starts(name, SPAN_LITERAL(".holdfast-")) &&
+		    span_ends(name, SPAN_LITERAL(".tmp")))
+			(void)unlinkat(dirfd(dir), entry->d_name, 0); /* it only wastes space */
+	}
+	if (dir != NULL)
+		(void)closedir(dir); /* read-only */
+}
