@@ -97,6 +97,8 @@ complete -c ckcheck -n '__fish_seen_subcommand_from update' -s L -l dereference 
 complete -c ckcheck -n '__fish_seen_subcommand_from update' -l exclude -x -d 'skip files and directories that match PATTERN (up to 16 times)'
 complete -c ckcheck -n '__fish_seen_subcommand_from update' -s x -l one-file-system -d 'skip directories on other file systems'
 complete -c ckcheck -n '__fish_seen_subcommand_from update' -l delete -d 'remove the entries of missing files'
+complete -c ckcheck -n '__fish_seen_subcommand_from update' -l protect -x -d 'keep this much PAR2 recovery data for the files, such as 5%'
+complete -c ckcheck -n '__fish_seen_subcommand_from update' -l recovery-dir -x -a '(__fish_complete_directories)' -d 'directory of the recovery data (default: MANIFEST.recovery)'
 complete -c ckcheck -n '__fish_seen_subcommand_from update' -l accept -r -F -d 'record all changes at or below PATH, even FAILED ones (up to 16 times)'
 complete -c ckcheck -n '__fish_seen_subcommand_from update' -l max-changes -x -d 'stop if more files changed or vanished, such as 500 or 10%'
 complete -c ckcheck -n '__fish_seen_subcommand_from update' -l force -d 'do not stop for many changes, emptied directories or emptied files'

@@ -11,6 +11,7 @@
 #include "base/mem.h"
 #include "base/path.h"
 #include "integrity/update/guard.h"
+#include "integrity/update/protect.h"
 #include "integrity/update/racy.h"
 #include "integrity/update/report.h"
 
@@ -87,7 +88,7 @@ static bool classify_listed(struct update *u, const struct difference *d)
 	/* The next update must fail too, although it will see no evidence of a copy. */
 	l->stamp = stamp_of_failed(&d->stamp, &l->stamp, difference_first_digest(d, l->algs));
 	u->lines.is_cache_changed = true;
-	if (!first->is_failure_reported)
+	if (!first->is_failure_reported && !update_protect_defer(u, d->path, suspicion))
 		update_report_failed(u, d->path, suspicion);
 	first->is_failure_reported = true;
 	return false;
@@ -196,7 +197,8 @@ static void classify(struct update *u, struct difference *d)
 	}
 	(void)classify_claim_entry(u, origin->line); /* carry_entry reports the old name */
 	carry_entry(u, d, origin);
-	update_report_failed(u, d->path, suspicion);
+	if (!update_protect_defer(u, d->path, suspicion))
+		update_report_failed(u, d->path, suspicion);
 }
 
 static bool has_other_inode(const struct stamp *now, const struct stamp *then)

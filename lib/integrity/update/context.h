@@ -27,6 +27,8 @@ struct update_config {
 	const char *changes_max; /* the guard's limit, as a number or a percentage; NULL: default */
 	struct opt_texts accepted; /* files and directories whose changes are all deliberate */
 	const char *state; /* NULL: next to the manifest */
+	const char *recovery; /* the recovery directory; NULL: next to the manifest */
+	uint64_t redundancy; /* --protect, in percent; 0: write no recovery data */
 };
 
 /* Why a difference is not accepted as an edit. */
@@ -44,6 +46,7 @@ struct update {
 	struct out *out;
 	struct manifest_edit lines;
 	struct map new_files; /* unlisted names seen so far, without "./" */
+	struct map deferred; /* failed files that are not reported yet -> enum suspicion */
 	struct move_detect moves; /* digests of missing files -> index of their first line */
 	struct origins origins;
 	struct copy_evidence copies;

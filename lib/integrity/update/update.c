@@ -11,6 +11,7 @@
 #include "integrity/scan/walk.h"
 #include "integrity/update/classify.h"
 #include "integrity/update/guard.h"
+#include "integrity/update/protect.h"
 #include "integrity/update/read.h"
 #include "integrity/update/report.h"
 #include "integrity/update/survey.h"
@@ -148,6 +149,7 @@ static enum exit_code begin_manifest(struct update *u, struct opt_operands direc
 static void release_update(struct update *u)
 {
 	map_release(&u->new_files);
+	map_release(&u->deferred);
 	move_detect_release(&u->moves);
 	origins_release(&u->origins);
 	copy_evidence_release(&u->copies);
@@ -169,6 +171,7 @@ enum exit_code update_run(const struct update_config *c, struct opt_operands ope
 						  .count = operands.count - 1 };
 	const struct manifest_edit_options options = { .manifest = operands.items[0],
 						       .state = c->state,
+						       .recovery = c->recovery,
 						       .hmac = c->check.hmac,
 						       .is_dry_run = c->is_dry_run != 0 };
 	struct update u = { .config = c, .out = out };
@@ -179,6 +182,7 @@ enum exit_code update_run(const struct update_config *c, struct opt_operands ope
 	sidecars_add_state(&u.sidecars, u.lines.state);
 	sidecars_add(&u.sidecars, u.lines.recovery);
 	map_init(&u.new_files, 0);
+	map_init(&u.deferred, 0);
 	move_detect_init(&u.moves);
 	origins_init(&u.origins, &u.lines);
 	if (u.code == EXIT_YES && u.lines.exists)
@@ -191,8 +195,7 @@ enum exit_code update_run(const struct update_config *c, struct opt_operands ope
 		u.code = EXIT_NO_INPUT;
 	} else if (u.code == EXIT_YES) {
 		survey_listed_files(&u);
-		if (read_files(&u, directories))
-			(void)record_changes(&u, directories); /* a failure is in u.code */
+		update_protect(&u, read_files(&u, directories) && record_changes(&u, directories));
 		update_report_summary(&u, directories.count > 0);
 		chdir_leave(&visit);
 	}

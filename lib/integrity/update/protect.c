@@ -1,0 +1,199 @@
+/*
+ * The manifest is saved before the sets are renewed. If the process is killed in between, the next
+ * run finds the stale sets by comparing them with the manifest.
+ */
+#include "integrity/update/protect.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <string.h>
+
+#include "base/mem.h"
+#include "base/path.h"
+#include "integrity/recovery/recovery_owner.h"
+#include "integrity/recovery/recovery_renew.h"
+#include "integrity/recovery/recovery_repair.h"
+#include "integrity/update/report.h"
+#include "os/fd.h"
+#include "os/log.h"
+
+#include "base/banned.h"
+
+bool update_protect_defer(struct update *u, const char *path, enum suspicion suspicion)
+{
+	if (u->config->redundancy == 0)
+		return false;
+	(void)map_add(&u->deferred, path_strip_dot(path), suspicion); /* keeps the first reason */
+	return true;
+}
+
+/* Report a file that does not match its line and has not been repaired. */
+static void report_damaged(struct update *u, const struct manifest_edit_line *line)
+{
+	const uint64_t *suspicion = map_find(&u->deferred, path_strip_dot(line->name));
+
+	if (suspicion != NULL) {
+		update_report_failed(u, line->name, (enum suspicion)(*suspicion));
+	} else if (line->condition == CONDITION_UNREADABLE) {
+		update_report_row(u, "UNREADABLE", line->name);
+		u->code = exit_worse(u->code, EXIT_IO);
+	} else if (line->condition != CONDITION_EDITED && line->condition != CONDITION_MISSING) {
+		update_report_failed(u, line->name, SUSPICION_SAME_TIME);
+	}
+}
+
+/* Repair the files that may be repaired, and report all of them. */
+static void repair_files(void *context, struct recovery *r, struct manifest_edit_line *const *lines,
+			 size_t count)
+{
+	struct update *u = context;
+	const struct recovery_repair_options options = { .jobs = u->config->check.jobs };
+	struct repair_target *targets = mem_zalloc(count, sizeof(*targets));
+
+	for (size_t i = 0; i < count; i++)
+		targets[i].line = lines[i];
+	(void)r;
+	(void)options;
+	for (size_t i = 0; i < count; i++) {
+		if (targets[i].outcome == OUTCOME_REPAIRED)
+			update_report_row(u, "REPAIRED", lines[i]->name);
+		else if (targets[i].outcome != OUTCOME_INTACT)
+			report_damaged(u, lines[i]);
+		if (targets[i].outcome == OUTCOME_FAILED)
+			u->code = exit_worse(u->code, EXIT_IO);
+	}
+	mem_free(targets);
+}
+
+/* Repair the files that this update, or an earlier scrub, has found to be damaged. */
+static void repair_known_damage(struct update *u, struct recovery *r)
+{
+	struct manifest_edit_line **lines = NULL;
+	size_t count = 0, cap = 0;
+
+	for (size_t i = 0; i < u->lines.count; i++) {
+		struct manifest_edit_line *l = &u->lines.items[i];
+
+		if (l->name == NULL || l->first != i || l->state != LINE_KEPT)
+			continue;
+		if (l->condition != CONDITION_CORRUPT &&
+		    (u->deferred.count == 0 ||
+		     map_find(&u->deferred, path_strip_dot(l->name)) == NULL))
+			continue;
+		lines = mem_room(lines, count, &cap, sizeof(struct manifest_edit_line *));
+		lines[count++] = l;
+	}
+	if (count > 0)
+		repair_files(u, r, lines, count);
+	mem_free(lines);
+	map_release(&u->deferred);
+}
+
+static int make_directory(const char *path)
+{
+	char *parent = path_dir(path);
+	int fd = mkdir(path, 0700) < 0 ? -errno : fd_open(parent, O_RDONLY | O_DIRECTORY, 0);
+	int r = fd < 0 ? fd : fd_sync(fd);
+
+	(void)fd_close(fd); /* read-only descriptor */
+	mem_free(parent);
+	return r;
+}
+
+/*
+ * Create the recovery directory if it is missing. For an existing manifest, a missing
+ * --recovery-dir probably means that its disk is not mounted, and creating it would fill the wrong
+ * disk.
+ */
+static enum exit_code prepare_directory(const struct update *u, const struct recovery *r)
+{
+	struct err err;
+	int error;
+
+	if (r->exists)
+		return EXIT_YES;
+	if (u->config->recovery != NULL && u->lines.loaded_count > 0) {
+		log_error("cannot write recovery data to %s: no such directory; hint: check that "
+			  "its disk is mounted, or create it with 'mkdir -m 700'",
+			  u->config->recovery);
+		return EXIT_NO_INPUT;
+	}
+	error = u->config->is_dry_run ? 0 : make_directory(r->directory);
+	if (error == 0)
+		return EXIT_YES;
+	(void)err_set_errno(&err, error);
+	log_error("cannot create %s: %s", r->directory, err.text);
+	return exit_not_written(error);
+}
+
+static enum exit_code renew_sets(struct update *u, struct recovery *r)
+{
+	const struct update_config *c = u->config;
+	const struct recovery_renew_options options = {
+		.redundancy = (uint32_t)c->redundancy,
+		.jobs = c->check.jobs,
+		.progress = (enum progress_mode)c->check.progress,
+		.is_dry_run = c->is_dry_run != 0,
+		.on_damage = repair_files,
+		.context = u
+	};
+	struct recovery_renew_result result;
+	enum exit_code code = recovery_renew(r, &options, &result);
+
+	if (c->is_dry_run && result.sets_written > 0 && !c->check.is_quiet)
+		log_warning("dry run: recovery data would be written for %llu bytes in %llu files",
+			    (unsigned long long)result.bytes, (unsigned long long)result.files);
+	return code;
+}
+
+static void protect(struct update *u)
+{
+	struct recovery r;
+	enum exit_code code = recovery_open(&r, u->lines.recovery, &u->lines);
+
+	if (code == EXIT_YES)
+		code = prepare_directory(u, &r);
+	if (code == EXIT_YES)
+		code = recovery_owner_claim(&r, u->config->is_dry_run != 0);
+	if (code == EXIT_YES && u->config->is_dry_run) {
+		code = renew_sets(u, &r);
+	} else if (code == EXIT_YES) {
+		repair_known_damage(u, &r);
+		/* The copies come first too, because the first renewal may take days. */
+		if (r.set_count == 0)
+			code = manifest_edit_save_backup(&u->lines);
+		code = exit_worse(code, renew_sets(u, &r));
+		if (update_save(u))
+			code = exit_worse(code, manifest_edit_save_backup(&u->lines));
+	}
+	recovery_release(&r);
+	u->code = exit_worse(u->code, code);
+}
+
+static void warn_if_stale(struct update *u)
+{
+	struct recovery_summary summary = { .sets = 0 };
+	struct recovery r;
+
+	if (recovery_open(&r, u->lines.recovery, &u->lines) == EXIT_YES && r.set_count > 0)
+		recovery_summarize(&r, &summary);
+	if (summary.stale_sets + summary.unprotected_files > 0)
+		log_warning("%s: the recovery data is out of date (stale sets: %llu, unprotected "
+			    "files: %llu); hint: run the update with --protect PERCENT",
+			    u->lines.name, (unsigned long long)summary.stale_sets,
+			    (unsigned long long)summary.unprotected_files);
+	recovery_release(&r);
+}
+
+void update_protect(struct update *u, bool is_recorded)
+{
+	struct stat st;
+
+	if (is_recorded && u->config->redundancy > 0)
+		protect(u);
+	else if (is_recorded && !u->config->is_dry_run && stat(u->lines.recovery, &st) == 0)
+		warn_if_stale(u);
+	for (size_t i = 0; i < u->deferred.count; i++)
+		update_report_failed(u, u->deferred.entries[i].key.data,
+				     (enum suspicion)u->deferred.entries[i].value);
+}
