@@ -5,8 +5,10 @@
 
 #include <string.h>
 
+#include "base/assert.h"
 #include "base/mem.h"
 #include "base/path.h"
+#include "codec/hex.h"
 #include "integrity/manifest/entry_name.h"
 #include "integrity/manifest/mac.h"
 #include "integrity/manifest/manifest_file.h"
@@ -86,8 +88,7 @@ void manifest_edit_release(struct manifest_edit *l)
 {
 	state_lock_release(&l->locks[1]);
 	state_lock_release(&l->locks[0]);
-	key_table_release(&l->names);
-	mem_free(l->firsts);
+	name_index_release(&l->names);
 	buf_release(&l->key);
 	arena_release(&l->arena);
 	mem_free(l->items);
@@ -97,61 +98,93 @@ void manifest_edit_release(struct manifest_edit *l)
 	out_release(&l->text);
 }
 
-static struct manifest_edit_line *append_line(struct manifest_edit *l, struct span text)
+static struct manifest_edit_line *append_line(struct manifest_edit *l)
 {
-	struct manifest_edit_line *line;
-
+	assert(l->count < UINT32_MAX);
 	l->items = mem_room(l->items, l->count, &l->cap, sizeof(l->items[0]));
-	line = &l->items[l->count];
-	*line = (struct manifest_edit_line){ .text = span_of(arena_copy(&l->arena, text), text.len),
-					     .first = l->count };
-	l->count++;
-	return line;
+	l->items[l->count] = (struct manifest_edit_line){ .first = (uint32_t)l->count };
+	return &l->items[l->count++];
 }
 
-static struct span name_at(const void *lines, size_t place)
+/* Copy a line's `extra` (or NULL), digest and text into one piece of memory, in that order. */
+static void store_text(struct manifest_edit *l, struct manifest_edit_line *line, struct span text,
+		       struct span digest, const struct extra *extra)
+{
+	size_t extra_size = extra == NULL ? 0 : sizeof(*extra);
+	char digits[2 * LIMIT_DIGEST_BYTES] = "", *memory;
+
+	hex_encode(digest, digits);
+	line->omits_digits = digest.len > 0 && span_starts(text, span_of(digits, 2 * digest.len));
+	if (line->omits_digits)
+		text = span_from(text, 2 * digest.len);
+	memory = arena_alloc(&l->arena, extra_size + digest.len + text.len + 1, 1);
+	if (extra != NULL)
+		memcpy(memory, extra, sizeof(*extra));
+	memory += extra_size;
+	memcpy(memory, digest.data, digest.len);
+	if (text.len > 0)
+		memcpy(memory + digest.len, text.data, text.len);
+	memory[digest.len + text.len] = '\0';
+	line->has_extra = extra != NULL;
+	line->digest = span_of(memory, digest.len);
+	line->text_size = (uint32_t)text.len;
+}
+
+static struct span stored_text(const struct manifest_edit_line *line)
+{
+	return span_of(line->digest.data + line->digest.len, line->text_size);
+}
+
+struct span manifest_edit_text(const struct manifest_edit_line *line, struct buf *scratch)
+{
+	char digits[2 * LIMIT_DIGEST_BYTES] = "";
+
+	if (!line->omits_digits)
+		return stored_text(line);
+	hex_encode(line->digest, digits);
+	buf_reset(scratch);
+	buf_add(scratch, span_of(digits, 2 * line->digest.len));
+	buf_add(scratch, stored_text(line));
+	assert(buf_error(scratch) == 0);
+	return buf_span(scratch);
+}
+
+static struct span name_at(const void *lines, size_t index)
 {
 	const struct manifest_edit *l = lines;
 
-	return path_strip_dot(l->items[l->firsts[place]].name);
+	return path_strip_dot(l->items[index].name);
 }
 
 bool manifest_edit_has_name(const struct manifest_edit *l, struct span name)
 {
-	return key_table_find(&l->names, name_at, l, name) != KEY_TABLE_NONE;
+	return name_index_find(&l->names, name_at, l, name) != 0;
 }
 
 struct manifest_edit_line *manifest_edit_find(const struct manifest_edit *l, struct span name)
 {
-	size_t place = key_table_find(&l->names, name_at, l, entry_name_strip_dot(name));
-	struct manifest_edit_line *line;
+	uint32_t number = name_index_find(&l->names, name_at, l, entry_name_strip_dot(name));
 
-	if (place == KEY_TABLE_NONE)
+	if (number == 0 || l->items[number - 1].state == LINE_REMOVED)
 		return NULL;
-	line = &l->items[l->firsts[place]];
-	return line->state == LINE_REMOVED ? NULL : line;
+	return &l->items[number - 1];
 }
 
 /* Name the last line, and link it to the retained lines that have the same name. */
 static void name_last_line(struct manifest_edit *l, struct span name)
 {
-	size_t index = l->count - 1, place = l->names.count;
+	uint32_t index = (uint32_t)l->count - 1, *number;
 	struct manifest_edit_line *line = &l->items[index];
+	struct span text = stored_text(line);
 
-	line->name = span_ends(line->text, name) ? line->text.data + line->text.len - name.len
-						 : arena_copy(&l->arena, name);
-	name = path_strip_dot(line->name);
-	if (key_table_add(&l->names, name_at, l, name)) {
-		l->firsts = mem_room(l->firsts, place, &l->firsts_cap, sizeof(l->firsts[0]));
-		l->firsts[place] = index;
+	line->name = span_ends(text, name) ? text.data + text.len - name.len
+					   : arena_copy(&l->arena, name);
+	number = name_index_add(&l->names, name_at, l, path_strip_dot(line->name));
+	if (*number == 0 || l->items[*number - 1].state == LINE_REMOVED) {
+		*number = index + 1;
 		return;
 	}
-	place = key_table_find(&l->names, name_at, l, name);
-	if (l->items[l->firsts[place]].state == LINE_REMOVED) {
-		l->firsts[place] = index;
-		return;
-	}
-	line->first = l->firsts[place];
+	line->first = *number - 1;
 	line->next = l->items[line->first].next;
 	l->items[line->first].next = index;
 }
@@ -168,12 +201,13 @@ static struct span format_entry(struct manifest_edit *l, const char *name,
 	return span_of(text.data, text.len - 1); /* drop the terminator */
 }
 
-static void set_digest(struct manifest_edit *l, struct manifest_edit_line *line, uint32_t alg,
-		       const uint8_t *digest)
+static void set_entry(struct manifest_edit *l, struct manifest_edit_line *line, const char *name,
+		      uint32_t alg, const uint8_t *digest)
 {
 	size_t size = digest_alg((enum digest_id)__builtin_ctz(alg))->size;
 
-	line->digest = span_of(arena_copy(&l->arena, span_of(digest, size)), size);
+	store_text(l, line, format_entry(l, name, line->style, alg, digest), span_of(digest, size),
+		   NULL);
 	line->algs = alg;
 	line->algs_fallback = 0;
 	l->is_changed = true;
@@ -183,10 +217,10 @@ struct manifest_edit_line *manifest_edit_add(struct manifest_edit *l, const char
 					     enum manifest_style style, uint32_t alg,
 					     const uint8_t *digest)
 {
-	struct manifest_edit_line *line = append_line(l, format_entry(l, name, style, alg, digest));
+	struct manifest_edit_line *line = append_line(l);
 
-	line->style = style;
-	set_digest(l, line, alg, digest);
+	line->style = (uint8_t)style;
+	set_entry(l, line, name, alg, digest);
 	name_last_line(l, span_str(name));
 	return line;
 }
@@ -194,10 +228,7 @@ struct manifest_edit_line *manifest_edit_add(struct manifest_edit *l, const char
 void manifest_edit_rewrite(struct manifest_edit *l, struct manifest_edit_line *line, uint32_t alg,
 			   const uint8_t *digest)
 {
-	struct span text = format_entry(l, line->name, line->style, alg, digest);
-
-	line->text = span_of(arena_copy(&l->arena, text), text.len);
-	set_digest(l, line, alg, digest);
+	set_entry(l, line, line->name, alg, digest);
 }
 
 void manifest_edit_set_verified(struct manifest_edit *l, struct manifest_edit_line *line,
@@ -226,22 +257,20 @@ void manifest_edit_prepare_job(const struct manifest_edit *l, const struct manif
 	memcpy(job->expected, line->digest.data, line->digest.len);
 }
 
-static void load_digest(struct manifest_edit *l, struct manifest_edit_line *line,
-			const struct manifest_entry *e)
+static void load_entry(struct manifest_edit *l, struct manifest_edit_line *line, struct span record,
+		       const struct manifest_entry *e)
 {
-	size_t extra_size = e->algs == 0 || e->has_size ? sizeof(struct extra) : 0;
-	char *memory = arena_alloc(&l->arena, extra_size + e->digest_size, 1);
+	struct span digest = span_of(e->digest, e->digest_size);
 
-	line->has_extra = extra_size > 0;
-	if (line->has_extra) {
+	if (e->algs == 0 || e->has_size) {
 		const struct extra extra = { .checksum = e->checksum,
 					     .has_size = e->has_size,
 					     .size = e->has_size ? e->size : 0 };
 
-		memcpy(memory, &extra, sizeof(extra));
+		store_text(l, line, record, digest, &extra);
+	} else {
+		store_text(l, line, record, digest, NULL);
 	}
-	memcpy(memory + extra_size, e->digest, e->digest_size);
-	line->digest = span_of(memory + extra_size, e->digest_size);
 	line->algs = e->algs;
 	line->algs_fallback = e->algs_fallback;
 }
@@ -250,9 +279,10 @@ static enum verify_action on_record(void *context, struct span record,
 				    const struct manifest_entry *e)
 {
 	struct manifest_edit *l = context;
-	struct manifest_edit_line *line = append_line(l, record);
+	struct manifest_edit_line *line = append_line(l);
 
 	if (e == NULL) {
+		store_text(l, line, record, SPAN_LITERAL(""), NULL);
 		l->is_signed |= span_starts(record, SPAN_LITERAL("-----BEGIN PGP SIGN")) ||
 				span_starts(record, SPAN_LITERAL("untrusted comment: "));
 		if (span_starts(record, SPAN_LITERAL(MAC_LINE))) {
@@ -261,6 +291,7 @@ static enum verify_action on_record(void *context, struct span record,
 		}
 		return VERIFY_SKIP;
 	}
+	load_entry(l, line, record, e);
 	if (l->mode == EDIT_MANIFEST && (e->algs == 0 || e->style == MANIFEST_HASHDEEP)) {
 		if (l->code == EXIT_YES)
 			log_error("cannot update %s: unsupported manifest format; hint: "
@@ -269,9 +300,8 @@ static enum verify_action on_record(void *context, struct span record,
 		l->code = EXIT_USAGE;
 		return VERIFY_SKIP;
 	}
-	load_digest(l, line, e);
-	line->style = l->style =
-		e->style == MANIFEST_UNTAGGED && l->is_bagit ? MANIFEST_BAGIT : e->style;
+	l->style = e->style == MANIFEST_UNTAGGED && l->is_bagit ? MANIFEST_BAGIT : e->style;
+	line->style = (uint8_t)l->style;
 	l->is_zero = e->is_zero;
 	if (span_equal(e->name, SPAN_LITERAL("-")))
 		return VERIFY_SKIP; /* standard input: preserve the line like a comment */

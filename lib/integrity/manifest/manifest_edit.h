@@ -20,10 +20,10 @@
 #include "base/arena.h"
 #include "base/buf.h"
 #include "codec/manifest/manifest.h"
-#include "collections/key_table.h"
 #include "integrity/manifest/state_file.h"
 #include "integrity/manifest/state_lock.h"
 #include "integrity/manifest/verify.h"
+#include "integrity/scan/name_index.h"
 
 enum manifest_edit_state {
 	LINE_KEPT, /* needs no further work */
@@ -48,12 +48,15 @@ struct manifest_edit_options {
 	bool is_dry_run; /* take no lock; the caller does not save */
 };
 
+/*
+ * There may be millions of lines, so they are compact. The text of a line follows its digest in
+ * memory, and `name` usually points into it.
+ */
 struct manifest_edit_line {
-	struct span text; /* without the terminator */
 	const char *name; /* NULL for comments */
 	struct span digest;
-	size_t first; /* index of the first line with this name */
-	size_t next; /* index of another line with this name; 0 ends the list */
+	uint32_t first; /* index of the first line with this name */
+	uint32_t next; /* index of another line with this name; 0 ends the list */
 	struct stamp stamp;
 	uint32_t algs, algs_fallback; /* as in struct manifest_entry */
 	/*
@@ -61,10 +64,12 @@ struct manifest_edit_line {
 	 * future is loaded as 0.
 	 */
 	uint32_t verified_s;
-	enum manifest_style style;
+	uint32_t text_size; /* private; see manifest_edit_text */
+	uint8_t style; /* enum manifest_style */
 	uint8_t condition; /* enum file_condition */
 	uint8_t state; /* enum manifest_edit_state */
 	uint8_t marks; /* evidence of a copy, which update collects (update/copy_evidence.h) */
+	bool omits_digits; /* private: the text lacks its start, the digest in lower case */
 	bool has_extra; /* private: a size or a simple checksum precedes the digest in memory */
 	bool is_change_reported, is_failure_reported; /* set only in a file's first line */
 };
@@ -79,8 +84,7 @@ struct manifest_edit {
 	bool is_zero; /* lines end with NUL */
 	bool exists; /* the manifest existed, or was saved */
 	bool is_changed, is_cache_changed; /* which files manifest_edit_save must write */
-	struct stamp_counts counts; /* read from the state file, and saved to it */
-	struct archive_history history; /* likewise */
+	struct archive_history history; /* read from the state file, and saved to it */
 	bool has_state; /* a state file or its backup copy was loaded */
 	/*
 	 * EXIT_MALFORMED if manifest_edit_read has reported and skipped malformed lines, which it
@@ -91,9 +95,8 @@ struct manifest_edit {
 	const char *name; /* the manifest's name, as the user typed it */
 	char *path, *state, *recovery; /* absolute paths; the last two need not exist */
 	struct arena arena; /* private, like all fields below */
-	size_t cap, firsts_cap;
-	struct key_table names; /* the listed names, without "./" */
-	size_t *firsts; /* for each of `names`, the index of its first line */
+	size_t cap;
+	struct name_index names; /* name without "./" -> its first line */
 	struct manifest_identity identity; /* of the manifest as it was read or last saved */
 	struct state_lock
 		locks[2]; /* next to the manifest, and next to a state that is elsewhere */
@@ -123,6 +126,12 @@ void manifest_edit_release(struct manifest_edit *l);
  */
 enum exit_code manifest_edit_read(struct manifest_edit *l, const struct verify_config *config,
 				  struct opt_operands manifest, struct out *out);
+
+/*
+ * Return the text of a line without its terminator. The result may point into `scratch`, which must
+ * be a buffer without a limit.
+ */
+struct span manifest_edit_text(const struct manifest_edit_line *line, struct buf *scratch);
 
 /* Return whether any line, even a removed one, has `name`, which must not start with "./". */
 bool manifest_edit_has_name(const struct manifest_edit *l, struct span name);
@@ -201,6 +210,12 @@ enum exit_code manifest_edit_save(struct manifest_edit *l);
  * since they were loaded or saved. Errors are handled as above.
  */
 enum exit_code manifest_edit_save_state(struct manifest_edit *l);
+
+/*
+ * Save l->history, when nothing else needs saving. Only the header of the state file is written if
+ * possible. Errors are handled as above.
+ */
+enum exit_code manifest_edit_save_history(struct manifest_edit *l);
 
 /*
  * Copy the saved manifest and state into the recovery directory, which must exist, unless the

@@ -12,16 +12,20 @@
 #include "integrity/manifest/manifest_edit.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <unistd.h>
 
 #include "base/mem.h"
+#include "base/path.h"
 #include "integrity/manifest/backup.h"
 #include "integrity/manifest/mac.h"
 #include "integrity/manifest/manifest_state.h"
 #include "integrity/scan/sidecars.h"
 #include "os/clock.h"
+#include "os/fd.h"
 #include "os/file.h"
 #include "os/log.h"
+#include "os/safe_path.h"
 
 #include "base/banned.h"
 
@@ -45,11 +49,14 @@ static bool is_unmodified(const struct manifest_edit *l)
 
 static void write_lines(const struct manifest_edit *l, struct out *out)
 {
+	struct buf scratch = BUF_INIT(SIZE_MAX);
+
 	for (size_t i = 0; i < l->count; i++)
 		if (manifest_edit_is_retained(l, &l->items[i])) {
-			out_add(out, l->items[i].text);
+			out_add(out, manifest_edit_text(&l->items[i], &scratch));
 			out_char(out, l->is_zero ? '\0' : '\n');
 		}
+	buf_release(&scratch);
 }
 
 /* Write the new manifest to `file` without committing it, and describe it in *identity. */
@@ -177,9 +184,42 @@ enum exit_code manifest_edit_save_state(struct manifest_edit *l)
 	return code;
 }
 
+/*
+ * Overwrite the history in an intact state file of this manifest, and return whether that worked.
+ * The header lies within one sector, and the records do not depend on it.
+ */
+static bool overwrite_history(const struct manifest_edit *l, const char *path)
+{
+	int fd = safe_path_open(path, O_RDWR | O_NONBLOCK | O_NOCTTY, 0, NULL);
+	struct state_header header;
+	struct stat st;
+	struct out out;
+	/* Another link may belong to a snapshot, which must not change. */
+	bool is_done = fd >= 0 && fstat(fd, &st) == 0 && S_ISREG(st.st_mode) && st.st_nlink == 1 &&
+		       state_file_read_header(fd, &header) == 0 &&
+		       header.manifest.checksum == l->identity.checksum;
+
+	if (is_done) {
+		header.history = l->history;
+		out_open(&out, fd);
+		state_file_write_header(&out, &header);
+		is_done = out_finish(&out) == 0 && fd_sync(fd) == 0;
+	}
+	(void)fd_close(fd); /* synced above */
+	return is_done;
+}
+
+enum exit_code manifest_edit_save_history(struct manifest_edit *l)
+{
+	return overwrite_history(l, l->state) ? EXIT_YES : manifest_edit_save_state(l);
+}
+
 enum exit_code manifest_edit_save_backup(struct manifest_edit *l)
 {
 	enum exit_code code = backup_refresh(l->path, l->recovery, RECOVERY_MANIFEST_COPY);
+	char *copy = path_join(span_str(l->recovery), SPAN_LITERAL(RECOVERY_STATE_COPY));
 
+	(void)overwrite_history(l, copy); /* this may save copying the whole state */
+	mem_free(copy);
 	return code != EXIT_YES ? code : backup_refresh(l->state, l->recovery, RECOVERY_STATE_COPY);
 }

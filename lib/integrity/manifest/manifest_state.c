@@ -10,6 +10,7 @@
 
 #include "base/mem.h"
 #include "base/path.h"
+#include "collections/key_table.h"
 #include "integrity/scan/sidecars.h"
 #include "os/clock.h"
 #include "os/fd.h"
@@ -21,6 +22,7 @@ struct loader {
 	struct manifest_edit *lines;
 	size_t next; /* the line that the next record is expected to describe */
 	uint64_t now_s;
+	struct buf scratch;
 	struct key_table table; /* indexes `keys` */
 	struct line_key {
 		uint64_t key;
@@ -68,6 +70,11 @@ static struct span key_at(const void *keys, size_t place)
 	return span_of(&((const struct line_key *)keys)[place].key, sizeof(uint64_t));
 }
 
+static uint64_t key_of(const struct manifest_edit_line *line, struct buf *scratch)
+{
+	return state_file_key(manifest_edit_text(line, scratch));
+}
+
 static void build_index(struct loader *d)
 {
 	const struct manifest_edit *l = d->lines;
@@ -76,7 +83,7 @@ static void build_index(struct loader *d)
 	for (size_t i = 0; i < l->count; i++) {
 		struct line_key *slot = &d->keys[d->table.count];
 
-		*slot = (struct line_key){ .key = state_file_key(l->items[i].text), .line = i };
+		*slot = (struct line_key){ .key = key_of(&l->items[i], &d->scratch), .line = i };
 		/* Of identical lines, only the first is indexed. */
 		(void)key_table_add(&d->table, key_at, d->keys, key_at(slot, 0));
 	}
@@ -90,7 +97,7 @@ static struct manifest_edit_line *find_line(struct loader *d, uint64_t key)
 
 	while (d->next < l->count && l->items[d->next].name == NULL)
 		d->next++;
-	if (d->next < l->count && state_file_key(l->items[d->next].text) == key)
+	if (d->next < l->count && key_of(&l->items[d->next], &d->scratch) == key)
 		return &l->items[d->next++];
 	if (d->keys == NULL)
 		build_index(d);
@@ -116,15 +123,19 @@ static void on_record(void *context, const struct state_record *record)
 	line->stamp = record->stamp;
 	line->verified_s = record->verified_s <= d->now_s ? record->verified_s : 0;
 	line->condition = record->condition;
+	line->marks = record->marks;
 }
 
 void manifest_state_load(struct manifest_edit *l, struct state_source *source)
 {
-	struct loader d = { .lines = l, .now_s = clock_wall_ms() / 1000 };
+	struct loader d = { .lines = l,
+			    .now_s = clock_wall_ms() / 1000,
+			    .scratch = BUF_INIT(SIZE_MAX) };
 
 	state_source_read(source, on_record, &d);
 	key_table_release(&d.table);
 	mem_free(d.keys);
+	buf_release(&d.scratch);
 	for (size_t i = 0; i < l->count; i++) {
 		struct manifest_edit_line *line = &l->items[i];
 
@@ -135,7 +146,6 @@ void manifest_state_load(struct manifest_edit *l, struct state_source *source)
 			line->stamp.mtime_ns = stamp_of(&l->before).mtime_ns;
 	}
 	l->has_state = source->exists;
-	l->counts = source->header.counts;
 	l->history = source->header.history;
 	l->is_cache_changed |= source->exists && !source->is_current;
 	if (source->is_damaged)
@@ -154,20 +164,22 @@ void manifest_state_write(const struct manifest_edit *l, const struct manifest_i
 {
 	struct state_header header = { .manifest = *manifest,
 				       .algs = l->verified_algs,
-				       .counts = l->counts,
 				       .history = l->history };
+	struct buf scratch = BUF_INIT(SIZE_MAX);
 
 	for (size_t i = 0; i < l->count; i++)
 		header.record_count += is_recorded(l, &l->items[i]);
 	state_file_write_header(out, &header);
 	for (size_t i = 0; i < l->count; i++) {
 		const struct manifest_edit_line *line = &l->items[i];
-		const struct state_record record = { .key = state_file_key(line->text),
+		const struct state_record record = { .key = key_of(line, &scratch),
 						     .stamp = line->stamp,
 						     .verified_s = line->verified_s,
-						     .condition = line->condition };
+						     .condition = line->condition,
+						     .marks = line->marks };
 
 		if (is_recorded(l, line))
 			state_file_write_record(out, &record);
 	}
+	buf_release(&scratch);
 }

@@ -28,15 +28,6 @@ enum stamp_age {
 	STAMP_NEWER
 };
 
-/*
- * Counts of the files with a newer mtime and unchanged contents (see copy_evidence.h). They are
- * saved in the state so that the next update can continue an interrupted one.
- */
-struct stamp_counts {
-	uint64_t touched;
-	uint64_t replaced; /* the subset that has a new or unknown inode */
-};
-
 /* Why a file no longer matches its checksum, as far as its stamp shows. */
 enum change_kind {
 	CHANGE_EDIT, /* a newer mtime */

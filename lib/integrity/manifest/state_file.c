@@ -4,7 +4,7 @@
  *	header	the magic, the 64-bit fields in the order of list_fields, the algorithms (32 bits),
  *		zeros, and a checksum
  *	record	key, size, mtime, ctime and inode (64 bits each), the verification time (32 bits),
- *		the condition (8 bits), and a checksum
+ *		the condition and the marks (8 bits each), and a checksum
  *
  * A checksum is the low 32 bits of the XXH3 of the preceding bytes of the header or record.
  */
@@ -32,11 +32,10 @@ enum {
 static void list_fields(struct state_header *h, uint64_t *fields[static FIELDS_MAX])
 {
 	uint64_t *const all[FIELDS_MAX] = {
-		&h->manifest.size,        &h->manifest.mtime_ns,      &h->manifest.checksum,
-		&h->record_count,         &h->counts.touched,         &h->counts.replaced,
-		&h->history.created_s,    &h->history.updated_s,      &h->history.scrubbed_s,
-		&h->history.repaired_s,   &h->history.repaired_files, &h->history.repaired_sets,
-		&h->history.damaged_sets,
+		&h->manifest.size,         &h->manifest.mtime_ns,    &h->manifest.checksum,
+		&h->record_count,          &h->history.created_s,    &h->history.updated_s,
+		&h->history.scrubbed_s,    &h->history.repaired_s,   &h->history.repaired_files,
+		&h->history.repaired_sets, &h->history.damaged_sets,
 	};
 
 	for (size_t i = 0; i < FIELDS_MAX; i++)
@@ -100,6 +99,7 @@ static bool parse_record(const char *bytes, struct state_record *r)
 	r->stamp.inode = wire_u64(&w);
 	r->verified_s = wire_u32(&w);
 	r->condition = wire_u8(&w);
+	r->marks = wire_u8(&w);
 	return r->condition < CONDITION_COUNT && is_intact(bytes, STATE_RECORD_BYTES);
 }
 
@@ -152,6 +152,7 @@ void state_file_write_record(struct out *out, const struct state_record *record)
 	wire_put_u64(&w, record->stamp.inode);
 	wire_put_u32(&w, record->verified_s);
 	wire_put_u8(&w, record->condition);
+	wire_put_u8(&w, record->marks);
 	assert(w.used == STATE_RECORD_BYTES - CHECKSUM_SIZE);
 	write_with_checksum(out, bytes, sizeof(bytes));
 }

@@ -21,7 +21,7 @@
 
 enum {
 	STATE_HEADER_BYTES = 256,
-	STATE_RECORD_BYTES = 49
+	STATE_RECORD_BYTES = 50
 };
 
 /* What update or scrub found when it last examined a file. The values are stored in the state. */
@@ -55,7 +55,6 @@ struct state_header {
 	struct manifest_identity manifest;
 	uint64_t record_count;
 	uint32_t algs; /* bit set of the algorithms by which files have matched */
-	struct stamp_counts counts;
 	struct archive_history history;
 };
 
@@ -64,6 +63,7 @@ struct state_record {
 	struct stamp stamp;
 	uint32_t verified_s;
 	uint8_t condition; /* enum file_condition */
+	uint8_t marks; /* evidence of a copy; 0 except in a checkpoint of update */
 };
 
 /* Called for each intact record, which is valid only during the call. */

@@ -222,8 +222,6 @@ static void count_evidence(struct update *u)
 		if (l->name != NULL && l->first == i && l->state == LINE_KEPT)
 			copy_evidence_count(&u->copies, l->name, l->marks);
 	}
-	u->copies.tree.touched += u->resumed.touched;
-	u->copies.tree.touched_replaced += u->resumed.replaced;
 }
 
 void classify_rewritten_files(struct update *u)
@@ -263,6 +261,12 @@ void classify_remaining_files(struct update *u)
 		if (u->differences[i].is_accepted)
 			rewrite_line(u, &u->differences[i]);
 	u->difference_count = 0;
+	/* The evidence has been used. Only an interrupted update passes it on to the next. */
+	for (size_t i = 0; i < u->lines.count; i++)
+		if (u->lines.items[i].marks != 0) {
+			u->lines.items[i].marks = 0;
+			u->lines.is_cache_changed = true;
+		}
 }
 
 void classify_later(struct update *u, struct difference d)

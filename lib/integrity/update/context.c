@@ -39,7 +39,9 @@ bool update_save(struct update *u)
 		u->has_kept_previous = code == EXIT_YES;
 	}
 	if (code == EXIT_YES)
-		code = manifest_edit_save(&u->lines);
+		code = u->lines.is_changed || u->lines.is_cache_changed
+			       ? manifest_edit_save(&u->lines)
+			       : manifest_edit_save_history(&u->lines);
 	u->code = exit_worse(u->code, code);
 	return code == EXIT_YES;
 }

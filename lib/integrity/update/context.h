@@ -50,7 +50,6 @@ struct update {
 	struct move_detect moves; /* digests of missing files -> index of their first line */
 	struct origins origins;
 	struct copy_evidence copies;
-	struct stamp_counts resumed; /* evidence from the checkpoint of an interrupted update */
 	struct difference *differences; /* not classified yet */
 	size_t difference_count, difference_cap;
 	struct {

@@ -61,9 +61,9 @@ static void on_listed_file(struct update *u, const struct update_job *job)
 		return;
 	}
 	u->lines.verified_algs |= (uint32_t)1 << alg;
-	l->marks = copy_evidence_marks(&job->stamp, &l->stamp, false);
-	u->lines.counts.touched += l->first == job->line && (l->marks & MARK_TOUCHED) != 0;
-	u->lines.counts.replaced += l->first == job->line && (l->marks & MARK_REPLACED) != 0;
+	/* A touched file may be read again after a checkpoint has recorded its new mtime. */
+	if ((l->marks & MARK_TOUCHED) == 0)
+		l->marks = copy_evidence_marks(&job->stamp, &l->stamp, false);
 	manifest_edit_set_verified(&u->lines, l, racy_stamp(&job->stamp, job->is_racy));
 }
 

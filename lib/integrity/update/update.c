@@ -87,7 +87,6 @@ static bool read_files(struct update *u, struct opt_operands directories)
 					   .count_context = &sizes };
 
 	u->saved_ms = clock_now_ms();
-	u->resumed = u->lines.counts;
 	u->pool = hash_pool_open(&config);
 	read_listed_files(u);
 	if (!is_supported(u)) {
@@ -101,8 +100,6 @@ static bool read_files(struct update *u, struct opt_operands directories)
 	read_new_files(u, directories);
 	hash_pool_close(u->pool);
 	classify_remaining_files(u);
-	u->lines.is_cache_changed |= u->lines.counts.touched > 0;
-	u->lines.counts = (struct stamp_counts){ .touched = 0 };
 	return true;
 }
 
@@ -122,6 +119,7 @@ static bool record_changes(struct update *u, struct opt_operands directories)
 		u->code = exit_worse(u->code, EXIT_NO_INPUT);
 		return false;
 	}
+	u->lines.history.updated_s = clock_wall_ms() / 1000;
 	return update_save(u);
 }
 

@@ -183,8 +183,8 @@ expect_failed()
 	compile_preload die_at
 	make_tree
 	cp S.state state
-	rot p/i
-	find p -type f -exec touch -d 2021-01-01 {} +
+	rot p/d/c
+	touch -d 2021-01-01 p/d/*
 	for ((step = 1, code = 137; code == 137; step += 2)); do
 		cp state S.state
 		code=0

@@ -215,13 +215,13 @@ expect_stop()
 	touch -d tomorrow p/3
 	record
 	(($(date +%s) >= $(stat -c %Y p/2) + 2))
-	before=$(stat -c '%i %z' S)
+	before=$(stat -c '%i %z' S && stat -c %i S.state)
 	if [ "$HOLDFAST_MODE" = release ] && strace -o trace true 2>/dev/null; then
 		strace -f -e trace=openat -o trace ckcheck update S p
 		run -1 grep '"p/[123]"' trace
 	fi
 	expect_silence
-	[ "$(stat -c '%i %z' S)" = "$before" ]
+	[ "$(stat -c '%i %z' S && stat -c %i S.state)" = "$before" ]
 }
 
 @test "ckcheck update: skips the damaged originals that repair leaves" {
