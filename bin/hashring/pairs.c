@@ -51,6 +51,12 @@ uint64_t *pairs_placement_sums(const struct ring_spec *spec)
 		if (spec->layout == RING_LAYOUT_TREE && n->zone != NULL)
 			sums[i] = xxh64(span_str(n->zone), sums[i]);
 	}
+	for (uint32_t i = 0; i < spec->entry_count; i++) {
+		const struct ring_node *e = &spec->entries[i];
+
+		if (e->address != spec->nodes[e->node].address) /* not the first line */
+			sums[e->node] += xxh64(span_str(e->label), e->has_own_id ? e->id : 0);
+	}
 	for (size_t i = 0; i < spec->token_count; i++)
 		sums[spec->tokens[i].node] += splitmix_of(spec->tokens[i].at + 1);
 	for (uint32_t i = 0; spec->slots != NULL && i < RING_SLOTS; i++)

@@ -4,8 +4,8 @@
     random_rings.py LAYOUT ROUNDS [SEED]
 
 Each round builds a ring of up to 60 nodes in random order, with random weights and some nodes
-down where the peer has those concepts. It asks both programs where random keys go, and fails on
-the first difference. Files are written to the current directory.
+down or repeated where the peer has those concepts. It asks both programs where random keys go, and
+fails on the first difference. Files are written to the current directory.
 """
 import contextlib
 import ctypes
@@ -36,6 +36,14 @@ def random_nodes(count, weights=True, down=True, ports=(11211, 11212, 80), net='
         node.address = '%s:%d' % (node.host, node.port)
     for node in random.sample(nodes, random.randint(0, count // 5) if down else 0):
         node.is_up = False
+    return nodes
+
+
+def with_repeats(nodes):
+    """Gives some nodes the address of another. They keep their own weights and states."""
+    for node in random.sample(nodes, len(nodes) // 4):
+        other = random.choice(nodes)
+        node.host, node.port, node.address = other.host, other.port, other.address
     return nodes
 
 
@@ -93,8 +101,8 @@ def backends(nodes, reply):
     selector = selectors.DefaultSelector()
     stop, stopper = socket.socketpair()
     selector.register(stop, selectors.EVENT_READ)
-    for node in nodes:
-        selector.register(socket.create_server((node.host, node.port)), selectors.EVENT_READ, True)
+    for endpoint in {(node.host, node.port) for node in nodes}:
+        selector.register(socket.create_server(endpoint), selectors.EVENT_READ, True)
 
     def serve():
         while True:
@@ -151,7 +159,7 @@ def proxied_request(source, uri):
 # Each peer returns a ring file, keys, and for each key its nodes separated by tabs.
 
 def nginx(layout, count, _):
-    nodes, keys = random_nodes(count, ports=(8080, 8081), net=NET), random_keys()
+    nodes, keys = with_repeats(random_nodes(count, ports=(8080, 8081), net=NET)), random_keys()
     servers = ''.join('server %s weight=%d%s;\n' % (n.address, n.weight, '' if n.is_up else ' down')
                       for n in nodes)
     paths = ''.join('%s_temp_path t;\n' % name
@@ -200,7 +208,7 @@ def haproxy_requests(round_number):
 
 
 def haproxy(layout, count, round_number):
-    nodes = random_nodes(count, ports=(8080, 8081), net=NET)
+    nodes = with_repeats(random_nodes(count, ports=(8080, 8081), net=NET))
     balance, keys, requests = haproxy_requests(round_number)
     function = random.choice(('', 'sdbm', 'djb2', 'wt6', 'crc32'))
     ids = random.sample(range(1, 200), count)
@@ -226,9 +234,10 @@ def twemproxy(layout, count, __):
     def reply(request, address):
         return b'VALUE %s 0 %d\r\n<%s>\r\nEND\r\n' % (request.split()[1], len(address) + 2, address)
 
-    nodes, keys = random_nodes(count, ports=(11211, 11212), net=NET), random_keys()
+    nodes, keys = with_repeats(random_nodes(count, ports=(11211, 11212), net=NET)), random_keys()
     for i, node in enumerate(nodes):
-        node.name = random.choice((None, 'n%d' % i))
+        is_repeat = any(node.address == other.address for other in nodes[:i])
+        node.name = 'n%d' % i if is_repeat else random.choice((None, 'n%d' % i))
     function = random.choice('one_at_a_time md5 crc16 crc32 crc32a fnv1_64 fnv1a_64 fnv1_32 '
                              'fnv1a_32 hsieh murmur jenkins'.split())
     # twemproxy treats an ejected server like one that is not configured.

@@ -367,13 +367,14 @@ static bool can_export(const struct export_config *c, const struct ring_spec *s,
 static enum exit_code run(const void *given, struct opt_operands operands, struct out *out)
 {
 	const struct export_config *c = given;
-	struct ring_spec spec;
+	struct ring_spec spec, lines;
 	enum exit_code code = ring_load(operands.items[0], NULL, c->layout, &spec);
 
 	if (code != EXIT_YES)
 		return code;
-	if (can_export(c, &spec, operands.items[0]))
-		writers[spec.layout](c, &spec, out);
+	lines = ring_spec_lines(&spec);
+	if (can_export(c, &lines, operands.items[0]))
+		writers[spec.layout](c, &lines, out);
 	else
 		code = EXIT_USAGE;
 	ring_spec_release(&spec);

@@ -163,6 +163,19 @@ static bool is_ring_file(struct span text)
 	return false;
 }
 
+/*
+ * Return the reason why the action is refused for a node that has this many lines, or NULL. Some
+ * layouts allow a repeated address, but it should not come about by accident.
+ */
+static const char *repeats_validate(const struct action *a, uint32_t lines)
+{
+	if (a->kind == ACTION_ADD && lines > 0)
+		return "duplicate node";
+	if (lines > 1 && strcmp(a->name, "weight") == 0)
+		return "edit the file to change the weights of the repeated node";
+	return NULL;
+}
+
 static enum exit_code change_file(const struct node_config *c, const struct action *action,
 				  struct opt_operands operands, struct out *out)
 {
@@ -170,6 +183,8 @@ static enum exit_code change_file(const struct node_config *c, const struct acti
 	enum exit_code code = EXIT_YES;
 	struct err err;
 	int r = file_read(c->path, &old, &err);
+	const char *problem = repeats_validate(
+		action, ring_edit_count(buf_span(&old), span_str(operands.items[1])));
 
 	if (r < 0) {
 		log_error("%s: %s", c->path, err.text);
@@ -179,6 +194,9 @@ static enum exit_code change_file(const struct node_config *c, const struct acti
 			  "it with the line 'hashring 1', and write each node as 'node ADDRESS "
 			  "weight=2'",
 			  c->path);
+		code = EXIT_MALFORMED;
+	} else if (problem != NULL) {
+		log_error("%s: %s %s", c->path, problem, operands.items[1]);
 		code = EXIT_MALFORMED;
 	} else if (change_text(action, operands, buf_span(&old), &new) < 0) {
 		log_error("%s: no such node: %s", c->path, operands.items[1]);

@@ -334,6 +334,8 @@ static const char *steps_validate(const struct steps *s)
 		return "the rings differ in more than their nodes and weights";
 	if (s->staging == STAGING_NONE)
 		return "the layout has no weights";
+	if (old->entries != NULL || new->entries != NULL)
+		return "not supported for a ring with a repeated address";
 	if (has_successor(s))
 		return "a node takes over another node's name= and keys, so no steps are needed";
 	for (uint32_t i = 0; i < s->member_count; i++) {

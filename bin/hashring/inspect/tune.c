@@ -64,6 +64,7 @@ static void write_row(const struct tune_config *c, const char *name, uint64_t nu
 /* Double vnodes or all weights. Return false if that exceeds the layout's limit. */
 static bool add_points(struct ring_spec *spec)
 {
+	struct ring_spec lines = ring_spec_lines(spec);
 	uint32_t weight_max =
 		spec->layout == RING_LAYOUT_HAPROXY ? LIMIT_HAPROXY_WEIGHT : LIMIT_RING_WEIGHT;
 
@@ -71,9 +72,11 @@ static bool add_points(struct ring_spec *spec)
 		spec->vnodes *= 2;
 		return spec->vnodes <= LIMIT_RING_VNODES;
 	}
-	for (uint32_t i = 0; i < spec->node_count; i++)
-		if (spec->nodes[i].weight > weight_max / 2)
+	for (uint32_t i = 0; i < lines.node_count; i++)
+		if (lines.nodes[i].weight > weight_max / 2)
 			return false;
+	for (uint32_t i = 0; i < spec->entry_count; i++)
+		spec->entries[i].weight *= 2;
 	for (uint32_t i = 0; i < spec->node_count; i++)
 		spec->nodes[i].weight *= 2;
 	return true;

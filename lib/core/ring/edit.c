@@ -80,26 +80,38 @@ int ring_edit_set(struct span text, struct span node, struct span key, struct sp
 		  struct buf *to)
 {
 	struct cut cut;
+	int r = -ENOENT;
 
-	if (!find_node(text, node, &cut))
-		return -ENOENT;
-	buf_add(to, cut.before);
-	add_line(to, cut.line, key, value);
-	buf_add(to, cut.after);
-	return 0;
+	for (; find_node(text, node, &cut); text = cut.after, r = 0) {
+		buf_add(to, cut.before);
+		add_line(to, cut.line, key, value);
+	}
+	if (r == 0)
+		buf_add(to, text);
+	return r;
 }
 
 int ring_edit_remove(struct span text, struct span node, struct buf *to)
 {
 	struct cut cut;
-	size_t end;
+	int r = -ENOENT;
 
-	if (!find_node(text, node, &cut))
-		return -ENOENT;
-	end = span_find(cut.after, '\n');
-	buf_add(to, cut.before);
-	buf_add(to, span_from(cut.after, end + 1));
-	return 0;
+	for (; find_node(text, node, &cut); r = 0) {
+		buf_add(to, cut.before);
+		text = span_from(cut.after, span_find(cut.after, '\n') + 1);
+	}
+	if (r == 0)
+		buf_add(to, text);
+	return r;
+}
+
+uint32_t ring_edit_count(struct span text, struct span node)
+{
+	uint32_t count = 0;
+
+	for (struct cut cut; find_node(text, node, &cut); text = cut.after)
+		count++;
+	return count;
 }
 
 void ring_edit_add(struct span text, struct span node, struct span facts, struct buf *to)

@@ -2,7 +2,7 @@
  * Edits the node lines in the text of a ring file, preserving everything else, including comments
  * and order. Each function appends the complete new text to the buffer `to`, and does not validate
  * it. The caller checks buf_error(to) and parses the result. A node is identified by its address,
- * exactly as the file spells it.
+ * exactly as the file spells it. If the address is repeated, all of its lines are changed.
  */
 #ifndef CORE_RING_EDIT_H
 #define CORE_RING_EDIT_H
@@ -21,6 +21,9 @@ int ring_edit_set(struct span text, struct span node, struct span key, struct sp
 /* Remove a node's line. Return 0, or -ENOENT if there is no such node. */
 int ring_edit_remove(struct span text, struct span node, struct buf *to)
 	__attribute__((warn_unused_result));
+
+/* Return the number of lines that define the node. */
+uint32_t ring_edit_count(struct span text, struct span node);
 
 /* Add a node at the end of the file. facts is a space-separated list of KEY=VALUE attributes. */
 void ring_edit_add(struct span text, struct span node, struct span facts, struct buf *to);

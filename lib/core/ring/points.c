@@ -16,6 +16,7 @@
 #include "codec/hash/xxh.h"
 #include "core/ring/graphite.h"
 #include "core/ring/peer_points.h"
+#include "core/ring/repeats.h"
 
 #include "base/banned.h"
 
@@ -46,7 +47,8 @@ static int refuse_count(const struct ring_spec *spec, struct err *err)
 	return n->line > 0 ? err_wrap(err, -EBADMSG, "line %u", n->line) : -EBADMSG;
 }
 
-int points_count(const struct ring_spec *spec, uint32_t *counts, size_t *total_out, struct err *err)
+static int count_points(const struct ring_spec *spec, uint32_t *counts, size_t *total_out,
+			struct err *err)
 {
 	struct peer_sums sums = peer_sums(spec);
 	uint64_t total = spec->token_count;
@@ -69,6 +71,33 @@ int points_count(const struct ring_spec *spec, uint32_t *counts, size_t *total_o
 		return err_set(err, -EBADMSG, "no node has a point");
 	*total_out = total;
 	return 0;
+}
+
+/*
+ * Return true if points are generated per entry rather than per node. In nginx-consistent, the
+ * points of a repeated address are those of its heaviest entry, and so of the merged node.
+ */
+static bool has_entry_points(const struct ring_spec *spec)
+{
+	return spec->entries != NULL && spec->layout != RING_LAYOUT_NGINX_CONSISTENT;
+}
+
+int points_count(const struct ring_spec *spec, uint32_t *counts, size_t *total_out, struct err *err)
+{
+	struct ring_spec lines;
+	uint32_t *line_counts;
+	int r;
+
+	if (!has_entry_points(spec))
+		return count_points(spec, counts, total_out, err);
+	lines = repeats_expand(spec);
+	line_counts = mem_zalloc(lines.node_count, sizeof(*line_counts));
+	r = count_points(&lines, line_counts, total_out, err);
+	for (uint32_t i = 0; i < lines.node_count; i++)
+		counts[lines.nodes[i].node] += line_counts[i];
+	mem_free(line_counts);
+	mem_free(lines.nodes);
+	return r;
 }
 
 /* The hash inputs for a batch of a node's points: label, NUL and the point number in decimal. */
@@ -251,6 +280,22 @@ static struct point *add_points(struct point *p, const struct ring_spec *spec,
 	return p;
 }
 
+/* Generate the points of each entry, and assign them to the entry's node. */
+static struct point *add_entry_points(struct point *p, const struct ring_spec *spec)
+{
+	struct ring_spec lines = repeats_expand(spec);
+	struct peer_sums sums = peer_sums(&lines);
+
+	for (uint32_t i = 0; i < lines.node_count; i++) {
+		uint32_t count = (uint32_t)peer_points_count(&lines, i, &sums);
+
+		for (const struct point *end = peer_points_add(p, &lines, i, count); p < end; p++)
+			p->node = lines.nodes[i].node;
+	}
+	mem_free(lines.nodes);
+	return p;
+}
+
 struct point *points_sorted(const struct ring_spec *spec, const uint32_t *counts, size_t total)
 {
 	struct point *points = mem_alloc_table(total, sizeof(*points)), *end;
@@ -258,6 +303,8 @@ struct point *points_sorted(const struct ring_spec *spec, const uint32_t *counts
 	if (spec->tokens != NULL) {
 		memcpy(points, spec->tokens, total * sizeof(*points));
 		end = points + total;
+	} else if (has_entry_points(spec)) {
+		end = add_entry_points(points, spec);
 	} else {
 		end = add_points(points, spec, counts);
 	}

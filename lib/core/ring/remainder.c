@@ -14,6 +14,7 @@
 #include "codec/crc/crc.h"
 #include "core/ring/ip_hash.h"
 #include "core/ring/peer_points.h"
+#include "core/ring/repeats.h"
 
 #include "base/banned.h"
 
@@ -50,8 +51,10 @@ static uint64_t total_length(const struct ring_spec *spec)
 
 int remainder_check(const struct ring_spec *spec, struct err *err)
 {
+	struct ring_spec lines = ring_spec_lines(spec);
+
 	if (spec->layout != RING_LAYOUT_HAPROXY_MAP ||
-	    total_length(spec) * spec->node_count <= LIMIT_INTERLEAVE_STEPS)
+	    total_length(&lines) * lines.node_count <= LIMIT_INTERLEAVE_STEPS)
 		return 0;
 	return err_set(err, -EBADMSG, "the number of nodes times their total weight exceeds %d",
 		       LIMIT_INTERLEAVE_STEPS);
@@ -139,12 +142,19 @@ static void concatenate(struct remainder *r, const struct ring_spec *spec)
 
 void remainder_init(struct remainder *r, const struct ring_spec *spec)
 {
+	struct ring_spec lines = spec->entries != NULL ? repeats_expand(spec) : *spec;
+
 	*r = (struct remainder){ .count = 0 };
 	if (spec->layout == RING_LAYOUT_HAPROXY_MAP)
-		interleave(r, spec);
+		interleave(r, &lines);
 	else
-		concatenate(r, spec);
+		concatenate(r, &lines);
 	assert(r->count > 0);
+	if (spec->entries == NULL)
+		return;
+	for (uint32_t i = 0; i < r->count; i++)
+		r->ranges[i].node = lines.nodes[r->ranges[i].node].node;
+	mem_free(lines.nodes);
 }
 
 void remainder_release(struct remainder *r)

@@ -14,6 +14,7 @@
 #include "collections/key_table.h"
 #include "collections/map.h"
 #include "core/ring/layout.h"
+#include "core/ring/repeats.h"
 #include "core/ring/slots.h"
 #include "core/ring/tokens.h"
 
@@ -84,7 +85,8 @@ static struct span label_of(const void *nodes, size_t i)
 
 /*
  * Record a node's label, and return false if it is a duplicate. The table is not built while all
- * labels are addresses, which are known to be unique.
+ * labels are addresses, which are checked separately. twemproxy allows a repeated address only
+ * with distinct names.
  */
 static bool add_label(struct spec_parser *r, const struct node_attributes *f)
 {
@@ -93,7 +95,8 @@ static bool add_label(struct spec_parser *r, const struct node_attributes *f)
 
 	if (r->spec->layout == RING_LAYOUT_CARBON || r->spec->layout == RING_LAYOUT_CARBON_RELAY)
 		return true; /* these layouts hash the host together with the instance */
-	if (t->count == 0 && f->label.data == f->address.data)
+	if (t->count == 0 && f->label.data == f->address.data &&
+	    !ring_is_twemproxy(r->spec->layout))
 		return true;
 	while (t->count < r->spec->node_count)
 		(void)key_table_add(t, label_of, nodes, label_of(nodes, t->count));
@@ -109,7 +112,8 @@ static int add_node(struct spec_parser *r, const struct node_attributes *f)
 		return -EBADMSG;
 	if (s->node_count == LIMIT_RING_NODES)
 		return err_set(r->err, -EBADMSG, "more than %d nodes", LIMIT_RING_NODES);
-	if (!key_table_add(&r->addresses, address_of, s->nodes, f->address))
+	if (!repeats_are_allowed(s->layout) &&
+	    !key_table_add(&r->addresses, address_of, s->nodes, f->address))
 		return bad(r, "duplicate node", f->address);
 	if (!add_label(r, f))
 		return bad(r, "duplicate node name", f->label);
@@ -325,6 +329,8 @@ static int reader_finish(struct spec_parser *r, int result)
 {
 	if (result == 0)
 		result = layout_settle(r->spec, &r->given, r->err);
+	if (result == 0 && repeats_are_allowed(r->spec->layout))
+		result = repeats_merge(r->spec, r->err);
 	key_table_release(&r->addresses);
 	key_table_release(&r->labels);
 	map_release(&r->settings);
@@ -515,15 +521,31 @@ int ring_spec_partitions(struct ring_spec *spec, struct span count, enum ring_la
 	return reader_finish(&r, result);
 }
 
+struct ring_spec ring_spec_lines(const struct ring_spec *spec)
+{
+	struct ring_spec lines = *spec;
+
+	if (spec->entries != NULL) {
+		lines.nodes = spec->entries;
+		lines.node_count = spec->entry_count;
+		lines.entries = NULL;
+		lines.entry_count = 0;
+	}
+	return lines;
+}
+
 void ring_spec_release(struct ring_spec *spec)
 {
-	for (uint32_t i = 0; i < spec->node_count; i++) {
-		if (spec->nodes[i].label != spec->nodes[i].address)
-			mem_free(spec->nodes[i].label);
-		mem_free(spec->nodes[i].address);
-		mem_free(spec->nodes[i].zone);
+	struct ring_spec lines = ring_spec_lines(spec); /* merged nodes borrow their strings */
+
+	for (uint32_t i = 0; i < lines.node_count; i++) {
+		if (lines.nodes[i].label != lines.nodes[i].address)
+			mem_free(lines.nodes[i].label);
+		mem_free(lines.nodes[i].address);
+		mem_free(lines.nodes[i].zone);
 	}
 	mem_free(spec->nodes);
+	mem_free(spec->entries);
 	mem_free(spec->slots);
 	mem_free(spec->tokens);
 	*spec = (struct ring_spec){ .vnodes = 0 };

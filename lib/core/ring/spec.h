@@ -132,6 +132,7 @@ struct ring_node {
 	bool has_raised_weight; /* libmemcached: weight 0 was specified and is treated as 1 */
 	bool has_name; /* name= was specified, even if it equals the address */
 	uint32_t line; /* line in the file; 0 for an inline list */
+	uint32_t node; /* only for an entry: the index of its node */
 	enum ring_state state;
 };
 
@@ -151,8 +152,14 @@ struct ring_spec {
 	char tag_open, tag_close; /* both 0 if there is no tag */
 	struct balance balance; /* haproxy only */
 	bool is_haproxy_3; /* "version 3": place the servers as haproxy 3.0 does */
-	struct ring_node *nodes;
+	struct ring_node *nodes; /* one per address */
 	uint32_t node_count;
+	/*
+	 * If an address is repeated, one entry per line; otherwise NULL. Such a ring is built from
+	 * the weights of its entries, and a node has their combined weight. See repeats.h.
+	 */
+	struct ring_node *entries;
+	uint32_t entry_count;
 	int32_t *slots; /* redis: the node index of each slot; otherwise NULL */
 	/* cassandra: all tokens, offset so that the minimum is 0; else NULL. */
 	struct point *tokens;
@@ -197,6 +204,9 @@ int ring_spec_list(struct ring_spec *spec, struct span list, int layout, struct 
  */
 int ring_spec_partitions(struct ring_spec *spec, struct span count, enum ring_layout layout,
 			 struct err *err) __attribute__((warn_unused_result));
+
+/* Return a view of spec that has one node for each line, even if an address is repeated. */
+struct ring_spec ring_spec_lines(const struct ring_spec *spec);
 
 /* Free the contents of spec and leave it empty. */
 void ring_spec_release(struct ring_spec *spec);

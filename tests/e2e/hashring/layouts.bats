@@ -89,3 +89,62 @@ ring_of() {
 	run -64 hashring export -l kafka 4
 	assert_output_has 'layout kafka has no export format'
 }
+
+@test "hashring import: a repeated address is kept, and is one node in the output" {
+	printf '%s\n' 'backend b' 'balance uri' 'hash-type consistent' 'server x a:1 id 1' \
+		'server y b:1 id 2' 'server z a:1 id 3 weight 2' 'server w a:1 id 4 disabled' >conf
+	hashring import --from haproxy conf >ring
+	hashring export ring | hashring import --from haproxy | grep -v "^hash " | cmp - ring
+	sed '/id=[34]/s/a:1/c:1/; /id=4/s/c:1/d:1/' ring >distinct
+	seq -f /%g 2000 >keys
+	hashring map --ring ring <keys |
+		cmp - <(hashring map --ring distinct <keys | sed 's/c:1$/a:1/')
+	[ "$(hashring map -n -R 2 --ring ring <keys | sort -u)" = $'a:1\tb:1\nb:1\ta:1' ]
+	[ "$(hashring stats --ring ring | cut -f 1)" = $'a:1\nb:1' ]
+	hashring stats --json --ring ring | jq -se '.[0].load > 0.9 and .[0].load < 1.1'
+	hashring explain --ring ring /1 | grep -E '^(node|next)' | cut -f 2 | sort |
+		cmp - <(printf '%s\n' a:1 b:1)
+	[ "$(hashring dump --ring ring | grep -c a:1)" = 48 ]
+	[ "$(hashring tune --ring ring --above 1 | sed -n 2p | cut -f 3)" = 128 ]
+	run -64 hashring plan --steps 2 ring distinct
+	assert_output_has 'repeated address'
+	hashring import --from ketama <<<$'a 1\nb 1\na 2' |
+		cmp - <(ring_of ketama 'a weight=1' 'b weight=1' 'a weight=2')
+}
+
+@test "hashring node: changes all lines of a repeated address, and never adds a repeat" {
+	ring_of nginx a b 'a weight=2' >ring
+	run -65 hashring node --ring ring add b
+	assert_output_has 'duplicate node b'
+	run -65 hashring node --ring ring weight a 3
+	assert_output_has 'repeated node a'
+	hashring node --ring ring down a
+	ring_of nginx 'a state=down' b 'a weight=2 state=down' | cmp - ring
+	hashring node --ring ring rm a
+	ring_of nginx b | cmp - ring
+}
+
+@test "hashring: a repeated address needs one zone, and distinct names for twemproxy" {
+	run -65 hashring stats --ring <(ring_of nginx 'a zone=x' a 'a zone=y')
+	assert_output_has 'line 5: node a is already in zone x'
+	run -65 hashring import --from twemproxy <<<$'p:\n  servers:\n  - a:1:1\n\n  - a:1:2'
+	assert_output_has 'line 5: duplicate node name a:1'
+}
+
+@test "hashring lint: names the consistent alternative to a remainder, and nothing irrelevant" {
+	while read -r layout traps advice; do
+		run -1 hashring lint -l "$layout" -N 10.0.0.1,10.0.0.2
+		[ "$(cut -f 1 <<<"$output" | paste -s -d ,)" = "$traps" ]
+		assert_output_has "$advice"
+	done <<-END
+		nginx-ip-hash remainder remote_addr consistent
+		haproxy-map-based remainder hash-type consistent
+		twemproxy-modula remainder,signed distribution: ketama
+	END
+	run -0 hashring lint -l kafka -N 12
+	run -0 hashring lint -l pymemcache -N a,b
+	run -1 hashring lint -l ketama -N a,b,a,c
+	[[ $output != *float* ]]
+	run -1 hashring lint -l nginx-ip-hash -N a.example,10.0.0.1
+	assert_output_has 'several addresses'
+}

@@ -183,6 +183,12 @@ static bool has_flag(struct span flags, struct span wanted)
 	return false;
 }
 
+/* Return true for a Redis node that has failed, or whose address another node has taken over. */
+static bool is_gone(struct span flags)
+{
+	return has_flag(flags, SPAN_LITERAL("fail")) || has_flag(flags, SPAN_LITERAL("noaddr"));
+}
+
 /*
  * Parse lines of the form ID ADDRESS@PORT FLAGS MASTER PING PONG EPOCH LINK SLOTS...
  *
@@ -202,7 +208,7 @@ static void read_redis(struct sections *m, struct span text)
 		while (count < 8 && span_word(&line, &words[count]))
 			count++;
 		if (count < 8 || !has_flag(words[2], SPAN_LITERAL("master")) ||
-		    (span_trim(line).len == 0 && has_flag(words[2], SPAN_LITERAL("fail"))))
+		    (span_trim(line).len == 0 && is_gone(words[2])))
 			continue;
 		m->layout = SPAN_LITERAL("redis");
 		sections_begin_node(m, span_of(words[1].data, span_find(words[1], '@')));
@@ -313,16 +319,17 @@ static void read_cassandra(struct sections *m, struct span text)
 /* Parse a server list, which needs only its layout to become a ring file. */
 static int read_ketama(struct sections *m, struct span text, struct err *err)
 {
-	struct ring_spec spec;
+	struct ring_spec spec, lines;
 	int r = ring_spec_parse(&spec, text, RING_LAYOUT_KETAMA, err);
 
 	if (r < 0)
 		return r;
 	sections_begin(m, SPAN_LITERAL("servers"));
 	m->layout = SPAN_LITERAL("ketama");
-	for (uint32_t i = 0; i < spec.node_count; i++)
-		buf_addf(&m->nodes, "node %s weight=%u\n", spec.nodes[i].address,
-			 spec.nodes[i].weight);
+	lines = ring_spec_lines(&spec);
+	for (uint32_t i = 0; i < lines.node_count; i++)
+		buf_addf(&m->nodes, "node %s weight=%u\n", lines.nodes[i].address,
+			 lines.nodes[i].weight);
 	sections_end(m);
 	ring_spec_release(&spec);
 	return 0;

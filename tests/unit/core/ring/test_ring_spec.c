@@ -317,7 +317,7 @@ static void test_ring_spec__errors_in_a_bare_list_report_the_line_number(void **
 
 	(void)state;
 	for (size_t i = 0; i < sizeof(bad) / sizeof(bad[0]); i++)
-		expect_refused(bad[i].text, RING_LAYOUT_KETAMA, bad[i].why);
+		expect_refused(bad[i].text, RING_LAYOUT_LIBMEMCACHED, bad[i].why);
 	expect_refused("a 2\n", RING_LAYOUT_JUMP, "line 1: layout jump has no weights: node a");
 }
 

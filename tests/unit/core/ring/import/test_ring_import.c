@@ -228,6 +228,8 @@ static void test_ring_import__a_failed_redis_master_keeps_its_slots(void **state
 		    "07c3 127.0.0.1:3@13 master,fail - 9 0 1 disconnected 100-16383\n"
 		    "11aa 127.0.0.1:4@14 master,fail - 9 0 1 disconnected\n"
 		    "12ab :0@0 master,fail,noaddr - 9 0 1 disconnected\n"
+		    "14ab :0@0 master,noaddr - 9 0 1 disconnected\n"
+		    "15ab :0@0 master,noaddr - 9 0 1 disconnected\n"
 		    "13ac 127.0.0.1:5@15 slave,fail? 67ed 9 0 1 disconnected\n",
 		    "",
 		    "hashring 1\nlayout redis\nnode 127.0.0.1:2 slots=0-9\n"
