@@ -112,7 +112,7 @@ static uint32_t count_nodes(const struct ring_spec *spec, uint64_t *weights_out)
  */
 static void check_counts(struct lint *l)
 {
-	const struct ring_spec *s = &l->loaded->spec;
+	const struct ring_spec lines = ring_spec_lines(&l->loaded->spec), *s = &lines;
 	bool has_floats = s->layout == RING_LAYOUT_KETAMA ||
 			  s->layout == RING_LAYOUT_LIBMEMCACHED ||
 			  s->layout == RING_LAYOUT_TWEMPROXY;
@@ -132,6 +132,8 @@ static void check_counts(struct lint *l)
 		find(l, "rounding", NULL,
 		     "adding or removing one node changes every node's number of points, which "
 		     "moves keys between unchanged nodes; see hashring plan");
+	if (l->loaded->spec.entries != NULL)
+		return; /* the ring counts points per address, not per line */
 	for (uint32_t i = 0; has_floats && i < s->node_count; i++)
 		if (s->nodes[i].state == RING_STATE_UP &&
 		    ring_point_count(l->loaded->ring, i) !=
@@ -147,23 +149,40 @@ static void check_counts(struct lint *l)
 /* Return true if nodes that are not up have more than half of the total weight. */
 static bool is_mostly_down(const struct ring_spec *spec)
 {
+	struct ring_spec lines = ring_spec_lines(spec);
 	uint64_t all = 0, up = 0;
 
-	for (uint32_t i = 0; i < spec->node_count; i++) {
-		all += spec->nodes[i].weight;
-		up += shares_weight(spec, i);
+	for (uint32_t i = 0; i < lines.node_count; i++) {
+		all += lines.nodes[i].weight;
+		up += shares_weight(&lines, i);
 	}
 	return 2 * up < all;
+}
+
+#define ALL_KEYS_MOVE "nearly all keys move whenever a node is added or removed; "
+
+/* Return the finding for a layout that uses a remainder instead of consistent hashing, or NULL. */
+static const char *remainder_finding(enum ring_layout layout)
+{
+	if (layout == RING_LAYOUT_MODULO || layout == RING_LAYOUT_NGINX)
+		return ALL_KEYS_MOVE "nginx has 'hash KEY consistent'";
+	if (layout == RING_LAYOUT_NGINX_IP_HASH)
+		return ALL_KEYS_MOVE "mark a server down instead of removing it, or use 'hash "
+				     "$remote_addr consistent'";
+	if (layout == RING_LAYOUT_HAPROXY_MAP)
+		return ALL_KEYS_MOVE "use 'hash-type consistent'";
+	if (layout == RING_LAYOUT_TWEMPROXY_MODULA)
+		return ALL_KEYS_MOVE "use 'distribution: ketama'";
+	return NULL;
 }
 
 static void check_layout(struct lint *l)
 {
 	const struct ring_spec *s = &l->loaded->spec;
+	const char *remainder = remainder_finding(s->layout);
 
-	if (s->layout == RING_LAYOUT_MODULO || s->layout == RING_LAYOUT_NGINX)
-		find(l, "remainder", NULL,
-		     "nearly all keys move whenever a node is added or removed; nginx has "
-		     "'hash KEY consistent'");
+	if (remainder != NULL)
+		find(l, "remainder", NULL, remainder);
 	if (s->is_bare && l->config->ring.layout < 0 && has_memcached_servers(s))
 		find(l, "ketama", NULL,
 		     "this looks like a memcached server list, but memcached clients do not "
@@ -177,8 +196,7 @@ static void check_layout(struct lint *l)
 		     "nodes with name= come first, sorted by it, then the others in the order of "
 		     "the file; only the last node can be added or removed without moving other "
 		     "keys");
-	if ((s->layout == RING_LAYOUT_NGINX || s->layout == RING_LAYOUT_NGINX_CONSISTENT) &&
-	    is_mostly_down(s))
+	if (ring_is_nginx(s->layout) && is_mostly_down(s))
 		find(l, "tries", NULL,
 		     "most of the weight is down, and after 20 tries nginx falls back to round "
 		     "robin; remove the servers that are down");
@@ -188,7 +206,7 @@ static void check_layout(struct lint *l)
 		     "the servers that are down");
 	if (s->hash == RING_HASH_NUMBER)
 		find(l, "none", NULL,
-		     s->is_avalanched
+		     s->is_avalanched || s->layout == RING_LAYOUT_HAPROXY_MAP
 			     ? "keys that do not begin with a number all share a node; use sdbm"
 			     : "small numbers, and keys that do not begin with a number, all "
 			       "share a node; use sdbm with avalanche");
@@ -196,7 +214,7 @@ static void check_layout(struct lint *l)
 		find(l, "crc32", NULL,
 		     "this hash uses only 15 of 32 bits, so one node gets nearly all keys; use "
 		     "crc32a");
-	if (!s->is_avalanched && leaves_suffixes_together(s->hash))
+	if (remainder == NULL && !s->is_avalanched && leaves_suffixes_together(s->hash))
 		find(l, "suffixes", NULL,
 		     s->layout == RING_LAYOUT_HAPROXY
 			     ? "keys that differ only in their last character mostly share a node; "
@@ -213,7 +231,7 @@ static void check_clients(struct lint *l)
 			 s->hash == RING_HASH_FNV1A_32 || s->hash == RING_HASH_FNV1A_64 ||
 			 s->hash == RING_HASH_ONE_AT_A_TIME || s->hash == RING_HASH_HSIEH;
 
-	if (s->layout == RING_LAYOUT_TWEMPROXY && is_signed)
+	if (ring_is_twemproxy(s->layout) && is_signed)
 		find(l, "signed", NULL,
 		     "twemproxy on ARM places keys with non-ASCII bytes differently; md5 and "
 		     "murmur are portable");
@@ -308,6 +326,10 @@ static void check_name(struct lint *l, const struct ring_node *n)
 		find(l, "name", n->address,
 		     "if this name has several addresses, nginx distributes its keys among "
 		     "them by round robin; list the addresses instead");
+	if (layout == RING_LAYOUT_NGINX || layout == RING_LAYOUT_NGINX_IP_HASH)
+		find(l, "name", n->address,
+		     "if this name has several addresses, nginx makes a server of each, and "
+		     "places keys differently from this ring; list the addresses instead");
 	if (layout == RING_LAYOUT_ENVOY || layout == RING_LAYOUT_ENVOY_MAGLEV)
 		find(l, "name", n->address,
 		     "envoy hashes the resolved address of this name, unless "
