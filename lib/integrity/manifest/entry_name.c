@@ -84,6 +84,20 @@ struct span entry_name_strip_dot(struct span name)
 	return name;
 }
 
+bool entry_name_is_within(const char *name, const char *start)
+{
+	struct span whole = path_strip_dot(name), prefix = path_strip_dot(start);
+
+	if (start[0] == '\0')
+		return false;
+	if (prefix.len == 0 || span_equal(prefix, SPAN_LITERAL(".")))
+		return true;
+	while (span_ends(prefix, SPAN_LITERAL("/")))
+		prefix.len--;
+	return span_starts(whole, prefix) &&
+	       (whole.len == prefix.len || whole.data[prefix.len] == '/');
+}
+
 struct span entry_name_basename(struct span name)
 {
 	const char *slash = memrchr(name.data, '/', name.len);

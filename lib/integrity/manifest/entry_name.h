@@ -29,6 +29,12 @@ struct span entry_name_decode_bagit(struct span name, struct buf *other);
 /* Remove any leading "./". */
 struct span entry_name_strip_dot(struct span name);
 
+/*
+ * Return whether `name` is `start` or is below that directory, comparing only the text. "." covers
+ * every name, and an empty `start` covers none.
+ */
+bool entry_name_is_within(const char *name, const char *start);
+
 /* Remove the directory part. "dir/-" becomes "./-", so that it does not mean standard input. */
 struct span entry_name_basename(struct span name);
 

@@ -47,7 +47,7 @@ struct stamp stamp_to_record(const struct stamp *before)
 
 struct stamp stamp_of_failed(const struct stamp *now, const struct stamp *then, struct span digest)
 {
-	enum change_kind kind = change_classify(now, then);
+	enum change_kind kind = change_classify_contents(now, then, digest);
 	struct stamp s = *now;
 
 	s.ctime_ns = failed_bit | xxh3(digest, 0) >> 2;
@@ -114,4 +114,12 @@ enum change_kind change_classify(const struct stamp *now, const struct stamp *th
 	    now->inode == then->inode)
 		return CHANGE_CORRUPTION;
 	return now->size <= then->size ? CHANGE_LIKELY_CORRUPTION : CHANGE_DOUBTFUL;
+}
+
+enum change_kind change_classify_contents(const struct stamp *now, const struct stamp *then,
+					  struct span digest)
+{
+	if (!stamp_has_failed_with(then, digest))
+		return change_classify(now, then);
+	return (then->ctime_ns & corrupt_bit) != 0 ? CHANGE_LIKELY_CORRUPTION : CHANGE_DOUBTFUL;
 }

@@ -84,4 +84,11 @@ enum stamp_age stamp_age(const struct stamp *now, const struct stamp *then);
  */
 enum change_kind change_classify(const struct stamp *now, const struct stamp *then);
 
+/*
+ * Like change_classify, for a file whose current checksum is `digest`. A file that has failed with
+ * these contents before keeps its classification, even if it was touched or copied since.
+ */
+enum change_kind change_classify_contents(const struct stamp *now, const struct stamp *then,
+					  struct span digest);
+
 #endif

@@ -48,8 +48,11 @@ static void read_hints(struct loader *l)
 	while (span_cut(&rest, '\n', &line)) {
 		const struct recovery_set *set = NULL;
 
-		if (set_index_parse(line, &name, &base))
+		if (!set_index_parse(line, &name, &base))
+			continue;
+		if (r->set_count > 0)
 			set = bsearch(&name, r->sets, r->set_count, sizeof(*set), compare_name);
+		r->absent_count += set == NULL;
 		if (set != NULL)
 			l->hints[set - r->sets] = arena_copy(&r->arena, buf_span(&base));
 	}
@@ -185,7 +188,7 @@ enum exit_code recovery_open(struct recovery *r, const char *directory, struct m
 			      "dangling symbolic link; hint: check that the disk is mounted");
 	else if (error < 0)
 		(void)err_set_errno(&err, error);
-	else if (r->set_count > 0)
+	else
 		error = load_sets(r, &err);
 	if (error == 0)
 		return EXIT_YES;

@@ -65,6 +65,7 @@ struct recovery {
 	bool exists; /* the directory exists */
 	struct recovery_set *sets; /* sorted by name, followed by those that recovery_renew wrote */
 	size_t set_count;
+	size_t absent_count; /* sets that index.tsv lists, but of which neither file exists */
 	size_t set_cap; /* private, like all fields below */
 	struct arena arena;
 	uint32_t *first_links; /* per line: 1 + an index into links, or 0 */

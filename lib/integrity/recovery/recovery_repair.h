@@ -16,10 +16,10 @@
 
 struct progress;
 struct recovery;
-struct recovery_set;
 
 enum repair_outcome {
-	OUTCOME_LOST, /* the set cannot supply the contents */
+	OUTCOME_UNPROTECTED, /* no set holds the contents; nothing is logged */
+	OUTCOME_LOST, /* the sets cannot supply the contents */
 	OUTCOME_REFUSED, /* the file was edited or deleted, or may have been edited */
 	OUTCOME_FAILED, /* an error, which has been logged */
 	OUTCOME_INTACT, /* the file matches its checksum after all */
@@ -41,14 +41,12 @@ struct recovery_repair_options {
 };
 
 /*
- * Repair the targets from `set`, and store each outcome. The targets need not have been classified:
- * each file is read again, and its line gets the resulting condition and stamp. Targets that are
- * already OUTCOME_INTACT or OUTCOME_REPAIRED are skipped, so the same array can be passed with
- * another set. The reason for a failure is logged. The caller prints the verdicts and saves the
- * state.
+ * Repair the targets from the sets that hold them, and store each outcome. The targets need not
+ * have been classified: each protected file is read again, and its line gets the resulting
+ * condition and stamp. Repairs are counted in the history, and the reason for a failure is logged.
+ * The caller prints the verdicts and saves the state.
  */
-void recovery_repair(struct recovery *r, const struct recovery_set *set,
-		     struct repair_target *targets, size_t count,
+void recovery_repair(struct recovery *r, struct repair_target *targets, size_t count,
 		     const struct recovery_repair_options *options);
 
 #endif

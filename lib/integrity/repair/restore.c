@@ -205,7 +205,9 @@ int restore_open(struct restore *r, const struct restore_target *target, struct 
 	struct span name = span_str(target->path);
 	int links = 0, error = count_links(target->path, target->directory, &links, err);
 
-	*r = (struct restore){ .file = FILE_REPLACE_INIT, .is_linked = links > 0 };
+	*r = (struct restore){ .file = FILE_REPLACE_INIT,
+			       .is_linked = links > 0,
+			       .discards_original = target->discards_original };
 	if (error < 0)
 		return error;
 	if (realpath(target->path, r->path) == NULL || stat(r->path, &r->old) < 0) {
@@ -287,6 +289,8 @@ int restore_commit(struct restore *r, struct err *err)
 	if (futimens(r->file.fd, times) < 0)
 		warn(r->path, "cannot restore the modification time of");
 	error = fd_sync(r->file.fd); /* may take minutes, so do it before the final checks */
+	if (error == 0)
+		error = fd_stat(r->file.fd, &r->written);
 	if (error < 0)
 		return err_set_errno(err, error);
 	if (stat(r->path, &now) < 0)
@@ -296,7 +300,7 @@ int restore_commit(struct restore *r, struct err *err)
 			       "it changed during the repair; hint: run the repair again");
 	/* A writer would continue to write to the damaged copy. */
 	error = exists ? writers_check_none(r->path, err) : 0;
-	if (error == 0 && exists)
+	if (error == 0 && exists && !r->discards_original)
 		error = keep_copy(r, err);
 	return error < 0 ? error : file_replace_commit(&r->file, err);
 }

@@ -32,6 +32,8 @@ struct restore {
 	char *copy;
 	bool is_linked; /* the path includes a symbolic link */
 	char path[PATH_MAX]; /* the target, with symbolic links resolved */
+	struct stat written; /* set by restore_commit: the replacement, before it got its name */
+	bool discards_original; /* private */
 	struct stat old; /* private; zeros if the file was missing */
 	struct timespec mtime; /* private */
 };
@@ -47,6 +49,7 @@ struct restore_target {
 	const char *directory; /* base directory of the set; normally a prefix of path */
 	const struct stat *seen; /* the file when it was verified; zeros if it was missing */
 	struct timespec set_time; /* mtime of the set */
+	bool discards_original; /* do not keep NAME.damaged */
 	/* Used only if the file is missing: */
 	const char *renamed; /* renamed copy to take the mode and owner from, or NULL */
 	const char *set; /* otherwise, grant no more access than this file of the set does */

@@ -3,28 +3,16 @@
  */
 #include "integrity/update/context.h"
 
-#include "base/path.h"
 #include "integrity/manifest/backup.h"
+#include "integrity/manifest/entry_name.h"
 
 #include "base/banned.h"
 
 bool update_is_accepted(const struct update_config *config, const char *path)
 {
-	struct span name = path_strip_dot(path);
-
-	for (size_t i = 0; i < config->accepted.count; i++) {
-		struct span start = path_strip_dot(config->accepted.items[i]);
-
-		if (config->accepted.items[i][0] == '\0')
-			continue;
-		if (start.len == 0 || span_equal(start, SPAN_LITERAL(".")))
+	for (size_t i = 0; i < config->accepted.count; i++)
+		if (entry_name_is_within(path, config->accepted.items[i]))
 			return true;
-		while (span_ends(start, SPAN_LITERAL("/")))
-			start.len--;
-		if (span_starts(name, start) &&
-		    (name.len == start.len || name.data[start.len] == '/'))
-			return true;
-	}
 	return false;
 }
 

@@ -52,8 +52,7 @@ static void repair_files(void *context, struct recovery *r, struct manifest_edit
 
 	for (size_t i = 0; i < count; i++)
 		targets[i].line = lines[i];
-	(void)r;
-	(void)options;
+	recovery_repair(r, targets, count, &options);
 	for (size_t i = 0; i < count; i++) {
 		if (targets[i].outcome == OUTCOME_REPAIRED)
 			update_report_row(u, "REPAIRED", lines[i]->name);

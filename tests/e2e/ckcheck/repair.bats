@@ -220,7 +220,7 @@ from_windows()
 		cp good data
 		touch -d 2020-01-01 data
 		ckcheck protect --block-size 100000 --redundancy 1 data
-		# The first and last byte of a block, both sides of a 64 KiB boundary, and the last byte.
+		# The ends of a block, both sides of a 64 KiB boundary, and the last byte.
 		for offset in 0 199999 265535 365536 588894; do
 			rot data $offset
 		done

@@ -1,0 +1,494 @@
+/*
+ * A repair never relies on an earlier verdict. It reads and classifies each target again, and
+ * restore.h then refuses to replace a file that has changed since that read.
+ *
+ * The steps for one file are ordered so that a kill loses nothing: write the new contents to an
+ * unnamed file, check them, save the old version if it might be an edit, and only then rename.
+ */
+#include "integrity/recovery/recovery_repair.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/mem.h"
+#include "base/path.h"
+#include "integrity/manifest/entry_name.h"
+#include "integrity/manifest/line_verdict.h"
+#include "integrity/par2/rebuild.h"
+#include "integrity/recovery/damaged_copy.h"
+#include "integrity/recovery/relink.h"
+#include "integrity/recovery/set_sources.h"
+#include "integrity/repair/restore.h"
+#include "integrity/repair/writers.h"
+#include "os/clock.h"
+#include "os/fd.h"
+#include "os/log.h"
+#include "os/permissions.h"
+
+#include "base/banned.h"
+
+enum {
+	PIECE_BYTES = 256 << 10
+};
+
+/* A target that has been examined. */
+struct candidate {
+	struct repair_target *target;
+	const struct recovery_member *member;
+	struct stat seen; /* zeros if the file is missing */
+	bool is_certain; /* no process has written the file since it was verified */
+};
+
+struct set_repair {
+	struct recovery *recovery;
+	struct manifest_edit *lines;
+	const struct recovery_repair_options *options;
+	struct repair_target *targets;
+	size_t target_count;
+	const struct recovery_set *set; /* the fields from here on describe the current set */
+	struct candidate *candidates;
+	size_t count;
+	struct set_sources sources;
+	struct rebuild rebuild;
+	int solve_result; /* of rebuild_solve, or 1 before it has run */
+	struct err solve_err;
+};
+
+static bool is_done(const struct repair_target *t)
+{
+	return t->outcome == OUTCOME_INTACT || t->outcome == OUTCOME_REPAIRED;
+}
+
+/* --- Deciding whether a file may be replaced. */
+
+/* Read the line's file. Return an enum file_condition, or a negative errno. */
+static int read_line(struct set_repair *s, struct manifest_edit_line *line,
+		     const struct stamp *before, struct err *err)
+{
+	const struct hasher_config config = { .progress = s->options->progress,
+					      .idle = &(atomic_int){ 0 } };
+	struct hasher *hasher = hasher_new(&config);
+	struct hash_job *job = mem_zalloc(1, sizeof(*job));
+	int r = 0;
+
+	job->path = mem_copy(line->name, strlen(line->name));
+	manifest_edit_prepare_job(s->lines, line, job);
+	hasher_run(hasher, job);
+	if (job->verdict == HASH_UNKNOWN)
+		r = err_set(err, -ELIBACC, "%s", job->err.text);
+	else
+		r = (int)line_verdict_record(s->lines, line, job, before);
+	hasher_free(hasher);
+	mem_free(job->path);
+	mem_free(job);
+	return r;
+}
+
+/*
+ * A user who can write the manifest chooses the names and the contents, and must not be able to
+ * make a privileged repair write anywhere else.
+ */
+static int check_authority(const struct manifest_edit *l, const struct candidate *p,
+			   struct err *err)
+{
+	const struct stat *manifest = &l->before;
+	bool is_foreign = manifest->st_uid != 0 && manifest->st_uid != geteuid(), is_shared;
+	char *directory;
+	int fd;
+
+	if (is_foreign && geteuid() == 0 && p->seen.st_nlink > 0 &&
+	    p->seen.st_uid != manifest->st_uid)
+		return err_set(err, -EPERM,
+			       "the manifest belongs to a user who does not own the file; hint: "
+			       "make root the owner of %s",
+			       l->name);
+	if (geteuid() != 0 || path_is_inside(entry_name_strip_dot(span_str(p->target->line->name))))
+		return 0;
+	directory = path_dir(l->path);
+	fd = fd_open(directory, O_PATH | O_DIRECTORY, 0);
+	is_shared = is_foreign || (manifest->st_mode & (S_IWGRP | S_IWOTH)) != 0 ||
+		    permissions_dir_is_shared(fd);
+	(void)fd_close(fd);
+	mem_free(directory);
+	return is_shared ? err_set(err, -EPERM,
+				   "it is outside the working directory, and another user can "
+				   "change the manifest; hint: run the repair as that user")
+			 : 0;
+}
+
+/* Return whether the rules allow a repair without --restore. `found` is the file's condition. */
+static bool is_repairable(const struct candidate *p, enum file_condition found)
+{
+	struct manifest_edit_line *line = p->target->line;
+	const struct stamp now = stamp_of(&p->seen);
+	enum change_kind kind = change_classify(&now, &line->stamp);
+
+	if (found == CONDITION_UNREADABLE && kind != CHANGE_CORRUPTION &&
+	    kind != CHANGE_LIKELY_CORRUPTION)
+		return false;
+	if (found != CONDITION_UNREADABLE && found != CONDITION_CORRUPT)
+		return false;
+	if (p->is_certain || now.size <= p->member->size)
+		return true;
+	line->condition = CONDITION_DOUBTFUL;
+	return false;
+}
+
+/* Read and classify a target. Return true if it is to be repaired, or else set its outcome. */
+static bool examine(struct set_repair *s, struct candidate *p)
+{
+	struct repair_target *t = p->target;
+	const struct stamp then = stamp_is_none(&t->recorded) ? t->line->stamp : t->recorded;
+	struct stamp now;
+	struct err err;
+	int found;
+
+	if (stat(t->line->name, &p->seen) < 0)
+		memset(&p->seen, 0, sizeof(p->seen));
+	now = stamp_of(&p->seen);
+	p->is_certain = change_classify(&now, &then) == CHANGE_CORRUPTION;
+	found = read_line(s, t->line, &now, &err);
+	if (found == CONDITION_GOOD) {
+		t->outcome = OUTCOME_INTACT;
+	} else if (found > 0 && !s->options->is_forced &&
+		   !is_repairable(p, (enum file_condition)found)) {
+		t->outcome = OUTCOME_REFUSED;
+	} else if (found < 0 || check_authority(s->lines, p, &err) < 0 ||
+		   writers_check_none(t->line->name, &err) < 0) {
+		log_error("cannot repair %s: %s", t->line->name, err.text);
+		t->outcome = OUTCOME_FAILED;
+	} else {
+		return true;
+	}
+	return false;
+}
+
+/* --- Checking the new contents. */
+
+/* Return 1 if the open file has the line's digest by this algorithm, 0 if not, or an errno. */
+static int has_digest(int fd, const struct manifest_edit_line *line, enum digest_id id)
+{
+	uint8_t result[LIMIT_DIGEST_BYTES];
+	char *piece = mem_alloc(PIECE_BYTES);
+	struct digest *digest = NULL;
+	int64_t n = PIECE_BYTES;
+	int r = digest_open(&digest, id, NULL);
+
+	for (uint64_t at = 0; r == 0 && n == PIECE_BYTES; at += PIECE_BYTES) {
+		n = fd_read_at(fd, piece, PIECE_BYTES, at);
+		if (n < 0)
+			r = (int)n;
+		else
+			digest_add(digest, span_of(piece, (size_t)n));
+	}
+	if (r == 0)
+		r = digest_end(digest, result);
+	digest_free(digest);
+	mem_free(piece);
+	return r < 0 ? r : memcmp(result, line->digest.data, line->digest.len) == 0;
+}
+
+/* Check the new contents against every line of the file. */
+static int check_digests(const struct manifest_edit *l, const struct manifest_edit_line *line,
+			 int fd, struct err *err)
+{
+	size_t index = line->first;
+	int r;
+
+	do {
+		line = &l->items[index];
+		r = 0;
+		for (uint32_t algs = line->algs; algs != 0 && r <= 0; algs &= algs - 1)
+			r = has_digest(fd, line, (enum digest_id)__builtin_ctz(algs));
+		for (uint32_t algs = line->algs_fallback; algs != 0 && r <= 0; algs &= algs - 1)
+			r = has_digest(fd, line, (enum digest_id)__builtin_ctz(algs));
+		index = line->next;
+	} while (r > 0 && index != 0);
+	if (r == 0)
+		return err_set(err, -ENODATA, "the recovered contents do not match the manifest");
+	return r < 0 ? err_set_errno(err, r) : 0;
+}
+
+/* Return whether the first `size` bytes of the file at `path` equal those of fd. */
+static bool is_truncation(const char *path, uint64_t size, int fd)
+{
+	char *old = mem_alloc(2 * PIECE_BYTES), *new = old + PIECE_BYTES;
+	int old_fd = fd_open(path, O_RDONLY | O_NONBLOCK | O_NOCTTY, 0);
+	bool is_equal = old_fd >= 0;
+
+	for (uint64_t at = 0; at < size && is_equal; at += PIECE_BYTES) {
+		size_t part = size - at < PIECE_BYTES ? (size_t)(size - at) : PIECE_BYTES;
+
+		is_equal = fd_read_at(old_fd, old, part, at) == (int64_t)part &&
+			   fd_read_at(fd, new, part, at) == (int64_t)part &&
+			   memcmp(old, new, part) == 0;
+	}
+	(void)fd_close(old_fd); /* read-only descriptor */
+	mem_free(old);
+	return is_equal;
+}
+
+/* --- Replacing a file. */
+
+/* Record that the file of `line` now is the verified open file. */
+static void record_repaired(struct set_repair *s, const struct manifest_edit_line *line,
+			    struct stamp stamp)
+{
+	size_t index = line->first;
+
+	do {
+		manifest_edit_set_verified(s->lines, &s->lines->items[index], stamp);
+		index = s->lines->items[index].next;
+	} while (index != 0);
+	s->lines->history.repaired_files++;
+	s->lines->history.repaired_s = clock_wall_ms() / 1000;
+}
+
+/* A hard link that is not a target gets no verdict, so log its repair. */
+static void report_link(struct set_repair *s, const struct manifest_edit_line *link,
+			const struct manifest_edit_line *repaired)
+{
+	for (size_t i = 0; i < s->target_count; i++) {
+		if (s->targets[i].line->first != link->first)
+			continue;
+		s->targets[i].outcome = OUTCOME_REPAIRED;
+		return;
+	}
+	log_warning("%s: repaired as a hard link to %s", link->name, repaired->name);
+}
+
+/* Move the other listed names of a corrupt file to the repaired one. Return their number. */
+static uint64_t relink_others(struct set_repair *s, const struct candidate *p, int fd,
+			      struct stamp stamp)
+{
+	const struct manifest_edit_line *own = p->target->line;
+	uint64_t count = 0;
+
+	for (size_t i = 0; i < s->lines->count && count + 1 < p->seen.st_nlink; i++) {
+		const struct manifest_edit_line *line = &s->lines->items[i];
+
+		if (line->name == NULL || line->first == own->first ||
+		    !span_equal(line->digest, own->digest) || !relink(line->name, &p->seen, fd))
+			continue;
+		record_repaired(s, line, stamp);
+		report_link(s, line, own);
+		count++;
+	}
+	return count;
+}
+
+/* Record a committed repair. `fd` is the new file, and `written` its stamp before the rename. */
+static void finish_file(struct set_repair *s, const struct candidate *p, int fd,
+			struct stamp written)
+{
+	const struct manifest_edit_line *line = p->target->line;
+	uint64_t left = s->options->is_forced ? 0 : p->seen.st_nlink - 1;
+	struct stat st;
+
+	written.ctime_ns = 0; /* each new name changes the ctime */
+	if (left > 0)
+		left -= relink_others(s, p, fd, written);
+	if (left > 0)
+		log_warning("%s: %llu other hard %s the corrupt contents", line->name,
+			    (unsigned long long)left,
+			    left == 1 ? "link still has" : "links still have");
+	if (fd_stat(fd, &st) == 0 && stamp_of(&st).mtime_ns == written.mtime_ns)
+		written.ctime_ns = stamp_of(&st).ctime_ns;
+	record_repaired(s, line, stamp_to_record(&written));
+	p->target->outcome = OUTCOME_REPAIRED;
+}
+
+/* Save the old version if necessary, and move the checked replacement into place. */
+static int commit_file(struct set_repair *s, const struct candidate *p, struct restore *file,
+		       struct err *err)
+{
+	const char *name = p->target->line->name;
+	struct damaged_copy copy = DAMAGED_COPY_INIT;
+	int fd = fcntl(file->file.fd, F_DUPFD_CLOEXEC, 0);
+	int r = fd < 0 ? err_set_errno(err, -errno) : 0;
+	struct stat now;
+
+	if (r == 0 && p->seen.st_nlink > 0 &&
+	    (!p->is_certain || set_sources_has_displaced(&s->sources, name)))
+		r = damaged_copy_save(&copy, s->recovery->directory, name, &p->seen, err);
+	if (r == 0)
+		r = restore_commit(file, err);
+	/* An error may also occur after the rename. */
+	if (r < 0 && stat(name, &now) == 0 && now.st_ino == p->seen.st_ino)
+		damaged_copy_remove(&copy);
+	if (copy.path.size > 0) {
+		log_warning("%s: the replaced version is saved as %s, in case it was an edit", name,
+			    copy.path.data);
+		set_sources_redirect(&s->sources, name, copy.path.data);
+	}
+	if (r == 0) {
+		struct stamp written = { .size = p->member->size,
+					 .mtime_ns = stamp_of(&file->written).mtime_ns,
+					 .inode = file->written.st_ino };
+
+		finish_file(s, p, fd, written);
+	}
+	(void)fd_close(fd); /* the file has been synced, or is discarded */
+	damaged_copy_release(&copy);
+	return r;
+}
+
+/* A corrupt file keeps its mtime. A file that is restored on request gets the recorded one. */
+static struct timespec choose_mtime(const struct set_repair *s, const struct candidate *p)
+{
+	const int64_t ns = 1000000000, recorded_ns = (int64_t)p->target->line->stamp.mtime_ns;
+	const int64_t fraction_ns = (recorded_ns % ns + ns) % ns;
+
+	if (!s->options->is_forced)
+		return p->seen.st_mtim;
+	return (struct timespec){ .tv_sec = (recorded_ns - fraction_ns) / ns,
+				  .tv_nsec = fraction_ns };
+}
+
+/* Return 0, 1 if the file turns out to be doubtful, or a negative errno. */
+static int replace_file(struct set_repair *s, const struct candidate *p, size_t f, struct err *err)
+{
+	struct manifest_edit_line *line = p->target->line;
+	const struct restore_target place = { .path = line->name,
+					      .directory = ".",
+					      .seen = &p->seen,
+					      .set = s->sources.volumes.paths[0],
+					      .set_time = choose_mtime(s, p),
+					      .discards_original = true };
+	const uint64_t size = (uint64_t)p->seen.st_size;
+	struct restore file;
+	int r = restore_open(&file, &place, err);
+
+	if (r == -EACCES && strstr(err->text, "hint:") == NULL) {
+		const struct err why = *err;
+
+		(void)err_set(err, r,
+			      "%s; hint: make its directory writable, or run the repair as root",
+			      why.text);
+	}
+	if (r == 0)
+		r = rebuild_write(&s->rebuild, f, file.file.fd, err);
+	if (r == 0)
+		r = check_digests(s->lines, line, file.file.fd, err);
+	if (r == 0 && !s->options->is_forced && !p->is_certain && size < p->member->size &&
+	    !is_truncation(line->name, size, file.file.fd)) {
+		line->condition = CONDITION_DOUBTFUL;
+		r = 1;
+	}
+	if (r == 0)
+		r = commit_file(s, p, &file, err);
+	restore_release(&file);
+	return r;
+}
+
+/* Compute the lost blocks of the set, once, if file f needs any. */
+static int solve_for(struct set_repair *s, size_t f, struct err *err)
+{
+	if (blocks_count_lost(&s->sources.blocks, &s->sources.volumes.set->files[f]) == 0)
+		return 0;
+	if (s->solve_result > 0)
+		s->solve_result = rebuild_solve(&s->rebuild, s->recovery->directory,
+						s->options->jobs, &s->solve_err);
+	return s->solve_result < 0 ? err_set(err, s->solve_result, "%s", s->solve_err.text) : 0;
+}
+
+static void repair_candidate(struct set_repair *s, const struct candidate *p)
+{
+	size_t f = s->sources.files[p->member - s->set->members];
+	struct err err;
+	int r;
+
+	if (f == SIZE_MAX)
+		r = err_set(&err, -ENODATA, "%s does not describe it", s->set->path);
+	else
+		r = solve_for(s, f, &err);
+	if (r == 0)
+		r = replace_file(s, p, f, &err);
+	if (r < 0)
+		log_error("cannot repair %s: %s", p->target->line->name, err.text);
+	if (r != 0)
+		p->target->outcome = r > 0           ? OUTCOME_REFUSED
+				     : r == -ENODATA ? OUTCOME_LOST
+						     : OUTCOME_FAILED;
+}
+
+/* Repair s->candidates, whose targets are set, from s->set. */
+static void repair_from_set(struct set_repair *s)
+{
+	size_t kept = 0;
+
+	for (size_t i = 0; i < s->count; i++) {
+		struct candidate p = { .target = s->candidates[i].target };
+
+		p.member = recovery_member_of(s->recovery, s->set, p.target->line);
+		if (p.member != NULL && !is_done(p.target) && examine(s, &p))
+			s->candidates[kept++] = p;
+	}
+	s->count = kept;
+	if (kept == 0)
+		return;
+	if (set_sources_open(&s->sources, s->recovery, s->set, s->options->jobs,
+			     s->options->progress)) {
+		rebuild_init(&s->rebuild, &s->sources.blocks);
+		s->solve_result = 1;
+		for (size_t i = 0; i < s->count; i++)
+			if (!is_done(s->candidates[i].target))
+				repair_candidate(s, &s->candidates[i]);
+		rebuild_release(&s->rebuild);
+	}
+	set_sources_release(&s->sources);
+}
+
+/* --- Grouping the targets by set. */
+
+struct attempt {
+	const struct recovery_set *set;
+	struct repair_target *target;
+};
+
+static int compare_attempts(const void *a, const void *b)
+{
+	const struct attempt *x = a, *y = b;
+
+	if (x->set != y->set)
+		return x->set < y->set ? -1 : 1;
+	return x->target < y->target ? -1 : x->target > y->target;
+}
+
+void recovery_repair(struct recovery *r, struct repair_target *targets, size_t count,
+		     const struct recovery_repair_options *options)
+{
+	struct set_repair s = { .recovery = r,
+				.lines = r->lines,
+				.options = options,
+				.targets = targets,
+				.target_count = count };
+	struct attempt *attempts = NULL;
+	size_t total = 0, cap = 0;
+
+	for (size_t i = 0; i < count; i++) {
+		struct recovery_set *sets[RECOVERY_SETS_OF_MAX];
+		size_t set_count = recovery_sets_of(r, targets[i].line, sets);
+
+		targets[i].outcome = set_count == 0 ? OUTCOME_UNPROTECTED : OUTCOME_LOST;
+		for (size_t k = 0; k < set_count; k++) {
+			attempts = mem_room(attempts, total, &cap, sizeof(*attempts));
+			attempts[total++] =
+				(struct attempt){ .set = sets[k], .target = &targets[i] };
+		}
+	}
+	if (total > 0)
+		qsort(attempts, total, sizeof(*attempts), compare_attempts);
+	s.candidates = mem_zalloc(total, sizeof(*s.candidates));
+	for (size_t i = 0; i < total;) {
+		s.set = attempts[i].set;
+		for (s.count = 0; i < total && attempts[i].set == s.set; i++)
+			s.candidates[s.count++].target = attempts[i].target;
+		repair_from_set(&s);
+	}
+	mem_free(s.candidates);
+	mem_free(attempts);
+}

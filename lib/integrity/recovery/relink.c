@@ -1,0 +1,42 @@
+/*
+ * The new link is made from the descriptor, so another user cannot substitute a different file.
+ */
+#include "integrity/recovery/relink.h"
+
+#include <fcntl.h>
+#include <stdio.h>
+#include <unistd.h>
+
+#include "integrity/repair/restore.h"
+#include "os/fd.h"
+#include "os/safe_path.h"
+
+#include "base/banned.h"
+
+bool relink(const char *path, const struct stat *old, int fd)
+{
+	char source[64], temp[64];
+	struct safe_path at;
+	struct stat st;
+	bool is_linked;
+
+	if (restore_is_linked(path, ".") || safe_path_resolve(&at, path, NULL) < 0)
+		return false;
+	(void)snprintf(source, sizeof(source), "/proc/self/fd/%d", fd); /* both always fit */
+	(void)snprintf(temp, sizeof(temp), ".holdfast-%ld-0.tmp", (long)getpid());
+	is_linked = fstatat(at.dir_fd, at.name, &st, AT_SYMLINK_NOFOLLOW) == 0 &&
+		    !restore_has_changed(old, &st) &&
+		    linkat(AT_FDCWD, source, at.dir_fd, temp, AT_SYMLINK_FOLLOW) == 0;
+	if (is_linked && renameat(at.dir_fd, temp, at.dir_fd, at.name) < 0) {
+		(void)unlinkat(at.dir_fd, temp, 0); /* walks skip a leftover */
+		is_linked = false;
+	}
+	if (is_linked) {
+		int dir_fd = fd_open_at(at.dir_fd, ".", O_RDONLY | O_DIRECTORY, 0);
+
+		is_linked = dir_fd >= 0 && fd_sync(dir_fd) == 0;
+		(void)fd_close(dir_fd); /* read-only descriptor */
+	}
+	(void)fd_close(at.dir_fd);
+	return is_linked;
+}

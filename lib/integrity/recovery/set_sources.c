@@ -1,0 +1,174 @@
+/*
+ * Each member is expected in one file, whose blocks are checked in place. One other file per member
+ * is searched if blocks are still lost: a duplicate of a damaged file, or the edited version of a
+ * dead member.
+ */
+#include "integrity/recovery/set_sources.h"
+
+#include <string.h>
+
+#include "base/mem.h"
+#include "base/path.h"
+#include "collections/map.h"
+#include "os/log.h"
+
+#include "base/banned.h"
+
+#define NO_TWIN UINT64_MAX
+
+/* Map the members to the PAR2 files by name. volumes_open may have converted backslashes. */
+static void match_members(struct set_sources *s, const struct recovery_set *set)
+{
+	const struct par2_set *par2 = s->volumes.set;
+	struct map names;
+
+	map_init(&names, 0);
+	for (size_t f = 0; f < par2->file_count; f++)
+		(void)map_add(&names, span_str(par2->files[f].name), f); /* the first one wins */
+	s->files = mem_zalloc(set->member_count, sizeof(*s->files));
+	for (size_t m = 0; m < set->member_count; m++) {
+		const struct recovery_member *member = &set->members[m];
+		char *name = mem_copy(member->name, strlen(member->name));
+		const uint64_t *f = map_find(&names, span_str(name));
+
+		for (char *c = strchr(name, '\\'); c != NULL; c = strchr(c, '\\'))
+			*c = '/';
+		f = f != NULL ? f : map_find(&names, span_str(name));
+		s->files[m] = f != NULL && par2->files[*f].size == member->size ? *f : SIZE_MAX;
+		mem_free(name);
+	}
+	map_release(&names);
+}
+
+static bool is_in_order(const struct recovery *r, const struct recovery_member *member)
+{
+	const struct manifest_edit_line *line = recovery_line_of(r, member);
+
+	return line != NULL && line->condition == CONDITION_GOOD;
+}
+
+/* For the digest of each member that is not in order, find another line, preferably a good one. */
+static void find_twins(struct map *twins, const struct recovery *r, const struct recovery_set *set)
+{
+	const struct manifest_edit *l = r->lines;
+
+	for (size_t m = 0; m < set->member_count; m++)
+		if (!is_in_order(r, &set->members[m]))
+			(void)map_add(twins, recovery_digest_of(&set->members[m]), NO_TWIN);
+	for (size_t i = 0; i < l->count; i++) {
+		const struct manifest_edit_line *line = &l->items[i];
+		uint64_t *twin = line->name == NULL ? NULL : map_find(twins, line->digest);
+
+		if (twin != NULL && line->condition != CONDITION_MISSING &&
+		    manifest_edit_is_retained(l, line) &&
+		    (*twin == NO_TWIN || line->condition == CONDITION_GOOD))
+			*twin = i;
+	}
+}
+
+/* Return the path at which a member is expected, and store another one to search, or NULL. */
+static char *locate_member(const struct recovery *r, const struct recovery_set *set,
+			   const struct recovery_member *member, const struct map *twins,
+			   char **other_out)
+{
+	const struct manifest_edit_line *line = recovery_line_of(r, member);
+	const uint64_t *twin = map_find(twins, recovery_digest_of(member));
+	char *own = line != NULL ? mem_copy(line->name, strlen(line->name))
+				 : path_join(span_str(set->base), span_str(member->name));
+	const char *name;
+
+	*other_out = NULL;
+	if (is_in_order(r, member) || twin == NULL || *twin == NO_TWIN ||
+	    &r->lines->items[*twin] == line)
+		return own;
+	name = r->lines->items[*twin].name;
+	if (line != NULL && line->condition != CONDITION_MISSING) {
+		*other_out = mem_copy(name, strlen(name));
+		return own;
+	}
+	*other_out = own;
+	return mem_copy(name, strlen(name));
+}
+
+static int find_blocks(struct set_sources *s, const struct recovery *r,
+		       const struct recovery_set *set, uint64_t jobs, struct err *err)
+{
+	const struct par2_set *par2 = s->volumes.set;
+	char **paths = mem_zalloc(par2->file_count, sizeof(*paths));
+	char **others = mem_zalloc(set->member_count, sizeof(*others));
+	struct opt_operands searched = { .items = (void *)others };
+	struct map twins;
+	int error;
+
+	map_init(&twins, 0);
+	find_twins(&twins, r, set);
+	for (size_t m = 0; m < set->member_count; m++) {
+		if (s->files[m] == SIZE_MAX || paths[s->files[m]] != NULL)
+			continue;
+		paths[s->files[m]] =
+			locate_member(r, set, &set->members[m], &twins, &others[searched.count]);
+		searched.count += others[searched.count] != NULL;
+	}
+	for (size_t f = 0; f < par2->file_count; f++)
+		if (paths[f] == NULL)
+			paths[f] = volumes_path(&s->volumes, par2->files[f].name);
+	error = blocks_find_at(&s->blocks, &s->volumes, paths, searched, jobs, err);
+	for (size_t f = 0; f < par2->file_count; f++)
+		mem_free(paths[f]);
+	for (size_t i = 0; i < searched.count; i++)
+		mem_free(others[i]);
+	mem_free(paths);
+	mem_free(others);
+	map_release(&twins);
+	return error;
+}
+
+bool set_sources_open(struct set_sources *s, const struct recovery *r,
+		      const struct recovery_set *set, uint64_t jobs, struct progress *progress)
+{
+	const char *base = set->base[0] == '\0' ? "." : set->base;
+	struct err err;
+
+	*s = (struct set_sources){ .files = NULL };
+	if (volumes_open(&s->volumes, set->path, base, progress) != EXIT_YES)
+		return false;
+	match_members(s, set);
+	if (find_blocks(s, r, set, jobs, &err) == 0)
+		return true;
+	log_error("cannot repair from %s: %s", set->path, err.text);
+	return false;
+}
+
+void set_sources_release(struct set_sources *s)
+{
+	blocks_release(&s->blocks);
+	volumes_release(&s->volumes);
+	mem_free(s->files);
+	s->files = NULL;
+}
+
+bool set_sources_has_displaced(const struct set_sources *s, const char *path)
+{
+	const struct par2_set *set = s->volumes.set;
+
+	for (size_t f = 0; f < set->file_count; f++) {
+		const struct block_location *p = s->blocks.locations + set->files[f].slice_first;
+
+		for (size_t i = 0; i < set->files[f].slice_count; i++)
+			if (p[i].is_known &&
+			    (p[i].source != f || p[i].offset != i * set->slice_size) &&
+			    strcmp(s->blocks.sources[p[i].source], path) == 0)
+				return true;
+	}
+	return false;
+}
+
+void set_sources_redirect(struct set_sources *s, const char *path, const char *copy)
+{
+	for (size_t i = 0; i < s->blocks.source_count; i++) {
+		if (strcmp(s->blocks.sources[i], path) != 0)
+			continue;
+		mem_free(s->blocks.sources[i]);
+		s->blocks.sources[i] = mem_copy(copy, strlen(copy));
+	}
+}
