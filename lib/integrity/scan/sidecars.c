@@ -119,10 +119,9 @@ static bool has_stem(const struct sidecars *o, const char *path, size_t cut)
 
 bool sidecars_has_name(const struct sidecars *o, const char *path)
 {
-	static const char *const ends[] = {
-		SIDECAR_STATE,    SIDECAR_STATE SIDECAR_LOCK, SIDECAR_STATE SIDECAR_PENDING,
-		SIDECAR_PREVIOUS, SIDECAR_RECOVERY,           SIDECAR_SCRUB_STATE
-	};
+	static const char *const ends[] = { SIDECAR_STATE, SIDECAR_STATE SIDECAR_LOCK,
+					    SIDECAR_STATE SIDECAR_PENDING, SIDECAR_PREVIOUS,
+					    SIDECAR_RECOVERY };
 	struct span name = span_str(path_name(path));
 
 	if (is_named(o, path, name) || (span_starts(name, SPAN_LITERAL(".holdfast-")) &&

@@ -31,7 +31,6 @@ struct sidecars {
 #define SIDECAR_STATE ".state"
 #define SIDECAR_PREVIOUS ".previous"
 #define SIDECAR_RECOVERY ".recovery" /* a directory, or a symbolic link to one */
-#define SIDECAR_SCRUB_STATE ".scrub-state"
 
 /* The suffixes that are appended to the name of the state file while update or scrub runs. */
 #define SIDECAR_LOCK ".lock"

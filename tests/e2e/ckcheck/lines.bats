@@ -53,7 +53,6 @@ make_collision()
 		done
 		put plumless x
 		run -0 ckcheck scrub -b 1% SUMS
-		run -1 grep damaged SUMS.scrub-state
 	done
 }
 

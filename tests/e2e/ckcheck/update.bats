@@ -306,7 +306,6 @@ hint: choose another location with --state FILE"
 	run_tool ckcheck scrub -q -b 25% SUMS
 	assert_status 0
 	[ "$output$stderr" = '' ]
-	grep -q damaged SUMS.scrub-state && fail 'still damaged'
 	mv tree gone
 	run_tool ckcheck scrub -q -b 25% SUMS
 	assert_status 1
@@ -320,7 +319,7 @@ hint: choose another location with --state FILE"
 	for _ in 1 2 3 4 5 6; do
 		ckcheck scrub -b 1% SUMS
 	done >rows
-	assert_file_is rows "$(printf 'OK\ttree/%s\n' a b c sub/d a a)"
+	assert_file_is rows "$(printf 'OK\ttree/%s\n' a b c sub/d a b)"
 }
 
 @test "ckcheck update: a different size or an odd mtime does not turn corruption into an edit" {

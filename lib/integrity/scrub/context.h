@@ -1,0 +1,71 @@
+/*
+ * The state of one run of scrub, which its modules share.
+ */
+#ifndef INTEGRITY_SCRUB_CONTEXT_H
+#define INTEGRITY_SCRUB_CONTEXT_H
+
+#include "integrity/manifest/manifest_edit.h"
+#include "integrity/recovery/recovery.h"
+#include "integrity/recovery/recovery_repair.h"
+#include "integrity/scan/hash_pool.h"
+#include "integrity/scrub/scrub.h"
+
+enum budget_unit {
+	UNIT_NONE,
+	UNIT_SHARE, /* thousandths of a percent */
+	UNIT_BYTES,
+	UNIT_MS
+};
+
+/* What this run has found. The values for a file with several lines are merged by their maximum. */
+enum finding {
+	FINDING_NONE, /* the file was not read */
+	FINDING_OK,
+	FINDING_REPAIRED,
+	FINDING_UNKNOWN, /* its algorithm is not available */
+	FINDING_EDITED,
+	FINDING_MISSING,
+	FINDING_UNSTABLE,
+	FINDING_UNREADABLE,
+	FINDING_CORRUPT,
+	FINDING_DOUBTFUL,
+	FINDING_COUNT
+};
+
+/* A listed file. Only the element for its first line is used. */
+struct scrub_file {
+	uint64_t size;
+	uint32_t ctime_s;
+	uint8_t finding; /* enum finding */
+	bool is_submitted, is_reported;
+};
+
+struct scrub {
+	const struct scrub_config *config;
+	struct out *out;
+	struct manifest_edit lines;
+	struct recovery recovery;
+	struct scrub_file *files; /* parallel to lines.items */
+	uint32_t *queue; /* first lines of the existing files, in the order of reading */
+	size_t queue_count;
+	size_t recheck_count; /* files at the start of the queue that were not OK before */
+	uint64_t bytes; /* total size of the files in the queue */
+	enum budget_unit unit; /* never UNIT_SHARE once the queue is built */
+	uint64_t budget;
+	uint64_t start_ms, next_save_ms;
+	struct hash_pool *pool;
+	struct repair_target *targets; /* the files to repair */
+	size_t target_count, target_cap;
+	const char *unsupported; /* the algorithm that the manifest's name indicates, or NULL */
+	bool has_logged_unknown;
+	bool has_save_failed;
+	enum exit_code code;
+};
+
+/* Return whether the line with this index is the first line of a file. */
+static inline bool scrub_is_file(const struct scrub *s, size_t index)
+{
+	return s->lines.items[index].name != NULL && s->lines.items[index].first == index;
+}
+
+#endif

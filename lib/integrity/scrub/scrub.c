@@ -1,0 +1,206 @@
+/*
+ * A scrub reads files within its budget, repairs what it has found corrupt, and then turns to the
+ * recovery sets, which can only be rewritten from intact files. The budget does not limit repairs.
+ */
+#include "integrity/scrub/scrub.h"
+
+#include <string.h>
+
+#include "base/mem.h"
+#include "integrity/manifest/entry_name.h"
+#include "integrity/manifest/line_verdict.h"
+#include "integrity/scan/chdir.h"
+#include "integrity/scrub/reading.h"
+#include "integrity/scrub/schedule.h"
+#include "integrity/scrub/set_check.h"
+#include "integrity/scrub/verdicts.h"
+#include "os/clock.h"
+#include "os/log.h"
+
+#include "base/banned.h"
+
+/* Read the other members of the sets of the targets. Those that are corrupt become targets too. */
+static void read_neighbors(struct scrub *s)
+{
+	bool *is_read = mem_zalloc(s->recovery.set_count, sizeof(*is_read));
+
+	for (size_t t = 0; t < s->target_count; t++) {
+		struct recovery_set *sets[RECOVERY_SETS_OF_MAX];
+		size_t count = recovery_sets_of(&s->recovery, s->targets[t].line, sets);
+
+		for (size_t k = 0; k < count; k++) {
+			const struct recovery_set *set = sets[k];
+
+			if (is_read[set - s->recovery.sets])
+				continue;
+			is_read[set - s->recovery.sets] = true;
+			for (size_t m = 0; m < set->member_count; m++) {
+				const struct manifest_edit_line *line =
+					recovery_line_of(&s->recovery, &set->members[m]);
+
+				if (line != NULL &&
+				    s->files[line->first].finding != FINDING_MISSING)
+					reading_submit(s, line->first);
+			}
+			hash_pool_drain(s->pool);
+		}
+	}
+	mem_free(is_read);
+}
+
+static void repair_targets(struct scrub *s, bool is_forced)
+{
+	const struct recovery_repair_options options = { .is_forced = is_forced,
+							 .jobs = s->config->check.jobs,
+							 .progress = hash_pool_progress(s->pool) };
+
+	recovery_repair(&s->recovery, s->targets, s->target_count, &options);
+	reading_note_outcomes(s, s->targets, s->target_count);
+}
+
+static void repair_files(struct scrub *s)
+{
+	/* The budget may not have covered all files that were found corrupt earlier. */
+	for (size_t i = 0; i < s->recheck_count; i++) {
+		const struct manifest_edit_line *line = &s->lines.items[s->queue[i]];
+		struct recovery_set *sets[RECOVERY_SETS_OF_MAX];
+
+		if (line_verdict_worst(&s->lines, line)->condition == CONDITION_CORRUPT &&
+		    recovery_sets_of(&s->recovery, line, sets) > 0)
+			reading_submit(s, s->queue[i]);
+	}
+	hash_pool_drain(s->pool);
+	if (s->target_count == 0)
+		return;
+	read_neighbors(s);
+	reading_save(s); /* remember the corruption even if the repair is killed */
+	repair_targets(s, false);
+}
+
+static void scrub_files(struct scrub *s)
+{
+	schedule_build(s);
+	if (s->queue_count == 0) {
+		verify_log_no_files(s->lines.name, "scrub");
+		s->code = exit_worse(s->code, EXIT_NO);
+		return;
+	}
+	reading_save(s); /* detect an unwritable state file before reading for hours */
+	if (s->has_save_failed)
+		return;
+	reading_open(s, schedule_estimate(s));
+	reading_run_queue(s);
+	if (s->config->is_repairing)
+		repair_files(s);
+	set_check_verify(s);
+	hash_pool_close(s->pool);
+	set_check_resolve(s);
+	verdicts_finish(s);
+	s->lines.history.scrubbed_s = clock_wall_ms() / 1000;
+	reading_save(s);
+}
+
+/* Mark the files that --restore names. Return false after logging a path that names none. */
+static bool select_restored(struct scrub *s, bool *is_selected)
+{
+	for (size_t p = 0; p < s->config->restored.count; p++) {
+		const char *path = s->config->restored.items[p];
+		bool is_listed = false;
+
+		for (size_t i = 0; i < s->lines.count; i++)
+			if (scrub_is_file(s, i) &&
+			    entry_name_is_within(s->lines.items[i].name, path))
+				is_listed = is_selected[i] = true;
+		if (is_listed)
+			continue;
+		log_error("cannot restore %s: %s does not list it; hint: spell the path as in the "
+			  "manifest; a deletion that update has recorded cannot be undone",
+			  path, s->lines.name);
+		return false;
+	}
+	return true;
+}
+
+static void restore_files(struct scrub *s)
+{
+	bool *is_selected = mem_zalloc(s->lines.count, sizeof(*is_selected));
+
+	if (select_restored(s, is_selected)) {
+		reading_open(s, 0);
+		s->next_save_ms = UINT64_MAX;
+		for (size_t i = 0; i < s->lines.count; i++)
+			if (is_selected[i])
+				reading_submit(s, i);
+		hash_pool_drain(s->pool);
+		repair_targets(s, true);
+		hash_pool_close(s->pool);
+		verdicts_finish(s);
+		reading_save(s);
+	} else {
+		s->code = exit_worse(s->code, EXIT_NO_INPUT);
+	}
+	mem_free(is_selected);
+}
+
+/* Load the manifest, its state and the inventory of its sets. */
+static enum exit_code load(struct scrub *s, struct opt_operands operands)
+{
+	const struct scrub_config *c = s->config;
+	const struct manifest_edit_options options = { .manifest = operands.items[0],
+						       .state = c->state,
+						       .recovery = c->recovery,
+						       .hmac = c->check.hmac,
+						       .mode = EDIT_STATE };
+	enum exit_code code = manifest_edit_open(&s->lines, &options);
+
+	if (code == EXIT_YES)
+		code = manifest_edit_read(&s->lines, &c->check, operands, s->out);
+	if (code != EXIT_YES)
+		return code;
+	/* The files can be verified even while the disk with the recovery data is unavailable. */
+	s->code = recovery_open(&s->recovery, s->lines.recovery, &s->lines);
+	if (s->code == EXIT_YES && c->recovery != NULL && !s->recovery.exists) {
+		log_error("cannot open %s: no such directory; hint: check that its disk is mounted",
+			  c->recovery);
+		s->code = EXIT_NO_INPUT;
+	}
+	if (s->code != EXIT_YES) {
+		recovery_release(&s->recovery);
+		s->recovery = (struct recovery){ .lines = &s->lines };
+	}
+	s->code = exit_worse(s->code, s->lines.read_code);
+	s->unsupported = manifest_edit_unsupported(&s->lines);
+	s->files = mem_zalloc(s->lines.count, sizeof(*s->files));
+	return EXIT_YES;
+}
+
+enum exit_code scrub_run(const struct scrub_config *config, struct opt_operands operands,
+			 struct out *out)
+{
+	struct scrub s = { .config = config, .out = out };
+	struct chdir_scope visit;
+	enum exit_code code;
+
+	if (strcmp(operands.items[0], "-") == 0) {
+		log_error("cannot scrub standard input: the manifest must be a file, because its "
+			  "state is kept from run to run");
+		return EXIT_USAGE;
+	}
+	code = load(&s, operands);
+	s.start_ms = clock_now_ms(); /* waiting for the lock does not use the budget */
+	if (code == EXIT_YES && !chdir_enter(&visit, config->check.directory)) {
+		code = EXIT_NO_INPUT;
+	} else if (code == EXIT_YES) {
+		if (config->restored.count > 0)
+			restore_files(&s);
+		else
+			scrub_files(&s);
+		chdir_leave(&visit);
+	}
+	recovery_release(&s.recovery);
+	manifest_edit_release(&s.lines);
+	mem_free(s.files);
+	mem_free(s.queue);
+	mem_free(s.targets);
+	return exit_worse(code, s.code);
+}

@@ -1,0 +1,242 @@
+/*
+ * Edited and missing files are the business of the next update, so they normally need no person.
+ * They do if a whole directory is missing, which suggests an unmounted disk, and if no update can
+ * be expected to record them soon.
+ */
+#include "integrity/scrub/verdicts.h"
+
+#include <string.h>
+
+#include "base/path.h"
+#include "cli/row.h"
+#include "collections/map.h"
+#include "integrity/manifest/line_verdict.h"
+#include "integrity/scan/failure_sample.h"
+#include "integrity/scrub/reading.h"
+#include "os/clock.h"
+#include "os/log.h"
+
+#include "base/banned.h"
+
+enum {
+	DAY_S = 24 * 3600,
+	OVERDUE_DAYS = 35, /* long enough for a monthly update */
+	OVERDUE_DAYS_AT_RISK = 7, /* if the changes have used up the redundancy of a set */
+	VANISHED_FILES_MIN = 2 /* deleting the only file of a directory is an ordinary deletion */
+};
+
+static const char *verdict_of(const struct scrub *s, enum finding finding)
+{
+	static const char *const verdicts[FINDING_COUNT] = {
+		[FINDING_OK] = "OK",
+		[FINDING_REPAIRED] = "REPAIRED",
+		[FINDING_UNKNOWN] = "UNKNOWN",
+		[FINDING_EDITED] = "EDITED",
+		[FINDING_MISSING] = "MISSING",
+		[FINDING_UNSTABLE] = "UNSTABLE",
+		[FINDING_UNREADABLE] = "UNREADABLE",
+		[FINDING_CORRUPT] = "FAILED",
+		[FINDING_DOUBTFUL] = "FAILED",
+	};
+
+	return finding == FINDING_EDITED && !s->lines.has_state ? "FAILED" : verdicts[finding];
+}
+
+void verdicts_write(struct scrub *s, size_t index, const struct hash_job *job)
+{
+	const struct verify_config *c = &s->config->check;
+	enum finding finding = s->files[index].finding;
+	struct row row;
+
+	s->files[index].is_reported = true;
+	if (finding == FINDING_OK && c->is_quiet)
+		return;
+	row_open(&row, s->out, c->is_json ? ROW_JSON : c->is_zero ? ROW_ZERO : ROW_TSV);
+	row_text(&row, "verdict", span_str(verdict_of(s, finding)));
+	row_text(&row, "path", span_str(s->lines.items[index].name));
+	if (c->is_json && job != NULL && finding == FINDING_OK)
+		row_text(&row, "alg", span_str(hash_match_name(job)));
+	if (c->is_json && job != NULL && job->verdict != HASH_DONE)
+		row_text(&row, "error", span_str(job->err.text));
+	row_close(&row);
+}
+
+/* Count a missing file in each directory above it, or clear the counts for an existing file. */
+static void count_in_directories(struct map *directories, const char *path, bool is_missing)
+{
+	struct span name = path_strip_dot(path);
+
+	for (size_t end = 1; end < name.len; end++) {
+		struct span directory = span_of(name.data, end);
+		uint64_t *count;
+
+		if (name.data[end] != '/')
+			continue;
+		count = map_find(directories, directory);
+		if (count != NULL)
+			*count = is_missing ? *count + 1 : 0;
+		else if (is_missing)
+			(void)map_add(directories, directory, 1); /* cannot be a duplicate */
+	}
+}
+
+/* Add the topmost directories whose listed files are all missing to `names`. Return if any are. */
+static bool find_vanished(const struct scrub *s, struct failure_sample *names)
+{
+	struct map directories;
+	bool has_any = false;
+
+	map_init(&directories, 0);
+	for (size_t i = 0; i < s->lines.count; i++)
+		if (s->files[i].finding == FINDING_MISSING)
+			count_in_directories(&directories, s->lines.items[i].name, true);
+	for (size_t i = 0; i < s->lines.count && directories.count > 0; i++)
+		if (scrub_is_file(s, i) && s->files[i].finding != FINDING_MISSING)
+			count_in_directories(&directories, s->lines.items[i].name, false);
+	for (size_t i = 0; i < directories.count; i++) {
+		const struct map_entry *e = &directories.entries[i];
+		const char *slash = strrchr(e->key.data, '/');
+		const uint64_t *parent =
+			slash == NULL
+				? NULL
+				: map_find(&directories,
+					   span_of(e->key.data, (size_t)(slash - e->key.data)));
+
+		if (e->value < VANISHED_FILES_MIN || (parent != NULL && *parent > 0))
+			continue;
+		failure_sample_add(names, e->key.data);
+		has_any = true;
+	}
+	map_release(&directories);
+	return has_any;
+}
+
+/* Return why no update can be expected to record the changes in time, or NULL. */
+static const char *find_overdue(const struct scrub *s)
+{
+	const uint64_t now_s = clock_wall_ms() / 1000, updated_s = s->lines.history.updated_s;
+	const uint64_t days = now_s > updated_s ? (now_s - updated_s) / DAY_S : 0;
+	struct recovery_summary summary;
+
+	if (updated_s == 0)
+		return "no update is known to have run";
+	if (days >= OVERDUE_DAYS)
+		return "no update has finished for five weeks";
+	if (days < OVERDUE_DAYS_AT_RISK)
+		return NULL;
+	recovery_summarize(&s->recovery, &summary);
+	return summary.protected_files > 0 && summary.redundancy_left <= 0
+		       ? "a recovery set has no redundancy left, and no update has finished for a "
+			 "week"
+		       : NULL;
+}
+
+struct totals {
+	uint64_t counts[FINDING_COUNT];
+	struct failure_sample names[FINDING_COUNT];
+};
+
+/* Give each file that was not read the finding of an earlier run, and count the findings. */
+static void count_findings(struct scrub *s, struct totals *t)
+{
+	for (size_t i = 0; i < s->lines.count; i++) {
+		const struct manifest_edit_line *line = &s->lines.items[i];
+		struct scrub_file *file = &s->files[i];
+
+		if (!scrub_is_file(s, i))
+			continue;
+		if (file->finding == FINDING_NONE && s->config->restored.count == 0) {
+			enum file_condition before = line_verdict_worst(&s->lines, line)->condition;
+
+			if (before != CONDITION_GOOD && before != CONDITION_MISSING)
+				file->finding = (uint8_t)reading_finding_of(before);
+		}
+		t->counts[file->finding]++;
+		if (file->finding > FINDING_REPAIRED)
+			failure_sample_add(&t->names[file->finding], line->name);
+	}
+}
+
+/* Log the count of one finding, if it is not 0, and fail the run. Return whether it was logged. */
+static bool log_finding(struct scrub *s, const struct totals *t, enum finding finding,
+			const char *remark, enum exit_code code)
+{
+	if (t->counts[finding] == 0)
+		return false;
+	log_error("%s: %llu %s%s%s", s->lines.name, (unsigned long long)t->counts[finding],
+		  verdict_of(s, finding), remark, failure_sample_text(&t->names[finding]));
+	s->code = exit_worse(s->code, code);
+	return true;
+}
+
+static void log_failures(struct scrub *s, const struct totals *t)
+{
+	const bool has_tried = s->config->is_repairing || s->config->restored.count > 0;
+	const char *name = s->lines.name;
+
+	(void)log_finding(s, t, FINDING_UNKNOWN, "", EXIT_UNAVAILABLE);
+	(void)log_finding(s, t, FINDING_UNSTABLE, "", EXIT_IO);
+	(void)log_finding(s, t, FINDING_UNREADABLE, "", EXIT_IO);
+	if (log_finding(s, t, FINDING_CORRUPT, " (corrupt)", EXIT_NO)) {
+		if (!has_tried && s->recovery.set_count > 0)
+			log_error("hint: run 'ckcheck scrub --repair %s'", name);
+		else
+			log_error(
+				"hint: if a file cannot be repaired, restore it from a backup, or "
+				"keep it as it is with 'ckcheck update --accept PATH %s'",
+				name);
+	}
+	if (!log_finding(s, t, FINDING_DOUBTFUL, " (corrupt, or edited without a newer mtime)",
+			 EXIT_NO))
+		return;
+	if (s->recovery.set_count > 0)
+		log_error("hint: keep a file as it is with 'ckcheck update --accept PATH %s', or "
+			  "restore it with 'ckcheck scrub --restore PATH %s'",
+			  name, name);
+	else
+		log_error("hint: keep a file as it is with 'ckcheck update --accept PATH %s', or "
+			  "restore it from a backup",
+			  name);
+}
+
+void verdicts_finish(struct scrub *s)
+{
+	const bool is_restoring = s->config->restored.count > 0;
+	struct totals t = { .counts = { 0 } };
+	struct failure_sample vanished = { .count = 0 };
+	const char *overdue = NULL;
+	bool has_vanished, are_changes_failures;
+
+	count_findings(s, &t);
+	if (!is_restoring && t.counts[FINDING_EDITED] + t.counts[FINDING_MISSING] > 0)
+		overdue = find_overdue(s);
+	has_vanished = !is_restoring && find_vanished(s, &vanished);
+	are_changes_failures = is_restoring || overdue != NULL;
+	for (size_t i = 0; i < s->lines.count; i++) {
+		enum finding finding = s->files[i].finding;
+		bool is_ordinary =
+			!are_changes_failures && (finding == FINDING_EDITED ||
+						  (finding == FINDING_MISSING && !has_vanished));
+
+		if (finding != FINDING_NONE && !s->files[i].is_reported &&
+		    !(is_ordinary && s->config->check.is_quiet))
+			verdicts_write(s, i, NULL);
+	}
+	(void)out_flush(s->out); /* print rows before the summary; errors are reported at exit */
+	log_failures(s, &t);
+	if (are_changes_failures)
+		(void)log_finding(s, &t, FINDING_EDITED, " (newer than the entry)", EXIT_NO);
+	if (are_changes_failures || has_vanished)
+		(void)log_finding(s, &t, FINDING_MISSING, "", EXIT_NO);
+	if (has_vanished)
+		log_error("%s: all listed files are missing from%s; hint: check that the disk is "
+			  "mounted; if the files were moved or deleted, run 'ckcheck update'",
+			  s->lines.name, failure_sample_text(&vanished) + 1);
+	if (overdue != NULL)
+		log_error("%s: %s; hint: if the changes are deliberate, record them with 'ckcheck "
+			  "update'",
+			  s->lines.name, overdue);
+	failure_sample_release(&vanished);
+	for (unsigned finding = 0; finding < FINDING_COUNT; finding++)
+		failure_sample_release(&t.names[finding]);
+}

@@ -1,0 +1,284 @@
+# ckcheck scrub --repair and --restore, and the repairs of update --protect.
+# shellcheck disable=SC2154,SC2016 # status, output and stderr are set by run; sh expands
+
+bats_require_minimum_version 1.5.0
+load ../../lib/common
+load ../../lib/rot
+
+# make_archive [REDUNDANCY]: create the protected tree p of four files, and a copy of it named good.
+make_archive()
+{
+	mkdir -p p/sub
+	for name in a b c sub/d; do
+		head -c 100000 /dev/urandom >"p/$name"
+	done
+	touch -d '2020-01-01 00:00:00.5' p/a p/b p/c p/sub/d
+	cp -a p good
+	ckcheck update -q --protect "${1:-10%}" S p
+}
+
+# smash FILE [OFFSET [SIZE]]: overwrite bytes, too many to correct without a recovery block.
+smash()
+{
+	head -c "${3:-100}" /dev/urandom |
+		keep_mtime "$1" dd of="$1" bs=64K seek="${2:-5000}" oflag=seek_bytes conv=notrunc \
+			status=none
+}
+
+needs_root()
+{
+	[ "$(id -u)" = 0 ] || skip 'this test needs root'
+}
+
+@test "ckcheck scrub: --repair repairs all corrupt files of a set, and nothing else" {
+	make_archive 50%
+	chmod 440 p/a
+	smash p/a
+	keep_mtime p/sub/d truncate -s 95000 p/sub/d
+	cp p/a damaged
+	echo caption >>p/b
+	rm p/c
+	run -0 --separate-stderr ckcheck scrub -q --repair -b 1% S
+	assert_output_is $'REPAIRED\tp/a\nREPAIRED\tp/sub/d'
+	assert_stderr_has 'S.recovery/damaged/p/a, in case it was an edit'
+	cmp damaged S.recovery/damaged/p/a
+	cmp good/a p/a
+	cmp good/sub/d p/sub/d
+	[ "$(stat -c '%a %y' p/a)" = "440 $(stat -c %y good/a)" ]
+	[ "$(tail -c 8 p/b)" = caption ]
+	[ "$(ls -A p)" = $'a\nb\nsub' ]
+	run -0 ckcheck scrub -q --repair S
+	assert_output_is ''
+
+	smash p/a
+	ckcheck scrub -q --repair S
+	cmp damaged S.recovery/damaged/p/a
+	[ -s S.recovery/damaged/p/a.2 ]
+}
+
+@test "ckcheck scrub: without redundancy, a wrong byte is repaired and more damage is FAILED" {
+	make_archive
+	rm p/c
+	smash p/b
+	cp p/b damaged
+	tail -c +11 p/a | head -c 1 | tr '\0-\377' '\1-\377\0' >byte
+	keep_mtime p/a dd if=byte of=p/a bs=1 seek=10 conv=notrunc status=none
+	run -1 --separate-stderr ckcheck scrub -q --repair S
+	assert_output_is $'REPAIRED\tp/a\nFAILED\tp/b'
+	assert_stderr_has 'recovery blocks'
+	cmp good/a p/a
+	cmp damaged p/b
+	cp -p good/c p/c
+	touch p/b
+	run -0 --separate-stderr ckcheck scrub -q --repair -b 1% S
+	assert_output_is $'REPAIRED\tp/b'
+	diff -r good p
+}
+
+@test "ckcheck scrub: moved and duplicate files supply blocks" {
+	make_archive
+	mkdir p/elsewhere
+	mv p/c p/elsewhere/c
+	cp -p p/b p/elsewhere/copy
+	ckcheck update -q S p
+	smash p/b 0 100000
+	smash p/elsewhere/c
+	run -0 --separate-stderr ckcheck scrub -q --repair S
+	cmp good/b p/b
+	cmp good/c p/elsewhere/c
+}
+
+@test "ckcheck scrub: a doubtful file is left alone until --restore names it" {
+	make_archive 100%
+	smash p/a
+	touch -d 2019-01-01 p/a
+	keep_mtime p/b sh -c 'echo more >>p/b'
+	keep_mtime p/c sh -c 'echo shorter >p/c'
+	cp -a p before
+	for _ in 1 2; do
+		run -1 --separate-stderr ckcheck scrub -q --repair S
+		[ "$(sort <<<"$output")" = $'FAILED\tp/a\nFAILED\tp/b\nFAILED\tp/c' ]
+		assert_stderr_has '--accept PATH'
+		assert_stderr_has '--restore PATH'
+		diff -r before p
+	done
+	run -0 --separate-stderr ckcheck scrub --restore p/a --restore ./p/b S
+	assert_output_is $'REPAIRED\tp/a\nREPAIRED\tp/b'
+	cmp before/b S.recovery/damaged/p/b
+	cmp before/c p/c
+	run -66 ckcheck scrub --restore p/none S
+}
+
+@test "ckcheck scrub: --restore brings back edited and deleted files" {
+	make_archive 100%
+	echo edit >p/a
+	rm -r p/sub
+	run -0 --separate-stderr ckcheck scrub -q --restore p S
+	assert_output_is $'REPAIRED\tp/a\nREPAIRED\tp/sub/d'
+	diff -r good p
+	[ "$(stat -c %y p/a p/sub/d)" = "$(stat -c %y good/a good/sub/d)" ]
+	assert_file_is S.recovery/damaged/p/a edit
+}
+
+@test "ckcheck scrub: damaged recovery files are reported until --repair rewrites them" {
+	make_archive
+	smash S.recovery/*.vol*.par2 20000
+	for _ in 1 2 3 4; do
+		ckcheck scrub -q -b 25% S || break
+	done
+	for _ in 1 2; do
+		run -1 --separate-stderr ckcheck scrub -q -b 1% S
+		assert_stderr_has '1 damaged or missing recovery set'
+	done
+	smash p/a
+	for harm in : 'rm S.recovery/*.vol*.par2' 'rm S.recovery/????????????????.par2' \
+		'rm S.recovery/*.par2' 'truncate -s 0 S.recovery/*.par2'; do
+		eval "$harm"
+		run -0 --separate-stderr ckcheck scrub -q --repair S
+		[[ ${lines[-1]} = $'REPAIRED\t'*S.recovery* ]]
+		[ "$(find S.recovery -name '*.par2' -size +0 | wc -l)" = 2 ]
+		run -0 ckcheck scrub -q S
+		assert_output_is ''
+	done
+	diff -r good p
+}
+
+@test "ckcheck scrub: unreadable sectors are repaired, and unwritten files need no copy" {
+	compile_preload during_read
+	make_archive 50%
+	inode=$(stat -c %i p/a)
+	run -74 during_read /p/a false ckcheck scrub -q S
+	run -0 --separate-stderr during_read /p/a '[ "$2" != 0 ]' ckcheck scrub -q --repair S
+	assert_output_is $'REPAIRED\tp/a'
+	[ "$(stat -c %i p/a)" != "$inode" ]
+	diff -r good p
+	[ ! -e S.recovery/damaged ]
+}
+
+@test "ckcheck scrub: listed hard links stay linked, and others are reported" {
+	make_archive
+	ln p/a p/sub/link
+	ln p/a outside
+	ckcheck update -q --protect 10% S p
+	smash p/a
+	run -0 --separate-stderr ckcheck scrub -q --repair S
+	[ "$(sort <<<"$output")" = $'REPAIRED\tp/a\nREPAIRED\tp/sub/link' ]
+	assert_stderr_has '1 other hard link still has the corrupt contents'
+	cmp good/a p/a
+	[ p/a -ef p/sub/link ]
+}
+
+@test "ckcheck scrub: a file that is open for writing or edited meanwhile is not replaced" {
+	compile_preload during_read
+	make_archive
+	smash p/a
+	case $(stat -f -c %T .) in
+	ext2/ext3 | xfs | btrfs | tmpfs | overlayfs)
+		run -1 --separate-stderr ckcheck scrub -q --repair S 8>>p/a
+		assert_stderr_has 'another process has it open for writing'
+		;;
+	esac
+	# The unnamed replacement is read when it is checked, just before the rename.
+	run during_read '/p/#' "echo edit >'$PWD/p/a'" ckcheck scrub -q --repair S
+	[[ $output = *'changed during the repair'* ]] || skip 'there are no unnamed files'
+	assert_file_is p/a edit
+	[ ! -e S.recovery/damaged/p/a ]
+	run -0 --separate-stderr ckcheck update S p
+	assert_output_is $'CHANGED\tp/a'
+}
+
+@test "ckcheck scrub: a kill at any point of a repair loses nothing" {
+	compile_preload die_at
+	make_archive
+	smash p/a
+	cp -p p/a damaged
+	cp S listed
+	for ((point = 1; ; point++)); do
+		cp -p damaged p/a
+		rm -rf S.recovery/damaged
+		run env DIE_AT=$point LD_PRELOAD="$PWD/die_at.so" ckcheck scrub -q --repair S
+		[ "$status" = 137 ] || break
+		cmp -s damaged p/a || { cmp good/a p/a && cmp damaged S.recovery/damaged/p/a; }
+		ckcheck update -q S p || true
+		cmp listed S
+		ckcheck scrub -q --repair S
+		cmp good/a p/a
+	done
+	[ "$status" = 0 ]
+	((point > 5))
+}
+
+@test "ckcheck scrub: a full disk leaves the corrupt file in place" {
+	mkdir p
+	unshare -m mount -t tmpfs none p 2>/dev/null || skip 'nothing can be mounted'
+	export -f make_archive smash keep_mtime
+	run -0 --separate-stderr unshare -m bash -ec 'mount -t tmpfs -o size=450K none p
+		make_archive; smash p/a; cp p/a damaged
+		ckcheck scrub -q --repair S || echo $?
+		cmp damaged p/a; ls -A p
+		mount -o remount,size=1M p; ckcheck scrub -q --repair S'
+	assert_output_is $'FAILED\tp/a\n1\na\nb\nc\nsub\nREPAIRED\tp/a'
+	assert_stderr_has 'cannot repair p/a: no space left'
+}
+
+@test "ckcheck scrub: a read-only directory gets a hint" {
+	local unprivileged=()
+
+	make_archive
+	smash p/a
+	chmod 555 p
+	[ "$(id -u)" != 0 ] || unprivileged=(setpriv --bounding-set=-dac_override)
+	run --separate-stderr "${unprivileged[@]}" ckcheck scrub -q --repair S
+	chmod 755 p
+	[[ $stderr != setpriv:* && $status != 127 ]] || skip 'capabilities cannot be dropped'
+	assert_status 1
+	assert_stderr_has 'hint: make its directory writable'
+}
+
+@test "ckcheck scrub: root does not write through another user's symbolic link" {
+	needs_root
+	make_archive
+	mkdir trap S.recovery/damaged
+	ln -s "$PWD/trap" S.recovery/damaged/p
+	smash p/a
+	smash p/sub/d
+	mv p/sub victim
+	ln -s ../victim p/sub
+	chown -h 12345 p/sub S.recovery/damaged/p
+	cp victim/d before
+	run -1 --separate-stderr ckcheck scrub -q --repair S
+	assert_output_is $'REPAIRED\tp/a\nFAILED\tp/sub/d'
+	assert_stderr_has 'symbolic link owned by another user'
+	cmp before victim/d
+	[ "$(ls -A trap)" = '' ]
+	[ "$(stat -c '%u %a' S.recovery/damaged/p.2/a)" = '0 600' ]
+}
+
+@test "ckcheck scrub: another user's manifest cannot make root replace other files" {
+	needs_root
+	make_archive
+	chown 12345 S p/b
+	smash p/a
+	smash p/b
+	run -1 --separate-stderr ckcheck scrub -q --repair S
+	assert_output_is $'REPAIRED\tp/b\nFAILED\tp/a'
+	assert_stderr_has 'the manifest belongs to a user who does not own the file'
+	[ "$(stat -c %u p/b)" = 12345 ]
+
+	mkdir -m 777 shared
+	ckcheck update -q --protect 10% shared/S "$PWD/good"
+	smash good/a
+	run -1 --separate-stderr ckcheck scrub -q --repair shared/S
+	assert_stderr_has 'outside the working directory'
+}
+
+@test "ckcheck update: --protect repairs the corrupt files that it comes across" {
+	make_archive 50%
+	smash p/a
+	echo caption >>p/b
+	run -0 --separate-stderr ckcheck update -q --protect 50% S p
+	assert_output_is $'REPAIRED\tp/a'
+	cmp good/a p/a
+	run -0 ckcheck scrub -q S
+	assert_output_is ''
+}
