@@ -243,20 +243,19 @@ scrub_repairs_a_private_directory()
 
 	runuser -l app -c "umask 077 && mkdir '$directory' && cd '$directory' &&
 		seq 100000 >1 && touch -d 2020-01-01 1 &&
-		ckcheck sum -o SUMS 1 && ckcheck protect 1"
-	printf '%s\n' "DIRECTORY=$directory" 'REPAIR=./*.par2' REPAIR_OPTIONS=--purge \
-		>"$ETC/ckcheck-scrub.env.d/photos.env"
+		ckcheck update --protect 5% SUMS ."
+	echo "DIRECTORY=$directory" >"$ETC/ckcheck-scrub.env.d/photos.env"
 	systemctl start ckcheck-scrub@photos
-	[ -s /var/lib/ckcheck-scrub/photos ]
+	[ "$(stat -c '%U %a' "$directory/SUMS.state")" = 'app 600' ]
 
 	printf damage | dd of="$directory/1" bs=1 seek=5000 conv=notrunc status=none
 	touch -d 2020-01-01 "$directory/1"
-	fails systemctl start ckcheck-scrub@photos
-	eventually has_logged ckcheck-scrub@photos FAILED
+	systemctl start ckcheck-scrub@photos
+	eventually has_logged ckcheck-scrub@photos REPAIRED
 	seq 100000 | cmp - "$directory/1"
 	[ "$(stat -c '%U %a' "$directory/1")" = 'app 600' ]
 
-	# A persistent timer that last ran long ago starts the service, which now succeeds.
+	# A persistent timer that last ran long ago starts the service.
 	mkdir -p /var/lib/systemd/timers /etc/systemd/system/ckcheck-scrub@.timer.d
 	printf '[Timer]\nRandomizedDelaySec=0\n' \
 		>/etc/systemd/system/ckcheck-scrub@.timer.d/local.conf

@@ -36,19 +36,19 @@ into_root()
 	done
 }
 
-@test "units: no file name becomes an option of the scrub or the repair" {
+@test "units: no file name becomes an option of the scrub" {
 	into_root install
 	# shellcheck disable=SC2016 # the text of the unit
-	script=$(sed -n '/^ExecStart=/,/exit \$\$status/p' "$units/ckcheck-scrub@.service" |
+	script=$(sed -n '/^ExecStart=/,/MANIFEST"/p' "$units/ckcheck-scrub@.service" |
 		tr -d '\\\n' | cut -d "'" -f 2)
 	printf '%s\n' '#!/bin/sh' 'echo "$*"' 'exit 1' >stub
 	chmod +x stub
 	touch ./-Cetc.par2
-	run env DIRECTORY=. BUDGET=1 STATE_DIRECTORY=s MANIFEST=SUMS OPTIONS='*.par2' \
-		REPAIR='*.par2' REPAIR_OPTIONS=--purge sh -c "${script//\$\$/\$}" scrub ./stub a
+	run env DIRECTORY=. BUDGET=1 MANIFEST=SUMS OPTIONS='*.par2' \
+		sh -fc "${script//\$\$/\$}" scrub ./stub a
 	assert_status 1
-	[ "${lines[0]}" = 'scrub --quiet --budget 1 --state s/a *.par2 -- SUMS' ]
-	[ "${lines[1]}" = 'repair --quiet --purge -- -Cetc.par2' ]
+	assert_output_is 'scrub --quiet --repair --budget 1 *.par2 -- SUMS'
+	grep -q '^ExecStart=/bin/sh -fc ' "$units/ckcheck-scrub@.service"
 }
 
 @test "units: each is documented, and stopped when the package is removed" {
