@@ -105,7 +105,7 @@ ring_of() {
 	hashring explain --ring ring /1 | grep -E '^(node|next)' | cut -f 2 | sort |
 		cmp - <(printf '%s\n' a:1 b:1)
 	[ "$(hashring dump --ring ring | grep -c a:1)" = 48 ]
-	[ "$(hashring tune --ring ring --above 1 | sed -n 2p | cut -f 3)" = 128 ]
+	[ "$(hashring tune -l haproxy -N a,b,a,c --above 1 | sed -n 2p | cut -f 3)" = 128 ]
 	run -64 hashring plan --steps 2 ring distinct
 	assert_output_has 'repeated address'
 	hashring import --from ketama <<<$'a 1\nb 1\na 2' |
