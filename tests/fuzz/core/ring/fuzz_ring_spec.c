@@ -65,6 +65,16 @@ static void check_ring(const struct ring_spec *spec, const struct ring *ring, ui
 	}
 }
 
+/* Return true if the layout has no replicas, or can leave a node that is up without points. */
+static bool may_lack_replicas(enum ring_layout layout)
+{
+	return ring_has_fixed_owners(layout) || layout == RING_LAYOUT_CARBON_JUMP ||
+	       layout == RING_LAYOUT_KETAMA || layout == RING_LAYOUT_LIBMEMCACHED ||
+	       layout == RING_LAYOUT_TWEMPROXY || layout == RING_LAYOUT_HASH_RING ||
+	       layout == RING_LAYOUT_DALLI || layout == RING_LAYOUT_CARBON ||
+	       layout == RING_LAYOUT_CARBON_FNV1A;
+}
+
 static void check_spec(const struct ring_spec *spec, struct span text)
 {
 	uint32_t takers = 0;
@@ -84,11 +94,7 @@ static void check_spec(const struct ring_spec *spec, struct span text)
 
 		if (ring_new(&ring, spec, replicas, &err) < 0) {
 			fuzz_require(err.text[0] != '\0');
-			fuzz_require(replicas > takers || ring_has_fixed_owners(spec->layout) ||
-				     spec->layout == RING_LAYOUT_CARBON_JUMP ||
-				     spec->layout == RING_LAYOUT_KETAMA ||
-				     spec->layout == RING_LAYOUT_LIBMEMCACHED ||
-				     spec->layout == RING_LAYOUT_TWEMPROXY);
+			fuzz_require(replicas > takers || may_lack_replicas(spec->layout));
 			continue;
 		}
 		check_ring(spec, ring, replicas, text);
