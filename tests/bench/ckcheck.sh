@@ -76,27 +76,48 @@ budget row wall 1 '20 sums of an empty file' \
 	"for i in \$(seq 20); do ckcheck sum $bench_dir/empty; done" \
 	'30 starts of sha256sum' "for i in \$(seq 30); do sha256sum $bench_dir/empty; done"
 
-# memory_of TITLE COMMAND...: add a row with the peak memory usage of COMMAND, in MiB.
+# memory_of TITLE LIMIT COMMAND...: add a row with the peak memory usage of COMMAND, in MiB.
 memory_of() {
-	title=$1
-	shift
+	title=$1 limit_mib=$2
+	shift 2
 	/usr/bin/time -f %M -o "$bench_dir/memory" "$@" >"$bench_dir/sums"
-	awk -v title="$title" '{
-		printf("%s\ta limit of 64 MiB\tMiB\t1\t%f\t64\t%.2f\t0\n", title, $1 / 1024,
-			65536 / $1)
+	awk -v title="$title" -v limit="$limit_mib" '{
+		printf("%s\ta limit of %d MiB\tMiB\t1\t%f\t%d\t%.2f\t0\n", title, limit,
+			$1 / 1024, limit, limit * 1024 / $1)
 	}' "$bench_dir/memory" >>"$table"
-	awk -v title="$title" '{ printf("%sok - %s: %.1f MB, limit 64\n",
-		($1 > 65536 ? "not " : ""), title, $1 / 1024) }' "$bench_dir/memory"
+	awk -v title="$title" -v limit="$limit_mib" '{ printf("%sok - %s: %.1f MiB, limit %d\n",
+		($1 > limit * 1024 ? "not " : ""), title, $1 / 1024, limit) }' "$bench_dir/memory"
 }
 
 if [ "$mode" = --write ] && [ -x /usr/bin/time ]; then
 	mkdir "$bench_dir/million"
 	seq -f "$bench_dir/million/a-picture-of-a-holiday-%07.0f.jpeg" 1000000 | xargs touch
-	budget memory_of 'sum -r of a million files' ckcheck sum -r "$bench_dir/million"
+	budget memory_of 'sum -r of a million files' 64 ckcheck sum -r "$bench_dir/million"
 	mv "$bench_dir/sums" "$bench_dir/million.sums"
-	budget memory_of 'check of a million files' ckcheck check "$bench_dir/million.sums"
+	budget memory_of 'check of a million files' 64 ckcheck check "$bench_dir/million.sums"
 	rm -r "$bench_dir/million"
 fi
+
+# A night without changes, in an archive of 200 small files per directory.
+archive=$bench_dir/archive
+archive_files=$((bench_files * 50))
+seq -f "$archive/photos/album-%04.0f" 0 $((archive_files / 200 - 1)) | xargs mkdir -p
+awk -v count="$archive_files" -v root="$archive/photos" 'BEGIN {
+	for (i = 0; i < count; i++) {
+		path = sprintf("%s/album-%04d/picture-%07d.jpeg", root, i / 200, i)
+		print i >path
+		close(path)
+	}
+}'
+set -- ckcheck update -q --delete --protect 5% -C "$archive" "$archive/sums" photos
+"$@"
+night="update --protect of $archive_files unchanged files"
+budget row wall 1 "$night" "$*" 'two runs of find -printf' \
+	"cd $archive; for i in 1 2; do find photos -printf '%s %T@'; done"
+if [ -x /usr/bin/time ]; then
+	budget memory_of "$night" 286 "$@" # 300 MB
+fi
+rm -r "$archive"
 
 # par2_rows PROGRAM NAME CREATE VERIFY REPAIR: compare with a PAR2 program, given three targets.
 par2_rows() {
