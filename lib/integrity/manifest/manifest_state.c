@@ -45,9 +45,7 @@ enum exit_code manifest_state_check_missing(const struct manifest_edit *l)
 
 enum exit_code manifest_state_open(struct manifest_edit *l, struct state_source *source)
 {
-	const struct state_paths paths = { .manifest = l->path,
-					   .state = l->state,
-					   .recovery = l->recovery };
+	const struct state_paths paths = { .state = l->state, .recovery = l->recovery };
 	int fd = S_ISREG(l->before.st_mode) ? fd_open(l->path, O_RDONLY, 0) : -1, r;
 	struct err err;
 

@@ -18,7 +18,7 @@
 #include "integrity/manifest/state_file.h"
 
 struct state_paths {
-	const char *manifest, *state, *recovery;
+	const char *state, *recovery;
 };
 
 struct state_source {

@@ -27,7 +27,8 @@ void tally_add_failure(struct verify_tally *t, const char *path)
 
 uint64_t tally_file_count(const struct verify_tally *t)
 {
-	return t->good + t->mismatched + t->unknown + t->missing + t->unreadable + t->unstable;
+	return t->good + t->mismatched + t->edited + t->unknown + t->missing + t->unreadable +
+	       t->unstable;
 }
 
 void tally_log(const struct verify_tally *t, const char *manifest, bool has_names)
@@ -36,13 +37,10 @@ void tally_log(const struct verify_tally *t, const char *manifest, bool has_name
 		uint64_t count;
 		const char *name;
 	} parts[] = {
-		{ t->good, "OK" },
-		{ t->mismatched, "FAILED" },
-		{ t->unknown, "UNKNOWN" },
-		{ t->missing, "MISSING" },
-		{ t->unreadable, "UNREADABLE" },
-		{ t->unstable, "UNSTABLE" },
-		{ t->malformed, "malformed lines" },
+		{ t->good, "OK" },           { t->mismatched, "FAILED" },
+		{ t->edited, "EDITED" },     { t->unknown, "UNKNOWN" },
+		{ t->missing, "MISSING" },   { t->unreadable, "UNREADABLE" },
+		{ t->unstable, "UNSTABLE" }, { t->malformed, "malformed lines" },
 	};
 	struct buf text = BUF_INIT(LIMIT_LOG_LINE_BYTES);
 

@@ -14,7 +14,8 @@ struct verify_tally {
 	 * The caller increments these. good to unstable count files by verdict, `ignored` counts
 	 * entries that got no verdict, and `malformed` counts lines.
 	 */
-	uint64_t good, mismatched, unknown, missing, unreadable, unstable, ignored, malformed;
+	uint64_t good, mismatched, edited, unknown, missing, unreadable, unstable, ignored,
+		malformed;
 	uint64_t md5; /* mismatches of MD5 lines */
 	uint32_t algs; /* bits (1 << id) of the algorithms by which files have matched */
 	struct failure_sample bad; /* private */

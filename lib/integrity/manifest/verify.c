@@ -13,6 +13,7 @@
 #include "base/path.h"
 #include "cli/row.h"
 #include "codec/manifest/manifest.h"
+#include "integrity/manifest/edit_detect.h"
 #include "integrity/manifest/entry_name.h"
 #include "integrity/manifest/mac.h"
 #include "integrity/manifest/manifest_file.h"
@@ -37,6 +38,13 @@ enum {
 struct deferred_entry {
 	struct manifest_entry entry;
 	char *name; /* owned; entry.name points to it */
+	uint64_t key;
+};
+
+struct verify_job {
+	struct hash_job hash; /* must be first, as hash_pool requires */
+	uint64_t key; /* identifies the line in the state file */
+	uint32_t algs; /* all that are computed if the file does not match */
 };
 
 struct verifier {
@@ -51,6 +59,9 @@ struct verifier {
 	struct unicode_names spellings;
 	struct deferred_entry *deferred;
 	size_t deferred_count, deferred_cap;
+	struct edit_detect edits;
+	char **undecided; /* files that were edited unless the tree is a copy */
+	size_t undecided_count, undecided_cap;
 	struct manifest_reader reader;
 	struct buf names;
 	struct buf path; /* scratch space for entry_name_on_disk */
@@ -119,33 +130,82 @@ static void write_verdict(struct verifier *c, const char *verdict, const struct 
 	mem_free(url);
 }
 
+/* Count a file that differs, and return EDITED or FAILED, or NULL to leave it to decide_edits. */
+static const char *judge_mismatch(struct verifier *c, const struct verify_job *job)
+{
+	switch (edit_detect_judge(&c->edits, &job->hash, job->key, job->algs)) {
+	case EDIT_NO:
+		break;
+	case EDIT_YES:
+		c->tally.edited++;
+		return "EDITED";
+	case EDIT_UNLESS_COPIED:
+		c->undecided = mem_room(c->undecided, c->undecided_count, &c->undecided_cap,
+					sizeof(c->undecided[0]));
+		c->undecided[c->undecided_count++] =
+			mem_copy(job->hash.path, strlen(job->hash.path));
+		return NULL;
+	}
+	c->tally.mismatched++;
+	c->tally.md5 += job->hash.algs == 1u << DIGEST_MD5;
+	return "FAILED";
+}
+
+/* Write the verdicts that had to wait for those of all other files. */
+static void decide_edits(struct verifier *c)
+{
+	bool is_copy = c->undecided_count > 0 && edit_detect_is_copy(&c->edits);
+
+	for (size_t i = 0; i < c->undecided_count; i++) {
+		const char *path = shown_path(c, c->undecided[i]);
+
+		if (!c->config->is_status)
+			verify_write_row(c->config, c->out, is_copy ? "FAILED" : "EDITED", path,
+					 NULL);
+		tally_add_failure(&c->tally, path);
+		mem_free(c->undecided[i]);
+	}
+	*(is_copy ? &c->tally.mismatched : &c->tally.edited) += c->undecided_count;
+	c->undecided_count = 0;
+}
+
 /*
  * Count a mismatch and return its verdict: UNKNOWN if the manifest's name indicates an unsupported
- * algorithm, and otherwise FAILED.
+ * algorithm, and otherwise that of judge_mismatch.
  */
-static const char *report_mismatch(struct verifier *c, const struct hash_job *job)
+static const char *report_mismatch(struct verifier *c, const struct verify_job *whole)
 {
+	const struct hash_job *job = &whole->hash;
 	const char *name = NULL;
 
 	if (job->algs != 0)
 		name = manifest_unsupported(
 			span_str(path_name(c->manifest)),
 			digest_alg((enum digest_id)__builtin_ctz(job->algs))->size);
-	if (name == NULL || c->config->alg >= 0 || (job->algs & c->tally.algs) != 0) {
-		c->tally.mismatched++;
-		c->tally.md5 += job->algs == 1u << DIGEST_MD5;
-		return "FAILED";
-	}
+	if (name == NULL || c->config->alg >= 0 || (job->algs & c->tally.algs) != 0)
+		return judge_mismatch(c, whole);
 	if (c->tally.unknown++ == 0)
 		log_error("%s: its name indicates %s, which is not supported", c->manifest, name);
 	return "UNKNOWN";
+}
+
+static void note_match(struct verifier *c, const struct verify_job *job)
+{
+	enum digest_id id = hash_match(&job->hash);
+
+	c->tally.good++;
+	edit_detect_add_match(&c->edits, job->hash.path, job->key);
+	if (id == DIGEST_COUNT)
+		return;
+	c->tally.algs |= (uint32_t)1 << id;
+	if (!digest_alg(id)->needs_tag)
+		c->reader.algs_hint = c->tally.algs; /* try these first for the next line */
 }
 
 static void check_done(void *context, void *arg)
 {
 	struct verifier *c = context;
 	const struct hash_job *job = arg;
-	enum digest_id id = DIGEST_COUNT;
 	const char *verdict = "OK", *alg = NULL;
 
 	if (c->listener != NULL && c->listener->entry != NULL &&
@@ -156,17 +216,12 @@ static void check_done(void *context, void *arg)
 	switch (job->verdict) {
 	case HASH_DONE:
 		alg = hash_match_name(job);
-		if (alg == NULL) {
-			verdict = report_mismatch(c, job);
-			break;
-		}
-		c->tally.good++;
-		id = hash_match(job);
-		if (id == DIGEST_COUNT)
-			break;
-		c->tally.algs |= (uint32_t)1 << id;
-		if (!digest_alg(id)->needs_tag)
-			c->reader.algs_hint = c->tally.algs; /* try these first for the next line */
+		if (alg != NULL)
+			note_match(c, arg);
+		else
+			verdict = report_mismatch(c, arg);
+		if (verdict == NULL)
+			return;
 		break;
 	case HASH_MISSING:
 		/*
@@ -237,9 +292,10 @@ static bool escapes_base(const struct verifier *c, struct span name)
 	       (c->config->base == NULL && span_equal(name, SPAN_LITERAL("-")));
 }
 
-static void submit_job(struct verifier *c, const struct manifest_entry *entry)
+static void submit_job(struct verifier *c, const struct manifest_entry *entry, uint64_t key)
 {
 	const char *base = c->config->base;
+	struct verify_job *whole;
 	struct hash_job *job;
 	char *url = NULL;
 
@@ -247,7 +303,10 @@ static void submit_job(struct verifier *c, const struct manifest_entry *entry)
 		url = download_url(base, entry->name);
 	else if (base != NULL && strchr(base, '@') != NULL) /* the name may lack the password */
 		url = path_join(span_str(base), entry_name_relative_to(base, entry->name));
-	job = hash_pool_job(c->hash_pool, url == NULL ? entry->name : span_str(url));
+	whole = hash_pool_job(c->hash_pool, url == NULL ? entry->name : span_str(url));
+	whole->key = key;
+	whole->algs = entry->algs | entry->algs_fallback;
+	job = &whole->hash;
 	job->source = base == NULL ? HASH_LISTED : HASH_FETCHED;
 	job->size_max = c->config->size_max;
 	job->tls = &c->tls;
@@ -265,7 +324,7 @@ static void submit_job(struct verifier *c, const struct manifest_entry *entry)
  * Set an entry aside if its file exists only in another Unicode normalization form, and return
  * whether it was. A later line may list that file under its exact name.
  */
-static bool defer_entry(struct verifier *c, const struct manifest_entry *entry)
+static bool defer_entry(struct verifier *c, const struct manifest_entry *entry, uint64_t key)
 {
 	struct deferred_entry *copy;
 
@@ -277,6 +336,7 @@ static bool defer_entry(struct verifier *c, const struct manifest_entry *entry)
 	c->deferred = mem_room(c->deferred, c->deferred_count, &c->deferred_cap, sizeof(*copy));
 	copy = &c->deferred[c->deferred_count++];
 	copy->entry = *entry;
+	copy->key = key;
 	copy->name = mem_copy(entry->name.data, entry->name.len);
 	copy->entry.name.data = copy->name;
 	return true;
@@ -291,7 +351,7 @@ static void submit_deferred(struct verifier *c)
 		if (match != NULL)
 			entry.name = span_str(match);
 		if (c->out->error == 0)
-			submit_job(c, &entry);
+			submit_job(c, &entry, c->deferred[i].key);
 		mem_free(match);
 		mem_free(c->deferred[i].name);
 	}
@@ -302,11 +362,12 @@ static void submit_deferred(struct verifier *c)
 static void submit_entry(struct verifier *c, struct span record, struct manifest_entry *entry)
 {
 	enum verify_action wish = notify_listener(c, record, entry);
+	uint64_t key = wish == VERIFY_SKIP ? 0 : state_file_key(record);
 
 	if (wish == VERIFY_SKIP)
 		c->tally.ignored++;
-	else if (!defer_entry(c, entry))
-		submit_job(c, entry);
+	else if (!defer_entry(c, entry, key))
+		submit_job(c, entry, key);
 	if (wish == VERIFY_READ_AND_WAIT)
 		hash_pool_drain(c->hash_pool);
 }
@@ -363,6 +424,7 @@ static int read_records(struct verifier *c, int fd, struct err *err)
 
 	submit_deferred(c);
 	hash_pool_drain(c->hash_pool);
+	decide_edits(c);
 	while (r == 0 && c->listener != NULL && c->listener->again != NULL &&
 	       c->listener->again(c->listener->context)) {
 		c->is_repeated = true;
@@ -437,7 +499,7 @@ static enum exit_code summarize(const struct verifier *c)
 		code = exit_worse(code, EXIT_DENIED);
 	if (t->unreadable + t->unstable > c->denied)
 		code = exit_worse(code, EXIT_IO);
-	if (t->mismatched + t->missing > 0)
+	if (t->mismatched + t->edited + t->missing > 0)
 		code = exit_worse(code, EXIT_NO);
 	if (t->unknown > 0)
 		code = exit_worse(code, EXIT_UNAVAILABLE);
@@ -457,6 +519,16 @@ static enum exit_code summarize(const struct verifier *c)
 	return code;
 }
 
+/* Open the manifest's state, if it is of use. Return false if the manifest is corrupt. */
+static bool open_state(struct verifier *c)
+{
+	/* A listener that steers the verification keeps the state itself. */
+	if (c->config->base != NULL || (c->listener != NULL && c->listener->record != NULL) ||
+	    strcmp(c->manifest, "-") == 0)
+		return true;
+	return edit_detect_open(&c->edits, c->manifest);
+}
+
 static enum exit_code check_manifest(struct verifier *c, const char *path)
 {
 	struct chdir_scope visit;
@@ -468,6 +540,11 @@ static enum exit_code check_manifest(struct verifier *c, const char *path)
 		return fd == -EKEYREJECTED ? EXIT_NO : exit_from_errno(fd);
 	}
 	c->manifest = path;
+	if (!open_state(c)) {
+		edit_detect_release(&c->edits);
+		manifest_file_close(fd);
+		return EXIT_MALFORMED;
+	}
 	tally_reset(&c->tally);
 	mem_free(c->site);
 	c->site = NULL;
@@ -483,6 +560,7 @@ static enum exit_code check_manifest(struct verifier *c, const char *path)
 		r = read_records(c, fd, &err);
 		chdir_leave(&visit);
 	}
+	edit_detect_release(&c->edits);
 	if (!c->config->is_status)
 		mac_log_unchecked(path, c->reader.is_signed, c->has_mac && c->config->hmac == NULL);
 	manifest_file_close(fd);
@@ -532,7 +610,7 @@ static enum exit_code check_operands(const struct verify_config *cc, struct opt_
 					    .listener = listener };
 	struct hash_pool_config hash_pool = {
 		.jobs = cc->jobs,
-		.job_size = sizeof(struct hash_job),
+		.job_size = sizeof(struct verify_job),
 		.done = check_done,
 		.out = out,
 		.context = &c,
@@ -566,6 +644,7 @@ static enum exit_code check_operands(const struct verify_config *cc, struct opt_
 	mem_free(c.site);
 	mem_free(c.prefix);
 	mem_free(c.deferred);
+	mem_free(c.undecided);
 	buf_release(&c.shown);
 	buf_release(&c.key);
 	return code;

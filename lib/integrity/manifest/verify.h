@@ -50,7 +50,8 @@ typedef enum exit_code verify_set_fn(const struct verify_config *config, const c
  * - EXIT_NO: a file differs or is missing, no file was verified, or the HMAC is rejected
  * - EXIT_IO: a file is unreadable, or changed while it was read
  * - EXIT_DENIED: a download failed because a certificate was refused
- * - EXIT_MALFORMED: a line is malformed, or the manifest has no entries
+ * - EXIT_MALFORMED: a line is malformed, the manifest has no entries, or its state file shows that
+ *   it is corrupt
  * - EXIT_UNAVAILABLE: an algorithm is not available
  */
 enum exit_code verify_all(const struct verify_config *config, struct opt_operands operands,
