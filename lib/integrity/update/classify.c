@@ -72,6 +72,16 @@ static enum suspicion find_suspicion(const struct update *u, const struct differ
 							: SUSPICION_OLDER_TIME;
 }
 
+/* Record in `l` that the file has failed. `then` is the stamp with which it was compared. */
+static void record_failure(struct manifest_edit_line *l, const struct difference *d,
+			   const struct stamp *then, uint32_t algs)
+{
+	l->stamp = stamp_of_failed(&d->stamp, then, difference_first_digest(d, algs));
+	l->condition = change_classify(&d->stamp, &l->stamp) == CHANGE_LIKELY_CORRUPTION
+			       ? CONDITION_CORRUPT
+			       : CONDITION_DOUBTFUL;
+}
+
 /*
  * Classify a listed file by comparing it with its own line. Return true for an edit, which the
  * caller must record.
@@ -86,7 +96,7 @@ static bool classify_listed(struct update *u, const struct difference *d)
 		return true;
 	}
 	/* The next update must fail too, although it will see no evidence of a copy. */
-	l->stamp = stamp_of_failed(&d->stamp, &l->stamp, difference_first_digest(d, l->algs));
+	record_failure(l, d, &l->stamp, l->algs);
 	u->lines.is_cache_changed = true;
 	if (!first->is_failure_reported && !update_protect_defer(u, d->path, suspicion))
 		update_report_failed(u, d->path, suspicion);
@@ -125,8 +135,8 @@ static void carry_entry(struct update *u, const struct difference *d, const stru
 			&u->lines, d->path, old.style, manifest_edit_alg_of(&u->lines, &old),
 			(const uint8_t *)old.digest.data);
 
-		l->stamp = stamp_of_failed(&d->stamp, &origin->stamp,
-					   difference_first_digest(d, old.algs));
+		record_failure(l, d, &origin->stamp, old.algs);
+		l->verified_s = old.verified_s;
 		index = old.next;
 	} while (index != 0);
 	u->lines.is_changed = true;

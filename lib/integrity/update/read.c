@@ -53,6 +53,10 @@ static void on_listed_file(struct update *u, const struct update_job *job)
 	enum digest_id alg;
 
 	l->state = job->hash.verdict == HASH_MISSING ? LINE_MISSING : LINE_KEPT;
+	if (job->hash.verdict == HASH_UNREADABLE) {
+		l->condition = CONDITION_UNREADABLE;
+		u->lines.is_cache_changed = true;
+	}
 	if (l->state == LINE_MISSING || !check_read(u, &job->hash))
 		return;
 	alg = hash_match(&job->hash);

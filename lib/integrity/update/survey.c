@@ -62,8 +62,9 @@ static void examine(struct batch *b, struct manifest_edit_line *l)
 	b->files++;
 	if (exists && !S_ISDIR(st.st_mode)) {
 		struct stamp now = stamp_of(&st);
+		bool is_known = l->condition == CONDITION_GOOD && stamp_equal(&now, &l->stamp);
 
-		l->state = stamp_equal(&now, &l->stamp) ? LINE_KEPT : LINE_PENDING;
+		l->state = is_known ? LINE_KEPT : LINE_PENDING;
 		b->bytes += l->state == LINE_PENDING ? (uint64_t)st.st_size : 0;
 	} else if (exists || errno == ENOENT || errno == ENOTDIR) {
 		l->state = LINE_MISSING;

@@ -33,6 +33,8 @@ static void resolve_missing(struct update *u)
 			u->lines.is_changed = true;
 			update_report_change(u, "REMOVED", l->name, NULL);
 		} else {
+			u->lines.is_cache_changed |= l->condition != CONDITION_MISSING;
+			l->condition = CONDITION_MISSING;
 			u->missing++;
 			failure_sample_add(&u->names_missing, l->name);
 			update_report_row(u, "MISSING", l->name);
