@@ -116,3 +116,32 @@ static void test_lines__cached_stamps_apply_only_to_unchanged_lines(void **state
 	mem_free(path);
 	unit_dir_remove(&dir);
 }
+
+static void test_stamps__a_mismatch_is_classified_by_its_metadata(void **state)
+{
+	const uint64_t t = 1600000000123456789, later = t + 5000000000;
+	const struct stamp then = { .size = 10, .mtime_ns = t, .ctime_ns = t, .inode = 4 };
+	const struct {
+		struct stamp now; /* size, mtime, ctime and inode */
+		enum change_kind kind, kind_after_failure;
+	} cases[] = {
+		{ { 10, t, t, 4 }, CHANGE_CORRUPTION, CHANGE_LIKELY_CORRUPTION },
+		{ { 10, t, later, 4 }, CHANGE_LIKELY_CORRUPTION, CHANGE_LIKELY_CORRUPTION },
+		{ { 9, t - 789, later, 5 }, CHANGE_LIKELY_CORRUPTION, CHANGE_LIKELY_CORRUPTION },
+		{ { 11, t, later, 4 }, CHANGE_DOUBTFUL, CHANGE_DOUBTFUL },
+		{ { 10, t - 1, later, 4 }, CHANGE_DOUBTFUL, CHANGE_DOUBTFUL },
+		{ { 10, later, later, 5 }, CHANGE_EDIT, CHANGE_DOUBTFUL },
+	};
+
+	(void)state;
+	for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+		const struct stamp *now = &cases[i].now;
+		const struct stamp failed = stamp_of_failed(now, &then, SPAN_LITERAL("digest"));
+
+		assert_int_equal(change_classify(now, &then), cases[i].kind);
+		assert_int_equal(change_classify(now, &failed), cases[i].kind_after_failure);
+		assert_true(stamp_has_failed_with(&failed, SPAN_LITERAL("digest")));
+	}
+	assert_int_equal(change_classify(&then, &(struct stamp){ .mtime_ns = later }),
+			 CHANGE_DOUBTFUL);
+}
