@@ -15,6 +15,7 @@
 #include "base/path.h"
 #include "collections/map.h"
 #include "integrity/manifest/entry_name.h"
+#include "integrity/manifest/state_file.h"
 #include "integrity/par2/volumes.h"
 #include "integrity/raid/raid_set.h"
 #include "integrity/scan/sidecars.h"
@@ -87,8 +88,8 @@ static bool is_recovery_directory(struct span path)
 
 	if (span_ends(path, end) && exists(span_of(path.data, path.len - end.len), ""))
 		return true;
-	return exists(path, "/" RECOVERY_MANIFEST_COPY) && exists(path, "/" RECOVERY_STATE_COPY) &&
-	       exists(path, "/index.tsv");
+	return exists(path, "/" RECOVERY_OWNER_FILE) && exists(path, "/" RECOVERY_MANIFEST_COPY) &&
+	       exists(path, "/" RECOVERY_STATE_COPY);
 }
 
 static bool is_in_recovery_directory(const struct search *s, const char *path)
@@ -180,6 +181,28 @@ static void consider(struct search *s, const char *path,
 			 strcmp(path, "./-") == 0 ? span_str(path) : path_strip_dot(path));
 }
 
+static bool is_state_file(const char *path)
+{
+	char start[sizeof(STATE_FILE_MAGIC) - 1];
+	int fd = fd_open(path, O_RDONLY | O_NOCTTY | O_NONBLOCK, 0);
+	bool is_it = fd >= 0 && fd_read_at(fd, start, sizeof(start), 0) == sizeof(start) &&
+		     memcmp(start, STATE_FILE_MAGIC, sizeof(start)) == 0;
+
+	(void)fd_close(fd); /* read-only descriptor */
+	return is_it;
+}
+
+/* A state file identifies its manifest, whatever the name of the manifest is. */
+static void consider_state(struct search *s, const char *path)
+{
+	char *manifest = mem_copy(path, strlen(path) - strlen(SIDECAR_STATE));
+	struct stat st;
+
+	if (stat(manifest, &st) == 0 && S_ISREG(st.st_mode) && is_state_file(path))
+		consider(s, manifest, add_name_key);
+	mem_free(manifest);
+}
+
 static bool on_file(void *context, const char *path, const struct stat *st)
 {
 	struct search *s = context;
@@ -190,7 +213,9 @@ static bool on_file(void *context, const char *path, const struct stat *st)
 	if (strncmp(name, "._", 2) == 0 ||
 	    (strstr(name, ".damaged") != NULL && matches(name, "*.damaged?(-+([0-9]))")))
 		return true;
-	if (is_manifest(path))
+	if (ends_with(name, SIDECAR_STATE))
+		consider_state(s, path);
+	else if (is_manifest(path))
 		consider(s, path, add_name_key);
 	else if (s->config->hmac != NULL)
 		; /* a set cannot be authenticated */

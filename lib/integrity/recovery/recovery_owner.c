@@ -16,8 +16,6 @@
 
 #include "base/banned.h"
 
-#define OWNER_FILE "owner"
-
 static bool is_next_to_manifest(const struct recovery *r)
 {
 	char *usual = sidecars_path(r->lines->path, SIDECAR_RECOVERY);
@@ -55,7 +53,7 @@ static bool may_take_over(const struct recovery *r, const char *owner)
 
 enum exit_code recovery_owner_claim(const struct recovery *r, bool is_dry_run)
 {
-	char *path = path_join(span_str(r->directory), SPAN_LITERAL(OWNER_FILE));
+	char *path = path_join(span_str(r->directory), SPAN_LITERAL(RECOVERY_OWNER_FILE));
 	struct buf text = BUF_INIT(LIMIT_RECORD_BYTES);
 	enum exit_code code = EXIT_YES;
 	char *owner;
@@ -71,7 +69,7 @@ enum exit_code recovery_owner_claim(const struct recovery *r, bool is_dry_run)
 			  r->directory, owner[0] == '\0' ? "another manifest" : owner);
 		code = EXIT_USAGE;
 	} else if (!is_dry_run) {
-		code = set_files_refresh(r->directory, OWNER_FILE, buf_span(&text));
+		code = set_files_refresh(r->directory, RECOVERY_OWNER_FILE, buf_span(&text));
 	}
 	mem_free(owner);
 	buf_release(&text);

@@ -40,6 +40,9 @@ struct sidecars {
 #define RECOVERY_MANIFEST_COPY "manifest"
 #define RECOVERY_STATE_COPY "state"
 
+/* The file that ties a recovery directory to its manifest. */
+#define RECOVERY_OWNER_FILE "owner"
+
 /* Add the file at `path`, if it exists. */
 void sidecars_add(struct sidecars *o, const char *path);
 

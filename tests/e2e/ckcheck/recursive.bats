@@ -93,3 +93,17 @@ listed()
 	run -1 --separate-stderr ckcheck check -r -q
 	[ "$output" = $'MISSING\t../d1/f' ]
 }
+
+@test "check -r: an archive is checked once, without its sidecars and recovery data" {
+	mkdir -p t/a/data t/b/data t/elsewhere
+	seq 3000 | tee t/a/data/f >t/b/data/f
+	ckcheck update -q -C t/a --protect 5% t/a/list data
+	ckcheck update -q -C t/b --protect 5% --recovery-dir t/elsewhere t/b/x.sha256 data
+	cp t/a/list t/a/list.previous
+	cp t/b/x.sha256 t/b/x.sha256.previous
+	mkdir -p t/a/list.recovery/damaged/data
+	echo garbage >t/a/list.recovery/damaged/data/SHA256SUMS
+	run -0 ckcheck check -r t
+	[ "$output" = $'OK\tt/a/data/f\nOK\tt/b/data/f' ]
+	run -66 ckcheck check -r t/elsewhere
+}
