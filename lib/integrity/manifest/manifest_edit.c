@@ -15,6 +15,7 @@
 #include "integrity/manifest/manifest_state.h"
 #include "integrity/manifest/path_aliases.h"
 #include "integrity/scan/sidecars.h"
+#include "integrity/scan/unicode_names.h"
 #include "net/http/download.h"
 #include "os/clock.h"
 #include "os/fd.h"
@@ -229,6 +230,62 @@ void manifest_edit_rewrite(struct manifest_edit *l, struct manifest_edit_line *l
 			   const uint8_t *digest)
 {
 	set_entry(l, line, line->name, alg, digest);
+}
+
+static void rename_line(struct manifest_edit *l, struct manifest_edit_line *line, const char *name)
+{
+	line->name = arena_copy(&l->arena, span_str(name));
+	if (l->mode != EDIT_MANIFEST || line->has_extra)
+		return;
+	store_text(l, line,
+		   format_entry(l, name, line->style, manifest_edit_alg_of(l, line),
+				(const uint8_t *)line->digest.data),
+		   line->digest, NULL);
+	l->is_changed = true;
+}
+
+static void index_names(struct manifest_edit *l)
+{
+	name_index_release(&l->names);
+	for (uint32_t i = 0; i < l->count; i++)
+		if (l->items[i].name != NULL && l->items[i].first == i)
+			*name_index_add(&l->names, name_at, l, name_at(l, i)) = i + 1;
+}
+
+static bool may_be_absent(const struct manifest_edit *l, const struct manifest_edit_line *line)
+{
+	return line->name != NULL && (l->mode != EDIT_MANIFEST || line->state != LINE_KEPT);
+}
+
+void manifest_edit_match_names(struct manifest_edit *l, manifest_edit_rename_fn *fn, void *context)
+{
+	struct unicode_names names;
+	size_t first = 0;
+
+	unicode_names_init(&names, NULL);
+	while (first < l->count &&
+	       !(may_be_absent(l, &l->items[first]) &&
+		 unicode_names_has_variant(&names, span_str(l->items[first].name))))
+		first++;
+	for (size_t i = 0; i < l->count && first < l->count; i++)
+		if (l->items[i].name != NULL)
+			unicode_names_add(&names, span_str(l->items[i].name));
+	for (size_t i = first; i < l->count; i++) {
+		struct manifest_edit_line *line = &l->items[i];
+		const char *from = line->name;
+		char *name =
+			may_be_absent(l, line) ? unicode_names_match(&names, span_str(from)) : NULL;
+
+		if (name == NULL)
+			continue;
+		rename_line(l, line, name);
+		mem_free(name);
+		if (fn != NULL)
+			fn(context, line, from);
+	}
+	if (first < l->count)
+		index_names(l);
+	unicode_names_release(&names);
 }
 
 void manifest_edit_set_verified(struct manifest_edit *l, struct manifest_edit_line *line,

@@ -151,6 +151,18 @@ struct manifest_edit_line *manifest_edit_add(struct manifest_edit *l, const char
 void manifest_edit_rewrite(struct manifest_edit *l, struct manifest_edit_line *line, uint32_t alg,
 			   const uint8_t *digest);
 
+/* Called for a line that has been renamed. `from` is its previous name. */
+typedef void manifest_edit_rename_fn(void *context, struct manifest_edit_line *line,
+				     const char *from);
+
+/*
+ * Give the loaded lines the Unicode normalization form that their names have in the current
+ * directory (scan/unicode_names.h), and call fn, unless it is NULL, for each line that changes.
+ *
+ * With EDIT_MANIFEST, the text changes too, and LINE_KEPT lines are assumed to exist as they are.
+ */
+void manifest_edit_match_names(struct manifest_edit *l, manifest_edit_rename_fn *fn, void *context);
+
 /*
  * Record that the file matched the line just now: set its stamp, verified_s and CONDITION_GOOD, and
  * is_cache_changed.

@@ -275,7 +275,7 @@ bool unicode_names_has_variant(struct unicode_names *u, struct span name)
 
 	look_up(u, name, &l);
 	buf_release(&l.path);
-	return l.exists && l.respelled_size > 0;
+	return l.respelled_size > 0;
 }
 
 char *unicode_names_match(struct unicode_names *u, struct span name)

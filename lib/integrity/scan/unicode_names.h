@@ -42,8 +42,8 @@ void unicode_names_release(struct unicode_names *u);
 void unicode_names_add(struct unicode_names *u, struct span name);
 
 /*
- * Return whether `name` does not exist, but a file with an equivalent name does. The list may still
- * be incomplete, so unicode_names_match may yet reject that file.
+ * Return whether a component of `name` exists only in another spelling. The list may still be
+ * incomplete, so unicode_names_match may yet reject that spelling.
  */
 bool unicode_names_has_variant(struct unicode_names *u, struct span name);
 

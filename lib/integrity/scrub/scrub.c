@@ -191,6 +191,7 @@ enum exit_code scrub_run(const struct scrub_config *config, struct opt_operands 
 	if (code == EXIT_YES && !chdir_enter(&visit, config->check.directory)) {
 		code = EXIT_NO_INPUT;
 	} else if (code == EXIT_YES) {
+		manifest_edit_match_names(&s.lines, NULL, NULL);
 		if (config->restored.count > 0)
 			restore_files(&s);
 		else

@@ -13,6 +13,7 @@
 #include <sys/stat.h>
 
 #include "base/mem.h"
+#include "integrity/update/report.h"
 #include "os/fd.h"
 #include "os/thread_pool.h"
 
@@ -25,14 +26,14 @@ enum {
 struct batch {
 	size_t begin, end; /* indexes of lines */
 	uint64_t bytes; /* total size of the files to read */
-	uint64_t files, absent;
+	uint64_t files, absent, changed; /* changed: not LINE_KEPT */
 	struct span directory; /* of the previous file, with the final slash */
 	int fd; /* of `directory`, or negative if it is not open */
 };
 
 struct survey {
 	struct update *update;
-	uint64_t files, absent;
+	uint64_t files, absent, changed; /* changed: not LINE_KEPT */
 };
 
 /* Like stat(2). A directory is opened only for its second file in a row. */
@@ -72,6 +73,7 @@ static void examine(struct batch *b, struct manifest_edit_line *l)
 	} else {
 		l->state = LINE_PENDING; /* the read will report the error */
 	}
+	b->changed += l->state != LINE_KEPT;
 }
 
 static void examine_batch(void *context, void *job, unsigned thread)
@@ -96,7 +98,26 @@ static void collect_batch(void *context, void *job)
 	s->files += b->files;
 	s->absent += b->absent;
 	u->bytes += b->bytes;
-	for (size_t i = b->begin; i < b->end; i++) {
+	s->changed += b->changed;
+}
+
+/* Examine a file again, now that its name has the normalization form that is on disk. */
+static void on_rename(void *context, struct manifest_edit_line *l, const char *from)
+{
+	struct survey *s = context;
+	struct batch b = { .directory = SPAN_LITERAL(""), .fd = -1 };
+
+	s->files--;
+	s->absent -= l->state == LINE_MISSING;
+	examine(&b, l);
+	collect_batch(s, &b);
+	if (l->state != LINE_MISSING && &s->update->lines.items[l->first] == l)
+		update_report_change(s->update, "MOVED", l->name, from);
+}
+
+static void collect_missing(struct update *u)
+{
+	for (size_t i = 0; i < u->lines.count; i++) {
 		const struct manifest_edit_line *l = &u->lines.items[i];
 
 		if (l->state != LINE_MISSING)
@@ -131,5 +152,9 @@ void survey_listed_files(struct update *u)
 	}
 	thread_pool_drain(pool);
 	thread_pool_free(pool);
+	if (s.changed > 0) {
+		manifest_edit_match_names(&u->lines, on_rename, &s);
+		collect_missing(u);
+	}
 	u->is_lost = s.files > 0 && s.absent == s.files;
 }

@@ -123,3 +123,50 @@ compose()
 	LD_LIBRARY_PATH=$PWD/none run -1 --separate-stderr ckcheck check SUMS
 	[[ $stderr == *'libunistring.so.5 is not installed'* ]]
 }
+
+@test "unicode: update records the names on disk, and still detects corruption" {
+	make_decomposed
+	ckcheck update -q SUMS t
+	compose
+	echo edit >>"t/$nfc/b"
+	keep_mtime "t/$nfc/plain/a$nfc" sed -i 's/7/8/' "t/$nfc/plain/a$nfc"
+	run -1 --separate-stderr ckcheck update --delete SUMS t
+	[[ $output == *$'MOVED\t'"t/$nfc/b"$'\t'"t/$nfd/b"*$'CHANGED\t'"t/$nfc/b"* ]]
+	[[ $output == *$'FAILED\t'"t/$nfc/plain/a$nfc"* ]]
+	[[ $output != *NEW* && $output != *REMOVED* ]]
+	seq 3000 >"t/$nfc/plain/a$nfc"
+	sha256sum -c SUMS
+}
+
+@test "unicode: update keeps equivalent names apart" {
+	mkdir t
+	echo one >"t/$nfd"
+	ckcheck update -q SUMS t
+	echo two >"t/$nfc"
+	run -0 ckcheck update SUMS t
+	[ "$output" = $'NEW\t'"t/$nfc" ]
+	rm "t/$nfd"
+	run -0 ckcheck update --delete SUMS t
+	[ "$output" = $'REMOVED\t'"t/$nfd" ]
+}
+
+@test "unicode: scrub verifies and repairs before and after an update" {
+	make_decomposed
+	mkdir data
+	mv t data
+	ckcheck update -q -C data --protect 50% SUMS t
+	(cd data && compose)
+	cp -a data good
+	cp SUMS before
+	for _ in before after; do
+		run -0 ckcheck scrub -q -C data -b 100% SUMS
+		[ -z "$output" ]
+		keep_mtime "data/t/$nfc/b" dd of="data/t/$nfc/b" conv=notrunc <<<'some damage'
+		run -0 --separate-stderr ckcheck scrub -q -C data --repair -b 100% SUMS
+		[ "$output" = $'REPAIRED\t'"t/$nfc/b" ]
+		diff -r good data
+		cmp before SUMS
+		ckcheck update -q -C data --protect 50% SUMS t
+		cp SUMS before
+	done
+}
