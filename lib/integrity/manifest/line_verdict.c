@@ -44,6 +44,22 @@ static void record_match(struct manifest_edit *l, struct manifest_edit_line *lin
 		manifest_edit_set_verified(l, line, stamp_to_record(before));
 }
 
+/* Return whether another listed file was renamed over this one, which update records as a move. */
+static bool is_replaced_by_move(const struct manifest_edit *l,
+				const struct manifest_edit_line *line, const struct stamp *now)
+{
+	if (stamp_is_none(&line->stamp) || now->inode == line->stamp.inode)
+		return false;
+	for (size_t i = 0; i < l->count; i++) {
+		const struct stamp *other = &l->items[i].stamp;
+
+		if (other->inode == now->inode && other->mtime_ns == now->mtime_ns &&
+		    other->size == now->size && !span_equal(l->items[i].digest, line->digest))
+			return true;
+	}
+	return false;
+}
+
 enum file_condition line_verdict_record(struct manifest_edit *l, struct manifest_edit_line *line,
 					const struct hash_job *job, const struct stamp *before)
 {
@@ -69,7 +85,7 @@ enum file_condition line_verdict_record(struct manifest_edit *l, struct manifest
 					     ? CONDITION_EDITED
 					     : CONDITION_UNREADABLE);
 	kind = change_classify_contents(&now, &line->stamp, digest_of(line, job));
-	if (kind == CHANGE_EDIT)
+	if (kind == CHANGE_EDIT || is_replaced_by_move(l, line, &now))
 		return set_condition(l, line, CONDITION_EDITED);
 	line->stamp = stamp_of_failed(&now, &line->stamp, digest_of(line, job));
 	return set_condition(l, line,

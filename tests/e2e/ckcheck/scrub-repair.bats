@@ -88,6 +88,16 @@ needs_root()
 	cmp good/c p/elsewhere/c
 }
 
+@test "ckcheck scrub: a file that was renamed over another is not corruption" {
+	make_archive 100%
+	mv p/a p/b # both have the same size and mtime
+	run -0 ckcheck scrub -q --repair S
+	assert_output_is ''
+	cmp good/a p/b
+	run -0 ckcheck update --protect 100% S p
+	assert_output_is $'MOVED\tp/b\tp/a'
+}
+
 @test "ckcheck scrub: a doubtful file is left alone until --restore names it" {
 	make_archive 100%
 	smash p/a
