@@ -34,7 +34,7 @@ struct file_replace {
 	char *name; /* private: name of the target in dir_fd, after following symbolic links */
 	char *dir; /* private: path of dir_fd, for removing temp after a signal */
 	char *temp; /* private: path of the new file, or NULL while it has no name */
-	int dir_fd; /* private: the target's directory */
+	int dir_fd; /* the target's directory; do not close it */
 };
 
 /* Initializer that makes file_replace_release safe. A zeroed struct would refer to stdin. */

@@ -90,6 +90,14 @@ char *protect_write_volume_path(const char *stem, size_t recovery_count)
 	return volume_path(stem, &only, recovery_count, recovery_count);
 }
 
+static void set_permissions(const struct protect_write *c, const struct file_replace *file,
+			    const char *path)
+{
+	if (c->hands_over)
+		restore_hand_over(file->fd, file->dir_fd, c->stats, c->set->file_count);
+	restore_restrict(file->fd, path, c->stats, c->set->file_count);
+}
+
 static int open_volumes(struct write_context *w, struct err *err)
 {
 	size_t total = w->config->recovery_count, largest = 0;
@@ -112,8 +120,7 @@ static int open_volumes(struct write_context *w, struct err *err)
 		if (r < 0)
 			r = err_wrap(err, r, "%s", v->name);
 		else
-			restore_restrict(v->file.fd, v->name, w->config->stats,
-					 w->config->set->file_count);
+			set_permissions(w->config, &v->file, v->name);
 	}
 	return r;
 }
@@ -310,7 +317,7 @@ static int commit(struct write_context *w, struct err *err)
 	buf_addf(&name, "%s.par2", w->config->stem);
 	r = file_replace_open_secret(&index, name.data, err);
 	if (r == 0) {
-		restore_restrict(index.fd, name.data, w->config->stats, w->config->set->file_count);
+		set_permissions(w->config, &index, name.data);
 		r = fd_write(index.fd, buf_span(&w->packets));
 		r = r < 0 ? err_set_errno(err, r) : 0;
 	}

@@ -4,6 +4,7 @@
  */
 #include "integrity/recovery/damaged_copy.h"
 
+#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <string.h>
@@ -24,18 +25,39 @@ enum {
 	SECTOR_BYTES = 4096
 };
 
+static bool is_empty(int dir_fd)
+{
+	int fd = fd_open_at(dir_fd, ".", O_RDONLY | O_DIRECTORY, 0);
+	DIR *dir = fd < 0 ? NULL : fdopendir(fd);
+	unsigned count = 0;
+
+	if (dir == NULL) {
+		(void)fd_close(fd); /* read-only descriptor */
+		return false;
+	}
+	while (count <= 2 && readdir(dir) != NULL)
+		count++;
+	(void)closedir(dir); /* read-only */
+	return count <= 2; /* "." and ".." */
+}
+
 /* Open or create a directory, or create a file. Return -EEXIST if the name is taken. */
 static int open_entry(int dir_fd, const char *name, bool is_directory)
 {
+	bool is_new;
 	int fd;
 
 	if (!is_directory)
 		return fd_open_at(dir_fd, name, O_WRONLY | O_CREAT | O_EXCL, 0600);
-	if (mkdirat(dir_fd, name, 0700) < 0 && errno != EEXIST)
+	is_new = mkdirat(dir_fd, name, 0700) == 0;
+	if (!is_new && errno != EEXIST)
 		return -errno;
 	fd = fd_sync(dir_fd);
 	if (fd == 0)
 		fd = fd_open_at(dir_fd, name, O_RDONLY | O_DIRECTORY | O_NOFOLLOW, 0);
+	/* The owner of the parent may have substituted an existing directory for the new one. */
+	if (fd >= 0 && is_new && is_empty(fd))
+		restore_hand_over(fd, dir_fd, NULL, 0);
 	return fd == -ENOTDIR || fd == -ELOOP ? -EEXIST : fd;
 }
 
@@ -141,6 +163,7 @@ int damaged_copy_save(struct damaged_copy *c, const char *recovery, const char *
 	int fd = create(c, recovery, name, err), r = fd;
 
 	if (fd >= 0) {
+		restore_hand_over(fd, c->dir_fd, seen, 1);
 		r = copy_contents(name, seen, fd);
 		if (fd_close(fd) < 0 && r == 0)
 			r = -EIO;

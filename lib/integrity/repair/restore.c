@@ -188,6 +188,19 @@ void restore_restrict(int fd, const char *path, const struct stat *files, size_t
 		warn(path, "cannot restrict the permissions of");
 }
 
+void restore_hand_over(int fd, int dir_fd, const struct stat *files, size_t count)
+{
+	struct stat dir;
+
+	if (geteuid() != 0 || fd_stat(dir_fd, &dir) < 0 || dir.st_uid == 0)
+		return;
+	for (size_t f = 0; f < count; f++)
+		if (files[f].st_uid != dir.st_uid)
+			return;
+	if (fchown(fd, dir.st_uid, dir.st_gid) < 0)
+		return; /* some file systems have no owners */
+}
+
 /* Set the mode and owner of a file that was missing. */
 static int copy_mode_and_owner(int fd, const struct restore_target *target)
 {

@@ -68,6 +68,12 @@ struct timespec restore_mtime(const struct stat *old, struct timespec set_time);
  */
 void restore_restrict(int fd, const char *path, const struct stat *files, size_t count);
 
+/*
+ * If root has created the file `fd` in another user's directory, and that user owns all of `files`,
+ * whose contents it reveals, give it to that user, whose own runs must be able to read it.
+ */
+void restore_hand_over(int fd, int dir_fd, const struct stat *files, size_t count);
+
 /* Return whether any component of `path` below `directory` is a symbolic link. */
 bool restore_is_linked(const char *path, const char *directory);
 

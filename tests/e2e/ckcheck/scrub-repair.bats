@@ -282,6 +282,18 @@ needs_root()
 	assert_stderr_has 'outside the working directory'
 }
 
+@test "ckcheck scrub: what root writes in a user's archive belongs to that user" {
+	needs_root
+	umask 077
+	make_archive
+	smash p/a
+	rm S.recovery/????????????????.par2
+	chown -R 12345:12345 p S*
+	run -0 ckcheck scrub -q --repair S
+	[ -s S.recovery/damaged/p/a ]
+	[ "$(find p S* ! -uid 12345)" = '' ]
+}
+
 @test "ckcheck update: --protect repairs the corrupt files that it comes across" {
 	make_archive 50%
 	smash p/a
