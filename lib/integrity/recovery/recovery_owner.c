@@ -69,6 +69,11 @@ enum exit_code recovery_owner_claim(const struct recovery *r, bool is_dry_run)
 			  r->directory, owner[0] == '\0' ? "another manifest" : owner);
 		code = EXIT_USAGE;
 	} else if (!is_dry_run) {
+		if (owner[0] == '\0' && r->set_count == 0 && r->lines->loaded_count > 0 &&
+		    !is_next_to_manifest(r))
+			log_warning("%s has no recovery data yet; hint: if it should have, check "
+				    "that its disk is mounted",
+				    r->directory);
 		code = set_files_refresh(r->directory, RECOVERY_OWNER_FILE, buf_span(&text));
 	}
 	mem_free(owner);
