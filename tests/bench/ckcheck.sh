@@ -119,6 +119,44 @@ if [ -x /usr/bin/time ]; then
 fi
 rm -r "$archive"
 
+# bytes_row TITLE BYTES LIMIT-NAME LIMIT: add a row that compares a number of bytes with a limit.
+bytes_row() {
+	awk -v title="$1" -v bytes="$2" -v name="$3" -v limit="$4" 'BEGIN {
+		printf("%s\t%s\tMiB\t1\t%f\t%f\t%.2f\t0\n", title, name, bytes / 1048576,
+			limit / 1048576, limit / bytes)
+	}' >>"$table"
+	[ "$2" -le "$4" ] || printf '%s' "$missed"
+	echo "ok - $1: $2 bytes, limit $4"
+}
+
+# protect_archive COUNT SIZE: protect COUNT sparse files, in directories of 100, and add a row.
+protect_archive() {
+	rm -rf "$archive"
+	seq -f "$archive/tree/%04.0f" $(($1 / 100)) | xargs mkdir -p
+	for directory in "$archive"/tree/*; do
+		seq -f "$directory/a-picture-of-a-holiday-%03.0f.jpeg" 100
+	done | xargs truncate -s "$2"
+	(cd "$archive" && ckcheck update -q --protect 5 SUMS tree)
+	budget bytes_row "recovery directory at 5 %, $1 files of $2 bytes" \
+		"$(du -s -B 1 "$archive/SUMS.recovery" | cut -f 1)" \
+		'7 % of the data and 1 KB per file' $(($1 * $2 * 7 / 100 + $1 * 1000))
+}
+
+archive=$bench_dir/archive
+archive_files=$((bench_files * 5 / 2))
+protect_archive "$archive_files" 100
+protect_archive "$archive_files" 131072
+for number in $(seq $((archive_files / 1000 + 1))); do
+	echo edit >>"$archive/tree/000$((number % 3 + 1))/a-picture-of-a-holiday-$(printf %03d \
+		"$number").jpeg"
+done
+# A process inherits the counts of the children that it has waited for.
+bytes=$(cd "$archive" &&
+	sh -c 'ckcheck update -q --protect 5 SUMS tree && sed -n "s/^rchar: //p" /proc/$$/io')
+budget bytes_row "bytes read by update --protect, 0.1 % of $archive_files files edited" \
+	"$bytes" '2 % of the data' $((archive_files * 131072 / 50))
+rm -r "$archive"
+
 # par2_rows PROGRAM NAME CREATE VERIFY REPAIR: compare with a PAR2 program, given three targets.
 par2_rows() {
 	set=$bench_dir/set
