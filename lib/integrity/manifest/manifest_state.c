@@ -36,10 +36,10 @@ enum exit_code manifest_state_check_missing(const struct manifest_edit *l)
 	bool has_backup = access(backup, F_OK) == 0;
 
 	if (has_backup)
-		log_error(
-			"%s: the manifest is missing, but it has recovery data; hint: restore it "
-			"with 'cp -p %s %s', or, for a new archive, use another --recovery-dir or remove %s",
-			l->name, backup, l->name, l->recovery);
+		log_error("%s: the manifest is missing, but it has recovery data; hint: restore it "
+			  "with 'cp -p %s %s', or, for a new archive, use another "
+			  "--recovery-dir or remove %s",
+			  l->name, backup, l->name, l->recovery);
 	mem_free(backup);
 	return has_backup ? EXIT_NO_INPUT : EXIT_YES;
 }

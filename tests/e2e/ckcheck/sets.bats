@@ -1,5 +1,6 @@
 # ckcheck update --protect: the recovery sets of an archive follow its files.
 # shellcheck disable=SC2154 # status, output and stderr are set by run
+# shellcheck disable=SC2030,SC2031 # each test has its own variables
 # shellcheck disable=SC2016 # some commands are expanded by another shell
 
 bats_require_minimum_version 1.5.0
@@ -61,7 +62,7 @@ repair_with_par2()
 
 	command -v par2 >/dev/null || skip 'par2 is not installed'
 	while IFS=$'\t' read -r name base; do
-		par2 repair -qq -B "$base" "SUMS.recovery/$name" "$@"
+		par2 repair -B "$base" "SUMS.recovery/$name" >/dev/null
 	done <SUMS.recovery/index.tsv
 }
 
@@ -159,7 +160,7 @@ repair_with_par2()
 	mkdir tree/back
 	mv tree/new* tree/new%0Aline
 	mv 'tree/back\slash' tree/back/slash
-	par2 repair -qq -B tree "SUMS.recovery/$(cut -f 1 SUMS.recovery/index.tsv)"
+	par2 repair -B tree "SUMS.recovery/$(cut -f 1 SUMS.recovery/index.tsv)"
 	seq 2000 | cmp - tree/new%0Aline
 }
 
@@ -234,7 +235,7 @@ repair_with_par2()
 		run_tool ckcheck update -q --protect 5 SUMS tree
 		assert_status 1
 		assert_output_is $'MISSING\ttree/b/f0001\nFAILED\ttree/a/large0000'
-		[ -e "SUMS.recovery/$a" ] && [ -e "SUMS.recovery/$b" ]
+		ls "SUMS.recovery/$a" "SUMS.recovery/$b"
 		[ "$(list_sets)" = "${before:=$(list_sets)}" ]
 	done
 	new=$(set_of tree/a/ | grep -v "$a")
@@ -273,7 +274,8 @@ repair_with_par2()
 	echo edit >>tree/f0000
 	# Reading the edited file comes after the stamps have been compared.
 	run_tool during_read tree/f0000 '[ -e done ] || { touch -r tree/f0001 done
-		echo corrupt | dd of=tree/f0001 conv=notrunc status=none; touch -r done tree/f0001; }' \
+		echo corrupt | dd of=tree/f0001 conv=notrunc status=none
+		touch -r done tree/f0001; }' \
 		ckcheck update -q -j 1 --protect 5 SUMS tree
 	assert_status 0
 	assert_output_is $'REPAIRED\ttree/f0001'
