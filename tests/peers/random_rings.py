@@ -365,8 +365,8 @@ def pymemcache(layout, count, _):
                                       '[fd00::%x]' % i, '/run/%d' % i, 'unix:/run/\u00fc%d' % i))
     up = [node.address for node in nodes if node.is_up]  # a dead server is removed from the hash
     client = HashClient(up, allow_unicode_keys=True)
-    addresses = dict(zip(client.clients.values(), up, strict=True))
-    return ring_file(layout, nodes), keys, [addresses[client._get_client(key)] for key in keys]
+    addresses = dict(zip(client.clients, up, strict=True))
+    return ring_file(layout, nodes), keys, [addresses[client.hasher.get_node(key)] for key in keys]
 
 
 def kafka_ring(layout, count):

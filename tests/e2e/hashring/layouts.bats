@@ -13,7 +13,7 @@ ring_of() {
 @test "hashring: a number stands for that many Kafka partitions" {
 	seq 500 >keys
 	seq 0 11 >list
-	seq 0 2 >12
+	seq 0 2 >./12
 	hashring map -l kafka -N 12 <keys | cmp - <(hashring map -l kafka --ring list <keys)
 	[ "$(hashring map -n -l kafka --ring 12 <keys | sort -u | wc -l)" = 12 ]
 	[ "$(hashring map -n -l kafka --ring ./12 <keys | sort -u | wc -l)" = 3 ]

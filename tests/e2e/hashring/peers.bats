@@ -269,17 +269,21 @@ needs_python_module() {
 # The mock cluster of librdkafka creates topics with four partitions.
 @test "hashring predicts the partitions to which kcat produces" {
 	needs kcat
-	kcat -C -b unused -t idle -X test.mock.num.brokers=1 -d mock </dev/null &>log 3>&- &
+	# An idle producer hosts the cluster. It exits when its input is closed.
+	mkfifo idle
+	kcat -P -b unused -t idle -X test.mock.num.brokers=1 -d mock <idle &>log 3>&- &
 	started+=("$!")
+	exec 5>idle
 	wait_until 60 grep -q 'bootstrap.servers=.*:[0-9]' log
 	broker=$(grep -o -m 1 'bootstrap.servers=[0-9.:]*' log)
 	sed 's/$/\tvalue/' keys >messages
 	kcat -P -X "$broker" -t librdkafka -K '\t' <messages
 	kcat -P -X "$broker" -t kafka -K '\t' -X partitioner=murmur2_random <messages
 	for layout in librdkafka kafka; do
-		kcat -C -X "$broker" -t "$layout" -o beginning -c 3000 -q -f '%k\t%p\n' | sort |
-			cmp - <(hashring map -l "$layout" -N 4 <keys | sort)
+		kcat -C -X "$broker" -t "$layout" -m 100 -o beginning -c 3000 -q -f '%k\t%p\n' |
+			sort | cmp - <(hashring map -l "$layout" -N 4 <keys | sort)
 	done
+	exec 5>&-
 }
 
 @test "hashring and dalli agree on random rings" {
