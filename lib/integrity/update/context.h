@@ -45,7 +45,7 @@ struct update {
 	const struct update_config *config;
 	struct out *out;
 	struct manifest_edit lines;
-	struct map new_files; /* unlisted names seen so far, without "./" */
+	struct map new_files; /* unlisted names seen in earlier directories, without "./" */
 	struct map deferred; /* failed files that are not reported yet -> enum suspicion */
 	struct move_detect moves; /* digests of missing files -> index of their first line */
 	struct origins origins;
@@ -62,6 +62,7 @@ struct update {
 	uint32_t algs_new; /* bit set of the algorithms for new files */
 	bool is_undecided; /* a mismatching line has an ambiguous algorithm */
 	bool is_second_round;
+	bool is_last_directory; /* the directory being walked is the last operand */
 	bool has_kept_previous;
 	bool is_lost; /* no listed file was found, so the disk may not be mounted */
 	uint64_t bytes; /* total size of the listed files to read */

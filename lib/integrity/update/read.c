@@ -22,6 +22,21 @@ enum {
 	SAVE_EVERY_MS = 60000
 };
 
+/*
+ * Return whether the file was edited after its stamp was taken. The edit would otherwise look like
+ * corruption, unless the stamp already shows an earlier one.
+ */
+static bool has_unseen_edit(const struct manifest_edit_line *l, const struct update_job *job)
+{
+	struct stamp now;
+	struct stat st;
+
+	if (stamp_age(&job->stamp, &l->stamp) == STAMP_NEWER || stat(l->name, &st) < 0)
+		return false;
+	now = stamp_of(&st);
+	return now.mtime_ns != job->stamp.mtime_ns || now.inode != job->stamp.inode;
+}
+
 static void on_difference(struct update *u, struct manifest_edit_line *l,
 			  const struct update_job *job)
 {
@@ -30,6 +45,12 @@ static void on_difference(struct update *u, struct manifest_edit_line *l,
 	if (manifest_edit_is_ambiguous(&u->lines, l) && !u->is_second_round) {
 		l->state = LINE_PENDING; /* other files may reveal the algorithm */
 		u->is_undecided = true;
+		return;
+	}
+	if (has_unseen_edit(l, job)) {
+		log_error("%s: modified during the update; hint: run the update again", l->name);
+		update_report_row(u, "UNSTABLE", l->name);
+		u->code = exit_worse(u->code, EXIT_IO);
 		return;
 	}
 	l->marks = copy_evidence_marks(&job->stamp, &l->stamp, true);
@@ -180,9 +201,10 @@ static bool on_file(void *context, const char *path, const struct stat *st)
 		}
 		st = &own;
 	}
-	if (sidecars_has(&u->sidecars, st) ||
-	    !map_add(&u->new_files, name, 0)) /* directories may overlap */
+	if (sidecars_has(&u->sidecars, st) || map_find(&u->new_files, name) != NULL)
 		return true;
+	if (!u->is_last_directory) /* a later one may overlap it */
+		(void)map_add(&u->new_files, name, 0);
 	if (is_damaged_original(u, path)) {
 		u->originals_skipped++;
 		failure_sample_add(&u->names_skipped, path);
@@ -215,6 +237,7 @@ void read_new_files(struct update *u, struct opt_operands directories)
 	for (size_t i = 0; i < u->lines.count; i++)
 		u->algs_new |= manifest_edit_alg_of(&u->lines, &u->lines.items[i]);
 	for (size_t i = 0; i < directories.count; i++) {
+		u->is_last_directory = i + 1 == directories.count;
 		path_aliases_find(&u->directory, directories.items[i]);
 		walk(directories.items[i], &config);
 	}

@@ -220,3 +220,19 @@ expect_failed()
 	run -1 --separate-stderr ckcheck update S p
 	assert_output_is $'CHANGED\tp/e\nFAILED\tp/f'
 }
+
+@test "ckcheck update: an edit just before a file is read is not taken for corruption" {
+	[ "$HOLDFAST_MODE" = release ] || skip 'sanitizers do not want to be traced'
+	strace -o trace true 2>/dev/null || skip 'nothing can be traced here'
+	make_tree
+	chmod 600 p/e # makes the update read the file
+	strace -f -o trace -P p/e -e trace=openat -e inject=openat:signal=STOP:when=1 \
+		ckcheck update -j 1 S p >rows 3>&- &
+	wait_until 30 grep 'stopped by SIGSTOP' trace
+	echo edited >>p/e
+	kill -CONT "$(awk '{ print $1; exit }' trace)"
+	wait $! || true
+	assert_file_is rows $'UNSTABLE\tp/e'
+	run -0 --separate-stderr ckcheck update S p
+	assert_output_is $'CHANGED\tp/e'
+}
