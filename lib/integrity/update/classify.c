@@ -207,6 +207,8 @@ static void classify(struct update *u, struct difference *d)
 	}
 	(void)classify_claim_entry(u, origin->line); /* carry_entry reports the old name */
 	carry_entry(u, d, origin);
+	if (!stamp_has_failed(&origin->stamp))
+		guard_add_edit(u, d);
 	if (!update_protect_defer(u, d->path, suspicion))
 		update_report_failed(u, d->path, suspicion);
 }

@@ -17,7 +17,7 @@
 /* Return why `text` is not a valid argument for --max-changes, or NULL if it is valid. */
 const char *guard_validate_limit(const char *text);
 
-/* Count a file whose new contents are about to replace its checksum. */
+/* Count a file with new contents, whose entry is about to be rewritten or renamed. */
 void guard_add_edit(struct update *u, const struct difference *d);
 
 /*

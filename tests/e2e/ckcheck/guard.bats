@@ -105,6 +105,18 @@ expect_stop()
 	cmp S.previous old
 }
 
+@test "ckcheck update: the guard stops for ransomware that renames files and keeps their mtimes" {
+	fill p 12
+	record
+	for f in p/*; do
+		rot "$f"
+		mv "$f" "$f.locked"
+	done
+	run -1 --separate-stderr ckcheck update -q --delete S p
+	assert_stderr_has '12 of 12 files changed or vanished'
+	cmp S old
+}
+
 @test "ckcheck update: the guard stops for a file that became empty" {
 	fill p 40
 	: >p/empty
