@@ -53,8 +53,8 @@ void classify_add_file(struct update *u, const struct difference *d, const char 
 	update_report_change(u, from == NULL ? "NEW" : "MOVED", d->path, from);
 }
 
-static enum suspicion find_suspicion(const struct update *u, const struct difference *d,
-				     const struct stamp *then)
+static enum update_suspicion find_suspicion(const struct update *u, const struct difference *d,
+					    const struct stamp *then)
 {
 	enum stamp_age age = stamp_age(&d->stamp, then);
 
@@ -89,7 +89,7 @@ static void record_failure(struct manifest_edit_line *l, const struct difference
 static bool classify_listed(struct update *u, const struct difference *d)
 {
 	struct manifest_edit_line *l = &u->lines.items[d->line], *first = &u->lines.items[l->first];
-	enum suspicion suspicion = find_suspicion(u, d, &l->stamp);
+	enum update_suspicion suspicion = find_suspicion(u, d, &l->stamp);
 
 	if (suspicion == SUSPICION_NONE) {
 		report_rewrite(u, d, NULL, true);
@@ -193,7 +193,7 @@ static void record_file(struct update *u, struct difference *d, const struct ori
 static void classify(struct update *u, struct difference *d)
 {
 	const struct origin *origin = find_origin(u, d);
-	enum suspicion suspicion = SUSPICION_NONE;
+	enum update_suspicion suspicion = SUSPICION_NONE;
 
 	if (origin == NULL && d->line != NO_LINE) {
 		d->is_accepted = classify_listed(u, d);

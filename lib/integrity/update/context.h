@@ -32,7 +32,7 @@ struct update_config {
 };
 
 /* Why a difference is not accepted as an edit. */
-enum suspicion {
+enum update_suspicion {
 	SUSPICION_NONE,
 	SUSPICION_SAME_TIME,
 	SUSPICION_OLDER_TIME,
@@ -46,7 +46,7 @@ struct update {
 	struct out *out;
 	struct manifest_edit lines;
 	struct map new_files; /* unlisted names seen in earlier directories, without "./" */
-	struct map deferred; /* failed files that are not reported yet -> enum suspicion */
+	struct map deferred; /* failed files that are not reported yet -> enum update_suspicion */
 	struct move_detect moves; /* digests of missing files -> index of their first line */
 	struct origins origins;
 	struct copy_evidence copies;

@@ -19,7 +19,7 @@
 
 #include "base/banned.h"
 
-bool update_protect_defer(struct update *u, const char *path, enum suspicion suspicion)
+bool update_protect_defer(struct update *u, const char *path, enum update_suspicion suspicion)
 {
 	if (u->config->redundancy == 0)
 		return false;
@@ -33,7 +33,7 @@ static void report_damaged(struct update *u, const struct manifest_edit_line *li
 	const uint64_t *suspicion = map_find(&u->deferred, path_strip_dot(line->name));
 
 	if (suspicion != NULL) {
-		update_report_failed(u, line->name, (enum suspicion)(*suspicion));
+		update_report_failed(u, line->name, (enum update_suspicion)(*suspicion));
 	} else if (line->condition == CONDITION_UNREADABLE) {
 		update_report_row(u, "UNREADABLE", line->name);
 		u->code = exit_worse(u->code, EXIT_IO);
@@ -194,5 +194,5 @@ void update_protect(struct update *u, bool is_recorded)
 		warn_if_stale(u);
 	for (size_t i = 0; i < u->deferred.count; i++)
 		update_report_failed(u, u->deferred.entries[i].key.data,
-				     (enum suspicion)u->deferred.entries[i].value);
+				     (enum update_suspicion)u->deferred.entries[i].value);
 }

@@ -19,7 +19,7 @@ void update_report_change(const struct update *u, const char *verdict, const cha
 		verify_write_row(&u->config->check, u->out, verdict, path, from);
 }
 
-void update_report_failed(struct update *u, const char *path, enum suspicion suspicion)
+void update_report_failed(struct update *u, const char *path, enum update_suspicion suspicion)
 {
 	u->failed[suspicion]++;
 	failure_sample_add(&u->names_failed[suspicion], path);
