@@ -14,6 +14,7 @@
 #include "protect.h"
 #include "repair.h"
 #include "scrub.h"
+#include "status.h"
 #include "sum.h"
 #include "test.h"
 #include "update.h"
@@ -21,8 +22,9 @@
 #include "base/banned.h"
 
 static const struct opt_verb *const verbs[] = {
-	&sum_verb,   &check_verb,   &test_verb,   &pipe_verb,   &update_verb, &audit_verb,
-	&scrub_verb, &protect_verb, &parity_verb, &repair_verb, &list_verb,   NULL,
+	&sum_verb,    &check_verb, &test_verb,   &pipe_verb,    &update_verb,
+	&audit_verb,  &scrub_verb, &status_verb, &protect_verb, &parity_verb,
+	&repair_verb, &list_verb,  NULL,
 };
 
 static const struct opt_group groups[] = {

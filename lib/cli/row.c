@@ -189,6 +189,11 @@ void row_value(struct row *r, const char *name, struct span bytes)
 		out_add(r->out, bytes);
 }
 
+void row_json(struct row *r, const char *name, struct span json)
+{
+	json_raw(&r->json, name, json);
+}
+
 void row_close(struct row *r)
 {
 	if (r->form & ROW_JSON)

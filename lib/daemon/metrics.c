@@ -177,6 +177,15 @@ void metrics_sample_seconds(const struct metrics_writer *w, const struct metrics
 	add_seconds(w, &(struct series){ "", labels, label_count, NULL }, value_us);
 }
 
+void metrics_sample_ratio(const struct metrics_writer *w, const struct metrics_label *labels,
+			  size_t label_count, double value)
+{
+	const struct series s = { .suffix = "", .labels = labels, .label_count = label_count };
+
+	add_series(w, &s);
+	buf_addf(w->out, " %.6g\n", value);
+}
+
 void metrics_histogram_sample(const struct metrics_writer *w, const struct metrics_label *labels,
 			      size_t label_count, const struct metrics_histogram *h)
 {

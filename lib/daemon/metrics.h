@@ -71,6 +71,10 @@ void metrics_sample(const struct metrics_writer *w, const struct metrics_label *
 void metrics_sample_seconds(const struct metrics_writer *w, const struct metrics_label *labels,
 			    size_t label_count, uint64_t value_us);
 
+/* Like metrics_sample, for a value that need not be an integer. It must be finite. */
+void metrics_sample_ratio(const struct metrics_writer *w, const struct metrics_label *labels,
+			  size_t label_count, double value);
+
 /* Write the samples of the current histogram for one set of labels, in seconds. */
 void metrics_histogram_sample(const struct metrics_writer *w, const struct metrics_label *labels,
 			      size_t label_count, const struct metrics_histogram *h);

@@ -42,6 +42,7 @@ struct archive_history {
 	uint64_t scrubbed_s; /* when scrub last finished */
 	uint64_t repaired_s; /* when a file or a recovery set was last repaired */
 	uint64_t repaired_files, repaired_sets; /* totals */
+	uint64_t missing_files; /* files that the last update reported as MISSING */
 	uint64_t damaged_sets; /* sets that scrub has found damaged, and has not rewritten */
 };
 

@@ -121,6 +121,7 @@ static bool record_changes(struct update *u, struct opt_operands directories)
 		u->code = exit_worse(u->code, EXIT_NO_INPUT);
 		return false;
 	}
+	u->lines.history.missing_files = u->missing;
 	u->lines.history.updated_s = clock_wall_ms() / 1000;
 	return update_save(u);
 }

@@ -1,0 +1,211 @@
+/*
+ * The status verb reports the health of an archive. It takes no lock and changes nothing in the
+ * archive. An archive that cannot be loaded is reported in the monitoring formats too, so that an
+ * older, healthy report does not remain in place.
+ */
+#include "status.h"
+
+#include <stdio.h>
+
+#include "base/limit.h"
+#include "cli/row.h"
+#include "integrity/scan/sidecars.h"
+#include "integrity/status/status_write.h"
+#include "os/clock.h"
+#include "os/file.h"
+#include "os/log.h"
+#include "common_options.h"
+
+#include "base/banned.h"
+
+enum status_format {
+	FORMAT_TEXT,
+	FORMAT_JSON,
+	FORMAT_PROMETHEUS,
+	FORMAT_NAGIOS
+};
+
+struct status_config {
+	struct verify_config check; /* must be first: shared option rows use its offsets */
+	const char *state, *recovery; /* NULL: next to the manifest */
+	const char *output; /* NULL: standard output */
+	uint64_t max_age_ms;
+	int format; /* enum status_format */
+	int lists_sets;
+};
+
+struct archive {
+	struct manifest_edit lines;
+	struct recovery recovery;
+	struct archive_status status;
+};
+
+/* The first error of a Nagios plugin, which must report it on standard output. */
+static char first_error[LIMIT_LOG_LINE_BYTES];
+
+static void keep_first_error(const void *arg, const struct log_message *message)
+{
+	(void)arg;
+	if (message->is_error && first_error[0] == '\0')
+		(void)snprintf(first_error, sizeof(first_error), "%s", message->text);
+}
+
+static enum exit_code load(struct archive *a, const struct status_config *c,
+			   struct opt_operands operands, struct out *out)
+{
+	const struct manifest_edit_options options = { .manifest = operands.items[0],
+						       .state = c->state,
+						       .recovery = c->recovery,
+						       .hmac = c->check.hmac,
+						       .mode = EDIT_NOTHING };
+	enum exit_code code = manifest_edit_open(&a->lines, &options);
+	struct chdir_scope visit;
+
+	if (code == EXIT_YES)
+		code = manifest_edit_read(&a->lines, &c->check, operands, out);
+	if (code == EXIT_YES)
+		code = recovery_open(&a->recovery, a->lines.recovery, &a->lines);
+	if (code != EXIT_YES)
+		return code;
+	if (!chdir_enter(&visit, c->check.directory))
+		return EXIT_NO_INPUT;
+	archive_status_collect(&a->status, &a->recovery, clock_wall_ms() / 1000,
+			       c->max_age_ms / 1000);
+	chdir_leave(&visit);
+	return EXIT_YES;
+}
+
+/* Report an archive that could not be loaded, for the reason that `code` gives. */
+static enum exit_code write_failure(const struct archive *a, const struct status_config *c,
+				    enum exit_code code, struct out *out)
+{
+	/* The manifest is corrupt, or its HMAC is wrong. */
+	enum nagios level =
+		code == EXIT_MALFORMED || code == EXIT_NO ? NAGIOS_CRITICAL : NAGIOS_UNKNOWN;
+
+	if (c->format == FORMAT_PROMETHEUS)
+		status_write_metrics(NULL, level, a->lines.path, out);
+	if (c->format != FORMAT_NAGIOS)
+		return code;
+	status_write_nagios_error(level, first_error, out);
+	return (enum exit_code)level;
+}
+
+static enum exit_code write_status(const struct archive *a, const struct status_config *c,
+				   struct out *out)
+{
+	const struct archive_status *s = &a->status;
+
+	if (c->lists_sets) {
+		status_write_sets(&a->recovery, c->format == FORMAT_JSON, out);
+		return EXIT_YES;
+	}
+	switch ((enum status_format)c->format) {
+	case FORMAT_PROMETHEUS:
+		status_write_metrics(s, s->level, a->lines.path, out);
+		return EXIT_YES;
+	case FORMAT_NAGIOS:
+		status_write_nagios(s, out);
+		return (enum exit_code)s->level;
+	case FORMAT_JSON:
+		status_write_json(s, out);
+		break;
+	case FORMAT_TEXT:
+		status_write_text(s, out);
+		break;
+	}
+	(void)row_flush(out); /* print rows before the problems; errors are reported at exit */
+	for (size_t i = 0; i < s->problem_count; i++)
+		log_error("%s: %s; hint: %s", a->lines.name, s->problems[i].text,
+			  s->problems[i].hint);
+	return s->level == NAGIOS_OK ? EXIT_YES : EXIT_NO;
+}
+
+static enum exit_code report(const struct status_config *c, struct opt_operands operands,
+			     struct out *out)
+{
+	struct archive a = { .recovery.set_count = 0 };
+	enum exit_code code = load(&a, c, operands, out);
+
+	code = code == EXIT_YES ? write_status(&a, c, out) : write_failure(&a, c, code, out);
+	recovery_release(&a.recovery);
+	manifest_edit_release(&a.lines);
+	return code;
+}
+
+static enum exit_code report_into_file(const struct status_config *c, struct opt_operands operands)
+{
+	enum exit_code code = EXIT_YES;
+	struct file_replace file;
+	struct out out;
+	struct err err;
+	int r = file_replace_open(&file, c->output, &err);
+
+	if (r == 0) {
+		out_open(&out, file.fd);
+		code = report(c, operands, &out);
+		r = out_finish(&out);
+		r = r < 0 ? err_set_errno(&err, r) : file_replace_commit(&file, &err);
+	}
+	file_replace_release(&file);
+	if (r < 0)
+		log_error("cannot write %s: %s", c->output, err.text);
+	return r < 0 ? exit_not_written(r) : code;
+}
+
+static enum exit_code status_run(const void *config, struct opt_operands operands, struct out *out)
+{
+	const struct status_config *c = config;
+
+	if (c->output != NULL && sidecars_are_same(c->output, operands.items[0])) {
+		log_error("--output: %s is the manifest itself", c->output);
+		return EXIT_USAGE;
+	}
+	if (c->format == FORMAT_NAGIOS)
+		log_redirect(keep_first_error, NULL);
+	return c->output == NULL ? report(c, operands, out) : report_into_file(c, operands);
+}
+
+static struct status_config status_config = { .check.alg = -1,
+					      .max_age_ms = (uint64_t)3 * 24 * 3600 * 1000 };
+
+static const struct opt status_options[] = {
+	{ .name = "max-age",
+	  .kind = OPT_DURATION,
+	  .argument = "TIME",
+	  .min = 1000,
+	  .max = (uint64_t)1 << 40,
+	  .offset = offsetof(struct status_config, max_age_ms),
+	  .help = "time after which update and scrub are overdue (default: 3d)" },
+	{ .name = "sets",
+	  .kind = OPT_FLAG,
+	  .value = 1,
+	  .conflicts = "prometheus exit-code",
+	  .offset = offsetof(struct status_config, lists_sets),
+	  .help = "list the recovery sets and their base directories instead" },
+	FLAG(status_config, format, FORMAT_JSON, "json", 0, "print one JSON object per line"),
+	FLAG(status_config, format, FORMAT_PROMETHEUS, "prometheus", 0, "print Prometheus metrics"),
+	{ .name = "exit-code",
+	  .kind = OPT_FLAG,
+	  .value = FORMAT_NAGIOS,
+	  .conflicts = "output",
+	  .offset = offsetof(struct status_config, format),
+	  .help = "print a summary and exit like a Nagios plugin" },
+	OUTPUT(status_config, "replace FILE atomically with the output"),
+	STATE(status_config, SIDECAR_STATE),
+	RECOVERY_DIR(status_config),
+	VERIFYING,
+	{ .name = NULL },
+};
+
+const struct opt_verb status_verb = {
+	.name = "status",
+	.summary = "Show whether an archive is intact, protected and regularly verified.",
+	.operands = "MANIFEST",
+	.hint = OPT_HINT_FILE,
+	.operands_min = 1,
+	.operands_max = 1,
+	.options = status_options,
+	.config = &status_config,
+	.run = status_run,
+};

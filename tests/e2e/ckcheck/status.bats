@@ -1,0 +1,156 @@
+# ckcheck status: the health of an archive, in each format.
+# shellcheck disable=SC2154 # status, output and stderr are set by run
+
+bats_require_minimum_version 1.5.0
+load ../../lib/common
+load ../../lib/rot
+
+manual=$HOLDFAST_SOURCE/man/ckcheck-maintain.1
+
+# Create a protected and scrubbed archive of ten files of 10,000 bytes.
+make_archive()
+{
+	local f
+
+	mkdir p
+	for f in a b c d e f g h i j; do
+		printf '%-10000s' "$f" >"p/$f"
+	done
+	touch -d '2020-01-01 12:00:00.123456789' p/*
+	ckcheck update -q --protect 5% S p
+	ckcheck scrub -q S
+}
+
+# field NAME: print a field of the status.
+field()
+{
+	{ ckcheck status --json S 2>/dev/null || true; } | jq -c ".$1"
+}
+
+# expect_nagios STATUS TEXT [OPTION...]: the Nagios line starts with TEXT.
+expect_nagios()
+{
+	run "-$1" --separate-stderr ckcheck status --exit-code "${@:3}" S
+	[[ $output == "CKCHECK $2"* && ${#lines[@]} == 1 && -z $stderr ]] || fail "$(show_run)"
+}
+
+# in_days DAYS COMMAND...: run a command with the clock set ahead.
+in_days()
+{
+	FIXED_CLOCK=$((EPOCHSECONDS + $1 * 86400)) LD_PRELOAD=$PWD/fixed_clock.so "${@:2}"
+}
+
+@test "ckcheck status: a healthy archive, in every format" {
+	make_archive
+	cp S.state before
+	run -0 --separate-stderr ckcheck status S
+	assert_stderr_is ''
+	assert_output_has $'health\tok\nfiles\t10\nbytes\t100000\ncorrupt_files\t0'
+	assert_output_has $'verified_30_days_percent\t100.000\nunprotected_files\t0'
+	ckcheck status --json S | jq -e '.redundancy_left_percent >= 5 and .last_repair == null and
+		(.oldest_verification | fromdate) <= (.last_scrub | fromdate) and .problems == []'
+	expect_nagios 0 'OK - 10 files, 100.0% verified in 30 days, '
+	assert_output_has '| files=10 bytes=100000 '
+	run -0 ckcheck status --prometheus -o ck.prom S
+	assert_output_is ''
+	promtool check metrics <ck.prom
+	diff <(sed -n 's/^\.It Li \(ckcheck_[a-z_]*\) .*/\1/p' "$manual") \
+		<(sed -n 's/^# TYPE \([^ ]*\) .*/\1/p' ck.prom)
+	grep -xF "ckcheck_recently_verified_ratio{manifest=\"$(pwd -P)/S\"} 1" ck.prom
+	cmp S.state before
+	run -64 ckcheck status -o ./S S
+	run -64 ckcheck status --json --prometheus S
+}
+
+@test "ckcheck status: a corrupt file is critical until it is repaired" {
+	make_archive
+	rot p/b
+	keep_mtime p/c truncate -s +1 p/c
+	run -1 ckcheck scrub -q S
+	run -1 --separate-stderr ckcheck status S
+	assert_output_has $'corrupt\tp/b\ndoubtful\tp/c'
+	assert_stderr_has $'S: 1 corrupt file\nhint: run \'ckcheck scrub --repair'
+	[ "$(field 'failures[0]')" = '{"condition":"corrupt","path":"p/b"}' ]
+	expect_nagios 2 'CRITICAL - 1 corrupt file, 1 doubtful file'
+	run -0 ckcheck status --prometheus S
+	assert_output_has $'/S"} 2\n# HELP ckcheck_files'
+	keep_mtime p/c truncate -s -1 p/c
+	ckcheck scrub -q --repair S
+	expect_nagios 0 OK
+	[ "$(field repaired_files)" = 1 ]
+}
+
+@test "ckcheck status: shows what update has found" {
+	make_archive
+	rot p/b
+	mv p/c c
+	run -1 ckcheck update S p
+	expect_nagios 2 'CRITICAL - 1 corrupt file, 1 missing file'
+	printf '%-10000s' b >p/b
+	mv c p
+	ckcheck update -q S p
+	expect_nagios 0 OK
+}
+
+@test "ckcheck status: warns of unprotected files, used-up redundancy and damaged sets" {
+	make_archive
+	echo new >p/new
+	ckcheck update -q S p
+	expect_nagios 1 'WARNING - 1 unprotected file;'
+	ckcheck update -q --protect 5% S p
+	echo edited >p/new
+	ckcheck scrub -q S
+	[ "$(field edited_files)" = 1 ]
+	expect_nagios 0 OK
+	rm p/a p/b
+	ckcheck scrub -q S
+	expect_nagios 1 'WARNING - no redundancy left in a recovery set;'
+	ckcheck update -q --force --delete --protect 5% S p
+	expect_nagios 0 OK
+	rm S.recovery/*.vol*.par2
+	expect_nagios 1 'WARNING - 1 damaged recovery set'
+	mv S.recovery elsewhere
+	expect_nagios 1 'WARNING - 9 unprotected files;'
+	expect_nagios 1 'WARNING - 1 damaged recovery set' --recovery-dir elsewhere
+	rm S.state
+	expect_nagios 1 'WARNING - 9 unprotected files, no state file; 9 files, 0.0% verified'
+}
+
+@test "ckcheck status: warns when update or scrub has stopped running" {
+	compile_preload fixed_clock
+	make_archive
+	run -0 in_days 2 ckcheck status S
+	run -1 in_days 4 ckcheck status --exit-code S
+	assert_output_has 'WARNING - update is overdue, scrub is overdue;'
+	run -0 in_days 4 ckcheck status --max-age 8d S
+	in_days 40 ckcheck update -q --protect 5% S p
+	run -1 in_days 40 ckcheck status --exit-code S
+	assert_output_has 'WARNING - scrub is overdue; 10 files, 0.0% verified'
+	in_days 40 ckcheck scrub -q -b 30% S
+	run -0 in_days 41 ckcheck status --exit-code S
+	assert_output_has 'OK - 10 files, 30.0% verified'
+	# A time in the future must not hide jobs that have stopped.
+	expect_nagios 1 'WARNING - update is overdue, scrub is overdue;'
+}
+
+@test "ckcheck status: an archive that cannot be loaded is never healthy" {
+	expect_nagios 3 'UNKNOWN - S: no such file'
+	make_archive
+	ckcheck status --prometheus -o ck.prom S
+	keep_mtime S sed -i 's|p/c|p/x|' S
+	expect_nagios 2 'CRITICAL - S: the manifest is corrupt'
+	run -65 ckcheck status --prometheus -o ck.prom S
+	promtool check metrics <ck.prom
+	[[ $(grep -v '^#' ck.prom) == 'ckcheck_health{'*'} 2' ]]
+}
+
+@test "ckcheck status --sets: lists each set with a base directory that par2 accepts" {
+	make_archive
+	mv p q
+	ckcheck update -q --protect 5% S q
+	ckcheck status --sets S >sets
+	IFS=$'\t' read -r path base files bytes _ <sets
+	[ "$base $files $bytes" = 'q 10 100000' ]
+	par2 verify -q -B "$base" "$path"
+	ckcheck status --sets --json S | jq -e '.blocks_left == .recovery_blocks'
+}
