@@ -171,7 +171,7 @@ static bool examine(struct set_repair *s, struct candidate *p)
 /* Return 1 if the open file has the line's digest by this algorithm, 0 if not, or an errno. */
 static int has_digest(int fd, const struct manifest_edit_line *line, enum digest_id id)
 {
-	uint8_t result[LIMIT_DIGEST_BYTES];
+	uint8_t result[LIMIT_DIGEST_BYTES] = { 0 };
 	char *piece = mem_alloc(PIECE_BYTES);
 	struct digest *digest = NULL;
 	int64_t n = PIECE_BYTES;

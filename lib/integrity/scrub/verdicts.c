@@ -225,7 +225,8 @@ void verdicts_finish(struct scrub *s)
 	(void)out_flush(s->out); /* print rows before the summary; errors are reported at exit */
 	log_failures(s, &t);
 	if (are_changes_failures)
-		(void)log_finding(s, &t, FINDING_EDITED, " (changed since the last update)", EXIT_NO);
+		(void)log_finding(s, &t, FINDING_EDITED, " (changed since the last update)",
+				  EXIT_NO);
 	if (are_changes_failures || has_vanished)
 		(void)log_finding(s, &t, FINDING_MISSING, "", EXIT_NO);
 	if (has_vanished)
