@@ -22,7 +22,7 @@ static vector add_two(vector sum, vector a, vector b)
 	return sum ^ a ^ b;
 }
 
-#define KERNEL gf16_add_toom_avx2
+#define TOOM_KERNEL gf16_add_toom_avx2
 #include "core/erasure/gf16_toom_kernel.h"
 
 #endif

@@ -22,7 +22,7 @@ static vector add_two(vector sum, vector a, vector b)
 	return _mm512_ternarylogic_epi64(sum, a, b, 0x96);
 }
 
-#define KERNEL gf16_add_toom_avx512
+#define TOOM_KERNEL gf16_add_toom_avx512
 #include "core/erasure/gf16_toom_kernel.h"
 
 #endif

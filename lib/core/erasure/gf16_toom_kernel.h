@@ -2,7 +2,7 @@
  * A template for a GF(2^16) kernel that uses the method of gf16_toom.h. The including file defines
  * these names:
  *
- *	KERNEL        the name of the function to generate
+ *	TOOM_KERNEL   the name of the function to generate
  *	vector        the type of a register
  *	INTRINSIC(f)  the intrinsic f for that type
  *	table_at      a function that loads 16 bytes into every lane of a register
@@ -35,7 +35,7 @@ struct workspace {
 	struct plane sums[GF16_TOOM_POINTS][GF16_TOOM_PAIRS + 1];
 };
 
-static vector load(const char *from)
+static vector load_vector(const char *from)
 {
 	vector v;
 
@@ -45,7 +45,7 @@ static vector load(const char *from)
 
 static void add_to(char *to, vector v)
 {
-	v ^= load(to);
+	v ^= load_vector(to);
 	memcpy(to, &v, sizeof(v));
 }
 
@@ -55,12 +55,12 @@ static vector nibbles_of(vector bytes, int shift)
 	return INTRINSIC(srli_epi16)(bytes, shift) & INTRINSIC(set1_epi8)(15);
 }
 
-static vector look_up(const uint8_t *table, vector nibbles)
+static vector map_nibbles(const uint8_t *table, vector nibbles)
 {
 	return INTRINSIC(shuffle_epi8)(table_at(table), nibbles);
 }
 
-static void prefetch(const char *step)
+static void prefetch_step(const char *step)
 {
 #pragma GCC unroll 8
 	for (unsigned line = 0; line < STEP; line += CACHE_LINE)
@@ -68,23 +68,24 @@ static void prefetch(const char *step)
 }
 
 /* Evaluate one step of an input at all points. */
-static void evaluate(struct workspace *w, size_t input, const char *from)
+static void evaluate_step(struct workspace *w, size_t input, const char *from)
 {
 	static const uint8_t order[16] = { 0, 2, 4, 6, 8, 10, 12, 14, 1, 3, 5, 7, 9, 11, 13, 15 };
 
 	for (unsigned v = 0; v < VECTORS; v++, from += 2 * sizeof(vector)) {
-		vector a = INTRINSIC(shuffle_epi8)(load(from), table_at(order));
-		vector b = INTRINSIC(shuffle_epi8)(load(from + sizeof(vector)), table_at(order));
+		vector a = INTRINSIC(shuffle_epi8)(load_vector(from), table_at(order));
+		vector b = INTRINSIC(shuffle_epi8)(load_vector(from + sizeof(vector)),
+						   table_at(order));
 		vector low = INTRINSIC(unpacklo_epi64)(a, b),
 		       high = INTRINSIC(unpackhi_epi64)(a, b);
 
 #pragma GCC unroll 4
 		for (unsigned point = 0; point < GF16_TOOM_POINTS; point += 2) {
 			uint8_t(*t)[16] = w->tables.evaluation[point / 2];
-			vector two = look_up(t[0], nibbles_of(low, 0)) ^
-				     look_up(t[1], nibbles_of(low, 4)) ^
-				     look_up(t[2], nibbles_of(high, 0)) ^
-				     look_up(t[3], nibbles_of(high, 4));
+			vector two = map_nibbles(t[0], nibbles_of(low, 0)) ^
+				     map_nibbles(t[1], nibbles_of(low, 4)) ^
+				     map_nibbles(t[2], nibbles_of(high, 0)) ^
+				     map_nibbles(t[3], nibbles_of(high, 4));
 
 			w->inputs[point][input].v[v] = nibbles_of(two, 0);
 			if (point + 1 < GF16_TOOM_POINTS)
@@ -94,7 +95,7 @@ static void evaluate(struct workspace *w, size_t input, const char *from)
 }
 
 /* Compute the sums of a pair of outputs at one point. An odd count is rounded up. */
-static void multiply(struct workspace *w, unsigned point, size_t pair, size_t input_count)
+static void multiply_pair(struct workspace *w, unsigned point, size_t pair, size_t input_count)
 {
 	const uint8_t *products = (const uint8_t *)w->tables.products;
 	const uint16_t *rows = w->factors.rows[point][pair];
@@ -104,8 +105,8 @@ static void multiply(struct workspace *w, unsigned point, size_t pair, size_t in
 	for (size_t i = 0; i < input_count; i += 2) {
 #pragma GCC unroll 8
 		for (unsigned v = 0; v < VECTORS; v++)
-			sum[v] = add_two(sum[v], look_up(products + rows[i], in[i].v[v]),
-					 look_up(products + rows[i + 1], in[i + 1].v[v]));
+			sum[v] = add_two(sum[v], map_nibbles(products + rows[i], in[i].v[v]),
+					 map_nibbles(products + rows[i + 1], in[i + 1].v[v]));
 	}
 #pragma GCC unroll 8
 	for (unsigned v = 0; v < VECTORS; v++)
@@ -113,7 +114,7 @@ static void multiply(struct workspace *w, unsigned point, size_t pair, size_t in
 }
 
 /* Interpolate the sums of an output, which is counted from the start of the batch, into `to`. */
-static void interpolate(const struct workspace *w, size_t output, char *to)
+static void interpolate_step(const struct workspace *w, size_t output, char *to)
 {
 	const vector shift = INTRINSIC(set1_epi32)(output % 2 == 0 ? 0 : 4);
 
@@ -125,8 +126,8 @@ static void interpolate(const struct workspace *w, size_t output, char *to)
 			vector both = w->sums[point][output / 2].v[v];
 			vector values = nibbles_of(INTRINSIC(srlv_epi32)(both, shift), 0);
 
-			low ^= look_up(w->tables.interpolation[point][0], values);
-			high ^= look_up(w->tables.interpolation[point][1], values);
+			low ^= map_nibbles(w->tables.interpolation[point][0], values);
+			high ^= map_nibbles(w->tables.interpolation[point][1], values);
 		}
 		add_to(to, INTRINSIC(unpacklo_epi8)(low, high));
 		add_to(to + sizeof(vector), INTRINSIC(unpackhi_epi8)(low, high));
@@ -145,17 +146,17 @@ static void multiply_all(struct workspace *w, const struct gf16_sums *sums, size
 	for (unsigned point = 0; point < GF16_TOOM_POINTS; point++) {
 		for (size_t pair = 0; first + 2 * pair < end; pair++) {
 			if (output < end)
-				prefetch(sums->outputs[output++] + at);
+				prefetch_step(sums->outputs[output++] + at);
 			else if (input < sums->input_count)
-				prefetch(sums->inputs[input++] + at + STEP);
-			multiply(w, point, pair, sums->input_count);
+				prefetch_step(sums->inputs[input++] + at + STEP);
+			multiply_pair(w, point, pair, sums->input_count);
 		}
 	}
 }
 
 /* Process the step at offset `at` of every region. The last step may be partial. */
-static void add_step(struct workspace *w, const struct gf16_sums *sums, size_t at, size_t first,
-		     size_t end)
+static void process_step(struct workspace *w, const struct gf16_sums *sums, size_t at, size_t first,
+			 size_t end)
 {
 	size_t left = sums->size - at;
 	char padded[STEP];
@@ -165,26 +166,27 @@ static void add_step(struct workspace *w, const struct gf16_sums *sums, size_t a
 	for (size_t i = 0; i < sums->input_count; i++) {
 		const char *in = sums->inputs[i] + at;
 
-		evaluate(w, i, left < STEP ? memcpy(padded, in, left) : in);
+		evaluate_step(w, i, left < STEP ? memcpy(padded, in, left) : in);
 	}
 	multiply_all(w, sums, at, first, end);
 	for (size_t o = first; o < end; o++) {
 		char *out = sums->outputs[o] + at;
 
-		interpolate(w, o - first, left < STEP ? memcpy(padded, out, left) : out);
+		interpolate_step(w, o - first, left < STEP ? memcpy(padded, out, left) : out);
 		if (left < STEP)
 			memcpy(out, padded, left);
 	}
 }
 
 /* Process a batch that fits in the workspace. */
-static void add_batch(struct workspace *w, const struct gf16_sums *sums, size_t first, size_t end)
+static void process_batch(struct workspace *w, const struct gf16_sums *sums, size_t first,
+			  size_t end)
 {
 	gf16_toom_convert(&w->tables, sums, first, end, &w->factors);
 	for (unsigned point = 0; point < GF16_TOOM_POINTS; point++)
 		memset(&w->inputs[point][sums->input_count], 0, sizeof(struct plane));
 	for (size_t at = 0; at < sums->size; at += STEP)
-		add_step(w, sums, at, first, end);
+		process_step(w, sums, at, first, end);
 }
 
 static void add_batches(const struct gf16_sums *sums, size_t first, size_t end)
@@ -201,11 +203,11 @@ static void add_batches(const struct gf16_sums *sums, size_t first, size_t end)
 		batch.input_count = left < GF16_TOOM_INPUTS ? left : GF16_TOOM_INPUTS;
 		batch.factors = sums->factors + i * sums->stride;
 		for (size_t o = first; o < end; o += outputs)
-			add_batch(&w, &batch, o, end - o < outputs ? end : o + outputs);
+			process_batch(&w, &batch, o, end - o < outputs ? end : o + outputs);
 	}
 }
 
-void KERNEL(const struct gf16_sums *sums, size_t first, size_t end)
+void TOOM_KERNEL(const struct gf16_sums *sums, size_t first, size_t end)
 {
 	assert(sums->size % 2 == 0);
 	if (gf16_toom_is_faster(sums, end - first))

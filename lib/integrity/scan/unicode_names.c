@@ -42,7 +42,7 @@ static struct dynlib library = DYNLIB_INIT(symbols, &unistring, "libunistring5 o
 static atomic_bool has_warned;
 
 /* The result of following a listed name through the file system. */
-struct lookup {
+struct name_lookup {
 	struct buf path; /* starts with the base directory */
 	size_t base_size;
 	size_t respelled_size; /* size of path after the last respelled component; 0 if none is */
@@ -160,9 +160,9 @@ static bool is_absent(const struct buf *directory, struct span name)
 }
 
 /* Follow `name`, respelling the components that need it. The caller releases l->path. */
-static void look_up(struct unicode_names *u, struct span name, struct lookup *l)
+static void look_up(struct unicode_names *u, struct span name, struct name_lookup *l)
 {
-	*l = (struct lookup){ .path = BUF_INIT(LIMIT_RECORD_BYTES), .exists = true };
+	*l = (struct name_lookup){ .path = BUF_INIT(LIMIT_RECORD_BYTES), .exists = true };
 	if (is_ascii(name))
 		return;
 	if (u->base != NULL && name.data[0] != '/')
@@ -214,7 +214,7 @@ static bool is_listed(struct unicode_names *u, struct span path)
 }
 
 /* Reserve the path that was found for a listed name. Return false if it belongs to another. */
-static bool claim(struct unicode_names *u, const struct lookup *l, struct span name)
+static bool claim(struct unicode_names *u, const struct name_lookup *l, struct span name)
 {
 	struct span path = span_from(buf_span(&l->path), l->base_size);
 
@@ -271,7 +271,7 @@ void unicode_names_add(struct unicode_names *u, struct span name)
 
 bool unicode_names_has_variant(struct unicode_names *u, struct span name)
 {
-	struct lookup l;
+	struct name_lookup l;
 
 	look_up(u, name, &l);
 	buf_release(&l.path);
@@ -281,7 +281,7 @@ bool unicode_names_has_variant(struct unicode_names *u, struct span name)
 char *unicode_names_match(struct unicode_names *u, struct span name)
 {
 	char *result = NULL;
-	struct lookup l;
+	struct name_lookup l;
 
 	look_up(u, name, &l);
 	if (l.respelled_size > 0 && claim(u, &l, name))
