@@ -11,6 +11,7 @@
 #include "base/limit.h"
 #include "os/file.h"
 #include "os/log.h"
+#include "zones.h"
 
 #include "base/banned.h"
 
@@ -135,10 +136,28 @@ enum exit_code loaded_ring_open(struct loaded_ring *l, const struct ring_choice 
 	return open_ring(l, choice, reads_keys, replicas, ring_new);
 }
 
+enum exit_code loaded_ring_open_replicated(struct loaded_ring *l, const struct ring_choice *choice,
+					   bool reads_keys, const struct replica_choice *replicas)
+{
+	enum exit_code code = loaded_ring_open(l, choice, reads_keys, (uint32_t)replicas->count);
+
+	if (code != EXIT_YES || replicas->spread < 0)
+		return code;
+	code = zones_spread(l, choice->path, (enum zones_rule)replicas->spread);
+	if (code != EXIT_YES)
+		loaded_ring_release(l);
+	return code;
+}
+
 enum exit_code loaded_ring_begin(struct loaded_ring *l, const struct ring_choice *choice,
 				 uint32_t replicas)
 {
 	return open_ring(l, choice, true, replicas, ring_begin);
+}
+
+bool loaded_ring_is_active(const struct loaded_ring *l, uint32_t node)
+{
+	return l->spec.nodes[node].state == RING_STATE_UP && ring_point_count(l->ring, node) > 0;
 }
 
 void loaded_ring_release(struct loaded_ring *l)

@@ -36,12 +36,20 @@ struct loaded_ring {
  */
 enum exit_code loaded_ring_open(struct loaded_ring *l, const struct ring_choice *choice,
 				bool reads_keys, uint32_t replicas);
+
+/* Load a ring like loaded_ring_open, and apply --replicas and --spread. */
+enum exit_code loaded_ring_open_replicated(struct loaded_ring *l, const struct ring_choice *choice,
+					   bool reads_keys, const struct replica_choice *replicas);
+
 /*
  * Load a ring like loaded_ring_open with reads_keys set, but build it lazily. Only ring_map_some
  * may be used for lookups.
  */
 enum exit_code loaded_ring_begin(struct loaded_ring *l, const struct ring_choice *choice,
 				 uint32_t replicas);
+
+/* Return true if the node is up and has enough weight to receive keys. */
+bool loaded_ring_is_active(const struct loaded_ring *l, uint32_t node);
 
 /* Free the ring and its specification. */
 void loaded_ring_release(struct loaded_ring *l);

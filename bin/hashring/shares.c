@@ -36,36 +36,46 @@ double *shares_wanted(const struct ring_spec *spec)
 
 struct measure {
 	const struct ring *ring;
+	uint32_t replicas;
+	uint32_t *nodes; /* lookup results for one batch */
 	double *shares;
 };
 
-static void add_arc(void *arg, uint32_t node, uint32_t same, double share)
+static void add_arc(void *arg, const uint32_t *nodes, const uint32_t *same, double share)
 {
 	struct measure *m = arg;
 
 	(void)same; /* the ring is compared with itself */
-	m->shares[node] += share;
+	for (uint32_t i = 0; i < m->replicas; i++)
+		m->shares[nodes[i]] += share / m->replicas;
 }
 
 static void add_keys(void *arg, const struct span *keys, size_t count)
 {
 	struct measure *m = arg;
-	uint32_t nodes[INPUT_BATCH];
+	double share = 1.0 / KEYS_RANDOM / m->replicas;
 
-	ring_map(m->ring, keys, count, nodes);
-	for (size_t i = 0; i < count; i++)
-		m->shares[nodes[i]] += 1.0 / KEYS_RANDOM;
+	ring_map(m->ring, keys, count, m->nodes);
+	for (size_t i = 0; i < count * m->replicas; i++)
+		m->shares[m->nodes[i]] += share;
 }
 
 bool shares_measure(const struct ring *ring, uint32_t node_count, double *shares)
 {
-	struct measure m = { .ring = ring, .shares = shares };
+	struct measure m = { .ring = ring, .replicas = ring_replicas(ring), .shares = shares };
 
 	memset(shares, 0, node_count * sizeof(*shares));
 	if (ring_compare(ring, ring, add_arc, &m) == 0)
 		return true;
+	m.nodes = mem_resize(NULL, (size_t)INPUT_BATCH * m.replicas, sizeof(m.nodes[0]));
 	keys_draw(add_keys, &m);
+	mem_free(m.nodes);
 	return false;
+}
+
+double shares_load(double share, double wanted)
+{
+	return wanted > 0 ? share / wanted : 0;
 }
 
 bool shares_can_have_more_points(enum ring_layout layout)

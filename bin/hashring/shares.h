@@ -10,6 +10,8 @@
 #include "core/ring/ring.h"
 #include "core/ring/spec.h"
 
+#define SHARES_BUSY_LOAD 1.25 /* a node with a higher load is reported as busy */
+
 /*
  * Return a node's effective weight: its slot count in layout redis, otherwise its weight, or 0 if
  * the node is not up.
@@ -23,11 +25,14 @@ uint64_t shares_weight(const struct ring_spec *spec, uint32_t node);
 double *shares_wanted(const struct ring_spec *spec);
 
 /*
- * Store each node's actual share in shares, which has node_count elements. ring must have been
- * built for one replica. Return true if the shares were computed exactly from arcs, or false if
- * they were estimated from random keys.
+ * Store each node's actual share of all replicas in shares, which has node_count elements. Return
+ * true if the shares were computed exactly from arcs, or false if they were estimated from random
+ * keys.
  */
 bool shares_measure(const struct ring *ring, uint32_t node_count, double *shares);
+
+/* Return share divided by wanted, the fair share, or 0 if that is 0. */
+double shares_load(double share, double wanted);
 
 /*
  * Return true if the layout can be made more even by adding points, either through vnodes or by

@@ -21,6 +21,14 @@ struct ring_choice {
 	uint64_t vnodes; /* overrides the ring's value; 0 if not specified */
 };
 
+/* The options that select how many nodes store each key. */
+struct replica_choice {
+	uint64_t count;
+	int spread; /* enum zones_rule; -1 if not specified */
+};
+
+#define REPLICA_DEFAULTS { .count = 1, .spread = -1 }
+
 /* The options that select the record terminator. */
 struct record_choice {
 	int is_zero, is_crlf; /* records end with NUL; strip a carriage return from each line */

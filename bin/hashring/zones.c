@@ -1,11 +1,12 @@
 /*
- * Converts zone names to the numbers that ring_spread expects. A node without a zone is an error,
- * because its failure domain is unknown.
+ * Converts zone names to numbers. With --spread, a node without a zone is an error, because its
+ * failure domain is unknown.
  */
 #include "zones.h"
 
+#include <errno.h>
+
 #include "base/mem.h"
-#include "collections/map.h"
 #include "os/log.h"
 
 #include "base/banned.h"
@@ -14,62 +15,114 @@ const char *const zones_rule_names[] = {
 	[ZONES_PREFERRED] = "zone", [ZONES_STRICT] = "zone=strict", NULL
 };
 
-static bool takes_keys(const struct loaded_ring *l, uint32_t node)
+void zones_init(struct zones *z, const struct ring_spec *spec)
 {
-	return l->spec.nodes[node].state == RING_STATE_UP && ring_point_count(l->ring, node) > 0;
+	z->node_count = spec->node_count;
+	z->of = mem_resize(NULL, spec->node_count, sizeof(z->of[0]));
+	map_init(&z->names, 0);
+	for (uint32_t i = 0; i < spec->node_count; i++) {
+		const char *name = spec->nodes[i].zone;
+
+		if (name != NULL)
+			(void)map_add(&z->names, span_str(name), z->names.count); /* may be known */
+		z->of[i] = zones_find(z, name);
+	}
+	z->count = (uint32_t)z->names.count;
+}
+
+void zones_release(struct zones *z)
+{
+	map_release(&z->names);
+	mem_free(z->of);
+}
+
+const char *zones_name(const struct zones *z, uint32_t zone)
+{
+	return z->names.entries[zone].key.data;
+}
+
+uint32_t zones_find(const struct zones *z, const char *name)
+{
+	const uint64_t *number = name == NULL ? NULL : map_find(&z->names, span_str(name));
+
+	return number == NULL ? ZONES_NONE : (uint32_t)*number;
+}
+
+double *zones_sum(const struct zones *z, const double *values)
+{
+	double *sums = mem_zalloc((size_t)z->count + 1, sizeof(*sums));
+
+	for (uint32_t i = 0; i < z->node_count; i++)
+		if (z->of[i] != ZONES_NONE)
+			sums[z->of[i]] += values[i];
+	return sums;
 }
 
 /*
- * Store each node's zone number in numbers, skipping nodes that receive no keys. Log an error and
- * return false if any other node has no zone.
+ * Number the zones of the nodes that receive keys, and store each such node's zone in numbers.
+ * Return the number of zones, or -EINVAL if one of these nodes has no zone.
  */
-static bool number_zones(const struct loaded_ring *l, struct map *zones, uint32_t *numbers)
+static int number_active_zones(const struct loaded_ring *l, uint32_t *numbers, struct err *err)
 {
-	for (uint32_t i = 0; i < l->spec.node_count; i++) {
-		const struct ring_node *n = &l->spec.nodes[i];
-
-		if (!takes_keys(l, i))
-			continue;
-		if (n->zone == NULL) {
-			log_error("--spread: node %s has no zone; hint: add zone=NAME to its "
-				  "line in the ring file",
-				  n->address);
-			return false;
-		}
-		(void)map_add(zones, span_str(n->zone), zones->count);
-		numbers[i] = (uint32_t)*map_find(zones, span_str(n->zone));
-	}
-	return true;
-}
-
-enum exit_code zones_spread(const struct loaded_ring *loaded, uint32_t replicas,
-			    enum zones_rule rule)
-{
-	uint32_t *numbers = mem_zalloc(loaded->spec.node_count, sizeof(*numbers));
-	enum exit_code code = EXIT_USAGE;
 	struct map zones;
+	int r = 0;
 
 	map_init(&zones, 0);
-	if (replicas < 2) {
-		log_error("--spread: needs --replicas 2 or more");
-	} else if (!number_zones(loaded, &zones, numbers)) {
-		/* number_zones has logged the error. */
-	} else if (zones.count < replicas && rule == ZONES_STRICT) {
-		log_error("--spread: %u replicas need as many zones, but only %zu receive%s "
-			  "keys",
-			  replicas, zones.count, zones.count == 1 ? "s" : "");
-	} else if (ring_spread(loaded->ring, &loaded->spec, numbers, (uint32_t)zones.count) < 0) {
-		log_error("--spread: not supported by layout %s; hint: use layout ring or "
-			  "balanced",
-			  ring_layout_names[loaded->spec.layout]);
-	} else {
-		code = EXIT_YES;
-		if (zones.count < replicas)
-			log_warning("only %zu zone%s for %u replicas: some replicas share a "
-				    "zone",
-				    zones.count, zones.count == 1 ? "" : "s", replicas);
+	for (uint32_t i = 0; i < l->spec.node_count && r >= 0; i++) {
+		const struct ring_node *n = &l->spec.nodes[i];
+
+		if (!loaded_ring_is_active(l, i))
+			continue;
+		if (n->zone == NULL) {
+			r = err_set(err, -EINVAL,
+				    "node %s has no zone; hint: add zone=NAME to its line in the "
+				    "ring file",
+				    n->address);
+			continue;
+		}
+		(void)map_add(&zones, span_str(n->zone), zones.count); /* may be known */
+		numbers[i] = (uint32_t)*map_find(&zones, span_str(n->zone));
+		r = (int)zones.count;
 	}
 	map_release(&zones);
+	return r;
+}
+
+int zones_try_spread(const struct loaded_ring *loaded, enum zones_rule rule, struct err *err)
+{
+	uint32_t replicas = ring_replicas(loaded->ring), *numbers;
+	int r;
+
+	if (replicas < 2)
+		return err_set(err, -EINVAL, "needs --replicas 2 or more");
+	numbers = mem_zalloc(loaded->spec.node_count, sizeof(*numbers));
+	r = number_active_zones(loaded, numbers, err);
+	if (r >= 0 && (uint32_t)r < replicas && rule == ZONES_STRICT)
+		r = err_set(err, -EINVAL,
+			    "%u replicas need as many zones, but only %d receive%s keys", replicas,
+			    r, r == 1 ? "s" : "");
+	if (r >= 0 && ring_spread(loaded->ring, &loaded->spec, numbers, (uint32_t)r) < 0)
+		r = err_set(err, -EINVAL,
+			    "not supported by layout %s; hint: use layout ring or balanced",
+			    ring_layout_names[loaded->spec.layout]);
 	mem_free(numbers);
-	return code;
+	return r;
+}
+
+enum exit_code zones_spread(const struct loaded_ring *loaded, const char *name,
+			    enum zones_rule rule)
+{
+	const char *prefix = name != NULL ? name : "", *colon = name != NULL ? ": " : "";
+	uint32_t replicas = ring_replicas(loaded->ring);
+	struct err err;
+	int r = zones_try_spread(loaded, rule, &err);
+
+	if (r < 0) {
+		log_error("%s%s--spread: %s", prefix, colon, err.text);
+		return EXIT_USAGE;
+	}
+	if ((uint32_t)r < replicas)
+		log_warning("%s%sonly %d zone%s for %u replicas: some replicas share a zone",
+			    prefix, colon, r, r == 1 ? "" : "s", replicas);
+	return EXIT_YES;
 }

@@ -1,5 +1,6 @@
 /*
- * Implements --spread, which places the replicas of a key in different zones.
+ * Groups nodes by zone, and implements --spread, which places the replicas of a key in different
+ * zones.
  */
 #ifndef HASHRING_ZONES_H
 #define HASHRING_ZONES_H
@@ -7,6 +8,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "base/err.h"
+#include "collections/map.h"
 #include "ring_load.h"
 
 enum zones_rule {
@@ -18,11 +21,65 @@ enum zones_rule {
 extern const char *const zones_rule_names[];
 
 /*
- * Modify the loaded ring so that replicas are spread across zones. Log an error and return
- * EXIT_USAGE if replicas is less than 2, an active node has no zone, the rule cannot be met, or the
- * layout does not support zones.
+ * The options --replicas and --spread. struct config must have a struct replica_choice member named
+ * replicas, which is initially REPLICA_DEFAULTS.
  */
-enum exit_code zones_spread(const struct loaded_ring *loaded, uint32_t replicas,
+#define REPLICA_OPTIONS(config) \
+	{ .name = "replicas", \
+	  .letter = 'R', \
+	  .kind = OPT_NUMBER, \
+	  .argument = "R", \
+	  .min = 1, \
+	  .max = LIMIT_RING_REPLICAS, \
+	  .offset = offsetof(struct config, replicas.count), \
+	  .help = "count R replicas of each key, placed as by map (default: 1)" }, \
+		{ .name = "spread", \
+		  .kind = OPT_CHOICE, \
+		  .argument = "RULE", \
+		  .choices = zones_rule_names, \
+		  .offset = offsetof(struct config, replicas.spread), \
+		  .help = "put replicas in different zones: zone (best effort) or zone=strict" }
+
+enum {
+	ZONES_NONE = UINT32_MAX
+};
+
+/* The zones of a ring, numbered in the order of their first nodes. */
+struct zones {
+	uint32_t count, node_count;
+	uint32_t *of; /* each node's zone, or ZONES_NONE */
+	struct map names; /* private: maps a name to its number */
+};
+
+/* Number the zones of spec, which is not retained. Release z with zones_release. */
+void zones_init(struct zones *z, const struct ring_spec *spec);
+void zones_release(struct zones *z);
+
+/* Return the name of a zone. It is valid until zones_release. */
+const char *zones_name(const struct zones *z, uint32_t zone);
+
+/* Return the number of the zone with this name, or ZONES_NONE. name may be NULL. */
+uint32_t zones_find(const struct zones *z, const char *name);
+
+/*
+ * Given a value for each node, return the sum for each zone. The caller frees the array with
+ * mem_free.
+ */
+double *zones_sum(const struct zones *z, const double *values);
+
+/*
+ * Modify the loaded ring so that its replicas are spread across zones. Return the number of zones
+ * that receive keys. Return -EINVAL if the ring has only one replica, an active node has no zone,
+ * the rule cannot be met, or the layout does not support zones.
+ */
+int zones_try_spread(const struct loaded_ring *loaded, enum zones_rule rule, struct err *err)
+	__attribute__((warn_unused_result));
+
+/*
+ * Call zones_try_spread, and warn if replicas must share a zone. On failure, log an error and
+ * return EXIT_USAGE. name identifies the ring in messages, or is NULL.
+ */
+enum exit_code zones_spread(const struct loaded_ring *loaded, const char *name,
 			    enum zones_rule rule);
 
 #endif

@@ -22,17 +22,19 @@ struct comparison {
 	int reads_keys, lists_keys;
 	int is_json;
 	struct record_choice records;
-	uint64_t max_move; /* share of keys allowed to move, in thousandths of a percent */
+	uint64_t max_move; /* share of the data allowed to move, in thousandths of a percent */
 	uint64_t rate; /* bytes per second, to estimate the transfer time; 0: no estimate */
-	uint64_t step; /* if nonzero, print only the summary, labeled with this step number */
 };
 
 /*
- * Compare two rings, each built for one replica. Print the moves to out, and a summary to standard
- * error. If the moves exceed max_move, list no individual keys and return EXIT_NO. With reads_keys,
- * empty or invalid input gives EXIT_MALFORMED. All failures are logged.
+ * Compare two rings that have the same number of replicas. Print the moves to out, and a summary to
+ * standard error. If the moves exceed max_move, list no individual keys and return EXIT_NO. With
+ * reads_keys, empty or invalid input gives EXIT_MALFORMED. All failures are logged.
  */
 enum exit_code comparison_print(const struct comparison *config, const struct loaded_ring *old,
 				const struct loaded_ring *new, struct out *out);
+
+/* Log an error and return EXIT_NO if moved, a fraction of the data, exceeds max_move. */
+enum exit_code comparison_check_limit(const struct comparison *config, double moved);
 
 #endif

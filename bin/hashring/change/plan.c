@@ -8,6 +8,7 @@
 #include "bin/hashring/output.h"
 #include "bin/hashring/ring_load.h"
 #include "bin/hashring/verbs.h"
+#include "bin/hashring/zones.h"
 #include "comparison.h"
 #include "steps.h"
 
@@ -16,6 +17,7 @@
 struct plan_config {
 	int layout; /* enum ring_layout, for server lists; -1 if not specified */
 	struct record_choice records;
+	struct replica_choice replicas;
 	struct comparison comparison;
 	uint64_t steps; /* 0 if not specified */
 	const char *output;
@@ -39,6 +41,7 @@ static enum exit_code compare(const struct plan_config *c, const struct comparis
 {
 	struct steps_config steps = { .count = c->steps,
 				      .output = c->output,
+				      .replicas = c->replicas,
 				      .comparison = *comparison };
 
 	return c->steps > 0 ? steps_print(&steps, old, new, out)
@@ -61,11 +64,11 @@ static enum exit_code plan_run(const void *config, struct opt_operands operands,
 	comparison.records = c->records;
 	comparison.reads_keys |= comparison.lists_keys;
 	choice.path = operands.items[0];
-	code = loaded_ring_open(&old, &choice, comparison.reads_keys, 1);
+	code = loaded_ring_open_replicated(&old, &choice, comparison.reads_keys, &c->replicas);
 	if (code != EXIT_YES)
 		return code;
 	choice.path = operands.items[1];
-	code = loaded_ring_open(&new, &choice, comparison.reads_keys, 1);
+	code = loaded_ring_open_replicated(&new, &choice, comparison.reads_keys, &c->replicas);
 	if (code == EXIT_YES) {
 		if (!comparison.reads_keys && c->steps == 0 && input_may_have_records())
 			log_warning("standard input is ignored; hint: use --keys to read keys "
@@ -78,6 +81,7 @@ static enum exit_code plan_run(const void *config, struct opt_operands operands,
 }
 
 static struct plan_config plan_config = { .layout = -1,
+					  .replicas = REPLICA_DEFAULTS,
 					  .comparison = { .max_move = COMPARISON_ALL } };
 
 /* clang-format off */
@@ -85,12 +89,13 @@ static const struct opt plan_options[] = {
 	{ .name = "layout", .letter = 'l', .kind = OPT_CHOICE, .argument = "LAYOUT",
 	  .choices = ring_layout_names, .offset = offsetof(struct plan_config, layout),
 	  .help = "layout for server lists (default: ring)" },
+	REPLICA_OPTIONS(plan_config),
 	{ .name = "keys", .kind = OPT_FLAG, .value = 1,
 	  .offset = offsetof(struct plan_config, comparison.reads_keys),
 	  .help = "count the keys on standard input: KEY or KEY TAB BYTES per line" },
 	{ .name = "moves", .kind = OPT_FLAG, .value = 1,
 	  .offset = offsetof(struct plan_config, comparison.lists_keys),
-	  .help = "like --keys, but print each key that moves: KEY, OLD NODE, NEW NODE, BYTES" },
+	  .help = "like --keys, but print each move: KEY, FROM, TO, DROP (with -R), BYTES" },
 	{ .name = "steps", .kind = OPT_NUMBER, .argument = "N", .min = 2, .max = LIMIT_RING_STEPS,
 	  .conflicts = "keys moves",
 	  .offset = offsetof(struct plan_config, steps),
@@ -101,7 +106,7 @@ static const struct opt plan_options[] = {
 	  .help = "write a ring file for each step; %n is replaced by the step number" },
 	{ .name = "max-move", .kind = OPT_DECIMAL, .argument = "PERCENT", .max = COMPARISON_ALL,
 	  .offset = offsetof(struct plan_config, comparison.max_move),
-	  .help = "exit with status 1 if more than this share of keys moves (per step)" },
+	  .help = "exit with status 1 if more than this share of the data moves (per step)" },
 	{ .name = "bandwidth", .kind = OPT_SIZE, .argument = "BYTES", .min = 1, .max = UINT64_MAX,
 	  .offset = offsetof(struct plan_config, comparison.rate),
 	  .help = "estimate the transfer time at this many bytes per second" },

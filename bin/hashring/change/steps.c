@@ -19,9 +19,11 @@
 #include "collections/map.h"
 #include "core/ring/layout.h"
 #include "os/log.h"
+#include "bin/hashring/diff.h"
 #include "bin/hashring/output.h"
 #include "bin/hashring/pairs.h"
 #include "bin/hashring/shares.h"
+#include "bin/hashring/zones.h"
 
 #include "base/banned.h"
 
@@ -69,6 +71,8 @@ struct steps {
 	uint32_t member_count;
 	double unit; /* scale factor of the weights in the current step */
 	struct out *out;
+	struct diff_totals totals[LIMIT_RING_STEPS]; /* of the steps reported so far */
+	uint32_t reported;
 };
 
 /* --- Building a step's ring */
@@ -123,6 +127,27 @@ static uint32_t choose_weights(struct steps *s, uint64_t step)
 	return s->staging == STAGING_POINTS ? (uint32_t)divisor : s->new->spec.vnodes;
 }
 
+static void release_step(struct loaded_ring *l)
+{
+	ring_free(l->ring);
+	mem_free(l->spec.nodes);
+}
+
+/* Build l->ring from l->spec. On failure, free the node array. */
+static enum exit_code place_step(const struct replica_choice *replicas, const char *name,
+				 struct loaded_ring *l)
+{
+	enum exit_code code;
+
+	l->ring = NULL;
+	code = ring_build(&l->spec, name, (uint32_t)replicas->count, &l->ring);
+	if (code == EXIT_YES && replicas->spread >= 0)
+		code = zones_spread(l, name, (enum zones_rule)replicas->spread);
+	if (code != EXIT_YES)
+		release_step(l);
+	return code;
+}
+
 /*
  * Build the ring for a step. Its node array is newly allocated, but the strings in it are borrowed
  * from the old and new rings.
@@ -156,10 +181,7 @@ static enum exit_code build_step(struct steps *s, uint64_t step, struct loaded_r
 		n->state = stays_out(m) ? n->state : RING_STATE_UP;
 		m->place = l->spec.node_count++;
 	}
-	if (ring_build(&l->spec, name, 1, &l->ring) == EXIT_YES)
-		return EXIT_YES;
-	mem_free(l->spec.nodes);
-	return EXIT_MALFORMED;
+	return place_step(&s->config->replicas, name, l);
 }
 
 /* Set the weights for the last step, which is the new ring itself. */
@@ -247,51 +269,62 @@ static void print_weights(const struct steps *s, uint64_t step, const struct loa
 	mem_free(shares);
 }
 
-static enum exit_code report_step(const struct steps *s, uint64_t step,
-				  const struct loaded_ring *before, const struct loaded_ring *after)
+static enum exit_code report_step(struct steps *s, uint64_t step, const struct loaded_ring *before,
+				  const struct loaded_ring *after)
 {
-	struct comparison comparison = s->config->comparison;
-	enum exit_code code = EXIT_YES;
 	char digits[NUM_TEXT_BYTES];
+	struct diff diff;
 
-	digits[num_put(step, digits)] = '\0';
 	print_weights(s, step, after);
-	if (s->config->output != NULL)
-		code = write_ring(s, &after->spec, digits);
-	comparison.step = step;
-	return code != EXIT_YES ? code : comparison_print(&comparison, before, after, s->out);
+	diff_init(&diff, before, after);
+	diff_add_all(&diff);
+	diff_finish(&diff);
+	s->totals[s->reported++] = diff.totals;
+	diff_release(&diff);
+	digits[num_put(step, digits)] = '\0';
+	return s->config->output == NULL ? EXIT_YES : write_ring(s, &after->spec, digits);
+}
+
+/* Print the summaries after all rows, so that they do not interrupt the table on a terminal. */
+static enum exit_code print_summaries(const struct steps *s)
+{
+	enum exit_code code = EXIT_YES;
+
+	(void)row_flush(s->out); /* write errors are reported at exit */
+	for (uint32_t i = 0; i < s->reported; i++) {
+		const struct diff_totals *t = &s->totals[i];
+
+		log_error("step %u: %.2f %% of the %s move%s, %.2f %% would be ideal", i + 1,
+			  t->moved * 100, s->config->replicas.count > 1 ? "replicas" : "keys",
+			  t->is_estimate ? " (estimated from random keys)" : "", t->ideal * 100);
+		code = exit_worse(code, comparison_check_limit(&s->config->comparison, t->moved));
+	}
+	return code;
 }
 
 /* --- Running all steps */
 
-static void release_step(struct loaded_ring *l)
-{
-	ring_free(l->ring);
-	mem_free(l->spec.nodes);
-}
-
 static enum exit_code print_all(struct steps *s)
 {
 	struct loaded_ring before = *s->old, after = { .ring = NULL };
-	enum exit_code worst = EXIT_YES, code = EXIT_YES;
+	enum exit_code code = EXIT_YES;
 
-	for (uint64_t step = 1; step < s->config->count && code <= EXIT_NO; step++) {
+	for (uint64_t step = 1; step < s->config->count && code == EXIT_YES; step++) {
 		code = build_step(s, step, &after);
 		if (code != EXIT_YES)
 			break;
 		code = report_step(s, step, &before, &after);
-		worst = exit_worse(worst, code);
 		if (step > 1)
 			release_step(&before);
 		before = after;
 	}
-	if (code <= EXIT_NO) {
+	if (code == EXIT_YES) {
 		set_last_weights(s);
 		code = report_step(s, s->config->count, &before, s->new);
 	}
 	if (before.ring != s->old->ring)
 		release_step(&before);
-	return exit_worse(worst, code);
+	return exit_worse(print_summaries(s), code);
 }
 
 static void find_nodes(struct steps *s)

@@ -18,6 +18,7 @@ enum {
 struct steps_config {
 	uint64_t count; /* number of steps, 2 to LIMIT_RING_STEPS */
 	const char *output; /* file for each step's ring, with %n for the step number; or NULL */
+	struct replica_choice replicas; /* the options with which both rings were built */
 	struct comparison comparison;
 };
 

@@ -177,9 +177,7 @@ static enum exit_code prepare(struct map_context *m, struct loaded_ring *loaded)
 	}
 	if (c->cap > 0)
 		return bounded_new(&m->bounded, loaded, (uint32_t)c->replicas, c->cap);
-	return c->spread < 0
-		       ? EXIT_YES
-		       : zones_spread(loaded, (uint32_t)c->replicas, (enum zones_rule)c->spread);
+	return c->spread < 0 ? EXIT_YES : zones_spread(loaded, NULL, (enum zones_rule)c->spread);
 }
 
 static enum exit_code map_run(const void *config, struct opt_operands operands, struct out *out)

@@ -167,7 +167,7 @@ static enum exit_code explain_run(const void *config, struct opt_operands operan
 	if (code != EXIT_YES)
 		return code;
 	if (c->spread >= 0)
-		code = zones_spread(&loaded, (uint32_t)c->replicas, (enum zones_rule)c->spread);
+		code = zones_spread(&loaded, NULL, (enum zones_rule)c->spread);
 	for (size_t i = 0; code == EXIT_YES && i < operands.count; i++) {
 		struct span key = span_str(operands.items[i]);
 

@@ -3,18 +3,23 @@
  */
 #include <string.h>
 
+#include "base/buf.h"
+#include "base/limit.h"
 #include "base/mem.h"
 #include "cli/row.h"
 #include "core/ring/ring.h"
 #include "os/log.h"
+#include "bin/hashring/attainable.h"
 #include "bin/hashring/ring_load.h"
 #include "bin/hashring/shares.h"
 #include "bin/hashring/verbs.h"
+#include "bin/hashring/zones.h"
 
 #include "base/banned.h"
 
 struct lint_config {
 	struct ring_choice ring;
+	struct replica_choice replicas;
 	int is_json;
 };
 
@@ -23,6 +28,7 @@ struct lint {
 	const struct loaded_ring *loaded;
 	struct out *out;
 	unsigned count;
+	bool is_skewed; /* replicas are placed among nodes or zones of unequal weight */
 };
 
 enum {
@@ -31,7 +37,8 @@ enum {
 	LARGE_WEIGHT = 100
 };
 
-#define LOAD_MAX 1.25 /* a node with a higher load is reported as busy */
+#define FORCED_LOAD_MAX 1.05 /* a higher load is reported if no placement can avoid it */
+#define ROUNDING 1e-9 /* tolerance for sums of shares */
 
 static void find(struct lint *l, const char *name, const char *node, const char *text)
 {
@@ -364,7 +371,11 @@ static void check_node(struct lint *l, uint32_t node, double load)
 	else if (n->weight > 0 && n->state == RING_STATE_UP && load <= 0)
 		find(l, "light", n->address,
 		     "its weight is too small relative to the others, so it gets no keys");
-	if (load > LOAD_MAX)
+	if (load > SHARES_BUSY_LOAD && l->is_skewed)
+		find(l, "busy", n->address,
+		     "it has over 1.25 times its fair share of replicas, which favor light nodes "
+		     "and zones; make the weights more equal");
+	else if (load > SHARES_BUSY_LOAD)
 		find(l, "busy", n->address,
 		     shares_can_have_more_points(s->layout)
 			     ? "it has over 1.25 times its fair share of keys; run hashring "
@@ -388,11 +399,90 @@ static void check_zones(struct lint *l)
 			find(l, "zone", s->nodes[i].address, "it has no zone, but other nodes do");
 }
 
+/* Report the zones that must hold more than their weight, and return true if there are any. */
+static bool check_forced_zones(struct lint *l, const struct zones *zones, const double *wanted,
+			       const double *attainable)
+{
+	double *fair = zones_sum(zones, wanted), *forced = zones_sum(zones, attainable);
+	unsigned before = l->count;
+
+	for (uint32_t i = 0; i < zones->count; i++) {
+		struct buf text = BUF_INIT(LIMIT_CONFIG_BYTES);
+
+		if (shares_load(forced[i], fair[i]) <= FORCED_LOAD_MAX)
+			continue;
+		buf_addf(&text,
+			 "zone %s has %.1f %% of the weight, but even the best placement gives it "
+			 "%.1f %% of the replicas, %.2f times its fair share; give the zones equal "
+			 "weights",
+			 zones_name(zones, i), fair[i] * 100, forced[i] * 100, forced[i] / fair[i]);
+		find(l, "forced", NULL, buf_span(&text).data);
+		buf_release(&text);
+	}
+	mem_free(fair);
+	mem_free(forced);
+	return l->count > before;
+}
+
+/* Report the nodes whose weight is worth more than every key, and return true if there are any. */
+static bool check_heavy_nodes(struct lint *l, const double *wanted)
+{
+	const struct ring_spec *s = &l->loaded->spec;
+	unsigned before = l->count;
+
+	for (uint32_t i = 0; i < s->node_count; i++)
+		if (wanted[i] * ring_replicas(l->loaded->ring) > FORCED_LOAD_MAX)
+			find(l, "heavy", s->nodes[i].address,
+			     "its weight calls for more than one replica of every key, so other "
+			     "nodes must hold the excess; split it or add nodes");
+	return l->count > before;
+}
+
+/* Return true if the nonzero shares are not all the same. */
+static bool has_unequal_shares(const double *shares, uint32_t count)
+{
+	double least = 1, most = 0;
+
+	for (uint32_t i = 0; i < count; i++) {
+		least = shares[i] > 0 && shares[i] < least ? shares[i] : least;
+		most = shares[i] > most ? shares[i] : most;
+	}
+	return most - least > ROUNDING;
+}
+
+/*
+ * Check whether the weights can be honored with replicas. If not, replace the fair shares in wanted
+ * by the attainable ones, so that the same cause is not reported again for every node.
+ */
+static void check_replicas(struct lint *l, double *wanted)
+{
+	uint32_t count = l->loaded->spec.node_count;
+	bool is_spread = ring_is_spread(l->loaded->ring);
+	double *attainable = attainable_shares(l->loaded), *by_zone;
+	struct zones zones;
+
+	zones_init(&zones, &l->loaded->spec);
+	by_zone = zones_sum(&zones, wanted);
+	l->is_skewed = has_unequal_shares(wanted, count) ||
+		       (is_spread && has_unequal_shares(by_zone, zones.count));
+	if (!is_spread && zones.count > 1)
+		find(l, "spread", NULL,
+		     "the nodes have zones, but the replicas of a key may share one; use "
+		     "--spread zone");
+	if ((is_spread && check_forced_zones(l, &zones, wanted, attainable)) ||
+	    check_heavy_nodes(l, wanted))
+		for (uint32_t i = 0; i < count; i++)
+			wanted[i] = attainable[i] > wanted[i] ? attainable[i] : wanted[i];
+	zones_release(&zones);
+	mem_free(by_zone);
+	mem_free(attainable);
+}
+
 static enum exit_code lint_run(const void *config, struct opt_operands operands, struct out *out)
 {
 	const struct lint_config *c = config;
 	struct loaded_ring loaded;
-	enum exit_code code = loaded_ring_open(&loaded, &c->ring, false, 1);
+	enum exit_code code = loaded_ring_open_replicated(&loaded, &c->ring, false, &c->replicas);
 	struct lint l = { .config = c, .loaded = &loaded, .out = out };
 	double *wanted, *shares;
 
@@ -406,8 +496,10 @@ static enum exit_code lint_run(const void *config, struct opt_operands operands,
 	check_layout(&l);
 	check_clients(&l);
 	check_points(&l);
+	if (c->replicas.count > 1)
+		check_replicas(&l, wanted);
 	for (uint32_t i = 0; i < loaded.spec.node_count; i++)
-		check_node(&l, i, wanted[i] > 0 ? shares[i] / wanted[i] : 0);
+		check_node(&l, i, shares_load(shares[i], wanted[i]));
 	check_zones(&l);
 	mem_free(wanted);
 	mem_free(shares);
@@ -415,11 +507,12 @@ static enum exit_code lint_run(const void *config, struct opt_operands operands,
 	return l.count > 0 ? EXIT_NO : EXIT_YES;
 }
 
-static struct lint_config lint_config = { .ring = { .layout = -1 } };
+static struct lint_config lint_config = { .ring = { .layout = -1 }, .replicas = REPLICA_DEFAULTS };
 
 /* clang-format off */
 static const struct opt lint_options[] = {
 	RING_OPTIONS(lint_config),
+	REPLICA_OPTIONS(lint_config),
 	{ .name = "json", .kind = OPT_FLAG, .value = 1,
 	  .offset = offsetof(struct lint_config, is_json), .help = "print JSON objects" },
 	{ .name = NULL },

@@ -1,6 +1,7 @@
 /*
- * hashring stats shows how evenly a ring distributes keys, optionally after the loss of a node or
- * zone. A node's load is its share of the keys divided by its share of the weight, ideally 1.
+ * hashring stats shows how evenly a ring distributes keys and their replicas, optionally after the
+ * loss of a node or zone. The load of a node or zone is its share of all replicas divided by its
+ * share of the weight, ideally 1.
  */
 #include <math.h>
 #include <string.h>
@@ -15,6 +16,7 @@
 #include "bin/hashring/ring_load.h"
 #include "bin/hashring/shares.h"
 #include "bin/hashring/verbs.h"
+#include "bin/hashring/zones.h"
 
 #include "base/banned.h"
 
@@ -25,24 +27,43 @@ enum {
 struct stats_config {
 	struct ring_choice ring;
 	struct record_choice records;
-	int reads_keys, has_losses, has_bars, is_json;
+	struct replica_choice replicas;
+	int reads_keys, has_losses, has_bars, is_by_zone, is_json;
+};
+
+/* What a node or a zone holds. */
+struct holding {
+	double wanted, share; /* fair and actual share of all replicas */
+	uint64_t keys, bytes; /* with --keys: number and total size of its replicas */
 };
 
 struct stats {
 	const struct stats_config *config;
-	struct loaded_ring *loaded;
-	double *wanted, *shares; /* fair and actual share of each node */
-	uint64_t *keys, *bytes; /* totals per node */
-	uint64_t total;
+	const struct loaded_ring *loaded;
+	struct zones zones;
+	struct holding *of_node, *of_zone;
+	uint64_t total; /* replicas counted with --keys */
 	bool has_bytes, is_exact;
 	struct span names[INPUT_BATCH];
-	uint32_t nodes[INPUT_BATCH];
 	uint64_t sizes[INPUT_BATCH];
+	uint32_t *nodes; /* lookup results for one batch */
 };
+
+static double load_of(const struct holding *h)
+{
+	return shares_load(h->share, h->wanted);
+}
+
+static void add_bytes(struct holding *h, uint64_t bytes)
+{
+	if (!num_add(h->bytes, bytes, &h->bytes))
+		h->bytes = UINT64_MAX;
+}
 
 static enum exit_code count_records(void *arg, struct span *records, size_t count, uint64_t number)
 {
 	struct stats *s = arg;
+	size_t replicas = s->config->replicas.count;
 
 	for (size_t i = 0; i < count; i++)
 		if (!keys_cut_bytes(records[i], number + i, &s->names[i], &s->sizes[i],
@@ -51,46 +72,43 @@ static enum exit_code count_records(void *arg, struct span *records, size_t coun
 	if (keys_check(s->loaded->ring, s->names, count, number) < count)
 		return EXIT_MALFORMED;
 	ring_map(s->loaded->ring, s->names, count, s->nodes);
-	s->total += count;
-	for (size_t i = 0; i < count; i++) {
-		uint64_t *bytes = &s->bytes[s->nodes[i]];
+	s->total += count * replicas;
+	for (size_t i = 0; i < count; i++)
+		for (size_t k = 0; k < replicas; k++) {
+			struct holding *h = &s->of_node[s->nodes[i * replicas + k]];
 
-		s->keys[s->nodes[i]]++;
-		if (!num_add(*bytes, s->sizes[i], bytes))
-			*bytes = UINT64_MAX;
-	}
+			h->keys++;
+			add_bytes(h, s->sizes[i]);
+		}
 	return EXIT_YES;
 }
 
 /*
- * Return the highest load after a node or a zone fails, relative to the fair shares before the
- * failure, or 0 if no node remains. address is compared by pointer.
+ * Return the highest load after a node or a zone fails and its replicas have been placed elsewhere,
+ * relative to the fair shares before the failure. Return 0 if the remaining nodes cannot hold the
+ * replicas. The argument that does not apply is UINT32_MAX.
  */
-static double load_without(const struct stats *s, const char *address, const char *zone)
+static double load_without(const struct stats *s, uint32_t node, uint32_t zone)
 {
-	struct ring_spec *spec = &s->loaded->spec;
-	enum ring_state *states = mem_resize(NULL, spec->node_count, sizeof(*states));
-	double *shares = mem_zalloc(spec->node_count, sizeof(*shares)), most = 0;
-	struct ring *ring;
+	const struct replica_choice *replicas = &s->config->replicas;
+	struct loaded_ring rest = { .spec = s->loaded->spec };
+	uint32_t count = rest.spec.node_count;
+	double *shares = mem_zalloc(count, sizeof(*shares)), most = 0;
 
-	for (uint32_t i = 0; i < spec->node_count; i++) {
-		struct ring_node *n = &spec->nodes[i];
-
-		states[i] = n->state;
-		if (n->address == address ||
-		    (zone != NULL && n->zone != NULL && strcmp(n->zone, zone) == 0))
-			n->state = RING_STATE_DOWN;
+	rest.spec.nodes = mem_resize(NULL, count, sizeof(rest.spec.nodes[0]));
+	for (uint32_t i = 0; i < count; i++) {
+		rest.spec.nodes[i] = s->loaded->spec.nodes[i];
+		if (i == node || (zone != ZONES_NONE && s->zones.of[i] == zone))
+			rest.spec.nodes[i].state = RING_STATE_DOWN;
 	}
-	if (ring_new(&ring, spec, 1, NULL) == 0) {
-		(void)shares_measure(ring, spec->node_count, shares);
-		for (uint32_t i = 0; i < spec->node_count; i++)
-			if (s->wanted[i] > 0 && shares[i] / s->wanted[i] > most)
-				most = shares[i] / s->wanted[i];
-		ring_free(ring);
-	}
-	for (uint32_t i = 0; i < spec->node_count; i++)
-		spec->nodes[i].state = states[i];
-	mem_free(states);
+	if (ring_new(&rest.ring, &rest.spec, (uint32_t)replicas->count, NULL) == 0 &&
+	    (replicas->spread < 0 ||
+	     zones_try_spread(&rest, (enum zones_rule)replicas->spread, NULL) >= 0))
+		(void)shares_measure(rest.ring, count, shares);
+	for (uint32_t i = 0; i < count; i++)
+		most = fmax(most, shares_load(shares[i], s->of_node[i].wanted));
+	ring_free(rest.ring);
+	mem_free(rest.spec.nodes);
 	mem_free(shares);
 	return most;
 }
@@ -112,94 +130,171 @@ static void print_loss(struct row *row, double load)
 		row_nothing(row, "load_without");
 }
 
-static void print_node(const struct stats *s, uint32_t node, struct out *out)
+/* Print the row of a node or, with --zones, of a zone. */
+static void print_row(const struct stats *s, uint32_t index, struct out *out)
 {
 	const struct stats_config *c = s->config;
-	const char *address = s->loaded->spec.nodes[node].address;
-	double load = s->wanted[node] > 0 ? s->shares[node] / s->wanted[node] : 0;
+	const struct holding *h = c->is_by_zone ? &s->of_zone[index] : &s->of_node[index];
 	struct row row;
 
 	row_open(&row, out, c->is_json ? ROW_JSON : ROW_TABLE);
-	row_text(&row, "node", span_str(address));
-	row_decimal(&row, "percent", s->shares[node] * 100);
-	row_decimal(&row, "load", load);
+	if (c->is_by_zone)
+		row_text(&row, "zone", span_str(zones_name(&s->zones, index)));
+	else
+		row_text(&row, "node", span_str(s->loaded->spec.nodes[index].address));
+	row_decimal(&row, "percent", h->share * 100);
+	row_decimal(&row, "load", load_of(h));
 	if (c->reads_keys)
-		row_number(&row, "keys", s->keys[node]);
+		row_number(&row, "keys", h->keys);
 	if (s->has_bytes)
-		row_number(&row, "bytes", s->bytes[node]);
+		row_number(&row, "bytes", h->bytes);
 	if (c->has_losses)
-		print_loss(&row, load_without(s, address, NULL));
+		print_loss(&row, c->is_by_zone ? load_without(s, UINT32_MAX, index)
+					       : load_without(s, index, ZONES_NONE));
 	if (c->has_bars)
-		print_bar(&row, load);
+		print_bar(&row, load_of(h));
 	row_close(&row);
 }
 
-static bool is_first_of_zone(const struct ring_spec *spec, uint32_t node)
+static void print_zone_loss(const struct stats *s, uint32_t zone)
 {
-	if (spec->nodes[node].zone == NULL)
-		return false;
-	for (uint32_t i = 0; i < node; i++)
-		if (spec->nodes[i].zone != NULL &&
-		    strcmp(spec->nodes[i].zone, spec->nodes[node].zone) == 0)
-			return false;
-	return true;
-}
-
-static void print_zone_loss(const struct stats *s, const char *zone)
-{
-	double load = load_without(s, NULL, zone);
+	const char *name = zones_name(&s->zones, zone);
+	double load = load_without(s, UINT32_MAX, zone);
 
 	if (load > 0)
-		log_error("without zone %s the busiest node has %.2f times its fair share", zone,
+		log_error("without zone %s the busiest node has %.2f times its fair share", name,
 			  load);
+	else if (s->config->replicas.count > 1)
+		log_error("without zone %s the other nodes cannot hold %u replicas", name,
+			  (unsigned)s->config->replicas.count);
 	else
-		log_error("without zone %s no node can receive keys", zone);
+		log_error("without zone %s no node can receive keys", name);
+}
+
+static uint32_t find_busiest(const struct holding *items, uint32_t count)
+{
+	uint32_t busiest = 0;
+
+	for (uint32_t i = 1; i < count; i++)
+		if (load_of(&items[i]) > load_of(&items[busiest]))
+			busiest = i;
+	return busiest;
 }
 
 static void print_sums(const struct stats *s)
 {
+	const struct stats_config *c = s->config;
 	const struct ring_spec *spec = &s->loaded->spec;
-	double most = 0, squares = 0;
-	uint32_t busiest = 0, takers = 0;
+	uint32_t node = find_busiest(s->of_node, spec->node_count), takers = 0;
+	uint32_t zone = find_busiest(s->of_zone, s->zones.count);
+	double squares = 0;
 
 	for (uint32_t i = 0; i < spec->node_count; i++) {
-		double load = s->wanted[i] > 0 ? s->shares[i] / s->wanted[i] : 0;
+		double excess = load_of(&s->of_node[i]) - 1;
 
-		if (s->wanted[i] <= 0)
+		if (s->of_node[i].wanted <= 0)
 			continue;
 		takers++;
-		squares += (load - 1) * (load - 1);
-		if (load > most) {
-			most = load;
-			busiest = i;
-		}
+		squares += excess * excess;
 	}
 	log_error("the busiest node, %s, has %.2f times its fair share%s; standard deviation "
 		  "%.1f %%",
-		  spec->nodes[busiest].address, most,
-		  s->is_exact || s->config->reads_keys ? "" : " (estimated from random keys)",
+		  spec->nodes[node].address, load_of(&s->of_node[node]),
+		  s->is_exact || c->reads_keys ? "" : " (estimated from random keys)",
 		  100 * sqrt(squares / takers));
-	for (uint32_t i = 0; s->config->has_losses && i < spec->node_count; i++)
-		if (is_first_of_zone(spec, i))
-			print_zone_loss(s, spec->nodes[i].zone);
+	if (s->zones.count > 1 && c->replicas.count > 1)
+		log_error("the busiest zone, %s, has %.2f times its fair share",
+			  zones_name(&s->zones, zone), load_of(&s->of_zone[zone]));
+	for (uint32_t i = 0; c->has_losses && !c->is_by_zone && i < s->zones.count; i++)
+		print_zone_loss(s, i);
+}
+
+static void sum_zones(struct stats *s)
+{
+	for (uint32_t i = 0; i < s->zones.node_count; i++) {
+		const struct holding *node = &s->of_node[i];
+		struct holding *zone;
+
+		if (s->zones.of[i] == ZONES_NONE)
+			continue;
+		zone = &s->of_zone[s->zones.of[i]];
+		zone->wanted += node->wanted;
+		zone->share += node->share;
+		zone->keys += node->keys;
+		add_bytes(zone, node->bytes);
+	}
 }
 
 static enum exit_code measure(struct stats *s, struct out *out)
 {
 	uint32_t count = s->loaded->spec.node_count;
-	enum exit_code code;
+	double *wanted = shares_wanted(&s->loaded->spec);
+	double *shares = mem_zalloc(count, sizeof(*shares));
+	enum exit_code code = EXIT_YES;
 
-	if (!s->config->reads_keys) {
-		s->is_exact = shares_measure(s->loaded->ring, count, s->shares);
-		return EXIT_YES;
-	}
-	code = input_read(&s->config->records, out, count_records, s);
-	if (code == EXIT_YES && s->total == 0) {
+	if (s->config->reads_keys)
+		code = input_read(&s->config->records, out, count_records, s);
+	else
+		s->is_exact = shares_measure(s->loaded->ring, count, shares);
+	if (code == EXIT_YES && s->config->reads_keys && s->total == 0) {
 		log_error("standard input has no keys");
 		code = EXIT_MALFORMED;
 	}
-	for (uint32_t i = 0; code == EXIT_YES && i < count; i++)
-		s->shares[i] = (double)s->keys[i] / (double)s->total;
+	for (uint32_t i = 0; i < count; i++) {
+		struct holding *h = &s->of_node[i];
+
+		h->wanted = wanted[i];
+		h->share = s->total > 0 ? (double)h->keys / (double)s->total : shares[i];
+	}
+	sum_zones(s);
+	mem_free(wanted);
+	mem_free(shares);
+	return code;
+}
+
+/* Log an error and return false if an option does not apply to the ring. */
+static bool check_options(const struct stats_config *c, const struct loaded_ring *l)
+{
+	if (c->has_losses && l->spec.layout == RING_LAYOUT_REDIS) {
+		log_error("--loss: not supported by layout redis, where no other master takes "
+			  "over the slots");
+		return false;
+	}
+	for (uint32_t i = 0; c->is_by_zone && i < l->spec.node_count; i++)
+		if (l->spec.nodes[i].zone == NULL && loaded_ring_is_active(l, i)) {
+			log_error("--zones: node %s has no zone; hint: add zone=NAME to its line "
+				  "in the ring file",
+				  l->spec.nodes[i].address);
+			return false;
+		}
+	return true;
+}
+
+static enum exit_code report(const struct stats_config *c, const struct loaded_ring *loaded,
+			     struct out *out)
+{
+	struct stats *s = mem_zalloc(1, sizeof(*s));
+	uint32_t count = loaded->spec.node_count;
+	enum exit_code code;
+
+	s->config = c;
+	s->loaded = loaded;
+	zones_init(&s->zones, &loaded->spec);
+	s->of_node = mem_zalloc(count, sizeof(s->of_node[0]));
+	s->of_zone = mem_zalloc(count, sizeof(s->of_zone[0]));
+	s->nodes = mem_resize(NULL, INPUT_BATCH * c->replicas.count, sizeof(s->nodes[0]));
+	code = measure(s, out);
+	if (code == EXIT_YES) {
+		for (uint32_t i = 0; i < (c->is_by_zone ? s->zones.count : count); i++)
+			print_row(s, i, out);
+		(void)row_flush(out); /* rows precede the summary; errors are reported at exit */
+		print_sums(s);
+	}
+	zones_release(&s->zones);
+	mem_free(s->of_node);
+	mem_free(s->of_zone);
+	mem_free(s->nodes);
+	mem_free(s);
 	return code;
 }
 
@@ -207,42 +302,19 @@ static enum exit_code stats_run(const void *config, struct opt_operands operands
 {
 	const struct stats_config *c = config;
 	struct loaded_ring loaded;
-	enum exit_code code = loaded_ring_open(&loaded, &c->ring, c->reads_keys, 1);
-	struct stats *s;
+	enum exit_code code =
+		loaded_ring_open_replicated(&loaded, &c->ring, c->reads_keys, &c->replicas);
 
 	(void)operands;
 	if (code != EXIT_YES)
 		return code;
-	if (c->has_losses && loaded.spec.layout == RING_LAYOUT_REDIS) {
-		log_error("--loss: not supported by layout redis, where no other master takes "
-			  "over the slots");
-		loaded_ring_release(&loaded);
-		return EXIT_USAGE;
-	}
-	s = mem_zalloc(1, sizeof(*s));
-	s->config = c;
-	s->loaded = &loaded;
-	s->wanted = shares_wanted(&loaded.spec);
-	s->shares = mem_zalloc(loaded.spec.node_count, sizeof(*s->shares));
-	s->keys = mem_zalloc(loaded.spec.node_count, sizeof(*s->keys));
-	s->bytes = mem_zalloc(loaded.spec.node_count, sizeof(*s->bytes));
-	code = measure(s, out);
-	if (code == EXIT_YES) {
-		for (uint32_t i = 0; i < loaded.spec.node_count; i++)
-			print_node(s, i, out);
-		(void)row_flush(out); /* rows precede the summary; errors are reported at exit */
-		print_sums(s);
-	}
-	mem_free(s->wanted);
-	mem_free(s->shares);
-	mem_free(s->keys);
-	mem_free(s->bytes);
-	mem_free(s);
+	code = check_options(c, &loaded) ? report(c, &loaded, out) : EXIT_USAGE;
 	loaded_ring_release(&loaded);
 	return code;
 }
 
-static struct stats_config stats_config = { .ring = { .layout = -1 } };
+static struct stats_config stats_config = { .ring = { .layout = -1 },
+					    .replicas = REPLICA_DEFAULTS };
 
 #define FLAG(long_name, member, text) \
 	{ .name = (long_name), \
@@ -254,11 +326,13 @@ static struct stats_config stats_config = { .ring = { .layout = -1 } };
 /* clang-format off */
 static const struct opt stats_options[] = {
 	RING_OPTIONS(stats_config),
+	REPLICA_OPTIONS(stats_config),
+	FLAG("zones", is_by_zone, "print a line for each zone instead of each node"),
 	FLAG("keys", reads_keys, "count the keys on standard input: KEY or KEY TAB BYTES per "
 	                         "line"),
 	FLAG("loss", has_losses, "add the highest load on any other node if this node fails"),
 	FLAG("bars", has_bars, "add a bar chart; a fair share is 10 characters long"),
-	FLAG("json", is_json, "print a JSON object for each node"),
+	FLAG("json", is_json, "print a JSON object for each line"),
 	RECORD_OPTIONS(stats_config),
 	{ .name = NULL },
 };

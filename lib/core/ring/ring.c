@@ -44,7 +44,7 @@ struct ring {
 	uint32_t *point_counts; /* per node */
 	size_t points; /* total; 0 if the layout has no points */
 	size_t searched; /* keys looked up before the tables were built */
-	bool is_finished;
+	bool is_finished, is_spread;
 	struct circle circle; /* empty if the layout does not use it */
 	struct remainder remainder; /* see remainder_has_layout */
 	struct pymemcache *pymemcache;
@@ -365,7 +365,18 @@ int ring_spread(struct ring *ring, const struct ring_spec *spec, const uint32_t 
 	} else {
 		return -ENOTSUP;
 	}
+	ring->is_spread = true;
 	return 0;
+}
+
+uint32_t ring_replicas(const struct ring *ring)
+{
+	return ring->replicas;
+}
+
+bool ring_is_spread(const struct ring *ring)
+{
+	return ring->replicas > 1 && (ring->is_spread || ring->layout == RING_LAYOUT_TREE);
 }
 
 void ring_free(struct ring *ring)
@@ -516,8 +527,11 @@ static int compare_partitions(uint64_t count_a, uint64_t count_b, ring_arc_fn *f
 		period += count_a;
 	if (period > PARTITION_PAIRS_MAX)
 		return -ENOTSUP;
-	for (uint64_t i = 0; i < period; i++)
-		fn(arg, (uint32_t)(i % count_a), (uint32_t)(i % count_b), 1 / (double)period);
+	for (uint64_t i = 0; i < period; i++) {
+		uint32_t in_a = (uint32_t)(i % count_a), in_b = (uint32_t)(i % count_b);
+
+		fn(arg, &in_a, &in_b, 1 / (double)period);
+	}
 	return 0;
 }
 
@@ -543,7 +557,7 @@ int ring_compare(const struct ring *a, const struct ring *b, ring_arc_fn *fn, vo
 		uint64_t end = end_a < end_b ? end_a : end_b;
 
 		if (end >= done)
-			fn(arg, in_a->owners[i * in_a->width], in_b->owners[j * in_b->width],
+			fn(arg, &in_a->owners[i * in_a->width], &in_b->owners[j * in_b->width],
 			   ((double)(end - done) + 1) / size);
 		if (end == UINT64_MAX >> shift)
 			break;

@@ -78,6 +78,12 @@ void ring_map(const struct ring *ring, const struct span *keys, size_t count, ui
 int ring_spread(struct ring *ring, const struct ring_spec *spec, const uint32_t *zones,
 		uint32_t zone_count) __attribute__((warn_unused_result));
 
+/* Return the number of nodes per key. */
+uint32_t ring_replicas(const struct ring *ring);
+
+/* Return true if replicas are placed in different zones, by ring_spread or by layout tree. */
+bool ring_is_spread(const struct ring *ring);
+
 /*
  * Return the part of key that is hashed, after applying "balance uri" and the tag, as a view of
  * key.
@@ -120,13 +126,13 @@ bool ring_hash_alike(const struct ring *a, const struct ring *b);
 size_t ring_put_hash(const struct ring *ring, uint64_t hash, char digits[static NUM_TEXT_BYTES]);
 
 /*
- * A callback for an arc that belongs to node_a in one ring and to node_b in the other. share is its
- * fraction of the circle.
+ * A callback for an arc that belongs to nodes_a in one ring and to nodes_b in the other. Each list
+ * has its ring's number of replicas, owner first. share is the arc's fraction of the circle.
  */
-typedef void ring_arc_fn(void *arg, uint32_t node_a, uint32_t node_b, double share);
+typedef void ring_arc_fn(void *arg, const uint32_t *nodes_a, const uint32_t *nodes_b, double share);
 
 /*
- * Overlay two rings, and call fn for each arc on which neither ring's owner changes. Return 0, or
+ * Overlay two rings, and call fn for each arc on which neither ring's nodes change. Return 0, or
  * -ENOTSUP without calling fn if ring_has_points is false for either ring, ring_hash_alike is
  * false, or the hash is twemproxy's crc32, which covers only part of the circle.
  *

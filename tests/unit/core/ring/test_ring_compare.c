@@ -19,9 +19,10 @@ struct shares {
 	double sum;
 };
 
-static void add_share(void *arg, uint32_t a, uint32_t b, double share)
+static void add_share(void *arg, const uint32_t *in_a, const uint32_t *in_b, double share)
 {
 	struct shares *s = arg;
+	uint32_t a = in_a[0], b = in_b[0];
 
 	assert_true(a < NODES);
 	assert_true(b < NODES);

@@ -13,12 +13,12 @@ enum {
 	NODES = 100
 };
 
-static void add_share(void *arg, uint32_t node, uint32_t same, double share)
+static void add_share(void *arg, const uint32_t *nodes, const uint32_t *same, double share)
 {
 	double *shares = arg;
 
-	assert_int_equal(node, same);
-	shares[node] += share;
+	assert_int_equal(nodes[0], same[0]);
+	shares[nodes[0]] += share;
 }
 
 /* Return the exact peak-to-mean load ratio of a ring of 100 nodes. */

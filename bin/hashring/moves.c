@@ -1,5 +1,5 @@
 /*
- * Stores moves in a hash table, because few of the possible node pairs occur.
+ * Stores moves in a hash table, because few of the possible routes occur.
  */
 #include "moves.h"
 
@@ -22,27 +22,30 @@ void moves_release(struct moves *m)
 	m->items = NULL;
 }
 
-struct move *moves_of(struct moves *m, uint32_t from, uint32_t to)
+struct move *moves_of(struct moves *m, const struct route *route)
 {
-	uint32_t pair[2] = { from, to };
-	struct span key = span_of(pair, sizeof(pair));
+	uint32_t nodes[] = { route->from, route->to, route->drop };
+	struct span key = span_of(nodes, sizeof(nodes));
 	const uint64_t *place = map_find(&m->index, key);
 
 	if (place != NULL)
 		return &m->items[*place];
 	m->items = mem_room(m->items, m->count, &m->cap, sizeof(m->items[0]));
 	(void)map_add(&m->index, key, m->count); /* the key is new */
-	m->items[m->count] = (struct move){ .from = from, .to = to };
+	m->items[m->count] = (struct move){ .route = *route };
 	return &m->items[m->count++];
 }
 
 static int compare_moves(const void *left, const void *right)
 {
-	const struct move *a = left, *b = right;
+	const struct route *a = &((const struct move *)left)->route;
+	const struct route *b = &((const struct move *)right)->route;
 
 	if (a->from != b->from)
 		return a->from < b->from ? -1 : 1;
-	return a->to < b->to ? -1 : a->to > b->to;
+	if (a->to != b->to)
+		return a->to < b->to ? -1 : 1;
+	return a->drop < b->drop ? -1 : a->drop > b->drop;
 }
 
 void moves_sort(struct moves *m)

@@ -1,0 +1,127 @@
+/*
+ * Uses water-filling, first among the zones and then among the nodes of each. Every zone or node
+ * holds a common level times its weight, except where a limit applies, and bisection finds the
+ * level at which all replicas are placed. Amounts are in replicas per key.
+ */
+#include "attainable.h"
+
+#include <math.h>
+
+#include "base/mem.h"
+#include "shares.h"
+#include "zones.h"
+
+#include "base/banned.h"
+
+enum {
+	BISECTIONS = 100 /* enough for full precision with the most unequal weights */
+};
+
+/* The active nodes of a zone, or one node that no zone restricts. */
+struct zone_group {
+	double *weights; /* fair share of each node */
+	double weight; /* their sum */
+	uint32_t count;
+	uint32_t least, most; /* limits on the group's replicas of any key */
+	double level;
+};
+
+static double nodes_amount(const struct zone_group *g, double level)
+{
+	double sum = 0;
+
+	for (uint32_t i = 0; i < g->count; i++)
+		sum += fmin(1, level * g->weights[i]);
+	return sum;
+}
+
+static double group_amount(const struct zone_group *g, double level)
+{
+	return fmin(g->most, fmax(g->least, level * g->weight));
+}
+
+typedef double amount_fn(const struct zone_group *g, double level);
+
+/* Return the lowest level, at most high, at which the groups together hold target. */
+static double find_level(const struct zone_group *groups, uint32_t count, amount_fn *amount,
+			 double target, double high)
+{
+	double low = 0;
+
+	for (unsigned step = 0; step < BISECTIONS; step++) {
+		double middle = (low + high) / 2, sum = 0;
+
+		for (uint32_t i = 0; i < count; i++)
+			sum += amount(&groups[i], middle);
+		if (sum < target)
+			low = middle;
+		else
+			high = middle;
+	}
+	return high;
+}
+
+/* Replicas are placed in rounds of one per group. Only the last round may skip a group. */
+static void set_limits(struct zone_group *groups, uint32_t count, uint32_t replicas)
+{
+	for (uint32_t round = 0, placed = 0; round < replicas && placed < replicas; round++) {
+		for (uint32_t i = 0; i < count; i++) {
+			placed += groups[i].count > round;
+			groups[i].most += groups[i].count > round;
+		}
+		for (uint32_t i = 0; i < count && placed <= replicas; i++)
+			groups[i].least = groups[i].most;
+	}
+}
+
+/* Store the index of each node's group in group_of, and return the number of groups. */
+static uint32_t assign_groups(const struct loaded_ring *loaded, uint32_t *group_of)
+{
+	bool is_spread = ring_is_spread(loaded->ring);
+	struct zones zones;
+	uint32_t count;
+
+	zones_init(&zones, &loaded->spec);
+	count = zones.count;
+	for (uint32_t i = 0; i < loaded->spec.node_count; i++)
+		group_of[i] = is_spread && zones.of[i] != ZONES_NONE ? zones.of[i] : count++;
+	zones_release(&zones);
+	return count;
+}
+
+double *attainable_shares(const struct loaded_ring *loaded)
+{
+	uint32_t nodes = loaded->spec.node_count, replicas = ring_replicas(loaded->ring);
+	double *shares = shares_wanted(&loaded->spec), high = 0, level;
+	struct zone_group *groups;
+	uint32_t *group_of, count;
+
+	if (replicas == 1)
+		return shares;
+	group_of = mem_zalloc(nodes, sizeof(*group_of));
+	count = assign_groups(loaded, group_of);
+	groups = mem_zalloc(count, sizeof(*groups));
+	for (uint32_t i = 0; i < nodes; i++) {
+		struct zone_group *g = &groups[group_of[i]];
+
+		if (shares[i] <= 0 || !loaded_ring_is_active(loaded, i)) {
+			shares[i] = 0;
+			continue;
+		}
+		g->weights = mem_resize(g->weights, (size_t)g->count + 1, sizeof(g->weights[0]));
+		g->weights[g->count++] = shares[i];
+		g->weight += shares[i];
+		high = fmax(high, 1 / shares[i]);
+	}
+	set_limits(groups, count, replicas);
+	level = find_level(groups, count, group_amount, replicas, high);
+	for (struct zone_group *g = groups; g < groups + count; g++) {
+		g->level = find_level(g, 1, nodes_amount, group_amount(g, level), high);
+		mem_free(g->weights);
+	}
+	for (uint32_t i = 0; i < nodes; i++)
+		shares[i] = fmin(1, groups[group_of[i]].level * shares[i]) / replicas;
+	mem_free(groups);
+	mem_free(group_of);
+	return shares;
+}

@@ -1,0 +1,273 @@
+/*
+ * Compares the old and new nodes of each key, or of each arc on which all keys have the same nodes.
+ * Until diff_finish, a key has the weight 1, and an arc has its fraction of the circle.
+ */
+#include "diff.h"
+
+#include <string.h>
+
+#include "base/assert.h"
+#include "base/mem.h"
+#include "base/num.h"
+#include "attainable.h"
+#include "input.h"
+#include "keys.h"
+#include "pairs.h"
+#include "shares.h"
+
+#include "base/banned.h"
+
+/* One key or arc. */
+struct placement {
+	const uint32_t *old, *new; /* its nodes in each ring, owner first */
+	double weight;
+	uint64_t bytes;
+	size_t key; /* index in the batch */
+};
+
+static const struct ring_node *node_of(const struct diff_side *s, uint32_t node)
+{
+	return &s->loaded->spec.nodes[node];
+}
+
+static bool is_same_zone(const struct ring_node *a, const struct ring_node *b)
+{
+	return a->zone == NULL || b->zone == NULL ? a->zone == b->zone
+						  : strcmp(a->zone, b->zone) == 0;
+}
+
+static void side_init(struct diff_side *s, const struct loaded_ring *loaded)
+{
+	s->loaded = loaded;
+	s->others = mem_resize(NULL, loaded->spec.node_count, sizeof(s->others[0]));
+	s->is_unchanged = mem_zalloc(loaded->spec.node_count, sizeof(s->is_unchanged[0]));
+	s->nodes = mem_resize(NULL, (size_t)INPUT_BATCH * ring_replicas(loaded->ring),
+			      sizeof(s->nodes[0]));
+}
+
+static void side_release(struct diff_side *s)
+{
+	mem_free(s->others);
+	mem_free(s->is_unchanged);
+	mem_free(s->nodes);
+}
+
+static void match_nodes(struct diff *d)
+{
+	const struct ring_spec *old = &d->old.loaded->spec, *new = &d->new.loaded->spec;
+	uint64_t *old_places = pairs_placement_sums(old), *new_places = pairs_placement_sums(new);
+	bool zones_matter = ring_is_spread(d->new.loaded->ring);
+	uint32_t count;
+	struct node_pair *pairs = pairs_of(old, new, &count);
+
+	for (uint32_t i = 0; i < count; i++) {
+		uint32_t a = pairs[i].old, b = pairs[i].new;
+
+		if (a != PAIRS_NONE)
+			d->old.others[a] = b;
+		if (b != PAIRS_NONE)
+			d->new.others[b] = a;
+		if (a == PAIRS_NONE || b == PAIRS_NONE)
+			continue;
+		d->old.is_unchanged[a] = d->new.is_unchanged[b] =
+			shares_weight(old, a) == shares_weight(new, b) &&
+			(old->layout != new->layout || old_places[a] == new_places[b]) &&
+			(!zones_matter || is_same_zone(&old->nodes[a], &new->nodes[b]));
+	}
+	mem_free(pairs);
+	mem_free(old_places);
+	mem_free(new_places);
+}
+
+void diff_init(struct diff *d, const struct loaded_ring *old, const struct loaded_ring *new)
+{
+	assert(ring_replicas(old->ring) == ring_replicas(new->ring));
+	*d = (struct diff){ .replicas = ring_replicas(old->ring) };
+	moves_init(&d->moves);
+	side_init(&d->old, old);
+	side_init(&d->new, new);
+	match_nodes(d);
+}
+
+void diff_release(struct diff *d)
+{
+	moves_release(&d->moves);
+	side_release(&d->old);
+	side_release(&d->new);
+}
+
+void diff_listen(struct diff *d, diff_copy_fn *fn, void *arg)
+{
+	d->listener = fn;
+	d->listener_arg = arg;
+}
+
+/* Store in only those of a key's nodes that are not among its nodes in the other ring. */
+static uint32_t subtract(const struct diff_side *s, const uint32_t *nodes, const uint32_t *others,
+			 uint32_t replicas, uint32_t *only)
+{
+	uint32_t count = 0;
+
+	for (uint32_t i = 0; i < replicas; i++)
+		if (!ring_is_among(others, replicas, s->others[nodes[i]]))
+			only[count++] = nodes[i];
+	return count;
+}
+
+/* Reorder dropped so that as many of its nodes as possible are in the zone of the added node. */
+static void pair_by_zone(const struct diff *d, const uint32_t *added, uint32_t *dropped,
+			 uint32_t count)
+{
+	bool is_paired[LIMIT_RING_REPLICAS] = { false };
+
+	for (uint32_t i = 0; i < count; i++)
+		for (uint32_t k = 0; k < count && !is_paired[i]; k++) {
+			uint32_t node = dropped[k];
+
+			if (is_paired[k] ||
+			    !is_same_zone(node_of(&d->old, node), node_of(&d->new, added[i])))
+				continue;
+			dropped[k] = dropped[i];
+			dropped[i] = node;
+			is_paired[i] = true;
+		}
+}
+
+/* Return true if a node of the old ring is down in the new ring. */
+static bool has_failed(const struct diff *d, uint32_t old)
+{
+	uint32_t new = d->old.others[old];
+
+	return new != PAIRS_NONE &&node_of(&d->new, new)->state == RING_STATE_DOWN;
+}
+
+/* Return the first of a key's old nodes that has not failed, or PAIRS_NONE. */
+static uint32_t find_survivor(const struct diff *d, const uint32_t *old)
+{
+	for (uint32_t i = 0; i < d->replicas; i++)
+		if (!has_failed(d, old[i]))
+			return old[i];
+	return PAIRS_NONE;
+}
+
+static void add_copy(struct diff *d, const struct placement *p, const struct route *route)
+{
+	struct move *move = moves_of(&d->moves, route);
+
+	move->share += p->weight;
+	move->keys++;
+	if (!num_add(move->bytes, p->bytes, &move->bytes))
+		move->bytes = UINT64_MAX;
+	if (d->listener != NULL)
+		d->listener(d->listener_arg, p->key, route);
+}
+
+static void add_placement(struct diff *d, const struct placement *p)
+{
+	uint32_t added[LIMIT_RING_REPLICAS], dropped[LIMIT_RING_REPLICAS], survivor;
+	uint32_t count = subtract(&d->new, p->new, p->old, d->replicas, added), dropped_count;
+
+	if (d->new.others[p->new[0]] != p->old[0])
+		d->totals.reowned += p->weight;
+	if (count == 0)
+		return;
+	dropped_count = subtract(&d->old, p->old, p->new, d->replicas, dropped);
+	assert(dropped_count == count);
+	if (count > 1)
+		pair_by_zone(d, added, dropped, count);
+	survivor = find_survivor(d, p->old);
+	d->totals.copied += p->weight;
+	if (survivor == PAIRS_NONE)
+		d->totals.stranded += p->weight;
+	for (uint32_t i = 0; i < count; i++) {
+		struct route route = { .from = dropped[i], .to = added[i], .drop = dropped[i] };
+
+		if (has_failed(d, route.drop) && survivor != PAIRS_NONE)
+			route.from = survivor;
+		add_copy(d, p, &route);
+	}
+}
+
+void diff_add_keys(struct diff *d, const struct span *keys, const uint64_t *bytes, size_t count)
+{
+	assert(count <= INPUT_BATCH);
+	ring_map(d->old.loaded->ring, keys, count, d->old.nodes);
+	ring_map(d->new.loaded->ring, keys, count, d->new.nodes);
+	d->totals.keys += count;
+	for (size_t i = 0; i < count; i++) {
+		struct placement p;
+
+		if (d->replicas == 1 && d->new.others[d->new.nodes[i]] == d->old.nodes[i])
+			continue; /* a shortcut for the most common case */
+		p = (struct placement){ .old = &d->old.nodes[i * d->replicas],
+					.new = &d->new.nodes[i * d->replicas],
+					.weight = 1,
+					.bytes = bytes != NULL ? bytes[i] : 0,
+					.key = i };
+		add_placement(d, &p);
+	}
+}
+
+static void add_arc(void *arg, const uint32_t *old, const uint32_t *new, double share)
+{
+	struct placement p = { .old = old, .new = new, .weight = share };
+
+	add_placement(arg, &p);
+}
+
+static void add_random_keys(void *arg, const struct span *keys, size_t count)
+{
+	diff_add_keys(arg, keys, NULL, count);
+}
+
+void diff_add_all(struct diff *d)
+{
+	assert(d->listener == NULL);
+	if (ring_compare(d->old.loaded->ring, d->new.loaded->ring, add_arc, d) == 0)
+		return;
+	d->totals.is_estimate = true;
+	keys_draw(add_random_keys, d);
+}
+
+static double ideal_share(const struct diff *d)
+{
+	double *old = attainable_shares(d->old.loaded), *new = attainable_shares(d->new.loaded);
+	double sum = 0;
+
+	for (uint32_t i = 0; i < d->new.loaded->spec.node_count; i++) {
+		uint32_t before = d->new.others[i];
+		double gain = new[i] - (before == PAIRS_NONE ? 0 : old[before]);
+
+		sum += gain > 0 ? gain : 0;
+	}
+	mem_free(old);
+	mem_free(new);
+	return sum;
+}
+
+void diff_finish(struct diff *d)
+{
+	struct diff_totals *t = &d->totals;
+	double all = t->keys > 0 ? (double)t->keys : 1;
+
+	moves_sort(&d->moves);
+	for (size_t i = 0; i < d->moves.count; i++) {
+		struct move *m = &d->moves.items[i];
+
+		m->share /= all * d->replicas;
+		t->moved += m->share;
+		if (diff_is_needless(d, &m->route))
+			t->needless += m->share;
+		if (!num_add(t->bytes, m->bytes, &t->bytes))
+			t->bytes = UINT64_MAX;
+	}
+	t->copied /= all;
+	t->reowned /= all;
+	t->stranded /= all;
+	t->ideal = ideal_share(d);
+}
+
+bool diff_is_needless(const struct diff *d, const struct route *route)
+{
+	return d->old.is_unchanged[route->drop] && d->new.is_unchanged[route->to];
+}

@@ -1,0 +1,79 @@
+/*
+ * Computes which replicas move when one ring replaces another.
+ *
+ * Nodes are matched by address. A key needs a copy for each node that stores it in the new ring but
+ * not in the old one; a different order of the same nodes needs none. Each copy replaces a replica
+ * that the new ring no longer has, in the same zone if possible. That replica is also the source of
+ * the copy, unless its node is down in the new ring.
+ *
+ * Call diff_init, then diff_add_all or diff_add_keys, and then diff_finish.
+ */
+#ifndef HASHRING_DIFF_H
+#define HASHRING_DIFF_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include "base/span.h"
+#include "moves.h"
+#include "ring_load.h"
+
+struct diff_totals {
+	/* Fractions of all replicas: */
+	double moved;
+	double needless; /* leave one unchanged node for another */
+	double ideal; /* would move if both rings were as even as possible */
+
+	/* Fractions of all keys: */
+	double copied; /* need at least one copy */
+	double reowned; /* have a different first node */
+	double stranded; /* have all their old replicas on nodes that are down in the new ring */
+
+	uint64_t keys; /* number of keys counted; 0 if arcs were compared */
+	uint64_t bytes; /* total size of the copies; saturates */
+	bool is_estimate; /* random keys were counted */
+};
+
+/* A callback for each copy that diff_add_keys finds. key is an index into its batch. */
+typedef void diff_copy_fn(void *arg, size_t key, const struct route *route);
+
+struct diff_side {
+	const struct loaded_ring *loaded;
+	uint32_t *others; /* each node's index in the other ring, or PAIRS_NONE */
+	bool *is_unchanged; /* per node: it has the same weight and placement in both rings */
+	uint32_t *nodes; /* private: lookup results for one batch */
+};
+
+struct diff {
+	struct diff_side old, new;
+	uint32_t replicas;
+	struct moves moves; /* complete and sorted after diff_finish */
+	struct diff_totals totals; /* complete after diff_finish */
+	diff_copy_fn *listener; /* private, as is its argument */
+	void *listener_arg;
+};
+
+/*
+ * Start comparing two rings, which must have the same number of replicas and outlive d. Release d
+ * with diff_release.
+ */
+void diff_init(struct diff *d, const struct loaded_ring *old, const struct loaded_ring *new);
+void diff_release(struct diff *d);
+
+/* Make diff_add_keys call fn for each copy. */
+void diff_listen(struct diff *d, diff_copy_fn *fn, void *arg);
+
+/* Count at most INPUT_BATCH keys. bytes has the size of each, or is NULL. */
+void diff_add_keys(struct diff *d, const struct span *keys, const uint64_t *bytes, size_t count);
+
+/* Count the whole key space: exactly if the rings' arcs can be compared, or else by random keys. */
+void diff_add_all(struct diff *d);
+
+/* Compute the shares and totals. Nothing can be added afterwards. */
+void diff_finish(struct diff *d);
+
+/* Return true if a replica on this route leaves one unchanged node for another. */
+bool diff_is_needless(const struct diff *d, const struct route *route);
+
+#endif

@@ -1,0 +1,135 @@
+# hashring plan, stats and lint with replicas.
+# shellcheck disable=SC2154 # status, output and stderr are set by run
+
+bats_require_minimum_version 1.5.0
+load ../../lib/common
+
+setup() {
+	setup_directory
+	printf '%s\n' a b c d >four
+	printf '%s\n' a b c d e >five
+}
+
+# zones WEIGHT...: print a ring with the zones z1, z2, ... of these weights, each with two nodes.
+zones() {
+	local weight i=0
+	echo 'hashring 1'
+	for weight; do
+		i=$((i + 1))
+		printf "node n$i%s zone=z$i weight=$((weight / 2))\n" a b
+	done
+}
+
+model() {
+	[ -x /usr/bin/python3 ] || skip 'python3 is not installed'
+	"$HOLDFAST_SOURCE/tests/lib/replica_model.py" "$@"
+}
+
+@test "hashring: plan, stats and lint agree with map on random rings with arcs" {
+	model ring 10
+	model ketama 3
+}
+
+@test "hashring: plan, stats and lint agree with map on random rings without arcs" {
+	model jump 1
+	model tree 1
+}
+
+@test "hashring plan: with three replicas, a fifth node needs copies of three fifths of the keys" {
+	seq 20000 >keys
+	[ "$(hashring plan --moves four five <keys | wc -l)" = 4627 ]
+	hashring plan -R 3 --moves four five <keys >copies 2>summary
+	[ "$(cut -f 1 copies | sort -u | wc -l)" = 12012 ]
+	grep -q ' 20.02 % of the replicas move, 20.00 % would be ideal; 0.00 % move between' summary
+	grep -q ' 12012 of 20000 keys (60.06 %) need a copy, and 4627 change their owner' summary
+}
+
+@test "hashring plan: --max-move limits the share of all replicas, also in each step" {
+	run -0 hashring plan -R 3 --max-move 21 four five
+	run -1 --separate-stderr hashring plan -R 3 --max-move 19 --moves four five < <(seq 20000)
+	[ "$output" = "" ]
+	run -1 hashring plan -R 3 --steps 2 --max-move 13 four five
+	assert_output_has 'step 1: 13.61 % of the replicas move'
+}
+
+@test "hashring plan: the ideal allows for the zones, and every step spreads its replicas" {
+	zones 2 2 2 >old
+	cat old - <<<'node extra zone=z1 weight=2' >new
+	run -0 hashring plan -R 3 --spread zone old new
+	assert_output_has '16.67 % would be ideal'
+	run -0 hashring plan -R 3 --spread zone --steps 2 old new
+	assert_output_has '11.11 % would be ideal'
+	assert_output_has '5.56 % would be ideal'
+}
+
+@test "hashring plan: warns about keys whose replicas are all down" {
+	zones 2 2 >old
+	sed '/z1/s/$/ state=down/' old >new
+	run -0 hashring plan -R 2 old new
+	assert_output_has 'have all their replicas on nodes that are down'
+	run -0 hashring plan -R 2 --spread zone old new
+	[[ $output != *'that are down'* ]]
+	assert_output_has 'new: only 1 zone for 2 replicas'
+}
+
+@test "hashring plan, stats, lint and plot: replicas that cannot be placed are an error" {
+	zones 2 2 2 >old
+	zones 2 2 >new
+	run -64 hashring plan -R 3 --spread zone=strict old new
+	assert_output_has 'new: --spread: 3 replicas need as many zones'
+	run -65 hashring plan -R 5 five four
+	for verb in stats lint plot; do
+		run -64 hashring "$verb" --spread zone --ring old
+		run -64 hashring "$verb" -R 2 --spread zone --ring four
+	done
+	run -64 hashring stats --zones --ring four
+}
+
+@test "hashring stats: a small zone carries 3.7 times its share of three replicas" {
+	zones 20 20 4 >ring
+	run -0 --separate-stderr hashring stats --ring ring -R 3 --spread zone --zones
+	[ "$output" = $'z1\t33.333\t0.733\nz2\t33.333\t0.733\nz3\t33.333\t3.667' ]
+	[[ $stderr == *'the busiest zone, z3, has 3.67 times its fair share' ]]
+}
+
+@test "hashring stats --loss: the lost replicas are placed again, if that is possible" {
+	zones 2 2 2 >ring
+	# The other node of the zone then holds every key.
+	run -0 --separate-stderr hashring stats --ring ring -R 3 --spread zone=strict --loss
+	[ "$(cut -f 4 <<<"$output" | uniq)" = 2.000 ]
+	[[ $stderr == *'without zone z1 the other nodes cannot hold 3 replicas'* ]]
+	run -0 --separate-stderr hashring stats --ring ring -R 2 --spread zone --loss --zones
+	[ "$(cut -f 4 <<<"$output" | cut -c 1-2 | uniq)" = 1. ]
+}
+
+@test "hashring lint: reports a zone that must exceed its weight, but not each of its nodes" {
+	zones 20 20 4 >ring
+	run -0 hashring lint --ring ring
+	run -1 hashring lint --ring ring -R 3 --spread zone
+	[ "${#lines[@]}" = 1 ]
+	assert_output_has $'forced\t-\tzone z3 has 9.1 % of the weight'
+	assert_output_has 'gives it 33.3 % of the replicas, 3.67 times its fair share'
+	run -1 --separate-stderr hashring lint --ring ring -R 4 --spread zone
+	assert_output_has 'gives it 25.0 % of the replicas'
+	sed '1a layout tree' ring >tree
+	run -1 hashring lint --ring tree -R 3
+	assert_output_has 'zone z3'
+	zones 20 20 20 >ring
+	run -0 hashring lint --ring ring -R 3 --spread zone
+}
+
+@test "hashring lint: reports the other ways in which replicas defeat weights and zones" {
+	zones 20 20 4 >ring
+	run -1 hashring lint --ring ring -R 2 --spread zone
+	assert_output_has 'favor light nodes and zones'
+	[[ $output != *forced* ]]
+	run -1 hashring lint --ring ring -R 2
+	assert_output_has $'spread\t'
+	run -1 hashring lint -N a:10,b,c,d -R 2
+	[ "$(cut -f 1,2 <<<"$output")" = $'heavy\ta' ]
+}
+
+@test "hashring plan --steps: prints one table on a terminal" {
+	run -0 script -qec 'hashring plan --steps 3 four five' /dev/null </dev/null
+	[ "$(cut -c 1-4 <<<"$output" | xargs)" = 'STEP 1 2 3 hash hash hash' ]
+}
