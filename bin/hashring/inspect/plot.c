@@ -1,343 +1,218 @@
 /*
- * hashring plot draws a ring as SVG, next to a bar chart of the node loads.
- *
- * With two rings, the inner circle is the old one, the outer circle is the new one, and the arcs
- * that move are marked between them. Each node has one color throughout. Its name labels its bar
- * and is the tooltip of its arcs.
+ * hashring plot draws an SVG picture that starts with its conclusion. For a change, that is the
+ * share of the data that moves, followed by the flows between nodes and the resulting loads. For a
+ * single ring, it is the highest load, followed by all loads.
  */
 #include <math.h>
 #include <stddef.h>
-#include <stdio.h>
-#include <stdlib.h>
 
 #include "base/buf.h"
 #include "base/limit.h"
-#include "base/mem.h"
 #include "codec/svg.h"
-#include "codec/xml.h"
 #include "core/ring/ring.h"
 #include "os/log.h"
-#include "bin/hashring/pairs.h"
+#include "bin/hashring/diff.h"
 #include "bin/hashring/ring_load.h"
 #include "bin/hashring/shares.h"
 #include "bin/hashring/verbs.h"
+#include "bin/hashring/zones.h"
+#include "canvas.h"
+#include "flow_chart.h"
+#include "load_chart.h"
 
 #include "base/banned.h"
 
+#define TEXT_HEADLINE TEXT_BOLD " font-size=\"28\""
+#define TEXT_SUMMARY " font-size=\"14\""
+
 enum {
-	LIMIT_DRAWN_NODES = 100, /* with more nodes, draw the loads farthest from 1 */
-	LIMIT_DRAWN_NAME_BYTES = 24,
-	SLICES = 2880, /* per circle, so a slice is 1/8 degree */
-	MIDDLE_X = 240,
-	MIDDLE_Y = 300,
-	NAMES = 650, /* right edge of the node names */
-	BARS = 660,
-	BARS_WIDTH = 180,
-	VALUES = 852,
-	WIDTH = 1000,
-	TOP = 80,
-	ROW = 26,
-	HEIGHT_MIN = 540
+	HEADLINE_Y = 48,
+	SETTINGS_Y = 70,
+	LINE_HEIGHT = 21,
+	GAUGE_HEIGHT = 20
 };
 
 struct plot_config {
 	struct ring_choice ring;
+	struct replica_choice replicas;
 };
 
-struct bar {
-	uint32_t pair;
-	double load[2], share[2]; /* before, after */
-};
-
-struct plot {
-	const struct loaded_ring *rings[2]; /* old and new, or the same ring twice */
-	struct node_pair *pairs;
-	uint32_t pair_count;
-	struct bar *bars;
-	uint32_t *slices[2]; /* index in pairs of each slice's owner */
-	bool has_two;
-	struct buf svg;
-};
-
-static uint32_t node_index_in(const struct node_pair *p, int side)
+/* Open a text element for the next line of the summary. */
+static void begin_line(struct canvas *c, const char *attributes)
 {
-	return side == 0 ? p->old : p->new;
+	c->y += LINE_HEIGHT;
+	canvas_text_begin(c, CANVAS_LEFT, c->y, attributes);
 }
 
-static const char *name_of(const struct plot *p, uint32_t pair)
+static uint32_t count_active(const struct loaded_ring *l)
 {
-	const struct node_pair *n = &p->pairs[pair];
+	uint32_t count = 0;
 
-	return n->new != PAIRS_NONE ? p->rings[1]->spec.nodes[n->new].address
-				    : p->rings[0]->spec.nodes[n->old].address;
+	for (uint32_t i = 0; i < l->spec.node_count; i++)
+		count += loaded_ring_is_active(l, i);
+	return count;
 }
 
-/*
- * Format a node's color as "#rrggbb". Consecutive nodes get distant hues and cycle through three
- * lightness levels.
- */
-static const char *colour_of(uint32_t pair, char text[static 8])
+/* Draw the line below the headline, which states what the figures are based on. */
+static void draw_settings(struct canvas *c, const struct loaded_ring *old,
+			  const struct loaded_ring *new, bool is_estimate)
 {
-	static const double lightness[] = { 0.48, 0.64, 0.36 };
-	double hue = fmod(pair * 0.381966, 1) * 12, light = lightness[pair % 3];
-	double depth = 0.62 * fmin(light, 1 - light);
-	unsigned parts[3];
+	uint32_t before = count_active(old), after = count_active(new);
 
-	for (unsigned i = 0; i < 3; i++) {
-		double k = fmod((i == 0 ? 0 : i == 1 ? 8 : 4) + hue, 12);
-
-		parts[i] =
-			(unsigned)(255 * (light - depth * fmax(-1, fmin(fmin(k - 3, 9 - k), 1))));
-	}
-	(void)snprintf(text, 8, "#%02x%02x%02x", parts[0] & 255, parts[1] & 255, parts[2] & 255);
-	return text;
-}
-
-/* --- Circles */
-
-static void cut_slices(struct plot *p, int side)
-{
-	const struct loaded_ring *l = p->rings[side];
-	size_t count = ring_arc_count(l->ring), arc = 0;
-	double size = (double)(UINT64_MAX >> (64 - key_hash_bits(l->spec.hash))) + 1;
-	uint32_t *pair_at = mem_zalloc(l->spec.node_count, sizeof(*pair_at));
-
-	for (uint32_t i = 0; i < p->pair_count; i++)
-		if (node_index_in(&p->pairs[i], side) != PAIRS_NONE)
-			pair_at[node_index_in(&p->pairs[i], side)] = i;
-	p->slices[side] = mem_zalloc(SLICES, sizeof(p->slices[side][0]));
-	for (unsigned i = 0; i < SLICES; i++) {
-		double middle = (i + 0.5) / SLICES * size;
-		uint32_t node;
-
-		while (arc < count && (double)ring_arc_end(l->ring, arc, &node) < middle)
-			arc++;
-		(void)ring_arc_end(l->ring, arc < count ? arc : 0, &node);
-		p->slices[side][i] = pair_at[node];
-	}
-	mem_free(pair_at);
-}
-
-/* Return the sine of a slice's angle. Add SLICES / 4 to get the cosine. */
-static double sine_of(unsigned slice)
-{
-	return sin(2 * M_PI * slice / SLICES);
-}
-
-static void add_coordinates(struct buf *b, unsigned slice, int radius)
-{
-	buf_addf(b, "%.1f %.1f", MIDDLE_X + radius * sine_of(slice),
-		 MIDDLE_Y - radius * sine_of(slice + SLICES / 4));
-}
-
-/*
- * Append an arc between two slices, which count clockwise from the top. It must not exceed half the
- * circle.
- */
-static void add_arc(struct buf *b, unsigned from, unsigned to, int radius)
-{
-	buf_add_char(b, 'M');
-	add_coordinates(b, from, radius);
-	buf_addf(b, "A%d %d 0 0 1 ", radius, radius);
-	add_coordinates(b, to, radius);
-}
-
-static void begin_path(struct buf *b, const char *colour, int width)
-{
-	buf_addf(b, "<path fill=\"none\" stroke=\"%s\" stroke-width=\"%d\" d=\"", colour, width);
-}
-
-/*
- * Return the end of the run of slices with one owner that starts at from, limited to half the
- * circle.
- */
-static unsigned end_of_run(const uint32_t *slices, unsigned from)
-{
-	unsigned to = from + 1;
-
-	while (to < SLICES && slices[to] == slices[from] && to - from < SLICES / 2)
-		to++;
-	return to;
-}
-
-static void draw_circle(struct plot *p, int side, int radius, int width)
-{
-	const uint32_t *slices = p->slices[side];
-	char colour[8];
-
-	for (uint32_t pair = 0; pair < p->pair_count; pair++) {
-		bool is_begun = false;
-
-		for (unsigned from = 0, to; from < SLICES; from = to) {
-			to = end_of_run(slices, from);
-			if (slices[from] != pair)
-				continue;
-			if (!is_begun)
-				begin_path(&p->svg, colour_of(pair, colour), width);
-			is_begun = true;
-			add_arc(&p->svg, from, to, radius);
-		}
-		if (!is_begun)
-			continue;
-		buf_add_str(&p->svg, "\"><title>");
-		xml_add_text(&p->svg, span_str(name_of(p, pair)));
-		buf_add_str(&p->svg, "</title></path>\n");
-	}
-}
-
-/* Mark the slices whose owner changes. */
-static void draw_moves(struct plot *p, int radius, int width)
-{
-	begin_path(&p->svg, "#111111", width);
-	buf_add_str(&p->svg, "M0 0"); /* an empty path is invalid */
-	for (unsigned from = 0, to; from < SLICES; from = to) {
-		bool moves = p->slices[0][from] != p->slices[1][from];
-
-		for (to = from + 1; to < SLICES && to - from < SLICES / 2 &&
-				    (p->slices[0][to] != p->slices[1][to]) == moves;)
-			to++;
-		if (moves)
-			add_arc(&p->svg, from, to, radius);
-	}
-	buf_add_str(&p->svg, "\"><title>moves</title></path>\n");
-}
-
-static void draw_ring(struct plot *p)
-{
-	const char *middle = "text-anchor=\"middle\" fill=\"#555555\"";
-
-	if (ring_arc_count(p->rings[0]->ring) == 0 || ring_arc_count(p->rings[1]->ring) == 0) {
-		svg_text(&p->svg, MIDDLE_X, MIDDLE_Y, middle, "this layout has no circle");
-		return;
-	}
-	cut_slices(p, 1);
-	if (!p->has_two) {
-		draw_circle(p, 1, 180, 50);
-		return;
-	}
-	cut_slices(p, 0);
-	draw_circle(p, 0, 130, 40);
-	draw_circle(p, 1, 190, 40);
-	svg_text(&p->svg, MIDDLE_X, MIDDLE_Y - 14, middle, "inside: before");
-	svg_text(&p->svg, MIDDLE_X, MIDDLE_Y + 6, middle, "outside: after");
-	if (!ring_hash_alike(p->rings[0]->ring, p->rings[1]->ring))
-		return; /* positions on the two circles are not comparable */
-	draw_moves(p, 160, 8);
-	svg_text(&p->svg, MIDDLE_X, MIDDLE_Y + 26, middle, "black: moves");
-}
-
-/* --- Bars */
-
-static void measure(struct plot *p, int side)
-{
-	const struct ring_spec *spec = &p->rings[side]->spec;
-	double *wanted = shares_wanted(spec),
-	       *shares = mem_zalloc(spec->node_count, sizeof(*shares));
-
-	(void)shares_measure(p->rings[side]->ring, spec->node_count, shares);
-	for (uint32_t i = 0; i < p->pair_count; i++) {
-		uint32_t place = node_index_in(&p->pairs[i], side);
-
-		p->bars[i].pair = i;
-		if (place == PAIRS_NONE || wanted[place] <= 0)
-			continue;
-		p->bars[i].share[side] = shares[place];
-		p->bars[i].load[side] = shares[place] / wanted[place];
-	}
-	mem_free(wanted);
-	mem_free(shares);
-}
-
-static int by_distance(const void *left, const void *right)
-{
-	const struct bar *a = left, *b = right;
-	double far_a = fabs(a->load[1] - 1), far_b = fabs(b->load[1] - 1);
-
-	return far_a != far_b ? (far_a > far_b ? -1 : 1) : a->pair < b->pair ? -1 : 1;
-}
-
-static void draw_bar(struct plot *p, const struct bar *bar, int y, double scale)
-{
-	const struct node_pair *pair = &p->pairs[bar->pair];
-	char colour[8];
-
-	buf_addf(&p->svg, "<text x=\"%d\" y=\"%d\" text-anchor=\"end\">", NAMES, y + 13);
-	xml_add_label(&p->svg, span_str(name_of(p, bar->pair)), LIMIT_DRAWN_NAME_BYTES);
-	buf_addf(&p->svg,
-		 "</text>\n<rect x=\"%d\" y=\"%d\" width=\"%.1f\" height=\"%d\" fill=\"%s\"/>\n",
-		 BARS, y, bar->load[1] * scale, p->has_two ? 12 : 18, colour_of(bar->pair, colour));
-	if (p->has_two)
-		buf_addf(&p->svg,
-			 "<rect x=\"%d\" y=\"%d\" width=\"%.1f\" height=\"6\" fill=\"%s\"/>\n",
-			 BARS, y + 13, bar->load[0] * scale,
-			 pair->new == PAIRS_NONE ? colour : "#b5b5b5");
-	buf_addf(&p->svg, "<text x=\"%d\" y=\"%d\" fill=\"#555555\">", VALUES, y + 13);
-	if (pair->old == PAIRS_NONE)
-		buf_add_str(&p->svg, "joins: ");
-	if (pair->new == PAIRS_NONE)
-		buf_add_str(&p->svg, "leaves");
+	canvas_text_begin(c, CANVAS_LEFT, SETTINGS_Y, TEXT_MUTED);
+	if (before != after)
+		buf_addf(&c->svg, "%u &#8594; ", before);
+	buf_addf(&c->svg, "%u active node%s, layout ", after, after == 1 ? "" : "s");
+	if (old->spec.layout != new->spec.layout)
+		buf_addf(&c->svg, "%s &#8594; ", ring_layout_names[old->spec.layout]);
+	buf_add_str(&c->svg, ring_layout_names[new->spec.layout]);
+	if (ring_replicas(new->ring) > 1)
+		buf_addf(&c->svg, ", %u replicas%s", ring_replicas(new->ring),
+			 ring_is_spread(new->ring) ? " spread across zones" : "");
 	else
-		buf_addf(&p->svg, "%.2f (%.1f %%)", bar->load[1], bar->share[1] * 100);
-	buf_add_str(&p->svg, "</text>\n");
+		buf_add_str(&c->svg, ", 1 replica");
+	if (is_estimate)
+		buf_add_str(&c->svg, "; estimated from random keys");
+	canvas_text_end(c);
+	c->y = SETTINGS_Y + 6;
 }
 
-static void draw_bars(struct plot *p, uint32_t count)
+static const char *style_of(double load)
 {
-	double most = 1.2, scale;
-
-	if (count < p->pair_count)
-		qsort(p->bars, p->pair_count, sizeof(p->bars[0]), by_distance);
-	for (uint32_t i = 0; i < count; i++)
-		most = fmax(most, fmax(p->bars[i].load[0], p->bars[i].load[1]));
-	scale = BARS_WIDTH / most;
-	for (uint32_t i = 0; i < count; i++)
-		draw_bar(p, &p->bars[i], TOP + ROW * (int)i, scale);
-	buf_addf(&p->svg, "<path d=\"M%.1f %dV%d\" stroke=\"#111111\" stroke-dasharray=\"3 3\"/>\n",
-		 BARS + scale, TOP - 8, TOP + ROW * (int)count);
-	buf_addf(&p->svg, "<text x=\"%.1f\" y=\"%d\" text-anchor=\"middle\">1</text>\n",
-		 BARS + scale, TOP - 12);
+	return load > SHARES_BUSY_LOAD ? TEXT_SUMMARY TEXT_PROBLEM TEXT_BOLD : TEXT_SUMMARY;
 }
 
-static void draw(struct plot *p)
+/* Name the busiest node and zone of new, and compare with old unless it is NULL. */
+static void draw_busiest(struct canvas *c, const struct ring_loads *old,
+			 const struct ring_loads *new)
 {
-	uint32_t count = p->pair_count < LIMIT_DRAWN_NODES ? p->pair_count : LIMIT_DRAWN_NODES;
-	int height = TOP + ROW * (int)count + 20;
+	double load = new->of_node[new->busiest_node];
 
-	height = height < HEIGHT_MIN ? HEIGHT_MIN : height;
-	svg_document_begin(&p->svg, WIDTH, height, "sans-serif", 13);
-	buf_addf(&p->svg, "<text x=\"20\" y=\"30\" font-size=\"17\">Layout %s, %u node%s</text>\n",
-		 ring_layout_names[p->rings[1]->spec.layout], p->rings[1]->spec.node_count,
-		 p->rings[1]->spec.node_count == 1 ? "" : "s");
-	svg_text(&p->svg, NAMES, 30, "text-anchor=\"end\"", "Load");
-	svg_text(&p->svg, BARS, 30, "fill=\"#555555\"",
-		 p->has_two ? "1 is the fair share; grey: before" : "1 is the fair share");
-	if (count < p->pair_count)
-		buf_addf(&p->svg,
-			 "<text x=\"%d\" y=\"48\" fill=\"#555555\">the %u of %u nodes that "
-			 "are farthest from it</text>\n",
-			 BARS, count, p->pair_count);
-	draw_ring(p);
-	draw_bars(p, count);
-	svg_document_end(&p->svg);
+	begin_line(c, style_of(load));
+	buf_add_str(&c->svg, old != NULL ? "Busiest node afterwards: " : "Busiest node: ");
+	canvas_add_node(c, new->loaded->spec.nodes[new->busiest_node].address);
+	buf_addf(&c->svg, ", with load %.2f", load);
+	if (old != NULL)
+		buf_addf(&c->svg, " (highest before: %.2f)", old->of_node[old->busiest_node]);
+	canvas_text_end(c);
+	if (new->zones.count < 2)
+		return;
+	load = new->of_zone[new->busiest_zone];
+	begin_line(c, style_of(load));
+	buf_add_str(&c->svg, old != NULL ? "Busiest zone afterwards: " : "Busiest zone: ");
+	canvas_add_zone(c, zones_name(&new->zones, new->busiest_zone), CANVAS_NAME_BYTES);
+	buf_addf(&c->svg, ", with load %.2f", load);
+	if (old != NULL && old->zones.count > 1)
+		buf_addf(&c->svg, " (highest before: %.2f)", old->of_zone[old->busiest_zone]);
+	canvas_text_end(c);
 }
 
+/* Draw all data as a bar, with the part that moves and a mark at the ideal. */
+static void draw_gauge(struct canvas *c, const struct diff_totals *t)
+{
+	struct canvas_box box = { CANVAS_LEFT, c->y + 8, CANVAS_RIGHT - CANVAS_LEFT, GAUGE_HEIGHT };
+	double width = box.width, ideal = CANVAS_LEFT + t->ideal * width;
+
+	canvas_rect(c, &box, COLOR_TRACK);
+	box.width = t->moved * width;
+	canvas_rect(c, &box, COLOR_DATA);
+	box.x += (t->moved - t->needless) * width;
+	box.width = t->needless * width;
+	canvas_rect(c, &box, COLOR_PROBLEM);
+	canvas_rect(c, &(struct canvas_box){ ideal - 0.5, box.y - 3, 1.5, GAUGE_HEIGHT + 18 },
+		    COLOR_DARK);
+	c->y = box.y + GAUGE_HEIGHT + 15;
+	if (t->ideal < 0.5)
+		canvas_text_begin(c, ideal + 6, c->y, "");
+	else
+		canvas_text_begin(c, ideal - 6, c->y, TEXT_END);
+	buf_add_str(&c->svg, "ideal for this change: ");
+	canvas_add_percent(c, t->ideal);
+	canvas_text_end(c);
+	if (t->ideal < 0.5)
+		canvas_text(c, CANVAS_RIGHT, c->y, TEXT_END TEXT_MUTED, "all data");
+	c->y += 6;
+}
+
+/* Draw a line that starts with a percentage, unless that is 0. */
+static void draw_share(struct canvas *c, double share, const char *attributes, const char *text)
+{
+	if (share <= 0)
+		return;
+	begin_line(c, attributes);
+	canvas_add_percent(c, share);
+	buf_add_str(&c->svg, text);
+	canvas_text_end(c);
+}
+
+static void draw_change(struct canvas *c, const struct ring_loads *old,
+			const struct ring_loads *new)
+{
+	const struct diff_totals *t;
+	struct diff diff;
+
+	diff_init(&diff, old->loaded, new->loaded);
+	diff_add_all(&diff);
+	diff_finish(&diff);
+	t = &diff.totals;
+	canvas_text_begin(c, CANVAS_LEFT, HEADLINE_Y, TEXT_HEADLINE);
+	if (t->moved > 0)
+		canvas_add_percent(c, t->moved);
+	buf_add_str(&c->svg, t->moved > 0 ? " of the data moves" : "No data moves");
+	canvas_text_end(c);
+	draw_settings(c, old->loaded, new->loaded, t->is_estimate);
+	if (t->moved > 0)
+		draw_gauge(c, t);
+	draw_share(c, t->needless, TEXT_SUMMARY TEXT_PROBLEM TEXT_BOLD,
+		   " of the data moves between unchanged nodes (orange)");
+	if (diff.replicas > 1) {
+		draw_share(c, t->stranded, TEXT_SUMMARY TEXT_PROBLEM TEXT_BOLD,
+			   " of the keys have all their replicas on nodes that are down");
+		draw_share(c, t->copied, TEXT_SUMMARY, " of the keys have a replica that moves");
+	}
+	draw_busiest(c, old, new);
+	if (t->moved > 0)
+		flow_chart_draw(c, &diff);
+	load_chart_draw(c, old, new);
+	diff_release(&diff);
+}
+
+static void draw_ring(struct canvas *c, const struct ring_loads *l)
+{
+	canvas_text_begin(c, CANVAS_LEFT, HEADLINE_Y, TEXT_HEADLINE);
+	buf_addf(&c->svg, "The busiest node has %.2f times its fair share",
+		 l->of_node[l->busiest_node]);
+	canvas_text_end(c);
+	draw_settings(c, l->loaded, l->loaded, l->is_estimate);
+	draw_busiest(c, NULL, l);
+	load_chart_draw(c, NULL, l);
+}
+
+/* Draw the change from old to new, or only new if old is NULL. */
 static void plot(const struct loaded_ring *old, const struct loaded_ring *new, struct out *out)
 {
-	struct plot p = { .rings = { old, new },
-			  .has_two = old != new,
-			  .svg = BUF_INIT(LIMIT_CONFIG_BYTES) };
+	struct buf svg = BUF_INIT(LIMIT_CONFIG_BYTES);
+	struct ring_loads before, after;
+	struct canvas c;
 
-	p.pairs = pairs_of(&old->spec, &new->spec, &p.pair_count);
-	p.bars = mem_zalloc(p.pair_count, sizeof(p.bars[0]));
-	measure(&p, 0);
-	measure(&p, 1);
-	draw(&p);
-	out_add(out, buf_span(&p.svg));
-	buf_release(&p.svg);
-	mem_free(p.pairs);
-	mem_free(p.bars);
-	mem_free(p.slices[0]);
-	mem_free(p.slices[1]);
+	canvas_init(&c, old != NULL ? &old->spec : &new->spec, &new->spec);
+	ring_loads_init(&after, new);
+	if (old != NULL) {
+		ring_loads_init(&before, old);
+		draw_change(&c, &before, &after);
+		ring_loads_release(&before);
+	} else {
+		draw_ring(&c, &after);
+	}
+	canvas_explain_names(&c);
+	svg_document_begin(&svg, CANVAS_WIDTH, (int)ceil(c.y) + CANVAS_LEFT, "sans-serif",
+			   CANVAS_FONT_SIZE);
+	buf_add(&svg, buf_span(&c.svg));
+	svg_document_end(&svg);
+	out_add(out, buf_span(&svg));
+	buf_release(&svg);
+	ring_loads_release(&after);
+	canvas_release(&c);
 }
 
 static enum exit_code plot_run(const void *config, struct opt_operands operands, struct out *out)
@@ -355,15 +230,15 @@ static enum exit_code plot_run(const void *config, struct opt_operands operands,
 	}
 	if (!has_ring_option && operands.count > 0)
 		choice.path = operands.items[0];
-	code = loaded_ring_open(&old, &choice, false, 1);
+	code = loaded_ring_open_replicated(&old, &choice, false, &c->replicas);
 	if (code != EXIT_YES)
 		return code;
-	if (ring_count == 1) {
-		plot(&old, &old, out);
+	if (ring_count < 2) {
+		plot(NULL, &old, out);
 	} else {
 		choice = (struct ring_choice){ .path = operands.items[operands.count - 1],
 					       .layout = c->ring.layout };
-		code = loaded_ring_open(&new, &choice, false, 1);
+		code = loaded_ring_open_replicated(&new, &choice, false, &c->replicas);
 		if (code == EXIT_YES) {
 			plot(&old, &new, out);
 			loaded_ring_release(&new);
@@ -373,18 +248,19 @@ static enum exit_code plot_run(const void *config, struct opt_operands operands,
 	return code;
 }
 
-static struct plot_config plot_config = { .ring = { .layout = -1 } };
+static struct plot_config plot_config = { .ring = { .layout = -1 }, .replicas = REPLICA_DEFAULTS };
 
 /* clang-format off */
 static const struct opt plot_options[] = {
 	RING_OPTIONS(plot_config),
+	REPLICA_OPTIONS(plot_config),
 	{ .name = NULL },
 };
 /* clang-format on */
 
 const struct opt_verb plot_verb = {
 	.name = "plot",
-	.summary = "Draw the ring and its node loads as SVG, or compare two rings.",
+	.summary = "Draw the loads of a ring, or the data that a change moves, as SVG.",
 	.operands = "[OLD [NEW]]",
 	.hint = OPT_HINT_FILE,
 	.operands_max = 2,

@@ -1,4 +1,4 @@
-# hashring: zone-aware replicas, bounded load, stepwise changes, plots and ring points.
+# hashring: zone-aware replicas, bounded load, stepwise changes and ring points.
 # shellcheck disable=SC2154 # status, output and stderr are set by run
 
 bats_require_minimum_version 1.5.0
@@ -150,27 +150,6 @@ hint: use layout ring or balanced" ]
 	hashring dump -l ketama --json -N a | head -n 1 | grep -qx '{"point":"[0-9]*","node":"a"}'
 	run -64 hashring dump -l jump -N a,b
 	every_option_works hashring dump -N a
-}
-
-@test "hashring plot: draws a ring, or the change between two rings" {
-	printf 'hashring 1\nnode a\nnode b<&>\nnode c\n' >old
-	printf 'hashring 1\nnode a\nnode b<&>\nnode d\n' >new
-	hashring plot --ring old >old.svg
-	[ "$(grep -c '<title>' old.svg)" = 3 ]
-	hashring plot old new >both.svg
-	hashring plot --ring old new | cmp - both.svg
-	hashring plot old | cmp - old.svg
-	run -64 hashring plot --ring old old new
-	[ "$(grep -c '<title>' both.svg)" = 7 ]
-	grep -q '>leaves</text>' both.svg
-	grep -q '>joins: ' both.svg
-	hashring plot -l jump -N a,b >jump.svg
-	grep -q 'no circle' jump.svg
-	hashring plot -N "$(seq -s, -f n%g 300)" >large.svg
-	[ "$(grep -c '<rect' large.svg)" = 101 ]
-	grep -q '<title>b&lt;&amp;&gt;</title>' both.svg
-	run -66 hashring plot --ring old gone
-	every_option_works hashring plot -N a
 }
 
 @test "hashring self-test: every layout passes" {

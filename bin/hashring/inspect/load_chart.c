@@ -1,0 +1,390 @@
+/*
+ * The bars are arranged in panels: one for each zone or, without zones, one for each column. All
+ * panels have the same scale. In a very large ring, a panel omits the middle of its sorted bars.
+ */
+#include "load_chart.h"
+
+#include <math.h>
+#include <stdlib.h>
+
+#include "base/mem.h"
+#include "bin/hashring/pairs.h"
+#include "bin/hashring/shares.h"
+
+#include "base/banned.h"
+
+#define COLOR_NODE "#8fb3da"
+#define COLOR_BUSY_NODE "#eb9a76"
+
+enum {
+	LIMIT_DRAWN_NODES = 120,
+	LIMIT_DRAWN_ZONES = 24,
+	ONE_COLUMN_ROWS = 16, /* with more rows than this, use several columns if they fit */
+	COLUMNS_MAX = 3,
+	COLUMN_GAP = 24,
+	ROW_HEIGHT = 17,
+	BAR_HEIGHT = 11,
+	BAR_WIDTH_MIN = 84,
+	VALUE_WIDTH = 44,
+	NOTE_WIDTH = 46,
+	LABEL_BYTES_MIN = 10,
+	ZONE_BYTES = 24
+};
+
+/* A node or a zone. */
+struct bar {
+	const char *name; /* NULL for a node that stands for omitted ones, or the zone of no name */
+	const char *note; /* why the node has no load, or that it is new; or NULL */
+	double load, before; /* before is 0 if there is nothing to mark */
+	uint32_t zone; /* the zone's number; the nodes without a zone have the highest */
+	uint32_t order; /* breaks ties */
+	uint32_t omitted; /* number of nodes that this row stands for */
+};
+
+struct panel {
+	struct bar zone;
+	struct bar *bars;
+	uint32_t count;
+};
+
+struct load_chart {
+	struct canvas *canvas;
+	const struct ring_loads *old, *new;
+	struct bar *bars;
+	struct panel *panels;
+	uint32_t bar_count, panel_count, columns;
+	bool has_zones;
+	double label_width, column_width; /* pixels; the label includes the value */
+	double scale; /* pixels per unit of load */
+};
+
+/* Return a load without rounding noise, so that equal loads stay in the order of the ring file. */
+static double load_of(double share, double wanted)
+{
+	return round(shares_load(share, wanted) * 1e9) / 1e9;
+}
+
+static uint32_t find_highest(const double *loads, uint32_t count)
+{
+	uint32_t highest = 0;
+
+	for (uint32_t i = 1; i < count; i++)
+		if (loads[i] > loads[highest])
+			highest = i;
+	return highest;
+}
+
+void ring_loads_init(struct ring_loads *l, const struct loaded_ring *loaded)
+{
+	uint32_t count = loaded->spec.node_count;
+	double *wanted = shares_wanted(&loaded->spec), *zones_wanted;
+
+	l->loaded = loaded;
+	zones_init(&l->zones, &loaded->spec);
+	l->of_node = mem_zalloc(count, sizeof(l->of_node[0]));
+	l->is_estimate = !shares_measure(loaded->ring, count, l->of_node);
+	l->of_zone = zones_sum(&l->zones, l->of_node);
+	zones_wanted = zones_sum(&l->zones, wanted);
+	for (uint32_t i = 0; i < count; i++)
+		l->of_node[i] = load_of(l->of_node[i], wanted[i]);
+	for (uint32_t i = 0; i < l->zones.count; i++)
+		l->of_zone[i] = load_of(l->of_zone[i], zones_wanted[i]);
+	l->busiest_node = find_highest(l->of_node, count);
+	l->busiest_zone =
+		l->zones.count > 0 ? find_highest(l->of_zone, l->zones.count) : ZONES_NONE;
+	mem_free(wanted);
+	mem_free(zones_wanted);
+}
+
+void ring_loads_release(struct ring_loads *l)
+{
+	zones_release(&l->zones);
+	mem_free(l->of_node);
+	mem_free(l->of_zone);
+}
+
+/* --- Arranging the bars */
+
+static int compare_loads(const struct bar *a, const struct bar *b)
+{
+	if (a->load != b->load)
+		return a->load > b->load ? -1 : 1;
+	return a->order < b->order ? -1 : a->order > b->order;
+}
+
+static int compare_bars(const void *left, const void *right)
+{
+	const struct bar *a = left, *b = right;
+
+	return a->zone != b->zone ? (a->zone < b->zone ? -1 : 1) : compare_loads(a, b);
+}
+
+static int compare_panels(const void *left, const void *right)
+{
+	const struct panel *a = left, *b = right;
+
+	return compare_loads(&a->zone, &b->zone);
+}
+
+/* Return the number of a zone. Those that only the old ring has follow those of the new ring. */
+static uint32_t number_zone(const struct load_chart *l, const char *name)
+{
+	uint32_t zone = zones_find(&l->new->zones, name);
+
+	if (zone != ZONES_NONE || name == NULL)
+		return zone;
+	return l->new->zones.count + zones_find(&l->old->zones, name);
+}
+
+static struct bar bar_of_node(const struct load_chart *l, const struct node_pair *pair)
+{
+	const struct ring_node *n = pair->new != PAIRS_NONE
+					    ? &l->new->loaded->spec.nodes[pair->new]
+					    : &l->old->loaded->spec.nodes[pair->old];
+	struct bar bar = { .name = n->address, .zone = l->has_zones ? number_zone(l, n->zone) : 0 };
+
+	if (pair->new != PAIRS_NONE)
+		bar.load = l->new->of_node[pair->new];
+	if (pair->old != PAIRS_NONE && l->old != l->new)
+		bar.before = l->old->of_node[pair->old];
+	if (pair->new == PAIRS_NONE)
+		bar.note = "leaves";
+	else if (n->state != RING_STATE_UP)
+		bar.note = ring_state_names[n->state];
+	else if (pair->old == PAIRS_NONE)
+		bar.note = "joins";
+	return bar;
+}
+
+static struct bar bar_of_zone(const struct load_chart *l, uint32_t zone)
+{
+	const struct zones *old = &l->old->zones, *new = &l->new->zones;
+	struct bar bar = { .order = zone };
+	uint32_t before;
+
+	if (!l->has_zones || zone == ZONES_NONE)
+		return bar;
+	bar.name = zone < new->count ? zones_name(new, zone) : zones_name(old, zone - new->count);
+	before = zones_find(old, bar.name);
+	if (zone < new->count)
+		bar.load = l->new->of_zone[zone];
+	else
+		bar.note = "leaves";
+	if (before != ZONES_NONE && l->old != l->new)
+		bar.before = l->old->of_zone[before];
+	return bar;
+}
+
+static void make_panels(struct load_chart *l)
+{
+	struct node_pair *pairs =
+		pairs_of(&l->old->loaded->spec, &l->new->loaded->spec, &l->bar_count);
+
+	l->bars = mem_zalloc(l->bar_count, sizeof(l->bars[0]));
+	l->panels = mem_zalloc((size_t)l->bar_count + COLUMNS_MAX, sizeof(l->panels[0]));
+	for (uint32_t i = 0; i < l->bar_count; i++) {
+		l->bars[i] = bar_of_node(l, &pairs[i]);
+		l->bars[i].order = i;
+	}
+	qsort(l->bars, l->bar_count, sizeof(l->bars[0]), compare_bars);
+	for (uint32_t i = 0; i < l->bar_count; i++) {
+		if (i == 0 || l->bars[i].zone != l->bars[i - 1].zone)
+			l->panels[l->panel_count++] =
+				(struct panel){ .zone = bar_of_zone(l, l->bars[i].zone),
+						.bars = &l->bars[i] };
+		l->panels[l->panel_count - 1].count++;
+	}
+	qsort(l->panels, l->panel_count, sizeof(l->panels[0]), compare_panels);
+	mem_free(pairs);
+}
+
+/* Reduce a panel to rows rows by replacing its middle bars with one row. */
+static void shorten_panel(struct panel *p, uint32_t rows)
+{
+	uint32_t head = rows / 2, omitted = p->count - rows + 1;
+
+	if (p->count <= rows)
+		return;
+	p->bars[head] = (struct bar){ .omitted = omitted };
+	for (uint32_t i = head + 1; i < rows; i++)
+		p->bars[i] = p->bars[i + omitted - 1];
+	p->count = rows;
+}
+
+/* Divide the only panel into one for each column. */
+static void split_panel(struct load_chart *l)
+{
+	struct panel all = l->panels[0];
+	uint32_t rows = (all.count + l->columns - 1) / l->columns;
+
+	l->panel_count = 0;
+	for (uint32_t at = 0; at < all.count; at += rows)
+		l->panels[l->panel_count++] =
+			(struct panel){ .bars = all.bars + at,
+					.count = all.count - at < rows ? all.count - at : rows };
+}
+
+static void choose_sizes(struct load_chart *l)
+{
+	size_t bytes = l->canvas->name_bytes;
+	double fixed, most = SHARES_BUSY_LOAD, width = CANVAS_RIGHT - CANVAS_LEFT + COLUMN_GAP;
+	uint32_t rows = l->bar_count + (l->has_zones ? l->panel_count : 0);
+	bool has_notes = false;
+
+	for (const struct panel *p = l->panels; p < l->panels + l->panel_count; p++) {
+		size_t zone = p->zone.name == NULL ? 0 : span_str(p->zone.name).len;
+
+		zone = (zone < ZONE_BYTES ? zone : ZONE_BYTES) * 9 / 8; /* bold text is wider */
+		bytes = zone > bytes ? zone : bytes;
+		most = fmax(most, fmax(p->zone.load, p->zone.before));
+		for (const struct bar *b = p->bars; b < p->bars + p->count; b++) {
+			most = fmax(most, fmax(b->load, b->before));
+			has_notes = has_notes || b->note != NULL;
+		}
+	}
+	l->label_width = fmax((double)bytes, LABEL_BYTES_MIN) * CANVAS_CHAR_WIDTH + VALUE_WIDTH;
+	fixed = l->label_width + (has_notes ? NOTE_WIDTH : 4) + COLUMN_GAP;
+	l->columns = rows > ONE_COLUMN_ROWS ? COLUMNS_MAX : 1;
+	while (l->columns > 1 && (width / l->columns < fixed + BAR_WIDTH_MIN ||
+				  (l->has_zones && l->columns > l->panel_count)))
+		l->columns--;
+	if (l->has_zones && l->columns == 3 && l->panel_count == 4)
+		l->columns = 2; /* two full rows */
+	l->column_width = width / l->columns;
+	l->scale = (l->column_width - fixed) / most;
+}
+
+/* --- Drawing */
+
+/* Mark an earlier load with a circle, joined to the bar if it lies beyond its end. */
+static void draw_before(struct canvas *c, double bar_end, double x, double y)
+{
+	buf_addf(&c->svg,
+		 "<g stroke=\"" COLOR_MUTED "\"><path d=\"M%.1f %.1fH%.1f\"/>"
+		 "<circle cx=\"%.1f\" cy=\"%.1f\" r=\"2.8\" fill=\"#ffffff\"/></g>\n",
+		 fmin(bar_end, x), y, x, x, y);
+}
+
+/* Draw everything in a row but the name. x and y are the row's corner. */
+static void draw_bar(struct load_chart *l, const struct bar *bar, double x, double y,
+		     const char *color)
+{
+	struct canvas *c = l->canvas;
+	struct canvas_box box = { x + l->label_width, y + 3, bar->load * l->scale, BAR_HEIGHT };
+	double farthest = fmax(1, fmax(bar->load, bar->before));
+
+	canvas_text_begin(c, box.x - 6, y + 13,
+			  bar->load > SHARES_BUSY_LOAD ? TEXT_END TEXT_PROBLEM TEXT_BOLD
+						       : TEXT_END);
+	if (bar->load > 0 || bar->note == NULL)
+		buf_addf(&c->svg, "%.*f", bar->load < 10 ? 2 : 0, bar->load);
+	canvas_text_end(c);
+	canvas_rect(c, &box, color);
+	if (bar->before > 0)
+		draw_before(c, box.x + box.width, box.x + bar->before * l->scale,
+			    box.y + box.height / 2);
+	if (bar->note != NULL)
+		canvas_text(c, box.x + farthest * l->scale + 7, y + 13, TEXT_BOLD, bar->note);
+}
+
+static void draw_zone(struct load_chart *l, const struct bar *zone, double x, double y)
+{
+	struct canvas *c = l->canvas;
+
+	if (zone->name == NULL) {
+		canvas_text(c, x, y + 13, TEXT_BOLD TEXT_MUTED, "no zone");
+		return;
+	}
+	canvas_text_begin(c, x, y + 13, TEXT_BOLD);
+	canvas_add_zone(c, zone->name, ZONE_BYTES);
+	canvas_text_end(c);
+	draw_bar(l, zone, x, y, zone->load > SHARES_BUSY_LOAD ? COLOR_PROBLEM : COLOR_DATA);
+}
+
+static void draw_node(struct load_chart *l, const struct bar *node, double x, double y)
+{
+	struct canvas *c = l->canvas;
+
+	canvas_text_begin(c, x, y + 13, node->load > 0 ? "" : TEXT_MUTED);
+	if (node->omitted > 0)
+		buf_addf(&c->svg, "(%u more)", node->omitted);
+	else
+		canvas_add_node(c, node->name);
+	canvas_text_end(c);
+	if (node->omitted == 0)
+		draw_bar(l, node, x, y,
+			 node->load > SHARES_BUSY_LOAD ? COLOR_BUSY_NODE : COLOR_NODE);
+}
+
+/* Draw a panel at the top of the unused area, and return its bottom. */
+static double draw_panel(struct load_chart *l, const struct panel *p, double x)
+{
+	struct canvas *c = l->canvas;
+	double y = c->y;
+
+	if (l->has_zones) {
+		draw_zone(l, &p->zone, x, y);
+		y += ROW_HEIGHT + 2;
+	}
+	for (uint32_t i = 0; i < p->count; i++, y += ROW_HEIGHT)
+		draw_node(l, &p->bars[i], x, y);
+	buf_addf(&c->svg,
+		 "<path d=\"M%.1f %.1fV%.1f\" stroke=\"" COLOR_DARK
+		 "\" stroke-dasharray=\"3 2\"/>\n",
+		 x + l->label_width + l->scale, c->y, y);
+	return y;
+}
+
+static void draw_panels(struct load_chart *l)
+{
+	struct canvas *c = l->canvas;
+	double bottom = c->y;
+
+	for (uint32_t i = 0; i < l->panel_count; i++) {
+		uint32_t column = i % l->columns;
+
+		if (column == 0 && i > 0)
+			c->y = bottom + 12;
+		bottom = fmax(bottom,
+			      draw_panel(l, &l->panels[i], CANVAS_LEFT + column * l->column_width));
+	}
+	c->y = bottom;
+}
+
+#define LEGEND "The dashed line is load 1, the fair share by weight. Loads above 1.25 are orange."
+
+void load_chart_draw(struct canvas *c, const struct ring_loads *old, const struct ring_loads *new)
+{
+	struct load_chart l = { .canvas = c,
+				.old = old != NULL ? old : new,
+				.new = new,
+				.has_zones = new->zones.count > 1 };
+	uint32_t all_zones;
+
+	make_panels(&l);
+	all_zones = l.panel_count;
+	l.panel_count = all_zones < LIMIT_DRAWN_ZONES ? all_zones : LIMIT_DRAWN_ZONES;
+	for (uint32_t i = 0; i < l.panel_count && l.bar_count > LIMIT_DRAWN_NODES; i++)
+		shorten_panel(&l.panels[i], LIMIT_DRAWN_NODES / l.panel_count);
+	choose_sizes(&l);
+	if (!l.has_zones)
+		split_panel(&l);
+	if (old != NULL)
+		canvas_heading(c,
+			       l.has_zones ? "Load of each zone and node afterwards"
+					   : "Load of each node afterwards",
+			       LEGEND " A circle marks the load before.");
+	else
+		canvas_heading(c, l.has_zones ? "Load of each zone and node" : "Load of each node",
+			       LEGEND);
+	draw_panels(&l);
+	if (all_zones > LIMIT_DRAWN_ZONES) {
+		c->y += 2 * ROW_HEIGHT;
+		canvas_text_begin(c, CANVAS_LEFT, c->y - 4, TEXT_MUTED);
+		buf_addf(&c->svg, "Only the %d busiest of %u zones are shown.", LIMIT_DRAWN_ZONES,
+			 all_zones);
+		canvas_text_end(c);
+	}
+	mem_free(l.bars);
+	mem_free(l.panels);
+}
