@@ -3,6 +3,7 @@
  */
 #define BANNED_HOME_OF_ENVIRONMENT
 #include <stdlib.h>
+#include <string.h>
 
 #include "cli/opt.h"
 #include "codec/accel/cpu.h"
@@ -44,9 +45,21 @@ static const struct opt_tool tool = {
 		    "ckcheck protect --redundancy 10 backup.tar\n",
 };
 
+/* Replace a synonym of the check verb, also after "help". -c and --check come from sha256sum. */
+static void resolve_synonym(int argc, char **argv)
+{
+	static char check[] = "check";
+	int at = argc > 2 && strcmp(argv[1], "help") == 0 ? 2 : 1;
+
+	if (at < argc && (strcmp(argv[at], "verify") == 0 || strcmp(argv[at], "-c") == 0 ||
+			  strcmp(argv[at], "--check") == 0))
+		argv[at] = check;
+}
+
 int main(int argc, char **argv)
 {
 	enum exit_code code = cpu_restrict_tool(tool.name, getenv("HOLDFAST_CPU"));
 
+	resolve_synonym(argc, argv);
 	return code == EXIT_YES ? opt_main(&tool, argc, argv) : (int)code;
 }
