@@ -199,6 +199,7 @@ static const struct opt check_options[] = {
 	  .offset = offsetof(struct verify_config, base),
 	  .help = "download the files from this base URL" },
 	MAX_SIZE(verify_config),
+	PART_SIZE(verify_config, "part size of S3 multipart checksums (default: try common sizes)"),
 	HASHING(verify_config),
 	TLS_OPTIONS(offsetof(struct verify_config, tls)),
 	{ .name = NULL },

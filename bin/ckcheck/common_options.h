@@ -108,6 +108,14 @@
 	FLAG(verify_config, follows_links, 1, "dereference", 'L', \
 	     "follow symbolic links in directories"), \
 		WALK_LIMITS(verify_config, limits)
+#define PART_SIZE(config, text) \
+	{ .name = "part-size", \
+	  .kind = OPT_SIZE, \
+	  .argument = "SIZE", \
+	  .min = 1, \
+	  .max = INT64_MAX, \
+	  .offset = offsetof(struct config, part_size), \
+	  .help = (text) }
 #define MAX_SIZE(config) \
 	{ .name = "max-size", \
 	  .kind = OPT_SIZE, \

@@ -10,6 +10,7 @@
 #include <fcntl.h>
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 #include <unistd.h>
 
 #include "base/buf.h"
@@ -17,10 +18,12 @@
 #include "base/path.h"
 #include "cli/progress.h"
 #include "codec/manifest/manifest.h"
+#include "codec/manifest/manifest_digest.h"
 #include "integrity/manifest/entry_name.h"
 #include "integrity/manifest/mac.h"
 #include "integrity/manifest/manifest_file.h"
 #include "integrity/scan/download_setup.h"
+#include "integrity/scan/hash_multipart.h"
 #include "os/fd.h"
 #include "os/log.h"
 #include "common_options.h"
@@ -31,12 +34,13 @@ struct pipe_config {
 	const char *manifest;
 	const char *hmac; /* path of the manifest's key file, or NULL */
 	int alg; /* enum digest_id, or -1 to detect it */
+	uint64_t part_size; /* of S3 multipart digests, in bytes; 0: search for it */
 	int progress; /* enum progress_mode */
 	struct tls_options tls; /* for a manifest that is downloaded */
 };
 
 enum {
-	PIECE_BYTES = 1 << 18,
+	PIECE_BYTES = DIGEST_PART_BYTES, /* as hash_multipart_run requires */
 	LINES_MAX = 32 /* manifest entries for one file */
 };
 
@@ -50,22 +54,83 @@ static const char keep_failure[] = "cannot buffer the input in TMPDIR (default: 
 struct expected_digests {
 	struct manifest_entry lines[LINES_MAX];
 	size_t count; /* may exceed LINES_MAX; the excess entries are not stored */
+	bool is_choice; /* one match suffices, as for the alternatives of an integrity string */
+	uint32_t algs_guess; /* as in struct hash_job, for a single entry */
+	const char *unsupported; /* the algorithm that the manifest's name indicates, or NULL */
 };
 
-/* Parse a digest operand: hex digits, or "sha256:HEX" as used for container images. */
-static enum exit_code read_digest(const char *text, int alg, struct manifest_entry *out)
+/* Return the algorithm with this name, ignoring case, or DIGEST_COUNT. */
+static int find_algorithm(struct span name)
+{
+	int id = 0;
+
+	while (id < DIGEST_COUNT && (name.len != strlen(digest_names[id]) ||
+				     strncasecmp(name.data, digest_names[id], name.len) != 0))
+		id++;
+	return id;
+}
+
+/*
+ * Parse the operand as a list of integrity strings, and keep those with the strongest algorithm
+ * (W3C Subresource Integrity, section 3.3). Return false if there is none.
+ */
+static bool read_integrity(const char *text, int alg, struct expected_digests *out)
+{
+	struct span rest = span_str(text), word;
+	size_t count = 0;
+
+	while (span_word(&rest, &word)) {
+		struct manifest_entry e = { .style = MANIFEST_ALONE };
+
+		word.len = span_find(word, '?'); /* options are reserved and ignored */
+		if (!manifest_digest_parse(word, &e) || e.encoding != MANIFEST_INTEGRITY) {
+			int id = find_algorithm(span_of(word.data, span_find(word, '-')));
+
+			/* Never fall back from a damaged string to a weaker one. */
+			if ((MANIFEST_INTEGRITY_ALGS >> id & 1) != 0)
+				return false;
+			continue;
+		}
+		if (alg >= 0 && e.algs != 1u << alg)
+			continue;
+		if (count > 0 && e.digest_size > out->lines[0].digest_size)
+			count = 0;
+		if (count < LINES_MAX && (count == 0 || e.digest_size == out->lines[0].digest_size))
+			out->lines[count++] = e;
+	}
+	out->count = count;
+	out->is_choice = count > 0;
+	return count > 0;
+}
+
+/* Return whether the operand has the form "NAME:DIGEST" or "NAME-DIGEST" with an unknown NAME. */
+static bool has_unknown_prefix(const char *text, struct span *name)
+{
+	const char *end = strrchr(text, strchr(text, ':') != NULL ? ':' : '-');
+	struct manifest_entry e;
+
+	if (end == NULL || end == text)
+		return false;
+	*name = span_of(text, (size_t)(end - text));
+	return find_algorithm(*name) == DIGEST_COUNT && span_find(*name, ' ') == name->len &&
+	       manifest_digest_parse(span_str(end + 1), &e) && e.digest_size >= 4;
+}
+
+/* Parse a digest operand: a bare digest, "sha256:HEX" as for container images, or an SRI string. */
+static enum exit_code read_digest(const char *text, int alg, struct expected_digests *out)
 {
 	struct manifest_reader reader = { .subject = SPAN_LITERAL("-") };
 	struct buf names = BUF_INIT(LIMIT_RECORD_BYTES);
 	struct span digits = span_str(text), name = span_of(text, span_find(digits, ':'));
 	enum manifest_kind kind = MANIFEST_MALFORMED;
+	const struct manifest_entry *e = out->lines;
 	const char *why;
 
+	if (read_integrity(text, alg, out))
+		return EXIT_YES;
 	if (name.len < digits.len) {
-		int id = 0;
+		int id = find_algorithm(name);
 
-		while (id < DIGEST_COUNT && !span_equal(name, span_str(digest_names[id])))
-			id++;
 		if (alg >= 0 && alg != id) {
 			log_error("invalid digest %s: its prefix conflicts with -a %s", text,
 				  digest_names[alg]);
@@ -77,11 +142,21 @@ static enum exit_code read_digest(const char *text, int alg, struct manifest_ent
 	if (alg >= 0)
 		reader.algs_only = 1u << alg;
 	if (alg < DIGEST_COUNT)
-		kind = manifest_read(&reader, digits, &names, out, &why);
+		kind = manifest_read(&reader, digits, &names, out->lines, &why);
 	buf_release(&names);
-	if (kind == MANIFEST_ENTRY)
+	/* Integrity strings that get here are part of a list with a damaged member. */
+	if (kind == MANIFEST_ENTRY && e->encoding != MANIFEST_INTEGRITY) {
+		out->count = 1;
+		if (alg < 0)
+			out->algs_guess = manifest_guess_algs(e->style, e->digest_size);
 		return EXIT_YES;
-	log_error("invalid digest %s: expected HEX or ALG:HEX, such as sha256:HEX", text);
+	}
+	if (has_unknown_prefix(text, &name)) {
+		log_error("cannot verify the input: %.*s is not supported", (int)name.len,
+			  name.data);
+		return EXIT_UNAVAILABLE;
+	}
+	log_error("invalid digest %s: expected HEX, BASE64, ALG:HEX or ALG-BASE64", text);
 	return EXIT_USAGE;
 }
 
@@ -96,7 +171,15 @@ struct manifest_search {
 	bool is_exact; /* `found` equals `name`, rather than just ending with it */
 	bool is_ambiguous; /* more than one manifest name has matched */
 	bool has_mac;
+	struct err unsupported; /* why an entry for the name was skipped; empty if none was */
 };
+
+/* Return whether a manifest name ends with a slash and the name to look up. */
+static bool ends_with_name(const struct manifest_search *s, struct span name)
+{
+	return name.len > s->name.len && span_ends(name, s->name) &&
+	       name.data[name.len - s->name.len - 1] == '/';
+}
 
 /*
  * Collect the entry if its name matches. "x.tar" also matches "dist/x.tar", unless an exact match
@@ -107,10 +190,8 @@ static void compare_name(struct manifest_search *s, const struct manifest_entry 
 	struct span name = entry_name_strip_dot(
 		s->is_bagit ? entry_name_decode_bagit(e->name, &s->decoded) : e->name);
 	bool is_same = span_equal(name, s->name);
-	bool is_end = !is_same && span_ends(name, s->name) &&
-		      name.data[name.len - s->name.len - 1] == '/';
 
-	if (!is_same && (s->is_exact || !is_end))
+	if (!is_same && (s->is_exact || !ends_with_name(s, name)))
 		return;
 	if (!span_equal(name, buf_span(&s->found))) {
 		s->is_ambiguous |= s->found.size > 0;
@@ -133,6 +214,9 @@ static bool on_record(void *context, struct span record, uint64_t number)
 	s->has_mac |= span_starts(record, SPAN_LITERAL(MAC_LINE));
 	if (manifest_read(&s->reader, record, &s->names, &entry, &why) == MANIFEST_ENTRY)
 		compare_name(s, &entry);
+	else if (entry.is_unsupported &&
+		 (span_equal(entry.name, s->name) || ends_with_name(s, entry.name)))
+		(void)err_set(&s->unsupported, -ENOTSUP, "%s", why);
 	return true;
 }
 
@@ -188,9 +272,15 @@ static enum exit_code find_digest(const struct pipe_config *c, const char *name,
 	if (code != EXIT_YES)
 		return code;
 	mac_log_unchecked(c->manifest, s.reader.is_signed, s.has_mac && c->hmac == NULL);
+	if (s.reader.is_release && !s.reader.is_signed)
+		log_warning("%s: signature not verified (use gpgv with Release.gpg)", c->manifest);
 	if (s.reader.has_unsigned) {
 		log_error("cannot use %s: it has lines outside its signed text", c->manifest);
 		return EXIT_MALFORMED;
+	}
+	if (!is_found && s.unsupported.text[0] != '\0') {
+		log_error("cannot verify %s: %s", name, s.unsupported.text);
+		return EXIT_UNAVAILABLE;
 	}
 	if (!is_found) {
 		log_error("%s: no entry for %s", c->manifest, name);
@@ -202,6 +292,13 @@ static enum exit_code find_digest(const struct pipe_config *c, const char *name,
 			  c->manifest, name);
 		return EXIT_USAGE;
 	}
+	if (c->alg < 0 && out->count == 1 && (out->lines[0].algs & s.reader.algs_hint) == 0)
+		out->algs_guess =
+			manifest_guess_algs(out->lines[0].style, out->lines[0].digest_size);
+	if (c->alg < 0 && out->lines[0].style != MANIFEST_TAGGED &&
+	    out->lines[0].style != MANIFEST_OPENSSL)
+		out->unsupported = manifest_unsupported(span_str(path_name(c->manifest)),
+							out->lines[0].digest_size);
 	if (out->count <= LINES_MAX)
 		return EXIT_YES;
 	log_error("%s: more than %d entries for %s", c->manifest, LINES_MAX, name);
@@ -215,6 +312,7 @@ struct pipe_input {
 	struct digest *digests[DIGEST_COUNT]; /* indexed by algorithm; NULL if not needed */
 	struct checksum_run sums[LINES_MAX]; /* for entries that use a simple checksum */
 	uint64_t size;
+	uint64_t part_size;
 	struct progress progress;
 	char piece[PIECE_BYTES];
 };
@@ -236,26 +334,90 @@ static int open_digests(struct pipe_input *r, struct err *err)
 	return 0;
 }
 
-static bool digest_matches(struct pipe_input *r)
+/* Verify a multipart digest, which takes the size of the input, from the temporary file. */
+static enum exit_code verify_multipart(struct pipe_input *r, const struct manifest_entry *line,
+				       int file, struct err *err)
+{
+	const struct hasher_config config = { .reading = HASH_CACHED };
+	struct hash_job job = { .algs = line->algs,
+				.part_size = r->part_size,
+				.part_count = line->part_count };
+	struct stat st;
+	int result = fd_stat(file, &st);
+
+	memcpy(job.expected, line->digest, line->digest_size);
+	if (result == 0)
+		result = hash_multipart_run(&config, &job, file, &st, r->piece);
+	if (result < 0) {
+		(void)err_wrap(err, err_set_errno(err, result), "cannot read the buffered input");
+		return EXIT_IO;
+	}
+	if (hash_multipart_is_undecided(&job)) {
+		(void)err_set(err, -ENODATA, "%s", hash_multipart_undecided);
+		return EXIT_UNAVAILABLE;
+	}
+	return hash_match(&job) == DIGEST_COUNT ? EXIT_NO : EXIT_YES;
+}
+
+/* Return whether the temporary file matches the only entry by a guessed algorithm. */
+static bool guess_matches(struct pipe_input *r, int file)
+{
+	const struct manifest_entry *line = r->expected->lines;
+	uint8_t result[LIMIT_DIGEST_BYTES];
+	struct digest *d = NULL;
+	uint64_t at = 0;
+	bool is_match;
+	int64_t n;
+
+	if (r->expected->algs_guess == 0 || line->part_count > 0 ||
+	    line->encoding == MANIFEST_INTEGRITY ||
+	    digest_open(&d, (enum digest_id)__builtin_ctz(r->expected->algs_guess), NULL) < 0)
+		return false;
+	for (; (n = fd_read_at(file, r->piece, PIECE_BYTES, at)) > 0; at += (uint64_t)n)
+		digest_add(d, span_of(r->piece, (size_t)n));
+	is_match = n == 0 && digest_end(d, result) == 0 &&
+		   memcmp(result, line->digest, line->digest_size) == 0;
+	digest_free(d);
+	return is_match && (!line->has_size || line->size == r->size);
+}
+
+/* Compare the input with the expected digests. Set err for a status other than yes or no. */
+static enum exit_code verify_input(struct pipe_input *r, int file, struct err *err)
 {
 	uint8_t results[DIGEST_COUNT][LIMIT_DIGEST_BYTES], sum[CHECKSUM_BYTES];
-	bool does_fit = true;
+	enum exit_code code = EXIT_YES;
 
 	for (int id = 0; id < DIGEST_COUNT; id++)
 		if (r->digests[id] != NULL && digest_end(r->digests[id], results[id]) < 0)
-			return false;
-	for (size_t i = 0; i < r->expected->count && does_fit; i++) {
+			return EXIT_NO;
+	for (size_t i = 0; i < r->expected->count; i++) {
 		const struct manifest_entry *line = &r->expected->lines[i];
+		bool does_fit;
 
+		if (line->part_count > 0) {
+			code = exit_worse(code, verify_multipart(r, line, file, err));
+			continue;
+		}
 		if (line->algs == 0)
 			checksum_end(&r->sums[i], sum);
 		does_fit = line->algs == 0 && memcmp(sum, line->digest, line->digest_size) == 0;
 		for (int id = 0; id < DIGEST_COUNT; id++)
 			does_fit |= ((line->algs | line->algs_fallback) >> id & 1) != 0 &&
 				    memcmp(results[id], line->digest, line->digest_size) == 0;
-		does_fit &= !line->has_size || line->size == r->size;
+		if (does_fit && r->expected->is_choice)
+			return EXIT_YES;
+		if (!does_fit || (line->has_size && line->size != r->size))
+			code = exit_worse(code, EXIT_NO);
 	}
-	return does_fit;
+	if (code == EXIT_NO && guess_matches(r, file))
+		return EXIT_YES;
+	if (code != EXIT_NO || r->expected->unsupported == NULL)
+		return code;
+	(void)err_set(err, -ENOTSUP,
+		      "cannot verify the input: the manifest's name indicates %s, which is not "
+		      "supported",
+		      r->expected->unsupported);
+	return EXIT_UNAVAILABLE;
 }
 
 static int spool_input(struct pipe_input *r, int file, struct err *err)
@@ -305,13 +467,14 @@ static enum exit_code copy_if_verified(const struct pipe_config *c,
 	int file = fd_open(dir == NULL || dir[0] == '\0' ? "/tmp" : dir, O_TMPFILE | O_RDWR, 0600);
 
 	r->expected = expected;
+	r->part_size = c->part_size;
 	progress_start(&r->progress, (enum progress_mode)c->progress);
 	if (file < 0)
 		(void)err_wrap(&err, err_set_errno(&err, file), keep_failure);
 	else if (open_digests(r, &err) < 0)
 		code = EXIT_UNAVAILABLE;
 	else if (spool_input(r, file, &err) == 0)
-		code = digest_matches(r) ? EXIT_YES : EXIT_NO;
+		code = verify_input(r, file, &err);
 	progress_end(&r->progress);
 	if (code == EXIT_YES && copy_to_output(r, file, out, &err) < 0)
 		code = EXIT_IO;
@@ -336,7 +499,7 @@ static enum exit_code pipe_run(const void *given, struct opt_operands operands, 
 		log_error("--hmac requires --manifest FILE");
 		return EXIT_USAGE;
 	}
-	code = c->manifest == NULL ? read_digest(operands.items[0], c->alg, expected.lines)
+	code = c->manifest == NULL ? read_digest(operands.items[0], c->alg, &expected)
 				   : find_digest(c, operands.items[0], &expected);
 	if (code != EXIT_YES)
 		return code;
@@ -355,6 +518,7 @@ static const struct opt pipe_options[] = {
 	  .offset = offsetof(struct pipe_config, manifest),
 	  .help = "treat the operand as a file name, and look up its digest in FILE" },
 	MAC_OPTION(pipe_config, hmac, "require the manifest to have a valid HMAC for this key"),
+	PART_SIZE(pipe_config, "part size of S3 multipart checksums (default: try common sizes)"),
 	PROGRESS(pipe_config),
 	TLS_OPTIONS(offsetof(struct pipe_config, tls)),
 	{ .name = NULL },

@@ -12,6 +12,7 @@
 
 #include "base/err.h"
 #include "base/mem.h"
+#include "codec/digest/multipart.h"
 #include "codec/manifest/manifest.h"
 #include "integrity/manifest/entry_name.h"
 #include "integrity/manifest/mac.h"
@@ -33,6 +34,8 @@ struct sum_config {
 	int is_recursive;
 	int follows_links;
 	int format; /* index into sum_formats */
+	int is_base64;
+	uint64_t part_size; /* of S3 multipart digests, in bytes; 0: ordinary digests */
 	int is_zero;
 	int is_json;
 	const char *directory; /* base directory; NULL: the current directory */
@@ -47,11 +50,12 @@ struct sum_config {
 };
 
 enum {
-	SUM_FORMAT_TAG = 1 /* index of "tag" */
+	SUM_FORMAT_TAG = 1, /* index of "tag" */
+	SUM_FORMAT_INTEGRITY = 8
 };
 
-static const char *const sum_formats[] = { "gnu",   "tag",      "openssl", "reversed", "sfv",
-					   "bagit", "hashdeep", "cksum",   NULL };
+static const char *const sum_formats[] = { "gnu",   "tag",      "openssl", "reversed",  "sfv",
+					   "bagit", "hashdeep", "cksum",   "integrity", NULL };
 
 /* The style and supported algorithms of each format, in the order of sum_formats. */
 static const struct format {
@@ -68,6 +72,7 @@ static const struct format {
 	  1u << DIGEST_SHA512 | 1u << DIGEST_SHA256 | 1u << DIGEST_SHA1 | 1u << DIGEST_MD5 },
 	{ MANIFEST_HASHDEEP, "sha256", 1u << DIGEST_SHA256 | 1u << DIGEST_SHA1 | 1u << DIGEST_MD5 },
 	{ MANIFEST_CKSUM, "cksum", 0 },
+	{ MANIFEST_UNTAGGED, "sha512", MANIFEST_INTEGRITY_ALGS },
 };
 
 struct sum {
@@ -86,13 +91,25 @@ struct sum {
 	enum exit_code code;
 };
 
+/* With --part-size, follow S3, which shows ETags in hexadecimal and other checksums in base64. */
+static enum manifest_encoding encoding_of(const struct sum_config *c, enum digest_id id)
+{
+	if (c->format == SUM_FORMAT_INTEGRITY)
+		return MANIFEST_INTEGRITY;
+	return c->is_base64 || (c->part_size > 0 && id != DIGEST_MD5) ? MANIFEST_BASE64
+								      : MANIFEST_HEX;
+}
+
 static void write_record(struct sum *s, const struct hash_job *job, unsigned index)
 {
+	bool is_multipart = job->part_size > 0 && job->size >= job->part_size;
 	char *url = job->source == HASH_FETCHED ? entry_name_redacted(job->path) : NULL;
 	const struct manifest_line line = {
 		.name = span_str(url != NULL ? url : job->path),
 		.digest = algorithms_result(&s->algorithms, index, job),
 		.tag = algorithms_tag(&s->algorithms, index),
+		.encoding = encoding_of(s->config, s->algorithms.ids[index]),
+		.part_count = is_multipart ? multipart_count(job->size, job->part_size) : 0,
 		.size = job->size,
 	};
 
@@ -172,6 +189,7 @@ static void submit(struct sum *s, const char *path, enum hash_source source)
 	job->size_max = s->config->size_max;
 	job->tls = &s->tls;
 	job->algs = s->algorithms.digests;
+	job->part_size = s->config->part_size;
 	job->checksum = s->algorithms.checksum;
 	hash_pool_submit(s->hash_pool);
 }
@@ -331,10 +349,30 @@ static enum exit_code sum_into_file(struct sum *s, struct opt_operands operands)
 }
 
 /* Return whether untagged lines would not identify the algorithms. */
-static bool needs_tags(const struct algorithms *a)
+static bool needs_tags(const struct sum_config *c, const struct algorithms *a)
 {
 	return a->count > 1 || a->checksum.kind != CHECKSUM_NONE ||
-	       digest_alg(a->ids[0])->needs_tag;
+	       manifest_needs_tag(a->ids[0], encoding_of(c, a->ids[0]));
+}
+
+/* Check that --base64 and --part-size suit the format and the algorithms. Log any error. */
+static bool check_encoding(const struct sum *s)
+{
+	const struct sum_config *c = s->config;
+	const struct algorithms *a = &s->algorithms;
+
+	if ((c->is_base64 || c->part_size > 0) && formats[c->format].algs != UINT32_MAX)
+		log_error("--format %s cannot be combined with %s", sum_formats[c->format],
+			  c->is_base64 ? "--base64" : "--part-size");
+	else if (c->part_size > 0 && (a->digests >> DIGEST_CRC64NVME & 1) != 0)
+		log_error("--part-size does not apply to crc64nvme, which S3 computes over the "
+			  "whole object; hint: use -a crc64nvme --base64");
+	else if (c->part_size > 0 && (a->checksum.kind != CHECKSUM_NONE ||
+				      (a->digests & ~(uint32_t)MULTIPART_ALGS) != 0))
+		log_error("--part-size requires md5, sha1, sha256, sha512, crc32 or crc32c");
+	else
+		return true;
+	return false;
 }
 
 /*
@@ -343,15 +381,18 @@ static bool needs_tags(const struct algorithms *a)
 static enum exit_code choose_format(struct sum *s)
 {
 	const struct format *f = &formats[s->config->format];
-	const char *text = s->config->algorithm == NULL ? f->usual : s->config->algorithm, *why;
+	const char *usual = s->config->part_size > 0 ? "md5" : f->usual;
+	const char *text = s->config->algorithm == NULL ? usual : s->config->algorithm, *why;
 	const struct algorithms *a = &s->algorithms;
 	bool is_cksum;
 
 	/* The option parser has already validated the text. */
 	(void)algorithms_parse(span_str(text), &s->algorithms, &why);
-	is_cksum = a->count == 1 && a->checksum.kind == CHECKSUM_CKSUM;
+	if (!check_encoding(s))
+		return EXIT_USAGE;
+	is_cksum = a->count == 1 && a->checksum.kind == CHECKSUM_CKSUM && !s->config->is_base64;
 	s->style = f->style;
-	if (f->algs == UINT32_MAX && f->style != MANIFEST_OPENSSL && needs_tags(a))
+	if (f->algs == UINT32_MAX && f->style != MANIFEST_OPENSSL && needs_tags(s->config, a))
 		s->style = is_cksum && f->style == MANIFEST_UNTAGGED ? MANIFEST_CKSUM
 								     : MANIFEST_TAGGED;
 	if (s->style == MANIFEST_UNTAGGED && s->config->output != NULL &&
@@ -430,9 +471,9 @@ static const struct opt sum_options[] = {
 	  .choices = digest_names,
 	  .validate = validate_algorithm,
 	  .offset = offsetof(struct sum_config, algorithm),
-	  .help = "sha256 (default), sha512, sha384, sha224, sha1, md5, blake2b, blake3, crc32, "
-		  "crc32c, xxh3, xxh32, xxh64, xxh128, or crc:NAME and other checksums (see the "
-		  "manual)" },
+	  .help = "sha256 (default), sha512, sha384, sha224, sha3-256 (or -224, -384, -512), sha1, "
+		  "md5, blake2b, blake3, crc32, crc32c, crc64nvme, xxh3, xxh32, xxh64, xxh128, or "
+		  "crc:NAME and other checksums (see the manual)" },
 	FLAG(sum_config, is_recursive, 1, "recursive", 'r',
 	     "include the regular files in directories, recursively"),
 	FLAG(sum_config, follows_links, 1, "dereference", 'L',
@@ -445,13 +486,15 @@ static const struct opt sum_options[] = {
 	  .choices = sum_formats,
 	  .offset = offsetof(struct sum_config, format),
 	  .help = "manifest format: gnu (default), tag, openssl, reversed, sfv, bagit, "
-		  "hashdeep or cksum" },
+		  "hashdeep, cksum or integrity" },
 	{ .name = "tag",
 	  .kind = OPT_FLAG,
 	  .value = SUM_FORMAT_TAG,
 	  .conflicts = "json",
 	  .offset = offsetof(struct sum_config, format),
 	  .help = "write BSD lines: SHA256 (NAME) = HEX" },
+	FLAG(sum_config, is_base64, 1, "base64", 0, "write checksums in base64, as S3 shows them"),
+	PART_SIZE(sum_config, "write the S3 ETags or checksums of an upload in parts of this size"),
 	ZERO(sum_config, "end each record with NUL and do not escape names"),
 	OUTPUT(sum_config, "write the manifest to FILE, replacing it atomically"),
 	CHDIR_OPTION(sum_config, directory),

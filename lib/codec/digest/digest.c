@@ -10,6 +10,7 @@
 #include "base/assert.h"
 #include "base/mem.h"
 #include "codec/accel/cpu.h"
+#include "codec/crc/checksum.h"
 #include "codec/crc/crc.h"
 #include "codec/digest/digest_crypto.h"
 #include "codec/hash/blake3.h"
@@ -33,19 +34,31 @@ static const struct digest_alg algs[DIGEST_COUNT] = {
 	[DIGEST_XXH32] = { "xxh32", "XXH32", 4 },
 	[DIGEST_SHA224] = { "sha224", "SHA224", 28 },
 	[DIGEST_SHA384] = { "sha384", "SHA384", 48 },
+	[DIGEST_SHA3_224] = { "sha3-224", "SHA3-224", 28, .needs_tag = true },
+	[DIGEST_SHA3_256] = { "sha3-256", "SHA3-256", 32, .needs_tag = true },
+	[DIGEST_SHA3_384] = { "sha3-384", "SHA3-384", 48, .needs_tag = true },
+	[DIGEST_SHA3_512] = { "sha3-512", "SHA3-512", 64, .needs_tag = true },
+	[DIGEST_CRC64NVME] = { "crc64nvme", "CRC64NVME", 8, .needs_tag = true },
 };
 
 const char *const digest_names[] = {
-	"sha256", "sha512", "sha1",   "md5",   "blake2b", "crc32",  "crc32c", "xxh3",
-	"blake3", "xxh64",  "xxh128", "xxh32", "sha224",  "sha384", NULL,
+	"sha256",   "sha512",   "sha1",     "md5",      "blake2b",   "crc32",  "crc32c",
+	"xxh3",     "blake3",   "xxh64",    "xxh128",   "xxh32",     "sha224", "sha384",
+	"sha3-224", "sha3-256", "sha3-384", "sha3-512", "crc64nvme", NULL,
 };
 
 static_assert(sizeof(digest_names) / sizeof(digest_names[0]) == DIGEST_COUNT + 1,
 	      "a name for each id");
 
+struct crc64 {
+	struct checksum parameters;
+	struct checksum_run run;
+};
+
 struct digest {
 	enum digest_id id;
 	uint32_t crc;
+	struct crc64 *crc64;
 	struct xxh *xxh;
 	struct blake3 *blake3;
 	struct sha256 *sha256;
@@ -70,6 +83,17 @@ static void open_sha256(struct digest *d)
 	*d->sha256 = sha256_start(sha256_kernel());
 }
 
+static void open_crc64(struct digest *d)
+{
+	const char *why;
+	bool is_known;
+
+	d->crc64 = mem_zalloc(1, sizeof(*d->crc64));
+	is_known = checksum_parse(SPAN_LITERAL("CRC-64/NVME"), &d->crc64->parameters, &why);
+	assert(is_known);
+	checksum_begin(&d->crc64->run, &d->crc64->parameters);
+}
+
 int digest_open(struct digest **out, enum digest_id id, struct err *err)
 {
 	struct digest *d = mem_zalloc(1, sizeof(*d));
@@ -85,6 +109,8 @@ int digest_open(struct digest **out, enum digest_id id, struct err *err)
 		d->blake3 = blake3_new();
 	else if (id == DIGEST_SHA256)
 		open_sha256(d);
+	else if (id == DIGEST_CRC64NVME)
+		open_crc64(d);
 	else if (id != DIGEST_CRC32 && id != DIGEST_CRC32C)
 		r = digest_crypto_open(&d->crypto, id, err);
 	if (r < 0) {
@@ -105,6 +131,8 @@ void digest_add(struct digest *d, struct span bytes)
 		blake3_add(d->blake3, bytes);
 	else if (d->sha256 != NULL)
 		sha256_add(d->sha256, bytes);
+	else if (d->crc64 != NULL)
+		checksum_add(&d->crc64->run, bytes);
 	else if (d->id == DIGEST_CRC32)
 		d->crc = crc32(d->crc, bytes);
 	else
@@ -167,6 +195,8 @@ int digest_end(struct digest *d, uint8_t result[static LIMIT_DIGEST_BYTES])
 		blake3_end(d->blake3, result);
 	else if (d->sha256 != NULL)
 		sha256_end(d->sha256, result);
+	else if (d->crc64 != NULL)
+		checksum_end(&d->crc64->run, result);
 	else
 		put_number(d, result);
 	digest_reset(d);
@@ -176,6 +206,8 @@ int digest_end(struct digest *d, uint8_t result[static LIMIT_DIGEST_BYTES])
 void digest_reset(struct digest *d)
 {
 	d->crc = 0;
+	if (d->crc64 != NULL)
+		checksum_begin(&d->crc64->run, &d->crc64->parameters);
 	if (d->xxh != NULL)
 		xxh_reset(d->xxh);
 	if (d->blake3 != NULL)
@@ -193,6 +225,7 @@ void digest_free(struct digest *d)
 	xxh_free(d->xxh);
 	blake3_free(d->blake3);
 	mem_free(d->sha256);
+	mem_free(d->crc64);
 	digest_crypto_free(d->crypto);
 	mem_free(d);
 }

@@ -42,7 +42,18 @@ enum digest_id {
 	DIGEST_XXH32, /* as in xxhsum -H0 */
 	DIGEST_SHA224,
 	DIGEST_SHA384,
+	DIGEST_SHA3_224,
+	DIGEST_SHA3_256,
+	DIGEST_SHA3_384,
+	DIGEST_SHA3_512,
+	DIGEST_CRC64NVME, /* CRC-64/NVME, the default checksum of Amazon S3 */
 	DIGEST_COUNT,
+};
+
+enum {
+	/* The mask (1 << id) of the SHA-3 algorithms. */
+	DIGEST_SHA3_ALGS = 1 << DIGEST_SHA3_224 | 1 << DIGEST_SHA3_256 | 1 << DIGEST_SHA3_384 |
+			   1 << DIGEST_SHA3_512
 };
 
 struct digest_alg {
@@ -89,7 +100,7 @@ struct digest_part {
 
 /*
  * Do the work on a part that does not depend on earlier parts; any thread can call this. It does
- * all the work for CRCs, and for BLAKE3 except on the last part.
+ * all the work for 32-bit CRCs, and for BLAKE3 except on the last part.
  */
 void digest_prepare(enum digest_id id, struct digest_part *part);
 

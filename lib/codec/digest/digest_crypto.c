@@ -26,7 +26,9 @@ static const char *crypto_name(enum digest_id id)
 		[DIGEST_SHA256] = "SHA256",       [DIGEST_SHA512] = "SHA512",
 		[DIGEST_SHA1] = "SHA1",           [DIGEST_MD5] = "MD5",
 		[DIGEST_BLAKE2B] = "BLAKE2B-512", [DIGEST_SHA224] = "SHA224",
-		[DIGEST_SHA384] = "SHA384",
+		[DIGEST_SHA384] = "SHA384",       [DIGEST_SHA3_224] = "SHA3-224",
+		[DIGEST_SHA3_256] = "SHA3-256",   [DIGEST_SHA3_384] = "SHA3-384",
+		[DIGEST_SHA3_512] = "SHA3-512",
 	};
 
 	assert(names[id] != NULL);

@@ -15,8 +15,11 @@
 #include <strings.h>
 
 #include "base/utf8.h"
+#include "codec/digest/multipart.h"
 #include "codec/hex.h"
 #include "codec/manifest/manifest_columns.h"
+#include "codec/manifest/manifest_digest.h"
+#include "codec/manifest/manifest_release.h"
 
 #include "base/banned.h"
 
@@ -32,6 +35,7 @@ static const struct {
 	{ "SHA2-224", DIGEST_SHA224 },     { "SHA2-384", DIGEST_SHA384 },
 	{ "SHA-224", DIGEST_SHA224 },      { "SHA-384", DIGEST_SHA384 },
 	{ "BLAKE2B-512", DIGEST_BLAKE2B }, { "CRC32B", DIGEST_CRC32 },
+	{ "SHA-1", DIGEST_SHA1 },
 };
 
 static uint32_t bit(enum digest_id id)
@@ -58,49 +62,50 @@ static uint32_t alg_of_tag(struct span tag)
 
 static uint32_t algs_that_fit(uint32_t algs, size_t size)
 {
-	for (unsigned id = 0; id < DIGEST_COUNT; id++)
-		if (digest_alg(id)->size != size)
-			algs &= ~bit(id);
+	for (uint32_t left = algs; left != 0; left &= left - 1)
+		if (digest_alg((enum digest_id)__builtin_ctz(left))->size != size)
+			algs &= ~(left & -left);
 	return algs;
 }
 
-static uint32_t algs_untagged(void)
+/* Return the algorithms that the entry's digest may have if nothing else identifies it. */
+static uint32_t algs_untagged(const struct manifest_entry *e)
 {
 	uint32_t algs = 0;
 
 	for (unsigned id = 0; id < DIGEST_COUNT; id++)
-		if (!digest_alg(id)->needs_tag)
+		if (digest_alg(id)->size == e->digest_size && !manifest_needs_tag(id, e->encoding))
 			algs |= bit(id);
 	return algs;
 }
 
 /*
  * Set the candidate algorithms of an untagged digest from its size, with hinted algorithms first.
- * BLAKE3 and XXH32 are tried last, because they have the sizes of SHA-256 and CRC-32.
+ * BLAKE3, XXH32 and XXH64 are tried last, because they have the sizes of more common algorithms.
  *
  * XXH3 and XXH128 are candidates only if they are requested or hinted, because an attacker can
- * construct a file whose XXH128 equals the MD5 of another file.
+ * construct a file whose XXH128 equals the MD5 of another file. So is SHA-3, which is slow and
+ * needs libcrypto.
  */
 static void set_untagged(const struct manifest_reader *reader, struct manifest_entry *e)
 {
-	const uint32_t last = bit(DIGEST_BLAKE3) | bit(DIGEST_XXH32);
-	uint32_t first = reader->algs_hint;
-	uint32_t algs =
-		reader->algs_only != 0 ? reader->algs_only : algs_untagged() | reader->algs_hint;
+	const uint32_t last = bit(DIGEST_BLAKE3) | bit(DIGEST_XXH32) | bit(DIGEST_XXH64);
+	uint32_t first = reader->algs_hint, algs = reader->algs_only;
 
-	algs = algs_that_fit(algs, e->digest_size);
+	if (e->encoding == MANIFEST_INTEGRITY) {
+		e->algs &= algs != 0 ? algs : UINT32_MAX;
+		return;
+	}
+	algs = algs != 0 ? algs_that_fit(algs, e->digest_size)
+			 : algs_untagged(e) | algs_that_fit(first, e->digest_size);
+	if (e->part_count > 0) {
+		e->algs = algs & MULTIPART_ALGS;
+		return;
+	}
 	if ((algs & first) == 0)
 		first = (algs & ~last) == 0 ? algs : ~last;
 	e->algs = algs & first;
 	e->algs_fallback = algs & ~first;
-}
-
-static bool read_digest(struct span digits, struct manifest_entry *e)
-{
-	if (digits.len == 0 || digits.len > 2 * LIMIT_DIGEST_BYTES)
-		return false;
-	e->digest_size = digits.len / 2;
-	return hex_decode(digits, e->digest) == 0;
 }
 
 /*
@@ -147,7 +152,7 @@ static const char *read_tagged(const struct manifest_reader *reader, struct span
 	struct span tag = span_trim(span_of(line.data, left));
 	struct span digits;
 	const char *why;
-	bool is_little;
+	bool is_little, has_digest;
 
 	if (left == line.len)
 		return "not a checksum line";
@@ -160,18 +165,22 @@ static const char *read_tagged(const struct manifest_reader *reader, struct span
 		return "no = after the name";
 	digits = span_trim(span_from(digits, 1));
 	is_little = cut_little_endian(&tag);
+	has_digest = manifest_digest_parse(digits, e) && e->encoding != MANIFEST_INTEGRITY;
+	e->name = span_of(line.data + left + 1, right - left - 2);
 	e->algs = alg_of_tag(tag);
-	if (e->algs == 0 && !checksum_parse(tag, &e->checksum, &why))
-		return refuse_tag(tag, names);
+	if (e->algs == 0 && !checksum_parse(tag, &e->checksum, &why)) {
+		why = refuse_tag(tag, names);
+		e->is_unsupported = has_digest && names->size > 0 && reader->algs_only == 0;
+		return why;
+	}
 	if (reader->algs_only != 0 && (e->algs & reader->algs_only) == 0)
 		return "not the requested algorithm";
-	if (!read_digest(digits, e) ||
+	if (!has_digest || (e->part_count > 0 && (e->algs & MULTIPART_ALGS) == 0) ||
 	    (e->algs != 0 ? algs_that_fit(e->algs, e->digest_size) == 0
 			  : e->digest_size != checksum_size(&e->checksum)))
 		return "not a digest of this algorithm";
 	if (is_little)
 		reverse_digest(e);
-	e->name = span_of(line.data + left + 1, right - left - 2);
 	e->style = left > 0 && line.data[left - 1] != ' ' ? MANIFEST_OPENSSL : MANIFEST_TAGGED;
 	return NULL;
 }
@@ -185,9 +194,9 @@ static bool read_last(const struct manifest_reader *reader, struct span line,
 {
 	size_t at = line.len;
 
-	while (at > 0 && isxdigit((unsigned char)line.data[at - 1]))
+	while (at > 0 && !isspace((unsigned char)line.data[at - 1]))
 		at--;
-	if (line.len - at < 8 || !read_digest(span_from(line, at), e) ||
+	if (line.len - at < 8 || !manifest_digest_parse(span_from(line, at), e) ||
 	    alg_of_tag(span_trim(span_of(line.data, span_find(line, '(')))) != 0)
 		return false;
 	set_untagged(reader, e);
@@ -217,6 +226,7 @@ static bool looks_untagged(struct span line)
 	return digits >= 8 && digits < line.len && digits == find_space(line);
 }
 
+/* Parse the rest of a line whose first word has been parsed as a digest. */
 static const char *read_untagged(struct manifest_reader *reader, struct span line,
 				 struct manifest_entry *e)
 {
@@ -224,8 +234,6 @@ static const char *read_untagged(struct manifest_reader *reader, struct span lin
 	struct span rest;
 	bool is_standard;
 
-	if (!read_digest(span_of(line.data, digits), e))
-		return "not a digest";
 	set_untagged(reader, e);
 	if (e->algs == 0)
 		return reader->algs_only != 0 ? "not a digest of this algorithm"
@@ -254,7 +262,7 @@ static const char *read_prefixed_xxh3(const struct manifest_reader *reader, stru
 	if (reader->algs_only != 0 && (reader->algs_only & bit(DIGEST_XXH3)) == 0)
 		return "not the requested algorithm";
 	e->algs = bit(DIGEST_XXH3);
-	if (!read_digest(span_of(line.data, digits), e) ||
+	if (!manifest_digest_parse(span_of(line.data, digits), e) ||
 	    algs_that_fit(e->algs, e->digest_size) == 0)
 		return "not a digest of this algorithm";
 	if (!span_starts(rest, SPAN_LITERAL("  ")) && !span_starts(rest, SPAN_LITERAL(" *")))
@@ -347,10 +355,23 @@ static bool is_sfv_line(const struct manifest_reader *reader, struct span line)
 	       (find_space(line) == 8 && line.data[9] != ' ' && line.data[9] != '*');
 }
 
+/*
+ * Return whether the first word of a line, which is a valid digest, could as well be the file name
+ * of a "NAME HEX" line. That is so for unpadded base64 and for "HEX-N" before a single space.
+ */
+static bool may_be_name(struct span line, size_t digits, const struct manifest_entry *e)
+{
+	struct span rest = span_from(line, digits);
+
+	return (e->encoding == MANIFEST_HEX ? e->part_count > 0 : e->digest_size % 3 == 0) &&
+	       !span_starts(rest, SPAN_LITERAL("  ")) && !span_starts(rest, SPAN_LITERAL(" *"));
+}
+
 static const char *read_line(struct manifest_reader *reader, struct span line, struct buf *names,
 			     struct manifest_entry *e)
 {
 	bool has_form = reader->has_standard || reader->has_reversed;
+	size_t digits = find_space(line);
 
 	if (reader->is_hashdeep) {
 		const char *why = manifest_columns_read(&reader->columns, line, e);
@@ -365,17 +386,49 @@ static const char *read_line(struct manifest_reader *reader, struct span line, s
 		return NULL;
 	if (span_starts(line, SPAN_LITERAL("XXH3_")) && looks_untagged(span_from(line, 5)))
 		return read_prefixed_xxh3(reader, span_from(line, 5), e);
-	return looks_untagged(line) ? read_untagged(reader, line, e)
-				    : read_tagged(reader, line, names, e);
+	if (digits < 8 || digits == line.len ||
+	    !manifest_digest_parse(span_of(line.data, digits), e))
+		return looks_untagged(line) ? "not a digest" : read_tagged(reader, line, names, e);
+	if (!has_form && may_be_name(line, digits, e)) {
+		struct manifest_entry other = *e;
+
+		if (read_last(reader, line, &other)) {
+			*e = other;
+			return NULL;
+		}
+	}
+	return read_untagged(reader, line, e);
+}
+
+/* Parse a line that is not a comment, a header or a part of a signature. */
+static const char *read_entry(struct manifest_reader *reader, struct span line, struct buf *names,
+			      struct manifest_entry *out)
+{
+	bool is_escaped = !reader->is_zero && !reader->is_hashdeep && line.data[0] == '\\';
+	const char *why;
+
+	line = span_from(line, is_escaped);
+	while (line.len > 0 && (line.data[0] == ' ' || line.data[0] == '\t'))
+		line = span_from(line, 1);
+	why = read_line(reader, line, names, out);
+	if (why != NULL && !reader->is_hashdeep && !out->is_unsupported &&
+	    read_last(reader, line, out)) {
+		out->checksum.kind = CHECKSUM_NONE; /* discard what was parsed as a tag */
+		why = NULL;
+	}
+	if (why == NULL && is_escaped && !unescape(out->name, names, &out->name))
+		return "an unknown escape in the name";
+	return why;
 }
 
 enum manifest_kind manifest_read(struct manifest_reader *reader, struct span record,
 				 struct buf *names, struct manifest_entry *out, const char **why)
 {
-	bool is_escaped, is_first = !reader->has_begun;
+	bool is_first = !reader->has_begun;
 	struct span line = is_first ? utf8_skip_bom(record) : record;
 
 	reader->has_begun = true;
+	out->is_unsupported = false;
 	reader->is_hashdeep |= is_first && span_starts(line, SPAN_LITERAL("%%%% HASHDEEP-"));
 	reader->is_sfv |= is_first && (span_starts(line, SPAN_LITERAL(";")) ||
 				       reader->algs_hint == bit(DIGEST_CRC32));
@@ -390,28 +443,32 @@ enum manifest_kind manifest_read(struct manifest_reader *reader, struct span rec
 	reader->has_unsigned |= *why != NULL;
 	if (is_signature_line(reader, line) || *why != NULL)
 		return *why == NULL ? MANIFEST_NOTHING : MANIFEST_MALFORMED;
-	is_escaped = !reader->is_zero && !reader->is_hashdeep && line.data[0] == '\\';
-	line = span_from(line, is_escaped);
-	while (line.len > 0 && (line.data[0] == ' ' || line.data[0] == '\t'))
-		line = span_from(line, 1);
 	out->is_zero = reader->is_zero;
+	out->encoding = MANIFEST_HEX;
 	out->algs_fallback = 0;
+	out->part_count = 0;
 	out->has_size = false;
 	out->checksum.kind = CHECKSUM_NONE;
-	*why = read_line(reader, line, names, out);
-	if (*why != NULL && !reader->is_hashdeep && read_last(reader, line, out)) {
-		out->checksum.kind = CHECKSUM_NONE; /* discard what was parsed as a tag */
-		*why = NULL;
-	}
+	if (manifest_release_skip(reader, line))
+		return MANIFEST_NOTHING;
+	*why = reader->is_release ? manifest_release_read(reader, line, names, out)
+				  : read_entry(reader, line, names, out);
 	if (*why == NULL && out->name.len == 0)
 		*why = "no name";
 	if (*why == NULL && memchr(out->name.data, '\0', out->name.len) != NULL)
 		*why = "the name contains a NUL (a manifest written with -z must be read with "
 		       "-z)";
-	if (*why == NULL && is_escaped && !unescape(out->name, names, &out->name))
-		*why = "an unknown escape in the name";
 	reader->has_entry |= *why == NULL;
 	return *why == NULL ? MANIFEST_ENTRY : MANIFEST_MALFORMED;
+}
+
+uint32_t manifest_guess_algs(enum manifest_style style, size_t digest_size)
+{
+	if (style == MANIFEST_CKSUM)
+		return bit(DIGEST_CRC32);
+	if (style == MANIFEST_TAGGED || style == MANIFEST_OPENSSL || style > MANIFEST_ALONE)
+		return 0;
+	return algs_that_fit(DIGEST_SHA3_ALGS, digest_size);
 }
 
 /* Return whether word occurs in text, ignoring case. */
@@ -423,6 +480,17 @@ static bool mentions(struct span text, const char *word)
 		if (strncasecmp(text.data + at, word, len) == 0)
 			return true;
 	return false;
+}
+
+/* Return whether a file name matches an extended glob pattern, ignoring case. */
+static bool matches(struct span file_name, const char *pattern)
+{
+	char name[NAME_MAX + 1] = "";
+
+	if (file_name.len == 0 || file_name.len > NAME_MAX)
+		return false;
+	memcpy(name, file_name.data, file_name.len);
+	return fnmatch(pattern, name, FNM_CASEFOLD | FNM_EXTMATCH) == 0;
 }
 
 uint32_t manifest_algs_of_name(struct span file_name)
@@ -439,6 +507,8 @@ uint32_t manifest_algs_of_name(struct span file_name)
 	for (unsigned id = 0; id < DIGEST_COUNT; id++)
 		if (mentions(file_name, digest_alg(id)->name))
 			algs |= bit(id);
+	if (algs == 0 && matches(file_name, "*sha3?(@([!0-9a-f]|224|256|384|512)*)"))
+		algs = DIGEST_SHA3_ALGS;
 	if (algs == 0 && mentions(file_name, "xxh"))
 		algs = bit(DIGEST_XXH32) | bit(DIGEST_XXH64) | bit(DIGEST_XXH128);
 	/* A name that contains "crc32c" also matches "crc32". */
@@ -453,23 +523,24 @@ const char *manifest_unsupported(struct span file_name, size_t digest_size)
 		const char *pattern, *name;
 		size_t size_min, size_max;
 	} table[] = {
-		{ "*sha3?(@([!0-9a-f]|224|256|384|512)*)", "SHA-3", 28, 64 },
-		{ "*b2sum*", "BLAKE2 of fewer than 512 bits", 28, 48 },
-		{ "*blake2*", "BLAKE2 of fewer than 512 bits", 28, 48 },
+		{ "*b2sum*", "BLAKE2 of fewer than 512 bits", 16, 48 },
+		{ "*blake2*", "BLAKE2 of fewer than 512 bits", 16, 48 },
 		{ "*sha512?([-_])@(224|256)*", "truncated SHA-512", 28, 32 },
 		{ "*ripemd*", "RIPEMD-160", 20, 20 },
 		{ "*rmd160*", "RIPEMD-160", 20, 20 },
+		{ "?(*[!a-z0-9])sm3?(@(sum|[!a-z0-9])*)", "SM3", 32, 32 },
+		{ "?(*[!a-z0-9])md4?(@(sum|[!a-z0-9])*)", "MD4", 16, 16 },
+		{ "*shake?(-)@(128|256)*", "SHAKE", 16, 64 },
+		{ "*keccak*", "Keccak", 28, 64 },
+		{ "*whirlpool*", "Whirlpool", 64, 64 },
+		{ "*@(streebog|gostsum|gost12|gost94)*", "GOST", 32, 64 },
 	};
-	char name[NAME_MAX + 1] = "";
 
-	if (algs_that_fit(manifest_algs_of_name(file_name), digest_size) != 0 ||
-	    file_name.len > NAME_MAX)
+	if (algs_that_fit(manifest_algs_of_name(file_name), digest_size) != 0)
 		return NULL;
-	if (file_name.len > 0)
-		memcpy(name, file_name.data, file_name.len);
 	for (size_t i = 0; i < sizeof(table) / sizeof(table[0]); i++)
 		if (digest_size >= table[i].size_min && digest_size <= table[i].size_max &&
-		    fnmatch(table[i].pattern, name, FNM_CASEFOLD | FNM_EXTMATCH) == 0)
+		    matches(file_name, table[i].pattern))
 			return table[i].name;
 	return NULL;
 }

@@ -1,8 +1,9 @@
 /*
  * Reads and writes the lines of checksum manifests, such as SHA256SUMS. enum manifest_style lists
- * the formats. A leading backslash marks a line whose file name is escaped. Records can also be
- * NUL-terminated, and are then never escaped. MANIFEST_BAGIT is only written: the reader treats
- * such a line as untagged and does not decode its name.
+ * the formats, and enum manifest_encoding the spellings of a digest. A leading backslash marks a
+ * line whose file name is escaped. Records can also be NUL-terminated, and are then never escaped.
+ * MANIFEST_BAGIT is only written: the reader treats such a line as untagged and does not decode its
+ * name.
  *
  * The reader skips comments and the signature lines that gpg or signify add, but does not verify
  * signatures. It rejects lines outside the section that gpg signed, because gpg reports a good
@@ -36,6 +37,9 @@ struct manifest_reader {
 	struct span subject; /* the file that a bare digest refers to; may be empty */
 	bool is_signed; /* output: a signature was skipped, but not verified */
 	bool has_unsigned; /* output: a line was rejected because it is outside the signature */
+	bool is_release; /* output: the manifest is a Debian Release file */
+	bool has_fields; /* private: the manifest starts with a field of a Release file */
+	char field[24]; /* private: the name of the current field, truncated */
 	bool has_begun; /* private: the first record has been read */
 	bool has_entry, has_message; /* private: an entry, or a PGP message header, was seen */
 	bool is_hashdeep, is_sfv; /* private */
@@ -55,18 +59,35 @@ enum manifest_style {
 	MANIFEST_ALONE, /* "HEX" */
 	MANIFEST_BAGIT, /* "HEX NAME" with percent-encoding, such as %0A for a newline */
 	MANIFEST_HASHDEEP, /* "SIZE,HEX,NAME" after a header */
-	MANIFEST_CKSUM /* "NUMBER SIZE NAME" */
+	MANIFEST_CKSUM, /* "NUMBER SIZE NAME" */
+	MANIFEST_RELEASE /* " HEX SIZE NAME" in a field of a Debian Release file; only read */
+};
+
+/* The spelling of the digest, which takes the place of HEX in the styles up to MANIFEST_ALONE. */
+enum manifest_encoding {
+	MANIFEST_HEX,
+	MANIFEST_BASE64, /* as in cksum --base64 and Amazon S3 */
+	MANIFEST_INTEGRITY /* "sha512-BASE64" (W3C Subresource Integrity); never tagged */
+};
+
+enum {
+	/* The mask (1 << id) of the algorithms that integrity strings can name. */
+	MANIFEST_INTEGRITY_ALGS =
+		1 << DIGEST_SHA512 | 1 << DIGEST_SHA384 | 1 << DIGEST_SHA256 | 1 << DIGEST_SHA1
 };
 
 struct manifest_entry {
 	enum manifest_style style;
+	enum manifest_encoding encoding;
 	bool is_zero; /* the record is NUL-terminated */
+	bool is_unsupported; /* see manifest_read */
 	struct span name; /* a view of the record or, if it was escaped, of the names buffer */
 	uint32_t algs; /* mask (1 << id) of the algorithms to try first */
 	uint32_t algs_fallback; /* mask of the algorithms to try if none of algs matches */
 	struct checksum checksum; /* the checksum that the line specifies, if algs is 0 */
 	bool has_size;
 	uint64_t size; /* file size in bytes, if has_size */
+	uint64_t part_count; /* N of a multipart digest, "DIGEST-N"; otherwise 0 */
 	size_t digest_size; /* bytes used in digest */
 	uint8_t digest[LIMIT_DIGEST_BYTES];
 };
@@ -84,11 +105,20 @@ enum manifest_kind {
  *	MANIFEST_NOTHING    an empty line, a header, a signature line or a comment
  *	MANIFEST_MALFORMED  *why describes the problem
  *
+ * If the only problem of a malformed line is its algorithm, out->is_unsupported and out->name are
+ * set. The name is then as written, without decoding escapes.
+ *
  * A comment starts with ';', or with '#' unless the line is an SFV entry. `names` is scratch space
  * that holds an unescaped name or the text of *why until the next call.
  */
 enum manifest_kind manifest_read(struct manifest_reader *reader, struct span record,
 				 struct buf *names, struct manifest_entry *out, const char **why);
+
+/*
+ * Return the mask of further algorithms that could have produced an entry which matches none of its
+ * candidates: SHA-3 for an untagged digest, and CRC-32 for the output of `cksum -a crc32b`.
+ */
+uint32_t manifest_guess_algs(enum manifest_style style, size_t digest_size);
 
 /*
  * Return the mask of algorithms that a manifest's file name suggests for its untagged lines (as in
@@ -98,13 +128,15 @@ uint32_t manifest_algs_of_name(struct span file_name);
 
 /*
  * Return the name of the unsupported algorithm that a manifest's file name suggests for digests of
- * this size, such as "SHA-3" for SHA3SUMS. Return NULL if there is none.
+ * this size, such as "SM3" for SM3SUMS. Return NULL if there is none.
  */
 const char *manifest_unsupported(struct span file_name, size_t digest_size);
 
 struct manifest_line {
 	struct span name, digest; /* the digest is binary, not hexadecimal */
-	const char *tag; /* algorithm name, for the tagged styles */
+	const char *tag; /* algorithm name, for the tagged styles and integrity strings */
+	enum manifest_encoding encoding;
+	uint64_t part_count; /* if not 0, the digest gets the suffix "-N" */
 	uint64_t size; /* file size, for the styles that include it */
 };
 
@@ -124,11 +156,15 @@ bool manifest_can_name(enum manifest_style style, bool is_zero, struct span name
 /* Write one record as a JSON object with the members "path", "alg", "digest" and "size". */
 void manifest_write_json(struct out *out, const char *alg, const struct manifest_line *line);
 
+/* Return whether an untagged digest in this encoding would be mistaken for another algorithm. */
+bool manifest_needs_tag(enum digest_id id, enum manifest_encoding encoding);
+
 /*
- * Write one record for a digest of algorithm `id`, in a style that has no file size. As in xxhsum,
- * XXH3 and XXH128 are always tagged: any style but MANIFEST_OPENSSL becomes MANIFEST_TAGGED.
+ * Write one record for a digest of algorithm `id`, in a style that has no file size. If
+ * manifest_needs_tag is true, any style but MANIFEST_OPENSSL becomes MANIFEST_TAGGED. An integrity
+ * string becomes plain base64 in a tagged line, or if it cannot name the algorithm.
  */
-void manifest_write(struct out *out, enum manifest_style style, bool is_zero, enum digest_id id,
-		    struct span name, const uint8_t *digest);
+void manifest_write(struct out *out, enum manifest_style style, enum manifest_encoding encoding,
+		    bool is_zero, enum digest_id id, struct span name, const uint8_t *digest);
 
 #endif

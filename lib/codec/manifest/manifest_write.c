@@ -4,10 +4,11 @@
  */
 #include <string.h>
 
+#include "base/assert.h"
 #include "base/num.h"
-#include "codec/hex.h"
 #include "codec/json/json_write.h"
 #include "codec/manifest/manifest.h"
+#include "codec/manifest/manifest_digest.h"
 
 #include "base/banned.h"
 
@@ -58,12 +59,11 @@ static void add_bagit_name(struct out *out, struct span name)
 			out_char(out, name.data[i]);
 }
 
-static void add_digits(struct out *out, struct span digest)
+static void add_digits(struct out *out, const struct manifest_line *l)
 {
-	char digits[2 * LIMIT_DIGEST_BYTES];
+	char text[MANIFEST_DIGEST_TEXT_BYTES];
 
-	hex_encode(digest, digits);
-	out_add(out, span_of(digits, 2 * digest.len));
+	out_add(out, manifest_digest_format(l, text));
 }
 
 static void add_number(struct out *out, uint64_t number)
@@ -90,7 +90,7 @@ static void add_tagged(struct out *out, const struct manifest_line *l, bool is_e
 	out_add(out, is_openssl ? SPAN_LITERAL("(") : SPAN_LITERAL(" ("));
 	add_name(out, l->name, is_escaped);
 	out_add(out, is_openssl ? SPAN_LITERAL(")= ") : SPAN_LITERAL(") = "));
-	add_digits(out, l->digest);
+	add_digits(out, l);
 }
 
 void manifest_write_line(struct out *out, enum manifest_style style, bool is_zero,
@@ -98,12 +98,13 @@ void manifest_write_line(struct out *out, enum manifest_style style, bool is_zer
 {
 	bool is_escaped = !is_zero && style <= MANIFEST_NAME_FIRST && needs_escape(l->name, style);
 
+	assert(style != MANIFEST_RELEASE);
 	if (is_escaped)
 		out_char(out, '\\');
 	switch (style) {
 	case MANIFEST_UNTAGGED:
 	case MANIFEST_REVERSED:
-		add_digits(out, l->digest);
+		add_digits(out, l);
 		out_add(out, style == MANIFEST_REVERSED ? SPAN_LITERAL(" ") : SPAN_LITERAL("  "));
 		/* Without "./", the name " a" would be read back as "a". */
 		if (style == MANIFEST_REVERSED && (span_starts(l->name, SPAN_LITERAL(" ")) ||
@@ -118,20 +119,20 @@ void manifest_write_line(struct out *out, enum manifest_style style, bool is_zer
 	case MANIFEST_NAME_FIRST:
 		add_name(out, l->name, is_escaped);
 		out_char(out, ' ');
-		add_digits(out, l->digest);
+		add_digits(out, l);
 		break;
 	case MANIFEST_ALONE:
-		add_digits(out, l->digest);
+		add_digits(out, l);
 		break;
 	case MANIFEST_BAGIT:
-		add_digits(out, l->digest);
+		add_digits(out, l);
 		out_add(out, SPAN_LITERAL("  "));
 		add_bagit_name(out, l->name);
 		break;
 	case MANIFEST_HASHDEEP:
 		add_number(out, l->size);
 		out_char(out, ',');
-		add_digits(out, l->digest);
+		add_digits(out, l);
 		out_char(out, ',');
 		out_add(out, l->name);
 		break;
@@ -141,6 +142,8 @@ void manifest_write_line(struct out *out, enum manifest_style style, bool is_zer
 		add_number(out, l->size);
 		out_char(out, ' ');
 		out_add(out, l->name);
+		break;
+	case MANIFEST_RELEASE:
 		break;
 	}
 	out_char(out, is_zero ? '\0' : '\n');
@@ -174,26 +177,35 @@ bool manifest_can_name(enum manifest_style style, bool is_zero, struct span name
 
 void manifest_write_json(struct out *out, const char *alg, const struct manifest_line *l)
 {
-	char digits[2 * LIMIT_DIGEST_BYTES];
+	char text[MANIFEST_DIGEST_TEXT_BYTES];
 	struct json_write j;
 
-	hex_encode(l->digest, digits);
 	json_open(&j, out);
 	json_text(&j, "path", l->name);
 	json_text(&j, "alg", span_str(alg));
-	json_text(&j, "digest", span_of(digits, 2 * l->digest.len));
+	json_text(&j, "digest", manifest_digest_format(l, text));
 	json_number(&j, "size", l->size);
 	json_close(&j);
 }
 
-void manifest_write(struct out *out, enum manifest_style style, bool is_zero, enum digest_id id,
-		    struct span name, const uint8_t *digest)
+bool manifest_needs_tag(enum digest_id id, enum manifest_encoding encoding)
 {
-	const struct manifest_line line = { .name = name,
-					    .tag = digest_alg(id)->tag,
-					    .digest = span_of(digest, digest_alg(id)->size) };
+	return digest_alg(id)->needs_tag && !(id == DIGEST_CRC64NVME && encoding != MANIFEST_HEX);
+}
 
-	if (digest_alg(id)->needs_tag && style != MANIFEST_OPENSSL)
+void manifest_write(struct out *out, enum manifest_style style, enum manifest_encoding encoding,
+		    bool is_zero, enum digest_id id, struct span name, const uint8_t *digest)
+{
+	struct manifest_line line = { .name = name,
+				      .tag = digest_alg(id)->tag,
+				      .encoding = encoding,
+				      .digest = span_of(digest, digest_alg(id)->size) };
+
+	if (encoding == MANIFEST_INTEGRITY &&
+	    (style == MANIFEST_TAGGED || style == MANIFEST_OPENSSL ||
+	     (MANIFEST_INTEGRITY_ALGS >> id & 1) == 0))
+		line.encoding = MANIFEST_BASE64;
+	if (manifest_needs_tag(id, encoding) && style != MANIFEST_OPENSSL)
 		style = MANIFEST_TAGGED;
 	manifest_write_line(out, style, is_zero, &line);
 }

@@ -78,7 +78,7 @@ static bool is_manifest(const char *path)
 {
 	const char *name = path_name(path);
 
-	return has_manifest_name(name) ||
+	return has_manifest_name(name) || strcmp(name, "InRelease") == 0 ||
 	       (strstr(name, "manifest-") != NULL && entry_name_is_bagit_manifest(path));
 }
 

@@ -35,9 +35,9 @@ enum exit_code mac_read_key(const char *path, struct buf *key)
 
 bool mac_accepts(uint32_t algs)
 {
-	static const uint32_t strong = 1u << DIGEST_SHA256 | 1u << DIGEST_SHA512 |
-				       1u << DIGEST_SHA224 | 1u << DIGEST_SHA384 |
-				       1u << DIGEST_BLAKE2B | 1u << DIGEST_BLAKE3;
+	static const uint32_t strong =
+		1u << DIGEST_SHA256 | 1u << DIGEST_SHA512 | 1u << DIGEST_SHA224 |
+		1u << DIGEST_SHA384 | 1u << DIGEST_BLAKE2B | 1u << DIGEST_BLAKE3 | DIGEST_SHA3_ALGS;
 
 	if ((algs & strong) == 0)
 		log_error("--hmac requires a collision-resistant algorithm; hint: use -a sha256");

@@ -27,7 +27,7 @@
 struct extra {
 	struct checksum checksum;
 	bool has_size;
-	uint64_t size;
+	uint64_t size, part_count;
 };
 
 /*
@@ -192,11 +192,12 @@ static void name_last_line(struct manifest_edit *l, struct span name)
 
 /* Format an entry. The result is valid until the next call. */
 static struct span format_entry(struct manifest_edit *l, const char *name,
-				enum manifest_style style, uint32_t alg, const uint8_t *digest)
+				enum manifest_style style, enum manifest_encoding encoding,
+				uint32_t alg, const uint8_t *digest)
 {
 	struct span text;
 
-	manifest_write(&l->text, style, l->is_zero, (enum digest_id)__builtin_ctz(alg),
+	manifest_write(&l->text, style, encoding, l->is_zero, (enum digest_id)__builtin_ctz(alg),
 		       span_str(name), digest);
 	text = out_drain(&l->text);
 	return span_of(text.data, text.len - 1); /* drop the terminator */
@@ -207,8 +208,8 @@ static void set_entry(struct manifest_edit *l, struct manifest_edit_line *line, 
 {
 	size_t size = digest_alg((enum digest_id)__builtin_ctz(alg))->size;
 
-	store_text(l, line, format_entry(l, name, line->style, alg, digest), span_of(digest, size),
-		   NULL);
+	store_text(l, line, format_entry(l, name, line->style, line->encoding, alg, digest),
+		   span_of(digest, size), NULL);
 	line->algs = alg;
 	line->algs_fallback = 0;
 	l->is_changed = true;
@@ -221,6 +222,7 @@ struct manifest_edit_line *manifest_edit_add(struct manifest_edit *l, const char
 	struct manifest_edit_line *line = append_line(l);
 
 	line->style = (uint8_t)style;
+	line->encoding = (uint8_t)l->encoding;
 	set_entry(l, line, name, alg, digest);
 	name_last_line(l, span_str(name));
 	return line;
@@ -238,7 +240,7 @@ static void rename_line(struct manifest_edit *l, struct manifest_edit_line *line
 	if (l->mode != EDIT_MANIFEST || line->has_extra)
 		return;
 	store_text(l, line,
-		   format_entry(l, name, line->style, manifest_edit_alg_of(l, line),
+		   format_entry(l, name, line->style, line->encoding, manifest_edit_alg_of(l, line),
 				(const uint8_t *)line->digest.data),
 		   line->digest, NULL);
 	l->is_changed = true;
@@ -308,6 +310,9 @@ void manifest_edit_prepare_job(const struct manifest_edit *l, const struct manif
 	job->source = HASH_LISTED;
 	job->algs = likely != 0 ? likely : line->algs;
 	job->algs_fallback = algs & ~job->algs;
+	if (l->mode != EDIT_MANIFEST && likely == 0 && !l->is_alg_given && extra.part_count == 0)
+		job->algs_guess = manifest_guess_algs(line->style, line->digest.len);
+	job->part_count = extra.part_count;
 	job->checksum = extra.checksum;
 	job->expects_size = extra.has_size;
 	job->expected_size = extra.size;
@@ -319,9 +324,10 @@ static void load_entry(struct manifest_edit *l, struct manifest_edit_line *line,
 {
 	struct span digest = span_of(e->digest, e->digest_size);
 
-	if (e->algs == 0 || e->has_size) {
+	if (e->algs == 0 || e->has_size || e->part_count > 0) {
 		const struct extra extra = { .checksum = e->checksum,
 					     .has_size = e->has_size,
+					     .part_count = e->part_count,
 					     .size = e->has_size ? e->size : 0 };
 
 		store_text(l, line, record, digest, &extra);
@@ -349,7 +355,7 @@ static enum verify_action on_record(void *context, struct span record,
 		return VERIFY_SKIP;
 	}
 	load_entry(l, line, record, e);
-	if (l->mode == EDIT_MANIFEST && (e->algs == 0 || e->style == MANIFEST_HASHDEEP)) {
+	if (l->mode == EDIT_MANIFEST && (line->has_extra || e->style == MANIFEST_HASHDEEP)) {
 		if (l->code == EXIT_YES)
 			log_error("cannot update %s: unsupported manifest format; hint: "
 				  "recreate the manifest with 'ckcheck sum'",
@@ -359,6 +365,8 @@ static enum verify_action on_record(void *context, struct span record,
 	}
 	l->style = e->style == MANIFEST_UNTAGGED && l->is_bagit ? MANIFEST_BAGIT : e->style;
 	line->style = (uint8_t)l->style;
+	l->encoding = e->encoding;
+	line->encoding = (uint8_t)e->encoding;
 	l->is_zero = e->is_zero;
 	if (span_equal(e->name, SPAN_LITERAL("-")))
 		return VERIFY_SKIP; /* standard input: preserve the line like a comment */
@@ -484,8 +492,8 @@ bool manifest_edit_is_ambiguous(const struct manifest_edit *l,
 				const struct manifest_edit_line *line)
 {
 	uint32_t algs = line->algs | line->algs_fallback;
-	bool may_be_xxh128 =
-		!l->is_alg_given && algs == 1u << DIGEST_MD5 && line->style == MANIFEST_UNTAGGED;
+	bool may_be_xxh128 = !l->is_alg_given && algs == 1u << DIGEST_MD5 &&
+			     line->style == MANIFEST_UNTAGGED && line->encoding == MANIFEST_HEX;
 
 	return ((algs & (algs - 1)) != 0 || may_be_xxh128 || unsupported_of(l, line) != NULL) &&
 	       (algs & l->verified_algs) == 0;

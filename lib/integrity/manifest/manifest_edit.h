@@ -66,12 +66,13 @@ struct manifest_edit_line {
 	uint32_t verified_s;
 	uint32_t text_size; /* private; see manifest_edit_text */
 	uint8_t style; /* enum manifest_style */
+	uint8_t encoding; /* enum manifest_encoding */
 	uint8_t condition; /* enum file_condition */
 	uint8_t state; /* enum manifest_edit_state */
 	uint8_t marks; /* evidence of a copy, which update collects (update/copy_evidence.h) */
 	bool omits_digits; /* private: the text lacks its start, the digest in lower case */
-	bool has_extra; /* private: a size or a simple checksum precedes the digest in memory */
-	bool is_change_reported, is_failure_reported; /* set only in a file's first line */
+	bool has_extra; /* private: a struct extra precedes the digest in memory */
+	bool is_change_reported : 1, is_failure_reported : 1; /* set only in a file's first line */
 };
 
 struct manifest_edit {
@@ -80,6 +81,7 @@ struct manifest_edit {
 	size_t loaded_count; /* lines that were read; those after them were added */
 	uint32_t verified_algs; /* bit set of the algorithms by which files have matched */
 	enum manifest_style style; /* style of the last entry */
+	enum manifest_encoding encoding; /* likewise; added entries get this encoding */
 	bool has_dot_prefix; /* names start with "./" */
 	bool is_zero; /* lines end with NUL */
 	bool exists; /* the manifest existed, or was saved */

@@ -17,6 +17,8 @@ struct verify_tally {
 	uint64_t good, mismatched, edited, unknown, missing, unreadable, unstable, ignored,
 		malformed;
 	uint64_t md5; /* mismatches of MD5 lines */
+	uint64_t untagged; /* mismatches of lines whose algorithm was guessed */
+	uint64_t absent; /* ignored entries of a Release file whose files do not exist */
 	uint32_t algs; /* bits (1 << id) of the algorithms by which files have matched */
 	struct failure_sample bad; /* private */
 };

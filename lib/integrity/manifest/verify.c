@@ -147,7 +147,8 @@ static const char *judge_mismatch(struct verifier *c, const struct verify_job *j
 		return NULL;
 	}
 	c->tally.mismatched++;
-	c->tally.md5 += job->hash.algs == 1u << DIGEST_MD5;
+	c->tally.md5 += job->hash.algs == 1u << DIGEST_MD5 && job->hash.part_count == 0;
+	c->tally.untagged += (job->hash.algs_guess & DIGEST_SHA3_ALGS) != 0;
 	return "FAILED";
 }
 
@@ -198,7 +199,7 @@ static void note_match(struct verifier *c, const struct verify_job *job)
 	if (id == DIGEST_COUNT)
 		return;
 	c->tally.algs |= (uint32_t)1 << id;
-	if (!digest_alg(id)->needs_tag)
+	if (!digest_alg(id)->needs_tag || (DIGEST_SHA3_ALGS >> id & 1) != 0)
 		c->reader.algs_hint = c->tally.algs; /* try these first for the next line */
 }
 
@@ -228,7 +229,8 @@ static void check_done(void *context, void *arg)
 		 * Corruption that puts NULs into a manifest merges its lines into one name. Do not
 		 * ignore such a name, or many files would go unchecked.
 		 */
-		if (c->config->ignores_missing &&
+		c->tally.absent += c->reader.is_release;
+		if ((c->config->ignores_missing || c->reader.is_release) &&
 		    (c->config->is_zero || !c->reader.is_zero || strchr(job->path, '\n') == NULL)) {
 			c->tally.ignored++;
 			return;
@@ -266,6 +268,42 @@ static void report_malformed(struct verifier *c, uint64_t number, const char *wh
 		log_error("%s: line %llu: %s", c->manifest, (unsigned long long)number, why);
 	else if (c->tally.malformed == LIMIT_MANIFEST_COMPLAINTS + 1)
 		log_error("%s: further malformed lines are counted but not shown", c->manifest);
+}
+
+/* Give the verdict UNKNOWN to the file of a line whose algorithm is not supported. */
+static void report_unsupported(struct verifier *c, uint64_t number, struct span name,
+			       const char *why)
+{
+	struct verify_job job = { .hash.path = mem_copy(name.data, name.len),
+				  .hash.verdict = HASH_UNKNOWN };
+
+	hash_pool_drain(c->hash_pool); /* keep the verdicts in order */
+	(void)err_set(&job.hash.err, -ENOTSUP, "line %llu: %s", (unsigned long long)number, why);
+	check_done(c, &job);
+	mem_free(job.hash.path);
+}
+
+/* Resolve a name in a local Release file, which is relative to the directory of that file. */
+static struct span locate_in_release(struct verifier *c, struct span name)
+{
+	size_t directory_len = (size_t)(path_name(c->manifest) - c->manifest);
+
+	if (c->config->directory != NULL || c->prefix != NULL || c->config->base != NULL ||
+	    download_is_url(c->manifest))
+		return name;
+	buf_reset(&c->names);
+	buf_add(&c->names, span_of(c->manifest, directory_len));
+	buf_add(&c->names, name);
+	return buf_error(&c->names) == 0 ? buf_span(&c->names) : name;
+}
+
+/* Guess other algorithms only if nothing indicates that of the entry. */
+static uint32_t guess_algs(const struct verifier *c, const struct manifest_entry *entry)
+{
+	if (c->config->alg >= 0 || (entry->algs & c->reader.algs_hint) != 0 ||
+	    entry->encoding == MANIFEST_INTEGRITY || entry->part_count > 0)
+		return 0;
+	return manifest_guess_algs(entry->style, entry->digest_size);
 }
 
 static enum verify_action notify_listener(const struct verifier *c, struct span record,
@@ -313,6 +351,9 @@ static void submit_job(struct verifier *c, const struct manifest_entry *entry, u
 	mem_free(url);
 	job->algs = entry->algs;
 	job->algs_fallback = entry->algs_fallback;
+	job->algs_guess = guess_algs(c, entry);
+	job->part_count = entry->part_count;
+	job->part_size = entry->part_count > 0 ? c->config->part_size : 0;
 	job->checksum = entry->checksum;
 	job->expects_size = entry->has_size;
 	job->expected_size = entry->has_size ? entry->size : 0;
@@ -385,12 +426,16 @@ static bool submit_record(void *context, struct span record, uint64_t number)
 		(void)notify_listener(c, record, NULL); /* there is no file to read */
 		break;
 	case MANIFEST_MALFORMED:
-		if (!c->is_repeated)
+		if (entry.is_unsupported && c->listener == NULL && !c->config->is_lenient)
+			report_unsupported(c, number, entry.name, why);
+		else if (!c->is_repeated)
 			report_malformed(c, number, why);
 		break;
 	case MANIFEST_ENTRY:
 		if (c->config->is_basename)
 			entry.name = entry_name_basename(entry.name);
+		else if (entry.style == MANIFEST_RELEASE)
+			entry.name = locate_in_release(c, entry.name);
 		if (c->config->is_recursive && span_equal(entry.name, SPAN_LITERAL("-")))
 			entry.name = SPAN_LITERAL("./-"); /* never wait for standard input */
 		entry.name = entry_name_on_disk(entry.name, c->is_bagit, &c->path);
@@ -462,7 +507,7 @@ static void hint_at_directory(const struct verifier *c)
 			"%s: with -r, names are relative to the manifest's directory; hint: check "
 			"it separately with -C DIR, or skip it with --exclude",
 			c->manifest);
-	else if (c->config->directory == NULL)
+	else if (c->config->directory == NULL && !c->reader.is_release)
 		log_error("%s: names are relative to the current directory; hint: use -C %s to "
 			  "change that, or --basename to ignore their directories",
 			  c->manifest, strchr(c->manifest, '/') == NULL ? "DIR" : directory);
@@ -480,6 +525,26 @@ static void hint_at_xxhsum(const struct verifier *c, uint64_t files)
 		log_error("%s: checksums were assumed to be MD5; hint: if xxhsum wrote them, "
 			  "use -a xxh128",
 			  c->manifest);
+}
+
+/* If several untagged checksums were verified and all failed, the algorithm may be the cause. */
+static void hint_at_algorithm(const struct verifier *c, uint64_t files)
+{
+	if (files > 1 && c->tally.untagged == files)
+		log_error("%s: no file matches; hint: the lines do not name their algorithm, and "
+			  "it may be one that is not supported",
+			  c->manifest);
+}
+
+/* Report what a successful check of a Release file does not establish. */
+static void warn_about_release(const struct verifier *c)
+{
+	if (!c->reader.is_signed)
+		log_warning("%s: signature not verified (use gpgv with Release.gpg)", c->manifest);
+	if (c->tally.absent > 0 && !c->config->is_quiet && !c->config->ignores_missing)
+		log_warning("%s: entries skipped because their files do not exist: %llu (mirrors "
+			    "do not carry every listed file)",
+			    c->manifest, (unsigned long long)c->tally.absent);
 }
 
 /* Log a summary and hints if there were problems, and return the manifest's exit status. */
@@ -514,8 +579,10 @@ static enum exit_code summarize(const struct verifier *c)
 	}
 	if (code != EXIT_YES && !c->config->is_status)
 		tally_log(t, c->manifest, !c->config->is_quiet);
-	if (files > 0 && !c->config->is_status)
+	if (files > 0 && !c->config->is_status) {
 		hint_at_xxhsum(c, files);
+		hint_at_algorithm(c, files);
+	}
 	return code;
 }
 
@@ -563,6 +630,8 @@ static enum exit_code check_manifest(struct verifier *c, const char *path)
 	edit_detect_release(&c->edits);
 	if (!c->config->is_status)
 		mac_log_unchecked(path, c->reader.is_signed, c->has_mac && c->config->hmac == NULL);
+	if (!c->config->is_status && c->reader.is_release)
+		warn_about_release(c);
 	manifest_file_close(fd);
 	if (r < 0) {
 		log_error("%s: %s", path, err.text);

@@ -32,6 +32,7 @@ struct verify_config {
 	const char *hmac; /* path of the HMAC key file, or NULL */
 	const char *base; /* base URL of the files; NULL: they are local */
 	uint64_t size_max; /* maximum size of a download, in bytes */
+	uint64_t part_size; /* of S3 multipart digests, in bytes; 0: search for it */
 	struct tls_options tls; /* for downloads */
 };
 
@@ -52,7 +53,7 @@ typedef enum exit_code verify_set_fn(const struct verify_config *config, const c
  * - EXIT_DENIED: a download failed because a certificate was refused
  * - EXIT_MALFORMED: a line is malformed, the manifest has no entries, or its state file shows that
  *   it is corrupt
- * - EXIT_UNAVAILABLE: an algorithm is not available
+ * - EXIT_UNAVAILABLE: an algorithm is not available, or a part size was not found
  */
 enum exit_code verify_all(const struct verify_config *config, struct opt_operands operands,
 			  struct out *out, verify_set_fn *check_set);

@@ -14,6 +14,7 @@
 #include "base/mem.h"
 #include "codec/digest/digest_many.h"
 #include "integrity/scan/hash_many.h"
+#include "integrity/scan/hash_multipart.h"
 #include "integrity/scan/hash_parts.h"
 #include "integrity/scan/hash_source.h"
 #include "net/http/download.h"
@@ -162,8 +163,12 @@ static int read_bytes(struct hasher *h, struct hash_job *job, int fd, const stru
 		pthread_mutex_lock(disk);
 		atomic_fetch_sub(h->config->idle, 1);
 	}
-	r = has_parts(h, st) && fd != STDIN_FILENO ? read_parts(h, job, fd, (uint64_t)st->st_size)
-						   : read_blocks(h, job, fd);
+	if (hash_job_is_multipart(job))
+		r = hash_multipart_run(h->config, job, fd, st, h->block);
+	else if (has_parts(h, st) && fd != STDIN_FILENO)
+		r = read_parts(h, job, fd, (uint64_t)st->st_size);
+	else
+		r = read_blocks(h, job, fd);
 	if (disk != NULL)
 		pthread_mutex_unlock(disk);
 	return r;
@@ -205,7 +210,7 @@ static int read_once(struct hasher *h, struct hash_job *job, int fd)
 		return 1;
 	if (job->checksum.kind != CHECKSUM_NONE)
 		checksum_end(&h->checksum, job->checksum_value);
-	r = finish_digests(h, job);
+	r = hash_job_is_multipart(job) ? 0 : finish_digests(h, job);
 	return r < 0 ? err_set(&job->err, r, "libcrypto failed") : 0;
 }
 
@@ -278,6 +283,20 @@ static void run_once(struct hasher *h, struct hash_job *job, bool can_reread)
 	}
 }
 
+/* Try the job's guessed algorithms if nothing has matched. Keep its results unless one matches. */
+static void run_guess(struct hasher *h, struct hash_job *job)
+{
+	uint32_t algs = job->algs;
+
+	if (job->algs_guess == 0 || job->verdict != HASH_DONE || hash_match_name(job) != NULL ||
+	    hash_probe(job->algs_guess, NULL) < 0)
+		return;
+	job->algs = job->algs_guess;
+	run_once(h, job, true);
+	if (hash_match(job) == DIGEST_COUNT)
+		job->algs = algs;
+}
+
 void hasher_run(struct hasher *h, struct hash_job *job)
 {
 	bool can_reread = !hash_source_is_stdin(job) && job->source != HASH_FETCHED;
@@ -292,11 +311,18 @@ void hasher_run(struct hasher *h, struct hash_job *job)
 		job->algs = job->algs_fallback;
 		run_once(h, job, can_reread);
 	}
+	if (can_reread)
+		run_guess(h, job);
+	if (job->verdict == HASH_DONE && hash_multipart_is_undecided(job)) {
+		job->verdict = HASH_UNKNOWN;
+		(void)err_set(&job->err, -ENODATA, "%s", hash_multipart_undecided);
+	}
 }
 
 bool hasher_enqueue(struct hasher *h, struct hash_job *job)
 {
-	return h->config->reading == HASH_CACHED && hash_many_add(&h->many, job);
+	return h->config->reading == HASH_CACHED && !hash_job_is_multipart(job) &&
+	       hash_many_add(&h->many, job);
 }
 
 unsigned hasher_count_queued(const struct hasher *h)
@@ -374,6 +400,8 @@ static void complete_file(void *context, struct hash_many_file *f)
 
 	if (f->has_failed || start_fallback(f->job))
 		hasher_run(l->hasher, f->job);
+	else
+		run_guess(l->hasher, f->job);
 	l->fn(l->context, f->job);
 }
 

@@ -39,7 +39,7 @@ enum hash_verdict {
 	HASH_MISSING, /* no such file */
 	HASH_UNREADABLE, /* exists, but cannot be read */
 	HASH_UNSTABLE, /* changed during every attempt to read it */
-	HASH_UNKNOWN /* a required library is not installed */
+	HASH_UNKNOWN /* a required library is not installed, or the part size was not found */
 };
 
 /* The request and result for one file. Hot fields come first, where the pool prefetches them. */
@@ -48,7 +48,14 @@ struct hash_job {
 	enum hash_source source;
 	uint32_t algs; /* bits (1 << id); all are computed in one pass */
 	uint32_t algs_fallback; /* replaces algs if none of those matches `expected` */
+	uint32_t algs_guess; /* tried last, if they are available and the file can be read again */
 	enum hash_verdict verdict; /* result */
+	/*
+	 * If either is set, the digests are multipart digests (codec/digest/multipart). With only
+	 * part_size, they are computed; a file smaller than one part gets ordinary digests. With
+	 * part_count, `expected` is verified, and a part_size of 0 is searched for.
+	 */
+	uint64_t part_size, part_count;
 	uint64_t size; /* result: bytes read */
 	dev_t device; /* result, with inode: identifies the file that was read */
 	ino_t inode;

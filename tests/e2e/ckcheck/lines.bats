@@ -122,11 +122,11 @@ make_collision()
 	mkdir d
 	put a d/a
 	xxhsum -q -H2 d/a >SUMS
-	ckcheck update -q SHA3SUMS d
+	ckcheck update -q SM3SUMS d
 	echo b >d/a
 	run -0 --separate-stderr ckcheck update SUMS
 	assert_stderr_has 'the algorithm is assumed to be md5'
-	run -0 --separate-stderr ckcheck update SHA3SUMS
+	run -0 --separate-stderr ckcheck update SM3SUMS
 	assert_stderr_is ''
 	md5sum d/a >OLD
 	echo c >d/a

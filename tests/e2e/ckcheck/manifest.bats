@@ -18,22 +18,22 @@ load ../../lib/common
 
 @test "ckcheck: an unsupported algorithm is reported, and its files are not marked FAILED" {
 	echo a >a
-	openssl dgst -sha3-256 -r a >SHA3SUMS
-	run -69 --separate-stderr ckcheck check SHA3SUMS
+	openssl dgst -sm3 -r a >SM3SUMS
+	run -69 --separate-stderr ckcheck check SM3SUMS
 	assert_output_is $'UNKNOWN\ta'
-	assert_stderr_is "ckcheck: SHA3SUMS: its name indicates SHA-3, which is not supported
-ckcheck: SHA3SUMS: 1 files: 1 UNKNOWN"
+	assert_stderr_is "ckcheck: SM3SUMS: its name indicates SM3, which is not supported
+ckcheck: SM3SUMS: 1 files: 1 UNKNOWN"
 	echo b >b
 	sha256sum b >SUMS
 	echo damage >b
-	run -1 ckcheck check SUMS SHA3SUMS
-	openssl dgst -sha3-384 -r a >SHA3SUMS
-	run -69 ckcheck check SHA3SUMS
+	run -1 ckcheck check SUMS SM3SUMS
+	b2sum -l 384 a >B2SUMS
+	run -69 ckcheck check B2SUMS
 	sha384sum b | sed 's/b$/a/' >SHA384SUMS
 	run -1 ckcheck check SHA384SUMS
-	openssl dgst -sha3-256 a >SUMS
-	run -65 --separate-stderr ckcheck check SUMS
-	assert_stderr_has "ckcheck: SUMS: line 1: SHA3-256 is not supported"
+	openssl dgst -sm3 a >SUMS
+	run -69 --separate-stderr ckcheck check SUMS
+	assert_stderr_has "ckcheck: SUMS: line 1: SM3 is not supported"
 }
 
 @test "ckcheck: files that need a missing library are UNKNOWN, and hide no damage" {
@@ -355,7 +355,7 @@ ckcheck: SHA3SUMS: 1 files: 1 UNKNOWN"
 	crc=$(ckcheck sum -a crc32 <a | cut -c -8)
 	run -0 ckcheck pipe "crc32:$crc" <a
 	run -64 ckcheck pipe -a sha256 "crc32:$crc" <a
-	run -64 ckcheck pipe "sha3:$crc" <a
+	run -69 ckcheck pipe "sm3:$crc" <a
 }
 
 @test "ckcheck: lines that a signature does not cover are not trusted" {

@@ -404,7 +404,7 @@ hint: recreate the manifest with 'ckcheck sum'"
 @test "ckcheck update: a manifest with an unsupported algorithm is left unchanged" {
 	mkdir d
 	echo a >d/a
-	for kind in sha3-256:SHA3SUMS sha3-384:SHA3-384SUMS sha512-224:SHA512-224SUMS; do
+	for kind in sm3:SM3SUMS blake2s256:BLAKE2SSUMS sha512-224:SHA512-224SUMS; do
 		openssl dgst "-${kind%:*}" -r d/a >"${kind#*:}"
 		cp "${kind#*:}" old
 		touch -d '1 hour ago' "${kind#*:}"

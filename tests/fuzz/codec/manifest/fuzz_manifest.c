@@ -1,13 +1,15 @@
 /*
  * Fuzzes the manifest parser. The first byte holds reader settings, and the rest is records. Each
- * accepted entry must round-trip in both the tagged and the untagged style.
+ * accepted entry must round-trip in its encoding, in both the tagged and the untagged style.
  */
 #include <string.h>
 #include <sys/mman.h>
 #include <unistd.h>
 
 #include "base/utf8.h"
+#include "codec/digest/multipart.h"
 #include "codec/manifest/manifest.h"
+#include "codec/manifest/manifest_digest.h"
 #include "os/out.h"
 
 #include "fuzz/fuzz.h"
@@ -27,13 +29,46 @@ static struct span written(enum manifest_style style, bool is_zero, enum digest_
 
 	fuzz_require(fd >= 0);
 	out_open(&out, fd);
-	manifest_write(&out, style, is_zero, id, e->name, e->digest);
+	manifest_write(&out, style, e->encoding, is_zero, id, e->name, e->digest);
 	fuzz_require(out_finish(&out) == 0);
 	size = pread(fd, bytes, RECORD_BYTES_MAX, 0);
 	fuzz_require(size > 0);
 	close(fd);
 	fuzz_require(bytes[size - 1] == (is_zero ? '\0' : '\n'));
 	return span_of(bytes, (size_t)size - 1);
+}
+
+/* The text of a digest must parse to the same digest, with its encoding and its part count. */
+static void check_digest(const struct manifest_entry *e)
+{
+	const struct manifest_line line = {
+		.digest = span_of(e->digest, e->digest_size),
+		.tag = e->algs == 0 ? "" : digest_alg((enum digest_id)__builtin_ctz(e->algs))->tag,
+		.encoding = e->encoding,
+		.part_count = e->part_count,
+	};
+	char text[MANIFEST_DIGEST_TEXT_BYTES];
+	struct manifest_entry again;
+
+	fuzz_require(manifest_digest_parse(manifest_digest_format(&line, text), &again));
+	fuzz_require(again.encoding == e->encoding);
+	fuzz_require(again.part_count == e->part_count);
+	fuzz_require(span_equal(span_of(again.digest, again.digest_size), line.digest));
+}
+
+/* Every guessed part size must give the entry's number of parts. */
+static void check_parts(const struct manifest_entry *e)
+{
+	uint64_t sizes[MULTIPART_GUESSES_MAX], size = 0;
+	size_t count;
+
+	fuzz_require(e->algs != 0 && (e->algs & ~(uint32_t)MULTIPART_ALGS) == 0);
+	fuzz_require(e->algs_fallback == 0);
+	memcpy(&size, e->digest, e->digest_size < sizeof(size) ? e->digest_size : sizeof(size));
+	size >>= 1 + e->name.len % 63;
+	count = multipart_guess(size, e->part_count, sizes);
+	for (size_t i = 0; i < count; i++)
+		fuzz_require(multipart_count(size, sizes[i]) == e->part_count);
 }
 
 static void check_entry(const struct manifest_reader *reader, const struct manifest_entry *e)
@@ -45,6 +80,10 @@ static void check_entry(const struct manifest_reader *reader, const struct manif
 
 	fuzz_require(e->name.len > 0);
 	fuzz_require(memchr(e->name.data, '\0', e->name.len) == NULL);
+	fuzz_require(e->style != MANIFEST_RELEASE || (reader->is_release && e->has_size));
+	check_digest(e);
+	if (e->part_count > 0)
+		check_parts(e);
 	for (enum digest_id id = 0; id < DIGEST_COUNT; id++) {
 		if ((e->algs >> id & 1) == 0)
 			continue;
@@ -57,7 +96,7 @@ static void check_entry(const struct manifest_reader *reader, const struct manif
 			fuzz_require(manifest_read(&fresh, record, &names, &again, &why) ==
 				     MANIFEST_ENTRY);
 			fuzz_require(span_equal(again.name, e->name));
-			fuzz_require((again.algs >> id & 1) == 1);
+			fuzz_require(((again.algs | again.algs_fallback) >> id & 1) == 1);
 			fuzz_require(again.digest_size == e->digest_size);
 			fuzz_require(memcmp(again.digest, e->digest, e->digest_size) == 0);
 		}
@@ -77,8 +116,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		return 0;
 	reader = (struct manifest_reader){
 		.is_zero = (data[0] & 1) != 0,
-		.algs_hint = (data[0] & 2) != 0 ? 1u << (data[0] >> 5) : 0,
-		.algs_only = (data[0] & 4) != 0 ? 1u << (data[0] >> 5) : 0,
+		.algs_hint = (data[0] & 2) != 0 ? 1u << (data[0] >> 3) % DIGEST_COUNT : 0,
+		.algs_only = (data[0] & 4) != 0 ? 1u << (data[0] >> 3) % DIGEST_COUNT : 0,
 	};
 	rest = span_of(data + 1, size - 1);
 	while (span_cut(&rest, reader.is_zero ? '\0' : '\n', &record)) {
@@ -91,11 +130,12 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 			break;
 		case MANIFEST_MALFORMED:
 			fuzz_require(why != NULL);
+			fuzz_require(!entry.is_unsupported || entry.name.len > 0);
 			break;
 		case MANIFEST_NOTHING:
 			record = utf8_skip_bom(record);
-			fuzz_require(reader.is_signed || reader.is_hashdeep || record.len == 0 ||
-				     memchr("#;\r", record.data[0], 3) != NULL);
+			fuzz_require(reader.is_signed || reader.is_hashdeep || reader.has_fields ||
+				     record.len == 0 || memchr("#;\r", record.data[0], 3) != NULL);
 			break;
 		}
 	}

@@ -1,6 +1,6 @@
 /*
  * Tests of the digest interface: known answers, incremental use and reuse. The expected values come
- * from coreutils, xxhsum and the RFCs.
+ * from coreutils, xxhsum, Python and the RFCs.
  */
 #include "codec/digest/digest.h"
 
@@ -43,6 +43,37 @@ static const struct known known[DIGEST_COUNT] = {
 		"8086072ba1e7cc2358baeca134c825a7",
 		"0a25f3f1128ee1929777a4a459ce0ee9f70259a821bcc96798c1aff8b1bd3eb5"
 		"ce542084eced5f5636dd8b1469d2f948",
+	},
+	[DIGEST_SHA3_224] = {
+		"6b4e03423667dbb73b6e15454f0eb1abd4597f9a1b078e3f5b5a6bc7",
+		"e642824c3f8cf24ad09234ee7d3c766fc9a3a5168d0c94ad73b46fdf",
+		"1ae243566e2f0a1bfd437e0e469fbaa0e0ebc87f845541bd8c7053e0",
+	},
+	[DIGEST_SHA3_256] = {
+		"a7ffc6f8bf1ed76651c14756a061d662f580ff4de43b49fa82d80a4b80f8434a",
+		"3a985da74fe225b2045c172d6bd390bd855f086e3e9d525b46bfe24511431532",
+		"2344906e1a5d0f19258f7fdb34bc5a29ed572470c8719a88bf713d771f8b1adc",
+	},
+	[DIGEST_SHA3_384] = {
+		"0c63a75b845e4f7d01107d852e4c2485c51a50aaaa94fc61995e71bbee983a2a"
+		"c3713831264adb47fb6bd1e058d5f004",
+		"ec01498288516fc926459f58e2c6ad8df9b473cb0fc08c2596da7cf0e49be4b2"
+		"98d88cea927ac7f539f1edf228376d25",
+		"9d46a69544e80d08a5ac7fc140b3700e13f8ec45e982fea68268b278003be89e"
+		"1649b8df1b517483041c45b40044340f",
+	},
+	[DIGEST_SHA3_512] = {
+		"a69f73cca23a9ac5c8b567dc185a756e97c982164fe25859e0d1dcc1475c80a6"
+		"15b2123af1f5f94c11e3e9402c3ac558f500199d95b6d3e301758586281dcd26",
+		"b751850b1a57168a5693cd924b6b096e08f621827444f70d884f5d0240d2712e"
+		"10e116e9192af3c91a7ec57647e3934057340b4cf408d5a56592f8274eec53f0",
+		"d9af5193415d6cd2589b93f44057c2d47082ccc48e0aeaf0e991fb6ba75c5c46"
+		"db68cb9ef4771bfd59a1e4c669c3c199eae6ceb03ed853dcecd91f03d5ed6824",
+	},
+	[DIGEST_CRC64NVME] = {
+		"0000000000000000",
+		"05e5cabb3fc1faeb",
+		"b4cf86f87e10c248",
 	},
 	[DIGEST_SHA1] = {
 		"da39a3ee5e6b4b0d3255bfef95601890afd80709",

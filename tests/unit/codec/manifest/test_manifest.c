@@ -315,12 +315,13 @@ static void test_manifest__the_file_name_implies_the_algorithm(void **state)
 static void test_manifest__unsupported_algorithms_are_detected_by_name_and_length(void **state)
 {
 	(void)state;
-	assert_string_equal(manifest_unsupported(SPAN_LITERAL("SHA3SUMS"), 32), "SHA-3");
-	assert_string_equal(manifest_unsupported(SPAN_LITERAL("SHA3SUMS"), 48), "SHA-3");
-	assert_string_equal(manifest_unsupported(SPAN_LITERAL("SHA3"), 32), "SHA-3");
-	assert_string_equal(manifest_unsupported(SPAN_LITERAL("sha3256.txt"), 32), "SHA-3");
-	assert_null(manifest_unsupported(SPAN_LITERAL("app-sha3f9c.txt"), 32));
-	assert_null(manifest_unsupported(SPAN_LITERAL("SHA3SUMS"), 16));
+	assert_int_equal(manifest_algs_of_name(SPAN_LITERAL("SHA3SUMS")), DIGEST_SHA3_ALGS);
+	assert_string_equal(manifest_unsupported(SPAN_LITERAL("SM3SUMS"), 32), "SM3");
+	assert_null(manifest_unsupported(SPAN_LITERAL("wasm3.sums"), 32));
+	assert_int_equal(manifest_algs_of_name(SPAN_LITERAL("SHA3")), DIGEST_SHA3_ALGS);
+	assert_int_equal(manifest_algs_of_name(SPAN_LITERAL("sha3256.txt")), DIGEST_SHA3_ALGS);
+	assert_int_equal(manifest_algs_of_name(SPAN_LITERAL("app-sha3f9c.txt")), 0);
+	assert_null(manifest_unsupported(SPAN_LITERAL("SM3SUMS"), 16));
 	assert_null(manifest_unsupported(SPAN_LITERAL("SHA384SUMS"), 32));
 	assert_null(manifest_unsupported(SPAN_LITERAL("b3sum-1.8.tar.gz.sha256"), 32));
 	assert_null(manifest_unsupported(SPAN_LITERAL("SHA256SUMS"), 32));

@@ -16,7 +16,7 @@ static void expect(enum manifest_style style, bool is_zero, enum digest_id id, c
 	struct written w;
 
 	written_start(&w);
-	manifest_write(&w.out, style, is_zero, id, span_str(name), digest);
+	manifest_write(&w.out, style, MANIFEST_HEX, is_zero, id, span_str(name), digest);
 	assert_true(unit_same(written_end(&w), wanted));
 }
 
@@ -99,7 +99,7 @@ static void expect_round_trip(enum manifest_style style, bool is_zero, enum dige
 	struct span record;
 
 	written_start(&w);
-	manifest_write(&w.out, style, is_zero, id, name, digest);
+	manifest_write(&w.out, style, MANIFEST_HEX, is_zero, id, name, digest);
 	record = written_end(&w);
 	assert_true(record.len > 0);
 	record.len--;
@@ -171,7 +171,8 @@ static void test_manifest_write__a_tagged_line_names_one_algorithm(void **state)
 		struct span record;
 
 		written_start(&w);
-		manifest_write(&w.out, MANIFEST_TAGGED, false, id, SPAN_LITERAL("x"), digest);
+		manifest_write(&w.out, MANIFEST_TAGGED, MANIFEST_HEX, false, id, SPAN_LITERAL("x"),
+			       digest);
 		record = written_end(&w);
 		record.len--;
 		assert_int_equal(manifest_read(&reader, record, &names, &entry, &why),

@@ -1,0 +1,128 @@
+/*
+ * A Release file has no header, and its fields may be in any order. It is recognized by a first
+ * line that is one of the standard fields.
+ */
+#include "codec/manifest/manifest_release.h"
+
+#include <ctype.h>
+#include <string.h>
+#include <strings.h>
+
+#include "base/num.h"
+#include "codec/manifest/manifest_digest.h"
+
+#include "base/banned.h"
+
+static const char *const first_fields[] = {
+	"Acquire-By-Hash", "Architecture", "Architectures", "Archive", "ButAutomaticUpgrades",
+	"Codename",        "Component",    "Components",    "Date",    "Description",
+	"Label",           "NotAutomatic", "Origin",        "Suite",   "Valid-Until",
+	"Version",
+};
+
+static bool is_named(struct span field, const char *name)
+{
+	return field.len == strlen(name) && strncasecmp(field.data, name, field.len) == 0;
+}
+
+/* Return the algorithm of a field that lists files, or DIGEST_COUNT for any other field. */
+static enum digest_id alg_of_field(struct span field)
+{
+	return is_named(field, "MD5Sum")   ? DIGEST_MD5
+	       : is_named(field, "SHA1")   ? DIGEST_SHA1
+	       : is_named(field, "SHA256") ? DIGEST_SHA256
+	       : is_named(field, "SHA512") ? DIGEST_SHA512
+					   : DIGEST_COUNT;
+}
+
+/* Return the name of the field that starts on this line, or an empty span. */
+static struct span field_of(struct span line)
+{
+	size_t len = 0;
+
+	while (len < line.len && (isalnum((unsigned char)line.data[len]) || line.data[len] == '-'))
+		len++;
+	return span_of(line.data, len < line.len && line.data[len] == ':' ? len : 0);
+}
+
+static bool starts_release(struct span line)
+{
+	struct span field = field_of(line), value = span_from(line, field.len + 1);
+
+	for (size_t i = 0; i < sizeof(first_fields) / sizeof(first_fields[0]); i++)
+		if (is_named(field, first_fields[i]))
+			return span_starts(value, SPAN_LITERAL(" "));
+	return alg_of_field(field) != DIGEST_COUNT && span_trim(value).len == 0;
+}
+
+static bool is_continuation(struct span line)
+{
+	return line.data[0] == ' ' || line.data[0] == '\t';
+}
+
+static bool parse_entry(struct span line, struct manifest_entry *e)
+{
+	struct span digits, size;
+
+	if (!is_continuation(line) || !span_word(&line, &digits) || !span_word(&line, &size) ||
+	    !manifest_digest_parse(digits, e) || e->encoding != MANIFEST_HEX || e->part_count > 0 ||
+	    num_parse(size, 0, UINT64_MAX, &e->size) < 0)
+		return false;
+	e->name = span_trim(line);
+	e->has_size = true;
+	e->style = MANIFEST_RELEASE;
+	return e->name.len > 0;
+}
+
+bool manifest_release_skip(struct manifest_reader *r, struct span line)
+{
+	struct manifest_entry entry;
+	struct span field;
+	enum digest_id id;
+
+	if (!r->has_fields &&
+	    (r->has_entry || r->is_hashdeep || r->is_sfv || !starts_release(line)))
+		return false;
+	if (r->has_entry && !r->is_release)
+		return false; /* the fields were only a preamble of another format */
+	r->has_fields = true;
+	field = field_of(line);
+	if (field.len > 0) {
+		memset(r->field, 0, sizeof(r->field));
+		memcpy(r->field, field.data,
+		       field.len < sizeof(r->field) ? field.len : sizeof(r->field) - 1);
+		r->is_release |= alg_of_field(field) != DIGEST_COUNT &&
+				 span_trim(span_from(line, field.len + 1)).len == 0;
+		return true;
+	}
+	if (!is_continuation(line))
+		return false;
+	id = alg_of_field(span_str(r->field));
+	/* "apt-ftparchive release . >Release" lists its own incomplete output. */
+	if (r->is_release && span_ends(line, SPAN_LITERAL(" Release")))
+		return true;
+	if (id != DIGEST_COUNT)
+		return r->algs_only != 0 && (r->algs_only >> id & 1) == 0;
+	if (r->algs_only != 0 || !parse_entry(line, &entry) ||
+	    entry.digest_size < digest_alg(DIGEST_MD5)->size)
+		return true;
+	r->is_release = true; /* the field lists files with an unknown algorithm */
+	return false;
+}
+
+const char *manifest_release_read(const struct manifest_reader *r, struct span line,
+				  struct buf *names, struct manifest_entry *e)
+{
+	enum digest_id id = alg_of_field(span_str(r->field));
+
+	if (!parse_entry(line, e))
+		return "not a field or a checksum line of a Release file";
+	if (id == DIGEST_COUNT) {
+		e->is_unsupported = true;
+		buf_reset(names);
+		buf_addf(names, "%s is not supported", r->field);
+		return names->size == 0 ? "unsupported algorithm" : names->data;
+	}
+	e->algs = (uint32_t)1 << id;
+	return e->digest_size == digest_alg(id)->size ? NULL : "not a digest of this algorithm";
+}

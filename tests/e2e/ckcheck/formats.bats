@@ -1,0 +1,266 @@
+# Base64 digests, integrity strings, S3 checksums, SHA-3 and Debian Release files. The expected
+# values come from openssl, Python and apt-ftparchive.
+# shellcheck disable=SC2154 # status, output and stderr are set by run
+# shellcheck disable=SC2094 # files are only read
+
+bats_require_minimum_version 1.5.0
+load ../../lib/common
+
+# b64 ALG FILE: print the file's digest in base64.
+b64()
+{
+	openssl dgst "-$1" -binary "$2" | base64 -w0
+}
+
+# multipart ALG PART_SIZE FILE: print the ETag (for md5) or the composite checksum.
+multipart()
+{
+	/usr/bin/python3 - "$@" <<-'END'
+		import base64, hashlib, sys, zlib
+		alg, size, data = sys.argv[1], int(sys.argv[2]), open(sys.argv[3], "rb").read()
+		crc = lambda b: zlib.crc32(b).to_bytes(4, "big")
+		digest = crc if alg == "crc32" else lambda b: hashlib.new(alg, b).digest()
+		parts = [digest(data[i:i + size]) for i in range(0, len(data) or 1, size)]
+		whole = digest(b"".join(parts))
+		text = whole.hex() if alg == "md5" else base64.b64encode(whole).decode()
+		print(f"{text}-{len(parts)}")
+	END
+}
+
+# corrupt FILE: change the first byte.
+corrupt()
+{
+	printf X | dd of="$1" conv=notrunc status=none
+}
+
+@test "ckcheck: verify, -c and --check mean check" {
+	echo a >a
+	sha256sum a >SUMS
+	for verb in verify -c --check; do
+		run -0 ckcheck "$verb" SUMS
+		assert_output_is $'OK\ta'
+	done
+	[ "$(ckcheck help verify)" = "$(ckcheck check --help)" ]
+}
+
+@test "ckcheck: base64 digests are written and read, tagged and untagged" {
+	echo a >a
+	echo b >b
+	for alg in md5 sha1 sha224 sha256 sha384 sha512; do
+		digest=$(b64 $alg a)
+		[ "$(ckcheck sum -a $alg --base64 a)" = "$digest  a" ]
+		[ "$(ckcheck sum -a $alg --base64 --tag a)" = "${alg^^} (a) = $digest" ]
+		for line in "$digest  a" "${alg^^} (a) = $digest" "$digest"$'\ta' \
+			$'a\t'"$digest"; do
+			[ "$(ckcheck check <<<"$line")" = $'OK\ta' ]
+		done
+		run -1 ckcheck check <<<"$digest  b"
+		[ "$(ckcheck pipe "$digest" <a)" = a ]
+		run -1 ckcheck pipe "$digest" <b
+	done
+	[ "$(ckcheck sum --base64 --json a | jq -r .digest)" = "$(b64 sha256 a)" ]
+	run -64 ckcheck sum --base64 --format hashdeep a
+}
+
+@test "ckcheck: a damaged hexadecimal digest is not taken for base64" {
+	echo a >a
+	run -65 ckcheck check < <(sha256sum a | sed 's/^./g/')
+}
+
+@test "ckcheck: the CRCs of S3 have the check values of the CRC catalogue" {
+	printf 123456789 >a
+	for pair in crc32:y/Q5Jg== crc32c:4waSgw== crc64nvme:rosUhgp5mIg=; do
+		[ "$(ckcheck sum -a "${pair%:*}" --base64 a)" = "${pair#*:}  a" ]
+		run -0 ckcheck check --json <<<"${pair#*:}  a"
+		[ "$(jq -r .alg <<<"$output")" = "${pair%:*}" ]
+		run -0 ckcheck pipe "${pair#*:}" <a
+	done
+	[ "$(ckcheck sum -a crc64nvme a)" = 'CRC64NVME (a) = ae8b14860a799888' ]
+	run -0 ckcheck check <<<"$((0xcbf43926)) 9 a" # cksum -a crc32b
+	run -1 ckcheck check <<<"$((0xcbf43926)) 8 a"
+}
+
+@test "ckcheck: integrity strings are written and read, and the strongest one decides" {
+	echo a >a
+	echo b >b
+	good=sha512-$(b64 sha512 a) bad=sha512-$(b64 sha512 b) weak=sha1-$(b64 sha1 a)
+	[ "$(ckcheck sum --format integrity a)" = "$good  a" ]
+	[ "$(ckcheck sum --format integrity -a sha384 a)" = "sha384-$(b64 sha384 a)  a" ]
+	run -64 ckcheck sum --format integrity -a md5 a
+	run -1 --separate-stderr ckcheck check <<<"$good  a"$'\n'"$weak  b"
+	assert_output_is $'OK\ta\nFAILED\tb'
+	for value in "$good" "$weak" "$bad $good?option" "sha1-$(b64 sha1 b) new-AAAA $good"; do
+		[ "$(ckcheck pipe "$value" <a)" = a ]
+	done
+	run -1 ckcheck pipe "$weak $bad" <a
+	run -1 ckcheck pipe "$bad $weak" <a
+	run -64 ckcheck pipe "${bad%=} $weak" <a
+	run -64 ckcheck pipe -a sha256 "$good" <a
+}
+
+@test "ckcheck update: keeps the encoding of each line, and uses it for new files" {
+	mkdir d
+	for options in --base64 '--base64 --tag' --format=integrity '--base64 -a crc64nvme'; do
+		rm -f d/* SUMS*
+		echo a >d/a
+		echo b >d/b
+		touch -d '2 hours ago' d/*
+		# shellcheck disable=SC2086 # several words
+		ckcheck sum $options d/a d/b >SUMS
+		ckcheck update SUMS d
+		echo edited >d/a
+		echo new >d/c
+		touch -d '1 hour ago' d/a d/c
+		ckcheck update SUMS d
+		# shellcheck disable=SC2086 # several words
+		ckcheck sum $options d/* | cmp - SUMS
+	done
+}
+
+@test "ckcheck sum --part-size: writes ETags and composite checksums" {
+	seq 100000 >a
+	for alg in md5 sha256 sha1 crc32; do
+		[ "$(ckcheck sum -a $alg --part-size 100000 a)" = "$(multipart $alg 100000 a)  a" ]
+	done
+	[ "$(seq 100000 | ckcheck sum --part-size 64K)" = "$(multipart md5 65536 a)  -" ]
+	size=$(stat -c %s a)
+	[ "$(ckcheck sum --part-size "$size" a)" = "$(multipart md5 "$size" a)  a" ]
+	[ "$(ckcheck sum --part-size $((size + 1)) a)" = "$(md5sum a)" ]
+	run -64 ckcheck sum --part-size 8M -a crc64nvme a
+	run -64 ckcheck sum --part-size 8M -a blake3 a
+}
+
+@test "ckcheck: finds the part size of common S3 clients" {
+	seq 2400000 >a # 17.2 MiB
+	for size in $((8 << 20)) $((5 << 20)) $((15 << 20)) 17179870 $((7 << 20)) $((64 << 20)); do
+		printf '"%s"\ta\n' "$(multipart md5 $size a)"
+	done >ETAGS
+	run -0 ckcheck check -q ETAGS
+	digest=$(multipart crc32 $((15 << 20)) a)
+	run -0 ckcheck check <<<$'a\t'"$digest"
+	echo "$digest  -" >STDIN
+	run -0 ckcheck check STDIN < <(cat a)
+	ckcheck pipe "$digest" < <(cat a) | cmp - a
+	ckcheck sum -a crc32c,sha256 --part-size 5M a >SUMS
+	run -0 ckcheck check SUMS
+	run -0 ckcheck scrub -b 100% SUMS
+	run -64 ckcheck update SUMS
+}
+
+@test "ckcheck: a multipart checksum is FAILED only if its part size is known" {
+	seq 100000 >a
+	etag=$(multipart md5 100000 a)
+	run -69 --separate-stderr ckcheck check <<<"$etag  a"
+	assert_output_is $'UNKNOWN\ta'
+	assert_stderr_has 'hint: use --part-size SIZE'
+	run -69 --separate-stderr ckcheck pipe "$etag" <a
+	assert_output_is ''
+	echo "$etag  a" >ETAGS
+	run -69 --separate-stderr ckcheck scrub -b 100% ETAGS
+	assert_output_is $'UNKNOWN\ta'
+	run -0 ckcheck check --part-size 100000 <<<"$etag  a"
+	ckcheck pipe --part-size 100000 "$etag" <a >copy
+	run -1 ckcheck check --part-size 100000 <<<"${etag%-*}-7  a"
+	single=$(multipart md5 $((8 << 20)) a)
+	corrupt a
+	run -1 --separate-stderr ckcheck check --part-size 100000 <<<"$etag  a"
+	assert_output_is $'FAILED\ta'
+	run -1 ckcheck pipe --part-size 100000 "$etag" <a
+	run -1 ckcheck check <<<"$single  a"
+	: >a
+	run -1 ckcheck check <<<"$etag  a"
+	run -0 ckcheck check <<<"$(multipart md5 1 a)  a"
+}
+
+@test "ckcheck: SHA-3 agrees with openssl, also if nothing names the algorithm" {
+	echo a >a
+	seq 100000 >b
+	for bits in 224 256 384 512; do
+		digest=$(openssl dgst -sha3-$bits -r a | cut -d' ' -f1)
+		[ "$(ckcheck sum -a sha3-$bits a)" = "SHA3-$bits (a) = $digest" ]
+		openssl dgst -sha3-$bits a b >TAGGED
+		openssl dgst -sha3-$bits -r a b | tee SUMS >SHA3SUMS
+		run -0 ckcheck check TAGGED SHA3SUMS SUMS
+		run -0 ckcheck pipe "$digest" <a
+		run -0 ckcheck pipe "sha3-$bits:$digest" <a
+	done
+	run -0 ckcheck scrub -b 100% SUMS
+	rm SUMS.state
+	corrupt b
+	for manifest in TAGGED SHA3SUMS SUMS; do
+		run -1 --separate-stderr ckcheck check $manifest
+		assert_output_is $'OK\ta\nFAILED\tb'
+	done
+}
+
+@test "ckcheck: without libcrypto, SHA-3 is UNKNOWN and other damage is still FAILED" {
+	mkdir none
+	: >none/libcrypto.so.3
+	echo a >a
+	openssl dgst -sha3-256 a >TAGGED
+	sha256sum a >SUMS
+	corrupt a
+	LD_LIBRARY_PATH=$PWD/none run -69 ckcheck check TAGGED
+	LD_LIBRARY_PATH=$PWD/none run -1 ckcheck check SUMS
+}
+
+@test "ckcheck: check and pipe report an unsupported algorithm as such" {
+	echo a >a
+	echo b >b
+	{ sha256sum --tag a; b2sum -l 256 --tag b; md5sum --tag a; } >SUMS
+	run -69 --separate-stderr ckcheck check SUMS
+	assert_output_is $'OK\ta\nUNKNOWN\tb\nOK\ta'
+	assert_stderr_has 'line 2: BLAKE2b-256 is not supported'
+	run -0 ckcheck check --lenient SUMS
+	run -69 --separate-stderr ckcheck pipe --manifest SUMS b <b
+	assert_stderr_has 'BLAKE2b-256 is not supported'
+	b2sum -l 256 a b | tee SUMS >B2SUMS
+	run -69 ckcheck pipe --manifest B2SUMS b <b
+	run -69 --separate-stderr ckcheck pipe "sm3-$(b64 sha256 a)" <a
+	assert_stderr_has 'sm3 is not supported'
+	run -1 --separate-stderr ckcheck check SUMS
+	assert_stderr_has 'it may be one that is not supported'
+}
+
+@test "ckcheck: a Debian Release file is checked, except for files that do not exist" {
+	command -v apt-ftparchive >/dev/null || skip 'apt-ftparchive is not installed'
+	mkdir -p stable/main
+	echo 'Package: a' >stable/main/Packages
+	gzip -k stable/main/Packages
+	(cd stable && apt-ftparchive -o APT::FTPArchive::Release::Origin=Test release . >Release)
+	rm stable/main/Packages
+	run -0 --separate-stderr ckcheck check -a sha256 stable/Release
+	assert_output_is $'OK\tstable/main/Packages.gz'
+	assert_stderr_has 'signature not verified'
+	assert_stderr_has 'entries skipped because their files do not exist: 1'
+	run -0 ckcheck check -C stable - <stable/Release
+	ckcheck pipe --manifest stable/Release Packages.gz <stable/main/Packages.gz >copy
+	run -64 ckcheck update stable/Release
+	sed -E 's/ +[0-9]+ main/ 1 main/' stable/Release >stable/wrong-size
+	run -1 ckcheck check stable/wrong-size
+	corrupt stable/main/Packages.gz
+	run -1 --separate-stderr ckcheck check -a sha256 stable/Release
+	assert_output_is $'FAILED\tstable/main/Packages.gz'
+	rm stable/main/Packages.gz
+	run -1 --separate-stderr ckcheck check stable/Release
+	assert_stderr_has 'no file was verified'
+}
+
+@test "ckcheck: only the signed text of an InRelease file is used" {
+	echo a >a
+	entry=" $(sha256sum <a | cut -c-64)      2 a"
+	printf '%s\n' '-----BEGIN PGP SIGNED MESSAGE-----' 'Hash: SHA256' '' 'Origin: Test' \
+		'Description: one' ' and two' SHA256: "$entry" '-----BEGIN PGP SIGNATURE-----' '' \
+		"$(b64 sha384 a)" =h2sb '-----END PGP SIGNATURE-----' >InRelease
+	run -0 --separate-stderr ckcheck check InRelease
+	assert_output_is $'OK\ta'
+	assert_stderr_is 'ckcheck: warning: InRelease: signature not verified (use gpg or signify)'
+	run -69 --separate-stderr ckcheck check - < <(sed s/^SHA256:/SM3:/ InRelease)
+	assert_output_is $'UNKNOWN\ta'
+	mkdir -p mirror/stable
+	cp a InRelease mirror/stable
+	run -0 --separate-stderr ckcheck check -r mirror
+	assert_output_is $'OK\tmirror/stable/a'
+	echo "$entry" >>InRelease
+	run -65 ckcheck check InRelease
+}
