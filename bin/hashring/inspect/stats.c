@@ -255,9 +255,9 @@ static enum exit_code measure(struct stats *s, struct out *out)
 /* Log an error and return false if an option does not apply to the ring. */
 static bool check_options(const struct stats_config *c, const struct loaded_ring *l)
 {
-	if (c->has_losses && l->spec.layout == RING_LAYOUT_REDIS) {
-		log_error("--loss: not supported by layout redis, where no other master takes "
-			  "over the slots");
+	if (c->has_losses && ring_has_fixed_owners(l->spec.layout)) {
+		log_error("--loss: not supported by layout %s, where keys do not fail over",
+			  ring_layout_names[l->spec.layout]);
 		return false;
 	}
 	for (uint32_t i = 0; c->is_by_zone && i < l->spec.node_count; i++)

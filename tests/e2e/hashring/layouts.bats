@@ -40,6 +40,8 @@ ring_of() {
 	run -64 hashring map -l kafka -N 4 -R 2 <<<key
 	assert_output_has 'one partition'
 	run -64 hashring map -l kafka -N 4 --cap 1.2 <<<key
+	run -64 hashring stats -l kafka -N 4 --loss
+	assert_output_has 'keys do not fail over'
 	run -64 hashring plan -l kafka --steps 2 4 6
 	run -0 hashring explain -l kafka -N 4 key
 	[[ $output != *next* ]]
@@ -72,6 +74,7 @@ ring_of() {
 		[ "$(hashring stats --keys --ring old <keys | wc -l)" = 3 ]
 		[ "$(hashring plan --moves old new <keys | wc -l)" = \
 			"$(hashring map --ring new <keys | grep -cvxFf placed)" ]
+		hashring plot old new | grep -c '</svg>'
 		run -64 hashring dump --ring old
 		run -64 hashring tune --ring old
 	done
