@@ -111,12 +111,14 @@ static void on_new_file(struct update *u, const struct update_job *job)
 	}
 	d = difference_of_job(job, u->algs_new, buffer);
 	id = move_detect_pop(&u->moves, &job->hash);
+	origin = origins_find(&u->origins, d.path, &d.stamp, NULL);
 	if (id != MOVE_DETECT_NONE) {
-		d.marks = copy_evidence_marks(&d.stamp, &u->lines.items[id].stamp, false);
+		/* The entry may be that of a duplicate, whose mtime proves nothing. */
+		if (origin == NULL || stamp_age(&d.stamp, &origin->stamp) != STAMP_SAME)
+			d.marks = copy_evidence_marks(&d.stamp, &u->lines.items[id].stamp, false);
 		classify_add_file(u, &d, classify_claim_entry(u, (size_t)id));
 		return;
 	}
-	origin = origins_find(&u->origins, d.path, &d.stamp, NULL);
 	if (origin == NULL) {
 		d.marks = MARK_NEW;
 		classify_add_file(u, &d, NULL);

@@ -236,3 +236,19 @@ expect_failed()
 	run -0 --separate-stderr ckcheck update S p
 	assert_output_is $'CHANGED\tp/e'
 }
+
+@test "ckcheck update: a renamed directory of duplicates is not taken for a copy" {
+	mkdir -p p/old
+	for name in 1 2 3 4 5 6; do
+		echo same >"p/old/$name"
+		touch -d "2020-01-0$name" "p/old/$name"
+	done
+	echo first >p/a
+	touch -d 2020-01-01 p/a
+	run -0 ckcheck update S p
+	mv p/old p/new
+	echo second >edited
+	mv edited p/a
+	run -0 --separate-stderr ckcheck update S p
+	assert_output_has $'CHANGED\tp/a'
+}
