@@ -282,6 +282,12 @@ STEPS ?= 1000
 alert-model: all
 	@tests/system/alert-model --steps $(STEPS)
 
+# Run the nightly jobs of two archives for three years each: `make nightly-model NIGHTS=100`.
+NIGHTS ?= 1100
+.PHONY: nightly-model
+nightly-model: all $(B)/tests/lib/archive_model
+	@MODEL_NIGHTS=$(NIGHTS) dev/run-bats ckcheck/model
+
 # Corrupt the files of a member, one byte at a time: `make damage FLIPS=1000`.
 .PHONY: damage
 damage: all
@@ -336,8 +342,8 @@ test-full:
 	@dev/stages --continue $(LONG_CHECKS)
 test-system:
 	@dev/packages --install build test system
-	@dev/stages chaos tpc-chaos damage soak hostile alert-model test-production test-package \
-		test-units test-container test-debian13
+	@dev/stages chaos tpc-chaos damage soak hostile alert-model nightly-model test-production \
+		test-package test-units test-container test-debian13
 .PHONY: test-package test-units
 DEB = build/deb/holdfast_$(VERSION)_$(shell dpkg --print-architecture).deb
 test-package: deb

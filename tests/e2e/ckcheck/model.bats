@@ -1,5 +1,6 @@
-# Random histories of an archive, checked against tests/lib/archive_model.c. For a longer search,
-# set MODEL_SEED (the first seed) and MODEL_SEEDS (how many).
+# Random histories of an archive, checked against tests/lib/archive_model.c and
+# tests/lib/nightly_model.py. For a longer search, set MODEL_SEED (the first seed), MODEL_SEEDS (how
+# many) and MODEL_NIGHTS.
 
 bats_require_minimum_version 1.5.0
 load ../../lib/common
@@ -20,4 +21,12 @@ run_model()
 
 @test "ckcheck repair: no random history loses an edit or a repairable file (parity)" {
 	run_model parity 25
+}
+
+@test "ckcheck: the nightly jobs keep a changing archive intact through damage and kills" {
+	[ -x /usr/bin/python3 ] || skip 'there is no python3'
+	compile_preload die_at
+	"$HOLDFAST_SOURCE/tests/lib/nightly_model.py" "${MODEL_SEED:-1}" "${MODEL_SEEDS:-2}" \
+		"${MODEL_NIGHTS:-40}" die_at.so >log 2>&1 || fail "$(tail -n 60 log)"
+	echo "# $(tail -n 1 log)" >&3
 }
