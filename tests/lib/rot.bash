@@ -16,3 +16,10 @@ rot()
 {
 	printf '\377' | keep_mtime "$1" dd of="$1" bs=1 seek="${2:-10}" conv=notrunc status=none
 }
+
+# postdate SETFILE...: make a set newer than the ctimes of its files. Real corruption leaves the
+# ctime alone, which a test cannot do.
+postdate()
+{
+	touch -d '+1 hour' "$@"
+}

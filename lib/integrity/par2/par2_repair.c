@@ -210,9 +210,10 @@ static int repair_in_place(struct repair *r, size_t f, int fd, struct err *err)
  */
 static bool can_repair_in_place(const struct repair *r, size_t f)
 {
-	/* A file that has grown may have been edited, so its contents are kept. */
+	/* A file that has grown or been written may have been edited, so its contents are kept. */
 	if (!r->config->overwrites_newer &&
-	    (uint64_t)r->blocks.stats[f].st_size > r->volumes->set->files[f].size)
+	    ((uint64_t)r->blocks.stats[f].st_size > r->volumes->set->files[f].size ||
+	     repair_may_be_edited(&r->blocks.stats[f], r->volumes->mtime)))
 		return false;
 	return r->config->is_purging && r->is_in_place && r->reconstruct_error == 0 &&
 	       r->blocks.states[f] == FILE_DAMAGED && blocks_file_has_own(&r->blocks, f) &&

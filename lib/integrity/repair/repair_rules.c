@@ -28,6 +28,11 @@ bool repair_is_newer(const struct stat *file, struct timespec set_time)
 	       !repair_is_later(file->st_ctim, file->st_mtim);
 }
 
+bool repair_may_be_edited(const struct stat *file, struct timespec set_time)
+{
+	return !repair_is_later(set_time, file->st_ctim);
+}
+
 void repair_log_newer(const char *set, size_t count)
 {
 	if (count == 0)

@@ -47,6 +47,12 @@ bool repair_is_later(struct timespec a, struct timespec b);
  */
 bool repair_is_newer(const struct stat *file, struct timespec set_time);
 
+/*
+ * Return whether a file may have been edited after the set was written, by a program that then
+ * restored its mtime. Such a write changes the ctime, which corruption on the disk does not.
+ */
+bool repair_may_be_edited(const struct stat *file, struct timespec set_time);
+
 /* Report that `count` differing files are newer than the set, and what to do. Silent for 0. */
 void repair_log_newer(const char *set, size_t count);
 

@@ -233,6 +233,7 @@ int restore_open(struct restore *r, const struct restore_target *target, struct 
 	if (error == 0 && restore_has_changed(target->seen, &r->old))
 		return err_set(err, -EAGAIN,
 			       "it changed during the repair; hint: run the repair again");
+	r->may_be_edited = repair_may_be_edited(&r->old, target->set_time);
 	r->mtime = restore_mtime(&r->old, target->set_time);
 	error = error < 0 ? err_set_errno(err, error)
 			  : file_replace_open(&r->file, target->path, err);
@@ -360,6 +361,11 @@ char *restore_detach_copy(struct restore *r, const struct repair_config *config)
 		log_warning("%s: kept, because it was the target of a symbolic link", copy);
 	else if (!config->overwrites_newer && looks_edited(r, copy))
 		log_warning("%s: kept, because its size suggests an edit rather than damage", copy);
+	else if (!config->overwrites_newer && r->may_be_edited && !is_prefix(copy, r->path))
+		log_warning(
+			"%s: kept, because its ctime is later than the set, so it may have been "
+			"edited",
+			copy);
 	else
 		return copy;
 	mem_free(copy);

@@ -36,6 +36,7 @@ struct restore {
 	bool discards_original; /* private */
 	struct stat old; /* private; zeros if the file was missing */
 	struct timespec mtime; /* private */
+	bool may_be_edited; /* private; see repair_may_be_edited */
 };
 
 /*
@@ -96,7 +97,7 @@ int restore_commit(struct restore *r, struct err *err) __attribute__((warn_unuse
 
 /*
  * Take ownership of r->copy, to pass it to restore_finish_copies. Return NULL if there is no copy,
- * or if --purge must spare it because a link led to it or its size suggests an edit.
+ * or if --purge must spare it because a link led to it or its size or ctime suggests an edit.
  */
 char *restore_detach_copy(struct restore *r, const struct repair_config *config);
 

@@ -71,6 +71,7 @@ $PWD/sub/large.damaged; remove it when you no longer need it"
 	cp data good
 	ckcheck protect --block-size 4096 data # 100 data blocks and 5 recovery blocks
 	overwrite data 100000 16385 # 5 blocks
+	postdate data*.par2
 	run -0 ckcheck repair --purge data.par2
 	cmp data good
 	[ ! -e data.damaged ]
@@ -122,6 +123,7 @@ $PWD/sub/large.damaged; remove it when you no longer need it"
 	chmod 640 sub/large
 	overwrite sub/large 5000 9000
 	touch -d 2020-01-01 sub/large
+	postdate set*.par2
 	run -0 --separate-stderr ckcheck repair -q --purge set.par2
 	[ "$output$stderr" = $'REPAIRED\tsub/large' ]
 	all_are_good
@@ -266,6 +268,7 @@ $PWD/sub/large.damaged; remove it when you no longer need it"
 	cp data good
 	ckcheck protect --block-size 4 --redundancy 1 data
 	overwrite data 60000 100
+	postdate data*.par2
 	run -0 --separate-stderr ckcheck repair --purge data.par2
 	[ "$output$stderr" = $'REPAIRED\tdata' ]
 	cmp data good
@@ -428,8 +431,8 @@ harm()
 			rm -rf sub data.damaged*
 			code=0
 			# shellcheck disable=SC2086 # the option may be empty
-			DIE_AT=$step LD_PRELOAD=$PWD/die_at.so ckcheck repair $purge set.par2 ||
-				code=$?
+			DIE_AT=$step LD_PRELOAD=$PWD/die_at.so ckcheck repair $purge \
+				${purge:+--overwrite-newer} set.par2 || code=$?
 			# An in-place repair has changed the mtime of the file.
 			ckcheck repair -q --purge ${purge:+--overwrite-newer} set.par2
 			cmp data good/data

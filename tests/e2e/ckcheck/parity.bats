@@ -70,7 +70,7 @@ damage()
 	assert_output_is "$(printf '%s\t%s\n' FAILED d1/a FAILED d2/b FAILED d3/c FAILED d4/d \
 		FAILED d5/p OK d6/q)"
 	[[ $stderr == *" are not OK"*": "*$'\n'"hint: run 'ckcheck repair' to restore them"* ]]
-	run_tool ckcheck repair --purge d6/q
+	run_tool ckcheck repair --purge --overwrite-newer d6/q
 	assert_status 0
 	assert_output_has $'REPAIRED\td5/p'
 	all_are_good

@@ -29,6 +29,7 @@ make_sets()
 		run -1 --separate-stderr ckcheck repair -q --purge $set
 		[ "$(sort <<<"$output")" = $'NEWER\tp/c\nREPAIRED\tp/d/a' ]
 		assert_stderr_has "--overwrite-newer $set"
+		rm p/d/a.damaged
 		diff -r good/d p/d
 		run -1 --separate-stderr ckcheck repair --purge $set p/c
 		assert_output_is $'NEWER\tp/c'
@@ -200,7 +201,7 @@ from_windows()
 
 @test "ckcheck repair: --purge keeps an edit that the mtimes do not reveal" {
 	for set in p.par2 P; do
-		for edit in "\$a caption" 1d; do
+		for edit in "\$a caption" 1d 1s/./x/; do
 			make_sets
 			keep_mtime p/c sed -i "$edit" p/c
 			cp p/c edited

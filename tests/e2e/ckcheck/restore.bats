@@ -41,6 +41,7 @@ needs_leases()
 		done
 	done
 	exec 8>&-
+	postdate data*.par2
 	run -0 ckcheck repair --purge data.par2 # a reader does not prevent the repair
 	cmp good - <&9
 }
@@ -52,7 +53,7 @@ while_repairing()
 	ASAN_OPTIONS=detect_leaks=0 \
 		strace -f -o trace -P "$PWD/${4:-data}" \
 		-e "inject=${3:-pwrite64}:signal=STOP:when=1" \
-		ckcheck repair -j 1 --purge "${2:-data.par2}" >out 2>err &
+		ckcheck repair -j 1 --purge --overwrite-newer "${2:-data.par2}" >out 2>err &
 	local tracer=$!
 
 	wait_until 20 grep -q 'stopped by SIGSTOP' trace
