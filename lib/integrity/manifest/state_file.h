@@ -13,7 +13,7 @@
 #include <stdint.h>
 
 #include "base/span.h"
-#include "integrity/manifest/stat_cache.h"
+#include "integrity/manifest/stamp.h"
 #include "os/out.h"
 
 /* The first bytes of a state file. */

@@ -12,7 +12,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "integrity/manifest/stat_cache.h"
+#include "integrity/manifest/stamp.h"
 
 /*
  * Wait until `stamp` is no longer racy, and add the time to *waited_ms. Return false if it still
