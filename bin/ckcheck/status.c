@@ -34,7 +34,7 @@ struct status_config {
 	int lists_sets;
 };
 
-struct archive {
+struct loaded_archive {
 	struct manifest_edit lines;
 	struct recovery recovery;
 	struct archive_status status;
@@ -50,7 +50,7 @@ static void keep_first_error(const void *arg, const struct log_message *message)
 		(void)snprintf(first_error, sizeof(first_error), "%s", message->text);
 }
 
-static enum exit_code load(struct archive *a, const struct status_config *c,
+static enum exit_code load(struct loaded_archive *a, const struct status_config *c,
 			   struct opt_operands operands, struct out *out)
 {
 	const struct manifest_edit_options options = { .manifest = operands.items[0],
@@ -76,7 +76,7 @@ static enum exit_code load(struct archive *a, const struct status_config *c,
 }
 
 /* Report an archive that could not be loaded, for the reason that `code` gives. */
-static enum exit_code write_failure(const struct archive *a, const struct status_config *c,
+static enum exit_code write_failure(const struct loaded_archive *a, const struct status_config *c,
 				    enum exit_code code, struct out *out)
 {
 	/* The manifest is corrupt, or its HMAC is wrong. */
@@ -91,7 +91,7 @@ static enum exit_code write_failure(const struct archive *a, const struct status
 	return (enum exit_code)level;
 }
 
-static enum exit_code write_status(const struct archive *a, const struct status_config *c,
+static enum exit_code write_status(const struct loaded_archive *a, const struct status_config *c,
 				   struct out *out)
 {
 	const struct archive_status *s = &a->status;
@@ -124,7 +124,7 @@ static enum exit_code write_status(const struct archive *a, const struct status_
 static enum exit_code report(const struct status_config *c, struct opt_operands operands,
 			     struct out *out)
 {
-	struct archive a = { .recovery.set_count = 0 };
+	struct loaded_archive a = { .recovery.set_count = 0 };
 	enum exit_code code = load(&a, c, operands, out);
 
 	code = code == EXIT_YES ? write_status(&a, c, out) : write_failure(&a, c, code, out);

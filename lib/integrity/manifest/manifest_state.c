@@ -50,9 +50,15 @@ enum exit_code manifest_state_open(struct manifest_edit *l, struct state_source 
 	int fd = S_ISREG(l->before.st_mode) ? fd_open(l->path, O_RDONLY, 0) : -1, r;
 	struct err err;
 
-	if (fd >= 0 && manifest_identity_of(fd, &l->identity) < 0)
-		l->identity.size = 0; /* parsing the manifest will report the error */
+	r = fd < 0 ? fd : manifest_identity_of(fd, &l->identity);
 	(void)fd_close(fd); /* read-only descriptor */
+	if (r == -EIO) { /* parsing the manifest will report any other error */
+		log_error(
+			"cannot read %s: input/output error; hint: restore it from a backup, such "
+			"as %s/" RECOVERY_MANIFEST_COPY,
+			l->name, l->recovery);
+		return EXIT_IO;
+	}
 	r = state_source_open(source, &paths, &l->identity);
 	if (r < 0) {
 		(void)err_set_errno(&err, r);

@@ -116,6 +116,14 @@ has_open()
 	run -0 ckcheck check -q S
 }
 
+@test "ckcheck update: a bad sector in the manifest is reported with its backup copy" {
+	compile_preload during_read
+	make_tree
+	mv S MANIFEST
+	run -74 --separate-stderr during_read MANIFEST false ckcheck update MANIFEST p
+	assert_stderr_has 'MANIFEST.recovery/manifest'
+}
+
 @test "ckcheck update: a lost manifest is not replaced while its backup copy exists" {
 	make_tree
 	make_backup
