@@ -10,13 +10,16 @@
 #include "codec/hash/sha1.h"
 #include "codec/hash/xxh.h"
 #include "core/ring/balance.h"
-#include "core/ring/ip_hash.h"
 
 #include "base/banned.h"
 
 enum {
 	MD5_BATCH = 64,
-	CRC_BATCH = 256
+	CRC_BATCH = 256,
+	IP_HASH_START = 89,
+	IP_HASH_MULTIPLIER = 113,
+	IP_HASH_MODULUS = 6271,
+	IPV4_HASHED_BYTES = 3
 };
 
 static uint32_t rotate(uint32_t x, unsigned by)
@@ -305,11 +308,30 @@ static uint32_t number(struct span key)
 	return (uint32_t)(is_negative ? -value : value);
 }
 
+struct key_hash_ip key_hash_ip_begin(struct span address)
+{
+	struct key_hash_ip h = { .hash = IP_HASH_START };
+
+	h.size = balance_parse_address(address, h.bytes);
+	for (size_t i = 0; h.size == 0 && i < IPV4_HASHED_BYTES && i < address.len; i++)
+		h.bytes[i] = (uint8_t)address.data[i];
+	if (h.size < sizeof(h.bytes))
+		h.size = IPV4_HASHED_BYTES;
+	return h;
+}
+
+uint32_t key_hash_ip_next(struct key_hash_ip *h)
+{
+	for (size_t i = 0; i < h->size; i++)
+		h->hash = (h->hash * IP_HASH_MULTIPLIER + h->bytes[i]) % IP_HASH_MODULUS;
+	return h->hash;
+}
+
 static uint32_t first_ip_hash(struct span address)
 {
-	struct ip_hash state = ip_hash_begin(address);
+	struct key_hash_ip state = key_hash_ip_begin(address);
 
-	return ip_hash_next(&state);
+	return key_hash_ip_next(&state);
 }
 
 uint32_t key_hash_avalanche(uint32_t a)

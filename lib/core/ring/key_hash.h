@@ -44,7 +44,7 @@ enum ring_hash {
 	RING_HASH_DJB2,
 	RING_HASH_WT6,
 	RING_HASH_ADDRESS, /* haproxy's "balance source"; SDBM if the key is not an IP address */
-	RING_HASH_IP_HASH, /* nginx's first attempt; see ip_hash.h */
+	RING_HASH_IP_HASH, /* the first result of key_hash_ip_next */
 	RING_HASH_SCORE, /* pymemcache hashes node and key together; not computed by this module */
 	RING_HASH_NUMBER /* the decimal number at the start of the key */
 };
@@ -70,5 +70,24 @@ void key_hash_batch(enum ring_hash hash, uint64_t seed, const struct span *keys,
 
 /* Apply haproxy's "avalanche" finalizer, which haproxy also uses to generate its points. */
 uint32_t key_hash_avalanche(uint32_t hash);
+
+/*
+ * The state of nginx's `ip_hash`, which covers the first three bytes of an IPv4 address or all of
+ * an IPv6 address.
+ */
+struct key_hash_ip {
+	uint8_t bytes[16];
+	size_t size;
+	uint32_t hash;
+};
+
+/*
+ * Prepare to hash the text of an IP address. The leading bytes of any other key are taken as an
+ * IPv4 address, so that shares can be sampled with random keys.
+ */
+struct key_hash_ip key_hash_ip_begin(struct span address);
+
+/* Return the hash for the next attempt to select a server, from 0 to 6270. */
+uint32_t key_hash_ip_next(struct key_hash_ip *h);
 
 #endif

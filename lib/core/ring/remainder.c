@@ -12,7 +12,7 @@
 #include "base/mem.h"
 #include "base/num.h"
 #include "codec/crc/crc.h"
-#include "core/ring/ip_hash.h"
+#include "core/ring/key_hash.h"
 #include "core/ring/peer_points.h"
 #include "core/ring/repeats.h"
 
@@ -228,11 +228,11 @@ void remainder_nginx_nodes(const struct remainder *r, struct span key, uint32_t 
 void remainder_ip_hash_nodes(const struct remainder *r, struct span address, uint32_t count,
 			     uint32_t *nodes)
 {
-	struct ip_hash state = ip_hash_begin(address);
+	struct key_hash_ip state = key_hash_ip_begin(address);
 	uint32_t found = 0, range = 0;
 
 	for (uint32_t attempt = 0; attempt <= NGINX_ATTEMPTS && found < count; attempt++) {
-		range = range_of(r, ip_hash_next(&state));
+		range = range_of(r, key_hash_ip_next(&state));
 		found = add_node(&r->ranges[range], nodes, found);
 	}
 	add_following_nodes(r, range, found, count, nodes);
