@@ -458,6 +458,8 @@ static void check_replicas(struct lint *l, double *wanted)
 {
 	uint32_t count = l->loaded->spec.node_count;
 	bool is_spread = ring_is_spread(l->loaded->ring);
+	bool can_spread = ring_has_points(l->loaded->ring) ||
+			  l->loaded->spec.layout == RING_LAYOUT_RENDEZVOUS;
 	double *attainable = attainable_shares(l->loaded), *by_zone;
 	struct zones zones;
 
@@ -467,8 +469,10 @@ static void check_replicas(struct lint *l, double *wanted)
 		       (is_spread && has_unequal_shares(by_zone, zones.count));
 	if (!is_spread && zones.count > 1)
 		find(l, "spread", NULL,
-		     "the nodes have zones, but the replicas of a key may share one; use "
-		     "--spread zone");
+		     can_spread ? "the nodes have zones, but the replicas of a key may share one; "
+				  "use --spread zone"
+				: "the nodes have zones, but the replicas of a key may share one; "
+				  "use a layout that supports --spread, such as balanced");
 	if ((is_spread && check_forced_zones(l, &zones, wanted, attainable)) ||
 	    check_heavy_nodes(l, wanted))
 		for (uint32_t i = 0; i < count; i++)

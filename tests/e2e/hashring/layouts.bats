@@ -146,6 +146,8 @@ ring_of() {
 	END
 	run -0 hashring lint -l kafka -N 12
 	run -0 hashring lint -l pymemcache -N a,b
+	run -1 hashring lint -R 2 --ring <(ring_of pymemcache 'a zone=x' 'b zone=y')
+	assert_output_has 'use a layout that supports --spread'
 	run -1 hashring lint -l ketama -N a,b,a,c
 	[[ $output != *float* ]]
 	run -1 hashring lint -l nginx-ip-hash -N a.example,10.0.0.1
