@@ -138,7 +138,7 @@ static void add_to_group(struct flow_side *s, const struct flow_end *node)
 static void sort_ends(struct flow_side *s, const struct flow_end *nodes, uint32_t count)
 {
 	bool is_by_zone = ring_is_spread(s->ring->loaded->ring) && s->zones.count <= COMBINED_MAX;
-	uint32_t places[ENDS_MAX];
+	uint32_t places[ENDS_MAX] = { 0 };
 
 	for (struct flow_end *e = s->ends; e < s->ends + s->count; e++)
 		e->section =
