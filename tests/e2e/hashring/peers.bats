@@ -271,7 +271,7 @@ needs_python_module() {
 	needs kcat
 	# An idle producer hosts the cluster. It exits when its input is closed.
 	mkfifo idle
-	kcat -P -b unused -t idle -X test.mock.num.brokers=1 -d mock <idle &>log 3>&- &
+	kcat -P -b unused -t unused -X test.mock.num.brokers=1 -d mock <idle &>log 3>&- &
 	started+=("$!")
 	exec 5>idle
 	wait_until 60 grep -q 'bootstrap.servers=.*:[0-9]' log
