@@ -45,8 +45,9 @@ enum ring_hash {
 	RING_HASH_WT6,
 	RING_HASH_ADDRESS, /* haproxy's "balance source"; SDBM if the key is not an IP address */
 	RING_HASH_IP_HASH, /* the first result of key_hash_ip_next */
-	RING_HASH_SCORE, /* pymemcache hashes node and key together; not computed by this module */
-	RING_HASH_NUMBER /* the decimal number at the start of the key */
+	RING_HASH_NUMBER, /* the decimal number at the start of the key */
+	/* 32 bits, but not a function of the key alone, and so not computed by this module */
+	RING_HASH_SCORE /* see pymemcache.h */
 };
 
 /*
