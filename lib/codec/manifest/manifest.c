@@ -170,7 +170,8 @@ static const char *read_tagged(const struct manifest_reader *reader, struct span
 	e->algs = alg_of_tag(tag);
 	if (e->algs == 0 && !checksum_parse(tag, &e->checksum, &why)) {
 		why = refuse_tag(tag, names);
-		e->is_unsupported = has_digest && names->size > 0 && reader->algs_only == 0;
+		e->is_unsupported =
+			has_digest && e->name.len > 0 && names->size > 0 && reader->algs_only == 0;
 		return why;
 	}
 	if (reader->algs_only != 0 && (e->algs & reader->algs_only) == 0)
