@@ -145,17 +145,21 @@ protect_archive() {
 archive=$bench_dir/archive
 archive_files=$((bench_files * 5 / 2))
 protect_archive "$archive_files" 100
-protect_archive "$archive_files" 262144
-for number in $(seq $((archive_files / 1000 + 1))); do
-	echo edit >>"$archive/tree/000$((number % 3 + 1))/a-picture-of-a-holiday-$(printf %03d \
-		"$number").jpeg"
+# The bytes read include about 1 KB per listed file for the manifest, the state and their copies, so
+# their share depends on the size of the files.
+for size in 131072 262144; do
+	protect_archive "$archive_files" "$size"
+	for number in $(seq $((archive_files / 1000 + 1))); do
+		directory=$archive/tree/000$((number % 3 + 1))
+		echo edit >>"$directory/a-picture-of-a-holiday-$(printf %03d "$number").jpeg"
+	done
+	# A process inherits the counts of the children that it has waited for.
+	bytes=$(cd "$archive" && sh -c 'ckcheck update -q --protect 5 SUMS tree &&
+		sed -n "s/^rchar: //p" /proc/$$/io')
+	budget bytes_row \
+		"read by update --protect, 0.1 % of $archive_files files of $size bytes edited" \
+		"$bytes" '2 % of the data' $((archive_files * size / 50))
 done
-# This includes about 1 KB per listed file for the manifest, the state and their copies.
-# A process inherits the counts of the children that it has waited for.
-bytes=$(cd "$archive" &&
-	sh -c 'ckcheck update -q --protect 5 SUMS tree && sed -n "s/^rchar: //p" /proc/$$/io')
-budget bytes_row "bytes read by update --protect, 0.1 % of $archive_files files edited" \
-	"$bytes" '2 % of the data' $((archive_files * 262144 / 50))
 rm -r "$archive"
 
 # par2_rows PROGRAM NAME CREATE VERIFY REPAIR: compare with a PAR2 program, given three targets.
