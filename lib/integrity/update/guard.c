@@ -5,6 +5,7 @@
  */
 #include "integrity/update/guard.h"
 
+#include <string.h>
 #include <sys/stat.h>
 
 #include "base/mem.h"
@@ -102,8 +103,13 @@ static bool directory_exists(struct census *c, struct span name)
 
 static void add_vanished(struct census *c, const char *path)
 {
-	struct span name = path_strip_dot(path);
+	char *copy = mem_copy(path, strlen(path));
+	struct span name;
 
+	/* The name of a missing file in a manifest from Windows still has its backslashes. */
+	for (char *at = strchr(copy, '\\'); at != NULL; at = strchr(at, '\\'))
+		*at = '/';
+	name = path_strip_dot(copy);
 	c->vanished++;
 	failure_sample_add(&c->names_vanished, path);
 	while (entry_name_cut_last(&name) && name.len > 0) {
@@ -115,8 +121,9 @@ static void add_vanished(struct census *c, const char *path)
 			c->points[c->names.count - 1] = (struct mount_point){ .missing = 0 };
 		}
 		c->points[*map_find(&c->names, name)].missing++;
-		return;
+		break;
 	}
+	mem_free(copy);
 }
 
 /* Count a file that is not missing for each of the directories above it. */

@@ -92,7 +92,7 @@ make_collision()
 	for manifest in SUMS WINDOWS WHOLE; do
 		for dir in d "$PWD/d" d/. e/../d; do
 			run -1 --separate-stderr ckcheck update --delete "$manifest" "$dir"
-			assert_stderr_has 'check that the disk is mounted'
+			assert_stderr_has 'is a disk not mounted?'
 		done
 	done
 }
