@@ -101,7 +101,7 @@ has_open()
 	make_tree
 	make_backup
 	keep_mtime S sed -i 's|p/c|p/x|' S
-	for verb in check audit 'update --delete'; do
+	for verb in check audit scrub 'update --delete'; do
 		# shellcheck disable=SC2086 # a verb with its option
 		run -65 --separate-stderr ckcheck $verb S
 		assert_output_is ''
@@ -160,6 +160,8 @@ has_open()
 	flock "$lock"
 	run -75 --separate-stderr env LD_PRELOAD="$PWD/fast_clock.so" ckcheck update S p
 	assert_stderr_has 'another update or scrub has held it for 12 hours'
+	run -75 env LD_PRELOAD="$PWD/fast_clock.so" ckcheck scrub S
+	run -1 ckcheck status S
 	run -0 ckcheck check S
 	run -0 ckcheck update --dry-run S p
 	exec {lock}>&- {lock}>other.lock
