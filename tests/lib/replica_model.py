@@ -97,12 +97,13 @@ class Round:
         owners = sum(self.before[key][0] != self.after[key][0] for key in self.sizes)
         assert abs(float(re.search(r'(\S+) % of the replicas', text)[1]) - 100 * moved) < .006
         assert f' {len(copies)} of {KEYS} keys' in text and f' {owners} change' in text, text
-        is_stranded = any(all(map(self.is_down, nodes)) for nodes in self.before.values())
-        assert ('nodes that are down' in text) == is_stranded, text
 
     def check_plan(self):
         plan = ['plan', *self.options, 'old', 'new']
-        result = hashring(*plan, '--moves', text=self.input)
+        is_stranded = any(all(map(self.is_down, nodes)) for nodes in self.before.values())
+        status = (int(is_stranded),)
+        result = hashring(*plan, '--moves', text=self.input, statuses=status)
+        assert ('nodes that are down' in result.stderr) == is_stranded, result.stderr
         copies, counts, sizes = {}, collections.Counter(), collections.Counter()
         for key, *route, size in map(str.split, result.stdout.splitlines()):
             assert int(size) == self.sizes[key]
@@ -112,11 +113,12 @@ class Round:
         for key in self.sizes:
             self.check_copies_of(key, copies.get(key, []))
         self.check_summary(result.stderr, copies)
-        totals = rows(hashring(*plan, '--keys', '--json', text=self.input))
+        totals = rows(hashring(*plan, '--keys', '--json', text=self.input, statuses=status))
         assert {(r['from'], r['to'], r['drop']): (r['keys'], r['bytes']) for r in totals} == {
             route: (counts[route], sizes[route]) for route in counts}
-        whole = {(r['from'], r['to'], r['drop']): r['percent']
-                 for r in rows(hashring(*plan, '--json'))}
+        result = hashring(*plan, '--json', statuses=(0, 1))
+        whole = {(r['from'], r['to'], r['drop']): r['percent'] for r in rows(result)}
+        assert result.returncode == any(self.is_down(route[0]) for route in whole), result.stderr
         for route in {*whole, *counts}:
             assert_near(whole.get(route, 0), counts[route], KEYS * self.replicas)
         assert_near(sum(whole.values()), sum(counts.values()), KEYS * self.replicas)

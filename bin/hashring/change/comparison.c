@@ -166,11 +166,6 @@ static void print_affected_keys(const struct comparison_context *p)
 	else
 		log_error("%.2f %% of the keys need a copy, and %.2f %% change their owner",
 			  t->copied * 100, t->reowned * 100);
-	if (t->stranded > 0)
-		log_warning(
-			"%.3g %% of the keys have all their replicas on nodes that are down, and "
-			"cannot be copied until one returns",
-			t->stranded * 100);
 }
 
 static void print_sums(const struct comparison_context *p)
@@ -228,7 +223,8 @@ static enum exit_code compare(struct comparison_context *p)
 		list_held(p);
 	(void)row_flush(p->out); /* rows precede the summary; write errors are reported at exit */
 	print_sums(p);
-	return comparison_check_limit(c, p->diff.totals.moved);
+	code = comparison_check_loss(&p->diff.totals, p->diff.replicas);
+	return exit_worse(code, comparison_check_limit(c, p->diff.totals.moved));
 }
 
 enum exit_code comparison_print(const struct comparison *config, const struct loaded_ring *old,
@@ -257,5 +253,21 @@ enum exit_code comparison_check_limit(const struct comparison *config, double mo
 	if (is_allowed(config, moved))
 		return EXIT_YES;
 	log_error("the change exceeds --max-move %g", (double)config->max_move / 1000);
+	return EXIT_NO;
+}
+
+enum exit_code comparison_check_loss(const struct diff_totals *totals, uint32_t replicas)
+{
+	if (totals->stranded <= 0)
+		return EXIT_YES;
+	if (replicas == 1) {
+		log_warning("%.3g %% of the keys are on nodes that are down, so their data cannot "
+			    "be copied",
+			    totals->stranded * 100);
+		return EXIT_YES;
+	}
+	log_error("%.3g %% of the keys have all their replicas on nodes that are down, and cannot "
+		  "be copied until one returns",
+		  totals->stranded * 100);
 	return EXIT_NO;
 }

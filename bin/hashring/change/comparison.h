@@ -7,6 +7,7 @@
 #include <stdint.h>
 
 #include "cli/opt.h"
+#include "bin/hashring/diff.h"
 #include "bin/hashring/ring_load.h"
 #include "bin/hashring/verbs.h"
 
@@ -28,13 +29,20 @@ struct comparison {
 
 /*
  * Compare two rings that have the same number of replicas. Print the moves to out, and a summary to
- * standard error. If the moves exceed max_move, list no individual keys and return EXIT_NO. With
- * reads_keys, empty or invalid input gives EXIT_MALFORMED. All failures are logged.
+ * standard error. If the moves exceed max_move, list no individual keys and return EXIT_NO. If
+ * comparison_check_loss fails, print all moves and return EXIT_NO. With reads_keys, empty or
+ * invalid input gives EXIT_MALFORMED. All failures are logged.
  */
 enum exit_code comparison_print(const struct comparison *config, const struct loaded_ring *old,
 				const struct loaded_ring *new, struct out *out);
 
 /* Log an error and return EXIT_NO if moved, a fraction of the data, exceeds max_move. */
 enum exit_code comparison_check_limit(const struct comparison *config, double moved);
+
+/*
+ * Report the keys that have no surviving replica, and return EXIT_NO if there are any. With one
+ * replica, only warn: such a ring is usually a cache, which loses keys whenever a node fails.
+ */
+enum exit_code comparison_check_loss(const struct diff_totals *totals, uint32_t replicas);
 
 #endif

@@ -62,11 +62,15 @@ model() {
 	assert_output_has '5.56 % would be ideal'
 }
 
-@test "hashring plan: warns about keys whose replicas are all down" {
+@test "hashring plan: exits 1 if all replicas of a key are down, but lists the moves" {
 	zones 2 2 >old
 	sed '/z1/s/$/ state=down/' old >new
-	run -0 hashring plan -R 2 old new
+	run -1 hashring plan -R 2 --json old new
 	assert_output_has 'have all their replicas on nodes that are down'
+	run -1 --separate-stderr hashring plan -R 2 --moves --max-move 99 old new < <(seq 100)
+	[ "${#lines[@]}" -gt 50 ]
+	run -0 hashring plan old new
+	assert_output_has 'of the keys are on nodes that are down'
 	run -0 hashring plan -R 2 --spread zone old new
 	[[ $output != *'that are down'* ]]
 	assert_output_has 'new: only 1 zone for 2 replicas'
