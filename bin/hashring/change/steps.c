@@ -82,10 +82,20 @@ static bool is_up(const struct ring_node *n)
 	return n != NULL && n->state == RING_STATE_UP;
 }
 
-/* Return true if the node is in both rings and up in neither. Such a node keeps its points. */
+/* Return true if the node is up in the old ring and down in the new ring. */
+static bool has_failed(const struct step_node *m)
+{
+	return is_up(m->old) && m->new != NULL && m->new->state == RING_STATE_DOWN;
+}
+
+/*
+ * Return true if the node is in both rings but receives no keys in any step, because it has failed
+ * or is up in neither ring. Such a node keeps its points, and has its new state from step 1 on.
+ */
 static bool stays_out(const struct step_node *m)
 {
-	return m->old != NULL && m->new != NULL && !is_up(m->old) && !is_up(m->new);
+	return has_failed(m) ||
+	       (m->old != NULL && m->new != NULL && !is_up(m->old) && !is_up(m->new));
 }
 
 /*
@@ -245,7 +255,7 @@ static enum exit_code write_ring(const struct steps *s, const struct ring_spec *
 	return code;
 }
 
-/* Print a row for each node whose weight differs between the old and new rings. */
+/* Print a row for each node that has failed, or whose weight differs between the two rings. */
 static void print_weights(const struct steps *s, uint64_t step, const struct loaded_ring *l)
 {
 	double *shares = mem_zalloc(l->spec.node_count, sizeof(*shares));
@@ -257,12 +267,12 @@ static void print_weights(const struct steps *s, uint64_t step, const struct loa
 		uint64_t whole = s->config->count;
 		struct row row;
 
-		if (weight_at(s, m, 0) == weight_at(s, m, whole))
+		if (weight_at(s, m, 0) == weight_at(s, m, whole) && !has_failed(m))
 			continue;
 		row_open(&row, s->out, s->config->comparison.is_json ? ROW_JSON : ROW_TABLE);
 		row_number(&row, "step", step);
 		row_text(&row, "node", span_str(n->address));
-		row_decimal(&row, "weight", (double)m->weight / s->unit);
+		row_decimal(&row, "weight", stays_out(m) ? 0 : (double)m->weight / s->unit);
 		row_decimal(&row, "percent", m->place == PAIRS_NONE ? 0 : shares[m->place] * 100);
 		row_close(&row);
 	}
@@ -297,6 +307,7 @@ static enum exit_code print_summaries(const struct steps *s)
 		log_error("step %u: %.2f %% of the %s move%s, %.2f %% would be ideal", i + 1,
 			  t->moved * 100, s->config->replicas.count > 1 ? "replicas" : "keys",
 			  t->is_estimate ? " (estimated from random keys)" : "", t->ideal * 100);
+		code = exit_worse(code, comparison_check_loss(t, ring_replicas(s->new->ring)));
 		code = exit_worse(code, comparison_check_limit(&s->config->comparison, t->moved));
 	}
 	return code;

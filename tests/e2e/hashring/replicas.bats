@@ -137,3 +137,25 @@ model() {
 	run -0 script -qec 'hashring plan --steps 3 four five' /dev/null </dev/null
 	[ "$(cut -c 1-4 <<<"$output" | xargs)" = 'STEP 1 2 3 hash hash hash' ]
 }
+
+@test "hashring plan --steps: a node that is down stays down, and lost keys are reported" {
+	zones 2 2 2 >old
+	sed -e '/n.a/s/$/ state=down/' old - <<<'node extra zone=z1' >new
+	run -1 hashring plan -R 3 --spread zone old new
+	loss=$(grep 'that are down' <<<"$output")
+	run -1 hashring plan -R 3 --spread zone --steps 3 -o st%n old new
+	[ "$(grep 'that are down' <<<"$output")" = "$loss" ]
+	assert_output_has $'1\tn1a\t0.000\t0.000'
+	assert_output_has $'1\textra\t0.331'
+	[ "$(cat st1 st2 st3 | grep -c '^node n.a .*state=down')" = 9 ]
+}
+
+@test "hashring plan --steps: a drained node loses its weight gradually, unlike a failed one" {
+	for layout in ring ketama nginx; do
+		zones 8 8 | sed "1a layout $layout" >old
+		sed -e '/n1a/s/$/ state=down/' -e '/n2a/s/$/ state=drain/' old >new
+		run -0 hashring plan --steps 2 -o st%n old new
+		assert_output_has $'1\tn2a\t2.000'
+		[ "$(seq 200 | hashring map -n --ring st1 | sort -u | xargs)" = 'n1b n2a n2b' ]
+	done
+}
