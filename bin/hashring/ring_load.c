@@ -149,6 +149,19 @@ enum exit_code loaded_ring_open_replicated(struct loaded_ring *l, const struct r
 	return code;
 }
 
+enum exit_code loaded_ring_build(struct loaded_ring *l, const char *name,
+				 const struct replica_choice *replicas)
+{
+	enum exit_code code = ring_build(&l->spec, name, (uint32_t)replicas->count, &l->ring);
+
+	if (code != EXIT_YES || replicas->spread < 0)
+		return code;
+	code = zones_spread(l, name, (enum zones_rule)replicas->spread);
+	if (code != EXIT_YES)
+		ring_free(l->ring);
+	return code;
+}
+
 enum exit_code loaded_ring_begin(struct loaded_ring *l, const struct ring_choice *choice,
 				 uint32_t replicas)
 {

@@ -42,6 +42,13 @@ enum exit_code loaded_ring_open_replicated(struct loaded_ring *l, const struct r
 					   bool reads_keys, const struct replica_choice *replicas);
 
 /*
+ * Build l->ring from l->spec, and apply --replicas and --spread. name identifies the ring in
+ * messages. After a failure, only l->spec remains to be released.
+ */
+enum exit_code loaded_ring_build(struct loaded_ring *l, const char *name,
+				 const struct replica_choice *replicas);
+
+/*
  * Load a ring like loaded_ring_open with reads_keys set, but build it lazily. Only ring_map_some
  * may be used for lookups.
  */

@@ -18,6 +18,7 @@
 #include "bin/hashring/output.h"
 #include "bin/hashring/ring_load.h"
 #include "bin/hashring/verbs.h"
+#include "bin/hashring/zones.h"
 #include "comparison.h"
 
 #include "base/banned.h"
@@ -25,6 +26,7 @@
 struct node_config {
 	const char *path;
 	int is_trial;
+	struct replica_choice replicas;
 	struct comparison comparison;
 };
 
@@ -117,16 +119,17 @@ static int change_text(const struct action *a, struct opt_operands operands, str
 	return r;
 }
 
-static enum exit_code load_text(const char *path, struct span text, struct loaded_ring *l)
+static enum exit_code load_text(const struct node_config *c, struct span text,
+				struct loaded_ring *l)
 {
 	struct err err;
 	enum exit_code code;
 
 	if (ring_spec_parse(&l->spec, text, -1, &err) < 0) {
-		log_error("%s: %s", path, err.text);
+		log_error("%s: %s", c->path, err.text);
 		return EXIT_MALFORMED;
 	}
-	code = ring_build(&l->spec, path, 1, &l->ring);
+	code = loaded_ring_build(l, c->path, &c->replicas);
 	if (code != EXIT_YES)
 		ring_spec_release(&l->spec);
 	return code;
@@ -136,11 +139,11 @@ static enum exit_code compare_texts(const struct node_config *c, struct span old
 				    struct out *out)
 {
 	struct loaded_ring before, after;
-	enum exit_code code = load_text(c->path, old, &before);
+	enum exit_code code = load_text(c, old, &before);
 
 	if (code != EXIT_YES)
 		return code;
-	code = load_text(c->path, new, &after);
+	code = load_text(c, new, &after);
 	if (code == EXIT_YES) {
 		code = comparison_print(&c->comparison, &before, &after, out);
 		loaded_ring_release(&after);
@@ -280,18 +283,20 @@ static enum exit_code node_run(const void *config, struct opt_operands operands,
 	return code;
 }
 
-static struct node_config node_config = { .comparison = { .max_move = COMPARISON_ALL } };
+static struct node_config node_config = { .replicas = REPLICA_DEFAULTS,
+					  .comparison = { .max_move = COMPARISON_ALL } };
 
 /* clang-format off */
 static const struct opt node_options[] = {
 	{ .name = "ring", .kind = OPT_TEXT, .argument = "RING", .hint = OPT_HINT_FILE,
 	  .offset = offsetof(struct node_config, path), .help = "ring file to edit" },
+	REPLICA_OPTIONS(node_config),
 	{ .name = "dry-run", .kind = OPT_FLAG, .value = 1,
 	  .offset = offsetof(struct node_config, is_trial),
 	  .help = "print what would move without changing the file" },
 	{ .name = "max-move", .kind = OPT_DECIMAL, .argument = "PERCENT", .max = COMPARISON_ALL,
 	  .offset = offsetof(struct node_config, comparison.max_move),
-	  .help = "refuse the change (status 1) if more than this share of keys moves" },
+	  .help = "refuse the change (status 1) if more than this share of the data moves" },
 	{ .name = "json", .kind = OPT_FLAG, .value = 1,
 	  .offset = offsetof(struct node_config, comparison.is_json),
 	  .help = "print pairs of nodes as JSON objects" },

@@ -23,7 +23,6 @@
 #include "bin/hashring/output.h"
 #include "bin/hashring/pairs.h"
 #include "bin/hashring/shares.h"
-#include "bin/hashring/zones.h"
 
 #include "base/banned.h"
 
@@ -143,21 +142,6 @@ static void release_step(struct loaded_ring *l)
 	mem_free(l->spec.nodes);
 }
 
-/* Build l->ring from l->spec. On failure, free the node array. */
-static enum exit_code place_step(const struct replica_choice *replicas, const char *name,
-				 struct loaded_ring *l)
-{
-	enum exit_code code;
-
-	l->ring = NULL;
-	code = ring_build(&l->spec, name, (uint32_t)replicas->count, &l->ring);
-	if (code == EXIT_YES && replicas->spread >= 0)
-		code = zones_spread(l, name, (enum zones_rule)replicas->spread);
-	if (code != EXIT_YES)
-		release_step(l);
-	return code;
-}
-
 /*
  * Build the ring for a step. Its node array is newly allocated, but the strings in it are borrowed
  * from the old and new rings.
@@ -165,6 +149,7 @@ static enum exit_code place_step(const struct replica_choice *replicas, const ch
 static enum exit_code build_step(struct steps *s, uint64_t step, struct loaded_ring *l)
 {
 	char name[NUM_TEXT_BYTES + 8] = "step ";
+	enum exit_code code;
 
 	name[5 + num_put(step, name + 5)] = '\0';
 	l->spec = s->new->spec;
@@ -191,7 +176,10 @@ static enum exit_code build_step(struct steps *s, uint64_t step, struct loaded_r
 		n->state = stays_out(m) ? n->state : RING_STATE_UP;
 		m->place = l->spec.node_count++;
 	}
-	return place_step(&s->config->replicas, name, l);
+	code = loaded_ring_build(l, name, &s->config->replicas);
+	if (code != EXIT_YES)
+		mem_free(l->spec.nodes);
+	return code;
 }
 
 /* Set the weights for the last step, which is the new ring itself. */

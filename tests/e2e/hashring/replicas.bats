@@ -159,3 +159,18 @@ model() {
 		[ "$(seq 200 | hashring map -n --ring st1 | sort -u | xargs)" = 'n1b n2a n2b' ]
 	done
 }
+
+@test "hashring node: reports and limits the moves of replicas as plan does" {
+	zones 2 2 2 | tee ring >old
+	cat old - <<<'node extra zone=z1 weight=8' >new
+	spread=(-R 3 --spread zone)
+	hashring node --ring ring "${spread[@]}" --dry-run add extra zone=z1 weight=8 >found 2>&1
+	hashring plan "${spread[@]}" old new </dev/null 2>&1 | cmp - found
+	run -1 hashring node --ring ring "${spread[@]}" --max-move 20 add extra zone=z1 weight=8
+	run -64 hashring node --ring ring "${spread[@]}" add extra
+	run -65 hashring node --ring ring -R 6 rm n1a
+	cmp ring old
+	run -1 hashring node --ring ring --max-move 30 add extra zone=z1 weight=8
+	run -0 hashring node --ring ring "${spread[@]}" --max-move 30 add extra zone=z1 weight=8
+	cmp ring new
+}
