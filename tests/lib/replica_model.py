@@ -167,6 +167,7 @@ class Round:
             assert not found
             return
         assert max(found.values(), default=0) <= max(loads.values()) + .03, (found, loads)
+        assert ('shared\t' in result.stdout) == (len(weights) < self.replicas), result.stdout
         if len(weights) < self.replicas:
             return
         forced = self.forced_loads(weights)

@@ -349,6 +349,9 @@ static void check_node(struct lint *l, uint32_t node, double load)
 	const struct ring_node *n = &s->nodes[node];
 
 	check_name(l, n);
+	if (n->has_raised_weight && n->state == RING_STATE_UP)
+		find(l, "zero", n->address,
+		     "libmemcached treats weight 0 as 1, so it receives keys; remove it instead");
 	if (s->layout == RING_LAYOUT_HAPROXY && !n->has_own_id)
 		find(l, "id", n->address,
 		     "haproxy numbers this server by its position, so removing an earlier "
@@ -397,6 +400,29 @@ static void check_zones(struct lint *l)
 	for (uint32_t i = 0; with > 0 && i < s->node_count; i++)
 		if (s->nodes[i].zone == NULL)
 			find(l, "zone", s->nodes[i].address, "it has no zone, but other nodes do");
+}
+
+/* Report if fewer zones receive keys than there are replicas to spread. */
+static void check_zone_count(struct lint *l, const struct zones *zones)
+{
+	uint32_t replicas = ring_replicas(l->loaded->ring), count = 0;
+	bool *is_counted = mem_zalloc((size_t)zones->count + 1, sizeof(*is_counted));
+	struct buf text = BUF_INIT(LIMIT_CONFIG_BYTES);
+
+	for (uint32_t i = 0; i < zones->node_count; i++)
+		if (zones->of[i] != ZONES_NONE && loaded_ring_is_active(l->loaded, i)) {
+			count += !is_counted[zones->of[i]];
+			is_counted[zones->of[i]] = true;
+		}
+	if (count > 0 && count < replicas) {
+		buf_addf(&text,
+			 "only %u zone%s keys, so the %u replicas of a key cannot all be in "
+			 "different zones; restore or add a zone",
+			 count, count == 1 ? " receives" : "s receive", replicas);
+		find(l, "shared", NULL, buf_span(&text).data);
+	}
+	buf_release(&text);
+	mem_free(is_counted);
 }
 
 /* Report the zones that must hold more than their weight, and return true if there are any. */
@@ -473,6 +499,8 @@ static void check_replicas(struct lint *l, double *wanted)
 				  "use --spread zone"
 				: "the nodes have zones, but the replicas of a key may share one; "
 				  "use a layout that supports --spread, such as balanced");
+	if (is_spread)
+		check_zone_count(l, &zones);
 	if ((is_spread && check_forced_zones(l, &zones, wanted, attainable)) ||
 	    check_heavy_nodes(l, wanted))
 		for (uint32_t i = 0; i < count; i++)

@@ -174,3 +174,15 @@ model() {
 	run -0 hashring node --ring ring "${spread[@]}" --max-move 30 add extra zone=z1 weight=8
 	cmp ring new
 }
+
+@test "hashring lint: what other verbs warn about is a problem, such as too few zones" {
+	zones 20 20 20 | sed '/z3/s/$/ state=down/' >ring
+	run -1 --separate-stderr hashring lint --ring ring -R 3 --spread zone
+	assert_output_has $'shared\t-\tonly 2 zones receive keys'
+	run -0 hashring lint --ring ring -R 2 --spread zone
+	sed '1a layout tree' ring >tree
+	run -1 hashring lint --ring tree -R 3
+	assert_output_has $'shared\t'
+	run -1 hashring lint -l libmemcached -N a:0,b
+	assert_output_has $'zero\ta\t'
+}
