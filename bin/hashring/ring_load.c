@@ -168,6 +168,21 @@ enum exit_code loaded_ring_begin(struct loaded_ring *l, const struct ring_choice
 	return open_ring(l, choice, true, replicas, ring_begin);
 }
 
+void loaded_ring_check_order(const struct loaded_ring *l)
+{
+	enum ring_layout layout = l->spec.layout;
+
+	/* These lists are meant for placing copies, and carbon-c-relay never fails over. */
+	if (ring_is_spread(l->ring) || layout == RING_LAYOUT_CARBON ||
+	    layout == RING_LAYOUT_CARBON_FNV1A)
+		return;
+	if (!ring_has_failover_order(l->ring))
+		log_warning(
+			"--replicas: in layout %s, a key may fail over to another node than "
+			"its next replica; hint: see 'next' in hashring explain, or set state=down",
+			ring_layout_names[layout]);
+}
+
 bool loaded_ring_is_active(const struct loaded_ring *l, uint32_t node)
 {
 	return l->spec.nodes[node].state == RING_STATE_UP && ring_point_count(l->ring, node) > 0;

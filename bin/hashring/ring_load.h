@@ -55,6 +55,9 @@ enum exit_code loaded_ring_build(struct loaded_ring *l, const char *name,
 enum exit_code loaded_ring_begin(struct loaded_ring *l, const struct ring_choice *choice,
 				 uint32_t replicas);
 
+/* Warn if a key's list of replicas could be mistaken for its failover order. */
+void loaded_ring_check_order(const struct loaded_ring *l);
+
 /* Return true if the node is up and has enough weight to receive keys. */
 bool loaded_ring_is_active(const struct loaded_ring *l, uint32_t node);
 

@@ -201,8 +201,10 @@ static enum exit_code map_run(const void *config, struct opt_operands operands, 
 	build_suffixes(m, &loaded.spec);
 	code = prepare(m, &loaded);
 	m->ring = &loaded;
-	if (code == EXIT_YES)
+	if (code == EXIT_YES) {
+		loaded_ring_check_order(&loaded);
 		code = input_read(&c->records, out, map_records, m);
+	}
 	if (m->bounded != NULL) {
 		(void)out_flush(out); /* output precedes the report; errors are reported at exit */
 		bounded_report(m->bounded);

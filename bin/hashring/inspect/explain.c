@@ -168,6 +168,8 @@ static enum exit_code explain_run(const void *config, struct opt_operands operan
 		return code;
 	if (c->spread >= 0)
 		code = zones_spread(&loaded, NULL, (enum zones_rule)c->spread);
+	if (code == EXIT_YES)
+		loaded_ring_check_order(&loaded);
 	for (size_t i = 0; code == EXIT_YES && i < operands.count; i++) {
 		struct span key = span_str(operands.items[i]);
 

@@ -38,7 +38,7 @@ struct ring {
 	uint64_t seed;
 	char tag_open, tag_close;
 	struct balance balance;
-	bool is_rehashing; /* dalli with a server down: the circle includes that server */
+	bool is_rehashing; /* dalli with replicas or a server down, which stays on the circle */
 	uint32_t node_count, replicas;
 	bool *takes_keys; /* per node: whether it is active */
 	uint32_t *point_counts; /* per node */
@@ -321,7 +321,8 @@ int ring_begin(struct ring **out, const struct ring_spec *spec, uint32_t replica
 		ring->takes_keys[i] =
 			spec->nodes[i].state == RING_STATE_UP && ring->point_counts[i] > 0;
 	for (uint32_t i = 0; i < spec->node_count && spec->layout == RING_LAYOUT_DALLI; i++)
-		ring->is_rehashing = ring->is_rehashing || spec->nodes[i].state == RING_STATE_DOWN;
+		ring->is_rehashing = ring->is_rehashing || replicas > 1 ||
+				     spec->nodes[i].state == RING_STATE_DOWN;
 	if (r == 0)
 		r = remainder_check(spec, err);
 	if (r == 0)
@@ -377,6 +378,18 @@ uint32_t ring_replicas(const struct ring *ring)
 bool ring_is_spread(const struct ring *ring)
 {
 	return ring->replicas > 1 && (ring->is_spread || ring->layout == RING_LAYOUT_TREE);
+}
+
+bool ring_has_failover_order(const struct ring *ring)
+{
+	enum ring_layout layout = ring->layout;
+	bool is_rearranged = ring_is_twemproxy(layout) || ring_is_haproxy(layout) ||
+			     graphite_is_c_relay(layout) || layout == RING_LAYOUT_LIBMEMCACHED ||
+			     layout == RING_LAYOUT_LIBMEMCACHED_SPY ||
+			     layout == RING_LAYOUT_ENVOY || layout == RING_LAYOUT_ENVOY_MAGLEV ||
+			     layout == RING_LAYOUT_MODULO;
+
+	return ring->replicas == 1 || !(is_rearranged || ring_is_spread(ring));
 }
 
 void ring_free(struct ring *ring)

@@ -85,6 +85,13 @@ uint32_t ring_replicas(const struct ring *ring);
 bool ring_is_spread(const struct ring *ring);
 
 /*
+ * Return true if a key's nodes are in failover order: while its first nodes are down, the next one
+ * is its owner. This is false if replicas are spread, and in the layouts that rearrange the other
+ * nodes when one is down.
+ */
+bool ring_has_failover_order(const struct ring *ring);
+
+/*
  * Return the part of key that is hashed, after applying "balance uri" and the tag, as a view of
  * key.
  */
@@ -99,8 +106,8 @@ size_t ring_count_valid_keys(const struct ring *ring, const struct span *keys, s
 
 /*
  * Return true if the ring assigns keys by arcs of a circle, rather than by computing their nodes.
- * This includes layout balanced. It excludes multi-probe, dalli while a node is down, and a ring
- * whose tables are not built yet.
+ * This includes layout balanced. It excludes multi-probe, dalli with replicas or while a node is
+ * down, and a ring whose tables are not built yet.
  */
 bool ring_has_points(const struct ring *ring);
 

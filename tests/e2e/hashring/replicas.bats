@@ -186,3 +186,15 @@ model() {
 	run -1 hashring lint -l libmemcached -N a:0,b
 	assert_output_has $'zero\ta\t'
 }
+
+@test "hashring map and explain: warn if the replicas are not the failover order" {
+	run -0 hashring map -l twemproxy-modula -R 2 --ring four <<<key
+	assert_output_has 'may fail over to another node'
+	run -0 hashring explain -l haproxy -R 2 --ring four key
+	assert_output_has 'may fail over to another node'
+	for options in '-l haproxy' '-l dalli -R 2' '-l carbon_ch -R 2' '-l tree -R 2' '-R 2'; do
+		# shellcheck disable=SC2086 # several options
+		run -0 --separate-stderr hashring map $options --ring four <<<key
+		[ "$stderr" = "" ]
+	done
+}
