@@ -34,10 +34,24 @@ size_t keys_cut(const struct key_choice *choice, const struct span *records, siz
 	return count;
 }
 
+static void warn_about_empty_key(const struct span *keys, size_t count)
+{
+	static bool has_warned;
+
+	for (size_t i = 0; i < count && !has_warned; i++)
+		if (keys[i].len == 0) {
+			log_warning("the node of an empty key is unpredictable in this layout: the "
+				    "original program selects one at random or by round robin");
+			has_warned = true;
+		}
+}
+
 size_t keys_check(const struct ring *ring, const struct span *keys, size_t count, uint64_t number)
 {
 	size_t good = ring_count_valid_keys(ring, keys, count);
 
+	if (!ring_predicts_empty_key(ring))
+		warn_about_empty_key(keys, good);
 	if (good < count && number == 0)
 		log_error("%.*s: not an IP address, which this ring needs", (int)keys[good].len,
 			  keys[good].data);

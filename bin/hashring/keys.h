@@ -48,6 +48,8 @@ size_t keys_cut(const struct key_choice *choice, const struct span *records, siz
  * Return count if all keys are valid for the ring. Otherwise log an error for the first invalid key
  * and return its index. Some rings accept only IP addresses as keys. number is the input
  * line of the first key, or 0 if the keys are operands.
+ *
+ * Warn, once per process, about an empty key whose node the ring cannot predict.
  */
 size_t keys_check(const struct ring *ring, const struct span *keys, size_t count, uint64_t number);
 

@@ -445,6 +445,12 @@ size_t ring_count_valid_keys(const struct ring *ring, const struct span *keys, s
 	return count;
 }
 
+bool ring_predicts_empty_key(const struct ring *ring)
+{
+	return ring->layout != RING_LAYOUT_LIBRDKAFKA && ring->layout != RING_LAYOUT_NGINX &&
+	       ring->layout != RING_LAYOUT_NGINX_CONSISTENT;
+}
+
 /*
  * Return the hashed parts of the keys, either stored in parts or, if whole keys are hashed, as keys
  * itself.

@@ -105,6 +105,12 @@ struct span ring_hashed_part(const struct ring *ring, struct span key);
 size_t ring_count_valid_keys(const struct ring *ring, const struct span *keys, size_t count);
 
 /*
+ * Return false if the ring's peer does not hash an empty key, but selects a node at random or by
+ * round robin. ring_map hashes it like any other key.
+ */
+bool ring_predicts_empty_key(const struct ring *ring);
+
+/*
  * Return true if the ring assigns keys by arcs of a circle, rather than by computing their nodes.
  * This includes layout balanced. It excludes multi-probe, dalli with replicas or while a node is
  * down, and a ring whose tables are not built yet.

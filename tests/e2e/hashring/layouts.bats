@@ -153,3 +153,14 @@ ring_of() {
 	run -1 hashring lint -l nginx-ip-hash -N a.example,10.0.0.1
 	assert_output_has 'several addresses'
 }
+
+@test "hashring: an empty key causes one warning if the original program does not hash it" {
+	run -0 --separate-stderr hashring map -l librdkafka -N 12 < <(echo && seq 5000 && echo)
+	[ "$(grep -c 'empty key is unpredictable' <<<"$stderr")" = 1 ]
+	run -0 hashring explain -l nginx-consistent -N a,b ''
+	assert_output_has 'empty key is unpredictable'
+	run -0 --separate-stderr hashring map -l librdkafka -N 12 <<<key
+	[ "$stderr" = "" ]
+	run -0 --separate-stderr hashring map -l kafka -N 12 <<<''
+	[ "$stderr" = "" ]
+}
