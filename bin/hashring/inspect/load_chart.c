@@ -353,6 +353,15 @@ static void draw_panels(struct load_chart *l)
 
 #define LEGEND "The dashed line is load 1, the fair share by weight. Loads above 1.25 are orange."
 
+/* Continue the heading's explanation, for a chart that compares two rings. */
+static void explain_change(struct canvas *c)
+{
+	canvas_text(c, CANVAS_LEFT, c->y + 2, TEXT_MUTED,
+		    "Fair shares shrink when weight is added elsewhere, so a bar can grow although "
+		    "its node or zone receives no data.");
+	c->y += 16;
+}
+
 void load_chart_draw(struct canvas *c, const struct ring_loads *old, const struct ring_loads *new)
 {
 	struct load_chart l = { .canvas = c,
@@ -377,6 +386,8 @@ void load_chart_draw(struct canvas *c, const struct ring_loads *old, const struc
 	else
 		canvas_heading(c, l.has_zones ? "Load of each zone and node" : "Load of each node",
 			       LEGEND);
+	if (old != NULL)
+		explain_change(c);
 	draw_panels(&l);
 	if (all_zones > LIMIT_DRAWN_ZONES) {
 		c->y += 2 * ROW_HEIGHT;
