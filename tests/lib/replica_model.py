@@ -7,17 +7,21 @@ The model knows only the ring files and the nodes that `hashring map` prints for
 written to the current directory.
 """
 import collections
+import ipaddress
 import json
 import math
 import random
 import re
+import string
 import subprocess
 import sys
 from fractions import Fraction
 from pathlib import Path
 
 KEYS = 4000
-WITHOUT_SPREAD = {'jump', 'maglev', 'modulo', 'multi-probe'}
+WITHOUT_SPREAD = {'jump', 'maglev', 'modulo', 'multi-probe', 'nginx', 'nginx-ip-hash',
+                  'haproxy-map-based', 'twemproxy-modula', 'envoy-maglev', 'dalli', 'pymemcache'}
+WITHOUT_WEIGHTS = {'jump', 'pymemcache'}
 Node = collections.namedtuple('Node', 'weight zone state')
 
 
@@ -47,12 +51,18 @@ class Round:
         self.zones = 'abcde'[:random.randint(2, 5)]
         self.old = {f'n{i}': self.random_node() for i in range(random.randint(7, 12))}
         self.new = self.changed(self.old)
-        self.sizes = {f'k{random.getrandbits(60)}': random.randint(0, 9999) for _ in range(KEYS)}
+        self.sizes = {self.random_key(): random.randint(0, 9999) for _ in range(KEYS)}
         self.input = ''.join(f'{key}\t{size}\n' for key, size in self.sizes.items())
         self.before, self.after = self.look_up('old', self.old), self.look_up('new', self.new)
 
+    def random_key(self):
+        if self.layout == 'nginx-ip-hash':
+            return str(ipaddress.IPv6Address(random.getrandbits(128)))
+        # Decimal digits would give sdbm uneven remainders.
+        return ''.join(random.choices(string.ascii_letters, k=24))
+
     def random_node(self):
-        weight = 1 if self.layout == 'jump' else random.choice([1, 1, 2, 3, 12])
+        weight = 1 if self.layout in WITHOUT_WEIGHTS else random.choice([1, 1, 2, 3, 12])
         return Node(weight, random.choice(self.zones), 'up')
 
     def changed(self, old):

@@ -35,6 +35,12 @@ model() {
 	model tree 1
 }
 
+@test "hashring: plan, stats and lint agree with map in compatibility layouts without arcs" {
+	for layout in nginx-ip-hash haproxy-map-based twemproxy-modula pymemcache; do
+		model "$layout" 1
+	done
+}
+
 @test "hashring plan: with three replicas, a fifth node needs copies of three fifths of the keys" {
 	seq 20000 >keys
 	[ "$(hashring plan --moves four five <keys | wc -l)" = 4627 ]
