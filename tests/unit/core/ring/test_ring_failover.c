@@ -24,7 +24,8 @@ static bool parse_nodes(struct ring_spec *spec, size_t layout, unsigned count)
 		buf_reset(&text);
 		buf_addf(&text, "hashring 1\nlayout %s\n", ring_layout_names[layout]);
 		for (unsigned i = 0; i < count; i++)
-			buf_addf(&text, "node 10.0.0.%u:11211 weight=%u zone=z%u\n", i, 1 + i % weights, i % 3);
+			buf_addf(&text, "node 10.0.0.%u:11211 weight=%u zone=z%u\n", i,
+				 1 + i % weights, i % 3);
 		r = ring_spec_parse(spec, buf_span(&text), -1, NULL);
 	}
 	buf_release(&text);
