@@ -49,8 +49,8 @@ static enum exit_code import_run(const void *config, struct opt_operands operand
 		log_warning("%s: the configuration hashes only \"%.*s\"; hint: give hashring that "
 			    "value as the key",
 			    path, (int)section.key.len, section.key.data);
-	if (r == 0 && section.warning != NULL)
-		log_warning("%s: %s", path, section.warning);
+	for (size_t i = 0; r == 0 && i < section.warning_count; i++)
+		log_warning("%s: %s", path, section.warnings[i].text);
 	if (r == 0 && section.layout == RING_LAYOUT_HAPROXY)
 		log_warning("%s: this ring is for haproxy 2; hint: for haproxy 3.0, add the line "
 			    "\"version 3\" after the layout",

@@ -222,7 +222,8 @@ static enum exit_code write_ring(const struct steps *s, const struct ring_spec *
 		buf_add_char(&b, '\n');
 	}
 	if (spec->tag_open != '\0')
-		buf_addf(&b, "tag %c%c\n", spec->tag_open, spec->tag_close);
+		buf_addf(&b, spec->tag_open == '#' ? "tag \"%c%c\"\n" : "tag %c%c\n",
+			 spec->tag_open, spec->tag_close);
 	for (uint32_t i = 0; i < spec->node_count; i++) {
 		const struct ring_node *n = &spec->nodes[i];
 

@@ -311,23 +311,11 @@ static void check_points(struct lint *l)
 		     "the same order everywhere");
 }
 
-/* Return true for a host name, as opposed to an IP address or a Unix socket. */
-static bool is_host_name(struct span address)
-{
-	if (span_starts(address, SPAN_LITERAL("[")) ||
-	    span_starts(address, SPAN_LITERAL("unix:")) || span_starts(address, SPAN_LITERAL("/")))
-		return false;
-	for (size_t i = 0; i < address.len; i++)
-		if (strchr("0123456789.:", address.data[i]) == NULL)
-			return true;
-	return false;
-}
-
 static void check_name(struct lint *l, const struct ring_node *n)
 {
 	enum ring_layout layout = l->loaded->spec.layout;
 
-	if (!is_host_name(span_str(n->address)))
+	if (!ring_is_host_name(span_str(n->address)))
 		return;
 	if (layout == RING_LAYOUT_NGINX_CONSISTENT)
 		find(l, "name", n->address,

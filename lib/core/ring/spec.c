@@ -244,6 +244,8 @@ static int read_setting(struct spec_parser *r, struct span key, struct span valu
 		result = read_number(r, "seed", value, 0, UINT64_MAX, &s->seed);
 		r->given.seed_line = r->line;
 	} else if (span_equal(key, SPAN_LITERAL("tag"))) {
+		if (value.len == 4 && value.data[0] == '"' && value.data[3] == '"')
+			value = span_of(value.data + 1, 2); /* quotes protect a leading # */
 		if (value.len != 2)
 			return bad(r, "tag must be two characters, not", value);
 		s->tag_open = value.data[0];
@@ -347,6 +349,17 @@ struct span ring_spec_without_comment(struct span line)
 		    (i == 0 || line.data[i - 1] == ' ' || line.data[i - 1] == '\t'))
 			return span_of(line.data, i);
 	return line;
+}
+
+bool ring_is_host_name(struct span address)
+{
+	if (span_starts(address, SPAN_LITERAL("[")) ||
+	    span_starts(address, SPAN_LITERAL("unix:")) || span_starts(address, SPAN_LITERAL("/")))
+		return false;
+	for (size_t i = 0; i < address.len; i++)
+		if (strchr("0123456789.:", address.data[i]) == NULL)
+			return true;
+	return false;
 }
 
 /*

@@ -226,4 +226,7 @@ static inline bool ring_is_among(const uint32_t *nodes, uint32_t count, uint32_t
  */
 struct span ring_spec_without_comment(struct span line);
 
+/* Return true for a host name, as opposed to an IP address or a Unix socket. */
+bool ring_is_host_name(struct span address);
+
 #endif

@@ -30,7 +30,7 @@ ring_of() {
 }
 
 @test "hashring export: a haproxy backup server survives import and export" {
-	printf 'backend b\nbalance uri\nhash-type consistent\nserver a a:1\n' >conf
+	printf 'backend b\nmode http\nbalance uri\nhash-type consistent\nserver a a:1\n' >conf
 	echo 'server b b:1 backup' >>conf
 	hashring import --from haproxy conf >ring
 	hashring export ring | grep -qx '	server s2 b:1 id 2 backup'
@@ -107,6 +107,7 @@ ring_of() {
 @test "hashring import: the peer's choice of hash key is applied, reported or refused" {
 	backend() {
 		printf 'backend b\nbalance %s\nhash-type consistent\nserver a a:1\n' "$1" >conf
+		echo 'mode http' >>conf
 	}
 	backend 'uri depth 2 # comment'
 	hashring import --from haproxy conf >ring
@@ -136,7 +137,8 @@ ring_of() {
 	# import FRONTEND_LINE BALANCE [BACKEND_LINE]
 	import() {
 		printf '%s\n' 'backend b' "balance $2" 'hash-type consistent' 'server a a:1' \
-			"${3-}" 'frontend f' "$1" | hashring import --from haproxy >ring
+			"${3-}" 'mode http' 'frontend f' "$1" |
+			hashring import --from haproxy >ring
 	}
 	for bind in ':::80 v4v6' '[::]:80' ':81,:::80'; do
 		run -0 import "bind $bind" source
@@ -150,6 +152,15 @@ ring_of() {
 	[[ ${#lines[@]} = 2 && ${lines[0]} = *'this ring is for haproxy 2' ]]
 	run -0 import 'bind :::80' uri 'http-request set-header a b'
 	[[ ${#lines[@]} = 2 && ${lines[0]} = *'this ring is for haproxy 2' ]]
+}
+
+@test "hashring import: a twemproxy tag that starts with # survives export and plan --steps" {
+	hashring import --from twemproxy <<<$'p:\n hash_tag: "#:"\n servers:\n - a:1:1' >old
+	hashring export old | hashring import --from twemproxy | grep -qx 'tag "#:"'
+	cat old - <<<'node b:1 weight=2' >new
+	[ "$(seq -f '#user:%g' 99 | hashring map -n --ring new | sort -u | wc -l)" = 1 ]
+	hashring plan --steps 2 -o 'step%n' old new
+	grep -qx 'tag "#:"' step1
 }
 
 @test "hashring: the setting version selects the placement of haproxy 3" {

@@ -81,7 +81,7 @@ ring_of() {
 }
 
 @test "hashring export: ip_hash, map-based and modula round-trip through import" {
-	ring_of nginx-ip-hash 'a:1 weight=2' 'b:1 state=down' >nginx
+	ring_of nginx-ip-hash '10.0.0.1:1 weight=2' '10.0.0.2:1 state=down' >nginx
 	ring_of $'haproxy-map-based\nhash djb2\nbalance source' a:1 'b:1 state=backup' >haproxy
 	ring_of $'twemproxy-modula\nhash md5\ntag {}' 'a:1 weight=2 name=x' >twemproxy
 	for peer in nginx haproxy twemproxy; do
@@ -95,7 +95,8 @@ ring_of() {
 
 @test "hashring import: a repeated address is kept, and is one node in the output" {
 	printf '%s\n' 'backend b' 'balance uri' 'hash-type consistent' 'server x a:1 id 1' \
-		'server y b:1 id 2' 'server z a:1 id 3 weight 2' 'server w a:1 id 4 disabled' >conf
+		'server y b:1 id 2' 'server z a:1 id 3 weight 2' 'server w a:1 id 4 disabled' \
+		'mode http' >conf
 	hashring import --from haproxy conf >ring
 	hashring export ring | hashring import --from haproxy | grep -v "^hash " | cmp - ring
 	sed '/id=[34]/s/a:1/c:1/; /id=4/s/c:1/d:1/' ring >distinct

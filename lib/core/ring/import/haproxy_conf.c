@@ -2,53 +2,70 @@
  * Each line of a haproxy configuration is a keyword with arguments. A backend inherits from the
  * "defaults" section that it names with "from", or else from the most recent one (configuration
  * manual, section 4).
+ *
+ * The text is read twice, because a server can track one that is defined later. The first pass only
+ * builds the index of servers.
  */
 #include "core/ring/import/haproxy_conf.h"
 
+#include "base/limit.h"
 #include "base/mem.h"
 #include "collections/map.h"
+#include "core/ring/import/haproxy_keywords.h"
+#include "core/ring/import/keywords.h"
+#include "core/ring/spec.h"
 
 #include "base/banned.h"
 
+#define PLACING_KEYWORDS \
+	"backend balance default-server defaults frontend hash-balance-factor hash-type listen " \
+	"mode server server-template use-server"
+#define HASHING_METHODS "hash hdr rdp-cookie source uri url_param"
+
+enum {
+	LIMIT_TRACK_DEPTH = 16
+};
+
 /* The settings of a server or default-server line. An empty span means unspecified. */
 struct haproxy_server {
-	struct span address;
-	struct span weight, id, hash_key;
+	struct span backend, name, address;
+	struct span weight, id, hash_key, track, init_addr;
 	bool is_disabled, is_backup;
 };
 
 /* The settings of a section, which a backend can inherit. */
 struct settings {
-	bool is_hashing, is_consistent, is_avalanched;
+	bool is_hashing, is_consistent, is_avalanched, is_http, uses_all_backups;
 	struct span balance; /* arguments of "balance", without any comment */
 	struct span function; /* hash function; empty for the default */
 	struct span factor; /* the keyword hash-balance-factor, if its value is nonzero */
 	struct span use_server; /* the keyword use-server, if the section has such a rule */
 	struct span unread; /* keyword of the first unsupported line that may define nodes */
+	struct span state_file; /* the keyword load-server-state-from-file, unless it is none */
+	struct span persistence; /* keyword of a line that enables persistence */
+	struct span unknown; /* first unknown keyword in a defaults section */
 	struct haproxy_server server;
+};
+
+/* The servers of all backends. */
+struct server_index {
+	struct map places; /* maps BACKEND/NAME to an index in items */
+	struct haproxy_server *items;
+	size_t count, cap;
 };
 
 struct haproxy_parser {
 	struct sections *sections;
+	struct server_index *index;
 	struct settings now; /* settings of the current section */
 	struct haproxy_server *servers; /* of the current section */
 	size_t server_count, server_cap;
-	bool is_in_defaults;
-	bool has_dual_stack, has_uri_rewrite; /* in any section */
+	bool is_in_defaults, is_in_proxy; /* a proxy is a frontend, backend, listen or defaults */
+	struct span dual_stack, source_rewrite, uri_rewrite; /* such a line in any section */
 	struct settings *defaults; /* all completed defaults sections */
 	size_t count, cap;
 	struct map places; /* maps a name to its index in defaults */
 };
-
-static bool is_one_of(struct span word, const char *names)
-{
-	struct span rest = span_str(names), name;
-
-	while (span_word(&rest, &name))
-		if (span_equal(word, name))
-			return true;
-	return false;
-}
 
 /*
  * Consume the next word and strip its quotes. Quotes and backslashes protect spaces and #. Return
@@ -82,56 +99,170 @@ static bool cut_word(struct span *rest, struct span *word)
 	return true;
 }
 
-/*
- * Return true for server keywords whose argument is arbitrary text, which could be mistaken for a
- * keyword.
- */
-static bool has_free_value(struct span word)
+/* Report an unknown word. For a defaults section, the backends that inherit it get the warning. */
+static void add_unknown(struct haproxy_parser *r, struct span word, const char *placing)
 {
-	return is_one_of(word, "addr agent-addr agent-send alpn ca-file check-alpn check-sni "
-			       "check-pool-conn-name cookie crl-file crt guid interface namespace "
-			       "npn pool-conn-name redir resolvers sni socks4 source track usesrc "
-			       "verifyhost") ||
-	       span_starts(word, SPAN_LITERAL("set-proxy-v2-tlv-fmt"));
+	sections_add_unknown(r->sections, word, placing);
+	if (r->is_in_defaults && r->now.unknown.data == NULL)
+		r->now.unknown = word;
+}
+
+/* Return the field of s that holds the argument of keyword, or NULL if there is none. */
+static struct span *server_field(struct haproxy_server *s, struct span keyword)
+{
+	return keywords_have("weight", keyword)      ? &s->weight
+	       : keywords_have("id", keyword)        ? &s->id
+	       : keywords_have("hash-key", keyword)  ? &s->hash_key
+	       : keywords_have("track", keyword)     ? &s->track
+	       : keywords_have("init-addr", keyword) ? &s->init_addr
+						     : NULL;
 }
 
 /* Apply the keywords of a server line. Later keywords override earlier ones. */
-static void read_server_words(struct haproxy_server *s, struct span rest)
+static void read_server_words(struct haproxy_parser *r, struct haproxy_server *s, struct span rest)
 {
-	struct span word;
+	struct span word, ignored;
 
 	while (cut_word(&rest, &word)) {
-		struct span *value = is_one_of(word, "weight")     ? &s->weight
-				     : is_one_of(word, "id")       ? &s->id
-				     : is_one_of(word, "hash-key") ? &s->hash_key
-								   : NULL;
+		struct span *value = server_field(s, word);
 
-		if (value != NULL || has_free_value(word))
-			/* Haproxy requires the value. */
-			(void)cut_word(&rest, value != NULL ? value : &word);
-		else if (is_one_of(word, "disabled enabled"))
-			s->is_disabled = is_one_of(word, "disabled");
-		else if (is_one_of(word, "backup no-backup"))
-			s->is_backup = is_one_of(word, "backup");
+		if (value != NULL || keywords_have(haproxy_server_options, word) ||
+		    span_starts(word, SPAN_LITERAL("set-proxy-v2-tlv-fmt"))) {
+			if (!cut_word(&rest, value != NULL ? value : &ignored))
+				sections_reject(r->sections, word, "missing value");
+		} else if (keywords_have("disabled enabled", word)) {
+			s->is_disabled = keywords_have("disabled", word);
+		} else if (keywords_have("backup no-backup", word)) {
+			s->is_backup = keywords_have("backup", word);
+		} else if (!keywords_have(haproxy_server_flags, word)) {
+			add_unknown(r, span_of(word.data, span_find(word, '=')),
+				    "backup disabled enabled hash-key id no-backup track weight");
+		}
 	}
 }
 
+/* Append the key under which the index holds a server to `to`. name is [BACKEND/]NAME. */
+static void add_index_key(struct buf *to, struct span backend, struct span name)
+{
+	if (span_find(name, '/') == name.len) {
+		buf_add(to, backend);
+		buf_add_char(to, '/');
+	}
+	buf_add(to, name);
+}
+
+/* Add s to the index unless its name is taken. Return the first server with that name. */
+static const struct haproxy_server *index_server(struct server_index *x,
+						 const struct haproxy_server *s)
+{
+	struct buf key = BUF_INIT(2 * LIMIT_NAME_BYTES + 1);
+	uint64_t place;
+
+	add_index_key(&key, s->backend, s->name);
+	if (map_add(&x->places, buf_span(&key), x->count)) {
+		x->items = mem_room(x->items, x->count, &x->cap, sizeof(x->items[0]));
+		x->items[x->count++] = *s;
+	}
+	place = *map_find(&x->places, buf_span(&key));
+	buf_release(&key);
+	return &x->items[place];
+}
+
+/* Return the server that s tracks, or NULL if the text does not define it. */
+static const struct haproxy_server *find_tracked(const struct server_index *x,
+						 const struct haproxy_server *s)
+{
+	struct buf key = BUF_INIT(2 * LIMIT_NAME_BYTES + 1);
+	const uint64_t *place;
+
+	add_index_key(&key, s->backend, s->track);
+	place = map_find(&x->places, buf_span(&key));
+	buf_release(&key);
+	return place != NULL ? &x->items[*place] : NULL;
+}
+
+/* Return true if s is disabled, or tracks a disabled server directly or through others. */
+static bool starts_disabled(struct haproxy_parser *r, const struct haproxy_server *s)
+{
+	struct span track = s->track;
+
+	for (int depth = 0; s != NULL && depth < LIMIT_TRACK_DEPTH; depth++) {
+		if (s->is_disabled || s->track.len == 0)
+			return s->is_disabled;
+		s = find_tracked(r->index, s);
+	}
+	sections_warn(r->sections, track, "cannot find the tracked server; assuming that it is up");
+	return false;
+}
+
+/* Return true if s repeats the name of first. haproxy 2 accepts that if either has an ID. */
+static bool is_duplicate(const struct haproxy_server *s, const struct haproxy_server *first)
+{
+	return s->backend.data == first->backend.data && s->name.data != first->name.data &&
+	       s->id.len == 0 && first->id.len == 0;
+}
+
+static bool has_item(struct span list, const char *wanted)
+{
+	struct span item;
+
+	while (span_cut(&list, ',', &item))
+		if (keywords_have(wanted, item))
+			return true;
+	return false;
+}
+
 /*
- * Parse "server NAME ADDRESS [KEYWORD...]". The server is written when its section ends, because
- * hash-type may follow it.
+ * Parse "server NAME ADDRESS [KEYWORD...]" in a backend. The server is written when its section
+ * ends, because hash-type may follow it.
  */
 static void add_server(struct haproxy_parser *r, struct span keyword, struct span rest)
 {
+	struct sections *m = r->sections;
 	struct haproxy_server s = r->now.server;
-	struct span name;
+	const struct haproxy_server *first;
 
-	if (!cut_word(&rest, &name) || !cut_word(&rest, &s.address)) {
-		sections_add_unread(r->sections, keyword);
+	if (!cut_word(&rest, &s.name) || !cut_word(&rest, &s.address)) {
+		sections_add_unread(m, keyword);
 		return;
 	}
-	read_server_words(&s, rest);
+	s.backend = m->section;
+	read_server_words(r, &s, rest);
+	first = index_server(r->index, &s);
+	if (is_duplicate(&s, first) && r->now.unread.data == NULL) /* .if may exclude either */
+		sections_reject(m, s.name, "duplicate server name");
+	s.is_disabled = starts_disabled(r, &s);
+	if (!s.is_disabled && has_item(s.init_addr, "none") && ring_is_host_name(s.address))
+		sections_warn(m, s.address,
+			      "with init-addr none, this server gets no keys if its name does not "
+			      "resolve; hint: in that case, give its node state=down");
 	r->servers = mem_room(r->servers, r->server_count, &r->server_cap, sizeof(r->servers[0]));
 	r->servers[r->server_count++] = s;
+}
+
+static bool is_usable(const struct haproxy_server *s)
+{
+	return !s->is_disabled && !sections_is_zero(s->weight);
+}
+
+/*
+ * If no other server is usable, activate the first backup server, or all of them with "option
+ * allbackups".
+ */
+static void activate_backups(struct haproxy_parser *r)
+{
+	for (size_t i = 0; i < r->server_count; i++)
+		if (is_usable(&r->servers[i]) && !r->servers[i].is_backup)
+			return;
+	for (size_t i = 0; i < r->server_count; i++) {
+		if (!is_usable(&r->servers[i]))
+			continue;
+		r->servers[i].is_backup = false;
+		sections_warn(r->sections, r->servers[i].address,
+			      "only backup servers remain, so the ring has this server as up");
+		if (!r->now.uses_all_backups)
+			return;
+	}
 }
 
 /*
@@ -140,7 +271,7 @@ static void add_server(struct haproxy_parser *r, struct span keyword, struct spa
  */
 static void write_server(struct sections *m, const struct haproxy_server *s, bool is_consistent)
 {
-	if (is_consistent && s->hash_key.len > 0 && !is_one_of(s->hash_key, "id"))
+	if (is_consistent && s->hash_key.len > 0 && !keywords_have("id", s->hash_key))
 		sections_refuse(m, s->hash_key, "only hash-key id is supported");
 	sections_begin_node(m, s->address);
 	if (s->weight.len > 0)
@@ -152,29 +283,53 @@ static void write_server(struct sections *m, const struct haproxy_server *s, boo
 	buf_add_char(&m->nodes, '\n');
 }
 
+/* Return a balance method without its argument, such as hdr for hdr(host). */
+static struct span method_name(struct span word)
+{
+	return span_of(word.data, span_find(word, '('));
+}
+
 bool haproxy_is_hashing(struct span balance)
 {
 	struct span word;
 
-	return cut_word(&balance, &word) && is_one_of(span_of(word.data, span_find(word, '(')),
-						      "hash hdr rdp-cookie source uri url_param");
+	return cut_word(&balance, &word) && keywords_have(HASHING_METHODS, method_name(word));
 }
 
 /* Parse "hash-type METHOD [FUNCTION [avalanche]]", which overrides all three settings. */
-static void read_hash_type(struct settings *s, struct span rest)
+static void read_hash_type(struct haproxy_parser *r, struct span keyword, struct span rest)
+{
+	struct settings *s = &r->now;
+	struct span method = SPAN_LITERAL(""), modifier;
+
+	(void)cut_word(&rest, &method); /* a missing method is rejected below */
+	s->is_consistent = keywords_have("consistent", method);
+	if (!cut_word(&rest, &s->function))
+		s->function = span_of(NULL, 0);
+	s->is_avalanched = cut_word(&rest, &modifier);
+	if (!keywords_have("consistent map-based", method) ||
+	    (s->is_avalanched && !keywords_have("avalanche", modifier)))
+		sections_reject(r->sections, keyword,
+				"expected hash-type map-based|consistent [FUNCTION [avalanche]]");
+}
+
+static void read_balance(struct haproxy_parser *r, struct span rest)
+{
+	struct settings *s = &r->now;
+	struct span word;
+
+	s->is_hashing = haproxy_is_hashing(rest);
+	s->balance = span_trim(span_of(rest.data, span_find(rest, '#')));
+	if (!s->is_hashing && cut_word(&rest, &word))
+		(void)sections_reject_misspelling(r->sections, method_name(word), HASHING_METHODS);
+}
+
+/* Return true if the arguments of "balance" select a method that reads an HTTP request. */
+static bool needs_http(struct span balance)
 {
 	struct span word;
 
-	s->is_consistent = cut_word(&rest, &word) && is_one_of(word, "consistent");
-	if (!cut_word(&rest, &s->function))
-		s->function = span_of(NULL, 0);
-	s->is_avalanched = cut_word(&rest, &word);
-}
-
-static void read_balance(struct settings *s, struct span rest)
-{
-	s->is_hashing = haproxy_is_hashing(rest);
-	s->balance = span_trim(span_of(rest.data, span_find(rest, '#')));
+	return cut_word(&balance, &word) && keywords_have("hdr uri url_param", method_name(word));
 }
 
 /* Record what haproxy hashes, and refuse a method that transforms the key. */
@@ -185,33 +340,63 @@ static void set_key(struct sections *m, struct span balance)
 	if (balance_parse(balance, &m->balance) || !cut_word(&rest, &method))
 		return;
 	m->key = balance;
-	if (is_one_of(method, "source uri"))
+	if (keywords_have("source uri", method))
 		sections_refuse(m, balance, "unknown balance option");
 	while (cut_word(&rest, &word))
-		if (is_one_of(word, "use_domain_only"))
+		if (keywords_have("use_domain_only", word))
 			sections_refuse(m, balance, "use_domain_only is not supported");
-		else if (is_one_of(method, "hash") && is_one_of(word, "src dst"))
+		else if (keywords_have("hash", method) && keywords_have("src dst", word))
 			sections_refuse(m, balance,
 					"hashing a binary address is supported only for "
 					"balance source");
 }
 
-static void read_setting(struct settings *s, struct span keyword, struct span rest)
+/* Return true if rest starts with a word in the list. */
+static bool starts_with(struct span rest, const char *list)
 {
 	struct span word;
 
-	if (is_one_of(keyword, "default-server"))
-		read_server_words(&s->server, rest);
-	else if (is_one_of(keyword, "balance"))
-		read_balance(s, rest);
-	else if (is_one_of(keyword, "hash-type"))
-		read_hash_type(s, rest);
-	else if (is_one_of(keyword, "hash-balance-factor") && cut_word(&rest, &word))
-		s->factor = is_one_of(word, "0") ? span_of(NULL, 0) : keyword;
-	else if (is_one_of(keyword, "use-server"))
+	return cut_word(&rest, &word) && keywords_have(list, word);
+}
+
+/* Return true if the second word of rest is in the list. */
+static bool continues_with(struct span rest, const char *list)
+{
+	struct span word;
+
+	return cut_word(&rest, &word) && starts_with(rest, list);
+}
+
+static void read_setting(struct haproxy_parser *r, struct span keyword, struct span rest)
+{
+	const struct span none = span_of(NULL, 0);
+	struct settings *s = &r->now;
+
+	if (keywords_have("default-server", keyword))
+		read_server_words(r, &s->server, rest);
+	else if (keywords_have("balance", keyword))
+		read_balance(r, rest);
+	else if (keywords_have("hash-type", keyword))
+		read_hash_type(r, keyword, rest);
+	else if (keywords_have("hash-balance-factor", keyword))
+		s->factor = starts_with(rest, "0") ? none : keyword;
+	else if (keywords_have("mode", keyword))
+		s->is_http = starts_with(rest, "http");
+	else if (keywords_have("option", keyword) && starts_with(rest, "allbackups"))
+		s->uses_all_backups = true;
+	else if (keywords_have("no default", keyword) && continues_with(rest, "allbackups"))
+		s->uses_all_backups = false;
+	else if (keywords_have("load-server-state-from-file", keyword))
+		s->state_file = starts_with(rest, "none") ? none : keyword;
+	else if (keywords_have("cookie persist", keyword) ||
+		 (keywords_have("stick", keyword) && starts_with(rest, "match on")))
+		s->persistence = keyword;
+	else if (keywords_have("use-server", keyword))
 		s->use_server = keyword;
-	else if (is_one_of(keyword, "server-template .if .elif .else") && s->unread.data == NULL)
-		s->unread = keyword;
+	else if (keywords_have("server-template .if .elif .else", keyword))
+		s->unread = s->unread.data == NULL ? keyword : s->unread;
+	else if (!keywords_have(haproxy_proxy_keywords, keyword))
+		add_unknown(r, keyword, PLACING_KEYWORDS);
 }
 
 /* Return true if the arguments of "bind" describe an IPv6 socket that also accepts IPv4 clients. */
@@ -222,7 +407,7 @@ static bool is_dual_stack(struct span rest)
 	if (!cut_word(&rest, &addresses))
 		return false;
 	while (cut_word(&rest, &word))
-		if (is_one_of(word, "v6only"))
+		if (keywords_have("v6only", word))
 			return false;
 	while (span_cut(&addresses, ',', &word))
 		if (span_starts(word, SPAN_LITERAL(":::")) ||
@@ -235,14 +420,62 @@ static bool is_dual_stack(struct span rest)
 /* Record a line, in a frontend or a backend, that can change a key before it is hashed. */
 static void read_key_change(struct haproxy_parser *r, struct span keyword, struct span rest)
 {
-	struct span action;
+	bool is_http = keywords_have("http-request", keyword);
 
-	if (is_one_of(keyword, "bind"))
-		r->has_dual_stack |= is_dual_stack(rest);
-	else if (is_one_of(keyword, "http-request") && cut_word(&rest, &action))
-		r->has_uri_rewrite |= is_one_of(action, "normalize-uri replace-path replace-pathq "
-							"replace-uri set-path set-pathq set-query "
-							"set-uri");
+	if (keywords_have("bind", keyword) && is_dual_stack(rest))
+		r->dual_stack = keyword;
+	else if ((is_http && starts_with(rest, "set-src")) ||
+		 (keywords_have("tcp-request", keyword) && continues_with(rest, "set-src")))
+		r->source_rewrite = keyword;
+	else if (is_http &&
+		 starts_with(rest, "normalize-uri replace-path replace-pathq replace-uri "
+				   "set-path set-pathq set-query set-uri"))
+		r->uri_rewrite = keyword;
+}
+
+/* Warn about the lines that change the keys of the selected backend. */
+static void warn_key_changes(const struct haproxy_parser *r)
+{
+	struct sections *m = r->sections;
+
+	if (m->taken_balance.method == BALANCE_SOURCE && r->dual_stack.data != NULL)
+		sections_warn(m, r->dual_stack,
+			      "haproxy hashes an IPv4 client of a dual-stack bind line as "
+			      "::ffff:A.B.C.D; hint: give hashring such addresses in that form");
+	if (m->taken_balance.method == BALANCE_SOURCE && r->source_rewrite.data != NULL)
+		sections_warn(m, r->source_rewrite,
+			      "haproxy hashes a client address after this rule has replaced it; "
+			      "hint: give hashring the new address");
+	if (m->taken_balance.method == BALANCE_URI && r->uri_rewrite.data != NULL)
+		sections_warn(m, r->uri_rewrite,
+			      "haproxy hashes a URI after this rule has rewritten it; "
+			      "hint: give hashring the rewritten URI");
+}
+
+/* Report the settings of a backend that a ring cannot express. */
+static void check_settings(struct sections *m, const struct settings *s)
+{
+	if (s->unread.data != NULL)
+		sections_add_unread(m, s->unread);
+	if (s->is_consistent && s->factor.data != NULL)
+		sections_refuse(m, s->factor,
+				"placement depends on load, as with map --cap; import a copy "
+				"without this line");
+	if (s->use_server.data != NULL)
+		sections_refuse(m, s->use_server,
+				"this rule overrides the hash; import a copy without this line");
+	if (s->is_hashing && !s->is_http && needs_http(s->balance))
+		sections_refuse(
+			m, s->balance,
+			"without mode http, haproxy uses round robin instead of this method");
+	if (s->state_file.data != NULL)
+		sections_warn(
+			m, s->state_file,
+			"the ring lacks the weights and states that haproxy loads from a file");
+	if (s->persistence.data != NULL)
+		sections_warn_persistence(m, s->persistence);
+	if (s->unknown.data != NULL)
+		sections_warn_unknown(m, s->unknown);
 }
 
 static void end_section(struct haproxy_parser *r)
@@ -254,6 +487,9 @@ static void end_section(struct haproxy_parser *r)
 		r->defaults = mem_room(r->defaults, r->count, &r->cap, sizeof(r->defaults[0]));
 		r->defaults[r->count++] = *s;
 	}
+	if (m->section.data == NULL)
+		return;
+	activate_backups(r);
 	/* An unsupported line may hide the balance method, so treat the section as a candidate. */
 	if (s->is_hashing || (s->is_consistent && s->unread.data != NULL))
 		m->layout = span_str(s->is_consistent ? "haproxy" : "haproxy-map-based");
@@ -264,15 +500,7 @@ static void end_section(struct haproxy_parser *r)
 		set_key(m, s->balance);
 	m->hash = s->function;
 	m->is_avalanched = s->is_avalanched;
-	if (s->unread.data != NULL)
-		sections_add_unread(m, s->unread);
-	if (s->is_consistent && s->factor.data != NULL)
-		sections_refuse(m, s->factor,
-				"placement depends on load, as with map --cap; import a copy "
-				"without this line");
-	if (s->use_server.data != NULL)
-		sections_refuse(m, s->use_server,
-				"this rule overrides the hash; import a copy without this line");
+	check_settings(m, s);
 	sections_end(m);
 }
 
@@ -282,16 +510,17 @@ static void end_section(struct haproxy_parser *r)
  */
 static void begin_section(struct haproxy_parser *r, struct span kind, struct span rest)
 {
-	bool is_backend = is_one_of(kind, "backend listen");
+	bool is_backend = keywords_have("backend listen", kind);
 	struct span words[3];
 	size_t count = 0;
 
 	while (count < 3 && cut_word(&rest, &words[count]))
 		count++;
-	r->is_in_defaults = is_one_of(kind, "defaults");
+	r->is_in_defaults = keywords_have("defaults", kind);
+	r->is_in_proxy = is_backend || keywords_have("defaults frontend", kind);
 	r->now = is_backend && r->count > 0 ? r->defaults[r->count - 1]
 					    : (struct settings){ .is_hashing = false };
-	if (count >= 2 && is_one_of(words[count - 2], "from")) {
+	if (count >= 2 && keywords_have("from", words[count - 2])) {
 		const uint64_t *place = map_find(&r->places, words[count - 1]);
 
 		r->now = place != NULL ? r->defaults[*place] : (struct settings){ .unread = kind };
@@ -303,35 +532,51 @@ static void begin_section(struct haproxy_parser *r, struct span kind, struct spa
 		(void)map_add(&r->places, words[0], r->count); /* "from" needs a unique name */
 }
 
-void haproxy_read(struct sections *m, struct span text)
+static void read_line(struct haproxy_parser *r, struct span keyword, struct span rest)
 {
-	struct haproxy_parser r = { .sections = m };
-	struct span line, word;
+	if (keywords_have("global defaults frontend backend listen userlist peers resolvers "
+			  "mailers cache program ring http-errors fcgi-app log-forward "
+			  "crt-store acme log-profile traces",
+			  keyword)) {
+		end_section(r);
+		begin_section(r, keyword, rest);
+	} else if (!r->is_in_proxy) {
+		(void)sections_reject_misspelling(r->sections, keyword, "backend defaults listen");
+	} else if (!keywords_have("server", keyword)) {
+		read_setting(r, keyword, rest);
+		read_key_change(r, keyword, rest);
+	} else if (r->sections->section.data != NULL) {
+		add_server(r, keyword, rest);
+	}
+}
+
+static void read_text(struct sections *m, struct server_index *index, struct span text)
+{
+	struct haproxy_parser r = { .sections = m, .index = index };
+	struct span line, keyword;
 
 	map_init(&r.places, 0);
-	while (span_cut(&text, '\n', &line)) {
-		if (!cut_word(&line, &word))
-			continue;
-		if (is_one_of(word, "global defaults frontend backend listen userlist peers "
-				    "resolvers mailers cache program ring http-errors fcgi-app "
-				    "log-forward crt-store")) {
-			end_section(&r);
-			begin_section(&r, word, line);
-		} else if (is_one_of(word, "server")) {
-			add_server(&r, word, line);
-		} else {
-			read_setting(&r.now, word, line);
-			read_key_change(&r, word, line);
-		}
-	}
+	while (span_cut(&text, '\n', &line))
+		if (cut_word(&line, &keyword))
+			read_line(&r, keyword, line);
 	end_section(&r);
-	if (m->taken_balance.method == BALANCE_SOURCE && r.has_dual_stack)
-		m->warning = "haproxy hashes an IPv4 client of a dual-stack bind line as "
-			     "::ffff:A.B.C.D; hint: give hashring such addresses in that form";
-	if (m->taken_balance.method == BALANCE_URI && r.has_uri_rewrite)
-		m->warning = "haproxy hashes a URI after http-request rules have rewritten it; "
-			     "hint: give hashring the rewritten URI";
+	warn_key_changes(&r);
 	map_release(&r.places);
 	mem_free(r.defaults);
 	mem_free(r.servers);
+}
+
+void haproxy_read(struct sections *m, struct span text)
+{
+	/* No section is named by a newline, so the first pass writes no ring. */
+	struct sections discarded = { .wanted = SPAN_LITERAL("\n"),
+				      .nodes = BUF_INIT(LIMIT_CONFIG_BYTES) };
+	struct server_index index = { .count = 0 };
+
+	map_init(&index.places, 0);
+	read_text(&discarded, &index, text);
+	sections_release(&discarded);
+	read_text(m, &index, text);
+	map_release(&index.places);
+	mem_free(index.items);
 }

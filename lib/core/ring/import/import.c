@@ -10,9 +10,10 @@
 #include "base/mem.h"
 #include "collections/map.h"
 #include "core/ring/import/haproxy_conf.h"
-#include "core/ring/import/nginx_conf.h"
+#include "core/ring/import/nginx_upstream.h"
 #include "core/ring/import/nodetool.h"
 #include "core/ring/import/sections.h"
+#include "core/ring/import/twemproxy_conf.h"
 #include "core/ring/spec.h"
 #include "core/ring/tokens.h"
 
@@ -20,157 +21,6 @@
 
 const char *const ring_import_names[] = { "nginx",     "haproxy", "twemproxy", "redis",
 					  "cassandra", "ketama",  NULL };
-
-/*
- * Parse "server ADDRESS [weight=N] [down] [backup] ...;". Backup servers are not part of the ring.
- */
-static void add_nginx_server(struct sections *m, const struct span *words, size_t count)
-{
-	for (size_t i = 1; i < count; i++) {
-		if (span_equal(words[i], SPAN_LITERAL("backup")))
-			return;
-		if (span_find(words[i], '\n') < words[i].len)
-			sections_add_unread(m, words[0]);
-	}
-	sections_begin_node(m, words[1]);
-	for (size_t i = 2; i < count; i++) {
-		if (span_starts(words[i], SPAN_LITERAL("weight=")))
-			sections_add_fact(m, "weight", span_from(words[i], 7));
-		else if (span_equal(words[i], SPAN_LITERAL("down")))
-			sections_add_fact(m, "state", words[i]);
-	}
-	buf_add_char(&m->nodes, '\n');
-}
-
-/* Return true for balancing methods that do not hash. nginx uses the last method in an upstream. */
-static bool is_other_nginx_method(struct span word)
-{
-	return span_equal(word, SPAN_LITERAL("least_conn")) ||
-	       span_equal(word, SPAN_LITERAL("least_time")) ||
-	       span_equal(word, SPAN_LITERAL("random"));
-}
-
-/* Parse "hash KEY [consistent];". */
-static void set_nginx_hash(struct sections *m, const struct nginx_directive *d)
-{
-	const struct span binary = SPAN_LITERAL("binary_remote_addr");
-
-	m->layout = d->count == 3 ? SPAN_LITERAL("nginx-consistent") : SPAN_LITERAL("nginx");
-	m->key = d->words[1];
-	if (memmem(m->key.data, m->key.len, binary.data, binary.len) != NULL)
-		sections_refuse(m, m->key, "a binary key cannot be given as a line of text");
-}
-
-/* Apply a balancing method other than "hash". Other directives are ignored. */
-static void set_nginx_method(struct sections *m, struct span word)
-{
-	if (span_equal(word, SPAN_LITERAL("ip_hash"))) {
-		m->layout = SPAN_LITERAL("nginx-ip-hash");
-		m->key = span_of(NULL, 0);
-	} else if (is_other_nginx_method(word)) {
-		m->layout = span_of(NULL, 0);
-	}
-}
-
-static void read_nginx(struct sections *m, struct span text)
-{
-	struct nginx_directive d;
-
-	while (nginx_cut_directive(&text, &d)) {
-		bool is_line = d.end == ';' && d.count >= 2;
-
-		if (d.has_more_words)
-			sections_add_unread(m, d.words[0]);
-		if (d.end == '}' && m->section.data != NULL)
-			sections_end(m);
-		else if (d.end == '{' && d.count == 2 &&
-			 span_equal(d.words[0], SPAN_LITERAL("upstream")))
-			sections_begin(m, d.words[1]);
-		else if (is_line && m->section.data != NULL &&
-			 span_equal(d.words[0], SPAN_LITERAL("server")))
-			add_nginx_server(m, d.words, d.count);
-		else if (is_line && span_equal(d.words[0], SPAN_LITERAL("include")))
-			sections_add_unread(m, d.words[0]);
-		else if (is_line && span_equal(d.words[0], SPAN_LITERAL("hash")))
-			set_nginx_hash(m, &d);
-		else if (d.end == ';' && d.count > 0)
-			set_nginx_method(m, d.words[0]);
-	}
-}
-
-/* Trim a YAML value and strip its quotes. */
-static struct span yaml_value(struct span value)
-{
-	value = span_trim(value);
-	if (value.len >= 2 && (value.data[0] == '"' || value.data[0] == '\'') &&
-	    value.data[value.len - 1] == value.data[0])
-		return span_of(value.data + 1, value.len - 2);
-	return value;
-}
-
-/* Parse a server entry: HOST:PORT:WEIGHT [NAME]. */
-static void add_twemproxy_server(struct sections *m, struct span value)
-{
-	struct span server, name;
-	size_t colon;
-
-	if (!span_word(&value, &server))
-		return;
-	for (colon = server.len; colon > 0 && server.data[colon - 1] != ':';)
-		colon--;
-	if (colon <= 1)
-		sections_refuse(m, server, "expected HOST:PORT:WEIGHT");
-	sections_begin_node(m, span_of(server.data, colon > 0 ? colon - 1 : 0));
-	sections_add_fact(m, "weight", span_from(server, colon));
-	if (span_word(&value, &name))
-		sections_add_fact(m, "name", name);
-	buf_add_char(&m->nodes, '\n');
-}
-
-/* Return the layout for a distribution, or an empty span if it does not hash. */
-static struct span twemproxy_layout(struct span distribution)
-{
-	if (span_equal(distribution, SPAN_LITERAL("ketama")))
-		return SPAN_LITERAL("twemproxy");
-	if (span_equal(distribution, SPAN_LITERAL("modula")))
-		return SPAN_LITERAL("twemproxy-modula");
-	return span_of(NULL, 0);
-}
-
-static void read_twemproxy(struct sections *m, struct span text)
-{
-	struct span line, key;
-
-	while (span_cut(&text, '\n', &line)) {
-		bool is_pool;
-
-		line = ring_spec_without_comment(line);
-		is_pool = line.len > 0 && (unsigned char)line.data[0] > ' ' && line.data[0] != '-';
-		line = span_trim(line);
-		if (line.len == 0)
-			continue;
-		if (line.data[0] == '-') {
-			add_twemproxy_server(m, yaml_value(span_from(line, 1)));
-			continue;
-		}
-		(void)span_cut(&line, ':', &key); /* the line is not empty */
-		if (is_pool) {
-			sections_end(m);
-			sections_begin(m, key);
-			m->layout = SPAN_LITERAL("twemproxy"); /* ketama is the default */
-		} else if (span_equal(key, SPAN_LITERAL("hash"))) {
-			m->hash = yaml_value(line);
-		} else if (span_equal(key, SPAN_LITERAL("servers")) && span_trim(line).len > 0 &&
-			   span_trim(line).data[0] != '&') {
-			sections_add_unread(m, key); /* a list in brackets, or an alias */
-		} else if (span_equal(key, SPAN_LITERAL("hash_tag"))) {
-			m->tag = yaml_value(line);
-		} else if (span_equal(key, SPAN_LITERAL("distribution"))) {
-			m->layout = twemproxy_layout(yaml_value(line));
-		}
-	}
-	sections_end(m);
-}
 
 /* Return true if a Redis flag list, such as "myself,master,fail?", contains wanted. */
 static bool has_flag(struct span flags, struct span wanted)
@@ -355,17 +205,47 @@ static int refuse_sections(const struct sections *m, enum ring_import_format for
 		       m->found > 0 && len == 0 ? "; hint: select one with --section" : "");
 }
 
-/* Report an error with the number and text of the offending line. */
-static int refuse_line(struct span text, struct sections_error fault, struct err *err)
+/* Return the line of text that contains `at`, shortened for a message. */
+static struct span quote_line(struct span text, const char *at)
 {
 	struct span line = span_of(NULL, 0);
-	unsigned number = 1;
 
-	while (span_cut(&text, '\n', &line) && line.data + line.len < fault.at)
-		number++;
+	while (span_cut(&text, '\n', &line))
+		if (line.data + line.len >= at)
+			break;
 	line = span_trim(line);
-	return err_set(err, -EBADMSG, "line %u: %s: %.*s", number, fault.why,
-		       (int)(line.len > 100 ? 100 : line.len), line.data);
+	return span_of(line.data, line.len > 100 ? 100 : line.len);
+}
+
+/* Report an error with the number and text of the offending line. */
+static int refuse_line(struct sections *m, struct sections_error fault, struct err *err)
+{
+	struct span line = quote_line(m->text, fault.at);
+
+	return err_set(err, -EBADMSG, "line %u: %s: %.*s", sections_line_of(m, fault.at), fault.why,
+		       (int)line.len, line.data);
+}
+
+/* Format a warning as "line N: WHY: TEXT (also line N, N); hint: ...". */
+static void format_warning(struct sections *m, const struct sections_warning *w, struct err *to)
+{
+	struct span line = quote_line(m->text, w->at[0]);
+	const char *hint = w->why + strcspn(w->why, ";");
+	struct buf others = BUF_INIT(LIMIT_ERR_BYTES);
+	uint32_t first = sections_line_of(m, w->at[0]), last = first;
+
+	for (size_t i = 1; i < w->count; i++) {
+		uint32_t number = sections_line_of(m, w->at[i]);
+
+		if (number != last)
+			buf_addf(&others, "%s%u", others.size == 0 ? " (also line " : ", ", number);
+		last = number;
+	}
+	if (others.size > 0)
+		buf_add_str(&others, w->has_more ? ", ...)" : ")");
+	(void)err_set(to, 0, "line %u: %.*s: %.*s%s%s", first, (int)(hint - w->why), w->why,
+		      (int)line.len, line.data, others.size > 0 ? others.data : "", hint);
+	buf_release(&others);
 }
 
 /* Check that exactly one section was written to m->to, and that it is a valid ring. */
@@ -375,10 +255,12 @@ static int check_result(struct sections *m, enum ring_import_format format,
 	struct ring_spec spec;
 	int r;
 
+	if (m->mistake.at != NULL)
+		return refuse_line(m, m->mistake, err);
 	if (m->found != 1)
 		return refuse_sections(m, format, err);
 	if (m->refused.at != NULL)
-		return refuse_line(m->text, m->refused, err);
+		return refuse_line(m, m->refused, err);
 	if (m->error < 0 || buf_error(m->to) < 0)
 		return err_set(err, -EBADMSG, "too large");
 	r = ring_spec_parse_generated(&spec, buf_span(m->to), m->ring_lines.numbers,
@@ -402,13 +284,13 @@ int ring_import(enum ring_import_format format, struct span text,
 
 	switch (format) {
 	case RING_IMPORT_NGINX:
-		read_nginx(&m, text);
+		nginx_read(&m, text);
 		break;
 	case RING_IMPORT_HAPROXY:
 		haproxy_read(&m, text);
 		break;
 	case RING_IMPORT_TWEMPROXY:
-		read_twemproxy(&m, text);
+		twemproxy_read(&m, text);
 		break;
 	case RING_IMPORT_REDIS:
 		read_redis(&m, text);
@@ -427,8 +309,10 @@ int ring_import(enum ring_import_format format, struct span text,
 		return r;
 	*section = (struct ring_import_section){ .name = m.taken,
 						 .key = m.taken_key,
-						 .warning = m.warning,
+						 .warning_count = m.taken_warnings.count,
 						 .layout = layout,
 						 .skipped = m.count - 1 };
+	for (size_t i = 0; i < section->warning_count; i++)
+		format_warning(&m, &m.taken_warnings.items[i], &section->warnings[i]);
 	return 0;
 }

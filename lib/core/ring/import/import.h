@@ -10,6 +10,10 @@
 #include "base/span.h"
 #include "core/ring/spec.h"
 
+enum {
+	LIMIT_IMPORT_WARNINGS = 12
+};
+
 enum ring_import_format {
 	RING_IMPORT_NGINX, /* an upstream block with "hash" or "ip_hash" */
 	RING_IMPORT_HAPROXY, /* a backend or listen section with a hashing balance method */
@@ -30,7 +34,9 @@ struct ring_import_section {
 	 */
 	struct span name;
 	struct span key; /* result: the expression whose value the peer hashes, or empty */
-	const char *warning; /* result: static text on how the peer changes keys, or NULL */
+	/* result: lines for which the peer may place keys differently from the ring */
+	struct err warnings[LIMIT_IMPORT_WARNINGS];
+	size_t warning_count;
 	enum ring_layout layout; /* result */
 	unsigned skipped; /* result: the number of other sections */
 };

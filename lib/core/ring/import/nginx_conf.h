@@ -21,8 +21,9 @@ struct nginx_directive {
 };
 
 /*
- * Consume the next directive from text. Return false if no complete directive remains. Comments are
- * skipped. A backslash protects the next character, and remains in the word.
+ * Consume the next directive from text. Return false if no complete directive remains; *out then
+ * holds any remaining words, and its end is NUL. Comments are skipped. A backslash protects the
+ * next character, and remains in the word.
  */
 bool nginx_cut_directive(struct span *text, struct nginx_directive *out);
 

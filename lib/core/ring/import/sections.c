@@ -3,7 +3,12 @@
  */
 #include "core/ring/import/sections.h"
 
+#include <string.h>
+
+#include "base/assert.h"
 #include "base/mem.h"
+#include "base/num.h"
+#include "core/ring/import/keywords.h"
 
 #include "base/banned.h"
 
@@ -44,6 +49,7 @@ void sections_begin(struct sections *m, struct span name)
 	m->balance = (struct balance){ .method = BALANCE_KEY };
 	m->is_avalanched = false;
 	m->fault.at = NULL;
+	m->warnings.count = 0;
 	buf_reset(&m->nodes);
 	m->node_lines.count = 0;
 }
@@ -57,6 +63,69 @@ void sections_refuse(struct sections *m, struct span from, const char *why)
 void sections_add_unread(struct sections *m, struct span from)
 {
 	sections_refuse(m, from, "unsupported line that may define nodes");
+}
+
+void sections_reject(struct sections *m, struct span from, const char *why)
+{
+	bool is_other =
+		m->section.data != NULL && m->wanted.len > 0 && !span_equal(m->wanted, m->section);
+
+	if (m->mistake.at == NULL && !is_other)
+		m->mistake = (struct sections_error){ .at = from.data, .why = why };
+}
+
+void sections_warn(struct sections *m, struct span from, const char *why)
+{
+	struct sections_warnings *all = m->section.data != NULL ? &m->warnings : &m->taken_warnings;
+	struct sections_warning *w;
+	size_t i = 0;
+
+	while (i < all->count && strcmp(all->items[i].why, why) != 0)
+		i++;
+	assert(i < LIMIT_IMPORT_WARNINGS); /* no format has that many kinds */
+	w = &all->items[i];
+	if (i == all->count) {
+		*w = (struct sections_warning){ .why = why };
+		all->count++;
+	}
+	for (size_t k = 0; k < w->count; k++)
+		if (w->at[k] == from.data)
+			return;
+	if (w->count < LIMIT_WARNING_LINES)
+		w->at[w->count++] = from.data;
+	else
+		w->has_more = true;
+}
+
+void sections_warn_persistence(struct sections *m, struct span from)
+{
+	sections_warn(m, from, "the ring does not predict requests that follow this persistence");
+}
+
+bool sections_reject_misspelling(struct sections *m, struct span word, const char *placing)
+{
+	if (!keywords_resemble(placing, word))
+		return false;
+	sections_reject(m, word, "misspelled keyword");
+	return true;
+}
+
+void sections_warn_unknown(struct sections *m, struct span word)
+{
+	sections_warn(m, word, "ignoring an unknown keyword, which may affect placement");
+}
+
+void sections_add_unknown(struct sections *m, struct span word, const char *placing)
+{
+	if (!sections_reject_misspelling(m, word, placing) && m->section.data != NULL)
+		sections_warn_unknown(m, word);
+}
+
+bool sections_is_zero(struct span weight)
+{
+	uint64_t number;
+
+	return weight.len > 0 && num_parse(weight, 0, 0, &number) == 0;
 }
 
 /* Start a line of the ring file with name and value. value may be a view of the input. */
@@ -80,8 +149,12 @@ static void write_ring(struct sections *m)
 		begin_setting(m, "balance", SPAN_LITERAL(""));
 		balance_format(&m->balance, m->to);
 	}
-	if (m->tag.len > 0)
+	if (m->tag.len == 2 && m->tag.data[0] == '#') {
+		begin_setting(m, "tag", span_of(m->tag.data, 0));
+		buf_addf(m->to, "\"#%c\"", m->tag.data[1]);
+	} else if (m->tag.len > 0) {
 		begin_setting(m, "tag", m->tag);
+	}
 	buf_add_char(m->to, '\n');
 	buf_add(m->to, buf_span(&m->nodes));
 	for (size_t i = 0; i < m->node_lines.count; i++)
@@ -103,6 +176,7 @@ void sections_end(struct sections *m)
 	m->taken_key = m->key;
 	m->taken_balance = m->balance;
 	m->refused = m->fault;
+	m->taken_warnings = m->warnings;
 	write_ring(m);
 }
 

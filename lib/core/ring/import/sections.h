@@ -13,11 +13,29 @@
 #include "base/buf.h"
 #include "base/span.h"
 #include "core/ring/balance.h"
+#include "core/ring/import/import.h"
+
+enum {
+	LIMIT_WARNING_LINES = 8 /* lines cited by one warning */
+};
 
 /* The reason why a section cannot be imported. */
 struct sections_error {
 	const char *at; /* points into the offending line; NULL if there is no error */
 	const char *why; /* static message */
+};
+
+/* One kind of warning, and the lines that it applies to. */
+struct sections_warning {
+	const char *why; /* static message, which may end in "; hint: ..." */
+	const char *at[LIMIT_WARNING_LINES]; /* each points into a line */
+	size_t count;
+	bool has_more; /* further lines were dropped */
+};
+
+struct sections_warnings {
+	struct sections_warning items[LIMIT_IMPORT_WARNINGS];
+	size_t count;
 };
 
 /* For each line of generated text, the number of the input line that it comes from, or 0. */
@@ -43,7 +61,8 @@ struct sections {
 	struct sections_error refused; /* first error in the selected section */
 	struct span taken, taken_key; /* name and key expression of the selected section */
 	struct balance taken_balance; /* balance method of the selected section */
-	const char *warning; /* static warning about the keys, or NULL */
+	struct sections_error mistake; /* first error that the peer would report too */
+	struct sections_warnings warnings, taken_warnings; /* of the current and selected section */
 	unsigned found, count; /* numbers of matching sections and of all sections */
 	int error; /* -EMSGSIZE if the selected section's nodes overflowed, else 0 */
 };
@@ -68,6 +87,37 @@ void sections_refuse(struct sections *m, struct span from, const char *why);
  * silently omitted.
  */
 void sections_add_unread(struct sections *m, struct span from);
+
+/*
+ * Record a mistake for which the peer rejects its configuration. The first mistake is reported even
+ * if its section does not place keys by hash, because the mistake may be the reason. It is ignored
+ * only in a section other than the one requested by name.
+ */
+void sections_reject(struct sections *m, struct span from, const char *why);
+
+/*
+ * Record a warning for the current section, or for the selected section once that has ended and no
+ * other is open. why must be a static string. Warnings with the same text are combined.
+ */
+void sections_warn(struct sections *m, struct span from, const char *why);
+
+/* Warn that the line at `from` makes some requests bypass the hash. */
+void sections_warn_persistence(struct sections *m, struct span from);
+
+/*
+ * Reject an unknown word if it resembles one in `placing`, a list of keywords that affect
+ * placement, and return true. Otherwise, return false.
+ */
+bool sections_reject_misspelling(struct sections *m, struct span word, const char *placing);
+
+/* Warn about an unknown word, which may belong to a module or a newer version of the peer. */
+void sections_warn_unknown(struct sections *m, struct span word);
+
+/* Reject an unknown word if it is a misspelling, and otherwise warn about it. */
+void sections_add_unknown(struct sections *m, struct span word, const char *placing);
+
+/* Return true if weight is the number 0. */
+bool sections_is_zero(struct span weight);
 
 /*
  * End the current section, and write it to m->to if it is the first that matches. A section counts

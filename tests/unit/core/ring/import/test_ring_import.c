@@ -116,17 +116,17 @@ static void test_ring_import__imports_a_haproxy_backend(void **state)
 		"hashring 1\nlayout haproxy\nbalance source\nnode 10.0.0.1:80 weight=3\n"
 		"node 10.0.0.2:80 weight=5\n");
 	expect_refused(RING_IMPORT_HAPROXY,
-		       "backend a\n balance uri\n hash-type consistent md4\n server x y\n",
+		       "backend a\n balance source\n hash-type consistent md4\n server x y\n",
 		       "line 3: unknown hash md4");
 }
 
-#define HASHING " balance hdr(host)\n hash-type consistent\n"
+#define HASHING " balance rdp-cookie\n hash-type consistent\n"
 #define HAPROXY "hashring 1\nlayout haproxy\n"
 
 static void test_ring_import__a_backend_inherits_from_its_defaults(void **state)
 {
 	static const char text[] =
-		"defaults one\n balance hdr(host)\n hash-type consistent djb2\n"
+		"defaults one\n balance rdp-cookie\n hash-type consistent djb2\n"
 		" default-server weight 10\n"
 		"defaults two from one\n default-server disabled\n"
 		"defaults\n" HASHING "peers p\n default-server weight 7\n"
@@ -327,7 +327,7 @@ static void test_ring_import__errors_cite_the_line_of_the_input(void **state)
 		  "\n\nbackend a\n server x x id 2\n server y y id 2\n\n" HASHING,
 		  "line 5: duplicate node id=2" },
 		{ RING_IMPORT_HAPROXY,
-		  "defaults\n hash-type consistent md5\nbackend a\n balance uri\n server x x\n",
+		  "defaults\n hash-type consistent md5\nbackend a\n balance source\n server x x\n",
 		  "line 2: layout haproxy does not use hash md5" },
 		{ RING_IMPORT_TWEMPROXY, "a:\n  servers:\n  - a:1:1\n\n\n  hash_tag: \"{\"\n",
 		  "line 6: tag must be two characters, not {" },
@@ -379,4 +379,159 @@ static void test_ring_import__a_missing_section_is_reported(void **state)
 			 -EBADMSG);
 	assert_string_equal(err.text, "no upstream a with hash or ip_hash");
 	buf_release(&to);
+}
+
+struct import_case {
+	enum ring_import_format format;
+	const char *text, *wanted;
+};
+
+#define UPSTREAM(lines) RING_IMPORT_NGINX, "upstream u { ip_hash;\n" lines
+#define BACKEND(lines) RING_IMPORT_HAPROXY, "backend b\n balance source\n server a 1.1.1.1\n" lines
+#define POOL(lines) RING_IMPORT_TWEMPROXY, "p:\n servers:\n - a:1:1\n" lines
+
+static void expect_prefix(const char *text, const char *prefix)
+{
+	if (!span_starts(span_str(text), span_str(prefix)))
+		assert_string_equal(text, prefix);
+}
+
+static void test_ring_import__mistakes_that_the_peer_rejects_are_errors(void **state)
+{
+	static const struct import_case cases[] = {
+		{ UPSTREAM("server a\nserver b; }"), "line 2: missing ; after this directive" },
+		{ UPSTREAM("keepalive 8\nserver b; }"), "line 2: missing ;" },
+		{ UPSTREAM("ip_hash\nserver b; }"), "line 2: missing ;" },
+		{ UPSTREAM("server a;\nserver b }"), "line 3: missing ;" },
+		{ UPSTREAM("server a;\nserver b"), "line 3: missing ;" },
+		{ UPSTREAM("server a;"), "line 1: missing }" },
+		{ UPSTREAM("server a;\nserver { listen 80; } }"), "line 1: missing }" },
+		{ UPSTREAM("server a wieght=3; }"), "line 2: misspelled keyword" },
+		{ UPSTREAM("server a weight 3; }"), "line 2: misspelled keyword" },
+		{ UPSTREAM("server a; sever b; }"), "line 2: misspelled keyword" },
+		{ UPSTREAM("server a weight=0; }"), "line 2: the weight must be at least 1" },
+		{ UPSTREAM("server a; hash $uri consistant; }"), "line 2: expected hash KEY" },
+		{ UPSTREAM("server a; by_lua { } server b; }"), "line 2: unsupported line" },
+		{ RING_IMPORT_NGINX, "upstream u {\nip-hash; server a; }", "line 2: misspelled" },
+		{ BACKEND(" server b b wieght 3"), "line 4: misspelled keyword" },
+		{ BACKEND(" server b b weight=3"), "line 4: misspelled keyword" },
+		{ BACKEND(" server b b weight"), "line 4: missing value" },
+		{ BACKEND(" sever b b"), "line 4: misspelled keyword" },
+		{ BACKEND("bakend c\n server b b"), "line 4: misspelled keyword" },
+		{ BACKEND(" hash_type consistent"), "line 4: misspelled keyword" },
+		{ BACKEND(" hash-type consistant"), "line 4: expected hash-type" },
+		{ BACKEND(" balance sorce"), "line 4: misspelled keyword" },
+		{ BACKEND(" server a b"), "line 4: duplicate server name" },
+		{ BACKEND(" balance uri"), "line 4: without mode http" },
+		{ BACKEND(" balance hdr(host)\n mode tcp"), "line 4: without mode http" },
+		{ POOL(" distrbution: modula"), "line 4: misspelled keyword" },
+		{ POOL(" distribution: modulo"), "line 4: expected distribution" },
+		{ POOL(" hashtag: \"{}\""), "line 4: misspelled keyword" },
+		{ POOL(" hash_tag:\n hash: md5"), "line 4: missing value" },
+		{ POOL(" - b:11211\n - b:11212"), "line 4: expected HOST:PORT:WEIGHT" },
+		{ POOL(" b:1:1"), "line 4: expected KEY: VALUE" },
+		{ POOL(" - b:1:0"), "line 4: the weight must be at least 1" },
+		{ POOL(" hash: md5\n hash: crc32"), "line 5: duplicate key" },
+	};
+
+	(void)state;
+	for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+		struct buf to = BUF_INIT(LIMIT_CONFIG_BYTES);
+		struct err err = { "" };
+		int r = import(cases[i].format, cases[i].text, "", &to, &err);
+
+		expect_prefix(err.text, cases[i].wanted);
+		assert_int_equal(r, -EBADMSG);
+		buf_release(&to);
+	}
+}
+
+static void test_ring_import__a_mistake_outside_the_requested_section_is_ignored(void **state)
+{
+	(void)state;
+	expect_ring(UPSTREAM("server a; } upstream v { sever b; }"), "u",
+		    "hashring 1\nlayout nginx-ip-hash\nnode a\n");
+}
+
+static void test_ring_import__lines_that_may_change_the_placement_cause_a_warning(void **state)
+{
+	/* A case without a wanted text must have no warning. */
+	static const struct import_case cases[] = {
+		{ UPSTREAM("server app; }"), "line 2: if this name has several addresses" },
+		{ UPSTREAM("server 1.1.1.1; fair; }"), "line 2: ignoring an unknown keyword" },
+		{ UPSTREAM("server 1.1.1.1 new=1; }"), "line 2: ignoring an unknown keyword" },
+		{ UPSTREAM("server 1.1.1.1; sticky cookie a; }"), "line 2: the ring does not" },
+		{ UPSTREAM("hash k consistent; server [::1]; server [::1]:80; }"),
+		  "line 2: this server is also listed with :80" },
+		{ UPSTREAM("server 1.1.1.1 max_fails=1; zone hash 1m; } upstream v { fair; }"),
+		  NULL },
+		{ BACKEND(" server b app init-addr libc,none"), "line 4: with init-addr none" },
+		{ BACKEND(" server b 1.1.1.2 init-addr none check inter 2s"), NULL },
+		{ BACKEND(" http-request set-src hdr(a)"), "line 4: haproxy hashes a client" },
+		{ BACKEND("frontend f\n tcp-request connection set-src dst"),
+		  "line 5: haproxy hashes a client" },
+		{ BACKEND(" load-server-state-from-file global"), "line 4: the ring lacks" },
+		{ BACKEND(" load-server-state-from-file none\n stick-table type ip"), NULL },
+		{ BACKEND(" stick on src"), "line 4: the ring does not predict" },
+		{ BACKEND(" cookie id insert"), "line 4: the ring does not predict" },
+		{ BACKEND(" server b b track c/d"), "line 4: cannot find the tracked server" },
+		{ BACKEND(" server b b track b"), "line 4: cannot find the tracked server" },
+		{ BACKEND(" new 1\n server b b newer 2"),
+		  "line 4: ignoring an unknown keyword, which may affect placement: new 1 "
+		  "(also line 5)" },
+		{ BACKEND("backend c\n cookie id\n new\n.if A\n server x x\n.else\n server x y"),
+		  NULL },
+		{ RING_IMPORT_HAPROXY, "defaults\n new\nbackend b\n balance source\n server a a",
+		  "line 2: ignoring an unknown keyword" },
+		{ POOL(" sentinels:\n - b:1"), "line 4: ignoring an unknown keyword" },
+		{ POOL(" timeout: 400\n redis: true"), NULL },
+	};
+
+	(void)state;
+	for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+		struct ring_import_section section = { .skipped = 0 };
+		struct buf to = BUF_INIT(LIMIT_CONFIG_BYTES);
+		struct err err = { "" };
+		int r = ring_import(cases[i].format, span_str(cases[i].text), &section, &to, &err);
+
+		assert_string_equal(err.text, "");
+		assert_int_equal(r, 0);
+		assert_int_equal(section.warning_count, cases[i].wanted != NULL);
+		if (cases[i].wanted != NULL)
+			expect_prefix(section.warnings[0].text, cases[i].wanted);
+		buf_release(&to);
+	}
+}
+
+#define MAP_BASED "hashring 1\nlayout haproxy-map-based\nbalance source\n"
+#define BACKUPS \
+	"backend b\n balance source\n server a a weight 0\n server b b backup disabled\n" \
+	" server c c backup\n server d d backup\n"
+
+static void test_ring_import__haproxy_servers_get_their_state_at_startup(void **state)
+{
+	(void)state;
+	expect_ring(BACKEND(" server b b track c\n server c c track z/t\n server d d track a\n"
+			    "backend z\n server t t check disabled\n"),
+		    "", MAP_BASED "node 1.1.1.1\nnode b state=down\nnode c state=down\nnode d\n");
+	expect_ring(RING_IMPORT_HAPROXY, BACKUPS, "",
+		    MAP_BASED "node a weight=0\nnode b state=down\nnode c\nnode d state=backup\n");
+	expect_ring(RING_IMPORT_HAPROXY, BACKUPS " option allbackups\n", "",
+		    MAP_BASED "node a weight=0\nnode b state=down\nnode c\nnode d\n");
+}
+
+static void test_ring_import__the_default_port_of_nginx_does_not_make_a_second_node(void **state)
+{
+	(void)state;
+	expect_ring(UPSTREAM("server a; server b; server a:80; }"), "",
+		    "hashring 1\nlayout nginx-ip-hash\nnode a:80\nnode b\nnode a:80\n");
+}
+
+static void test_ring_import__a_hash_tag_may_be_on_the_next_line_or_start_with_a_hash(void **state)
+{
+	(void)state;
+	expect_ring(POOL(" hash_tag: # below\n\n  \"{}\"\n hash:\n  md5\n"), "",
+		    "hashring 1\nlayout twemproxy\nhash md5\ntag {}\nnode a:1 weight=1\n");
+	expect_ring(POOL(" hash_tag: \"#:\"\n"), "",
+		    "hashring 1\nlayout twemproxy\ntag \"#:\"\nnode a:1 weight=1\n");
 }

@@ -1,0 +1,14 @@
+/*
+ * The keywords of haproxy that import recognizes but does not interpret, as lists for keywords.h.
+ * They are those of haproxy 2.6, with the common additions of later versions.
+ */
+#ifndef CORE_RING_IMPORT_HAPROXY_KEYWORDS_H
+#define CORE_RING_IMPORT_HAPROXY_KEYWORDS_H
+
+/* Keywords that start a line in a defaults, frontend, backend or listen section. */
+extern const char haproxy_proxy_keywords[];
+
+/* Server keywords without an argument, and with one. */
+extern const char haproxy_server_flags[], haproxy_server_options[];
+
+#endif

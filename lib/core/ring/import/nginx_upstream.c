@@ -1,0 +1,208 @@
+/*
+ * Interprets the directives of ngx_http_upstream_module and ngx_stream_upstream_module.
+ */
+#include "core/ring/import/nginx_upstream.h"
+
+#include <string.h>
+
+#include "base/mem.h"
+#include "collections/map.h"
+#include "core/ring/import/keywords.h"
+#include "core/ring/import/nginx_conf.h"
+#include "core/ring/spec.h"
+
+#include "base/banned.h"
+
+#define PLACING_DIRECTIVES "server hash ip_hash least_conn least_time random include"
+#define OTHER_DIRECTIVES \
+	"keepalive keepalive_requests keepalive_time keepalive_timeout ntlm queue " \
+	"resolver resolver_timeout zone"
+
+struct nginx_server {
+	struct span address, weight; /* weight.data is NULL if unspecified */
+	bool is_down;
+};
+
+struct upstream {
+	struct sections *sections;
+	struct nginx_server *servers;
+	size_t count, cap;
+};
+
+/* Parse "server ADDRESS [PARAMETER...];". Backup servers are not part of the ring. */
+static void add_server(struct upstream *u, const struct nginx_directive *d)
+{
+	struct sections *m = u->sections;
+	struct nginx_server s = { .address = d->words[1] };
+	bool is_backup = false;
+
+	for (size_t i = 1; i < d->count; i++)
+		if (span_find(d->words[i], '\n') < d->words[i].len)
+			sections_add_unread(m, d->words[0]);
+	for (size_t i = 2; i < d->count; i++) {
+		struct span word = d->words[i], name = span_of(word.data, span_find(word, '='));
+
+		if (span_starts(word, SPAN_LITERAL("weight=")))
+			s.weight = span_from(word, name.len + 1);
+		else if (keywords_have("down", word))
+			s.is_down = true;
+		else if (keywords_have("backup", word))
+			is_backup = true;
+		else if (!keywords_have("fail_timeout max_conns max_fails resolve route slow_start",
+					name))
+			sections_add_unknown(m, name, "weight down backup");
+	}
+	if (sections_is_zero(s.weight))
+		sections_reject(m, s.weight, "the weight must be at least 1");
+	if (is_backup)
+		return;
+	u->servers = mem_room(u->servers, u->count, &u->cap, sizeof(u->servers[0]));
+	u->servers[u->count++] = s;
+}
+
+/*
+ * Write a server's node line. has_twin is true if the server has no port, and the upstream also
+ * lists it with the default port. Consistent hashing places the two spellings differently.
+ */
+static void write_server(struct sections *m, const struct nginx_server *s, bool has_twin)
+{
+	bool is_consistent = keywords_have("nginx-consistent", m->layout);
+
+	if (ring_is_host_name(s->address))
+		sections_warn(m, s->address,
+			      "if this name has several addresses, nginx places keys differently "
+			      "from this ring; hint: list the addresses instead");
+	if (has_twin && is_consistent)
+		sections_warn(m, s->address,
+			      "this server is also listed with :80, and is two nodes in the ring "
+			      "because nginx hashes each spelling");
+	sections_begin_node(m, s->address);
+	if (has_twin && !is_consistent)
+		buf_add_str(&m->nodes, ":80");
+	if (s->weight.data != NULL)
+		sections_add_fact(m, "weight", s->weight);
+	if (s->is_down)
+		sections_add_fact(m, "state", SPAN_LITERAL("down"));
+	buf_add_char(&m->nodes, '\n');
+}
+
+static void write_servers(const struct upstream *u)
+{
+	const struct span port = SPAN_LITERAL(":80");
+	struct map hosts; /* those that are listed with the default port */
+
+	map_init(&hosts, 0);
+	for (size_t i = 0; i < u->count; i++) {
+		struct span address = u->servers[i].address;
+
+		if (span_ends(address, port) && !span_starts(address, SPAN_LITERAL("unix:")))
+			(void)map_add(&hosts, span_of(address.data, address.len - port.len), 0);
+	}
+	for (size_t i = 0; i < u->count; i++)
+		write_server(u->sections, &u->servers[i],
+			     map_find(&hosts, u->servers[i].address) != NULL);
+	map_release(&hosts);
+}
+
+/* Parse "hash KEY [consistent];". */
+static void set_hash(struct sections *m, const struct nginx_directive *d)
+{
+	const struct span binary = SPAN_LITERAL("binary_remote_addr");
+
+	if (d->count != 2 && (d->count != 3 || !keywords_have("consistent", d->words[2]))) {
+		sections_reject(m, d->words[0], "expected hash KEY [consistent]");
+		return;
+	}
+	m->layout = d->count == 3 ? SPAN_LITERAL("nginx-consistent") : SPAN_LITERAL("nginx");
+	m->key = d->words[1];
+	if (memmem(m->key.data, m->key.len, binary.data, binary.len) != NULL)
+		sections_refuse(m, m->key, "a binary key cannot be given as a line of text");
+}
+
+/* Return true if d lacks its semicolon, and so runs into the next directive or a brace. */
+static bool is_unterminated(const struct nginx_directive *d)
+{
+	/* A first argument is often a name, which may equal that of a directive. */
+	size_t first = keywords_have("ip_hash least_conn ntlm random", d->words[0]) ? 1 : 2;
+
+	for (size_t i = first; i < d->count; i++)
+		if (keywords_have(PLACING_DIRECTIVES " " OTHER_DIRECTIVES, d->words[i]))
+			return true;
+	return d->end != ';';
+}
+
+/* Apply a directive that has at least one word. nginx uses the last method in an upstream. */
+static void read_directive(struct upstream *u, const struct nginx_directive *d)
+{
+	struct sections *m = u->sections;
+	struct span name = d->words[0];
+
+	if (is_unterminated(d)) {
+		sections_reject(m, name, "missing ; after this directive");
+	} else if (d->has_more_words || keywords_have("include state", name)) {
+		sections_add_unread(m, name);
+	} else if (keywords_have("server", name) && d->count == 1) {
+		sections_reject(m, name, "expected server ADDRESS");
+	} else if (keywords_have("server", name)) {
+		add_server(u, d);
+	} else if (keywords_have("hash", name)) {
+		set_hash(m, d);
+	} else if (keywords_have("ip_hash", name)) {
+		m->layout = SPAN_LITERAL("nginx-ip-hash");
+		m->key = span_of(NULL, 0);
+	} else if (keywords_have("least_conn least_time random", name)) {
+		m->layout = span_of(NULL, 0);
+	} else if (keywords_have("sticky", name)) {
+		sections_warn_persistence(m, name);
+	} else if (!keywords_have(OTHER_DIRECTIVES, name)) {
+		sections_add_unknown(m, name, PLACING_DIRECTIVES);
+	}
+}
+
+/*
+ * Skip the block that d opens inside an upstream. It belongs to a module, such as
+ * balancer_by_lua_block, unless the upstream lacks its closing brace.
+ */
+static void skip_block(struct sections *m, const struct nginx_directive *d, struct span *text)
+{
+	struct nginx_directive inner;
+	size_t depth = 1;
+
+	if (d->count > 0 && keywords_have("server upstream", d->words[0]))
+		sections_reject(m, m->section, "missing } after this upstream");
+	sections_add_unread(m, d->count > 0 ? d->words[0] : m->section);
+	while (depth > 0 && nginx_cut_directive(text, &inner))
+		if (inner.end != ';')
+			depth = inner.end == '{' ? depth + 1 : depth - 1;
+}
+
+/* Consume the body of an upstream, including its closing brace. */
+static void read_upstream(struct sections *m, struct span name, struct span *text)
+{
+	struct upstream u = { .sections = m };
+	struct nginx_directive d;
+	bool is_complete;
+
+	sections_begin(m, name);
+	do {
+		is_complete = nginx_cut_directive(text, &d);
+		if (d.end == '{')
+			skip_block(m, &d, text);
+		else if (d.count > 0)
+			read_directive(&u, &d);
+	} while (is_complete && d.end != '}');
+	if (!is_complete)
+		sections_reject(m, name, "missing } after this upstream");
+	write_servers(&u);
+	sections_end(m);
+	mem_free(u.servers);
+}
+
+void nginx_read(struct sections *m, struct span text)
+{
+	struct nginx_directive d;
+
+	while (nginx_cut_directive(&text, &d))
+		if (d.end == '{' && d.count == 2 && keywords_have("upstream", d.words[0]))
+			read_upstream(m, d.words[1], &text);
+}

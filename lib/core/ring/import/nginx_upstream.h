@@ -1,0 +1,16 @@
+/*
+ * Parses the upstream blocks of an nginx configuration.
+ */
+#ifndef CORE_RING_IMPORT_NGINX_UPSTREAM_H
+#define CORE_RING_IMPORT_NGINX_UPSTREAM_H
+
+#include "base/span.h"
+#include "core/ring/import/sections.h"
+
+/*
+ * Parse text, and report each upstream to m. Errors and warnings are recorded in m, which keeps
+ * views of text.
+ */
+void nginx_read(struct sections *m, struct span text);
+
+#endif

@@ -1,0 +1,174 @@
+/*
+ * Reads the subset of YAML that pools are written in: block mappings, a block sequence of servers,
+ * and scalars that fit on one line.
+ */
+#include "core/ring/import/twemproxy_conf.h"
+
+#include "base/num.h"
+#include "collections/map.h"
+#include "core/ring/import/keywords.h"
+#include "core/ring/spec.h"
+
+#include "base/banned.h"
+
+#define PLACING_KEYS "distribution hash hash_tag servers"
+#define OTHER_KEYS \
+	"auto_eject_hosts backlog client_connections listen preconnect redis redis_auth " \
+	"redis_db server_connections server_failure_limit server_retry_timeout tcpkeepalive " \
+	"timeout"
+
+struct yaml_line {
+	struct span text; /* not empty; without indentation and comment */
+	size_t indent;
+};
+
+/* Consume the next line that has content. Return false at the end of the text. */
+static bool cut_line(struct span *text, struct yaml_line *out)
+{
+	struct span line;
+
+	while (span_cut(text, '\n', &line)) {
+		struct span content = span_trim(ring_spec_without_comment(line));
+
+		if (content.len == 0 || keywords_have("--- ...", content))
+			continue;
+		*out = (struct yaml_line){ content, (size_t)(content.data - line.data) };
+		return true;
+	}
+	return false;
+}
+
+/* Trim a scalar and strip its quotes. */
+static struct span unquote(struct span value)
+{
+	value = span_trim(value);
+	if (value.len >= 2 && (value.data[0] == '"' || value.data[0] == '\'') &&
+	    value.data[value.len - 1] == value.data[0])
+		return span_of(value.data + 1, value.len - 2);
+	return value;
+}
+
+/* Move a final ":NUMBER" from *rest to *number_out. Return false if there is none. */
+static bool cut_last_number(struct span *rest, struct span *number_out)
+{
+	size_t colon = rest->len;
+	uint64_t number;
+
+	while (colon > 0 && rest->data[colon - 1] != ':')
+		colon--;
+	if (colon <= 1 || num_parse(span_from(*rest, colon), 0, UINT64_MAX, &number) < 0)
+		return false;
+	*number_out = span_from(*rest, colon);
+	rest->len = colon - 1;
+	return true;
+}
+
+static bool has_port(struct span address)
+{
+	struct span port;
+
+	return cut_last_number(&address, &port);
+}
+
+/* Parse "- HOST:PORT:WEIGHT [NAME]" or "- /PATH:WEIGHT [NAME]". */
+static void add_server(struct sections *m, struct span line)
+{
+	struct span rest = unquote(span_from(line, 1)), address, weight, name;
+
+	if (!span_word(&rest, &address) || !cut_last_number(&address, &weight) ||
+	    (address.data[0] != '/' && !has_port(address))) {
+		sections_reject(m, line, "expected HOST:PORT:WEIGHT");
+		return;
+	}
+	if (sections_is_zero(weight))
+		sections_reject(m, line, "the weight must be at least 1");
+	sections_begin_node(m, address);
+	sections_add_fact(m, "weight", weight);
+	if (span_word(&rest, &name))
+		sections_add_fact(m, "name", name);
+	if (span_word(&rest, &name))
+		sections_reject(m, line, "expected at most one name after HOST:PORT:WEIGHT");
+	buf_add_char(&m->nodes, '\n');
+}
+
+static void set_distribution(struct sections *m, struct span value)
+{
+	if (keywords_have("ketama", value))
+		m->layout = SPAN_LITERAL("twemproxy");
+	else if (keywords_have("modula", value))
+		m->layout = SPAN_LITERAL("twemproxy-modula");
+	else if (keywords_resemble("ketama modula", value))
+		sections_reject(m, value, "expected distribution ketama, modula or random");
+	else
+		m->layout = span_of(NULL, 0);
+}
+
+static void apply_setting(struct sections *m, struct span key, struct span value)
+{
+	if (keywords_have("servers", key)) {
+		if (value.len > 0 && value.data[0] != '&')
+			sections_add_unread(m, key); /* a list in brackets, or an alias */
+	} else if (keywords_have(PLACING_KEYS, key) && value.len == 0) {
+		sections_reject(m, key, "missing value");
+	} else if (keywords_have("hash", key)) {
+		m->hash = value;
+	} else if (keywords_have("hash_tag", key)) {
+		m->tag = value;
+	} else if (keywords_have("distribution", key)) {
+		set_distribution(m, value);
+	} else if (!keywords_have(OTHER_KEYS, key)) {
+		sections_add_unknown(m, key, PLACING_KEYS);
+	}
+}
+
+/*
+ * Parse "KEY: VALUE" and return the key. A value on the next line is consumed from *text. keys
+ * holds the earlier keys of the pool.
+ */
+static struct span read_setting(struct sections *m, struct yaml_line line, struct span *text,
+				struct map *keys)
+{
+	size_t colon = span_find(line.text, ':');
+	struct span key = unquote(span_of(line.text.data, colon));
+	struct span value = span_from(line.text, colon + 1), rest = *text;
+	struct yaml_line next;
+
+	if (colon == line.text.len || (value.len > 0 && (unsigned char)value.data[0] > ' '))
+		sections_reject(m, line.text, "expected KEY: VALUE or - SERVER");
+	if (!map_add(keys, key, 0))
+		sections_reject(m, line.text, "duplicate key");
+	if (value.len == 0 && !keywords_have("servers", key) && cut_line(&rest, &next) &&
+	    next.indent > line.indent) {
+		value = next.text;
+		*text = rest;
+	}
+	apply_setting(m, key, unquote(value));
+	return key;
+}
+
+void twemproxy_read(struct sections *m, struct span text)
+{
+	struct span key = SPAN_LITERAL(""); /* of the latest setting */
+	struct yaml_line line;
+	struct map keys;
+
+	map_init(&keys, 0);
+	while (cut_line(&text, &line)) {
+		if (line.text.data[0] == '-') {
+			if (keywords_have("servers", key))
+				add_server(m, line.text);
+			else if (key.len == 0 || keywords_have(PLACING_KEYS " " OTHER_KEYS, key))
+				sections_reject(m, line.text, "expected servers: before this line");
+		} else if (line.indent > 0) {
+			key = read_setting(m, line, &text, &keys);
+		} else {
+			sections_end(m);
+			sections_begin(m, span_of(line.text.data, span_find(line.text, ':')));
+			m->layout = SPAN_LITERAL("twemproxy"); /* ketama is the default */
+			key.len = 0;
+			map_release(&keys);
+		}
+	}
+	sections_end(m);
+	map_release(&keys);
+}
