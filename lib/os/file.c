@@ -173,19 +173,27 @@ static int find_target(struct file_replace *f, const char *path, struct stat *ta
 	return f->dir_fd < 0 ? err_set_errno(err, f->dir_fd) : 0;
 }
 
+static int open_private(struct file_replace *f, const char *path, struct stat *target,
+			struct err *err)
+{
+	int r;
+
+	*f = (struct file_replace)FILE_REPLACE_INIT;
+	r = find_target(f, path, target, err);
+	if (r < 0)
+		return r;
+	f->fd = open_new(f);
+	return f->fd < 0 ? err_set_errno(err, f->fd) : 0;
+}
+
 static int open_replacement(struct file_replace *f, const char *path, bool is_secret,
 			    struct err *err)
 {
 	struct stat target = { .st_nlink = 0 };
-	int r;
+	int r = open_private(f, path, &target, err);
 
-	*f = (struct file_replace)FILE_REPLACE_INIT;
-	r = find_target(f, path, &target, err);
 	if (r < 0)
 		return r;
-	f->fd = open_new(f);
-	if (f->fd < 0)
-		return err_set_errno(err, f->fd);
 	if (target.st_nlink == 0 || (is_secret && permissions_dir_is_shared(f->dir_fd)))
 		return set_default_mode(f->fd, err);
 	return permissions_inherit(f->fd, f->dir_fd, f->name, &target, true, err);
@@ -199,6 +207,13 @@ int file_replace_open(struct file_replace *f, const char *path, struct err *err)
 int file_replace_open_secret(struct file_replace *f, const char *path, struct err *err)
 {
 	return open_replacement(f, path, true, err);
+}
+
+int file_replace_open_private(struct file_replace *f, const char *path, struct err *err)
+{
+	struct stat target = { .st_nlink = 0 };
+
+	return open_private(f, path, &target, err);
 }
 
 /* Link an anonymous file under a temporary name, because linkat cannot replace the target. */

@@ -31,7 +31,7 @@ int file_refuse_named_pipe(const char *path, struct err *err) __attribute__((war
 
 struct file_replace {
 	int fd; /* the new file, open for reading and writing */
-	char *name; /* private: name of the target in dir_fd, after following symbolic links */
+	char *name; /* name of the target in dir_fd, after following symbolic links */
 	char *dir; /* private: path of dir_fd, for removing temp after a signal */
 	char *temp; /* private: path of the new file, or NULL while it has no name */
 	int dir_fd; /* the target's directory; do not close it */
@@ -60,6 +60,10 @@ int file_replace_open(struct file_replace *f, const char *path, struct err *err)
  * private.
  */
 int file_replace_open_secret(struct file_replace *f, const char *path, struct err *err)
+	__attribute__((warn_unused_result));
+
+/* Like file_replace_open, but the new file always belongs to the caller and has mode 0600. */
+int file_replace_open_private(struct file_replace *f, const char *path, struct err *err)
 	__attribute__((warn_unused_result));
 
 /*

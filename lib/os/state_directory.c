@@ -146,10 +146,16 @@ static int check_entry(const char *path, const struct stat *st, struct tree_walk
 	return check_children(path, walk, err);
 }
 
-int state_directory_check(const char *path, enum state_directory_links links, struct err *err)
+int state_directory_check_path(const char *path, struct err *err)
 {
 	unsigned link_count = 0;
-	int r = geteuid() == 0 ? check_components(path, &link_count, err) : 0;
+
+	return check_components(path, &link_count, err);
+}
+
+int state_directory_check(const char *path, enum state_directory_links links, struct err *err)
+{
+	int r = geteuid() == 0 ? state_directory_check_path(path, err) : 0;
 	struct stat st;
 
 	if (r < 0)

@@ -23,4 +23,11 @@ enum state_directory_links {
 int state_directory_check(const char *path, enum state_directory_links links, struct err *err)
 	__attribute__((warn_unused_result));
 
+/*
+ * Check only that no other user can replace a component of path, or write to the last one unless it
+ * is sticky. The path may name a file. The results are as above.
+ */
+int state_directory_check_path(const char *path, struct err *err)
+	__attribute__((warn_unused_result));
+
 #endif

@@ -42,6 +42,7 @@ static void record_match(struct manifest_edit *l, struct manifest_edit_line *lin
 		manifest_edit_set_verified(l, line, line->stamp);
 	else
 		manifest_edit_set_verified(l, line, stamp_to_record(before));
+	line->stamp.access = job->access;
 }
 
 /* Return whether another listed file was renamed over this one, which update records as a move. */

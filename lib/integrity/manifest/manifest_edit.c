@@ -9,6 +9,7 @@
 #include "base/mem.h"
 #include "base/path.h"
 #include "codec/hex.h"
+#include "integrity/manifest/authority.h"
 #include "integrity/manifest/entry_name.h"
 #include "integrity/manifest/mac.h"
 #include "integrity/manifest/manifest_file.h"
@@ -79,6 +80,7 @@ enum exit_code manifest_edit_open(struct manifest_edit *l,
 	l->is_writing = l->mode != EDIT_NOTHING && !options->is_dry_run;
 	if (code == EXIT_YES && l->is_writing) {
 		code = acquire_locks(l);
+		l->is_trusted = authority_check(l, options, &l->distrust) == 0;
 		l->exists =
 			stat(l->path, &l->before) == 0; /* it may have been replaced meanwhile */
 	}

@@ -19,6 +19,7 @@
 
 #include "base/arena.h"
 #include "base/buf.h"
+#include "base/err.h"
 #include "codec/manifest/manifest.h"
 #include "integrity/manifest/state_file.h"
 #include "integrity/manifest/state_lock.h"
@@ -93,6 +94,8 @@ struct manifest_edit {
 	 * does in every mode but EDIT_MANIFEST. The caller includes this in its exit status.
 	 */
 	enum exit_code read_code;
+	bool is_trusted; /* the caller writes, and authority_check has passed (authority.h) */
+	struct err distrust; /* the reason if it has failed */
 	struct stat before; /* metadata of the manifest when it was opened or last saved */
 	const char *name; /* the manifest's name, as the user typed it */
 	char *path, *state, *recovery; /* absolute paths; the last two need not exist */

@@ -50,6 +50,7 @@ struct stamp stamp_of_failed(const struct stamp *now, const struct stamp *then, 
 	enum change_kind kind = change_classify_contents(now, then, digest);
 	struct stamp s = *now;
 
+	s.access = then->access;
 	s.ctime_ns = failed_bit | xxh3(digest, 0) >> 2;
 	if (kind == CHANGE_CORRUPTION || kind == CHANGE_LIKELY_CORRUPTION)
 		s.ctime_ns |= corrupt_bit;

@@ -12,6 +12,7 @@
 #include <sys/stat.h>
 
 #include "base/span.h"
+#include "integrity/scan/file_access.h"
 
 /*
  * For a file that has never been read, only mtime_ns is set (see stamp_is_none). It then holds
@@ -19,6 +20,11 @@
  */
 struct stamp {
 	uint64_t size, mtime_ns, ctime_ns, inode;
+	/*
+	 * In a recorded stamp, the access of the file that last matched the checksum. It comes from
+	 * the descriptor that was read, because a path may have named another file meanwhile.
+	 */
+	struct file_access access;
 };
 
 /* The mtime of a file, compared with the recorded one. */
@@ -40,13 +46,13 @@ enum change_kind {
 	CHANGE_DOUBTFUL /* anything else: an older mtime, a file that grew, or no usable stamp */
 };
 
-/* Return the stamp for the result of stat(2). */
+/* Return the stamp for the result of stat(2). Its access is unknown. */
 struct stamp stamp_of(const struct stat *st);
 
 /* Return whether the stamp is a placeholder, of which at most mtime_ns is meaningful. */
 bool stamp_is_none(const struct stamp *s);
 
-/* Return whether all fields are equal. */
+/* Return whether all fields but the access are equal. */
 bool stamp_equal(const struct stamp *a, const struct stamp *b);
 
 /*
@@ -61,7 +67,7 @@ struct stamp stamp_to_record(const struct stamp *before);
  * Return the stamp to record for a file that failed verification. `now` is its current stamp, and
  * `then` its recorded one. The file is read again by every update, and counts as edited only once
  * its mtime is later than in both `now` and `then`, and its checksum is no longer `digest`. A hash
- * of `digest` takes the place of the ctime.
+ * of `digest` takes the place of the ctime. The access remains that of `then`.
  */
 struct stamp stamp_of_failed(const struct stamp *now, const struct stamp *then, struct span digest);
 

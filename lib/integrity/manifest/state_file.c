@@ -3,8 +3,9 @@
  *
  *	header	the magic, the 64-bit fields in the order of list_fields, the algorithms (32 bits),
  *		zeros, and a checksum
- *	record	key, size, mtime, ctime and inode (64 bits each), the verification time (32 bits),
- *		the condition and the marks (8 bits each), and a checksum
+ *	record	key, size, mtime, ctime and inode (64 bits each), the owner and the group (32 bits
+ *		each), the mode (16 bits), the verification time (32 bits), the condition and the
+ *		marks (8 bits each), and a checksum
  *
  * A checksum is the low 32 bits of the XXH3 of the preceding bytes of the header or record.
  */
@@ -97,6 +98,9 @@ static bool parse_record(const char *bytes, struct state_record *r)
 	r->stamp.mtime_ns = wire_u64(&w);
 	r->stamp.ctime_ns = wire_u64(&w);
 	r->stamp.inode = wire_u64(&w);
+	r->stamp.access.uid = wire_u32(&w);
+	r->stamp.access.gid = wire_u32(&w);
+	r->stamp.access.mode = wire_u16(&w);
 	r->verified_s = wire_u32(&w);
 	r->condition = wire_u8(&w);
 	r->marks = wire_u8(&w);
@@ -150,6 +154,9 @@ void state_file_write_record(struct out *out, const struct state_record *record)
 	wire_put_u64(&w, record->stamp.mtime_ns);
 	wire_put_u64(&w, record->stamp.ctime_ns);
 	wire_put_u64(&w, record->stamp.inode);
+	wire_put_u32(&w, record->stamp.access.uid);
+	wire_put_u32(&w, record->stamp.access.gid);
+	wire_put_u16(&w, record->stamp.access.mode);
 	wire_put_u32(&w, record->verified_s);
 	wire_put_u8(&w, record->condition);
 	wire_put_u8(&w, record->marks);

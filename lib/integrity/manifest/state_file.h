@@ -21,7 +21,7 @@
 
 enum {
 	STATE_HEADER_BYTES = 256,
-	STATE_RECORD_BYTES = 50
+	STATE_RECORD_BYTES = 60
 };
 
 /* What update or scrub found when it last examined a file. The values are stored in the state. */

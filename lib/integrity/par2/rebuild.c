@@ -45,7 +45,7 @@ int rebuild_solve(struct rebuild *r, const char *directory, uint64_t jobs, struc
 	if (directory != NULL) {
 		char *place = path_join(span_str(directory), SPAN_LITERAL("ckcheck-repair"));
 
-		error = file_replace_open_secret(&r->reconstructed, place, err);
+		error = file_replace_open_private(&r->reconstructed, place, err);
 		mem_free(place);
 	}
 	return error < 0 ? error : reconstruct_blocks(r->blocks, r->reconstructed.fd, jobs, err);

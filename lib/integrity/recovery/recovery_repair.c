@@ -3,7 +3,7 @@
  * restore.h then refuses to replace a file that has changed since that read.
  *
  * The steps for one file are ordered so that a kill loses nothing: write the new contents to an
- * unnamed file, check them, save the old version if it might be an edit, and only then rename.
+ * unnamed file, check them, save the old version, and only then rename.
  */
 #include "integrity/recovery/recovery_repair.h"
 
@@ -15,7 +15,7 @@
 
 #include "base/mem.h"
 #include "base/path.h"
-#include "integrity/manifest/entry_name.h"
+#include "integrity/manifest/authority.h"
 #include "integrity/manifest/line_verdict.h"
 #include "integrity/par2/rebuild.h"
 #include "integrity/recovery/damaged_copy.h"
@@ -26,7 +26,6 @@
 #include "os/clock.h"
 #include "os/fd.h"
 #include "os/log.h"
-#include "os/permissions.h"
 
 #include "base/banned.h"
 
@@ -39,7 +38,7 @@ struct candidate {
 	struct repair_target *target;
 	const struct recovery_member *member;
 	struct stat seen; /* zeros if the file is missing */
-	bool is_certain; /* no process has written the file since it was verified */
+	bool is_certain; /* its stamp is the same as when it was verified */
 };
 
 struct set_repair {
@@ -53,7 +52,7 @@ struct set_repair {
 	size_t count;
 	struct set_sources sources;
 	struct rebuild rebuild;
-	int solve_result; /* of rebuild_solve, or 1 before it has run */
+	int solve_result; /* of rebuild_solve, or 1 if it has yet to run */
 	struct err solve_err;
 };
 
@@ -88,35 +87,30 @@ static int read_line(struct set_repair *s, struct manifest_edit_line *line,
 }
 
 /*
- * A user who can write the manifest chooses the names and the contents, and must not be able to
- * make a privileged repair write anywhere else.
+ * Return whether the contents may be written, or log why not. A user who can write the directory
+ * can put a file in the place of another, and must not receive the contents of that one.
  */
-static int check_authority(const struct manifest_edit *l, const struct candidate *p,
-			   struct err *err)
+static bool is_authorized(const struct set_repair *s, const struct candidate *p)
 {
-	const struct stat *manifest = &l->before;
-	bool is_foreign = manifest->st_uid != 0 && manifest->st_uid != geteuid(), is_shared;
-	char *directory;
-	int fd;
+	const struct manifest_edit_line *line = p->target->line;
+	const struct file_access *access = &line->stamp.access;
 
-	if (is_foreign && geteuid() == 0 && p->seen.st_nlink > 0 &&
-	    p->seen.st_uid != manifest->st_uid)
-		return err_set(err, -EPERM,
-			       "the manifest belongs to a user who does not own the file; hint: "
-			       "make root the owner of %s",
-			       l->name);
-	if (geteuid() != 0 || path_is_inside(entry_name_strip_dot(span_str(p->target->line->name))))
-		return 0;
-	directory = path_dir(l->path);
-	fd = fd_open(directory, O_PATH | O_DIRECTORY, 0);
-	is_shared = is_foreign || (manifest->st_mode & (S_IWGRP | S_IWOTH)) != 0 ||
-		    permissions_dir_is_shared(fd);
-	(void)fd_close(fd);
-	mem_free(directory);
-	return is_shared ? err_set(err, -EPERM,
-				   "it is outside the working directory, and another user can "
-				   "change the manifest; hint: run the repair as that user")
-			 : 0;
+	if (!s->lines->is_trusted)
+		log_error("cannot repair %s: root does not repair files from this archive, because "
+			  "%s; " AUTHORITY_HINT,
+			  line->name, s->lines->distrust.text);
+	else if (s->options->is_forced || (access->mode != 0 && access->uid == p->seen.st_uid))
+		return true;
+	else if (access->mode == 0)
+		log_error("cannot repair %s: its owner is not recorded; hint: use 'ckcheck scrub "
+			  "--restore PATH %s'",
+			  line->name, s->lines->name);
+	else
+		log_error("cannot repair %s: its owner has changed from uid %u to uid %u; hint: "
+			  "'ckcheck scrub --restore PATH %s' restores both contents and owner",
+			  line->name, (unsigned)access->uid, (unsigned)p->seen.st_uid,
+			  s->lines->name);
+	return false;
 }
 
 /* Return whether the rules allow a repair without --restore. `found` is the file's condition. */
@@ -156,8 +150,9 @@ static bool examine(struct set_repair *s, struct candidate *p)
 	} else if (found > 0 && !s->options->is_forced &&
 		   !is_repairable(p, (enum file_condition)found)) {
 		t->outcome = OUTCOME_REFUSED;
-	} else if (found < 0 || check_authority(s->lines, p, &err) < 0 ||
-		   writers_check_none(t->line->name, &err) < 0) {
+	} else if (found > 0 && !is_authorized(s, p)) {
+		t->outcome = OUTCOME_FAILED;
+	} else if (found < 0 || writers_check_none(t->line->name, &err) < 0) {
 		log_error("cannot repair %s: %s", t->line->name, err.text);
 		t->outcome = OUTCOME_FAILED;
 	} else {
@@ -301,33 +296,57 @@ static void finish_file(struct set_repair *s, const struct candidate *p, int fd,
 	p->target->outcome = OUTCOME_REPAIRED;
 }
 
-/* Save the old version if necessary, and move the checked replacement into place. */
+/* Return whether the ctime shows that a process changed the file after it last matched. */
+static bool may_be_edited(const struct candidate *p)
+{
+	return !p->is_certain && p->seen.st_ctim.tv_sec >= (time_t)p->target->line->verified_s;
+}
+
+/*
+ * Save the old version in the recovery directory, or else let restore_commit keep it next to the
+ * file. Even a file with an unchanged stamp may have been edited, through a shared mapping.
+ */
+static int save_old_version(struct set_repair *s, const struct candidate *p, struct restore *file,
+			    struct damaged_copy *copy, struct err *err)
+{
+	const char *name = p->target->line->name;
+	int r = damaged_copy_save(copy, s->recovery->directory, name, &p->seen, err);
+
+	file->discards_original = r == 0;
+	if (r == 0 || r == -EAGAIN)
+		return r;
+	log_warning("%s: %s", name, err->text);
+	return 0;
+}
+
+/* Save the old version, and move the checked replacement into place. */
 static int commit_file(struct set_repair *s, const struct candidate *p, struct restore *file,
 		       struct err *err)
 {
-	const char *name = p->target->line->name;
+	const char *name = p->target->line->name, *saved;
 	struct damaged_copy copy = DAMAGED_COPY_INIT;
 	int fd = fcntl(file->file.fd, F_DUPFD_CLOEXEC, 0);
 	int r = fd < 0 ? err_set_errno(err, -errno) : 0;
 	struct stat now;
 
-	if (r == 0 && p->seen.st_nlink > 0 &&
-	    (!p->is_certain || set_sources_has_displaced(&s->sources, name)))
-		r = damaged_copy_save(&copy, s->recovery->directory, name, &p->seen, err);
+	if (r == 0 && p->seen.st_nlink > 0)
+		r = save_old_version(s, p, file, &copy, err);
 	if (r == 0)
 		r = restore_commit(file, err);
 	/* An error may also occur after the rename. */
 	if (r < 0 && stat(name, &now) == 0 && now.st_ino == p->seen.st_ino)
 		damaged_copy_remove(&copy);
-	if (copy.path.size > 0) {
-		log_warning("%s: the replaced version is saved as %s, in case it was an edit", name,
-			    copy.path.data);
-		set_sources_redirect(&s->sources, name, copy.path.data);
+	saved = copy.path.size > 0 ? copy.path.data : file->copy;
+	if (saved != NULL) {
+		log_warning("%s: the replaced version is saved as %s%s", name, saved,
+			    may_be_edited(p) ? ", in case it was an edit" : "");
+		set_sources_redirect(&s->sources, name, saved);
 	}
 	if (r == 0) {
 		struct stamp written = { .size = p->member->size,
 					 .mtime_ns = stamp_of(&file->written).mtime_ns,
-					 .inode = file->written.st_ino };
+					 .inode = file->written.st_ino,
+					 .access = file_access_of(&file->written) };
 
 		finish_file(s, p, fd, written);
 	}
@@ -348,27 +367,72 @@ static struct timespec choose_mtime(const struct set_repair *s, const struct can
 				  .tv_nsec = fraction_ns };
 }
 
+/* Return the deepest directory above `path` that exists. The caller frees it. */
+static char *existing_parent(const char *path)
+{
+	char *directory = path_dir(path);
+
+	while (access(directory, F_OK) < 0 && strlen(directory) > 1) {
+		char *parent = path_dir(directory);
+
+		mem_free(directory);
+		directory = parent;
+	}
+	return directory;
+}
+
+/*
+ * Compute the lost blocks of the set, once, if file f needs any. They are stored next to the file,
+ * so that a repair needs no space on the recovery disk.
+ */
+static int solve_for(struct set_repair *s, const struct candidate *p, size_t f, struct err *err)
+{
+	int r;
+
+	if (blocks_count_lost(&s->sources.blocks, &s->sources.volumes.set->files[f]) == 0)
+		return 0;
+	if (s->solve_result > 0) {
+		char *directory = existing_parent(p->target->line->name);
+
+		s->solve_result =
+			rebuild_solve(&s->rebuild, directory, s->options->jobs, &s->solve_err);
+		mem_free(directory);
+	}
+	r = s->solve_result;
+	if (r < 0 && r != -ENODATA) { /* the directory of the next file may be usable */
+		rebuild_release(&s->rebuild);
+		rebuild_init(&s->rebuild, &s->sources.blocks);
+		s->solve_result = 1;
+	}
+	return r < 0 ? err_set(err, r, "%s", s->solve_err.text) : 0;
+}
+
+/* Return the recorded access of a file, or else one for the caller alone. */
+static struct file_access choose_access(const struct manifest_edit_line *line)
+{
+	if (line->stamp.access.mode != 0)
+		return line->stamp.access;
+	log_warning("%s: its owner and mode are not recorded, so it is restored for you alone",
+		    line->name);
+	return (struct file_access){ .uid = geteuid(), .gid = getegid(), .mode = S_IFREG | 0600 };
+}
+
 /* Return 0, 1 if the file turns out to be doubtful, or a negative errno. */
 static int replace_file(struct set_repair *s, const struct candidate *p, size_t f, struct err *err)
 {
 	struct manifest_edit_line *line = p->target->line;
+	const struct file_access allowed = choose_access(line);
 	const struct restore_target place = { .path = line->name,
 					      .directory = ".",
 					      .seen = &p->seen,
-					      .set = s->sources.volumes.paths[0],
 					      .set_time = choose_mtime(s, p),
-					      .discards_original = true };
+					      .access = &allowed };
 	const uint64_t size = (uint64_t)p->seen.st_size;
 	struct restore file;
 	int r = restore_open(&file, &place, err);
 
-	if (r == -EACCES && strstr(err->text, "hint:") == NULL) {
-		const struct err why = *err;
-
-		(void)err_set(err, r,
-			      "%s; hint: make its directory writable, or run the repair as root",
-			      why.text);
-	}
+	if (r == 0)
+		r = solve_for(s, p, f, err);
 	if (r == 0)
 		r = rebuild_write(&s->rebuild, f, file.file.fd, err);
 	if (r == 0)
@@ -384,31 +448,37 @@ static int replace_file(struct set_repair *s, const struct candidate *p, size_t 
 	return r;
 }
 
-/* Compute the lost blocks of the set, once, if file f needs any. */
-static int solve_for(struct set_repair *s, size_t f, struct err *err)
+/* Log a failed repair. Writes are fatal only in the file's directory, so name that as the place. */
+static void log_failure(const char *name, int error, const struct err *err)
 {
-	if (blocks_count_lost(&s->sources.blocks, &s->sources.volumes.set->files[f]) == 0)
-		return 0;
-	if (s->solve_result > 0)
-		s->solve_result = rebuild_solve(&s->rebuild, s->recovery->directory,
-						s->options->jobs, &s->solve_err);
-	return s->solve_result < 0 ? err_set(err, s->solve_result, "%s", s->solve_err.text) : 0;
+	const char *hint = error == -EACCES                       ? "make its directory writable"
+			   : error == -EROFS                      ? "remount its disk read-write"
+			   : error == -ENOSPC || error == -EDQUOT ? "free some space there"
+								  : NULL;
+	char *directory = existing_parent(name);
+
+	if (hint == NULL || strstr(err->text, "hint:") != NULL)
+		log_error("cannot repair %s: %s", name, err->text);
+	else
+		log_error("cannot repair %s: %s in the directory %s; hint: %s", name, err->text,
+			  directory, hint);
+	mem_free(directory);
 }
 
 static void repair_candidate(struct set_repair *s, const struct candidate *p)
 {
 	size_t f = s->sources.files[p->member - s->set->members];
 	struct err err;
-	int r;
+	int r = 0;
 
 	if (f == SIZE_MAX)
 		r = err_set(&err, -ENODATA, "%s does not describe it", s->set->path);
-	else
-		r = solve_for(s, f, &err);
+	else if (p->seen.st_nlink == 0) /* create no directories for a file that is lost */
+		r = solve_for(s, p, f, &err);
 	if (r == 0)
 		r = replace_file(s, p, f, &err);
 	if (r < 0)
-		log_error("cannot repair %s: %s", p->target->line->name, err.text);
+		log_failure(p->target->line->name, r, &err);
 	if (r != 0)
 		p->target->outcome = r > 0           ? OUTCOME_REFUSED
 				     : r == -ENODATA ? OUTCOME_LOST

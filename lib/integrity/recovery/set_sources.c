@@ -147,22 +147,6 @@ void set_sources_release(struct set_sources *s)
 	s->files = NULL;
 }
 
-bool set_sources_has_displaced(const struct set_sources *s, const char *path)
-{
-	const struct par2_set *set = s->volumes.set;
-
-	for (size_t f = 0; f < set->file_count; f++) {
-		const struct block_location *p = s->blocks.locations + set->files[f].slice_first;
-
-		for (size_t i = 0; i < set->files[f].slice_count; i++)
-			if (p[i].is_known &&
-			    (p[i].source != f || p[i].offset != i * set->slice_size) &&
-			    strcmp(s->blocks.sources[p[i].source], path) == 0)
-				return true;
-	}
-	return false;
-}
-
 void set_sources_redirect(struct set_sources *s, const char *path, const char *copy)
 {
 	for (size_t i = 0; i < s->blocks.source_count; i++) {

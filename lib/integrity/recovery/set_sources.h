@@ -22,9 +22,6 @@ bool set_sources_open(struct set_sources *s, const struct recovery *r,
 		      const struct recovery_set *set, uint64_t jobs, struct progress *progress);
 void set_sources_release(struct set_sources *s);
 
-/* Return whether the file at `path` holds blocks that are not its own blocks in their places. */
-bool set_sources_has_displaced(const struct set_sources *s, const char *path);
-
 /* Read the blocks that were found at `path` from `copy` instead. */
 void set_sources_redirect(struct set_sources *s, const char *path, const char *copy);
 

@@ -18,6 +18,7 @@
 #include "integrity/repair/writers.h"
 #include "os/fd.h"
 #include "os/log.h"
+#include "os/permissions.h"
 
 #include "base/banned.h"
 
@@ -27,6 +28,8 @@ enum {
 	LINKS_MAX = 100, /* symbolic links examined per path */
 	ATTRIBUTE_BYTES = 64 << 10 /* kernel limit for an xattr value and for the name list */
 };
+
+static const char acl_attribute[] = "system.posix_acl_access";
 
 /* Log the warning "WHAT PATH: REASON", with the reason taken from errno. */
 static void warn(const char *path, const char *what)
@@ -47,15 +50,19 @@ static size_t relative_start(const char *path, const char *directory)
 }
 
 /* Create the missing parent directories of `path` below `directory`. */
-static int make_directories(char *path, const char *directory)
+static int make_directories(char *path, const char *directory, bool is_private)
 {
 	for (char *slash = strchr(path + relative_start(path, directory), '/'); slash != NULL;
 	     slash = strchr(slash + 1, '/')) {
 		int error = 0;
 
 		*slash = '\0';
-		if (mkdir(path, 0777) < 0 && errno != EEXIST)
-			error = -errno;
+		if (mkdir(path, is_private ? 0700 : 0777) < 0)
+			error = errno == EEXIST ? 0 : -errno;
+		else if (is_private)
+			log_warning("%s: created with mode 700; hint: give it its former owner and "
+				    "mode, which are not recorded",
+				    path);
 		*slash = '/';
 		if (error < 0)
 			return error;
@@ -144,20 +151,31 @@ static bool set_attribute(int fd, const char *name, struct span value)
 	return fchmod(fd, st.st_mode) == 0 && is_set;
 }
 
-/* Copy the extended attributes, including ACLs. Drop capabilities, like set-user-ID bits. */
-static void copy_attributes(const char *from, int fd)
+/*
+ * Copy the extended attributes of the damaged file, except for its ACL, which belongs with its mode.
+ * Drop capabilities, like set-user-ID bits.
+ */
+static void copy_attributes(const struct restore *r)
 {
 	char *names = mem_alloc(2 * ATTRIBUTE_BYTES), *value = names + ATTRIBUTE_BYTES;
-	ssize_t size = listxattr(from, names, ATTRIBUTE_BYTES);
+	int from = fd_open(r->path, O_RDONLY | O_NONBLOCK | O_NOCTTY, 0);
+	ssize_t size = 0;
+	struct stat st;
 
+	/* Another user may have substituted a file, whose attributes could grant access. */
+	if (from >= 0 && fd_stat(from, &st) == 0 && st.st_uid == r->old.st_uid)
+		size = flistxattr(from, names, ATTRIBUTE_BYTES);
 	for (ssize_t at = 0; at < size; at += (ssize_t)strlen(names + at) + 1) {
-		ssize_t n = getxattr(from, names + at, value, ATTRIBUTE_BYTES);
+		ssize_t n = fgetxattr(from, names + at, value, ATTRIBUTE_BYTES);
 
+		if (strcmp(names + at, acl_attribute) == 0)
+			continue;
 		if (strcmp(names + at, "security.capability") == 0)
-			log_warning("%s: file capabilities are not restored", from);
-		else if (n < 0 || !set_attribute(fd, names + at, span_of(value, (size_t)n)))
-			warn(from, "cannot restore an extended attribute of");
+			log_warning("%s: file capabilities are not restored", r->path);
+		else if (n < 0 || !set_attribute(r->file.fd, names + at, span_of(value, (size_t)n)))
+			warn(r->path, "cannot restore an extended attribute of");
 	}
+	(void)fd_close(from); /* read-only descriptor */
 	mem_free(names);
 }
 
@@ -213,14 +231,65 @@ static int copy_mode_and_owner(int fd, const struct restore_target *target)
 	return fchmod(fd, model.st_mode & 0777) < 0 ? -errno : 0;
 }
 
+/* Give the private replacement this access and no ACL, as far as the caller is allowed to. */
+static void set_access(const struct restore *r, struct file_access access)
+{
+	const int fd = r->file.fd;
+	mode_t mode = access.mode & 0777u;
+	struct stat st;
+
+	if (fchown(fd, access.uid, access.gid) < 0 && fchown(fd, (uid_t)-1, access.gid) < 0)
+		mode = permissions_limit_group(mode);
+	/* The directory may have a default ACL, which the mode would activate. */
+	if ((permissions_has_acl(fd) && fremovexattr(fd, acl_attribute) < 0) ||
+	    fchmod(fd, mode) < 0)
+		warn(r->path, "cannot set the permissions of");
+	if (fd_stat(fd, &st) == 0 && (r->old.st_nlink > 0 || st.st_uid != access.uid))
+		log_warning("%s: the repaired file gets uid %u, gid %u and mode %03o", r->path,
+			    (unsigned)st.st_uid, (unsigned)st.st_gid, (unsigned)st.st_mode & 0777);
+}
+
+/*
+ * Open a replacement that grants no more than `access` at any time. It keeps the permissions of the
+ * damaged file as far as they are within that.
+ */
+static int open_within(struct restore *r, const char *path, struct file_access access,
+		       struct err *err)
+{
+	const struct stat *old = &r->old;
+	int error = file_replace_open_private(&r->file, path, err);
+	mode_t mode = access.mode;
+
+	if (error < 0)
+		return error;
+	if (old->st_nlink == 0 || old->st_uid != access.uid) {
+		set_access(r, access);
+		return 0;
+	}
+	if (old->st_gid != access.gid)
+		mode = permissions_limit_group(mode) & (0770 | mode >> 3);
+	if ((old->st_mode & 077 & ~mode) == 0) {
+		error = permissions_inherit(r->file.fd, r->file.dir_fd, r->file.name, old, true,
+					    err);
+	} else {
+		if (getxattr(r->path, acl_attribute, NULL, 0) > 0)
+			mode = permissions_limit_group(
+				mode); /* the group bits were the ACL's mask */
+		access.gid = old->st_gid;
+		access.mode = (uint16_t)(old->st_mode & (0700 | mode));
+		set_access(r, access);
+	}
+	if (error == 0)
+		copy_attributes(r);
+	return error;
+}
+
 int restore_open(struct restore *r, const struct restore_target *target, struct err *err)
 {
 	struct span name = span_str(target->path);
 	int links = 0, error = count_links(target->path, target->directory, &links, err);
 
-	*r = (struct restore){ .file = FILE_REPLACE_INIT,
-			       .is_linked = links > 0,
-			       .discards_original = target->discards_original };
+	*r = (struct restore){ .file = FILE_REPLACE_INIT, .is_linked = links > 0 };
 	if (error < 0)
 		return error;
 	if (realpath(target->path, r->path) == NULL || stat(r->path, &r->old) < 0) {
@@ -228,17 +297,20 @@ int restore_open(struct restore *r, const struct restore_target *target, struct 
 		if (name.len >= sizeof(r->path))
 			return err_set_errno(err, -ENAMETOOLONG);
 		memcpy(r->path, name.data, name.len + 1);
-		error = make_directories(r->path, target->directory);
+		error = make_directories(r->path, target->directory, target->access != NULL);
 	}
 	if (error == 0 && restore_has_changed(target->seen, &r->old))
 		return err_set(err, -EAGAIN,
 			       "it changed during the repair; hint: run the repair again");
 	r->may_be_edited = repair_may_be_edited(&r->old, target->set_time);
 	r->mtime = restore_mtime(&r->old, target->set_time);
-	error = error < 0 ? err_set_errno(err, error)
-			  : file_replace_open(&r->file, target->path, err);
+	if (error < 0)
+		return err_set_errno(err, error);
+	if (target->access != NULL)
+		return open_within(r, target->path, *target->access, err);
+	error = file_replace_open(&r->file, target->path, err);
 	if (error == 0 && r->old.st_nlink > 0)
-		copy_attributes(r->path, r->file.fd);
+		copy_attributes(r);
 	else if (error == 0 && copy_mode_and_owner(r->file.fd, target) < 0)
 		warn(r->path, "cannot set the permissions of");
 	return error;

@@ -21,6 +21,7 @@
 
 #include "base/err.h"
 #include "integrity/repair/repair_rules.h"
+#include "integrity/scan/file_access.h"
 #include "os/file.h"
 
 struct restore {
@@ -33,7 +34,7 @@ struct restore {
 	bool is_linked; /* the path includes a symbolic link */
 	char path[PATH_MAX]; /* the target, with symbolic links resolved */
 	struct stat written; /* set by restore_commit: the replacement, before it got its name */
-	bool discards_original; /* private */
+	bool discards_original; /* may be set before restore_commit: do not keep NAME.damaged */
 	struct stat old; /* private; zeros if the file was missing */
 	struct timespec mtime; /* private */
 	bool may_be_edited; /* private; see repair_may_be_edited */
@@ -50,8 +51,12 @@ struct restore_target {
 	const char *directory; /* base directory of the set; normally a prefix of path */
 	const struct stat *seen; /* the file when it was verified; zeros if it was missing */
 	struct timespec set_time; /* mtime of the set */
-	bool discards_original; /* do not keep NAME.damaged */
-	/* Used only if the file is missing: */
+	/*
+	 * If not NULL, the access that the contents had when they were intact. The replacement gets
+	 * this owner and grants no more than this, and missing directories get mode 0700.
+	 */
+	const struct file_access *access;
+	/* Used only if the file is missing and `access` is NULL: */
 	const char *renamed; /* renamed copy to take the mode and owner from, or NULL */
 	const char *set; /* otherwise, grant no more access than this file of the set does */
 };

@@ -14,6 +14,7 @@
 #include "codec/crc/checksum.h"
 #include "codec/digest/digest.h"
 #include "integrity/scan/disks.h"
+#include "integrity/scan/file_access.h"
 #include "integrity/scan/hash_source.h"
 
 struct download_tls;
@@ -59,6 +60,7 @@ struct hash_job {
 	uint64_t size; /* result: bytes read */
 	dev_t device; /* result, with inode: identifies the file that was read */
 	ino_t inode;
+	struct file_access access; /* result: of the file that was read */
 	char short_path[HASH_SHORT_PATH_BYTES]; /* private: inline storage for a short path */
 	uint8_t digests[DIGEST_COUNT][LIMIT_DIGEST_BYTES]; /* results, like the next two fields */
 	uint8_t checksum_value[CHECKSUM_BYTES];

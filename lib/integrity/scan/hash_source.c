@@ -79,6 +79,7 @@ void hash_source_set_identity(struct hash_job *job, const struct stat *st)
 {
 	job->device = st->st_dev;
 	job->inode = st->st_ino;
+	job->access = file_access_of(st);
 }
 
 void hash_source_prefetch(const struct hash_job *job)

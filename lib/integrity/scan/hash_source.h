@@ -56,7 +56,7 @@ int hash_source_open_regular(const struct hash_job *job) __attribute__((warn_unu
 /* Return the bytes that this thread has read from disk, or 0 if the kernel does not count them. */
 uint64_t hash_source_disk_bytes(void);
 
-/* Record the file's device and inode in the job. */
+/* Record the file's device, inode and access in the job. */
 void hash_source_set_identity(struct hash_job *job, const struct stat *st);
 
 /*

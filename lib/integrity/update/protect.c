@@ -10,6 +10,7 @@
 
 #include "base/mem.h"
 #include "base/path.h"
+#include "integrity/manifest/authority.h"
 #include "integrity/recovery/recovery_owner.h"
 #include "integrity/recovery/recovery_renew.h"
 #include "integrity/recovery/recovery_repair.h"
@@ -157,6 +158,10 @@ static void protect(struct update *u)
 	if (code == EXIT_YES && u->config->is_dry_run) {
 		code = renew_sets(u, &r);
 	} else if (code == EXIT_YES) {
+		if (!u->lines.is_trusted)
+			log_warning("%s: root will not repair files from this archive, because "
+				    "%s; " AUTHORITY_HINT,
+				    u->lines.name, u->lines.distrust.text);
 		repair_known_damage(u, &r);
 		/* The copies come first too, because the first renewal may take days. */
 		if (r.set_count == 0)

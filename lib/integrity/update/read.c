@@ -131,8 +131,9 @@ static void on_new_file(struct update *u, const struct update_job *job)
 void read_on_digest(void *context, void *arg)
 {
 	struct update *u = context;
-	const struct update_job *job = arg;
+	struct update_job *job = arg;
 
+	job->stamp.access = job->hash.access;
 	if (job->line == NO_LINE)
 		on_new_file(u, job);
 	else

@@ -153,7 +153,7 @@ needs_root()
 	diff -r good p
 }
 
-@test "ckcheck scrub: unreadable sectors are repaired, and unwritten files need no copy" {
+@test "ckcheck scrub: unreadable sectors are repaired, and the old version is saved" {
 	compile_preload during_read
 	make_archive 50%
 	inode=$(stat -c %i p/a)
@@ -162,7 +162,8 @@ needs_root()
 	assert_output_is $'REPAIRED\tp/a'
 	[ "$(stat -c %i p/a)" != "$inode" ]
 	diff -r good p
-	[ ! -e S.recovery/damaged ]
+	[ -s S.recovery/damaged/p/a ]
+	[[ $stderr = *'is saved as'* && $stderr != *'an edit'* ]]
 }
 
 @test "ckcheck scrub: listed hard links stay linked, and others are reported" {
@@ -228,7 +229,7 @@ needs_root()
 		cmp damaged p/a; ls -A p
 		mount -o remount,size=1M p; ckcheck scrub -q --repair S'
 	assert_output_is $'FAILED\tp/a\n1\na\nb\nc\nsub\nREPAIRED\tp/a'
-	assert_stderr_has 'cannot repair p/a: no space left'
+	assert_stderr_has 'cannot repair p/a: no space left on device in the directory p'
 }
 
 @test "ckcheck scrub: a read-only directory gets a hint" {
@@ -254,7 +255,7 @@ needs_root()
 	smash p/sub/d
 	mv p/sub victim
 	ln -s ../victim p/sub
-	chown -h 12345 p/sub S.recovery/damaged/p
+	chown -h 12345 p/sub
 	cp victim/d before
 	run -1 --separate-stderr ckcheck scrub -q --repair S
 	assert_output_is $'REPAIRED\tp/a\nFAILED\tp/sub/d'
@@ -264,33 +265,13 @@ needs_root()
 	[ "$(stat -c '%u %a' S.recovery/damaged/p.2/a)" = '0 600' ]
 }
 
-@test "ckcheck scrub: another user's manifest cannot make root replace other files" {
-	needs_root
-	make_archive
-	chown 12345 S p/b
-	smash p/a
-	smash p/b
-	run -1 --separate-stderr ckcheck scrub -q --repair S
-	assert_output_is $'REPAIRED\tp/b\nFAILED\tp/a'
-	assert_stderr_has 'the manifest belongs to a user who does not own the file'
-	[ "$(stat -c %u p/b)" = 12345 ]
-
-	mkdir -m 777 shared
-	ckcheck update -q --protect 10% shared/S "$PWD/good"
-	smash good/a
-	run -1 --separate-stderr ckcheck scrub -q --repair shared/S
-	assert_stderr_has 'outside the working directory'
-}
-
 @test "ckcheck scrub: what root writes in a user's archive belongs to that user" {
 	needs_root
 	umask 077
 	make_archive
-	smash p/a
 	rm S.recovery/????????????????.par2
 	chown -R 12345:12345 p S*
 	run -0 ckcheck scrub -q --repair S
-	[ -s S.recovery/damaged/p/a ]
 	[ "$(find p S* ! -uid 12345)" = '' ]
 }
 

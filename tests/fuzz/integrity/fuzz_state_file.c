@@ -38,6 +38,9 @@ static void compare(void *context, const struct state_record *record)
 	fuzz_require(m->next < RECORDS_MAX);
 	written = &m->records[m->next++];
 	fuzz_require(record->key == written->key && stamp_equal(&record->stamp, &written->stamp));
+	fuzz_require(record->stamp.access.uid == written->stamp.access.uid);
+	fuzz_require(record->stamp.access.gid == written->stamp.access.gid);
+	fuzz_require(record->stamp.access.mode == written->stamp.access.mode);
 	fuzz_require(record->verified_s == written->verified_s);
 	fuzz_require(record->condition == written->condition);
 }

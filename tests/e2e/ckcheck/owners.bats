@@ -1,0 +1,140 @@
+# Who may have a file repaired, and who can read the result.
+# shellcheck disable=SC2154,SC2016 # status, output and stderr are set by run; sh expands
+
+bats_require_minimum_version 1.5.0
+load ../../lib/common
+load ../../lib/rot
+
+# make_archive: as root, protect a tree p that belongs to a user, but holds root's secret p/s.
+make_archive()
+{
+	[ "$(id -u)" = 0 ] || skip 'this test needs root'
+	umask 022
+	mkdir -p p/private meta
+	for name in s a private/b; do
+		head -c 20000 /dev/urandom >"p/$name"
+	done
+	chown 12345:12346 p p/a
+	chmod 600 p/s
+	chmod 640 p/a
+	chmod 700 p/private
+	touch -d '2020-01-01 00:00:00.5' p/s p/a p/private/b
+	cp -a p good
+	ckcheck update -q --protect 100% meta/S p
+}
+
+# smash FILE: overwrite bytes, too many to correct without a recovery block.
+smash()
+{
+	head -c 100 /dev/urandom | keep_mtime "$1" dd of="$1" conv=notrunc status=none
+}
+
+# substitute FILE OWNER: replace a file with zeros of the same size and mtime.
+substitute()
+{
+	truncate -r "$1" x
+	touch -r "$1" x
+	chown "$2" x
+	mv -f x "$1"
+}
+
+@test "ckcheck scrub: a user who substitutes a file does not receive its contents" {
+	make_archive
+	substitute p/s 12345
+	for _ in 1 2; do
+		run -1 --separate-stderr ckcheck scrub -q --repair meta/S
+		assert_output_is $'FAILED\tp/s'
+		assert_stderr_has 'its owner has changed from uid 0 to uid 12345'
+	done
+	mv p/s p/t
+	run ! ckcheck update -q --protect 100% meta/S p
+	run -1 ckcheck scrub -q --repair meta/S
+	cmp -n 20000 /dev/zero p/t
+	ckcheck scrub -q --restore p/t meta/S
+	cmp good/s p/t
+	[ "$(stat -c '%u %a' p/t)" = '0 600' ]
+}
+
+@test "ckcheck scrub: a repair grants no more access than the file had when it last matched" {
+	make_archive
+	substitute p/s 0
+	chgrp 12347 p/a
+	smash p/a
+	run -0 --separate-stderr ckcheck scrub -q --repair meta/S
+	assert_stderr_has 'p/s: the repaired file gets uid 0, gid 0 and mode 600'
+	[ "$(stat -c '%u %a' p/s p/a)" = $'0 600\n12345 600' ]
+
+	# Changes to an intact file are recorded, even if scrub leaves its new mtime to update.
+	chown 12345 p/s
+	chmod 644 p/s
+	touch p/s
+	ckcheck scrub -q meta/S
+	rm p/s
+	ckcheck scrub -q --restore p/s meta/S
+	[ "$(stat -c '%u %a' p/s)" = '12345 644' ]
+}
+
+@test "ckcheck scrub: --restore gives a deleted file its owner and mode, in a private directory" {
+	make_archive
+	rm -r p/a p/private
+	setfacl -d -m u:12347:r p || true # not every system has ACLs
+	run -0 --separate-stderr ckcheck scrub -q --restore p meta/S
+	assert_stderr_has 'p/private: created with mode 700'
+	[ "$(stat -c '%u %g %a' p/a p/private/b)" = "$(stat -c '%u %g %a' good/a good/private/b)" ]
+	[ "$(stat -c '%u %a' p/private)" = '0 700' ]
+	[[ $(ls -l p/a) != ??????????+* ]]
+
+	rm meta/S.state meta/S.recovery/state
+	substitute p/s 12345
+	run -1 ckcheck scrub -q --repair meta/S
+	run -0 --separate-stderr ckcheck scrub -q --restore p/s meta/S
+	assert_stderr_has 'its owner and mode are not recorded'
+	[ "$(stat -c '%u %a' p/s)" = '0 600' ]
+}
+
+@test "ckcheck scrub: root repairs nothing from files that another user can change" {
+	make_archive
+	smash p/s
+	cp p/s damaged
+	cp -a meta trusted
+	for harm in 'chown 12345 meta' 'chmod 1777 meta' 'chown 12345 meta/S' \
+		'chmod g+w meta/S.state' 'chown 12345 meta/S.recovery/*.par2' \
+		'mv meta real; ln -s real meta; chown -h 12345 meta' \
+		'mv meta/S.recovery p/sets; ln -s ../p/sets meta/S.recovery'; do
+		eval "$harm"
+		for option in --repair --restore=p/s; do
+			run -1 --separate-stderr ckcheck scrub -q "$option" meta/S
+			assert_stderr_has 'root does not repair'
+			cmp damaged p/s
+		done
+		rm -rf meta real p/sets
+		cp -a trusted meta
+	done
+	ckcheck scrub -q --repair meta/S
+	cmp good/s p/s
+
+	chown 12345 meta
+	run -0 --separate-stderr ckcheck update -q --protect 100% meta/S p
+	assert_stderr_has 'root will not repair'
+	assert_stderr_has 'meta belongs to another user'
+}
+
+@test "ckcheck scrub: a read-only or full recovery disk does not prevent a repair" {
+	make_archive
+	unshare -m mount -t tmpfs none meta 2>/dev/null || skip 'nothing can be mounted'
+	mv meta/S.recovery sets
+	mkdir meta/S.recovery
+	for harm in 'mount -o remount,ro "$0"' '! cat /dev/zero >"$0/fill"'; do
+		smash p/a
+		cp p/a damaged
+		run -0 --separate-stderr unshare -m sh -ec 'mount -t tmpfs -o size=1M,mode=700 none "$0"
+			cp -a sets/. "$0"; eval "$1" || exit; ckcheck scrub -q --repair meta/S' \
+			meta/S.recovery "$harm"
+		assert_output_is $'REPAIRED\tp/a'
+		assert_stderr_has 'S.recovery/damaged: '
+		assert_stderr_has 'p/a.damaged'
+		cmp good/a p/a
+		cmp damaged p/a.damaged
+		rm p/a.damaged
+	done
+}
