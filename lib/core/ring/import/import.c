@@ -230,7 +230,7 @@ static int refuse_line(struct sections *m, struct sections_error fault, struct e
 static void format_warning(struct sections *m, const struct sections_warning *w, struct err *to)
 {
 	struct span line = quote_line(m->text, w->at[0]);
-	const char *hint = w->why + strcspn(w->why, ";");
+	const char *hint = w->why + span_find(span_str(w->why), ';');
 	struct buf others = BUF_INIT(LIMIT_ERR_BYTES);
 	uint32_t first = sections_line_of(m, w->at[0]), last = first;
 
