@@ -38,6 +38,7 @@ struct file {
 	struct contents good; /* what its owner wrote */
 	struct contents actual; /* what the disk holds */
 	bool is_recorded; /* ckcheck has recorded `good`, and no edit followed */
+	bool has_failed; /* the last update reported it, so an edit needs --accept */
 };
 
 static const int64_t second_ns = 1000000000;
@@ -337,11 +338,14 @@ static struct file *check_update(const char *accepted)
 			REQUIRE(is_listed(manifest, f, &f->good), "%s lost its checksum",
 				path_of(f));
 			corrupt += is_corrupt(f);
+			f->has_failed = is_corrupt(f);
 		} else if (is_listed(manifest, f, &f->actual)) {
 			f->good = f->actual; /* earlier corruption is undetectable */
 			f->is_recorded = true;
+			f->has_failed = false;
 		} else {
-			REQUIRE(m.is_reset, "the edit of %s was not accepted", path_of(f));
+			REQUIRE(m.is_reset || f->has_failed, "the edit of %s was not accepted",
+				path_of(f));
 			doubted = f;
 		}
 	}

@@ -62,7 +62,8 @@ class File:
     good: bytes  # what its owner wrote
     actual: bytes  # what the disk holds
     is_recorded: bool = False  # an update has recorded `good` and the current mtime
-    is_backdated: bool = False  # it was edited and got an older mtime, so a person must decide
+    # It was edited and got an older mtime, or was written while corrupt, so a person must decide.
+    needs_accept: bool = False
 
     @property
     def is_corrupt(self):
@@ -169,8 +170,9 @@ class History:
         target.rename(path)
 
     def write(self, path, data):
-        was_backdated = path in self.files and self.files[path].is_backdated
-        self.files[path] = File(data, data, is_backdated=was_backdated)
+        old = self.files.get(path)
+        needs_accept = old is not None and (old.needs_accept or old.is_corrupt)
+        self.files[path] = File(data, data, needs_accept=needs_accept)
         self.store(path, self.next_time(), self.random.random() < 0.5)
 
     def flip_bit(self, data):
@@ -208,7 +210,7 @@ class History:
         mtime = path.stat().st_mtime_ns - 86400 * SECOND * self.random.randint(1000, 2000)
         self.edit_one_bit(path)
         if not self.files[path].is_corrupt:
-            self.files[path].is_backdated = True
+            self.files[path].needs_accept = True
             self.store(path, mtime)
 
     def touch(self, path):
@@ -329,7 +331,7 @@ class History:
         # To scrub, a large directory that was renamed looks like one that is not mounted.
         may_complain = (self.is_recovery_damaged or self.is_state_damaged or self.was_killed
                         or (self.has_renamed_directory and arguments[0] == "scrub")
-                        or any(f.is_corrupt or f.is_backdated for f in self.files.values()))
+                        or any(f.is_corrupt or f.needs_accept for f in self.files.values()))
         result = subprocess.run(["ckcheck", *arguments], env=environment, text=True, check=False,
                                 stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
         print("ckcheck", *arguments, "->", result.returncode, environment.get("DIE_AT", ""))
@@ -350,7 +352,7 @@ class History:
             wrong = set(truth.items()) ^ set(read_manifest().items())
             require(not wrong, f"the manifest is wrong about {sorted({str(p) for p, _ in wrong})}")
             for file in self.files.values():
-                file.is_recorded, file.is_backdated = True, False
+                file.is_recorded, file.needs_accept = True, False
             self.has_renamed_directory = False
         return status
 
@@ -386,7 +388,7 @@ class History:
 
     def thorough_night(self):
         repairable = self.find_repairable()
-        accepted = [f"--accept={path}" for path, file in self.files.items() if file.is_backdated]
+        accepted = [f"--accept={path}" for path, file in self.files.items() if file.needs_accept]
         statuses = self.update(*accepted), self.run(SCRUB)
         corrupt = {path for path, file in self.files.items() if file.is_corrupt}
         require(not corrupt & repairable, f"not repaired: {[str(p) for p in corrupt & repairable]}")

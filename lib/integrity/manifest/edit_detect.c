@@ -115,21 +115,14 @@ static enum edit_verdict judge_stamp(const char *path, const struct stamp *then)
 	return now.inode == then->inode ? EDIT_YES : EDIT_UNLESS_COPIED;
 }
 
-enum edit_verdict edit_detect_judge(struct edit_detect *d, const struct hash_job *job, uint64_t key,
-				    uint32_t algs)
+enum edit_verdict edit_detect_judge(struct edit_detect *d, const char *path, uint64_t key)
 {
 	struct stamp then;
 
 	if (!d->has_state)
 		return EDIT_NO;
 	then = recorded_stamp(d, key);
-	for (; algs != 0; algs &= algs - 1) {
-		enum digest_id id = (enum digest_id)__builtin_ctz(algs);
-
-		if (stamp_has_failed_with(&then, span_of(job->digests[id], digest_alg(id)->size)))
-			return EDIT_NO; /* it has only been touched since it failed */
-	}
-	return judge_stamp(job->path, &then);
+	return judge_stamp(path, &then);
 }
 
 bool edit_detect_is_copy(struct edit_detect *d)

@@ -54,9 +54,8 @@ void edit_detect_release(struct edit_detect *d);
 /* Note that a file matches its line. `key` is the line's state_file_key. */
 void edit_detect_add_match(struct edit_detect *d, const char *path, uint64_t key);
 
-/* Judge a file that does not match its line. `algs` is the bit set of the digests that job has. */
-enum edit_verdict edit_detect_judge(struct edit_detect *d, const struct hash_job *job, uint64_t key,
-				    uint32_t algs);
+/* Judge a file that does not match its line. `key` is the line's state_file_key. */
+enum edit_verdict edit_detect_judge(struct edit_detect *d, const char *path, uint64_t key);
 
 /* Return whether most of the matching files have both a newer mtime and a new inode. */
 bool edit_detect_is_copy(struct edit_detect *d);

@@ -82,15 +82,23 @@ enum file_condition line_verdict_record(struct manifest_edit *l, struct manifest
 	if (job->verdict != HASH_DONE || now.mtime_ns != before->mtime_ns ||
 	    now.inode != before->inode || now.size != before->size)
 		return set_condition(l, line,
-				     stamp_age(&now, &line->stamp) == STAMP_NEWER
+				     change_classify(&now, &line->stamp) == CHANGE_EDIT
 					     ? CONDITION_EDITED
 					     : CONDITION_UNREADABLE);
+	line_verdict_suspect_restore(line, &now);
 	kind = change_classify_contents(&now, &line->stamp, digest_of(line, job));
 	if (kind == CHANGE_EDIT || is_replaced_by_move(l, line, &now))
 		return set_condition(l, line, CONDITION_EDITED);
 	line->stamp = stamp_of_failed(&now, &line->stamp, digest_of(line, job));
 	return set_condition(l, line,
 			     kind == CHANGE_DOUBTFUL ? CONDITION_DOUBTFUL : CONDITION_CORRUPT);
+}
+
+void line_verdict_suspect_restore(struct manifest_edit_line *line, const struct stamp *now)
+{
+	if (line->condition == CONDITION_UNREADABLE &&
+	    change_classify(now, &line->stamp) == CHANGE_EDIT)
+		line->stamp = stamp_of_failed(&line->stamp, &line->stamp, SPAN_LITERAL(""));
 }
 
 void line_verdict_set_missing(struct manifest_edit *l, struct manifest_edit_line *line)

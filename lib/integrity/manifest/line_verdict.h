@@ -14,11 +14,18 @@
 /*
  * Record the result of a job from manifest_edit_prepare_job, whose verdict must not be
  * HASH_UNKNOWN. `before` is the file's stamp from before the read. Return what was found: a file
- * that changed during the read is CONDITION_EDITED if it has a newer mtime, and otherwise
+ * that changed during the read is CONDITION_EDITED if it counts as edited, and otherwise
  * CONDITION_UNREADABLE.
  */
 enum file_condition line_verdict_record(struct manifest_edit *l, struct manifest_edit_line *line,
 					const struct hash_job *job, const struct stamp *before);
+
+/*
+ * Call this before classifying a file that differs and has the stamp `now`. If the file was
+ * unreadable and has been written since, give the line a failed stamp: the write may be a bad
+ * restore.
+ */
+void line_verdict_suspect_restore(struct manifest_edit_line *line, const struct stamp *now);
 
 /* Record that the line's file is missing. */
 void line_verdict_set_missing(struct manifest_edit *l, struct manifest_edit_line *line);

@@ -89,6 +89,7 @@ struct manifest_edit {
 	bool is_changed, is_cache_changed; /* which files manifest_edit_save must write */
 	struct archive_history history; /* read from the state file, and saved to it */
 	bool has_state; /* a state file or its backup copy was loaded */
+	bool is_foreign; /* the state was saved for a manifest with other contents */
 	/*
 	 * EXIT_MALFORMED if manifest_edit_read has reported and skipped malformed lines, which it
 	 * does in every mode but EDIT_MANIFEST. The caller includes this in its exit status.

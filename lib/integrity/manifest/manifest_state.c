@@ -151,6 +151,8 @@ void manifest_state_load(struct manifest_edit *l, struct state_source *source)
 			line->stamp.mtime_ns = stamp_of(&l->before).mtime_ns;
 	}
 	l->has_state = source->exists;
+	l->is_foreign = source->header.manifest.size != 0 &&
+			source->header.manifest.checksum != l->identity.checksum;
 	l->history = source->header.history;
 	l->is_cache_changed |= source->exists && !source->is_current;
 	if (source->is_damaged)

@@ -9,9 +9,10 @@
 
 #include "base/banned.h"
 
-/* Flags in ctime_ns. The first is never set in a real ctime, and the second needs the first. */
+/* Flags in ctime_ns. The first is never set in a real ctime, and the others need the first. */
 static const uint64_t failed_bit = (uint64_t)1 << 63;
 static const uint64_t corrupt_bit = (uint64_t)1 << 62; /* the failure looked like corruption */
+static const uint64_t rewritten_bit = (uint64_t)1 << 61; /* see stamp_was_rewritten */
 static const uint64_t ns = 1000000000;
 static const uint64_t coarsest_ns = 2000000000; /* the coarsest timestamp resolution (FAT) */
 
@@ -51,7 +52,11 @@ struct stamp stamp_of_failed(const struct stamp *now, const struct stamp *then, 
 	struct stamp s = *now;
 
 	s.access = then->access;
-	s.ctime_ns = failed_bit | xxh3(digest, 0) >> 2;
+	s.ctime_ns = failed_bit | xxh3(digest, 0) >> 3;
+	if (stamp_was_rewritten(then) ||
+	    (stamp_has_failed(then) && !stamp_has_failed_with(then, digest) &&
+	     stamp_age(now, then) == STAMP_NEWER))
+		s.ctime_ns |= rewritten_bit;
 	if (kind == CHANGE_CORRUPTION || kind == CHANGE_LIKELY_CORRUPTION)
 		s.ctime_ns |= corrupt_bit;
 	if ((int64_t)then->mtime_ns > (int64_t)now->mtime_ns)
@@ -66,7 +71,13 @@ bool stamp_has_failed(const struct stamp *s)
 
 bool stamp_has_failed_with(const struct stamp *s, struct span digest)
 {
-	return (s->ctime_ns & ~corrupt_bit) == (failed_bit | xxh3(digest, 0) >> 2);
+	return (s->ctime_ns & ~(corrupt_bit | rewritten_bit)) ==
+	       (failed_bit | xxh3(digest, 0) >> 3);
+}
+
+bool stamp_was_rewritten(const struct stamp *s)
+{
+	return stamp_has_failed(s) && (s->ctime_ns & rewritten_bit) != 0;
 }
 
 /* Return whether a file system or an archiver may have rounded `exact_ns` to `coarse_ns`. */
@@ -107,7 +118,7 @@ enum change_kind change_classify(const struct stamp *now, const struct stamp *th
 	enum stamp_age age = stamp_age(now, then);
 
 	if (age == STAMP_NEWER)
-		return CHANGE_EDIT;
+		return stamp_has_failed(then) ? CHANGE_DOUBTFUL : CHANGE_EDIT;
 	if (age == STAMP_OLDER || stamp_is_none(then) ||
 	    (stamp_has_failed(then) && (then->ctime_ns & corrupt_bit) == 0))
 		return CHANGE_DOUBTFUL;

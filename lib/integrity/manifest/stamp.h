@@ -36,7 +36,7 @@ enum stamp_age {
 
 /* Why a file no longer matches its checksum, as far as its stamp shows. */
 enum change_kind {
-	CHANGE_EDIT, /* a newer mtime */
+	CHANGE_EDIT, /* a newer mtime, on a file that has not failed */
 	CHANGE_CORRUPTION, /* the same mtime, ctime and inode, so no process wrote the file */
 	/*
 	 * The same or a rounded mtime, and the same or a smaller size, but another ctime or inode.
@@ -65,9 +65,9 @@ struct stamp stamp_to_record(const struct stamp *before);
 
 /*
  * Return the stamp to record for a file that failed verification. `now` is its current stamp, and
- * `then` its recorded one. The file is read again by every update, and counts as edited only once
- * its mtime is later than in both `now` and `then`, and its checksum is no longer `digest`. A hash
- * of `digest` takes the place of the ctime. The access remains that of `then`.
+ * `then` its recorded one. The file is read again by every update, and never counts as edited,
+ * because a later write may be a bad restore. A hash of `digest`, its current checksum, takes the
+ * place of the ctime. The access remains that of `then`.
  */
 struct stamp stamp_of_failed(const struct stamp *now, const struct stamp *then, struct span digest);
 
@@ -77,6 +77,9 @@ bool stamp_has_failed(const struct stamp *s);
 /* Return whether a recorded stamp was made by stamp_of_failed with this digest. */
 bool stamp_has_failed_with(const struct stamp *s, struct span digest);
 
+/* Return whether a recorded stamp is of a file that failed, was written again, and still failed. */
+bool stamp_was_rewritten(const struct stamp *s);
+
 /*
  * Compare a file's current mtime (`now`) with the recorded one (`then`). The ctime decides doubtful
  * cases, such as an mtime in the future.
@@ -85,8 +88,8 @@ enum stamp_age stamp_age(const struct stamp *now, const struct stamp *then);
 
 /*
  * Classify a file that does not match its checksum, from its current stamp (`now`) and the recorded
- * one (`then`). For CHANGE_EDIT, callers also consult stamp_has_failed_with. If `then` was made by
- * stamp_of_failed, corruption is reported as CHANGE_LIKELY_CORRUPTION.
+ * one (`then`). If `then` was made by stamp_of_failed, corruption is reported as
+ * CHANGE_LIKELY_CORRUPTION, and a newer mtime as CHANGE_DOUBTFUL.
  */
 enum change_kind change_classify(const struct stamp *now, const struct stamp *then);
 

@@ -44,7 +44,6 @@ struct deferred_entry {
 struct verify_job {
 	struct hash_job hash; /* must be first, as hash_pool requires */
 	uint64_t key; /* identifies the line in the state file */
-	uint32_t algs; /* all that are computed if the file does not match */
 };
 
 struct verifier {
@@ -133,7 +132,7 @@ static void write_verdict(struct verifier *c, const char *verdict, const struct 
 /* Count a file that differs, and return EDITED or FAILED, or NULL to leave it to decide_edits. */
 static const char *judge_mismatch(struct verifier *c, const struct verify_job *job)
 {
-	switch (edit_detect_judge(&c->edits, &job->hash, job->key, job->algs)) {
+	switch (edit_detect_judge(&c->edits, job->hash.path, job->key)) {
 	case EDIT_NO:
 		break;
 	case EDIT_YES:
@@ -343,7 +342,6 @@ static void submit_job(struct verifier *c, const struct manifest_entry *entry, u
 		url = path_join(span_str(base), entry_name_relative_to(base, entry->name));
 	whole = hash_pool_job(c->hash_pool, url == NULL ? entry->name : span_str(url));
 	whole->key = key;
-	whole->algs = entry->algs | entry->algs_fallback;
 	job = &whole->hash;
 	job->source = base == NULL ? HASH_LISTED : HASH_FETCHED;
 	job->size_max = c->config->size_max;

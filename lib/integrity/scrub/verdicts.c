@@ -134,6 +134,7 @@ static const char *find_overdue(const struct scrub *s)
 struct totals {
 	uint64_t counts[FINDING_COUNT];
 	struct failure_sample names[FINDING_COUNT];
+	struct failure_sample rewritten; /* doubtful files that were written after they failed */
 };
 
 /* Give each file that was not read the finding of an earlier run, and count the findings. */
@@ -154,6 +155,8 @@ static void count_findings(struct scrub *s, struct totals *t)
 		t->counts[file->finding]++;
 		if (file->finding > FINDING_REPAIRED)
 			failure_sample_add(&t->names[file->finding], line->name);
+		if (file->finding == FINDING_DOUBTFUL && stamp_was_rewritten(&line->stamp))
+			failure_sample_add(&t->rewritten, line->name);
 	}
 }
 
@@ -189,6 +192,9 @@ static void log_failures(struct scrub *s, const struct totals *t)
 	if (!log_finding(s, t, FINDING_DOUBTFUL, " (corrupt, or edited without a newer mtime)",
 			 EXIT_NO))
 		return;
+	if (failure_sample_text(&t->rewritten)[0] != '\0')
+		log_error("%s: written again after a failure, and still different%s", name,
+			  failure_sample_text(&t->rewritten));
 	if (s->recovery.set_count > 0)
 		log_error("hint: keep a file as it is with 'ckcheck update --accept PATH %s', or "
 			  "restore it with 'ckcheck scrub --restore PATH %s'",
@@ -238,6 +244,7 @@ void verdicts_finish(struct scrub *s)
 			  "update'",
 			  s->lines.name, overdue);
 	failure_sample_release(&vanished);
+	failure_sample_release(&t.rewritten);
 	for (unsigned finding = 0; finding < FINDING_COUNT; finding++)
 		failure_sample_release(&t.names[finding]);
 }

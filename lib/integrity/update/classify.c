@@ -53,23 +53,57 @@ void classify_add_file(struct update *u, const struct difference *d, const char 
 	update_report_change(u, from == NULL ? "NEW" : "MOVED", d->path, from);
 }
 
-static enum update_suspicion find_suspicion(const struct update *u, const struct difference *d,
+/* Return the file's digest with which it has failed before, or else its first digest. */
+static struct span failed_digest(const struct difference *d, const struct stamp *then)
+{
+	for (uint32_t algs = d->algs; algs != 0; algs &= algs - 1)
+		if (stamp_has_failed_with(then, difference_first_digest(d, algs)))
+			return difference_first_digest(d, algs);
+	return difference_first_digest(d, d->algs);
+}
+
+static enum update_suspicion weigh_evidence(const struct update *u, const struct difference *d,
 					    const struct stamp *then)
 {
 	enum stamp_age age = stamp_age(&d->stamp, then);
 
-	if (update_is_accepted(u->config, d->path))
-		return SUSPICION_NONE;
-	for (uint32_t algs = d->algs; algs != 0; algs &= algs - 1)
-		if (age == STAMP_NEWER &&
-		    stamp_has_failed_with(then, difference_first_digest(d, algs)))
-			return SUSPICION_FAILED_BEFORE;
+	if (stamp_was_rewritten(then))
+		return SUSPICION_REWRITTEN;
+	if (age == STAMP_NEWER && stamp_has_failed(then))
+		return stamp_has_failed_with(then, failed_digest(d, then)) ? SUSPICION_FAILED_BEFORE
+									   : SUSPICION_REWRITTEN;
 	if (age == STAMP_NEWER)
 		return copy_evidence_explains(&u->copies, d->path, &d->stamp, then)
 			       ? SUSPICION_COPY
 			       : SUSPICION_NONE;
 	return age == STAMP_SAME || stamp_is_none(then) ? SUSPICION_SAME_TIME
 							: SUSPICION_OLDER_TIME;
+}
+
+/* Weigh the evidence and apply --accept. Report a file that only its directory gets accepted. */
+static enum update_suspicion find_suspicion(struct update *u, const struct difference *d,
+					    const struct stamp *then)
+{
+	enum update_suspicion suspicion = weigh_evidence(u, d, then);
+	enum change_kind kind = change_classify_contents(&d->stamp, then, failed_digest(d, then));
+
+	if (suspicion == SUSPICION_NONE || update_is_named(u, d->path))
+		return SUSPICION_NONE;
+	if (!update_is_accepted(u, d->path))
+		return suspicion;
+	if (kind == CHANGE_CORRUPTION || kind == CHANGE_LIKELY_CORRUPTION) {
+		u->has_refused_accept = true;
+		return suspicion;
+	}
+	if (d->line != NO_LINE) {
+		struct manifest_edit_line *first = &u->lines.items[u->lines.items[d->line].first];
+
+		if (first->is_change_reported)
+			return SUSPICION_NONE;
+		first->is_change_reported = true;
+	}
+	update_report_row(u, "ACCEPTED", d->path);
+	return SUSPICION_NONE;
 }
 
 /* Record in `l` that the file has failed. `then` is the stamp with which it was compared. */

@@ -26,6 +26,7 @@ struct update_config {
 	int is_forced; /* disable the guard */
 	const char *changes_max; /* the guard's limit, as a number or a percentage; NULL: default */
 	struct opt_texts accepted; /* files and directories whose changes are all deliberate */
+	const char *accepted_list; /* a file with the names of more such files, or NULL */
 	const char *state; /* NULL: next to the manifest */
 	const char *recovery; /* the recovery directory; NULL: next to the manifest */
 	uint64_t redundancy; /* --protect, in percent; 0: write no recovery data */
@@ -38,6 +39,7 @@ enum update_suspicion {
 	SUSPICION_OLDER_TIME,
 	SUSPICION_COPY,
 	SUSPICION_FAILED_BEFORE,
+	SUSPICION_REWRITTEN,
 	SUSPICION_COUNT
 };
 
@@ -45,6 +47,8 @@ struct update {
 	const struct update_config *config;
 	struct out *out;
 	struct manifest_edit lines;
+	struct manifest_edit former; /* see former.h; all zeros if it is not needed */
+	struct map named; /* the paths of --accept and --accept-from, without "./" */
 	struct map new_files; /* unlisted names seen in earlier directories, without "./" */
 	struct map deferred; /* failed files that are not reported yet -> enum update_suspicion */
 	struct move_detect moves; /* digests of missing files -> index of their first line */
@@ -64,10 +68,12 @@ struct update {
 	bool is_second_round;
 	bool is_last_directory; /* the directory being walked is the last operand */
 	bool has_kept_previous;
+	bool has_refused_accept; /* a file below an accepted directory looks corrupt */
 	bool is_lost; /* no listed file was found, so the disk may not be mounted */
 	uint64_t bytes; /* total size of the listed files to read */
 	uint64_t saved_ms;
 	uint64_t waited_ms; /* for racy timestamps */
+	uint64_t relisted; /* files whose lines were taken from `former` */
 	uint64_t originals_skipped; /* NAME.damaged files */
 	struct failure_sample names_skipped;
 	uint64_t missing, failed[SUSPICION_COUNT];
@@ -75,8 +81,14 @@ struct update {
 	enum exit_code code;
 };
 
-/* Return whether --accept names this path or a directory above it. */
-bool update_is_accepted(const struct update_config *config, const char *path);
+/* Fill u->named. Return EXIT_YES, or log the error and return its exit status. */
+enum exit_code update_load_accepted(struct update *u);
+
+/* Return whether --accept or --accept-from names this very path. */
+bool update_is_named(const struct update *u, const char *path);
+
+/* Return whether the path is named, or --accept names a directory above it. */
+bool update_is_accepted(const struct update *u, const char *path);
 
 /*
  * Save what has changed in the manifest and the state, or nothing in a dry run. Before the first

@@ -77,7 +77,7 @@ static uint64_t find_limit(const struct update_config *config, uint64_t files)
 
 void guard_add_edit(struct update *u, const struct difference *d)
 {
-	if (update_is_accepted(u->config, d->path))
+	if (update_is_accepted(u, d->path))
 		return;
 	u->edits.changed++;
 	failure_sample_add(&u->edits.names_changed, d->path);
@@ -157,7 +157,7 @@ static void count_files(struct census *c, const struct update *u, struct opt_ope
 		if (l->name == NULL || l->first != i)
 			continue;
 		c->files++;
-		if (l->state == LINE_MISSING && !update_is_accepted(u->config, l->name))
+		if (l->state == LINE_MISSING && !update_is_accepted(u, l->name))
 			add_vanished(c, l->name);
 	}
 	for (size_t i = 0; i < lines->loaded_count && c->names.count > 0; i++) {
@@ -178,7 +178,7 @@ static void count_files(struct census *c, const struct update *u, struct opt_ope
 		struct stat st;
 
 		if (stat(directories.items[i], &st) < 0 &&
-		    !update_is_accepted(u->config, directories.items[i]) &&
+		    !update_is_accepted(u, directories.items[i]) &&
 		    manifest_edit_all_missing_below(lines, directories.items[i]))
 			add_emptied(c, directories.items[i]);
 	}
@@ -233,8 +233,7 @@ static void log_stop(const struct update *u, const struct census *c, uint64_t li
 	log_error("stopped updating %s: no edit or deletion was recorded; hint: to list all "
 		  "changes, run the update with --dry-run and without -q",
 		  name);
-	log_error("hint: if they are deliberate, run it once with --force, or exempt a file or "
-		  "directory with --accept PATH");
+	log_error("hint: if they are deliberate, run it once with --force");
 	if (is_too_many)
 		log_error(
 			"hint: if so many changes are normal, add --max-changes N or --max-changes "

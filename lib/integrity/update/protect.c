@@ -43,22 +43,31 @@ static void report_damaged(struct update *u, const struct manifest_edit_line *li
 	}
 }
 
-/* Repair the files that may be repaired, and report all of them. */
+/*
+ * Repair the files that may be repaired, and report all of them. Files below an accepted directory
+ * are left alone, because the user has said that their changes are deliberate.
+ */
 static void repair_files(void *context, struct recovery *r, struct manifest_edit_line *const *lines,
 			 size_t count)
 {
 	struct update *u = context;
 	const struct recovery_repair_options options = { .jobs = u->config->check.jobs };
 	struct repair_target *targets = mem_zalloc(count, sizeof(*targets));
+	size_t chosen = 0;
 
-	for (size_t i = 0; i < count; i++)
-		targets[i].line = lines[i];
-	recovery_repair(r, targets, count, &options);
 	for (size_t i = 0; i < count; i++) {
-		if (targets[i].outcome == OUTCOME_REPAIRED)
-			update_report_row(u, "REPAIRED", lines[i]->name);
-		else if (targets[i].outcome != OUTCOME_INTACT)
+		if (update_is_accepted(u, lines[i]->name))
 			report_damaged(u, lines[i]);
+		else
+			targets[chosen++].line = lines[i];
+	}
+	if (chosen > 0)
+		recovery_repair(r, targets, chosen, &options);
+	for (size_t i = 0; i < chosen; i++) {
+		if (targets[i].outcome == OUTCOME_REPAIRED)
+			update_report_row(u, "REPAIRED", targets[i].line->name);
+		else if (targets[i].outcome != OUTCOME_INTACT)
+			report_damaged(u, targets[i].line);
 		if (targets[i].outcome == OUTCOME_FAILED)
 			u->code = exit_worse(u->code, EXIT_IO);
 	}

@@ -8,9 +8,11 @@
 
 #include "base/mem.h"
 #include "base/path.h"
+#include "integrity/manifest/line_verdict.h"
 #include "integrity/repair/restore.h"
 #include "integrity/scan/walk.h"
 #include "integrity/update/classify.h"
+#include "integrity/update/former.h"
 #include "integrity/update/racy.h"
 #include "integrity/update/report.h"
 #include "os/clock.h"
@@ -41,6 +43,7 @@ static void on_difference(struct update *u, struct manifest_edit_line *l,
 			  const struct update_job *job)
 {
 	uint8_t buffer[DIGEST_COUNT * LIMIT_DIGEST_BYTES];
+	struct difference d;
 
 	if (manifest_edit_is_ambiguous(&u->lines, l) && !u->is_second_round) {
 		l->state = LINE_PENDING; /* other files may reveal the algorithm */
@@ -53,8 +56,11 @@ static void on_difference(struct update *u, struct manifest_edit_line *l,
 		u->code = exit_worse(u->code, EXIT_IO);
 		return;
 	}
+	d = difference_of_job(job, l->algs | l->algs_fallback, buffer);
+	former_replace_stale(u, &d);
+	line_verdict_suspect_restore(l, &d.stamp);
 	l->marks = copy_evidence_marks(&job->stamp, &l->stamp, true);
-	classify_later(u, difference_of_job(job, l->algs | l->algs_fallback, buffer));
+	classify_later(u, d);
 }
 
 /* Return whether the file was read. If not, report it and log the reason. */
@@ -148,23 +154,29 @@ void read_on_digest(void *context, void *arg)
 	}
 }
 
-void read_listed_files(struct update *u)
+/* Hash the files of the LINE_PENDING lines among those from `begin` up to `end`. */
+static void submit_lines(struct update *u, size_t begin, size_t end)
 {
-	for (size_t i = 0; i < u->lines.count; i++) {
-		const struct manifest_edit_line *l = &u->lines.items[i];
+	for (size_t i = begin; i < end; i++) {
+		const char *name = u->lines.items[i].name;
 		struct update_job *job;
 		struct stat st;
 
-		if (l->state != LINE_PENDING)
+		if (u->lines.items[i].state != LINE_PENDING)
 			continue;
-		job = hash_pool_job(u->pool, span_str(l->name));
-		if (stat(l->name, &st) == 0)
+		job = hash_pool_job(u->pool, span_str(name)); /* its callbacks may move the lines */
+		if (stat(name, &st) == 0)
 			job->stamp = stamp_of(&st);
 		job->is_racy = !racy_wait(&job->stamp, &u->waited_ms);
 		job->line = i;
-		manifest_edit_prepare_job(&u->lines, l, &job->hash);
+		manifest_edit_prepare_job(&u->lines, &u->lines.items[i], &job->hash);
 		hash_pool_submit(u->pool);
 	}
+}
+
+void read_listed_files(struct update *u)
+{
+	submit_lines(u, 0, u->lines.count);
 	hash_pool_drain(u->pool);
 }
 
@@ -176,7 +188,7 @@ static bool is_damaged_original(const struct update *u, const char *path)
 	struct stat st;
 	char *name;
 
-	if (size == 0 || update_is_accepted(u->config, path))
+	if (size == 0 || update_is_accepted(u, path))
 		return false;
 	name = mem_copy(path, size);
 	is_original = is_cut || manifest_edit_has_name(&u->lines, path_strip_dot(name)) ||
@@ -192,6 +204,7 @@ static bool on_file(void *context, const char *path, const struct stat *st)
 	struct span name = path_strip_dot(path);
 	struct update_job *job;
 	struct stat own;
+	size_t count = u->lines.count;
 
 	for (size_t i = 0; i < u->directory.count; i++)
 		if (manifest_edit_has_name(&u->lines, path_aliases_name(&u->directory, i, path)))
@@ -215,6 +228,10 @@ static bool on_file(void *context, const char *path, const struct stat *st)
 	}
 	if (u->lines.exists) /* otherwise walk_count has counted the file */
 		progress_expect(hash_pool_progress(u->pool), (uint64_t)st->st_size);
+	if (former_relist(u, name)) {
+		submit_lines(u, count, u->lines.count);
+		return true;
+	}
 	/* Keep the "./" of a file named "-", which would otherwise mean standard input. */
 	job = hash_pool_job(u->pool, u->lines.has_dot_prefix || span_equal(name, SPAN_LITERAL("-"))
 					     ? span_str(path)

@@ -37,6 +37,7 @@ static void report_suspicions(struct update *u)
 			"new modification times but unchanged contents",
 		[SUSPICION_FAILED_BEFORE] =
 			"contents are the same as when an earlier update failed",
+		[SUSPICION_REWRITTEN] = "written again after a failure, and still different",
 	};
 	bool has_failed = false;
 
@@ -53,6 +54,11 @@ static void report_suspicions(struct update *u)
 	u->code = exit_worse(u->code, EXIT_NO);
 	log_error("hint: the old checksums are kept; restore each corrupt file, and accept each "
 		  "deliberate change by running the update again with --accept PATH");
+	if (u->has_refused_accept)
+		log_error(
+			"hint: --accept DIRECTORY does not cover files that look corrupt; repair "
+			"them with 'ckcheck scrub --repair', or, if you edited them and kept their "
+			"modification times, list them in a file for --accept-from");
 }
 
 void update_report_summary(struct update *u, bool has_directories)
@@ -62,6 +68,10 @@ void update_report_summary(struct update *u, bool has_directories)
 	if (u->missing > 0)
 		u->code = exit_worse(u->code, EXIT_NO);
 	(void)out_flush(u->out); /* print rows before the summary; errors are reported at exit */
+	if (u->relisted > 0)
+		log_warning("%s: the lines of %llu file%s had been lost, and were taken from %s",
+			    name, (unsigned long long)u->relisted, u->relisted == 1 ? "" : "s",
+			    u->former.path);
 	report_suspicions(u);
 	if (u->missing > 0)
 		log_error("%s: %llu MISSING%s; hint: their entries are kept; use --delete to "

@@ -10,6 +10,7 @@
 #include "integrity/scan/chdir.h"
 #include "integrity/scan/walk.h"
 #include "integrity/update/classify.h"
+#include "integrity/update/former.h"
 #include "integrity/update/guard.h"
 #include "integrity/update/protect.h"
 #include "integrity/update/read.h"
@@ -149,6 +150,8 @@ static enum exit_code begin_manifest(struct update *u, struct opt_operands direc
 
 static void release_update(struct update *u)
 {
+	former_release(u);
+	map_release(&u->named);
 	map_release(&u->new_files);
 	map_release(&u->deferred);
 	move_detect_release(&u->moves);
@@ -182,16 +185,21 @@ enum exit_code update_run(const struct update_config *c, struct opt_operands ope
 	sidecars_add_manifest(&u.sidecars, operands.items[0]);
 	sidecars_add_state(&u.sidecars, u.lines.state);
 	sidecars_add(&u.sidecars, u.lines.recovery);
+	map_init(&u.named, 0);
 	map_init(&u.new_files, 0);
 	map_init(&u.deferred, 0);
 	move_detect_init(&u.moves);
 	origins_init(&u.origins, &u.lines);
+	if (u.code == EXIT_YES)
+		u.code = update_load_accepted(&u);
 	if (u.code == EXIT_YES && u.lines.exists)
 		u.code = manifest_edit_read(&u.lines, &c->check, manifest, out);
 	else if (u.code == EXIT_YES)
 		u.code = begin_manifest(&u, directories);
 	if (u.code == EXIT_YES)
 		u.code = probe_algorithms(&u);
+	if (u.code == EXIT_YES && u.lines.exists)
+		former_load(&u);
 	if (u.code == EXIT_YES && !chdir_enter(&visit, c->check.directory)) {
 		u.code = EXIT_NO_INPUT;
 	} else if (u.code == EXIT_YES) {

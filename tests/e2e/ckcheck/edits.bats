@@ -146,9 +146,9 @@ expect_failed()
 	rot p/e
 	rot p/f
 	mv p/f p/dd
-	run -1 --separate-stderr ckcheck update --accept ./p/d/ --accept p/e S p
+	run -1 --separate-stderr ckcheck update --accept ./p/d/a --accept p/e S p
 	assert_output_is $'CHANGED\tp/d/a\nCHANGED\tp/e\nMOVED\tp/dd\tp/f\nFAILED\tp/dd'
-	run -0 ckcheck update --accept . S p
+	run -0 ckcheck update --accept p/dd S p
 	run -0 ckcheck check S
 }
 

@@ -166,6 +166,18 @@ needs_root()
 	[[ $stderr = *'is saved as'* && $stderr != *'an edit'* ]]
 }
 
+@test "ckcheck scrub: a bad restore of an unreadable file is not an edit" {
+	compile_preload during_read
+	make_archive
+	run -74 during_read /p/a false ckcheck scrub -q S
+	echo partial >p/a
+	touch -d tomorrow p/a
+	run -1 --separate-stderr ckcheck update -q --dry-run S p
+	assert_output_is $'FAILED\tp/a'
+	run -1 --separate-stderr ckcheck scrub -q S
+	assert_stderr_has 'written again after a failure, and still different: p/a'
+}
+
 @test "ckcheck scrub: listed hard links stay linked, and others are reported" {
 	make_archive
 	ln p/a p/sub/link
@@ -194,7 +206,7 @@ needs_root()
 	[[ $output = *'changed during the repair'* ]] || skip 'there are no unnamed files'
 	assert_file_is p/a edit
 	[ ! -e S.recovery/damaged/p/a ]
-	run -0 --separate-stderr ckcheck update S p
+	run -0 --separate-stderr ckcheck update --accept p/a S p
 	assert_output_is $'CHANGED\tp/a'
 }
 

@@ -111,7 +111,7 @@ has_open()
 	run -0 ckcheck update S p
 	sed -i /c$/d S
 	run -0 ckcheck update S p
-	assert_output_is $'NEW\tp/c'
+	assert_output_has 'the lines of 1 file had been lost'
 	echo '# comment' >>S
 	run -0 ckcheck check -q S
 }

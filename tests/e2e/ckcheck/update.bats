@@ -80,7 +80,7 @@ hint: their entries are kept; use --delete to remove them'
 	run_tool ckcheck update -q SUMS tree
 	assert_output_is $'FAILED\ttree/a\nFAILED\ttree/b'
 	cmp SUMS old
-	run_tool ckcheck update --accept tree SUMS tree
+	run_tool ckcheck update --accept tree/a --accept tree/b SUMS tree
 	assert_status 0
 	assert_output_is $'CHANGED\ttree/a\nCHANGED\ttree/b'
 }
@@ -97,7 +97,7 @@ hint: their entries are kept; use --delete to remove them'
 	cmp SUMS old
 	seq 501 1000 >tree/a
 	run_tool ckcheck update SUMS tree
-	assert_output_is $'CHANGED\ttree/a'
+	assert_output_is $'FAILED\ttree/a'
 }
 
 @test "ckcheck update: creates a missing manifest with the same content as sum -r" {

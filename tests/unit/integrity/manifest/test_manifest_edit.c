@@ -121,6 +121,7 @@ static void test_stamps__a_mismatch_is_classified_by_its_metadata(void **state)
 {
 	const uint64_t t = 1600000000123456789, later = t + 5000000000;
 	const struct stamp then = { .size = 10, .mtime_ns = t, .ctime_ns = t, .inode = 4 };
+	const struct stamp rewritten = { 10, later + 1, later + 1, 4 };
 	const struct {
 		struct stamp now; /* size, mtime, ctime and inode */
 		enum change_kind kind, kind_after_failure;
@@ -141,6 +142,7 @@ static void test_stamps__a_mismatch_is_classified_by_its_metadata(void **state)
 		assert_int_equal(change_classify(now, &then), cases[i].kind);
 		assert_int_equal(change_classify(now, &failed), cases[i].kind_after_failure);
 		assert_true(stamp_has_failed_with(&failed, SPAN_LITERAL("digest")));
+		assert_int_equal(change_classify(&rewritten, &failed), CHANGE_DOUBTFUL);
 	}
 	assert_int_equal(change_classify(&then, &(struct stamp){ .mtime_ns = later }),
 			 CHANGE_DOUBTFUL);
