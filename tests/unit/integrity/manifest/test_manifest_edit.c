@@ -121,17 +121,19 @@ static void test_stamps__a_mismatch_is_classified_by_its_metadata(void **state)
 {
 	const uint64_t t = 1600000000123456789, later = t + 5000000000;
 	const struct stamp then = { .size = 10, .mtime_ns = t, .ctime_ns = t, .inode = 4 };
-	const struct stamp rewritten = { 10, later + 1, later + 1, 4 };
+	const struct stamp rewritten = { .mtime_ns = later + 1, .ctime_ns = later + 1 };
 	const struct {
 		struct stamp now; /* size, mtime, ctime and inode */
 		enum change_kind kind, kind_after_failure;
 	} cases[] = {
-		{ { 10, t, t, 4 }, CHANGE_CORRUPTION, CHANGE_LIKELY_CORRUPTION },
-		{ { 10, t, later, 4 }, CHANGE_LIKELY_CORRUPTION, CHANGE_LIKELY_CORRUPTION },
-		{ { 9, t - 789, later, 5 }, CHANGE_LIKELY_CORRUPTION, CHANGE_LIKELY_CORRUPTION },
-		{ { 11, t, later, 4 }, CHANGE_DOUBTFUL, CHANGE_DOUBTFUL },
-		{ { 10, t - 1, later, 4 }, CHANGE_DOUBTFUL, CHANGE_DOUBTFUL },
-		{ { 10, later, later, 5 }, CHANGE_EDIT, CHANGE_DOUBTFUL },
+		{ { 10, t, t, 4, { 0 } }, CHANGE_CORRUPTION, CHANGE_LIKELY_CORRUPTION },
+		{ { 10, t, later, 4, { 0 } }, CHANGE_LIKELY_CORRUPTION, CHANGE_LIKELY_CORRUPTION },
+		{ { 9, t - 789, later, 5, { 0 } },
+		  CHANGE_LIKELY_CORRUPTION,
+		  CHANGE_LIKELY_CORRUPTION },
+		{ { 11, t, later, 4, { 0 } }, CHANGE_DOUBTFUL, CHANGE_DOUBTFUL },
+		{ { 10, t - 1, later, 4, { 0 } }, CHANGE_DOUBTFUL, CHANGE_DOUBTFUL },
+		{ { 10, later, later, 5, { 0 } }, CHANGE_EDIT, CHANGE_DOUBTFUL },
 	};
 
 	(void)state;
