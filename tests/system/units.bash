@@ -250,6 +250,11 @@ scrub_repairs_a_private_directory()
 
 	printf damage | dd of="$directory/1" bs=1 seek=5000 conv=notrunc status=none
 	touch -d 2020-01-01 "$directory/1"
+	fails systemctl start ckcheck-scrub@photos
+	eventually has_logged ckcheck-scrub@photos 'root does not repair'
+	mkdir -p /etc/systemd/system/ckcheck-scrub@photos.service.d
+	printf '[Service]\nUser=app\n' >/etc/systemd/system/ckcheck-scrub@photos.service.d/user.conf
+	systemctl daemon-reload
 	systemctl start ckcheck-scrub@photos
 	eventually has_logged ckcheck-scrub@photos REPAIRED
 	seq 100000 | cmp - "$directory/1"

@@ -152,8 +152,8 @@ static bool set_attribute(int fd, const char *name, struct span value)
 }
 
 /*
- * Copy the extended attributes of the damaged file, except for its ACL, which belongs with its mode.
- * Drop capabilities, like set-user-ID bits.
+ * Copy the extended attributes of the damaged file, except for its ACL, which belongs with its
+ * mode. Drop capabilities, like set-user-ID bits.
  */
 static void copy_attributes(const struct restore *r)
 {

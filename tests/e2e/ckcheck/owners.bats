@@ -127,7 +127,8 @@ substitute()
 	for harm in 'mount -o remount,ro "$0"' '! cat /dev/zero >"$0/fill"'; do
 		smash p/a
 		cp p/a damaged
-		run -0 --separate-stderr unshare -m sh -ec 'mount -t tmpfs -o size=1M,mode=700 none "$0"
+		run -0 --separate-stderr unshare -m sh -ec '
+			mount -t tmpfs -o size=1M,mode=700 none "$0"
 			cp -a sets/. "$0"; eval "$1" || exit; ckcheck scrub -q --repair meta/S' \
 			meta/S.recovery "$harm"
 		assert_output_is $'REPAIRED\tp/a'
