@@ -97,18 +97,20 @@ load ../../lib/rpc
 	END
 }
 
-@test "ckcheck: update and scrub fail if their state file cannot be read, and keep it" {
+@test "ckcheck: update and scrub report a bad sector in their state, and still find corruption" {
 	compile_preload during_read
 	mkdir data
-	echo text >data/file
-	ckcheck sum data/file >SUMS
 	for verb in update scrub; do
+		echo text >data/file
+		touch -d 2020-01-01 data/file
+		ckcheck sum data/file >SUMS
 		ckcheck "$verb" --state "$verb.kept" SUMS
-		before=$(stat -c %i "$verb.kept")
+		echo test >data/file
+		touch -d 2020-01-01 data/file
 		run_tool during_read .kept false ckcheck "$verb" --state "$verb.kept" SUMS
-		assert_status 74
-		assert_stderr_has "$verb.kept: input/output error"
-		[ "$(stat -c %i "$verb.kept")" = "$before" ]
+		assert_status 1
+		assert_stderr_has "$verb.kept is damaged"
+		assert_output_is $'FAILED\tdata/file'
 	done
 }
 
