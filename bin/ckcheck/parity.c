@@ -90,14 +90,12 @@ static enum exit_code add_operands(struct parity_context *m, struct opt_operands
 	}
 	for (size_t i = 0; i < operands.count; i++) {
 		const char *path = operands.items[i];
-		int r = stat(path, &m->stats[i]) < 0 ? -errno : 0;
+		int r = listed_file_stat(path, LINKS_TRUSTED, &m->stats[i]);
 
-		if (r == 0 && !S_ISREG(m->stats[i].st_mode))
-			r = -EINVAL;
 		if (r < 0) {
-			(void)err_set_errno(&err, r);
-			log_error("%s: %s", path, r == -EINVAL ? "not a regular file" : err.text);
-			return exit_from_errno(r);
+			(void)listed_file_explain(&err, r);
+			log_error("%s: %s", path, err.text);
+			return exit_from_errno(r == LISTED_NOT_REGULAR ? -EINVAL : r);
 		}
 		for (size_t j = 0; j < i; j++)
 			if (m->stats[j].st_dev == m->stats[i].st_dev &&
@@ -288,6 +286,7 @@ static enum exit_code parity_run(const void *config, struct opt_operands operand
 	struct chdir_scope visit;
 	enum exit_code code = EXIT_NO_INPUT;
 
+	m.reader.links = LINKS_TRUSTED;
 	m.set = parity_new();
 	for (size_t i = 0; i < PARITY_SUMS_MAX; i++)
 		m.outputs[i] = (struct file_replace)FILE_REPLACE_INIT;

@@ -243,6 +243,7 @@ static enum exit_code write_set(struct protect *p, const char *stem)
 	/* Each file is read twice: once for its MD5, and once slice by slice. */
 	struct progress progress = { .bytes_total = 2 * p->bytes };
 	struct protect_write write_config = { .set = p->set,
+					      .links = LINKS_TRUSTED,
 					      .stats = p->stats,
 					      .stem = stem,
 					      .jobs = p->config->jobs,

@@ -18,12 +18,14 @@
 #include "base/banned.h"
 
 enum {
+	BUFFER_BYTES = 2 * PATH_MAX,
 	LINKS_MAX = 40 /* the kernel's limit */
 };
 
 struct walk {
 	struct safe_path *at;
-	char buffer[2 * PATH_MAX];
+	bool is_strict, follows_last;
+	char *buffer; /* of BUFFER_BYTES */
 	char *rest; /* the components that remain, at the end of buffer */
 	unsigned links;
 	uid_t link_owner; /* of the untrusted links so far; 0 if there were none */
@@ -90,7 +92,10 @@ static int follow(struct walk *w)
 	if (fd < 0)
 		return fd == -ENOENT ? 0 : fd;
 	r = fd_stat(fd, &st);
-	if (r == 0 && S_ISLNK(st.st_mode)) {
+	if (r == 0 && S_ISLNK(st.st_mode) && w->is_strict) {
+		r = st.st_uid == 0 || st.st_uid == geteuid() ? expand_link(w, fd) : -EXDEV;
+		r = r < 0 ? r : 1;
+	} else if (r == 0 && S_ISLNK(st.st_mode)) {
 		note_owner(w, st.st_uid);
 		/* The target of such a link may be a pipe or a deleted file, which has no path. */
 		w->at->is_proc_link = w->rest[0] == '\0' && w->link_owner == 0 &&
@@ -122,7 +127,7 @@ static int step(struct walk *w)
 	name[size] = '\0';
 	w->rest = start + size;
 	if (w->rest[0] == '\0' && strcmp(name, "..") != 0)
-		return follow(w);
+		return w->follows_last ? follow(w) : 0;
 	r = enter(w->at, name);
 	if (r != -ENOTDIR)
 		return r < 0 ? r : 1;
@@ -143,15 +148,17 @@ static int check_destination(const struct walk *w, struct err *err)
 		       w->link_name, (unsigned)w->link_owner);
 }
 
-int safe_path_resolve(struct safe_path *out, const char *path, struct err *err)
+static int resolve(struct walk w, const char *path, struct err *err)
 {
-	struct walk w = { .at = out };
+	struct safe_path *out = w.at;
+	char buffer[BUFFER_BYTES];
 	size_t size = strlen(path);
 	int r = size == 0 ? -ENOENT : size >= PATH_MAX ? -ENAMETOOLONG : 0;
 
 	*out = (struct safe_path){ .dir_fd = -1 };
 	if (r == 0) {
-		w.rest = w.buffer + sizeof(w.buffer) - (size + 1);
+		w.buffer = buffer;
+		w.rest = buffer + sizeof(buffer) - (size + 1);
 		memcpy(w.rest, path, size + 1);
 		r = fd_open(path[0] == '/' ? "/" : ".", O_PATH | O_DIRECTORY, 0);
 	}
@@ -168,6 +175,18 @@ int safe_path_resolve(struct safe_path *out, const char *path, struct err *err)
 		out->dir_fd = -1;
 	}
 	return r;
+}
+
+int safe_path_resolve(struct safe_path *out, const char *path, struct err *err)
+{
+	return resolve((struct walk){ .at = out, .follows_last = true }, path, err);
+}
+
+int safe_path_resolve_strict(struct safe_path *out, const char *path, bool follows_last)
+{
+	const struct walk w = { .at = out, .is_strict = true, .follows_last = follows_last };
+
+	return resolve(w, path, NULL);
 }
 
 int safe_path_open(const char *path, int flags, unsigned mode, struct err *err)

@@ -31,6 +31,13 @@ struct safe_path {
 int safe_path_resolve(struct safe_path *out, const char *path, struct err *err)
 	__attribute__((warn_unused_result));
 
+/*
+ * Like safe_path_resolve, but follow only links that belong to root or the caller, and return
+ * -EXDEV for any other. A link in the last component is left alone unless follows_last is set.
+ */
+int safe_path_resolve_strict(struct safe_path *out, const char *path, bool follows_last)
+	__attribute__((warn_unused_result));
+
 /* Open a file like fd_open, with the checks above. Return a descriptor or a negative errno. */
 int safe_path_open(const char *path, int flags, unsigned mode, struct err *err)
 	__attribute__((warn_unused_result));

@@ -3,7 +3,7 @@
 
     nightly_model.py FIRST_SEED SEEDS NIGHTS DIE_AT_LIBRARY
 
-Each day, people edit, move, copy and delete files, and the disks damage files and recovery data.
+Each day, people edit, move, copy, link and delete files, and disks damage files and recovery data.
 Each night, `ckcheck update --protect` and `ckcheck scrub --repair` run, and are sometimes killed.
 The model knows the true contents of every file. It reads the PAR2 files with a parser of its own to
 decide which damage is within the redundancy. It requires that:
@@ -138,6 +138,7 @@ class History:
         self.tick = self.random.choice([1, 1, 100, SECOND, 2 * SECOND])  # of the file system
         self.names = 0
         self.files = {}
+        self.links = set()  # the last components of the names that have become symbolic links
         self.is_recovery_damaged = False
         self.is_state_damaged = False
         self.was_killed = False
@@ -226,6 +227,16 @@ class History:
             path.unlink()
             del self.files[path]
 
+    def replace_with_link(self, path):
+        """Replace a file with a link to another file, as people do with duplicates."""
+        other = self.any_path()
+        if other == path or sum(p.parent == path.parent for p in self.files) <= 4:
+            return
+        print(f"  to {other}")
+        self.delete(path)
+        path.symlink_to(os.path.relpath(other, path.parent))
+        self.links.add(path.name)
+
     def move(self, path):
         if sum(p.parent == path.parent for p in self.files) > 4:
             target = self.new_path(self.any_path().parent)
@@ -294,6 +305,7 @@ class History:
             self.backdate: 1, self.copy: 2, self.delete: 8, self.move: 4, self.rename_directory: 2,
             self.change_mode: 1, self.rot: 4, self.lose_sector: 3, self.lose_tail: 1,
             self.lose_many_sectors: 1, self.damage_recovery_file: 2, self.lose_state: 1,
+            self.replace_with_link: 2,
         }
         count = self.random.randrange(5)
         for event in self.random.choices(list(weights), list(weights.values()), k=count):
@@ -316,7 +328,10 @@ class History:
             file.actual = found
         shutil.rmtree(RECOVERY / "damaged", ignore_errors=True)
         for path in TREE.rglob("n*"):
-            require(path.is_dir() or path in self.files, f"{path} has appeared")
+            if path.name in self.links:
+                require(path.is_symlink(), f"the link {path} was replaced")
+            else:
+                require(path.is_dir() or path in self.files, f"{path} has appeared")
         listed = read_manifest()
         for path, file in self.files.items():
             require(not file.is_corrupt or listed.get(path) != sha256(file.actual),

@@ -76,7 +76,7 @@ enum file_condition line_verdict_record(struct manifest_edit *l, struct manifest
 		return set_condition(l, line, CONDITION_MISSING);
 	if (job->verdict == HASH_UNREADABLE)
 		return set_condition(l, line, CONDITION_UNREADABLE);
-	if (stat(line->name, &st) < 0)
+	if (listed_file_stat(line->name, job->links, &st) < 0)
 		return set_condition(l, line, CONDITION_MISSING);
 	now = stamp_of(&st);
 	if (job->verdict != HASH_DONE || now.mtime_ns != before->mtime_ns ||

@@ -301,6 +301,11 @@ void manifest_edit_set_verified(struct manifest_edit *l, struct manifest_edit_li
 	l->is_cache_changed = true;
 }
 
+enum link_policy manifest_edit_links(const struct manifest_edit *l)
+{
+	return l->history.follows_links != 0 ? LINKS_TRUSTED : LINKS_TRUSTED_DIRECTORIES;
+}
+
 void manifest_edit_prepare_job(const struct manifest_edit *l, const struct manifest_edit_line *line,
 			       struct hash_job *job)
 {
@@ -310,6 +315,7 @@ void manifest_edit_prepare_job(const struct manifest_edit *l, const struct manif
 	if (line->has_extra)
 		memcpy(&extra, line->digest.data - sizeof(extra), sizeof(extra));
 	job->source = HASH_LISTED;
+	job->links = manifest_edit_links(l);
 	job->algs = likely != 0 ? likely : line->algs;
 	job->algs_fallback = algs & ~job->algs;
 	if (l->mode != EDIT_MANIFEST && likely == 0 && !l->is_alg_given && extra.part_count == 0)

@@ -24,6 +24,7 @@
 #include "integrity/manifest/state_file.h"
 #include "integrity/manifest/state_lock.h"
 #include "integrity/manifest/verify.h"
+#include "integrity/scan/listed_file.h"
 #include "integrity/scan/name_index.h"
 
 enum manifest_edit_state {
@@ -175,6 +176,9 @@ void manifest_edit_match_names(struct manifest_edit *l, manifest_edit_rename_fn 
  */
 void manifest_edit_set_verified(struct manifest_edit *l, struct manifest_edit_line *line,
 				struct stamp stamp);
+
+/* Return the symbolic links that may be followed to reach the listed files. */
+enum link_policy manifest_edit_links(const struct manifest_edit *l);
 
 /* Set the source, algorithms and expected result of a job that verifies this line. */
 void manifest_edit_prepare_job(const struct manifest_edit *l, const struct manifest_edit_line *line,

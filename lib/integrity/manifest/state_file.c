@@ -37,6 +37,7 @@ static void list_fields(struct state_header *h, uint64_t *fields[static FIELDS_M
 		&h->record_count,          &h->history.created_s,    &h->history.updated_s,
 		&h->history.scrubbed_s,    &h->history.repaired_s,   &h->history.repaired_files,
 		&h->history.repaired_sets, &h->history.damaged_sets, &h->history.missing_files,
+		&h->history.follows_links,
 	};
 
 	for (size_t i = 0; i < FIELDS_MAX; i++)

@@ -44,6 +44,7 @@ struct archive_history {
 	uint64_t repaired_files, repaired_sets; /* totals */
 	uint64_t missing_files; /* files that the last update reported as MISSING */
 	uint64_t damaged_sets; /* sets that scrub has found damaged, and has not rewritten */
+	uint64_t follows_links; /* 1 if the last update had -L, which scrub then also obeys */
 };
 
 /* Identifies one version of a manifest. */

@@ -107,13 +107,14 @@ static void compare_run(void *context, void *arg)
 static void inspect_file(struct blocks *b, size_t file)
 {
 	struct stat st = { .st_nlink = 0 };
+	int r = listed_file_stat(b->sources[file], b->volumes->links, &st);
 	struct err err;
 
 	b->states[file] = FILE_UNREADABLE;
-	if (stat(b->sources[file], &st) < 0 && (errno == ENOENT || errno == ENOTDIR)) {
+	if (listed_file_is_missing(r)) {
 		b->states[file] = FILE_MISSING;
-	} else if (stat(b->sources[file], &st) < 0) {
-		(void)err_set_errno(&err, -errno);
+	} else if (r < 0) {
+		(void)err_set_errno(&err, r);
 		log_error("%s: %s", b->sources[file], err.text);
 	} else if (!S_ISREG(st.st_mode)) {
 		log_error("%s: not a regular file", b->sources[file]);
@@ -151,6 +152,7 @@ static void read_files(struct blocks *b, uint64_t jobs)
 			job->file = f;
 			job->run = (struct slice_run){
 				.path = b->sources[f],
+				.links = b->volumes->links,
 				.file_size = file->size,
 				.slice_size = set->slice_size,
 				.first = i,
@@ -191,7 +193,7 @@ static int search_source(struct blocks *b, struct block_scan *search, size_t sou
 	struct stat st;
 	int r = 0;
 
-	if (stat(path, &st) < 0 || !S_ISREG(st.st_mode))
+	if (listed_file_stat(path, b->volumes->links, &st) < 0 || !S_ISREG(st.st_mode))
 		return 0;
 	size = (uint64_t)st.st_size;
 	if (source < set->file_count) {
@@ -229,8 +231,8 @@ static void add_siblings(struct blocks *b, const struct map *known, size_t file)
 	while (dir != NULL && (entry = readdir(dir)) != NULL) {
 		char *path = path_join(span_str(directory), span_str(entry->d_name));
 
-		if (map_find(known, span_str(path)) == NULL && stat(path, &st) == 0 &&
-		    S_ISREG(st.st_mode) &&
+		if (map_find(known, span_str(path)) == NULL &&
+		    listed_file_stat(path, b->volumes->links, &st) == 0 && S_ISREG(st.st_mode) &&
 		    (uint64_t)st.st_size == b->volumes->set->files[file].size)
 			add_source(b, path);
 		mem_free(path);
@@ -265,7 +267,8 @@ static void add_others(struct blocks *b, struct opt_operands others)
 static int search_sources(struct blocks *b, struct opt_operands others)
 {
 	const struct par2_set *set = b->volumes->set;
-	struct block_scan *search = block_scan_new(set->slice_size, b->volumes->progress);
+	struct block_scan *search =
+		block_scan_new(set->slice_size, b->volumes->links, b->volumes->progress);
 	int r = 0;
 
 	add_others(b, others);
@@ -306,6 +309,7 @@ static void correct_file(struct blocks *b, size_t f)
 	for (size_t i = 0; i < file->slice_count; i++) {
 		struct block_location *p = &b->locations[file->slice_first + i];
 		const struct damaged_slice slice = { .path = b->sources[f],
+						     .links = b->volumes->links,
 						     .offset = i * set->slice_size,
 						     .length = slice_length(set, file, i),
 						     .slice_size = set->slice_size,
@@ -388,9 +392,10 @@ int blocks_read(const struct blocks *b, struct slice_reader *reader, size_t slic
 	const struct par2_file *file = file_of(set, slice);
 	uint64_t length = slice_length(set, file, slice - file->slice_first);
 	const struct block_location *p = &b->locations[slice];
-	int r = slice_read(reader, b->sources[p->source], p->offset + at, p->offset + length, to,
-			   size);
+	int r;
 
+	reader->links = b->volumes->links;
+	r = slice_read(reader, b->sources[p->source], p->offset + at, p->offset + length, to, size);
 	if (r == 0 && p->is_corrected)
 		byte_correct_apply(&p->correction, at, to, size);
 	return r;

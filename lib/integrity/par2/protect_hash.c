@@ -50,6 +50,7 @@ static int hash_file(struct protect_hash *h, size_t file, char *buffer)
 	uint8_t bytes[LIMIT_DIGEST_BYTES] = { 0 };
 	int r = digest_open(&digest, DIGEST_MD5, NULL);
 
+	reader.links = LINKS_TRUSTED;
 	for (uint64_t at = 0; at < end && r == 0 && !h->is_stopped; at += BLOCK_BYTES) {
 		size_t size = end - at < BLOCK_BYTES ? (size_t)(end - at) : BLOCK_BYTES;
 
@@ -82,7 +83,7 @@ static void done(void *context, void *arg)
 
 	if (job->error == 0)
 		return;
-	(void)err_set_errno(&err, job->error);
+	(void)listed_file_explain(&err, job->error);
 	log_error("%s: %s", h->paths[job->file], err.text);
 	h->has_failed = true;
 }

@@ -343,6 +343,7 @@ int protect_write(const struct protect_write *config, struct err *err)
 				   .reader = SLICE_READER_INIT(config->progress) };
 	int r;
 
+	w.reader.links = config->links;
 	write_packets(&w);
 	r = buf_error(&w.packets);
 	if (r < 0) {

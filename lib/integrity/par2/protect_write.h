@@ -13,11 +13,13 @@
 #include "base/err.h"
 #include "cli/progress.h"
 #include "codec/manifest/par2.h"
+#include "integrity/scan/listed_file.h"
 #include "os/out.h"
 
 struct protect_write {
 	const struct par2_set *set; /* after par2_seal; receives the slice checksums */
 	char *const *paths; /* in the order of set->files */
+	enum link_policy links; /* for opening `paths` */
 	/* One per input file, in any order. The new files grant no more access than any input. */
 	const struct stat *stats;
 	const char *stem; /* the new files are "STEM.par2" and "STEM.vol..." */

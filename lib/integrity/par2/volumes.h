@@ -14,6 +14,7 @@
 #include "base/exit.h"
 #include "codec/manifest/par2.h"
 #include "integrity/repair/slices.h"
+#include "integrity/scan/listed_file.h"
 
 /* The prefix of the creator packet in sets that ckcheck writes. */
 #define VOLUMES_CREATOR "holdfast "
@@ -35,6 +36,7 @@ struct volumes {
 	struct timespec mtime; /* of the oldest volume */
 	bool has_foreign_packets; /* a volume holds packets of another set */
 	struct progress *progress; /* counts all reads for this set; may be NULL */
+	enum link_policy links; /* for reading the files of the set; initially LINKS_ALL */
 	uint64_t packet_size; /* private: size of a recovery packet */
 	bool is_own; /* private: the set was written by ckcheck */
 	bool has_id; /* private: set->id is known */

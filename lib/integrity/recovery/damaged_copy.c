@@ -13,6 +13,7 @@
 #include "base/mem.h"
 #include "base/path.h"
 #include "integrity/repair/restore.h"
+#include "integrity/scan/listed_file.h"
 #include "os/fd.h"
 #include "os/safe_path.h"
 
@@ -138,7 +139,7 @@ static int copy_contents(const char *name, const struct stat *seen, int to)
 	const struct timespec times[2] = { seen->st_atim, seen->st_mtim };
 	const uint64_t size = (uint64_t)seen->st_size;
 	char *piece = mem_alloc(PIECE_BYTES);
-	int from = fd_open(name, O_RDONLY | O_NONBLOCK | O_NOCTTY, 0);
+	int from = listed_file_open(name, LINKS_TRUSTED_DIRECTORIES);
 	struct stat st;
 	int r = from < 0 ? from : fd_stat(from, &st);
 

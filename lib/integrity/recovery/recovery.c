@@ -258,7 +258,7 @@ uint64_t recovery_size_of(const struct manifest_edit_line *line)
 
 	if (!stamp_is_none(&line->stamp))
 		return line->stamp.size;
-	return stat(line->name, &st) == 0 && S_ISREG(st.st_mode) ? (uint64_t)st.st_size : 0;
+	return listed_file_stat(line->name, LINKS_TRUSTED, &st) == 0 ? (uint64_t)st.st_size : 0;
 }
 
 int64_t recovery_blocks_left(const struct recovery *r, const struct recovery_set *set)

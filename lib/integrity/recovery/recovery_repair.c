@@ -140,7 +140,7 @@ static bool examine(struct set_repair *s, struct candidate *p)
 	struct err err;
 	int found;
 
-	if (stat(t->line->name, &p->seen) < 0)
+	if (listed_file_stat(t->line->name, manifest_edit_links(s->lines), &p->seen) < 0)
 		memset(&p->seen, 0, sizeof(p->seen));
 	now = stamp_of(&p->seen);
 	p->is_certain = change_classify(&now, &then) == CHANGE_CORRUPTION;
@@ -211,7 +211,7 @@ static int check_digests(const struct manifest_edit *l, const struct manifest_ed
 static bool is_truncation(const char *path, uint64_t size, int fd)
 {
 	char *old = mem_alloc(2 * PIECE_BYTES), *new = old + PIECE_BYTES;
-	int old_fd = fd_open(path, O_RDONLY | O_NONBLOCK | O_NOCTTY, 0);
+	int old_fd = listed_file_open(path, LINKS_TRUSTED_DIRECTORIES);
 	bool is_equal = old_fd >= 0;
 
 	for (uint64_t at = 0; at < size && is_equal; at += PIECE_BYTES) {
@@ -429,7 +429,7 @@ static int replace_file(struct set_repair *s, const struct candidate *p, size_t 
 					      .access = &allowed };
 	const uint64_t size = (uint64_t)p->seen.st_size;
 	struct restore file;
-	int r = restore_open(&file, &place, err);
+	int r = restore_open_listed(&file, &place, err);
 
 	if (r == 0)
 		r = solve_for(s, p, f, err);
@@ -473,7 +473,9 @@ static void repair_candidate(struct set_repair *s, const struct candidate *p)
 
 	if (f == SIZE_MAX)
 		r = err_set(&err, -ENODATA, "%s does not describe it", s->set->path);
-	else if (p->seen.st_nlink == 0) /* create no directories for a file that is lost */
+	else
+		r = restore_check_listed(p->target->line->name, &err);
+	if (r == 0 && p->seen.st_nlink == 0) /* create no directories for a file that is lost */
 		r = solve_for(s, p, f, &err);
 	if (r == 0)
 		r = replace_file(s, p, f, &err);

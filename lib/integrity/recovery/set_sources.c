@@ -132,6 +132,7 @@ bool set_sources_open(struct set_sources *s, const struct recovery *r,
 	*s = (struct set_sources){ .files = NULL };
 	if (volumes_open(&s->volumes, set->path, base, progress) != EXIT_YES)
 		return false;
+	s->volumes.links = manifest_edit_links(r->lines);
 	match_members(s, set);
 	if (find_blocks(s, r, set, jobs, &err) == 0)
 		return true;

@@ -119,7 +119,8 @@ static void on_hashed(void *context, void *arg)
 	struct wire crc = wire_reader(span_of(job->hash.digests[DIGEST_CRC32], sizeof(in->crc)));
 	enum file_condition condition;
 
-	if (stat(in->path, &in->st) < 0 && job->hash.verdict == HASH_DONE)
+	if (listed_file_stat(in->path, job->hash.links, &in->st) < 0 &&
+	    job->hash.verdict == HASH_DONE)
 		job->hash.verdict = HASH_MISSING;
 	if (job->hash.verdict == HASH_DONE && matches(w, job)) {
 		memcpy(&in->md5, job->hash.digests[DIGEST_MD5], sizeof(in->md5));
@@ -148,6 +149,7 @@ static void hash_inputs(struct set_writer *w)
 		job = hash_pool_job(w->pool, span_str(in->line->name));
 		job->input = in;
 		job->hash.source = HASH_LISTED;
+		job->hash.links = manifest_edit_links(w->r->lines);
 		job->hash.algs =
 			algs_of(w->r->lines, in->line) | 1u << DIGEST_MD5 | 1u << DIGEST_CRC32;
 		hash_pool_submit(w->pool);
@@ -217,6 +219,7 @@ static int add_file(struct draft *d, size_t place, struct err *err)
 	(void)map_add(&d->places, name, place); /* the names are distinct */
 	if (in->size <= sizeof(first))
 		return 0;
+	reader.links = manifest_edit_links(d->w->r->lines);
 	r = slice_read(&reader, in->path, 0, in->size, first, sizeof(first));
 	slice_reader_release(&reader);
 	if (r < 0)
@@ -289,6 +292,7 @@ static int write_files(struct draft *d, const char *stem, struct err *err)
 	int r = build_member_packet(d, &packet);
 	const struct protect_write config = { .set = d->set,
 					      .paths = paths,
+					      .links = manifest_edit_links(w->r->lines),
 					      .stats = stats,
 					      .stem = stem,
 					      .recovery_count = d->head.recovery_count,

@@ -16,9 +16,11 @@
 #include "base/mem.h"
 #include "base/path.h"
 #include "integrity/repair/writers.h"
+#include "integrity/scan/listed_file.h"
 #include "os/fd.h"
 #include "os/log.h"
 #include "os/permissions.h"
+#include "os/safe_path.h"
 
 #include "base/banned.h"
 
@@ -158,7 +160,7 @@ static bool set_attribute(int fd, const char *name, struct span value)
 static void copy_attributes(const struct restore *r)
 {
 	char *names = mem_alloc(2 * ATTRIBUTE_BYTES), *value = names + ATTRIBUTE_BYTES;
-	int from = fd_open(r->path, O_RDONLY | O_NONBLOCK | O_NOCTTY, 0);
+	int from = listed_file_open(r->path, LINKS_TRUSTED_DIRECTORIES);
 	ssize_t size = 0;
 	struct stat st;
 
@@ -313,6 +315,42 @@ int restore_open(struct restore *r, const struct restore_target *target, struct 
 		copy_attributes(r);
 	else if (error == 0 && copy_mode_and_owner(r->file.fd, target) < 0)
 		warn(r->path, "cannot set the permissions of");
+	return error;
+}
+
+/* Return whether the commit will replace the directory entry `path` itself. */
+static bool is_in_place(const struct restore *r, const char *path)
+{
+	struct stat wanted, found;
+	struct safe_path at;
+	bool is_same = safe_path_resolve_strict(&at, path, false) == 0 &&
+		       strcmp(at.name, r->file.name) == 0 && fd_stat(at.dir_fd, &wanted) == 0 &&
+		       fd_stat(r->file.dir_fd, &found) == 0 && wanted.st_dev == found.st_dev &&
+		       wanted.st_ino == found.st_ino;
+
+	(void)fd_close(at.dir_fd); /* O_PATH descriptor */
+	return is_same;
+}
+
+int restore_check_listed(const char *path, struct err *err)
+{
+	struct stat st;
+	int error = listed_file_stat(path, LINKS_TRUSTED_DIRECTORIES, &st);
+
+	if (error == LISTED_NOT_REGULAR)
+		return err_set(err, error, "%s; hint: remove it, and use 'ckcheck scrub --restore'",
+			       S_ISLNK(st.st_mode) ? "it is a symbolic link"
+						   : "not a regular file");
+	return error == LISTED_UNTRUSTED_LINK ? listed_file_explain(err, error) : 0;
+}
+
+int restore_open_listed(struct restore *r, const struct restore_target *target, struct err *err)
+{
+	int error = restore_open(r, target, err);
+
+	if (error == 0 && !is_in_place(r, target->path))
+		return err_set(err, -EAGAIN,
+			       "it changed during the repair; hint: run the repair again");
 	return error;
 }
 

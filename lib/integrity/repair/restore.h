@@ -93,6 +93,17 @@ bool restore_is_linked(const char *path, const char *directory);
  */
 int restore_open(struct restore *r, const struct restore_target *target, struct err *err)
 	__attribute__((warn_unused_result));
+
+/*
+ * Return 0, or a negative errno if a file of an archive may not be replaced: its name is a symbolic
+ * link or a special file, or its path has an untrusted link.
+ */
+int restore_check_listed(const char *path, struct err *err) __attribute__((warn_unused_result));
+
+/* Like restore_open, but return -EAGAIN if such a link has appeared since restore_check_listed. */
+int restore_open_listed(struct restore *r, const struct restore_target *target, struct err *err)
+	__attribute__((warn_unused_result));
+
 /*
  * Sync the replacement, keep the damaged original, and move the replacement into place. Return 0,
  * -EAGAIN if the target was written or created since restore_open, -EBUSY if a process is known to

@@ -5,7 +5,6 @@
 #include "integrity/repair/slices.h"
 
 #include <errno.h>
-#include <fcntl.h>
 #include <string.h>
 
 #include "os/fd.h"
@@ -20,7 +19,7 @@ int slice_read(struct slice_reader *r, const char *path, uint64_t offset, uint64
 
 	if (wanted > 0 && (r->path == NULL || strcmp(r->path, path) != 0)) {
 		slice_reader_release(r);
-		r->fd = fd_open(path, O_RDONLY | O_NOCTTY | O_NONBLOCK, 0);
+		r->fd = listed_file_open(path, r->links);
 		if (r->fd < 0)
 			return r->fd;
 		r->path = path;
@@ -69,6 +68,7 @@ void slice_run_hash(struct slice_run *run, char *buffer)
 	const char *rows[SLICES_BATCH];
 	size_t size;
 
+	reader.links = run->links;
 	for (size_t i = 0; i < SLICES_BATCH; i++)
 		rows[i] = buffer + i * SLICES_ROW_BYTES;
 	for (uint64_t at = 0; at < run->slice_size && run->error == 0; at += size) {

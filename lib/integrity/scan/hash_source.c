@@ -59,6 +59,11 @@ int hash_source_open(struct hash_job *job)
 
 	if (hash_source_is_stdin(job))
 		return STDIN_FILENO;
+	if (job->links != LINKS_ALL) {
+		fd = listed_file_open(job->path, job->links);
+		job->is_denied = fd == LISTED_UNTRUSTED_LINK;
+		return fd < 0 ? listed_file_explain(&job->err, fd) : fd;
+	}
 	if (job->source == HASH_LISTED) {
 		int r = stat(job->path, &st) < 0 ? err_set_errno(&job->err, -errno)
 						 : hash_source_check(job, &st);
@@ -72,6 +77,8 @@ int hash_source_open(struct hash_job *job)
 
 int hash_source_open_regular(const struct hash_job *job)
 {
+	if (job->links != LINKS_ALL)
+		return listed_file_open(job->path, job->links);
 	return fd_open(job->path, open_flags(job->source) | O_NONBLOCK, 0);
 }
 

@@ -143,9 +143,9 @@ void reading_open(struct scrub *s, uint64_t bytes)
 }
 
 /* Evict the file from the page cache, because a cached copy would hide corruption on the disk. */
-static void drop_page_cache(const char *path)
+static void drop_page_cache(const char *path, enum link_policy links)
 {
-	int fd = fd_open(path, O_RDONLY | O_NONBLOCK | O_NOCTTY, 0);
+	int fd = listed_file_open(path, links);
 
 	if (fd >= 0)
 		(void)posix_fadvise(fd, 0, 0, POSIX_FADV_DONTNEED); /* advisory */
@@ -155,6 +155,7 @@ static void drop_page_cache(const char *path)
 void reading_submit(struct scrub *s, size_t index)
 {
 	const char *name = s->lines.items[index].name;
+	const enum link_policy links = manifest_edit_links(&s->lines);
 	struct stamp stamp = { .size = 0 };
 	struct stat st;
 
@@ -162,10 +163,9 @@ void reading_submit(struct scrub *s, size_t index)
 		return;
 	s->files[index].is_submitted = true;
 	s->files[index].finding = FINDING_NONE;
-	if (stat(name, &st) == 0) {
+	if (listed_file_stat(name, links, &st) == 0) {
 		stamp = stamp_of(&st);
-		if (S_ISREG(st.st_mode))
-			drop_page_cache(name);
+		drop_page_cache(name, links);
 	}
 	do {
 		struct scrub_job *job = hash_pool_job(s->pool, span_str(name));

@@ -6,7 +6,6 @@
  */
 #include "integrity/scrub/schedule.h"
 
-#include <errno.h>
 #include <stdlib.h>
 #include <sys/stat.h>
 
@@ -57,15 +56,17 @@ static void set_budget(struct scrub *s)
 }
 
 /* Return whether a file exists. Other errors are reported when the file is read. */
-static bool survey_file(struct scrub *s, size_t index)
+static bool survey_file(struct scrub *s, struct listed_cursor *cursor, size_t index)
 {
 	struct stat st;
+	int r = listed_cursor_stat(cursor, s->lines.items[index].name,
+				   manifest_edit_links(&s->lines), &st);
 
-	if (stat(s->lines.items[index].name, &st) < 0)
-		return errno != ENOENT && errno != ENOTDIR;
+	if (r < 0)
+		return !listed_file_is_missing(r);
 	s->files[index].size = (uint64_t)st.st_size;
 	s->files[index].ctime_s = (uint32_t)st.st_ctim.tv_sec;
-	return !S_ISDIR(st.st_mode);
+	return true;
 }
 
 static void mark_missing(struct scrub *s, size_t index)
@@ -136,19 +137,21 @@ static int compare_places(const void *a, const void *b)
 void schedule_build(struct scrub *s)
 {
 	struct place *places = mem_zalloc(s->lines.count, sizeof(*places));
+	struct listed_cursor cursor = LISTED_CURSOR_INIT;
 
 	if (s->config->budget != NULL)
 		make_room_in_time(&s->lines);
 	for (size_t i = 0; i < s->lines.count; i++) {
 		if (!scrub_is_file(s, i))
 			continue;
-		if (!survey_file(s, i)) {
+		if (!survey_file(s, &cursor, i)) {
 			mark_missing(s, i);
 			continue;
 		}
 		s->bytes += s->files[i].size;
 		places[s->queue_count++] = place_of(s, i);
 	}
+	listed_cursor_release(&cursor);
 	if (s->queue_count > 0)
 		qsort(places, s->queue_count, sizeof(*places), compare_places);
 	s->queue = mem_zalloc(s->queue_count, sizeof(*s->queue));

@@ -33,7 +33,8 @@ static bool has_unseen_edit(const struct manifest_edit_line *l, const struct upd
 	struct stamp now;
 	struct stat st;
 
-	if (stamp_age(&job->stamp, &l->stamp) == STAMP_NEWER || stat(l->name, &st) < 0)
+	if (stamp_age(&job->stamp, &l->stamp) == STAMP_NEWER ||
+	    listed_file_stat(l->name, job->hash.links, &st) < 0)
 		return false;
 	now = stamp_of(&st);
 	return now.mtime_ns != job->stamp.mtime_ns || now.inode != job->stamp.inode;
@@ -106,7 +107,8 @@ static void on_new_file(struct update *u, const struct update_job *job)
 	struct difference d;
 	int64_t id;
 
-	if (job->hash.verdict == HASH_MISSING || !check_read(u, &job->hash))
+	if ((job->hash.verdict == HASH_MISSING && !job->hash.is_denied) ||
+	    !check_read(u, &job->hash))
 		return;
 	if (!manifest_can_name(u->lines.style, u->lines.is_zero, span_str(job->hash.path))) {
 		log_error("cannot list %s: the manifest's format cannot represent the name; "
@@ -165,7 +167,7 @@ static void submit_lines(struct update *u, size_t begin, size_t end)
 		if (u->lines.items[i].state != LINE_PENDING)
 			continue;
 		job = hash_pool_job(u->pool, span_str(name)); /* its callbacks may move the lines */
-		if (stat(name, &st) == 0)
+		if (listed_file_stat(name, manifest_edit_links(&u->lines), &st) == 0)
 			job->stamp = stamp_of(&st);
 		job->is_racy = !racy_wait(&job->stamp, &u->waited_ms);
 		job->line = i;
@@ -239,7 +241,8 @@ static bool on_file(void *context, const char *path, const struct stat *st)
 	job->stamp = stamp_of(st);
 	job->is_racy = !racy_wait(&job->stamp, &u->waited_ms);
 	job->line = NO_LINE;
-	job->hash.source = u->config->check.follows_links ? HASH_LISTED : HASH_WALKED;
+	job->hash.source = HASH_WALKED;
+	job->hash.links = manifest_edit_links(&u->lines);
 	job->hash.algs = u->algs_new;
 	hash_pool_submit(u->pool);
 	return true;

@@ -7,14 +7,10 @@
  */
 #include "integrity/update/survey.h"
 
-#include <errno.h>
-#include <fcntl.h>
-#include <string.h>
 #include <sys/stat.h>
 
-#include "base/mem.h"
 #include "integrity/update/report.h"
-#include "os/fd.h"
+#include "os/log.h"
 #include "os/thread_pool.h"
 
 #include "base/banned.h"
@@ -27,8 +23,8 @@ struct batch {
 	size_t begin, end; /* indexes of lines */
 	uint64_t bytes; /* total size of the files to read */
 	uint64_t files, absent, changed; /* changed: not LINE_KEPT */
-	struct span directory; /* of the previous file, with the final slash */
-	int fd; /* of `directory`, or negative if it is not open */
+	enum link_policy links;
+	struct listed_cursor cursor;
 };
 
 struct survey {
@@ -36,40 +32,21 @@ struct survey {
 	uint64_t files, absent, changed; /* changed: not LINE_KEPT */
 };
 
-/* Like stat(2). A directory is opened only for its second file in a row. */
-static int stat_in_batch(struct batch *b, const char *path, struct stat *st)
-{
-	const char *slash = strrchr(path, '/');
-	struct span directory = span_of(path, slash == NULL ? 0 : (size_t)(slash + 1 - path));
-
-	if (!span_equal(directory, b->directory)) {
-		(void)fd_close(b->fd); /* only used for lookups */
-		b->fd = -1;
-		b->directory = directory;
-	} else if (b->fd < 0 && directory.len > 0) {
-		char *name = mem_copy(directory.data, directory.len);
-
-		b->fd = fd_open(name, O_PATH | O_DIRECTORY, 0);
-		mem_free(name);
-	}
-	return b->fd < 0 ? stat(path, st) : fstatat(b->fd, path + directory.len, st, 0);
-}
-
 static void examine(struct batch *b, struct manifest_edit_line *l)
 {
 	struct stat st;
-	bool exists = stat_in_batch(b, l->name, &st) == 0;
+	int r = listed_cursor_stat(&b->cursor, l->name, b->links, &st);
 
 	b->files++;
-	if (exists && !S_ISDIR(st.st_mode)) {
+	if (r == 0) {
 		struct stamp now = stamp_of(&st);
 		bool is_known = l->condition == CONDITION_GOOD && stamp_equal(&now, &l->stamp);
 
 		l->state = is_known ? LINE_KEPT : LINE_PENDING;
 		b->bytes += l->state == LINE_PENDING ? (uint64_t)st.st_size : 0;
-	} else if (exists || errno == ENOENT || errno == ENOTDIR) {
+	} else if (listed_file_is_missing(r)) {
 		l->state = LINE_MISSING;
-		b->absent += !exists; /* a directory in its place shows that the disk is mounted */
+		b->absent += r != LISTED_NOT_REGULAR; /* which shows that the disk is mounted */
 	} else {
 		l->state = LINE_PENDING; /* the read will report the error */
 	}
@@ -85,7 +62,7 @@ static void examine_batch(void *context, void *job, unsigned thread)
 	for (size_t i = b.begin; i < b.end; i++)
 		if (s->update->lines.items[i].name != NULL)
 			examine(&b, &s->update->lines.items[i]);
-	(void)fd_close(b.fd); /* only used for lookups */
+	listed_cursor_release(&b.cursor);
 	*(struct batch *)job = b;
 }
 
@@ -105,7 +82,8 @@ static void collect_batch(void *context, void *job)
 static void on_rename(void *context, struct manifest_edit_line *l, const char *from)
 {
 	struct survey *s = context;
-	struct batch b = { .directory = SPAN_LITERAL(""), .fd = -1 };
+	struct batch b = { .links = manifest_edit_links(&s->update->lines),
+			   .cursor = LISTED_CURSOR_INIT };
 
 	s->files--;
 	s->absent -= l->state == LINE_MISSING;
@@ -115,17 +93,70 @@ static void on_rename(void *context, struct manifest_edit_line *l, const char *f
 		update_report_change(s->update, "MOVED", l->name, from);
 }
 
+/* Warn, and return true, if a file counts as missing only because of a link's owner. */
+static bool warn_of_link(const struct update *u, const char *name)
+{
+	struct stat st;
+	struct err err;
+	int r = listed_file_stat(name, manifest_edit_links(&u->lines), &st);
+
+	if (r != LISTED_UNTRUSTED_LINK)
+		return false;
+	(void)listed_file_explain(&err, r);
+	log_warning("%s counts as missing: %s", name, err.text);
+	return true;
+}
+
 static void collect_missing(struct update *u)
 {
+	bool has_warned = false;
+
 	for (size_t i = 0; i < u->lines.count; i++) {
 		const struct manifest_edit_line *l = &u->lines.items[i];
 
 		if (l->state != LINE_MISSING)
 			continue;
+		has_warned = has_warned || warn_of_link(u, l->name);
 		move_detect_add(&u->moves, l->digest, l->first);
 		if (l->first == i)
 			origins_add(&u->origins, i);
 	}
+}
+
+bool survey_choose_links(struct update *u)
+{
+	const bool follows = u->config->check.follows_links != 0;
+	const bool has_stopped_following = !follows && u->lines.history.follows_links != 0;
+	struct listed_cursor cursor = LISTED_CURSOR_INIT;
+	struct failure_sample names = { 0 };
+	uint64_t count = 0;
+
+	u->lines.history.follows_links = follows;
+	for (size_t i = 0; i < u->lines.count && !u->config->is_forced; i++) {
+		const struct manifest_edit_line *l = &u->lines.items[i];
+		struct stat st;
+		int r;
+
+		if ((!has_stopped_following && (l->verified_s != 0 || !stamp_is_none(&l->stamp))) ||
+		    l->name == NULL || l->first != i)
+			continue;
+		r = listed_cursor_stat(&cursor, l->name, manifest_edit_links(&u->lines), &st);
+		if (r == LISTED_UNTRUSTED_LINK ||
+		    (r == LISTED_NOT_REGULAR && !S_ISDIR(st.st_mode))) {
+			failure_sample_add(&names, l->name);
+			count++;
+		}
+	}
+	if (count > 0)
+		log_error("cannot update %s: it lists %llu symbolic link%s or special file%s%s; "
+			  "hint: %s, or remove the entries with --force --delete",
+			  u->lines.name, (unsigned long long)count, count == 1 ? "" : "s",
+			  count == 1 ? "" : "s", failure_sample_text(&names),
+			  follows ? "take over other users' links with 'chown -h'"
+				  : "follow your own and root's links with -L");
+	listed_cursor_release(&cursor);
+	failure_sample_release(&names);
+	return count == 0;
 }
 
 void survey_listed_files(struct update *u)
@@ -146,8 +177,8 @@ void survey_listed_files(struct update *u)
 
 		*b = (struct batch){ .begin = i,
 				     .end = count - i < BATCH_LINES ? count : i + BATCH_LINES,
-				     .directory = SPAN_LITERAL(""),
-				     .fd = -1 };
+				     .links = manifest_edit_links(&u->lines),
+				     .cursor = LISTED_CURSOR_INIT };
 		thread_pool_submit(pool);
 	}
 	thread_pool_drain(pool);

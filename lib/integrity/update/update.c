@@ -202,6 +202,9 @@ enum exit_code update_run(const struct update_config *c, struct opt_operands ope
 		former_load(&u);
 	if (u.code == EXIT_YES && !chdir_enter(&visit, c->check.directory)) {
 		u.code = EXIT_NO_INPUT;
+	} else if (u.code == EXIT_YES && !survey_choose_links(&u)) {
+		u.code = EXIT_NO;
+		chdir_leave(&visit);
 	} else if (u.code == EXIT_YES) {
 		survey_listed_files(&u);
 		update_protect(&u, read_files(&u, directories) && record_changes(&u, directories));

@@ -260,7 +260,7 @@ needs_root()
 
 @test "ckcheck scrub: root does not write through another user's symbolic link" {
 	needs_root
-	make_archive
+	make_archive 50%
 	mkdir trap S.recovery/damaged
 	ln -s "$PWD/trap" S.recovery/damaged/p
 	smash p/a
@@ -269,8 +269,9 @@ needs_root()
 	ln -s ../victim p/sub
 	chown -h 12345 p/sub
 	cp victim/d before
-	run -1 --separate-stderr ckcheck scrub -q --repair S
-	assert_output_is $'REPAIRED\tp/a\nFAILED\tp/sub/d'
+	run -0 --separate-stderr ckcheck scrub -q --repair S
+	assert_output_is $'REPAIRED\tp/a'
+	run -1 --separate-stderr ckcheck scrub -q --restore p/sub/d S
 	assert_stderr_has 'symbolic link owned by another user'
 	cmp before victim/d
 	[ "$(ls -A trap)" = '' ]

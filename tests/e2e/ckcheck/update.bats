@@ -64,7 +64,7 @@ hint: their entries are kept; use --delete to remove them'
 	ckcheck update SUMS tree
 	touch tree/b
 	strace -f -e trace=openat -o trace ckcheck update SUMS tree
-	[ "$(grep -o 'tree/[a-d]"\|sub/d"' trace)" = 'tree/b"' ]
+	[ "$(grep -o '["/][a-d]"' trace)" = '"b"' ]
 }
 
 @test "ckcheck update: a file that differs without a new mtime is FAILED and keeps its entry" {
