@@ -24,6 +24,7 @@
 #include "integrity/manifest/manifest_file.h"
 #include "integrity/scan/download_setup.h"
 #include "integrity/scan/hash_multipart.h"
+#include "integrity/scan/unicode_names.h"
 #include "os/fd.h"
 #include "os/log.h"
 #include "common_options.h"
@@ -160,6 +161,15 @@ static enum exit_code read_digest(const char *text, int alg, struct expected_dig
 	return EXIT_USAGE;
 }
 
+/* How well a manifest name matches the name to look up, from worst to best. */
+enum name_match {
+	MATCH_NONE,
+	MATCH_EQUIVALENT_END, /* "equivalent" names differ in Unicode normalization */
+	MATCH_END,
+	MATCH_EQUIVALENT,
+	MATCH_EXACT
+};
+
 struct manifest_search {
 	struct manifest_reader reader;
 	struct buf names;
@@ -168,34 +178,50 @@ struct manifest_search {
 	struct buf decoded; /* scratch space for a decoded BagIt name */
 	bool is_bagit;
 	struct buf found; /* manifest name of the entries in `out`; empty if none yet */
-	bool is_exact; /* `found` equals `name`, rather than just ending with it */
-	bool is_ambiguous; /* more than one manifest name has matched */
+	enum name_match match; /* of `found` */
+	bool is_ambiguous; /* another manifest name matches equally well */
+	struct buf normal_name, normal_entry; /* scratch space for match_name */
 	bool has_mac;
 	struct err unsupported; /* why an entry for the name was skipped; empty if none was */
 };
 
-/* Return whether a manifest name ends with a slash and the name to look up. */
-static bool ends_with_name(const struct manifest_search *s, struct span name)
+/* Return whether `name` ends with a slash and `end`. */
+static bool ends_with_name(struct span name, struct span end)
 {
-	return name.len > s->name.len && span_ends(name, s->name) &&
-	       name.data[name.len - s->name.len - 1] == '/';
+	return name.len > end.len && span_ends(name, end) &&
+	       name.data[name.len - end.len - 1] == '/';
 }
 
-/*
- * Collect the entry if its name matches. "x.tar" also matches "dist/x.tar", unless an exact match
- * exists.
- */
+static enum name_match match_name(struct manifest_search *s, struct span name)
+{
+	bool is_end = ends_with_name(name, s->name);
+	struct span wanted, normal;
+
+	if (span_equal(name, s->name))
+		return MATCH_EXACT;
+	wanted = unicode_names_normalize(s->name, &s->normal_name);
+	/* An ASCII name needs no library, whatever else the manifest lists. */
+	normal = unicode_names_is_ascii(wanted) ? name
+						: unicode_names_normalize(name, &s->normal_entry);
+	if (span_equal(normal, wanted))
+		return MATCH_EQUIVALENT;
+	if (is_end)
+		return MATCH_END;
+	return ends_with_name(normal, wanted) ? MATCH_EQUIVALENT_END : MATCH_NONE;
+}
+
+/* Collect the entry unless another matches better. "x.tar" also matches "dist/x.tar". */
 static void compare_name(struct manifest_search *s, const struct manifest_entry *e)
 {
 	struct span name = entry_name_strip_dot(
 		s->is_bagit ? entry_name_decode_bagit(e->name, &s->decoded) : e->name);
-	bool is_same = span_equal(name, s->name);
+	enum name_match match = match_name(s, name);
 
-	if (!is_same && (s->is_exact || !ends_with_name(s, name)))
+	if (match == MATCH_NONE || match < s->match)
 		return;
 	if (!span_equal(name, buf_span(&s->found))) {
-		s->is_ambiguous |= s->found.size > 0;
-		s->is_exact = is_same;
+		s->is_ambiguous = match == s->match;
+		s->match = match;
 		s->out->count = 0;
 		buf_reset(&s->found);
 		buf_add(&s->found, name); /* cannot overflow: the name came from a record */
@@ -214,8 +240,7 @@ static bool on_record(void *context, struct span record, uint64_t number)
 	s->has_mac |= span_starts(record, SPAN_LITERAL(MAC_LINE));
 	if (manifest_read(&s->reader, record, &s->names, &entry, &why) == MANIFEST_ENTRY)
 		compare_name(s, &entry);
-	else if (entry.is_unsupported &&
-		 (span_equal(entry.name, s->name) || ends_with_name(s, entry.name)))
+	else if (entry.is_unsupported && match_name(s, entry.name) != MATCH_NONE)
 		(void)err_set(&s->unsupported, -ENOTSUP, "%s", why);
 	return true;
 }
@@ -260,6 +285,8 @@ static enum exit_code find_digest(const struct pipe_config *c, const char *name,
 				     .names = BUF_INIT(LIMIT_RECORD_BYTES),
 				     .found = BUF_INIT(LIMIT_RECORD_BYTES),
 				     .decoded = BUF_INIT(LIMIT_RECORD_BYTES),
+				     .normal_name = BUF_INIT(LIMIT_RECORD_BYTES),
+				     .normal_entry = BUF_INIT(LIMIT_RECORD_BYTES),
 				     .is_bagit = entry_name_is_bagit_manifest(c->manifest),
 				     .name = path_strip_dot(name),
 				     .out = out };
@@ -269,6 +296,8 @@ static enum exit_code find_digest(const struct pipe_config *c, const char *name,
 	buf_release(&s.names);
 	buf_release(&s.found);
 	buf_release(&s.decoded);
+	buf_release(&s.normal_name);
+	buf_release(&s.normal_entry);
 	if (code != EXIT_YES)
 		return code;
 	mac_log_unchecked(c->manifest, s.reader.is_signed, s.has_mac && c->hmac == NULL);
@@ -286,7 +315,7 @@ static enum exit_code find_digest(const struct pipe_config *c, const char *name,
 		log_error("%s: no entry for %s", c->manifest, name);
 		return EXIT_NO_INPUT;
 	}
-	if (s.is_ambiguous && !s.is_exact) {
+	if (s.is_ambiguous) {
 		log_error("%s: more than one file is named %s; hint: include the directory in "
 			  "the name",
 			  c->manifest, name);

@@ -59,6 +59,13 @@ struct span entry_name_decode_bagit(struct span name, struct buf *other)
 	return buf_span(other);
 }
 
+struct span entry_name_alternative(struct span name, struct buf *other)
+{
+	buf_reset(other);
+	add_other_name(other, name, '\\');
+	return buf_span(other);
+}
+
 struct span entry_name_on_disk(struct span name, bool is_bagit, struct buf *other)
 {
 	struct stat st;

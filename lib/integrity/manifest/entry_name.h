@@ -26,6 +26,9 @@ bool entry_name_is_bagit_manifest(const char *manifest);
 /* Decode the BagIt escapes %0A, %0D and %25 into `other`, and return its contents. */
 struct span entry_name_decode_bagit(struct span name, struct buf *other);
 
+/* Write the alternative spelling of entry_name_on_disk into `other`, and return its contents. */
+struct span entry_name_alternative(struct span name, struct buf *other);
+
 /* Remove any leading "./". */
 struct span entry_name_strip_dot(struct span name);
 

@@ -6,6 +6,7 @@
 
 #include <errno.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "base/err.h"
 #include "base/limit.h"
@@ -360,24 +361,52 @@ static void submit_job(struct verifier *c, const struct manifest_entry *entry, u
 }
 
 /*
+ * Return whether a name exists only in another normalization form. If that is true only of its
+ * Windows or BagIt reading, change the name to that reading, which is stored in `other`.
+ */
+static bool find_variant(struct verifier *c, struct span *name, struct buf *other)
+{
+	struct span converted;
+
+	unicode_names_add(&c->spellings, *name);
+	if (unicode_names_has_variant(&c->spellings, *name))
+		return true;
+	if (span_find(*name, '\\') == name->len && span_find(*name, '%') == name->len)
+		return false;
+	buf_add(other, *name);
+	if (buf_error(other) < 0 || access(other->data, F_OK) == 0)
+		return false;
+	converted = entry_name_alternative(*name, other);
+	if (escapes_base(c, converted) || !unicode_names_has_variant(&c->spellings, converted))
+		return false;
+	unicode_names_add(&c->spellings, converted);
+	*name = converted;
+	return true;
+}
+
+/*
  * Set an entry aside if its file exists only in another Unicode normalization form, and return
  * whether it was. A later line may list that file under its exact name.
  */
 static bool defer_entry(struct verifier *c, const struct manifest_entry *entry, uint64_t key)
 {
+	struct buf other = BUF_INIT(LIMIT_RECORD_BYTES);
+	struct span name = entry->name;
 	struct deferred_entry *copy;
 
 	if (c->config->base != NULL || (c->listener != NULL && c->listener->record != NULL))
 		return false;
-	unicode_names_add(&c->spellings, entry->name);
-	if (!unicode_names_has_variant(&c->spellings, entry->name))
+	if (!find_variant(c, &name, &other)) {
+		buf_release(&other);
 		return false;
+	}
 	c->deferred = mem_room(c->deferred, c->deferred_count, &c->deferred_cap, sizeof(*copy));
 	copy = &c->deferred[c->deferred_count++];
 	copy->entry = *entry;
 	copy->key = key;
-	copy->name = mem_copy(entry->name.data, entry->name.len);
-	copy->entry.name.data = copy->name;
+	copy->name = mem_copy(name.data, name.len);
+	copy->entry.name = span_of(copy->name, name.len);
+	buf_release(&other);
 	return true;
 }
 

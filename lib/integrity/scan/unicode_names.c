@@ -49,7 +49,7 @@ struct name_lookup {
 	bool exists;
 };
 
-static bool is_ascii(struct span text)
+bool unicode_names_is_ascii(struct span text)
 {
 	unsigned bits = 0;
 
@@ -106,7 +106,7 @@ static bool make_key(struct buf *key, struct span directory, struct span entry)
 {
 	buf_reset(key);
 	buf_add(key, directory);
-	return !is_ascii(entry) && add_normalized(key, entry);
+	return !unicode_names_is_ascii(entry) && add_normalized(key, entry);
 }
 
 /* Record the entries of a directory, whose path is empty or ends with a slash. */
@@ -163,7 +163,7 @@ static bool is_absent(const struct buf *directory, struct span name)
 static void look_up(struct unicode_names *u, struct span name, struct name_lookup *l)
 {
 	*l = (struct name_lookup){ .path = BUF_INIT(LIMIT_RECORD_BYTES), .exists = true };
-	if (is_ascii(name))
+	if (unicode_names_is_ascii(name))
 		return;
 	if (u->base != NULL && name.data[0] != '/')
 		buf_addf(&l->path, "%s/", u->base);
@@ -176,8 +176,9 @@ static void look_up(struct unicode_names *u, struct span name, struct name_looku
 		struct span component = span_of(name.data, size);
 
 		if (size > 0 && is_absent(&l->path, component)) {
-			component = is_ascii(component) ? SPAN_LITERAL("")
-							: find_variant(u, &l->path, component);
+			component = unicode_names_is_ascii(component)
+					    ? SPAN_LITERAL("")
+					    : find_variant(u, &l->path, component);
 			l->exists = component.len > 0;
 			if (!l->exists)
 				break;
@@ -250,7 +251,7 @@ void unicode_names_add(struct unicode_names *u, struct span name)
 {
 	bool is_plain = true;
 
-	if (is_ascii(name))
+	if (unicode_names_is_ascii(name))
 		return;
 	for (size_t end = 0; end <= name.len; end++) {
 		bool is_boundary = end == name.len || name.data[end] == '/';
@@ -298,4 +299,18 @@ void unicode_names_replace(struct unicode_names *u, char **name)
 		return;
 	mem_free(*name);
 	*name = match;
+}
+
+struct span unicode_names_normalize(struct span name, struct buf *to)
+{
+	buf_reset(to);
+	while (name.len > 0) {
+		size_t size = span_find(name, '/');
+		struct span component = span_of(name.data, size < name.len ? size + 1 : size);
+
+		if (unicode_names_is_ascii(component) || !add_normalized(to, component))
+			buf_add(to, component);
+		name = span_from(name, component.len);
+	}
+	return buf_error(to) < 0 ? SPAN_LITERAL("") : buf_span(to);
 }

@@ -16,6 +16,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "base/buf.h"
 #include "base/span.h"
 #include "collections/map.h"
 
@@ -56,5 +57,14 @@ char *unicode_names_match(struct unicode_names *u, struct span name);
 
 /* Replace *name, which must be freeable with mem_free, by the result of unicode_names_match. */
 void unicode_names_replace(struct unicode_names *u, char **name);
+
+/*
+ * Replace the contents of `to` with a form of `name` that all its equivalent spellings share, and
+ * return them. A component that cannot be normalized is copied. No file is accessed.
+ */
+struct span unicode_names_normalize(struct span name, struct buf *to);
+
+/* Return whether a name is ASCII, and therefore needs no normalization. */
+bool unicode_names_is_ascii(struct span text);
 
 #endif

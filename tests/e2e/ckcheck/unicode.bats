@@ -170,3 +170,26 @@ compose()
 		cp SUMS before
 	done
 }
+
+@test "unicode: pipe finds an equivalent entry, and prefers an exact one" {
+	mkdir d
+	echo one >"d/$nfc"
+	sha256sum "d/$nfc" >SUMS
+	ckcheck pipe --manifest SUMS "d/$nfd" <<<one
+	ckcheck pipe --manifest SUMS "$nfd" <<<one
+	echo two >"d/$nfd"
+	sha256sum "d/$nfd" >>SUMS
+	ckcheck pipe --manifest SUMS "d/$nfc" <<<one
+	ckcheck pipe --manifest SUMS "$nfd" <<<two
+	run -1 ckcheck pipe --manifest SUMS "d/$nfd" <<<one
+	run -64 ckcheck pipe --manifest SUMS "d/$mixed" <<<one
+}
+
+@test "unicode: a name with backslashes matches too" {
+	mkdir "$nfc"
+	echo data >"$nfc/a"
+	sha256sum "$nfc/a" | tr / '\134' >SUMS
+	mv "$nfc" "$nfd"
+	run -0 ckcheck check SUMS
+	[ "$output" = $'OK\t'"$nfd/a" ]
+}
