@@ -4,11 +4,13 @@
  */
 #include "check.h"
 
+#include "base/mem.h"
 #include "integrity/manifest/discover.h"
 #include "integrity/manifest/verify.h"
 #include "integrity/par2/blocks.h"
 #include "integrity/par2/volumes.h"
 #include "integrity/raid/raid_set.h"
+#include "integrity/scan/confine.h"
 #include "integrity/scan/failure_sample.h"
 #include "net/http/download.h"
 #include "os/log.h"
@@ -35,8 +37,65 @@ static const char *verdict_of(enum file_state state)
 static void write_verdict(const struct verify_config *config, struct out *out,
 			  enum file_state state, const char *path)
 {
+	coverage_add_verdict(config->coverage, path, state == FILE_INTACT);
 	if (!config->is_status && !(config->is_quiet && state == FILE_INTACT))
 		verify_write_row(config, out, verdict_of(state), path, NULL);
+}
+
+/* Return whether the set at `path` may read `file`, and log why if it may not. */
+static bool may_read(struct confine *confine, const char *path, const char *file)
+{
+	const char *why = confine_refusal(confine, file);
+
+	if (why != NULL) {
+		log_error("%s: %s", file, why);
+		confine_log_hint(path);
+	}
+	return why == NULL;
+}
+
+static bool may_read_volumes(const char *path, const char *root)
+{
+	struct confine confine = { .root = root };
+	char *stem = volumes_stem(path);
+	size_t count;
+	char **volumes = volumes_list(stem, &count);
+	bool is_allowed = true;
+
+	for (size_t i = 0; i < count; i++) {
+		is_allowed = is_allowed && may_read(&confine, path, volumes[i]);
+		mem_free(volumes[i]);
+	}
+	mem_free(volumes);
+	mem_free(stem);
+	confine_release(&confine);
+	return is_allowed;
+}
+
+static bool may_read_par2_set(const struct volumes *v, const char *path, const char *root)
+{
+	struct confine confine = { .root = root };
+	bool is_allowed = true;
+
+	for (size_t f = 0; f < v->set->file_count && is_allowed; f++) {
+		char *file = volumes_path(v, v->set->files[f].name);
+
+		is_allowed = may_read(&confine, path, file);
+		mem_free(file);
+	}
+	confine_release(&confine);
+	return is_allowed;
+}
+
+static bool may_read_raid_set(const struct raid_set *m, const char *path, const char *root)
+{
+	struct confine confine = { .root = root };
+	bool is_allowed = true;
+
+	for (size_t f = 0; f < m->count && is_allowed; f++)
+		is_allowed = may_read(&confine, path, m->set->files[f].name);
+	confine_release(&confine);
+	return is_allowed;
 }
 
 /* Log whether the recovery blocks suffice to repair the set. */
@@ -63,18 +122,25 @@ static void log_repair_advice(const struct blocks *b, const char *path,
 }
 
 static enum exit_code check_par2_set(const struct verify_config *config, const char *path,
-				     struct progress *progress, struct out *out)
+				     const char *root, struct progress *progress, struct out *out)
 {
 	struct volumes v;
 	struct blocks b;
 	struct err err;
 	struct failure_sample bad = { .count = 0 };
 	size_t bad_files = 0, newer = 0;
-	enum exit_code code = volumes_open(&v, path, config->directory, progress);
+	enum exit_code code;
 
+	if (root != NULL && !may_read_volumes(path, root))
+		return EXIT_IO;
+	code = volumes_open(&v, path, config->directory, progress);
 	if (code != EXIT_YES)
 		return code;
 	volumes_match_names(&v);
+	if (!may_read_par2_set(&v, path, root)) {
+		volumes_release(&v);
+		return EXIT_IO;
+	}
 	if (blocks_find(&b, &v, (struct opt_operands){ .count = 0 }, config->jobs, &err) < 0) {
 		log_error("%s: %s", path, err.text);
 		code = EXIT_IO;
@@ -102,7 +168,7 @@ static enum exit_code check_par2_set(const struct verify_config *config, const c
 }
 
 static enum exit_code check_raid_set(const struct verify_config *config, const char *path,
-				     struct progress *progress, struct out *out)
+				     const char *root, struct progress *progress, struct out *out)
 {
 	struct chdir_scope visit = { .left = -1 };
 	struct raid_set m;
@@ -112,6 +178,10 @@ static enum exit_code check_raid_set(const struct verify_config *config, const c
 
 	if (code == EXIT_YES && config->is_recursive)
 		raid_set_locate(&m, path);
+	if (code == EXIT_YES && !may_read_raid_set(&m, path, root)) {
+		raid_set_release(&m);
+		return EXIT_IO;
+	}
 	if (code == EXIT_YES)
 		code = raid_set_check(&m, config->directory, config->jobs, &visit);
 	for (size_t f = 0; f < m.count; f++) {
@@ -146,15 +216,16 @@ static enum exit_code check_raid_set(const struct verify_config *config, const c
 }
 
 static enum exit_code check_set(const struct verify_config *config, const char *path,
-				struct progress *progress, struct out *out)
+				const char *root, struct progress *progress, struct out *out)
 {
-	return is_par2_file(path) ? check_par2_set(config, path, progress, out)
-				  : check_raid_set(config, path, progress, out);
+	return is_par2_file(path) ? check_par2_set(config, path, root, progress, out)
+				  : check_raid_set(config, path, root, progress, out);
 }
 
 static enum exit_code check_run(const void *arg, struct opt_operands operands, struct out *out)
 {
 	const struct verify_config *config = arg;
+	struct verify_config confined = *config;
 	struct discovered found;
 	enum exit_code code;
 
@@ -163,8 +234,13 @@ static enum exit_code check_run(const void *arg, struct opt_operands operands, s
 	code = discover(&found, config, operands);
 	operands.items = found.paths;
 	operands.count = found.count;
+	confined.roots = found.roots;
+	confined.coverage = &found.coverage;
 	if (found.count > 0)
-		code = exit_worse(code, verify_all(config, operands, out, check_set));
+		code = exit_worse(code, verify_all(&confined, operands, out, check_set));
+	(void)out_flush(out); /* print rows before the summary; errors are reported at exit */
+	if (found.count > 0 && !config->is_status && out->error == 0)
+		coverage_log(&found.coverage, found.count, config->is_quiet != 0);
 	discover_release(&found);
 	return code;
 }

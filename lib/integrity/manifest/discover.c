@@ -7,6 +7,8 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <fnmatch.h>
+#include <limits.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 
@@ -15,9 +17,12 @@
 #include "base/path.h"
 #include "collections/map.h"
 #include "integrity/manifest/entry_name.h"
+#include "integrity/manifest/manifest_file.h"
 #include "integrity/manifest/state_file.h"
+#include "integrity/manifest/verify_count.h"
 #include "integrity/par2/volumes.h"
 #include "integrity/raid/raid_set.h"
+#include "integrity/scan/confine.h"
 #include "integrity/scan/sidecars.h"
 #include "integrity/scan/walk.h"
 #include "os/fd.h"
@@ -28,12 +33,27 @@
 #define ALGORITHM \
 	"@(md5|sha+([0-9])?([-_]+([0-9]))|b2|b3|blake2?([bs])|blake3|xxh*([0-9])|crc32?(c))"
 
+enum {
+	SAMPLE_RECORDS = 200 /* read to decide whether a file is a manifest */
+};
+
+struct sample {
+	struct manifest_reader reader;
+	struct buf names;
+	unsigned entries, malformed;
+};
+
 struct search {
 	const struct verify_config *config;
 	struct discovered *found;
 	struct map seen;
 	size_t root_size; /* length of the operand that is being searched */
 	size_t matches; /* below that operand, including those that were seen before */
+	char root[PATH_MAX]; /* canonical path of that operand */
+	bool has_refused;
+	uint64_t links_found; /* links that were not skipped after all */
+	char *directory; /* of the previous file, or NULL */
+	bool is_recovery; /* `directory` is in a recovery directory */
 };
 
 static bool matches(const char *name, const char *pattern)
@@ -60,25 +80,101 @@ static bool exists(struct span start, const char *end)
 	return is_there;
 }
 
+static bool file_starts_with(const char *path, const char *text)
+{
+	char start[64];
+	int fd = fd_open(path, O_RDONLY | O_NOCTTY | O_NONBLOCK, 0);
+	int64_t n = fd < 0 ? 0 : fd_read_at(fd, start, sizeof(start), 0);
+
+	(void)fd_close(fd); /* read-only descriptor */
+	return n > 0 && span_starts(span_of(start, (size_t)n), span_str(text));
+}
+
 /* Return whether a name is conventional for a manifest. "md5sum" is not: it is a program. */
 static bool has_manifest_name(const char *name)
 {
 	const char *dot = strrchr(name, '.');
 
 	if (dot != NULL && dot != name &&
-	    (matches(dot + 1, ALGORITHM "?(sum?(s))") || matches(dot + 1, "sfv")))
+	    (matches(dot + 1, ALGORITHM "?(sum?(s))") || matches(dot + 1, "sfv") ||
+	     strcmp(dot + 1, "DIGESTS") == 0))
 		return true;
 	if (strcasestr(name, "sum") == NULL)
-		return false; /* the common case, since the patterns below are slow */
+		return strcmp(name, "InRelease") == 0; /* the patterns below are slow */
 	return matches(name, "?(*[-_.])@(" ALGORITHM "|check)sum@(s|.txt|s.txt)?(.gz)") ||
+	       matches(name, "?(*[-_.])shasums*([0-9])?(.txt)") ||
+	       matches(name, "checksum." ALGORITHM "-!(*.@(asc|gpg|sig|sign))") ||
 	       fnmatch("?(*[-_.])@(SUMS|CHECKSUM|MD5SUM|SHA+([0-9])SUM)", name, FNM_EXTMATCH) == 0;
 }
 
-static bool is_manifest(const char *path)
+/* Return whether a name is used both for manifests and for other files. */
+static bool has_ambiguous_name(const char *name)
+{
+	if (strchr(name, '.') == NULL)
+		return matches(name, "@(" ALGORITHM "|digests)") || strcmp(name, "Release") == 0;
+	return matches(name, "?*.sha") ||
+	       (matches(name, "*.txt") && matches(name, "?(*[-_.])" ALGORITHM ".txt"));
+}
+
+static bool sample_record(void *context, struct span record, uint64_t number)
+{
+	struct sample *s = context;
+	struct manifest_entry entry;
+	const char *why;
+	enum manifest_kind kind = manifest_read(&s->reader, record, &s->names, &entry, &why);
+
+	if (kind == MANIFEST_ENTRY || (kind == MANIFEST_MALFORMED && entry.is_unsupported))
+		s->entries++;
+	else if (kind == MANIFEST_MALFORMED)
+		s->malformed++;
+	return number < SAMPLE_RECORDS;
+}
+
+/*
+ * Return whether at least a quarter of a file's first lines are checksums. A file that cannot be
+ * read counts as a manifest, so that its check reports the error.
+ */
+static bool has_checksum_lines(const char *path)
+{
+	const struct verify_config any = { .alg = -1 };
+	struct sample s = { .reader = verify_manifest_reader(&any, path),
+			    .names = BUF_INIT(LIMIT_RECORD_BYTES) };
+	const struct manifest_file_handler reading = { .context = &s,
+						       .record = sample_record,
+						       .is_zero = &s.reader.is_zero,
+						       .is_found = true };
+	int fd = fd_open(path, O_RDONLY | O_NOCTTY | O_NONBLOCK, 0);
+	int r = fd < 0 ? fd : manifest_file_read(fd, &reading, NULL);
+
+	(void)fd_close(fd); /* read-only descriptor */
+	buf_release(&s.names);
+	return r == -EACCES || r == -EIO || (s.entries > 0 && 3 * s.entries >= s.malformed);
+}
+
+/* Return whether a file is a clear-signed manifest, as opposed to a detached signature. */
+static bool is_signed_manifest(const char *path)
+{
+	const char *name = path_name(path);
+	char *stem = mem_copy(name, strlen(name) - strlen(".asc"));
+	bool is_it = (has_manifest_name(stem) || has_ambiguous_name(stem)) &&
+		     file_starts_with(path, "-----BEGIN PGP SIGNED MESSAGE-----");
+
+	mem_free(stem);
+	return is_it;
+}
+
+/* Return whether a file is a manifest. Unless may_read is set, only its name is examined. */
+static bool is_manifest(const char *path, bool may_read)
 {
 	const char *name = path_name(path);
 
-	return has_manifest_name(name) || strcmp(name, "InRelease") == 0 ||
+	if (ends_with(name, ".asc"))
+		return may_read && is_signed_manifest(path);
+	if (strcmp(name, "Release") == 0 &&
+	    exists(span_of(path, (size_t)(name - path)), "InRelease"))
+		return false; /* it has the same entries */
+	return has_manifest_name(name) ||
+	       (may_read && has_ambiguous_name(name) && has_checksum_lines(path)) ||
 	       (strstr(name, "manifest-") != NULL && entry_name_is_bagit_manifest(path));
 }
 
@@ -92,13 +188,19 @@ static bool is_recovery_directory(struct span path)
 	       exists(path, "/" RECOVERY_STATE_COPY);
 }
 
-static bool is_in_recovery_directory(const struct search *s, const char *path)
+static bool is_in_recovery_directory(struct search *s, const char *path)
 {
-	for (const char *slash = strchr(path + s->root_size - 1, '/'); slash != NULL;
-	     slash = strchr(slash + 1, '/'))
-		if (is_recovery_directory(span_of(path, (size_t)(slash - path))))
-			return true;
-	return false;
+	struct span directory = span_of(path, (size_t)(path_name(path) - path));
+
+	if (s->directory != NULL && span_equal(directory, span_str(s->directory)))
+		return s->is_recovery;
+	mem_free(s->directory);
+	s->directory = mem_copy(directory.data, directory.len);
+	s->is_recovery = false;
+	for (const char *slash = strchr(path + s->root_size - 1, '/');
+	     slash != NULL && !s->is_recovery; slash = strchr(slash + 1, '/'))
+		s->is_recovery = is_recovery_directory(span_of(path, (size_t)(slash - path)));
+	return s->is_recovery;
 }
 
 /* Record a key that holds within the directory of `path`. Return whether it is new. */
@@ -163,80 +265,129 @@ static bool add_operand_keys(struct search *s, const char *path)
 	return is_raid_file(path) ? add_parity_keys(s, path) : add_name_key(s, path);
 }
 
-static void add_path(struct discovered *found, struct span path)
+static void add_path(struct discovered *found, struct span path, const char *root)
 {
+	found->roots =
+		mem_room(found->roots, found->count, &found->roots_cap, sizeof(*found->roots));
+	found->roots[found->count] = root == NULL ? NULL : mem_copy(root, strlen(root));
 	found->paths = mem_room(found->paths, found->count + 1, &found->cap, sizeof(*found->paths));
 	found->paths[found->count++] = mem_copy(path.data, path.len);
 	found->paths[found->count] = NULL;
 }
 
+/* Return why a file that the search has found must not be read, or NULL. -L allows any link. */
+static const char *refusal_of(const struct search *s, const char *path)
+{
+	struct confine confine = { .root = s->config->follows_links ? "/" : s->root };
+	const char *why = confine_refusal(&confine, path);
+
+	confine_release(&confine);
+	return why;
+}
+
 static void consider(struct search *s, const char *path,
 		     bool (*add_keys)(struct search *, const char *))
 {
-	if (is_in_recovery_directory(s, path))
-		return;
+	const char *why = refusal_of(s, path), *root = s->root;
+	char *directory = path_dir(path);
+	char own[PATH_MAX];
+
 	s->matches++;
-	if (add_keys(s, path))
-		add_path(s->found,
-			 strcmp(path, "./-") == 0 ? span_str(path) : path_strip_dot(path));
+	/* What -L finds outside the operand is confined to its own directory. */
+	if (s->config->follows_links && !confine_is_below(root, directory) &&
+	    realpath(directory, own) != NULL)
+		root = own;
+	if (why != NULL) {
+		log_error("%s: %s; hint: if you trust this file, check it by name", path, why);
+		s->has_refused = true;
+	} else if (add_keys(s, path)) {
+		add_path(s->found, strcmp(path, "./-") == 0 ? span_str(path) : path_strip_dot(path),
+			 root);
+	}
+	mem_free(directory);
 }
 
-static bool is_state_file(const char *path)
+/* Return whether a file has a state file, which identifies a manifest of any name. */
+static bool has_state_file(struct span manifest)
 {
-	char start[sizeof(STATE_FILE_MAGIC) - 1];
-	int fd = fd_open(path, O_RDONLY | O_NOCTTY | O_NONBLOCK, 0);
-	bool is_it = fd >= 0 && fd_read_at(fd, start, sizeof(start), 0) == sizeof(start) &&
-		     memcmp(start, STATE_FILE_MAGIC, sizeof(start)) == 0;
+	struct buf path = BUF_INIT(LIMIT_RECORD_BYTES);
+	struct stat st;
+	bool is_it;
 
-	(void)fd_close(fd); /* read-only descriptor */
+	buf_add(&path, manifest);
+	buf_add_str(&path, SIDECAR_STATE);
+	is_it = buf_error(&path) == 0 && stat(path.data, &st) == 0 && S_ISREG(st.st_mode) &&
+		st.st_size > 0 && file_starts_with(path.data, STATE_FILE_MAGIC);
+	buf_release(&path);
 	return is_it;
 }
 
-/* A state file identifies its manifest, whatever the name of the manifest is. */
-static void consider_state(struct search *s, const char *path)
+/* Return whether a file is one that update keeps next to a manifest. */
+static bool is_sidecar(const char *path)
 {
-	char *manifest = mem_copy(path, strlen(path) - strlen(SIDECAR_STATE));
-	struct stat st;
+	const char *dot = strrchr(path_name(path), '.');
 
-	if (stat(manifest, &st) == 0 && S_ISREG(st.st_mode) && is_state_file(path))
-		consider(s, manifest, add_name_key);
-	mem_free(manifest);
+	return dot != NULL &&
+	       (strcmp(dot, SIDECAR_STATE) == 0 || strcmp(dot, SIDECAR_PREVIOUS) == 0 ||
+		strcmp(dot, SIDECAR_LOCK) == 0) &&
+	       has_state_file(span_of(path, (size_t)(dot - path)));
+}
+
+/* Add a file if it is a manifest or belongs to a set, and return whether it does. */
+static bool recognize(struct search *s, const char *path, bool may_read)
+{
+	const char *name = path_name(path);
+
+	/* Skip the metadata files of macOS, and the originals that repair keeps. */
+	if (strncmp(name, "._", 2) == 0 ||
+	    (strstr(name, ".damaged") != NULL && matches(name, "*.damaged?(-+([0-9]))")))
+		return false;
+	if (is_manifest(path, may_read) || has_state_file(span_str(path)))
+		consider(s, path, add_name_key);
+	else if (s->config->hmac != NULL)
+		return false; /* a set cannot be authenticated */
+	else if (ends_with(name, ".par2") || ends_with(name, ".PAR2"))
+		consider(s, path, add_par2_keys);
+	else if (may_read && is_raid_file(path))
+		consider(s, path, add_parity_keys);
+	else
+		return false;
+	return true;
 }
 
 static bool on_file(void *context, const char *path, const struct stat *st)
 {
 	struct search *s = context;
-	const char *name = path_name(path);
+
+	if (!is_in_recovery_directory(s, path) && !is_sidecar(path) &&
+	    !recognize(s, path, st->st_blocks > 0 || refusal_of(s, path) == NULL))
+		coverage_add_file(&s->found->coverage, st);
+	return true;
+}
+
+static bool on_link(void *context, const char *path, const struct stat *st)
+{
+	struct search *s = context;
+	struct stat target;
 
 	(void)st;
-	/* Skip the metadata files of macOS, and the originals that repair keeps. */
-	if (strncmp(name, "._", 2) == 0 ||
-	    (strstr(name, ".damaged") != NULL && matches(name, "*.damaged?(-+([0-9]))")))
-		return true;
-	if (ends_with(name, SIDECAR_STATE))
-		consider_state(s, path);
-	else if (is_manifest(path))
-		consider(s, path, add_name_key);
-	else if (s->config->hmac != NULL)
-		; /* a set cannot be authenticated */
-	else if (ends_with(name, ".par2") || ends_with(name, ".PAR2"))
-		consider(s, path, add_par2_keys);
-	else if (is_raid_file(path))
-		consider(s, path, add_parity_keys);
+	if (!is_in_recovery_directory(s, path) &&
+	    (stat(path, &target) < 0 || !S_ISDIR(target.st_mode)))
+		s->links_found += recognize(s, path, refusal_of(s, path) == NULL);
 	return true;
 }
 
 static enum exit_code search_operand(struct search *s, const char *path)
 {
 	struct walk_config config = { .fn = on_file,
+				      .link_fn = on_link,
 				      .context = s,
 				      .limits = &s->config->limits,
-				      .follows_links = s->config->follows_links != 0,
-				      .needs_names_only = true };
+				      .follows_links = s->config->follows_links != 0 };
 	struct stat st;
 	struct err err;
 
-	if (stat(path, &st) < 0) {
+	if (stat(path, &st) < 0 || (S_ISDIR(st.st_mode) && realpath(path, s->root) == NULL)) {
 		int r = err_set_errno(&err, -errno);
 
 		log_error("%s: %s", path, err.text);
@@ -244,16 +395,20 @@ static enum exit_code search_operand(struct search *s, const char *path)
 	}
 	if (!S_ISDIR(st.st_mode)) {
 		if (add_operand_keys(s, path))
-			add_path(s->found, span_str(path));
+			add_path(s->found, span_str(path), NULL);
 		return EXIT_YES;
 	}
 	for (s->root_size = strlen(path); s->root_size > 1 && path[s->root_size - 1] == '/';)
 		s->root_size--;
-	s->matches = 0;
+	s->matches = s->links_found = 0;
+	s->has_refused = false;
 	walk(path, &config);
+	mem_free(s->directory);
+	s->directory = NULL;
+	config.links_skipped -= s->links_found;
 	if (!s->config->is_quiet && !s->config->is_status)
 		walk_log_links(&config);
-	if (config.failures > 0)
+	if (config.failures > 0 || s->has_refused)
 		return EXIT_IO;
 	if (s->matches > 0)
 		return EXIT_YES;
@@ -281,8 +436,12 @@ enum exit_code discover(struct discovered *found, const struct verify_config *co
 
 void discover_release(struct discovered *found)
 {
-	for (size_t i = 0; i < found->count; i++)
+	for (size_t i = 0; i < found->count; i++) {
 		mem_free(found->paths[i]);
+		mem_free(found->roots[i]);
+	}
+	mem_free(found->roots);
+	coverage_release(&found->coverage);
 	mem_free(found->paths);
 	*found = (struct discovered){ .count = 0 };
 }

@@ -2,7 +2,8 @@
  * Finds the manifests, PAR2 sets and parity sets in directory trees, for `check -r`.
  *
  * Manifests and PAR2 files are recognized by their names, so that a corrupt one is reported instead
- * of overlooked. Parity files have no conventional name and are recognized by their contents.
+ * of overlooked. If other files can have the same name, the first lines decide. Parity files have
+ * no conventional name and are recognized by their contents.
  * Recovery directories are skipped, because the base directories of their sets are elsewhere.
  */
 #ifndef INTEGRITY_MANIFEST_DISCOVER_H
@@ -13,11 +14,14 @@
 #include "base/exit.h"
 #include "cli/opt.h"
 #include "integrity/manifest/verify.h"
+#include "integrity/scan/coverage.h"
 
 struct discovered {
 	char **paths; /* in the order of the walk, with one path for each set; NULL-terminated */
+	char **roots; /* the directory that confines each path; NULL for an operand */
 	size_t count;
-	size_t cap; /* private */
+	struct coverage coverage; /* the other files in the directories */
+	size_t cap, roots_cap; /* private */
 };
 
 /*
@@ -25,8 +29,8 @@ struct discovered {
  * directory is added as it is. With config->hmac, only manifests are found.
  *
  * Return EXIT_YES, or log the errors and return EXIT_NO_INPUT if an operand is missing or contains
- * nothing to check, or EXIT_IO if a directory is unreadable. In every case `found` holds what was
- * found, and the caller must release it.
+ * nothing to check, or EXIT_IO if a directory is unreadable or a manifest is refused. In every case
+ * `found` holds what was found, and the caller must release it.
  */
 enum exit_code discover(struct discovered *found, const struct verify_config *config,
 			struct opt_operands directories) __attribute__((warn_unused_result));

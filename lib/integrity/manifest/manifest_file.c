@@ -158,9 +158,11 @@ static int read_rest(int fd, struct buf *all)
 }
 
 /* Return a rewound memfd with the plain text. `begin` holds the bytes already read from fd. */
-static int copy_plain(int fd, struct span begin, struct err *err)
+static int copy_plain(int fd, struct span begin, bool is_found, struct err *err)
 {
-	struct buf all = BUF_INIT(PACKED_BYTES_MAX), plain = BUF_INIT(PLAIN_BYTES_MAX);
+	size_t packed_max = is_found ? (size_t)MANIFEST_FOUND_BYTES_MAX : (size_t)PACKED_BYTES_MAX;
+	size_t plain_max = is_found ? (size_t)MANIFEST_FOUND_BYTES_MAX : (size_t)PLAIN_BYTES_MAX;
+	struct buf all = BUF_INIT(packed_max), plain = BUF_INIT(plain_max);
 	int memory = -1, r;
 
 	buf_add(&all, begin);
@@ -169,7 +171,7 @@ static int copy_plain(int fd, struct span begin, struct err *err)
 		r = gz_decompress_all(buf_span(&all), &plain);
 		buf_release(&all);
 		all = plain;
-		plain = (struct buf)BUF_INIT(PLAIN_BYTES_MAX);
+		plain = (struct buf)BUF_INIT(plain_max);
 	}
 	if (r == 0 && utf8_is_utf16(buf_span(&all))) {
 		utf8_add_utf16(&plain, buf_span(&all));
@@ -187,6 +189,11 @@ static int copy_plain(int fd, struct span begin, struct err *err)
 	(void)fd_close(memory); /* the copy is discarded */
 	if (r == -EBADMSG)
 		return err_set(err, r, "corrupt gzip data");
+	if (r == -EMSGSIZE && is_found)
+		return err_set(err, r,
+			       "refused: -r unpacks at most %d MiB; hint: if you trust "
+			       "this file, check it by name",
+			       MANIFEST_FOUND_BYTES_MAX >> 20);
 	return err_set_errno(err, r);
 }
 
@@ -268,7 +275,7 @@ static int read_records(int fd, const struct manifest_file_handler *handler, int
 			break;
 		block = span_of(buffer, (size_t)n);
 		if (is_first && copy != NULL && (is_compressed(block) || utf8_is_utf16(block))) {
-			*copy = copy_plain(fd, block, err);
+			*copy = copy_plain(fd, block, handler->is_found, err);
 			r = 1;
 			break;
 		}

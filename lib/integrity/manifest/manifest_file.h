@@ -18,6 +18,10 @@
 
 struct download_tls;
 
+enum {
+	MANIFEST_FOUND_BYTES_MAX = 64 << 20 /* see is_found */
+};
+
 struct manifest_file_handler {
 	void *context;
 	/*
@@ -31,6 +35,11 @@ struct manifest_file_handler {
 	 * uses them, as detected from its first block. Must not be NULL.
 	 */
 	bool *is_zero;
+	/*
+	 * The user did not choose this manifest. If it is compressed or in UTF-16, its text is
+	 * limited to MANIFEST_FOUND_BYTES_MAX.
+	 */
+	bool is_found;
 };
 
 /*

@@ -23,6 +23,8 @@
 #include "integrity/par2/volumes.h"
 #include "integrity/raid/raid_set.h"
 #include "integrity/scan/chdir.h"
+#include "integrity/scan/confine.h"
+#include "integrity/scan/coverage.h"
 #include "integrity/scan/hash_pool.h"
 #include "integrity/scan/download_setup.h"
 #include "integrity/scan/unicode_names.h"
@@ -55,6 +57,8 @@ struct verifier {
 	struct out *out;
 	const char *manifest; /* name as the user typed it */
 	char *prefix; /* with is_recursive: the manifest's directory, if it has one; or NULL */
+	struct confine confine;
+	bool has_refused; /* `confine` has refused a file of this manifest */
 	struct buf shown; /* scratch space for shown_path */
 	struct unicode_names spellings;
 	struct deferred_entry *deferred;
@@ -221,8 +225,10 @@ static void check_done(void *context, void *arg)
 			note_match(c, arg);
 		else
 			verdict = report_mismatch(c, arg);
-		if (verdict == NULL)
+		if (verdict == NULL) {
+			coverage_add_verdict(c->config->coverage, job->path, false);
 			return;
+		}
 		break;
 	case HASH_MISSING:
 		/*
@@ -253,6 +259,7 @@ static void check_done(void *context, void *arg)
 			log_error("%s: %s", c->manifest, job->err.text);
 		break;
 	}
+	coverage_add_verdict(c->config->coverage, job->path, alg != NULL);
 	if (job->verdict == HASH_UNREADABLE || job->verdict == HASH_UNSTABLE)
 		log_error("%s: %s", shown_path(c, job->path), job->err.text);
 	if (!c->config->is_status && !(c->config->is_quiet && alg != NULL))
@@ -330,6 +337,24 @@ static bool escapes_base(const struct verifier *c, struct span name)
 	       (c->config->base == NULL && span_equal(name, SPAN_LITERAL("-")));
 }
 
+/* If the manifest may not read this file, give it the verdict UNREADABLE and return true. */
+static bool refuse_entry(struct verifier *c, struct span name)
+{
+	char *path = mem_copy(name.data, name.len);
+	const char *why = confine_refusal(&c->confine, path);
+
+	if (why != NULL) {
+		struct verify_job job = { .hash.path = path, .hash.verdict = HASH_UNREADABLE };
+
+		hash_pool_drain(c->hash_pool); /* keep the verdicts in order */
+		(void)err_set(&job.hash.err, -EPERM, "%s", why);
+		check_done(c, &job);
+		c->has_refused = true;
+	}
+	mem_free(path);
+	return why != NULL;
+}
+
 static void submit_job(struct verifier *c, const struct manifest_entry *entry, uint64_t key)
 {
 	const char *base = c->config->base;
@@ -337,6 +362,8 @@ static void submit_job(struct verifier *c, const struct manifest_entry *entry, u
 	struct hash_job *job;
 	char *url = NULL;
 
+	if (c->confine.root != NULL && refuse_entry(c, entry->name))
+		return;
 	if (base != NULL && entry_name_relative_to(base, entry->name).len == entry->name.len)
 		url = download_url(base, entry->name);
 	else if (base != NULL && strchr(base, '@') != NULL) /* the name may lack the password */
@@ -490,7 +517,8 @@ static int read_records(struct verifier *c, int fd, struct err *err)
 	const struct manifest_file_handler reading = { .context = c,
 						       .record = submit_record,
 						       .pause = pause_input,
-						       .is_zero = &c->reader.is_zero };
+						       .is_zero = &c->reader.is_zero,
+						       .is_found = c->confine.root != NULL };
 	const struct manifest_reader start = c->reader;
 	int r = manifest_file_read(fd, &reading, err);
 
@@ -598,6 +626,8 @@ static enum exit_code summarize(const struct verifier *c)
 	if (code != EXIT_YES)
 		/* Print rows before the summary; errors are reported at exit. */
 		(void)out_flush(c->out);
+	if (c->has_refused)
+		confine_log_hint(c->manifest);
 	if ((t->missing == files || c->site != NULL) && (c->listener == NULL || files > 0))
 		hint_at_directory(c);
 	if (files == 0 && c->listener == NULL) {
@@ -643,7 +673,7 @@ static enum exit_code check_manifest(struct verifier *c, const char *path)
 	mem_free(c->site);
 	c->site = NULL;
 	c->reader = verify_manifest_reader(c->config, path);
-	c->has_mac = false;
+	c->has_mac = c->has_refused = false;
 	c->denied = 0;
 	c->is_bagit = entry_name_is_bagit_manifest(path);
 	mem_free(c->prefix);
@@ -653,6 +683,7 @@ static enum exit_code check_manifest(struct verifier *c, const char *path)
 	} else {
 		r = read_records(c, fd, &err);
 		chdir_leave(&visit);
+		confine_release(&c->confine);
 	}
 	edit_detect_release(&c->edits);
 	if (!c->config->is_status)
@@ -682,7 +713,7 @@ static enum exit_code check_operand(struct verifier *c, const char *path)
 		return EXIT_USAGE;
 	}
 	if (c->check_set != NULL)
-		return c->check_set(c->config, path, progress, c->out);
+		return c->check_set(c->config, path, c->confine.root, progress, c->out);
 	log_error("cannot use %s: it is a recovery set, not a manifest; hint: 'ckcheck list' "
 		  "converts a PAR2 set to a manifest",
 		  path);
@@ -730,8 +761,10 @@ static enum exit_code check_operands(const struct verify_config *cc, struct opt_
 	c.hash_pool = hash_pool_open(&hash_pool);
 	if (operands.count == 0)
 		code = check_manifest(&c, "-");
-	for (size_t i = 0; i < operands.count && out->error == 0 && c.code == EXIT_YES; i++)
+	for (size_t i = 0; i < operands.count && out->error == 0 && c.code == EXIT_YES; i++) {
+		c.confine.root = cc->roots == NULL ? NULL : cc->roots[i];
 		code = exit_worse(code, check_operand(&c, operands.items[i]));
+	}
 	hash_pool_close(c.hash_pool);
 	download_tls_release(&c.tls);
 	buf_release(&c.names);

@@ -13,6 +13,8 @@
 #include "integrity/scan/walk.h"
 #include "net/tls/tls_options.h"
 
+struct coverage;
+
 struct verify_config {
 	int alg; /* enum digest_id, or -1 to detect it */
 	int is_quiet; /* omit OK rows */
@@ -22,6 +24,9 @@ struct verify_config {
 	int is_basename; /* ignore the directory part of names */
 	const char *directory; /* base directory; NULL: the current directory */
 	int is_recursive; /* each manifest's names are relative to its own directory instead */
+	/* The root of each operand (scan/confine.h). The array may be NULL. */
+	char *const *roots;
+	struct coverage *coverage; /* counts the verdicts; may be NULL */
 	int is_zero; /* end rows with NUL, and expect NUL-terminated manifest lines */
 	int is_json;
 	uint64_t jobs; /* number of hashing threads; 0: one per processor */
@@ -38,9 +43,12 @@ struct verify_config {
 
 struct progress;
 
-/* Verify the files of the PAR2 or parity set at path, and return the exit status. */
+/*
+ * Verify the files of the PAR2 or parity set at path, and return the exit status. `root` is the
+ * set's member of config->roots, or NULL.
+ */
 typedef enum exit_code verify_set_fn(const struct verify_config *config, const char *path,
-				     struct progress *progress, struct out *out);
+				     const char *root, struct progress *progress, struct out *out);
 
 /*
  * Verify the files of each manifest, write a verdict for each file, and return the worst exit
@@ -49,7 +57,7 @@ typedef enum exit_code verify_set_fn(const struct verify_config *config, const c
  * statuses include:
  *
  * - EXIT_NO: a file differs or is missing, no file was verified, or the HMAC is rejected
- * - EXIT_IO: a file is unreadable, or changed while it was read
+ * - EXIT_IO: a file is unreadable or refused, or changed while it was read
  * - EXIT_DENIED: a download failed because a certificate was refused
  * - EXIT_MALFORMED: a line is malformed, the manifest has no entries, or its state file shows that
  *   it is corrupt

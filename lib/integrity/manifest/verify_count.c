@@ -76,7 +76,8 @@ static bool add_manifest(struct size_counter *c, int directory, const char *path
 {
 	const struct manifest_file_handler reading = { .context = c,
 						       .record = add_entry,
-						       .is_zero = &c->reader.is_zero };
+						       .is_zero = &c->reader.is_zero,
+						       .is_found = c->config->is_recursive != 0 };
 	int fd = open_below(directory, path, O_RDONLY | O_NONBLOCK);
 	struct stat st;
 	bool is_read;

@@ -231,8 +231,8 @@ static void add_siblings(struct blocks *b, const struct map *known, size_t file)
 	while (dir != NULL && (entry = readdir(dir)) != NULL) {
 		char *path = path_join(span_str(directory), span_str(entry->d_name));
 
-		if (map_find(known, span_str(path)) == NULL &&
-		    listed_file_stat(path, b->volumes->links, &st) == 0 && S_ISREG(st.st_mode) &&
+		if (map_find(known, span_str(path)) == NULL && lstat(path, &st) == 0 &&
+		    S_ISREG(st.st_mode) && listed_file_stat(path, b->volumes->links, &st) == 0 &&
 		    (uint64_t)st.st_size == b->volumes->set->files[file].size)
 			add_source(b, path);
 		mem_free(path);

@@ -374,6 +374,7 @@ void raid_set_locate(struct raid_set *m, const char *path)
 		mem_free(name);
 	}
 	mem_free(base);
+	match_names(m);
 }
 
 enum exit_code raid_set_check(struct raid_set *m, const char *directory, uint64_t jobs,

@@ -209,6 +209,8 @@ static bool visit(struct walker *w, const char *name)
 		continues = w->config->fn(w->config->context, path, &st);
 	} else if (S_ISLNK(st.st_mode)) {
 		w->config->links_skipped++;
+		if (w->config->link_fn != NULL)
+			continues = w->config->link_fn(w->config->context, path, &st);
 	} else {
 		report_skipped(w, path, "not a regular file");
 	}

@@ -47,6 +47,7 @@ struct walk_limits {
 
 struct walk_config {
 	walk_fn *fn;
+	walk_fn *link_fn; /* called for each link that is not followed; may be NULL */
 	void *context;
 	const struct walk_limits *limits; /* or NULL */
 	const struct sidecars *sidecars; /* names and directories to skip silently, or NULL */

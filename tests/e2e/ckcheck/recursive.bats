@@ -19,14 +19,14 @@ listed()
 	listed top checksums.txt
 	run -0 --separate-stderr ckcheck check -r top/
 	[ "$output" = $'OK\ttop/a/f\nOK\ttop/b/deep 100%25/f\nOK\ttop/f' ]
-	[ -z "$stderr" ]
+	[ "$stderr" = 'ckcheck: 3 manifests, 3 files verified, 0 not OK, 0 not covered' ]
 	echo other >top/a/f
 	rm top/b/*/f
 	cd top
 	run -1 --separate-stderr ckcheck check -r -q
 	[ "$output" = $'FAILED\ta/f\nMISSING\tb/deep 100%25/f' ]
 	[[ $stderr == *'a/SHA256SUMS: 1 files: 1 FAILED'* ]]
-	run -0 ckcheck check -r --exclude a --exclude b/ "$PWD"
+	run -0 --separate-stderr ckcheck check -r --exclude a --exclude b/ "$PWD"
 	[ "$output" = $'OK\t'"$PWD/f" ]
 }
 
@@ -34,14 +34,16 @@ listed()
 	local name
 
 	for name in SUMS MD5SUM sha256sums md5sum.txt app-1.0_checksums.txt x-CHECKSUM x.SHA256 \
-		x.sha256sum x.sha3-256; do
+		x.sha256sum x.sha3-256 SHASUMS256.txt CHECKSUM.SHA256-FreeBSD-14.0 SHA256 \
+		x.DIGESTS x.sha256.txt sha256.txt x.sha; do
 		listed "yes/$name" "$name"
 		run ckcheck check -r "yes/$name"
 		[[ $output == *"yes/$name/f"* ]]
 	done
 	mkdir no
 	for name in sha256sum go.sum possums checksum.c SHA256SUMS.gpg SHA256SUMS.previous \
-		x.sha256.state ._x.sha256 x.par2.damaged; do
+		x.sha256.state ._x.sha256 x.par2.damaged sha256.c sha256.txt SHA256 x.sha Release \
+		CHECKSUM.SHA256-14.0.sig SHA256SUMS.asc; do
 		echo garbage >"no/$name"
 	done
 	run -66 --separate-stderr ckcheck check -r no
@@ -55,7 +57,7 @@ listed()
 	run -66 --separate-stderr ckcheck check -r empty absent a
 	[ "$output" = $'OK\ta/f' ]
 	[[ $stderr == *'empty: no manifests'*'absent: no such file'* ]]
-	run -0 ckcheck check -r a ./a/ "$PWD/a" b/unusual
+	run -0 --separate-stderr ckcheck check -r a ./a/ "$PWD/a" b/unusual
 	[ "$output" = $'OK\ta/f\nOK\tb/f' ]
 	run -64 ckcheck check -r -C a .
 }
@@ -74,7 +76,7 @@ listed()
 	seq 20000 | tee t/a/f >t/b/f
 	ckcheck protect t/a/f
 	ckcheck protect t/b/f
-	run -0 ckcheck check -r t
+	run -0 --separate-stderr ckcheck check -r t
 	[ "$output" = $'OK\tt/a/f\nOK\tt/b/f' ]
 	rm t/a/f.par2 t/b/f
 	run -1 --separate-stderr ckcheck check -r t
@@ -86,11 +88,13 @@ listed()
 	seq 1000 >t/pool/d1/f
 	seq 2000 >t/pool/d2/f
 	ckcheck parity -C t/pool -o d3/p -o d4/q d1/f d2/f
-	run -0 ckcheck check -r t
+	run -0 --separate-stderr ckcheck check -r t
 	[ "$output" = "$(printf 'OK\tt/pool/%s\n' d1/f d2/f d3/p d4/q)" ]
 	rm t/pool/d1/f
 	cd t/pool/d4
-	run -1 --separate-stderr ckcheck check -r -q
+	run -74 ckcheck check -r
+	[[ $output == *'../d1/f: refused'*'by name'* ]]
+	run -1 --separate-stderr ckcheck check -r -q q
 	[ "$output" = $'MISSING\t../d1/f' ]
 }
 
@@ -103,7 +107,93 @@ listed()
 	cp t/b/x.sha256 t/b/x.sha256.previous
 	mkdir -p t/a/list.recovery/damaged/data
 	echo garbage >t/a/list.recovery/damaged/data/SHA256SUMS
-	run -0 ckcheck check -r t
+	run -0 --separate-stderr ckcheck check -r t
 	[ "$output" = $'OK\tt/a/data/f\nOK\tt/b/data/f' ]
 	run -66 ckcheck check -r t/elsewhere
+}
+
+@test "check -r: clear-signed manifests, Release files and links to manifests are found" {
+	listed t/signed list
+	printf '%s\n' '-----BEGIN PGP SIGNED MESSAGE-----' 'Hash: SHA256' '' \
+		"$(cat t/signed/list)" '-----BEGIN PGP SIGNATURE-----' '' AAAA \
+		'-----END PGP SIGNATURE-----' >t/signed/SHA256SUMS.asc
+	listed t/debian list
+	printf 'Origin: Debian\nSHA256:\n %s 9 f\n' "$(head -c 64 t/debian/list)" >t/debian/Release
+	listed t/link list
+	ln -s list t/link/SHA256SUMS
+	ckcheck check -r t
+	echo corrupt | tee t/*/f
+	run -1 --separate-stderr ckcheck check -r -q t
+	[ "$output" = "$(printf 'FAILED\tt/%s/f\n' debian link signed)" ]
+	cp t/debian/Release t/debian/InRelease
+	run -1 --separate-stderr ckcheck check -r -q t/debian
+	[ "$output" = $'FAILED\tt/debian/f' ]
+}
+
+@test "check -r: the summary counts the files that nothing covers" {
+	listed t/a SUMS
+	listed t/a SHA256SUMS
+	mkdir t/archived
+	seq 3000 | tee t/set >t/archived/f
+	ckcheck protect t/set
+	ckcheck update -q -C t --protect 5% t/list archived
+	run -0 ckcheck check -r -q t
+	[ -z "$output" ]
+	touch t/x t/a/y
+	run -0 ckcheck check -r -q t t/a
+	[ "$output" = 'ckcheck: 4 manifests, 4 files verified, 0 not OK, 2 not covered' ]
+	run -0 ckcheck check -r -s t
+	[ -z "$output" ]
+}
+
+@test "check -r: a found manifest reads only regular files below the operand" {
+	local name
+
+	listed t/a SUMS
+	listed outside SUMS
+	mkdir t/b
+	ln -s ../../outside/f t/b/link
+	ln -s ../../outside t/b/directory
+	ln -s ../a/f t/b/inside
+	mkfifo t/b/fifo
+	for name in /proc/self/pagemap /dev/null "$PWD/outside/f" ../../outside/{f,absent} \
+		'..\..\outside\f' link directory/f fifo; do
+		printf '%s  %s\n' "$(head -c 64 outside/SUMS)" "$name" >t/b/x.sha256
+		run -74 timeout 60 ckcheck check -r --lenient --ignore-missing t
+		[[ $output == *': refused: '*'check it by name'* ]]
+	done
+	(cd t/b && sha256sum inside ../a/f "$PWD/inside" >x.sha256)
+	ckcheck check -r t
+	run -74 ckcheck check -r t/b
+	ckcheck check -r t/b/x.sha256
+}
+
+@test "check -r: links do not lead a set or the search outside the operand" {
+	listed outside SUMS
+	mkdir set manifest tree
+	cp outside/f set
+	cp outside/f manifest
+	ckcheck protect set/f
+	ln -sf ../outside/f set/f
+	ln -s ../outside/SUMS manifest
+	run -74 ckcheck check -r set
+	[[ $output == *'set/f: refused: '*'check it by name'* ]]
+	run -74 ckcheck check -r -q manifest
+	[[ $output == *'manifest/SUMS: refused: '*'check it by name'* ]]
+	rm set/f
+	ln -s ../outside/f set/sibling
+	run -1 ckcheck check -r set
+	[[ $output == *'blocks lost'* && $output != *'(0 blocks'* ]]
+	ln -s ../outside/f set/f.vol9+1.par2
+	run -74 ckcheck check -r set
+	[[ $output != *usable* ]]
+	ln -s ../outside tree
+	ckcheck check -r -L manifest tree
+}
+
+@test "check -r: a found manifest is not unpacked without bounds" {
+	head -c 1M /dev/zero | gzip >member
+	for _ in {1..70}; do cat member; done >a.md5
+	run -65 ckcheck check -r
+	[[ $output == *'a.md5: refused: -r unpacks at most 64 MiB'*'check it by name'* ]]
 }
