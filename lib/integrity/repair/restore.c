@@ -286,6 +286,23 @@ static int open_within(struct restore *r, const char *path, struct file_access a
 	return error;
 }
 
+/*
+ * Return whether the owner of the damaged file may have put it there to obtain contents that the
+ * set hides from them. Sets record no owners, but a substituted file has a later ctime.
+ */
+static bool may_be_substituted(const struct restore *r, const char *set_path)
+{
+	const struct stat *old = &r->old;
+	struct stat set;
+
+	if (old->st_nlink == 0 || old->st_uid == 0 || old->st_uid == geteuid() || !r->may_be_edited)
+		return false;
+	if (stat(set_path, &set) < 0)
+		return true;
+	return set.st_uid != old->st_uid && (set.st_mode & S_IROTH) == 0 &&
+	       ((set.st_mode & S_IRGRP) == 0 || set.st_gid != old->st_gid);
+}
+
 int restore_open(struct restore *r, const struct restore_target *target, struct err *err)
 {
 	struct span name = span_str(target->path);
@@ -310,6 +327,14 @@ int restore_open(struct restore *r, const struct restore_target *target, struct 
 		return err_set_errno(err, error);
 	if (target->access != NULL)
 		return open_within(r, target->path, *target->access, err);
+	if (may_be_substituted(r, target->set)) {
+		const struct file_access own = { .uid = geteuid(), .gid = getegid(), .mode = 0600 };
+
+		log_warning("%s: its owner cannot read the set, and may have substituted it; hint: "
+			    "if it belongs to uid %u, give it back with chown",
+			    r->path, (unsigned)r->old.st_uid);
+		return open_within(r, target->path, own, err);
+	}
 	error = file_replace_open(&r->file, target->path, err);
 	if (error == 0 && r->old.st_nlink > 0)
 		copy_attributes(r);

@@ -56,9 +56,10 @@ struct restore_target {
 	 * this owner and grants no more than this, and missing directories get mode 0700.
 	 */
 	const struct file_access *access;
-	/* Used only if the file is missing and `access` is NULL: */
-	const char *renamed; /* renamed copy to take the mode and owner from, or NULL */
-	const char *set; /* otherwise, grant no more access than this file of the set does */
+	/* Used only if `access` is NULL: */
+	const char
+		*renamed; /* for a missing file: a copy to take the mode and owner from, or NULL */
+	const char *set; /* a file of the set; limits the access to a missing or substituted file */
 };
 
 /*

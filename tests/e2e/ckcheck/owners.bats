@@ -139,3 +139,17 @@ substitute()
 		rm p/a.damaged
 	done
 }
+
+@test "ckcheck repair: a user who substitutes a file does not receive contents that the set hides" {
+	make_archive
+	ckcheck protect --redundancy 100 -o s.par2 p/s
+	ckcheck parity -o parity p/s p/private/b
+	touch -d '-1 hour' s*.par2 parity
+	for set in s.par2 parity; do
+		substitute p/s 12345
+		run -0 --separate-stderr ckcheck repair --purge "$set"
+		assert_stderr_has 'p/s: its owner cannot read the set'
+		cmp p/s good/s
+		[ "$(stat -c '%u %a' p/s)" = '0 600' ]
+	done
+}
