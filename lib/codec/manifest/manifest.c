@@ -463,6 +463,13 @@ enum manifest_kind manifest_read(struct manifest_reader *reader, struct span rec
 	return *why == NULL ? MANIFEST_ENTRY : MANIFEST_MALFORMED;
 }
 
+bool manifest_is_untagged(const struct manifest_entry *e)
+{
+	return e->encoding != MANIFEST_INTEGRITY && e->style != MANIFEST_TAGGED &&
+	       e->style != MANIFEST_OPENSSL && e->style != MANIFEST_HASHDEEP &&
+	       e->style != MANIFEST_RELEASE;
+}
+
 uint32_t manifest_guess_algs(enum manifest_style style, size_t digest_size)
 {
 	if (style == MANIFEST_CKSUM)

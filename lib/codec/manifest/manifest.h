@@ -114,6 +114,9 @@ enum manifest_kind {
 enum manifest_kind manifest_read(struct manifest_reader *reader, struct span record,
 				 struct buf *names, struct manifest_entry *out, const char **why);
 
+/* Return whether nothing in the manifest's text names the algorithm of the entry. */
+bool manifest_is_untagged(const struct manifest_entry *e);
+
 /*
  * Return the mask of further algorithms that could have produced an entry which matches none of its
  * candidates: SHA-3 for an untagged digest, and CRC-32 for the output of `cksum -a crc32b`.

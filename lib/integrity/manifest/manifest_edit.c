@@ -318,7 +318,7 @@ void manifest_edit_prepare_job(const struct manifest_edit *l, const struct manif
 	job->links = manifest_edit_links(l);
 	job->algs = likely != 0 ? likely : line->algs;
 	job->algs_fallback = algs & ~job->algs;
-	if (l->mode != EDIT_MANIFEST && likely == 0 && !l->is_alg_given && extra.part_count == 0)
+	if (l->mode != EDIT_MANIFEST && !l->is_alg_given && extra.part_count == 0)
 		job->algs_guess = manifest_guess_algs(line->style, line->digest.len);
 	job->part_count = extra.part_count;
 	job->checksum = extra.checksum;

@@ -47,6 +47,8 @@ struct deferred_entry {
 struct verify_job {
 	struct hash_job hash; /* must be first, as hash_pool requires */
 	uint64_t key; /* identifies the line in the state file */
+	uint32_t algs; /* all candidates of the line, in whatever order they are tried */
+	bool is_untagged; /* neither the line nor -a names the algorithm */
 };
 
 struct verifier {
@@ -151,7 +153,7 @@ static const char *judge_mismatch(struct verifier *c, const struct verify_job *j
 		return NULL;
 	}
 	c->tally.mismatched++;
-	c->tally.md5 += job->hash.algs == 1u << DIGEST_MD5 && job->hash.part_count == 0;
+	c->tally.md5 += job->algs == 1u << DIGEST_MD5 && job->hash.part_count == 0;
 	c->tally.untagged += (job->hash.algs_guess & DIGEST_SHA3_ALGS) != 0;
 	return "FAILED";
 }
@@ -180,14 +182,13 @@ static void decide_edits(struct verifier *c)
  */
 static const char *report_mismatch(struct verifier *c, const struct verify_job *whole)
 {
-	const struct hash_job *job = &whole->hash;
 	const char *name = NULL;
 
-	if (job->algs != 0)
+	if (whole->is_untagged && whole->algs != 0)
 		name = manifest_unsupported(
 			span_str(path_name(c->manifest)),
-			digest_alg((enum digest_id)__builtin_ctz(job->algs))->size);
-	if (name == NULL || c->config->alg >= 0 || (job->algs & c->tally.algs) != 0)
+			digest_alg((enum digest_id)__builtin_ctz(whole->algs))->size);
+	if (name == NULL || (whole->algs & c->tally.algs) != 0)
 		return judge_mismatch(c, whole);
 	if (c->tally.unknown++ == 0)
 		log_error("%s: its name indicates %s, which is not supported", c->manifest, name);
@@ -200,11 +201,8 @@ static void note_match(struct verifier *c, const struct verify_job *job)
 
 	c->tally.good++;
 	edit_detect_add_match(&c->edits, job->hash.path, job->key);
-	if (id == DIGEST_COUNT)
-		return;
-	c->tally.algs |= (uint32_t)1 << id;
-	if (!digest_alg(id)->needs_tag || (DIGEST_SHA3_ALGS >> id & 1) != 0)
-		c->reader.algs_hint = c->tally.algs; /* try these first for the next line */
+	if (id != DIGEST_COUNT)
+		c->tally.algs |= (uint32_t)1 << id;
 }
 
 static void check_done(void *context, void *arg)
@@ -355,6 +353,23 @@ static bool refuse_entry(struct verifier *c, struct span name)
 	return why != NULL;
 }
 
+/*
+ * Try first the algorithms by which other files have matched. Which results have arrived depends on
+ * thread timing, so this must change only the order of the candidates, and never their set.
+ */
+static void prefer_matched_algs(const struct verifier *c, struct hash_job *job)
+{
+	uint32_t algs = job->algs | job->algs_fallback, likely = algs & c->tally.algs;
+
+	if (likely == 0 && job->source != HASH_FETCHED && !hash_source_is_stdin(job))
+		likely = job->algs_guess & c->tally.algs;
+	if (likely == 0 || job->algs == 0 || job->part_count > 0)
+		return;
+	job->algs = likely;
+	job->algs_fallback = algs & ~likely;
+	job->algs_guess &= ~likely;
+}
+
 static void submit_job(struct verifier *c, const struct manifest_entry *entry, uint64_t key)
 {
 	const char *base = c->config->base;
@@ -370,6 +385,8 @@ static void submit_job(struct verifier *c, const struct manifest_entry *entry, u
 		url = path_join(span_str(base), entry_name_relative_to(base, entry->name));
 	whole = hash_pool_job(c->hash_pool, url == NULL ? entry->name : span_str(url));
 	whole->key = key;
+	whole->algs = entry->algs | entry->algs_fallback;
+	whole->is_untagged = c->config->alg < 0 && manifest_is_untagged(entry);
 	job = &whole->hash;
 	job->source = base == NULL ? HASH_LISTED : HASH_FETCHED;
 	job->size_max = c->config->size_max;
@@ -384,6 +401,7 @@ static void submit_job(struct verifier *c, const struct manifest_entry *entry, u
 	job->expects_size = entry->has_size;
 	job->expected_size = entry->has_size ? entry->size : 0;
 	memcpy(job->expected, entry->digest, sizeof(job->expected));
+	prefer_matched_algs(c, job);
 	hash_pool_submit(c->hash_pool);
 }
 

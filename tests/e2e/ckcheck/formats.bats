@@ -264,3 +264,21 @@ corrupt()
 	echo "$entry" >>InRelease
 	run -65 ckcheck check InRelease
 }
+
+@test "ckcheck: the algorithms of earlier lines do not affect a verdict" {
+	echo a >a
+	echo b >b
+	# The pool holds fewer jobs than this, so early results precede the last lines.
+	yes "$(sha256sum a)" | head -n 5000 >many
+	{ cat many; openssl dgst -sha3-256 -r b; sha256sum b; } >SUMS
+	{ cat many; ckcheck sum -a xxh128 b | sed 's/.* //; s/$/  b/'; } >xxh.txt
+	{ ckcheck sum -a xxh128 a; cat xxh.txt; } >FORGED
+	for jobs in 1 2; do
+		run -0 ckcheck check -q -j $jobs SUMS xxh.txt
+		run -1 --separate-stderr ckcheck check -q -j $jobs FORGED
+		assert_output_is $'FAILED\tb'
+	done
+	{ sha256sum a; openssl dgst -sha3-256 -r b; } >MIXED
+	run -0 ckcheck scrub -j 1 -b 100% MIXED
+	run -0 ckcheck scrub -j 1 -b 100% MIXED
+}
