@@ -498,7 +498,7 @@ static bool submit_record(void *context, struct span record, uint64_t number)
 		(void)notify_listener(c, record, NULL); /* there is no file to read */
 		break;
 	case MANIFEST_MALFORMED:
-		if (entry.is_unsupported && c->listener == NULL && !c->config->is_lenient)
+		if (entry.is_unsupported && c->listener == NULL)
 			report_unsupported(c, number, entry.name, why);
 		else if (!c->is_repeated)
 			report_malformed(c, number, why);

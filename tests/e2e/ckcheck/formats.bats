@@ -211,7 +211,8 @@ corrupt()
 	run -69 --separate-stderr ckcheck check SUMS
 	assert_output_is $'OK\ta\nUNKNOWN\tb\nOK\ta'
 	assert_stderr_has 'line 2: BLAKE2b-256 is not supported'
-	run -0 ckcheck check --lenient SUMS
+	run -69 --separate-stderr ckcheck check --lenient SUMS
+	assert_output_is $'OK\ta\nUNKNOWN\tb\nOK\ta'
 	run -69 --separate-stderr ckcheck pipe --manifest SUMS b <b
 	assert_stderr_has 'BLAKE2b-256 is not supported'
 	b2sum -l 256 a b | tee SUMS >B2SUMS
