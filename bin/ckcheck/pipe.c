@@ -58,6 +58,8 @@ struct expected_digests {
 	bool is_choice; /* one match suffices, as for the alternatives of an integrity string */
 	uint32_t algs_guess; /* as in struct hash_job, for a single entry */
 	const char *unsupported; /* the algorithm that the manifest's name indicates, or NULL */
+	const char *manifest;
+	uint32_t algs_named; /* indicated by the manifest's name; 0 if none is, or with -a */
 };
 
 /* Return the algorithm with this name, ignoring case, or DIGEST_COUNT. */
@@ -324,8 +326,9 @@ static enum exit_code find_digest(const struct pipe_config *c, const char *name,
 	if (c->alg < 0 && out->count == 1 && (out->lines[0].algs & s.reader.algs_hint) == 0)
 		out->algs_guess =
 			manifest_guess_algs(out->lines[0].style, out->lines[0].digest_size);
-	if (c->alg < 0 && out->lines[0].style != MANIFEST_TAGGED &&
-	    out->lines[0].style != MANIFEST_OPENSSL)
+	out->manifest = c->manifest;
+	out->algs_named = c->alg < 0 ? s.reader.algs_hint : 0;
+	if (c->alg < 0 && manifest_is_untagged(out->lines))
 		out->unsupported = manifest_unsupported(span_str(path_name(c->manifest)),
 							out->lines[0].digest_size);
 	if (out->count <= LINES_MAX)
@@ -342,6 +345,7 @@ struct pipe_input {
 	struct checksum_run sums[LINES_MAX]; /* for entries that use a simple checksum */
 	uint64_t size;
 	uint64_t part_size;
+	uint32_t matched; /* mask of the algorithms that have matched */
 	struct progress progress;
 	char piece[PIECE_BYTES];
 };
@@ -385,7 +389,10 @@ static enum exit_code verify_multipart(struct pipe_input *r, const struct manife
 		(void)err_set(err, -ENODATA, "%s", hash_multipart_undecided);
 		return EXIT_UNAVAILABLE;
 	}
-	return hash_match(&job) == DIGEST_COUNT ? EXIT_NO : EXIT_YES;
+	if (hash_match(&job) == DIGEST_COUNT)
+		return EXIT_NO;
+	r->matched |= 1u << hash_match(&job);
+	return EXIT_YES;
 }
 
 /* Return whether the temporary file matches the only entry by a guessed algorithm. */
@@ -407,6 +414,7 @@ static bool guess_matches(struct pipe_input *r, int file)
 	is_match = n == 0 && digest_end(d, result) == 0 &&
 		   memcmp(result, line->digest, line->digest_size) == 0;
 	digest_free(d);
+	r->matched |= is_match ? r->expected->algs_guess : 0;
 	return is_match && (!line->has_size || line->size == r->size);
 }
 
@@ -421,6 +429,7 @@ static enum exit_code verify_input(struct pipe_input *r, int file, struct err *e
 			return EXIT_NO;
 	for (size_t i = 0; i < r->expected->count; i++) {
 		const struct manifest_entry *line = &r->expected->lines[i];
+		uint32_t matched = 0;
 		bool does_fit;
 
 		if (line->part_count > 0) {
@@ -429,10 +438,13 @@ static enum exit_code verify_input(struct pipe_input *r, int file, struct err *e
 		}
 		if (line->algs == 0)
 			checksum_end(&r->sums[i], sum);
-		does_fit = line->algs == 0 && memcmp(sum, line->digest, line->digest_size) == 0;
 		for (int id = 0; id < DIGEST_COUNT; id++)
-			does_fit |= ((line->algs | line->algs_fallback) >> id & 1) != 0 &&
-				    memcmp(results[id], line->digest, line->digest_size) == 0;
+			if (((line->algs | line->algs_fallback) >> id & 1) != 0 &&
+			    memcmp(results[id], line->digest, line->digest_size) == 0)
+				matched |= 1u << id;
+		r->matched |= matched;
+		does_fit = line->algs == 0 ? memcmp(sum, line->digest, line->digest_size) == 0
+					   : matched != 0;
 		if (does_fit && r->expected->is_choice)
 			return EXIT_YES;
 		if (!does_fit || (line->has_size && line->size != r->size))
@@ -447,6 +459,16 @@ static enum exit_code verify_input(struct pipe_input *r, int file, struct err *e
 		      "supported",
 		      r->expected->unsupported);
 	return EXIT_UNAVAILABLE;
+}
+
+/* Warn if no entry has matched by the algorithm that the manifest's name indicates. */
+static void warn_if_misnamed(const struct pipe_input *r)
+{
+	const struct expected_digests *e = r->expected;
+	int id = r->matched == 0 ? DIGEST_COUNT : __builtin_ctz(r->matched);
+
+	if ((r->matched & e->algs_named) == 0 && manifest_is_untagged(e->lines))
+		(void)entry_name_warn_misnamed(e->manifest, e->algs_named, (enum digest_id)id);
 }
 
 static int spool_input(struct pipe_input *r, int file, struct err *err)
@@ -505,6 +527,8 @@ static enum exit_code copy_if_verified(const struct pipe_config *c,
 	else if (spool_input(r, file, &err) == 0)
 		code = verify_input(r, file, &err);
 	progress_end(&r->progress);
+	if (code == EXIT_YES)
+		warn_if_misnamed(r);
 	if (code == EXIT_YES && copy_to_output(r, file, out, &err) < 0)
 		code = EXIT_IO;
 	if (code != EXIT_YES)

@@ -13,6 +13,7 @@
 #include "base/mem.h"
 #include "base/path.h"
 #include "base/redact.h"
+#include "os/log.h"
 
 #include "base/banned.h"
 
@@ -120,6 +121,19 @@ struct span entry_name_from_manifest(const char *manifest)
 	const char *dot = memrchr(name.data, '.', name.len);
 
 	return span_of(name.data, dot == NULL ? 0 : (size_t)(dot - name.data));
+}
+
+bool entry_name_warn_misnamed(const char *manifest, uint32_t algs, enum digest_id id)
+{
+	if (algs == 0 || (algs >> id & 1) != 0)
+		return false;
+	log_warning("%s: its name indicates %s, but a file was verified only with %s; hint: "
+		    "use -a ALG to require one algorithm",
+		    manifest,
+		    (algs & ~(uint32_t)DIGEST_SHA3_ALGS) == 0 ? "SHA-3"
+							      : digest_names[__builtin_ctz(algs)],
+		    id == DIGEST_COUNT ? "cksum" : digest_names[id]);
+	return true;
 }
 
 char *entry_name_redacted(const char *url)

@@ -10,6 +10,7 @@
 
 #include "base/buf.h"
 #include "base/span.h"
+#include "codec/digest/digest.h"
 
 /*
  * Return the spelling of `name` under which the file exists. The alternative spelling replaces
@@ -46,6 +47,12 @@ struct span entry_name_basename(struct span name);
  * result is empty if the file name has no dot.
  */
 struct span entry_name_from_manifest(const char *manifest);
+
+/*
+ * Log a warning and return true if an untagged checksum has matched by algorithm `id`, although the
+ * manifest's name indicates other algorithms (the mask `algs`). DIGEST_COUNT stands for cksum.
+ */
+bool entry_name_warn_misnamed(const char *manifest, uint32_t algs, enum digest_id id);
 
 /*
  * If `name` is a URL below `base`, return the part after the base. Otherwise, or if `base` is NULL,

@@ -75,6 +75,7 @@ struct verifier {
 	struct download_tls tls;
 	uint64_t denied; /* unreadable files of this manifest for which TLS was refused */
 	bool has_mac, is_bagit;
+	bool is_misnamed; /* the warning about the manifest's name has been logged */
 	char *site; /* directory of the first missing file whose name is a URL, or NULL */
 	struct verify_tally tally;
 	bool is_repeated; /* the listener has requested another pass */
@@ -199,6 +200,8 @@ static void note_match(struct verifier *c, const struct verify_job *job)
 {
 	enum digest_id id = hash_match(&job->hash);
 
+	if (job->is_untagged && !c->is_misnamed)
+		c->is_misnamed = entry_name_warn_misnamed(c->manifest, c->reader.algs_hint, id);
 	c->tally.good++;
 	edit_detect_add_match(&c->edits, job->hash.path, job->key);
 	if (id != DIGEST_COUNT)
@@ -691,7 +694,7 @@ static enum exit_code check_manifest(struct verifier *c, const char *path)
 	mem_free(c->site);
 	c->site = NULL;
 	c->reader = verify_manifest_reader(c->config, path);
-	c->has_mac = c->has_refused = false;
+	c->has_mac = c->has_refused = c->is_misnamed = false;
 	c->denied = 0;
 	c->is_bagit = entry_name_is_bagit_manifest(path);
 	mem_free(c->prefix);

@@ -283,3 +283,23 @@ corrupt()
 	run -0 ckcheck scrub -j 1 -b 100% MIXED
 	run -0 ckcheck scrub -j 1 -b 100% MIXED
 }
+
+@test "ckcheck: a checksum that contradicts the manifest's name causes a warning" {
+	echo a >a
+	for alg in crc32 md5 blake3 cksum; do
+		ckcheck sum -a $alg a >SHA256SUMS
+		warning="its name indicates sha256, but a file was verified only with $alg"
+		run -0 --separate-stderr ckcheck check -s SHA256SUMS
+		assert_stderr_has "$warning"
+		run -0 --separate-stderr ckcheck pipe --manifest SHA256SUMS a <a
+		assert_stderr_has "$warning"
+		run -65 ckcheck check -a sha512 SHA256SUMS
+	done
+	md5sum a | tee MD5SUMS >SHA256SUMS
+	for options in MD5SUMS 'SHA256SUMS -a md5'; do
+		# shellcheck disable=SC2086 # several words
+		[ "$(ckcheck check $options 2>&1)" = $'OK\ta' ]
+		# shellcheck disable=SC2086 # several words
+		[ "$(ckcheck pipe --manifest $options a <a 2>&1)" = a ]
+	done
+}
