@@ -305,8 +305,10 @@ static enum exit_code find_digest(const struct pipe_config *c, const char *name,
 	mac_log_unchecked(c->manifest, s.reader.is_signed, s.has_mac && c->hmac == NULL);
 	if (s.reader.is_release && !s.reader.is_signed)
 		log_warning("%s: signature not verified (use gpgv with Release.gpg)", c->manifest);
-	if (s.reader.has_unsigned) {
-		log_error("cannot use %s: it has lines outside its signed text", c->manifest);
+	if (s.reader.has_unsigned || manifest_is_unterminated(&s.reader)) {
+		log_error("cannot use %s: %s", c->manifest,
+			  s.reader.has_unsigned ? "it has lines outside its signed text"
+						: "the signed message is truncated");
 		return EXIT_MALFORMED;
 	}
 	if (!is_found && s.unsupported.text[0] != '\0') {

@@ -463,6 +463,11 @@ enum manifest_kind manifest_read(struct manifest_reader *reader, struct span rec
 	return *why == NULL ? MANIFEST_ENTRY : MANIFEST_MALFORMED;
 }
 
+bool manifest_is_unterminated(const struct manifest_reader *reader)
+{
+	return reader->has_message && (!reader->is_after_signature || reader->is_in_signature);
+}
+
 bool manifest_is_untagged(const struct manifest_entry *e)
 {
 	return e->encoding != MANIFEST_INTEGRITY && e->style != MANIFEST_TAGGED &&

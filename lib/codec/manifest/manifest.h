@@ -114,6 +114,9 @@ enum manifest_kind {
 enum manifest_kind manifest_read(struct manifest_reader *reader, struct span record,
 				 struct buf *names, struct manifest_entry *out, const char **why);
 
+/* After the last record, return whether a gpg signed message lacks the end of its signature. */
+bool manifest_is_unterminated(const struct manifest_reader *reader);
+
 /* Return whether nothing in the manifest's text names the algorithm of the entry. */
 bool manifest_is_untagged(const struct manifest_entry *e);
 

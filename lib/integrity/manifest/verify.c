@@ -617,6 +617,8 @@ static void warn_about_release(const struct verifier *c)
 {
 	if (!c->reader.is_signed)
 		log_warning("%s: signature not verified (use gpgv with Release.gpg)", c->manifest);
+	log_warning("%s: only the indexes are verified, not the packages or the by-hash copies",
+		    c->manifest);
 	if (c->tally.absent > 0 && !c->config->is_quiet && !c->config->ignores_missing)
 		log_warning("%s: entries skipped because their files do not exist: %llu (mirrors "
 			    "do not carry every listed file)",
@@ -632,6 +634,11 @@ static enum exit_code summarize(const struct verifier *c)
 
 	if (t->malformed > 0 && (!c->config->is_lenient || files + t->ignored == 0))
 		code = EXIT_MALFORMED;
+	if (manifest_is_unterminated(&c->reader) && c->out->error == 0) {
+		log_error("%s: the signed message is truncated; hint: download it again",
+			  c->manifest);
+		code = EXIT_MALFORMED;
+	}
 	if (files + t->ignored == 0) {
 		log_error("%s: no checksum lines found", c->manifest);
 		return EXIT_MALFORMED;

@@ -255,7 +255,14 @@ corrupt()
 		"$(b64 sha384 a)" =h2sb '-----END PGP SIGNATURE-----' >InRelease
 	run -0 --separate-stderr ckcheck check InRelease
 	assert_output_is $'OK\ta'
-	assert_stderr_is 'ckcheck: warning: InRelease: signature not verified (use gpg or signify)'
+	assert_stderr_has 'InRelease: signature not verified (use gpg or signify)'
+	assert_stderr_has 'only the indexes are verified, not the packages or the by-hash copies'
+	for lines in 1 5; do
+		head -n -$lines InRelease >truncated
+		run -65 --separate-stderr ckcheck check --lenient truncated
+		assert_stderr_has 'the signed message is truncated'
+		run -65 ckcheck pipe --manifest truncated a <a
+	done
 	run -69 --separate-stderr ckcheck check - < <(sed s/^SHA256:/SM3:/ InRelease)
 	assert_output_is $'UNKNOWN\ta'
 	mkdir -p mirror/stable
