@@ -387,10 +387,8 @@ static enum exit_code verify_multipart(struct pipe_input *r, const struct manife
 		(void)err_wrap(err, err_set_errno(err, result), "cannot read the buffered input");
 		return EXIT_IO;
 	}
-	if (hash_multipart_is_undecided(&job)) {
-		(void)err_set(err, -ENODATA, "%s", hash_multipart_undecided);
+	if (hash_multipart_is_undecided(&job, err))
 		return EXIT_UNAVAILABLE;
-	}
 	if (hash_match(&job) == DIGEST_COUNT)
 		return EXIT_NO;
 	r->matched |= 1u << hash_match(&job);

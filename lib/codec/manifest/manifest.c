@@ -468,6 +468,15 @@ bool manifest_is_unterminated(const struct manifest_reader *reader)
 	return reader->has_message && (!reader->is_after_signature || reader->is_in_signature);
 }
 
+bool manifest_is_directory_marker(const struct manifest_entry *e)
+{
+	static const uint8_t empty_md5[] = { 0xd4, 0x1d, 0x8c, 0xd9, 0x8f, 0x00, 0xb2, 0x04,
+					     0xe9, 0x80, 0x09, 0x98, 0xec, 0xf8, 0x42, 0x7e };
+
+	return span_ends(e->name, SPAN_LITERAL("/")) && e->digest_size == sizeof(empty_md5) &&
+	       memcmp(e->digest, empty_md5, sizeof(empty_md5)) == 0;
+}
+
 bool manifest_is_untagged(const struct manifest_entry *e)
 {
 	return e->encoding != MANIFEST_INTEGRITY && e->style != MANIFEST_TAGGED &&

@@ -117,6 +117,9 @@ enum manifest_kind manifest_read(struct manifest_reader *reader, struct span rec
 /* After the last record, return whether a gpg signed message lacks the end of its signature. */
 bool manifest_is_unterminated(const struct manifest_reader *reader);
 
+/* Return whether the entry is the ETag of an empty S3 object that stands for a directory. */
+bool manifest_is_directory_marker(const struct manifest_entry *e);
+
 /* Return whether nothing in the manifest's text names the algorithm of the entry. */
 bool manifest_is_untagged(const struct manifest_entry *e);
 

@@ -507,6 +507,10 @@ static bool submit_record(void *context, struct span record, uint64_t number)
 			report_malformed(c, number, why);
 		break;
 	case MANIFEST_ENTRY:
+		if (c->listener == NULL && manifest_is_directory_marker(&entry)) {
+			c->tally.ignored++;
+			break;
+		}
 		if (c->config->is_basename)
 			entry.name = entry_name_basename(entry.name);
 		else if (entry.style == MANIFEST_RELEASE)

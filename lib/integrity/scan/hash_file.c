@@ -315,10 +315,8 @@ void hasher_run(struct hasher *h, struct hash_job *job)
 	}
 	if (can_reread)
 		run_guess(h, job);
-	if (job->verdict == HASH_DONE && hash_multipart_is_undecided(job)) {
+	if (job->verdict == HASH_DONE && hash_multipart_is_undecided(job, &job->err))
 		job->verdict = HASH_UNKNOWN;
-		(void)err_set(&job->err, -ENODATA, "%s", hash_multipart_undecided);
-	}
 }
 
 bool hasher_enqueue(struct hasher *h, struct hash_job *job)

@@ -4,6 +4,7 @@
  */
 #include "integrity/scan/hash_multipart.h"
 
+#include <errno.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -13,11 +14,6 @@
 #include "os/fd.h"
 
 #include "base/banned.h"
-
-const char hash_multipart_undecided[] =
-	"cannot verify a multipart checksum: no common part size matches, so either the data "
-	"differs or it was uploaded with another part size; hint: use --part-size SIZE "
-	"with check or pipe";
 
 struct candidate {
 	enum digest_id id;
@@ -136,9 +132,27 @@ int hash_multipart_run(const struct hasher_config *config, struct hash_job *job,
 	return r;
 }
 
-bool hash_multipart_is_undecided(const struct hash_job *job)
+bool hash_multipart_is_undecided(const struct hash_job *job, struct err *err)
 {
+	uint64_t count;
+
 	/* With one part, or with more parts than bytes, the part size makes no difference. */
-	return job->part_count > 1 && job->part_size == 0 && job->part_count <= job->size &&
-	       hash_match(job) == DIGEST_COUNT;
+	if (job->part_count <= 1 || job->part_count > job->size || hash_match(job) != DIGEST_COUNT)
+		return false;
+	if (job->part_size == 0) {
+		(void)err_set(err, -ENODATA,
+			      "cannot verify a multipart checksum: no common part size matches, "
+			      "so either the data differs or it was uploaded with another part "
+			      "size; hint: use --part-size SIZE with check or pipe");
+		return true;
+	}
+	count = multipart_count(job->size, job->part_size);
+	if (count == job->part_count)
+		return false;
+	(void)err_set(err, -ENODATA,
+		      "cannot verify a multipart checksum: it has %llu parts, but "
+		      "--part-size gives %llu, so either the part size or the length of "
+		      "the data is wrong",
+		      (unsigned long long)job->part_count, (unsigned long long)count);
+	return true;
 }

@@ -10,9 +10,6 @@
 
 #include "integrity/scan/hash_file.h"
 
-/* The message for a job for which hash_multipart_is_undecided is true. */
-extern const char hash_multipart_undecided[];
-
 /* Return whether the job needs hash_multipart_run. */
 static inline bool hash_job_is_multipart(const struct hash_job *job)
 {
@@ -29,8 +26,9 @@ int hash_multipart_run(const struct hasher_config *config, struct hash_job *job,
 		       const struct stat *st, char *block) __attribute__((warn_unused_result));
 
 /*
- * Return whether a finished job does not match, but might with a part size that was not tried.
+ * Return whether a finished job does not match, but might with a part size that was not tried. If
+ * so, set err to the reason.
  */
-bool hash_multipart_is_undecided(const struct hash_job *job);
+bool hash_multipart_is_undecided(const struct hash_job *job, struct err *err);
 
 #endif

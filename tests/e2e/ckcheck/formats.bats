@@ -160,7 +160,9 @@ corrupt()
 	assert_output_is $'UNKNOWN\ta'
 	run -0 ckcheck check --part-size 100000 <<<"$etag  a"
 	ckcheck pipe --part-size 100000 "$etag" <a >copy
-	run -1 ckcheck check --part-size 100000 <<<"${etag%-*}-7  a"
+	run -69 --separate-stderr ckcheck check --part-size 200000 <<<"$etag  a"
+	assert_stderr_has 'it has 6 parts, but --part-size gives 3'
+	run -69 ckcheck pipe --part-size 200000 "$etag" <a
 	single=$(multipart md5 $((8 << 20)) a)
 	corrupt a
 	run -1 --separate-stderr ckcheck check --part-size 100000 <<<"$etag  a"
@@ -309,4 +311,15 @@ corrupt()
 		# shellcheck disable=SC2086 # several words
 		[ "$(ckcheck pipe --manifest $options a <a 2>&1)" = a ]
 	done
+}
+
+@test "ckcheck: the directory markers in an S3 listing are skipped" {
+	mkdir d
+	echo a >d/a
+	printf '"%s"\t%s\n' "$(md5sum </dev/null | cut -c-32)" d/ \
+		"$(md5sum <d/a | cut -c-32)" d/a >etags
+	run -0 ckcheck check etags
+	assert_output_is $'OK\td/a'
+	run -1 ckcheck check < <(head -n 1 etags)
+	run -74 ckcheck check < <(sed s,d/a,d/, etags)
 }
