@@ -173,6 +173,7 @@ enum name_match {
 };
 
 struct manifest_search {
+	const char *manifest;
 	struct manifest_reader reader;
 	struct buf names;
 	struct span name; /* the name to look up */
@@ -217,8 +218,11 @@ static void compare_name(struct manifest_search *s, const struct manifest_entry 
 {
 	struct span name = entry_name_strip_dot(
 		s->is_bagit ? entry_name_decode_bagit(e->name, &s->decoded) : e->name);
-	enum name_match match = match_name(s, name);
+	enum name_match match;
 
+	if (!span_equal(name, s->name))
+		name = entry_name_resolve_stdin(name, s->manifest);
+	match = match_name(s, name);
 	if (match == MATCH_NONE || match < s->match)
 		return;
 	if (!span_equal(name, buf_span(&s->found))) {
@@ -284,6 +288,7 @@ static enum exit_code find_digest(const struct pipe_config *c, const char *name,
 						 .algs_only = c->alg < 0 ? 0 : 1u << c->alg,
 						 .algs_hint = manifest_algs_of_name(
 							 span_str(path_name(c->manifest))) },
+				     .manifest = c->manifest,
 				     .names = BUF_INIT(LIMIT_RECORD_BYTES),
 				     .found = BUF_INIT(LIMIT_RECORD_BYTES),
 				     .decoded = BUF_INIT(LIMIT_RECORD_BYTES),

@@ -368,6 +368,56 @@ static bool may_be_name(struct span line, size_t digits, const struct manifest_e
 	       !span_starts(rest, SPAN_LITERAL("  ")) && !span_starts(rest, SPAN_LITERAL(" *"));
 }
 
+/*
+ * Given a line whose first word has been parsed into e as an integrity string, parse any further
+ * ones, and keep the strongest or the requested one. Advance *line to the last of them.
+ */
+static const char *read_integrity_list(const struct manifest_reader *reader, struct span *line,
+				       struct manifest_entry *e)
+{
+	bool has_choice = false;
+
+	while (line->data[find_space(*line)] == ' ') {
+		struct span rest = span_from(*line, find_space(*line) + 1);
+		struct span word = span_of(rest.data, find_space(rest));
+		struct manifest_entry next = *e;
+
+		if (word.len == rest.len || !manifest_digest_parse(word, &next) ||
+		    next.encoding != MANIFEST_INTEGRITY)
+			break;
+		*line = rest;
+		if (next.algs == e->algs) {
+			has_choice |= memcmp(next.digest, e->digest, e->digest_size) != 0;
+		} else if (reader->algs_only != 0 ? next.algs == reader->algs_only
+						  : next.digest_size > e->digest_size) {
+			*e = next;
+			has_choice = false;
+		}
+	}
+	return has_choice ? "alternative checksums of one algorithm require 'ckcheck pipe'" : NULL;
+}
+
+/*
+ * Return whether the line is output of gpg --print-md, which would otherwise pass for SFV. That is
+ * "NAME:" and groups of eight digits, which continue on further lines.
+ */
+static bool is_print_md(struct manifest_reader *reader, struct span line, struct manifest_entry *e)
+{
+	const char *colon = memrchr(line.data, ':', line.len);
+	struct span rest = span_from(line, colon == NULL ? 0 : (size_t)(colon - line.data) + 1),
+		    word;
+	size_t count = 0;
+	uint8_t group[4];
+
+	for (; span_word(&rest, &word); count++)
+		if (word.len != 2 * sizeof(group) || hex_decode(word, group) < 0)
+			return false;
+	if (colon != NULL && manifest_digest_parse(span_of(line.data, find_space(line)), e))
+		return false; /* the groups are part of a file name */
+	reader->is_print_md |= count >= 4;
+	return reader->is_print_md && count > 0;
+}
+
 static const char *read_line(struct manifest_reader *reader, struct span line, struct buf *names,
 			     struct manifest_entry *e)
 {
@@ -390,6 +440,13 @@ static const char *read_line(struct manifest_reader *reader, struct span line, s
 	if (digits < 8 || digits == line.len ||
 	    !manifest_digest_parse(span_of(line.data, digits), e))
 		return looks_untagged(line) ? "not a digest" : read_tagged(reader, line, names, e);
+	if (e->encoding == MANIFEST_INTEGRITY) {
+		const char *why = read_integrity_list(reader, &line, e);
+
+		if (why != NULL)
+			return why;
+		digits = find_space(line);
+	}
 	if (!has_form && may_be_name(line, digits, e)) {
 		struct manifest_entry other = *e;
 
@@ -411,6 +468,8 @@ static const char *read_entry(struct manifest_reader *reader, struct span line, 
 	line = span_from(line, is_escaped);
 	while (line.len > 0 && (line.data[0] == ' ' || line.data[0] == '\t'))
 		line = span_from(line, 1);
+	if (!reader->has_entry && !reader->is_hashdeep && is_print_md(reader, line, out))
+		return "the format of gpg --print-md is not supported";
 	why = read_line(reader, line, names, out);
 	if (why != NULL && !reader->is_hashdeep && !out->is_unsupported &&
 	    read_last(reader, line, out)) {
@@ -490,7 +549,7 @@ uint32_t manifest_guess_algs(enum manifest_style style, size_t digest_size)
 		return bit(DIGEST_CRC32);
 	if (style == MANIFEST_TAGGED || style == MANIFEST_OPENSSL || style > MANIFEST_ALONE)
 		return 0;
-	return algs_that_fit(DIGEST_SHA3_ALGS, digest_size);
+	return algs_that_fit(DIGEST_SHA3_ALGS | bit(DIGEST_CRC64NVME), digest_size);
 }
 
 /* Return whether word occurs in text, ignoring case. */
@@ -545,13 +604,14 @@ const char *manifest_unsupported(struct span file_name, size_t digest_size)
 		const char *pattern, *name;
 		size_t size_min, size_max;
 	} table[] = {
-		{ "*b2sum*", "BLAKE2 of fewer than 512 bits", 16, 48 },
+		{ "*@(b2sum*|.b2)", "BLAKE2 of fewer than 512 bits", 16, 48 },
 		{ "*blake2*", "BLAKE2 of fewer than 512 bits", 16, 48 },
 		{ "*sha512?([-_])@(224|256)*", "truncated SHA-512", 28, 32 },
 		{ "*ripemd*", "RIPEMD-160", 20, 20 },
 		{ "*rmd160*", "RIPEMD-160", 20, 20 },
 		{ "?(*[!a-z0-9])sm3?(@(sum|[!a-z0-9])*)", "SM3", 32, 32 },
 		{ "?(*[!a-z0-9])md4?(@(sum|[!a-z0-9])*)", "MD4", 16, 16 },
+		{ "*.ed2k", "ED2K", 16, 16 },
 		{ "*shake?(-)@(128|256)*", "SHAKE", 16, 64 },
 		{ "*keccak*", "Keccak", 28, 64 },
 		{ "*whirlpool*", "Whirlpool", 64, 64 },

@@ -42,7 +42,7 @@ struct manifest_reader {
 	char field[24]; /* private: the name of the current field, truncated */
 	bool has_begun; /* private: the first record has been read */
 	bool has_entry, has_message; /* private: an entry, or a PGP message header, was seen */
-	bool is_hashdeep, is_sfv; /* private */
+	bool is_hashdeep, is_sfv, is_print_md; /* private */
 	struct manifest_columns columns; /* private */
 	bool is_in_signature, is_before_signature, is_after_signature; /* private */
 	bool has_standard; /* private: a line with two separator characters was seen */
@@ -125,7 +125,8 @@ bool manifest_is_untagged(const struct manifest_entry *e);
 
 /*
  * Return the mask of further algorithms that could have produced an entry which matches none of its
- * candidates: SHA-3 for an untagged digest, and CRC-32 for the output of `cksum -a crc32b`.
+ * candidates: SHA-3 or CRC-64/NVME for an untagged digest, and CRC-32 for the output of `cksum -a
+ * crc32b`.
  */
 uint32_t manifest_guess_algs(enum manifest_style style, size_t digest_size);
 

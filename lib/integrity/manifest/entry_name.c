@@ -13,6 +13,7 @@
 #include "base/mem.h"
 #include "base/path.h"
 #include "base/redact.h"
+#include "codec/manifest/manifest.h"
 #include "os/log.h"
 
 #include "base/banned.h"
@@ -121,6 +122,17 @@ struct span entry_name_from_manifest(const char *manifest)
 	const char *dot = memrchr(name.data, '.', name.len);
 
 	return span_of(name.data, dot == NULL ? 0 : (size_t)(dot - name.data));
+}
+
+struct span entry_name_resolve_stdin(struct span name, const char *manifest)
+{
+	struct span subject, extension;
+
+	if (!span_equal(name, SPAN_LITERAL("-")))
+		return name;
+	subject = entry_name_from_manifest(manifest);
+	extension = span_from(span_str(path_name(manifest)), subject.len);
+	return subject.len > 0 && manifest_algs_of_name(extension) != 0 ? subject : name;
 }
 
 bool entry_name_warn_misnamed(const char *manifest, uint32_t algs, enum digest_id id)

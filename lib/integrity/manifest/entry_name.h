@@ -48,6 +48,9 @@ struct span entry_name_basename(struct span name);
  */
 struct span entry_name_from_manifest(const char *manifest);
 
+/* Return "x.iso" for the name "-" in a manifest such as x.iso.sha256, and otherwise `name`. */
+struct span entry_name_resolve_stdin(struct span name, const char *manifest);
+
 /*
  * Log a warning and return true if an untagged checksum has matched by algorithm `id`, although the
  * manifest's name indicates other algorithms (the mask `algs`). DIGEST_COUNT stands for cksum.

@@ -177,14 +177,28 @@ static void decide_edits(struct verifier *c)
 	c->undecided_count = 0;
 }
 
+/* Return whether a line that was read as cksum has a 16-bit sum and a size in 512-byte blocks. */
+static bool is_sysv_sum(const struct verify_job *whole)
+{
+	const struct hash_job *job = &whole->hash;
+
+	return whole->is_untagged && whole->algs == 0 && job->expected[0] == 0 &&
+	       job->expected[1] == 0 && job->expected_size == (job->size + 511) / 512;
+}
+
 /*
- * Count a mismatch and return its verdict: UNKNOWN if the manifest's name indicates an unsupported
- * algorithm, and otherwise that of judge_mismatch.
+ * Count a mismatch and return its verdict: UNKNOWN if the line or the manifest's name indicates an
+ * unsupported algorithm, and otherwise that of judge_mismatch.
  */
 static const char *report_mismatch(struct verifier *c, const struct verify_job *whole)
 {
 	const char *name = NULL;
 
+	if (is_sysv_sum(whole)) {
+		if (c->tally.unknown++ == 0)
+			log_error("%s: System V checksums are not supported", c->manifest);
+		return "UNKNOWN";
+	}
 	if (whole->is_untagged && whole->algs != 0)
 		name = manifest_unsupported(
 			span_str(path_name(c->manifest)),
@@ -511,6 +525,8 @@ static bool submit_record(void *context, struct span record, uint64_t number)
 			c->tally.ignored++;
 			break;
 		}
+		if (c->listener == NULL)
+			entry.name = entry_name_resolve_stdin(entry.name, c->manifest);
 		if (c->config->is_basename)
 			entry.name = entry_name_basename(entry.name);
 		else if (entry.style == MANIFEST_RELEASE)

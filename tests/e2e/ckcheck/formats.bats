@@ -323,3 +323,47 @@ corrupt()
 	run -1 ckcheck check < <(head -n 1 etags)
 	run -74 ckcheck check < <(sed s,d/a,d/, etags)
 }
+
+@test "ckcheck check: the strongest of several integrity strings on a line decides" {
+	echo a >a
+	echo b >b
+	good=sha512-$(b64 sha512 a) bad=sha512-$(b64 sha512 b) weak=sha1-$(b64 sha1 a)
+	for value in "$weak $good" "$good sha1-$(b64 sha1 b)" "$good $good"; do
+		[ "$(ckcheck check <<<"$value  a")" = $'OK\ta' ]
+	done
+	run -1 --separate-stderr ckcheck check <<<"$weak $bad  a"
+	assert_output_is $'FAILED\ta'
+	run -0 ckcheck check -a sha1 <<<"$bad $weak  a"
+	run -1 ckcheck check <<<"$weak ${good%=}  a"
+	run -65 ckcheck check <<<"$bad $good  a"
+}
+
+@test "ckcheck: the name - in x.sha256 means x" {
+	echo a >a
+	sha256sum <a | tee a.txt >a.sha256
+	run -0 ckcheck check a.sha256 </dev/null
+	assert_output_is $'OK\ta'
+	run -0 ckcheck pipe --manifest a.sha256 a <a
+	run -0 ckcheck check a.txt <a
+	assert_output_is $'OK\t-'
+}
+
+@test "ckcheck check: an intact file is not FAILED or MISSING in rare formats" {
+	seq 1000 >a
+	run -0 ckcheck check < <(ckcheck sum -a crc64nvme a | sed 's/.* //; s/$/  a/')
+	b2sum -l 160 a >a.b2
+	echo '0123456789abcdef0123456789abcdef  a' >a.ed2k
+	sum -s a >sysv
+	for manifest in a.b2 a.ed2k sysv; do
+		run -69 --separate-stderr ckcheck check $manifest
+		assert_output_is $'UNKNOWN\ta'
+	done
+	# This is the layout of gpg --print-md SHA512.
+	sha512sum a | cut -c-128 | tr a-f A-F | sed 's/.\{8\}/ &/g' | fold -w 63 |
+		sed '1s/^/a:/; 2,$s/^/  /' >a.sha512
+	run -65 --separate-stderr ckcheck check a.sha512
+	assert_output_is ''
+	assert_stderr_has 'gpg --print-md is not supported'
+	cp a 'b: 11111111 22222222 33333333 44444444'
+	run -0 ckcheck check < <(sha256sum b:*)
+}
