@@ -56,10 +56,25 @@ static void resolve_synonym(int argc, char **argv)
 		argv[at] = check;
 }
 
+/* If options precede -c or --check, as sha256sum allows, move it to the position of the verb. */
+static void move_check_option(int argc, char **argv)
+{
+	for (int at = 1; at < argc && argv[1][0] == '-' && strcmp(argv[at], "--") != 0; at++) {
+		char *word = argv[at];
+
+		if (strcmp(word, "-c") == 0 || strcmp(word, "--check") == 0) {
+			memmove(argv + 2, argv + 1, (size_t)(at - 1) * sizeof(argv[0]));
+			argv[1] = word;
+			return;
+		}
+	}
+}
+
 int main(int argc, char **argv)
 {
 	enum exit_code code = cpu_restrict_tool(tool.name, getenv("HOLDFAST_CPU"));
 
+	move_check_option(argc, argv);
 	resolve_synonym(argc, argv);
 	return code == EXIT_YES ? opt_main(&tool, argc, argv) : (int)code;
 }

@@ -67,6 +67,8 @@ static int find_algorithm(struct span name)
 {
 	int id = 0;
 
+	if (span_equal(name, SPAN_LITERAL("blake2b512"))) /* as in OpenSSL */
+		return DIGEST_BLAKE2B;
 	while (id < DIGEST_COUNT && (name.len != strlen(digest_names[id]) ||
 				     strncasecmp(name.data, digest_names[id], name.len) != 0))
 		id++;
@@ -131,6 +133,8 @@ static enum exit_code read_digest(const char *text, int alg, struct expected_dig
 
 	if (read_integrity(text, alg, out))
 		return EXIT_YES;
+	if (span_starts(digits, SPAN_LITERAL("md5-")))
+		name = SPAN_LITERAL("md5");
 	if (name.len < digits.len) {
 		int id = find_algorithm(name);
 

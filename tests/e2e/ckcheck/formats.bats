@@ -40,6 +40,8 @@ corrupt()
 		run -0 ckcheck "$verb" SUMS
 		assert_output_is $'OK\ta'
 	done
+	run -0 ckcheck -a sha256 -c SUMS
+	run -65 ckcheck -a md5 --check SUMS
 	[ "$(ckcheck help verify)" = "$(ckcheck check --help)" ]
 }
 
@@ -366,4 +368,12 @@ corrupt()
 	assert_stderr_has 'gpg --print-md is not supported'
 	cp a 'b: 11111111 22222222 33333333 44444444'
 	run -0 ckcheck check < <(sha256sum b:*)
+}
+
+@test "ckcheck pipe: accepts the prefixes blake2b512: and md5-" {
+	echo a >a
+	for digest in "blake2b512:$(b2sum a | cut -c-128)" "md5-$(b64 md5 a)"; do
+		run -0 ckcheck pipe "$digest" <a
+		run -1 ckcheck pipe "$digest" </dev/null
+	done
 }
