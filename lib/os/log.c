@@ -130,7 +130,9 @@ __attribute__((format(printf, 2, 0))) static void write_message(enum message_kin
 		size = bounded(snprintf(line, room, "\r\033[K"), room);
 	if (is_progress && progress_room() < room - size)
 		room = size + progress_room();
-	size += bounded(snprintf(line + size, room - size, "%s%s", log_tool, prefix), room - size);
+	if (!span_starts(rest, SPAN_LITERAL("hint: ")))
+		size += bounded(snprintf(line + size, room - size, "%s%s", log_tool, prefix),
+				room - size);
 	size += printable_copy(line + size, room - size, &rest, false);
 	if (hint != NULL && size < room) {
 		line[size++] = '\n';

@@ -7,7 +7,8 @@
  * LIMIT_LOG_LINE_BYTES.
  *
  * A message may end in "; hint: REMEDY", also through the text of a struct err. That part is
- * written on a second line, as "hint: REMEDY".
+ * written on a second line, as "hint: REMEDY". A message that starts with "hint: " is written in
+ * that form too.
  *
  * The tool's name is process-wide and set once, in main.
  */
