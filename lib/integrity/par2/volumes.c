@@ -180,17 +180,16 @@ static int add_packet(void *context, uint64_t offset, const struct par2_header *
 }
 
 /* Warn about a damaged volume, which provides less protection than the user expects. */
-static void log_damage(const struct packet_reader *p)
+static void log_damage(const struct volumes *v, const struct packet_reader *p)
 {
 	struct err why = { .text = "damaged" };
 
 	if (p->error < 0)
 		(void)err_set_errno(&why, p->error);
 	if (p->intact_bytes < p->size || p->size == 0)
-		log_warning("%s: %s: only %llu of %llu bytes are usable; recreate the set once its "
-			    "files are OK",
-			    p->path, why.text, (unsigned long long)p->intact_bytes,
-			    (unsigned long long)p->size);
+		log_warning("%s: %s: only %llu of %llu bytes are usable%s", p->path, why.text,
+			    (unsigned long long)p->intact_bytes, (unsigned long long)p->size,
+			    v->is_in_archive ? "" : "; recreate the set once its files are OK");
 }
 
 /* Add the packets of one volume. A volume that cannot be opened is skipped with a warning. */
@@ -215,7 +214,7 @@ static int read_volume(struct volumes *all, size_t number, struct err *err)
 		v.mtime = st.st_mtim;
 		r = packets_read(&packets);
 		if (r == 0 && (all->has_id || all->count > 1 || packets.error < 0))
-			log_damage(&packets);
+			log_damage(all, &packets);
 	}
 	if (v.is_other)
 		log_warning("%s: ignoring packets that belong to another set", packets.path);
@@ -296,7 +295,8 @@ static int load_set(struct volumes *v, const char *path, const char *directory,
 	struct stat named = { .st_ino = 0 }, other;
 	int r = 0;
 
-	*v = (struct volumes){ .set = par2_new(), .progress = progress };
+	v->set = par2_new();
+	v->progress = progress;
 	v->directory = directory == NULL ? path_dir(path) : mem_copy(directory, strlen(directory));
 	others = volumes_list(stem, &other_count);
 	mem_free(stem);
@@ -343,8 +343,8 @@ void volumes_release(struct volumes *v)
 	*v = (struct volumes){ .set = NULL };
 }
 
-enum exit_code volumes_open(struct volumes *v, const char *path, const char *directory,
-			    struct progress *progress)
+static enum exit_code open_or_log(struct volumes *v, const char *path, const char *directory,
+				  struct progress *progress)
 {
 	struct err err;
 	int r = load_set(v, path, directory, progress, &err);
@@ -354,6 +354,20 @@ enum exit_code volumes_open(struct volumes *v, const char *path, const char *dir
 	log_error("%s: %s", path, err.text);
 	volumes_release(v);
 	return r == -ELIBACC ? EXIT_UNAVAILABLE : exit_from_errno(r);
+}
+
+enum exit_code volumes_open(struct volumes *v, const char *path, const char *directory,
+			    struct progress *progress)
+{
+	*v = (struct volumes){ .is_in_archive = false };
+	return open_or_log(v, path, directory, progress);
+}
+
+enum exit_code volumes_open_in_archive(struct volumes *v, const char *path, const char *directory,
+				       struct progress *progress)
+{
+	*v = (struct volumes){ .is_in_archive = true };
+	return open_or_log(v, path, directory, progress);
 }
 
 void volumes_match_names(struct volumes *v)

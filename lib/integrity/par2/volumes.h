@@ -39,6 +39,7 @@ struct volumes {
 	enum link_policy links; /* for reading the files of the set; initially LINKS_ALL */
 	uint64_t packet_size; /* private: size of a recovery packet */
 	bool is_own; /* private: the set was written by ckcheck */
+	bool is_in_archive; /* private */
 	bool has_id; /* private: set->id is known */
 };
 
@@ -55,6 +56,11 @@ bool is_par2_file(const char *path);
 enum exit_code volumes_open(struct volumes *v, const char *path, const char *directory,
 			    struct progress *progress) __attribute__((warn_unused_result));
 void volumes_release(struct volumes *v);
+
+/* Like volumes_open, for a set that scrub rewrites, so that the user need not recreate it. */
+enum exit_code volumes_open_in_archive(struct volumes *v, const char *path, const char *directory,
+				       struct progress *progress)
+	__attribute__((warn_unused_result));
 
 /* Rename the set's files to the Unicode normalization form that they have on disk. */
 void volumes_match_names(struct volumes *v);

@@ -130,7 +130,7 @@ bool set_sources_open(struct set_sources *s, const struct recovery *r,
 	struct err err;
 
 	*s = (struct set_sources){ .files = NULL };
-	if (volumes_open(&s->volumes, set->path, base, progress) != EXIT_YES)
+	if (volumes_open_in_archive(&s->volumes, set->path, base, progress) != EXIT_YES)
 		return false;
 	s->volumes.links = manifest_edit_links(r->lines);
 	match_members(s, set);
