@@ -5,6 +5,7 @@
  */
 #include "status.h"
 
+#include <errno.h>
 #include <stdio.h>
 
 #include "base/limit.h"
@@ -50,6 +51,21 @@ static void keep_first_error(const void *arg, const struct log_message *message)
 		(void)snprintf(first_error, sizeof(first_error), "%s", message->text);
 }
 
+/* The sets reveal the files' contents, so a monitoring user gets the recorded summary instead. */
+static enum exit_code load_sets(struct loaded_archive *a, const struct status_config *c,
+				struct archive_status_input *in)
+{
+	struct err err;
+	int r = recovery_load(&a->recovery, a->lines.recovery, &a->lines, &err);
+
+	in->recovery = r == 0 ? &a->recovery : NULL;
+	if (r == 0 || (r == -EACCES && !c->lists_sets && a->lines.has_state))
+		return EXIT_YES;
+	log_error("%s%s", err.text,
+		  r == -EACCES ? "; hint: run status as the user who runs update" : "");
+	return exit_from_errno(r);
+}
+
 static enum exit_code load(struct loaded_archive *a, const struct status_config *c,
 			   struct opt_operands operands, struct out *out)
 {
@@ -59,18 +75,22 @@ static enum exit_code load(struct loaded_archive *a, const struct status_config 
 						       .hmac = c->check.hmac,
 						       .mode = EDIT_NOTHING };
 	enum exit_code code = manifest_edit_open(&a->lines, &options);
+	struct archive_status_input in = { .lines = &a->lines, .max_age_s = c->max_age_ms / 1000 };
 	struct chdir_scope visit;
 
+	/* Test the lock twice, because a job may start or end while the archive is loaded. */
+	in.is_busy = manifest_edit_is_busy(&a->lines);
 	if (code == EXIT_YES)
 		code = manifest_edit_read(&a->lines, &c->check, operands, out);
 	if (code == EXIT_YES)
-		code = recovery_open(&a->recovery, a->lines.recovery, &a->lines);
+		code = load_sets(a, c, &in);
 	if (code != EXIT_YES)
 		return code;
 	if (!chdir_enter(&visit, c->check.directory))
 		return EXIT_NO_INPUT;
-	archive_status_collect(&a->status, &a->recovery, clock_wall_ms() / 1000,
-			       c->max_age_ms / 1000);
+	in.is_busy |= manifest_edit_is_busy(&a->lines);
+	in.now_s = clock_wall_ms() / 1000;
+	archive_status_collect(&a->status, &in);
 	chdir_leave(&visit);
 	return EXIT_YES;
 }

@@ -14,7 +14,6 @@
 #include "integrity/manifest/mac.h"
 #include "integrity/manifest/manifest_file.h"
 #include "integrity/manifest/manifest_state.h"
-#include "integrity/manifest/path_aliases.h"
 #include "integrity/scan/sidecars.h"
 #include "integrity/scan/unicode_names.h"
 #include "net/http/download.h"
@@ -55,6 +54,7 @@ enum exit_code manifest_edit_open(struct manifest_edit *l,
 
 	*l = (struct manifest_edit){ .name = manifest,
 				     .mode = options->mode,
+				     .has_recovery_option = options->recovery != NULL,
 				     .is_bagit = entry_name_is_bagit_manifest(manifest),
 				     .path = sidecars_path(manifest, ""),
 				     .key = BUF_INIT(LIMIT_KEY_FILE_BYTES) };
@@ -80,11 +80,21 @@ enum exit_code manifest_edit_open(struct manifest_edit *l,
 	l->is_writing = l->mode != EDIT_NOTHING && !options->is_dry_run;
 	if (code == EXIT_YES && l->is_writing) {
 		code = acquire_locks(l);
+		l->is_locked = code == EXIT_YES;
 		l->is_trusted = authority_check(l, options, &l->distrust) == 0;
 		l->exists =
 			stat(l->path, &l->before) == 0; /* it may have been replaced meanwhile */
 	}
 	return code == EXIT_YES && !l->exists ? manifest_state_check_missing(l) : code;
+}
+
+bool manifest_edit_is_busy(const struct manifest_edit *l)
+{
+	char *path = sidecars_path(l->state, SIDECAR_LOCK);
+	bool is_held = state_lock_is_held(path);
+
+	mem_free(path);
+	return is_held;
 }
 
 void manifest_edit_release(struct manifest_edit *l)
@@ -453,39 +463,6 @@ bool manifest_edit_has_entries(const struct manifest_edit *l)
 			return true;
 	}
 	return false;
-}
-
-static bool are_missing_below(const struct manifest_edit *l, const char *directory)
-{
-	struct span start = path_strip_dot(directory);
-	bool has_any = false;
-
-	while (span_ends(start, SPAN_LITERAL("/")))
-		start.len--;
-	for (size_t i = 0; i < l->loaded_count; i++) {
-		const struct manifest_edit_line *line = &l->items[i];
-		struct span name = path_strip_dot(line->name == NULL ? "" : line->name);
-
-		if (name.len <= start.len || !span_starts(name, start) ||
-		    (name.data[start.len] != '/' && name.data[start.len] != '\\'))
-			continue;
-		if (line->state != LINE_MISSING)
-			return false;
-		has_any = true;
-	}
-	return has_any;
-}
-
-bool manifest_edit_all_missing_below(const struct manifest_edit *l, const char *directory)
-{
-	struct path_aliases s;
-	bool are_missing = false;
-
-	path_aliases_find(&s, directory);
-	for (size_t i = 0; i < s.count; i++)
-		are_missing |=
-			s.directories[i][0] != '\0' && are_missing_below(l, s.directories[i]);
-	return are_missing;
 }
 
 static const char *unsupported_of(const struct manifest_edit *l,

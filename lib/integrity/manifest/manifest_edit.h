@@ -72,8 +72,9 @@ struct manifest_edit_line {
 	uint8_t condition; /* enum file_condition */
 	uint8_t state; /* enum manifest_edit_state */
 	uint8_t marks; /* evidence of a copy, which update collects (update/copy_evidence.h) */
-	bool omits_digits; /* private: the text lacks its start, the digest in lower case */
-	bool has_extra; /* private: a struct extra precedes the digest in memory */
+	uint8_t mount_level; /* where its mount point is; 0 if unknown (mount_points.h) */
+	bool omits_digits : 1; /* private: the text lacks its start, the digest in lower case */
+	bool has_extra : 1; /* private: a struct extra precedes the digest in memory */
 	bool is_change_reported : 1, is_failure_reported : 1; /* set only in a file's first line */
 };
 
@@ -89,6 +90,7 @@ struct manifest_edit {
 	bool exists; /* the manifest existed, or was saved */
 	bool is_changed, is_cache_changed; /* which files manifest_edit_save must write */
 	struct archive_history history; /* read from the state file, and saved to it */
+	bool has_recovery_option; /* the caller named the recovery directory */
 	bool has_state; /* a state file or its backup copy was loaded */
 	bool is_foreign; /* the state was saved for a manifest with other contents */
 	/*
@@ -110,7 +112,7 @@ struct manifest_edit {
 	enum manifest_edit_mode mode;
 	struct out text; /* scratch space for formatting a line */
 	enum exit_code code;
-	bool is_signed, has_mac, is_bagit, is_alg_given, is_writing;
+	bool is_signed, has_mac, is_bagit, is_alg_given, is_writing, is_locked;
 	struct buf key; /* HMAC key; empty without --hmac */
 };
 
@@ -191,9 +193,6 @@ bool manifest_edit_is_retained(const struct manifest_edit *l,
 /* Return whether at least one entry, as opposed to a comment, will be written. */
 bool manifest_edit_has_entries(const struct manifest_edit *l);
 
-/* Return whether lines were loaded for files below `directory`, and all are LINE_MISSING. */
-bool manifest_edit_all_missing_below(const struct manifest_edit *l, const char *directory);
-
 /*
  * Return whether the line's digest could belong to several algorithms, and no file has matched by
  * any of them yet.
@@ -238,6 +237,18 @@ enum exit_code manifest_edit_save_state(struct manifest_edit *l);
  * possible. Errors are handled as above.
  */
 enum exit_code manifest_edit_save_history(struct manifest_edit *l);
+
+/*
+ * Record how this run of update or scrub ended: with `result`, or else with the error `code`. Only
+ * the header of an existing state file changes, so the lines may have unsaved changes, and a full
+ * disk is usually no obstacle. Do nothing without the lock. Errors are ignored, because they
+ * would repeat those of the run.
+ */
+void manifest_edit_save_result(struct manifest_edit *l, enum run_result result,
+			       enum exit_code code);
+
+/* Return whether an update or scrub of this state is running. `l` must not hold the lock. */
+bool manifest_edit_is_busy(const struct manifest_edit *l);
 
 /*
  * Copy the saved manifest and state into the recovery directory, which must exist, unless the

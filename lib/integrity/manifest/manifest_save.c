@@ -15,6 +15,7 @@
 #include <fcntl.h>
 #include <unistd.h>
 
+#include "base/limit.h"
 #include "base/mem.h"
 #include "base/path.h"
 #include "integrity/manifest/backup.h"
@@ -100,8 +101,12 @@ static enum exit_code write_state(struct manifest_edit *l, const char *path,
 	file_replace_release(&file);
 	if (r == 0)
 		return EXIT_YES;
-	log_error("cannot write %s: %s; hint: choose another location with --state FILE", path,
-		  err.text);
+	log_error("cannot write %s: %s; hint: %s, or give update, scrub and status another "
+		  "location with --state FILE",
+		  path, err.text,
+		  r == -ENOSPC || r == -EDQUOT ? "free some space"
+		  : r == -EROFS                ? "check the disk"
+					       : "make its directory writable");
 	return exit_not_written(r);
 }
 
@@ -185,28 +190,85 @@ enum exit_code manifest_edit_save_state(struct manifest_edit *l)
 }
 
 /*
- * Overwrite the history in an intact state file of this manifest, and return whether that worked.
- * The header lies within one sector, and the records do not depend on it.
+ * Overwrite the header of an intact state file, and return whether that worked. The header lies
+ * within one sector, and the records do not depend on it.
  */
-static bool overwrite_history(const struct manifest_edit *l, const char *path)
+static bool overwrite_header(const char *path, const struct state_header *header)
 {
 	int fd = safe_path_open(path, O_RDWR | O_NONBLOCK | O_NOCTTY, 0, NULL);
-	struct state_header header;
+	struct state_header old;
 	struct stat st;
 	struct out out;
 	/* Another link may belong to a snapshot, which must not change. */
 	bool is_done = fd >= 0 && fstat(fd, &st) == 0 && S_ISREG(st.st_mode) && st.st_nlink == 1 &&
-		       state_file_read_header(fd, &header) == 0 &&
-		       header.manifest.checksum == l->identity.checksum;
+		       state_file_read_header(fd, &old) == 0 &&
+		       old.manifest.checksum == header->manifest.checksum;
 
 	if (is_done) {
-		header.history = l->history;
 		out_open(&out, fd);
-		state_file_write_header(&out, &header);
+		state_file_write_header(&out, header);
 		is_done = out_finish(&out) == 0 && fd_sync(fd) == 0;
 	}
 	(void)fd_close(fd); /* synced above */
 	return is_done;
+}
+
+/* Replace the state file, which is open as `fd`, with a copy that has another header. */
+static int replace_header(int fd, const char *path, const struct state_header *header)
+{
+	char *block = mem_alloc(LIMIT_BLOCK_BYTES);
+	uint64_t offset = STATE_HEADER_BYTES;
+	struct file_replace file;
+	struct out out;
+	int64_t n;
+	int r = file_replace_open(&file, path, NULL);
+
+	if (r == 0) {
+		out_open(&out, file.fd);
+		state_file_write_header(&out, header);
+		for (; (n = fd_read_at(fd, block, LIMIT_BLOCK_BYTES, offset)) > 0;
+		     offset += (uint64_t)n)
+			out_add(&out, span_of(block, (size_t)n));
+		r = out_finish(&out);
+		r = r < 0 ? r : n < 0 ? (int)n : file_replace_commit(&file, NULL);
+	}
+	file_replace_release(&file);
+	mem_free(block);
+	return r;
+}
+
+void manifest_edit_save_result(struct manifest_edit *l, enum run_result result, enum exit_code code)
+{
+	const bool is_error =
+		code >= EXIT_USAGE && (result == RUN_FINISHED || result == RUN_REFUSED);
+	const uint64_t value = is_error ? (uint64_t)code : (uint64_t)result;
+	int fd = l->is_locked ? safe_path_open(l->state, O_RDONLY | O_NONBLOCK | O_NOCTTY, 0, NULL)
+			      : -1;
+	struct state_header header;
+
+	if (fd >= 0 && state_file_read_header(fd, &header) == 0) {
+		uint64_t *field = l->mode == EDIT_MANIFEST ? &header.history.update_result
+							   : &header.history.scrub_result;
+		bool is_changed = *field != value;
+
+		*field = value;
+		if (is_changed && !overwrite_header(l->state, &header))
+			(void)replace_header(fd, l->state, &header); /* see the header file */
+	}
+	(void)fd_close(fd); /* read-only descriptor */
+}
+
+/* Overwrite the history in an intact state file of this manifest. Return whether that worked. */
+static bool overwrite_history(const struct manifest_edit *l, const char *path)
+{
+	int fd = safe_path_open(path, O_RDONLY | O_NONBLOCK | O_NOCTTY, 0, NULL);
+	struct state_header header;
+	bool is_current = fd >= 0 && state_file_read_header(fd, &header) == 0 &&
+			  header.manifest.checksum == l->identity.checksum;
+
+	(void)fd_close(fd); /* read-only descriptor */
+	header.history = l->history;
+	return is_current && overwrite_header(path, &header);
 }
 
 enum exit_code manifest_edit_save_history(struct manifest_edit *l)

@@ -62,8 +62,9 @@ enum exit_code manifest_state_open(struct manifest_edit *l, struct state_source 
 	r = state_source_open(source, &paths, &l->identity);
 	if (r < 0) {
 		(void)err_set_errno(&err, r);
-		log_error("cannot read %s: %s; hint: choose another location with --state FILE",
-			  l->state, err.text);
+		log_error("cannot read %s: %s; hint: %s", l->state, err.text,
+			  r == -EACCES ? "give this user read access to it and to the manifest"
+				       : "choose another location with --state FILE");
 		return exit_from_errno(r);
 	}
 	return state_source_check_manifest(source, &paths, &l->identity, l->name) ? EXIT_YES
@@ -129,6 +130,7 @@ static void on_record(void *context, const struct state_record *record)
 	line->verified_s = record->verified_s <= d->now_s ? record->verified_s : 0;
 	line->condition = record->condition;
 	line->marks = record->marks;
+	line->mount_level = record->mount_level;
 }
 
 void manifest_state_load(struct manifest_edit *l, struct state_source *source)
@@ -183,7 +185,8 @@ void manifest_state_write(const struct manifest_edit *l, const struct manifest_i
 						     .stamp = line->stamp,
 						     .verified_s = line->verified_s,
 						     .condition = line->condition,
-						     .marks = line->marks };
+						     .marks = line->marks,
+						     .mount_level = line->mount_level };
 
 		if (is_recorded(l, line))
 			state_file_write_record(out, &record);

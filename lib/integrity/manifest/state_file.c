@@ -4,8 +4,8 @@
  *	header	the magic, the 64-bit fields in the order of list_fields, the algorithms (32 bits),
  *		zeros, and a checksum
  *	record	key, size, mtime, ctime and inode (64 bits each), the owner and the group (32 bits
- *		each), the mode (16 bits), the verification time (32 bits), the condition and the
- *		marks (8 bits each), and a checksum
+ *		each), the mode (16 bits), the verification time (32 bits), the condition, the
+ *		marks and the mount level (8 bits each), and a checksum
  *
  * A checksum is the low 32 bits of the XXH3 of the preceding bytes of the header or record.
  */
@@ -25,7 +25,7 @@
 
 enum {
 	CHECKSUM_SIZE = 4,
-	FIELDS_MAX = 24,
+	FIELDS_MAX = 28,
 	BATCH_BYTES = 1024 * STATE_RECORD_BYTES
 };
 
@@ -33,11 +33,29 @@ enum {
 static void list_fields(struct state_header *h, uint64_t *fields[static FIELDS_MAX])
 {
 	uint64_t *const all[FIELDS_MAX] = {
-		&h->manifest.size,         &h->manifest.mtime_ns,    &h->manifest.checksum,
-		&h->record_count,          &h->history.created_s,    &h->history.updated_s,
-		&h->history.scrubbed_s,    &h->history.repaired_s,   &h->history.repaired_files,
-		&h->history.repaired_sets, &h->history.damaged_sets, &h->history.missing_files,
+		&h->manifest.size,
+		&h->manifest.mtime_ns,
+		&h->manifest.checksum,
+		&h->record_count,
+		&h->history.created_s,
+		&h->history.updated_s,
+		&h->history.scrubbed_s,
+		&h->history.repaired_s,
+		&h->history.repaired_files,
+		&h->history.repaired_sets,
+		&h->history.damaged_sets,
+		&h->history.missing_files,
 		&h->history.follows_links,
+		&h->history.update_result,
+		&h->history.scrub_result,
+		&h->history.is_renewing,
+		&h->history.redundancy,
+		&h->history.has_recovery_option,
+		&h->history.sets,
+		&h->history.protected_files,
+		&h->history.unprotected_files,
+		&h->history.recovery_bytes,
+		&h->history.redundancy_left,
 	};
 
 	for (size_t i = 0; i < FIELDS_MAX; i++)
@@ -105,6 +123,7 @@ static bool parse_record(const char *bytes, struct state_record *r)
 	r->verified_s = wire_u32(&w);
 	r->condition = wire_u8(&w);
 	r->marks = wire_u8(&w);
+	r->mount_level = wire_u8(&w);
 	return r->condition < CONDITION_COUNT && is_intact(bytes, STATE_RECORD_BYTES);
 }
 
@@ -161,6 +180,7 @@ void state_file_write_record(struct out *out, const struct state_record *record)
 	wire_put_u32(&w, record->verified_s);
 	wire_put_u8(&w, record->condition);
 	wire_put_u8(&w, record->marks);
+	wire_put_u8(&w, record->mount_level);
 	assert(w.used == STATE_RECORD_BYTES - CHECKSUM_SIZE);
 	write_with_checksum(out, bytes, sizeof(bytes));
 }

@@ -21,7 +21,7 @@
 
 enum {
 	STATE_HEADER_BYTES = 256,
-	STATE_RECORD_BYTES = 60
+	STATE_RECORD_BYTES = 61
 };
 
 /* What update or scrub found when it last examined a file. The values are stored in the state. */
@@ -35,6 +35,21 @@ enum file_condition {
 	CONDITION_COUNT
 };
 
+/*
+ * How a run of update or scrub ended, apart from the conditions that it gave the files. The values
+ * are stored in the state. A run that ended with an error has its exit status (64 or more).
+ */
+enum run_result {
+	RUN_FINISHED,
+	RUN_REFUSED, /* update ended before it examined the files */
+	RUN_TOO_MANY_CHANGES,
+	RUN_UNMOUNTED, /* see mount_points.h */
+	RUN_ALL_MISSING,
+	RUN_EMPTIED, /* a file became empty, and kept its checksum */
+	RUN_UNSAVED_DAMAGE, /* scrub found damaged files, and could not record them */
+	RUN_RESULT_COUNT
+};
+
 /* The record of past runs. Times are wall times in seconds, and 0 means never. */
 struct archive_history {
 	uint64_t created_s; /* when the state was first saved */
@@ -45,6 +60,12 @@ struct archive_history {
 	uint64_t missing_files; /* files that the last update reported as MISSING */
 	uint64_t damaged_sets; /* sets that scrub has found damaged, and has not rewritten */
 	uint64_t follows_links; /* 1 if the last update had -L, which scrub then also obeys */
+	uint64_t update_result, scrub_result; /* enum run_result, for the last run of each */
+	uint64_t is_renewing; /* update --protect has saved changes, but has not renewed the sets */
+	/* The other fields belong to recovery/recovery_record.h. */
+	uint64_t redundancy; /* the last argument of --protect; 0 if the archive is not protected */
+	uint64_t has_recovery_option; /* that update was given --recovery-dir */
+	uint64_t sets, protected_files, unprotected_files, recovery_bytes, redundancy_left;
 };
 
 /* Identifies one version of a manifest. */
@@ -66,6 +87,7 @@ struct state_record {
 	uint32_t verified_s;
 	uint8_t condition; /* enum file_condition */
 	uint8_t marks; /* evidence of a copy; 0 except in a checkpoint of update */
+	uint8_t mount_level; /* see mount_points.h */
 };
 
 /* Called for each intact record, which is valid only during the call. */

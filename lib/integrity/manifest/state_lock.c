@@ -79,6 +79,15 @@ enum exit_code state_lock_acquire(struct state_lock *lock, char *path)
 	return code;
 }
 
+bool state_lock_is_held(const char *path)
+{
+	int fd = fd_open(path, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_NOCTTY, 0);
+	bool is_held = fd >= 0 && flock(fd, LOCK_SH | LOCK_NB) < 0 && errno == EWOULDBLOCK;
+
+	(void)fd_close(fd); /* read-only descriptor */
+	return is_held;
+}
+
 void state_lock_release(struct state_lock *lock)
 {
 	if (lock->path == NULL)

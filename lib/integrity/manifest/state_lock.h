@@ -7,6 +7,8 @@
 #ifndef INTEGRITY_MANIFEST_STATE_LOCK_H
 #define INTEGRITY_MANIFEST_STATE_LOCK_H
 
+#include <stdbool.h>
+
 #include "base/exit.h"
 
 /* A zeroed struct holds no lock. */
@@ -23,6 +25,9 @@ struct state_lock {
  * has no locks, succeed without a lock.
  */
 enum exit_code state_lock_acquire(struct state_lock *lock, char *path);
+
+/* Return whether another process holds the lock on the file `path`. Never wait. */
+bool state_lock_is_held(const char *path);
 
 /* Remove the lock file and release the lock, if it is held. */
 void state_lock_release(struct state_lock *lock);

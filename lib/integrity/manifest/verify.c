@@ -579,8 +579,9 @@ static int read_records(struct verifier *c, int fd, struct err *err)
 void verify_log_no_files(const char *manifest, const char *verb)
 {
 	log_error("cannot %s %s: all listed files are missing; hint: check that the disk is "
-		  "mounted, or set the base directory with -C DIR; if the files were deleted, "
-		  "remove the manifest",
+		  "mounted, or set the base directory with -C DIR; if the files were moved, run "
+		  "update with their new DIRECTORY; if they were deleted or encrypted, restore "
+		  "them from a backup, and keep the manifest to verify them",
 		  verb, manifest);
 }
 

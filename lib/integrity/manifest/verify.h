@@ -106,6 +106,11 @@ enum exit_code verify_with_listener(const struct verify_config *config,
  */
 void verify_log_no_files(const char *manifest, const char *verb);
 
+/* The remedy for files that update or scrub cannot read. */
+#define VERIFY_UNREADABLE_HINT \
+	"if permission is denied, give the user of the job read access; otherwise check the " \
+	"disk, and restore from a backup what scrub --repair cannot repair"
+
 /* Write one verdict row in the configured format. `from` is a moved file's old name, or NULL. */
 void verify_write_row(const struct verify_config *config, struct out *out, const char *verdict,
 		      const char *path, const char *from);

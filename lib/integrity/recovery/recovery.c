@@ -169,10 +169,10 @@ static int load_sets(struct recovery *r, struct err *err)
 	return error;
 }
 
-enum exit_code recovery_open(struct recovery *r, const char *directory, struct manifest_edit *lines)
+int recovery_load(struct recovery *r, const char *directory, struct manifest_edit *lines,
+		  struct err *err)
 {
 	struct stat st;
-	struct err err;
 	int error;
 
 	*r = (struct recovery){ .directory = mem_copy(directory, strlen(directory)),
@@ -182,17 +182,27 @@ enum exit_code recovery_open(struct recovery *r, const char *directory, struct m
 	error = set_files_list(r);
 	r->exists = error == 0;
 	if (error == -ENOENT && lstat(directory, &st) < 0)
-		return EXIT_YES;
+		return 0;
 	if (error == -ENOENT)
-		(void)err_set(&err, error,
+		(void)err_set(err, error,
 			      "dangling symbolic link; hint: check that the disk is mounted");
 	else if (error < 0)
-		(void)err_set_errno(&err, error);
+		(void)err_set_errno(err, error);
 	else
-		error = load_sets(r, &err);
+		error = load_sets(r, err);
+	return error == 0
+		       ? 0
+		       : err_wrap(err, error, "cannot read the recovery directory %s", directory);
+}
+
+enum exit_code recovery_open(struct recovery *r, const char *directory, struct manifest_edit *lines)
+{
+	struct err err;
+	int error = recovery_load(r, directory, lines, &err);
+
 	if (error == 0)
 		return EXIT_YES;
-	log_error("cannot read the recovery directory %s: %s", directory, err.text);
+	log_error("%s", err.text);
 	return exit_from_errno(error);
 }
 

@@ -20,6 +20,7 @@
 #include <stdint.h>
 
 #include "base/arena.h"
+#include "base/err.h"
 #include "base/exit.h"
 #include "base/span.h"
 #include "integrity/manifest/manifest_edit.h"
@@ -83,6 +84,10 @@ struct recovery {
  */
 enum exit_code recovery_open(struct recovery *r, const char *directory,
 			     struct manifest_edit *lines);
+
+/* Like recovery_open, but log nothing, and return 0 or a negative errno. */
+int recovery_load(struct recovery *r, const char *directory, struct manifest_edit *lines,
+		  struct err *err) __attribute__((warn_unused_result));
 
 /* Free the inventory. A zeroed struct may be released. */
 void recovery_release(struct recovery *r);

@@ -59,6 +59,7 @@ struct scrub {
 	const char *unsupported; /* the algorithm that the manifest's name indicates, or NULL */
 	bool has_logged_unknown;
 	bool has_save_failed;
+	enum run_result result;
 	enum exit_code code;
 };
 

@@ -9,6 +9,7 @@
 #include "base/mem.h"
 #include "integrity/manifest/entry_name.h"
 #include "integrity/manifest/line_verdict.h"
+#include "integrity/recovery/recovery_record.h"
 #include "integrity/scan/chdir.h"
 #include "integrity/scrub/reading.h"
 #include "integrity/scrub/schedule.h"
@@ -82,12 +83,12 @@ static void scrub_files(struct scrub *s)
 	schedule_build(s);
 	if (s->queue_count == 0) {
 		verify_log_no_files(s->lines.name, "scrub");
+		s->result = RUN_ALL_MISSING;
 		s->code = exit_worse(s->code, EXIT_NO);
 		return;
 	}
-	reading_save(s); /* detect an unwritable state file before reading for hours */
-	if (s->has_save_failed)
-		return;
+	/* Report an unwritable state file at once, but verify anyway: the disk may be failing. */
+	reading_save(s);
 	reading_open(s, schedule_estimate(s));
 	reading_run_queue(s);
 	if (s->config->is_repairing)
@@ -97,7 +98,11 @@ static void scrub_files(struct scrub *s)
 	set_check_resolve(s);
 	verdicts_finish(s);
 	s->lines.history.scrubbed_s = clock_wall_ms() / 1000;
+	s->lines.history.scrub_result = s->result;
 	reading_save(s);
+	for (size_t i = 0; i < s->lines.count && s->has_save_failed; i++)
+		if (s->files[i].finding >= FINDING_UNREADABLE)
+			s->result = RUN_UNSAVED_DAMAGE;
 }
 
 /* Mark the files that --restore names. Return false after logging a path that names none. */
@@ -135,6 +140,7 @@ static void restore_files(struct scrub *s)
 		repair_targets(s, true);
 		hash_pool_close(s->pool);
 		verdicts_finish(s);
+		recovery_record_store(&s->recovery, false);
 		reading_save(s);
 	} else {
 		s->code = exit_worse(s->code, EXIT_NO_INPUT);
@@ -198,6 +204,8 @@ enum exit_code scrub_run(const struct scrub_config *config, struct opt_operands 
 			scrub_files(&s);
 		chdir_leave(&visit);
 	}
+	if (config->restored.count == 0)
+		manifest_edit_save_result(&s.lines, s.result, exit_worse(code, s.code));
 	recovery_release(&s.recovery);
 	manifest_edit_release(&s.lines);
 	mem_free(s.files);

@@ -8,9 +8,11 @@
 #include "integrity/scrub/set_check.h"
 
 #include <fcntl.h>
+#include <unistd.h>
 
 #include "base/mem.h"
 #include "integrity/par2/packets.h"
+#include "integrity/recovery/recovery_record.h"
 #include "integrity/recovery/recovery_renew.h"
 #include "integrity/scrub/reading.h"
 #include "os/clock.h"
@@ -106,10 +108,10 @@ static void on_damage(void *context, struct recovery *r, struct manifest_edit_li
  * Return whether files have lost their protection with a set whose members are no longer known.
  * index.tsv alone does not prove that, because a renewal that was killed leaves it outdated.
  */
-static bool has_lost_sets(const struct recovery *r)
+static bool has_lost_sets(const struct recovery *r, bool is_any_absent)
 {
 	struct recovery_summary summary;
-	bool has_unknown = r->absent_count > 0;
+	bool has_unknown = is_any_absent;
 
 	for (size_t i = 0; i < r->set_count; i++)
 		has_unknown |= r->sets[i].member_count == 0;
@@ -131,11 +133,19 @@ static bool rewrite_sets(struct scrub *s, bool is_lost)
 	struct recovery_renew_result result;
 	enum exit_code code;
 
+	/* Only the owner of the manifest creates the directory, which its update must write. */
+	if (!s->recovery.exists &&
+	    (s->lines.before.st_uid != geteuid() || mkdir(s->recovery.directory, 0700) < 0))
+		return false;
+	if (is_lost && s->lines.history.redundancy <= 100)
+		options.redundancy = (uint32_t)s->lines.history.redundancy;
 	for (size_t i = 0; i < s->recovery.set_count && is_lost && options.redundancy == 0; i++)
 		options.redundancy = s->recovery.sets[i].redundancy;
 	if (is_lost && options.redundancy == 0)
 		options.redundancy = FALLBACK_REDUNDANCY;
 	code = recovery_renew(&s->recovery, &options, &result);
+	if (code == EXIT_YES && !s->recovery.exists && !s->has_save_failed)
+		code = manifest_edit_save_backup(&s->lines);
 	s->code = exit_worse(s->code, code);
 	return code == EXIT_YES || code == EXIT_NO;
 }
@@ -156,7 +166,9 @@ void set_check_resolve(struct scrub *s)
 {
 	const struct recovery *r = &s->recovery;
 	const size_t count = r->set_count;
-	const bool is_lost = has_lost_sets(r);
+	const bool is_any_absent = r->absent_count > 0 ||
+				   recovery_record_shows_loss(r, s->lines.history.is_renewing != 0);
+	const bool is_lost = has_lost_sets(r, is_any_absent);
 	bool has_damage = is_lost, is_rewritten;
 	uint64_t damaged;
 
@@ -165,12 +177,13 @@ void set_check_resolve(struct scrub *s)
 	is_rewritten = has_damage && s->config->is_repairing && rewrite_sets(s, is_lost);
 	if (r->directory != NULL) /* otherwise it could not be read */
 		s->lines.history.damaged_sets = 0;
+	recovery_record_store(r, is_rewritten);
 	if (!has_damage)
 		return;
 	for (size_t i = 0; i < count; i++)
 		if (r->sets[i].is_damaged)
 			report_set(s, r->sets[i].path, r->sets[i].is_removed);
-	if (is_lost && r->absent_count > 0)
+	if (is_lost && is_any_absent)
 		report_set(s, r->directory, is_rewritten);
 	damaged = s->lines.history.damaged_sets;
 	if (damaged == 0)
@@ -179,7 +192,8 @@ void set_check_resolve(struct scrub *s)
 	log_error("%s: %llu damaged or missing recovery %s; hint: %s", s->lines.name,
 		  (unsigned long long)damaged, damaged == 1 ? "set" : "sets",
 		  s->config->is_repairing
-			  ? "deal with any FAILED files, and then run 'ckcheck update --protect'"
-			  : "run 'ckcheck scrub --repair'");
+			  ? "deal with any FAILED files, and then run the usual update command, "
+			    "with --protect"
+			  : "run the scrub again with --repair");
 	s->code = exit_worse(s->code, EXIT_NO);
 }

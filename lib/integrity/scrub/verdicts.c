@@ -1,17 +1,13 @@
 /*
  * Edited and missing files are the business of the next update, so they normally need no person.
- * They do if a whole directory is missing, which suggests an unmounted disk, and if no update can
+ * They do if a disk seems not to be mounted, and if no update can
  * be expected to record them soon.
  */
 #include "integrity/scrub/verdicts.h"
 
-#include <string.h>
-
-#include "base/path.h"
 #include "cli/row.h"
-#include "collections/map.h"
 #include "integrity/manifest/line_verdict.h"
-#include "integrity/scan/failure_sample.h"
+#include "integrity/update/mount_points.h"
 #include "integrity/scrub/reading.h"
 #include "os/clock.h"
 #include "os/log.h"
@@ -22,7 +18,6 @@ enum {
 	DAY_S = 24 * 3600,
 	OVERDUE_DAYS = 35, /* long enough for a monthly update */
 	OVERDUE_DAYS_AT_RISK = 7, /* if the changes have used up the redundancy of a set */
-	VANISHED_FILES_MIN = 2 /* deleting the only file of a directory is an ordinary deletion */
 };
 
 static const char *verdict_of(const struct scrub *s, enum finding finding)
@@ -61,54 +56,21 @@ void verdicts_write(struct scrub *s, size_t index, const struct hash_job *job)
 	row_close(&row);
 }
 
-/* Count a missing file in each directory above it, or clear the counts for an existing file. */
-static void count_in_directories(struct map *directories, const char *path, bool is_missing)
+static enum file_presence presence_of(const void *context, size_t index)
 {
-	struct span name = path_strip_dot(path);
+	const struct scrub *s = context;
 
-	for (size_t end = 1; end < name.len; end++) {
-		struct span directory = span_of(name.data, end);
-		uint64_t *count;
-
-		if (name.data[end] != '/')
-			continue;
-		count = map_find(directories, directory);
-		if (count != NULL)
-			*count = is_missing ? *count + 1 : 0;
-		else if (is_missing)
-			(void)map_add(directories, directory, 1); /* cannot be a duplicate */
-	}
+	return s->files[index].finding == FINDING_MISSING ? PRESENCE_VANISHED : PRESENCE_FOUND;
 }
 
-/* Add the topmost directories whose listed files are all missing to `names`. Return if any are. */
+/* Add the directories that seem to be unmounted to `names`, and return whether there are any. */
 static bool find_vanished(const struct scrub *s, struct failure_sample *names)
 {
-	struct map directories;
-	bool has_any = false;
+	const struct mount_points_query query = { .lines = &s->lines,
+						  .presence = presence_of,
+						  .context = s };
 
-	map_init(&directories, 0);
-	for (size_t i = 0; i < s->lines.count; i++)
-		if (s->files[i].finding == FINDING_MISSING)
-			count_in_directories(&directories, s->lines.items[i].name, true);
-	for (size_t i = 0; i < s->lines.count && directories.count > 0; i++)
-		if (scrub_is_file(s, i) && s->files[i].finding != FINDING_MISSING)
-			count_in_directories(&directories, s->lines.items[i].name, false);
-	for (size_t i = 0; i < directories.count; i++) {
-		const struct map_entry *e = &directories.entries[i];
-		const char *slash = strrchr(e->key.data, '/');
-		const uint64_t *parent =
-			slash == NULL
-				? NULL
-				: map_find(&directories,
-					   span_of(e->key.data, (size_t)(slash - e->key.data)));
-
-		if (e->value < VANISHED_FILES_MIN || (parent != NULL && *parent > 0))
-			continue;
-		failure_sample_add(names, e->key.data);
-		has_any = true;
-	}
-	map_release(&directories);
-	return has_any;
+	return mount_points_find_unmounted(&query, names) > 0;
 }
 
 /* Return why no update can be expected to record the changes in time, or NULL. */
@@ -172,37 +134,36 @@ static bool log_finding(struct scrub *s, const struct totals *t, enum finding fi
 	return true;
 }
 
+/* The hints cannot spell out a command, because it needs the options of the user's own jobs. */
 static void log_failures(struct scrub *s, const struct totals *t)
 {
+	static const char accept[] =
+		"to keep a file as it is, add --accept PATH to the usual update command once";
 	const bool has_tried = s->config->is_repairing || s->config->restored.count > 0;
-	const char *name = s->lines.name;
 
 	(void)log_finding(s, t, FINDING_UNKNOWN, "", EXIT_UNAVAILABLE);
-	(void)log_finding(s, t, FINDING_UNSTABLE, "", EXIT_IO);
-	(void)log_finding(s, t, FINDING_UNREADABLE, "", EXIT_IO);
+	if (log_finding(s, t, FINDING_UNSTABLE, "", EXIT_IO))
+		log_error("hint: run the scrub again when no program is writing these files");
+	if (log_finding(s, t, FINDING_UNREADABLE, "", EXIT_IO))
+		log_error("hint: " VERIFY_UNREADABLE_HINT);
 	if (log_finding(s, t, FINDING_CORRUPT, " (corrupt)", EXIT_NO)) {
 		if (!has_tried && s->recovery.set_count > 0)
-			log_error("hint: run 'ckcheck scrub --repair %s'", name);
+			log_error("hint: run the scrub again with --repair");
 		else
 			log_error(
-				"hint: if a file cannot be repaired, restore it from a backup, or "
-				"keep it as it is with 'ckcheck update --accept PATH %s'",
-				name);
+				"hint: if a file cannot be repaired, restore it from a backup; %s",
+				accept);
 	}
 	if (!log_finding(s, t, FINDING_DOUBTFUL, " (corrupt, or edited without a newer mtime)",
 			 EXIT_NO))
 		return;
 	if (failure_sample_text(&t->rewritten)[0] != '\0')
-		log_error("%s: written again after a failure, and still different%s", name,
+		log_error("%s: written again after a failure, and still different%s", s->lines.name,
 			  failure_sample_text(&t->rewritten));
-	if (s->recovery.set_count > 0)
-		log_error("hint: keep a file as it is with 'ckcheck update --accept PATH %s', or "
-			  "restore it with 'ckcheck scrub --restore PATH %s'",
-			  name, name);
-	else
-		log_error("hint: keep a file as it is with 'ckcheck update --accept PATH %s', or "
-			  "restore it from a backup",
-			  name);
+	log_error("hint: %s; otherwise restore it %sfrom a backup", accept,
+		  s->recovery.set_count > 0
+			  ? "by running the scrub with --restore PATH and without -b, or "
+			  : "");
 }
 
 void verdicts_finish(struct scrub *s)
@@ -217,6 +178,8 @@ void verdicts_finish(struct scrub *s)
 	if (!is_restoring && t.counts[FINDING_EDITED] + t.counts[FINDING_MISSING] > 0)
 		overdue = find_overdue(s);
 	has_vanished = !is_restoring && find_vanished(s, &vanished);
+	if (has_vanished)
+		s->result = RUN_UNMOUNTED;
 	are_changes_failures = is_restoring || overdue != NULL;
 	for (size_t i = 0; i < s->lines.count; i++) {
 		enum finding finding = s->files[i].finding;
@@ -236,12 +199,13 @@ void verdicts_finish(struct scrub *s)
 	if (are_changes_failures || has_vanished)
 		(void)log_finding(s, &t, FINDING_MISSING, "", EXIT_NO);
 	if (has_vanished)
-		log_error("%s: all listed files are missing from%s; hint: check that the disk is "
-			  "mounted; if the files were moved or deleted, run 'ckcheck update'",
-			  s->lines.name, failure_sample_text(&vanished) + 1);
+		log_error(
+			"%s: all listed files are missing from%s; hint: check that the disk is "
+			"mounted; if the files were moved or deleted, run the usual update command",
+			s->lines.name, failure_sample_text(&vanished) + 1);
 	if (overdue != NULL)
-		log_error("%s: %s; hint: if the changes are deliberate, record them with 'ckcheck "
-			  "update'",
+		log_error("%s: %s; hint: if the changes are deliberate, record them with the "
+			  "usual update command",
 			  s->lines.name, overdue);
 	failure_sample_release(&vanished);
 	failure_sample_release(&t.rewritten);

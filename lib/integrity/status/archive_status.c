@@ -5,9 +5,11 @@
 #include "integrity/status/archive_status.h"
 
 #include <stdio.h>
+#include <sys/statvfs.h>
 
 #include "base/assert.h"
 #include "integrity/manifest/line_verdict.h"
+#include "integrity/recovery/recovery_record.h"
 
 #include "base/banned.h"
 
@@ -57,13 +59,18 @@ static void count_files(struct archive_status *s, uint64_t now_s)
 static struct status_problem *add_problem(struct archive_status *s, enum nagios level,
 					  const char *hint)
 {
+	size_t at = s->problem_count;
+
 	assert(s->problem_count < STATUS_PROBLEMS_MAX);
 	s->level = level > s->level ? level : s->level;
-	s->problems[s->problem_count].hint = hint;
-	return &s->problems[s->problem_count++];
+	for (; at > 0 && s->problems[at - 1].level < level; at--)
+		s->problems[at] = s->problems[at - 1];
+	s->problem_count++;
+	s->problems[at] = (struct status_problem){ .level = level, .hint = hint };
+	return &s->problems[at];
 }
 
-static void check_counts(struct archive_status *s)
+static void check_counts(struct archive_status *s, bool expects_sets)
 {
 	const uint64_t missing = s->conditions[CONDITION_MISSING];
 	const struct {
@@ -72,19 +79,22 @@ static void check_counts(struct archive_status *s)
 		const char *noun, *hint;
 	} checks[] = {
 		{ s->conditions[CONDITION_CORRUPT], NAGIOS_CRITICAL, "corrupt file",
-		  "run 'ckcheck scrub --repair', and restore what it cannot repair from a backup" },
+		  "run the usual scrub command with --repair, and restore what it cannot repair "
+		  "from a backup" },
 		{ s->conditions[CONDITION_DOUBTFUL], NAGIOS_CRITICAL, "doubtful file",
-		  "keep a file with 'ckcheck update --accept PATH', or restore it with 'ckcheck "
-		  "scrub --restore PATH'" },
+		  "to keep a file, add --accept PATH to the usual update command once; to "
+		  "restore it, run the scrub with --restore PATH and without -b" },
 		{ s->conditions[CONDITION_UNREADABLE], NAGIOS_CRITICAL, "unreadable file",
-		  "run 'ckcheck scrub --repair' to see the errors, and check the disk" },
+		  VERIFY_UNREADABLE_HINT },
 		{ s->lines->history.missing_files > 0 ? missing : 0, NAGIOS_WARNING, "missing file",
-		  "restore the files, or remove their entries with 'ckcheck update --delete'" },
+		  "restore the files, or add --delete to the usual update command to remove "
+		  "their entries" },
 		{ s->recovery.damaged_sets, NAGIOS_WARNING, "damaged recovery set",
-		  "run 'ckcheck scrub --repair'" },
-		{ s->recovery.unprotected_files, NAGIOS_WARNING, "unprotected file",
-		  "run 'ckcheck update --protect PERCENT'; if it uses --recovery-dir, give that "
-		  "option to status too" },
+		  "run the usual scrub command with --repair" },
+		{ expects_sets ? s->recovery.unprotected_files : 0, NAGIOS_WARNING,
+		  "unprotected file",
+		  "run the usual update command with --protect PERCENT; if it uses "
+		  "--recovery-dir, give that option to status too" },
 	};
 
 	for (size_t i = 0; i < sizeof(checks) / sizeof(checks[0]); i++)
@@ -117,9 +127,10 @@ static void check_jobs(struct archive_status *s, uint64_t now_s, uint64_t max_ag
 	const struct archive_history *h = &s->lines->history;
 
 	if (!s->lines->has_state) {
-		add_fixed_problem(s, NAGIOS_WARNING, "no state file",
-				  "run 'ckcheck update'; if it uses --state, give that option to "
-				  "status too");
+		add_fixed_problem(
+			s, NAGIOS_WARNING, "no state file",
+			"run the usual update command; if it uses --state, give that option to "
+			"status too");
 		return;
 	}
 	if (is_overdue(h, h->updated_s, now_s, max_age_s))
@@ -128,21 +139,93 @@ static void check_jobs(struct archive_status *s, uint64_t now_s, uint64_t max_ag
 		add_fixed_problem(s, NAGIOS_WARNING, "scrub is overdue", hint);
 }
 
-void archive_status_collect(struct archive_status *s, const struct recovery *r, uint64_t now_s,
-			    uint64_t max_age_s)
+/* Report how the last run of `job` ended. `result` is as in struct archive_history. */
+static void check_result(struct archive_status *s, const char *job, uint64_t result)
 {
-	*s = (struct archive_status){ .lines = r->lines };
-	count_files(s, now_s);
-	recovery_summarize(r, &s->recovery);
-	if (s->lines->history.damaged_sets > s->recovery.damaged_sets)
-		s->recovery.damaged_sets = s->lines->history.damaged_sets;
+	static const char missing_hint[] =
+		"check that the disks are mounted; the output of the job names the files and "
+		"says how to proceed";
+	static const struct {
+		enum nagios level;
+		const char *text, *hint;
+	} results[RUN_RESULT_COUNT] = {
+		[RUN_REFUSED] = { NAGIOS_WARNING, "refused to run",
+				  "run the job again to see the reason" },
+		[RUN_TOO_MANY_CHANGES] = { NAGIOS_CRITICAL,
+					   "stopped because too many files changed or vanished",
+					   "look for ransomware or an unmounted disk, and do "
+					   "not use --force until you know the cause; to list "
+					   "the changes, add --dry-run to the usual update "
+					   "command and omit -q" },
+		[RUN_UNMOUNTED] = { NAGIOS_CRITICAL, "found a directory without any of its files",
+				    missing_hint },
+		[RUN_ALL_MISSING] = { NAGIOS_CRITICAL, "found none of the listed files",
+				      missing_hint },
+		[RUN_EMPTIED] = { NAGIOS_WARNING, "did not record a file that became empty",
+				  "to see the file and how to proceed, add --dry-run to the "
+				  "usual update command" },
+		[RUN_UNSAVED_DAMAGE] = { NAGIOS_CRITICAL,
+					 "found damaged files, but could not save the state",
+					 "check the disk and its free space, and run the scrub "
+					 "again" },
+	};
+
+	if (result >= RUN_RESULT_COUNT)
+		(void)snprintf(
+			add_problem(s, NAGIOS_WARNING, "run the job again to see the error")->text,
+			STATUS_PROBLEM_BYTES, "the last %s failed with status %llu", job,
+			(unsigned long long)result);
+	else if (result != RUN_FINISHED)
+		(void)snprintf(add_problem(s, results[result].level, results[result].hint)->text,
+			       STATUS_PROBLEM_BYTES, "the last %s %s", job, results[result].text);
+}
+
+/* A job that cannot write the state cannot record that failure either. */
+static void check_disk(struct archive_status *s)
+{
+	const uint64_t size = STATE_HEADER_BYTES + s->files * STATE_RECORD_BYTES;
+	struct statvfs fs;
+
+	if (statvfs(s->lines->state, &fs) < 0)
+		return;
+	if ((fs.f_flag & ST_RDONLY) != 0)
+		add_fixed_problem(
+			s, NAGIOS_WARNING, "the state file is on a read-only file system",
+			"check the disk, and run the scrub to see the results that it cannot save");
+	else if (fs.f_blocks > 0 && (uint64_t)fs.f_bavail * fs.f_frsize < size)
+		add_fixed_problem(s, NAGIOS_WARNING, "the state file is on a full file system",
+				  "free some space, and run the update and the scrub again");
+}
+
+void archive_status_collect(struct archive_status *s, const struct archive_status_input *in)
+{
+	const struct archive_history *h = &in->lines->history;
+	/* A running update saves the manifest first, and then brings the sets up to date. */
+	const bool is_renewing = h->is_renewing != 0 && in->is_busy;
+
+	*s = (struct archive_status){ .lines = in->lines };
+	count_files(s, in->now_s);
+	if (in->recovery != NULL)
+		recovery_summarize(in->recovery, &s->recovery);
+	else
+		s->recovery = recovery_record_summary(h);
+	if (is_renewing || h->damaged_sets > s->recovery.damaged_sets)
+		s->recovery.damaged_sets = h->damaged_sets;
 	if (s->lines->read_code != EXIT_YES)
 		add_fixed_problem(s, NAGIOS_CRITICAL, "malformed lines in the manifest",
 				  "correct or remove these lines");
-	check_counts(s);
-	if (s->recovery.protected_files > 0 && s->recovery.redundancy_left <= 0)
-		add_fixed_problem(s, NAGIOS_WARNING, "no redundancy left in a recovery set",
-				  "run 'ckcheck update --protect PERCENT'; 'ckcheck status --sets' "
-				  "shows the set");
-	check_jobs(s, now_s, max_age_s);
+	check_counts(s, !is_renewing && (h->redundancy > 0 || s->recovery.sets > 0));
+	check_result(s, "update", h->update_result);
+	check_result(s, "scrub", h->scrub_result);
+	if (h->is_renewing != 0 && !in->is_busy && h->update_result == RUN_FINISHED)
+		add_fixed_problem(s, NAGIOS_WARNING, "the last update was interrupted",
+				  "run the usual update command, with --protect");
+	if (!is_renewing && s->recovery.protected_files > 0 && s->recovery.redundancy_left <= 0)
+		add_fixed_problem(
+			s, NAGIOS_WARNING, "no redundancy left in a recovery set",
+			"its files were edited, deleted or damaged; restore those that were not "
+			"changed deliberately before the next update renews the set; status "
+			"--sets shows the set");
+	check_disk(s);
+	check_jobs(s, in->now_s, in->max_age_s);
 }

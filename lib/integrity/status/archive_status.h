@@ -13,13 +13,14 @@
 
 enum {
 	STATUS_RECENT_DAYS = 30,
-	STATUS_PROBLEMS_MAX = 12,
+	STATUS_PROBLEMS_MAX = 16,
 	STATUS_PROBLEM_BYTES = 80
 };
 
 struct status_problem {
 	char text[STATUS_PROBLEM_BYTES]; /* such as "2 corrupt files" */
 	const char *hint; /* static */
+	enum nagios level;
 };
 
 struct archive_status {
@@ -35,13 +36,19 @@ struct archive_status {
 	size_t problem_count;
 };
 
+struct archive_status_input {
+	const struct manifest_edit *lines;
+	const struct recovery *recovery; /* NULL: use the summary in the state file */
+	uint64_t now_s; /* wall time */
+	uint64_t max_age_s; /* update and scrub are overdue if they have not finished within this */
+	bool is_busy; /* an update or scrub was running while the archive was loaded */
+};
+
 /*
- * Summarize the archive of the inventory `r` at the wall time now_s. update and scrub are overdue
- * if they have not finished within max_age_s. Names must be relative to the working directory,
- * because a file without a stamp is looked up for its size.
+ * Summarize an archive. Names must be relative to the working directory, because a file without a
+ * stamp is looked up for its size.
  */
-void archive_status_collect(struct archive_status *s, const struct recovery *r, uint64_t now_s,
-			    uint64_t max_age_s);
+void archive_status_collect(struct archive_status *s, const struct archive_status_input *in);
 
 /*
  * Return the worst condition among the lines of the file whose first line has this index. Return

@@ -126,6 +126,8 @@ static bool classify_listed(struct update *u, const struct difference *d)
 	enum update_suspicion suspicion = find_suspicion(u, d, &l->stamp);
 
 	if (suspicion == SUSPICION_NONE) {
+		if (guard_holds_back(u, d))
+			return false;
 		report_rewrite(u, d, NULL, true);
 		return true;
 	}

@@ -57,7 +57,7 @@ struct update {
 	struct difference *differences; /* not classified yet */
 	size_t difference_count, difference_cap;
 	struct {
-		uint64_t changed, emptied;
+		uint64_t changed, emptied, held_back;
 		struct failure_sample names_changed, names_emptied;
 	} edits; /* counted for the guard */
 	struct sidecars sidecars;
@@ -76,8 +76,11 @@ struct update {
 	uint64_t relisted; /* files whose lines were taken from `former` */
 	uint64_t originals_skipped; /* NAME.damaged files */
 	struct failure_sample names_skipped;
-	uint64_t missing, failed[SUSPICION_COUNT];
+	uint64_t missing, unreadable, failed[SUSPICION_COUNT];
 	struct failure_sample names_missing, names_failed[SUSPICION_COUNT];
+	bool was_renewing; /* the previous update did not finish its recovery sets */
+	uint64_t started_s; /* wall time */
+	enum run_result result;
 	enum exit_code code;
 };
 

@@ -1,17 +1,11 @@
 /*
- * An unmounted disk leaves its mount point behind, whereas a directory that is deleted on purpose
- * disappears. So each missing file is attributed to the deepest directory above it that still
- * exists, and that directory is suspect if no listed file remains below it.
+ * An emptied file keeps its line unchanged, so every update finds it again, and scrub takes it for
+ * an edit, which is never undone.
  */
 #include "integrity/update/guard.h"
 
-#include <string.h>
-#include <sys/stat.h>
-
-#include "base/mem.h"
 #include "base/num.h"
-#include "base/path.h"
-#include "integrity/manifest/entry_name.h"
+#include "integrity/update/mount_points.h"
 #include "integrity/update/report.h"
 #include "os/log.h"
 
@@ -27,17 +21,9 @@ enum {
 	WHOLE = 100000 /* 100 %, in thousandths of a percent */
 };
 
-struct mount_point {
-	uint64_t missing, moved, present; /* listed files below the directory */
-};
-
 struct census {
 	uint64_t files, vanished;
 	struct failure_sample names_vanished;
-	struct map exists; /* directory above a missing file -> whether it exists */
-	struct map names; /* deepest existing directory -> index in `points` */
-	struct mount_point *points;
-	size_t cap;
 	uint64_t emptied;
 	struct failure_sample names_emptied;
 };
@@ -87,112 +73,65 @@ void guard_add_edit(struct update *u, const struct difference *d)
 	}
 }
 
-/* A symbolic link counts too, because it dangles while its target's disk is not mounted. */
-static bool directory_exists(struct census *c, struct span name)
+bool guard_holds_back(struct update *u, const struct difference *d)
 {
-	struct stat st;
+	struct manifest_edit_line *l = &u->lines.items[d->line], *first = &u->lines.items[l->first];
 
-	if (map_add(&c->exists, name, false)) {
-		struct map_entry *entry = &c->exists.entries[c->exists.count - 1];
-
-		entry->value = lstat(entry->key.data, &st) == 0 &&
-			       (S_ISDIR(st.st_mode) || S_ISLNK(st.st_mode));
+	if (d->stamp.size > 0 || u->config->is_forced || update_is_accepted(u, d->path))
+		return false;
+	u->lines.is_cache_changed |= l->condition != CONDITION_EDITED;
+	l->condition = CONDITION_EDITED;
+	if (!first->is_failure_reported) {
+		guard_add_edit(u, d);
+		u->edits.held_back++;
+		update_report_row(u, "EMPTIED", d->path);
 	}
-	return *map_find(&c->exists, name) != 0;
+	first->is_failure_reported = true;
+	return true;
 }
 
-static void add_vanished(struct census *c, const char *path)
+static enum file_presence presence_of(const void *context, size_t index)
 {
-	char *copy = mem_copy(path, strlen(path));
-	struct span name;
+	const struct update *u = context;
+	const struct manifest_edit_line *l = &u->lines.items[index];
 
-	/* The name of a missing file in a manifest from Windows still has its backslashes. */
-	for (char *at = strchr(copy, '\\'); at != NULL; at = strchr(at, '\\'))
-		*at = '/';
-	name = path_strip_dot(copy);
-	c->vanished++;
-	failure_sample_add(&c->names_vanished, path);
-	while (entry_name_cut_last(&name) && name.len > 0) {
-		if (!directory_exists(c, name))
-			continue;
-		if (map_add(&c->names, name, c->names.count)) {
-			c->points = mem_room(c->points, c->names.count - 1, &c->cap,
-					     sizeof(c->points[0]));
-			c->points[c->names.count - 1] = (struct mount_point){ .missing = 0 };
-		}
-		c->points[*map_find(&c->names, name)].missing++;
-		break;
-	}
-	mem_free(copy);
-}
-
-/* Count a file that is not missing for each of the directories above it. */
-static void add_survivor(struct census *c, const struct manifest_edit_line *l)
-{
-	struct span name = path_strip_dot(l->name);
-
-	while (entry_name_cut_last(&name)) {
-		const uint64_t *index = map_find(&c->names, name);
-
-		if (index != NULL && l->state == LINE_REMOVED)
-			c->points[*index].moved++;
-		else if (index != NULL)
-			c->points[*index].present++;
-	}
-}
-
-static void add_emptied(struct census *c, const char *directory)
-{
-	c->emptied++;
-	failure_sample_add(&c->names_emptied, directory);
+	if (l->state != LINE_MISSING)
+		return l->state == LINE_REMOVED ? PRESENCE_MOVED : PRESENCE_FOUND;
+	return update_is_accepted(u, l->name) ? PRESENCE_IGNORED : PRESENCE_VANISHED;
 }
 
 static void count_files(struct census *c, const struct update *u, struct opt_operands directories)
 {
-	const struct manifest_edit *lines = &u->lines;
+	const struct mount_points_query query = { .lines = &u->lines,
+						  .presence = presence_of,
+						  .context = u,
+						  .directories = directories };
 
-	for (size_t i = 0; i < lines->loaded_count; i++) {
-		const struct manifest_edit_line *l = &lines->items[i];
+	for (size_t i = 0; i < u->lines.loaded_count; i++) {
+		const struct manifest_edit_line *l = &u->lines.items[i];
 
 		if (l->name == NULL || l->first != i)
 			continue;
 		c->files++;
-		if (l->state == LINE_MISSING && !update_is_accepted(u, l->name))
-			add_vanished(c, l->name);
+		if (presence_of(u, i) == PRESENCE_VANISHED) {
+			c->vanished++;
+			failure_sample_add(&c->names_vanished, l->name);
+		}
 	}
-	for (size_t i = 0; i < lines->loaded_count && c->names.count > 0; i++) {
-		const struct manifest_edit_line *l = &lines->items[i];
-		struct stat st;
-
-		/* A directory in the place of a file shows that the disk is mounted. */
-		if (l->name != NULL && l->first == i &&
-		    (l->state != LINE_MISSING || (stat(l->name, &st) == 0 && S_ISDIR(st.st_mode))))
-			add_survivor(c, l);
+	if (c->vanished == 0)
+		return;
+	c->emptied = mount_points_find_unmounted(&query, &c->names_emptied);
+	if (u->is_lost && u->config->is_deleting && c->emptied == 0) {
+		c->emptied = 1;
+		failure_sample_add(&c->names_emptied, ".");
 	}
-	/* A few files may only seem to have moved, because there are copies elsewhere. */
-	for (size_t i = 0; i < c->names.count; i++)
-		if (c->points[i].present == 0 && c->points[i].missing > c->points[i].moved)
-			add_emptied(c, c->names.entries[i].key.data);
-	/* The user expects an operand to exist, so it is suspect even if it does not. */
-	for (size_t i = 0; i < directories.count && c->vanished > 0 && c->emptied == 0; i++) {
-		struct stat st;
-
-		if (stat(directories.items[i], &st) < 0 &&
-		    !update_is_accepted(u, directories.items[i]) &&
-		    manifest_edit_all_missing_below(lines, directories.items[i]))
-			add_emptied(c, directories.items[i]);
-	}
-	if (u->is_lost && u->config->is_deleting && c->vanished > 0 && c->emptied == 0)
-		add_emptied(c, ".");
 }
 
-static void release_census(struct census *c)
+static void log_emptied_files(const struct update *u, const char *ending)
 {
-	failure_sample_release(&c->names_vanished);
-	failure_sample_release(&c->names_emptied);
-	map_release(&c->exists);
-	map_release(&c->names);
-	mem_free(c->points);
+	log_error("%s: %llu file%s became empty%s%s", u->lines.name,
+		  (unsigned long long)u->edits.emptied, u->edits.emptied == 1 ? "" : "s",
+		  failure_sample_text(&u->edits.names_emptied), ending);
 }
 
 static void log_too_many(const struct update *u, const struct census *c, uint64_t limit)
@@ -227,9 +166,7 @@ static void log_stop(const struct update *u, const struct census *c, uint64_t li
 			  name, (unsigned long long)c->emptied, c->emptied == 1 ? "y" : "ies",
 			  failure_sample_text(&c->names_emptied));
 	if (u->edits.emptied > 0)
-		log_error("%s: %llu file%s became empty%s", name,
-			  (unsigned long long)u->edits.emptied, u->edits.emptied == 1 ? "" : "s",
-			  failure_sample_text(&u->edits.names_emptied));
+		log_emptied_files(u, "");
 	log_error("stopped updating %s: no edit or deletion was recorded; hint: to list all "
 		  "changes, run the update with --dry-run and without -q",
 		  name);
@@ -251,12 +188,27 @@ bool guard_allows(struct update *u, struct opt_operands directories)
 		return true;
 	count_files(&c, u, directories);
 	limit = find_limit(u->config, c.files);
-	is_allowed =
-		u->edits.changed + c.vanished <= limit && c.emptied == 0 && u->edits.emptied == 0;
+	if (u->edits.changed + c.vanished > limit)
+		u->result = RUN_TOO_MANY_CHANGES;
+	else if (c.emptied > 0)
+		u->result = RUN_UNMOUNTED;
+	else if (u->edits.emptied > 0)
+		u->result = RUN_EMPTIED;
+	/* A file that was also renamed has no line of its own that could keep the old checksum. */
+	is_allowed = u->result == RUN_FINISHED ||
+		     (u->result == RUN_EMPTIED && u->edits.emptied == u->edits.held_back);
 	if (!is_allowed) {
 		log_stop(u, &c, limit);
-		u->code = exit_worse(u->code, EXIT_NO);
+	} else if (u->result == RUN_EMPTIED) {
+		(void)out_flush(u->out); /* print rows first; errors are reported at exit */
+		log_emptied_files(
+			u, "; hint: the old checksums are kept; if a file was emptied "
+			   "deliberately, add --accept PATH to the usual update command once; "
+			   "otherwise restore it with scrub --restore PATH, or from a backup");
 	}
-	release_census(&c);
+	if (u->result != RUN_FINISHED)
+		u->code = exit_worse(u->code, EXIT_NO);
+	failure_sample_release(&c.names_vanished);
+	failure_sample_release(&c.names_emptied);
 	return is_allowed;
 }

@@ -3,9 +3,11 @@
  *
  * The guard stops the update if:
  *
- * - too many files changed or vanished (additions and moves do not count);
- * - a directory exists, but all its listed files are gone; or
- * - a file became empty.
+ * - too many files changed or vanished (additions and moves do not count); or
+ * - a disk seems not to be mounted (update/mount_points.h).
+ *
+ * A file that became empty keeps its old checksum and fails the update, but the other changes are
+ * recorded.
  *
  * Paths given to --accept are exempt, and --force disables the guard.
  */
@@ -21,9 +23,16 @@ const char *guard_validate_limit(const char *text);
 void guard_add_edit(struct update *u, const struct difference *d);
 
 /*
+ * Return whether the edit of a listed file must not be recorded, because the file became empty. If
+ * so, count and report it.
+ */
+bool guard_holds_back(struct update *u, const struct difference *d);
+
+/*
  * Return whether the changes may be recorded. If not, log the reasons and how to proceed, and
- * worsen u->code. Call this when all files have been classified, and before the entries of missing
- * files are removed. `directories` are the operands that were searched.
+ * worsen u->code and set u->result, as for files that were held back. Call this when all files
+ * have been classified, and before the entries of missing files are removed. `directories` are the
+ * operands that were searched.
  */
 bool guard_allows(struct update *u, struct opt_operands directories);
 

@@ -7,14 +7,17 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "base/mem.h"
 #include "base/path.h"
 #include "integrity/manifest/authority.h"
 #include "integrity/recovery/recovery_owner.h"
+#include "integrity/recovery/recovery_record.h"
 #include "integrity/recovery/recovery_renew.h"
 #include "integrity/recovery/recovery_repair.h"
 #include "integrity/update/report.h"
+#include "os/clock.h"
 #include "os/fd.h"
 #include "os/log.h"
 
@@ -37,6 +40,7 @@ static void report_damaged(struct update *u, const struct manifest_edit_line *li
 		update_report_failed(u, line->name, (enum update_suspicion)(*suspicion));
 	} else if (line->condition == CONDITION_UNREADABLE) {
 		update_report_row(u, "UNREADABLE", line->name);
+		u->unreadable++;
 		u->code = exit_worse(u->code, EXIT_IO);
 	} else if (line->condition != CONDITION_EDITED && line->condition != CONDITION_MISSING) {
 		update_report_failed(u, line->name, SUSPICION_SAME_TIME);
@@ -155,6 +159,39 @@ static enum exit_code renew_sets(struct update *u, struct recovery *r)
 	return code;
 }
 
+static void report_rewritten(struct update *u, const char *path)
+{
+	update_report_row(u, "REPAIRED", path);
+	u->lines.history.repaired_sets++;
+	u->lines.history.repaired_s = clock_wall_ms() / 1000;
+}
+
+/* Renew the sets, report those that were lost or damaged, and record the outcome in the history. */
+static enum exit_code renew_and_record(struct update *u, struct recovery *r)
+{
+	struct archive_history *h = &u->lines.history;
+	const bool is_lost = recovery_record_shows_loss(r, u->was_renewing);
+	const size_t count = r->set_count;
+	const enum exit_code code = renew_sets(u, r);
+	const bool is_renewed = code == EXIT_YES || code == EXIT_NO;
+	uint64_t rewritten = is_lost && is_renewed;
+
+	if (rewritten > 0)
+		report_rewritten(u, r->directory);
+	/* A renewal that was killed leaves incomplete sets, which are no sign of a fault. */
+	for (size_t i = 0; i < count && !u->was_renewing; i++)
+		if (r->sets[i].is_damaged && r->sets[i].is_removed) {
+			report_rewritten(u, r->sets[i].path);
+			rewritten++;
+		}
+	h->damaged_sets -= rewritten < h->damaged_sets ? rewritten : h->damaged_sets;
+	h->redundancy = u->config->redundancy;
+	h->has_recovery_option = u->lines.has_recovery_option;
+	h->is_renewing = !is_renewed;
+	recovery_record_store(r, is_renewed);
+	return code;
+}
+
 static void protect(struct update *u)
 {
 	struct recovery r;
@@ -175,7 +212,7 @@ static void protect(struct update *u)
 		/* The copies come first too, because the first renewal may take days. */
 		if (r.set_count == 0)
 			code = manifest_edit_save_backup(&u->lines);
-		code = exit_worse(code, renew_sets(u, &r));
+		code = exit_worse(code, renew_and_record(u, &r));
 		if (update_save(u))
 			code = exit_worse(code, manifest_edit_save_backup(&u->lines));
 	}
@@ -183,28 +220,40 @@ static void protect(struct update *u)
 	u->code = exit_worse(u->code, code);
 }
 
+/* Check the recovery data in an update without --protect. */
 static void warn_if_stale(struct update *u)
 {
+	struct archive_history *h = &u->lines.history;
 	struct recovery_summary summary = { .sets = 0 };
 	struct recovery r;
+	bool is_open = recovery_open(&r, u->lines.recovery, &u->lines) == EXIT_YES;
 
-	if (recovery_open(&r, u->lines.recovery, &u->lines) == EXIT_YES && r.set_count > 0)
+	if (is_open && r.set_count > 0)
 		recovery_summarize(&r, &summary);
 	if (summary.stale_sets + summary.unprotected_files > 0)
 		log_warning("%s: the recovery data is out of date (stale sets: %llu, unprotected "
 			    "files: %llu); hint: run the update with --protect PERCENT",
 			    u->lines.name, (unsigned long long)summary.stale_sets,
 			    (unsigned long long)summary.unprotected_files);
+	if (is_open && recovery_record_applies(&r)) {
+		recovery_record_store(&r, false);
+		if (!r.exists && !u->lines.has_recovery_option) {
+			log_warning("%s is gone, so the files are no longer protected; hint: to "
+				    "protect them again, run the update with --protect PERCENT",
+				    r.directory);
+			h->redundancy = h->sets = h->damaged_sets = h->is_renewing = 0;
+		}
+		(void)update_save(u); /* a failure is in u->code */
+	}
 	recovery_release(&r);
 }
 
 void update_protect(struct update *u, bool is_recorded)
 {
-	struct stat st;
-
 	if (is_recorded && u->config->redundancy > 0)
 		protect(u);
-	else if (is_recorded && !u->config->is_dry_run && stat(u->lines.recovery, &st) == 0)
+	else if (is_recorded && !u->config->is_dry_run &&
+		 (u->lines.history.redundancy > 0 || access(u->lines.recovery, F_OK) == 0))
 		warn_if_stale(u);
 	for (size_t i = 0; i < u->deferred.count; i++)
 		update_report_failed(u, u->deferred.entries[i].key.data,

@@ -71,6 +71,7 @@ static bool check_read(struct update *u, const struct hash_job *job)
 		return true;
 	log_error("%s: %s", job->path, job->err.text);
 	update_report_row(u, job->verdict == HASH_UNSTABLE ? "UNSTABLE" : "UNREADABLE", job->path);
+	u->unreadable += job->verdict != HASH_UNSTABLE;
 	u->code = exit_worse(u->code, EXIT_IO);
 	return false;
 }

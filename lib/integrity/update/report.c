@@ -55,10 +55,9 @@ static void report_suspicions(struct update *u)
 	log_error("hint: the old checksums are kept; restore each corrupt file, and accept each "
 		  "deliberate change by running the update again with --accept PATH");
 	if (u->has_refused_accept)
-		log_error(
-			"hint: --accept DIRECTORY does not cover files that look corrupt; repair "
-			"them with 'ckcheck scrub --repair', or, if you edited them and kept their "
-			"modification times, list them in a file for --accept-from");
+		log_error("hint: --accept DIRECTORY does not cover files that look corrupt; repair "
+			  "them with scrub --repair, or, if you edited them and kept their "
+			  "modification times, list them in a file for --accept-from");
 }
 
 void update_report_summary(struct update *u, bool has_directories)
@@ -73,6 +72,9 @@ void update_report_summary(struct update *u, bool has_directories)
 			    name, (unsigned long long)u->relisted, u->relisted == 1 ? "" : "s",
 			    u->former.path);
 	report_suspicions(u);
+	if (u->unreadable > 0)
+		log_error("%s: %llu UNREADABLE; hint: " VERIFY_UNREADABLE_HINT, name,
+			  (unsigned long long)u->unreadable);
 	if (u->missing > 0)
 		log_error("%s: %llu MISSING%s; hint: their entries are kept; use --delete to "
 			  "remove them%s",

@@ -7,6 +7,7 @@
 
 #include "base/mem.h"
 #include "integrity/manifest/mac.h"
+#include "integrity/update/mount_points.h"
 #include "integrity/scan/chdir.h"
 #include "integrity/scan/walk.h"
 #include "integrity/update/classify.h"
@@ -111,6 +112,7 @@ static bool record_changes(struct update *u, struct opt_operands directories)
 {
 	if (u->is_lost && u->lines.count == u->lines.loaded_count) {
 		verify_log_no_files(u->lines.name, "update");
+		u->result = RUN_ALL_MISSING;
 		u->code = exit_worse(u->code, EXIT_NO);
 		return false;
 	}
@@ -122,6 +124,12 @@ static bool record_changes(struct update *u, struct opt_operands directories)
 		u->code = exit_worse(u->code, EXIT_NO_INPUT);
 		return false;
 	}
+	mount_points_record(&u->lines, u->started_s);
+	u->lines.history.update_result = u->result;
+	/* The files that the last scrub missed are back, or their entries are gone. */
+	if (u->missing == 0 && (u->lines.history.scrub_result == RUN_UNMOUNTED ||
+				u->lines.history.scrub_result == RUN_ALL_MISSING))
+		u->lines.history.scrub_result = RUN_FINISHED;
 	u->lines.history.missing_files = u->missing;
 	u->lines.history.updated_s = clock_wall_ms() / 1000;
 	return update_save(u);
@@ -178,7 +186,7 @@ enum exit_code update_run(const struct update_config *c, struct opt_operands ope
 						       .recovery = c->recovery,
 						       .hmac = c->check.hmac,
 						       .is_dry_run = c->is_dry_run != 0 };
-	struct update u = { .config = c, .out = out };
+	struct update u = { .config = c, .out = out, .result = RUN_REFUSED };
 	struct chdir_scope visit;
 
 	u.code = manifest_edit_open(&u.lines, &options);
@@ -206,11 +214,16 @@ enum exit_code update_run(const struct update_config *c, struct opt_operands ope
 		u.code = EXIT_NO;
 		chdir_leave(&visit);
 	} else if (u.code == EXIT_YES) {
+		u.result = RUN_FINISHED;
+		u.started_s = clock_wall_ms() / 1000;
+		u.was_renewing = u.lines.history.is_renewing != 0;
+		u.lines.history.is_renewing |= c->redundancy > 0;
 		survey_listed_files(&u);
 		update_protect(&u, read_files(&u, directories) && record_changes(&u, directories));
 		update_report_summary(&u, directories.count > 0);
 		chdir_leave(&visit);
 	}
+	manifest_edit_save_result(&u.lines, u.result, u.code);
 	release_update(&u);
 	return u.code;
 }

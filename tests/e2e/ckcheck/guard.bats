@@ -70,21 +70,58 @@ expect_stop()
 	expect_silence
 }
 
-@test "ckcheck update: the guard stops for a small unmounted subdirectory" {
+@test "ckcheck update: the guard ignores a few files that leave a directory" {
 	fill p/a 100
-	fill p/disk/x 2
+	fill p/renamed 1
+	fill p/deleted 1
+	fill p/inbox 5
+	fill p/replaced 10
+	record
+	tr 0-9 a-j <p/renamed/1 >p/renamed/final
+	echo more >>p/renamed/final
+	mv p/inbox/{1,2} p
+	rm p/renamed/1 p/deleted/1 p/inbox/* p/replaced/*
+	echo new >p/replaced/new
+	run -0 ckcheck scrub -q S
+	assert_output_is ''
+	expect_silence
+}
+
+@test "ckcheck update: the guard stops for an empty directory that lost ten files" {
+	fill p/a 100
+	fill p/disk/x 10
 	record
 	mv p/disk away
 	mkdir p/disk
 	expect_stop 'missing from 1 directory (is a disk not mounted?): p/disk'
-	echo stray >p/disk/stray
-	expect_stop ': p/disk' --max-changes 100%
-	rm -r p/disk
+	assert_stderr_has $'\nhint: if '
+	[[ $stderr != *'ckcheck: hint'* ]]
+	rmdir p/disk
 	ln -s /nonexistent p/disk
 	expect_stop ': p/disk'
 	rm p/disk
 	mkdir p/disk
 	expect_silence --accept p/disk
+}
+
+@test "ckcheck update: the guard stops for a mount point or an operand of any size" {
+	unshare -m mount -t tmpfs none . 2>/dev/null || skip 'nothing can be mounted'
+	fill p/a 100
+	fill q 1
+	mkdir p/disk
+	unshare -m sh -ec 'mount -t tmpfs none p/disk; mkdir p/disk/x; echo 1 >p/disk/x/1
+		ckcheck update -q S p q
+		rm -r p/disk/x; ckcheck update -q --dry-run --delete S p'
+	cp S old
+	echo stray >p/disk/stray
+	expect_stop '(is a disk not mounted?): p/disk'
+	rm -r p/disk
+	expect_stop '(is a disk not mounted?): p/disk'
+	run -1 --separate-stderr ckcheck scrub -q S
+	assert_stderr_has 'all listed files are missing from p/disk'
+	rm q/1
+	run -1 --separate-stderr ckcheck update -q --delete --accept p/disk S p q/
+	assert_stderr_has '(is a disk not mounted?): q'
 }
 
 @test "ckcheck update: the guard stops for ransomware in a small tree" {
@@ -117,18 +154,34 @@ expect_stop()
 	cmp S old
 }
 
-@test "ckcheck update: the guard stops for a file that became empty" {
+@test "ckcheck update: a file that became empty keeps its checksum and its protection" {
 	fill p 40
 	: >p/empty
-	record
+	ckcheck update -q --protect 20% S p
+	cp p/7 original
 	touch p/empty
-	: >p/new
 	: >p/7
-	expect_stop '1 file became empty: p/7' --max-changes 100%
+	edit p/8
+	echo new >p/new
+	for _ in 1 2; do
+		run -1 --separate-stderr ckcheck update -q --delete --protect 20% S p
+		assert_output_is $'EMPTIED\tp/7'
+		assert_stderr_has $'1 file became empty: p/7\nhint: '
+		ckcheck scrub -q --repair S
+		[ ! -s p/7 ]
+	done
+	grep -e p/8 -e p/new S | sha256sum -c | grep -c OK | grep -x 2
+	run -1 ckcheck status --exit-code S
+	assert_output_has 'the last update did not record a file that became empty'
+	assert_output_has ' unprotected_files=0 '
+	ckcheck scrub --restore p/7 S
+	cmp p/7 original
+	expect_silence --protect 20%
+	ckcheck status S
 	rm p/7
 	touch p/7
-	expect_stop '1 file became empty: p/7' --accept p/8
-	expect_silence --accept p/7
+	run -1 ckcheck update -q --accept p/8 S p
+	expect_silence --protect 20% --accept p/7
 }
 
 @test "ckcheck update: --max-changes and --accept adjust the limit" {

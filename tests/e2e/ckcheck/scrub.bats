@@ -65,12 +65,22 @@ in_days()
 	assert_output_is $'CHANGED\tp/a\nREMOVED\tp/sub/c'
 }
 
-@test "ckcheck scrub: a directory that is wholly missing needs a person" {
+@test "ckcheck scrub: a missing directory needs a person only if it looks unmounted" {
 	make_archive
+	mkdir p/disk
+	seq 10 | split -l 1 - p/disk/
+	ckcheck update -q S p
+	mv p/disk p/renamed
 	rm p/sub/*
+	run -0 ckcheck scrub -q -b 1% S
+	assert_output_is ''
+	mkdir p/disk
 	run -1 --separate-stderr ckcheck scrub -q -b 1% S
-	assert_output_is $'MISSING\tp/sub/c\nMISSING\tp/sub/d'
-	assert_stderr_has 'all listed files are missing from p/sub'
+	assert_output_has $'MISSING\tp/disk/aa'
+	assert_stderr_has $'all listed files are missing from p/disk\n'
+	run -2 ckcheck status --exit-code S
+	ckcheck update -q --delete S p
+	ckcheck status S
 }
 
 @test "ckcheck scrub: changes need a person if update does not run" {

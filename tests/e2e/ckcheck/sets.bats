@@ -200,6 +200,8 @@ repair_with_par2()
 		'for f in "$a"*; do : >"$f"; done' 'echo left >SUMS.recovery/.holdfast-1-0.tmp'; do
 		a=SUMS.recovery/$(set_of tree/a/) a=${a%.par2}
 		eval "$damage"
+		run -0 ckcheck update -q --protect 5% SUMS tree
+		[[ $damage == echo* ]] || assert_output_has "REPAIRED	$(pwd -P)/$a.par2"
 		protect tree
 		assert_sets 2
 	done

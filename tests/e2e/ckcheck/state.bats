@@ -161,7 +161,7 @@ has_open()
 	run -75 --separate-stderr env LD_PRELOAD="$PWD/fast_clock.so" ckcheck update S p
 	assert_stderr_has 'another update or scrub has held it for 12 hours'
 	run -75 env LD_PRELOAD="$PWD/fast_clock.so" ckcheck scrub S
-	run -1 ckcheck status S
+	run -0 ckcheck status S
 	run -0 ckcheck check S
 	run -0 ckcheck update --dry-run S p
 	exec {lock}>&- {lock}>other.lock

@@ -69,7 +69,7 @@ in_days()
 	run -1 ckcheck scrub -q S
 	run -1 --separate-stderr ckcheck status S
 	assert_output_has $'corrupt\tp/b\ndoubtful\tp/c'
-	assert_stderr_has $'S: 1 corrupt file\nhint: run \'ckcheck scrub --repair'
+	assert_stderr_has $'S: 1 corrupt file\nhint: run the usual scrub command with --repair'
 	[ "$(field 'failures[0]')" = '{"condition":"corrupt","path":"p/b"}' ]
 	expect_nagios 2 'CRITICAL - 1 corrupt file, 1 doubtful file'
 	run -0 ckcheck status --prometheus S
@@ -113,7 +113,7 @@ in_days()
 	expect_nagios 1 'WARNING - 9 unprotected files;'
 	expect_nagios 1 'WARNING - 1 damaged recovery set' --recovery-dir elsewhere
 	rm S.state
-	expect_nagios 1 'WARNING - 9 unprotected files, no state file; 9 files, 0.0% verified'
+	expect_nagios 1 'WARNING - no state file; 9 files, 0.0% verified'
 }
 
 @test "ckcheck status: warns when update or scrub has stopped running" {
@@ -153,4 +153,99 @@ in_days()
 	[ "$base $files $bytes" = 'q 10 100000' ]
 	par2 verify -q -B "$base" "$path"
 	ckcheck status --sets --json S | jq -e '.blocks_left == .recovery_blocks'
+}
+
+@test "ckcheck status: shows at once that a job has stopped or failed" {
+	make_archive
+	cp -a p backup
+	for f in p/*; do
+		seq 10 >"$f.locked"
+		rm "$f"
+	done
+	ln S.state snapshot
+	cp S.state before
+	run -1 ckcheck update -q --delete --protect 5% S p
+	cmp snapshot before
+	expect_nagios 2 'CRITICAL - the last update stopped because too many files changed'
+	run -1 --separate-stderr ckcheck scrub -q --repair S
+	assert_stderr_has 'keep the manifest'
+	expect_nagios 2 CRITICAL
+	assert_output_has 'the last scrub found none of the listed files'
+	rm -r p
+	mv backup p
+	ckcheck update -q --delete --protect 5% S p
+	expect_nagios 0 OK
+	run -66 ckcheck scrub -q --recovery-dir absent S
+	expect_nagios 1 'WARNING - the last scrub failed with status 66;'
+	ckcheck scrub -q S
+	run -66 ckcheck update -q -C absent S p
+	expect_nagios 1 'WARNING - the last update failed with status 66;'
+}
+
+@test "ckcheck status: scrub verifies on a full or read-only disk, and status notices" {
+	mkdir disk
+	unshare -m mount -t tmpfs none disk 2>/dev/null || skip 'nothing can be mounted'
+	make_archive
+	rot p/b
+	run -0 unshare -m sh -c 'mount -t tmpfs -o size=1M none disk; cp -a S* p disk; cd disk
+		try() { ckcheck scrub -q S; echo "scrub $?"; ckcheck status --exit-code S; }
+		mount -o remount,ro "$PWD"; try
+		mount -o remount,rw "$PWD"; cat /dev/zero >fill; try; true'
+	[ "$(grep -c $'^FAILED\tp/b' <<<"$output")" = 2 ]
+	assert_output_has $'scrub 77\nCKCHECK WARNING - the state file is on a read-only'
+	assert_output_has $'scrub 74\nCKCHECK CRITICAL - the last scrub found damaged files'
+	assert_output_has 'the state file is on a full file system'
+}
+
+@test "ckcheck status: each job reports lost recovery data once" {
+	make_archive
+	for job in 'update -q --protect 5% S p' 'scrub -q --repair S'; do
+		for lost in S.recovery 'S.recovery/*.par2' 'S.recovery/*.vol*.par2'; do
+			# shellcheck disable=SC2086 # a pattern
+			rm -r $lost
+			expect_nagios 1 WARNING
+			# shellcheck disable=SC2086 # several words
+			run -0 ckcheck $job
+			[[ $output == REPAIRED$'\t'*/S.recovery* && ${#lines[@]} == 1 ]]
+			expect_nagios 0 OK
+			[ -z "$(ckcheck update -q --protect 5% S p 2>&1; ckcheck scrub -q S 2>&1)" ]
+		done
+	done
+	rm -r S.recovery
+	run -1 ckcheck scrub -q S
+	run -0 ckcheck update -q S p
+	assert_output_has 'no longer protected'
+	[ -z "$(ckcheck update -q S p 2>&1; ckcheck scrub -q --repair S 2>&1)" ]
+	expect_nagios 0 OK
+}
+
+@test "ckcheck status: works for a user who cannot read the recovery data" {
+	local plain=()
+
+	[ "$(id -u)" != 0 ] || plain=(setpriv --bounding-set '-dac_override,-dac_read_search')
+	make_archive
+	rm p/a p/b
+	ckcheck scrub -q S
+	run -1 ckcheck status --exit-code S
+	expected=$output
+	chmod 0 S.recovery
+	run -77 "${plain[@]}" ckcheck status --sets S
+	run -1 "${plain[@]}" ckcheck status --exit-code S
+	chmod 700 S.recovery
+	assert_output_is "$expected"
+}
+
+@test "ckcheck status: unfinished recovery sets are no problem while the update runs" {
+	mkdir p
+	echo 1 >p/1
+	ckcheck update -q S p
+	expect_nagios 0 OK
+	ckcheck update -q --protect 5% S p
+	seq 100000 >p/2
+	# The size limit kills the update after it has saved the manifest.
+	run ! bash -c 'ulimit -c 0 -f 8; exec ckcheck update -q --protect 5% S p'
+	grep -q p/2 S
+	expect_nagios 1 'WARNING - 1 unprotected file, the last update '
+	run flock S.state.lock ckcheck status --exit-code S
+	[[ $output == CKCHECK* && $output != *'1 unprotected file'* ]]
 }

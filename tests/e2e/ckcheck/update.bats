@@ -356,7 +356,7 @@ hint: choose another location with --state FILE"
 	assert_stderr_has '(is a disk not mounted?): other'
 	rmdir other
 	run -74 --separate-stderr ckcheck update --delete SUMS tree ./other/
-	assert_stderr_has '(is a disk not mounted?): ./other/'
+	assert_stderr_has '(is a disk not mounted?): other'
 	cmp SUMS old
 	run -0 ckcheck update --delete SUMS tree
 	assert_output_is $'REMOVED\tother/x'

@@ -1,0 +1,227 @@
+/*
+ * A mount point is a directory on another device than its parent. Device numbers can change at a
+ * reboot, so a line records only which of the directories in its name is the deepest mount point.
+ * A bind mount within one file system is not recognized.
+ */
+#include "integrity/update/mount_points.h"
+
+#include <dirent.h>
+#include <string.h>
+#include <sys/stat.h>
+
+#include "base/mem.h"
+#include "base/path.h"
+#include "collections/map.h"
+#include "integrity/manifest/entry_name.h"
+#include "integrity/manifest/path_aliases.h"
+
+#include "base/banned.h"
+
+enum {
+	LEVEL_UNKNOWN,
+	LEVEL_NONE /* LEVEL_NONE + N: the mount point is N components above the file */
+};
+
+struct candidate {
+	uint64_t files[PRESENCE_COUNT]; /* listed files below the directory */
+	bool was_mount_point, is_named;
+};
+
+struct search {
+	struct map exists; /* directory above a missing file -> whether it exists */
+	struct map names; /* directory -> index in `candidates` */
+	struct candidate *candidates;
+	size_t cap;
+};
+
+static bool is_mount_point(const char *path)
+{
+	char *parent = path_dir(path);
+	struct stat own, above;
+	bool is_mounted =
+		stat(path, &own) == 0 && stat(parent, &above) == 0 && own.st_dev != above.st_dev;
+
+	mem_free(parent);
+	return is_mounted;
+}
+
+/* A symbolic link counts too, because it dangles while its target's disk is not mounted. */
+static bool is_directory(const char *path)
+{
+	struct stat st;
+
+	return lstat(path, &st) == 0 && (S_ISDIR(st.st_mode) || S_ISLNK(st.st_mode));
+}
+
+/* Return test(name), which is evaluated once for each name in `cache`. */
+static bool test_once(struct map *cache, struct span name, bool (*test)(const char *path))
+{
+	if (map_add(cache, name, false)) {
+		struct map_entry *entry = &cache->entries[cache->count - 1];
+
+		entry->value = test(entry->key.data);
+	}
+	return *map_find(cache, name) != 0;
+}
+
+static uint8_t find_level(struct map *cache, const char *path)
+{
+	struct span name = path_strip_dot(path);
+	unsigned level = LEVEL_NONE;
+
+	while (++level <= UINT8_MAX && entry_name_cut_last(&name) && name.len > 0)
+		if (test_once(cache, name, is_mount_point))
+			return (uint8_t)level;
+	return LEVEL_NONE;
+}
+
+void mount_points_record(struct manifest_edit *l, uint64_t since_s)
+{
+	struct map cache;
+
+	map_init(&cache, 0);
+	for (size_t i = 0; i < l->count; i++) {
+		struct manifest_edit_line *line = &l->items[i];
+		uint8_t level;
+
+		if (line->name == NULL || line->state != LINE_KEPT ||
+		    (line->mount_level != LEVEL_UNKNOWN && line->verified_s < since_s))
+			continue;
+		level = find_level(&cache, line->name);
+		l->is_cache_changed |= level != line->mount_level;
+		line->mount_level = level;
+	}
+	map_release(&cache);
+}
+
+static struct candidate *add_candidate(struct search *s, struct span name)
+{
+	if (map_add(&s->names, name, s->names.count)) {
+		s->candidates = mem_room(s->candidates, s->names.count - 1, &s->cap,
+					 sizeof(s->candidates[0]));
+		s->candidates[s->names.count - 1] = (struct candidate){ .is_named = false };
+	}
+	return &s->candidates[*map_find(&s->names, name)];
+}
+
+/* Copy a name. That of a missing file in a manifest from Windows still has its backslashes. */
+static char *copy_with_slashes(const char *path)
+{
+	char *copy = mem_copy(path, strlen(path));
+
+	for (char *at = strchr(copy, '\\'); at != NULL; at = strchr(at, '\\'))
+		*at = '/';
+	return copy;
+}
+
+/* Add a vanished file's mount point, and the deepest directory above it that still exists. */
+static void add_directories_above(struct search *s, const struct manifest_edit_line *line)
+{
+	char *copy = copy_with_slashes(line->name);
+	struct span name = path_strip_dot(copy);
+	bool has_existing = false;
+
+	for (unsigned level = LEVEL_NONE + 1; entry_name_cut_last(&name) && name.len > 0; level++) {
+		if (level == line->mount_level)
+			add_candidate(s, name)->was_mount_point = true;
+		if (!has_existing && test_once(&s->exists, name, is_directory)) {
+			(void)add_candidate(s, name); /* it has no special property */
+			has_existing = true;
+		}
+	}
+	mem_free(copy);
+}
+
+static void add_named(struct search *s, const char *directory)
+{
+	struct path_aliases aliases;
+
+	path_aliases_find(&aliases, directory);
+	for (size_t i = 0; i < aliases.count; i++) {
+		struct span name = path_strip_dot(aliases.directories[i]);
+
+		while (span_ends(name, SPAN_LITERAL("/")))
+			name.len--;
+		if (name.len > 0)
+			add_candidate(s, name)->is_named = true;
+	}
+}
+
+static void count_file(struct search *s, const char *path, enum file_presence presence)
+{
+	char *copy = presence == PRESENCE_VANISHED ? copy_with_slashes(path) : NULL;
+	struct span name = path_strip_dot(copy != NULL ? copy : path);
+
+	while (entry_name_cut_last(&name)) {
+		const uint64_t *index = map_find(&s->names, name);
+
+		if (index != NULL)
+			s->candidates[*index].files[presence]++;
+	}
+	mem_free(copy);
+}
+
+static bool has_entries(const char *path)
+{
+	DIR *directory = opendir(path);
+	const struct dirent *e;
+	bool has_any = false;
+
+	if (directory == NULL)
+		return false;
+	while (!has_any && (e = readdir(directory)) != NULL)
+		has_any = strcmp(e->d_name, ".") != 0 && strcmp(e->d_name, "..") != 0;
+	(void)closedir(directory); /* read-only */
+	return has_any;
+}
+
+static bool is_suspect(const struct candidate *c, const char *path)
+{
+	const uint64_t vanished = c->files[PRESENCE_VANISHED];
+	struct stat st;
+
+	/* A few files may only seem to have moved, because there are copies elsewhere. */
+	if (c->files[PRESENCE_FOUND] > 0 || vanished <= c->files[PRESENCE_MOVED])
+		return false;
+	/* Programs may have written into the bare mount point, so its entries prove nothing. */
+	if (stat(path, &st) < 0 || (c->was_mount_point && !is_mount_point(path)))
+		return true;
+	return (c->is_named || vanished >= MOUNT_POINTS_VANISHED_MIN) && !has_entries(path);
+}
+
+static enum file_presence presence_of(const struct mount_points_query *q, size_t index)
+{
+	const struct manifest_edit_line *line = &q->lines->items[index];
+
+	return line->name == NULL || line->first != index ? PRESENCE_IGNORED
+							  : q->presence(q->context, index);
+}
+
+uint64_t mount_points_find_unmounted(const struct mount_points_query *q,
+				     struct failure_sample *names)
+{
+	const struct manifest_edit *l = q->lines;
+	struct search s = { .cap = 0 };
+	uint64_t count = 0;
+	bool has_vanished = false;
+
+	for (size_t i = 0; i < l->loaded_count; i++)
+		if (presence_of(q, i) == PRESENCE_VANISHED) {
+			add_directories_above(&s, &l->items[i]);
+			has_vanished = true;
+		}
+	for (size_t i = 0; i < q->directories.count && has_vanished; i++)
+		add_named(&s, q->directories.items[i]);
+	for (size_t i = 0; i < l->loaded_count && s.names.count > 0; i++)
+		if (l->items[i].name != NULL)
+			count_file(&s, l->items[i].name, presence_of(q, i));
+	for (size_t i = 0; i < s.names.count; i++)
+		if (is_suspect(&s.candidates[i], s.names.entries[i].key.data)) {
+			failure_sample_add(names, s.names.entries[i].key.data);
+			count++;
+		}
+	map_release(&s.exists);
+	map_release(&s.names);
+	mem_free(s.candidates);
+	return count;
+}

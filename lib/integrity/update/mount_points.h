@@ -1,0 +1,52 @@
+/*
+ * Decides whether missing files suggest a disk that is not mounted, for both update and scrub.
+ *
+ * A directory is suspect if none of its listed files remain, more of them vanished than moved, and
+ * it is one of these:
+ *
+ * - a recorded mount point on which nothing is mounted now, whether or not it still exists;
+ * - a dangling symbolic link;
+ * - a directory that the user named, and that is empty or missing; or
+ * - an empty directory from which at least MOUNT_POINTS_VANISHED_MIN files vanished.
+ *
+ * Names are relative to the working directory.
+ */
+#ifndef INTEGRITY_UPDATE_MOUNT_POINTS_H
+#define INTEGRITY_UPDATE_MOUNT_POINTS_H
+
+#include "integrity/manifest/manifest_edit.h"
+#include "integrity/scan/failure_sample.h"
+
+enum {
+	MOUNT_POINTS_VANISHED_MIN = 10
+};
+
+enum file_presence {
+	PRESENCE_FOUND,
+	PRESENCE_MOVED,
+	PRESENCE_VANISHED,
+	PRESENCE_IGNORED,
+	PRESENCE_COUNT
+};
+
+/* Return what has become of the file whose first line has this index. */
+typedef enum file_presence file_presence_fn(const void *context, size_t index);
+
+struct mount_points_query {
+	const struct manifest_edit *lines; /* only the loaded lines are considered */
+	file_presence_fn *presence;
+	const void *context;
+	struct opt_operands directories; /* those that the user named */
+};
+
+/*
+ * Set mount_level in the lines of existing files that lack it, or that have been verified since the
+ * wall time since_s. Set is_cache_changed if any line changes.
+ */
+void mount_points_record(struct manifest_edit *l, uint64_t since_s);
+
+/* Add the suspect directories to `names`, and return their number. */
+uint64_t mount_points_find_unmounted(const struct mount_points_query *q,
+				     struct failure_sample *names);
+
+#endif
