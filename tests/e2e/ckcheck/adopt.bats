@@ -80,8 +80,8 @@ update()
 
 @test "ckcheck update: the guard does not suggest --accept" {
 	make_archive
-	: >p/1
-	run -1 --separate-stderr ckcheck update S p
+	echo edit >>p/1
+	run -1 --separate-stderr ckcheck update --max-changes 0 S p
 	assert_stderr_has --force
 	[[ $stderr != *--accept* ]]
 }
