@@ -187,6 +187,7 @@ in_days()
 	unshare -m mount -t tmpfs none disk 2>/dev/null || skip 'nothing can be mounted'
 	make_archive
 	rot p/b
+	# shellcheck disable=SC2016 # the inner shell expands it
 	run -0 unshare -m sh -c 'mount -t tmpfs -o size=1M none disk; cp -a S* p disk; cd disk
 		try() { ckcheck scrub -q S; echo "scrub $?"; ckcheck status --exit-code S; }
 		mount -o remount,ro "$PWD"; try
