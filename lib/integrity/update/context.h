@@ -49,6 +49,7 @@ struct update {
 	struct manifest_edit lines;
 	struct manifest_edit former; /* see former.h; all zeros if it is not needed */
 	struct map named; /* the paths of --accept and --accept-from, without "./" */
+	struct map claims; /* inode and mtime of a missing file -> line of its copy */
 	struct map new_files; /* unlisted names seen in earlier directories, without "./" */
 	struct map deferred; /* failed files that are not reported yet -> enum update_suspicion */
 	struct move_detect moves; /* digests of missing files -> index of their first line */

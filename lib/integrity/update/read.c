@@ -100,12 +100,22 @@ static void on_listed_file(struct update *u, const struct update_job *job)
 	manifest_edit_set_verified(&u->lines, l, racy_stamp(&job->stamp, job->is_racy));
 }
 
+/* Return a key of what a rename preserves. It points to `buffer`. */
+static struct span identity_of(const struct stamp *stamp, uint64_t buffer[static 2])
+{
+	buffer[0] = stamp->inode;
+	buffer[1] = stamp->mtime_ns;
+	return span_of(buffer, 2 * sizeof(buffer[0]));
+}
+
 /* Handle an unlisted file, which is either new or a listed file that has moved. */
 static void on_new_file(struct update *u, const struct update_job *job)
 {
 	uint8_t buffer[DIGEST_COUNT * LIMIT_DIGEST_BYTES];
 	const struct origin *origin;
+	const uint64_t *claim;
 	struct difference d;
+	uint64_t key[2] = { 0 };
 	int64_t id;
 
 	if ((job->hash.verdict == HASH_MISSING && !job->hash.is_denied) ||
@@ -119,12 +129,19 @@ static void on_new_file(struct update *u, const struct update_job *job)
 		return;
 	}
 	d = difference_of_job(job, u->algs_new, buffer);
+	/* If this is the original of an entry that a copy has claimed, that copy is a new file. */
+	claim = map_find(&u->claims, identity_of(&d.stamp, key));
+	if (claim != NULL)
+		u->lines.items[*claim].marks = MARK_NEW;
 	id = move_detect_pop(&u->moves, &job->hash);
 	origin = origins_find(&u->origins, d.path, &d.stamp, NULL);
 	if (id != MOVE_DETECT_NONE) {
 		/* The entry may be that of a duplicate, whose mtime proves nothing. */
 		if (origin == NULL || stamp_age(&d.stamp, &origin->stamp) != STAMP_SAME)
 			d.marks = copy_evidence_marks(&d.stamp, &u->lines.items[id].stamp, false);
+		if (d.marks != 0) /* if hard links share the identity, the first one suffices */
+			(void)map_add(&u->claims, identity_of(&u->lines.items[id].stamp, key),
+				      u->lines.count);
 		classify_add_file(u, &d, classify_claim_entry(u, (size_t)id));
 		return;
 	}

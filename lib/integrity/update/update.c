@@ -161,6 +161,7 @@ static void release_update(struct update *u)
 	former_release(u);
 	map_release(&u->named);
 	map_release(&u->new_files);
+	map_release(&u->claims);
 	map_release(&u->deferred);
 	move_detect_release(&u->moves);
 	origins_release(&u->origins);
@@ -195,6 +196,7 @@ enum exit_code update_run(const struct update_config *c, struct opt_operands ope
 	sidecars_add(&u.sidecars, u.lines.recovery);
 	map_init(&u.named, 0);
 	map_init(&u.new_files, 0);
+	map_init(&u.claims, 0);
 	map_init(&u.deferred, 0);
 	move_detect_init(&u.moves);
 	origins_init(&u.origins, &u.lines);

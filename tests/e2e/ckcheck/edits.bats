@@ -252,3 +252,19 @@ expect_failed()
 	run -0 --separate-stderr ckcheck update S p
 	assert_output_has $'CHANGED\tp/a'
 }
+
+@test "ckcheck update: new copies of files that were also moved are not taken for a copied tree" {
+	mkdir -p p/old
+	for name in old/x old/y old/z a; do
+		echo "$name" >"p/$name"
+	done
+	touch -d 2020-01-01 p/a p/old/*
+	run -0 ckcheck update S p
+	mv p/old p/renamed
+	cp p/renamed/x p/copy1
+	cp p/renamed/y p/copy2
+	echo second >edited
+	mv edited p/a
+	run -0 --separate-stderr ckcheck update S p
+	assert_output_has $'CHANGED\tp/a'
+}
