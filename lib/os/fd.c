@@ -9,15 +9,23 @@
 #include <fcntl.h>
 #include <limits.h>
 #include <poll.h>
+#include <stdatomic.h>
 #include <stdbool.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
 #include <unistd.h>
 
 #include "base/num.h"
+#include "os/clock.h"
 
 #include "base/banned.h"
 
+enum {
+	LEASE_WAIT_MS = 50000, /* by default, the kernel breaks a lease after 45 seconds */
+	LEASE_PAUSE_MS_MAX = 128
+};
+
+static _Atomic int64_t lease_wait_left_ms = INT64_MAX;
 static uint64_t test_fail_after;
 
 static bool should_inject_failure(void)
@@ -51,15 +59,28 @@ int fd_open(const char *path, int flags, unsigned mode)
 	return fd_open_at(AT_FDCWD, path, flags, mode);
 }
 
+/* A blocking open would wait for the lease too, but forever if the name became a FIFO first. */
 int fd_open_at(int dir_fd, const char *path, int flags, unsigned mode)
 {
 	int fd = open_despite_signals(dir_fd, path, flags, mode);
+	int64_t waited_ms = 0, pause_ms = 1;
 	struct stat st;
 
-	if (fd == -EAGAIN && (flags & O_NONBLOCK) != 0 && fstatat(dir_fd, path, &st, 0) == 0 &&
-	    S_ISREG(st.st_mode))
-		fd = open_despite_signals(dir_fd, path, flags & ~O_NONBLOCK, mode);
+	while (fd == -EAGAIN && (flags & O_NONBLOCK) != 0 && waited_ms < LEASE_WAIT_MS &&
+	       fstatat(dir_fd, path, &st, 0) == 0 && S_ISREG(st.st_mode) &&
+	       atomic_fetch_sub(&lease_wait_left_ms, pause_ms) > 0) {
+		clock_pause((uint64_t)pause_ms);
+		waited_ms += pause_ms;
+		if (pause_ms < LEASE_PAUSE_MS_MAX)
+			pause_ms *= 2;
+		fd = open_despite_signals(dir_fd, path, flags, mode);
+	}
 	return fd;
+}
+
+void fd_limit_lease_waits(int64_t total_ms)
+{
+	atomic_store(&lease_wait_left_ms, total_ms);
 }
 
 int fd_stat(int fd, struct stat *st)

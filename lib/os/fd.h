@@ -23,14 +23,17 @@
 int fd_guard_standard(void);
 
 /*
- * Call open(2) with O_CLOEXEC. Even with O_NONBLOCK, wait if a file server holds a lease on a
- * regular file; by default the kernel breaks the lease after 45 seconds.
+ * Call open(2) with O_CLOEXEC. With O_NONBLOCK, if another process such as a file server holds a
+ * lease on a regular file, retry for up to 50 seconds, and then return -EAGAIN.
  */
 int fd_open(const char *path, int flags, unsigned mode) __attribute__((warn_unused_result));
 
 /* Like fd_open, but a relative path starts at the directory dir_fd. */
 int fd_open_at(int dir_fd, const char *path, int flags, unsigned mode)
 	__attribute__((warn_unused_result));
+
+/* Limit the sum of all later waits for leases in this process. There is no limit by default. */
+void fd_limit_lease_waits(int64_t total_ms);
 
 /*
  * Call fstat(2) directly. glibc 2.36 uses fstatat, which is slower because the kernel looks up an

@@ -23,6 +23,10 @@
 
 #include "base/banned.h"
 
+enum {
+	LEASE_WAITS_MS = 120000 /* how long the owners of leased files can delay a run */
+};
+
 /* The parts of an entry that only formats which cannot be updated have. */
 struct extra {
 	struct checksum checksum;
@@ -79,6 +83,7 @@ enum exit_code manifest_edit_open(struct manifest_edit *l,
 	code = mac_read_key(options->hmac, &l->key);
 	l->is_writing = l->mode != EDIT_NOTHING && !options->is_dry_run;
 	if (code == EXIT_YES && l->is_writing) {
+		fd_limit_lease_waits(LEASE_WAITS_MS);
 		code = acquire_locks(l);
 		l->is_locked = code == EXIT_YES;
 		l->is_trusted = authority_check(l, options, &l->distrust) == 0;

@@ -276,6 +276,8 @@ static void run_once(struct hasher *h, struct hash_job *job, bool can_reread)
 	} else if (r > 0) {
 		job->verdict = HASH_UNSTABLE;
 		(void)err_set(&job->err, -EAGAIN, "changed while it was being read");
+	} else if (job->links != LINKS_ALL && r == LISTED_LEASED) {
+		job->verdict = HASH_UNSTABLE; /* no reason for a repair */
 	} else if (job->links != LINKS_ALL && listed_file_is_missing(r)) {
 		job->verdict = HASH_MISSING;
 	} else {

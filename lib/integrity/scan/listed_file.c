@@ -83,8 +83,13 @@ int listed_file_explain(struct err *err, int error)
 		return err_set(err, error, "not a regular file");
 	if (error == LISTED_UNTRUSTED_LINK)
 		return err_set(err, error,
-			       "the path has a symbolic link owned by another user; hint: run as "
-			       "that user, or take over the link with 'chown -h'");
+			       "the path has a symbolic link that another user owns or can rename; "
+			       "hint: use the path of its target, or let no other user own or "
+			       "write the link and the directories that lead to it");
+	if (error == LISTED_LEASED)
+		return err_set(err, error,
+			       "another process holds a lease on it; hint: find that "
+			       "process with lslocks, or try again later");
 	return err_set_errno(err, error);
 }
 

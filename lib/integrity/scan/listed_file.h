@@ -1,8 +1,8 @@
 /*
  * Opens the files of an archive or a recovery set, whose names another user may control.
  *
- * A link is trusted if it belongs to root or the caller. The rules are enforced on descriptors, so
- * exchanging a file or a directory at any moment cannot defeat them.
+ * safe_path_resolve_strict decides which links are trusted. The rules are enforced on descriptors,
+ * so exchanging a file or a directory at any moment cannot defeat them.
  */
 #ifndef INTEGRITY_SCAN_LISTED_FILE_H
 #define INTEGRITY_SCAN_LISTED_FILE_H
@@ -23,6 +23,7 @@ enum link_policy {
 
 /* Errors, in addition to those of open(2). */
 enum {
+	LISTED_LEASED = -EAGAIN, /* the wait for a lease has timed out (os/fd.h) */
 	LISTED_NOT_REGULAR = -ENXIO,
 	LISTED_UNTRUSTED_LINK = -EXDEV
 };

@@ -100,6 +100,30 @@ static void test_fd__a_non_blocking_open_waits_for_a_lease_break(void **state)
 		skip(); /* not every file system supports leases */
 }
 
+static void test_fd__waits_for_leases_share_a_limit(void **state)
+{
+	struct sigaction ignoring = { .sa_handler = SIG_IGN }, before;
+	struct unit_dir dir = unit_dir_make();
+	char *path = unit_path(&dir, "leased");
+	int holder = fd_open(path, O_RDWR | O_CREAT, 0600);
+	bool has_lease;
+
+	(void)state;
+	assert_int_equal(sigaction(SIGIO, &ignoring, &before), 0);
+	has_lease = fcntl(holder, F_SETLEASE, F_WRLCK) == 0;
+	fd_limit_lease_waits(100);
+	/* With a limit for each open, this would outlast the lease. */
+	for (int i = 0; i < 1000 && has_lease; i++)
+		assert_int_equal(fd_open(path, O_RDONLY | O_NONBLOCK, 0), -EAGAIN);
+	fd_limit_lease_waits(INT64_MAX);
+	fd_close(holder);
+	assert_int_equal(sigaction(SIGIO, &before, NULL), 0);
+	free(path);
+	unit_dir_remove(&dir);
+	if (!has_lease)
+		skip(); /* not every file system supports leases */
+}
+
 static void test_fd__open_of_a_missing_file_returns_enoent(void **state)
 {
 	struct unit_dir dir = unit_dir_make();
