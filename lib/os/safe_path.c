@@ -30,6 +30,8 @@ struct walk {
 	unsigned links;
 	uid_t link_owner; /* of the untrusted links so far; 0 if there were none */
 	bool has_several_owners;
+	bool is_link_held; /* link_owner owns the directory of the last such link, but not the link */
+	bool is_exposed; /* strict: another user can rename a directory that was entered */
 	char link_name[NAME_MAX + 1]; /* of the last untrusted link */
 };
 
@@ -51,17 +53,48 @@ static int enter(struct safe_path *at, const char *name)
 	return 0;
 }
 
+/* Return whether another user can rename the entries of a directory. */
+static bool is_shared(int dir_fd, bool trusts_sticky)
+{
+	const uid_t self = geteuid();
+	struct stat dir, top;
+
+	if (fd_stat(dir_fd, &dir) < 0)
+		return true;
+	/* In a user namespace, the directories of the host's root have another ID. */
+	if (dir.st_uid != 0 && dir.st_uid != self &&
+	    (stat("/", &top) < 0 || dir.st_uid != top.st_uid))
+		return true;
+	if (trusts_sticky && (dir.st_mode & S_ISVTX) != 0)
+		return false;
+	/* Many systems give each user a private group with the same number, and umask 002. */
+	if (self != 0 && dir.st_gid == self && getegid() == self)
+		return (dir.st_mode & S_IWOTH) != 0;
+	return (dir.st_mode & (S_IWGRP | S_IWOTH)) != 0;
+}
+
+/* The sticky bit does not keep a user from moving a link into the directory. */
+static bool is_strictly_trusted(const struct walk *w, const struct stat *link)
+{
+	return (link->st_uid == 0 || link->st_uid == geteuid()) && !w->is_exposed &&
+	       !is_shared(w->at->dir_fd, false);
+}
+
 static void note_owner(struct walk *w, uid_t owner)
 {
 	uid_t self = geteuid();
 	struct stat dir;
+	bool is_held = self == 0 && owner == 0 && fd_stat(w->at->dir_fd, &dir) == 0;
 
+	if (is_held)
+		owner = dir.st_uid; /* that user can rename the link */
 	if (owner == 0 || owner == self ||
 	    (self != 0 && fd_stat(w->at->dir_fd, &dir) == 0 && (dir.st_mode & S_IWOTH) == 0))
 		return;
 	if (w->link_owner != 0 && w->link_owner != owner)
 		w->has_several_owners = true;
 	w->link_owner = owner;
+	w->is_link_held = is_held;
 	memcpy(w->link_name, w->at->name, sizeof(w->link_name));
 }
 
@@ -93,7 +126,7 @@ static int follow(struct walk *w)
 		return fd == -ENOENT ? 0 : fd;
 	r = fd_stat(fd, &st);
 	if (r == 0 && S_ISLNK(st.st_mode) && w->is_strict) {
-		r = st.st_uid == 0 || st.st_uid == geteuid() ? expand_link(w, fd) : -EXDEV;
+		r = is_strictly_trusted(w, &st) ? expand_link(w, fd) : -EXDEV;
 		r = r < 0 ? r : 1;
 	} else if (r == 0 && S_ISLNK(st.st_mode)) {
 		note_owner(w, st.st_uid);
@@ -128,6 +161,7 @@ static int step(struct walk *w)
 	w->rest = start + size;
 	if (w->rest[0] == '\0' && strcmp(name, "..") != 0)
 		return w->follows_last ? follow(w) : 0;
+	w->is_exposed = w->is_exposed || (w->is_strict && is_shared(w->at->dir_fd, true));
 	r = enter(w->at, name);
 	if (r != -ENOTDIR)
 		return r < 0 ? r : 1;
@@ -143,9 +177,10 @@ static int check_destination(const struct walk *w, struct err *err)
 				   dir.st_uid == w->link_owner))
 		return 0;
 	return err_set(err, -EACCES,
-		       "%s is a symbolic link of another user (uid %u) that leads outside that "
+		       "%s is a symbolic link %s another user (uid %u) that leads outside that "
 		       "user's directories",
-		       w->link_name, (unsigned)w->link_owner);
+		       w->link_name, w->is_link_held ? "in a directory of" : "of",
+		       (unsigned)w->link_owner);
 }
 
 static int resolve(struct walk w, const char *path, struct err *err)

@@ -4,7 +4,8 @@
  * A link is untrusted if it belongs neither to root nor to the caller, and either the caller is
  * root or the link is in a world-writable directory. An untrusted link is followed only if the
  * directory that contains the final target belongs to the link's owner, so the link grants that
- * user nothing new.
+ * user nothing new. If the caller is root, a link of root in another user's directory counts as
+ * that user's link, because the user can rename it.
  *
  * The result is an open directory and a name in it. Later operations use the *at() system calls,
  * and are therefore not affected if a directory in the path is renamed or replaced.
@@ -32,8 +33,12 @@ int safe_path_resolve(struct safe_path *out, const char *path, struct err *err)
 	__attribute__((warn_unused_result));
 
 /*
- * Like safe_path_resolve, but follow only links that belong to root or the caller, and return
- * -EXDEV for any other. A link in the last component is left alone unless follows_last is set.
+ * Like safe_path_resolve, but return -EXDEV for a link unless:
+ * - it belongs to root or the caller;
+ * - no other user can write its directory; and
+ * - no other user can rename a directory that the path has passed through.
+ *
+ * A link in the last component is left alone unless follows_last is set.
  */
 int safe_path_resolve_strict(struct safe_path *out, const char *path, bool follows_last)
 	__attribute__((warn_unused_result));

@@ -51,22 +51,40 @@ static size_t relative_start(const char *path, const char *directory)
 	return strncmp(path, directory, size) == 0 && path[size] == '/' ? size + 1 : path[0] == '/';
 }
 
-/* Create the missing parent directories of `path` below `directory`. */
-static int make_directories(char *path, const char *directory, bool is_private)
+/* Create a directory in its safely resolved parent. Return 0 or a negative errno. */
+static int make_directory(const char *path, bool is_listed, mode_t mode)
 {
-	for (char *slash = strchr(path + relative_start(path, directory), '/'); slash != NULL;
-	     slash = strchr(slash + 1, '/')) {
-		int error = 0;
+	struct safe_path at;
+	struct stat st;
+	int r;
+
+	if (lstat(path, &st) == 0)
+		return -EEXIST;
+	r = is_listed ? safe_path_resolve_strict(&at, path, false)
+		      : safe_path_resolve(&at, path, NULL);
+	if (r == 0 && mkdirat(at.dir_fd, at.name, mode) < 0)
+		r = -errno;
+	(void)fd_close(at.dir_fd); /* O_PATH descriptor */
+	return r;
+}
+
+/* Create the missing parent directories of `path` below the target's base directory. */
+static int make_directories(char *path, const struct restore_target *target, bool is_listed)
+{
+	const bool is_private = target->access != NULL;
+
+	for (char *slash = strchr(path + relative_start(path, target->directory), '/');
+	     slash != NULL; slash = strchr(slash + 1, '/')) {
+		int error;
 
 		*slash = '\0';
-		if (mkdir(path, is_private ? 0700 : 0777) < 0)
-			error = errno == EEXIST ? 0 : -errno;
-		else if (is_private)
+		error = make_directory(path, is_listed, is_private ? 0700 : 0777);
+		if (error == 0 && is_private)
 			log_warning("%s: created with mode 700; hint: give it its former owner and "
 				    "mode, which are not recorded",
 				    path);
 		*slash = '/';
-		if (error < 0)
+		if (error < 0 && error != -EEXIST)
 			return error;
 	}
 	return 0;
@@ -303,7 +321,8 @@ static bool may_be_substituted(const struct restore *r, const char *set_path)
 	       ((set.st_mode & S_IRGRP) == 0 || set.st_gid != old->st_gid);
 }
 
-int restore_open(struct restore *r, const struct restore_target *target, struct err *err)
+static int open_target(struct restore *r, const struct restore_target *target, bool is_listed,
+		       struct err *err)
 {
 	struct span name = span_str(target->path);
 	int links = 0, error = count_links(target->path, target->directory, &links, err);
@@ -316,7 +335,7 @@ int restore_open(struct restore *r, const struct restore_target *target, struct 
 		if (name.len >= sizeof(r->path))
 			return err_set_errno(err, -ENAMETOOLONG);
 		memcpy(r->path, name.data, name.len + 1);
-		error = make_directories(r->path, target->directory, target->access != NULL);
+		error = make_directories(r->path, target, is_listed);
 	}
 	if (error == 0 && restore_has_changed(target->seen, &r->old))
 		return err_set(err, -EAGAIN,
@@ -324,7 +343,7 @@ int restore_open(struct restore *r, const struct restore_target *target, struct 
 	r->may_be_edited = repair_may_be_edited(&r->old, target->set_time);
 	r->mtime = restore_mtime(&r->old, target->set_time);
 	if (error < 0)
-		return err_set_errno(err, error);
+		return listed_file_explain(err, error);
 	if (target->access != NULL)
 		return open_within(r, target->path, *target->access, err);
 	if (may_be_substituted(r, target->set)) {
@@ -341,6 +360,11 @@ int restore_open(struct restore *r, const struct restore_target *target, struct 
 	else if (error == 0 && copy_mode_and_owner(r->file.fd, target) < 0)
 		warn(r->path, "cannot set the permissions of");
 	return error;
+}
+
+int restore_open(struct restore *r, const struct restore_target *target, struct err *err)
+{
+	return open_target(r, target, false, err);
 }
 
 /* Return whether the commit will replace the directory entry `path` itself. */
@@ -371,7 +395,7 @@ int restore_check_listed(const char *path, struct err *err)
 
 int restore_open_listed(struct restore *r, const struct restore_target *target, struct err *err)
 {
-	int error = restore_open(r, target, err);
+	int error = open_target(r, target, true, err);
 
 	if (error == 0 && !is_in_place(r, target->path))
 		return err_set(err, -EAGAIN,
@@ -407,21 +431,24 @@ size_t restore_original_size(const char *path, bool *is_cut)
 /* Link the damaged file as NAME.damaged or NAME.damaged-N, so that it survives the replacement. */
 static int keep_copy(struct restore *r, struct err *err)
 {
+	const int dir_fd = r->file.dir_fd;
 	int error = -EEXIST, stem = copy_stem_size(r->path);
 
 	for (unsigned i = 1; error == -EEXIST && i < COPIES_MAX; i++) {
-		struct buf name = BUF_INIT(PATH_MAX);
+		struct buf path = BUF_INIT(PATH_MAX);
+		const char *name;
 
-		buf_addf(&name, i == 1 ? "%.*s.damaged" : "%.*s.damaged-%u", stem, r->path, i);
-		error = buf_error(&name);
-		if (error == 0 && link(r->path, name.data) < 0)
+		buf_addf(&path, i == 1 ? "%.*s.damaged" : "%.*s.damaged-%u", stem, r->path, i);
+		error = buf_error(&path);
+		name = error == 0 ? path_name(path.data) : "";
+		if (error == 0 && linkat(dir_fd, r->file.name, dir_fd, name, 0) < 0)
 			error = -errno;
 		/* Without hard links, rename instead. The original name is then briefly missing. */
-		if ((error == -EPERM || error == -ENOTSUP) && access(name.data, F_OK) < 0)
-			error = rename(r->path, name.data) < 0 ? -errno : 0;
+		if ((error == -EPERM || error == -ENOTSUP) && faccessat(dir_fd, name, F_OK, 0) < 0)
+			error = renameat(dir_fd, r->file.name, dir_fd, name) < 0 ? -errno : 0;
 		if (error == 0)
-			r->copy = mem_copy(name.data, name.size);
-		buf_release(&name);
+			r->copy = mem_copy(path.data, path.size);
+		buf_release(&path);
 	}
 	return error < 0 ? err_wrap(err, err_set_errno(err, error),
 				    "cannot keep the damaged original")
@@ -442,7 +469,7 @@ int restore_commit(struct restore *r, struct err *err)
 		error = fd_stat(r->file.fd, &r->written);
 	if (error < 0)
 		return err_set_errno(err, error);
-	if (stat(r->path, &now) < 0)
+	if (fstatat(r->file.dir_fd, r->file.name, &now, AT_SYMLINK_NOFOLLOW) < 0)
 		memset(&now, 0, sizeof(now));
 	if (restore_has_changed(&r->old, &now))
 		return err_set(err, -EAGAIN,
@@ -514,6 +541,22 @@ void restore_release(struct restore *r)
 	r->copy = NULL;
 }
 
+/* The path of a copy had no links when it was made. */
+static void remove_copy(const char *path)
+{
+	struct safe_path at;
+	struct err err;
+	int r = safe_path_resolve_strict(&at, path, false);
+
+	if (r == 0 && unlinkat(at.dir_fd, at.name, 0) < 0)
+		r = -errno;
+	(void)fd_close(at.dir_fd); /* O_PATH descriptor */
+	if (r < 0) {
+		(void)listed_file_explain(&err, r);
+		log_warning("cannot remove %s: %s", path, err.text);
+	}
+}
+
 void restore_finish_copies(char **copies, size_t count, bool is_purging, bool is_intact,
 			   const char *subject)
 {
@@ -528,8 +571,8 @@ void restore_finish_copies(char **copies, size_t count, bool is_purging, bool is
 			    "when you no longer need them",
 			    subject, count);
 	for (size_t i = 0; i < count; i++) {
-		if (removes && unlink(copies[i]) < 0)
-			warn(copies[i], "cannot remove");
+		if (removes)
+			remove_copy(copies[i]);
 		mem_free(copies[i]);
 	}
 	mem_free(copies);

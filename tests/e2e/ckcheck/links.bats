@@ -36,6 +36,12 @@ once()
 	echo "mkdir done 2>/dev/null || exit 0; $1"
 }
 
+# before_name NAME SCRIPT COMMAND...: run COMMAND with preload/before_name.c.
+before_name()
+{
+	LD_PRELOAD=$PWD/before_name.so BEFORE_NAME=$1 BEFORE_COMMAND=$2 "${@:3}"
+}
+
 @test "ckcheck update: a file that became a link is missing, and its target is left alone" {
 	make_tree
 	update -q
@@ -79,7 +85,7 @@ once()
 	run --separate-stderr update -L --delete --force
 	assert_status 74
 	assert_stderr_has 'p/b counts as missing'
-	assert_stderr_has 'p/new: the path has a symbolic link owned by another user'
+	assert_stderr_has 'p/new: the path has a symbolic link that another user owns'
 	[ "$(cut -c 67- S)" = $'p/a\np/c' ]
 	assert_no_secret
 }
@@ -144,4 +150,48 @@ once()
 		rm p/u
 		mv old p/u
 	done
+}
+
+@test "ckcheck update, scrub: root's link is not followed where another user can rename it" {
+	needs_root
+	for harm in 'chown 12345 p/u' 'chmod g+w p/u' 'chmod 1777 p/u' 'chown 12345 p'; do
+		rm -rf p S*
+		make_tree
+		mkdir p/u/d
+		echo planted | tee p/u/d/f >p/u/d/job
+		touch -d 2001-01-01 p/u/d/*
+		update -q
+		rm -r p/u/d
+		ln -s "$PWD/secret" p/u/d
+		eval "$harm"
+		run -1 --separate-stderr ckcheck scrub -q --restore p/u/d/job S
+		assert_stderr_has 'symbolic link'
+		[ ! -e secret/job ]
+		run update -q
+		assert_no_secret
+	done
+}
+
+@test "ckcheck scrub: a link that appears during --restore does not redirect new directories" {
+	needs_root
+	compile_preload before_name
+	make_tree
+	mkdir p/u/d
+	mv p/u/f p/u/d
+	update -q
+	rm -r p/u/d
+	run ! before_name d 'mv p/u old; ln -s ../secret p/u; chown -h 12345 p/u' \
+		ckcheck scrub -q --restore p/u/d/f S
+	[ -L p/u ]
+	[ ! -e secret/d ]
+}
+
+@test "ckcheck repair: a link that appears during the commit does not redirect the damaged copy" {
+	compile_preload before_name
+	make_tree
+	ckcheck protect --redundancy 100 -o S.par2 p/u/f
+	rot p/u/f
+	run before_name f.damaged 'mv p/u old; ln -s ../secret p/u' ckcheck repair S.par2
+	[ ! -e secret/f.damaged ]
+	[ -e old/f.damaged ]
 }

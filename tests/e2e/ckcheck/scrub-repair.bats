@@ -272,7 +272,7 @@ needs_root()
 	run -0 --separate-stderr ckcheck scrub -q --repair S
 	assert_output_is $'REPAIRED\tp/a'
 	run -1 --separate-stderr ckcheck scrub -q --restore p/sub/d S
-	assert_stderr_has 'symbolic link owned by another user'
+	assert_stderr_has 'symbolic link that another user owns'
 	cmp before victim/d
 	[ "$(ls -A trap)" = '' ]
 	[ "$(stat -c '%u %a' S.recovery/damaged/p.2/a)" = '0 600' ]

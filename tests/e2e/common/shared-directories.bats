@@ -242,3 +242,10 @@ assert_private_is_unchanged()
 	finish
 	[ "$(stat -c '%u %a' shared/backup)" = '0 600' ]
 }
+
+@test "root's link in another user's directory counts as that user's link" {
+	ln -s ../private/victim shared/renamed
+	run ! --separate-stderr ckcheck sum -o shared/renamed source
+	assert_stderr_has 'in a directory of another user'
+	assert_private_is_unchanged
+}
