@@ -12,8 +12,9 @@ decide which damage is within the redundancy. It requires that:
 - a repair saves the version that it replaces, if that could have been an edit;
 - the manifest never lists corrupt contents of a file that had been recorded;
 - after an update that exits 0, the manifest lists exactly the true contents;
-- a night with a full scrub repairs all damage that was within the redundancy, and if it succeeds,
-  every file is protected again;
+- a night with a full scrub repairs all damage that was within the redundancy, except in a
+  renamed file that has nothing left to identify it, and if it succeeds, every file is protected
+  again;
 - both jobs are silent unless something is damaged.
 
 The history is logged to standard output. The exit status is 1 at the first contradiction.
@@ -64,10 +65,18 @@ class File:
     is_recorded: bool = False  # an update has recorded `good` and the current mtime
     # It was edited and got an older mtime, or was written while corrupt, so a person must decide.
     needs_accept: bool = False
+    is_renamed: bool = False  # since the last update that succeeded
 
     @property
     def is_corrupt(self):
         return self.good != self.actual
+
+    @property
+    def is_recognizable(self):
+        """It has an intact sector, or at most one wrong byte."""
+        return sum(a != b for a, b in zip(self.good, self.actual)) <= 1 or any(
+            self.good[at:at + SECTOR] == self.actual[at:at + SECTOR]
+            for at in range(0, len(self.actual) - SECTOR + 1, SECTOR))
 
 
 class Par2Set:
@@ -243,6 +252,7 @@ class History:
             print(f"  to {target}")
             path.rename(target)
             self.files[target] = self.files.pop(path)
+            self.files[target].is_renamed = True
 
     def rename_directory(self, path):
         old = self.random.choice([p for p in path.parents if TREE in p.parents])
@@ -250,6 +260,8 @@ class History:
         print(f"  {old} to {new}")
         old.rename(new)
         self.has_renamed_directory = True
+        for p, file in self.files.items():
+            file.is_renamed |= old in p.parents
         self.files = {new / p.relative_to(old) if old in p.parents else p: file
                       for p, file in self.files.items()}
 
@@ -367,7 +379,7 @@ class History:
             wrong = set(truth.items()) ^ set(read_manifest().items())
             require(not wrong, f"the manifest is wrong about {sorted({str(p) for p, _ in wrong})}")
             for file in self.files.values():
-                file.is_recorded, file.needs_accept = True, False
+                file.is_recorded, file.needs_accept, file.is_renamed = True, False, False
             self.has_renamed_directory = False
         return status
 
@@ -379,7 +391,8 @@ class History:
             if par2.count_lost_blocks(by_md5) <= len(par2.exponents):
                 covered.update(par2.file_md5s.values())
         return {path for path, file in self.files.items()
-                if file.is_corrupt and by_md5[md5(file.good)] is file and md5(file.good) in covered}
+                if file.is_corrupt and by_md5[md5(file.good)] is file and md5(file.good) in covered
+                and (file.is_recognizable or not file.is_renamed)}
 
     def check_protection(self):
         sets = [par2 for par2 in read_sets() if par2.redundancy >= PERCENT * 0.95]

@@ -79,6 +79,7 @@ enum file_condition line_verdict_record(struct manifest_edit *l, struct manifest
 	if (listed_file_stat(line->name, job->links, &st) < 0)
 		return set_condition(l, line, CONDITION_MISSING);
 	now = stamp_of(&st);
+	now.access = file_access_of(&st);
 	if (job->verdict != HASH_DONE || now.mtime_ns != before->mtime_ns ||
 	    now.inode != before->inode || now.size != before->size)
 		return set_condition(l, line,

@@ -13,6 +13,9 @@
 static const uint64_t failed_bit = (uint64_t)1 << 63;
 static const uint64_t corrupt_bit = (uint64_t)1 << 62; /* the failure looked like corruption */
 static const uint64_t rewritten_bit = (uint64_t)1 << 61; /* see stamp_was_rewritten */
+static const uint64_t guessed_bit = (uint64_t)1 << 60; /* see stamp_is_guessed_move */
+static const uint64_t other_owner_bit = (uint64_t)1 << 59; /* see stamp_had_other_owner */
+static const unsigned flag_count = 5;
 static const uint64_t ns = 1000000000;
 static const uint64_t coarsest_ns = 2000000000; /* the coarsest timestamp resolution (FAT) */
 
@@ -52,7 +55,11 @@ struct stamp stamp_of_failed(const struct stamp *now, const struct stamp *then, 
 	struct stamp s = *now;
 
 	s.access = then->access;
-	s.ctime_ns = failed_bit | xxh3(digest, 0) >> 3;
+	s.ctime_ns = failed_bit | xxh3(digest, 0) >> flag_count;
+	if (stamp_has_failed(then))
+		s.ctime_ns |= then->ctime_ns & (guessed_bit | other_owner_bit);
+	if (stamp_owners_differ(now, then))
+		s.ctime_ns |= other_owner_bit;
 	if (stamp_was_rewritten(then) ||
 	    (stamp_has_failed(then) && !stamp_has_failed_with(then, digest) &&
 	     stamp_age(now, then) == STAMP_NEWER))
@@ -71,13 +78,33 @@ bool stamp_has_failed(const struct stamp *s)
 
 bool stamp_has_failed_with(const struct stamp *s, struct span digest)
 {
-	return (s->ctime_ns & ~(corrupt_bit | rewritten_bit)) ==
-	       (failed_bit | xxh3(digest, 0) >> 3);
+	return stamp_has_failed(s) &&
+	       (s->ctime_ns & UINT64_MAX >> flag_count) == xxh3(digest, 0) >> flag_count;
 }
 
 bool stamp_was_rewritten(const struct stamp *s)
 {
 	return stamp_has_failed(s) && (s->ctime_ns & rewritten_bit) != 0;
+}
+
+void stamp_set_guessed_move(struct stamp *s)
+{
+	s->ctime_ns |= guessed_bit;
+}
+
+bool stamp_is_guessed_move(const struct stamp *s)
+{
+	return stamp_has_failed(s) && (s->ctime_ns & guessed_bit) != 0;
+}
+
+bool stamp_owners_differ(const struct stamp *a, const struct stamp *b)
+{
+	return a->access.mode != 0 && b->access.mode != 0 && a->access.uid != b->access.uid;
+}
+
+bool stamp_had_other_owner(const struct stamp *s)
+{
+	return stamp_has_failed(s) && (s->ctime_ns & other_owner_bit) != 0;
 }
 
 /* Return whether a file system or an archiver may have rounded `exact_ns` to `coarse_ns`. */

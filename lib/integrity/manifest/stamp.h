@@ -80,6 +80,18 @@ bool stamp_has_failed_with(const struct stamp *s, struct span digest);
 /* Return whether a recorded stamp is of a file that failed, was written again, and still failed. */
 bool stamp_was_rewritten(const struct stamp *s);
 
+/* Note in a stamp from stamp_of_failed that only metadata ties the file to its renamed entry. */
+void stamp_set_guessed_move(struct stamp *s);
+
+/* Return whether stamp_set_guessed_move was called since the file last matched. */
+bool stamp_is_guessed_move(const struct stamp *s);
+
+/* Return whether both stamps have a known access, with different owners. */
+bool stamp_owners_differ(const struct stamp *a, const struct stamp *b);
+
+/* Return whether stamp_of_failed has seen another owner since the file last matched. */
+bool stamp_had_other_owner(const struct stamp *s);
+
 /*
  * Compare a file's current mtime (`now`) with the recorded one (`then`). The ctime decides doubtful
  * cases, such as an mtime in the future.

@@ -30,7 +30,8 @@
 #include "base/banned.h"
 
 enum {
-	PIECE_BYTES = 256 << 10
+	PIECE_BYTES = 256 << 10,
+	SECTOR_BYTES = 4096
 };
 
 /* A target that has been examined. */
@@ -86,6 +87,15 @@ static int read_line(struct set_repair *s, struct manifest_edit_line *line,
 	return r;
 }
 
+/* Return whether the file has, or has had since it last matched, another owner than it had then. */
+static bool has_changed_owner(const struct candidate *p)
+{
+	const struct stamp *then = &p->target->line->stamp;
+
+	return stamp_had_other_owner(then) ||
+	       (p->seen.st_nlink > 0 && p->seen.st_uid != then->access.uid);
+}
+
 /*
  * Return whether the contents may be written, or log why not. A user who can write the directory
  * can put a file in the place of another, and must not receive the contents of that one.
@@ -99,11 +109,15 @@ static bool is_authorized(const struct set_repair *s, const struct candidate *p)
 		log_error("cannot repair %s: root does not repair files from this archive, because "
 			  "%s; " AUTHORITY_HINT,
 			  line->name, s->lines->distrust.text);
-	else if (s->options->is_forced || (access->mode != 0 && access->uid == p->seen.st_uid))
+	else if (s->options->is_forced || (access->mode != 0 && !has_changed_owner(p)))
 		return true;
 	else if (access->mode == 0)
 		log_error("cannot repair %s: its owner is not recorded; hint: use 'ckcheck scrub "
 			  "--restore PATH %s'",
+			  line->name, s->lines->name);
+	else if (access->uid == p->seen.st_uid)
+		log_error("cannot repair %s: it has had another owner since it last matched; hint: "
+			  "use 'ckcheck scrub --restore PATH %s'",
 			  line->name, s->lines->name);
 	else
 		log_error("cannot repair %s: its owner has changed from uid %u to uid %u; hint: "
@@ -224,6 +238,56 @@ static bool is_truncation(const char *path, uint64_t size, int fd)
 	(void)fd_close(old_fd); /* read-only descriptor */
 	mem_free(old);
 	return is_equal;
+}
+
+/*
+ * Return whether the file at `path`, of `size` bytes, is evidently a damaged version of fd: it has
+ * a whole sector of it other than zeros, or is not empty and has at most one wrong byte.
+ */
+static bool is_related(const char *path, uint64_t size, int fd)
+{
+	static const char zeros[SECTOR_BYTES];
+	char old[SECTOR_BYTES], new[SECTOR_BYTES];
+	int old_fd = listed_file_open(path, LINKS_TRUSTED_DIRECTORIES);
+	bool has_sector = false;
+	uint64_t wrong = 0;
+
+	if (old_fd < 0)
+		return false;
+	for (uint64_t at = 0; at < size && !has_sector; at += SECTOR_BYTES) {
+		size_t part = size - at < SECTOR_BYTES ? (size_t)(size - at) : SECTOR_BYTES;
+
+		if (fd_read_at(old_fd, old, part, at) != (int64_t)part ||
+		    fd_read_at(fd, new, part, at) != (int64_t)part) {
+			wrong += SECTOR_BYTES;
+			continue;
+		}
+		has_sector = part == SECTOR_BYTES && memcmp(old, new, part) == 0 &&
+			     memcmp(old, zeros, part) != 0;
+		for (size_t i = 0; i < part && wrong <= 1; i++)
+			wrong += old[i] != new[i];
+	}
+	(void)fd_close(old_fd); /* read-only descriptor */
+	return has_sector || (size > 0 && wrong <= 1);
+}
+
+/* Return whether a comparison with the recovered contents in fd casts doubt on the repair. */
+static bool is_doubtful(const struct set_repair *s, const struct candidate *p, int fd)
+{
+	const struct manifest_edit_line *line = p->target->line;
+	const uint64_t size = (uint64_t)p->seen.st_size;
+	char *former;
+
+	if (!stamp_is_guessed_move(&line->stamp) || is_related(line->name, size, fd))
+		return !p->is_certain && size < p->member->size &&
+		       !is_truncation(line->name, size, fd);
+	former = path_join(span_str(s->set->base), span_str(p->member->name));
+	log_error("%s: not repaired, because it resembles the former %s only in its metadata; "
+		  "hint: to keep it, add --accept PATH to the usual update command once; to give "
+		  "it the contents of that file, use 'ckcheck scrub --restore PATH %s'",
+		  line->name, former, s->lines->name);
+	mem_free(former);
+	return true;
 }
 
 /* --- Replacing a file. */
@@ -407,11 +471,23 @@ static int solve_for(struct set_repair *s, const struct candidate *p, size_t f, 
 	return r < 0 ? err_set(err, r, "%s", s->solve_err.text) : 0;
 }
 
-/* Return the recorded access of a file, or else one for the caller alone. */
-static struct file_access choose_access(const struct manifest_edit_line *line)
+/*
+ * Return the recorded access of a file, or else one for the caller alone. A user who has replaced
+ * the file may also have replaced a directory that hid it, so only its owner then gets access.
+ */
+static struct file_access choose_access(const struct candidate *p)
 {
-	if (line->stamp.access.mode != 0)
-		return line->stamp.access;
+	const struct manifest_edit_line *line = p->target->line;
+	struct file_access access = line->stamp.access;
+
+	if ((access.mode & 077) != 0 && has_changed_owner(p)) {
+		log_warning("%s: its owner had changed, so it is restored for uid %u alone; hint: "
+			    "check who can enter its directory before you restore the mode %03o",
+			    line->name, (unsigned)access.uid, access.mode & 0777u);
+		access.mode = (uint16_t)(access.mode & ~077u);
+	}
+	if (access.mode != 0)
+		return access;
 	log_warning("%s: its owner and mode are not recorded, so it is restored for you alone",
 		    line->name);
 	return (struct file_access){ .uid = geteuid(), .gid = getegid(), .mode = S_IFREG | 0600 };
@@ -421,13 +497,12 @@ static struct file_access choose_access(const struct manifest_edit_line *line)
 static int replace_file(struct set_repair *s, const struct candidate *p, size_t f, struct err *err)
 {
 	struct manifest_edit_line *line = p->target->line;
-	const struct file_access allowed = choose_access(line);
+	const struct file_access allowed = choose_access(p);
 	const struct restore_target place = { .path = line->name,
 					      .directory = ".",
 					      .seen = &p->seen,
 					      .set_time = choose_mtime(s, p),
 					      .access = &allowed };
-	const uint64_t size = (uint64_t)p->seen.st_size;
 	struct restore file;
 	int r = restore_open_listed(&file, &place, err);
 
@@ -437,8 +512,7 @@ static int replace_file(struct set_repair *s, const struct candidate *p, size_t 
 		r = rebuild_write(&s->rebuild, f, file.file.fd, err);
 	if (r == 0)
 		r = check_digests(s->lines, line, file.file.fd, err);
-	if (r == 0 && !s->options->is_forced && !p->is_certain && size < p->member->size &&
-	    !is_truncation(line->name, size, file.file.fd)) {
+	if (r == 0 && !s->options->is_forced && is_doubtful(s, p, file.file.fd)) {
 		line->condition = CONDITION_DOUBTFUL;
 		r = 1;
 	}

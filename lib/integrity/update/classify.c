@@ -126,8 +126,11 @@ static bool classify_listed(struct update *u, const struct difference *d)
 	enum update_suspicion suspicion = find_suspicion(u, d, &l->stamp);
 
 	if (suspicion == SUSPICION_NONE) {
-		if (guard_holds_back(u, d))
+		if (guard_holds_back(u, d)) {
+			record_failure(l, d, &l->stamp, l->algs);
+			u->lines.is_cache_changed = true;
 			return false;
+		}
 		report_rewrite(u, d, NULL, true);
 		return true;
 	}
@@ -172,6 +175,7 @@ static void carry_entry(struct update *u, const struct difference *d, const stru
 			(const uint8_t *)old.digest.data);
 
 		record_failure(l, d, &origin->stamp, old.algs);
+		stamp_set_guessed_move(&l->stamp);
 		l->verified_s = old.verified_s;
 		index = old.next;
 	} while (index != 0);

@@ -1,6 +1,6 @@
 /*
- * An emptied file keeps its line unchanged, so every update finds it again, and scrub takes it for
- * an edit, which is never undone.
+ * An emptied file keeps its checksum and is recorded as doubtful, so it is not repaired, and a
+ * partial restore is not taken for an edit.
  */
 #include "integrity/update/guard.h"
 
@@ -75,12 +75,10 @@ void guard_add_edit(struct update *u, const struct difference *d)
 
 bool guard_holds_back(struct update *u, const struct difference *d)
 {
-	struct manifest_edit_line *l = &u->lines.items[d->line], *first = &u->lines.items[l->first];
+	struct manifest_edit_line *first = &u->lines.items[u->lines.items[d->line].first];
 
 	if (d->stamp.size > 0 || u->config->is_forced || update_is_accepted(u, d->path))
 		return false;
-	u->lines.is_cache_changed |= l->condition != CONDITION_EDITED;
-	l->condition = CONDITION_EDITED;
 	if (!first->is_failure_reported) {
 		guard_add_edit(u, d);
 		u->edits.held_back++;

@@ -133,6 +133,8 @@ static unsigned score(const struct origins *o, const struct origin *item, const 
 			    now->mtime_ns == then->mtime_ns && now->mtime_ns % NS_PER_MS != 0 &&
 			    !is_claimed(o, item);
 
+	if (stamp_owners_differ(now, then))
+		return 0;
 	return 4u * matches_inode(now, then) + 4u * matches_name(o, item, s) + matches_time;
 }
 

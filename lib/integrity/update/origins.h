@@ -46,6 +46,8 @@ void origins_add(struct origins *o, size_t line);
  * - its base name and size, if the mtime is unchanged, `copies` explains it, or the entry has
  *   failed before.
  *
+ * A file with another owner never matches, because any user can imitate that metadata.
+ *
  * If `copies` is NULL, any newer mtime counts as explained. The size is not compared for an entry
  * without a stamp. The search is best effort: it examines at most 32 entries for each inode, mtime
  * or name.

@@ -33,8 +33,12 @@ static bool has_unseen_edit(const struct manifest_edit_line *l, const struct upd
 	struct stamp now;
 	struct stat st;
 
-	if (stamp_age(&job->stamp, &l->stamp) == STAMP_NEWER ||
-	    listed_file_stat(l->name, job->hash.links, &st) < 0)
+	if (stamp_age(&job->stamp, &l->stamp) == STAMP_NEWER)
+		return false;
+	/* The stamp and the owner must be of one file, even if a user swaps names back and forth. */
+	if (job->hash.inode != job->stamp.inode)
+		return true;
+	if (listed_file_stat(l->name, job->hash.links, &st) < 0)
 		return false;
 	now = stamp_of(&st);
 	return now.mtime_ns != job->stamp.mtime_ns || now.inode != job->stamp.inode;

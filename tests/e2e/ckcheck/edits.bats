@@ -48,6 +48,35 @@ expect_failed()
 	[ "$(grep -c p/x/z TWO)" = 2 ]
 }
 
+@test "ckcheck update: a renamed file is repaired only if its contents support the guess" {
+	mkdir p
+	seq 100 >p/byte
+	seq 3000 >p/sector
+	{ head -c 4096 /dev/zero && echo January; } >p/jan
+	cp -a p good
+	ckcheck update -q --protect 100% S p
+	rot p/byte
+	rot p/sector 1
+	rot p/sector 2
+	echo Februar | keep_mtime p/jan dd of=p/jan bs=4096 seek=1 conv=notrunc status=none
+	cp p/jan unrelated
+	mv p/jan p/feb
+	mv p/byte p/byte2
+	mv p/sector p/sector2
+	for command in 'update --delete --protect 100% S p' 'scrub --repair S'; do
+		run -1 --separate-stderr eval "ckcheck $command"
+		assert_output_has $'FAILED\tp/feb'
+		assert_stderr_has 'p/feb: not repaired, because it resembles the former p/jan only'
+		cmp unrelated p/feb
+		cmp good/byte p/byte2
+		cmp good/sector p/sector2
+	done
+	run -2 ckcheck status --exit-code S
+	assert_output_has '1 doubtful file'
+	ckcheck scrub -q --restore p/feb S
+	cmp good/jan p/feb
+}
+
 @test "ckcheck update: without a state file, a corrupt file is followed by its base name" {
 	make_tree
 	rm S.state

@@ -163,17 +163,20 @@ expect_stop()
 	: >p/7
 	edit p/8
 	echo new >p/new
-	for _ in 1 2; do
-		run -1 --separate-stderr ckcheck update -q --delete --protect 20% S p
-		assert_output_is $'EMPTIED\tp/7'
-		assert_stderr_has $'1 file became empty: p/7\nhint: '
-		ckcheck scrub -q --repair S
-		[ ! -s p/7 ]
-	done
+	run -1 --separate-stderr ckcheck update -q --delete --protect 20% S p
+	assert_output_is $'EMPTIED\tp/7'
+	assert_stderr_has $'1 file became empty: p/7\nhint: '
+	run -1 ckcheck scrub -q --repair S
+	[ ! -s p/7 ]
 	grep -e p/8 -e p/new S | sha256sum -c | grep -c OK | grep -x 2
-	run -1 ckcheck status --exit-code S
+	run -2 ckcheck status --exit-code S
 	assert_output_has 'the last update did not record a file that became empty'
 	assert_output_has ' unprotected_files=0 '
+	for size in 0 1; do # a partial restore is not an edit
+		head -c $size original >p/7
+		run -1 --separate-stderr ckcheck update -q --delete --protect 20% S p
+		assert_output_is $'FAILED\tp/7'
+	done
 	ckcheck scrub --restore p/7 S
 	cmp p/7 original
 	expect_silence --protect 20%

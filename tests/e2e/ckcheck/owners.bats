@@ -46,13 +46,37 @@ substitute()
 		assert_output_is $'FAILED\tp/s'
 		assert_stderr_has 'its owner has changed from uid 0 to uid 12345'
 	done
-	mv p/s p/t
 	run ! ckcheck update -q --protect 100% meta/S p
-	run -1 ckcheck scrub -q --repair meta/S
-	cmp -n 20000 /dev/zero p/t
-	ckcheck scrub -q --restore p/t meta/S
-	cmp good/s p/t
-	[ "$(stat -c '%u %a' p/t)" = '0 600' ]
+	cmp -n 20000 /dev/zero p/s
+	ckcheck scrub -q --restore p/s meta/S
+	cmp good/s p/s
+	[ "$(stat -c '%u %a' p/s)" = '0 600' ]
+}
+
+@test "ckcheck update: an entry does not move to a similar file of another owner" {
+	make_archive
+	substitute p/private/b 12345
+	mv p/private/b p/b
+	run -1 --separate-stderr ckcheck update meta/S p
+	assert_output_is $'NEW\tp/b\nMISSING\tp/private/b'
+}
+
+@test "ckcheck scrub: a change of owner stays on record, and makes a restored file private" {
+	for verb in 'update meta/S p' 'scrub meta/S'; do
+		rm -rf p good meta
+		make_archive
+		keep_mtime p/private/b truncate -s 0 p/private/b
+		chown 12345 p/private/b
+		run -1 eval "ckcheck $verb"
+		substitute p/private/b 0
+		run -1 --separate-stderr ckcheck scrub -q --repair meta/S
+		assert_stderr_has 'it has had another owner'
+		[ ! -s p/private/b ]
+		run -0 --separate-stderr ckcheck scrub -q --restore p/private/b meta/S
+		assert_stderr_has 'restored for uid 0 alone'
+		cmp good/private/b p/private/b
+		[ "$(stat -c '%u %a' p/private/b)" = '0 600' ]
+	done
 }
 
 @test "ckcheck scrub: a repair grants no more access than the file had when it last matched" {
