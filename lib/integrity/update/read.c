@@ -35,7 +35,7 @@ static bool has_unseen_edit(const struct manifest_edit_line *l, const struct upd
 
 	if (stamp_age(&job->stamp, &l->stamp) == STAMP_NEWER)
 		return false;
-	/* The stamp and the owner must be of one file, even if a user swaps names back and forth. */
+	/* The stamp and the owner must be of one file, even if a user keeps swapping names. */
 	if (job->hash.inode != job->stamp.inode)
 		return true;
 	if (listed_file_stat(l->name, job->hash.links, &st) < 0)
