@@ -110,7 +110,7 @@ $PWD/sub/large.damaged; remove it when you no longer need it"
 	seq 1000 >data
 	ckcheck protect data
 	keep_mtime data sed -i '1i inserted' data
-	run_tool strace -o trace -e inject=unlink:error=EBUSY \
+	run_tool strace -o trace -e inject=unlinkat:error=EBUSY \
 		ckcheck repair --purge --overwrite-newer data.par2
 	assert_output_is $'REPAIRED\tdata'
 	[[ $stderr == *'cannot remove '*'data.damaged: device or resource busy'* ]]
