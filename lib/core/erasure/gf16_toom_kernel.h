@@ -50,7 +50,7 @@ static void add_to(char *to, vector v)
 }
 
 /* Return the low nibbles of the bytes for a shift of 0, or the high nibbles for a shift of 4. */
-static vector nibbles_of(vector bytes, int shift)
+static vector nibbles_of(vector bytes, uint8_t shift)
 {
 	return INTRINSIC(srli_epi16)(bytes, shift) & INTRINSIC(set1_epi8)(15);
 }
