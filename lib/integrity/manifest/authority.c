@@ -11,9 +11,13 @@
 #include "base/mem.h"
 #include "base/path.h"
 #include "integrity/manifest/manifest_edit.h"
+#include "integrity/scan/hint_path.h"
+#include "os/log.h"
 #include "os/state_directory.h"
 
 #include "base/banned.h"
+
+#define SUGGESTED_DIRECTORY "/var/lib/ckcheck"
 
 /* Check a file, which need not exist, and its directory. `path` may be NULL. */
 static int check_file(const char *path, struct err *err)
@@ -50,4 +54,23 @@ int authority_check(const struct manifest_edit *l, const struct manifest_edit_op
 	if (hint != NULL)
 		*hint = '\0'; /* that hint is meant for daemons */
 	return r;
+}
+
+/* The command copies, because a user who has a file open could still write to it after a move. */
+void authority_log_hint(const struct manifest_edit *l)
+{
+	char *manifest = hint_path(l->path), *state = hint_path(l->state);
+	char *recovery = hint_path(l->recovery);
+
+	log_error("hint: keep the manifest in a directory that only root can write, and that has "
+		  "room for the recovery data; if no user has tampered with these files, run: "
+		  "mkdir -m 755 " SUGGESTED_DIRECTORY
+		  " && cp -RL --preserve=timestamps %s %s %s " SUGGESTED_DIRECTORY
+		  " && chmod -R go-w " SUGGESTED_DIRECTORY,
+		  manifest, state, recovery);
+	log_error("hint: then name the copies in the update, scrub and status commands, run these "
+		  "in the same directory as before, and remove the originals");
+	mem_free(recovery);
+	mem_free(state);
+	mem_free(manifest);
 }

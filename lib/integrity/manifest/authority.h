@@ -12,11 +12,6 @@
 struct manifest_edit;
 struct manifest_edit_options;
 
-/* The remedy for a failure of authority_check. */
-#define AUTHORITY_HINT \
-	"hint: run ckcheck as the owner of the files, or make root the only user who can change " \
-	"the manifest, its state, its recovery directory and the directories above them"
-
 /*
  * Return 0 if the caller is not root, or if only root can change the files of the archive, under
  * both the paths in `l` and the names in `options`. Otherwise return a negative errno. Call this
@@ -24,5 +19,8 @@ struct manifest_edit_options;
  */
 int authority_check(const struct manifest_edit *l, const struct manifest_edit_options *options,
 		    struct err *err) __attribute__((warn_unused_result));
+
+/* Log the remedy for a failure of authority_check, with a command that carries it out. */
+void authority_log_hint(const struct manifest_edit *l);
 
 #endif

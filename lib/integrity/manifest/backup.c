@@ -37,10 +37,10 @@ static bool is_identical(int source, const char *path, char *blocks)
 	return is_same;
 }
 
-/* Give the copy the owner and mode of the source, but no wider access. */
-static void copy_permissions(int source, int target, const struct stat *st)
+/* Give the copy the owner and mode of the source, but no wider access than `allowed`. */
+static void copy_permissions(int source, int target, const struct stat *st, mode_t allowed)
 {
-	mode_t mode = st->st_mode & 0666;
+	mode_t mode = st->st_mode & allowed;
 	bool has_group = fchown(target, st->st_uid, st->st_gid) == 0 ||
 			 fchown(target, (uid_t)-1, st->st_gid) == 0;
 
@@ -49,14 +49,14 @@ static void copy_permissions(int source, int target, const struct stat *st)
 	(void)fchmod(target, mode); /* some file systems do not support it */
 }
 
-static int copy_contents(int source, int target, char *block)
+static int copy_contents(int source, int target, mode_t allowed, char *block)
 {
 	struct stat st;
 	int r = fstat(source, &st) < 0 ? -errno : 0;
 	int64_t n = 1;
 
 	if (r == 0)
-		copy_permissions(source, target, &st);
+		copy_permissions(source, target, &st, allowed);
 	for (uint64_t offset = 0; r == 0 && n > 0; offset += (uint64_t)n) {
 		n = fd_read_at(source, block, LIMIT_BLOCK_BYTES, offset);
 		r = n < 0 ? (int)n : fd_write(target, span_of(block, (size_t)n));
@@ -69,8 +69,8 @@ static int copy_contents(int source, int target, char *block)
 	return r;
 }
 
-/* Copy `source` to `path`, and free `path`. */
-static enum exit_code copy_and_free(const char *source, char *path)
+/* Copy `source` to `path` with at most the mode `allowed`, and free `path`. */
+static enum exit_code copy_and_free(const char *source, char *path, mode_t allowed)
 {
 	char *blocks = mem_alloc((size_t)2 * LIMIT_BLOCK_BYTES);
 	struct file_replace file = FILE_REPLACE_INIT;
@@ -78,9 +78,10 @@ static enum exit_code copy_and_free(const char *source, char *path)
 	int fd = fd_open(source, O_RDONLY, 0), r = fd < 0 ? err_set_errno(&err, fd) : 0;
 
 	if (r == 0 && !is_identical(fd, path, blocks)) {
-		r = file_replace_open(&file, path, &err);
+		r = allowed == 0600 ? file_replace_open_private(&file, path, &err)
+				    : file_replace_open(&file, path, &err);
 		if (r == 0) {
-			r = copy_contents(fd, file.fd, blocks);
+			r = copy_contents(fd, file.fd, allowed, blocks);
 			r = r < 0 ? err_set_errno(&err, r) : file_replace_commit(&file, &err);
 		}
 	}
@@ -95,10 +96,10 @@ static enum exit_code copy_and_free(const char *source, char *path)
 
 enum exit_code backup_refresh(const char *source, const char *directory, const char *name)
 {
-	return copy_and_free(source, path_join(span_str(directory), span_str(name)));
+	return copy_and_free(source, path_join(span_str(directory), span_str(name)), 0600);
 }
 
 enum exit_code backup_keep_previous(const char *path)
 {
-	return copy_and_free(path, sidecars_path(path, SIDECAR_PREVIOUS));
+	return copy_and_free(path, sidecars_path(path, SIDECAR_PREVIOUS), 0666);
 }

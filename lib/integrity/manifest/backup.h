@@ -9,8 +9,8 @@
 
 /*
  * Atomically replace `name` in `directory` with a copy of `source`, unless the two already have the
- * same contents. The copy keeps the mtime of the source. Return EXIT_YES, or log the error and
- * return its exit status.
+ * same contents. The copy keeps the mtime and owner of the source, and has mode 0600. Return
+ * EXIT_YES, or log the error and return its exit status.
  */
 enum exit_code backup_refresh(const char *source, const char *directory, const char *name);
 

@@ -37,7 +37,8 @@ enum exit_code manifest_state_check_missing(const struct manifest_edit *l)
 
 	if (has_backup)
 		log_error("%s: the manifest is missing, but it has recovery data; hint: restore it "
-			  "with 'cp -p %s %s', or, for a new archive, use another "
+			  "with 'cp -p %s %s' and give it its former mode, or, for a new "
+			  "archive, use another "
 			  "--recovery-dir or remove %s",
 			  l->name, backup, l->name, l->recovery);
 	mem_free(backup);

@@ -143,7 +143,8 @@ bool state_source_check_manifest(const struct state_source *s, const struct stat
 		  "time",
 		  name);
 	if (is_copy(backup, recorded))
-		log_error("hint: restore its backup copy with: cp -p %s %s", backup, name);
+		log_error("hint: restore its backup copy with: cp --preserve=timestamps %s %s",
+			  backup, name);
 	else if (access(backup, F_OK) == 0)
 		log_error("hint: compare it with the backup copy %s, which is another version; "
 			  "after correcting it, run: touch %s",

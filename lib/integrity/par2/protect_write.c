@@ -93,9 +93,16 @@ char *protect_write_volume_path(const char *stem, size_t recovery_count)
 static void set_permissions(const struct protect_write *c, const struct file_replace *file,
 			    const char *path)
 {
-	if (c->hands_over)
+	if (c->is_private)
 		restore_hand_over(file->fd, file->dir_fd, c->stats, c->set->file_count);
 	restore_restrict(file->fd, path, c->stats, c->set->file_count);
+}
+
+static int open_output(const struct protect_write *c, struct file_replace *file, const char *path,
+		       struct err *err)
+{
+	return c->is_private ? file_replace_open_private(file, path, err)
+			     : file_replace_open_secret(file, path, err);
 }
 
 static int open_volumes(struct write_context *w, struct err *err)
@@ -116,7 +123,7 @@ static int open_volumes(struct write_context *w, struct err *err)
 		struct volume *v = &w->volumes[i];
 
 		v->name = volume_path(w->config->stem, v, total, largest);
-		r = file_replace_open_secret(&v->file, v->name, err);
+		r = open_output(w->config, &v->file, v->name, err);
 		if (r < 0)
 			r = err_wrap(err, r, "%s", v->name);
 		else
@@ -315,7 +322,7 @@ static int commit(struct write_context *w, struct err *err)
 	int r = 0;
 
 	buf_addf(&name, "%s.par2", w->config->stem);
-	r = file_replace_open_secret(&index, name.data, err);
+	r = open_output(w->config, &index, name.data, err);
 	if (r == 0) {
 		set_permissions(w->config, &index, name.data);
 		r = fd_write(index.fd, buf_span(&w->packets));

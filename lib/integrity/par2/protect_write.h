@@ -25,7 +25,7 @@ struct protect_write {
 	const char *stem; /* the new files are "STEM.par2" and "STEM.vol..." */
 	size_t recovery_count; /* total number of recovery blocks */
 	bool has_one_volume; /* which holds the checksums only once, at its start */
-	bool hands_over; /* apply restore_hand_over to the new files */
+	bool is_private; /* the new files get mode 0600, and restore_hand_over is applied */
 	struct span first_packet; /* written before each copy of the checksums; may be empty */
 	uint64_t jobs; /* number of threads; 0: one per processor */
 	struct progress *progress; /* counts the bytes read; may be NULL */

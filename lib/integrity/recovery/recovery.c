@@ -202,7 +202,8 @@ enum exit_code recovery_open(struct recovery *r, const char *directory, struct m
 
 	if (error == 0)
 		return EXIT_YES;
-	log_error("%s", err.text);
+	log_error("%s%s", err.text,
+		  error == -EACCES ? "; hint: run all jobs as the user who owns its files" : "");
 	return exit_from_errno(error);
 }
 

@@ -23,6 +23,8 @@
 #include "integrity/recovery/set_sources.h"
 #include "integrity/repair/restore.h"
 #include "integrity/repair/writers.h"
+#include "integrity/scan/failure_sample.h"
+#include "integrity/scan/hint_path.h"
 #include "os/clock.h"
 #include "os/fd.h"
 #include "os/log.h"
@@ -48,6 +50,7 @@ struct set_repair {
 	const struct recovery_repair_options *options;
 	struct repair_target *targets;
 	size_t target_count;
+	bool has_distrusted; /* a repair was refused because authority_check has failed */
 	const struct recovery_set *set; /* the fields from here on describe the current set */
 	struct candidate *candidates;
 	size_t count;
@@ -96,18 +99,33 @@ static bool has_changed_owner(const struct candidate *p)
 	       (p->seen.st_nlink > 0 && p->seen.st_uid != then->access.uid);
 }
 
+static void log_new_owner(const struct set_repair *s, const struct candidate *p)
+{
+	const struct manifest_edit_line *line = p->target->line;
+	const unsigned former = line->stamp.access.uid, uid = p->seen.st_uid;
+	char *path = hint_path(line->name);
+
+	log_error("cannot repair %s: its owner has changed from uid %u to uid %u; hint: 'ckcheck "
+		  "scrub --restore PATH %s' restores the contents, but gives the file back to uid "
+		  "%u; if the new owner is right, as after chown -R, then run: chown -h %u:%u %s",
+		  line->name, former, uid, s->lines->name, former, uid, (unsigned)p->seen.st_gid,
+		  path);
+	mem_free(path);
+}
+
 /*
  * Return whether the contents may be written, or log why not. A user who can write the directory
  * can put a file in the place of another, and must not receive the contents of that one.
  */
-static bool is_authorized(const struct set_repair *s, const struct candidate *p)
+static bool is_authorized(struct set_repair *s, const struct candidate *p)
 {
 	const struct manifest_edit_line *line = p->target->line;
 	const struct file_access *access = &line->stamp.access;
 
-	if (!s->lines->is_trusted)
+	s->has_distrusted = !s->lines->is_trusted;
+	if (s->has_distrusted)
 		log_error("cannot repair %s: root does not repair files from this archive, because "
-			  "%s; " AUTHORITY_HINT,
+			  "%s",
 			  line->name, s->lines->distrust.text);
 	else if (s->options->is_forced || (access->mode != 0 && !has_changed_owner(p)))
 		return true;
@@ -120,10 +138,7 @@ static bool is_authorized(const struct set_repair *s, const struct candidate *p)
 			  "use 'ckcheck scrub --restore PATH %s'",
 			  line->name, s->lines->name);
 	else
-		log_error("cannot repair %s: its owner has changed from uid %u to uid %u; hint: "
-			  "'ckcheck scrub --restore PATH %s' restores both contents and owner",
-			  line->name, (unsigned)access->uid, (unsigned)p->seen.st_uid,
-			  s->lines->name);
+		log_new_owner(s, p);
 	return false;
 }
 
@@ -383,6 +398,25 @@ static int save_old_version(struct set_repair *s, const struct candidate *p, str
 	return 0;
 }
 
+/* Warn if the caller was not allowed to give the replacement to the file's owner. */
+static void warn_if_taken(const struct candidate *p, const struct stat *written)
+{
+	const struct manifest_edit_line *line = p->target->line;
+	const struct file_access *former = &line->stamp.access;
+	const bool was_owned = p->seen.st_nlink > 0 && p->seen.st_uid == former->uid;
+	char *path;
+
+	if (former->mode == 0 || written->st_uid == former->uid)
+		return;
+	path = hint_path(line->name);
+	log_warning("%s: the repaired file belongs to uid %u instead of uid %u; hint: to give it "
+		    "back, run as root: chown -h %u:%u %s",
+		    line->name, (unsigned)written->st_uid, (unsigned)former->uid,
+		    (unsigned)former->uid, (unsigned)(was_owned ? p->seen.st_gid : former->gid),
+		    path);
+	mem_free(path);
+}
+
 /* Save the old version, and move the checked replacement into place. */
 static int commit_file(struct set_repair *s, const struct candidate *p, struct restore *file,
 		       struct err *err)
@@ -412,6 +446,7 @@ static int commit_file(struct set_repair *s, const struct candidate *p, struct r
 					 .inode = file->written.st_ino,
 					 .access = file_access_of(&file->written) };
 
+		warn_if_taken(p, &file->written);
 		finish_file(s, p, fd, written);
 	}
 	(void)fd_close(fd); /* the file has been synced, or is discarded */
@@ -561,6 +596,51 @@ static void repair_candidate(struct set_repair *s, const struct candidate *p)
 						     : OUTCOME_FAILED;
 }
 
+/* Return whether member m is no candidate, and its file f has been moved, deleted or edited. */
+static bool is_changed_neighbor(const struct set_repair *s, size_t m, size_t f)
+{
+	const struct recovery_member *member = &s->set->members[m];
+	const struct manifest_edit_line *line = recovery_line_of(s->recovery, member);
+	const struct stat *st = &s->sources.blocks.stats[f];
+
+	for (size_t i = 0; i < s->count; i++)
+		if (s->candidates[i].member == member)
+			return false;
+	return line == NULL || st->st_nlink == 0 || line->condition == CONDITION_EDITED ||
+	       (line->condition == CONDITION_GOOD && stamp_of(st).mtime_ns != line->stamp.mtime_ns);
+}
+
+/* If the set has too few recovery blocks only because other files have changed, name those. */
+static void log_changed_neighbors(const struct set_repair *s)
+{
+	const struct blocks *b = &s->sources.blocks;
+	struct failure_sample names = { .count = 0 };
+	size_t count = 0, lost = 0;
+
+	for (size_t m = 0; m < s->set->member_count; m++) {
+		const size_t f = s->sources.files[m];
+		const size_t n =
+			f == SIZE_MAX ? 0 : blocks_count_lost(b, &b->volumes->set->files[f]);
+
+		if (n == 0 || !is_changed_neighbor(s, m, f))
+			continue;
+		failure_sample_add(&names, b->sources[f]);
+		count++;
+		lost += n;
+	}
+	if (count > 0 && b->lost <= lost + b->volumes->recovery_count) {
+		log_error("%zu of the lost blocks belong to %zu other file%s of the set that "
+			  "%s missing or edited%s",
+			  lost, count, count == 1 ? "" : "s", count == 1 ? "is" : "are",
+			  failure_sample_text(&names));
+		log_error(
+			"hint: the repair is still possible: if those files were moved within the "
+			"archive, run the usual update command; otherwise put them back as they "
+			"were; then repeat the repair");
+	}
+	failure_sample_release(&names);
+}
+
 /* Repair s->candidates, whose targets are set, from s->set. */
 static void repair_from_set(struct set_repair *s)
 {
@@ -583,6 +663,8 @@ static void repair_from_set(struct set_repair *s)
 		for (size_t i = 0; i < s->count; i++)
 			if (!is_done(s->candidates[i].target))
 				repair_candidate(s, &s->candidates[i]);
+		if (s->solve_result == -ENODATA)
+			log_changed_neighbors(s);
 		rebuild_release(&s->rebuild);
 	}
 	set_sources_release(&s->sources);
@@ -635,6 +717,8 @@ void recovery_repair(struct recovery *r, struct repair_target *targets, size_t c
 			s.candidates[s.count++].target = attempts[i].target;
 		repair_from_set(&s);
 	}
+	if (s.has_distrusted)
+		authority_log_hint(s.lines);
 	mem_free(s.candidates);
 	mem_free(attempts);
 }

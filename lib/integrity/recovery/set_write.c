@@ -297,7 +297,7 @@ static int write_files(struct draft *d, const char *stem, struct err *err)
 					      .stem = stem,
 					      .recovery_count = d->head.recovery_count,
 					      .has_one_volume = true,
-					      .hands_over = true,
+					      .is_private = true,
 					      .first_packet = buf_span(&packet),
 					      .jobs = w->options->jobs,
 					      .progress = hash_pool_progress(w->pool),

@@ -137,8 +137,8 @@ static bool log_finding(struct scrub *s, const struct totals *t, enum finding fi
 /* The hints cannot spell out a command, because it needs the options of the user's own jobs. */
 static void log_failures(struct scrub *s, const struct totals *t)
 {
-	static const char accept[] =
-		"to keep a file as it is, add --accept PATH to the usual update command once";
+	static const char accept[] = "only if you changed a file yourself, add --accept PATH to "
+				     "the usual update command once";
 	const bool has_tried = s->config->is_repairing || s->config->restored.count > 0;
 
 	(void)log_finding(s, t, FINDING_UNKNOWN, "", EXIT_UNAVAILABLE);
@@ -149,6 +149,9 @@ static void log_failures(struct scrub *s, const struct totals *t)
 	if (log_finding(s, t, FINDING_CORRUPT, " (corrupt)", EXIT_NO)) {
 		if (!has_tried && s->recovery.set_count > 0)
 			log_error("hint: run the scrub again with --repair");
+		else if (s->recovery.directory == NULL)
+			log_error("hint: run the scrub with --repair when the recovery "
+				  "directory can be read");
 		else
 			log_error(
 				"hint: if a file cannot be repaired, restore it from a backup; %s",

@@ -168,6 +168,10 @@ static void log_stop(const struct update *u, const struct census *c, uint64_t li
 	log_error("stopped updating %s: no edit or deletion was recorded; hint: to list all "
 		  "changes, run the update with --dry-run and without -q",
 		  name);
+	log_error(
+		"hint: if they are not deliberate, do not use --force: the old checksums and any "
+		"recovery sets are untouched; mount the missing disk, or restore the files from a "
+		"backup and verify them with scrub");
 	log_error("hint: if they are deliberate, run it once with --force");
 	if (is_too_many)
 		log_error(

@@ -188,6 +188,7 @@ static enum exit_code renew_and_record(struct update *u, struct recovery *r)
 	h->redundancy = u->config->redundancy;
 	h->has_recovery_option = u->lines.has_recovery_option;
 	h->is_renewing = !is_renewed;
+	h->is_distrusted = !u->lines.is_trusted;
 	recovery_record_store(r, is_renewed);
 	return code;
 }
@@ -204,10 +205,12 @@ static void protect(struct update *u)
 	if (code == EXIT_YES && u->config->is_dry_run) {
 		code = renew_sets(u, &r);
 	} else if (code == EXIT_YES) {
-		if (!u->lines.is_trusted)
+		if (!u->lines.is_trusted) {
 			log_warning("%s: root will not repair files from this archive, because "
-				    "%s; " AUTHORITY_HINT,
+				    "%s",
 				    u->lines.name, u->lines.distrust.text);
+			authority_log_hint(&u->lines);
+		}
 		repair_known_damage(u, &r);
 		/* The copies come first too, because the first renewal may take days. */
 		if (r.set_count == 0)

@@ -46,6 +46,7 @@ expect_stop()
 		assert_output_is ''
 		assert_stderr_has "$1"
 		assert_stderr_has '--force'
+		assert_stderr_has 'if they are not deliberate, do not use --force'
 		cmp S old
 	done
 }

@@ -177,3 +177,88 @@ substitute()
 		[ "$(stat -c '%u %a' p/s)" = '0 600' ]
 	done
 }
+
+# as_user UID ARGUMENT...: run ckcheck as a member of group 12346. It may search any directory,
+# because those above the test's directory and the program may be private.
+as_user()
+{
+	setpriv --reuid "$1" --regid 12346 --clear-groups --inh-caps +dac_read_search \
+		--ambient-caps +dac_read_search ckcheck "${@:2}"
+}
+
+# suggested: print the first command that $stderr suggests.
+suggested()
+{
+	sed -n 's/.*run\( as root\)\{0,1\}: //p' <<<"$stderr" | head -n 1
+}
+
+@test "ckcheck update: recovery data is private even in a public recovery directory" {
+	local plain=(setpriv --bounding-set '-dac_override,-dac_read_search')
+
+	make_archive
+	mkdir -m 755 meta/T.recovery
+	ckcheck update -q --protect 100% meta/T p/private
+	smash p/private/b
+	ckcheck scrub -q --repair meta/T
+	[ "$(find meta/T.recovery -type f ! -name owner ! -name index.tsv -printf '%m\n' |
+		uniq -c | xargs)" = '5 600' ]
+
+	chown -R 12345 meta p
+	run -0 "${plain[@]}" ckcheck status --exit-code meta/T
+	chown 0 meta meta/T meta/T.state
+	chmod 755 p/private
+	smash p/private/b
+	run ! --separate-stderr "${plain[@]}" ckcheck scrub -q --repair meta/T
+	assert_stderr_has 'p/private/b: the recovery directory cannot be read'
+	[[ $stderr != *backup* ]]
+}
+
+@test "ckcheck scrub: a repair that changes the owner says how to give the file back" {
+	local file="p/it's \$(a)"
+
+	make_archive
+	as_user 12348 --version || skip 'the user cannot be changed'
+	mv p/a "$file"
+	chmod 2775 p
+	chown 12348 meta
+	as_user 12348 update -q --protect 100% meta/T p
+	smash "$file"
+	run -0 --separate-stderr as_user 12348 scrub -q --repair meta/T
+	assert_stderr_has 'belongs to uid 12348 instead of uid 12345'
+	eval "$(suggested)"
+	[ "$(stat -c %u:%g "$file")" = 12345:12346 ]
+}
+
+@test "ckcheck scrub: after chown -R, the hint leads to a repaired file with the new owner" {
+	make_archive
+	smash p/a
+	chown -R 12348:12349 p
+	run -1 --separate-stderr ckcheck scrub -q --repair meta/S
+	assert_stderr_has 'gives the file back to uid 12345'
+	ckcheck scrub -q --restore p/a meta/S
+	eval "$(suggested)"
+	[ "$(stat -c %u:%g p/a)" = 12348:12349 ]
+}
+
+@test "ckcheck status: warns if root will not repair, and the suggested command helps" {
+	make_archive
+	mv meta/S.recovery meta/sets
+	ln -s sets meta/S.recovery
+	chown -R 12345:12346 meta
+	chmod -R g+w meta
+	chmod 2775 meta
+	run -0 --separate-stderr ckcheck update -q --protect 100% meta/S p
+	command=$(suggested)
+	run -1 ckcheck status --exit-code meta/S
+	assert_output_has 'root will not repair'
+	smash p/a
+	run -1 --separate-stderr ckcheck scrub -q --repair meta/S
+	[ "$(suggested)" = "$command" ]
+
+	eval "${command//\/var\/lib\/ckcheck/safe}"
+	rm -r meta
+	ckcheck scrub -q --repair safe/S
+	cmp good/a p/a
+	[ -z "$(ckcheck update -q --protect 100% safe/S p 2>&1)" ]
+	ckcheck status --exit-code safe/S
+}

@@ -298,3 +298,21 @@ needs_root()
 	run -0 ckcheck scrub -q S
 	assert_output_is ''
 }
+
+@test "ckcheck scrub: a failed repair names the moved and edited files that prevent it" {
+	mkdir p
+	for i in $(seq 20); do
+		head -c 40000 /dev/urandom >"p/$i"
+	done
+	touch -d '2020-01-01 00:00:00.5' p/*
+	ckcheck update -q --protect 15% S p
+	smash p/1
+	mkdir p/moved
+	mv p/[2-5] p/moved
+	head -c 40000 /dev/urandom >p/6
+	run -1 --separate-stderr ckcheck scrub -q --repair S
+	assert_stderr_has '5 other files of the set that are missing or edited: p/2, p/3'
+	assert_stderr_has 'only if you changed a file yourself, add --accept'
+	run -0 --separate-stderr ckcheck update -q --delete --protect 15% S p
+	assert_output_is $'REPAIRED\tp/1'
+}
