@@ -30,7 +30,7 @@ struct walk {
 	unsigned links;
 	uid_t link_owner; /* of the untrusted links so far; 0 if there were none */
 	bool has_several_owners;
-	bool is_link_held; /* link_owner owns the directory of the last such link, but not the link */
+	bool is_link_held; /* the last such link is root's, in a directory of link_owner */
 	bool is_exposed; /* strict: another user can rename a directory that was entered */
 	char link_name[NAME_MAX + 1]; /* of the last untrusted link */
 };

@@ -1,13 +1,16 @@
 /*
- * Decides whether root may repair files from an archive.
+ * Decides whether root may protect an archive, and repair files from it.
  *
  * A user who can change or replace the manifest, the state or the recovery directory could choose
- * the names, contents and owners of the files that a repair writes.
+ * the names, contents and owners of the files that a repair writes, and the files that root reads.
  */
 #ifndef INTEGRITY_MANIFEST_AUTHORITY_H
 #define INTEGRITY_MANIFEST_AUTHORITY_H
 
+#include <stdbool.h>
+
 #include "base/err.h"
+#include "cli/opt.h"
 
 struct manifest_edit;
 struct manifest_edit_options;
@@ -20,7 +23,19 @@ struct manifest_edit_options;
 int authority_check(const struct manifest_edit *l, const struct manifest_edit_options *options,
 		    struct err *err) __attribute__((warn_unused_result));
 
+/* Like authority_check, but examine only the manifest, and return whether it passes. */
+bool authority_trusts_manifest(const struct manifest_edit *l);
+
+/* Log why root does not protect an archive that has failed authority_check. Return EXIT_DENIED. */
+enum exit_code authority_refuse_protect(const struct manifest_edit *l);
+
 /* Log the remedy for a failure of authority_check, with a command that carries it out. */
 void authority_log_hint(const struct manifest_edit *l);
+
+/*
+ * Return whether the loaded names may be read. If l->is_confined is set, they must all be
+ * below the working directory or one of `directories`; otherwise log an error and return false.
+ */
+bool authority_allows_names(const struct manifest_edit *l, struct opt_operands directories);
 
 #endif

@@ -3,6 +3,7 @@
  */
 #include "integrity/manifest/manifest_edit.h"
 
+#include <errno.h>
 #include <string.h>
 
 #include "base/assert.h"
@@ -78,6 +79,8 @@ enum exit_code manifest_edit_open(struct manifest_edit *l,
 		log_error("--state: %s is the manifest itself", state);
 		return EXIT_USAGE;
 	}
+	if (options->needs_trust && authority_check(l, options, &l->distrust) == -EACCES)
+		return authority_refuse_protect(l);
 	if (state != NULL && !sidecars_may_hold_state(state, STATE_FILE_MAGIC))
 		return EXIT_USAGE;
 	code = mac_read_key(options->hmac, &l->key);
@@ -87,6 +90,7 @@ enum exit_code manifest_edit_open(struct manifest_edit *l,
 		code = acquire_locks(l);
 		l->is_locked = code == EXIT_YES;
 		l->is_trusted = authority_check(l, options, &l->distrust) == 0;
+		l->is_confined = !l->is_trusted && !authority_trusts_manifest(l);
 		l->exists =
 			stat(l->path, &l->before) == 0; /* it may have been replaced meanwhile */
 	}

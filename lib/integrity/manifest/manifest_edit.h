@@ -48,6 +48,7 @@ struct manifest_edit_options {
 	const char *hmac; /* path of the HMAC key file, or NULL */
 	enum manifest_edit_mode mode;
 	bool is_dry_run; /* take no lock; the caller does not save */
+	bool needs_trust; /* return EXIT_DENIED if authority_check finds another user */
 };
 
 /*
@@ -100,6 +101,7 @@ struct manifest_edit {
 	enum exit_code read_code;
 	bool is_trusted; /* the caller writes, and authority_check has passed (authority.h) */
 	struct err distrust; /* the reason if it has failed */
+	bool is_confined; /* the caller writes, and authority_trusts_manifest has failed too */
 	struct stat before; /* metadata of the manifest when it was opened or last saved */
 	const char *name; /* the manifest's name, as the user typed it */
 	char *path, *state, *recovery; /* absolute paths; the last two need not exist */

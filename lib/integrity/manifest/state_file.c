@@ -56,7 +56,6 @@ static void list_fields(struct state_header *h, uint64_t *fields[static FIELDS_M
 		&h->history.unprotected_files,
 		&h->history.recovery_bytes,
 		&h->history.redundancy_left,
-		&h->history.is_distrusted,
 	};
 
 	for (size_t i = 0; i < FIELDS_MAX; i++)

@@ -62,7 +62,6 @@ struct archive_history {
 	uint64_t follows_links; /* 1 if the last update had -L, which scrub then also obeys */
 	uint64_t update_result, scrub_result; /* enum run_result, for the last run of each */
 	uint64_t is_renewing; /* update --protect has saved changes, but has not renewed the sets */
-	uint64_t is_distrusted; /* the last update --protect failed authority_check */
 	/* The other fields belong to recovery/recovery_record.h. */
 	uint64_t redundancy; /* the last argument of --protect; 0 if the archive is not protected */
 	uint64_t has_recovery_option; /* that update was given --recovery-dir */

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "base/mem.h"
+#include "integrity/manifest/authority.h"
 #include "integrity/manifest/entry_name.h"
 #include "integrity/manifest/line_verdict.h"
 #include "integrity/recovery/recovery_record.h"
@@ -184,6 +185,7 @@ enum exit_code scrub_run(const struct scrub_config *config, struct opt_operands 
 			 struct out *out)
 {
 	struct scrub s = { .config = config, .out = out };
+	const struct opt_operands no_directories = { .count = 0 };
 	struct chdir_scope visit;
 	enum exit_code code;
 
@@ -196,6 +198,9 @@ enum exit_code scrub_run(const struct scrub_config *config, struct opt_operands 
 	s.start_ms = clock_now_ms(); /* waiting for the lock does not use the budget */
 	if (code == EXIT_YES && !chdir_enter(&visit, config->check.directory)) {
 		code = EXIT_NO_INPUT;
+	} else if (code == EXIT_YES && !authority_allows_names(&s.lines, no_directories)) {
+		code = EXIT_DENIED;
+		chdir_leave(&visit);
 	} else if (code == EXIT_YES) {
 		manifest_edit_match_names(&s.lines, NULL, NULL);
 		if (config->restored.count > 0)

@@ -226,10 +226,6 @@ void archive_status_collect(struct archive_status *s, const struct archive_statu
 			"its files were edited, deleted or damaged; restore those that were not "
 			"changed deliberately before the next update renews the set; status "
 			"--sets shows the set");
-	if (h->is_distrusted != 0 && h->redundancy > 0)
-		add_fixed_problem(s, NAGIOS_WARNING, "root will not repair files from this archive",
-				  "keep the manifest in a directory that only root can write; the "
-				  "usual update command prints how to move it");
 	check_disk(s);
 	check_jobs(s, in->now_s, in->max_age_s);
 }

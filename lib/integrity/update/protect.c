@@ -2,6 +2,7 @@
  * The manifest is saved before the sets are renewed. If the process is killed in between, the next
  * run finds the stale sets by comparing them with the manifest.
  */
+#include "integrity/manifest/authority.h"
 #include "integrity/update/protect.h"
 
 #include <errno.h>
@@ -11,7 +12,6 @@
 
 #include "base/mem.h"
 #include "base/path.h"
-#include "integrity/manifest/authority.h"
 #include "integrity/recovery/recovery_owner.h"
 #include "integrity/recovery/recovery_record.h"
 #include "integrity/recovery/recovery_renew.h"
@@ -188,7 +188,6 @@ static enum exit_code renew_and_record(struct update *u, struct recovery *r)
 	h->redundancy = u->config->redundancy;
 	h->has_recovery_option = u->lines.has_recovery_option;
 	h->is_renewing = !is_renewed;
-	h->is_distrusted = !u->lines.is_trusted;
 	recovery_record_store(r, is_renewed);
 	return code;
 }
@@ -200,17 +199,14 @@ static void protect(struct update *u)
 
 	if (code == EXIT_YES)
 		code = prepare_directory(u, &r);
+	/* The archive may have changed since the check that preceded the lock. */
+	if (code == EXIT_YES && !u->config->is_dry_run && !u->lines.is_trusted)
+		code = authority_refuse_protect(&u->lines);
 	if (code == EXIT_YES)
 		code = recovery_owner_claim(&r, u->config->is_dry_run != 0);
 	if (code == EXIT_YES && u->config->is_dry_run) {
 		code = renew_sets(u, &r);
 	} else if (code == EXIT_YES) {
-		if (!u->lines.is_trusted) {
-			log_warning("%s: root will not repair files from this archive, because "
-				    "%s",
-				    u->lines.name, u->lines.distrust.text);
-			authority_log_hint(&u->lines);
-		}
 		repair_known_damage(u, &r);
 		/* The copies come first too, because the first renewal may take days. */
 		if (r.set_count == 0)

@@ -6,6 +6,7 @@
 #include "integrity/update/update.h"
 
 #include "base/mem.h"
+#include "integrity/manifest/authority.h"
 #include "integrity/manifest/mac.h"
 #include "integrity/update/mount_points.h"
 #include "integrity/scan/chdir.h"
@@ -186,7 +187,8 @@ enum exit_code update_run(const struct update_config *c, struct opt_operands ope
 						       .state = c->state,
 						       .recovery = c->recovery,
 						       .hmac = c->check.hmac,
-						       .is_dry_run = c->is_dry_run != 0 };
+						       .is_dry_run = c->is_dry_run != 0,
+						       .needs_trust = c->redundancy > 0 };
 	struct update u = { .config = c, .out = out, .result = RUN_REFUSED };
 	struct chdir_scope visit;
 
@@ -212,6 +214,9 @@ enum exit_code update_run(const struct update_config *c, struct opt_operands ope
 		former_load(&u);
 	if (u.code == EXIT_YES && !chdir_enter(&visit, c->check.directory)) {
 		u.code = EXIT_NO_INPUT;
+	} else if (u.code == EXIT_YES && !authority_allows_names(&u.lines, directories)) {
+		u.code = EXIT_DENIED;
+		chdir_leave(&visit);
 	} else if (u.code == EXIT_YES && !survey_choose_links(&u)) {
 		u.code = EXIT_NO;
 		chdir_leave(&visit);

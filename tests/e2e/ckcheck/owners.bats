@@ -136,11 +136,40 @@ substitute()
 	done
 	ckcheck scrub -q --repair meta/S
 	cmp good/s p/s
+}
 
+@test "ckcheck update: root refuses --protect if another user can change the manifest" {
+	make_archive
 	chown 12345 meta
-	run -0 --separate-stderr ckcheck update -q --protect 100% meta/S p
-	assert_stderr_has 'root will not repair'
-	assert_stderr_has 'meta belongs to another user'
+	echo new >p/new
+	before=$(ls -lR --full-time meta)
+	for manifest in meta/S meta/new; do
+		run -77 --separate-stderr ckcheck update -q --protect 100% "$manifest" p
+		assert_stderr_has 'meta belongs to another user'
+	done
+	[ "$(ls -lR --full-time meta)" = "$before" ]
+}
+
+@test "ckcheck update, scrub: another user's manifest cannot make root read outside the tree" {
+	make_archive
+	echo secret >token
+	chown 12345 meta
+	cd p
+	ckcheck update -q ../meta/T "$PWD" ../good
+	cp ../meta/T ../listed
+	for name in "${PWD%/p}/token" ../token ../good/../token "$PWD/../token" .//../token; do
+		rm -f ../meta/T*
+		{ cat ../listed && printf '%064d  %s
+' 0 "$name"; } >../meta/T
+		touch -d 2001-01-01 ../meta/T
+		run -77 --separate-stderr ckcheck update -q ../meta/T ../good
+		assert_stderr_has 'token, which is outside'
+		run -1 grep -r "$(sha256sum <../token | cut -c 1-64)" ../meta
+	done
+	sha256sum a ../token >../meta/U
+	run -77 ckcheck scrub ../meta/U
+	sha256sum a "$PWD/s" >../meta/V
+	ckcheck scrub -q ../meta/V
 }
 
 @test "ckcheck scrub: a read-only or full recovery disk does not prevent a repair" {
@@ -240,17 +269,15 @@ suggested()
 	[ "$(stat -c %u:%g p/a)" = 12348:12349 ]
 }
 
-@test "ckcheck status: warns if root will not repair, and the suggested command helps" {
+@test "ckcheck update: if root refuses an archive, the suggested command helps" {
 	make_archive
 	mv meta/S.recovery meta/sets
 	ln -s sets meta/S.recovery
 	chown -R 12345:12346 meta
 	chmod -R g+w meta
 	chmod 2775 meta
-	run -0 --separate-stderr ckcheck update -q --protect 100% meta/S p
+	run -77 --separate-stderr ckcheck update -q --protect 100% meta/S p
 	command=$(suggested)
-	run -1 ckcheck status --exit-code meta/S
-	assert_output_has 'root will not repair'
 	smash p/a
 	run -1 --separate-stderr ckcheck scrub -q --repair meta/S
 	[ "$(suggested)" = "$command" ]

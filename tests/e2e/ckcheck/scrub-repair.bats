@@ -235,7 +235,7 @@ needs_root()
 	mkdir p
 	unshare -m mount -t tmpfs none p 2>/dev/null || skip 'nothing can be mounted'
 	export -f make_archive smash keep_mtime
-	run -0 --separate-stderr unshare -m bash -ec 'mount -t tmpfs -o size=450K none p
+	run -0 --separate-stderr unshare -m bash -ec 'mount -t tmpfs -o size=450K,mode=755 none p
 		make_archive; smash p/a; cp p/a damaged
 		ckcheck scrub -q --repair S || echo $?
 		cmp damaged p/a; ls -A p

@@ -345,7 +345,7 @@ repair_with_par2()
 	mkdir disk
 	unshare -m mount -t tmpfs none disk 2>/dev/null || skip 'nothing can be mounted'
 	make_files tree 4 500000
-	run_tool unshare -m sh -c 'mount -t tmpfs -o size=1m none disk
+	run_tool unshare -m sh -c 'mount -t tmpfs -o size=1m,mode=755 none disk
 		update="ckcheck update -q --protect 5 --recovery-dir disk/r SUMS tree"
 		$update; ls disk/r >before
 		cat /dev/zero >disk/filler 2>/dev/null

@@ -188,7 +188,8 @@ in_days()
 	make_archive
 	rot p/b
 	# shellcheck disable=SC2016 # the inner shell expands it
-	run -0 unshare -m sh -c 'mount -t tmpfs -o size=1M none disk; cp -a S* p disk; cd disk
+	run -0 unshare -m sh -c 'mount -t tmpfs -o size=1M,mode=755 none disk; cp -a S* p disk
+		cd disk
 		try() { ckcheck scrub -q S; echo "scrub $?"; ckcheck status --exit-code S; }
 		mount -o remount,ro "$PWD"; try
 		mount -o remount,rw "$PWD"; cat /dev/zero >fill; try; true'

@@ -3,21 +3,26 @@
  * whose last component is $BEFORE_NAME.
  */
 #include <fcntl.h>
+#include <spawn.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
 static void run_command(const char *path)
 {
 	const char *name = getenv("BEFORE_NAME"), *slash = strrchr(path, '/');
+	char shell[] = "sh", option[] = "-c";
+	char *argv[] = { shell, option, getenv("BEFORE_COMMAND"), NULL };
+	pid_t pid;
 
 	if (name == NULL || strcmp(slash == NULL ? path : slash + 1, name) != 0)
 		return;
 	unsetenv("BEFORE_NAME");
-	if (system(getenv("BEFORE_COMMAND")) != 0)
-		abort();
+	if (posix_spawn(&pid, "/bin/sh", NULL, NULL, argv, environ) == 0)
+		waitpid(pid, NULL, 0);
 }
 
 int mkdirat(int dir_fd, const char *path, mode_t mode)
