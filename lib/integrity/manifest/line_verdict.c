@@ -24,6 +24,7 @@ static enum file_condition set_condition(struct manifest_edit *l, struct manifes
 					 enum file_condition condition)
 {
 	line->condition = (uint8_t)condition;
+	line->is_denied = false;
 	l->is_cache_changed = true;
 	return condition;
 }
@@ -74,8 +75,10 @@ enum file_condition line_verdict_record(struct manifest_edit *l, struct manifest
 	}
 	if (job->verdict == HASH_MISSING)
 		return set_condition(l, line, CONDITION_MISSING);
-	if (job->verdict == HASH_UNREADABLE)
-		return set_condition(l, line, CONDITION_UNREADABLE);
+	if (job->verdict == HASH_UNREADABLE) {
+		line_verdict_set_unreadable(l, line, job);
+		return CONDITION_UNREADABLE;
+	}
 	if (listed_file_stat(line->name, job->links, &st) < 0)
 		return set_condition(l, line, CONDITION_MISSING);
 	now = stamp_of(&st);
@@ -97,9 +100,18 @@ enum file_condition line_verdict_record(struct manifest_edit *l, struct manifest
 
 void line_verdict_suspect_restore(struct manifest_edit_line *line, const struct stamp *now)
 {
-	if (line->condition == CONDITION_UNREADABLE &&
+	if (line->condition == CONDITION_UNREADABLE && !line->is_denied &&
 	    change_classify(now, &line->stamp) == CHANGE_EDIT)
 		line->stamp = stamp_of_failed(&line->stamp, &line->stamp, SPAN_LITERAL(""));
+}
+
+void line_verdict_set_unreadable(struct manifest_edit *l, struct manifest_edit_line *line,
+				 const struct hash_job *job)
+{
+	const bool had_error = line->condition == CONDITION_UNREADABLE && !line->is_denied;
+
+	(void)set_condition(l, line, CONDITION_UNREADABLE); /* returns its argument */
+	line->is_denied = job->is_denied && !had_error;
 }
 
 void line_verdict_set_missing(struct manifest_edit *l, struct manifest_edit_line *line)

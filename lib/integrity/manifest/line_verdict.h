@@ -22,10 +22,14 @@ enum file_condition line_verdict_record(struct manifest_edit *l, struct manifest
 
 /*
  * Call this before classifying a file that differs and has the stamp `now`. If the file was
- * unreadable and has been written since, give the line a failed stamp: the write may be a bad
- * restore.
+ * unreadable, other than for lack of permission, and has been written since, give the line a failed
+ * stamp: the write may be a bad restore.
  */
 void line_verdict_suspect_restore(struct manifest_edit_line *line, const struct stamp *now);
+
+/* Record that `job` could not read the line's file. */
+void line_verdict_set_unreadable(struct manifest_edit *l, struct manifest_edit_line *line,
+				 const struct hash_job *job);
 
 /* Record that the line's file is missing. */
 void line_verdict_set_missing(struct manifest_edit *l, struct manifest_edit_line *line);

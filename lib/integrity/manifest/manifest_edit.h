@@ -76,6 +76,8 @@ struct manifest_edit_line {
 	uint8_t mount_level; /* where its mount point is; 0 if unknown (mount_points.h) */
 	bool omits_digits : 1; /* private: the text lacks its start, the digest in lower case */
 	bool has_extra : 1; /* private: a struct extra precedes the digest in memory */
+	bool is_denied : 1; /* CONDITION_UNREADABLE is due only to a lack of permission */
+	bool is_reached : 1; /* in a first line: update's walk has found the file by this name */
 	bool is_change_reported : 1, is_failure_reported : 1; /* set only in a file's first line */
 };
 

@@ -130,6 +130,7 @@ static void on_record(void *context, const struct state_record *record)
 	line->stamp = record->stamp;
 	line->verified_s = record->verified_s <= d->now_s ? record->verified_s : 0;
 	line->condition = record->condition;
+	line->is_denied = record->is_denied != 0;
 	line->marks = record->marks;
 	line->mount_level = record->mount_level;
 }
@@ -186,6 +187,7 @@ void manifest_state_write(const struct manifest_edit *l, const struct manifest_i
 						     .stamp = line->stamp,
 						     .verified_s = line->verified_s,
 						     .condition = line->condition,
+						     .is_denied = line->is_denied,
 						     .marks = line->marks,
 						     .mount_level = line->mount_level };
 

@@ -26,6 +26,7 @@
 enum {
 	CHECKSUM_SIZE = 4,
 	FIELDS_MAX = 28,
+	DENIED_BIT = 0x80, /* in the byte of the condition */
 	BATCH_BYTES = 1024 * STATE_RECORD_BYTES
 };
 
@@ -56,6 +57,8 @@ static void list_fields(struct state_header *h, uint64_t *fields[static FIELDS_M
 		&h->history.unprotected_files,
 		&h->history.recovery_bytes,
 		&h->history.redundancy_left,
+		&h->history.postponed_key,
+		&h->history.postponed_s,
 	};
 
 	for (size_t i = 0; i < FIELDS_MAX; i++)
@@ -122,6 +125,8 @@ static bool parse_record(const char *bytes, struct state_record *r)
 	r->stamp.access.mode = wire_u16(&w);
 	r->verified_s = wire_u32(&w);
 	r->condition = wire_u8(&w);
+	r->is_denied = (r->condition & DENIED_BIT) != 0;
+	r->condition &= DENIED_BIT - 1;
 	r->marks = wire_u8(&w);
 	r->mount_level = wire_u8(&w);
 	return r->condition < CONDITION_COUNT && is_intact(bytes, STATE_RECORD_BYTES);
@@ -178,7 +183,7 @@ void state_file_write_record(struct out *out, const struct state_record *record)
 	wire_put_u32(&w, record->stamp.access.gid);
 	wire_put_u16(&w, record->stamp.access.mode);
 	wire_put_u32(&w, record->verified_s);
-	wire_put_u8(&w, record->condition);
+	wire_put_u8(&w, (uint8_t)(record->condition | (record->is_denied != 0 ? DENIED_BIT : 0)));
 	wire_put_u8(&w, record->marks);
 	wire_put_u8(&w, record->mount_level);
 	assert(w.used == STATE_RECORD_BYTES - CHECKSUM_SIZE);

@@ -62,6 +62,7 @@ struct archive_history {
 	uint64_t follows_links; /* 1 if the last update had -L, which scrub then also obeys */
 	uint64_t update_result, scrub_result; /* enum run_result, for the last run of each */
 	uint64_t is_renewing; /* update --protect has saved changes, but has not renewed the sets */
+	uint64_t postponed_key, postponed_s; /* see update/postpone.h */
 	/* The other fields belong to recovery/recovery_record.h. */
 	uint64_t redundancy; /* the last argument of --protect; 0 if the archive is not protected */
 	uint64_t has_recovery_option; /* that update was given --recovery-dir */
@@ -86,6 +87,7 @@ struct state_record {
 	struct stamp stamp;
 	uint32_t verified_s;
 	uint8_t condition; /* enum file_condition */
+	uint8_t is_denied; /* 1 if the file is unreadable only for lack of permission */
 	uint8_t marks; /* evidence of a copy; 0 except in a checkpoint of update */
 	uint8_t mount_level; /* see mount_points.h */
 };

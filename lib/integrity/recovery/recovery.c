@@ -319,6 +319,9 @@ void recovery_summarize(const struct recovery *r, struct recovery_summary *summa
 			    (best == NULL || left[link->set] > left[best->set]))
 				best = link;
 		if (best == NULL) {
+			/* The next update protects its new contents. */
+			if (r->lines->items[i].condition == CONDITION_EDITED)
+				continue;
 			s.unprotected_files += size > 0;
 			s.unprotected_bytes += size;
 			continue;

@@ -131,6 +131,7 @@ static void on_hashed(void *context, void *arg)
 	}
 	condition = condition_of(job);
 	in->line->condition = (uint8_t)condition;
+	in->line->is_denied = job->hash.is_denied;
 	w->r->lines->is_cache_changed = true;
 	if (condition != CONDITION_EDITED && condition != CONDITION_MISSING)
 		w->damaged[w->damaged_count++] = in->line;

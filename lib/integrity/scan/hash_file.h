@@ -70,7 +70,7 @@ struct hash_job {
 	struct checksum checksum; /* also computed, unless its kind is CHECKSUM_NONE */
 	uint64_t size_max; /* download limit in bytes, for HASH_FETCHED */
 	const struct download_tls *tls; /* borrowed; required for HASH_FETCHED */
-	bool is_denied; /* result: a certificate or an untrusted link was refused */
+	bool is_denied; /* result: access, a certificate or an untrusted link was refused */
 	uint8_t expected[LIMIT_DIGEST_BYTES]; /* the digest or checksum to verify */
 	bool expects_size; /* hash_match_name also compares size with expected_size */
 	uint64_t expected_size;

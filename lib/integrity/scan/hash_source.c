@@ -61,7 +61,7 @@ int hash_source_open(struct hash_job *job)
 		return STDIN_FILENO;
 	if (job->links != LINKS_ALL) {
 		fd = listed_file_open(job->path, job->links);
-		job->is_denied = fd == LISTED_UNTRUSTED_LINK;
+		job->is_denied = fd == LISTED_UNTRUSTED_LINK || fd == -EACCES || fd == -EPERM;
 		return fd < 0 ? listed_file_explain(&job->err, fd) : fd;
 	}
 	if (job->source == HASH_LISTED) {

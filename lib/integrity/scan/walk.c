@@ -257,6 +257,27 @@ void walk(const char *path, struct walk_config *config)
 	mem_free(w.stack);
 }
 
+bool walk_excludes(const struct walk_limits *limits, const char *directory, const char *path)
+{
+	char *root = trim_slashes(directory);
+	const size_t root_len = strcmp(root, ".") == 0 ? 0 : path_strip_dot(root).len;
+	const struct span name = path_strip_dot(path);
+	char *part = mem_copy(name.data, name.len);
+	bool is_match = false;
+
+	for (size_t end = name.len; end > root_len && !is_match; end--) {
+		if (end < name.len && part[end] != '/')
+			continue;
+		part[end] = '\0';
+		for (size_t i = 0; i < limits->excluded.count; i++)
+			is_match |=
+				matches_pattern(limits->excluded.items[i], part, end < name.len);
+	}
+	mem_free(part);
+	mem_free(root);
+	return is_match;
+}
+
 void walk_log_links(const struct walk_config *config)
 {
 	if (config->links_skipped > 0)

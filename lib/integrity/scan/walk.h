@@ -65,6 +65,12 @@ struct walk_config {
  */
 void walk(const char *path, struct walk_config *config);
 
+/*
+ * Return whether an --exclude pattern keeps a walk of `directory` from the file `path`, which must
+ * be spelled as the walk would spell it, apart from a leading "./".
+ */
+bool walk_excludes(const struct walk_limits *limits, const char *directory, const char *path);
+
 /* Warn if symbolic links were skipped, and suggest -L. Use this only in verbs that have -L. */
 void walk_log_links(const struct walk_config *config);
 

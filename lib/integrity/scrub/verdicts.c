@@ -16,6 +16,7 @@
 
 enum {
 	DAY_S = 24 * 3600,
+	VANISHED_ROWS_MAX = 5, /* with -q, for a disk that seems not to be mounted */
 	OVERDUE_DAYS = 35, /* long enough for a monthly update */
 	OVERDUE_DAYS_AT_RISK = 7, /* if the changes have used up the redundancy of a set */
 };
@@ -137,8 +138,9 @@ static bool log_finding(struct scrub *s, const struct totals *t, enum finding fi
 /* The hints cannot spell out a command, because it needs the options of the user's own jobs. */
 static void log_failures(struct scrub *s, const struct totals *t)
 {
-	static const char accept[] = "only if you changed a file yourself, add --accept PATH to "
-				     "the usual update command once";
+	static const char accept[] =
+		"only if you changed a file yourself, add --accept PATH to "
+		"the usual update command once, or --accept-from FILE for many";
 	const bool has_tried = s->config->is_repairing || s->config->restored.count > 0;
 
 	(void)log_finding(s, t, FINDING_UNKNOWN, "", EXIT_UNAVAILABLE);
@@ -157,8 +159,8 @@ static void log_failures(struct scrub *s, const struct totals *t)
 				"hint: if a file cannot be repaired, restore it from a backup; %s",
 				accept);
 	}
-	if (!log_finding(s, t, FINDING_DOUBTFUL, " (corrupt, or edited without a newer mtime)",
-			 EXIT_NO))
+	if (!log_finding(s, t, FINDING_DOUBTFUL,
+			 " (corrupt or edited; the timestamps do not show which)", EXIT_NO))
 		return;
 	if (failure_sample_text(&t->rewritten)[0] != '\0')
 		log_error("%s: written again after a failure, and still different%s", s->lines.name,
@@ -175,6 +177,7 @@ void verdicts_finish(struct scrub *s)
 	struct totals t = { .counts = { 0 } };
 	struct failure_sample vanished = { .count = 0 };
 	const char *overdue = NULL;
+	uint64_t missing = 0;
 	bool has_vanished, are_changes_failures;
 
 	count_findings(s, &t);
@@ -186,9 +189,10 @@ void verdicts_finish(struct scrub *s)
 	are_changes_failures = is_restoring || overdue != NULL;
 	for (size_t i = 0; i < s->lines.count; i++) {
 		enum finding finding = s->files[i].finding;
-		bool is_ordinary =
-			!are_changes_failures && (finding == FINDING_EDITED ||
-						  (finding == FINDING_MISSING && !has_vanished));
+		bool is_ordinary = !are_changes_failures &&
+				   (finding == FINDING_EDITED ||
+				    (finding == FINDING_MISSING &&
+				     (!has_vanished || ++missing > VANISHED_ROWS_MAX)));
 
 		if (finding != FINDING_NONE && !s->files[i].is_reported &&
 		    !(is_ordinary && s->config->check.is_quiet))
@@ -202,10 +206,10 @@ void verdicts_finish(struct scrub *s)
 	if (are_changes_failures || has_vanished)
 		(void)log_finding(s, &t, FINDING_MISSING, "", EXIT_NO);
 	if (has_vanished)
-		log_error(
-			"%s: all listed files are missing from%s; hint: check that the disk is "
-			"mounted; if the files were moved or deleted, run the usual update command",
-			s->lines.name, failure_sample_text(&vanished) + 1);
+		log_error("%s: all listed files are missing from%s; hint: check that the disk is "
+			  "mounted; if the files were moved, the next update settles this; if they "
+			  "were deleted, run it once with --force",
+			  s->lines.name, failure_sample_text(&vanished) + 1);
 	if (overdue != NULL)
 		log_error("%s: %s; hint: if the changes are deliberate, record them with the "
 			  "usual update command",

@@ -80,10 +80,12 @@ static void check_counts(struct archive_status *s, bool expects_sets)
 	} checks[] = {
 		{ s->conditions[CONDITION_CORRUPT], NAGIOS_CRITICAL, "corrupt file",
 		  "run the usual scrub command with --repair, and restore what it cannot repair "
-		  "from a backup" },
+		  "from a backup; if you edited files and kept their modification times, use "
+		  "update --accept-from FILE instead" },
 		{ s->conditions[CONDITION_DOUBTFUL], NAGIOS_CRITICAL, "doubtful file",
-		  "to keep a file, add --accept PATH to the usual update command once; to "
-		  "restore it, run the scrub with --restore PATH and without -b" },
+		  "to keep a file, add --accept PATH to the usual update command once, or "
+		  "--accept-from FILE for many; to restore it, run the scrub with --restore PATH "
+		  "and without -b" },
 		{ s->conditions[CONDITION_UNREADABLE], NAGIOS_CRITICAL, "unreadable file",
 		  VERIFY_UNREADABLE_HINT },
 		{ s->lines->history.missing_files > 0 ? missing : 0, NAGIOS_WARNING, "missing file",

@@ -110,10 +110,15 @@ static enum update_suspicion find_suspicion(struct update *u, const struct diffe
 static void record_failure(struct manifest_edit_line *l, const struct difference *d,
 			   const struct stamp *then, uint32_t algs)
 {
-	l->stamp = stamp_of_failed(&d->stamp, then, difference_first_digest(d, algs));
-	l->condition = change_classify(&d->stamp, &l->stamp) == CHANGE_LIKELY_CORRUPTION
-			       ? CONDITION_CORRUPT
-			       : CONDITION_DOUBTFUL;
+	const struct span digest = difference_first_digest(d, algs);
+	/* An attempted repair may have shown that these contents look like an edit. */
+	const bool is_doubtful = l->condition == CONDITION_DOUBTFUL;
+
+	l->stamp = stamp_of_failed(&d->stamp, then, digest);
+	l->condition =
+		!is_doubtful && change_classify(&d->stamp, &l->stamp) == CHANGE_LIKELY_CORRUPTION
+			? CONDITION_CORRUPT
+			: CONDITION_DOUBTFUL;
 }
 
 /*

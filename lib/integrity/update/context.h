@@ -61,6 +61,11 @@ struct update {
 		uint64_t changed, emptied, held_back;
 		struct failure_sample names_changed, names_emptied;
 	} edits; /* counted for the guard */
+	struct {
+		uint64_t key, since_s; /* the file that the previous update tracked */
+		uint64_t rank; /* of the file that is tracked now */
+	} postponed; /* see postpone.h */
+	struct buf unlisted; /* the paths that the walk has found, each terminated by NUL */
 	struct sidecars sidecars;
 	struct path_aliases directory; /* the directory being walked */
 	struct hash_pool *pool;
@@ -77,7 +82,7 @@ struct update {
 	uint64_t relisted; /* files whose lines were taken from `former` */
 	uint64_t originals_skipped; /* NAME.damaged files */
 	struct failure_sample names_skipped;
-	uint64_t missing, unreadable, failed[SUSPICION_COUNT];
+	uint64_t missing, unreadable, unstable, failed[SUSPICION_COUNT];
 	struct failure_sample names_missing, names_failed[SUSPICION_COUNT];
 	bool was_renewing; /* the previous update did not finish its recovery sets */
 	uint64_t started_s; /* wall time */

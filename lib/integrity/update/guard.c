@@ -204,9 +204,11 @@ bool guard_allows(struct update *u, struct opt_operands directories)
 	} else if (u->result == RUN_EMPTIED) {
 		(void)out_flush(u->out); /* print rows first; errors are reported at exit */
 		log_emptied_files(
-			u, "; hint: the old checksums are kept; if a file was emptied "
-			   "deliberately, add --accept PATH to the usual update command once; "
-			   "otherwise restore it with scrub --restore PATH, or from a backup");
+			u,
+			"; hint: the old checksums are kept; if a file was emptied "
+			"deliberately, add --accept PATH to the usual update command once; "
+			"if that is normal for it, add --exclude PATTERN and --delete permanently; "
+			"otherwise restore it with scrub --restore PATH, or from a backup");
 	}
 	if (u->result != RUN_FINISHED)
 		u->code = exit_worse(u->code, EXIT_NO);

@@ -1,11 +1,13 @@
 /*
- * A mount point is a directory on another device than its parent. Device numbers can change at a
- * reboot, so a line records only which of the directories in its name is the deepest mount point.
- * A bind mount within one file system is not recognized.
+ * A mount point is a directory with another device or mount ID than its parent. Both can change at
+ * a reboot, so a line records only which of the directories in its name is the deepest mount point.
+ * Before Linux 5.8 there are no mount IDs, so a bind mount within one file system cannot be told
+ * from an ordinary directory.
  */
 #include "integrity/update/mount_points.h"
 
 #include <dirent.h>
+#include <fcntl.h>
 #include <string.h>
 #include <sys/stat.h>
 
@@ -22,9 +24,16 @@ enum {
 	LEVEL_NONE /* LEVEL_NONE + N: the mount point is N components above the file */
 };
 
+enum answer {
+	ANSWER_NO,
+	ANSWER_YES,
+	ANSWER_UNKNOWN
+};
+
 struct candidate {
 	uint64_t files[PRESENCE_COUNT]; /* listed files below the directory */
 	bool was_mount_point, is_named;
+	bool lacks_record; /* the mount point of a vanished file is not known */
 };
 
 struct search {
@@ -34,60 +43,79 @@ struct search {
 	size_t cap;
 };
 
-static bool is_mount_point(const char *path)
+static enum answer is_mount_point(const char *path)
 {
 	char *parent = path_dir(path);
-	struct stat own, above;
-	bool is_mounted =
-		stat(path, &own) == 0 && stat(parent, &above) == 0 && own.st_dev != above.st_dev;
+	struct statx own, above;
+	bool is_known = statx(AT_FDCWD, path, AT_NO_AUTOMOUNT, STATX_MNT_ID, &own) == 0 &&
+			statx(AT_FDCWD, parent, AT_NO_AUTOMOUNT, STATX_MNT_ID, &above) == 0;
 
 	mem_free(parent);
-	return is_mounted;
+	if (!is_known)
+		return ANSWER_UNKNOWN;
+	if (own.stx_dev_major != above.stx_dev_major || own.stx_dev_minor != above.stx_dev_minor)
+		return ANSWER_YES;
+	if ((own.stx_mask & above.stx_mask & STATX_MNT_ID) == 0)
+		return ANSWER_UNKNOWN;
+	return own.stx_mnt_id != above.stx_mnt_id ? ANSWER_YES : ANSWER_NO;
 }
 
 /* A symbolic link counts too, because it dangles while its target's disk is not mounted. */
-static bool is_directory(const char *path)
+static enum answer is_directory(const char *path)
 {
 	struct stat st;
 
-	return lstat(path, &st) == 0 && (S_ISDIR(st.st_mode) || S_ISLNK(st.st_mode));
+	return lstat(path, &st) == 0 && (S_ISDIR(st.st_mode) || S_ISLNK(st.st_mode)) ? ANSWER_YES
+										     : ANSWER_NO;
 }
 
 /* Return test(name), which is evaluated once for each name in `cache`. */
-static bool test_once(struct map *cache, struct span name, bool (*test)(const char *path))
+static enum answer test_once(struct map *cache, struct span name,
+			     enum answer (*test)(const char *path))
 {
-	if (map_add(cache, name, false)) {
+	if (map_add(cache, name, ANSWER_NO)) {
 		struct map_entry *entry = &cache->entries[cache->count - 1];
 
 		entry->value = test(entry->key.data);
 	}
-	return *map_find(cache, name) != 0;
+	return (enum answer)(*map_find(cache, name));
 }
 
 static uint8_t find_level(struct map *cache, const char *path)
 {
 	struct span name = path_strip_dot(path);
 	unsigned level = LEVEL_NONE;
+	bool is_known = true;
 
-	while (++level <= UINT8_MAX && entry_name_cut_last(&name) && name.len > 0)
-		if (test_once(cache, name, is_mount_point))
+	while (++level <= UINT8_MAX && entry_name_cut_last(&name) && name.len > 0) {
+		enum answer answer = test_once(cache, name, is_mount_point);
+
+		if (answer == ANSWER_YES)
 			return (uint8_t)level;
-	return LEVEL_NONE;
+		is_known &= answer == ANSWER_NO;
+	}
+	return is_known ? LEVEL_NONE : LEVEL_UNKNOWN;
 }
 
-void mount_points_record(struct manifest_edit *l, uint64_t since_s)
+/* A bind mount changes no stamp, so the unchanged files are included. */
+void mount_points_record(struct manifest_edit *l)
 {
+	struct span previous = SPAN_LITERAL("");
+	uint8_t level = LEVEL_NONE;
 	struct map cache;
 
 	map_init(&cache, 0);
 	for (size_t i = 0; i < l->count; i++) {
 		struct manifest_edit_line *line = &l->items[i];
-		uint8_t level;
+		struct span directory;
 
 		if (line->name == NULL || line->state != LINE_KEPT ||
-		    (line->mount_level != LEVEL_UNKNOWN && line->verified_s < since_s))
+		    line->condition == CONDITION_UNREADABLE)
 			continue;
-		level = find_level(&cache, line->name);
+		directory = span_of(line->name, (size_t)(path_name(line->name) - line->name));
+		if (!span_equal(directory, previous))
+			level = find_level(&cache, line->name);
+		previous = directory;
 		l->is_cache_changed |= level != line->mount_level;
 		line->mount_level = level;
 	}
@@ -124,7 +152,7 @@ static void add_directories_above(struct search *s, const struct manifest_edit_l
 	for (unsigned level = LEVEL_NONE + 1; entry_name_cut_last(&name) && name.len > 0; level++) {
 		if (level == line->mount_level)
 			add_candidate(s, name)->was_mount_point = true;
-		if (!has_existing && test_once(&s->exists, name, is_directory)) {
+		if (!has_existing && test_once(&s->exists, name, is_directory) == ANSWER_YES) {
 			(void)add_candidate(s, name); /* it has no special property */
 			has_existing = true;
 		}
@@ -147,16 +175,21 @@ static void add_named(struct search *s, const char *directory)
 	}
 }
 
-static void count_file(struct search *s, const char *path, enum file_presence presence)
+static void count_file(struct search *s, const struct manifest_edit_line *line,
+		       enum file_presence presence)
 {
+	const char *path = line->name;
 	char *copy = presence == PRESENCE_VANISHED ? copy_with_slashes(path) : NULL;
 	struct span name = path_strip_dot(copy != NULL ? copy : path);
 
 	while (entry_name_cut_last(&name)) {
 		const uint64_t *index = map_find(&s->names, name);
 
-		if (index != NULL)
-			s->candidates[*index].files[presence]++;
+		if (index == NULL)
+			continue;
+		s->candidates[*index].files[presence]++;
+		s->candidates[*index].lacks_record |=
+			presence == PRESENCE_VANISHED && line->mount_level == LEVEL_UNKNOWN;
 	}
 	mem_free(copy);
 }
@@ -184,8 +217,10 @@ static bool is_suspect(const struct candidate *c, const char *path)
 	if (c->files[PRESENCE_FOUND] > 0 || vanished <= c->files[PRESENCE_MOVED])
 		return false;
 	/* Programs may have written into the bare mount point, so its entries prove nothing. */
-	if (stat(path, &st) < 0 || (c->was_mount_point && !is_mount_point(path)))
+	if (stat(path, &st) < 0 || (c->was_mount_point && is_mount_point(path) != ANSWER_YES))
 		return true;
+	if (!c->was_mount_point && !c->lacks_record && is_mount_point(path) == ANSWER_NO)
+		return false;
 	return (c->is_named || vanished >= MOUNT_POINTS_VANISHED_MIN) && !has_entries(path);
 }
 
@@ -214,7 +249,7 @@ uint64_t mount_points_find_unmounted(const struct mount_points_query *q,
 		add_named(&s, q->directories.items[i]);
 	for (size_t i = 0; i < l->loaded_count && s.names.count > 0; i++)
 		if (l->items[i].name != NULL)
-			count_file(&s, l->items[i].name, presence_of(q, i));
+			count_file(&s, &l->items[i], presence_of(q, i));
 	for (size_t i = 0; i < s.names.count; i++)
 		if (is_suspect(&s.candidates[i], s.names.entries[i].key.data)) {
 			failure_sample_add(names, s.names.entries[i].key.data);

@@ -6,8 +6,9 @@
  *
  * - a recorded mount point on which nothing is mounted now, whether or not it still exists;
  * - a dangling symbolic link;
- * - a directory that the user named, and that is empty or missing; or
- * - an empty directory from which at least MOUNT_POINTS_VANISHED_MIN files vanished.
+ * - a directory that the user named, and that is missing; or
+ * - an empty directory that the user named, or from which at least MOUNT_POINTS_VANISHED_MIN files
+ *   vanished, unless it is known not to be a mount point, now or at the last update.
  *
  * Names are relative to the working directory.
  */
@@ -39,11 +40,8 @@ struct mount_points_query {
 	struct opt_operands directories; /* those that the user named */
 };
 
-/*
- * Set mount_level in the lines of existing files that lack it, or that have been verified since the
- * wall time since_s. Set is_cache_changed if any line changes.
- */
-void mount_points_record(struct manifest_edit *l, uint64_t since_s);
+/* Set mount_level in the lines of existing files, and is_cache_changed if any line changes. */
+void mount_points_record(struct manifest_edit *l);
 
 /* Add the suspect directories to `names`, and return their number. */
 uint64_t mount_points_find_unmounted(const struct mount_points_query *q,

@@ -16,6 +16,8 @@
 #include "integrity/recovery/recovery_record.h"
 #include "integrity/recovery/recovery_renew.h"
 #include "integrity/recovery/recovery_repair.h"
+#include "integrity/recovery/set_links.h"
+#include "integrity/update/postpone.h"
 #include "integrity/update/report.h"
 #include "os/clock.h"
 #include "os/fd.h"
@@ -166,6 +168,22 @@ static void report_rewritten(struct update *u, const char *path)
 	u->lines.history.repaired_s = clock_wall_ms() / 1000;
 }
 
+/* Postpone the files that have no set because they were written again before the renewal. */
+static void postpone_edited(struct update *u, const struct recovery *r)
+{
+	for (size_t i = 0; i < r->line_count; i++) {
+		const struct manifest_edit_line *l = &u->lines.items[i];
+		const struct recovery_link *link;
+
+		if (l->condition != CONDITION_EDITED || !set_links_is_file(r, i) ||
+		    l->is_failure_reported)
+			continue;
+		link = set_links_first(r, i);
+		if ((link == NULL || !link->is_live) && !postpone_file(u, l->name))
+			postpone_report(u, l->name);
+	}
+}
+
 /* Renew the sets, report those that were lost or damaged, and record the outcome in the history. */
 static enum exit_code renew_and_record(struct update *u, struct recovery *r)
 {
@@ -176,6 +194,7 @@ static enum exit_code renew_and_record(struct update *u, struct recovery *r)
 	const bool is_renewed = code == EXIT_YES || code == EXIT_NO;
 	uint64_t rewritten = is_lost && is_renewed;
 
+	postpone_edited(u, r);
 	if (rewritten > 0)
 		report_rewritten(u, r->directory);
 	/* A renewal that was killed leaves incomplete sets, which are no sign of a fault. */

@@ -4,6 +4,7 @@
 #include "integrity/update/read.h"
 
 #include <errno.h>
+#include <string.h>
 #include <sys/stat.h>
 
 #include "base/mem.h"
@@ -13,8 +14,10 @@
 #include "integrity/scan/walk.h"
 #include "integrity/update/classify.h"
 #include "integrity/update/former.h"
+#include "integrity/update/postpone.h"
 #include "integrity/update/racy.h"
 #include "integrity/update/report.h"
+#include "integrity/update/unreached.h"
 #include "os/clock.h"
 #include "os/log.h"
 
@@ -24,24 +27,33 @@ enum {
 	SAVE_EVERY_MS = 60000
 };
 
-/*
- * Return whether the file was edited after its stamp was taken. The edit would otherwise look like
- * corruption, unless the stamp already shows an earlier one.
- */
-static bool has_unseen_edit(const struct manifest_edit_line *l, const struct update_job *job)
+/* Return whether the file was written or replaced after its stamp was taken. */
+static bool was_written(const struct update_job *job)
 {
 	struct stamp now;
 	struct stat st;
 
-	if (stamp_age(&job->stamp, &l->stamp) == STAMP_NEWER)
-		return false;
 	/* The stamp and the owner must be of one file, even if a user keeps swapping names. */
 	if (job->hash.inode != job->stamp.inode)
 		return true;
-	if (listed_file_stat(l->name, job->hash.links, &st) < 0)
+	if (listed_file_stat(job->hash.path, job->hash.links, &st) < 0)
 		return false;
 	now = stamp_of(&st);
 	return now.mtime_ns != job->stamp.mtime_ns || now.inode != job->stamp.inode;
+}
+
+/* Handle a file that changed during the update. With -q, one that is being written can wait. */
+static void on_unstable(struct update *u, const struct update_job *job)
+{
+	struct manifest_edit_line *l = job->line == NO_LINE ? NULL : &u->lines.items[job->line];
+
+	if (was_written(job) && postpone_file(u, job->hash.path) && u->config->check.is_quiet &&
+	    (l == NULL || !line_verdict_is_failure(l->condition)))
+		return;
+	log_error("%s: changed while it was being read", job->hash.path);
+	postpone_report(u, job->hash.path);
+	if (l != NULL)
+		l->is_failure_reported = true;
 }
 
 static void on_difference(struct update *u, struct manifest_edit_line *l,
@@ -55,10 +67,9 @@ static void on_difference(struct update *u, struct manifest_edit_line *l,
 		u->is_undecided = true;
 		return;
 	}
-	if (has_unseen_edit(l, job)) {
-		log_error("%s: modified during the update; hint: run the update again", l->name);
-		update_report_row(u, "UNSTABLE", l->name);
-		u->code = exit_worse(u->code, EXIT_IO);
+	/* An edit that the stamp does not show would look like corruption. */
+	if (stamp_age(&job->stamp, &l->stamp) != STAMP_NEWER && was_written(job)) {
+		on_unstable(u, job);
 		return;
 	}
 	d = difference_of_job(job, l->algs | l->algs_fallback, buffer);
@@ -69,13 +80,17 @@ static void on_difference(struct update *u, struct manifest_edit_line *l,
 }
 
 /* Return whether the file was read. If not, report it and log the reason. */
-static bool check_read(struct update *u, const struct hash_job *job)
+static bool check_read(struct update *u, const struct update_job *job)
 {
-	if (job->verdict == HASH_DONE)
+	if (job->hash.verdict == HASH_DONE)
 		return true;
-	log_error("%s: %s", job->path, job->err.text);
-	update_report_row(u, job->verdict == HASH_UNSTABLE ? "UNSTABLE" : "UNREADABLE", job->path);
-	u->unreadable += job->verdict != HASH_UNSTABLE;
+	if (job->hash.verdict == HASH_UNSTABLE) {
+		on_unstable(u, job);
+		return false;
+	}
+	log_error("%s: %s", job->hash.path, job->hash.err.text);
+	update_report_row(u, "UNREADABLE", job->hash.path);
+	u->unreadable++;
 	u->code = exit_worse(u->code, EXIT_IO);
 	return false;
 }
@@ -86,11 +101,9 @@ static void on_listed_file(struct update *u, const struct update_job *job)
 	enum digest_id alg;
 
 	l->state = job->hash.verdict == HASH_MISSING ? LINE_MISSING : LINE_KEPT;
-	if (job->hash.verdict == HASH_UNREADABLE) {
-		l->condition = CONDITION_UNREADABLE;
-		u->lines.is_cache_changed = true;
-	}
-	if (l->state == LINE_MISSING || !check_read(u, &job->hash))
+	if (job->hash.verdict == HASH_UNREADABLE)
+		line_verdict_set_unreadable(&u->lines, l, &job->hash);
+	if (l->state == LINE_MISSING || !check_read(u, job))
 		return;
 	alg = hash_match(&job->hash);
 	if (alg == DIGEST_COUNT) {
@@ -122,8 +135,7 @@ static void on_new_file(struct update *u, const struct update_job *job)
 	uint64_t key[2] = { 0 };
 	int64_t id;
 
-	if ((job->hash.verdict == HASH_MISSING && !job->hash.is_denied) ||
-	    !check_read(u, &job->hash))
+	if ((job->hash.verdict == HASH_MISSING && !job->hash.is_denied) || !check_read(u, job))
 		return;
 	if (!manifest_can_name(u->lines.style, u->lines.is_zero, span_str(job->hash.path))) {
 		log_error("cannot list %s: the manifest's format cannot represent the name; "
@@ -221,40 +233,34 @@ static bool is_damaged_original(const struct update *u, const char *path)
 	return is_original;
 }
 
-/* Handle a file that the walk has found. `st` may be NULL: the survey has seen listed files. */
-static bool on_file(void *context, const char *path, const struct stat *st)
+/* Hash an unlisted file. `st` may be NULL. */
+static void submit_unlisted(struct update *u, const char *path, const struct stat *st)
 {
-	struct update *u = context;
 	struct span name = path_strip_dot(path);
 	struct update_job *job;
 	struct stat own;
 	size_t count = u->lines.count;
 
-	for (size_t i = 0; i < u->directory.count; i++)
-		if (manifest_edit_has_name(&u->lines, path_aliases_name(&u->directory, i, path)))
-			return true;
 	if (st == NULL) {
-		if (lstat(path, &own) < 0) {
+		if ((u->config->check.follows_links ? stat(path, &own) : lstat(path, &own)) < 0) {
 			if (errno == ENOENT)
-				return true;
+				return;
 			own = (struct stat){ .st_size = 0 }; /* the read will report the error */
 		}
 		st = &own;
 	}
-	if (sidecars_has(&u->sidecars, st) || map_find(&u->new_files, name) != NULL)
-		return true;
-	if (!u->is_last_directory) /* a later one may overlap it */
-		(void)map_add(&u->new_files, name, 0);
+	if (sidecars_has(&u->sidecars, st))
+		return;
 	if (is_damaged_original(u, path)) {
 		u->originals_skipped++;
 		failure_sample_add(&u->names_skipped, path);
-		return true;
+		return;
 	}
 	if (u->lines.exists) /* otherwise walk_count has counted the file */
 		progress_expect(hash_pool_progress(u->pool), (uint64_t)st->st_size);
 	if (former_relist(u, name)) {
 		submit_lines(u, count, u->lines.count);
-		return true;
+		return;
 	}
 	/* Keep the "./" of a file named "-", which would otherwise mean standard input. */
 	job = hash_pool_job(u->pool, u->lines.has_dot_prefix || span_equal(name, SPAN_LITERAL("-"))
@@ -267,10 +273,34 @@ static bool on_file(void *context, const char *path, const struct stat *st)
 	job->hash.links = manifest_edit_links(&u->lines);
 	job->hash.algs = u->algs_new;
 	hash_pool_submit(u->pool);
+}
+
+/* Handle a file that the walk has found. `st` may be NULL: the survey has seen listed files. */
+static bool on_file(void *context, const char *path, const struct stat *st)
+{
+	struct update *u = context;
+
+	for (size_t i = 0; i < u->directory.count; i++) {
+		struct manifest_edit_line *l =
+			manifest_edit_find(&u->lines, path_aliases_name(&u->directory, i, path));
+
+		if (l != NULL) {
+			l->is_reached = true;
+			return true;
+		}
+	}
+	if (map_find(&u->new_files, path_strip_dot(path)) != NULL)
+		return true;
+	if (!u->is_last_directory) /* a later one may overlap it */
+		(void)map_add(&u->new_files, path_strip_dot(path), 0);
+	if (u->lines.exists)
+		buf_add(&u->unlisted, span_of(path, strlen(path) + 1));
+	else
+		submit_unlisted(u, path, st);
 	return true;
 }
 
-void read_new_files(struct update *u, struct opt_operands directories)
+void read_directories(struct update *u, struct opt_operands directories)
 {
 	struct walk_config config = { .fn = on_file,
 				      .context = u,
@@ -279,22 +309,29 @@ void read_new_files(struct update *u, struct opt_operands directories)
 				      .sidecars = &u->sidecars,
 				      .follows_links = u->config->check.follows_links != 0 };
 
-	for (size_t i = 0; i < u->lines.count; i++)
-		u->algs_new |= manifest_edit_alg_of(&u->lines, &u->lines.items[i]);
 	for (size_t i = 0; i < directories.count; i++) {
 		u->is_last_directory = i + 1 == directories.count;
 		path_aliases_find(&u->directory, directories.items[i]);
 		walk(directories.items[i], &config);
 	}
-	hash_pool_drain(u->pool);
 	if (!u->config->check.is_quiet)
 		walk_log_links(&config);
+	if (config.failures > 0)
+		u->code = exit_worse(u->code, EXIT_IO);
+	unreached_resolve(u, directories);
+}
+
+void read_new_files(struct update *u)
+{
+	for (size_t i = 0; i < u->lines.count; i++)
+		u->algs_new |= manifest_edit_alg_of(&u->lines, &u->lines.items[i]);
+	for (size_t at = 0; at < u->unlisted.size; at += strlen(u->unlisted.data + at) + 1)
+		submit_unlisted(u, u->unlisted.data + at, NULL);
+	hash_pool_drain(u->pool);
 	if (!u->config->check.is_quiet && u->originals_skipped > 0)
 		log_warning("%llu damaged original%s of a repair skipped%s; hint: to list such a "
 			    "file anyway, use --accept PATH",
 			    (unsigned long long)u->originals_skipped,
 			    u->originals_skipped == 1 ? "" : "s",
 			    failure_sample_text(&u->names_skipped));
-	if (config.failures > 0)
-		u->code = exit_worse(u->code, EXIT_IO);
 }

@@ -52,12 +52,15 @@ static void report_suspicions(struct update *u)
 	if (!has_failed)
 		return;
 	u->code = exit_worse(u->code, EXIT_NO);
-	log_error("hint: the old checksums are kept; restore each corrupt file, and accept each "
-		  "deliberate change by running the update again with --accept PATH");
 	if (u->has_refused_accept)
-		log_error("hint: --accept DIRECTORY does not cover files that look corrupt; repair "
-			  "them with scrub --repair, or, if you edited them and kept their "
-			  "modification times, list them in a file for --accept-from");
+		log_error("hint: --accept DIRECTORY does not cover files that look corrupt; if you "
+			  "edited them and kept their modification times, list them with \"find "
+			  "DIRECTORY -type f -newerct 'TIME BEFORE THE EDITS' >FILE\", and run the "
+			  "update with --accept-from FILE; otherwise restore them");
+	else
+		log_error("hint: the old checksums are kept; restore each corrupt file, and accept "
+			  "each deliberate change by running the update again with --accept PATH, "
+			  "or many with --accept-from FILE");
 }
 
 void update_report_summary(struct update *u, bool has_directories)
@@ -75,6 +78,11 @@ void update_report_summary(struct update *u, bool has_directories)
 	if (u->unreadable > 0)
 		log_error("%s: %llu UNREADABLE; hint: " VERIFY_UNREADABLE_HINT, name,
 			  (unsigned long long)u->unreadable);
+	if (u->unstable > 0)
+		log_error("%s: %llu UNSTABLE; hint: run the update again when no program is "
+			  "writing these files; if one always is, add --exclude PATTERN and "
+			  "--delete to the usual update command",
+			  name, (unsigned long long)u->unstable);
 	if (u->missing > 0)
 		log_error("%s: %llu MISSING%s; hint: their entries are kept; use --delete to "
 			  "remove them%s",

@@ -1,6 +1,6 @@
 /*
- * An update first reads the listed files whose stamps (size, timestamps and inode) have changed,
- * and then the new files in the directories. The manifest is replaced at the end and at periodic
+ * An update walks the directories, reads the listed files whose stamps (size, timestamps and inode)
+ * have changed, and then reads the new files. The manifest is replaced at the end and at periodic
  * checkpoints, so a long update that is killed resumes near where it stopped.
  */
 #include "integrity/update/update.h"
@@ -14,6 +14,7 @@
 #include "integrity/update/classify.h"
 #include "integrity/update/former.h"
 #include "integrity/update/guard.h"
+#include "integrity/update/postpone.h"
 #include "integrity/update/protect.h"
 #include "integrity/update/read.h"
 #include "integrity/update/report.h"
@@ -93,6 +94,7 @@ static bool read_files(struct update *u, struct opt_operands directories)
 
 	u->saved_ms = clock_now_ms();
 	u->pool = hash_pool_open(&config);
+	read_directories(u, directories);
 	read_listed_files(u);
 	if (!is_supported(u)) {
 		hash_pool_close(u->pool);
@@ -102,7 +104,7 @@ static bool read_files(struct update *u, struct opt_operands directories)
 	if (u->is_undecided)
 		read_listed_files(u);
 	classify_rewritten_files(u);
-	read_new_files(u, directories);
+	read_new_files(u);
 	hash_pool_close(u->pool);
 	classify_remaining_files(u);
 	return true;
@@ -125,7 +127,7 @@ static bool record_changes(struct update *u, struct opt_operands directories)
 		u->code = exit_worse(u->code, EXIT_NO_INPUT);
 		return false;
 	}
-	mount_points_record(&u->lines, u->started_s);
+	mount_points_record(&u->lines);
 	u->lines.history.update_result = u->result;
 	/* The files that the last scrub missed are back, or their entries are gone. */
 	if (u->missing == 0 && (u->lines.history.scrub_result == RUN_UNMOUNTED ||
@@ -160,6 +162,7 @@ static enum exit_code begin_manifest(struct update *u, struct opt_operands direc
 static void release_update(struct update *u)
 {
 	former_release(u);
+	buf_release(&u->unlisted);
 	map_release(&u->named);
 	map_release(&u->new_files);
 	map_release(&u->claims);
@@ -196,6 +199,7 @@ enum exit_code update_run(const struct update_config *c, struct opt_operands ope
 	sidecars_add_manifest(&u.sidecars, operands.items[0]);
 	sidecars_add_state(&u.sidecars, u.lines.state);
 	sidecars_add(&u.sidecars, u.lines.recovery);
+	buf_init(&u.unlisted, SIZE_MAX);
 	map_init(&u.named, 0);
 	map_init(&u.new_files, 0);
 	map_init(&u.claims, 0);
@@ -225,6 +229,7 @@ enum exit_code update_run(const struct update_config *c, struct opt_operands ope
 		u.started_s = clock_wall_ms() / 1000;
 		u.was_renewing = u.lines.history.is_renewing != 0;
 		u.lines.history.is_renewing |= c->redundancy > 0;
+		postpone_begin(&u);
 		survey_listed_files(&u);
 		update_protect(&u, read_files(&u, directories) && record_changes(&u, directories));
 		update_report_summary(&u, directories.count > 0);

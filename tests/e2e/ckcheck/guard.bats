@@ -94,6 +94,7 @@ expect_stop()
 	record
 	mv p/disk away
 	mkdir p/disk
+	rm S.state # which shows that p/disk was no mount point
 	expect_stop 'missing from 1 directory (is a disk not mounted?): p/disk'
 	assert_stderr_has $'\nhint: if '
 	[[ $stderr != *'ckcheck: hint'* ]]
@@ -120,8 +121,8 @@ expect_stop()
 	expect_stop '(is a disk not mounted?): p/disk'
 	run -1 --separate-stderr ckcheck scrub -q S
 	assert_stderr_has 'all listed files are missing from p/disk'
-	rm q/1
-	run -1 --separate-stderr ckcheck update -q --delete --accept p/disk S p q/
+	rm -r q
+	run -74 --separate-stderr ckcheck update -q --delete --accept p/disk S p q/
 	assert_stderr_has '(is a disk not mounted?): q'
 }
 

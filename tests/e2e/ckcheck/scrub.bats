@@ -74,7 +74,7 @@ in_days()
 	rm p/sub/*
 	run -0 ckcheck scrub -q -b 1% S
 	assert_output_is ''
-	mkdir p/disk
+	ln -s /nonexistent p/disk
 	run -1 --separate-stderr ckcheck scrub -q -b 1% S
 	assert_output_has $'MISSING\tp/disk/aa'
 	assert_stderr_has $'all listed files are missing from p/disk\n'

@@ -351,7 +351,7 @@ hint: choose another location with --state FILE"
 	echo x >other/x
 	ckcheck update -q SUMS tree other
 	cp SUMS old
-	rm other/x
+	rm other/x SUMS.state # the state shows that it was no mount point
 	run -1 --separate-stderr ckcheck update --delete SUMS tree ./other/
 	assert_stderr_has '(is a disk not mounted?): other'
 	rmdir other

@@ -43,6 +43,7 @@ static void compare(void *context, const struct state_record *record)
 	fuzz_require(record->stamp.access.mode == written->stamp.access.mode);
 	fuzz_require(record->verified_s == written->verified_s);
 	fuzz_require(record->condition == written->condition);
+	fuzz_require(record->is_denied == (written->is_denied != 0));
 }
 
 static int file_with(struct span bytes)

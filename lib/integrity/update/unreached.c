@@ -1,0 +1,98 @@
+/*
+ * Normally the walk reaches every listed file, so nothing here makes a system call for a file.
+ */
+#include "integrity/update/unreached.h"
+
+#include <string.h>
+#include <sys/stat.h>
+
+#include "base/path.h"
+#include "integrity/manifest/entry_name.h"
+#include "integrity/scan/walk.h"
+
+#include "base/banned.h"
+
+struct file_id {
+	uint64_t device, inode;
+};
+
+static void set_missing(struct update *u, size_t first, bool has_moved)
+{
+	size_t index = first;
+
+	do {
+		struct manifest_edit_line *l = &u->lines.items[index];
+
+		l->state = LINE_MISSING;
+		if (has_moved)
+			move_detect_add(&u->moves, l->digest, first);
+		index = l->next;
+	} while (index != 0);
+	if (has_moved)
+		origins_add(&u->origins, first);
+}
+
+/* Return false if the file cannot be examined, or has hard links. */
+static bool identify(const struct update *u, const char *path, struct file_id *id_out)
+{
+	struct stat st;
+
+	if (listed_file_stat(path, manifest_edit_links(&u->lines), &st) < 0 || st.st_nlink > 1)
+		return false;
+	*id_out = (struct file_id){ .device = st.st_dev, .inode = st.st_ino };
+	return true;
+}
+
+static bool is_unreached(const struct update *u, size_t index, const char *directory)
+{
+	const struct manifest_edit_line *l = &u->lines.items[index];
+	struct span name;
+
+	if (l->is_reached || l->name == NULL || l->first != index || l->state == LINE_MISSING)
+		return false;
+	name = path_strip_dot(l->name);
+	/* entry_name_is_within takes every name to be below ".". */
+	if ((name.data[0] == '/') != (directory[0] == '/') ||
+	    (strncmp(name.data, "../", 3) == 0 && strstr(directory, "..") == NULL))
+		return false;
+	return entry_name_is_within(l->name, directory);
+}
+
+static void find_moved(struct update *u, struct opt_operands directories)
+{
+	struct map files; /* struct file_id -> index of the first line */
+	struct file_id id;
+
+	map_init(&files, 0);
+	for (size_t d = 0; d < directories.count; d++)
+		for (size_t i = 0; i < u->lines.loaded_count; i++)
+			if (is_unreached(u, i, directories.items[d]) &&
+			    identify(u, u->lines.items[i].name, &id))
+				(void)map_add(&files, span_of(&id, sizeof(id)),
+					      i); /* keeps the first */
+	for (size_t at = 0; at < u->unlisted.size && files.count > 0;
+	     at += strlen(u->unlisted.data + at) + 1) {
+		const uint64_t *index = identify(u, u->unlisted.data + at, &id)
+						? map_find(&files, span_of(&id, sizeof(id)))
+						: NULL;
+
+		if (index != NULL && u->lines.items[*index].state != LINE_MISSING)
+			set_missing(u, *index, true);
+	}
+	map_release(&files);
+}
+
+void unreached_resolve(struct update *u, struct opt_operands directories)
+{
+	const struct walk_limits *limits = &u->config->check.limits;
+
+	if (u->unlisted.size > 0)
+		find_moved(u, directories);
+	if (!u->config->is_deleting || limits->excluded.count == 0)
+		return;
+	for (size_t d = 0; d < directories.count; d++)
+		for (size_t i = 0; i < u->lines.loaded_count; i++)
+			if (is_unreached(u, i, directories.items[d]) &&
+			    walk_excludes(limits, directories.items[d], u->lines.items[i].name))
+				set_missing(u, i, false);
+}
