@@ -152,6 +152,10 @@ static bool is_repairable(const struct candidate *p, enum file_condition found)
 	if (found == CONDITION_UNREADABLE && kind != CHANGE_CORRUPTION &&
 	    kind != CHANGE_LIKELY_CORRUPTION)
 		return false;
+	/* A lack of permission is no sign of damage. */
+	if (found == CONDITION_UNREADABLE &&
+	    faccessat(AT_FDCWD, line->name, R_OK, AT_EACCESS) < 0 && errno == EACCES)
+		return false;
 	if (found != CONDITION_UNREADABLE && found != CONDITION_CORRUPT)
 		return false;
 	if (p->is_certain || now.size <= p->member->size)

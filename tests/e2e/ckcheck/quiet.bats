@@ -142,6 +142,19 @@ uploading()
 	done
 }
 
+@test "ckcheck scrub: a file that it has no permission to read is not replaced" {
+	local plain=()
+
+	[ "$(id -u)" != 0 ] || plain=(setpriv --bounding-set '-dac_override,-dac_read_search')
+	make_archive
+	ckcheck update -q --protect 100% S p
+	chmod 0 p/a/1
+	run --separate-stderr "${plain[@]}" ckcheck scrub -q --repair S
+	[[ $stderr != setpriv:* && $status != 127 ]] || skip 'setpriv does not work'
+	assert_status 74
+	assert_output_is $'UNREADABLE\tp/a/1'
+}
+
 @test "ckcheck scrub: a doubtful file with a newer mtime is not said to lack one" {
 	make_archive
 	touch p/a/*
