@@ -2,7 +2,6 @@
  * The manifest is saved before the sets are renewed. If the process is killed in between, the next
  * run finds the stale sets by comparing them with the manifest.
  */
-#include "integrity/manifest/authority.h"
 #include "integrity/update/protect.h"
 
 #include <errno.h>
@@ -12,6 +11,7 @@
 
 #include "base/mem.h"
 #include "base/path.h"
+#include "integrity/manifest/authority.h"
 #include "integrity/recovery/recovery_owner.h"
 #include "integrity/recovery/recovery_record.h"
 #include "integrity/recovery/recovery_renew.h"
