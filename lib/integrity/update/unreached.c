@@ -8,7 +8,9 @@
 
 #include "base/path.h"
 #include "integrity/manifest/entry_name.h"
+#include "integrity/scan/failure_sample.h"
 #include "integrity/scan/walk.h"
+#include "os/log.h"
 
 #include "base/banned.h"
 
@@ -82,17 +84,46 @@ static void find_moved(struct update *u, struct opt_operands directories)
 	map_release(&files);
 }
 
+/* Return whether the entry is the evidence of a failure, other than that the file became empty. */
+static bool has_failed(const struct update *u, const struct manifest_edit_line *l)
+{
+	struct stat st;
+
+	return (l->condition == CONDITION_CORRUPT || l->condition == CONDITION_DOUBTFUL) &&
+	       listed_file_stat(l->name, manifest_edit_links(&u->lines), &st) == 0 &&
+	       st.st_size > 0;
+}
+
+/* A mistaken pattern ends the protection of files that exist, so this warns even with --quiet. */
+static void drop_excluded(struct update *u, struct opt_operands directories)
+{
+	struct failure_sample names = { .count = 0 };
+	size_t count = 0;
+
+	for (size_t d = 0; d < directories.count; d++) {
+		for (size_t i = 0; i < u->lines.loaded_count; i++) {
+			const struct manifest_edit_line *l = &u->lines.items[i];
+
+			if (!is_unreached(u, i, directories.items[d]) ||
+			    !walk_excludes(&u->config->check.limits, directories.items[d],
+					   l->name) ||
+			    (!u->config->is_forced && has_failed(u, l)))
+				continue;
+			set_missing(u, i, false);
+			failure_sample_add(&names, l->name);
+			count++;
+		}
+	}
+	if (count > 0)
+		log_warning("%s: --exclude and --delete drop %zu listed file%s%s", u->lines.name,
+			    count, count == 1 ? "" : "s", failure_sample_text(&names));
+	failure_sample_release(&names);
+}
+
 void unreached_resolve(struct update *u, struct opt_operands directories)
 {
-	const struct walk_limits *limits = &u->config->check.limits;
-
 	if (u->unlisted.size > 0)
 		find_moved(u, directories);
-	if (!u->config->is_deleting || limits->excluded.count == 0)
-		return;
-	for (size_t d = 0; d < directories.count; d++)
-		for (size_t i = 0; i < u->lines.loaded_count; i++)
-			if (is_unreached(u, i, directories.items[d]) &&
-			    walk_excludes(limits, directories.items[d], u->lines.items[i].name))
-				set_missing(u, i, false);
+	if (u->config->is_deleting && u->config->check.limits.excluded.count > 0)
+		drop_excluded(u, directories);
 }

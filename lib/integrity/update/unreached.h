@@ -5,7 +5,7 @@
  * - the walk has found it under another name that is not a hard link, as happens when a renamed
  *   directory leaves a symbolic link behind, or when only the case of a name changes on a file
  *   system that ignores case; the update then records a move; or
- * - --exclude matches it and --delete is set.
+ * - --exclude matches it and --delete is set, unless it has failed and --force is not set.
  */
 #ifndef INTEGRITY_UPDATE_UNREACHED_H
 #define INTEGRITY_UPDATE_UNREACHED_H

@@ -113,7 +113,9 @@ uploading()
 	: >p/cat.db-wal
 	run -1 --separate-stderr update
 	assert_stderr_has '--exclude PATTERN'
-	silently update --exclude '*-wal' --exclude p --exclude 1/
+	run -0 update --exclude '*-wal' --exclude p --exclude 1/
+	assert_output_has 'drop 1 listed file: p/cat.db-wal'
+	silently update --exclude '*-wal'
 	[ "$(wc -l <S)" = 60 ]
 	ckcheck status S
 	run -1 --separate-stderr update --exclude b/
@@ -121,7 +123,19 @@ uploading()
 	rm p/cat.db-wal
 	silently ckcheck update --exclude a S p
 	silently ckcheck update --delete --exclude a S p p/a
-	silently update --exclude p/a
+	run -0 update --exclude p/a
+	assert_output_has 'drop 12 listed files'
+	[ "$(wc -l <S)" = 48 ]
+}
+
+@test "ckcheck update: an excluded file that has failed keeps its entry, unless --force is given" {
+	make_archive
+	rot p/a/1
+	run -1 ckcheck scrub -q S
+	run ckcheck update -q --delete --exclude p/a S p
+	assert_output_has $'FAILED\tp/a/1'
+	[ "$(wc -l <S)" = 49 ]
+	run -0 update --exclude p/a --force
 	[ "$(wc -l <S)" = 48 ]
 }
 
