@@ -179,11 +179,11 @@ class History:
         os.utime(target, ns=(mtime, mtime))
         target.rename(path)
 
-    def write(self, path, data):
+    def write(self, path, data, may_replace=True):
         old = self.files.get(path)
         needs_accept = old is not None and (old.needs_accept or old.is_corrupt)
         self.files[path] = File(data, data, needs_accept=needs_accept)
-        self.store(path, self.next_time(), self.random.random() < 0.5)
+        self.store(path, self.next_time(), self.random.random() < 0.5 and may_replace)
 
     def flip_bit(self, data):
         at = self.random.randrange(len(data))
@@ -225,7 +225,8 @@ class History:
 
     def touch(self, path):
         if self.files[path].is_recorded and not self.files[path].is_corrupt:
-            self.write(path, self.files[path].actual)
+            # Several files that were replaced unchanged would count as a copy of the tree.
+            self.write(path, self.files[path].actual, may_replace=False)
 
     def copy(self, path):
         if not self.files[path].is_corrupt:
