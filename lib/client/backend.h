@@ -20,7 +20,14 @@ struct store_backend {
 	enum store_result (*lease_renew)(struct store *s, uint64_t lease, uint64_t *ttl_s_out,
 					 struct err *err);
 	enum store_result (*lease_revoke)(struct store *s, uint64_t lease, struct err *err);
+	enum store_result (*lease_remaining)(struct store *s, uint64_t lease, uint64_t *ttl_s_out,
+					     uint64_t *left_s_out, struct err *err);
 	enum store_result (*compact)(struct store *s, uint64_t revision, struct err *err);
+	enum store_result (*raise_revision)(struct store *s, uint64_t revision, struct err *err);
+	/* *out is zeroed before the call. */
+	enum store_result (*inspect)(struct store *s, struct store_info *out, struct err *err);
+	/* NULL if the store needs no recovery period. */
+	enum store_result (*set_failover_wait)(struct store *s, uint64_t wait_s, struct err *err);
 	enum store_result (*watch_open)(struct store *s, const struct store_watch_options *options,
 					struct store_watch **out, struct err *err);
 	enum store_result (*watch_next)(struct store_watch *w, uint64_t timeout_ms,
@@ -38,6 +45,8 @@ struct store {
 	int wake_fd; /* set by store_wake_on; -1: none */
 	uint64_t wait_end_ms; /* set by store_set_wait; 0: report an outage immediately */
 	bool has_reported_wait;
+	bool has_responded; /* a backend sets this if a response gives STORE_UNAVAILABLE */
+	uint64_t recovery_end_ms; /* set by the backend; see store_recovery_ms */
 };
 
 struct store_watch {

@@ -47,7 +47,7 @@ void store_free(struct store *s)
 int store_require_cluster(struct store *s, uint64_t cluster, struct err *err)
 {
 	if (s->backend->require == NULL)
-		return err_set(err, -EINVAL, "a local store does not belong to a cluster");
+		return err_set(err, -EINVAL, "this kind of store does not belong to a cluster");
 	s->backend->require(s, cluster);
 	return 0;
 }
@@ -80,6 +80,18 @@ void store_set_wait(struct store *s, uint64_t wait_ms)
 	s->wait_end_ms = clock_now_ms() + wait_ms;
 }
 
+bool store_has_responded(const struct store *s)
+{
+	return s->has_responded;
+}
+
+uint64_t store_recovery_ms(const struct store *s)
+{
+	uint64_t now_ms = clock_now_ms();
+
+	return s->recovery_end_ms > now_ms ? s->recovery_end_ms - now_ms : 0;
+}
+
 static bool is_termination_pending(void)
 {
 	sigset_t pending;
@@ -95,6 +107,8 @@ static bool wait_for_store(struct store *s, enum store_result result, const stru
 	struct pollfd wake = { .fd = s->wake_fd, .events = POLLIN };
 	uint64_t now_ms, left_ms;
 
+	if (result == STORE_DONE || result == STORE_REFUSED)
+		s->has_responded = true;
 	if (result != STORE_UNAVAILABLE)
 		return false;
 	now_ms = clock_now_ms();
@@ -172,6 +186,36 @@ enum store_result store_lease_revoke(struct store *s, uint64_t lease, struct err
 enum store_result store_compact(struct store *s, uint64_t revision, struct err *err)
 {
 	return s->backend->compact(s, revision, err);
+}
+
+enum store_result store_lease_remaining(struct store *s, uint64_t lease, uint64_t *ttl_s_out,
+					uint64_t *left_s_out, struct err *err)
+{
+	return s->backend->lease_remaining(s, lease, ttl_s_out, left_s_out, err);
+}
+
+enum store_result store_raise_revision(struct store *s, uint64_t revision, struct err *err)
+{
+	return s->backend->raise_revision(s, revision, err);
+}
+
+enum store_result store_inspect(struct store *s, struct store_info *out, struct err *err)
+{
+	enum store_result result;
+
+	do {
+		*out = (struct store_info){ 0 };
+		result = s->backend->inspect(s, out, err);
+	} while (wait_for_store(s, result, err));
+	return result;
+}
+
+enum store_result store_set_failover_wait(struct store *s, uint64_t wait_s, struct err *err)
+{
+	if (s->backend->set_failover_wait != NULL)
+		return s->backend->set_failover_wait(s, wait_s, err);
+	err_set(err, 0, "only PostgreSQL and Redis stores have a failover wait");
+	return STORE_REFUSED;
 }
 
 enum store_result store_watch_open(struct store *s, const struct store_watch_options *options,

@@ -4,6 +4,8 @@
  *
  *	http://h1:2379,h2:2379	servers of the etcd v3 JSON API (also https://)
  *	local:PATH		a file shared by the processes of this host
+ *	postgres://HOST/DB	a PostgreSQL database (also postgresql://)
+ *	redis://HOST		a Redis or Valkey server (also rediss://)
  *
  * Requests and replies use the types of core/kv:
  *
@@ -37,7 +39,7 @@ enum store_result {
 	STORE_DONE,
 	STORE_REFUSED, /* the store rejected the request; no effect */
 	STORE_DENIED, /* authentication or authorization failed */
-	STORE_FULL, /* the local disk is full; no effect */
+	STORE_FULL, /* the store's disk or memory is full; no effect */
 	STORE_LOST, /* the local files are missing or corrupt; their locks are lost */
 	STORE_UNAVAILABLE, /* no server accepted the request, or a read timed out; no effect */
 	STORE_UNKNOWN /* the request may have taken effect, or may still do so */
@@ -51,7 +53,7 @@ enum exit_code store_exit(enum store_result result);
 
 void store_free(struct store *s); /* s may be NULL */
 
-/* Accept only servers with this cluster ID from now on. Return -EINVAL for a local store. */
+/* Accept only servers with this cluster ID from now on. Return -EINVAL for other stores. */
 int store_require_cluster(struct store *s, uint64_t cluster, struct err *err)
 	__attribute__((warn_unused_result));
 
@@ -73,10 +75,16 @@ void store_wake_on(struct store *s, int fd);
  */
 void store_set_wait(struct store *s, uint64_t wait_ms);
 
+/* Return whether a server has responded, if only to say that it is busy or recovering. */
+bool store_has_responded(const struct store *s);
+
 /*
  * Run a program. The caller initializes reply with kv_reply_init. On STORE_DONE, reply is filled,
  * and its items are valid until the next call on the store. On STORE_REFUSED, reply->error is the
  * reason, or KV_OK if core/kv has no code for it.
+ *
+ * The count of a range with a limit may be too low if has_more is set, because a store need not
+ * count the keys that it does not return. With is_count_only, the count is exact.
  */
 enum store_result store_run(struct store *s, const struct kv_program *program,
 			    struct kv_reply *reply, struct err *err);
@@ -130,8 +138,60 @@ enum store_result store_lease_renew(struct store *s, uint64_t lease, uint64_t *t
  */
 enum store_result store_lease_revoke(struct store *s, uint64_t lease, struct err *err);
 
+/*
+ * Return a lease's TTL and the time until it expires, in seconds, without renewing it. Return
+ * STORE_REFUSED if the lease does not exist.
+ */
+enum store_result store_lease_remaining(struct store *s, uint64_t lease, uint64_t *ttl_s_out,
+					uint64_t *left_s_out, struct err *err);
+
 /* Discard the values that were superseded before revision. */
 enum store_result store_compact(struct store *s, uint64_t revision, struct err *err);
+
+/*
+ * Give all later changes a revision higher than this one. A store that is already there does not
+ * change. Return STORE_REFUSED if the store cannot skip revisions, which is the case for etcd.
+ */
+enum store_result store_raise_revision(struct store *s, uint64_t revision, struct err *err);
+
+/* --- Durability and failover. */
+
+/*
+ * After a failover, a database may have forgotten the holders of locks. It then grants no lease
+ * during a recovery period, whose length is the failover wait. The TTL of a lease that is owned by
+ * a process or a host cannot exceed that wait.
+ */
+enum {
+	STORE_PRODUCT_BYTES = 64,
+	STORE_WARNING_BYTES = 256,
+	STORE_WARNINGS_MAX = 8
+};
+
+struct store_info {
+	char product[STORE_PRODUCT_BYTES]; /* name and version, such as "PostgreSQL 15.4" */
+	uint64_t revision;
+	bool can_lose_writes; /* a crash or failover can lose an acknowledged write */
+	uint64_t failover_wait_s; /* 0: the store needs no recovery period */
+	uint64_t recovery_ms; /* time left in the current recovery period */
+	/* Risks in the server's configuration. If writes can be lost, the first one says why. */
+	char warnings[STORE_WARNINGS_MAX][STORE_WARNING_BYTES];
+	size_t warning_count;
+};
+
+/* Ask the store what it is and what it guarantees. *out is valid only after STORE_DONE. */
+enum store_result store_inspect(struct store *s, struct store_info *out, struct err *err);
+
+/*
+ * Set the failover wait for all clients. Return STORE_REFUSED if the store has none, or if an
+ * existing lock has a longer TTL.
+ */
+enum store_result store_set_failover_wait(struct store *s, uint64_t wait_s, struct err *err);
+
+/*
+ * Return the time left in the recovery period for which a request has failed with
+ * STORE_UNAVAILABLE, or 0 if there is none. The store is not contacted.
+ */
+uint64_t store_recovery_ms(const struct store *s);
 
 /* --- Watches deliver every change to a range exactly once and in order. */
 
@@ -140,6 +200,13 @@ struct store_watch_options {
 	uint64_t from_revision; /* inclusive; 0: only future changes */
 	bool wants_prev; /* include each key's previous value in its events */
 	bool is_delete_only; /* single key: events other than its deletion may be delayed */
+	/*
+	 * A hint for stores that poll: the caller waits behind the keys of this range (copied) that
+	 * were created before queue_revision. The more of them there are, the longer events may be
+	 * delayed. queue_revision 0: the caller is not in a queue.
+	 */
+	struct kv_keys queue;
+	uint64_t queue_revision;
 };
 
 /* The changes of one or more complete revisions. */
