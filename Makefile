@@ -41,6 +41,8 @@ VERSION := $(shell sed -n 's/^\#define HOLDFAST_VERSION "\(.*\)"/\1/p' lib/base/
 find       = $(foreach d,$(wildcard $(1:=/*)),$(filter $(2),$(d)) $(call find,$(d),$(2)))
 TOOLS     := $(patsubst bin/%/main.c,%,$(wildcard bin/*/main.c))
 LIB_SRC   := $(call find,lib,%.c)
+# The programs that database servers run, which the library contains as strings.
+EMBEDDED  := $(call find,lib,%.sql %.lua)
 HEADERS   := $(call find,lib bin,%.h)
 HELPERS   := $(patsubst tests/lib/%.c,%,$(wildcard tests/lib/*.c))
 MAN_PAGES := $(wildcard man/*.[1-8])
@@ -150,7 +152,14 @@ $(B)/proto/%.pb-c.o: $(B)/proto/%.pb-c.c $(B)/flags
 	$(say) CC $<
 	$(Q)$(CC) $(ALL_CFLAGS) -w -fdata-sections -ffunction-sections -c -o $@ $<
 
-$(LIB): $(LIB_SRC:%.c=$(B)/%.o) $(PROTO:%=%.o)
+$(EMBEDDED:%=$(B)/%.c): $(B)/%.c: % dev/embed
+	@mkdir -p $(@D)
+	$(say) EMBED $<
+	$(Q)dev/embed $< >$@
+$(EMBEDDED:%=$(B)/%.o): %.o: %.c $(B)/flags
+	$(Q)$(CC) $(ALL_CFLAGS) -Wno-overlength-strings -c -o $@ $<
+
+$(LIB): $(LIB_SRC:%.c=$(B)/%.o) $(EMBEDDED:%=$(B)/%.o) $(PROTO:%=%.o)
 	$(say) AR $@
 	$(Q)rm -f $@ && ar rcs $@ $^
 
