@@ -1,0 +1,20 @@
+/*
+ * The store backend for PostgreSQL and Redis. The server runs each request atomically, in a stored
+ * function or a script, and keeps no state for a connection. A driver (client/database/driver.h)
+ * provides the transport.
+ */
+#ifndef CLIENT_DATABASE_DATABASE_STORE_H
+#define CLIENT_DATABASE_DATABASE_STORE_H
+
+#include <stdint.h>
+
+#include "client/database/driver.h"
+#include "client/store.h"
+
+/*
+ * Create a store that takes ownership of driver, and limits each request to timeout_ms. The server
+ * is not contacted. Free the store with store_free.
+ */
+struct store *database_store_new(struct database_driver *driver, uint64_t timeout_ms);
+
+#endif
