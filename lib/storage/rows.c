@@ -1,8 +1,9 @@
 /*
  * The file is an SQLite database in WAL mode, so readers do not wait for the writer, and a commit
  * costs one append and one sync. Most processes make only two or three small changes, and spend
- * most of that time compiling SQL. The schema therefore has one table, which three statements
- * access.
+ * most of that time compiling SQL. The schema therefore has one ordered table, which three
+ * statements usually access. Large values have a second table, because SQLite reads the whole of
+ * each row that a search of the first passes.
  *
  * Every commit touches the WAL file, which wakes waiters through inotify. Waiters also poll once a
  * second, in case inotify is unavailable or an owner has died.
@@ -35,12 +36,16 @@ enum {
 	POLL_MS = 1000, /* longest wait without an inotify event */
 	NAMES_MS = 100, /* minimum interval between checks for removed files */
 	TURN = 0,
-	FORMAT = 3, /* file format version; version 2 had no checksums */
+	FORMAT = 4, /* file format version */
 	CHECKPOINT_PAGES = 128, /* WAL size that triggers a checkpoint */
 	BEGUN_MS = 5, /* retry interval while another process initializes the file */
 };
 
 enum rows_sql {
+	ROWS_SQL_FORWARD,
+	ROWS_SQL_BACKWARD,
+	ROWS_SQL_SET,
+	ROWS_SQL_REMOVE,
 	ROWS_SQL_READ,
 	ROWS_SQL_PUT,
 	ROWS_SQL_DELETE,
@@ -54,6 +59,7 @@ enum rows_sql {
 struct rows {
 	sqlite3 *db;
 	sqlite3_stmt *statements[ROWS_SQL_COUNT];
+	sqlite3_stmt *cursor; /* the statement of the scan in progress, or NULL */
 	char *wal_path;
 	struct unlink_check names; /* detects removal or replacement of any of the files */
 	uint64_t checked_ms; /* time of the last check; 0 forces a check */
@@ -65,9 +71,13 @@ struct rows {
 };
 
 static const char *const texts[ROWS_SQL_COUNT] = {
-	[ROWS_SQL_READ] = "SELECT id, sum, bytes FROM log WHERE id BETWEEN ?1 AND ?2 ORDER BY id",
-	[ROWS_SQL_PUT] = "INSERT OR REPLACE INTO log VALUES (?1, ?2, ?3)",
-	[ROWS_SQL_DELETE] = "DELETE FROM log WHERE id BETWEEN ?1 AND ?2",
+	[ROWS_SQL_FORWARD] = "SELECT key, value FROM entries WHERE key >= ?1 ORDER BY key",
+	[ROWS_SQL_BACKWARD] = "SELECT key, value FROM entries WHERE key < ?1 ORDER BY key DESC",
+	[ROWS_SQL_SET] = "REPLACE INTO entries VALUES (?1, ?2)",
+	[ROWS_SQL_REMOVE] = "DELETE FROM entries WHERE key = ?1",
+	[ROWS_SQL_READ] = "SELECT id, sum, bytes FROM blobs WHERE id BETWEEN ?1 AND ?2 ORDER BY id",
+	[ROWS_SQL_PUT] = "INSERT OR REPLACE INTO blobs VALUES (?1, ?2, ?3)",
+	[ROWS_SQL_DELETE] = "DELETE FROM blobs WHERE id BETWEEN ?1 AND ?2",
 	[ROWS_SQL_BEGIN] = "BEGIN",
 	[ROWS_SQL_BEGIN_WRITE] = "BEGIN IMMEDIATE",
 	[ROWS_SQL_COMMIT] = "COMMIT",
@@ -161,11 +171,18 @@ static int finish(struct rows *rows, sqlite3_stmt *s, struct err *err)
 	return r;
 }
 
+static void end_scan(struct rows *rows)
+{
+	sqlite3_reset(rows->cursor); /* accepts NULL */
+	rows->cursor = NULL;
+}
+
 /* Execute a statement that has no parameters. */
 static int run(struct rows *rows, enum rows_sql which, struct err *err)
 {
 	int code = rows_compile(rows, which);
 
+	end_scan(rows);
 	return code == SQLITE_OK ? finish(rows, rows->statements[which], err)
 				 : rows_fail(rows, code, err);
 }
@@ -288,7 +305,76 @@ int rows_reserve_space(struct rows *rows, uint64_t bytes, struct err *err)
 	return prealloc_reserve(rows->wal_path, bytes, err);
 }
 
-/* --- Rows. Each has a checksum, because SQLite verifies its own only during WAL recovery. */
+/* --- Rows. */
+
+/* End the scan in progress, get a statement, and bind a copy of key to its first parameter. */
+static int prepare_key(struct rows *rows, enum rows_sql which, struct span key, struct err *err)
+{
+	int code = rows_compile(rows, which);
+
+	assert(key.len > 0);
+	end_scan(rows);
+	if (code == SQLITE_OK)
+		code = sqlite3_bind_blob64(rows->statements[which], 1, key.data, key.len,
+					   SQLITE_TRANSIENT);
+	return code == SQLITE_OK ? 0 : rows_fail(rows, code, err);
+}
+
+static struct span column_of(sqlite3_stmt *s, int column)
+{
+	const void *start = sqlite3_column_blob(s, column);
+
+	return start == NULL ? span_of("", 0)
+			     : span_of(start, (size_t)sqlite3_column_bytes(s, column));
+}
+
+int rows_seek(struct rows *rows, struct span key, enum rows_direction direction,
+	      struct rows_entry *out, struct err *err)
+{
+	enum rows_sql which = direction == ROWS_FORWARD ? ROWS_SQL_FORWARD : ROWS_SQL_BACKWARD;
+	int r = prepare_key(rows, which, key, err);
+
+	if (r < 0)
+		return r;
+	rows->cursor = rows->statements[which];
+	return rows_next(rows, out, err);
+}
+
+int rows_next(struct rows *rows, struct rows_entry *out, struct err *err)
+{
+	int code, r;
+
+	assert(rows->cursor != NULL);
+	code = sqlite3_step(rows->cursor);
+	if (code == SQLITE_ROW) {
+		*out = (struct rows_entry){ column_of(rows->cursor, 0),
+					    column_of(rows->cursor, 1) };
+		return 1;
+	}
+	r = code == SQLITE_DONE ? 0 : rows_fail(rows, code, err);
+	end_scan(rows);
+	return r;
+}
+
+int rows_set(struct rows *rows, struct span key, struct span value, struct err *err)
+{
+	int r = prepare_key(rows, ROWS_SQL_SET, key, err);
+
+	if (r < 0)
+		return r;
+	sqlite3_bind_blob64(rows->statements[ROWS_SQL_SET], 2, value.len == 0 ? "" : value.data,
+			    value.len, SQLITE_STATIC);
+	return finish(rows, rows->statements[ROWS_SQL_SET], err);
+}
+
+int rows_remove(struct rows *rows, struct span key, struct err *err)
+{
+	int r = prepare_key(rows, ROWS_SQL_REMOVE, key, err);
+
+	return r < 0 ? r : finish(rows, rows->statements[ROWS_SQL_REMOVE], err);
+}
+
+/* --- Blobs. Each has a checksum, because SQLite verifies its own only during WAL recovery. */
 
 static int64_t sum_of(int64_t id, struct span bytes)
 {
@@ -386,7 +472,7 @@ bool rows_wait(struct rows *rows, uint64_t timeout_ms, int wake_fd)
 static int read_format(struct rows *rows, int *out, struct err *err)
 {
 	static const char text[] = "SELECT iif(user_version = 0 AND EXISTS (SELECT 1 FROM "
-				   "sqlite_schema WHERE name <> 'log'), -1, user_version) "
+				   "sqlite_schema), -1, user_version) "
 				   "FROM pragma_user_version";
 	sqlite3_stmt *s;
 	int code = sqlite3_prepare_v2(rows->db, text, -1, &s, NULL);
@@ -408,9 +494,9 @@ static int begin_file(struct rows *rows, const struct rows_config *config, struc
 {
 	static const char table[] =
 		"BEGIN IMMEDIATE;"
-		"CREATE TABLE IF NOT EXISTS log (id INTEGER PRIMARY KEY, sum INTEGER, "
-		"bytes BLOB);"
-		"PRAGMA user_version = 3;"
+		"CREATE TABLE IF NOT EXISTS entries (key PRIMARY KEY, value) WITHOUT ROWID;"
+		"CREATE TABLE IF NOT EXISTS blobs (id INTEGER PRIMARY KEY, sum, bytes);"
+		"PRAGMA user_version = 4;"
 		"COMMIT";
 	uint64_t start_ms = clock_now_ms();
 	int r;
@@ -441,7 +527,7 @@ static bool has_commits(const struct rows *rows)
 static int check_file(struct rows *rows, const struct rows_config *config, struct err *err)
 {
 	bool had_rows = has_commits(rows) && !config->may_replace;
-	int format = 0, code = rows_compile(rows, ROWS_SQL_READ), r;
+	int format = 0, code = rows_compile(rows, ROWS_SQL_FORWARD), r;
 
 	if (code == SQLITE_OK)
 		return 0;

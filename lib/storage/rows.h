@@ -73,6 +73,39 @@ int rows_marker_fd(const struct rows *rows);
 int rows_reserve_space(struct rows *rows, uint64_t bytes, struct err *err)
 	__attribute__((warn_unused_result));
 
+/* --- Rows, which are ordered by key as by span_compare. Keys must not be empty. */
+
+struct rows_entry {
+	struct span key, value;
+};
+
+enum rows_direction {
+	ROWS_FORWARD, /* ascending, from the first row at or after the key */
+	ROWS_BACKWARD /* descending, from the last row before the key */
+};
+
+/*
+ * Start a scan, and return 1 and its first row, or 0 if there is none. The scan ends, and *out
+ * becomes invalid, when another scan starts, a row is changed, or the transaction ends. *out must
+ * therefore not be an argument of those calls.
+ */
+int rows_seek(struct rows *rows, struct span key, enum rows_direction direction,
+	      struct rows_entry *out, struct err *err) __attribute__((warn_unused_result));
+
+/* Continue a scan whose last call returned 1. Return 1 and the next row, or 0 at the end. */
+int rows_next(struct rows *rows, struct rows_entry *out, struct err *err)
+	__attribute__((warn_unused_result));
+
+/* Insert or replace a row. Large values slow down every search; put them in blobs. */
+int rows_set(struct rows *rows, struct span key, struct span value, struct err *err)
+	__attribute__((warn_unused_result));
+
+/* Delete a row, if it exists. */
+int rows_remove(struct rows *rows, struct span key, struct err *err)
+	__attribute__((warn_unused_result));
+
+/* --- Blobs, which are identified by number. Using them does not end a scan. */
+
 /* Receives one row. `bytes` is valid during the call, which must not use the table. */
 typedef void rows_fn(void *arg, int64_t id, struct span bytes);
 

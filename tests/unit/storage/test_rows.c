@@ -95,7 +95,7 @@ static void test_rows__a_file_of_another_version_or_program_is_rejected(void **s
 	} others[] = {
 		{ "CREATE TABLE page (id INTEGER)", "not a holdfast database" },
 		{ "CREATE TABLE entry (id INTEGER); PRAGMA user_version=2", "an earlier version" },
-		{ "CREATE TABLE next (id INTEGER); PRAGMA user_version=4", "a later version" },
+		{ "CREATE TABLE next (id INTEGER); PRAGMA user_version=5", "a later version" },
 	};
 	struct unit_dir dir = unit_dir_make_fast();
 	char *path = unit_path(&dir, "log.db");
@@ -113,6 +113,37 @@ static void test_rows__a_file_of_another_version_or_program_is_rejected(void **s
 		assert_int_equal(rows_open(&rows, &config, &err), -EPROTO);
 		assert_non_null(strstr(err.text, others[i].text));
 	}
+	mem_free(path);
+	unit_dir_remove(&dir);
+}
+
+static void test_rows__a_scan_returns_rows_in_byte_order(void **state)
+{
+	static const char *const keys[] = { "b", "a", "\xff", "ab", "c" };
+	struct unit_dir dir = unit_dir_make_fast();
+	char *path = unit_path(&dir, "log.db");
+	struct rows_config config = { .path = path, .timeout_ms = 60000 };
+	struct rows *rows;
+	struct rows_entry row;
+
+	(void)state;
+	assert_int_equal(rows_open(&rows, &config, NULL), 0);
+	assert_int_equal(rows_begin(rows, ROWS_WRITE, NULL), 0);
+	for (size_t i = 0; i < sizeof(keys) / sizeof(keys[0]); i++)
+		assert_int_equal(rows_set(rows, span_str(keys[i]), span_of(NULL, 0), NULL), 0);
+	assert_int_equal(rows_set(rows, SPAN_LITERAL("b"), SPAN_LITERAL("2"), NULL), 0);
+	assert_int_equal(rows_remove(rows, SPAN_LITERAL("c"), NULL), 0);
+	assert_int_equal(rows_seek(rows, SPAN_LITERAL("b"), ROWS_FORWARD, &row, NULL), 1);
+	assert_span(row.value, "2");
+	assert_int_equal(rows_next(rows, &row, NULL), 1);
+	assert_span(row.key, "\xff");
+	assert_int_equal(rows_next(rows, &row, NULL), 0);
+	assert_int_equal(rows_seek(rows, SPAN_LITERAL("b"), ROWS_BACKWARD, &row, NULL), 1);
+	assert_span(row.key, "ab");
+	assert_int_equal(rows_next(rows, &row, NULL), 1);
+	assert_span(row.key, "a");
+	assert_int_equal(rows_commit(rows, NULL), 0);
+	rows_free(rows);
 	mem_free(path);
 	unit_dir_remove(&dir);
 }
