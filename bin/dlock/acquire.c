@@ -23,6 +23,7 @@ enum {
 
 struct acquire_config {
 	struct store_options store;
+	struct opt_texts also;
 	int is_try;
 	uint64_t wait_ms, ttl_ms;
 };
@@ -33,6 +34,7 @@ static struct acquire_config config = { .store = STORE_OPTIONS_DEFAULTS,
 
 /* clang-format off */
 static const struct opt acquire_options[] = {
+	ALSO_OPTION(acquire_config),
 	NO_WAIT_OPTIONS(acquire_config),
 	{ .name = "wait", .letter = 'w', .kind = OPT_SECONDS, .argument = "TIME",
 	  .max = (uint64_t)1 << 40, .offset = offsetof(struct acquire_config, wait_ms),
@@ -72,7 +74,7 @@ static enum exit_code wait_for_lock(struct lock *l, const struct acquire_config 
 			return EXIT_RETRY;
 		}
 		if (l->state == LOCK_ENDED) {
-			lock_release(l);
+			(void)lock_leave(l, NULL); /* cannot fail in this state */
 			result = lock_enter(l, s, options, &err);
 		} else {
 			lock_notice_wait(&notice, l, passed_ms, wait_ms - passed_ms, &err);
@@ -109,6 +111,8 @@ static enum exit_code acquire(const void *given, struct opt_operands operands, s
 {
 	const struct acquire_config *c = given;
 	struct lock_options options = { .name = operands.items[0],
+					.also = c->also.items,
+					.also_count = c->also.count,
 					.command = "acquire",
 					.ttl_s = WAITER_TTL_S,
 					.is_try = c->is_try };
@@ -119,7 +123,7 @@ static enum exit_code acquire(const void *given, struct opt_operands operands, s
 	struct err err;
 	struct lock l;
 
-	if (!common_check_name(options.name))
+	if (!common_check_names(options.name, &c->also))
 		return EXIT_USAGE;
 	code = store_open_or_log(&s, &c->store, STORE_DEFAULT_LOCAL);
 	if (code == EXIT_YES)

@@ -19,6 +19,14 @@ bool common_check_name(const char *name)
 	return false;
 }
 
+bool common_check_names(const char *name, const struct opt_texts *also)
+{
+	for (size_t i = 0; i < also->count; i++)
+		if (!common_check_name(also->items[i]))
+			return false;
+	return common_check_name(name);
+}
+
 bool common_parse_token(const char *text, uint64_t *out)
 {
 	if (num_parse(span_str(text), 1, INT64_MAX, out) == 0)

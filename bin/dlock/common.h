@@ -11,6 +11,7 @@
 #include "base/exit.h"
 #include "cli/opt.h"
 #include "client/open/options.h"
+#include "client/recipes/lock.h"
 
 extern const struct opt_verb run_verb, guard_verb, who_verb, list_verb, check_verb, break_verb;
 extern const struct opt_verb acquire_verb, renew_verb, release_verb;
@@ -29,10 +30,19 @@ extern const struct opt_verb acquire_verb, renew_verb, release_verb;
 	NO_WAIT_OPTION(config, "no-wait", 'n', false), \
 	NO_WAIT_OPTION(config, "nonblock", 0, true), \
 	NO_WAIT_OPTION(config, "nb", 0, true)
+
+/* The option table row for --also. struct config must have a struct opt_texts member also. */
+#define ALSO_OPTION(config) \
+	{ .name = "also", .kind = OPT_TEXTS, .argument = "NAME", .max = LOCK_NAMES_MAX - 1, \
+	  .offset = offsetof(struct config, also), \
+	  .help = "take this lock too, without risk of deadlock (repeatable)" }
 /* clang-format on */
 
 /* Return whether name is a valid lock name. Log an error if it is not. */
 bool common_check_name(const char *name);
+
+/* Like common_check_name, for a name and the arguments of --also. */
+bool common_check_names(const char *name, const struct opt_texts *also);
 
 /* Parse a fencing token, from 1 to INT64_MAX. Log an error and return false if text is invalid. */
 bool common_parse_token(const char *text, uint64_t *out);

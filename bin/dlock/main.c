@@ -28,6 +28,7 @@ static const struct opt_tool tool = {
 	.groups = groups,
 	.examples = "dlock deploy -- ./deploy.sh\n"
 		    "dlock --no-wait report -- ./report.sh\n"
+		    "dlock db --also files -- ./backup.sh\n"
 		    "dlock --slots 2 --wait 1h restart -- systemctl restart web\n",
 	.default_verb = "run",
 };

@@ -21,6 +21,7 @@
 
 struct run_config {
 	struct store_options store;
+	struct opt_texts also;
 	int is_try, mode, is_reentrant, leftovers;
 	uint64_t wait_ms, ttl_ms, grace_ms, delay_ms, least_ms, slots, busy_code;
 	const char *on_lost, *command;
@@ -36,6 +37,7 @@ static struct run_config config = { .store = STORE_OPTIONS_DEFAULTS,
 
 /* clang-format off */
 static const struct opt options[] = {
+	ALSO_OPTION(run_config),
 	NO_WAIT_OPTIONS(run_config),
 	{ .name = "shared", .kind = OPT_FLAG, .value = LOCK_SHARED,
 	  .offset = offsetof(struct run_config, mode),
@@ -47,7 +49,7 @@ static const struct opt options[] = {
 	  .help = "run TEXT with /bin/sh -c" },
 	{ .name = "slots", .letter = 'N', .kind = OPT_NUMBER, .argument = "N", .min = 1,
 	  .max = 65536, .offset = offsetof(struct run_config, slots),
-	  .conflicts = "shared exclusive", .help = "allow up to N concurrent holders" },
+	  .conflicts = "shared exclusive also", .help = "allow up to N concurrent holders" },
 	{ .name = "wait", .letter = 'w', .kind = OPT_SECONDS, .argument = "TIME",
 	  .max = (uint64_t)1 << 40, .offset = offsetof(struct run_config, wait_ms),
 	  .help = "maximum wait for the lock and for an unavailable store" },
@@ -121,36 +123,78 @@ static uint64_t number_of(const char *variable)
 	return text != NULL && num_parse(span_str(text), 1, UINT64_MAX, &number) == 0 ? number : 0;
 }
 
-/*
- * Return whether an enclosing dlock holds this lock. That dlock would also terminate this process
- * if the lock were lost.
- *
- * The environment may be stale, or may refer to another store with the same token values, so the
- * store must confirm a holder with both this token and this lease.
- */
-static bool is_held_by_parent(const struct run_config *c, const char *name, uint64_t *token_out)
+/* The requested locks, divided by whether the enclosing dlock holds them. */
+struct inheritance {
+	const char *held, *missing; /* a name of each kind, or NULL if there is none */
+	uint64_t token;
+	enum store_result result; /* of the last read */
+	struct err err;
+};
+
+static void classify(struct inheritance *in, struct store *s, const char *name, uint64_t lease)
 {
-	uint64_t token = number_of("DLOCK_TOKEN"), lease = number_of("DLOCK_LEASE");
-	const char *held = getenv("DLOCK_NAME");
 	struct lock_entry *entries = NULL;
-	struct store *s = NULL;
 	struct kv_reply reply;
 	bool is_held = false;
 	size_t count = 0;
 
-	if (held == NULL || strcmp(held, name) != 0 || token == 0 || lease == 0 ||
-	    store_open_options(&s, &c->store, STORE_DEFAULT_LOCAL, NULL) < 0)
-		return false; /* the attempt to acquire the lock reports store errors */
 	kv_reply_init(&reply);
-	if (lock_queue_read(s, name, &reply, &entries, &count, NULL) == STORE_DONE)
-		for (size_t i = 0; i < count; i++)
-			is_held = is_held || (entries[i].is_holder && entries[i].token == token &&
-					      entries[i].lease == lease);
+	in->result = lock_queue_read(s, name, &reply, &entries, &count, &in->err);
+	for (size_t i = 0; i < count; i++)
+		is_held = is_held || (entries[i].is_holder && entries[i].token == in->token &&
+				      entries[i].lease == lease);
+	if (is_held)
+		in->held = name;
+	else
+		in->missing = name;
 	mem_free(entries);
 	kv_reply_release(&reply);
+}
+
+/*
+ * Find out which of the locks the innermost enclosing dlock holds. That dlock would also terminate
+ * this process if they were lost.
+ *
+ * The environment may be stale, or may refer to another store with the same token values, so the
+ * store must confirm a holder with both this token and this lease.
+ */
+static void find_inheritance(const struct run_config *c, const char *name, struct inheritance *out)
+{
+	uint64_t lease = number_of("DLOCK_LEASE");
+	struct store *s = NULL;
+
+	*out = (struct inheritance){ .token = number_of("DLOCK_TOKEN") };
+	if (out->token == 0 || lease == 0 ||
+	    store_open_options(&s, &c->store, STORE_DEFAULT_LOCAL, NULL) < 0)
+		return; /* the attempt to acquire the lock reports store errors */
+	classify(out, s, name, lease);
+	for (size_t i = 0; i < c->also.count && out->result == STORE_DONE; i++)
+		classify(out, s, c->also.items[i], lease);
 	store_free(s);
-	*token_out = token;
-	return is_held;
+}
+
+/* Run the command in place of this process, if the enclosing dlock holds all the locks. */
+static enum exit_code run_inherited(const struct run_config *c,
+				    const struct locked_run_options *hold,
+				    const struct inheritance *in)
+{
+	struct locked_run_result result = { .end = LOCKED_RUN_NOT_RUN,
+					    .token = in->token,
+					    .is_released = true };
+
+	if (in->result != STORE_DONE)
+		return store_report(in->result, &in->err);
+	if (in->missing != NULL) {
+		log_error("cannot add %s to the locks of the enclosing dlock, which holds %s; "
+			  "hint: add --also %s to the enclosing call",
+			  in->missing, in->held, in->missing);
+		return EXIT_USAGE;
+	}
+	write_status(c, hold->lock.name, "held", &result, EXIT_YES);
+	store_options_hide_credentials(&c->store);
+	(void)execvp(hold->argv[0], hold->argv);
+	result.error = -errno;
+	return locked_run_report(hold, &result);
 }
 
 /* Run the --on-lost hook. Its output goes to stderr, because stdout was the main command's. */
@@ -180,16 +224,14 @@ static void run_on_lost(const char *command, const char *name, uint64_t token)
 static enum exit_code run_locked(const struct run_config *c, const struct locked_run_options *hold)
 {
 	const char *name = hold->lock.name;
-	struct locked_run_result result = { .end = LOCKED_RUN_NOT_RUN, .is_released = true };
+	struct inheritance inheritance = { 0 };
+	struct locked_run_result result;
 	enum exit_code code;
 
-	if (c->is_reentrant && is_held_by_parent(c, name, &result.token)) {
-		write_status(c, name, "held", &result, EXIT_YES);
-		store_options_hide_credentials(&c->store);
-		(void)execvp(hold->argv[0], hold->argv);
-		result.error = -errno;
-		return locked_run_report(hold, &result);
-	}
+	if (c->is_reentrant)
+		find_inheritance(c, name, &inheritance);
+	if (inheritance.held != NULL)
+		return run_inherited(c, hold, &inheritance);
 	locked_run(hold, &result);
 	store_options_hide_credentials(&c->store);
 	code = locked_run_report(hold, &result);
@@ -225,13 +267,15 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 	char *const by_shell[] = { shell, flag, (char *)(uintptr_t)c->command, NULL };
 
 	(void)out; /* the command owns the output */
-	if (!common_check_name(operands.items[0]) || !has_command(c, operands))
+	if (!common_check_names(operands.items[0], &c->also) || !has_command(c, operands))
 		return EXIT_USAGE;
 	code = run_locked(
 		c, &(struct locked_run_options){
 			   .store = &c->store,
 			   .standard = STORE_DEFAULT_LOCAL,
 			   .lock = { .name = operands.items[0],
+				     .also = c->also.items,
+				     .also_count = c->also.count,
 				     .mode = c->slots > 0 ? LOCK_SLOTS : (enum lock_mode)c->mode,
 				     .slots = c->slots,
 				     .delay_s = (c->delay_ms + 999) / 1000,

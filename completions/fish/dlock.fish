@@ -28,9 +28,10 @@ complete -c dlock -n __fish_use_subcommand -a who -d 'Show the holders of a lock
 complete -c dlock -n __fish_use_subcommand -a list -d 'List the holders and waiters of one or all locks.'
 complete -c dlock -n __fish_use_subcommand -a check -d 'Test whether a token belongs to a current holder.'
 complete -c dlock -n __fish_use_subcommand -a break -d 'Terminate the command that holds a lock.'
-complete -c dlock -n '__dlock_types run -eq 0 --command -c --slots -N --wait -w --ttl -T --conflict-exit-code -E --grace --leftovers --delay --min-hold --on-lost --status-fd --store -s --timeout -t --tls-ca --tls-cert --tls-key --tls-crl' -a '(dlock list -t 1 2>/dev/null | cut -f 1)'
-complete -c dlock -n '__dlock_types run -eq 1 --command -c --slots -N --wait -w --ttl -T --conflict-exit-code -E --grace --leftovers --delay --min-hold --on-lost --status-fd --store -s --timeout -t --tls-ca --tls-cert --tls-key --tls-crl' -a '(__fish_complete_command)'
-complete -c dlock -n '__dlock_types run -ge 2 --command -c --slots -N --wait -w --ttl -T --conflict-exit-code -E --grace --leftovers --delay --min-hold --on-lost --status-fd --store -s --timeout -t --tls-ca --tls-cert --tls-key --tls-crl' -F
+complete -c dlock -n '__dlock_types run -eq 0 --also --command -c --slots -N --wait -w --ttl -T --conflict-exit-code -E --grace --leftovers --delay --min-hold --on-lost --status-fd --store -s --timeout -t --tls-ca --tls-cert --tls-key --tls-crl' -a '(dlock list -t 1 2>/dev/null | cut -f 1)'
+complete -c dlock -n '__dlock_types run -eq 1 --also --command -c --slots -N --wait -w --ttl -T --conflict-exit-code -E --grace --leftovers --delay --min-hold --on-lost --status-fd --store -s --timeout -t --tls-ca --tls-cert --tls-key --tls-crl' -a '(__fish_complete_command)'
+complete -c dlock -n '__dlock_types run -ge 2 --also --command -c --slots -N --wait -w --ttl -T --conflict-exit-code -E --grace --leftovers --delay --min-hold --on-lost --status-fd --store -s --timeout -t --tls-ca --tls-cert --tls-key --tls-crl' -F
+complete -c dlock -n 'not __fish_seen_subcommand_from guard acquire renew release who list check break' -l also -x -d 'take this lock too, without risk of deadlock (repeatable)'
 complete -c dlock -n 'not __fish_seen_subcommand_from guard acquire renew release who list check break' -s n -l no-wait -d 'exit with status 75 if the lock is held'
 complete -c dlock -n 'not __fish_seen_subcommand_from guard acquire renew release who list check break' -l shared -d 'take a shared lock'
 complete -c dlock -n 'not __fish_seen_subcommand_from guard acquire renew release who list check break' -s x -l exclusive -d 'take an exclusive lock (default)'
@@ -62,7 +63,8 @@ complete -c dlock -n '__dlock_types guard -eq 2' -a '(__fish_complete_command)'
 complete -c dlock -n '__dlock_types guard -ge 3' -F
 complete -c dlock -n '__fish_seen_subcommand_from guard' -l help -d 'show this help'
 complete -c dlock -n '__fish_seen_subcommand_from guard' -l version -d 'show the version'
-complete -c dlock -n '__dlock_types acquire -eq 0 --wait -w --ttl -T --store -s --timeout -t --tls-ca --tls-cert --tls-key --tls-crl' -a '(dlock list -t 1 2>/dev/null | cut -f 1)'
+complete -c dlock -n '__dlock_types acquire -eq 0 --also --wait -w --ttl -T --store -s --timeout -t --tls-ca --tls-cert --tls-key --tls-crl' -a '(dlock list -t 1 2>/dev/null | cut -f 1)'
+complete -c dlock -n '__fish_seen_subcommand_from acquire' -l also -x -d 'take this lock too, without risk of deadlock (repeatable)'
 complete -c dlock -n '__fish_seen_subcommand_from acquire' -s n -l no-wait -d 'exit with status 75 if the lock is held'
 complete -c dlock -n '__fish_seen_subcommand_from acquire' -s w -l wait -x -d 'maximum wait for the lock and for an unavailable store'
 complete -c dlock -n '__fish_seen_subcommand_from acquire' -s T -l ttl -x -d 'time until the lock expires unless it is renewed (default: 60s)'

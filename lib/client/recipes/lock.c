@@ -3,6 +3,13 @@
  * creation, so once that is true it stays true, and clients need not communicate with each other.
  * The deciding read also returns the client's own entry, so a waiter whose lease has expired cannot
  * take the lock.
+ *
+ * A client that needs several locks creates all its entries in one transaction, under one lease.
+ * They have the same revision, so all queues agree on the order of any two clients. A client waits
+ * only for clients with lower revisions, which rules out a cycle.
+ *
+ * A watch covers one key or one queue, so such a client also reads all its queues periodically, to
+ * notice when one of its other entries is broken or deleted.
  */
 #include "client/recipes/lock.h"
 
@@ -22,23 +29,38 @@ enum {
 	UNKNOWN_MAX = 5, /* consecutive lost responses */
 	AGAIN_MS = 100, /* retry delay after a failure */
 	/* A holder opens its watch only after this long, so short commands skip it. */
-	SETTLED_MS = 1000
+	SETTLED_MS = 1000,
+	/* The intervals at which a client with several locks reads its queues. */
+	HOLDER_READ_MS = 1000,
+	WAITER_READ_MS = 3000
 };
 
 /* --- Reading the queue. */
 
-static struct kv_op read_queue_op(const struct lock *l)
+static struct kv_keys queue_of(const struct lock_part *part)
+{
+	return (struct kv_keys){ buf_span(&part->queue), buf_span(&part->queue_end) };
+}
+
+/* Add a read of each queue, newest first: this client's entry, followed by its predecessors. */
+static void add_queue_reads(const struct lock *l, struct kv_program *p)
 {
 	bool is_exclusive = l->options.mode == LOCK_EXCLUSIVE;
 
-	/* Newest first: this client's entry, followed by its predecessors. */
-	return (struct kv_op){ .type = KV_OP_RANGE,
-			       .range = { .keys = { buf_span(&l->queue), buf_span(&l->queue_end) },
-					  .max_create = l->token,
-					  .order = KV_SORT_DESCEND,
-					  .target = KV_SORT_CREATE,
-					  .is_keys_only = is_exclusive,
-					  .limit = is_exclusive ? 2 : 0 } };
+	for (size_t i = 0; i < l->part_count; i++)
+		kv_program_add_op(p, (struct kv_op){ .type = KV_OP_RANGE,
+						     .range = { .keys = queue_of(&l->parts[i]),
+								.max_create = l->token,
+								.order = KV_SORT_DESCEND,
+								.target = KV_SORT_CREATE,
+								.is_keys_only = is_exclusive,
+								.limit = is_exclusive ? 2 : 0 } });
+}
+
+static void end_by_deletion(struct lock *l)
+{
+	l->state = LOCK_ENDED;
+	l->may_have_entries = l->part_count > 1;
 }
 
 static void block_on(struct lock *l, struct span key)
@@ -48,8 +70,8 @@ static void block_on(struct lock *l, struct span key)
 	l->needed = 1;
 }
 
-/* Set the state from this client's predecessors, and select the entry to wait for. */
-static void find_blocker(struct lock *l, const struct kv_item *items, size_t count)
+/* Return whether these predecessors block this client, and select the entry to wait for. */
+static bool find_blocker(struct lock *l, const struct kv_item *items, size_t count)
 {
 	struct lock_entry self = { .mode = l->options.mode, .slots = l->options.slots }, entry;
 	struct lock_predecessors before = { { 0 } };
@@ -66,7 +88,6 @@ static void find_blocker(struct lock *l, const struct kv_item *items, size_t cou
 			block_on(l, items[i].key);
 	}
 	needed = lock_entry_blockers(&self, &before);
-	l->state = needed == 0 ? LOCK_HELD : LOCK_WAITING;
 	if (self.mode == LOCK_SLOTS) {
 		/*
 		 * Any deletion may free a slot, so watch the whole queue and count the deletions.
@@ -74,33 +95,54 @@ static void find_blocker(struct lock *l, const struct kv_item *items, size_t cou
 		buf_reset(&l->blocker);
 		l->needed = needed;
 	}
-	if (l->state == LOCK_HELD && l->held_ms == 0)
-		l->held_ms = clock_now_ms();
+	return needed > 0;
 }
 
-/* Update the state from a read of the queue. */
-static void apply_range(struct lock *l, const struct kv_result *range)
+/* Update the state from the results of add_queue_reads. */
+static void apply_ranges(struct lock *l, const struct kv_result *ranges)
 {
-	const struct kv_item *items = &l->reply.items[range->first_item];
+	bool is_blocked = false, is_broken = false;
 
 	l->revision = l->reply.revision;
-	if (range->item_count == 0 || !span_equal(items[0].key, buf_span(&l->key))) {
-		l->state = LOCK_ENDED;
-		return;
+	l->read_ms = clock_now_ms();
+	for (size_t i = 0; i < l->part_count; i++) {
+		const struct kv_item *items = &l->reply.items[ranges[i].first_item];
+
+		if (ranges[i].item_count == 0 ||
+		    !span_equal(items[0].key, buf_span(&l->parts[i].key))) {
+			end_by_deletion(l);
+			return;
+		}
+		l->token = items[0].create_revision;
+		/* Only a break request modifies an entry, and no watch may have reported it yet. */
+		is_broken = is_broken || items[0].mod_revision > l->token;
+		if (!is_blocked) {
+			l->awaited = i;
+			is_blocked = find_blocker(l, items + 1, ranges[i].item_count - 1);
+		}
 	}
-	l->token = items[0].create_revision;
-	find_blocker(l, items + 1, range->item_count - 1);
-	/* Only a break request modifies a holder's key, and no watch may have reported it yet. */
-	if (l->state == LOCK_HELD && !l->options.is_election && items[0].mod_revision > l->token)
+	l->state = is_blocked ? LOCK_WAITING : LOCK_HELD;
+	if (l->state == LOCK_HELD && l->held_ms == 0)
+		l->held_ms = clock_now_ms();
+	if (is_broken && !l->options.is_election)
 		l->state = LOCK_RELEASE_REQUESTED;
 }
 
-static enum store_result read_queue(struct lock *l, struct err *err)
+static enum store_result read_queues(struct lock *l, struct err *err)
 {
-	enum store_result result = store_run_op(l->store, read_queue_op(l), &l->reply, err);
+	struct kv_op txn = { .type = KV_OP_TXN, .txn.success_count = (uint32_t)l->part_count };
+	bool needs_txn = l->part_count > 1;
+	struct kv_program p = { 0 };
+	enum store_result result;
 
+	if (needs_txn)
+		kv_program_add_op(&p, txn);
+	add_queue_reads(l, &p);
+	result = store_run(l->store, &p, &l->reply, err);
+	kv_program_release(&p);
+	l->read_ms = clock_now_ms();
 	if (result == STORE_DONE)
-		apply_range(l, &l->reply.results[0]);
+		apply_ranges(l, &l->reply.results[needs_txn ? 1 : 0]);
 	return result;
 }
 
@@ -125,31 +167,44 @@ static void write_value(const struct lock *l, struct buf *out)
 	lock_entry_write(&entry, out);
 }
 
+/* Add a write of each of this client's entries. */
+static void add_puts(const struct lock *l, struct span value, uint64_t lease, struct kv_program *p)
+{
+	for (size_t i = 0; i < l->part_count; i++)
+		kv_program_add_op(p, (struct kv_op){ .type = KV_OP_PUT,
+						     .put = { .key = buf_span(&l->parts[i].key),
+							      .value = value,
+							      .lease = lease } });
+}
+
 /*
- * Create this client's entry if it does not exist, and read the queue. If the response is lost, the
- * retry finds the entry and a separate read follows. An exclusive try requires the whole queue to
- * be empty.
+ * Create this client's entries if they do not exist, and read the queues. If the response is lost,
+ * the retry finds the first entry and a separate read follows. An exclusive try requires all queues
+ * to be empty.
  */
 static enum store_result enqueue(struct lock *l, struct err *err)
 {
-	struct kv_keys own = { .key = buf_span(&l->key) };
-	struct kv_keys all = { buf_span(&l->queue), buf_span(&l->queue_end) };
 	bool needs_all = l->options.is_try && l->options.mode == LOCK_EXCLUSIVE;
+	struct kv_keys first = { .key = buf_span(&l->parts[0].key) };
 	struct buf value = BUF_INIT(LIMIT_RECORD_BYTES);
+	uint32_t count = (uint32_t)l->part_count;
 	struct kv_program p = { 0 };
 	enum store_result result;
 	unsigned unknown = 0;
 
 	write_value(l, &value);
-	kv_program_add_op(&p, (struct kv_op){ .type = KV_OP_TXN, .txn = { 1, 2, 1 } });
-	kv_program_add_compare(&p, (struct kv_compare){ .keys = needs_all ? all : own,
-							.target = KV_COMPARE_CREATE });
-	kv_program_add_op(&p, (struct kv_op){ .type = KV_OP_PUT,
-					      .put = { .key = own.key,
-						       .value = buf_span(&value),
-						       .lease = l->lease.id } });
-	kv_program_add_op(&p, read_queue_op(l));
-	kv_program_add_op(&p, (struct kv_op){ .type = KV_OP_RANGE, .range.keys = own });
+	kv_program_add_op(&p, (struct kv_op){ .type = KV_OP_TXN, .txn = { count, 2 * count, 1 } });
+	for (size_t i = 0; i < count; i++) {
+		struct kv_compare is_absent = { .keys.key = buf_span(&l->parts[i].key),
+						.target = KV_COMPARE_CREATE };
+
+		if (needs_all)
+			is_absent.keys = queue_of(&l->parts[i]);
+		kv_program_add_compare(&p, is_absent);
+	}
+	add_puts(l, buf_span(&value), l->lease.id, &p);
+	add_queue_reads(l, &p);
+	kv_program_add_op(&p, (struct kv_op){ .type = KV_OP_RANGE, .range.keys = first });
 	do
 		result = store_run(l->store, &p, &l->reply, err);
 	while (result == STORE_UNKNOWN && ++unknown < UNKNOWN_MAX);
@@ -158,14 +213,32 @@ static enum store_result enqueue(struct lock *l, struct err *err)
 	if (result != STORE_DONE)
 		return result;
 	if (l->reply.results[0].succeeded) {
-		apply_range(l, &l->reply.results[2]);
+		apply_ranges(l, &l->reply.results[1 + count]);
 		return STORE_DONE;
 	}
 	l->state = LOCK_BUSY;
 	if (l->reply.results[1].item_count == 0)
 		return STORE_DONE;
 	l->token = l->reply.items[l->reply.results[1].first_item].create_revision;
-	return read_queue(l, err);
+	return read_queues(l, err);
+}
+
+/* Add the lock with this name, unless it has been added before. */
+static void add_part(struct lock *l, const char *name)
+{
+	struct lock_part *part = &l->parts[l->part_count];
+
+	assert(lock_name_is_valid(name));
+	for (size_t i = 0; i < l->part_count; i++)
+		if (strcmp(l->parts[i].name, name) == 0)
+			return;
+	l->part_count++;
+	part->name = name;
+	buf_init(&part->queue, LIMIT_KV_KEY_BYTES);
+	buf_init(&part->queue_end, LIMIT_KV_KEY_BYTES);
+	buf_init(&part->key, LIMIT_KV_KEY_BYTES);
+	buf_addf(&part->queue, l->options.is_election ? "%s/" : LOCK_PREFIX "%s\t", name);
+	(void)store_prefix(buf_span(&part->queue), &part->queue_end);
 }
 
 enum store_result lock_enter(struct lock *l, struct store *s, const struct lock_options *options,
@@ -173,18 +246,14 @@ enum store_result lock_enter(struct lock *l, struct store *s, const struct lock_
 {
 	enum store_result result;
 
-	assert(lock_name_is_valid(options->name));
+	assert(options->also_count < LOCK_NAMES_MAX);
+	assert(options->also_count == 0 || (options->mode != LOCK_SLOTS && !options->is_election));
 	*l = (struct lock){ .store = s, .options = *options };
-	buf_init(&l->queue, LIMIT_KV_KEY_BYTES);
-	buf_init(&l->queue_end, LIMIT_KV_KEY_BYTES);
-	buf_init(&l->key, LIMIT_KV_KEY_BYTES);
 	buf_init(&l->blocker, LIMIT_KV_KEY_BYTES);
 	kv_reply_init(&l->reply);
-	if (options->is_election)
-		buf_addf(&l->queue, "%s/", options->name);
-	else
-		buf_addf(&l->queue, LOCK_PREFIX "%s\t", options->name);
-	(void)store_prefix(buf_span(&l->queue), &l->queue_end);
+	add_part(l, options->name);
+	for (size_t i = 0; i < options->also_count; i++)
+		add_part(l, options->also[i]);
 	/* With a delay, the lock must stay held after this process terminates. */
 	store_own_leases(s, options->delay_s > 0 || options->outlives_process ? STORE_HOST
 									      : STORE_PROCESS);
@@ -192,8 +261,10 @@ enum store_result lock_enter(struct lock *l, struct store *s, const struct lock_
 	store_own_leases(s, STORE_NOBODY);
 	if (result == STORE_DONE) {
 		lease_set_margin(&l->lease, options->delay_s);
-		buf_add(&l->key, buf_span(&l->queue));
-		buf_addf(&l->key, options->is_election ? "%" PRIx64 : "%016" PRIx64, l->lease.id);
+		for (size_t i = 0; i < l->part_count; i++)
+			buf_addf(&l->parts[i].key,
+				 options->is_election ? "%s%" PRIx64 : "%s%016" PRIx64,
+				 l->parts[i].queue.data, l->lease.id);
 		result = enqueue(l, err);
 	}
 	if (result != STORE_DONE || l->state == LOCK_BUSY)
@@ -217,18 +288,21 @@ static void end_watch(struct lock *l)
 	l->is_watch_over = false;
 }
 
-/* Open a watch: a waiter watches its blocker, and a holder watches its own key. */
+/* Open a watch: a waiter watches its blocker, and a holder watches its first key. */
 static enum store_result begin_watch(struct lock *l, struct err *err)
 {
-	struct store_watch_options options = { .from_revision = l->revision + 1 };
+	struct store_watch_options options = { .keys.key = buf_span(&l->parts[0].key),
+					       .from_revision = l->revision + 1 };
 
-	options.is_delete_only = l->state == LOCK_WAITING && l->blocker.size > 0;
-	if (l->state == LOCK_HELD)
-		options.keys.key = buf_span(&l->key);
-	else if (l->blocker.size > 0)
-		options.keys.key = buf_span(&l->blocker);
-	else
-		options.keys = (struct kv_keys){ buf_span(&l->queue), buf_span(&l->queue_end) };
+	if (l->state == LOCK_WAITING) {
+		options.queue = queue_of(&l->parts[l->awaited]);
+		options.queue_revision = l->token;
+		options.is_delete_only = l->blocker.size > 0;
+		if (options.is_delete_only)
+			options.keys.key = buf_span(&l->blocker);
+		else
+			options.keys = options.queue;
+	}
 	return store_watch_open(l->store, &options, &l->watch, err);
 }
 
@@ -241,7 +315,7 @@ static bool apply_events(struct lock *l, const struct store_events *events)
 		const struct kv_event *event = &events->items[i];
 
 		if (l->state == LOCK_HELD && event->is_deletion)
-			l->state = LOCK_ENDED;
+			end_by_deletion(l);
 		else if (l->state == LOCK_HELD && lock_entry_parse(&event->item, &entry) &&
 			 entry.kind == LOCK_BROKEN)
 			l->state = LOCK_RELEASE_REQUESTED;
@@ -266,7 +340,27 @@ static enum store_result wait_for_event(struct lock *l, uint64_t timeout_ms, str
 	if (result == STORE_DONE && !apply_events(l, &events))
 		return STORE_DONE;
 	l->is_watch_over = true; /* close it later, to avoid delaying a new holder */
-	return result == STORE_DONE || result == STORE_REFUSED ? read_queue(l, err) : result;
+	return result == STORE_DONE || result == STORE_REFUSED ? read_queues(l, err) : result;
+}
+
+/* Wait on the watch, or read the queues of a client with several locks if that is due. */
+static enum store_result wait_or_read(struct lock *l, uint64_t timeout_ms, struct err *err)
+{
+	uint64_t due_ms = l->read_ms + (l->state == LOCK_HELD ? HOLDER_READ_MS : WAITER_READ_MS);
+	uint64_t now_ms = clock_now_ms();
+	enum lock_state before = l->state;
+	enum store_result result;
+
+	if (l->part_count == 1)
+		return wait_for_event(l, timeout_ms, err);
+	if (now_ms < due_ms)
+		return wait_for_event(
+			l, timeout_ms < due_ms - now_ms ? timeout_ms : due_ms - now_ms, err);
+	result = read_queues(l, err);
+	/* A waiter whose blocker has changed still gets the deletion of the former one. */
+	if (l->state != before)
+		l->is_watch_over = true;
+	return result;
 }
 
 /* Wait in the way that the current state requires, and pause briefly after a failure. */
@@ -280,7 +374,7 @@ static enum store_result wait_for(struct lock *l, uint64_t timeout_ms, struct er
 	else if (l->state == LOCK_HELD && held_ms < SETTLED_MS)
 		pause_for(l, timeout_ms < SETTLED_MS - held_ms ? timeout_ms : SETTLED_MS - held_ms);
 	else
-		result = wait_for_event(l, timeout_ms, err);
+		result = wait_or_read(l, timeout_ms, err);
 	if (result != STORE_DONE && result != STORE_LOST)
 		pause_for(l, timeout_ms < AGAIN_MS ? timeout_ms : AGAIN_MS);
 	return result;
@@ -359,10 +453,11 @@ enum store_result lock_acquire_slot(struct lock *l, uint64_t *slot_out, struct e
 
 /* --- Releasing. */
 
-/* Move the entry to a new lease that is never renewed, then revoke the old lease. */
+/* Move the entries to a new lease that is never renewed, then revoke the old lease. */
 enum store_result lock_detach(struct lock *l, uint64_t time_s, struct err *err)
 {
 	struct buf value = BUF_INIT(LIMIT_RECORD_BYTES);
+	uint32_t count = (uint32_t)l->part_count;
 	struct kv_program p = { 0 };
 	enum store_result result;
 	uint64_t lease = 0;
@@ -372,14 +467,13 @@ enum store_result lock_detach(struct lock *l, uint64_t time_s, struct err *err)
 	l->options.kind = LOCK_KEPT;
 	write_value(l, &value);
 	result = store_lease_grant(l->store, &time_s, &lease, err);
-	kv_program_add_op(&p, (struct kv_op){ .type = KV_OP_TXN, .txn = { 1, 1, 0 } });
-	kv_program_add_compare(&p, (struct kv_compare){ .keys.key = buf_span(&l->key),
-							.target = KV_COMPARE_CREATE,
-							.number = (int64_t)l->token });
-	kv_program_add_op(&p, (struct kv_op){ .type = KV_OP_PUT,
-					      .put = { .key = buf_span(&l->key),
-						       .value = buf_span(&value),
-						       .lease = lease } });
+	kv_program_add_op(&p, (struct kv_op){ .type = KV_OP_TXN, .txn = { count, count, 0 } });
+	for (size_t i = 0; i < count; i++)
+		kv_program_add_compare(&p,
+				       (struct kv_compare){ .keys.key = buf_span(&l->parts[i].key),
+							    .target = KV_COMPARE_CREATE,
+							    .number = (int64_t)l->token });
+	add_puts(l, buf_span(&value), lease, &p);
 	if (result == STORE_DONE)
 		result = store_run(l->store, &p, &l->reply, err);
 	kv_program_release(&p);
@@ -387,7 +481,9 @@ enum store_result lock_detach(struct lock *l, uint64_t time_s, struct err *err)
 	if (result == STORE_DONE && !l->reply.results[0].succeeded) {
 		(void)store_lease_revoke(l->store, lease, NULL); /* no key is attached to it */
 		err_set(err, 0, "the lease has expired or was revoked");
-		result = STORE_REFUSED;
+		end_by_deletion(l);
+		(void)lock_leave(l, NULL); /* cannot fail in this state */
+		return STORE_REFUSED;
 	}
 	if (result == STORE_DONE)
 		return lock_leave(l, err);
@@ -399,9 +495,11 @@ void lock_release(struct lock *l)
 {
 	end_watch(l);
 	kv_reply_release(&l->reply);
-	buf_release(&l->queue);
-	buf_release(&l->queue_end);
-	buf_release(&l->key);
+	for (size_t i = 0; i < l->part_count; i++) {
+		buf_release(&l->parts[i].queue);
+		buf_release(&l->parts[i].queue_end);
+		buf_release(&l->parts[i].key);
+	}
 	buf_release(&l->blocker);
 }
 
@@ -413,6 +511,8 @@ enum store_result lock_leave(struct lock *l, struct err *err)
 	store_wake_on(l->store, -1); /* the revocation must not be interrupted */
 	if (l->lease.id != 0 && l->state != LOCK_ENDED)
 		result = store_lease_revoke(l->store, l->lease.id, err);
+	else if (l->lease.id != 0 && l->may_have_entries)
+		(void)store_lease_revoke(l->store, l->lease.id, NULL); /* it may be gone already */
 	store_wake_on(l->store, wake_fd);
 	l->lease.id = 0;
 	lock_release(l);

@@ -12,6 +12,9 @@
  *
  * The lock is guaranteed only until the deadline of its lease. After that, another process may hold
  * it even if this process has not been notified.
+ *
+ * A struct lock can stand for several locks, which are acquired and released together. Such callers
+ * cannot deadlock with each other, whatever the order of their names.
  */
 #ifndef CLIENT_RECIPES_LOCK_H
 #define CLIENT_RECIPES_LOCK_H
@@ -24,8 +27,16 @@
 #include "client/recipes/lock_queue.h"
 #include "client/store.h"
 
+enum {
+	LOCK_NAMES_MAX =
+		32 /* each takes two of the 128 operations that etcd allows a transaction */
+};
+
 struct lock_options {
 	const char *name; /* must satisfy lock_name_is_valid */
+	/* Further locks, not for LOCK_SLOTS or an election. Repeated names are ignored. */
+	const char *const *also;
+	size_t also_count; /* less than LOCK_NAMES_MAX */
 	const char *command; /* shown to users who ask for the holder; not NULL */
 	enum lock_mode mode;
 	enum lock_kind kind;
@@ -40,10 +51,16 @@ struct lock_options {
 
 enum lock_state {
 	LOCK_BUSY, /* is_try was set and the exclusive lock has a holder or waiter */
-	LOCK_WAITING,
+	LOCK_WAITING, /* for at least one of the locks */
 	LOCK_HELD,
-	LOCK_RELEASE_REQUESTED, /* held, and its holder was asked to release it */
-	LOCK_ENDED /* the queue entry or its lease is gone, or the deadline has passed */
+	LOCK_RELEASE_REQUESTED, /* the holder was asked to release one of its locks */
+	LOCK_ENDED /* a queue entry or the lease is gone, or the deadline has passed */
+};
+
+/* Private: one of the locks, with the key range of its queue and the key of this client's entry. */
+struct lock_part {
+	const char *name;
+	struct buf queue, queue_end, key;
 };
 
 struct lock {
@@ -54,9 +71,14 @@ struct lock {
 	struct store *store;
 	struct store_watch *watch;
 	bool is_watch_over; /* the watch has delivered the awaited event */
-	struct buf queue, queue_end, key, blocker;
+	struct lock_part parts[LOCK_NAMES_MAX];
+	size_t part_count;
+	size_t awaited; /* index of the part that a waiter watches */
+	bool may_have_entries; /* in LOCK_ENDED: the entries of other parts may still exist */
+	struct buf blocker;
 	struct kv_reply reply;
 	uint64_t revision; /* store revision of the last queue read */
+	uint64_t read_ms; /* time of the last attempt to read the queues */
 	uint64_t held_ms;
 	size_t needed; /* deletions to await before reading the queue again */
 };
@@ -95,7 +117,8 @@ enum store_result lock_detach(struct lock *l, uint64_t time_s, struct err *err);
 /*
  * Revoke the lease, so that the next waiter can proceed immediately, and free l's resources. The
  * resources are freed after any result; if the revocation failed, the queue entry expires with its
- * lease. In state LOCK_ENDED, the store is not contacted.
+ * lease. In state LOCK_ENDED, the result is STORE_DONE, and the store is contacted only to release
+ * the remaining locks after one of several was deleted.
  */
 enum store_result lock_leave(struct lock *l, struct err *err);
 

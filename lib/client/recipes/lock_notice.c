@@ -20,8 +20,10 @@ enum {
 /* An election key contains only the value that its leader publishes, so print that. */
 static void name_leader(struct lock *l, struct kv_reply *reply)
 {
+	const struct lock_part *part = &l->parts[0];
 	struct kv_op oldest = { .type = KV_OP_RANGE,
-				.range = { .keys = { buf_span(&l->queue), buf_span(&l->queue_end) },
+				.range = { .keys = { buf_span(&part->queue),
+						     buf_span(&part->queue_end) },
 					   .order = KV_SORT_ASCEND,
 					   .target = KV_SORT_CREATE,
 					   .limit = 1 } };
@@ -33,22 +35,22 @@ static void name_leader(struct lock *l, struct kv_reply *reply)
 
 static void name_holder(struct lock *l, struct kv_reply *reply)
 {
+	const char *name = l->parts[l->awaited].name;
 	uint64_t now_s = clock_wall_ms() / 1000;
 	struct lock_entry *entries = NULL;
 	char time[NUM_TEXT_BYTES];
 	size_t count = 0;
 
-	if (lock_queue_read(l->store, l->options.name, reply, &entries, &count, NULL) !=
-		    STORE_DONE ||
+	if (lock_queue_read(l->store, name, reply, &entries, &count, NULL) != STORE_DONE ||
 	    count == 0 || entries[0].token == l->token) {
 		mem_free(entries);
 		return;
 	}
 	/* The holder's clock may be ahead of this host's. */
 	num_format_time(entries[0].since_s < now_s ? (now_s - entries[0].since_s) * 1000 : 0, time);
-	log_warning("%s: waiting for process %" PRIu64 " on %.*s, started %s ago: %.*s",
-		    l->options.name, entries[0].pid, (int)entries[0].host.len, entries[0].host.data,
-		    time, (int)entries[0].command.len, entries[0].command.data);
+	log_warning("%s: waiting for process %" PRIu64 " on %.*s, started %s ago: %.*s", name,
+		    entries[0].pid, (int)entries[0].host.len, entries[0].host.data, time,
+		    (int)entries[0].command.len, entries[0].command.data);
 	mem_free(entries);
 }
 

@@ -10,7 +10,7 @@
  * and SECONDS is the time at which the entry was written.
  *
  * An exclusive lock has one holder, a lock with slots has up to SLOTS, and a shared lock has any
- * number.
+ * number. The entries of a client that takes several locks have the same ID and token.
  *
  * An election instead uses etcd's keys, NAME/LEASE with the lease ID in hexadecimal, and values
  * chosen by its users. etcd clients and holdfast clients can therefore share one election.

@@ -208,7 +208,8 @@ static bool acquire(struct run_context *h)
 		int number;
 
 		if (l->state == LOCK_ENDED) {
-			lock_release(l);
+			if (l->store != NULL)
+				(void)lock_leave(l, NULL); /* cannot fail in this state */
 			result->store = lock_enter(l, h->store, &h->options->lock, &result->err);
 			was_there = was_there || result->store == STORE_DONE;
 		}

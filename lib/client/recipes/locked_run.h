@@ -8,7 +8,7 @@
  *
  * The command gets these environment variables:
  *
- *	DLOCK_NAME	the name of the lock
+ *	DLOCK_NAME	the name of the lock; the first, if there are several
  *	DLOCK_TOKEN	the fencing token
  *	DLOCK_DEADLINE	the command's deadline, in milliseconds since boot
  *	DLOCK_LEASE	the lock's lease ID; keys attached to it are deleted with the lock
