@@ -121,6 +121,8 @@ static const struct api_route routes[] = {
 	  false },
 	{ "/maintenance/hashkv", &api__hash_kvrequest__descriptor, API_FOR_ROOT_LOCAL, api_hash_kv,
 	  false },
+	{ "/maintenance/raise-revision", &api__raise_revision_request__descriptor, API_FOR_ROOT,
+	  api_raise_revision, false },
 	{ "/maintenance/defragment", &api__defragment_request__descriptor, API_FOR_ROOT,
 	  api_defragment, false },
 	{ "/maintenance/downgrade", &api__downgrade_request__descriptor, API_FOR_ROOT,

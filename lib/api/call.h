@@ -267,7 +267,7 @@ struct kv_keys api_keep_keys(struct api_call *call, const struct kv_keys *keys);
 struct span api_keep(struct api_call *call, struct span bytes);
 
 /* The route handlers, grouped by topic. */
-api_handler api_range, api_put, api_delete_range, api_txn, api_compact;
+api_handler api_range, api_put, api_delete_range, api_txn, api_compact, api_raise_revision;
 api_handler api_lease_grant, api_lease_revoke, api_lease_keepalive, api_lease_timetolive,
 	api_lease_leases;
 api_handler api_member_list;

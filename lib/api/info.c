@@ -70,6 +70,7 @@ static const struct grpc_method {
 	{ api_alarm, "etcdserverpb.Maintenance", "Alarm", NULL },
 	{ api_hash, "etcdserverpb.Maintenance", "Hash", NULL },
 	{ api_hash_kv, "etcdserverpb.Maintenance", "HashKV", NULL },
+	{ api_raise_revision, "etcdserverpb.Maintenance", "RaiseRevision", NULL },
 	{ api_defragment, "etcdserverpb.Maintenance", "Defragment", NULL },
 	{ api_downgrade, "etcdserverpb.Maintenance", "Downgrade", NULL },
 };

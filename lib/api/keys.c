@@ -1,6 +1,6 @@
 /*
- * The routes that write keys and compact history. Each validates the request, proposes it, and
- * builds the response from the store's reply.
+ * The routes that write keys, compact history and skip revisions. Each validates the request,
+ * proposes it, and builds the response from the store's reply.
  *
  * The work per log entry is limited. A larger deletion is split into several entries, so that it
  * does not block other requests, or is refused if the client wants the deleted values.
@@ -142,4 +142,25 @@ void api_compact(struct api_call *call, const ProtobufCMessage *message)
 	api_log_action(call, "compact", "revision %lld", (long long)revision);
 	entry->revision = (uint64_t)revision;
 	replica_write(call->api->replica, entry, api_timeout(call), on_compacted, call);
+}
+
+static void on_raised(void *call, enum replica_result result, const struct kv_reply *reply)
+{
+	if (!api_has_failed(call, result, reply))
+		api_answer_header(call, &api__raise_revision_response__descriptor, reply->revision);
+}
+
+void api_raise_revision(struct api_call *call, const ProtobufCMessage *message)
+{
+	int64_t revision = ((const Api__RaiseRevisionRequest *)message)->revision;
+	struct kv_entry *entry = api_entry(call, KV_ENTRY_RAISE);
+
+	if (revision < 0 || (uint64_t)revision > KV_RAISE_MAX) {
+		api_fail(call, API_INVALID_ARGUMENT,
+			 "holdfast: the revision must be between 0 and 2^62");
+		return;
+	}
+	api_log_action(call, "raise-revision", "revision %lld", (long long)revision);
+	entry->revision = (uint64_t)revision;
+	replica_write(call->api->replica, entry, api_timeout(call), on_raised, call);
 }

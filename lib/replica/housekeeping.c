@@ -177,6 +177,12 @@ static uint64_t compact_step(const struct replica_housekeeping *hk)
 	return tenth < STEP_MAX ? tenth : STEP_MAX;
 }
 
+/* Return the highest revision for one compaction. Skipped revisions cost nothing to compact. */
+static uint64_t compact_limit(const struct replica_housekeeping *hk)
+{
+	return kv_history_start(hk->node->state.kv) + COMPACT_REVISIONS_MAX;
+}
+
 /* Return the revision to compact to so that the history falls somewhat below keep_bytes, or 0. */
 static uint64_t size_target(const struct replica_housekeeping *hk, const struct kv_status *status)
 {
@@ -185,7 +191,7 @@ static uint64_t size_target(const struct replica_housekeeping *hk, const struct 
 	if (status->history_bytes <= keep || status->scrub_left > 0)
 		return 0;
 	return kv_revision_to_free(hk->node->state.kv, status->history_bytes - keep + keep / 8,
-				   status->compact_revision + COMPACT_REVISIONS_MAX);
+				   compact_limit(hk));
 }
 
 /* Propose a compaction if the history exceeds its revision, age or size limit, or the quota. */
@@ -204,8 +210,8 @@ static void compact(struct replica_housekeeping *hk, const struct kv_status *sta
 	    status->revision - keep > status->compact_revision + compact_step(hk) &&
 	    status->revision - keep > target)
 		target = status->revision - keep;
-	if (target > status->compact_revision + COMPACT_REVISIONS_MAX)
-		target = status->compact_revision + COMPACT_REVISIONS_MAX;
+	if (target > compact_limit(hk))
+		target = compact_limit(hk);
 	if (pressed > target)
 		target = pressed;
 	if (target <= status->compact_revision)

@@ -107,6 +107,9 @@ static void print_request(struct dump *d, struct span item)
 	case KV_ENTRY_LIMIT:
 		print_plain(d, "limit", e->work_max);
 		break;
+	case KV_ENTRY_RAISE:
+		print_plain(d, "raise", e->revision);
+		break;
 	}
 }
 

@@ -69,6 +69,7 @@ static bool is_unsynced(const struct local_store *l, const struct kv_entry *entr
 	case KV_ENTRY_COMPACT:
 	case KV_ENTRY_AUTH:
 	case KV_ENTRY_LIMIT:
+	case KV_ENTRY_RAISE:
 		return false;
 	}
 	return false;

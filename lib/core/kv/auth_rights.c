@@ -195,7 +195,7 @@ enum kv_error kv_auth_authorize(const struct kv *kv, const struct kv_entry *entr
 		is_allowed = may_program(kv, entry->user, &entry->program);
 	else if (entry->type == KV_ENTRY_LEASE_REVOKE)
 		is_allowed = kv_auth_may_lease(kv, entry->user, entry->lease);
-	else if (entry->type == KV_ENTRY_AUTH)
+	else if (entry->type == KV_ENTRY_AUTH || entry->type == KV_ENTRY_RAISE)
 		is_allowed = kv_auth_is_root(kv, entry->user);
 	else
 		return KV_OK; /* open to all, or proposed by the cluster itself */

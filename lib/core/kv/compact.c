@@ -103,6 +103,14 @@ uint64_t kv_revision_to_free(const struct kv *kv, uint64_t bytes, uint64_t last)
 	return revision;
 }
 
+uint64_t kv_history_start(const struct kv *kv)
+{
+	size_t i = kv_changes_from(&kv->changes, kv->compact_revision + 1);
+
+	return i == kv->changes.count ? kv->revision
+				      : kv_changes_get(&kv->changes, i)->mod_revision - 1;
+}
+
 enum kv_error kv_compact(struct kv *kv, uint64_t revision)
 {
 	if (revision <= kv->compact_revision)

@@ -135,6 +135,7 @@ void kv_entry_encode(const struct kv_entry *entry, struct wire_writer *w)
 		put_program(w, &entry->program);
 		break;
 	case KV_ENTRY_COMPACT:
+	case KV_ENTRY_RAISE:
 		wire_put_u64(w, entry->revision);
 		break;
 	case KV_ENTRY_LEASE_GRANT:
@@ -307,6 +308,7 @@ int kv_entry_decode(struct kv_entry *entry, struct span bytes)
 			wire_fail(&w);
 		break;
 	case KV_ENTRY_COMPACT:
+	case KV_ENTRY_RAISE:
 		entry->revision = wire_u64(&w);
 		break;
 	case KV_ENTRY_LEASE_GRANT:

@@ -26,12 +26,16 @@ enum kv_entry_type {
 	KV_ENTRY_LEASE_RENEW = 5, /* lease */
 	KV_ENTRY_LEASE_EXPIRE = 6, /* lease, renewal */
 	KV_ENTRY_AUTH = 7, /* auth */
-	KV_ENTRY_LIMIT = 8 /* work_max: sets the work budget of later requests */
+	KV_ENTRY_LIMIT = 8, /* work_max: sets the work budget of later requests */
+	KV_ENTRY_RAISE = 9 /* revision: skips to it, unless the store is already there */
 };
 
 enum {
-	KV_ENTRY_LAST = KV_ENTRY_LIMIT
+	KV_ENTRY_LAST = KV_ENTRY_RAISE
 };
+
+/* The limit for KV_ENTRY_RAISE. Revisions are signed in the API and need room to grow. */
+#define KV_RAISE_MAX ((uint64_t)1 << 62)
 
 struct kv_entry {
 	enum kv_entry_type type;

@@ -125,15 +125,7 @@ static const char *check_key(const struct kv *kv, const struct tree_node *node, 
 							: NULL;
 }
 
-/*
- * Return the revision before the first change: that of an empty store, or the compacted revision
- * (see also bump_revision.h).
- */
-static uint64_t first_revision(const struct kv *kv)
-{
-	return kv->compact_revision == 0 ? 1 : kv->compact_revision;
-}
-
+/* Revisions may be skipped, but the changes within one revision are consecutive. */
 static const char *check_changes(const struct kv *kv)
 {
 	const struct kv_record *before = NULL;
@@ -146,21 +138,15 @@ static const char *check_changes(const struct kv *kv)
 		if (before != NULL &&
 		    (record->mod_revision != before->mod_revision ||
 		     record->sub != before->sub + 1) &&
-		    (record->mod_revision != before->mod_revision + 1 || record->sub != 0))
+		    (record->mod_revision <= before->mod_revision || record->sub != 0))
 			return "the change list has a gap";
 		if (i < kv->scrub_kept && record->mod_revision != kv->compact_revision)
 			return "a change kept by compaction is not at the compacted revision";
 		before = record;
 	}
-	if (before == NULL)
-		return kv->revision == 1 || kv->revision == kv->compact_revision
-			       ? NULL
-			       : "the change list lacks the current revision";
-	if (before->mod_revision != kv->revision)
-		return "the last change is not at the current revision";
-	if (kv_changes_get(&kv->changes, 0)->mod_revision > kv->compact_revision &&
-	    (kv_changes_get(&kv->changes, 0)->mod_revision != first_revision(kv) + 1 ||
-	     kv_changes_get(&kv->changes, 0)->sub != 0))
+	if (before != NULL &&
+	    kv_changes_get(&kv->changes, 0)->mod_revision > kv->compact_revision &&
+	    kv_changes_get(&kv->changes, 0)->sub != 0)
 		return "changes are missing after the compacted revision";
 	return kv->scrub_kept <= kv->changes.count ? NULL
 						   : "scrub_kept exceeds the number of changes";

@@ -42,6 +42,16 @@ void kv_free(struct kv *kv)
 	mem_free(kv);
 }
 
+/* The history is kept, so watches and reads of old revisions continue across the gap. */
+static enum kv_error raise_revision(struct kv *kv, uint64_t revision)
+{
+	if (revision > KV_RAISE_MAX)
+		return KV_ERR_MALFORMED;
+	if (revision > kv->revision)
+		kv->revision = revision;
+	return KV_OK;
+}
+
 static enum kv_error execute(struct kv *kv, struct kv_entry *entry, struct kv_reply *reply)
 {
 	switch (entry->type) {
@@ -61,6 +71,8 @@ static enum kv_error execute(struct kv *kv, struct kv_entry *entry, struct kv_re
 	case KV_ENTRY_LIMIT:
 		kv_work_limit(kv, entry->work_max);
 		return KV_OK;
+	case KV_ENTRY_RAISE:
+		return raise_revision(kv, entry->revision);
 	}
 	return KV_ERR_MALFORMED;
 }

@@ -13,7 +13,7 @@
  *
  * An empty store has revision 1, and each write that changes something increments the revision. A
  * transaction is one revision, in which each key changes at most once. Old revisions can be read
- * back to the compacted revision.
+ * back to the compacted revision. KV_ENTRY_RAISE skips revisions, which then have no changes.
  *
  * See also entry.h (requests), reply.h (responses), lease.h (lease expiry), watch.h (events) and
  * snapshot.h (saving and restoring).
@@ -143,6 +143,12 @@ void kv_status(const struct kv *kv, struct kv_status *status);
  * below the compacted revision, or bytes is 0, return the compacted revision.
  */
 uint64_t kv_revision_to_free(const struct kv *kv, uint64_t bytes, uint64_t last);
+
+/*
+ * Return the revision that precedes the first uncompacted change, or the current revision if there
+ * is no such change. It is far above the compacted revision if the store has skipped revisions.
+ */
+uint64_t kv_history_start(const struct kv *kv);
 
 /*
  * Compact at the current revision without a log entry. This is for hosts that keep the history

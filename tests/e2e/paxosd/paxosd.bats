@@ -45,6 +45,39 @@ is_compacted()
 	paxosctl get --revision "$1" first 2>&1 | grep -q compacted
 }
 
+raise_revision()
+{
+	curl -sS "$HOLDFAST_STORE/v3/maintenance/raise-revision" -d "{\"revision\":\"$1\"}"
+}
+
+@test "paxosd: watches, compaction, restarts and backups continue after skipped revisions" {
+	local far=2000000000000000 number
+
+	start --data d --keep-revisions 20
+	paxosctl put -t 1m first 0
+	paxosctl watch -t 1m --now --count 2 first >events 3>&- &
+	watcher=$!
+	wait_until 60 test -s events
+	[ "$(raise_revision "$far" | jq -r .header.revision)" = "$far" ]
+	[ "$(raise_revision 5 | jq -r .header.revision)" = "$far" ]
+	raise_revision 9000000000000000000 | grep -q 'must be between'
+	[ "$(paxosctl put -t 1m first 1)" = $((far + 1)) ]
+	wait "$watcher"
+	grep -qw $((far + 1)) events
+	paxosctl snapshot -t 1m backup
+	paxosctl restore backup restored
+	for number in $(seq 2 30); do
+		paxosctl put -t 1m first "$number"
+	done
+	wait_until 60 is_compacted $((far + 1))
+	[ "$(paxosctl get -t 1m --revision $((far + 11)) first)" = 11 ]
+	kill -KILL "$pid"
+	wait "$pid" || true
+	start --data d
+	[ "$(paxosctl put -t 1m first last)" = $((far + 31)) ]
+	finish
+}
+
 @test "paxosd: history is compacted automatically, and at the quota before writes are refused" {
 	local number=0
 

@@ -299,6 +299,7 @@ static const struct {
 	{ "/kv/txn", "{\"compare\":[{\"key\":\"YQ==\"}]}", "nny" },
 	{ "/kv/deleterange", "{\"key\":\"YQ==\"}", "nny" },
 	{ "/kv/compaction", "{\"revision\":\"2\"}", "nny" },
+	{ "/maintenance/raise-revision", "{\"revision\":\"2\"}", "nny" },
 	{ "/watch", "{\"create_request\":{\"key\":\"YQ==\"}}", "nny" },
 	{ "/lease/grant", "{\"ID\":\"9\"}", "nyy" },
 	{ "/lease/keepalive", "{\"ID\":\"7\"}", "nny" },

@@ -122,6 +122,9 @@ static bool make(struct kv_entry *e, struct span name)
 	} else if (span_equal(name, SPAN_LITERAL("limit"))) {
 		e->type = KV_ENTRY_LIMIT;
 		e->work_max = 1 << 25;
+	} else if (span_equal(name, SPAN_LITERAL("raise"))) {
+		e->type = KV_ENTRY_RAISE;
+		e->revision = 99;
 	} else {
 		return false;
 	}
@@ -184,7 +187,7 @@ static void test_kv_entry__the_golden_entries_encode_and_decode(void **state)
 		kv_entry_release(&decoded);
 		count++;
 	}
-	assert_int_equal(count, 11);
+	assert_int_equal(count, 12);
 	buf_release(&file);
 }
 

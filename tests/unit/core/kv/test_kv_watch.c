@@ -69,6 +69,33 @@ static void test_kv_watch__events_come_in_order_from_the_start_revision_on(void 
 	kvs_release(&s);
 }
 
+static enum kv_error raise_to(struct kvs *s, uint64_t revision)
+{
+	return kvs_apply(s, (struct kv_entry){ .type = KV_ENTRY_RAISE, .revision = revision });
+}
+
+static void test_kv_watch__a_watch_continues_across_skipped_revisions(void **state)
+{
+	struct kvs s = kvs_new();
+	struct kv_watch w = { .keys = ALL, .next_revision = 1 };
+
+	(void)state;
+	(void)kvs_put(&s, "a", "1");
+	assert_int_equal(raise_to(&s, 1000), KV_OK);
+	assert_int_equal(raise_to(&s, 500), KV_OK);
+	assert_int_equal(raise_to(&s, KV_RAISE_MAX + 1), KV_ERR_MALFORMED);
+	assert_null(kv_check_invariants(s.kv));
+	assert_int_equal(kvs_put(&s, "a", "2"), 1001);
+	assert_string_equal(read_shown(&s, &w, NULL), "+a@2 +a@1001");
+	assert_string_equal(kvs_all(&s, 700), "a=1");
+	assert_int_equal(kv_history_start(s.kv), 1);
+	assert_int_equal(kvs_compact(&s, 700), KV_OK);
+	assert_int_equal(kv_history_start(s.kv), 1000);
+	w.next_revision = 700;
+	assert_string_equal(read_shown(&s, &w, NULL), "+a@1001");
+	kvs_release(&s);
+}
+
 static void test_kv_watch__a_start_in_the_future_waits(void **state)
 {
 	struct kvs s = kvs_new();
