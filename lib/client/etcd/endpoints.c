@@ -41,6 +41,7 @@ struct endpoints {
 	struct http_client *http;
 	struct server_urls urls;
 	size_t current;
+	bool has_been_busy; /* see endpoints_has_been_busy */
 	bool has_answered; /* the current server responded to the last request */
 	bool is_identified; /* the cluster ID has been discovered */
 	bool is_split; /* discovery found mismatched cluster IDs */
@@ -140,6 +141,7 @@ static void on_done(void *arg, const struct http_answer *answer)
 		read_answer(a, answer->body);
 	} else if (answer->outcome == HTTP_ANSWERED) {
 		etcd_refusal_of(&refusal, answer->status, answer->body);
+		a->cluster->has_been_busy |= refusal.is_retryable;
 		a->result = refusal.result;
 		a->error = refusal.error;
 		a->may_go_on = refusal.is_retryable;
@@ -364,6 +366,11 @@ enum store_result endpoints_identify(struct endpoints *c, struct err *err)
 bool endpoints_is_split(const struct endpoints *c)
 {
 	return c->is_split;
+}
+
+bool endpoints_has_been_busy(const struct endpoints *c)
+{
+	return c->has_been_busy;
 }
 
 uint64_t endpoints_cluster_id(const struct endpoints *c)

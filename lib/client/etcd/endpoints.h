@@ -59,6 +59,9 @@ enum store_result endpoints_request(struct endpoints *c, const struct etcd_call 
  */
 void endpoints_require_cluster(struct endpoints *c, uint64_t id);
 
+/* Return whether a server has asked for a retry, for example because it had no leader. */
+bool endpoints_has_been_busy(const struct endpoints *c);
+
 /* Return the required or discovered cluster ID, or 0 if it is not known yet. */
 uint64_t endpoints_cluster_id(const struct endpoints *c);
 

@@ -3,6 +3,8 @@
  */
 #include "client/etcd/http_store.h"
 
+#include <stdio.h>
+
 #include "base/mem.h"
 
 #include "base/banned.h"
@@ -23,6 +25,7 @@ static enum store_result run(struct store *s, const struct kv_program *program,
 	arena_reset(&h->arena);
 	call = etcd_call_of(program, s->may_be_stale, &h->arena);
 	result = endpoints_request(h->cluster, &call, &answer, err);
+	s->has_responded |= endpoints_has_been_busy(h->cluster);
 	if (result == STORE_REFUSED)
 		reply->error = answer.error;
 	if (result == STORE_DONE && etcd_reply(reply, answer.message, err) < 0)
@@ -41,6 +44,7 @@ static enum store_result send_request(struct store *s, struct etcd_call call,
 	arena_reset(&h->arena);
 	call.arena = &h->arena;
 	result = endpoints_request(h->cluster, &call, &answer, err);
+	s->has_responded |= endpoints_has_been_busy(h->cluster);
 	*answer_out = answer.message;
 	return result;
 }
@@ -88,6 +92,33 @@ static enum store_result revoke_lease(struct store *s, uint64_t lease, struct er
 	return send_request(s, call, &answer, err);
 }
 
+static enum store_result lease_remaining(struct store *s, uint64_t lease, uint64_t *ttl_s_out,
+					 uint64_t *left_s_out, struct err *err)
+{
+	Api__LeaseTimeToLiveRequest request = API__LEASE_TIME_TO_LIVE_REQUEST__INIT;
+	struct etcd_call call = ETCD_CALL("/v3/lease/timetolive", lease_time_to_live, request);
+	const Api__LeaseTimeToLiveResponse *response;
+	const ProtobufCMessage *answer;
+	enum store_result result;
+
+	call.kind = ETCD_READ;
+	request.id = (int64_t)lease;
+	result = send_request(s, call, &answer, err);
+	if (result != STORE_DONE)
+		return result;
+	response = (const Api__LeaseTimeToLiveResponse *)answer;
+	if (response->ttl < 0) {
+		err_set(err, 0, "requested lease not found");
+		return STORE_REFUSED;
+	}
+	*ttl_s_out = message_number(response->grantedttl);
+	*left_s_out = message_number(response->ttl);
+	/* While etcd has no leader, it reports that a lease never expires. */
+	if (*left_s_out > *ttl_s_out)
+		*left_s_out = *ttl_s_out;
+	return STORE_DONE;
+}
+
 /* A repeated compaction fails as already compacted, so it is sent only once. */
 static enum store_result compact(struct store *s, uint64_t revision, struct err *err)
 {
@@ -100,6 +131,62 @@ static enum store_result compact(struct store *s, uint64_t revision, struct err 
 
 	request.revision = (int64_t)revision;
 	return send_request(s, call, &answer, err);
+}
+
+/* Ask a server for its status. Only paxosd reports a holdfast release. */
+static enum store_result read_status(struct store *s, const Api__StatusResponse **out,
+				     struct err *err)
+{
+	struct etcd_call call = { .path = "/v3/maintenance/status",
+				  .answer = &api__status_response__descriptor,
+				  .kind = ETCD_READ };
+	const ProtobufCMessage *answer;
+	enum store_result result = send_request(s, call, &answer, err);
+
+	*out = (const Api__StatusResponse *)answer;
+	if (result == STORE_DONE && (*out)->header == NULL) {
+		err_set(err, 0, "not an etcd v3 API response");
+		return STORE_UNAVAILABLE;
+	}
+	return result;
+}
+
+static enum store_result raise_revision(struct store *s, uint64_t revision, struct err *err)
+{
+	Api__RaiseRevisionRequest request = API__RAISE_REVISION_REQUEST__INIT;
+	struct etcd_call call =
+		ETCD_CALL("/v3/maintenance/raise-revision", raise_revision, request);
+	const Api__StatusResponse *status;
+	const ProtobufCMessage *answer;
+	enum store_result result = read_status(s, &status, err);
+
+	if (result != STORE_DONE || message_number(status->header->revision) >= revision)
+		return result;
+	if (status->release[0] == '\0') {
+		err_set(err, 0, "etcd cannot skip revisions");
+		return STORE_REFUSED;
+	}
+	request.revision = (int64_t)revision;
+	return send_request(s, call, &answer, err);
+}
+
+/* A write is acknowledged only when a majority has it on disk, so a failover loses nothing. */
+static enum store_result inspect(struct store *s, struct store_info *out, struct err *err)
+{
+	const Api__StatusResponse *status;
+	enum store_result result = read_status(s, &status, err);
+
+	if (result != STORE_DONE)
+		return result;
+	if (status->release[0] != '\0')
+		(void)snprintf(out->product, sizeof(out->product), "paxosd %s", status->release);
+	else
+		(void)snprintf(out->product, sizeof(out->product), "etcd %s", status->version);
+	out->revision = message_number(status->header->revision);
+	for (size_t i = 0; i < status->n_errors && i < STORE_WARNINGS_MAX; i++)
+		(void)snprintf(out->warnings[out->warning_count++], STORE_WARNING_BYTES, "%s",
+			       status->errors[i]);
+	return STORE_DONE;
 }
 
 static void wake_on(struct store *s, int fd)
@@ -127,7 +214,10 @@ static const struct store_backend backend = {
 	.lease_grant = grant_lease,
 	.lease_renew = renew_lease,
 	.lease_revoke = revoke_lease,
+	.lease_remaining = lease_remaining,
 	.compact = compact,
+	.raise_revision = raise_revision,
+	.inspect = inspect,
 	.watch_open = http_watch_open,
 	.watch_next = http_watch_next,
 	.watch_free = http_watch_free,
