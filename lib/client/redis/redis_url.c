@@ -1,0 +1,288 @@
+/*
+ * The parser rejects whatever it could misread, because a URL that selects another server or
+ * database than was intended opens a store in which every lock is free.
+ */
+#include "client/redis/redis_url.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "base/mem.h"
+#include "base/num.h"
+#include "codec/hex.h"
+#include "net/address.h"
+#include "net/unix_socket.h"
+
+#include "base/banned.h"
+
+#define NAME_CHARACTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789.-_"
+#define ENCODING_HINT "hint: percent-encode special characters, such as @ as %40 and / as %2F"
+
+static int invalid(struct err *err, const char *reason)
+{
+	return err_set(err, -EINVAL, "invalid Redis URL: %s", reason);
+}
+
+/* Return the part of *rest before the first `separator`, and leave the others, or a NULL span. */
+static struct span cut(struct span *rest, char separator)
+{
+	struct span part = { NULL, 0 };
+
+	(void)span_cut(rest, separator, &part); /* an exhausted span has no part */
+	return part;
+}
+
+/* Set *out to the percent-decoded text, which the caller frees even after an error. */
+static int decode(char **out, struct span text, struct err *err)
+{
+	char *next = *out = mem_zalloc(text.len + 1, 1);
+
+	for (size_t i = 0; i < text.len; i++, next++) {
+		*next = text.data[i];
+		if (*next != '%')
+			continue;
+		if (text.len - i < 3 || hex_decode(span_of(text.data + i + 1, 2), next) < 0)
+			return invalid(err, "a % is not followed by two hexadecimal digits; "
+					    "hint: write % as %25");
+		if (*next == '\0')
+			return invalid(err, "%00 is not allowed");
+		i += 2;
+	}
+	return 0;
+}
+
+/* --- Hosts. */
+
+bool redis_endpoint_set(struct redis_endpoint *out, struct span host, struct span port)
+{
+	bool is_ipv6 = span_find(host, ':') < host.len;
+	struct redis_endpoint e = { .is_unix = false };
+	struct address address;
+	uint64_t number;
+
+	if (host.len == 0 || host.len >= sizeof(e.host) ||
+	    num_parse(port, 1, UINT16_MAX, &number) < 0)
+		return false;
+	memcpy(e.host, host.data, host.len);
+	if (strspn(e.host, NAME_CHARACTERS ":") != host.len)
+		return false;
+	(void)snprintf(e.text, sizeof(e.text), is_ipv6 ? "[%s]:%hu" : "%s:%hu", e.host,
+		       (uint16_t)number);
+	if (is_ipv6 && !address_parse(span_str(e.text), &address))
+		return false;
+	*out = e;
+	return true;
+}
+
+static int parse_socket_path(struct redis_endpoint *out, struct span text, struct err *err)
+{
+	char *path;
+	int r = decode(&path, text, err);
+
+	if (r == 0 && (path[0] != '/' || span_find(text, ':') < text.len))
+		r = invalid(err, "the path of a Unix socket must be absolute and have no port");
+	if (r == 0 && unix_socket_check_path(path, NULL) < 0)
+		r = invalid(err, "the path of the Unix socket is too long");
+	if (r == 0) {
+		(void)snprintf(out->host, sizeof(out->host), "%s", path);
+		(void)snprintf(out->text, sizeof(out->text), "%s", path);
+		out->is_unix = true;
+	}
+	mem_free(path);
+	return r;
+}
+
+static int parse_host(struct redis_url *url, struct span text, struct err *err)
+{
+	struct span port = span_str(url->sentinel != NULL ? "26379" : "6379"), host, after;
+	struct redis_endpoint *out;
+	bool is_valid = true;
+
+	if (url->host_count == REDIS_HOSTS_MAX)
+		return err_set(err, -EINVAL, "invalid Redis URL: more than %d hosts",
+			       REDIS_HOSTS_MAX);
+	out = &url->hosts[url->host_count++];
+	if (span_starts(text, SPAN_LITERAL("%")))
+		return url->is_tls
+			       ? invalid(err, "a Unix socket cannot use TLS; hint: use redis://")
+			       : parse_socket_path(out, text, err);
+	if (span_starts(text, SPAN_LITERAL("["))) {
+		after = span_from(text, 1);
+		host = cut(&after, ']');
+		is_valid = after.data != NULL && span_find(host, ':') < host.len;
+	} else {
+		host = span_of(text.data, span_find(text, ':'));
+		after = span_from(text, host.len);
+	}
+	if (after.len > 0) {
+		is_valid = is_valid && after.data[0] == ':';
+		port = span_from(after, 1);
+	}
+	if (!is_valid || !redis_endpoint_set(out, host, port))
+		return invalid(err, "expected HOST, HOST:PORT or [IPV6]:PORT");
+	for (const struct redis_endpoint *earlier = url->hosts; earlier < out; earlier++)
+		if (strcmp(earlier->text, out->text) == 0)
+			return invalid(err, "a host is listed twice");
+	return 0;
+}
+
+static int parse_login(struct redis_login *login, struct span text, struct err *err)
+{
+	struct span user = cut(&text, ':');
+	int r = user.len > 0 ? decode(&login->user, user, err) : 0;
+
+	if (r == 0 && text.data != NULL)
+		r = decode(&login->password, text, err);
+	if (r == 0 && login->user == NULL && login->password == NULL)
+		r = invalid(err, "there is no user or password before the @");
+	return r;
+}
+
+static int parse_authority(struct redis_url *url, struct span text, struct err *err)
+{
+	struct span host;
+	int r = 0;
+
+	if (span_find(text, '@') < text.len)
+		r = parse_login(&url->login, cut(&text, '@'), err);
+	while (r == 0 && span_cut(&text, ',', &host))
+		r = parse_host(url, host, err);
+	return r;
+}
+
+/* --- Parameters. */
+
+/* Return where the value of a parameter is stored, or NULL if the name is unknown. */
+static char **find_parameter(struct redis_url *url, struct span name, char **accept_data_loss)
+{
+	const struct {
+		const char *name;
+		char **value;
+	} parameters[] = { { "accept_data_loss", accept_data_loss },
+			   { "password_file", &url->login.password_file },
+			   { "sentinel", &url->sentinel },
+			   { "sentinel_password_file", &url->sentinel_login.password_file },
+			   { "sentinel_user", &url->sentinel_login.user } };
+
+	for (size_t i = 0; i < sizeof(parameters) / sizeof(parameters[0]); i++)
+		if (span_equal(name, span_str(parameters[i].name)))
+			return parameters[i].value;
+	return NULL;
+}
+
+static int parse_query(struct redis_url *url, struct span query, struct err *err)
+{
+	char *accept = NULL;
+	struct span value;
+	int r = 0;
+
+	while (r == 0 && span_cut(&query, '&', &value)) {
+		char **place = find_parameter(url, cut(&value, '='), &accept);
+
+		if (place == NULL)
+			r = invalid(err, "unknown parameter; hint: the parameters are "
+					 "accept_data_loss, password_file, sentinel, "
+					 "sentinel_password_file and sentinel_user");
+		else if (*place != NULL)
+			r = invalid(err, "a parameter is repeated");
+		else if (value.len == 0)
+			r = invalid(err, "a parameter has no value");
+		else
+			r = decode(place, value, err);
+	}
+	url->accepts_data_loss = accept != NULL && strcmp(accept, "yes") == 0;
+	if (r == 0 && accept != NULL && !url->accepts_data_loss && strcmp(accept, "no") != 0)
+		r = invalid(err, "accept_data_loss must be yes or no");
+	mem_free(accept);
+	return r;
+}
+
+/* --- The whole URL. */
+
+/* Check the text after the scheme for characters that should have been percent-encoded. */
+static int check_characters(struct span text, struct err *err)
+{
+	bool may_have_login = true;
+
+	for (size_t i = 0; i < text.len; i++) {
+		unsigned char c = (unsigned char)text.data[i];
+
+		if (c <= ' ' || c == 0x7f || c == '#')
+			return invalid(err, "it contains a space, a control character or "
+					    "a #; " ENCODING_HINT);
+		if (c == '@' && !may_have_login)
+			return invalid(err, "an @ is misplaced; " ENCODING_HINT);
+		if (c == '@' || c == '/' || c == '?')
+			may_have_login = false;
+	}
+	return 0;
+}
+
+static int check_combination(const struct redis_url *url, struct err *err)
+{
+	const struct redis_login *sentinel_login = &url->sentinel_login;
+
+	if (url->sentinel == NULL && url->host_count > 1)
+		return invalid(err, "only sentinels can be listed together; hint: add "
+				    "?sentinel=NAME");
+	if (url->sentinel == NULL && sentinel_login->password_file != NULL)
+		return invalid(err, "sentinel_password_file requires sentinel=NAME");
+	if (sentinel_login->user != NULL && sentinel_login->password_file == NULL)
+		return invalid(err, "sentinel_user requires sentinel_password_file");
+	if (url->login.password != NULL && url->login.password_file != NULL)
+		return invalid(err, "it has both a password and password_file");
+	return 0;
+}
+
+static int parse(struct redis_url *url, struct span text, struct err *err)
+{
+	struct span query, path, authority;
+	int r;
+
+	url->is_tls = span_starts(text, SPAN_LITERAL("rediss://"));
+	if (!url->is_tls && !span_starts(text, SPAN_LITERAL("redis://")))
+		return invalid(err, "it must start with redis:// or rediss://");
+	if (text.len > REDIS_URL_BYTES)
+		return err_set(err, -EINVAL, "invalid Redis URL: longer than %d bytes",
+			       REDIS_URL_BYTES);
+	query = span_from(text, span_find(text, ':') + strlen("://"));
+	r = check_characters(query, err);
+	path = cut(&query, '?');
+	authority = cut(&path, '/');
+	if (r == 0 && authority.len == 0)
+		r = invalid(err, "there is no host; hint: use redis://HOST[:PORT][/DATABASE]");
+	if (r == 0)
+		r = parse_query(url, query, err); /* first, because it selects the default port */
+	if (r == 0)
+		r = parse_authority(url, authority, err);
+	if (r == 0 && path.len > 0 && num_parse(path, 0, INT32_MAX, &url->database) < 0)
+		r = invalid(err, "the database after the / must be a number");
+	return r == 0 ? check_combination(url, err) : r;
+}
+
+int redis_url_parse(struct redis_url *out, struct span text, struct err *err)
+{
+	int r;
+
+	*out = (struct redis_url){ .host_count = 0 };
+	r = parse(out, text, err);
+	if (r < 0)
+		redis_url_release(out);
+	return r;
+}
+
+static void release_login(struct redis_login *login)
+{
+	mem_free(login->user);
+	mem_free(login->password);
+	mem_free(login->password_file);
+}
+
+void redis_url_release(struct redis_url *url)
+{
+	release_login(&url->login);
+	release_login(&url->sentinel_login);
+	mem_free(url->sentinel);
+	*url = (struct redis_url){ .host_count = 0 };
+}
