@@ -11,7 +11,7 @@
 #define DIGITS "0123456789"
 #define WHITESPACE " \t\n"
 
-/* Hide the text between a colon and a later '@'. Return the new position of the '@'. */
+/* Hide the text between two delimiters, such as ':' and '@'. Return the second's new position. */
 static char *hide(char *colon, const char *at)
 {
 	size_t size = (size_t)(at - colon) - 1, stars = size < 3 ? size : 3;
@@ -54,7 +54,22 @@ static void hide_in_word(char *word)
 		(void)hide(colon, at);
 }
 
-void redact_urls(char *text)
+/* Hide the values of the query parameters "password" and "sslpassword", which libpq accepts. */
+static void hide_in_queries(char *text)
+{
+	for (char *p = strpbrk(text, "?&"); p != NULL; p = strpbrk(p + 1, "?&")) {
+		char *name = strncmp(p + 1, "ssl", 3) == 0 ? p + 4 : p + 1;
+
+		if (strncmp(name, "password=", strlen("password=")) == 0) {
+			char *equals = name + strlen("password");
+
+			(void)hide(equals, equals + strcspn(equals, "&" WHITESPACE));
+		}
+	}
+}
+
+/* Hide the passwords that precede an '@'. */
+static void hide_in_authorities(char *text)
 {
 	if (strchr(text, '@') == NULL)
 		return;
@@ -64,6 +79,13 @@ void redact_urls(char *text)
 		hide_in_word(word);
 		word += strcspn(word, WHITESPACE);
 	}
+}
+
+void redact_urls(char *text)
+{
+	/* Queries come first, because an '@' in their passwords could be taken for a separator. */
+	hide_in_queries(text);
+	hide_in_authorities(text);
 }
 
 struct redacted redact_address(struct span address)

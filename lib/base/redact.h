@@ -13,7 +13,8 @@
 /*
  * Replace the password of each SCHEME://USER:PASSWORD@HOST and USER:PASSWORD@HOST:PORT in a string
  * with up to three asterisks. The string is changed in place and never grows. The form without a
- * scheme is recognized only if it contains no slash or whitespace.
+ * scheme is recognized only if it contains no slash or whitespace. The query parameters password
+ * and sslpassword are hidden too, up to the next ampersand or whitespace.
  */
 void redact_urls(char *text);
 

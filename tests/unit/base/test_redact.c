@@ -36,6 +36,16 @@ static void test_redact__hides_passwords_with_any_characters(void **state)
 	assert_redacted("redis://:x@db", "redis://:*@db");
 }
 
+static void test_redact__hides_passwords_in_queries(void **state)
+{
+	(void)state;
+	assert_redacted("postgres://db/x?password=secret", "postgres://db/x?password=***");
+	assert_redacted("postgres://db/x?user=me&password=s@c?t&sslpassword=secret&port=1 is down",
+			"postgres://db/x?user=me&password=***&sslpassword=***&port=1 is down");
+	assert_redacted("postgres://db?password=", "postgres://db?password=");
+	assert_redacted("redis://db?password_file=/etc/x", "redis://db?password_file=/etc/x");
+}
+
 static void test_redact__leaves_other_text_alone(void **state)
 {
 	static const char *const texts[] = { "",
