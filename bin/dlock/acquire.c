@@ -10,14 +10,14 @@
 
 #include "base/mem.h"
 #include "base/num.h"
-#include "client/recipes/lock_notice.h"
-#include "os/clock.h"
+#include "client/recipes/lock_attempt.h"
 #include "os/log.h"
 #include "common.h"
 
 #include "base/banned.h"
 
 enum {
+	DEFAULT_TTL_S = 60,
 	WAITER_TTL_S = 10 /* how long a dead waiter can block the queue */
 };
 
@@ -25,12 +25,11 @@ struct acquire_config {
 	struct store_options store;
 	struct opt_texts also;
 	int is_try;
-	uint64_t wait_ms, ttl_ms;
+	uint64_t wait_ms;
+	uint64_t ttl_ms; /* 0: the default */
 };
 
-static struct acquire_config config = { .store = STORE_OPTIONS_DEFAULTS,
-					.wait_ms = UINT64_MAX,
-					.ttl_ms = 60000 };
+static struct acquire_config config = { .store = STORE_OPTIONS_DEFAULTS, .wait_ms = UINT64_MAX };
 
 /* clang-format off */
 static const struct opt acquire_options[] = {
@@ -55,33 +54,23 @@ static const struct opt plain_options[] = {
 /* clang-format on */
 /* clang-format on */
 
-/* Wait until the lock is held. A waiter whose lease expires joins the queue again. */
-static enum exit_code wait_for_lock(struct lock *l, const struct acquire_config *c,
-				    const struct lock_options *options, struct store *s)
+/* Wait until the lock is held. After any other result, l has been released. */
+static enum exit_code wait_for_lock(struct lock_attempt *attempt, struct lock *l)
 {
-	uint64_t start_ms = clock_now_ms(), passed_ms = 0, wait_ms = c->is_try ? 0 : c->wait_ms;
-	struct lock_notice notice = { 0 };
+	enum lock_attempt_outcome outcome;
 	struct err err;
-	enum store_result result;
 
-	if (wait_ms != UINT64_MAX)
-		store_set_wait(s, wait_ms);
-	result = lock_enter(l, s, options, &err);
-	while (result == STORE_DONE && l->state != LOCK_HELD) {
-		if (l->state == LOCK_BUSY || l->state == LOCK_RELEASE_REQUESTED ||
-		    (l->state == LOCK_WAITING && passed_ms >= wait_ms)) {
-			(void)lock_leave(l, NULL); /* on failure, the lease expires */
-			return EXIT_RETRY;
-		}
-		if (l->state == LOCK_ENDED) {
-			(void)lock_leave(l, NULL); /* cannot fail in this state */
-			result = lock_enter(l, s, options, &err);
-		} else {
-			lock_notice_wait(&notice, l, passed_ms, wait_ms - passed_ms, &err);
-		}
-		passed_ms = clock_now_ms() - start_ms;
-	}
-	return store_report(result, &err);
+	do
+		outcome = lock_attempt_step(attempt, l, &err);
+	while (outcome == LOCK_ATTEMPT_PENDING);
+	if (outcome == LOCK_ATTEMPT_HELD)
+		return EXIT_YES;
+	(void)lock_leave(l, NULL); /* on failure, the lease expires */
+	if (outcome == LOCK_ATTEMPT_FAILED)
+		return store_report(attempt->result, &err);
+	if (outcome == LOCK_ATTEMPT_RECOVERING || outcome == LOCK_ATTEMPT_TTL_TOO_LONG)
+		log_error("cannot acquire %s: %s", attempt->options.name, err.text);
+	return outcome == LOCK_ATTEMPT_TTL_TOO_LONG ? EXIT_USAGE : EXIT_RETRY;
 }
 
 /* Find the lease of the holder with this token. Return EXIT_NO if there is no such holder. */
@@ -115,7 +104,13 @@ static enum exit_code acquire(const void *given, struct opt_operands operands, s
 					.also_count = c->also.count,
 					.command = "acquire",
 					.ttl_s = WAITER_TTL_S,
+					.is_ttl_default = true,
 					.is_try = c->is_try };
+	struct lock_attempt attempt = { .options = options,
+					.wait_ms = c->is_try ? 0 : c->wait_ms,
+					.kept_s = c->ttl_ms == 0 ? DEFAULT_TTL_S
+								 : (c->ttl_ms + 999) / 1000,
+					.is_kept_default = c->ttl_ms == 0 };
 	char token[NUM_TEXT_BYTES];
 	struct store *s = NULL;
 	uint64_t lease;
@@ -126,11 +121,15 @@ static enum exit_code acquire(const void *given, struct opt_operands operands, s
 	if (!common_check_names(options.name, &c->also))
 		return EXIT_USAGE;
 	code = store_open_or_log(&s, &c->store, STORE_DEFAULT_LOCAL);
+	attempt.store = s;
 	if (code == EXIT_YES)
-		code = wait_for_lock(&l, c, &options, s);
+		code = wait_for_lock(&attempt, &l);
 	if (code == EXIT_YES) {
+		/* A caller that is willing to wait does so for as long as the lock is held. */
+		if (attempt.wait_ms > 0)
+			store_set_wait(s, lease_left_ms(&l.lease));
 		(void)snprintf(token, sizeof(token), "%" PRIu64 "\n", l.token);
-		code = store_report(lock_detach(&l, (c->ttl_ms + 999) / 1000, &err), &err);
+		code = store_report(lock_detach(&l, attempt.kept_s, &err), &err);
 	}
 	if (code == EXIT_YES) {
 		out_add(out, span_str(token));

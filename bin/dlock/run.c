@@ -23,14 +23,14 @@ struct run_config {
 	struct store_options store;
 	struct opt_texts also;
 	int is_try, mode, is_reentrant, leftovers;
-	uint64_t wait_ms, ttl_ms, grace_ms, delay_ms, least_ms, slots, busy_code;
+	uint64_t wait_ms, grace_ms, delay_ms, least_ms, slots, busy_code;
+	uint64_t ttl_ms; /* 0: the default */
 	const char *on_lost, *command;
 	int status_fd; /* 0: none */
 };
 
 static struct run_config config = { .store = STORE_OPTIONS_DEFAULTS,
 				    .wait_ms = UINT64_MAX,
-				    .ttl_ms = 15000,
 				    .grace_ms = 3000,
 				    .leftovers = -1,
 				    .busy_code = EXIT_RETRY };
@@ -262,6 +262,7 @@ static bool has_command(const struct run_config *c, struct opt_operands operands
 static enum exit_code run(const void *given, struct opt_operands operands, struct out *out)
 {
 	const struct run_config *c = given;
+	uint64_t ttl_s = c->ttl_ms == 0 ? LOCK_DEFAULT_TTL_S : (c->ttl_ms + 999) / 1000;
 	enum exit_code code;
 	char shell[] = "/bin/sh", flag[] = "-c";
 	char *const by_shell[] = { shell, flag, (char *)(uintptr_t)c->command, NULL };
@@ -279,7 +280,8 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 				     .mode = c->slots > 0 ? LOCK_SLOTS : (enum lock_mode)c->mode,
 				     .slots = c->slots,
 				     .delay_s = (c->delay_ms + 999) / 1000,
-				     .ttl_s = (c->ttl_ms + 999) / 1000,
+				     .ttl_s = ttl_s,
+				     .is_ttl_default = c->ttl_ms == 0,
 				     .is_try = c->is_try || c->wait_ms == 0 },
 			   .wait_ms = c->is_try ? 0 : c->wait_ms,
 			   .grace_ms = c->grace_ms,

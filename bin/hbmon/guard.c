@@ -29,6 +29,7 @@
 enum {
 	TTL_S = 15,
 	GRACE_MS = 3000,
+	STORE_WAIT_MS = TTL_S * 1000, /* a longer outage ends the lock anyway */
 	KEPT_S = 30 * 86400,
 	SKEW_MS = 5000, /* tolerated clock skew between monitors */
 	OWN_ARGUMENTS = 9,
@@ -113,11 +114,23 @@ static enum exit_code run_command(struct guard_context *r)
 	return exit_not_run(error);
 }
 
+/* Grant the record's lease. A failover may have happened since the lock was taken. */
+static enum store_result grant_lease(struct guard_context *r, struct err *err)
+{
+	enum store_result result = lease_grant(&r->lease, r->store, TTL_S, err);
+
+	if (result != STORE_UNAVAILABLE || store_recovery_ms(r->store) == 0)
+		return result;
+	log_warning("waiting for the store: %s", err->text);
+	store_set_wait(r->store, store_recovery_ms(r->store) + STORE_WAIT_MS);
+	return lease_grant(&r->lease, r->store, TTL_S, err);
+}
+
 static enum exit_code recover(struct guard_context *r)
 {
 	bool is_ours = false;
 	struct err err;
-	enum exit_code code = store_report(lease_grant(&r->lease, r->store, TTL_S, &err), &err);
+	enum exit_code code = store_report(grant_lease(r, &err), &err);
 
 	if (code != EXIT_YES)
 		return code;
@@ -128,6 +141,7 @@ static enum exit_code recover(struct guard_context *r)
 	if (code == EXIT_YES) {
 		code = run_command(r);
 		r->record.code = code;
+		store_set_wait(r->store, STORE_WAIT_MS);
 		if (store_report(
 			    request_record_finish(&r->record,
 						  code == EXIT_YES ? REQUEST_DONE : REQUEST_FAILED,
@@ -163,6 +177,7 @@ static enum exit_code run_once(const struct guard_config *c, const char *name, c
 	if (code != EXIT_YES)
 		return code;
 	store_options_hide_credentials(&c->store);
+	store_set_wait(r.store, STORE_WAIT_MS);
 	(void)snprintf(key, sizeof(key), "%s/%" PRIu64, name, c->epoch);
 	child_block_signals(); /* so that the command's result is always recorded */
 	request_record_init(&r.record, r.store, "hbmon", key);
@@ -187,13 +202,15 @@ static enum exit_code run_locked(const struct guard_config *c, struct opt_operan
 	size_t count = 0;
 	struct locked_run_result result;
 	struct store_options outer = c->store;
-	struct locked_run_options hold = { .store = &outer,
-					   .standard = STORE_DEFAULT_LOCAL,
-					   .lock = { .name = lock, .ttl_s = TTL_S },
-					   .wait_ms = UINT64_MAX,
-					   .grace_ms = GRACE_MS,
-					   .leftovers = -1,
-					   .argv = argv };
+	struct locked_run_options hold = {
+		.store = &outer,
+		.standard = STORE_DEFAULT_LOCAL,
+		.lock = { .name = lock, .ttl_s = TTL_S, .is_ttl_default = true },
+		.wait_ms = UINT64_MAX,
+		.grace_ms = GRACE_MS,
+		.leftovers = -1,
+		.argv = argv
+	};
 
 	outer.passes_credentials = true; /* the inner process decides for the command */
 	(void)snprintf(lock, sizeof(lock), "hbmon/%s", operands.items[0]);

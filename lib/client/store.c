@@ -210,9 +210,14 @@ enum store_result store_inspect(struct store *s, struct store_info *out, struct 
 	return result;
 }
 
+bool store_has_failover_wait(const struct store *s)
+{
+	return s->backend->set_failover_wait != NULL;
+}
+
 enum store_result store_set_failover_wait(struct store *s, uint64_t wait_s, struct err *err)
 {
-	if (s->backend->set_failover_wait != NULL)
+	if (store_has_failover_wait(s))
 		return s->backend->set_failover_wait(s, wait_s, err);
 	err_set(err, 0, "only PostgreSQL and Redis stores have a failover wait");
 	return STORE_REFUSED;

@@ -178,6 +178,9 @@ struct store_info {
 	size_t warning_count;
 };
 
+/* Return whether this kind of store has a failover wait. The store is not contacted. */
+bool store_has_failover_wait(const struct store *s);
+
 /* Ask the store what it is and what it guarantees. *out is valid only after STORE_DONE. */
 enum store_result store_inspect(struct store *s, struct store_info *out, struct err *err);
 

@@ -16,14 +16,14 @@
 
 struct elect_config {
 	struct paxosctl_options common;
-	uint64_t wait_ms, ttl_ms, grace_ms;
+	uint64_t wait_ms, grace_ms;
+	uint64_t ttl_ms; /* 0: the default */
 	int leftovers;
 };
 
 static struct elect_config config = {
 	.common = COMMON_DEFAULTS,
 	.wait_ms = UINT64_MAX,
-	.ttl_ms = 15000,
 	.grace_ms = 3000,
 	.leftovers = -1,
 };
@@ -119,12 +119,14 @@ static enum exit_code show_leader(const struct paxosctl_options *c, const char *
 static enum exit_code lead(const struct elect_config *c, const char *name, struct span value,
 			   struct opt_operands operands)
 {
+	uint64_t ttl_s = c->ttl_ms == 0 ? LOCK_DEFAULT_TTL_S : (c->ttl_ms + 999) / 1000;
 	const struct locked_run_options hold = { .store = &c->common.store,
 						 .standard = STORE_DEFAULT_SERVER,
 						 .lock = { .name = name,
 							   .is_election = true,
 							   .value = value,
-							   .ttl_s = (c->ttl_ms + 999) / 1000,
+							   .ttl_s = ttl_s,
+							   .is_ttl_default = c->ttl_ms == 0,
 							   .is_try = c->wait_ms == 0 },
 						 .wait_ms = c->wait_ms,
 						 .grace_ms = c->grace_ms,

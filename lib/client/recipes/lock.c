@@ -121,7 +121,8 @@ static void apply_ranges(struct lock *l, const struct kv_result *ranges)
 			is_blocked = find_blocker(l, items + 1, ranges[i].item_count - 1);
 		}
 	}
-	l->state = is_blocked ? LOCK_WAITING : LOCK_HELD;
+	/* A failover can bring back the entry of a predecessor, but that client has left. */
+	l->state = is_blocked && l->held_ms == 0 ? LOCK_WAITING : LOCK_HELD;
 	if (l->state == LOCK_HELD && l->held_ms == 0)
 		l->held_ms = clock_now_ms();
 	if (is_broken && !l->options.is_election)
@@ -380,6 +381,15 @@ static enum store_result wait_for(struct lock *l, uint64_t timeout_ms, struct er
 	return result;
 }
 
+/*
+ * Return whether the lease may have expired, even if the store has just renewed it. A failover can
+ * bring back an expired lease together with its entry, although a successor has taken the lock.
+ */
+static bool may_have_lapsed(const struct lock *l, uint64_t deadline_ms)
+{
+	return store_has_failover_wait(l->store) && clock_now_ms() >= deadline_ms;
+}
+
 void lock_wait(struct lock *l, uint64_t timeout_ms, struct err *err)
 {
 	uint64_t before_ms = l->lease.deadline_ms;
@@ -395,6 +405,10 @@ void lock_wait(struct lock *l, uint64_t timeout_ms, struct err *err)
 		result = wait_for(l, timeout_ms < left_ms ? timeout_ms : left_ms, &why);
 		if (result == STORE_LOST)
 			l->state = LOCK_ENDED;
+	}
+	if (l->state != LOCK_ENDED && may_have_lapsed(l, before_ms)) {
+		l->state = LOCK_ENDED;
+		l->may_have_entries = l->lease.deadline_ms != before_ms; /* the renewal succeeded */
 	}
 	if (err != NULL && (result == STORE_UNAVAILABLE || result == STORE_LOST))
 		*err = why;
@@ -466,7 +480,9 @@ enum store_result lock_detach(struct lock *l, uint64_t time_s, struct err *err)
 	store_wake_on(l->store, -1);
 	l->options.kind = LOCK_KEPT;
 	write_value(l, &value);
+	store_own_leases(l->store, STORE_KEYS);
 	result = store_lease_grant(l->store, &time_s, &lease, err);
+	store_own_leases(l->store, STORE_NOBODY);
 	kv_program_add_op(&p, (struct kv_op){ .type = KV_OP_TXN, .txn = { count, count, 0 } });
 	for (size_t i = 0; i < count; i++)
 		kv_program_add_compare(&p,

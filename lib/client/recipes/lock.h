@@ -28,6 +28,7 @@
 #include "client/store.h"
 
 enum {
+	LOCK_DEFAULT_TTL_S = 15,
 	LOCK_NAMES_MAX =
 		32 /* each takes two of the 128 operations that etcd allows a transaction */
 };
@@ -43,6 +44,7 @@ struct lock_options {
 	uint64_t slots; /* for LOCK_SLOTS: the maximum number of holders */
 	uint64_t ttl_s; /* how long the lock can be relied on after each renewal */
 	uint64_t delay_s; /* time beyond ttl_s for which an unreleased lock stays taken */
+	bool is_ttl_default; /* lock_attempt_step may lower ttl_s to the store's failover wait */
 	bool is_try; /* do not queue behind others; only LOCK_EXCLUSIVE honors this */
 	bool outlives_process; /* a local store must not release it when this process exits */
 	bool is_election; /* use the key layout of etcd's elections; needs LOCK_EXCLUSIVE */
@@ -74,7 +76,7 @@ struct lock {
 	struct lock_part parts[LOCK_NAMES_MAX];
 	size_t part_count;
 	size_t awaited; /* index of the part that a waiter watches */
-	bool may_have_entries; /* in LOCK_ENDED: the entries of other parts may still exist */
+	bool may_have_entries; /* in LOCK_ENDED: the lease and some entries may still exist */
 	struct buf blocker;
 	struct kv_reply reply;
 	uint64_t revision; /* store revision of the last queue read */
@@ -111,14 +113,17 @@ enum store_result lock_acquire_slot(struct lock *l, uint64_t *slot_out, struct e
  * Leave the lock held for time_s seconds without renewal, and free l's resources. Return
  * STORE_REFUSED if the lock has already been lost. The resources are freed after any result. A slot
  * number is not kept, and the store's store_wake_on descriptor is turned off.
+ *
+ * This works during a recovery period, and time_s may exceed the store's failover wait. A store
+ * that forgets the lock in a failover can then grant it again before time_s has passed.
  */
 enum store_result lock_detach(struct lock *l, uint64_t time_s, struct err *err);
 
 /*
  * Revoke the lease, so that the next waiter can proceed immediately, and free l's resources. The
  * resources are freed after any result; if the revocation failed, the queue entry expires with its
- * lease. In state LOCK_ENDED, the result is STORE_DONE, and the store is contacted only to release
- * the remaining locks after one of several was deleted.
+ * lease. In state LOCK_ENDED, the result is STORE_DONE, and the store is contacted only if it is
+ * likely to have entries left, as after the deletion of one of several.
  */
 enum store_result lock_leave(struct lock *l, struct err *err);
 

@@ -16,7 +16,9 @@
 #include <unistd.h>
 
 #include "base/limit.h"
-#include "client/recipes/lock_notice.h"
+#include "base/mem.h"
+#include "base/redact.h"
+#include "client/recipes/lock_attempt.h"
 #include "os/clock.h"
 #include "os/fd.h"
 #include "os/log.h"
@@ -30,7 +32,6 @@ enum {
 	MARGIN_MIN_MS = 200,
 	MARGIN_MAX_MS = 2000,
 	GRACE_PART = 4,
-	RETRY_PAUSE_MS = 250, /* while the store is unavailable */
 	VARIABLES = 6,
 	VARIABLE_BYTES = LIMIT_NAME_BYTES + 32,
 	COMMAND_BYTES = 200 /* length of the command line shown to other users */
@@ -172,47 +173,28 @@ static bool stop(struct run_context *h, enum locked_run_end end, unsigned code)
 	return false;
 }
 
-static bool acquire_slot(struct run_context *h)
-{
-	if (h->options->lock.mode == LOCK_SLOTS)
-		h->result->store = lock_acquire_slot(&h->lock, &h->slot, &h->result->err);
-	return h->result->store == STORE_DONE;
-}
-
-/*
- * Return whether to retry after the store failed. Without a time limit, a store that has never
- * responded is reported immediately, because a wrong address is more likely than an outage.
- */
-static bool may_retry(const struct run_context *h, bool has_answered, uint64_t passed_ms)
-{
-	enum store_result result = h->result->store;
-
-	if (passed_ms >= h->options->wait_ms || result == STORE_LOST || result == STORE_DENIED)
-		return false;
-	return has_answered || (h->options->wait_ms != UINT64_MAX &&
-				(result == STORE_UNAVAILABLE || result == STORE_UNKNOWN));
-}
-
-/* Return true once the lock is held. A waiter whose lease expires joins the queue again. */
+/* Return true once the lock is held. */
 static bool acquire(struct run_context *h)
 {
-	uint64_t start_ms = clock_now_ms(), wait_ms = h->options->wait_ms, passed_ms = 0;
-	struct pollfd wake = { .fd = h->wake, .events = POLLIN };
+	static const enum locked_run_end ends[] = {
+		[LOCK_ATTEMPT_BUSY] = LOCKED_RUN_BUSY,
+		[LOCK_ATTEMPT_RECOVERING] = LOCKED_RUN_BUSY,
+		[LOCK_ATTEMPT_BROKEN] = LOCKED_RUN_LOST,
+		[LOCK_ATTEMPT_TTL_TOO_LONG] = LOCKED_RUN_FAILED,
+		[LOCK_ATTEMPT_FAILED] = LOCKED_RUN_FAILED,
+	};
+	struct lock_attempt attempt = { .store = h->store,
+					.options = h->options->lock,
+					.wait_ms = h->options->wait_ms };
 	struct locked_run_result *result = h->result;
-	struct lock_notice notice = { 0 };
-	struct lock *l = &h->lock;
-	struct supervisor_result ended;
-	bool is_typed, was_there = false, is_wait_reported = false;
+	enum lock_attempt_outcome outcome;
 
-	for (;; passed_ms = clock_now_ms() - start_ms) {
+	do {
+		struct supervisor_result ended;
+		bool is_typed;
 		int number;
 
-		if (l->state == LOCK_ENDED) {
-			if (l->store != NULL)
-				(void)lock_leave(l, NULL); /* cannot fail in this state */
-			result->store = lock_enter(l, h->store, &h->options->lock, &result->err);
-			was_there = was_there || result->store == STORE_DONE;
-		}
+		outcome = lock_attempt_step(&attempt, &h->lock, &result->err);
 		number = next_signal(h, &is_typed);
 		if (number != 0)
 			return stop(h, LOCKED_RUN_STOPPED, 128U + (unsigned)number);
@@ -223,26 +205,11 @@ static bool acquire(struct run_context *h)
 								    : LOCKED_RUN_STOPPED,
 				    ended.code);
 		}
-		if (result->store != STORE_DONE) {
-			if (!may_retry(h, was_there, clock_now_ms() - start_ms))
-				return stop(h, LOCKED_RUN_FAILED, 0);
-			if (!is_wait_reported && isatty(STDERR_FILENO))
-				log_warning("waiting for the store: %s", result->err.text);
-			is_wait_reported = true;
-			l->state = LOCK_ENDED;
-			(void)poll(&wake, 1, RETRY_PAUSE_MS);
-			continue;
-		}
-		if (l->state == LOCK_HELD && acquire_slot(h))
-			return true;
-		if (l->state == LOCK_HELD)
-			continue;
-		if (l->state == LOCK_RELEASE_REQUESTED) /* broken before the command could start */
-			return stop(h, LOCKED_RUN_LOST, 0);
-		if (l->state == LOCK_BUSY || (l->state == LOCK_WAITING && passed_ms >= wait_ms))
-			return stop(h, LOCKED_RUN_BUSY, 0);
-		lock_notice_wait(&notice, l, passed_ms, wait_ms - passed_ms, &result->err);
-	}
+	} while (outcome == LOCK_ATTEMPT_PENDING);
+	h->slot = attempt.slot;
+	result->store = attempt.result;
+	result->is_ttl_too_long = outcome == LOCK_ATTEMPT_TTL_TOO_LONG;
+	return outcome == LOCK_ATTEMPT_HELD || stop(h, ends[outcome], 0);
 }
 
 /* --- Holding the lock. */
@@ -383,14 +350,19 @@ static void release_lock(struct run_context *h)
 	result->expires_ms = deadline_ms > now_ms ? deadline_ms - now_ms : 0;
 }
 
+/* Describe the command for other users. Passwords are hidden before the text is truncated. */
 static void name_command(char *const *argv, struct buf *out)
 {
 	for (size_t i = 0; argv[i] != NULL && buf_left(out) > 1; i++) {
-		size_t size = strlen(argv[i]);
+		char *word = mem_copy(argv[i], strlen(argv[i]));
+		size_t size;
 
+		redact_urls(word);
+		size = strlen(word);
 		if (i > 0)
 			buf_add_char(out, ' ');
-		buf_add(out, span_of(argv[i], size < buf_left(out) ? size : buf_left(out)));
+		buf_add(out, span_of(word, size < buf_left(out) ? size : buf_left(out)));
+		mem_free(word);
 	}
 }
 
@@ -405,7 +377,6 @@ void locked_run(const struct locked_run_options *options, struct locked_run_resu
 	*out = (struct locked_run_result){ .is_released = true };
 	name_command(options->argv, &command);
 	all.lock.command = command.data == NULL ? "" : command.data;
-	h.lock.state = LOCK_ENDED;
 	out->error = open_all(&h);
 	all.lock.outlives_process = h.liveness_fd < 0;
 	if (out->error < 0) {
@@ -440,9 +411,13 @@ enum exit_code locked_run_report(const struct locked_run_options *options,
 	case LOCKED_RUN_STOPPED:
 		return (enum exit_code)result->code;
 	case LOCKED_RUN_BUSY:
+		if (result->store != STORE_DONE)
+			log_error("%s: the command was not run: %s", name, result->err.text);
 		return EXIT_RETRY;
 	case LOCKED_RUN_FAILED:
 		log_error("%s: the command was not run: %s", name, result->err.text);
+		if (result->is_ttl_too_long)
+			return EXIT_USAGE;
 		return result->error < 0 ? store_open_exit(result->error)
 		       : result->store == STORE_REFUSED || result->store == STORE_UNKNOWN
 			       ? EXIT_UNAVAILABLE

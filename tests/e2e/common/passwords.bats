@@ -27,6 +27,15 @@ assert_hidden()
 	done
 }
 
+@test "dlock: a password in the command line is not recorded in the queue" {
+	export HOLDFAST_STORE=local:$PWD/store.db
+	# In the last word, the recorded text ends before the "@".
+	for word in postgres://me:secret@db/app 'postgres://db/app?password=secret' \
+		"redis://:secret$(printf '%0300d' 0)@db"; do
+		assert_hidden dlock name -- sh -c 'dlock who name' - "$word"
+	done
+}
+
 @test "a password in another address is not printed" {
 	for password in "${passwords[@]}"; do
 		url=http://me:$password@127.0.0.1:1

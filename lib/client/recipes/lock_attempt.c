@@ -1,0 +1,171 @@
+/*
+ * Retries are made here and not with store_set_wait, because the deadline of a lease is counted
+ * from the request that granted it.
+ */
+#include "client/recipes/lock_attempt.h"
+
+#include <inttypes.h>
+#include <poll.h>
+#include <unistd.h>
+
+#include "client/backend.h"
+#include "os/clock.h"
+#include "os/log.h"
+
+#include "base/banned.h"
+
+enum {
+	RETRY_PAUSE_MS = 250,
+	RECOVERY_PAUSE_MS = 1000,
+	BUSY_NOTICE_MS = 1000 /* a store that is busy for a shorter time is not reported */
+};
+
+static uint64_t passed_ms(const struct lock_attempt *a)
+{
+	return clock_now_ms() - a->start_ms;
+}
+
+static uint64_t left_ms(const struct lock_attempt *a)
+{
+	uint64_t passed = passed_ms(a);
+
+	return passed < a->wait_ms ? a->wait_ms - passed : 0;
+}
+
+static bool is_recovering(const struct lock_attempt *a)
+{
+	return a->result == STORE_UNAVAILABLE && store_recovery_ms(a->store) > 0;
+}
+
+/* --- Joining the queue. */
+
+/* Lower the default TTLs to the store's failover wait, and check those that the user chose. */
+static void apply_limit(struct lock_attempt *a, uint64_t limit_s, struct err *err)
+{
+	struct lock_options *o = &a->options;
+	uint64_t needed_s;
+
+	if (o->is_ttl_default && o->delay_s == 0 && o->ttl_s > limit_s)
+		o->ttl_s = limit_s;
+	if (a->is_kept_default && a->kept_s > limit_s)
+		a->kept_s = limit_s;
+	needed_s = o->ttl_s + o->delay_s > a->kept_s ? o->ttl_s + o->delay_s : a->kept_s;
+	if (needed_s <= limit_s)
+		return;
+	a->is_ttl_too_long = true;
+	err_set(err, 0,
+		"the TTL%s is %" PRIu64 "s, but the store's failover wait allows at most %" PRIu64
+		"s; hint: use a shorter --ttl%s, or run: paxosctl failover-wait %" PRIu64 "s",
+		o->delay_s > 0 ? " plus the delay" : "", needed_s, limit_s,
+		o->delay_s > 0 ? " or --delay" : "", needed_s);
+}
+
+static enum store_result learn_limit(struct lock_attempt *a, struct err *err)
+{
+	struct store_info info;
+	enum store_result result = store_inspect(a->store, &info, err);
+
+	a->knows_limit = result == STORE_DONE;
+	if (a->knows_limit && info.failover_wait_s > 0)
+		apply_limit(a, info.failover_wait_s, err);
+	return a->is_ttl_too_long ? STORE_REFUSED : result;
+}
+
+/*
+ * The store checks the TTL of the lock's lease, so its limit is requested only after a refusal. It
+ * does not check the lease of lock_detach, so kept_s is checked beforehand.
+ */
+static enum store_result enter(struct lock_attempt *a, struct lock *l, struct err *err)
+{
+	bool has_limit = store_has_failover_wait(a->store);
+	enum store_result result = STORE_DONE;
+
+	(void)lock_leave(l, NULL); /* cannot fail in LOCK_ENDED */
+	if (has_limit && a->kept_s > 0 && !a->knows_limit)
+		result = learn_limit(a, err);
+	if (result != STORE_DONE)
+		return result;
+	result = lock_enter(l, a->store, &a->options, err);
+	if (has_limit && result == STORE_REFUSED) {
+		result = learn_limit(a, err);
+		if (result == STORE_DONE)
+			result = lock_enter(l, a->store, &a->options, err);
+	}
+	a->has_entered = a->has_entered || result == STORE_DONE;
+	return result;
+}
+
+/* --- Waiting for the store. */
+
+static bool may_retry(const struct lock_attempt *a)
+{
+	if (left_ms(a) == 0 || a->result == STORE_LOST || a->result == STORE_DENIED)
+		return false;
+	if (a->result == STORE_UNAVAILABLE || a->result == STORE_UNKNOWN)
+		return a->wait_ms != UINT64_MAX || store_has_responded(a->store);
+	return a->has_entered;
+}
+
+/*
+ * An outage is reported only on a terminal. A store that responds but turns the client away is
+ * always reported, because it looks healthy to an operator who wonders why a job is late.
+ */
+static void report_wait(struct lock_attempt *a, const struct err *why)
+{
+	bool *has_reported = is_recovering(a) ? &a->has_reported_recovery : &a->has_reported_outage;
+	bool is_busy =
+		store_has_responded(a->store) && !a->has_entered && passed_ms(a) >= BUSY_NOTICE_MS;
+
+	if (*has_reported || !(is_recovering(a) || is_busy || isatty(STDERR_FILENO)))
+		return;
+	*has_reported = true;
+	log_warning("waiting for the store: %s", why->text);
+}
+
+static void pause_before_retry(const struct lock_attempt *a)
+{
+	struct pollfd wake = { .fd = a->store->wake_fd, .events = POLLIN };
+	uint64_t pause_ms = RETRY_PAUSE_MS, left = left_ms(a);
+
+	if (store_recovery_ms(a->store) > RECOVERY_PAUSE_MS)
+		pause_ms = RECOVERY_PAUSE_MS;
+	(void)poll(&wake, 1, (int)(pause_ms < left ? pause_ms : left));
+}
+
+static enum lock_attempt_outcome after_failure(struct lock_attempt *a, struct lock *l,
+					       const struct err *why)
+{
+	(void)lock_leave(l, NULL); /* on failure, the lease expires */
+	l->state = LOCK_ENDED;
+	if (a->is_ttl_too_long)
+		return LOCK_ATTEMPT_TTL_TOO_LONG;
+	if (!may_retry(a))
+		return is_recovering(a) ? LOCK_ATTEMPT_RECOVERING : LOCK_ATTEMPT_FAILED;
+	report_wait(a, why);
+	pause_before_retry(a);
+	return LOCK_ATTEMPT_PENDING;
+}
+
+enum lock_attempt_outcome lock_attempt_step(struct lock_attempt *a, struct lock *l, struct err *err)
+{
+	if (!a->has_started) {
+		a->has_started = true;
+		a->start_ms = clock_now_ms();
+		*l = (struct lock){ .state = LOCK_ENDED, .store = a->store };
+	}
+	if (l->state == LOCK_ENDED)
+		a->result = enter(a, l, err);
+	else
+		lock_notice_wait(&a->notice, l, passed_ms(a), left_ms(a), err);
+	if (a->result == STORE_DONE && l->state == LOCK_HELD && a->options.mode == LOCK_SLOTS)
+		a->result = lock_acquire_slot(l, &a->slot, err);
+	if (a->result != STORE_DONE)
+		return after_failure(a, l, err);
+	if (l->state == LOCK_HELD)
+		return LOCK_ATTEMPT_HELD;
+	if (l->state == LOCK_RELEASE_REQUESTED)
+		return LOCK_ATTEMPT_BROKEN;
+	if (l->state == LOCK_BUSY || (l->state == LOCK_WAITING && left_ms(a) == 0))
+		return LOCK_ATTEMPT_BUSY;
+	return LOCK_ATTEMPT_PENDING;
+}
