@@ -5,6 +5,10 @@
  * statements usually access. Large values have a second table, because SQLite reads the whole of
  * each row that a search of the first passes.
  *
+ * storage/page_file detects damaged pages. To detect missing commits, each commit stores its number
+ * in SQLite's user_version and then in the marker file (storage/commit_mark), and each transaction
+ * compares the two.
+ *
  * Every commit touches the WAL file, which wakes waiters through inotify. Waiters also poll once a
  * second, in case inotify is unavailable or an owner has died.
  */
@@ -14,6 +18,7 @@
 #include <fcntl.h>
 #include <poll.h>
 #include <sqlite3.h>
+#include <stdio.h>
 #include <string.h>
 #include <sys/inotify.h>
 #include <sys/stat.h>
@@ -22,10 +27,11 @@
 #include "base/assert.h"
 #include "base/limit.h"
 #include "base/mem.h"
-#include "codec/hash/xxh.h"
 #include "os/clock.h"
 #include "os/fd.h"
+#include "storage/commit_mark.h"
 #include "storage/liveness_lock.h"
+#include "storage/page_file.h"
 #include "storage/prealloc.h"
 #include "storage/shared_file.h"
 #include "storage/unlink_check.h"
@@ -36,7 +42,8 @@ enum {
 	POLL_MS = 1000, /* longest wait without an inotify event */
 	NAMES_MS = 100, /* minimum interval between checks for removed files */
 	TURN = 0,
-	FORMAT = 4, /* file format version */
+	FORMAT = 0x68667301, /* SQLite's application_id: "hfs" and the version of the format */
+	PRAGMA_BYTES = 64,
 	CHECKPOINT_PAGES = 128, /* WAL size that triggers a checkpoint */
 	BEGUN_MS = 5, /* retry interval while another process initializes the file */
 };
@@ -51,6 +58,7 @@ enum rows_sql {
 	ROWS_SQL_DELETE,
 	ROWS_SQL_BEGIN,
 	ROWS_SQL_BEGIN_WRITE,
+	ROWS_SQL_NUMBER,
 	ROWS_SQL_COMMIT,
 	ROWS_SQL_ROLLBACK,
 	ROWS_SQL_COUNT
@@ -58,6 +66,7 @@ enum rows_sql {
 
 struct rows {
 	sqlite3 *db;
+	struct page_file *pages;
 	sqlite3_stmt *statements[ROWS_SQL_COUNT];
 	sqlite3_stmt *cursor; /* the statement of the scan in progress, or NULL */
 	char *wal_path;
@@ -65,9 +74,13 @@ struct rows {
 	uint64_t checked_ms; /* time of the last check; 0 forces a check */
 	struct liveness_lock turn; /* unsynced writers queue for byte TURN */
 	uint64_t timeout_ms;
+	uint32_t commit; /* number of the latest commit that the transaction sees */
+	int64_t change_count; /* SQLite's count of changed rows when the transaction began */
+	uint64_t floor, boot; /* for the next mark; boot is 0 until it is needed */
 	int inotify_fd; /* -1 if not in use */
 	bool is_watched, is_open; /* is_open: a transaction is in progress */
 	bool is_unsynced; /* commits do not wait for the disk */
+	bool is_salvage;
 };
 
 static const char *const texts[ROWS_SQL_COUNT] = {
@@ -75,11 +88,12 @@ static const char *const texts[ROWS_SQL_COUNT] = {
 	[ROWS_SQL_BACKWARD] = "SELECT key, value FROM entries WHERE key < ?1 ORDER BY key DESC",
 	[ROWS_SQL_SET] = "REPLACE INTO entries VALUES (?1, ?2)",
 	[ROWS_SQL_REMOVE] = "DELETE FROM entries WHERE key = ?1",
-	[ROWS_SQL_READ] = "SELECT id, sum, bytes FROM blobs WHERE id BETWEEN ?1 AND ?2 ORDER BY id",
-	[ROWS_SQL_PUT] = "INSERT OR REPLACE INTO blobs VALUES (?1, ?2, ?3)",
+	[ROWS_SQL_READ] = "SELECT id, bytes FROM blobs WHERE id BETWEEN ?1 AND ?2 ORDER BY id",
+	[ROWS_SQL_PUT] = "INSERT OR REPLACE INTO blobs VALUES (?1, ?2)",
 	[ROWS_SQL_DELETE] = "DELETE FROM blobs WHERE id BETWEEN ?1 AND ?2",
 	[ROWS_SQL_BEGIN] = "BEGIN",
 	[ROWS_SQL_BEGIN_WRITE] = "BEGIN IMMEDIATE",
+	[ROWS_SQL_NUMBER] = "PRAGMA user_version",
 	[ROWS_SQL_COMMIT] = "COMMIT",
 	[ROWS_SQL_ROLLBACK] = "ROLLBACK",
 };
@@ -115,7 +129,10 @@ static int fail_locked(struct err *err)
 static int rows_fail(struct rows *rows, int code, struct err *err)
 {
 	int cause = errno, opening = sqlite3_system_errno(rows->db);
+	int r = page_file_take_error(rows->pages, err);
 
+	if (r < 0)
+		return r;
 	if (is_full(rows, code, cause)) {
 		(void)err_set_errno(err, cause == EFBIG ? -EFBIG : -ENOSPC);
 		return -ENOSPC;
@@ -239,12 +256,40 @@ static int check_names(struct rows *rows, struct err *err)
 	return r;
 }
 
+/* Take the transaction's snapshot, and check that it has the commits that `mark` records. */
+static int check_commits(struct rows *rows, const struct commit_mark *mark, struct err *err)
+{
+	int code = rows_compile(rows, ROWS_SQL_NUMBER), r;
+	sqlite3_stmt *s = rows->statements[ROWS_SQL_NUMBER];
+
+	if (code == SQLITE_OK)
+		code = sqlite3_step(s);
+	r = code == SQLITE_ROW ? 0 : rows_fail(rows, code, err);
+	if (r == 0)
+		rows->commit = (uint32_t)sqlite3_column_int(s, 0);
+	sqlite3_reset(s);
+	rows->change_count = sqlite3_total_changes64(rows->db);
+	if (r == 0 && commit_mark_check(mark, rows->commit, NULL) < 0) {
+		rows->checked_ms = 0; /* a removed file is the better explanation */
+		r = check_names(rows, err);
+	}
+	return r < 0 ? r : commit_mark_check(mark, rows->commit, err);
+}
+
 int rows_begin(struct rows *rows, enum rows_mode mode, struct err *err)
 {
 	bool is_unsynced = mode == ROWS_WRITE_NO_SYNC;
 	int r = is_unsynced ? wait_turn(rows, err) : 0;
+	struct commit_mark mark = { .is_set = false };
 
 	assert(!rows->is_open);
+	assert(mode == ROWS_READ || !rows->is_salvage);
+	if (r == 0)
+		r = check_names(rows, err);
+	if (r == 0 && !rows->is_salvage)
+		r = commit_mark_read(rows->turn.fd, &mark, err);
+	if (!mark.is_set && rows->turn.fd >= 0)
+		is_unsynced = false; /* a mark starts with a durable commit */
 	/* The setting starts as FULL, and cannot be changed inside a transaction. */
 	if (r == 0 && mode != ROWS_READ && is_unsynced != rows->is_unsynced) {
 		r = rows_execute(
@@ -258,6 +303,8 @@ int rows_begin(struct rows *rows, enum rows_mode mode, struct err *err)
 	rows->is_open = r == 0;
 	if (r == 0)
 		r = check_names(rows, err);
+	if (r == 0)
+		r = check_commits(rows, &mark, err);
 	if (r < 0 && rows->is_open)
 		rows_end(rows);
 	else if (r < 0)
@@ -275,9 +322,79 @@ void rows_end(struct rows *rows)
 	rows->is_open = false;
 }
 
+static int set_pragma(struct rows *rows, const char *name, uint32_t value, struct err *err)
+{
+	char text[PRAGMA_BYTES];
+
+	(void)snprintf(text, sizeof(text), "PRAGMA %s=%d", name, (int32_t)value);
+	return rows_execute(rows, text, err);
+}
+
+/* Record this process's commit in the mark. After an error the mark is behind, which is harmless. */
+static void update_mark(struct rows *rows)
+{
+	bool is_synced = page_file_is_synced(rows->pages);
+	struct commit_mark mark;
+
+	if (rows->turn.fd < 0 || commit_mark_read(rows->turn.fd, &mark, NULL) < 0 ||
+	    (!mark.is_set && !is_synced))
+		return;
+	/* If this file has been set aside, the mark describes its replacement. */
+	if (mark.last != rows->commit - 1 && unlink_check_verify(&rows->names, NULL) < 0)
+		return;
+	if (rows->boot == 0)
+		rows->boot = commit_mark_boot();
+	mark.last = rows->commit;
+	mark.synced = is_synced ? rows->commit : mark.synced;
+	mark.boot = rows->boot;
+	mark.floor = rows->floor > mark.floor ? rows->floor : mark.floor;
+	if (commit_mark_write(rows->turn.fd, &mark) < 0)
+		return;
+}
+
+/*
+ * Copy the WAL to the database file. After an error, the next commit tries again.
+ *
+ * SQLite restarts the WAL in the next commit, but forgets the checkpoint if all processes exit
+ * first. The WAL would then grow forever, so a commit that changes nothing follows at once.
+ */
+static void checkpoint(struct rows *rows)
+{
+	int total = 0, copied = 0;
+	int code = sqlite3_wal_checkpoint_v2(rows->db, "main", SQLITE_CHECKPOINT_PASSIVE, &total,
+					     &copied);
+
+	if (code != SQLITE_OK)
+		(void)rows_fail(rows, code, NULL);
+	update_mark(rows); /* a checkpoint syncs the WAL */
+	if (code == SQLITE_OK && copied == total)
+		(void)set_pragma(rows, "user_version", rows->commit, NULL);
+}
+
+/* Commit a transaction that has changed rows. The write lock keeps the marks in order. */
+static int commit_changes(struct rows *rows, struct err *err)
+{
+	int r = set_pragma(rows, "user_version", rows->commit + 1, err);
+
+	if (r < 0)
+		return r;
+	page_file_keep_lock(rows->pages);
+	r = run(rows, ROWS_SQL_COMMIT, err);
+	if (r == 0) {
+		rows->commit++;
+		update_mark(rows);
+		if (page_file_frame_count(rows->pages) >= CHECKPOINT_PAGES)
+			checkpoint(rows);
+	}
+	page_file_unlock(rows->pages);
+	return r;
+}
+
 int rows_commit(struct rows *rows, struct err *err)
 {
-	int r = run(rows, ROWS_SQL_COMMIT, err);
+	int r = sqlite3_total_changes64(rows->db) == rows->change_count
+			? run(rows, ROWS_SQL_COMMIT, err)
+			: commit_changes(rows, err);
 
 	if (r < 0)
 		return r;
@@ -290,14 +407,16 @@ int rows_commit(struct rows *rows, struct err *err)
 	return 0;
 }
 
-bool rows_is_unsynced(const struct rows *rows)
+void rows_raise_floor(struct rows *rows, uint64_t floor)
 {
-	return rows->is_unsynced;
+	rows->floor = floor > rows->floor ? floor : rows->floor;
 }
 
-int rows_marker_fd(const struct rows *rows)
+uint64_t rows_floor(const struct rows *rows)
 {
-	return rows->turn.fd;
+	struct commit_mark mark;
+
+	return commit_mark_read(rows->turn.fd, &mark, NULL) < 0 ? 0 : mark.floor;
 }
 
 int rows_reserve_space(struct rows *rows, uint64_t bytes, struct err *err)
@@ -374,12 +493,7 @@ int rows_remove(struct rows *rows, struct span key, struct err *err)
 	return r < 0 ? r : finish(rows, rows->statements[ROWS_SQL_REMOVE], err);
 }
 
-/* --- Blobs. Each has a checksum, because SQLite verifies its own only during WAL recovery. */
-
-static int64_t sum_of(int64_t id, struct span bytes)
-{
-	return (int64_t)xxh64(bytes, (uint64_t)id);
-}
+/* --- Blobs. */
 
 int rows_read(struct rows *rows, int64_t first, int64_t last, rows_fn *each, void *arg,
 	      struct err *err)
@@ -390,18 +504,9 @@ int rows_read(struct rows *rows, int64_t first, int64_t last, rows_fn *each, voi
 	if (r < 0)
 		return r;
 	sqlite3_bind_int64(s, 2, last);
-	while (r == 0 && (code = sqlite3_step(s)) == SQLITE_ROW) {
-		const void *start = sqlite3_column_blob(s, 2);
-		struct span bytes =
-			span_of(start == NULL ? "" : start, (size_t)sqlite3_column_bytes(s, 2));
-		int64_t id = sqlite3_column_int64(s, 0);
-
-		if (sqlite3_column_int64(s, 1) == sum_of(id, bytes))
-			each(arg, id, bytes);
-		else
-			r = err_set(err, -EBADMSG, "checksum mismatch in row %lld", (long long)id);
-	}
-	if (r == 0 && code != SQLITE_DONE)
+	while ((code = sqlite3_step(s)) == SQLITE_ROW)
+		each(arg, sqlite3_column_int64(s, 0), column_of(s, 1));
+	if (code != SQLITE_DONE)
 		r = rows_fail(rows, code, err);
 	sqlite3_reset(s);
 	return r;
@@ -427,8 +532,7 @@ int rows_put(struct rows *rows, int64_t id, struct span bytes, struct err *err)
 
 	if (r < 0)
 		return r;
-	sqlite3_bind_int64(s, 2, sum_of(id, bytes));
-	sqlite3_bind_blob64(s, 3, bytes.data, bytes.len, SQLITE_STATIC);
+	sqlite3_bind_blob64(s, 2, bytes.data, bytes.len, SQLITE_STATIC);
 	return finish(rows, s, err);
 }
 
@@ -471,9 +575,9 @@ bool rows_wait(struct rows *rows, uint64_t timeout_ms, int wake_fd)
 /* Read the format version: 0 for an empty database, or -1 if it has another program's tables. */
 static int read_format(struct rows *rows, int *out, struct err *err)
 {
-	static const char text[] = "SELECT iif(user_version = 0 AND EXISTS (SELECT 1 FROM "
-				   "sqlite_schema), -1, user_version) "
-				   "FROM pragma_user_version";
+	static const char text[] = "SELECT iif(application_id = 0 AND EXISTS (SELECT 1 FROM "
+				   "sqlite_schema), -1, application_id) "
+				   "FROM pragma_application_id";
 	sqlite3_stmt *s;
 	int code = sqlite3_prepare_v2(rows->db, text, -1, &s, NULL);
 
@@ -485,39 +589,52 @@ static int read_format(struct rows *rows, int *out, struct err *err)
 	return code == SQLITE_ROW ? 0 : rows_fail(rows, code, err);
 }
 
-/*
- * Initialize an empty database. The switch to WAL mode is retried, because SQLite waits for readers
- * but not for other processes that are making the same switch. Pages are small because most changes
- * are a few short rows, so more of them fit between checkpoints.
- */
-static int begin_file(struct rows *rows, const struct rows_config *config, struct err *err)
-{
-	static const char table[] =
-		"BEGIN IMMEDIATE;"
-		"CREATE TABLE IF NOT EXISTS entries (key PRIMARY KEY, value) WITHOUT ROWID;"
-		"CREATE TABLE IF NOT EXISTS blobs (id INTEGER PRIMARY KEY, sum, bytes);"
-		"PRAGMA user_version = 4;"
-		"COMMIT";
-	uint64_t start_ms = clock_now_ms();
-	int r;
-
-	while ((r = rows_execute(rows, "PRAGMA page_size=1024; PRAGMA journal_mode=WAL", err)) ==
-		       -EBUSY &&
-	       clock_now_ms() - start_ms < config->timeout_ms)
-		clock_pause(BEGUN_MS);
-	if (r == 0 && rows->turn.fd >= 0 && ftruncate(rows->turn.fd, 0) < 0)
-		r = err_set_errno(err, -errno); /* the marker's contents described a lost file */
-	if (r == 0)
-		r = rows_execute(rows, table, err);
-	return r < 0 ? r : shared_file_create_marker(config->path, err);
-}
-
 /* Return whether the marker file shows that the store has had a commit. */
 static bool has_commits(const struct rows *rows)
 {
-	struct stat note;
+	struct stat marker;
 
-	return rows->turn.fd >= 0 && fstat(rows->turn.fd, &note) == 0 && note.st_size > 0;
+	return rows->turn.fd >= 0 && fstat(rows->turn.fd, &marker) == 0 && marker.st_size > 0;
+}
+
+/* Replace the mark of a lost file, and keep only its floor. */
+static int reset_mark(struct rows *rows, struct err *err)
+{
+	struct commit_mark mark = { .is_set = true, .floor = rows_floor(rows) };
+	int r = commit_mark_write(rows->turn.fd, &mark);
+
+	if (r == 0)
+		r = fd_sync_data(rows->turn.fd);
+	return r < 0 ? err_set_errno(err, r) : 0;
+}
+
+/*
+ * Initialize an empty database. The switch to WAL mode is retried, because SQLite waits for readers
+ * but not for other processes that are making the same switch.
+ */
+static int begin_file(struct rows *rows, const struct rows_config *config, struct err *err)
+{
+	static const char tables[] =
+		"BEGIN IMMEDIATE;"
+		"CREATE TABLE IF NOT EXISTS entries (key PRIMARY KEY, value) WITHOUT ROWID;"
+		"CREATE TABLE IF NOT EXISTS blobs (id INTEGER PRIMARY KEY, bytes)";
+	uint64_t start_ms = clock_now_ms();
+	int code = page_file_format(rows->db), r;
+
+	if (code != SQLITE_OK)
+		return rows_fail(rows, code, err);
+	while ((r = rows_execute(rows, "PRAGMA journal_mode=WAL", err)) == -EBUSY &&
+	       clock_now_ms() - start_ms < config->timeout_ms)
+		clock_pause(BEGUN_MS);
+	if (r == 0)
+		r = rows_execute(rows, tables, err);
+	if (r == 0 && config->may_replace && has_commits(rows))
+		r = reset_mark(rows, err);
+	if (r == 0)
+		r = set_pragma(rows, "application_id", FORMAT, err);
+	if (r == 0)
+		r = run(rows, ROWS_SQL_COMMIT, err);
+	return r < 0 ? r : shared_file_create_marker(config->path, err);
 }
 
 /*
@@ -526,7 +643,7 @@ static bool has_commits(const struct rows *rows)
  */
 static int check_file(struct rows *rows, const struct rows_config *config, struct err *err)
 {
-	bool had_rows = has_commits(rows) && !config->may_replace;
+	bool had_rows = config->is_salvage || (has_commits(rows) && !config->may_replace);
 	int format = 0, code = rows_compile(rows, ROWS_SQL_FORWARD), r;
 
 	if (code == SQLITE_OK)
@@ -538,20 +655,14 @@ static int check_file(struct rows *rows, const struct rows_config *config, struc
 		r = err_set(err, -EBADMSG, "the database has lost all its contents");
 	else if (r == 0 && format == 0)
 		r = begin_file(rows, config, err);
-	else if (r == 0 && format < 0)
-		r = err_set(err, -EPROTO, "not a holdfast database");
 	else if (r == 0 && format != FORMAT)
-		r = err_set(err, -EPROTO, "written by %s",
-			    format < FORMAT ? "an earlier version of holdfast; hint: move the "
-					      "file away and run the command again for "
-					      "instructions"
-					    : "a later version of holdfast");
+		r = err_set(err, -EPROTO, "not a holdfast database, or one of another version");
 	return r;
 }
 
 /*
  * Open the database without a checkpoint on close, which would cost two syncs per invocation.
- * Checkpoints happen during commits instead, whenever the WAL reaches CHECKPOINT_PAGES.
+ * Checkpoints happen after commits instead, whenever the WAL reaches CHECKPOINT_PAGES.
  */
 static int open_file(struct rows *rows, const struct rows_config *config, struct err *err)
 {
@@ -559,13 +670,13 @@ static int open_file(struct rows *rows, const struct rows_config *config, struct
 	int code;
 
 	(void)sqlite3_config(SQLITE_CONFIG_MEMSTATUS, 0); /* only effective before the first open */
-	code = sqlite3_open_v2(config->path, &rows->db, SQLITE_OPEN_READWRITE | SQLITE_OPEN_NOMUTEX,
-			       NULL);
+	code = page_file_open(rows->pages, config->path,
+			      SQLITE_OPEN_READWRITE | SQLITE_OPEN_NOMUTEX, &rows->db);
 	if (code != SQLITE_OK)
 		return rows_fail(rows, code, err);
 	sqlite3_busy_timeout(rows->db, wait_ms);
 	(void)sqlite3_db_config(rows->db, SQLITE_DBCONFIG_NO_CKPT_ON_CLOSE, 1, NULL);
-	(void)sqlite3_wal_autocheckpoint(rows->db, CHECKPOINT_PAGES); /* it cannot fail */
+	(void)sqlite3_wal_autocheckpoint(rows->db, 0); /* it cannot fail */
 	return check_file(rows, config, err);
 }
 
@@ -606,12 +717,14 @@ int rows_open(struct rows **out, const struct rows_config *config, struct err *e
 	if (r < 0)
 		return r;
 	rows = mem_zalloc(1, sizeof(*rows));
+	rows->pages = page_file_new();
+	rows->is_salvage = config->is_salvage;
 	rows->inotify_fd = -1;
 	rows->timeout_ms = config->timeout_ms;
 	liveness_lock_init(&rows->turn, shared_file_open_marker(config->path));
 	rows->wal_path = shared_file_sibling_path(config->path, "-wal");
 	r = open_file(rows, config, err);
-	if (r == 0 && rows->turn.fd < 0)
+	if (r == 0 && rows->turn.fd < 0 && !config->is_salvage)
 		open_marker(rows, config->path);
 	if (r < 0) {
 		rows_free(rows);
@@ -629,6 +742,7 @@ void rows_free(struct rows *rows)
 	for (size_t i = 0; i < ROWS_SQL_COUNT; i++)
 		sqlite3_finalize(rows->statements[i]);
 	sqlite3_close_v2(rows->db);
+	page_file_free(rows->pages);
 	(void)fd_close(rows->inotify_fd);
 	liveness_lock_release(&rows->turn);
 	unlink_check_release(&rows->names);

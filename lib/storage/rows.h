@@ -7,8 +7,10 @@
  *	rows_commit(rows, &err);	// durable when it returns
  *	rows_end(rows);
  *
- * Functions return 0 or a negative errno. -EBADMSG means that the file is corrupt; each row has a
- * checksum. -ENOSPC means that the disk is full and the transaction had no effect.
+ * Functions return 0 or a negative errno. -ENOSPC means that the disk is full and the transaction
+ * had no effect. -EBADMSG means that a page is damaged or that commits are missing. A power failure
+ * that undoes unsynced commits is not damage. No call returns damaged or outdated data, so callers
+ * need no checksums of their own.
  */
 #ifndef STORAGE_ROWS_H
 #define STORAGE_ROWS_H
@@ -26,6 +28,11 @@ struct rows_config {
 	const char *path;
 	uint64_t timeout_ms; /* how long a writer waits for other writers */
 	bool may_replace; /* create an empty file if the old one was lost */
+	/*
+	 * Read a damaged file even if commits are missing. The rows may then be outdated, and need
+	 * not be from the same commit. Only ROWS_READ is allowed.
+	 */
+	bool is_salvage;
 };
 
 /*
@@ -47,6 +54,7 @@ enum rows_mode {
  *
  * - -EBUSY if other writers blocked it for more than timeout_ms. ROWS_WRITE_NO_SYNC waits longer
  *   while other writers keep committing.
+ * - -EBADMSG if commits are missing.
  * - -ESTALE if the file or an auxiliary file (PATH-wal, PATH-shm or PATH-made) was removed or
  *   replaced since rows_open, which invalidates the contents. This may go unnoticed for up to
  *   100 ms.
@@ -56,15 +64,14 @@ int rows_begin(struct rows *rows, enum rows_mode mode, struct err *err)
 void rows_end(struct rows *rows); /* rolls back unless the transaction was committed */
 int rows_commit(struct rows *rows, struct err *err) __attribute__((warn_unused_result));
 
-/* Return whether the latest write transaction used ROWS_WRITE_NO_SYNC. */
-bool rows_is_unsynced(const struct rows *rows);
-
 /*
- * Return the descriptor of the marker file (see shared_file.h), which the table owns, or -1. The
- * caller may store a few bytes about the latest commit there. It must write them after the commit,
- * so that no process sees them early.
+ * Raise the floor, a number that is kept in the marker file and so outlives a lost or damaged file.
+ * It is written with the next commit that changes a row, but is not synced.
  */
-int rows_marker_fd(const struct rows *rows);
+void rows_raise_floor(struct rows *rows, uint64_t floor);
+
+/* Return the highest floor that was written, or 0 if it is unknown. */
+uint64_t rows_floor(const struct rows *rows);
 
 /*
  * Check for space before a write that only adds `bytes` of data. Return -ENOSPC if the remaining

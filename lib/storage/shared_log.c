@@ -15,7 +15,6 @@
 #include "base/assert.h"
 #include "base/limit.h"
 #include "base/mem.h"
-#include "codec/hash/xxh.h"
 #include "codec/wire.h"
 #include "os/fd.h"
 #include "os/file.h"
@@ -24,11 +23,7 @@
 
 enum {
 	DEADLINE_BYTES = 3 * sizeof(uint64_t) + 1,
-	HEAD_BYTES = 3 * sizeof(uint64_t) + SHARED_LOG_BOOT_BYTES,
-	MARK_COPIES = 2,
-	MARK_READS = 3,
-	MARK_SUM_BYTES = sizeof(uint64_t),
-	MARK_BYTES = 3 * sizeof(uint64_t) + MARK_SUM_BYTES
+	HEAD_BYTES = 3 * sizeof(uint64_t) + SHARED_LOG_BOOT_BYTES
 };
 
 /* --- Entries. */
@@ -172,84 +167,6 @@ int shared_log_truncate(struct rows *log, uint64_t index, struct err *err)
 int shared_log_load(struct rows *log, uint64_t index, struct buf *out, struct err *err)
 {
 	return rows_get(log, snapshot_id(index), out, err);
-}
-
-/* --- The mark: twice the same, so that one damaged bit is seen and costs nothing. */
-
-static struct shared_log_mark decode_mark(struct span copy, bool *is_whole)
-{
-	struct wire w = wire_reader(copy);
-	struct shared_log_mark mark = { .last = wire_u64(&w), .synced = 0 };
-
-	mark.synced = wire_u64(&w);
-	mark.sum = wire_u64(&w);
-	*is_whole = wire_u64(&w) == xxh64(span_of(copy.data, MARK_BYTES - MARK_SUM_BYTES), 0);
-	return mark;
-}
-
-static int read_mark(int fd, struct shared_log_mark *out, struct err *err)
-{
-	char room[MARK_COPIES * MARK_BYTES];
-	int64_t size = fd_read_at(fd, room, sizeof(room), 0);
-	bool is_whole = size == 0;
-
-	*out = (struct shared_log_mark){ .last = 0 };
-	if (size < 0)
-		return err_set_errno(err, (int)size);
-	for (int64_t at = 0; at + MARK_BYTES <= size && !is_whole; at += MARK_BYTES)
-		*out = decode_mark(span_of(room + at, MARK_BYTES), &is_whole);
-	return is_whole ? 0 : err_set(err, -EBADMSG, "the record of the last commit is corrupt");
-}
-
-int shared_log_mark(struct rows *log, struct shared_log_mark *out, struct err *err)
-{
-	int r = -EBADMSG;
-
-	*out = (struct shared_log_mark){ .last = 0 };
-	if (rows_marker_fd(log) < 0)
-		return 0;
-	/* Others may be writing it. */
-	for (int i = 0; i < MARK_READS && r == -EBADMSG; i++)
-		r = read_mark(rows_marker_fd(log), out, err);
-	return r;
-}
-
-static void write_mark(struct rows *log, const struct shared_log_mark *mark)
-{
-	char room[MARK_COPIES * MARK_BYTES];
-	struct wire_writer w = wire_writer(room, sizeof(room));
-
-	for (int i = 0; i < MARK_COPIES; i++) {
-		wire_put_u64(&w, mark->last);
-		wire_put_u64(&w, mark->synced);
-		wire_put_u64(&w, mark->sum);
-		wire_put_u64(&w,
-			     xxh64(span_of(room + i * MARK_BYTES, MARK_BYTES - MARK_SUM_BYTES), 0));
-	}
-	if (rows_marker_fd(log) >= 0 &&
-	    fd_write_at(rows_marker_fd(log), span_of(room, w.used), 0) < 0)
-		return; /* it is behind the log then, as after a power cut */
-}
-
-/* Others may have come further meanwhile, and said so. */
-void shared_log_mark_commit(struct rows *log, uint64_t index, struct span entry)
-{
-	struct shared_log_mark mark;
-	bool is_synced = !rows_is_unsynced(log);
-
-	if (shared_log_mark(log, &mark, NULL) < 0 || index <= (is_synced ? mark.synced : mark.last))
-		return;
-	mark.last = index > mark.last ? index : mark.last;
-	if (is_synced) {
-		mark.synced = index;
-		mark.sum = xxh64(entry, 0);
-	}
-	write_mark(log, &mark);
-}
-
-void shared_log_mark_end(struct rows *log, uint64_t index)
-{
-	write_mark(log, &(struct shared_log_mark){ .last = index, .synced = index });
 }
 
 /* --- Deadlines. */

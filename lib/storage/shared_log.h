@@ -89,30 +89,6 @@ int shared_log_truncate(struct rows *log, uint64_t index, struct err *err)
 int shared_log_load(struct rows *log, uint64_t index, struct buf *out, struct err *err)
 	__attribute__((warn_unused_result));
 
-/*
- * --- The mark, which records the latest commit in a separate file. SQLite silently discards a
- * corrupt tail, so only a comparison with the mark reveals the loss.
- */
-
-struct shared_log_mark {
-	uint64_t last; /* last committed entry; a power failure may undo it if it is unsynced */
-	uint64_t synced; /* last durable entry */
-	uint64_t sum; /* XXH64 of the entry at `synced`; 0 if unknown */
-};
-
-/*
- * Read the mark, which is all zero in a new log. Call this before beginning the transaction that is
- * compared with the mark. Return -EBADMSG if the mark is corrupt.
- */
-int shared_log_mark(struct rows *log, struct shared_log_mark *out, struct err *err)
-	__attribute__((warn_unused_result));
-
-/* Advance the mark after a commit whose last entry is `entry`, at index. Errors are ignored. */
-void shared_log_mark_commit(struct rows *log, uint64_t index, struct span entry);
-
-/* Reset the mark to index, even if that moves it backward. Errors are ignored. */
-void shared_log_mark_end(struct rows *log, uint64_t index);
-
 /* --- Deadlines. Times are in milliseconds on CLOCK_BOOTTIME. */
 
 struct shared_log_deadline {

@@ -15,7 +15,6 @@
 
 #include "base/limit.h"
 #include "base/mem.h"
-#include "codec/hash/xxh.h"
 #include "codec/wire_buf.h"
 #include "core/kv/lease.h"
 #include "core/kv/snapshot.h"
@@ -76,9 +75,7 @@ static void apply_old(void *arg, uint64_t index, struct span entry)
 {
 	struct local_state *l = arg;
 
-	l->is_damaged = l->is_damaged || index != l->applied + 1 ||
-			(!l->is_checked && index == l->mark.synced && l->mark.sum != 0 &&
-			 l->mark.sum != xxh64(entry, 0));
+	l->is_damaged = l->is_damaged || index != l->applied + 1;
 	if (l->is_damaged)
 		return;
 	l->reply.is_discarded = true;
@@ -99,10 +96,7 @@ static int check_end(struct local_state *l, struct err *err)
 {
 	if (l->applied > 0 && l->head.reserved == 0 && !l->may_repair)
 		return err_set(err, -EBADMSG, "the log header is missing");
-	if (l->applied < l->mark.synced && !l->may_repair)
-		return err_set(err, -EBADMSG, "the last %llu changes are missing",
-			       (unsigned long long)(l->mark.synced - l->applied));
-	l->is_short = l->is_truncated || l->applied < l->mark.last;
+	l->is_short = l->is_truncated;
 	l->is_checked = true;
 	return 0;
 }
@@ -415,10 +409,9 @@ static int truncate_damaged(struct local_state *l, struct err *err)
 						       .span_ms = lease->ttl_s * 1000 },
 			err);
 	if (r == 0)
-		log_warning("%s: recovered %llu of %llu changes; numbers may be reissued and "
+		log_warning("%s: recovered %llu changes; numbers may be reissued and "
 			    "commands may run again",
-			    l->path, (unsigned long long)l->applied,
-			    (unsigned long long)l->mark.last);
+			    l->path, (unsigned long long)l->applied);
 	l->is_truncated = false;
 	return r;
 }
@@ -442,7 +435,7 @@ static int recover(struct local_state *l, struct err *err)
 	if (r == 0 || (is_current && l->is_short)) {
 		revision = revision_of(l);
 		reserved = l->head.reserved;
-		if (l->may_repair && (reserved == 0 || l->applied < l->mark.synced))
+		if (l->may_repair && (reserved == 0 || l->is_short))
 			reserved = clock_wall_ms() * 1000;
 		r = l->may_repair && l->is_short ? truncate_damaged(l, err) : 0;
 		if (r == 0 && reserved > revision)
@@ -454,7 +447,6 @@ static int recover(struct local_state *l, struct err *err)
 		if (r == 0)
 			r = rows_commit(l->log, err);
 		if (r == 0) {
-			shared_log_mark_end(l->log, l->applied);
 			l->is_short = l->has_written = false;
 		}
 	}
@@ -541,8 +533,6 @@ int local_state_commit(struct local_state *l, struct err *err)
 {
 	int r = rows_commit(l->log, err);
 
-	if (r == 0 && l->has_written)
-		shared_log_mark_commit(l->log, l->applied, buf_span(&l->entry));
 	l->has_written = false;
 	return r;
 }
@@ -554,9 +544,11 @@ static int open_log(struct local_state *l, const struct rows_config *config, str
 	int r = rows_open(&l->log, config, err);
 
 	if (r == 0)
-		r = shared_log_mark(l->log, &l->mark, err);
-	if (r == 0)
+		r = rows_begin(l->log, ROWS_READ, err);
+	if (r == 0) {
 		r = shared_log_head(l->log, &l->head, err);
+		rows_end(l->log);
+	}
 	if (r == 0)
 		r = shared_log_is_current_boot(&l->head, err);
 	return r == 0 ? recover(l, err) : r < 0 ? r : 0;

@@ -22,8 +22,7 @@ struct local_state {
 	struct kv *kv; /* NULL: must be reloaded */
 	bool has_history, needs_history; /* kv has, or needs, all revisions still in the log */
 	bool is_damaged; /* the last read found a missing or corrupt entry */
-	struct shared_log_mark mark; /* end of the log as recorded when it was opened */
-	bool is_checked; /* the log has been verified against mark */
+	bool is_checked; /* the log has been checked for missing parts */
 	bool is_short; /* commits are missing: unsynced ones, or ones that a repair discards */
 	bool may_repair; /* missing or corrupt changes may be discarded */
 	bool is_truncated; /* the entries after `applied` are corrupt and will be discarded */

@@ -90,12 +90,9 @@ static void test_rows__a_stalled_writer_is_reported_as_the_cause(void **state)
 /* Such a file must not be reinitialized, because it may hold locks and counters. */
 static void test_rows__a_file_of_another_version_or_program_is_rejected(void **state)
 {
-	static const struct {
-		const char *sql, *text;
-	} others[] = {
-		{ "CREATE TABLE page (id INTEGER)", "not a holdfast database" },
-		{ "CREATE TABLE entry (id INTEGER); PRAGMA user_version=2", "an earlier version" },
-		{ "CREATE TABLE next (id INTEGER); PRAGMA user_version=5", "a later version" },
+	static const char *const others[] = {
+		"CREATE TABLE page (id INTEGER)",
+		"PRAGMA page_size=1024; PRAGMA journal_mode=WAL; CREATE TABLE entries (key, value)",
 	};
 	struct unit_dir dir = unit_dir_make_fast();
 	char *path = unit_path(&dir, "log.db");
@@ -108,10 +105,11 @@ static void test_rows__a_file_of_another_version_or_program_is_rejected(void **s
 		sqlite3 *db;
 
 		assert_int_equal(sqlite3_open(path, &db), SQLITE_OK);
-		assert_int_equal(sqlite3_exec(db, others[i].sql, NULL, NULL, NULL), SQLITE_OK);
+		assert_int_equal(sqlite3_exec(db, others[i], NULL, NULL, NULL), SQLITE_OK);
 		sqlite3_close_v2(db);
 		assert_int_equal(rows_open(&rows, &config, &err), -EPROTO);
-		assert_non_null(strstr(err.text, others[i].text));
+		assert_non_null(strstr(err.text, "not a holdfast database"));
+		assert_int_equal(unlink(path), 0);
 	}
 	mem_free(path);
 	unit_dir_remove(&dir);

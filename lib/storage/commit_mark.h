@@ -1,0 +1,46 @@
+/*
+ * Records the latest commit of an SQLite database in a separate file. SQLite takes a corrupt or
+ * truncated write-ahead log for an interrupted write and silently ignores the rest of it, so only a
+ * comparison with this record reveals that commits are missing.
+ *
+ * The mark is written after each commit and is not synced. It may therefore be behind the database,
+ * which is harmless. Commit numbers wrap around at 2^32.
+ */
+#ifndef STORAGE_COMMIT_MARK_H
+#define STORAGE_COMMIT_MARK_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "base/err.h"
+
+struct commit_mark {
+	bool is_set; /* false if the file holds no mark; the other members are then zero */
+	uint32_t last; /* number of the latest commit */
+	uint32_t synced; /* number of the latest commit that is known to be durable */
+	uint64_t boot; /* commit_mark_boot() at the time of the latest commit */
+	uint64_t floor; /* see rows_raise_floor */
+};
+
+/* Return a hash of the kernel's boot ID, or 0 if it cannot be read. */
+uint64_t commit_mark_boot(void);
+
+/*
+ * Read the mark from fd, which is -1 if there is no file. Another process may be writing it. Return
+ * 0, -EBADMSG if the mark is corrupt, or another negative errno.
+ */
+int commit_mark_read(int fd, struct commit_mark *out, struct err *err)
+	__attribute__((warn_unused_result));
+
+/* Write the mark. The caller must exclude other writers. Return 0 or a negative errno. */
+int commit_mark_write(int fd, const struct commit_mark *mark) __attribute__((warn_unused_result));
+
+/*
+ * Compare a mark with the number of the latest commit in a snapshot that was taken after the mark
+ * was read. Return -EBADMSG if commits are missing that a power failure cannot have undone, either
+ * because they were synced or because the host has not rebooted. Otherwise return 0.
+ */
+int commit_mark_check(const struct commit_mark *mark, uint32_t commit, struct err *err)
+	__attribute__((warn_unused_result));
+
+#endif

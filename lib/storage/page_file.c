@@ -1,0 +1,446 @@
+/*
+ * This is an SQLite VFS that wraps the default one (https://www.sqlite.org/vfs.html). Each
+ * connection registers its own instance, so there is no global state. Only the database file and
+ * the WAL are wrapped, and neither is mapped into memory, so every page passes through xRead.
+ */
+#include "storage/page_file.h"
+
+#include <errno.h>
+#include <sqlite3.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "base/mem.h"
+#include "storage/page_format.h"
+#include "storage/page_index.h"
+
+#include "base/banned.h"
+
+enum {
+	DB_HEADER_BYTES = 100,
+	TRAILER_SIZE_AT = 20, /* the byte of the database header that holds PAGE_TRAILER_BYTES */
+	WRITE_LOCK = 0, /* among the locks of the WAL index */
+	NAME_BYTES = 40
+};
+
+struct page_file {
+	sqlite3_vfs vfs; /* must be first */
+	sqlite3_vfs *real_vfs;
+	char name[NAME_BYTES];
+	sqlite3_file *db, *wal; /* files of real_vfs; NULL unless open */
+	struct page_index index;
+	int error; /* for page_file_take_error */
+	uint32_t damaged_page;
+	int64_t frame_offset; /* of the frame header that was just written, or 0 */
+	uint32_t frame_page; /* the page number in that header */
+	bool is_writer; /* the write lock is held */
+	bool is_lock_kept, is_unlock_due;
+	bool is_synced;
+};
+
+/* A wrapped file. The file of the real VFS follows it in memory. */
+struct wrapper {
+	sqlite3_file base;
+	struct page_file *pages;
+};
+
+static sqlite3_file *real_of(sqlite3_file *file)
+{
+	return (sqlite3_file *)((struct wrapper *)file + 1);
+}
+
+static struct page_file *pages_of(sqlite3_file *file)
+{
+	return ((struct wrapper *)file)->pages;
+}
+
+static int fail_damaged(struct page_file *pages, uint32_t number)
+{
+	pages->error = -EBADMSG;
+	pages->damaged_page = number;
+	return SQLITE_IOERR_DATA;
+}
+
+/* Verify a page, given the result of reading it. */
+static int verify(struct page_file *pages, int code, const uint8_t *page, uint32_t number)
+{
+	if (code == SQLITE_IOERR_SHORT_READ ||
+	    (code == SQLITE_OK && !page_format_is_intact(page, number)))
+		return fail_damaged(pages, number);
+	return code;
+}
+
+/* --- The database file. */
+
+/*
+ * Read from the database header. SQLite does so without a lock, perhaps during a checkpoint, so the
+ * page cannot be verified. SQLite reads the whole page before it relies on any field.
+ */
+static int read_header(struct page_file *pages, uint8_t *out, int size, int64_t offset)
+{
+	static const char magic[] = "SQLite format 3";
+	int code = pages->db->pMethods->xRead(pages->db, out, size, offset);
+	uint8_t page[PAGE_BYTES];
+
+	if (code != SQLITE_OK || size < DB_HEADER_BYTES || memcmp(out, magic, sizeof(magic)) != 0 ||
+	    out[TRAILER_SIZE_AT] == PAGE_TRAILER_BYTES)
+		return code;
+	/* Either the database has no checksums, or this byte is damaged. */
+	code = pages->db->pMethods->xRead(pages->db, page, PAGE_BYTES, 0);
+	page[TRAILER_SIZE_AT] = PAGE_TRAILER_BYTES;
+	if (code == SQLITE_OK && page_format_is_intact(page, 1))
+		return fail_damaged(pages, 1);
+	pages->error = -EPROTO;
+	return SQLITE_NOTADB;
+}
+
+/*
+ * SQLite usually reads exactly one page. It reads less from an overflow page, and more from the
+ * first page if it does not know the page size yet.
+ */
+static int db_read(sqlite3_file *file, void *out, int size, sqlite3_int64 offset)
+{
+	struct page_file *pages = pages_of(file);
+	uint32_t number = (uint32_t)(offset / PAGE_BYTES + 1);
+	int skip = (int)(offset % PAGE_BYTES), code;
+	uint8_t page[PAGE_BYTES];
+
+	if (offset + size <= DB_HEADER_BYTES)
+		return read_header(pages, out, size, offset);
+	if (skip + size > PAGE_BYTES && offset > 0)
+		return fail_damaged(pages, number);
+	code = pages->db->pMethods->xRead(pages->db, page, PAGE_BYTES, offset - skip);
+	if (size > PAGE_BYTES)
+		memset(out, 0, (size_t)size);
+	memcpy(out, page + skip, size > PAGE_BYTES ? PAGE_BYTES : (size_t)size);
+	return verify(pages, code, page, number);
+}
+
+static int db_write(sqlite3_file *file, const void *bytes, int size, sqlite3_int64 offset)
+{
+	struct page_file *pages = pages_of(file);
+	uint32_t number = (uint32_t)(offset / PAGE_BYTES + 1);
+	uint8_t page[PAGE_BYTES];
+
+	if (size != PAGE_BYTES || offset % PAGE_BYTES != 0)
+		return SQLITE_IOERR_WRITE;
+	memcpy(page, bytes, PAGE_BYTES);
+	/* A checkpoint copies pages that have their checksums, and must put each in its place. */
+	if (pages->wal == NULL)
+		page_format_seal(page, number, false);
+	else if (!page_format_is_intact(page, number))
+		return fail_damaged(pages, number);
+	return pages->db->pMethods->xWrite(pages->db, page, PAGE_BYTES, offset);
+}
+
+/* --- The WAL. */
+
+/* Return the position of an offset within its frame, or -1 if it is in the header of the WAL. */
+static int64_t position_in_frame(int64_t offset)
+{
+	return offset < PAGE_WAL_HEADER_BYTES ? -1
+					      : (offset - PAGE_WAL_HEADER_BYTES) % PAGE_FRAME_BYTES;
+}
+
+/*
+ * Verify a page against the number in its frame header. Recovery reads whole frames instead. Those
+ * pass unchecked, because the WAL may end with a torn frame, which SQLite detects itself.
+ */
+static int wal_read(sqlite3_file *file, void *out, int size, sqlite3_int64 offset)
+{
+	sqlite3_file *wal = real_of(file);
+	uint8_t frame[PAGE_FRAME_BYTES], *page = frame + PAGE_FRAME_HEADER_BYTES;
+	int code;
+
+	if (position_in_frame(offset) != PAGE_FRAME_HEADER_BYTES || size > PAGE_BYTES)
+		return wal->pMethods->xRead(wal, out, size, offset);
+	code = wal->pMethods->xRead(wal, frame, PAGE_FRAME_BYTES, offset - PAGE_FRAME_HEADER_BYTES);
+	memcpy(out, page, (size_t)size);
+	return verify(pages_of(file), code, page, page_format_frame_number(frame));
+}
+
+/* Write a page. Its header was just written, unless a large transaction is rewriting the frame. */
+static int wal_write_page(struct page_file *pages, const void *bytes, int64_t offset)
+{
+	int64_t start = offset - PAGE_FRAME_HEADER_BYTES;
+	sqlite3_file *wal = pages->wal;
+	uint8_t page[PAGE_BYTES];
+
+	if (start != pages->frame_offset) {
+		int code = wal->pMethods->xRead(wal, page, PAGE_FRAME_HEADER_BYTES, start);
+
+		if (code != SQLITE_OK)
+			return code;
+		pages->frame_page = page_format_frame_number(page);
+	}
+	pages->frame_offset = 0;
+	memcpy(page, bytes, PAGE_BYTES);
+	page_format_seal(page, pages->frame_page, page_index_is_swapped(pages->db));
+	return wal->pMethods->xWrite(wal, page, PAGE_BYTES, offset);
+}
+
+static int wal_write(sqlite3_file *file, const void *bytes, int size, sqlite3_int64 offset)
+{
+	struct page_file *pages = pages_of(file);
+	int64_t position = position_in_frame(offset);
+
+	pages->is_synced = false;
+	if (position == PAGE_FRAME_HEADER_BYTES && size == PAGE_BYTES)
+		return wal_write_page(pages, bytes, offset);
+	if (position == 0 && size == PAGE_FRAME_HEADER_BYTES) {
+		pages->frame_offset = offset;
+		pages->frame_page = page_format_frame_number(bytes);
+	} else if (position >= 0) {
+		return SQLITE_IOERR_WRITE; /* the page would get no checksum */
+	}
+	return pages->wal->pMethods->xWrite(pages->wal, bytes, size, offset);
+}
+
+/* --- The WAL index. */
+
+static int lock_for_writing(struct page_file *pages, int flags)
+{
+	bool is_lock = (flags & SQLITE_SHM_LOCK) != 0;
+	int code;
+
+	if (pages->is_lock_kept) {
+		pages->is_unlock_due = !is_lock;
+		return SQLITE_OK;
+	}
+	code = pages->db->pMethods->xShmLock(pages->db, WRITE_LOCK, 1, flags);
+	if (code == SQLITE_OK)
+		pages->is_writer = is_lock;
+	return code;
+}
+
+/* Every transaction begins by taking a shared lock, and SQLite starts again if that is busy. */
+static int shm_lock(sqlite3_file *file, int first, int count, int flags)
+{
+	struct page_file *pages = pages_of(file);
+	sqlite3_file *db = pages->db;
+	int code;
+
+	if (first == WRITE_LOCK && count == 1 && (flags & SQLITE_SHM_EXCLUSIVE) != 0)
+		return lock_for_writing(pages, flags);
+	code = db->pMethods->xShmLock(db, first, count, flags);
+	if (code != SQLITE_OK || flags != (SQLITE_SHM_LOCK | SQLITE_SHM_SHARED) || pages->is_writer)
+		return code;
+	code = page_index_verify(&pages->index, db, pages->wal);
+	if (code != SQLITE_OK)
+		db->pMethods->xShmLock(db, first, count, SQLITE_SHM_UNLOCK | SQLITE_SHM_SHARED);
+	return code;
+}
+
+static int shm_map(sqlite3_file *file, int number, int size, int may_grow, volatile void **out)
+{
+	return real_of(file)->pMethods->xShmMap(real_of(file), number, size, may_grow, out);
+}
+
+static void shm_barrier(sqlite3_file *file)
+{
+	real_of(file)->pMethods->xShmBarrier(real_of(file));
+}
+
+static int shm_unmap(sqlite3_file *file, int must_delete)
+{
+	return real_of(file)->pMethods->xShmUnmap(real_of(file), must_delete);
+}
+
+/* --- Methods that both files share. */
+
+static int file_close(sqlite3_file *file)
+{
+	struct page_file *pages = pages_of(file);
+
+	if (real_of(file) == pages->wal)
+		pages->wal = NULL;
+	else
+		pages->db = NULL;
+	return real_of(file)->pMethods->xClose(real_of(file));
+}
+
+static int file_truncate(sqlite3_file *file, sqlite3_int64 size)
+{
+	return real_of(file)->pMethods->xTruncate(real_of(file), size);
+}
+
+static int file_sync(sqlite3_file *file, int flags)
+{
+	int code = real_of(file)->pMethods->xSync(real_of(file), flags);
+
+	if (real_of(file) == pages_of(file)->wal)
+		pages_of(file)->is_synced = code == SQLITE_OK;
+	return code;
+}
+
+static int file_size(sqlite3_file *file, sqlite3_int64 *out)
+{
+	return real_of(file)->pMethods->xFileSize(real_of(file), out);
+}
+
+static int file_lock(sqlite3_file *file, int level)
+{
+	return real_of(file)->pMethods->xLock(real_of(file), level);
+}
+
+static int file_unlock(sqlite3_file *file, int level)
+{
+	return real_of(file)->pMethods->xUnlock(real_of(file), level);
+}
+
+static int file_is_reserved(sqlite3_file *file, int *out)
+{
+	return real_of(file)->pMethods->xCheckReservedLock(real_of(file), out);
+}
+
+static int file_control(sqlite3_file *file, int operation, void *arg)
+{
+	return real_of(file)->pMethods->xFileControl(real_of(file), operation, arg);
+}
+
+static int file_sector_size(sqlite3_file *file)
+{
+	return real_of(file)->pMethods->xSectorSize(real_of(file));
+}
+
+/* This is SQLite's default. Without it, SQLite would split pages at sector boundaries. */
+static int file_properties(sqlite3_file *file)
+{
+	(void)file;
+	return SQLITE_IOCAP_POWERSAFE_OVERWRITE;
+}
+
+static int file_read(sqlite3_file *file, void *out, int size, sqlite3_int64 offset)
+{
+	return real_of(file) == pages_of(file)->wal ? wal_read(file, out, size, offset)
+						    : db_read(file, out, size, offset);
+}
+
+static int file_write(sqlite3_file *file, const void *bytes, int size, sqlite3_int64 offset)
+{
+	return real_of(file) == pages_of(file)->wal ? wal_write(file, bytes, size, offset)
+						    : db_write(file, bytes, size, offset);
+}
+
+static const sqlite3_io_methods methods = {
+	.iVersion = 2, /* version 3 adds memory mapping */
+	.xClose = file_close,
+	.xRead = file_read,
+	.xWrite = file_write,
+	.xTruncate = file_truncate,
+	.xSync = file_sync,
+	.xFileSize = file_size,
+	.xLock = file_lock,
+	.xUnlock = file_unlock,
+	.xCheckReservedLock = file_is_reserved,
+	.xFileControl = file_control,
+	.xSectorSize = file_sector_size,
+	.xDeviceCharacteristics = file_properties,
+	.xShmMap = shm_map,
+	.xShmLock = shm_lock,
+	.xShmBarrier = shm_barrier,
+	.xShmUnmap = shm_unmap,
+};
+
+static int vfs_open(sqlite3_vfs *vfs, const char *path, sqlite3_file *file, int flags,
+		    int *flags_out)
+{
+	struct page_file *pages = (struct page_file *)vfs;
+	sqlite3_vfs *real = pages->real_vfs;
+	int code;
+
+	if ((flags & (SQLITE_OPEN_MAIN_DB | SQLITE_OPEN_WAL)) == 0)
+		return real->xOpen(real, path, file, flags, flags_out);
+	file->pMethods = NULL;
+	code = real->xOpen(real, path, real_of(file), flags, flags_out);
+	if (code != SQLITE_OK)
+		return code;
+	*(struct wrapper *)file = (struct wrapper){ .base.pMethods = &methods, .pages = pages };
+	if ((flags & SQLITE_OPEN_WAL) != 0)
+		pages->wal = real_of(file);
+	else
+		pages->db = real_of(file);
+	return SQLITE_OK;
+}
+
+/* --- The interface. */
+
+struct page_file *page_file_new(void)
+{
+	return mem_zalloc(1, sizeof(struct page_file));
+}
+
+void page_file_free(struct page_file *pages)
+{
+	if (pages == NULL)
+		return;
+	if (pages->real_vfs != NULL)
+		sqlite3_vfs_unregister(&pages->vfs);
+	page_index_release(&pages->index);
+	mem_free(pages);
+}
+
+int page_file_open(struct page_file *pages, const char *path, int flags, sqlite3 **out)
+{
+	int code;
+
+	pages->real_vfs = sqlite3_vfs_find(NULL);
+	if (pages->real_vfs == NULL)
+		return SQLITE_NOMEM;
+	(void)snprintf(pages->name, sizeof(pages->name), "holdfast-%p", (void *)pages);
+	/* Of the methods of the Unix VFS, only xOpen uses the structure that it is called with. */
+	pages->vfs = *pages->real_vfs;
+	pages->vfs.zName = pages->name;
+	pages->vfs.szOsFile += (int)sizeof(struct wrapper);
+	pages->vfs.xOpen = vfs_open;
+	code = sqlite3_vfs_register(&pages->vfs, 0);
+	return code == SQLITE_OK ? sqlite3_open_v2(path, out, flags, pages->name) : code;
+}
+
+int page_file_format(sqlite3 *db)
+{
+	int trailer_bytes = PAGE_TRAILER_BYTES, code;
+	char text[NAME_BYTES];
+
+	(void)snprintf(text, sizeof(text), "PRAGMA page_size=%d", PAGE_BYTES);
+	code = sqlite3_exec(db, text, NULL, NULL, NULL);
+	if (code != SQLITE_OK)
+		return code;
+	return sqlite3_file_control(db, NULL, SQLITE_FCNTL_RESERVE_BYTES, &trailer_bytes);
+}
+
+int page_file_take_error(struct page_file *pages, struct err *err)
+{
+	int error = pages->error;
+
+	pages->error = 0;
+	if (error == -EPROTO)
+		return err_set(err, error, "not a holdfast database, or one of another version");
+	if (error < 0)
+		return err_set(err, error, "page %u is damaged or missing", pages->damaged_page);
+	return 0;
+}
+
+void page_file_keep_lock(struct page_file *pages)
+{
+	pages->is_lock_kept = pages->is_writer;
+}
+
+void page_file_unlock(struct page_file *pages)
+{
+	bool is_due = pages->is_unlock_due;
+
+	pages->is_lock_kept = pages->is_unlock_due = false;
+	if (is_due) /* unlocking cannot fail */
+		(void)lock_for_writing(pages, SQLITE_SHM_UNLOCK | SQLITE_SHM_EXCLUSIVE);
+}
+
+uint32_t page_file_frame_count(struct page_file *pages)
+{
+	return page_index_frame_count(pages->db);
+}
+
+bool page_file_is_synced(const struct page_file *pages)
+{
+	return pages->is_synced;
+}

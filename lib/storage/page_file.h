@@ -1,0 +1,52 @@
+/*
+ * Opens an SQLite database so that damage to its files cannot change what SQLite reads.
+ *
+ * - Every page has a checksum (storage/page_format), which is verified whenever the page is read
+ *   from the database file or the WAL. A page beyond the end of a truncated file fails too.
+ * - The WAL index is verified at the start of each transaction (storage/page_index).
+ *
+ * A WAL that ends too early still looks intact; storage/commit_mark detects that. Other programs
+ * can read and checkpoint the database, but the pages that they change have wrong checksums.
+ */
+#ifndef STORAGE_PAGE_FILE_H
+#define STORAGE_PAGE_FILE_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "base/err.h"
+
+struct page_file;
+struct sqlite3;
+
+/* Create the state for one connection. Free it only after the connection has been closed. */
+struct page_file *page_file_new(void);
+void page_file_free(struct page_file *pages); /* NULL is accepted */
+
+/* Open the connection, as sqlite3_open_v2 does. Return an SQLite result code. */
+int page_file_open(struct page_file *pages, const char *path, int flags, struct sqlite3 **out);
+
+/* Set the page layout of an empty database, before its first write. Return an SQLite result code. */
+int page_file_format(struct sqlite3 *db);
+
+/*
+ * Explain why an SQLite call failed, and forget the reason. Return -EBADMSG for a damaged page,
+ * -EPROTO for a database without checksums, or 0 if this module did not cause the failure.
+ */
+int page_file_take_error(struct page_file *pages, struct err *err)
+	__attribute__((warn_unused_result));
+
+/*
+ * Keep the write lock of the current transaction beyond its end, until page_file_unlock. Readers
+ * see the commit as usual, but no other process can write.
+ */
+void page_file_keep_lock(struct page_file *pages);
+void page_file_unlock(struct page_file *pages);
+
+/* Return the number of frames in the WAL. The caller holds the write lock. */
+uint32_t page_file_frame_count(struct page_file *pages);
+
+/* Return whether this connection has synced the WAL since it last wrote to it. */
+bool page_file_is_synced(const struct page_file *pages);
+
+#endif
