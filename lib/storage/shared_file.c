@@ -193,28 +193,32 @@ int shared_file_find(const char *path, bool may_replace, struct err *err)
 	return r;
 }
 
-int shared_file_set_aside(const char *path, struct err *err)
+int shared_file_set_aside(const char *path, char **aside_out, struct err *err)
 {
-	char suffix[64], *file = shared_file_sibling_path(path, ""),
-			 *log = shared_file_sibling_path(path, "-wal");
-	char *aside, *log_aside;
+	/* The file is last, so that the others can never be mistaken for those of the next one. */
+	static const char *const endings[] = { "-wal", "-shm", "" };
+	char suffix[64], *aside;
 	int r = 0;
 
 	(void)snprintf(suffix, sizeof(suffix), "-damaged-%llu",
 		       (unsigned long long)clock_wall_ms());
 	aside = shared_file_sibling_path(path, suffix);
-	(void)snprintf(suffix + strlen(suffix), sizeof(suffix) - strlen(suffix), "-wal");
-	log_aside = shared_file_sibling_path(path, suffix);
-	/* Move the WAL first, so that it can never be mistaken for the WAL of the next database. */
-	if ((rename(log, log_aside) < 0 && errno != ENOENT) || rename(file, aside) < 0)
-		r = err_set_errno(err, -errno);
-	else
+	for (size_t i = 0; r == 0 && i < sizeof(endings) / sizeof(endings[0]); i++) {
+		char *from = shared_file_sibling_path(path, endings[i]);
+		char *to = shared_file_sibling_path(aside, endings[i]);
+
+		if (rename(from, to) < 0 && (errno != ENOENT || endings[i][0] == '\0'))
+			r = err_set_errno(err, -errno);
+		mem_free(from);
+		mem_free(to);
+	}
+	if (r == 0)
 		log_warning("created a new store at %s; the corrupt file was moved to %s", path,
 			    aside);
-	mem_free(file);
-	mem_free(log);
-	mem_free(aside);
-	mem_free(log_aside);
+	if (r == 0 && aside_out != NULL)
+		*aside_out = aside;
+	else
+		mem_free(aside);
 	return r;
 }
 

@@ -39,10 +39,12 @@ char *shared_file_sibling_path(const char *path, const char *suffix);
 int shared_file_make_parents(const char *path, struct err *err) __attribute__((warn_unused_result));
 
 /*
- * Rename a corrupt file and its WAL, and log a warning with the new name. Return 0 or a negative
- * errno. The caller must then create the new file, which the warning announces.
+ * Rename a corrupt file, its WAL and its WAL index, and log a warning with the new name. Return 0 or
+ * a negative errno. The caller must then create the new file, which the warning announces. Unless
+ * aside_out is NULL, it receives the new name, which the caller frees with mem_free.
  */
-int shared_file_set_aside(const char *path, struct err *err) __attribute__((warn_unused_result));
+int shared_file_set_aside(const char *path, char **aside_out, struct err *err)
+	__attribute__((warn_unused_result));
 
 /* Create the marker file unless it exists. Return 0 or a negative errno. */
 int shared_file_create_marker(const char *path, struct err *err)

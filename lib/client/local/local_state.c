@@ -572,7 +572,7 @@ static int repair(struct local_state *l, const struct rows_config *config, struc
 	local_state_invalidate(l);
 	l->is_checked = false;
 	log_warning("%s: %s", l->path, why.text);
-	r = shared_file_set_aside(l->path, err);
+	r = shared_file_set_aside(l->path, NULL, err);
 	return r < 0 ? r : open_log(l, config, err);
 }
 
