@@ -51,6 +51,7 @@ static const struct known_error known_errors[] = {
 	{ "ERR max number of clients",
 	  "the server has too many clients; hint: raise its maxclients setting", DATABASE_BUSY,
 	  false },
+	{ "TRYAGAIN ", "the server asks the client to try again", DATABASE_BUSY, true },
 	{ "OOM ", "the server is out of memory; hint: delete keys, or raise its maxmemory setting",
 	  DATABASE_FULL, false },
 	{ "MISCONF ",
@@ -64,6 +65,8 @@ static const struct known_error known_errors[] = {
 	{ "ERR DB index is out of range",
 	  "the database does not exist; hint: check the number after the / in the URL",
 	  DATABASE_UNUSABLE, false },
+	{ "ERR the store has format ", "the store was created by another version of holdfast",
+	  DATABASE_UNUSABLE, true },
 	{ "ERR unknown command", "the server lacks a command that a store needs", DATABASE_UNUSABLE,
 	  true },
 };
