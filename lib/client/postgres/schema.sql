@@ -1,0 +1,1158 @@
+-- The tables and functions of a holdfast store, for PostgreSQL 13 or later.
+--
+-- The first client runs this script. Its role needs the CREATE privilege on the database, or on an
+-- empty schema that an administrator has created:
+--
+--     CREATE SCHEMA holdfast AUTHORIZATION app;
+--
+-- An administrator can also run the script. Every role other than the one that ran it needs:
+--
+--     GRANT USAGE ON SCHEMA holdfast TO app;
+--     GRANT SELECT, INSERT, UPDATE, DELETE ON ALL TABLES IN SCHEMA holdfast TO app;
+--     GRANT EXECUTE ON ALL FUNCTIONS IN SCHEMA holdfast TO app;
+--
+-- Clients call only holdfast.request_v1, which is at the end. docs/PROTOCOLS.md in the holdfast
+-- source describes its requests and replies. Error numbers are those of enum kv_error.
+--
+-- Writes are serialized by locking the single row of holdfast.head. Reads take no lock: they run in
+-- STABLE functions, whose queries all see the same snapshot. Most sessions make only a few requests,
+-- and PL/pgSQL compiles a function and plans a statement on first use, so rare cases have their own
+-- functions.
+
+BEGIN;
+SET LOCAL search_path = pg_catalog, pg_temp;
+
+-- CREATE SCHEMA IF NOT EXISTS needs the CREATE privilege even if the schema exists.
+DO $$
+BEGIN
+    IF to_regnamespace('holdfast') IS NULL THEN
+        CREATE SCHEMA holdfast;
+    END IF;
+END $$;
+
+---- Tables
+
+-- The state of the store as a whole, in one row.
+CREATE TABLE holdfast.head (
+    revision        bigint NOT NULL DEFAULT 0,
+    compacted       bigint NOT NULL DEFAULT 0,      -- the oldest revision that can be read
+    trimmed         bigint NOT NULL DEFAULT 0,      -- no older change is stored
+    milestones      bigint[] NOT NULL DEFAULT '{}', -- every 1,000th revision, oldest first
+    since_milestone integer NOT NULL DEFAULT 0,     -- the number of revisions since the last one
+    next_expiry     timestamptz NOT NULL DEFAULT 'infinity', -- no lease has an earlier deadline
+    failover_wait_s bigint NOT NULL DEFAULT 60,
+    recovery_end    timestamptz NOT NULL DEFAULT '-infinity',
+    -- The server that served the last write. These columns are null before the first request.
+    started_at      timestamptz,
+    location        text,
+    timeline        text,
+    has_synced      boolean,    -- fsync has been on since started_at
+    standby_seen_at timestamptz -- when a standby was last seen, to within an hour
+);
+INSERT INTO holdfast.head DEFAULT VALUES;
+
+-- A copy of head.started_at. An unlogged table survives a clean restart, but it is empty after a
+-- crash, on a standby and in a base backup.
+CREATE UNLOGGED TABLE holdfast.marker (started_at timestamptz NOT NULL);
+
+CREATE TABLE holdfast.keys (
+    key             bytea NOT NULL,
+    value           bytea NOT NULL,
+    create_revision bigint NOT NULL,
+    mod_revision    bigint NOT NULL,
+    version         bigint NOT NULL,
+    lease           bigint NOT NULL -- 0: none
+);
+-- A key can have 64 KiB, but an index entry only 2,700 bytes. The lock on head keeps keys unique.
+CREATE INDEX keys_by_prefix ON holdfast.keys (substr(key, 1, 2000));
+CREATE INDEX keys_by_lease ON holdfast.keys (lease) WHERE lease <> 0;
+
+-- The recent changes, for watches and for reads of old revisions. The new columns are empty or 0
+-- for a deletion, and the old columns are null if the key did not exist.
+CREATE TABLE holdfast.changes (
+    revision    bigint NOT NULL,
+    step        integer NOT NULL, -- orders the operations of a revision
+    key         bytea NOT NULL,
+    new_value   bytea NOT NULL,
+    new_create  bigint NOT NULL,
+    new_version bigint NOT NULL,
+    new_lease   bigint NOT NULL,
+    old_value   bytea,
+    old_create  bigint,
+    old_mod     bigint,
+    old_version bigint,
+    old_lease   bigint
+);
+CREATE INDEX changes_by_revision ON holdfast.changes (revision);
+
+CREATE TABLE holdfast.leases (
+    id       bigint PRIMARY KEY,
+    ttl_s    bigint NOT NULL,
+    deadline timestamptz NOT NULL,
+    is_lock  boolean NOT NULL
+);
+CREATE INDEX leases_by_deadline ON holdfast.leases (is_lock, deadline);
+
+-- Every lock leaves dead index entries in a small part of each index. By default, they would stay
+-- until they amount to a fifth of the table, and slow down the locks of a large store.
+ALTER TABLE holdfast.keys SET (autovacuum_vacuum_scale_factor = 0,
+    autovacuum_vacuum_threshold = 2000, vacuum_index_cleanup = true);
+ALTER TABLE holdfast.leases SET (autovacuum_vacuum_scale_factor = 0,
+    autovacuum_vacuum_threshold = 2000, vacuum_index_cleanup = true);
+
+-- Without this, a publication FOR ALL TABLES would forbid updates of tables without a primary key.
+ALTER TABLE holdfast.head REPLICA IDENTITY FULL;
+ALTER TABLE holdfast.keys REPLICA IDENTITY FULL;
+ALTER TABLE holdfast.changes REPLICA IDENTITY FULL;
+
+---- Fields and key ranges. The planner inlines the SQL functions.
+
+CREATE FUNCTION holdfast.number(field bytea) RETURNS bigint
+LANGUAGE sql IMMUTABLE AS $$ SELECT encode(field, 'escape')::bigint $$;
+
+CREATE FUNCTION holdfast.field(number bigint) RETURNS bytea
+LANGUAGE sql IMMUTABLE AS $$ SELECT number::text::bytea $$;
+
+CREATE FUNCTION holdfast.has_flag(flags bytea, flag bytea) RETURNS boolean
+LANGUAGE sql IMMUTABLE AS $$ SELECT position(flag IN flags) > 0 $$;
+
+CREATE FUNCTION holdfast.item(k holdfast.keys) RETURNS bytea[]
+LANGUAGE plpgsql IMMUTABLE AS $$
+BEGIN
+    RETURN ARRAY[k.key, k.value, k.create_revision::text::bytea, k.mod_revision::text::bytea,
+                 k.version::text::bytea, k.lease::text::bytea];
+END $$;
+
+-- Return the exclusive upper bound of the range KEY END.
+CREATE FUNCTION holdfast.upper_bound(key bytea, range_end bytea) RETURNS bytea
+LANGUAGE plpgsql IMMUTABLE AS $$
+BEGIN
+    IF range_end = '' THEN
+        RETURN byteacat(key, E'\\x00');
+    ELSIF range_end = E'\\x00' THEN
+        RETURN decode(repeat('ff', 65537), 'hex'); -- above the longest key
+    END IF;
+    RETURN range_end;
+END $$;
+
+-- Return whether low <= key < high, in a form that can use keys_by_prefix.
+CREATE FUNCTION holdfast.in_range(key bytea, low bytea, high bytea) RETURNS boolean
+LANGUAGE sql IMMUTABLE AS $$
+    SELECT substr(key, 1, 2000) BETWEEN substr(low, 1, 2000) AND substr(high, 1, 2000)
+       AND key >= low AND key < high
+$$;
+
+---- Reading
+--
+-- A request removes only a limited number of expired leases. If more are left, "cutoff" is the time
+-- of the request, and the leases that ended by then are hidden together with their keys. Normally,
+-- cutoff is null.
+
+-- Return a lease, or nulls if it does not exist or is hidden.
+CREATE FUNCTION holdfast.find_lease(lease bigint, cutoff timestamptz) RETURNS holdfast.leases
+LANGUAGE plpgsql STABLE AS $$
+DECLARE
+    l holdfast.leases;
+BEGIN
+    SELECT * INTO l FROM holdfast.leases WHERE id = lease;
+    IF l.deadline <= cutoff THEN
+        RETURN NULL;
+    END IF;
+    RETURN l;
+END $$;
+
+CREATE FUNCTION holdfast.is_visible(lease bigint, cutoff timestamptz) RETURNS boolean
+LANGUAGE sql STABLE AS $$
+    SELECT cutoff IS NULL OR lease = 0 OR (holdfast.find_lease(lease, cutoff)).id IS NOT NULL
+$$;
+
+-- Return the visible keys of a range one by one, in no particular order, so that the caller can stop
+-- early. The planner inlines this function too.
+CREATE FUNCTION holdfast.scan(low bytea, high bytea, cutoff timestamptz)
+RETURNS SETOF holdfast.keys LANGUAGE sql STABLE AS $$
+    SELECT * FROM holdfast.keys
+    WHERE holdfast.in_range(key, low, high) AND holdfast.is_visible(lease, cutoff)
+$$;
+
+-- Return the keys of a range that existed at a revision and have been changed or deleted since.
+CREATE FUNCTION holdfast.scan_replaced(low bytea, high bytea, as_of bigint)
+RETURNS SETOF holdfast.keys LANGUAGE sql STABLE AS $$
+    SELECT key, old_value, old_create, old_mod, old_version, old_lease FROM holdfast.changes
+    WHERE revision > as_of AND old_mod <= as_of AND key >= low AND key < high
+$$;
+
+-- Return a key, or nulls if it does not exist or is hidden.
+CREATE FUNCTION holdfast.find_key(wanted bytea, cutoff timestamptz) RETURNS holdfast.keys
+LANGUAGE plpgsql STABLE AS $$
+DECLARE
+    k holdfast.keys;
+BEGIN
+    SELECT * INTO k FROM holdfast.keys
+    WHERE substr(key, 1, 2000) = substr(wanted, 1, 2000) AND key = wanted;
+    IF cutoff IS NOT NULL THEN
+        IF NOT holdfast.is_visible(k.lease, cutoff) THEN
+            RETURN NULL;
+        END IF;
+    END IF;
+    RETURN k;
+END $$;
+
+-- Evaluate the condition KEY END TARGET RESULT OPERAND for one key. If the key is null, numbers
+-- count as 0, and a comparison of the value is false.
+CREATE FUNCTION holdfast.holds_for(k holdfast.keys, c bytea[]) RETURNS boolean
+LANGUAGE plpgsql IMMUTABLE AS $$
+DECLARE
+    ordering integer;
+BEGIN
+    IF c[3] = '3' THEN
+        ordering := byteacmp(k.value, c[5]);
+    ELSE
+        ordering := btint8cmp(coalesce(CASE c[3] WHEN '0' THEN k.version
+                                                 WHEN '1' THEN k.create_revision
+                                                 WHEN '2' THEN k.mod_revision
+                                                 ELSE k.lease END, 0), holdfast.number(c[5]));
+    END IF;
+    RETURN CASE c[4] WHEN '0' THEN ordering = 0 WHEN '1' THEN ordering > 0
+                     WHEN '2' THEN ordering < 0 ELSE ordering <> 0 END IS TRUE;
+END $$;
+
+-- Evaluate a condition, which must hold for every key of its range.
+CREATE FUNCTION holdfast.holds(c bytea[], cutoff timestamptz) RETURNS boolean
+LANGUAGE plpgsql STABLE AS $$
+DECLARE
+    high bytea;
+    k holdfast.keys;
+BEGIN
+    IF c[2] = '' THEN
+        RETURN holdfast.holds_for(holdfast.find_key(c[1], cutoff), c);
+    END IF;
+    high := holdfast.upper_bound(c[1], c[2]);
+    FOR k IN SELECT * FROM holdfast.scan(c[1], high, cutoff) LOOP
+        IF NOT holdfast.holds_for(k, c) THEN
+            RETURN false;
+        END IF;
+    END LOOP;
+    RETURN FOUND OR holdfast.holds_for(NULL, c);
+END $$;
+
+-- The instruction "op" of the following functions has these fields:
+--
+--     1     2   3   4        5     6     7      8     9       10      11         12
+--     range KEY END REVISION LIMIT ORDER TARGET FLAGS MIN_MOD MAX_MOD MIN_CREATE MAX_CREATE
+
+-- Return the WHERE clause for the revision filters, or '' if there are none.
+CREATE FUNCTION holdfast.range_filter(op bytea[]) RETURNS text
+LANGUAGE plpgsql IMMUTABLE AS $$
+BEGIN
+    IF '0' = ALL (op[9:12]) THEN
+        RETURN '';
+    END IF;
+    RETURN format('WHERE mod_revision >= %1$s AND (mod_revision <= %2$s OR %2$s = 0)
+                     AND create_revision >= %3$s AND (create_revision <= %4$s OR %4$s = 0)',
+                  holdfast.number(op[9]), holdfast.number(op[10]),
+                  holdfast.number(op[11]), holdfast.number(op[12]));
+END $$;
+
+-- Return the ORDER BY clause. Ties are in ascending key order in both directions.
+CREATE FUNCTION holdfast.range_order(op bytea[]) RETURNS text
+LANGUAGE plpgsql IMMUTABLE AS $$
+BEGIN
+    RETURN format(CASE op[7] WHEN '0' THEN 'ORDER BY substr(key, 1, 2000) %1$s, key %1$s'
+                             WHEN '1' THEN 'ORDER BY version %s, key'
+                             WHEN '2' THEN 'ORDER BY create_revision %s, key'
+                             WHEN '3' THEN 'ORDER BY mod_revision %s, key'
+                             ELSE 'ORDER BY value %s, key' END,
+                  CASE op[6] WHEN '2' THEN 'DESC' ELSE 'ASC' END);
+END $$;
+
+-- Return a query that applies clauses to the keys of the range at the requested revision. Its
+-- parameters are the bounds of the range and the cutoff. Keys and values never become part of it.
+CREATE FUNCTION holdfast.range_query(op bytea[], clauses text) RETURNS text
+LANGUAGE plpgsql IMMUTABLE AS $$
+BEGIN
+    IF op[4] = '0' THEN
+        RETURN format('SELECT * FROM holdfast.scan($1, $2, $3) %s', clauses);
+    END IF;
+    RETURN format('WITH unchanged AS (SELECT * FROM holdfast.scan($1, $2, $3)
+                                      WHERE mod_revision <= %1$s)
+                   SELECT * FROM ((SELECT * FROM unchanged %2$s) UNION ALL
+                                  SELECT * FROM holdfast.scan_replaced($1, $2, %1$s)) AS k %2$s',
+                  holdfast.number(op[4]), clauses);
+END $$;
+
+-- Count the keys of the range, regardless of the limit and the filters.
+CREATE FUNCTION holdfast.count_range(op bytea[], cutoff timestamptz) RETURNS bigint
+LANGUAGE plpgsql STABLE AS $$
+DECLARE
+    total bigint;
+BEGIN
+    EXECUTE format('SELECT count(*) FROM (%s) AS k', holdfast.range_query(op, ''))
+    INTO total USING op[2], holdfast.upper_bound(op[2], op[3]), cutoff;
+    RETURN total;
+END $$;
+
+-- Return COUNT MORE N and the items. If the limit excludes keys, COUNT is the limit plus 1.
+CREATE FUNCTION holdfast.read_range(op bytea[], cutoff timestamptz) RETURNS bytea[]
+LANGUAGE plpgsql STABLE AS $$
+DECLARE
+    wanted bigint := nullif(least(holdfast.number(op[5]), 2000000000), 0);
+    filter text := holdfast.range_filter(op);
+    clauses text := concat(filter, ' ', holdfast.range_order(op), ' LIMIT $4');
+    n bigint := 0;
+    more bytea := '0';
+    total bigint;
+    items bytea[];
+    field bytea;
+    k holdfast.keys;
+BEGIN
+    IF holdfast.has_flag(op[8], 'c') THEN
+        RETURN ARRAY[holdfast.field(holdfast.count_range(op, cutoff)), '0', '0'];
+    END IF;
+    FOR k IN EXECUTE holdfast.range_query(op, clauses)
+             USING op[2], holdfast.upper_bound(op[2], op[3]), cutoff, wanted + 1 LOOP
+        IF n = wanted THEN
+            more := '1';
+            total := n + 1;
+            EXIT;
+        END IF;
+        IF holdfast.has_flag(op[8], 'k') THEN
+            k.value := '';
+        END IF;
+        -- Unlike array_cat, array_append does not copy the array.
+        FOREACH field IN ARRAY holdfast.item(k) LOOP
+            items := array_append(items, field);
+        END LOOP;
+        n := n + 1;
+    END LOOP;
+    IF total IS NULL AND filter <> '' THEN
+        total := holdfast.count_range(op, cutoff);
+    END IF;
+    RETURN array_cat(ARRAY[holdfast.field(coalesce(total, n)), more, holdfast.field(n)], items);
+END $$;
+
+---- Programs
+
+-- The result of the first pass over a program.
+CREATE TYPE holdfast.path AS (
+    steps   integer[], -- the positions of the instructions to run; negative for a false "if"
+    writes  boolean,
+    refusal bytea[]    -- STATUS and RESULTS if the program must not run
+);
+
+-- Return the refusal that a recovery period causes, or null if there is no recovery period.
+CREATE FUNCTION holdfast.recovering(h holdfast.head, clock timestamptz) RETURNS bytea[]
+LANGUAGE plpgsql IMMUTABLE AS $$
+BEGIN
+    IF h.recovery_end <= clock THEN
+        RETURN NULL;
+    END IF;
+    RETURN ARRAY['recovering', holdfast.field(holdfast.ms_until(h.recovery_end, clock))];
+END $$;
+
+CREATE FUNCTION holdfast.ms_until(moment timestamptz, clock timestamptz) RETURNS bigint
+LANGUAGE sql IMMUTABLE AS $$
+    SELECT ceil(1000 * date_part('epoch', greatest(moment, clock) - clock))::bigint
+$$;
+
+-- Return the reason for which "put KEY VALUE LEASE FLAGS" cannot run, or null.
+CREATE FUNCTION holdfast.check_put(h holdfast.head, op bytea[], clock timestamptz,
+                                   cutoff timestamptz) RETURNS bytea[]
+LANGUAGE plpgsql STABLE AS $$
+DECLARE
+    l holdfast.leases;
+BEGIN
+    IF op[4] <> '0' THEN
+        l := holdfast.find_lease(holdfast.number(op[4]), cutoff);
+        IF l.id IS NULL THEN
+            RETURN '{error,10}'; -- lease not found
+        END IF;
+    END IF;
+    IF holdfast.has_flag(op[5], 'v') OR holdfast.has_flag(op[5], 'l') THEN
+        IF (holdfast.find_key(op[2], cutoff)).key IS NULL THEN
+            RETURN '{error,2}'; -- key not found
+        END IF;
+    END IF;
+    -- A failover may have kept this lease, and lost the entry of the lock's holder.
+    IF l.is_lock AND clock < h.recovery_end THEN
+        IF (holdfast.find_key(op[2], cutoff)).lease IS DISTINCT FROM l.id THEN
+            RETURN holdfast.recovering(h, clock);
+        END IF;
+    END IF;
+    RETURN NULL;
+END $$;
+
+-- Return the reason for which a revision cannot be read, or null.
+CREATE FUNCTION holdfast.check_revision(h holdfast.head, revision bigint) RETURNS bytea[]
+LANGUAGE plpgsql IMMUTABLE AS $$
+BEGIN
+    RETURN CASE WHEN revision > h.revision THEN '{error,8}' -- a future revision
+                WHEN revision < h.compacted THEN '{error,7}' END; -- compacted
+END $$;
+
+-- Evaluate "if N ELSE CONDITIONS..." at a position.
+CREATE FUNCTION holdfast.all_hold(program bytea[], at integer, cutoff timestamptz) RETURNS boolean
+LANGUAGE plpgsql STABLE AS $$
+BEGIN
+    FOR i IN 1 .. holdfast.number(program[at + 1]) LOOP
+        IF NOT holdfast.holds(program[at + 5 * i - 2 : at + 5 * i + 2], cutoff) THEN
+            RETURN false;
+        END IF;
+    END LOOP;
+    RETURN true;
+END $$;
+
+-- Follow the jumps of a program on the initial state, and find its first error.
+CREATE FUNCTION holdfast.choose_path(h holdfast.head, program bytea[], clock timestamptz,
+                                     cutoff timestamptz) RETURNS holdfast.path
+LANGUAGE plpgsql STABLE AS $$
+DECLARE
+    steps integer[] := '{}';
+    writes boolean := false;
+    refusal bytea[];
+    at integer := 1;
+    step integer;
+BEGIN
+    WHILE at <= cardinality(program) AND refusal IS NULL LOOP
+        step := at;
+        IF program[at] = 'if' THEN
+            IF holdfast.all_hold(program, at, cutoff) THEN
+                at := at + 3 + 5 * holdfast.number(program[at + 1]);
+            ELSE
+                step := -at;
+                at := holdfast.number(program[at + 2]);
+            END IF;
+        ELSIF program[at] = 'range' THEN
+            IF program[at + 3] <> '0' THEN
+                refusal := holdfast.check_revision(h, holdfast.number(program[at + 3]));
+            END IF;
+            at := at + 12;
+        ELSIF program[at] = 'put' THEN
+            refusal := holdfast.check_put(h, program[at : at + 4], clock, cutoff);
+            writes := true;
+            at := at + 5;
+        ELSIF program[at] = 'delete' THEN
+            writes := true;
+            at := at + 4;
+        ELSIF program[at] = 'goto' THEN
+            at := holdfast.number(program[at + 1]);
+        END IF;
+        IF at <= abs(step) THEN
+            RETURN (steps, writes, '{error,15}'::bytea[]); -- malformed
+        END IF;
+        steps := array_append(steps, step);
+    END LOOP;
+    RETURN (steps, writes, refusal);
+END $$;
+
+-- Return the results of a step that does not write.
+CREATE FUNCTION holdfast.read_step(program bytea[], step integer, revision bigint,
+                                   cutoff timestamptz) RETURNS bytea[]
+LANGUAGE plpgsql STABLE AS $$
+BEGIN
+    IF step < 0 THEN
+        RETURN '{0}';
+    ELSIF program[step] = 'range' THEN
+        RETURN array_prepend(holdfast.field(revision),
+                             holdfast.read_range(program[step : step + 11], cutoff));
+    ELSIF program[step] = 'if' THEN
+        RETURN '{1}';
+    END IF;
+    RETURN '{}';
+END $$;
+
+---- Writing. The caller has locked head, and saves it afterwards.
+
+-- Run "put KEY VALUE LEASE FLAGS", and return N and the previous item.
+CREATE FUNCTION holdfast.put(op bytea[], revision bigint, step integer) RETURNS bytea[]
+LANGUAGE plpgsql AS $$
+DECLARE
+    was holdfast.keys := holdfast.find_key(op[2], NULL);
+    k holdfast.keys := (
+        op[2],
+        CASE WHEN holdfast.has_flag(op[5], 'v') THEN was.value ELSE op[3] END,
+        coalesce(was.create_revision, revision),
+        revision,
+        coalesce(was.version, 0) + 1,
+        CASE WHEN holdfast.has_flag(op[5], 'l') THEN was.lease ELSE holdfast.number(op[4]) END);
+BEGIN
+    INSERT INTO holdfast.changes
+    VALUES (revision, step, k.key, k.value, k.create_revision, k.version, k.lease,
+            was.value, was.create_revision, was.mod_revision, was.version, was.lease);
+    IF was.key IS NULL THEN
+        INSERT INTO holdfast.keys VALUES (k.*);
+        RETURN '{0}';
+    END IF;
+    UPDATE holdfast.keys
+    SET value = k.value, mod_revision = revision, version = k.version, lease = k.lease
+    WHERE substr(key, 1, 2000) = substr(k.key, 1, 2000) AND key = k.key;
+    IF holdfast.has_flag(op[5], 'p') THEN
+        RETURN array_prepend('1'::bytea, holdfast.item(was));
+    END IF;
+    RETURN '{0}';
+END $$;
+
+-- Run "delete KEY END FLAGS", and return COUNT N and the previous items.
+CREATE FUNCTION holdfast.delete(op bytea[], revision bigint, step integer, cutoff timestamptz)
+RETURNS bytea[] LANGUAGE plpgsql AS $$
+DECLARE
+    high bytea := holdfast.upper_bound(op[2], op[3]);
+    items bytea[];
+    n bigint;
+BEGIN
+    IF holdfast.has_flag(op[4], 'p') THEN
+        items := holdfast.read_range(
+            array_cat(ARRAY['range', op[2], op[3]], '{0,0,0,0,"",0,0,0,0}'), cutoff);
+    END IF;
+    WITH was AS (DELETE FROM holdfast.keys
+                 WHERE holdfast.in_range(key, op[2], high) AND holdfast.is_visible(lease, cutoff)
+                 RETURNING *)
+    INSERT INTO holdfast.changes
+    SELECT revision, step, key, '', 0, 0, 0, value, create_revision, mod_revision, version, lease
+    FROM was;
+    GET DIAGNOSTICS n = ROW_COUNT;
+    RETURN array_prepend(holdfast.field(n), coalesce(items[3:], '{0}'));
+END $$;
+
+-- Advance the revision after a change, and keep the last 10,000 to 11,000 revisions readable. They
+-- are counted, because revisions can leap.
+CREATE FUNCTION holdfast.end_revision(h holdfast.head) RETURNS holdfast.head
+LANGUAGE plpgsql IMMUTABLE AS $$
+BEGIN
+    h.revision := h.revision + 1;
+    h.since_milestone := (h.since_milestone + 1) % 1000;
+    IF h.since_milestone = 0 THEN
+        h.milestones := array_append(h.milestones, h.revision);
+        IF cardinality(h.milestones) > 10 THEN
+            h.compacted := greatest(h.compacted, h.milestones[1]);
+            h.milestones := h.milestones[2:];
+        END IF;
+    END IF;
+    RETURN h;
+END $$;
+
+-- Delete some of the compacted changes: more than a request normally adds.
+CREATE FUNCTION holdfast.trim_changes(h holdfast.head) RETURNS holdfast.head
+LANGUAGE plpgsql AS $$
+DECLARE
+    n bigint;
+    newest bigint;
+BEGIN
+    WITH gone AS (
+        DELETE FROM holdfast.changes
+        WHERE ctid = ANY (ARRAY(SELECT ctid FROM holdfast.changes
+                                WHERE revision >= h.trimmed AND revision < h.compacted
+                                ORDER BY revision LIMIT 500))
+        RETURNING revision)
+    SELECT count(*), max(revision) INTO n, newest FROM gone;
+    h.trimmed := CASE WHEN n < 500 THEN h.compacted ELSE newest END;
+    RETURN h;
+END $$;
+
+-- Remove a lease, and delete its keys in one revision.
+CREATE FUNCTION holdfast.end_lease(h holdfast.head, ended bigint) RETURNS holdfast.head
+LANGUAGE plpgsql AS $$
+BEGIN
+    DELETE FROM holdfast.leases WHERE id = ended;
+    WITH was AS (DELETE FROM holdfast.keys WHERE lease = ended AND lease <> 0 RETURNING *)
+    INSERT INTO holdfast.changes
+    SELECT h.revision + 1, 0, key, '', 0, 0, 0, value, create_revision, mod_revision, version, lease
+    FROM was;
+    IF FOUND THEN
+        RETURN holdfast.end_revision(h);
+    END IF;
+    RETURN h;
+END $$;
+
+-- Remove up to 50 expired leases, those of locks first, and advance next_expiry. Starting the scan
+-- there skips the dead index entries of earlier leases.
+CREATE FUNCTION holdfast.expire_leases(h holdfast.head, clock timestamptz) RETURNS holdfast.head
+LANGUAGE plpgsql AS $$
+DECLARE
+    earliest timestamptz := h.next_expiry;
+    allowed integer := 50;
+    of_locks boolean;
+    l holdfast.leases;
+BEGIN
+    h.next_expiry := 'infinity';
+    FOREACH of_locks IN ARRAY '{true,false}'::boolean[] LOOP
+        FOR l IN SELECT * FROM holdfast.leases WHERE is_lock = of_locks AND deadline >= earliest
+                 ORDER BY deadline LOOP
+            IF l.deadline > clock OR allowed = 0 THEN
+                h.next_expiry := least(h.next_expiry, l.deadline);
+                EXIT;
+            END IF;
+            h := holdfast.end_lease(h, l.id);
+            allowed := allowed - 1;
+        END LOOP;
+    END LOOP;
+    RETURN h;
+END $$;
+
+-- Remove the hidden keys that a program is about to put, so that their deletions come first.
+CREATE FUNCTION holdfast.expire_before_puts(h holdfast.head, program bytea[], steps integer[],
+                                            cutoff timestamptz) RETURNS holdfast.head
+LANGUAGE plpgsql AS $$
+DECLARE
+    step integer;
+    lease bigint;
+BEGIN
+    FOREACH step IN ARRAY steps LOOP
+        CONTINUE WHEN program[step] IS DISTINCT FROM 'put';
+        lease := (holdfast.find_key(program[step + 1], NULL)).lease;
+        IF NOT holdfast.is_visible(lease, cutoff) THEN
+            h := holdfast.end_lease(h, lease);
+        END IF;
+    END LOOP;
+    RETURN h;
+END $$;
+
+---- Verbs that write
+
+-- What a verb returns: the new head, and a reply without its REVISION.
+CREATE TYPE holdfast.outcome AS (h holdfast.head, answer bytea[]);
+
+CREATE FUNCTION holdfast.run(INOUT h holdfast.head, program bytea[], clock timestamptz,
+                             cutoff timestamptz, OUT answer bytea[])
+LANGUAGE plpgsql AS $$
+DECLARE
+    path holdfast.path := holdfast.choose_path(h, program, clock, cutoff);
+    revision bigint;
+    results bytea[];
+    step integer;
+BEGIN
+    answer := coalesce(path.refusal, '{ok}');
+    IF path.refusal IS NOT NULL THEN
+        RETURN;
+    ELSIF cutoff IS NOT NULL THEN
+        h := holdfast.expire_before_puts(h, program, path.steps, cutoff);
+    END IF;
+    revision := h.revision;
+    FOREACH step IN ARRAY path.steps LOOP
+        IF program[step] = 'put' THEN
+            revision := h.revision + 1;
+            results := array_prepend(holdfast.field(revision),
+                                     holdfast.put(program[step : step + 4], revision, step));
+        ELSIF program[step] = 'delete' THEN
+            results := holdfast.delete(program[step : step + 3], h.revision + 1, step, cutoff);
+            IF results[1] <> '0' THEN
+                revision := h.revision + 1;
+            END IF;
+            results := array_prepend(holdfast.field(revision), results);
+        ELSE
+            results := holdfast.read_step(program, step, revision, cutoff);
+        END IF;
+        answer := array_cat(answer, results);
+    END LOOP;
+    IF revision > h.revision THEN
+        h := holdfast.end_revision(h);
+    END IF;
+END $$;
+
+CREATE FUNCTION holdfast.renew(INOUT h holdfast.head, lease bigint, clock timestamptz,
+                               cutoff timestamptz, OUT answer bytea[])
+LANGUAGE plpgsql AS $$
+DECLARE
+    l holdfast.leases := holdfast.find_lease(lease, cutoff);
+BEGIN
+    answer := ARRAY['ok', holdfast.field(coalesce(l.ttl_s, 0))];
+    IF l.id IS NOT NULL THEN
+        l.deadline := clock + make_interval(secs => l.ttl_s);
+        UPDATE holdfast.leases SET deadline = l.deadline WHERE id = lease;
+        h.next_expiry := least(h.next_expiry, l.deadline); -- the clock may have been set back
+    END IF;
+END $$;
+
+-- grant ID TTL KIND
+CREATE FUNCTION holdfast.grant(INOUT h holdfast.head, args bytea[], clock timestamptz,
+                               cutoff timestamptz, OUT answer bytea[])
+LANGUAGE plpgsql AS $$
+DECLARE
+    l holdfast.leases := (holdfast.number(args[1]), holdfast.number(args[2]), NULL::timestamptz,
+                          args[3] = 'lock');
+BEGIN
+    IF l.ttl_s > 366 * 24 * 3600 THEN
+        answer := '{error,12}'; -- TTL too large
+    ELSIF (holdfast.find_lease(l.id, NULL)).id IS NOT NULL THEN
+        h := (holdfast.renew(h, l.id, clock, NULL)).h; -- a retry
+        answer := '{ok}';
+    ELSIF l.is_lock AND l.ttl_s > h.failover_wait_s THEN
+        answer := ARRAY['ttl', holdfast.field(h.failover_wait_s)];
+    ELSIF clock < h.recovery_end AND args[3] <> 'keys' THEN
+        answer := holdfast.recovering(h, clock);
+    ELSE
+        l.deadline := clock + make_interval(secs => l.ttl_s);
+        INSERT INTO holdfast.leases VALUES (l.*);
+        h.next_expiry := least(h.next_expiry, l.deadline);
+        answer := '{ok}';
+    END IF;
+END $$;
+
+CREATE FUNCTION holdfast.revoke(INOUT h holdfast.head, lease bigint, cutoff timestamptz,
+                                OUT answer bytea[])
+LANGUAGE plpgsql AS $$
+BEGIN
+    IF (holdfast.find_lease(lease, cutoff)).id IS NULL THEN
+        answer := '{error,10}'; -- lease not found
+    ELSE
+        h := holdfast.end_lease(h, lease);
+        answer := '{ok}';
+    END IF;
+END $$;
+
+-- compact REVISION, raise REVISION, and set-wait SECONDS
+CREATE FUNCTION holdfast.administer(INOUT h holdfast.head, verb bytea, number bigint,
+                                    OUT answer bytea[])
+LANGUAGE plpgsql AS $$
+DECLARE
+    longest bigint;
+BEGIN
+    IF verb = 'raise' THEN
+        h.revision := greatest(h.revision, number);
+    ELSIF verb = 'compact' AND number <= h.compacted THEN
+        answer := '{error,7}'; -- compacted
+    ELSIF verb = 'compact' AND number > h.revision THEN
+        answer := '{error,8}'; -- a future revision
+    ELSIF verb = 'compact' THEN
+        h.compacted := number;
+    ELSIF number > 366 * 24 * 3600 THEN
+        answer := '{error,12}'; -- TTL too large
+    ELSE
+        SELECT max(ttl_s) INTO longest FROM holdfast.leases WHERE is_lock;
+        IF number < longest THEN
+            answer := ARRAY['ttl', holdfast.field(longest)];
+        ELSE
+            h.failover_wait_s := number;
+        END IF;
+    END IF;
+    answer := coalesce(answer, '{ok}');
+END $$;
+
+---- Failover
+--
+-- Managed services lack or forbid some of the functions that describe the server. What cannot be
+-- found out is assumed to be unsafe.
+
+-- Return the result of a query, or null if this server does not allow it.
+CREATE FUNCTION holdfast.try_query(query text) RETURNS text
+LANGUAGE plpgsql STABLE AS $$
+DECLARE
+    result text;
+BEGIN
+    EXECUTE query INTO result;
+    RETURN result;
+EXCEPTION WHEN syntax_error_or_access_rule_violation OR feature_not_supported
+            OR object_not_in_prerequisite_state OR internal_error THEN
+    RETURN NULL;
+END $$;
+
+-- Return the directory of the database and the OID of the head table. One of them changes when a
+-- dump is restored or the database is copied, and neither changes with VACUUM FULL.
+CREATE FUNCTION holdfast.location() RETURNS text
+LANGUAGE sql STABLE AS $$
+    SELECT concat(rtrim(pg_relation_filepath('holdfast.head'), '0123456789'),
+                  'holdfast.head'::regclass::oid)
+$$;
+
+-- Return "CLUSTER/TIMELINE", or null. Every promotion starts a new timeline.
+CREATE FUNCTION holdfast.timeline() RETURNS text
+LANGUAGE sql STABLE AS $$
+    SELECT holdfast.try_query('SELECT system_identifier FROM pg_control_system()') || '/' ||
+           holdfast.try_query('SELECT left(pg_walfile_name(pg_current_wal_lsn()), 8)')
+$$;
+
+-- Return whether head was written by this server since it started, and no client has seen a later
+-- revision. A promoted standby has a start time of its own, so the timeline need not be checked.
+CREATE FUNCTION holdfast.is_current(h holdfast.head, seen bytea) RETURNS boolean
+LANGUAGE plpgsql STABLE AS $$
+BEGIN
+    RETURN (h.started_at = pg_postmaster_start_time() AND h.location = holdfast.location()
+            AND holdfast.number(seen) <= h.revision) IS TRUE;
+END $$;
+
+-- Return whether this server was a standby recently, so that it may have missed a whole store. A
+-- standby that replays an archive receives nothing, and a server that crashed also replays its log.
+CREATE FUNCTION holdfast.was_promoted(h holdfast.head, clock timestamptz) RETURNS boolean
+LANGUAGE plpgsql STABLE AS $$
+DECLARE
+    has_received text := holdfast.try_query('SELECT pg_last_wal_receive_lsn() IS NOT NULL');
+    has_replayed text := holdfast.try_query('SELECT pg_last_wal_replay_lsn() IS NOT NULL');
+    is_young boolean := pg_postmaster_start_time() > clock - make_interval(secs => h.failover_wait_s);
+BEGIN
+    IF has_received = 'true' THEN
+        RETURN true;
+    ELSIF holdfast.timeline() LIKE '%/00000001' THEN
+        RETURN false;
+    END IF;
+    RETURN is_young OR has_replayed IS DISTINCT FROM 'false';
+END $$;
+
+-- Return whether it is certain that this is the same server as before, with all its data.
+CREATE FUNCTION holdfast.is_intact(h holdfast.head) RETURNS boolean
+LANGUAGE plpgsql STABLE AS $$
+BEGIN
+    IF h.location <> holdfast.location() OR h.timeline <> holdfast.timeline()
+       OR NOT h.has_synced OR NOT current_setting('fsync')::boolean THEN
+        RETURN false;
+    ELSIF EXISTS (SELECT FROM holdfast.marker WHERE started_at = h.started_at) THEN
+        RETURN true; -- a clean restart
+    END IF;
+    -- A crash cannot be told from a standby that was started as a primary without a promotion.
+    RETURN (h.timeline = holdfast.timeline() AND h.standby_seen_at IS NULL) IS TRUE;
+END $$;
+
+-- Adopt the store on first use, or after a restart, a failover or a restore. The revision leaps to
+-- the time in microseconds, which is above every revision that may have been lost.
+CREATE FUNCTION holdfast.take_over(h holdfast.head, seen bigint, clock timestamptz)
+RETURNS holdfast.head LANGUAGE plpgsql AS $$
+DECLARE
+    is_new boolean := h.started_at IS NULL;
+    may_have_lost boolean := seen > h.revision
+        OR CASE WHEN is_new THEN holdfast.was_promoted(h, clock) ELSE NOT holdfast.is_intact(h) END;
+BEGIN
+    h.revision := greatest((1e6 * date_part('epoch', clock))::bigint, h.revision, seen) + 1;
+    IF is_new OR may_have_lost THEN
+        h.compacted := h.revision;
+    END IF;
+    IF is_new THEN
+        h.trimmed := h.revision;
+    END IF;
+    IF may_have_lost THEN
+        h.recovery_end := greatest(h.recovery_end,
+                                   clock + make_interval(secs => h.failover_wait_s));
+    END IF;
+    h.started_at := pg_postmaster_start_time();
+    h.location := holdfast.location();
+    h.timeline := holdfast.timeline();
+    h.has_synced := true;
+    DELETE FROM holdfast.marker;
+    INSERT INTO holdfast.marker VALUES (h.started_at);
+    RETURN h;
+END $$;
+
+-- Return the names of the connected standbys, or null if this role may not know them. Backups and
+-- logical replication use the same kind of connection, but their receivers cannot be promoted.
+CREATE FUNCTION holdfast.standbys() RETURNS text[]
+LANGUAGE plpgsql STABLE AS $$
+BEGIN
+    PERFORM FROM pg_stat_get_wal_senders(); -- much cheaper than the query below
+    IF NOT FOUND THEN
+        RETURN '{}';
+    END IF;
+    RETURN ARRAY(SELECT a.application_name
+                 FROM pg_stat_get_wal_senders() AS s, pg_stat_get_activity(s.pid) AS a
+                 WHERE a.datid IS NULL
+                   AND a.application_name NOT IN ('pg_basebackup', 'pg_receivewal'));
+EXCEPTION WHEN syntax_error_or_access_rule_violation OR feature_not_supported THEN
+    RETURN NULL;
+END $$;
+
+-- Return whether standby_seen_at should be set to the current time.
+CREATE FUNCTION holdfast.has_unrecorded_standby(h holdfast.head, clock timestamptz) RETURNS boolean
+LANGUAGE plpgsql STABLE AS $$
+BEGIN
+    IF h.standby_seen_at IS NOT NULL THEN
+        IF h.standby_seen_at > clock - interval '1 hour' THEN
+            RETURN false;
+        END IF;
+    END IF;
+    RETURN coalesce(cardinality(holdfast.standbys()), 1) > 0;
+END $$;
+
+---- Verbs that only read
+
+-- Return how a failover can lose acknowledged writes, or null if no way is known.
+CREATE FUNCTION holdfast.replication_risk(h holdfast.head, clock timestamptz) RETURNS text
+LANGUAGE plpgsql STABLE AS $$
+DECLARE
+    standbys text[] := holdfast.standbys();
+    setting text := lower(current_setting('synchronous_standby_names'));
+    listed text[] := ARRAY(SELECT coalesce(replace(m[1], '""', '"'), m[2])
+                           FROM regexp_matches(setting, '"((?:[^"]|"")*)"|([^ ,()]+)', 'g') AS m);
+    unlisted text := (SELECT min(name) FROM unnest(standbys) AS name
+                      WHERE lower(name) <> ALL (listed) AND '*' <> ALL (listed));
+BEGIN
+    IF unlisted IS NOT NULL THEN
+        RETURN format('standby "%s" is asynchronous', unlisted);
+    ELSIF setting <> '' THEN
+        RETURN NULL;
+    ELSIF standbys IS NULL THEN
+        RETURN 'the server does not tell whether it has asynchronous standbys';
+    ELSIF h.standby_seen_at > clock - interval '7 days' THEN
+        RETURN 'an asynchronous standby was connected within the last 7 days';
+    ELSIF holdfast.try_query($q$ SELECT count(*) FROM pg_replication_slots
+                                 WHERE slot_type = 'physical' AND NOT active $q$) <> '0' THEN
+        RETURN 'a replication slot is reserved for an asynchronous standby';
+    END IF;
+    RETURN NULL;
+END $$;
+
+CREATE FUNCTION holdfast.inspect(h holdfast.head, clock timestamptz) RETURNS bytea[]
+LANGUAGE plpgsql STABLE AS $$
+DECLARE
+    risks text[] := array_remove(ARRAY[
+        CASE WHEN NOT current_setting('fsync')::boolean
+             THEN 'fsync is off, so a power failure can lose acknowledged writes' END,
+        holdfast.replication_risk(h, clock) ||
+            ', so a failover can lose acknowledged writes; see synchronous_standby_names'], NULL);
+    warnings text[] := array_remove(risks || ARRAY[
+        CASE WHEN NOT current_setting('autovacuum')::boolean
+             THEN 'autovacuum is off, so the store becomes slower with every lock' END,
+        CASE WHEN h.timeline IS NULL
+             THEN 'the timeline is unknown, so a crash is treated like a failover' END], NULL);
+    fields text[] := ARRAY[
+        'ok',
+        'version', split_part(current_setting('server_version'), ' ', 1),
+        'failover_wait_s', h.failover_wait_s::text,
+        'recovery_ms', holdfast.ms_until(h.recovery_end, clock)::text,
+        'can_lose', least(cardinality(risks), 1)::text];
+    warning text;
+BEGIN
+    FOREACH warning IN ARRAY warnings LOOP
+        fields := fields || ARRAY['warning', warning];
+    END LOOP;
+    RETURN ARRAY(SELECT convert_to(field, 'UTF8') FROM unnest(fields) AS field);
+END $$;
+
+CREATE FUNCTION holdfast.remaining(h holdfast.head, lease bigint, clock timestamptz,
+                                   cutoff timestamptz) RETURNS bytea[]
+LANGUAGE plpgsql STABLE AS $$
+DECLARE
+    l holdfast.leases := holdfast.find_lease(lease, cutoff);
+BEGIN
+    IF l.id IS NULL THEN
+        RETURN '{error,10}'; -- lease not found
+    END IF;
+    RETURN ARRAY['ok', holdfast.field(l.ttl_s),
+                 holdfast.field(holdfast.ms_until(greatest(l.deadline, h.recovery_end), clock))];
+END $$;
+
+-- Return IS_DELETION HAS_PREV and one or two items.
+CREATE FUNCTION holdfast.event(c holdfast.changes, wants_previous boolean) RETURNS bytea[]
+LANGUAGE plpgsql IMMUTABLE AS $$
+DECLARE
+    has_previous boolean := wants_previous AND c.old_mod IS NOT NULL;
+    fields bytea[] := array_cat(
+        ARRAY[holdfast.field((c.new_version = 0)::integer), holdfast.field(has_previous::integer)],
+        holdfast.item((c.key, c.new_value, c.new_create, c.revision, c.new_version, c.new_lease)));
+BEGIN
+    IF has_previous THEN
+        RETURN array_cat(fields, holdfast.item(
+            (c.key, c.old_value, c.old_create, c.old_mod, c.old_version, c.old_lease)));
+    END IF;
+    RETURN fields;
+END $$;
+
+-- Read the events of a range from revision "next" on, and advance it. Stop at the end of a revision
+-- after examining 2,000 changes or collecting 1 MB. "events" is N followed by the events.
+CREATE FUNCTION holdfast.read_events(h holdfast.head, low bytea, high bytea, wants_previous boolean,
+                                     INOUT next bigint, OUT events bytea[])
+LANGUAGE plpgsql STABLE AS $$
+DECLARE
+    last bigint := coalesce((SELECT revision FROM holdfast.changes WHERE revision >= next
+                             ORDER BY revision OFFSET 2000 LIMIT 1), h.revision);
+    n bigint := 0;
+    bytes bigint := 0;
+    field bytea;
+    c holdfast.changes;
+BEGIN
+    FOR c IN SELECT * FROM holdfast.changes
+             WHERE revision BETWEEN next AND last AND key >= low AND key < high
+             ORDER BY revision, step, key LOOP
+        EXIT WHEN c.revision > last;
+        -- What preceded the compacted revision counts as discarded.
+        FOREACH field IN ARRAY holdfast.event(c, wants_previous AND c.revision > h.compacted) LOOP
+            events := array_append(events, field);
+            bytes := bytes + length(field);
+        END LOOP;
+        n := n + 1;
+        IF bytes > 1000000 THEN
+            last := c.revision;
+        END IF;
+    END LOOP;
+    next := last + 1;
+    events := array_prepend(holdfast.field(n), events);
+END $$;
+
+-- watch KEY END FROM FLAGS QUEUE_KEY QUEUE_END QUEUE_REVISION
+CREATE FUNCTION holdfast.watch(h holdfast.head, args bytea[], cutoff timestamptz) RETURNS bytea[]
+LANGUAGE plpgsql STABLE AS $$
+DECLARE
+    next bigint := coalesce(nullif(holdfast.number(args[3]), 0), h.revision + 1);
+    events bytea[] := '{0}';
+    ahead bigint := 0;
+    high bytea;
+BEGIN
+    IF next < h.compacted THEN
+        RETURN '{error,7}'; -- compacted
+    ELSIF next <= h.revision THEN
+        SELECT * INTO next, events
+        FROM holdfast.read_events(h, args[1], holdfast.upper_bound(args[1], args[2]),
+                                  holdfast.has_flag(args[4], 'p'), next);
+    END IF;
+    IF args[7] <> '0' THEN
+        high := holdfast.upper_bound(args[5], args[6]);
+        SELECT count(*) INTO ahead
+        FROM (SELECT FROM holdfast.scan(args[5], high, cutoff)
+              WHERE create_revision < holdfast.number(args[7]) LIMIT 200) AS k;
+    END IF;
+    RETURN array_cat(ARRAY['ok', holdfast.field(next), holdfast.field(ahead)], events);
+END $$;
+
+-- Answer a request that only reads. Return null for a program that turns out to write.
+CREATE FUNCTION holdfast.read(h holdfast.head, verb bytea, args bytea[], clock timestamptz,
+                              cutoff timestamptz) RETURNS bytea[]
+LANGUAGE plpgsql STABLE AS $$
+DECLARE
+    answer bytea[] := '{ok}';
+    path holdfast.path;
+    step integer;
+BEGIN
+    IF verb = 'run' THEN
+        path := holdfast.choose_path(h, args, clock, cutoff);
+        IF path.writes OR path.refusal IS NOT NULL THEN
+            RETURN path.refusal;
+        END IF;
+        FOREACH step IN ARRAY path.steps LOOP
+            answer := array_cat(answer, holdfast.read_step(args, step, h.revision, cutoff));
+        END LOOP;
+        RETURN answer;
+    ELSIF verb = 'watch' THEN
+        RETURN holdfast.watch(h, args, cutoff);
+    ELSIF verb = 'remaining' THEN
+        RETURN holdfast.remaining(h, holdfast.number(args[1]), clock, cutoff);
+    ELSIF verb = 'inspect' THEN
+        RETURN holdfast.inspect(h, clock);
+    END IF;
+    RETURN '{error,15}'; -- malformed
+END $$;
+
+---- Requests
+
+-- Insert the REVISION into an answer.
+CREATE FUNCTION holdfast.reply(h holdfast.head, answer bytea[]) RETURNS bytea[]
+LANGUAGE plpgsql IMMUTABLE STRICT AS $$
+BEGIN
+    RETURN array_cat(ARRAY[answer[1], holdfast.field(h.revision)], answer[2:]);
+END $$;
+
+-- Return whether a lease may be due for removal. None expires during a recovery period, because its
+-- renewals may have been lost.
+CREATE FUNCTION holdfast.may_expire(h holdfast.head, clock timestamptz) RETURNS boolean
+LANGUAGE plpgsql IMMUTABLE AS $$
+BEGIN
+    RETURN h.next_expiry <= clock AND h.recovery_end <= clock;
+END $$;
+
+-- Answer a request from one snapshot. Return null if the request, or the store's upkeep, must write.
+CREATE FUNCTION holdfast.serve_unlocked(request bytea[]) RETURNS bytea[]
+LANGUAGE plpgsql STABLE AS $$
+DECLARE
+    clock timestamptz := clock_timestamp();
+    h holdfast.head;
+BEGIN
+    SELECT * INTO STRICT h FROM holdfast.head;
+    IF NOT holdfast.is_current(h, request[1]) THEN
+        RETURN NULL;
+    ELSIF holdfast.may_expire(h, clock) THEN
+        PERFORM FROM holdfast.leases
+        WHERE is_lock = ANY ('{false,true}') AND deadline BETWEEN h.next_expiry AND clock LIMIT 1;
+        IF FOUND THEN
+            RETURN NULL;
+        END IF;
+    END IF;
+    IF request[2] = 'inspect' THEN
+        IF holdfast.has_unrecorded_standby(h, clock) THEN
+            RETURN NULL;
+        END IF;
+    END IF;
+    RETURN holdfast.reply(h, holdfast.read(h, request[2], request[3:], clock, NULL));
+END $$;
+
+-- Run any verb while head is locked.
+CREATE FUNCTION holdfast.dispatch(h holdfast.head, verb bytea, args bytea[], clock timestamptz,
+                                  cutoff timestamptz) RETURNS holdfast.outcome
+LANGUAGE plpgsql AS $$
+BEGIN
+    IF verb = 'run' THEN
+        RETURN holdfast.run(h, args, clock, cutoff);
+    ELSIF verb = 'grant' THEN
+        RETURN holdfast.grant(h, args, clock, cutoff);
+    ELSIF verb = 'revoke' THEN
+        RETURN holdfast.revoke(h, holdfast.number(args[1]), cutoff);
+    ELSIF verb = 'renew' THEN
+        RETURN holdfast.renew(h, holdfast.number(args[1]), clock, cutoff);
+    ELSIF verb IN ('compact', 'raise', 'set-wait') THEN
+        RETURN holdfast.administer(h, verb, holdfast.number(args[1]));
+    END IF;
+    RETURN (h, holdfast.read(h, verb, args, clock, cutoff));
+END $$;
+
+-- Lock head, do the upkeep, and answer a request.
+CREATE FUNCTION holdfast.serve_locked(request bytea[]) RETURNS bytea[]
+LANGUAGE plpgsql AS $$
+DECLARE
+    clock timestamptz;
+    cutoff timestamptz;
+    h holdfast.head;
+    outcome holdfast.outcome;
+BEGIN
+    SELECT * INTO STRICT h FROM holdfast.head FOR UPDATE;
+    clock := clock_timestamp(); -- after the wait for the lock
+    IF NOT holdfast.is_current(h, request[1]) THEN
+        h := holdfast.take_over(h, holdfast.number(request[1]), clock);
+    END IF;
+    IF holdfast.has_unrecorded_standby(h, clock) THEN
+        h.standby_seen_at := clock;
+    END IF;
+    IF holdfast.may_expire(h, clock) THEN
+        h := holdfast.expire_leases(h, clock);
+        cutoff := CASE WHEN h.next_expiry <= clock THEN clock END;
+    END IF;
+    outcome := holdfast.dispatch(h, request[2], request[3:], clock, cutoff);
+    h := outcome.h;
+    IF h.trimmed < h.compacted THEN
+        h := holdfast.trim_changes(h);
+    END IF;
+    h.has_synced := h.has_synced AND current_setting('fsync') = 'on';
+    -- The row is updated even if it is unchanged. At isolation levels above READ COMMITTED, that
+    -- makes a concurrent request fail and retry instead of acting on an outdated snapshot.
+    UPDATE holdfast.head
+    SET (revision, compacted, trimmed, milestones, since_milestone, next_expiry, failover_wait_s,
+         recovery_end, started_at, location, timeline, has_synced, standby_seen_at) = ROW(h.*);
+    -- This lasts until the commit, unlike a SET clause.
+    IF current_setting('synchronous_commit') NOT IN ('on', 'remote_apply') THEN
+        PERFORM set_config('synchronous_commit', 'on', true);
+    END IF;
+    RETURN holdfast.reply(h, outcome.answer);
+END $$;
+
+-- Answer the request SEEN VERB ARGUMENTS... with STATUS REVISION RESULTS...
+--
+-- The settings make each statement use its index, whatever the statistics say, and be planned only
+-- once in a session. Unlike a bitmap scan, an index scan marks dead entries, so that later scans
+-- skip them. The high cost of the sorts and scans that remain would otherwise trigger JIT.
+CREATE FUNCTION holdfast.request_v1(request bytea[]) RETURNS bytea[]
+LANGUAGE plpgsql
+SET search_path = pg_catalog, pg_temp
+SET plan_cache_mode = force_generic_plan
+SET enable_seqscan = off
+SET enable_bitmapscan = off
+SET enable_sort = off
+SET max_parallel_workers_per_gather = 0
+SET jit = off
+AS $$
+DECLARE
+    reply bytea[];
+BEGIN
+    IF pg_is_in_recovery() THEN
+        RAISE read_only_sql_transaction USING
+            MESSAGE = 'the server is a read-only standby',
+            HINT = 'Connect to the primary, or list all servers in the URL.';
+    END IF;
+    IF request[2] IN ('run', 'watch', 'remaining', 'inspect') THEN
+        reply := holdfast.serve_unlocked(request);
+    END IF;
+    RETURN coalesce(reply, holdfast.serve_locked(request));
+END $$;
+
+COMMIT;
