@@ -29,7 +29,7 @@ struct page_file {
 	char name[NAME_BYTES];
 	sqlite3_file *db, *wal; /* files of real_vfs; NULL unless open */
 	struct page_index index;
-	int error; /* for page_file_take_error */
+	int error; /* for page_file_last_error */
 	uint32_t damaged_page;
 	int64_t frame_offset; /* of the frame header that was just written, or 0 */
 	uint32_t frame_page; /* the page number in that header */
@@ -409,7 +409,7 @@ int page_file_format(sqlite3 *db)
 	return sqlite3_file_control(db, NULL, SQLITE_FCNTL_RESERVE_BYTES, &trailer_bytes);
 }
 
-int page_file_take_error(struct page_file *pages, struct err *err)
+int page_file_last_error(struct page_file *pages, struct err *err)
 {
 	int error = pages->error;
 

@@ -26,14 +26,14 @@ void page_file_free(struct page_file *pages); /* NULL is accepted */
 /* Open the connection, as sqlite3_open_v2 does. Return an SQLite result code. */
 int page_file_open(struct page_file *pages, const char *path, int flags, struct sqlite3 **out);
 
-/* Set the page layout of an empty database, before its first write. Return an SQLite result code. */
+/* Set the page layout of an empty database before its first write. Return an SQLite result code. */
 int page_file_format(struct sqlite3 *db);
 
 /*
  * Explain why an SQLite call failed, and forget the reason. Return -EBADMSG for a damaged page,
  * -EPROTO for a database without checksums, or 0 if this module did not cause the failure.
  */
-int page_file_take_error(struct page_file *pages, struct err *err)
+int page_file_last_error(struct page_file *pages, struct err *err)
 	__attribute__((warn_unused_result));
 
 /*

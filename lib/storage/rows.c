@@ -129,7 +129,7 @@ static int fail_locked(struct err *err)
 static int rows_fail(struct rows *rows, int code, struct err *err)
 {
 	int cause = errno, opening = sqlite3_system_errno(rows->db);
-	int r = page_file_take_error(rows->pages, err);
+	int r = page_file_last_error(rows->pages, err);
 
 	if (r < 0)
 		return r;
@@ -330,7 +330,7 @@ static int set_pragma(struct rows *rows, const char *name, uint32_t value, struc
 	return rows_execute(rows, text, err);
 }
 
-/* Record this process's commit in the mark. After an error the mark is behind, which is harmless. */
+/* Record this process's commit in the mark. After an error it is behind, which is harmless. */
 static void update_mark(struct rows *rows)
 {
 	bool is_synced = page_file_is_synced(rows->pages);

@@ -39,7 +39,7 @@ char *shared_file_sibling_path(const char *path, const char *suffix);
 int shared_file_make_parents(const char *path, struct err *err) __attribute__((warn_unused_result));
 
 /*
- * Rename a corrupt file, its WAL and its WAL index, and log a warning with the new name. Return 0 or
+ * Rename a corrupt file with its WAL and WAL index, and warn with the new name. Return 0 or
  * a negative errno. The caller must then create the new file, which the warning announces. Unless
  * aside_out is NULL, it receives the new name, which the caller frees with mem_free.
  */
