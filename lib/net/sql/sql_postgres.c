@@ -5,49 +5,14 @@
  * Rows are fetched in single-row mode, so a large result needs little memory.
  */
 #include <errno.h>
-#include <libpq-fe.h>
 #include <string.h>
 
 #include "base/assert.h"
 #include "base/mem.h"
+#include "net/sql/pq_library.h"
 #include "net/sql/sql_session.h"
-#include "os/dynlib.h"
 
 #include "base/banned.h"
-
-/* One list generates both the function pointers and the symbol names. */
-#define PQ_FUNCTIONS(X) \
-	X(PQconninfoParse) \
-	X(PQconninfoFree) \
-	X(PQfreemem) \
-	X(PQconnectStartParams) \
-	X(PQconnectPoll) \
-	X(PQsetnonblocking) \
-	X(PQsetNoticeReceiver) \
-	X(PQsocket) \
-	X(PQstatus) \
-	X(PQerrorMessage) \
-	X(PQsendQuery) \
-	X(PQsetSingleRowMode) \
-	X(PQflush) \
-	X(PQconsumeInput) \
-	X(PQisBusy) \
-	X(PQgetResult) \
-	X(PQresultStatus) \
-	X(PQcmdStatus) \
-	X(PQtransactionStatus) \
-	X(PQresultErrorField) \
-	X(PQnfields) \
-	X(PQgetisnull) \
-	X(PQgetvalue) \
-	X(PQclear) \
-	X(PQfinish)
-
-static struct {
-	PQ_FUNCTIONS(DYNLIB_MEMBER)
-} pq;
-static const char *const functions[] = { PQ_FUNCTIONS(DYNLIB_NAME) NULL };
-static struct dynlib library = DYNLIB_INIT(functions, &pq, "libpq5", "libpq.so.5");
 
 enum {
 	COLUMNS_MAX = 16 /* columns passed to on_row */
@@ -58,76 +23,32 @@ struct postgres {
 	PGconn *db;
 };
 
-/*
- * libpq ends the password of a URI at its first '@' or '/', and takes the rest for a host, port or
- * database, which its error messages then quote.
- */
-static bool has_ambiguous_password(const char *address)
-{
-	const char *rest;
-
-	if (strncmp(address, "postgres://", 11) != 0 && strncmp(address, "postgresql://", 13) != 0)
-		return false;
-	rest = strstr(address, "://") + 3;
-	rest += strcspn(rest, "@/");
-	return *rest != '\0' && rest[1 + strcspn(rest + 1, "@?")] == '@';
-}
-
-static int check(const char *address, struct err *err)
-{
-	PQconninfoOption *options;
-	char *why = NULL;
-	int r;
-
-	if (dynlib_load(&library, err) < 0)
-		return -ELIBACC;
-	if (has_ambiguous_password(address))
-		return err_set(
-			err, -EINVAL,
-			"malformed connection URI: write '@' as %%40 and '/' as %%2F in a name "
-			"or password");
-	options = pq.PQconninfoParse(address, &why);
-	if (options != NULL) {
-		pq.PQconninfoFree(options);
-		return 0;
-	}
-	/* The message of libpq quotes parts of the address. */
-	if (why == NULL || strchr(address, '@') != NULL || strcasestr(address, "password") != NULL)
-		r = err_set(
-			err, -EINVAL,
-			"malformed connection string (not shown, as it may contain a password)");
-	else
-		r = err_set(err, -EINVAL, "%.*s", (int)strcspn(why, "\n"), why);
-	pq.PQfreemem(why);
-	return r;
-}
-
 /* --- Results. */
 
 static void pass_row(struct postgres *p, const PGresult *row)
 {
 	const char *values[COLUMNS_MAX];
-	int count = pq.PQnfields(row);
+	int count = pq->PQnfields(row);
 
 	if (p->s.call.on_row == NULL)
 		return;
 	if (count > COLUMNS_MAX)
 		count = COLUMNS_MAX;
 	for (int i = 0; i < count; i++)
-		values[i] = pq.PQgetisnull(row, 0, i) ? NULL : pq.PQgetvalue(row, 0, i);
+		values[i] = pq->PQgetisnull(row, 0, i) ? NULL : pq->PQgetvalue(row, 0, i);
 	p->s.call.on_row(p->s.call.arg, values, (size_t)count);
 }
 
 static void note_error(struct postgres *p, const PGresult *result)
 {
-	const char *state = pq.PQresultErrorField(result, PG_DIAG_SQLSTATE);
-	const char *text = pq.PQresultErrorField(result, PG_DIAG_MESSAGE_PRIMARY);
-	const char *hint = pq.PQresultErrorField(result, PG_DIAG_MESSAGE_HINT);
-	const char *severity = pq.PQresultErrorField(result, PG_DIAG_SEVERITY_NONLOCALIZED);
+	const char *state = pq->PQresultErrorField(result, PG_DIAG_SQLSTATE);
+	const char *text = pq->PQresultErrorField(result, PG_DIAG_MESSAGE_PRIMARY);
+	const char *hint = pq->PQresultErrorField(result, PG_DIAG_MESSAGE_HINT);
+	const char *severity = pq->PQresultErrorField(result, PG_DIAG_SEVERITY_NONLOCALIZED);
 	struct err both;
 
 	if (text == NULL)
-		text = pq.PQerrorMessage(p->db);
+		text = pq->PQerrorMessage(p->db);
 	(void)err_set(&both, -EIO, hint != NULL ? "%s (%s)" : "%s", text, hint);
 	sql_session_fail(&p->s, state, 0, both.text);
 	/* After FATAL or PANIC, the server closes the session. */
@@ -137,7 +58,7 @@ static void note_error(struct postgres *p, const PGresult *result)
 
 static bool is_commit_or_prepare(PGresult *result)
 {
-	const char *tag = pq.PQcmdStatus(result);
+	const char *tag = pq->PQcmdStatus(result);
 
 	return strcmp(tag, "COMMIT") == 0 || strcmp(tag, "PREPARE TRANSACTION") == 0;
 }
@@ -148,7 +69,7 @@ static bool use_result(struct postgres *p, PGresult *result)
 	bool can_go_on = true;
 
 	/* The cast silences -Wswitch-enum, because the set of statuses grows with libpq. */
-	switch ((int)pq.PQresultStatus(result)) {
+	switch ((int)pq->PQresultStatus(result)) {
 	case PGRES_SINGLE_TUPLE:
 		pass_row(p, result);
 		break;
@@ -169,7 +90,7 @@ static bool use_result(struct postgres *p, PGresult *result)
 		note_error(p, result);
 		break;
 	}
-	pq.PQclear(result);
+	pq->PQclear(result);
 	return can_go_on;
 }
 
@@ -177,19 +98,19 @@ static bool use_result(struct postgres *p, PGresult *result)
 
 static void end(struct postgres *p)
 {
-	sql_session_end(&p->s, pq.PQerrorMessage(p->db));
+	sql_session_end(&p->s, pq->PQerrorMessage(p->db));
 }
 
 static void on_event(void *arg, unsigned events);
 
 static void send_rest(struct postgres *p)
 {
-	int r = pq.PQflush(p->db);
+	int r = pq->PQflush(p->db);
 
 	if (r < 0)
 		end(p);
 	else
-		sql_session_wait(&p->s, pq.PQsocket(p->db),
+		sql_session_wait(&p->s, pq->PQsocket(p->db),
 				 LOOP_READABLE | (r > 0 ? LOOP_WRITABLE : 0U), on_event);
 }
 
@@ -197,11 +118,11 @@ static void send_call(struct postgres *p)
 {
 	const char *text = p->s.call.text;
 
-	if (!pq.PQsendQuery(p->db, text != NULL ? text : "DISCARD ALL")) {
+	if (!pq->PQsendQuery(p->db, text != NULL ? text : "DISCARD ALL")) {
 		end(p);
 		return;
 	}
-	(void)pq.PQsetSingleRowMode(p->db); /* cannot fail directly after PQsendQuery */
+	(void)pq->PQsetSingleRowMode(p->db); /* cannot fail directly after PQsendQuery */
 	send_rest(p);
 }
 
@@ -211,7 +132,7 @@ static void on_event(void *arg, unsigned events)
 	struct postgres *p = arg;
 	PGresult *result;
 
-	if (!pq.PQconsumeInput(p->db) || pq.PQstatus(p->db) == CONNECTION_BAD) {
+	if (!pq->PQconsumeInput(p->db) || pq->PQstatus(p->db) == CONNECTION_BAD) {
 		end(p);
 		return;
 	}
@@ -219,14 +140,14 @@ static void on_event(void *arg, unsigned events)
 		return;
 	if (events & LOOP_WRITABLE)
 		send_rest(p);
-	while (!p->s.is_finished && !pq.PQisBusy(p->db)) {
-		result = pq.PQgetResult(p->db);
+	while (!p->s.is_finished && !pq->PQisBusy(p->db)) {
+		result = pq->PQgetResult(p->db);
 		if (result != NULL && use_result(p, result))
 			continue;
-		if (p->s.outcome == SQL_DONE && pq.PQtransactionStatus(p->db) == PQTRANS_IDLE)
+		if (p->s.outcome == SQL_DONE && pq->PQtransactionStatus(p->db) == PQTRANS_IDLE)
 			p->s.has_left_transaction = true;
 		if (result != NULL || p->s.outcome == SQL_LOST ||
-		    pq.PQstatus(p->db) == CONNECTION_BAD)
+		    pq->PQstatus(p->db) == CONNECTION_BAD)
 			end(p);
 		else
 			sql_session_answer(&p->s);
@@ -241,14 +162,14 @@ static void on_connecting(void *arg, unsigned events)
 
 	(void)events; /* only one event is polled at a time */
 	sql_session_unwatch(&p->s);
-	status = pq.PQconnectPoll(p->db);
+	status = pq->PQconnectPoll(p->db);
 	if (status == PGRES_POLLING_READING || status == PGRES_POLLING_WRITING) {
-		sql_session_wait(&p->s, pq.PQsocket(p->db),
+		sql_session_wait(&p->s, pq->PQsocket(p->db),
 				 status == PGRES_POLLING_READING ? LOOP_READABLE : LOOP_WRITABLE,
 				 on_connecting);
 		return;
 	}
-	if (status != PGRES_POLLING_OK || pq.PQsetnonblocking(p->db, 1) != 0) {
+	if (status != PGRES_POLLING_OK || pq->PQsetnonblocking(p->db, 1) != 0) {
 		end(p);
 		return;
 	}
@@ -256,7 +177,7 @@ static void on_connecting(void *arg, unsigned events)
 	if (p->s.call.on_answer != NULL)
 		send_call(p);
 	else
-		sql_session_wait(&p->s, pq.PQsocket(p->db), LOOP_READABLE, on_event);
+		sql_session_wait(&p->s, pq->PQsocket(p->db), LOOP_READABLE, on_event);
 }
 
 static void ignore_notice(void *arg, const PGresult *notice)
@@ -274,13 +195,13 @@ static struct sql_session *connect_session(struct loop *loop, const char *addres
 	struct postgres *p = mem_zalloc(1, sizeof(*p));
 
 	sql_session_init(&p->s, loop);
-	p->db = pq.PQconnectStartParams(names, values, 1);
+	p->db = pq->PQconnectStartParams(names, values, 1);
 	assert(p->db != NULL); /* fails only if out of memory */
-	pq.PQsetNoticeReceiver(p->db, ignore_notice, NULL);
-	if (pq.PQstatus(p->db) == CONNECTION_BAD)
+	pq->PQsetNoticeReceiver(p->db, ignore_notice, NULL);
+	if (pq->PQstatus(p->db) == CONNECTION_BAD)
 		end(p);
 	else
-		sql_session_wait(&p->s, pq.PQsocket(p->db), LOOP_WRITABLE, on_connecting);
+		sql_session_wait(&p->s, pq->PQsocket(p->db), LOOP_WRITABLE, on_connecting);
 	return &p->s;
 }
 
@@ -298,12 +219,12 @@ static void disconnect(struct sql_session *s)
 	if (s == NULL)
 		return;
 	sql_session_release(s); /* before its descriptor is closed */
-	pq.PQfinish(p->db);
+	pq->PQfinish(p->db);
 	mem_free(p);
 }
 
 const struct sql_driver sql_postgres = {
-	.check = check,
+	.check = pq_library_check_address,
 	.connect = connect_session,
 	.run = run,
 	.is_open = sql_session_is_open,

@@ -1,0 +1,63 @@
+/*
+ * The library is shared by the participants of tpc-coord and by postgres:// stores.
+ */
+#include "net/sql/pq_library.h"
+
+#include <errno.h>
+#include <stdbool.h>
+#include <string.h>
+
+#include "base/banned.h"
+
+static struct pq_library functions;
+static const char *const names[] = { PQ_FUNCTIONS(DYNLIB_NAME) NULL };
+static struct dynlib library = DYNLIB_INIT(names, &functions, "libpq5", "libpq.so.5");
+
+const struct pq_library *const pq = &functions;
+
+/*
+ * libpq ends the password of a URI at its first '@' or '/', and takes the rest for a host, port or
+ * database, which its error messages then quote.
+ */
+static bool has_ambiguous_password(const char *address)
+{
+	const char *rest;
+
+	if (strncmp(address, "postgres://", 11) != 0 && strncmp(address, "postgresql://", 13) != 0)
+		return false;
+	rest = strstr(address, "://") + 3;
+	rest += strcspn(rest, "@/");
+	/* Without a path, an '@' in a password parameter also ends the user information. */
+	if (*rest == '@' && memmem(address, (size_t)(rest - address), "password=", 9) != NULL)
+		return true;
+	return *rest != '\0' && rest[1 + strcspn(rest + 1, "@?")] == '@';
+}
+
+int pq_library_check_address(const char *address, struct err *err)
+{
+	PQconninfoOption *options;
+	char *why = NULL;
+	int r;
+
+	if (dynlib_load(&library, err) < 0)
+		return -ELIBACC;
+	if (has_ambiguous_password(address))
+		return err_set(
+			err, -EINVAL,
+			"malformed connection URI: write '@' as %%40 and '/' as %%2F in a name "
+			"or password");
+	options = pq->PQconninfoParse(address, &why);
+	if (options != NULL) {
+		pq->PQconninfoFree(options);
+		return 0;
+	}
+	/* The message of libpq quotes parts of the address. */
+	if (why == NULL || strchr(address, '@') != NULL || strcasestr(address, "password") != NULL)
+		r = err_set(
+			err, -EINVAL,
+			"malformed connection string (not shown, as it may contain a password)");
+	else
+		r = err_set(err, -EINVAL, "%.*s", (int)strcspn(why, "\n"), why);
+	pq->PQfreemem(why);
+	return r;
+}

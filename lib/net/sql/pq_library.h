@@ -1,0 +1,61 @@
+/*
+ * Loads libpq, the client library of PostgreSQL, on first use.
+ */
+#ifndef NET_SQL_PQ_LIBRARY_H
+#define NET_SQL_PQ_LIBRARY_H
+
+#include <libpq-fe.h>
+
+#include "base/err.h"
+#include "os/dynlib.h"
+
+/* One list generates both the function pointers and the symbol names. */
+#define PQ_FUNCTIONS(X) \
+	X(PQconninfoParse) \
+	X(PQconninfoFree) \
+	X(PQfreemem) \
+	X(PQconnectStartParams) \
+	X(PQconnectPoll) \
+	X(PQsetnonblocking) \
+	X(PQsetNoticeReceiver) \
+	X(PQsocket) \
+	X(PQstatus) \
+	X(PQerrorMessage) \
+	X(PQsendQuery) \
+	X(PQsetSingleRowMode) \
+	X(PQflush) \
+	X(PQconsumeInput) \
+	X(PQisBusy) \
+	X(PQgetResult) \
+	X(PQresultStatus) \
+	X(PQcmdStatus) \
+	X(PQtransactionStatus) \
+	X(PQresultErrorField) \
+	X(PQnfields) \
+	X(PQgetisnull) \
+	X(PQgetvalue) \
+	X(PQconninfo) \
+	X(PQhost) \
+	X(PQport) \
+	X(PQsetErrorVerbosity) \
+	X(PQsendQueryParams) \
+	X(PQntuples) \
+	X(PQgetlength) \
+	X(PQclear) \
+	X(PQfinish)
+
+struct pq_library {
+	PQ_FUNCTIONS(DYNLIB_MEMBER)
+};
+
+/* The functions of libpq, which may be called once pq_library_check_address has succeeded. */
+extern const struct pq_library *const pq;
+
+/*
+ * Load the library, and check the syntax of a connection string or URI. Return 0, -ELIBACC if the
+ * library is not installed, or -EINVAL. The message never contains a password.
+ */
+int pq_library_check_address(const char *address, struct err *err)
+	__attribute__((warn_unused_result));
+
+#endif
