@@ -1,0 +1,247 @@
+/*
+ * A write whose reply is lost has an unknown outcome, so it must not be sent on a connection that
+ * is already dead. A server that has closed the connection makes its socket readable. A firewall
+ * that has forgotten it gives no sign, so a connection that was idle is tested with a read first.
+ */
+#include "client/database/database_client.h"
+
+#include <inttypes.h>
+#include <poll.h>
+#include <unistd.h>
+
+#include "base/backoff.h"
+#include "os/clock.h"
+#include "os/random.h"
+
+#include "base/banned.h"
+
+enum {
+	IDLE_MS = 2000, /* a connection is tested before a write after this long without a reply */
+	RETRY_FIRST_MS = 20,
+	RETRY_MAX_MS = 1000,
+	/* If no server has ever responded, a wrong address is more likely than an outage. */
+	FIRST_CONTACT_ATTEMPTS = 4,
+	RECOVERY_RETRY_MS = 4000
+};
+
+/* Return a random time from half of ms to ms, so that clients do not retry together. */
+static uint64_t jitter(uint64_t ms)
+{
+	uint64_t bits;
+
+	random_fill(&bits, sizeof(bits));
+	return ms - bits % (ms / 2 + 1);
+}
+
+static bool is_readable(int fd)
+{
+	struct pollfd p = { .fd = fd, .events = POLLIN };
+
+	return fd >= 0 && poll(&p, 1, 0) > 0;
+}
+
+bool database_client_pause(const struct database_client *c, uint64_t until_ms)
+{
+	struct pollfd wake = { .fd = c->store.wake_fd, .events = POLLIN };
+
+	for (uint64_t now_ms = clock_now_ms(); now_ms < until_ms; now_ms = clock_now_ms())
+		if (poll(&wake, 1, until_ms - now_ms > 1000 ? 1000 : (int)(until_ms - now_ms)) > 0)
+			return false;
+	return !is_readable(wake.fd);
+}
+
+/* --- The connection. */
+
+static bool is_connected(const struct database_client *c)
+{
+	return c->driver->ops->socket(c->driver) >= 0;
+}
+
+void database_client_disconnect(struct database_client *c)
+{
+	pid_t pid = getpid();
+
+	c->driver->ops->disconnect(c->driver, pid != c->pid);
+	c->pid = pid;
+}
+
+/* Return the time halfway to the deadline, which leaves time to try a new connection. */
+static uint64_t halfway_ms(const struct database_client *c)
+{
+	uint64_t now_ms = clock_now_ms();
+
+	return now_ms < c->deadline_ms ? c->deadline_ms - (c->deadline_ms - now_ms) / 2 : now_ms;
+}
+
+static bool answers_probe(struct database_client *c)
+{
+	const struct span fields[] = { c->request.fields[0], SPAN_LITERAL("remaining"),
+				       SPAN_LITERAL("1") };
+	struct database_call call = { .request = { fields, sizeof(fields) / sizeof(fields[0]) },
+				      .deadline_ms = halfway_ms(c),
+				      .wake_fd = c->store.wake_fd };
+	struct database_fields ignored;
+
+	return c->driver->ops->call(c->driver, &call, &ignored, NULL) == DATABASE_ANSWERED;
+}
+
+static void discard_dead_connection(struct database_client *c)
+{
+	bool needs_probe = c->effect == DATABASE_WRITE && clock_now_ms() - c->answered_ms > IDLE_MS;
+
+	if (c->pid != getpid() || is_readable(c->driver->ops->socket(c->driver)) ||
+	    (needs_probe && is_connected(c) && !answers_probe(c)))
+		database_client_disconnect(c);
+}
+
+/* --- Requests. */
+
+void database_client_begin(struct database_client *c, const char *verb)
+{
+	database_request_begin(&c->request, c->seen, verb);
+	c->deadline_ms = clock_now_ms() + c->timeout_ms;
+}
+
+static enum database_outcome attempt(struct database_client *c, struct database_fields *reply_out,
+				     struct err *err)
+{
+	struct database_call call = { .request = { c->request.fields, c->request.count },
+				      .deadline_ms = c->deadline_ms,
+				      .wake_fd = c->store.wake_fd };
+	enum database_outcome outcome;
+
+	discard_dead_connection(c);
+	if (is_readable(call.wake_fd)) {
+		err_set(err, 0, "interrupted");
+		return DATABASE_UNREACHABLE;
+	}
+	if (c->effect != DATABASE_WRITE && is_connected(c))
+		call.deadline_ms = halfway_ms(c);
+	outcome = c->driver->ops->call(c->driver, &call, reply_out, err);
+	if (outcome == DATABASE_INTERRUPTED || outcome == DATABASE_UNREACHABLE)
+		database_client_disconnect(c);
+	if (outcome == DATABASE_BUSY)
+		c->store.has_responded = true;
+	return outcome;
+}
+
+static bool may_retry(const struct database_client *c, enum database_outcome outcome,
+		      uint64_t attempts)
+{
+	if (outcome == DATABASE_INTERRUPTED)
+		return c->effect != DATABASE_WRITE;
+	if (outcome == DATABASE_UNREACHABLE)
+		return c->store.has_responded || attempts < FIRST_CONTACT_ATTEMPTS;
+	return outcome == DATABASE_BUSY;
+}
+
+static enum store_result report_malformed(struct database_client *c, struct err *err)
+{
+	database_client_disconnect(c);
+	c->reply = (struct database_reply){ .error = KV_OK };
+	err_set(err, 0, "store %s: malformed reply", c->driver->name);
+	return c->effect == DATABASE_READ ? STORE_UNAVAILABLE : STORE_UNKNOWN;
+}
+
+enum store_result database_client_report_recovery(const struct database_client *c, struct err *err)
+{
+	err_set(err, 0,
+		"store %s: recovering from a failover or restart: no lock is granted for another "
+		"%" PRIu64 " s, until holders that the server may have forgotten have expired",
+		c->driver->name, (store_recovery_ms(&c->store) + 999) / 1000);
+	return STORE_UNAVAILABLE;
+}
+
+/* Many clients may be waiting for the end of the period, so they ask rarely and disconnect. */
+static void note_recovery(struct database_client *c)
+{
+	uint64_t left_ms = c->reply.recovery_ms, pause_ms = jitter(RECOVERY_RETRY_MS);
+
+	c->store.has_responded = true;
+	c->store.recovery_end_ms = c->answered_ms + left_ms;
+	c->next_grant_ms = c->answered_ms + (left_ms < pause_ms ? left_ms : pause_ms);
+	if (c->driver->ops->has_scarce_connections)
+		database_client_disconnect(c);
+}
+
+static enum store_result accept_reply(struct database_client *c, struct database_fields fields,
+				      struct err *err)
+{
+	struct database_reply *reply = &c->reply;
+
+	if (!database_reply_begin(reply, fields))
+		return report_malformed(c, err);
+	c->answered_ms = clock_now_ms();
+	c->replies++;
+	c->seen = reply->revision > c->seen ? reply->revision : c->seen;
+	switch (reply->status) {
+	case DATABASE_STATUS_OK:
+		c->store.has_responded = true;
+		return STORE_DONE;
+	case DATABASE_STATUS_ERROR:
+		c->store.has_responded = true;
+		err_set(err, 0, "%s", kv_error_text(reply->error));
+		return STORE_REFUSED;
+	case DATABASE_STATUS_TTL:
+		err_set(err, 0, "the TTL of a lock cannot exceed the failover wait");
+		return STORE_REFUSED;
+	case DATABASE_STATUS_RECOVERING:
+		note_recovery(c);
+		return database_client_report_recovery(c, err);
+	case DATABASE_STATUS_UNSAFE:
+		break;
+	}
+	err_set(err, 0,
+		"store %s: %.*s; hint: change the server's configuration, or add "
+		"?accept_data_loss=yes to the URL",
+		c->driver->name, (int)reply->reason.len, reply->reason.data);
+	return STORE_UNAVAILABLE;
+}
+
+static enum store_result result_of_failure(enum database_outcome outcome)
+{
+	if (outcome == DATABASE_DENIED)
+		return STORE_DENIED;
+	if (outcome == DATABASE_FULL)
+		return STORE_FULL;
+	return outcome == DATABASE_REFUSED ? STORE_REFUSED : STORE_UNAVAILABLE;
+}
+
+enum store_result database_client_send(struct database_client *c, enum database_effect effect,
+				       struct err *err)
+{
+	enum database_outcome outcome;
+	bool was_sent = false;
+
+	c->effect = effect;
+	c->reply = (struct database_reply){ .error = KV_OK };
+	c->is_outage = false;
+	for (uint64_t retries = 0;; retries++) {
+		struct database_fields fields;
+		uint64_t retry_ms;
+
+		outcome = attempt(c, &fields, err);
+		if (outcome == DATABASE_ANSWERED)
+			return accept_reply(c, fields, err);
+		was_sent = was_sent || outcome == DATABASE_INTERRUPTED;
+		if (!may_retry(c, outcome, retries + 1))
+			break;
+		/* The last attempt needs some time too, or its timeout would hide the reason. */
+		retry_ms =
+			clock_now_ms() + jitter(backoff_ms(RETRY_FIRST_MS, RETRY_MAX_MS, retries));
+		if (retry_ms >= halfway_ms(c) || !database_client_pause(c, retry_ms))
+			break;
+	}
+	c->is_outage = outcome == DATABASE_INTERRUPTED || outcome == DATABASE_UNREACHABLE ||
+		       outcome == DATABASE_BUSY;
+	err_wrap(err, 0, "store %s", c->driver->name);
+	return was_sent && effect != DATABASE_READ ? STORE_UNKNOWN : result_of_failure(outcome);
+}
+
+enum store_result database_client_finish(struct database_client *c, enum store_result result,
+					 struct err *err)
+{
+	if (result == STORE_DONE && !database_reply_is_complete(&c->reply))
+		return report_malformed(c, err);
+	return result;
+}

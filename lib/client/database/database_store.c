@@ -1,0 +1,237 @@
+/*
+ * Each function of the store interface is one request of the protocol in docs/PROTOCOLS.md.
+ */
+#include "client/database/database_store.h"
+
+#include <inttypes.h>
+#include <unistd.h>
+
+#include "base/mem.h"
+#include "client/database/database_client.h"
+#include "client/database/database_watch.h"
+#include "core/kv/limit.h"
+#include "os/clock.h"
+#include "os/random.h"
+
+#include "base/banned.h"
+
+static struct database_client *as_client(struct store *s)
+{
+	return (struct database_client *)s; /* store is the first member */
+}
+
+static enum store_result refuse(enum kv_error error, struct err *err)
+{
+	err_set(err, 0, "%s", kv_error_text(error));
+	return STORE_REFUSED;
+}
+
+/* Start a request whose first argument is a number. */
+static struct database_client *begin(struct store *s, const char *verb, uint64_t number)
+{
+	struct database_client *c = as_client(s);
+
+	database_client_begin(c, verb);
+	database_request_add_number(&c->request, number);
+	return c;
+}
+
+/* Send a request that has no results. */
+static enum store_result send_command(struct database_client *c, enum database_effect effect,
+				      struct err *err)
+{
+	return database_client_finish(c, database_client_send(c, effect, err), err);
+}
+
+/* --- Programs. */
+
+static enum database_effect effect_of(const struct kv_program *program)
+{
+	for (size_t i = 0; i < program->op_count; i++)
+		if (program->ops[i].type == KV_OP_PUT || program->ops[i].type == KV_OP_DELETE)
+			return DATABASE_WRITE;
+	return DATABASE_READ;
+}
+
+static enum store_result run(struct store *s, const struct kv_program *program,
+			     struct kv_reply *reply, struct err *err)
+{
+	struct database_client *c = as_client(s);
+	struct kv_program linked = *program;
+	enum store_result result;
+
+	database_client_begin(c, "run");
+	reply->error = kv_program_check(&linked);
+	if (reply->error == KV_OK)
+		reply->error = database_request_add_program(&c->request, &linked);
+	if (reply->error != KV_OK)
+		return refuse(reply->error, err);
+	result = database_client_send(c, effect_of(&linked), err);
+	reply->error = c->reply.error;
+	reply->revision = c->reply.revision;
+	if (result == STORE_DONE)
+		database_reply_program(&c->reply, &linked, reply);
+	return database_client_finish(c, result, err);
+}
+
+static enum store_result compact(struct store *s, uint64_t revision, struct err *err)
+{
+	/* A repeated compaction would fail as already compacted. */
+	return send_command(begin(s, "compact", revision), DATABASE_WRITE, err);
+}
+
+static enum store_result raise_revision(struct store *s, uint64_t revision, struct err *err)
+{
+	return send_command(begin(s, "raise", revision), DATABASE_IDEMPOTENT, err);
+}
+
+/* --- Leases. */
+
+/* Return an ID below INT64_MAX, which stands for all numbers that are too large to send. */
+static uint64_t random_lease_id(void)
+{
+	uint64_t bits;
+
+	random_fill(&bits, sizeof(bits));
+	return 1 + bits % (INT64_MAX - 1);
+}
+
+static enum store_result grant_lease(struct store *s, uint64_t *ttl_s, uint64_t *lease_out,
+				     struct err *err)
+{
+	bool is_lock = s->owner == STORE_PROCESS || s->owner == STORE_HOST;
+	bool is_keys = s->owner == STORE_KEYS;
+	uint64_t id = random_lease_id(), granted_s = *ttl_s == 0 ? 1 : *ttl_s;
+	struct database_client *c = begin(s, "grant", id);
+	enum store_result result;
+
+	if (granted_s > LIMIT_LEASE_S)
+		return refuse(KV_ERR_LEASE_TTL_TOO_LARGE, err);
+	if (!is_keys && clock_now_ms() < c->next_grant_ms)
+		return database_client_report_recovery(c, err);
+	database_request_add_number(&c->request, granted_s);
+	database_request_add(&c->request, span_str(is_lock ? "lock" : is_keys ? "keys" : "plain"));
+	/* A lease whose ID the caller never learns has no keys, so nothing is in doubt. */
+	result = send_command(c, DATABASE_READ, err);
+	if (c->reply.status == DATABASE_STATUS_TTL)
+		err_set(err, 0,
+			"store %s: a TTL of %" PRIu64 " s exceeds the failover wait of %" PRIu64
+			" s; hint: use a shorter TTL, or raise the wait for all clients with "
+			"'paxosctl failover-wait %" PRIu64 "s'",
+			c->driver->name, granted_s, c->reply.ttl_s, granted_s);
+	if (result != STORE_DONE)
+		return result;
+	if (is_lock)
+		c->lock_leases++;
+	if (!is_keys)
+		s->recovery_end_ms = 0;
+	*ttl_s = granted_s;
+	*lease_out = id;
+	return STORE_DONE;
+}
+
+static enum store_result renew_lease(struct store *s, uint64_t lease, uint64_t *ttl_s_out,
+				     struct err *err)
+{
+	struct database_client *c = begin(s, "renew", lease);
+	/* The caller relies only on renewals that were acknowledged. */
+	enum store_result result = database_client_send(c, DATABASE_READ, err);
+
+	if (result == STORE_DONE)
+		*ttl_s_out = database_reply_number(&c->reply, LIMIT_LEASE_S);
+	return database_client_finish(c, result, err);
+}
+
+static enum store_result revoke_lease(struct store *s, uint64_t lease, struct err *err)
+{
+	struct database_client *c = begin(s, "revoke", lease);
+
+	if (c->lock_leases > 0)
+		c->lock_leases--;
+	return send_command(c, DATABASE_IDEMPOTENT, err);
+}
+
+static enum store_result lease_remaining(struct store *s, uint64_t lease, uint64_t *ttl_s_out,
+					 uint64_t *left_s_out, struct err *err)
+{
+	struct database_client *c = begin(s, "remaining", lease);
+	enum store_result result = database_client_send(c, DATABASE_READ, err);
+
+	if (result == STORE_DONE) {
+		*ttl_s_out = database_reply_number(&c->reply, LIMIT_LEASE_S);
+		*left_s_out = (database_reply_number(&c->reply, INT64_MAX) + 999) / 1000;
+	}
+	return database_client_finish(c, result, err);
+}
+
+/* --- Durability and failover. */
+
+static enum store_result inspect(struct store *s, struct store_info *out, struct err *err)
+{
+	struct database_client *c = as_client(s);
+	enum store_result result;
+
+	database_client_begin(c, "inspect");
+	result = database_client_send(c, DATABASE_READ, err);
+	if (result == STORE_DONE)
+		database_reply_info(&c->reply, c->driver->ops->product, out);
+	return database_client_finish(c, result, err);
+}
+
+static enum store_result set_failover_wait(struct store *s, uint64_t wait_s, struct err *err)
+{
+	struct database_client *c = begin(s, "set-wait", wait_s);
+	enum store_result result;
+
+	if (wait_s == 0 || wait_s > LIMIT_LEASE_S) {
+		err_set(err, 0, "the failover wait must be between 1 second and 366 days");
+		return STORE_REFUSED;
+	}
+	result = send_command(c, DATABASE_WRITE, err);
+	if (c->reply.status == DATABASE_STATUS_TTL)
+		err_set(err, 0,
+			"store %s: a lock has a TTL of %" PRIu64 " s, and the failover wait cannot "
+			"be shorter; hint: try again when that lock has been released",
+			c->driver->name, c->reply.ttl_s);
+	return result;
+}
+
+/* --- The store. */
+
+static void free_store(struct store *s)
+{
+	struct database_client *c = as_client(s);
+
+	database_client_disconnect(c);
+	c->driver->ops->end(c->driver);
+	database_request_release(&c->request);
+	mem_free(c);
+}
+
+static const struct store_backend backend = {
+	.end = free_store,
+	.run = run,
+	.lease_grant = grant_lease,
+	.lease_renew = renew_lease,
+	.lease_revoke = revoke_lease,
+	.lease_remaining = lease_remaining,
+	.compact = compact,
+	.raise_revision = raise_revision,
+	.inspect = inspect,
+	.set_failover_wait = set_failover_wait,
+	.watch_open = database_watch_open,
+	.watch_next = database_watch_next,
+	.watch_free = database_watch_free,
+};
+
+struct store *database_store_new(struct database_driver *driver, uint64_t timeout_ms)
+{
+	struct database_client *c = mem_zalloc(1, sizeof(*c));
+
+	c->store.backend = &backend;
+	c->store.wake_fd = -1;
+	c->driver = driver;
+	c->timeout_ms = timeout_ms;
+	c->pid = getpid();
+	return &c->store;
+}

@@ -1,0 +1,203 @@
+/*
+ * A watch polls, because notifications need a session, which a connection pooler does not provide.
+ * The interval depends on what the caller waits for:
+ *
+ * - In a queue, it is proportional to the caller's position. The first waiter notices a release at
+ *   once, and the others speed up as they approach the front, so a queue of n waiters costs only
+ *   about log n times as much as one waiter.
+ * - Otherwise, it grows with the time since the last event.
+ *
+ * Where connections are scarce, only the holder of a lock and the front of a queue keep theirs
+ * between polls. Connecting costs the server far more than a poll, so a watch also polls whenever
+ * another request, usually a renewal, has just been made.
+ */
+#include "client/database/database_watch.h"
+
+#include <inttypes.h>
+
+#include "base/arena.h"
+#include "base/mem.h"
+#include "base/num.h"
+#include "client/database/database_client.h"
+#include "os/clock.h"
+
+#include "base/banned.h"
+
+enum {
+	FRONT_MS = 40, /* the interval for each position at the front of a queue */
+	FRONT_POSITIONS = 2,
+	POSITION_MS = 75, /* the interval for each position further back */
+	QUEUE_MAX_MS = 5000,
+	QUIET_PART = 8, /* outside a queue, the interval is this fraction of the quiet time */
+	QUIET_MIN_MS = 20,
+	QUIET_MAX_MS = 500,
+	QUIET_CONNECTED_MS = 2000, /* after this quiet time, a scarce connection is closed */
+	DISCONNECTED_MS = 1000, /* the interval from then on */
+	OUTAGE_MS = 250 /* the minimum interval after a failure */
+};
+
+struct database_watch {
+	struct store_watch watch; /* must be first: the two are cast to each other */
+	struct database_client *client;
+	struct store_watch_options options; /* from_revision advances with each poll */
+	struct arena keys; /* the bytes of the ranges in options */
+	struct database_changes changes;
+	uint64_t active_ms; /* when the watch was opened or last had events */
+	uint64_t poll_ms; /* when the next poll is due; 0: at once */
+	uint64_t other_replies; /* the client's replies to other requests at the last poll */
+};
+
+static uint64_t clamp(uint64_t value, uint64_t min, uint64_t max)
+{
+	return value < min ? min : value > max ? max : value;
+}
+
+static bool is_in_queue(const struct database_watch *w)
+{
+	return w->options.queue_revision != 0;
+}
+
+static bool keeps_connection(const struct database_watch *w)
+{
+	if (!w->client->driver->ops->has_scarce_connections)
+		return true;
+	if (is_in_queue(w))
+		return w->changes.position <= FRONT_POSITIONS;
+	return w->client->lock_leases > 0 || clock_now_ms() - w->active_ms < QUIET_CONNECTED_MS;
+}
+
+static uint64_t interval_ms(const struct database_watch *w)
+{
+	uint64_t position = clamp(w->changes.position, 1, QUEUE_MAX_MS / POSITION_MS);
+
+	if (is_in_queue(w))
+		return position * (position <= FRONT_POSITIONS ? FRONT_MS : POSITION_MS);
+	if (!keeps_connection(w))
+		return DISCONNECTED_MS;
+	return clamp((clock_now_ms() - w->active_ms) / QUIET_PART, QUIET_MIN_MS, QUIET_MAX_MS);
+}
+
+/* Ask for the changes from a revision on, and give up at deadline_ms at the latest. */
+static enum store_result request_changes(struct database_watch *w, uint64_t from_revision,
+					 uint64_t deadline_ms, struct err *err)
+{
+	struct database_client *c = w->client;
+	uint64_t replies = c->replies;
+	enum store_result result;
+
+	database_client_begin(c, "watch");
+	c->deadline_ms = deadline_ms < c->deadline_ms ? deadline_ms : c->deadline_ms;
+	database_request_add_keys(&c->request, w->options.keys);
+	database_request_add_number(&c->request, from_revision);
+	database_request_add(&c->request, span_str(w->options.wants_prev ? "p" : ""));
+	database_request_add_keys(&c->request, w->options.queue);
+	database_request_add_number(&c->request, w->options.queue_revision);
+	result = database_client_send(c, DATABASE_READ, err);
+	if (result == STORE_DONE)
+		database_reply_changes(&c->reply, from_revision, &w->changes);
+	c->poll_replies += c->replies - replies;
+	w->other_replies = c->replies - c->poll_replies;
+	if (c->reply.error == KV_ERR_COMPACTED)
+		err_set(err, 0,
+			"changes from revision %" PRIu64 " on are no longer available "
+			"(compacted, or lost in a failover)",
+			from_revision);
+	return database_client_finish(c, result, err);
+}
+
+/* Poll once and schedule the next poll. An outage counts as a poll without events. */
+static enum store_result poll_once(struct database_watch *w, uint64_t end_ms,
+				   struct store_events *out, struct err *err)
+{
+	struct database_client *c = w->client;
+	uint64_t from_revision = w->options.from_revision;
+	/* The caller may have a lease to renew, so do not wait long for a server that hangs. */
+	uint64_t deadline_ms = clamp(end_ms, clock_now_ms() + c->timeout_ms / 2, UINT64_MAX);
+	enum store_result result = request_changes(w, from_revision, deadline_ms, err);
+
+	if (result != STORE_DONE) {
+		w->poll_ms = clock_now_ms() + clamp(interval_ms(w), OUTAGE_MS, UINT64_MAX);
+		return c->is_outage ? STORE_DONE : result;
+	}
+	*out = (struct store_events){ .items = w->changes.events, .count = w->changes.count };
+	w->options.from_revision = w->changes.next_revision;
+	if (out->count > 0)
+		w->active_ms = clock_now_ms();
+	/* A reply that stops short of the store's revision is continued at once. */
+	if (w->changes.next_revision <= c->reply.revision &&
+	    w->changes.next_revision > from_revision)
+		w->poll_ms = 0;
+	else
+		w->poll_ms = clock_now_ms() + interval_ms(w);
+	return STORE_DONE;
+}
+
+static struct kv_keys copy_keys(struct arena *arena, struct kv_keys keys)
+{
+	return (struct kv_keys){ span_of(arena_copy(arena, keys.key), keys.key.len),
+				 span_of(arena_copy(arena, keys.end), keys.end.len) };
+}
+
+enum store_result database_watch_open(struct store *s, const struct store_watch_options *options,
+				      struct store_watch **out, struct err *err)
+{
+	struct database_watch *w = mem_zalloc(1, sizeof(*w));
+	enum store_result result = STORE_DONE;
+
+	w->watch.store = s;
+	w->client = (struct database_client *)s;
+	w->options = *options;
+	w->options.keys = copy_keys(&w->keys, options->keys);
+	w->options.queue = copy_keys(&w->keys, options->queue);
+	w->options.from_revision = clamp(options->from_revision, 0, INT64_MAX);
+	w->active_ms = clock_now_ms();
+	if (options->from_revision == 0 || !s->has_responded)
+		result = request_changes(w, 0, UINT64_MAX, err);
+	if (result != STORE_DONE) {
+		database_watch_free(&w->watch);
+		return result;
+	}
+	if (options->from_revision == 0)
+		w->options.from_revision = w->changes.next_revision;
+	*out = &w->watch;
+	return STORE_DONE;
+}
+
+enum store_result database_watch_next(struct store_watch *watch, uint64_t timeout_ms,
+				      struct store_events *out, struct err *err)
+{
+	struct database_watch *w = (struct database_watch *)watch;
+	struct database_client *c = w->client;
+	uint64_t end_ms;
+
+	if (!num_add(clock_now_ms(), timeout_ms, &end_ms))
+		end_ms = UINT64_MAX;
+	*out = (struct store_events){ .count = 0 };
+	if (w->other_replies != c->replies - c->poll_replies)
+		w->poll_ms = 0;
+	for (;;) {
+		uint64_t now_ms = clock_now_ms();
+		bool is_last = now_ms >= end_ms;
+
+		/* Outside a queue, no events means that there were none until the timeout. */
+		if (now_ms >= w->poll_ms || (is_last && !is_in_queue(w))) {
+			enum store_result result = poll_once(w, end_ms, out, err);
+
+			if (result != STORE_DONE || out->count > 0)
+				return result;
+		}
+		if (w->poll_ms != 0 && !keeps_connection(w))
+			database_client_disconnect(c);
+		if (is_last || !database_client_pause(c, w->poll_ms < end_ms ? w->poll_ms : end_ms))
+			return STORE_DONE;
+	}
+}
+
+void database_watch_free(struct store_watch *watch)
+{
+	struct database_watch *w = (struct database_watch *)watch;
+
+	arena_release(&w->keys);
+	mem_free(w->changes.events);
+	mem_free(w);
+}
