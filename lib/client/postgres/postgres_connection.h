@@ -1,0 +1,53 @@
+/*
+ * Connects to the primary among the servers of a postgres:// URL. libpq interprets the URL, the
+ * PG* environment variables, the service file and the password file, as it does for psql.
+ */
+#ifndef CLIENT_POSTGRES_POSTGRES_CONNECTION_H
+#define CLIENT_POSTGRES_POSTGRES_CONNECTION_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include "base/err.h"
+#include "client/database/driver.h"
+#include "net/sql/pq_library.h"
+
+enum {
+	POSTGRES_SERVER_LISTS = 3 /* the parameters host, hostaddr and port */
+};
+
+/* Zero this and set url before the first use. */
+struct postgres_connection {
+	char *url; /* owned; it has passed pq_library_check_address */
+	PGconn *db; /* in non-blocking mode; NULL if not connected */
+	/* The other members are private, and are set by the first attempt to connect. */
+	size_t server_count;
+	char *lists[POSTGRES_SERVER_LISTS]; /* in the order in which to try them; NULL: no list */
+	uint64_t connect_timeout_ms; /* 0: none */
+};
+
+/*
+ * Connect within the deadline of call. Return DATABASE_ANSWERED if c->db is ready for a statement.
+ * Otherwise describe the failure in err.
+ */
+enum database_outcome postgres_connection_open(struct postgres_connection *c,
+					       const struct database_call *call, struct err *err);
+
+/*
+ * Wait for poll events on the socket. Return 0, -ETIMEDOUT at the deadline of call, or -EINTR if
+ * its wake descriptor is readable.
+ */
+int postgres_connection_wait(const struct postgres_connection *c, short events,
+			     const struct database_call *call) __attribute__((warn_unused_result));
+
+/* Close the connection, if there is one. If is_inherited is set, do not notify the server. */
+void postgres_connection_close(struct postgres_connection *c, bool is_inherited);
+
+/* Close the connection after a failure, so that the next one tries the other servers first. */
+void postgres_connection_abandon(struct postgres_connection *c);
+
+/* Free the members of a closed connection. */
+void postgres_connection_release(struct postgres_connection *c);
+
+#endif

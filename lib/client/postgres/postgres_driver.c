@@ -1,0 +1,326 @@
+/*
+ * A statement that takes too long is never canceled. Canceling a commit that waits for a
+ * synchronous standby makes it succeed without the standby. The driver closes the connection
+ * instead, and the outcome is unknown.
+ */
+#include "client/postgres/postgres_driver.h"
+
+#include <errno.h>
+#include <poll.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "base/assert.h"
+#include "base/buf.h"
+#include "base/mem.h"
+#include "client/postgres/postgres_array.h"
+#include "client/postgres/postgres_connection.h"
+#include "client/postgres/postgres_error.h"
+
+#include "base/banned.h"
+
+#define REQUEST_SQL "SELECT holdfast.request_v1($1::bytea[])"
+
+/* Clients that create the store take turns. The key is "holdfast" in ASCII. */
+#define CREATION_LOCK_SQL "SELECT pg_catalog.pg_advisory_xact_lock(7525352680829580148);\n"
+
+enum {
+	NAME_BYTES = 100,
+	BINARY_FORMAT = 1
+};
+
+struct postgres_driver {
+	struct database_driver driver; /* must be first: the two are cast to each other */
+	struct postgres_connection connection;
+	char name[NAME_BYTES];
+	PGresult *result; /* the first error of the last statement, or else its last result */
+	struct span *fields; /* the reply, which points into result */
+	bool is_unreplicated; /* the commit did not wait for its synchronous standbys */
+};
+
+/* --- Statements. */
+
+static const char *error_field(const PGresult *result, int code)
+{
+	const char *text = result == NULL ? NULL : pq->PQresultErrorField(result, code);
+
+	return text == NULL ? "" : text;
+}
+
+static bool is_error(const PGresult *result)
+{
+	return result != NULL && pq->PQresultStatus(result) == PGRES_FATAL_ERROR;
+}
+
+static bool has_sqlstate(const struct postgres_driver *p, const char *sqlstate)
+{
+	return strcmp(error_field(p->result, PG_DIAG_SQLSTATE), sqlstate) == 0;
+}
+
+/* If an administrator cancels the wait for a standby, only a warning reveals it. */
+static void on_notice(void *arg, const PGresult *notice)
+{
+	struct postgres_driver *p = arg;
+
+	if (strcmp(error_field(notice, PG_DIAG_SOURCE_FUNCTION), "SyncRepWaitForLSN") == 0)
+		p->is_unreplicated = true;
+}
+
+static void clear_result(struct postgres_driver *p)
+{
+	pq->PQclear(p->result);
+	mem_free(p->fields);
+	p->result = NULL;
+	p->fields = NULL;
+	p->is_unreplicated = false;
+}
+
+/* Keep a result unless it follows an error. Return false if no statement here can have it. */
+static bool keep_result(struct postgres_driver *p, PGresult *result)
+{
+	ExecStatusType status = pq->PQresultStatus(result);
+
+	if (is_error(p->result)) {
+		pq->PQclear(result);
+	} else {
+		pq->PQclear(p->result);
+		p->result = result;
+	}
+	return status == PGRES_TUPLES_OK || status == PGRES_COMMAND_OK ||
+	       status == PGRES_FATAL_ERROR;
+}
+
+/*
+ * Read results until the server is ready for the next statement, because a commit can fail after
+ * the rows have been sent. Return 0, an error of postgres_connection_wait, or -EIO.
+ */
+static int receive_results(struct postgres_driver *p, const struct database_call *call)
+{
+	PGconn *db = p->connection.db;
+
+	for (;;) {
+		int unsent = pq->PQflush(db), r;
+
+		while (!pq->PQisBusy(db)) {
+			PGresult *result = pq->PQgetResult(db);
+
+			if (result == NULL)
+				return pq->PQstatus(db) == CONNECTION_OK ? 0 : -EIO;
+			if (!keep_result(p, result))
+				return -EIO;
+		}
+		if (unsent < 0)
+			return -EIO;
+		r = postgres_connection_wait(&p->connection, unsent > 0 ? POLLIN | POLLOUT : POLLIN,
+					     call);
+		if (r < 0)
+			return r;
+		if (!pq->PQconsumeInput(db))
+			return -EIO;
+	}
+}
+
+/* Wait for the outcome of the statement that has been passed to libpq. */
+static enum database_outcome await_outcome(struct postgres_driver *p,
+					   const struct database_call *call, struct err *err)
+{
+	int r = receive_results(p, call);
+	const char *sqlstate = error_field(p->result, PG_DIAG_SQLSTATE);
+	const char *severity = error_field(p->result, PG_DIAG_SEVERITY_NONLOCALIZED);
+
+	if (p->is_unreplicated) {
+		err_set(err, 0, "the commit was not confirmed by a synchronous standby");
+		return DATABASE_INTERRUPTED;
+	}
+	if (sqlstate[0] != '\0')
+		return postgres_error_of_statement(sqlstate,
+						   error_field(p->result, PG_DIAG_MESSAGE_PRIMARY),
+						   r < 0 || strcmp(severity, "ERROR") != 0, err);
+	if (r == -EIO || is_error(p->result))
+		return postgres_error_of_statement("", pq->PQerrorMessage(p->connection.db), true,
+						   err);
+	if (r == 0)
+		return DATABASE_ANSWERED;
+	err_set(err, 0, "%s", r == -EINTR ? "interrupted" : "timed out waiting for the reply");
+	return DATABASE_INTERRUPTED;
+}
+
+/* Connect if necessary, and discard the last result. */
+static enum database_outcome prepare(struct postgres_driver *p, const struct database_call *call,
+				     struct err *err)
+{
+	enum database_outcome outcome = DATABASE_ANSWERED;
+
+	clear_result(p);
+	if (p->connection.db == NULL)
+		outcome = postgres_connection_open(&p->connection, call, err);
+	if (outcome == DATABASE_ANSWERED)
+		pq->PQsetNoticeReceiver(p->connection.db, on_notice, p);
+	return outcome;
+}
+
+static enum database_outcome send_request(struct postgres_driver *p,
+					  const struct database_call *call, struct err *err)
+{
+	static const Oid type = POSTGRES_ARRAY_OID;
+	static const int format = BINARY_FORMAT;
+	enum database_outcome outcome = prepare(p, call, err);
+	struct buf array = BUF_INIT(DATABASE_REPLY_BYTES);
+	const char *value;
+	int size, is_sent;
+
+	if (outcome != DATABASE_ANSWERED)
+		return outcome;
+	postgres_array_encode(call->request, &array);
+	assert(buf_error(&array) == 0); /* the backend limits requests to far less */
+	value = array.data;
+	size = (int)array.size;
+	is_sent = pq->PQsendQueryParams(p->connection.db, REQUEST_SQL, 1, &type, &value, &size,
+					&format, BINARY_FORMAT);
+	buf_release(&array);
+	if (!is_sent)
+		return postgres_error_of_statement("", pq->PQerrorMessage(p->connection.db), true,
+						   err);
+	return await_outcome(p, call, err);
+}
+
+/* --- Creating the store. */
+
+/* Return whether the last statement failed because the schema or the function does not exist. */
+static bool is_store_missing(const struct postgres_driver *p)
+{
+	return has_sqlstate(p, "3F000") || has_sqlstate(p, "42883");
+}
+
+/* Return whether the last statement failed because a schema, table or catalog row exists. */
+static bool is_duplicate(const struct postgres_driver *p)
+{
+	return has_sqlstate(p, "42P06") || has_sqlstate(p, "42P07") || has_sqlstate(p, "23505");
+}
+
+/*
+ * The script is one transaction and is sent as one message, so a client that stalls blocks nobody.
+ * If another client was first, the script fails on the first object that it tries to create.
+ */
+static enum database_outcome create_store(struct postgres_driver *p,
+					  const struct database_call *call, struct err *err)
+{
+	struct buf script = BUF_INIT(DATABASE_REPLY_BYTES);
+	enum database_outcome outcome;
+
+	buf_add_str(&script, CREATION_LOCK_SQL);
+	buf_add_str(&script, postgres_schema_sql);
+	clear_result(p);
+	if (pq->PQsendQuery(p->connection.db, script.data))
+		outcome = await_outcome(p, call, err);
+	else
+		outcome = postgres_error_of_statement("", pq->PQerrorMessage(p->connection.db),
+						      true, err);
+	buf_release(&script);
+	if (outcome == DATABASE_ANSWERED)
+		return outcome;
+	postgres_connection_close(&p->connection, false); /* ends the failed transaction */
+	if (is_duplicate(p))
+		return DATABASE_ANSWERED;
+	err_wrap(err, 0, "cannot create the schema holdfast");
+	/* The request itself has not run. */
+	return outcome == DATABASE_INTERRUPTED ? DATABASE_BUSY : outcome;
+}
+
+/* --- The interface. */
+
+static enum database_outcome decode_reply(struct postgres_driver *p,
+					  struct database_fields *reply_out, struct err *err)
+{
+	const PGresult *result = p->result;
+
+	if (result != NULL && pq->PQntuples(result) == 1 && pq->PQnfields(result) == 1 &&
+	    pq->PQgetlength(result, 0, 0) <= DATABASE_REPLY_BYTES)
+		p->fields = postgres_array_decode(span_of(pq->PQgetvalue(result, 0, 0),
+							  (size_t)pq->PQgetlength(result, 0, 0)),
+						  &reply_out->count);
+	reply_out->items = p->fields;
+	if (p->fields != NULL)
+		return DATABASE_ANSWERED;
+	err_set(err, 0, "the reply is malformed or too large");
+	return DATABASE_INTERRUPTED;
+}
+
+static enum database_outcome call_server(struct database_driver *d,
+					 const struct database_call *call,
+					 struct database_fields *reply_out, struct err *err)
+{
+	struct postgres_driver *p = (struct postgres_driver *)d;
+	enum database_outcome outcome = send_request(p, call, err);
+
+	if (outcome == DATABASE_UNUSABLE && is_store_missing(p)) {
+		outcome = create_store(p, call, err);
+		if (outcome == DATABASE_ANSWERED)
+			outcome = send_request(p, call, err);
+		if (outcome == DATABASE_UNUSABLE && is_store_missing(p))
+			err_wrap(err, 0, "the schema holdfast is not a store of this version");
+	}
+	if (outcome == DATABASE_ANSWERED)
+		return decode_reply(p, reply_out, err);
+	if (outcome == DATABASE_INTERRUPTED || outcome == DATABASE_UNREACHABLE)
+		postgres_connection_abandon(&p->connection);
+	return outcome;
+}
+
+static int socket_of(const struct database_driver *d)
+{
+	const struct postgres_driver *p = (const struct postgres_driver *)d;
+
+	return p->connection.db == NULL ? -1 : pq->PQsocket(p->connection.db);
+}
+
+static void disconnect(struct database_driver *d, bool is_inherited)
+{
+	postgres_connection_close(&((struct postgres_driver *)d)->connection, is_inherited);
+}
+
+static void free_driver(struct database_driver *d)
+{
+	struct postgres_driver *p = (struct postgres_driver *)d;
+
+	clear_result(p);
+	postgres_connection_release(&p->connection);
+	mem_free(p);
+}
+
+static const struct database_driver_ops ops = {
+	.call = call_server,
+	.socket = socket_of,
+	.disconnect = disconnect,
+	.end = free_driver,
+	.product = "PostgreSQL",
+	.has_scarce_connections = true,
+};
+
+/* Name the store by its URL without the password and the parameters. */
+static void set_name(struct postgres_driver *p, const char *url)
+{
+	const char *authority = strstr(url, "://") + 3;
+	const char *hosts = authority + strcspn(authority, "@/");
+	int user_size = *hosts == '@' ? (int)strcspn(authority, ":?@") : 0;
+
+	if (*hosts != '@')
+		hosts = authority;
+	(void)snprintf(p->name, sizeof(p->name), "%.*s%.*s", (int)(authority - url) + user_size,
+		       url, (int)strcspn(hosts, "?"), hosts);
+}
+
+int postgres_driver_open(struct database_driver **out, const char *url, struct err *err)
+{
+	int r = pq_library_check_address(url, err);
+	struct postgres_driver *p;
+
+	if (r < 0)
+		return err_wrap(err, r, "cannot open the PostgreSQL store");
+	p = mem_zalloc(1, sizeof(*p));
+	p->driver = (struct database_driver){ .ops = &ops, .name = p->name };
+	p->connection.url = mem_copy(url, strlen(url));
+	set_name(p, url);
+	*out = &p->driver;
+	return 0;
+}

@@ -1,0 +1,21 @@
+/*
+ * The driver for PostgreSQL. Each request is one statement, which calls a function of schema.sql.
+ * Nothing is kept in the session, so the driver also works through a pooler in transaction mode.
+ */
+#ifndef CLIENT_POSTGRES_POSTGRES_DRIVER_H
+#define CLIENT_POSTGRES_POSTGRES_DRIVER_H
+
+#include "base/err.h"
+#include "client/database/driver.h"
+
+/* The text of schema.sql, which creates a store. The driver runs it if there is no store yet. */
+extern const char postgres_schema_sql[];
+
+/*
+ * Create a driver for a postgres:// or postgresql:// URL, which is copied, without contacting a
+ * server. Return 0, -EINVAL if the URL is malformed, or -ELIBACC if libpq is not installed.
+ */
+int postgres_driver_open(struct database_driver **out, const char *url, struct err *err)
+	__attribute__((warn_unused_result));
+
+#endif

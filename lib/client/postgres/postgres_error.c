@@ -1,0 +1,134 @@
+/*
+ * Errors are recognized by their SQLSTATE, because the server's messages may be translated. Those
+ * of libpq have no SQLSTATE, and PgBouncer uses 08P01 for all of its own, so their text is matched.
+ */
+#include "client/postgres/postgres_error.h"
+
+#include <string.h>
+
+#include "base/buf.h"
+#include "base/span.h"
+
+#include "base/banned.h"
+
+enum {
+	SQLSTATE_BYTES = 5,
+	MESSAGE_BYTES = 250 /* leaves room in a struct err for the store's name and a hint */
+};
+
+#define HINT_PASSWORD "check the role's name, and put its password in ~/.pgpass or PGPASSWORD"
+#define HINT_PRIMARY "name the primary server in the URL, or list all servers, separated by commas"
+#define HINT_CONNECTIONS "raise the limit on connections, or connect through PgBouncer"
+#define HINT_DATABASE "create the database, or name an existing one: postgres://HOST/DATABASE"
+
+struct rule {
+	const char *sqlstate; /* a prefix, such as a class; NULL: match the text */
+	const char *text;
+	enum database_outcome outcome;
+	const char *hint;
+};
+
+/* The first rule that matches applies. */
+static const struct rule rules[] = {
+	{ "28P01", NULL, DATABASE_DENIED, HINT_PASSWORD },
+	{ "28", NULL, DATABASE_DENIED, "check the role's name and the server's pg_hba.conf" },
+	{ "42501", NULL, DATABASE_DENIED,
+	  "an administrator can create the store and grant access to it; see 'paxosctl schema'" },
+	{ "3D000", NULL, DATABASE_UNUSABLE, HINT_DATABASE },
+	{ "25006", NULL, DATABASE_UNREACHABLE, HINT_PRIMARY },
+	{ "53100", NULL, DATABASE_FULL, "free some disk space on the database server" },
+	{ "53200", NULL, DATABASE_FULL, NULL },
+	{ "53300", NULL, DATABASE_BUSY, HINT_CONNECTIONS },
+	{ "53", NULL, DATABASE_BUSY, NULL }, /* insufficient resources */
+	{ "40003", NULL, DATABASE_INTERRUPTED, NULL }, /* statement completion unknown */
+	{ "40", NULL, DATABASE_BUSY, NULL }, /* serialization failure or deadlock */
+	{ "55P03", NULL, DATABASE_BUSY, NULL }, /* lock_timeout */
+	{ "57", NULL, DATABASE_BUSY, NULL }, /* statement_timeout, start-up or shutdown */
+	{ "54", NULL, DATABASE_REFUSED, NULL }, /* program limit exceeded */
+	{ NULL, "no password supplied", DATABASE_DENIED, HINT_PASSWORD },
+	{ NULL, "authentication failed", DATABASE_DENIED, HINT_PASSWORD },
+	{ NULL, "no such user", DATABASE_DENIED, HINT_PASSWORD },
+	{ NULL, "no such database", DATABASE_UNUSABLE, HINT_DATABASE },
+	{ NULL, "no more connections allowed", DATABASE_BUSY, HINT_CONNECTIONS },
+	{ NULL, "certificate", DATABASE_DENIED,
+	  "check the URL's parameters sslrootcert, sslcert and sslkey" },
+	{ NULL, "session is read-only", DATABASE_UNREACHABLE, HINT_PRIMARY },
+};
+
+static const struct rule *find_rule(const char *sqlstate, const char *message)
+{
+	bool has_sqlstate = sqlstate[0] != '\0' && strcmp(sqlstate, "08P01") != 0;
+
+	for (size_t i = 0; i < sizeof(rules) / sizeof(rules[0]); i++) {
+		const struct rule *rule = &rules[i];
+
+		if (rule->sqlstate != NULL
+			    ? span_starts(span_str(sqlstate), span_str(rule->sqlstate))
+			    : !has_sqlstate && strstr(message, rule->text) != NULL)
+			return rule;
+	}
+	return NULL;
+}
+
+/* Of a long message, keep the end, which has the reason for the last failure. */
+static void describe(struct span message, const struct rule *rule, struct err *err)
+{
+	size_t excess = message.len > MESSAGE_BYTES ? message.len - MESSAGE_BYTES : 0;
+	const char *hint = rule == NULL ? NULL : rule->hint;
+
+	err_set(err, 0, "%s%.*s%s%s", excess > 0 ? "..." : "", (int)(message.len - excess),
+		message.data + excess, hint == NULL ? "" : "; hint: ", hint == NULL ? "" : hint);
+}
+
+/* Return the offset of the SQLSTATE in a line with "FATAL:  28P01: ", or 0 if there is none. */
+static size_t find_sqlstate(struct span line)
+{
+	for (size_t at = 3; at + SQLSTATE_BYTES + 2 <= line.len; at++)
+		if (memcmp(line.data + at - 3, ":  ", 3) == 0 &&
+		    memcmp(line.data + at + SQLSTATE_BYTES, ": ", 2) == 0)
+			return at;
+	return 0;
+}
+
+enum database_outcome postgres_error_of_connection(const char *message, struct err *err)
+{
+	struct buf text = BUF_INIT(2 * strlen(message) + 1);
+	struct span rest = span_str(message), line;
+	char sqlstate[SQLSTATE_BYTES + 1] = "";
+	const struct rule *rule;
+
+	while (span_cut(&rest, '\n', &line)) {
+		size_t at = find_sqlstate(line);
+
+		/* Omit the indented advice of libpq and the position in the server's source. */
+		if (line.len == 0 || line.data[0] == '\t' ||
+		    span_starts(line, SPAN_LITERAL("LOCATION:")))
+			continue;
+		if (text.size > 0)
+			buf_add_str(&text, "; ");
+		if (at > 0) {
+			memcpy(sqlstate, line.data + at, SQLSTATE_BYTES);
+			buf_add(&text, span_of(line.data, at - 1));
+			line = span_from(line, at + SQLSTATE_BYTES + 2);
+		}
+		buf_add(&text, line);
+	}
+	rule = find_rule(sqlstate, message);
+	describe(text.size == 0 ? SPAN_LITERAL("cannot connect") : buf_span(&text), rule, err);
+	buf_release(&text);
+	/* Nothing has been sent yet. */
+	return rule == NULL || rule->outcome == DATABASE_INTERRUPTED ? DATABASE_UNREACHABLE
+								     : rule->outcome;
+}
+
+enum database_outcome postgres_error_of_statement(const char *sqlstate, const char *message,
+						  bool is_fatal, struct err *err)
+{
+	const struct rule *rule = find_rule(sqlstate, message);
+
+	describe(span_of(message, strcspn(message, "\n")), rule, err);
+	/* A pooler reports the loss of its own connection to the server with class 08. */
+	if (is_fatal || sqlstate[0] == '\0' || strncmp(sqlstate, "08", 2) == 0)
+		return DATABASE_INTERRUPTED;
+	return rule == NULL ? DATABASE_UNUSABLE : rule->outcome;
+}
