@@ -12,7 +12,9 @@
 
 #include "base/limit.h"
 #include "base/mem.h"
+#include "base/redact.h"
 #include "client/open/config_search.h"
+#include "client/redis/redis_driver.h"
 #include "codec/hex.h"
 #include "codec/tsv.h"
 #include "os/log.h"
@@ -38,6 +40,11 @@ char *store_options_user(void)
 	if (config_search_value(CONFIG_USER, &found, &err) < 0)
 		log_warning("%s", err.text); /* the store may not require authentication */
 	return found;
+}
+
+const char *store_options_redis_password(void)
+{
+	return variable(REDIS_PASSWORD_VARIABLE);
 }
 
 void store_options_hide_credentials(const struct store_options *options)
@@ -140,6 +147,7 @@ enum exit_code store_options_show(const void *config, struct opt_operands operan
 		log_error("%s", err.text);
 		return store_open_exit(r);
 	}
+	redact_urls(choice.url);
 	tsv_field(out, span_str(choice.url));
 	out_char(out, '\t');
 	tsv_field(out, span_str(choice.named_by == NULL ? "nobody" : choice.named_by));

@@ -80,8 +80,8 @@ int store_options_choose(struct store_choice *out, const struct store_options *o
 void store_choice_release(struct store_choice *c);
 
 /*
- * Implement --show-store: print the store's URL, a tab and the source that specified it ("nobody"
- * for the default).
+ * Implement --show-store: print the store's URL without its password, a tab and the source that
+ * specified it ("nobody" for the default).
  */
 opt_run store_options_show;
 
@@ -97,6 +97,9 @@ char *store_options_own_path(const char *name);
  * error in a configuration file is logged as a warning and gives NULL.
  */
 char *store_options_user(void);
+
+/* Return the Redis password from REDISCLI_AUTH, or NULL. */
+const char *store_options_redis_password(void);
 
 /*
  * Remove HOLDFAST_USER from this process's environment, so that commands do not inherit the store

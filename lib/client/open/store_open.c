@@ -8,11 +8,16 @@
 
 #include "base/mem.h"
 #include "base/redact.h"
+#include "client/database/database_store.h"
 #include "client/etcd/http_store.h"
 #include "client/local/local_store.h"
 #include "client/open/options.h"
+#include "client/postgres/postgres_driver.h"
+#include "client/redis/redis_driver.h"
 
 #include "base/banned.h"
+
+#define URL_EXAMPLES "postgres://HOST/DB, redis://HOST, http://HOST:2379 or local:PATH"
 
 enum exit_code store_open_exit(int error)
 {
@@ -41,15 +46,31 @@ enum exit_code store_open_exit(int error)
 	}
 }
 
+static bool has_scheme(const char *url, const char *scheme)
+{
+	return span_starts(span_str(url), span_str(scheme));
+}
+
+static bool is_http(const char *url)
+{
+	return has_scheme(url, "http://") || has_scheme(url, "https://");
+}
+
+static bool is_postgres(const char *url)
+{
+	return has_scheme(url, "postgres://") || has_scheme(url, "postgresql://");
+}
+
+static bool is_redis(const char *url)
+{
+	return has_scheme(url, "redis://") || has_scheme(url, "rediss://");
+}
+
 const char *store_url_validate(const char *url)
 {
-	struct span text = span_str(url);
-
-	if (span_starts(text, SPAN_LITERAL("http://")) ||
-	    span_starts(text, SPAN_LITERAL("https://")) ||
-	    span_starts(text, SPAN_LITERAL("local:")))
+	if (is_http(url) || is_postgres(url) || is_redis(url) || has_scheme(url, "local:"))
 		return NULL;
-	return "not a store such as http://HOST:2379 or local:PATH";
+	return "not a store such as " URL_EXAMPLES;
 }
 
 /* Translate the errors of TLS files that would mean something else for a local store. */
@@ -98,20 +119,57 @@ static int open_http(struct store **out, struct store_settings settings, struct 
 	return r;
 }
 
+static int open_postgres(struct store **out, struct store_settings settings, struct err *err)
+{
+	struct database_driver *driver;
+	int r;
+
+	if (settings.requires_tls)
+		return err_set(err, -EINVAL,
+			       "TLS options do not apply to PostgreSQL stores; hint: add "
+			       "?sslmode=verify-full&sslrootcert=FILE to the URL");
+	r = postgres_driver_open(&driver, settings.url, err);
+	if (r == 0)
+		*out = database_store_new(driver, settings.timeout_ms);
+	return r;
+}
+
+static int open_redis(struct store **out, struct store_settings settings, struct err *err)
+{
+	struct redis_config config = { .url = settings.url,
+				       .password = store_options_redis_password() };
+	struct database_driver *driver;
+	int r = 0;
+
+	if (has_scheme(settings.url, "rediss://"))
+		r = config_search_tls(&config.tls, settings.tls, err);
+	else if (settings.requires_tls)
+		r = err_set(err, -EINVAL, "TLS options require a rediss:// URL, not redis://");
+	if (r < 0)
+		return r;
+	r = tls_file_error(redis_driver_open(&driver, &config, err));
+	tls_options_release(&config.tls);
+	if (r == 0)
+		*out = database_store_new(driver, settings.timeout_ms);
+	return r;
+}
+
 int store_open_with(struct store **out, struct store_settings settings, struct err *err)
 {
 	struct span text = span_str(settings.url), local = SPAN_LITERAL("local:");
 	int r;
 
-	if (span_starts(text, SPAN_LITERAL("http://")) ||
-	    span_starts(text, SPAN_LITERAL("https://")))
+	if (is_http(settings.url))
 		r = open_http(out, settings, err);
+	else if (is_postgres(settings.url))
+		r = open_postgres(out, settings, err);
+	else if (is_redis(settings.url))
+		r = open_redis(out, settings, err);
 	else if (span_starts(text, local) && text.len > local.len)
 		r = local_store_open(out, settings.url + local.len, settings.timeout_ms,
 				     settings.may_recreate, err);
 	else
-		r = err_set(err, -EINVAL, "store %s: not http://HOST:2379 or local:PATH",
-			    redact_address(text).text);
+		r = err_set(err, -EINVAL, "store %s: not " URL_EXAMPLES, redact_address(text).text);
 	if (r == 0)
 		(*out)->wake_fd = -1;
 	return r;

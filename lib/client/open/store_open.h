@@ -27,9 +27,9 @@ const char *store_url_validate(const char *url);
 struct store_settings {
 	const char *url;
 	uint64_t timeout_ms; /* for each request */
-	/* For https URLs. Unspecified files come from the environment and holdfast.conf. */
+	/* For https and rediss. Unspecified files come from the environment and holdfast.conf. */
 	struct tls_options tls;
-	bool requires_tls; /* refuse http:// URLs */
+	bool requires_tls; /* refuse URLs to which `tls` does not apply */
 	/*
 	 * Accept a local store whose file is missing or corrupt: keep its intact part, or start a
 	 * new store. If durable changes were lost, revisions continue at the wall-clock time in
@@ -47,6 +47,7 @@ struct store_settings {
  *	-ENOKEY		a TLS file is missing
  *	-EPROTO		a TLS file is malformed
  *	-EKEYEXPIRED	the client certificate has expired
+ *	-ELIBACC	the client library of a database is not installed
  *	others		from opening a local store, holdfast.conf or a TLS file
  */
 int store_open_with(struct store **out, struct store_settings settings, struct err *err)
