@@ -4,6 +4,7 @@
  */
 #include "client/database/database_request.h"
 
+#include "base/limit.h"
 #include "base/mem.h"
 #include "base/num.h"
 #include "core/kv/limit.h"
@@ -180,7 +181,7 @@ static void begin_failure_list(struct database_request *r, struct open_txn *txn)
 static size_t keys_size(struct kv_keys keys)
 {
 	if (keys.key.len > LIMIT_KV_KEY_BYTES || keys.end.len > LIMIT_KV_KEY_BYTES)
-		return LIMIT_KV_ENTRY_BYTES + 1;
+		return LIMIT_REQUEST_BYTES + 1;
 	return keys.key.len + keys.end.len;
 }
 
@@ -201,7 +202,7 @@ static bool is_too_large(const struct kv_program *p)
 			size += keys_size((struct kv_keys){ .key = op->put.key }) +
 				op->put.value.len;
 	}
-	return size > LIMIT_KV_ENTRY_BYTES;
+	return size > LIMIT_REQUEST_BYTES;
 }
 
 enum kv_error database_request_add_program(struct database_request *r, const struct kv_program *p)

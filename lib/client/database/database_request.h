@@ -40,7 +40,7 @@ void database_request_add_keys(struct database_request *r, struct kv_keys keys);
 
 /*
  * Append the instructions of a program that has passed kv_program_check. Return KV_OK, or
- * KV_ERR_REQUEST_TOO_LARGE if a key or the whole program exceeds the limits of core/kv.
+ * KV_ERR_REQUEST_TOO_LARGE if a key or the whole program is larger than a cluster allows.
  */
 enum kv_error database_request_add_program(struct database_request *r, const struct kv_program *p);
 
