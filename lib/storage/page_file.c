@@ -36,6 +36,8 @@ struct page_file {
 	bool is_writer; /* the write lock is held */
 	bool is_lock_kept, is_unlock_due;
 	bool is_synced;
+	bool has_first_page;
+	uint8_t first_page[PAGE_BYTES]; /* held back until the end of a checkpoint */
 };
 
 /* A wrapped file. The file of the real VFS follows it in memory. */
@@ -116,6 +118,11 @@ static int db_read(sqlite3_file *file, void *out, int size, sqlite3_int64 offset
 	return verify(pages, code, page, number);
 }
 
+/*
+ * Write a page. A checkpoint starts with the first page, whose fields describe the whole file. That
+ * page is written last instead, so that a file with half a checkpoint does not look complete if its
+ * WAL is lost.
+ */
 static int db_write(sqlite3_file *file, const void *bytes, int size, sqlite3_int64 offset)
 {
 	struct page_file *pages = pages_of(file);
@@ -130,7 +137,26 @@ static int db_write(sqlite3_file *file, const void *bytes, int size, sqlite3_int
 		page_format_seal(page, number, false);
 	else if (!page_format_is_intact(page, number))
 		return fail_damaged(pages, number);
-	return pages->db->pMethods->xWrite(pages->db, page, PAGE_BYTES, offset);
+	if (pages->wal == NULL || number > 1)
+		return pages->db->pMethods->xWrite(pages->db, page, PAGE_BYTES, offset);
+	memcpy(pages->first_page, page, PAGE_BYTES);
+	pages->has_first_page = true;
+	return SQLITE_OK;
+}
+
+/*
+ * Finish a checkpoint. A partial checkpoint does not sync, but neither does it write the first
+ * page, because every commit changes that page.
+ */
+static int db_sync(struct page_file *pages, int flags)
+{
+	sqlite3_file *db = pages->db;
+	int code = SQLITE_OK;
+
+	if (pages->has_first_page)
+		code = db->pMethods->xWrite(db, pages->first_page, PAGE_BYTES, 0);
+	pages->has_first_page = false;
+	return code == SQLITE_OK ? db->pMethods->xSync(db, flags) : code;
 }
 
 /* --- The WAL. */
@@ -266,10 +292,13 @@ static int file_truncate(sqlite3_file *file, sqlite3_int64 size)
 
 static int file_sync(sqlite3_file *file, int flags)
 {
-	int code = real_of(file)->pMethods->xSync(real_of(file), flags);
+	struct page_file *pages = pages_of(file);
+	int code;
 
-	if (real_of(file) == pages_of(file)->wal)
-		pages_of(file)->is_synced = code == SQLITE_OK;
+	if (real_of(file) == pages->db)
+		return db_sync(pages, flags);
+	code = pages->wal->pMethods->xSync(pages->wal, flags);
+	pages->is_synced = code == SQLITE_OK;
 	return code;
 }
 

@@ -5,8 +5,9 @@
  *   from the database file or the WAL. A page beyond the end of a truncated file fails too.
  * - The WAL index is verified at the start of each transaction (storage/page_index).
  *
- * A WAL that ends too early still looks intact; storage/commit_mark detects that. Other programs
- * can read and checkpoint the database, but the pages that they change have wrong checksums.
+ * A WAL that ends too early still looks intact. To detect that, the caller must store a commit
+ * number in the first page with every commit (storage/commit_mark). Other programs can read and
+ * checkpoint the database, but the pages that they change have wrong checksums.
  */
 #ifndef STORAGE_PAGE_FILE_H
 #define STORAGE_PAGE_FILE_H
