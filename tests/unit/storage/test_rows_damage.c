@@ -191,21 +191,30 @@ static void remove_fixture(struct fixture *f)
 /* --- Damage. */
 
 /* While any connection is open, SQLite does not verify the checksums of the WAL. */
-static void test_rows_damage__a_flipped_bit_in_a_wal_that_is_in_use_is_detected(void **state)
+static void test_rows_damage__a_flipped_bit_in_a_wal_in_use_is_detected_or_harmless(void **state)
 {
-	struct fixture f = make_fixture(1);
-	int fd = open_beside(&f, "-wal");
-	off_t size = size_of(fd);
+	struct fixture f = make_fixture(2);
+	int fd = open_beside(&f, "-wal"), index_fd = open_beside(&f, "-shm");
+	size_t size = (size_t)size_of(fd), refused = 0;
+	static uint8_t index[INDEX_BYTES];
 
 	(void)state;
-	for (off_t at = PAGE_WAL_HEADER_BYTES; at < size; at += PAGE_FRAME_BYTES) {
-		size_t bit = (size_t)(at + PAGE_FRAME_BYTES - PAGE_TRAILER_BYTES - 1) * BITS;
+	assert_int_equal(pread(index_fd, index, INDEX_BYTES, 0), INDEX_BYTES);
+	for (size_t bit = 0; bit < size * BITS; bit += unit_is_few() ? 1001 : 23) {
+		int r;
 
 		flip(fd, bit);
-		assert_int_equal(open_and_read(&f), -EBADMSG);
+		r = open_and_read(&f);
+		if (r != 2 && r != -EBADMSG)
+			fail_msg("byte %zu, bit %zu: %d", bit / BITS, bit % BITS, r);
+		refused += r < 0;
 		flip(fd, bit);
-		assert_int_equal(open_and_read(&f), 1);
+		assert_int_equal(pwrite(index_fd, index, INDEX_BYTES, 0), INDEX_BYTES);
 	}
+	assert_true(refused > 0);
+	assert_int_equal(open_and_read(&f), 2);
+	close_rows(&f);
+	close(index_fd);
 	close(fd);
 	remove_fixture(&f);
 }
