@@ -303,8 +303,11 @@ static void run_range(struct world *w, struct span rest)
 		say_result(w, result);
 		return;
 	}
-	buf_addf(&w->answer, "%llu%s:", (unsigned long long)w->reply.results[0].count,
-		 w->reply.results[0].has_more ? " and more" : "");
+	/* A store need not count all the keys that a limit excludes. */
+	if (w->reply.results[0].has_more && w->reply.results[0].count > w->reply.item_count)
+		buf_addf(&w->answer, "more than %zu:", w->reply.item_count);
+	else
+		buf_addf(&w->answer, "%llu:", (unsigned long long)w->reply.results[0].count);
 	say_items(w, &w->reply.results[0], is_full);
 }
 
