@@ -19,7 +19,7 @@
 
 #include "base/banned.h"
 
-#define REQUEST_SQL "SELECT holdfast.request_v1($1::bytea[])"
+#define REQUEST_SQL "SELECT holdfast.request_v1($1)"
 
 /* Clients that create the store take turns. The key is "holdfast" in ASCII. */
 #define CREATION_LOCK_SQL "SELECT pg_catalog.pg_advisory_xact_lock(7525352680829580148);\n"

@@ -15,9 +15,9 @@
 -- source describes its requests and replies. Error numbers are those of enum kv_error.
 --
 -- Writes are serialized by locking the single row of holdfast.head. Reads take no lock: they run in
--- STABLE functions, whose queries all see the same snapshot. Most sessions make only a few requests,
--- and PL/pgSQL compiles a function and plans a statement on first use, so rare cases have their own
--- functions.
+-- STABLE functions, whose queries all see the same snapshot. Most sessions make only a few
+-- requests, and PL/pgSQL compiles a function and plans a statement on first use, so rare cases have
+-- their own functions.
 
 BEGIN;
 SET LOCAL search_path = pg_catalog, pg_temp;
@@ -166,8 +166,8 @@ LANGUAGE sql STABLE AS $$
     SELECT cutoff IS NULL OR lease = 0 OR (holdfast.find_lease(lease, cutoff)).id IS NOT NULL
 $$;
 
--- Return the visible keys of a range one by one, in no particular order, so that the caller can stop
--- early. The planner inlines this function too.
+-- Return the visible keys of a range one by one, in no particular order, so that the caller can
+-- stop early. The planner inlines this function too.
 CREATE FUNCTION holdfast.scan(low bytea, high bytea, cutoff timestamptz)
 RETURNS SETOF holdfast.keys LANGUAGE sql STABLE AS $$
     SELECT * FROM holdfast.keys
@@ -776,14 +776,14 @@ LANGUAGE plpgsql STABLE AS $$
 DECLARE
     has_received text := holdfast.try_query('SELECT pg_last_wal_receive_lsn() IS NOT NULL');
     has_replayed text := holdfast.try_query('SELECT pg_last_wal_replay_lsn() IS NOT NULL');
-    is_young boolean := pg_postmaster_start_time() > clock - make_interval(secs => h.failover_wait_s);
+    uptime interval := clock - pg_postmaster_start_time();
 BEGIN
     IF has_received = 'true' THEN
         RETURN true;
     ELSIF holdfast.timeline() LIKE '%/00000001' THEN
         RETURN false;
     END IF;
-    RETURN is_young OR has_replayed IS DISTINCT FROM 'false';
+    RETURN uptime < make_interval(secs => h.failover_wait_s) OR has_replayed IS DISTINCT FROM 'false';
 END $$;
 
 -- Return whether it is certain that this is the same server as before, with all its data.
@@ -1043,7 +1043,7 @@ BEGIN
     RETURN h.next_expiry <= clock AND h.recovery_end <= clock;
 END $$;
 
--- Answer a request from one snapshot. Return null if the request, or the store's upkeep, must write.
+-- Answer a request from one snapshot. Return null if the request or the upkeep must write.
 CREATE FUNCTION holdfast.serve_unlocked(request bytea[]) RETURNS bytea[]
 LANGUAGE plpgsql STABLE AS $$
 DECLARE
