@@ -6,6 +6,9 @@
 #	postgres_stop                       stop all servers and PgBouncer, and delete their files
 #	postgres_sql SQL [NAME]             run SQL as the superuser, in the database of STORE
 #	postgres_psql URL [OPTION...]       run psql with unaligned output
+#	postgres_request VERB [FIELD...]    send a request to STORE as psql, and print the reply
+#	postgres_expect PATTERN VERB...     assert that the reply to a request matches PATTERN
+#	postgres_set SETTING VALUE [NAME]   change a setting, and wait until new sessions have it
 #	postgres_reset                      drop the store, so that its next use is its first
 #	postgres_url NAME...                print the URL of one or more servers
 #	postgres_kill [NAME]                kill -9 all processes of a server
@@ -202,6 +205,33 @@ postgres_sql()
 
 	port=$(cat "$POSTGRES_DIR/${2:-primary}.port")
 	postgres_psql "host=$POSTGRES_DIR port=$port user=postgres dbname=app" -c "$1"
+}
+
+# The reply is one line without its REVISION. The request's SEEN is $SEEN, or 0.
+postgres_request()
+{
+	local fields
+
+	printf -v fields ',"%s"' "${SEEN:-0}" "$@"
+	postgres_psql "$STORE" -c "SELECT string_agg(encode(field, 'escape'), ' ')
+		FROM unnest(holdfast.request_v1('{${fields#,}}')) WITH ORDINALITY AS f (field, n)
+		WHERE n <> 2"
+}
+
+postgres_expect()
+{
+	local reply
+
+	reply=$(postgres_request "${@:2}")
+	# shellcheck disable=SC2053 # a pattern
+	[[ $reply == $1 ]] || fail "request: ${*:2}" "expected: $1" "reply: $reply"
+}
+
+postgres_set()
+{
+	postgres_sql "ALTER SYSTEM SET $1 = '$2'" "${3:-primary}"
+	postgres_is_true 'pg_reload_conf()' "${3:-primary}"
+	wait_until 120 postgres_is_true "current_setting('$1') = '$2'" "${3:-primary}"
 }
 
 postgres_reset()

@@ -5,6 +5,7 @@
 
 bats_require_minimum_version 1.5.0
 load ../../lib/common
+load ../../lib/postgres
 load ../../lib/store
 
 setup_file()
@@ -12,6 +13,10 @@ setup_file()
 	local kind protocol
 	cd "$BATS_FILE_TMPDIR" || return 1
 	ask local "local:$PWD/store.db"
+	postgres_start && postgres_add_pgbouncer || return 1
+	postgres_sql 'CREATE DATABASE pooled OWNER app'
+	ask postgres "$STORE"
+	ask pgbouncer "${PGBOUNCER_STORE%/app}/pooled"
 	for protocol in paxos raft zab; do
 		start_store paxosd --protocol "$protocol" || return 1
 		ask "$protocol" "$store_url"
@@ -45,6 +50,7 @@ teardown_file()
 		pid=$(cat "$file")
 		[ -z "$pid" ] || stop_store "$pid"
 	done
+	postgres_stop
 }
 
 # answers_all NAME: assert that every case has a result and that none has failed.
@@ -63,6 +69,14 @@ answers_all()
 
 @test "stores: a local store passes all cases" {
 	answers_all local
+}
+
+@test "stores: PostgreSQL passes all cases" {
+	answers_all postgres
+}
+
+@test "stores: PostgreSQL behind PgBouncer passes all cases" {
+	answers_all pgbouncer
 }
 
 @test "stores: paxosd with Multi-Paxos passes all cases" {

@@ -1,0 +1,221 @@
+#!/usr/bin/env bats
+# Connecting to a PostgreSQL store: roles, settings, TLS, and the errors that a user sees.
+# shellcheck disable=SC2154 # status, output and stderr are set by run
+
+load ../../lib/common
+load ../../lib/postgres
+load ../../lib/tls
+
+PASSWORD=correct-horse
+
+setup_file()
+{
+	postgres_start
+	postgres_sql "SET password_encryption = 'scram-sha-256';
+		CREATE ROLE guest LOGIN PASSWORD '$PASSWORD'"
+	sed -i '1i host all guest 127.0.0.1/32 scram-sha-256' "$POSTGRES_DIR/primary/pg_hba.conf"
+	postgres_restart
+}
+
+teardown_file()
+{
+	postgres_stop
+}
+
+setup()
+{
+	setup_directory
+	postgres_reset
+	postgres_sql 'ALTER ROLE app RESET ALL'
+	GUEST=${STORE/app@/guest:$PASSWORD@}
+	export HOME=$PWD HOLDFAST_STORE=$STORE
+}
+
+teardown()
+{
+	end_jobs
+	if mountpoint -q "$POSTGRES_DIR/small"; then
+		umount --lazy "$POSTGRES_DIR/small"
+	fi
+}
+
+# assert_fails STATUS TEXT: the last command has failed with this message and without the password.
+assert_fails()
+{
+	assert_status "$1"
+	assert_stderr_has "$2"
+	[[ $output$stderr != *"$PASSWORD"* ]] || fail 'the password is shown' "$(show_run)"
+}
+
+# count_together URL: increment a counter from several clients at once, with and without a lock.
+count_together()
+{
+	local pids=() pid
+
+	for _ in 1 2 3 4 5 6; do
+		dlock -s "$1" -t 60s -T 60s job -- \
+			dcount incr -s "$1" -t 60s counter >>numbers 3>&- &
+		pids+=($!)
+		dcount incr -s "$1" -t 60s counter >>numbers 3>&- &
+		pids+=($!)
+	done
+	for pid in "${pids[@]}"; do
+		wait "$pid"
+	done
+	[ "$(sort -n numbers)" = "$(seq 12)" ]
+}
+
+# Print the GRANT statements that the schema's comment recommends, for the role "guest".
+documented_grants()
+{
+	sed -n 's/^-- *\(GRANT .* TO\) app;$/\1 guest;/p' \
+		"$HOLDFAST_SOURCE/lib/client/postgres/schema.sql"
+}
+
+# --- Roles and settings.
+
+@test "postgres: concurrent clients create the store and use it, also through PgBouncer" {
+	count_together "$STORE"
+	postgres_reset
+	rm numbers
+	postgres_add_pgbouncer
+	count_together "$PGBOUNCER_STORE"
+}
+
+@test "postgres: the default isolation level may be serializable" {
+	postgres_sql 'ALTER ROLE app SET default_transaction_isolation = serializable'
+	count_together "$STORE"
+}
+
+@test "postgres: objects in the search path cannot replace built-in ones" {
+	postgres_sql "CREATE SCHEMA trap; GRANT USAGE ON SCHEMA trap TO app;
+		CREATE DOMAIN trap.bytea AS integer; CREATE DOMAIN trap.text AS integer;
+		CREATE FUNCTION trap.substr(pg_catalog.bytea, integer, integer)
+			RETURNS integer LANGUAGE sql AS 'SELECT 1 / 0';
+		CREATE FUNCTION trap.compare(bigint, bigint)
+			RETURNS boolean LANGUAGE sql AS 'SELECT 1 / 0 = 0';
+		CREATE OPERATOR trap.= (FUNCTION = trap.compare,
+			LEFTARG = bigint, RIGHTARG = bigint);
+		CREATE TABLE trap.head ();
+		ALTER ROLE app SET search_path = trap, pg_catalog;
+		ALTER ROLE app SET standard_conforming_strings = off"
+	dlock -t 60s -T 60s job -- paxosctl put -t 60s key value
+	[ "$(paxosctl get -t 60s key)" = value ]
+}
+
+@test "postgres: a second role needs the documented privileges, and no others" {
+	paxosctl put -t 60s key value
+	run_tool paxosctl get -s "$GUEST" -t 60s key
+	assert_fails 77 'permission denied for schema holdfast'
+	postgres_sql 'REVOKE ALL ON ALL FUNCTIONS IN SCHEMA holdfast FROM PUBLIC'
+	postgres_sql "$(documented_grants)"
+	postgres_restart
+	count_together "$GUEST"
+}
+
+@test "postgres: a role that cannot create a schema can use an empty one" {
+	run_tool dlock -s "$GUEST" -t 60s job -- true
+	assert_fails 77 'permission denied for database app'
+	assert_stderr_has 'paxosctl schema'
+	postgres_sql 'CREATE SCHEMA holdfast AUTHORIZATION guest'
+	dlock -s "$GUEST" -t 60s -T 60s job -- true
+}
+
+@test "postgres: the store works in a database that publishes all tables" {
+	postgres_sql 'SET client_min_messages = error; CREATE PUBLICATION everything FOR ALL TABLES'
+	dlock -t 60s -T 60s job -- true
+	postgres_sql 'DROP PUBLICATION everything'
+}
+
+# --- Connections.
+
+@test "postgres: the password comes from the URL, .pgpass or PGPASSWORD" {
+	postgres_sql 'CREATE SCHEMA holdfast AUTHORIZATION guest'
+	HOLDFAST_STORE=${STORE/app@/guest@}
+	run_tool paxosctl put -t 60s key value
+	assert_fails 77 '.pgpass'
+	run_tool paxosctl put -s "${GUEST/@/-wrong@}" -t 60s key value
+	assert_fails 77 'password authentication failed for user "guest"'
+	run_tool paxosctl put -s "$HOLDFAST_STORE?password=$PASSWORD-wrong" -t 60s key value
+	assert_fails 77 'password authentication failed for user "guest"'
+
+	paxosctl put -s "$GUEST" -t 60s key value
+	PGPASSWORD=$PASSWORD paxosctl get -t 60s key
+	(umask 077 && echo "127.0.0.1:*:app:guest:$PASSWORD" >.pgpass)
+	[ "$(paxosctl get -t 60s key)" = value ]
+}
+
+@test "postgres: sslmode=verify-full verifies the server's certificate and name" {
+	run_tool paxosctl put -s "$STORE?sslmode=require" -t 2s key value
+	[ "$status" != 0 ]
+	make_ca ca
+	make_ca other
+	make_certificate ca server server IP:127.0.0.1
+	cp server.pem "$POSTGRES_DIR/primary/server.crt"
+	install -m 600 server.key "$POSTGRES_DIR/primary/server.key"
+	chown --reference="$POSTGRES_DIR" "$POSTGRES_DIR"/primary/server.*
+	postgres_set ssl on
+
+	verified="sslmode=verify-full&sslrootcert=$PWD"
+	paxosctl put -s "$STORE?$verified/ca.pem" -t 60s key value
+	run_tool paxosctl get -s "$GUEST?$verified/other.pem" -t 60s key
+	assert_fails 77 'certificate verify failed'
+	run_tool paxosctl get -s "${GUEST/127.0.0.1/localhost}?$verified/ca.pem" -t 60s key
+	assert_fails 77 'does not match host name'
+	postgres_set ssl off
+}
+
+# fails_with TEXT COMMAND...: for errors that are retried until a short timeout, which can
+# also pass before the server has answered.
+fails_with()
+{
+	run_tool "${@:2}"
+	[[ $stderr == *"$1"* ]]
+}
+
+@test "postgres: an unreachable server and a missing database are named" {
+	port=$(free_port)
+	wait_until 60 fails_with 'Connection refused' \
+		dlock -s "postgres://guest:$PASSWORD@127.0.0.1:$port/app" -t 300ms -n job -- true
+	assert_fails 69 "$port"
+	run_tool paxosctl get -s "${GUEST%/app}/missing" -t 60s key
+	assert_fails 69 'database "missing" does not exist'
+}
+
+@test "postgres: a standby refuses requests, and a list of hosts leads to the primary" {
+	paxosctl put -t 60s key value
+	postgres_sql "$(documented_grants)"
+	postgres_add_standby standby
+	standby=$(postgres_url standby)
+	standby=${standby/app@/guest:$PASSWORD@}
+	for url in "$standby" "$standby?target_session_attrs=any"; do
+		wait_until 60 fails_with 'read-only' paxosctl get -s "$url" -t 300ms key
+		assert_fails 69 'primary'
+	done
+
+	url=$(postgres_url standby primary)
+	[ "$(paxosctl get -s "${url/@/@127.0.0.1:$(free_port),}" -t 60s key)" = value ]
+	postgres_shut_down standby
+}
+
+@test "postgres: on a full disk, a write exits 74 and has no effect, and reads work" {
+	small=$POSTGRES_DIR/small
+	mkdir "$small"
+	mount -t tmpfs -o size=1m,mode=700 none "$small" 2>/dev/null ||
+		skip 'nothing can be mounted here'
+	chown --reference="$POSTGRES_DIR" "$small"
+	postgres_sql "CREATE TABLESPACE small OWNER app LOCATION '$small'"
+	postgres_sql 'ALTER ROLE app SET default_tablespace = small'
+	paxosctl put -t 60s key value
+	postgres_sql "$(documented_grants)"
+	run cp /dev/zero "$small/rest"
+
+	large=$(openssl rand -hex 30000)
+	run_tool paxosctl put -s "$GUEST" -t 60s key "$large"
+	assert_fails 74 'No space left on device'
+	[ "$(paxosctl get -t 60s key)" = value ]
+	rm "$small/rest"
+	paxosctl put -t 60s key "$large"
+	postgres_reset
+	postgres_sql 'DROP TABLESPACE small'
+}
