@@ -47,10 +47,13 @@ redis_add_replica()
 }
 
 # The sentinel starts no failover by itself, so a slow host cannot cause one. Ask for one with
-# `redis_cli NAME sentinel failover holdfast`, or pass a shorter down-after-milliseconds.
+# `redis_cli NAME sentinel failover holdfast`, or pass a shorter down-after-milliseconds. Set
+# redis_monitored_port to monitor another server.
 redis_add_sentinel()
 {
-	redis_configure "$1" "sentinel monitor holdfast 127.0.0.1 $(redis_port primary) 1" \
+	local port=${redis_monitored_port:-$(redis_port primary)}
+
+	redis_configure "$1" "sentinel monitor holdfast 127.0.0.1 $port 1" \
 		'sentinel down-after-milliseconds holdfast 600000' "${@:2}"
 	touch "$redis_dir/$1/is-sentinel"
 	redis_launch "$1"
