@@ -218,6 +218,10 @@ STORES_SRC := $(wildcard tests/stores/*.c)
 $(B)/tests/stores/stores: $(STORES_SRC:%.c=$(B)/%.o) $(LIB)
 	$(say) LINK $@
 	$(Q)$(CC) $(ALL_LDFLAGS) -o $@ $^ $(PKG_LIBS)
+STORE_MODEL_SRC := $(wildcard tests/stores/model/*.c)
+$(B)/tests/stores/model/model: $(STORE_MODEL_SRC:%.c=$(B)/%.o) $(LIB)
+	$(say) LINK $@
+	$(Q)$(CC) $(ALL_LDFLAGS) -o $@ $^ $(PKG_LIBS)
 $(B)/tests/stores/%.o: ALL_CFLAGS += -Itests
 FIGURES_SRC := $(wildcard tests/figures/*.c)
 $(B)/tests/figures/figures: $(FIGURES_SRC:%.c=$(B)/%.o) $(LIB)
@@ -313,7 +317,8 @@ check-unit: $(UNITS:%=$(B)/tests/unit/%)
 # ThreadSanitizer runs only the programs that use threads or signals.
 check-threads: $(UNITS:%=$(B)/tests/unit/%)
 	+@$(MAKE) MODE=tsan UNITS="$$(dev/threaded $(filter-out %/test_child_missing,$^))" check-unit
-check-e2e: all $(HELPERS:%=$(B)/tests/lib/%) $(B)/tests/stores/stores
+check-e2e: all $(HELPERS:%=$(B)/tests/lib/%) $(B)/tests/stores/stores \
+		$(B)/tests/stores/model/model
 	@BATS_TEST_TIMEOUT=300 dev/run-bats $(or $(ONLY),$(E2E))
 check-fuzz: $(FUZZERS:%=$(B)/tests/fuzz/%)
 	@dev/run-fuzz $^

@@ -1,0 +1,41 @@
+# shellcheck shell=bash
+# One interface to every kind of store, for tests that treat them alike. Load it after common,
+# store, postgres and redis.
+#
+#	any_store_start KIND   start a durable store and export HOLDFAST_STORE. KIND is local,
+#	                       paxosd, postgres, pgbouncer or redis
+#	any_store_crash        kill -9 its server, if it has one, and start it again
+#	any_store_stop
+# shellcheck disable=SC2154 # store_url and store_pid are set by start_store
+
+any_store_start()
+{
+	any_store_kind=$1
+	case $1 in
+	local) HOLDFAST_STORE=local:$PWD/store.db ;;
+	paxosd) start_store paxosd && HOLDFAST_STORE=$store_url ;;
+	postgres) postgres_start && HOLDFAST_STORE=$STORE ;;
+	pgbouncer) postgres_start && postgres_add_pgbouncer && HOLDFAST_STORE=$PGBOUNCER_STORE ;;
+	redis) redis_start && HOLDFAST_STORE=$STORE ;;
+	*) fail "unknown kind of store: $1" ;;
+	esac || return 1
+	export HOLDFAST_STORE
+}
+
+any_store_crash()
+{
+	case $any_store_kind in
+	paxosd) restart_store ;;
+	postgres | pgbouncer) postgres_kill primary && postgres_resume primary ;;
+	redis) redis_restart primary ;;
+	esac
+}
+
+any_store_stop()
+{
+	case ${any_store_kind:-} in
+	paxosd) stop_store "$store_pid" ;;
+	postgres | pgbouncer) postgres_stop ;;
+	redis) redis_stop ;;
+	esac
+}
