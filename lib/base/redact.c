@@ -88,6 +88,15 @@ void redact_urls(char *text)
 	hide_in_authorities(text);
 }
 
+bool redact_has_password(const char *text)
+{
+	char copy[LIMIT_ERR_BYTES];
+
+	(void)snprintf(copy, sizeof(copy), "%s", text);
+	redact_urls(copy);
+	return strncmp(copy, text, sizeof(copy) - 1) != 0;
+}
+
 struct redacted redact_address(struct span address)
 {
 	const char *at = address.len == 0 ? NULL : memrchr(address.data, '@', address.len);

@@ -7,6 +7,8 @@
 #ifndef BASE_REDACT_H
 #define BASE_REDACT_H
 
+#include <stdbool.h>
+
 #include "base/limit.h"
 #include "base/span.h"
 
@@ -17,6 +19,9 @@
  * and sslpassword are hidden too, up to the next ampersand or whitespace.
  */
 void redact_urls(char *text);
+
+/* Return whether redact_urls would hide anything in the first LIMIT_ERR_BYTES of text. */
+bool redact_has_password(const char *text);
 
 struct redacted {
 	char text[LIMIT_ERR_BYTES];

@@ -12,6 +12,7 @@
 
 #include "base/buf.h"
 #include "base/mem.h"
+#include "base/redact.h"
 #include "codec/hex.h"
 #include "os/fd.h"
 #include "os/key_file.h"
@@ -122,6 +123,13 @@ static int check_owner(int fd, struct err *err)
 		       "root and chmod go-w, or specify the store with --store");
 }
 
+static bool has_password(const struct config_file *c)
+{
+	const char *store = c->values[CONFIG_STORE];
+
+	return c->values[CONFIG_USER] != NULL || (store != NULL && redact_has_password(store));
+}
+
 int config_load(struct config_file *out, const char *path, struct err *err)
 {
 	int fd = fd_open(path, O_RDONLY | O_NONBLOCK, 0);
@@ -142,7 +150,7 @@ int config_load(struct config_file *out, const char *path, struct err *err)
 		else
 			r = config_parse(out, span_of(text.data, (size_t)size), err);
 	}
-	if (r == 0 && out->values[CONFIG_USER] != NULL)
+	if (r == 0 && has_password(out))
 		r = key_file_check_mode(path, err);
 	if (r < 0)
 		config_release(out);
