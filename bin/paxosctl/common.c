@@ -39,7 +39,7 @@ enum exit_code common_open_cluster(const struct paxosctl_options *c, struct endp
 	struct err err;
 	int r = store_options_choose(&choice, &c->store, STORE_DEFAULT_SERVER, &err);
 
-	if (r == 0 && span_starts(span_str(choice.url), SPAN_LITERAL("http")))
+	if (r == 0 && store_url_is_cluster(choice.url))
 		r = store_open_servers_with(out, store_options_settings(&c->store, choice.url),
 					    &err);
 	else if (r == 0)

@@ -53,7 +53,7 @@ extern struct paxosctl_options common_config;
  */
 enum exit_code common_open(const struct paxosctl_options *c, struct store **out);
 
-/* Like common_open, but for verbs that need servers. A local store is refused. */
+/* Like common_open, but for verbs that need servers. Other kinds of store are refused. */
 enum exit_code common_open_cluster(const struct paxosctl_options *c, struct endpoints **out);
 
 /*

@@ -1,5 +1,5 @@
 /*
- * paxosctl: a client for paxosd and other servers of the etcd v3 API.
+ * paxosctl: a client for every kind of store, and the administration tool of paxosd.
  */
 #include <stddef.h>
 
@@ -12,7 +12,8 @@
 static const struct opt_verb *const verbs[] = {
 	&get_verb, &put_verb, &del_verb, &watch_verb, &txn_verb,
 	&decide_verb, &elect_verb, &lease_verb,
-	&status_verb, &health_verb, &member_verb, &move_leader_verb, &alarm_verb, &compact_verb,
+	&health_verb, &failover_wait_verb, &schema_verb,
+	&status_verb, &member_verb, &move_leader_verb, &alarm_verb, &compact_verb,
 	&snapshot_verb, &restore_verb,
 	&user_verb, &role_verb, &auth_verb,
 	&verify_verb, &dump_verb, &replay_verb, &bench_verb, &check_history_verb,
@@ -21,15 +22,15 @@ static const struct opt_verb *const verbs[] = {
 /* clang-format on */
 
 static const struct opt_group groups[] = {
-	{ "Keys", "get" },        { "Coordination", "decide" }, { "Cluster", "status" },
-	{ "Backup", "snapshot" }, { "Access control", "user" }, { "Diagnostics", "verify" },
-	{ NULL, NULL },
+	{ "Keys", "get" },           { "Coordination", "decide" },
+	{ "Stores", "health" },      { "Cluster", "status" },
+	{ "Backup", "snapshot" },    { "Access control", "user" },
+	{ "Diagnostics", "verify" }, { NULL, NULL },
 };
 
 static const struct opt_tool tool = {
 	.name = "paxosctl",
-	.summary = "Read, write and watch the keys of a replicated store, and manage its "
-		   "cluster.",
+	.summary = "Read, write and watch the keys of a store, and manage it.",
 	.verbs = verbs,
 	.groups = groups,
 	.examples = "paxosctl put color red\n"

@@ -6,6 +6,7 @@
 
 #include "os/log.h"
 #include "bin/paxosctl/common.h"
+#include "bin/paxosctl/store/health.h"
 #include "bin/paxosctl/verbs.h"
 #include "request.h"
 
@@ -157,13 +158,12 @@ static void probe(struct status_output *t, const char *url)
 	arena_release(&arena);
 }
 
-static enum exit_code run_health(const void *given, struct opt_operands operands, struct out *out)
+static enum exit_code health_of_cluster(const struct paxosctl_options *c, struct out *out)
 {
-	struct status_output t = { .common = given, .out = out };
+	struct status_output t = { .common = c, .out = out };
 	struct endpoints *cluster;
-	enum exit_code code = common_open_cluster(t.common, &cluster);
+	enum exit_code code = common_open_cluster(c, &cluster);
 
-	(void)operands;
 	if (code != EXIT_YES)
 		return code;
 	t.cluster = endpoints_cluster_id(cluster);
@@ -179,6 +179,23 @@ static enum exit_code run_health(const void *given, struct opt_operands operands
 	return code == EXIT_YES ? EXIT_NO : code;
 }
 
+static enum exit_code run_health(const void *given, struct opt_operands operands, struct out *out)
+{
+	const struct paxosctl_options *c = given;
+	struct store_choice choice;
+	enum exit_code code;
+
+	(void)operands;
+	/* health_of_cluster reports an error in the configuration. */
+	if (store_options_choose(&choice, &c->store, STORE_DEFAULT_SERVER, NULL) < 0 ||
+	    store_url_is_cluster(choice.url))
+		code = health_of_cluster(c, out);
+	else
+		code = health_of_store(c, choice.url, out);
+	store_choice_release(&choice);
+	return code;
+}
+
 const struct opt_verb status_verb = {
 	.name = "status",
 	.summary = "Print the role and log position of each server.",
@@ -190,7 +207,7 @@ const struct opt_verb status_verb = {
 
 const struct opt_verb health_verb = {
 	.name = "health",
-	.summary = "Check that each server can reach a quorum.",
+	.summary = "Check that the store works, and warn about risks.",
 	.operands = "",
 	.options = common_options,
 	.config = &common_config,

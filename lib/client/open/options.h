@@ -35,7 +35,7 @@ struct store_options {
 #define STORE_OPTIONS \
 	{ .name = "store", .letter = 's', .kind = OPT_TEXT, .argument = "URL", \
 	  .validate = store_url_validate, .offset = offsetof(struct store_options, url), \
-	  .help = "http[s]://HOST:2379,... or local:PATH " \
+	  .help = "postgres://..., redis://..., http[s]://HOST:2379,... or local:PATH " \
 		  "(default: HOLDFAST_STORE, or this host)" }, \
 	{ .name = "timeout", .letter = 't', .kind = OPT_SECONDS, .argument = "TIME", \
 	  .min = 1, .max = 86400000, .offset = offsetof(struct store_options, timeout_ms), \

@@ -51,7 +51,7 @@ static bool has_scheme(const char *url, const char *scheme)
 	return span_starts(span_str(url), span_str(scheme));
 }
 
-static bool is_http(const char *url)
+bool store_url_is_cluster(const char *url)
 {
 	return has_scheme(url, "http://") || has_scheme(url, "https://");
 }
@@ -68,7 +68,8 @@ static bool is_redis(const char *url)
 
 const char *store_url_validate(const char *url)
 {
-	if (is_http(url) || is_postgres(url) || is_redis(url) || has_scheme(url, "local:"))
+	if (store_url_is_cluster(url) || is_postgres(url) || is_redis(url) ||
+	    has_scheme(url, "local:"))
 		return NULL;
 	return "not a store such as " URL_EXAMPLES;
 }
@@ -159,7 +160,7 @@ int store_open_with(struct store **out, struct store_settings settings, struct e
 	struct span text = span_str(settings.url), local = SPAN_LITERAL("local:");
 	int r;
 
-	if (is_http(settings.url))
+	if (store_url_is_cluster(settings.url))
 		r = open_http(out, settings, err);
 	else if (is_postgres(settings.url))
 		r = open_postgres(out, settings, err);

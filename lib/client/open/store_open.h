@@ -24,6 +24,9 @@ struct endpoints;
  */
 const char *store_url_validate(const char *url);
 
+/* Return whether url names servers of the etcd API. */
+bool store_url_is_cluster(const char *url);
+
 struct store_settings {
 	const char *url;
 	uint64_t timeout_ms; /* for each request */

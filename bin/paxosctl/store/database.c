@@ -1,0 +1,85 @@
+/*
+ * paxosctl schema and failover-wait: set up a store in PostgreSQL or Redis.
+ */
+#include <stddef.h>
+
+#include "base/num.h"
+#include "client/postgres/postgres_driver.h"
+#include "os/log.h"
+#include "bin/paxosctl/common.h"
+#include "bin/paxosctl/verbs.h"
+
+#include "base/banned.h"
+
+enum {
+	WAIT_MS_MAX = 7 * 24 * 3600 * 1000
+};
+
+static enum exit_code run_schema(const void *given, struct opt_operands operands, struct out *out)
+{
+	(void)given; /* no store is contacted */
+	(void)operands;
+	out_add(out, span_str(postgres_schema_sql));
+	return EXIT_YES;
+}
+
+static enum exit_code print_wait(const struct paxosctl_options *c, struct store *s, struct out *out)
+{
+	struct store_info info;
+	struct row row;
+	struct err err;
+	enum exit_code code = store_report(store_inspect(s, &info, &err), &err);
+
+	if (code != EXIT_YES)
+		return code;
+	if (info.failover_wait_s == 0) {
+		log_error("only PostgreSQL and Redis stores have a failover wait");
+		return EXIT_NO;
+	}
+	common_row(&row, c, out);
+	row_number(&row, "failover_wait_s", info.failover_wait_s);
+	row_close(&row);
+	return EXIT_YES;
+}
+
+static enum exit_code run_failover_wait(const void *given, struct opt_operands operands,
+					struct out *out)
+{
+	struct store *s = NULL;
+	uint64_t wait_ms = 0;
+	enum exit_code code;
+	struct err err;
+
+	if (operands.count > 0 &&
+	    num_parse_seconds(span_str(operands.items[0]), 1000, WAIT_MS_MAX, &wait_ms) < 0) {
+		log_error("failover-wait %s: not a duration from 1s to 7d", operands.items[0]);
+		return EXIT_USAGE;
+	}
+	code = common_open(given, &s);
+	if (code == EXIT_YES && wait_ms == 0)
+		code = print_wait(given, s, out);
+	else if (code == EXIT_YES)
+		code = store_report_answer(store_set_failover_wait(s, (wait_ms + 999) / 1000, &err),
+					   &err);
+	store_free(s);
+	return code;
+}
+
+const struct opt_verb schema_verb = {
+	.name = "schema",
+	.summary = "Print the SQL that creates a PostgreSQL store.",
+	.operands = "",
+	.options = common_options,
+	.config = &common_config,
+	.run = run_schema,
+};
+
+const struct opt_verb failover_wait_verb = {
+	.name = "failover-wait",
+	.summary = "Show or set how long locks wait after a failover.",
+	.operands = "[TIME]",
+	.operands_max = 1,
+	.options = common_options,
+	.config = &common_config,
+	.run = run_failover_wait,
+};

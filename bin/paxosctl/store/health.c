@@ -1,0 +1,59 @@
+/*
+ * Asks a local store or a database what it guarantees, and whether it grants locks.
+ */
+#include "health.h"
+
+#include <inttypes.h>
+#include <string.h>
+
+#include "base/mem.h"
+#include "base/redact.h"
+#include "os/clock.h"
+#include "os/log.h"
+
+#include "base/banned.h"
+
+static void print_health(const struct paxosctl_options *c, const char *url, const char *health,
+			 uint64_t took_ms, struct out *out)
+{
+	char *shown = mem_copy(url, strlen(url));
+	struct row row;
+
+	redact_urls(shown);
+	common_table_row(&row, c, out);
+	row_text(&row, "url", span_str(shown));
+	row_text(&row, "health", span_str(health));
+	row_number(&row, "took_ms", took_ms);
+	row_text(&row, "cluster", SPAN_LITERAL("-"));
+	row_close(&row);
+	mem_free(shown);
+}
+
+enum exit_code health_of_store(const struct paxosctl_options *c, const char *url, struct out *out)
+{
+	uint64_t start_ms = clock_now_ms();
+	struct store_info info;
+	struct store *s = NULL;
+	struct err err;
+	enum exit_code code = common_open(c, &s);
+
+	if (code == EXIT_USAGE)
+		return code;
+	if (code == EXIT_YES) {
+		code = store_report(store_inspect(s, &info, &err), &err);
+		store_free(s);
+	}
+	if (code != EXIT_YES) {
+		print_health(c, url, "down", clock_now_ms() - start_ms, out);
+		return code;
+	}
+	print_health(c, url, info.recovery_ms > 0 ? "recovering" : "ok", clock_now_ms() - start_ms,
+		     out);
+	for (size_t i = 0; i < info.warning_count; i++)
+		log_warning("%s", info.warnings[i]);
+	if (info.recovery_ms == 0)
+		return EXIT_YES;
+	log_error("the store may have lost data, and grants no lock for another %" PRIu64 " s",
+		  (info.recovery_ms + 999) / 1000);
+	return EXIT_NO;
+}
