@@ -218,6 +218,11 @@ prepare_tls()
 	assert_keeps_failing 69 'timed out' "redis://:hunter2@$fake"
 }
 
+@test "a write whose reply never arrives has an unknown outcome" {
+	start_fake_server 'b"+redis_version:7.0.0\nrole:master\r\n"'
+	assert_keeps_failing 120 'timed out waiting for a reply' "redis://$fake"
+}
+
 @test "a replica is refused, also for reads" {
 	redis_start
 	assert_next 1 "$STORE"
@@ -230,7 +235,9 @@ prepare_tls()
 @test "Redis Cluster and a sentinel are not mistaken for a server" {
 	redis_start 'cluster-enabled yes' "cluster-port $(free_port)"
 	assert_fails 69 'Redis Cluster is not supported' "$STORE"
-	assert_fails 69 'Redis Cluster is not supported' "$STORE/1"
+	if [[ $(redis_cli primary select 1) == *'cluster mode'* ]]; then # not in Valkey 9
+		assert_fails 69 'Redis Cluster is not supported' "$STORE/1"
+	fi
 	redis_add_sentinel sentinel
 	assert_fails 69 'hint: add ?sentinel=NAME' "$(redis_url sentinel)"
 }
