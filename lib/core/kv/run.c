@@ -13,6 +13,7 @@
 #include "core/kv/run.h"
 
 #include "base/assert.h"
+#include "core/kv/compare.h"
 #include "core/kv/lease.h"
 #include "core/kv/limit.h"
 #include "core/kv/range.h"
@@ -28,48 +29,6 @@ struct taken {
 	bool succeeded[LIMIT_KV_TXN_OPS_ALL];
 	struct kv_work work;
 };
-
-static bool matches_order(enum kv_compare_result wanted, int order)
-{
-	switch (wanted) {
-	case KV_COMPARE_EQUAL:
-		return order == 0;
-	case KV_COMPARE_GREATER:
-		return order > 0;
-	case KV_COMPARE_LESS:
-		return order < 0;
-	case KV_COMPARE_NOT_EQUAL:
-		return order != 0;
-	}
-	return false;
-}
-
-static int64_t number_of(const struct kv_record *record, enum kv_compare_target target)
-{
-	switch (target) {
-	case KV_COMPARE_VERSION:
-		return (int64_t)record->version;
-	case KV_COMPARE_CREATE:
-		return (int64_t)record->create_revision;
-	case KV_COMPARE_MOD:
-		return (int64_t)record->mod_revision;
-	case KV_COMPARE_LEASE:
-		return (int64_t)record->lease;
-	case KV_COMPARE_VALUE:
-		break;
-	}
-	return 0;
-}
-
-static bool holds_for(const struct kv_compare *c, const struct kv_record *record)
-{
-	int64_t number;
-
-	if (c->target == KV_COMPARE_VALUE)
-		return matches_order(c->result, span_compare(kv_record_value(record), c->value));
-	number = number_of(record, c->target);
-	return matches_order(c->result, number < c->number ? -1 : number > c->number);
-}
 
 /* Comparing two values reads as many bytes as the shorter one has. */
 static uint64_t cost_of(const struct kv_compare *c, const struct kv_record *record)
@@ -91,6 +50,7 @@ static bool holds(const struct kv *kv, const struct kv_compare *c, struct kv_wor
 	for (; node != NULL && kv_keys_end_after(&c->keys, tree_key(node));
 	     node = tree_next(node)) {
 		const struct kv_record *record = kv_history_newest(node);
+		struct kv_item item;
 
 		if (record == NULL)
 			continue;
@@ -98,14 +58,12 @@ static bool holds(const struct kv *kv, const struct kv_compare *c, struct kv_wor
 			return false;
 		if (kv_record_is_deletion(record))
 			continue;
-		if (!holds_for(c, record))
+		item = kv_item_of(record);
+		if (!kv_compare_holds(c, &item))
 			return false;
 		is_any = true;
 	}
-	if (is_any)
-		return true;
-	return c->target != KV_COMPARE_VALUE &&
-	       matches_order(c->result, 0 < c->number ? -1 : 0 > c->number);
+	return is_any || kv_compare_holds(c, NULL);
 }
 
 static bool all_hold(const struct kv *kv, const struct kv_program *p, const struct kv_txn *txn,
