@@ -16,7 +16,7 @@
 
 enum {
 	COPIES = 2,
-	FIELDS_BYTES = 2 * sizeof(uint32_t) + 2 * sizeof(uint64_t),
+	FIELDS_BYTES = 2 * sizeof(uint32_t) + 3 * sizeof(uint64_t),
 	COPY_BYTES = FIELDS_BYTES + sizeof(uint64_t),
 	READS_MAX = 3, /* a read that overlaps a write may see parts of two marks */
 	BOOT_ID_BYTES = 36
@@ -42,6 +42,7 @@ static bool decode(const char *copy, struct commit_mark *out)
 	mark.synced = wire_u32(&w);
 	mark.boot = wire_u64(&w);
 	mark.floor = wire_u64(&w);
+	mark.identity = wire_u64(&w);
 	if (wire_u64(&w) != xxh64(span_of(copy, FIELDS_BYTES), 0))
 		return false;
 	*out = mark;
@@ -78,6 +79,7 @@ int commit_mark_write(int fd, const struct commit_mark *mark)
 	wire_put_u32(&w, mark->synced);
 	wire_put_u64(&w, mark->boot);
 	wire_put_u64(&w, mark->floor);
+	wire_put_u64(&w, mark->identity);
 	wire_put_u64(&w, xxh64(span_of(bytes, FIELDS_BYTES), 0));
 	memcpy(bytes + COPY_BYTES, bytes, COPY_BYTES);
 	return fd_write_at(fd, span_of(bytes, sizeof(bytes)), 0);

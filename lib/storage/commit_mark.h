@@ -20,6 +20,7 @@ struct commit_mark {
 	uint32_t synced; /* number of the latest commit that is known to be durable */
 	uint64_t boot; /* commit_mark_boot() at the time of the latest commit */
 	uint64_t floor; /* see rows_raise_floor */
+	uint64_t identity; /* see rows_set_identity */
 };
 
 /* Return a hash of the kernel's boot ID, or 0 if it cannot be read. */

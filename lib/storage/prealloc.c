@@ -15,7 +15,7 @@
 #include "base/banned.h"
 
 enum {
-	SPARE_BYTES = 256 << 10, /* enough for about 200 small transactions */
+	SPARE_BYTES = 512 << 10, /* enough for about 100 small transactions */
 	BLOCK_BYTES = 512, /* unit of st_blocks on every file system */
 	COPIES = 2 /* SQLite writes data to its WAL and then to the database */
 };

@@ -45,6 +45,7 @@ enum {
 	FORMAT = 0x68667301, /* SQLite's application_id: "hfs" and the version of the format */
 	PRAGMA_BYTES = 64,
 	CHECKPOINT_PAGES = 128, /* WAL size that triggers a checkpoint */
+	LARGE_WAL_BYTES = 1 << 20, /* a WAL file is cut back to this size after a checkpoint */
 	BEGUN_MS = 5, /* retry interval while another process initializes the file */
 };
 
@@ -76,7 +77,7 @@ struct rows {
 	uint64_t timeout_ms;
 	uint32_t commit; /* number of the latest commit that the transaction sees */
 	int64_t change_count; /* SQLite's count of changed rows when the transaction began */
-	uint64_t floor, boot; /* for the next mark; boot is 0 until it is needed */
+	uint64_t floor, identity, boot; /* for the next mark; boot is 0 until it is needed */
 	int inotify_fd; /* -1 if not in use */
 	bool is_watched, is_open; /* is_open: a transaction is in progress */
 	bool is_unsynced; /* commits do not wait for the disk */
@@ -88,9 +89,9 @@ static const char *const texts[ROWS_SQL_COUNT] = {
 	[ROWS_SQL_BACKWARD] = "SELECT key, value FROM entries WHERE key < ?1 ORDER BY key DESC",
 	[ROWS_SQL_SET] = "REPLACE INTO entries VALUES (?1, ?2)",
 	[ROWS_SQL_REMOVE] = "DELETE FROM entries WHERE key = ?1",
-	[ROWS_SQL_READ] = "SELECT id, bytes FROM blobs WHERE id BETWEEN ?1 AND ?2 ORDER BY id",
+	[ROWS_SQL_READ] = "SELECT bytes FROM blobs WHERE id = ?1",
 	[ROWS_SQL_PUT] = "INSERT OR REPLACE INTO blobs VALUES (?1, ?2)",
-	[ROWS_SQL_DELETE] = "DELETE FROM blobs WHERE id BETWEEN ?1 AND ?2",
+	[ROWS_SQL_DELETE] = "DELETE FROM blobs WHERE id = ?1",
 	[ROWS_SQL_BEGIN] = "BEGIN",
 	[ROWS_SQL_BEGIN_WRITE] = "BEGIN IMMEDIATE",
 	[ROWS_SQL_NUMBER] = "PRAGMA user_version",
@@ -348,6 +349,7 @@ static void update_mark(struct rows *rows)
 	mark.synced = is_synced ? rows->commit : mark.synced;
 	mark.boot = rows->boot;
 	mark.floor = rows->floor > mark.floor ? rows->floor : mark.floor;
+	mark.identity = rows->identity != 0 ? rows->identity : mark.identity;
 	if (commit_mark_write(rows->turn.fd, &mark) < 0)
 		return;
 }
@@ -367,7 +369,8 @@ static void checkpoint(struct rows *rows)
 	if (code != SQLITE_OK)
 		(void)rows_fail(rows, code, NULL);
 	update_mark(rows); /* a checkpoint syncs the WAL */
-	if (code == SQLITE_OK && copied == total)
+	if (code == SQLITE_OK && copied == total &&
+	    set_pragma(rows, "journal_size_limit", LARGE_WAL_BYTES, NULL) == 0)
 		(void)set_pragma(rows, "user_version", rows->commit, NULL);
 }
 
@@ -417,6 +420,38 @@ uint64_t rows_floor(const struct rows *rows)
 	struct commit_mark mark;
 
 	return commit_mark_read(rows->turn.fd, &mark, NULL) < 0 ? 0 : mark.floor;
+}
+
+void rows_set_identity(struct rows *rows, uint64_t identity)
+{
+	rows->identity = identity;
+}
+
+uint64_t rows_identity(const struct rows *rows)
+{
+	struct commit_mark mark;
+
+	return commit_mark_read(rows->turn.fd, &mark, NULL) < 0 ? 0 : mark.identity;
+}
+
+int rows_verify(struct rows *rows, struct err *err)
+{
+	sqlite3_stmt *s;
+	int code = sqlite3_prepare_v2(rows->db, "PRAGMA quick_check(1)", -1, &s, NULL), r;
+
+	if (code == SQLITE_OK)
+		code = sqlite3_step(s);
+	r = code == SQLITE_ROW ? page_file_last_error(rows->pages, err)
+			       : rows_fail(rows, code, err);
+	if (r == 0 && sqlite3_stricmp((const char *)sqlite3_column_text(s, 0), "ok") != 0)
+		r = err_set(err, -EBADMSG, "the structure of the database is damaged");
+	sqlite3_finalize(s);
+	return r;
+}
+
+const char *rows_library_version(void)
+{
+	return sqlite3_libversion();
 }
 
 int rows_reserve_space(struct rows *rows, uint64_t bytes, struct err *err)
@@ -495,34 +530,19 @@ int rows_remove(struct rows *rows, struct span key, struct err *err)
 
 /* --- Blobs. */
 
-int rows_read(struct rows *rows, int64_t first, int64_t last, rows_fn *each, void *arg,
-	      struct err *err)
+int rows_get(struct rows *rows, int64_t id, struct buf *out, struct err *err)
 {
 	sqlite3_stmt *s = NULL;
-	int code = SQLITE_DONE, r = prepare(rows, ROWS_SQL_READ, first, &s, err);
+	int code, r = prepare(rows, ROWS_SQL_READ, id, &s, err);
 
 	if (r < 0)
 		return r;
-	sqlite3_bind_int64(s, 2, last);
-	while ((code = sqlite3_step(s)) == SQLITE_ROW)
-		each(arg, sqlite3_column_int64(s, 0), column_of(s, 1));
-	if (code != SQLITE_DONE)
-		r = rows_fail(rows, code, err);
+	code = sqlite3_step(s);
+	if (code == SQLITE_ROW)
+		buf_add(out, column_of(s, 0));
+	r = code == SQLITE_ROW || code == SQLITE_DONE ? buf_error(out) : rows_fail(rows, code, err);
 	sqlite3_reset(s);
 	return r;
-}
-
-static void copy_row(void *arg, int64_t id, struct span bytes)
-{
-	(void)id;
-	buf_add(arg, bytes);
-}
-
-int rows_get(struct rows *rows, int64_t id, struct buf *out, struct err *err)
-{
-	int r = rows_read(rows, id, id, copy_row, out, err);
-
-	return r < 0 ? r : buf_error(out);
 }
 
 int rows_put(struct rows *rows, int64_t id, struct span bytes, struct err *err)
@@ -536,15 +556,17 @@ int rows_put(struct rows *rows, int64_t id, struct span bytes, struct err *err)
 	return finish(rows, s, err);
 }
 
-int rows_delete(struct rows *rows, int64_t first, int64_t last, struct err *err)
+int rows_delete(struct rows *rows, int64_t id, struct err *err)
 {
 	sqlite3_stmt *s = NULL;
-	int r = prepare(rows, ROWS_SQL_DELETE, first, &s, err);
+	int r = 0;
 
-	if (r < 0)
-		return r;
-	sqlite3_bind_int64(s, 2, last);
-	return finish(rows, s, err);
+	/* Some builds overwrite freed pages, for which a full disk has no room in the WAL. */
+	if (rows->statements[ROWS_SQL_DELETE] == NULL)
+		r = rows_execute(rows, "PRAGMA secure_delete=FAST", err);
+	if (r == 0)
+		r = prepare(rows, ROWS_SQL_DELETE, id, &s, err);
+	return r < 0 ? r : finish(rows, s, err);
 }
 
 /* --- Waiting. */
@@ -660,13 +682,17 @@ static int check_file(struct rows *rows, const struct rows_config *config, struc
 	return r;
 }
 
+static void set_busy_timeout(struct rows *rows, uint64_t timeout_ms)
+{
+	sqlite3_busy_timeout(rows->db, timeout_ms > INT32_MAX ? INT32_MAX : (int)timeout_ms);
+}
+
 /*
  * Open the database without a checkpoint on close, which would cost two syncs per invocation.
  * Checkpoints happen after commits instead, whenever the WAL reaches CHECKPOINT_PAGES.
  */
 static int open_file(struct rows *rows, const struct rows_config *config, struct err *err)
 {
-	int wait_ms = config->timeout_ms > INT32_MAX ? INT32_MAX : (int)config->timeout_ms;
 	int code;
 
 	(void)sqlite3_config(SQLITE_CONFIG_MEMSTATUS, 0); /* only effective before the first open */
@@ -674,7 +700,7 @@ static int open_file(struct rows *rows, const struct rows_config *config, struct
 			      SQLITE_OPEN_READWRITE | SQLITE_OPEN_NOMUTEX, &rows->db);
 	if (code != SQLITE_OK)
 		return rows_fail(rows, code, err);
-	sqlite3_busy_timeout(rows->db, wait_ms);
+	set_busy_timeout(rows, config->timeout_ms);
 	(void)sqlite3_db_config(rows->db, SQLITE_DBCONFIG_NO_CKPT_ON_CLOSE, 1, NULL);
 	(void)sqlite3_wal_autocheckpoint(rows->db, 0); /* it cannot fail */
 	return check_file(rows, config, err);
@@ -709,6 +735,26 @@ static void remember_names(struct rows *rows)
 	rows->checked_ms = clock_now_ms();
 }
 
+/*
+ * A WAL stays large if its writer was killed or a reader held up the checkpoint. Every process that
+ * opens the file alone would read all of it, so the first one that need not wait cuts it back.
+ */
+static void shrink_wal(struct rows *rows)
+{
+	struct stat wal;
+
+	if (stat(rows->wal_path, &wal) < 0 || wal.st_size <= LARGE_WAL_BYTES)
+		return;
+	set_busy_timeout(rows, 0);
+	if (rows_begin(rows, ROWS_WRITE, NULL) == 0) {
+		page_file_keep_lock(rows->pages);
+		rows_end(rows);
+		checkpoint(rows);
+		page_file_unlock(rows->pages);
+	}
+	set_busy_timeout(rows, rows->timeout_ms);
+}
+
 int rows_open(struct rows **out, const struct rows_config *config, struct err *err)
 {
 	int r = shared_file_find(config->path, config->may_replace, err);
@@ -731,6 +777,8 @@ int rows_open(struct rows **out, const struct rows_config *config, struct err *e
 		return r;
 	}
 	remember_names(rows);
+	if (!config->is_salvage)
+		shrink_wal(rows);
 	*out = rows;
 	return 0;
 }

@@ -1,9 +1,9 @@
 /*
- * A transactional table of byte strings, keyed by integer, in a file that the processes of one host
- * share. One process writes at a time, commits are atomic, and readers see a consistent snapshot.
+ * A transactional, ordered table of byte strings in a file that the processes of one host share.
+ * One process writes at a time, commits are atomic, and readers see a consistent snapshot.
  *
  *	rows_begin(rows, ROWS_WRITE, &err);
- *	rows_put(rows, 7, bytes, &err);
+ *	rows_set(rows, key, value, &err);
  *	rows_commit(rows, &err);	// durable when it returns
  *	rows_end(rows);
  *
@@ -74,6 +74,21 @@ void rows_raise_floor(struct rows *rows, uint64_t floor);
 uint64_t rows_floor(const struct rows *rows);
 
 /*
+ * Set the identity, a nonzero number that is kept like the floor. A caller that also keeps it in a
+ * row can detect that the file was exchanged for another.
+ */
+void rows_set_identity(struct rows *rows, uint64_t identity);
+
+/* Return the identity that was written, or 0 if it is unknown or the file has been recreated. */
+uint64_t rows_identity(const struct rows *rows);
+
+/* Read every page that is in use. Return -EBADMSG if any is damaged. */
+int rows_verify(struct rows *rows, struct err *err) __attribute__((warn_unused_result));
+
+/* Return the version of SQLite, such as "3.40.1". */
+const char *rows_library_version(void);
+
+/*
  * Check for space before a write that only adds `bytes` of data. Return -ENOSPC if the remaining
  * space must be kept for writes that delete data.
  */
@@ -113,24 +128,16 @@ int rows_remove(struct rows *rows, struct span key, struct err *err)
 
 /* --- Blobs, which are identified by number. Using them does not end a scan. */
 
-/* Receives one row. `bytes` is valid during the call, which must not use the table. */
-typedef void rows_fn(void *arg, int64_t id, struct span bytes);
-
-/* Call `each` for the rows from first to last inclusive, in order. */
-int rows_read(struct rows *rows, int64_t first, int64_t last, rows_fn *each, void *arg,
-	      struct err *err) __attribute__((warn_unused_result));
-
-/* Append the contents of a row to `out`. A missing row appends nothing and is not an error. */
+/* Append the contents of a blob to `out`. A missing blob appends nothing and is not an error. */
 int rows_get(struct rows *rows, int64_t id, struct buf *out, struct err *err)
 	__attribute__((warn_unused_result));
 
-/* Insert or replace a row. */
+/* Insert or replace a blob. */
 int rows_put(struct rows *rows, int64_t id, struct span bytes, struct err *err)
 	__attribute__((warn_unused_result));
 
-/* Delete the rows from first to last inclusive. */
-int rows_delete(struct rows *rows, int64_t first, int64_t last, struct err *err)
-	__attribute__((warn_unused_result));
+/* Delete a blob, if it exists. */
+int rows_delete(struct rows *rows, int64_t id, struct err *err) __attribute__((warn_unused_result));
 
 /*
  * Wait until another process has committed since the previous call, timeout_ms has passed, or

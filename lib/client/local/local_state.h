@@ -1,6 +1,21 @@
 /*
- * One process's copy of a local store: a core/kv state machine built from the shared log. The copy
- * catches up with the log before each read, and again under the write lock before each write.
+ * One process's connection to a local store: its transactions, and the head row that each of them
+ * reads. Private to client/local.
+ *
+ * All data is in one ordered table (storage/rows.h). The first byte of a row's key is its kind, and
+ * numbers are big-endian, so each kind is an index:
+ *
+ *	c REVISION NUMBER	a change, for watches and for trimming the history
+ *	d DEADLINE LEASE	the deadline of a durable lease
+ *	e DEADLINE LEASE	the deadline of an ephemeral lease, which a reboot ends
+ *	h			the head
+ *	k KEY			the current version of a key
+ *	l LEASE			a lease
+ *	l LEASE KEY		a key that is attached to the lease
+ *	p KEY REVISION		a past version of a key
+ *
+ * Unless stated otherwise, the functions of client/local that return int return 0 or a negative
+ * errno, which is -EBADMSG if the store is corrupt.
  */
 #ifndef CLIENT_LOCAL_LOCAL_STATE_H
 #define CLIENT_LOCAL_LOCAL_STATE_H
@@ -10,83 +25,127 @@
 
 #include "base/buf.h"
 #include "base/err.h"
-#include "core/kv/kv.h"
-#include "storage/shared_log.h"
+#include "storage/liveness_lock.h"
+#include "storage/rows.h"
 
-struct local_state {
-	char *path;
-	struct rows *log;
-	struct liveness_lock liveness; /* see local_state_liveness */
-	uint64_t refreshed_ms, due_ms; /* time of the last refresh; next lease expiry as of then */
-	uint64_t owners_ms; /* last liveness check of lease owners; 0: check at the next refresh */
-	struct kv *kv; /* NULL: must be reloaded */
-	bool has_history, needs_history; /* kv has, or needs, all revisions still in the log */
-	bool is_damaged; /* the last read found a missing or corrupt entry */
-	bool is_checked; /* the log has been checked for missing parts */
-	bool is_short; /* commits are missing: unsynced ones, or ones that a repair discards */
-	bool may_repair; /* missing or corrupt changes may be discarded */
-	bool is_truncated; /* the entries after `applied` are corrupt and will be discarded */
-	bool has_written; /* there are uncommitted entries */
-	uint64_t applied; /* index of the last entry in kv */
-	struct shared_log_head head; /* as of the last read of the log */
-	/* Size of the entries since the last snapshot, and of the snapshot. */
-	uint64_t entry_bytes, saved_bytes;
-	/* Puts are rejected above this size, so that a snapshot fits in memory. */
-	uint64_t bytes_max;
-	struct kv_reply reply; /* scratch reply for replayed entries */
-	struct buf entry;
+/* The highest revision, lease ID or counter. Adding two of them cannot overflow. */
+#define LOCAL_NUMBER_MAX ((uint64_t)INT64_MAX)
+
+enum local_kind {
+	LOCAL_CHANGE = 'c',
+	LOCAL_DURABLE = 'd',
+	LOCAL_EPHEMERAL = 'e',
+	LOCAL_HEAD = 'h',
+	LOCAL_KEY = 'k',
+	LOCAL_LEASE = 'l',
+	LOCAL_PAST = 'p'
+};
+
+enum {
+	LOCAL_BOOT_ID_BYTES = 36
 };
 
 /*
- * Open the log into a zeroed l, which must be released even after a failure.
+ * Times are on the store's clock: CLOCK_BOOTTIME plus an offset, which keeps the clock from going
+ * backward at a reboot.
+ */
+struct local_head {
+	uint64_t store_id; /* random */
+	uint64_t revision, compacted;
+	uint64_t reserved; /* no commit that a power failure can undo has a higher revision */
+	uint64_t history_count, history_bytes; /* revisions that have change rows, and their size */
+	uint64_t blob_count; /* the last blob number in use */
+	uint64_t commit_ms; /* time of the last commit */
+	uint64_t boot_count, boot_ms; /* number of the current boot, and time of its first use */
+	uint64_t clock_offset_ms;
+	char boot_id[LOCAL_BOOT_ID_BYTES];
+};
+
+/* Allocations that are freed together. */
+struct local_memory {
+	char **items;
+	size_t count, cap;
+	uint64_t bytes;
+};
+
+struct local_state {
+	char *path;
+	struct rows *rows;
+	struct liveness_lock liveness; /* see local_state_liveness */
+	uint64_t store_id; /* as of the opening */
+	struct buf row_key; /* see local_state_key */
+	uint64_t access_count; /* a scan of storage/rows continues only while this is unchanged */
+	struct local_memory reply; /* the keys and values that the latest request returned */
+
+	/* The current transaction. */
+	struct local_head head;
+	uint64_t now_ms;
+	uint64_t change_count; /* changes in the revision after head.revision */
+	uint64_t added_bytes; /* growth of the history */
+	bool has_written, is_synced;
+};
+
+/*
+ * Open the store into a zeroed l, which must be released even after a failure.
  *
  * If the host has rebooted since the last write, unsynced commits may be lost, so the store skips
- * every revision that may have been issued, and restarts the lease timers.
+ * every revision that may have been issued.
  *
- * Return -EBADMSG if the log is corrupt. With config->may_replace, keep its intact part instead, or
- * move the files aside and start a new store.
+ * With config->may_replace, a new store starts at a revision that a lost one cannot have reached.
+ * With config->is_salvage, a read transaction is begun, which lasts until l is released, and a
+ * damaged head is ignored.
  */
 int local_state_open(struct local_state *l, const struct rows_config *config, struct err *err)
 	__attribute__((warn_unused_result));
-void local_state_release(struct local_state *l);
+void local_state_release(struct local_state *l); /* leaves l zeroed */
 
 /* Return the lock file through which processes detect each other's termination. l owns it. */
 const struct liveness_lock *local_state_liveness(struct local_state *l);
 
-/* Catch up with the log, and end the leases that have expired. */
-int local_state_refresh(struct local_state *l, struct err *err) __attribute__((warn_unused_result));
-
 /*
- * Begin a write transaction, and end the leases that have expired. With is_unsynced, the commit
- * need not be synced to disk.
- *
- * The caller ends the transaction with rows_end(l->log), whether or not it was committed, and calls
- * local_state_invalidate after any failure.
+ * Begin a transaction, and read the head and the clock. The transaction may create up to 1,000
+ * revisions. The caller ends it with rows_end(l->rows), even after a failure or a commit.
  */
-int local_state_begin(struct local_state *l, bool is_unsynced, struct err *err)
+int local_state_begin(struct local_state *l, enum rows_mode mode, struct err *err)
 	__attribute__((warn_unused_result));
 
-/*
- * Append an entry and apply it. This sets entry->time_ms. Do not act on the reply until the
- * transaction is committed. Return 0, an error of the log, or:
- *
- *	-EMSGSIZE	the entry is too large; err is not set
- *	-EDQUOT		the entry has a put and the store exceeds bytes_max; err is not set
- *	-ENOSPC		the disk is full
- */
-int local_state_write(struct local_state *l, struct kv_entry *entry, struct kv_reply *reply,
-		      struct err *err) __attribute__((warn_unused_result));
-
-/*
- * After KV_ERR_COMPACTED, make the next refresh load the retained history. Return false if the
- * history is already loaded, in which case a retry is pointless.
- */
-bool local_state_request_history(struct local_state *l);
-
-/* Commit the transaction, and record the new end of the log. */
+/* Write the head and commit, if has_written is set. */
 int local_state_commit(struct local_state *l, struct err *err) __attribute__((warn_unused_result));
 
-/* Discard the in-memory state after a failed transaction, because it may be ahead of the file. */
-void local_state_invalidate(struct local_state *l);
+/* Complete the revision in progress, if it has any change. */
+void local_state_end_revision(struct local_state *l);
+
+/* --- Rows. These functions act like those of storage/rows.h on the key in l->row_key. */
+
+/* Start l->row_key with a kind, and return it so that the caller can append the rest. */
+struct buf *local_state_key(struct local_state *l, enum local_kind kind);
+
+/* Append a number to l->row_key. */
+void local_state_key_number(struct local_state *l, uint64_t number);
+
+/* Start a scan. Return 1, or 0 if the first row is missing or of another kind. */
+int local_state_seek(struct local_state *l, enum rows_direction direction, struct rows_entry *out,
+		     struct err *err) __attribute__((warn_unused_result));
+
+/* Continue a scan. Return 1, or 0 if the next row is missing or not of this kind. */
+int local_state_next(struct local_state *l, enum local_kind kind, struct rows_entry *out,
+		     struct err *err) __attribute__((warn_unused_result));
+
+/* Read one row. Return 1, or 0 if it does not exist. */
+int local_state_get(struct local_state *l, struct span *value_out, struct err *err)
+	__attribute__((warn_unused_result));
+
+/* Insert or replace a row, or delete it. Both set has_written. */
+int local_state_set(struct local_state *l, struct span value, struct err *err)
+	__attribute__((warn_unused_result));
+int local_state_remove(struct local_state *l, struct err *err) __attribute__((warn_unused_result));
+
+/* --- Memory. */
+
+/* Take ownership of an allocation of `size` bytes, and return a view of it. */
+struct span local_memory_add(struct local_memory *m, char *bytes, size_t size);
+
+/* Free all allocations. m can be used again. */
+void local_memory_release(struct local_memory *m);
 
 #endif

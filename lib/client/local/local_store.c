@@ -1,171 +1,192 @@
 /*
- * The store backend for a single host, which needs no daemon. It runs the replicated store's state
- * machine (core/kv) over a log file that processes append to in turn (client/local/local_state).
- * Revisions, transactions, leases and watches therefore behave as they do on a cluster.
+ * The store backend for a single host, which needs no daemon. Each request is one transaction on
+ * the indexed rows of a file (client/local/local_state), and reads only the rows that it needs.
+ * Revisions, transactions, leases and watches behave as they do in core/kv.
  *
- * Leases owned by a process do not survive a reboot, so they and their keys are not synced to disk.
- * Everything else is. The grant of such a lease is written together with the next change, which
- * usually uses it.
+ * Leases owned by a process or the host do not survive a reboot, so they and their keys are not
+ * synced to disk. Everything else is. The grant of a lease that has an owner is written together
+ * with the next change, which usually uses it.
  */
 #include "client/local/local_store.h"
 
 #include <errno.h>
 #include <fcntl.h>
+#include <stdio.h>
 
+#include "base/limit.h"
 #include "base/mem.h"
-#include "client/etcd/etcd.h"
+#include "client/local/local_repair.h"
+#include "client/local/local_request.h"
+#include "client/local/local_run.h"
+#include "core/kv/entry.h"
 #include "core/kv/lease.h"
-#include "os/clock.h"
 #include "os/random.h"
 
 #include "base/banned.h"
+
+enum {
+	DEFERRED_MAX = 1024, /* further grants with the owner STORE_KEYS are written immediately */
+	COMPACTED_BYTES = 1 << 20 /* history that store_compact deletes per transaction */
+};
 
 static struct local_store *as_local_store(struct store *s)
 {
 	return (struct local_store *)s; /* store is the first member */
 }
 
-enum store_result local_store_failure(int error)
+static enum store_result request(struct local_store *l, enum rows_mode mode, local_request_fn *body,
+				 void *arg, struct err *err)
 {
-	return error == -ENOSPC                        ? STORE_FULL
-	       : error == -ESTALE || error == -EBADMSG ? STORE_LOST
-						       : STORE_UNAVAILABLE;
+	struct local_request r = { .mode = mode, .body = body, .arg = arg };
+
+	return local_request_run(&l->leases, &r, err);
 }
 
-static enum store_result result_of(const struct kv_reply *reply, struct err *err)
+static enum store_result refuse(enum kv_error error, struct err *err)
 {
-	if (reply->error == KV_OK)
-		return STORE_DONE;
-	err_set(err, 0, "%s", kv_error_text(reply->error));
+	err_set(err, 0, "%s", kv_error_text(error));
 	return STORE_REFUSED;
 }
 
-/* Return whether a program's only writes are puts attached to own_lease. */
-static bool is_ephemeral(const struct local_store *l, const struct kv_program *program)
+/* --- The grants of this handle. */
+
+struct local_grant *local_store_find_grant(const struct local_store *l, uint64_t lease)
 {
+	for (size_t i = 0; i < l->grant_count; i++)
+		if (l->grants[i].lease.id == lease)
+			return &l->grants[i];
+	return NULL;
+}
+
+static bool is_own_ephemeral(const struct local_store *l, uint64_t lease)
+{
+	const struct local_grant *grant = local_store_find_grant(l, lease);
+
+	return grant != NULL && grant->lease.is_ephemeral;
+}
+
+/* Return the lease if its grant has not been written yet, or NULL. */
+static const struct local_lease *find_deferred(const struct local_store *l, uint64_t lease)
+{
+	const struct local_grant *grant = local_store_find_grant(l, lease);
+
+	return grant == NULL || grant->is_written ? NULL : &grant->lease;
+}
+
+static int write_deferred(struct local_store *l, struct err *err)
+{
+	int r = 0;
+
+	for (size_t i = 0; r == 0 && i < l->grant_count; i++)
+		if (!l->grants[i].is_written)
+			r = local_leases_start(&l->leases, l->grants[i].lease, err);
+	return r;
+}
+
+/* Note that a transaction that called write_deferred has been committed. */
+static void mark_written(struct local_store *l)
+{
+	size_t kept = 0;
+
+	for (size_t i = 0; i < l->grant_count; i++) {
+		l->grants[i].is_written = true;
+		if (l->grants[i].lease.is_ephemeral)
+			l->grants[kept++] = l->grants[i];
+	}
+	l->grant_count = kept;
+}
+
+/* Forget a lease that has ended, and wake the process that waits for it. */
+static void forget_grant(struct local_store *l, uint64_t lease)
+{
+	struct local_grant *grant = local_store_find_grant(l, lease);
+
+	if (grant == NULL)
+		return;
+	if (grant->lease.liveness != 0)
+		liveness_lock_drop(&l->state.liveness, lease);
+	*grant = l->grants[--l->grant_count];
+}
+
+/* --- Programs. */
+
+/*
+ * A program needs no sync if its only writes are puts attached to this handle's ephemeral leases.
+ */
+static enum rows_mode mode_of(const struct local_store *l, const struct kv_program *program)
+{
+	enum rows_mode mode = ROWS_READ;
+
 	for (size_t i = 0; i < program->op_count; i++) {
 		const struct kv_op *op = &program->ops[i];
 
-		if (op->type == KV_OP_DELETE ||
-		    (op->type == KV_OP_PUT &&
-		     (op->put.lease == 0 || op->put.lease != l->own_lease)))
-			return false;
+		if (op->type == KV_OP_PUT && is_own_ephemeral(l, op->put.lease))
+			mode = ROWS_WRITE_NO_SYNC;
+		else if (op->type == KV_OP_PUT || op->type == KV_OP_DELETE)
+			return ROWS_WRITE;
 	}
-	return true;
+	return mode;
 }
 
-static bool is_unsynced(const struct local_store *l, const struct kv_entry *entry)
+/* Return the size of the keys and values that a program writes or compares. */
+static uint64_t size_of(const struct kv_program *program)
 {
-	switch (entry->type) {
-	case KV_ENTRY_WRITE:
-		return is_ephemeral(l, &entry->program);
-	case KV_ENTRY_LEASE_REVOKE:
-		return entry->lease == l->own_lease;
-	case KV_ENTRY_LEASE_EXPIRE:
-		return true;
-	case KV_ENTRY_LEASE_GRANT:
-	case KV_ENTRY_LEASE_RENEW:
-	case KV_ENTRY_NOOP:
-	case KV_ENTRY_COMPACT:
-	case KV_ENTRY_AUTH:
-	case KV_ENTRY_LIMIT:
-	case KV_ENTRY_RAISE:
-		return false;
-	}
-	return false;
+	uint64_t size = 0;
+
+	for (size_t i = 0; i < program->op_count; i++)
+		if (program->ops[i].type == KV_OP_PUT)
+			size += program->ops[i].put.key.len + program->ops[i].put.value.len;
+	for (size_t i = 0; i < program->compare_count; i++)
+		size += program->compares[i].keys.key.len + program->compares[i].value.len;
+	return size;
 }
 
-/* Update a lease's deadline in the same transaction as its grant or revocation. */
-static int set_deadline(struct local_store *l, const struct kv_entry *entry, uint64_t ttl_s,
-			struct err *err)
+struct program_call {
+	struct local_store *store;
+	struct local_run run;
+	struct kv_reply *reply;
+};
+
+static int run_body(struct local_leases *leases, void *arg, enum kv_error *error, struct err *err)
 {
-	struct shared_log_deadline deadline = { .id = entry->lease, .span_ms = ttl_s * 1000 };
+	struct program_call *call = arg;
+	int r = local_run_choose(leases, &call->run, err);
 
-	deadline.at_ms = entry->time_ms + deadline.span_ms;
-	if (entry->type == KV_ENTRY_LEASE_REVOKE)
-		return shared_log_deadline_drop(l->state.log, entry->lease, err);
-	if (entry->type != KV_ENTRY_LEASE_GRANT)
-		return 0;
-	deadline.is_ephemeral = entry->lease == l->own_lease;
-	if (deadline.is_ephemeral && l->owner == STORE_PROCESS)
-		deadline.liveness = l->state.liveness.file;
-	return shared_log_deadline_set(l->state.log, &deadline, err);
+	kv_reply_reset(call->reply);
+	if (r < 0 || local_leases_must_repeat(leases))
+		return r;
+	r = call->run.has_write ? write_deferred(call->store, err) : 0;
+	if (r == 0)
+		r = local_run_execute(leases, &call->run, call->reply, err);
+	*error = call->reply->error;
+	return r;
 }
-
-static int append(struct local_store *l, struct kv_entry *entry, struct kv_reply *reply,
-		  struct err *err)
-{
-	int r = local_state_write(&l->state, entry, reply, err);
-
-	return r == 0 && reply->error == KV_OK ? set_deadline(l, entry, reply->ttl_s, err) : r;
-}
-
-/*
- * Answer a program that would write nothing, so that a failed condition costs no sync. Return false
- * if the program must be logged.
- */
-static bool is_answered(struct local_store *l, struct kv_entry *entry, struct kv_reply *reply)
-{
-	return entry->type == KV_ENTRY_WRITE && !kv_would_write(l->state.kv, &entry->program) &&
-	       kv_read(l->state.kv, &entry->program, reply) != KV_ERR_COMPACTED;
-}
-
-/*
- * Write one entry in its own transaction. A failure before the commit has no effect. A failed
- * commit has an unknown outcome, unless the disk is full.
- */
-static enum store_result propose(struct local_store *l, struct kv_entry *entry,
-				 struct kv_reply *reply, struct err *err)
-{
-	bool is_unknown = false;
-	int r = local_state_begin(&l->state, is_unsynced(l, entry), err);
-	bool writes = r == 0 && !is_answered(l, entry, reply);
-
-	/* If the deferred grant is rejected, so is any entry that uses its lease. */
-	if (writes && l->grant.lease != 0)
-		r = append(l, &l->grant, &l->state.reply, err);
-	if (writes && r == 0)
-		r = append(l, entry, reply, err);
-	if (r == 0) {
-		r = local_state_commit(&l->state, err);
-		is_unknown = r < 0 && r != -ENOSPC;
-	}
-	rows_end(l->state.log);
-	if (r == 0) {
-		if (writes)
-			l->grant.lease = 0;
-		return result_of(reply, err);
-	}
-	local_state_invalidate(&l->state);
-	if (r != -EMSGSIZE && r != -EDQUOT)
-		return is_unknown ? STORE_UNKNOWN : local_store_failure(r);
-	reply->error = r == -EDQUOT ? KV_ERR_NO_SPACE : KV_ERR_REQUEST_TOO_LARGE;
-	return result_of(reply, err);
-}
-
-/* --- The interface. */
 
 static enum store_result run(struct store *s, const struct kv_program *program,
 			     struct kv_reply *reply, struct err *err)
 {
-	struct kv_entry entry = { .type = KV_ENTRY_WRITE, .program = *program };
 	struct local_store *l = as_local_store(s);
+	struct kv_program checked = *program;
+	struct program_call call = { .store = l, .run.program = &checked, .reply = reply };
+	struct local_request r = { .mode = mode_of(l, program), .body = run_body, .arg = &call };
+	enum store_result result;
 
-	reply->error = kv_program_check(&entry.program);
+	reply->error = kv_program_check(&checked);
+	if (reply->error == KV_OK && r.mode != ROWS_READ && size_of(program) >= LIMIT_REQUEST_BYTES)
+		reply->error = KV_ERR_REQUEST_TOO_LARGE; /* the same limit as in a cluster */
 	if (reply->error != KV_OK)
-		return result_of(reply, err);
-	if (!etcd_is_read(program))
-		return propose(l, &entry, reply, err);
-	do {
-		int r = local_state_refresh(&l->state, err);
-
-		if (r < 0)
-			return local_store_failure(r);
-		/* The error is also in reply->error. */
-		(void)kv_read(l->state.kv, &entry.program, reply);
-	} while (reply->error == KV_ERR_COMPACTED && local_state_request_history(&l->state));
-	return result_of(reply, err);
+		return refuse(reply->error, err);
+	result = local_request_run(&l->leases, &r, err);
+	/* Writing a grant twice would renew it, or revive it after it has ended. */
+	if ((result == STORE_DONE || result == STORE_UNKNOWN) && call.run.has_write)
+		mark_written(l);
+	if (result != STORE_DONE)
+		reply->result_count = reply->item_count = 0;
+	reply->error = r.error;
+	return result;
 }
+
+/* --- Leases. */
 
 static void set_liveness(struct store *s, int fd)
 {
@@ -175,84 +196,204 @@ static void set_liveness(struct store *s, int fd)
 	liveness_lock_init(liveness, fcntl(fd, F_DUPFD_CLOEXEC, 0));
 }
 
+static int grant_body(struct local_leases *leases, void *arg, enum kv_error *error, struct err *err)
+{
+	const struct local_lease *lease = arg;
+	int r = rows_reserve_space(leases->state->rows, sizeof(*lease), err);
+
+	(void)error;
+	return r < 0 ? r : local_leases_start(leases, *lease, err);
+}
+
 static enum store_result grant_lease(struct store *s, uint64_t *ttl_s, uint64_t *lease_out,
 				     struct err *err)
 {
-	struct kv_entry entry = { .type = KV_ENTRY_LEASE_GRANT, .ttl_s = *ttl_s };
 	struct local_store *l = as_local_store(s);
-	enum store_result result;
+	struct local_lease lease = { .ttl_s = *ttl_s };
 
-	random_fill(&entry.lease, sizeof(entry.lease));
-	entry.lease = (entry.lease & SHARED_LOG_ID_MAX) | 1;
-	*lease_out = entry.lease;
-	if (l->store.owner == STORE_NOBODY) {
-		result = propose(l, &entry, &l->state.reply, err);
-		*ttl_s = result == STORE_DONE ? l->state.reply.ttl_s : *ttl_s;
-		return result;
-	}
-	l->grant = entry;
-	if (l->store.owner == STORE_KEYS)
-		return STORE_DONE;
-	l->own_lease = entry.lease;
-	l->owner = l->store.owner;
+	if (lease.ttl_s > KV_LEASE_TTL_MAX_S)
+		return refuse(KV_ERR_LEASE_TTL_TOO_LARGE, err);
+	random_fill(&lease.id, sizeof(lease.id));
+	lease.id = (lease.id & LOCAL_NUMBER_MAX) | 1;
+	lease.is_ephemeral = s->owner == STORE_PROCESS || s->owner == STORE_HOST;
+	*lease_out = lease.id;
+	if (s->owner == STORE_NOBODY || (s->owner == STORE_KEYS && l->grant_count >= DEFERRED_MAX))
+		return request(l, ROWS_WRITE, grant_body, &lease, err);
 	/* Without a liveness lock, the lease can only expire. */
-	if (l->owner == STORE_PROCESS &&
-	    liveness_lock_hold(local_state_liveness(&l->state), entry.lease) < 0)
-		l->owner = STORE_HOST;
+	if (s->owner == STORE_PROCESS &&
+	    liveness_lock_hold(local_state_liveness(&l->state), lease.id) == 0)
+		lease.liveness = l->state.liveness.file;
+	l->grants = mem_room(l->grants, l->grant_count, &l->grant_cap, sizeof(l->grants[0]));
+	l->grants[l->grant_count++] = (struct local_grant){ .lease = lease };
 	return STORE_DONE;
 }
 
-/*
- * The write lock prevents a concurrent expiry, so only the deadline is updated; no entry is logged.
- */
+struct lease_call {
+	uint64_t id;
+	enum {
+		LEASE_READ,
+		LEASE_RENEW,
+		LEASE_REVOKE
+	} action;
+	uint64_t ttl_s, left_ms;
+};
+
+static int lease_body(struct local_leases *leases, void *arg, enum kv_error *error, struct err *err)
+{
+	struct lease_call *call = arg;
+	struct local_lease lease;
+	int r = local_leases_find(leases, call->id, &lease, err);
+
+	if (r == 0)
+		*error = KV_ERR_LEASE_NOT_FOUND;
+	if (r <= 0 || local_leases_must_repeat(leases))
+		return r < 0 ? r : 0;
+	call->ttl_s = lease.ttl_s;
+	call->left_ms = local_leases_left_ms(leases, &lease);
+	if (call->action == LEASE_RENEW)
+		return local_leases_start(leases, lease, err);
+	return call->action == LEASE_REVOKE ? local_leases_end(leases, &lease, err) : 0;
+}
+
+/* The TTL of a deferred grant has not started yet, so the file need not be involved. */
+static enum store_result call_lease(struct local_store *l, enum rows_mode mode,
+				    struct lease_call *call, struct err *err)
+{
+	const struct local_lease *deferred = find_deferred(l, call->id);
+	enum store_result result = STORE_DONE;
+
+	if (deferred != NULL) {
+		call->ttl_s = deferred->ttl_s;
+		call->left_ms = deferred->ttl_s * 1000;
+	} else {
+		result = request(l, mode, lease_body, call, err);
+	}
+	if (result == STORE_REFUSED || (result == STORE_DONE && call->action == LEASE_REVOKE))
+		forget_grant(l, call->id);
+	return result;
+}
+
+/* A renewal needs no sync, because a reboot restarts the TTL anyway. */
 static enum store_result renew_lease(struct store *s, uint64_t lease, uint64_t *ttl_s_out,
 				     struct err *err)
 {
-	struct local_store *l = as_local_store(s);
-	const struct kv_lease *found = NULL;
-	int r = local_state_begin(&l->state, true, err);
+	struct lease_call call = { .id = lease, .action = LEASE_RENEW };
+	enum store_result result = call_lease(as_local_store(s), ROWS_WRITE_NO_SYNC, &call, err);
 
-	if (r == 0)
-		found = kv_lease_find(l->state.kv, lease);
-	*ttl_s_out = found == NULL ? 0 : found->ttl_s;
-	if (found != NULL)
-		r = shared_log_deadline_move(l->state.log, lease,
-					     clock_now_ms() + found->ttl_s * 1000, err);
-	if (r == 0)
-		r = local_state_commit(&l->state, err);
-	rows_end(l->state.log);
-	if (r == 0)
-		return STORE_DONE;
-	local_state_invalidate(&l->state);
-	return local_store_failure(r);
+	*ttl_s_out = result == STORE_DONE ? call.ttl_s : 0;
+	return result == STORE_REFUSED ? STORE_DONE : result;
 }
 
 static enum store_result revoke_lease(struct store *s, uint64_t lease, struct err *err)
 {
-	struct kv_entry entry = { .type = KV_ENTRY_LEASE_REVOKE, .lease = lease };
+	struct lease_call call = { .id = lease, .action = LEASE_REVOKE };
 	struct local_store *l = as_local_store(s);
-	bool is_written = l->grant.lease == 0 || l->grant.lease != lease;
-	enum store_result result =
-		is_written ? propose(l, &entry, &l->state.reply, err) : STORE_DONE;
 
-	if (!is_written)
-		l->grant.lease = 0;
-	if (result == STORE_DONE && lease == l->own_lease)
-		liveness_lock_drop(&l->state.liveness, lease); /* wake any waiter now */
+	return call_lease(l, is_own_ephemeral(l, lease) ? ROWS_WRITE_NO_SYNC : ROWS_WRITE, &call,
+			  err);
+}
+
+static enum store_result lease_remaining(struct store *s, uint64_t lease, uint64_t *ttl_s_out,
+					 uint64_t *left_s_out, struct err *err)
+{
+	struct lease_call call = { .id = lease, .action = LEASE_READ };
+	enum store_result result = call_lease(as_local_store(s), ROWS_READ, &call, err);
+
+	if (result == STORE_DONE) {
+		*ttl_s_out = call.ttl_s;
+		*left_s_out = call.left_ms / 1000;
+	}
 	return result;
+}
+
+/* --- Revisions. */
+
+static int compact_body(struct local_leases *leases, void *arg, enum kv_error *error,
+			struct err *err)
+{
+	struct local_state *l = leases->state;
+	uint64_t revision = *(const uint64_t *)arg;
+
+	(void)err;
+	if (revision <= l->head.compacted)
+		*error = KV_ERR_COMPACTED;
+	else if (revision > l->head.revision)
+		*error = KV_ERR_FUTURE_REVISION;
+	l->head.compacted = revision;
+	l->has_written = true;
+	return 0;
+}
+
+static int trim_body(struct local_leases *leases, void *arg, enum kv_error *error, struct err *err)
+{
+	int r = local_keys_trim(leases->state, COMPACTED_BYTES, err);
+
+	(void)error;
+	*(bool *)arg = r > 0;
+	return r < 0 ? r : 0;
 }
 
 static enum store_result compact(struct store *s, uint64_t revision, struct err *err)
 {
-	struct kv_entry entry = { .type = KV_ENTRY_COMPACT, .revision = revision };
+	struct local_store *l = as_local_store(s);
+	enum store_result result = request(l, ROWS_WRITE, compact_body, &revision, err);
+	bool has_more = result == STORE_DONE;
 
-	return propose(as_local_store(s), &entry, &as_local_store(s)->state.reply, err);
+	/* The compaction has taken effect. If this fails, later writes delete the rest. */
+	while (has_more && request(l, ROWS_WRITE_NO_SYNC, trim_body, &has_more, NULL) == STORE_DONE)
+		;
+	return result;
 }
+
+static int raise_body(struct local_leases *leases, void *arg, enum kv_error *error, struct err *err)
+{
+	struct local_state *l = leases->state;
+	uint64_t revision = *(const uint64_t *)arg;
+
+	(void)error;
+	(void)err;
+	if (revision > l->head.revision) {
+		l->head.revision = revision;
+		l->has_written = true;
+	}
+	return 0;
+}
+
+static enum store_result raise_revision(struct store *s, uint64_t revision, struct err *err)
+{
+	if (revision <= KV_RAISE_MAX)
+		return request(as_local_store(s), ROWS_WRITE, raise_body, &revision, err);
+	err_set(err, 0, "the revision is too high for a local store");
+	return STORE_REFUSED;
+}
+
+static int inspect_body(struct local_leases *leases, void *arg, enum kv_error *error,
+			struct err *err)
+{
+	struct store_info *info = arg;
+
+	(void)error;
+	(void)err;
+	(void)snprintf(info->product, sizeof(info->product), "SQLite %s", rows_library_version());
+	info->revision = leases->state->head.revision;
+	return 0;
+}
+
+static enum store_result inspect(struct store *s, struct store_info *out, struct err *err)
+{
+	return request(as_local_store(s), ROWS_READ, inspect_body, out, err);
+}
+
+/* --- Opening. */
 
 static void free_store(struct store *s)
 {
-	local_state_release(&as_local_store(s)->state);
-	mem_free(s);
+	struct local_store *l = as_local_store(s);
+
+	local_state_release(&l->state);
+	mem_free(l->leases.over);
+	mem_free(l->grants);
+	mem_free(l);
 }
 
 static const struct store_backend backend = {
@@ -261,7 +402,10 @@ static const struct store_backend backend = {
 	.lease_grant = grant_lease,
 	.lease_renew = renew_lease,
 	.lease_revoke = revoke_lease,
+	.lease_remaining = lease_remaining,
 	.compact = compact,
+	.raise_revision = raise_revision,
+	.inspect = inspect,
 	.watch_open = local_watch_open,
 	.watch_next = local_watch_next,
 	.watch_free = local_watch_free,
@@ -271,16 +415,18 @@ static const struct store_backend backend = {
 int local_store_open(struct store **out, const char *path, uint64_t timeout_ms, bool may_replace,
 		     struct err *err)
 {
-	struct rows_config log = { .path = path,
-				   .timeout_ms = timeout_ms,
-				   .may_replace = may_replace };
+	struct rows_config config = { .path = path,
+				      .timeout_ms = timeout_ms,
+				      .may_replace = may_replace };
 	struct local_store *l = mem_zalloc(1, sizeof(*l));
-	int r = local_state_open(&l->state, &log, err);
+	int r = may_replace ? local_repair_open(&l->state, &config, err)
+			    : local_state_open(&l->state, &config, err);
 
 	l->store.backend = &backend;
+	l->leases.state = &l->state;
 	if (r < 0) {
 		free_store(&l->store);
-		return err_wrap(err, r, "store %s", path);
+		return err_wrap(err, local_request_explain(path, r, err), "store %s", path);
 	}
 	*out = &l->store;
 	return 0;

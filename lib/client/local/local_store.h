@@ -1,19 +1,25 @@
 /*
- * Declarations shared by the two modules of the local: backend. Private to lib/client.
+ * The local: backend, and the declarations that it shares with its watches. Private to lib/client.
  */
 #ifndef CLIENT_LOCAL_LOCAL_STORE_H
 #define CLIENT_LOCAL_LOCAL_STORE_H
 
 #include "client/backend.h"
+#include "client/local/local_leases.h"
 #include "client/local/local_state.h"
+
+/* A lease that this handle has granted, and that is ephemeral or not yet written. */
+struct local_grant {
+	struct local_lease lease;
+	bool is_written;
+};
 
 struct local_store {
 	struct store store;
 	struct local_state state;
-	/* The lease most recently granted with the owner STORE_PROCESS or STORE_HOST; 0: none. */
-	uint64_t own_lease;
-	enum store_owner owner; /* owner of own_lease */
-	struct kv_entry grant; /* a grant deferred until the next write; lease 0: none */
+	struct local_leases leases;
+	struct local_grant *grants;
+	size_t grant_count, grant_cap;
 };
 
 /*
@@ -25,11 +31,8 @@ struct local_store {
 int local_store_open(struct store **out, const char *path, uint64_t timeout_ms, bool may_replace,
 		     struct err *err) __attribute__((warn_unused_result));
 
-/*
- * Convert the negative errno of an operation that committed nothing. Return STORE_FULL for -ENOSPC,
- * STORE_LOST for -ESTALE and -EBADMSG, and otherwise STORE_UNAVAILABLE.
- */
-enum store_result local_store_failure(int error);
+/* Return this handle's grant of a lease, or NULL. */
+struct local_grant *local_store_find_grant(const struct local_store *l, uint64_t lease);
 
 /* Implement store_watch_open, store_watch_next and store_watch_free for this backend. */
 enum store_result local_watch_open(struct store *s, const struct store_watch_options *options,

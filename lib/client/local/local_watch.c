@@ -1,9 +1,10 @@
 /*
- * Watches on a local store. A watch reads the log as other processes append to it. It is woken by
- * each commit or, when it waits for a deletion, by the termination of the key's owner.
+ * Watches on a local store. A watch reads the change rows as other processes add them. It is woken
+ * by each commit or, when it waits for a deletion, by the termination of the key's owner.
  */
 #include "base/buf.h"
 #include "base/mem.h"
+#include "client/local/local_request.h"
 #include "client/local/local_store.h"
 #include "core/kv/limit.h"
 #include "core/kv/watch.h"
@@ -12,16 +13,22 @@
 #include "base/banned.h"
 
 enum {
-	PIECE_BYTES = 1 << 20
+	PIECE_BYTES = 1 << 20 /* a read ends with the revision that reaches this size */
 };
 
 struct local_watch {
 	struct store_watch watch;
 	struct buf key, end;
-	struct kv_watch place;
-	bool is_delete_only;
-	bool is_sure; /* the liveness of the key's owner has been rechecked */
-	struct kv_events events;
+	struct kv_keys keys;
+	bool wants_prev, is_delete_only;
+	uint64_t next_revision;
+
+	/* The results of the latest read. */
+	struct kv_event *events;
+	size_t count, cap;
+	uint64_t read_revision; /* all changes up to this revision have been read */
+	uint64_t quiet_ms; /* time until an expiry may cause an event */
+	struct local_lease lease; /* of the single watched key; id 0: none */
 };
 
 static struct local_store *as_local_watch(struct store *s)
@@ -29,43 +36,123 @@ static struct local_store *as_local_watch(struct store *s)
 	return (struct local_store *)s; /* store is the first member */
 }
 
+/* Set *arg to the current revision. */
+static int open_body(struct local_leases *leases, void *arg, enum kv_error *error, struct err *err)
+{
+	(void)error;
+	(void)err;
+	*(uint64_t *)arg = leases->state->head.revision;
+	return 0;
+}
+
 enum store_result local_watch_open(struct store *s, const struct store_watch_options *options,
 				   struct store_watch **out, struct err *err)
 {
-	struct local_watch *w;
-	struct kv_status status;
-	int r = local_state_refresh(&as_local_watch(s)->state, err);
+	struct local_watch *w = mem_zalloc(1, sizeof(*w));
+	uint64_t revision = 0;
+	struct local_request request = { .mode = ROWS_READ, .body = open_body, .arg = &revision };
+	enum store_result result;
 
-	if (r < 0)
-		return local_store_failure(r);
-	kv_status(as_local_watch(s)->state.kv, &status);
-	w = mem_zalloc(1, sizeof(*w));
 	w->watch.store = s;
 	buf_init(&w->key, LIMIT_KV_KEY_BYTES);
 	buf_init(&w->end, LIMIT_KV_KEY_BYTES);
 	buf_add(&w->key, options->keys.key);
 	buf_add(&w->end, options->keys.end);
-	w->place = (struct kv_watch){ .keys = { buf_span(&w->key), buf_span(&w->end) },
-				      .wants_prev = options->wants_prev,
-				      .bytes_max = PIECE_BYTES };
-	w->place.next_revision =
-		options->from_revision != 0 ? options->from_revision : status.revision + 1;
+	w->keys = (struct kv_keys){ buf_span(&w->key), buf_span(&w->end) };
+	w->wants_prev = options->wants_prev;
 	w->is_delete_only = options->is_delete_only;
-	kv_events_init(&w->events);
+	result = local_request_run(&as_local_watch(s)->leases, &request, err);
+	if (result != STORE_DONE) {
+		local_watch_free(&w->watch);
+		return result;
+	}
+	w->next_revision = options->from_revision != 0 ? options->from_revision : revision + 1;
 	*out = &w->watch;
 	return STORE_DONE;
 }
 
-/* Return the lease of the watched key, or 0 if it has none. */
-static uint64_t lease_of(struct local_store *l, const struct local_watch *w)
-{
-	struct kv_op op = { .type = KV_OP_RANGE,
-			    .range = { .keys.key = buf_span(&w->key), .is_keys_only = true } };
-	struct kv_program program = { .ops = &op, .op_count = 1 };
-	struct kv_reply *reply = &l->state.reply;
+/* --- Reading. */
 
-	(void)kv_read(l->state.kv, &program, reply); /* a failure leaves no items */
-	return reply->item_count == 0 ? 0 : reply->items[0].lease;
+static int add_event(struct local_state *l, struct local_watch *w,
+		     const struct local_change *change, struct err *err)
+{
+	struct span key = local_memory_add(&l->reply, mem_copy(change->key.data, change->key.len),
+					   change->key.len);
+	struct kv_event event = { .is_deletion = change->is_deletion,
+				  .item = { key, span_of("", 0),
+					    .mod_revision = change->revision } };
+	int r = 0;
+
+	event.has_prev = w->wants_prev && change->before_revision != 0 &&
+			 change->revision > l->head.compacted;
+	if (!event.is_deletion)
+		r = local_keys_written_at(l, key, change->revision, &event.item, err);
+	if (r == 0 && event.has_prev)
+		r = local_keys_written_at(l, key, change->before_revision, &event.prev, err);
+	w->events = mem_room(w->events, w->count, &w->cap, sizeof(w->events[0]));
+	w->events[w->count++] = event;
+	return r;
+}
+
+static int read_events(struct local_state *l, struct local_watch *w, struct err *err)
+{
+	struct local_change change;
+	int r = local_keys_first_change(l, w->next_revision, 0, &change, err);
+
+	w->count = 0;
+	w->read_revision = l->head.revision;
+	while (r > 0) {
+		if (change.number == 0 && l->reply.bytes >= PIECE_BYTES) {
+			w->read_revision = change.revision - 1;
+			return 0;
+		}
+		if (!kv_keys_contain(&w->keys, change.key)) {
+			r = local_keys_next_change(l, &change, err);
+			continue;
+		}
+		r = add_event(l, w, &change, err);
+		if (r == 0)
+			r = local_keys_first_change(l, change.revision, change.number + 1, &change,
+						    err);
+	}
+	return r;
+}
+
+/* Find out whether the end of a lease is about to cause an event, and when at the earliest. */
+static int check_leases(struct local_leases *leases, struct local_watch *w, struct err *err)
+{
+	struct local_state *l = leases->state;
+	struct local_scan scan;
+	int r;
+
+	w->lease.id = 0;
+	if (w->keys.end.len > 0) {
+		w->quiet_ms = leases->due_ms > l->now_ms ? leases->due_ms - l->now_ms : 0;
+		local_leases_request_sweep(leases);
+		return 0;
+	}
+	w->quiet_ms = UINT64_MAX;
+	scan = local_scan_of(l, w->keys, 0, ROWS_FORWARD);
+	r = local_scan_next(&scan, err);
+	if (r > 0 && scan.version.item.lease != 0)
+		r = local_leases_find(leases, scan.version.item.lease, &w->lease, err);
+	if (r > 0 && w->lease.id != 0)
+		w->quiet_ms = local_leases_left_ms(leases, &w->lease);
+	local_scan_release(&scan);
+	return r < 0 ? r : 0;
+}
+
+static int next_body(struct local_leases *leases, void *arg, enum kv_error *error, struct err *err)
+{
+	struct local_watch *w = arg;
+	int r;
+
+	if (w->next_revision < leases->state->head.compacted) {
+		*error = KV_ERR_COMPACTED;
+		return 0;
+	}
+	r = read_events(leases->state, w, err);
+	return r < 0 || w->count > 0 ? r : check_leases(leases, w, err);
 }
 
 /*
@@ -73,31 +160,19 @@ static uint64_t lease_of(struct local_store *l, const struct local_watch *w)
  * sleep. A watch for one key's deletion sleeps on the owner's liveness lock, so that a release
  * wakes only one of possibly thousands of waiters.
  */
-static bool wait_for_change(struct local_store *l, struct local_watch *w, uint64_t timeout_ms)
+static bool wait_for_change(struct local_store *l, const struct local_watch *w, uint64_t timeout_ms)
 {
-	uint64_t lease = w->is_delete_only ? lease_of(l, w) : 0;
-	uint64_t now_ms = clock_now_ms(), due_ms = l->state.due_ms;
 	const struct liveness_lock *liveness = local_state_liveness(&l->state);
 	bool is_woken;
 
-	if (lease != 0 && !liveness_lock_is_free(liveness, liveness->file, lease)) {
-		due_ms = due_ms > now_ms ? due_ms - now_ms : 0;
-		is_woken = liveness_lock_wait(liveness, lease,
-					      timeout_ms < due_ms ? timeout_ms : due_ms,
-					      l->store.wake_fd);
-		l->state.owners_ms = clock_now_ms(); /* other owners are irrelevant to this watch */
-		return is_woken;
-	}
-	if (lease != 0 && !w->is_sure) {
-		/*
-		 * The owner was killed or holds no liveness lock. The next refresh determines
-		 * which.
-		 */
-		w->is_sure = true;
-		l->state.owners_ms = 0;
-		return false;
-	}
-	return rows_wait(l->state.log, timeout_ms, l->store.wake_fd);
+	if (w->quiet_ms < timeout_ms)
+		timeout_ms = w->quiet_ms;
+	if (!w->is_delete_only || w->lease.id == 0 || w->lease.liveness == 0 ||
+	    w->lease.liveness != liveness->file || local_store_find_grant(l, w->lease.id) != NULL)
+		return rows_wait(l->state.rows, timeout_ms, l->store.wake_fd);
+	is_woken = liveness_lock_wait(liveness, w->lease.id, timeout_ms, l->store.wake_fd);
+	l->leases.swept_ms = clock_now_ms(); /* every other owner has a waiter of its own */
+	return is_woken;
 }
 
 enum store_result local_watch_next(struct store_watch *watch, uint64_t timeout_ms,
@@ -105,23 +180,22 @@ enum store_result local_watch_next(struct store_watch *watch, uint64_t timeout_m
 {
 	struct local_watch *w = (struct local_watch *)watch;
 	struct local_store *l = as_local_watch(watch->store);
+	struct local_request request = { .mode = ROWS_READ, .body = next_body, .arg = w };
 	uint64_t start_ms = clock_now_ms(), passed_ms = 0;
 
 	for (;;) {
-		int r = local_state_refresh(&l->state, err);
+		enum store_result result = local_request_run(&l->leases, &request, err);
 
-		if (r < 0)
-			return local_store_failure(r);
-		if (kv_watch_read(l->state.kv, &w->place, &w->events) != KV_OK) {
-			if (local_state_request_history(&l->state))
-				continue;
+		if (request.error == KV_ERR_COMPACTED)
 			err_set(err, 0,
 				"changes before revision %llu are no longer available "
 				"(compacted or restored)",
-				(unsigned long long)w->events.compact_revision);
-			return STORE_REFUSED;
-		}
-		*out = (struct store_events){ .items = w->events.events, .count = w->events.count };
+				(unsigned long long)l->state.head.compacted);
+		if (result != STORE_DONE)
+			return result;
+		if (w->read_revision >= w->next_revision)
+			w->next_revision = w->read_revision + 1;
+		*out = (struct store_events){ .items = w->events, .count = w->count };
 		if (out->count > 0 || passed_ms >= timeout_ms)
 			return STORE_DONE;
 		if (wait_for_change(l, w, timeout_ms - passed_ms))
@@ -136,6 +210,6 @@ void local_watch_free(struct store_watch *watch)
 
 	buf_release(&w->key);
 	buf_release(&w->end);
-	kv_events_release(&w->events);
+	mem_free(w->events);
 	mem_free(w);
 }

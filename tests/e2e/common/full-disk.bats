@@ -121,20 +121,18 @@ fails_as_full()
 @test "full: a deletion that finally fails for lack of space has no effect" {
 	local count=0 status=0
 
-	paxosctl put color red
+	seq 1000 1399 | xargs -P 2 -I {} paxosctl put k{} red
 	fill_store
-	while [ "$status" -le 1 ]; do # status 1 means that the key does not exist
-		((++count < 5000)) || fail 'it takes everything' || return 1
-		status=0
-		paxosctl del none 2>printed || status=$?
+	while [ "$status" = 0 ]; do
+		((++count < 400)) || fail 'it takes everything' || return 1
+		paxosctl del "k$((999 + count))" >/dev/null 2>printed || status=$?
 	done
 	[ "$status" = 74 ]
 	grep -q 'no space left on device' printed
-	run_tool paxosctl del color
-	assert_status 74
-	[ "$(paxosctl get color)" = red ]
+	((count > 60)) || fail "the reserved space lasted for only $count deletions"
+	[ "$(paxosctl get "k$((999 + count))")" = red ]
 	rm small/rest
-	[ "$(paxosctl del color)" = 1 ]
+	[ "$(paxosctl del "k$((999 + count))")" = 1 ]
 }
 
 @test "full: a small write succeeds after a large one has failed" {
@@ -146,7 +144,6 @@ fails_as_full()
 	paxosctl put color blue
 }
 
-# There is no space for the image of the store that accompanies a write, but the write must succeed.
 @test "full: a store that is larger than the free space accepts the writes that fit" {
 	local key
 

@@ -119,7 +119,7 @@ flip()
 		dcount incr x
 		if [ "$file" = store.db ]; then
 			sqlite3 store.db 'PRAGMA wal_checkpoint(TRUNCATE)' || skip 'no sqlite3 here'
-			flip store.db $(($(stat -c %s store.db) - 30))
+			flip store.db 2000 # the root page of the rows, which every call reads
 		else
 			flip store.db-wal 1200
 		fi

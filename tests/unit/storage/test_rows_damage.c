@@ -330,7 +330,7 @@ static void fail_checkpoint(void *arg)
 
 	(void)signal(SIGXFSZ, SIG_IGN);
 	if (setrlimit(RLIMIT_FSIZE, &limit) < 0 || open_rows(arg, &rows) < 0 ||
-	    rows_begin(rows, ROWS_WRITE, NULL) < 0 || rows_delete(rows, 2, 2, NULL) < 0 ||
+	    rows_begin(rows, ROWS_WRITE, NULL) < 0 || rows_delete(rows, 2, NULL) < 0 ||
 	    rows_put(rows, 2, span_of(memset(bytes, 1, sizeof(bytes)), sizeof(bytes)), NULL) < 0 ||
 	    rows_commit(rows, NULL) < 0)
 		_exit(1);

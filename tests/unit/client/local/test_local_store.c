@@ -1,6 +1,6 @@
 /*
  * Tests of a local store that is shared through several handles, as it is by several processes.
- * Writes through one handle must be visible through the others, across snapshots and lease expiry.
+ * Writes through one handle must be visible through the others, including the end of a lease.
  */
 #include "client/open/store_open.h"
 #include "client/store.h"
@@ -9,16 +9,15 @@
 #include <signal.h>
 #include <sqlite3.h>
 
+#include "client/local/local_state.h"
 #include "os/clock.h"
-#include "storage/shared_log.h"
 
 #include "unit/unit.h"
 
 enum {
 	TIMEOUT_MS = 60000,
-	MANY = 1100, /* enough writes for more than one snapshot with history */
-	LATER = 200, /* enough for several snapshots without history */
-	VERY_MANY = 1700 /* more revisions than are retained */
+	MANY = 1100,
+	LATER = 200
 };
 
 struct shared {
@@ -159,7 +158,6 @@ static void test_local_store__a_handle_opened_later_can_read_history(void **stat
 	check_value(present, "a", "200");
 	past = open_store(&shared);
 	assert_int_equal(put_and_look_back(past, "a", 2), LATER + 2);
-	/* A handle without the history must see a write by a handle that loaded it. */
 	check_value(present, "b", "1");
 	assert_int_equal(put(present, "b", 2, 0), LATER + 3);
 	check_value(past, "b", "2");
@@ -184,8 +182,9 @@ static void test_local_store__a_watch_from_a_compacted_revision_fails(void **sta
 	struct err err;
 
 	(void)state;
-	for (unsigned i = 1; i <= VERY_MANY; i++)
+	for (unsigned i = 1; i <= 2; i++)
 		(void)put(s, "a", i, 0); /* other tests check the revisions */
+	assert_int_equal(store_compact(s, 3, &err), STORE_DONE);
 	assert_int_equal(store_watch_open(s, &options, &w, &err), STORE_DONE);
 	assert_int_equal(store_watch_next(w, 0, &events, &err), STORE_REFUSED);
 	store_watch_free(w);
@@ -283,21 +282,14 @@ static void restart_host(const struct shared *shared)
 {
 	struct rows_config config = { .path = shared->url + strlen("local:"),
 				      .timeout_ms = TIMEOUT_MS };
-	struct shared_log_head head;
-	struct buf bytes = BUF_INIT(SIZE_MAX);
-	struct rows *log;
-	struct err err;
+	struct local_state l = { .path = NULL };
 
-	assert_int_equal(rows_open(&log, &config, &err), 0);
-	assert_int_equal(shared_log_head(log, &head, &err), 0);
-	assert_int_equal(shared_log_is_current_boot(&head, &err), 1);
-	assert_int_equal(rows_get(log, 0, &bytes, &err), 0);
-	bytes.data[bytes.size - 1] ^= 1;
-	assert_int_equal(rows_put(log, 0, buf_span(&bytes), &err), 0);
-	assert_int_equal(shared_log_head(log, &head, &err), 0);
-	assert_int_equal(shared_log_is_current_boot(&head, &err), 0);
-	buf_release(&bytes);
-	rows_free(log);
+	assert_int_equal(local_state_open(&l, &config, NULL), 0);
+	assert_int_equal(local_state_begin(&l, ROWS_WRITE, NULL), 0);
+	l.head.boot_id[0] ^= 1;
+	l.has_written = true;
+	assert_int_equal(local_state_commit(&l, NULL), 0);
+	local_state_release(&l);
 }
 
 static void test_local_store__revisions_are_not_reused_after_a_reboot(void **state)

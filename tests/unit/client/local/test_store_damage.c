@@ -12,7 +12,6 @@
 #include <time.h>
 
 #include "base/mem.h"
-#include "storage/rows.h"
 
 #include "unit/unit.h"
 
@@ -166,81 +165,4 @@ static void test_store_damage__a_flipped_bit_is_detected_or_harmless(void **stat
 	buf_release(&before);
 	buf_release(&after);
 	unit_dir_remove(&dir);
-}
-
-/* --- Lease deadlines. A lease that lost its deadline would never expire. */
-
-struct row {
-	int64_t id;
-	char bytes[64];
-	size_t size;
-};
-
-static void copy_row(void *arg, int64_t id, struct span bytes)
-{
-	struct row *row = arg;
-
-	assert_true(bytes.len < sizeof(row->bytes));
-	row->id = id;
-	row->size = bytes.len;
-	memcpy(row->bytes, bytes.data, bytes.len);
-}
-
-/*
- * Corrupt the store's only deadline row. It is deleted unless is_kept is set; otherwise it is
- * truncated by lost bytes or, if lost is 0, moved to another ID. is_over makes it expired.
- */
-static void damage_deadline(const char *url, bool is_kept, bool is_over, size_t lost)
-{
-	struct rows_config config = { .path = url + strlen("local:"), .timeout_ms = TIMEOUT_MS };
-	struct row row = { .id = 0 };
-	struct rows *rows;
-
-	assert_int_equal(rows_open(&rows, &config, NULL), 0);
-	assert_int_equal(rows_begin(rows, ROWS_WRITE, NULL), 0);
-	assert_int_equal(rows_read(rows, INT64_MIN / 2, -1, copy_row, &row, NULL), 0);
-	assert_true(row.id < 0 && row.size > lost);
-	assert_int_equal(rows_delete(rows, row.id, row.id, NULL), 0);
-	if (is_over)
-		memset(row.bytes, 0, 8); /* the expiry time */
-	if (is_kept)
-		assert_int_equal(rows_put(rows, lost > 0 ? row.id : row.id + 1,
-					  span_of(row.bytes, row.size - lost), NULL),
-				 0);
-	assert_int_equal(rows_commit(rows, NULL), 0);
-	rows_end(rows);
-	rows_free(rows);
-}
-
-static void test_store_damage__writes_fail_if_a_lease_has_no_deadline(void **state)
-{
-	static const struct {
-		bool is_kept, is_over;
-		size_t lost;
-	} damages[] = {
-		{ false, false, 0 }, { true, false, 0 }, { true, true, 0 }, { true, false, 9 }
-	};
-	struct kv_op op = { .type = KV_OP_PUT,
-			    .put = { .key = SPAN_LITERAL("a"), .value = SPAN_LITERAL("4") } };
-
-	(void)state;
-	for (size_t i = 0; i < sizeof(damages) / sizeof(damages[0]); i++) {
-		struct unit_dir dir = unit_dir_make_fast();
-		char url[UNIT_PATH_BYTES + 16];
-		struct kv_reply reply;
-		struct store *s;
-		struct err err;
-
-		(void)snprintf(url, sizeof(url), "local:%s/store.db", dir.path);
-		make_store(url);
-		damage_deadline(url, damages[i].is_kept, damages[i].is_over, damages[i].lost);
-		assert_int_equal(store_open(&s, url, TIMEOUT_MS, &err), 0);
-		kv_reply_init(&reply);
-		if (store_run_op(s, op, &reply, &err) != STORE_LOST)
-			fail_msg("damage %zu was not noticed", i);
-		assert_non_null(strstr(err.text, "lease deadlines are missing"));
-		kv_reply_release(&reply);
-		store_free(s);
-		unit_dir_remove(&dir);
-	}
 }

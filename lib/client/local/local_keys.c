@@ -1,0 +1,538 @@
+/*
+ * Replacing or deleting a key moves its version to a row of kind LOCAL_PAST, so reads of the
+ * present never step over history. A large value is in a blob, to which the moved row still refers,
+ * so deleting a key needs little disk space.
+ *
+ * Each change row names the past version that it created. Trimming deletes both, oldest first.
+ */
+#include "client/local/local_keys.h"
+
+#include <errno.h>
+#include <string.h>
+
+#include "base/limit.h"
+#include "base/mem.h"
+#include "codec/wire.h"
+#include "core/kv/limit.h"
+
+#include "base/banned.h"
+
+enum {
+	INLINE_BYTES = 176, /* a key and value of this size need no overflow page */
+	VERSION_BYTES = 64 + INLINE_BYTES,
+	FLAG_EPHEMERAL = 1,
+	FLAG_BLOB = 2,
+	CHANGE_HEAD_BYTES = 21,
+	CHANGE_COST = 128, /* approximate size of a change's two rows, without key and value */
+	KEPT_REVISIONS = 10000,
+	KEPT_BYTES = 64 << 20,
+	TRIM_BATCH = 16 /* revisions that are trimmed together, because they share pages */
+};
+
+static int fail_malformed(struct err *err)
+{
+	return err_set(err, -EBADMSG, "a row is malformed");
+}
+
+/* --- Row formats. */
+
+static void encode_version(struct wire_writer *w, const struct local_version *v)
+{
+	wire_put_u8(w, (uint8_t)((v->is_ephemeral ? FLAG_EPHEMERAL : 0) |
+				 (v->blob != 0 ? FLAG_BLOB : 0)));
+	wire_put_u64(w, v->item.create_revision);
+	wire_put_u64(w, v->item.mod_revision);
+	wire_put_u64(w, v->item.version);
+	wire_put_u64(w, v->item.lease);
+	wire_put_u32(w, (uint32_t)v->value_size);
+	if (v->blob != 0)
+		wire_put_u64(w, v->blob);
+	else
+		wire_put_raw(w, v->item.value);
+}
+
+static int decode_version(struct wire *w, struct span key, struct local_version *v, struct err *err)
+{
+	uint8_t flags = wire_u8(w);
+	bool has_blob = (flags & FLAG_BLOB) != 0;
+
+	*v = (struct local_version){ .item.key = key, .is_ephemeral = flags & FLAG_EPHEMERAL };
+	v->item.create_revision = wire_u64(w);
+	v->item.mod_revision = wire_u64(w);
+	v->item.version = wire_u64(w);
+	v->item.lease = wire_u64(w);
+	v->value_size = wire_u32(w);
+	v->blob = has_blob ? wire_u64(w) : 0;
+	v->item.value = has_blob ? span_of("", 0) : wire_raw(w, v->value_size);
+	if (wire_done(w) < 0 || v->value_size > (has_blob ? LIMIT_KV_ENTRY_BYTES : INLINE_BYTES))
+		return fail_malformed(err);
+	return 0;
+}
+
+/*
+ * Start the row key of a key's past versions. A zero byte becomes 0 255 and 0 0 ends the key, so
+ * the rows are in key order although a revision follows.
+ */
+static void start_past_key(struct local_state *l, struct span key)
+{
+	struct buf *b = local_state_key(l, LOCAL_PAST);
+
+	for (size_t zero; (zero = span_find(key, '\0')) < key.len; key = span_from(key, zero + 1)) {
+		buf_add(b, span_of(key.data, zero + 1));
+		buf_add_char(b, (char)UINT8_MAX);
+	}
+	buf_add(b, key);
+	buf_add(b, SPAN_LITERAL("\0\0"));
+}
+
+/* Append the key in the row key of a past version to out. */
+static int parse_past_key(struct span row_key, struct buf *out, struct err *err)
+{
+	struct span rest = span_from(row_key, 1);
+
+	for (size_t zero; (zero = span_find(rest, '\0')) + 1 < rest.len;
+	     rest = span_from(rest, zero + 2)) {
+		uint8_t next = (uint8_t)rest.data[zero + 1];
+
+		buf_add(out, span_of(rest.data, zero + (next != 0)));
+		if (next == 0 && out->size > 0 && buf_error(out) == 0)
+			return 0;
+		if (next != UINT8_MAX)
+			break;
+	}
+	return fail_malformed(err);
+}
+
+/* --- Reading. */
+
+struct local_scan local_scan_of(struct local_state *l, struct kv_keys keys, uint64_t revision,
+				enum rows_direction direction)
+{
+	return (struct local_scan){ .state = l,
+				    .keys = keys,
+				    .revision = revision,
+				    .direction = keys.end.len == 0 ? ROWS_FORWARD : direction,
+				    .key = BUF_INIT(LIMIT_KV_KEY_BYTES),
+				    .row = BUF_INIT(VERSION_BYTES),
+				    .past_key = BUF_INIT(LIMIT_KV_KEY_BYTES) };
+}
+
+void local_scan_release(struct local_scan *s)
+{
+	buf_release(&s->key);
+	buf_release(&s->row);
+	buf_release(&s->past_key);
+}
+
+/* Find the row of the next current version. It may be outside the range. */
+static int find_current(struct local_scan *s, struct rows_entry *row, struct err *err)
+{
+	struct local_state *l = s->state;
+	struct buf *b;
+	int r;
+
+	if (s->is_started && s->revision == 0 && s->access_count == l->access_count)
+		return local_state_next(l, LOCAL_KEY, row, err);
+	b = local_state_key(l, LOCAL_KEY);
+	if (s->is_started) {
+		buf_add(b, buf_span(&s->key));
+		if (s->direction == ROWS_FORWARD)
+			buf_add_char(b, '\0');
+	} else if (s->direction == ROWS_FORWARD) {
+		buf_add(b, s->keys.key);
+	} else if (!span_equal(s->keys.end, SPAN_LITERAL("\0"))) {
+		buf_add(b, s->keys.end);
+	} else {
+		/* Start above the highest possible key. */
+		memset(buf_room(b, LIMIT_KV_KEY_BYTES + 1), UINT8_MAX, LIMIT_KV_KEY_BYTES + 1);
+		buf_commit(b, LIMIT_KV_KEY_BYTES + 1);
+	}
+	r = local_state_seek(l, s->direction, row, err);
+	s->access_count = l->access_count;
+	return r;
+}
+
+static int move_to(struct local_scan *s, struct span key, struct err *err)
+{
+	int order = span_compare(key, buf_span(&s->key));
+
+	/* A damaged index must not send the scan in circles. */
+	if (s->is_started && (s->direction == ROWS_FORWARD ? order <= 0 : order >= 0))
+		return fail_malformed(err);
+	s->is_started = true;
+	buf_reset(&s->key);
+	buf_add(&s->key, key);
+	return key.len == 0 || buf_error(&s->key) < 0 ? fail_malformed(err) : 0;
+}
+
+/* Set s->version from a copy of its encoding. Return 1. */
+static int load_version(struct local_scan *s, struct span bytes, struct err *err)
+{
+	struct wire w;
+	int r;
+
+	buf_reset(&s->row);
+	buf_add(&s->row, bytes);
+	w = wire_reader(buf_span(&s->row));
+	r = decode_version(&w, buf_span(&s->key), &s->version, err);
+	return r < 0 ? r : 1;
+}
+
+static int next_current(struct local_scan *s, struct err *err)
+{
+	struct rows_entry row;
+	int r = find_current(s, &row, err);
+
+	if (r <= 0 || !kv_keys_contain(&s->keys, span_from(row.key, 1)))
+		return r < 0 ? r : 0;
+	r = move_to(s, span_from(row.key, 1), err);
+	return r < 0 ? r : load_version(s, row.value, err);
+}
+
+/* Set past_key to the first key with past versions that the scan has not reached. */
+static int find_past_key(struct local_scan *s, struct err *err)
+{
+	struct rows_entry row;
+	int r;
+
+	start_past_key(s->state, s->is_started ? buf_span(&s->key) : s->keys.key);
+	if (s->is_started)
+		local_state_key_number(s->state, UINT64_MAX);
+	buf_reset(&s->past_key);
+	r = local_state_seek(s->state, ROWS_FORWARD, &row, err);
+	return r <= 0 ? r : parse_past_key(row.key, &s->past_key, err);
+}
+
+/* Load the past version of s->key that was current at s->revision. Return 1, or 0 if none was. */
+static int load_past(struct local_scan *s, struct err *err)
+{
+	struct local_state *l = s->state;
+	struct rows_entry row;
+	size_t prefix_size;
+	struct wire w;
+	int r;
+
+	start_past_key(l, buf_span(&s->key));
+	prefix_size = l->row_key.size;
+	local_state_key_number(l, s->revision + 1);
+	r = local_state_seek(l, ROWS_BACKWARD, &row, err);
+	if (r <= 0 || !span_starts(row.key, span_of(l->row_key.data, prefix_size)))
+		return r < 0 ? r : 0;
+	w = wire_reader(row.value);
+	if (wire_u64(&w) <= s->revision) /* the revision that replaced it */
+		return wire_error(&w) < 0 ? fail_malformed(err) : 0;
+	return load_version(s, span_from(row.value, sizeof(uint64_t)), err);
+}
+
+/*
+ * Step to the next key that has a current or a past version, and set *is_over at the end of the
+ * range. Return 1 if the key existed at s->revision, or 0.
+ */
+static int step_old(struct local_scan *s, bool *is_over, struct err *err)
+{
+	struct span past_key = buf_span(&s->past_key), key = past_key;
+	struct rows_entry row;
+	int r = find_current(s, &row, err), found = 0;
+	bool is_current = r > 0 && (key.len == 0 || span_compare(span_from(row.key, 1), key) <= 0);
+
+	if (is_current)
+		key = span_from(row.key, 1);
+	*is_over = r < 0 || (!is_current && key.len == 0) || !kv_keys_end_after(&s->keys, key);
+	if (*is_over)
+		return r < 0 ? r : 0;
+	r = move_to(s, key, err);
+	if (r == 0 && is_current) {
+		r = load_version(s, row.value, err);
+		found = r > 0 && s->version.item.mod_revision <= s->revision;
+	}
+	if (r < 0 || !span_equal(past_key, buf_span(&s->key)))
+		return r < 0 ? r : found;
+	if (found == 0)
+		found = load_past(s, err);
+	r = found < 0 ? found : find_past_key(s, err);
+	return r < 0 ? r : found;
+}
+
+int local_scan_next(struct local_scan *s, struct err *err)
+{
+	bool is_over = false;
+	int r;
+
+	if (s->is_started && s->keys.end.len == 0)
+		return 0;
+	if (s->revision == 0)
+		return next_current(s, err);
+	r = s->is_started ? 0 : find_past_key(s, err);
+	while (r == 0 && !is_over)
+		r = step_old(s, &is_over, err);
+	return r;
+}
+
+int local_keys_value(struct local_state *l, const struct local_version *v, struct buf *out,
+		     struct err *err)
+{
+	size_t start = out->size;
+	int r = 0;
+
+	if (v->blob != 0)
+		r = rows_get(l->rows, (int64_t)v->blob, out, err);
+	else
+		buf_add(out, v->item.value);
+	if (r == -EMSGSIZE || (r == 0 && out->size - start != v->value_size))
+		return err_set(err, -EBADMSG, "a value is missing or has the wrong size");
+	return r;
+}
+
+int local_keys_item(struct local_state *l, const struct local_version *v, bool is_key_only,
+		    struct kv_item *out, struct err *err)
+{
+	size_t key_size = v->item.key.len, size = key_size + (is_key_only ? 0 : v->value_size);
+	struct buf copy = BUF_INIT(size);
+	struct span bytes;
+	int r;
+
+	if (l->reply.bytes + size > LIMIT_REPLY_BYTES)
+		return -E2BIG;
+	(void)buf_room(&copy, size); /* allocate once */
+	buf_add(&copy, v->item.key);
+	r = is_key_only ? 0 : local_keys_value(l, v, &copy, err);
+	bytes = local_memory_add(&l->reply, buf_detach(&copy, NULL), size);
+	if (r < 0)
+		return r;
+	*out = v->item;
+	out->key = span_of(bytes.data, key_size);
+	out->value = span_from(bytes, key_size);
+	return 0;
+}
+
+/* --- Writing. */
+
+static uint64_t cost_of(const struct local_change *change)
+{
+	return CHANGE_COST + 2 * change->key.len + change->before_size;
+}
+
+static int add_past(struct local_state *l, const struct local_version *v, struct err *err)
+{
+	char room[VERSION_BYTES];
+	struct wire_writer w = wire_writer(room, sizeof(room));
+
+	wire_put_u64(&w, l->head.revision + 1);
+	encode_version(&w, v);
+	start_past_key(l, v->item.key);
+	local_state_key_number(l, v->item.mod_revision);
+	return local_state_set(l, span_of(room, w.used), err);
+}
+
+/* Record a change, and keep the version that it replaces. */
+static int add_change(struct local_state *l, struct span key, const struct local_version *before,
+		      bool is_deletion, struct err *err)
+{
+	struct local_change change = { .key = key };
+	char *room = mem_alloc(CHANGE_HEAD_BYTES + key.len);
+	struct wire_writer w = wire_writer(room, CHANGE_HEAD_BYTES + key.len);
+	int r = 0;
+
+	if (before != NULL) {
+		change.before_revision = before->item.mod_revision;
+		change.before_blob = before->blob;
+		change.before_size = before->value_size;
+		r = add_past(l, before, err);
+	}
+	wire_put_bool(&w, is_deletion);
+	wire_put_u64(&w, change.before_revision);
+	wire_put_u64(&w, change.before_blob);
+	wire_put_u32(&w, (uint32_t)change.before_size);
+	wire_put_raw(&w, key);
+	(void)local_state_key(l, LOCAL_CHANGE);
+	local_state_key_number(l, l->head.revision + 1);
+	local_state_key_number(l, l->change_count++);
+	if (r == 0)
+		r = local_state_set(l, span_of(room, w.used), err);
+	l->head.history_bytes += cost_of(&change);
+	l->added_bytes += cost_of(&change);
+	mem_free(room);
+	return r;
+}
+
+static void start_attachment_key(struct local_state *l, uint64_t lease, struct span key)
+{
+	struct buf *b = local_state_key(l, LOCAL_LEASE);
+
+	local_state_key_number(l, lease);
+	buf_add(b, key);
+}
+
+/* Move a key from one lease to another. Either may be 0. */
+static int attach(struct local_state *l, struct span key, uint64_t from, uint64_t to,
+		  struct err *err)
+{
+	int r = 0;
+
+	if (from != to && from != 0) {
+		start_attachment_key(l, from, key);
+		r = local_state_remove(l, err);
+	}
+	if (from != to && to != 0 && r == 0) {
+		start_attachment_key(l, to, key);
+		r = local_state_set(l, span_of("", 0), err);
+	}
+	return r;
+}
+
+/* Write the current version of a key, which was attached to old_lease. */
+static int write_version(struct local_state *l, struct local_version v, uint64_t old_lease,
+			 struct err *err)
+{
+	char room[VERSION_BYTES];
+	struct wire_writer w = wire_writer(room, sizeof(room));
+	int r = attach(l, v.item.key, old_lease, v.item.lease, err);
+
+	v.value_size = v.item.value.len;
+	v.blob = 0;
+	if (v.value_size > sizeof(v.blob) && v.item.key.len + v.value_size > INLINE_BYTES)
+		v.blob = ++l->head.blob_count;
+	if (r == 0 && v.blob != 0)
+		r = rows_put(l->rows, (int64_t)v.blob, v.item.value, err);
+	encode_version(&w, &v);
+	buf_add(local_state_key(l, LOCAL_KEY), v.item.key);
+	return r < 0 ? r : local_state_set(l, span_of(room, w.used), err);
+}
+
+int local_keys_put(struct local_state *l, const struct local_version *before,
+		   struct local_version after, struct err *err)
+{
+	struct kv_item *item = &after.item;
+	int r = add_change(l, item->key, before, false, err);
+
+	item->mod_revision = l->head.revision + 1;
+	item->create_revision = before == NULL ? item->mod_revision : before->item.create_revision;
+	item->version = before == NULL ? 1 : before->item.version + 1;
+	return r < 0 ? r : write_version(l, after, before == NULL ? 0 : before->item.lease, err);
+}
+
+int local_keys_delete(struct local_state *l, const struct local_version *before, struct err *err)
+{
+	int r = add_change(l, before->item.key, before, true, err);
+
+	if (r == 0)
+		r = attach(l, before->item.key, before->item.lease, 0, err);
+	buf_add(local_state_key(l, LOCAL_KEY), before->item.key);
+	return r < 0 ? r : local_state_remove(l, err);
+}
+
+int local_keys_restore(struct local_state *l, struct local_version v, struct err *err)
+{
+	return write_version(l, v, 0, err);
+}
+
+/* --- The history. */
+
+/* Return 1. */
+static int decode_change(const struct local_state *l, const struct rows_entry *row,
+			 struct local_change *out, struct err *err)
+{
+	struct wire key = wire_reader(span_from(row->key, 1)), w = wire_reader(row->value);
+
+	out->revision = wire_u64(&key);
+	out->number = wire_u64(&key);
+	out->is_deletion = wire_bool(&w);
+	out->before_revision = wire_u64(&w);
+	out->before_blob = wire_u64(&w);
+	out->before_size = wire_u32(&w);
+	if (wire_done(&key) < 0 || wire_error(&w) < 0 || out->revision > l->head.revision ||
+	    out->number > LOCAL_NUMBER_MAX || out->before_revision >= out->revision)
+		return fail_malformed(err);
+	out->key = span_from(row->value, CHANGE_HEAD_BYTES);
+	return out->key.len == 0 || out->key.len > LIMIT_KV_KEY_BYTES ? fail_malformed(err) : 1;
+}
+
+int local_keys_first_change(struct local_state *l, uint64_t revision, uint64_t number,
+			    struct local_change *out, struct err *err)
+{
+	struct rows_entry row;
+	int r;
+
+	(void)local_state_key(l, LOCAL_CHANGE);
+	local_state_key_number(l, revision);
+	local_state_key_number(l, number);
+	r = local_state_seek(l, ROWS_FORWARD, &row, err);
+	return r <= 0 ? r : decode_change(l, &row, out, err);
+}
+
+int local_keys_next_change(struct local_state *l, struct local_change *out, struct err *err)
+{
+	struct rows_entry row;
+	int r = local_state_next(l, LOCAL_CHANGE, &row, err);
+
+	return r <= 0 ? r : decode_change(l, &row, out, err);
+}
+
+int local_keys_written_at(struct local_state *l, struct span key, uint64_t revision,
+			  struct kv_item *out, struct err *err)
+{
+	struct local_scan s = local_scan_of(l, (struct kv_keys){ .key = key }, 0, ROWS_FORWARD);
+	int r = local_scan_next(&s, err);
+
+	s.revision = revision;
+	if (r == 0 || (r > 0 && s.version.item.mod_revision != revision)) {
+		r = r == 0 ? move_to(&s, key, err) : 0;
+		if (r == 0)
+			r = load_past(&s, err);
+	}
+	if (r == 0)
+		r = err_set(err, -EBADMSG, "a past version of a key is missing");
+	if (r > 0)
+		r = local_keys_item(l, &s.version, false, out, err);
+	local_scan_release(&s);
+	return r;
+}
+
+/* Delete a change and the version that it replaced. */
+static int drop_change(struct local_state *l, const struct local_change *change, struct err *err)
+{
+	uint64_t cost = cost_of(change);
+	int r = 0;
+
+	l->head.history_bytes -= cost < l->head.history_bytes ? cost : l->head.history_bytes;
+	if (change->number == 0 && l->head.history_count > 0)
+		l->head.history_count--;
+	if (change->before_revision != 0) {
+		start_past_key(l, change->key);
+		local_state_key_number(l, change->before_revision);
+		r = local_state_remove(l, err);
+	}
+	if (r == 0 && change->before_blob != 0)
+		r = rows_delete(l->rows, (int64_t)change->before_blob, err);
+	(void)local_state_key(l, LOCAL_CHANGE);
+	local_state_key_number(l, change->revision);
+	local_state_key_number(l, change->number);
+	return r < 0 ? r : local_state_remove(l, err);
+}
+
+int local_keys_trim(struct local_state *l, uint64_t bytes, struct err *err)
+{
+	struct local_head *head = &l->head;
+	uint64_t count_max = KEPT_REVISIONS + TRIM_BATCH, dropped_bytes = 0;
+	struct local_change change;
+	int r;
+
+	while ((r = local_keys_first_change(l, 0, 0, &change, err)) > 0) {
+		bool is_excess =
+			head->history_count > count_max || head->history_bytes > KEPT_BYTES;
+
+		if (change.revision >= head->compacted &&
+		    (!is_excess || change.revision == head->revision))
+			return 0;
+		if (dropped_bytes >= bytes)
+			return 1;
+		if (change.revision >= head->compacted)
+			head->compacted = change.revision + 1;
+		count_max = KEPT_REVISIONS;
+		dropped_bytes += cost_of(&change);
+		r = drop_change(l, &change, err);
+		if (r < 0)
+			break;
+	}
+	return r;
+}

@@ -1,0 +1,314 @@
+/*
+ * A reboot changes no lease row, so that its cost does not depend on their number. A lease from an
+ * earlier boot keeps its old place in the index of deadlines, which is never later than its new
+ * deadline, and is moved when that place comes due.
+ */
+#include "client/local/local_leases.h"
+
+#include <errno.h>
+
+#include "base/mem.h"
+#include "codec/wire.h"
+#include "core/kv/lease.h"
+#include "core/kv/limit.h"
+#include "os/clock.h"
+
+#include "base/banned.h"
+
+enum {
+	LEASE_BYTES = 4 * sizeof(uint64_t) + 1,
+	COLLECTED_MAX = 4, /* per request and index; more than a request creates */
+	TESTED_MAX = 32, /* owners per transaction; a sweep covers the others */
+	SWEEP_MS = 1000
+};
+
+static int fail_missing(struct err *err)
+{
+	return err_set(err, -EBADMSG, "a lease is missing or malformed");
+}
+
+/* --- Rows. The deadline row of an ephemeral lease has a copy of the lease, for sweeps. */
+
+static int decode_lease(uint64_t id, struct span bytes, struct local_lease *out, struct err *err)
+{
+	struct wire w = wire_reader(bytes);
+
+	out->id = id;
+	out->ttl_s = wire_u64(&w);
+	out->deadline_ms = wire_u64(&w);
+	out->boot_count = wire_u64(&w);
+	out->is_ephemeral = wire_bool(&w);
+	out->liveness = wire_u64(&w);
+	return wire_done(&w) < 0 || out->ttl_s > KV_LEASE_TTL_MAX_S ? fail_missing(err) : 0;
+}
+
+static void start_lease_key(struct local_state *l, uint64_t id)
+{
+	(void)local_state_key(l, LOCAL_LEASE);
+	local_state_key_number(l, id);
+}
+
+static void start_deadline_key(struct local_state *l, const struct local_lease *lease)
+{
+	(void)local_state_key(l, lease->is_ephemeral ? LOCAL_EPHEMERAL : LOCAL_DURABLE);
+	local_state_key_number(l, lease->deadline_ms);
+	local_state_key_number(l, lease->id);
+}
+
+static int parse_deadline_key(struct span row_key, uint64_t *deadline_ms_out, uint64_t *id_out,
+			      struct err *err)
+{
+	struct wire w = wire_reader(span_from(row_key, 1));
+
+	*deadline_ms_out = wire_u64(&w);
+	*id_out = wire_u64(&w);
+	return wire_done(&w) < 0 ? fail_missing(err) : 0;
+}
+
+/* Return 1, or 0 if the lease does not exist. */
+static int read_lease(struct local_state *l, uint64_t id, struct local_lease *out, struct err *err)
+{
+	struct span bytes;
+	int r;
+
+	start_lease_key(l, id);
+	r = local_state_get(l, &bytes, err);
+	if (r <= 0)
+		return r;
+	r = decode_lease(id, bytes, out, err);
+	return r < 0 ? r : 1;
+}
+
+/* Write a lease with a new deadline. A new lease has no boot_count yet. */
+static int write_lease(struct local_state *l, struct local_lease lease, uint64_t deadline_ms,
+		       struct err *err)
+{
+	char room[LEASE_BYTES];
+	struct wire_writer w = wire_writer(room, sizeof(room));
+	int r;
+
+	start_deadline_key(l, &lease);
+	r = lease.boot_count == 0 ? 0 : local_state_remove(l, err);
+	lease.deadline_ms = deadline_ms;
+	wire_put_u64(&w, lease.ttl_s);
+	wire_put_u64(&w, lease.deadline_ms);
+	wire_put_u64(&w, l->head.boot_count);
+	wire_put_bool(&w, lease.is_ephemeral);
+	wire_put_u64(&w, lease.liveness);
+	start_deadline_key(l, &lease);
+	if (r == 0)
+		r = local_state_set(l, span_of(room, lease.is_ephemeral ? w.used : 0), err);
+	start_lease_key(l, lease.id);
+	return r < 0 ? r : local_state_set(l, span_of(room, w.used), err);
+}
+
+/* --- Finding the leases that are over. */
+
+uint64_t local_leases_left_ms(const struct local_leases *s, const struct local_lease *lease)
+{
+	const struct local_state *l = s->state;
+	uint64_t deadline_ms = lease->deadline_ms;
+
+	if (lease->boot_count != l->head.boot_count)
+		deadline_ms = lease->is_ephemeral ? 0 : l->head.boot_ms + lease->ttl_s * 1000;
+	return deadline_ms > l->now_ms ? deadline_ms - l->now_ms : 0;
+}
+
+static bool is_over(const struct local_leases *s, const struct local_lease *lease, bool tests_owner)
+{
+	return local_leases_left_ms(s, lease) == 0 ||
+	       (tests_owner && lease->liveness != 0 &&
+		liveness_lock_is_free(local_state_liveness(s->state), lease->liveness, lease->id));
+}
+
+static void add_over(struct local_leases *s, uint64_t id)
+{
+	if (s->over_count > 0 && s->over[s->over_count - 1] == id)
+		return;
+	s->over = mem_room(s->over, s->over_count, &s->over_cap, sizeof(s->over[0]));
+	s->over[s->over_count++] = id;
+}
+
+/* Add a lease to `over` if it is over, and return whether it is. */
+static bool collect(struct local_leases *s, const struct local_lease *lease, bool tests_owner)
+{
+	if (!is_over(s, lease, tests_owner))
+		return false;
+	add_over(s, lease->id);
+	/*
+	 * Processes often die together. Finding them one by one would repeat the request for each.
+	 */
+	if (lease->is_ephemeral && !s->has_swept)
+		s->needs_sweep = true;
+	return true;
+}
+
+/* Read the earliest deadlines of one kind. Return 1 if there are any, or 0. */
+static int read_deadlines(struct local_leases *s, enum local_kind kind, unsigned count_max,
+			  struct err *err)
+{
+	struct rows_entry row;
+	uint64_t deadline_ms, id;
+	int r;
+
+	(void)local_state_key(s->state, kind);
+	r = local_state_seek(s->state, ROWS_FORWARD, &row, err);
+	if (r <= 0)
+		return r;
+	for (unsigned count = 0; r > 0; count++) {
+		r = parse_deadline_key(row.key, &deadline_ms, &id, err);
+		if (r < 0)
+			break;
+		if (deadline_ms < s->due_ms)
+			s->due_ms = deadline_ms;
+		if (deadline_ms > s->state->now_ms || count == count_max)
+			break;
+		add_over(s, id);
+		r = local_state_next(s->state, kind, &row, err);
+	}
+	return r < 0 ? r : 1;
+}
+
+int local_leases_begin(struct local_leases *s, bool should_collect, struct err *err)
+{
+	unsigned count_max = should_collect ? COLLECTED_MAX : 0;
+	int r;
+
+	s->due_ms = UINT64_MAX;
+	s->tested_count = 0;
+	r = read_deadlines(s, LOCAL_EPHEMERAL, count_max, err);
+	s->has_ephemeral = r > 0;
+	if (r >= 0)
+		r = read_deadlines(s, LOCAL_DURABLE, count_max, err);
+	return r < 0 ? r : 0;
+}
+
+bool local_leases_must_repeat(const struct local_leases *s)
+{
+	return s->over_count > 0 || s->needs_sweep;
+}
+
+int local_leases_find(struct local_leases *s, uint64_t id, struct local_lease *out, struct err *err)
+{
+	int r = read_lease(s->state, id, out, err);
+
+	if (r > 0)
+		(void)collect(s, out, true);
+	return r;
+}
+
+int local_leases_check(struct local_leases *s, const struct local_version *v, bool tests_owner,
+		       struct err *err)
+{
+	struct local_lease lease;
+	int r;
+
+	tests_owner = tests_owner && v->is_ephemeral;
+	if (tests_owner && s->tested_count == TESTED_MAX) {
+		local_leases_request_sweep(s);
+		tests_owner = false;
+	}
+	if (v->item.lease == 0 || (!tests_owner && s->due_ms > s->state->now_ms))
+		return 0;
+	s->tested_count += tests_owner;
+	r = read_lease(s->state, v->item.lease, &lease, err);
+	if (r <= 0)
+		return r < 0 ? r : fail_missing(err);
+	return collect(s, &lease, tests_owner);
+}
+
+void local_leases_request_sweep(struct local_leases *s)
+{
+	if (s->has_ephemeral && !s->has_swept &&
+	    (s->swept_ms == 0 || clock_now_ms() >= s->swept_ms + SWEEP_MS))
+		s->needs_sweep = true;
+}
+
+int local_leases_sweep(struct local_leases *s, struct err *err)
+{
+	struct local_lease lease;
+	struct rows_entry row;
+	uint64_t deadline_ms, id;
+	int r;
+
+	s->needs_sweep = false;
+	s->has_swept = true;
+	s->swept_ms = clock_now_ms();
+	(void)local_state_key(s->state, LOCAL_EPHEMERAL);
+	for (r = local_state_seek(s->state, ROWS_FORWARD, &row, err); r > 0;
+	     r = local_state_next(s->state, LOCAL_EPHEMERAL, &row, err)) {
+		r = parse_deadline_key(row.key, &deadline_ms, &id, err);
+		if (r == 0)
+			r = decode_lease(id, row.value, &lease, err);
+		if (r < 0)
+			break;
+		(void)collect(s, &lease, true);
+	}
+	return r;
+}
+
+/* --- Writing. */
+
+int local_leases_start(struct local_leases *s, struct local_lease lease, struct err *err)
+{
+	return write_lease(s->state, lease, s->state->now_ms + lease.ttl_s * 1000, err);
+}
+
+/* Delete the first key of a lease. Return 1, or 0 if it has none. `key` is scratch space. */
+static int delete_first_key(struct local_state *l, uint64_t id, struct buf *key, struct err *err)
+{
+	struct rows_entry row;
+	struct local_scan scan;
+	size_t prefix_size;
+	int r;
+
+	start_lease_key(l, id);
+	prefix_size = l->row_key.size;
+	buf_add_char(&l->row_key, '\0');
+	r = local_state_seek(l, ROWS_FORWARD, &row, err);
+	if (r <= 0 || !span_starts(row.key, span_of(l->row_key.data, prefix_size)))
+		return r < 0 ? r : 0;
+	buf_reset(key);
+	buf_add(key, span_from(row.key, prefix_size));
+	scan = local_scan_of(l, (struct kv_keys){ .key = buf_span(key) }, 0, ROWS_FORWARD);
+	r = local_scan_next(&scan, err);
+	if (r > 0 && scan.version.item.lease == id)
+		r = local_keys_delete(l, &scan.version, err);
+	else if (r >= 0)
+		r = err_set(err, -EBADMSG, "a key of a lease is missing");
+	local_scan_release(&scan);
+	return r < 0 ? r : 1;
+}
+
+int local_leases_end(struct local_leases *s, const struct local_lease *lease, struct err *err)
+{
+	struct buf key = BUF_INIT(LIMIT_KV_KEY_BYTES);
+	struct local_state *l = s->state;
+	int r;
+
+	do
+		r = delete_first_key(l, lease->id, &key, err);
+	while (r > 0);
+	buf_release(&key);
+	local_state_end_revision(l);
+	start_deadline_key(l, lease);
+	if (r == 0)
+		r = local_state_remove(l, err);
+	start_lease_key(l, lease->id);
+	return r < 0 ? r : local_state_remove(l, err);
+}
+
+int local_leases_end_if_over(struct local_leases *s, uint64_t id, struct err *err)
+{
+	struct local_state *l = s->state;
+	struct local_lease lease;
+	int r = read_lease(l, id, &lease, err);
+
+	if (r <= 0)
+		return r;
+	if (is_over(s, &lease, true))
+		return local_leases_end(s, &lease, err);
+	if (lease.boot_count == l->head.boot_count)
+		return 0;
+	return write_lease(l, lease, l->now_ms + local_leases_left_ms(s, &lease), err);
+}

@@ -1,0 +1,81 @@
+/*
+ * The leases of a local store. Private to client/local.
+ *
+ * A lease is *over* once its deadline has passed or its owner has terminated. It is *ended* when a
+ * transaction deletes it with its keys. No daemon does that, so each request ends a few leases
+ * whose deadline has passed, and any that are over among the leases of the keys that it reads. It
+ * collects them in `over`, and client/local/local_request ends them and repeats the request.
+ *
+ * A *sweep* tests the owners of all ephemeral leases. Its cost depends only on the number of locks
+ * that are held or waited for.
+ */
+#ifndef CLIENT_LOCAL_LOCAL_LEASES_H
+#define CLIENT_LOCAL_LOCAL_LEASES_H
+
+#include "client/local/local_keys.h"
+#include "client/local/local_state.h"
+
+struct local_lease {
+	uint64_t id, ttl_s;
+	bool is_ephemeral; /* a reboot ends it; other leases start their TTL again */
+	uint64_t liveness; /* inode of the file in which the owner has locked byte `id`; 0: none */
+	uint64_t deadline_ms, boot_count; /* private: see local_leases_left_ms */
+};
+
+struct local_leases {
+	struct local_state *state;
+	uint64_t *over; /* IDs of the leases to end; may contain duplicates */
+	size_t over_count, over_cap;
+	bool needs_sweep;
+	bool has_swept; /* in the current request */
+	uint64_t swept_ms; /* time of the last sweep, by clock_now_ms; 0: never */
+
+	/* Set by local_leases_begin. */
+	uint64_t due_ms; /* earliest deadline on the store's clock, or UINT64_MAX */
+	bool has_ephemeral;
+	unsigned tested_count; /* owners tested in this transaction */
+};
+
+/*
+ * Find the earliest deadline at the start of a transaction. If should_collect is set, add a few of
+ * the leases whose deadline has passed to `over`.
+ */
+int local_leases_begin(struct local_leases *s, bool should_collect, struct err *err)
+	__attribute__((warn_unused_result));
+
+/* Return whether the request must be repeated, because of `over` or needs_sweep. */
+bool local_leases_must_repeat(const struct local_leases *s);
+
+/* Read a lease. Return 1, or 0 if it does not exist. If it is over, add it to `over`. */
+int local_leases_find(struct local_leases *s, uint64_t id, struct local_lease *out, struct err *err)
+	__attribute__((warn_unused_result));
+
+/*
+ * Check the lease of a current version. If it is over, add it to `over` and return 1; otherwise
+ * return 0. The owner is tested only if tests_owner is set, which costs a system call.
+ */
+int local_leases_check(struct local_leases *s, const struct local_version *v, bool tests_owner,
+		       struct err *err) __attribute__((warn_unused_result));
+
+/* Set needs_sweep, unless there has been a sweep within the last second. */
+void local_leases_request_sweep(struct local_leases *s);
+
+/* Add the ephemeral leases that are over to `over`. */
+int local_leases_sweep(struct local_leases *s, struct err *err) __attribute__((warn_unused_result));
+
+/* Return the time until a lease expires. */
+uint64_t local_leases_left_ms(const struct local_leases *s, const struct local_lease *lease);
+
+/* Write a new lease, or restart the TTL of one that local_leases_find has returned. */
+int local_leases_start(struct local_leases *s, struct local_lease lease, struct err *err)
+	__attribute__((warn_unused_result));
+
+/* Delete a lease that local_leases_find has returned, and its keys in one revision. */
+int local_leases_end(struct local_leases *s, const struct local_lease *lease, struct err *err)
+	__attribute__((warn_unused_result));
+
+/* End a lease from `over`, unless it has been ended or renewed since it was found. */
+int local_leases_end_if_over(struct local_leases *s, uint64_t id, struct err *err)
+	__attribute__((warn_unused_result));
+
+#endif

@@ -1,0 +1,201 @@
+/*
+ * A range in key order stops at the first key beyond its limit. Any other order has to read the
+ * whole range, but keeps little more than `limit` keys in memory.
+ */
+#include "client/local/local_range.h"
+
+#include <stdlib.h>
+
+#include "base/mem.h"
+
+#include "base/banned.h"
+
+enum {
+	SURPLUS_LEAST = 64 /* candidates beyond the limit that are collected between sorts */
+};
+
+struct candidate {
+	struct local_version version;
+	char *bytes; /* the storage of the key and the value */
+	const struct kv_range *range;
+};
+
+struct reading {
+	struct local_leases *leases;
+	const struct kv_range *range;
+	struct kv_reply *reply;
+	struct kv_result *result;
+	struct candidate *candidates;
+	size_t count, cap;
+};
+
+static bool is_selected(const struct kv_range *range, const struct kv_item *item)
+{
+	return !range->is_count_only && item->mod_revision >= range->min_mod &&
+	       (range->max_mod == 0 || item->mod_revision <= range->max_mod) &&
+	       item->create_revision >= range->min_create &&
+	       (range->max_create == 0 || item->create_revision <= range->max_create);
+}
+
+/* A read of a given revision shows what existed then, whatever has happened to its lease. */
+static int check_lease(struct reading *g, const struct local_version *v, bool tests_owner,
+		       struct err *err)
+{
+	return g->range->revision != 0 ? 0 : local_leases_check(g->leases, v, tests_owner, err);
+}
+
+static int add_item(struct reading *g, const struct local_version *v, struct err *err)
+{
+	struct kv_item item;
+	int r = local_keys_item(g->leases->state, v, g->range->is_keys_only, &item, err);
+
+	if (r == 0) {
+		kv_reply_add_item(g->reply, &item);
+		g->result->item_count++;
+	}
+	return r;
+}
+
+/* --- Sorting. */
+
+static int compare_numbers(uint64_t a, uint64_t b)
+{
+	return a < b ? -1 : a > b;
+}
+
+static int compare_targets(enum kv_sort_target target, const struct kv_item *a,
+			   const struct kv_item *b)
+{
+	switch (target) {
+	case KV_SORT_KEY:
+		return span_compare(a->key, b->key);
+	case KV_SORT_VERSION:
+		return compare_numbers(a->version, b->version);
+	case KV_SORT_CREATE:
+		return compare_numbers(a->create_revision, b->create_revision);
+	case KV_SORT_MOD:
+		return compare_numbers(a->mod_revision, b->mod_revision);
+	case KV_SORT_VALUE:
+		return span_compare(a->value, b->value);
+	}
+	return 0;
+}
+
+/* Ties are in ascending key order in both directions. */
+static int compare_candidates(const void *left, const void *right)
+{
+	const struct candidate *a = left, *b = right;
+	const struct kv_item *x = &a->version.item, *y = &b->version.item;
+	int order = a->range->order == KV_SORT_DESCEND ? compare_targets(a->range->target, y, x)
+						       : compare_targets(a->range->target, x, y);
+
+	return order != 0 ? order : span_compare(x->key, y->key);
+}
+
+/* Sort the candidates, and drop those beyond the limit. */
+static void sort_candidates(struct reading *g)
+{
+	if (g->count > 1)
+		qsort(g->candidates, g->count, sizeof(g->candidates[0]), compare_candidates);
+	while (g->range->limit > 0 && g->count > g->range->limit) {
+		mem_free(g->candidates[--g->count].bytes);
+		g->result->has_more = true;
+	}
+}
+
+static int add_candidate(struct reading *g, const struct local_version *v, struct err *err)
+{
+	bool needs_value = v->blob == 0 || g->range->target == KV_SORT_VALUE;
+	struct buf copy = BUF_INIT(v->item.key.len + v->value_size);
+	struct candidate c = { .version = *v, .range = g->range };
+	size_t size;
+	int r;
+
+	buf_add(&copy, v->item.key);
+	r = needs_value ? local_keys_value(g->leases->state, v, &copy, err) : 0;
+	c.bytes = buf_detach(&copy, &size);
+	c.version.item.key = span_of(c.bytes, v->item.key.len);
+	c.version.item.value = span_from(span_of(c.bytes, size), v->item.key.len);
+	if (needs_value)
+		c.version.blob = 0;
+	g->candidates = mem_room(g->candidates, g->count, &g->cap, sizeof(g->candidates[0]));
+	g->candidates[g->count++] = c;
+	if (g->range->limit > 0 && g->count >= SURPLUS_LEAST && g->count / 2 >= g->range->limit)
+		sort_candidates(g);
+	return r;
+}
+
+/*
+ * Only the owners of the returned keys are tested, because each client in a queue reads all of it.
+ */
+static int read_sorted(struct reading *g, struct local_scan *scan, struct err *err)
+{
+	int r;
+
+	while ((r = local_scan_next(scan, err)) > 0) {
+		r = check_lease(g, &scan->version, false, err);
+		g->result->count++;
+		if (r == 0 && is_selected(g->range, &scan->version.item))
+			r = add_candidate(g, &scan->version, err);
+		if (r < 0)
+			break;
+	}
+	sort_candidates(g);
+	for (size_t i = 0; i < g->count; i++) {
+		if (r >= 0)
+			r = check_lease(g, &g->candidates[i].version, true, err);
+		if (r == 0)
+			r = add_item(g, &g->candidates[i].version, err);
+		mem_free(g->candidates[i].bytes);
+	}
+	mem_free(g->candidates);
+	return r < 0 ? r : 0;
+}
+
+/* --- Key order. */
+
+static int read_in_order(struct reading *g, struct local_scan *scan, struct err *err)
+{
+	int r;
+
+	while ((r = local_scan_next(scan, err)) > 0) {
+		r = check_lease(g, &scan->version, true, err);
+		g->result->count++;
+		if (r == 0 && is_selected(g->range, &scan->version.item)) {
+			g->result->has_more =
+				g->range->limit > 0 && g->result->item_count == g->range->limit;
+			if (g->result->has_more)
+				break;
+			r = add_item(g, &scan->version, err);
+		}
+		if (r < 0)
+			return r;
+	}
+	return r;
+}
+
+int local_range_read(struct local_leases *leases, const struct kv_range *range,
+		     struct kv_reply *reply, struct err *err)
+{
+	struct local_state *l = leases->state;
+	struct reading g = { .leases = leases,
+			     .range = range,
+			     .reply = reply,
+			     .result = kv_reply_add_result(reply, KV_OP_RANGE) };
+	bool is_current = range->revision == 0 ||
+			  (range->revision == l->head.revision && l->change_count == 0);
+	bool is_backward = range->order == KV_SORT_DESCEND && range->target == KV_SORT_KEY;
+	bool is_sorted = range->target != KV_SORT_KEY || (is_backward && !is_current);
+	struct local_scan scan =
+		local_scan_of(l, range->keys, is_current ? 0 : range->revision,
+			      is_backward && is_current ? ROWS_BACKWARD : ROWS_FORWARD);
+	int r = is_sorted && !range->is_count_only ? read_sorted(&g, &scan, err)
+						   : read_in_order(&g, &scan, err);
+
+	/* The caller may read the next pages at this revision, which tests no owner. */
+	if (!is_sorted && g.result->has_more && range->revision == 0)
+		local_leases_request_sweep(leases);
+	g.result->revision = l->head.revision + (l->change_count > 0);
+	local_scan_release(&scan);
+	return r;
+}

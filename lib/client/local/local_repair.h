@@ -1,0 +1,17 @@
+/*
+ * Replaces a corrupt local store with a new one that has its intact keys. Private to client/local.
+ */
+#ifndef CLIENT_LOCAL_LOCAL_REPAIR_H
+#define CLIENT_LOCAL_LOCAL_REPAIR_H
+
+#include "client/local/local_state.h"
+
+/*
+ * Open a store like local_state_open, and check all of it. If it is corrupt, move its files aside,
+ * create a new store, copy the keys that can still be read, and log warnings. The history is lost,
+ * and the leases start their TTL again.
+ */
+int local_repair_open(struct local_state *l, const struct rows_config *config, struct err *err)
+	__attribute__((warn_unused_result));
+
+#endif

@@ -1,0 +1,127 @@
+/*
+ * Leases are ended in transactions of their own. Those need not be synced, and a request that only
+ * reads takes the write lock only if it has found a lease that is over.
+ */
+#include "client/local/local_request.h"
+
+#include <errno.h>
+
+#include "base/banned.h"
+
+enum {
+	ENDED_AT_ONCE = 200, /* leases per transaction, so that other writers get their turn */
+	TRIMMED_BYTES = 4096 /* history that a commit may delete beyond twice what it adds */
+};
+
+static int trim(struct local_state *l, struct err *err)
+{
+	int r = l->added_bytes == 0 ? 0
+				    : local_keys_trim(l, TRIMMED_BYTES + 2 * l->added_bytes, err);
+
+	return r < 0 ? r : 0;
+}
+
+static int sweep(struct local_leases *leases, struct err *err)
+{
+	int r = local_state_begin(leases->state, ROWS_READ, err);
+
+	if (r == 0)
+		r = local_leases_sweep(leases, err);
+	rows_end(leases->state->rows);
+	return r;
+}
+
+/* End the leases in `over`, and empty it. */
+static int end_leases(struct local_leases *leases, struct err *err)
+{
+	struct local_state *l = leases->state;
+	int r = 0;
+
+	for (size_t i = 0; r == 0 && i < leases->over_count;) {
+		size_t end = i + ENDED_AT_ONCE;
+
+		r = local_state_begin(l, ROWS_WRITE_NO_SYNC, err);
+		for (; r == 0 && i < end && i < leases->over_count; i++)
+			r = local_leases_end_if_over(leases, leases->over[i], err);
+		if (r == 0)
+			r = trim(l, err);
+		if (r == 0)
+			r = local_state_commit(l, err);
+		rows_end(l->rows);
+	}
+	leases->over_count = 0;
+	return r;
+}
+
+/* Run the body, and commit unless the request is refused or must be repeated. */
+static int attempt(struct local_leases *leases, struct local_request *request, bool is_first,
+		   bool *is_unknown, struct err *err)
+{
+	struct local_state *l = leases->state;
+	int r = local_state_begin(l, request->mode, err);
+
+	request->error = KV_OK;
+	local_memory_release(&l->reply);
+	if (r == 0)
+		r = local_leases_begin(leases, is_first, err);
+	if (r == 0 && !local_leases_must_repeat(leases))
+		r = request->body(leases, request->arg, &request->error, err);
+	if (r == -E2BIG) {
+		request->error = KV_ERR_WORK_LIMIT;
+		r = 0;
+	}
+	if (r == 0 && request->error == KV_OK && !local_leases_must_repeat(leases)) {
+		r = trim(l, err);
+		if (r == 0) {
+			r = local_state_commit(l, err);
+			*is_unknown = r < 0 && r != -ENOSPC && r != -EBADMSG;
+		}
+	}
+	rows_end(l->rows);
+	return r;
+}
+
+enum store_result local_request_run(struct local_leases *leases, struct local_request *request,
+				    struct err *err)
+{
+	struct local_state *l = leases->state;
+	struct local_memory previous = l->reply; /* the request may refer to these items */
+	bool is_unknown = false;
+	int r;
+
+	l->reply = (struct local_memory){ .count = 0 };
+	leases->over_count = 0;
+	leases->needs_sweep = leases->has_swept = false;
+	r = attempt(leases, request, true, &is_unknown, err);
+	while (r == 0 && local_leases_must_repeat(leases)) {
+		r = leases->needs_sweep ? sweep(leases, err) : 0;
+		if (r == 0)
+			r = end_leases(leases, err);
+		if (r == 0)
+			r = attempt(leases, request, false, &is_unknown, err);
+	}
+	local_memory_release(&previous);
+	if (r == 0 && request->error == KV_OK)
+		return STORE_DONE;
+	if (r == 0) {
+		err_set(err, 0, "%s", kv_error_text(request->error));
+		return STORE_REFUSED;
+	}
+	request->error = KV_OK;
+	if (local_request_explain(l->path, r, err) == -EBADMSG || r == -ESTALE)
+		return STORE_LOST;
+	return is_unknown ? STORE_UNKNOWN : r == -ENOSPC ? STORE_FULL : STORE_UNAVAILABLE;
+}
+
+int local_request_explain(const char *path, int error, struct err *err)
+{
+	struct err why;
+
+	if (error != -EBADMSG || err == NULL)
+		return error;
+	why = *err;
+	return err_set(err, error,
+		       "corrupt: %s; hint: restore its files from a backup, or keep the intact "
+		       "part with: dcount list --new-store -s 'local:%s'",
+		       why.text, path);
+}
