@@ -78,6 +78,7 @@ static bool find_blocker(struct lock *l, const struct kv_item *items, size_t cou
 	size_t needed;
 
 	buf_reset(&l->blocker);
+	l->queue_revision = l->token;
 	for (size_t i = 0; i < count; i++) {
 		/* An entry whose value is missing or malformed is treated as exclusive. */
 		if (!lock_entry_parse(&items[i], &entry))
@@ -94,6 +95,9 @@ static bool find_blocker(struct lock *l, const struct kv_item *items, size_t cou
 		 */
 		buf_reset(&l->blocker);
 		l->needed = needed;
+		/* Only that many predecessors are in the way, which matters to a store that polls. */
+		if (needed > 0 && needed <= count)
+			l->queue_revision = items[count - needed].create_revision + 1;
 	}
 	return needed > 0;
 }
@@ -297,7 +301,7 @@ static enum store_result begin_watch(struct lock *l, struct err *err)
 
 	if (l->state == LOCK_WAITING) {
 		options.queue = queue_of(&l->parts[l->awaited]);
-		options.queue_revision = l->token;
+		options.queue_revision = l->queue_revision;
 		options.is_delete_only = l->blocker.size > 0;
 		if (options.is_delete_only)
 			options.keys.key = buf_span(&l->blocker);

@@ -80,6 +80,7 @@ struct lock {
 	struct buf blocker;
 	struct kv_reply reply;
 	uint64_t revision; /* store revision of the last queue read */
+	uint64_t queue_revision; /* for the hint in struct store_watch_options */
 	uint64_t read_ms; /* time of the last attempt to read the queues */
 	uint64_t held_ms;
 	size_t needed; /* deletions to await before reading the queue again */
