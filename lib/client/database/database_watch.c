@@ -9,7 +9,8 @@
  *
  * Where connections are scarce, only the holder of a lock and the front of a queue keep theirs
  * between polls. Connecting costs the server far more than a poll, so a watch also polls whenever
- * another request, usually a renewal, has just been made.
+ * another request, usually a renewal, has just been made. Far back in a queue, those are the only
+ * polls.
  */
 #include "client/database/database_watch.h"
 
@@ -27,7 +28,9 @@ enum {
 	FRONT_MS = 40, /* the interval for each position at the front of a queue */
 	FRONT_POSITIONS = 2,
 	POSITION_MS = 75, /* the interval for each position further back */
-	QUEUE_MAX_MS = 5000,
+	POSITION_MAX_MS = 300, /* the same, once the queue has long stood still */
+	STILL_PART = 64, /* between the two, it is this fraction of the time without a move */
+	POSITIONS_MAX = 200,
 	QUIET_PART = 8, /* outside a queue, the interval is this fraction of the quiet time */
 	QUIET_MIN_MS = 20,
 	QUIET_MAX_MS = 500,
@@ -42,7 +45,7 @@ struct database_watch {
 	struct store_watch_options options; /* from_revision advances with each poll */
 	struct arena keys; /* the bytes of the ranges in options */
 	struct database_changes changes;
-	uint64_t active_ms; /* when the watch was opened or last had events */
+	uint64_t active_ms; /* when the watch was opened, had events or moved in its queue */
 	uint64_t poll_ms; /* when the next poll is due; 0: at once */
 	uint64_t other_replies; /* the client's replies to other requests at the last poll */
 };
@@ -68,13 +71,18 @@ static bool keeps_connection(const struct database_watch *w)
 
 static uint64_t interval_ms(const struct database_watch *w)
 {
-	uint64_t position = clamp(w->changes.position, 1, QUEUE_MAX_MS / POSITION_MS);
+	uint64_t position = clamp(w->changes.position, 1, POSITIONS_MAX);
+	uint64_t quiet_ms = clock_now_ms() - w->active_ms;
 
+	if (is_in_queue(w) && position <= FRONT_POSITIONS)
+		return position * FRONT_MS;
+	if (is_in_queue(w) && keeps_connection(w))
+		return position * POSITION_MS;
 	if (is_in_queue(w))
-		return position * (position <= FRONT_POSITIONS ? FRONT_MS : POSITION_MS);
+		return position * clamp(quiet_ms / STILL_PART, POSITION_MS, POSITION_MAX_MS);
 	if (!keeps_connection(w))
 		return DISCONNECTED_MS;
-	return clamp((clock_now_ms() - w->active_ms) / QUIET_PART, QUIET_MIN_MS, QUIET_MAX_MS);
+	return clamp(quiet_ms / QUIET_PART, QUIET_MIN_MS, QUIET_MAX_MS);
 }
 
 /* Ask for the changes from a revision on, and give up at deadline_ms at the latest. */
@@ -110,7 +118,7 @@ static enum store_result poll_once(struct database_watch *w, uint64_t end_ms,
 				   struct store_events *out, struct err *err)
 {
 	struct database_client *c = w->client;
-	uint64_t from_revision = w->options.from_revision;
+	uint64_t from_revision = w->options.from_revision, position = w->changes.position;
 	/* The caller may have a lease to renew, so do not wait long for a server that hangs. */
 	uint64_t deadline_ms = clamp(end_ms, clock_now_ms() + c->timeout_ms / 2, UINT64_MAX);
 	enum store_result result = request_changes(w, from_revision, deadline_ms, err);
@@ -121,7 +129,7 @@ static enum store_result poll_once(struct database_watch *w, uint64_t end_ms,
 	}
 	*out = (struct store_events){ .items = w->changes.events, .count = w->changes.count };
 	w->options.from_revision = w->changes.next_revision;
-	if (out->count > 0)
+	if (w->changes.position != position || (out->count > 0 && !is_in_queue(w)))
 		w->active_ms = clock_now_ms();
 	/* A reply that stops short of the store's revision is continued at once. */
 	if (w->changes.next_revision <= c->reply.revision &&
