@@ -6,7 +6,10 @@
 #include "client/database/database_client.h"
 
 #include <inttypes.h>
+#include <netinet/in.h>
+#include <netinet/tcp.h>
 #include <poll.h>
+#include <sys/socket.h>
 #include <unistd.h>
 
 #include "base/backoff.h"
@@ -19,6 +22,8 @@ enum {
 	IDLE_MS = 2000, /* a connection is tested before a write after this long without a reply */
 	RETRY_FIRST_MS = 20,
 	RETRY_MAX_MS = 1000,
+	BUSY_FIRST_MS = 100,
+	BUSY_MAX_MS = 1600,
 	/* If no server has ever responded, a wrong address is more likely than an outage. */
 	FIRST_CONTACT_ATTEMPTS = 4,
 	RECOVERY_RETRY_MS = 4000
@@ -102,6 +107,22 @@ void database_client_begin(struct database_client *c, const char *verb)
 	c->deadline_ms = clock_now_ms() + c->timeout_ms;
 }
 
+/*
+ * Give up on an open connection halfway to the deadline, if the request can be sent again. A scarce
+ * connection is given up only if the server's host does not acknowledge the request. If the server
+ * is merely slow, it is probably overloaded, and there may be no other connection to be had.
+ */
+static void reserve_time_for_retry(const struct database_client *c, struct database_call *call)
+{
+	unsigned limit_ms = c->effect == DATABASE_WRITE ? 0 : (unsigned)(c->timeout_ms / 2);
+
+	if (c->driver->ops->has_scarce_connections)
+		(void)setsockopt(c->driver->ops->socket(c->driver), IPPROTO_TCP, TCP_USER_TIMEOUT,
+				 &limit_ms, sizeof(limit_ms)); /* fails on a Unix socket */
+	else if (c->effect != DATABASE_WRITE)
+		call->deadline_ms = halfway_ms(c);
+}
+
 static enum database_outcome attempt(struct database_client *c, struct database_fields *reply_out,
 				     struct err *err)
 {
@@ -115,13 +136,15 @@ static enum database_outcome attempt(struct database_client *c, struct database_
 		err_set(err, 0, "interrupted");
 		return DATABASE_UNREACHABLE;
 	}
-	if (c->effect != DATABASE_WRITE && is_connected(c))
-		call.deadline_ms = halfway_ms(c);
+	if (is_connected(c))
+		reserve_time_for_retry(c, &call);
 	outcome = c->driver->ops->call(c->driver, &call, reply_out, err);
 	if (outcome == DATABASE_INTERRUPTED || outcome == DATABASE_UNREACHABLE)
 		database_client_disconnect(c);
-	if (outcome == DATABASE_BUSY)
+	if (outcome == DATABASE_BUSY ||
+	    (outcome == DATABASE_INTERRUPTED && c->driver->has_logged_in))
 		c->store.has_responded = true;
+	c->refusals = outcome == DATABASE_BUSY ? c->refusals + 1 : 0;
 	return outcome;
 }
 
@@ -133,6 +156,14 @@ static bool may_retry(const struct database_client *c, enum database_outcome out
 	if (outcome == DATABASE_UNREACHABLE)
 		return c->store.has_responded || attempts < FIRST_CONTACT_ATTEMPTS;
 	return outcome == DATABASE_BUSY;
+}
+
+/* Each attempt adds to the load of a busy server, so its backoff continues across requests. */
+static uint64_t retry_pause_ms(const struct database_client *c, uint64_t retries)
+{
+	if (c->refusals > 0)
+		return jitter(backoff_ms(BUSY_FIRST_MS, BUSY_MAX_MS, c->refusals - 1));
+	return jitter(backoff_ms(RETRY_FIRST_MS, RETRY_MAX_MS, retries));
 }
 
 static enum store_result report_malformed(struct database_client *c, struct err *err)
@@ -227,8 +258,7 @@ enum store_result database_client_send(struct database_client *c, enum database_
 		if (!may_retry(c, outcome, retries + 1))
 			break;
 		/* The last attempt needs some time too, or its timeout would hide the reason. */
-		retry_ms =
-			clock_now_ms() + jitter(backoff_ms(RETRY_FIRST_MS, RETRY_MAX_MS, retries));
+		retry_ms = clock_now_ms() + retry_pause_ms(c, retries);
 		if (retry_ms >= halfway_ms(c) || !database_client_pause(c, retry_ms))
 			break;
 	}

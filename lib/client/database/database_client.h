@@ -38,6 +38,7 @@ struct database_client {
 	enum database_effect effect;
 	struct database_reply reply; /* zeroed if none arrived */
 	bool is_outage; /* the request failed for a reason that may pass */
+	uint64_t refusals; /* consecutive attempts that found the server busy */
 	pid_t pid; /* the process that the connection belongs to */
 	uint64_t answered_ms; /* when the last reply arrived */
 	uint64_t replies, poll_replies; /* counts of all replies, and of those to watches */

@@ -154,9 +154,11 @@ static enum database_outcome prepare(struct postgres_driver *p, const struct dat
 	clear_result(p);
 	if (p->connection.db == NULL)
 		outcome = postgres_connection_open(&p->connection, call, err);
-	if (outcome == DATABASE_ANSWERED)
-		pq->PQsetNoticeReceiver(p->connection.db, on_notice, p);
-	return outcome;
+	if (outcome != DATABASE_ANSWERED)
+		return outcome;
+	p->driver.has_logged_in = true;
+	pq->PQsetNoticeReceiver(p->connection.db, on_notice, p);
+	return DATABASE_ANSWERED;
 }
 
 static enum database_outcome send_request(struct postgres_driver *p,
