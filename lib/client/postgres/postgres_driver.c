@@ -21,6 +21,9 @@
 
 #define REQUEST_SQL "SELECT holdfast.request_v1($1)"
 
+/* This lasts only until the end of the transaction. */
+#define ISOLATION_SQL "SET transaction_isolation = 'read committed'"
+
 /* Clients that create the store take turns. The key is "holdfast" in ASCII. */
 #define CREATION_LOCK_SQL "SELECT pg_catalog.pg_advisory_xact_lock(7525352680829580148);\n"
 
@@ -36,6 +39,7 @@ struct postgres_driver {
 	PGresult *result; /* the first error of the last statement, or else its last result */
 	struct span *fields; /* the reply, which points into result */
 	bool is_unreplicated; /* the commit did not wait for its synchronous standbys */
+	bool sets_isolation; /* the server's default is above READ COMMITTED */
 };
 
 /* --- Statements. */
@@ -80,6 +84,10 @@ static bool keep_result(struct postgres_driver *p, PGresult *result)
 {
 	ExecStatusType status = pq->PQresultStatus(result);
 
+	if (status == PGRES_PIPELINE_SYNC || status == PGRES_PIPELINE_ABORTED) {
+		pq->PQclear(result);
+		return status == PGRES_PIPELINE_ABORTED || pq->PQexitPipelineMode(p->connection.db);
+	}
 	if (is_error(p->result)) {
 		pq->PQclear(result);
 	} else {
@@ -97,6 +105,7 @@ static bool keep_result(struct postgres_driver *p, PGresult *result)
 static int receive_results(struct postgres_driver *p, const struct database_call *call)
 {
 	PGconn *db = p->connection.db;
+	bool has_results = false; /* of the current statement */
 
 	for (;;) {
 		int unsent = pq->PQflush(db), r;
@@ -104,10 +113,12 @@ static int receive_results(struct postgres_driver *p, const struct database_call
 		while (!pq->PQisBusy(db)) {
 			PGresult *result = pq->PQgetResult(db);
 
-			if (result == NULL)
+			if (result == NULL && pq->PQpipelineStatus(db) == PQ_PIPELINE_OFF)
 				return pq->PQstatus(db) == CONNECTION_OK ? 0 : -EIO;
-			if (!keep_result(p, result))
+			/* In a pipeline, a single NULL follows the results of each statement. */
+			if (result == NULL ? !has_results : !keep_result(p, result))
 				return -EIO;
+			has_results = result != NULL;
 		}
 		if (unsent < 0)
 			return -EIO;
@@ -161,24 +172,39 @@ static enum database_outcome prepare(struct postgres_driver *p, const struct dat
 	return DATABASE_ANSWERED;
 }
 
-static enum database_outcome send_request(struct postgres_driver *p,
-					  const struct database_call *call, struct err *err)
+/*
+ * Pass a request to libpq. Above READ COMMITTED, a write fails whenever it has waited for another,
+ * so a busy store would starve it. The level is then lowered in the same transaction and round trip.
+ */
+static bool start_request(struct postgres_driver *p, struct span array)
 {
 	static const Oid type = POSTGRES_ARRAY_OID;
 	static const int format = BINARY_FORMAT;
+	PGconn *db = p->connection.db;
+	int size = (int)array.len;
+
+	if (p->sets_isolation &&
+	    (!pq->PQenterPipelineMode(db) ||
+	     !pq->PQsendQueryParams(db, ISOLATION_SQL, 0, NULL, NULL, NULL, NULL, 0)))
+		return false;
+	if (!pq->PQsendQueryParams(db, REQUEST_SQL, 1, &type, &array.data, &size, &format,
+				   BINARY_FORMAT))
+		return false;
+	return !p->sets_isolation || pq->PQpipelineSync(db);
+}
+
+static enum database_outcome send_request(struct postgres_driver *p,
+					  const struct database_call *call, struct err *err)
+{
 	enum database_outcome outcome = prepare(p, call, err);
 	struct buf array = BUF_INIT(DATABASE_REPLY_BYTES);
-	const char *value;
-	int size, is_sent;
+	bool is_sent;
 
 	if (outcome != DATABASE_ANSWERED)
 		return outcome;
 	postgres_array_encode(call->request, &array);
 	assert(buf_error(&array) == 0); /* the backend limits requests to far less */
-	value = array.data;
-	size = (int)array.size;
-	is_sent = pq->PQsendQueryParams(p->connection.db, REQUEST_SQL, 1, &type, &value, &size,
-					&format, BINARY_FORMAT);
+	is_sent = start_request(p, buf_span(&array));
 	buf_release(&array);
 	if (!is_sent)
 		return postgres_error_of_statement("", pq->PQerrorMessage(p->connection.db), true,
@@ -261,6 +287,10 @@ static enum database_outcome call_server(struct database_driver *d,
 			outcome = send_request(p, call, err);
 		if (outcome == DATABASE_UNUSABLE && is_store_missing(p))
 			err_wrap(err, 0, "the schema holdfast is not a store of this version");
+	}
+	if (outcome == DATABASE_BUSY && has_sqlstate(p, "40001") && !p->sets_isolation) {
+		p->sets_isolation = true;
+		outcome = send_request(p, call, err);
 	}
 	if (outcome == DATABASE_ANSWERED)
 		return decode_reply(p, reply_out, err);

@@ -39,6 +39,10 @@
 	X(PQport) \
 	X(PQsetErrorVerbosity) \
 	X(PQsendQueryParams) \
+	X(PQenterPipelineMode) \
+	X(PQexitPipelineMode) \
+	X(PQpipelineStatus) \
+	X(PQpipelineSync) \
 	X(PQntuples) \
 	X(PQgetlength) \
 	X(PQclear) \

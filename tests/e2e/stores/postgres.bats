@@ -15,6 +15,7 @@ setup_file()
 		CREATE ROLE guest LOGIN PASSWORD '$PASSWORD'"
 	sed -i '1i host all guest 127.0.0.1/32 scram-sha-256' "$POSTGRES_DIR/primary/pg_hba.conf"
 	postgres_restart
+	postgres_add_pgbouncer
 }
 
 teardown_file()
@@ -78,13 +79,30 @@ documented_grants()
 	count_together "$STORE"
 	postgres_reset
 	rm numbers
-	postgres_add_pgbouncer
 	count_together "$PGBOUNCER_STORE"
 }
 
 @test "postgres: the default isolation level may be serializable" {
 	postgres_sql 'ALTER ROLE app SET default_transaction_isolation = serializable'
 	count_together "$STORE"
+}
+
+# At this level, a write fails whenever it has to wait for another, so it could be retried forever.
+@test "postgres: a write that has failed to serialize is retried as READ COMMITTED" {
+	paxosctl put -t 60s key value
+	postgres_sql "CREATE FUNCTION holdfast.conflict() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN
+			IF current_setting(''transaction_isolation'') <> ''read committed'' THEN
+				RAISE serialization_failure;
+			END IF;
+			RETURN NULL;
+		END';
+		CREATE TRIGGER conflict AFTER UPDATE ON holdfast.head
+			EXECUTE FUNCTION holdfast.conflict();
+		ALTER ROLE app SET default_transaction_isolation = serializable"
+	dlock -t 60s -T 60s -n job -- true
+	postgres_sql "SELECT count(pg_terminate_backend(pid)) FROM pg_stat_activity
+		WHERE usename = 'app'" # PgBouncer's sessions lack the new default
+	dlock -s "$PGBOUNCER_STORE" -t 60s -T 60s -w 60s job -- true
 }
 
 @test "postgres: objects in the search path cannot replace built-in ones" {
