@@ -5,7 +5,7 @@ function __paxosctl_types
 	set -l verb none
 	set -l count 0
 	set -e words[1]
-	if contains -- "$words[1]" get put del watch txn decide elect lease health failover-wait schema status member move-leader alarm compact snapshot restore user role auth verify dump replay bench check-history
+	if contains -- "$words[1]" get put del watch txn decide elect lease health copy failover-wait schema status member move-leader alarm compact snapshot restore user role auth verify dump replay bench check-history
 		set verb $words[1]
 		set -e words[1]
 	end
@@ -28,6 +28,7 @@ complete -c paxosctl -n __fish_use_subcommand -a decide -d 'Agree on a value for
 complete -c paxosctl -n __fish_use_subcommand -a elect -d 'Run a command as the elected leader, or print the current leader.'
 complete -c paxosctl -n __fish_use_subcommand -a lease -d 'Grant, renew or revoke a lease that expires keys.'
 complete -c paxosctl -n __fish_use_subcommand -a health -d 'Check that the store works, and warn about risks.'
+complete -c paxosctl -n __fish_use_subcommand -a copy -d 'Copy counters, results and keys to another store.'
 complete -c paxosctl -n __fish_use_subcommand -a failover-wait -d 'Show or set how long locks wait after a failover.'
 complete -c paxosctl -n __fish_use_subcommand -a schema -d 'Print the SQL that creates a PostgreSQL store.'
 complete -c paxosctl -n __fish_use_subcommand -a status -d 'Print the role and log position of each server.'
@@ -192,6 +193,24 @@ complete -c paxosctl -n '__fish_seen_subcommand_from health' -s j -l json -d 'pr
 complete -c paxosctl -n '__fish_seen_subcommand_from health' -s x -l hex -d 'read and print keys and values in hexadecimal'
 complete -c paxosctl -n '__fish_seen_subcommand_from health' -l help -d 'show this help'
 complete -c paxosctl -n '__fish_seen_subcommand_from health' -l version -d 'show the version'
+complete -c paxosctl -n '__fish_seen_subcommand_from copy' -l dry-run -d 'compare the stores, and change nothing'
+complete -c paxosctl -n '__fish_seen_subcommand_from copy' -l overwrite -d 'replace keys that differ, but never lower a sequence'
+complete -c paxosctl -n '__fish_seen_subcommand_from copy' -l allow-lower-tokens -d 'copy even if fencing tokens go backwards, as on etcd'
+complete -c paxosctl -n '__fish_seen_subcommand_from copy' -l from-credentials -r -F -d 'read NAME:PASSWORD for the source from FILE'
+complete -c paxosctl -n '__fish_seen_subcommand_from copy' -l from-tls-ca -r -F -d 'CA certificates for verifying the source'
+complete -c paxosctl -n '__fish_seen_subcommand_from copy' -l from-tls-cert -r -F -d 'certificate to present to the source'
+complete -c paxosctl -n '__fish_seen_subcommand_from copy' -l from-tls-key -r -F -d 'private key for --from-tls-cert'
+complete -c paxosctl -n '__fish_seen_subcommand_from copy' -l from-tls-crl -r -F -d 'certificate revocation lists for the source'
+complete -c paxosctl -n '__fish_seen_subcommand_from copy' -l to-credentials -r -F -d 'read NAME:PASSWORD for the destination from FILE'
+complete -c paxosctl -n '__fish_seen_subcommand_from copy' -l to-tls-ca -r -F -d 'CA certificates for verifying the destination'
+complete -c paxosctl -n '__fish_seen_subcommand_from copy' -l to-tls-cert -r -F -d 'certificate to present to the destination'
+complete -c paxosctl -n '__fish_seen_subcommand_from copy' -l to-tls-key -r -F -d 'private key for --to-tls-cert'
+complete -c paxosctl -n '__fish_seen_subcommand_from copy' -l to-tls-crl -r -F -d 'certificate revocation lists for the destination'
+complete -c paxosctl -n '__fish_seen_subcommand_from copy' -s t -l timeout -x -d 'timeout for each store request (default: 30s)'
+complete -c paxosctl -n '__fish_seen_subcommand_from copy' -s j -l json -d 'print one JSON object per line'
+complete -c paxosctl -n '__fish_seen_subcommand_from copy' -s x -l hex -d 'print keys in hexadecimal'
+complete -c paxosctl -n '__fish_seen_subcommand_from copy' -l help -d 'show this help'
+complete -c paxosctl -n '__fish_seen_subcommand_from copy' -l version -d 'show the version'
 complete -c paxosctl -n '__fish_seen_subcommand_from failover-wait' -s s -l store -x -d 'postgres://..., redis://..., http[s]://HOST:2379,... or local:PATH (default: HOLDFAST_STORE, or this host)'
 complete -c paxosctl -n '__fish_seen_subcommand_from failover-wait' -s t -l timeout -x -d 'timeout for each store request (default: 5s)'
 complete -c paxosctl -n '__fish_seen_subcommand_from failover-wait' -l new-store -d 'continue if the file of local:PATH is missing or corrupt'

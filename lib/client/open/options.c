@@ -190,6 +190,7 @@ struct store_settings store_options_settings(const struct store_options *options
 	return (struct store_settings){ .url = url,
 					.timeout_ms = options->timeout_ms,
 					.tls = options->tls,
+					.login = options->login,
 					.requires_tls = tls_options_is_specified(options->tls),
 					.may_recreate = options->is_new };
 }

@@ -24,6 +24,7 @@ struct store_options {
 	const char *url; /* NULL: see store_options_choose */
 	uint64_t timeout_ms; /* for each store request */
 	struct tls_options tls;
+	const char *login; /* see struct store_settings */
 	int is_new; /* --new-store */
 	int is_shown; /* --show-store */
 	int passes_credentials; /* commands inherit HOLDFAST_USER */

@@ -96,7 +96,8 @@ int store_open_servers_with(struct endpoints **out, struct store_settings settin
 		r = config_search_tls(&config.tls, settings.tls, err);
 	if (r < 0)
 		return r;
-	config.login = login = store_options_user();
+	login = settings.login == NULL ? store_options_user() : NULL;
+	config.login = settings.login == NULL ? login : settings.login;
 	r = tls_file_error(endpoints_open(out, &config, err));
 	tls_options_release(&config.tls);
 	mem_free(login);

@@ -32,6 +32,7 @@ struct store_settings {
 	uint64_t timeout_ms; /* for each request */
 	/* For https and rediss. Unspecified files come from the environment and holdfast.conf. */
 	struct tls_options tls;
+	const char *login; /* NAME:PASSWORD for http and https; NULL: see store_options_user */
 	bool requires_tls; /* refuse URLs to which `tls` does not apply */
 	/*
 	 * Accept a local store whose file is missing or corrupt: keep its intact part, or start a

@@ -1,0 +1,78 @@
+/*
+ * Recognizes the keys of the tools by their names.
+ */
+#include "layout.h"
+
+#include "base/num.h"
+#include "client/recipes/lock_queue.h"
+#include "codec/hex.h"
+
+#include "base/banned.h"
+
+enum {
+	FIRST_TEMPORARY_SHARD = 1000000
+};
+
+/* A candidate in an election, or in a lock of etcd, has the key NAME/LEASE. */
+static bool is_candidate(const struct kv_item *item)
+{
+	size_t start = item->key.len;
+	uint64_t lease;
+
+	while (start > 0 && item->key.data[start - 1] != '/')
+		start--;
+	return item->lease != 0 && start > 0 &&
+	       hex_number(span_from(item->key, start), &lease) == 0 && lease == item->lease;
+}
+
+enum layout_kind layout_kind_of(const struct kv_item *item)
+{
+	static const char *const active[] = { LOCK_PREFIX, "holdfast/lock-slot/",
+					      "holdfast/once-run/", "holdfast/hbmon-run/",
+					      "holdfast/tpc/begun/" };
+
+	for (size_t i = 0; i < sizeof(active) / sizeof(active[0]); i++)
+		if (span_starts(item->key, span_str(active[i])))
+			return LAYOUT_ACTIVE;
+	if (span_starts(item->key, SPAN_LITERAL("holdfast/tpc/lease/")))
+		return LAYOUT_CACHE;
+	return is_candidate(item) ? LAYOUT_ACTIVE : LAYOUT_DATA;
+}
+
+struct span layout_counter_of(struct span key)
+{
+	bool is_counter = span_starts(key, SPAN_LITERAL("holdfast/count/"));
+
+	return span_of(key.data, is_counter ? span_find(key, '\0') : 0);
+}
+
+bool layout_is_temporary_shard(struct span key)
+{
+	size_t name_size = layout_counter_of(key).len;
+	uint64_t shard;
+
+	return name_size > 0 && name_size < key.len &&
+	       num_parse(span_from(key, name_size + 1), FIRST_TEMPORARY_SHARD, UINT64_MAX,
+			 &shard) == 0;
+}
+
+struct layout_counter layout_counter_sum(const struct kv_reply *keys)
+{
+	bool is_sequence = false;
+	uint64_t sum = 0; /* unsigned, because it may wrap around */
+
+	for (size_t i = 0; i < keys->item_count; i++) {
+		struct span rest = keys->items[i].value, word;
+		bool is_negative;
+		uint64_t number;
+
+		if (!span_word(&rest, &word))
+			continue;
+		is_negative = span_starts(word, SPAN_LITERAL("-"));
+		if (num_parse(span_from(word, is_negative), 0, UINT64_MAX, &number) == 0)
+			sum += is_negative ? 0 - number : number;
+		if (span_word(&rest, &word) && span_equal(word, SPAN_LITERAL("next")))
+			is_sequence = true;
+	}
+	return (struct layout_counter){ (int64_t)sum, is_sequence };
+}

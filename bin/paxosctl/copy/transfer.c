@@ -1,0 +1,199 @@
+/*
+ * The revision is raised before the first key is written, so tokens are safe wherever the copy is
+ * interrupted, and a compare-and-swap with a revision of the source cannot succeed by accident.
+ */
+#include "transfer.h"
+
+#include <inttypes.h>
+
+#include "os/log.h"
+
+#include "base/banned.h"
+
+enum {
+	/*
+	 * The destination starts this far above the source, so that a client that still uses the
+	 * source gets the lower tokens and can be fenced out. The revision of a database must not
+	 * get far ahead of its clock in microseconds, so the margin is only a second of that.
+	 */
+	REVISION_MARGIN = 1000000,
+	PROBE_TTL_S = 3600
+};
+
+/* Different URLs can name one store. If they do, a new lease in one appears in the other. */
+static enum exit_code refuse_same_store(struct pass_context *c, uint64_t to_revision)
+{
+	uint64_t ttl_s = PROBE_TTL_S, lease, left_s = 0;
+	struct side_size later;
+	enum exit_code code;
+
+	if (c->to.store == NULL || to_revision < c->start.revision)
+		return EXIT_YES;
+	code = side_measure(&c->from, &later);
+	if (code != EXIT_YES || to_revision > later.revision)
+		return code;
+	code = side_report(&c->to, store_lease_grant(c->to.store, &ttl_s, &lease, &c->to.err));
+	if (code != EXIT_YES)
+		return code;
+	code = side_lease_left(&c->from, lease, &left_s);
+	(void)store_lease_revoke(c->to.store, lease, &c->to.err); /* otherwise it expires */
+	if (left_s == 0)
+		return code;
+	log_error("cannot copy: the source and the destination are the same store");
+	return EXIT_USAGE;
+}
+
+/* --- Tokens. */
+
+static enum exit_code refuse_lower_etcd(struct pass_context *c, uint64_t to_revision)
+{
+	struct store_info info;
+	enum exit_code code;
+
+	if (c->to.store == NULL || to_revision >= c->start.revision)
+		return EXIT_YES;
+	code = side_report(&c->to, store_inspect(c->to.store, &info, &c->to.err));
+	if (code != EXIT_YES || !span_starts(span_str(info.product), SPAN_LITERAL("etcd")))
+		return code;
+	log_error("cannot copy: fencing tokens would go back from %" PRIu64 " to %" PRIu64
+		  ", because etcd cannot skip revisions; hint: restore etcd with 'etcdutl snapshot "
+		  "restore --mark-compacted --bump-revision %" PRIu64
+		  "', or pass --allow-lower-tokens",
+		  c->start.revision, to_revision,
+		  c->start.revision - to_revision + REVISION_MARGIN);
+	return EXIT_NO;
+}
+
+/*
+ * Raise the destination above a revision of the source. If it refuses but is already there, only
+ * the margin is missing. *is_lower is set if the user has accepted that it stays below.
+ */
+static enum exit_code raise_tokens(struct pass_context *c, uint64_t revision, bool allows_lower,
+				   bool *is_lower)
+{
+	enum store_result result =
+		store_raise_revision(c->to.store, revision + REVISION_MARGIN, &c->to.err);
+	struct err reason = c->to.err;
+	struct side_size size;
+	enum exit_code code;
+
+	*is_lower = false;
+	if (result != STORE_REFUSED && result != STORE_DENIED)
+		return side_report(&c->to, result);
+	code = side_measure(&c->to, &size);
+	*is_lower = size.revision < revision;
+	if (code != EXIT_YES || !*is_lower || allows_lower)
+		return code;
+	log_error("cannot raise the revision of the destination: %s", reason.text);
+	return store_exit(result);
+}
+
+/* --- Findings. */
+
+static enum exit_code report_changed(void)
+{
+	log_error("cannot complete the copy: the source was changed during it; hint: stop its "
+		  "clients, and repeat the copy with --overwrite");
+	return EXIT_RETRY;
+}
+
+static enum exit_code run_pass(struct pass_context *c, enum pass_kind kind, struct pass_counts *out)
+{
+	enum exit_code code = pass_run(c, kind, out);
+
+	if (code != EXIT_YES)
+		return code;
+	if (out->active > 0) {
+		log_error("cannot copy: the source is in use; hint: stop its clients, wait for "
+			  "their locks to end, and finish its transactions with 'tpc-coord "
+			  "recover'");
+		return EXIT_RETRY;
+	}
+	if (out->modified > 0)
+		return report_changed();
+	if (out->conflicts > 0 && kind != PASS_CHECK) {
+		log_error("cannot complete the copy: the stores differ after it; hint: stop the "
+			  "clients of both, and repeat the copy");
+		return EXIT_RETRY;
+	}
+	if (out->conflicts > 0) {
+		log_error("cannot copy: %" PRIu64 " %s in the destination; hint: delete each from "
+			  "one of the stores, or pass --overwrite",
+			  out->conflicts, out->conflicts == 1 ? "key differs" : "keys differ");
+		return EXIT_NO;
+	}
+	return EXIT_YES;
+}
+
+/*
+ * Check that nothing but expiry has changed the source since the start. An expiry takes one
+ * revision and deletes at least one key, so more revisions reveal even a lock that came and went.
+ */
+static enum exit_code refuse_changed_source(struct pass_context *c, const struct side_size *end)
+{
+	struct kv_range newer = { .keys = side_all_keys(),
+				  .min_mod = c->start.revision + 1,
+				  .limit = 1,
+				  .is_keys_only = true };
+	enum store_result result;
+
+	if (end->revision == c->start.revision)
+		return EXIT_YES;
+	if (end->revision < c->start.revision || end->key_count > c->start.key_count ||
+	    end->revision - c->start.revision > c->start.key_count - end->key_count ||
+	    lease_map_has_surplus(&c->leases))
+		return report_changed();
+	/* Find a write behind the last pass, if the store allows a request to scan all keys. */
+	result = side_read(&c->from, newer);
+	if (result == STORE_DONE && c->from.reply.item_count > 0)
+		return report_changed();
+	return result == STORE_REFUSED ? EXIT_YES : side_report(&c->from, result);
+}
+
+/* --- The steps. */
+
+static enum exit_code check(struct pass_context *c, bool allows_lower_tokens,
+			    struct pass_counts *out)
+{
+	struct side_size to = { 0 };
+	enum exit_code code = side_measure(&c->from, &c->start);
+
+	if (code == EXIT_YES)
+		code = side_measure(&c->to, &to);
+	if (code == EXIT_YES)
+		code = refuse_same_store(c, to.revision);
+	if (code == EXIT_YES && !allows_lower_tokens)
+		code = refuse_lower_etcd(c, to.revision);
+	if (code == EXIT_YES && c->start.key_count == 0)
+		log_warning("the source has no keys");
+	return code == EXIT_YES ? run_pass(c, PASS_CHECK, out) : code;
+}
+
+enum exit_code transfer_run(struct pass_context *c, bool allows_lower_tokens,
+			    struct pass_counts *out)
+{
+	enum exit_code code = check(c, allows_lower_tokens, out);
+	struct pass_counts verified;
+	struct side_size end = { 0 };
+	bool is_lower = false;
+
+	if (code != EXIT_YES || c->is_dry_run)
+		return code;
+	store_own_leases(c->to.store, STORE_KEYS); /* a local store then writes them in batches */
+	code = raise_tokens(c, c->start.revision, allows_lower_tokens, &is_lower);
+	if (code == EXIT_YES)
+		code = run_pass(c, PASS_WRITE, out);
+	if (code == EXIT_YES)
+		code = run_pass(c, PASS_VERIFY, &verified);
+	if (code == EXIT_YES)
+		code = side_measure(&c->from, &end);
+	if (code == EXIT_YES)
+		code = raise_tokens(c, end.revision, allows_lower_tokens, &is_lower);
+	if (code == EXIT_YES)
+		code = refuse_changed_source(c, &end);
+	if (code == EXIT_YES && is_lower)
+		log_warning("fencing tokens go back from %" PRIu64 "; hint: reset every resource "
+			    "that remembers the highest token",
+			    end.revision);
+	return code;
+}

@@ -1,0 +1,371 @@
+#!/usr/bin/env bats
+# paxosctl copy: what the tools have stored means the same in the destination, and status 0 is given
+# only for a complete copy.
+# shellcheck disable=SC2154,SC2016,SC2030,SC2031 # set by run and by the helpers, in the same shell
+
+bats_require_minimum_version 1.5.0
+load ../../lib/common
+load ../../lib/store
+load ../../lib/postgres
+load ../../lib/redis
+load ../../lib/tls
+
+setup()
+{
+	setup_directory
+	a=local:$PWD/a.db b=local:$PWD/b.db
+	servers=()
+	unwritten=$(printf 'holdfast/once-pad/%0600d' 560)
+	paxosctl put -s "$a" color red >/dev/null 2>&1
+}
+
+teardown()
+{
+	local pid
+
+	for pid in "${servers[@]}"; do
+		stop_store "$pid"
+	done
+	end_jobs
+	[ -z "${POSTGRES_DIR:-}" ] || postgres_stop
+	[ -z "${redis_dir:-}" ] || redis_stop
+}
+
+start_server()
+{
+	start_store "$@"
+	servers+=("$store_pid")
+}
+
+# on STORE COMMAND...
+on()
+{
+	HOLDFAST_STORE=$1 "${@:2}"
+}
+
+contents()
+{
+	paxosctl get -s "$1" -t 1m --prefix ''
+}
+
+lease_of()
+{
+	paxosctl get -s "$1" -t 1m --json "$2" | jq -r .lease
+}
+
+next_token()
+{
+	dlock -s "$1" -t 1m token -- sh -c 'echo "$DLOCK_TOKEN"'
+}
+
+# pad STORE VALUE: write 600 long keys that sort between the output and the records of once.
+pad()
+{
+	local first
+
+	for first in 100 200 300 400 500 600; do
+		# shellcheck disable=SC2046 # one argument per number
+		printf "put holdfast/once-pad/%0600d $2\\n" $(seq "$first" $((first + 99))) |
+			paxosctl txn -s "$1" -t 1m >/dev/null
+	done
+}
+
+# begin_copy FROM TO: start a copy of a padded store, and return in the middle of its writes. It
+# reports each padding key as replaced, and cannot go on until that output is read from $rows.
+# By then it has read $unwritten from both stores, but cannot have written it.
+begin_copy()
+{
+	pad "$2" old
+	rm -f rows
+	mkfifo rows
+	paxosctl copy -t 1m --overwrite "$1" "$2" >rows 2>errors 3>&- 4>&- &
+	copier=$!
+	exec {rows}<rows
+	[ "$(head -n 260 <&"$rows" | grep -c ^replaced)" = 260 ]
+}
+
+# Let the copy end, and set status.
+finish_copy()
+{
+	cat <&"$rows" >/dev/null
+	exec {rows}<&-
+	status=0
+	wait "$copier" || status=$?
+}
+
+@test "copy: data and tokens survive a chain through all stores, with a kill in every copy" {
+	local from=$a to token last lease number=1
+
+	postgres_start
+	local postgres=$STORE
+	redis_start
+	start_server paxosd
+	export HOLDFAST_STORE=$a
+	once job -- sh -c 'echo result; echo warning >&2'
+	once other -- true
+	dcount next --id order-1 invoice
+	for _ in 1 2 3; do dcount incr --shards 16 visits; done
+	paxosctl decide leader one
+	paxosctl put -x 00ff 000a
+	pad "$a" new
+	for to in "$postgres" "$STORE" "$store_url" "$b"; do
+		last=$(next_token "$from")
+		begin_copy "$from" "$to"
+		kill -KILL "$copier"
+		finish_copy
+		[ "$status" = 137 ]
+		lease=$(lease_of "$to" holdfast/once-out/job)
+		[ "$lease" -gt 0 ]
+		run -1 paxosctl get -s "$to" -t 1m holdfast/once/job
+		token=$(next_token "$to")
+		[ "$token" -gt "$last" ]
+		paxosctl copy -t 1m --overwrite "$from" "$to" >/dev/null
+		cmp <(contents "$from") <(contents "$to")
+		[ "$(next_token "$to")" -gt "$token" ]
+		[ "$(lease_of "$to" holdfast/once/job)" = "$lease" ]
+		number=$((number + 1))
+		[ "$(dcount next -s "$to" -t 1m invoice)" = "$number" ]
+		from=$to
+	done
+	export HOLDFAST_STORE=$b
+	[ "$(dcount next --id order-1 invoice) $(dcount get visits)" = '1 3' ]
+	[ "$(paxosctl decide leader two)" = one ]
+	once forget other
+	run_tool once -q job -- sh -c 'echo result; echo warning >&2'
+	assert_output_is result
+	assert_stderr_is warning
+	[ "$(once list | wc -l)" = 1 ]
+}
+
+@test "copy: a lease keeps its remaining time, and a repeated copy changes nothing" {
+	local lease left
+
+	start_server paxosd
+	lease=$(paxosctl lease -s "$store_url" -t 1m grant 1h | cut -f 1)
+	paxosctl put -s "$store_url" -t 1m --lease "$lease" first 1
+	paxosctl put -s "$store_url" -t 1m --lease "$lease" second 2
+	has_aged() {
+		left=$(curl -sS "$store_url/v3/lease/timetolive" -d "{\"ID\":\"$lease\"}" |
+			jq -r .TTL)
+		[ "$left" -le 3598 ]
+	}
+	wait_until 60 has_aged
+	run -0 paxosctl copy "$store_url" "$a"
+	assert_output_is $'done\t2\t0\t0\t0'
+	paxosctl get -s "$a" --json --prefix '' >before
+	run -0 paxosctl copy "$store_url" "$a"
+	assert_output_is $'done\t0\t2\t0\t0'
+	paxosctl get -s "$a" --json --prefix '' | cmp - before
+	lease=$(lease_of "$a" first)
+	run -0 paxosctl lease -s "$a" renew "$lease"
+	[ "${output##*$'\t'}" -le $((left + 1)) ]
+	[ "${output##*$'\t'}" -gt 3000 ]
+	paxosctl lease -s "$a" revoke "$lease"
+	[ "$(contents "$a")" = $'color\tred' ]
+}
+
+@test "copy: tpc-coord remembers a committed transaction, and does not use an old lease ID" {
+	start_server paxosd
+	a=$store_url
+	start_server paxosd
+	b=$store_url
+	mkdir files
+	echo first >source
+	printf 'files file:files\n\tput data source\n' >plan
+	tpc-coord run --store "$a" --log log --gid move plan
+	paxosctl copy "$a" "$b"
+	echo later >files/data
+	tpc-coord run --store "$b" --log other --gid move plan
+	[ "$(cat files/data)" = later ]
+	tpc-coord run --store "$b" --log other --gid next plan
+	[ "$(cat files/data)" = first ]
+	[ "$(lease_of "$b" holdfast/tpc/name/next)" -gt 0 ]
+}
+
+@test "copy: a write whose response is lost is recognized" {
+	start_server paxosd
+	pad "$a" new
+	python3 "$HOLDFAST_SOURCE/tests/lib/lossy_proxy.py" "$store_url" >proxy 3>&- 4>&- &
+	wait_until 60 grep -q http proxy
+	run -0 paxosctl copy "$a" "$(head -n 1 proxy)"
+	assert_output_is $'done\t601\t0\t0\t0'
+	grep -q dropped proxy
+}
+
+@test "copy: conflicts are listed, and nothing is written" {
+	paxosctl put -s "$b" color blue
+	paxosctl put -s "$a" new 1
+	# The values are equal, but the destination would lose this key.
+	paxosctl put -s "$a" kept 1
+	paxosctl put -s "$b" --lease "$(paxosctl lease -s "$b" grant 1h | cut -f 1)" kept 1
+	paxosctl put -s "$a" --lease "$(paxosctl lease -s "$a" grant 9h | cut -f 1)" longer 1
+	paxosctl put -s "$b" --lease "$(lease_of "$b" kept)" longer 1
+	# A shard that only the destination has would be added to the counter.
+	dcount set -s "$a" visits 5
+	dcount limit -s "$b" --per 1h visits 9
+	paxosctl put -s "$b" -x "$(printf 'holdfast/count/visits\0%s' 000001 | od -An -v -tx1 |
+		tr -d ' \n')" 37
+	contents "$b" >before
+	run_tool paxosctl copy --json "$a" "$b"
+	assert_status 1
+	assert_stderr_has '4 keys differ in the destination'
+	[ "$(jq -r .status <<<"$output" | uniq -c | xargs)" = '4 conflict' ]
+	contents "$b" | cmp - before
+	paxosctl copy --overwrite "$a" "$b"
+	[ "$(paxosctl get -s "$b" color) $(lease_of "$b" kept)" = 'red 0' ]
+	[ "$(dcount get -s "$b" visits)" = 6 ]
+}
+
+@test "copy: --overwrite raises a sequence, but never lowers one" {
+	for _ in 1 2 3; do
+		dcount next -s "$a" behind
+		dcount next -s "$b" ahead
+	done
+	dcount next -s "$a" ahead
+	dcount next -s "$b" behind
+	run -1 paxosctl copy "$a" "$b"
+	run -0 paxosctl copy --overwrite "$a" "$b"
+	assert_output_has $'kept\tholdfast/count/ahead\nreplaced\tholdfast/count/behind\n'
+	assert_output_has $'done\t1\t0\t1\t1'
+	[ "$(dcount next -s "$b" ahead) $(dcount next -s "$b" behind)" = '4 4' ]
+}
+
+@test "copy: a source with a lock, a leader, a running job or an open transaction is refused" {
+	export HOLDFAST_STORE=$a
+	run -75 dlock deploy -- paxosctl copy "$a" "$b"
+	assert_output_has $'in-use\tholdfast/lock/deploy'
+	run -75 paxosctl elect web one -- paxosctl copy "$a" "$b"
+	assert_output_has $'in-use\tweb/'
+	run -75 once job -- paxosctl copy "$a" "$b"
+	assert_output_has $'in-use\tholdfast/once-run/job'
+	paxosctl put holdfast/tpc/begun/x description
+	run -75 paxosctl copy "$a" "$b"
+	assert_output_has 'the source is in use'
+	[ -z "$(contents "$b")" ]
+}
+
+@test "copy: a change to either store during the copy gives status 75" {
+	local change
+
+	pad "$a" new
+	once -s "$a" job -- true
+	for change in 'paxosctl put color green' 'paxosctl del color' 'dlock x true' \
+		'once forget job'; do
+		begin_copy "$a" "$b"
+		# shellcheck disable=SC2086 # a command with its arguments
+		on "$a" $change
+		finish_copy
+		[ "$status" = 75 ]
+		grep -q 'the source was changed' errors
+	done
+	begin_copy "$a" "$b"
+	paxosctl put -s "$b" "$unwritten" theirs
+	finish_copy
+	[ "$status $(paxosctl get -s "$b" "$unwritten")" = '75 theirs' ]
+	grep -q 'the destination was changed' errors
+	paxosctl put -s "$a" color red
+	begin_copy "$a" "$b"
+	paxosctl del -s "$b" color
+	finish_copy
+	[ "$status" = 75 ]
+	grep -q 'the stores differ' errors
+}
+
+@test "copy: a lease that expires during the copy is not a change" {
+	local lease
+
+	pad "$a" new
+	lease=$(paxosctl lease -s "$a" grant 3s | cut -f 1)
+	# On a slow host, the lease may be over before the copy starts.
+	paxosctl put -s "$a" --lease "$lease" early 1 || :
+	paxosctl put -s "$a" --lease "$lease" "$unwritten-late" 2 || :
+	begin_copy "$a" "$b"
+	is_gone() { ! paxosctl get -s "$a" early && ! paxosctl get -s "$b" early; }
+	wait_until 60 is_gone
+	finish_copy
+	[ "$status" = 0 ]
+}
+
+@test "copy: --dry-run, a missing source and a copy onto itself change nothing" {
+	run -0 paxosctl copy --dry-run "$a" "$b"
+	assert_output_is $'dry-run\t1\t0\t0\t0'
+	run -66 paxosctl copy "$b" "$a"
+	[ -z "$(find . -name 'b.db*')" ]
+	ln -s a.db link
+	run -64 paxosctl copy "$a" local:link
+	assert_output_has 'the same store'
+	run -64 paxosctl copy "$a" b.db
+	[ "$(paxosctl put -s "$b" other 1 2>/dev/null)" = 2 ]
+	run -0 paxosctl copy --dry-run "$a" "$b"
+	[ "$(paxosctl put -s "$b" other 1) $(paxosctl put -s "$a" other 1)" = '3 3' ]
+}
+
+@test "copy: large values are copied, and one that is too large is named" {
+	local key
+
+	start_server paxosd
+	head -c 1400000 /dev/zero | tr '\0' x >large
+	for key in large1 large2 large3; do
+		paxosctl put -s "$a" "$key" <large
+	done
+	paxosctl put -s "$a" "$(head -c 65536 large | tr x d)" 1
+	pad "$a" new
+	paxosctl copy "$a" "$store_url"
+	cmp <(contents "$a") <(contents "$store_url")
+	# This fits in a request, but not together with the condition that protects its key.
+	head -c 172000 large | cat large - | paxosctl put -s "$a" "huge$(head -c 500 large)"
+	run -1 paxosctl copy "$a" "$store_url"
+	[[ $output == *'cannot copy huge'*'1572000 bytes is too large'* ]]
+}
+
+@test "copy: each side has its own TLS files and credentials, and only root raises the revision" {
+	local source url
+
+	start_server paxosd
+	source=$store_url
+	make_ca ca
+	make_certificate ca server server IP:127.0.0.1
+	mkfifo ready
+	url=127.0.0.1:$(free_port)
+	paxosd --new -d data -l "$url" --tls-cert server.pem --tls-key server.key --ready-fd 9 \
+		9>ready 2>log 3>&- 4>&- &
+	read -r _ <ready
+	url=https://$url
+	on "$source" paxosctl put -t 1m a 1
+	on "$source" paxosctl user add -t 1m root --role root <<<first-secret
+	on "$source" paxosctl auth enable -t 1m
+	on "$url" paxosctl user add -t 1m --tls-ca ca.pem root --role root <<<second-secret
+	on "$url" paxosctl role add -t 1m --tls-ca ca.pem all
+	on "$url" paxosctl role grant-permission -t 1m --tls-ca ca.pem --prefix all readwrite ''
+	on "$url" paxosctl user add -t 1m --tls-ca ca.pem jobs --role all <<<third-secret
+	on "$url" paxosctl auth enable -t 1m --tls-ca ca.pem
+	export HOLDFAST_USER=root:first-secret
+	run -77 paxosctl copy --to-tls-ca ca.pem "$source" "$url"
+	[[ $output == *destination:* && $output != *secret* ]]
+	echo jobs:third-secret >login
+	run -77 paxosctl copy --to-tls-ca ca.pem --to-credentials login "$source" "$url"
+	assert_output_has 'cannot raise the revision'
+	echo root:second-secret >login
+	run -0 paxosctl copy --to-tls-ca ca.pem --to-credentials login "$source" "$url"
+	assert_output_is $'done\t1\t0\t0\t0'
+	for url in postgres://u:secret@127.0.0.1:1/d redis://u:secret@127.0.0.1:1 x://u:secret@h; do
+		run ! paxosctl copy -t 1s "$a" "$url"
+		[[ $output == *destination:* && $output != *secret* ]]
+	done
+}
+
+@test "copy: an etcd with a lower revision is refused unless lower tokens are accepted" {
+	stores | grep -q etcd || skip 'etcd is not available'
+	start_server etcd
+	once -s "$a" job -- echo result
+	run -1 paxosctl copy "$a" "$store_url"
+	assert_output_has 'etcdutl snapshot restore --mark-compacted --bump-revision'
+	[ -z "$(contents "$store_url")" ]
+	run -0 paxosctl copy --allow-lower-tokens "$a" "$store_url"
+	assert_output_has 'fencing tokens go back'
+	for _ in 1 2 3 4; do paxosctl put -s "$store_url" -t 1m other 1; done
+	run -0 paxosctl copy "$a" "$store_url"
+	assert_output_is $'done\t0\t4\t0\t0'
+	paxosctl copy "$store_url" "$b"
+	cmp <(contents "$store_url") <(contents "$b")
+}
