@@ -174,7 +174,7 @@ static enum database_outcome prepare(struct postgres_driver *p, const struct dat
 
 /*
  * Pass a request to libpq. Above READ COMMITTED, a write fails whenever it has waited for another,
- * so a busy store would starve it. The level is then lowered in the same transaction and round trip.
+ * so a busy store would starve it. The level is then lowered, without an extra round trip.
  */
 static bool start_request(struct postgres_driver *p, struct span array)
 {
