@@ -144,6 +144,8 @@ static enum database_outcome attempt(struct database_client *c, struct database_
 	if (outcome == DATABASE_BUSY ||
 	    (outcome == DATABASE_INTERRUPTED && c->driver->has_logged_in))
 		c->store.has_responded = true;
+	if (outcome == DATABASE_BUSY || outcome == DATABASE_ANSWERED)
+		c->answered_ms = clock_now_ms();
 	c->refusals = outcome == DATABASE_BUSY ? c->refusals + 1 : 0;
 	return outcome;
 }
@@ -202,7 +204,6 @@ static enum store_result accept_reply(struct database_client *c, struct database
 
 	if (!database_reply_begin(reply, fields))
 		return report_malformed(c, err);
-	c->answered_ms = clock_now_ms();
 	c->replies++;
 	c->seen = reply->revision > c->seen ? reply->revision : c->seen;
 	switch (reply->status) {

@@ -40,7 +40,7 @@ struct database_client {
 	bool is_outage; /* the request failed for a reason that may pass */
 	uint64_t refusals; /* consecutive attempts that found the server busy */
 	pid_t pid; /* the process that the connection belongs to */
-	uint64_t answered_ms; /* when the last reply arrived */
+	uint64_t answered_ms; /* when the server last responded */
 	uint64_t replies, poll_replies; /* counts of all replies, and of those to watches */
 	uint64_t lock_leases; /* granted and not revoked */
 	uint64_t next_grant_ms; /* during recovery, no grant is sent before this time */

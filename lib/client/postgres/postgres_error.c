@@ -19,6 +19,7 @@ enum {
 #define HINT_PASSWORD "check the role's name, and put its password in ~/.pgpass or PGPASSWORD"
 #define HINT_PRIMARY "name the primary server in the URL, or list all servers, separated by commas"
 #define HINT_CONNECTIONS "raise the limit on connections, or connect through PgBouncer"
+#define HINT_TLS "check the URL's parameters sslrootcert, sslcert and sslkey"
 #define HINT_DATABASE "create the database, or name an existing one: postgres://HOST/DATABASE"
 
 struct rule {
@@ -50,8 +51,8 @@ static const struct rule rules[] = {
 	{ NULL, "no such user", DATABASE_DENIED, HINT_PASSWORD },
 	{ NULL, "no such database", DATABASE_UNUSABLE, HINT_DATABASE },
 	{ NULL, "no more connections allowed", DATABASE_BUSY, HINT_CONNECTIONS },
-	{ NULL, "certificate", DATABASE_DENIED,
-	  "check the URL's parameters sslrootcert, sslcert and sslkey" },
+	{ NULL, "certificate ", DATABASE_DENIED, HINT_TLS },
+	{ NULL, "alert unknown ca", DATABASE_DENIED, HINT_TLS },
 	{ NULL, "session is read-only", DATABASE_UNREACHABLE, HINT_PRIMARY },
 };
 
