@@ -289,6 +289,11 @@ TRANSACTIONS ?= 500
 tpc-chaos: all
 	@TPC_TRANSACTIONS=$(TRANSACTIONS) dev/run-bats tpc-coord/chaos
 
+# Queue more waiters for a lock than PostgreSQL has connections.
+.PHONY: test-waiters
+test-waiters: all
+	@WAITERS=200 CONNECTIONS=100 WAITER_OPTIONS= dev/run-bats stores/postgres-waiters
+
 # Check the alerts of three monitors against random failures: `make alert-model STEPS=300`.
 STEPS ?= 1000
 .PHONY: alert-model
@@ -357,7 +362,7 @@ test-full:
 test-system:
 	@dev/packages --install build test system
 	@dev/stages chaos tpc-chaos damage soak hostile alert-model nightly-model test-production \
-		test-package test-units test-container test-debian13
+		test-waiters test-package test-units test-container test-debian13
 .PHONY: test-package test-units
 DEB = build/deb/holdfast_$(VERSION)_$(shell dpkg --print-architecture).deb
 test-package: deb

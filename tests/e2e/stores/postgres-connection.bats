@@ -1,0 +1,116 @@
+#!/usr/bin/env bats
+# How the PostgreSQL driver finds a server, and what it does when a server or connection fails.
+# shellcheck disable=SC2154 # status, output and stderr are set by run
+
+load ../../lib/common
+load ../../lib/postgres
+
+setup_file()
+{
+	postgres_start
+	paxosctl put -s "$STORE" -t 60s key value
+}
+
+teardown_file()
+{
+	postgres_stop
+}
+
+setup()
+{
+	setup_directory
+	port=$(cat "$POSTGRES_DIR/primary.port")
+}
+
+teardown()
+{
+	end_jobs
+}
+
+# hang [full]: listen without ever answering, and set hung_port. With "full", do not even complete
+# the TCP handshake.
+hang()
+{
+	python3 -c '
+import signal, socket, sys
+listener = socket.socket()
+listener.bind(("127.0.0.1", 0))
+listener.listen(0 if sys.argv[1] else 16)
+filler = socket.create_connection(listener.getsockname())
+print(listener.getsockname()[1], flush=True)
+signal.pause()' "${1:-}" >"hung$1" 3>&- &
+	wait_until 60 test -s "hung$1"
+	hung_port=$(cat "hung$1")
+}
+
+set_standby_names()
+{
+	postgres_sql "ALTER SYSTEM SET synchronous_standby_names = '$1'"
+	postgres_restart
+}
+
+is_waiting_for_standby()
+{
+	postgres_is_true "count(*) > 0 FROM pg_stat_activity WHERE wait_event = 'SyncRep'"
+}
+
+@test "postgres connection: servers that hang do not hide the next one" {
+	local hosts
+
+	hang
+	hosts=127.0.0.1:$hung_port
+	hang full
+	hosts+=,127.0.0.1:$hung_port,127.0.0.1:$port
+	run_tool paxosctl get -s "postgres://app@$hosts/app?connect_timeout=1" -t 120s key
+	assert_output_is value
+}
+
+@test "postgres connection: a single server that hangs is a timeout" {
+	hang
+	run_tool paxosctl put -s "postgres://app@127.0.0.1:$hung_port/app" -t 200ms key other
+	assert_status 69
+	assert_stderr_has "cannot connect to 127.0.0.1, port $hung_port: timed out"
+}
+
+@test "postgres connection: variables and the service file complete the URL" {
+	PGHOST=$POSTGRES_DIR PGPORT=$port PGUSER=app run_tool paxosctl get -s postgresql:// -t 60s key
+	assert_output_is value
+	printf '%s\n' '[locks]' host=127.0.0.1,127.0.0.1 "port=1,$port" user=app >services
+	PGSERVICEFILE=services run_tool paxosctl get -s 'postgres://?service=locks' -t 60s key
+	assert_output_is value
+}
+
+@test "postgres connection: a malformed URL is a usage error that hides the password" {
+	local url
+
+	for url in 'app:sec@ret@h/app' 'app:sec/ret@h/app' 'h?password=sec@ret' 'h/?password=secret&x=1' \
+		'app:secret%zz@h'; do
+		run_tool paxosctl get -s "postgres://$url" key
+		assert_status 64
+		[[ $stderr != *sec* && $stderr != *ret* ]] || fail "$(show_run)"
+	done
+}
+
+@test "postgres connection: --show-store hides passwords" {
+	run_tool dlock -s 'postgres://app:secret@h/app?password=secret&sslmode=require' --show-store
+	assert_output_is $'postgres://app:***@h/app?password=***&sslmode=require\t--store'
+}
+
+@test "postgres connection: TLS options are rejected instead of ignored" {
+	run_tool paxosctl get -s "$STORE" --tls-ca ca.pem key
+	assert_status 64
+	assert_stderr_has 'sslmode=verify-full'
+}
+
+@test "postgres connection: a commit that no standby has confirmed is never a success" {
+	local status=0
+
+	set_standby_names absent
+	paxosctl put -s "$STORE" -t 200s key value 2>log 3>&- &
+	wait_until 60 is_waiting_for_standby
+	postgres_sql "SELECT pg_cancel_backend(pid) FROM pg_stat_activity WHERE wait_event = 'SyncRep'"
+	wait "$!" || status=$?
+	set_standby_names ''
+	[ "$status" = 120 ]
+	grep 'not confirmed by a synchronous standby' log
+}

@@ -1,0 +1,91 @@
+#!/usr/bin/env bats
+# More clients wait on a PostgreSQL store than the server has connections.
+#
+#	make test-waiters     200 waiters and 100 connections, with the default TTL and timeout
+# shellcheck disable=SC2154,SC2016 # status is set by run; commands expand their own variables
+
+load ../../lib/common
+load ../../lib/postgres
+
+: "${WAITERS:=16}" "${CONNECTIONS:=8}" "${WAITER_OPTIONS=--ttl 60s --timeout 60s}"
+
+setup_file()
+{
+	postgres_start "max_connections=$CONNECTIONS" superuser_reserved_connections=1 \
+		log_connections=on
+}
+
+teardown_file()
+{
+	postgres_stop
+}
+
+setup()
+{
+	setup_directory
+	export HOLDFAST_STORE=$STORE
+	read -ra options <<<"$WAITER_OPTIONS"
+	pids=()
+	mkfifo release
+}
+
+teardown()
+{
+	end_jobs
+}
+
+start()
+{
+	"$@" 2>>log 3>&- &
+	pids+=($!)
+}
+
+# Let the first command end, and wait until all have succeeded.
+finish()
+{
+	local pid
+
+	echo >release
+	for pid in "${pids[@]}"; do
+		wait "$pid" || fail "$(cat log)"
+	done
+}
+
+# queue_has COUNT: write the tokens of the queue to the file "queued", and check their number.
+queue_has()
+{
+	sleep 0.2 # each query costs the server a new session
+	postgres_sql "SELECT create_revision FROM holdfast.keys
+		WHERE key LIKE 'holdfast/lock/%' ORDER BY 1" >queued
+	[ "$(wc -l <queued)" = "$1" ]
+}
+
+connections_are_at_most()
+{
+	postgres_is_true "count(*) <= $1 FROM pg_stat_activity WHERE usename = 'app'"
+}
+
+@test "postgres waiters: all are served in order, and most hold no connection" {
+	start dlock "${options[@]}" job -c 'echo "$DLOCK_TOKEN" >served; read -r _ <release'
+	wait_until 120 test -s served
+	for _ in $(seq "$WAITERS"); do
+		start dlock "${options[@]}" job -c 'echo "$DLOCK_TOKEN" >>served'
+	done
+	wait_until 240 queue_has $((WAITERS + 1))
+	# Those of the holder and of the first two waiters.
+	wait_until 120 connections_are_at_most 3
+	finish
+	diff queued served
+}
+
+has_connected_again()
+{
+	[ "$(grep -c 'application_name=watcher' "$POSTGRES_DIR/primary.log")" -ge 2 ]
+}
+
+@test "postgres waiters: a quiet watch gives up its connection and misses no change" {
+	PGAPPNAME=watcher paxosctl watch --timeout 60s key >events 3>&- &
+	wait_until 120 has_connected_again
+	paxosctl put --timeout 60s key changed
+	wait_until 120 grep changed events
+}
