@@ -95,7 +95,7 @@ static bool find_blocker(struct lock *l, const struct kv_item *items, size_t cou
 		 */
 		buf_reset(&l->blocker);
 		l->needed = needed;
-		/* Only that many predecessors are in the way, which matters to a store that polls. */
+		/* A store that polls is told that only this many predecessors are in the way. */
 		if (needed > 0 && needed <= count)
 			l->queue_revision = items[count - needed].create_revision + 1;
 	}

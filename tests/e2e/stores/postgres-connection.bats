@@ -73,7 +73,8 @@ is_waiting_for_standby()
 }
 
 @test "postgres connection: variables and the service file complete the URL" {
-	PGHOST=$POSTGRES_DIR PGPORT=$port PGUSER=app run_tool paxosctl get -s postgresql:// -t 60s key
+	PGHOST=$POSTGRES_DIR PGPORT=$port PGUSER=app \
+		run_tool paxosctl get -s postgresql:// -t 60s key
 	assert_output_is value
 	printf '%s\n' '[locks]' host=127.0.0.1,127.0.0.1 "port=1,$port" user=app >services
 	PGSERVICEFILE=services run_tool paxosctl get -s 'postgres://?service=locks' -t 60s key
@@ -83,8 +84,8 @@ is_waiting_for_standby()
 @test "postgres connection: a malformed URL is a usage error that hides the password" {
 	local url
 
-	for url in 'app:sec@ret@h/app' 'app:sec/ret@h/app' 'h?password=sec@ret' 'h/?password=secret&x=1' \
-		'app:secret%zz@h'; do
+	for url in 'app:sec@ret@h/app' 'app:sec/ret@h/app' 'h?password=sec@ret' \
+		'h/?password=secret&x=1' 'app:secret%zz@h'; do
 		run_tool paxosctl get -s "postgres://$url" key
 		assert_status 64
 		[[ $stderr != *sec* && $stderr != *ret* ]] || fail "$(show_run)"
@@ -108,7 +109,8 @@ is_waiting_for_standby()
 	set_standby_names absent
 	paxosctl put -s "$STORE" -t 200s key value 2>log 3>&- &
 	wait_until 60 is_waiting_for_standby
-	postgres_sql "SELECT pg_cancel_backend(pid) FROM pg_stat_activity WHERE wait_event = 'SyncRep'"
+	postgres_sql "SELECT pg_cancel_backend(pid) FROM pg_stat_activity
+		WHERE wait_event = 'SyncRep'"
 	wait "$!" || status=$?
 	set_standby_names ''
 	[ "$status" = 120 ]

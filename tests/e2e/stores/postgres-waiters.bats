@@ -51,13 +51,17 @@ finish()
 	done
 }
 
-# queue_has COUNT: write the tokens of the queue to the file "queued", and check their number.
-queue_has()
+# await_queue COUNT: wait until the queue has this length, and write its tokens to "queued". The
+# server does the waiting, because a session for each check would add to its load.
+await_queue()
 {
-	sleep 0.2 # each query costs the server a new session
-	postgres_sql "SELECT create_revision FROM holdfast.keys
-		WHERE key LIKE 'holdfast/lock/%' ORDER BY 1" >queued
-	[ "$(wc -l <queued)" = "$1" ]
+	local entries="FROM holdfast.keys WHERE key LIKE 'holdfast/lock/%'"
+
+	postgres_sql "SET statement_timeout = '200s';
+		DO \$\$ BEGIN
+			WHILE (SELECT count(*) $entries) < $1 LOOP PERFORM pg_sleep(0.05); END LOOP;
+		END \$\$;
+		SELECT create_revision $entries ORDER BY 1" >queued
 }
 
 connections_are_at_most()
@@ -71,7 +75,7 @@ connections_are_at_most()
 	for _ in $(seq "$WAITERS"); do
 		start dlock "${options[@]}" job -c 'echo "$DLOCK_TOKEN" >>served'
 	done
-	wait_until 240 queue_has $((WAITERS + 1))
+	wait_until 60 await_queue $((WAITERS + 1))
 	# Those of the holder and of the first two waiters.
 	wait_until 120 connections_are_at_most 3
 	finish
