@@ -448,7 +448,7 @@ end
 -- that it meets. They are then expired, and the request is planned again; see `execute`.
 
 local has_backlog = false
-local overdue, is_overdue_by_id = {}, {}
+local overdue, is_overdue_by_id, overdue_visits = {}, {}, 0
 
 local function try_again()
 	return redis.error_reply('TRYAGAIN the store is removing expired keys')
@@ -464,9 +464,10 @@ local function is_overdue(lease)
 		if is_overdue_by_id[lease] then
 			append(overdue, lease)
 		end
-		if #overdue == OVERDUE_MAX then
-			stop(try_again())
-		end
+	end
+	overdue_visits = overdue_visits + (is_overdue_by_id[lease] and 1 or 0)
+	if #overdue == OVERDUE_MAX or overdue_visits == EXPIRY_CHANGES then
+		stop(try_again())
 	end
 	return is_overdue_by_id[lease]
 end
@@ -1277,7 +1278,8 @@ local function execute(verb)
 	local first_field = next_field
 	for _ = 1, 2 do
 		local reply, apply = { 'ok', '' }, nil
-		next_field, work_left, overdue, is_overdue_by_id = first_field, WORK_MAX, {}, {}
+		next_field, work_left = first_field, WORK_MAX
+		overdue, is_overdue_by_id, overdue_visits = {}, {}, 0
 		local refusal = attempt(function()
 			apply = verb(reply)
 		end)
