@@ -56,7 +56,7 @@ local HISTORY_WHEN_FULL = { revisions = 100, bytes = 2 ^ 16 }
 
 -- From core/kv/error.h and core/kv/program.h.
 local ERR = {
-	KEY_NOT_FOUND = 2, COMPACTED = 7, FUTURE_REVISION = 8, NO_SPACE = 9, LEASE_NOT_FOUND = 10,
+	KEY_NOT_FOUND = 2, COMPACTED = 7, FUTURE_REVISION = 8, LEASE_NOT_FOUND = 10,
 	TTL_TOO_LARGE = 12, TOO_LARGE = 13, MALFORMED = 15, WORK_LIMIT = 35, LEASE_FULL = 36,
 }
 local SORT_TARGETS = { [0] = 'key', 'version', 'create', 'mod', 'value' }
@@ -234,7 +234,7 @@ end
 local function require_memory()
 	begin_writes()
 	if is_memory_full then
-		fail(ERR.NO_SPACE)
+		stop(redis.error_reply('OOM the store accepts no new data while memory is full'))
 	end
 end
 
