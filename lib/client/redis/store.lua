@@ -798,6 +798,9 @@ local function read_range(plan, range)
 	local records, count = select_records(view, range)
 	local has_more = range.limit > 0 and #records > range.limit
 	local item_count = has_more and range.limit or #records
+	if has_more and not has_backlog then
+		count = count_keys(view, range.keys)
+	end
 	append(plan.results, revision_of(plan), text(count), boolean(has_more), text(item_count))
 	for i = 1, item_count do
 		spend(2)
