@@ -191,14 +191,21 @@ static enum database_outcome send_script(struct redis_driver *d, const struct da
 				     SPAN_LITERAL("{holdfast}:head"),
 				     span_str(d->url.accepts_data_loss ? "1" : "0"),
 				     span_str(d->appendfsync) };
+	struct database_fields request = call->request;
+	struct span inspect[] = { request.items[0], SPAN_LITERAL("inspect"),
+				  SPAN_LITERAL("sentinel") };
 
 	if (clock_now_ms() >= call->deadline_ms) {
 		(void)err_set(err, 0, "timed out before the request was sent");
 		return DATABASE_UNREACHABLE;
 	}
+	/* The server cannot tell that it is monitored, and so may be replaced. */
+	if (d->url.sentinel != NULL && request.count == 2 &&
+	    span_equal(request.items[1], inspect[1]))
+		request = (struct database_fields){ inspect, sizeof(inspect) / sizeof(inspect[0]) };
 	redis_connection_queue_fields(
 		d->connection, (struct database_fields){ head, sizeof(head) / sizeof(head[0]) },
-		call->request);
+		request);
 	if (redis_connection_wait(d->connection, call, &d->reply, err) < 0)
 		return DATABASE_INTERRUPTED;
 	return DATABASE_ANSWERED;

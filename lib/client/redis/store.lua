@@ -7,7 +7,8 @@
 --	ARGV[3...]  the request
 --
 -- A script cannot call CONFIG. If it needs ARGV[2] and that is empty, it changes nothing and
--- replies with the single field "need-appendfsync".
+-- replies with the single field "need-appendfsync". A client that has found the server through
+-- Sentinel adds the field "sentinel" to `inspect`.
 --
 -- Redis cannot roll a script back. A request is therefore planned first, with its changes in
 -- memory, and is written only when nothing can fail any more.
@@ -1245,9 +1246,9 @@ end
 -- Return the reasons for which an acknowledged write can be lost.
 local function loss_warnings()
 	local warnings = dangers()
-	if head.had_replicas == 1 then
-		append(warnings, 'the server has or had replicas, and a failover can lose ' ..
-			'writes because replication is asynchronous')
+	if head.had_replicas == 1 or ARGV[next_field] == 'sentinel' then
+		append(warnings, 'the server has had replicas or has sentinels, and a failover ' ..
+			'can lose writes because replication is asynchronous')
 	end
 	if has_aof() and not syncs_every_write() then
 		append(warnings, (appendfsync == 'unknown' and 'appendfsync cannot be read' or
