@@ -7,6 +7,7 @@ bats_require_minimum_version 1.5.0
 load ../../lib/common
 load ../../lib/postgres
 load ../../lib/store
+load ../../lib/redis
 
 setup_file()
 {
@@ -17,6 +18,10 @@ setup_file()
 	postgres_sql 'CREATE DATABASE pooled OWNER app'
 	ask postgres "$STORE"
 	ask pgbouncer "${PGBOUNCER_STORE%/app}/pooled"
+	if redis_is_installed; then
+		redis_start || return 1
+		ask redis "$STORE"
+	fi
 	for protocol in paxos raft zab; do
 		start_store paxosd --protocol "$protocol" || return 1
 		ask "$protocol" "$store_url"
@@ -51,6 +56,7 @@ teardown_file()
 		[ -z "$pid" ] || stop_store "$pid"
 	done
 	postgres_stop
+	redis_stop
 }
 
 # answers_all NAME: assert that every case has a result and that none has failed.
@@ -93,6 +99,11 @@ answers_all()
 
 @test "stores: a server addressed by host name passes all cases" {
 	answers_all name
+}
+
+@test "stores: Redis passes all cases" {
+	redis_is_installed || skip 'Redis is not installed'
+	answers_all redis
 }
 
 @test "stores: a real etcd passes all cases" {
