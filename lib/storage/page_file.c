@@ -51,7 +51,7 @@ static sqlite3_file *real_of(sqlite3_file *file)
 	return (sqlite3_file *)((struct wrapper *)file + 1);
 }
 
-static struct page_file *pages_of(sqlite3_file *file)
+static struct page_file *owner_of(sqlite3_file *file)
 {
 	return ((struct wrapper *)file)->pages;
 }
@@ -100,9 +100,9 @@ static int read_header(struct page_file *pages, uint8_t *out, int size, int64_t 
  * SQLite usually reads exactly one page. It reads less from an overflow page, and more from the
  * first page if it does not know the page size yet.
  */
-static int db_read(sqlite3_file *file, void *out, int size, sqlite3_int64 offset)
+static int read_from_db(sqlite3_file *file, void *out, int size, sqlite3_int64 offset)
 {
-	struct page_file *pages = pages_of(file);
+	struct page_file *pages = owner_of(file);
 	uint32_t number = (uint32_t)(offset / PAGE_BYTES + 1);
 	int skip = (int)(offset % PAGE_BYTES), code;
 	uint8_t page[PAGE_BYTES];
@@ -123,9 +123,9 @@ static int db_read(sqlite3_file *file, void *out, int size, sqlite3_int64 offset
  * page is written last instead, so that a file with half a checkpoint does not look complete if its
  * WAL is lost.
  */
-static int db_write(sqlite3_file *file, const void *bytes, int size, sqlite3_int64 offset)
+static int write_to_db(sqlite3_file *file, const void *bytes, int size, sqlite3_int64 offset)
 {
-	struct page_file *pages = pages_of(file);
+	struct page_file *pages = owner_of(file);
 	uint32_t number = (uint32_t)(offset / PAGE_BYTES + 1);
 	uint8_t page[PAGE_BYTES];
 
@@ -172,7 +172,7 @@ static int64_t position_in_frame(int64_t offset)
  * Verify a page against the number in its frame header. Recovery reads whole frames instead. Those
  * pass unchecked, because the WAL may end with a torn frame, which SQLite detects itself.
  */
-static int wal_read(sqlite3_file *file, void *out, int size, sqlite3_int64 offset)
+static int read_from_wal(sqlite3_file *file, void *out, int size, sqlite3_int64 offset)
 {
 	sqlite3_file *wal = real_of(file);
 	uint8_t frame[PAGE_FRAME_BYTES], *page = frame + PAGE_FRAME_HEADER_BYTES;
@@ -182,7 +182,7 @@ static int wal_read(sqlite3_file *file, void *out, int size, sqlite3_int64 offse
 		return wal->pMethods->xRead(wal, out, size, offset);
 	code = wal->pMethods->xRead(wal, frame, PAGE_FRAME_BYTES, offset - PAGE_FRAME_HEADER_BYTES);
 	memcpy(out, page, (size_t)size);
-	return verify(pages_of(file), code, page, page_format_frame_number(frame));
+	return verify(owner_of(file), code, page, page_format_frame_number(frame));
 }
 
 /* Write a page. Its header was just written, unless a large transaction is rewriting the frame. */
@@ -205,9 +205,9 @@ static int wal_write_page(struct page_file *pages, const void *bytes, int64_t of
 	return wal->pMethods->xWrite(wal, page, PAGE_BYTES, offset);
 }
 
-static int wal_write(sqlite3_file *file, const void *bytes, int size, sqlite3_int64 offset)
+static int write_to_wal(sqlite3_file *file, const void *bytes, int size, sqlite3_int64 offset)
 {
-	struct page_file *pages = pages_of(file);
+	struct page_file *pages = owner_of(file);
 	int64_t position = position_in_frame(offset);
 
 	pages->is_synced = false;
@@ -242,7 +242,7 @@ static int lock_for_writing(struct page_file *pages, int flags)
 /* Every transaction begins by taking a shared lock, and SQLite starts again if that is busy. */
 static int shm_lock(sqlite3_file *file, int first, int count, int flags)
 {
-	struct page_file *pages = pages_of(file);
+	struct page_file *pages = owner_of(file);
 	sqlite3_file *db = pages->db;
 	int code;
 
@@ -276,7 +276,7 @@ static int shm_unmap(sqlite3_file *file, int must_delete)
 
 static int file_close(sqlite3_file *file)
 {
-	struct page_file *pages = pages_of(file);
+	struct page_file *pages = owner_of(file);
 
 	if (real_of(file) == pages->wal)
 		pages->wal = NULL;
@@ -292,7 +292,7 @@ static int file_truncate(sqlite3_file *file, sqlite3_int64 size)
 
 static int file_sync(sqlite3_file *file, int flags)
 {
-	struct page_file *pages = pages_of(file);
+	struct page_file *pages = owner_of(file);
 	int code;
 
 	if (real_of(file) == pages->db)
@@ -339,23 +339,23 @@ static int file_properties(sqlite3_file *file)
 	return SQLITE_IOCAP_POWERSAFE_OVERWRITE;
 }
 
-static int file_read(sqlite3_file *file, void *out, int size, sqlite3_int64 offset)
+static int read_either(sqlite3_file *file, void *out, int size, sqlite3_int64 offset)
 {
-	return real_of(file) == pages_of(file)->wal ? wal_read(file, out, size, offset)
-						    : db_read(file, out, size, offset);
+	return real_of(file) == owner_of(file)->wal ? read_from_wal(file, out, size, offset)
+						    : read_from_db(file, out, size, offset);
 }
 
-static int file_write(sqlite3_file *file, const void *bytes, int size, sqlite3_int64 offset)
+static int write_either(sqlite3_file *file, const void *bytes, int size, sqlite3_int64 offset)
 {
-	return real_of(file) == pages_of(file)->wal ? wal_write(file, bytes, size, offset)
-						    : db_write(file, bytes, size, offset);
+	return real_of(file) == owner_of(file)->wal ? write_to_wal(file, bytes, size, offset)
+						    : write_to_db(file, bytes, size, offset);
 }
 
 static const sqlite3_io_methods methods = {
 	.iVersion = 2, /* version 3 adds memory mapping */
 	.xClose = file_close,
-	.xRead = file_read,
-	.xWrite = file_write,
+	.xRead = read_either,
+	.xWrite = write_either,
 	.xTruncate = file_truncate,
 	.xSync = file_sync,
 	.xFileSize = file_size,
