@@ -71,3 +71,37 @@ static void test_lock__rereading_the_queue_keeps_the_acquisition_time(void **sta
 	store_free(s);
 	unit_dir_remove(&dir);
 }
+
+/* After a failover that undid its predecessor's release, a holder finds itself second in line. */
+static void test_lock__a_holder_ignores_a_predecessor_that_reappears(void **state)
+{
+	struct lock_options options = { .name = "a", .command = "", .ttl_s = 600 };
+	struct kv_op put = { .type = KV_OP_PUT, .put = { .key = SPAN_LITERAL("other") } };
+	struct unit_dir dir = unit_dir_make();
+	char url[UNIT_PATH_BYTES + 16];
+	struct lock predecessor, holder;
+	struct store *first, *second;
+	struct kv_reply reply;
+
+	(void)state;
+	(void)snprintf(url, sizeof(url), "local:%s/store.db", dir.path);
+	first = open_store(url);
+	second = open_store(url);
+	kv_reply_init(&reply);
+	assert_int_equal(lock_enter(&predecessor, first, &options, NULL), STORE_DONE);
+	assert_int_equal(lock_enter(&holder, second, &options, NULL), STORE_DONE);
+	holder.state = LOCK_HELD;
+	holder.held_ms = predecessor.held_ms - 5000;
+	for (int i = 0; i < 3; i++)
+		assert_int_equal(store_run_op(first, put, &reply, NULL), STORE_DONE);
+	assert_int_equal(store_compact(first, reply.revision, NULL), STORE_DONE);
+	lock_wait(&holder, 0, NULL);
+	assert_int_equal(holder.revision, reply.revision);
+	assert_int_equal(holder.state, LOCK_HELD);
+	assert_int_equal(lock_leave(&holder, NULL), STORE_DONE);
+	assert_int_equal(lock_leave(&predecessor, NULL), STORE_DONE);
+	kv_reply_release(&reply);
+	store_free(first);
+	store_free(second);
+	unit_dir_remove(&dir);
+}
