@@ -240,8 +240,11 @@ static enum store_result find_lease(struct store *s, uint64_t retain_ms, uint64_
 	kv_reply_init(&reply);
 	result = store_run_op(s, get_of(&key), &reply, err);
 	if (result == STORE_DONE &&
-	    (reply.item_count == 0 || hex_number(reply.items[0].value, lease_out) < 0))
+	    (reply.item_count == 0 || hex_number(reply.items[0].value, lease_out) < 0)) {
+		store_own_leases(s, STORE_KEYS);
 		result = grant_lease(s, &key, retain_s, lease_out, err);
+		store_own_leases(s, STORE_NOBODY);
+	}
 	kv_reply_release(&reply);
 	buf_release(&key);
 	return result;
