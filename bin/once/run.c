@@ -32,6 +32,7 @@
 
 enum {
 	POLL_MS = 1000, /* a waiter rereads the record at least this often */
+	LOST_AFTER_S = 15, /* the default of --lost-after */
 	RETRY_MS = 1000, /* delay before the first retry; doubles each time */
 	RETRY_MS_MAX = 60000
 };
@@ -236,13 +237,25 @@ static enum exit_code run_command(struct run_context *r, const char *shell, stru
 	return exit_not_run(error);
 }
 
+/* Report the result of a step of the claim. A store that is recovering gives EXIT_RETRY. */
+static enum exit_code report_claim(struct run_context *r, enum store_result result,
+				   const struct err *err)
+{
+	if (result != STORE_UNAVAILABLE || store_recovery_ms(r->store) == 0)
+		return store_report(result, err);
+	log_error("%s: not run: %s; hint: try again later, or use %s--wait", r->key, err->text,
+		  r->wait_ms > 0 ? "a longer " : "");
+	r->result_name = "failed";
+	return EXIT_RETRY;
+}
+
 /* Claim the key and run the command once. Return EXIT_RETRY if another process claimed it. */
 static enum exit_code attempt(struct run_context *r, struct child_result *result)
 {
 	uint64_t print = fingerprint(r->argv, r->config->match);
 	bool is_ours = false;
-	enum exit_code code = store_report(
-		request_record_start(&r->record, print, &r->lease, &is_ours), &r->record.why);
+	enum exit_code code = report_claim(
+		r, request_record_start(&r->record, print, &r->lease, &is_ours), &r->record.why);
 
 	if (code != EXIT_YES || !is_ours)
 		return code == EXIT_YES ? EXIT_RETRY : code;
@@ -276,6 +289,28 @@ static bool is_retried(struct run_context *r, uint64_t retry, struct child_resul
 	return signal_number == 0;
 }
 
+/* Grant the lease of a run. The default TTL is lowered to the store's failover wait. */
+static enum exit_code grant_lease(struct run_context *r)
+{
+	uint64_t ttl_s = r->config->lost_ms == 0 ? LOST_AFTER_S : (r->config->lost_ms + 999) / 1000;
+	enum store_result result;
+	struct store_info info;
+	struct err err;
+
+	result = lease_grant(&r->lease, r->store, ttl_s, &err);
+	if (result != STORE_REFUSED || !store_has_failover_wait(r->store) ||
+	    store_inspect(r->store, &info, &err) != STORE_DONE || ttl_s <= info.failover_wait_s)
+		return report_claim(r, result, &err);
+	if (r->config->lost_ms == 0)
+		return report_claim(r, lease_grant(&r->lease, r->store, info.failover_wait_s, &err),
+				    &err);
+	log_error("--lost-after is %" PRIu64
+		  "s, but the store's failover wait allows at most %" PRIu64
+		  "s; hint: use a shorter time, or run: paxosctl failover-wait %" PRIu64 "s",
+		  ttl_s, info.failover_wait_s, ttl_s);
+	return EXIT_USAGE;
+}
+
 /*
  * Run the command under a lease, with retries. Return EXIT_RETRY if another process claimed the key
  * first.
@@ -283,16 +318,15 @@ static bool is_retried(struct run_context *r, uint64_t retry, struct child_resul
 static enum exit_code start(struct run_context *r)
 {
 	struct child_result result = { 0 };
-	enum store_result granted;
 	uint64_t retry = 0;
 	enum exit_code code;
 	struct err err;
 
 	store_own_leases(r->store, STORE_PROCESS);
-	granted = lease_grant(&r->lease, r->store, (r->config->lost_ms + 999) / 1000, &err);
+	code = grant_lease(r);
 	store_own_leases(r->store, STORE_NOBODY);
-	if (granted != STORE_DONE)
-		return store_report(granted, &err);
+	if (code != EXIT_YES)
+		return code;
 	crash_if_requested(r, CRASH_LEASED);
 	do
 		code = attempt(r, &result);
@@ -484,7 +518,6 @@ static enum exit_code run_run(const void *given, struct opt_operands operands, s
 
 static struct run_config run_config = { .common = { .store = STORE_OPTIONS_DEFAULTS },
 					.kept_ms = 86400000,
-					.lost_ms = 15000,
 					.output_max = 256 << 10 };
 
 /* clang-format off */

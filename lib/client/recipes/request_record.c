@@ -169,7 +169,8 @@ enum store_result request_record_wait(struct request_record *r, uint64_t timeout
 	if (result == STORE_DONE)
 		result = store_watch_next(w, timeout_ms, &events, &r->why);
 	store_watch_free(w);
-	return result;
+	/* A failover discards the history. The caller reads the record again in any case. */
+	return result == STORE_REFUSED && store_has_failover_wait(r->store) ? STORE_DONE : result;
 }
 
 /* --- Changes. */
@@ -282,11 +283,42 @@ enum store_result request_record_start(struct request_record *r, uint64_t print,
 	return result;
 }
 
+static enum store_result commit_result(struct request_record *r, const struct expected *expected,
+				       bool *is_ours)
+{
+	struct kv_program p = { 0 };
+
+	kv_program_add_op(&p, (struct kv_op){ .type = KV_OP_TXN });
+	add_put(&p, &r->key, span_str(expected->line), expected->lease);
+	add_put(&p, &r->out_key, buf_span(&r->out), expected->lease);
+	add_put(&p, &r->err_key, buf_span(&r->err), expected->lease);
+	add_delete(&p, &r->run_key);
+	return commit(r, &p, expected, is_ours);
+}
+
+/*
+ * After a commit whose condition failed, return whether a failover has undone the claim, and if so
+ * adopt the stored revision. No run can start during the recovery period, so a record that is
+ * missing or older than the claim has not been taken over.
+ */
+static bool adopt_after_failover(struct request_record *r)
+{
+	const struct kv_item *key = item_of(r, 1);
+	uint64_t stored = key == NULL ? 0 : key->mod_revision;
+	struct store_info info;
+	struct err err;
+
+	if (stored >= r->revision || !store_has_failover_wait(r->store) ||
+	    store_inspect(r->store, &info, &err) != STORE_DONE || info.recovery_ms == 0)
+		return false;
+	r->revision = stored;
+	return true;
+}
+
 enum store_result request_record_finish(struct request_record *r, enum request_state state,
 					uint64_t kept_s, bool *is_ours)
 {
 	enum store_result result = STORE_DONE;
-	struct kv_program p = { 0 };
 	struct expected expected = { 0 };
 
 	if (kept_s != 0) {
@@ -300,12 +332,9 @@ enum store_result request_record_finish(struct request_record *r, enum request_s
 	r->time_s = clock_wall_ms() / 1000;
 	r->until_s = kept_s == 0 ? 0 : r->time_s + kept_s;
 	write_line(expected.line, r);
-	kv_program_add_op(&p, (struct kv_op){ .type = KV_OP_TXN });
-	add_put(&p, &r->key, span_str(expected.line), expected.lease);
-	add_put(&p, &r->out_key, buf_span(&r->out), expected.lease);
-	add_put(&p, &r->err_key, buf_span(&r->err), expected.lease);
-	add_delete(&p, &r->run_key);
-	result = commit(r, &p, &expected, is_ours);
+	result = commit_result(r, &expected, is_ours);
+	if (result == STORE_DONE && !*is_ours && adopt_after_failover(r))
+		result = commit_result(r, &expected, is_ours);
 	if (result != STORE_UNKNOWN && (result != STORE_DONE || !*is_ours))
 		end_lease(r, expected.lease);
 	return result;
