@@ -30,13 +30,14 @@ int common_load_settings(struct daemon_settings **out, struct daemon_settings_sp
 int common_check_store(const char *url, struct tls_options tls, struct tls_expiry *expiry_out,
 		       struct err *err)
 {
-	bool is_https = url != NULL && span_starts(span_str(url), SPAN_LITERAL("https://"));
+	bool is_tls = url != NULL && (span_starts(span_str(url), SPAN_LITERAL("https://")) ||
+				      span_starts(span_str(url), SPAN_LITERAL("rediss://")));
 	struct tls_credentials_config config = { .is_server = false };
 	struct tls_credentials *credentials = NULL;
 	int r = decision_store_check(url, tls, err);
 
 	/* Without --store, the files are for the stores that the log names. */
-	if (r == 0 && (is_https || tls_options_is_specified(tls)))
+	if (r == 0 && (is_tls || tls_options_is_specified(tls)))
 		r = config_search_tls(&config.files, tls, err);
 	if (r == 0 && tls_options_is_specified(config.files))
 		r = tls_credentials_open(&credentials, &config, err);

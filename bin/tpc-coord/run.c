@@ -208,7 +208,9 @@ static enum exit_code run_session(struct run_context *ctx, struct out *out)
 			       ? report_logged(known, ctx->config->is_json, out)
 			       : await_outcome(ctx, out);
 	}
-	code = start(ctx);
+	code = store_query_check_durable(ctx->config->store, ctx->config->tls);
+	if (code == EXIT_YES)
+		code = start(ctx);
 	return code == EXIT_YES ? await_outcome(ctx, out) : code;
 }
 

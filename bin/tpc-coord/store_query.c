@@ -42,6 +42,20 @@ enum exit_code store_query_check(const char *url, struct tls_options tls)
 	return store_open_exit(r);
 }
 
+enum exit_code store_query_check_durable(const char *url, struct tls_options tls)
+{
+	struct err err;
+	struct store *store =
+		url == NULL || store_url_is_cluster(url) ? NULL : open_store(url, tls, &err);
+	bool can_lose = store != NULL && decision_store_check_durable(store, &err) == STORE_REFUSED;
+
+	store_free(store);
+	if (!can_lose)
+		return EXIT_YES;
+	log_error("%s", err.text);
+	return EXIT_UNAVAILABLE;
+}
+
 /* --- The outcome of a name. */
 
 /* Wait for the transaction to end, up to timeout_ms. Abort it if its coordinator is overdue. */

@@ -15,6 +15,12 @@
 /* Call decision_store_check. Return EXIT_YES, or log the error and return its exit status. */
 enum exit_code store_query_check(const char *url, struct tls_options tls);
 
+/*
+ * Log an error and return EXIT_UNAVAILABLE if the store (NULL: none) can lose a decision, so that
+ * the transaction does not use up its name. Any other failure is left to the transaction itself.
+ */
+enum exit_code store_query_check_durable(const char *url, struct tls_options tls);
+
 struct store_query_name {
 	const char *url, *gid; /* the store, and the transaction's name */
 	struct tls_options tls; /* for the store */

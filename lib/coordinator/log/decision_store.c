@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "base/mem.h"
+#include "base/redact.h"
 #include "client/open/store_open.h"
 #include "os/clock.h"
 #include "os/log.h"
@@ -21,7 +22,8 @@ struct queued_request {
 	char *description;
 	enum decision_answer answer;
 	bool has_failed; /* the store did not carry out the request */
-	struct err why;
+	bool is_at_risk; /* a decision was recovered from a store that can lose decisions */
+	struct err why; /* the reason for has_failed or is_at_risk */
 };
 
 struct decision_store {
@@ -30,6 +32,7 @@ struct decision_store {
 	char *url;
 	struct store *store;
 	bool must_reconnect; /* the TLS options have been replaced */
+	bool has_warned; /* about is_at_risk */
 	struct queued_request *first;
 	decision_store_observer *observer; /* may be NULL */
 	void *observer_arg;
@@ -62,6 +65,26 @@ int decision_store_check(const char *url, struct tls_options tls, struct err *er
 
 	store_free(store);
 	return r;
+}
+
+enum store_result decision_store_check_durable(struct store *store, struct err *err)
+{
+	struct store_info info;
+	enum store_result result;
+
+	if (!store_has_failover_wait(store))
+		return STORE_DONE;
+	result = store_inspect(store, &info, err);
+	if (result != STORE_DONE)
+		return result == STORE_REFUSED ? STORE_UNAVAILABLE : result;
+	if (!info.can_lose_writes)
+		return STORE_DONE;
+	(void)err_set(
+		err, 0,
+		"the store can lose an acknowledged decision: %s; hint: use a store for which "
+		"paxosctl health reports no risk of lost writes; see holdfast-stores(7)",
+		info.warning_count > 0 ? info.warnings[0] : "its writes are not durable");
+	return STORE_REFUSED;
 }
 
 struct decision_stores *decision_stores_new(struct loop *loop, struct tls_options tls)
@@ -114,6 +137,11 @@ const char *decision_store_url_validate(const char *url)
 {
 	if (strncmp(url, "local:", strlen("local:")) == 0)
 		return "a local store cannot be reached by other hosts";
+	if (strlen(url) > TXN_STORE_BYTES)
+		return "the URL is too long";
+	if (redact_has_password(url))
+		return "the URL is recorded with each transaction, so it cannot contain a "
+		       "password; hint: see SECRETS in holdfast(7)";
 	return store_url_validate(url);
 }
 
@@ -169,13 +197,17 @@ static void run_request(void *arg)
 	w->answer = DECISION_IS_UNKNOWN;
 	switch (q->verb) {
 	case DECISION_BEGIN:
-		w->has_failed = decision_begin(s->store, &q->txn, &is_begun, &w->why) != STORE_DONE;
+		w->has_failed = decision_store_check_durable(s->store, &w->why) != STORE_DONE ||
+				decision_begin(s->store, &q->txn, &is_begun, &w->why) != STORE_DONE;
 		if (!w->has_failed)
 			w->answer = is_begun ? DECISION_DONE : DECISION_IS_ABORT;
 		break;
 	case DECISION_COMMIT:
 	case DECISION_ABORT:
 		w->answer = decide(s->store, w);
+		if (q->verb == DECISION_ABORT && w->answer != DECISION_IS_UNKNOWN && !s->has_warned)
+			w->is_at_risk =
+				decision_store_check_durable(s->store, &w->why) == STORE_REFUSED;
 		break;
 	case DECISION_END:
 		w->has_failed = decision_end(s->store, &q->txn, &q->outcome, &w->why) != STORE_DONE;
@@ -183,7 +215,8 @@ static void run_request(void *arg)
 			w->answer = DECISION_DONE;
 		break;
 	case DECISION_PROBE:
-		w->has_failed = decision_probe(s->store, &w->why) != STORE_DONE;
+		w->has_failed = decision_probe(s->store, &w->why) != STORE_DONE ||
+				decision_store_check_durable(s->store, &w->why) != STORE_DONE;
 		if (!w->has_failed)
 			w->answer = DECISION_DONE;
 		break;
@@ -221,6 +254,10 @@ static void on_done(void *arg)
 					      .why = w->why.text,
 					      .description = buf_span(&w->record.description) };
 
+	if (w->is_at_risk) {
+		log_warning("recovering although %s", w->why.text);
+		s->has_warned = true;
+	}
 	s->first = w->next;
 	if (s->first != NULL)
 		start_request(s);

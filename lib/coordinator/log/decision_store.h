@@ -32,6 +32,13 @@ int decision_store_connect(struct store **out, const char *url, struct tls_optio
 int decision_store_check(const char *url, struct tls_options tls, struct err *err)
 	__attribute__((warn_unused_result));
 
+/*
+ * Ask a database whether a crash or failover can lose an acknowledged write. This blocks. Return
+ * STORE_REFUSED if it can, STORE_DONE if it cannot or the store is a cluster, and any other result
+ * if the store did not answer. DECISION_BEGIN and DECISION_PROBE include this check.
+ */
+enum store_result decision_store_check_durable(struct store *store, struct err *err);
+
 /* Create an empty set of stores, whose callbacks run on `loop`. tls is copied. */
 struct decision_stores *decision_stores_new(struct loop *loop, struct tls_options tls);
 
