@@ -256,7 +256,7 @@ static int choose_store(const struct serve_config *c, const char **out, struct e
 	struct span rest = SPAN_LITERAL(""), store = rest;
 	bool has_none;
 
-	if (c->store == NULL && run_tool(words, TOOL_MS, &answer)) {
+	if (c->store == NULL && run_tool(words, NULL, TOOL_MS, &answer)) {
 		rest = buf_span(&answer);
 		(void)span_cut(&rest, '\t', &store);
 	}

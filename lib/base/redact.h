@@ -20,6 +20,9 @@
  */
 void redact_urls(char *text);
 
+/* Like redact_urls, but leave each password empty, so that a URL remains usable. */
+void redact_remove_passwords(char *text);
+
 /* Return whether redact_urls would hide anything in the first LIMIT_ERR_BYTES of text. */
 bool redact_has_password(const char *text);
 

@@ -13,6 +13,7 @@
 #include "cli/opt_help.h"
 #include "cli/opt_parse.h"
 #include "cli/opt_value.h"
+#include "os/key_file.h"
 
 #include "base/banned.h"
 
@@ -170,6 +171,9 @@ static int on_entry(void *arg, const struct ini_entry *entry, struct err *err)
 
 	if (entry->key == NULL)
 		return enter_section(m, entry, err);
+	if (strcmp(entry->key, "store") == 0 && redact_has_password(entry->value) &&
+	    key_file_check_mode(m->path, err) < 0)
+		return -EPERM;
 	if (m->scope == SCOPE_NAMED)
 		return assign_in_named_section(m, entry, err);
 	o = find_option(m, entry->key, &is_ours);

@@ -26,11 +26,13 @@ static bool read_some(struct child *c, struct buf *to)
 	return n > 0;
 }
 
-bool run_tool(const char *const *words, uint64_t timeout_ms, struct buf *answer)
+bool run_tool(const char *const *words, const char *store, uint64_t timeout_ms, struct buf *answer)
 {
 	char *argv[WORDS_MAX + 1] = { tool_path(words[0]) };
+	const struct child_variable variables[] = { { "HOLDFAST_STORE", store }, { NULL, NULL } };
 	const struct child_config config = {
 		.argv = argv,
+		.variables = store == NULL ? NULL : variables,
 		.streams = { CHILD_DEV_NULL, CHILD_PIPE, CHILD_INHERIT },
 		.timeout_ms = timeout_ms,
 	};

@@ -220,12 +220,15 @@ static int confine(struct command *c, uint64_t due_ms, struct child_config *conf
 static int start_process(struct command *c, uint64_t now_ms)
 {
 	uint64_t left_ms = time_left(c, now_ms);
+	const char *store = c->key == NULL ? NULL : c->owner->config.store;
 	char due[NUM_TEXT_BYTES];
 	struct child_variable variables[] = {
 		{ "RPC_METHOD", c->method->name },
 		{ "RPC_CALLER", c->caller.name },
 		{ "RPC_KEY", c->key == NULL ? "" : c->key },
 		{ "RPC_DEADLINE", due }, /* CLOCK_BOOTTIME, in milliseconds */
+		{ store == NULL ? NULL : LAUNCH_STORE, store }, /* NULL ends the list */
+		{ LAUNCH_SAVED_STORE, launch_server_store() },
 		{ NULL, NULL },
 	};
 	struct child_config config = { .argv = c->argv,
@@ -255,7 +258,6 @@ static int start_process(struct command *c, uint64_t now_ms)
 			return -errno;
 		config.argv = once_call_argv(
 			&(struct once_call){ .tool = c->owner->once,
-					     .store = c->owner->config.store,
 					     .method = c->method,
 					     .key = c->key,
 					     .scope = c->caller.key_scope.text,

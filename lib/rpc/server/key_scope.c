@@ -64,12 +64,10 @@ int key_scope_of_group(const char *name, const char *store, struct key_scope *ou
 	random_fill(bytes, sizeof(bytes));
 	hex_encode(span_of(bytes, sizeof(bytes)), proposal.text);
 	buf_addf(&key, "rpc/group/%s", name);
-	is_decided =
-		run_tool((const char *const[]){ "paxosctl", "decide", "--raw", key.data,
-						proposal.text, store == NULL ? NULL : "--store",
-						store, NULL },
-			 STORE_MS, &answer) &&
-		answer.size == CALL_SCOPE_BYTES;
+	is_decided = run_tool((const char *const[]){ "paxosctl", "decide", "--raw", key.data,
+						     proposal.text, NULL },
+			      store, STORE_MS, &answer) &&
+		     answer.size == CALL_SCOPE_BYTES;
 	if (is_decided)
 		(void)snprintf(out->text, sizeof(out->text), "%s", answer.data);
 	buf_release(&answer);

@@ -16,16 +16,14 @@
 #include "base/exit.h"
 #include "base/mem.h"
 #include "base/path.h"
+#include "base/redact.h"
 #include "os/fd.h"
 #include "os/log.h"
 
 #include "base/banned.h"
 
-/*
- * Every command inherits these, and the variables that begin with LC_. Without HOLDFAST_STORE,
- * which contains no password, dlock and once would silently use a store private to this host.
- */
-static const char standard_names[] = "PATH,HOME,USER,LOGNAME,SHELL,LANG,LANGUAGE,TZ,HOLDFAST_STORE";
+/* Every command inherits these, and the variables that begin with LC_. */
+static const char standard_names[] = "PATH,HOME,USER,LOGNAME,SHELL,LANG,LANGUAGE,TZ";
 
 /* The server sets these for each call. */
 static const char *const call_names[] = { "RPC_METHOD", "RPC_CALLER", "RPC_KEY", "RPC_DEADLINE" };
@@ -52,9 +50,37 @@ static bool is_set(struct span name, const struct child_variable *set)
 	return set->name != NULL;
 }
 
+const char *launch_server_store(void)
+{
+	const char *url = getenv(LAUNCH_SAVED_STORE);
+
+	if (url == NULL)
+		url = getenv(LAUNCH_STORE);
+	return url == NULL ? "" : url;
+}
+
+/*
+ * Return the HOLDFAST_STORE of a command, or NULL. Without it, dlock and once would silently use a
+ * store private to this host, so only its password is withheld, unless `names` lists the variable.
+ */
+static const char *store_of_command(const char *names, struct arena *a)
+{
+	const char *url = launch_server_store();
+	char *copy;
+
+	if (url[0] == '\0')
+		return NULL;
+	copy = arena_copy(a, span_str(url));
+	if (!is_listed(SPAN_LITERAL(LAUNCH_STORE), names) &&
+	    !span_starts(span_str(url), SPAN_LITERAL("local:")))
+		redact_remove_passwords(copy);
+	return copy;
+}
+
 struct child_variable *launch_environment(const struct child_variable *set, const char *names,
 					  struct arena *a)
 {
+	const char *store = store_of_command(names, a);
 	size_t inherited = 0, used = 0;
 	struct child_variable *all;
 
@@ -62,12 +88,15 @@ struct child_variable *launch_environment(const struct child_variable *set, cons
 		inherited++;
 	while (set[used].name != NULL)
 		used++;
-	all = arena_zalloc(a, inherited + used + 1, sizeof(all[0]));
+	all = arena_zalloc(a, inherited + used + 2, sizeof(all[0]));
 	memcpy(all, set, used * sizeof(all[0]));
+	if (store != NULL)
+		all[used++] = (struct child_variable){ LAUNCH_STORE, store };
 	for (size_t i = 0; i < inherited; i++) {
 		struct span name = span_of(environ[i], strcspn(environ[i], "="));
 
 		if (environ[i][name.len] == '=' && !is_set(name, set) &&
+		    !span_equal(name, SPAN_LITERAL(LAUNCH_STORE)) &&
 		    (is_listed(name, standard_names) || is_listed(name, names) ||
 		     span_starts(name, SPAN_LITERAL("LC_"))))
 			all[used++] = (struct child_variable){ arena_copy(a, name),

@@ -20,13 +20,24 @@
 #define LAUNCH_OPTION "--launch"
 
 /*
+ * The URL of --store may contain a password, so once(1) gets it in LAUNCH_STORE and not as an
+ * argument. LAUNCH_SAVED_STORE then holds the server's own value, or is empty, for the command.
+ */
+#define LAUNCH_STORE "HOLDFAST_STORE"
+#define LAUNCH_SAVED_STORE "RPC_SAVED_STORE"
+
+/*
  * Return the complete environment for a command, allocated in the arena: the variables in `set`,
  * and those variables of this process that are standard (such as PATH, HOME and LC_*) or in the
  * comma-separated `names`. The strings may point into `set` and environ. Both `set` and the result
- * end with a NULL name.
+ * end with a NULL name. HOLDFAST_STORE is always included, but its password only if `names` lists
+ * it.
  */
 struct child_variable *launch_environment(const struct child_variable *set, const char *names,
 					  struct arena *a);
+
+/* Return the HOLDFAST_STORE of the server, or an empty string if it has none. */
+const char *launch_server_store(void);
 
 /* Return argv preceded by "RPC --launch USER NAMES", allocated in the arena. */
 char **launch_argv(const char *rpc, const struct method *m, char *const *argv, struct arena *a);

@@ -43,8 +43,6 @@ char **once_call_argv(const struct once_call *c, struct arena *texts)
 		fd,
 		"--wait",
 		wait,
-		c->store == NULL ? NULL : "--store",
-		c->store,
 	};
 
 	(void)snprintf(fd, NUM_TEXT_BYTES, "%d", c->status_fd);
@@ -55,8 +53,7 @@ char **once_call_argv(const struct once_call *c, struct arena *texts)
 		count++;
 	words = arena_alloc(texts, WORDS + count, sizeof(words[0]));
 	for (size_t i = 0; i < sizeof(all) / sizeof(all[0]); i++)
-		if (all[i] != NULL)
-			words[used++] = (char *)(uintptr_t)all[i];
+		words[used++] = (char *)(uintptr_t)all[i];
 	words[used++] = key;
 	words[used++] = arena_copy(texts, SPAN_LITERAL("--"));
 	memcpy(words + used, c->argv, (count + 1) * sizeof(words[0]));

@@ -10,8 +10,7 @@
 #include "rpc/server/methods.h"
 
 struct once_call {
-	/* tool is the path of once(1). */
-	const char *tool, *store; /* store is NULL for once's configured store */
+	const char *tool; /* the path of once(1) */
 	const struct method *method;
 	const char *key, *scope; /* scope: see key_scope.h */
 	char *const *argv; /* of the command */
