@@ -1,0 +1,203 @@
+#!/usr/bin/env bats
+# once, dcount, rpc, tpc-coord and the key verbs of paxosctl on PostgreSQL and Redis.
+# shellcheck disable=SC2154,SC2016,SC2030,SC2031 # set by run, in the same shell
+
+bats_require_minimum_version 1.5.0
+load ../../lib/common
+load ../../lib/rpc
+load ../../lib/postgres
+load ../../lib/redis
+
+teardown()
+{
+	end_jobs
+	postgres_stop
+	redis_stop
+}
+
+# use postgres|redis [SETTING...]
+use()
+{
+	"$1_start" "${@:2}"
+	export HOLDFAST_STORE=$STORE
+}
+
+# Write a plan whose hook logs its calls, and kills the coordinator in the phase that CRASH names.
+write_plan()
+{
+	cat >hook <<-'END'
+		#!/bin/sh
+		echo "$1" >>calls
+		if [ "$1" = "$CRASH" ]; then kill -KILL $PPID; fi
+		case $1 in
+		prepare) touch "$2" ;;
+		commit | rollback) rm -f "$2" ;;
+		list) find tpc.* 2>/dev/null; exit 0 ;;
+		esac
+	END
+	chmod +x hook
+	printf 'hook exec:./hook\n\tx\n' >plan
+}
+
+# transact OPTION...
+transact()
+{
+	tpc-coord run --store "$HOLDFAST_STORE" --log decisions --timeout 2m "$@" plan
+}
+
+basics()
+{
+	local revision
+
+	echo 'echo >>paid' >pay
+	serve -m 'pay=sh pay'
+	write_plan
+	for _ in 1 2; do
+		[ "$(once job -- sh -c 'echo >>runs; wc -l <runs')" = 1 ]
+		[ "$(dcount incr --id first --ttl 1h visits)" = 1 ]
+		[ "$(paxosctl decide color "red$((++proposal))")" = red1 ]
+		rpc call --no-input -i order "$server" pay
+		transact --gid invoice
+	done
+	[ "$(wc -l <paid)" = 1 ]
+	[ "$(grep -c commit calls)" = 1 ]
+	[ "$(dcount next ticket)" = 1 ]
+	revision=$(paxosctl put --ttl 1h key old)
+	paxosctl put --if-rev "$revision" key new
+	[ "$(paxosctl get -R "$revision" key)" = old ]
+	paxosctl del key
+
+	run -64 --separate-stderr once --lost-after 61s other -- touch ran
+	[[ $stderr = *'allows at most 60s'*'paxosctl failover-wait 61s' ]]
+	[ ! -e ran ]
+	paxosctl failover-wait 14s # less than the default of --lost-after
+	once other -- touch ran
+}
+
+@test "users: all users of keys work on PostgreSQL" {
+	use postgres
+	basics
+}
+
+@test "users: all users of keys work on Redis" {
+	use redis
+	basics
+}
+
+@test "users: during recovery, once stores results but starts no command, and counters work" {
+	local waiters=()
+
+	use postgres
+	postgres_add_standby standby
+	HOLDFAST_STORE=$(postgres_url primary standby)
+	paxosctl failover-wait 1h
+	job=(sh -c 'echo >>"$ONCE_KEY.runs"; read -r x <"$ONCE_KEY.wake"; echo result')
+	mkfifo known.wake lost.wake
+	once --lost-after 1h -w 2m known -- "${job[@]}" &
+	known=$!
+	wait_until 60 test -e known.runs
+	postgres_catch_up standby
+	postgres_shut_down standby
+	once --lost-after 1h -w 2m lost -- "${job[@]}" &
+	lost=$!
+	wait_until 60 test -e lost.runs
+	for key in known lost; do
+		once -w 2m "$key" -- "${job[@]}" >"$key.replay" &
+		waiters+=($!)
+	done
+	postgres_kill
+	postgres_resume standby
+	postgres_promote standby
+
+	run -75 --separate-stderr once fresh -- touch ran
+	[[ $stderr = *'not run: '*failover*--wait ]]
+	run -75 once -w 0.1 fresh -- touch ran
+	once -w 2m fresh -- touch ran &
+	waiters+=($!)
+	[ "$(dcount incr --id first --ttl 2h visits)" = 1 ]
+	paxosctl put --ttl 2h key value
+	echo >known.wake
+	echo >lost.wake
+	wait "$known"
+	wait "$lost"
+	[ "$(once lost -- "${job[@]}")" = result ]
+	[ ! -e ran ]
+
+	postgres_sql 'UPDATE holdfast.head SET recovery_end = now()' standby
+	for waiter in "${waiters[@]}"; do
+		wait "$waiter"
+	done
+	[ -e ran ]
+	[ "$(cat known.runs lost.runs | wc -l)" = 2 ]
+	[ "$(cat known.replay lost.replay)" = $'result\nresult' ]
+}
+
+# replicate sync|async
+replicate()
+{
+	postgres_set synchronous_standby_names "$([ "$1" = async ] || echo standby)"
+	wait_until 60 postgres_is_true "sync_state = '$1' FROM pg_stat_replication"
+}
+
+@test "users: tpc-coord needs a synchronous standby, but recovers with an asynchronous one" {
+	use postgres
+	write_plan
+	postgres_add_standby standby
+	replicate sync
+	transact
+	tpc-coord serve --store "$STORE" --log served 2>errors 3>&- 4>&- &
+	wait_until 60 sh -c 'tpc-coord commit --log served "$(tpc-coord begin --log served plan)"'
+	CRASH=commit run -137 transact --gid crashed
+
+	replicate async
+	run -0 --separate-stderr tpc-coord recover --log decisions
+	[[ $output = *crashed*committed* ]]
+	rm calls
+	run -69 --separate-stderr transact --gid invoice
+	[[ $stderr = *'can lose an acknowledged decision: '*asynchronous*'hint: '* ]]
+	run ! sh -c 'tpc-coord commit --log served "$(tpc-coord begin --log served plan)"'
+	wait_until 60 grep -q 'can lose an acknowledged decision' errors
+	run ! grep -s prepare calls
+
+	replicate sync
+	transact --gid invoice
+	CRASH=prepare run -137 transact --gid undecided
+	replicate async
+	run -0 --separate-stderr tpc-coord recover --log decisions
+	[[ $output = *undecided*aborted* && $stderr = *'recovering although the store can lose'* ]]
+}
+
+@test "users: tpc-coord refuses a Redis that syncs once a second, and a password in the URL" {
+	use redis 'appendfsync everysec'
+	write_plan
+	run -69 --separate-stderr transact
+	[[ $stderr = *'can lose an acknowledged decision: '*appendfsync* ]]
+	HOLDFAST_STORE=redis://:sesame@${STORE#redis://} run -64 transact
+	[[ $output = *'cannot contain a password'* && $output != *sesame* ]]
+	[ ! -e calls ]
+}
+
+@test "users: rpc serve keeps the password of a store URL from methods, arguments and logs" {
+	local url
+
+	use redis 'requirepass sesame'
+	url=redis://:sesame@${STORE#redis://}
+	HOLDFAST_STORE=$url serve -m 'plain=printenv HOLDFAST_STORE' \
+		-m 'trusted,env=HOLDFAST_STORE=printenv HOLDFAST_STORE'
+	for id in '' --id=key; do
+		[ "$(rpc call --no-input ${id:+"$id"} "$server" plain)" = "$STORE" ]
+		[ "$(rpc call --no-input ${id:+"$id"} "$server" trusted)" = "$url" ]
+	done
+
+	echo "store = $url" >rpc.conf
+	chmod 644 rpc.conf
+	run -77 rpc serve --config rpc.conf -l unix:socket -m a=true --check-config
+	[[ $output = *world-readable* && $output != *sesame* ]]
+	chmod 600 rpc.conf
+	echo 'cat "/proc/$PPID/cmdline"; env' >show
+	HOLDFAST_STORE=local:own serve_from_file -l unix:socket --group all -m 'show=sh show'
+	rpc call --no-input -i key unix:socket show >shown
+	grep -aq 'HOLDFAST_STORE=local:own$' shown
+	once list -s "$url" | grep -q rpc/show/key
+	run ! grep -a sesame shown log
+}
