@@ -24,7 +24,7 @@ teardown()
 create_store()
 {
 	paxosctl put -t 60s key value
-	postgres_expect ok set-wait 600
+	paxosctl failover-wait -t 60s 600s
 }
 
 use_server()
@@ -78,7 +78,7 @@ critical()
 # The standby misses two earlier tokens and the holder, whose command ignores SIGTERM.
 @test "postgres failover: a forgotten holder ends before the next starts, and no token repeats" {
 	create_store
-	postgres_expect ok set-wait 4
+	paxosctl failover-wait -t 60s 4s
 	postgres_add_standby standby
 	HOLDFAST_STORE=$(postgres_url primary standby)
 	disconnect_standby
