@@ -122,10 +122,3 @@ enum kv_error kv_compact(struct kv *kv, uint64_t revision)
 	kv_scrub(kv, LIMIT_KV_SCRUB_STEP);
 	return KV_OK;
 }
-
-void kv_discard_history(struct kv *kv)
-{
-	if (kv->compact_revision < kv->revision)
-		(void)kv_compact(kv, kv->revision); /* cannot fail */
-	kv_scrub(kv, SIZE_MAX);
-}

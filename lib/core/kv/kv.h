@@ -86,23 +86,16 @@ enum kv_error kv_cursor_read(const struct kv *kv, struct kv_cursor *r, size_t wa
 void kv_cursor_release(struct kv_cursor *r);
 
 /*
- * Run a program that changes nothing, and return reply->error. It must either contain no put or
- * delete, or be one for which kv_would_write has just returned false. A transaction may fail with
- * KV_ERR_WORK_LIMIT, but a single range has no limit.
+ * Run a program that contains no put or delete, and return reply->error. A transaction may fail
+ * with KV_ERR_WORK_LIMIT, but a single range has no limit.
  */
 enum kv_error kv_read(struct kv *kv, struct kv_program *program, struct kv_reply *reply);
 
 /*
- * Return true if a checked program would execute a put or delete now. If it would not, because of
- * its compares or the work limit, kv_read can answer it. The program may be run and rolled back to
- * find out, which leaves the state and all views of it intact.
- */
-bool kv_would_write(struct kv *kv, const struct kv_program *program);
-
-/*
  * Return true if a checked program exceeds LIMIT_KV_WORK_BYTES and the host must reject it, because
  * the store has no limit yet (KV_ENTRY_LIMIT). A store with a limit enforces it when the program is
- * applied, since the data may have grown by then. Like kv_would_write, this may do a trial run.
+ * applied, since the data may have grown by then. The program may be run and rolled back to
+ * find out, which leaves the state and all views of it intact.
  */
 bool kv_exceeds_work_limit(struct kv *kv, const struct kv_program *program);
 
@@ -149,13 +142,6 @@ uint64_t kv_revision_to_free(const struct kv *kv, uint64_t bytes, uint64_t last)
  * is no such change. It is far above the compacted revision if the store has skipped revisions.
  */
 uint64_t kv_history_start(const struct kv *kv);
-
-/*
- * Compact at the current revision without a log entry. This is for hosts that keep the history
- * elsewhere. They must redirect any read or entry that then fails with KV_ERR_COMPACTED to that
- * copy.
- */
-void kv_discard_history(struct kv *kv);
 
 /* Return a hash of the whole replicated state. It is maintained incrementally, so this is cheap. */
 uint64_t kv_hash(const struct kv *kv);

@@ -273,10 +273,7 @@ static bool exceeds_budget(struct kv *kv, const struct kv_program *p, struct tak
 	return taken->work.left == 0;
 }
 
-/*
- * Return the budget for a read or trial run. Only transactions have one, because the caller can
- * split a single range or deletion into pieces.
- */
+/* Return the budget for a read. A single range has none, because the caller can split it. */
 static uint64_t work_max_of(const struct kv_program *program)
 {
 	return program->ops[0].type == KV_OP_TXN ? LIMIT_KV_WORK_BYTES : 0;
@@ -291,19 +288,6 @@ enum kv_error kv_read(struct kv *kv, struct kv_program *program, struct kv_reply
 	reply->revision = revision;
 	assert(kv->revision == revision);
 	return reply->error;
-}
-
-bool kv_would_write(struct kv *kv, const struct kv_program *program)
-{
-	uint64_t work_max = work_max_of(program);
-	struct taken taken;
-
-	choose(kv, program, work_max, &taken);
-	for (size_t i = 0; i < program->op_count; i++)
-		if (taken.is_taken[i] &&
-		    (program->ops[i].type == KV_OP_PUT || program->ops[i].type == KV_OP_DELETE))
-			return work_max == 0 || !exceeds_budget(kv, program, &taken);
-	return false;
 }
 
 bool kv_exceeds_work_limit(struct kv *kv, const struct kv_program *program)

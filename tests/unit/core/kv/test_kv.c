@@ -184,31 +184,6 @@ static void test_kv__ranges_sort_by_the_requested_target_and_order(void **state)
 	kvs_release(&s);
 }
 
-static void test_kv__a_program_writes_only_if_its_conditions_hold(void **state)
-{
-	struct kv_program p = { 0 };
-	struct kvs s = kvs_new();
-
-	(void)state;
-	kv_program_add_op(&p, (struct kv_op){ .type = KV_OP_TXN, .txn = { 1, 1, 1 } });
-	kv_program_add_compare(&p, (struct kv_compare){ .keys.key = SPAN_LITERAL("a"),
-							.target = KV_COMPARE_CREATE });
-	kv_program_add_op(&p, (struct kv_op){ .type = KV_OP_PUT,
-					      .put = { .key = SPAN_LITERAL("a"),
-						       .value = SPAN_LITERAL("1") } });
-	kv_program_add_op(
-		&p, (struct kv_op){ .type = KV_OP_RANGE, .range.keys.key = SPAN_LITERAL("a") });
-	assert_int_equal(kv_program_check(&p), KV_OK);
-	assert_true(kv_would_write(s.kv, &p));
-	(void)kvs_put(&s, "a", "2");
-	assert_false(kv_would_write(s.kv, &p));
-	assert_int_equal(kv_read(s.kv, &p, &s.reply), KV_OK);
-	assert_false(s.reply.results[0].succeeded);
-	assert_string_equal(kvs_shown(&s.reply), "a=2");
-	kv_program_release(&p);
-	kvs_release(&s);
-}
-
 /* Use more keys than a sorted range query buffers at a time. */
 static void test_kv__a_limit_returns_the_first_items_in_sort_order(void **state)
 {
@@ -401,28 +376,6 @@ static void test_kv__a_long_compaction_is_spread_over_later_entries(void **state
 	}
 	assert_int_equal(status.version_count, 1);
 	assert_int_equal(status.scrub_left, 0);
-	kvs_release(&s);
-}
-
-static void test_kv__discarding_the_history_acts_as_a_compaction(void **state)
-{
-	struct kvs s = kvs_new();
-	struct kv_op then = kvs_range_op("a", "");
-	struct kv_status status;
-
-	(void)state;
-	for (int i = 0; i < 2 * LIMIT_KV_SCRUB_STEP; i++)
-		(void)kvs_put(&s, "a", "1");
-	then.range.revision = kvs_revision(&s) - 1;
-	kv_discard_history(s.kv);
-	kv_discard_history(s.kv);
-	kv_status(s.kv, &status);
-	assert_int_equal(status.version_count, 1);
-	assert_int_equal(kvs_op(&s, then), KV_ERR_COMPACTED);
-	assert_int_equal(kvs_put(&s, "a", "2"), then.range.revision + 2);
-	then.range.revision++;
-	assert_int_equal(kvs_op(&s, then), KV_OK);
-	assert_span(s.reply.items[0].value, "1");
 	kvs_release(&s);
 }
 
