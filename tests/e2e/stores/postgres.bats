@@ -48,6 +48,14 @@ assert_fails()
 	[[ $output$stderr != *"$PASSWORD"* ]] || fail 'the password is shown' "$(show_run)"
 }
 
+# fails_with TEXT COMMAND...: for errors that are retried until a short timeout, which can
+# also pass before the server has answered.
+fails_with()
+{
+	run_tool "${@:2}"
+	[[ $stderr == *"$1"* ]]
+}
+
 # count_together URL: increment a counter from several clients at once, with and without a lock.
 count_together()
 {
@@ -164,8 +172,8 @@ documented_grants()
 }
 
 @test "postgres: sslmode=verify-full verifies the server's certificate and name" {
-	run_tool paxosctl put -s "$STORE?sslmode=require" -t 2s key value
-	[ "$status" != 0 ]
+	wait_until 60 fails_with 'server does not support SSL' \
+		paxosctl put -s "$STORE?sslmode=require" -t 300ms key value
 	make_ca ca
 	make_ca other
 	make_certificate ca server server IP:127.0.0.1
@@ -181,14 +189,6 @@ documented_grants()
 	run_tool paxosctl get -s "${GUEST/127.0.0.1/localhost}?$verified/ca.pem" -t 60s key
 	assert_fails 77 'does not match host name'
 	postgres_set ssl off
-}
-
-# fails_with TEXT COMMAND...: for errors that are retried until a short timeout, which can
-# also pass before the server has answered.
-fails_with()
-{
-	run_tool "${@:2}"
-	[[ $stderr == *"$1"* ]]
 }
 
 @test "postgres: an unreachable server and a missing database are named" {
