@@ -11,8 +11,14 @@
 
 enum {
 	ITEMS_MIN = 8, /* this many fit in a response even at the maximum size */
-	ITEMS_MAX = 8192,
-	PAGE_BYTES = 4 << 20
+	ITEMS_MAX = 64, /* bounds the memory when large values follow small ones */
+	/*
+	 * For a store that counts all remaining keys for each page, which makes small pages
+	 * quadratic. Those stores limit the size of a response themselves.
+	 */
+	ITEMS_MAX_COUNTED = 8192,
+	PAGE_BYTES = 4 << 20,
+	SETTLE_READS_MAX = 100000
 };
 
 enum exit_code side_report(const struct side *side, enum store_result result)
@@ -33,6 +39,21 @@ enum store_result side_read(struct side *side, struct kv_range range)
 struct kv_keys side_all_keys(void)
 {
 	return (struct kv_keys){ .key = SPAN_LITERAL("\0"), .end = SPAN_LITERAL("\0") };
+}
+
+enum exit_code side_settle(struct side *side)
+{
+	struct kv_range any = { .keys.key = SPAN_LITERAL("\0"), .is_keys_only = true };
+	enum store_result result = STORE_DONE;
+	uint64_t revision = 0;
+
+	for (unsigned i = 0; i < SETTLE_READS_MAX; i++) {
+		result = side_read(side, any);
+		if (result != STORE_DONE || side->reply.revision == revision)
+			break;
+		revision = side->reply.revision;
+	}
+	return side_report(side, result);
 }
 
 enum exit_code side_measure(struct side *side, struct side_size *out)
@@ -79,6 +100,7 @@ void side_scan_release(struct side_scan *scan)
 /* Copy a page that is not empty, and derive the start and the limit of the next one from it. */
 static void keep_page(struct side_scan *scan, const struct kv_reply *reply)
 {
+	bool is_counted = reply->results[0].count > scan->count + 1;
 	uint64_t bytes = 0, fitting;
 
 	scan->items = arena_alloc(&scan->page, scan->count, sizeof(*scan->items));
@@ -91,7 +113,7 @@ static void keep_page(struct side_scan *scan, const struct kv_reply *reply)
 		scan->items[i] = item;
 	}
 	fitting = PAGE_BYTES * (uint64_t)scan->count / (bytes + 1);
-	if (scan->limit < ITEMS_MAX)
+	if (scan->limit < (is_counted ? ITEMS_MAX_COUNTED : ITEMS_MAX))
 		scan->limit *= 2;
 	while (scan->limit > fitting && scan->limit > ITEMS_MIN)
 		scan->limit /= 2;

@@ -35,6 +35,12 @@ enum store_result side_read(struct side *side, struct kv_range range);
 /* Return the range of all keys. */
 struct kv_keys side_all_keys(void);
 
+/*
+ * Read until the revision stands still. A database hides the keys of expired leases at once, but
+ * deletes only a few per request, and those deletions would later look like the work of a client.
+ */
+enum exit_code side_settle(struct side *side);
+
 /* Read the revision, and the number of keys at that revision. */
 enum exit_code side_measure(struct side *side, struct side_size *out);
 

@@ -156,8 +156,10 @@ static enum exit_code check(struct pass_context *c, bool allows_lower_tokens,
 			    struct pass_counts *out)
 {
 	struct side_size to = { 0 };
-	enum exit_code code = side_measure(&c->from, &c->start);
+	enum exit_code code = side_settle(&c->from);
 
+	if (code == EXIT_YES)
+		code = side_measure(&c->from, &c->start);
 	if (code == EXIT_YES)
 		code = side_measure(&c->to, &to);
 	if (code == EXIT_YES)

@@ -72,7 +72,7 @@ pad()
 
 # begin_copy FROM TO: start a copy of a padded store, and return in the middle of its writes. It
 # reports each padding key as replaced, and cannot go on until that output is read from $rows.
-# By then it has read $unwritten from both stores, but cannot have written it.
+# By then it cannot have written $unwritten, but has read it from paxosd, whose pages are large.
 begin_copy()
 {
 	pad "$2" old
@@ -247,8 +247,10 @@ finish_copy()
 @test "copy: a change to either store during the copy gives status 75" {
 	local change
 
+	start_server paxosd
+	b=$store_url
 	pad "$a" new
-	once -s "$a" job -- true
+	once -s "$a" -t 1m job -- true
 	for change in 'paxosctl put color green' 'paxosctl del color' 'dlock x true' \
 		'once forget job'; do
 		begin_copy "$a" "$b"
@@ -259,13 +261,13 @@ finish_copy()
 		grep -q 'the source was changed' errors
 	done
 	begin_copy "$a" "$b"
-	paxosctl put -s "$b" "$unwritten" theirs
+	paxosctl put -s "$b" -t 1m "$unwritten" theirs
 	finish_copy
-	[ "$status $(paxosctl get -s "$b" "$unwritten")" = '75 theirs' ]
+	[ "$status $(paxosctl get -s "$b" -t 1m "$unwritten")" = '75 theirs' ]
 	grep -q 'the destination was changed' errors
-	paxosctl put -s "$a" color red
+	paxosctl put -s "$a" -t 1m color red
 	begin_copy "$a" "$b"
-	paxosctl del -s "$b" color
+	paxosctl del -s "$b" -t 1m color
 	finish_copy
 	[ "$status" = 75 ]
 	grep -q 'the stores differ' errors
@@ -274,16 +276,28 @@ finish_copy()
 @test "copy: a lease that expires during the copy is not a change" {
 	local lease
 
+	start_server paxosd
+	a=$store_url
 	pad "$a" new
-	lease=$(paxosctl lease -s "$a" grant 3s | cut -f 1)
+	lease=$(paxosctl lease -s "$a" -t 1m grant 3s | cut -f 1)
 	# On a slow host, the lease may be over before the copy starts.
-	paxosctl put -s "$a" --lease "$lease" early 1 || :
-	paxosctl put -s "$a" --lease "$lease" "$unwritten-late" 2 || :
+	paxosctl put -s "$a" -t 1m --lease "$lease" early 1 || :
+	paxosctl put -s "$a" -t 1m --lease "$lease" "$unwritten-late" 2 || :
 	begin_copy "$a" "$b"
-	is_gone() { ! paxosctl get -s "$a" early && ! paxosctl get -s "$b" early; }
+	is_gone() { ! paxosctl get -s "$a" -t 1m early && ! paxosctl get -s "$b" -t 1m early; }
 	wait_until 60 is_gone
 	finish_copy
 	[ "$status" = 0 ]
+}
+
+@test "copy: leases that expired while a database was idle are not a change" {
+	postgres_start fsync=off
+	# Each transaction of fill_store has its own lease, and a request removes 50 leases.
+	"$HOLDFAST_BUILD/tests/lib/fill_store" "$STORE" 6000
+	postgres_sql "UPDATE holdfast.leases SET deadline = now();
+		UPDATE holdfast.head SET next_expiry = '-infinity'"
+	run -0 paxosctl copy "$STORE" "$a"
+	assert_output_has $'done\t0\t0\t0\t0'
 }
 
 @test "copy: --dry-run, a missing source and a copy onto itself change nothing" {
