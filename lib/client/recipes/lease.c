@@ -12,6 +12,7 @@ enum {
 	RENEWALS = 3, /* per TTL */
 	SHORT_MS = 2000,
 	SHORT_RENEWALS = 8, /* per TTL of at most SHORT_MS */
+	JITTER_PART = 4, /* on a database, the interval is shortened by up to this fraction */
 	AGAIN_MS = 100 /* retry delay after a failure */
 };
 
@@ -29,6 +30,12 @@ static void count_from(struct lease *l, uint64_t sent_ms)
 
 	l->deadline_ms = sent_ms + time_ms;
 	l->renewal_ms = sent_ms + time_ms / (time_ms <= SHORT_MS ? SHORT_RENEWALS : RENEWALS);
+	/*
+	 * Waiters on a database connect for each renewal. Its lease IDs are random, so this keeps
+	 * clients that started together from connecting in bursts.
+	 */
+	if (store_has_failover_wait(l->store))
+		l->renewal_ms -= l->id % ((l->renewal_ms - sent_ms) / JITTER_PART + 1);
 }
 
 void lease_set_margin(struct lease *l, uint64_t margin_s)

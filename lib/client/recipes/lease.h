@@ -47,7 +47,8 @@ uint64_t lease_left_ms(const struct lease *l);
 /*
  * Renew the lease if a renewal is due, and otherwise return STORE_DONE. A renewal is due after a
  * third of the time to the deadline (an eighth, if that time is at most 2 s), or 100 ms after a
- * failure. The call can block past the deadline, for up to the store's timeout.
+ * failure. On a database, it may be due somewhat earlier. The call can block past the deadline, for
+ * up to the store's timeout.
  *
  * Return STORE_REFUSED and clear the deadline if the lease no longer exists. After any other
  * failure, the caller may retry until the deadline.

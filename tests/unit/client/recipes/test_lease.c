@@ -76,3 +76,23 @@ static void test_lease__a_short_lease_is_renewed_early_enough_to_survive_an_elec
 	assert_int_equal(lease_adopt(&l, &s, 1, &err), STORE_DONE);
 	assert_int_equal(l.deadline_ms - l.renewal_ms, 1750);
 }
+
+static enum store_result accept_wait(struct store *s, uint64_t wait_s, struct err *err)
+{
+	(void)s, (void)wait_s, (void)err;
+	return STORE_DONE;
+}
+
+static void test_lease__renewals_on_a_database_are_spread_by_the_id(void **state)
+{
+	static const struct store_backend database = { .lease_renew = slow_renew,
+						       .set_failover_wait = accept_wait };
+	struct store s = { .backend = &database };
+	struct lease l;
+
+	(void)state;
+	answer_ttl_s = 600;
+	answer_result = STORE_DONE;
+	assert_int_equal(lease_adopt(&l, &s, 30000, NULL), STORE_DONE);
+	assert_int_equal(l.deadline_ms - l.renewal_ms, 430000);
+}
