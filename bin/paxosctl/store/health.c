@@ -8,6 +8,7 @@
 
 #include "base/mem.h"
 #include "base/redact.h"
+#include "client/postgres/postgres_driver.h"
 #include "os/clock.h"
 #include "os/log.h"
 
@@ -39,6 +40,13 @@ enum exit_code health_of_store(const struct paxosctl_options *c, const char *url
 
 	if (code == EXIT_USAGE)
 		return code;
+	if (code == EXIT_YES && span_starts(span_str(url), SPAN_LITERAL("postgres")) &&
+	    postgres_driver_check_primaries(url, c->store.timeout_ms, &err) < 0) {
+		store_free(s);
+		print_health(c, url, "split", clock_now_ms() - start_ms, out);
+		log_error("%s", err.text);
+		return EXIT_NO;
+	}
 	if (code == EXIT_YES) {
 		code = store_report(store_inspect(s, &info, &err), &err);
 		store_free(s);

@@ -258,6 +258,34 @@ enum database_outcome postgres_connection_open(struct postgres_connection *c,
 	}
 }
 
+size_t postgres_connection_count_servers(struct postgres_connection *c)
+{
+	if (c->server_count == 0) {
+		start(c);
+		postgres_connection_close(c, false);
+	}
+	return c->server_count;
+}
+
+void postgres_connection_select(const struct postgres_connection *c, size_t index,
+				struct postgres_connection *out)
+{
+	*out = (struct postgres_connection){ .url = mem_copy(c->url, strlen(c->url)),
+					     .server_count = 1 };
+	for (size_t i = 0; i < POSTGRES_SERVER_LISTS; i++) {
+		struct buf twice;
+
+		if (c->lists[i] == NULL)
+			continue;
+		/* One empty element, meaning the default, would not override the URL's list. */
+		buf_init(&twice, 2 * strlen(c->lists[i]));
+		buf_add(&twice, element_at(c->lists[i], index));
+		buf_add_char(&twice, ',');
+		buf_add(&twice, element_at(c->lists[i], index));
+		out->lists[i] = buf_detach(&twice, NULL);
+	}
+}
+
 /* --- Closing. */
 
 void postgres_connection_close(struct postgres_connection *c, bool is_inherited)

@@ -21,7 +21,7 @@ enum {
 struct postgres_connection {
 	char *url; /* owned; it has passed pq_library_check_address */
 	PGconn *db; /* in non-blocking mode; NULL if not connected */
-	/* The other members are private, and are set by the first attempt to connect. */
+	/* The other members are read-only, and are set by the first attempt to connect. */
 	size_t server_count;
 	char *lists[POSTGRES_SERVER_LISTS]; /* in the order in which to try them; NULL: no list */
 	uint64_t connect_timeout_ms; /* 0: none */
@@ -33,6 +33,16 @@ struct postgres_connection {
  */
 enum database_outcome postgres_connection_open(struct postgres_connection *c,
 					       const struct database_call *call, struct err *err);
+
+/* Return the number of servers. The first call may begin to connect, but does not wait. */
+size_t postgres_connection_count_servers(struct postgres_connection *c);
+
+/*
+ * Initialize *out as a closed connection to only one of several servers of c. Index 0 is the server
+ * to which c is connected, if any.
+ */
+void postgres_connection_select(const struct postgres_connection *c, size_t index,
+				struct postgres_connection *out);
 
 /*
  * Wait for poll events on the socket. Return 0, -ETIMEDOUT at the deadline of call, or -EINTR if

@@ -16,10 +16,25 @@
 #include "client/postgres/postgres_array.h"
 #include "client/postgres/postgres_connection.h"
 #include "client/postgres/postgres_error.h"
+#include "os/clock.h"
 
 #include "base/banned.h"
 
 #define REQUEST_SQL "SELECT holdfast.request_v1($1)"
+
+/* This fails with HF001 instead of making the server take over the store. */
+#define GUARDED_REQUEST_SQL "SELECT holdfast.request_v1($1, true)"
+
+#define SUPERSEDE_SQL "SELECT holdfast.supersede($1, $2)"
+
+/* Probes need no store, and return a row only if the server accepts writes. */
+#define IF_WRITABLE_SQL " WHERE pg_catalog.current_setting('transaction_read_only') = 'off'"
+#define START_TIME_SQL \
+	"SELECT EXTRACT(epoch FROM pg_catalog.pg_postmaster_start_time())" IF_WRITABLE_SQL
+#define TIMELINE_SQL \
+	"SELECT system_identifier || '/' || " \
+	"pg_catalog.left(pg_catalog.pg_walfile_name(pg_catalog.pg_current_wal_lsn()), 8) " \
+	"FROM pg_catalog.pg_control_system()" IF_WRITABLE_SQL
 
 /* This lasts only until the end of the transaction. */
 #define ISOLATION_SQL "SET transaction_isolation = 'read committed'"
@@ -29,7 +44,9 @@
 
 enum {
 	NAME_BYTES = 100,
-	BINARY_FORMAT = 1
+	BINARY_FORMAT = 1,
+	PROBE_MS = 2000, /* the longest wait for a probe, unless the URL has connect_timeout */
+	PROBE_MIN_MS = 100 /* a shorter silence does not show that a server is down */
 };
 
 struct postgres_driver {
@@ -39,6 +56,7 @@ struct postgres_driver {
 	PGresult *result; /* the first error of the last statement, or else its last result */
 	struct span *fields; /* the reply, which points into result */
 	bool is_unreplicated; /* the commit did not wait for its synchronous standbys */
+	bool has_probed; /* the other servers were probed just now, for the current request */
 	bool sets_isolation; /* the server's default is above READ COMMITTED */
 };
 
@@ -182,13 +200,14 @@ static bool start_request(struct postgres_driver *p, struct span array)
 	static const int format = BINARY_FORMAT;
 	PGconn *db = p->connection.db;
 	int size = (int)array.len;
+	bool must_probe = p->connection.server_count > 1 && !p->has_probed;
 
 	if (p->sets_isolation &&
 	    (!pq->PQenterPipelineMode(db) ||
 	     !pq->PQsendQueryParams(db, ISOLATION_SQL, 0, NULL, NULL, NULL, NULL, 0)))
 		return false;
-	if (!pq->PQsendQueryParams(db, REQUEST_SQL, 1, &type, &array.data, &size, &format,
-				   BINARY_FORMAT))
+	if (!pq->PQsendQueryParams(db, must_probe ? GUARDED_REQUEST_SQL : REQUEST_SQL, 1, &type,
+				   &array.data, &size, &format, BINARY_FORMAT))
 		return false;
 	return !p->sets_isolation || pq->PQpipelineSync(db);
 }
@@ -255,6 +274,130 @@ static enum database_outcome create_store(struct postgres_driver *p,
 	return outcome == DATABASE_INTERRUPTED ? DATABASE_BUSY : outcome;
 }
 
+/* --- Other primaries. */
+
+struct probe {
+	char server[NAME_BYTES]; /* HOST:PORT */
+	char value[NAME_BYTES]; /* empty unless the server has answered and accepts writes */
+};
+
+/* Return the deadline for a probe, if `count` probes share the time until deadline_ms. */
+static uint64_t probe_deadline_ms(const struct postgres_connection *c, uint64_t deadline_ms,
+				  size_t count)
+{
+	uint64_t now_ms = clock_now_ms();
+	uint64_t share_ms = deadline_ms > now_ms ? (deadline_ms - now_ms) / count : 0;
+	uint64_t limit_ms = c->connect_timeout_ms != 0 ? c->connect_timeout_ms : PROBE_MS;
+
+	return now_ms + (share_ms < limit_ms ? share_ms : limit_ms);
+}
+
+/* Run a query that returns one value on one server of c, in a connection of its own. */
+static void probe_server(const struct postgres_connection *c, size_t index, const char *sql,
+			 const struct database_call *call, struct probe *out)
+{
+	struct postgres_driver other = { .result = NULL };
+	struct err ignored;
+
+	*out = (struct probe){ .value = "" };
+	postgres_connection_select(c, index, &other.connection);
+	if (prepare(&other, call, &ignored) == DATABASE_ANSWERED &&
+	    pq->PQsendQuery(other.connection.db, sql) &&
+	    await_outcome(&other, call, &ignored) == DATABASE_ANSWERED &&
+	    pq->PQntuples(other.result) == 1 && pq->PQnfields(other.result) == 1) {
+		const char *port = pq->PQport(other.connection.db);
+
+		(void)snprintf(out->server, sizeof(out->server), "%s:%s",
+			       pq->PQhost(other.connection.db),
+			       port != NULL && port[0] != '\0' ? port : "5432");
+		(void)snprintf(out->value, sizeof(out->value), "%s",
+			       pq->PQgetvalue(other.result, 0, 0));
+	}
+	clear_result(&other);
+	postgres_connection_close(&other.connection, false);
+	postgres_connection_release(&other.connection);
+}
+
+/* Tell the connected server about the timeline of another. It decides whether that is later. */
+static bool report_primary(struct postgres_driver *p, const struct probe *found,
+			   const struct database_call *call, struct err *err)
+{
+	const char *const values[] = { found->server, found->value };
+
+	clear_result(p);
+	if (pq->PQsendQueryParams(p->connection.db, SUPERSEDE_SQL, 2, NULL, values, NULL, NULL, 0))
+		return await_outcome(p, call, err) == DATABASE_ANSWERED;
+	err_set(err, 0, "cannot report another primary to the server");
+	return false;
+}
+
+static bool is_woken(const struct database_call *call)
+{
+	struct pollfd wake = { .fd = call->wake_fd, .events = POLLIN };
+
+	return poll(&wake, 1, 0) > 0;
+}
+
+/* Probe the other servers, and then send a request that lets the connected server take over. */
+static enum database_outcome probe_and_send(struct postgres_driver *p,
+					    const struct database_call *call, struct err *err)
+{
+	const struct postgres_connection *c = &p->connection;
+	enum database_outcome outcome;
+
+	for (size_t i = 1; i < c->server_count; i++) {
+		struct database_call attempt = *call;
+		uint64_t start_ms = clock_now_ms();
+		struct probe found;
+
+		/* One share of the time is left for the request. */
+		attempt.deadline_ms =
+			probe_deadline_ms(c, call->deadline_ms, c->server_count - i + 1);
+		probe_server(c, i, TIMELINE_SQL, &attempt, &found);
+		if (found.value[0] != '\0') {
+			if (!report_primary(p, &found, call, err))
+				return DATABASE_UNREACHABLE;
+		} else if (attempt.deadline_ms < start_ms + PROBE_MIN_MS || is_woken(call)) {
+			err_set(err, 0, "no time was left to check for another primary");
+			return DATABASE_BUSY;
+		}
+	}
+	p->has_probed = true;
+	outcome = send_request(p, call, err);
+	p->has_probed = false;
+	return outcome;
+}
+
+int postgres_driver_check_primaries(const char *url, uint64_t timeout_ms, struct err *err)
+{
+	uint64_t deadline_ms = clock_now_ms() + timeout_ms;
+	struct postgres_connection c = { .url = NULL };
+	struct probe first = { .value = "" }, found;
+	size_t count;
+	int r = 0;
+
+	if (pq_library_check_address(url, err) < 0)
+		return 0;
+	c.url = mem_copy(url, strlen(url));
+	count = postgres_connection_count_servers(&c);
+	for (size_t i = 0; count > 1 && i < count && r == 0; i++) {
+		struct database_call call = { .wake_fd = -1 };
+
+		call.deadline_ms = probe_deadline_ms(&c, deadline_ms, count - i);
+		/* The start time, in microseconds, tells two servers from two names of one. */
+		probe_server(&c, i, START_TIME_SQL, &call, &found);
+		if (first.value[0] == '\0')
+			first = found;
+		else if (found.value[0] != '\0' && strcmp(found.value, first.value) != 0)
+			r = err_set(err, -EEXIST,
+				    "both %s and %s accept writes, so locks may be granted twice; "
+				    "hint: shut down the former primary, or make it a standby",
+				    first.server, found.server);
+	}
+	postgres_connection_release(&c);
+	return r;
+}
+
 /* --- The interface. */
 
 static enum database_outcome decode_reply(struct postgres_driver *p,
@@ -292,6 +435,8 @@ static enum database_outcome call_server(struct database_driver *d,
 		p->sets_isolation = true;
 		outcome = send_request(p, call, err);
 	}
+	if (outcome == DATABASE_UNUSABLE && has_sqlstate(p, "HF001"))
+		outcome = probe_and_send(p, call, err);
 	if (outcome == DATABASE_ANSWERED)
 		return decode_reply(p, reply_out, err);
 	if (outcome == DATABASE_INTERRUPTED || outcome == DATABASE_UNREACHABLE)

@@ -5,6 +5,8 @@
 #ifndef CLIENT_POSTGRES_POSTGRES_DRIVER_H
 #define CLIENT_POSTGRES_POSTGRES_DRIVER_H
 
+#include <stdint.h>
+
 #include "base/err.h"
 #include "client/database/driver.h"
 
@@ -16,6 +18,13 @@ extern const char postgres_schema_sql[];
  * server. Return 0, -EINVAL if the URL is malformed, or -ELIBACC if libpq is not installed.
  */
 int postgres_driver_open(struct database_driver **out, const char *url, struct err *err)
+	__attribute__((warn_unused_result));
+
+/*
+ * Ask each server of a URL whether it accepts writes, without touching any store. Return -EEXIST if
+ * two different servers do, and otherwise 0, also if the URL is malformed or no server responds.
+ */
+int postgres_driver_check_primaries(const char *url, uint64_t timeout_ms, struct err *err)
 	__attribute__((warn_unused_result));
 
 #endif

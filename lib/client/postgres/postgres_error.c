@@ -21,6 +21,9 @@ enum {
 #define HINT_CONNECTIONS "raise the limit on connections, or connect through PgBouncer"
 #define HINT_TLS "check the URL's parameters sslrootcert, sslcert and sslkey"
 #define HINT_DATABASE "create the database, or name an existing one: postgres://HOST/DATABASE"
+#define HINT_SUPERSEDED \
+	"shut it down; to use it anyway, stop the other server and run " \
+	"'UPDATE holdfast.head SET superseded_by = NULL' here"
 
 struct rule {
 	const char *sqlstate; /* a prefix, such as a class; NULL: match the text */
@@ -37,6 +40,7 @@ static const struct rule rules[] = {
 	  "an administrator can create the store and grant access to it; see 'paxosctl schema'" },
 	{ "3D000", NULL, DATABASE_UNUSABLE, HINT_DATABASE },
 	{ "25006", NULL, DATABASE_UNREACHABLE, HINT_PRIMARY },
+	{ "HF002", NULL, DATABASE_UNREACHABLE, HINT_SUPERSEDED },
 	{ "53100", NULL, DATABASE_FULL, "free some disk space on the database server" },
 	{ "53200", NULL, DATABASE_FULL, NULL },
 	{ "53300", NULL, DATABASE_BUSY, HINT_CONNECTIONS },

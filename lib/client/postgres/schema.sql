@@ -11,8 +11,8 @@
 --     GRANT SELECT, INSERT, UPDATE, DELETE ON ALL TABLES IN SCHEMA holdfast TO app;
 --     GRANT EXECUTE ON ALL FUNCTIONS IN SCHEMA holdfast TO app;
 --
--- Clients call only holdfast.request_v1, which is at the end. docs/PROTOCOLS.md in the holdfast
--- source describes its requests and replies. Error numbers are those of enum kv_error.
+-- Clients call only holdfast.supersede and holdfast.request_v1. docs/PROTOCOLS.md in the holdfast
+-- source describes the requests and replies. Error numbers are those of enum kv_error.
 --
 -- Writes are serialized by locking the single row of holdfast.head. Reads take no lock: they run in
 -- STABLE functions, whose queries all see the same snapshot. Most sessions make only a few
@@ -42,6 +42,7 @@ CREATE TABLE holdfast.head (
     next_expiry     timestamptz NOT NULL DEFAULT 'infinity', -- no lease has an earlier deadline
     failover_wait_s bigint NOT NULL DEFAULT 60,
     recovery_end    timestamptz NOT NULL DEFAULT '-infinity',
+    superseded_by   text, -- a later primary; while this is set, all requests are refused
     -- The server that served the last write. These columns are null before the first request.
     started_at      timestamptz,
     location        text,
@@ -800,6 +801,34 @@ BEGIN
     RETURN (h.timeline = holdfast.timeline() AND h.standby_seen_at IS NULL) IS TRUE;
 END $$;
 
+-- Refuse all further requests if another server of this cluster accepts writes on a later timeline.
+-- If superseded_by is cleared, the next request takes over and starts a recovery period.
+CREATE FUNCTION holdfast.supersede(server text, its_timeline text) RETURNS void
+LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp AS $$
+DECLARE
+    own text := holdfast.timeline();
+BEGIN
+    IF split_part(its_timeline, '/', 1) = split_part(own, '/', 1)
+       AND its_timeline COLLATE "C" > own THEN
+        UPDATE holdfast.head SET superseded_by = server, started_at = '-infinity', has_synced = false;
+        -- The synchronous standby may be the very server that was promoted.
+        PERFORM set_config('synchronous_commit', 'local', true);
+    END IF;
+END $$;
+
+-- Raise an error if this server must not take over, or not before the client has probed the others.
+CREATE FUNCTION holdfast.check_take_over(h holdfast.head, must_probe boolean) RETURNS void
+LANGUAGE plpgsql AS $$
+BEGIN
+    IF h.superseded_by IS NOT NULL THEN
+        RAISE SQLSTATE 'HF002' USING
+            MESSAGE = format('this server is a former primary, superseded by %s', h.superseded_by);
+    ELSIF must_probe THEN
+        RAISE SQLSTATE 'HF001' USING
+            MESSAGE = 'the store is new on this server or was restarted; checking for another primary';
+    END IF;
+END $$;
+
 -- Adopt the store on first use, or after a restart, a failover or a restore. The revision leaps to
 -- the time in microseconds, which is above every revision that may have been lost.
 CREATE FUNCTION holdfast.take_over(h holdfast.head, seen bigint, clock timestamptz)
@@ -1088,7 +1117,7 @@ BEGIN
 END $$;
 
 -- Lock head, do the upkeep, and answer a request.
-CREATE FUNCTION holdfast.serve_locked(request bytea[]) RETURNS bytea[]
+CREATE FUNCTION holdfast.serve_locked(request bytea[], must_probe boolean) RETURNS bytea[]
 LANGUAGE plpgsql AS $$
 DECLARE
     clock timestamptz;
@@ -1099,6 +1128,7 @@ BEGIN
     SELECT * INTO STRICT h FROM holdfast.head FOR UPDATE;
     clock := clock_timestamp(); -- after the wait for the lock
     IF NOT holdfast.is_current(h, request[1]) THEN
+        PERFORM holdfast.check_take_over(h, must_probe);
         h := holdfast.take_over(h, holdfast.number(request[1]), clock);
     END IF;
     IF holdfast.has_unrecorded_standby(h, clock) THEN
@@ -1118,7 +1148,8 @@ BEGIN
     -- makes a concurrent request fail and retry instead of acting on an outdated snapshot.
     UPDATE holdfast.head
     SET (revision, compacted, trimmed, milestones, since_milestone, next_expiry, failover_wait_s,
-         recovery_end, started_at, location, timeline, has_synced, standby_seen_at) = ROW(h.*);
+         recovery_end, superseded_by, started_at, location, timeline, has_synced,
+         standby_seen_at) = ROW(h.*);
     -- This lasts until the commit, unlike a SET clause.
     IF current_setting('synchronous_commit') NOT IN ('on', 'remote_apply') THEN
         PERFORM set_config('synchronous_commit', 'on', true);
@@ -1127,11 +1158,12 @@ BEGIN
 END $$;
 
 -- Answer the request SEEN VERB ARGUMENTS... with STATUS REVISION RESULTS...
+-- A client sets must_probe if it knows other servers and has not just probed them.
 --
 -- The settings make each statement use its index, whatever the statistics say, and be planned only
 -- once in a session. Unlike a bitmap scan, an index scan marks dead entries, so that later scans
 -- skip them. The high cost of the sorts and scans that remain would otherwise trigger JIT.
-CREATE FUNCTION holdfast.request_v1(request bytea[]) RETURNS bytea[]
+CREATE FUNCTION holdfast.request_v1(request bytea[], must_probe boolean DEFAULT false) RETURNS bytea[]
 LANGUAGE plpgsql
 SET search_path = pg_catalog, pg_temp
 SET plan_cache_mode = force_generic_plan
@@ -1152,7 +1184,7 @@ BEGIN
     IF request[2] IN ('run', 'watch', 'remaining', 'inspect') THEN
         reply := holdfast.serve_unlocked(request);
     END IF;
-    RETURN coalesce(reply, holdfast.serve_locked(request));
+    RETURN coalesce(reply, holdfast.serve_locked(request, must_probe));
 END $$;
 
 COMMIT;
