@@ -43,10 +43,11 @@ enum exit_code common_open_cluster(const struct paxosctl_options *c, struct endp
 		r = store_open_servers_with(out, store_options_settings(&c->store, choice.url),
 					    &err);
 	else if (r == 0)
-		r = err_set(&err, -EINVAL,
-			    "store %s: this command requires a server such as "
-			    "http://HOST:2379",
-			    choice.url);
+		r = err_set(
+			&err, -EINVAL,
+			"store %s: this command requires a server such as "
+			"http://HOST:2379; hint: to check any kind of store, use 'paxosctl health'",
+			choice.url);
 	if (r < 0)
 		log_error("%s", err.text);
 	else if (choice.cluster != 0)

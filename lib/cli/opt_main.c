@@ -132,18 +132,29 @@ static const struct opt_verb *verb_with(const struct opt_tool *tool, const char 
 	return NULL;
 }
 
+/* Return the first verb among the arguments that follow an option, or NULL. */
+static const struct opt_verb *misplaced_verb(const struct opt_tool *tool, int argc, char **argv)
+{
+	const struct opt_verb *verb = NULL;
+
+	for (int i = 1; i < argc && verb == NULL && strcmp(argv[i], "--") != 0; i++)
+		verb = find_verb(tool, argv[i]);
+	return verb;
+}
+
 /* Report a missing or unknown verb. */
 static enum exit_code refuse_verb(const struct opt_tool *tool, int argc, char **argv)
 {
 	const char *near = argc == 0 ? NULL : opt_nearest_verb(tool, span_str(argv[0]));
 	const struct opt_verb *with =
 		argc == 0 || argv[0][0] != '-' ? NULL : verb_with(tool, argv[0]);
+	const struct opt_verb *typed = with == NULL ? NULL : misplaced_verb(tool, argc, argv);
 
 	if (argc == 0)
 		log_error("missing verb (see %s --help)", tool->name);
 	else if (with != NULL)
 		log_error("%s: the verb comes first, as in: %s %s %s (see %s --help)", argv[0],
-			  tool->name, with->name, argv[0], tool->name);
+			  tool->name, (typed == NULL ? with : typed)->name, argv[0], tool->name);
 	else if (argv[0][0] == '-')
 		log_error("%s: the verb must precede all options (see %s --help)", argv[0],
 			  tool->name);
