@@ -56,6 +56,7 @@ struct run_context {
 	struct request_record record;
 	struct lease lease;
 	const char *result_name; /* the "result" field of --status-fd */
+	bool is_claim_lost; /* the lease has ended, and the user has been warned */
 	bool is_part; /* the replayed output was truncated */
 	unsigned code; /* the command's exit status */
 };
@@ -99,16 +100,58 @@ static uint64_t fingerprint(char *const *argv, const char *match)
 	return print;
 }
 
+/*
+ * Repeat a claim that a failover has lost, so that no other call starts the command after the
+ * recovery period. Only a lease for keys is granted during that period. Return STORE_REFUSED if the
+ * key is no longer ours.
+ */
+static enum store_result restore_claim(struct run_context *r)
+{
+	enum store_result result;
+	bool is_ours = false;
+	struct lease lease;
+	struct err err;
+
+	store_own_leases(r->store, STORE_KEYS);
+	result = lease_grant(&lease, r->store, r->lease.ttl_s, &err);
+	store_own_leases(r->store, STORE_NOBODY);
+	if (result == STORE_DONE)
+		result = request_record_restore(&r->record, &lease, &is_ours);
+	if (result != STORE_DONE)
+		return result;
+	if (!is_ours)
+		return STORE_REFUSED; /* the new lease has no keys, and expires */
+	r->lease = lease;
+	log_warning("%s: a failover or restart of the store lost the claim on this run; "
+		    "it has been restored",
+		    r->key);
+	return STORE_DONE;
+}
+
 static uint64_t renew_lease(void *arg)
 {
 	struct run_context *r = arg;
+	enum store_result result;
 	struct err err;
 
 	crash_if_requested(r, CRASH_RUNNING);
 	/* The command continues if the lease is lost. Storing the result detects a takeover. */
-	if (lease_renew_if_due(&r->lease, &err) == STORE_REFUSED)
+	if (r->is_claim_lost)
 		return UINT64_MAX;
-	return lease_due_ms(&r->lease) + 1;
+	result = lease_renew_if_due(&r->lease, &err);
+	if (result == STORE_REFUSED && store_recovery_ms(r->store) > 0) {
+		err_set(&err, 0, "the store is recovering from a failover or restart");
+		result = restore_claim(r);
+		if (result != STORE_DONE && result != STORE_REFUSED)
+			return RETRY_MS;
+	}
+	if (result != STORE_REFUSED)
+		return lease_due_ms(&r->lease) + 1;
+	r->is_claim_lost = true;
+	log_warning("%s: the claim on this run was lost: %s; the command continues, but another "
+		    "call may run it at the same time",
+		    r->key, err.text);
+	return UINT64_MAX;
 }
 
 /* Format an age in one rounded unit, such as "23h". */
@@ -204,8 +247,8 @@ static enum exit_code finish(struct run_context *r, const struct child_result *r
 	}
 	if (code == EXIT_YES)
 		return (enum exit_code)result->code;
-	log_error("%s: the command exited with status %u, but the result could not be stored",
-		  r->key, result->code);
+	log_error("%s: the command exited with status %u, but the result could not be stored%s",
+		  r->key, result->code, code == EXIT_NO ? ": the claim on this run was lost" : "");
 	return EXIT_UNKNOWN;
 }
 
@@ -259,6 +302,7 @@ static enum exit_code attempt(struct run_context *r, struct child_result *result
 
 	if (code != EXIT_YES || !is_ours)
 		return code == EXIT_YES ? EXIT_RETRY : code;
+	r->is_claim_lost = false;
 	crash_if_requested(r, CRASH_CLAIMED);
 	buf_release(&r->record.out);
 	buf_release(&r->record.err);

@@ -256,12 +256,24 @@ static void set_where(struct request_record *r)
 	(void)snprintf(r->where, sizeof(r->where), "%s:%ld", host, (long)getpid());
 }
 
+static enum store_result commit_claim(struct request_record *r, const struct expected *expected,
+				      bool *is_ours)
+{
+	struct kv_program p = { 0 };
+
+	kv_program_add_op(&p, (struct kv_op){ .type = KV_OP_TXN });
+	add_put(&p, &r->key, span_str(expected->line), 0);
+	add_put(&p, &r->run_key, SPAN_LITERAL("1"), expected->lease);
+	add_delete(&p, &r->out_key);
+	add_delete(&p, &r->err_key);
+	return commit(r, &p, expected, is_ours);
+}
+
 enum store_result request_record_start(struct request_record *r, uint64_t print,
 				       const struct lease *lease, bool *is_ours)
 {
 	struct expected expected = { .lease = lease->id };
 	uint64_t old_lease = r->lease;
-	struct kv_program p = { 0 };
 	enum store_result result;
 
 	r->state = REQUEST_RUNNING;
@@ -272,12 +284,7 @@ enum store_result request_record_start(struct request_record *r, uint64_t print,
 	set_where(r);
 	r->time_s = clock_wall_ms() / 1000;
 	write_line(expected.line, r);
-	kv_program_add_op(&p, (struct kv_op){ .type = KV_OP_TXN });
-	add_put(&p, &r->key, span_str(expected.line), 0);
-	add_put(&p, &r->run_key, SPAN_LITERAL("1"), lease->id);
-	add_delete(&p, &r->out_key);
-	add_delete(&p, &r->err_key);
-	result = commit(r, &p, &expected, is_ours);
+	result = commit_claim(r, &expected, is_ours);
 	if (result == STORE_DONE && *is_ours)
 		end_lease(r, old_lease);
 	return result;
@@ -313,6 +320,31 @@ static bool adopt_after_failover(struct request_record *r)
 		return false;
 	r->revision = stored;
 	return true;
+}
+
+/* After a commit whose condition failed, adopt a claim whose acknowledgment was lost. */
+static bool adopt_own_claim(struct request_record *r, const struct expected *expected)
+{
+	const struct kv_item *key = item_of(r, 1);
+
+	if (key == NULL || !span_equal(key->value, span_str(expected->line)))
+		return false;
+	r->revision = key->mod_revision;
+	return true;
+}
+
+enum store_result request_record_restore(struct request_record *r, const struct lease *lease,
+					 bool *is_ours)
+{
+	struct expected expected = { .lease = lease->id };
+	enum store_result result;
+
+	write_line(expected.line, r);
+	result = commit_claim(r, &expected, is_ours);
+	if (result == STORE_DONE && !*is_ours &&
+	    (adopt_own_claim(r, &expected) || adopt_after_failover(r)))
+		result = commit_claim(r, &expected, is_ours);
+	return result;
 }
 
 enum store_result request_record_finish(struct request_record *r, enum request_state state,

@@ -96,6 +96,14 @@ enum store_result request_record_start(struct request_record *r, uint64_t print,
 				       const struct lease *lease, bool *is_ours);
 
 /*
+ * Repeat the claim under a new lease, after a failover has lost it. This works only during the
+ * recovery period. On STORE_DONE, *is_ours is false if that period is over, or if another process
+ * has changed the record since the failover.
+ */
+enum store_result request_record_restore(struct request_record *r, const struct lease *lease,
+					 bool *is_ours);
+
+/*
  * Finish the claimed run as REQUEST_DONE or REQUEST_FAILED, and store r->code, r->is_cut, r->out
  * and r->err. The record expires after kept_s seconds (0: never). On STORE_DONE, *is_ours is false
  * if another process has taken over the key.
