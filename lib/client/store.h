@@ -191,8 +191,8 @@ enum store_result store_inspect(struct store *s, struct store_info *out, struct 
 enum store_result store_set_failover_wait(struct store *s, uint64_t wait_s, struct err *err);
 
 /*
- * Return the time left in the recovery period for which a request has failed with
- * STORE_UNAVAILABLE, or 0 if there is none. The store is not contacted.
+ * Return the time left in the recovery period that a refusal (STORE_UNAVAILABLE), a program or a
+ * renewal has revealed, or 0 if there is none. The store is not contacted.
  */
 uint64_t store_recovery_ms(const struct store *s);
 

@@ -224,8 +224,8 @@ static enum store_result accept_reply(struct database_client *c, struct database
 		break;
 	}
 	err_set(err, 0,
-		"store %s: %.*s; hint: change the server's configuration, or add "
-		"?accept_data_loss=yes to the URL",
+		"store %s: %.*s; to use the server anyway, add ?accept_data_loss=yes to the URL, "
+		"and expect no lock to be granted for 60 s after it starts or loses keys",
 		c->driver->name, (int)reply->reason.len, reply->reason.data);
 	return STORE_UNAVAILABLE;
 }

@@ -45,6 +45,14 @@ static bool read_flag(struct database_reply *r)
 	return database_reply_number(r, 1) == 1;
 }
 
+void database_reply_recovery(struct database_reply *r)
+{
+	if (r->rest.count == 0)
+		return;
+	require(r, span_equal(read_field(r, SIZE_MAX), SPAN_LITERAL("recovering")));
+	r->recovery_ms = database_reply_number(r, TIME_MAX);
+}
+
 bool database_reply_is_complete(const struct database_reply *r)
 {
 	return !r->is_malformed && r->rest.count == 0;

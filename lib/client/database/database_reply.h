@@ -41,6 +41,9 @@ struct database_reply {
  */
 bool database_reply_begin(struct database_reply *r, struct database_fields fields);
 
+/* Read the notice that may follow the results of run and renew into r->recovery_ms. */
+void database_reply_recovery(struct database_reply *r);
+
 /* Return whether all fields have been read, and were valid. */
 bool database_reply_is_complete(const struct database_reply *r);
 

@@ -43,6 +43,18 @@ static enum store_result send_command(struct database_client *c, enum database_e
 	return database_client_finish(c, database_client_send(c, effect, err), err);
 }
 
+/* Finish a request whose results may be followed by the notice of a recovery period. */
+static enum store_result finish_with_notice(struct database_client *c, enum store_result result,
+					    struct err *err)
+{
+	if (result != STORE_DONE)
+		return result;
+	database_reply_recovery(&c->reply);
+	if (c->reply.recovery_ms > 0)
+		c->store.recovery_end_ms = c->answered_ms + c->reply.recovery_ms;
+	return database_client_finish(c, result, err);
+}
+
 /* --- Programs. */
 
 static enum database_effect effect_of(const struct kv_program *program)
@@ -71,7 +83,7 @@ static enum store_result run(struct store *s, const struct kv_program *program,
 	reply->revision = c->reply.revision;
 	if (result == STORE_DONE)
 		database_reply_program(&c->reply, &linked, reply);
-	return database_client_finish(c, result, err);
+	return finish_with_notice(c, result, err);
 }
 
 static enum store_result compact(struct store *s, uint64_t revision, struct err *err)
@@ -139,7 +151,7 @@ static enum store_result renew_lease(struct store *s, uint64_t lease, uint64_t *
 
 	if (result == STORE_DONE)
 		*ttl_s_out = database_reply_number(&c->reply, LIMIT_LEASE_S);
-	return database_client_finish(c, result, err);
+	return finish_with_notice(c, result, err);
 }
 
 static enum store_result revoke_lease(struct store *s, uint64_t lease, struct err *err)

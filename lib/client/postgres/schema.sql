@@ -1057,10 +1057,14 @@ END $$;
 
 ---- Requests
 
--- Insert the REVISION into an answer.
-CREATE FUNCTION holdfast.reply(h holdfast.head, answer bytea[]) RETURNS bytea[]
+-- Insert the REVISION into an answer, and append the notice of a recovery period.
+CREATE FUNCTION holdfast.reply(h holdfast.head, verb bytea, answer bytea[], clock timestamptz)
+RETURNS bytea[]
 LANGUAGE plpgsql IMMUTABLE STRICT AS $$
 BEGIN
+    IF clock < h.recovery_end AND answer[1] = 'ok' AND verb IN ('run', 'renew') THEN
+        answer := array_cat(answer, holdfast.recovering(h, clock));
+    END IF;
     RETURN array_cat(ARRAY[answer[1], holdfast.field(h.revision)], answer[2:]);
 END $$;
 
@@ -1094,7 +1098,8 @@ BEGIN
             RETURN NULL;
         END IF;
     END IF;
-    RETURN holdfast.reply(h, holdfast.read(h, request[2], request[3:], clock, NULL));
+    RETURN holdfast.reply(h, request[2], holdfast.read(h, request[2], request[3:], clock, NULL),
+                          clock);
 END $$;
 
 -- Run any verb while head is locked.
@@ -1154,7 +1159,7 @@ BEGIN
     IF current_setting('synchronous_commit') NOT IN ('on', 'remote_apply') THEN
         PERFORM set_config('synchronous_commit', 'on', true);
     END IF;
-    RETURN holdfast.reply(h, outcome.answer);
+    RETURN holdfast.reply(h, request[2], outcome.answer, clock);
 END $$;
 
 -- Answer the request SEEN VERB ARGUMENTS... with STATUS REVISION RESULTS...

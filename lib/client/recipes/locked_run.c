@@ -330,6 +330,8 @@ static void run(struct run_context *h)
 	result->end = ended.end == SUPERVISOR_DONE      ? LOCKED_RUN_RAN
 		      : ended.end == SUPERVISOR_NOT_RUN ? LOCKED_RUN_NOT_RUN
 							: LOCKED_RUN_LOST;
+	if (result->end == LOCKED_RUN_LOST && store_recovery_ms(h->store) > 0)
+		err_set(&result->err, 0, "the store is recovering from a failover or restart");
 }
 
 static void release_lock(struct run_context *h)

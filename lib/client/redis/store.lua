@@ -959,7 +959,11 @@ local function check_server()
 	end
 	local reason = not accepts_data_loss and dangers()[1]
 	if reason then
-		refuse('unsafe', reason)
+		local remedy = can_evict() and 'CONFIG SET maxmemory-policy noeviction' or
+			'CONFIG SET appendonly yes, CONFIG SET appendfsync always'
+		refuse('unsafe', reason .. '; hint: on the running server, run ' .. remedy ..
+			' and CONFIG REWRITE' .. (has_aof() and '' or
+			' (a restart to turn on appendonly erases the existing data)'))
 	end
 end
 
@@ -1292,6 +1296,9 @@ local function execute(verb)
 				apply()
 			end
 			reply[2] = text(head.revision)
+			if (verb == verbs.run or verb == verbs.renew) and recovery_ms() > 0 then
+				append(reply, 'recovering', text(recovery_ms()))
+			end
 			return refusal or reply
 		end
 		end_leases(overdue, OVERDUE_MAX)

@@ -233,7 +233,7 @@ critical()
 	postgres_expect 'recovering *' grant 3 600 lock
 	postgres_expect 'recovering *' grant 3 600 plain
 	postgres_expect 'recovering *' run put a v 0 '' put entry v 2 ''
-	postgres_expect 'ok 500' renew 2
+	postgres_expect 'ok 500 recovering *' renew 2
 	postgres_expect ok revoke 2
 	postgres_expect ok grant 3 600 keys
 	postgres_expect 'ok *' run put result v 3 '' put held changed 1 ''

@@ -197,7 +197,7 @@ contend_after_failover()
 	assert_reply 'recovering *' grant 3 600 lock
 	assert_reply 'recovering *' grant 3 600 plain
 	assert_reply 'recovering *' run put a v 0 '' put entry v 2 ''
-	assert_reply 'ok 600' renew 2
+	assert_reply 'ok 600 recovering *' renew 2
 	assert_reply ok revoke 2
 	assert_reply ok grant 3 600 keys
 	assert_reply 'ok *' run put result v 3 '' put held changed 1 ''
@@ -268,6 +268,8 @@ contend_after_failover()
 	run_tool paxosctl put -s "$STORE" -t 60s key value
 	[ "$status" != 0 ]
 	assert_stderr_has 'appendonly is no'
+	assert_stderr_has 'CONFIG SET appendonly yes, CONFIG SET appendfsync always and'
+	assert_stderr_has 'for 60 s after it starts or loses keys'
 	[ "$(redis_cli primary dbsize)" = 0 ]
 }
 
@@ -349,8 +351,8 @@ is_empty()
 		redis_cli primary del "$name"
 		assert_reply 'unsafe *evicted or deleted' renew 1
 		ACCEPTS=1 assert_reply 'recovering *' grant 2 60 lock
-		assert_reply 'ok * 0 0 0' run range a z 0 0 0 0 '' 0 0 0 0
-		assert_reply 'ok 0' renew 1
+		assert_reply 'ok * 0 0 0 recovering *' run range a z 0 0 0 0 '' 0 0 0 0
+		assert_reply 'ok 0 recovering *' renew 1
 		[ "$(head_field revision)" -gt "$before" ]
 	done
 }

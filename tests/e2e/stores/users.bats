@@ -132,6 +132,60 @@ basics()
 	[ "$(cat known.replay lost.replay)" = $'result\nresult' ]
 }
 
+# Make the store forget all keys and leases, and start a long recovery period, in one step.
+forget_postgres()
+{
+	postgres_sql "BEGIN; UPDATE holdfast.head SET recovery_end = now() + '1 h';
+		DELETE FROM holdfast.keys; DELETE FROM holdfast.leases; COMMIT"
+}
+
+forget_redis()
+{
+	redis_cli primary flushall
+}
+
+check_forgotten_users()
+{
+	use "$1"
+	run -0 dcount next -t 60s invoice
+	[ "$output" = 1 ]
+	mkfifo wake
+	job=(sh -c 'echo >>runs; read -r x <wake; echo result')
+	dlock -t 60s -T 12s lock -- sh -c 'touch held; exec tail -f /dev/null' 2>dlock.err 3>&- &
+	holder=$!
+	once -t 60s --lost-after 12s job -- "${job[@]}" 2>once.err 3>&- &
+	runner=$!
+	wait_until 60 test -e runs -a -e held
+	"forget_$1"
+
+	run -0 --separate-stderr dcount next -t 60s invoice
+	[[ $output = 1 && $stderr = *'numbers may repeat'* ]]
+	wait_until 60 grep -q 'it has been restored' once.err
+	run -75 --separate-stderr once -t 60s job -- "${job[@]}"
+	[[ $stderr = *running* ]]
+	echo >wake
+	wait "$runner"
+	[ "$(once -t 60s job -- "${job[@]}")" = result ]
+	wait "$holder" || result=$?
+	[ "$result" = 121 ]
+	grep -q 'lock was lost.*failover' dlock.err
+}
+
+@test "users: if PostgreSQL forgets them, once restores its claim, and dcount and dlock say so" {
+	check_forgotten_users postgres
+}
+
+@test "users: if Redis forgets them, once restores its claim, and dcount and dlock say so" {
+	check_forgotten_users redis
+}
+
+@test "users: paxosctl points to health" {
+	run -64 paxosctl -s redis://db health
+	[[ $output = *'as in: paxosctl health -s'* ]]
+	run ! paxosctl status -s postgres://db/app
+	[[ $output = *"'paxosctl health'"* ]]
+}
+
 # replicate sync|async
 replicate()
 {

@@ -31,6 +31,7 @@ static void decode_program(struct database_reply r)
 	fuzz_require(kv_program_check(&program) == KV_OK);
 	kv_reply_init(&reply);
 	database_reply_program(&r, &program, &reply);
+	database_reply_recovery(&r);
 	for (size_t i = 0; database_reply_is_complete(&r) && i < reply.result_count; i++) {
 		const struct kv_result *result = &reply.results[i];
 
