@@ -105,6 +105,7 @@ static enum exit_code acquire(const void *given, struct opt_operands operands, s
 					.command = "acquire",
 					.ttl_s = WAITER_TTL_S,
 					.is_ttl_default = true,
+					.is_renewed_by_token = true,
 					.is_try = c->is_try };
 	struct lock_attempt attempt = { .options = options,
 					.wait_ms = c->is_try ? 0 : c->wait_ms,
@@ -147,7 +148,7 @@ static enum exit_code acquire(const void *given, struct opt_operands operands, s
 static enum exit_code renew_or_release(const struct acquire_config *c, struct opt_operands operands,
 				       bool is_release)
 {
-	uint64_t token, lease = 0, ttl_s = 1;
+	uint64_t token, lease = 0;
 	struct store *s = NULL;
 	enum store_result result;
 	enum exit_code code;
@@ -158,11 +159,12 @@ static enum exit_code renew_or_release(const struct acquire_config *c, struct op
 	code = store_open_or_log(&s, &c->store, STORE_DEFAULT_LOCAL);
 	if (code == EXIT_YES)
 		code = find_lease(s, operands.items[0], token, &lease);
-	if (code == EXIT_YES) {
-		result = is_release ? store_lease_revoke(s, lease, &err)
-				    : store_lease_renew(s, lease, &ttl_s, &err);
+	if (code == EXIT_YES && !is_release) {
+		code = common_confirm_lease(s, lease, true);
+	} else if (code == EXIT_YES) {
+		result = store_lease_revoke(s, lease, &err);
 		/* The lease may have expired since it was looked up. */
-		code = result == STORE_REFUSED || ttl_s == 0 ? EXIT_NO : store_report(result, &err);
+		code = result == STORE_REFUSED ? EXIT_NO : store_report(result, &err);
 	}
 	store_free(s);
 	return code;

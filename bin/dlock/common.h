@@ -47,4 +47,10 @@ bool common_check_names(const char *name, const struct opt_texts *also);
 /* Parse a fencing token, from 1 to INT64_MAX. Log an error and return false if text is invalid. */
 bool common_parse_token(const char *text, uint64_t *out);
 
+/*
+ * Confirm that a holder's lease is valid, and renew it if renews is set. Return EXIT_NO if it is
+ * not, and EXIT_RETRY if the store cannot tell because of a failover. Errors are logged.
+ */
+enum exit_code common_confirm_lease(struct store *s, uint64_t lease, bool renews);
+
 #endif

@@ -75,7 +75,7 @@ static enum exit_code run_query(const struct query_config *c, const struct query
 		if ((q->holders_only && !entries[i].is_holder) ||
 		    (q->token != 0 && entries[i].token != q->token))
 			continue;
-		code = EXIT_YES;
+		code = q->token == 0 ? EXIT_YES : common_confirm_lease(s, entries[i].lease, false);
 		if (out != NULL)
 			print(c, &entries[i], out);
 	}

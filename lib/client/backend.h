@@ -28,6 +28,9 @@ struct store_backend {
 	enum store_result (*inspect)(struct store *s, struct store_info *out, struct err *err);
 	/* NULL if the store needs no recovery period. */
 	enum store_result (*set_failover_wait)(struct store *s, uint64_t wait_s, struct err *err);
+	/* Required if set_failover_wait is set. */
+	enum store_result (*lease_confirm)(struct store *s, uint64_t lease, bool renews,
+					   bool *is_held_out, struct err *err);
 	enum store_result (*watch_open)(struct store *s, const struct store_watch_options *options,
 					struct store_watch **out, struct err *err);
 	enum store_result (*watch_next)(struct store_watch *w, uint64_t timeout_ms,

@@ -178,6 +178,20 @@ enum store_result store_lease_renew(struct store *s, uint64_t lease, uint64_t *t
 	return s->backend->lease_renew(s, lease, ttl_s_out, err);
 }
 
+enum store_result store_lease_confirm(struct store *s, uint64_t lease, bool renews,
+				      bool *is_held_out, struct err *err)
+{
+	enum store_result result = STORE_DONE;
+	uint64_t ttl_s = 1;
+
+	if (s->backend->lease_confirm != NULL)
+		return s->backend->lease_confirm(s, lease, renews, is_held_out, err);
+	if (renews)
+		result = store_lease_renew(s, lease, &ttl_s, err);
+	*is_held_out = result == STORE_DONE && ttl_s > 0;
+	return result == STORE_REFUSED ? STORE_DONE : result;
+}
+
 enum store_result store_lease_revoke(struct store *s, uint64_t lease, struct err *err)
 {
 	return s->backend->lease_revoke(s, lease, err);

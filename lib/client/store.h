@@ -115,6 +115,7 @@ enum store_result store_lease_grant(struct store *s, uint64_t *ttl_s, uint64_t *
 enum store_owner {
 	STORE_NOBODY, /* the default: the lease ends only by expiry or revocation */
 	STORE_KEYS, /* the keys written next; the grant is deferred until that write */
+	STORE_HOLDER, /* like STORE_KEYS, for a held lock: the failover wait limits the TTL */
 	STORE_HOST, /* this host: the lease outlives the process */
 	STORE_PROCESS /* this process and those that share its store_set_liveness descriptor */
 };
@@ -131,6 +132,17 @@ void store_set_liveness(struct store *s, int fd);
 /* Renew a lease. *ttl_s_out is its new TTL in seconds, or 0 if the lease does not exist. */
 enum store_result store_lease_renew(struct store *s, uint64_t lease, uint64_t *ttl_s_out,
 				    struct err *err);
+
+/*
+ * Confirm that the lease of a lock has not lapsed, and renew it if renews is set. This is for a
+ * caller that has just read the lease's key, but has no deadline of its own.
+ *
+ * *is_held_out is false if the lease is gone. A failover can bring back an expired lease, so one
+ * that is past its deadline in a recovery period gives STORE_UNAVAILABLE; see store_recovery_ms. A
+ * renewal for longer than the failover wait gives STORE_REFUSED.
+ */
+enum store_result store_lease_confirm(struct store *s, uint64_t lease, bool renews,
+				      bool *is_held_out, struct err *err);
 
 /*
  * Revoke a lease and delete its keys. Return STORE_REFUSED if the lease does not exist, which can
@@ -173,6 +185,9 @@ struct store_info {
 	bool can_lose_writes; /* a crash or failover can lose an acknowledged write */
 	uint64_t failover_wait_s; /* 0: the store needs no recovery period */
 	uint64_t recovery_ms; /* time left in the current recovery period */
+	/* Positions in the server's log: its end, and how far all known replicas have it. */
+	uint64_t written, replicated;
+	bool knows_replicated; /* false: the server cannot tell, or a replica is disconnected */
 	/* Risks in the server's configuration. If writes can be lost, the first one says why. */
 	char warnings[STORE_WARNINGS_MAX][STORE_WARNING_BYTES];
 	size_t warning_count;

@@ -108,11 +108,20 @@ static uint64_t random_lease_id(void)
 	return 1 + bits % (INT64_MAX - 1);
 }
 
+static const char *lease_kind(enum store_owner owner)
+{
+	if (owner == STORE_PROCESS || owner == STORE_HOST)
+		return "lock";
+	if (owner == STORE_HOLDER)
+		return "held";
+	return owner == STORE_KEYS ? "keys" : "plain";
+}
+
 static enum store_result grant_lease(struct store *s, uint64_t *ttl_s, uint64_t *lease_out,
 				     struct err *err)
 {
 	bool is_lock = s->owner == STORE_PROCESS || s->owner == STORE_HOST;
-	bool is_keys = s->owner == STORE_KEYS;
+	bool is_keys = s->owner == STORE_KEYS || s->owner == STORE_HOLDER;
 	uint64_t id = random_lease_id(), granted_s = *ttl_s == 0 ? 1 : *ttl_s;
 	struct database_client *c = begin(s, "grant", id);
 	enum store_result result;
@@ -122,7 +131,7 @@ static enum store_result grant_lease(struct store *s, uint64_t *ttl_s, uint64_t 
 	if (!is_keys && clock_now_ms() < c->next_grant_ms)
 		return database_client_report_recovery(c, err);
 	database_request_add_number(&c->request, granted_s);
-	database_request_add(&c->request, span_str(is_lock ? "lock" : is_keys ? "keys" : "plain"));
+	database_request_add(&c->request, span_str(lease_kind(s->owner)));
 	/* A lease whose ID the caller never learns has no keys, so nothing is in doubt. */
 	result = send_command(c, DATABASE_READ, err);
 	if (c->reply.status == DATABASE_STATUS_TTL)
@@ -152,6 +161,21 @@ static enum store_result renew_lease(struct store *s, uint64_t lease, uint64_t *
 	if (result == STORE_DONE)
 		*ttl_s_out = database_reply_number(&c->reply, LIMIT_LEASE_S);
 	return finish_with_notice(c, result, err);
+}
+
+static enum store_result confirm_lease(struct store *s, uint64_t lease, bool renews,
+				       bool *is_held_out, struct err *err)
+{
+	struct database_client *c = begin(s, renews ? "extend" : "confirm", lease);
+	enum store_result result = database_client_send(c, DATABASE_READ, err);
+
+	*is_held_out = result == STORE_DONE && database_reply_number(&c->reply, LIMIT_LEASE_S) > 0;
+	if (c->reply.status == DATABASE_STATUS_RECOVERING)
+		err_set(err, 0,
+			"store %s: recovering from a failover or restart: the lock's last known "
+			"deadline has passed, so it may have had another holder since",
+			c->driver->name);
+	return database_client_finish(c, result, err);
 }
 
 static enum store_result revoke_lease(struct store *s, uint64_t lease, struct err *err)
@@ -225,6 +249,7 @@ static const struct store_backend backend = {
 	.run = run,
 	.lease_grant = grant_lease,
 	.lease_renew = renew_lease,
+	.lease_confirm = confirm_lease,
 	.lease_revoke = revoke_lease,
 	.lease_remaining = lease_remaining,
 	.compact = compact,

@@ -375,7 +375,7 @@ BEGIN
     END IF;
     -- A failover may have kept this lease, and lost the entry of the lock's holder.
     IF l.is_lock AND clock < h.recovery_end THEN
-        IF (holdfast.find_key(op[2], cutoff)).lease IS DISTINCT FROM l.id THEN
+        IF (holdfast.find_key(op[2], cutoff)).key IS NULL THEN
             RETURN holdfast.recovering(h, clock);
         END IF;
     END IF;
@@ -663,13 +663,41 @@ BEGIN
     END IF;
 END $$;
 
+-- Return the TTL of a lease, unless only a recovery period keeps the lease from expiring.
+CREATE FUNCTION holdfast.confirm(h holdfast.head, lease bigint, clock timestamptz,
+                                 cutoff timestamptz) RETURNS bytea[]
+LANGUAGE plpgsql STABLE AS $$
+DECLARE
+    l holdfast.leases := holdfast.find_lease(lease, cutoff);
+BEGIN
+    IF l.deadline <= clock AND clock < h.recovery_end THEN
+        RETURN holdfast.recovering(h, clock);
+    END IF;
+    RETURN ARRAY['ok', holdfast.field(coalesce(l.ttl_s, 0))];
+END $$;
+
+-- Confirm a lease, and renew it if the failover wait covers its TTL.
+CREATE FUNCTION holdfast.extend(INOUT h holdfast.head, lease bigint, clock timestamptz,
+                                cutoff timestamptz, OUT answer bytea[])
+LANGUAGE plpgsql AS $$
+BEGIN
+    answer := holdfast.confirm(h, lease, clock, cutoff);
+    IF answer[1] <> 'ok' THEN
+        RETURN;
+    ELSIF holdfast.number(answer[2]) > h.failover_wait_s THEN
+        answer := ARRAY['ttl', holdfast.field(h.failover_wait_s)];
+    ELSE
+        h := (holdfast.renew(h, lease, clock, cutoff)).h;
+    END IF;
+END $$;
+
 -- grant ID TTL KIND
 CREATE FUNCTION holdfast.grant(INOUT h holdfast.head, args bytea[], clock timestamptz,
                                cutoff timestamptz, OUT answer bytea[])
 LANGUAGE plpgsql AS $$
 DECLARE
     l holdfast.leases := (holdfast.number(args[1]), holdfast.number(args[2]), NULL::timestamptz,
-                          args[3] = 'lock');
+                          args[3] IN ('lock', 'held'));
 BEGIN
     IF l.ttl_s > 366 * 24 * 3600 THEN
         answer := '{error,12}'; -- TTL too large
@@ -678,7 +706,7 @@ BEGIN
         answer := '{ok}';
     ELSIF l.is_lock AND l.ttl_s > h.failover_wait_s THEN
         answer := ARRAY['ttl', holdfast.field(h.failover_wait_s)];
-    ELSIF clock < h.recovery_end AND args[3] <> 'keys' THEN
+    ELSIF clock < h.recovery_end AND args[3] NOT IN ('keys', 'held') THEN
         answer := holdfast.recovering(h, clock);
     ELSE
         l.deadline := clock + make_interval(secs => l.ttl_s);
@@ -1047,6 +1075,8 @@ BEGIN
         RETURN answer;
     ELSIF verb = 'watch' THEN
         RETURN holdfast.watch(h, args, cutoff);
+    ELSIF verb = 'confirm' THEN
+        RETURN holdfast.confirm(h, holdfast.number(args[1]), clock, cutoff);
     ELSIF verb = 'remaining' THEN
         RETURN holdfast.remaining(h, holdfast.number(args[1]), clock, cutoff);
     ELSIF verb = 'inspect' THEN
@@ -1113,6 +1143,8 @@ BEGIN
         RETURN holdfast.grant(h, args, clock, cutoff);
     ELSIF verb = 'revoke' THEN
         RETURN holdfast.revoke(h, holdfast.number(args[1]), cutoff);
+    ELSIF verb = 'extend' THEN
+        RETURN holdfast.extend(h, holdfast.number(args[1]), clock, cutoff);
     ELSIF verb = 'renew' THEN
         RETURN holdfast.renew(h, holdfast.number(args[1]), clock, cutoff);
     ELSIF verb IN ('compact', 'raise', 'set-wait') THEN
@@ -1186,7 +1218,7 @@ BEGIN
             MESSAGE = 'the server is a read-only standby',
             HINT = 'Connect to the primary, or list all servers in the URL.';
     END IF;
-    IF request[2] IN ('run', 'watch', 'remaining', 'inspect') THEN
+    IF request[2] IN ('run', 'watch', 'confirm', 'remaining', 'inspect') THEN
         reply := holdfast.serve_unlocked(request);
     END IF;
     RETURN coalesce(reply, holdfast.serve_locked(request, must_probe));

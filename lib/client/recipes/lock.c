@@ -484,7 +484,7 @@ enum store_result lock_detach(struct lock *l, uint64_t time_s, struct err *err)
 	store_wake_on(l->store, -1);
 	l->options.kind = LOCK_KEPT;
 	write_value(l, &value);
-	store_own_leases(l->store, STORE_KEYS);
+	store_own_leases(l->store, l->options.is_renewed_by_token ? STORE_HOLDER : STORE_KEYS);
 	result = store_lease_grant(l->store, &time_s, &lease, err);
 	store_own_leases(l->store, STORE_NOBODY);
 	kv_program_add_op(&p, (struct kv_op){ .type = KV_OP_TXN, .txn = { count, count, 0 } });

@@ -47,6 +47,7 @@ struct lock_options {
 	bool is_ttl_default; /* lock_attempt_step may lower ttl_s to the store's failover wait */
 	bool is_try; /* do not queue behind others; only LOCK_EXCLUSIVE honors this */
 	bool outlives_process; /* a local store must not release it when this process exits */
+	bool is_renewed_by_token; /* after lock_detach, other processes renew the lock */
 	bool is_election; /* use the key layout of etcd's elections; needs LOCK_EXCLUSIVE */
 	struct span value; /* for an election: the value that the leader publishes */
 };
@@ -115,8 +116,8 @@ enum store_result lock_acquire_slot(struct lock *l, uint64_t *slot_out, struct e
  * STORE_REFUSED if the lock has already been lost. The resources are freed after any result. A slot
  * number is not kept, and the store's store_wake_on descriptor is turned off.
  *
- * This works during a recovery period, and time_s may exceed the store's failover wait. A store
- * that forgets the lock in a failover can then grant it again before time_s has passed.
+ * This works during a recovery period. Without is_renewed_by_token, time_s may exceed the store's
+ * failover wait, and a store that forgets the lock can then grant it again before time_s is over.
  */
 enum store_result lock_detach(struct lock *l, uint64_t time_s, struct err *err);
 

@@ -73,7 +73,7 @@ static enum store_result learn_limit(struct lock_attempt *a, struct err *err)
 
 /*
  * The store checks the TTL of the lock's lease, so its limit is requested only after a refusal. It
- * does not check the lease of lock_detach, so kept_s is checked beforehand.
+ * checks the lease of lock_detach only after the wait, so kept_s is also checked beforehand.
  */
 static enum store_result enter(struct lock_attempt *a, struct lock *l, struct err *err)
 {

@@ -1094,20 +1094,21 @@ function verbs.grant()
 	local lease = take_digits()
 	local ttl_s = take_number()
 	local kind = take()
+	local is_lock = kind == 'lock' or kind == 'held'
 	if lease == NO_LEASE then
 		fail(ERR.LEASE_NOT_FOUND)
 	elseif ttl_s > TTL_MAX_S then
 		fail(ERR.TTL_TOO_LARGE)
-	elseif kind == 'lock' and ttl_s > head.failover_wait_s then
+	elseif is_lock and ttl_s > head.failover_wait_s then
 		refuse('ttl', text(head.failover_wait_s))
-	elseif kind ~= 'keys' then
+	elseif kind ~= 'keys' and kind ~= 'held' then
 		require_no_recovery()
 	end
 	return renewal(lease, ttl_of(lease)) or function()
 		require_memory()
 		call('HSET', LEASES, lease, text(ttl_s))
 		start_ttl(lease, ttl_s)
-		if kind == 'lock' then
+		if is_lock then
 			call('ZADD', LOCKS, text(ttl_s), lease)
 		end
 	end
@@ -1116,6 +1117,29 @@ end
 function verbs.renew(results)
 	local lease = take_digits()
 	local ttl = ttl_of(lease)
+	append(results, ttl or '0')
+	return renewal(lease, ttl)
+end
+
+-- Return the TTL of a lease, unless only a recovery period keeps the lease from expiring.
+local function confirmed_ttl(lease)
+	local ttl = ttl_of(lease)
+	if ttl and tonumber(call('ZSCORE', DEADLINES, lease)) <= now_ms then
+		require_no_recovery()
+	end
+	return ttl
+end
+
+function verbs.confirm(results)
+	append(results, confirmed_ttl(take_digits()) or '0')
+end
+
+function verbs.extend(results)
+	local lease = take_digits()
+	local ttl = confirmed_ttl(lease)
+	if ttl and tonumber(ttl) > head.failover_wait_s then
+		refuse('ttl', text(head.failover_wait_s))
+	end
 	append(results, ttl or '0')
 	return renewal(lease, ttl)
 end
