@@ -255,6 +255,7 @@ enum store_result lock_enter(struct lock *l, struct store *s, const struct lock_
 	assert(options->also_count == 0 || (options->mode != LOCK_SLOTS && !options->is_election));
 	*l = (struct lock){ .store = s, .options = *options };
 	buf_init(&l->blocker, LIMIT_KV_KEY_BYTES);
+	buf_init(&l->slot_key, LIMIT_KV_KEY_BYTES);
 	kv_reply_init(&l->reply);
 	add_part(l, options->name);
 	for (size_t i = 0; i < options->also_count; i++)
@@ -394,11 +395,36 @@ static bool may_have_lapsed(const struct lock *l, uint64_t deadline_ms)
 	return store_has_failover_wait(l->store) && clock_now_ms() >= deadline_ms;
 }
 
+/*
+ * Renew the lease if that is due. A failover can lose the key of a slot and keep its holder's entry,
+ * so a renewal counts only if that key is still there. The old deadline comes before the end of the
+ * recovery period, in which no other client can claim the slot.
+ */
+static enum store_result renew_if_due(struct lock *l, struct err *err)
+{
+	struct kv_op get = { .type = KV_OP_RANGE, .range.keys.key = buf_span(&l->slot_key) };
+	struct lease before = l->lease;
+	enum store_result result = lease_renew_if_due(&l->lease, err);
+
+	if (result != STORE_DONE || l->lease.deadline_ms == before.deadline_ms ||
+	    l->slot_key.size == 0 || !store_has_failover_wait(l->store))
+		return result;
+	result = store_run_op(l->store, get, &l->reply, err);
+	if (result == STORE_DONE && l->reply.item_count == 1 &&
+	    l->reply.items[0].lease == l->lease.id)
+		return STORE_DONE;
+	l->lease = before;
+	if (result != STORE_DONE)
+		return result;
+	l->may_have_entries = true;
+	return STORE_REFUSED;
+}
+
 void lock_wait(struct lock *l, uint64_t timeout_ms, struct err *err)
 {
 	uint64_t before_ms = l->lease.deadline_ms;
 	struct err why;
-	enum store_result result = lease_renew_if_due(&l->lease, &why);
+	enum store_result result = renew_if_due(l, &why);
 	uint64_t left_ms = lease_left_ms(&l->lease), due_ms = lease_due_ms(&l->lease) + 1;
 
 	if (result == STORE_REFUSED || result == STORE_LOST || left_ms == 0) {
@@ -462,6 +488,8 @@ enum store_result lock_acquire_slot(struct lock *l, uint64_t *slot_out, struct e
 		result = store_run(l->store, &p, &l->reply, err);
 		is_taken = result == STORE_DONE && l->reply.results[0].succeeded;
 	} while (result == STORE_DONE && !is_taken);
+	if (is_taken)
+		buf_add(&l->slot_key, buf_span(&key));
 	kv_program_release(&p);
 	buf_release(&prefix);
 	buf_release(&end);
@@ -521,6 +549,7 @@ void lock_release(struct lock *l)
 		buf_release(&l->parts[i].key);
 	}
 	buf_release(&l->blocker);
+	buf_release(&l->slot_key);
 }
 
 enum store_result lock_leave(struct lock *l, struct err *err)

@@ -79,6 +79,7 @@ struct lock {
 	size_t awaited; /* index of the part that a waiter watches */
 	bool may_have_entries; /* in LOCK_ENDED: the lease and some entries may still exist */
 	struct buf blocker;
+	struct buf slot_key; /* empty until lock_acquire_slot has succeeded */
 	struct kv_reply reply;
 	uint64_t revision; /* store revision of the last queue read */
 	uint64_t queue_revision; /* for the hint in struct store_watch_options */
@@ -107,7 +108,7 @@ void lock_wait(struct lock *l, uint64_t timeout_ms, struct err *err);
 
 /*
  * For a holder of a LOCK_SLOTS lock, claim the lowest free slot number, starting at 0. The slot is
- * released with the lock.
+ * released with the lock. If a failover loses the slot, the state becomes LOCK_ENDED.
  */
 enum store_result lock_acquire_slot(struct lock *l, uint64_t *slot_out, struct err *err);
 
