@@ -220,6 +220,11 @@ void database_reply_info(struct database_reply *r, const char *product, struct s
 			out->failover_wait_s = database_reply_number(r, TIME_MAX);
 		} else if (span_equal(name, SPAN_LITERAL("recovery_ms"))) {
 			out->recovery_ms = database_reply_number(r, TIME_MAX);
+		} else if (span_equal(name, SPAN_LITERAL("written"))) {
+			out->written = database_reply_number(r, INT64_MAX);
+		} else if (span_equal(name, SPAN_LITERAL("replicated"))) {
+			out->replicated = database_reply_number(r, INT64_MAX);
+			out->knows_replicated = true;
 		} else if (span_equal(name, SPAN_LITERAL("can_lose"))) {
 			out->can_lose_writes = read_flag(r);
 			has_verdict = true;

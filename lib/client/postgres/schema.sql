@@ -943,6 +943,24 @@ BEGIN
     RETURN NULL;
 END $$;
 
+-- Return the fields "written" and "replicated" of inspect, or null if they are unknown. Only members
+-- of pg_read_all_stats see the positions of standbys.
+CREATE FUNCTION holdfast.positions(h holdfast.head, clock timestamptz) RETURNS text[]
+LANGUAGE plpgsql STABLE AS $$
+BEGIN
+    IF holdfast.replication_risk(h, clock) IS NULL THEN
+        RETURN '{replicated,0}';
+    END IF;
+    RETURN holdfast.try_query($q$
+        SELECT ARRAY['written', (pg_current_wal_flush_lsn() - '0/0')::text,
+                     'replicated', min(s.flush_lsn - '0/0')::text]
+        FROM pg_stat_get_wal_senders() AS s, pg_stat_get_activity(s.pid) AS a
+        WHERE a.datid IS NULL AND a.application_name NOT IN ('pg_basebackup', 'pg_receivewal')
+          AND NOT EXISTS (SELECT FROM pg_replication_slots
+                          WHERE slot_type = 'physical' AND NOT active)
+        HAVING bool_and(s.flush_lsn IS NOT NULL) $q$)::text[];
+END $$;
+
 CREATE FUNCTION holdfast.inspect(h holdfast.head, clock timestamptz) RETURNS bytea[]
 LANGUAGE plpgsql STABLE AS $$
 DECLARE
@@ -964,6 +982,7 @@ DECLARE
         'can_lose', least(cardinality(risks), 1)::text];
     warning text;
 BEGIN
+    fields := fields[:3] || holdfast.positions(h, clock) || fields[4:];
     FOREACH warning IN ARRAY warnings LOOP
         fields := fields || ARRAY['warning', warning];
     END LOOP;

@@ -1289,7 +1289,22 @@ local function loss_warnings()
 	return warnings
 end
 
+-- Append the replication offset, and the lowest one of the replicas unless none is connected.
+local function append_offsets(results)
+	local lowest
+	for offset in info:gmatch('\nslave%d+:[^\r]*,offset=(%d+)') do
+		lowest = math.min(lowest or math.huge, tonumber(offset))
+	end
+	if lowest then
+		append(results, 'written', info_field('master_repl_offset'))
+		append(results, 'replicated', text(lowest))
+	elseif head.had_replicas == 0 and ARGV[next_field] ~= 'sentinel' then
+		append(results, 'replicated', '0')
+	end
+end
+
 function verbs.inspect(results)
+	append_offsets(results)
 	local warnings, valkey = loss_warnings(), info_field('valkey_version')
 	append(results, 'version', valkey and 'Valkey ' .. valkey or info_field('redis_version'),
 		'failover_wait_s', text(head.failover_wait_s), 'recovery_ms', text(recovery_ms()),
