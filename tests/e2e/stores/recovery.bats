@@ -1,0 +1,124 @@
+#!/usr/bin/env bats
+# What a lagging replica must not cause on PostgreSQL and Redis.
+# shellcheck disable=SC2154 # status, output and stderr are set by run
+
+load ../../lib/common
+load ../../lib/postgres
+load ../../lib/redis
+
+setup()
+{
+	setup_directory
+}
+
+teardown()
+{
+	end_jobs
+	"${kind}_stop"
+}
+
+use()
+{
+	kind=$1
+	"${kind}_start"
+	export HOLDFAST_STORE=$STORE
+	paxosctl failover-wait -t 60s 1h
+}
+
+# Start a recovery period in which all leases are past their deadlines.
+lapse_postgres()
+{
+	postgres_sql "UPDATE holdfast.head SET recovery_end = now() + interval '1 hour';
+		UPDATE holdfast.leases SET deadline = now()"
+}
+
+lapse_redis()
+{
+	local lease
+
+	redis_cli primary hset '{holdfast}:head' recovery_end_ms 9000000000000
+	for lease in $(redis_cli primary hkeys '{holdfast}:leases'); do
+		redis_cli primary zadd '{holdfast}:deadlines' 1 "$lease"
+	done
+}
+
+acquired_lock()
+{
+	local token
+
+	# shellcheck disable=SC2016 # the command expands its own variable
+	token=$(dlock -t 60s -T 60s --min-hold 2h kept -- sh -c 'echo "$DLOCK_TOKEN"')
+	run -1 dlock renew -t 60s kept "$token"
+	[[ $output = *'failover wait'* ]]
+
+	token=$(dlock acquire -t 60s -T 10m job)
+	run -1 paxosctl failover-wait -t 60s 9m
+	dlock check -t 60s job "$token"
+	dlock renew -t 60s job "$token"
+	"lapse_$kind"
+	run -75 dlock renew -t 60s job "$token"
+	run -75 dlock check -t 60s job "$token"
+	[[ $output = *'deadline has passed'* ]]
+	dlock release -t 60s job "$token"
+}
+
+# The store is left as by a failover that keeps the holder's entry and loses its slot.
+lost_slot()
+{
+	local holder result=0
+
+	dlock -T 6s --slots 2 pool -- sh -c 'touch held; exec tail -f /dev/null' 3>&- &
+	holder=$!
+	wait_until 60 test -e held
+	paxosctl del -t 60s $'holdfast/lock-slot/pool\t0000000000' || : # it may have expired
+	wait "$holder" || result=$?
+	[ "$result" = 121 ]
+}
+
+sets_wait_silently()
+{
+	run -0 paxosctl failover-wait -t 60s "$1"
+	[ -z "$output" ]
+}
+
+sets_wait_with_warning()
+{
+	run paxosctl failover-wait -t 1s "$1"
+	[[ $status = 0 && $output = *'cannot confirm that the replicas'* ]]
+}
+
+@test "recovery: PostgreSQL confirms no lock or slot that may have passed to another holder" {
+	use postgres
+	lost_slot
+	acquired_lock
+}
+
+@test "recovery: Redis confirms no lock or slot that may have passed to another holder" {
+	use redis
+	lost_slot
+	acquired_lock
+}
+
+@test "recovery: failover-wait waits for the standbys of PostgreSQL, or warns" {
+	use postgres
+	sets_wait_silently 2h
+	postgres_add_standby standby
+	wait_until 60 sets_wait_with_warning 3h
+	postgres_sql 'GRANT pg_read_all_stats TO app'
+	postgres_catch_up standby
+	sets_wait_silently 4h
+	postgres_shut_down standby
+	wait_until 60 sets_wait_with_warning 5h
+}
+
+@test "recovery: failover-wait waits for the replicas of Redis, or warns" {
+	use redis
+	sets_wait_silently 2h
+	redis_add_replica replica
+	sets_wait_silently 3h
+	[ "$(redis_cli replica hget '{holdfast}:head' failover_wait_s)" = 10800 ]
+	kill -STOP "$(redis_pid replica)"
+	wait_until 60 sets_wait_with_warning 4h
+	redis_kill replica
+	wait_until 60 sets_wait_with_warning 5h
+}
