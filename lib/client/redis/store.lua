@@ -4,7 +4,8 @@
 --	KEYS[1]     {holdfast}:head
 --	ARGV[1]     1 if the client accepts a server that may evict or forget keys, otherwise 0
 --	ARGV[2]     the server's appendfsync: empty if the client has not asked, or "unknown"
---	ARGV[3...]  the request
+--	ARGV[3]     the address at which the client has reached the server
+--	ARGV[4...]  the request
 --
 -- A script cannot call CONFIG. If it needs ARGV[2] and that is empty, it changes nothing and
 -- replies with the single field "need-appendfsync". A client that has found the server through
@@ -37,6 +38,7 @@ local SORTED_SETS = { INDEX, CHANGES, DEADLINES, LOCKS, ATTACHED }
 local ALL_KEYS = { HEAD, RECORDS, VALUES, LEASES, unpack(SORTED_SETS) }
 
 local DEFAULT_WAIT_S = 60
+local ADDRESSES_BYTES = 1024
 local TTL_MAX_S = 9000000000
 local RAISE_MAX = 2 ^ 53 - 2 ^ 48 -- Lua's numbers are exact up to 2^53
 
@@ -68,6 +70,7 @@ local NO_LEASE = '0' -- lease IDs have 63 bits, so they stay text
 
 local accepts_data_loss = ARGV[1] == '1'
 local appendfsync = ARGV[2]
+local address = ARGV[3]
 local call = redis.call
 
 local head = { revision = 0 }
@@ -143,7 +146,7 @@ end
 
 --- Reading the request.
 
-local next_field = 3
+local next_field = 4
 
 local function take()
 	next_field = next_field + 1
@@ -251,7 +254,12 @@ local HEAD_NUMBERS = {
 	'is_durable', -- 1 if the server synced every write, when that was last checked
 	'had_replicas', -- 1 if the store has ever been seen on a server with replication
 }
-local HEAD_TEXTS = { 'run_id', 'replid' } -- the identity of the server that ran the last request
+-- The identity of the server that ran the last request.
+local HEAD_TEXTS = {
+	'run_id', 'replid',
+	'location', -- its port and configuration file
+	'addresses', -- where clients have reached it, newest first, each followed by a newline
+}
 
 local saved_head = {}
 
@@ -739,7 +747,7 @@ end
 -- of changes and the results so far.
 
 local instructions = {}
-local PROGRAM_START = 4 -- the index in ARGV of the verb
+local PROGRAM_START = 5 -- the index in ARGV of the verb
 
 local function take_position()
 	local index = PROGRAM_START + take_number()
@@ -1018,12 +1026,26 @@ local function create_store(seen, has_remains)
 	end
 end
 
+local function location()
+	return info_field('tcp_port') .. ' ' .. (info_field('config_file') or '')
+end
+
+local function is_known_address()
+	return ('\n' .. (head.addresses or '')):find('\n' .. address .. '\n', 1, true)
+end
+
+-- A replica that was cut off early has not learned that the store has replicas.
+local function has_moved()
+	return head.location ~= location() or not is_known_address()
+end
+
 -- Handle a server that has restarted, or is another one, or has lost a revision that the client
 -- has seen. The replication ID also changes when the first replica connects, which loses nothing.
 local function handle_new_identity(seen)
 	local is_durable, has_lost = syncs_every_write(), seen > head.revision
 	local is_new_process, is_promoted = head.run_id ~= info_field('run_id'), was_promoted()
-	local may_be_other = is_new_process and (head.had_replicas == 1 or has_replicas())
+	local may_be_other = is_new_process and
+		(head.had_replicas == 1 or has_replicas() or has_moved())
 	leap(seen)
 	if has_lost or is_promoted or may_be_other then
 		begin_recovery(now_ms)
@@ -1037,6 +1059,11 @@ end
 local function record_server()
 	set_head('run_id', info_field('run_id'))
 	set_head('replid', info_field('master_replid'))
+	set_head('location', location())
+	if not is_known_address() then
+		local addresses = address .. '\n' .. (head.addresses or '')
+		set_head('addresses', addresses:sub(1, ADDRESSES_BYTES))
+	end
 	if has_replicas() then
 		set_head('had_replicas', 1)
 	end

@@ -176,6 +176,32 @@ contend_after_failover()
 	assert_recovering
 }
 
+@test "redis failover: a restarted replica waits even if it never learned of replication" {
+	start
+	redis_add_replica replica
+	redis_cli replica replicaof no one
+	wait_until 60 has_rewritten_aof replica
+	redis_restart replica 'replicaof no one'
+	HOLDFAST_STORE=$(redis_url replica)
+	assert_key_is value
+	assert_recovering
+}
+
+has_rewritten_aof()
+{
+	[[ $(redis_cli "$1" info persistence) == *aof_rewrite_in_progress:0*aof_rewrite_scheduled:0* ]]
+}
+
+@test "redis failover: a restarted server waits only if it is reached at a new address" {
+	start
+	export APPENDFSYNC=always
+	ADDRESS=192.0.2.1 assert_reply ok grant 1 60 lock
+	redis_restart primary
+	assert_reply ok grant 2 60 lock
+	redis_restart primary
+	ADDRESS=192.0.2.2 assert_reply 'recovering *' grant 3 60 lock
+}
+
 # --- The recovery period.
 
 @test "redis recovery: a client that has seen a later revision starts it" {

@@ -25,7 +25,7 @@ repeat()
 
 	sha=$(redis_cli primary -x script load <"$HOLDFAST_SOURCE/lib/client/redis/store.lua")
 	for template in "${@:2}"; do
-		script+="evalsha $sha 1 {holdfast}:head 0 no 0 $template\\n"
+		script+="evalsha $sha 1 {holdfast}:head 0 no 127.0.0.1 0 $template\\n"
 	done
 	seq "$1" | sed "s/.*/${script%\\n}/" | redis_cli primary >replies
 	[ "$(grep -cx ok replies)" = $(($1 * ($# - 1))) ]
