@@ -396,9 +396,9 @@ static bool may_have_lapsed(const struct lock *l, uint64_t deadline_ms)
 }
 
 /*
- * Renew the lease if that is due. A failover can lose the key of a slot and keep its holder's entry,
- * so a renewal counts only if that key is still there. The old deadline comes before the end of the
- * recovery period, in which no other client can claim the slot.
+ * Renew the lease if that is due. A failover can lose the key of a slot and keep its holder's
+ * entry, so a renewal counts only if that key is still there. The old deadline comes before the end
+ * of the recovery period, in which no other client can claim the slot.
  */
 static enum store_result renew_if_due(struct lock *l, struct err *err)
 {

@@ -189,7 +189,7 @@ contend_after_failover()
 
 has_rewritten_aof()
 {
-	[[ $(redis_cli "$1" info persistence) == *aof_rewrite_in_progress:0*aof_rewrite_scheduled:0* ]]
+	[[ $(redis_cli "$1" info persistence) == *aof_rewrite_in_progress:0*_scheduled:0* ]]
 }
 
 @test "redis failover: a restarted server waits only if it is reached at a new address" {
