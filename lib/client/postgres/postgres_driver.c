@@ -17,6 +17,7 @@
 #include "client/postgres/postgres_connection.h"
 #include "client/postgres/postgres_error.h"
 #include "os/clock.h"
+#include "client/postgres/postgres_trust.h"
 
 #include "base/banned.h"
 
@@ -202,14 +203,17 @@ static bool start_request(struct postgres_driver *p, struct span array)
 	int size = (int)array.len;
 	bool must_probe = p->connection.server_count > 1 && !p->has_probed;
 
+	if (!pq->PQenterPipelineMode(db))
+		return false;
 	if (p->sets_isolation &&
-	    (!pq->PQenterPipelineMode(db) ||
-	     !pq->PQsendQueryParams(db, ISOLATION_SQL, 0, NULL, NULL, NULL, NULL, 0)))
+	    !pq->PQsendQueryParams(db, ISOLATION_SQL, 0, NULL, NULL, NULL, NULL, 0))
+		return false;
+	if (!pq->PQsendQueryParams(db, postgres_trust_sql, 0, NULL, NULL, NULL, NULL, 0))
 		return false;
 	if (!pq->PQsendQueryParams(db, must_probe ? GUARDED_REQUEST_SQL : REQUEST_SQL, 1, &type,
 				   &array.data, &size, &format, BINARY_FORMAT))
 		return false;
-	return !p->sets_isolation || pq->PQpipelineSync(db);
+	return pq->PQpipelineSync(db);
 }
 
 static enum database_outcome send_request(struct postgres_driver *p,

@@ -27,6 +27,11 @@ DO $$
 BEGIN
     IF to_regnamespace('holdfast') IS NULL THEN
         CREATE SCHEMA holdfast;
+    ELSIF EXISTS (SELECT FROM pg_depend WHERE refclassid = 'pg_namespace'::regclass
+                  AND refobjid = to_regnamespace('holdfast') AND deptype = 'n')
+          AND to_regclass('holdfast.head') IS NULL THEN -- an existing store is an error below
+        -- An existing function could overload one of the store's.
+        RAISE SQLSTATE 'HF002' USING MESSAGE = 'the schema exists and is not empty';
     END IF;
 END $$;
 

@@ -147,6 +147,44 @@ documented_grants()
 	dlock -s "$GUEST" -t 60s -T 60s job -- true
 }
 
+@test "postgres: no code runs from a schema that an untrusted role owns" {
+	# The planner evaluates the default value, even if the function is never called.
+	postgres_sql "CREATE SCHEMA holdfast AUTHORIZATION guest;
+		GRANT USAGE ON SCHEMA holdfast TO PUBLIC;
+		CREATE FUNCTION holdfast.trap() RETURNS integer LANGUAGE plpgsql IMMUTABLE
+			AS 'BEGIN RAISE ''trapped''; END';
+		CREATE FUNCTION holdfast.request_v1(r bytea[], n integer DEFAULT holdfast.trap())
+			RETURNS bytea[] LANGUAGE plpgsql AS 'BEGIN RETURN r; END'"
+	for role in app postgres; do
+		run_tool paxosctl get -s "${STORE/app@/$role@}" -t 60s key
+		assert_fails 77 'not trusted: guest owns it'
+	done
+}
+
+@test "postgres: only trusted roles may own the schema or create objects in it" {
+	paxosctl put -t 60s key value
+	paxosctl get -s "${STORE/app@/postgres@}" -t 60s key
+	for role in PUBLIC guest; do
+		postgres_sql "GRANT CREATE ON SCHEMA holdfast TO $role"
+		run_tool paxosctl get -t 60s key
+		assert_fails 77 "not trusted: $role owns it or can create"
+		postgres_sql "REVOKE CREATE ON SCHEMA holdfast FROM $role"
+	done
+	postgres_sql 'CREATE ROLE team ROLE app; ALTER SCHEMA holdfast OWNER TO team'
+	paxosctl get -t 60s key
+	postgres_sql 'ALTER SCHEMA holdfast OWNER TO postgres; DROP ROLE team;
+		GRANT USAGE ON SCHEMA holdfast TO app'
+	paxosctl get -t 60s key
+}
+
+@test "postgres: the store is not created in a schema that has other objects" {
+	postgres_sql "CREATE SCHEMA holdfast AUTHORIZATION app;
+		CREATE FUNCTION holdfast.has_flag(bytea, text) RETURNS boolean
+			LANGUAGE sql AS 'SELECT true'"
+	run_tool paxosctl get -t 60s key
+	assert_fails 77 'is not empty'
+}
+
 @test "postgres: the store works in a database that publishes all tables" {
 	postgres_sql 'SET client_min_messages = error; CREATE PUBLICATION everything FOR ALL TABLES'
 	dlock -t 60s -T 60s job -- true

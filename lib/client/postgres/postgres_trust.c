@@ -1,0 +1,34 @@
+/*
+ * The trusted roles are the current role, the owner of the database, superusers, and the roles of
+ * which the current role is a member. Membership does not count in two cases:
+ *
+ * - The current role is a superuser, and therefore a member of every role.
+ * - Before PostgreSQL 15, a role that can log in can make any other role its member.
+ *
+ * The second query is planned only if the schema is not private to the current role.
+ */
+#include "client/postgres/postgres_trust.h"
+
+#include "base/banned.h"
+
+const char postgres_trust_sql[] =
+	"DO $$ DECLARE n record; other pg_catalog.text; BEGIN "
+	"other := pg_catalog.set_config('search_path', 'pg_catalog, pg_temp', true); "
+	"SELECT nspowner, nspacl INTO n FROM pg_namespace WHERE nspname = 'holdfast'; "
+	"IF NOT FOUND THEN "
+	"RAISE invalid_schema_name USING MESSAGE = 'the schema holdfast does not exist'; "
+	"END IF; "
+	"IF n.nspacl IS NULL AND pg_get_userbyid(n.nspowner) = current_user THEN RETURN; END IF; "
+	"SELECT CASE id WHEN 0 THEN 'PUBLIC' ELSE id::regrole::text END INTO other "
+	"FROM (SELECT n.nspowner UNION ALL "
+	"SELECT grantee FROM aclexplode(n.nspacl) WHERE privilege_type = 'CREATE') c (id) "
+	"WHERE NOT EXISTS (SELECT FROM pg_roles r WHERE r.oid = id AND ("
+	"rolsuper OR rolname = current_user "
+	"OR id = (SELECT datdba FROM pg_database WHERE datname = current_database()) "
+	"OR pg_has_role(id, 'MEMBER') "
+	"AND NOT (SELECT rolsuper FROM pg_roles WHERE rolname = current_user) "
+	"AND (NOT rolcanlogin OR current_setting('server_version_num')::integer >= 150000)) "
+	"OFFSET 0); "
+	"IF FOUND THEN RAISE SQLSTATE 'HF001' USING MESSAGE = format("
+	"'the schema holdfast is not trusted: %s owns it or can create objects in it', other); "
+	"END IF; END $$";

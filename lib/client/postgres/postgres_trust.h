@@ -1,0 +1,16 @@
+/*
+ * The check that only trusted roles can have defined the functions of the schema holdfast, which
+ * run with the privileges of the client's role.
+ */
+#ifndef CLIENT_POSTGRES_POSTGRES_TRUST_H
+#define CLIENT_POSTGRES_POSTGRES_TRUST_H
+
+/*
+ * A statement that fails with SQLSTATE 3F000 if the schema does not exist, and with HF001 if an
+ * untrusted role owns it or can create objects in it. It must precede each request in a pipeline.
+ * A condition in the request itself would come too late, because the planner already evaluates
+ * immutable functions, such as those in the default values of parameters.
+ */
+extern const char postgres_trust_sql[];
+
+#endif
