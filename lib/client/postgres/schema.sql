@@ -1215,6 +1215,10 @@ BEGIN
     IF current_setting('synchronous_commit') NOT IN ('on', 'remote_apply') THEN
         PERFORM set_config('synchronous_commit', 'on', true);
     END IF;
+    -- Only a warning tells the client that the wait for a synchronous standby was canceled.
+    IF current_setting('client_min_messages') = 'error' THEN
+        PERFORM set_config('client_min_messages', 'warning', true);
+    END IF;
     RETURN holdfast.reply(h, request[2], outcome.answer, clock);
 END $$;
 
