@@ -149,20 +149,24 @@ static void start(struct postgres_connection *c)
 }
 
 int postgres_connection_wait(const struct postgres_connection *c, short events,
-			     const struct database_call *call)
+			     const struct database_call *call, int *stop)
 {
 	struct pollfd fds[] = { { .fd = pq->PQsocket(c->db), .events = events },
 				{ .fd = call->wake_fd, .events = POLLIN } };
 
-	for (;;) {
+	while (*stop == 0) {
 		uint64_t now_ms = clock_now_ms();
 		uint64_t left_ms = call->deadline_ms > now_ms ? call->deadline_ms - now_ms : 0;
+		int ready = poll(fds, 2, left_ms > INT32_MAX ? INT32_MAX : (int)left_ms);
 
-		if (poll(fds, 2, left_ms > INT32_MAX ? INT32_MAX : (int)left_ms) > 0)
-			return fds[0].revents != 0 ? 0 : -EINTR;
-		if (left_ms == 0)
-			return -ETIMEDOUT;
+		if (ready > 0 && fds[1].revents != 0)
+			*stop = -EINTR;
+		else if (left_ms == 0)
+			*stop = -ETIMEDOUT;
+		if (ready > 0 && fds[0].revents != 0)
+			return 0;
 	}
+	return *stop;
 }
 
 /* Return the deadline for an attempt, if `untried` servers, including this one, share the time. */
@@ -183,16 +187,16 @@ static uint64_t attempt_deadline_ms(const struct postgres_connection *c, uint64_
  * the socket down, which makes libpq go on to the next address of the host, or to the next host.
  */
 static int wait_for_server(const struct postgres_connection *c, short events,
-			   const struct database_call *attempt, bool *has_skipped)
+			   const struct database_call *attempt, int *stop, bool *has_skipped)
 {
 	struct database_call half = *attempt;
 	uint64_t now_ms = clock_now_ms();
-	int r;
+	int half_stop = *stop, r;
 
 	if (pq->PQstatus(c->db) != CONNECTION_STARTED || now_ms >= attempt->deadline_ms)
-		return postgres_connection_wait(c, events, attempt);
+		return postgres_connection_wait(c, events, attempt, stop);
 	half.deadline_ms -= (attempt->deadline_ms - now_ms) / 2;
-	r = postgres_connection_wait(c, events, &half);
+	r = postgres_connection_wait(c, events, &half, &half_stop);
 	if (r != -ETIMEDOUT)
 		return r;
 	*has_skipped = true;
@@ -205,6 +209,7 @@ static int complete(struct postgres_connection *c, const struct database_call *a
 {
 	PostgresPollingStatusType status = PGRES_POLLING_WRITING;
 	bool has_skipped = false;
+	int stop = 0;
 
 	if (pq->PQstatus(c->db) == CONNECTION_BAD)
 		return -EIO;
@@ -213,7 +218,7 @@ static int complete(struct postgres_connection *c, const struct database_call *a
 
 		has_skipped = false;
 		r = wait_for_server(c, status == PGRES_POLLING_READING ? POLLIN : POLLOUT, attempt,
-				    &has_skipped);
+				    &stop, &has_skipped);
 		if (r < 0)
 			return r;
 		status = pq->PQconnectPoll(c->db);

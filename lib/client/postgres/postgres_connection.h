@@ -45,11 +45,14 @@ void postgres_connection_select(const struct postgres_connection *c, size_t inde
 				struct postgres_connection *out);
 
 /*
- * Wait for poll events on the socket. Return 0, -ETIMEDOUT at the deadline of call, or -EINTR if
- * its wake descriptor is readable.
+ * Wait for events on the socket. Return 0, -ETIMEDOUT, or -EINTR if the call's wake_fd is readable.
+ *
+ * A series of waits shares *stop, which starts as 0. If the socket is ready when the call must end,
+ * this wait succeeds, because the delay may have been the client's. The next one fails, so that a
+ * server cannot prolong the call by sending data continuously.
  */
 int postgres_connection_wait(const struct postgres_connection *c, short events,
-			     const struct database_call *call) __attribute__((warn_unused_result));
+			     const struct database_call *call, int *stop);
 
 /* Close the connection, if there is one. If is_inherited is set, do not notify the server. */
 void postgres_connection_close(struct postgres_connection *c, bool is_inherited);

@@ -125,6 +125,7 @@ static int receive_results(struct postgres_driver *p, const struct database_call
 {
 	PGconn *db = p->connection.db;
 	bool has_results = false; /* of the current statement */
+	int stop = 0;
 
 	for (;;) {
 		int unsent = pq->PQflush(db), r;
@@ -142,7 +143,7 @@ static int receive_results(struct postgres_driver *p, const struct database_call
 		if (unsent < 0)
 			return -EIO;
 		r = postgres_connection_wait(&p->connection, unsent > 0 ? POLLIN | POLLOUT : POLLIN,
-					     call);
+					     call, &stop);
 		if (r < 0)
 			return r;
 		if (!pq->PQconsumeInput(db))

@@ -72,6 +72,31 @@ is_waiting_for_standby()
 	assert_stderr_has "cannot connect to 127.0.0.1, port $hung_port: timed out"
 }
 
+@test "postgres connection: endless notices do not prolong a call" {
+	python3 -c '
+import socket, struct
+def message(kind, body):
+    return kind + struct.pack(">I", len(body) + 4) + body
+listener = socket.create_server(("127.0.0.1", 0))
+print(listener.getsockname()[1], flush=True)
+while True:
+    client = listener.accept()[0]
+    try:
+        is_ready = b"request" in client.recv(9999)
+        client.sendall(message(b"R", bytes(4)) + message(b"Z", b"I") * is_ready)
+        while True:
+            client.sendall(message(b"N", b"SNOTICE\0Mx\0\0") * 20000)
+    except OSError:
+        client.close()' >noisy 3>&- &
+	wait_until 60 test -s noisy
+	options='sslmode=disable&gssencmode=disable&target_session_attrs=any'
+	for phase in login request; do
+		run_tool timeout -s KILL 60 paxosctl get -t 300ms \
+			-s "postgres://app@127.0.0.1:$(cat noisy)/$phase?$options" key
+		assert_status 69
+	done
+}
+
 @test "postgres connection: variables and the service file complete the URL" {
 	PGHOST=$POSTGRES_DIR PGPORT=$port PGUSER=app \
 		run_tool paxosctl get -s postgresql:// -t 60s key
@@ -107,7 +132,8 @@ is_waiting_for_standby()
 	local status=0
 
 	set_standby_names absent
-	paxosctl put -s "$STORE" -t 200s key value 2>log 3>&- &
+	PGOPTIONS='-c client_min_messages=error' \
+		paxosctl put -s "$STORE" -t 200s key value 2>log 3>&- &
 	wait_until 60 is_waiting_for_standby
 	postgres_sql "SELECT pg_cancel_backend(pid) FROM pg_stat_activity
 		WHERE wait_event = 'SyncRep'"
