@@ -5,6 +5,7 @@
 
 #include <stdio.h>
 #include <string.h>
+#include <strings.h>
 
 #include "base/banned.h"
 
@@ -58,17 +59,47 @@ static void hide_in_word(char *word, size_t stars_max)
 		(void)hide(colon, at, stars_max);
 }
 
+/* Return the end of word if text starts with it, or NULL. Any letter may be percent-encoded. */
+static char *skip_encoded(char *text, const char *word)
+{
+	for (; *word != '\0'; word++) {
+		char escape[sizeof("%ff")];
+
+		(void)snprintf(escape, sizeof(escape), "%%%02x", (unsigned char)*word);
+		if (*text == *word)
+			text++;
+		else if (strncasecmp(text, escape, strlen(escape)) == 0)
+			text += strlen(escape);
+		else
+			return NULL;
+	}
+	return text;
+}
+
 /* Hide the values of the query parameters "password" and "sslpassword", which libpq accepts. */
 static void hide_in_queries(char *text, size_t stars_max)
 {
 	for (char *p = strpbrk(text, "?&"); p != NULL; p = strpbrk(p + 1, "?&")) {
-		char *name = strncmp(p + 1, "ssl", 3) == 0 ? p + 4 : p + 1;
+		char *name = skip_encoded(p + 1, "ssl");
+		char *equals = skip_encoded(name != NULL ? name : p + 1, "password");
 
-		if (strncmp(name, "password=", strlen("password=")) == 0) {
-			char *equals = name + strlen("password");
-
+		if (equals != NULL && *equals == '=')
 			(void)hide(equals, equals + strcspn(equals, "&" WHITESPACE), stars_max);
-		}
+	}
+}
+
+/* In redis://NAME@HOST, NAME is a user for holdfast, but a password for redis-cli. */
+static void hide_redis_users(char *text)
+{
+	for (char *p = strstr(text, "redis"); p != NULL; p = strstr(p + 1, "redis")) {
+		char *rest = p + strlen("redis"), *at;
+
+		rest += *rest == 's';
+		if (strncmp(rest, "://", 3) != 0)
+			continue;
+		at = memrchr(rest + 3, '@', strcspn(rest + 3, ":/" WHITESPACE));
+		if (at != NULL)
+			(void)hide(rest + 2, at, 3);
 	}
 }
 
@@ -95,6 +126,7 @@ static void hide_all(char *text, size_t stars_max)
 void redact_urls(char *text)
 {
 	hide_all(text, 3);
+	hide_redis_users(text);
 }
 
 void redact_remove_passwords(char *text)
@@ -112,11 +144,11 @@ bool redact_has_password(const char *text)
 	char copy[LIMIT_ERR_BYTES];
 
 	(void)snprintf(copy, sizeof(copy), "%s", text);
-	redact_urls(copy);
+	hide_all(copy, 3);
 	return strncmp(copy, text, sizeof(copy) - 1) != 0;
 }
 
-struct redacted redact_address(struct span address)
+static struct redacted hide_before_at(struct span address)
 {
 	const char *at = address.len == 0 ? NULL : memrchr(address.data, '@', address.len);
 	struct span head = span_of(address.data, at == NULL ? 0 : (size_t)(at - address.data));
@@ -131,5 +163,34 @@ struct redacted redact_address(struct span address)
 	else
 		(void)snprintf(r.text, sizeof(r.text), "%.*s:***%.*s", (int)colon, address.data,
 			       (int)(address.len - head.len), at);
+	return r;
+}
+
+/* Return the offset of the value in libpq's "password = VALUE", or the length of text. */
+static size_t find_keyword_value(struct span text)
+{
+	const struct span keyword = SPAN_LITERAL("password");
+
+	for (size_t i = 0; i < text.len; i++) {
+		size_t end = i + keyword.len;
+
+		if (!span_starts(span_from(text, i), keyword))
+			continue;
+		while (end < text.len && strchr(WHITESPACE, text.data[end]) != NULL)
+			end++;
+		if (end < text.len && text.data[end] == '=')
+			return end + 1;
+	}
+	return text.len;
+}
+
+struct redacted redact_address(struct span address)
+{
+	size_t shown = find_keyword_value(address), size;
+	struct redacted r = hide_before_at(span_of(address.data, shown));
+
+	size = strlen(r.text);
+	if (shown < address.len)
+		(void)snprintf(r.text + size, sizeof(r.text) - size, "***");
 	return r;
 }

@@ -148,7 +148,10 @@ enum exit_code store_options_show(const void *config, struct opt_operands operan
 		return store_open_exit(r);
 	}
 	redact_urls(choice.url);
-	tsv_field(out, span_str(choice.url));
+	if (store_url_validate(choice.url) == NULL)
+		tsv_field(out, span_str(choice.url));
+	else
+		tsv_field(out, span_str(redact_address(span_str(choice.url)).text));
 	out_char(out, '\t');
 	tsv_field(out, span_str(choice.named_by == NULL ? "nobody" : choice.named_by));
 	out_char(out, '\n');

@@ -71,6 +71,8 @@ const char *store_url_validate(const char *url)
 	if (store_url_is_cluster(url) || is_postgres(url) || is_redis(url) ||
 	    has_scheme(url, "local:"))
 		return NULL;
+	if (strchr(url, '=') != NULL && strstr(url, "://") == NULL)
+		return "not a URL; hint: instead of libpq's keywords, use postgres://USER@HOST/DB";
 	return "not a store such as " URL_EXAMPLES;
 }
 
@@ -171,7 +173,9 @@ int store_open_with(struct store **out, struct store_settings settings, struct e
 		r = local_store_open(out, settings.url + local.len, settings.timeout_ms,
 				     settings.may_recreate, err);
 	else
-		r = err_set(err, -EINVAL, "store %s: not " URL_EXAMPLES, redact_address(text).text);
+		r = err_set(err, -EINVAL, "store %s: %s", redact_address(text).text,
+			    strchr(settings.url, '=') != NULL ? store_url_validate(settings.url)
+							      : "not " URL_EXAMPLES);
 	if (r == 0)
 		(*out)->wake_fd = -1;
 	return r;

@@ -1,6 +1,6 @@
 /*
  * Input: a message or an address. Redaction never makes a message longer, and changes nothing
- * unless it contains an '@' or "password=".
+ * unless it contains an '@' or '='.
  */
 #include <string.h>
 
@@ -13,12 +13,12 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
 	char *text = mem_copy(data, size);
 	size_t before = strlen(text);
-	bool may_change = strchr(text, '@') != NULL || strstr(text, "password=") != NULL;
+	bool may_change = strchr(text, '@') != NULL || strchr(text, '=') != NULL;
 
 	redact_urls(text);
 	fuzz_require(strlen(text) <= before);
 	fuzz_require(may_change || span_equal(span_str(text), span_of(data, before)));
-	fuzz_require(strlen(redact_address(span_of(data, size)).text) <= size + 2);
+	fuzz_require(strlen(redact_address(span_of(data, size)).text) <= size + 4);
 	mem_free(text);
 	return 0;
 }
