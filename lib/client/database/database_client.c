@@ -212,7 +212,7 @@ static enum store_result accept_reply(struct database_client *c, struct database
 		return STORE_DONE;
 	case DATABASE_STATUS_ERROR:
 		c->store.has_responded = true;
-		err_set(err, 0, "%s", kv_error_text(reply->error));
+		err_set(err, 0, "%s", kv_error_plain_text(reply->error));
 		return STORE_REFUSED;
 	case DATABASE_STATUS_TTL:
 		err_set(err, 0, "the TTL of a lock cannot exceed the failover wait");

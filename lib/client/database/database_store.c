@@ -22,7 +22,7 @@ static struct database_client *as_client(struct store *s)
 
 static enum store_result refuse(enum kv_error error, struct err *err)
 {
-	err_set(err, 0, "%s", kv_error_text(error));
+	err_set(err, 0, "%s", kv_error_plain_text(error));
 	return STORE_REFUSED;
 }
 

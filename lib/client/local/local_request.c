@@ -104,7 +104,7 @@ enum store_result local_request_run(struct local_leases *leases, struct local_re
 	if (r == 0 && request->error == KV_OK)
 		return STORE_DONE;
 	if (r == 0) {
-		err_set(err, 0, "%s", kv_error_text(request->error));
+		err_set(err, 0, "%s", kv_error_plain_text(request->error));
 		return STORE_REFUSED;
 	}
 	request->error = KV_OK;

@@ -44,7 +44,7 @@ static enum store_result request(struct local_store *l, enum rows_mode mode, loc
 
 static enum store_result refuse(enum kv_error error, struct err *err)
 {
-	err_set(err, 0, "%s", kv_error_text(error));
+	err_set(err, 0, "%s", kv_error_plain_text(error));
 	return STORE_REFUSED;
 }
 

@@ -5,6 +5,7 @@
 #include "core/kv/error.h"
 
 #include "base/assert.h"
+#include "base/span.h"
 
 #include "base/banned.h"
 
@@ -85,6 +86,14 @@ const char *kv_error_text(enum kv_error error)
 {
 	assert(error < KV_ERR_COUNT);
 	return errors[error].text;
+}
+
+const char *kv_error_plain_text(enum kv_error error)
+{
+	const struct span prefix = SPAN_LITERAL("etcdserver: ");
+	const char *text = kv_error_text(error);
+
+	return span_starts(span_str(text), prefix) ? text + prefix.len : text;
 }
 
 uint32_t kv_error_code(enum kv_error error)

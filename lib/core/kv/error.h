@@ -53,6 +53,9 @@ enum kv_error {
 /* Return the API's message, such as "etcdserver: key is not provided", or "" for KV_OK. */
 const char *kv_error_text(enum kv_error error);
 
+/* Return the message without "etcdserver: ", for stores that are not clusters. */
+const char *kv_error_plain_text(enum kv_error error);
+
 /* Return the gRPC status code for an error, or 0 for KV_OK. */
 uint32_t kv_error_code(enum kv_error error);
 

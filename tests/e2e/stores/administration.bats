@@ -93,6 +93,14 @@ sets_failover_wait()
 	done
 }
 
+@test "stores: only a cluster's errors mention etcdserver" {
+	for kind in local postgres; do
+		any_store_start "$kind"
+		run ! paxosctl put -t 60s --lease 1234 key value
+		[[ $output == *'lease not found'* && $output != *etcdserver* ]]
+	done
+}
+
 @test "stores: an administrator can create the store with the output of paxosctl schema" {
 	any_store_start postgres
 	postgres_sql 'CREATE ROLE guest LOGIN'
