@@ -16,8 +16,8 @@
 #include "client/postgres/postgres_array.h"
 #include "client/postgres/postgres_connection.h"
 #include "client/postgres/postgres_error.h"
-#include "os/clock.h"
 #include "client/postgres/postgres_trust.h"
+#include "os/clock.h"
 
 #include "base/banned.h"
 
@@ -33,8 +33,8 @@
 #define START_TIME_SQL \
 	"SELECT EXTRACT(epoch FROM pg_catalog.pg_postmaster_start_time())" IF_WRITABLE_SQL
 #define TIMELINE_SQL \
-	"SELECT system_identifier || '/' || " \
-	"pg_catalog.left(pg_catalog.pg_walfile_name(pg_catalog.pg_current_wal_lsn()), 8) " \
+	"SELECT pg_catalog.concat(system_identifier, '/', " \
+	"pg_catalog.left(pg_catalog.pg_walfile_name(pg_catalog.pg_current_wal_lsn()), 8)) " \
 	"FROM pg_catalog.pg_control_system()" IF_WRITABLE_SQL
 
 /* This lasts only until the end of the transaction. */
@@ -193,9 +193,23 @@ static enum database_outcome prepare(struct postgres_driver *p, const struct dat
 }
 
 /*
- * Pass a request to libpq. Above READ COMMITTED, a write fails whenever it has waited for another,
- * so a busy store would starve it. The level is then lowered, without an extra round trip.
+ * Queue the statements that precede every call of a function of the store, in the same round trip.
+ * Above READ COMMITTED, a write fails whenever it has waited for another, so a busy store would
+ * starve it. The level is then lowered.
  */
+static bool start_pipeline(struct postgres_driver *p)
+{
+	PGconn *db = p->connection.db;
+
+	if (!pq->PQenterPipelineMode(db))
+		return false;
+	if (p->sets_isolation &&
+	    !pq->PQsendQueryParams(db, ISOLATION_SQL, 0, NULL, NULL, NULL, NULL, 0))
+		return false;
+	return pq->PQsendQueryParams(db, postgres_trust_sql, 0, NULL, NULL, NULL, NULL, 0);
+}
+
+/* Pass a request to libpq. */
 static bool start_request(struct postgres_driver *p, struct span array)
 {
 	static const Oid type = POSTGRES_ARRAY_OID;
@@ -204,12 +218,7 @@ static bool start_request(struct postgres_driver *p, struct span array)
 	int size = (int)array.len;
 	bool must_probe = p->connection.server_count > 1 && !p->has_probed;
 
-	if (!pq->PQenterPipelineMode(db))
-		return false;
-	if (p->sets_isolation &&
-	    !pq->PQsendQueryParams(db, ISOLATION_SQL, 0, NULL, NULL, NULL, NULL, 0))
-		return false;
-	if (!pq->PQsendQueryParams(db, postgres_trust_sql, 0, NULL, NULL, NULL, NULL, 0))
+	if (!start_pipeline(p))
 		return false;
 	if (!pq->PQsendQueryParams(db, must_probe ? GUARDED_REQUEST_SQL : REQUEST_SQL, 1, &type,
 				   &array.data, &size, &format, BINARY_FORMAT))
@@ -330,7 +339,10 @@ static bool report_primary(struct postgres_driver *p, const struct probe *found,
 	const char *const values[] = { found->server, found->value };
 
 	clear_result(p);
-	if (pq->PQsendQueryParams(p->connection.db, SUPERSEDE_SQL, 2, NULL, values, NULL, NULL, 0))
+	if (start_pipeline(p) &&
+	    pq->PQsendQueryParams(p->connection.db, SUPERSEDE_SQL, 2, NULL, values, NULL, NULL,
+				  0) &&
+	    pq->PQpipelineSync(p->connection.db))
 		return await_outcome(p, call, err) == DATABASE_ANSWERED;
 	err_set(err, 0, "cannot report another primary to the server");
 	return false;

@@ -29,6 +29,6 @@ const char postgres_trust_sql[] =
 	"AND NOT (SELECT rolsuper FROM pg_roles WHERE rolname = current_user) "
 	"AND (NOT rolcanlogin OR current_setting('server_version_num')::integer >= 150000)) "
 	"OFFSET 0); "
-	"IF FOUND THEN RAISE SQLSTATE 'HF001' USING MESSAGE = format("
+	"IF FOUND THEN RAISE SQLSTATE 'HF101' USING MESSAGE = format("
 	"'the schema holdfast is not trusted: %s owns it or can create objects in it', other); "
 	"END IF; END $$";

@@ -31,7 +31,7 @@ BEGIN
                   AND refobjid = to_regnamespace('holdfast') AND deptype = 'n')
           AND to_regclass('holdfast.head') IS NULL THEN -- an existing store is an error below
         -- An existing function could overload one of the store's.
-        RAISE SQLSTATE 'HF002' USING MESSAGE = 'the schema exists and is not empty';
+        RAISE SQLSTATE 'HF102' USING MESSAGE = 'the schema exists and is not empty';
     END IF;
 END $$;
 
