@@ -21,7 +21,7 @@
 	{ .name = "store", .letter = 's', .kind = OPT_TEXT, .argument = "URL", \
 	  .validate = decision_store_url_validate, .offset = offsetof(struct config, store), \
 	  .is_reloadable = (reloadable), \
-	  .help = "keep decisions in this store, so that any host can recover" }
+	  .help = "keep decisions in postgres://..., redis://... or a cluster" }
 
 /*
  * Stores are opened on demand, so HOLDFAST_USER cannot be removed from this process as
