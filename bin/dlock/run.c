@@ -126,10 +126,20 @@ static uint64_t number_of(const char *variable)
 /* The requested locks, divided by whether the enclosing dlock holds them. */
 struct inheritance {
 	const char *held, *missing; /* a name of each kind, or NULL if there is none */
+	const char *weaker; /* a name that is held, but not in a sufficient mode, or NULL */
+	const struct lock_options *wanted;
 	uint64_t token;
 	enum store_result result; /* of the last read */
 	struct err err;
 };
+
+/* Return whether a holder excludes every client that the wanted lock would. */
+static bool is_sufficient(const struct lock_entry *holder, const struct lock_options *wanted)
+{
+	return holder->mode == LOCK_EXCLUSIVE ||
+	       (holder->mode == wanted->mode &&
+		(holder->mode != LOCK_SLOTS || holder->slots <= wanted->slots));
+}
 
 static void classify(struct inheritance *in, struct store *s, const char *name, uint64_t lease)
 {
@@ -140,9 +150,14 @@ static void classify(struct inheritance *in, struct store *s, const char *name, 
 
 	kv_reply_init(&reply);
 	in->result = lock_queue_read(s, name, &reply, &entries, &count, &in->err);
-	for (size_t i = 0; i < count; i++)
-		is_held = is_held || (entries[i].is_holder && entries[i].token == in->token &&
-				      entries[i].lease == lease);
+	for (size_t i = 0; i < count; i++) {
+		if (!entries[i].is_holder || entries[i].token != in->token ||
+		    entries[i].lease != lease)
+			continue;
+		is_held = true;
+		if (!is_sufficient(&entries[i], in->wanted))
+			in->weaker = name;
+	}
 	if (is_held)
 		in->held = name;
 	else
@@ -158,16 +173,17 @@ static void classify(struct inheritance *in, struct store *s, const char *name, 
  * The environment may be stale, or may refer to another store with the same token values, so the
  * store must confirm a holder with both this token and this lease.
  */
-static void find_inheritance(const struct run_config *c, const char *name, struct inheritance *out)
+static void find_inheritance(const struct run_config *c, const struct lock_options *wanted,
+			     struct inheritance *out)
 {
 	uint64_t lease = number_of("DLOCK_LEASE");
 	struct store *s = NULL;
 
-	*out = (struct inheritance){ .token = number_of("DLOCK_TOKEN") };
+	*out = (struct inheritance){ .wanted = wanted, .token = number_of("DLOCK_TOKEN") };
 	if (out->token == 0 || lease == 0 ||
 	    store_open_options(&s, &c->store, STORE_DEFAULT_LOCAL, NULL) < 0)
 		return; /* the attempt to acquire the lock reports store errors */
-	classify(out, s, name, lease);
+	classify(out, s, wanted->name, lease);
 	for (size_t i = 0; i < c->also.count && out->result == STORE_DONE; i++)
 		classify(out, s, c->also.items[i], lease);
 	store_free(s);
@@ -188,6 +204,13 @@ static enum exit_code run_inherited(const struct run_config *c,
 		log_error("cannot add %s to the locks of the enclosing dlock, which holds %s; "
 			  "hint: add --also %s to the enclosing call",
 			  in->missing, in->held, in->missing);
+		return EXIT_USAGE;
+	}
+	if (in->weaker != NULL) {
+		log_error(
+			"cannot re-enter %s: the enclosing dlock shares it with holders that this "
+			"call excludes; hint: remove --shared or --slots from the enclosing call",
+			in->weaker);
 		return EXIT_USAGE;
 	}
 	write_status(c, hold->lock.name, "held", &result, EXIT_YES);
@@ -229,7 +252,7 @@ static enum exit_code run_locked(const struct run_config *c, const struct locked
 	enum exit_code code;
 
 	if (c->is_reentrant)
-		find_inheritance(c, name, &inheritance);
+		find_inheritance(c, &hold->lock, &inheritance);
 	if (inheritance.held != NULL)
 		return run_inherited(c, hold, &inheritance);
 	locked_run(hold, &result);

@@ -463,6 +463,19 @@ holds_on()
 	[ ! -e ran ]
 }
 
+@test "dlock: --reentrant refuses a mode that the enclosing call does not guarantee" {
+	export HOLDFAST_STORE=local:$PWD/store.db
+	run -64 dlock --shared z dlock --reentrant z touch ran
+	assert_output_has 'cannot re-enter z'
+	run -64 dlock --slots 2 z dlock --reentrant z touch ran
+	run -64 dlock --slots 2 z dlock --reentrant --slots 1 z touch ran
+	run -64 dlock --shared z dlock --reentrant --slots 2 z touch ran
+	[ ! -e ran ]
+	dlock z dlock --reentrant --shared z true
+	dlock --shared z dlock --reentrant --shared z true
+	dlock --slots 2 z dlock --reentrant --slots 2 z true
+}
+
 by_hand()
 {
 	local token
