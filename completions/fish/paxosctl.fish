@@ -194,7 +194,7 @@ complete -c paxosctl -n '__fish_seen_subcommand_from health' -s x -l hex -d 'rea
 complete -c paxosctl -n '__fish_seen_subcommand_from health' -l help -d 'show this help'
 complete -c paxosctl -n '__fish_seen_subcommand_from health' -l version -d 'show the version'
 complete -c paxosctl -n '__fish_seen_subcommand_from copy' -l dry-run -d 'compare the stores, and change nothing'
-complete -c paxosctl -n '__fish_seen_subcommand_from copy' -l overwrite -d 'replace keys that differ, but never lower a sequence'
+complete -c paxosctl -n '__fish_seen_subcommand_from copy' -l overwrite -d 'replace keys that differ, but never undo a sequence or result'
 complete -c paxosctl -n '__fish_seen_subcommand_from copy' -l allow-lower-tokens -d 'copy even if fencing tokens go backwards, as on etcd'
 complete -c paxosctl -n '__fish_seen_subcommand_from copy' -l from-credentials -r -F -d 'read NAME:PASSWORD for the source from FILE'
 complete -c paxosctl -n '__fish_seen_subcommand_from copy' -l from-tls-ca -r -F -d 'CA certificates for verifying the source'

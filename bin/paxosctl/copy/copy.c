@@ -50,7 +50,7 @@ static const struct opt options[] = {
 	  .help = "compare the stores, and change nothing" },
 	{ .name = "overwrite", .kind = OPT_FLAG, .value = 1,
 	  .offset = offsetof(struct copy_config, may_overwrite),
-	  .help = "replace keys that differ, but never lower a sequence" },
+	  .help = "replace keys that differ, but never undo a sequence or result" },
 	{ .name = "allow-lower-tokens", .kind = OPT_FLAG, .value = 1,
 	  .offset = offsetof(struct copy_config, allows_lower_tokens),
 	  .help = "copy even if fencing tokens go backwards, as on etcd" },

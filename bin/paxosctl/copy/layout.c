@@ -6,6 +6,7 @@
 #include "base/num.h"
 #include "client/recipes/lock_queue.h"
 #include "codec/hex.h"
+#include "core/kv/limit.h"
 
 #include "base/banned.h"
 
@@ -54,6 +55,27 @@ bool layout_is_temporary_shard(struct span key)
 	return name_size > 0 && name_size < key.len &&
 	       num_parse(span_from(key, name_size + 1), FIRST_TEMPORARY_SHARD, UINT64_MAX,
 			 &shard) == 0;
+}
+
+const char *layout_request_of(struct span key, struct span *name)
+{
+	static const struct {
+		const char *prefix, *kind;
+	} parts[] = { { "holdfast/once/", "once" },       { "holdfast/once-out/", "once" },
+		      { "holdfast/once-err/", "once" },   { "holdfast/hbmon/", "hbmon" },
+		      { "holdfast/hbmon-out/", "hbmon" }, { "holdfast/hbmon-err/", "hbmon" } };
+
+	if (span_find(key, '\0') < key.len || key.len + sizeof("-run") > LIMIT_KV_KEY_BYTES)
+		return NULL; /* no tool writes such a key */
+	for (size_t i = 0; i < sizeof(parts) / sizeof(parts[0]); i++) {
+		struct span prefix = span_str(parts[i].prefix);
+
+		if (span_starts(key, prefix)) {
+			*name = span_from(key, prefix.len);
+			return parts[i].kind;
+		}
+	}
+	return NULL;
 }
 
 struct layout_counter layout_counter_sum(const struct kv_reply *keys)

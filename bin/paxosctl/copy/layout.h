@@ -28,6 +28,12 @@ struct span layout_counter_of(struct span key);
 /* Return whether key is a shard that expires on its own, as those of dcount limit --per do. */
 bool layout_is_temporary_shard(struct span key);
 
+/*
+ * If key is the record or the output of a request, return the request's kind, as for
+ * request_record_init, and set *name to its idempotency key. Otherwise, return NULL.
+ */
+const char *layout_request_of(struct span key, struct span *name);
+
 struct layout_counter {
 	int64_t value;
 	bool is_sequence; /* dcount next has issued its numbers */

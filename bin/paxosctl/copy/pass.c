@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "cli/row.h"
+#include "client/recipes/request_record.h"
 #include "core/kv/limit.h"
 #include "os/clock.h"
 #include "os/log.h"
@@ -106,6 +107,61 @@ static enum exit_code judge_sequence(struct pass *p, struct span key)
 	return code;
 }
 
+/* --- Results. */
+
+static uint64_t expiry_of(const struct request_record *r)
+{
+	return r->until_s == 0 ? UINT64_MAX : r->until_s;
+}
+
+/*
+ * Return whether replacing `to` could let its command run again or sooner. This uses the recorded
+ * times, not the leases, so that a record and its output get the same answer in every pass.
+ */
+static bool is_result_ahead(const struct request_record *from, const struct request_record *to)
+{
+	if (from->state != REQUEST_DONE)
+		return to->state == REQUEST_DONE || to->state == REQUEST_RUNNING;
+	if (to->state != REQUEST_DONE)
+		return false;
+	if (expiry_of(to) != expiry_of(from))
+		return expiry_of(to) > expiry_of(from);
+	return to->time_s > from->time_s;
+}
+
+static enum exit_code read_record(struct side *side, struct request_record *r)
+{
+	enum store_result result = request_record_read(r, false);
+
+	if (result != STORE_DONE)
+		side->err = r->why;
+	return side_report(side, result);
+}
+
+/* Set *is_ahead if key belongs to a request whose record in the destination must be kept. */
+static enum exit_code judge_result(struct pass_context *c, struct span key, bool *is_ahead)
+{
+	struct buf text = BUF_INIT(LIMIT_KV_KEY_BYTES);
+	struct request_record from, to;
+	struct span name = { 0 };
+	const char *kind = layout_request_of(key, &name);
+	enum exit_code code;
+
+	if (kind == NULL || name.len == 0 || c->to.store == NULL)
+		return EXIT_YES;
+	buf_add(&text, name);
+	request_record_init(&from, c->from.store, kind, text.data);
+	request_record_init(&to, c->to.store, kind, text.data);
+	code = read_record(&c->to, &to);
+	if (code == EXIT_YES && to.state != REQUEST_NONE)
+		code = read_record(&c->from, &from);
+	*is_ahead = is_result_ahead(&from, &to);
+	request_record_release(&from);
+	request_record_release(&to);
+	buf_release(&text);
+	return code;
+}
+
 /* --- Differences. `from` or `to` is NULL if that store lacks the key. */
 
 static enum exit_code write_key(struct pass *p, const struct kv_item *from,
@@ -150,10 +206,13 @@ static enum exit_code resolve(struct pass *p, struct span key, const struct kv_i
 			      const struct kv_item *to)
 {
 	enum exit_code code = p->c->may_overwrite ? judge_sequence(p, key) : EXIT_YES;
+	bool is_ahead = p->is_ahead;
 
+	if (code == EXIT_YES && p->c->may_overwrite)
+		code = judge_result(p->c, key, &is_ahead);
 	if (code != EXIT_YES)
 		return code;
-	if (p->is_ahead) {
+	if (is_ahead) {
 		p->counts.kept++;
 		print_resolution(p, "kept", key);
 		return EXIT_YES;

@@ -43,6 +43,23 @@ static enum exit_code refuse_same_store(struct pass_context *c, uint64_t to_revi
 	return EXIT_USAGE;
 }
 
+/* During a recovery period, the holder of a lock that the source has lost may still be running. */
+static enum exit_code refuse_recovering(struct side *from)
+{
+	struct store_info info;
+	enum exit_code code;
+
+	if (!store_has_failover_wait(from->store))
+		return EXIT_YES;
+	code = side_report(from, store_inspect(from->store, &info, &from->err));
+	if (code != EXIT_YES || info.recovery_ms == 0)
+		return code;
+	log_error("cannot copy: the source is in a recovery period, so it may be in use by lock "
+		  "holders that it has forgotten; hint: repeat the copy in %" PRIu64 " s",
+		  (info.recovery_ms + 999) / 1000);
+	return EXIT_RETRY;
+}
+
 /* --- Tokens. */
 
 static enum exit_code refuse_lower_etcd(struct pass_context *c, uint64_t to_revision)
@@ -93,7 +110,8 @@ static enum exit_code raise_tokens(struct pass_context *c, uint64_t revision, bo
 static enum exit_code report_changed(void)
 {
 	log_error("cannot complete the copy: the source was changed during it; hint: stop its "
-		  "clients, and repeat the copy with --overwrite");
+		  "clients, and repeat the copy; if keys then differ, --overwrite replaces them, "
+		  "but also lowers counters that are higher in the destination");
 	return EXIT_RETRY;
 }
 
@@ -118,7 +136,7 @@ static enum exit_code run_pass(struct pass_context *c, enum pass_kind kind, stru
 	}
 	if (out->conflicts > 0) {
 		log_error("cannot copy: %" PRIu64 " %s in the destination; hint: delete each from "
-			  "one of the stores, or pass --overwrite",
+			  "one of the stores, or pass --overwrite, which can lower counters",
 			  out->conflicts, out->conflicts == 1 ? "key differs" : "keys differ");
 		return EXIT_NO;
 	}
@@ -160,6 +178,8 @@ static enum exit_code check(struct pass_context *c, bool allows_lower_tokens,
 
 	if (code == EXIT_YES)
 		code = side_measure(&c->from, &c->start);
+	if (code == EXIT_YES)
+		code = refuse_recovering(&c->from);
 	if (code == EXIT_YES)
 		code = side_measure(&c->to, &to);
 	if (code == EXIT_YES)

@@ -230,6 +230,62 @@ finish_copy()
 	[ "$(dcount next -s "$b" ahead) $(dcount next -s "$b" behind)" = '4 4' ]
 }
 
+@test "copy: --overwrite never lets a completed command run again or sooner" {
+	local key job=(sh -c 'echo "$WHERE"; exit "${CODE:-0}"')
+
+	WHERE=a run ! once -s "$a" crashed -- sh -c 'kill -KILL "$PPID"'
+	has_crashed() { once list -s "$a" | grep -q 'crashed.*crashed'; }
+	wait_until 60 has_crashed
+	WHERE=a CODE=1 run -1 once -s "$a" failed -- "${job[@]}"
+	WHERE=a once -s "$a" --keep-for 1h shorter -- "${job[@]}"
+	WHERE=a once -s "$a" --keep-for 9h longer -- "${job[@]}"
+	for key in crashed failed shorter longer; do
+		WHERE=b once -s "$b" --keep-for 5h "$key" -- "${job[@]}"
+	done
+	run -0 paxosctl copy --overwrite "$a" "$b"
+	assert_output_has $'kept\tholdfast/once/crashed'
+	for key in crashed:b failed:b shorter:b longer:a; do
+		[ "$(WHERE=again once -q -s "$b" "${key%:*}" -- "${job[@]}")" = "${key#*:}" ]
+	done
+}
+
+@test "copy: a source in a recovery period is refused" {
+	redis_start
+	paxosctl failover-wait -s "$STORE" -t 1m 1h
+	redis_cli primary replicaof 127.0.0.1 "$(free_port)"
+	redis_cli primary replicaof no one
+	run -75 paxosctl copy "$STORE" "$b"
+	assert_output_has 'recovery period'
+}
+
+@test "copy: the lock-out of the manual stops the clients of PostgreSQL, but not the copy" {
+	postgres_start
+	postgres_add_pgbouncer
+	dcount next -s "$PGBOUNCER_STORE" -t 1m invoice
+	postgres_psql "$STORE" -c \
+		'REVOKE EXECUTE ON FUNCTION holdfast.request_v1 FROM PUBLIC, app'
+	run -77 dcount next -s "$STORE" -t 1m invoice
+	run -77 dcount next -s "$PGBOUNCER_STORE" -t 1m invoice
+	postgres_psql "$PGBOUNCER_STORE" -c 'CREATE TABLE orders (id integer)'
+	paxosctl copy "${STORE/app@/postgres@}" "$b"
+	[ "$(dcount next -s "$b" invoice)" = 2 ]
+}
+
+@test "copy: the lock-outs of the manual stop the clients of Redis" {
+	redis_start
+	redis_cli primary acl setuser holdfast on '>secret' '~{holdfast}:*' +@all
+	dcount next -s "${STORE/\/\////holdfast:secret@}" -t 1m invoice
+	redis_cli primary acl setuser holdfast resetkeys
+	run -77 dcount next -s "${STORE/\/\////holdfast:secret@}" -t 1m invoice
+	paxosctl copy "$STORE" "$b"
+	redis_cli primary copy '{holdfast}:head' '{holdfast}:retired'
+	redis_cli primary set '{holdfast}:head' retired
+	run -69 dcount next -s "$STORE" -t 1s invoice
+	run -69 dcount next -s "$STORE?accept_data_loss=yes" -t 1s invoice
+	redis_cli primary rename '{holdfast}:retired' '{holdfast}:head'
+	[ "$(dcount next -s "$STORE" -t 1m invoice)" = 2 ]
+}
+
 @test "copy: a source with a lock, a leader, a running job or an open transaction is refused" {
 	export HOLDFAST_STORE=$a
 	run -75 dlock deploy -- paxosctl copy "$a" "$b"
