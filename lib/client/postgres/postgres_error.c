@@ -39,7 +39,7 @@ static const struct rule rules[] = {
 	{ "42501", NULL, DATABASE_DENIED,
 	  "an administrator can create the store and grant access to it; see 'paxosctl schema'" },
 	{ "HF101", NULL, DATABASE_DENIED,
-	  "connect as the schema's owner if you trust it, or see Privileges in holdfast-stores(7)" },
+	  "see \"Privileges in PostgreSQL\" in holdfast-stores(7)" },
 	{ "HF102", NULL, DATABASE_DENIED, "drop or rename the schema, or use another database" },
 	{ "3D000", NULL, DATABASE_UNUSABLE, HINT_DATABASE },
 	{ "25006", NULL, DATABASE_UNREACHABLE, HINT_PRIMARY },
