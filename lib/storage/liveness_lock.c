@@ -152,13 +152,23 @@ bool liveness_lock_wait(const struct liveness_lock *l, uint64_t number, uint64_t
 	return is_woken;
 }
 
-int liveness_lock_hold_within(const struct liveness_lock *l, uint64_t number, uint64_t timeout_ms)
+static int lock_within(int fd, struct flock byte, uint64_t timeout_ms)
 {
-	struct lock_waiter w = { .fd = l->fd, .byte = byte_of(number, F_WRLCK) };
-	int r = liveness_lock_hold(l, number);
+	struct lock_waiter w = { .fd = fd, .byte = byte };
+	int r = fcntl(fd, F_OFD_SETLK, &byte) < 0 ? -errno : 0;
 
 	if (r != -EAGAIN && r != -EACCES)
 		return r;
 	(void)wait_for(&w, timeout_ms, -1); /* there is no wake_fd to report */
 	return w.is_taken ? 0 : -EBUSY;
+}
+
+int liveness_lock_hold_within(const struct liveness_lock *l, uint64_t number, uint64_t timeout_ms)
+{
+	return lock_within(l->fd, byte_of(number, F_WRLCK), timeout_ms);
+}
+
+int liveness_lock_share_within(const struct liveness_lock *l, uint64_t number, uint64_t timeout_ms)
+{
+	return lock_within(l->fd, byte_of(number, F_RDLCK), timeout_ms);
 }

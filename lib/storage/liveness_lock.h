@@ -52,4 +52,8 @@ bool liveness_lock_is_free(const struct liveness_lock *l, uint64_t file, uint64_
 bool liveness_lock_wait(const struct liveness_lock *l, uint64_t number, uint64_t timeout_ms,
 			int wake_fd);
 
+/* Like liveness_lock_hold_within, but take a lock that several processes can share. */
+int liveness_lock_share_within(const struct liveness_lock *l, uint64_t number, uint64_t timeout_ms)
+	__attribute__((warn_unused_result));
+
 #endif

@@ -33,6 +33,7 @@
 #include "storage/liveness_lock.h"
 #include "storage/page_file.h"
 #include "storage/prealloc.h"
+#include "storage/replacement.h"
 #include "storage/shared_file.h"
 #include "storage/unlink_check.h"
 
@@ -78,10 +79,12 @@ struct rows {
 	uint32_t commit; /* number of the latest commit that the transaction sees */
 	int64_t change_count; /* SQLite's count of changed rows when the transaction began */
 	uint64_t floor, identity, boot; /* for the next mark; boot is 0 until it is needed */
+	uint64_t seen_identity; /* in the mark that the latest transaction read */
 	int inotify_fd; /* -1 if not in use */
 	bool is_watched, is_open; /* is_open: a transaction is in progress */
 	bool is_unsynced; /* commits do not wait for the disk */
-	bool is_salvage;
+	bool is_salvage, is_exclusive;
+	bool is_blocking; /* replacement_block is in effect */
 };
 
 static const char *const texts[ROWS_SQL_COUNT] = {
@@ -277,6 +280,47 @@ static int check_commits(struct rows *rows, const struct commit_mark *mark, stru
 	return r < 0 ? r : commit_mark_check(mark, rows->commit, err);
 }
 
+static int block_replacement(struct rows *rows, struct err *err)
+{
+	int r = rows->is_exclusive ? 0 : replacement_block(&rows->turn, rows->timeout_ms, err);
+
+	rows->is_blocking = r == 0 && !rows->is_exclusive;
+	return r;
+}
+
+static void allow_replacement(struct rows *rows)
+{
+	if (rows->is_blocking)
+		replacement_allow(&rows->turn);
+	rows->is_blocking = false;
+}
+
+static void drop_locks(struct rows *rows)
+{
+	liveness_lock_drop(&rows->turn, TURN);
+	allow_replacement(rows);
+}
+
+/* Read the mark for a transaction. A writer blocks replacement, which would lose its commit. */
+static int read_mark(struct rows *rows, enum rows_mode mode, struct commit_mark *out,
+		     struct err *err)
+{
+	int r = mode == ROWS_READ ? 0 : block_replacement(rows, err);
+
+	if (r == 0)
+		r = commit_mark_read(rows->turn.fd, out, err);
+	if (r == 0 && replacement_is_pending(out)) {
+		r = block_replacement(rows, err);
+		if (r == 0)
+			r = commit_mark_read(rows->turn.fd, out, err);
+	}
+	if (r == 0 && out->identity != rows->seen_identity) {
+		rows->seen_identity = out->identity;
+		rows->checked_ms = 0; /* the file may just have been replaced */
+	}
+	return r;
+}
+
 int rows_begin(struct rows *rows, enum rows_mode mode, struct err *err)
 {
 	bool is_unsynced = mode == ROWS_WRITE_NO_SYNC;
@@ -288,7 +332,7 @@ int rows_begin(struct rows *rows, enum rows_mode mode, struct err *err)
 	if (r == 0)
 		r = check_names(rows, err);
 	if (r == 0 && !rows->is_salvage)
-		r = commit_mark_read(rows->turn.fd, &mark, err);
+		r = read_mark(rows, mode, &mark, err);
 	if (!mark.is_set && rows->turn.fd >= 0)
 		is_unsynced = false; /* a mark starts with a durable commit */
 	/* The setting starts as FULL, and cannot be changed inside a transaction. */
@@ -309,7 +353,7 @@ int rows_begin(struct rows *rows, enum rows_mode mode, struct err *err)
 	if (r < 0 && rows->is_open)
 		rows_end(rows);
 	else if (r < 0)
-		liveness_lock_drop(&rows->turn, TURN);
+		drop_locks(rows);
 	return r;
 }
 
@@ -319,7 +363,7 @@ void rows_end(struct rows *rows)
 		/* An error may have rolled back already. */
 		(void)run(rows, ROWS_SQL_ROLLBACK, NULL);
 	if (rows->is_open)
-		liveness_lock_drop(&rows->turn, TURN);
+		drop_locks(rows);
 	rows->is_open = false;
 }
 
@@ -402,7 +446,7 @@ int rows_commit(struct rows *rows, struct err *err)
 	if (r < 0)
 		return r;
 	rows->is_open = false;
-	liveness_lock_drop(&rows->turn, TURN);
+	drop_locks(rows);
 	/*
 	 * Wake the waiters now that the commit is visible. If this fails, they find it by polling.
 	 */
@@ -645,6 +689,9 @@ static int begin_file(struct rows *rows, const struct rows_config *config, struc
 
 	if (code != SQLITE_OK)
 		return rows_fail(rows, code, err);
+	r = shared_file_create_marker(config->path, err);
+	if (r < 0)
+		return r;
 	while ((r = rows_execute(rows, "PRAGMA journal_mode=WAL", err)) == -EBUSY &&
 	       clock_now_ms() - start_ms < config->timeout_ms)
 		clock_pause(BEGUN_MS);
@@ -654,9 +701,13 @@ static int begin_file(struct rows *rows, const struct rows_config *config, struc
 		r = reset_mark(rows, err);
 	if (r == 0)
 		r = set_pragma(rows, "application_id", FORMAT, err);
-	if (r == 0)
-		r = run(rows, ROWS_SQL_COMMIT, err);
-	return r < 0 ? r : shared_file_create_marker(config->path, err);
+	return r < 0 ? r : run(rows, ROWS_SQL_COMMIT, err);
+}
+
+static int fail_alone(struct err *err)
+{
+	return err_set(err, -EBADMSG,
+		       "its -wal and -made files are missing, so it may lack the latest changes");
 }
 
 /*
@@ -666,14 +717,17 @@ static int begin_file(struct rows *rows, const struct rows_config *config, struc
 static int check_file(struct rows *rows, const struct rows_config *config, struct err *err)
 {
 	bool had_rows = config->is_salvage || (has_commits(rows) && !config->may_replace);
+	bool is_alone = rows->turn.fd < 0 && shared_file_is_alone(config->path);
 	int format = 0, code = rows_compile(rows, ROWS_SQL_FORWARD), r;
 
 	if (code == SQLITE_OK)
-		return 0;
+		return is_alone ? fail_alone(err) : 0;
 	if (code != SQLITE_ERROR)
 		return rows_fail(rows, code, err);
 	r = read_format(rows, &format, err);
-	if (r == 0 && format == 0 && had_rows)
+	if (r == 0 && format == 0 && is_alone)
+		r = fail_alone(err);
+	else if (r == 0 && format == 0 && had_rows)
 		r = err_set(err, -EBADMSG, "the database has lost all its contents");
 	else if (r == 0 && format == 0)
 		r = begin_file(rows, config, err);
@@ -757,19 +811,21 @@ static void shrink_wal(struct rows *rows)
 
 int rows_open(struct rows **out, const struct rows_config *config, struct err *err)
 {
-	int r = shared_file_find(config->path, config->may_replace, err);
-	struct rows *rows;
+	struct rows *rows = mem_zalloc(1, sizeof(*rows));
+	int r;
 
-	if (r < 0)
-		return r;
-	rows = mem_zalloc(1, sizeof(*rows));
 	rows->pages = page_file_new();
 	rows->is_salvage = config->is_salvage;
+	rows->is_exclusive = config->is_exclusive;
 	rows->inotify_fd = -1;
 	rows->timeout_ms = config->timeout_ms;
 	liveness_lock_init(&rows->turn, shared_file_open_marker(config->path));
 	rows->wal_path = shared_file_sibling_path(config->path, "-wal");
-	r = open_file(rows, config, err);
+	r = block_replacement(rows, err);
+	if (r == 0)
+		r = shared_file_find(config->path, config->may_replace, err);
+	if (r == 0)
+		r = open_file(rows, config, err);
 	if (r == 0 && rows->turn.fd < 0 && !config->is_salvage)
 		open_marker(rows, config->path);
 	if (r < 0) {
@@ -777,6 +833,7 @@ int rows_open(struct rows **out, const struct rows_config *config, struct err *e
 		return r;
 	}
 	remember_names(rows);
+	allow_replacement(rows);
 	if (!config->is_salvage)
 		shrink_wal(rows);
 	*out = rows;

@@ -33,6 +33,7 @@ struct rows_config {
 	 * not be from the same commit. Only ROWS_READ is allowed.
 	 */
 	bool is_salvage;
+	bool is_exclusive; /* the caller holds the lock of storage/replacement */
 };
 
 /*
@@ -74,8 +75,8 @@ void rows_raise_floor(struct rows *rows, uint64_t floor);
 uint64_t rows_floor(const struct rows *rows);
 
 /*
- * Set the identity, a nonzero number that is kept like the floor. A caller that also keeps it in a
- * row can detect that the file was exchanged for another.
+ * Set the identity, from 1 to INT64_MAX, which is kept like the floor. A caller that also keeps it
+ * in a row can detect that the file was exchanged for another.
  */
 void rows_set_identity(struct rows *rows, uint64_t identity);
 

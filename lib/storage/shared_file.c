@@ -8,7 +8,6 @@
 #include <fcntl.h>
 #include <limits.h>
 #include <linux/magic.h>
-#include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <sys/vfs.h>
@@ -18,9 +17,7 @@
 #include "base/limit.h"
 #include "base/mem.h"
 #include "base/path.h"
-#include "os/clock.h"
 #include "os/fd.h"
-#include "os/log.h"
 #include "os/safe_path.h"
 #include "storage/unlink_check.h"
 
@@ -127,6 +124,34 @@ static char *marker_path(const char *path)
 	return shared_file_sibling_path(path, "-made");
 }
 
+/* Errors are ignored, because some file systems have no owners. */
+static void copy_owner(int fd, const struct stat *model)
+{
+	if (geteuid() == 0 && fchown(fd, model->st_uid, model->st_gid) < 0)
+		return;
+}
+
+/* Copy a file's mode and owner, as SQLite does for its auxiliary files. */
+static void copy_permissions(int fd, const char *model)
+{
+	struct stat file;
+
+	if (stat(model, &file) < 0)
+		return;
+	(void)fchmod(fd, file.st_mode & 0666); /* some file systems have no modes */
+	copy_owner(fd, &file);
+}
+
+/* Keep a file that replaces a lost one accessible to the users of the old one. */
+static void inherit_permissions(int fd, int dir_fd, const char *marker)
+{
+	struct stat dir;
+
+	if (fstat(dir_fd, &dir) == 0)
+		copy_owner(fd, &dir);
+	copy_permissions(fd, marker);
+}
+
 /* Give the group access if the directory is set-group-ID and group-writable. */
 static void share_file(int fd, int dir_fd)
 {
@@ -137,8 +162,8 @@ static void share_file(int fd, int dir_fd)
 		(void)fchmod(fd, 0660); /* some file systems have no modes */
 }
 
-/* O_EXCL ensures that only a file created here has its mode changed. */
-static int make_file(const struct safe_path *at, struct err *err)
+/* O_EXCL ensures that only a file created here has its mode changed. marker may be NULL. */
+static int make_file(const struct safe_path *at, const char *marker, struct err *err)
 {
 	int fd = fd_open_at(at->dir_fd, at->name, O_RDWR | O_CREAT | O_EXCL, 0600);
 	int dir_fd = fd_open_at(at->dir_fd, ".", O_RDONLY, 0);
@@ -146,6 +171,8 @@ static int make_file(const struct safe_path *at, struct err *err)
 
 	if (r == 0 && fd >= 0)
 		share_file(fd, dir_fd);
+	if (r == 0 && fd >= 0 && marker != NULL)
+		inherit_permissions(fd, dir_fd, marker);
 	if (r == 0)
 		r = fd_sync(dir_fd);
 	(void)fd_close(fd); /* nothing was written */
@@ -167,6 +194,7 @@ static void explain_missing_dir(const char *path, struct err *err)
 int shared_file_find(const char *path, bool may_replace, struct err *err)
 {
 	char *note = marker_path(path);
+	bool has_existed = access(note, F_OK) == 0; /* first, as both may be created meanwhile */
 	struct safe_path at;
 	int r = safe_path_resolve(&at, path, err);
 
@@ -174,13 +202,15 @@ int shared_file_find(const char *path, bool may_replace, struct err *err)
 		explain_missing_dir(path, err);
 	if (r == 0 && access(path, R_OK | W_OK) < 0)
 		r = errno == ENOENT ? 1 : err_set_errno(err, -errno);
-	if (r == 1 && !may_replace && access(note, F_OK) == 0)
+	if (r == 1 && !may_replace && has_existed)
 		r = err_set(err, -ENOENT,
-			    "the file is missing; hint: create a new store with: dcount list "
-			    "--new-store -s 'local:%s'",
+			    "the file is missing; hint: if the store was moved, update the "
+			    "configuration; otherwise restore it, or restart all sequences and "
+			    "forget all locks and completed commands by creating a new store "
+			    "with: dcount list --new-store -s 'local:%s'",
 			    path);
 	if (r == 1) {
-		r = make_file(&at, err);
+		r = make_file(&at, may_replace ? note : NULL, err);
 		if (r == 0)
 			unlink_check_warn_temporary(path);
 	}
@@ -193,59 +223,41 @@ int shared_file_find(const char *path, bool may_replace, struct err *err)
 	return r;
 }
 
-int shared_file_set_aside(const char *path, char **aside_out, struct err *err)
+int shared_file_create_like(const char *path, const char *model)
 {
-	/* The file is last, so that the others can never be mistaken for those of the next one. */
-	static const char *const endings[] = { "-wal", "-shm", "" };
-	char suffix[64], *aside;
-	int r = 0;
+	int fd = safe_path_open(path, O_RDWR | O_CREAT | O_EXCL, 0600, NULL);
 
-	(void)snprintf(suffix, sizeof(suffix), "-damaged-%llu",
-		       (unsigned long long)clock_wall_ms());
-	aside = shared_file_sibling_path(path, suffix);
-	for (size_t i = 0; r == 0 && i < sizeof(endings) / sizeof(endings[0]); i++) {
-		char *from = shared_file_sibling_path(path, endings[i]);
-		char *to = shared_file_sibling_path(aside, endings[i]);
-
-		if (rename(from, to) < 0 && (errno != ENOENT || endings[i][0] == '\0'))
-			r = err_set_errno(err, -errno);
-		mem_free(from);
-		mem_free(to);
-	}
-	if (r == 0)
-		log_warning("created a new store at %s; the corrupt file was moved to %s", path,
-			    aside);
-	if (r == 0 && aside_out != NULL)
-		*aside_out = aside;
-	else
-		mem_free(aside);
-	return r;
+	if (fd >= 0)
+		copy_permissions(fd, model);
+	return fd;
 }
 
-/*
- * Copy the file's permissions to the marker, as SQLite does for its auxiliary files. Errors are
- * ignored, because some file systems have no permissions.
- */
-static void share_marker(int fd, const char *path)
+/* Return the size of an auxiliary file, or -1 if it is missing. */
+static int64_t sibling_size(const char *path, const char *suffix)
 {
-	struct stat file;
+	char *name = shared_file_sibling_path(path, suffix);
+	struct stat info;
+	int64_t size = stat(name, &info) == 0 ? info.st_size : -1;
 
-	if (stat(path, &file) < 0)
-		return;
-	(void)fchmod(fd, file.st_mode & 0666);
-	if (geteuid() == 0 && fchown(fd, file.st_uid, file.st_gid) < 0)
-		return;
+	mem_free(name);
+	return size;
+}
+
+bool shared_file_is_alone(const char *path)
+{
+	/* In this order, a file that is being created is not mistaken for one that is alone. */
+	return sibling_size(path, "") > 0 && sibling_size(path, "-made") < 0 &&
+	       sibling_size(path, "-wal") <= 0;
 }
 
 int shared_file_create_marker(const char *path, struct err *err)
 {
 	char *note = marker_path(path);
-	int fd = safe_path_open(note, O_RDWR | O_CREAT | O_EXCL, 0600, NULL);
+	int fd = shared_file_create_like(note, path);
 
 	mem_free(note);
 	if (fd < 0)
 		return fd == -EEXIST ? 0 : err_set_errno(err, fd);
-	share_marker(fd, path);
 	return fd_close(fd);
 }
 

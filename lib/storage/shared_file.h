@@ -15,7 +15,8 @@
 
 /*
  * Find the file, or create it with mode 600, or with mode 660 in a directory that a group shares
- * (mode 2770). Return 0, or:
+ * (mode 2770). With may_replace, a new file gets the owner and mode of the marker file, or else the
+ * owner of the directory; only root can set the owner. Return 0, or:
  * - -ENOENT if the file was lost and may_replace is false, or if its directory is missing, so that
  *   a mistyped path does not create a second, empty store;
  * - -EMEDIUMTYPE if it is on a network file system, whose locks are unreliable;
@@ -39,12 +40,17 @@ char *shared_file_sibling_path(const char *path, const char *suffix);
 int shared_file_make_parents(const char *path, struct err *err) __attribute__((warn_unused_result));
 
 /*
- * Rename a corrupt file with its WAL and WAL index, and warn with the new name. Return 0 or
- * a negative errno. The caller must then create the new file, which the warning announces. Unless
- * aside_out is NULL, it receives the new name, which the caller frees with mem_free.
+ * Create a file with the mode of `model` and, if the caller is root, with its owner. Return a
+ * descriptor that the caller closes, or a negative errno such as -EEXIST.
  */
-int shared_file_set_aside(const char *path, char **aside_out, struct err *err)
+int shared_file_create_like(const char *path, const char *model)
 	__attribute__((warn_unused_result));
+
+/*
+ * Return whether the file has contents but neither a marker file nor a WAL, as after a copy of the
+ * file alone. The marker file must be created before the first write to the file.
+ */
+bool shared_file_is_alone(const char *path);
 
 /* Create the marker file unless it exists. Return 0 or a negative errno. */
 int shared_file_create_marker(const char *path, struct err *err)

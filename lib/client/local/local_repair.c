@@ -11,7 +11,9 @@
 #include "client/local/local_leases.h"
 #include "client/store.h"
 #include "core/kv/limit.h"
+#include "os/fd.h"
 #include "os/log.h"
+#include "storage/replacement.h"
 #include "storage/shared_file.h"
 
 #include "base/banned.h"
@@ -38,7 +40,7 @@ static bool read_key(struct salvage *s, struct local_version *v, struct local_le
 		s->from.over_count == 0);
 }
 
-/* Copy a key with its lease, unless another process has already written it to the new store. */
+/* Copy a key with its lease, unless an earlier scan has copied it. */
 static int copy_key(struct salvage *s, struct local_version v, struct err *err)
 {
 	struct local_state *l = s->to.state;
@@ -124,58 +126,116 @@ static int copy_keys(struct salvage *s, struct err *err)
 	return r < 0 ? r : 0;
 }
 
-/* Copy what can be read from the file at path to l, in one transaction. */
-static int salvage(struct local_state *l, const char *path, uint64_t timeout_ms, struct err *err)
+/* Copy what can be read from the old file. Only damage may cause keys to be left behind. */
+static int copy_store(struct salvage *s, const struct rows_config *config, struct err *err)
 {
-	struct rows_config config = { .path = path, .timeout_ms = timeout_ms, .is_salvage = true };
-	struct local_state damaged = { .path = NULL };
+	struct rows_config old = { .path = config->path,
+				   .timeout_ms = config->timeout_ms,
+				   .is_salvage = true,
+				   .is_exclusive = true };
+	int r = local_state_open(s->from.state, &old, err);
+
+	if (r == -EBADMSG || r == -EPROTO || r == -ENOENT)
+		return 0;
+	return r < 0 ? r : copy_keys(s, err);
+}
+
+/* Build the new store in one transaction. */
+static int build_store(const struct replacement *p, const struct rows_config *config,
+		       struct err *err)
+{
+	struct rows_config fresh = { .path = p->new_path,
+				     .timeout_ms = config->timeout_ms,
+				     .may_replace = true };
+	struct local_state damaged = { .path = NULL }, l = { .path = NULL };
 	struct salvage s = { .from.state = &damaged,
-			     .to.state = l,
+			     .to.state = &l,
 			     .value = BUF_INIT(LIMIT_KV_ENTRY_BYTES),
 			     .position = BUF_INIT(LIMIT_KV_KEY_BYTES + 1) };
-	int r = local_state_begin(l, ROWS_WRITE, err);
+	int r = local_state_open(&l, &fresh, err);
 
-	if (r == 0 && local_state_open(&damaged, &config, NULL) == 0) {
-		/* The owners' locks are in the marker file, which has stayed with the new store. */
-		liveness_lock_init(&damaged.liveness, shared_file_open_marker(l->path));
-		r = copy_keys(&s, err);
+	if (r == 0)
+		r = local_state_begin(&l, ROWS_WRITE, err);
+	if (r == 0 && p->floor > l.head.revision) {
+		l.head.revision = l.head.compacted = p->floor;
+		l.has_written = true;
 	}
 	if (r == 0)
-		r = local_state_commit(l, err);
-	rows_end(l->rows);
+		r = copy_store(&s, config, err);
+	if (r == 0)
+		r = local_state_commit(&l, err);
 	if (r == 0)
 		log_warning("%s: recovered %" PRIu64
 			    " %s; numbers may be reissued and commands may "
 			    "run again",
-			    l->path, s.count, s.count == 1 ? "key" : "keys");
+			    config->path, s.count, s.count == 1 ? "key" : "keys");
 	local_state_release(&damaged);
+	local_state_release(&l);
 	mem_free(s.from.over);
 	mem_free(s.to.over);
 	buf_release(&s.value);
 	buf_release(&s.position);
-	return r < 0 ? err_wrap(err, r, "cannot copy the keys of %s", path) : 0;
+	return r;
+}
+
+/* Open a store and read all of it. After a failure, l is released. */
+static int open_verified(struct local_state *l, const struct rows_config *config, struct err *err)
+{
+	int r = local_state_open(l, config, err);
+
+	if (r == 0)
+		r = rows_verify(l->rows, err);
+	if (r < 0)
+		local_state_release(l);
+	return r;
+}
+
+bool local_repair_applies(const char *path, int error)
+{
+	/* Without a marker file, a database in another format may belong to another program. */
+	int fd = error == -EPROTO ? shared_file_open_marker(path) : -1;
+
+	(void)fd_close(fd); /* nothing was written */
+	return error == -EBADMSG || fd >= 0;
+}
+
+/* Repair the store, unless another process has done so while this one waited for the lock. */
+static int repair_locked(struct replacement *p, const struct rows_config *config, struct err *err)
+{
+	struct rows_config exclusive = *config;
+	struct local_state l = { .path = NULL };
+	int r;
+
+	if (p->is_built)
+		return replacement_finish(p, err);
+	exclusive.is_exclusive = true;
+	r = p->is_begun ? -EBADMSG : open_verified(&l, &exclusive, err);
+	local_state_release(&l);
+	if (!local_repair_applies(config->path, r))
+		return r;
+	r = replacement_begin(p, err);
+	if (r == 0)
+		r = build_store(p, config, err);
+	return r < 0 ? r : replacement_finish(p, err);
 }
 
 int local_repair_open(struct local_state *l, const struct rows_config *config, struct err *err)
 {
-	char *aside = NULL;
+	struct replacement p;
 	struct err why;
-	int r = local_state_open(l, config, &why);
+	int r = open_verified(l, config, &why);
 
-	if (r == 0)
-		r = rows_verify(l->rows, &why);
-	if (r != -EBADMSG) {
+	/* -ESTALE means that another process has just replaced the store. */
+	if (r != -ESTALE && !local_repair_applies(config->path, r)) {
 		if (r < 0 && err != NULL)
 			*err = why;
 		return r;
 	}
-	local_state_release(l);
-	log_warning("%s: %s", config->path, why.text);
-	r = shared_file_set_aside(config->path, &aside, err);
+	if (r != -ESTALE)
+		log_warning("%s: %s", config->path, why.text);
+	r = replacement_lock(&p, config->path, config->timeout_ms, err);
 	if (r == 0)
-		r = local_state_open(l, config, err);
-	if (r == 0)
-		r = salvage(l, aside, config->timeout_ms, err);
-	mem_free(aside);
-	return r;
+		r = repair_locked(&p, config, err);
+	replacement_release(&p);
+	return r < 0 ? err_wrap(err, r, "cannot repair") : local_state_open(l, config, err);
 }

@@ -7,11 +7,15 @@
 #include "client/local/local_state.h"
 
 /*
- * Open a store like local_state_open, and check all of it. If it is corrupt, move its files aside,
- * create a new store, copy the keys that can still be read, and log warnings. The history is lost,
- * and the leases start their TTL again.
+ * Open a store like local_state_open, and check all of it. If it is corrupt or has another
+ * format, replace it with a new store that has the keys that can still be read, and log warnings.
+ * An interrupted repair is resumed. The history is lost, and the leases start their TTL
+ * again.
  */
 int local_repair_open(struct local_state *l, const struct rows_config *config, struct err *err)
 	__attribute__((warn_unused_result));
+
+/* Return whether local_repair_open would replace a store that has failed with this error. */
+bool local_repair_applies(const char *path, int error);
 
 #endif

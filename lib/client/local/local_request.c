@@ -6,6 +6,8 @@
 
 #include <errno.h>
 
+#include "client/local/local_repair.h"
+
 #include "base/banned.h"
 
 enum {
@@ -117,11 +119,20 @@ int local_request_explain(const char *path, int error, struct err *err)
 {
 	struct err why;
 
-	if (error != -EBADMSG || err == NULL)
+	if (err == NULL || (error != -EBADMSG && error != -EPROTO))
 		return error;
 	why = *err;
+	if (!local_repair_applies(path, error))
+		return err_set(err, error, "%s; hint: check the path, or move the file away",
+			       why.text);
+	if (error == -EPROTO)
+		return err_set(err, error,
+			       "%s; hint: use the version that created it, or set it aside and "
+			       "restart all sequences in an empty store with: dcount list "
+			       "--new-store -s 'local:%s'",
+			       why.text, path);
 	return err_set(err, error,
-		       "corrupt: %s; hint: restore its files from a backup, or keep the intact "
+		       "corrupt: %s; hint: restore all its files from a backup, or keep the intact "
 		       "part with: dcount list --new-store -s 'local:%s'",
 		       why.text, path);
 }

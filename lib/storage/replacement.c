@@ -1,0 +1,256 @@
+/*
+ * The marker file is never replaced, because running processes hold locks on it. While a
+ * replacement is pending, the identity in its mark is one of these:
+ *
+ *	BUILDING	The old files are untouched. The next attempt starts again.
+ *	RENAMING	The new files are complete. The next attempt does the remaining renames.
+ */
+#include "storage/replacement.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "base/mem.h"
+#include "base/path.h"
+#include "os/fd.h"
+#include "os/log.h"
+#include "os/random.h"
+#include "storage/shared_file.h"
+
+#include "base/banned.h"
+
+#define BUILDING UINT64_MAX
+#define RENAMING (UINT64_MAX - 1)
+
+enum {
+	LOCK_BYTE = 2, /* storage/rows uses byte 0, and leases use the odd ones */
+	SUFFIX_BYTES = 64
+};
+
+bool replacement_is_pending(const struct commit_mark *mark)
+{
+	return mark->identity == BUILDING || mark->identity == RENAMING;
+}
+
+/* Read a mark, which is unset if it is unreadable. */
+static struct commit_mark mark_of(int fd)
+{
+	struct commit_mark mark;
+
+	if (commit_mark_read(fd, &mark, NULL) < 0)
+		mark = (struct commit_mark){ .is_set = false };
+	return mark;
+}
+
+int replacement_block(const struct liveness_lock *marker, uint64_t timeout_ms, struct err *err)
+{
+	struct commit_mark mark;
+
+	if (liveness_lock_share_within(marker, LOCK_BYTE, timeout_ms) == -EBUSY)
+		return err_set(err, -EBUSY,
+			       "another process is repairing the store; hint: try again later");
+	mark = mark_of(marker->fd);
+	if (!replacement_is_pending(&mark))
+		return 0;
+	replacement_allow(marker);
+	return err_set(err, -EBADMSG, "a repair was interrupted");
+}
+
+void replacement_allow(const struct liveness_lock *marker)
+{
+	liveness_lock_drop(marker, LOCK_BYTE);
+}
+
+static int save_mark(const struct replacement *p, struct commit_mark mark)
+{
+	int r;
+
+	mark.floor = p->floor > mark.floor ? p->floor : mark.floor;
+	r = commit_mark_write(p->marker.fd, &mark);
+	return r < 0 ? r : fd_sync_data(p->marker.fd);
+}
+
+static int sync_parent(const struct replacement *p)
+{
+	char *dir = path_dir(p->new_path);
+	int fd = fd_open(dir, O_RDONLY, 0);
+	int r = fd < 0 ? fd : fd_sync(fd);
+
+	(void)fd_close(fd); /* nothing was written */
+	mem_free(dir);
+	return r;
+}
+
+/*
+ * Create a marker file that is locked and pending from the start. An empty one would make a file
+ * that was copied without its WAL look complete. Return -EEXIST if another process was first.
+ */
+static int create_pending_marker(struct replacement *p)
+{
+	char suffix[SUFFIX_BYTES], *draft, *name = shared_file_sibling_path(p->path, "-made");
+	uint64_t number;
+	int r;
+
+	random_fill(&number, sizeof(number));
+	(void)snprintf(suffix, sizeof(suffix), "-repair-%" PRIx64, number);
+	draft = shared_file_sibling_path(p->path, suffix);
+	liveness_lock_init(&p->marker, shared_file_create_like(draft, p->path));
+	r = p->marker.fd < 0 ? p->marker.fd : liveness_lock_hold(&p->marker, LOCK_BYTE);
+	if (r == 0)
+		r = save_mark(p, (struct commit_mark){ .identity = BUILDING });
+	if (r == 0 && renameat2(AT_FDCWD, draft, AT_FDCWD, name, RENAME_NOREPLACE) < 0)
+		r = -errno;
+	if (r < 0) {
+		(void)unlink(draft); /* it may not exist */
+		liveness_lock_release(&p->marker);
+	}
+	mem_free(draft);
+	mem_free(name);
+	return r;
+}
+
+int replacement_lock(struct replacement *p, const char *path, uint64_t timeout_ms, struct err *err)
+{
+	struct commit_mark mark;
+	int r;
+
+	*p = (struct replacement){ .path = path };
+	liveness_lock_init(&p->marker, shared_file_open_marker(path));
+	r = p->marker.fd == -ENOENT ? create_pending_marker(p) : 0;
+	if (r == -EEXIST)
+		liveness_lock_init(&p->marker, shared_file_open_marker(path));
+	else if (r < 0)
+		return err_set_errno(err, r);
+	r = p->marker.fd < 0 ? p->marker.fd
+			     : liveness_lock_hold_within(&p->marker, LOCK_BYTE, timeout_ms);
+	if (r == -EBUSY)
+		return err_set(err, r,
+			       "another process is repairing or changing the store; hint: try "
+			       "again later");
+	if (r < 0)
+		return err_set_errno(err, r);
+	mark = mark_of(p->marker.fd);
+	p->floor = mark.floor;
+	p->is_begun = replacement_is_pending(&mark);
+	p->is_built = mark.identity == RENAMING;
+	p->new_path = shared_file_sibling_path(path, "-repair");
+	return 0;
+}
+
+/* Errors are ignored, because the file usually does not exist. */
+static void remove_sibling(const char *path, const char *suffix)
+{
+	char *name = shared_file_sibling_path(path, suffix);
+
+	(void)unlink(name);
+	mem_free(name);
+}
+
+static void remove_new_files(const struct replacement *p)
+{
+	static const char *const suffixes[] = { "-repair", "-repair-journal", "-repair-wal",
+						"-repair-shm", "-repair-made" };
+
+	for (size_t i = 0; i < sizeof(suffixes) / sizeof(suffixes[0]); i++)
+		remove_sibling(p->path, suffixes[i]);
+}
+
+int replacement_begin(struct replacement *p, struct err *err)
+{
+	char *marker = shared_file_sibling_path(p->path, "-made");
+	const char *model = access(p->path, F_OK) == 0 ? p->path : marker;
+	int r = save_mark(p, (struct commit_mark){ .identity = BUILDING });
+
+	remove_new_files(p);
+	if (r == 0)
+		r = shared_file_create_like(p->new_path, model);
+	if (r >= 0)
+		r = fd_close(r);
+	mem_free(marker);
+	return r < 0 ? err_set_errno(err, r) : 0;
+}
+
+/* Rename FROM-SUFFIX to TO-SUFFIX, if it exists. */
+static int move_sibling(const char *from, const char *to, const char *suffix)
+{
+	char *old_name = shared_file_sibling_path(from, suffix);
+	char *new_name = shared_file_sibling_path(to, suffix);
+	int r = rename(old_name, new_name) < 0 && errno != ENOENT ? -errno : 0;
+
+	mem_free(old_name);
+	mem_free(new_name);
+	return r;
+}
+
+/* The main file is moved last, so its name shows whether the others have been moved. */
+static int move_files(const struct replacement *p, const char *from, const char *to)
+{
+	int r = move_sibling(from, to, "-wal");
+
+	if (r == 0)
+		r = move_sibling(from, to, "-shm");
+	if (r == 0)
+		r = sync_parent(p);
+	if (r == 0)
+		r = move_sibling(from, to, "");
+	return r < 0 ? r : sync_parent(p);
+}
+
+/* The time in the name is that of the new file, so that a later attempt uses the same name. */
+static int set_aside(const struct replacement *p, struct timespec time)
+{
+	char suffix[SUFFIX_BYTES], *aside;
+	int r;
+
+	(void)snprintf(suffix, sizeof(suffix), "-damaged-%lld%03ld", (long long)time.tv_sec,
+		       time.tv_nsec / 1000000);
+	aside = shared_file_sibling_path(p->path, suffix);
+	r = move_files(p, p->path, aside);
+	if (r == 0)
+		log_warning("created a new store at %s; the old file was moved to %s", p->path,
+			    aside);
+	mem_free(aside);
+	return r;
+}
+
+static int rename_files(const struct replacement *p)
+{
+	struct stat built;
+	int r;
+
+	if (stat(p->new_path, &built) < 0)
+		return errno == ENOENT ? 0 : -errno;
+	r = access(p->path, F_OK) == 0 ? set_aside(p, built.st_mtim) : 0;
+	return r < 0 ? r : move_files(p, p->new_path, p->path);
+}
+
+int replacement_finish(struct replacement *p, struct err *err)
+{
+	int fd = shared_file_open_marker(p->new_path), r = sync_parent(p);
+	struct commit_mark mark = mark_of(fd);
+
+	(void)fd_close(fd); /* nothing was written */
+	p->is_built = true;
+	if (r == 0)
+		r = save_mark(p, (struct commit_mark){ .identity = RENAMING, .floor = mark.floor });
+	if (r == 0)
+		r = rename_files(p);
+	if (r == 0)
+		r = save_mark(p, mark);
+	if (r < 0)
+		return err_set_errno(err, r);
+	remove_new_files(p);
+	return 0;
+}
+
+void replacement_release(struct replacement *p)
+{
+	if (p->new_path != NULL && !p->is_built)
+		remove_new_files(p);
+	mem_free(p->new_path);
+	liveness_lock_release(&p->marker);
+}

@@ -1,0 +1,59 @@
+/*
+ * Replaces a file of storage/rows with a new one, so that no process sees a state in between.
+ *
+ * The new file is built as PATH-repair and renamed last. Meanwhile, a lock on the marker file keeps
+ * other processes from opening or changing the old file. The commit mark records the progress, so
+ * after a crash the file is refused until another replacement has finished.
+ *
+ * Functions that return int return 0 or a negative errno.
+ */
+#ifndef STORAGE_REPLACEMENT_H
+#define STORAGE_REPLACEMENT_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "base/err.h"
+#include "storage/commit_mark.h"
+#include "storage/liveness_lock.h"
+
+struct replacement {
+	const char *path;
+	char *new_path; /* where the caller builds the new file */
+	struct liveness_lock marker;
+	uint64_t floor; /* of the old file; see rows_raise_floor */
+	bool is_begun; /* the old file was already unusable when the lock was taken */
+	bool is_built; /* an interrupted process has left only replacement_finish to do */
+};
+
+/*
+ * Take the exclusive lock, or return -EBUSY after timeout_ms. If the marker file is missing, the
+ * replacement counts as begun. p borrows path, and must be released even after a failure.
+ */
+int replacement_lock(struct replacement *p, const char *path, uint64_t timeout_ms, struct err *err)
+	__attribute__((warn_unused_result));
+
+/* Make the old file unusable, and create an empty file with its owner and mode at new_path. */
+int replacement_begin(struct replacement *p, struct err *err) __attribute__((warn_unused_result));
+
+/*
+ * Move the old file to PATH-damaged-TIME with a warning, and the new one to PATH. The new file must
+ * be closed, and its last commit must be durable.
+ */
+int replacement_finish(struct replacement *p, struct err *err) __attribute__((warn_unused_result));
+
+/* Release the lock, and delete a new file that was begun but not built. */
+void replacement_release(struct replacement *p);
+
+/* Return whether a mark shows a replacement that is in progress or was interrupted. */
+bool replacement_is_pending(const struct commit_mark *mark);
+
+/*
+ * Wait for a replacement in progress, and block further ones until replacement_allow. Return -EBUSY
+ * after timeout_ms, or -EBADMSG after an interrupted replacement. Without a marker file, return 0.
+ */
+int replacement_block(const struct liveness_lock *marker, uint64_t timeout_ms, struct err *err)
+	__attribute__((warn_unused_result));
+void replacement_allow(const struct liveness_lock *marker);
+
+#endif
