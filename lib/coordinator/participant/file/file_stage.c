@@ -11,7 +11,7 @@
  * starts from an open descriptor of DIR and follows no symbolic link below it, staged files are
  * created with O_EXCL, and lists and locks count only if they belong to the coordinator's user.
  */
-#include "coordinator/participant/file_stage.h"
+#include "coordinator/participant/file/file_stage.h"
 
 #include <dirent.h>
 #include <errno.h>
@@ -29,8 +29,8 @@
 #include "base/path.h"
 #include "codec/hash/xxh.h"
 #include "collections/tree.h"
-#include "coordinator/participant/file_copy.h"
-#include "coordinator/participant/file_list.h"
+#include "coordinator/participant/file/file_copy.h"
+#include "coordinator/participant/file/file_list.h"
 #include "os/fd.h"
 #include "os/permissions.h"
 #include "os/safe_path.h"

@@ -2,8 +2,8 @@
  * Reads and writes the file that lists the changes which a branch has prepared in a directory. The
  * list has the kind and the name of each change, but not its source.
  */
-#ifndef COORDINATOR_PARTICIPANT_FILE_LIST_H
-#define COORDINATOR_PARTICIPANT_FILE_LIST_H
+#ifndef COORDINATOR_PARTICIPANT_FILE_FILE_LIST_H
+#define COORDINATOR_PARTICIPANT_FILE_FILE_LIST_H
 
 #include "base/arena.h"
 #include "base/err.h"

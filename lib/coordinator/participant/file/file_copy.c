@@ -1,7 +1,7 @@
 /*
  * The source may be an idle pipe, so it is polled with a short timeout to allow cancellation.
  */
-#include "coordinator/participant/file_copy.h"
+#include "coordinator/participant/file/file_copy.h"
 
 #include <errno.h>
 #include <fcntl.h>

@@ -8,7 +8,7 @@
 #include "base/mem.h"
 #include "collections/list.h"
 #include "collections/tree.h"
-#include "coordinator/participant/file_stage.h"
+#include "coordinator/participant/file/file_stage.h"
 #include "coordinator/participant/participant.h"
 
 #include "base/banned.h"

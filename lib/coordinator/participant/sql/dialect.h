@@ -6,8 +6,8 @@
  *	#	the tag of the branch's session, quoted
  *	$	the result of the `changes` query
  */
-#ifndef COORDINATOR_PARTICIPANT_DIALECT_H
-#define COORDINATOR_PARTICIPANT_DIALECT_H
+#ifndef COORDINATOR_PARTICIPANT_SQL_DIALECT_H
+#define COORDINATOR_PARTICIPANT_SQL_DIALECT_H
 
 #include "base/buf.h"
 #include "codec/sql_text.h"

@@ -12,7 +12,7 @@
  * A branch counts as missing only after the session that may still hold or prepare it has been
  * terminated (fence), and the server then does not list it (lookup).
  */
-#include "coordinator/participant/database.h"
+#include "coordinator/participant/sql/database.h"
 
 #include <errno.h>
 #include <string.h>
@@ -20,7 +20,7 @@
 #include "base/assert.h"
 #include "base/mem.h"
 #include "collections/tree.h"
-#include "coordinator/participant/sql_pool.h"
+#include "coordinator/participant/sql/sql_pool.h"
 
 #include "base/banned.h"
 

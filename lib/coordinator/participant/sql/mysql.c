@@ -9,7 +9,7 @@
  * A branch without changes is listed too, but another session cannot commit it: the server reports
  * that it was rolled back (XA_RBROLLBACK).
  */
-#include "coordinator/participant/database.h"
+#include "coordinator/participant/sql/database.h"
 
 #include "base/banned.h"
 

@@ -2,8 +2,8 @@
  * A connection pool for one database server. Sessions stay open between transactions. Their number
  * is limited, and further requests wait for a free session.
  */
-#ifndef COORDINATOR_PARTICIPANT_SQL_POOL_H
-#define COORDINATOR_PARTICIPANT_SQL_POOL_H
+#ifndef COORDINATOR_PARTICIPANT_SQL_SQL_POOL_H
+#define COORDINATOR_PARTICIPANT_SQL_SQL_POOL_H
 
 #include "collections/tree.h"
 #include "net/sql/sql.h"

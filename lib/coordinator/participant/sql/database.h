@@ -2,10 +2,10 @@
  * The participant implementation that PostgreSQL and MariaDB share. database.c contains the
  * protocol logic, and a dialect (dialect.h) supplies the SQL for each server.
  */
-#ifndef COORDINATOR_PARTICIPANT_DATABASE_H
-#define COORDINATOR_PARTICIPANT_DATABASE_H
+#ifndef COORDINATOR_PARTICIPANT_SQL_DATABASE_H
+#define COORDINATOR_PARTICIPANT_SQL_DATABASE_H
 
-#include "coordinator/participant/dialect.h"
+#include "coordinator/participant/sql/dialect.h"
 #include "coordinator/participant/participant.h"
 
 /* These functions implement the members of struct participant_type; see participant.h. */

@@ -2,7 +2,7 @@
  * Expands templates into SQL. Branch IDs contain no quotes or backslashes, so they need no
  * escaping.
  */
-#include "coordinator/participant/dialect.h"
+#include "coordinator/participant/sql/dialect.h"
 
 #include <errno.h>
 #include <string.h>

@@ -12,8 +12,8 @@
  *
  * All functions may block. They may run concurrently in several threads for different IDs.
  */
-#ifndef COORDINATOR_PARTICIPANT_FILE_STAGE_H
-#define COORDINATOR_PARTICIPANT_FILE_STAGE_H
+#ifndef COORDINATOR_PARTICIPANT_FILE_FILE_STAGE_H
+#define COORDINATOR_PARTICIPANT_FILE_FILE_STAGE_H
 
 #include <limits.h>
 #include <stdatomic.h>

@@ -1,7 +1,7 @@
 /*
  * The format is a count, the kind and the name of each change, and an XXH64 checksum.
  */
-#include "coordinator/participant/file_list.h"
+#include "coordinator/participant/file/file_list.h"
 
 #include <errno.h>
 #include <fcntl.h>

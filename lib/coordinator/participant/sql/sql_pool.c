@@ -1,7 +1,7 @@
 /*
  * Idle sessions form a stack, so that surplus sessions stay idle until the server closes them.
  */
-#include "coordinator/participant/sql_pool.h"
+#include "coordinator/participant/sql/sql_pool.h"
 
 #include <string.h>
 

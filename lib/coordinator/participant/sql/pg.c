@@ -15,7 +15,7 @@
  * branch is therefore "TXID:TIMELINE:LSN", where LSN is the WAL position after its work. On a later
  * timeline the ID counts only if the timeline history shows that the server received that position.
  */
-#include "coordinator/participant/database.h"
+#include "coordinator/participant/sql/database.h"
 
 #include "base/banned.h"
 

@@ -1,8 +1,8 @@
 /*
  * Copies the new contents of a file to a staging file in the same directory.
  */
-#ifndef COORDINATOR_PARTICIPANT_FILE_COPY_H
-#define COORDINATOR_PARTICIPANT_FILE_COPY_H
+#ifndef COORDINATOR_PARTICIPANT_FILE_FILE_COPY_H
+#define COORDINATOR_PARTICIPANT_FILE_FILE_COPY_H
 
 #include <stdatomic.h>
 
