@@ -90,6 +90,13 @@ int participant_validate_plan(const struct txn_plan *plan, struct err *err)
 	return r;
 }
 
+void participant_send_report(const struct participant_call *call,
+			     const struct participant_report *report)
+{
+	if (call->on_report != NULL)
+		call->on_report(call->arg, report);
+}
+
 static void call_missing(void *participant, const struct participant_call *call)
 {
 	call->on_answer(call->arg, TXN_UNKNOWN, participant);

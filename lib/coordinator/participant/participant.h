@@ -20,6 +20,8 @@
 
 #include "base/err.h"
 #include "base/span.h"
+#include "coordinator/participant/report.h"
+#include "core/txn/parameter.h"
 #include "core/txn/plan.h"
 #include "net/loop.h"
 #include "process/child_loop.h"
@@ -47,6 +49,9 @@ struct participant_call {
 	 * immediately and do the work during prepare.
 	 */
 	struct span work;
+	bool is_verbatim; /* the work comes from a file, so it has no parameters or directives */
+	struct txn_parameters parameters;
+	uint64_t lock_timeout_ms; /* limit on each wait for a lock; 0: only the deadline */
 	uint64_t deadline_ms; /* when the answer is due, on the clock of loop_now_ms */
 	/*
 	 * The attempt number, starting at 1. It is at least 2 after a crash. On a later attempt the
@@ -65,8 +70,14 @@ struct participant_call {
 	 * answers other than TXN_DONE and TXN_READ_ONLY, it is a human-readable reason, or "".
 	 */
 	void (*on_answer)(void *arg, enum txn_answer answer, const char *why);
+	/* Receives rows, warnings and details before the answer. Use participant_send_report. */
+	void (*on_report)(void *arg, const struct participant_report *report);
 	void *arg;
 };
+
+/* Pass a report to the caller, if it wants reports. */
+void participant_send_report(const struct participant_call *call,
+			     const struct participant_report *report);
 
 struct participant_list {
 	struct span prefix; /* list only branch IDs with this prefix */

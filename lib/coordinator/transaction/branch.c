@@ -114,6 +114,13 @@ static void on_answer(void *arg, enum txn_answer answer, const char *why)
 	pooled_participant_confirm(b->participant, &c->call, finish_call, c);
 }
 
+static void on_report(void *arg, const struct participant_report *report)
+{
+	struct branch *b = ((struct branch_pending_call *)arg)->branch;
+
+	b->config.on_report(b->config.arg, b, report);
+}
+
 void branch_call(struct branch *b, enum txn_verb verb, uint64_t deadline_ms)
 {
 	struct branch_pending_call *c = mem_alloc(sizeof(*c));
@@ -130,12 +137,16 @@ void branch_call(struct branch *b, enum txn_verb verb, uint64_t deadline_ms)
 						     .gid = b->config.gid,
 						     .name = b->name,
 						     .work = work,
+						     .is_verbatim = b->is_verbatim,
+						     .parameters = b->parameters,
+						     .lock_timeout_ms = b->config.lock_timeout_ms,
 						     .deadline_ms = deadline_ms,
 						     .attempt = b->attempts + b->config.is_restored,
 						     .server = server_of(b),
 						     .evidence =
 							     b->evidence == NULL ? "" : b->evidence,
 						     .on_answer = on_answer,
+						     .on_report = on_report,
 						     .arg = c },
 					   .branch = b,
 					   .next = b->calls };

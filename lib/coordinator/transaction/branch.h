@@ -24,6 +24,9 @@ struct branch_config {
 	struct loop *loop;
 	const char *gid; /* must outlive the branch */
 	bool is_restored; /* an earlier process may already have made calls for this branch */
+	uint64_t lock_timeout_ms; /* see struct participant_call */
+	/* Called for each report of the participant, before the answer. */
+	void (*on_report)(void *arg, struct branch *b, const struct participant_report *report);
 	/* Called once for each branch_call, possibly before branch_call returns. */
 	void (*on_answer)(void *arg, struct branch *b, const struct branch_answer *answer);
 	/* Called when the delay of branch_schedule_retry has passed. */
@@ -41,6 +44,8 @@ struct branch {
 	char *failure; /* why the latest call after the vote failed, or NULL */
 	/* The owner may also modify these fields. */
 	struct buf work; /* may be appended to while the branch is not busy */
+	bool is_verbatim; /* see struct participant_call */
+	struct txn_parameters parameters; /* borrowed until the next call has been answered */
 	bool is_new; /* the participant is not in the log yet */
 	/* private */
 	char *server, *evidence; /* as in participant.h; NULL if unknown */

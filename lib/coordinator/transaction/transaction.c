@@ -471,6 +471,14 @@ static void on_change(void *arg)
 	t->options.on_change(t->options.arg, t);
 }
 
+static void on_branch_report(void *arg, struct branch *b, const struct participant_report *report)
+{
+	struct transaction *t = arg;
+
+	if (t->options.on_report != NULL)
+		t->options.on_report(t->options.arg, t, b->name, report);
+}
+
 static struct branch *add_branch(struct transaction *t, const char *name,
 				 struct pooled_participant *participant)
 {
@@ -482,6 +490,8 @@ static struct branch *add_branch(struct transaction *t, const char *name,
 	const struct branch_config config = { .loop = t->coordinator.loop,
 					      .gid = t->gid,
 					      .is_restored = t->is_restored,
+					      .lock_timeout_ms = t->options.lock_timeout_ms,
+					      .on_report = on_branch_report,
 					      .on_answer = on_branch_answer,
 					      .on_retry = on_branch_retry,
 					      .arg = t };
@@ -613,6 +623,8 @@ struct transaction *transaction_new(const struct coordinator *c, const struct tx
 	for (uint32_t i = 0; i < plan->count; i++) {
 		(void)add_branch(t, plan->parts[i].name, participants[i]);
 		buf_add(&t->branches[i].work, plan->parts[i].work);
+		t->branches[i].is_verbatim = plan->parts[i].work_file != NULL;
+		t->branches[i].parameters = options->parameters;
 	}
 	t->probing_count = 1;
 	for (uint32_t i = 0; i < t->count; i++) {

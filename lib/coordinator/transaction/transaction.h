@@ -41,6 +41,11 @@ struct transaction_options {
 	uint64_t plan_hash; /* see core/txn/description.h */
 	/* Time until an undecided transaction aborts. Each later call gets this long again. */
 	uint64_t timeout_ms;
+	uint64_t lock_timeout_ms; /* limit on each wait for a lock; 0: only timeout_ms */
+	struct txn_parameters parameters; /* must outlive the transaction */
+	/* Receives the reports of participants, by name. May be NULL, and must not free t. */
+	void (*on_report)(void *arg, struct transaction *t, const char *name,
+			  const struct participant_report *report);
 	transaction_fn *on_change; /* called after the state may have changed; not NULL */
 	void *arg;
 };

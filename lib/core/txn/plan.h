@@ -30,6 +30,8 @@ struct txn_plan_participant {
 	const char *name, *address; /* the name satisfies branch_gid_is_valid */
 	struct span work; /* newline-terminated lines; may be empty */
 	uint64_t line; /* line number of the participant, starting at 1 */
+	const char
+		*work_file; /* the file whose exact contents are the work; NULL if it is inline */
 };
 
 struct txn_plan {

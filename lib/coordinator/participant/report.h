@@ -1,0 +1,38 @@
+/*
+ * What a participant reports about a call besides its answer: result rows, warnings, and the
+ * details of a failure. All data is valid only during the callback.
+ */
+#ifndef COORDINATOR_PARTICIPANT_REPORT_H
+#define COORDINATOR_PARTICIPANT_REPORT_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include "base/span.h"
+
+enum participant_report_kind {
+	PARTICIPANT_ROW,
+	PARTICIPANT_WARNING,
+	PARTICIPANT_FAILURE /* precedes the answer of a failed call */
+};
+
+struct participant_column {
+	struct span name, value;
+	bool is_null;
+};
+
+struct participant_report {
+	enum participant_report_kind kind;
+	/* The line of the call's work to which this refers, starting at 1; 0 if there is none. */
+	uint64_t line;
+	/* For a row. */
+	const struct participant_column *columns;
+	size_t column_count;
+	/* For a warning or a failure. Each may be NULL, except for the message. */
+	const char *message, *sqlstate, *detail, *hint;
+	/* For a failure: a serialization failure, a deadlock or a lock timeout. */
+	bool is_retryable;
+};
+
+#endif

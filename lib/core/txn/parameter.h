@@ -1,0 +1,32 @@
+/*
+ * The parameters of a transaction: named values that reach participants as data, and never become
+ * part of the text of their work.
+ */
+#ifndef CORE_TXN_PARAMETER_H
+#define CORE_TXN_PARAMETER_H
+
+#include <stddef.h>
+
+#include "base/span.h"
+
+enum {
+	TXN_PARAMETERS_MAX = 256,
+	TXN_PARAMETER_NAME_BYTES = 64,
+	TXN_PARAMETERS_BYTES = 16 << 20 /* all values together */
+};
+
+struct txn_parameter {
+	struct span name; /* letters, digits and '_'; does not begin with a digit */
+	struct span value; /* any bytes */
+};
+
+/* A view of parameters with distinct names. A zeroed struct is an empty list. */
+struct txn_parameters {
+	const struct txn_parameter *items;
+	size_t count;
+};
+
+/* Return the parameter with this name, or NULL. Names are case-sensitive. */
+const struct txn_parameter *txn_parameters_find(struct txn_parameters parameters, struct span name);
+
+#endif
