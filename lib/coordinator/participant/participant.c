@@ -9,6 +9,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/assert.h"
 #include "base/buf.h"
 #include "base/mem.h"
 #include "core/txn/file_changes.h"
@@ -95,6 +96,13 @@ void participant_send_report(const struct participant_call *call,
 {
 	if (call->on_report != NULL)
 		call->on_report(call->arg, report);
+}
+
+void participant_send_output(const struct participant_call *call, struct span output)
+{
+	assert(output.len <= TXN_OUTPUT_BYTES);
+	if (call->on_output != NULL)
+		call->on_output(call->arg, output);
 }
 
 static void call_missing(void *participant, const struct participant_call *call)
