@@ -9,6 +9,7 @@
 #include "coordinator/transaction/session.h"
 #include "os/file.h"
 #include "os/log.h"
+#include "parameters.h"
 #include "report.h"
 #include "store_query.h"
 #include "verbs.h"
@@ -24,6 +25,7 @@ struct run_config {
 	uint64_t timeout_ms, retain_ms;
 	const char *gid, *log, *store;
 	struct tls_options tls;
+	struct parameters_options parameters;
 	int is_json;
 	int passes_credentials;
 };
@@ -38,6 +40,7 @@ static const struct opt options[] = {
 	{ .name = "gid", .kind = OPT_TEXT, .argument = "GID",
 	  .offset = offsetof(struct run_config, gid),
 	  .help = "transaction name; makes the call idempotent (default: random)" },
+	PARAMETERS_OPTIONS(run_config),
 	LOG_OPTION(run_config),
 	STORE_OPTION(run_config, false),
 	PASS_CREDENTIALS_OPTION(run_config, false),
@@ -51,6 +54,7 @@ static const struct opt options[] = {
 struct run_context {
 	const struct run_config *config;
 	struct txn_plan plan;
+	struct txn_parameters parameters;
 	struct arena arena;
 	struct buf text;
 	uint64_t plan_hash;
@@ -68,19 +72,40 @@ static void on_change(void *arg, struct transaction *t)
 	wait_notify(&ctx->wait);
 }
 
-/* Hash the names, addresses and work of a plan. Comments do not affect the hash. */
-static uint64_t hash_plan(const struct txn_plan *p)
+static void hash_number(struct xxh *x, uint64_t number)
+{
+	uint8_t bytes[8];
+
+	for (size_t i = 0; i < sizeof(bytes); i++)
+		bytes[i] = (uint8_t)(number >> (8 * i));
+	xxh_add(x, span_of(bytes, sizeof(bytes)));
+}
+
+/* A field may contain any byte, so only its length can delimit it. */
+static void hash_field(struct xxh *x, struct span field)
+{
+	hash_number(x, field.len);
+	xxh_add(x, field);
+}
+
+/* Hash the participants and the parameters, which are sorted. Comments do not affect the hash. */
+static uint64_t hash_plan(const struct txn_plan *p, struct txn_parameters parameters)
 {
 	struct xxh *x = xxh_new(XXH_3);
 	uint64_t sum;
 
+	hash_number(x, p->count);
 	for (uint32_t i = 0; i < p->count; i++) {
 		const struct txn_plan_participant *part = &p->parts[i];
 
-		xxh_add(x, span_of(part->name, strlen(part->name) + 1));
-		xxh_add(x, span_of(part->address, strlen(part->address) + 1));
-		xxh_add(x, part->work);
-		xxh_add(x, span_of("", 1));
+		hash_field(x, span_str(part->name));
+		hash_field(x, span_str(part->address));
+		hash_field(x, part->work);
+		hash_number(x, part->work_file != NULL);
+	}
+	for (size_t i = 0; i < parameters.count; i++) {
+		hash_field(x, parameters.items[i].name);
+		hash_field(x, parameters.items[i].value);
 	}
 	sum = xxh_value(x);
 	xxh_free(x);
@@ -104,7 +129,7 @@ static enum exit_code load_plan(struct run_context *ctx, const char *path)
 		log_error("%s: %s", path, err.text);
 		return exit_from_errno(r);
 	}
-	ctx->plan_hash = hash_plan(&ctx->plan);
+	ctx->plan_hash = hash_plan(&ctx->plan, ctx->parameters);
 	return EXIT_YES;
 }
 
@@ -113,6 +138,7 @@ static enum exit_code start(struct run_context *ctx)
 	const struct transaction_options transaction = { .gid = ctx->gid,
 							 .is_named = ctx->config->gid != NULL,
 							 .plan_hash = ctx->plan_hash,
+							 .parameters = ctx->parameters,
 							 .timeout_ms = ctx->config->timeout_ms,
 							 .on_change = on_change,
 							 .arg = ctx };
@@ -228,6 +254,9 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 					   .arg = &ctx };
 	enum exit_code code = gid_choose(ctx.config->gid, ctx.gid);
 
+	if (code == EXIT_YES)
+		code = parameters_load(&ctx.config->parameters, strcmp(operands.items[0], "-") == 0,
+				       &ctx.arena, &ctx.parameters);
 	if (code == EXIT_YES)
 		code = load_plan(&ctx, operands.items[0]);
 	if (code == EXIT_YES && tls_options_is_specified(session.tls))

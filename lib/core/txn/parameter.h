@@ -27,6 +27,9 @@ struct txn_parameters {
 	size_t count;
 };
 
+/* Return whether name has 1 to TXN_PARAMETER_NAME_BYTES of the characters described above. */
+bool txn_parameter_name_is_valid(struct span name);
+
 /* Return the parameter with this name, or NULL. Names are case-sensitive. */
 const struct txn_parameter *txn_parameters_find(struct txn_parameters parameters, struct span name);
 

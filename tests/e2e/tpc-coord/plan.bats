@@ -1,0 +1,59 @@
+#!/usr/bin/env bats
+# Parameters, work from files, lists of addresses and parallel work.
+# shellcheck disable=SC2154 # set by run
+# shellcheck disable=SC2016 # hook scripts and SQL contain literal dollar signs
+
+bats_require_minimum_version 1.5.0
+load ../../lib/common
+
+# The hook keeps a prepared branch in the file state/ID, and renames it to the participant's name on
+# commit.
+setup()
+{
+	setup_directory
+	mkdir state
+	export HOOK_DIR=$PWD/state
+	cat >hook <<-'END'
+		#!/bin/sh
+		cd "$HOOK_DIR" || exit 1
+		case $1 in
+		prepare) cat >"$2" ;;
+		commit) [ ! -e "$2" ] || mv "$2" "$TPC_BRANCH" ;;
+		rollback) rm -f "$2" ;;
+		*) echo 'tpc-answer: unsupported' ;;
+		esac
+	END
+	chmod +x hook
+	printf 'one exec:./hook\n\thello\n' >plan
+}
+
+# named STATUS ARGUMENT...: run the plan under one name, and expect this exit status.
+named()
+{
+	run_tool tpc-coord run --log log --gid same "${@:2}" plan
+	assert_status "$1"
+}
+
+@test "tpc-coord plan: a name identifies the parameters, whatever their order and source" {
+	printf 'x\n' >value
+	named 0 -v a=@value -v b=@/dev/null --literal c=@value
+	named 0 --literal c=@value -v b= -v $'a=x\n'
+	named 0 --literal c=@value -v b= -v a=@- <value
+	named 122 -v a=x -v b= --literal c=@value
+	named 122 -v a=@value -v b= -v c=@value
+	named 122 -v a=@value --literal c=@value
+	named 122 -v $'a=x\nb' --literal c=@value
+}
+
+@test "tpc-coord plan: invalid parameters are refused without showing their values" {
+	for argument in secret =secret 1a=secret a-b=secret; do
+		named 64 -v "$argument"
+		[[ $stderr == *"expected NAME=VALUE"* && $stderr != *secret* ]]
+	done
+	named 64 -v a=1 --literal a=2
+	named 66 -v a=@missing
+	[[ $stderr == *"hint: --literal"* ]]
+	named 65 -v a=@/dev/zero
+	run_tool tpc-coord run --log log -v a=@- - <plan
+	assert_status 64
+}
