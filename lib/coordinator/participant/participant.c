@@ -12,6 +12,7 @@
 #include "base/assert.h"
 #include "base/buf.h"
 #include "base/mem.h"
+#include "core/txn/command_words.h"
 #include "core/txn/file_changes.h"
 #include "core/txn/plan.h"
 
@@ -35,19 +36,37 @@ const struct participant_type *participant_type_find(const char *text, const cha
 	return NULL;
 }
 
+/* Return whether the command is valid, and its program is a relative path. */
+static bool has_relative_program(const char *command)
+{
+	struct arena arena = ARENA_INIT;
+	struct command_words words;
+	bool is_relative = command_words_split(command, &arena, &words, NULL) == 0 &&
+			   words.items[0][0] != '/' && strchr(words.items[0], '/') != NULL;
+
+	arena_release(&arena);
+	return is_relative;
+}
+
 char *participant_normalize_address(const char *text)
 {
 	const char *path;
 	const struct participant_type *type = participant_type_find(text, &path);
-	struct buf address = BUF_INIT(TXN_PLAN_ADDRESS_BYTES + PATH_MAX);
+	struct buf address = BUF_INIT(TXN_PLAN_ADDRESS_BYTES + 2 * PATH_MAX);
 	char directory[PATH_MAX];
 
-	if (type == NULL || !type->has_path || path[0] == '/' ||
-	    ((type == &participant_exec || type == &participant_saga) &&
-	     strchr(path, '/') == NULL) ||
+	if (type == NULL ||
+	    !(type->has_command ? has_relative_program(path) : type->has_path && path[0] != '/') ||
 	    getcwd(directory, sizeof(directory)) == NULL)
 		return mem_copy(text, strlen(text));
-	buf_addf(&address, "%s:%s/%s", type->scheme, directory, path);
+	buf_addf(&address, "%s:", type->scheme);
+	if (type->has_command) {
+		command_words_quote(directory, &address);
+		path += strspn(path, " \t");
+	} else {
+		buf_add_str(&address, directory);
+	}
+	buf_addf(&address, "/%s", path);
 	return buf_detach(&address, NULL);
 }
 

@@ -118,6 +118,7 @@ struct participant_type {
 	unsigned capabilities; /* bitmask of enum txn_capability */
 	bool is_shared; /* a server that every host reaches at the same address */
 	bool has_path; /* the address is a path, which is made absolute for recovery */
+	bool has_command; /* the address is a command, whose program is made absolute likewise */
 	/*
 	 * Create a participant for the part of the address after the colon. This validates the
 	 * address and loads libraries, but need not connect; an unavailable server is reported in
@@ -158,7 +159,7 @@ int participant_validate_plan(const struct txn_plan *plan, struct err *err)
 /*
  * Return the address as it is stored in the log; the caller frees it. A relative path is made
  * absolute, except for a program name without a slash, or if the current directory cannot be
- * determined.
+ * determined. The arguments of a program are never changed.
  */
 char *participant_normalize_address(const char *text);
 

@@ -166,3 +166,26 @@ assert_calls()
 	[ "$(tpc-coord list --log log --json | jq -r .reason)" = \
 		'subject: commit failed: exit status 7' ] || fail "$(cat log/pending/*)"
 }
+
+@test "tpc-coord: a hook takes quoted arguments, and recovery finds it from another directory" {
+	mkdir "it's here"
+	cd "it's here"
+	cat >hook <<-'END'
+		#!/bin/sh
+		[ "$4" != list ] || exec echo tpc-answer: unsupported
+		[ "$4" != commit ] || [ ! -e hook ] || exit 1
+		printf '<%s>' "$1" "$2" "$3" "$4" >seen
+	END
+	chmod +x hook
+	printf '%s\n' "one exec:./hook 'a  b' \"c\\\"\"\\ \$HOME* ''" ' work' >plan
+	tpc-coord run --log ../log plan 2>errors 3>&- 4>&- &
+	wait_until 60 grep -qs 'commit failed' -r ../log/pending
+	kill -KILL "$!" || :
+	wait "$!" || :
+	cd ..
+	tpc-coord recover --log log
+	[ "$(cat seen)" = "<a  b><c\" \$HOME*><><commit>" ]
+	echo "one exec:./hook 'open" >plan
+	run_tool tpc-coord run --log log plan
+	assert_stderr_has 'unclosed quote'
+}

@@ -1,18 +1,12 @@
 /*
- * Participants that are programs; see tpc-coord-hook(7).
- *
- * - exec:HOOK is run as HOOK VERB ID, with the verbs prepare, commit, rollback, list, status and
- *   forget. prepare receives the work on standard input.
- * - saga:HOOK cannot prepare. HOOK run ID does the work immediately, and HOOK undo ID compensates
- *   for it.
- * - rpc:HOST:PORT/METHOD is a hook on another host, which is called through rpc(1).
- *
  * Exit status 0 means yes, and any other status means that the call failed with an unknown effect.
  * Other answers are a marked line on standard output (core/txn/hook_output.h).
  *
  * No branch state is kept between calls. A rollback that overtakes a prepare first terminates that
  * call's process group.
  */
+#include "coordinator/participant/hook/hook.h"
+
 #include <errno.h>
 #include <string.h>
 #include <unistd.h>
@@ -23,11 +17,10 @@
 #include "base/num.h"
 #include "client/open/options.h"
 #include "collections/tree.h"
-#include "coordinator/participant/participant.h"
+#include "core/txn/command_words.h"
 #include "core/txn/hook_output.h"
 #include "os/fd.h"
 #include "os/log_queue.h"
-#include "process/tool_path.h"
 
 #include "base/banned.h"
 
@@ -39,32 +32,32 @@ enum {
 	HOOK_LIST_BYTES = 16 << 20
 };
 
-struct hook_call {
+struct invocation {
 	struct hook *owner;
-	struct hook_call *next;
+	struct invocation *next;
 	const struct participant_call *call; /* exactly one of call, list and batch is set */
 	const struct participant_list *list;
-	struct hook_call *batch; /* the calls that this one process answers */
+	struct invocation *batch; /* the calls that this one process answers */
 	const struct participant_call *after; /* a rollback that waits for this call to stop */
 	struct child_task *task;
 	size_t written; /* bytes of input written so far */
 	uint64_t deadline_ms; /* while queued, this is a duration instead of a time */
 	bool asks_status; /* this is the status query that precedes a retry */
 	bool is_single; /* must not be batched again */
-	struct buf ids; /* input of a batch */
+	struct buf input; /* of a batch, or from make_input */
 	struct hook_output parser;
 	struct buf output; /* output of list, status or a batch */
 };
 
 struct hook {
 	const struct participant_host *host;
-	char *path;
-	char *server, *method; /* for rpc:, where path is rpc(1); otherwise NULL */
-	bool compensates;
+	struct hook_config config;
+	struct command_words command;
+	struct arena arena; /* owns the command */
 	bool has_no_status, has_no_batch; /* the hook lacks these optional verbs */
-	struct hook_call *calls; /* running calls */
+	struct invocation *calls; /* running calls */
 	size_t count; /* number of running calls, excluding lists */
-	struct hook_call *waiting, **last_waiting;
+	struct invocation *waiting, **last_waiting;
 	size_t waiting_prepares;
 	struct loop_timer *start_timer; /* starts queued calls */
 };
@@ -77,7 +70,7 @@ static void start_waiting(struct hook *h);
 
 static const char *verb_name(const struct hook *h, enum txn_verb verb)
 {
-	if (h->compensates)
+	if (h->config.compensates)
 		return verb == TXN_PREPARE ? "run" : "undo";
 	return txn_verb_names[verb];
 }
@@ -92,80 +85,53 @@ static void on_start_timer(void *arg)
 	start_waiting(arg);
 }
 
-static struct hook *new_hook(const struct participant_host *host)
+void *hook_create(const struct participant_host *host, const struct hook_config *config,
+		  struct err *err)
 {
 	struct hook *h = mem_zalloc(1, sizeof(*h));
+	int r;
 
-	h->host = host;
+	*h = (struct hook){ .host = host, .config = *config, .arena = ARENA_INIT };
+	h->config.command = NULL; /* it belongs to the caller */
 	h->last_waiting = &h->waiting;
 	h->start_timer = loop_timer_new(host->loop, on_start_timer, h);
-	return h;
-}
-
-static void *create_hook(const struct participant_host *host, const char *address, struct err *err)
-{
-	struct hook *h;
-
-	if (strchr(address, '/') != NULL && access(address, X_OK) < 0) {
-		err_set_errno(err, -errno);
-		err_wrap(err, -errno, "cannot run %s", address);
-		return NULL;
+	r = command_words_split(config->command, &h->arena, &h->command, err);
+	if (r == 0 && strchr(h->command.items[0], '/') != NULL &&
+	    access(h->command.items[0], X_OK) < 0) {
+		r = err_set_errno(err, -errno);
+		err_wrap(err, r, "cannot run %s", h->command.items[0]);
 	}
-	h = new_hook(host);
-	h->path = mem_copy(address, strlen(address));
-	return h;
+	if (r == 0)
+		return h;
+	hook_release(h);
+	return NULL;
 }
 
-static void *create_saga(const struct participant_host *host, const char *address, struct err *err)
-{
-	struct hook *h = create_hook(host, address, err);
-
-	if (h != NULL)
-		h->compensates = true;
-	return h;
-}
-
-static void *create_rpc(const struct participant_host *host, const char *address, struct err *err)
-{
-	const char *slash = strrchr(address, '/');
-	struct hook *h;
-
-	if (slash == NULL || slash == address || slash[1] == '\0') {
-		(void)err_set(err, -EINVAL, "%s: must be HOST:PORT/METHOD", address);
-		return NULL;
-	}
-	h = new_hook(host);
-	h->path = tool_path("rpc");
-	h->server = mem_copy(address, (size_t)(slash - address));
-	h->method = mem_copy(slash + 1, strlen(slash + 1));
-	return h;
-}
-
-static void free_waiting(struct hook_call *c)
+static void free_waiting(struct invocation *c)
 {
 	while (c != NULL) {
-		struct hook_call *next = c->next;
+		struct invocation *next = c->next;
 
 		mem_free(c);
 		c = next;
 	}
 }
 
-static void free_call(struct hook_call *c)
+static void free_call(struct invocation *c)
 {
-	struct hook_call **at = &c->owner->calls;
+	struct invocation **at = &c->owner->calls;
 
 	while (*at != c)
 		at = &(*at)->next;
 	*at = c->next;
 	free_waiting(c->batch);
 	buf_release(&c->output);
-	buf_release(&c->ids);
+	buf_release(&c->input);
 	mem_free(c);
 }
 
 /* Only list, status and the batch verbs return data. Other output goes to standard error. */
-static void forward_output(struct hook_call *c)
+static void forward_output(struct invocation *c)
 {
 	if (c->call == NULL || c->asks_status)
 		return;
@@ -178,7 +144,7 @@ static void forward_output(struct hook_call *c)
  * Evaluate a hook that has exited. Return 0 if it succeeded, with its answer word in *word_out
  * (empty if it gave none, and valid until c is freed). Otherwise return a negative errno.
  */
-static int evaluate_exit(struct hook_call *c, const struct child_result *result,
+static int evaluate_exit(struct invocation *c, const struct child_result *result,
 			 struct span *word_out, struct err *err)
 {
 	int r = hook_output_end(&c->parser, &c->output, word_out, err);
@@ -202,7 +168,7 @@ static enum txn_answer reject_answer(struct span word, const char *verb, struct 
 }
 
 /* Interpret the answer word of a call that exited with status 0. */
-static enum txn_answer answer_of(const struct hook_call *c, struct span word, struct err *why)
+static enum txn_answer answer_of(const struct invocation *c, struct span word, struct err *why)
 {
 	enum txn_verb verb = c->call->verb;
 	int first = verb == TXN_PREPARE ? TXN_READ_ONLY : TXN_HEURISTIC_COMMIT;
@@ -218,7 +184,7 @@ static enum txn_answer answer_of(const struct hook_call *c, struct span word, st
 
 static void on_end(void *arg, const struct child_result *result)
 {
-	struct hook_call *c = arg;
+	struct invocation *c = arg;
 	const struct participant_call *call = c->call, *after = c->after;
 	struct hook *h = c->owner;
 	enum txn_answer answer = TXN_UNKNOWN;
@@ -239,8 +205,10 @@ static void on_end(void *arg, const struct child_result *result)
 /* Write as much input as the pipe accepts. */
 static void write_input(void *arg)
 {
-	struct hook_call *c = arg;
-	struct span input = c->batch != NULL ? buf_span(&c->ids) : c->call->work;
+	struct invocation *c = arg;
+	struct span input = c->batch != NULL || c->owner->config.make_input != NULL
+				    ? buf_span(&c->input)
+				    : c->call->work;
 
 	c->written += child_task_write(c->task, span_from(input, c->written));
 	if (c->written == input.len)
@@ -257,19 +225,19 @@ static uint64_t time_left(const struct hook *h, uint64_t deadline_ms)
 	return deadline_ms > now_ms ? deadline_ms - now_ms : 1;
 }
 
-static struct hook_call *add_call(struct hook *h)
+static struct invocation *add_call(struct hook *h)
 {
-	struct hook_call *c = mem_zalloc(1, sizeof(*c));
+	struct invocation *c = mem_zalloc(1, sizeof(*c));
 
 	c->owner = h;
 	c->next = h->calls;
 	buf_init(&c->output, HOOK_LIST_BYTES);
-	buf_init(&c->ids, HOOK_LIST_BYTES);
+	buf_init(&c->input, HOOK_LIST_BYTES);
 	h->calls = c;
 	return c;
 }
 
-static int spawn(struct hook_call *c, const struct child_callbacks *calls, uint64_t deadline_ms)
+static int spawn(struct invocation *c, const struct child_callbacks *calls, uint64_t deadline_ms)
 {
 	const struct participant_call *call = c->call;
 	const char *name = c->batch != NULL ? batch_verb_name(c->batch->call->verb)
@@ -279,10 +247,7 @@ static int spawn(struct hook_call *c, const struct child_callbacks *calls, uint6
 	char *verb = mem_copy(name, strlen(name));
 	char deadline[NUM_TEXT_BYTES], attempt[NUM_TEXT_BYTES] = "";
 	char *id = call == NULL ? NULL : mem_copy(call->id, strlen(call->id));
-	char word[] = "call", *hook[] = { c->owner->path, verb, id, NULL };
-	char *remote[] = {
-		c->owner->path, word, c->owner->server, c->owner->method, verb, id, NULL
-	};
+	char *argv[COMMAND_WORDS_MAX + 3] = { NULL };
 	const struct child_variable variables[] = {
 		{ STORE_USER_VARIABLE, NULL }, /* skipped unless credentials are hidden */
 		{ "TPC_DEADLINE_MS", deadline },
@@ -292,7 +257,7 @@ static int spawn(struct hook_call *c, const struct child_callbacks *calls, uint6
 		{ NULL, NULL },
 	};
 	struct child_config config = {
-		.argv = c->owner->server == NULL ? hook : remote,
+		.argv = argv,
 		.variables = &variables[c->owner->host->hides_credentials ? 0 : 1],
 		.streams = { c->batch != NULL || (call != NULL && call->verb == TXN_PREPARE)
 				     ? CHILD_PIPE
@@ -304,6 +269,9 @@ static int spawn(struct hook_call *c, const struct child_callbacks *calls, uint6
 	};
 	int r;
 
+	memcpy(argv, c->owner->command.items, c->owner->command.count * sizeof(argv[0]));
+	argv[c->owner->command.count] = verb;
+	argv[c->owner->command.count + 1] = id;
 	deadline[num_put(config.timeout_ms, deadline)] = '\0';
 	if (call != NULL)
 		attempt[num_put(call->attempt, attempt)] = '\0';
@@ -315,7 +283,7 @@ static int spawn(struct hook_call *c, const struct child_callbacks *calls, uint6
 
 static bool on_output(void *arg, int stream, struct span piece)
 {
-	struct hook_call *c = arg;
+	struct invocation *c = arg;
 
 	(void)stream; /* only standard output is a pipe */
 	hook_output_feed(&c->parser, piece, &c->output);
@@ -334,7 +302,7 @@ static void launch(struct hook *h, const struct participant_call *call, uint64_t
  */
 static void on_status(void *arg, const struct child_result *result)
 {
-	struct hook_call *c = arg;
+	struct invocation *c = arg;
 	const struct participant_call *call = c->call;
 	struct span word = SPAN_LITERAL("");
 	bool is_known = evaluate_exit(c, result, &word, NULL) == 0;
@@ -364,29 +332,33 @@ static void start_call(struct hook *h, const struct participant_call *call, uint
 {
 	launch(h, call, deadline_ms,
 	       call->attempt > 1 && (call->verb == TXN_COMMIT || call->verb == TXN_ROLLBACK) &&
-		       !h->compensates && !h->has_no_status);
+		       !h->config.compensates && !h->has_no_status);
 }
 
 static void launch(struct hook *h, const struct participant_call *call, uint64_t deadline_ms,
 		   bool asks_status)
 {
-	struct hook_call *c = add_call(h);
+	struct invocation *c = add_call(h);
 	const struct child_callbacks calls = { .on_end = asks_status ? on_status : on_end,
 					       .on_output = on_output,
 					       .on_room = write_input,
 					       .arg = c };
 	struct err err;
-	int r;
+	int r = 0;
 
 	c->call = call;
 	c->asks_status = asks_status;
 	c->deadline_ms = deadline_ms;
 	h->count++;
-	r = spawn(c, &calls, deadline_ms);
+	if (call->verb == TXN_PREPARE && h->config.make_input != NULL)
+		r = h->config.make_input(call, &c->input, &err);
+	if (r == 0) {
+		r = spawn(c, &calls, deadline_ms);
+		err_set_errno(&err, r);
+	}
 	if (r < 0) {
 		free_call(c);
 		h->count--;
-		err_set_errno(&err, r);
 		call->on_answer(call->arg, call->verb == TXN_PREPARE ? TXN_REFUSED : TXN_UNKNOWN,
 				err.text);
 	} else if (call->verb == TXN_PREPARE) {
@@ -407,7 +379,7 @@ static bool is_second_phase(const struct participant_call *call)
 	return call->verb == TXN_COMMIT || call->verb == TXN_ROLLBACK;
 }
 
-static void append(struct hook *h, struct hook_call *c)
+static void append(struct hook *h, struct invocation *c)
 {
 	c->next = NULL;
 	*h->last_waiting = c;
@@ -418,7 +390,7 @@ static void append(struct hook *h, struct hook_call *c)
 static void enqueue(struct hook *h, const struct participant_call *call)
 {
 	uint64_t now_ms = loop_now_ms(h->host->loop);
-	struct hook_call *c = mem_zalloc(1, sizeof(*c));
+	struct invocation *c = mem_zalloc(1, sizeof(*c));
 
 	c->owner = h;
 	c->call = call;
@@ -426,9 +398,9 @@ static void enqueue(struct hook *h, const struct participant_call *call)
 	append(h, c);
 }
 
-static void dequeue(struct hook *h, struct hook_call **at)
+static void dequeue(struct hook *h, struct invocation **at)
 {
-	struct hook_call *c = *at;
+	struct invocation *c = *at;
 
 	*at = c->next;
 	if (c->next == NULL)
@@ -440,7 +412,7 @@ static void dequeue(struct hook *h, struct hook_call **at)
 /* Cancel the queued prepare that this rollback overtakes. Return false if there is none. */
 static bool cancel_waiting(struct hook *h, const struct participant_call *rollback)
 {
-	struct hook_call **at = &h->waiting, *c;
+	struct invocation **at = &h->waiting, *c;
 	const struct participant_call *call;
 
 	if (h->waiting_prepares == 0)
@@ -474,7 +446,7 @@ static void read_ids(struct span output, struct tree *ids)
  */
 static void on_batch_end(void *arg, const struct child_result *result)
 {
-	struct hook_call *c = arg, *batch = c->batch, *next;
+	struct invocation *c = arg, *batch = c->batch, *next;
 	size_t count = 0;
 	bool was_asked = !result->is_late;
 	struct tree done = TREE_INIT;
@@ -513,7 +485,7 @@ static size_t count_alike(const struct hook *h)
 	enum txn_verb verb = h->waiting->call->verb;
 	size_t count = 0;
 
-	for (const struct hook_call *c = h->waiting;
+	for (const struct invocation *c = h->waiting;
 	     c != NULL && count < BATCH_MAX && c->call->verb == verb && !c->is_single; c = c->next)
 		count++;
 	return count;
@@ -521,17 +493,17 @@ static size_t count_alike(const struct hook *h)
 
 static void start_batch(struct hook *h, size_t count)
 {
-	struct hook_call *c = add_call(h), **last = &c->batch;
+	struct invocation *c = add_call(h), **last = &c->batch;
 	const struct child_callbacks calls = {
 		.on_end = on_batch_end, .on_output = on_output, .on_room = write_input, .arg = c
 	};
 	const struct child_result failure = { .code = EXIT_RETRY };
 
 	for (; count > 0; count--) {
-		struct hook_call *one = h->waiting;
+		struct invocation *one = h->waiting;
 
 		dequeue(h, &h->waiting);
-		buf_addf(&c->ids, "%s\t%s\t%s\n", one->call->id, one->call->gid, one->call->name);
+		buf_addf(&c->input, "%s\t%s\t%s\n", one->call->id, one->call->gid, one->call->name);
 		*last = one;
 		last = &one->next;
 	}
@@ -547,7 +519,7 @@ static void start_batch(struct hook *h, size_t count)
  */
 static void start_one(struct hook *h)
 {
-	struct hook_call *c = h->waiting;
+	struct invocation *c = h->waiting;
 	const struct participant_call *call = c->call;
 	uint64_t deadline_ms = is_second_phase(call) ? loop_now_ms(h->host->loop) + c->deadline_ms
 						     : call->deadline_ms;
@@ -560,10 +532,10 @@ static void start_one(struct hook *h)
 static void start_waiting(struct hook *h)
 {
 	while (h->waiting != NULL && h->count < HOOK_RUNNING_MAX) {
-		size_t count =
-			is_second_phase(h->waiting->call) && !h->has_no_batch && !h->compensates
-				? count_alike(h)
-				: 0;
+		size_t count = is_second_phase(h->waiting->call) && !h->has_no_batch &&
+					       !h->config.compensates
+				       ? count_alike(h)
+				       : 0;
 
 		if (count < BATCH_MIN)
 			start_one(h);
@@ -574,7 +546,7 @@ static void start_waiting(struct hook *h)
 
 /* --- Calls. */
 
-static void call_hook(void *participant, const struct participant_call *call)
+void hook_call(void *participant, const struct participant_call *call)
 {
 	struct hook *h = participant;
 
@@ -582,7 +554,7 @@ static void call_hook(void *participant, const struct participant_call *call)
 		call->on_answer(call->arg, TXN_DONE, "");
 		return;
 	}
-	for (struct hook_call *c = h->calls; c != NULL && call->verb == TXN_ROLLBACK; c = c->next)
+	for (struct invocation *c = h->calls; c != NULL && call->verb == TXN_ROLLBACK; c = c->next)
 		if (c->call != NULL && strcmp(c->call->id, call->id) == 0) {
 			c->after = call;
 			child_task_stop(c->task);
@@ -601,7 +573,7 @@ static void call_hook(void *participant, const struct participant_call *call)
 /* --- Lists. */
 
 /* A failed list is an outage. Only an explicit answer shows that the hook cannot list at all. */
-static enum txn_answer list_answer(struct hook_call *c, const struct child_result *result,
+static enum txn_answer list_answer(struct invocation *c, const struct child_result *result,
 				   struct err *why)
 {
 	struct span word;
@@ -617,7 +589,7 @@ static enum txn_answer list_answer(struct hook_call *c, const struct child_resul
 
 static void on_list_end(void *arg, const struct child_result *result)
 {
-	struct hook_call *c = arg;
+	struct invocation *c = arg;
 	const struct participant_list *list = c->list;
 	struct err why = { "" };
 	enum txn_answer answer = list_answer(c, result, &why);
@@ -630,9 +602,9 @@ static void on_list_end(void *arg, const struct child_result *result)
 	list->on_end(list->arg, answer, why.text);
 }
 
-static void list_hook(void *participant, const struct participant_list *list)
+void hook_list(void *participant, const struct participant_list *list)
 {
-	struct hook_call *c = add_call(participant);
+	struct invocation *c = add_call(participant);
 	const struct child_callbacks calls = { .on_output = on_output,
 					       .on_end = on_list_end,
 					       .arg = c };
@@ -648,7 +620,7 @@ static void list_hook(void *participant, const struct participant_list *list)
 	}
 }
 
-static void release_hook(void *participant)
+void hook_release(void *participant)
 {
 	struct hook *h = participant;
 
@@ -656,36 +628,6 @@ static void release_hook(void *participant)
 		free_call(h->calls);
 	free_waiting(h->waiting);
 	loop_timer_free(h->start_timer);
-	mem_free(h->path);
-	mem_free(h->server);
-	mem_free(h->method);
+	arena_release(&h->arena);
 	mem_free(h);
 }
-
-const struct participant_type participant_exec = {
-	.scheme = "exec",
-	.has_path = true,
-	.capabilities = TXN_CAN_PREPARE | TXN_CAN_LIST,
-	.create = create_hook,
-	.call = call_hook,
-	.list = list_hook,
-	.release = release_hook,
-};
-
-const struct participant_type participant_rpc = {
-	.scheme = "rpc",
-	.capabilities = TXN_CAN_PREPARE | TXN_CAN_LIST,
-	.create = create_rpc,
-	.call = call_hook,
-	.list = list_hook,
-	.release = release_hook,
-};
-
-const struct participant_type participant_saga = {
-	.scheme = "saga",
-	.has_path = true,
-	.capabilities = TXN_CAN_COMPENSATE,
-	.create = create_saga,
-	.call = call_hook,
-	.release = release_hook,
-};

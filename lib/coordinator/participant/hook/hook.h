@@ -1,0 +1,32 @@
+/*
+ * The implementation of participants that are programs; see tpc-coord-hook(7). A participant type
+ * that is a hook calls hook_create from its `create`, and uses the other functions as they are.
+ */
+#ifndef COORDINATOR_PARTICIPANT_HOOK_HOOK_H
+#define COORDINATOR_PARTICIPANT_HOOK_HOOK_H
+
+#include "base/buf.h"
+#include "coordinator/participant/participant.h"
+
+struct hook_config {
+	const char *command; /* the program and its arguments; see core/txn/command_words.h */
+	bool compensates; /* the verbs are run and undo */
+	bool takes_parameters; /* the program receives the parameters of the transaction */
+	/*
+	 * Write the standard input of prepare, which replaces the work; may be NULL. `input` is
+	 * empty, and buf_init may change its limit. Return 0, or set err and return a negative
+	 * errno, which refuses the call without running the program.
+	 */
+	int (*make_input)(const struct participant_call *call, struct buf *input, struct err *err);
+};
+
+/* Create a hook; config is copied. If the command is invalid, set err and return NULL. */
+void *hook_create(const struct participant_host *host, const struct hook_config *config,
+		  struct err *err);
+
+/* The members `call`, `list` and `release` of struct participant_type. */
+void hook_call(void *participant, const struct participant_call *call);
+void hook_list(void *participant, const struct participant_list *list);
+void hook_release(void *participant);
+
+#endif

@@ -1,0 +1,70 @@
+/*
+ * A word is never longer than its source, so all words fit into one allocation of the command's size.
+ */
+#include "core/txn/command_words.h"
+
+#include <errno.h>
+#include <string.h>
+
+#include "base/banned.h"
+
+static const char blanks[] = " \t";
+
+/* Copy the word at *from to *to, and advance both. Return false if a quote or escape is open. */
+static bool copy_word(const char **from, char **to)
+{
+	const char *at = *from;
+	char quote = '\0';
+
+	for (; *at != '\0' && (quote != '\0' || strchr(blanks, *at) == NULL); at++) {
+		if (*at == quote) {
+			quote = '\0';
+			continue;
+		}
+		if (quote == '\0' && (*at == '\'' || *at == '"')) {
+			quote = *at;
+			continue;
+		}
+		if (*at == '\\' &&
+		    (quote == '\0' || (quote == '"' && (at[1] == '"' || at[1] == '\\'))))
+			at++;
+		if (*at == '\0')
+			return false;
+		*(*to)++ = *at;
+	}
+	*(*to)++ = '\0';
+	*from = at;
+	return quote == '\0';
+}
+
+int command_words_split(const char *command, struct arena *arena, struct command_words *out,
+			struct err *err)
+{
+	char *room = arena_alloc(arena, strlen(command) + 1, 1);
+	char **items = arena_alloc(arena, COMMAND_WORDS_MAX, sizeof(items[0]));
+	size_t count = 0;
+
+	for (command += strspn(command, blanks); *command != '\0';
+	     command += strspn(command, blanks)) {
+		if (count == COMMAND_WORDS_MAX)
+			return err_set(err, -EINVAL, "the command has more than %d words",
+				       COMMAND_WORDS_MAX);
+		items[count++] = room;
+		if (!copy_word(&command, &room))
+			return err_set(err, -EINVAL,
+				       "the command has an unclosed quote or a trailing backslash");
+	}
+	if (count == 0 || items[0][0] == '\0')
+		return err_set(err, -EINVAL, "the address does not name a program");
+	*out = (struct command_words){ .items = items, .count = count };
+	return 0;
+}
+
+void command_words_quote(const char *text, struct buf *out)
+{
+	for (; *text != '\0'; text++) {
+		if (strchr(" \t'\"\\", *text) != NULL)
+			buf_add_char(out, '\\');
+		buf_add_char(out, *text);
+	}
+}

@@ -1,0 +1,35 @@
+/*
+ * Splits the command in a participant's address into words. This module does no I/O.
+ *
+ * Words are separated by spaces and tabs. Quoting follows the shell, but nothing is expanded:
+ * - Single quotes preserve every character.
+ * - In double quotes, a backslash escapes only '"' and a backslash.
+ * - Outside quotes, a backslash escapes any character.
+ */
+#ifndef CORE_TXN_COMMAND_WORDS_H
+#define CORE_TXN_COMMAND_WORDS_H
+
+#include "base/arena.h"
+#include "base/buf.h"
+#include "base/err.h"
+
+enum {
+	COMMAND_WORDS_MAX = 256
+};
+
+struct command_words {
+	char **items; /* items[0] is the program, which is not empty */
+	size_t count;
+};
+
+/*
+ * Split a command, allocating the words in the arena. Return 0, or set err and return -EINVAL if
+ * there is no program, a quote is not closed, or there are more than COMMAND_WORDS_MAX words.
+ */
+int command_words_split(const char *command, struct arena *arena, struct command_words *out,
+			struct err *err) __attribute__((warn_unused_result));
+
+/* Append text, quoted if necessary, so that command_words_split reads it as part of one word. */
+void command_words_quote(const char *text, struct buf *out);
+
+#endif
