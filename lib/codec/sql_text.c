@@ -1,9 +1,10 @@
 /*
  * Implements the lexical rules that determine where a statement ends (PostgreSQL 15, section 4.1;
- * MariaDB, "Comment Syntax" and "String Literals"). An unterminated string or comment extends the
- * statement to the end of the text, and the server then rejects it.
+ * MariaDB, "Comment Syntax" and "String Literals"; SQLite, "Keywords" and "Comment Syntax"). An
+ * unterminated string or comment extends the statement to the end of the text.
  *
- * Each skip_ function returns the offset just past the construct that it skips.
+ * Each skip_ function returns the offset just past the construct that it skips. For one that
+ * is not closed, the functions up to skip_raw_token return an offset beyond the end of the text.
  */
 #include "codec/sql_text.h"
 
@@ -16,6 +17,11 @@
 static bool is_word(char c)
 {
 	return isalnum((unsigned char)c) || c == '_' || (c & 0x80) != 0;
+}
+
+static bool is_postgres(enum sql_text_kind kind)
+{
+	return kind == SQL_TEXT_POSTGRES || kind == SQL_TEXT_POSTGRES_ESCAPES;
 }
 
 static bool has_prefix_at(struct span s, size_t at, const char *text)
@@ -34,7 +40,7 @@ static size_t skip_quoted(struct span s, size_t at, char quote, bool has_escapes
 		else if (s.data[at] == quote)
 			return at + 1;
 	}
-	return s.len;
+	return s.len + 1;
 }
 
 /* Skip a block comment. In PostgreSQL, block comments nest. */
@@ -53,13 +59,13 @@ static size_t skip_comment(struct span s, size_t at, bool is_nested)
 		if (depth == 0)
 			return at + 1;
 	}
-	return s.len;
+	return s.len + 1;
 }
 
 /* Skip to the end of the line. In PostgreSQL, a carriage return also ends a line. */
 static size_t skip_line(struct span s, size_t at, enum sql_text_kind kind)
 {
-	while (at < s.len && s.data[at] != '\n' && (s.data[at] != '\r' || kind == SQL_TEXT_MARIADB))
+	while (at < s.len && s.data[at] != '\n' && (s.data[at] != '\r' || !is_postgres(kind)))
 		at++;
 	return at;
 }
@@ -77,7 +83,7 @@ static size_t skip_dollars(struct span s, size_t at)
 		return at + 1;
 	tag = span_of(s.data + at, end + 1 - at);
 	ending = memmem(s.data + end + 1, s.len - end - 1, tag.data, tag.len);
-	return ending == NULL ? s.len : (size_t)(ending - s.data) + tag.len;
+	return ending == NULL ? s.len + 1 : (size_t)(ending - s.data) + tag.len;
 }
 
 static bool is_line_comment(struct span s, size_t at, enum sql_text_kind kind)
@@ -95,18 +101,26 @@ static bool is_executable_comment(struct span s, size_t at, enum sql_text_kind k
 	       (has_prefix_at(s, at, "/*!") || has_prefix_at(s, at, "/*M!"));
 }
 
-/* Skip whitespace and comments. */
+static bool is_block_comment(struct span s, size_t at, enum sql_text_kind kind)
+{
+	return has_prefix_at(s, at, "/*") && !is_executable_comment(s, at, kind);
+}
+
+/* Skip whitespace and comments. A comment that is not closed is left, and counts as a token. */
 static size_t skip_spaces(struct span s, size_t at, enum sql_text_kind kind)
 {
 	while (at < s.len) {
+		size_t end = at;
+
 		if (isspace((unsigned char)s.data[at]))
-			at++;
+			end = at + 1;
 		else if (is_line_comment(s, at, kind))
-			at = skip_line(s, at, kind);
-		else if (has_prefix_at(s, at, "/*") && !is_executable_comment(s, at, kind))
-			at = skip_comment(s, at, kind != SQL_TEXT_MARIADB);
-		else
+			end = skip_line(s, at, kind);
+		else if (is_block_comment(s, at, kind))
+			end = skip_comment(s, at, is_postgres(kind));
+		if (end == at || end > s.len)
 			break;
+		at = end;
 	}
 	return at;
 }
@@ -130,35 +144,69 @@ static size_t skip_escaped(struct span s, size_t at)
 	}
 }
 
-/* Skip one token. A ';' inside a token does not end the statement. */
-static size_t skip_token(struct span s, size_t at, enum sql_text_kind kind)
+static size_t skip_raw_token(struct span s, size_t at, enum sql_text_kind kind)
 {
-	bool is_postgres = kind != SQL_TEXT_MARIADB;
 	size_t start = at;
 
 	switch (s.data[at]) {
 	case '\'':
-		return skip_quoted(s, at + 1, '\'', kind != SQL_TEXT_POSTGRES);
+		return skip_quoted(s, at + 1, '\'',
+				   kind == SQL_TEXT_POSTGRES_ESCAPES || kind == SQL_TEXT_MARIADB);
 	case '"':
-		return skip_quoted(s, at + 1, '"', !is_postgres);
+		return skip_quoted(s, at + 1, '"', kind == SQL_TEXT_MARIADB);
 	case '`':
-		return is_postgres ? at + 1 : skip_quoted(s, at + 1, '`', false);
+		return is_postgres(kind) ? at + 1 : skip_quoted(s, at + 1, '`', false);
+	case '[':
+		return at + 1 + (kind == SQL_TEXT_SQLITE ? span_find(span_from(s, at), ']') : 0);
 	case '$':
-		return is_postgres ? skip_dollars(s, at) : at + 1;
+		return is_postgres(kind) ? skip_dollars(s, at) : at + 1;
+	case '/':
+		return is_block_comment(s, at, kind) ? s.len + 1 : at + 1;
 	default:
 		break;
 	}
-	while (at < s.len && is_word(s.data[at]))
-		at++;
-	if (at == start)
+	if (!is_word(s.data[at]))
 		return at + 1;
-	/* In PostgreSQL, E'...' is an escape string, and an identifier can contain '$'. */
-	if (is_postgres && at == start + 1 && (s.data[start] | 0x20) == 'e' &&
+	while (at < s.len && (is_word(s.data[at]) || s.data[at] == '$'))
+		at++;
+	/* In PostgreSQL, E'...' is an escape string. */
+	if (is_postgres(kind) && at == start + 1 && (s.data[start] | 0x20) == 'e' &&
 	    has_prefix_at(s, at, "'"))
 		return skip_escaped(s, at + 1);
-	while (is_postgres && at < s.len && (is_word(s.data[at]) || s.data[at] == '$'))
-		at++;
 	return at;
+}
+
+/* Skip one token. A ';' inside a token does not end the statement. */
+static size_t skip_token(struct span s, size_t at, enum sql_text_kind kind)
+{
+	size_t end = skip_raw_token(s, at, kind);
+
+	return end < s.len ? end : s.len;
+}
+
+static enum sql_token_type type_of(struct span token, bool is_closed)
+{
+	if (token.len == 1 && is_closed)
+		return is_word(token.data[0]) ? SQL_TOKEN_WORD : SQL_TOKEN_SYMBOL;
+	if (token.data[0] == '/')
+		return SQL_TOKEN_COMMENT;
+	if (token.data[0] == '$')
+		return SQL_TOKEN_DOLLAR_QUOTED;
+	return is_word(token.data[0]) && token.data[1] != '\'' ? SQL_TOKEN_WORD : SQL_TOKEN_QUOTED;
+}
+
+bool sql_text_next_token(struct span *rest, enum sql_text_kind kind, struct sql_token *token_out)
+{
+	size_t at = skip_spaces(*rest, 0, kind), end;
+
+	if (at == rest->len)
+		return false;
+	end = skip_raw_token(*rest, at, kind);
+	token_out->is_closed = end <= rest->len;
+	token_out->text = span_of(rest->data + at, (token_out->is_closed ? end : rest->len) - at);
+	token_out->type = type_of(token_out->text, token_out->is_closed);
+	*rest = span_from(*rest, at + token_out->text.len);
+	return true;
 }
 
 /* Return the next word and advance *at past it. The result is empty if no word follows. */
@@ -177,10 +225,30 @@ static bool is_keyword(struct span word, const char *text)
 	return word.len == strlen(text) && strncasecmp(word.data, text, word.len) == 0;
 }
 
+/* If the next token is this keyword, advance *at past it and return true. */
+static bool accept_keyword(struct span s, size_t *at, enum sql_text_kind kind, const char *text)
+{
+	size_t start = skip_spaces(s, *at, kind);
+	size_t end = start < s.len ? skip_token(s, start, kind) : start;
+
+	if (!is_keyword(span_of(s.data + start, end - start), text))
+		return false;
+	*at = end;
+	return true;
+}
+
+/* In PostgreSQL, a ';' in parentheses separates the actions of a rule. */
 static size_t skip_to_semicolon(struct span s, size_t at, enum sql_text_kind kind)
 {
-	while (at < s.len && s.data[at] != ';')
+	size_t depth = 0;
+
+	while (at < s.len && (s.data[at] != ';' || depth > 0)) {
+		if (s.data[at] == '(' && is_postgres(kind))
+			depth++;
+		else if (s.data[at] == ')' && depth > 0)
+			depth--;
 		at = skip_spaces(s, skip_token(s, at, kind), kind);
+	}
 	return at;
 }
 
@@ -201,10 +269,8 @@ static bool is_routine(struct span s, size_t at)
 static size_t skip_body(struct span s, size_t at, enum sql_text_kind kind)
 {
 	for (;;) {
-		size_t behind = at;
-
-		if (is_keyword(next_word(s, &behind), "end"))
-			return behind;
+		if (accept_keyword(s, &at, kind, "end"))
+			return at;
 		at = skip_to_semicolon(s, skip_spaces(s, at, kind), kind);
 		if (at == s.len)
 			return at;
@@ -235,6 +301,55 @@ static size_t skip_routine(struct span s, size_t at, enum sql_text_kind kind)
 	return at;
 }
 
+/* Skip an SQLite trigger definition through its END. Skip nothing of any other statement. */
+static size_t skip_trigger(struct span s, size_t start)
+{
+	const enum sql_text_kind kind = SQL_TEXT_SQLITE;
+	size_t at = start;
+
+	if (!accept_keyword(s, &at, kind, "create"))
+		return start;
+	if (!accept_keyword(s, &at, kind, "temp"))
+		(void)accept_keyword(s, &at, kind, "temporary"); /* both are optional */
+	return accept_keyword(s, &at, kind, "trigger") ? skip_body(s, at, kind) : start;
+}
+
+/* Return whether the END before this offset closes a control statement, as in END IF. */
+static bool ends_control_statement(struct span s, size_t at)
+{
+	static const char *const words[] = { "if", "case", "loop", "while", "repeat", "for" };
+
+	for (size_t i = 0; i < sizeof(words) / sizeof(words[0]); i++)
+		if (accept_keyword(s, &at, SQL_TEXT_MARIADB, words[i]))
+			return true;
+	return false;
+}
+
+/* Skip a MariaDB BEGIN NOT ATOMIC block through its END. Skip nothing of any other statement. */
+static size_t skip_block(struct span s, size_t start)
+{
+	const enum sql_text_kind kind = SQL_TEXT_MARIADB;
+	size_t at = start, depth = 1;
+	bool is_first = true; /* a statement starts here, so END does not belong to a CASE */
+
+	if (!accept_keyword(s, &at, kind, "begin") || !accept_keyword(s, &at, kind, "not") ||
+	    !accept_keyword(s, &at, kind, "atomic"))
+		return start;
+	while (depth > 0 && (at = skip_spaces(s, at, kind)) < s.len) {
+		if (accept_keyword(s, &at, kind, "begin")) {
+			depth++;
+			is_first = true;
+		} else if (is_first && accept_keyword(s, &at, kind, "end")) {
+			depth -= !ends_control_statement(s, at);
+			is_first = false;
+		} else {
+			is_first = s.data[at] == ';';
+			at = skip_token(s, at, kind);
+		}
+	}
+	return at;
+}
+
 bool sql_text_next_statement(struct span *rest, enum sql_text_kind kind, struct span *statement_out)
 {
 	size_t start = 0, at = 0;
@@ -243,9 +358,13 @@ bool sql_text_next_statement(struct span *rest, enum sql_text_kind kind, struct 
 		start = ++at;
 	if (at == rest->len)
 		return false;
-	if (kind != SQL_TEXT_MARIADB && is_routine(*rest, at))
+	if (kind == SQL_TEXT_SQLITE)
+		at = skip_trigger(*rest, at);
+	else if (kind == SQL_TEXT_MARIADB)
+		at = skip_block(*rest, at);
+	else if (is_routine(*rest, at))
 		at = skip_routine(*rest, at, kind);
-	at = skip_to_semicolon(*rest, at, kind);
+	at = skip_to_semicolon(*rest, skip_spaces(*rest, at, kind), kind);
 	*statement_out = span_of(rest->data + start, at - start);
 	*rest = span_from(*rest, at);
 	return true;

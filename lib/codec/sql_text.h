@@ -6,8 +6,9 @@
  *	while (sql_text_next_statement(&rest, SQL_TEXT_POSTGRES, &statement))
  *		...
  *
- * A PostgreSQL routine with a BEGIN ATOMIC ... END body is one statement. A MariaDB compound
- * statement is returned in pieces; joining them with ';' restores it.
+ * A PostgreSQL rule, a routine with a BEGIN ATOMIC ... END body, an SQLite trigger and a MariaDB
+ * BEGIN NOT ATOMIC ... END block are one statement each. Any other MariaDB compound statement is
+ * returned in pieces; joining them with ';' restores it.
  */
 #ifndef CODEC_SQL_TEXT_H
 #define CODEC_SQL_TEXT_H
@@ -19,8 +20,29 @@
 enum sql_text_kind {
 	SQL_TEXT_POSTGRES,
 	SQL_TEXT_POSTGRES_ESCAPES, /* with standard_conforming_strings = off */
-	SQL_TEXT_MARIADB
+	SQL_TEXT_MARIADB,
+	SQL_TEXT_SQLITE
 };
+
+enum sql_token_type {
+	SQL_TOKEN_WORD, /* a keyword, an unquoted identifier or digits */
+	SQL_TOKEN_SYMBOL, /* any other single character */
+	SQL_TOKEN_QUOTED, /* a string or a quoted identifier */
+	SQL_TOKEN_DOLLAR_QUOTED,
+	SQL_TOKEN_COMMENT /* only a comment that is not closed is a token */
+};
+
+struct sql_token {
+	enum sql_token_type type;
+	struct span text; /* includes the quotes; never empty */
+	bool is_closed; /* false if the text ends inside the quotes or the comment */
+};
+
+/*
+ * Skip whitespace and comments, and move the next token from *rest to *token_out. Return false if
+ * there is none.
+ */
+bool sql_text_next_token(struct span *rest, enum sql_text_kind kind, struct sql_token *token_out);
 
 /*
  * Move the next statement from *rest to *statement_out, or return false if there is none. The

@@ -30,6 +30,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	kind = data[0] % 2 == 0 ? SQL_TEXT_POSTGRES : SQL_TEXT_MARIADB;
 	if (data[0] % 4 == 2)
 		kind = SQL_TEXT_POSTGRES_ESCAPES;
+	if (data[0] % 4 == 3)
+		kind = SQL_TEXT_SQLITE;
 	rest = span_of(data + 1, size - 1);
 	end = rest.data;
 	while (sql_text_next_statement(&rest, kind, &statement)) {

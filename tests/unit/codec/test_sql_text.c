@@ -1,5 +1,5 @@
 /*
- * Tests of splitting SQL into statements, under the rules of PostgreSQL and MariaDB.
+ * Tests of splitting SQL into statements, under the rules of PostgreSQL, MariaDB and SQLite.
  */
 #include "codec/sql_text.h"
 
@@ -117,4 +117,28 @@ static void test_sql_text__finds_whole_words_everywhere(void **state)
 	assert_true(sql_text_has_word(span_str("a;'use`b`'"), "use"));
 	assert_true(sql_text_has_word(span_str("/*!50000use b*/"), "use"));
 	assert_false(sql_text_has_word(span_str("user house in_use us"), "use"));
+}
+
+static void test_sql_text__rules_triggers_and_blocks_are_one_statement(void **state)
+{
+	(void)state;
+	assert_cut("create rule r do (a; b);c", SQL_TEXT_POSTGRES, "[create rule r do (a; b)][c]");
+	assert_cut("create temp trigger t begin case a end; b; end ;c", SQL_TEXT_SQLITE,
+		   "[create temp trigger t begin case a end; b; end][c]");
+	assert_cut("begin not atomic if a then begin b; end; end if; begin end; end;c",
+		   SQL_TEXT_MARIADB,
+		   "[begin not atomic if a then begin b; end; end if; begin end; end][c]");
+}
+
+static void test_sql_text__sqlite_has_brackets_but_no_escapes(void **state)
+{
+	(void)state;
+	assert_cut("[a;]`;`'\\';$$;/* /* */ b -- \r;", SQL_TEXT_SQLITE,
+		   "[[a;]`;`'\\'][$$][/* /* */ b -- \r;]");
+}
+
+static void test_sql_text__an_unclosed_comment_is_not_dropped(void **state)
+{
+	(void)state;
+	assert_cut_by_both("a; /* b; c", "[a][/* b; c]");
 }

@@ -1,0 +1,241 @@
+/*
+ * Directives divide the work into sections, and codec/sql_text splits each section into statements.
+ * A directive applies to the last statement of the section that it ends. The time is linear in the
+ * size of the work.
+ */
+#include "codec/sql_scan.h"
+
+#include <ctype.h>
+#include <errno.h>
+#include <inttypes.h>
+#include <string.h>
+
+#include "base/num.h"
+
+#include "base/banned.h"
+
+static uint64_t count_newlines(const char *from, const char *to)
+{
+	uint64_t count = 0;
+
+	for (; from < to; from++)
+		count += *from == '\n';
+	return count;
+}
+
+static const char *end_of(struct span s)
+{
+	return s.data + s.len;
+}
+
+static bool is_symbol(const struct sql_token *token, char c)
+{
+	return token->type == SQL_TOKEN_SYMBOL && token->text.data[0] == c;
+}
+
+static void advance(struct sql_scan *scan, const char *to)
+{
+	scan->newline_count += count_newlines(scan->work.data + scan->at, to);
+	scan->at = (size_t)(to - scan->work.data);
+}
+
+static int fail_at(struct sql_scan *scan, const char *place, const char *what, struct err *err)
+{
+	scan->error_line = 1 + count_newlines(scan->work.data, place);
+	return err_set(err, -EBADMSG, "%s", what);
+}
+
+/* Return the offset of the next directive, or the size of the work. \N is MariaDB's NULL. */
+static size_t find_directive(const struct sql_scan *scan)
+{
+	struct span rest = span_from(scan->work, scan->at);
+	struct sql_token token;
+
+	if (scan->is_verbatim || span_find(rest, '\\') == rest.len)
+		return scan->work.len;
+	while (sql_text_next_token(&rest, scan->kind, &token))
+		if (is_symbol(&token, '\\') && rest.len > 0 &&
+		    isalpha((unsigned char)rest.data[0]) && rest.data[0] != 'N')
+			return (size_t)(token.text.data - scan->work.data);
+	return scan->work.len;
+}
+
+static bool is_first_on_line(struct span work, size_t at)
+{
+	while (at > 0 && (work.data[at - 1] == ' ' || work.data[at - 1] == '\t'))
+		at--;
+	return at == 0 || work.data[at - 1] == '\n';
+}
+
+/* Parse N, N.. or N..M. */
+static bool parse_range(struct span text, struct sql_statement *statement)
+{
+	size_t dot = span_find(text, '.');
+	struct span rest = span_from(text, dot);
+
+	if (num_parse(span_of(text.data, dot), 0, UINT64_MAX, &statement->rows_min) < 0)
+		return false;
+	if (rest.len == 0) {
+		statement->rows_max = statement->rows_min;
+		return true;
+	}
+	if (!span_starts(rest, SPAN_LITERAL("..")))
+		return false;
+	return rest.len == 2 || num_parse(span_from(rest, 2), statement->rows_min, UINT64_MAX,
+					  &statement->rows_max) == 0;
+}
+
+/* Apply the directive at scan->end to the statement, which is NULL if the section has none. */
+static int read_directive(struct sql_scan *scan, struct sql_statement *statement, struct err *err)
+{
+	struct span line = span_from(scan->work, scan->end), rest, name = { 0 };
+
+	line.len = span_find(line, '\n');
+	rest = line;
+	(void)span_word(&rest, &name); /* the line starts with a backslash */
+	if (!span_equal(name, SPAN_LITERAL("\\expect")))
+		return fail_at(scan, line.data, "unknown directive: only \\expect is supported",
+			       err);
+	if (!is_first_on_line(scan->work, scan->end))
+		return fail_at(scan, line.data, "\\expect must be alone on its line", err);
+	if (statement == NULL)
+		return fail_at(scan, line.data,
+			       scan->at == 0 ? "\\expect must follow the statement that it checks"
+					     : "a statement can have only one \\expect",
+			       err);
+	if (!parse_range(span_trim(rest), statement))
+		return fail_at(scan, line.data,
+			       "invalid \\expect: expected only N, N.. or N..M, with N <= M", err);
+	statement->has_expectation = true;
+	advance(scan, end_of(line));
+	return 1;
+}
+
+static bool has_statement(struct span text, enum sql_text_kind kind)
+{
+	struct sql_token token;
+
+	while (sql_text_next_token(&text, kind, &token))
+		if (!is_symbol(&token, ';'))
+			return true;
+	return false;
+}
+
+/* Fill in the text and the lines of a statement, and advance past it. */
+static int read_statement(struct sql_scan *scan, struct span text, struct sql_statement *statement,
+			  struct err *err)
+{
+	struct sql_token first, last;
+	struct span rest;
+
+	while (isspace((unsigned char)text.data[0]))
+		text = span_from(text, 1);
+	rest = text;
+	(void)sql_text_next_token(&rest, scan->kind, &first); /* a statement is not empty */
+	last = first;
+	while (sql_text_next_token(&rest, scan->kind, &last))
+		continue;
+	/* SQLite would silently ignore the rest of the work. */
+	if (last.type == SQL_TOKEN_COMMENT)
+		return fail_at(scan, last.text.data, "the comment is not closed", err);
+	advance(scan, text.data);
+	*statement = (struct sql_statement){ .text = span_of(text.data, (size_t)(end_of(last.text) -
+										 text.data)),
+					     .text_line = scan->newline_count + 1,
+					     .rows_max = UINT64_MAX };
+	statement->line = sql_statement_line_at(statement, (size_t)(first.text.data - text.data));
+	advance(scan, end_of(text));
+	return 1;
+}
+
+int sql_scan_next(struct sql_scan *scan, struct sql_statement *statement_out, struct err *err)
+{
+	struct span section, text;
+	int r;
+
+	if (scan->at == scan->work.len)
+		return 0;
+	if (scan->end <= scan->at)
+		scan->end = find_directive(scan);
+	section = span_of(scan->work.data + scan->at, scan->end - scan->at);
+	if (!sql_text_next_statement(&section, scan->kind, &text))
+		return scan->end == scan->work.len ? 0 : read_directive(scan, NULL, err);
+	r = read_statement(scan, text, statement_out, err);
+	if (r < 0 || scan->end == scan->work.len || has_statement(section, scan->kind))
+		return r;
+	return read_directive(scan, statement_out, err);
+}
+
+/* Return whether a colon directly after this token is SQL syntax, and not part of a reference. */
+static bool claims_colon(const struct sql_token *token)
+{
+	return token->type != SQL_TOKEN_SYMBOL || is_symbol(token, ':') || is_symbol(token, ')') ||
+	       is_symbol(token, ']');
+}
+
+bool sql_scan_next_reference(const struct sql_scan *scan, const struct sql_statement *statement,
+			     struct sql_reference *reference)
+{
+	struct span rest = span_from(statement->text, reference->end);
+	const char *claimed = reference->end > 0 ? rest.data : NULL;
+	const char *colon = NULL; /* the previous token, if it can start a reference */
+	struct sql_token token;
+
+	if (scan->is_verbatim || scan->is_parameter == NULL)
+		return false;
+	while (sql_text_next_token(&rest, scan->kind, &token)) {
+		if (colon != NULL && token.text.data == colon + 1 && token.type == SQL_TOKEN_WORD &&
+		    scan->is_parameter(scan->arg, token.text)) {
+			reference->start = (size_t)(colon - statement->text.data);
+			reference->end = reference->start + 1 + token.text.len;
+			reference->name = token.text;
+			return true;
+		}
+		colon = is_symbol(&token, ':') && token.text.data != claimed ? token.text.data
+									     : NULL;
+		claimed = claims_colon(&token) ? end_of(token.text) : NULL;
+	}
+	return false;
+}
+
+uint64_t sql_statement_line_at(const struct sql_statement *statement, size_t offset)
+{
+	struct span text = statement->text;
+
+	return statement->text_line +
+	       count_newlines(text.data, text.data + (offset < text.len ? offset : text.len));
+}
+
+int sql_statement_check_rows(const struct sql_statement *statement, uint64_t count, struct err *err)
+{
+	uint64_t min = statement->rows_min, max = statement->rows_max;
+
+	if (count >= min && count <= max)
+		return 0;
+	if (min == max || max == UINT64_MAX)
+		return err_set(err, -ERANGE, "expected %s%" PRIu64 " row%s, got %" PRIu64,
+			       min == max ? "" : "at least ", min, min == 1 ? "" : "s", count);
+	return err_set(err, -ERANGE, "expected %" PRIu64 " to %" PRIu64 " rows, got %" PRIu64, min,
+		       max, count);
+}
+
+bool sql_scan_next_long_quote(struct span work, enum sql_text_kind kind,
+			      struct sql_long_quote *quote)
+{
+	bool is_first = quote->line == 0;
+	const char *from = is_first ? work.data : end_of(quote->token.text);
+	struct span rest = is_first ? work : span_from(work, (size_t)(from - work.data));
+	struct sql_token token;
+
+	while (sql_text_next_token(&rest, kind, &token)) {
+		if (token.is_closed && span_find(token.text, '\n') == token.text.len)
+			continue;
+		quote->token = token;
+		quote->line =
+			(is_first ? 1 : quote->last_line) + count_newlines(from, token.text.data);
+		quote->last_line =
+			quote->line + count_newlines(token.text.data, end_of(token.text));
+		return true;
+	}
+	return false;
+}
