@@ -443,6 +443,11 @@ static enum exit_code prepare_to_forget(const struct resolve_config *c, struct d
 			  gid);
 		return EXIT_NO;
 	}
+	if (t->is_mixed && t->description.store.len > 0) {
+		enum txn_record decision;
+
+		return store_query_abandon(t, decision_log_coordinator(log), c->tls, &decision);
+	}
 	if (t->is_mixed || (!t->is_ended && c->has_unfinished)) {
 		send_forget(c, decision_log_coordinator(log), t);
 		return EXIT_YES;

@@ -110,10 +110,10 @@ static enum exit_code report_record(const struct store_query_name *q,
 		buf_add(&pending, d.parts[i].name);
 	}
 	reply.pending = buf_span(&pending);
-	reply.outcome = !record->is_decided ? TRANSACTION_UNKNOWN
-			: o->is_mixed       ? TRANSACTION_MIXED
-			: o->is_commit      ? TRANSACTION_COMMITTED
-					    : TRANSACTION_ABORTED;
+	reply.outcome = !record->is_decided               ? TRANSACTION_UNKNOWN
+			: o->is_mixed && !o->is_forgotten ? TRANSACTION_MIXED
+			: o->is_commit                    ? TRANSACTION_COMMITTED
+							  : TRANSACTION_ABORTED;
 	log_warning("%s: the transaction already ran; reporting its outcome", q->gid);
 	code = report_reply(span_str(q->gid), &reply, q->is_json, out);
 	buf_release(&pending);
@@ -156,7 +156,7 @@ bool store_query_report_name(const struct store_query_name *q, struct out *out,
 	} else {
 		*code_out = report_record(q, &record, out);
 	}
-	buf_release(&record.description);
+	decision_record_release(&record);
 	store_free(store);
 	return true;
 }
@@ -176,8 +176,9 @@ enum exit_code store_query_abandon(const struct txn_entry *t, uint64_t coordinat
 
 	if (store != NULL)
 		result = decision_make(store, &txn, false, &record, &err);
-	if (result == STORE_DONE && record.is_unfinished) {
-		record.outcome.is_mixed = record.outcome.is_commit;
+	if (result == STORE_DONE && (record.is_unfinished || record.outcome.is_mixed)) {
+		record.outcome.is_mixed = record.outcome.is_mixed || record.outcome.is_commit;
+		record.outcome.is_forgotten = true;
 		result = decision_end(store, &txn, &record.outcome, &err);
 	}
 	if (result != STORE_DONE)
@@ -185,7 +186,7 @@ enum exit_code store_query_abandon(const struct txn_entry *t, uint64_t coordinat
 			  d->gid.data, err.text);
 	else if (record.is_decided)
 		*decision_out = record.outcome.is_commit ? TXN_RECORD_COMMIT : TXN_RECORD_ABORT;
-	buf_release(&record.description);
+	decision_record_release(&record);
 	store_free(store);
 	mem_free(url);
 	return result == STORE_DONE ? EXIT_YES : status_of(result);

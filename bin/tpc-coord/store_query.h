@@ -44,9 +44,8 @@ bool store_query_report_name(const struct store_query_name *q, struct out *out,
 			     enum exit_code *code_out);
 
 /*
- * End an unfinished transaction in its store, because an operator abandons it. An undecided
- * transaction is aborted; a committed one is recorded as having a heuristic outcome. coordinator is
- * the ID of the coordinator that began it.
+ * Forget an unfinished or mixed transaction of a log in its store. An undecided transaction is
+ * aborted. coordinator is the ID of the coordinator that began it.
  *
  * *decision_out becomes TXN_RECORD_COMMIT or TXN_RECORD_ABORT, or is unchanged if the store does
  * not know the transaction. Return EXIT_YES, or log an error and return EXIT_DENIED or

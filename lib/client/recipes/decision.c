@@ -15,10 +15,13 @@
 
 #define PREFIX "holdfast/tpc/"
 #define BEGUN PREFIX "begun/"
+#define DECIDED PREFIX "decided/"
+#define MIXED PREFIX "mixed/"
 #define NAME PREFIX "name/"
 #define PARTICIPANT PREFIX "participant/"
 
 enum {
+	READ_COUNT = 5, /* operations that run_and_read appends */
 	LEASE_SHARED_S = 3600, /* the longest time for which new keys get the same lease */
 	LEASE_MARGIN_S = 10 /* covers the time between choosing a lease and using it */
 };
@@ -28,7 +31,7 @@ struct request {
 	struct kv_program program;
 	struct kv_reply reply;
 	struct txn_description description;
-	struct buf begun, decided, mixed, name; /* keys */
+	struct buf begun, decided, mixed, forgotten, reason, name; /* keys */
 	struct buf claim; /* the value of `name` */
 	struct buf participants[TXN_BRANCHES_MAX]; /* keys */
 };
@@ -50,8 +53,10 @@ static void request_set_keys(struct request *r, const struct branch_id *branch)
 	branch_id_write_transaction(branch, id);
 	kv_reply_init(&r->reply);
 	r->begun = key_of(BEGUN, span_str(id));
-	r->decided = key_of(PREFIX "decided/", span_str(id));
-	r->mixed = key_of(PREFIX "mixed/", span_str(id));
+	r->decided = key_of(DECIDED, span_str(id));
+	r->mixed = key_of(MIXED, span_str(id));
+	r->forgotten = key_of(PREFIX "forgotten/", span_str(id));
+	r->reason = key_of(PREFIX "reason/", span_str(id));
 	r->name = key_of(NAME, branch->gid);
 	buf_init(&r->claim, LIMIT_KV_KEY_BYTES);
 	buf_addf(&r->claim, "%s %016" PRIx64, id, r->description.plan_hash);
@@ -78,6 +83,8 @@ static void request_release(struct request *r)
 	buf_release(&r->begun);
 	buf_release(&r->decided);
 	buf_release(&r->mixed);
+	buf_release(&r->forgotten);
+	buf_release(&r->reason);
 	buf_release(&r->name);
 	buf_release(&r->claim);
 	for (size_t i = 0; i < TXN_BRANCHES_MAX; i++)
@@ -115,12 +122,36 @@ static struct span decision_text(bool is_commit, bool is_late)
 	return span_str(is_commit ? "commit" : is_late ? "abort late" : "abort");
 }
 
-/* Append three reads to the program, run it, and release the request. */
+static struct kv_op delete_of(const struct buf *key)
+{
+	return (struct kv_op){ .type = KV_OP_DELETE, .del.keys.key = buf_span(key) };
+}
+
+static struct span limit_reason(struct span reason)
+{
+	return span_of(reason.data,
+		       reason.len < DECISION_REASON_BYTES ? reason.len : DECISION_REASON_BYTES);
+}
+
+bool decision_is_commit(struct span value)
+{
+	return span_equal(value, decision_text(true, false));
+}
+
+void decision_record_release(struct decision_record *record)
+{
+	buf_release(&record->description);
+	buf_release(&record->reason);
+}
+
+/* Append READ_COUNT reads to the program, run it, and release the request. */
 static enum store_result run_and_read(struct store *s, struct request *r,
 				      struct decision_record *out, struct err *err)
 {
 	enum store_result result;
 
+	kv_program_add_op(&r->program, get_of(&r->reason));
+	kv_program_add_op(&r->program, get_of(&r->forgotten));
 	kv_program_add_op(&r->program, get_of(&r->mixed));
 	kv_program_add_op(&r->program, get_of(&r->begun));
 	kv_program_add_op(&r->program, get_of(&r->decided));
@@ -128,20 +159,24 @@ static enum store_result run_and_read(struct store *s, struct request *r,
 	out->is_unfinished = out->is_decided = false;
 	out->outcome = (struct decision_outcome){ .is_commit = false };
 	buf_reset(&out->description);
+	buf_reset(&out->reason);
 	for (size_t i = 0; result == STORE_DONE && i < r->reply.item_count; i++) {
 		const struct kv_item *item = &r->reply.items[i];
 
 		if (span_equal(item->key, buf_span(&r->decided))) {
 			out->is_decided = true;
-			out->outcome.is_commit =
-				span_equal(item->value, decision_text(true, false));
+			out->outcome.is_commit = decision_is_commit(item->value);
 			out->outcome.is_late = span_equal(item->value, decision_text(false, true));
-			continue;
+		} else if (span_equal(item->key, buf_span(&r->reason))) {
+			buf_add(&out->reason, limit_reason(item->value));
+		} else if (span_equal(item->key, buf_span(&r->forgotten))) {
+			out->outcome.is_mixed = out->outcome.is_forgotten = true;
+		} else {
+			out->is_unfinished |= span_equal(item->key, buf_span(&r->begun));
+			out->outcome.is_mixed |= span_equal(item->key, buf_span(&r->mixed));
+			buf_reset(&out->description);
+			buf_add(&out->description, item->value);
 		}
-		out->is_unfinished |= span_equal(item->key, buf_span(&r->begun));
-		out->outcome.is_mixed |= span_equal(item->key, buf_span(&r->mixed));
-		buf_reset(&out->description);
-		buf_add(&out->description, item->value);
 	}
 	request_release(r);
 	return result;
@@ -192,7 +227,7 @@ enum store_result decision_make(struct store *s, const struct decision_txn *txn,
 
 	if (!request_init(&r, txn, err))
 		return STORE_REFUSED;
-	add_txn(&r, 0, 4, 0);
+	add_txn(&r, 0, 1 + READ_COUNT, 0);
 	add_txn(&r, 2, wants_commit ? 2 : 1, 0);
 	add_if_exists(&r, &r.decided, false);
 	add_if_exists(&r, &r.begun, true);
@@ -283,10 +318,33 @@ static void add_name(struct request *r, uint64_t lease)
 	kv_program_add_op(&r->program, put_of(&r->name, buf_span(&r->claim), lease));
 }
 
+/* Add the writes that record the outcome, and return their number. */
+static uint32_t add_outcome(struct request *r, const struct decision_txn *txn,
+			    const struct decision_outcome *outcome, uint64_t lease)
+{
+	struct span text = decision_text(outcome->is_commit, outcome->is_late);
+
+	if (outcome->is_mixed && !outcome->is_forgotten)
+		lease = 0;
+	kv_program_add_op(&r->program, put_of(&r->decided, text, lease));
+	if (r->description.is_named)
+		add_name(r, lease);
+	if (!outcome->is_mixed)
+		return 1 + (uint32_t)r->description.is_named;
+	kv_program_add_op(&r->program, put_of(&r->reason, limit_reason(txn->reason), lease));
+	if (!outcome->is_forgotten) {
+		kv_program_add_op(&r->program, put_of(&r->mixed, txn->description, lease));
+		return 3 + (uint32_t)r->description.is_named;
+	}
+	kv_program_add_op(&r->program, delete_of(&r->mixed));
+	kv_program_add_op(&r->program, put_of(&r->forgotten, span_str(""), lease));
+	return 4 + (uint32_t)r->description.is_named;
+}
+
 enum store_result decision_end(struct store *s, const struct decision_txn *txn,
 			       const struct decision_outcome *outcome, struct err *err)
 {
-	struct span text = decision_text(outcome->is_commit, outcome->is_late);
+	bool is_forgotten = outcome->is_mixed && outcome->is_forgotten;
 	struct request r = { 0 };
 	enum store_result result;
 	uint64_t lease = 0;
@@ -295,18 +353,36 @@ enum store_result decision_end(struct store *s, const struct decision_txn *txn,
 		return STORE_REFUSED;
 	result = find_lease(s, r.description.retain_ms, &lease, err);
 	if (result == STORE_DONE) {
-		uint32_t count = 2 + (uint32_t)outcome->is_mixed + (uint32_t)r.description.is_named;
+		uint32_t count = 1;
 
-		add_txn(&r, 0, 0, 0);
-		kv_program_add_op(&r.program, (struct kv_op){ .type = KV_OP_DELETE,
-							      .del.keys.key = buf_span(&r.begun) });
-		kv_program_add_op(&r.program, put_of(&r.decided, text, lease));
-		if (outcome->is_mixed)
-			kv_program_add_op(&r.program, put_of(&r.mixed, txn->description, lease));
-		if (r.description.is_named)
-			add_name(&r, lease);
+		add_txn(&r, is_forgotten ? 1 : 2, 0, 1);
+		add_if_exists(&r, &r.forgotten, false);
+		if (!is_forgotten)
+			add_if_exists(&r, &r.mixed, false);
+		kv_program_add_op(&r.program, delete_of(&r.begun));
+		count += add_outcome(&r, txn, outcome, lease);
 		count += add_participants(&r, lease);
 		r.program.ops[0].txn.success_count = count;
+		kv_program_add_op(&r.program, delete_of(&r.begun));
+		result = store_run(s, &r.program, &r.reply, err);
+	}
+	request_release(&r);
+	return result;
+}
+
+enum store_result decision_explain(struct store *s, const struct decision_txn *txn, struct err *err)
+{
+	struct request r = { 0 };
+	enum store_result result;
+	uint64_t lease = 0;
+
+	if (!request_init(&r, txn, err))
+		return STORE_REFUSED;
+	result = find_lease(s, r.description.retain_ms, &lease, err);
+	if (result == STORE_DONE) {
+		add_txn(&r, 1, 1, 0);
+		add_if_exists(&r, &r.mixed, false);
+		kv_program_add_op(&r.program, put_of(&r.reason, limit_reason(txn->reason), lease));
 		result = store_run(s, &r.program, &r.reply, err);
 	}
 	request_release(&r);
@@ -319,7 +395,7 @@ enum store_result decision_read(struct store *s, const struct branch_id *branch,
 	struct request r = { 0 };
 
 	request_set_keys(&r, branch);
-	add_txn(&r, 0, 3, 0);
+	add_txn(&r, 0, READ_COUNT, 0);
 	return run_and_read(s, &r, out, err);
 }
 
@@ -380,8 +456,37 @@ enum store_result decision_list(struct store *s, decision_fn *each, void *arg, s
 	return list(s, BEGUN, each, arg, err);
 }
 
+enum store_result decision_list_mixed(struct store *s, decision_fn *each, void *arg,
+				      struct err *err)
+{
+	return list(s, MIXED, each, arg, err);
+}
+
+enum store_result decision_list_decided(struct store *s, decision_fn *each, void *arg,
+					struct err *err)
+{
+	return list(s, DECIDED, each, arg, err);
+}
+
 enum store_result decision_list_participants(struct store *s, decision_fn *each, void *arg,
 					     struct err *err)
 {
 	return list(s, PARTICIPANT, each, arg, err);
+}
+
+enum store_result decision_retire_participant(struct store *s, struct span address,
+					      bool *was_listed_out, struct err *err)
+{
+	struct request r = { .name = key_of(PARTICIPANT, address) };
+	enum store_result result;
+
+	kv_reply_init(&r.reply);
+	add_txn(&r, 1, 1, 0);
+	add_if_exists(&r, &r.name, true);
+	kv_program_add_op(&r.program, delete_of(&r.name));
+	result = store_run(s, &r.program, &r.reply, err);
+	if (result == STORE_DONE)
+		*was_listed_out = r.reply.results[0].succeeded;
+	request_release(&r);
+	return result;
 }

@@ -9,13 +9,16 @@
  *	begun/ID		the description, from which any host can finish the transaction
  *	decided/ID		"commit", "abort" or "abort late"
  *	mixed/ID		the description of a transaction that needs an operator
+ *	forgotten/ID		empty; an operator has dealt with the mixed transaction
+ *	reason/ID		why the transaction is mixed, or why an operator has decided it
  *	name/GID		"ID PLAN-SUM" of the one transaction that may use this name
  *	participant/ADDRESS	empty; a server at which a finished branch may reappear
  *	lease/SECONDS		the lease that keys with this retention period currently share
  *
  * When a transaction ends, begun/ID is deleted, and its other keys expire after its retention
- * period. All calls block, and repeating one does no harm. Their cost does not depend on the number
- * of retained transactions.
+ * period. For a mixed transaction, that period starts only when it is forgotten. All calls block,
+ * and repeating one does no harm. Except for decision_list_decided, their cost does not depend on
+ * the number of retained transactions.
  */
 #ifndef CLIENT_RECIPES_DECISION_H
 #define CLIENT_RECIPES_DECISION_H
@@ -25,27 +28,39 @@
 #include "client/store.h"
 #include "core/txn/description.h"
 
+enum {
+	DECISION_REASON_BYTES = 4096 /* a longer reason is truncated */
+};
+
 /* Identifies a transaction. Calls return STORE_REFUSED if the description is malformed. */
 struct decision_txn {
 	uint64_t coordinator; /* the coordinator's ID, which is part of each branch ID */
 	struct span description; /* from txn_description_write */
+	struct span reason; /* for decision_end and decision_explain; may be empty */
 };
 
 struct decision_outcome {
 	bool is_commit;
 	bool is_late; /* aborted by its deadline */
 	bool is_mixed; /* a participant may not have followed the decision */
+	bool is_forgotten; /* with is_mixed: an operator has dealt with it */
 };
 
-/* What a store knows about a transaction. Use DECISION_RECORD_INIT, and release `description`. */
+/* What a store knows about a transaction. Initialize it with DECISION_RECORD_INIT. */
 struct decision_record {
 	bool is_unfinished; /* it has begun and not ended */
 	bool is_decided; /* `outcome` is valid */
 	struct decision_outcome outcome;
-	struct buf description; /* empty unless it is unfinished or mixed */
+	struct buf description; /* empty unless it is unfinished, or mixed and not forgotten */
+	struct buf reason; /* may be empty */
 };
 
-#define DECISION_RECORD_INIT { .description = BUF_INIT(TXN_DESCRIPTION_BYTES) }
+#define DECISION_RECORD_INIT \
+	{ .description = BUF_INIT(TXN_DESCRIPTION_BYTES), \
+	  .reason = BUF_INIT(DECISION_REASON_BYTES) }
+
+/* Free the contents of a record. */
+void decision_record_release(struct decision_record *record);
 
 /*
  * Register a transaction, and claim its name if the user chose one. Must succeed before any branch
@@ -68,9 +83,16 @@ enum store_result decision_make(struct store *s, const struct decision_txn *txn,
  * Record that the transaction has ended, and start its retention period. A commit must have been
  * decided by decision_make if any branch was prepared. outcome overwrites any stored decision
  * without a check. The name is claimed if it is still free.
+ *
+ * A mixed outcome is stored with txn->reason, and never expires. Only an outcome with is_forgotten
+ * replaces it, and nothing replaces that one.
  */
 enum store_result decision_end(struct store *s, const struct decision_txn *txn,
 			       const struct decision_outcome *outcome, struct err *err);
+
+/* Record txn->reason as an operator's justification, for the retention period. */
+enum store_result decision_explain(struct store *s, const struct decision_txn *txn,
+				   struct err *err);
 
 /*
  * Read what the store knows about the transaction of a branch. If it never began or its keys have
@@ -104,8 +126,23 @@ typedef void decision_fn(void *arg, struct span name, struct span value);
 /* Call `each` with the ID and the description of every unfinished transaction. */
 enum store_result decision_list(struct store *s, decision_fn *each, void *arg, struct err *err);
 
+/* Call `each` with the ID and the description of every mixed transaction that is not forgotten. */
+enum store_result decision_list_mixed(struct store *s, decision_fn *each, void *arg,
+				      struct err *err);
+
+/* Call `each` with the ID and the value of every retained decision; see decision_is_commit. */
+enum store_result decision_list_decided(struct store *s, decision_fn *each, void *arg,
+					struct err *err);
+
+/* Return whether a value from decision_list_decided means commit. */
+bool decision_is_commit(struct span value);
+
 /* Call `each` with the address of every server that has retained transactions. */
 enum store_result decision_list_participants(struct store *s, decision_fn *each, void *arg,
 					     struct err *err);
+
+/* Remove an address from that list. *was_listed_out is set on success. */
+enum store_result decision_retire_participant(struct store *s, struct span address,
+					      bool *was_listed_out, struct err *err);
 
 #endif

@@ -19,7 +19,7 @@ struct queued_request {
 	struct queued_request *next;
 	struct decision_request request;
 	struct decision_record record;
-	char *description;
+	char *description, *reason;
 	enum decision_answer answer;
 	bool has_failed; /* the store did not carry out the request */
 	bool is_at_risk; /* a decision was recovered from a store that can lose decisions */
@@ -106,7 +106,8 @@ void decision_stores_set_tls(struct decision_stores *all, struct tls_options tls
 
 static void free_request(struct queued_request *w)
 {
-	buf_release(&w->record.description);
+	decision_record_release(&w->record);
+	mem_free(w->reason);
 	mem_free(w->description);
 	mem_free(w);
 }
@@ -275,7 +276,9 @@ void decision_store_submit(struct decision_store *s, const struct decision_reque
 	w->request = *request;
 	w->description = mem_copy(request->txn.description.data, request->txn.description.len);
 	w->request.txn.description.data = w->description;
-	buf_init(&w->record.description, TXN_DESCRIPTION_BYTES);
+	w->reason = mem_copy(request->txn.reason.data, request->txn.reason.len);
+	w->request.txn.reason.data = w->reason;
+	w->record = (struct decision_record)DECISION_RECORD_INIT;
 	while (*at != NULL)
 		at = &(*at)->next;
 	*at = w;

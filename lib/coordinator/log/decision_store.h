@@ -88,7 +88,7 @@ typedef void decision_store_fn(void *arg, const struct decision_reply *reply);
 
 struct decision_request {
 	enum decision_verb verb;
-	struct decision_txn txn; /* its description is copied */
+	struct decision_txn txn; /* its spans are copied */
 	uint64_t expires_s; /* end of retention, in seconds since 1970, as in the branch IDs */
 	struct decision_outcome outcome; /* used by DECISION_END */
 	decision_store_fn *on_answer; /* may be NULL */

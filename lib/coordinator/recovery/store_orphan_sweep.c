@@ -37,7 +37,7 @@ static enum store_result find_ended(struct store *store, const struct inspection
 			tree_add(ended, tree_key(n))->value =
 				mem_copy(&record.outcome, sizeof(record.outcome));
 	}
-	buf_release(&record.description);
+	decision_record_release(&record);
 	return result;
 }
 

@@ -47,7 +47,7 @@ struct transaction {
 	bool has_begun, wants_commit, wants_abort, is_restored;
 	/* The store gave the name to this transaction, or to another. */
 	bool has_name, is_name_taken;
-	bool is_advancing, is_late, is_unknown;
+	bool is_abandoned, is_advancing, is_late, is_unknown;
 	bool has_note; /* this process has written a pending_note */
 	char *why;
 };
@@ -242,18 +242,24 @@ static void submit_to_store(struct transaction *t, enum decision_verb verb,
 			    decision_store_fn *on_answer, void *arg)
 {
 	struct buf description = BUF_INIT(TXN_DESCRIPTION_BYTES);
+	struct buf reason = BUF_INIT(DECISION_REASON_BYTES);
 	struct decision_request request = { .verb = verb,
 					    .txn.coordinator = t->coordinator.id,
 					    .expires_s = (t->begun_ms + t->retain_ms) / 1000,
 					    .outcome = { .is_commit = t->txn.is_committed,
 							 .is_late = t->is_late,
+							 .is_forgotten = t->is_abandoned,
 							 .is_mixed = needs_operator(t) },
 					    .on_answer = on_answer,
 					    .arg = arg };
 
 	describe_to_buf(t, &description);
 	request.txn.description = buf_span(&description);
+	if (request.outcome.is_mixed)
+		transaction_list_failures(t, &reason);
+	request.txn.reason = buf_span(&reason);
 	decision_store_submit(t->store, &request);
+	buf_release(&reason);
 	buf_release(&description);
 }
 
@@ -786,7 +792,7 @@ void transaction_abandon(struct transaction *t)
 {
 	bool is_in_store = t->store != NULL && t->txn.state != TXN_ENDED;
 
-	t->has_begun = true;
+	t->has_begun = t->is_abandoned = true;
 	txn_abandon(&t->txn);
 	if (is_in_store)
 		leave_store(t);

@@ -248,7 +248,7 @@ hook_plan()
 	tpc-coord forget --unfinished --log log abandoned
 	has_no_unfinished
 	on other run --gid abandoned plan
-	assert_status 123
+	assert_status 0
 	for branch in $(tpc-coord orphans --list --log log | cut -f 1); do
 		case $branch in
 		*.0.abandoned) address=$pg_address ;;

@@ -28,7 +28,7 @@ static struct world open_world(void)
 
 static void close_world(struct world *w)
 {
-	buf_release(&w->record.description);
+	decision_record_release(&w->record);
 	store_free(w->store);
 	unit_dir_remove(&w->dir);
 }
@@ -57,7 +57,8 @@ static void describe(struct example *e, uint64_t coordinator, const char *gid, c
 
 	txn_description_write(&w, &d);
 	assert_int_equal(wire_end(&w), 0);
-	e->txn = (struct decision_txn){ coordinator, span_of(e->room, w.used) };
+	e->txn = (struct decision_txn){ .coordinator = coordinator,
+					.description = span_of(e->room, w.used) };
 	e->id = txn_description_branch(&d, coordinator, 1);
 }
 
@@ -186,7 +187,8 @@ static void test_decision__ended_transactions_are_retained_under_a_shared_lease(
 	describe(&b, 1, "b", "");
 	assert_true(begin(&w, &a));
 	assert_true(decide(&w, &a, true));
-	end(&w, &a, (struct decision_outcome){ .is_commit = true, .is_mixed = true });
+	end(&w, &a,
+	    (struct decision_outcome){ .is_commit = true, .is_mixed = true, .is_forgotten = true });
 	end(&w, &b, (struct decision_outcome){ .is_commit = false });
 	assert_int_equal(decision_read(w.store, &a.id, &w.record, NULL), STORE_DONE);
 	assert_true(w.record.outcome.is_commit && w.record.outcome.is_mixed);
@@ -203,5 +205,41 @@ static void test_decision__ended_transactions_are_retained_under_a_shared_lease(
 	assert_int_equal(decision_read(w.store, &a.id, &w.record, NULL), STORE_DONE);
 	assert_false(w.record.is_decided || w.record.outcome.is_mixed);
 	assert_int_equal(owner_of(&w, "a"), 0);
+	close_world(&w);
+}
+
+static size_t mixed(struct world *w)
+{
+	size_t found = 0;
+
+	assert_int_equal(decision_list_mixed(w->store, count, &found, NULL), STORE_DONE);
+	return found;
+}
+
+static void test_decision__a_mixed_outcome_is_kept_until_it_is_forgotten(void **state)
+{
+	struct decision_outcome outcome = { .is_commit = true, .is_mixed = true };
+	struct world w = open_world();
+	struct example a;
+
+	(void)state;
+	describe(&a, 1, "a", "");
+	a.txn.reason = SPAN_LITERAL("a: lost");
+	assert_true(begin(&w, &a));
+	assert_true(decide(&w, &a, true));
+	end(&w, &a, outcome);
+	end(&w, &a, (struct decision_outcome){ .is_commit = true }); /* a host that saw no fault */
+	assert_int_equal(mixed(&w), 1);
+	assert_int_equal(lease_of(&w, "holdfast/tpc/name/a"), 0);
+	assert_int_equal(lease_of(&w, "holdfast/tpc/mixed/tpc.0000000000000001.0.2592000.0.a"), 0);
+	assert_int_equal(decision_read(w.store, &a.id, &w.record, NULL), STORE_DONE);
+	assert_true(span_equal(buf_span(&w.record.reason), a.txn.reason));
+
+	outcome.is_forgotten = true;
+	end(&w, &a, outcome);
+	outcome.is_forgotten = false;
+	end(&w, &a, outcome); /* the original host has returned */
+	assert_int_equal(mixed(&w), 0);
+	assert_int_not_equal(lease_of(&w, "holdfast/tpc/name/a"), 0);
 	close_world(&w);
 }
