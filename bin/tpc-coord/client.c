@@ -23,18 +23,20 @@
 #include "base/banned.h"
 
 struct client_config {
-	uint64_t timeout_ms;
+	uint64_t timeout_ms, lock_timeout_ms;
 	const char *gid, *log;
 	int is_json;
 };
 
-static struct client_config config = { .timeout_ms = 30000 };
+static struct client_config config = { .timeout_ms = 30000,
+				       .lock_timeout_ms = LOCK_TIMEOUT_DEFAULT_MS };
 
 /* clang-format off */
 static const struct opt begin_options[] = {
 	{ .name = "timeout", .letter = 't', .kind = OPT_SECONDS, .argument = "TIME", .min = 1,
 	  .max = (uint64_t)1 << 40, .offset = offsetof(struct client_config, timeout_ms),
 	  .help = "abort if the transaction is still undecided after this time (default: 30s)" },
+	LOCK_TIMEOUT_OPTION(client_config),
 	{ .name = "gid", .kind = OPT_TEXT, .argument = "GID",
 	  .offset = offsetof(struct client_config, gid),
 	  .help = "transaction name; must be unused (default: random)" },
@@ -121,13 +123,9 @@ static enum exit_code run_step(const struct client_config *c, const struct txn_r
 	step.directory = span_str(getcwd(directory, sizeof(directory)) == NULL ? "" : directory);
 	code = send_request(c, &step, &bytes, &reply);
 	if (code == EXIT_YES && reply.outcome != TRANSACTION_OPEN) {
-		log_error("%.*s: %s%s%.*s", (int)request->gid.len, request->gid.data,
-			  transaction_outcome_names[reply.outcome % (TRANSACTION_UNKNOWN + 1)],
-			  reply.why.len > 0 ? ": " : " earlier", (int)reply.why.len,
-			  reply.why.data);
-		code = reply.outcome != TRANSACTION_ABORTED ? EXIT_KEY_REUSED
-		       : reply.is_late                      ? EXIT_DEADLINE
-							    : EXIT_NO;
+		report_reason(request->gid, &reply);
+		code = reply.outcome == TRANSACTION_ABORTED ? report_status(&reply)
+							    : EXIT_KEY_REUSED;
 	}
 	buf_release(&bytes);
 	return code;
@@ -181,6 +179,7 @@ static enum exit_code begin(const void *given, struct opt_operands operands, str
 	struct buf plan = BUF_INIT(TXN_PLAN_BYTES);
 	struct txn_request request = { .kind = TXN_REQUEST_BEGIN,
 				       .is_named = c->gid != NULL,
+				       .lock_timeout_ms = c->lock_timeout_ms,
 				       .timeout_ms = c->timeout_ms };
 	char gid[BRANCH_GID_BYTES + 1];
 	enum exit_code code = gid_choose(c->gid, gid);

@@ -9,6 +9,7 @@
 #include "base/assert.h"
 #include "cli/row.h"
 #include "core/txn/branch_id.h"
+#include "diagnostics.h"
 #include "os/log.h"
 
 #include "base/banned.h"
@@ -16,13 +17,20 @@
 /* A list of all participant names fits in a reply, so it is never truncated. */
 static_assert(TXN_BRANCHES_MAX * (BRANCH_GID_BYTES + 1) <= TXN_REPLY_BYTES, "names fit");
 
-static enum exit_code status_of(enum transaction_outcome outcome, bool is_late)
+/* A reply may come from another process, so its outcome is validated. */
+static enum transaction_outcome outcome_in(const struct txn_reply *r)
 {
-	switch (outcome) {
+	return r->outcome <= TRANSACTION_UNKNOWN ? (enum transaction_outcome)r->outcome
+						 : TRANSACTION_UNKNOWN;
+}
+
+enum exit_code report_status(const struct txn_reply *r)
+{
+	switch (outcome_in(r)) {
 	case TRANSACTION_COMMITTED:
 		return EXIT_YES;
 	case TRANSACTION_ABORTED:
-		return is_late ? EXIT_DEADLINE : EXIT_NO;
+		return r->is_late ? EXIT_DEADLINE : EXIT_NO;
 	case TRANSACTION_MIXED:
 		return EXIT_MIXED;
 	case TRANSACTION_OPEN:
@@ -30,6 +38,43 @@ static enum exit_code status_of(enum transaction_outcome outcome, bool is_late)
 		return EXIT_UNKNOWN;
 	}
 	return EXIT_UNKNOWN;
+}
+
+void report_reason(struct span gid, const struct txn_reply *r)
+{
+	struct buf text = BUF_INIT(TXN_REPLY_BYTES + DIAGNOSTICS_TEXT_BYTES);
+
+	if (r->failure.participant.len > 0)
+		diagnostics_format(&r->failure, &text);
+	else
+		buf_add(&text, r->why);
+	log_error("%.*s: %s%s%s", (int)gid.len, gid.data, transaction_outcome_names[outcome_in(r)],
+		  text.size > 0 ? ": " : " earlier", text.size > 0 ? text.data : "");
+	buf_release(&text);
+}
+
+static void add_optional(struct row *row, const char *name, struct span text)
+{
+	if (text.len > 0)
+		row_text(row, name, text);
+	else
+		row_nothing(row, name);
+}
+
+static void add_failure(struct row *row, const struct txn_reply *r)
+{
+	const struct txn_failure *f = &r->failure;
+
+	add_optional(row, "participant", f->participant);
+	add_optional(row, "file", f->file);
+	if (f->line > 0)
+		row_number(row, "line", f->line);
+	else
+		row_nothing(row, "line");
+	add_optional(row, "message", f->participant.len > 0 ? f->message : r->why);
+	add_optional(row, "sqlstate", f->sqlstate);
+	add_optional(row, "detail", f->detail);
+	add_optional(row, "hint", f->hint);
 }
 
 static void explain(struct span gid, const struct txn_reply *r)
@@ -46,16 +91,13 @@ static void explain(struct span gid, const struct txn_reply *r)
 		log_error("%.*s: the outcome is still in doubt; hint: run tpc-coord recover",
 			  length, gid.data);
 	else if (r->why.len > 0)
-		log_error("%.*s: %s: %.*s", length, gid.data, transaction_outcome_names[r->outcome],
-			  (int)r->why.len, r->why.data);
+		report_reason(gid, r);
 }
 
 enum exit_code report_reply(struct span gid, const struct txn_reply *r, bool is_json,
 			    struct out *out)
 {
-	enum transaction_outcome outcome = r->outcome <= TRANSACTION_UNKNOWN
-						   ? (enum transaction_outcome)r->outcome
-						   : TRANSACTION_UNKNOWN;
+	enum transaction_outcome outcome = outcome_in(r);
 	struct buf pending = BUF_INIT(2 * TXN_REPLY_BYTES);
 	struct row row;
 
@@ -68,10 +110,12 @@ enum exit_code report_reply(struct span gid, const struct txn_reply *r, bool is_
 		row_text(&row, "pending", buf_span(&pending));
 	else
 		row_nothing(&row, "pending");
+	if (is_json && outcome == TRANSACTION_ABORTED)
+		add_failure(&row, r);
 	row_close(&row);
 	buf_release(&pending);
 	explain(gid, r);
-	return status_of(outcome, r->is_late);
+	return report_status(r);
 }
 
 enum exit_code report_end(enum exit_code code, struct out *out)
@@ -103,6 +147,7 @@ void report_collect(const struct transaction *t, struct txn_reply *reply, struct
 				    .pending = collect_text(t, texts, transaction_list_pending),
 				    .mixed = collect_text(t, texts, transaction_list_mixed),
 				    .why = span_str(transaction_abort_reason(t)),
+				    .failure = transaction_failure(t),
 				    .failures = collect_text(t, texts, transaction_list_failures) };
 }
 

@@ -38,6 +38,12 @@ void report_collect(const struct transaction *t, struct txn_reply *reply, struct
 /* Fill in a reply from a log entry. Its strings point into `names`. */
 void report_collect_logged(const struct txn_entry *t, struct txn_reply *reply, struct buf *names);
 
+/* Return the exit status for the outcome in a reply. */
+enum exit_code report_status(const struct txn_reply *reply);
+
+/* Log the outcome in a reply together with its reason. */
+void report_reason(struct span gid, const struct txn_reply *reply);
+
 /* Print the result in a reply, and return its exit status. */
 enum exit_code report_reply(struct span gid, const struct txn_reply *reply, bool is_json,
 			    struct out *out);

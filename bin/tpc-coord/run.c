@@ -7,6 +7,7 @@
 #include "codec/hash/xxh.h"
 #include "coordinator/transaction/gid.h"
 #include "coordinator/transaction/session.h"
+#include "diagnostics.h"
 #include "os/file.h"
 #include "os/log.h"
 #include "parameters.h"
@@ -22,7 +23,7 @@ enum {
 };
 
 struct run_config {
-	uint64_t timeout_ms, retain_ms;
+	uint64_t timeout_ms, lock_timeout_ms, retain_ms;
 	const char *gid, *log, *store;
 	struct tls_options tls;
 	struct parameters_options parameters;
@@ -30,13 +31,16 @@ struct run_config {
 	int passes_credentials;
 };
 
-static struct run_config config = { .timeout_ms = 30000, .retain_ms = TXN_RETAIN_MS };
+static struct run_config config = { .timeout_ms = 30000,
+				    .lock_timeout_ms = LOCK_TIMEOUT_DEFAULT_MS,
+				    .retain_ms = TXN_RETAIN_MS };
 
 /* clang-format off */
 static const struct opt options[] = {
 	{ .name = "timeout", .letter = 't', .kind = OPT_SECONDS, .argument = "TIME", .min = 1,
 	  .max = (uint64_t)1 << 40, .offset = offsetof(struct run_config, timeout_ms),
 	  .help = "abort if the transaction is still undecided after this time (default: 30s)" },
+	LOCK_TIMEOUT_OPTION(run_config),
 	{ .name = "gid", .kind = OPT_TEXT, .argument = "GID",
 	  .offset = offsetof(struct run_config, gid),
 	  .help = "transaction name; makes the call idempotent (default: random)" },
@@ -62,6 +66,7 @@ struct run_context {
 	struct session *session;
 	struct transaction *own; /* NULL if another process began the transaction */
 	struct wait_context wait;
+	struct diagnostics diagnostics;
 };
 
 static void on_change(void *arg, struct transaction *t)
@@ -133,6 +138,16 @@ static enum exit_code load_plan(struct run_context *ctx, const char *path)
 	return EXIT_YES;
 }
 
+static void on_report(void *arg, struct transaction *t, const char *name,
+		      const struct participant_report *report)
+{
+	struct run_context *ctx = arg;
+
+	(void)t;
+	if (report->kind == PARTICIPANT_WARNING)
+		diagnostics_add_warning(&ctx->diagnostics, name, report);
+}
+
 static enum exit_code start(struct run_context *ctx)
 {
 	const struct transaction_options transaction = { .gid = ctx->gid,
@@ -140,6 +155,9 @@ static enum exit_code start(struct run_context *ctx)
 							 .plan_hash = ctx->plan_hash,
 							 .parameters = ctx->parameters,
 							 .timeout_ms = ctx->config->timeout_ms,
+							 .lock_timeout_ms =
+								 ctx->config->lock_timeout_ms,
+							 .on_report = on_report,
 							 .on_change = on_change,
 							 .arg = ctx };
 	struct err err;
@@ -189,6 +207,19 @@ static bool report_other_host(const struct run_context *ctx, const char *own_id,
 	       store_query_report_name(&query, out, code_out);
 }
 
+static enum exit_code report_result(struct run_context *ctx, struct out *out)
+{
+	struct arena texts = ARENA_INIT;
+	struct txn_reply reply;
+	enum exit_code code;
+
+	report_collect(ctx->wait.transaction, &reply, &texts);
+	diagnostics_locate(&ctx->diagnostics, &reply.failure);
+	code = report_reply(span_str(ctx->gid), &reply, ctx->config->is_json, out);
+	arena_release(&texts);
+	return code;
+}
+
 static enum exit_code await_outcome(struct run_context *ctx, struct out *out)
 {
 	const struct transaction *t = ctx->wait.transaction;
@@ -200,10 +231,11 @@ static enum exit_code await_outcome(struct run_context *ctx, struct out *out)
 	ctx->wait.is_json = ctx->config->is_json;
 	ctx->wait.may_abort = ctx->own != NULL;
 	wait_for_transaction(&ctx->wait);
+	diagnostics_flush(&ctx->diagnostics);
 	/* If this attempt did not get the name, report the transaction that did. */
 	if (transaction_outcome(t) != TRANSACTION_ABORTED || transaction_owns_name(t) ||
 	    !report_other_host(ctx, transaction_id(t), out, &code))
-		code = report_transaction(t, ctx->config->is_json, out);
+		code = report_result(ctx, out);
 	report_others(ctx);
 	if (!participant_pool_log_is_stale(session_coordinator(ctx->session)->participants))
 		return code;
@@ -242,7 +274,9 @@ static enum exit_code run_session(struct run_context *ctx, struct out *out)
 
 static enum exit_code run(const void *given, struct opt_operands operands, struct out *out)
 {
-	struct run_context ctx = { .config = given };
+	struct run_context ctx = {
+		.config = given, .diagnostics = { .plan = &ctx.plan, .path = operands.items[0] }
+	};
 	struct session_options session = { .log = ctx.config->log,
 					   .tls = ctx.config->tls,
 					   .store = ctx.config->store,
@@ -269,6 +303,7 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 		transaction_free(ctx.own);
 		session_close(ctx.session);
 	}
+	diagnostics_release(&ctx.diagnostics);
 	arena_release(&ctx.arena);
 	buf_release(&ctx.text);
 	return code;

@@ -264,6 +264,7 @@ static void begin(struct request *req)
 					       .is_interactive = true,
 					       .plan_hash = xxh64(req->message.text, 0) | 1,
 					       .timeout_ms = req->message.timeout_ms,
+					       .lock_timeout_ms = req->message.lock_timeout_ms,
 					       .on_change = on_change,
 					       .arg = t };
 	struct txn_plan plan;

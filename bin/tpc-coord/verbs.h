@@ -7,6 +7,10 @@
 #include "cli/opt.h"
 #include "net/tls/tls_options.h"
 
+enum {
+	LOCK_TIMEOUT_DEFAULT_MS = 5000
+};
+
 /* The shared options are macros because static initializers cannot call functions. */
 /* clang-format off */
 #define LOG_OPTION(config) \
@@ -31,6 +35,11 @@
 	{ .name = "pass-credentials", .kind = OPT_FLAG, .value = 1, \
 	  .offset = offsetof(struct config, passes_credentials), .is_reloadable = (reloadable), \
 	  .help = "let hooks inherit the store password in HOLDFAST_USER" }
+
+#define LOCK_TIMEOUT_OPTION(config) \
+	{ .name = "lock-timeout", .kind = OPT_SECONDS, .argument = "TIME", .max = INT32_MAX, \
+	  .offset = offsetof(struct config, lock_timeout_ms), \
+	  .help = "abort after waiting this long for a database lock; 0: no limit (default: 5s)" }
 
 #define RETAIN_OPTION(config) \
 	{ .name = "retain", .kind = OPT_DURATION, .argument = "TIME", .min = 1000, \

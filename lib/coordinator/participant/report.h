@@ -10,6 +10,7 @@
 #include <stdint.h>
 
 #include "base/span.h"
+#include "core/txn/failure.h"
 
 enum participant_report_kind {
 	PARTICIPANT_ROW,
@@ -34,5 +35,9 @@ struct participant_report {
 	/* For a failure: a serialization failure, a deadlock or a lock timeout. */
 	bool is_retryable;
 };
+
+/* Copy a warning or a failure of the named participant. The texts are allocated in the arena. */
+struct txn_failure participant_report_copy(const struct participant_report *report,
+					   const char *name, struct arena *arena);
 
 #endif

@@ -50,6 +50,9 @@ struct transaction {
 	bool is_abandoned, is_advancing, is_late, is_unknown;
 	bool has_note; /* this process has written a pending_note */
 	char *why;
+	struct txn_failure failure; /* the first that a participant reported */
+	bool is_failure_retryable;
+	struct arena failure_texts;
 };
 
 const char *const transaction_outcome_names[] = { "open",  "committed", "aborted",
@@ -69,6 +72,16 @@ static void set_abort_reason(struct transaction *t, const char *who, const char 
 		return;
 	(void)err_set(&err, 0, "%s%s%s", who == NULL ? "" : who, who == NULL ? "" : ": ", why);
 	t->why = mem_copy(err.text, strlen(err.text));
+}
+
+/* Keep a participant's failure, unless the transaction has already failed for another reason. */
+static void keep_failure(struct transaction *t, const struct branch *b,
+			 const struct participant_report *report)
+{
+	if (t->why != NULL || t->failure.participant.len > 0)
+		return;
+	t->failure = participant_report_copy(report, b->name, &t->failure_texts);
+	t->is_failure_retryable = report->is_retryable;
 }
 
 /* --- Log records. */
@@ -404,8 +417,12 @@ static void on_branch_answer(void *arg, struct branch *b, const struct branch_an
 	t->call_count--;
 	txn_answer(&t->txn, b->number, a->verb, a->answer);
 	if (was_open && t->txn.state == TXN_ABORTING) {
-		set_abort_reason(t, b->name,
-				 a->why[0] == '\0' ? txn_answer_names[a->answer] : a->why);
+		const struct participant_report plain = {
+			.message = a->why[0] == '\0' ? txn_answer_names[a->answer] : a->why
+		};
+
+		keep_failure(t, b, &plain);
+		set_abort_reason(t, b->name, plain.message);
 		/* The participant may notice the deadline a moment before this process. */
 		t->is_late = t->is_late || (!t->is_restored &&
 					    loop_now_ms(t->coordinator.loop) >= t->deadline_ms);
@@ -481,6 +498,8 @@ static void on_branch_report(void *arg, struct branch *b, const struct participa
 {
 	struct transaction *t = arg;
 
+	if (report->kind == PARTICIPANT_FAILURE && t->txn.state < TXN_COMMITTING)
+		keep_failure(t, b, report);
 	if (t->options.on_report != NULL)
 		t->options.on_report(t->options.arg, t, b->name, report);
 }
@@ -564,6 +583,7 @@ static void on_probed(void *arg, enum txn_answer answer, const char *why)
 	struct transaction *t = b->config.arg;
 
 	if (answer != TXN_DONE) {
+		keep_failure(t, b, &(struct participant_report){ .message = why });
 		set_abort_reason(t, b->name, why);
 		t->wants_abort = true;
 	}
@@ -730,6 +750,7 @@ void transaction_free(struct transaction *t)
 	mem_free(t->branches);
 	mem_free(t->gid);
 	mem_free(t->why);
+	arena_release(&t->failure_texts);
 	mem_free(t);
 }
 
@@ -890,6 +911,13 @@ bool transaction_timed_out(const struct transaction *t)
 const char *transaction_abort_reason(const struct transaction *t)
 {
 	return t->why == NULL || t->txn.is_committed ? "" : t->why;
+}
+
+struct txn_failure transaction_failure(const struct transaction *t)
+{
+	const struct txn_failure none = { .line = 0 };
+
+	return t->txn.is_committed || t->is_late ? none : t->failure;
 }
 
 static void add_name(const struct transaction *t, uint32_t i, struct buf *names)

@@ -163,6 +163,9 @@ bool transaction_timed_out(const struct transaction *t);
 /* Return a human-readable reason for the abort, or "" if there is none. */
 const char *transaction_abort_reason(const struct transaction *t);
 
+/* Return the details of the failure that caused the abort, if any. The texts belong to t. */
+struct txn_failure transaction_failure(const struct transaction *t);
+
 /* Append the calls that are in progress, as in "ledger prepare, shop work". */
 void transaction_list_busy(const struct transaction *t, struct buf *text);
 

@@ -19,6 +19,7 @@ void txn_request_write(struct wire_writer *w, const struct txn_request *r)
 	wire_put_u8(w, (uint8_t)r->kind);
 	wire_put_bool(w, r->is_named);
 	wire_put_u64(w, r->timeout_ms);
+	wire_put_u64(w, r->lock_timeout_ms);
 	wire_put_bytes(w, r->gid);
 	wire_put_bytes(w, r->name);
 	wire_put_bytes(w, r->text);
@@ -32,6 +33,7 @@ int txn_request_read(struct span bytes, struct txn_request *out)
 	struct txn_request r = { .kind = (enum txn_request_kind)kind, .is_named = wire_bool(&w) };
 
 	r.timeout_ms = wire_u64(&w);
+	r.lock_timeout_ms = wire_u64(&w);
 	r.gid = wire_bytes(&w, BRANCH_GID_BYTES);
 	r.name = wire_bytes(&w, BRANCH_GID_BYTES);
 	r.text = wire_bytes(&w, TXN_PLAN_BYTES);
@@ -52,6 +54,7 @@ void txn_reply_write(struct wire_writer *w, const struct txn_reply *r)
 	wire_put_bytes(w, r->pending);
 	wire_put_bytes(w, r->mixed);
 	wire_put_bytes(w, r->why);
+	txn_failure_write(w, &r->failure);
 	wire_put_bytes(w, r->failures);
 }
 
@@ -66,6 +69,7 @@ int txn_reply_read(struct span bytes, struct txn_reply *out)
 	r.pending = wire_bytes(&w, TXN_REPLY_BYTES);
 	r.mixed = wire_bytes(&w, TXN_REPLY_BYTES);
 	r.why = wire_bytes(&w, TXN_REPLY_BYTES);
+	r.failure = txn_failure_read(&w);
 	r.failures = wire_bytes(&w, TXN_REPLY_BYTES);
 	if (wire_done(&w) < 0 || version != VERSION)
 		return -EBADMSG;

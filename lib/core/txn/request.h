@@ -6,6 +6,7 @@
 #define CORE_TXN_REQUEST_H
 
 #include "codec/wire.h"
+#include "core/txn/failure.h"
 #include "core/txn/plan.h"
 
 enum txn_request_kind {
@@ -29,6 +30,7 @@ struct txn_request {
 	enum txn_request_kind kind;
 	bool is_named; /* TXN_REQUEST_BEGIN: the user chose the gid, so it may be in use */
 	uint64_t timeout_ms; /* TXN_REQUEST_BEGIN: time allowed until the decision */
+	uint64_t lock_timeout_ms; /* TXN_REQUEST_BEGIN: limit on each wait for a lock, or 0 */
 	/* gid names the transaction. The meaning of name and text depends on the kind. */
 	struct span gid, name, text;
 	struct span directory; /* the client's working directory; empty if unknown */
@@ -48,6 +50,7 @@ struct txn_reply {
 	/* Participants that have not finished yet, and those that contradict the decision. */
 	struct span pending, mixed; /* comma-separated participant names */
 	struct span why;
+	struct txn_failure failure; /* the details of `why`, if a participant has reported any */
 	struct span failures; /* why participants are pending or mixed; may be empty */
 };
 

@@ -1,0 +1,104 @@
+/*
+ * Two warnings are the same if they differ only in their participant.
+ */
+#include "diagnostics.h"
+
+#include <inttypes.h>
+
+#include "os/log.h"
+
+#include "base/banned.h"
+
+enum {
+	WARNINGS_MAX = 100 /* distinct warnings that are printed */
+};
+
+struct diagnostics_warning {
+	struct diagnostics_warning *next;
+	const char *first; /* the participant that reported it first */
+	const char *text; /* without the participant */
+	size_t count;
+};
+
+static void add_part(struct buf *text, const char *before, struct span part, const char *after)
+{
+	if (part.len > 0)
+		buf_addf(text, "%s%.*s%s", before, (int)part.len, part.data, after);
+}
+
+void diagnostics_format(const struct txn_failure *f, struct buf *text)
+{
+	add_part(text, "", f->participant, ": ");
+	add_part(text, "", f->file, ":");
+	if (f->line > 0)
+		buf_addf(text, "%s%" PRIu64 ": ", f->file.len > 0 ? "" : "line ", f->line);
+	add_part(text, "", f->message, "");
+	add_part(text, " (SQLSTATE ", f->sqlstate, ")");
+	add_part(text, "; detail: ", f->detail, "");
+	add_part(text, "; hint: ", f->hint, "");
+}
+
+void diagnostics_locate(const struct diagnostics *d, struct txn_failure *f)
+{
+	for (uint32_t i = 0; f->line > 0 && i < d->plan->count; i++) {
+		const struct txn_plan_participant *part = &d->plan->parts[i];
+
+		if (!span_equal(span_str(part->name), f->participant))
+			continue;
+		f->file = span_str(part->work_file != NULL ? part->work_file : d->path);
+		f->line += part->work_file != NULL ? 0 : part->line;
+	}
+}
+
+static void add_text(struct diagnostics *d, const char *name, struct span text)
+{
+	struct diagnostics_warning **at = &d->warnings;
+	size_t count = 0;
+
+	for (; *at != NULL && !span_equal(span_str((*at)->text), text); at = &(*at)->next)
+		count++;
+	if (*at != NULL) {
+		(*at)->count++;
+	} else if (count == WARNINGS_MAX) {
+		d->omitted_count++;
+	} else {
+		*at = arena_alloc(&d->arena, 1, sizeof(**at));
+		**at = (struct diagnostics_warning){ .first = arena_copy(&d->arena, span_str(name)),
+						     .text = arena_copy(&d->arena, text),
+						     .count = 1 };
+	}
+}
+
+void diagnostics_add_warning(struct diagnostics *d, const char *name,
+			     const struct participant_report *report)
+{
+	struct buf text = BUF_INIT(DIAGNOSTICS_TEXT_BYTES);
+	struct arena texts = ARENA_INIT;
+	struct txn_failure f = participant_report_copy(report, name, &texts);
+
+	diagnostics_locate(d, &f);
+	f.participant.len = 0;
+	diagnostics_format(&f, &text);
+	add_text(d, name, buf_span(&text));
+	buf_release(&text);
+	arena_release(&texts);
+}
+
+void diagnostics_flush(struct diagnostics *d)
+{
+	for (const struct diagnostics_warning *w = d->warnings; w != NULL; w = w->next) {
+		if (w->count == 1)
+			log_warning("%s: %s", w->first, w->text);
+		else
+			log_warning("%zu times, first from %s: %s", w->count, w->first, w->text);
+	}
+	if (d->omitted_count > 0)
+		log_warning("%zu more warnings are not shown", d->omitted_count);
+	d->warnings = NULL;
+	d->omitted_count = 0;
+}
+
+void diagnostics_release(struct diagnostics *d)
+{
+	arena_release(&d->arena);
+}
