@@ -173,7 +173,7 @@ assert_calls()
 	cat >hook <<-'END'
 		#!/bin/sh
 		[ "$4" != list ] || exec echo tpc-answer: unsupported
-		[ "$4" != commit ] || [ ! -e hook ] || exit 1
+		[ "$4" != commit ] || [ -d log ] || exit 1
 		printf '<%s>' "$1" "$2" "$3" "$4" >seen
 	END
 	chmod +x hook
