@@ -45,6 +45,8 @@ static const char *kind_name(uint8_t kind)
 		return "step";
 	if (kind < TXN_RECORDS)
 		return records[kind];
+	if (kind == TXN_LOG_LOST || kind == TXN_LOG_TIMELINE)
+		return kind == TXN_LOG_LOST ? "lost" : "timeline";
 	return kind == TXN_LOG_PARTICIPANT ? "participant"
 	       : kind == TXN_LOG_FORGOTTEN ? "forgotten"
 	       : kind == TXN_LOG_RESOLVED  ? "resolved"

@@ -15,11 +15,13 @@
 #include <inttypes.h>
 #include <limits.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "base/mem.h"
 #include "codec/hash/xxh.h"
 #include "codec/wire_buf.h"
+#include "coordinator/log/timelines.h"
 #include "os/fd.h"
 #include "os/file.h"
 
@@ -29,14 +31,15 @@ enum {
 	HEADER_BYTES = 32,
 	SLOT_BYTES = 16,
 	BUCKET_ENTRIES = 8, /* on average */
-	BODY_BYTES = 8192, /* enough for TXN_BRANCHES_MAX names */
+	SERVER_BYTES = 64, /* a longer identity is not kept */
+	BODY_BYTES = 1024 + TXN_BRANCHES_MAX * 256, /* enough for what reduce_participant keeps */
 	END_BYTES = 8 + TXN_BRANCHES_MAX + 1,
 	ENTRIES_BYTES = 1 << 30 /* limit per file; a compaction normally adds about 1 MB */
 };
 
 struct archive_file {
 	int fd;
-	uint64_t number;
+	uint64_t number, size;
 	uint64_t earliest_s, latest_s, bucket_count;
 };
 
@@ -45,6 +48,9 @@ struct query {
 	struct span gid; /* empty: all */
 	uint64_t hash; /* of the gid */
 	const struct branch_id *branch; /* NULL: named transactions */
+	/* If set, this receives each committed transaction, and the table stays empty. */
+	archive_fn *each_commit;
+	void *arg;
 };
 
 void archive_init(struct archive *a, const char *dir)
@@ -74,16 +80,31 @@ static uint64_t bucket_checksum(struct span bucket, uint64_t file, uint64_t inde
 
 /* --- Writing. */
 
+/* Reduce a participant to what an audit needs. The address then points into `tag`. */
+static void reduce_participant(struct txn_participant *part, bool is_auditable,
+			       char tag[static TIMELINES_TAG_BYTES])
+{
+	if (!is_auditable) {
+		part->address = part->server = part->evidence = span_str("");
+		return;
+	}
+	part->address = timelines_tag(part->address, tag);
+	part->server.len = span_find(part->server, '|');
+	if (part->server.len > SERVER_BYTES)
+		part->server.len = 0;
+}
+
 static void write_body(struct wire_writer *w, const struct txn_entry *t)
 {
 	struct txn_description d = t->description;
+	char tags[TXN_BRANCHES_MAX][TIMELINES_TAG_BYTES];
 	uint8_t description[BODY_BYTES], end[END_BYTES];
 	struct wire_writer description_writer = wire_writer(description, sizeof(description));
 	struct wire_writer end_writer = wire_writer(end, sizeof(end));
 
 	d.store = span_str("");
 	for (uint32_t i = 0; i < d.count; i++)
-		d.parts[i].address = d.parts[i].server = d.parts[i].evidence = span_str("");
+		reduce_participant(&d.parts[i], timelines_of_commit(t, i) != 0, tags[i]);
 	txn_description_write(&description_writer, &d);
 	txn_entry_copy_end(t, &end_writer);
 	wire_put_u64(w, t->number);
@@ -213,18 +234,28 @@ static bool open_file(const struct archive *a, uint64_t number, struct archive_f
 {
 	uint8_t header[HEADER_BYTES];
 	char *path = path_of(a, number);
+	struct stat st;
 	struct wire w;
 
 	*f = (struct archive_file){ .fd = fd_open(path, O_RDONLY, 0), .number = number };
 	mem_free(path);
-	if (f->fd < 0 || fd_read_at(f->fd, header, sizeof(header), 0) != HEADER_BYTES)
+	if (f->fd < 0 || fstat(f->fd, &st) < 0 ||
+	    fd_read_at(f->fd, header, sizeof(header), 0) != HEADER_BYTES)
 		return false;
+	f->size = (uint64_t)st.st_size;
 	w = wire_reader(span_of(header, sizeof(header)));
 	f->earliest_s = wire_u64(&w);
 	f->latest_s = wire_u64(&w);
 	f->bucket_count = wire_u64(&w);
 	return wire_u64(&w) == xxh3(span_of(header, HEADER_BYTES - sizeof(uint64_t)), number) &&
-	       f->bucket_count > 0 && f->bucket_count <= ENTRIES_BYTES / SLOT_BYTES;
+	       f->bucket_count > 0 && f->bucket_count <= f->size / SLOT_BYTES;
+}
+
+static bool is_selected(const struct query *q, const struct txn_description *d, bool is_commit)
+{
+	if (q->each_commit != NULL)
+		return is_commit;
+	return q->branch != NULL ? txn_description_has_branch(d, q->branch) : d->is_named;
 }
 
 /* Add the transaction of an entry to the table if it matches the query. */
@@ -238,12 +269,16 @@ static void load_entry(struct span body, const struct query *q, struct txn_table
 	r.body = wire_bytes(&w, BODY_BYTES);
 	if (txn_description_read(r.body, &d) < 0 || (q->gid.len > 0 && !span_equal(d.gid, q->gid)))
 		return;
-	if (q->branch != NULL ? !txn_description_has_branch(&d, q->branch) : !d.is_named)
+	if (!is_selected(q, &d, r.kind == TXN_RECORD_COMMIT))
 		return;
 	(void)txn_table_apply(out, &r); /* the checksum has been verified */
 	r.kind = TXN_RECORD_END;
 	r.body = wire_bytes(&w, END_BYTES);
 	(void)txn_table_apply(out, &r);
+	if (q->each_commit != NULL) {
+		q->each_commit(q->arg, txn_table_first(out));
+		txn_table_remove(out, txn_table_first(out));
+	}
 }
 
 static void load_entries(struct span entries, const struct query *q, struct txn_table *out)
@@ -272,7 +307,7 @@ static bool load_bucket(const struct archive_file *f, uint64_t index, const stru
 	w = wire_reader(span_of(slot, sizeof(slot)));
 	offset = wire_u32(&w);
 	size = wire_u32(&w);
-	if (size > ENTRIES_BYTES)
+	if (size > ENTRIES_BYTES || size > f->size)
 		return false;
 	bytes = mem_alloc(size + 1);
 	is_intact = fd_read_at(f->fd, bytes, size, offset) == size &&
@@ -351,6 +386,21 @@ uint64_t archive_scan(const struct archive *a, archive_fn *each, void *arg)
 		txn_table_release(&j);
 	}
 	return damaged;
+}
+
+bool archive_scan_commits(const struct archive *a, uint64_t number, archive_fn *each, void *arg)
+{
+	const struct query commits = { .gid = SPAN_LITERAL(""), .each_commit = each, .arg = arg };
+	bool is_intact = true;
+	struct txn_table j;
+
+	txn_table_init(&j);
+	if (number == a->next)
+		load_entries(buf_span(&a->pending), &commits, &j);
+	else
+		is_intact = load_file(a, number, &commits, &j);
+	txn_table_release(&j);
+	return is_intact;
 }
 
 /* --- Expiry. */

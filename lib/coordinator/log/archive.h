@@ -30,7 +30,8 @@ void archive_release(struct archive *a);
 
 /*
  * Add a transaction that has ended as it was decided. It stays in memory until archive_flush.
- * Of its participants only the names are kept.
+ * Of its participants only the names are kept, and for a committed PostgreSQL branch also the
+ * server, the evidence, and the tag of the address (see timelines.h).
  */
 void archive_add(struct archive *a, const struct txn_entry *t);
 
@@ -76,5 +77,11 @@ typedef void archive_fn(void *arg, const struct txn_entry *t);
  * transaction. Returns the number of files that are missing or corrupt.
  */
 uint64_t archive_scan(const struct archive *a, archive_fn *each, void *arg);
+
+/*
+ * Call `each` for every committed transaction, named or not, in one file, or in memory if `number`
+ * is a->next. Returns false if the file is missing or corrupt.
+ */
+bool archive_scan_commits(const struct archive *a, uint64_t number, archive_fn *each, void *arg);
 
 #endif

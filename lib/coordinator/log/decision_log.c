@@ -47,6 +47,7 @@ struct decision_log {
 	struct wal *wal;
 	struct txn_table table;
 	struct archive archive;
+	struct timelines timelines;
 	struct txn_table
 		found; /* the last result of decision_log_find, if it came from the archive */
 	uint64_t archived_index; /* index of the last entry that added to the archive */
@@ -98,10 +99,14 @@ static void apply(struct decision_log *l, const struct txn_log_record *r)
 	bool is_good = txn_table_apply(&l->table, r);
 	struct txn_entry *t;
 
+	if (r->kind == TXN_LOG_TIMELINE)
+		is_good = timelines_apply(&l->timelines, r->body);
 	l->health.damaged += !is_good;
 	if (l->on_record != NULL)
 		l->on_record(l->record_arg, r, is_good);
 	t = txn_table_find(&l->table, r->number);
+	if (t != NULL && (r->kind == TXN_RECORD_END || r->kind == TXN_RECORD_MIXED))
+		timelines_add_commits(&l->timelines, t);
 	if (t != NULL && txn_entry_is_complete(t) && !is_irregular(t))
 		archive_transaction(l, t);
 }
@@ -317,6 +322,7 @@ static void compact(struct decision_log *l)
 			txn_entry_copy(t, copy_record, l);
 		}
 	}
+	timelines_copy(&l->timelines, copy_record, l);
 	l->compact_at = COMPACT_BYTES + 2 * l->written;
 	l->written = 0;
 	l->base = base;
@@ -390,6 +396,7 @@ static struct decision_log *new_log(struct loop *loop, const char *dir)
 	txn_table_init(&l->table);
 	txn_table_init(&l->found);
 	archive_init(&l->archive, dir);
+	timelines_init(&l->timelines);
 	return l;
 }
 
@@ -490,6 +497,7 @@ void decision_log_close(struct decision_log *l)
 	txn_table_release(&l->table);
 	txn_table_release(&l->found);
 	archive_release(&l->archive);
+	timelines_release(&l->timelines);
 	data_directory_release(&l->directory);
 	loop_timer_free(l->timer);
 	mem_free(l);
@@ -598,9 +606,48 @@ int decision_log_find(struct decision_log *l, struct span gid, const struct txn_
 	return 0;
 }
 
+struct scan {
+	const struct txn_table *table;
+	archive_fn *each;
+	void *arg;
+};
+
+/* TXN_LOG_LOST returns a transaction to the table, which supersedes its entry in the archive. */
+static void pass_unless_in_table(void *arg, const struct txn_entry *t)
+{
+	const struct scan *s = arg;
+
+	if (s->each != NULL && txn_table_find(s->table, t->number) == NULL)
+		s->each(s->arg, t);
+}
+
 uint64_t decision_log_scan_archive(const struct decision_log *l, archive_fn *each, void *arg)
 {
-	return archive_scan(&l->archive, each, arg);
+	struct scan s = { &l->table, each, arg };
+
+	return archive_scan(&l->archive, pass_unless_in_table, &s);
+}
+
+int decision_log_scan_commits(const struct decision_log *l, uint64_t *cursor, archive_fn *each,
+			      void *arg)
+{
+	uint64_t number = *cursor > l->archive.first ? *cursor : l->archive.first;
+	struct scan s = { &l->table, each, arg };
+
+	*cursor = number + 1;
+	if (!archive_scan_commits(&l->archive, number, pass_unless_in_table, &s))
+		return -EBADMSG;
+	if (number < l->archive.next)
+		return 1;
+	for (struct txn_entry *t = txn_table_first(&l->table); t != NULL; t = txn_table_next(t))
+		if (t->is_ended && t->last == TXN_RECORD_COMMIT)
+			each(arg, t);
+	return 0;
+}
+
+struct timelines *decision_log_timelines(struct decision_log *l)
+{
+	return &l->timelines;
 }
 
 uint64_t decision_log_last_number(const struct decision_log *l)

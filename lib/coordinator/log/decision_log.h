@@ -14,6 +14,7 @@
 
 #include "base/err.h"
 #include "coordinator/log/archive.h"
+#include "coordinator/log/timelines.h"
 #include "core/txn/txn_table.h"
 #include "daemon/metrics.h"
 #include "net/loop.h"
@@ -120,8 +121,20 @@ enum branch_verdict decision_log_verdict(const struct decision_log *l, const str
 int decision_log_find(struct decision_log *l, struct span gid, const struct txn_entry **out,
 		      struct err *err) __attribute__((warn_unused_result));
 
-/* Call archive_scan on the log's archive. */
+/* Call archive_scan on the log's archive, and omit transactions that are back in the table. */
 uint64_t decision_log_scan_archive(const struct decision_log *l, archive_fn *each, void *arg);
+
+/*
+ * Call `each`, which must not write to the log, for the next part of the finished commits: one file
+ * of the archive, or finally those in memory. *cursor starts as 0. The log may be written between
+ * calls; no commit that had finished before the first call is omitted. Return 1 if more parts
+ * follow, 0 after the last one, or -EBADMSG if this part is damaged, in which case more follow.
+ */
+int decision_log_scan_commits(const struct decision_log *l, uint64_t *cursor, archive_fn *each,
+			      void *arg) __attribute__((warn_unused_result));
+
+/* Return the timelines of the log's PostgreSQL participants. The log owns them. */
+struct timelines *decision_log_timelines(struct decision_log *l);
 
 /*
  * Return a number that is at least that of every existing transaction, and below all future ones.

@@ -247,6 +247,30 @@ unsigned txn_table_capabilities(const struct txn_table *j, struct span address)
 	return node == NULL ? 0 : (unsigned)(uintptr_t)node->value;
 }
 
+void txn_log_write_lost(struct wire_writer *w, const struct txn_entry *t)
+{
+	wire_put_bytes(w, t->bytes);
+	txn_entry_copy_end(t, w);
+}
+
+/* This is one record, because recovery would take a lone commit record for an unfinished commit. */
+static bool apply_lost(struct txn_table *j, const struct txn_log_record *r)
+{
+	struct wire w = wire_reader(r->body);
+	struct span description = wire_bytes(&w, TXN_DESCRIPTION_BYTES);
+	struct txn_log_record mixed = { .kind = TXN_RECORD_MIXED, .number = r->number };
+	struct txn_description d;
+	struct txn_entry *t;
+
+	if (wire_error(&w) < 0 || txn_description_read(description, &d) < 0)
+		return false;
+	mixed.body =
+		span_from(r->body, (size_t)(description.data - r->body.data) + description.len);
+	t = add(j, r->number);
+	(void)describe(j, t, description); /* it is valid */
+	return advance(t, TXN_RECORD_COMMIT, 0) && end(t, &mixed);
+}
+
 bool txn_table_apply(struct txn_table *j, const struct txn_log_record *r)
 {
 	bool is_agent = r->kind >= TXN_LOG_AGENT && r->kind < TXN_LOG_AGENT + TXN_BRANCHES_MAX;
@@ -255,6 +279,10 @@ bool txn_table_apply(struct txn_table *j, const struct txn_log_record *r)
 
 	if (r->kind == TXN_LOG_PARTICIPANT)
 		return add_participant(j, r->body);
+	if (r->kind == TXN_LOG_LOST)
+		return apply_lost(j, r);
+	if (r->kind == TXN_LOG_TIMELINE)
+		return true;
 	if (is_agent || r->kind == TXN_RECORD_BEGIN || r->kind == TXN_RECORD_COMMIT ||
 	    r->kind == TXN_RECORD_ABORT) {
 		t = add(j, r->number);

@@ -25,6 +25,8 @@ enum {
 	TXN_LOG_PARTICIPANT = 32,
 	TXN_LOG_FORGOTTEN = 33, /* an operator has discarded the transaction */
 	TXN_LOG_RESOLVED = 34, /* the body is the reason for an operator's decision */
+	TXN_LOG_LOST = 40, /* a participant has lost a finished commit; see txn_log_write_lost */
+	TXN_LOG_TIMELINE = 41, /* ignored by the table; see coordinator/log/timelines.h */
 	TXN_LOG_STEP = 64, /* plus the branch number; encodes TXN_RECORD_STEP */
 	TXN_LOG_AGENT = 128 /* plus the branch number; encodes TXN_RECORD_AGENT */
 };
@@ -126,5 +128,11 @@ void txn_entry_copy(const struct txn_entry *t, txn_table_copy_fn *copy, void *ar
 
 /* Write the body of the record that has ended this transaction, as txn_log_write_end did. */
 void txn_entry_copy_end(const struct txn_entry *t, struct wire_writer *w);
+
+/*
+ * Write the body of TXN_LOG_LOST from the description and the answers of a committed transaction
+ * that has ended. The record makes the transaction mixed, even if it is no longer in the table.
+ */
+void txn_log_write_lost(struct wire_writer *w, const struct txn_entry *t);
 
 #endif
