@@ -21,13 +21,13 @@
 #include "base/mem.h"
 #include "collections/tree.h"
 #include "coordinator/participant/participant.h"
+#include "coordinator/participant/sql/sqlite_work.h"
 
 #include "base/banned.h"
 
 enum {
 	BUSY_PAUSE_MS = 5,
 	WORK_STEPS = 1000, /* virtual machine steps between checks for cancellation */
-	WHY_BYTES = 200,
 	TEXT_BYTES = 1000
 };
 
@@ -41,8 +41,11 @@ struct sqlite_branch {
 	atomic_bool is_overtaken;
 	struct loop_timer *pause; /* delays the retry after SQLITE_BUSY */
 	bool is_pausing;
+	uint64_t busy_until_ms; /* when the call stops waiting for a lock */
+	struct sqlite_work *work; /* the work in progress, or NULL */
+	enum sqlite_work_state work_state;
 	int code; /* latest SQLite result code */
-	char why[WHY_BYTES];
+	struct err why;
 	bool is_committed; /* value of the row that an inquiry has read */
 };
 
@@ -60,8 +63,7 @@ static int execute(struct sqlite_branch *b, const char *text, sqlite3_callback o
 
 	b->code = sqlite3_exec(b->db, text, on_row, b, &why);
 	if (b->code != SQLITE_OK)
-		(void)snprintf(b->why, sizeof(b->why), "%s",
-			       why != NULL ? why : sqlite3_errstr(b->code));
+		(void)err_set(&b->why, 0, "%s", why != NULL ? why : sqlite3_errstr(b->code));
 	sqlite3_free(why);
 	return b->code;
 }
@@ -80,7 +82,7 @@ static int begin(struct sqlite_branch *b)
 		b->code = sqlite3_open_v2(b->file->path, &b->db,
 					  SQLITE_OPEN_READWRITE | SQLITE_OPEN_NOMUTEX, NULL);
 		if (b->code != SQLITE_OK) {
-			(void)snprintf(b->why, sizeof(b->why), "%s", sqlite3_errmsg(b->db));
+			(void)err_set(&b->why, 0, "%s", sqlite3_errmsg(b->db));
 			return b->code;
 		}
 		sqlite3_progress_handler(b->db, WORK_STEPS, should_interrupt, b);
@@ -95,56 +97,21 @@ static int begin(struct sqlite_branch *b)
 /* Close the database, which rolls back any open transaction. */
 static void end(struct sqlite_branch *b)
 {
+	sqlite_work_free(b->work);
+	b->work = NULL;
 	(void)sqlite3_close(b->db);
 	b->db = NULL;
 	b->has_row = false;
 }
 
-/*
- * Return whether changing this pragma could break commit or rollback, or block other transactions.
- */
-static bool is_fixed_pragma(const char *name)
-{
-	static const char *const names[] = {
-		"journal_mode",    "synchronous",     "fullfsync",           "checkpoint_fullfsync",
-		"locking_mode",    "writable_schema", "schema_version",      "busy_timeout",
-		"hard_heap_limit", "soft_heap_limit", "temp_store_directory"
-	};
-
-	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++)
-		if (sqlite3_stricmp(name, names[i]) == 0)
-			return true;
-	return false;
-}
-
-/*
- * Prevent the work from ending the transaction, or from attaching a file that would commit
- * separately.
- */
-static int authorize(void *arg, int action, const char *name, const char *value, const char *schema,
-		     const char *trigger)
-{
-	(void)arg, (void)schema, (void)trigger; /* the rules do not depend on these */
-	if (action == SQLITE_PRAGMA && value != NULL && is_fixed_pragma(name))
-		return SQLITE_DENY;
-	return action == SQLITE_TRANSACTION || action == SQLITE_ATTACH ? SQLITE_DENY : SQLITE_OK;
-}
-
+/* Run the next batch of the work. A busy statement is not retried; it fails the work. */
 static void work(struct sqlite_branch *b)
 {
-	char *text;
-
-	if (begin(b) != SQLITE_OK)
+	if (b->work == NULL && begin(b) != SQLITE_OK)
 		return;
-	text = mem_copy(b->call->work.data, b->call->work.len);
-	(void)sqlite3_set_authorizer(b->db, authorize, NULL); /* it cannot fail */
-	/*
-	 * Do not retry busy work, because that would repeat the statements that have already run.
-	 */
-	if (execute(b, text, NULL) == SQLITE_BUSY)
-		b->code = SQLITE_ERROR;
-	(void)sqlite3_set_authorizer(b->db, NULL, NULL);
-	mem_free(text);
+	if (b->work == NULL)
+		b->work = sqlite_work_new(b->db, b->call);
+	b->work_state = sqlite_work_run(b->work, &b->why);
 }
 
 /*
@@ -193,7 +160,7 @@ static void inquire(struct sqlite_branch *b)
 	buf_addf(&text, "SELECT is_committed FROM holdfast_tpc WHERE id = '%s'; COMMIT",
 		 b->call->id);
 	if (execute(b, text.data, read_row) == SQLITE_OK)
-		(void)snprintf(b->why, sizeof(b->why), "the database did not commit");
+		(void)err_set(&b->why, 0, "the database did not commit");
 	buf_release(&text);
 }
 
@@ -236,13 +203,12 @@ static void drop(struct sqlite_branch *b)
 static void finish(struct sqlite_branch *b, enum txn_answer answer)
 {
 	const struct participant_call *call = b->call, *after = b->after;
-	char why[WHY_BYTES];
+	struct err why = b->why;
 
-	memcpy(why, b->why, sizeof(why));
 	b->call = b->after = NULL;
 	if (after == NULL && b->db == NULL)
 		drop(b);
-	call->on_answer(call->arg, answer, answer == TXN_DONE ? "" : why);
+	call->on_answer(call->arg, answer, answer == TXN_DONE ? "" : why.text);
 	if (after != NULL)
 		start(b, after);
 }
@@ -256,18 +222,54 @@ static enum txn_answer answer_of(const struct sqlite_branch *b)
 									 : TXN_UNKNOWN;
 }
 
+static void on_done(void *arg);
+
+static void on_batch_done(struct sqlite_branch *b)
+{
+	if (b->after == NULL)
+		sqlite_work_send_reports(b->work);
+	if (b->work_state == SQLITE_WORK_DONE) {
+		sqlite_work_free(b->work);
+		b->work = NULL;
+		finish(b, TXN_DONE);
+	} else if (b->work_state == SQLITE_WORK_PAUSED && b->after == NULL) {
+		loop_work(b->file->loop, run_call, on_done, b);
+	} else {
+		end(b);
+		finish(b, TXN_REFUSED);
+	}
+}
+
+static void report_lock_timeout(struct sqlite_branch *b)
+{
+	const struct participant_report report = {
+		.kind = PARTICIPANT_FAILURE,
+		.message = b->why.text,
+		.detail = b->call->verb == TXN_WORK
+				  ? "another connection is writing to the database"
+				  : "another connection is reading the database",
+		.is_retryable = true
+	};
+
+	participant_send_report(b->call, &report);
+}
+
 static void on_done(void *arg)
 {
 	struct sqlite_branch *b = arg;
 	uint64_t now_ms = loop_now_ms(b->file->loop);
 
-	if (b->code != SQLITE_BUSY) {
+	if (b->work != NULL) {
+		on_batch_done(b);
+	} else if (b->code != SQLITE_BUSY) {
 		finish(b, answer_of(b));
-	} else if (b->after == NULL && now_ms < b->call->deadline_ms) {
+	} else if (b->after == NULL && now_ms < b->busy_until_ms) {
 		b->is_pausing = true;
 		loop_timer_set(b->pause, now_ms + BUSY_PAUSE_MS);
 	} else {
 		end(b); /* nothing is committed */
+		if (b->after == NULL && b->busy_until_ms < b->call->deadline_ms)
+			report_lock_timeout(b);
 		finish(b, b->call->verb == TXN_INQUIRE ? TXN_UNKNOWN : TXN_REFUSED);
 	}
 }
@@ -282,15 +284,19 @@ static void on_pause(void *arg)
 
 static void start(struct sqlite_branch *b, const struct participant_call *call)
 {
+	uint64_t lock_end_ms = loop_now_ms(b->file->loop) + call->lock_timeout_ms;
+	bool has_lock_timeout = call->lock_timeout_ms > 0 && call->verb != TXN_INQUIRE &&
+				lock_end_ms < call->deadline_ms;
+
 	b->call = call;
-	b->why[0] = '\0';
+	b->busy_until_ms = has_lock_timeout ? lock_end_ms : call->deadline_ms;
+	b->why.text[0] = '\0';
 	atomic_store(&b->is_overtaken, false);
 	if (call->verb == TXN_ROLLBACK) {
 		end(b);
 		finish(b, TXN_DONE);
 	} else if (call->verb == TXN_COMMIT_ALONE && b->db == NULL) {
-		(void)snprintf(b->why, sizeof(b->why),
-			       "the database transaction is no longer open");
+		(void)err_set(&b->why, 0, "the database transaction is no longer open");
 		finish(b, TXN_REFUSED);
 	} else {
 		loop_work(b->file->loop, run_call, on_done, b);

@@ -1,0 +1,360 @@
+/*
+ * SQLite recognizes :NAME itself, and would bind NULL to a parameter that has no value. Every
+ * parameter of a prepared statement is therefore looked up, and an unknown one is an error.
+ *
+ * SQLite does not infer the type of a parameter, and any text compares greater than any number
+ * ("Datatypes In SQLite", section 4). A value is bound as a number if SQLite converts that number
+ * back to the same text. A number in another spelling, such as 10.50 or 007, must reach a TEXT
+ * column unchanged, so it is bound as a number only where it is the operand of an ordering
+ * comparison. Those references are renamed from :NAME to @NAME.
+ */
+#include "coordinator/participant/sql/sqlite_work.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <sqlite3.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/assert.h"
+#include "base/mem.h"
+#include "base/num.h"
+#include "base/utf8.h"
+#include "codec/sql_scan.h"
+#include "coordinator/participant/report_queue.h"
+
+#include "base/banned.h"
+
+enum {
+	BATCH_BYTES = 256 << 10,
+	ROW_BYTES = 64 << 20,
+	NUMBER_BYTES = 64 /* a longer value is never a number */
+};
+
+struct sqlite_work {
+	sqlite3 *db;
+	const struct participant_call *call;
+	struct sql_scan scan;
+	struct sql_statement statement;
+	sqlite3_stmt *prepared; /* NULL between statements */
+	uint64_t row_count; /* rows that the statement has returned */
+	sqlite3_int64 earlier_changes; /* rows changed before the statement */
+	struct buf rows; /* a report_queue */
+	struct participant_report failure; /* its message is NULL unless the work has failed */
+	struct err why;
+};
+
+/* --- Restrictions. */
+
+/*
+ * Return whether changing this pragma could break commit or rollback, or block other transactions.
+ */
+static bool is_fixed_pragma(const char *name)
+{
+	static const char *const names[] = {
+		"journal_mode",    "synchronous",     "fullfsync",           "checkpoint_fullfsync",
+		"locking_mode",    "writable_schema", "schema_version",      "busy_timeout",
+		"hard_heap_limit", "soft_heap_limit", "temp_store_directory"
+	};
+
+	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++)
+		if (sqlite3_stricmp(name, names[i]) == 0)
+			return true;
+	return false;
+}
+
+/*
+ * Prevent the work from ending the transaction, or from attaching a file that would commit
+ * separately.
+ */
+static int authorize(void *arg, int action, const char *name, const char *value, const char *schema,
+		     const char *trigger)
+{
+	(void)arg, (void)schema, (void)trigger; /* the rules do not depend on these */
+	if (action == SQLITE_PRAGMA && value != NULL && is_fixed_pragma(name))
+		return SQLITE_DENY;
+	return action == SQLITE_TRANSACTION || action == SQLITE_ATTACH ? SQLITE_DENY : SQLITE_OK;
+}
+
+/* --- Failures. Each function sets w->why and returns a negative errno. */
+
+static int database_error(struct sqlite_work *w)
+{
+	int code = sqlite3_errcode(w->db) & 0xff, offset = sqlite3_error_offset(w->db);
+
+	if (offset >= 0 && w->prepared == NULL)
+		w->failure.line = sql_statement_line_at(&w->statement, (size_t)offset);
+	w->failure.is_retryable = code == SQLITE_BUSY;
+	if (code == SQLITE_AUTH)
+		w->failure.hint = "work cannot begin or end a transaction, attach a database, or "
+				  "change a setting on which commit depends";
+	return err_set(&w->why, -EIO, "%s", sqlite3_errmsg(w->db));
+}
+
+static int unknown_parameter(struct sqlite_work *w, struct span name)
+{
+	w->failure.hint = w->call->is_verbatim
+				  ? "work from a file cannot use parameters"
+				  : "write :NAME, and give its value with -v NAME=VALUE";
+	return err_set(&w->why, -EINVAL, "unknown parameter %.*s", (int)name.len, name.data);
+}
+
+/* --- Parameters. */
+
+static bool is_token(const struct sql_token *token, const char *text)
+{
+	return token->text.len == strlen(text) &&
+	       sqlite3_strnicmp(token->text.data, text, (int)token->text.len) == 0;
+}
+
+static bool is_ordering_operator(const struct sql_token *token)
+{
+	return is_token(token, "<") || is_token(token, ">") || is_token(token, "between");
+}
+
+/* Rename the compared references in `text`, which is a copy of the statement. */
+static int mark_compared(struct sqlite_work *w, char *text)
+{
+	struct span rest = span_of(text, w->statement.text.len);
+	struct sql_token token, next;
+	bool follows_operator = false, is_in_between = false;
+
+	while (sql_text_next_token(&rest, SQL_TEXT_SQLITE, &token)) {
+		bool is_reference = is_token(&token, ":") || is_token(&token, "@");
+
+		if (is_reference && sql_text_next_token(&rest, SQL_TEXT_SQLITE, &next)) {
+			struct span ahead = rest;
+
+			if (is_token(&token, "@"))
+				return unknown_parameter(
+					w, span_of(token.text.data, 1 + next.text.len));
+			if (follows_operator ||
+			    (sql_text_next_token(&ahead, SQL_TEXT_SQLITE, &next) &&
+			     is_ordering_operator(&next)))
+				text[token.text.data - text] = '@';
+		}
+		follows_operator = is_ordering_operator(&token) ||
+				   (follows_operator && is_token(&token, "=")) ||
+				   (is_in_between && is_token(&token, "and"));
+		is_in_between =
+			is_token(&token, "between") || (is_in_between && !is_token(&token, "and"));
+	}
+	return 0;
+}
+
+/* Parse a decimal integer with an optional sign. */
+static bool parse_integer(struct span text, int64_t *out)
+{
+	bool is_negative = text.data[0] == '-';
+	uint64_t magnitude;
+
+	if (num_parse(span_from(text, is_negative || text.data[0] == '+'), 0,
+		      (uint64_t)INT64_MAX + is_negative, &magnitude) < 0)
+		return false;
+	*out = (int64_t)(is_negative ? 0 - magnitude : magnitude);
+	return true;
+}
+
+/* Parse a decimal number with an optional sign, fraction and exponent. */
+static bool parse_real(const char *text, double *out)
+{
+	char *end;
+
+	if (text[strspn(text, "0123456789+-.eE")] != '\0')
+		return false;
+	*out = strtod(text, &end);
+	return *end == '\0';
+}
+
+static int bind_value(sqlite3_stmt *prepared, int index, struct span value, bool is_compared)
+{
+	char text[NUMBER_BYTES] = "", again[NUMBER_BYTES];
+	int64_t integer;
+	double real;
+
+	if (value.len == 0)
+		return sqlite3_bind_text(prepared, index, "", 0, SQLITE_STATIC);
+	if (span_find(value, '\0') < value.len || !utf8_is_valid(value))
+		return sqlite3_bind_blob(prepared, index, value.data, (int)value.len,
+					 SQLITE_STATIC);
+	if (value.len < sizeof(text)) {
+		memcpy(text, value.data, value.len);
+		if (parse_integer(value, &integer)) {
+			(void)snprintf(again, sizeof(again), "%" PRId64, integer);
+			if (is_compared || strcmp(text, again) == 0)
+				return sqlite3_bind_int64(prepared, index, integer);
+		} else if (parse_real(text, &real)) {
+			(void)sqlite3_snprintf(sizeof(again), again, "%!.15g", real);
+			if (is_compared || strcmp(text, again) == 0)
+				return sqlite3_bind_double(prepared, index, real);
+		}
+	}
+	return sqlite3_bind_text(prepared, index, value.data, (int)value.len, SQLITE_STATIC);
+}
+
+static int bind_parameter(struct sqlite_work *w, int index)
+{
+	const char *name = sqlite3_bind_parameter_name(w->prepared, index);
+	const struct txn_parameter *parameter = NULL;
+	struct err typed;
+
+	if (name == NULL || (name[0] != ':' && name[0] != '@'))
+		return unknown_parameter(w, span_str(name == NULL ? "?" : name));
+	if (!w->call->is_verbatim)
+		parameter = txn_parameters_find(w->call->parameters, span_str(name + 1));
+	if (parameter == NULL) {
+		(void)err_set(&typed, 0, ":%s", name + 1);
+		return unknown_parameter(w, span_str(typed.text));
+	}
+	return bind_value(w->prepared, index, parameter->value, name[0] == '@') == SQLITE_OK
+		       ? 0
+		       : database_error(w);
+}
+
+/* --- Statements. */
+
+/* ?1 can stand for a named parameter, so the names of a prepared statement do not reveal it. */
+static int refuse_numbered(struct sqlite_work *w)
+{
+	struct span rest = w->statement.text;
+	struct sql_token token;
+
+	while (sql_text_next_token(&rest, SQL_TEXT_SQLITE, &token))
+		if (is_token(&token, "?"))
+			return unknown_parameter(w, token.text);
+	return 0;
+}
+
+static int prepare(struct sqlite_work *w)
+{
+	struct span source = w->statement.text;
+	char *text = mem_copy(source.data, source.len);
+	const char *tail = "";
+	int r = refuse_numbered(w);
+
+	if (r == 0 && strlen(text) < source.len)
+		r = err_set(&w->why, -EINVAL, "the statement contains a NUL byte");
+	if (r == 0)
+		r = mark_compared(w, text);
+	if (r == 0 && sqlite3_prepare_v2(w->db, text, -1, &w->prepared, &tail) != SQLITE_OK)
+		r = database_error(w);
+	if (r == 0 && tail[0] != '\0')
+		r = err_set(&w->why, -EINVAL, "cannot determine where the statement ends");
+	mem_free(text);
+	for (int i = 1; r == 0 && i <= sqlite3_bind_parameter_count(w->prepared); i++)
+		r = bind_parameter(w, i);
+	w->row_count = 0;
+	w->earlier_changes = sqlite3_total_changes64(w->db);
+	return r;
+}
+
+static int add_row(struct sqlite_work *w)
+{
+	int count = sqlite3_column_count(w->prepared);
+	struct participant_column *columns = mem_zalloc((size_t)count, sizeof(*columns));
+	const struct participant_report row = { .kind = PARTICIPANT_ROW,
+						.line = w->statement.line,
+						.columns = columns,
+						.column_count = (size_t)count };
+	bool is_added;
+
+	for (int i = 0; i < count; i++) {
+		const char *name = sqlite3_column_name(w->prepared, i);
+		int type = sqlite3_column_type(w->prepared, i);
+		const void *value = type == SQLITE_BLOB ? sqlite3_column_blob(w->prepared, i)
+							: sqlite3_column_text(w->prepared, i);
+
+		columns[i].name = span_str(name == NULL ? "" : name);
+		columns[i].is_null = type == SQLITE_NULL;
+		columns[i].value = span_of(value == NULL ? "" : value,
+					   (size_t)sqlite3_column_bytes(w->prepared, i));
+	}
+	is_added = report_queue_add(&w->rows, "", &row);
+	mem_free(columns);
+	w->row_count++;
+	return is_added ? 0 : err_set(&w->why, -EMSGSIZE, "a result row exceeds 64 MiB");
+}
+
+static int finish_statement(struct sqlite_work *w)
+{
+	uint64_t count = w->row_count;
+
+	/* After a statement that cannot change rows, sqlite3_changes64 describes an earlier one. */
+	if (sqlite3_column_count(w->prepared) == 0 &&
+	    sqlite3_total_changes64(w->db) != w->earlier_changes)
+		count = (uint64_t)sqlite3_changes64(w->db);
+	(void)sqlite3_finalize(w->prepared); /* it has succeeded */
+	w->prepared = NULL;
+	return sql_statement_check_rows(&w->statement, count, &w->why);
+}
+
+/* Prepare the next statement, or take one step in the current one. Return 1 at the end. */
+static int step(struct sqlite_work *w)
+{
+	int r;
+
+	if (w->prepared != NULL) {
+		r = sqlite3_step(w->prepared);
+		return r == SQLITE_ROW    ? add_row(w)
+		       : r == SQLITE_DONE ? finish_statement(w)
+					  : database_error(w);
+	}
+	r = sql_scan_next(&w->scan, &w->statement, &w->why);
+	w->failure.line = r < 0 ? w->scan.error_line : w->statement.line;
+	return r < 0 ? r : r == 0 ? 1 : prepare(w);
+}
+
+struct sqlite_work *sqlite_work_new(struct sqlite3 *db, const struct participant_call *call)
+{
+	struct sqlite_work *w = mem_alloc(sizeof(*w));
+
+	*w = (struct sqlite_work){ .db = db,
+				   .call = call,
+				   .scan = { .work = utf8_skip_bom(call->work),
+					     .kind = SQL_TEXT_SQLITE,
+					     .is_verbatim = call->is_verbatim },
+				   .rows = BUF_INIT(BATCH_BYTES + ROW_BYTES),
+				   .failure.kind = PARTICIPANT_FAILURE };
+	(void)sqlite3_set_authorizer(db, authorize, NULL); /* it cannot fail */
+	return w;
+}
+
+enum sqlite_work_state sqlite_work_run(struct sqlite_work *w, struct err *err)
+{
+	int r = 0;
+
+	while (r == 0 && w->rows.size < BATCH_BYTES)
+		r = step(w);
+	if (r >= 0)
+		return r == 0 ? SQLITE_WORK_PAUSED : SQLITE_WORK_DONE;
+	w->failure.message = w->why.text;
+	*err = w->why;
+	return SQLITE_WORK_FAILED;
+}
+
+static void send_row(void *arg, const char *name, const struct participant_report *report)
+{
+	(void)name; /* the queue has only one participant */
+	participant_send_report(((struct sqlite_work *)arg)->call, report);
+}
+
+void sqlite_work_send_reports(struct sqlite_work *w)
+{
+	int r = report_queue_deliver(buf_span(&w->rows), send_row, w);
+
+	assert(r == 0);
+	buf_reset(&w->rows);
+	if (w->failure.message != NULL)
+		participant_send_report(w->call, &w->failure);
+}
+
+void sqlite_work_free(struct sqlite_work *w)
+{
+	if (w == NULL)
+		return;
+	(void)sqlite3_finalize(w->prepared); /* any error has been reported */
+	(void)sqlite3_set_authorizer(w->db, NULL, NULL);
+	buf_release(&w->rows);
+	mem_free(w);
+}

@@ -1,0 +1,108 @@
+#!/usr/bin/env bats
+# The SQLite participant: parameters, row counts and lock timeouts.
+# shellcheck disable=SC2154 # set by run
+
+bats_require_minimum_version 1.5.0
+load ../../lib/common
+
+setup()
+{
+	setup_directory
+	sqlite3 db 'create table account (id integer primary key, balance numeric, note text);
+		insert into account values (1, 100, null), (2, 100, null)'
+}
+
+teardown()
+{
+	end_jobs
+}
+
+# plan LINE...: write a plan with this work, which starts on line 2.
+plan()
+{
+	echo 'lite sqlite:db' >plan
+	printf '\t%s\n' "$@" >>plan
+}
+
+run_plan()
+{
+	run --separate-stderr tpc-coord run --log log "$@" plan
+}
+
+@test "tpc-coord: SQLite stores the value of a parameter unchanged" {
+	plan 'update account set note = :v where id = 1 and (:v > 0 or 1)'
+	for value in '' "'; drop table account; --" $'a\n#b\r\n  :v' 5 -0 007 +5 1.5 10.50 1e3 \
+		0.30000000000000004 -9223372036854775808 9223372036854775808 '\0\377'; do
+		printf %b "$value" >value
+		run_plan -v v=@value
+		assert_status 0
+		[[ $(sqlite3 db 'select quote(hex(note)) from account where note is not null') == \
+			"'$(od -An -v -tx1 value | tr -d ' \n' | tr a-f A-F)'" ]]
+	done
+}
+
+@test "tpc-coord: SQLite compares a numeric parameter with an expression as a number" {
+	plan 'select 1 from account where id = 1 and :v > 0 and balance + 0 >= :v' \
+		'and 50 between :v and 1000 and 1 between 0 and :v' '\expect 1'
+	for value in 5 10.5 10.50 007 1e1; do
+		run_plan -v "v=$value"
+		assert_status 0
+	done
+	plan 'select 1 where :v > 0' '\expect 0'
+	for value in -5 -10.50 -007; do
+		run_plan -v "v=$value"
+		assert_status 0
+	done
+}
+
+@test "tpc-coord: an SQLite parameter without a value is an error" {
+	# shellcheck disable=SC2016 # an SQL parameter
+	for name in :other '?' '?1' '$v' @v; do
+		plan "update account set balance = :v, note = $name"
+		run_plan -v v=0
+		assert_status 1
+		assert_stderr_has "plan:2: unknown parameter ${name%1}"
+	done
+	[[ $(sqlite3 db 'select sum(balance) from account') == 200 ]]
+}
+
+@test "tpc-coord: an unexpected row count in SQLite aborts and names the statement" {
+	plan 'update account set balance = 0;' '\expect 2' \
+		'create trigger t after delete on account begin select 1; end' '\expect 0' \
+		'select * from account' '\expect 1..2' \
+		'delete from account' 'where id = :id' '\expect 1'
+	run_plan -v id=3
+	assert_status 1
+	assert_stderr_has 'lite: plan:8: expected 1 row, got 0'
+	[[ $(sqlite3 db 'select sum(balance) from account') == 200 ]]
+	run_plan -v id=2 --gid t
+	assert_status 0
+	[[ $output == $'t\tcommitted\t-' ]]
+	[[ $(sqlite3 db 'select id, balance from account') == '1|0' ]]
+}
+
+@test "tpc-coord: an SQLite syntax error is reported with its own line" {
+	plan 'select 1;' 'select 1' 'from from account'
+	run_plan
+	assert_status 1
+	assert_stderr_has 'plan:4: near "from": syntax error'
+}
+
+@test "tpc-coord: a lock timeout in SQLite names its cause" {
+	plan 'update account set balance = 0'
+	# A writer blocks the work, and a reader blocks the commit.
+	for blocker in 'writing:begin immediate' 'reading:begin; select * from account'; do
+		rm -f statements locked
+		mkfifo statements
+		sqlite3 db <statements >/dev/null 3>&- 4>&- &
+		exec 8>statements
+		printf '%s;\n.system touch locked\n' "${blocker#*:}" >&8
+		wait_until 20 test -e locked
+		run_plan --lock-timeout 50ms
+		exec 8>&-
+		wait "$!"
+		((status != 0))
+		assert_stderr_has "another connection is ${blocker%%:*}"
+	done
+	[[ $(sqlite3 db 'select sum(balance) from account') == 200 ]]
+}
