@@ -49,6 +49,8 @@ static const char *kind_name(uint8_t kind)
 		return kind == TXN_LOG_LOST ? "lost" : "timeline";
 	return kind == TXN_LOG_PARTICIPANT ? "participant"
 	       : kind == TXN_LOG_FORGOTTEN ? "forgotten"
+	       : kind == TXN_LOG_INPUT     ? "input"
+	       : kind == TXN_LOG_OUTPUT    ? "output"
 	       : kind == TXN_LOG_RESOLVED  ? "resolved"
 					   : "?";
 }
@@ -61,6 +63,8 @@ static void add_detail(const struct txn_log_record *r, struct row *row)
 
 	if (r->kind == TXN_LOG_RESOLVED)
 		buf_add(&detail, r->body);
+	else if (r->kind == TXN_LOG_INPUT || r->kind == TXN_LOG_OUTPUT)
+		buf_add(&detail, saga_record_name(r->body)); /* the data may be secret */
 	else if (r->kind == TXN_LOG_PARTICIPANT)
 		txn_plan_redact_address(span_from(r->body, 1), &detail);
 	else if (txn_description_read(r->body, &d) == 0)

@@ -23,6 +23,10 @@ struct branch_answer {
 struct branch_config {
 	struct loop *loop;
 	const char *gid; /* must outlive the branch */
+	/* The data of the transaction's saga steps, and where it is logged. */
+	struct saga_data *saga;
+	struct decision_log *log;
+	uint64_t transaction_number;
 	bool is_restored; /* an earlier process may already have made calls for this branch */
 	uint64_t lock_timeout_ms; /* see struct participant_call */
 	/* Called for each report of the participant, before the answer. */
@@ -68,6 +72,12 @@ void branch_release(struct branch *b);
  * has not been sent yet; other verbs pass all of it. Only TXN_ROLLBACK may overlap another call.
  */
 void branch_call(struct branch *b, enum txn_verb verb, uint64_t deadline_ms);
+
+/*
+ * Write the work and the parameters of a saga step to the log, without a sync. TXN_PREPARE and
+ * TXN_ROLLBACK pass this input to the participant, so it must be logged first.
+ */
+void branch_log_input(struct branch *b);
 
 /* Call on_retry after a backoff that doubles with each attempt, from 100 ms up to 10 s. */
 void branch_schedule_retry(struct branch *b);

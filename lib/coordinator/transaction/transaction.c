@@ -38,6 +38,7 @@ struct transaction {
 	uint64_t number, epoch, begun_ms, retain_ms, takeover_ms; /* see struct txn_description */
 	uint64_t deadline_ms;
 	struct branch *branches;
+	struct saga_data saga;
 	size_t call_count; /* unanswered calls of all branches */
 	struct record_wait *records; /* writes that are not durable yet */
 	struct decision_store *store; /* the store that decides, or NULL */
@@ -213,7 +214,9 @@ static void write_record(struct transaction *t, const struct txn_effect *e)
 
 	if (e->record == TXN_RECORD_END || e->record == TXN_RECORD_MIXED)
 		txn_log_write_end(&w, clock_wall_ms(), &t->txn, t->is_late);
-	else if (e->record != TXN_RECORD_STEP)
+	else if (e->record == TXN_RECORD_STEP)
+		branch_log_input(&t->branches[e->branch]);
+	else
 		describe(t, &w);
 	r = wire_end(&w);
 	assert(r == 0); /* the limits on plans guarantee that it fits */
@@ -514,6 +517,9 @@ static struct branch *add_branch(struct transaction *t, const char *name,
 	const struct branch_id id = txn_description_branch(&d, t->coordinator.id, t->count);
 	const struct branch_config config = { .loop = t->coordinator.loop,
 					      .gid = t->gid,
+					      .saga = &t->saga,
+					      .log = t->coordinator.log,
+					      .transaction_number = t->number,
 					      .is_restored = t->is_restored,
 					      .lock_timeout_ms = t->options.lock_timeout_ms,
 					      .on_report = on_branch_report,
@@ -708,6 +714,7 @@ struct transaction *transaction_restore(const struct coordinator *c, const struc
 	t->retain_ms = d->retain_ms;
 	t->takeover_ms = d->takeover_ms;
 	t->is_restored = true;
+	saga_data_copy(&t->saga, &known->saga);
 	if (d->store.len > 0 && !restore_store(t, d->store, err)) {
 		transaction_free(t);
 		return NULL;
@@ -747,6 +754,7 @@ void transaction_free(struct transaction *t)
 		branch_release(&t->branches[i]);
 	loop_timer_free(t->deadline);
 	loop_timer_free(t->change);
+	saga_data_release(&t->saga);
 	mem_free(t->branches);
 	mem_free(t->gid);
 	mem_free(t->why);

@@ -31,6 +31,7 @@ void txn_table_init(struct txn_table *j)
 
 static void free_txn(struct txn_entry *t)
 {
+	saga_data_release(&t->saga);
 	mem_free(t->reason);
 	mem_free((void *)(uintptr_t)t->bytes.data);
 	mem_free(t);
@@ -188,10 +189,16 @@ static bool update(struct txn_entry *t, const struct txn_log_record *r)
 	switch (r->kind) {
 	case TXN_RECORD_MIXED:
 	case TXN_RECORD_END:
+		saga_data_release(&t->saga);
 		return end(t, r);
 	case TXN_LOG_FORGOTTEN:
+		saga_data_release(&t->saga);
 		forget(t, r);
 		return true;
+	case TXN_LOG_INPUT:
+		return t->is_ended || saga_data_add_input(&t->saga, r->body);
+	case TXN_LOG_OUTPUT:
+		return t->is_ended || saga_data_add_output(&t->saga, r->body);
 	case TXN_LOG_RESOLVED:
 		mem_free(t->reason);
 		t->reason = mem_copy(r->body.len == 0 ? "" : r->body.data, r->body.len);
@@ -333,6 +340,22 @@ void txn_entry_copy_end(const struct txn_entry *t, struct wire_writer *w)
 	wire_put_u8(w, t->is_late);
 }
 
+static void copy_saga_data(const struct txn_entry *t, txn_table_copy_fn *copy, void *arg)
+{
+	for (const struct saga_step *step = t->saga.first; step != NULL; step = step->next) {
+		struct txn_log_record r = { .kind = TXN_LOG_INPUT,
+					    .number = t->number,
+					    .body = step->input_record };
+
+		if (r.body.len > 0)
+			copy(arg, &r);
+		r.kind = TXN_LOG_OUTPUT;
+		r.body = step->output_record;
+		if (r.body.len > 0)
+			copy(arg, &r);
+	}
+}
+
 void txn_entry_copy(const struct txn_entry *t, txn_table_copy_fn *copy, void *arg)
 {
 	struct txn_log_record r = { .kind = (uint8_t)(TXN_LOG_AGENT + t->agent),
@@ -347,6 +370,7 @@ void txn_entry_copy(const struct txn_entry *t, txn_table_copy_fn *copy, void *ar
 	r.kind = (uint8_t)t->last;
 	if (t->last != TXN_RECORD_AGENT)
 		copy(arg, &r);
+	copy_saga_data(t, copy, arg);
 	for (uint8_t i = 0; i < t->description.count; i++) {
 		r = (struct txn_log_record){ .kind = TXN_LOG_STEP + i, .number = t->number };
 		if ((t->steps >> i & 1) != 0)

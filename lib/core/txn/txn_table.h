@@ -15,6 +15,7 @@
 
 #include "collections/tree.h"
 #include "core/txn/description.h"
+#include "core/txn/saga_data.h"
 
 /* Record kinds in addition to those of enum txn_record. */
 enum {
@@ -27,6 +28,8 @@ enum {
 	TXN_LOG_RESOLVED = 34, /* the body is the reason for an operator's decision */
 	TXN_LOG_LOST = 40, /* a participant has lost a finished commit; see txn_log_write_lost */
 	TXN_LOG_TIMELINE = 41, /* ignored by the table; see coordinator/log/timelines.h */
+	TXN_LOG_INPUT = 42, /* the input of a saga step; see saga_data.h */
+	TXN_LOG_OUTPUT = 43, /* the output of a saga step */
 	TXN_LOG_STEP = 64, /* plus the branch number; encodes TXN_RECORD_STEP */
 	TXN_LOG_AGENT = 128 /* plus the branch number; encodes TXN_RECORD_AGENT */
 };
@@ -63,6 +66,7 @@ struct txn_entry {
 	enum txn_record last; /* the most advanced record, up to TXN_RECORD_ABORT */
 	uint32_t agent; /* index of the last agent, or TXN_NO_BRANCH */
 	uint64_t steps; /* one bit for each compensating branch that has started */
+	struct saga_data saga; /* empty once the transaction has ended */
 	bool is_ended, is_mixed, is_damaged; /* is_damaged: its description is lost */
 	bool is_abandoned; /* committed, but forgotten while participants were pending */
 	bool is_late; /* aborted because the deadline passed */

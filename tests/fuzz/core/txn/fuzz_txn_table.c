@@ -7,12 +7,33 @@
 
 #include "fuzz/fuzz.h"
 
+/* The data of a saga step must encode to the records from which it was read. */
+static void check_saga_step(const struct saga_step *step)
+{
+	struct buf body = BUF_INIT(SAGA_RECORD_BYTES);
+
+	if (step->input_record.len > 0) {
+		saga_write_input(step->branch, saga_record_name(step->input_record), &step->input,
+				 &body);
+		fuzz_require(span_equal(buf_span(&body), step->input_record));
+	}
+	buf_reset(&body);
+	if (step->output_record.len > 0) {
+		saga_write_output(step->branch, saga_record_name(step->output_record), step->output,
+				  &body);
+		fuzz_require(span_equal(buf_span(&body), step->output_record));
+	}
+	buf_release(&body);
+}
+
 static void recover(const struct txn_entry *t)
 {
 	struct txn txn;
 	struct txn_effect e;
 	size_t steps = 0;
 
+	for (const struct saga_step *step = t->saga.first; step != NULL; step = step->next)
+		check_saga_step(step);
 	if (!txn_entry_restore(t, &txn))
 		return;
 	while (txn_next(&txn, &e)) {

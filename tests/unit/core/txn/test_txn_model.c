@@ -9,6 +9,8 @@
  *   then always commits.
  * - Every participant eventually carries out the decision.
  * - An outcome that was reported to the user never changes.
+ * - A saga step runs only when its input and all earlier outputs are durable. All outputs are
+ *   durable when the transaction commits.
  */
 #include "collections/map.h"
 #include "core/txn/txn.h"
@@ -42,6 +44,7 @@ struct world {
 	 * The log: records known to be durable, and written records that a crash may keep or lose.
 	 */
 	uint8_t durable, written, durable_steps, written_steps, agent;
+	uint8_t durable_outputs, written_outputs; /* one bit for each saga step, like the steps */
 	bool has_no_vote; /* a participant did not vote yes */
 	bool is_disturbed; /* by an abort, a crash or another host's recovery */
 	uint8_t told; /* outcome reported to the user: 1 committed, 2 aborted */
@@ -92,6 +95,12 @@ static void begin_call(struct world *w, const struct txn_effect *e)
 			    w->truth[w->t.agent % BRANCHES] == DONE);
 	if (e->verb == TXN_ROLLBACK)
 		assert_true(w->durable != TXN_RECORD_COMMIT);
+	if (e->verb == TXN_PREPARE && w->t.branches[i].capabilities == SAGA) {
+		assert_true((w->durable_steps >> i & 1) != 0); /* its input precedes this record */
+		assert_int_equal(w->durable_outputs, w->written_outputs);
+	}
+	if (e->verb == TXN_COMMIT_ALONE)
+		assert_int_equal(w->durable_outputs, w->written_outputs);
 	w->has_call[i] = true;
 	w->verb[i] = (uint8_t)e->verb;
 }
@@ -137,8 +146,10 @@ static void turn(struct world *w)
 	/* An unnamed transaction that changed nothing may be forgotten. */
 	assert_true(w->told == 0 || w->told == outcome || (!w->is_named && has_nothing(w)));
 	w->told = outcome;
-	if (outcome == 1)
+	if (outcome == 1) {
 		assert_false(w->has_no_vote);
+		assert_int_equal(w->durable_outputs, w->written_outputs);
+	}
 	if (w->t.state != TXN_ENDED)
 		return;
 	for (uint32_t i = 0; i < w->count; i++) {
@@ -160,6 +171,8 @@ static void answer(const struct world *from, uint32_t i, enum txn_answer a, enum
 		w.has_no_vote = true;
 	if ((w.verb[i] == TXN_COMMIT_ALONE || w.verb[i] == TXN_INQUIRE) && a == TXN_REFUSED)
 		w.has_no_vote = true;
+	if (w.verb[i] == TXN_PREPARE && a == TXN_DONE && w.t.branches[i].capabilities == SAGA)
+		w.written_outputs |= (uint8_t)(1 << i); /* not forced */
 	w.has_call[i] = false;
 	w.truth[i] = (uint8_t)truth;
 	txn_answer(&w.t, i, (enum txn_verb)w.verb[i], a);
@@ -230,6 +243,7 @@ static void make_durable(const struct world *from, enum txn_record record, uint3
 		w.is_writing[record] = false;
 	w.durable = w.written;
 	w.durable_steps = w.written_steps;
+	w.durable_outputs = w.written_outputs;
 	if (record == TXN_RECORD_COMMIT && w.key == NO_RECORD)
 		w.key = TXN_RECORD_COMMIT;
 	if (record == TXN_RECORD_COMMIT && w.key != TXN_RECORD_COMMIT)
@@ -250,7 +264,9 @@ static void crash(const struct world *from, bool keeps_all)
 	if (keeps_all) {
 		w.durable = w.written;
 		w.durable_steps = w.written_steps;
+		w.durable_outputs = w.written_outputs;
 	}
+	w.written_outputs = w.durable_outputs;
 	w.written = w.durable;
 	w.written_steps = w.durable_steps;
 	memset(w.is_writing, 0, sizeof(w.is_writing));

@@ -109,3 +109,44 @@ static void test_txn_table__a_copy_preserves_every_entry(void **state)
 	txn_table_release(&again);
 	txn_table_release(&j);
 }
+
+static void test_txn_table__saga_data_survives_a_copy_until_the_end(void **state)
+{
+	const struct txn_parameter secret = { SPAN_LITERAL("card"), SPAN_LITERAL("a\0b") };
+	const struct saga_input input = { .work = SPAN_LITERAL("work"),
+					  .parameters = { &secret, 1 } };
+	struct buf in = BUF_INIT(SAGA_RECORD_BYTES), out = BUF_INIT(SAGA_RECORD_BYTES);
+	const struct txn_log_record lost = { .kind = TXN_LOG_INPUT, .number = 1, .is_lost = true };
+	const struct saga_data *saga;
+	struct arena arena = ARENA_INIT;
+	struct txn_parameters earlier;
+	struct txn_table j, again;
+
+	(void)state;
+	txn_table_init(&j);
+	txn_table_init(&again);
+	saga_write_input(1, span_str("b"), &input, &in);
+	saga_write_output(0, span_str("a"), span_str(""), &out);
+	begin(&j, TXN_RECORD_BEGIN, 1, "open");
+	assert_false(txn_table_apply(&j, &lost));
+	apply(&j, TXN_LOG_INPUT, 1, buf_span(&in));
+	apply(&j, TXN_LOG_OUTPUT, 1, buf_span(&out));
+	for (int i = 0; i < 2; i++) /* a replay may see both the originals and the copies */
+		txn_entry_copy(txn_table_find(&j, 1), copy, &again);
+	saga = &txn_table_find(&again, 1)->saga;
+	assert_true(span_equal(saga_data_find(saga, 1)->input.work, input.work));
+	assert_true(
+		span_equal(saga_data_find(saga, 1)->input.parameters.items[0].value, secret.value));
+	assert_int_equal(saga_data_find(saga, 1)->output_record.len, 0);
+	earlier = saga_data_earlier_outputs(saga, 1, &arena);
+	assert_int_equal(earlier.count, 1);
+	assert_non_null(txn_parameters_find(earlier, span_str("a")));
+	assert_int_equal(saga_data_earlier_outputs(saga, 0, &arena).count, 0);
+	end(&again, TXN_RECORD_MIXED, 1, TXN_HEURISTIC_COMMIT);
+	assert_null(saga->first);
+	arena_release(&arena);
+	buf_release(&in);
+	buf_release(&out);
+	txn_table_release(&again);
+	txn_table_release(&j);
+}
