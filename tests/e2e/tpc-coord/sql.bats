@@ -91,7 +91,7 @@ stop_serve()
 		attach 'other.db' as o; update o.account set balance = balance + 10"
 	run_plan
 	assert_status 1
-	assert_stderr_has 'lite: not authorized'
+	assert_stderr_has 'lite: plan:3: not authorized'
 	gives lite 'select balance from account' 1000
 }
 
@@ -101,7 +101,7 @@ stop_serve()
 		plan lite sqlite:lite.db "pragma $pragma; update account set balance = 0"
 		run_plan
 		assert_status 1
-		assert_stderr_has 'lite: not authorized'
+		assert_stderr_has 'lite: plan:2: not authorized'
 	done
 	plan lite sqlite:lite.db 'pragma journal_mode; pragma user_version = 7'
 	run_plan
