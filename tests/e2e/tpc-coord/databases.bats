@@ -275,11 +275,11 @@ lite_has()
 	start_lite -2000
 	run_plan
 	assert_status 1
-	assert_stderr_has 'lite: CHECK constraint failed'
+	assert_stderr_has 'lite: plan:4: CHECK constraint failed'
 	start_lite '1; commit'
 	run_plan
 	assert_status 1
-	assert_stderr_has 'lite: not authorized'
+	assert_stderr_has ': not authorized'
 	lite_has 999 1001
 	plan lite sqlite:gone.db 'select 1'
 	run_plan
