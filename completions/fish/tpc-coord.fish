@@ -34,9 +34,11 @@ complete -c tpc-coord -n __fish_use_subcommand -a check -d 'Check the decision l
 complete -c tpc-coord -n __fish_use_subcommand -a dump -d 'Print every record in the decision logs.'
 complete -c tpc-coord -n __fish_use_subcommand -l help -d 'show the verbs'
 complete -c tpc-coord -n __fish_use_subcommand -l version -d 'show the version'
-complete -c tpc-coord -n '__tpc_coord_types run -ge 0 --timeout -t --gid --log --store -s --tls-ca --tls-cert --tls-key --tls-crl --retain' -F
+complete -c tpc-coord -n '__tpc_coord_types run -ge 0 --timeout -t --gid --variable -v --literal --log --store -s --tls-ca --tls-cert --tls-key --tls-crl --retain' -F
 complete -c tpc-coord -n '__fish_seen_subcommand_from run' -s t -l timeout -x -d 'abort if the transaction is still undecided after this time (default: 30s)'
 complete -c tpc-coord -n '__fish_seen_subcommand_from run' -l gid -x -d 'transaction name; makes the call idempotent (default: random)'
+complete -c tpc-coord -n '__fish_seen_subcommand_from run' -s v -l variable -x -d 'set the parameter :NAME; NAME=@FILE reads the value from a file'
+complete -c tpc-coord -n '__fish_seen_subcommand_from run' -l literal -x -d 'like -v, but never read a file; use this for untrusted values'
 complete -c tpc-coord -n '__fish_seen_subcommand_from run' -l log -x -a '(__fish_complete_directories)' -d 'directory of the decision logs'
 complete -c tpc-coord -n '__fish_seen_subcommand_from run' -s s -l store -x -d 'keep decisions in postgres://..., redis://... or a cluster'
 complete -c tpc-coord -n '__fish_seen_subcommand_from run' -l pass-credentials -d 'let hooks inherit the store password in HOLDFAST_USER'
