@@ -12,11 +12,13 @@
 #include "coordinator/log/log_directory.h"
 #include "coordinator/participant/participant.h"
 #include "coordinator/transaction/gid.h"
+#include "core/txn/plan_wire.h"
 #include "daemon/control.h"
 #include "net/unix_socket.h"
 #include "os/fd.h"
 #include "os/file.h"
 #include "os/log.h"
+#include "plan_file.h"
 #include "report.h"
 #include "verbs.h"
 
@@ -131,46 +133,36 @@ static enum exit_code run_step(const struct client_config *c, const struct txn_r
 	return code;
 }
 
-/* Serialize the plan with absolute paths, because the server has another working directory. */
-static int write_plan(const struct txn_plan *plan, struct buf *out)
+/* Encode the plan with absolute paths, because the server has another working directory. */
+static enum exit_code write_plan(struct txn_plan *plan, struct arena *arena, struct buf *out)
 {
+	struct wire_writer w = wire_buf(out);
+	bool fits = true;
+
 	for (uint32_t i = 0; i < plan->count; i++) {
-		struct span rest = plan->parts[i].work, line;
 		char *address = participant_normalize_address(plan->parts[i].address);
 
-		buf_addf(out, "%s %s\n", plan->parts[i].name, address);
+		plan->parts[i].address = arena_copy(arena, span_str(address));
+		fits = fits && strlen(address) <= TXN_PLAN_ADDRESS_BYTES;
 		mem_free(address);
-		while (rest.len > 0 && span_cut(&rest, '\n', &line)) {
-			buf_add_char(out, '\t');
-			buf_add(out, line);
-			buf_add_char(out, '\n');
-		}
 	}
-	return buf_error(out);
+	txn_plan_wire_write(&w, plan);
+	if (wire_end(&w) == 0 && fits)
+		return EXIT_YES;
+	log_error("%s: %s", plan->path, fits ? "the plan is too large" : "an address is too long");
+	return EXIT_MALFORMED;
 }
 
 static enum exit_code read_plan(const char *path, struct buf *out)
 {
-	struct buf text = BUF_INIT(TXN_PLAN_BYTES);
 	struct arena arena = ARENA_INIT;
-	struct txn_plan plan = { .count = 0 };
-	struct err err;
-	int r;
+	struct txn_plan plan;
+	enum exit_code code = plan_file_load(path, &arena, &plan);
 
-	if (strcmp(path, "-") == 0)
-		log_if_stdin_is_terminal();
-	r = file_read(path, &text, &err);
-	if (r == 0)
-		r = txn_plan_read(&plan, buf_span(&text), &arena, &err);
-	if (r == 0)
-		r = participant_validate_plan(&plan, &err);
-	if (r == 0 && write_plan(&plan, out) < 0)
-		r = err_set(&err, -EMSGSIZE, "the plan is too large");
-	if (r < 0)
-		log_error("%s: %s", path, err.text);
+	if (code == EXIT_YES)
+		code = write_plan(&plan, &arena, out);
 	arena_release(&arena);
-	buf_release(&text);
-	return r < 0 ? exit_from_errno(r) : EXIT_YES;
+	return code;
 }
 
 static enum exit_code begin(const void *given, struct opt_operands operands, struct out *out)

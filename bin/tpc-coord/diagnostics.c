@@ -41,12 +41,13 @@ void diagnostics_format(const struct txn_failure *f, struct buf *text)
 void diagnostics_locate(const struct diagnostics *d, struct txn_failure *f)
 {
 	for (uint32_t i = 0; f->line > 0 && i < d->plan->count; i++) {
-		const struct txn_plan_participant *part = &d->plan->parts[i];
+		struct txn_plan_location location;
 
-		if (!span_equal(span_str(part->name), f->participant))
+		if (!span_equal(span_str(d->plan->parts[i].name), f->participant))
 			continue;
-		f->file = span_str(part->work_file != NULL ? part->work_file : d->path);
-		f->line += part->work_file != NULL ? 0 : part->line;
+		location = txn_plan_locate(d->plan, i, f->line);
+		f->file = span_str(location.file);
+		f->line = location.line;
 	}
 }
 

@@ -18,10 +18,9 @@ enum {
 	DIAGNOSTICS_TEXT_BYTES = 8 * TXN_FAILURE_TEXT_BYTES /* enough for diagnostics_format */
 };
 
-/* Set plan and path, and zero the rest. */
+/* Set plan, and zero the rest. */
 struct diagnostics {
 	const struct txn_plan *plan;
-	const char *path; /* of the plan */
 	/* private */
 	struct arena arena;
 	struct diagnostics_warning *warnings; /* in the order of their arrival */

@@ -8,9 +8,9 @@
 #include "coordinator/transaction/gid.h"
 #include "coordinator/transaction/session.h"
 #include "diagnostics.h"
-#include "os/file.h"
 #include "os/log.h"
 #include "parameters.h"
+#include "plan_file.h"
 #include "report.h"
 #include "store_query.h"
 #include "verbs.h"
@@ -60,7 +60,6 @@ struct run_context {
 	struct txn_plan plan;
 	struct txn_parameters parameters;
 	struct arena arena;
-	struct buf text;
 	uint64_t plan_hash;
 	char gid[BRANCH_GID_BYTES + 1];
 	struct session *session;
@@ -119,21 +118,11 @@ static uint64_t hash_plan(const struct txn_plan *p, struct txn_parameters parame
 
 static enum exit_code load_plan(struct run_context *ctx, const char *path)
 {
-	struct err err;
-	int r;
+	enum exit_code code = plan_file_load(path, &ctx->arena, &ctx->plan);
 
-	buf_init(&ctx->text, TXN_PLAN_BYTES);
-	if (strcmp(path, "-") == 0)
-		log_if_stdin_is_terminal();
-	r = file_read(path, &ctx->text, &err);
-	if (r == 0)
-		r = txn_plan_read(&ctx->plan, buf_span(&ctx->text), &ctx->arena, &err);
-	if (r == 0)
-		r = participant_validate_plan(&ctx->plan, &err);
-	if (r < 0) {
-		log_error("%s: %s", path, err.text);
-		return exit_from_errno(r);
-	}
+	if (code != EXIT_YES)
+		return code;
+	plan_file_warn_unused(&ctx->plan, ctx->parameters);
 	ctx->plan_hash = hash_plan(&ctx->plan, ctx->parameters);
 	return EXIT_YES;
 }
@@ -274,9 +263,7 @@ static enum exit_code run_session(struct run_context *ctx, struct out *out)
 
 static enum exit_code run(const void *given, struct opt_operands operands, struct out *out)
 {
-	struct run_context ctx = {
-		.config = given, .diagnostics = { .plan = &ctx.plan, .path = operands.items[0] }
-	};
+	struct run_context ctx = { .config = given, .diagnostics = { .plan = &ctx.plan } };
 	struct session_options session = { .log = ctx.config->log,
 					   .tls = ctx.config->tls,
 					   .store = ctx.config->store,
@@ -305,7 +292,6 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 	}
 	diagnostics_release(&ctx.diagnostics);
 	arena_release(&ctx.arena);
-	buf_release(&ctx.text);
 	return code;
 }
 

@@ -16,6 +16,7 @@
 #include "coordinator/log/log_directory.h"
 #include "daemon/control.h"
 #include "daemon_common.h"
+#include "core/txn/plan_wire.h"
 #include "os/clock.h"
 #include "report.h"
 
@@ -269,7 +270,7 @@ static void begin(struct request *req)
 					       .arg = t };
 	struct txn_plan plan;
 	struct err err;
-	int r = txn_plan_read(&plan, req->message.text, &arena, &err);
+	int r = txn_plan_wire_read(&plan, req->message.text, &arena, &err);
 
 	for (uint32_t i = 0; r == 0 && i < plan.count; i++)
 		r = participant_make_absolute(plan.parts[i].address, req->message.directory,

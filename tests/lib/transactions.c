@@ -20,6 +20,7 @@
 #include <unistd.h>
 
 #include "codec/wire_buf.h"
+#include "core/txn/plan_wire.h"
 #include "core/txn/request.h"
 #include "net/socket.h"
 #include "net/sql/sql.h"
@@ -74,14 +75,26 @@ static void ask(const char *path, const struct txn_request *request)
 
 static void write_plan(struct span plan, struct span gid, struct buf *out)
 {
+	struct buf text = BUF_INIT(TXN_PLAN_BYTES);
+	struct arena arena = ARENA_INIT;
+	struct wire_writer w;
+	struct txn_plan parsed;
 	struct span piece;
 
-	buf_reset(out);
 	while (span_cut(&plan, '%', &piece)) {
-		buf_add(out, piece);
+		buf_add(&text, piece);
 		if (plan.data != NULL)
-			buf_add(out, gid);
+			buf_add(&text, gid);
 	}
+	if (txn_plan_read(&parsed, buf_span(&text), &arena, NULL) < 0)
+		fail("malformed plan");
+	buf_reset(out);
+	w = wire_buf(out);
+	txn_plan_wire_write(&w, &parsed);
+	if (wire_end(&w) < 0)
+		fail("the plan is too large");
+	arena_release(&arena);
+	buf_release(&text);
 }
 
 static void *run_client(void *arg)

@@ -1,5 +1,5 @@
 /*
- * A line-based parser for plans, and the redaction of passwords in addresses.
+ * A line-based parser for plans and lists, and the redaction of passwords in addresses.
  */
 #include "core/txn/plan.h"
 
@@ -7,8 +7,10 @@
 #include <inttypes.h>
 #include <string.h>
 
+#include "base/assert.h"
 #include "base/redact.h"
 #include "core/txn/branch_id.h"
+#include "core/txn/plan_work.h"
 
 #include "base/banned.h"
 
@@ -20,6 +22,8 @@ struct plan_parser {
 	size_t indent; /* indentation of the participant's first line of work */
 	char *work, *end; /* the current participant's work, in a buffer as large as the plan */
 	char *filled_end; /* end of the last non-empty line */
+	struct txn_plan_line *lines; /* of that work, in an array with room for the whole plan */
+	size_t line_count;
 };
 
 static int syntax_error(const struct plan_parser *r, const char *what)
@@ -27,24 +31,69 @@ static int syntax_error(const struct plan_parser *r, const char *what)
 	return err_set(r->err, -EBADMSG, "line %" PRIu64 ": %s", r->line, what);
 }
 
-static void end_work(struct plan_parser *r)
+static int too_many(uint64_t line, struct err *err)
 {
-	if (r->plan->count == 0)
-		return;
-	r->plan->parts[r->plan->count - 1].work =
-		span_of(r->work, (size_t)(r->filled_end - r->work));
-	r->work = r->end = r->filled_end;
-	r->indent = 0;
+	return err_set(err, -EBADMSG, "line %" PRIu64 ": too many participants (at most %d)", line,
+		       TXN_BRANCHES_MAX);
 }
 
-static int add_part(struct plan_parser *r, struct span line)
+static int end_work(struct plan_parser *r)
 {
-	struct span rest = line, name = { 0 }, address;
-	struct txn_plan_participant *part = &r->plan->parts[r->plan->count];
+	struct txn_plan_participant *part;
 
-	end_work(r);
-	(void)span_word(&rest, &name); /* the line is not empty */
-	address = span_trim(rest);
+	if (r->plan->count == 0)
+		return 0;
+	part = &r->plan->parts[r->plan->count - 1];
+	part->work = span_of(r->work, (size_t)(r->filled_end - r->work));
+	r->work = r->end = r->filled_end;
+	r->lines += part->work_line_count;
+	r->line_count = 0;
+	r->indent = 0;
+	return txn_plan_work_check(part, r->err);
+}
+
+/* Return the offset of the first '<' that follows a blank and is outside quotes, or text.len. */
+static size_t find_redirection(struct span text)
+{
+	char quote = '\0';
+
+	for (size_t i = 0; i < text.len; i++) {
+		char c = text.data[i];
+
+		if (c == '\\' && quote != '\'')
+			i++;
+		else if (quote != '\0')
+			quote = c == quote ? '\0' : quote;
+		else if (c == '\'' || c == '"')
+			quote = c;
+		else if (c == '<' && i > 0 && (text.data[i - 1] == ' ' || text.data[i - 1] == '\t'))
+			return i;
+	}
+	return text.len;
+}
+
+static int set_file(struct plan_parser *r, struct span name, const char **file_out)
+{
+	if (name.len == 0)
+		return syntax_error(r, "a file name must follow '@' or '<'");
+	if (name.len > TXN_PLAN_ADDRESS_BYTES)
+		return syntax_error(r, "the file name is too long");
+	if (span_equal(name, SPAN_LITERAL("-")))
+		return syntax_error(r, "'-' is not a file name; hint: use /dev/stdin");
+	*file_out = arena_copy(r->arena, name);
+	return 0;
+}
+
+static bool has_name(const struct txn_plan *p, struct span name)
+{
+	for (uint32_t i = 0; i < p->count; i++)
+		if (span_equal(span_str(p->parts[i].name), name))
+			return true;
+	return false;
+}
+
+static int check_entry(const struct plan_parser *r, struct span name, struct span address)
+{
 	if (!branch_gid_is_valid(name))
 		return syntax_error(
 			r, "invalid participant name: expected up to 64 letters, digits or .-_:");
@@ -53,15 +102,39 @@ static int add_part(struct plan_parser *r, struct span line)
 				    "a participant needs an address, such as exec:/path/to/hook");
 	if (address.len > TXN_PLAN_ADDRESS_BYTES)
 		return syntax_error(r, "the address is too long");
-	for (uint32_t i = 0; i < r->plan->count; i++)
-		if (span_equal(span_str(r->plan->parts[i].name), name))
-			return syntax_error(r, "duplicate participant name");
+	if (has_name(r->plan, name))
+		return syntax_error(r, "duplicate participant name");
 	if (r->plan->count == TXN_BRANCHES_MAX)
-		return syntax_error(r, "too many participants (at most 64)");
-	*part = (struct txn_plan_participant){ .name = arena_copy(r->arena, name),
-					       .address = arena_copy(r->arena, address),
-					       .line = r->line };
-	r->plan->count++;
+		return too_many(r->line, r->err);
+	return 0;
+}
+
+static int add_entry(struct plan_parser *r, struct span line)
+{
+	struct txn_plan_participant part = { .line = r->line };
+	struct span rest = line, head = { 0 }, name, address;
+	int error = end_work(r);
+	size_t redirection;
+
+	if (error < 0)
+		return error;
+	(void)span_word(&rest, &head); /* without a word, the name is empty and invalid */
+	name = span_of(head.data, span_find(head, '@'));
+	redirection = find_redirection(rest);
+	address = span_trim(span_of(rest.data, redirection));
+	error = check_entry(r, name, address);
+	if (error == 0 && name.len < head.len)
+		error = set_file(r, span_from(head, name.len + 1), &part.list_file);
+	if (error == 0 && redirection < rest.len)
+		error = set_file(r, span_trim(span_from(rest, redirection + 1)), &part.work_file);
+	if (error < 0)
+		return error;
+	part.name = arena_copy(r->arena, name);
+	part.address = arena_copy(r->arena, address);
+	part.work_lines = r->lines;
+	if (part.list_file != NULL && strstr(part.address, "{}") == NULL)
+		return syntax_error(r, "the address needs {} in place of each line of the list");
+	r->plan->parts[r->plan->count++] = part;
 	return 0;
 }
 
@@ -74,8 +147,9 @@ static size_t indent_of(struct span line)
 	return i;
 }
 
-static int add_work(struct plan_parser *r, struct span line)
+static int add_work(struct plan_parser *r, struct span line, bool had_carriage_return)
 {
+	struct txn_plan_participant *part;
 	size_t indent = indent_of(line);
 	bool is_empty = indent == line.len;
 
@@ -83,15 +157,37 @@ static int add_work(struct plan_parser *r, struct span line)
 		return is_empty ? 0 : syntax_error(r, "indented work, but no participant above it");
 	if (is_empty && r->end == r->work)
 		return 0;
+	part = &r->plan->parts[r->plan->count - 1];
+	if (part->work_file != NULL)
+		return syntax_error(r,
+				    "indented work, but the participant's work comes from a file");
 	if (r->indent == 0)
 		r->indent = indent;
 	line = span_from(line, indent < r->indent ? indent : r->indent);
 	memcpy(r->end, line.data, line.len);
 	r->end += line.len;
 	*r->end++ = '\n';
-	if (!is_empty)
+	r->lines[r->line_count++] =
+		(struct txn_plan_line){ (uint32_t)r->line, had_carriage_return };
+	if (!is_empty) {
 		r->filled_end = r->end;
+		part->work_line_count = r->line_count;
+	}
 	return 0;
+}
+
+static size_t count_lines(struct span text)
+{
+	size_t count = 1;
+
+	for (size_t i = 0; i < text.len; i++)
+		count += text.data[i] == '\n';
+	return count;
+}
+
+static bool has_nul(struct span text)
+{
+	return span_find(text, '\0') < text.len;
 }
 
 int txn_plan_read(struct txn_plan *p, struct span text, struct arena *arena, struct err *err)
@@ -102,25 +198,164 @@ int txn_plan_read(struct txn_plan *p, struct span text, struct arena *arena, str
 
 	if (text.len > TXN_PLAN_BYTES)
 		return err_set(err, -EBADMSG, "the plan exceeds 16 MiB");
-	if (text.len > 0 && memchr(text.data, '\0', text.len) != NULL)
+	if (has_nul(text))
 		return err_set(err, -EBADMSG, "the plan contains a NUL byte");
 	p->count = 0;
+	p->path = "-";
 	r.work = r.end = r.filled_end = arena_alloc(arena, text.len + 1, 1);
+	r.lines = arena_alloc(arena, count_lines(text), sizeof(r.lines[0]));
 	while (error == 0 && rest.len > 0 && span_cut(&rest, '\n', &line)) {
+		bool has_carriage_return = span_ends(line, SPAN_LITERAL("\r"));
+
 		r.line++;
-		if (line.len > 0 && line.data[line.len - 1] == '\r')
-			line.len--;
+		line.len -= has_carriage_return;
 		if (line.len == 0 || line.data[0] == ' ' || line.data[0] == '\t')
-			error = add_work(&r, line);
+			error = add_work(&r, line, has_carriage_return);
 		else if (line.data[0] != '#')
-			error = add_part(&r, line);
+			error = add_entry(&r, line);
 	}
 	if (error < 0)
 		return error;
-	end_work(&r);
 	if (p->count == 0)
 		return err_set(err, -EBADMSG, "the plan has no participants");
+	return end_work(&r);
+}
+
+void txn_plan_set_work(struct txn_plan_participant *part, struct span contents, struct arena *arena)
+{
+	assert(part->work_file != NULL);
+	part->work = span_of(arena_copy(arena, contents), contents.len);
+}
+
+/* --- Lists. */
+
+struct list_expander {
+	struct txn_plan *plan;
+	struct txn_plan_participant entry;
+	uint32_t first, count; /* the members so far, as a range of plan->parts */
+	uint64_t line; /* in the list */
+	struct arena *arena;
+	struct err *err;
+};
+
+static int list_error(const struct list_expander *x, const char *what)
+{
+	return err_set(x->err, -EBADMSG, "line %" PRIu64 ": %s:%" PRIu64 ": %s", x->entry.line,
+		       x->entry.list_file, x->line, what);
+}
+
+/* Return the entry's address with each {} replaced by the item, or NULL if that is too long. */
+static const char *member_address(const struct list_expander *x, struct span item)
+{
+	struct buf address = BUF_INIT(TXN_PLAN_ADDRESS_BYTES);
+	const char *rest = x->entry.address, *mark, *copy = NULL;
+
+	for (; (mark = strstr(rest, "{}")) != NULL; rest = mark + 2) {
+		buf_add(&address, span_of(rest, (size_t)(mark - rest)));
+		buf_add(&address, item);
+	}
+	buf_add_str(&address, rest);
+	if (buf_error(&address) == 0)
+		copy = arena_copy(x->arena, buf_span(&address));
+	buf_release(&address);
+	return copy;
+}
+
+/* Return NAME.ITEM if that is valid, otherwise NAME.NUMBER, or NULL if both are too long. */
+static const char *member_name(const struct list_expander *x, struct span item)
+{
+	struct buf name = BUF_INIT(BRANCH_GID_BYTES);
+	const char *copy = NULL;
+
+	buf_addf(&name, "%s.", x->entry.name);
+	buf_add(&name, item);
+	if (buf_error(&name) < 0 || !branch_gid_is_valid(buf_span(&name))) {
+		buf_reset(&name);
+		buf_addf(&name, "%s.%" PRIu32, x->entry.name, x->count + 1);
+	}
+	if (buf_error(&name) == 0)
+		copy = arena_copy(x->arena, buf_span(&name));
+	buf_release(&name);
+	return copy;
+}
+
+/* Return whether an earlier member has the same scheme, and so has had its work checked. */
+static bool is_work_checked(const struct list_expander *x, const char *address)
+{
+	size_t size = strcspn(address, ":") + 1;
+
+	for (uint32_t i = x->first; i < x->first + x->count; i++)
+		if (strncmp(x->plan->parts[i].address, address, size) == 0)
+			return true;
+	return false;
+}
+
+/* The first member overwrites the entry, and each further member is inserted after the last. */
+static int add_member(struct list_expander *x, struct span item)
+{
+	struct txn_plan_participant member = x->entry, *parts = x->plan->parts;
+	uint32_t at = x->first + x->count;
+
+	member.name = member_name(x, item);
+	member.address = member_address(x, item);
+	member.list_file = NULL;
+	member.joins_previous = x->count > 0;
+	if (member.name == NULL || member.address == NULL)
+		return list_error(x, "the participant's name or address is too long");
+	for (uint32_t i = x->first; i < at; i++)
+		if (strcmp(parts[i].address, member.address) == 0)
+			return list_error(x, "duplicate line");
+	if (has_name(x->plan, span_str(member.name)))
+		return list_error(x, "duplicate participant name");
+	if (member.joins_previous && x->plan->count == TXN_BRANCHES_MAX)
+		return too_many(x->entry.line, x->err);
+	if (!is_work_checked(x, member.address) && txn_plan_work_check(&member, x->err) < 0)
+		return -EBADMSG;
+	if (member.joins_previous)
+		memmove(&parts[at + 1], &parts[at], (x->plan->count++ - at) * sizeof(parts[0]));
+	parts[at] = member;
+	x->count++;
 	return 0;
+}
+
+int txn_plan_expand(struct txn_plan *p, uint32_t index, struct span list, struct arena *arena,
+		    struct err *err)
+{
+	struct list_expander x = {
+		.plan = p, .entry = p->parts[index], .first = index, .arena = arena, .err = err
+	};
+	struct span rest = list, item;
+	int r = 0;
+
+	assert(x.entry.list_file != NULL);
+	while (r == 0 && rest.len > 0 && span_cut(&rest, '\n', &item)) {
+		x.line++;
+		item = span_trim(item);
+		if (has_nul(item))
+			r = list_error(&x, "the line contains a NUL byte");
+		else if (item.len > 0 && item.data[0] != '#')
+			r = add_member(&x, item);
+	}
+	if (r == 0 && x.count == 0)
+		return err_set(err, -EBADMSG, "line %" PRIu64 ": %s: the list is empty",
+			       x.entry.line, x.entry.list_file);
+	return r;
+}
+
+/* --- Display. */
+
+struct txn_plan_location txn_plan_locate(const struct txn_plan *p, uint32_t index,
+					 uint64_t work_line)
+{
+	const struct txn_plan_participant *part = &p->parts[index];
+
+	assert(index < p->count);
+	if (work_line > 0 && part->work_file != NULL)
+		return (struct txn_plan_location){ part->work_file, work_line };
+	if (work_line > 0 && work_line <= part->work_line_count)
+		return (struct txn_plan_location){ p->path,
+						   part->work_lines[work_line - 1].number };
+	return (struct txn_plan_location){ p->path, part->line };
 }
 
 /* Return the length of a libpq value, which ends at a space or at its closing quote. */

@@ -1,14 +1,16 @@
 /*
  * Parses the plan of a transaction; see tpc-coord-plan(5).
  *
- *	# A line that starts in the first column gives a participant's name and address.
+ *	# A line that starts in the first column is an entry: NAME[@LIST] ADDRESS [< FILE]
  *	ledger  pg:host=/run/postgresql dbname=books
  *		update account set balance = balance - 10 where id = 1;
- *	notify  exec:/usr/local/lib/hooks/mailer
- *		invoice 17
+ *	shard@shards.txt  pg:{} < migration.sql
  *
- * The indented lines below a participant are its work. The indentation of the first such line is
- * removed from all of them, and trailing empty lines are dropped. This module does no I/O.
+ * The indented lines below an entry are its inline work. The indentation of the first such line is
+ * removed from all of them, and comment lines and trailing empty lines are dropped.
+ *
+ * This module does no I/O. After txn_plan_read, the caller reads the files that the entries name,
+ * and passes their contents to txn_plan_set_work and txn_plan_expand.
  */
 #ifndef CORE_TXN_PLAN_H
 #define CORE_TXN_PLAN_H
@@ -22,29 +24,67 @@
 #include "core/txn/txn.h"
 
 enum {
-	TXN_PLAN_BYTES = 16 << 20, /* maximum size of the text of a plan */
-	TXN_PLAN_ADDRESS_BYTES = 4096 /* maximum length of an address */
+	TXN_PLAN_BYTES =
+		16 << 20, /* maximum size of a plan together with the files that it names */
+	TXN_PLAN_ADDRESS_BYTES = 4096 /* maximum length of an address or a file name */
+};
+
+/* The origin of a line of inline work. */
+struct txn_plan_line {
+	uint32_t number; /* in the plan, starting at 1 */
+	bool had_carriage_return; /* it ended in CRLF */
 };
 
 struct txn_plan_participant {
 	const char *name, *address; /* the name satisfies branch_gid_is_valid */
-	struct span work; /* newline-terminated lines; may be empty */
-	uint64_t line; /* line number of the participant, starting at 1 */
-	const char
-		*work_file; /* the file whose exact contents are the work; NULL if it is inline */
+	struct span work; /* may be empty; inline work consists of newline-terminated lines */
+	uint64_t line; /* line number of the entry, starting at 1 */
+	/* The file whose exact contents are the work; NULL if it is inline. */
+	const char *work_file;
+	const char *list_file; /* the LIST of an entry that has not been expanded yet, or NULL */
+	bool joins_previous; /* it comes from the same list as the participant before it */
+	const struct txn_plan_line *work_lines; /* one for each line of inline work */
+	size_t work_line_count;
 };
 
 struct txn_plan {
 	struct txn_plan_participant parts[TXN_BRANCHES_MAX];
 	uint32_t count; /* at least 1 */
+	const char *path; /* the plan's file, for messages; txn_plan_read sets it to "-" */
 };
 
 /*
  * Parse a plan, allocating its strings in the arena. Return 0, or set err and return -EBADMSG. The
- * syntax of addresses and of work is not checked.
+ * syntax of addresses and of work is not checked, except as plan_work.h describes.
  */
 int txn_plan_read(struct txn_plan *p, struct span text, struct arena *arena, struct err *err)
 	__attribute__((warn_unused_result));
+
+/*
+ * Set the work of an entry to the contents of its work_file, which are copied to the arena. Do this
+ * before txn_plan_expand.
+ */
+void txn_plan_set_work(struct txn_plan_participant *part, struct span contents,
+		       struct arena *arena);
+
+/*
+ * Replace the entry parts[index] with one participant for each line of `list`, the contents of its
+ * list_file. Return 0, or set err and return -EBADMSG, after which the plan is unusable.
+ */
+int txn_plan_expand(struct txn_plan *p, uint32_t index, struct span list, struct arena *arena,
+		    struct err *err) __attribute__((warn_unused_result));
+
+struct txn_plan_location {
+	const char *file; /* the plan or a work file */
+	uint64_t line; /* starting at 1 */
+};
+
+/*
+ * Return where a line of the work of parts[index] was written. work_line starts at 1. If it is 0,
+ * or beyond the end of inline work, return the location of the entry.
+ */
+struct txn_plan_location txn_plan_locate(const struct txn_plan *p, uint32_t index,
+					 uint64_t work_line);
 
 /*
  * Append an address to `out` for display, with *** in place of a password= value or URL password.

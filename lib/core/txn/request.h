@@ -10,7 +10,7 @@
 #include "core/txn/plan.h"
 
 enum txn_request_kind {
-	TXN_REQUEST_BEGIN = 1, /* text is a plan with absolute addresses */
+	TXN_REQUEST_BEGIN = 1, /* text is a plan with absolute addresses; see plan_wire.h */
 	TXN_REQUEST_EXEC, /* text is work for the participant `name` */
 	TXN_REQUEST_COMMIT,
 	TXN_REQUEST_ABORT,

@@ -27,6 +27,11 @@ setup()
 	printf 'one exec:./hook\n\thello\n' >plan
 }
 
+teardown()
+{
+	end_jobs
+}
+
 # named STATUS ARGUMENT...: run the plan under one name, and expect this exit status.
 named()
 {
@@ -56,4 +61,61 @@ named()
 	named 65 -v a=@/dev/zero
 	run_tool tpc-coord run --log log -v a=@- - <plan
 	assert_status 64
+}
+
+@test "tpc-coord plan: work from a file arrives byte for byte at each member of a list" {
+	printf '  a\r\n#b\n\0\377\n\nno newline' >work
+	printf '# hosts\nweb1\n\nweb 2\n' >list
+	mkdir elsewhere
+	echo 'h@list exec:./hook2 {} < work' >elsewhere/plan
+	printf '#!/bin/sh\nshift $(($# - 2))\nexec %s "$@"\n' "$PWD/hook" >hook2
+	chmod +x hook2
+	tpc-coord run --log log elsewhere/plan
+	cmp work state/h.web1
+	cmp work state/h.2
+	rm state/*
+
+	tpc-coord serve --log log 3>&- &
+	wait_until 60 tpc-coord begin --log log --gid served elsewhere/plan
+	tpc-coord commit --log log served
+	cmp work state/h.web1
+	cmp work state/h.2
+}
+
+@test "tpc-coord plan: a name identifies the contents of the work file and of the list" {
+	echo hook >list
+	echo a >work
+	echo 'h@list exec:./{} < work' >plan
+	named 0
+	echo '# a comment' >>list
+	named 0
+	echo b >work
+	named 122
+	echo a >work
+	echo ./hook >>list
+	named 122
+}
+
+@test "tpc-coord plan: a missing, empty or binary file is refused before any work" {
+	echo 'db sqlite:db < work' >>plan
+	named 66
+	[[ $stderr == *"plan: line 3: cannot read work: "* ]]
+	: >work
+	named 65
+	[[ $stderr == *"line 3: work: the file is empty"* ]]
+	printf 'select 1;\0drop table t' >work
+	named 65
+	[[ $stderr == *"line 3: work: the file contains a NUL byte"* ]]
+	ln -sf /dev/zero work
+	named 65
+	[ ! -e log ]
+}
+
+@test "tpc-coord plan: a parameter that nothing can use gets a warning" {
+	printf "db sqlite:missing\n\tselect :used, ':quoted';\n" >plan
+	run_tool tpc-coord run --log log -v used=1 -v quoted=2 plan
+	[[ $stderr == *"uses the parameter quoted"* && $stderr != *"parameter used"* ]]
+	echo 'one exec:./hook' >>plan
+	run_tool tpc-coord run --log log -v used=1 -v quoted=2 plan
+	[[ $stderr != *"no participant uses"* ]]
 }

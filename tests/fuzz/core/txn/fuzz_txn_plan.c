@@ -1,35 +1,93 @@
 /*
- * Fuzzes the transaction plan parser. In an accepted plan, every participant has a valid name and
- * an address, and the work fits within the input. Each participant's work is also parsed as a list
- * of file changes.
+ * Fuzzes the plan parser, the expansion of lists and the encoding of plans. The input is a plan,
+ * optionally followed by a NUL byte and the contents of all files that the plan names.
+ *
+ * In an accepted plan, names are valid and unique, and each line of inline work is the end of the
+ * line that the map points to. The plan survives encoding. Its work is also parsed as a list of
+ * file changes, and the whole input is also decoded as an encoded plan.
  */
+#include <string.h>
+
+#include "codec/wire_buf.h"
 #include "core/txn/branch_id.h"
 #include "core/txn/file_changes.h"
-#include "core/txn/plan.h"
+#include "core/txn/plan_wire.h"
 
 #include "fuzz/fuzz.h"
 
+static void check_lines(const struct txn_plan *plan, uint32_t index, struct span text)
+{
+	struct span work = plan->parts[index].work, line, source = { 0 };
+	uint64_t source_number = 0;
+
+	for (uint64_t number = 1; work.len > 0 && span_cut(&work, '\n', &line); number++) {
+		for (; source_number < txn_plan_locate(plan, index, number).line; source_number++)
+			fuzz_require(span_cut(&text, '\n', &source));
+		source.len -= plan->parts[index].work_lines[number - 1].had_carriage_return;
+		fuzz_require(span_ends(source, line));
+		fuzz_require(span_trim(span_of(source.data, source.len - line.len)).len == 0);
+	}
+}
+
+static void check_participant(const struct txn_plan *plan, uint32_t index, struct arena *arena)
+{
+	const struct txn_plan_participant *part = &plan->parts[index];
+	struct file_changes changes;
+
+	fuzz_require(branch_gid_is_valid(span_str(part->name)));
+	fuzz_require(part->address[0] != '\0' && part->list_file == NULL);
+	for (uint32_t i = 0; i < index; i++)
+		fuzz_require(strcmp(plan->parts[i].name, part->name) != 0);
+	if (part->joins_previous || span_find(part->work, '\0') < part->work.len ||
+	    file_changes_read(&changes, part->work, arena, NULL) < 0)
+		return;
+	for (size_t i = 0; i < changes.count; i++)
+		fuzz_require(changes.items[i].name[0] != '/' && changes.items[i].name[0] != '\0');
+}
+
+static void check_encoding(const struct txn_plan *plan, struct arena *arena)
+{
+	struct buf bytes = BUF_INIT(SIZE_MAX / 2);
+	struct wire_writer w = wire_buf(&bytes);
+	struct txn_plan copy;
+
+	txn_plan_wire_write(&w, plan);
+	fuzz_require(wire_end(&w) == 0);
+	fuzz_require(txn_plan_wire_read(&copy, buf_span(&bytes), arena, NULL) == 0);
+	fuzz_require(copy.count == plan->count);
+	for (uint32_t i = 0; i < copy.count; i++) {
+		fuzz_require(strcmp(copy.parts[i].address, plan->parts[i].address) == 0);
+		fuzz_require(span_equal(copy.parts[i].work, plan->parts[i].work));
+		fuzz_require(copy.parts[i].joins_previous == plan->parts[i].joins_previous);
+		fuzz_require(txn_plan_locate(&copy, i, 2).line == txn_plan_locate(plan, i, 2).line);
+	}
+	buf_release(&bytes);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
+	struct span input = span_of(data, size), text = span_of(data, span_find(input, '\0'));
+	struct span contents = span_from(input, text.len + 1);
 	struct arena arena = ARENA_INIT;
-	struct file_changes changes;
 	struct txn_plan plan;
-	size_t work = 0;
+	int r = txn_plan_read(&plan, text, &arena, NULL);
 
-	if (txn_plan_read(&plan, span_of(data, size), &arena, NULL) == 0) {
-		fuzz_require(plan.count > 0 && plan.count <= TXN_BRANCHES_MAX);
-		for (uint32_t i = 0; i < plan.count; i++) {
-			fuzz_require(branch_gid_is_valid(span_str(plan.parts[i].name)));
-			fuzz_require(plan.parts[i].address[0] != '\0');
-			work += plan.parts[i].work.len;
-			if (file_changes_read(&changes, plan.parts[i].work, &arena, NULL) < 0)
-				continue;
-			for (size_t j = 0; j < changes.count; j++)
-				fuzz_require(changes.items[j].name[0] != '/' &&
-					     changes.items[j].name[0] != '\0');
-		}
-		fuzz_require(work <= size + 1);
+	for (uint32_t i = 0; r == 0 && i < plan.count; i++) {
+		if (plan.parts[i].joins_previous)
+			continue;
+		if (plan.parts[i].work_file != NULL)
+			txn_plan_set_work(&plan.parts[i], contents, &arena);
+		else
+			check_lines(&plan, i, text);
+		if (plan.parts[i].list_file != NULL)
+			r = txn_plan_expand(&plan, i, contents, &arena, NULL);
 	}
+	if (r == 0)
+		check_encoding(&plan, &arena);
+	else
+		r = txn_plan_wire_read(&plan, input, &arena, NULL);
+	for (uint32_t i = 0; r == 0 && i < plan.count; i++)
+		check_participant(&plan, i, &arena);
 	arena_release(&arena);
 	return 0;
 }

@@ -44,6 +44,13 @@ static void test_plan__errors_report_the_line_number(void **state)
 		{ "\tx\n", "line 1: indented work, but no participant above it" },
 		{ "a exec:x\na exec:y\n", "line 2: duplicate participant name" },
 		{ "\n\na\n", "line 3: a participant needs an address, such as exec:/path/to/hook" },
+		{ "a exec:x <\n", "line 1: a file name must follow '@' or '<'" },
+		{ "a@ exec:{}\n", "line 1: a file name must follow '@' or '<'" },
+		{ "a < f\n", "line 1: a participant needs an address, such as exec:/path/to/hook" },
+		{ "a@l exec:x\n",
+		  "line 1: the address needs {} in place of each line of the list" },
+		{ "a exec:x < f\n\n\tx\n",
+		  "line 3: indented work, but the participant's work comes from a file" },
 		{ "a/b exec:x\n",
 		  "line 1: invalid participant name: expected up to 64 letters, digits or .-_:" },
 	};
@@ -56,6 +63,108 @@ static void test_plan__errors_report_the_line_number(void **state)
 
 		assert_int_equal(txn_plan_read(&p, span_str(cases[i].text), &arena, &err), -74);
 		assert_string_equal(err.text, cases[i].why);
+	}
+	arena_release(&arena);
+}
+
+static void test_plan__a_redirection_follows_a_blank_outside_quotes(void **state)
+{
+	struct arena arena = ARENA_INIT;
+	struct txn_plan p;
+
+	(void)state;
+	assert_int_equal(txn_plan_read(&p,
+				       SPAN_LITERAL("a pg:password='x < y' <\tmy file \n"
+						    "b exec:hook a<b \\< \" < \"\n"),
+				       &arena, NULL),
+			 0);
+	assert_string_equal(p.parts[0].address, "pg:password='x < y'");
+	assert_string_equal(p.parts[0].work_file, "my file");
+	assert_string_equal(p.parts[1].address, "exec:hook a<b \\< \" < \"");
+	assert_null(p.parts[1].work_file);
+	arena_release(&arena);
+}
+
+static void test_plan__inline_sql_never_changes_a_string(void **state)
+{
+	static const struct {
+		const char *text, *why; /* why is NULL if the plan is valid */
+	} cases[] = {
+		{ "a pg:\n\tselect 'x\n#1 customer\r\n    indented';\n",
+		  "line 2: a quoted string cannot span lines" },
+		{ "a sqlite:f\n#\n\tselect 1;\n#\n\tselect 'x\nb exec:evil\n\t';\n",
+		  "line 5: the quoted string is not closed" },
+		{ "a pg:\n\tselect \"x\n\ty\";\n", "line 2: a quoted string cannot span lines" },
+		{ "a mysql:f\n\tselect 'x\\';\n", "line 2: the quoted string is not closed" },
+		{ "a pg:\n\tselect 1; /* x\n", "line 2: the comment is not closed" },
+		{ "a pg:\n\tdo $$\n#x\n\t$$;\n",
+		  "line 2: the dollar-quoted string would lose a line" },
+		{ "a pg:\n\tdo $$\n\r\n\t$$;\n",
+		  "line 2: the dollar-quoted string would lose a carr" },
+		{ "a pg:\n#\n\n\tdo $$\n\n\t# it's\n\t$$;\r\n#\n\tselect 'x\\'; -- it's\n", NULL },
+		{ "a exec:hook\n\tit's\n", NULL },
+	};
+	struct arena arena = ARENA_INIT;
+
+	(void)state;
+	for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+		struct txn_plan p;
+		struct err err;
+		int r = txn_plan_read(&p, span_str(cases[i].text), &arena, &err);
+
+		assert_int_equal(r, cases[i].why == NULL ? 0 : -74);
+		if (r < 0)
+			assert_span(span_of(err.text, strlen(cases[i].why)), cases[i].why);
+	}
+	arena_release(&arena);
+}
+
+static void test_plan__a_list_expands_in_place(void **state)
+{
+	static const char text[] = "a exec:a\ns@list pg:{} x={}\n\tone\n#\n\n\ttwo\nz exec:z < f\n";
+	struct arena arena = ARENA_INIT;
+	struct txn_plan p;
+
+	(void)state;
+	assert_int_equal(txn_plan_read(&p, span_str(text), &arena, NULL), 0);
+	assert_int_equal(txn_plan_expand(&p, 1, span_str("# c\n db1 \r\n\nh={}"), &arena, NULL), 0);
+	assert_int_equal(p.count, 4);
+	assert_string_equal(p.parts[1].name, "s.db1");
+	assert_string_equal(p.parts[2].name, "s.2");
+	assert_string_equal(p.parts[2].address, "pg:h={} x=h={}");
+	assert_span(p.parts[2].work, "one\n\ntwo\n");
+	for (uint32_t i = 0; i < p.count; i++)
+		assert_int_equal(p.parts[i].joins_previous, i == 2);
+	assert_int_equal(txn_plan_locate(&p, 2, 0).line, 2);
+	assert_int_equal(txn_plan_locate(&p, 2, 3).line, 6);
+	assert_int_equal(txn_plan_locate(&p, 3, 9).line, 9);
+	assert_string_equal(txn_plan_locate(&p, 3, 9).file, "f");
+	arena_release(&arena);
+}
+
+static void test_plan__list_errors_report_both_lines(void **state)
+{
+	static const struct {
+		const char *list, *why;
+	} cases[] = {
+		{ "# none\n\n", "line 2: list: the list is empty" },
+		{ "a=1\n\na=1\n", "line 2: list:3: duplicate line" },
+		{ "x\n", "line 2: list:1: duplicate participant name" },
+		{ "exec:x\npg:\n", "line 3: the quoted string is not closed" },
+	};
+	struct arena arena = ARENA_INIT;
+
+	(void)state;
+	for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+		struct txn_plan p;
+		struct err err;
+
+		assert_int_equal(
+			txn_plan_read(&p, span_str("s.x exec:a\ns@list {}\n\t'\n"), &arena, NULL),
+			0);
+		assert_int_equal(txn_plan_expand(&p, 1, span_str(cases[i].list), &arena, &err),
+				 -74);
+		assert_span(span_of(err.text, strlen(cases[i].why)), cases[i].why);
 	}
 	arena_release(&arena);
 }

@@ -1,0 +1,21 @@
+/*
+ * Loads a plan together with the lists and work files that it names.
+ */
+#ifndef TPC_COORD_PLAN_FILE_H
+#define TPC_COORD_PLAN_FILE_H
+
+#include "base/exit.h"
+#include "core/txn/parameter.h"
+#include "core/txn/plan.h"
+
+/*
+ * Read the plan at `path` ("-" is standard input), read its work files, expand its lists, and check
+ * its addresses. Relative names are resolved against the working directory. The plan points to
+ * `path` and into the arena. Return EXIT_YES, or log the reason and return the exit status.
+ */
+enum exit_code plan_file_load(const char *path, struct arena *arena, struct txn_plan *plan_out);
+
+/* Warn about each parameter that no participant of the plan can use. */
+void plan_file_warn_unused(const struct txn_plan *plan, struct txn_parameters parameters);
+
+#endif

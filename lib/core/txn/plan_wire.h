@@ -1,0 +1,21 @@
+/*
+ * Encodes a loaded plan, in which lists are expanded and files are read, so that a client can pass
+ * it to tpc-coord serve. This module does no I/O.
+ */
+#ifndef CORE_TXN_PLAN_WIRE_H
+#define CORE_TXN_PLAN_WIRE_H
+
+#include "codec/wire.h"
+#include "core/txn/plan.h"
+
+/* Encode a plan. Errors are recorded in the writer. */
+void txn_plan_wire_write(struct wire_writer *w, const struct txn_plan *p);
+
+/*
+ * Decode a plan. Its work points into `bytes`, and everything else is allocated in the arena.
+ * Return 0, or set err and return -EBADMSG.
+ */
+int txn_plan_wire_read(struct txn_plan *p, struct span bytes, struct arena *arena, struct err *err)
+	__attribute__((warn_unused_result));
+
+#endif

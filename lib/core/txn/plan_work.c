@@ -1,0 +1,66 @@
+/*
+ * The check reads the work as the server will, and consults the line map for what was dropped. A
+ * line that would have continued a string in the first column ends the work, so the string is open.
+ */
+#include "core/txn/plan_work.h"
+
+#include <errno.h>
+#include <inttypes.h>
+
+#include "codec/sql_scan.h"
+
+#include "base/banned.h"
+
+bool txn_plan_work_is_sql(const char *address, enum sql_text_kind *kind_out)
+{
+	struct span text = span_str(address);
+
+	if (span_starts(text, SPAN_LITERAL("pg:")))
+		*kind_out = SQL_TEXT_POSTGRES;
+	else if (span_starts(text, SPAN_LITERAL("mysql:")))
+		*kind_out = SQL_TEXT_MARIADB;
+	else if (span_starts(text, SPAN_LITERAL("sqlite:")))
+		*kind_out = SQL_TEXT_SQLITE;
+	else
+		return false;
+	return true;
+}
+
+/* Return what is wrong with a token, or NULL. It starts in lines[0] and ends in lines[last]. */
+static const char *find_problem(const struct sql_token *token, const struct txn_plan_line *lines,
+				size_t last)
+{
+	if (!token->is_closed)
+		return token->type == SQL_TOKEN_COMMENT ? "the comment is not closed"
+							: "the quoted string is not closed";
+	if (last > 0 && token->type != SQL_TOKEN_DOLLAR_QUOTED)
+		return "a quoted string cannot span lines in a plan";
+	if (lines[last].number - lines[0].number != last)
+		return "the dollar-quoted string would lose a line that starts with #";
+	for (size_t i = 0; i < last; i++)
+		if (lines[i].had_carriage_return)
+			return "the dollar-quoted string would lose a carriage return";
+	return NULL;
+}
+
+int txn_plan_work_check(const struct txn_plan_participant *part, struct err *err)
+{
+	struct sql_long_quote quote = { 0 };
+	enum sql_text_kind kind;
+
+	if (part->work_file != NULL || !txn_plan_work_is_sql(part->address, &kind))
+		return 0;
+	while (sql_scan_next_long_quote(part->work, kind, &quote)) {
+		const struct txn_plan_line *line = &part->work_lines[quote.line - 1];
+		const char *problem =
+			find_problem(&quote.token, line, quote.last_line - quote.line);
+
+		if (problem != NULL)
+			return err_set(err, -EBADMSG,
+				       "line %" PRIu32
+				       ": %s; hint: pass the value with -v NAME=VALUE "
+				       "and write :NAME, or read the work from a file with < FILE",
+				       line->number, problem);
+	}
+	return 0;
+}
