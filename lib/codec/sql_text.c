@@ -220,7 +220,7 @@ static struct span next_word(struct span s, size_t *at)
 	return span_of(s.data + start, end - start);
 }
 
-static bool is_keyword(struct span word, const char *text)
+bool sql_text_is_keyword(struct span word, const char *text)
 {
 	return word.len == strlen(text) && strncasecmp(word.data, text, word.len) == 0;
 }
@@ -231,7 +231,7 @@ static bool accept_keyword(struct span s, size_t *at, enum sql_text_kind kind, c
 	size_t start = skip_spaces(s, *at, kind);
 	size_t end = start < s.len ? skip_token(s, start, kind) : start;
 
-	if (!is_keyword(span_of(s.data + start, end - start), text))
+	if (!sql_text_is_keyword(span_of(s.data + start, end - start), text))
 		return false;
 	*at = end;
 	return true;
@@ -257,12 +257,12 @@ static bool is_routine(struct span s, size_t at)
 {
 	struct span word;
 
-	if (!is_keyword(next_word(s, &at), "create"))
+	if (!sql_text_is_keyword(next_word(s, &at), "create"))
 		return false;
 	word = next_word(s, &at);
-	if (is_keyword(word, "or") && is_keyword(next_word(s, &at), "replace"))
+	if (sql_text_is_keyword(word, "or") && sql_text_is_keyword(next_word(s, &at), "replace"))
 		word = next_word(s, &at);
-	return is_keyword(word, "function") || is_keyword(word, "procedure");
+	return sql_text_is_keyword(word, "function") || sql_text_is_keyword(word, "procedure");
 }
 
 /* Skip a routine body. Its END is at the start of a statement, unlike the END of a CASE. */
@@ -291,11 +291,11 @@ static size_t skip_routine(struct span s, size_t at, enum sql_text_kind kind)
 		size_t end = skip_token(s, at, kind);
 		struct span piece = span_of(s.data + at, end - at);
 
-		if (follows_begin && is_keyword(piece, "atomic"))
+		if (follows_begin && sql_text_is_keyword(piece, "atomic"))
 			return skip_spaces(s, skip_body(s, end, kind), kind);
-		opened += is_keyword(piece, "(");
-		closed += is_keyword(piece, ")");
-		follows_begin = opened == closed && is_keyword(piece, "begin");
+		opened += sql_text_is_keyword(piece, "(");
+		closed += sql_text_is_keyword(piece, ")");
+		follows_begin = opened == closed && sql_text_is_keyword(piece, "begin");
 		at = skip_spaces(s, end, kind);
 	}
 	return at;
@@ -314,15 +314,54 @@ static size_t skip_trigger(struct span s, size_t start)
 	return accept_keyword(s, &at, kind, "trigger") ? skip_body(s, at, kind) : start;
 }
 
-/* Return whether the END before this offset closes a control statement, as in END IF. */
-static bool ends_control_statement(struct span s, size_t at)
+/* If the next token is a keyword such as IF, advance *at past it and return it; else NULL. */
+static const char *accept_control_word(struct span s, size_t *at)
 {
 	static const char *const words[] = { "if", "case", "loop", "while", "repeat", "for" };
 
 	for (size_t i = 0; i < sizeof(words) / sizeof(words[0]); i++)
-		if (accept_keyword(s, &at, SQL_TEXT_MARIADB, words[i]))
+		if (accept_keyword(s, at, SQL_TEXT_MARIADB, words[i]))
+			return words[i];
+	return NULL;
+}
+
+/* Return whether a statement can follow this token in a MariaDB compound statement. */
+static bool precedes_statement(struct span token)
+{
+	static const char *const words[] = { ";",    ":",      "then",  "else",  "do",
+					     "loop", "repeat", "begin", "atomic" };
+
+	for (size_t i = 0; i < sizeof(words) / sizeof(words[0]); i++)
+		if (sql_text_is_keyword(token, words[i]))
 			return true;
 	return false;
+}
+
+/*
+ * Skip a MariaDB control statement, such as IF ... END IF. Skip nothing of any other statement. An
+ * expression such as THEN IF(a, b, c) looks like a nested statement; the result then extends to the
+ * end of the text, which the server splits correctly.
+ */
+static size_t skip_control_statement(struct span s, size_t start)
+{
+	const enum sql_text_kind kind = SQL_TEXT_MARIADB;
+	size_t at = start, depth = 1;
+	const char *word = accept_control_word(s, &at);
+	bool is_first = word != NULL && precedes_statement(span_str(word));
+
+	if (word == NULL)
+		return start;
+	while (depth > 0 && (at = skip_spaces(s, at, kind)) < s.len) {
+		struct span token = span_of(s.data + at, skip_token(s, at, kind) - at);
+
+		at += token.len;
+		if (sql_text_is_keyword(token, "end") && accept_keyword(s, &at, kind, word))
+			depth--;
+		else if (sql_text_is_keyword(token, word) && is_first)
+			depth++;
+		is_first = precedes_statement(token);
+	}
+	return at;
 }
 
 /* Skip a MariaDB BEGIN NOT ATOMIC block through its END. Skip nothing of any other statement. */
@@ -340,7 +379,7 @@ static size_t skip_block(struct span s, size_t start)
 			depth++;
 			is_first = true;
 		} else if (is_first && accept_keyword(s, &at, kind, "end")) {
-			depth -= !ends_control_statement(s, at);
+			depth -= accept_control_word(s, &at) == NULL;
 			is_first = false;
 		} else {
 			is_first = s.data[at] == ';';
@@ -361,7 +400,7 @@ bool sql_text_next_statement(struct span *rest, enum sql_text_kind kind, struct 
 	if (kind == SQL_TEXT_SQLITE)
 		at = skip_trigger(*rest, at);
 	else if (kind == SQL_TEXT_MARIADB)
-		at = skip_block(*rest, at);
+		at = skip_block(*rest, skip_control_statement(*rest, at));
 	else if (is_routine(*rest, at))
 		at = skip_routine(*rest, at, kind);
 	at = skip_to_semicolon(*rest, skip_spaces(*rest, at, kind), kind);
@@ -377,17 +416,17 @@ bool sql_text_ends_transaction(struct span statement)
 	struct span first = next_word(statement, &at), next;
 
 	for (size_t i = 0; i < sizeof(always) / sizeof(always[0]); i++)
-		if (is_keyword(first, always[i]))
+		if (sql_text_is_keyword(first, always[i]))
 			return true;
 	next = next_word(statement, &at);
-	if (is_keyword(first, "prepare"))
-		return is_keyword(next, "transaction");
-	if (!is_keyword(first, "rollback"))
+	if (sql_text_is_keyword(first, "prepare"))
+		return sql_text_is_keyword(next, "transaction");
+	if (!sql_text_is_keyword(first, "rollback"))
 		return false;
 	/* ROLLBACK [WORK | TRANSACTION] TO [SAVEPOINT] x */
-	if (is_keyword(next, "work") || is_keyword(next, "transaction"))
+	if (sql_text_is_keyword(next, "work") || sql_text_is_keyword(next, "transaction"))
 		next = next_word(statement, &at);
-	return !is_keyword(next, "to");
+	return !sql_text_is_keyword(next, "to");
 }
 
 /* The word may follow a digit, which is the version number in a MariaDB executable comment. */

@@ -7,8 +7,7 @@
  *		...
  *
  * A PostgreSQL rule, a routine with a BEGIN ATOMIC ... END body, an SQLite trigger and a MariaDB
- * BEGIN NOT ATOMIC ... END block are one statement each. Any other MariaDB compound statement is
- * returned in pieces; joining them with ';' restores it.
+ * compound statement (BEGIN NOT ATOMIC, IF, WHILE and so on) are one statement each.
  */
 #ifndef CODEC_SQL_TEXT_H
 #define CODEC_SQL_TEXT_H
@@ -43,6 +42,9 @@ struct sql_token {
  * there is none.
  */
 bool sql_text_next_token(struct span *rest, enum sql_text_kind kind, struct sql_token *token_out);
+
+/* Return whether a token is this keyword, ignoring case. */
+bool sql_text_is_keyword(struct span word, const char *text);
 
 /*
  * Move the next statement from *rest to *statement_out, or return false if there is none. The

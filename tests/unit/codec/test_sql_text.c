@@ -130,6 +130,16 @@ static void test_sql_text__rules_triggers_and_blocks_are_one_statement(void **st
 		   "[begin not atomic if a then begin b; end; end if; begin end; end][c]");
 }
 
+static void test_sql_text__a_control_statement_is_one_statement(void **state)
+{
+	(void)state;
+	assert_cut("if a then if b then c; end if; set x = if(a, 1, 2); end if;d", SQL_TEXT_MARIADB,
+		   "[if a then if b then c; end if; set x = if(a, 1, 2); end if][d]");
+	assert_cut("repeat repeat a; until b end repeat; until c end repeat;d", SQL_TEXT_MARIADB,
+		   "[repeat repeat a; until b end repeat; until c end repeat][d]");
+	assert_cut("while a do b; end while;c", SQL_TEXT_MARIADB, "[while a do b; end while][c]");
+}
+
 static void test_sql_text__sqlite_has_brackets_but_no_escapes(void **state)
 {
 	(void)state;
