@@ -43,6 +43,16 @@
 	X(PQexitPipelineMode) \
 	X(PQpipelineStatus) \
 	X(PQpipelineSync) \
+	X(PQsendPrepare) \
+	X(PQsendDescribePrepared) \
+	X(PQnparams) \
+	X(PQparamtype) \
+	X(PQfname) \
+	X(PQftype) \
+	X(PQfformat) \
+	X(PQcmdTuples) \
+	X(PQunescapeBytea) \
+	X(PQparameterStatus) \
 	X(PQntuples) \
 	X(PQgetlength) \
 	X(PQclear) \

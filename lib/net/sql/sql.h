@@ -15,8 +15,10 @@
 
 #include <stdbool.h>
 #include <stddef.h>
+#include <stdint.h>
 
 #include "base/err.h"
+#include "base/span.h"
 #include "net/loop.h"
 
 enum sql_outcome {
@@ -30,12 +32,26 @@ enum {
 	SQL_STATE_BYTES = 6
 };
 
+/* A warning, a notice or an error. No member is NULL; a missing one is "". */
+struct sql_diagnostic {
+	const char *message, *state, *detail, *hint;
+	/* The line of the command's text that the server points to, from 1; 0 if there is none. */
+	uint64_t line;
+};
+
+/* Identifies a statement of a call. */
+struct sql_place {
+	size_t command; /* index in the call's commands; 0 for a call with a text */
+	size_t done; /* number of results that the command or text has completed */
+};
+
 struct sql_answer {
 	enum sql_outcome outcome;
 	const char *state; /* five-character SQLSTATE, or "" if the server sent none */
 	unsigned number; /* the server's error number, or 0 */
 	const char *text; /* one-line error message; "" for SQL_DONE */
-	size_t done; /* number of statements that succeeded */
+	struct sql_diagnostic error; /* the parts of the error */
+	struct sql_place place; /* the statement that failed */
 	/*
 	 * PostgreSQL only: the call committed or prepared, or succeeded and left no transaction
 	 * open.
@@ -46,13 +62,65 @@ struct sql_answer {
 /* Receive up to 16 columns of a row as text, valid during the call. SQL NULL is a null pointer. */
 typedef void sql_row_fn(void *arg, const char *const *values, size_t count);
 
+struct sql_value {
+	struct span bytes;
+	/*
+	 * The statement computes with the value. MariaDB does not infer types, and would compute
+	 * with a string in floating point, so the driver sends such a value as an exact number.
+	 */
+	bool is_operand;
+};
+
+/*
+ * One statement and the values of its placeholders, which are $1, $2 and so on for PostgreSQL, and
+ * ? for MariaDB. A value arrives unchanged, or the command fails. For MariaDB, a command without
+ * values may consist of several statements.
+ */
+struct sql_command {
+	const char *text;
+	const struct sql_value *values;
+	size_t value_count;
+	/* It has one result and no warnings of interest, so it needs no round trip of its own. */
+	bool is_internal;
+};
+
+struct sql_column {
+	struct span name, value; /* the value is text, or the bytes of a binary column */
+	bool is_null;
+};
+
+/*
+ * Receives results in full until the call fails. The data is valid during the callback, which must
+ * not use the session. Each member may be NULL.
+ */
+struct sql_observer {
+	void (*on_row)(void *arg, struct sql_place place, const struct sql_column *columns,
+		       size_t count);
+	void (*on_warning)(void *arg, struct sql_place place, const struct sql_diagnostic *warning);
+	/*
+	 * Called after each command with the number of rows that it matched or returned, or with
+	 * NULL if it has no row count. Return false to fail the call with SQL_REFUSED. PostgreSQL
+	 * may still run later commands, so the caller must roll back.
+	 */
+	bool (*on_done)(void *arg, size_t command, const uint64_t *rows);
+	void *arg;
+};
+
 struct sql_call {
 	/*
 	 * One or more statements, separated by ';'. NULL resets the session, discarding its
 	 * settings, locks and temporary tables. If the reset is refused, open a new session.
 	 */
 	const char *text;
-	sql_row_fn *on_row; /* receives the rows of all statements; NULL: discard them */
+	sql_row_fn *on_row; /* receives the rows of the text; NULL: discard them */
+	/*
+	 * If not NULL, at least one command to run instead of the text. They are not copied, and
+	 * must stay valid until the call is answered or the session is disconnected.
+	 */
+	const struct sql_command *commands;
+	size_t command_count;
+	/* Receives the results of commands, and PostgreSQL's warnings about a text. */
+	struct sql_observer observer;
 	/* Called once from the loop, after all rows. It may use or disconnect the session. */
 	void (*on_answer)(void *arg, const struct sql_answer *answer);
 	void *arg;

@@ -1,57 +1,34 @@
 /*
  * The driver for MariaDB and MySQL, using libmariadb's non-blocking API. Each operation is a pair,
  * x_start and x_cont, which return the events to wait for, or 0 when the result is ready. All
- * statements of a call are sent as one message, and the server stops at the first that fails.
+ * statements of a text are sent as one message, and the server stops at the first that fails.
+ *
+ * Commands run one at a time, because the next would discard the warnings:
+ *
+ *	without values	QUERY, then ROW and NEXT_RESULT for each result
+ *	with values	PREPARE, EXECUTE, then STORE and NEXT_PREPARED for each result
+ *
+ * SHOW WARNINGS follows if there are any, and then CLOSE for a prepared statement.
  */
 #include <errno.h>
 #include <fcntl.h>
-#include <mysql.h>
 #include <string.h>
 #include <sys/socket.h>
 
 #include "base/assert.h"
+#include "base/buf.h"
 #include "base/mem.h"
+#include "base/num.h"
 #include "codec/sql_text.h"
-#include "net/sql/sql_session.h"
-#include "os/dynlib.h"
+#include "net/sql/mariadb_values.h"
 #include "os/fd.h"
 
 #include "base/banned.h"
 
-/* One list generates both the function pointers and the symbol names. */
-#define MYSQL_FUNCTIONS(X) \
-	X(mysql_init) \
-	X(mysql_options) \
-	X(mysql_get_socket) \
-	X(mysql_errno) \
-	X(mysql_error) \
-	X(mysql_sqlstate) \
-	X(mysql_real_connect_start) \
-	X(mysql_real_connect_cont) \
-	X(mysql_real_query_start) \
-	X(mysql_real_query_cont) \
-	X(mysql_use_result) \
-	X(mysql_num_fields) \
-	X(mysql_fetch_row_start) \
-	X(mysql_fetch_row_cont) \
-	X(mysql_free_result) \
-	X(mysql_more_results) \
-	X(mysql_next_result_start) \
-	X(mysql_next_result_cont) \
-	X(mysql_reset_connection_start) \
-	X(mysql_reset_connection_cont) \
-	X(mysql_change_user_start) \
-	X(mysql_change_user_cont) \
-	X(mysql_close)
-
-static struct {
-	MYSQL_FUNCTIONS(DYNLIB_MEMBER)
-} my;
-static const char *const functions[] = { MYSQL_FUNCTIONS(DYNLIB_NAME) NULL };
-static struct dynlib library = DYNLIB_INIT(functions, &my, "libmariadb3", "libmariadb.so.3");
-
 enum {
 	COLUMNS_MAX = 16, /* columns passed to on_row */
+	TEXT_BYTES = 1 << 30, /* the limit of the protocol */
+	SYNTAX_ERROR = 1064, /* ER_PARSE_ERROR */
 	CLIENT_ERRORS = 2000, /* the library's own errors are 2000 to 2999 and 5000 to 5999 */
 	SERVER_ERRORS = 3000,
 	LIBRARY_ERRORS = 5000,
@@ -63,7 +40,12 @@ enum step {
 	RESET,
 	QUERY,
 	ROW,
-	NEXT_RESULT
+	NEXT_RESULT,
+	PREPARE,
+	EXECUTE,
+	STORE,
+	NEXT_PREPARED,
+	CLOSE
 };
 
 struct mariadb {
@@ -72,7 +54,15 @@ struct mariadb {
 	MYSQL_RES *rows;
 	MYSQL_ROW row;
 	enum step step;
-	int failure; /* result of RESET, QUERY or NEXT_RESULT */
+	int failure; /* result of the step, except for CONNECT, ROW and CLOSE */
+	struct buf text; /* for QUERY or PREPARE */
+	size_t last_command; /* the last of the commands in the text */
+	MYSQL_STMT *statement; /* the current command, if it has values */
+	struct mariadb_values values;
+	struct sql_column *columns; /* room for one of the rows */
+	uint64_t row_count; /* of the latest result */
+	bool has_result_set; /* the latest result is one */
+	bool is_listing_warnings; /* the text is SHOW WARNINGS */
 	char *database; /* the initial database, or NULL */
 	bool needs_login; /* the database may have changed, so a reset must log in again */
 	bool may_have_role; /* a role survives even a new login, so a reset is refused */
@@ -86,7 +76,7 @@ static int check(const char *address, struct err *err)
 	int64_t r;
 	int fd;
 
-	if (dynlib_load(&library, err) < 0)
+	if (mariadb_library_load(err) < 0)
 		return -ELIBACC;
 	fd = fd_open(address, O_RDONLY, 0);
 	r = fd < 0 ? fd : fd_read(fd, &first, sizeof(first)); /* also rejects a directory */
@@ -110,41 +100,73 @@ static void note_lasting_settings(struct mariadb *m, struct span text)
 static int reauthenticate(struct mariadb *m, int ready)
 {
 	my_bool has_failed = 0;
-	int wanted = ready != 0 ? my.mysql_change_user_cont(&has_failed, m->db, ready)
-				: my.mysql_change_user_start(&has_failed, m->db, m->db->user,
-							     m->db->passwd, m->database);
+	int wanted = ready != 0 ? my->mysql_change_user_cont(&has_failed, m->db, ready)
+				: my->mysql_change_user_start(&has_failed, m->db, m->db->user,
+							      m->db->passwd, m->database);
 
 	m->failure = has_failed;
 	m->needs_login = wanted != 0 || has_failed;
 	return wanted;
 }
 
+/* Like run_step, for the steps of a prepared statement. */
+static int run_prepared_step(struct mariadb *m, int ready)
+{
+	MYSQL_STMT *statement = m->statement;
+	my_bool has_failed;
+	int wanted;
+
+	if (m->step == PREPARE)
+		return ready != 0 ? my->mysql_stmt_prepare_cont(&m->failure, statement, ready)
+				  : my->mysql_stmt_prepare_start(&m->failure, statement,
+								 m->text.data, m->text.size);
+	if (m->step == EXECUTE)
+		return ready != 0 ? my->mysql_stmt_execute_cont(&m->failure, statement, ready)
+				  : my->mysql_stmt_execute_start(&m->failure, statement);
+	/* Without storing the result, the library would not read the number of warnings. */
+	if (m->step == STORE)
+		return ready != 0 ? my->mysql_stmt_store_result_cont(&m->failure, statement, ready)
+				  : my->mysql_stmt_store_result_start(&m->failure, statement);
+	if (m->step == NEXT_PREPARED)
+		return ready != 0 ? my->mysql_stmt_next_result_cont(&m->failure, statement, ready)
+				  : my->mysql_stmt_next_result_start(&m->failure, statement);
+	wanted = ready != 0 ? my->mysql_stmt_close_cont(&has_failed, statement, ready)
+			    : my->mysql_stmt_close_start(&has_failed, statement);
+	if (wanted == 0)
+		m->statement = NULL;
+	return wanted;
+}
+
 /* Start the step (ready is 0) or continue it. Return the events to wait for, or 0 when done. */
 static int run_step(struct mariadb *m, int ready)
 {
-	const char *text = m->s.call.text;
-
 	switch (m->step) {
 	case CONNECT:
-		return ready != 0 ? my.mysql_real_connect_cont(&m->connected, m->db, ready)
-				  : my.mysql_real_connect_start(&m->connected, m->db, NULL, NULL,
-								NULL, NULL, 0, NULL,
-								CLIENT_MULTI_STATEMENTS);
+		return ready != 0 ? my->mysql_real_connect_cont(&m->connected, m->db, ready)
+				  : my->mysql_real_connect_start(
+					    &m->connected, m->db, NULL, NULL, NULL, NULL, 0, NULL,
+					    CLIENT_MULTI_STATEMENTS | CLIENT_FOUND_ROWS);
 	case RESET:
 		if (m->needs_login)
 			return reauthenticate(m, ready);
-		return ready != 0 ? my.mysql_reset_connection_cont(&m->failure, m->db, ready)
-				  : my.mysql_reset_connection_start(&m->failure, m->db);
+		return ready != 0 ? my->mysql_reset_connection_cont(&m->failure, m->db, ready)
+				  : my->mysql_reset_connection_start(&m->failure, m->db);
 	case QUERY:
-		return ready != 0
-			       ? my.mysql_real_query_cont(&m->failure, m->db, ready)
-			       : my.mysql_real_query_start(&m->failure, m->db, text, strlen(text));
+		return ready != 0 ? my->mysql_real_query_cont(&m->failure, m->db, ready)
+				  : my->mysql_real_query_start(&m->failure, m->db, m->text.data,
+							       m->text.size);
 	case ROW:
-		return ready != 0 ? my.mysql_fetch_row_cont(&m->row, m->rows, ready)
-				  : my.mysql_fetch_row_start(&m->row, m->rows);
+		return ready != 0 ? my->mysql_fetch_row_cont(&m->row, m->rows, ready)
+				  : my->mysql_fetch_row_start(&m->row, m->rows);
 	case NEXT_RESULT:
-		return ready != 0 ? my.mysql_next_result_cont(&m->failure, m->db, ready)
-				  : my.mysql_next_result_start(&m->failure, m->db);
+		return ready != 0 ? my->mysql_next_result_cont(&m->failure, m->db, ready)
+				  : my->mysql_next_result_start(&m->failure, m->db);
+	case PREPARE:
+	case EXECUTE:
+	case STORE:
+	case NEXT_PREPARED:
+	case CLOSE:
+		return run_prepared_step(m, ready);
 	}
 	assert(!"invalid step");
 	return 0;
@@ -152,52 +174,204 @@ static int run_step(struct mariadb *m, int ready)
 
 static void end(struct mariadb *m)
 {
-	sql_session_end(&m->s, my.mysql_error(m->db));
+	sql_session_end(&m->s, my->mysql_error(m->db));
 }
 
-/* A server error ends the call; a library error ends the session. */
-static void fail(struct mariadb *m)
+static const struct sql_command *current_command(const struct mariadb *m)
 {
-	unsigned number = my.mysql_errno(m->db);
+	return m->s.call.commands != NULL ? &m->s.call.commands[m->s.place.command] : NULL;
+}
 
-	if ((number >= CLIENT_ERRORS && number < SERVER_ERRORS) ||
-	    (number >= LIBRARY_ERRORS && number < LIBRARY_ERRORS_END)) {
-		end(m);
-		return;
+/* Choose the first step of the current command. Internal commands share the text of the next. */
+static void begin_command(struct mariadb *m)
+{
+	const struct sql_command *c = &m->s.call.commands[m->s.place.command];
+
+	buf_reset(&m->text);
+	buf_add_str(&m->text, c->text);
+	m->last_command = m->s.place.command;
+	m->step = c->value_count > 0 ? PREPARE : QUERY;
+	while (c->is_internal && m->step == QUERY &&
+	       m->last_command + 1 < m->s.call.command_count && c[1].value_count == 0) {
+		buf_addf(&m->text, ";%s", (++c)->text);
+		m->last_command++;
 	}
-	sql_session_fail(&m->s, my.mysql_sqlstate(m->db), number, my.mysql_error(m->db));
-	sql_session_answer(&m->s);
+	note_lasting_settings(m, buf_span(&m->text));
+	if (m->step == PREPARE) {
+		m->statement = my->mysql_stmt_init(m->db);
+		assert(m->statement != NULL); /* fails only if out of memory */
+	}
 }
 
-static void pass_row(struct mariadb *m)
+/* Choose the first step of the call. */
+static void begin_call(struct mariadb *m)
 {
-	const char *values[COLUMNS_MAX];
-	size_t count = my.mysql_num_fields(m->rows);
-
-	if (m->s.call.on_row == NULL)
-		return;
-	if (count > COLUMNS_MAX)
-		count = COLUMNS_MAX;
-	for (size_t i = 0; i < count; i++)
-		values[i] = m->row[i];
-	m->s.call.on_row(m->s.call.arg, values, count);
+	m->is_listing_warnings = false;
+	m->last_command = 0;
+	m->step = m->s.call.text != NULL ? QUERY : RESET;
+	if (m->s.call.commands != NULL) {
+		begin_command(m);
+	} else if (m->s.call.text != NULL) {
+		buf_reset(&m->text);
+		buf_add_str(&m->text, m->s.call.text);
+		note_lasting_settings(m, buf_span(&m->text));
+	}
 }
 
-/* Move on from a consumed result. Return false if it was the last, and the call is answered. */
-static bool leave_result(struct mariadb *m)
+/*
+ * The following functions choose the next step. They return false if there is none, because the
+ * call has been answered; m may then be freed.
+ */
+
+static bool end_command(struct mariadb *m)
 {
-	m->s.done++;
-	if (my.mysql_more_results(m->db)) {
-		m->step = NEXT_RESULT;
+	const struct sql_command *c = current_command(m);
+
+	m->is_listing_warnings = false;
+	if (m->statement != NULL) {
+		m->step = CLOSE;
+		return true;
+	}
+	if (c != NULL) {
+		bool has_count = m->has_result_set || mariadb_values_is_counted(span_str(c->text));
+
+		sql_session_end_command(&m->s, has_count ? &m->row_count : NULL);
+	}
+	if (m->s.outcome == SQL_DONE && m->s.place.command < m->s.call.command_count) {
+		begin_command(m);
 		return true;
 	}
 	sql_session_answer(&m->s);
 	return false;
 }
 
+/* Return the line of a syntax error, whose English message ends with "at line N", or else 0. */
+static uint64_t line_of(unsigned number, const char *message)
+{
+	const char *space = strrchr(message, ' ');
+	uint64_t line;
+
+	if (number != SYNTAX_ERROR || space == NULL ||
+	    num_parse(span_str(space + 1), 1, UINT32_MAX, &line) < 0)
+		return 0;
+	return line;
+}
+
+/* A server error ends the call; a library error ends the session. */
+static bool fail(struct mariadb *m)
+{
+	MYSQL_STMT *failed = m->is_listing_warnings ? NULL : m->statement;
+	unsigned number = failed != NULL ? my->mysql_stmt_errno(failed) : my->mysql_errno(m->db);
+	struct sql_diagnostic error = { .detail = "", .hint = "" };
+
+	error.message = failed != NULL ? my->mysql_stmt_error(failed) : my->mysql_error(m->db);
+	error.state = failed != NULL ? my->mysql_stmt_sqlstate(failed) : my->mysql_sqlstate(m->db);
+	error.line = line_of(number, error.message);
+	if (number == 0 || (number >= CLIENT_ERRORS && number < SERVER_ERRORS) ||
+	    (number >= LIBRARY_ERRORS && number < LIBRARY_ERRORS_END)) {
+		sql_session_end(&m->s, error.message);
+		return false;
+	}
+	sql_session_fail_with(&m->s, number, &error);
+	return end_command(m);
+}
+
+/* Move on from a consumed result. */
+static bool leave_result(struct mariadb *m)
+{
+	static const struct sql_diagnostic unlisted = {
+		.message = "the statement has warnings that the server does not keep",
+		.state = "",
+		.detail = "",
+		.hint = ""
+	};
+	const struct sql_command *c = current_command(m);
+	bool has_warnings = c != NULL && !c->is_internal && my->mysql_warning_count(m->db) > 0;
+
+	if (m->is_listing_warnings)
+		return end_command(m);
+	if (my->mysql_more_results(m->db)) {
+		if (has_warnings && m->statement == NULL)
+			sql_session_pass_warning(&m->s, &unlisted);
+		if (m->s.place.command < m->last_command)
+			sql_session_end_command(&m->s, NULL);
+		else
+			m->s.place.done++;
+		m->step = m->statement != NULL ? NEXT_PREPARED : NEXT_RESULT;
+		return true;
+	}
+	if (!has_warnings)
+		return end_command(m);
+	buf_reset(&m->text);
+	buf_add_str(&m->text, "SHOW WARNINGS");
+	m->is_listing_warnings = true;
+	m->step = QUERY;
+	return true;
+}
+
+static void pass_row(struct mariadb *m)
+{
+	const char *values[COLUMNS_MAX];
+	size_t count = my->mysql_num_fields(m->rows);
+
+	if (m->is_listing_warnings) {
+		mariadb_values_use_warning(&m->s, m->row, count);
+	} else if (m->s.call.commands != NULL) {
+		const MYSQL_FIELD *fields = my->mysql_fetch_fields(m->rows);
+		const unsigned long *sizes = my->mysql_fetch_lengths(m->rows);
+
+		for (size_t i = 0; i < count; i++)
+			m->columns[i] = (struct sql_column){
+				.name = span_str(fields[i].name),
+				.value = span_of(m->row[i] != NULL ? m->row[i] : "", sizes[i]),
+				.is_null = m->row[i] == NULL
+			};
+		m->row_count++;
+		sql_session_pass_row(&m->s, m->columns, count);
+	} else if (m->s.call.on_row != NULL) {
+		if (count > COLUMNS_MAX)
+			count = COLUMNS_MAX;
+		for (size_t i = 0; i < count; i++)
+			values[i] = m->row[i];
+		m->s.call.on_row(m->s.call.arg, values, count);
+	}
+}
+
+static bool enter_result(struct mariadb *m)
+{
+	m->rows = my->mysql_use_result(m->db);
+	if (!m->is_listing_warnings) {
+		m->has_result_set = m->rows != NULL;
+		m->row_count = m->rows != NULL ? 0 : my->mysql_affected_rows(m->db);
+	}
+	if (m->rows == NULL)
+		return leave_result(m);
+	m->columns = mem_resize(m->columns, my->mysql_num_fields(m->rows), sizeof(*m->columns));
+	m->step = ROW;
+	return true;
+}
+
+static bool advance_prepared(struct mariadb *m)
+{
+	if (m->step == PREPARE) {
+		m->step = EXECUTE;
+		return mariadb_values_bind(&m->values, m->statement, &m->s) || end_command(m);
+	}
+	m->has_result_set = my->mysql_stmt_field_count(m->statement) > 0;
+	if (m->has_result_set && m->step != STORE) {
+		m->step = STORE;
+		return true;
+	}
+	if (!m->has_result_set)
+		m->row_count = my->mysql_stmt_affected_rows(m->statement);
+	else if (!mariadb_values_pass_rows(m->statement, &m->s, &m->row_count))
+		return fail(m);
+	return leave_result(m);
+}
+
 static void wait_for(struct mariadb *m, int wanted);
 
-/* Choose the step after a completed one. Return false if there is none; m may then be freed. */
+/* Choose the step after a completed one. */
 static bool advance(struct mariadb *m)
 {
 	switch (m->step) {
@@ -210,34 +384,28 @@ static bool advance(struct mariadb *m)
 		if (m->db->db != NULL)
 			m->database = mem_copy(m->db->db, strlen(m->db->db));
 		wait_for(m, 0);
-		m->step = m->s.call.text != NULL ? QUERY : RESET;
+		begin_call(m);
 		return m->s.call.on_answer != NULL;
 	case RESET:
-		if (m->failure != 0)
-			fail(m);
-		else
-			sql_session_answer(&m->s);
-		return false;
+		return m->failure != 0 ? fail(m) : end_command(m);
 	case QUERY:
 	case NEXT_RESULT:
-		if (m->failure != 0) {
-			fail(m);
-			return false;
-		}
-		m->rows = my.mysql_use_result(m->db);
-		m->step = ROW;
-		return m->rows != NULL || leave_result(m);
+		return m->failure != 0 ? fail(m) : enter_result(m);
 	case ROW:
 		if (m->row != NULL) {
 			pass_row(m);
 			return true;
 		}
-		my.mysql_free_result(m->rows); /* all rows were read, so this does not block */
+		my->mysql_free_result(m->rows); /* all rows were read, so this does not block */
 		m->rows = NULL;
-		if (my.mysql_errno(m->db) == 0)
-			return leave_result(m);
-		fail(m);
-		return false;
+		return my->mysql_errno(m->db) != 0 ? fail(m) : leave_result(m);
+	case PREPARE:
+	case EXECUTE:
+	case STORE:
+	case NEXT_PREPARED:
+		return m->failure != 0 ? fail(m) : advance_prepared(m);
+	case CLOSE:
+		return end_command(m);
 	}
 	assert(!"invalid step");
 	return false;
@@ -248,7 +416,7 @@ static void on_event(void *arg, unsigned events);
 /* Always poll for input, so that an idle session notices when the server closes it. */
 static void wait_for(struct mariadb *m, int wanted)
 {
-	sql_session_wait(&m->s, my.mysql_get_socket(m->db),
+	sql_session_wait(&m->s, my->mysql_get_socket(m->db),
 			 LOOP_READABLE | (wanted & MYSQL_WAIT_WRITE ? LOOP_WRITABLE : 0U),
 			 on_event);
 }
@@ -294,14 +462,15 @@ static struct sql_session *connect_session(struct loop *loop, const char *addres
 	unsigned no = 0;
 
 	sql_session_init(&m->s, loop);
-	m->db = my.mysql_init(NULL);
+	buf_init(&m->text, TEXT_BYTES);
+	m->db = my->mysql_init(NULL);
 	assert(m->db != NULL); /* fails only if out of memory */
 	/* These calls cannot fail. The option file is read later, and overrides them. */
-	(void)my.mysql_options(m->db, MYSQL_OPT_NONBLOCK, NULL);
-	(void)my.mysql_options(m->db, MYSQL_SET_CHARSET_NAME, "utf8mb4");
-	(void)my.mysql_options(m->db, MYSQL_OPT_LOCAL_INFILE, &no);
-	(void)my.mysql_options(m->db, MYSQL_READ_DEFAULT_FILE, address);
-	(void)my.mysql_options(m->db, MYSQL_READ_DEFAULT_GROUP, "tpc-coord");
+	(void)my->mysql_options(m->db, MYSQL_OPT_NONBLOCK, NULL);
+	(void)my->mysql_options(m->db, MYSQL_SET_CHARSET_NAME, "utf8mb4");
+	(void)my->mysql_options(m->db, MYSQL_OPT_LOCAL_INFILE, &no);
+	(void)my->mysql_options(m->db, MYSQL_READ_DEFAULT_FILE, address);
+	(void)my->mysql_options(m->db, MYSQL_READ_DEFAULT_GROUP, "tpc-coord");
 	m->step = CONNECT;
 	resume(m, 0);
 	return &m->s;
@@ -316,21 +485,19 @@ static void run(struct sql_session *s, const struct sql_call *call)
 	struct mariadb *m = (struct mariadb *)s;
 	int wanted;
 
-	if (call->text != NULL)
-		note_lasting_settings(m, span_str(call->text));
 	if (!sql_session_begin(s, call) || !s->is_connected) {
 		/* The call has failed already, or will be sent once connected. */
-	} else if (call->text == NULL && m->may_have_role) {
+	} else if (call->text == NULL && call->commands == NULL && m->may_have_role) {
 		sql_session_fail(s, "", 0, "a session with a role cannot be reset");
 		sql_session_answer(s);
 	} else {
-		m->step = call->text != NULL ? QUERY : RESET;
+		begin_call(m);
 		wanted = run_step(m, 0);
 		m->is_done = wanted == 0 && m->failure == 0;
-		if (wanted == 0 && m->failure != 0)
-			(void)advance(m); /* the socket may be closed */
-		else
+		if (wanted != 0 || m->is_done)
 			wait_for(m, m->is_done ? MYSQL_WAIT_WRITE : wanted);
+		else if (advance(m)) /* the step failed, so the socket may be closed */
+			resume(m, 0);
 	}
 	s->is_starting = false;
 }
@@ -343,13 +510,18 @@ static void disconnect(struct sql_session *s)
 
 	if (s == NULL)
 		return;
-	fd = my.mysql_get_socket(m->db);
+	fd = my->mysql_get_socket(m->db);
 	if (fd >= 0 && (s->call.on_answer != NULL || s->is_finished || m->step == CONNECT))
 		(void)shutdown(fd, SHUT_RDWR);
 	sql_session_release(s); /* before its descriptor is closed */
 	if (m->rows != NULL && s->is_finished)
-		my.mysql_free_result(m->rows);
-	my.mysql_close(m->db);
+		my->mysql_free_result(m->rows);
+	my->mysql_close(m->db);
+	if (m->statement != NULL) /* with the connection closed, this only frees memory */
+		(void)my->mysql_stmt_close(m->statement);
+	mariadb_values_release(&m->values);
+	buf_release(&m->text);
+	mem_free(m->columns);
 	mem_free(m->database);
 	mem_free(m);
 }

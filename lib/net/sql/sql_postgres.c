@@ -1,6 +1,7 @@
 /*
- * The driver for PostgreSQL, using libpq in non-blocking mode. All statements of a call are sent as
- * one message, and the server stops at the first that fails.
+ * The driver for PostgreSQL, using libpq in non-blocking mode. The statements of a call are sent as
+ * one message, or as a pipeline if they are commands (pq_pipeline.h). The server stops at the first
+ * that fails.
  *
  * Rows are fetched in single-row mode, so a large result needs little memory.
  */
@@ -9,7 +10,8 @@
 
 #include "base/assert.h"
 #include "base/mem.h"
-#include "net/sql/pq_library.h"
+#include "base/num.h"
+#include "net/sql/pq_pipeline.h"
 #include "net/sql/sql_session.h"
 
 #include "base/banned.h"
@@ -21,6 +23,7 @@ enum {
 struct postgres {
 	struct sql_session s; /* must be first: the two are cast to each other */
 	PGconn *db;
+	struct pq_pipeline pipeline;
 };
 
 /* --- Results. */
@@ -39,18 +42,49 @@ static void pass_row(struct postgres *p, const PGresult *row)
 	p->s.call.on_row(p->s.call.arg, values, (size_t)count);
 }
 
+static const char *field_of(const PGresult *result, int code)
+{
+	const char *text = pq->PQresultErrorField(result, code);
+
+	return text != NULL ? text : "";
+}
+
+/* Convert the server's position in the current command, which counts characters, to a line. */
+static uint64_t line_of(const struct postgres *p, const PGresult *result)
+{
+	const char *encoding = pq->PQparameterStatus(p->db, "server_encoding");
+	bool counts_bytes = encoding != NULL && strcmp(encoding, "SQL_ASCII") == 0;
+	struct span digits = span_str(field_of(result, PG_DIAG_STATEMENT_POSITION));
+	uint64_t position, line = 1;
+
+	if (p->s.place.command >= p->s.call.command_count ||
+	    num_parse(digits, 1, UINT32_MAX, &position) < 0)
+		return 0;
+	for (const char *at = p->s.call.commands[p->s.place.command].text; *at != '\0'; at++) {
+		if ((counts_bytes || (*at & 0xc0) != 0x80) && --position == 0)
+			break;
+		line += *at == '\n';
+	}
+	return line;
+}
+
+static struct sql_diagnostic diagnostic_of(const struct postgres *p, const PGresult *result)
+{
+	return (struct sql_diagnostic){ .message = field_of(result, PG_DIAG_MESSAGE_PRIMARY),
+					.state = field_of(result, PG_DIAG_SQLSTATE),
+					.detail = field_of(result, PG_DIAG_MESSAGE_DETAIL),
+					.hint = field_of(result, PG_DIAG_MESSAGE_HINT),
+					.line = line_of(p, result) };
+}
+
 static void note_error(struct postgres *p, const PGresult *result)
 {
-	const char *state = pq->PQresultErrorField(result, PG_DIAG_SQLSTATE);
-	const char *text = pq->PQresultErrorField(result, PG_DIAG_MESSAGE_PRIMARY);
-	const char *hint = pq->PQresultErrorField(result, PG_DIAG_MESSAGE_HINT);
 	const char *severity = pq->PQresultErrorField(result, PG_DIAG_SEVERITY_NONLOCALIZED);
-	struct err both;
+	struct sql_diagnostic error = diagnostic_of(p, result);
 
-	if (text == NULL)
-		text = pq->PQerrorMessage(p->db);
-	(void)err_set(&both, -EIO, hint != NULL ? "%s (%s)" : "%s", text, hint);
-	sql_session_fail(&p->s, state, 0, both.text);
+	if (error.message[0] == '\0')
+		error.message = pq->PQerrorMessage(p->db);
+	sql_session_fail_with(&p->s, 0, &error);
 	/* After FATAL or PANIC, the server closes the session. */
 	if (severity != NULL && strcmp(severity, "ERROR") != 0)
 		p->s.outcome = SQL_LOST;
@@ -71,14 +105,22 @@ static bool use_result(struct postgres *p, PGresult *result)
 	/* The cast silences -Wswitch-enum, because the set of statuses grows with libpq. */
 	switch ((int)pq->PQresultStatus(result)) {
 	case PGRES_SINGLE_TUPLE:
-		pass_row(p, result);
+		if (p->s.call.commands != NULL)
+			pq_pipeline_use_result(&p->pipeline, result);
+		else
+			pass_row(p, result);
 		break;
 	case PGRES_COMMAND_OK:
 	case PGRES_TUPLES_OK: /* after the last row */
 	case PGRES_EMPTY_QUERY:
-		p->s.done++;
+		if (p->s.call.commands != NULL)
+			pq_pipeline_use_result(&p->pipeline, result);
+		else
+			p->s.place.done++;
 		if (is_commit_or_prepare(result))
 			p->s.has_left_transaction = true;
+		break;
+	case PGRES_PIPELINE_ABORTED: /* skipped after an error */
 		break;
 	case PGRES_COPY_IN:
 	case PGRES_COPY_OUT:
@@ -103,7 +145,8 @@ static void end(struct postgres *p)
 
 static void on_event(void *arg, unsigned events);
 
-static void send_rest(struct postgres *p)
+/* Return false if the session has ended; p may then be freed. */
+static bool send_rest(struct postgres *p)
 {
 	int r = pq->PQflush(p->db);
 
@@ -112,25 +155,78 @@ static void send_rest(struct postgres *p)
 	else
 		sql_session_wait(&p->s, pq->PQsocket(p->db),
 				 LOOP_READABLE | (r > 0 ? LOOP_WRITABLE : 0U), on_event);
+	return r >= 0;
 }
 
 static void send_call(struct postgres *p)
 {
 	const char *text = p->s.call.text;
 
+	if (p->s.call.commands != NULL) {
+		if (pq_pipeline_start(&p->pipeline, &p->s, p->db))
+			(void)send_rest(p);
+		else
+			end(p);
+		return;
+	}
 	if (!pq->PQsendQuery(p->db, text != NULL ? text : "DISCARD ALL")) {
 		end(p);
 		return;
 	}
 	(void)pq->PQsetSingleRowMode(p->db); /* cannot fail directly after PQsendQuery */
-	send_rest(p);
+	(void)send_rest(p);
+}
+
+static void finish_call(struct postgres *p, bool is_broken)
+{
+	if (p->s.outcome == SQL_DONE && pq->PQtransactionStatus(p->db) == PQTRANS_IDLE)
+		p->s.has_left_transaction = true;
+	if (is_broken || p->s.outcome == SQL_LOST || pq->PQstatus(p->db) == CONNECTION_BAD)
+		end(p);
+	else
+		sql_session_answer(&p->s);
+}
+
+/* Process the next result of a text. Return false if the call has ended; p may then be freed. */
+static bool read_text_result(struct postgres *p)
+{
+	PGresult *result = pq->PQgetResult(p->db);
+
+	if (result != NULL && use_result(p, result))
+		return true;
+	finish_call(p, result != NULL);
+	return false;
+}
+
+/* Like read_text_result, but for a pipeline. */
+static bool read_pipeline_result(struct postgres *p)
+{
+	PGresult *result = pq->PQgetResult(p->db);
+
+	if (result == NULL && p->s.outcome != SQL_LOST && pq->PQstatus(p->db) != CONNECTION_BAD) {
+		(void)pq->PQsetSingleRowMode(p->db); /* fails if no command follows */
+		return true;
+	}
+	if (result == NULL || pq->PQresultStatus(result) != PGRES_PIPELINE_SYNC) {
+		if (result != NULL && use_result(p, result))
+			return true;
+		end(p);
+		return false;
+	}
+	pq->PQclear(result);
+	if (p->s.outcome != SQL_DONE || p->s.place.command == p->s.call.command_count)
+		finish_call(p, !pq->PQexitPipelineMode(p->db));
+	else if (pq_pipeline_send_more(&p->pipeline))
+		return send_rest(p);
+	else
+		end(p);
+	return false;
 }
 
 /* Process results. This also detects that the server has closed an idle session. */
 static void on_event(void *arg, unsigned events)
 {
 	struct postgres *p = arg;
-	PGresult *result;
 
 	if (!pq->PQconsumeInput(p->db) || pq->PQstatus(p->db) == CONNECTION_BAD) {
 		end(p);
@@ -138,21 +234,11 @@ static void on_event(void *arg, unsigned events)
 	}
 	if (p->s.call.on_answer == NULL)
 		return;
-	if (events & LOOP_WRITABLE)
-		send_rest(p);
-	while (!p->s.is_finished && !pq->PQisBusy(p->db)) {
-		result = pq->PQgetResult(p->db);
-		if (result != NULL && use_result(p, result))
-			continue;
-		if (p->s.outcome == SQL_DONE && pq->PQtransactionStatus(p->db) == PQTRANS_IDLE)
-			p->s.has_left_transaction = true;
-		if (result != NULL || p->s.outcome == SQL_LOST ||
-		    pq->PQstatus(p->db) == CONNECTION_BAD)
-			end(p);
-		else
-			sql_session_answer(&p->s);
+	if ((events & LOOP_WRITABLE) && !send_rest(p))
 		return;
-	}
+	while (!pq->PQisBusy(p->db))
+		if (!(p->s.call.commands != NULL ? read_pipeline_result(p) : read_text_result(p)))
+			return;
 }
 
 static void on_connecting(void *arg, unsigned events)
@@ -180,10 +266,12 @@ static void on_connecting(void *arg, unsigned events)
 		sql_session_wait(&p->s, pq->PQsocket(p->db), LOOP_READABLE, on_event);
 }
 
-static void ignore_notice(void *arg, const PGresult *notice)
+static void on_notice(void *arg, const PGresult *notice)
 {
-	(void)arg;
-	(void)notice; /* by default libpq prints notices to stderr */
+	struct postgres *p = arg;
+	struct sql_diagnostic warning = diagnostic_of(p, notice);
+
+	sql_session_pass_warning(&p->s, &warning);
 }
 
 /* The address comes last, so that its settings override the defaults. */
@@ -197,7 +285,7 @@ static struct sql_session *connect_session(struct loop *loop, const char *addres
 	sql_session_init(&p->s, loop);
 	p->db = pq->PQconnectStartParams(names, values, 1);
 	assert(p->db != NULL); /* fails only if out of memory */
-	pq->PQsetNoticeReceiver(p->db, ignore_notice, NULL);
+	pq->PQsetNoticeReceiver(p->db, on_notice, p);
 	if (pq->PQstatus(p->db) == CONNECTION_BAD)
 		end(p);
 	else
@@ -220,6 +308,7 @@ static void disconnect(struct sql_session *s)
 		return;
 	sql_session_release(s); /* before its descriptor is closed */
 	pq->PQfinish(p->db);
+	pq_pipeline_release(&p->pipeline);
 	mem_free(p);
 }
 

@@ -30,6 +30,9 @@ void sql_session_release(struct sql_session *s)
 	sql_session_unwatch(s);
 	loop_timer_free(s->late);
 	mem_free((void *)(uintptr_t)s->call.text);
+	mem_free(s->message);
+	mem_free(s->detail);
+	mem_free(s->hint);
 }
 
 bool sql_session_is_open(const struct sql_session *s)
@@ -65,7 +68,8 @@ bool sql_session_begin(struct sql_session *s, const struct sql_call *call)
 	s->outcome = SQL_DONE;
 	s->state[0] = '\0';
 	s->number = 0;
-	s->done = 0;
+	s->place = (struct sql_place){ 0, 0 };
+	s->line = 0;
 	s->has_left_transaction = false;
 	if (!s->is_finished) {
 		s->why.text[0] = '\0';
@@ -89,8 +93,46 @@ void sql_session_fail(struct sql_session *s, const char *state, unsigned number,
 	(void)err_set(&s->why, -EIO, "%.*s", (int)line.len, line.data);
 }
 
+void sql_session_fail_with(struct sql_session *s, unsigned number,
+			   const struct sql_diagnostic *error)
+{
+	struct err both;
+
+	if (s->outcome != SQL_DONE)
+		return;
+	s->message = mem_copy(error->message, strlen(error->message));
+	s->detail = mem_copy(error->detail, strlen(error->detail));
+	s->hint = mem_copy(error->hint, strlen(error->hint));
+	s->line = error->line;
+	(void)err_set(&both, -EIO, error->hint[0] != '\0' ? "%s (%s)" : "%s", error->message,
+		      error->hint);
+	sql_session_fail(s, error->state, number, both.text);
+}
+
+void sql_session_pass_row(struct sql_session *s, const struct sql_column *columns, size_t count)
+{
+	if (s->outcome == SQL_DONE && s->call.observer.on_row != NULL)
+		s->call.observer.on_row(s->call.observer.arg, s->place, columns, count);
+}
+
+void sql_session_pass_warning(struct sql_session *s, const struct sql_diagnostic *warning)
+{
+	if (s->outcome == SQL_DONE && s->call.observer.on_warning != NULL)
+		s->call.observer.on_warning(s->call.observer.arg, s->place, warning);
+}
+
+void sql_session_end_command(struct sql_session *s, const uint64_t *rows)
+{
+	if (s->outcome == SQL_DONE && s->call.observer.on_done != NULL &&
+	    !s->call.observer.on_done(s->call.observer.arg, s->place.command, rows))
+		sql_session_fail(s, "", 0, "unexpected number of rows");
+	if (s->outcome == SQL_DONE)
+		s->place = (struct sql_place){ .command = s->place.command + 1 };
+}
+
 void sql_session_answer(struct sql_session *s)
 {
+	char *message = s->message, *detail = s->detail, *hint = s->hint;
 	struct sql_call call = s->call;
 	struct err why = s->why;
 	char state[SQL_STATE_BYTES];
@@ -98,7 +140,12 @@ void sql_session_answer(struct sql_session *s)
 				     .number = s->number,
 				     .state = state,
 				     .text = why.text,
-				     .done = s->done,
+				     .error = { .message = message != NULL ? message : why.text,
+						.state = state,
+						.detail = detail != NULL ? detail : "",
+						.hint = hint != NULL ? hint : "",
+						.line = s->line },
+				     .place = s->place,
 				     .has_left_transaction = s->has_left_transaction };
 
 	if (s->is_starting) {
@@ -108,7 +155,11 @@ void sql_session_answer(struct sql_session *s)
 	memcpy(state, s->state, sizeof(state));
 	s->call = (struct sql_call){ .text = NULL };
 	mem_free((void *)(uintptr_t)call.text);
+	s->message = s->detail = s->hint = NULL;
 	call.on_answer(call.arg, &answer);
+	mem_free(message);
+	mem_free(detail);
+	mem_free(hint);
 }
 
 void sql_session_end(struct sql_session *s, const char *why)

@@ -15,7 +15,9 @@ struct sql_session {
 	enum sql_outcome outcome; /* of the current call so far */
 	char state[SQL_STATE_BYTES];
 	unsigned number;
-	size_t done; /* completed statements, counted by the driver */
+	struct sql_place place; /* advanced by the driver until the call fails */
+	char *message, *detail, *hint; /* of the current call's error, or NULL */
+	uint64_t line;
 	bool has_left_transaction; /* during the current call */
 	struct err why; /* why the call failed or the session ended */
 	bool is_connected, is_finished;
@@ -42,6 +44,20 @@ bool sql_session_begin(struct sql_session *s, const struct sql_call *call);
 
 /* Record an error, unless the call already has one. Only the first line of text is kept. */
 void sql_session_fail(struct sql_session *s, const char *state, unsigned number, const char *text);
+
+/* Like sql_session_fail, but with all parts of the error. */
+void sql_session_fail_with(struct sql_session *s, unsigned number,
+			   const struct sql_diagnostic *error);
+
+/* Pass a row or a warning to the observer, unless the call has failed. */
+void sql_session_pass_row(struct sql_session *s, const struct sql_column *columns, size_t count);
+void sql_session_pass_warning(struct sql_session *s, const struct sql_diagnostic *warning);
+
+/*
+ * Report the row count of the current command, or NULL, and advance to the next command unless the
+ * call has failed or the observer rejects the count.
+ */
+void sql_session_end_command(struct sql_session *s, const uint64_t *rows);
 
 /*
  * Finish the call and run on_answer, which may free the session. While is_starting is set, this is

@@ -163,8 +163,9 @@ stop_serve()
 }
 
 @test "tpc-coord: a string literal continued on the next line cannot hide a COMMIT" {
-	plan ledger "$pg_address" "update account set balance = 0; select E'a'
-		'\\''; commit; -- '" no exec:./voter 2
+	echo "update account set balance = 0; select E'a'
+		'\\''; commit; -- '" >work.sql
+	printf 'ledger %s < work.sql\nno exec:./voter\n\t2\n' "$pg_address" >plan
 	run_plan
 	assert_status 1
 	assert_stderr_has 'transaction control statements are not allowed: commit'
@@ -208,11 +209,11 @@ stop_serve()
 @test "tpc-coord: without standard_conforming_strings, a backslash cannot hide a COMMIT" {
 	local old="$pg_address options=-cstandard_conforming_strings=off"
 
-	plan ledger "$old" "update account set balance = 0; select 'it\\'s'; commit" \
+	plan ledger "$old" "update account set balance = 0; select 'it\\'s'; commit -- '" \
 		no exec:./voter 2
 	run_plan
 	assert_status 1
-	assert_stderr_has 'the work would end the transaction'
+	assert_stderr_has 'cannot insert multiple commands'
 	gives pg 'select balance from account' 1000
 	plan ledger "$pg_address" "update account set balance = length('C:\\' || '; commit')"
 	run_plan
@@ -221,13 +222,14 @@ stop_serve()
 }
 
 # In SJIS, the second byte of this character equals a backslash.
-@test "tpc-coord: work that has committed on its own is not reported as aborted" {
+@test "tpc-coord: a client encoding cannot hide a COMMIT" {
 	for rest in '' '; begin' '; select 1/0'; do
 		plan ledger "$pg_address client_encoding=SJIS" \
 			"update account set balance = 0; select E'"$'\x95\x5c'"'; commit$rest -- '"
 		run_plan
-		assert_status 123
-		assert_stderr_has 'ledger'
+		assert_status 1
+		assert_stderr_has 'cannot insert multiple commands'
+		gives pg 'select balance from account' 1000
 	done
 }
 

@@ -14,21 +14,21 @@
  */
 #include "coordinator/participant/sql/database.h"
 
-#include <errno.h>
 #include <string.h>
 
 #include "base/assert.h"
 #include "base/mem.h"
 #include "collections/tree.h"
+#include "coordinator/participant/sql/database_work.h"
 #include "coordinator/participant/sql/sql_pool.h"
 
 #include "base/banned.h"
 
 enum {
-	TEXT_BYTES = 16 << 20,
+	TEXT_BYTES = 1 << 20,
 	FENCE_PAUSE_MS = 10,
 	SERVER_BYTES = 256,
-	VALUE_BYTES = 64 /* the evidence for a branch, or its outcome */
+	VALUE_BYTES = DATABASE_WORK_VALUE_BYTES /* the evidence for a branch, or its outcome */
 };
 
 enum database_step {
@@ -61,6 +61,7 @@ struct database_task {
 	const struct participant_list *list;
 	struct database_branch *branch; /* NULL for a list */
 	struct sql_pooled *session;
+	struct database_work work;
 	struct sql_pool_wait wait;
 	bool is_waiting; /* waiting for a session */
 	bool is_own; /* the branch began in this session */
@@ -127,6 +128,7 @@ static void free_task(struct database_task *t)
 		at = &(*at)->next;
 	*at = t->next;
 	loop_timer_free(t->timer);
+	database_work_release(&t->work);
 	mem_free(t);
 }
 
@@ -270,6 +272,12 @@ static bool has_changes(const struct database_task *t)
 	return t->db->dialect->changes == NULL || t->branch->changes[0] != '\0';
 }
 
+/* Return whether the step runs the user's SQL, which includes deferred triggers. */
+static bool is_voting(const struct database_task *t)
+{
+	return t->step == STEP_WORK || t->step == STEP_PREPARE || t->step == STEP_COMMIT_ALONE;
+}
+
 static const char *template_of(const struct database_task *t)
 {
 	const struct dialect *d = t->db->dialect;
@@ -301,50 +309,28 @@ static const char *template_of(const struct database_task *t)
 	return NULL;
 }
 
-/* Build the SQL for the current step. If the work is invalid, finish the task and return false. */
-static bool write_text(struct database_task *t, struct buf *text)
-{
-	const struct dialect *d = t->db->dialect;
-	struct dialect_values values = { NULL, NULL };
-	const char *template = template_of(t);
-	int r;
-
-	if (t->branch != NULL)
-		values = (struct dialect_values){ t->call->id, t->branch->changes };
-	if (template != NULL)
-		dialect_write(d, template, &values, text);
-	if (t->step != STEP_WORK)
-		return true;
-	r = dialect_write_work(d, t->call->work, text, &t->why);
-	if (r == 0 && d->changes != NULL) {
-		bool may_notify = sql_text_has_word(t->call->work, "notify") ||
-				  sql_text_has_word(t->call->work, "pg_notify");
-
-		buf_addf(text, ";%s", may_notify ? d->changes_if_notified : d->changes);
-		/* If this query were cut off, the work would appear to be read-only. */
-		if (buf_error(text) < 0)
-			r = err_set(&t->why, -EMSGSIZE, "the work is too long");
-	}
-	if (r < 0) {
-		finish_task(t, TXN_REFUSED);
-		return false;
-	}
-	t->branch->has_begun = true;
-	return true;
-}
-
 static void send_step(struct database_task *t, enum database_step step)
 {
 	struct sql_call call = { .on_row = on_row, .on_answer = on_step_answer, .arg = t };
+	struct dialect_values values = { NULL, NULL };
 	struct buf text = BUF_INIT(TEXT_BYTES);
 
 	assert(t->session != NULL);
 	t->step = step;
 	t->has_row = t->is_listed = false;
 	t->value[0] = '\0';
-	if (write_text(t, &text)) {
-		call.text = text.data;
-		t->session->is_used = t->session->is_used || step == STEP_WORK;
+	if (t->branch != NULL)
+		values = (struct dialect_values){ t->call->id, t->branch->changes };
+	if (template_of(t) != NULL)
+		dialect_write(t->db->dialect, template_of(t), &values, &text);
+	call.text = text.data;
+	if (is_voting(t))
+		database_work_observe(&t->work, &call);
+	if (step == STEP_WORK && database_work_build(&t->work, &call, &t->why) < 0) {
+		finish_task(t, TXN_REFUSED);
+	} else {
+		if (step == STEP_WORK)
+			t->branch->has_begun = t->session->is_used = true;
 		t->db->dialect->driver->run(t->session->sql, &call);
 	}
 	buf_release(&text);
@@ -426,6 +412,11 @@ static bool is_state(const struct sql_answer *a, const char *state)
 	return a->outcome == SQL_REFUSED && state[0] != '\0' && strcmp(a->state, state) == 0;
 }
 
+static bool is_foreign(const struct database_task *t, const struct sql_answer *a)
+{
+	return t->step == STEP_PREPARE && !has_changes(t) && is_state(a, t->db->dialect->foreign);
+}
+
 static void end_work(struct database_task *t, const struct sql_answer *a)
 {
 	struct database_branch *b = t->branch;
@@ -440,7 +431,7 @@ static void end_work(struct database_task *t, const struct sql_answer *a)
 		refuse(t, a->text);
 		return;
 	}
-	memcpy(b->changes, t->value, sizeof(b->changes));
+	memcpy(b->changes, t->work.changes, sizeof(b->changes));
 	set_reason(t, b->changes);
 	finish_task(t, has_changes(t) ? TXN_DONE : TXN_READ_ONLY);
 }
@@ -448,13 +439,13 @@ static void end_work(struct database_task *t, const struct sql_answer *a)
 static void end_prepare(struct database_task *t, const struct sql_answer *a)
 {
 	if (a->outcome != SQL_DONE && !has_changes(t)) {
-		refuse(t, is_state(a, t->db->dialect->foreign)
+		refuse(t, is_foreign(t, a)
 				  ? "cannot change a foreign table; add its server to the plan "
 				    "instead"
 				  : a->text);
 		return;
 	}
-	if (a->outcome != SQL_DONE && a->done < t->db->dialect->prepare_steps) {
+	if (a->outcome != SQL_DONE && a->place.done < t->db->dialect->prepare_steps) {
 		refuse(t, a->text);
 		return;
 	}
@@ -597,6 +588,8 @@ static void on_step_answer(void *arg, const struct sql_answer *a)
 		finish_task(t, TXN_UNKNOWN); /* so that a rollback follows, which reports it */
 		return;
 	}
+	if (a->outcome == SQL_REFUSED && is_voting(t) && !is_foreign(t, a))
+		set_reason(t, database_work_report_failure(&t->work, a));
 	if (a->outcome == SQL_LOST || a->outcome == SQL_UNREACHABLE) {
 		on_session_lost(t, a);
 		return;
@@ -732,6 +725,7 @@ void database_call(void *participant, const struct participant_call *call)
 	}
 	t = add_task(db, call->deadline_ms);
 	t->call = call;
+	t->work = (struct database_work){ .dialect = db->dialect, .call = call };
 	t->branch = b;
 	/* The evidence may come from a shared store, and becomes part of a statement. */
 	if (b->changes[0] == '\0' &&

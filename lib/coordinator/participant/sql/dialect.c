@@ -4,7 +4,6 @@
  */
 #include "coordinator/participant/sql/dialect.h"
 
-#include <errno.h>
 #include <string.h>
 
 #include "codec/hash/xxh.h"
@@ -15,15 +14,6 @@
 enum {
 	HASH_DIGITS = 16
 };
-
-/*
- * This guard precedes work that would end the transaction only if standard_conforming_strings is
- * off. The server parses a message as a whole, so a SET within the same work has no effect on that.
- */
-static const char refuse_escapes[] =
-	"DO $$BEGIN IF current_setting('standard_conforming_strings') = 'off' THEN RAISE "
-	"'the work would end the transaction, since standard_conforming_strings is off'; "
-	"END IF; END$$";
 
 static void write_quoted(struct span text, struct buf *out)
 {
@@ -73,66 +63,4 @@ void dialect_write(const struct dialect *d, const char *template,
 		else
 			buf_add_char(out, *template);
 	}
-}
-
-static void write_statements(struct span text, struct buf *out)
-{
-	buf_add_str(out, out->size > 0 ? ";" : "");
-	buf_add(out, text);
-}
-
-/*
- * Omit empty statements, which MariaDB rejects. The end of a string that contains a backslash
- * depends on sql_mode, so the text is copied unchanged from that statement on.
- */
-static void write_mariadb(struct span work, struct buf *out)
-{
-	const char *end = work.data + work.len;
-	struct span statement;
-
-	while (sql_text_next_statement(&work, SQL_TEXT_MARIADB, &statement)) {
-		if (span_find(statement, '\\') < statement.len) {
-			write_statements(span_of(statement.data, (size_t)(end - statement.data)),
-					 out);
-			return;
-		}
-		write_statements(statement, out);
-	}
-}
-
-/* Return the first statement that would end the transaction, or an empty span. */
-static struct span find_ending(struct span work, enum sql_text_kind kind)
-{
-	struct span statement;
-
-	while (sql_text_next_statement(&work, kind, &statement))
-		if (sql_text_ends_transaction(statement))
-			return span_trim(statement);
-	return SPAN_LITERAL("");
-}
-
-static int write_postgres(struct span work, struct buf *out, struct err *err)
-{
-	struct span ending = find_ending(work, SQL_TEXT_POSTGRES);
-
-	if (ending.len > 0)
-		return err_set(err, -EINVAL, "transaction control statements are not allowed: %.*s",
-			       (int)ending.len, ending.data);
-	if (span_find(work, '\\') < work.len &&
-	    find_ending(work, SQL_TEXT_POSTGRES_ESCAPES).len > 0)
-		write_statements(span_str(refuse_escapes), out);
-	write_statements(work, out);
-	return 0;
-}
-
-int dialect_write_work(const struct dialect *d, struct span work, struct buf *out, struct err *err)
-{
-	if (d->kind == SQL_TEXT_MARIADB)
-		write_mariadb(work, out);
-	else if (write_postgres(work, out, err) < 0)
-		return -EINVAL;
-	if (out->size == 0 && d->kind == SQL_TEXT_MARIADB)
-		buf_add_str(out, "DO 0"); /* MariaDB rejects an empty query */
-	buf_add_char(out, '\n'); /* terminates a trailing comment */
-	return buf_error(out) < 0 ? err_set(err, -EMSGSIZE, "the work is too long") : 0;
 }

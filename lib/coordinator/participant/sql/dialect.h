@@ -67,6 +67,9 @@ struct dialect {
 	const char *missing, *empty;
 	const char *foreign; /* SQLSTATE of end_read_only: a foreign table was changed */
 	const char *taken; /* SQLSTATE of begin: another branch already has this ID */
+
+	/* Return whether an error is a serialization failure, a deadlock or a lock timeout. */
+	bool (*is_retryable)(const struct sql_answer *a);
 };
 
 struct dialect_values {
@@ -76,13 +79,5 @@ struct dialect_values {
 /* Expand a template and append the result to `out`. */
 void dialect_write(const struct dialect *d, const char *template,
 		   const struct dialect_values *values, struct buf *out);
-
-/*
- * Append the work of a branch to `out`, preceded by ';' if `out` is not empty. Return 0, -EINVAL if
- * a PostgreSQL statement would begin or end a transaction (MariaDB rejects these itself), or
- * -EMSGSIZE if the work is too long.
- */
-int dialect_write_work(const struct dialect *d, struct span work, struct buf *out, struct err *err)
-	__attribute__((warn_unused_result));
 
 #endif

@@ -19,6 +19,21 @@ enum {
 
 #define SERVER "SELECT CONCAT_WS(' ', @@hostname, @@port, @@datadir);"
 
+static bool is_retryable(const struct sql_answer *a)
+{
+	switch (a->number) {
+	case 1020: /* ER_CHECKREAD, a conflict under snapshot isolation */
+	case 1205: /* ER_LOCK_WAIT_TIMEOUT */
+	case 1213: /* ER_LOCK_DEADLOCK */
+	case 1613: /* ER_XA_RBTIMEOUT */
+	case 1614: /* ER_XA_RBDEADLOCK */
+	case 3572: /* MySQL's ER_LOCK_NOWAIT */
+		return true;
+	default:
+		return false;
+	}
+}
+
 static const struct dialect mariadb = {
 	.driver = &sql_mariadb,
 	.kind = SQL_TEXT_MARIADB,
@@ -41,7 +56,9 @@ static const struct dialect mariadb = {
 	.list_column = 3,
 	.missing = "XAE04",
 	.empty = "XA100",
+	.foreign = "",
 	.taken = "XAE08",
+	.is_retryable = is_retryable,
 };
 
 static void *create(const struct participant_host *host, const char *address, struct err *err)

@@ -17,6 +17,8 @@
  */
 #include "coordinator/participant/sql/database.h"
 
+#include <string.h>
+
 #include "base/banned.h"
 
 #define SERVER \
@@ -59,6 +61,13 @@
  */
 #define RESET_ROLE "SET CONSTRAINTS ALL IMMEDIATE; SET SESSION AUTHORIZATION DEFAULT; RESET ROLE; "
 
+/* These are serialization_failure, deadlock_detected and lock_not_available. */
+static bool is_retryable(const struct sql_answer *a)
+{
+	return strcmp(a->state, "40001") == 0 || strcmp(a->state, "40P01") == 0 ||
+	       strcmp(a->state, "55P03") == 0;
+}
+
 static const struct dialect postgres = {
 	.driver = &sql_postgres,
 	.kind = SQL_TEXT_POSTGRES,
@@ -92,6 +101,7 @@ static const struct dialect postgres = {
 	.missing = "42704",
 	.empty = "",
 	.taken = "", /* a duplicate ID is reported by prepare, which rolls back */
+	.is_retryable = is_retryable,
 };
 
 static void *create(const struct participant_host *host, const char *address, struct err *err)

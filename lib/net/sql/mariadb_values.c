@@ -1,0 +1,234 @@
+/*
+ * MariaDB does not infer the type of a parameter, so the client must choose one:
+ *
+ * - Text is a string, even if it consists of digits. The server compares a string with an integer
+ *   or decimal column exactly, whereas the number 7 would match both the texts '7' and '007'.
+ * - A number that is an operand is an integer or a decimal, because arithmetic with a string uses
+ *   floating point.
+ * - Bytes that are not UTF-8 are a BLOB.
+ *
+ * The server converts '1 OR x' to 1 and 'abc' to 0 with only a warning, unless the statement
+ * changes data in strict mode. These warnings are therefore treated as errors.
+ */
+#include "net/sql/mariadb_values.h"
+
+#include <string.h>
+
+#include "base/mem.h"
+#include "base/num.h"
+#include "base/utf8.h"
+#include "codec/sql_text.h"
+
+#include "base/banned.h"
+
+enum {
+	DECIMAL_DIGITS = 65,
+	DECIMAL_SCALE = 30,
+	CELL_BYTES = 384 /* holds any number or time as text */
+};
+
+/* --- Parameters. */
+
+static size_t count_digits(struct span s)
+{
+	size_t count = 0;
+
+	while (count < s.len && s.data[count] >= '0' && s.data[count] <= '9')
+		count++;
+	return count;
+}
+
+/* Return whether the text, which has no sign, is a number that DECIMAL can hold. */
+static bool is_decimal(struct span text)
+{
+	size_t whole = count_digits(text), scale = 0, size = whole;
+
+	if (whole < text.len && text.data[whole] == '.') {
+		scale = count_digits(span_from(text, whole + 1));
+		size += 1 + scale;
+	}
+	return size == text.len && whole + scale > 0 && whole + scale <= DECIMAL_DIGITS &&
+	       scale <= DECIMAL_SCALE;
+}
+
+static void bind_value(MYSQL_BIND *bind, const struct sql_value *value, struct arena *arena)
+{
+	struct span bytes = value->bytes.len > 0 ? value->bytes : SPAN_LITERAL("");
+	bool is_negative = span_starts(bytes, SPAN_LITERAL("-"));
+	struct span digits = span_from(bytes, is_negative || span_starts(bytes, SPAN_LITERAL("+")));
+	uint64_t magnitude;
+
+	bind->buffer = (void *)(uintptr_t)bytes.data;
+	bind->buffer_length = bytes.len;
+	if (!value->is_operand || !is_decimal(digits)) {
+		bind->buffer_type = utf8_is_valid(bytes) ? MYSQL_TYPE_STRING : MYSQL_TYPE_BLOB;
+	} else if (num_parse(digits, 0, INT64_MAX, &magnitude) == 0) {
+		int64_t *integer = arena_alloc(arena, 1, sizeof(*integer));
+
+		*integer = is_negative ? -(int64_t)magnitude : (int64_t)magnitude;
+		bind->buffer = integer;
+		bind->buffer_type = MYSQL_TYPE_LONGLONG;
+	} else {
+		bind->buffer_type = MYSQL_TYPE_NEWDECIMAL;
+	}
+}
+
+bool mariadb_values_bind(struct mariadb_values *v, MYSQL_STMT *statement, struct sql_session *s)
+{
+	const struct sql_command *c = &s->call.commands[s->place.command];
+	MYSQL_BIND *binds;
+
+	if (my->mysql_stmt_param_count(statement) != c->value_count) {
+		sql_session_fail(s, "07001", 0,
+				 "the statement has a '?' outside quotes, or a parameter that the "
+				 "server takes for part of a string or comment");
+		return false;
+	}
+	arena_reset(&v->arena);
+	binds = arena_zalloc(&v->arena, c->value_count, sizeof(*binds));
+	for (size_t i = 0; i < c->value_count; i++)
+		bind_value(&binds[i], &c->values[i], &v->arena);
+	if (my->mysql_stmt_bind_param(statement, binds) == 0)
+		return true;
+	sql_session_fail(s, "", 0, my->mysql_stmt_error(statement));
+	return false;
+}
+
+void mariadb_values_release(struct mariadb_values *v)
+{
+	arena_release(&v->arena);
+}
+
+/* --- Rows. */
+
+struct cell {
+	char text[CELL_BYTES];
+	unsigned long size;
+	my_bool is_null;
+};
+
+struct row {
+	size_t count;
+	struct cell *cells;
+	struct sql_column *columns;
+};
+
+/* Pass the row that was just fetched. Values that exceed their cells are fetched again. */
+static bool pass_row(MYSQL_STMT *statement, struct sql_session *s, const struct row *row)
+{
+	struct arena arena = ARENA_INIT;
+	bool is_complete = true;
+
+	for (size_t i = 0; i < row->count && is_complete; i++) {
+		struct cell *cell = &row->cells[i];
+		size_t size = cell->is_null ? 0 : cell->size;
+		MYSQL_BIND whole = { .buffer_type = MYSQL_TYPE_STRING, .buffer = cell->text };
+
+		if (size > sizeof(cell->text)) {
+			whole.buffer = arena_alloc(&arena, size, 1);
+			whole.buffer_length = size;
+			whole.length = &cell->size;
+			is_complete =
+				my->mysql_stmt_fetch_column(statement, &whole, (unsigned)i, 0) == 0;
+		}
+		row->columns[i].value = span_of(whole.buffer, size);
+		row->columns[i].is_null = cell->is_null;
+	}
+	if (is_complete)
+		sql_session_pass_row(s, row->columns, row->count);
+	arena_release(&arena);
+	return is_complete;
+}
+
+bool mariadb_values_pass_rows(MYSQL_STMT *statement, struct sql_session *s, uint64_t *count_out)
+{
+	MYSQL_RES *metadata = my->mysql_stmt_result_metadata(statement);
+	struct arena arena = ARENA_INIT;
+	struct row row;
+	MYSQL_BIND *binds;
+	int r;
+
+	if (metadata == NULL)
+		return false;
+	row.count = my->mysql_num_fields(metadata);
+	row.cells = arena_zalloc(&arena, row.count, sizeof(*row.cells));
+	row.columns = arena_zalloc(&arena, row.count, sizeof(*row.columns));
+	binds = arena_zalloc(&arena, row.count, sizeof(*binds));
+	for (size_t i = 0; i < row.count; i++) {
+		row.columns[i].name = span_str(my->mysql_fetch_fields(metadata)[i].name);
+		binds[i] = (MYSQL_BIND){ .buffer_type = MYSQL_TYPE_STRING,
+					 .buffer = row.cells[i].text,
+					 .buffer_length = sizeof(row.cells[i].text),
+					 .length = &row.cells[i].size,
+					 .is_null = &row.cells[i].is_null };
+	}
+	*count_out = 0;
+	r = my->mysql_stmt_bind_result(statement, binds);
+	while (r == 0) {
+		r = my->mysql_stmt_fetch(statement);
+		if (r == 0 || r == MYSQL_DATA_TRUNCATED) {
+			r = pass_row(statement, s, &row) ? 0 : 1;
+			++*count_out;
+		}
+	}
+	my->mysql_free_result(metadata);
+	arena_release(&arena);
+	return r == MYSQL_NO_DATA;
+}
+
+/* --- Warnings and row counts. */
+
+/* Return the SQLSTATE for a warning which says that a value was altered, or else NULL. */
+static const char *state_of_alteration(uint64_t number)
+{
+	switch (number) {
+	case 1264: /* ER_WARN_DATA_OUT_OF_RANGE */
+	case 1916: /* ER_DATA_OVERFLOW */
+		return "22003";
+	case 1265: /* WARN_DATA_TRUNCATED */
+	case 1406: /* ER_DATA_TOO_LONG */
+		return "22001";
+	case 1292: /* ER_TRUNCATED_WRONG_VALUE */
+	case 1300: /* ER_INVALID_CHARACTER_STRING */
+	case 1366: /* ER_TRUNCATED_WRONG_VALUE_FOR_FIELD */
+	case 1918: /* ER_BAD_DATA */
+	case 1977: /* ER_CANNOT_CONVERT_CHARACTER */
+		return "22007";
+	default:
+		return NULL;
+	}
+}
+
+void mariadb_values_use_warning(struct sql_session *s, MYSQL_ROW row, size_t count)
+{
+	struct sql_diagnostic warning = { .state = "", .detail = "", .hint = "" };
+	uint64_t number;
+
+	/* The columns are the level, the number and the message. */
+	if (count < 3 || row[1] == NULL || row[2] == NULL ||
+	    num_parse(span_str(row[1]), 0, UINT16_MAX, &number) < 0)
+		return;
+	warning.message = row[2];
+	if (s->call.commands[s->place.command].value_count == 0 ||
+	    state_of_alteration(number) == NULL) {
+		sql_session_pass_warning(s, &warning);
+		return;
+	}
+	warning.state = state_of_alteration(number);
+	warning.detail = "A statement with parameters fails if the server alters a value.";
+	sql_session_fail_with(s, (unsigned)number, &warning);
+}
+
+bool mariadb_values_is_counted(struct span statement)
+{
+	static const char *const verbs[] = { "insert", "update", "delete", "replace",
+					     "load",   "select", "with" };
+	struct sql_token first;
+
+	if (!sql_text_next_token(&statement, SQL_TEXT_MARIADB, &first))
+		return false;
+	for (size_t i = 0; i < sizeof(verbs) / sizeof(verbs[0]); i++)
+		if (sql_text_is_keyword(first.text, verbs[i]))
+			return true;
+	return false;
+}
