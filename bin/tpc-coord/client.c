@@ -26,11 +26,13 @@
 
 struct client_config {
 	uint64_t timeout_ms, lock_timeout_ms;
+	uint64_t jobs;
 	const char *gid, *log;
 	int is_json;
 };
 
 static struct client_config config = { .timeout_ms = 30000,
+				       .jobs = TXN_PLAN_JOBS,
 				       .lock_timeout_ms = LOCK_TIMEOUT_DEFAULT_MS };
 
 /* clang-format off */
@@ -42,6 +44,7 @@ static const struct opt begin_options[] = {
 	{ .name = "gid", .kind = OPT_TEXT, .argument = "GID",
 	  .offset = offsetof(struct client_config, gid),
 	  .help = "transaction name; must be unused (default: random)" },
+	JOBS_OPTION(client_config),
 	LOG_OPTION(client_config),
 	{ .name = NULL },
 };
@@ -153,12 +156,13 @@ static enum exit_code write_plan(struct txn_plan *plan, struct arena *arena, str
 	return EXIT_MALFORMED;
 }
 
-static enum exit_code read_plan(const char *path, struct buf *out)
+static enum exit_code read_plan(const char *path, uint32_t jobs, struct buf *out)
 {
 	struct arena arena = ARENA_INIT;
 	struct txn_plan plan;
 	enum exit_code code = plan_file_load(path, &arena, &plan);
 
+	plan.jobs = jobs;
 	if (code == EXIT_YES)
 		code = write_plan(&plan, &arena, out);
 	arena_release(&arena);
@@ -178,7 +182,7 @@ static enum exit_code begin(const void *given, struct opt_operands operands, str
 
 	request.gid = span_str(gid);
 	if (code == EXIT_YES)
-		code = read_plan(operands.items[0], &plan);
+		code = read_plan(operands.items[0], (uint32_t)c->jobs, &plan);
 	request.text = buf_span(&plan);
 	if (code == EXIT_YES)
 		code = run_step(c, &request);

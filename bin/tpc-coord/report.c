@@ -4,6 +4,7 @@
  */
 #include "report.h"
 
+#include <string.h>
 #include <unistd.h>
 
 #include "base/assert.h"
@@ -48,6 +49,8 @@ void report_reason(struct span gid, const struct txn_reply *r)
 		diagnostics_format(&r->failure, &text);
 	else
 		buf_add(&text, r->why);
+	if (r->is_late && text.size > 0 && strstr(text.data, "; hint: ") == NULL)
+		buf_add_str(&text, "; hint: allow more time with --timeout (default: 30s)");
 	log_error("%.*s: %s%s%s", (int)gid.len, gid.data, transaction_outcome_names[outcome_in(r)],
 		  text.size > 0 ? ": " : " earlier", text.size > 0 ? text.data : "");
 	buf_release(&text);

@@ -24,6 +24,7 @@ enum {
 
 struct run_config {
 	uint64_t timeout_ms, lock_timeout_ms, retain_ms;
+	uint64_t jobs;
 	const char *gid, *log, *store;
 	struct tls_options tls;
 	struct parameters_options parameters;
@@ -32,6 +33,7 @@ struct run_config {
 };
 
 static struct run_config config = { .timeout_ms = 30000,
+				    .jobs = TXN_PLAN_JOBS,
 				    .lock_timeout_ms = LOCK_TIMEOUT_DEFAULT_MS,
 				    .retain_ms = TXN_RETAIN_MS };
 
@@ -45,6 +47,7 @@ static const struct opt options[] = {
 	  .offset = offsetof(struct run_config, gid),
 	  .help = "transaction name; makes the call idempotent (default: random)" },
 	PARAMETERS_OPTIONS(run_config),
+	JOBS_OPTION(run_config),
 	LOG_OPTION(run_config),
 	STORE_OPTION(run_config, false),
 	PASS_CREDENTIALS_OPTION(run_config, false),
@@ -122,6 +125,7 @@ static enum exit_code load_plan(struct run_context *ctx, const char *path)
 
 	if (code != EXIT_YES)
 		return code;
+	ctx->plan.jobs = (uint32_t)ctx->config->jobs;
 	plan_file_warn_unused(&ctx->plan, ctx->parameters);
 	ctx->plan_hash = hash_plan(&ctx->plan, ctx->parameters);
 	return EXIT_YES;

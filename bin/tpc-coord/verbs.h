@@ -41,6 +41,11 @@ enum {
 	  .offset = offsetof(struct config, lock_timeout_ms), \
 	  .help = "abort after waiting this long for a database lock; 0: no limit (default: 5s)" }
 
+#define JOBS_OPTION(config) \
+	{ .name = "jobs", .kind = OPT_NUMBER, .argument = "N", .min = 1, .max = TXN_BRANCHES_MAX, \
+	  .offset = offsetof(struct config, jobs), \
+	  .help = "how many members of a list work at a time (default: 64)" }
+
 #define RETAIN_OPTION(config) \
 	{ .name = "retain", .kind = OPT_DURATION, .argument = "TIME", .min = 1000, \
 	  .max = TXN_RETAIN_MS_MAX, .offset = offsetof(struct config, retain_ms), \

@@ -3,6 +3,7 @@
  */
 #include "wait.h"
 
+#include <inttypes.h>
 #include <signal.h>
 #include <unistd.h>
 
@@ -13,7 +14,9 @@
 
 enum {
 	FINISH_MS = 2000, /* time allowed for rollbacks, even after the deadline */
-	PROGRESS_MS = 1000
+	PROGRESS_DELAY_MS = 1000,
+	PROGRESS_MS = 250,
+	COUNTED_MIN = 5 /* with this many participants, their names no longer fit in a line */
 };
 
 /* An undecided transaction is being aborted at this point, so allow time for its rollbacks. */
@@ -53,14 +56,33 @@ static void on_signal(void *arg)
 		loop_timer_set(w->end, loop_now_ms(w->loop)); /* leave the rest to recovery */
 }
 
+static void add_counts(const struct txn *txn, struct buf *text)
+{
+	struct txn_progress p = txn_count_progress(txn);
+
+	if (txn->state < TXN_COMMITTING)
+		buf_addf(text, "%" PRIu32 "/%" PRIu32 " worked, %" PRIu32 " prepared; ", p.worked,
+			 txn->count, p.voted);
+	else
+		buf_addf(text, "%" PRIu32 "/%" PRIu32 " %s; ", p.finished, txn->count,
+			 txn->is_committed ? "committed" : "rolled back");
+}
+
 static void show_progress(void *arg)
 {
 	const struct wait_context *w = arg;
-	struct buf busy = BUF_INIT(LIMIT_ERR_BYTES);
+	const struct txn *txn = transaction_protocol(w->transaction);
+	struct buf counts = BUF_INIT(LIMIT_ERR_BYTES), busy = BUF_INIT(LIMIT_ERR_BYTES);
 
+	if (txn == NULL)
+		buf_add_str(&busy, "connections");
+	else if (txn->count >= COUNTED_MIN)
+		add_counts(txn, &counts);
 	transaction_list_busy(w->transaction, &busy);
 	if (busy.size > 0)
-		log_progress("%s: waiting for %s", transaction_gid(w->transaction), busy.data);
+		log_progress("%s: %swaiting for %s", transaction_gid(w->transaction),
+			     counts.size > 0 ? counts.data : "", busy.data);
+	buf_release(&counts);
 	buf_release(&busy);
 	loop_timer_set(w->progress, loop_now_ms(w->loop) + PROGRESS_MS);
 }
@@ -73,7 +95,7 @@ void wait_for_transaction(struct wait_context *w)
 	w->progress = loop_timer_new(w->loop, show_progress, w);
 	loop_timer_set(w->end, now_ms + w->timeout_ms);
 	if (isatty(STDERR_FILENO))
-		loop_timer_set(w->progress, now_ms + PROGRESS_MS);
+		loop_timer_set(w->progress, now_ms + PROGRESS_DELAY_MS);
 	loop_signal(w->loop, SIGINT, on_signal, w);
 	loop_signal(w->loop, SIGTERM, on_signal, w);
 	loop_signal(w->loop, SIGHUP, on_signal, w);

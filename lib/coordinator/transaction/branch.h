@@ -50,6 +50,7 @@ struct branch {
 	struct buf work; /* may be appended to while the branch is not busy */
 	bool is_verbatim; /* see struct participant_call */
 	struct txn_parameters parameters; /* borrowed until the next call has been answered */
+	bool joins_previous; /* see txn_join */
 	bool is_new; /* the participant is not in the log yet */
 	/* private */
 	char *server, *evidence; /* as in participant.h; NULL if unknown */

@@ -33,7 +33,7 @@ struct transaction {
 	struct coordinator coordinator;
 	struct transaction_options options;
 	struct txn txn; /* valid once has_begun is set */
-	uint32_t count;
+	uint32_t count, jobs;
 	char *gid;
 	uint64_t number, epoch, begun_ms, retain_ms, takeover_ms; /* see struct txn_description */
 	uint64_t deadline_ms;
@@ -569,9 +569,12 @@ static void begin(struct transaction *t)
 	/* cppcheck-suppress uninitvar */
 	txn_init(&t->txn, capabilities, t->count, t->options.is_named);
 	t->has_begun = true;
-	for (uint32_t i = 0; i < t->count; i++)
+	for (uint32_t i = 0; i < t->count; i++) {
+		if (t->branches[i].joins_previous)
+			txn_join(&t->txn, i, t->jobs);
 		if (t->branches[i].work.size > 0 || !t->options.is_interactive)
 			(void)txn_work(&t->txn, i); /* cannot fail while the transaction is open */
+	}
 	if (t->wants_abort)
 		(void)txn_abort(&t->txn); /* likewise */
 	else if (t->wants_commit)
@@ -646,6 +649,7 @@ struct transaction *transaction_new(const struct coordinator *c, const struct tx
 		return NULL;
 	t = new_transaction(c, options, plan->count);
 	t->store = store;
+	t->jobs = plan->jobs;
 	t->epoch = decision_log_epoch(c->log);
 	t->number = decision_log_number(c->log);
 	t->begun_ms = clock_wall_ms();
@@ -655,6 +659,7 @@ struct transaction *transaction_new(const struct coordinator *c, const struct tx
 	for (uint32_t i = 0; i < plan->count; i++) {
 		(void)add_branch(t, plan->parts[i].name, participants[i]);
 		buf_add(&t->branches[i].work, plan->parts[i].work);
+		t->branches[i].joins_previous = plan->parts[i].joins_previous;
 		t->branches[i].is_verbatim = plan->parts[i].work_file != NULL;
 		t->branches[i].parameters = options->parameters;
 	}
@@ -933,6 +938,11 @@ static void add_name(const struct transaction *t, uint32_t i, struct buf *names)
 	if (names->size > 0)
 		buf_add_char(names, ',');
 	buf_add_str(names, t->branches[i].name);
+}
+
+const struct txn *transaction_protocol(const struct transaction *t)
+{
+	return t->has_begun ? &t->txn : NULL;
 }
 
 void transaction_list_busy(const struct transaction *t, struct buf *text)

@@ -166,6 +166,9 @@ const char *transaction_abort_reason(const struct transaction *t);
 /* Return the details of the failure that caused the abort, if any. The texts belong to t. */
 struct txn_failure transaction_failure(const struct transaction *t);
 
+/* Return the state machine, or NULL while the participants or the store are first contacted. */
+const struct txn *transaction_protocol(const struct transaction *t);
+
 /* Append the calls that are in progress, as in "ledger prepare, shop work". */
 void transaction_list_busy(const struct transaction *t, struct buf *text);
 

@@ -201,6 +201,7 @@ int txn_plan_read(struct txn_plan *p, struct span text, struct arena *arena, str
 	if (has_nul(text))
 		return err_set(err, -EBADMSG, "the plan contains a NUL byte");
 	p->count = 0;
+	p->jobs = TXN_PLAN_JOBS;
 	p->path = "-";
 	r.work = r.end = r.filled_end = arena_alloc(arena, text.len + 1, 1);
 	r.lines = arena_alloc(arena, count_lines(text), sizeof(r.lines[0]));

@@ -26,7 +26,8 @@
 enum {
 	TXN_PLAN_BYTES =
 		16 << 20, /* maximum size of a plan together with the files that it names */
-	TXN_PLAN_ADDRESS_BYTES = 4096 /* maximum length of an address or a file name */
+	TXN_PLAN_ADDRESS_BYTES = 4096, /* maximum length of an address or a file name */
+	TXN_PLAN_JOBS = 64 /* the default for txn_plan.jobs */
 };
 
 /* The origin of a line of inline work. */
@@ -50,6 +51,7 @@ struct txn_plan_participant {
 struct txn_plan {
 	struct txn_plan_participant parts[TXN_BRANCHES_MAX];
 	uint32_t count; /* at least 1 */
+	uint32_t jobs; /* how many members of one list may work at a time; at least 1 */
 	const char *path; /* the plan's file, for messages; txn_plan_read sets it to "-" */
 };
 

@@ -1,5 +1,5 @@
 /*
- * The encoding is the plan's path and the participant count. Each participant then has
+ * The encoding is the plan's path, jobs and the participant count. Each participant then has
  * joins_previous, its name and its address. The first member of an entry also has what all members
  * share: the line, the work file, the work and the line map.
  */
@@ -25,6 +25,7 @@ static void write_entry(struct wire_writer *w, const struct txn_plan_participant
 void txn_plan_wire_write(struct wire_writer *w, const struct txn_plan *p)
 {
 	wire_put_bytes(w, span_str(p->path));
+	wire_put_u32(w, p->jobs);
 	wire_put_u32(w, p->count);
 	for (uint32_t i = 0; i < p->count; i++) {
 		wire_put_bool(w, p->parts[i].joins_previous);
@@ -92,8 +93,9 @@ int txn_plan_wire_read(struct txn_plan *p, struct span bytes, struct arena *aren
 	struct wire w = wire_reader(bytes);
 
 	p->path = read_string(&w, arena);
+	p->jobs = wire_u32(&w);
 	p->count = wire_u32(&w);
-	if (p->count == 0 || p->count > TXN_BRANCHES_MAX)
+	if (p->jobs == 0 || p->count == 0 || p->count > TXN_BRANCHES_MAX)
 		wire_fail(&w);
 	for (uint32_t i = 0; wire_error(&w) == 0 && i < p->count; i++)
 		read_participant(&w, p, i, arena);

@@ -54,6 +54,15 @@ void txn_init(struct txn *t, const unsigned *capabilities, uint32_t count, bool 
 		t->branches[i].capabilities = capabilities[i];
 }
 
+void txn_join(struct txn *t, uint32_t branch, uint32_t jobs)
+{
+	assert(branch > 0);
+	assert(branch < t->count);
+	assert(jobs > 0);
+	t->branches[branch].joins_previous = true;
+	t->jobs = jobs;
+}
+
 void txn_restore_step(struct txn *t, uint32_t branch)
 {
 	assert(branch < t->count);
@@ -285,19 +294,40 @@ static bool needs_begin(const struct txn *t)
 	return false;
 }
 
+/* Return whether the group of this idle branch may start another call. */
+static bool has_room(const struct txn *t, uint32_t branch)
+{
+	uint32_t i = branch, busy_count = 0;
+
+	while (t->branches[i].joins_previous)
+		i--;
+	do
+		busy_count += t->branches[i].is_busy;
+	while (++i < t->count && t->branches[i].joins_previous);
+	return busy_count == 0 || busy_count < t->jobs;
+}
+
 /*
- * Send work to one branch at a time, in plan order. Work takes locks, and two transactions that
+ * Send work to one group at a time, in plan order. Work takes locks, and two transactions that
  * locked two databases in different orders would cause a deadlock that neither database can detect.
  */
 static bool next_work(struct txn *t, struct txn_effect *out)
 {
+	bool is_working = false;
+
 	for (uint32_t i = 0; i < t->count; i++) {
 		struct txn_branch *b = &t->branches[i];
 
-		if (b->is_busy && b->verb == TXN_WORK)
+		if (is_working && !b->joins_previous)
 			return false;
+		if (b->is_busy && b->verb == TXN_WORK) {
+			is_working = true;
+			continue;
+		}
 		if (!b->has_work)
 			continue;
+		if (!has_room(t, i))
+			return false;
 		b->has_work = false;
 		b->state = TXN_ACTIVE;
 		return call(t, i, TXN_WORK, out);
@@ -389,7 +419,7 @@ static bool next_vote(struct txn *t, struct txn_effect *out)
 		if (i == t->agent || compensates(b))
 			continue;
 		is_complete = false;
-		if (t->records[TXN_RECORD_BEGIN] == TXN_WRITTEN)
+		if (t->records[TXN_RECORD_BEGIN] == TXN_WRITTEN && has_room(t, i))
 			return call(t, i, TXN_PREPARE, out);
 	}
 	if (!is_complete)
@@ -503,6 +533,20 @@ bool txn_is_decided(const struct txn *t)
 	if (t->state == TXN_ABORTING)
 		return t->records[TXN_RECORD_ABORT] == TXN_WRITTEN;
 	return t->state == TXN_COMMITTING || t->state == TXN_ENDED;
+}
+
+struct txn_progress txn_count_progress(const struct txn *t)
+{
+	struct txn_progress p = { 0 };
+
+	for (uint32_t i = 0; i < t->count; i++) {
+		const struct txn_branch *b = &t->branches[i];
+
+		p.worked += b->state != TXN_IDLE && !(b->is_busy && b->verb == TXN_WORK);
+		p.voted += b->state == TXN_PREPARED || b->state >= TXN_OUT;
+		p.finished += b->state >= TXN_OUT;
+	}
+	return p;
 }
 
 bool txn_is_mixed(const struct txn *t)

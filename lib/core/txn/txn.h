@@ -97,6 +97,7 @@ struct txn_branch {
 	unsigned capabilities;
 	enum txn_branch_state state;
 	enum txn_answer answer; /* the latest answer */
+	bool joins_previous; /* see txn_join */
 	bool is_paused; /* answered TXN_UNKNOWN, and waits for txn_retry */
 	/* private */
 	bool has_work; /* has work that has not been sent yet */
@@ -121,6 +122,7 @@ struct txn {
 	enum txn_state state;
 	bool is_committed; /* valid in TXN_COMMITTING and TXN_ENDED */
 	uint32_t count;
+	uint32_t jobs; /* see txn_join */
 	uint32_t agent; /* index of the last agent, or TXN_NO_BRANCH */
 	struct txn_branch branches[TXN_BRANCHES_MAX];
 	/* private */
@@ -150,6 +152,12 @@ bool txn_can_combine(const unsigned *capabilities, uint32_t count);
  * may ask for the outcome later, so even an abort or a read-only commit must be durable.
  */
 void txn_init(struct txn *t, const unsigned *capabilities, uint32_t count, bool is_named);
+
+/*
+ * Put a branch in the group of the branch before it. Groups receive their work in order. Within a
+ * group, up to `jobs` (at least 1) calls to work or prepare run at a time. Call this before txn_work.
+ */
+void txn_join(struct txn *t, uint32_t branch, uint32_t jobs);
 
 /* Replay a TXN_RECORD_STEP after a crash. Call this between txn_init and txn_restore. */
 void txn_restore_step(struct txn *t, uint32_t branch);
@@ -209,6 +217,14 @@ bool txn_next(struct txn *t, struct txn_effect *out) __attribute__((warn_unused_
  * true after txn_abandon, even if no decision was made.
  */
 bool txn_is_decided(const struct txn *t);
+
+/* Numbers of branches, for display. Each includes the branches that have advanced further. */
+struct txn_progress {
+	uint32_t worked, voted, finished;
+};
+
+/* Count the branches that have done their work, have voted, and need no further call. */
+struct txn_progress txn_count_progress(const struct txn *t);
 
 /* Return whether a branch has, or may have, ended contrary to the decision. */
 bool txn_is_mixed(const struct txn *t);

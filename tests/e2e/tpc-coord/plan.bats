@@ -119,3 +119,37 @@ named()
 	run_tool tpc-coord run --log log -v used=1 -v quoted=2 plan
 	[[ $stderr != *"no participant uses"* ]]
 }
+
+@test "tpc-coord plan: members of a list run in parallel, at most --jobs at a time" {
+	# Each prepare waits for its partner, and records how many were running.
+	cat >pair <<-'END'
+		#!/bin/sh
+		[ "$2" != list ] || echo 'tpc-answer: unsupported'
+		[ "$2" = prepare ] || exit 0
+		touch "state/running.$1" "state/started.$1"
+		until [ -e "state/started.$(($1 ^ 1))" ]; do sleep 0.02; done
+		find state -name 'running.*' | wc -l >>counts
+		rm "state/running.$1"
+	END
+	chmod +x pair
+	seq 0 5 >list
+	echo 'h@list exec:./pair {}' >plan
+	named 0 --jobs 2 --timeout 100
+	[ "$(wc -l <counts)" = 6 ]
+	[ "$(sort -n counts | tail -1)" -le 2 ]
+}
+
+@test "tpc-coord plan: a terminal shows how many participants have prepared" {
+	cat >slow <<-'END'
+		#!/bin/sh
+		[ "$2" != list ] || echo 'tpc-answer: unsupported'
+		[ "$1$2" != 3prepare ] || until [ -e go ]; do sleep 0.02; done
+	END
+	chmod +x slow
+	seq 6 >list
+	echo 'h@list exec:./slow {}' >plan
+	script -qfec 'tpc-coord run --log log -t 100 --gid wide plan' shown </dev/null >/dev/null &
+	wait_until 60 grep -q 'wide: 6/6 worked, 5 prepared; waiting for h.3 prepare' shown
+	touch go
+	wait $!
+}

@@ -322,7 +322,7 @@ plan()
 	wait_until 10 is_aborted
 	run_tool tpc-coord commit --log log late
 	assert_status 124
-	[[ $stderr == *'late: aborted: the deadline has passed' ]] || fail "$stderr"
+	[[ $stderr == *'late: aborted: the deadline has passed'* ]] || fail "$stderr"
 	run_tool tpc-coord exec --log log late one x
 	assert_status 124
 	tpc-coord resolve --log log --reason hope late abort
@@ -353,7 +353,7 @@ plan()
 	plan one exec:./hook x hung exec:./odd y
 	run_tool tpc-coord run --log log -t 0.3 plan
 	assert_status 124
-	[[ $stderr == *'aborted: the deadline has passed' ]] || fail "$stderr"
+	[[ $stderr == *'aborted: the deadline has passed'*'hint: '*--timeout* ]] || fail "$stderr"
 	# On a busy machine, the deadline may pass before the hook has started.
 	[ ! -e state/pid ] || wait_until 10 test ! -e "/proc/$(cat state/pid)"
 	[ "$(ls state)" = pid ] || [ "$(ls state)" = '' ]

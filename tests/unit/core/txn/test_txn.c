@@ -50,6 +50,27 @@ static void start(struct txn *t, const unsigned *capabilities, uint32_t count, b
 	txn_commit(t);
 }
 
+static void test_txn__a_group_works_in_parallel_before_the_next_starts(void **state)
+{
+	const unsigned capabilities[] = { DATABASE, DATABASE, DATABASE, DATABASE };
+	struct txn t;
+
+	(void)state;
+	txn_init(&t, capabilities, 4, false);
+	txn_join(&t, 1, 2);
+	txn_join(&t, 2, 2);
+	for (uint32_t i = 0; i < 4; i++)
+		assert_true(txn_work(&t, i));
+	txn_commit(&t);
+	assert_string_equal(wants(&t), "begin 0:work 1:work");
+	txn_answer(&t, 1, TXN_WORK, TXN_DONE);
+	assert_string_equal(wants(&t), "2:work");
+	txn_answer(&t, 2, TXN_WORK, TXN_DONE);
+	assert_string_equal(wants(&t), "1:prepare");
+	txn_answer(&t, 0, TXN_WORK, TXN_DONE);
+	assert_string_equal(wants(&t), "3:work 0:prepare");
+}
+
 static void test_txn__commits_after_all_votes_and_a_durable_decision(void **state)
 {
 	const unsigned capabilities[] = { DATABASE, DATABASE };

@@ -7,6 +7,7 @@
  *
  * - A transaction commits only if every vote was yes or read-only. Without a crash or an abort, it
  *   then always commits.
+ * - Groups work in order, and no group has more calls for work or votes than allowed.
  * - Every participant eventually carries out the decision.
  * - An outcome that was reported to the user never changes.
  * - A saga step runs only when its input and all earlier outputs are durable. All outputs are
@@ -62,6 +63,9 @@ enum {
 static struct map seen;
 static size_t ends[2];
 
+/* For start: one bit for each branch that joins the group before it, and the limit of a group. */
+static uint32_t joins, jobs;
+
 /* A random walk first counts the possible next states, then picks one of them. */
 static bool is_random;
 static size_t choices, chosen;
@@ -79,10 +83,28 @@ static void visit(const struct world *w)
 
 /* --- The coordinator's turn */
 
+static void check_parallel_calls(const struct world *w, const struct txn_effect *e)
+{
+	uint32_t groups[BRANCHES] = { 0 }, others = 0;
+
+	for (uint32_t i = 1; i < w->count; i++)
+		groups[i] = groups[i - 1] + !w->t.branches[i].joins_previous;
+	for (uint32_t i = 0; i < w->count; i++) {
+		if (!w->has_call[i])
+			continue;
+		others += groups[i] == groups[e->branch];
+		if (e->verb == TXN_WORK && w->verb[i] == TXN_WORK)
+			assert_int_equal(groups[i], groups[e->branch]);
+	}
+	assert_true(others == 0 || others < w->t.jobs);
+}
+
 static void begin_call(struct world *w, const struct txn_effect *e)
 {
 	uint32_t i = e->branch;
 
+	if (e->verb <= TXN_PREPARE)
+		check_parallel_calls(w, e);
 	if (w->has_call[i]) { /* the superseded call's answer must be ignored */
 		assert_int_equal(e->verb, TXN_ROLLBACK);
 		txn_answer(&w->t, i, (enum txn_verb)w->verb[i], TXN_DONE);
@@ -395,6 +417,9 @@ static void start(struct world *w, const unsigned *capabilities, uint8_t count, 
 	w->is_named = is_named;
 	w->durable = w->written = w->key = NO_RECORD;
 	txn_init(&w->t, capabilities, count, is_named);
+	for (uint32_t i = 1; i < count; i++)
+		if ((joins >> i & 1) != 0)
+			txn_join(&w->t, i, jobs);
 	for (uint32_t i = 0; i < count; i++)
 		(void)txn_work(&w->t, i);
 	txn_commit(&w->t);
@@ -457,6 +482,19 @@ static void test_txn_model__invariants_hold_for_sagas(void **state)
 	check_all(capabilities + 1, 2, false);
 }
 
+static void test_txn_model__invariants_hold_for_parallel_work(void **state)
+{
+	const unsigned capabilities[] = { BOTH, BOTH, HIDES };
+
+	(void)state;
+	joins = 1 << 1;
+	for (jobs = 1; jobs <= 2; jobs++) {
+		check_all(capabilities, 2, false);
+		check_all(capabilities + 1, 2, false);
+	}
+	joins = 0;
+}
+
 /* Random walks cover transactions with too many participants for an exhaustive search. */
 static void test_txn_model__invariants_hold_on_random_walks(void **state)
 {
@@ -478,6 +516,8 @@ static void test_txn_model__invariants_hold_on_random_walks(void **state)
 			capabilities[i] = has_key ? HIDES : kinds[unit_below(&random, 4)];
 		if (!has_key && unit_below(&random, 4) == 0)
 			capabilities[unit_below(&random, count)] = AGENT;
+		joins = (uint32_t)unit_below(&random, 1 << BRANCHES);
+		jobs = 1 + (uint32_t)unit_below(&random, 3);
 		start(&w, capabilities, count, unit_below(&random, 2) == 0);
 		w.has_key = has_key;
 		turn(&w);
