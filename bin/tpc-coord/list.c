@@ -5,17 +5,20 @@
 
 #include "base/buf.h"
 #include "cli/row.h"
+#include "coordinator/log/decision_store.h"
 #include "coordinator/log/pending_note.h"
 #include "coordinator/recovery/inspect.h"
 #include "os/clock.h"
 #include "os/log.h"
+#include "store_query.h"
 #include "verbs.h"
 
 #include "base/banned.h"
 
 struct list_config {
 	uint64_t timeout_ms;
-	const char *log;
+	const char *log, *store;
+	struct tls_options tls;
 	int is_json, has_all;
 };
 
@@ -30,6 +33,8 @@ static const struct opt options[] = {
 	  .max = (uint64_t)1 << 40, .offset = offsetof(struct list_config, timeout_ms),
 	  .help = "timeout for each participant; 0 queries none (default: 2s)" },
 	LOG_OPTION(list_config),
+	STORE_SOURCE_OPTION(list_config),
+	TLS_OPTIONS(offsetof(struct list_config, tls)),
 	OPT_JSON(list_config),
 	{ .name = NULL },
 };
@@ -50,17 +55,17 @@ static const char *state_of(const struct txn_entry *t, bool is_used)
 					     : "aborting";
 }
 
-/* Add the participants that hold locks for t. A question mark marks an unreachable one. */
-static void add_locks(const struct inspection *s, const struct inspected_log *log,
-		      const struct txn_entry *t, struct row *row)
+/* Add the participants that hold locks for d. A question mark marks an unreachable one. */
+static void add_locks(const struct inspection *s, uint64_t coordinator,
+		      const struct txn_description *d, struct row *row)
 {
 	struct buf names = BUF_INIT(TXN_DESCRIPTION_BYTES);
 
-	for (uint32_t i = 0; i < t->description.count; i++) {
-		const struct txn_participant *part = &t->description.parts[i];
+	for (uint32_t i = 0; i < d->count; i++) {
+		const struct txn_participant *part = &d->parts[i];
 		bool is_silent = inspection_is_unreachable(s, part->address);
 
-		if (t->is_ended || (!is_silent && !inspection_is_prepared(s, log, t, i)))
+		if (!is_silent && !inspection_is_prepared(s, coordinator, d, i))
 			continue;
 		if (names.size > 0)
 			buf_add_char(&names, ',');
@@ -89,7 +94,10 @@ static void write_txn(const struct inspection *s, const struct inspected_log *lo
 		row_text(&row, "gid", t->description.gid);
 	row_text(&row, "state", span_str(state_of(t, log->is_used)));
 	row_number(&row, "age_s", now_ms > begun_ms ? (now_ms - begun_ms) / 1000 : 0);
-	add_locks(s, log, t, &row);
+	if (t->is_ended)
+		row_nothing(&row, "locks");
+	else
+		add_locks(s, log->coordinator, &t->description, &row);
 	if (s->next_ms == 0 || t->is_ended || log->is_used)
 		row_nothing(&row, "next_s");
 	else
@@ -105,7 +113,8 @@ static void write_txn(const struct inspection *s, const struct inspected_log *lo
 
 struct list_context {
 	const struct inspection *inspection;
-	const struct inspected_log *log;
+	const struct inspected_log *log; /* without --store */
+	const struct store_view *view; /* with --store */
 	bool is_json;
 	struct out *out;
 };
@@ -117,16 +126,14 @@ static void write_archived(void *arg, const struct txn_entry *t)
 	write_txn(l->inspection, l->log, t, l->is_json, l->out);
 }
 
-static enum exit_code list(const void *given, struct opt_operands operands, struct out *out)
+static enum exit_code list_logs(const struct list_config *c, struct out *out)
 {
-	const struct list_config *c = given;
 	size_t waiting = 0;
 	struct inspection s;
 	struct err err;
 	int r = inspect_logs(&s, c->log, NULL, c->timeout_ms, &err);
 	enum exit_code code;
 
-	(void)operands;
 	if (r < 0) {
 		log_error("%s", err.text);
 		return log_directory_exit_code(r);
@@ -134,7 +141,7 @@ static enum exit_code list(const void *given, struct opt_operands operands, stru
 	for (size_t i = 0; i < s.count; i++) {
 		const struct inspected_log *log = &s.logs[i];
 		const struct txn_entry *t = txn_table_first(decision_log_table(log->log));
-		struct list_context listing = { &s, log, c->is_json, out };
+		struct list_context listing = { &s, log, NULL, c->is_json, out };
 
 		if (c->has_all &&
 		    decision_log_scan_archive(log->log, write_archived, &listing) > 0) {
@@ -156,6 +163,110 @@ static enum exit_code list(const void *given, struct opt_operands operands, stru
 	code = s.unreadable > 0 ? EXIT_MALFORMED : EXIT_YES;
 	inspection_release(&s);
 	return code;
+}
+
+/* --- The transactions in a store. */
+
+static const char *stored_state_of(const struct stored_transaction *t)
+{
+	const struct decision_record *r = &t->record;
+
+	if (t->description.count == 0)
+		return "damaged";
+	if (r->outcome.is_mixed)
+		return "mixed";
+	if (r->is_decided)
+		return r->outcome.is_commit ? "committing" : "aborting";
+	return t->description.takeover_ms > clock_wall_ms() ? "running" : "overdue";
+}
+
+static void write_stored(const struct list_context *l, const struct stored_transaction *t)
+{
+	uint64_t now_ms = clock_wall_ms(), begun_ms = t->description.begun_ms;
+	struct row row;
+
+	row_open(&row, l->out, l->is_json ? ROW_JSON : ROW_TABLE);
+	row_text(&row, "gid", t->branch.gid);
+	row_text(&row, "state", span_str(stored_state_of(t)));
+	if (t->description.count == 0)
+		row_nothing(&row, "age_s");
+	else
+		row_number(&row, "age_s", now_ms > begun_ms ? (now_ms - begun_ms) / 1000 : 0);
+	add_locks(l->inspection, t->branch.coordinator, &t->description, &row);
+	row_nothing(&row, "next_s");
+	if (t->record.reason.size > 0)
+		row_text(&row, "reason", buf_span(&t->record.reason));
+	else
+		row_nothing(&row, "reason");
+	row_close(&row);
+}
+
+/* Of a finished transaction, the store retains only the ID and the decision. */
+static void write_finished(void *arg, struct span id, struct span decision)
+{
+	const struct list_context *l = arg;
+	const struct tree_node *node = tree_find(&l->view->transactions, id);
+	struct branch_id branch;
+	struct row row;
+
+	if (!branch_id_read(id, &branch) ||
+	    (node != NULL && stored_transaction_is_pending(node->value)))
+		return;
+	row_open(&row, l->out, l->is_json ? ROW_JSON : ROW_TABLE);
+	row_text(&row, "gid", branch.gid);
+	row_text(&row, "state", span_str(decision_is_commit(decision) ? "committed" : "aborted"));
+	row_nothing(&row, "age_s");
+	row_nothing(&row, "locks");
+	row_nothing(&row, "next_s");
+	row_nothing(&row, "reason");
+	row_close(&row);
+}
+
+static enum exit_code write_view(const struct list_config *c, struct store_view *v, struct out *out)
+{
+	struct inspection s;
+	struct list_context listing = {
+		.inspection = &s, .view = v, .is_json = c->is_json, .out = out
+	};
+	enum store_result result = STORE_DONE;
+	struct tree addresses = TREE_INIT;
+
+	store_view_add_addresses(v, &addresses);
+	inspect_participants(&s, &addresses, c->timeout_ms);
+	inspection_warn_unreachable(&s);
+	if (c->has_all)
+		result = decision_list_decided(v->store, write_finished, &listing, &v->err);
+	for (struct tree_node *n = tree_first(&v->transactions); n != NULL; n = tree_next(n))
+		if (stored_transaction_is_pending(n->value))
+			write_stored(&listing, n->value);
+	inspection_release(&s);
+	tree_release(&addresses);
+	return store_view_status(v, result);
+}
+
+static enum exit_code list_store(const struct list_config *c, struct out *out)
+{
+	struct store_view view;
+	enum exit_code code = store_view_open(&view, c->store, c->tls);
+
+	if (code == EXIT_YES)
+		code = store_view_read_pending(&view);
+	if (code == EXIT_YES)
+		code = write_view(c, &view, out);
+	if (code != EXIT_YES)
+		log_error("%s", view.err.text);
+	store_view_release(&view);
+	return code;
+}
+
+static enum exit_code list(const void *given, struct opt_operands operands, struct out *out)
+{
+	const struct list_config *c = given;
+
+	(void)operands;
+	if (!store_query_check_source(c->store, c->log))
+		return EXIT_USAGE;
+	return c->store != NULL ? list_store(c, out) : list_logs(c, out);
 }
 
 const struct opt_verb list_verb = {

@@ -6,9 +6,9 @@
 #include "base/banned.h"
 
 static const struct opt_verb *const verbs[] = {
-	&run_verb,     &recover_verb, &list_verb,  &serve_verb,   &begin_verb,
-	&exec_verb,    &commit_verb,  &abort_verb, &resolve_verb, &forget_verb,
-	&orphans_verb, &check_verb,   &dump_verb,  NULL,
+	&run_verb,    &recover_verb, &list_verb,   &outcome_verb, &serve_verb,
+	&begin_verb,  &exec_verb,    &commit_verb, &abort_verb,   &resolve_verb,
+	&forget_verb, &orphans_verb, &check_verb,  &dump_verb,    NULL,
 };
 
 static const struct opt_group groups[] = {

@@ -5,12 +5,16 @@
 
 #include "base/buf.h"
 #include "base/limit.h"
+#include "base/mem.h"
 #include "cli/nagios.h"
+#include "coordinator/log/decision_store.h"
+#include "coordinator/participant/participant.h"
 #include "coordinator/recovery/inspect.h"
 #include "core/txn/branch_id.h"
 #include "core/txn/plan.h"
 #include "os/clock.h"
 #include "os/log.h"
+#include "store_query.h"
 #include "verbs.h"
 
 #include "base/banned.h"
@@ -21,7 +25,8 @@ enum {
 
 struct orphans_config {
 	uint64_t timeout_ms, older_ms;
-	const char *log;
+	const char *log, *store;
+	struct tls_options tls;
 	int is_plain;
 };
 
@@ -39,6 +44,8 @@ static const struct opt options[] = {
 	  .max = (uint64_t)1 << 40, .offset = offsetof(struct orphans_config, timeout_ms),
 	  .help = "timeout for each participant (default: 5s)" },
 	LOG_OPTION(orphans_config),
+	STORE_SOURCE_OPTION(orphans_config),
+	TLS_OPTIONS(offsetof(struct orphans_config, tls)),
 	{ .name = NULL },
 };
 /* clang-format on */
@@ -124,23 +131,23 @@ static void write_branch(struct span id, struct span address, struct out *out)
 	buf_release(&shown);
 }
 
+/* `branch` is a node of inspection.branches. */
+static void count_branch(const struct tree_node *branch, enum owner owner, struct counts *c,
+			 struct out *list)
+{
+	c->foreign += owner == OWNER_OTHER;
+	c->late += owner == OWNER_ENDED;
+	c->unknown += owner == OWNER_LOST;
+	if (owner == OWNER_ENDED || owner == OWNER_LOST)
+		add_name(c, tree_key(branch));
+	if (owner == OWNER_LOST && list != NULL)
+		write_branch(tree_key(branch), span_str(branch->value), list);
+}
+
 static void count_branches(const struct inspection *s, struct counts *c, struct out *list)
 {
-	for (struct tree_node *n = tree_first(&s->branches); n != NULL; n = tree_next(n)) {
-		enum owner owner = owner_of(s, tree_key(n));
-
-		c->foreign += owner == OWNER_OTHER;
-		if (owner == OWNER_ENDED) {
-			c->late++;
-			add_name(c, tree_key(n));
-		}
-		if (owner != OWNER_LOST)
-			continue;
-		c->unknown++;
-		add_name(c, tree_key(n));
-		if (list != NULL)
-			write_branch(tree_key(n), span_str(n->value), list);
-	}
+	for (struct tree_node *n = tree_first(&s->branches); n != NULL; n = tree_next(n))
+		count_branch(n, owner_of(s, tree_key(n)), c, list);
 	c->unreachable = s->unreachable.count + s->unreadable;
 	for (size_t i = 0; i < s->count; i++) {
 		struct decision_log_health health;
@@ -175,21 +182,25 @@ static enum exit_code summarize(const struct counts *c, struct out *out)
 	return (enum exit_code)state;
 }
 
-static enum exit_code orphans(const void *given, struct opt_operands addresses, struct out *out)
+static enum exit_code report_unknown(const char *why, struct out *out)
 {
-	const struct orphans_config *c = given;
+	out_add(out, SPAN_LITERAL("TPC UNKNOWN - "));
+	out_add(out, span_str(why));
+	out_char(out, '\n');
+	return (enum exit_code)NAGIOS_UNKNOWN;
+}
+
+static enum exit_code check_logs(const struct orphans_config *c, struct opt_operands addresses,
+				 struct out *out)
+{
 	struct counts counts = { .names = BUF_INIT(LIMIT_LOG_LINE_BYTES / 2) };
 	enum exit_code code;
 	struct inspection s;
 	struct err err;
 	int r = inspect_logs(&s, c->log, addresses.items, c->timeout_ms, &err);
 
-	if (r < 0) {
-		out_add(out, SPAN_LITERAL("TPC UNKNOWN - "));
-		out_add(out, span_str(err.text));
-		out_char(out, '\n');
-		return (enum exit_code)NAGIOS_UNKNOWN;
-	}
+	if (r < 0)
+		return report_unknown(err.text, out);
 	count_transactions(&s, c->older_ms, &counts);
 	count_branches(&s, &counts, c->is_plain ? out : NULL);
 	code = c->is_plain ? EXIT_YES : summarize(&counts, out);
@@ -197,6 +208,126 @@ static enum exit_code orphans(const void *given, struct opt_operands addresses, 
 	buf_release(&counts.names);
 	inspection_release(&s);
 	return code;
+}
+
+/* --- The transactions in a store. */
+
+static void count_stored(const struct store_view *v, uint64_t older_ms, struct counts *c)
+{
+	uint64_t now_ms = clock_wall_ms();
+
+	for (struct tree_node *n = tree_first(&v->transactions); n != NULL; n = tree_next(n)) {
+		const struct stored_transaction *t = n->value;
+		bool is_mixed = t->record.outcome.is_mixed;
+
+		if (!stored_transaction_is_pending(t) ||
+		    (!is_mixed && t->description.begun_ms + older_ms >= now_ms))
+			continue;
+		c->mixed += is_mixed;
+		c->late += !is_mixed;
+		add_name(c, t->branch.gid);
+	}
+}
+
+/* Return the owner of a branch, whose transaction is in the view if its ID is valid. */
+static enum owner stored_owner_of(const struct store_view *v, struct span id)
+{
+	char key[BRANCH_ID_BYTES + 1];
+	const struct stored_transaction *t;
+	const struct tree_node *node;
+	struct branch_id branch;
+
+	if (!branch_id_read(id, &branch))
+		return OWNER_OTHER;
+	branch_id_write_transaction(&branch, key);
+	node = tree_find(&v->transactions, span_str(key));
+	t = node->value;
+	if (t->record.is_unfinished)
+		return OWNER_KNOWN;
+	if (t->record.is_decided)
+		return t->record.outcome.is_mixed ? OWNER_LOST : OWNER_ENDED;
+	/* Within its retention period, it belongs to a coordinator that does not use this store. */
+	return branch.expires_s < clock_wall_ms() / 1000 ? OWNER_LOST : OWNER_OTHER;
+}
+
+/*
+ * Count the branches that are prepared both before and after their transactions are read. Any other
+ * branch may have been finished normally in between.
+ */
+static enum exit_code count_stored_branches(const struct orphans_config *c, struct store_view *v,
+					    const struct tree *addresses, struct counts *counts,
+					    struct out *list)
+{
+	enum exit_code code = EXIT_YES;
+	struct inspection before;
+
+	inspect_participants(&before, addresses, c->timeout_ms);
+	for (struct tree_node *n = tree_first(&before.branches); n != NULL && code == EXIT_YES;
+	     n = tree_next(n)) {
+		struct stored_transaction *t;
+		struct branch_id branch;
+
+		if (branch_id_read(tree_key(n), &branch))
+			code = store_view_read(v, &branch, &t);
+	}
+	counts->unreachable = before.unreachable.count;
+	inspection_warn_unreachable(&before);
+	if (code == EXIT_YES && before.branches.count > 0) {
+		struct inspection after;
+
+		inspect_participants(&after, addresses, c->timeout_ms);
+		for (struct tree_node *n = tree_first(&after.branches); n != NULL; n = tree_next(n))
+			if (tree_find(&before.branches, tree_key(n)) != NULL)
+				count_branch(n, stored_owner_of(v, tree_key(n)), counts, list);
+		if (after.unreachable.count > counts->unreachable)
+			counts->unreachable = after.unreachable.count;
+		inspection_release(&after);
+	}
+	inspection_release(&before);
+	return code;
+}
+
+static enum exit_code check_store(const struct orphans_config *c, struct opt_operands operands,
+				  struct out *out)
+{
+	struct counts counts = { .names = BUF_INIT(LIMIT_LOG_LINE_BYTES / 2) };
+	struct tree addresses = TREE_INIT;
+	struct store_view view;
+	enum exit_code code = store_view_open(&view, c->store, c->tls);
+
+	for (size_t i = 0; operands.items[i] != NULL; i++) {
+		char *address = participant_normalize_address(operands.items[i]);
+
+		(void)tree_add(&addresses, span_str(address));
+		mem_free(address);
+	}
+	if (code == EXIT_YES)
+		code = store_view_read_pending(&view);
+	if (code == EXIT_YES)
+		code = store_view_add_retained_addresses(&view, &addresses);
+	if (code == EXIT_YES) {
+		count_stored(&view, c->older_ms, &counts);
+		store_view_add_addresses(&view, &addresses);
+		code = count_stored_branches(c, &view, &addresses, &counts,
+					     c->is_plain ? out : NULL);
+	}
+	if (code != EXIT_YES)
+		code = report_unknown(view.err.text, out);
+	else if (!c->is_plain)
+		code = summarize(&counts, out);
+	buf_release(&counts.names);
+	tree_release(&addresses);
+	store_view_release(&view);
+	return code;
+}
+
+static enum exit_code orphans(const void *given, struct opt_operands addresses, struct out *out)
+{
+	const struct orphans_config *c = given;
+
+	if (!store_query_check_source(c->store, c->log))
+		return EXIT_USAGE;
+	return c->store != NULL ? check_store(c, addresses, out) : check_logs(c, addresses, out);
 }
 
 const struct opt_verb orphans_verb = {

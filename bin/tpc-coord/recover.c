@@ -4,6 +4,7 @@
 #include "recover.h"
 
 #include <errno.h>
+#include <inttypes.h>
 #include <unistd.h>
 
 #include "client/open/store_open.h"
@@ -88,9 +89,16 @@ static enum exit_code recover(struct daemon_settings *settings, struct tls_expir
 		log_error("%s", err.text);
 		code = log_directory_exit_code(r);
 	} else if (c->every_ms == 0) {
+		struct recover_pass pass = {
+			.config = c, .directory = &directory, .stop_fd = -1, .out = out
+		};
+
 		hangup_unblock();
-		code = recover_run_pass(&(struct recover_pass){
-			.config = c, .directory = &directory, .stop_fd = -1, .out = out });
+		code = recover_run_pass(&pass);
+		if (pass.state.taken_over.mixed > 0)
+			log_warning("the store has heuristic outcomes: %" PRIu64
+				    "; hint: run tpc-coord list --store",
+				    pass.state.taken_over.mixed);
 	} else {
 		code = recover_service_run(
 			&(struct recover_service_config){ .settings = settings,

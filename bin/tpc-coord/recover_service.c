@@ -61,7 +61,7 @@ static void *run_job(void *arg)
 	job->has_output_failed = out_flush(job->pass.out) < 0;
 	job->backlog = job->pass.state.taken_over;
 	if (job->config.daemon.metrics != NULL)
-		backlog_add_directory(&job->backlog, job->pass.directory->dir);
+		backlog_add_directory(&job->backlog, job->pass.directory->dir, job->config.store);
 	(void)eventfd_write(job->done_fd, 1); /* the counter cannot overflow */
 	return NULL;
 }
@@ -206,7 +206,7 @@ static int open_service(struct recover_service *s, const char *metrics, struct e
 		return err_set(err, -EMFILE, "cannot create descriptors for recovery passes");
 	loop_poll_set(s->done, LOOP_READABLE);
 	if (metrics != NULL) /* the first pass may take long */
-		backlog_add_directory(&s->metrics.backlog, s->directory->dir);
+		backlog_add_directory(&s->metrics.backlog, s->directory->dir, NULL);
 	return metrics_server_open(&s->metrics_server, s->loop, metrics, &source, &s->log, err);
 }
 

@@ -4,7 +4,8 @@
  * resolve writes the decision and its reason to the log that contains the transaction, and then
  * finishes the transaction as recover would. If there is a last agent, it is queried first, because
  * its commit is the decision. If tpc-coord serve is using the log, the request is forwarded to it.
- * A branch whose log is lost is resolved directly at its participant.
+ * A branch whose log is lost is resolved directly at its participant. With --store, both verbs
+ * work on the store instead of a log; see store_repair.h.
  */
 #include <errno.h>
 #include <string.h>
@@ -14,6 +15,7 @@
 #include "coordinator/recovery/manual_resolve.h"
 #include "coordinator/recovery/inspect.h"
 #include "coordinator/recovery/retire_participant.h"
+#include "coordinator/recovery/store_repair.h"
 #include "coordinator/transaction/gid.h"
 #include "coordinator/transaction/session.h"
 #include "os/clock.h"
@@ -32,8 +34,8 @@ enum {
 
 struct resolve_config {
 	uint64_t timeout_ms;
-	const char *log, *reason, *address;
-	struct tls_options tls; /* for the store that the log names */
+	const char *log, *store, *reason, *address;
+	struct tls_options tls; /* for --store, or the store that the log names */
 	int is_json, has_unfinished, is_participant;
 };
 
@@ -45,12 +47,13 @@ static struct resolve_config config = { .timeout_ms = 30000 };
 	  .max = (uint64_t)1 << 40, .offset = offsetof(struct resolve_config, timeout_ms), \
 	  .help = "timeout for locking the log and for each participant (default: 30s)" }, \
 	LOG_OPTION(resolve_config), \
+	STORE_SOURCE_OPTION(resolve_config), \
 	TLS_OPTIONS(offsetof(struct resolve_config, tls))
 
 static const struct opt resolve_options[] = {
 	{ .name = "reason", .kind = OPT_TEXT, .argument = "TEXT",
 	  .offset = offsetof(struct resolve_config, reason),
-	  .help = "justification to record in the log (required)" },
+	  .help = "justification to record (required)" },
 	{ .name = "at", .kind = OPT_TEXT, .argument = "ADDRESS",
 	  .offset = offsetof(struct resolve_config, address),
 	  .help = "treat GID as an orphaned branch at this participant" },
@@ -215,7 +218,7 @@ static enum exit_code decide(void *arg, const struct log_change *change)
 		return refuse_decided(t->description.gid, t->last == TXN_RECORD_COMMIT);
 	if (t->description.store.len > 0) {
 		log_error("%.*s: the decision belongs to the store %.*s; hint: run tpc-coord "
-			  "recover",
+			  "resolve --store",
 			  length, gid, (int)t->description.store.len, t->description.store.data);
 		return EXIT_NO;
 	}
@@ -293,7 +296,7 @@ static const char *why_not_prepared(const struct inspection *s, const struct ins
 
 	/* The log records the agent only after all other branches have voted yes. */
 	if (t->last >= TXN_RECORD_AGENT || part->capabilities == TXN_CAN_COMMIT_ALONE ||
-	    inspection_is_prepared(s, log, t, branch))
+	    inspection_is_prepared(s, log->coordinator, &t->description, branch))
 		return NULL;
 	if ((part->capabilities & TXN_CAN_LIST) == 0 || inspection_is_unreachable(s, part->address))
 		return "did not confirm that it is prepared";
@@ -348,6 +351,29 @@ static bool is_committed_branch(const struct resolve_config *c, const char *id)
 	return is_committed;
 }
 
+/* Finish one branch at its participant, unless that contradicts the log or the store. */
+static enum exit_code resolve_branch(const struct resolve_config *c, const char *id, bool is_commit)
+{
+	enum exit_code code = EXIT_YES;
+
+	if (c->store != NULL) {
+		struct store_view view;
+
+		code = store_view_open(&view, c->store, c->tls);
+		if (code == EXIT_YES)
+			code = store_repair_check_branch(&view, id, is_commit);
+		if (code != EXIT_YES)
+			log_error("%s", view.err.text);
+		store_view_release(&view);
+	} else if (!is_commit && is_committed_branch(c, id)) {
+		code = refuse_decided(span_str(id), true);
+	}
+	if (code != EXIT_YES)
+		return code;
+	return manual_resolve_branch(c->address, id, is_commit ? TXN_COMMIT : TXN_ROLLBACK,
+				     c->timeout_ms);
+}
+
 static enum exit_code resolve(const void *given, struct opt_operands operands, struct out *out)
 {
 	const struct resolve_config *c = given;
@@ -368,14 +394,23 @@ static enum exit_code resolve(const void *given, struct opt_operands operands, s
 		return EXIT_USAGE;
 	}
 	request.text = span_str(c->reason);
-	if (c->address != NULL && !decision.is_commit && is_committed_branch(c, gid))
-		return refuse_decided(span_str(gid), true);
+	if (!store_query_check_source(c->store, c->log))
+		return EXIT_USAGE;
 	if (c->address != NULL)
-		return manual_resolve_branch(c->address, gid,
-					     decision.is_commit ? TXN_COMMIT : TXN_ROLLBACK,
-					     c->timeout_ms);
+		return resolve_branch(c, gid, decision.is_commit);
 	if (!gid_validate(gid))
 		return EXIT_USAGE;
+	if (c->store != NULL) {
+		const struct store_query_decision in_store = { .url = c->store,
+							       .gid = gid,
+							       .tls = c->tls,
+							       .is_commit = decision.is_commit,
+							       .reason = c->reason,
+							       .timeout_ms = c->timeout_ms,
+							       .is_json = c->is_json };
+
+		return store_query_resolve(&in_store, out);
+	}
 	if (decision.is_commit && !can_commit(c, gid))
 		return EXIT_NO;
 	if (forward_to_server(c, &request, out, &code))
@@ -459,6 +494,26 @@ static enum exit_code prepare_to_forget(const struct resolve_config *c, struct d
 	return EXIT_NO;
 }
 
+static enum exit_code forget_in_store(const struct resolve_config *c, const char *operand)
+{
+	struct store_view view;
+	enum exit_code code = store_view_open(&view, c->store, c->tls);
+
+	if (code == EXIT_YES && c->is_participant) {
+		code = store_repair_retire(&view, operand);
+	} else if (code == EXIT_YES) {
+		struct stored_transaction *t;
+
+		code = store_view_find(&view, operand, &t);
+		if (code == EXIT_YES)
+			code = store_repair_forget(&view, t, c->has_unfinished);
+	}
+	if (code != EXIT_YES)
+		log_error("%s", view.err.text);
+	store_view_release(&view);
+	return code;
+}
+
 static enum exit_code forget(const void *given, struct opt_operands operands, struct out *out)
 {
 	const struct resolve_config *c = given;
@@ -470,10 +525,13 @@ static enum exit_code forget(const void *given, struct opt_operands operands, st
 	struct log_directory directory;
 	unsigned number;
 
+	if (!store_query_check_source(c->store, c->log) ||
+	    (!c->is_participant && !gid_validate(gid)))
+		return EXIT_USAGE;
+	if (c->store != NULL)
+		return forget_in_store(c, gid);
 	if (c->is_participant)
 		return retire_participant(c->log, gid, c->timeout_ms);
-	if (!gid_validate(gid))
-		return EXIT_USAGE;
 	/* Ignore read errors here; change_log reports them. */
 	if (log_directory_init_existing(&directory, c->log, NULL) == 0 &&
 	    log_directory_find(&directory, gid, LOG_DIRECTORY_ANY, &number, NULL) == 0 &&

@@ -1,5 +1,5 @@
 /*
- * Two independent parts: the outcome of a name, and abandoned transactions.
+ * Independent parts: the outcome of a name, abandoned transactions, and resolve --store.
  */
 #include "store_query.h"
 
@@ -8,6 +8,8 @@
 #include "base/mem.h"
 #include "client/open/store_open.h"
 #include "coordinator/log/decision_store.h"
+#include "coordinator/recovery/resolve_in_doubt.h"
+#include "coordinator/recovery/store_repair.h"
 #include "os/clock.h"
 #include "os/log.h"
 #include "report.h"
@@ -40,6 +42,13 @@ enum exit_code store_query_check(const char *url, struct tls_options tls)
 		return EXIT_YES;
 	log_error("%s", err.text);
 	return store_open_exit(r);
+}
+
+bool store_query_check_source(const char *url, const char *log)
+{
+	if (url != NULL && log != NULL)
+		log_error("--store and --log cannot be combined");
+	return url == NULL || log == NULL;
 }
 
 enum exit_code store_query_check_durable(const char *url, struct tls_options tls)
@@ -88,36 +97,62 @@ static enum store_result await_end(struct store *store, const struct branch_id *
 	}
 }
 
-static enum exit_code report_record(const struct store_query_name *q,
-				    const struct decision_record *record, struct out *out)
+/* The store does not record which participants have finished, so all count as pending. */
+static void list_pending(const struct decision_record *record, struct buf *names)
+{
+	struct txn_description d;
+
+	if (!record->is_unfinished || txn_description_read(buf_span(&record->description), &d) < 0)
+		return;
+	for (uint32_t i = 0; i < d.count; i++) {
+		buf_add_str(names, i == 0 ? "" : ",");
+		buf_add(names, d.parts[i].name);
+	}
+}
+
+static enum transaction_outcome outcome_of(const struct decision_record *record)
+{
+	if (!record->is_decided)
+		return record->is_unfinished ? TRANSACTION_OPEN : TRANSACTION_UNKNOWN;
+	if (record->outcome.is_mixed && !record->outcome.is_forgotten)
+		return TRANSACTION_MIXED;
+	return record->outcome.is_commit ? TRANSACTION_COMMITTED : TRANSACTION_ABORTED;
+}
+
+enum exit_code store_query_report(struct span gid, const struct decision_record *record,
+				  bool is_json, struct out *out)
 {
 	const struct decision_outcome *o = &record->outcome;
 	struct buf pending = BUF_INIT(TXN_REPLY_BYTES);
-	struct txn_reply reply = { .is_late = o->is_late,
-				   .mixed = SPAN_LITERAL("see the host that finished it"),
+	struct txn_reply reply = { .outcome = (uint8_t)outcome_of(record),
+				   .is_late = o->is_late,
 				   .why = span_str(o->is_late ? "the deadline has passed" : "") };
-	struct txn_description d = { .count = 0 };
 	enum exit_code code;
 
+	if (o->is_mixed)
+		reply.mixed = buf_span(&record->reason);
+	else if (record->reason.size > 0)
+		reply.why = buf_span(&record->reason);
+	if (o->is_forgotten)
+		log_warning("%.*s: an operator has forgotten this transaction; a participant may "
+			    "not have followed the decision",
+			    (int)gid.len, gid.data);
+	list_pending(record, &pending);
+	reply.pending = buf_span(&pending);
+	code = report_reply(gid, &reply, is_json, out);
+	buf_release(&pending);
+	return code;
+}
+
+static enum exit_code report_record(const struct store_query_name *q,
+				    const struct decision_record *record, struct out *out)
+{
 	if (!record->is_decided && record->is_unfinished) {
 		log_error("%s: another host is running this transaction", q->gid);
 		return EXIT_RETRY;
 	}
-	if (record->is_unfinished && txn_description_read(buf_span(&record->description), &d) < 0)
-		d.count = 0;
-	for (uint32_t i = 0; i < d.count; i++) {
-		buf_add_str(&pending, i == 0 ? "" : ",");
-		buf_add(&pending, d.parts[i].name);
-	}
-	reply.pending = buf_span(&pending);
-	reply.outcome = !record->is_decided               ? TRANSACTION_UNKNOWN
-			: o->is_mixed && !o->is_forgotten ? TRANSACTION_MIXED
-			: o->is_commit                    ? TRANSACTION_COMMITTED
-							  : TRANSACTION_ABORTED;
 	log_warning("%s: the transaction already ran; reporting its outcome", q->gid);
-	code = report_reply(span_str(q->gid), &reply, q->is_json, out);
-	buf_release(&pending);
-	return code;
+	return store_query_report(span_str(q->gid), record, q->is_json, out);
 }
 
 static bool is_other(const struct decision_name *name, const char *own_id)
@@ -190,4 +225,64 @@ enum exit_code store_query_abandon(const struct txn_entry *t, uint64_t coordinat
 	store_free(store);
 	mem_free(url);
 	return result == STORE_DONE ? EXIT_YES : status_of(result);
+}
+
+/* --- Manual decisions. */
+
+struct delivery {
+	const struct store_query_decision *decision;
+	struct out *out;
+	bool is_reported;
+	enum exit_code code;
+};
+
+static enum exit_code report_delivery(void *arg, const struct transaction *t)
+{
+	struct delivery *d = arg;
+
+	d->is_reported = true;
+	d->code = report_transaction(t, d->decision->is_json, d->out);
+	return EXIT_YES;
+}
+
+/* Deliver the decision to the participants, and report the outcome. */
+static enum exit_code deliver(const struct store_query_decision *q,
+			      const struct stored_transaction *t, struct out *out)
+{
+	struct delivery delivery = { .decision = q, .out = out };
+	const struct resolve_in_doubt_options options = { .store = q->url,
+							  .only_id = t->id,
+							  .tls = q->tls,
+							  .timeout_ms = q->timeout_ms,
+							  .stop_fd = -1,
+							  .report = report_delivery,
+							  .arg = &delivery };
+	struct resolve_in_doubt_state state = { .is_swept = false };
+
+	if (t->record.is_unfinished)
+		(void)resolve_in_doubt(&options, &state); /* the report names what is pending */
+	return delivery.is_reported
+		       ? delivery.code
+		       : store_query_report(span_str(q->gid), &t->record, q->is_json, out);
+}
+
+enum exit_code store_query_resolve(const struct store_query_decision *q, struct out *out)
+{
+	struct stored_transaction *t;
+	struct store_view view;
+	enum exit_code code = store_view_open(&view, q->url, q->tls);
+
+	if (code == EXIT_YES)
+		code = store_view_find(&view, q->gid, &t);
+	if (code == EXIT_YES)
+		code = store_repair_decide(&view, t, q->is_commit, q->reason);
+	if (code != EXIT_YES) {
+		log_error("%s", view.err.text);
+	} else {
+		code = deliver(q, t, out);
+		if (code == EXIT_NO || code == EXIT_DEADLINE)
+			code = EXIT_YES; /* the abort was requested */
+	}
+	store_view_release(&view);
+	return code;
 }

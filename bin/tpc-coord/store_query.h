@@ -1,5 +1,5 @@
 /*
- * Looks up and abandons transactions in the decision store (--store) that this process is not
+ * Looks up, resolves and abandons transactions in the decision store (--store) that this process is not
  * running. Each function blocks, opens its own connection, and must be called while no event loop
  * is running.
  */
@@ -8,6 +8,7 @@
 
 #include "base/exit.h"
 #include "client/recipes/decision.h"
+#include "coordinator/recovery/store_view.h"
 #include "core/txn/txn_table.h"
 #include "net/tls/tls_options.h"
 #include "os/out.h"
@@ -20,6 +21,13 @@ enum exit_code store_query_check(const char *url, struct tls_options tls);
  * the transaction does not use up its name. Any other failure is left to the transaction itself.
  */
 enum exit_code store_query_check_durable(const char *url, struct tls_options tls);
+
+/* Return false, and log an error, if both --store and --log are given. Either may be NULL. */
+bool store_query_check_source(const char *url, const char *log);
+
+/* Print the result line for a record of the store, and return its exit status (report.h). */
+enum exit_code store_query_report(struct span gid, const struct decision_record *record,
+				  bool is_json, struct out *out);
 
 struct store_query_name {
 	const char *url, *gid; /* the store, and the transaction's name */
@@ -53,5 +61,20 @@ bool store_query_report_name(const struct store_query_name *q, struct out *out,
  */
 enum exit_code store_query_abandon(const struct txn_entry *t, uint64_t coordinator,
 				   struct tls_options tls, enum txn_record *decision_out);
+
+struct store_query_decision {
+	const char *url, *gid; /* the store, and the transaction's name */
+	struct tls_options tls; /* for the store */
+	bool is_commit;
+	const char *reason;
+	uint64_t timeout_ms; /* of each call to a participant */
+	bool is_json;
+};
+
+/*
+ * Apply an operator's decision (see store_repair_decide), deliver it to the participants, and print
+ * the result. Return EXIT_YES if the outcome is the requested one. Errors are logged.
+ */
+enum exit_code store_query_resolve(const struct store_query_decision *q, struct out *out);
 
 #endif

@@ -27,6 +27,12 @@ enum {
 	  .is_reloadable = (reloadable), \
 	  .help = "keep decisions in postgres://..., redis://... or a cluster" }
 
+/* For the verbs that work on either the logs or a store; see store_query_check_source. */
+#define STORE_SOURCE_OPTION(config) \
+	{ .name = "store", .letter = 's', .kind = OPT_TEXT, .argument = "URL", \
+	  .validate = decision_store_url_validate, .offset = offsetof(struct config, store), \
+	  .help = "use the transactions of all hosts in this store instead of the logs" }
+
 /*
  * Stores are opened on demand, so HOLDFAST_USER cannot be removed from this process as
  * store_options_hide_credentials does. It is removed from each hook's environment instead.
@@ -54,6 +60,7 @@ enum {
 /* clang-format on */
 
 extern const struct opt_verb run_verb, serve_verb, begin_verb, exec_verb, commit_verb, abort_verb,
-	recover_verb, list_verb, resolve_verb, forget_verb, orphans_verb, check_verb, dump_verb;
+	recover_verb, list_verb, outcome_verb, resolve_verb, forget_verb, orphans_verb, check_verb,
+	dump_verb;
 
 #endif

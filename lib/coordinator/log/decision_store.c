@@ -291,6 +291,18 @@ int decision_store_list(struct decision_store *s, decision_fn *each, void *arg, 
 	return decision_list(s->store, each, arg, err) == STORE_DONE ? 0 : -EIO;
 }
 
+static void count_one(void *arg, struct span id, struct span description)
+{
+	(void)id;
+	(void)description;
+	++*(size_t *)arg;
+}
+
+int decision_store_count_mixed(struct decision_store *s, size_t *count, struct err *err)
+{
+	return decision_list_mixed(s->store, count_one, count, err) == STORE_DONE ? 0 : -EIO;
+}
+
 void decision_store_observe(struct decision_store *s, decision_store_observer *observer, void *arg)
 {
 	s->observer = observer;

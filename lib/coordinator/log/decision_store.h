@@ -105,6 +105,10 @@ void decision_store_submit(struct decision_store *s, const struct decision_reque
 int decision_store_list(struct decision_store *s, decision_fn *each, void *arg, struct err *err)
 	__attribute__((warn_unused_result));
 
+/* Like decision_store_list, but add the number of heuristic outcomes to *count. */
+int decision_store_count_mixed(struct decision_store *s, size_t *count, struct err *err)
+	__attribute__((warn_unused_result));
+
 /* Receives the reason why a request failed, or NULL if the store carried it out. */
 typedef void decision_store_observer(void *arg, const char *failure);
 

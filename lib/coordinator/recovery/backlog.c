@@ -29,7 +29,7 @@ void backlog_add_mixed(struct backlog *b, struct decision_log *log)
 		b->mixed += t->is_mixed;
 }
 
-void backlog_add_directory(struct backlog *b, const char *dir)
+void backlog_add_directory(struct backlog *b, const char *dir, const char *store)
 {
 	struct inspection s;
 
@@ -38,10 +38,12 @@ void backlog_add_directory(struct backlog *b, const char *dir)
 	for (size_t i = 0; i < s.count; i++) {
 		const struct txn_entry *t = txn_table_first(decision_log_table(s.logs[i].log));
 
-		backlog_add_mixed(b, s.logs[i].log);
-		for (; t != NULL; t = txn_table_next(t))
+		for (; t != NULL; t = txn_table_next(t)) {
+			if (store == NULL || !span_equal(t->description.store, span_str(store)))
+				b->mixed += t->is_mixed;
 			if (!t->is_ended && (!s.logs[i].is_used || t->last >= TXN_RECORD_AGENT))
 				add_in_doubt(b, t->description.begun_ms);
+		}
 	}
 	inspection_release(&s);
 }

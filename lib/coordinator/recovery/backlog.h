@@ -22,8 +22,9 @@ void backlog_add_mixed(struct backlog *b, struct decision_log *log);
 /*
  * Read all logs in a directory, and count their heuristic outcomes and unfinished transactions. In
  * a log that is in use, a transaction counts only once its decision has begun. Unreadable logs are
- * skipped, and logged.
+ * skipped, and logged. If b already has the heuristic outcomes of a store, pass its URL, so that
+ * none is counted twice; otherwise pass NULL.
  */
-void backlog_add_directory(struct backlog *b, const char *dir);
+void backlog_add_directory(struct backlog *b, const char *dir, const char *store);
 
 #endif

@@ -25,7 +25,7 @@ struct host_takeover {
 	struct decision_stores *stores;
 	struct adopted_transaction *first;
 	struct tree ids;
-	size_t failures;
+	size_t failures, mixed;
 };
 
 /* Return the log of this coordinator if it is open in this process, or NULL. */
@@ -66,7 +66,8 @@ static void collect_transaction(void *arg, struct span id, struct span descripti
 	struct branch_id branch;
 	struct adopted_transaction *one;
 
-	if (!branch_id_read(id, &branch))
+	if (!branch_id_read(id, &branch) ||
+	    (t->options.only_id != NULL && !span_equal(id, span_str(t->options.only_id))))
 		return;
 	own = find_own_log(t, branch.coordinator);
 	if (own != NULL)
@@ -105,7 +106,8 @@ static bool finish_one(struct host_takeover *t, struct adopted_transaction *one)
 			    (int)tree_key(one->id).len, tree_key(one->id).data);
 		return false;
 	}
-	if (own == NULL && known.description.takeover_ms > clock_wall_ms())
+	if (own == NULL && t->options.only_id == NULL &&
+	    known.description.takeover_ms > clock_wall_ms())
 		return true;
 	if (!can_finish(&known.description, own))
 		return false;
@@ -127,7 +129,8 @@ struct host_takeover *host_takeover_start(const struct host_takeover_options *op
 	tree_init(&t->ids);
 	t->stores = decision_stores_new(options->host.loop, options->tls);
 	store = decision_stores_open(t->stores, options->store, &err);
-	if (store == NULL || decision_store_list(store, collect_transaction, t, &err) < 0) {
+	if (store == NULL || decision_store_list(store, collect_transaction, t, &err) < 0 ||
+	    decision_store_count_mixed(store, &t->mixed, &err) < 0) {
 		log_error("%s: %s", redact_address(span_str(options->store)).text, err.text);
 		t->failures++;
 	}
@@ -189,4 +192,9 @@ size_t host_takeover_unfinished_count(const struct host_takeover *t, size_t *wai
 		*waiting_out += transaction_is_waiting(one->transaction);
 	}
 	return count;
+}
+
+size_t host_takeover_mixed_count(const struct host_takeover *t)
+{
+	return t == NULL ? 0 : t->mixed;
 }

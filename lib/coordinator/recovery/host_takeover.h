@@ -1,8 +1,6 @@
 /*
  * Recovers the overdue transactions of other hosts, using the decisions in a store. A transaction
- * is overdue when its timeout has passed, because a live coordinator would have decided by then. A
- * transaction with a participant that is local to another host, such as a hook or a directory,
- * cannot be taken over and counts as failed.
+ * is overdue when its timeout has passed, because a live coordinator would have decided by then.
  *
  * This also finishes transactions of this host that are still open in the store, although the local
  * log has finished or lost them.
@@ -18,6 +16,8 @@ struct host_takeover;
 struct host_takeover_options {
 	struct participant_host host;
 	const char *store; /* URL of the store */
+	const char
+		*only_id; /* if set, take over only this transaction, even if it is not overdue */
 	struct tls_options tls; /* for the store */
 	struct decision_log *const *own; /* the logs that are open in this process */
 	size_t own_count;
@@ -55,5 +55,8 @@ void host_takeover_each(const struct host_takeover *t, host_takeover_fn *each, v
  * receives how many of them have failed or are waiting to retry a participant or the store.
  */
 size_t host_takeover_unfinished_count(const struct host_takeover *t, size_t *waiting_out);
+
+/* Return the number of heuristic outcomes that the store had at the start, or 0 if t is NULL. */
+size_t host_takeover_mixed_count(const struct host_takeover *t);
 
 #endif

@@ -177,7 +177,8 @@ void inspect_participants(struct inspection *s, const struct tree *addresses, ui
 				  .addresses = TREE_INIT };
 	for (struct tree_node *n = tree_first(addresses); n != NULL; n = tree_next(n))
 		add_address(s, tree_key(n));
-	query_all(s, timeout_ms);
+	if (timeout_ms > 0)
+		query_all(s, timeout_ms);
 }
 
 static void release_texts(struct tree *t)
@@ -197,11 +198,10 @@ void inspection_release(struct inspection *s)
 		decision_log_close(s->logs[i].log);
 }
 
-bool inspection_is_prepared(const struct inspection *s, const struct inspected_log *log,
-			    const struct txn_entry *t, uint32_t branch)
+bool inspection_is_prepared(const struct inspection *s, uint64_t coordinator,
+			    const struct txn_description *d, uint32_t branch)
 {
-	const struct branch_id id =
-		txn_description_branch(&t->description, log->coordinator, branch);
+	const struct branch_id id = txn_description_branch(d, coordinator, branch);
 	char text[BRANCH_ID_BYTES + 1];
 
 	branch_id_write(&id, text);

@@ -40,8 +40,7 @@ int inspect_logs(struct inspection *s, const char *dir, char *const *addresses, 
 		 struct err *err) __attribute__((warn_unused_result));
 
 /*
- * Like inspect_logs, but read no logs, and ask only the addresses that are the keys of this tree. A
- * timeout_ms of 0 has no special meaning here.
+ * Like inspect_logs, but read no logs, and ask only the addresses that are the keys of this tree.
  */
 void inspect_participants(struct inspection *s, const struct tree *addresses, uint64_t timeout_ms);
 
@@ -51,8 +50,8 @@ void inspection_release(struct inspection *s);
  * Return whether the given branch of this transaction was listed as prepared. The result is also
  * false if its participant did not answer.
  */
-bool inspection_is_prepared(const struct inspection *s, const struct inspected_log *log,
-			    const struct txn_entry *t, uint32_t branch);
+bool inspection_is_prepared(const struct inspection *s, uint64_t coordinator,
+			    const struct txn_description *d, uint32_t branch);
 
 /* Append the last recorded reason why an unfinished transaction is pending, if there is one. */
 void inspection_reason(const struct inspection *s, const struct inspected_log *log,

@@ -177,6 +177,7 @@ static void start_takeover(struct pass *p)
 	struct decision_log *own[LOG_DIRECTORY_LOGS_MAX];
 	const struct host_takeover_options takeover = { .host = p->host,
 							.store = p->config->store,
+							.only_id = p->config->only_id,
 							.tls = p->config->tls,
 							.own = own,
 							.own_count = p->count,
@@ -212,6 +213,7 @@ static void close_logs(struct pass *p)
 	bool is_done = host_takeover_unfinished_count(p->takeover, &waiting) == 0;
 
 	host_takeover_each(p->takeover, report_taken_over, p);
+	p->taken_over.mixed = host_takeover_mixed_count(p->takeover);
 	p->is_swept = true;
 	for (size_t i = 0; i < p->count; i++) {
 		orphan_sweep_report(p->sweeps[i]);
@@ -241,7 +243,7 @@ static enum exit_code run_pass(struct pass *p)
 	bool is_idle[LOG_DIRECTORY_LOGS_MAX] = { false };
 	struct loop_poll *stop;
 
-	if (p->config->store != NULL)
+	if (p->config->store != NULL && p->config->only_id == NULL)
 		p->code =
 			store_orphan_sweep(p->config->store, p->config->tls, inspect_timeout_ms(p));
 	else if (p->is_swept)
@@ -255,7 +257,8 @@ static enum exit_code run_pass(struct pass *p)
 	p->host.hides_credentials = p->config->store != NULL && !p->config->passes_credentials;
 	stop = watch_for_stop(p);
 	p->check_done = loop_timer_new(p->host.loop, check_done, p);
-	open_logs(p, is_idle);
+	if (p->config->only_id == NULL)
+		open_logs(p, is_idle);
 	start_takeover(p);
 	start_sweeps(p);
 	schedule_check(p);

@@ -20,6 +20,8 @@
 struct resolve_in_doubt_options {
 	const struct log_directory *directory;
 	const char *store; /* URL of the store that holds decisions, or NULL */
+	/* If set, finish only this transaction of the store, overdue or not, and use no directory. */
+	const char *only_id;
 	struct tls_options tls; /* for that store, and for those that the logs name */
 	bool passes_credentials; /* hooks inherit HOLDFAST_USER even if there is a store */
 	uint64_t timeout_ms; /* of each call to a participant */
@@ -36,7 +38,10 @@ struct resolve_in_doubt_options {
 struct resolve_in_doubt_state {
 	bool is_swept; /* all participants answered, so the next pass may skip idle logs */
 	bool is_interrupted; /* the pass was stopped early; see stop_fd */
-	/* The overdue transactions in the store that the pass took over, but did not finish. */
+	/*
+	 * The overdue transactions in the store that the pass took over but did not finish, and the
+	 * heuristic outcomes that were in the store when it began.
+	 */
 	struct backlog taken_over;
 };
 

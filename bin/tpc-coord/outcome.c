@@ -1,0 +1,118 @@
+/*
+ * tpc-coord outcome: reports the outcome of one transaction without its plan, and changes nothing.
+ */
+#include "base/mem.h"
+#include "coordinator/log/decision_store.h"
+#include "coordinator/transaction/gid.h"
+#include "os/log.h"
+#include "report.h"
+#include "store_query.h"
+#include "verbs.h"
+
+#include "base/banned.h"
+
+struct outcome_config {
+	const char *log, *store;
+	struct tls_options tls;
+	int is_json;
+};
+
+static struct outcome_config config;
+
+/* clang-format off */
+static const struct opt options[] = {
+	LOG_OPTION(outcome_config),
+	STORE_SOURCE_OPTION(outcome_config),
+	TLS_OPTIONS(offsetof(struct outcome_config, tls)),
+	OPT_JSON(outcome_config),
+	{ .name = NULL },
+};
+/* clang-format on */
+
+static enum exit_code report_from_store(const struct outcome_config *c, const char *url,
+					const char *gid, struct out *out)
+{
+	struct stored_transaction *t;
+	struct store_view view;
+	enum exit_code code = store_view_open(&view, url, c->tls);
+
+	if (code == EXIT_YES)
+		code = store_view_find(&view, gid, &t);
+	if (code == EXIT_YES)
+		code = store_query_report(span_str(gid), &t->record, c->is_json, out);
+	else
+		log_error("%s", view.err.text);
+	store_view_release(&view);
+	return code;
+}
+
+/* With a store, the log may lack the decision, or have only an attempt that did not get the name. */
+static enum exit_code report_entry(const struct outcome_config *c, const struct txn_entry *t,
+				   const char *gid, struct out *out)
+{
+	enum exit_code code;
+	char *url;
+
+	if (t->description.store.len == 0)
+		return report_logged(t, c->is_json, out);
+	url = mem_copy(t->description.store.data, t->description.store.len);
+	code = report_from_store(c, url, gid, out);
+	mem_free(url);
+	return code;
+}
+
+static enum exit_code report_from_log(const struct outcome_config *c, const char *gid,
+				      struct out *out)
+{
+	unsigned number = LOG_DIRECTORY_ANY;
+	const struct txn_entry *t = NULL;
+	struct decision_log *log = NULL;
+	struct log_directory directory;
+	enum exit_code code = EXIT_NO_INPUT;
+	struct err err;
+	int r = log_directory_init_existing(&directory, c->log, &err);
+
+	if (r == 0)
+		r = log_directory_find(&directory, gid, LOG_DIRECTORY_ANY, &number, &err);
+	if (r == 0 && number != LOG_DIRECTORY_ANY)
+		r = log_directory_peek(&directory, number, &log, &err);
+	if (r == 0 && log != NULL)
+		r = decision_log_find(log, span_str(gid), &t, &err);
+	if (r < 0) {
+		log_error("%s", err.text);
+		code = log_directory_exit_code(r);
+	} else if (t == NULL) {
+		log_error("%s: no such transaction in %s", gid, directory.dir);
+	} else {
+		code = report_entry(c, t, gid, out);
+	}
+	decision_log_close(log);
+	log_directory_release(&directory);
+	return code;
+}
+
+static enum exit_code outcome(const void *given, struct opt_operands operands, struct out *out)
+{
+	const struct outcome_config *c = given;
+	const char *gid = operands.items[0];
+	enum exit_code code;
+
+	if (!gid_validate(gid) || !store_query_check_source(c->store, c->log))
+		return EXIT_USAGE;
+	code = c->store != NULL ? report_from_store(c, c->store, gid, out)
+				: report_from_log(c, gid, out);
+	/* A script should need only one status to recognize an abort. */
+	return code == EXIT_DEADLINE ? EXIT_NO : code;
+}
+
+const struct opt_verb outcome_verb = {
+	.name = "outcome",
+	.summary = "Print the outcome of a transaction.",
+	.operands = "GID",
+	.hint = OPT_HINT_NAME,
+	.operands_min = 1,
+	.operands_max = 1,
+	.options = options,
+	.config = &config,
+	.run = outcome,
+};
