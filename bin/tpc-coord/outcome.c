@@ -46,7 +46,7 @@ static enum exit_code report_from_store(const struct outcome_config *c, const ch
 	return code;
 }
 
-/* With a store, the log may lack the decision, or have only an attempt that did not get the name. */
+/* With a store, the log may lack the decision, or have an attempt that did not get the name. */
 static enum exit_code report_entry(const struct outcome_config *c, const struct txn_entry *t,
 				   const char *gid, struct out *out)
 {

@@ -32,7 +32,6 @@ static const struct opt options[] = {
 	  .help = "timeout for each call to a participant (default: 30s)" },
 	LOG_OPTION(recover_config),
 	STORE_OPTION(recover_config, true),
-	PASS_CREDENTIALS_OPTION(recover_config, true),
 	TLS_OPTIONS(offsetof(struct recover_config, tls)),
 	OPT_JSON(recover_config),
 	DAEMON_OPTIONS(offsetof(struct recover_config, daemon)),
@@ -54,16 +53,14 @@ enum exit_code recover_run_pass(struct recover_pass *pass)
 {
 	const struct recover_config *c = pass->config;
 
-	return resolve_in_doubt(
-		&(struct resolve_in_doubt_options){ .directory = pass->directory,
-						    .store = c->store,
-						    .tls = c->tls,
-						    .passes_credentials = c->passes_credentials,
-						    .timeout_ms = c->timeout_ms,
-						    .stop_fd = pass->stop_fd,
-						    .report = report,
-						    .arg = pass },
-		&pass->state);
+	return resolve_in_doubt(&(struct resolve_in_doubt_options){ .directory = pass->directory,
+								    .store = c->store,
+								    .tls = c->tls,
+								    .timeout_ms = c->timeout_ms,
+								    .stop_fd = pass->stop_fd,
+								    .report = report,
+								    .arg = pass },
+				&pass->state);
 }
 
 /* A host without a log of its own can still recover the transactions in a store. */

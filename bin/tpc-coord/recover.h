@@ -14,7 +14,6 @@ struct recover_config {
 	struct tls_options tls;
 	struct daemon_options daemon;
 	int is_json;
-	int passes_credentials;
 };
 
 /* The input and the results of a pass. The results accumulate if it is run again. */

@@ -7,6 +7,7 @@
 #include "codec/hash/xxh.h"
 #include "coordinator/transaction/gid.h"
 #include "coordinator/transaction/session.h"
+#include "coordinator/transaction/store_plan.h"
 #include "diagnostics.h"
 #include "os/log.h"
 #include "parameters.h"
@@ -29,7 +30,6 @@ struct run_config {
 	struct tls_options tls;
 	struct parameters_options parameters;
 	int is_json;
-	int passes_credentials;
 };
 
 static struct run_config config = { .timeout_ms = 30000,
@@ -50,7 +50,6 @@ static const struct opt options[] = {
 	JOBS_OPTION(run_config),
 	LOG_OPTION(run_config),
 	STORE_OPTION(run_config, false),
-	PASS_CREDENTIALS_OPTION(run_config, false),
 	TLS_OPTIONS(offsetof(struct run_config, tls)),
 	RETAIN_OPTION(run_config),
 	OPT_JSON(run_config),
@@ -122,11 +121,17 @@ static uint64_t hash_plan(const struct txn_plan *p, struct txn_parameters parame
 static enum exit_code load_plan(struct run_context *ctx, const char *path)
 {
 	enum exit_code code = plan_file_load(path, &ctx->arena, &ctx->plan);
+	struct err err;
 
 	if (code != EXIT_YES)
 		return code;
 	ctx->plan.jobs = (uint32_t)ctx->config->jobs;
+	if (store_plan_check(&ctx->plan, ctx->config->store, &err) < 0) {
+		log_error("%s", err.text);
+		return EXIT_MALFORMED;
+	}
 	plan_file_warn_unused(&ctx->plan, ctx->parameters);
+	(void)store_plan_warn_local(&ctx->plan, ctx->config->store); /* it logs the result */
 	ctx->plan_hash = hash_plan(&ctx->plan, ctx->parameters);
 	return EXIT_YES;
 }
@@ -271,7 +276,6 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 	struct session_options session = { .log = ctx.config->log,
 					   .tls = ctx.config->tls,
 					   .store = ctx.config->store,
-					   .passes_credentials = ctx.config->passes_credentials,
 					   .retain_ms = ctx.config->retain_ms,
 					   .gid = ctx.config->gid,
 					   .timeout_ms = ctx.config->timeout_ms,

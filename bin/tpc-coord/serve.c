@@ -24,7 +24,6 @@ struct serve_config {
 	const char *log, *store;
 	struct tls_options tls;
 	struct daemon_options daemon;
-	int passes_credentials;
 };
 
 static struct serve_config config = { .timeout_ms = 30000,
@@ -43,7 +42,6 @@ static const struct opt options[] = {
 	  .help = "look for reappeared branches at this interval (default: 10s)" },
 	LOG_OPTION(serve_config),
 	STORE_OPTION(serve_config, false),
-	PASS_CREDENTIALS_OPTION(serve_config, false),
 	TLS_OPTIONS(offsetof(struct serve_config, tls)),
 	RETAIN_OPTION(serve_config),
 	DAEMON_OPTIONS(offsetof(struct serve_config, daemon)),
@@ -166,7 +164,6 @@ static struct session_options session_options_of(struct serve_context *s,
 	return (struct session_options){ .log = c->log,
 					 .store = c->store,
 					 .tls = c->tls,
-					 .passes_credentials = c->passes_credentials,
 					 .retain_ms = c->retain_ms,
 					 .timeout_ms = c->timeout_ms,
 					 .logs_failures = true,

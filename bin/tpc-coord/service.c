@@ -10,6 +10,7 @@
 
 #include "base/mem.h"
 #include "base/num.h"
+#include "coordinator/transaction/store_plan.h"
 #include "codec/hash/xxh.h"
 #include "codec/wire_buf.h"
 #include "collections/tree.h"
@@ -60,6 +61,7 @@ struct service {
 	struct tree transactions; /* by gid: struct served_transaction */
 	struct loop_timer *end;
 	bool is_stopping;
+	bool has_warned_local; /* see store_plan_warn_local */
 	const struct daemon_log *log;
 	struct audit *audit;
 	uint64_t outcomes[TRANSACTION_UNKNOWN + 1]; /* of finished transactions */
@@ -275,6 +277,11 @@ static void begin(struct request *req)
 	for (uint32_t i = 0; r == 0 && i < plan.count; i++)
 		r = participant_make_absolute(plan.parts[i].address, req->message.directory,
 					      &plan.parts[i].work, &arena, &err);
+	if (r == 0)
+		r = store_plan_check(&plan, session_coordinator(s->session)->store, &err);
+	if (r == 0 && !s->has_warned_local)
+		s->has_warned_local =
+			store_plan_warn_local(&plan, session_coordinator(s->session)->store);
 	t->owner = s;
 	t->started_us = clock_now_us();
 	control_identity(req->connection, t->begun_by);

@@ -1,7 +1,7 @@
 /*
- * Looks up, resolves and abandons transactions in the decision store (--store) that this process is not
- * running. Each function blocks, opens its own connection, and must be called while no event loop
- * is running.
+ * Looks up, resolves and abandons transactions in the decision store (--store) that this process is
+ * not running. A function that takes a URL blocks, opens its own connection, and must be called
+ * while no event loop is running.
  */
 #ifndef TPC_COORD_STORE_QUERY_H
 #define TPC_COORD_STORE_QUERY_H

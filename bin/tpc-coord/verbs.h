@@ -33,15 +33,6 @@ enum {
 	  .validate = decision_store_url_validate, .offset = offsetof(struct config, store), \
 	  .help = "use the transactions of all hosts in this store instead of the logs" }
 
-/*
- * Stores are opened on demand, so HOLDFAST_USER cannot be removed from this process as
- * store_options_hide_credentials does. It is removed from each hook's environment instead.
- */
-#define PASS_CREDENTIALS_OPTION(config, reloadable) \
-	{ .name = "pass-credentials", .kind = OPT_FLAG, .value = 1, \
-	  .offset = offsetof(struct config, passes_credentials), .is_reloadable = (reloadable), \
-	  .help = "let hooks inherit the store password in HOLDFAST_USER" }
-
 #define LOCK_TIMEOUT_OPTION(config) \
 	{ .name = "lock-timeout", .kind = OPT_SECONDS, .argument = "TIME", .max = INT32_MAX, \
 	  .offset = offsetof(struct config, lock_timeout_ms), \

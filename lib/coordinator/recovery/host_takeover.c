@@ -37,22 +37,16 @@ static struct decision_log *find_own_log(const struct host_takeover *t, uint64_t
 	return NULL;
 }
 
-/*
- * A hook or a directory exists only on its own host. It must be known to the log there, so that a
- * writer to the store cannot have an arbitrary program run.
- */
-static bool can_finish(const struct txn_description *d, struct decision_log *own)
+/* Coordinators register only databases. A writer to the store must not have a program run. */
+static bool can_finish(const struct txn_description *d)
 {
 	for (uint32_t i = 0; i < d->count; i++) {
 		const struct txn_participant *part = &d->parts[i];
 
-		if (participant_is_shared(part->address) ||
-		    (own != NULL &&
-		     txn_table_capabilities(decision_log_table(own), part->address) != 0))
+		if (participant_is_shared(part->address))
 			continue;
-		log_warning("%.*s: only the originating host can recover it, because %.*s is "
-			    "local to that host",
-			    (int)d->gid.len, d->gid.data, (int)part->name.len, part->name.data);
+		log_warning("cannot recover %.*s: %.*s is not a database server", (int)d->gid.len,
+			    d->gid.data, (int)part->name.len, part->name.data);
 		return false;
 	}
 	return true;
@@ -109,7 +103,7 @@ static bool finish_one(struct host_takeover *t, struct adopted_transaction *one)
 	if (own == NULL && t->options.only_id == NULL &&
 	    known.description.takeover_ms > clock_wall_ms())
 		return true;
-	if (!can_finish(&known.description, own))
+	if (!can_finish(&known.description))
 		return false;
 	one->participants = c.participants = participant_pool_new(&participants);
 	one->transaction = transaction_restore(&c, &known, &options, &err);

@@ -254,7 +254,7 @@ static enum exit_code run_pass(struct pass *p)
 	p->host.loop = loop_new();
 	p->host.children = child_loop_new(p->host.loop);
 	p->host.sql_pools = &p->sql_pools;
-	p->host.hides_credentials = p->config->store != NULL && !p->config->passes_credentials;
+	p->host.hides_credentials = p->config->store != NULL;
 	stop = watch_for_stop(p);
 	p->check_done = loop_timer_new(p->host.loop, check_done, p);
 	if (p->config->only_id == NULL)

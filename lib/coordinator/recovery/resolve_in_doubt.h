@@ -20,10 +20,9 @@
 struct resolve_in_doubt_options {
 	const struct log_directory *directory;
 	const char *store; /* URL of the store that holds decisions, or NULL */
-	/* If set, finish only this transaction of the store, overdue or not, and use no directory. */
+	/* If set, finish only this transaction of the store, overdue or not, and open no log. */
 	const char *only_id;
 	struct tls_options tls; /* for that store, and for those that the logs name */
-	bool passes_credentials; /* hooks inherit HOLDFAST_USER even if there is a store */
 	uint64_t timeout_ms; /* of each call to a participant */
 	int stop_fd; /* interrupts the pass when it is readable; -1: SIGINT and SIGTERM do */
 	/*

@@ -61,7 +61,7 @@ void store_view_add_addresses(const struct store_view *v, struct tree *addresses
 /* Like store_view_add_addresses, for the participants of all retained transactions. */
 enum exit_code store_view_add_retained_addresses(struct store_view *v, struct tree *addresses);
 
-/* Return whether the transaction is unfinished, or has a heuristic outcome that is not forgotten. */
+/* Return whether t is unfinished, or has a heuristic outcome that is not forgotten. */
 bool stored_transaction_is_pending(const struct stored_transaction *t);
 
 #endif

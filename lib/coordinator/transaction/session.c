@@ -136,7 +136,7 @@ enum exit_code session_open(struct session **out, const struct session_options *
 	}
 	s->host = (struct participant_host){ .loop = s->coordinator.loop,
 					     .children = child_loop_new(s->coordinator.loop) };
-	s->host.hides_credentials = options->store != NULL && !options->passes_credentials;
+	s->host.hides_credentials = options->store != NULL;
 	start(s);
 	*out = s;
 	return EXIT_YES;

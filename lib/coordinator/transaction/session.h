@@ -22,8 +22,6 @@ struct session_options {
 	const char *log; /* log directory; NULL for the user's default */
 	const char *store; /* URL of the store that decides; NULL if the log decides */
 	struct tls_options tls; /* for that store, and for those of restored transactions */
-	/* Let hooks inherit HOLDFAST_USER, which is otherwise hidden from them if store is set. */
-	bool passes_credentials;
 	/*
 	 * A transaction name to lock against other processes, or NULL. If a log has an unfinished
 	 * transaction with this name, the session opens that log.

@@ -600,23 +600,6 @@ static void on_probed(void *arg, enum txn_answer answer, const char *why)
 		begin(t);
 }
 
-/*
- * Open the store. All participants must be able to prepare, because other hosts can finish only
- * prepared branches. On failure, set err and return false.
- */
-static bool open_store(const struct coordinator *c, const struct txn_plan *plan,
-		       const unsigned *capabilities, struct decision_store **out, struct err *err)
-{
-	for (uint32_t i = 0; i < plan->count; i++)
-		if ((capabilities[i] & TXN_CAN_PREPARE) == 0) {
-			err_set(err, 0, "%s: --store requires participants that can prepare",
-				plan->parts[i].name);
-			return false;
-		}
-	*out = decision_stores_open(c->stores, c->store, err);
-	return *out != NULL;
-}
-
 struct transaction *transaction_new(const struct coordinator *c, const struct txn_plan *plan,
 				    const struct transaction_options *options, struct err *err)
 {
@@ -645,7 +628,9 @@ struct transaction *transaction_new(const struct coordinator *c, const struct tx
 		err_set(err, 0, "at most one participant may lack support for prepare");
 		return NULL;
 	}
-	if (c->store != NULL && !open_store(c, plan, capabilities, &store, err))
+	if (c->store != NULL)
+		store = decision_stores_open(c->stores, c->store, err);
+	if (c->store != NULL && store == NULL)
 		return NULL;
 	t = new_transaction(c, options, plan->count);
 	t->store = store;

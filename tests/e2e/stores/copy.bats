@@ -7,6 +7,7 @@ bats_require_minimum_version 1.5.0
 load ../../lib/common
 load ../../lib/store
 load ../../lib/postgres
+load ../../lib/database_plan
 load ../../lib/redis
 load ../../lib/tls
 
@@ -169,16 +170,14 @@ finish_copy()
 	a=$store_url
 	start_server paxosd
 	b=$store_url
-	mkdir files
-	echo first >source
-	printf 'files file:files\n\tput data source\n' >plan
+	postgres_start max_prepared_transactions=10
+	write_database_plan
 	tpc-coord run --store "$a" --log log --gid move plan
 	paxosctl copy "$a" "$b"
-	echo later >files/data
 	tpc-coord run --store "$b" --log other --gid move plan
-	[ "$(cat files/data)" = later ]
+	has_rows 1
 	tpc-coord run --store "$b" --log other --gid next plan
-	[ "$(cat files/data)" = first ]
+	has_rows 2
 	[ "$(lease_of "$b" holdfast/tpc/name/next)" -gt 0 ]
 }
 

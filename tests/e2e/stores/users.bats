@@ -6,6 +6,7 @@ bats_require_minimum_version 1.5.0
 load ../../lib/common
 load ../../lib/rpc
 load ../../lib/postgres
+load ../../lib/database_plan
 load ../../lib/redis
 
 teardown()
@@ -22,23 +23,6 @@ use()
 	export HOLDFAST_STORE=$STORE
 }
 
-# Write a plan whose hook logs its calls, and kills the coordinator in the phase that CRASH names.
-write_plan()
-{
-	cat >hook <<-'END'
-		#!/bin/sh
-		echo "$1" >>calls
-		if [ "$1" = "$CRASH" ]; then kill -KILL $PPID; fi
-		case $1 in
-		prepare) touch "$2" ;;
-		commit | rollback) rm -f "$2" ;;
-		list) find tpc.* 2>/dev/null; exit 0 ;;
-		esac
-	END
-	chmod +x hook
-	printf 'hook exec:./hook\n\tx\n' >plan
-}
-
 # transact OPTION...
 transact()
 {
@@ -51,7 +35,7 @@ basics()
 
 	echo 'echo >>paid' >pay
 	serve -m 'pay=sh pay'
-	write_plan
+	write_database_plan
 	for _ in 1 2; do
 		[ "$(once job -- sh -c 'echo >>runs; wc -l <runs')" = 1 ]
 		[ "$(dcount incr --id first --ttl 1h visits)" = 1 ]
@@ -60,7 +44,7 @@ basics()
 		transact --gid invoice
 	done
 	[ "$(wc -l <paid)" = 1 ]
-	[ "$(grep -c commit calls)" = 1 ]
+	has_rows 1
 	[ "$(dcount next ticket)" = 1 ]
 	revision=$(paxosctl put --ttl 1h key old)
 	paxosctl put --if-rev "$revision" key new
@@ -75,12 +59,13 @@ basics()
 }
 
 @test "users: all users of keys work on PostgreSQL" {
-	use postgres
+	use postgres max_prepared_transactions=10
 	basics
 }
 
 @test "users: all users of keys work on Redis" {
 	use redis
+	postgres_start max_prepared_transactions=10
 	basics
 }
 
@@ -194,28 +179,28 @@ replicate()
 }
 
 @test "users: tpc-coord needs a synchronous standby, but recovers with an asynchronous one" {
-	use postgres
-	write_plan
+	compile_preload die_at
+	use postgres max_prepared_transactions=10
+	write_database_plan
 	postgres_add_standby standby
 	replicate sync
 	transact
 	tpc-coord serve --store "$STORE" --log served 2>errors 3>&- 4>&- &
 	wait_until 60 sh -c 'tpc-coord commit --log served "$(tpc-coord begin --log served plan)"'
-	CRASH=commit run -137 transact --gid crashed
+	run -137 die_before "COMMIT PREPARED" transact --gid crashed
 
 	replicate async
 	run -0 --separate-stderr tpc-coord recover --log decisions
 	[[ $output = *crashed*committed* ]]
-	rm calls
 	run -69 --separate-stderr transact --gid invoice
 	[[ $stderr = *'can lose an acknowledged decision: '*asynchronous*'hint: '* ]]
 	run ! sh -c 'tpc-coord commit --log served "$(tpc-coord begin --log served plan)"'
 	wait_until 60 grep -q 'can lose an acknowledged decision' errors
-	run ! grep -s prepare calls
+	has_rows 3
 
 	replicate sync
 	transact --gid invoice
-	CRASH=prepare run -137 transact --gid undecided
+	run -137 die_before "PREPARE TRANSACTION" transact --gid undecided
 	replicate async
 	run -0 --separate-stderr tpc-coord recover --log decisions
 	[[ $output = *undecided*aborted* && $stderr = *'recovering although the store can lose'* ]]
@@ -223,12 +208,11 @@ replicate()
 
 @test "users: tpc-coord refuses a Redis that syncs once a second, and a password in the URL" {
 	use redis 'appendfsync everysec'
-	write_plan
+	echo 'ledger pg:port=1' >plan
 	run -69 --separate-stderr transact
 	[[ $stderr = *'can lose an acknowledged decision: '*appendfsync* ]]
 	HOLDFAST_STORE=redis://:sesame@${STORE#redis://} run -64 transact
 	[[ $output = *'cannot contain a password'* && $output != *sesame* ]]
-	[ ! -e calls ]
 }
 
 @test "users: rpc serve keeps the password of a store URL from methods, arguments and logs" {

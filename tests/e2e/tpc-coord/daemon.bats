@@ -6,6 +6,8 @@ bats_require_minimum_version 1.5.0
 load ../../lib/common
 load ../../lib/metrics
 load ../../lib/tls
+load ../../lib/postgres
+load ../../lib/database_plan
 
 setup()
 {
@@ -23,6 +25,7 @@ teardown()
 {
 	rm -f state/down
 	end_jobs
+	postgres_stop
 }
 
 # start VERB LINE...: start a daemon with these lines as its configuration file.
@@ -198,6 +201,9 @@ write_mixed_plan()
 	local store
 	local -a tls=(--tls-ca ca.pem --tls-cert app.pem --tls-key app.key)
 
+	compile_preload die_at
+	postgres_start max_prepared_transactions=10
+	write_database_plan
 	make_ca ca
 	make_ca stranger
 	make_certificate ca server server
@@ -208,12 +214,15 @@ write_mixed_plan()
 	read -r _ <ready
 	run -64 tpc-coord run --log log -s "${store/https/http}" "${tls[@]}" plan
 	run -77 tpc-coord run --log log -s "$store" --tls-ca ca.pem --gid refused plan
-	HOOK_KILL=commit:two run -137 tpc-coord run --log log -s "$store" "${tls[@]}" --gid x plan
+	run -137 die_before "COMMIT PREPARED" \
+		tpc-coord run --log log -s "$store" "${tls[@]}" --gid x plan
 	run -0 tpc-coord recover --log log -s "$store" "${tls[@]}"
 	assert_output_has $'x\tcommitted\t-'
-	HOOK_KILL=commit:two run -137 tpc-coord run --log log -s "$store" "${tls[@]}" --gid y plan
+	run -137 die_before "COMMIT PREPARED" \
+		tpc-coord run --log log -s "$store" "${tls[@]}" --gid y plan
+	run -0 tpc-coord outcome -s "$store" "${tls[@]}" y
 	tpc-coord forget --log log --unfinished "${tls[@]}" y
-	rm -r log state/*
+	rm -r log
 	set -- "store = $store" 'tls-cert = app.pem' 'tls-key = app.key'
 	start serve "$@" 'tls-ca = stranger.pem'
 	run_tool tpc-coord begin --log log plan

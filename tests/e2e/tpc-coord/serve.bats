@@ -5,6 +5,8 @@
 bats_require_minimum_version 1.5.0
 load ../../lib/common
 load ../../lib/store
+load ../../lib/postgres
+load ../../lib/database_plan
 
 setup()
 {
@@ -20,6 +22,7 @@ setup()
 teardown()
 {
 	end_jobs
+	postgres_stop
 }
 
 # start_serve [OPTION...]
@@ -49,8 +52,12 @@ leave_pending()
 # serve, which adopts x.
 leave_undecided()
 {
+	compile_preload die_at
+	postgres_start max_prepared_transactions=10
+	write_database_plan
 	start_store paxosd
-	HOOK_KILL=prepare:two run -137 tpc-coord run --log log --store "$store_url" --gid x plan
+	run -137 die_before "PREPARE TRANSACTION" \
+		tpc-coord run --log log --store "$store_url" --gid x plan
 	kill -STOP "$store_pid"
 	start_serve -t 0.1
 }
@@ -89,15 +96,14 @@ leave_undecided()
 
 @test "tpc-coord: commit times out if the store does not respond" {
 	start_store paxosd
-	# Stop the store during the prepare phase, after it has recorded the start.
-	# shellcheck disable=SC2016 # the quoted text is a script
-	printf '#!/bin/sh\n[ "$1" != prepare ] || kill -STOP %s\nexec ./hook "$@"\n' \
-		"$store_pid" >other
+	postgres_start max_prepared_transactions=10
+	write_database_plan
 	start_serve --store "$store_url"
 	tpc-coord begin --log log --gid x -t 3 plan
+	kill -STOP "$store_pid"
 	run -120 timeout 30 tpc-coord commit --log log x
 	kill -CONT "$store_pid"
-	wait_until 30 test -e state/two.x
+	wait_until 30 has_rows 1
 	tpc-coord commit --log log x
 }
 

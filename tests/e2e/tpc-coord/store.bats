@@ -129,11 +129,6 @@ shop_has_prepared()
 	HOLDFAST_STORE=$store_url run -0 tpc-coord run --log log plan
 	has 999 1001
 	run -64 tpc-coord run --store local: --log log plan
-	printf 'lite sqlite:lite.db\n\tselect 1\n' >>plan
-	: >lite.db
-	coordinator
-	assert_status 69
-	assert_stderr_has 'lite: --store requires participants that can prepare'
 }
 
 # on HOST VERB ARGUMENT...
@@ -216,19 +211,17 @@ has_no_unfinished()
 	assert_stderr_has 'the transaction already ran'
 }
 
-# hook_plan ACTION: add a hook to the plan that runs ACTION on commit.
-hook_plan()
+is_stopped()
 {
-	# shellcheck disable=SC2016 # the quoted text is a script
-	printf '#!/bin/sh\ncase $1 in list | status) %s ;; commit) %s ;; esac\n' \
-		'echo tpc-answer: unsupported' "$1" >hook
-	chmod +x hook
-	printf 'mail exec:./hook\n\tx\n' >>plan
+	grep -q '^State:.T' "/proc/$1/status"
 }
 
 @test "tpc-coord --store: recover ends a transaction in the store that the log has ended" {
-	hook_plan "[ -e stopped ] || { kill -STOP $store_pid; touch stopped; }"
-	tpc-coord run --store "$store_url" --log log plan 3>&- 4>&- &
+	STOP_BEFORE='COMMIT PREPARED' LD_PRELOAD=$PWD/die_at.so \
+		tpc-coord run --store "$store_url" --log log plan 3>&- 4>&- &
+	wait_until 60 is_stopped "$!"
+	kill -STOP "$store_pid"
+	kill -CONT "$!"
 	wait_until 60 sh -c 'tpc-coord dump --log log | grep -qw end'
 	kill -KILL "$!" || : # it may already have given up on the store
 	wait "$!" || :
@@ -241,9 +234,7 @@ hook_plan()
 }
 
 @test "tpc-coord --store: forget --unfinished ends the transaction in the store too" {
-	# shellcheck disable=SC2016 # the quoted text is a script
-	hook_plan 'kill -KILL $PPID'
-	coordinator --gid abandoned
+	DIE_BEFORE='COMMIT PREPARED' coordinator --gid abandoned
 	assert_status 137
 	tpc-coord forget --unfinished --log log abandoned
 	has_no_unfinished
@@ -273,17 +264,19 @@ hook_plan()
 			"\\x$(printf %x "${#address}")" "$address"
 	} | paxosctl put -s "$store_url" "$key"
 	on other recover
-	assert_stderr_has 'only the originating host can recover it, because a is local'
+	assert_stderr_has 'cannot recover x: a is not a database server'
+	run_tool tpc-coord list --store "$store_url"
+	assert_output_has overdue
+	run -1 tpc-coord orphans --store "$store_url"
+	run_tool tpc-coord resolve --store "$store_url" --reason test x abort
+	assert_stderr_has 'a is not a database server'
 	[ ! -e ran ]
 }
 
 @test "tpc-coord --store: an expired decision is not presumed aborted" {
 	compile_preload fixed_clock
-	# shellcheck disable=SC2016 # the quoted text is a script
-	printf '#!/bin/sh\n[ "$1" != prepare ] || kill -KILL $PPID\n' >hook
-	chmod +x hook
-	printf 'mail exec:./hook\n\tx\n' >plan
-	coordinator --gid old
+	printf 'ledger %s\n\tselect 1\n' "$pg_address" >plan
+	DIE_BEFORE='RESET ROLE' coordinator --gid old
 	assert_status 137
 	paxosctl del -s "$store_url" --prefix holdfast/tpc/
 	FIXED_CLOCK=$((EPOCHSECONDS + 31 * 86400)) LD_PRELOAD=$PWD/fixed_clock.so on log recover
@@ -291,38 +284,63 @@ hook_plan()
 	tpc-coord forget --unfinished --log log old
 }
 
-@test "tpc-coord --store: a hook inherits the store password only with --pass-credentials" {
-	local option expected=none gid
-
+@test "tpc-coord --store: a hook in the log does not inherit the store password" {
 	cat >hook <<-'END'
 		#!/bin/sh
 		echo "${HOLDFAST_USER:-none}" >>seen
 		case $1 in list | status) echo tpc-answer: unsupported ;; esac
+		[ "$1:$TPC_ATTEMPT" != commit:1 ] || kill -KILL $PPID
 	END
 	chmod +x hook
 	printf 'mail exec:./hook\n\tx\n' >plan
-	export HOLDFAST_USER=backup:secret
-	for option in --timeout=30s --pass-credentials; do
-		: >seen
-		on log run "$option" plan
-		assert_status 0
-		[ "$(sort -u seen)" = "$expected" ]
+	run -137 tpc-coord run --log log plan
+	: >seen
+	HOLDFAST_USER=backup:secret on log recover
+	assert_status 0
+	[ "$(sort -u seen)" = none ]
+}
 
-		: >seen
-		on log recover "$option"
-		assert_status 0
-		[ "$(sort -u seen)" = "$expected" ]
+@test "tpc-coord --store: participants that only this host can finish are refused" {
+	local address
 
-		: >seen
-		tpc-coord serve --store "$store_url" --log log "$option" 3>&- 4>&- &
-		server=$!
-		wait_until 60 sh -c 'tpc-coord begin --log log plan >gid'
-		gid=$(cat gid)
-		tpc-coord commit --log log "$gid"
-		kill "$server"
-		wait "$server"
-		server=
-		[ "$(sort -u seen)" = "$expected" ]
-		expected=backup:secret
+	for address in file:. sqlite:lite.db exec:./hook saga:./hook; do
+		printf 'other %s\n' "$address" | cat plan - >refused
+		on log run --gid x refused
+		assert_status 65
+		assert_stderr_has 'other: cannot use this participant with --store'
+		assert_stderr_has 'hint: '
 	done
+	mkfifo ready
+	tpc-coord serve --store "$store_url" --log log --ready-fd 9 9>ready 3>&- 4>&- &
+	server=$!
+	read -r _ <ready
+	run -65 tpc-coord begin --log log --gid x refused
+	run -1 paxosctl get -s "$store_url" --prefix holdfast/tpc/
+}
+
+# warns STORE ADDRESS: the log cannot be created, so nothing is contacted.
+warns()
+{
+	echo "db $2" | tpc-coord run --store "$1" --log /dev/null/log - 2>&1 | grep 'db: .*loopback'
+}
+
+@test "tpc-coord --store: a local address causes a warning, unless the store is local too" {
+	local address store=http://db.example.com:2379
+
+	printf '[client]\nhost = "127.0.0.1" # here\n[other]\nhost=db\n' >loopback.cnf
+	printf '[client]\nhost=localhost\n[tpc-coord]\nhost=db\n' >remote.cnf
+	printf '!include /etc/other.cnf\n' >include.cnf
+	for address in "$pg_address" "$my_address" pg:dbname=x pg:host=::1 \
+		pg:postgres://localhost/x mysql:loopback.cnf; do
+		warns "$store" "$address"
+	done
+	for address in pg:host=db pg:host=localhost,db pg:service=books mysql:remote.cnf \
+		mysql:include.cnf; do
+		run ! warns "$store" "$address"
+	done
+	PGHOST=db run ! warns "$store" pg:dbname=x
+	for store in "$store_url" 'http://[::1]:1' postgres:///app redis://app@localhost/1; do
+		run ! warns "$store" "$pg_address"
+	done
+	warns postgres://db.example.com/app "$pg_address"
 }

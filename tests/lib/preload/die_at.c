@@ -3,6 +3,8 @@
  * $DIE_AT. Sends, positional writes, syncs, links, renames and unlinks count. A test covers every
  * relevant crash point by trying each N in turn.
  *
+ * It is also killed before it sends the text $DIE_BEFORE, and stopped before it sends $STOP_BEFORE.
+ *
  * If $DIE_OF is set, only the program with that name is killed, not the programs that it starts.
  */
 #include <dlfcn.h>
@@ -28,8 +30,18 @@ static void count_call(void)
 		(void)kill(getpid(), SIGKILL);
 }
 
+static void signal_before(const char *variable, int number, const void *bytes, size_t size)
+{
+	const char *text = getenv(variable);
+
+	if (text != NULL && memmem(bytes, size, text, strlen(text)) != NULL)
+		(void)raise(number);
+}
+
 ssize_t send(int fd, const void *bytes, size_t size, int flags)
 {
+	signal_before("DIE_BEFORE", SIGKILL, bytes, size);
+	signal_before("STOP_BEFORE", SIGSTOP, bytes, size);
 	count_call();
 	return sendto(fd, bytes, size, flags, NULL, 0);
 }
