@@ -2,8 +2,8 @@
  * The parts of tpc-coord recover that a single pass (recover.c) and the service
  * (recover_service.c) share.
  */
-#ifndef TPC_COORD_RECOVER_H
-#define TPC_COORD_RECOVER_H
+#ifndef TPC_COORD_RECOVERY_RECOVER_H
+#define TPC_COORD_RECOVERY_RECOVER_H
 
 #include "coordinator/recovery/resolve_in_doubt.h"
 #include "daemon/config_file.h"

@@ -10,7 +10,7 @@
 #include "coordinator/log/log_directory.h"
 #include "core/txn/plan.h"
 #include "os/log.h"
-#include "verbs.h"
+#include "bin/tpc-coord/verbs.h"
 
 #include "base/banned.h"
 

@@ -13,7 +13,7 @@
 #include "daemon/audit.h"
 #include "daemon/metrics_server.h"
 #include "daemon/run.h"
-#include "daemon_common.h"
+#include "bin/tpc-coord/daemon_common.h"
 #include "os/clock.h"
 #include "os/fd.h"
 #include "os/log.h"

@@ -5,9 +5,9 @@
 #include "coordinator/log/decision_store.h"
 #include "coordinator/transaction/gid.h"
 #include "os/log.h"
-#include "report.h"
-#include "store_query.h"
-#include "verbs.h"
+#include "bin/tpc-coord/report.h"
+#include "bin/tpc-coord/store_query.h"
+#include "bin/tpc-coord/verbs.h"
 
 #include "base/banned.h"
 

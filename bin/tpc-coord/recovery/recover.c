@@ -11,10 +11,10 @@
 #include "coordinator/log/log_directory.h"
 #include "daemon/hangup.h"
 #include "daemon/run.h"
-#include "daemon_common.h"
+#include "bin/tpc-coord/daemon_common.h"
 #include "os/log.h"
-#include "report.h"
-#include "verbs.h"
+#include "bin/tpc-coord/report.h"
+#include "bin/tpc-coord/verbs.h"
 
 #include "base/banned.h"
 

@@ -20,11 +20,11 @@
 #include "coordinator/transaction/session.h"
 #include "os/clock.h"
 #include "os/log.h"
-#include "client.h"
-#include "report.h"
-#include "store_query.h"
-#include "verbs.h"
-#include "wait.h"
+#include "bin/tpc-coord/client.h"
+#include "bin/tpc-coord/report.h"
+#include "bin/tpc-coord/store_query.h"
+#include "bin/tpc-coord/verbs.h"
+#include "bin/tpc-coord/wait.h"
 
 #include "base/banned.h"
 

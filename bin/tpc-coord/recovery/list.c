@@ -10,8 +10,8 @@
 #include "coordinator/recovery/inspect.h"
 #include "os/clock.h"
 #include "os/log.h"
-#include "store_query.h"
-#include "verbs.h"
+#include "bin/tpc-coord/store_query.h"
+#include "bin/tpc-coord/verbs.h"
 
 #include "base/banned.h"
 
