@@ -75,16 +75,16 @@ run_plan()
 	transfer 1001
 	run_plan
 	assert_status 1
-	assert_stderr_has 'ledger: new row for relation "account" violates check constraint'
+	assert_stderr_has 'ledger: plan:2: new row for relation "account" violates check'
 	plan ledger "$pg_address" \
 		"do \$\$ begin raise exception '%', repeat('no ', 300); end \$\$"
 	run_plan
-	assert_stderr_has 'aborted: ledger: no no no'
+	assert_stderr_has 'aborted: ledger: plan:2: no no no'
 	transfer -1001
 	run_plan
 	assert_status 1
 	# shellcheck disable=SC2016
-	assert_stderr_has 'shop: CONSTRAINT `account.balance` failed'
+	assert_stderr_has 'shop: plan:4: CONSTRAINT `account.balance` failed'
 	has 1000 1000
 }
 
@@ -113,7 +113,7 @@ run_plan()
 		shop "$my_address" 'update books.account set balance = 0; commit'
 	run_plan
 	assert_status 1
-	assert_stderr_has 'shop: XAER_RMFAIL'
+	assert_stderr_has 'shop: plan:4: XAER_RMFAIL'
 	plan ledger "$pg_address" 'copy account from stdin' \
 		shop "$my_address" 'create table books.x(a int)'
 	run_plan
@@ -131,7 +131,7 @@ run_plan()
 
 # The coordinator appends a query that asks whether the work changed anything. If that query were
 # truncated, the branch would appear to be read-only.
-@test "tpc-coord: work that leaves no room for the appended query is refused" {
+@test "tpc-coord: work of nearly the maximum size is not mistaken for read-only" {
 	local gid work='update account set balance = 0 /*' size=$(((16 << 20) - 110))
 
 	gid=$(printf 'g%.0s' {1..64})
@@ -141,9 +141,8 @@ run_plan()
 		printf '*/\n'
 	} >plan
 	run_plan --gid "$gid"
-	assert_status 1
-	assert_stderr_has 'l: the work is too long'
-	has 1000 1000
+	assert_status 0
+	has 0 1000
 }
 
 @test "tpc-coord: an unreachable server is a no vote, and the reason is reported" {
@@ -169,15 +168,15 @@ run_plan()
 	plan shop "$my_address" 'update books.account set balance = 0' ledger "$other" "$work"
 	run_plan
 	assert_status 1
-	assert_stderr_has 'ledger: relation "account" does not exist'
+	assert_stderr_has 'ledger: plan:4: relation "account" does not exist'
 	plan shop "$my_address" "update gone.account set balance = 0"
 	run_plan
 	assert_status 1
-	assert_stderr_has "shop: Table 'gone.account' doesn't exist"
+	assert_stderr_has "shop: plan:2: Table 'gone.account' doesn't exist"
 	plan ledger "${pg_address/user=test/user=guest}" "$work"
 	run_plan
 	assert_status 1
-	assert_stderr_has 'ledger: permission denied for table account'
+	assert_stderr_has 'ledger: plan:2: permission denied for table account'
 	# A prepared branch stays prepared, and resolve reports why.
 	pg "begin; $work; prepare transaction '$id'"
 	run_tool tpc-coord resolve "$id" abort --reason test --at "$other"
@@ -202,7 +201,8 @@ run_plan()
 	wait_for pg
 	assert_status 1
 	stderr=${stderr//\"/} # PostgreSQL 17 quotes the name of the setting
-	assert_stderr_has 'prepared transactions are disabled (Set max_prepared_transactions to'
+	assert_stderr_has 'prepared transactions are disabled'
+	assert_stderr_has 'hint: Set '
 	pg "begin; insert into account values (2, 0); prepare transaction 'of another client'"
 	run_plan
 	pg "rollback prepared 'of another client'"
