@@ -11,15 +11,19 @@
 #include "codec/wire_buf.h"
 #include "coordinator/log/log_directory.h"
 #include "coordinator/participant/participant.h"
+#include "coordinator/participant/report_queue.h"
 #include "coordinator/transaction/gid.h"
 #include "core/txn/plan_wire.h"
 #include "daemon/control.h"
+#include "diagnostics.h"
 #include "net/unix_socket.h"
 #include "os/fd.h"
 #include "os/file.h"
 #include "os/log.h"
+#include "parameters.h"
 #include "plan_file.h"
 #include "report.h"
+#include "coordinator/participant/result_row.h"
 #include "verbs.h"
 
 #include "base/banned.h"
@@ -27,7 +31,8 @@
 struct client_config {
 	uint64_t timeout_ms, lock_timeout_ms;
 	uint64_t jobs;
-	const char *gid, *log;
+	const char *gid, *log, *file;
+	struct parameters_options parameters;
 	int is_json;
 };
 
@@ -37,6 +42,7 @@ static struct client_config config = { .timeout_ms = 30000,
 
 /* clang-format off */
 static const struct opt begin_options[] = {
+	PARAMETERS_OPTIONS(client_config),
 	{ .name = "timeout", .letter = 't', .kind = OPT_SECONDS, .argument = "TIME", .min = 1,
 	  .max = (uint64_t)1 << 40, .offset = offsetof(struct client_config, timeout_ms),
 	  .help = "abort if the transaction is still undecided after this time (default: 30s)" },
@@ -50,7 +56,12 @@ static const struct opt begin_options[] = {
 };
 
 static const struct opt exec_options[] = {
+	PARAMETERS_OPTIONS(client_config),
+	{ .name = "file", .letter = 'f', .kind = OPT_TEXT, .argument = "FILE",
+	  .offset = offsetof(struct client_config, file),
+	  .help = "read the work from this file, byte for byte" },
 	LOG_OPTION(client_config),
+	OPT_JSON(client_config),
 	{ .name = NULL },
 };
 
@@ -116,10 +127,45 @@ static enum exit_code send_request(const struct client_config *c, const struct t
 	return code;
 }
 
-/* Send a begin or exec request. Print nothing unless it fails. */
-static enum exit_code run_step(const struct client_config *c, const struct txn_request *request)
+struct report_printer {
+	struct diagnostics diagnostics;
+	struct out *out; /* receives the rows; NULL discards them */
+	bool is_json;
+};
+
+static void print_report(void *arg, const char *name, const struct participant_report *report)
 {
-	struct buf bytes = BUF_INIT(5 * TXN_REPLY_BYTES);
+	struct report_printer *p = arg;
+
+	if (report->kind == PARTICIPANT_WARNING)
+		diagnostics_add_warning(&p->diagnostics, name, report);
+	else if (report->kind == PARTICIPANT_ROW && p->out != NULL)
+		result_row_write(report, p->is_json, p->out);
+}
+
+/* Print the rows and the warnings of a reply. Return false if they are malformed. */
+static bool print_reports(struct report_printer *p, const struct txn_reply *reply)
+{
+	int r = report_queue_deliver(reply->reports, print_report, p);
+
+	diagnostics_flush(&p->diagnostics);
+	diagnostics_release(&p->diagnostics);
+	if (reply->has_lost_warnings)
+		log_warning("more warnings are not shown");
+	if (r < 0)
+		log_error("cannot decode the rows and warnings in the server's reply");
+	return r == 0;
+}
+
+/*
+ * Send a begin or exec request, and print its rows if it succeeds. `source` translates the lines of
+ * the work to places in files.
+ */
+static enum exit_code run_step(const struct client_config *c, const struct txn_request *request,
+			       const struct txn_plan *source, struct out *out)
+{
+	struct report_printer printer = { .diagnostics.plan = source, .is_json = c->is_json };
+	struct buf bytes = BUF_INIT(TXN_REPLY_MESSAGE_BYTES);
 	struct txn_request step = *request;
 	char directory[TXN_DIRECTORY_BYTES];
 	struct txn_reply reply;
@@ -127,7 +173,11 @@ static enum exit_code run_step(const struct client_config *c, const struct txn_r
 
 	step.directory = span_str(getcwd(directory, sizeof(directory)) == NULL ? "" : directory);
 	code = send_request(c, &step, &bytes, &reply);
+	printer.out = reply.outcome == TRANSACTION_OPEN ? out : NULL;
+	if (code == EXIT_YES && !print_reports(&printer, &reply))
+		code = EXIT_IO;
 	if (code == EXIT_YES && reply.outcome != TRANSACTION_OPEN) {
+		diagnostics_locate(&printer.diagnostics, &reply.failure);
 		report_reason(request->gid, &reply);
 		code = reply.outcome == TRANSACTION_ABORTED ? report_status(&reply)
 							    : EXIT_KEY_REUSED;
@@ -156,23 +206,13 @@ static enum exit_code write_plan(struct txn_plan *plan, struct arena *arena, str
 	return EXIT_MALFORMED;
 }
 
-static enum exit_code read_plan(const char *path, uint32_t jobs, struct buf *out)
-{
-	struct arena arena = ARENA_INIT;
-	struct txn_plan plan;
-	enum exit_code code = plan_file_load(path, &arena, &plan);
-
-	plan.jobs = jobs;
-	if (code == EXIT_YES)
-		code = write_plan(&plan, &arena, out);
-	arena_release(&arena);
-	return code;
-}
-
 static enum exit_code begin(const void *given, struct opt_operands operands, struct out *out)
 {
 	const struct client_config *c = given;
-	struct buf plan = BUF_INIT(TXN_PLAN_BYTES);
+	const char *path = operands.items[0];
+	struct buf encoded = BUF_INIT(TXN_PLAN_BYTES);
+	struct arena arena = ARENA_INIT;
+	struct txn_plan plan;
 	struct txn_request request = { .kind = TXN_REQUEST_BEGIN,
 				       .is_named = c->gid != NULL,
 				       .lock_timeout_ms = c->lock_timeout_ms,
@@ -182,63 +222,97 @@ static enum exit_code begin(const void *given, struct opt_operands operands, str
 
 	request.gid = span_str(gid);
 	if (code == EXIT_YES)
-		code = read_plan(operands.items[0], (uint32_t)c->jobs, &plan);
-	request.text = buf_span(&plan);
+		code = parameters_load(&c->parameters, strcmp(path, "-") == 0, &arena,
+				       &request.parameters);
 	if (code == EXIT_YES)
-		code = run_step(c, &request);
+		code = plan_file_load(path, &arena, &plan);
+	plan.jobs = (uint32_t)c->jobs;
+	if (code == EXIT_YES)
+		code = write_plan(&plan, &arena, &encoded);
+	request.text = buf_span(&encoded);
+	if (code == EXIT_YES)
+		code = run_step(c, &request, &plan, NULL);
 	if (code == EXIT_YES) {
 		out_add(out, request.gid);
 		out_char(out, '\n');
 	}
-	buf_release(&plan);
+	buf_release(&encoded);
+	arena_release(&arena);
 	return code;
 }
 
-/* The arguments after the participant name are one line of work. The default is standard input. */
+/* Read the work from `path`, or if that is NULL, join the operands after the name into a line. */
+static enum exit_code read_work(const char *path, struct opt_operands operands, struct buf *work)
+{
+	struct err err;
+	int r = 0;
+
+	if (path != NULL && strcmp(path, "-") == 0)
+		log_if_stdin_is_terminal();
+	if (path != NULL)
+		r = file_read(path, work, &err);
+	for (size_t i = 2; i < operands.count; i++)
+		buf_addf(work, "%s%s", operands.items[i], i + 1 < operands.count ? " " : "\n");
+	if (r == -EMSGSIZE || buf_error(work) < 0) {
+		log_error("%s: the work is too large", operands.items[0]);
+		return EXIT_MALFORMED;
+	}
+	if (r < 0)
+		log_error("cannot read %s: %s", strcmp(path, "-") == 0 ? "standard input" : path,
+			  err.text);
+	return r < 0 ? exit_from_errno(r) : EXIT_YES;
+}
+
 static enum exit_code exec(const void *given, struct opt_operands operands, struct out *out)
 {
+	const struct client_config *c = given;
+	const char *path = c->file == NULL && operands.count == 2 ? "-" : c->file;
+	const struct txn_plan source = { .parts = { { .name = operands.items[1],
+						      .work_file = c->file } },
+					 .count = c->file != NULL };
 	struct buf work = BUF_INIT(TXN_PLAN_BYTES);
+	struct arena arena = ARENA_INIT;
 	struct txn_request request = { .kind = TXN_REQUEST_EXEC,
 				       .gid = span_str(operands.items[0]),
-				       .name = span_str(operands.items[1]) };
-	enum exit_code code = EXIT_YES;
-	struct err err;
+				       .name = span_str(operands.items[1]),
+				       .is_verbatim = c->file != NULL };
+	enum exit_code code;
 
-	(void)out; /* the exit status is the only result */
 	if (!gid_validate(operands.items[0]) || !gid_validate(operands.items[1]))
 		return EXIT_USAGE;
-	for (size_t i = 2; i < operands.count; i++)
-		buf_addf(&work, "%s%s", operands.items[i], i + 1 < operands.count ? " " : "\n");
-	if (operands.count == 2)
-		log_if_stdin_is_terminal();
-	if (operands.count == 2 && file_read("-", &work, &err) < 0) {
-		log_error("cannot read standard input: %s", err.text);
-		code = EXIT_IO;
+	if (c->file != NULL && operands.count > 2) {
+		log_error("--file cannot be combined with WORK arguments");
+		return EXIT_USAGE;
 	}
-	if (buf_error(&work) < 0) {
-		log_error("%s: the work is too large", operands.items[0]);
-		code = EXIT_MALFORMED;
-	}
+	code = parameters_load(&c->parameters, path != NULL && strcmp(path, "-") == 0, &arena,
+			       &request.parameters);
+	if (code == EXIT_YES)
+		code = read_work(path, operands, &work);
 	request.text = buf_span(&work);
 	if (code == EXIT_YES)
-		code = run_step(given, &request);
+		code = run_step(c, &request, &source, out);
 	buf_release(&work);
+	arena_release(&arena);
 	return code;
 }
 
 static enum exit_code end(const struct client_config *c, const char *gid,
 			  enum txn_request_kind kind, struct out *out)
 {
-	struct buf bytes = BUF_INIT(5 * TXN_REPLY_BYTES);
+	struct buf bytes = BUF_INIT(TXN_REPLY_MESSAGE_BYTES);
 	struct txn_request request = { .kind = kind, .gid = span_str(gid) };
+	const struct txn_plan no_source = { .count = 0 };
+	struct report_printer printer = { .diagnostics.plan = &no_source };
 	struct txn_reply reply;
 	enum exit_code code;
 
 	if (!gid_validate(gid))
 		return EXIT_USAGE;
 	code = send_request(c, &request, &bytes, &reply);
-	if (code == EXIT_YES)
+	if (code == EXIT_YES) {
+		(void)print_reports(&printer, &reply); /* only the outcome decides the status */
 		code = report_reply(request.gid, &reply, c->is_json, out);
+	}
 	buf_release(&bytes);
 	return code;
 }
@@ -272,7 +346,7 @@ const struct opt_verb begin_verb = {
 
 const struct opt_verb exec_verb = {
 	.name = "exec",
-	.summary = "Send work to a participant of an interactive transaction.",
+	.summary = "Send work to a participant of a transaction, and print its rows.",
 	.operands = "GID NAME [WORK...]",
 	.hint = OPT_HINT_NAME,
 	.operands_min = 2,

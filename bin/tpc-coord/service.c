@@ -15,6 +15,8 @@
 #include "codec/wire_buf.h"
 #include "collections/tree.h"
 #include "coordinator/log/log_directory.h"
+#include "coordinator/participant/report_queue.h"
+#include "coordinator/transaction/branch.h"
 #include "daemon/control.h"
 #include "daemon_common.h"
 #include "core/txn/plan_wire.h"
@@ -29,10 +31,13 @@ enum {
 	FINISH_MS = 2000 /* time allowed for the second phase after the decision or the deadline */
 };
 
+static const char too_many_rows[] = "the result rows exceed 64 MiB; hint: use LIMIT";
+
 struct served_transaction {
 	struct service *owner;
 	char *gid;
 	struct transaction *transaction;
+	struct arena arena; /* holds the parameters of the transaction */
 	size_t waiters;
 	uint64_t started_us;
 	char begun_by[CONTROL_IDENTITY_BYTES];
@@ -51,6 +56,9 @@ struct request {
 	struct served_transaction *served; /* the transaction that it waits for, or NULL */
 	struct transaction *restored; /* set instead if a dead process began it */
 	bool has_worked, is_late;
+	bool is_latest_work; /* no later request has sent work to the same participant */
+	struct buf reports; /* a report_queue of rows and warnings for the reply */
+	bool has_lost_rows, has_lost_warnings; /* they did not fit into `reports` */
 };
 
 struct service {
@@ -82,16 +90,17 @@ static void free_request(struct request *req)
 		req->served->waiters--;
 	loop_timer_free(req->timer);
 	arena_release(&req->arena);
+	buf_release(&req->reports);
 	mem_free(req);
 }
 
 static void send_reply(struct request *req, const struct txn_reply *reply)
 {
-	struct buf bytes = BUF_INIT(5 * TXN_REPLY_BYTES);
+	struct buf bytes = BUF_INIT(TXN_REPLY_MESSAGE_BYTES);
 	struct wire_writer w = wire_buf(&bytes);
 
 	txn_reply_write(&w, reply);
-	control_reply(req->connection, wire_end(&w) == 0 ? buf_span(&bytes) : span_str(""));
+	control_reply_long(req->connection, wire_end(&w) == 0 ? buf_span(&bytes) : span_str(""));
 	buf_release(&bytes);
 	free_request(req);
 }
@@ -114,8 +123,56 @@ static void report(struct request *req)
 	struct txn_reply reply;
 
 	report_collect(transaction_of(req), &reply, &texts);
+	reply.reports = buf_span(&req->reports);
+	reply.has_lost_warnings = req->has_lost_warnings;
+	/* The line of a failure in other work would mislead the client. */
+	if (req->message.kind == TXN_REQUEST_EXEC && !req->is_latest_work)
+		reply.failure.line = 0;
 	send_reply(req, &reply);
 	arena_release(&texts);
+}
+
+/* --- Rows and warnings. */
+
+static bool is_work_for(const struct request *req, const struct transaction *t, struct span name)
+{
+	return transaction_of(req) == t && req->is_latest_work &&
+	       span_equal(req->message.name, name);
+}
+
+/* Return the exec whose work a participant is doing, or else a waiting begin, commit or abort. */
+static struct request *find_recipient(const struct service *s, const struct transaction *t,
+				      const char *name)
+{
+	struct request *other = NULL;
+
+	for (struct request *req = s->requests; req != NULL; req = req->next) {
+		if (is_work_for(req, t, span_str(name)))
+			return req;
+		if (transaction_of(req) == t && req->message.kind != TXN_REQUEST_EXEC)
+			other = req;
+	}
+	return other;
+}
+
+static void on_report(void *arg, struct transaction *t, const char *name,
+		      const struct participant_report *r)
+{
+	struct service *s = ((struct served_transaction *)arg)->owner;
+	struct request *req = find_recipient(s, t, name);
+	bool is_row = r->kind == PARTICIPANT_ROW;
+
+	if (req == NULL || req->has_lost_rows || r->kind == PARTICIPANT_FAILURE ||
+	    (is_row && req->message.kind != TXN_REQUEST_EXEC) ||
+	    report_queue_add(&req->reports, name, r))
+		return;
+	if (!is_row) {
+		req->has_lost_warnings = true;
+		return;
+	}
+	req->has_lost_rows = true;
+	buf_release(&req->reports);
+	loop_timer_set(req->timer, loop_now_ms(s->loop)); /* a participant cannot abort from here */
 }
 
 /* --- Transactions. */
@@ -133,6 +190,7 @@ static void drop(struct served_transaction *t)
 	tree_remove(&s->transactions, tree_find(&s->transactions, span_str(t->gid)));
 	session_unlock_gid(s->session, t->gid);
 	transaction_free(t->transaction);
+	arena_release(&t->arena);
 	mem_free(t->gid);
 	mem_free(t);
 	end_if_empty(s);
@@ -151,6 +209,26 @@ static void limit_wait(struct request *req, const struct transaction *t)
 	}
 }
 
+/* Try to send the work of an exec. Return false if it must wait, or was refused and is freed. */
+static bool submit_work(struct request *req, struct transaction *t)
+{
+	const struct branch_work work = { .text = req->message.text,
+					  .is_verbatim = req->message.is_verbatim,
+					  .parameters = req->message.parameters };
+	struct err err;
+	int r = transaction_work(t, req->message.name, &work, &err);
+
+	if (r < 0 && r != -EBUSY)
+		refuse(req, r == -ENOENT ? EXIT_NO_INPUT : EXIT_MALFORMED, err.text);
+	if (r < 0)
+		return false;
+	for (struct request *other = req->owner->requests; other != NULL; other = other->next)
+		if (is_work_for(other, t, req->message.name))
+			other->is_latest_work = false;
+	req->has_worked = req->is_latest_work = true;
+	return true;
+}
+
 /* Submit the request's work if possible, and reply if the transaction has progressed enough. */
 static void advance_request(struct request *req)
 {
@@ -163,20 +241,11 @@ static void advance_request(struct request *req)
 		return;
 	}
 	if (req->message.kind == TXN_REQUEST_EXEC && !req->has_worked && !is_decided &&
-	    !transaction_is_aborting(t)) {
-		int r = transaction_work(t, req->message.name, req->message.text);
-
-		if (r == -EBUSY)
-			return; /* earlier work is still running */
-		if (r < 0) {
-			refuse(req, r == -ENOENT ? EXIT_NO_INPUT : EXIT_MALFORMED,
-			       r == -ENOENT ? "the transaction has no such participant"
-					    : "the work was rejected: it is too "
-					      "large, contains a NUL byte, or "
-					      "came after commit");
-			return;
-		}
-		req->has_worked = true;
+	    !transaction_is_aborting(t) && !submit_work(req, t))
+		return;
+	if (req->has_lost_rows && !transaction_abort(t, too_many_rows)) {
+		refuse(req, EXIT_IO, too_many_rows);
+		return;
 	}
 	if (req->message.kind <= TXN_REQUEST_EXEC ? is_decided || transaction_work_is_done(t)
 						  : is_finished)
@@ -250,7 +319,9 @@ static void on_timeout(void *arg)
 	struct request *req = arg;
 	struct served_transaction *t = req->served;
 
-	req->is_late = true;
+	req->is_late = loop_now_ms(req->owner->loop) >= req->end_ms;
+	if (!req->is_late && req->end_ms != UINT64_MAX)
+		loop_timer_set(req->timer, req->end_ms); /* on_report has moved it */
 	advance_request(req);
 	if (t != NULL)
 		drop_if_finished(t);
@@ -268,6 +339,7 @@ static void begin(struct request *req)
 					       .plan_hash = xxh64(req->message.text, 0) | 1,
 					       .timeout_ms = req->message.timeout_ms,
 					       .lock_timeout_ms = req->message.lock_timeout_ms,
+					       .on_report = on_report,
 					       .on_change = on_change,
 					       .arg = t };
 	struct txn_plan plan;
@@ -282,6 +354,9 @@ static void begin(struct request *req)
 	if (r == 0 && !s->has_warned_local)
 		s->has_warned_local =
 			store_plan_warn_local(&plan, session_coordinator(s->session)->store);
+	if (r == 0) /* this only copies them, so it cannot fail */
+		r = txn_parameters_merge(options.parameters, req->message.parameters, &t->arena,
+					 &options.parameters);
 	t->owner = s;
 	t->started_us = clock_now_us();
 	control_identity(req->connection, t->begun_by);
@@ -293,6 +368,7 @@ static void begin(struct request *req)
 	arena_release(&arena);
 	if (t->transaction == NULL) {
 		session_unlock_gid(s->session, t->gid);
+		arena_release(&t->arena);
 		mem_free(t->gid);
 		mem_free(t);
 		refuse(req, r < 0 ? EXIT_MALFORMED : EXIT_UNAVAILABLE, err.text);
@@ -559,10 +635,11 @@ static void on_request(void *arg, struct control_connection *c, struct span byte
 				 .next = s->requests,
 				 .connection = c,
 				 .arena = ARENA_INIT,
+				 .reports = BUF_INIT(TXN_REPORTS_BYTES),
 				 .end_ms = UINT64_MAX };
 	s->requests = req;
 	req->timer = loop_timer_new(s->loop, on_timeout, req);
-	if (txn_request_read(bytes, &req->message) < 0)
+	if (txn_request_read(bytes, &req->arena, &req->message) < 0)
 		refuse(req, EXIT_MALFORMED,
 		       "malformed request; hint: check that client and "
 		       "server have the same version");

@@ -7,6 +7,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/mman.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -274,6 +275,22 @@ void control_reply_file(struct control_connection *c, int fd)
 	memcpy(m.ancillary + CMSG_LEN(0), &fd, sizeof(fd));
 	(void)sendmsg(c->fd, &m.header, MSG_NOSIGNAL | MSG_DONTWAIT); /* the client may have gone */
 	close_connection(c);
+}
+
+void control_reply_long(struct control_connection *c, struct span reply)
+{
+	int fd;
+
+	if (reply.len <= READ_BYTES) {
+		control_reply(c, reply);
+		return;
+	}
+	fd = memfd_create("reply", MFD_CLOEXEC);
+	if (fd >= 0 && fd_write(fd, reply) == 0)
+		control_reply_file(c, fd);
+	else
+		close_connection(c);
+	(void)fd_close(fd); /* the client has its own descriptor */
 }
 
 /* --- The client. */

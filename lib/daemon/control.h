@@ -74,6 +74,12 @@ void control_reply(struct control_connection *c, struct span reply);
 void control_reply_file(struct control_connection *c, int fd);
 
 /*
+ * Send a reply of any size and free the connection. A long reply travels in a memory file; if that
+ * cannot be created, the connection is closed without a reply.
+ */
+void control_reply_long(struct control_connection *c, struct span reply);
+
+/*
  * Send a request on a connected, blocking socket and append the reply to `reply`, which needs
  * 16 KiB of spare capacity. The caller closes fd. Return 0 or a negative errno:
  *

@@ -91,7 +91,7 @@ static enum exit_code status_of(enum exit_code reported, const char *decision)
 static bool forward_to_server(const struct resolve_config *c, const struct txn_request *request,
 			      struct out *out, enum exit_code *code_out)
 {
-	struct buf bytes = BUF_INIT(4 * TXN_REPLY_BYTES);
+	struct buf bytes = BUF_INIT(TXN_REPLY_MESSAGE_BYTES);
 	struct txn_reply reply;
 	enum exit_code code = client_request(c->log, request, &bytes, &reply);
 

@@ -3,10 +3,13 @@
  */
 #include "coordinator/transaction/branch.h"
 
+#include <errno.h>
 #include <string.h>
 
+#include "base/assert.h"
 #include "base/backoff.h"
 #include "base/mem.h"
+#include "core/txn/plan_work.h"
 
 #include "base/banned.h"
 
@@ -61,7 +64,69 @@ void branch_release(struct branch *b)
 	mem_free(b->evidence);
 	mem_free(b->failure);
 	buf_release(&b->work);
+	arena_release(&b->parameter_memory);
 	loop_timer_free(b->retry);
+}
+
+static bool is_database(const struct branch *b)
+{
+	enum sql_text_kind kind;
+
+	return txn_plan_work_is_sql(pooled_participant_address(b->participant), &kind);
+}
+
+/* Check that new work does not change the meaning of the work that has accumulated. */
+static int check_consistent(const struct branch *b, const struct branch_work *work, struct err *err)
+{
+	for (size_t i = 0; i < work->parameters.count; i++) {
+		const struct txn_parameter *p = &work->parameters.items[i];
+		const struct txn_parameter *old = txn_parameters_find(b->parameters, p->name);
+
+		if (old != NULL && !span_equal(old->value, p->value))
+			return err_set(err, -EBADMSG,
+				       "the participant's earlier work has another value for %.*s; "
+				       "hint: use a different name",
+				       (int)p->name.len, p->name.data);
+	}
+	if (work->is_verbatim != b->is_verbatim && b->parameters.count + work->parameters.count > 0)
+		return err_set(err, -EBADMSG,
+			       "only a database can combine parameters, inline work and --file");
+	return 0;
+}
+
+int branch_check_work(const struct branch *b, const struct branch_work *work,
+		      struct txn_parameters base, struct err *err)
+{
+	struct arena arena = ARENA_INIT;
+	struct txn_parameters merged;
+	int r;
+
+	/* A database would treat a NUL byte as the end of the work. */
+	if (span_find(work->text, '\0') < work->text.len && (is_database(b) || !work->is_verbatim))
+		return err_set(err, -EBADMSG, "it contains a NUL byte");
+	if (work->text.len > buf_left(&b->work))
+		return err_set(err, -EMSGSIZE, "it is too large");
+	r = txn_parameters_merge(is_database(b) ? base : b->parameters, work->parameters, &arena,
+				 &merged);
+	arena_release(&arena);
+	if (r < 0)
+		return err_set(err, r, "the parameters are too many or too large");
+	return is_database(b) || b->work.size == 0 ? 0 : check_consistent(b, work, err);
+}
+
+void branch_add_work(struct branch *b, const struct branch_work *work, struct txn_parameters base)
+{
+	struct arena old = b->parameter_memory;
+	int r;
+
+	assert(!branch_is_busy(b));
+	b->parameter_memory = (struct arena)ARENA_INIT;
+	r = txn_parameters_merge(is_database(b) ? base : b->parameters, work->parameters,
+				 &b->parameter_memory, &b->parameters);
+	assert(r == 0);
+	arena_release(&old);
+	b->is_verbatim = work->is_verbatim;
+	buf_add(&b->work, work->text);
 }
 
 static const char *server_of(const struct branch *b)

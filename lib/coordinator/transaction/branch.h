@@ -20,6 +20,13 @@ struct branch_answer {
 	bool has_failure_changed; /* this answer has set, changed or cleared branch.failure */
 };
 
+/* Work that is added to an interactive transaction. */
+struct branch_work {
+	struct span text;
+	bool is_verbatim; /* see struct participant_call */
+	struct txn_parameters parameters; /* override those of the transaction */
+};
+
 struct branch_config {
 	struct loop *loop;
 	const char *gid; /* must outlive the branch */
@@ -55,6 +62,7 @@ struct branch {
 	/* private */
 	char *server, *evidence; /* as in participant.h; NULL if unknown */
 	size_t work_sent;
+	struct arena parameter_memory; /* holds `parameters` after branch_add_work */
 	enum txn_verb verb; /* of the latest call */
 	unsigned attempts; /* consecutive calls with that verb */
 	struct loop_timer *retry;
@@ -67,6 +75,20 @@ void branch_init(struct branch *b, const struct branch_config *config, const str
 
 /* Free the branch's resources. If it is busy, its participant must have been released. */
 void branch_release(struct branch *b);
+
+/*
+ * Check whether work can be added. `base` are the parameters of the transaction. Return 0, or set
+ * err and return -EBADMSG or -EMSGSIZE.
+ *
+ * A database runs each piece of work with its own parameters. Any other participant receives all
+ * pieces at once, so their parameters accumulate, and a piece cannot contradict an earlier one.
+ */
+int branch_check_work(const struct branch *b, const struct branch_work *work,
+		      struct txn_parameters base, struct err *err)
+	__attribute__((warn_unused_result));
+
+/* Copy work that has passed branch_check_work, for the next TXN_WORK. b must not be busy. */
+void branch_add_work(struct branch *b, const struct branch_work *work, struct txn_parameters base);
 
 /*
  * Call the participant. deadline_ms is on the clock of loop_now_ms. TXN_WORK passes the work that

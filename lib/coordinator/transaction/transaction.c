@@ -760,25 +760,25 @@ void transaction_commit(struct transaction *t)
 	advance(t);
 }
 
-int transaction_work(struct transaction *t, struct span name, struct span work)
+int transaction_work(struct transaction *t, struct span name, const struct branch_work *work,
+		     struct err *err)
 {
 	struct branch *b = t->branches, *end = b + t->count;
+	int r;
 
 	while (b < end && !span_equal(span_str(b->name), name))
 		b++;
 	if (b == end)
-		return -ENOENT;
-	/* A database would treat a NUL byte as the end of the work. */
-	if (work.len > 0 && memchr(work.data, '\0', work.len) != NULL)
-		return -EBADMSG;
+		return err_set(err, -ENOENT, "the transaction has no such participant");
 	/* A call in progress points into the work buffer. */
 	if (branch_is_busy(b) || !t->has_begun)
 		return -EBUSY;
-	if (work.len > buf_left(&b->work))
-		return -EMSGSIZE;
-	if (!txn_work(&t->txn, b->number))
-		return -EINVAL; /* its commit or abort has begun */
-	buf_add(&b->work, work); /* only after the check, because prepare sends the whole buffer */
+	r = branch_check_work(b, work, t->options.parameters, err);
+	if (r == 0 && !txn_work(&t->txn, b->number))
+		r = err_set(err, -EINVAL, "it came after commit");
+	if (r < 0)
+		return err_wrap(err, r, "the work was rejected");
+	branch_add_work(b, work, t->options.parameters);
 	advance(t);
 	return 0;
 }

@@ -29,6 +29,7 @@ struct coordinator {
 	uint64_t retain_ms; /* retention period of new transactions */
 };
 
+struct branch_work;
 struct transaction;
 
 /* Called from the loop, never from within a transaction_ function. It may free t if t has ended. */
@@ -80,11 +81,11 @@ void transaction_commit(struct transaction *t);
  * - -ENOENT if there is no such participant;
  * - -EBUSY if the participant is busy, so the caller should retry after the next change;
  * - -EINVAL if the commit or abort has begun;
- * - -EMSGSIZE if the work is too large;
- * - -EBADMSG if the work contains a NUL byte.
+ * - an error of branch_check_work.
+ * err is set except for -EBUSY. The work is copied.
  */
-int transaction_work(struct transaction *t, struct span name, struct span work)
-	__attribute__((warn_unused_result));
+int transaction_work(struct transaction *t, struct span name, const struct branch_work *work,
+		     struct err *err) __attribute__((warn_unused_result));
 
 /*
  * Abort the transaction. A copy of `why` becomes its transaction_abort_reason unless it already has

@@ -7,7 +7,9 @@
 
 #include <stddef.h>
 
+#include "base/arena.h"
 #include "base/span.h"
+#include "codec/wire.h"
 
 enum {
 	TXN_PARAMETERS_MAX = 256,
@@ -32,5 +34,22 @@ bool txn_parameter_name_is_valid(struct span name);
 
 /* Return the parameter with this name, or NULL. Names are case-sensitive. */
 const struct txn_parameter *txn_parameters_find(struct txn_parameters parameters, struct span name);
+
+/*
+ * Combine two lists, in which `added` overrides `base`. The result is copied to the arena. Return
+ * 0, or -EMSGSIZE if it would exceed TXN_PARAMETERS_MAX or TXN_PARAMETERS_BYTES.
+ */
+int txn_parameters_merge(struct txn_parameters base, struct txn_parameters added,
+			 struct arena *arena, struct txn_parameters *out)
+	__attribute__((warn_unused_result));
+
+/* Encode parameters. Errors are recorded in the writer. */
+void txn_parameters_write(struct wire_writer *w, struct txn_parameters parameters);
+
+/*
+ * Decode and validate parameters. The list is allocated in the arena, and its spans point into the
+ * input. Errors are recorded in the reader.
+ */
+struct txn_parameters txn_parameters_read(struct wire *w, struct arena *arena);
 
 #endif

@@ -10,7 +10,7 @@
 #include "base/banned.h"
 
 enum {
-	VERSION = 2
+	VERSION = 3
 };
 
 void txn_request_write(struct wire_writer *w, const struct txn_request *r)
@@ -24,9 +24,11 @@ void txn_request_write(struct wire_writer *w, const struct txn_request *r)
 	wire_put_bytes(w, r->name);
 	wire_put_bytes(w, r->text);
 	wire_put_bytes(w, r->directory);
+	wire_put_bool(w, r->is_verbatim);
+	txn_parameters_write(w, r->parameters);
 }
 
-int txn_request_read(struct span bytes, struct txn_request *out)
+int txn_request_read(struct span bytes, struct arena *arena, struct txn_request *out)
 {
 	struct wire w = wire_reader(bytes);
 	uint8_t version = wire_u8(&w), kind = wire_u8(&w);
@@ -38,6 +40,8 @@ int txn_request_read(struct span bytes, struct txn_request *out)
 	r.name = wire_bytes(&w, BRANCH_GID_BYTES);
 	r.text = wire_bytes(&w, TXN_PLAN_BYTES);
 	r.directory = wire_bytes(&w, TXN_DIRECTORY_BYTES);
+	r.is_verbatim = wire_bool(&w);
+	r.parameters = txn_parameters_read(&w, arena);
 	if (wire_done(&w) < 0 || version != VERSION || kind < TXN_REQUEST_BEGIN ||
 	    kind > TXN_REQUEST_FORGET || !branch_gid_is_valid(r.gid))
 		return -EBADMSG;
@@ -56,6 +60,8 @@ void txn_reply_write(struct wire_writer *w, const struct txn_reply *r)
 	wire_put_bytes(w, r->why);
 	txn_failure_write(w, &r->failure);
 	wire_put_bytes(w, r->failures);
+	wire_put_bytes(w, r->reports);
+	wire_put_bool(w, r->has_lost_warnings);
 }
 
 int txn_reply_read(struct span bytes, struct txn_reply *out)
@@ -71,6 +77,8 @@ int txn_reply_read(struct span bytes, struct txn_reply *out)
 	r.why = wire_bytes(&w, TXN_REPLY_BYTES);
 	r.failure = txn_failure_read(&w);
 	r.failures = wire_bytes(&w, TXN_REPLY_BYTES);
+	r.reports = wire_bytes(&w, TXN_REPORTS_BYTES);
+	r.has_lost_warnings = wire_bool(&w);
 	if (wire_done(&w) < 0 || version != VERSION)
 		return -EBADMSG;
 	*out = r;

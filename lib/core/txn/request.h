@@ -7,6 +7,7 @@
 
 #include "codec/wire.h"
 #include "core/txn/failure.h"
+#include "core/txn/parameter.h"
 #include "core/txn/plan.h"
 
 enum txn_request_kind {
@@ -21,7 +22,12 @@ enum txn_request_kind {
 enum {
 	TXN_DIRECTORY_BYTES = 4096,
 	/* Maximum size of an encoded request. */
-	TXN_REQUEST_BYTES = TXN_PLAN_BYTES + TXN_DIRECTORY_BYTES + 4096,
+	TXN_REQUEST_BYTES = TXN_PLAN_BYTES + TXN_DIRECTORY_BYTES + TXN_PARAMETERS_BYTES +
+			    TXN_PARAMETERS_MAX * (TXN_PARAMETER_NAME_BYTES + 8) + 4096,
+	/* Maximum size of the rows and warnings in a reply. */
+	TXN_REPORTS_BYTES = 64 << 20,
+	/* Size of a buffer that can receive any reply. */
+	TXN_REPLY_MESSAGE_BYTES = TXN_REPORTS_BYTES + (1 << 20),
 	/* Maximum size of each string in a reply. */
 	TXN_REPLY_BYTES = 16384
 };
@@ -33,14 +39,16 @@ struct txn_request {
 	uint64_t lock_timeout_ms; /* TXN_REQUEST_BEGIN: limit on each wait for a lock, or 0 */
 	/* gid names the transaction. The meaning of name and text depends on the kind. */
 	struct span gid, name, text;
+	bool is_verbatim; /* TXN_REQUEST_EXEC: the work comes from a file */
+	struct txn_parameters parameters; /* TXN_REQUEST_BEGIN and TXN_REQUEST_EXEC */
 	struct span directory; /* the client's working directory; empty if unknown */
 };
 
 /* Encode a request. Errors are recorded in the writer. */
 void txn_request_write(struct wire_writer *w, const struct txn_request *r);
 
-/* Decode a request, whose spans point into `bytes`. Return 0 or -EBADMSG. */
-int txn_request_read(struct span bytes, struct txn_request *out)
+/* Decode a request, which points into `bytes` and the arena. Return 0 or -EBADMSG. */
+int txn_request_read(struct span bytes, struct arena *arena, struct txn_request *out)
 	__attribute__((warn_unused_result));
 
 struct txn_reply {
@@ -52,6 +60,8 @@ struct txn_reply {
 	struct span why;
 	struct txn_failure failure; /* the details of `why`, if a participant has reported any */
 	struct span failures; /* why participants are pending or mixed; may be empty */
+	struct span reports; /* rows and warnings; see coordinator/participant/report_queue.h */
+	bool has_lost_warnings; /* some did not fit into `reports` */
 };
 
 /* Encode a reply. Errors are recorded in the writer. */

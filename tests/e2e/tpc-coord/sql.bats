@@ -307,3 +307,21 @@ stop_serve()
 	run -1 ./hook run "$(cat id)"
 	[ "$(xargs <acts)" = 'run undo' ]
 }
+
+@test "tpc-coord: exec prints the rows, warnings and failures of database servers" {
+	start_serve
+	plan ledger "$pg_address" '' shop "$my_address" ''
+	tpc-coord begin --log log --gid t --timeout 10m -v "v=it's" plan
+	for name in ledger shop; do
+		run --separate-stderr tpc-coord exec --log log -j t "$name" 'select :v a, null b'
+		[[ $output == '{"a":"it'\''s","b":null}' ]]
+	done
+	run --separate-stderr tpc-coord exec --log log t ledger \
+		<<<$'select 1;\ndo $$ begin raise warning \'careful\'; end $$'
+	[[ $status == 0 && $output == 1 ]]
+	assert_stderr_has 'ledger: line 2: careful'
+	run --separate-stderr tpc-coord exec --log log t ledger <<<$'select 1;\nselect 1 / 0'
+	[[ $status == 1 && $output == '' ]]
+	assert_stderr_has 'ledger: line 2: division by zero (SQLSTATE 22012)'
+	stop_serve
+}

@@ -1,0 +1,136 @@
+#!/usr/bin/env bats
+# Parameters, work files, result rows and warnings in interactive transactions.
+# shellcheck disable=SC2154 # set by run
+
+bats_require_minimum_version 1.5.0
+load ../../lib/common
+
+setup()
+{
+	setup_directory
+	sqlite3 db 'create table account (id integer primary key, balance integer, note text);
+		insert into account values (1, 100, null), (2, 50, null)'
+	echo 'lite sqlite:db' >plan
+	mkfifo ready
+	tpc-coord serve --log log --ready-fd 9 9>ready 3>&- 4>&- &
+	read -r _ <ready
+}
+
+teardown()
+{
+	end_jobs
+}
+
+# call VERB ARGUMENT...
+call()
+{
+	run --separate-stderr tpc-coord "$1" --log log "${@:2}"
+}
+
+begin()
+{
+	tpc-coord begin --log log --gid t --timeout 10m "$@" plan
+}
+
+# A query with this many rows of this many bytes.
+rows()
+{
+	echo "with recursive n(i) as (select 1 union all select i + 1 from n where i < $1)" \
+		"select i, printf('%.$2c', 'x') from n"
+}
+
+@test "tpc-coord: a script reads a row and then decides" {
+	begin -v id=1
+	call exec t lite 'select balance from account where id = :id'
+	[[ $status == 0 && $output == 100 && $stderr == '' ]]
+	call exec -v id=2 -v "amount=$output" t lite \
+		<<<$'update account set balance = :amount where id = :id\n\\expect 1'
+	[[ $status == 0 && $output == '' ]]
+	call exec t lite 'select :id'
+	[[ $output == 1 ]]
+	call commit t
+	assert_status 0
+	[[ $(sqlite3 db 'select sum(balance) from account') == 200 ]]
+}
+
+@test "tpc-coord: a parameter of one exec does not reach a database's later work" {
+	begin
+	call exec -v x=1 t lite 'select :x'
+	assert_status 0
+	call exec t lite <<<$'select 1;\nselect :x'
+	assert_status 1
+	assert_stderr_has 'lite: line 2: unknown parameter :x'
+	[[ $output == '' ]]
+}
+
+@test "tpc-coord: result rows distinguish NULL from any text" {
+	query="select null a, '' b, '\\N' c, :v d, 1.5 e"
+	begin --literal $'v=@\t"\n'
+	call exec t lite "$query"
+	[[ $output == $'\\N\t\t\\\\N\t@\\t"\\n\t1.5' ]]
+	call exec --json t lite "$query, x'00ff' f"
+	[[ $output == '{"a":null,"b":"","c":"\\N",'\
+'"d":"@\u0009\"\u000a","e":"1.5","f_hex":"00ff"}' ]]
+}
+
+@test "tpc-coord: a long result is complete, and one above the limit aborts" {
+	begin
+	tpc-coord exec --log log t lite "$(rows 5000 200)" >result
+	cut -f 1 result | cmp - <(seq 5000)
+	call exec t lite "$(rows 1000000000 1000000)"
+	assert_status 1
+	assert_stderr_has 'aborted: the result rows exceed 64 MiB'
+	[[ $output == '' ]]
+}
+
+@test "tpc-coord: exec and begin pass a work file byte for byte" {
+	printf "update account set note = ifnull(note, '') || 'x\n#1 :v\r\n\\\\expect 7\n  y'" >work
+	echo 'lite sqlite:db < work' >plan
+	begin -v v=1
+	call exec -f work t lite
+	assert_status 0
+	call commit t
+	text=$'x\n#1 :v\r\n\\expect 7\n  y'
+	[[ $(sqlite3 db 'select note from account where id = 1') == "$text$text" ]]
+}
+
+@test "tpc-coord: begin and exec name the file and the line of a failure" {
+	printf 'select 1;\n\nselect :v' >work
+	begin -v v=1
+	call exec -f work t lite select
+	assert_status 64
+	call exec -f missing t lite
+	assert_status 66
+	call exec -f work t lite
+	assert_status 1
+	assert_stderr_has 'lite: work:3: unknown parameter :v'
+	printf '# comment\n\tselect 1;\n\t\\expect 2\n' >>plan
+	call begin plan
+	assert_status 1
+	assert_stderr_has 'lite: plan:3: expected 2 rows, got 1'
+	[[ $output == '' ]]
+}
+
+@test "tpc-coord: a hook keeps the parameters of every exec, which must agree" {
+	cat >hook <<-'END'
+		#!/bin/sh
+		case $1 in
+		prepare) echo "$TPC_VAR_a $TPC_VAR_b $TPC_VAR_c" $(cat) >seen ;;
+		list) echo 'tpc-answer: unsupported' ;;
+		esac
+	END
+	chmod +x hook
+	echo 'h exec:./hook' >plan
+	begin -v a=1
+	call exec -v b=2 t h one
+	call exec -v b=3 t h lost
+	assert_status 65
+	assert_stderr_has 'another value for b'
+	call exec -f plan t h
+	assert_status 65
+	call exec -v b=2 -v c=4 t h two
+	assert_status 0
+	call commit t
+	assert_status 0
+	[[ $(<seen) == *' one two' ]]
+}
