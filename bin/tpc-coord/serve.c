@@ -76,11 +76,21 @@ static const struct serve_config *current_config(const struct serve_context *s)
 
 /* --- Recovery. */
 
+static void log_lost(void *arg, const struct txn_entry *t)
+{
+	struct serve_context *s = arg;
+	char *gid = mem_copy(t->description.gid.data, t->description.gid.len);
+
+	DAEMON_LOG(&s->log, WARNING, "transaction", "lost", "gid", gid, "outcome", "mixed");
+	mem_free(gid);
+}
+
 static void on_swept(void *arg)
 {
 	struct serve_context *s = arg;
 
 	orphan_sweep_report(s->sweep);
+	orphan_sweep_each_lost(s->sweep, log_lost, s);
 	common_count_pass(&s->metrics, s->sweep_started_us,
 			  orphan_sweep_failure_count(s->sweep) == 0 &&
 				  orphan_sweep_undecided_count(s->sweep) == 0);

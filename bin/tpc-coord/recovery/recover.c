@@ -49,6 +49,13 @@ static enum exit_code report(void *arg, const struct transaction *t)
 	return code == EXIT_MIXED || code == EXIT_UNKNOWN ? code : EXIT_YES;
 }
 
+static enum exit_code report_lost(void *arg, const struct txn_entry *t)
+{
+	struct recover_pass *pass = arg;
+
+	return report_logged(t, pass->config->is_json, pass->out);
+}
+
 enum exit_code recover_run_pass(struct recover_pass *pass)
 {
 	const struct recover_config *c = pass->config;
@@ -59,6 +66,7 @@ enum exit_code recover_run_pass(struct recover_pass *pass)
 								    .timeout_ms = c->timeout_ms,
 								    .stop_fd = pass->stop_fd,
 								    .report = report,
+								    .report_lost = report_lost,
 								    .arg = pass },
 				&pass->state);
 }

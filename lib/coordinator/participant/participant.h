@@ -96,11 +96,19 @@ void participant_send_report(const struct participant_call *call,
  */
 void participant_send_output(const struct participant_call *call, struct span output);
 
+/* The state of a replicated server. It is zero for a participant that reports none. */
+struct participant_replication {
+	uint32_t timeline; /* increases with each promotion; 0 on a standby */
+	bool is_asynchronous; /* it has standbys, but a commit waits for none of them */
+};
+
 struct participant_list {
 	struct span prefix; /* list only branch IDs with this prefix */
 	uint64_t deadline_ms;
 	/* Called for each prepared branch. The ID is valid only during the call. */
 	void (*on_branch)(void *arg, struct span id);
+	/* Called at most once, before on_end. May be NULL. */
+	void (*on_replication)(void *arg, struct participant_replication replication);
 	/*
 	 * Called once at the end, with one of these answers:
 	 * - TXN_DONE: the list is complete. `why` identifies the server, in the same way for every

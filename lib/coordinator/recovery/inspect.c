@@ -45,6 +45,14 @@ static void on_branch(void *arg, struct span id)
 		tree_add(&q->inspection->branches, id)->value = q->address->value;
 }
 
+static void on_replication(void *arg, struct participant_replication replication)
+{
+	struct list_query *q = arg;
+
+	tree_add(&q->inspection->timelines, tree_key(q->address))->value =
+		(void *)(uintptr_t)replication.timeline;
+}
+
 static void on_end(void *arg, enum txn_answer answer, const char *why)
 {
 	struct list_query *q = arg;
@@ -79,6 +87,7 @@ static void query_participant(struct list_query *q, const struct participant_hos
 	q->list = (struct participant_list){ .prefix = SPAN_LITERAL("tpc."),
 					     .deadline_ms = loop_now_ms(host->loop) + timeout_ms,
 					     .on_branch = on_branch,
+					     .on_replication = on_replication,
 					     .on_end = on_end,
 					     .arg = q };
 	++*q->pending;
@@ -153,7 +162,8 @@ int inspect_logs(struct inspection *s, const char *dir, char *const *addresses, 
 
 	*s = (struct inspection){ .branches = TREE_INIT,
 				  .unreachable = TREE_INIT,
-				  .addresses = TREE_INIT };
+				  .addresses = TREE_INIT,
+				  .timelines = TREE_INIT };
 	if (r == 0)
 		read_logs(s, &directory);
 	log_directory_release(&directory);
@@ -174,7 +184,8 @@ void inspect_participants(struct inspection *s, const struct tree *addresses, ui
 {
 	*s = (struct inspection){ .branches = TREE_INIT,
 				  .unreachable = TREE_INIT,
-				  .addresses = TREE_INIT };
+				  .addresses = TREE_INIT,
+				  .timelines = TREE_INIT };
 	for (struct tree_node *n = tree_first(addresses); n != NULL; n = tree_next(n))
 		add_address(s, tree_key(n));
 	if (timeout_ms > 0)
@@ -191,6 +202,7 @@ static void release_texts(struct tree *t)
 void inspection_release(struct inspection *s)
 {
 	tree_release(&s->branches); /* its values belong to s->addresses */
+	tree_release(&s->timelines);
 	release_texts(&s->unreachable);
 	release_texts(&s->addresses);
 	mem_free(s->dir);
@@ -222,6 +234,15 @@ void inspection_reason(const struct inspection *s, const struct inspected_log *l
 bool inspection_is_unreachable(const struct inspection *s, struct span address)
 {
 	return tree_find(&s->unreachable, address) != NULL;
+}
+
+bool inspection_needs_audit(const struct inspection *s, const struct inspected_log *log)
+{
+	for (struct tree_node *n = tree_first(&s->timelines); n != NULL; n = tree_next(n))
+		if (timelines_needs_audit(decision_log_timelines(log->log), tree_key(n),
+					  (uint32_t)(uintptr_t)n->value))
+			return true;
+	return false;
 }
 
 void inspection_warn_unreachable(const struct inspection *s)

@@ -25,7 +25,7 @@ struct inspection {
 	uint32_t location_ids[LOG_DIRECTORY_LOGS_MAX]; /* private */
 	struct tree branches; /* maps the ID of each prepared branch to its address */
 	struct tree unreachable; /* maps each address that did not answer to the reason */
-	struct tree addresses; /* private */
+	struct tree addresses, timelines; /* private */
 	char *dir; /* private */
 };
 
@@ -59,6 +59,9 @@ void inspection_reason(const struct inspection *s, const struct inspected_log *l
 
 /* Return whether the participant at this address failed to answer or refused to list. */
 bool inspection_is_unreachable(const struct inspection *s, struct span address);
+
+/* Return whether a participant that has answered may have lost commits of this log. */
+bool inspection_needs_audit(const struct inspection *s, const struct inspected_log *log);
 
 /* Log a warning with the reason for each participant that has not answered. */
 void inspection_warn_unreachable(const struct inspection *s);

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/mem.h"
+#include "coordinator/recovery/commit_audit.h"
 #include "os/log.h"
 
 #include "base/banned.h"
@@ -24,6 +25,8 @@ struct sweep_list {
 	size_t committed, rolled_back, failed;
 	size_t undecided; /* branches whose decision is unknown */
 	struct err why; /* reason for the first failure */
+	struct commit_audit *audit; /* NULL if none was needed */
+	size_t lost; /* committed branches that the audit has found to be lost */
 };
 
 struct orphan_sweep {
@@ -39,6 +42,8 @@ struct orphan_sweep {
 	size_t list_count;
 	size_t pending; /* lists and calls in progress */
 	size_t failures; /* participants that could not be asked */
+	struct tree lost; /* numbers of the transactions that have lost a branch */
+	enum exit_code audit_status;
 	struct loop_timer *end;
 };
 
@@ -82,6 +87,35 @@ static void on_answer(void *arg, enum txn_answer answer, const char *why)
 	else if (list->failed++ == 0)
 		(void)err_set(&list->why, 0, "%s", why[0] != '\0' ? why : txn_answer_names[answer]);
 	end_one(list->owner);
+}
+
+static void on_lost(void *arg, uint64_t number)
+{
+	struct sweep_list *list = arg;
+
+	list->lost++;
+	(void)tree_add(&list->owner->lost, span_of(&number, sizeof(number)));
+}
+
+static void on_audited(void *arg, enum exit_code code)
+{
+	struct orphan_sweep *s = ((struct sweep_list *)arg)->owner;
+
+	s->failures += code != EXIT_YES;
+	s->audit_status = exit_worse(s->audit_status, code);
+	end_one(s);
+}
+
+static void start_audit(struct sweep_list *list)
+{
+	struct orphan_sweep *s = list->owner;
+	const struct commit_audit_options options = { .timeout_ms = s->options.timeout_ms,
+						      .on_lost = on_lost,
+						      .on_end = on_audited,
+						      .arg = list };
+
+	list->audit = commit_audit_start(&s->coordinator, list->participant, &options);
+	s->pending += list->audit != NULL;
 }
 
 static bool is_excluded(const struct orphan_sweep *s, const struct branch_id *branch)
@@ -147,7 +181,9 @@ static void on_listed(void *arg, enum txn_answer answer, const char *why)
 		s->pending++;
 		pooled_participant_call(list->participant, &b->call);
 	}
-	if (answer != TXN_DONE) {
+	if (answer == TXN_DONE) {
+		start_audit(list);
+	} else {
 		s->failures++;
 		log_warning("%s: cannot list prepared branches: %s",
 			    pooled_participant_redacted(list->participant), why);
@@ -199,6 +235,7 @@ struct orphan_sweep *orphan_sweep_start(const struct coordinator *c,
 	s->pending = 1;
 	s->last_number = decision_log_last_number(c->log);
 	tree_init(&s->unfinished);
+	tree_init(&s->lost);
 	for (; t != NULL; t = txn_table_next(t)) {
 		if (!t->is_ended && !t->is_damaged) {
 			const struct branch_id first =
@@ -226,6 +263,9 @@ void orphan_sweep_free(struct orphan_sweep *s)
 	}
 	loop_timer_free(s->end);
 	tree_release(&s->unfinished);
+	tree_release(&s->lost);
+	for (size_t i = 0; i < s->list_count; i++)
+		commit_audit_free(s->lists[i].audit);
 	mem_free(s->lists);
 	mem_free(s);
 }
@@ -246,6 +286,10 @@ void orphan_sweep_report(const struct orphan_sweep *s)
 		if (list->failed > 0)
 			log_warning("%s: cannot resolve leftover branches: %zu: %s", shown,
 				    list->failed, list->why.text);
+		if (list->lost > 0)
+			log_error("%s: committed branches that were lost in a failover: %zu; hint: "
+				  "see FAILOVER AND RESTORE in tpc-coord-recover(1)",
+				  shown, list->lost);
 		if (list->undecided > 0)
 			log_error("%s: branches stay prepared because their decisions are "
 				  "unknown: %zu; hint: run tpc-coord orphans --list, and see "
@@ -270,4 +314,19 @@ size_t orphan_sweep_failure_count(const struct orphan_sweep *s)
 	for (size_t i = 0; i < s->list_count; i++)
 		count += s->lists[i].failed;
 	return count;
+}
+
+enum exit_code orphan_sweep_audit_status(const struct orphan_sweep *s)
+{
+	return s->audit_status;
+}
+
+void orphan_sweep_each_lost(const struct orphan_sweep *s, archive_fn *each, void *arg)
+{
+	const struct txn_entry *t = txn_table_first(decision_log_table(s->coordinator.log));
+
+	for (; t != NULL && s->lost.count > 0; t = txn_table_next(t))
+		if (t->is_mixed &&
+		    tree_find(&s->lost, span_of(&t->number, sizeof(t->number))) != NULL)
+			each(arg, t);
 }

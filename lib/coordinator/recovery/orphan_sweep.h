@@ -4,10 +4,13 @@
  * restored and brought back a branch that had been finished. decision_log_verdict decides whether a
  * branch is committed, rolled back or left for an operator. Branches of other logs are never
  * touched.
+ *
+ * A sweep also runs a commit_audit for each participant that turns out to have been promoted.
  */
 #ifndef COORDINATOR_RECOVERY_ORPHAN_SWEEP_H
 #define COORDINATOR_RECOVERY_ORPHAN_SWEEP_H
 
+#include "base/exit.h"
 #include "coordinator/transaction/transaction.h"
 
 struct orphan_sweep;
@@ -32,7 +35,7 @@ struct orphan_sweep *orphan_sweep_start(const struct coordinator *c,
 /* Free a sweep that has ended, or whose participant pool has been freed. NULL is accepted. */
 void orphan_sweep_free(struct orphan_sweep *s);
 
-/* Log a line for each participant at which branches were resolved or left prepared. */
+/* Log a line for each participant at which branches were resolved, left prepared or lost. */
 void orphan_sweep_report(const struct orphan_sweep *s);
 
 /* Return the number of branches that stay prepared because their decision is unknown. */
@@ -40,8 +43,14 @@ size_t orphan_sweep_undecided_count(const struct orphan_sweep *s);
 
 /*
  * Return the number of failed commits and rollbacks, plus the number of participants that could not
- * be listed. Undecided branches are not included.
+ * be listed or audited. Undecided branches are not included.
  */
 size_t orphan_sweep_failure_count(const struct orphan_sweep *s);
+
+/* Return the worst status of the audits; see struct commit_audit_options. */
+enum exit_code orphan_sweep_audit_status(const struct orphan_sweep *s);
+
+/* Call `each` for every transaction that the audits have made mixed, and that is still mixed. */
+void orphan_sweep_each_lost(const struct orphan_sweep *s, archive_fn *each, void *arg);
 
 #endif

@@ -118,14 +118,16 @@ static bool has_work(const struct inspection *s, const struct inspected_log *log
 	for (; t != NULL; t = txn_table_next(t))
 		if (!t->is_ended)
 			return true;
+	if (inspection_needs_audit(s, log))
+		return true;
 	branch_id_prefix(log->coordinator, prefix);
 	branch = tree_first_from(&s->branches, span_str(prefix));
 	return branch != NULL && span_starts(tree_key(branch), span_str(prefix));
 }
 
 /*
- * Mark the logs that have neither an unfinished transaction nor a prepared branch. They are not
- * opened, because a process that finds all logs locked creates another one.
+ * Mark the logs that have no unfinished transaction, no prepared branch and no audit due. They are
+ * not opened, because a process that finds all logs locked creates another one.
  */
 static void find_idle_logs(const struct pass *p, bool is_idle[static LOG_DIRECTORY_LOGS_MAX])
 {
@@ -198,6 +200,13 @@ static void report(void *arg, const struct transaction *t)
 	p->code = exit_worse(p->code, p->config->report(p->config->arg, t));
 }
 
+static void report_lost(void *arg, const struct txn_entry *t)
+{
+	struct pass *p = arg;
+
+	p->code = exit_worse(p->code, p->config->report_lost(p->config->arg, t));
+}
+
 static void report_taken_over(void *arg, const struct transaction *t)
 {
 	struct pass *p = arg;
@@ -226,6 +235,8 @@ static void close_logs(struct pass *p)
 			  session_unfinished_count(p->sessions[i]) == 0;
 		for (size_t j = 0; (t = session_restored_at(p->sessions[i], j)) != NULL; j++)
 			report(p, t);
+		orphan_sweep_each_lost(p->sweeps[i], report_lost, p);
+		p->code = exit_worse(p->code, orphan_sweep_audit_status(p->sweeps[i]));
 	}
 	child_loop_free(p->host.children);
 	host_takeover_free(p->takeover);
@@ -234,7 +245,8 @@ static void close_logs(struct pass *p)
 		orphan_sweep_free(p->sweeps[i]);
 		session_close(p->sessions[i]);
 	}
-	if (!is_done && p->code != EXIT_MALFORMED) /* retrying cannot repair damage */
+	/* Retrying cannot repair damage, or grant a privilege. */
+	if (!is_done && p->code != EXIT_MALFORMED && p->code != EXIT_DENIED)
 		p->code = exit_worse(p->code, EXIT_RETRY);
 }
 

@@ -5,7 +5,8 @@
  * A pass combines four kinds of recovery:
  *
  *	transaction_restore	unfinished transactions of each log that is not in use
- *	orphan_sweep		prepared branches that belong to no unfinished transaction
+ *	orphan_sweep		prepared branches that belong to no unfinished transaction, and
+ *				commits that were lost in a promotion
  *	host_takeover		with a store: overdue transactions of other hosts
  *	store_orphan_sweep	with a store: branches that reappeared after their transaction ended
  */
@@ -30,6 +31,8 @@ struct resolve_in_doubt_options {
 	 * combines the results with exit_worse.
 	 */
 	enum exit_code (*report)(void *arg, const struct transaction *t);
+	/* Required. Likewise, for each finished transaction that has turned out to be mixed. */
+	enum exit_code (*report_lost)(void *arg, const struct txn_entry *t);
 	void *arg;
 };
 
@@ -48,7 +51,7 @@ struct resolve_in_doubt_state {
  * Run one pass on a new event loop, and block until every participant has been tried or the pass is
  * interrupted. Logs that another process is using are skipped without an error. Return
  * EXIT_YES, EXIT_RETRY if work remains for another pass, EXIT_MALFORMED if an operator is needed,
- * or the worst status from opening a log or from `report`. Reasons are logged.
+ * or the worst status from opening a log, from an audit or from a report. Reasons are logged.
  *
  * An interruption waits for a store request or a listing in progress, which takes up to 5 seconds.
  */

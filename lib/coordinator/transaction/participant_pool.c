@@ -35,6 +35,7 @@ struct pooled_participant {
 	struct list_query *active, *waiting; /* queries for the running list and for the next */
 	struct participant_list list;
 	char *server;
+	struct participant_replication replication;
 };
 
 struct participant_pool {
@@ -200,6 +201,11 @@ const char *pooled_participant_server(const struct pooled_participant *p)
 	return p->server == NULL ? "" : p->server;
 }
 
+struct participant_replication pooled_participant_replication(const struct pooled_participant *p)
+{
+	return p->replication;
+}
+
 bool pooled_participant_is_logged(struct pooled_participant *p, struct decision_log *log)
 {
 	unsigned capabilities =
@@ -263,6 +269,13 @@ static void on_id(void *arg, struct span id)
 	}
 }
 
+static void on_replication(void *arg, struct participant_replication replication)
+{
+	struct pooled_participant *p = arg;
+
+	p->replication = replication;
+}
+
 static void start_list(struct pooled_participant *p);
 
 static void on_list_end(void *arg, enum txn_answer answer, const char *why)
@@ -307,6 +320,7 @@ static void start_list(struct pooled_participant *p)
 							       PARTICIPANT_POOL_PREFIX_BYTES),
 					     .deadline_ms = deadline_ms,
 					     .on_branch = on_id,
+					     .on_replication = on_replication,
 					     .on_end = on_list_end,
 					     .arg = p };
 	p->type->list(p->instance, &p->list);

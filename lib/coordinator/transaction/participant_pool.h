@@ -67,6 +67,9 @@ unsigned pooled_participant_capabilities(const struct pooled_participant *p);
 /* Return the server identity from the participant's latest list, or "". */
 const char *pooled_participant_server(const struct pooled_participant *p);
 
+/* Return the state of replication from the participant's latest list. */
+struct participant_replication pooled_participant_replication(const struct pooled_participant *p);
+
 /* Return whether this process has listed the participant's branches, and the log is not stale. */
 bool pooled_participant_is_checked(const struct pooled_participant *p);
 

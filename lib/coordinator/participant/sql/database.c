@@ -347,6 +347,9 @@ static void on_row(void *arg, const char *const *values, size_t count)
 	bool is_list = t->step == STEP_LIST || t->step == STEP_LOOKUP;
 	bool has_name = t->step == STEP_PREPARE || (is_list && t->has_row);
 
+	if (t->step == STEP_LIST && !t->has_row && d->read_replication != NULL &&
+	    t->list->on_replication != NULL)
+		t->list->on_replication(t->list->arg, d->read_replication(values, count));
 	if (is_list && !t->has_row)
 		(void)snprintf(t->server, sizeof(t->server), "%s", first);
 	(void)snprintf(t->value, sizeof(t->value), "%s", first);

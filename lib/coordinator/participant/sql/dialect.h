@@ -11,6 +11,7 @@
 
 #include "base/buf.h"
 #include "codec/sql_text.h"
+#include "coordinator/participant/participant.h"
 #include "net/sql/sql.h"
 
 enum {
@@ -52,6 +53,8 @@ struct dialect {
 	 * by one row for each prepared branch.
 	 */
 	const char *list, *list_one;
+	/* Optional. Decodes the first row of `list`, whose columns from the second on are its own. */
+	struct participant_replication (*read_replication)(const char *const *values, size_t count);
 	size_t list_column; /* column with the branch ID, in these and in prepare */
 
 	/*

@@ -15,15 +15,19 @@
  * branch is therefore "TXID:TIMELINE:LSN", where LSN is the WAL position after its work. On a later
  * timeline the ID counts only if the timeline history shows that the server received that position.
  */
+#include "coordinator/participant/sql/pg.h"
+
+#include "codec/hex.h"
 #include "coordinator/participant/sql/database.h"
 
 #include <string.h>
 
 #include "base/banned.h"
 
-#define SERVER \
+#define SERVER(columns) \
 	"SELECT concat(system_identifier, '|', " \
-	"extract(epoch FROM pg_stat_get_bgwriter_stat_reset_time())) FROM pg_control_system();"
+	"extract(epoch FROM pg_stat_get_bgwriter_stat_reset_time()))" columns \
+	" FROM pg_control_system();"
 
 /*
  * Changes to foreign tables assign no transaction ID, so detect them by their locks. Reading the
@@ -48,10 +52,25 @@
 	" FROM (SELECT e[1]::bigint AS txid, e[2] AS timeline, e[3]::pg_lsn AS lsn " \
 	"FROM string_to_array('$', ':') e) evidence"
 
+/* The first timeline has no history file. */
+#define HISTORY \
+	"CASE " TIMELINE " WHEN '00000001' THEN '' " \
+	"ELSE pg_read_file('pg_wal/' || " TIMELINE " || '.history') END"
+
 /* The WAL position at which this server left the timeline of the evidence, or NULL. */
-#define SWITCH_POINT \
-	"substring(pg_read_file('pg_wal/' || " TIMELINE " || '.history') FROM " \
+#define SWITCH_POINT(history) \
+	"substring(" history " FROM " \
 	"'(?n)^' || ('x' || timeline)::bit(32)::bigint || '[[:blank:]]([0-9A-F/]+)')::pg_lsn"
+
+/*
+ * The columns of struct participant_replication. A role without privileges sees only the process
+ * IDs of WAL senders. Those for logical replication are connected to a database.
+ */
+#define REPLICATION \
+	", CASE WHEN NOT pg_is_in_recovery() THEN " TIMELINE " END, " \
+	"(current_setting('synchronous_standby_names') = '' OR " \
+	"current_setting('synchronous_commit') IN ('off', 'local')) AND EXISTS (SELECT FROM " \
+	"pg_stat_get_wal_senders() s, pg_stat_get_activity(s.pid) a WHERE a.datid IS NULL)"
 
 /*
  * A prepared transaction belongs to the role that is current at PREPARE, and only that role or a
@@ -66,6 +85,17 @@ static bool is_retryable(const struct sql_answer *a)
 {
 	return strcmp(a->state, "40001") == 0 || strcmp(a->state, "40P01") == 0 ||
 	       strcmp(a->state, "55P03") == 0;
+}
+
+static struct participant_replication read_replication(const char *const *values, size_t count)
+{
+	uint64_t timeline;
+
+	if (count < 3 || values[1] == NULL || hex_number(span_str(values[1]), &timeline) < 0)
+		return (struct participant_replication){ .timeline = 0 };
+	return (struct participant_replication){ .timeline = (uint32_t)timeline,
+						 .is_asynchronous =
+							 values[2] != NULL && values[2][0] == 't' };
 }
 
 static const struct dialect postgres = {
@@ -89,20 +119,45 @@ static const struct dialect postgres = {
 	.fence = "SELECT pg_terminate_backend(pid) FROM pg_stat_activity "
 		 "WHERE application_name = # AND pid <> pg_backend_pid()",
 	/* The pg_prepared_xacts view joins two more tables and takes twice as long. */
-	.list = SERVER "SELECT gid FROM pg_prepared_xact() WHERE dbid = "
-		       "(SELECT oid FROM pg_database WHERE datname = current_database())",
-	.list_one = SERVER "SELECT gid FROM pg_prepared_xact() WHERE gid = %",
+	.list = SERVER(
+		REPLICATION) "SELECT gid FROM pg_prepared_xact() WHERE dbid = "
+			     "(SELECT oid FROM pg_database WHERE datname = current_database())",
+	.read_replication = read_replication,
+	.list_one = SERVER("") "SELECT gid FROM pg_prepared_xact() WHERE gid = %",
 	.outcome = "SELECT CASE WHEN pg_is_in_recovery() THEN NULL "
 		   "WHEN timeline <> " TIMELINE " THEN 'promoted' "
 		   "ELSE txid_status(txid) END" FROM_EVIDENCE,
-	.outcome_after_promotion = "SELECT CASE " SWITCH_POINT " >= lsn "
-				   "WHEN true THEN txid_status(txid) "
-				   "WHEN false THEN 'lost' END" FROM_EVIDENCE,
+	.outcome_after_promotion =
+		"SELECT CASE " SWITCH_POINT(HISTORY) " >= lsn "
+						     "WHEN true THEN txid_status(txid) "
+						     "WHEN false THEN 'lost' END" FROM_EVIDENCE,
 	.missing = "42704",
 	.empty = "",
 	.taken = "", /* a duplicate ID is reported by prepare, which rolls back */
 	.is_retryable = is_retryable,
 };
+
+/*
+ * If the server left a branch's timeline no later than the end of its work, or is not descended
+ * from that timeline, the branch is lost, and its ID may have been reused. Otherwise the server
+ * has received the ID, but not necessarily the prepare or the commit: a promotion aborts every
+ * transaction that is neither. txid_status is NULL for an ID that is older than the commit log,
+ * and fails for one that is in the future.
+ */
+void pg_write_audit(const char *evidence, struct buf *out)
+{
+	buf_add_str(out, "SELECT " TIMELINE "; WITH server AS (SELECT " HISTORY " AS history) "
+			 "SELECT n FROM server, (SELECT n, split_part(e, ':', 1)::bigint AS txid, "
+			 "split_part(e, ':', 2) AS timeline, split_part(e, ':', 3)::pg_lsn AS lsn "
+			 "FROM unnest(string_to_array('");
+	buf_add_str(out, evidence);
+	buf_add_str(out,
+		    "', ',')) WITH ORDINALITY list(e, n)) evidence "
+		    "WHERE CASE WHEN " SWITCH_POINT(
+			    "history") " > lsn "
+				       "AND txid < txid_snapshot_xmax(txid_current_snapshot()) "
+				       "THEN txid_status(txid) = 'aborted' ELSE true END");
+}
 
 static void *create(const struct participant_host *host, const char *address, struct err *err)
 {
