@@ -32,6 +32,7 @@ redis)
 	echo "$STORE $(redis_url second)" >"$2"
 	;;
 paxosd)
+	export BATS_FILE_TMPDIR
 	BATS_FILE_TMPDIR=$(dirname "$2")
 	trap 'kill $(jobs -p); wait' EXIT
 	start_store paxosd
