@@ -19,7 +19,7 @@ has_health()
 {
 	run_tool paxosctl health --timeout 60s
 	assert_status "$1"
-	[ "$(cut -f 1,2,4 <<<"$output")" = "$HOLDFAST_STORE"$'\t'"$2"$'\t-' ] || show_run
+	[ "$(cut -f 1,2,4 <<<"$output")" = "$HOLDFAST_STORE"$'\t'"$2"$'\t-' ] || fail "$(show_run)"
 }
 
 sets_failover_wait()
