@@ -151,7 +151,8 @@ struct participant_type {
 extern const struct participant_type *const participant_types[];
 
 extern const struct participant_type participant_exec, participant_rpc, participant_saga,
-	participant_file, participant_pg, participant_mysql, participant_sqlite;
+	participant_file, participant_pg, participant_mysql, participant_sqlite, participant_http,
+	participant_https;
 
 /*
  * A placeholder for a participant that can no longer be created, such as a deleted file. It answers

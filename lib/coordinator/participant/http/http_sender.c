@@ -1,0 +1,185 @@
+/*
+ * A plan can name hundreds of services, and a loop has few hooks, so this module does not use
+ * net/http/http_loop. It updates the client's timer itself after each change.
+ */
+#include "coordinator/participant/http/http_sender.h"
+
+#include <errno.h>
+
+#include "base/backoff.h"
+#include "base/buf.h"
+#include "base/mem.h"
+#include "core/txn/parameter.h"
+#include "net/http/http_client.h"
+
+#include "base/banned.h"
+
+enum {
+	ATTEMPTS_MAX = 4,
+	RETRY_MS = 200,
+	RETRY_AFTER_S_MAX = 3600
+};
+
+struct http_sender {
+	struct loop *loop;
+	struct http_client *client;
+	struct loop_poll *poll;
+	struct loop_timer *timer;
+};
+
+struct http_sending {
+	struct http_sender *sender;
+	struct http_sending_request request;
+	struct http_exchange *exchange; /* NULL between attempts */
+	struct loop_timer *retry;
+	unsigned attempts;
+	bool is_in_doubt;
+	struct buf response;
+};
+
+static void update_timer(const struct http_sender *s)
+{
+	loop_timer_set(s->timer, http_client_due_ms(s->client));
+}
+
+static void run_client(void *arg)
+{
+	const struct http_sender *s = arg;
+
+	(void)http_client_run(s->client, 0); /* cannot fail without a wait */
+	update_timer(s);
+}
+
+static void on_readable(void *arg, unsigned events)
+{
+	(void)events;
+	run_client(arg);
+}
+
+struct http_sender *http_sender_new(struct loop *loop, struct err *err)
+{
+	struct http_sender *s = mem_zalloc(1, sizeof(*s));
+	int r = http_client_open(&s->client, err);
+
+	if (r == 0) {
+		s->poll = loop_poll_new(loop, http_client_fd(s->client), on_readable, s);
+		r = s->poll == NULL ? err_set_errno(err, -ENOSPC) : 0;
+	}
+	if (r < 0) {
+		http_client_free(s->client);
+		mem_free(s);
+		return NULL;
+	}
+	s->loop = loop;
+	s->timer = loop_timer_new(loop, run_client, s);
+	loop_poll_set(s->poll, LOOP_READABLE);
+	return s;
+}
+
+void http_sender_free(struct http_sender *s)
+{
+	loop_timer_free(s->timer);
+	loop_poll_free(s->poll);
+	http_client_free(s->client);
+	mem_free(s);
+}
+
+void http_sending_cancel(struct http_sending *sending)
+{
+	if (sending->exchange != NULL)
+		http_client_cancel(sending->sender->client, sending->exchange);
+	loop_timer_free(sending->retry);
+	buf_release(&sending->response);
+	mem_free(sending);
+}
+
+static bool is_temporary(const struct http_sending *sending, const struct http_answer *a)
+{
+	if (a->outcome != HTTP_ANSWERED)
+		return !a->is_denied;
+	/* After a lost response, 409 can mean that the first attempt is still being processed. */
+	return a->status >= 500 || a->status == 408 || a->status == 425 || a->status == 429 ||
+	       (a->status == 409 && sending->is_in_doubt);
+}
+
+/* Schedule another attempt, or return false if none is left or it would come too late. */
+static bool schedule_retry(struct http_sending *sending, const struct http_answer *a)
+{
+	uint64_t delay_ms = backoff_ms(RETRY_MS, UINT32_MAX, sending->attempts - 1);
+	uint64_t now_ms = loop_now_ms(sending->sender->loop);
+
+	if (sending->attempts == ATTEMPTS_MAX || a->retry_after_s > RETRY_AFTER_S_MAX)
+		return false;
+	if (delay_ms < a->retry_after_s * 1000)
+		delay_ms = a->retry_after_s * 1000;
+	if (now_ms + delay_ms >= sending->request.deadline_ms)
+		return false;
+	loop_timer_set(sending->retry, now_ms + delay_ms);
+	return true;
+}
+
+static void on_answer(void *arg, const struct http_answer *a)
+{
+	struct http_sending *sending = arg;
+	struct http_sending_result result = { .reason = a->reason };
+
+	sending->exchange = NULL;
+	if (a->outcome == HTTP_UNKNOWN)
+		sending->is_in_doubt = true;
+	if (is_temporary(sending, a) && schedule_retry(sending, a)) {
+		sending->is_in_doubt = sending->is_in_doubt || a->status >= 500;
+		return;
+	}
+	result.status = a->outcome == HTTP_ANSWERED ? a->status : 0;
+	result.is_in_doubt = sending->is_in_doubt;
+	result.is_too_large = buf_error(&sending->response) < 0;
+	result.body = result.is_too_large ? SPAN_LITERAL("") : buf_span(&sending->response);
+	sending->request.on_done(sending->request.arg, &result);
+	http_sending_cancel(sending);
+}
+
+/* An oversized body is read to its end, because the status still tells the outcome. */
+static bool on_body(void *arg, struct span piece)
+{
+	struct http_sending *sending = arg;
+
+	buf_add(&sending->response, piece);
+	return true;
+}
+
+static void attempt(void *arg)
+{
+	struct http_sending *sending = arg;
+	const struct http_sending_request *request = &sending->request;
+	uint64_t now_ms = loop_now_ms(sending->sender->loop);
+	const struct http_call call = {
+		.url = request->url,
+		.method = request->method,
+		.body = request->body.len > 0 ? request->body : SPAN_LITERAL(""),
+		.headers = request->headers,
+		.timeout_ms = request->deadline_ms > now_ms ? request->deadline_ms - now_ms : 1,
+		/* A silent repetition on a new connection would hide that an attempt was sent. */
+		.is_repeatable = false,
+		.on_body = on_body,
+		.on_done = on_answer,
+		.arg = sending
+	};
+
+	sending->attempts++;
+	buf_reset(&sending->response);
+	sending->exchange = http_client_start(sending->sender->client, &call);
+	update_timer(sending->sender);
+}
+
+struct http_sending *http_sender_start(struct http_sender *s,
+				       const struct http_sending_request *request)
+{
+	struct http_sending *sending = mem_zalloc(1, sizeof(*sending));
+
+	sending->sender = s;
+	sending->request = *request;
+	sending->retry = loop_timer_new(s->loop, attempt, sending);
+	buf_init(&sending->response, TXN_OUTPUT_BYTES);
+	attempt(sending);
+	return sending;
+}
