@@ -106,3 +106,10 @@ run_plan()
 	done
 	[[ $(sqlite3 db 'select sum(balance) from account') == 200 ]]
 }
+
+@test "tpc-coord: SQLite tests a text for equality with a parameter as it is spelled" {
+	plan "update account set note = '007';" \
+		'select 1 from account where note <> :v or :v <> note or note != :v' '\expect 0'
+	run_plan -v v=007
+	assert_status 0
+}

@@ -108,9 +108,14 @@ static bool is_token(const struct sql_token *token, const char *text)
 	       sqlite3_strnicmp(token->text.data, text, (int)token->text.len) == 0;
 }
 
-static bool is_ordering_operator(const struct sql_token *token)
+/* Exclude the parts of <>, <<, >>, -> and ->>. The token is in the NUL-terminated `text`. */
+static bool is_ordering_operator(const struct sql_token *token, const char *text)
 {
-	return is_token(token, "<") || is_token(token, ">") || is_token(token, "between");
+	const char *at = token->text.data;
+
+	if (!is_token(token, "<") && !is_token(token, ">"))
+		return is_token(token, "between");
+	return at > text && strchr("<>-", at[-1]) == NULL && at[1] != '<' && at[1] != '>';
 }
 
 /* Rename the compared references in `text`, which is a copy of the statement. */
@@ -131,10 +136,10 @@ static int mark_compared(struct sqlite_work *w, char *text)
 					w, span_of(token.text.data, 1 + next.text.len));
 			if (follows_operator ||
 			    (sql_text_next_token(&ahead, SQL_TEXT_SQLITE, &next) &&
-			     is_ordering_operator(&next)))
+			     is_ordering_operator(&next, text)))
 				text[token.text.data - text] = '@';
 		}
-		follows_operator = is_ordering_operator(&token) ||
+		follows_operator = is_ordering_operator(&token, text) ||
 				   (follows_operator && is_token(&token, "=")) ||
 				   (is_in_between && is_token(&token, "and"));
 		is_in_between =
