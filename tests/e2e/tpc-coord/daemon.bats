@@ -222,6 +222,7 @@ write_mixed_plan()
 		tpc-coord run --log log -s "$store" "${tls[@]}" --gid y plan
 	run -0 tpc-coord outcome -s "$store" "${tls[@]}" y
 	tpc-coord forget --log log --unfinished "${tls[@]}" y
+	postgres_sql "ROLLBACK PREPARED '$(postgres_sql 'SELECT gid FROM pg_prepared_xacts')'"
 	rm -r log
 	set -- "store = $store" 'tls-cert = app.pem' 'tls-key = app.key'
 	start serve "$@" 'tls-ca = stranger.pem'
