@@ -25,14 +25,7 @@ groups:
           severity: critical
         annotations:
           summary: "A transaction of {{ $labels.instance }} has a heuristic outcome."
-          description: "Find it with tpc-coord list, repair the data, and run tpc-coord forget."
-      - alert: TpcCoordRecoveredMixedOutcome
-        expr: increase(tpc_coord_recovered_transactions_total{outcome="mixed"}[1h]) > 0
-        labels:
-          severity: critical
-        annotations:
-          summary: "Recovery on {{ $labels.instance }} has found a heuristic outcome."
-          description: "If another host began the transaction, only the output of recover names it."
+          description: "Find it with tpc-coord list, repair the data, and run tpc-coord forget. Pass --store if the service has one."
       - alert: TpcCoordRecoveryFailing
         expr: time() - tpc_coord_recovery_last_success_timestamp_seconds > 600
         for: 5m

@@ -55,24 +55,7 @@ tests:
           - exp_labels: {instance: bad, severity: critical}
             exp_annotations:
               summary: "A transaction of bad has a heuristic outcome."
-              description: "Find it with tpc-coord list, repair the data, and run tpc-coord forget."
-  - name: TpcCoordRecoveredMixedOutcome
-    interval: 1m
-    input_series:
-      - series: 'tpc_coord_recovered_transactions_total{instance="bad",outcome="mixed"}'
-        values: '0 0 1x10'
-      - series: 'tpc_coord_recovered_transactions_total{instance="good",outcome="mixed"}'
-        values: '0x12'
-    alert_rule_test:
-      - eval_time: 1m
-        alertname: TpcCoordRecoveredMixedOutcome
-      - eval_time: 3m
-        alertname: TpcCoordRecoveredMixedOutcome
-        exp_alerts:
-          - exp_labels: {instance: bad, outcome: mixed, severity: critical}
-            exp_annotations:
-              summary: "Recovery on bad has found a heuristic outcome."
-              description: "If another host began the transaction, only the output of recover names it."
+              description: "Find it with tpc-coord list, repair the data, and run tpc-coord forget. Pass --store if the service has one."
   - name: TpcCoordRecoveryFailing
     interval: 1m
     input_series:
