@@ -53,7 +53,7 @@ static enum exit_code report_entry(const struct outcome_config *c, const struct 
 	enum exit_code code;
 	char *url;
 
-	if (t->description.store.len == 0)
+	if (t->description.store.len == 0 || t->is_mixed)
 		return report_logged(t, c->is_json, out);
 	url = mem_copy(t->description.store.data, t->description.store.len);
 	code = report_from_store(c, url, gid, out);

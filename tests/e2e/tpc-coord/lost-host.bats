@@ -198,9 +198,21 @@ check_mixed()
 		kill "$!"
 		wait "$!"
 	done
-	run -123 tpc-coord outcome --log log.* torn
 	tpc-coord forget --log log.* torn
 	lists ''
+}
+
+@test "tpc-coord: a host that returns does not bring back a forgotten outcome in the store" {
+	any_store_start paxosd
+	lose_host 'COMMIT PREPARED' --gid torn
+	pg "rollback prepared '$(pg 'select gid from pg_prepared_xacts')'"
+	expect 123 resolve --reason test torn commit
+	expect 0 forget torn
+	run -123 tpc-coord recover --log log.*
+	lists ''
+	run -123 tpc-coord outcome --log log.* torn
+	tpc-coord forget --log log.* torn
+	run -0 tpc-coord outcome --log log.* torn
 }
 
 @test "tpc-coord: outcome reads a log, and does not guess while the store is down" {
