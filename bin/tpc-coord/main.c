@@ -1,6 +1,9 @@
 /*
  * tpc-coord: changes databases, files and services atomically with two-phase commit.
  */
+#include <sys/resource.h>
+
+#include "core/txn/txn.h"
 #include "verbs.h"
 
 #include "base/banned.h"
@@ -29,7 +32,20 @@ static const struct opt_tool tool = {
 		    "tpc-coord list\n",
 };
 
+/* The usual limit of 1024 descriptors is too low for a hook's pipes in every branch. */
+static void raise_fd_limit(void)
+{
+	const rlim_t wanted = 16 * TXN_BRANCHES_MAX;
+	struct rlimit files;
+
+	if (getrlimit(RLIMIT_NOFILE, &files) < 0 || files.rlim_cur >= wanted)
+		return;
+	files.rlim_cur = files.rlim_max < wanted ? files.rlim_max : wanted;
+	(void)setrlimit(RLIMIT_NOFILE, &files); /* on failure, a large transaction may abort */
+}
+
 int main(int argc, char **argv)
 {
+	raise_fd_limit();
 	return opt_main(&tool, argc, argv);
 }

@@ -50,7 +50,7 @@ enum wal_type {
 
 struct wal_record {
 	enum wal_type type;
-	uint8_t kind; /* type of an entry, defined by the owner */
+	uint16_t kind; /* type of an entry, defined by the owner */
 	bool is_lost; /* during replay: the record exists, but its body is corrupt */
 	uint64_t index, epoch; /* identify an entry; WAL_BASE uses only index */
 	struct span body; /* at most LIMIT_WAL_BODY_BYTES; in replay, valid only during the call */

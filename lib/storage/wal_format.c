@@ -45,8 +45,9 @@ void wal_header_encode(const struct wal_header *h, uint64_t seed, uint8_t *out)
 	wire_put_u32(&w, h->size);
 	wire_put_u32(&w, h->offset);
 	wire_put_u8(&w, h->type);
-	wire_put_u8(&w, h->kind);
-	wire_put_u16(&w, 0);
+	wire_put_u8(&w, (uint8_t)h->kind);
+	wire_put_u8(&w, (uint8_t)(h->kind >> 8));
+	wire_put_u8(&w, 0);
 	wire_put_u32(&w, 0);
 	wire_put_u64(&w, h->number);
 	wire_put_u64(&w, h->index);
@@ -71,7 +72,8 @@ bool wal_header_decode(const uint8_t *bytes, uint64_t seed, struct wal_header *o
 	out->offset = wire_u32(&w);
 	out->type = wire_u8(&w);
 	out->kind = wire_u8(&w);
-	(void)wire_u16(&w); /* reserved */
+	out->kind = (uint16_t)(out->kind | wire_u8(&w) << 8);
+	(void)wire_u8(&w); /* reserved */
 	(void)wire_u32(&w);
 	out->number = wire_u64(&w);
 	out->index = wire_u64(&w);

@@ -26,7 +26,8 @@ enum {
 };
 
 struct wal_header {
-	uint8_t type, kind;
+	uint8_t type;
+	uint16_t kind; /* stored with its low byte first */
 	uint32_t size; /* size of the body */
 	uint32_t body_sum; /* CRC-32C */
 	uint32_t offset; /* offset of the header in its segment */

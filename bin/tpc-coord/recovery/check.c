@@ -34,7 +34,7 @@ struct check_context {
 	decision_log_record_fn *on_record; /* NULL: print only a summary */
 };
 
-static const char *kind_name(uint8_t kind)
+static const char *kind_name(uint16_t kind)
 {
 	static const char *const records[TXN_RECORDS] = { "begin", "step",  "agent", "commit",
 							  "abort", "mixed", "end" };

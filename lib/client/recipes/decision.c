@@ -22,6 +22,7 @@
 
 enum {
 	READ_COUNT = 5, /* operations that run_and_read appends */
+	PARTICIPANT_BATCH = 96, /* leaves room for other operations within LIMIT_KV_TXN_OPS */
 	LEASE_SHARED_S = 3600, /* the longest time for which new keys get the same lease */
 	LEASE_MARGIN_S = 10 /* covers the time between choosing a lease and using it */
 };
@@ -285,13 +286,13 @@ static enum store_result find_lease(struct store *s, uint64_t retain_ms, uint64_
 	return result;
 }
 
-/* Add a write for each server that has answered, and return their number. */
-static uint32_t add_participants(struct request *r, uint64_t lease)
+/* Add a write for each server in a batch that has answered, and return their number. */
+static uint32_t add_participants(struct request *r, uint32_t first, uint64_t lease)
 {
 	const struct txn_description *d = &r->description;
 	uint32_t count = 0;
 
-	for (uint32_t i = 0; i < d->count; i++) {
+	for (uint32_t i = first; i < d->count && i < first + PARTICIPANT_BATCH; i++) {
 		bool is_new = d->parts[i].server.len > 0;
 
 		for (uint32_t j = 0; j < i && is_new; j++)
@@ -303,6 +304,25 @@ static uint32_t add_participants(struct request *r, uint64_t lease)
 		count++;
 	}
 	return count;
+}
+
+/* Write the participants beyond the first batch, which do not fit in the final request. */
+static enum store_result put_more_participants(struct store *s, struct request *r, uint64_t lease,
+					       struct err *err)
+{
+	enum store_result result = STORE_DONE;
+
+	for (uint32_t first = PARTICIPANT_BATCH;
+	     result == STORE_DONE && first < r->description.count; first += PARTICIPANT_BATCH) {
+		uint32_t count;
+
+		add_txn(r, 0, 0, 0);
+		count = add_participants(r, first, lease);
+		r->program.ops[0].txn.success_count = count;
+		result = store_run(s, &r->program, &r->reply, err);
+		kv_program_reset(&r->program);
+	}
+	return result;
 }
 
 /* Add one operation that attaches the name to the lease, unless another transaction has it. */
@@ -352,6 +372,8 @@ enum store_result decision_end(struct store *s, const struct decision_txn *txn,
 	if (!request_init(&r, txn, err))
 		return STORE_REFUSED;
 	result = find_lease(s, r.description.retain_ms, &lease, err);
+	if (result == STORE_DONE)
+		result = put_more_participants(s, &r, lease, err);
 	if (result == STORE_DONE) {
 		uint32_t count = 1;
 
@@ -361,7 +383,7 @@ enum store_result decision_end(struct store *s, const struct decision_txn *txn,
 			add_if_exists(&r, &r.mixed, false);
 		kv_program_add_op(&r.program, delete_of(&r.begun));
 		count += add_outcome(&r, txn, outcome, lease);
-		count += add_participants(&r, lease);
+		count += add_participants(&r, 0, lease);
 		r.program.ops[0].txn.success_count = count;
 		kv_program_add_op(&r.program, delete_of(&r.begun));
 		result = store_run(s, &r.program, &r.reply, err);

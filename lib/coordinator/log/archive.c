@@ -96,12 +96,13 @@ static void reduce_participant(struct txn_participant *part, bool is_auditable,
 
 static void write_body(struct wire_writer *w, const struct txn_entry *t)
 {
-	struct txn_description d = t->description;
+	struct txn_description d;
 	char tags[TXN_BRANCHES_MAX][TIMELINES_TAG_BYTES];
 	uint8_t description[BODY_BYTES], end[END_BYTES];
 	struct wire_writer description_writer = wire_writer(description, sizeof(description));
 	struct wire_writer end_writer = wire_writer(end, sizeof(end));
 
+	txn_description_copy(&d, &t->description);
 	d.store = span_str("");
 	for (uint32_t i = 0; i < d.count; i++)
 		reduce_participant(&d.parts[i], timelines_of_commit(t, i) != 0, tags[i]);

@@ -33,7 +33,7 @@ struct transaction {
 	struct coordinator coordinator;
 	struct transaction_options options;
 	struct txn txn; /* valid once has_begun is set */
-	uint32_t count, jobs;
+	uint32_t count, jobs, probed_count;
 	char *gid;
 	uint64_t number, epoch, begun_ms, retain_ms, takeover_ms; /* see struct txn_description */
 	uint64_t deadline_ms;
@@ -63,6 +63,7 @@ static void advance(struct transaction *t);
 static void record_in_store(struct record_wait *wait);
 static void end_in_store(struct record_wait *wait);
 static void recover_decision(struct transaction *t);
+static void probe_more(struct transaction *t);
 
 /* Set the abort reason unless there already is one. `who` may be NULL. */
 static void set_abort_reason(struct transaction *t, const char *who, const char *why)
@@ -158,13 +159,13 @@ static void on_durable(void *arg, enum decision_log_result result)
 	}
 }
 
-static uint8_t kind_of(const struct txn_effect *e)
+static uint16_t kind_of(const struct txn_effect *e)
 {
 	if (e->record == TXN_RECORD_STEP)
-		return (uint8_t)(TXN_LOG_STEP + e->branch);
+		return (uint16_t)(TXN_LOG_STEP + e->branch);
 	if (e->record == TXN_RECORD_AGENT)
-		return (uint8_t)(TXN_LOG_AGENT + e->branch);
-	return (uint8_t)e->record;
+		return (uint16_t)(TXN_LOG_AGENT + e->branch);
+	return (uint16_t)e->record;
 }
 
 static struct record_wait *add_wait(struct transaction *t, const struct txn_effect *e)
@@ -596,6 +597,24 @@ static void on_probed(void *arg, enum txn_answer answer, const char *why)
 		set_abort_reason(t, b->name, why);
 		t->wants_abort = true;
 	}
+	t->probing_count--;
+	probe_more(t);
+}
+
+/* Probe up to `jobs` at a time, because a server may refuse a larger burst of connections. */
+static void probe_more(struct transaction *t)
+{
+	t->probing_count++; /* so that a synchronous answer does not begin the transaction */
+	while (t->probed_count < t->count && t->probing_count <= t->jobs) {
+		struct branch *b = &t->branches[t->probed_count++];
+
+		b->is_new = !pooled_participant_is_logged(b->participant, t->coordinator.log);
+		if (t->store != NULL || !pooled_participant_is_checked(b->participant)) {
+			t->probing_count++;
+			pooled_participant_verify(b->participant, NULL, t->deadline_ms, on_probed,
+						  b);
+		}
+	}
 	if (--t->probing_count == 0)
 		begin(t);
 }
@@ -648,19 +667,7 @@ struct transaction *transaction_new(const struct coordinator *c, const struct tx
 		t->branches[i].is_verbatim = plan->parts[i].work_file != NULL;
 		t->branches[i].parameters = options->parameters;
 	}
-	t->probing_count = 1;
-	for (uint32_t i = 0; i < t->count; i++) {
-		struct branch *b = &t->branches[i];
-
-		b->is_new = !pooled_participant_is_logged(b->participant, c->log);
-		if (t->store != NULL || !pooled_participant_is_checked(b->participant)) {
-			t->probing_count++;
-			pooled_participant_verify(b->participant, NULL, t->deadline_ms, on_probed,
-						  b);
-		}
-	}
-	if (--t->probing_count == 0)
-		begin(t);
+	probe_more(t);
 	return t;
 }
 

@@ -6,6 +6,7 @@
 #include "core/txn/description.h"
 
 #include <errno.h>
+#include <string.h>
 
 #include "core/txn/plan.h"
 
@@ -34,6 +35,12 @@ bool txn_description_has_branch(const struct txn_description *d, const struct br
 	       span_equal(own.gid, id->gid);
 }
 
+void txn_description_copy(struct txn_description *to, const struct txn_description *from)
+{
+	memcpy(to, from,
+	       offsetof(struct txn_description, parts) + from->count * sizeof(to->parts[0]));
+}
+
 void txn_description_write(struct wire_writer *w, const struct txn_description *d)
 {
 	wire_put_u8(w, FORMAT);
@@ -45,7 +52,7 @@ void txn_description_write(struct wire_writer *w, const struct txn_description *
 	wire_put_bytes(w, d->store);
 	wire_put_u64(w, d->takeover_ms);
 	wire_put_bytes(w, d->gid);
-	wire_put_u8(w, (uint8_t)d->count);
+	wire_put_u16(w, (uint16_t)d->count);
 	for (uint32_t i = 0; i < d->count; i++) {
 		wire_put_u8(w, (uint8_t)d->parts[i].capabilities);
 		wire_put_bytes(w, d->parts[i].name);
@@ -58,7 +65,7 @@ void txn_description_write(struct wire_writer *w, const struct txn_description *
 int txn_description_read(struct span bytes, struct txn_description *out)
 {
 	struct wire w = wire_reader(bytes);
-	struct txn_description d = { 0 };
+	struct txn_description d;
 	unsigned capabilities[TXN_BRANCHES_MAX];
 
 	if (wire_u8(&w) != FORMAT)
@@ -71,7 +78,7 @@ int txn_description_read(struct span bytes, struct txn_description *out)
 	d.store = wire_bytes(&w, TXN_STORE_BYTES);
 	d.takeover_ms = wire_u64(&w);
 	d.gid = wire_bytes(&w, BRANCH_GID_BYTES);
-	d.count = wire_u8(&w);
+	d.count = wire_u16(&w);
 	if (d.count > TXN_BRANCHES_MAX || d.epoch > UINT32_MAX || d.retain_ms > TXN_RETAIN_MS_MAX)
 		return -EBADMSG;
 	for (uint32_t i = 0; i < d.count; i++) {
@@ -89,6 +96,6 @@ int txn_description_read(struct span bytes, struct txn_description *out)
 	    /* cppcheck-suppress uninitvar */
 	    !txn_can_combine(capabilities, d.count))
 		return -EBADMSG;
-	*out = d;
+	txn_description_copy(out, &d);
 	return 0;
 }

@@ -11,7 +11,7 @@
 
 enum {
 	/* Upper bound on the size of an encoded description. */
-	TXN_DESCRIPTION_BYTES = 512 << 10
+	TXN_DESCRIPTION_BYTES = 1280 << 10
 };
 
 enum {
@@ -46,7 +46,7 @@ struct txn_description {
 	uint64_t takeover_ms;
 	uint64_t plan_hash; /* detects reuse of the name with another plan; 0 if unknown */
 	uint32_t count; /* number of parts */
-	struct txn_participant parts[TXN_BRANCHES_MAX];
+	struct txn_participant parts[TXN_BRANCHES_MAX]; /* those beyond count are uninitialized */
 };
 
 /*
@@ -58,6 +58,9 @@ struct branch_id txn_description_branch(const struct txn_description *d, uint64_
 
 /* Return whether id is a branch of the transaction. The coordinator is not compared. */
 bool txn_description_has_branch(const struct txn_description *d, const struct branch_id *id);
+
+/* Copy a description. Unlike an assignment, this skips the unused parts, which are most of it. */
+void txn_description_copy(struct txn_description *to, const struct txn_description *from);
 
 /* Encode a description. Errors are recorded in the writer. */
 void txn_description_write(struct wire_writer *w, const struct txn_description *d);

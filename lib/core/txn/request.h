@@ -29,7 +29,7 @@ enum {
 	/* Size of a buffer that can receive any reply. */
 	TXN_REPLY_MESSAGE_BYTES = TXN_REPORTS_BYTES + (1 << 20),
 	/* Maximum size of each string in a reply. */
-	TXN_REPLY_BYTES = 16384
+	TXN_REPLY_BYTES = 32768
 };
 
 struct txn_request {

@@ -28,7 +28,7 @@
 #include <stdint.h>
 
 enum {
-	TXN_BRANCHES_MAX = 64,
+	TXN_BRANCHES_MAX = 256,
 	TXN_NO_BRANCH = TXN_BRANCHES_MAX
 };
 

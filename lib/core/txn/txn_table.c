@@ -6,11 +6,14 @@
 
 #include <string.h>
 
+#include "base/assert.h"
 #include "base/buf.h"
 #include "base/mem.h"
 #include "core/txn/plan.h"
 
 #include "base/banned.h"
+
+static_assert(TXN_LOG_STEP + TXN_BRANCHES_MAX <= TXN_LOG_AGENT, "kinds are distinct");
 
 enum {
 	KEY_BYTES = 8
@@ -87,7 +90,9 @@ static struct txn_entry *add(struct txn_table *j, uint64_t number)
 	struct txn_entry *t = node->value;
 
 	if (t == NULL) {
-		t = mem_zalloc(1, sizeof(*t));
+		/* A replay adds thousands of entries, which rarely use many of their parts. */
+		t = mem_alloc(sizeof(*t));
+		memset(t, 0, offsetof(struct txn_entry, description.parts));
 		t->number = number;
 		t->node = node;
 		t->is_damaged = true; /* until a description is read */
@@ -129,7 +134,7 @@ static bool describe(struct txn_table *j, struct txn_entry *t, struct span bytes
 	}
 	mem_free((void *)(uintptr_t)t->bytes.data);
 	t->bytes = span_of(body, bytes.len);
-	t->description = d;
+	txn_description_copy(&t->description, &d);
 	if (t->is_damaged)
 		tree_add(&j->gids, d.gid)->value = t;
 	t->is_damaged = false;
@@ -206,7 +211,7 @@ static bool update(struct txn_entry *t, const struct txn_log_record *r)
 	default: /* the kind comes from disk, so validate it */
 		if (r->kind < TXN_LOG_STEP || r->kind >= TXN_LOG_STEP + TXN_BRANCHES_MAX)
 			return false;
-		t->steps |= (uint64_t)1 << (r->kind - TXN_LOG_STEP);
+		t->has_stepped[r->kind - TXN_LOG_STEP] = true;
 		return true;
 	}
 }
@@ -295,7 +300,7 @@ bool txn_table_apply(struct txn_table *j, const struct txn_log_record *r)
 		t = add(j, r->number);
 		is_good = describe(j, t, r->body);
 		return advance(t, is_agent ? TXN_RECORD_AGENT : (enum txn_record)r->kind,
-			       is_agent ? r->kind - TXN_LOG_AGENT : 0) &&
+			       is_agent ? (uint32_t)(r->kind - TXN_LOG_AGENT) : 0) &&
 		       is_good;
 	}
 	t = txn_table_find(j, r->number);
@@ -313,7 +318,7 @@ bool txn_entry_restore(const struct txn_entry *t, struct txn *out)
 	/* cppcheck-suppress uninitvar */
 	txn_init(out, capabilities, t->description.count, t->description.is_named);
 	for (uint32_t i = 0; i < t->description.count; i++)
-		if ((t->steps >> i & 1) != 0)
+		if (t->has_stepped[i])
 			txn_restore_step(out, i);
 	txn_restore(out, t->last, t->agent);
 	return true;
@@ -358,7 +363,7 @@ static void copy_saga_data(const struct txn_entry *t, txn_table_copy_fn *copy, v
 
 void txn_entry_copy(const struct txn_entry *t, txn_table_copy_fn *copy, void *arg)
 {
-	struct txn_log_record r = { .kind = (uint8_t)(TXN_LOG_AGENT + t->agent),
+	struct txn_log_record r = { .kind = (uint16_t)(TXN_LOG_AGENT + t->agent),
 				    .number = t->number,
 				    .body = t->bytes };
 	uint8_t room[8 + TXN_BRANCHES_MAX + 1];
@@ -371,9 +376,10 @@ void txn_entry_copy(const struct txn_entry *t, txn_table_copy_fn *copy, void *ar
 	if (t->last != TXN_RECORD_AGENT)
 		copy(arg, &r);
 	copy_saga_data(t, copy, arg);
-	for (uint8_t i = 0; i < t->description.count; i++) {
-		r = (struct txn_log_record){ .kind = TXN_LOG_STEP + i, .number = t->number };
-		if ((t->steps >> i & 1) != 0)
+	for (uint32_t i = 0; i < t->description.count; i++) {
+		r = (struct txn_log_record){ .kind = (uint16_t)(TXN_LOG_STEP + i),
+					     .number = t->number };
+		if (t->has_stepped[i])
 			copy(arg, &r);
 	}
 	r = (struct txn_log_record){ .kind = TXN_LOG_RESOLVED, .number = t->number };

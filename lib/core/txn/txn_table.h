@@ -30,12 +30,12 @@ enum {
 	TXN_LOG_TIMELINE = 41, /* ignored by the table; see coordinator/log/timelines.h */
 	TXN_LOG_INPUT = 42, /* the input of a saga step; see saga_data.h */
 	TXN_LOG_OUTPUT = 43, /* the output of a saga step */
-	TXN_LOG_STEP = 64, /* plus the branch number; encodes TXN_RECORD_STEP */
-	TXN_LOG_AGENT = 128 /* plus the branch number; encodes TXN_RECORD_AGENT */
+	TXN_LOG_STEP = 256, /* plus the branch number; encodes TXN_RECORD_STEP */
+	TXN_LOG_AGENT = 512 /* plus the branch number; encodes TXN_RECORD_AGENT */
 };
 
 struct txn_log_record {
-	uint8_t kind; /* an enum txn_record, or one of the TXN_LOG_ kinds above */
+	uint16_t kind; /* an enum txn_record, or one of the TXN_LOG_ kinds above */
 	uint64_t number; /* transaction number, unique within the log */
 	bool is_lost; /* the body is damaged */
 	struct span body;
@@ -61,11 +61,10 @@ struct txn_log_record txn_log_forgotten(uint64_t number, uint64_t now_ms,
 
 struct txn_entry {
 	uint64_t number;
-	struct txn_description description; /* its spans point into `bytes` */
 	struct span bytes; /* the encoded description */
 	enum txn_record last; /* the most advanced record, up to TXN_RECORD_ABORT */
 	uint32_t agent; /* index of the last agent, or TXN_NO_BRANCH */
-	uint64_t steps; /* one bit for each compensating branch that has started */
+	bool has_stepped[TXN_BRANCHES_MAX]; /* the compensating branches that have started */
 	struct saga_data saga; /* empty once the transaction has ended */
 	bool is_ended, is_mixed, is_damaged; /* is_damaged: its description is lost */
 	bool is_abandoned; /* committed, but forgotten while participants were pending */
@@ -73,8 +72,8 @@ struct txn_entry {
 	uint64_t ended_ms; /* milliseconds since 1970 */
 	char *reason; /* reason for an operator's decision, or NULL */
 	uint8_t answers[TXN_BRANCHES_MAX]; /* final enum txn_answer of each branch */
-	/* private */
-	const struct tree_node *node;
+	const struct tree_node *node; /* private */
+	struct txn_description description; /* its spans point into `bytes`; must be last */
 };
 
 struct txn_table {

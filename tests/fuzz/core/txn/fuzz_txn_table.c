@@ -47,6 +47,16 @@ static void recover(const struct txn_entry *t)
 	}
 }
 
+/* Spread the upper three quarters of a byte over the steps and agents at both ends of the range. */
+static uint16_t kind_of(uint8_t byte)
+{
+	if (byte < 64)
+		return byte;
+	if (byte < 192)
+		return (uint16_t)((byte < 128 ? TXN_LOG_STEP : TXN_LOG_AGENT) + byte % 64);
+	return (uint16_t)((byte < 224 ? TXN_LOG_STEP : TXN_LOG_AGENT) + byte + 16);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
 	struct txn_table j;
@@ -55,7 +65,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	txn_table_init(&j);
 	while (size - at >= 4) {
 		size_t length = data[at + 2] | (size_t)data[at + 3] << 8;
-		struct txn_log_record r = { .kind = data[at], .number = data[at + 1] & 0x7f };
+		struct txn_log_record r = { .kind = kind_of(data[at]),
+					    .number = data[at + 1] & 0x7f };
 
 		at += 4;
 		length = length < size - at ? length : size - at;

@@ -44,7 +44,8 @@ struct world {
 	/*
 	 * The log: records known to be durable, and written records that a crash may keep or lose.
 	 */
-	uint8_t durable, written, durable_steps, written_steps, agent;
+	uint8_t durable, written, durable_steps, written_steps;
+	uint32_t agent;
 	uint8_t durable_outputs, written_outputs; /* one bit for each saga step, like the steps */
 	bool has_no_vote; /* a participant did not vote yes */
 	bool is_disturbed; /* by an abort, a crash or another host's recovery */
@@ -136,7 +137,7 @@ static void begin_record(struct world *w, const struct txn_effect *e)
 		return;
 	}
 	if (e->record == TXN_RECORD_AGENT)
-		w->agent = (uint8_t)e->branch;
+		w->agent = e->branch;
 	if (e->record <= TXN_RECORD_ABORT)
 		w->written = (uint8_t)e->record;
 	if (e->is_forced)

@@ -13,14 +13,14 @@ static const struct txn_description described = {
 	.parts = { { .capabilities = TXN_CAN_PREPARE }, { .capabilities = TXN_CAN_COMMIT_ALONE } }
 };
 
-static void apply(struct txn_table *j, uint8_t kind, uint64_t number, struct span body)
+static void apply(struct txn_table *j, uint16_t kind, uint64_t number, struct span body)
 {
 	const struct txn_log_record r = { .kind = kind, .number = number, .body = body };
 
 	assert_true(txn_table_apply(j, &r));
 }
 
-static void begin(struct txn_table *j, uint8_t kind, uint64_t number, const char *gid)
+static void begin(struct txn_table *j, uint16_t kind, uint64_t number, const char *gid)
 {
 	struct txn_description d = described;
 	struct buf body = BUF_INIT(TXN_DESCRIPTION_BYTES);
@@ -37,7 +37,7 @@ static void begin(struct txn_table *j, uint8_t kind, uint64_t number, const char
 	buf_release(&body);
 }
 
-static void end(struct txn_table *j, uint8_t kind, uint64_t number, enum txn_answer answer)
+static void end(struct txn_table *j, uint16_t kind, uint64_t number, enum txn_answer answer)
 {
 	const unsigned capabilities[] = { TXN_CAN_PREPARE, TXN_CAN_COMMIT_ALONE };
 	uint8_t room[100];
@@ -61,7 +61,7 @@ static void expect_same(const struct txn_entry *a, const struct txn_entry *b)
 	assert_memory_equal(a->bytes.data, b->bytes.data, a->bytes.len);
 	assert_int_equal(a->last, b->last);
 	assert_int_equal(a->agent, b->agent);
-	assert_int_equal(a->steps, b->steps);
+	assert_memory_equal(a->has_stepped, b->has_stepped, sizeof(a->has_stepped));
 	assert_int_equal(a->is_ended, b->is_ended);
 	assert_int_equal(a->is_mixed, b->is_mixed);
 	assert_int_equal(a->is_abandoned, b->is_abandoned);

@@ -1,0 +1,82 @@
+#!/usr/bin/env bats
+# Transactions with many participants.
+# shellcheck disable=SC2154 # set by run, store.bash and databases.bash
+# shellcheck disable=SC2016 # hook scripts and SQL contain literal dollar signs
+
+bats_require_minimum_version 1.5.0
+load ../../lib/common
+load ../../lib/store
+load ../../lib/databases
+
+setup_file()
+{
+	start_databases
+}
+
+teardown_file()
+{
+	stop_databases
+}
+
+# The hook appends its calls to the file `calls`, and kills the coordinator once, in the call that
+# a file kill.VERB.ARGUMENT names.
+setup()
+{
+	setup_directory
+	cat >hook <<-END
+		#!/bin/sh
+		[ "\$2" != list ] || echo 'tpc-answer: unsupported'
+		echo "\$2 \$1" >>$PWD/calls
+		[ ! -e "$PWD/kill.\$2.\$1" ] || { rm "$PWD/kill.\$2.\$1"; kill -KILL \$PPID; }
+	END
+	chmod +x hook
+}
+
+teardown()
+{
+	[ -z "${store_pid:-}" ] || stop_store "$store_pid"
+}
+
+@test "tpc-coord shards: databases work at the same time" {
+	seq 8 >list
+	echo "shard@list $pg_address connect_timeout=10{} < work" >plan
+	cat >work <<-'END'
+		SELECT pg_advisory_xact_lock_shared(1), txid_current();
+		DO $$ BEGIN
+			WHILE (SELECT count(*) FROM pg_locks WHERE locktype = 'advisory') < 8 LOOP
+				PERFORM pg_sleep(0.05);
+			END LOOP;
+		END $$;
+	END
+	tpc-coord run --log log --timeout 100 plan
+}
+
+@test "tpc-coord shards: a step with the highest number is undone after a crash" {
+	seq 255 >list
+	printf 'h@list exec:./hook {}\nlast saga:./hook last\n' >plan
+	touch kill.run.last
+	ulimit -Sn 256
+	run -137 tpc-coord run --log log --gid wide --jobs 256 --timeout 100 plan
+	wait_until 60 tpc-coord recover --log log
+	grep -qx 'undo last' calls
+	[ "$(grep '^rollback' calls | sort -u | wc -l)" = 255 ]
+	run -1 tpc-coord run --log log --gid wide plan
+
+	echo 256 >>list
+	run_tool tpc-coord run --log log plan
+	assert_status 65
+	assert_stderr_has 'too many participants (at most 256)'
+}
+
+@test "tpc-coord shards: a store records the end of a transaction with 256 databases" {
+	my 'SET GLOBAL max_connections = 600; CREATE DATABASE wide; CREATE TABLE wide.t (n int)'
+	seq 256 >list
+	xargs -I{} ln -s "$db_dir/my.cnf" {}.cnf <list
+	printf 'shard@list mysql:{}.cnf\n\tINSERT INTO wide.t VALUES (1);\n' >plan
+	start_store paxosd
+	run_tool tpc-coord run --log log --gid wide --store "$store_url" --timeout 100 plan
+	assert_output_is $'wide\tcommitted\t-'
+	assert_stderr_is ''
+	[ "$(my 'SELECT count(*) FROM wide.t')" = 256 ]
+	[ "$(paxosctl get --store "$store_url" --prefix holdfast/tpc/participant/ | grep -c mysql:)" = 256 ]
+}
