@@ -191,6 +191,8 @@ static _Noreturn void become_command(struct spawn_context *b)
 	if (config->parent_death_signal != 0)
 		(void)prctl(PR_SET_PDEATHSIG, (unsigned long)config->parent_death_signal);
 	b->error = set_streams(b);
+	if (b->error == 0 && config->before_exec != NULL)
+		b->error = -config->before_exec(config->arg);
 	reset_signals();
 	if (b->error == 0)
 		b->error = execute(b);

@@ -47,6 +47,11 @@ struct child_config {
 	volatile pid_t *pid_out; /* the child stores its process ID here before exec; or NULL */
 	/* Called with the write end of an input pipe before the command starts; or NULL. */
 	void (*on_input_pipe)(void *arg, int fd);
+	/*
+	 * Called in the child just before exec; or NULL. The child shares this process's memory, so
+	 * it must not allocate. A negative errno keeps the command from starting.
+	 */
+	int (*before_exec)(void *arg);
 	void *arg;
 	uint64_t timeout_ms; /* from the start to SIGTERM; 0: none */
 	uint64_t grace_ms; /* from SIGTERM to SIGKILL; 0: SIGKILL immediately */

@@ -195,6 +195,15 @@ static struct descendant *find(const struct process_filter *search, int number, 
 	return p.items;
 }
 
+uint64_t descendants_start_time(pid_t pid)
+{
+	char text[NUM_TEXT_BYTES + 1];
+	struct descendant process;
+
+	text[num_put((uint64_t)pid, text)] = '\0';
+	return read_process(text, &process) ? process.started : 0;
+}
+
 struct descendant *descendants_find(size_t *count_out)
 {
 	return find(&(struct process_filter){ .parent = (uint64_t)getpid() }, 0, count_out);

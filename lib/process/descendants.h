@@ -22,6 +22,12 @@ struct descendant {
 	char name[DESCENDANT_NAME_BYTES]; /* spaces and unprintable bytes become '?' */
 };
 
+/*
+ * Return the `started` value of any live process, or 0 if there is no such process. This does not
+ * allocate.
+ */
+uint64_t descendants_start_time(pid_t pid);
+
 /* Return the live descendants and store their count. The caller frees the array with mem_free. */
 struct descendant *descendants_find(size_t *count_out);
 

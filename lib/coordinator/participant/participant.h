@@ -31,6 +31,7 @@ struct participant_host {
 	struct loop *loop;
 	struct child_loop *children;
 	struct tree *sql_pools; /* shared database sessions (see sql_pool.h), or NULL */
+	const char *log_dir; /* holds the locks of running hooks; NULL: they take no locks */
 	bool hides_credentials; /* remove HOLDFAST_USER from the environment of hooks */
 };
 

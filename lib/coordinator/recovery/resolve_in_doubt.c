@@ -265,6 +265,7 @@ static enum exit_code run_pass(struct pass *p)
 		return EXIT_RETRY;
 	p->host.loop = loop_new();
 	p->host.children = child_loop_new(p->host.loop);
+	p->host.log_dir = p->config->directory == NULL ? NULL : p->config->directory->dir;
 	p->host.sql_pools = &p->sql_pools;
 	p->host.hides_credentials = p->config->store != NULL;
 	stop = watch_for_stop(p);

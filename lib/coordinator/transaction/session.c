@@ -137,6 +137,7 @@ enum exit_code session_open(struct session **out, const struct session_options *
 	s->host = (struct participant_host){ .loop = s->coordinator.loop,
 					     .children = child_loop_new(s->coordinator.loop) };
 	s->host.hides_credentials = options->store != NULL;
+	s->host.log_dir = s->directory.dir;
 	start(s);
 	*out = s;
 	return EXIT_YES;
@@ -153,6 +154,7 @@ enum exit_code session_open_log(struct session **out, const struct session_optio
 
 	s->options = *options;
 	s->host = *host;
+	s->host.log_dir = directory->dir;
 	s->coordinator.loop = host->loop;
 	s->coordinator.log_dir = directory->dir;
 	r = log_directory_open(directory, &choice, &s->coordinator.log, &s->coordinator.id, &err);

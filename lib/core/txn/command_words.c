@@ -1,5 +1,5 @@
 /*
- * A word is never longer than its source, so all words fit into one allocation of the command's size.
+ * No word is longer than its source, so all words fit into one allocation of the same size.
  */
 #include "core/txn/command_words.h"
 
@@ -8,7 +8,7 @@
 
 #include "base/banned.h"
 
-static const char blanks[] = " \t";
+static const char spaces[] = " \t";
 
 /* Copy the word at *from to *to, and advance both. Return false if a quote or escape is open. */
 static bool copy_word(const char **from, char **to)
@@ -16,7 +16,7 @@ static bool copy_word(const char **from, char **to)
 	const char *at = *from;
 	char quote = '\0';
 
-	for (; *at != '\0' && (quote != '\0' || strchr(blanks, *at) == NULL); at++) {
+	for (; *at != '\0' && (quote != '\0' || strchr(spaces, *at) == NULL); at++) {
 		if (*at == quote) {
 			quote = '\0';
 			continue;
@@ -44,8 +44,8 @@ int command_words_split(const char *command, struct arena *arena, struct command
 	char **items = arena_alloc(arena, COMMAND_WORDS_MAX, sizeof(items[0]));
 	size_t count = 0;
 
-	for (command += strspn(command, blanks); *command != '\0';
-	     command += strspn(command, blanks)) {
+	for (command += strspn(command, spaces); *command != '\0';
+	     command += strspn(command, spaces)) {
 		if (count == COMMAND_WORDS_MAX)
 			return err_set(err, -EINVAL, "the command has more than %d words",
 				       COMMAND_WORDS_MAX);

@@ -16,22 +16,25 @@ teardown_file()
 	stop_databases
 }
 
-# transfer ALICE BOB: run a transaction that gives one line of work to each participant.
-transfer()
+# set_both ALICE BOB LAST: give each participant one line of work, and run LAST as a saga step.
+set_both()
 {
 	local hook=$HOLDFAST_SOURCE/examples/participant.sh
 
-	printf '%s\n' "alice exec:$hook" "	$1" "bob exec:$hook" "	$2" |
-		TPC_EXAMPLE=$PWD tpc-coord run --log log -
+	printf '%s\n' "alice exec:'$hook' '$PWD/alice'" "	$1" \
+		"bob exec:'$hook' '$PWD/bob'" "	$2" \
+		"last saga:sh -c '[ \$0 = undo ] || $3'" | tpc-coord run --log log -
 }
 
-@test "examples: participant.sh commits in both files or in neither" {
-	run -0 transfer -10 +10
+@test "examples: participant.sh commits in both directories or in neither" {
+	mkdir alice bob
+	run -0 set_both 1 2 true
 	assert_output_has committed
-	run -1 transfer -10 nothing
+	run -1 set_both 3 4 false
 	assert_output_has aborted
-	[ "$(cat alice) $(cat bob)" = '-10 +10' ]
+	[ "$(cat alice/value) $(cat bob/value)" = '1 2' ]
 	[ "$(find . -name '*tpc.*')" = '' ]
+	(($(wc -l <"$HOLDFAST_SOURCE/examples/participant.sh") <= 10))
 }
 
 @test "examples: move-money.sh moves money once while databases and coordinators are killed" {

@@ -182,7 +182,7 @@ assert_calls()
 	wait_until 60 grep -qs 'commit failed' -r ../log/pending
 	kill -KILL "$!" || :
 	wait "$!" || :
-	cd ..
+	cd "$OLDPWD"
 	tpc-coord recover --log log
 	[ "$(cat seen)" = "<a  b><c\" \$HOME*><><commit>" ]
 	echo "one exec:./hook 'open" >plan

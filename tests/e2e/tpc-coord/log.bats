@@ -95,9 +95,14 @@ flip()
 	assert_status 74
 	[[ $stderr == *'no space left on device'* ]] || fail "$stderr"
 	[ "$(ls state)" = '' ]
-	run_tool tpc-coord run --log small/log plan # an existing log has preallocated space
+	run_tool tpc-coord run --log small/log plan # a hook must not prepare without its lock
+	assert_status 1
+	assert_stderr_has 'cannot write a lock in small/log/calls: no space left on device'
+	[ "$(ls state)" = '' ]
+	mkdir files
+	printf '%s\n' 'files file:files' ' put copy plan' >files.plan
+	run_tool tpc-coord run --log small/log files.plan # an existing log has preallocated space
 	assert_status 0
-	rm state/*
 	mount -o remount,ro small
 	run_tool tpc-coord run --log small/log plan
 	assert_status 77

@@ -14,10 +14,9 @@
 #include "base/buf.h"
 #include "base/exit.h"
 #include "base/mem.h"
-#include "base/num.h"
-#include "client/open/options.h"
 #include "collections/tree.h"
-#include "core/txn/command_words.h"
+#include "coordinator/participant/hook/hook_data.h"
+#include "coordinator/participant/hook/hook_process.h"
 #include "core/txn/hook_output.h"
 #include "os/fd.h"
 #include "os/log_queue.h"
@@ -25,7 +24,6 @@
 #include "base/banned.h"
 
 enum {
-	GRACE_MS = 1000,
 	BATCH_MIN = 4,
 	BATCH_MAX = 500,
 	HOOK_RUNNING_MAX = 32, /* concurrent calls per hook; further calls are queued */
@@ -39,14 +37,13 @@ struct invocation {
 	const struct participant_list *list;
 	struct invocation *batch; /* the calls that this one process answers */
 	const struct participant_call *after; /* a rollback that waits for this call to stop */
-	struct child_task *task;
-	size_t written; /* bytes of input written so far */
-	uint64_t deadline_ms; /* while queued, this is a duration instead of a time */
+	struct hook_process *process;
+	uint64_t timeout_ms; /* the time that the call had left when it was queued or launched */
 	bool asks_status; /* this is the status query that precedes a retry */
 	bool is_single; /* must not be batched again */
 	struct buf input; /* of a batch, or from make_input */
 	struct hook_output parser;
-	struct buf output; /* output of list, status or a batch */
+	struct buf output; /* standard output, without the answer */
 };
 
 struct hook {
@@ -124,17 +121,28 @@ static void free_call(struct invocation *c)
 	while (*at != c)
 		at = &(*at)->next;
 	*at = c->next;
+	hook_process_free(c->process);
 	free_waiting(c->batch);
 	buf_release(&c->output);
 	buf_release(&c->input);
 	mem_free(c);
 }
 
-/* Only list, status and the batch verbs return data. Other output goes to standard error. */
+/* Return whether the standard output is the output of a saga step. */
+static bool is_step(const struct invocation *c)
+{
+	return c->call != NULL && c->call->verb == TXN_PREPARE && c->owner->config.compensates;
+}
+
+/* Only run, list, status and the batch verbs return data. */
+static bool returns_data(const struct invocation *c)
+{
+	return c->call == NULL || c->asks_status || is_step(c);
+}
+
+/* Copy output that is not data to standard error. */
 static void forward_output(struct invocation *c)
 {
-	if (c->call == NULL || c->asks_status)
-		return;
 	if (!log_queue_write(buf_span(&c->output), false))
 		(void)!fd_write(STDERR_FILENO, buf_span(&c->output)); /* nowhere to report it */
 	buf_reset(&c->output);
@@ -149,9 +157,11 @@ static int evaluate_exit(struct invocation *c, const struct child_result *result
 {
 	int r = hook_output_end(&c->parser, &c->output, word_out, err);
 
-	forward_output(c);
+	if (!returns_data(c))
+		forward_output(c);
 	if (buf_error(&c->output) < 0)
-		return err_set(err, -EMSGSIZE, "output exceeds %d bytes", HOOK_LIST_BYTES);
+		return err_set(err, -EMSGSIZE, "output exceeds %d bytes",
+			       is_step(c) ? TXN_OUTPUT_BYTES : HOOK_LIST_BYTES);
 	if (result->is_late)
 		return err_set(err, -ETIMEDOUT, "timed out and was terminated");
 	if (result->killed_by != 0)
@@ -193,6 +203,10 @@ static void on_end(void *arg, const struct child_result *result)
 
 	if (evaluate_exit(c, result, &word, &why) == 0)
 		answer = answer_of(c, word, &why);
+	if (is_step(c) && (answer == TXN_DONE || answer == TXN_READ_ONLY))
+		participant_send_output(call, buf_span(&c->output));
+	else if (buf_error(&c->output) == 0)
+		forward_output(c); /* it may explain the failure */
 	free_call(c);
 	h->count--;
 	if (after != NULL)
@@ -200,29 +214,6 @@ static void on_end(void *arg, const struct child_result *result)
 	else
 		start_waiting(h);
 	call->on_answer(call->arg, answer, why.text);
-}
-
-/* Write as much input as the pipe accepts. */
-static void write_input(void *arg)
-{
-	struct invocation *c = arg;
-	struct span input = c->batch != NULL || c->owner->config.make_input != NULL
-				    ? buf_span(&c->input)
-				    : c->call->work;
-
-	c->written += child_task_write(c->task, span_from(input, c->written));
-	if (c->written == input.len)
-		child_task_end_input(c->task);
-}
-
-/* Return the milliseconds until the deadline, at least 1, or 0 if there is no deadline. */
-static uint64_t time_left(const struct hook *h, uint64_t deadline_ms)
-{
-	uint64_t now_ms = loop_now_ms(h->host->loop);
-
-	if (deadline_ms == UINT64_MAX)
-		return 0;
-	return deadline_ms > now_ms ? deadline_ms - now_ms : 1;
 }
 
 static struct invocation *add_call(struct hook *h)
@@ -237,60 +228,42 @@ static struct invocation *add_call(struct hook *h)
 	return c;
 }
 
-static int spawn(struct invocation *c, const struct child_callbacks *calls, uint64_t deadline_ms)
-{
-	const struct participant_call *call = c->call;
-	const char *name = c->batch != NULL ? batch_verb_name(c->batch->call->verb)
-			   : call == NULL   ? "list"
-			   : c->asks_status ? "status"
-					    : verb_name(c->owner, call->verb);
-	char *verb = mem_copy(name, strlen(name));
-	char deadline[NUM_TEXT_BYTES], attempt[NUM_TEXT_BYTES] = "";
-	char *id = call == NULL ? NULL : mem_copy(call->id, strlen(call->id));
-	char *argv[COMMAND_WORDS_MAX + 3] = { NULL };
-	const struct child_variable variables[] = {
-		{ STORE_USER_VARIABLE, NULL }, /* skipped unless credentials are hidden */
-		{ "TPC_DEADLINE_MS", deadline },
-		{ call == NULL ? NULL : "TPC_GID", call == NULL ? NULL : call->gid },
-		{ "TPC_BRANCH", call == NULL ? NULL : call->name },
-		{ "TPC_ATTEMPT", attempt },
-		{ NULL, NULL },
-	};
-	struct child_config config = {
-		.argv = argv,
-		.variables = &variables[c->owner->host->hides_credentials ? 0 : 1],
-		.streams = { c->batch != NULL || (call != NULL && call->verb == TXN_PREPARE)
-				     ? CHILD_PIPE
-				     : CHILD_DEV_NULL,
-			     CHILD_PIPE, CHILD_INHERIT },
-		.has_group = true,
-		.timeout_ms = time_left(c->owner, deadline_ms),
-		.grace_ms = GRACE_MS
-	};
-	int r;
-
-	memcpy(argv, c->owner->command.items, c->owner->command.count * sizeof(argv[0]));
-	argv[c->owner->command.count] = verb;
-	argv[c->owner->command.count + 1] = id;
-	deadline[num_put(config.timeout_ms, deadline)] = '\0';
-	if (call != NULL)
-		attempt[num_put(call->attempt, attempt)] = '\0';
-	r = child_loop_start(c->owner->host->children, &config, calls, &c->task);
-	mem_free(verb);
-	mem_free(id);
-	return r;
-}
-
 static bool on_output(void *arg, int stream, struct span piece)
 {
 	struct invocation *c = arg;
 
 	(void)stream; /* only standard output is a pipe */
 	hook_output_feed(&c->parser, piece, &c->output);
-	forward_output(c);
+	if (!returns_data(c))
+		forward_output(c);
 	if (buf_error(&c->output) < 0)
-		child_task_stop(c->task);
+		hook_process_stop(c->process);
 	return true;
+}
+
+/* Answer a call whose program was not started. */
+static void on_failure(void *arg, const char *why)
+{
+	struct invocation *c = arg;
+	const struct participant_call *call = c->call;
+	struct hook *h = c->owner;
+
+	free_call(c);
+	h->count--;
+	loop_timer_set(h->start_timer, loop_now_ms(h->host->loop));
+	call->on_answer(call->arg, call->verb == TXN_PREPARE ? TXN_REFUSED : TXN_UNKNOWN, why);
+}
+
+/* Complete the configuration, and start the program. On failure, set err and return false. */
+static bool spawn(struct invocation *c, struct hook_process_config *config, struct err *err)
+{
+	config->host = c->owner->host;
+	config->command = &c->owner->command;
+	config->callbacks.on_output = on_output;
+	config->callbacks.arg = c;
+	config->on_failure = on_failure;
+	c->process = hook_process_start(config, err);
+	return c->process != NULL;
 }
 
 static void launch(struct hook *h, const struct participant_call *call, uint64_t deadline_ms,
@@ -298,7 +271,7 @@ static void launch(struct hook *h, const struct participant_call *call, uint64_t
 
 /*
  * Handle the result of `status`. Repeat the commit or rollback only if the branch has not already
- * finished.
+ * finished. That call has a timeout of its own, because `status` may have waited for a lock.
  */
 static void on_status(void *arg, const struct child_result *result)
 {
@@ -310,8 +283,8 @@ static void on_status(void *arg, const struct child_result *result)
 	bool is_commit = call->verb == TXN_COMMIT;
 	bool is_committed = is_known && span_starts(state, SPAN_LITERAL("committed"));
 	bool is_aborted = is_known && span_starts(state, SPAN_LITERAL("aborted"));
-	uint64_t deadline_ms = c->deadline_ms;
 	struct hook *h = c->owner;
+	uint64_t deadline_ms = loop_now_ms(h->host->loop) + c->timeout_ms;
 
 	h->has_no_status = h->has_no_status || (is_known && span_equal(word, UNSUPPORTED));
 	free_call(c);
@@ -339,31 +312,34 @@ static void launch(struct hook *h, const struct participant_call *call, uint64_t
 		   bool asks_status)
 {
 	struct invocation *c = add_call(h);
-	const struct child_callbacks calls = { .on_end = asks_status ? on_status : on_end,
-					       .on_output = on_output,
-					       .on_room = write_input,
-					       .arg = c };
+	uint64_t now_ms = loop_now_ms(h->host->loop);
+	bool has_data =
+		call->verb == TXN_PREPARE || (h->config.compensates && call->verb == TXN_ROLLBACK);
+	struct hook_process_config config = {
+		.verb = asks_status ? "status" : verb_name(h, call->verb),
+		.call = call,
+		.has_parameters = has_data && h->config.takes_parameters,
+		.has_outputs = has_data && h->config.compensates,
+		.deadline_ms = deadline_ms,
+		.callbacks.on_end = asks_status ? on_status : on_end
+	};
 	struct err err;
 	int r = 0;
 
 	c->call = call;
 	c->asks_status = asks_status;
-	c->deadline_ms = deadline_ms;
+	c->timeout_ms = deadline_ms > now_ms ? deadline_ms - now_ms : 0;
 	h->count++;
-	if (call->verb == TXN_PREPARE && h->config.make_input != NULL)
+	if (is_step(c))
+		buf_init(&c->output, TXN_OUTPUT_BYTES);
+	if (has_data && h->config.make_input != NULL) {
 		r = h->config.make_input(call, &c->input, &err);
-	if (r == 0) {
-		r = spawn(c, &calls, deadline_ms);
-		err_set_errno(&err, r);
+		config.input = buf_span(&c->input);
+	} else if (has_data) {
+		config.input = call->work;
 	}
-	if (r < 0) {
-		free_call(c);
-		h->count--;
-		call->on_answer(call->arg, call->verb == TXN_PREPARE ? TXN_REFUSED : TXN_UNKNOWN,
-				err.text);
-	} else if (call->verb == TXN_PREPARE) {
-		write_input(c);
-	}
+	if (r < 0 || !spawn(c, &config, &err))
+		on_failure(c, err.text);
 }
 
 /*
@@ -394,7 +370,7 @@ static void enqueue(struct hook *h, const struct participant_call *call)
 
 	c->owner = h;
 	c->call = call;
-	c->deadline_ms = call->deadline_ms > now_ms ? call->deadline_ms - now_ms : 0;
+	c->timeout_ms = call->deadline_ms > now_ms ? call->deadline_ms - now_ms : 0;
 	append(h, c);
 }
 
@@ -494,9 +470,12 @@ static size_t count_alike(const struct hook *h)
 static void start_batch(struct hook *h, size_t count)
 {
 	struct invocation *c = add_call(h), **last = &c->batch;
-	const struct child_callbacks calls = {
-		.on_end = on_batch_end, .on_output = on_output, .on_room = write_input, .arg = c
-	};
+	const char *ids[BATCH_MAX];
+	struct hook_process_config config = { .verb = batch_verb_name(h->waiting->call->verb),
+					      .batch_ids = ids,
+					      .deadline_ms = loop_now_ms(h->host->loop) +
+							     h->waiting->timeout_ms,
+					      .callbacks.on_end = on_batch_end };
 	const struct child_result failure = { .code = EXIT_RETRY };
 
 	for (; count > 0; count--) {
@@ -504,14 +483,14 @@ static void start_batch(struct hook *h, size_t count)
 
 		dequeue(h, &h->waiting);
 		buf_addf(&c->input, "%s\t%s\t%s\n", one->call->id, one->call->gid, one->call->name);
+		ids[config.batch_count++] = one->call->id;
 		*last = one;
 		last = &one->next;
 	}
 	h->count++;
-	if (spawn(c, &calls, loop_now_ms(h->host->loop) + c->batch->deadline_ms) < 0)
+	config.input = buf_span(&c->input);
+	if (!spawn(c, &config, NULL))
 		on_batch_end(c, &failure);
-	else
-		write_input(c);
 }
 
 /*
@@ -521,7 +500,7 @@ static void start_one(struct hook *h)
 {
 	struct invocation *c = h->waiting;
 	const struct participant_call *call = c->call;
-	uint64_t deadline_ms = is_second_phase(call) ? loop_now_ms(h->host->loop) + c->deadline_ms
+	uint64_t deadline_ms = is_second_phase(call) ? loop_now_ms(h->host->loop) + c->timeout_ms
 						     : call->deadline_ms;
 
 	dequeue(h, &h->waiting);
@@ -551,13 +530,18 @@ void hook_call(void *participant, const struct participant_call *call)
 	struct hook *h = participant;
 
 	if (call->verb == TXN_WORK) { /* prepare receives all of the work */
-		call->on_answer(call->arg, TXN_DONE, "");
+		struct err why = { "" };
+		bool is_valid = !h->config.takes_parameters ||
+				hook_data_check_parameters(call->parameters, &why) == 0;
+
+		call->on_answer(call->arg, is_valid ? TXN_DONE : TXN_REFUSED, why.text);
 		return;
 	}
 	for (struct invocation *c = h->calls; c != NULL && call->verb == TXN_ROLLBACK; c = c->next)
-		if (c->call != NULL && strcmp(c->call->id, call->id) == 0) {
+		if (c->call != NULL && c->call->verb == TXN_PREPARE &&
+		    strcmp(c->call->id, call->id) == 0) {
 			c->after = call;
-			child_task_stop(c->task);
+			hook_process_stop(c->process);
 			return;
 		}
 	if (call->verb == TXN_ROLLBACK && cancel_waiting(h, call))
@@ -605,17 +589,14 @@ static void on_list_end(void *arg, const struct child_result *result)
 void hook_list(void *participant, const struct participant_list *list)
 {
 	struct invocation *c = add_call(participant);
-	const struct child_callbacks calls = { .on_output = on_output,
-					       .on_end = on_list_end,
-					       .arg = c };
+	struct hook_process_config config = { .verb = "list",
+					      .deadline_ms = list->deadline_ms,
+					      .callbacks.on_end = on_list_end };
 	struct err err;
-	int r;
 
 	c->list = list;
-	r = spawn(c, &calls, list->deadline_ms);
-	if (r < 0) {
+	if (!spawn(c, &config, &err)) {
 		free_call(c);
-		err_set_errno(&err, r);
 		list->on_end(list->arg, TXN_UNKNOWN, err.text);
 	}
 }
