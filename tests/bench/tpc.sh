@@ -33,6 +33,16 @@ if command -v bash >/dev/null 2>&1 && [ -x /usr/sbin/mariadbd ] &&
 		"$tpc_loop tpc-coord run --log $bench_dir/tpc $bench_dir/tpc.plan; done" \
 		'psql and mariadb in a script' "$tpc_loop sh $bench_dir/tpc.script || exit 1; done"
 
+	# Each shard is a schema. The work changes a table, so that every shard has to prepare.
+	seq 64 >"$bench_dir/shards"
+	sed 's/.*/CREATE SCHEMA shard&; CREATE TABLE shard&.orders (id int);/' "$bench_dir/shards" |
+		"$tpc_pg/psql" -Xq1 "$tpc_address" -f -
+	echo 'ALTER TABLE orders ADD COLUMN note text; SELECT pg_sleep(1);' >"$bench_dir/shards.sql"
+	echo "shard@$bench_dir/shards pg:$tpc_address options=-csearch_path=shard{}" \
+		"< $bench_dir/shards.sql" >"$bench_dir/shards.plan"
+	budget limit 'a migration of 64 shards with one second of work each' 3 \
+		"tpc-coord run --log $bench_dir/tpc $bench_dir/shards.plan"
+
 	if [ "$mode" = --write ]; then
 		mkfifo "$bench_dir/tpc.serving"
 		tpc-coord serve --log "$bench_dir/tpc" --ready-fd 3 3>"$bench_dir/tpc.serving" &
