@@ -158,8 +158,11 @@ static struct request *find_recipient(const struct service *s, const struct tran
 static void on_report(void *arg, struct transaction *t, const char *name,
 		      const struct participant_report *r)
 {
-	struct service *s = ((struct served_transaction *)arg)->owner;
-	struct request *req = find_recipient(s, t, name);
+	const struct served_transaction *served = arg;
+	struct service *s = served->owner;
+	/* During transaction_new, the begin is the latest request, and is not attached yet. */
+	struct request *req =
+		served->transaction == NULL ? s->requests : find_recipient(s, t, name);
 	bool is_row = r->kind == PARTICIPANT_ROW;
 
 	if (req == NULL || req->has_lost_rows || r->kind == PARTICIPANT_FAILURE ||

@@ -309,6 +309,19 @@ void branch_call(struct branch *b, enum txn_verb verb, uint64_t deadline_ms)
 		pooled_participant_call(b->participant, &c->call);
 }
 
+void branch_warn_if_asynchronous(struct branch *b)
+{
+	const struct participant_report warning = {
+		.kind = PARTICIPANT_WARNING,
+		.message = "the server has only asynchronous standbys, so a failover can lose "
+			   "this commit",
+		.hint = "see FAILOVER AND RESTORE in tpc-coord-recover(1)"
+	};
+
+	if (pooled_participant_replication(b->participant).is_asynchronous)
+		b->config.on_report(b->config.arg, b, &warning);
+}
+
 void branch_schedule_retry(struct branch *b)
 {
 	uint64_t delay_ms =

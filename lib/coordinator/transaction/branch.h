@@ -102,6 +102,9 @@ void branch_call(struct branch *b, enum txn_verb verb, uint64_t deadline_ms);
  */
 void branch_log_input(struct branch *b);
 
+/* Report a warning if a failover of the participant could lose the branch after its commit. */
+void branch_warn_if_asynchronous(struct branch *b);
+
 /* Call on_retry after a backoff that doubles with each attempt, from 100 ms up to 10 s. */
 void branch_schedule_retry(struct branch *b);
 

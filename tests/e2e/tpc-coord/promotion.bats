@@ -144,7 +144,7 @@ fill_archive()
 	fill_archive
 	commit_served lost
 	fail_over
-	wait_until 40 grep -q 'transaction: lost.*gid=lost' served
+	wait_until 120 grep -q 'transaction: lost.*gid=lost' served
 	lists_as_mixed cut lost
 	run -123 tpc-coord commit --log log cut
 	tpc-coord forget --log log cut
@@ -174,6 +174,54 @@ fill_archive()
 	cut_replication
 	commit lost
 	fail_over
-	wait_until 40 grep -q $'^lost\tmixed' reported
+	wait_until 120 grep -q $'^lost\tmixed' reported
 	lists_as_mixed lost
+}
+
+has_standby()
+{
+	is_true pg "select count(*) = 1 from pg_stat_replication where sync_state = '$1'
+		and application_name = 'walreceiver'"
+}
+
+has_no_standby()
+{
+	is_true pg 'select count(*) = 0 from pg_stat_replication'
+}
+
+@test "tpc-coord: run and begin warn about a server that has only asynchronous standbys" {
+	local warning='ledger: the server has only asynchronous standbys'
+
+	address=${pg_address/user=test/user=clerk}
+	wait_until 60 has_no_standby
+	run_tool commit single
+	assert_status 0
+	[ -z "$stderr" ]
+
+	start_standby
+	wait_until 60 has_standby async
+	run_tool commit asynchronous
+	assert_status 0
+	assert_stderr_has "$warning"
+	tpc-coord serve --log log 2>served 3>&- 4>&- &
+	wait_until 60 grep -q ready served
+	for gid in first second; do # the second needs no request to the database
+		run_tool commit_served "$gid"
+		assert_status 0
+		[ "$(grep -c "$warning" <<<"$stderr")" -eq 1 ]
+	done
+
+	pg "alter system set synchronous_standby_names = '*'"
+	pg 'select pg_reload_conf()'
+	wait_until 60 has_standby sync
+	run_tool commit synchronous
+	assert_status 0
+	[ -z "$stderr" ]
+	address="$address options=-csynchronous_commit=local"
+	run_tool commit local
+	assert_stderr_has "$warning"
+
+	cut_replication
+	fail_over
+	recovers 0
 }

@@ -53,7 +53,7 @@ struct dialect {
 	 * by one row for each prepared branch.
 	 */
 	const char *list, *list_one;
-	/* Optional. Decodes the first row of `list`, whose columns from the second on are its own. */
+	/* Optional. Decodes the first row of `list`, in which the identity is followed by more. */
 	struct participant_replication (*read_replication)(const char *const *values, size_t count);
 	size_t list_column; /* column with the branch ID, in these and in prepare */
 
