@@ -32,7 +32,9 @@ enum {
 	SLOT_BYTES = 16,
 	BUCKET_ENTRIES = 8, /* on average */
 	SERVER_BYTES = 64, /* a longer identity is not kept */
-	BODY_BYTES = 1024 + TXN_BRANCHES_MAX * 256, /* enough for what reduce_participant keeps */
+	STORE_BYTES = 4096, /* likewise for the URL of a store */
+	/* Enough for what reduce_participant keeps. */
+	BODY_BYTES = 1024 + STORE_BYTES + TXN_BRANCHES_MAX * 256,
 	END_BYTES = 8 + TXN_BRANCHES_MAX + 1,
 	ENTRIES_BYTES = 1 << 30 /* limit per file; a compaction normally adds about 1 MB */
 };
@@ -98,14 +100,18 @@ static void write_body(struct wire_writer *w, const struct txn_entry *t)
 {
 	struct txn_description d;
 	char tags[TXN_BRANCHES_MAX][TIMELINES_TAG_BYTES];
+	bool has_evidence = false;
 	uint8_t description[BODY_BYTES], end[END_BYTES];
 	struct wire_writer description_writer = wire_writer(description, sizeof(description));
 	struct wire_writer end_writer = wire_writer(end, sizeof(end));
 
 	txn_description_copy(&d, &t->description);
-	d.store = span_str("");
-	for (uint32_t i = 0; i < d.count; i++)
+	for (uint32_t i = 0; i < d.count; i++) {
 		reduce_participant(&d.parts[i], timelines_of_commit(t, i) != 0, tags[i]);
+		has_evidence = has_evidence || d.parts[i].evidence.len > 0;
+	}
+	if (!has_evidence || d.store.len > STORE_BYTES)
+		d.store = span_str("");
 	txn_description_write(&description_writer, &d);
 	txn_entry_copy_end(t, &end_writer);
 	wire_put_u64(w, t->number);

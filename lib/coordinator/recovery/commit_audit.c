@@ -45,6 +45,9 @@ struct commit_audit {
 	uint64_t cursor; /* see decision_log_scan_commits */
 	bool is_last_part, is_damaged;
 	unsigned repeats;
+	struct decision_stores *stores;
+	struct decision_store *store; /* of the latest request, or NULL */
+	uint64_t published; /* number of the last transaction that was sent to its store */
 	struct buf candidates; /* those of the current part, encoded */
 	size_t sent_bytes; /* of the candidates */
 	struct candidate batch[BATCH_MAX];
@@ -253,12 +256,98 @@ static void send_batch(struct commit_audit *a)
 	buf_release(&evidence);
 }
 
+/*
+ * --- Stores.
+ *
+ * This includes the losses that an earlier, failed audit has found. A store ignores the request if
+ * it already has the mixed outcome, or if an operator has forgotten it there.
+ */
+
+static bool is_to_publish(const struct commit_audit *a, const struct txn_entry *t)
+{
+	if (!t->is_mixed || t->last != TXN_RECORD_COMMIT || t->description.store.len == 0 ||
+	    t->number <= a->published)
+		return false;
+	for (uint32_t i = 0; i < t->description.count; i++)
+		if (t->answers[i] == TXN_HEURISTIC_ROLLBACK &&
+		    span_equal(t->description.parts[i].address, address_of(a)))
+			return true;
+	return false;
+}
+
+static void fail_in_store(struct commit_audit *a, const char *why)
+{
+	log_error("%s: cannot record the lost transactions in the store: %s",
+		  pooled_participant_redacted(a->participant), why);
+	end(a, EXIT_RETRY);
+}
+
+static void on_published(void *arg, const struct decision_reply *reply)
+{
+	struct commit_audit *a = arg;
+
+	if (reply->answer == DECISION_DONE)
+		loop_timer_set(a->timer, loop_now_ms(a->loop));
+	else
+		fail_in_store(a, reply->why);
+}
+
+static void publish(struct commit_audit *a, const struct txn_entry *t)
+{
+	struct buf description = BUF_INIT(TXN_DESCRIPTION_BYTES);
+	struct wire_writer w = wire_buf(&description);
+	struct txn_description d;
+	struct decision_request request = {
+		.verb = DECISION_END,
+		.txn = { .coordinator = decision_log_coordinator(a->log),
+			 .reason = SPAN_LITERAL("a committed branch was lost in a failover") },
+		.expires_s = txn_description_branch(&t->description, 0, 0).expires_s,
+		.outcome = { .is_commit = true, .is_mixed = true },
+		.on_answer = on_published,
+		.arg = a
+	};
+
+	txn_description_copy(&d, &t->description);
+	/* The other addresses may be tags, which no host must try to contact. */
+	for (uint32_t i = 0; i < d.count; i++)
+		if (t->answers[i] < TXN_HEURISTIC_COMMIT)
+			d.parts[i].address = d.parts[i].server = span_str("");
+	txn_description_write(&w, &d);
+	a->is_damaged |= wire_end(&w) < 0;
+	request.txn.description = buf_span(&description);
+	decision_store_submit(a->store, &request);
+	buf_release(&description);
+}
+
+/* Send the next mixed outcome to its store. Return false if there is none left. */
+static bool publish_next(struct commit_audit *a)
+{
+	const struct txn_table *table = decision_log_table(a->log);
+	const struct txn_entry *t = txn_table_find(table, a->published);
+	struct err err;
+	char *url;
+
+	for (t = t != NULL ? t : txn_table_first(table); t != NULL && !is_to_publish(a, t);)
+		t = txn_table_next(t);
+	if (t == NULL)
+		return false;
+	a->published = t->number;
+	url = mem_copy(t->description.store.data, t->description.store.len);
+	a->store = decision_stores_open(a->stores, url, &err);
+	mem_free(url);
+	if (a->store == NULL)
+		fail_in_store(a, err.text);
+	else
+		publish(a, t);
+	return true;
+}
+
 /* --- Steps. */
 
 static void begin(struct commit_audit *a)
 {
 	timelines_begin_audit(decision_log_timelines(a->log), address_of(a), a->timeline);
-	a->cursor = 0;
+	a->cursor = a->published = 0;
 	a->is_last_part = false;
 	loop_timer_set(a->timer, loop_now_ms(a->loop));
 }
@@ -303,7 +392,8 @@ static void on_timer(void *arg)
 	if (a->batch_count > 0) {
 		send_batch(a);
 	} else if (a->is_last_part) {
-		finish(a);
+		if (!publish_next(a))
+			finish(a);
 	} else {
 		read_part(a);
 		loop_timer_set(a->timer, loop_now_ms(a->loop));
@@ -324,6 +414,7 @@ struct commit_audit *commit_audit_start(const struct coordinator *c,
 	a = mem_zalloc(1, sizeof(*a));
 	a->loop = c->loop;
 	a->log = c->log;
+	a->stores = c->stores;
 	a->participant = participant;
 	a->options = *options;
 	a->server = mem_copy(server, strcspn(server, "|"));
@@ -341,6 +432,8 @@ void commit_audit_free(struct commit_audit *a)
 		return;
 	if (a->session != NULL)
 		sql_postgres.disconnect(a->session);
+	if (a->store != NULL)
+		decision_store_cancel_callbacks(a->store, a);
 	loop_timer_free(a->timer);
 	buf_release(&a->candidates);
 	mem_free(a->server);

@@ -1,6 +1,7 @@
 /*
  * Finds the finished commits that a PostgreSQL participant has lost because a lagging standby was
- * promoted, and gives their transactions a mixed outcome in the log.
+ * promoted, and gives their transactions a mixed outcome in the log, and in the store that decided
+ * them.
  *
  * An audit asks the server about every retained commit from another timeline, and then records the
  * server's timeline, so it runs once for each promotion (see log/timelines.h). It holds the commits

@@ -1,10 +1,11 @@
 #!/usr/bin/env bats
 # Transactions that had already finished when a PostgreSQL standby was promoted. The promoted
 # standby takes over the address of the primary.
-# shellcheck disable=SC2154 # set by run and databases.bash
+# shellcheck disable=SC2154 # set by run, store.bash and databases.bash
 
 bats_require_minimum_version 1.5.0
 load ../../lib/common
+load ../../lib/store
 load ../../lib/databases
 load ../../lib/standby
 
@@ -23,7 +24,7 @@ teardown_file()
 setup()
 {
 	setup_directory
-	pg 'delete from journal'
+	pg 'delete from journal; revoke execute on function pg_read_file(text) from clerk'
 	address=$pg_address
 	mkdir papers
 	echo text >paper
@@ -32,6 +33,7 @@ setup()
 teardown()
 {
 	[ -z "${standby_pid:-}" ] || stop_standby
+	[ -z "${store_pid:-}" ] || stop_store "$store_pid"
 	end_jobs
 }
 
@@ -178,6 +180,22 @@ fill_archive()
 	lists_as_mixed lost
 }
 
+@test "tpc-coord --store: every host learns of a finished commit that a promotion has lost" {
+	start_store paxosd
+	start_standby
+	cut_replication
+	write_plan lost alone
+	printf 'shop %s\n\tdo 1\n' "$my_address" >>lost.plan
+	tpc-coord run --store "$store_url" --log log -t 120 --gid lost lost.plan
+	fail_over
+	recovers 123 lost
+	run -123 tpc-coord run --store "$store_url" --log other --gid lost lost.plan
+	run -2 tpc-coord orphans --store "$store_url"
+	[[ $output == *' 1 mixed, '*' 0 participants silent'* ]]
+	tpc-coord forget --log log lost
+	run -0 tpc-coord orphans --store "$store_url"
+}
+
 has_standby()
 {
 	is_true pg "select count(*) = 1 from pg_stat_replication where sync_state = '$1'
@@ -223,5 +241,6 @@ has_no_standby()
 
 	cut_replication
 	fail_over
+	pg 'grant execute on function pg_read_file(text) to clerk'
 	recovers 0
 }
