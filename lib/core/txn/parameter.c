@@ -23,7 +23,7 @@ const struct txn_parameter *txn_parameters_find(struct txn_parameters parameters
 {
 	for (size_t i = 0; i < parameters.count; i++)
 		if (span_equal(parameters.items[i].name, name))
-			return &parameters.items[i];
+			return parameters.items + i;
 	return NULL;
 }
 
