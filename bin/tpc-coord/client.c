@@ -58,7 +58,7 @@ static const struct opt begin_options[] = {
 static const struct opt exec_options[] = {
 	PARAMETERS_OPTIONS(client_config),
 	{ .name = "file", .letter = 'f', .kind = OPT_TEXT, .argument = "FILE",
-	  .offset = offsetof(struct client_config, file),
+	  .hint = OPT_HINT_FILE, .offset = offsetof(struct client_config, file),
 	  .help = "read the work from this file, byte for byte" },
 	LOG_OPTION(client_config),
 	OPT_JSON(client_config),

@@ -118,7 +118,7 @@ complete -c tpc-coord -n '__fish_seen_subcommand_from begin' -l version -d 'show
 complete -c tpc-coord -n '__tpc_coord_types exec -eq 0 --variable -v --literal --file -f --log' -a '(tpc-coord list -t 1 2>/dev/null | cut -f 1)'
 complete -c tpc-coord -n '__fish_seen_subcommand_from exec' -s v -l variable -x -d 'set the parameter :NAME; NAME=@FILE reads the value from a file'
 complete -c tpc-coord -n '__fish_seen_subcommand_from exec' -l literal -x -d 'like -v, but never read a file; use this for untrusted values'
-complete -c tpc-coord -n '__fish_seen_subcommand_from exec' -s f -l file -x -d 'read the work from this file, byte for byte'
+complete -c tpc-coord -n '__fish_seen_subcommand_from exec' -s f -l file -r -F -d 'read the work from this file, byte for byte'
 complete -c tpc-coord -n '__fish_seen_subcommand_from exec' -l log -x -a '(__fish_complete_directories)' -d 'directory of the decision logs'
 complete -c tpc-coord -n '__fish_seen_subcommand_from exec' -s j -l json -d 'print one JSON object per line'
 complete -c tpc-coord -n '__fish_seen_subcommand_from exec' -l help -d 'show this help'
