@@ -132,5 +132,5 @@ rows()
 	assert_status 0
 	call commit t
 	assert_status 0
-	[[ $(<seen) == *' one two' ]]
+	[[ $(<seen) == '1 2 4 one two' ]]
 }
