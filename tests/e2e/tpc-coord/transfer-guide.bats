@@ -1,0 +1,32 @@
+#!/usr/bin/env bats
+# Runs the guide to transfers against real PostgreSQL and MariaDB servers.
+# shellcheck disable=SC2154 # set by databases.bash
+
+bats_require_minimum_version 1.5.0
+load ../../lib/common
+load ../../lib/databases
+
+setup_file()
+{
+	start_databases
+}
+
+teardown_file()
+{
+	stop_databases
+}
+
+# follow NAME: run the guide of this name, with the servers as the clients' defaults.
+follow()
+{
+	local postgres="PGHOST=$db_dir PGPORT=5439 PGUSER=test PGDATABASE=postgres"
+
+	cp "$db_dir/my.cnf" .my.cnf
+	"$HOLDFAST_SOURCE/dev/run-guide" \
+		--host "app=env HOME=$PWD $postgres MYSQL_UNIX_PORT=$db_dir/my.sock" \
+		"$HOLDFAST_SOURCE/docs/guide/howto/$1.md"
+}
+
+@test "tpc-coord: the guide to transfers works" {
+	follow transfer-money
+}
