@@ -94,7 +94,7 @@ gives()
 @test "tpc-coord: any bytes arrive unchanged in binary and text columns" {
 	local note=$'\\x41 \'; -- :n ? $1\r\n\xf0\x9f\x92\xb6 ' sum
 
-	printf '\\x41\0\377\\\\' >short
+	printf '\\x41\0\377\\\\.' >short
 	printf '\\101' >escape
 	head -c 1000000 /dev/urandom >long
 	: >empty
@@ -216,4 +216,46 @@ gives()
 	assert_stderr_has 'COPY FROM STDIN is not supported'
 	migrate my <<<'delimiter //'
 	assert_stderr_has 'DELIMITER is not supported'
+}
+
+# query pg|my WORK [OPTION]...: run the work in a transaction of its own through the daemon.
+query()
+{
+	local address=${1}_address gid
+
+	printf 'db %s\n' "${!address}" >plan
+	gid=$(tpc-coord begin --log log plan)
+	run_tool tpc-coord exec --log log "${@:3}" "$gid" db "$2"
+	assert_status 0
+	tpc-coord commit --log log "$gid" >/dev/null
+}
+
+@test "tpc-coord: rows have all columns, their names and their exact bytes, in a reused session" {
+	local long note=$'\xf0\x9f\x92\xb6' pid
+
+	long=$(printf 'x%.0s' {1..1000})
+	printf 'a\0b' >nul
+	mkfifo ready
+	tpc-coord serve --log log --ready-fd 9 9>ready 3>&- 4>&- &
+	pid=$!
+	read -r _ <ready
+	for db in pg my; do
+		query $db 'insert into item values (:x, null, :note)' -v x=@nul -v "note=$long$note"
+		for condition in true 'a = :x'; do # MariaDB has a different protocol for parameters
+			query $db "select a, b, note from item where $condition" --json -v x=@nul
+			assert_output_is '{"a":"a\u0000b","b":null,"note":"'"$long$note"'"}'
+			query $db "select $(seq -s , 40), 0.5 from item where $condition" -v x=@nul
+			assert_output_is "$(seq -s $'\t' 40)"$'\t0.5'
+		done
+		gives $db 'select char_length(note) from item' 1001
+	done
+	kill "$pid"
+	wait "$pid"
+}
+
+@test "tpc-coord: the deadline interrupts a statement with parameters" {
+	work pg 'select pg_sleep(:seconds)' -v seconds=600 -t 500ms
+	assert_status 124
+	work my 'select sleep(:seconds)' -v seconds=600 -t 500ms
+	assert_status 124
 }
