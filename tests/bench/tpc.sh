@@ -13,6 +13,9 @@ if command -v bash >/dev/null 2>&1 && [ -x /usr/sbin/mariadbd ] &&
 	tpc_address="host=$tpc_dir port=5439 user=test dbname=postgres"
 	printf '%s\n\tUPDATE account SET balance = balance %s 1 WHERE id = 1;\n' \
 		"ledger pg:$tpc_address" - "shop mysql:$tpc_dir/my.cnf" + >"$bench_dir/tpc.plan"
+	tpc_bound='UPDATE account SET balance = balance %s :one WHERE id = :one;'
+	printf "%s\n\t$tpc_bound\n\t"'\\expect 1\n' \
+		"ledger pg:$tpc_address" - "shop mysql:$tpc_dir/my.cnf" + >"$bench_dir/bound.plan"
 	tpc_loop='for i in 1 2 3 4 5 6 7 8 9 10; do'
 
 	# The equivalent script: prepare, verify that the branch is listed, log the decision,
@@ -56,6 +59,8 @@ if command -v bash >/dev/null 2>&1 && [ -x /usr/sbin/mariadbd ] &&
 			'two-phase commit by hand on open sessions' "$tpc bare $tpc_by_hand"
 		row wall 0.5 '500 transactions by tpc-coord serve' "$tpc_served/tpc.plan 500 1" \
 			'a plain commit in each database (not atomic)' "$tpc plain $tpc_by_hand"
+		row wall 0.91 '500 transactions with parameters and row checks' \
+			"$tpc_served/bound.plan 500 1" 'without them' "$tpc_served/tpc.plan 500 1"
 
 		# The quick hooks do nothing. The slow hooks wait, like hooks that call a service.
 		syncs=${HOLDFAST_BUILD:-build/release}/tests/lib/syncs

@@ -6,7 +6,7 @@
  *	transactions plain PG MY COUNT
  *
  * - serve sends them to tpc-coord serve from CLIENTS concurrent clients. Each % in the plan is
- *   replaced by the transaction's name.
+ *   replaced by the transaction's name. The parameter :one has the value 1.
  * - bare issues the same two-phase commit statements directly, in sequence, on open sessions.
  * - plain does an ordinary commit in each database, in sequence.
  *
@@ -99,6 +99,7 @@ static void write_plan(struct span plan, struct span gid, struct buf *out)
 
 static void *run_client(void *arg)
 {
+	static const struct txn_parameter one = { { "one", 3 }, { "1", 1 } };
 	const struct client *c = arg;
 	struct buf plan = BUF_INIT(TXN_PLAN_BYTES);
 	char gid[64];
@@ -106,6 +107,7 @@ static void *run_client(void *arg)
 	for (unsigned i = 0; i < c->count; i++) {
 		struct txn_request request = { .kind = TXN_REQUEST_BEGIN,
 					       .timeout_ms = 30000,
+					       .parameters = { &one, 1 },
 					       .gid = span_of(gid, 0) };
 
 		request.gid.len = (size_t)snprintf(gid, sizeof(gid), "b%d.%u.%u", (int)getpid(),
@@ -114,6 +116,7 @@ static void *run_client(void *arg)
 		request.text = buf_span(&plan);
 		ask(c->socket, &request);
 		request.kind = TXN_REQUEST_COMMIT;
+		request.parameters.count = 0;
 		request.text = span_of("", 0);
 		ask(c->socket, &request);
 	}
