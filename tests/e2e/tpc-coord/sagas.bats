@@ -143,6 +143,18 @@ assert_undone_with_data()
 	tpc-coord recover --log log
 }
 
+@test "tpc-coord: recovery waits for a call that is locked but has not started yet" {
+	echo 'echo "$2" >id; rm "log/calls/$2"; kill -KILL $PPID' >on-ship-run
+	crash
+	exec 9>"log/calls/$(cat id)"
+	flock 9
+	run_tool tpc-coord recover --log log -t 0.2
+	assert_status 75
+	[ ! -e seen/ship.undo ]
+	exec 9>&-
+	tpc-coord recover --log log
+}
+
 # crash_soon: crash with the shortest timeout within which the host reaches the step.
 crash_soon()
 {
@@ -187,8 +199,10 @@ crash_soon()
 		[ "$1$TPC_BRANCH" != undoa ] || [ ! -e "seen/${2/.2./.3.}" ] ||
 			[ "$(cat "$TPC_OUTPUTS/a")" = result ] || echo lost >>"seen/$2"
 		# Linger as an orphan, so that a recovery that did not wait would overlap this call.
-		[ "$1$TPC_BRANCH" != preparep ] || timeout 0.03 tail -f /dev/null
-		grep -qs tpc-coord "/proc/$PPID/cmdline" || timeout 0.1 tail -f /dev/null
+		if [ "$1:$TPC_BRANCH" = "${KILL_IN-}" ]; then
+			kill -KILL "$PPID"
+			timeout 0.3 tail -f /dev/null
+		fi
 		echo end >>"seen/$2"
 		[ "$1" != run ] || echo result
 		[ "$1$TPC_BRANCH" != runb ]
@@ -202,6 +216,10 @@ crash_soon()
 		[ ! -e log/names ] || tpc-coord recover --log log >out
 	done
 	((code == 1 && at > 15)) || fail "status $code at step $at: $(cat out)"
+	for at in prepare:p prepare:q run:a run:b undo:b undo:a rollback:p; do
+		KILL_IN=$at crash -v x=1
+		tpc-coord recover --log log >out
+	done
 	for file in seen/*; do
 		[[ "$(xargs <"$file") " =~ ^((prepare|run)\ end\ )?((rollback|undo)\ end\ )+$ ]] ||
 			fail "$file: $(xargs <"$file")"
