@@ -45,6 +45,11 @@ bool permissions_has_acl(int fd)
 	return fgetxattr(fd, ACL_ATTRIBUTE, NULL, 0) > 0;
 }
 
+int permissions_remove_acl(int fd)
+{
+	return permissions_has_acl(fd) && fremovexattr(fd, ACL_ATTRIBUTE) < 0 ? -errno : 0;
+}
+
 mode_t permissions_limit_group(mode_t mode)
 {
 	return mode & (0707 | (mode & 07) << 3);
@@ -120,7 +125,7 @@ static int apply(int fd, const struct stat *old, char *acl, size_t acl_size)
 		return fsetxattr(fd, ACL_ATTRIBUTE, acl, acl_size, 0) < 0 ? -errno : 0;
 	}
 	/* The new file may have received the default ACL of its directory. */
-	if (permissions_has_acl(fd) && fremovexattr(fd, ACL_ATTRIBUTE) < 0)
+	if (permissions_remove_acl(fd) < 0)
 		return -errno;
 	return fchmod(fd, has_group ? mode : permissions_limit_group(mode)) < 0 ? -errno : 0;
 }

@@ -27,6 +27,9 @@ bool permissions_is_planted(int dir_fd, const struct stat *st);
 /* Return whether the open file has an access ACL. */
 bool permissions_has_acl(int fd);
 
+/* Remove the access ACL of an open file, if it has one. Return 0 or a negative errno. */
+int permissions_remove_acl(int fd) __attribute__((warn_unused_result));
+
 /* Reduce the group bits of a mode to those that all other users have too. */
 mode_t permissions_limit_group(mode_t mode);
 

@@ -6,10 +6,12 @@
 #include <errno.h>
 #include <string.h>
 
+#include "base/path.h"
+
 #include "base/banned.h"
 
 enum {
-	WORDS_MAX = 4,
+	WORDS_MAX = 6,
 	SHOWN_BYTES = 60 /* how much of an invalid line is quoted in the error */
 };
 
@@ -43,17 +45,23 @@ static const char *next_word(struct span *line, struct arena *arena)
 	return word;
 }
 
-/* Return whether name is a relative path to an entry inside the directory. */
-static bool is_inside(const char *name)
+/* Remove the empty and "." components of a name, except for the first slash and the last part. */
+static const char *normalize(const char *name, struct arena *arena)
 {
-	struct span rest = span_str(name), part = { 0 };
+	char *text = arena_alloc(arena, strlen(name) + 1, 1), *end = text;
+	struct span rest = span_str(name), part;
 
-	if (rest.len == 0 || name[0] == '/' || name[rest.len - 1] == '/')
-		return false;
-	while (span_cut(&rest, '/', &part))
-		if (span_equal(part, SPAN_LITERAL("..")))
-			return false;
-	return !span_equal(part, SPAN_LITERAL("."));
+	if (name[0] == '/')
+		return name;
+	while (span_cut(&rest, '/', &part)) {
+		bool is_last = part.data[part.len] == '\0';
+
+		if (!is_last && (part.len == 0 || span_equal(part, SPAN_LITERAL("."))))
+			continue;
+		memcpy(end, part.data, part.len + 1); /* with the slash or the NUL */
+		end += part.len + 1;
+	}
+	return text;
 }
 
 /* Names that begin with ".tpc" are reserved for lists, locks and staged files. */
@@ -67,6 +75,74 @@ static bool is_reserved(const char *name)
 	return false;
 }
 
+static bool is_valid_owner(const char *owner)
+{
+	size_t size = strlen(owner);
+
+	return size > 0 && size <= FILE_OWNER_BYTES && owner[size - 1] != ':' &&
+	       strchr(owner, ':') == strrchr(owner, ':');
+}
+
+static const char *check_mode(const struct file_change *c)
+{
+	if (c->kind == FILE_PUT)
+		return c->mode > 0777 ? "a file cannot have a set-ID or sticky bit" : NULL;
+	if (c->mode > 03777)
+		return "a directory cannot have the set-user-ID bit";
+	/* Without these rights, the owner could not fill the directory or move it into place. */
+	return (c->mode & 0700) != 0700 ? "the mode of a directory must include 700" : NULL;
+}
+
+const char *file_change_check(const struct file_change *c)
+{
+	if (!path_is_inside(span_str(c->name)))
+		return "the name must be a relative path inside the directory";
+	if (is_reserved(c->name))
+		return "names that begin with .tpc are reserved";
+	if (strlen(c->name) > FILE_NAME_BYTES ||
+	    (c->source != NULL && strlen(c->source) > FILE_NAME_BYTES))
+		return "the path is too long";
+	if ((c->has_mode || c->owner != NULL) && c->kind != FILE_PUT && c->kind != FILE_MKDIR)
+		return "only put and mkdir have options";
+	if (c->owner != NULL && !is_valid_owner(c->owner))
+		return "expected owner=USER, owner=USER:GROUP or owner=:GROUP";
+	return c->has_mode ? check_mode(c) : NULL;
+}
+
+bool file_change_link_stays_inside(const struct file_change *link)
+{
+	struct span rest = span_str(link->source), part;
+	size_t depth = 0;
+
+	for (const char *c = link->name; *c != '\0'; c++)
+		depth += *c == '/';
+	while (span_cut(&rest, '/', &part)) {
+		if (!span_equal(part, SPAN_LITERAL("..")))
+			depth = 0; /* this component may itself be a link to a higher directory */
+		else if (depth-- == 0)
+			return false;
+	}
+	return link->source[0] != '/';
+}
+
+/* Parse one option of a change. Return NULL on success, or an error message. */
+static const char *read_option(const char *word, struct file_change *c)
+{
+	if (span_starts(span_str(word), SPAN_LITERAL("owner=")) && c->owner == NULL) {
+		c->owner = word + strlen("owner=");
+		return NULL;
+	}
+	if (!span_starts(span_str(word), SPAN_LITERAL("mode=")) || c->has_mode)
+		return "expected at most one mode= and one owner=; "
+		       "write a space in a name as \"\\ \"";
+	word += strlen("mode=");
+	if (strlen(word) < 3 || strlen(word) > 4 || word[strspn(word, "01234567")] != '\0')
+		return "a mode has three or four octal digits, as in mode=640";
+	for (c->has_mode = true; *word != '\0'; word++)
+		c->mode = c->mode * 8 + (uint32_t)(*word - '0');
+	return NULL;
+}
+
 /* Parse one change. Return NULL on success, or an error message. */
 static const char *read_line(struct span line, struct arena *arena, struct file_change *out)
 {
@@ -74,10 +150,12 @@ static const char *read_line(struct span line, struct arena *arena, struct file_
 		const char *verb;
 		enum file_change_kind kind;
 		size_t words;
-	} verbs[] = { { "put", FILE_PUT, 3 },
-		      { "delete", FILE_DELETE, 2 },
-		      { "link", FILE_LINK, 3 } };
-	const char *words[WORDS_MAX] = { NULL };
+		bool has_options;
+	} verbs[] = { { "put", FILE_PUT, 3, true },
+		      { "mkdir", FILE_MKDIR, 2, true },
+		      { "delete", FILE_DELETE, 2, false },
+		      { "link", FILE_LINK, 3, false } };
+	const char *words[WORDS_MAX] = { NULL }, *fault = NULL;
 	size_t count = 0;
 
 	while (count < WORDS_MAX && (words[count] = next_word(&line, arena)) != NULL)
@@ -85,27 +163,46 @@ static const char *read_line(struct span line, struct arena *arena, struct file_
 	for (size_t i = 0; i < sizeof(verbs) / sizeof(verbs[0]); i++) {
 		if (strcmp(words[0], verbs[i].verb) != 0)
 			continue;
-		if (count != verbs[i].words)
-			return "expected put NAME SOURCE, delete NAME or link NAME TARGET; "
-			       "write a space in a name as \"\\ \"";
-		if (!is_inside(words[1]))
-			return "the name must be a relative path inside the directory";
-		if (is_reserved(words[1]))
-			return "names that begin with .tpc are reserved";
+		if (count < verbs[i].words || (count > verbs[i].words && !verbs[i].has_options))
+			return "expected put NAME SOURCE, mkdir NAME, delete NAME or link NAME "
+			       "TARGET; write a space in a name as \"\\ \"";
 		*out = (struct file_change){ .kind = verbs[i].kind,
-					     .name = words[1],
-					     .source = words[2] };
-		return NULL;
+					     .name = normalize(words[1], arena),
+					     .source = verbs[i].words == 3 ? words[2] : NULL };
+		for (size_t j = verbs[i].words; j < count && fault == NULL; j++)
+			fault = read_option(words[j], out);
+		return fault != NULL ? fault : file_change_check(out);
 	}
-	return "expected put, delete or link";
+	return "expected put, mkdir, delete, link or validate";
+}
+
+/* Add a line that is neither empty nor a comment. Return NULL on success, or an error message. */
+static const char *add_line(struct span line, struct arena *arena, struct file_changes *changes)
+{
+	struct span command = line, verb;
+
+	if (span_find(line, '\0') < line.len)
+		return "the line contains a NUL byte";
+	if (!span_word(&command, &verb) || !span_equal(verb, SPAN_LITERAL("validate"))) {
+		if (changes->count == FILE_CHANGES_MAX)
+			return "too many changes (at most 10000)";
+		return read_line(line, arena, &changes->items[changes->count++]);
+	}
+	if (span_trim(command).len == 0)
+		return "expected validate COMMAND";
+	if (changes->validator_count == FILE_VALIDATORS_MAX)
+		return "too many validate lines (at most 16)";
+	changes->validators[changes->validator_count++] = arena_copy(arena, span_trim(command));
+	return NULL;
 }
 
 int file_changes_read(struct file_changes *out, struct span text, struct arena *arena,
 		      struct err *err)
 {
 	struct span rest = text, line;
-	size_t lines = 0, count = 0;
+	size_t lines = 0;
 
+	*out = (struct file_changes){ .count = 0 };
 	for (size_t i = 0; i < text.len; i++)
 		lines += text.data[i] == '\n';
 	out->items = arena_alloc(arena, lines < FILE_CHANGES_MAX ? lines + 1 : FILE_CHANGES_MAX,
@@ -115,17 +212,12 @@ int file_changes_read(struct file_changes *out, struct span text, struct arena *
 
 		if (span_trim(line).len == 0 || span_trim(line).data[0] == '#')
 			continue;
-		if (count == FILE_CHANGES_MAX)
-			return err_set(err, -EBADMSG, "too many changes (at most %d)",
-				       FILE_CHANGES_MAX);
-		fault = read_line(line, arena, &out->items[count]);
+		fault = add_line(line, arena, out);
 		if (fault != NULL)
 			return err_set(err, -EBADMSG, "%.*s: %s",
 				       (int)(line.len < SHOWN_BYTES ? line.len : SHOWN_BYTES),
 				       line.data, fault);
-		count++;
 	}
-	out->count = count;
 	return 0;
 }
 

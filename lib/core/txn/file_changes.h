@@ -1,9 +1,13 @@
 /*
  * Parses the work of a file: participant, which has one change per line:
  *
- *	put NAME SOURCE		create or replace NAME with the contents of SOURCE
- *	delete NAME		delete NAME
- *	link NAME TARGET	make NAME a symbolic link
+ *	put NAME SOURCE [OPTION...]	create or replace NAME with the contents of SOURCE
+ *	mkdir NAME [OPTION...]		create the directory NAME unless it exists
+ *	delete NAME			delete NAME
+ *	link NAME TARGET		make NAME a symbolic link
+ *	validate COMMAND		check the result; COMMAND is the rest of the line, verbatim
+ *
+ * The options are mode=OCTAL, and owner=USER, owner=USER:GROUP or owner=:GROUP.
  *
  * Empty lines and lines that start with # are ignored. Words are separated by spaces or tabs. A
  * backslash escapes the next character, as in "a\ b", and \n and \t stand for a newline and a tab.
@@ -13,7 +17,9 @@
 #ifndef CORE_TXN_FILE_CHANGES_H
 #define CORE_TXN_FILE_CHANGES_H
 
+#include <stdbool.h>
 #include <stddef.h>
+#include <stdint.h>
 
 #include "base/arena.h"
 #include "base/buf.h"
@@ -21,25 +27,49 @@
 #include "base/span.h"
 
 enum {
-	FILE_CHANGES_MAX = 10000
+	FILE_CHANGES_MAX = 10000,
+	FILE_VALIDATORS_MAX = 16,
+	FILE_NAME_BYTES = 4095, /* maximum length of a name, a source or a link target */
+	FILE_OWNER_BYTES = 255
 };
 
 enum file_change_kind {
 	FILE_PUT = 1,
 	FILE_DELETE,
-	FILE_LINK
+	FILE_LINK,
+	FILE_MKDIR
 };
 
 struct file_change {
 	enum file_change_kind kind;
-	const char *name;
-	const char *source; /* source path or link target; NULL for FILE_DELETE */
+	const char *name; /* has no empty or "." component */
+	const char *source; /* source path or link target; otherwise NULL */
+	bool has_mode;
+	uint32_t mode;
+	const char *owner; /* the value of owner=, or NULL */
+	/* The IDs that `owner` stands for. The host that applies the change fills them in. */
+	bool has_uid, has_gid;
+	uint32_t uid, gid;
+	/* A put from another host has no source path, but the source's contents and mode. */
+	struct span contents;
+	uint32_t source_mode;
 };
 
 struct file_changes {
 	struct file_change *items;
 	size_t count;
+	const char *validators[FILE_VALIDATORS_MAX]; /* shell commands */
+	size_t validator_count;
 };
+
+/* Return why the name, link target or options of a change are invalid, or NULL if all are valid. */
+const char *file_change_check(const struct file_change *change);
+
+/*
+ * Return whether a link cannot lead out of the directory, except through an existing link that
+ * does. Its target must be relative, and may have ".." components only at the beginning.
+ */
+bool file_change_link_stays_inside(const struct file_change *link);
 
 /*
  * Parse text, allocating the result in the arena. Return 0, or -EBADMSG if a line is invalid (err

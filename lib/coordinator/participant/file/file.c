@@ -3,6 +3,7 @@
  * in worker threads; file_stage.c implements them.
  */
 #include <limits.h>
+#include <stdatomic.h>
 #include <string.h>
 
 #include "base/mem.h"
@@ -10,11 +11,13 @@
 #include "collections/tree.h"
 #include "coordinator/participant/file/file_stage.h"
 #include "coordinator/participant/participant.h"
+#include "os/clock.h"
 
 #include "base/banned.h"
 
 enum {
 	RETRY_MS = 50, /* interval between attempts to lock a file that is in use */
+	OVERDUE_MS = 1000, /* a prepare stops itself this long after its deadline */
 	COMMITS_MAX = 500 /* per batch */
 };
 
@@ -67,10 +70,34 @@ static void add_id(void *arg, struct span id)
 	(void)tree_add(arg, id);
 }
 
+/* The rollback at the deadline normally stops a prepare, but not while the loop shuts down. */
+static bool is_canceled(void *arg)
+{
+	struct file_job *j = arg;
+	uint64_t now_ms = clock_now_ms();
+
+	return atomic_load(&j->is_stopped) ||
+	       (now_ms > j->call->deadline_ms && now_ms - j->call->deadline_ms > OVERDUE_MS);
+}
+
+static enum txn_answer prepare(const struct file_stage *stage, struct span text, struct err *err)
+{
+	struct arena arena = ARENA_INIT;
+	struct file_changes changes;
+	enum txn_answer answer = TXN_REFUSED;
+
+	if (file_changes_read(&changes, text, &arena, err) == 0)
+		answer = file_stage_prepare(stage, &changes, err);
+	arena_release(&arena);
+	return answer;
+}
+
 static void work(void *arg)
 {
 	struct file_job *j = arg;
-	struct file_stage stage = { .dir = j->owner->dir, .is_stopped = &j->is_stopped };
+	struct file_stage stage = { .dir = j->owner->dir,
+				    .cancel = { is_canceled, j },
+				    .hides_credentials = j->owner->host->hides_credentials };
 
 	if (j->list != NULL) {
 		j->answer = file_stage_list(stage.dir, add_id, &j->ids, &j->err) < 0 ? TXN_UNKNOWN
@@ -80,7 +107,7 @@ static void work(void *arg)
 	stage.id = j->call->id;
 	switch (j->call->verb) {
 	case TXN_PREPARE:
-		j->answer = file_stage_prepare(&stage, j->call->work, &j->err);
+		j->answer = prepare(&stage, j->call->work, &j->err);
 		break;
 	case TXN_ROLLBACK:
 		j->answer = file_stage_rollback(&stage, &j->err);

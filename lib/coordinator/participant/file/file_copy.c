@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "base/mem.h"
+#include "coordinator/participant/file/file_owner.h"
 #include "os/fd.h"
 #include "os/permissions.h"
 #include "os/safe_path.h"
@@ -21,20 +22,40 @@ enum {
 	WAIT_MS = 50
 };
 
-static int copy_bytes(int from, int to, const atomic_bool *is_stopped)
+int file_copy_open_source(const char *path, struct stat *st, struct err *err)
+{
+	int fd = safe_path_open(path, O_RDONLY | O_NONBLOCK | O_NOCTTY, 0, err);
+	int r = fd < 0 ? fd : fd_stat(fd, st);
+
+	if (r < 0) {
+		(void)fd_close(fd); /* nothing was written */
+		return err_wrap(err, fd < 0 ? r : err_set_errno(err, r), "%s", path);
+	}
+	/* A pipe's mode does not reflect how secret its data is. */
+	st->st_mode = S_ISREG(st->st_mode) ? st->st_mode & 0777 : 0600;
+	if (permissions_has_acl(fd))
+		st->st_mode = permissions_limit_group(st->st_mode);
+	return fd;
+}
+
+int64_t file_copy_read(int from, void *bytes, size_t size, const struct file_cancel *cancel)
 {
 	struct pollfd input = { .fd = from, .events = POLLIN };
+
+	while (!cancel->is_requested(cancel->arg))
+		if (poll(&input, 1, WAIT_MS) > 0)
+			return fd_read(from, bytes, size);
+	return -ECANCELED;
+}
+
+int file_copy_bytes(int from, int to, const struct file_cancel *cancel)
+{
 	char *block = mem_alloc(COPY_BYTES);
-	int64_t n = 1;
+	int64_t n;
 	int r = 0;
 
-	while (r == 0 && n != 0) {
-		if (is_stopped != NULL && atomic_load(is_stopped))
-			r = -ECANCELED;
-		else if (poll(&input, 1, WAIT_MS) > 0 &&
-			 (n = fd_read(from, block, COPY_BYTES)) != 0)
-			r = n < 0 ? (int)n : fd_write(to, span_of(block, (size_t)n));
-	}
+	while (r == 0 && (n = file_copy_read(from, block, COPY_BYTES, cancel)) != 0)
+		r = n < 0 ? (int)n : fd_write(to, span_of(block, (size_t)n));
 	mem_free(block);
 	return r;
 }
@@ -64,41 +85,102 @@ static int set_new_mode(int to, const struct stat *source, struct err *err)
 	return fchmod(to, mode) < 0 ? err_set_errno(err, -errno) : 0;
 }
 
-static int set_permissions(const struct file_copy *c, int from, int to, struct err *err)
+/* Replace the parts of a file's status that the options of the change specify. */
+static void apply_options(const struct file_change *change, struct stat *st)
 {
-	struct stat source, old;
-	bool is_shared = permissions_dir_is_shared(c->dir_fd), allow_acl;
-	int r = fd_stat(from, &source);
+	if (change->has_mode)
+		st->st_mode = change->mode;
+	if (change->has_uid)
+		st->st_uid = change->uid;
+	if (change->has_gid)
+		st->st_gid = change->gid;
+}
+
+/* A target that cannot be opened may have an ACL. */
+static bool may_have_acl(const struct file_copy *c)
+{
+	int fd = fd_open_at(c->dir_fd, c->target, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_NOCTTY, 0);
+	bool has_acl = fd < 0 || permissions_has_acl(fd);
+
+	(void)fd_close(fd); /* nothing was written */
+	return has_acl;
+}
+
+/*
+ * Set the permissions of a replacement that has options; `wanted` is the target's status with the
+ * options applied. The file never has the target's own permissions, even briefly, because a user
+ * who opened it in that moment would keep access.
+ */
+static int set_merged(const struct file_copy *c, int to, const struct stat *wanted, struct err *err)
+{
+	mode_t mode = wanted->st_mode & 0777;
+	bool has_group;
+	int r;
+
+	if (!c->change->has_mode && may_have_acl(c))
+		return err_set(err, -EACCES,
+			       "the existing file has an ACL or is unreadable; hint: add mode=");
+	has_group = fchown(to, wanted->st_uid, wanted->st_gid) == 0 ||
+		    fchown(to, (uid_t)-1, wanted->st_gid) == 0;
+	r = file_owner_set(to, c->change, err);
+	return r < 0 ? r
+		     : file_owner_set_mode(to, has_group ? mode : permissions_limit_group(mode),
+					   err);
+}
+
+static int set_new(const struct file_change *change, int to, const struct stat *source,
+		   struct err *err)
+{
+	int r = file_owner_set(to, change, err);
 
 	if (r < 0)
-		return err_set_errno(err, r);
-	if (!S_ISREG(source.st_mode))
-		source.st_mode = 0600; /* a pipe's mode does not reflect how secret its data is */
-	if (permissions_has_acl(from))
-		source.st_mode = permissions_limit_group(source.st_mode);
-	if (fstatat(c->dir_fd, c->target, &old, AT_SYMLINK_NOFOLLOW) < 0 || !S_ISREG(old.st_mode))
-		return set_new_mode(to, &source, err);
+		return r;
+	return change->has_mode ? file_owner_set_mode(to, change->mode, err)
+				: set_new_mode(to, source, err);
+}
+
+static int set_permissions(const struct file_copy *c, int to, struct stat *source, struct err *err)
+{
+	bool is_shared = permissions_dir_is_shared(c->dir_fd), allow_acl;
+	struct stat old, wanted;
+
+	apply_options(c->change, source); /* the readers that the options name are intended */
+	if (c->target == NULL || fstatat(c->dir_fd, c->target, &old, AT_SYMLINK_NOFOLLOW) < 0 ||
+	    !S_ISREG(old.st_mode))
+		return set_new(c->change, to, source, err);
+	wanted = old;
+	apply_options(c->change, &wanted);
 	/* Any user who can write to the directory could have put this target there. */
-	if (is_shared && adds_readers(&source, &old))
+	if (is_shared && adds_readers(source, &wanted))
 		return err_set(
 			err, -EACCES,
 			"the existing file is readable by more users than %s, and other users "
 			"can write to its directory; give both the same owner and mode",
-			c->source);
+			c->change->source == NULL ? "its source" : c->change->source);
+	if ((c->change->has_mode || c->change->owner != NULL) &&
+	    !permissions_is_planted(c->dir_fd, &old)) /* permissions_inherit refuses that */
+		return set_merged(c, to, &wanted, err);
 	/* With an ACL, the group bits also admit every user and group that the ACL names. */
-	allow_acl = !is_shared || (source.st_mode & S_IROTH) != 0 || (old.st_mode & S_IRGRP) == 0;
+	allow_acl = !is_shared || (source->st_mode & S_IROTH) != 0 || (old.st_mode & S_IRGRP) == 0;
 	return permissions_inherit(to, c->dir_fd, c->target, &old, allow_acl, err);
 }
 
 int file_copy(const struct file_copy *c, struct err *err)
 {
-	int from = safe_path_open(c->source, O_RDONLY | O_NONBLOCK | O_NOCTTY, 0, err), to, r;
+	const char *path = c->change->source;
+	/* The user and the group of a source on another host mean nothing here. */
+	struct stat source = { .st_mode = c->change->source_mode,
+			       .st_uid = geteuid(),
+			       .st_gid = (gid_t)-1 };
+	int from = path == NULL ? -1 : file_copy_open_source(path, &source, err), to, r;
 
-	if (from < 0)
-		return err_wrap(err, from, "%s", c->source);
-	to = fd_open_at(c->dir_fd, c->staged, O_WRONLY | O_CREAT | O_EXCL, 0600);
-	r = to < 0 ? to : copy_bytes(from, to, c->is_stopped);
-	r = r < 0 ? err_set_errno(err, r) : set_permissions(c, from, to, err);
+	if (path != NULL && from < 0)
+		return from;
+	r = to = fd_open_at(c->dir_fd, c->staged, O_WRONLY | O_CREAT | O_EXCL, 0600);
+	if (to >= 0)
+		r = path == NULL ? fd_write(to, c->change->contents)
+				 : file_copy_bytes(from, to, c->cancel);
+	r = r < 0 ? err_set_errno(err, r) : set_permissions(c, to, &source, err);
 	if (r == 0) {
 		r = fd_sync(to);
 		if (r < 0)

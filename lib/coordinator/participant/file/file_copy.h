@@ -4,15 +4,38 @@
 #ifndef COORDINATOR_PARTICIPANT_FILE_FILE_COPY_H
 #define COORDINATOR_PARTICIPANT_FILE_FILE_COPY_H
 
-#include <stdatomic.h>
+#include <stdbool.h>
+#include <sys/stat.h>
 
 #include "base/err.h"
+#include "core/txn/file_changes.h"
+
+/* A condition that long operations poll. They fail with -ECANCELED once it is true. */
+struct file_cancel {
+	bool (*is_requested)(void *arg);
+	void *arg;
+};
+
+/*
+ * Open a source, which may be a pipe. Store its status in *st, with only those permissions that a
+ * copy may be given. Return a non-blocking descriptor or a negative errno.
+ */
+int file_copy_open_source(const char *path, struct stat *st, struct err *err)
+	__attribute__((warn_unused_result));
+
+/* Wait for input and read it. Return the byte count, 0 at the end, or a negative errno. */
+int64_t file_copy_read(int from, void *bytes, size_t size, const struct file_cancel *cancel)
+	__attribute__((warn_unused_result));
+
+/* Copy the remaining bytes of `from` to `to`. Return 0 or a negative errno. */
+int file_copy_bytes(int from, int to, const struct file_cancel *cancel)
+	__attribute__((warn_unused_result));
 
 struct file_copy {
-	const char *source; /* a path; a pipe is allowed */
+	const struct file_change *change; /* a put whose owner has been resolved */
 	int dir_fd;
-	const char *staged, *target; /* names in dir_fd */
-	const atomic_bool *is_stopped; /* cancellation flag, or NULL */
+	const char *staged, *target; /* names in dir_fd; target is NULL in a new directory */
+	const struct file_cancel *cancel;
 };
 
 /*
@@ -21,12 +44,13 @@ struct file_copy {
  * If the target is a regular file, the copy inherits its permissions. Otherwise the copy gets the
  * source's mode without the set-ID and sticky bits, or 0600 if the source is not a regular file. In
  * that case, the group gets no more access than other users if the copy and the source have
- * different groups, or if either has an ACL.
+ * different groups, or if either has an ACL. The options of the change override the mode and the
+ * owner, and fail if they cannot be applied.
  *
  * Return 0 or a negative errno, including:
  *
  * -EEXIST     `staged` already exists
- * -ECANCELED  *is_stopped was set
+ * -ECANCELED  the copy was canceled
  * -EACCES     the target's permissions are unsafe to inherit: other users can write to the
  *             directory, and the target is readable by more users than the source or may have been
  *             planted (see permissions_inherit)

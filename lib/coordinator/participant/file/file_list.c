@@ -1,5 +1,6 @@
 /*
- * The format is a count, the kind and the name of each change, and an XXH64 checksum.
+ * The format is a count, the kind, the name and the requested owner of each change, and an XXH64
+ * checksum.
  */
 #include "coordinator/participant/file/file_list.h"
 
@@ -28,6 +29,8 @@ int file_list_write(int fd, const struct file_changes *changes)
 	for (size_t i = 0; i < changes->count; i++) {
 		wire_put_u8(&w, (uint8_t)changes->items[i].kind);
 		wire_put_bytes(&w, span_str(changes->items[i].name));
+		wire_put_bool(&w, changes->items[i].has_uid);
+		wire_put_u32(&w, changes->items[i].uid);
 	}
 	r = wire_end(&w);
 	if (r == 0) {
@@ -85,6 +88,8 @@ int file_list_read(int dir_fd, const char *name, struct arena *a, struct file_ch
 	for (uint32_t i = 0; i < count; i++) {
 		out->items[i].kind = (enum file_change_kind)wire_u8(&w);
 		out->items[i].name = arena_copy(a, wire_bytes(&w, PATH_MAX));
+		out->items[i].has_uid = wire_bool(&w);
+		out->items[i].uid = wire_u32(&w);
 	}
 	buf_release(&b);
 	return wire_done(&w) < 0 ? err_set(err, -EBADMSG, ".tpc/%s: damaged", name) : 0;

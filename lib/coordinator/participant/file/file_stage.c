@@ -29,8 +29,13 @@
 #include "base/path.h"
 #include "codec/hash/xxh.h"
 #include "collections/tree.h"
+#include "coordinator/participant/file/file_check.h"
 #include "coordinator/participant/file/file_copy.h"
 #include "coordinator/participant/file/file_list.h"
+#include "coordinator/participant/file/file_mkdir.h"
+#include "coordinator/participant/file/file_owner.h"
+#include "coordinator/participant/file/file_tree.h"
+#include "coordinator/participant/file/file_validate.h"
 #include "os/fd.h"
 #include "os/permissions.h"
 #include "os/safe_path.h"
@@ -39,6 +44,7 @@
 
 #define LISTS ".tpc"
 #define NAME_LINK ".name"
+#define VIEW_PREFIX ".view-"
 
 /* Suffixes of list names. A branch ID cannot contain a plus sign. */
 #define DRAFT "+draft"
@@ -96,6 +102,8 @@ static int check_lists(const struct root *root, struct err *err)
 	struct stat st;
 	int r = root->lists_fd < 0 ? root->lists_fd : fd_stat(root->lists_fd, &st);
 
+	if (r == -ENOENT && file_check_directory(root->fd, err) < 0)
+		return err_wrap(err, r, "cannot create %s/" LISTS, root->path);
 	if (r < 0)
 		return err_wrap(err, err_set_errno(err, r), "%s/" LISTS, root->path);
 	if (st.st_uid != geteuid() || (st.st_mode & (S_IWGRP | S_IWOTH)) != 0)
@@ -255,25 +263,84 @@ static int lock_change(struct root *root, const char *id, const struct change_pa
 
 /* --- Prepare. */
 
+/* One call of prepare. */
+struct preparation {
+	const struct file_stage *stage;
+	struct file_changes all; /* with their owners resolved */
+	/*
+	 * The changes that are locked, listed and renamed. This omits directories that already
+	 * exist, and the contents of new directories, which move with them.
+	 */
+	struct file_changes listed;
+};
+
+/* Return 1 if the directory of a mkdir exists as requested, 0 if not, or a negative errno. */
+static int find_directory(struct root *root, const struct file_change *c, struct err *err)
+{
+	struct change_paths p;
+	int r = open_change(root, c->name, &p, err);
+
+	return r < 0 ? r : file_mkdir_exists(p.dir_fd, p.target, c, err);
+}
+
+/* Fill in work->all and work->listed, without changing any file. */
+static int select_changes(struct root *root, const struct file_changes *changes,
+			  struct preparation *work, struct err *err)
+{
+	struct tree created = TREE_INIT; /* new directories, each with a trailing slash */
+	int r = 0;
+
+	work->all = *changes;
+	work->all.items = arena_alloc(&root->arena, changes->count, sizeof(changes->items[0]));
+	work->listed.items = arena_alloc(&root->arena, changes->count, sizeof(changes->items[0]));
+	for (size_t i = 0; i < changes->count && r >= 0; i++) {
+		struct file_change *c = &work->all.items[i];
+		bool is_nested = tree_find(&created, parent_of(changes->items[i].name)) != NULL;
+
+		*c = changes->items[i];
+		r = file_owner_resolve(c, err);
+		if (r == 0 && c->kind == FILE_MKDIR && !is_nested)
+			r = find_directory(root, c, err);
+		if (r == 0 && c->kind == FILE_MKDIR)
+			(void)tree_add(&created, span_str(join(&root->arena, c->name, "/", "")));
+		if (r == 0 && !is_nested)
+			work->listed.items[work->listed.count++] = *c;
+		if (r < 0)
+			err_wrap(err, r, "%s", c->name);
+	}
+	tree_release(&created);
+	return r < 0 ? r : 0;
+}
+
+/* Remove a staged file or directory. Return 0, also if there is none, or a negative errno. */
+static int remove_staged(const struct change_paths *p)
+{
+	if (unlinkat(p->dir_fd, p->staged, 0) == 0 || errno == ENOENT)
+		return 0;
+	return errno == EISDIR ? file_mkdir_discard(p->dir_fd, p->staged) : -errno;
+}
+
 /* Stage one change, and check in advance for conditions that would make its commit fail. */
-static int stage_change(const struct file_stage *s, const struct change_paths *p,
+static int stage_change(const struct preparation *work, const struct change_paths *p,
 			const struct file_change *c, struct err *err)
 {
-	const struct file_copy copy = { .source = c->source,
+	const struct file_copy copy = { .change = c,
 					.dir_fd = p->dir_fd,
 					.staged = p->staged,
 					.target = p->target,
-					.is_stopped = s->is_stopped };
-	struct stat old;
-	int r = fstatat(p->dir_fd, p->target, &old, AT_SYMLINK_NOFOLLOW) < 0 ? -errno : 0;
+					.cancel = &work->stage->cancel };
+	int r = file_check_target(p->dir_fd, p->target, err);
 
-	if (r == 0 && S_ISDIR(old.st_mode))
-		return err_set(err, -EISDIR, "is a directory");
-	if (c->kind == FILE_DELETE)
-		return r < 0 ? err_set_errno(err, r) : 0;
+	if (c->kind == FILE_MKDIR && r != -ENOENT)
+		return err_set(err, -EBUSY, "created by another process"); /* so select again */
+	if (c->kind == FILE_DELETE || (r < 0 && r != -ENOENT))
+		return r;
 	/* An existing entry was left by a crash or planted by another user, so never reuse it. */
-	if (unlinkat(p->dir_fd, p->staged, 0) < 0 && errno != ENOENT)
-		return err_wrap(err, err_set_errno(err, -errno), "cannot remove %s", p->staged);
+	r = remove_staged(p);
+	if (r < 0)
+		return err_wrap(err, err_set_errno(err, r), "cannot remove %s", p->staged);
+	if (c->kind == FILE_MKDIR)
+		return file_mkdir_stage(&copy, &work->all, err);
 	if (c->kind == FILE_PUT)
 		return file_copy(&copy, err);
 	return symlinkat(c->source, p->dir_fd, p->staged) < 0 ? err_set_errno(err, -errno) : 0;
@@ -302,9 +369,9 @@ static int sync_directories(struct root *root, const struct tree *directories, s
 	return 0;
 }
 
-static int stage_all(struct root *root, const struct file_stage *s,
-		     const struct file_changes *changes, struct err *err)
+static int stage_all(struct root *root, const struct preparation *work, struct err *err)
 {
+	const struct file_changes *changes = &work->listed;
 	struct tree directories = TREE_INIT;
 	int r;
 
@@ -314,15 +381,63 @@ static int stage_all(struct root *root, const struct file_stage *s,
 
 		r = open_change(root, c->name, &p, err);
 		if (r == 0)
-			r = lock_change(root, s->id, &p, err);
+			r = file_check_directory(p.dir_fd, err);
 		if (r == 0)
-			r = stage_change(s, &p, c, err);
+			r = lock_change(root, work->stage->id, &p, err);
+		if (r == 0)
+			r = stage_change(work, &p, c, err);
 		if (r < 0)
 			return err_wrap(err, r, "%s", c->name);
 	}
 	add_directories(changes, &directories);
 	r = sync_directories(root, &directories, err);
 	tree_release(&directories);
+	return r;
+}
+
+/* Apply one staged change to the copy of the tree. */
+static int show_change(struct root *root, const struct file_view *view, const struct file_change *c,
+		       struct err *err)
+{
+	struct change_paths p;
+	int r = open_change(root, c->name, &p, err), holder;
+
+	if (r < 0)
+		return r;
+	if (c->kind != FILE_MKDIR)
+		return file_view_replace(view, c->name, p.dir_fd,
+					 c->kind == FILE_DELETE ? NULL : p.staged, err);
+	holder = file_mkdir_open_holder(p.dir_fd, p.staged);
+	if (holder < 0)
+		return err_set_errno(err, holder);
+	r = file_view_replace(view, c->name, holder, FILE_MKDIR_ENTRY, err);
+	(void)fd_close(holder); /* it was only read */
+	return r;
+}
+
+static int remove_view(struct root *root, const char *id)
+{
+	return file_tree_remove(root->lists_fd, join(&root->arena, VIEW_PREFIX, id, ""));
+}
+
+/* Run each validator in a fresh copy, so that none sees what an earlier one wrote. */
+static int validate(struct root *root, const struct preparation *work, const char *command,
+		    struct err *err)
+{
+	const struct file_stage *s = work->stage;
+	struct file_view view = { .dir = root->path, .dir_fd = root->fd, .cancel = &s->cancel };
+	int r = file_view_create(&view, root->lists_fd, join(&root->arena, VIEW_PREFIX, s->id, ""),
+				 err);
+
+	for (size_t i = 0; i < work->listed.count && r == 0; i++)
+		r = show_change(root, &view, &work->listed.items[i], err);
+	if (r < 0)
+		err_wrap(err, r, "cannot copy %s for validation", root->path);
+	else
+		r = file_validate(&view, command, s->hides_credentials, err);
+	file_view_close(&view);
+	if (remove_view(root, s->id) < 0 && r == 0)
+		r = err_set(err, -EIO, "cannot remove the files that the validator left");
 	return r;
 }
 
@@ -373,17 +488,19 @@ static int open_draft(const struct root *root, const char *name)
 
 static int roll_back(struct root *root, const char *id, struct err *err);
 
-static int prepare(struct root *root, const struct file_stage *s,
-		   const struct file_changes *changes, struct err *err)
+static int prepare(struct root *root, const struct preparation *work, struct err *err)
 {
+	const struct file_stage *s = work->stage;
 	const char *draft = list_name(root, s->id, DRAFT);
 	int fd = open_draft(root, draft);
-	int r = fd < 0 ? fd : file_list_write(fd, changes);
+	int r = fd < 0 ? fd : file_list_write(fd, &work->listed);
 
 	if (r < 0)
 		err_wrap(err, err_set_errno(err, r), "%s/" LISTS "/%s", root->path, draft);
 	if (r == 0)
-		r = stage_all(root, s, changes, err);
+		r = stage_all(root, work, err);
+	for (size_t i = 0; i < work->all.validator_count && r == 0; i++)
+		r = validate(root, work, work->all.validators[i], err);
 	if (r == 0) {
 		r = fd_sync(fd);
 		if (r == 0 && renameat(root->lists_fd, draft, root->lists_fd, s->id) < 0)
@@ -401,22 +518,23 @@ static int prepare(struct root *root, const struct file_stage *s,
 	return r;
 }
 
-enum txn_answer file_stage_prepare(const struct file_stage *s, struct span work, struct err *err)
+enum txn_answer file_stage_prepare(const struct file_stage *s, const struct file_changes *changes,
+				   struct err *err)
 {
-	struct arena a = ARENA_INIT;
-	struct file_changes changes;
+	struct preparation work = { .stage = s };
 	struct root root;
-	int r = file_changes_read(&changes, work, &a, err);
+	int r;
 
-	if (r < 0 || changes.count == 0) {
-		arena_release(&a);
-		return r < 0 ? TXN_REFUSED : TXN_READ_ONLY;
-	}
+	if (changes->count == 0 && changes->validator_count == 0)
+		return TXN_READ_ONLY;
 	r = open_trusted_root(&root, s->dir, err);
+	if (r == 0 && file_check_directory(root.lists_fd, err) < 0)
+		r = err_wrap(err, -EPERM, "%s/" LISTS, s->dir);
 	if (r == 0)
-		r = prepare(&root, s, &changes, err);
+		r = select_changes(&root, changes, &work, err);
+	if (r == 0)
+		r = prepare(&root, &work, err);
 	close_root(&root);
-	arena_release(&a);
 	return r == -EBUSY ? TXN_UNKNOWN : r < 0 ? TXN_REFUSED : TXN_DONE;
 }
 
@@ -443,15 +561,19 @@ static int check_locks(struct root *root, struct file_commit *c)
 /*
  * Rename the staged file over its target; return -ENOENT if it is gone. In a sticky directory,
  * another user cannot replace the target, but can take the staging name once an interrupted commit
- * has freed it. A genuine staged file belongs to the coordinator or to the owner of the target.
+ * has freed it. A genuine staged file belongs to the coordinator, to the owner that the change
+ * names, or to the owner of the target.
  */
-static int install(const struct change_paths *p)
+static int install(const struct change_paths *p, const struct file_change *c)
 {
 	struct stat staged, target;
 
+	if (c->kind == FILE_MKDIR)
+		return file_mkdir_install(p->dir_fd, p->staged, p->target);
 	if (fstatat(p->dir_fd, p->staged, &staged, AT_SYMLINK_NOFOLLOW) < 0)
 		return -errno;
 	if (permissions_is_planted(p->dir_fd, &staged) &&
+	    !(c->has_uid && staged.st_uid == c->uid) &&
 	    (fstatat(p->dir_fd, p->target, &target, AT_SYMLINK_NOFOLLOW) < 0 ||
 	     target.st_uid != staged.st_uid))
 		return -ENOENT;
@@ -475,7 +597,7 @@ static int rename_all(struct root *root, struct file_commit *commit)
 		else if (c->kind == FILE_DELETE)
 			r = unlinkat(p.dir_fd, p.target, 0) < 0 ? -errno : 0;
 		else
-			r = install(&p);
+			r = install(&p, c);
 		if (r < 0 && r != -ENOENT)
 			return err_wrap(&commit->err, err_set_errno(&commit->err, r), "%s",
 					c->name);
@@ -492,7 +614,7 @@ static void drop_locks(struct root *root, const char *id, const struct file_chan
 
 		if (open_locked_change(root, id, changes->items[i].name, &p, NULL) <= 0)
 			continue;
-		(void)unlinkat(p.dir_fd, p.staged, 0); /* exists only during a rollback */
+		(void)remove_staged(&p); /* the next change to this name tries again */
 		(void)unlinkat(p.dir_fd, p.lock, 0);
 	}
 }
@@ -509,7 +631,7 @@ static int begin_commit(struct root *root, struct file_commit *c)
 	if (c->is_marked)
 		return file_list_read(root->lists_fd, list_name(root, c->id, RENAMED), &root->arena,
 				      &c->changes, &c->err);
-	if (r == 0 && !c->is_first)
+	if (r == 0 && (!c->is_first || c->may_have_rebooted))
 		r = check_locks(root, c);
 	return r < 0 ? r : rename_all(root, c);
 }
@@ -616,6 +738,8 @@ static int roll_back(struct root *root, const char *id, struct err *err)
 		r = file_list_read(root->lists_fd, name, &root->arena, &changes, err);
 		if (r == 0)
 			drop_locks(root, id, &changes);
+		if (r == 0 && i == 0)
+			(void)remove_view(root, id); /* a remnant cannot affect any transaction */
 		/*
 		 * Nothing is staged until the draft is complete, so a truncated draft is harmless.
 		 */
@@ -638,6 +762,30 @@ enum txn_answer file_stage_rollback(const struct file_stage *s, struct err *err)
 		r = roll_back(&root, s->id, err);
 	close_root(&root);
 	return r < 0 && r != -ENOENT ? TXN_UNKNOWN : TXN_DONE;
+}
+
+int file_stage_open_lists(const char *dir, struct err *err)
+{
+	struct root root;
+	int r = open_trusted_root(&root, dir, err);
+
+	if (r == 0) {
+		r = root.lists_fd;
+		root.lists_fd = -1;
+	}
+	close_root(&root);
+	return r;
+}
+
+int file_stage_is_prepared(int lists_fd, const char *id)
+{
+	char renamed[NAME_MAX + 1];
+
+	(void)snprintf(renamed, sizeof(renamed), "%s" RENAMED, id);
+	if (faccessat(lists_fd, id, F_OK, 0) == 0 ||
+	    (errno == ENOENT && faccessat(lists_fd, renamed, F_OK, 0) == 0))
+		return 1;
+	return errno == ENOENT ? 0 : -errno;
 }
 
 /* Roll back a draft whose process has died. This is safe because the branch never voted. */

@@ -7,8 +7,10 @@
  *	DIR/.tpc/ID+renamed	the list after all files have been renamed
  *	DIR/.tpc/.name		a link that distinguishes DIR from another directory at the
  *				same path, such as an empty mount point
+ *	DIR/.tpc/.view-ID	the copy of the tree in which validators run (file_validate.h)
+ *	DIR/.tpc/.calls		records of the ready-made hook (file_hook.h)
  *	SUBDIR/.tpc-HASH	a link that locks a file against other transactions
- *	SUBDIR/.tpc-HASH.new	the staged contents of that file
+ *	SUBDIR/.tpc-HASH.new	the staged contents of that file, or a directory (file_mkdir.h)
  *
  * All functions may block. They may run concurrently in several threads for different IDs.
  */
@@ -16,16 +18,17 @@
 #define COORDINATOR_PARTICIPANT_FILE_FILE_STAGE_H
 
 #include <limits.h>
-#include <stdatomic.h>
 
 #include "base/err.h"
 #include "base/span.h"
+#include "coordinator/participant/file/file_copy.h"
 #include "core/txn/file_changes.h"
 #include "core/txn/txn.h"
 
 struct file_stage {
 	const char *dir, *id; /* the path from file_stage_init, and the branch ID */
-	const atomic_bool *is_stopped; /* cancels a prepare; may be NULL */
+	struct file_cancel cancel; /* required for prepare */
+	bool hides_credentials; /* remove HOLDFAST_USER from the environment of validators */
 };
 
 /*
@@ -36,19 +39,21 @@ int file_stage_init(const char *address, char dir[static PATH_MAX], struct err *
 	__attribute__((warn_unused_result));
 
 /*
- * Stage the changes in `work` durably; core/txn/file_changes.h has its syntax. Return:
+ * Stage the changes durably, and run their validators. Return:
  * - TXN_DONE on success, with the identity of the directory as the text of err;
- * - TXN_READ_ONLY if there are no changes;
+ * - TXN_READ_ONLY if there are neither changes nor validators;
  * - TXN_REFUSED on failure, with the reason in err;
  * - TXN_UNKNOWN if another transaction has locked a file. Nothing is left behind, and the caller
  *   may retry.
  */
-enum txn_answer file_stage_prepare(const struct file_stage *s, struct span work, struct err *err);
+enum txn_answer file_stage_prepare(const struct file_stage *s, const struct file_changes *changes,
+				   struct err *err);
 
 struct file_commit {
 	const char *id;
 	const char *directory; /* identity of the directory at prepare; "" if unknown */
 	bool is_first; /* first attempt, so a missing file cannot be due to an earlier commit */
+	bool may_have_rebooted; /* wait for missing file systems even on the first attempt */
 	enum txn_answer answer;
 	struct err err;
 	struct file_changes changes; /* private, like the following fields */
@@ -72,6 +77,15 @@ void file_stage_commit(const char *dir, struct file_commit *commits, size_t coun
  * err.
  */
 enum txn_answer file_stage_rollback(const struct file_stage *s, struct err *err);
+
+/*
+ * Open DIR/.tpc, and check that no other user can write to it. Return a descriptor or a negative
+ * errno.
+ */
+int file_stage_open_lists(const char *dir, struct err *err) __attribute__((warn_unused_result));
+
+/* Return 1 if the branch is prepared or partly committed, 0 if not, or a negative errno. */
+int file_stage_is_prepared(int lists_fd, const char *id) __attribute__((warn_unused_result));
 
 typedef void file_stage_fn(void *arg, struct span id);
 

@@ -1,0 +1,194 @@
+#!/usr/bin/env bats
+# file:DIR with mkdir, mode=, owner= and validate, and the checks that precede its vote.
+# shellcheck disable=SC2154,SC2016 # set by run; validators expand their own variables
+
+bats_require_minimum_version 1.5.0
+load ../../lib/common
+
+setup()
+{
+	setup_directory
+	umask 022
+	mkdir app
+	echo old >app/conf
+	echo new >source
+}
+
+teardown()
+{
+	chattr -R -ia app 2>/dev/null || :
+	umount app/conf 2>/dev/null || :
+	umount app 2>/dev/null || :
+}
+
+# change LINE...: run a transaction with these changes to app, through the command in $as.
+change()
+{
+	{
+		echo 'app file:app'
+		printf '\t%s\n' "$@"
+	} >plan
+	# shellcheck disable=SC2086 # a command with arguments, or nothing
+	run_tool ${as:-} tpc-coord run --log log plan
+}
+
+shown()
+{
+	(cd app && find . -mindepth 1 -name .tpc -prune -o -printf '%P %m %l\n' | LC_ALL=C sort)
+	cat app/conf
+}
+
+# refused MESSAGE LINE...: the changes abort with this message, and leave nothing behind.
+refused()
+{
+	local message=$1 before
+
+	shift
+	before=$(shown)
+	change "$@"
+	assert_status 1
+	assert_stderr_has "$message"
+	[ "$(shown)" = "$before" ] || fail "$(shown)"
+	[ "$(find app/.tpc -mindepth 1 ! -name .name)" = '' ]
+}
+
+needs_root()
+{
+	touch probe
+	chown 65534:65534 probe 2>/dev/null || skip 'needs root and a second user'
+}
+
+@test "tpc-coord: mkdir creates a tree with its contents, and accepts an existing directory" {
+	for _ in 1 2; do
+		change 'mkdir a mode=2750' 'mkdir a/b' 'put a/b/f source mode=600' \
+			'link ./a//l b/f' 'mkdir empty mode=700' 'put conf source mode=640'
+		assert_status 0
+		run shown
+		assert_output_is "$(printf '%s\n' 'a 2750 ' 'a/b 2755 ' 'a/b/f 600 ' 'a/l 777 b/f' \
+			'conf 640 ' 'empty 700 ' new)"
+	done
+	assert_file_is app/a/l new
+	refused 'the directory exists with mode=2750' 'mkdir a mode=755'
+	refused 'exists and is not a directory' 'mkdir conf'
+	refused 'appears twice' 'mkdir n' 'put n/f source' 'put n/f source'
+	refused 'no such file' 'mkdir n' 'mkdir n/b' 'put n/b/f source' 'delete n/x'
+	refused 'is a directory' 'put a source'
+	refused 'name too long' "put $(printf 'x%.0s' {1..256}) source"
+	refused 'set-ID' 'put f source mode=4755'
+	refused 'unknown user' 'put f source owner=no-such-user'
+}
+
+@test "tpc-coord: a new tree appears whole or not at all after a kill at any step" {
+	compile_preload die_at
+	printf '%s\n' 'app file:app' ' mkdir a' ' mkdir a/b' ' put a/b/f source' \
+		' put conf source' ' validate true' >plan
+	for ((step = 1, code = 137; code == 137; step++)); do
+		rm -rf app/a
+		echo old >app/conf
+		code=0
+		DIE_AT=$step LD_PRELOAD=$PWD/die_at.so tpc-coord run --log log plan || code=$?
+		[ ! -e app/a ] || assert_file_is app/a/b/f new
+		[ ! -e log/0 ] || tpc-coord recover --log log
+		assert_file_is app/conf "$([ -e app/a ] && echo new || echo old)"
+		[ "$(find app -name '.tpc?*' -o -name '*tpc.*')" = '' ] || fail "$(find app)"
+	done
+	assert_file_is app/a/b/f new
+}
+
+@test "tpc-coord: owner= sets the owner, also in a sticky directory" {
+	needs_root
+	chmod 1777 app
+	chmod 640 app/conf source
+	change 'put conf source owner=:65534' 'put f source owner=65534:65534' \
+		'mkdir d owner=65534' 'put d/f source mode=400 owner=65534'
+	assert_status 0
+	run stat -c '%u:%g %a' app/conf app/f app/d app/d/f
+	assert_output_is $'0:65534 640\n65534:65534 640\n65534:0 755\n65534:0 400'
+	as='setpriv --bounding-set -chown' refused 'cannot set owner' 'put g source owner=65534'
+}
+
+@test "tpc-coord: options do not override the rules for shared directories" {
+	needs_root
+	chmod 777 app
+	chown 65534 app/conf
+	refused 'readable by more users' 'put conf source mode=600'
+	chmod +t app
+	refused 'in a sticky directory' 'put conf source mode=644'
+	install -d -o 65534 app/planted
+	refused 'in a sticky directory' 'mkdir planted' 'put planted/f source'
+}
+
+@test "tpc-coord: a directory that was renamed to a staging name is not deleted" {
+	change 'mkdir a' "validate ls -d /proc/$$/cwd/app/.tpc-*.new >$PWD/name; false"
+	assert_status 1
+	mkdir -m 700 "$(cat name)"
+	touch "$(cat name)/precious"
+	change 'mkdir a'
+	assert_status 1
+	assert_stderr_has 'directory not empty'
+	[ -e "$(cat name)/precious" ]
+}
+
+@test "tpc-coord: a validator sees the result, and what it writes is discarded" {
+	echo kept | tee app/kept app/gone >outside
+	ln -s "$(pwd -P)/app/conf" app/absolute
+	ln -s ../app/conf app/around
+	ln -s ../outside app/out
+	changes=('put conf source' 'delete gone' 'mkdir d' 'put d/f source' 'link l d/f'
+		'validate [ ! -e gone ] && [ "$(cat conf absolute around l | uniq)" = new ]'
+		'validate for f in conf kept absolute around l; do echo bad >$f; done; chmod 0 d'
+		'validate [ "$(cat kept out)" = "$(printf "kept\nkept")" ]')
+	# Without this capability there is no mount namespace.
+	[ "$(id -u)" != 0 ] || as='setpriv --bounding-set -sys_admin'
+	refused "failed with status 3: one | two" "${changes[@]}" \
+		'validate echo one; echo two >&2; exit 3'
+	change "${changes[@]}"
+	assert_status 0
+	run cat app/conf app/d/f app/kept
+	assert_output_is $'new\nnew\nkept'
+	refused '99999 | 100000' 'validate seq 100000; false'
+}
+
+@test "tpc-coord: a privileged validator sees the result at the directory's own path" {
+	unshare -m mount --bind app app 2>/dev/null || skip 'needs mount namespaces'
+	change 'put conf source' "validate grep new $PWD/app/conf && touch $PWD/app/litter"
+	assert_status 0
+	[ ! -e app/litter ]
+}
+
+@test "tpc-coord: a validator is stopped at the deadline" {
+	printf '%s\n' 'app file:app' ' put conf source' ' validate tail -f /dev/null' >plan
+	run -124 timeout -s KILL 60 tpc-coord run --log log -t 0.3 plan
+	tpc-coord recover --log log
+	assert_file_is app/conf old
+	[ "$(find app -name '.tpc?*' -o -name '*tpc.*')" = '' ] || fail "$(find app)"
+}
+
+@test "tpc-coord: an immutable or append-only file or directory is a no vote" {
+	mkdir app/sub
+	chattr +i app/conf 2>/dev/null || skip 'attributes cannot be set here'
+	refused 'conf: the file is immutable' 'put conf source'
+	chattr -i +a app/conf
+	refused 'conf: the file is append-only' 'delete conf'
+	chattr +a app/sub
+	refused 'sub/f: the directory is append-only' 'put sub/f source'
+	chattr -a +i app/sub
+	refused 'sub/d: the directory is immutable' 'mkdir sub/d'
+}
+
+@test "tpc-coord: a mount point or a read-only file system is a no vote" {
+	mount --bind source app/conf 2>/dev/null || skip 'nothing can be mounted here'
+	refused 'conf: the file is a mount point' 'put conf source'
+	umount app/conf
+	mount --bind -o ro app app
+	refused 'read-only file system' 'put conf source'
+}
+
+@test "tpc-coord: another user's file in a sticky directory is a no vote" {
+	needs_root
+	chown 65534 app app/conf
+	chmod 1777 app
+	for line in 'delete conf' 'link conf x'; do
+		as='setpriv --bounding-set -fowner' refused 'in a sticky directory' "$line"
+	done
+}
