@@ -9,9 +9,9 @@
 #include "base/banned.h"
 
 static const struct opt_verb *const verbs[] = {
-	&run_verb,    &recover_verb, &list_verb,   &outcome_verb, &serve_verb,
-	&begin_verb,  &exec_verb,    &commit_verb, &abort_verb,   &resolve_verb,
-	&forget_verb, &orphans_verb, &check_verb,  &dump_verb,    NULL,
+	&run_verb,   &recover_verb, &list_verb,      &outcome_verb, &serve_verb,  &begin_verb,
+	&exec_verb,  &commit_verb,  &abort_verb,     &resolve_verb, &forget_verb, &orphans_verb,
+	&check_verb, &dump_verb,    &file_hook_verb, NULL,
 };
 
 static const struct opt_group groups[] = {
@@ -19,6 +19,7 @@ static const struct opt_group groups[] = {
 	{ "Interactive transactions", "serve" },
 	{ "Manual repair", "resolve" },
 	{ "Diagnostics", "orphans" },
+	{ "On the hosts of participants", "file-hook" },
 	{ NULL, NULL },
 };
 

@@ -52,6 +52,6 @@ enum {
 
 extern const struct opt_verb run_verb, serve_verb, begin_verb, exec_verb, commit_verb, abort_verb,
 	recover_verb, list_verb, outcome_verb, resolve_verb, forget_verb, orphans_verb, check_verb,
-	dump_verb;
+	dump_verb, file_hook_verb;
 
 #endif

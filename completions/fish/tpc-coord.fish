@@ -5,7 +5,7 @@ function __tpc_coord_types
 	set -l verb none
 	set -l count 0
 	set -e words[1]
-	if contains -- "$words[1]" run recover list outcome serve begin exec commit abort resolve forget orphans check dump
+	if contains -- "$words[1]" run recover list outcome serve begin exec commit abort resolve forget orphans check dump file-hook
 		set verb $words[1]
 		set -e words[1]
 	end
@@ -33,6 +33,7 @@ complete -c tpc-coord -n __fish_use_subcommand -a forget -d 'Discard a transacti
 complete -c tpc-coord -n __fish_use_subcommand -a orphans -d 'Report stuck transactions and orphaned branches (Nagios plugin).'
 complete -c tpc-coord -n __fish_use_subcommand -a check -d 'Check the decision logs for corrupt or lost records.'
 complete -c tpc-coord -n __fish_use_subcommand -a dump -d 'Print every record in the decision logs.'
+complete -c tpc-coord -n __fish_use_subcommand -a file-hook -d 'Change a directory on behalf of a remote-file: participant.'
 complete -c tpc-coord -n __fish_use_subcommand -l help -d 'show the verbs'
 complete -c tpc-coord -n __fish_use_subcommand -l version -d 'show the version'
 complete -c tpc-coord -n '__tpc_coord_types run -ge 0 --timeout -t --lock-timeout --gid --variable -v --literal --jobs --log --store -s --tls-ca --tls-cert --tls-key --tls-crl --retain' -F
@@ -177,3 +178,7 @@ complete -c tpc-coord -n '__fish_seen_subcommand_from dump' -l log -x -a '(__fis
 complete -c tpc-coord -n '__fish_seen_subcommand_from dump' -s j -l json -d 'print one JSON object per line'
 complete -c tpc-coord -n '__fish_seen_subcommand_from dump' -l help -d 'show this help'
 complete -c tpc-coord -n '__fish_seen_subcommand_from dump' -l version -d 'show the version'
+complete -c tpc-coord -n '__fish_seen_subcommand_from file-hook' -l validate -x -d 'check a copy of the changed directory before voting (repeatable)'
+complete -c tpc-coord -n '__fish_seen_subcommand_from file-hook' -l allow-owner -x -d 'let the caller use owner=OWNER (repeatable)'
+complete -c tpc-coord -n '__fish_seen_subcommand_from file-hook' -l help -d 'show this help'
+complete -c tpc-coord -n '__fish_seen_subcommand_from file-hook' -l version -d 'show the version'

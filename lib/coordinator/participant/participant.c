@@ -18,13 +18,17 @@
 
 #include "base/banned.h"
 
-const struct participant_type *const participant_types[] = {
-	&participant_exec,   &participant_rpc,
-	&participant_saga,   &participant_file,
-	&participant_pg,     &participant_mysql,
-	&participant_sqlite, &participant_http,
-	&participant_https,  NULL
-};
+const struct participant_type *const participant_types[] = { &participant_exec,
+							     &participant_rpc,
+							     &participant_saga,
+							     &participant_file,
+							     &participant_remote_file,
+							     &participant_pg,
+							     &participant_mysql,
+							     &participant_sqlite,
+							     &participant_http,
+							     &participant_https,
+							     NULL };
 
 const struct participant_type *participant_type_find(const char *text, const char **address_out)
 {
@@ -78,9 +82,10 @@ int participant_make_absolute(const char *address, struct span directory, struct
 {
 	struct buf text = BUF_INIT(TXN_PLAN_BYTES);
 	const char *rest;
+	const struct participant_type *type = participant_type_find(address, &rest);
 	int r;
 
-	if (participant_type_find(address, &rest) != &participant_file)
+	if (type != &participant_file && type != &participant_remote_file)
 		return 0;
 	r = file_changes_make_absolute(*work, directory, &text);
 	if (r == 0)

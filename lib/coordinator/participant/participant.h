@@ -152,8 +152,8 @@ struct participant_type {
 extern const struct participant_type *const participant_types[];
 
 extern const struct participant_type participant_exec, participant_rpc, participant_saga,
-	participant_file, participant_pg, participant_mysql, participant_sqlite, participant_http,
-	participant_https;
+	participant_file, participant_remote_file, participant_pg, participant_mysql,
+	participant_sqlite, participant_http, participant_https;
 
 /*
  * A placeholder for a participant that can no longer be created, such as a deleted file. It answers
@@ -174,7 +174,7 @@ int participant_validate_plan(const struct txn_plan *plan, struct err *err)
 char *participant_normalize_address(const char *text);
 
 /*
- * Resolve relative source paths in the work of a file: participant against `directory`, and
+ * Resolve relative source paths in the work of file: or remote-file: against `directory`, and
  * allocate the new *work in the arena. The work of other types is left unchanged. Return 0, or set
  * err and return a negative errno.
  */

@@ -41,7 +41,7 @@ struct invocation {
 	uint64_t timeout_ms; /* the time that the call had left when it was queued or launched */
 	bool asks_status; /* this is the status query that precedes a retry */
 	bool is_single; /* must not be batched again */
-	struct buf input; /* of a batch, or from make_input */
+	struct buf input; /* of a batch */
 	struct hook_output parser;
 	struct buf output; /* standard output, without the answer */
 };
@@ -134,10 +134,10 @@ static bool is_step(const struct invocation *c)
 	return c->call != NULL && c->call->verb == TXN_PREPARE && c->owner->config.compensates;
 }
 
-/* Only run, list, status and the batch verbs return data. */
+/* Only run, list, status and the batch verbs return data, unless the output is a reason. */
 static bool returns_data(const struct invocation *c)
 {
-	return c->call == NULL || c->asks_status || is_step(c);
+	return c->call == NULL || c->asks_status || is_step(c) || c->owner->config.prints_reasons;
 }
 
 /* Copy output that is not data to standard error. */
@@ -205,6 +205,8 @@ static void on_end(void *arg, const struct child_result *result)
 		answer = answer_of(c, word, &why);
 	if (is_step(c) && (answer == TXN_DONE || answer == TXN_READ_ONLY))
 		participant_send_output(call, buf_span(&c->output));
+	else if (h->config.prints_reasons && answer != TXN_DONE && c->output.size > 1)
+		err_set(&why, 0, "%.*s", (int)c->output.size - 1, c->output.data); /* no newline */
 	else if (buf_error(&c->output) == 0)
 		forward_output(c); /* it may explain the failure */
 	free_call(c);
@@ -324,7 +326,6 @@ static void launch(struct hook *h, const struct participant_call *call, uint64_t
 		.callbacks.on_end = asks_status ? on_status : on_end
 	};
 	struct err err;
-	int r = 0;
 
 	c->call = call;
 	c->asks_status = asks_status;
@@ -332,13 +333,9 @@ static void launch(struct hook *h, const struct participant_call *call, uint64_t
 	h->count++;
 	if (is_step(c))
 		buf_init(&c->output, TXN_OUTPUT_BYTES);
-	if (has_data && h->config.make_input != NULL) {
-		r = h->config.make_input(call, &c->input, &err);
-		config.input = buf_span(&c->input);
-	} else if (has_data) {
+	if (has_data)
 		config.input = call->work;
-	}
-	if (r < 0 || !spawn(c, &config, &err))
+	if (!spawn(c, &config, &err))
 		on_failure(c, err.text);
 }
 

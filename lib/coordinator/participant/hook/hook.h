@@ -5,19 +5,13 @@
 #ifndef COORDINATOR_PARTICIPANT_HOOK_HOOK_H
 #define COORDINATOR_PARTICIPANT_HOOK_HOOK_H
 
-#include "base/buf.h"
 #include "coordinator/participant/participant.h"
 
 struct hook_config {
 	const char *command; /* the program and its arguments; see core/txn/command_words.h */
 	bool compensates; /* the verbs are run and undo */
 	bool takes_parameters; /* the program receives the parameters of the transaction */
-	/*
-	 * Write the standard input of prepare, which replaces the work; may be NULL. `input` is
-	 * empty, and buf_init may change its limit. Return 0, or set err and return a negative
-	 * errno, which refuses the call without running the program.
-	 */
-	int (*make_input)(const struct participant_call *call, struct buf *input, struct err *err);
+	bool prints_reasons; /* standard output is the reason for an answer other than yes */
 };
 
 /* Create a hook; config is copied. If the command is invalid, set err and return NULL. */

@@ -1,0 +1,162 @@
+/*
+ * tpc-coord file-hook: the hook that a remote-file: participant calls on another host.
+ *
+ * The caller controls VERB, ID and standard input. Option parsing ends at DIR, so that the caller
+ * cannot add an option such as --validate.
+ */
+#include "coordinator/participant/file/file_hook.h"
+
+#include <string.h>
+#include <unistd.h>
+
+#include "coordinator/participant/file/file_stage.h"
+#include "core/txn/branch_id.h"
+#include "core/txn/file_bundle.h"
+#include "os/fd.h"
+#include "os/log.h"
+#include "verbs.h"
+
+#include "base/banned.h"
+
+enum {
+	READ_BYTES = 64 << 10
+};
+
+struct file_hook_config {
+	struct opt_texts validators, owners;
+};
+
+static struct file_hook_config config;
+
+/* An empty command, for example from an unset variable, would accept everything. */
+static const char *check_command(const char *text)
+{
+	return span_trim(span_str(text)).len == 0 ? "the command is empty" : NULL;
+}
+
+static const struct opt options[] = {
+	{ .name = "validate",
+	  .kind = OPT_TEXTS,
+	  .argument = "COMMAND",
+	  .max = FILE_VALIDATORS_MAX,
+	  .validate = check_command,
+	  .offset = offsetof(struct file_hook_config, validators),
+	  .help = "check a copy of the changed directory before voting (repeatable)" },
+	{ .name = "allow-owner",
+	  .kind = OPT_TEXTS,
+	  .argument = "OWNER",
+	  .offset = offsetof(struct file_hook_config, owners),
+	  .help = "let the caller use owner=OWNER (repeatable)" },
+	{ .name = NULL },
+};
+
+static void print_line(void *out, struct span line)
+{
+	out_add(out, line);
+	out_char(out, '\n');
+}
+
+static enum exit_code print_word(struct out *out, const char *word)
+{
+	out_add(out, SPAN_LITERAL("tpc-answer: "));
+	print_line(out, span_str(word));
+	return EXIT_YES;
+}
+
+/* The reason goes to standard output, so that the coordinator can report it with the branch. */
+static enum exit_code print_answer(struct out *out, enum txn_answer answer, struct err *why)
+{
+	if (answer == TXN_DONE)
+		return EXIT_YES;
+	if (answer != TXN_READ_ONLY) {
+		/* The marker may be in a name, or in the output of a validator. */
+		for (char *at = why->text; (at = strstr(at, "tpc-answer:")) != NULL;)
+			at[strlen("tpc")] = ' ';
+		print_line(out, span_str(why->text));
+	}
+	return answer == TXN_UNKNOWN ? EXIT_RETRY : print_word(out, txn_answer_names[answer]);
+}
+
+/* Read all input before locking the branch, so that a stalled sender cannot delay a rollback. */
+static enum txn_answer prepare(const struct file_hook *hook, struct err *err)
+{
+	struct buf input = BUF_INIT(FILE_BUNDLE_BYTES);
+	enum txn_answer answer = TXN_REFUSED;
+	char block[READ_BYTES];
+	int64_t n = 0;
+
+	log_if_stdin_is_terminal();
+	while (buf_error(&input) == 0 && (n = fd_read(STDIN_FILENO, block, sizeof(block))) > 0)
+		buf_add(&input, span_of(block, (size_t)n));
+	if (n < 0)
+		err_wrap(err, err_set_errno(err, (int)n), "cannot read the input");
+	else if (buf_error(&input) < 0)
+		err_set(err, 0, "the input exceeds %d MiB", FILE_BUNDLE_BYTES >> 20);
+	else
+		answer = file_hook_prepare(hook, buf_span(&input), err);
+	buf_release(&input);
+	return answer;
+}
+
+static enum exit_code list(const char *dir, struct out *out)
+{
+	struct err err;
+
+	if (file_stage_list(dir, print_line, out, &err) == 0)
+		return EXIT_YES;
+	log_error("cannot list the branches in %s: %s", dir, err.text);
+	return EXIT_RETRY;
+}
+
+static bool is_optional(const char *verb)
+{
+	return strcmp(verb, "status") == 0 || strcmp(verb, "forget") == 0 ||
+	       strcmp(verb, "commit-many") == 0 || strcmp(verb, "rollback-many") == 0;
+}
+
+static enum exit_code run(const void *given, struct opt_operands operands, struct out *out)
+{
+	const struct file_hook_config *c = given;
+	const char *verb = operands.items[1];
+	const struct file_hook hook = { .dir = operands.items[0],
+					.id = operands.count > 2 ? operands.items[2] : "",
+					.validators = c->validators.items,
+					.validator_count = c->validators.count,
+					.owners = c->owners.items,
+					.owner_count = c->owners.count };
+	struct err why = { "" };
+	struct branch_id id;
+
+	if (strcmp(verb, "list") == 0)
+		return list(hook.dir, out);
+	if (is_optional(verb))
+		return print_word(out, "unsupported");
+	if (strcmp(verb, "prepare") != 0 && strcmp(verb, "commit") != 0 &&
+	    strcmp(verb, "rollback") != 0) {
+		log_error("'%s' is not a verb of a hook; hint: options must precede DIR", verb);
+		return EXIT_USAGE;
+	}
+	if (!branch_id_read(span_str(hook.id), &id)) {
+		log_error("'%s' is not a branch ID", hook.id);
+		return EXIT_USAGE;
+	}
+	if (strcmp(verb, "prepare") == 0)
+		return print_answer(out, prepare(&hook, &why), &why);
+	if (strcmp(verb, "commit") == 0)
+		return print_answer(out, file_hook_commit(&hook, &why), &why);
+	return print_answer(out, file_hook_rollback(&hook, &why), &why);
+}
+
+const struct opt_verb file_hook_verb = {
+	.name = "file-hook",
+	.summary = "Change a directory on behalf of a remote-file: participant.",
+	.operands = "DIR VERB [ID]",
+	.instead = "options must precede DIR",
+	.hint = OPT_HINT_DIR,
+	.operands_min = 2,
+	.operands_max = 3,
+	.command_at = 1,
+	.options = options,
+	.config = &config,
+	.run = run,
+};

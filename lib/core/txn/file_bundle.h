@@ -1,0 +1,46 @@
+/*
+ * The format in which remote-file: sends changes, with the contents of their sources, to
+ * tpc-coord file-hook. In the notation of codec/wire:
+ *
+ *	"holdfast-files 1\n"
+ *	u64 timeout in milliseconds, u32 number of changes
+ *	for each change:
+ *		u8 kind, bytes name, bool has_mode, u32 mode, bytes owner (empty: none)
+ *		for a put: u32 mode of the source, bytes contents
+ *		for a link: bytes target
+ *	u64 XXH64 of all preceding bytes
+ *
+ * The format cannot express a source path or a command. This module does no I/O.
+ */
+#ifndef CORE_TXN_FILE_BUNDLE_H
+#define CORE_TXN_FILE_BUNDLE_H
+
+#include <stdint.h>
+
+#include "base/arena.h"
+#include "base/buf.h"
+#include "base/err.h"
+#include "core/txn/file_changes.h"
+
+enum {
+	FILE_BUNDLE_BYTES = 64 << 20
+};
+
+struct file_bundle {
+	struct file_changes changes; /* each put has contents; there are no validators */
+	uint64_t timeout_ms; /* the time that prepare may take */
+};
+
+/* Write the bundle to the empty buffer `out`. Return 0, or -EMSGSIZE if it does not fit. */
+int file_bundle_write(const struct file_bundle *bundle, struct buf *out)
+	__attribute__((warn_unused_result));
+
+/*
+ * Parse a bundle from an untrusted sender. Contents point into `bytes`, and everything else is
+ * allocated in the arena. Return 0, or -EBADMSG if the bundle is truncated or corrupt, or if a
+ * change fails file_change_check.
+ */
+int file_bundle_read(struct file_bundle *out, struct span bytes, struct arena *arena,
+		     struct err *err) __attribute__((warn_unused_result));
+
+#endif
