@@ -107,14 +107,14 @@ struct cell {
 	my_bool is_null;
 };
 
-struct row {
+struct fetched_row {
 	size_t count;
 	struct cell *cells;
 	struct sql_column *columns;
 };
 
 /* Pass the row that was just fetched. Values that exceed their cells are fetched again. */
-static bool pass_row(MYSQL_STMT *statement, struct sql_session *s, const struct row *row)
+static bool pass_row(MYSQL_STMT *statement, struct sql_session *s, const struct fetched_row *row)
 {
 	struct arena arena = ARENA_INIT;
 	bool is_complete = true;
@@ -144,7 +144,7 @@ bool mariadb_values_pass_rows(MYSQL_STMT *statement, struct sql_session *s, uint
 {
 	MYSQL_RES *metadata = my->mysql_stmt_result_metadata(statement);
 	struct arena arena = ARENA_INIT;
-	struct row row;
+	struct fetched_row row;
 	MYSQL_BIND *binds;
 	int r;
 
