@@ -56,7 +56,8 @@ as_server()
 	if [ "$(id -u)" -eq 0 ]; then
 		set -- setpriv --reuid=nobody --regid=nogroup --clear-groups --inh-caps=-all "$@"
 	fi
-	HOME=$db_dir LC_ALL=C PATH=$PATH:/usr/sbin exec "$@"
+	# When MariaDB starts, it deletes the temporary tables of any server with the same TMPDIR.
+	HOME=$db_dir TMPDIR=$db_dir LC_ALL=C PATH=$PATH:/usr/sbin exec "$@"
 }
 
 # keep_running NAME COMMAND...: restart COMMAND whenever it exits, until stop_databases is called.
