@@ -128,6 +128,8 @@ bool file_change_link_stays_inside(const struct file_change *link)
 /* Parse one option of a change. Return NULL on success, or an error message. */
 static const char *read_option(const char *word, struct file_change *c)
 {
+	size_t digits = 0;
+
 	if (span_starts(span_str(word), SPAN_LITERAL("owner=")) && c->owner == NULL) {
 		c->owner = word + strlen("owner=");
 		return NULL;
@@ -136,10 +138,11 @@ static const char *read_option(const char *word, struct file_change *c)
 		return "expected at most one mode= and one owner=; "
 		       "write a space in a name as \"\\ \"";
 	word += strlen("mode=");
-	if (strlen(word) < 3 || strlen(word) > 4 || word[strspn(word, "01234567")] != '\0')
+	for (; digits < 4 && word[digits] >= '0' && word[digits] <= '7'; digits++)
+		c->mode = c->mode * 8 + (uint32_t)(word[digits] - '0');
+	c->has_mode = true;
+	if (digits < 3 || word[digits] != '\0')
 		return "a mode has three or four octal digits, as in mode=640";
-	for (c->has_mode = true; *word != '\0'; word++)
-		c->mode = c->mode * 8 + (uint32_t)(*word - '0');
 	return NULL;
 }
 

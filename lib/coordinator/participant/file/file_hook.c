@@ -36,25 +36,26 @@ enum {
 };
 
 /* The records of one branch, open for the duration of a call. */
-struct records {
+struct call_records {
 	const char *id;
 	char dir[PATH_MAX];
 	int lists_fd, calls_fd, lock_fd;
 	uint64_t deadline_ms; /* of a prepare */
 };
 
-static int report(const struct records *records, int error, struct err *err)
+static int report(const struct call_records *records, int error, struct err *err)
 {
 	return err_wrap(err, err_set_errno(err, error), "%s/.tpc/" CALLS, records->dir);
 }
 
 /* Open the directories. Always call close_records. */
-static int open_records(struct records *records, const struct file_hook *hook, struct err *err)
+static int open_records(struct call_records *records, const struct file_hook *hook, struct err *err)
 {
 	int r;
 
-	*records =
-		(struct records){ .id = hook->id, .lists_fd = -1, .calls_fd = -1, .lock_fd = -1 };
+	*records = (struct call_records){
+		.id = hook->id, .lists_fd = -1, .calls_fd = -1, .lock_fd = -1
+	};
 	r = file_stage_init(hook->dir, records->dir, err);
 	if (r < 0)
 		return err_wrap(err, r, "%s", hook->dir);
@@ -67,14 +68,14 @@ static int open_records(struct records *records, const struct file_hook *hook, s
 	return records->calls_fd < 0 ? report(records, records->calls_fd, err) : 0;
 }
 
-static void close_records(struct records *records)
+static void close_records(struct call_records *records)
 {
 	(void)fd_close(records->lock_fd); /* nothing is written through these descriptors */
 	(void)fd_close(records->calls_fd);
 	(void)fd_close(records->lists_fd);
 }
 
-static int open_record(const struct records *records, const char *suffix, int flags)
+static int open_record(const struct call_records *records, const char *suffix, int flags)
 {
 	char name[NAME_MAX + 1];
 
@@ -83,7 +84,7 @@ static int open_record(const struct records *records, const char *suffix, int fl
 }
 
 /* Return 1 if the marker exists, 0 if not, or a negative errno. */
-static int find_marker(const struct records *records, const char *suffix)
+static int find_marker(const struct call_records *records, const char *suffix)
 {
 	int fd = open_record(records, suffix, O_PATH);
 
@@ -91,7 +92,7 @@ static int find_marker(const struct records *records, const char *suffix)
 	return fd >= 0 ? 1 : fd == -ENOENT ? 0 : fd;
 }
 
-static int add_marker(const struct records *records, const char *suffix, struct err *err)
+static int add_marker(const struct call_records *records, const char *suffix, struct err *err)
 {
 	int fd = open_record(records, suffix, O_WRONLY | O_CREAT);
 	int r = fd < 0 ? fd : fd_sync(records->calls_fd);
@@ -105,7 +106,7 @@ struct branch_state {
 };
 
 /* Wait until no other call for the branch is running, and read the state of the branch. */
-static int lock_branch(struct records *records, struct branch_state *state, struct err *err)
+static int lock_branch(struct call_records *records, struct branch_state *state, struct err *err)
 {
 	int found[4], r;
 
@@ -138,7 +139,7 @@ static bool is_older(int dir_fd, const char *name, uint64_t age_s)
 
 static int prune_record(void *arg, int dir_fd, const char *name)
 {
-	const struct records *records = arg;
+	const struct call_records *records = arg;
 	char text[BRANCH_ID_BYTES + 1];
 	struct branch_id id;
 
@@ -151,7 +152,7 @@ static int prune_record(void *arg, int dir_fd, const char *name)
 }
 
 /* Delete old records at most once a day, so that a call does not usually read all of them. */
-static void prune(struct records *records)
+static void prune(struct call_records *records)
 {
 	int fd;
 
@@ -201,13 +202,13 @@ static int authorize(const struct file_hook *hook, const struct file_changes *ch
 
 static bool is_canceled(void *arg)
 {
-	const struct records *records = arg;
+	const struct call_records *records = arg;
 
 	return clock_now_ms() >= records->deadline_ms || find_marker(records, ABORTED) != 0;
 }
 
 /* Stage the changes, waiting for other transactions that have locked the same files. */
-static enum txn_answer stage(struct records *records, const struct file_changes *changes,
+static enum txn_answer stage(struct call_records *records, const struct file_changes *changes,
 			     struct err *err)
 {
 	const struct file_stage s = { .dir = records->dir,
@@ -225,8 +226,8 @@ static enum txn_answer stage(struct records *records, const struct file_changes 
 	}
 }
 
-static enum txn_answer prepare_locked(struct records *records, const struct file_changes *changes,
-				      struct err *err)
+static enum txn_answer prepare_locked(struct call_records *records,
+				      const struct file_changes *changes, struct err *err)
 {
 	struct branch_state state;
 
@@ -248,7 +249,7 @@ enum txn_answer file_hook_prepare(const struct file_hook *hook, struct span byte
 	enum txn_answer answer = TXN_REFUSED;
 	struct arena arena = ARENA_INIT;
 	struct file_bundle bundle;
-	struct records records;
+	struct call_records records;
 	int r = open_records(&records, hook, err);
 
 	assert(hook->validator_count <= FILE_VALIDATORS_MAX);
@@ -271,7 +272,7 @@ enum txn_answer file_hook_prepare(const struct file_hook *hook, struct span byte
 
 /* --- The second phase. */
 
-static enum txn_answer commit_prepared(const struct records *records,
+static enum txn_answer commit_prepared(const struct call_records *records,
 				       const struct branch_state *state, struct err *err)
 {
 	struct file_commit commit = { .id = records->id,
@@ -289,7 +290,7 @@ static enum txn_answer commit_prepared(const struct records *records,
 	return commit.answer;
 }
 
-static enum txn_answer commit_locked(const struct records *records,
+static enum txn_answer commit_locked(const struct call_records *records,
 				     const struct branch_state *state, struct err *err)
 {
 	if (state->is_prepared)
@@ -313,7 +314,7 @@ enum txn_answer file_hook_commit(const struct file_hook *hook, struct err *err)
 {
 	enum txn_answer answer = TXN_UNKNOWN;
 	struct branch_state state;
-	struct records records;
+	struct call_records records;
 
 	if (open_records(&records, hook, err) == 0 && lock_branch(&records, &state, err) == 0)
 		answer = commit_locked(&records, &state, err);
@@ -321,7 +322,7 @@ enum txn_answer file_hook_commit(const struct file_hook *hook, struct err *err)
 	return answer;
 }
 
-static enum txn_answer roll_back_locked(const struct records *records,
+static enum txn_answer roll_back_locked(const struct call_records *records,
 					const struct branch_state *state, struct err *err)
 {
 	const struct file_stage s = { .dir = records->dir, .id = records->id };
@@ -343,7 +344,7 @@ enum txn_answer file_hook_rollback(const struct file_hook *hook, struct err *err
 {
 	enum txn_answer answer = TXN_UNKNOWN;
 	struct branch_state state;
-	struct records records;
+	struct call_records records;
 	int r = open_records(&records, hook, err);
 
 	if (r == 0)
