@@ -8,7 +8,12 @@
 
 #include "base/banned.h"
 
-static const char spaces[] = " \t";
+static const char *skip_spaces(const char *text)
+{
+	while (*text == ' ' || *text == '\t')
+		text++;
+	return text;
+}
 
 /* Copy the word at *from to *to, and advance both. Return false if a quote or escape is open. */
 static bool copy_word(const char **from, char **to)
@@ -16,7 +21,7 @@ static bool copy_word(const char **from, char **to)
 	const char *at = *from;
 	char quote = '\0';
 
-	for (; *at != '\0' && (quote != '\0' || strchr(spaces, *at) == NULL); at++) {
+	for (; *at != '\0' && (quote != '\0' || (*at != ' ' && *at != '\t')); at++) {
 		if (*at == quote) {
 			quote = '\0';
 			continue;
@@ -44,8 +49,7 @@ int command_words_split(const char *command, struct arena *arena, struct command
 	char **items = arena_alloc(arena, COMMAND_WORDS_MAX, sizeof(items[0]));
 	size_t count = 0;
 
-	for (command += strspn(command, spaces); *command != '\0';
-	     command += strspn(command, spaces)) {
+	for (command = skip_spaces(command); *command != '\0'; command = skip_spaces(command)) {
 		if (count == COMMAND_WORDS_MAX)
 			return err_set(err, -EINVAL, "the command has more than %d words",
 				       COMMAND_WORDS_MAX);
