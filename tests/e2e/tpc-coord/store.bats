@@ -260,7 +260,7 @@ is_stopped()
 	{
 		printf '\1'
 		head -c 45 /dev/zero
-		printf '\0\0\0\1x\1\1\0\0\0\1a\0\0\0%b%s\0\0\0\1s\0\0\0\0' \
+		printf '\0\0\0\1x\0\1\1\0\0\0\1a\0\0\0%b%s\0\0\0\1s\0\0\0\0' \
 			"\\x$(printf %x "${#address}")" "$address"
 	} | paxosctl put -s "$store_url" "$key"
 	on other recover
