@@ -111,7 +111,7 @@ static void build(void *arg)
 {
 	struct upload *u = arg;
 	struct arena arena = ARENA_INIT;
-	struct file_bundle bundle;
+	struct file_bundle bundle = { .timeout_ms = 0 };
 
 	u->error = file_changes_read(&bundle.changes, u->call->work, &arena, &u->err);
 	if (u->error == 0 && bundle.changes.validator_count > 0)
