@@ -327,9 +327,7 @@ static enum exit_code abort_one(const void *given, struct opt_operands operands,
 	enum exit_code code = end(given, operands.items[0], TXN_REQUEST_ABORT, out);
 
 	/* For this verb, an aborted transaction is success. */
-	return code == EXIT_NO || code == EXIT_DEADLINE ? EXIT_YES
-	       : code == EXIT_YES                       ? EXIT_NO
-							: code;
+	return report_is_abort(code) ? EXIT_YES : code == EXIT_YES ? EXIT_NO : code;
 }
 
 const struct opt_verb begin_verb = {

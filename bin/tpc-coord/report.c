@@ -31,7 +31,9 @@ enum exit_code report_status(const struct txn_reply *r)
 	case TRANSACTION_COMMITTED:
 		return EXIT_YES;
 	case TRANSACTION_ABORTED:
-		return r->is_late ? EXIT_DEADLINE : EXIT_NO;
+		if (r->has_passed)
+			return EXIT_YES;
+		return r->is_retryable ? EXIT_RETRY : r->is_late ? EXIT_DEADLINE : EXIT_NO;
 	case TRANSACTION_MIXED:
 		return EXIT_MIXED;
 	case TRANSACTION_OPEN:
@@ -39,6 +41,11 @@ enum exit_code report_status(const struct txn_reply *r)
 		return EXIT_UNKNOWN;
 	}
 	return EXIT_UNKNOWN;
+}
+
+bool report_is_abort(enum exit_code code)
+{
+	return code == EXIT_NO || code == EXIT_RETRY || code == EXIT_DEADLINE;
 }
 
 void report_reason(struct span gid, const struct txn_reply *r)
@@ -68,6 +75,7 @@ static void add_failure(struct row *row, const struct txn_reply *r)
 {
 	const struct txn_failure *f = &r->failure;
 
+	row_boolean(row, "retryable", r->is_retryable);
 	add_optional(row, "participant", f->participant);
 	add_optional(row, "file", f->file);
 	if (f->line > 0)
@@ -93,7 +101,7 @@ static void explain(struct span gid, const struct txn_reply *r)
 	else if (r->outcome == TRANSACTION_OPEN)
 		log_error("%.*s: the outcome is still in doubt; hint: run tpc-coord recover",
 			  length, gid.data);
-	else if (r->why.len > 0)
+	else if (r->why.len > 0 && !r->has_passed)
 		report_reason(gid, r);
 }
 
@@ -108,12 +116,13 @@ enum exit_code report_reply(struct span gid, const struct txn_reply *r, bool is_
 	buf_add(&pending, r->pending);
 	row_open(&row, out, is_json ? ROW_JSON : ROW_TSV);
 	row_text(&row, "gid", gid);
-	row_text(&row, "outcome", span_str(transaction_outcome_names[outcome]));
+	row_text(&row, "outcome",
+		 span_str(r->has_passed ? "dry-run" : transaction_outcome_names[outcome]));
 	if (r->pending.len > 0)
 		row_text(&row, "pending", buf_span(&pending));
 	else
 		row_nothing(&row, "pending");
-	if (is_json && outcome == TRANSACTION_ABORTED)
+	if (is_json && outcome == TRANSACTION_ABORTED && !r->has_passed)
 		add_failure(&row, r);
 	row_close(&row);
 	buf_release(&pending);
@@ -147,6 +156,8 @@ void report_collect(const struct transaction *t, struct txn_reply *reply, struct
 	*reply =
 		(struct txn_reply){ .outcome = (uint8_t)transaction_outcome(t),
 				    .is_late = transaction_timed_out(t),
+				    .is_retryable = transaction_is_retryable(t),
+				    .has_passed = transaction_has_passed(t),
 				    .pending = collect_text(t, texts, transaction_list_pending),
 				    .mixed = collect_text(t, texts, transaction_list_mixed),
 				    .why = span_str(transaction_abort_reason(t)),
@@ -185,6 +196,8 @@ void report_collect_logged(const struct txn_entry *t, struct txn_reply *reply, s
 	}
 	*reply = (struct txn_reply){ .outcome = (uint8_t)outcome_of(t),
 				     .is_late = t->is_late,
+				     .is_retryable = t->is_ended ? t->is_released
+								 : t->description.is_retryable,
 				     .pending = t->is_mixed ? span_str("") : buf_span(names),
 				     .mixed = t->is_mixed ? buf_span(names) : span_str(""),
 				     .why = span_str(t->is_late ? "the deadline has passed" : "") };

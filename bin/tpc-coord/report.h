@@ -2,7 +2,8 @@
  * Prints the result line of a transaction (name, outcome and pending participants), and maps the
  * outcome to an exit status:
  * - committed: EXIT_YES, even if participants are pending;
- * - aborted: EXIT_NO, or EXIT_DEADLINE if the deadline caused the abort;
+ * - aborted: EXIT_NO, EXIT_RETRY if it is retryable, or EXIT_DEADLINE if the deadline caused it;
+ * - a dry run that has passed: EXIT_YES;
  * - heuristic (mixed): EXIT_MIXED;
  * - in doubt or unknown: EXIT_UNKNOWN.
  *
@@ -40,6 +41,9 @@ void report_collect_logged(const struct txn_entry *t, struct txn_reply *reply, s
 
 /* Return the exit status for the outcome in a reply. */
 enum exit_code report_status(const struct txn_reply *reply);
+
+/* Return whether report_status gives this status to an aborted transaction. */
+bool report_is_abort(enum exit_code code);
 
 /* Log the outcome in a reply together with its reason. */
 void report_reason(struct span gid, const struct txn_reply *reply);

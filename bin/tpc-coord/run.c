@@ -1,15 +1,22 @@
 /*
  * tpc-coord run: runs one transaction from a plan. A named transaction is idempotent: a repeated
- * call reports the outcome of the first.
+ * call reports the outcome of the first, unless that was a retryable abort.
+ *
+ * Each attempt has its own session. It therefore looks up the name as a new process would, and its
+ * branch IDs have a new epoch, which distinguishes them from those of earlier attempts.
  */
+#include <inttypes.h>
 #include <string.h>
 
+#include "base/backoff.h"
 #include "codec/hash/xxh.h"
 #include "coordinator/transaction/gid.h"
 #include "coordinator/transaction/session.h"
 #include "coordinator/transaction/store_plan.h"
 #include "diagnostics.h"
+#include "os/clock.h"
 #include "os/log.h"
+#include "os/random.h"
 #include "parameters.h"
 #include "plan_file.h"
 #include "report.h"
@@ -20,16 +27,18 @@
 #include "base/banned.h"
 
 enum {
+	RETRY_MS = 100,
+	RETRY_MS_MAX = 5000,
 	OTHERS_SHOWN = 10 /* recovered transactions that are reported individually */
 };
 
 struct run_config {
 	uint64_t timeout_ms, lock_timeout_ms, retain_ms;
-	uint64_t jobs;
+	uint64_t jobs, retries;
 	const char *gid, *log, *store;
 	struct tls_options tls;
 	struct parameters_options parameters;
-	int is_json;
+	int is_json, is_dry_run;
 };
 
 static struct run_config config = { .timeout_ms = 30000,
@@ -43,6 +52,12 @@ static const struct opt options[] = {
 	  .max = (uint64_t)1 << 40, .offset = offsetof(struct run_config, timeout_ms),
 	  .help = "abort if the transaction is still undecided after this time (default: 30s)" },
 	LOCK_TIMEOUT_OPTION(run_config),
+	{ .name = "retries", .kind = OPT_NUMBER, .argument = "N", .max = 1000,
+	  .offset = offsetof(struct run_config, retries),
+	  .help = "retry a deadlock, lock timeout or serialization failure N times (default: 0)" },
+	{ .name = "dry-run", .kind = OPT_FLAG, .value = 1,
+	  .offset = offsetof(struct run_config, is_dry_run),
+	  .help = "do the work and roll it back; skip saga steps" },
 	{ .name = "gid", .kind = OPT_TEXT, .argument = "GID",
 	  .offset = offsetof(struct run_config, gid),
 	  .help = "transaction name; makes the call idempotent (default: random)" },
@@ -64,6 +79,10 @@ struct run_context {
 	struct arena arena;
 	uint64_t plan_hash;
 	char gid[BRANCH_GID_BYTES + 1];
+	const char *name; /* the name to claim: --gid, or NULL if there is none or in a dry run */
+	uint64_t retry_count;
+	bool has_recovered; /* a retryable abort of an earlier process has been finished */
+	bool should_repeat; /* the attempt has printed no result, because another one follows */
 	struct session *session;
 	struct transaction *own; /* NULL if another process began the transaction */
 	struct wait_context wait;
@@ -149,7 +168,8 @@ static void on_report(void *arg, struct transaction *t, const char *name,
 static enum exit_code start(struct run_context *ctx)
 {
 	const struct transaction_options transaction = { .gid = ctx->gid,
-							 .is_named = ctx->config->gid != NULL,
+							 .is_named = ctx->name != NULL,
+							 .is_dry_run = ctx->config->is_dry_run,
 							 .plan_hash = ctx->plan_hash,
 							 .parameters = ctx->parameters,
 							 .timeout_ms = ctx->config->timeout_ms,
@@ -190,12 +210,13 @@ static void report_others(const struct run_context *ctx)
 }
 
 /* With a store, a name belongs to one transaction on all hosts. See store_query_report_name. */
-static bool report_other_host(const struct run_context *ctx, const char *own_id, struct out *out,
-			      enum exit_code *code_out)
+static bool report_other_host(const struct run_context *ctx, const char *own_id,
+			      bool is_own_released, struct out *out, enum exit_code *code_out)
 {
 	const struct store_query_name query = { .url = ctx->config->store,
 						.tls = ctx->config->tls,
-						.gid = ctx->config->gid,
+						.gid = ctx->name,
+						.is_own_released = is_own_released,
 						.own_id = own_id,
 						.plan_hash = ctx->plan_hash,
 						.timeout_ms = ctx->config->timeout_ms,
@@ -205,15 +226,56 @@ static bool report_other_host(const struct run_context *ctx, const char *own_id,
 	       store_query_report_name(&query, out, code_out);
 }
 
+static void report_skipped_steps(const struct run_context *ctx)
+{
+	for (uint32_t i = 0; i < ctx->plan.count; i++) {
+		const char *address;
+		const struct participant_type *type =
+			participant_type_find(ctx->plan.parts[i].address, &address);
+
+		if ((type->capabilities & TXN_CAN_COMPENSATE) != 0)
+			log_warning("%s: the dry run skipped this saga step",
+				    ctx->plan.parts[i].name);
+	}
+}
+
+/* Decide whether another attempt follows. One can start only when every branch is rolled back. */
+static bool plan_next_attempt(struct run_context *ctx, const struct txn_reply *reply)
+{
+	struct buf text = BUF_INIT(DIAGNOSTICS_TEXT_BYTES);
+
+	if (!reply->is_retryable || !transaction_is_ended(ctx->wait.transaction) ||
+	    ctx->wait.is_interrupted)
+		return false;
+	if (ctx->own == NULL && !ctx->has_recovered) {
+		ctx->has_recovered = true; /* this process has not made an attempt yet */
+		return true;
+	}
+	if (ctx->retry_count == ctx->config->retries)
+		return false;
+	ctx->retry_count++;
+	diagnostics_format(&reply->failure, &text);
+	log_warning("%s: retry %" PRIu64 " of %" PRIu64 "%s%s", ctx->gid, ctx->retry_count,
+		    ctx->config->retries, text.size > 0 ? ": " : "",
+		    text.size > 0 ? text.data : "");
+	buf_release(&text);
+	return true;
+}
+
 static enum exit_code report_result(struct run_context *ctx, struct out *out)
 {
 	struct arena texts = ARENA_INIT;
 	struct txn_reply reply;
-	enum exit_code code;
+	const char *gid = ctx->config->gid != NULL ? ctx->config->gid : ctx->gid;
+	enum exit_code code = EXIT_RETRY;
 
 	report_collect(ctx->wait.transaction, &reply, &texts);
 	diagnostics_locate(&ctx->diagnostics, &reply.failure);
-	code = report_reply(span_str(ctx->gid), &reply, ctx->config->is_json, out);
+	if (reply.has_passed)
+		report_skipped_steps(ctx);
+	ctx->should_repeat = plan_next_attempt(ctx, &reply);
+	if (!ctx->should_repeat)
+		code = report_reply(span_str(gid), &reply, ctx->config->is_json, out);
 	arena_release(&texts);
 	return code;
 }
@@ -232,14 +294,35 @@ static enum exit_code await_outcome(struct run_context *ctx, struct out *out)
 	diagnostics_flush(&ctx->diagnostics);
 	/* If this attempt did not get the name, report the transaction that did. */
 	if (transaction_outcome(t) != TRANSACTION_ABORTED || transaction_owns_name(t) ||
-	    !report_other_host(ctx, transaction_id(t), out, &code))
+	    !report_other_host(ctx, transaction_id(t), false, out, &code))
 		code = report_result(ctx, out);
 	report_others(ctx);
 	if (!participant_pool_log_is_stale(session_coordinator(ctx->session)->participants))
 		return code;
+	ctx->should_repeat = false;
 	log_error("the log was lost or replaced by an old copy; hint: see DAMAGED LOGS in "
 		  "tpc-coord-recover(1)");
 	return EXIT_MALFORMED;
+}
+
+/* Report the transaction that has the name in a log, after finishing it if necessary. */
+static enum exit_code report_known(struct run_context *ctx, const struct txn_entry *known,
+				   const char *known_id, struct out *out)
+{
+	struct transaction *restored = session_find_restored(ctx->session, ctx->gid);
+
+	if (known->is_ended || !known->description.is_retryable) {
+		if (known->description.plan_hash != ctx->plan_hash) {
+			log_error("%s: this name belongs to a transaction with a different plan",
+				  ctx->gid);
+			return EXIT_KEY_REUSED;
+		}
+		log_warning("%s: the transaction already ran; reporting its outcome", ctx->gid);
+	}
+	if (restored == NULL || strcmp(transaction_id(restored), known_id) != 0)
+		return report_logged(known, ctx->config->is_json, out);
+	ctx->wait.transaction = restored;
+	return await_outcome(ctx, out);
 }
 
 static enum exit_code run_session(struct run_context *ctx, struct out *out)
@@ -251,23 +334,47 @@ static enum exit_code run_session(struct run_context *ctx, struct out *out)
 	/* A logged commit is final. An unfinished transaction is checked when it has ended. */
 	session_logged_id(ctx->session, known_id);
 	if ((known == NULL || (known->is_ended && known->last != TXN_RECORD_COMMIT)) &&
-	    report_other_host(ctx, known_id, out, &code))
+	    report_other_host(ctx, known_id, known != NULL && known->is_released, out, &code))
 		return code;
-	if (known != NULL && known->description.plan_hash != ctx->plan_hash) {
-		log_error("%s: this name belongs to a transaction with a different plan", ctx->gid);
-		return EXIT_KEY_REUSED;
-	}
-	if (known != NULL) {
-		log_warning("%s: the transaction already ran; reporting its outcome", ctx->gid);
-		ctx->wait.transaction = session_find_restored(ctx->session, ctx->gid);
-		return ctx->wait.transaction == NULL
-			       ? report_logged(known, ctx->config->is_json, out)
-			       : await_outcome(ctx, out);
-	}
+	if (known != NULL && !known->is_released)
+		return report_known(ctx, known, known_id, out);
 	code = store_query_check_durable(ctx->config->store, ctx->config->tls);
 	if (code == EXIT_YES)
 		code = start(ctx);
 	return code == EXIT_YES ? await_outcome(ctx, out) : code;
+}
+
+/* Wait for a random time in the upper half of the backoff, so that rivals do not meet again. */
+static void pause_before_retry(uint64_t retry_count)
+{
+	uint64_t half_ms = backoff_ms(RETRY_MS, RETRY_MS_MAX, retry_count - 1) / 2, jitter;
+
+	random_fill(&jitter, sizeof(jitter));
+	clock_pause(half_ms + jitter % half_ms);
+}
+
+static enum exit_code run_attempts(struct run_context *ctx, const struct session_options *session,
+				   struct out *out)
+{
+	enum exit_code code;
+
+	do {
+		if (ctx->retry_count > 0)
+			pause_before_retry(ctx->retry_count);
+		ctx->should_repeat = false;
+		ctx->own = NULL;
+		ctx->wait = (struct wait_context){ .transaction = NULL };
+		code = session_open(&ctx->session, session);
+		if (code != EXIT_YES)
+			return code;
+		code = run_session(ctx, out);
+		if (!ctx->config->is_dry_run)
+			code = report_end(code, out);
+		session_stop(ctx->session);
+		transaction_free(ctx->own);
+		session_close(ctx->session);
+	} while (ctx->should_repeat);
+	return code;
 }
 
 static enum exit_code run(const void *given, struct opt_operands operands, struct out *out)
@@ -277,12 +384,14 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 					   .tls = ctx.config->tls,
 					   .store = ctx.config->store,
 					   .retain_ms = ctx.config->retain_ms,
-					   .gid = ctx.config->gid,
 					   .timeout_ms = ctx.config->timeout_ms,
 					   .on_change = on_change,
 					   .arg = &ctx };
 	enum exit_code code = gid_choose(ctx.config->gid, ctx.gid);
 
+	session.gid = ctx.name = ctx.config->is_dry_run ? NULL : ctx.config->gid;
+	if (code == EXIT_YES && ctx.config->is_dry_run)
+		code = gid_choose(NULL, ctx.gid);
 	if (code == EXIT_YES)
 		code = parameters_load(&ctx.config->parameters, strcmp(operands.items[0], "-") == 0,
 				       &ctx.arena, &ctx.parameters);
@@ -291,13 +400,7 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 	if (code == EXIT_YES && tls_options_is_specified(session.tls))
 		code = store_query_check(session.store, session.tls);
 	if (code == EXIT_YES)
-		code = session_open(&ctx.session, &session);
-	if (code == EXIT_YES) {
-		code = report_end(run_session(&ctx, out), out);
-		session_stop(ctx.session);
-		transaction_free(ctx.own);
-		session_close(ctx.session);
-	}
+		code = run_attempts(&ctx, &session, out);
 	diagnostics_release(&ctx.diagnostics);
 	arena_release(&ctx.arena);
 	return code;

@@ -238,6 +238,8 @@ static void advance_request(struct request *req)
 	struct transaction *t = transaction_of(req);
 	bool is_decided = transaction_outcome(t) != TRANSACTION_OPEN;
 	bool is_finished = transaction_is_ended(t) || req->is_late;
+	/* After a retryable abort, the client needs the name to be free for its next attempt. */
+	bool awaits_end = req->message.kind > TXN_REQUEST_EXEC || transaction_is_retryable(t);
 
 	if (req->message.kind == TXN_REQUEST_BEGIN && is_decided && transaction_is_name_taken(t)) {
 		refuse(req, EXIT_KEY_REUSED, transaction_abort_reason(t));
@@ -250,10 +252,9 @@ static void advance_request(struct request *req)
 		refuse(req, EXIT_IO, too_many_rows);
 		return;
 	}
-	if (req->message.kind <= TXN_REQUEST_EXEC ? is_decided || transaction_work_is_done(t)
-						  : is_finished)
+	if (awaits_end ? is_finished : is_decided || transaction_work_is_done(t))
 		report(req);
-	else if (req->message.kind > TXN_REQUEST_EXEC)
+	else if (awaits_end)
 		limit_wait(req, t);
 }
 
@@ -428,9 +429,11 @@ static void reply_from_log(struct request *req, const struct txn_entry *known)
 
 /*
  * Search the other logs, because an earlier server may have used one of them. The resolve and
- * forget verbs open such a log themselves.
+ * forget verbs open such a log themselves. `released` is NULL, or this log's transaction that has
+ * released the name, which another process may have used since.
  */
-static void answer_from_other_log(struct request *req, const char *gid)
+static void answer_from_other_log(struct request *req, const char *gid,
+				  const struct txn_entry *released)
 {
 	const struct txn_entry *known = NULL;
 	struct decision_log *log = NULL;
@@ -441,6 +444,9 @@ static void answer_from_other_log(struct request *req, const char *gid)
 
 	if (r == 0)
 		r = decision_log_find(log, req->message.gid, &known, &err);
+	if (released != NULL &&
+	    (r == -ENOENT || (known != NULL && txn_entry_rank(known) < txn_entry_rank(released))))
+		known = released;
 	if (known != NULL)
 		reply_from_log(req, known);
 	else if (r == 0 || r == -ENOENT)
@@ -452,9 +458,12 @@ static void answer_from_other_log(struct request *req, const char *gid)
 	decision_log_close(log);
 }
 
-static void begin_new(struct request *req, const char *gid, bool is_used)
+/* `known` is the latest transaction with the name in this log, or NULL. */
+static void begin_new(struct request *req, const char *gid, const struct txn_entry *known,
+		      bool is_running)
 {
 	struct service *s = req->owner;
+	bool is_used = is_running || (known != NULL && !known->is_released);
 	struct err err;
 	int claim = 0;
 
@@ -467,6 +476,13 @@ static void begin_new(struct request *req, const char *gid, bool is_used)
 				      : "too many transactions are open");
 		return;
 	}
+	if (is_used && known != NULL && known->description.is_retryable && !known->is_ended) {
+		refuse(req, EXIT_RETRY, "the previous attempt is still being rolled back");
+		return;
+	}
+	if (!is_used && known != NULL)
+		decision_log_leave_epoch(session_coordinator(s->session)->log,
+					 known->description.epoch);
 	if (!is_used && req->message.is_named)
 		claim = session_lock_gid(s->session, gid, &err);
 	if (is_used || claim == -EEXIST)
@@ -603,7 +619,9 @@ static void start(struct request *req)
 	struct transaction *restored;
 	struct err err;
 
-	if (!is_random && (t == NULL || req->message.kind == TXN_REQUEST_FORGET) &&
+	if (!is_random &&
+	    (t == NULL || req->message.kind == TXN_REQUEST_FORGET ||
+	     req->message.kind == TXN_REQUEST_BEGIN) &&
 	    decision_log_find(session_coordinator(s->session)->log, req->message.gid, &known,
 			      &err) < 0) {
 		err_wrap(&err, 0, "cannot search the log");
@@ -613,7 +631,7 @@ static void start(struct request *req)
 	}
 	memcpy(gid, req->message.gid.data, req->message.gid.len);
 	if (req->message.kind == TXN_REQUEST_BEGIN) {
-		begin_new(req, gid, t != NULL || known != NULL);
+		begin_new(req, gid, known, t != NULL);
 		return;
 	}
 	restored = session_find_restored(s->session, gid);
@@ -621,12 +639,14 @@ static void start(struct request *req)
 		forget(req, known, t != NULL ? t->transaction : restored);
 	else if (t != NULL)
 		join_served(req, t);
+	else if (known != NULL && known->is_released)
+		answer_from_other_log(req, gid, known);
 	else if (known != NULL && (known->is_ended || restored == NULL))
 		reply_from_log(req, known);
 	else if (restored != NULL && req->message.kind != TXN_REQUEST_FORGET)
 		join_restored(req, restored);
 	else
-		answer_from_other_log(req, gid);
+		answer_from_other_log(req, gid, NULL);
 }
 
 static void on_request(void *arg, struct control_connection *c, struct span bytes)

@@ -165,6 +165,54 @@ static bool is_other(const struct decision_name *name, const char *own_id)
 	return strcmp(id, own_id) != 0;
 }
 
+/* Complete a release that the log has recorded, but that did not reach the store. */
+static enum store_result finish_release(struct store *store, const struct branch_id *id,
+					struct err *err)
+{
+	const struct decision_outcome released = { .releases_name = true };
+	struct decision_record record = DECISION_RECORD_INIT;
+	enum store_result result = decision_read(store, id, &record, err);
+	const struct decision_txn txn = { .coordinator = id->coordinator,
+					  .description = buf_span(&record.description) };
+
+	if (result == STORE_DONE && record.is_unfinished && !record.outcome.is_commit)
+		result = decision_end(store, &txn, &released, err);
+	decision_record_release(&record);
+	return result;
+}
+
+/*
+ * Find the transaction that has the name, and wait for its end if it has the caller's plan. If it
+ * releases the name meanwhile, look again. name->is_claimed is false if there is nothing to report.
+ */
+static enum store_result find_owner(struct store *store, const struct store_query_name *q,
+				    struct decision_name *name, struct decision_record *record,
+				    struct err *err)
+{
+	uint64_t end_ms = clock_now_ms() + q->timeout_ms;
+	char awaited[BRANCH_ID_BYTES + 1] = "";
+
+	while (true) {
+		enum store_result result = decision_read_name(store, span_str(q->gid), name, err);
+		uint64_t now_ms = clock_now_ms();
+
+		if (result != STORE_DONE || !is_other(name, awaited))
+			return result;
+		if (!is_other(name, q->own_id) && !q->is_own_released) {
+			name->is_claimed = false;
+			return result;
+		}
+		if (!is_other(name, q->own_id))
+			result = finish_release(store, &name->id, err);
+		if (result == STORE_DONE && name->plan_hash == q->plan_hash)
+			result = await_end(store, &name->id, end_ms > now_ms ? end_ms - now_ms : 0,
+					   record, err);
+		if (result != STORE_DONE || record->outcome.is_commit)
+			return result;
+		branch_id_write_transaction(&name->id, awaited);
+	}
+}
+
 bool store_query_report_name(const struct store_query_name *q, struct out *out,
 			     enum exit_code *code_out)
 {
@@ -175,13 +223,12 @@ bool store_query_report_name(const struct store_query_name *q, struct out *out,
 	struct store *store = open_store(q->url, q->tls, &err);
 
 	if (store != NULL)
-		result = decision_read_name(store, span_str(q->gid), &name, &err);
-	if (result == STORE_DONE && !is_other(&name, q->own_id)) {
+		result = find_owner(store, q, &name, &record, &err);
+	if (result == STORE_DONE && !name.is_claimed) {
+		decision_record_release(&record);
 		store_free(store);
 		return false;
 	}
-	if (result == STORE_DONE && name.plan_hash == q->plan_hash)
-		result = await_end(store, &name.id, q->timeout_ms, &record, &err);
 	if (result != STORE_DONE) {
 		log_error("%s: cannot look up the name in the store: %s", q->gid, err.text);
 		*code_out = status_of(result);

@@ -33,6 +33,7 @@ struct store_query_name {
 	const char *url, *gid; /* the store, and the transaction's name */
 	struct tls_options tls; /* for the store */
 	const char *own_id; /* of the local transaction with this name, or "" */
+	bool is_own_released; /* the log says that own_id has released the name */
 	uint64_t plan_hash; /* of the caller's plan; must match that of the named transaction */
 	uint64_t timeout_ms; /* how long to wait for a transaction that is still running */
 	bool is_json;
@@ -42,7 +43,8 @@ struct store_query_name {
  * Report the outcome of the transaction that holds the name q->gid in the store, as if it had run
  * here. If it is undecided and its coordinator is overdue, abort it first.
  *
- * Return false, without any output, if the name is free or belongs to own_id. Otherwise return true
+ * Return false, without any output, if the name is free or belongs to own_id. With is_own_released,
+ * a claim of own_id is released first, and is reported if that is too late. Otherwise return true
  * and set *code_out to the status of the outcome (report.h), or log an error and set it to:
  * - EXIT_KEY_REUSED if the transaction has a different plan;
  * - EXIT_RETRY if it is still undecided after timeout_ms;

@@ -52,6 +52,7 @@ static void on_signal(void *arg)
 {
 	struct wait_context *w = arg;
 
+	w->is_interrupted = true;
 	if (!w->may_abort || !transaction_abort(w->transaction, "interrupted"))
 		loop_timer_set(w->end, loop_now_ms(w->loop)); /* leave the rest to recovery */
 }

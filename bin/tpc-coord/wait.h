@@ -14,6 +14,7 @@ struct wait_context {
 	bool may_abort; /* a signal aborts the transaction if it is undecided */
 	uint64_t timeout_ms; /* excludes the grace period; see wait_for_transaction */
 	bool is_json;
+	bool is_interrupted; /* set when a signal arrives */
 	/* private */
 	bool is_finishing;
 	struct loop_timer *end, *progress;

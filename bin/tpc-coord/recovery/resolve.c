@@ -77,7 +77,7 @@ static const struct opt forget_options[] = {
 /* Treat an aborted transaction as success if the operator asked for an abort. */
 static enum exit_code status_of(enum exit_code reported, const char *decision)
 {
-	bool is_aborted = reported == EXIT_NO || reported == EXIT_DEADLINE;
+	bool is_aborted = report_is_abort(reported);
 
 	return is_aborted && strcmp(decision, "abort") == 0 ? EXIT_YES : reported;
 }
@@ -281,7 +281,7 @@ static enum exit_code finish(struct manual_decision *d, const char *gid, struct 
 	else if (known != NULL)
 		code = report_logged(known, c->is_json, out);
 	session_close(f->session);
-	if (d->is_commit ? code == EXIT_NO || code == EXIT_DEADLINE : code == EXIT_YES)
+	if (d->is_commit ? report_is_abort(code) : code == EXIT_YES)
 		return refuse_decided(span_str(gid), code == EXIT_YES);
 	return status_of(code, d->is_commit ? "commit" : "abort");
 }

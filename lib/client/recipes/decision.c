@@ -32,7 +32,7 @@ struct request {
 	struct kv_program program;
 	struct kv_reply reply;
 	struct txn_description description;
-	struct buf begun, decided, mixed, forgotten, reason, name; /* keys */
+	struct buf begun, decided, mixed, forgotten, reason, released, name; /* keys */
 	struct buf claim; /* the value of `name` */
 	struct buf participants[TXN_BRANCHES_MAX]; /* keys */
 };
@@ -58,6 +58,7 @@ static void request_set_keys(struct request *r, const struct branch_id *branch)
 	r->mixed = key_of(MIXED, span_str(id));
 	r->forgotten = key_of(PREFIX "forgotten/", span_str(id));
 	r->reason = key_of(PREFIX "reason/", span_str(id));
+	r->released = key_of(PREFIX "released/", span_str(id));
 	r->name = key_of(NAME, branch->gid);
 	buf_init(&r->claim, LIMIT_KV_KEY_BYTES);
 	buf_addf(&r->claim, "%s %016" PRIx64, id, r->description.plan_hash);
@@ -86,6 +87,7 @@ static void request_release(struct request *r)
 	buf_release(&r->mixed);
 	buf_release(&r->forgotten);
 	buf_release(&r->reason);
+	buf_release(&r->released);
 	buf_release(&r->name);
 	buf_release(&r->claim);
 	for (size_t i = 0; i < TXN_BRANCHES_MAX; i++)
@@ -325,6 +327,14 @@ static enum store_result put_more_participants(struct store *s, struct request *
 	return result;
 }
 
+/* Add the condition that this transaction has the name. */
+static void add_if_claimed(struct request *r)
+{
+	kv_program_add_compare(&r->program, (struct kv_compare){ .keys.key = buf_span(&r->name),
+								 .target = KV_COMPARE_VALUE,
+								 .value = buf_span(&r->claim) });
+}
+
 /* Add one operation that attaches the name to the lease, unless another transaction has it. */
 static void add_name(struct request *r, uint64_t lease)
 {
@@ -332,9 +342,7 @@ static void add_name(struct request *r, uint64_t lease)
 	add_if_exists(r, &r->name, false);
 	kv_program_add_op(&r->program, put_of(&r->name, buf_span(&r->claim), lease));
 	add_txn(r, 1, 1, 0);
-	kv_program_add_compare(&r->program, (struct kv_compare){ .keys.key = buf_span(&r->name),
-								 .target = KV_COMPARE_VALUE,
-								 .value = buf_span(&r->claim) });
+	add_if_claimed(r);
 	kv_program_add_op(&r->program, put_of(&r->name, buf_span(&r->claim), lease));
 }
 
@@ -361,10 +369,10 @@ static uint32_t add_outcome(struct request *r, const struct decision_txn *txn,
 	return 4 + (uint32_t)r->description.is_named;
 }
 
-enum store_result decision_end(struct store *s, const struct decision_txn *txn,
-			       const struct decision_outcome *outcome, struct err *err)
+/* End an undecided transaction as aborted, and free its name. */
+static enum store_result release_name(struct store *s, const struct decision_txn *txn,
+				      bool *is_released_out, struct err *err)
 {
-	bool is_forgotten = outcome->is_mixed && outcome->is_forgotten;
 	struct request r = { 0 };
 	enum store_result result;
 	uint64_t lease = 0;
@@ -375,9 +383,48 @@ enum store_result decision_end(struct store *s, const struct decision_txn *txn,
 	if (result == STORE_DONE)
 		result = put_more_participants(s, &r, lease, err);
 	if (result == STORE_DONE) {
+		uint32_t count = 4;
+
+		add_txn(&r, 1, 0, 0);
+		add_if_exists(&r, &r.decided, false);
+		kv_program_add_op(&r.program, delete_of(&r.begun));
+		kv_program_add_op(&r.program,
+				  put_of(&r.decided, decision_text(false, false), lease));
+		kv_program_add_op(&r.program, put_of(&r.released, span_str(""), lease));
+		add_txn(&r, 1, 1, 0);
+		add_if_claimed(&r);
+		kv_program_add_op(&r.program, delete_of(&r.name));
+		count += add_participants(&r, 0, lease);
+		r.program.ops[0].txn.success_count = count;
+		result = store_run(s, &r.program, &r.reply, err);
+	}
+	*is_released_out = result == STORE_DONE && r.reply.results[0].succeeded;
+	request_release(&r);
+	return result;
+}
+
+enum store_result decision_end(struct store *s, const struct decision_txn *txn,
+			       const struct decision_outcome *outcome, struct err *err)
+{
+	bool is_forgotten = outcome->is_mixed && outcome->is_forgotten, is_released = false;
+	struct request r = { 0 };
+	enum store_result result = STORE_DONE;
+	uint64_t lease = 0;
+
+	if (outcome->releases_name)
+		result = release_name(s, txn, &is_released, err);
+	if (result != STORE_DONE || is_released)
+		return result;
+	if (!request_init(&r, txn, err))
+		return STORE_REFUSED;
+	result = find_lease(s, r.description.retain_ms, &lease, err);
+	if (result == STORE_DONE)
+		result = put_more_participants(s, &r, lease, err);
+	if (result == STORE_DONE) {
 		uint32_t count = 1;
 
-		add_txn(&r, is_forgotten ? 1 : 2, 0, 1);
+		add_txn(&r, is_forgotten ? 2 : 3, 0, 1);
+		add_if_exists(&r, &r.released, false);
 		add_if_exists(&r, &r.forgotten, false);
 		if (!is_forgotten)
 			add_if_exists(&r, &r.mixed, false);

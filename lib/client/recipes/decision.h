@@ -12,6 +12,7 @@
  *	forgotten/ID		empty; an operator has dealt with the mixed transaction
  *	reason/ID		why the transaction is mixed, or why an operator has decided it
  *	name/GID		"ID PLAN-SUM" of the one transaction that may use this name
+ *	released/ID		empty; the transaction has given up its name after an abort
  *	participant/ADDRESS	empty; a server at which a finished branch may reappear
  *	lease/SECONDS		the lease that keys with this retention period currently share
  *
@@ -42,6 +43,7 @@ struct decision_txn {
 struct decision_outcome {
 	bool is_commit;
 	bool is_late; /* aborted by its deadline */
+	bool releases_name; /* for decision_end: rolled back everywhere, and may run again */
 	bool is_mixed; /* a participant may not have followed the decision */
 	bool is_forgotten; /* with is_mixed: an operator has dealt with it */
 };
@@ -83,6 +85,9 @@ enum store_result decision_make(struct store *s, const struct decision_txn *txn,
  * Record that the transaction has ended, and start its retention period. A commit must have been
  * decided by decision_make if any branch was prepared. outcome overwrites any stored decision
  * without a check. The name is claimed if it is still free.
+ *
+ * With outcome->releases_name, the name is freed instead, unless another host has already decided
+ * the transaction and may have reported that as final. After a release, further calls do nothing.
  *
  * A mixed outcome is stored with txn->reason, and never expires. Only an outcome with is_forgotten
  * replaces it, and nothing replaces that one.

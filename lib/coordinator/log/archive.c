@@ -344,7 +344,12 @@ static int load(const struct archive *a, const struct query *q, struct txn_table
 			r = -EBADMSG;
 		close_file(&f);
 	}
-	return txn_table_first(out) != NULL ? 0 : r;
+	if (txn_table_first(out) == NULL)
+		return r;
+	/* After a name was released, a newer file may have the transaction that used it again. */
+	if (r == -EBADMSG && q->branch == NULL && txn_table_find_gid(out, q->gid)->is_released)
+		return r;
+	return 0;
 }
 
 int archive_load_name(const struct archive *a, struct span gid, struct txn_table *out)

@@ -83,6 +83,12 @@ static bool is_irregular(const struct txn_entry *t)
 	return t->reason != NULL || (t->last == TXN_RECORD_BEGIN && t->description.store.len > 0);
 }
 
+static void clear_found(struct decision_log *l)
+{
+	txn_table_release(&l->found);
+	txn_table_init(&l->found);
+}
+
 /* Remove a finished transaction from the table, and retain its name and its commit. */
 static void archive_transaction(struct decision_log *l, struct txn_entry *t)
 {
@@ -90,6 +96,8 @@ static void archive_transaction(struct decision_log *l, struct txn_entry *t)
 		l->damaged_epoch = t->number >> 32;
 	if (!t->is_damaged && (t->last == TXN_RECORD_COMMIT || t->description.is_named))
 		archive_add(&l->archive, t);
+	if (!t->is_damaged && txn_table_find_gid(&l->found, t->description.gid) != NULL)
+		clear_found(l); /* it has an earlier attempt, which released the name */
 	l->archived_index = l->index;
 	txn_table_remove(&l->table, t);
 }
@@ -538,6 +546,12 @@ uint64_t decision_log_number(struct decision_log *l)
 	return l->epoch << 32 | l->transactions;
 }
 
+void decision_log_leave_epoch(struct decision_log *l, uint64_t epoch)
+{
+	if (epoch == l->epoch)
+		l->transactions = 0;
+}
+
 /* Whether a commit decision for this branch could be missing from the log. */
 static bool may_lack_decision(const struct decision_log *l, const struct branch_id *id)
 {
@@ -596,12 +610,13 @@ int decision_log_find(struct decision_log *l, struct span gid, const struct txn_
 		*out = txn_table_find_gid(&l->found, gid);
 	if (*out != NULL)
 		return 0;
-	txn_table_release(&l->found);
-	txn_table_init(&l->found);
-	if (archive_load_name(&l->archive, gid, &l->found) == -EBADMSG)
+	clear_found(l);
+	if (archive_load_name(&l->archive, gid, &l->found) == -EBADMSG) {
+		clear_found(l);
 		return err_set(err, -EBADMSG,
 			       "the archive is damaged; hint: see DAMAGED LOGS in "
 			       "tpc-coord-recover(1)");
+	}
 	*out = txn_table_find_gid(&l->found, gid);
 	return 0;
 }

@@ -145,6 +145,13 @@ uint64_t decision_log_last_number(const struct decision_log *l);
 uint64_t decision_log_number(struct decision_log *l);
 
 /*
+ * Start a new epoch with the next transaction, if `epoch` is the current one. Call this with the
+ * epoch of a released transaction before its name is used again, so that the branch IDs differ. Its
+ * abort record was synced, so the new epoch is still at most one ahead of the durable log.
+ */
+void decision_log_leave_epoch(struct decision_log *l, uint64_t epoch);
+
+/*
  * Append a record. on_durable is called later, from the loop, when the record is durable or the
  * write has failed. If on_durable is NULL, no sync is requested, and a failure is reported to the
  * next write that requests one.

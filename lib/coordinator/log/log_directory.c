@@ -210,10 +210,12 @@ uint64_t log_directory_next_recovery(const struct log_directory *d)
 int log_directory_find(const struct log_directory *d, const char *gid, unsigned excluded,
 		       unsigned *number_out, struct err *err)
 {
+	uint64_t best_rank = 0;
+	bool is_held = false;
 	int failure = 0;
 
 	*number_out = LOG_DIRECTORY_ANY;
-	for (unsigned i = 0; i < LOG_DIRECTORY_LOGS_MAX && *number_out == LOG_DIRECTORY_ANY; i++) {
+	for (unsigned i = 0; i < LOG_DIRECTORY_LOGS_MAX && best_rank != TXN_RANK_FINAL; i++) {
 		struct decision_log *l = NULL;
 		int r = i == excluded ? -ENOENT
 				      : log_directory_peek(d, i, &l, failure < 0 ? NULL : err);
@@ -221,13 +223,16 @@ int log_directory_find(const struct log_directory *d, const char *gid, unsigned 
 
 		if (r == 0)
 			r = decision_log_find(l, span_str(gid), &t, failure < 0 ? NULL : err);
-		if (t != NULL)
+		if (t != NULL && txn_entry_rank(t) > best_rank) {
+			best_rank = txn_entry_rank(t);
+			is_held = !t->is_released;
 			*number_out = i;
+		}
 		if (r < 0 && r != -ENOENT && failure == 0)
 			failure = err_wrap(err, r, "%s: cannot search log %u", gid, i);
 		decision_log_close(l);
 	}
-	return *number_out == LOG_DIRECTORY_ANY ? failure : 0;
+	return is_held ? 0 : failure;
 }
 
 /* The log need not exist, but the directory must, so that its path can be resolved. */

@@ -103,8 +103,8 @@ uint64_t log_directory_next_recovery(const struct log_directory *d);
 
 /*
  * Search all logs except `excluded` (LOG_DIRECTORY_ANY excludes none) for a transaction name. Set
- * *number_out to the log that has it, or to LOG_DIRECTORY_ANY if none has. Return 0, or a negative
- * errno if the name was not found and some log could not be read.
+ * *number_out to the log that answers for it (see txn_entry_rank), or to LOG_DIRECTORY_ANY if none
+ * has it. Return 0, or a negative errno if the name seems free but some log could not be read.
  */
 int log_directory_find(const struct log_directory *d, const char *gid, unsigned excluded,
 		       unsigned *number_out, struct err *err) __attribute__((warn_unused_result));

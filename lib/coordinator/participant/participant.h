@@ -126,6 +126,8 @@ struct participant_type {
 	const char *scheme; /* for example, "pg" in pg:CONNINFO */
 	unsigned capabilities; /* bitmask of enum txn_capability */
 	bool is_shared; /* a server that every host reaches at the same address */
+	/* Work that makes the checks which are otherwise deferred until the commit; or NULL. */
+	const char *deferred_checks;
 	bool has_path; /* the address is a path, which is made absolute for recovery */
 	bool has_command; /* the address is a command, whose program is made absolute likewise */
 	/*

@@ -322,6 +322,23 @@ void branch_warn_if_asynchronous(struct branch *b)
 		b->config.on_report(b->config.arg, b, &warning);
 }
 
+void branch_check(struct branch *b, uint64_t deadline_ms)
+{
+	const struct branch_answer done = { .verb = TXN_WORK, .answer = TXN_DONE, .why = "" };
+	const char *address;
+	const struct participant_type *type =
+		participant_type_find(pooled_participant_address(b->participant), &address);
+
+	if (type == NULL || type->deferred_checks == NULL) {
+		b->config.on_answer(b->config.arg, b, &done);
+		return;
+	}
+	buf_reset(&b->work);
+	buf_add_str(&b->work, type->deferred_checks);
+	b->work_sent = 0;
+	branch_call(b, TXN_WORK, deadline_ms);
+}
+
 void branch_schedule_retry(struct branch *b)
 {
 	uint64_t delay_ms =

@@ -105,6 +105,12 @@ void branch_log_input(struct branch *b);
 /* Report a warning if a failover of the participant could lose the branch after its commit. */
 void branch_warn_if_asynchronous(struct branch *b);
 
+/*
+ * Send the participant's deferred_checks as TXN_WORK. If it has none, answer TXN_DONE at once. The
+ * branch must not be busy, and must not be prepared afterwards.
+ */
+void branch_check(struct branch *b, uint64_t deadline_ms);
+
 /* Call on_retry after a backoff that doubles with each attempt, from 100 ms up to 10 s. */
 void branch_schedule_retry(struct branch *b);
 

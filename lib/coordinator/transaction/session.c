@@ -202,6 +202,19 @@ void session_close(struct session *s)
 	mem_free(s);
 }
 
+/* Return 0 if the latest transaction with this name in a log has released it, or else -EEXIST. */
+static int check_released(const struct session *s, unsigned number, const char *gid)
+{
+	const struct txn_entry *t = NULL;
+	struct decision_log *log = NULL;
+	bool is_released = log_directory_peek(&s->directory, number, &log, NULL) == 0 &&
+			   decision_log_find(log, span_str(gid), &t, NULL) == 0 && t != NULL &&
+			   t->is_released;
+
+	decision_log_close(log);
+	return is_released ? 0 : -EEXIST;
+}
+
 int session_lock_gid(const struct session *s, const char *gid, struct err *err)
 {
 	unsigned number;
@@ -211,7 +224,7 @@ int session_lock_gid(const struct session *s, const char *gid, struct err *err)
 		return -EEXIST;
 	r = log_directory_find(&s->directory, gid, s->number, &number, err);
 	if (r == 0 && number != LOG_DIRECTORY_ANY)
-		r = -EEXIST;
+		r = check_released(s, number, gid);
 	if (r < 0)
 		log_directory_unlock_gid(&s->directory, gid);
 	return r;
@@ -244,7 +257,10 @@ const struct coordinator *session_coordinator(const struct session *s)
 	return &s->coordinator;
 }
 
-/* find_log has searched all logs, so previous_log has the name if any of them does. */
+/*
+ * find_log has searched all logs, so previous_log answers for the name. If it is a snapshot of the
+ * session's own log, that log is more recent.
+ */
 static const struct txn_entry *find_logged_entry(const struct session *s,
 						 struct decision_log **log_out)
 {
@@ -252,7 +268,9 @@ static const struct txn_entry *find_logged_entry(const struct session *s,
 	const struct txn_entry *t = NULL;
 
 	for (size_t i = 0; s->previous_log != NULL && i < 2 && t == NULL; i++)
-		if (decision_log_find(logs[i], span_str(s->options.gid), &t, NULL) == 0)
+		if (decision_log_coordinator(logs[i]) ==
+			    decision_log_coordinator(s->previous_log) &&
+		    decision_log_find(logs[i], span_str(s->options.gid), &t, NULL) == 0)
 			*log_out = logs[i];
 	return t;
 }

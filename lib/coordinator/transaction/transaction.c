@@ -53,6 +53,7 @@ struct transaction {
 	char *why;
 	struct txn_failure failure; /* the first that a participant reported */
 	bool is_failure_retryable;
+	bool is_retryable; /* as the abort record says */
 	struct arena failure_texts;
 };
 
@@ -84,6 +85,8 @@ static void keep_failure(struct transaction *t, const struct branch *b,
 		return;
 	t->failure = participant_report_copy(report, b->name, &t->failure_texts);
 	t->is_failure_retryable = report->is_retryable;
+	if (t->txn.is_checking)
+		t->failure.line = 0; /* the check is not in the plan */
 }
 
 /* --- Log records. */
@@ -92,6 +95,8 @@ static void describe(const struct transaction *t, struct wire_writer *w)
 {
 	struct txn_description d = { .gid = span_str(t->gid),
 				     .is_named = t->options.is_named,
+				     .is_retryable = t->is_retryable,
+				     .is_dry_run = t->options.is_dry_run,
 				     .epoch = t->epoch,
 				     .begun_ms = t->begun_ms,
 				     .retain_ms = t->retain_ms,
@@ -213,8 +218,14 @@ static void write_record(struct transaction *t, const struct txn_effect *e)
 	struct wire_writer w = wire_buf(&body);
 	int r;
 
+	/* If the name was taken, the store answers for it, and its owner may still release it. */
+	if (e->record == TXN_RECORD_ABORT)
+		t->is_retryable = (t->is_failure_retryable || t->is_name_taken) && !t->is_late &&
+				  txn_is_repeatable(&t->txn);
 	if (e->record == TXN_RECORD_END || e->record == TXN_RECORD_MIXED)
-		txn_log_write_end(&w, clock_wall_ms(), &t->txn, t->is_late);
+		txn_log_write_end(&w, clock_wall_ms(), &t->txn,
+				  (t->is_late ? TXN_END_LATE : 0U) |
+					  (t->is_retryable ? TXN_END_RELEASED : 0U));
 	else if (e->record == TXN_RECORD_STEP)
 		branch_log_input(&t->branches[e->branch]);
 	else
@@ -260,15 +271,18 @@ static void submit_to_store(struct transaction *t, enum decision_verb verb,
 {
 	struct buf description = BUF_INIT(TXN_DESCRIPTION_BYTES);
 	struct buf reason = BUF_INIT(DECISION_REASON_BYTES);
-	struct decision_request request = { .verb = verb,
-					    .txn.coordinator = t->coordinator.id,
-					    .expires_s = (t->begun_ms + t->retain_ms) / 1000,
-					    .outcome = { .is_commit = t->txn.is_committed,
-							 .is_late = t->is_late,
-							 .is_forgotten = t->is_abandoned,
-							 .is_mixed = needs_operator(t) },
-					    .on_answer = on_answer,
-					    .arg = arg };
+	struct decision_request request = {
+		.verb = verb,
+		.txn.coordinator = t->coordinator.id,
+		.expires_s = (t->begun_ms + t->retain_ms) / 1000,
+		.outcome = { .is_commit = t->txn.is_committed,
+			     .is_late = t->is_late,
+			     .releases_name = transaction_is_retryable(t) && !t->is_abandoned,
+			     .is_forgotten = t->is_abandoned,
+			     .is_mixed = needs_operator(t) },
+		.on_answer = on_answer,
+		.arg = arg
+	};
 
 	describe_to_buf(t, &description);
 	request.txn.description = buf_span(&description);
@@ -456,7 +470,10 @@ static void call_participant(struct transaction *t, const struct txn_effect *e)
 				       : loop_now_ms(t->coordinator.loop) + t->options.timeout_ms;
 
 	t->call_count++;
-	branch_call(&t->branches[e->branch], e->verb, deadline_ms);
+	if (e->verb == TXN_WORK && t->txn.is_checking)
+		branch_check(&t->branches[e->branch], deadline_ms);
+	else
+		branch_call(&t->branches[e->branch], e->verb, deadline_ms);
 }
 
 /* Carry out all pending effects. An answer that arrives during a call continues the same loop. */
@@ -570,6 +587,7 @@ static void begin(struct transaction *t)
 	}
 	/* cppcheck-suppress uninitvar */
 	txn_init(&t->txn, capabilities, t->count, t->options.is_named);
+	t->txn.is_dry_run = t->options.is_dry_run;
 	t->has_begun = true;
 	for (uint32_t i = 0; i < t->count; i++) {
 		if (t->branches[i].joins_previous)
@@ -704,6 +722,7 @@ struct transaction *transaction_restore(const struct coordinator *c, const struc
 	memcpy(gid, d->gid.data, d->gid.len);
 	restored.gid = gid;
 	restored.is_named = d->is_named;
+	restored.is_dry_run = d->is_dry_run;
 	restored.plan_hash = d->plan_hash;
 	t = new_transaction(c, &restored, d->count);
 	t->epoch = d->epoch;
@@ -713,6 +732,7 @@ struct transaction *transaction_restore(const struct coordinator *c, const struc
 	t->takeover_ms = d->takeover_ms;
 	t->is_restored = true;
 	saga_data_copy(&t->saga, &known->saga);
+	t->is_retryable = d->is_retryable;
 	if (d->store.len > 0 && !restore_store(t, d->store, err)) {
 		transaction_free(t);
 		return NULL;
@@ -912,6 +932,16 @@ uint64_t transaction_deadline_ms(const struct transaction *t)
 bool transaction_timed_out(const struct transaction *t)
 {
 	return t->is_late;
+}
+
+bool transaction_is_retryable(const struct transaction *t)
+{
+	return t->is_retryable && transaction_outcome(t) == TRANSACTION_ABORTED;
+}
+
+bool transaction_has_passed(const struct transaction *t)
+{
+	return t->txn.has_passed && transaction_outcome(t) == TRANSACTION_ABORTED;
 }
 
 const char *transaction_abort_reason(const struct transaction *t)

@@ -39,6 +39,7 @@ struct transaction_options {
 	const char *gid; /* the transaction's name (global ID); copied */
 	bool is_named; /* the user chose the gid */
 	bool is_interactive; /* a participant without work may get some later, or stay unused */
+	bool is_dry_run; /* transaction_commit only collects the votes, and then rolls back */
 	uint64_t plan_hash; /* see core/txn/description.h */
 	/* Time until an undecided transaction aborts. Each later call gets this long again. */
 	uint64_t timeout_ms;
@@ -160,6 +161,15 @@ uint64_t transaction_deadline_ms(const struct transaction *t);
 
 /* Return whether it was aborted because its deadline passed. */
 bool transaction_timed_out(const struct transaction *t);
+
+/*
+ * Return whether it was aborted for a reason that another attempt may not meet, such as a deadlock,
+ * and before any saga step ran. Its name becomes free when it has ended.
+ */
+bool transaction_is_retryable(const struct transaction *t);
+
+/* Return whether it is a dry run in which all work and all votes have succeeded. */
+bool transaction_has_passed(const struct transaction *t);
 
 /* Return a human-readable reason for the abort, or "" if there is none. */
 const char *transaction_abort_reason(const struct transaction *t);

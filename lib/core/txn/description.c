@@ -1,5 +1,5 @@
 /*
- * The encoding is: format version, is_named, epoch, start time, retention period, plan hash, store,
+ * The encoding is: format version, flags, epoch, start time, retention period, plan hash, store,
  * takeover time, gid and participant count. Each participant then has its capabilities, name,
  * address, server and evidence.
  */
@@ -14,6 +14,10 @@
 
 enum {
 	FORMAT = 1,
+	FLAG_NAMED = 1,
+	FLAG_RETRYABLE = 2,
+	FLAG_DRY_RUN = 4,
+	FLAGS_ALL = FLAG_NAMED | FLAG_RETRYABLE | FLAG_DRY_RUN,
 	CAN_ALL = TXN_CAN_PREPARE | TXN_CAN_COMMIT_ALONE | TXN_CAN_COMPENSATE | TXN_CAN_LIST
 };
 
@@ -44,7 +48,9 @@ void txn_description_copy(struct txn_description *to, const struct txn_descripti
 void txn_description_write(struct wire_writer *w, const struct txn_description *d)
 {
 	wire_put_u8(w, FORMAT);
-	wire_put_bool(w, d->is_named);
+	wire_put_u8(w, (uint8_t)((d->is_named ? FLAG_NAMED : 0) |
+				 (d->is_retryable ? FLAG_RETRYABLE : 0) |
+				 (d->is_dry_run ? FLAG_DRY_RUN : 0)));
 	wire_put_u64(w, d->epoch);
 	wire_put_u64(w, d->begun_ms);
 	wire_put_u64(w, d->retain_ms);
@@ -67,10 +73,13 @@ int txn_description_read(struct span bytes, struct txn_description *out)
 	struct wire w = wire_reader(bytes);
 	struct txn_description d;
 	unsigned capabilities[TXN_BRANCHES_MAX];
+	uint8_t format = wire_u8(&w), flags = wire_u8(&w);
 
-	if (wire_u8(&w) != FORMAT)
+	if (format != FORMAT || flags > FLAGS_ALL)
 		return -EBADMSG;
-	d.is_named = wire_bool(&w);
+	d.is_named = (flags & FLAG_NAMED) != 0;
+	d.is_retryable = (flags & FLAG_RETRYABLE) != 0;
+	d.is_dry_run = (flags & FLAG_DRY_RUN) != 0;
 	d.epoch = wire_u64(&w);
 	d.begun_ms = wire_u64(&w);
 	d.retain_ms = wire_u64(&w);

@@ -35,6 +35,8 @@ struct txn_participant {
 struct txn_description {
 	struct span gid; /* the transaction's name (global identifier) */
 	bool is_named; /* the user chose the gid */
+	bool is_retryable; /* it has aborted, and releases its name once it is rolled back */
+	bool is_dry_run; /* it can never commit */
 	uint64_t epoch; /* the coordinator's epoch when the transaction began */
 	uint64_t begun_ms; /* milliseconds since 1970 */
 	uint64_t retain_ms; /* how long its name and its decision are kept after it has ended */

@@ -55,6 +55,7 @@ void txn_reply_write(struct wire_writer *w, const struct txn_reply *r)
 	wire_put_u8(w, r->status);
 	wire_put_u8(w, r->outcome);
 	wire_put_bool(w, r->is_late);
+	wire_put_bool(w, r->is_retryable);
 	wire_put_bytes(w, r->pending);
 	wire_put_bytes(w, r->mixed);
 	wire_put_bytes(w, r->why);
@@ -72,6 +73,7 @@ int txn_reply_read(struct span bytes, struct txn_reply *out)
 
 	r.outcome = wire_u8(&w);
 	r.is_late = wire_bool(&w);
+	r.is_retryable = wire_bool(&w);
 	r.pending = wire_bytes(&w, TXN_REPLY_BYTES);
 	r.mixed = wire_bytes(&w, TXN_REPLY_BYTES);
 	r.why = wire_bytes(&w, TXN_REPLY_BYTES);

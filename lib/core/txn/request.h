@@ -55,6 +55,8 @@ struct txn_reply {
 	uint8_t status; /* 0 on success; otherwise an exit status, which `why` explains */
 	uint8_t outcome; /* enum transaction_outcome (coordinator/transaction/transaction.h) */
 	bool is_late; /* aborted because the deadline passed */
+	bool is_retryable; /* aborted, but another attempt may succeed */
+	bool has_passed; /* a dry run without a failure; never sent by a server */
 	/* Participants that have not finished yet, and those that contradict the decision. */
 	struct span pending, mixed; /* comma-separated participant names */
 	struct span why;

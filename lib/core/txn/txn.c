@@ -87,9 +87,9 @@ void txn_restore(struct txn *t, enum txn_record last, uint32_t agent)
 	 * If no other branch is prepared, the agent commits without a record, so it must be
 	 * queried.
 	 */
-	t->agent = last == TXN_RECORD_AGENT   ? agent
-		   : last == TXN_RECORD_BEGIN ? find_agent(t)
-					      : TXN_NO_BRANCH;
+	t->agent = last == TXN_RECORD_AGENT                     ? agent
+		   : last == TXN_RECORD_BEGIN && !t->is_dry_run ? find_agent(t)
+								: TXN_NO_BRANCH;
 	t->state = is_committed                ? TXN_COMMITTING
 		   : t->agent != TXN_NO_BRANCH ? TXN_DECIDING
 					       : TXN_ABORTING;
@@ -401,6 +401,20 @@ static bool has_changed_alone(const struct txn *t, uint32_t branch)
 	return (t->branches[branch].capabilities & TXN_CAN_COMMIT_ALONE) != 0;
 }
 
+static bool next_rollback(struct txn *t, struct txn_effect *out);
+
+/* All votes of a dry run are yes. The last agent does not vote, so let it check its work. */
+static bool end_dry_run(struct txn *t, struct txn_effect *out)
+{
+	if (t->agent != TXN_NO_BRANCH && !t->is_checking) {
+		t->is_checking = true;
+		return call(t, t->agent, TXN_WORK, out);
+	}
+	t->has_passed = true;
+	t->state = TXN_ABORTING;
+	return next_rollback(t, out);
+}
+
 static bool next_vote(struct txn *t, struct txn_effect *out)
 {
 	bool is_complete = true;
@@ -424,6 +438,8 @@ static bool next_vote(struct txn *t, struct txn_effect *out)
 	}
 	if (!is_complete)
 		return false;
+	if (t->is_dry_run)
+		return end_dry_run(t, out);
 	for (uint32_t i = 0; i < t->count; i++)
 		if (t->branches[i].state == TXN_ACTIVE && i != t->agent)
 			return next_step(t, i, out);
@@ -547,6 +563,14 @@ struct txn_progress txn_count_progress(const struct txn *t)
 		p.finished += b->state >= TXN_OUT;
 	}
 	return p;
+}
+
+bool txn_is_repeatable(const struct txn *t)
+{
+	for (uint32_t i = 0; i < t->count; i++)
+		if (t->branches[i].step != TXN_NOT_WRITTEN)
+			return false;
+	return !t->is_resolved;
 }
 
 bool txn_is_mixed(const struct txn *t)

@@ -20,6 +20,7 @@
  *   TXN_CAN_COMMIT_ALONE.
  * - Compensating branches (a saga) run in order after all others are prepared, and are undone in
  *   reverse order.
+ * - A dry run does the work and collects the votes, and then aborts. It runs no compensating branch.
  */
 #ifndef CORE_TXN_TXN_H
 #define CORE_TXN_TXN_H
@@ -121,6 +122,9 @@ enum txn_record {
 struct txn {
 	enum txn_state state;
 	bool is_committed; /* valid in TXN_COMMITTING and TXN_ENDED */
+	bool is_dry_run; /* set this before txn_commit or txn_restore */
+	bool is_checking; /* in a dry run: the last agent's TXN_WORK stands in for its commit */
+	bool has_passed; /* a dry run has aborted only because it is a dry run */
 	uint32_t count;
 	uint32_t jobs; /* see txn_join */
 	uint32_t agent; /* index of the last agent, or TXN_NO_BRANCH */
@@ -225,6 +229,12 @@ struct txn_progress {
 
 /* Count the branches that have done their work, have voted, and need no further call. */
 struct txn_progress txn_count_progress(const struct txn *t);
+
+/*
+ * Return whether an aborted transaction may run again under its name: no compensating branch has
+ * started, and no operator has intervened.
+ */
+bool txn_is_repeatable(const struct txn *t);
 
 /* Return whether a branch has, or may have, ended contrary to the decision. */
 bool txn_is_mixed(const struct txn *t);

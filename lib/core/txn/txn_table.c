@@ -107,6 +107,13 @@ bool txn_entry_is_complete(const struct txn_entry *t)
 	return t->is_ended && !t->is_mixed && !t->is_abandoned;
 }
 
+uint64_t txn_entry_rank(const struct txn_entry *t)
+{
+	if (t->is_released)
+		return 1 + t->description.begun_ms / 2;
+	return t->description.is_retryable ? TXN_RANK_FINAL - 1 : TXN_RANK_FINAL;
+}
+
 void txn_table_remove(struct txn_table *j, struct txn_entry *t)
 {
 	struct tree_node *name = tree_find(&j->gids, t->description.gid);
@@ -141,12 +148,12 @@ static bool describe(struct txn_table *j, struct txn_entry *t, struct span bytes
 	return true;
 }
 
-void txn_log_write_end(struct wire_writer *w, uint64_t now_ms, const struct txn *t, bool is_late)
+void txn_log_write_end(struct wire_writer *w, uint64_t now_ms, const struct txn *t, unsigned flags)
 {
 	wire_put_u64(w, now_ms);
 	for (uint32_t i = 0; i < t->count; i++)
 		wire_put_u8(w, (uint8_t)t->branches[i].answer);
-	wire_put_u8(w, is_late);
+	wire_put_u8(w, (uint8_t)flags);
 }
 
 struct txn_log_record txn_log_forgotten(uint64_t number, uint64_t now_ms,
@@ -174,6 +181,9 @@ static void forget(struct txn_entry *t, const struct txn_log_record *r)
 static bool end(struct txn_entry *t, const struct txn_log_record *r)
 {
 	struct wire w = wire_reader(r->body);
+	bool is_plain_abort =
+		r->kind == TXN_RECORD_END && t->last == TXN_RECORD_ABORT && t->reason == NULL;
+	uint8_t flags;
 
 	t->is_ended = true;
 	t->is_mixed = r->kind == TXN_RECORD_MIXED;
@@ -182,9 +192,12 @@ static bool end(struct txn_entry *t, const struct txn_log_record *r)
 		uint8_t answer = wire_u8(&w);
 
 		t->answers[i] = answer <= TXN_HEURISTIC_HAZARD ? answer : TXN_HEURISTIC_HAZARD;
+		is_plain_abort = is_plain_abort && answer < TXN_HEURISTIC_COMMIT;
 	}
 	/* Records from earlier versions lack this field. */
-	t->is_late = r->body.len > sizeof(uint64_t) + t->description.count && wire_u8(&w) != 0;
+	flags = r->body.len > sizeof(uint64_t) + t->description.count ? wire_u8(&w) : 0;
+	t->is_late = (flags & TXN_END_LATE) != 0;
+	t->is_released = (flags & TXN_END_RELEASED) != 0 && is_plain_abort && !r->is_lost;
 	return !r->is_lost && wire_error(&w) == 0;
 }
 
@@ -317,6 +330,7 @@ bool txn_entry_restore(const struct txn_entry *t, struct txn *out)
 		capabilities[i] = t->description.parts[i].capabilities;
 	/* cppcheck-suppress uninitvar */
 	txn_init(out, capabilities, t->description.count, t->description.is_named);
+	out->is_dry_run = t->description.is_dry_run;
 	for (uint32_t i = 0; i < t->description.count; i++)
 		if (t->has_stepped[i])
 			txn_restore_step(out, i);
@@ -342,7 +356,8 @@ void txn_entry_copy_end(const struct txn_entry *t, struct wire_writer *w)
 {
 	wire_put_u64(w, t->ended_ms);
 	wire_put_raw(w, span_of(t->answers, t->description.count));
-	wire_put_u8(w, t->is_late);
+	wire_put_u8(w, (uint8_t)((t->is_late ? TXN_END_LATE : 0) |
+				 (t->is_released ? TXN_END_RELEASED : 0)));
 }
 
 static void copy_saga_data(const struct txn_entry *t, txn_table_copy_fn *copy, void *arg)

@@ -41,11 +41,17 @@ struct txn_log_record {
 	struct span body;
 };
 
+/* Flags of TXN_RECORD_END and TXN_RECORD_MIXED; see is_late and is_released in struct txn_entry. */
+enum {
+	TXN_END_LATE = 1,
+	TXN_END_RELEASED = 2
+};
+
 /*
  * Write the body of TXN_RECORD_END or TXN_RECORD_MIXED: the time in milliseconds since 1970, the
- * answer of each branch, and whether the transaction timed out.
+ * answer of each branch, and the flags.
  */
-void txn_log_write_end(struct wire_writer *w, uint64_t now_ms, const struct txn *t, bool is_late);
+void txn_log_write_end(struct wire_writer *w, uint64_t now_ms, const struct txn *t, unsigned flags);
 
 enum {
 	TXN_LOG_TIME_BYTES = 8
@@ -69,6 +75,7 @@ struct txn_entry {
 	bool is_ended, is_mixed, is_damaged; /* is_damaged: its description is lost */
 	bool is_abandoned; /* committed, but forgotten while participants were pending */
 	bool is_late; /* aborted because the deadline passed */
+	bool is_released; /* rolled back everywhere after a retryable abort: its name is free */
 	uint64_t ended_ms; /* milliseconds since 1970 */
 	char *reason; /* reason for an operator's decision, or NULL */
 	uint8_t answers[TXN_BRANCHES_MAX]; /* final enum txn_answer of each branch */
@@ -116,6 +123,14 @@ bool txn_entry_restore(const struct txn_entry *t, struct txn *out);
 
 /* Return whether the transaction has ended as decided, with no branch left at any participant. */
 bool txn_entry_is_complete(const struct txn_entry *t);
+
+/*
+ * Rank the transactions that have used one name in different logs; the highest answers for the
+ * name. TXN_RANK_FINAL is the rank of one that does not release its name. Below it are retryable
+ * aborts that are not rolled back yet, and then released ones, from newest to oldest. No rank is 0.
+ */
+#define TXN_RANK_FINAL UINT64_MAX
+uint64_t txn_entry_rank(const struct txn_entry *t);
 
 /* Remove a finished transaction from the table, and free it. */
 void txn_table_remove(struct txn_table *j, struct txn_entry *t);

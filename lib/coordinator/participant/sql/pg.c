@@ -167,6 +167,7 @@ static void *create(const struct participant_host *host, const char *address, st
 const struct participant_type participant_pg = {
 	.scheme = "pg",
 	.is_shared = true,
+	.deferred_checks = "SET CONSTRAINTS ALL IMMEDIATE\n",
 	.capabilities = TXN_CAN_PREPARE | TXN_CAN_COMMIT_ALONE | TXN_CAN_LIST,
 	.create = create,
 	.call = database_call,

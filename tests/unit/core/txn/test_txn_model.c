@@ -9,6 +9,7 @@
  *   then always commits.
  * - Groups work in order, and no group has more calls for work or votes than allowed.
  * - Every participant eventually carries out the decision.
+ * - A dry run commits nothing and runs no compensating branch, even through recovery.
  * - An outcome that was reported to the user never changes.
  * - A saga step runs only when its input and all earlier outputs are durable. All outputs are
  *   durable when the transaction commits.
@@ -51,7 +52,7 @@ struct world {
 	bool is_disturbed; /* by an abort, a crash or another host's recovery */
 	uint8_t told; /* outcome reported to the user: 1 committed, 2 aborted */
 	uint8_t crashes, crashes_max;
-	bool is_named;
+	bool is_named, is_dry_run;
 	/* The decision is a key in a store, which another host may write first. */
 	bool has_key;
 	uint8_t key;
@@ -116,6 +117,9 @@ static void begin_call(struct world *w, const struct txn_effect *e)
 	if (e->verb == TXN_COMMIT)
 		assert_true(w->durable == TXN_RECORD_COMMIT ||
 			    w->truth[w->t.agent % BRANCHES] == DONE);
+	if (w->is_dry_run)
+		assert_true(e->verb == TXN_WORK || e->verb == TXN_ROLLBACK ||
+			    (e->verb == TXN_PREPARE && w->t.branches[i].capabilities != SAGA));
 	if (e->verb == TXN_ROLLBACK)
 		assert_true(w->durable != TXN_RECORD_COMMIT);
 	if (e->verb == TXN_PREPARE && w->t.branches[i].capabilities == SAGA) {
@@ -181,7 +185,13 @@ static void turn(struct world *w)
 		else
 			assert_int_equal(w->truth[i], NOTHING);
 	}
-	assert_true(w->is_disturbed || outcome == (w->has_no_vote ? 2 : 1));
+	if (w->is_dry_run) {
+		assert_int_equal(outcome, 2);
+		assert_true(w->t.has_passed ? !w->has_no_vote : w->has_no_vote || w->is_disturbed);
+	} else {
+		assert_true(w->is_disturbed || outcome == (w->has_no_vote ? 2 : 1));
+	}
+	assert_true(w->written_steps == 0 || !txn_is_repeatable(&w->t));
 }
 
 /* --- Possible events */
@@ -322,6 +332,7 @@ static void crash(const struct world *from, bool keeps_all)
 	if (w.durable < TXN_RECORD_AGENT)
 		w.agent = TXN_NO_BRANCH;
 	txn_init(&w.t, capabilities, w.count, w.is_named);
+	w.t.is_dry_run = w.is_dry_run;
 	for (uint32_t i = 0; i < w.count; i++)
 		if ((w.durable_steps >> i & 1) != 0)
 			txn_restore_step(&w.t, i);
@@ -431,16 +442,17 @@ static void check_all(const unsigned *capabilities, uint8_t count, bool has_key)
 	struct world w;
 
 	is_random = false;
-	for (int is_named = 0; is_named < 2; is_named++) {
+	for (int mode = 0; mode < 3; mode++) { /* unnamed, named, dry run */
 		map_init(&seen, 1);
 		ends[0] = ends[1] = 0;
-		start(&w, capabilities, count, is_named);
+		start(&w, capabilities, count, mode == 1);
+		w.is_dry_run = w.t.is_dry_run = mode == 2;
 		w.has_key = has_key;
 		turn(&w);
 		explore(&w);
 		print_message("# %zu states\n", seen.count);
 		assert_true(ends[0] > 0);
-		assert_true(ends[1] > 0);
+		assert_int_equal(ends[1] > 0, !w.is_dry_run);
 		map_release(&seen);
 	}
 }
