@@ -79,6 +79,7 @@ struct database_task {
 struct database {
 	struct loop *loop;
 	const struct dialect *dialect;
+	char *address;
 	struct sql_pool *pool;
 	/* Sessions up to this number are connected to the server that was listed last. */
 	uint64_t listed_session;
@@ -323,6 +324,11 @@ static void send_step(struct database_task *t, enum database_step step)
 		values = (struct dialect_values){ t->call->id, t->branch->changes };
 	if (template_of(t) != NULL)
 		dialect_write(t->db->dialect, template_of(t), &values, &text);
+	if (step == STEP_WORK && !t->branch->has_begun)
+		lock_wait_write_timeout(t->db->dialect, t->call->lock_timeout_ms, &text);
+	if (is_voting(t) && t->work.lock_wait == NULL)
+		t->work.lock_wait =
+			lock_wait_start(t->db->loop, t->db->dialect, t->db->address, t->call);
 	call.text = text.data;
 	if (is_voting(t))
 		database_work_observe(&t->work, &call);
@@ -765,6 +771,7 @@ void *database_create(const struct participant_host *host, const struct dialect 
 	db = mem_zalloc(1, sizeof(*db));
 	db->loop = host->loop;
 	db->dialect = dialect;
+	db->address = mem_copy(address, strlen(address));
 	db->pool = sql_pool_open(host->sql_pools, host->loop, dialect->driver, address);
 	tree_init(&db->branches);
 	return db;
@@ -783,5 +790,6 @@ void database_release(void *participant)
 		drop_branch(db, node->value);
 	tree_release(&db->branches);
 	sql_pool_close(db->pool);
+	mem_free(db->address);
 	mem_free(db);
 }

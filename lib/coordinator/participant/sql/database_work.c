@@ -399,6 +399,7 @@ const char *database_work_report_failure(const struct database_work *w, const st
 
 	report.kind = PARTICIPANT_FAILURE;
 	report.is_retryable = a->outcome == SQL_REFUSED && w->dialect->is_retryable(a);
+	lock_wait_explain(w->lock_wait, a, &report);
 	if (is_mismatch)
 		report.message = w->mismatch.text;
 	participant_send_report(w->call, &report);
@@ -407,6 +408,7 @@ const char *database_work_report_failure(const struct database_work *w, const st
 
 void database_work_release(struct database_work *w)
 {
+	lock_wait_free(w->lock_wait);
 	arena_release(&w->arena);
 	mem_free(w->commands);
 	mem_free(w->statements);

@@ -9,6 +9,7 @@
 #include "codec/sql_scan.h"
 #include "coordinator/participant/participant.h"
 #include "coordinator/participant/sql/dialect.h"
+#include "coordinator/participant/sql/lock_wait.h"
 
 enum {
 	DATABASE_WORK_VALUE_BYTES = 64
@@ -20,6 +21,7 @@ struct database_work {
 	const struct participant_call *call;
 	char changes
 		[DATABASE_WORK_VALUE_BYTES]; /* result of the dialect's `changes` query, or "" */
+	struct lock_wait *lock_wait; /* explains a lock timeout; owned, and may be NULL */
 	/* private */
 	struct arena arena;
 	struct sql_command *commands; /* the opening statements, the work, and that query */

@@ -4,16 +4,13 @@
  */
 #include "coordinator/participant/sql/dialect.h"
 
+#include <stdio.h>
 #include <string.h>
 
 #include "codec/hash/xxh.h"
 #include "codec/hex.h"
 
 #include "base/banned.h"
-
-enum {
-	HASH_DIGITS = 16
-};
 
 static void write_quoted(struct span text, struct buf *out)
 {
@@ -35,19 +32,23 @@ static void write_name(const struct dialect *d, struct span id, struct buf *out)
 	}
 }
 
-/* Write the session tag. If the ID is too long, its end is replaced with a hash. */
-static void write_tag(struct span id, struct buf *out)
+void dialect_tag(const char *id, char tag[static DIALECT_TAG_BYTES + 1])
 {
-	char tag[DIALECT_TAG_BYTES];
 	uint64_t hash;
 
-	if (id.len > sizeof(tag)) {
-		hash = xxh3(id, 0);
-		memcpy(tag, id.data, sizeof(tag) - HASH_DIGITS);
-		hex_encode(span_of(&hash, sizeof(hash)), tag + sizeof(tag) - HASH_DIGITS);
-		id = span_of(tag, sizeof(tag));
-	}
-	write_quoted(id, out);
+	(void)snprintf(tag, DIALECT_TAG_BYTES + 1, "%.*s", DIALECT_TAG_BYTES, id);
+	if (strlen(id) <= DIALECT_TAG_BYTES)
+		return;
+	hash = xxh3(span_str(id), 0);
+	hex_encode(span_of(&hash, sizeof(hash)), tag + DIALECT_TAG_BYTES - DIALECT_TAG_HASH_DIGITS);
+}
+
+static void write_tag(const char *id, struct buf *out)
+{
+	char tag[DIALECT_TAG_BYTES + 1];
+
+	dialect_tag(id, tag);
+	write_quoted(span_str(tag), out);
 }
 
 void dialect_write(const struct dialect *d, const char *template,
@@ -57,7 +58,7 @@ void dialect_write(const struct dialect *d, const char *template,
 		if (*template == '%')
 			write_name(d, span_str(values->id), out);
 		else if (*template == '#')
-			write_tag(span_str(values->id), out);
+			write_tag(values->id, out);
 		else if (*template == '$')
 			buf_add_str(out, values->changes);
 		else

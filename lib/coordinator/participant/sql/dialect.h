@@ -15,6 +15,7 @@
 #include "net/sql/sql.h"
 
 enum {
+	DIALECT_TAG_HASH_DIGITS = 16,
 	DIALECT_TAG_BYTES = 63 /* longest tag that both servers preserve */
 };
 
@@ -78,6 +79,9 @@ struct dialect {
 struct dialect_values {
 	const char *id, *changes; /* id expands % and #; changes expands $; neither is escaped */
 };
+
+/* Write the tag of a branch's session: its ID, whose end is replaced with a hash if it is too long. */
+void dialect_tag(const char *id, char tag[static DIALECT_TAG_BYTES + 1]);
 
 /* Expand a template and append the result to `out`. */
 void dialect_write(const struct dialect *d, const char *template,

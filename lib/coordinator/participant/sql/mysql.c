@@ -44,8 +44,9 @@ static const struct dialect mariadb = {
 	 */
 	.begin = "SET lc_time_names = IF(GET_LOCK(#, 0) = 1, @@lc_time_names, "
 		 "'another session has the lock'); XA START %",
-	.prepare = "XA END %; XA PREPARE %; XA RECOVER",
-	.prepare_steps = 2,
+	/* The lock timeout must not limit the commit, which waits while a backup runs. */
+	.prepare = "SET lock_wait_timeout = DEFAULT; XA END %; XA PREPARE %; XA RECOVER",
+	.prepare_steps = 3,
 	.commit = "XA COMMIT %",
 	.rollback = "XA ROLLBACK %",
 	.undo = "XA END %",

@@ -1,0 +1,343 @@
+#!/usr/bin/env bats
+# Retryable aborts, lock timeouts and dry runs.
+# shellcheck disable=SC2154 # set by run, store.bash and databases.bash
+
+bats_require_minimum_version 1.5.0
+load ../../lib/common
+load ../../lib/store
+load ../../lib/databases
+
+setup_file()
+{
+	start_databases
+	# conflict() raises a serialization failure until the sequence is above 0. A sequence is not
+	# rolled back.
+	pg "create table account(id int primary key, balance int);
+		create table entry(id int references account deferrable initially deferred);
+		create sequence attempt minvalue -1000;
+		create function conflict() returns void language plpgsql as \$\$ begin
+			if nextval('attempt') <= 0 then
+				raise 'conflict' using errcode = '40001', detail = 'why', hint = 'how';
+			end if;
+		end \$\$"
+	my 'create database books; create table books.account(id int primary key, balance int)'
+}
+
+teardown_file()
+{
+	stop_databases
+}
+
+setup()
+{
+	setup_directory
+	pg 'delete from account; insert into account values (1, 1000)'
+	my 'delete from books.account; insert into books.account values (1, 1000)'
+	debit='update account set balance = balance - 1;'
+	credit='update books.account set balance = balance + 1;'
+	plan plan shop "$my_address" "$credit" ledger "$pg_address" "$debit select conflict();"
+	conflicts 0
+	# A hook that records its calls, and runs the script on-VERB if there is one.
+	cat >hook <<-'END'
+		#!/bin/sh
+		[ "$1" != list ] || exec echo 'tpc-answer: unsupported'
+		echo "$1 $2" >>calls
+		[ ! -e "on-$1" ] || . "./on-$1"
+	END
+	chmod +x hook
+}
+
+teardown()
+{
+	[ -z "${store_pid:-}" ] || stop_store "$store_pid"
+	end_jobs
+}
+
+# plan FILE [NAME ADDRESS WORK]...
+plan()
+{
+	local file=$1
+
+	shift
+	printf '%s %s\n\t%s\n' "$@" >"$file"
+}
+
+# conflicts N: make the next N attempts fail.
+conflicts()
+{
+	pg "select setval('attempt', 0 - $1)" >/dev/null
+}
+
+coordinator()
+{
+	run_tool tpc-coord run --log log "$@"
+}
+
+# moved N: assert that N transfers are committed, and that no branch is prepared.
+moved()
+{
+	local money
+
+	money=$(pg 'select balance from account; select gid from pg_prepared_xacts')/$(
+		my 'select balance from books.account; xa recover')
+	[ "$money" = "$((1000 - $1))/$((1000 + $1))" ] ||
+		fail "expected $1 transfers, but there is: $money" "$(show_run)"
+}
+
+serve()
+{
+	tpc-coord serve --log log 2>serve.log 3>&- &
+	wait_until 60 test -S log/socket
+}
+
+# is_blocked STATUS TEXT PLAN: succeed if the plan fails with this status and message. The blocker is
+# sampled during the wait, which a paused process can miss, so tests repeat this.
+is_blocked()
+{
+	coordinator --lock-timeout 0.4 "$3"
+	[ "$status" = "$1" ] && [[ $stderr == *"$2"* ]] && return
+	show_run
+	return 1
+}
+
+@test "tpc-coord: a retryable abort exits 75 with its details, and does not use up the name" {
+	conflicts 1
+	coordinator --gid t --json plan
+	assert_status 75
+	assert_stderr_has 'ledger: plan:4: conflict (SQLSTATE 40001); detail: why'
+	[ "$(jq -c '[.outcome, .retryable, .participant, .file, .line, .message, .sqlstate, .detail,
+		.hint]' <<<"$output")" = '["aborted",true,"ledger","plan",4,"conflict","40001","why","how"]' ]
+	moved 0
+	for _ in first repeated; do
+		coordinator --gid t plan
+		assert_status 0
+		moved 1
+	done
+}
+
+@test "tpc-coord: identical warnings are printed once, with a count" {
+	printf '%s\n' a b c >shards
+	plan plan shard@shards "$pg_address application_name={}" "do \$\$ begin raise warning 'odd'; end \$\$;"
+	coordinator plan
+	assert_status 0
+	[[ $stderr == 'tpc-coord: warning: 3 times, first from shard.'?': plan:2: odd (SQLSTATE 01000)' ]]
+}
+
+@test "tpc-coord --retries: attempts are limited, and each has its own branch IDs" {
+	plan plan hook exec:./hook '' shop "$my_address" "$credit" \
+		ledger "$pg_address" "$debit select conflict();"
+	conflicts 4
+	coordinator --gid t --retries 1 plan
+	assert_status 75
+	assert_output_is $'t\taborted\t-'
+	coordinator --gid t --retries 5 plan
+	assert_status 0
+	assert_output_is $'t\tcommitted\t-'
+	assert_stderr_has 'retry 2 of 5'
+	moved 1
+	[ "$(pg 'select last_value from attempt')" = 1 ]
+	[ "$(tpc-coord list --log log --all | wc -l)" = 5 ]
+	[ -z "$(sort calls | uniq -d)" ]
+}
+
+@test "tpc-coord --retries: another error is not retried, and uses up the name" {
+	plan plan ledger "$pg_address" 'select conflict(); select 1 / 0;'
+	for _ in first repeated; do
+		coordinator --gid t --retries 3 plan
+		assert_status 1
+	done
+	[ "$(pg 'select last_value from attempt')" = 1 ]
+}
+
+@test "tpc-coord: a commit in one log outranks a released name in another" {
+	conflicts 1
+	coordinator --gid t plan
+	assert_status 75
+	serve # takes log 0
+	coordinator --gid t plan
+	assert_status 0
+	run_tool tpc-coord begin --log log --gid t plan
+	assert_status 122
+	run_tool tpc-coord commit --log log t
+	assert_output_is $'t\tcommitted\t-'
+	end_jobs
+	coordinator --gid t plan
+	assert_status 0
+	moved 1
+}
+
+@test "tpc-coord: the name stays in use until every branch is rolled back" {
+	pg "create function late() returns trigger language plpgsql as
+			\$\$ begin perform conflict(); return null; end \$\$;
+		create table late(id int);
+		create constraint trigger late after insert on late initially deferred
+			for each row execute function late()"
+	plan plan hook exec:./hook '' ledger "$pg_address" 'insert into late values (1);'
+	echo 'exit 1' >on-rollback
+	conflicts 1
+	coordinator --gid t --retries 3 plan
+	assert_status 75
+	assert_output_is $'t\taborted\tpending:hook'
+	[ "$(pg 'select last_value from attempt')" = 0 ]
+	rm on-rollback
+	coordinator --gid t plan
+	assert_output_is $'t\tcommitted\t-'
+	[ "$(pg 'select count(*) from late')" = 1 ]
+	[ "$(grep '^commit' calls | cut -d' ' -f2)" != "$(grep -m1 '^rollback' calls | cut -d' ' -f2)" ]
+}
+
+@test "tpc-coord: exec and commit exit 75, and begin can use the name again" {
+	printf '%s\n' "ledger $pg_address" >plan
+	serve
+	conflicts 2
+	for _ in 1 2; do
+		tpc-coord begin --log log --gid t plan
+		tpc-coord exec --log log t ledger 'show application_name' >>tags
+		run_tool tpc-coord exec --log log t ledger 'select conflict()'
+		assert_status 75
+		run_tool tpc-coord commit --log log t
+		assert_status 75
+		tpc-coord abort --log log t
+	done
+	[ "$(sort -u tags | wc -l)" = "$(wc -l <tags)" ]
+	tpc-coord begin --log log --gid t plan
+	tpc-coord exec --log log t ledger "$debit"
+	tpc-coord commit --log log t
+	run_tool tpc-coord begin --log log --gid t plan
+	assert_status 122
+	run_tool tpc-coord commit --log log t
+	assert_output_is $'t\tcommitted\t-'
+}
+
+@test "tpc-coord --store: another host can use a released name, and then no host can" {
+	start_store paxosd
+	conflicts 1
+	coordinator --store "$store_url" --gid t plan
+	assert_status 75
+	for log in other log; do
+		run_tool tpc-coord run --log "$log" --store "$store_url" --gid t plan
+		assert_output_is $'t\tcommitted\t-'
+		moved 1
+	done
+}
+
+# survives_kills STEP OPTION...: kill a run that needs one retry at every STEP-th operation. Whatever
+# is reported afterwards must match the data, and must not change.
+survives_kills()
+{
+	local at count=0 first step=${KILL_STEP:-$1}
+
+	shift
+	compile_preload die_at
+	for ((at = 1 + RANDOM % step; ; at += step)); do
+		echo "killing at $at"
+		conflicts 1
+		DIE_AT=$at LD_PRELOAD=$PWD/die_at.so coordinator --gid "t$at" --retries 1 "$@" plan
+		[ "$status" = 137 ] || break
+		coordinator --gid "t$at" --retries 1 "$@" plan
+		first=$status
+		[ "$first" = 1 ] || assert_status 0
+		count=$((count + (first == 0)))
+		coordinator --gid "t$at" "$@" plan
+		assert_status "$first"
+		tpc-coord recover --log log "$@"
+		moved "$count"
+	done
+	assert_status 0
+	[ "$at" -gt "$step" ]
+}
+
+@test "tpc-coord --retries: a name commits at most once, wherever the coordinator is killed" {
+	survives_kills 5
+}
+
+@test "tpc-coord --retries --store: a name commits at most once, wherever it is killed" {
+	start_store paxosd
+	survives_kills 9 --store "$store_url"
+}
+
+@test "tpc-coord --dry-run: checks the work, skips saga steps, and leaves nothing behind" {
+	mkdir papers
+	plan plan shop "$my_address" "$credit" ledger "$pg_address" "$debit" \
+		papers file:papers 'put page hook' step saga:./hook ''
+	coordinator --dry-run --gid t plan
+	assert_status 0
+	assert_output_is $'t\tdry-run\t-'
+	assert_stderr_is 'tpc-coord: warning: step: the dry run skipped this saga step'
+	[ ! -e calls ]
+	[ ! -e papers/page ]
+	moved 0
+	coordinator --gid t plan
+	assert_status 0
+	moved 1
+}
+
+@test "tpc-coord --dry-run: fails on a deferred constraint, with one participant or two" {
+	plan one ledger "$pg_address" 'insert into entry values (7);'
+	plan two ledger "$pg_address" 'insert into entry values (7);' shop "$my_address" "$credit"
+	for file in one two; do
+		coordinator --dry-run --gid t "$file"
+		assert_status 1
+		assert_output_is $'t\taborted\t-'
+		assert_stderr_has 'SQLSTATE 23503'
+	done
+	moved 0
+}
+
+@test "tpc-coord --dry-run: recovery rolls back, even if the last agent cannot be asked" {
+	sqlite3 lite.db 'create table note(a)'
+	plan plan hook exec:./hook '' lite sqlite:lite.db 'insert into note values (1);'
+	# shellcheck disable=SC2016 # expanded by the hook
+	echo 'kill -9 "$(cat pid)"' >on-prepare
+	run sh -c 'echo $$ >pid; exec tpc-coord run --log log --dry-run plan'
+	assert_status 137
+	rm lite.db*
+	run_tool tpc-coord recover --log log
+	assert_output_has $'\taborted\t-'
+	[ "$(cut -d' ' -f1 calls | xargs)" = 'prepare rollback' ]
+}
+
+@test "tpc-coord --lock-timeout: names the tpc-coord transaction or session that blocks" {
+	plan debit ledger "$pg_address" "$debit"
+	plan credit shop "$my_address" "$credit"
+	plan both ledger "$pg_address" "$debit" shop "$my_address" "$credit"
+	serve
+	tpc-coord begin --log log --gid holder --timeout 10m both
+	wait_until 60 is_blocked 75 'by participant 1 of the tpc-coord transaction holder (session ' debit
+	wait_until 60 is_blocked 75 'blocked by another client (session ' credit
+	tpc-coord abort --log log holder
+}
+
+@test "tpc-coord --lock-timeout: names a prepared transaction that blocks" {
+	plan debit ledger "$pg_address" "$debit"
+	plan credit shop "$my_address" "$credit"
+	plan plan ledger "$pg_address" "$debit" shop "$my_address" "$credit" step saga:./hook ''
+	# shellcheck disable=SC2016 # expanded by the hook
+	echo 'kill -9 "$(cat pid)"' >on-run
+	run sh -c 'echo $$ >pid; exec tpc-coord run --log dead --gid stuck plan'
+	assert_status 137
+	wait_until 60 is_blocked 75 'participant 1 of the prepared tpc-coord transaction stuck' debit
+	wait_until 60 is_blocked 75 'participant 2 of the prepared tpc-coord transaction stuck' credit
+	tpc-coord recover --log dead
+	moved 0
+}
+
+@test "tpc-coord --lock-timeout: applies to MariaDB's metadata locks" {
+	plan credit shop "$my_address" "$credit"
+	mkfifo statements
+	mariadb --defaults-file="$db_dir/my.cnf" -N --unbuffered <statements >locked 3>&- &
+	exec 7>statements
+	echo 'lock tables books.account write; select 1;' >&7
+	wait_until 60 test -s locked
+	wait_until 60 is_blocked 75 'blocked by a metadata lock' credit
+	exec 7>&-
+}
+
+@test "tpc-coord: two participants that are the same database are not retryable" {
+	plan debit one "$pg_address" "$debit" two "$pg_address connect_timeout=60" "$debit"
+	plan credit one "$my_address" "$credit" two "$my_address" "$credit"
+	for file in debit credit; do
+		wait_until 60 is_blocked 1 'participant 1 of this transaction, which is the same' "$file"
+	done
+	moved 0
+}
