@@ -49,6 +49,10 @@ setup()
 
 teardown()
 {
+	# Prepared branches that a failed test has left would block the next one.
+	for log in log dead; do
+		[ ! -d "$log" ] || tpc-coord recover --log "$log" || true
+	done
 	[ -z "${store_pid:-}" ] || stop_store "$store_pid"
 	end_jobs
 }
@@ -186,6 +190,23 @@ is_blocked()
 	[ "$(grep '^commit' calls | cut -d' ' -f2)" != "$(grep -m1 '^rollback' calls | cut -d' ' -f2)" ]
 }
 
+@test "tpc-coord: a lock timeout is not retryable after a saga step has run" {
+	sqlite3 lite.db 'create table note(a)'
+	mkfifo statements
+	sqlite3 lite.db <statements 3>&- &
+	exec 7>statements
+	printf '%s\n' 'begin; select count(*) from note;' '.shell touch reading' >&7
+	wait_until 60 test -e reading # a reader blocks only the commit
+	plan alone lite sqlite:lite.db 'insert into note values (1);'
+	plan plan step saga:./hook '' lite sqlite:lite.db 'insert into note values (1);'
+	coordinator --lock-timeout 0.1 alone
+	assert_status 75
+	coordinator --lock-timeout 0.1 --retries 2 plan
+	assert_status 1
+	[ "$(cut -d' ' -f1 calls | xargs)" = 'run undo' ]
+	exec 7>&-
+}
+
 @test "tpc-coord: exec and commit exit 75, and begin can use the name again" {
 	printf '%s\n' "ledger $pg_address" >plan
 	serve
@@ -294,7 +315,7 @@ survives_kills()
 	rm lite.db*
 	run_tool tpc-coord recover --log log
 	assert_output_has $'\taborted\t-'
-	[ "$(cut -d' ' -f1 calls | xargs)" = 'prepare rollback' ]
+	[ "$(cut -d' ' -f1 calls | xargs)" = 'prepare rollback' ] || fail "$(cat calls)"
 }
 
 @test "tpc-coord --lock-timeout: names the tpc-coord transaction or session that blocks" {
@@ -331,6 +352,21 @@ survives_kills()
 	wait_until 60 test -s locked
 	wait_until 60 is_blocked 75 'blocked by a metadata lock' credit
 	exec 7>&-
+}
+
+@test "tpc-coord --lock-timeout: ends a deadlock between two databases" {
+	printf '%s\n' "ledger $pg_address" "shop $my_address" >plan
+	serve
+	tpc-coord begin --log log --gid one --timeout 10m --lock-timeout 0 plan
+	tpc-coord begin --log log --gid two --timeout 10m --lock-timeout 0.2 plan
+	tpc-coord exec --log log one ledger "$debit"
+	tpc-coord exec --log log two shop "$credit"
+	tpc-coord exec --log log one shop "$credit" 3>&- &
+	run_tool tpc-coord exec --log log two ledger "$debit"
+	assert_status 75
+	wait "$!"
+	tpc-coord commit --log log one
+	moved 1
 }
 
 @test "tpc-coord: two participants that are the same database are not retryable" {

@@ -1,5 +1,5 @@
 #!/usr/bin/env bats
-# Runs the guide to transfers against real PostgreSQL and MariaDB servers.
+# Runs the guides to transfers and retries against real PostgreSQL and MariaDB servers.
 # shellcheck disable=SC2154 # set by databases.bash
 
 bats_require_minimum_version 1.5.0
@@ -29,4 +29,8 @@ follow()
 
 @test "tpc-coord: the guide to transfers works" {
 	follow transfer-money
+}
+
+@test "tpc-coord: the guide to retries works" {
+	follow retry-transaction
 }
