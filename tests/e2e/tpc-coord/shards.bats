@@ -80,3 +80,25 @@ teardown()
 	[ "$(my 'SELECT count(*) FROM wide.t')" = 256 ]
 	[ "$(paxosctl get --store "$store_url" --prefix holdfast/tpc/participant/ | grep -c mysql:)" = 256 ]
 }
+
+# follow NAME: run the guide of this name.
+follow()
+{
+	"$HOLDFAST_SOURCE/dev/run-guide" \
+		--host "admin=env PGSERVICEFILE=$PWD/services XDG_STATE_HOME=$PWD/state" \
+		"$HOLDFAST_SOURCE/docs/guide/howto/$1.md"
+}
+
+# Each shard is a schema, because 64 databases take long to create.
+@test "tpc-coord shards: the guide to migrating shards works" {
+	local n sql=
+
+	for n in $(seq -w 64); do
+		printf '%s\n' "[shard$n]" "host=$db_dir" port=5439 user=test dbname=postgres \
+			"options=-csearch_path=shard$n" >>services
+		sql+="CREATE SCHEMA shard$n; CREATE TABLE shard$n.customer AS
+			SELECT 1 AS id, 'ann@example.com'::text AS email;"
+	done
+	pg "$sql INSERT INTO shard17.customer VALUES (2, 'ann@example.com')"
+	follow migrate-shards
+}
