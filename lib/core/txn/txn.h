@@ -159,7 +159,8 @@ void txn_init(struct txn *t, const unsigned *capabilities, uint32_t count, bool 
 
 /*
  * Put a branch in the group of the branch before it. Groups receive their work in order. Within a
- * group, up to `jobs` (at least 1) calls to work or prepare run at a time. Call this before txn_work.
+ * group, up to `jobs` (at least 1) calls to work or prepare run at a time. Call this before
+ * txn_work.
  */
 void txn_join(struct txn *t, uint32_t branch, uint32_t jobs);
 

@@ -126,12 +126,13 @@ named()
 		#!/bin/sh
 		[ "$2" != list ] || echo 'tpc-answer: unsupported'
 		[ "$2" = prepare ] || exit 0
-		touch "state/running.$1" "state/started.$1"
-		until [ -e "state/started.$(($1 ^ 1))" ]; do sleep 0.02; done
+		touch "state/running.$1"
+		if [ $(($1 % 2)) = 0 ]; then : >"pair$(($1 / 2))"; else : <"pair$(($1 / 2))"; fi
 		find state -name 'running.*' | wc -l >>counts
 		rm "state/running.$1"
 	END
 	chmod +x pair
+	mkfifo pair0 pair1 pair2
 	seq 0 5 >list
 	echo 'h@list exec:./pair {}' >plan
 	named 0 --jobs 2 --timeout 100
@@ -143,13 +144,14 @@ named()
 	cat >slow <<-'END'
 		#!/bin/sh
 		[ "$2" != list ] || echo 'tpc-answer: unsupported'
-		[ "$1$2" != 3prepare ] || until [ -e go ]; do sleep 0.02; done
+		[ "$1$2" != 3prepare ] || : <go
 	END
 	chmod +x slow
+	mkfifo go
 	seq 6 >list
 	echo 'h@list exec:./slow {}' >plan
 	script -qfec 'tpc-coord run --log log -t 100 --gid wide plan' shown </dev/null >/dev/null &
 	wait_until 60 grep -q 'wide: 6/6 worked, 5 prepared; waiting for h.3 prepare' shown
-	touch go
+	: >go
 	wait $!
 }

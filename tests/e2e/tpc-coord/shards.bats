@@ -40,14 +40,14 @@ teardown()
 @test "tpc-coord shards: databases work at the same time" {
 	seq 8 >list
 	echo "shard@list $pg_address connect_timeout=10{} < work" >plan
-	cat >work <<-'END'
+	cat >work <<-'SQL'
 		SELECT pg_advisory_xact_lock_shared(1), txid_current();
 		DO $$ BEGIN
 			WHILE (SELECT count(*) FROM pg_locks WHERE locktype = 'advisory') < 8 LOOP
 				PERFORM pg_sleep(0.05);
 			END LOOP;
 		END $$;
-	END
+	SQL
 	tpc-coord run --log log --timeout 100 plan
 }
 
@@ -78,7 +78,8 @@ teardown()
 	assert_output_is $'wide\tcommitted\t-'
 	assert_stderr_is ''
 	[ "$(my 'SELECT count(*) FROM wide.t')" = 256 ]
-	[ "$(paxosctl get --store "$store_url" --prefix holdfast/tpc/participant/ | grep -c mysql:)" = 256 ]
+	paxosctl get --store "$store_url" --prefix holdfast/tpc/participant/ >known
+	[ "$(grep -c mysql: known)" = 256 ]
 }
 
 # follow NAME: run the guide of this name.
