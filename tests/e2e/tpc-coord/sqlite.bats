@@ -88,7 +88,7 @@ run_plan()
 	assert_stderr_has 'plan:4: near "from": syntax error'
 }
 
-@test "tpc-coord: a lock timeout in SQLite names its cause" {
+@test "tpc-coord: a lock timeout in SQLite is a temporary failure" {
 	plan 'update account set balance = 0'
 	# A writer blocks the work, and a reader blocks the commit.
 	for blocker in 'writing:begin immediate' 'reading:begin; select * from account'; do
@@ -101,7 +101,7 @@ run_plan()
 		run_plan --lock-timeout 50ms
 		exec 8>&-
 		wait "$!"
-		((status != 0))
+		assert_status 75
 		assert_stderr_has "another connection is ${blocker%%:*}"
 	done
 	[[ $(sqlite3 db 'select sum(balance) from account') == 200 ]]
