@@ -12,6 +12,7 @@
 #include "codec/wire_buf.h"
 #include "coordinator/log/pending_note.h"
 #include "coordinator/transaction/branch.h"
+#include "coordinator/transaction/branch_summary.h"
 #include "os/clock.h"
 #include "os/log.h"
 
@@ -956,13 +957,6 @@ struct txn_failure transaction_failure(const struct transaction *t)
 	return t->txn.is_committed || t->is_late ? none : t->failure;
 }
 
-static void add_name(const struct transaction *t, uint32_t i, struct buf *names)
-{
-	if (names->size > 0)
-		buf_add_char(names, ',');
-	buf_add_str(names, t->branches[i].name);
-}
-
 const struct txn *transaction_protocol(const struct transaction *t)
 {
 	return t->has_begun ? &t->txn : NULL;
@@ -976,32 +970,15 @@ void transaction_list_busy(const struct transaction *t, struct buf *text)
 
 void transaction_list_failures(const struct transaction *t, struct buf *text)
 {
-	for (uint32_t i = 0; i < t->txn.count; i++) {
-		const struct txn_branch *state = &t->txn.branches[i];
-		const struct branch *b = &t->branches[i];
-		const char *separator = text->size == 0 ? "" : "; ";
-
-		if (b->failure != NULL && state->state != TXN_OUT)
-			buf_addf(text, "%s%s: %s", separator, b->name, b->failure);
-		else if (state->is_busy && state->verb != TXN_WORK && state->verb != TXN_PREPARE)
-			buf_addf(text, "%s%s: no answer to %s yet", separator, b->name,
-				 txn_verb_names[state->verb]);
-	}
+	branch_summary_failures(&t->txn, t->branches, text);
 }
 
 void transaction_list_pending(const struct transaction *t, struct buf *names)
 {
-	for (uint32_t i = 0; i < t->txn.count; i++) {
-		enum txn_branch_state state = t->txn.branches[i].state;
-
-		if (state == TXN_ACTIVE || state == TXN_PREPARED || state == TXN_MAYBE)
-			add_name(t, i, names);
-	}
+	branch_summary_pending(&t->txn, t->branches, names);
 }
 
 void transaction_list_mixed(const struct transaction *t, struct buf *names)
 {
-	for (uint32_t i = 0; i < t->txn.count; i++)
-		if (t->txn.branches[i].state == TXN_HEURISTIC)
-			add_name(t, i, names);
+	branch_summary_mixed(&t->txn, t->branches, names);
 }
