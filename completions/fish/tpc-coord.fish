@@ -36,9 +36,11 @@ complete -c tpc-coord -n __fish_use_subcommand -a dump -d 'Print every record in
 complete -c tpc-coord -n __fish_use_subcommand -a file-hook -d 'Change a directory on behalf of a remote-file: participant.'
 complete -c tpc-coord -n __fish_use_subcommand -l help -d 'show the verbs'
 complete -c tpc-coord -n __fish_use_subcommand -l version -d 'show the version'
-complete -c tpc-coord -n '__tpc_coord_types run -ge 0 --timeout -t --lock-timeout --gid --variable -v --literal --jobs --log --store -s --tls-ca --tls-cert --tls-key --tls-crl --retain' -F
+complete -c tpc-coord -n '__tpc_coord_types run -ge 0 --timeout -t --lock-timeout --retries --gid --variable -v --literal --jobs --log --store -s --tls-ca --tls-cert --tls-key --tls-crl --retain' -F
 complete -c tpc-coord -n '__fish_seen_subcommand_from run' -s t -l timeout -x -d 'abort if the transaction is still undecided after this time (default: 30s)'
 complete -c tpc-coord -n '__fish_seen_subcommand_from run' -l lock-timeout -x -d 'abort after waiting this long for a database lock; 0: no limit (default: 5s)'
+complete -c tpc-coord -n '__fish_seen_subcommand_from run' -l retries -x -d 'retry a deadlock, lock timeout or serialization failure N times (default: 0)'
+complete -c tpc-coord -n '__fish_seen_subcommand_from run' -l dry-run -d 'do the work and roll it back; skip saga steps'
 complete -c tpc-coord -n '__fish_seen_subcommand_from run' -l gid -x -d 'transaction name; makes the call idempotent (default: random)'
 complete -c tpc-coord -n '__fish_seen_subcommand_from run' -s v -l variable -x -d 'set the parameter :NAME; NAME=@FILE reads the value from a file'
 complete -c tpc-coord -n '__fish_seen_subcommand_from run' -l literal -x -d 'like -v, but never read a file; use this for untrusted values'

@@ -63,7 +63,7 @@ void session_stop(struct session *s);
 
 /*
  * Reserve an additional name until session_unlock_gid. The session must come from session_open.
- * Return 0, -EEXIST if another process holds the name or a transaction in another log has it, or another
+ * Return 0, -EEXIST if another process holds the name or another log has it in use, or another
  * negative errno if a log that may contain it cannot be read. Only the last case sets err.
  */
 int session_lock_gid(const struct session *s, const char *gid, struct err *err)

@@ -20,7 +20,7 @@
  *   TXN_CAN_COMMIT_ALONE.
  * - Compensating branches (a saga) run in order after all others are prepared, and are undone in
  *   reverse order.
- * - A dry run does the work and collects the votes, and then aborts. It runs no compensating branch.
+ * - A dry run does the work, collects the votes and aborts. It runs no compensating branch.
  */
 #ifndef CORE_TXN_TXN_H
 #define CORE_TXN_TXN_H

@@ -80,7 +80,7 @@ struct dialect_values {
 	const char *id, *changes; /* id expands % and #; changes expands $; neither is escaped */
 };
 
-/* Write the tag of a branch's session: its ID, whose end is replaced with a hash if it is too long. */
+/* Write the tag of a branch's session: its ID, or if that is too long, a prefix and a hash. */
 void dialect_tag(const char *id, char tag[static DIALECT_TAG_BYTES + 1]);
 
 /* Expand a template and append the result to `out`. */
