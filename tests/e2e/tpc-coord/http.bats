@@ -152,3 +152,33 @@ effects_are()
 	[ "$(jq -r .token effects | xargs)" = 'Bearer s3cret null null' ]
 	run -1 grep -r s3cret log
 }
+
+@test "tpc-coord: a gateway's error after a lost HTTP response does not prove that nothing ran" {
+	start_service http://127.0.0.1
+	printf 'lose\n404\n404\n' >reserve.faults
+	order
+	wait_until 60 tpc-coord recover --log log
+	effects_are 'POST /charge' 'POST /reserve' 'DELETE /release/reserve-2?for=ann' \
+		'POST /refund/charge-1'
+
+	rm -r log
+	printf 'lose\n400\n400\n' >reserve.faults
+	order
+	assert_status 123
+}
+
+@test "tpc-coord: root takes no HTTP header from a file that another user controls" {
+	[ "$(id -u)" -eq 0 ] || skip 'needs root'
+	start_service http://127.0.0.1
+	(umask 077 && echo s3cret >secret && mkdir theirs && echo planted >theirs/file)
+	ln -s "$PWD/secret" theirs/link
+	chown -hR nobody theirs
+	cp plan good
+	for name in link file; do
+		sed "1a\\  header Authorization @$PWD/theirs/$name" good >plan
+		rm -rf log
+		order
+		assert_status 1
+	done
+	[ ! -s requests ]
+}

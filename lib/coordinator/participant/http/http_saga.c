@@ -7,14 +7,19 @@
  * delayed first attempt cannot take effect after the compensation.
  */
 #include <errno.h>
+#include <fcntl.h>
 #include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
 
 #include "base/limit.h"
 #include "base/mem.h"
 #include "coordinator/participant/http/http_sender.h"
 #include "coordinator/participant/participant.h"
 #include "core/txn/http_step.h"
+#include "os/fd.h"
 #include "os/key_file.h"
+#include "os/safe_path.h"
 
 #include "base/banned.h"
 
@@ -76,14 +81,40 @@ static void answer(struct step_call *c, enum txn_answer result, const char *why)
 
 /* --- Building requests. */
 
+/* Read a secret that is about to leave the host, so no other user may have chosen the file. */
+static int read_secret(const char *path, struct buf *out, struct err *err)
+{
+	int fd = safe_path_open(path, O_RDONLY | O_NONBLOCK, 0, err), r;
+	struct stat info;
+	int64_t size;
+
+	if (fd < 0)
+		return fd;
+	if (fstat(fd, &info) < 0 || !S_ISREG(info.st_mode) ||
+	    (info.st_uid != 0 && info.st_uid != geteuid()))
+		r = err_set(err, -EPERM, "not a regular file that belongs to this user or to root");
+	else
+		r = key_file_check_mode(path, err);
+	size = r < 0 ? 0
+		     : fd_read_full(fd, buf_room(out, LIMIT_KEY_FILE_BYTES), LIMIT_KEY_FILE_BYTES);
+	(void)fd_close(fd); /* read-only */
+	if (size < 0 || size == LIMIT_KEY_FILE_BYTES)
+		return err_set_errno(err, size < 0 ? (int)size : -EFBIG);
+	if (size > 0)
+		buf_commit(out, (size_t)size);
+	while (out->size > 0 && memchr("\r\n", out->data[out->size - 1], 2) != NULL)
+		out->size--;
+	return r;
+}
+
 static int add_header(struct buf *headers, const struct http_step_header *h, struct err *err)
 {
 	struct buf secret = BUF_INIT(LIMIT_KEY_FILE_BYTES);
 	char *path = mem_copy(h->value.data, h->value.len);
-	int r = h->is_file ? key_file_read(path, 1, &secret, err) : 0;
+	int r = h->is_file ? read_secret(path, &secret, err) : 0;
 
 	if (r == 0 && h->is_file && !http_step_is_header_value(buf_span(&secret)))
-		r = err_set(err, -EBADMSG, "the value has a control character or several lines");
+		r = err_set(err, -EBADMSG, "expected one line without control characters");
 	if (r < 0)
 		(void)err_wrap(err, r, "header %.*s: %s", (int)h->name.len, h->name.data, path);
 	buf_add(headers, h->name);
@@ -177,14 +208,24 @@ static bool is_success(const struct http_sending_result *result)
 	return result->status / 100 == 2;
 }
 
-/* Return whether the service has rejected the request itself, so that no attempt took effect. */
+/*
+ * Return whether this is the service's verdict on the request, so that no attempt took effect.
+ * Other statuses may come from a gateway, which knows nothing about an earlier attempt.
+ */
 static bool is_rejection(const struct http_sending_result *result)
 {
-	unsigned s = result->status;
+	return result->status == 402 || result->status == 422;
+}
 
-	/* These concern only one attempt, so they say nothing about an earlier one. */
-	return s / 100 == 4 && s != 401 && s != 403 && s != 407 && s != 408 && s != 409 &&
-	       s != 425 && s != 429;
+/* Return whether repeating a request that has failed may give another response. */
+static bool may_change(const struct http_sending_result *result)
+{
+	static const unsigned statuses[] = { 0, 401, 403, 404, 407, 408, 409, 425, 429 };
+
+	for (size_t i = 0; i < sizeof(statuses) / sizeof(statuses[0]); i++)
+		if (result->status == statuses[i])
+			return true;
+	return result->status >= 502;
 }
 
 /* Note that the sending has ended, and describe its result. */
@@ -251,14 +292,12 @@ static void on_repeated(void *arg, const struct http_sending_result *result)
 
 	if (is_success(result))
 		keep_output(c, result->body);
-	/* The service itself has failed or redirected, and would probably do so forever. */
-	if (is_success(result) || result->status == 500 || result->status == 501 ||
-	    result->status / 100 == 3)
-		send_undo(c, why.text);
-	else if (is_rejection(result))
+	if (is_rejection(result))
 		answer(c, TXN_DONE, "");
-	else
+	else if (may_change(result))
 		answer(c, TXN_UNKNOWN, why.text);
+	else
+		send_undo(c, why.text);
 }
 
 static void undo(struct step_call *c)
