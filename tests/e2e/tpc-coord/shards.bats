@@ -86,7 +86,7 @@ teardown()
 follow()
 {
 	"$HOLDFAST_SOURCE/dev/run-guide" \
-		--host "admin=env PGSERVICEFILE=$PWD/services XDG_STATE_HOME=$PWD/state" \
+		--host "admin=env PGSERVICEFILE=$PWD/services" \
 		"$HOLDFAST_SOURCE/docs/guide/howto/$1.md"
 }
 
