@@ -72,6 +72,15 @@ static size_t find_redirection(struct span text)
 	return text.len;
 }
 
+/* Return the first {} in the text, or NULL. */
+static const char *find_placeholder(const char *text)
+{
+	for (; *text != '\0'; text++)
+		if (text[0] == '{' && text[1] == '}')
+			return text;
+	return NULL;
+}
+
 static int set_file(struct plan_parser *r, struct span name, const char **file_out)
 {
 	if (name.len == 0)
@@ -132,7 +141,7 @@ static int add_entry(struct plan_parser *r, struct span line)
 	part.name = arena_copy(r->arena, name);
 	part.address = arena_copy(r->arena, address);
 	part.work_lines = r->lines;
-	if (part.list_file != NULL && strstr(part.address, "{}") == NULL)
+	if (part.list_file != NULL && find_placeholder(part.address) == NULL)
 		return syntax_error(r, "the address needs {} in place of each line of the list");
 	r->plan->parts[r->plan->count++] = part;
 	return 0;
@@ -251,7 +260,7 @@ static const char *member_address(const struct list_expander *x, struct span ite
 	struct buf address = BUF_INIT(TXN_PLAN_ADDRESS_BYTES);
 	const char *rest = x->entry.address, *mark, *copy = NULL;
 
-	for (; (mark = strstr(rest, "{}")) != NULL; rest = mark + 2) {
+	for (; (mark = find_placeholder(rest)) != NULL; rest = mark + 2) {
 		buf_add(&address, span_of(rest, (size_t)(mark - rest)));
 		buf_add(&address, item);
 	}
@@ -283,7 +292,7 @@ static const char *member_name(const struct list_expander *x, struct span item)
 /* Return whether an earlier member has the same scheme, and so has had its work checked. */
 static bool is_work_checked(const struct list_expander *x, const char *address)
 {
-	size_t size = strcspn(address, ":") + 1;
+	size_t size = span_find(span_str(address), ':') + 1;
 
 	for (uint32_t i = x->first; i < x->first + x->count; i++)
 		if (strncmp(x->plan->parts[i].address, address, size) == 0)
