@@ -6,6 +6,7 @@
  * Rows are fetched in single-row mode, so a large result needs little memory.
  */
 #include <errno.h>
+#include <stdio.h>
 #include <string.h>
 
 #include "base/assert.h"
@@ -17,6 +18,7 @@
 #include "base/banned.h"
 
 enum {
+	ENCODING_BYTES = 32,
 	COLUMNS_MAX = 16 /* columns passed to on_row */
 };
 
@@ -24,6 +26,7 @@ struct postgres {
 	struct sql_session s; /* must be first: the two are cast to each other */
 	PGconn *db;
 	struct pq_pipeline pipeline;
+	char encoding[ENCODING_BYTES]; /* the client encoding when the session began */
 };
 
 /* --- Results. */
@@ -177,8 +180,20 @@ static void send_call(struct postgres *p)
 	(void)send_rest(p);
 }
 
+static const char *encoding_of(const struct postgres *p)
+{
+	const char *encoding = pq->PQparameterStatus(p->db, "client_encoding");
+
+	return encoding != NULL ? encoding : "";
+}
+
 static void finish_call(struct postgres *p, bool is_broken)
 {
+	bool is_reset = p->s.call.text == NULL && p->s.call.commands == NULL;
+
+	/* Behind a pooler, a reset restores the pooler's settings instead of this client's. */
+	if (is_reset && p->s.outcome == SQL_DONE && strcmp(p->encoding, encoding_of(p)) != 0)
+		sql_session_fail(&p->s, "", 0, "the reset has changed the client encoding");
 	if (p->s.outcome == SQL_DONE && pq->PQtransactionStatus(p->db) == PQTRANS_IDLE)
 		p->s.has_left_transaction = true;
 	if (is_broken || p->s.outcome == SQL_LOST || pq->PQstatus(p->db) == CONNECTION_BAD)
@@ -260,6 +275,7 @@ static void on_connecting(void *arg, unsigned events)
 		return;
 	}
 	p->s.is_connected = true;
+	(void)snprintf(p->encoding, sizeof(p->encoding), "%s", encoding_of(p));
 	if (p->s.call.on_answer != NULL)
 		send_call(p);
 	else

@@ -472,10 +472,10 @@ static void end_prepare(struct database_task *t, const struct sql_answer *a)
 	finish_task(t, has_changes(t) ? TXN_DONE : TXN_READ_ONLY);
 }
 
-/* An error from the server means that it has rolled back. */
+/* An error from the server means that it has rolled back, unless the error follows the commit. */
 static void end_commit_alone(struct database_task *t, const struct sql_answer *a)
 {
-	if (a->outcome == SQL_DONE)
+	if (a->outcome == SQL_DONE || a->has_left_transaction)
 		finish_task(t, TXN_DONE);
 	else
 		refuse(t, a->text);

@@ -6,6 +6,9 @@
  * received, including a prepare. A branch therefore counts as rolled back only after its session,
  * which is tagged through application_name, has been terminated.
  *
+ * Behind a pooler, another client may get the session as soon as the transaction ends. The tag is
+ * therefore local to the transaction, and the message that ends it also resets the work's settings.
+ *
  * txid_status reports the outcome of a finished transaction, even if it was finished by hand. After
  * a crash, however, the server reuses transaction IDs that no prepare or commit had made durable.
  * The server's identity therefore includes the time of its last crash, which is when its statistics
@@ -101,18 +104,18 @@ static struct participant_replication read_replication(const char *const *values
 static const struct dialect postgres = {
 	.driver = &sql_postgres,
 	.kind = SQL_TEXT_POSTGRES,
-	.begin = "SET application_name = #; BEGIN",
+	.begin = "BEGIN; SET LOCAL application_name = #",
 	.changes = EVIDENCE("txid_current_if_assigned()"),
 	/* Assign an ID, so that the branch either commits in one phase or fails to prepare. */
 	.changes_if_notified = EVIDENCE("txid_current()"),
 	.prepare = RESET_ROLE
-	"PREPARE TRANSACTION %; SELECT gid FROM pg_prepared_xact() WHERE gid = %",
+	"PREPARE TRANSACTION %; RESET ALL; SELECT gid FROM pg_prepared_xact() WHERE gid = %",
 	.prepare_steps = 4,
-	.end_read_only = RESET_ROLE "SELECT 1 / (NOT " HAS_FOREIGN_CHANGES ")::int; COMMIT",
+	.end_read_only = RESET_ROLE "SELECT 1 / (NOT " HAS_FOREIGN_CHANGES ")::int; COMMIT; RESET ALL",
 	.foreign = "22012", /* division by zero */
 	/* A prepare is always durable, but a plain commit needs synchronous_commit. */
 	.commit_alone = RESET_ROLE "SELECT set_config('synchronous_commit', 'local', true) "
-				   "WHERE current_setting('synchronous_commit') = 'off'; COMMIT",
+				   "WHERE current_setting('synchronous_commit') = 'off'; COMMIT; RESET ALL",
 	.commit = "COMMIT PREPARED %",
 	.rollback = "ROLLBACK PREPARED %",
 	.undo = "ROLLBACK",
