@@ -94,6 +94,8 @@ static void explain(struct span gid, const struct txn_reply *r)
 
 	if (r->failures.len > 0)
 		log_warning("%.*s: %.*s", length, gid.data, (int)r->failures.len, r->failures.data);
+	if (r->outcome == TRANSACTION_MIXED && r->failure.participant.len > 0)
+		report_reason(gid, r); /* why it was aborted */
 	if (r->outcome == TRANSACTION_MIXED)
 		log_error("%.*s: heuristic outcome: these participants did not follow the "
 			  "decision: %.*s",

@@ -13,10 +13,12 @@
 #	crash_and_hold pg                  kill -9, and do not restart until resume
 #	resume pg
 #	wait_for pg my                     wait until the servers respond
+#
+# Set TEST_MYSQLD to the path of a mysqld to test MySQL instead of MariaDB.
 
 start_databases()
 {
-	local bin
+	local bin my_server=(mariadbd --no-defaults --performance-schema=off)
 
 	# The path must be short enough for a socket and accessible to the servers' user.
 	db_dir=$(mktemp -d /tmp/holdfast-db.XXXXXX)
@@ -30,18 +32,35 @@ start_databases()
 	chmod 755 "$db_dir"
 	[ "$(id -u)" -ne 0 ] || chown nobody:nogroup "$db_dir"
 	make_pg &
-	(as_server mariadb-install-db --no-defaults --datadir="$db_dir/my" --skip-test-db \
-		--auth-root-authentication-method=normal) >"$db_dir/my.log" 2>&1 3>&- 4>&-
+	make_my
 	wait "$!"
 	# Syncs are off by default for speed. A server crash does not lose data that is already in
 	# the page cache.
 	keep_running pg "$pg_bin/postgres" -D "$db_dir/pg" -c listen_addresses= \
 		-c unix_socket_directories="$db_dir" -c port=5439 -c fsync="${db_sync:-off}" \
 		-c shared_buffers=32MB
-	keep_running my mariadbd --no-defaults --datadir="$db_dir/my" --socket="$db_dir/my.sock" \
-		--skip-networking --performance-schema=off --innodb-buffer-pool-size=32M \
+	[ -z "${TEST_MYSQLD:-}" ] || my_server=("$TEST_MYSQLD" --no-defaults --mysqlx=off)
+	keep_running my "${my_server[@]}" --datadir="$db_dir/my" --socket="$db_dir/my.sock" \
+		--skip-networking --innodb-buffer-pool-size=32M \
 		--innodb-flush-log-at-trx-commit="$([ "${db_sync:-off}" = on ] && echo 1 || echo 2)"
 	wait_for pg my
+}
+
+# per_server MARIADB MYSQL: print the argument for the server that is being tested.
+per_server()
+{
+	if [ -z "${TEST_MYSQLD:-}" ]; then echo "$1"; else echo "$2"; fi
+}
+
+make_my()
+{
+	if [ -n "${TEST_MYSQLD:-}" ]; then
+		(as_server "$TEST_MYSQLD" --no-defaults --initialize-insecure \
+			--datadir="$db_dir/my") >"$db_dir/my.log" 2>&1 3>&- 4>&-
+		return
+	fi
+	(as_server mariadb-install-db --no-defaults --datadir="$db_dir/my" --skip-test-db \
+		--auth-root-authentication-method=normal) >"$db_dir/my.log" 2>&1 3>&- 4>&-
 }
 
 make_pg()

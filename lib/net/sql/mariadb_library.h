@@ -37,6 +37,7 @@
 	X(mysql_fetch_lengths) \
 	X(mysql_affected_rows) \
 	X(mysql_warning_count) \
+	X(mysql_session_track_get_first) \
 	X(mysql_stmt_init) \
 	X(mysql_stmt_prepare_start) \
 	X(mysql_stmt_prepare_cont) \

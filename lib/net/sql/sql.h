@@ -121,6 +121,11 @@ struct sql_call {
 	size_t command_count;
 	/* Receives the results of commands, and PostgreSQL's warnings about a text. */
 	struct sql_observer observer;
+	/*
+	 * If not NULL, set to true as soon as MariaDB reports a write to a non-transactional table.
+	 * It does so only with session_track_transaction_info.
+	 */
+	bool *has_lasting_changes;
 	/* Called once from the loop, after all rows. It may use or disconnect the session. */
 	void (*on_answer)(void *arg, const struct sql_answer *answer);
 	void *arg;

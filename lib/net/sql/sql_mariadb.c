@@ -29,6 +29,7 @@ enum {
 	COLUMNS_MAX = 16, /* columns passed to on_row */
 	TEXT_BYTES = 1 << 30, /* the limit of the protocol */
 	SYNTAX_ERROR = 1064, /* ER_PARSE_ERROR */
+	GTID_UNSAFE_TABLE = 1785, /* ER_GTID_UNSAFE_NON_TRANSACTIONAL_TABLE */
 	CLIENT_ERRORS = 2000, /* the library's own errors are 2000 to 2999 and 5000 to 5999 */
 	SERVER_ERRORS = 3000,
 	LIBRARY_ERRORS = 5000,
@@ -66,6 +67,7 @@ struct mariadb {
 	char *database; /* the initial database, or NULL */
 	bool needs_login; /* the database may have changed, so a reset must log in again */
 	bool may_have_role; /* a role survives even a new login, so a reset is refused */
+	bool has_lasting_changes; /* a write to a non-transactional table is already known */
 	bool is_done; /* the first step completed inside run; continue from the loop */
 };
 
@@ -272,8 +274,37 @@ static bool fail(struct mariadb *m)
 		sql_session_end(&m->s, error.message);
 		return false;
 	}
+	if (number == GTID_UNSAFE_TABLE)
+		m->has_lasting_changes = true; /* the write was refused, so do not report it */
 	sql_session_fail_with(&m->s, number, &error);
 	return end_command(m);
+}
+
+/*
+ * Read the transaction's state, which accompanies a result if it has changed. It contains 'w' after
+ * a write to a non-transactional table. A failed statement may go unreported.
+ */
+static void note_transaction_state(struct mariadb *m)
+{
+	static const struct sql_diagnostic warning = {
+		.message = "a change to a non-transactional table cannot be rolled back",
+		.state = "",
+		.detail = "MyISAM, Aria and MEMORY tables change at once, even if the transaction "
+			  "aborts.",
+		.hint = "convert the table with ALTER TABLE ... ENGINE=InnoDB"
+	};
+	bool was_known = m->has_lasting_changes;
+	const char *state;
+	size_t size;
+
+	if (my->mysql_session_track_get_first(m->db, SESSION_TRACK_TRANSACTION_STATE, &state,
+					      &size) != 0)
+		return;
+	m->has_lasting_changes = memchr(state, 'w', size) != NULL;
+	if (!m->has_lasting_changes || was_known || m->s.call.has_lasting_changes == NULL)
+		return;
+	*m->s.call.has_lasting_changes = true;
+	sql_session_pass_warning(&m->s, &warning);
 }
 
 /* Move on from a consumed result. */
@@ -288,6 +319,7 @@ static bool leave_result(struct mariadb *m)
 	const struct sql_command *c = current_command(m);
 	bool has_warnings = c != NULL && !c->is_internal && my->mysql_warning_count(m->db) > 0;
 
+	note_transaction_state(m);
 	if (m->is_listing_warnings)
 		return end_command(m);
 	if (my->mysql_more_results(m->db)) {

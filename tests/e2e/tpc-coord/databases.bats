@@ -84,7 +84,8 @@ run_plan()
 	run_plan
 	assert_status 1
 	# shellcheck disable=SC2016
-	assert_stderr_has 'shop: plan:4: CONSTRAINT `account.balance` failed'
+	assert_stderr_has \
+		"shop: plan:4: $(per_server 'CONSTRAINT `account.balance`' 'Check constraint')"
 	has 1000 1000
 }
 
@@ -113,7 +114,7 @@ run_plan()
 		shop "$my_address" 'update books.account set balance = 0; commit'
 	run_plan
 	assert_status 1
-	assert_stderr_has 'shop: plan:4: XAER_RMFAIL'
+	assert_stderr_has 'shop: plan:4: MySQL and MariaDB cannot run DDL or transaction control'
 	plan ledger "$pg_address" 'copy account from stdin' \
 		shop "$my_address" 'create table books.x(a int)'
 	run_plan
@@ -169,10 +170,10 @@ run_plan()
 	run_plan
 	assert_status 1
 	assert_stderr_has 'ledger: plan:4: relation "account" does not exist'
-	plan shop "$my_address" "update gone.account set balance = 0"
+	plan shop "$my_address" "update books.gone set balance = 0"
 	run_plan
 	assert_status 1
-	assert_stderr_has "shop: plan:2: Table 'gone.account' doesn't exist"
+	assert_stderr_has "shop: plan:2: Table 'books.gone' doesn't exist"
 	plan ledger "${pg_address/user=test/user=guest}" "$work"
 	run_plan
 	assert_status 1

@@ -52,6 +52,7 @@ struct database_branch {
 	char changes[VALUE_BYTES]; /* result of the dialect's `changes` query */
 	bool has_begun, is_prepared;
 	bool has_ended_itself; /* its work ended the transaction, which cannot be rolled back */
+	bool has_lasting_changes; /* its work wrote to a non-transactional table */
 };
 
 struct database_task {
@@ -198,16 +199,35 @@ static void leave_session(struct database_task *t, enum txn_answer answer)
 	}
 }
 
+/* A branch with lasting changes never aborts cleanly, and only a rollback can report that. */
+static enum txn_answer admit_lasting_changes(struct database_task *t, enum txn_answer answer)
+{
+	if (answer == TXN_REFUSED) {
+		close_session(t); /* it has the tag, which the rollback will fence */
+		return TXN_UNKNOWN;
+	}
+	if (answer != TXN_DONE || t->call->verb != TXN_ROLLBACK)
+		return answer;
+	(void)err_set(&t->why, 0,
+		      "changes to a non-transactional table (MyISAM, Aria or MEMORY) "
+		      "were not rolled back");
+	return TXN_HEURISTIC_HAZARD;
+}
+
 /* Deliver the answer and free the task. */
 static void finish_task(struct database_task *t, enum txn_answer answer)
 {
 	const struct participant_call *call = t->call;
 	const struct participant_list *list = t->list;
 	struct database *db = t->db;
-	struct err why = t->why;
+	struct err why;
 	struct sql_pooled *s;
-	bool is_finished = call != NULL && is_last(call, answer);
+	bool is_finished;
 
+	if (call != NULL && t->branch->has_lasting_changes)
+		answer = admit_lasting_changes(t, answer);
+	why = t->why;
+	is_finished = call != NULL && is_last(call, answer);
 	if (call != NULL) {
 		t->branch->task = NULL;
 		if (t->session != NULL)
@@ -330,6 +350,8 @@ static void send_step(struct database_task *t, enum database_step step)
 		t->work.lock_wait =
 			lock_wait_start(t->db->loop, t->db->dialect, t->db->address, t->call);
 	call.text = text.data;
+	if (t->branch != NULL && t->is_own)
+		call.has_lasting_changes = &t->branch->has_lasting_changes;
 	if (is_voting(t))
 		database_work_observe(&t->work, &call);
 	if (step == STEP_WORK && database_work_build(&t->work, &call, &t->why) < 0) {
@@ -356,6 +378,9 @@ static void on_row(void *arg, const char *const *values, size_t count)
 	if (t->step == STEP_LIST && !t->has_row && d->read_replication != NULL &&
 	    t->list->on_replication != NULL)
 		t->list->on_replication(t->list->arg, d->read_replication(values, count));
+	if (t->step == STEP_ROLLBACK && d->incomplete_rollback != NULL && count > 1 &&
+	    values[1] != NULL && strcmp(values[1], d->incomplete_rollback) == 0)
+		t->branch->has_lasting_changes = true;
 	if (is_list && !t->has_row)
 		(void)snprintf(t->server, sizeof(t->server), "%s", first);
 	(void)snprintf(t->value, sizeof(t->value), "%s", first);

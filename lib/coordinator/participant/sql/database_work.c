@@ -392,18 +392,32 @@ void database_work_observe(struct database_work *w, struct sql_call *call)
 	};
 }
 
+/* Explain XAER_RMFAIL, with which MariaDB refuses a statement that would end the transaction. */
+static bool explain_implicit_commit(const struct sql_answer *a, struct participant_report *report)
+{
+	if (strcmp(a->state, "XAE07") != 0 || report->line == 0)
+		return false;
+	report->message = "MySQL and MariaDB cannot run DDL or transaction control statements in "
+			  "a distributed transaction";
+	report->detail = "Statements such as CREATE, ALTER, DROP, TRUNCATE, GRANT and LOCK TABLES "
+			 "commit implicitly, so they could not be rolled back.";
+	report->hint = "change the schema separately, or in a saga step that can be undone";
+	return true;
+}
+
 const char *database_work_report_failure(const struct database_work *w, const struct sql_answer *a)
 {
 	struct participant_report report = report_of(w, a->place, &a->error);
-	bool is_mismatch = w->mismatch.text[0] != '\0';
+	bool is_mismatch = w->mismatch.text[0] != '\0', is_replaced;
 
 	report.kind = PARTICIPANT_FAILURE;
 	report.is_retryable = a->outcome == SQL_REFUSED && w->dialect->is_retryable(a);
 	lock_wait_explain(w->lock_wait, a, &report);
 	if (is_mismatch)
 		report.message = w->mismatch.text;
+	is_replaced = is_mismatch || explain_implicit_commit(a, &report);
 	participant_send_report(w->call, &report);
-	return is_mismatch ? w->mismatch.text : a->text;
+	return is_replaced ? report.message : a->text;
 }
 
 void database_work_release(struct database_work *w)

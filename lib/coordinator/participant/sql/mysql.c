@@ -1,5 +1,5 @@
 /*
- * The mysql:DEFAULTS-FILE participant, for MariaDB. A branch is an XA transaction.
+ * The mysql:DEFAULTS-FILE participant, for MariaDB and MySQL. A branch is an XA transaction.
  *
  * While the session that prepared a branch exists, the server reports the branch as unknown to all
  * other sessions. The branch must therefore be finished in its own session, or that session must be
@@ -17,7 +17,22 @@ enum {
 	NO_SUCH_SESSION = 1094 /* ER_NO_SUCH_THREAD */
 };
 
-#define SERVER "SELECT CONCAT_WS(' ', @@hostname, @@port, @@datadir);"
+/*
+ * MySQL keeps a UUID in its data directory. MariaDB has no such value, so its identity combines:
+ *
+ * - server_uid, a hash of a MAC address and the port, or the host name in versions without it;
+ * - server_id, which differs between a primary and its replicas;
+ * - the path of the data directory;
+ * - the creation time of a system table, if the user can see it, which reveals a new directory.
+ *
+ * Only MySQL executes the first comment, and only MariaDB the second.
+ */
+#define SERVER \
+	"SELECT /*!50700 @@server_uuid */ /*M! CONCAT_WS(' ', COALESCE((SELECT variable_value " \
+	"FROM information_schema.global_variables WHERE variable_name = 'SERVER_UID'), " \
+	"@@hostname), @@port, @@global.server_id, (SELECT UNIX_TIMESTAMP(create_time) " \
+	"FROM information_schema.tables WHERE table_schema = 'mysql' " \
+	"AND table_name = 'time_zone_leap_second'), @@datadir) */;"
 
 static bool is_retryable(const struct sql_answer *a)
 {
@@ -43,12 +58,14 @@ static const struct dialect mariadb = {
 	 * The SET does nothing if the lock is acquired, and otherwise fails on an invalid locale.
 	 */
 	.begin = "SET lc_time_names = IF(GET_LOCK(#, 0) = 1, @@lc_time_names, "
-		 "'another session has the lock'); XA START %",
+		 "'another session has the lock'), "
+		 "session_track_transaction_info = STATE; XA START %",
 	/* The lock timeout must not limit the commit, which waits while a backup runs. */
 	.prepare = "SET lock_wait_timeout = DEFAULT; XA END %; XA PREPARE %; XA RECOVER",
 	.prepare_steps = 3,
 	.commit = "XA COMMIT %",
-	.rollback = "XA ROLLBACK %",
+	.rollback = "XA ROLLBACK %; SHOW WARNINGS",
+	.incomplete_rollback = "1196", /* ER_WARNING_NOT_COMPLETE_ROLLBACK */
 	.undo = "XA END %",
 	.fence = "KILL IS_USED_LOCK(#)",
 	.no_session = NO_SUCH_SESSION,

@@ -111,11 +111,13 @@ static const struct dialect postgres = {
 	.prepare = RESET_ROLE
 	"PREPARE TRANSACTION %; RESET ALL; SELECT gid FROM pg_prepared_xact() WHERE gid = %",
 	.prepare_steps = 4,
-	.end_read_only = RESET_ROLE "SELECT 1 / (NOT " HAS_FOREIGN_CHANGES ")::int; COMMIT; RESET ALL",
+	.end_read_only =
+		RESET_ROLE "SELECT 1 / (NOT " HAS_FOREIGN_CHANGES ")::int; COMMIT; RESET ALL",
 	.foreign = "22012", /* division by zero */
 	/* A prepare is always durable, but a plain commit needs synchronous_commit. */
-	.commit_alone = RESET_ROLE "SELECT set_config('synchronous_commit', 'local', true) "
-				   "WHERE current_setting('synchronous_commit') = 'off'; COMMIT; RESET ALL",
+	.commit_alone =
+		RESET_ROLE "SELECT set_config('synchronous_commit', 'local', true) "
+			   "WHERE current_setting('synchronous_commit') = 'off'; COMMIT; RESET ALL",
 	.commit = "COMMIT PREPARED %",
 	.rollback = "ROLLBACK PREPARED %",
 	.undo = "ROLLBACK",
