@@ -362,7 +362,11 @@ test-full:
 test-system:
 	@dev/packages --install build test system
 	@dev/stages chaos tpc-chaos damage soak hostile alert-model nightly-model test-production \
-		test-waiters test-package test-units test-container test-debian13
+		test-waiters test-mysql test-package test-units test-container test-debian13
+# Run the database tests of tpc-coord against MySQL: `make test-mysql TEST_MYSQLD=/usr/sbin/mysqld`.
+.PHONY: test-mysql
+test-mysql: all
+	@tests/system/mysql
 .PHONY: test-package test-units
 DEB = build/deb/holdfast_$(VERSION)_$(shell dpkg --print-architecture).deb
 test-package: deb

@@ -82,7 +82,7 @@ gives()
 			\expect 3
 			select * from item;
 			\expect 0
-			delete from account where id = :id returning id;
+			delete from account where id = :id '"$(per_server 'returning id' '')"';
 			\expect 1..' -v id=1
 		assert_status 0
 		work $db $'savepoint s;\n\\expect 0'
@@ -105,6 +105,11 @@ gives()
 				select 1 from item where a = :x and note = :note;
 				\expect 1' -v x=@$file -v "note=$note"
 			assert_status 0
+			if [ $db = my ] && [ -n "${TEST_MYSQLD:-}" ]; then # MySQL 9.6 has no md5
+				gives my 'select sha2(a, 256), a = b from item' \
+					"$(sha256sum <$file | cut -c-64)"$'\t1'
+				continue
+			fi
 			gives $db 'select md5(a), md5(b), md5(note) from item' \
 				"$sum"$'\t'"$sum"$'\t'"$(printf %s "$note" | md5sum | cut -c-32)"
 		done
@@ -197,6 +202,7 @@ gives()
 	)
 	assert_status 0
 	gives pg 'select sum(balance) from account' 1504
+	[ -z "${TEST_MYSQLD:-}" ] || return 0 # MySQL has blocks only in stored programs
 	migrate my <<-'END'
 		begin not atomic declare n int default 1; update account set balance = n; end;
 		if true then

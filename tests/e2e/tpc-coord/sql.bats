@@ -234,7 +234,7 @@ stop_serve()
 }
 
 @test "tpc-coord: a transaction's choice of database and role does not leak into the next" {
-	local look="insert into books.note values (database(), current_role())"
+	local look="insert into books.note values (database(), nullif(current_role(), 'NONE'))"
 
 	my "create role clerk; create user teller@localhost identified by 'secret';
 		grant all on *.* to teller@localhost; grant clerk to teller@localhost"
