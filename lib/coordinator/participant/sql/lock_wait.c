@@ -189,12 +189,17 @@ static void set_name(struct blocker *b, const char *name)
 	b->name_count++;
 }
 
-/* Add a SELECT that returns `id` if the connection in @blocker, which may be NULL, has its tag. */
+/*
+ * Add a SELECT that returns `id` if the connection in @blocker, which may be NULL, has its tag.
+ * MySQL detaches a prepared branch from its connection, which keeps the tag.
+ */
 static void add_candidate(const struct lock_wait *w, const char *id, struct buf *query)
 {
 	const struct dialect_values values = { .id = id, .changes = id };
 
-	dialect_write(w->dialect, " UNION SELECT '$' FROM DUAL WHERE IS_USED_LOCK(#) <=> @blocker",
+	dialect_write(w->dialect,
+		      " UNION SELECT '$' FROM DUAL WHERE IS_USED_LOCK(#) <=> @blocker"
+		      " /*!80029 OR @blocker IS NULL */",
 		      &values, query);
 }
 
