@@ -365,7 +365,7 @@ test-system:
 		test-waiters test-mysql test-package test-units test-container test-debian13
 # Run the database tests of tpc-coord against MySQL: `make test-mysql TEST_MYSQLD=/usr/sbin/mysqld`.
 .PHONY: test-mysql
-test-mysql: all
+test-mysql: all $(B)/tests/lib/free_port
 	@tests/system/mysql
 .PHONY: test-package test-units
 DEB = build/deb/holdfast_$(VERSION)_$(shell dpkg --print-architecture).deb

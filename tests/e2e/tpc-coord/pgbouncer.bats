@@ -17,6 +17,7 @@ setup_file()
 	postgres_add_pgbouncer
 	postgres_signal pgbouncer KILL
 	sed -i 's/^default_pool_size.*/default_pool_size = 1/' "$POSTGRES_DIR/pgbouncer.ini"
+	sed -i '/^\* = /{p;s/^\*/latin/;s/$/ pool_size=2/}' "$POSTGRES_DIR/pgbouncer.ini"
 	postgres_resume pgbouncer
 }
 
