@@ -53,6 +53,7 @@ struct file_change {
 	/* A put from another host has no source path, but the source's contents and mode. */
 	struct span contents;
 	uint32_t source_mode;
+	uint64_t identity; /* of the staged file, once the change is prepared */
 };
 
 struct file_changes {

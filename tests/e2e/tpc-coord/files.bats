@@ -1,6 +1,6 @@
 #!/usr/bin/env bats
 # Files as participants of transactions: file:DIR.
-# shellcheck disable=SC2154 # set by run
+# shellcheck disable=SC2154,SC2016 # set by run; hooks expand their own variables
 
 bats_require_minimum_version 1.5.0
 load ../../lib/common
@@ -245,4 +245,30 @@ shown()
 		[ "$(shown)" = "$before" ] || fail "$change" "$(shown)"
 	done
 	[ "$(ls -A outside)" = "" ]
+}
+
+@test "tpc-coord: recovery reports staged files that were deleted instead of installed" {
+	printf '#!/bin/sh\n[ "$1" != run ] || { rm papers/invoice; mkdir papers/invoice; }\n' >block
+	chmod +x block
+	for address in file:papers 'remote-file:tpc-coord file-hook papers'; do
+		rm -rf log papers/.tpc
+		echo old | tee papers/invoice >papers/draft
+		printf '%s\n' "papers $address" ' put draft source' ' put invoice source' \
+			'block saga:./block' ' x' >plan
+		# Stop the coordinator in its commit, which cannot finish.
+		tpc-coord run --log log --gid x -t 10m plan 3>&- &
+		wait_until 60 grep -q new papers/draft
+		kill -KILL $!
+		wait $! || :
+		find papers -name '*.new' -delete
+		rmdir papers/invoice
+		cp -a log log.before
+		# The second round stands for a crash before the answer was logged.
+		for _ in 1 2; do
+			run_tool tpc-coord recover --log log
+			[ "$status" -ne 0 ]
+			assert_output_has $'x\tmixed'
+			[ ! -e log.before ] || { cp -a log.before/. log; rm -r log.before; }
+		done
+	done
 }

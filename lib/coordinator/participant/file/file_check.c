@@ -12,6 +12,7 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
+#include "codec/hash/xxh.h"
 #include "os/fd.h"
 
 #include "base/banned.h"
@@ -68,4 +69,18 @@ int file_check_target(int dir_fd, const char *name, struct err *err)
 			       "the file belongs to another user (uid %u) in a sticky directory",
 			       st.stx_uid);
 	return check_attributes(&st, "file", err);
+}
+
+/* Inode numbers are reused, so include the time of creation if the file system records it. */
+int file_check_identity(int dir_fd, const char *name, uint64_t *identity_out)
+{
+	struct statx st;
+	uint64_t born_ns = 0;
+
+	if (statx(dir_fd, name, AT_SYMLINK_NOFOLLOW, STATX_INO | STATX_BTIME, &st) < 0)
+		return -errno;
+	if ((st.stx_mask & STATX_BTIME) != 0)
+		born_ns = (uint64_t)st.stx_btime.tv_sec * 1000000000 + st.stx_btime.tv_nsec;
+	*identity_out = st.stx_ino ^ xxh64(SPAN_LITERAL(""), born_ns);
+	return 0;
 }

@@ -5,6 +5,8 @@
 #ifndef COORDINATOR_PARTICIPANT_FILE_FILE_CHECK_H
 #define COORDINATOR_PARTICIPANT_FILE_FILE_CHECK_H
 
+#include <stdint.h>
+
 #include "base/err.h"
 
 /*
@@ -20,6 +22,13 @@ int file_check_directory(int dir_fd, struct err *err) __attribute__((warn_unused
  * exist, or another negative errno.
  */
 int file_check_target(int dir_fd, const char *name, struct err *err)
+	__attribute__((warn_unused_result));
+
+/*
+ * Compute a number that identifies the entry `name` of dir_fd, and that survives a rename and a
+ * reboot. Return 0 or a negative errno.
+ */
+int file_check_identity(int dir_fd, const char *name, uint64_t *identity_out)
 	__attribute__((warn_unused_result));
 
 #endif

@@ -284,7 +284,7 @@ static enum txn_answer commit_prepared(const struct call_records *records,
 		return TXN_UNKNOWN;
 	file_stage_commit(records->dir, &commit, 1);
 	if (commit.answer == TXN_HEURISTIC_MIXED)
-		(void)add_marker(records, MIXED, NULL); /* in case this answer is lost */
+		(void)add_marker(records, MIXED, NULL); /* for a later rollback */
 	if (commit.answer != TXN_DONE)
 		err_set(err, 0, "%s", commit.err.text);
 	return commit.answer;
@@ -293,7 +293,7 @@ static enum txn_answer commit_prepared(const struct call_records *records,
 static enum txn_answer commit_locked(const struct call_records *records,
 				     const struct branch_state *state, struct err *err)
 {
-	if (state->is_prepared)
+	if (state->is_prepared || (state->is_committed && !state->is_mixed))
 		return commit_prepared(records, state, err);
 	if (state->is_mixed) {
 		err_set(err, 0, "only some of the changes were applied");

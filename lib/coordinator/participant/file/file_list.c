@@ -1,6 +1,6 @@
 /*
- * The format is a count, the kind, the name and the requested owner of each change, and an XXH64
- * checksum.
+ * The format is a count, the kind, the name, the requested owner and the identity of each change,
+ * and an XXH64 checksum.
  */
 #include "coordinator/participant/file/file_list.h"
 
@@ -31,6 +31,7 @@ int file_list_write(int fd, const struct file_changes *changes)
 		wire_put_bytes(&w, span_str(changes->items[i].name));
 		wire_put_bool(&w, changes->items[i].has_uid);
 		wire_put_u32(&w, changes->items[i].uid);
+		wire_put_u64(&w, changes->items[i].identity);
 	}
 	r = wire_end(&w);
 	if (r == 0) {
@@ -90,6 +91,7 @@ int file_list_read(int dir_fd, const char *name, struct arena *a, struct file_ch
 		out->items[i].name = arena_copy(a, wire_bytes(&w, PATH_MAX));
 		out->items[i].has_uid = wire_bool(&w);
 		out->items[i].uid = wire_u32(&w);
+		out->items[i].identity = wire_u64(&w);
 	}
 	buf_release(&b);
 	return wire_done(&w) < 0 ? err_set(err, -EBADMSG, ".tpc/%s: damaged", name) : 0;

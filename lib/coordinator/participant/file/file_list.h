@@ -1,6 +1,7 @@
 /*
  * Reads and writes the file that lists the changes which a branch has prepared in a directory. The
- * list has the kind, the name and the requested user ID of each change, but not its source.
+ * list has the kind, the name, the requested user ID and the identity of each change, but not its
+ * source.
  */
 #ifndef COORDINATOR_PARTICIPANT_FILE_FILE_LIST_H
 #define COORDINATOR_PARTICIPANT_FILE_FILE_LIST_H

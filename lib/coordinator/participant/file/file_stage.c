@@ -45,6 +45,7 @@
 #define LISTS ".tpc"
 #define NAME_LINK ".name"
 #define VIEW_PREFIX ".view-"
+#define MIXED_PREFIX ".mixed-"
 
 /* Suffixes of list names. A branch ID cannot contain a plus sign. */
 #define DRAFT "+draft"
@@ -346,6 +347,16 @@ static int stage_change(const struct preparation *work, const struct change_path
 	return symlinkat(c->source, p->dir_fd, p->staged) < 0 ? err_set_errno(err, -errno) : 0;
 }
 
+static int identify_staged(struct root *root, const struct change_paths *p, struct file_change *c,
+			   struct err *err)
+{
+	const char *entry = c->kind == FILE_MKDIR ? "/" FILE_MKDIR_ENTRY : "";
+	int r = file_check_identity(p->dir_fd, join(&root->arena, p->staged, entry, ""),
+				    &c->identity);
+
+	return r < 0 ? err_set_errno(err, r) : 0;
+}
+
 /* Add the parent directory of each change to the set. */
 static void add_directories(const struct file_changes *changes, struct tree *directories)
 {
@@ -376,7 +387,7 @@ static int stage_all(struct root *root, const struct preparation *work, struct e
 	int r;
 
 	for (size_t i = 0; i < changes->count; i++) {
-		const struct file_change *c = &changes->items[i];
+		struct file_change *c = &changes->items[i];
 		struct change_paths p;
 
 		r = open_change(root, c->name, &p, err);
@@ -386,6 +397,8 @@ static int stage_all(struct root *root, const struct preparation *work, struct e
 			r = lock_change(root, work->stage->id, &p, err);
 		if (r == 0)
 			r = stage_change(work, &p, c, err);
+		if (r == 0 && c->kind != FILE_DELETE)
+			r = identify_staged(root, &p, c, err);
 		if (r < 0)
 			return err_wrap(err, r, "%s", c->name);
 	}
@@ -502,7 +515,10 @@ static int prepare(struct root *root, const struct preparation *work, struct err
 	for (size_t i = 0; i < work->all.validator_count && r == 0; i++)
 		r = validate(root, work, work->all.validators[i], err);
 	if (r == 0) {
-		r = fd_sync(fd);
+		/* Write the list again, now with the identities. Its size does not change. */
+		r = lseek(fd, 0, SEEK_SET) < 0 ? -errno : file_list_write(fd, &work->listed);
+		if (r == 0)
+			r = fd_sync(fd);
 		if (r == 0 && renameat(root->lists_fd, draft, root->lists_fd, s->id) < 0)
 			r = -errno;
 		if (r == 0)
@@ -580,6 +596,18 @@ static int install(const struct change_paths *p, const struct file_change *c)
 	return renameat(p->dir_fd, p->staged, p->dir_fd, p->target) < 0 ? -errno : 0;
 }
 
+/* Return 0 if an earlier attempt applied the change, -ENOENT if not, or another negative errno. */
+static int check_applied(const struct change_paths *p, const struct file_change *c)
+{
+	uint64_t identity = 0;
+	int r;
+
+	if (c->kind == FILE_DELETE)
+		return 0;
+	r = file_check_identity(p->dir_fd, p->target, &identity);
+	return r == 0 && identity != c->identity ? -ENOENT : r;
+}
+
 /* Apply all changes. Return the number that were missing, or a negative errno. */
 static int rename_all(struct root *root, struct file_commit *commit)
 {
@@ -592,12 +620,16 @@ static int rename_all(struct root *root, struct file_commit *commit)
 
 		if (r < 0)
 			return r;
-		if (r == 0)
-			r = -ENOENT;
-		else if (c->kind == FILE_DELETE)
+		if (r == 0) {
+			gone++;
+			continue;
+		}
+		if (c->kind == FILE_DELETE)
 			r = unlinkat(p.dir_fd, p.target, 0) < 0 ? -errno : 0;
 		else
 			r = install(&p, c);
+		if (r == -ENOENT && !commit->is_first)
+			r = check_applied(&p, c);
 		if (r < 0 && r != -ENOENT)
 			return err_wrap(&commit->err, err_set_errno(&commit->err, r), "%s",
 					c->name);
@@ -636,6 +668,18 @@ static int begin_commit(struct root *root, struct file_commit *c)
 	return r < 0 ? r : rename_all(root, c);
 }
 
+/* Record missing changes too, because the coordinator may crash before it logs the answer. */
+static int mark_list(struct root *root, const struct file_commit *c)
+{
+	const char *mixed = join(&root->arena, MIXED_PREFIX, c->id, "");
+
+	if (c->gone > 0 && symlinkat(c->id, root->lists_fd, mixed) < 0 && errno != EEXIST)
+		return -errno;
+	return renameat(root->lists_fd, c->id, root->lists_fd, list_name(root, c->id, RENAMED)) < 0
+		       ? -errno
+		       : 0;
+}
+
 /* Mark the lists once the renames are durable. A commit fails if its list cannot be marked. */
 static int mark_lists(struct root *root, struct file_commit *commits, size_t count)
 {
@@ -643,11 +687,10 @@ static int mark_lists(struct root *root, struct file_commit *commits, size_t cou
 
 	for (size_t i = 0; i < count; i++) {
 		struct file_commit *c = &commits[i];
+		int r = c->gone >= 0 && !c->is_marked ? mark_list(root, c) : 0;
 
-		if (c->gone >= 0 && !c->is_marked &&
-		    renameat(root->lists_fd, c->id, root->lists_fd,
-			     list_name(root, c->id, RENAMED)) < 0) {
-			err_set_errno(&c->err, -errno);
+		if (r < 0) {
+			err_set_errno(&c->err, r);
 			c->gone = -EIO;
 		}
 		has_marks = has_marks || c->gone >= 0;
@@ -685,10 +728,22 @@ static enum txn_answer classify_commit(struct file_commit *c, int r)
 {
 	if (r < 0)
 		return r == -ENOENT ? TXN_HEURISTIC_HAZARD : TXN_UNKNOWN;
-	if (c->gone == 0 || !c->is_first)
+	if (c->gone == 0)
 		return TXN_DONE;
 	err_set(&c->err, 0, "%d staged changes are missing", c->gone);
 	return TXN_HEURISTIC_MIXED;
+}
+
+/* Return whether an earlier attempt found changes missing, and if so explain that in c->err. */
+static bool was_mixed(struct root *root, struct file_commit *c)
+{
+	struct stat st;
+
+	if (fstatat(root->lists_fd, join(&root->arena, MIXED_PREFIX, c->id, ""), &st,
+		    AT_SYMLINK_NOFOLLOW) < 0)
+		return false;
+	err_set(&c->err, 0, "some staged changes were missing");
+	return true;
 }
 
 void file_stage_commit(const char *dir, struct file_commit *commits, size_t count)
@@ -722,6 +777,8 @@ void file_stage_commit(const char *dir, struct file_commit *commits, size_t coun
 			r = end_commit(&root, c);
 		c->answer = r == -ENOENT && !c->is_first ? classify_missing(&root, c)
 							 : classify_commit(c, r);
+		if (c->answer == TXN_DONE && !c->is_first && was_mixed(&root, c))
+			c->answer = TXN_HEURISTIC_MIXED;
 	}
 	tree_release(&directories);
 	close_root(&root);

@@ -7,6 +7,7 @@
  *	DIR/.tpc/ID+renamed	the list after all files have been renamed
  *	DIR/.tpc/.name		a link that distinguishes DIR from another directory at the
  *				same path, such as an empty mount point
+ *	DIR/.tpc/.mixed-ID	a link that records that the commit found changes missing
  *	DIR/.tpc/.view-ID	the copy of the tree in which validators run (file_validate.h)
  *	DIR/.tpc/.calls		records of the ready-made hook (file_hook.h)
  *	SUBDIR/.tpc-HASH	a link that locks a file against other transactions
@@ -66,7 +67,7 @@ struct file_commit {
  * directory and is_first. Files are replaced one by one, so a reader can see a partial commit. The
  * result of each branch is stored in its `answer`, with the reason in `err`:
  * - TXN_DONE on success, or if a later attempt finds the branch already committed;
- * - TXN_HEURISTIC_MIXED if the first attempt finds some staged changes missing;
+ * - TXN_HEURISTIC_MIXED if a staged file is missing, unless an earlier attempt installed it;
  * - TXN_HEURISTIC_HAZARD if the first attempt finds no list;
  * - TXN_UNKNOWN after any other failure. The caller should retry.
  */
