@@ -116,6 +116,11 @@ needs_root()
 	refused 'in a sticky directory' 'put conf source mode=644'
 	install -d -o 65534 app/planted
 	refused 'in a sticky directory' 'mkdir planted' 'put planted/f source'
+	mkdir app/planted/below
+	refused 'in a sticky directory' 'put planted/f source'
+	refused 'in a sticky directory' 'put planted/below/f source'
+	change 'mkdir planted owner=65534' 'put planted/below/f source'
+	assert_status 0
 }
 
 @test "tpc-coord: a directory that was renamed to a staging name is not deleted" {

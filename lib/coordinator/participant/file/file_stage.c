@@ -58,6 +58,8 @@ struct root {
 	int fd, lists_fd; /* of DIR and DIR/.tpc */
 	const char *parent; /* the subdirectory that was opened last, relative to DIR; or NULL */
 	int parent_fd;
+	/* If set, open_parent refuses planted directories, except these (with a trailing slash). */
+	const struct tree *accepted;
 	struct arena arena;
 };
 
@@ -143,7 +145,7 @@ static struct span parent_of(const char *name)
 }
 
 /* Replace *fd with its subdirectory `name`, or with a negative errno. */
-static void descend(int *fd, const char *name, struct err *err)
+static void descend(int *fd, const char *name, bool refuses_planted, struct err *err)
 {
 	int next = fd_open_at(*fd, name, O_PATH | O_DIRECTORY | O_NOFOLLOW, 0);
 	struct stat st;
@@ -152,6 +154,14 @@ static void descend(int *fd, const char *name, struct err *err)
 		err_set(err, next, "%s is a symbolic link; name the directory itself", name);
 	else if (next < 0)
 		err_set_errno(err, next);
+	if (next >= 0 && refuses_planted &&
+	    (fd_stat(next, &st) < 0 || permissions_is_planted(*fd, &st))) {
+		(void)fd_close(next); /* nothing was written */
+		next = err_set(err, -EACCES,
+			       "%s belongs to another user in a sticky directory; hint: to "
+			       "accept it, add a mkdir line with its owner=",
+			       name);
+	}
 	(void)fd_close(*fd);
 	*fd = next;
 }
@@ -170,9 +180,14 @@ static int open_parent(struct root *root, struct span parent, struct err *err)
 	root->parent_fd = fd_open_at(root->fd, ".", O_PATH | O_DIRECTORY, 0);
 	if (root->parent_fd < 0)
 		return err_set_errno(err, root->parent_fd);
-	while (root->parent_fd >= 0 && span_cut(&rest, '/', &part))
+	while (root->parent_fd >= 0 && span_cut(&rest, '/', &part)) {
+		struct span path = span_of(parent.data, parent.len - rest.len);
+
 		if (part.len > 0)
-			descend(&root->parent_fd, arena_copy(&root->arena, part), err);
+			descend(&root->parent_fd, arena_copy(&root->arena, part),
+				root->accepted != NULL && tree_find(root->accepted, path) == NULL,
+				err);
+	}
 	return root->parent_fd;
 }
 
@@ -275,13 +290,16 @@ struct preparation {
 	struct file_changes listed;
 };
 
-/* Return 1 if the directory of a mkdir exists as requested, 0 if not, or a negative errno. */
-static int find_directory(struct root *root, const struct file_change *c, struct err *err)
+/*
+ * Check the directories above a change. Return 1 if it is a mkdir whose directory exists as
+ * requested, otherwise 0 or a negative errno.
+ */
+static int check_place(struct root *root, const struct file_change *c, struct err *err)
 {
 	struct change_paths p;
 	int r = open_change(root, c->name, &p, err);
 
-	return r < 0 ? r : file_mkdir_exists(p.dir_fd, p.target, c, err);
+	return r < 0 || c->kind != FILE_MKDIR ? r : file_mkdir_exists(p.dir_fd, p.target, c, err);
 }
 
 /* Fill in work->all and work->listed, without changing any file. */
@@ -289,8 +307,10 @@ static int select_changes(struct root *root, const struct file_changes *changes,
 			  struct preparation *work, struct err *err)
 {
 	struct tree created = TREE_INIT; /* new directories, each with a trailing slash */
+	struct tree existing = TREE_INIT; /* the other directories that a mkdir names */
 	int r = 0;
 
+	root->accepted = &existing;
 	work->all = *changes;
 	work->all.items = arena_alloc(&root->arena, changes->count, sizeof(changes->items[0]));
 	work->listed.items = arena_alloc(&root->arena, changes->count, sizeof(changes->items[0]));
@@ -300,15 +320,18 @@ static int select_changes(struct root *root, const struct file_changes *changes,
 
 		*c = changes->items[i];
 		r = file_owner_resolve(c, err);
-		if (r == 0 && c->kind == FILE_MKDIR && !is_nested)
-			r = find_directory(root, c, err);
-		if (r == 0 && c->kind == FILE_MKDIR)
-			(void)tree_add(&created, span_str(join(&root->arena, c->name, "/", "")));
+		if (r == 0 && !is_nested)
+			r = check_place(root, c, err);
+		if (r >= 0 && c->kind == FILE_MKDIR)
+			(void)tree_add(r == 0 ? &created : &existing,
+				       span_str(join(&root->arena, c->name, "/", "")));
 		if (r == 0 && !is_nested)
 			work->listed.items[work->listed.count++] = *c;
 		if (r < 0)
 			err_wrap(err, r, "%s", c->name);
 	}
+	root->accepted = NULL; /* the sticky bit keeps the checked directories in place */
+	tree_release(&existing);
 	tree_release(&created);
 	return r < 0 ? r : 0;
 }
