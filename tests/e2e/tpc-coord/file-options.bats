@@ -161,6 +161,15 @@ needs_root()
 	[ ! -e app/litter ]
 }
 
+@test "tpc-coord: without a mount namespace, a validator does not silently check the live files" {
+	[ "$(id -u)" != 0 ] || as='setpriv --bounding-set -sys_admin'
+	refused 'would check the live files' 'put conf source' \
+		"validate grep old $(pwd -P)/app/conf"
+	change 'put conf source' "validate grep new conf >$(pwd -P)/app.log"
+	assert_status 0
+	assert_stderr_has 'see the live files'
+}
+
 @test "tpc-coord: a validator is stopped at the deadline" {
 	printf '%s\n' 'app file:app' ' put conf source' ' validate tail -f /dev/null' >plan
 	run -124 timeout -s KILL 60 tpc-coord run --log log -t 0.3 plan

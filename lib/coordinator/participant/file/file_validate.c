@@ -21,6 +21,7 @@
 #include "client/open/options.h"
 #include "coordinator/participant/file/file_tree.h"
 #include "os/fd.h"
+#include "os/log.h"
 #include "process/child.h"
 
 #include "base/banned.h"
@@ -231,7 +232,7 @@ void file_view_close(struct file_view *view)
 /* --- The command. */
 
 /* Runs in the child. The mount is made only after it is certain not to propagate to the host. */
-static int enter_view(void *arg)
+static int mount_view(void *arg)
 {
 	const struct file_view *view = arg;
 
@@ -239,8 +240,49 @@ static int enter_view(void *arg)
 		return -errno;
 	if (unshare(CLONE_NEWNS) < 0 || mount(NULL, "/", NULL, MS_REC | MS_SLAVE, NULL) < 0 ||
 	    mount(".", view->dir, NULL, MS_BIND, NULL) < 0)
-		return 0;
+		return -ENOTSUP;
 	return chdir(view->dir) < 0 ? -errno : 0;
+}
+
+/* Runs in the child, if mount_view is not possible. */
+static int enter_view(void *arg)
+{
+	const struct file_view *view = arg;
+
+	return fchdir(view->fd) < 0 ? -errno : 0;
+}
+
+/* Return whether the command contains dir, other than as the beginning of a longer file name. */
+static bool mentions(const char *command, const char *dir)
+{
+	for (const char *at = command; (at = strstr(at, dir)) != NULL; at++)
+		if (strchr("/ \t\n'\"`;:,&|<>)}", at[strlen(dir)]) != NULL) /* or the final NUL */
+			return true;
+	return false;
+}
+
+/*
+ * A user namespace would allow the mount, but would change the result of validators that use sudo,
+ * change the owner of a file, or read the files of other users as root.
+ */
+static int start_validator(struct child *child, struct child_config *config, const char *dir,
+			   struct err *err)
+{
+	int r = child_start(child, config);
+
+	if (r == -ENOTSUP) {
+		if (mentions(config->shell, dir))
+			return err_set(err, -EPERM,
+				       "validator '%.60s' would check the live files, because "
+				       "no mount namespace is available; hint: use relative paths",
+				       config->shell);
+		log_warning("validator '%.60s': no mount namespace is available, so absolute paths "
+			    "into %s see the live files",
+			    config->shell, dir);
+		config->before_exec = enter_view;
+		r = child_start(child, config);
+	}
+	return r < 0 ? err_wrap(err, err_set_errno(err, r), "cannot run the validator") : 0;
 }
 
 /* The end of the command's output. */
@@ -315,16 +357,16 @@ int file_validate(const struct file_view *view, const char *command, bool hides_
 				       .streams = { CHILD_DEV_NULL, CHILD_PIPE, STDOUT_FILENO },
 				       .has_group = true,
 				       .parent_death_signal = SIGKILL,
-				       .before_exec = enter_view,
+				       .before_exec = mount_view,
 				       .arg = &entered,
 				       .shell = command,
 				       .grace_ms = GRACE_MS };
 	struct output_tail tail = { .size = 0 };
 	struct child child;
-	int r = child_start(&child, &config);
+	int r = start_validator(&child, &config, view->dir, err);
 
 	if (r < 0)
-		return err_wrap(err, err_set_errno(err, r), "cannot run the validator");
+		return r;
 	wait_for(&child, view->cancel, &tail);
 	if (child.result.is_late || child.result.code != 0)
 		r = describe_failure(command, &child.result, &tail, err);

@@ -5,7 +5,8 @@
  * The view shares no file with the directory, so a command that writes to it changes neither live
  * nor staged files. Symbolic links that lead into the directory are redirected into the view. If
  * this process may create a mount namespace, the command also finds the view at the directory's own
- * path, so that absolute paths refer to the new files.
+ * path, so that absolute paths refer to the new files. Otherwise a command that contains that path
+ * is refused, and any other runs with a warning.
  */
 #ifndef COORDINATOR_PARTICIPANT_FILE_FILE_VALIDATE_H
 #define COORDINATOR_PARTICIPANT_FILE_FILE_VALIDATE_H
