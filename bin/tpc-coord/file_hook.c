@@ -23,7 +23,7 @@ enum {
 };
 
 struct file_hook_config {
-	struct opt_texts validators, owners;
+	struct opt_texts validators, allowed;
 };
 
 static struct file_hook_config config;
@@ -34,6 +34,14 @@ static const char *check_command(const char *text)
 	return span_trim(span_str(text)).len == 0 ? "the command is empty" : NULL;
 }
 
+static const char *check_allowed(const char *text)
+{
+	return span_starts(span_str(text), SPAN_LITERAL("owner=")) ||
+			       span_starts(span_str(text), SPAN_LITERAL("mode="))
+		       ? NULL
+		       : "expected owner=OWNER or mode=OCTAL";
+}
+
 static const struct opt options[] = {
 	{ .name = "validate",
 	  .kind = OPT_TEXTS,
@@ -42,11 +50,12 @@ static const struct opt options[] = {
 	  .validate = check_command,
 	  .offset = offsetof(struct file_hook_config, validators),
 	  .help = "check a copy of the changed directory before voting (repeatable)" },
-	{ .name = "allow-owner",
+	{ .name = "allow",
 	  .kind = OPT_TEXTS,
-	  .argument = "OWNER",
-	  .offset = offsetof(struct file_hook_config, owners),
-	  .help = "let the caller use owner=OWNER (repeatable)" },
+	  .argument = "OPTION",
+	  .validate = check_allowed,
+	  .offset = offsetof(struct file_hook_config, allowed),
+	  .help = "let the caller use this owner= or world-writable mode= (repeatable)" },
 	{ .name = NULL },
 };
 
@@ -122,8 +131,8 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 					.id = operands.count > 2 ? operands.items[2] : "",
 					.validators = c->validators.items,
 					.validator_count = c->validators.count,
-					.owners = c->owners.items,
-					.owner_count = c->owners.count };
+					.allowed = c->allowed.items,
+					.allowed_count = c->allowed.count };
 	struct err why = { "" };
 	struct branch_id id;
 

@@ -181,6 +181,6 @@ complete -c tpc-coord -n '__fish_seen_subcommand_from dump' -s j -l json -d 'pri
 complete -c tpc-coord -n '__fish_seen_subcommand_from dump' -l help -d 'show this help'
 complete -c tpc-coord -n '__fish_seen_subcommand_from dump' -l version -d 'show the version'
 complete -c tpc-coord -n '__fish_seen_subcommand_from file-hook' -l validate -x -d 'check a copy of the changed directory before voting (repeatable)'
-complete -c tpc-coord -n '__fish_seen_subcommand_from file-hook' -l allow-owner -x -d 'let the caller use owner=OWNER (repeatable)'
+complete -c tpc-coord -n '__fish_seen_subcommand_from file-hook' -l allow -x -d 'let the caller use this owner= or world-writable mode= (repeatable)'
 complete -c tpc-coord -n '__fish_seen_subcommand_from file-hook' -l help -d 'show this help'
 complete -c tpc-coord -n '__fish_seen_subcommand_from file-hook' -l version -d 'show the version'

@@ -178,14 +178,18 @@ roll_out()
 	run -64 tpc-coord file-hook a prepare ../../x </dev/null
 	run -64 tpc-coord file-hook a --validate=false list
 	for case in 'validate true|--validate COMMAND' 'link l /etc/passwd|inside the directory' \
-		'link l ../b|inside the directory' 'put f source owner=0|--allow-owner 0'; do
+		'link l ../b|inside the directory' 'put f source owner=0|--allow owner=0' \
+		'put f source mode=666|--allow mode=666' 'mkdir d mode=2777|--allow mode=2777'; do
 		plan 'tpc-coord file-hook a' "${case%|*}"
 		run_tool tpc-coord run --log log plan
 		assert_status 1
 		assert_stderr_has "${case#*|}"
 	done
-	plan "tpc-coord file-hook --allow-owner $(id -u) a" "put f source owner=$(id -u)"
+	chmod 666 source
+	plan "tpc-coord file-hook --allow owner=$(id -u) --allow mode=1777 a" \
+		"put f source owner=$(id -u)" 'mkdir d mode=1777'
 	tpc-coord run --log log plan
+	[ "$(stat -c %a a/f a/d)" = $'644\n1777' ]
 }
 
 @test "tpc-coord: remote-file: bounds the size of its sources and the wait for them" {

@@ -167,23 +167,29 @@ static void prune(struct call_records *records)
 
 /* --- Prepare. */
 
-static bool is_allowed_owner(const struct file_hook *hook, const char *owner)
+static int check_allowed(const struct file_hook *hook, const char *name, const char *option,
+			 struct err *err)
 {
-	for (size_t i = 0; i < hook->owner_count; i++)
-		if (strcmp(hook->owners[i], owner) == 0)
-			return true;
-	return false;
+	for (size_t i = 0; i < hook->allowed_count; i++)
+		if (strcmp(hook->allowed[i], option) == 0)
+			return 0;
+	return err_set(err, -EPERM,
+		       "%.100s: %s is not allowed; hint: run file-hook with --allow %s", name,
+		       option, option);
 }
 
 /*
  * The caller is trusted with the directory, but not with the rights of this process. A link could
- * make a service or a validator read any file, and an owner could give files to any user.
+ * make a service or a validator read any file, and an owner or a world-writable mode could give
+ * files to any user.
  */
-static int authorize(const struct file_hook *hook, const struct file_changes *changes,
-		     struct err *err)
+static int authorize(const struct file_hook *hook, struct file_changes *changes, struct err *err)
 {
-	for (size_t i = 0; i < changes->count; i++) {
-		const struct file_change *c = &changes->items[i];
+	char option[sizeof("owner=") + FILE_OWNER_BYTES];
+	int r = 0;
+
+	for (size_t i = 0; i < changes->count && r == 0; i++) {
+		struct file_change *c = &changes->items[i];
 
 		if (c->kind == FILE_LINK && !file_change_link_stays_inside(c))
 			return err_set(
@@ -191,13 +197,17 @@ static int authorize(const struct file_hook *hook, const struct file_changes *ch
 				"%.100s: the target of a link must be a relative path inside "
 				"the directory",
 				c->name);
-		if (c->owner != NULL && !is_allowed_owner(hook, c->owner))
-			return err_set(err, -EPERM,
-				       "%.100s: owner=%s is not allowed; hint: run file-hook with "
-				       "--allow-owner %s",
-				       c->name, c->owner, c->owner);
+		if (c->owner != NULL) {
+			(void)snprintf(option, sizeof(option), "owner=%s", c->owner);
+			r = check_allowed(hook, c->name, option, err);
+		}
+		if (r == 0 && c->has_mode && (c->mode & S_IWOTH) != 0) {
+			(void)snprintf(option, sizeof(option), "mode=%03o", c->mode);
+			r = check_allowed(hook, c->name, option, err);
+		}
+		c->source_mode &= ~(uint32_t)S_IWOTH; /* the caller chooses this mode too */
 	}
-	return 0;
+	return r;
 }
 
 static bool is_canceled(void *arg)

@@ -25,8 +25,8 @@ struct file_hook {
 	const char *id; /* must satisfy branch_id_read */
 	const char *const *validators; /* at most FILE_VALIDATORS_MAX shell commands */
 	size_t validator_count;
-	const char *const *owners; /* the values of owner= that the caller may use */
-	size_t owner_count;
+	const char *const *allowed; /* restricted options that the caller may use, as NAME=VALUE */
+	size_t allowed_count;
 };
 
 /*
