@@ -7,8 +7,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "os/file.h"
 #include "os/log.h"
+#include "plan_file.h"
 
 #include "base/banned.h"
 
@@ -44,7 +44,7 @@ static enum exit_code read_value(struct loader *l, struct txn_parameter *p)
 		l->is_stdin_taken = true;
 		log_if_stdin_is_terminal();
 	}
-	r = file_read(path, &contents, &err);
+	r = plan_file_read(path, &contents, &err);
 	if (r == 0)
 		p->value = span_of(arena_copy(l->arena, buf_span(&contents)), contents.size);
 	buf_release(&contents);

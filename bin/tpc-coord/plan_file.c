@@ -5,16 +5,23 @@
 #include "plan_file.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <inttypes.h>
 #include <string.h>
 
 #include "codec/sql_scan.h"
 #include "coordinator/participant/participant.h"
 #include "core/txn/plan_work.h"
+#include "os/fd.h"
 #include "os/file.h"
 #include "os/log.h"
+#include "os/safe_path.h"
 
 #include "base/banned.h"
+
+enum {
+	READ_BYTES = 64 << 10
+};
 
 struct loader {
 	struct txn_plan *plan;
@@ -24,12 +31,31 @@ struct loader {
 	struct err err;
 };
 
+int plan_file_read(const char *path, struct buf *contents, struct err *err)
+{
+	char block[READ_BYTES];
+	int64_t n = 0;
+	int fd;
+
+	if (strcmp(path, "-") == 0)
+		return file_read(path, contents, err);
+	fd = safe_path_open(path, O_RDONLY | O_NOCTTY, 0, err);
+	if (fd < 0)
+		return fd;
+	while (buf_error(contents) == 0 && (n = fd_read(fd, block, sizeof(block))) > 0)
+		buf_add(contents, span_of(block, (size_t)n));
+	(void)fd_close(fd); /* it was only read */
+	if (n < 0)
+		return err_set_errno(err, (int)n);
+	return buf_error(contents) < 0 ? err_set_errno(err, -EMSGSIZE) : 0;
+}
+
 static int read_file(struct loader *l, const char *path)
 {
 	int r;
 
 	buf_reset(&l->contents);
-	r = file_read(path, &l->contents, &l->err);
+	r = plan_file_read(path, &l->contents, &l->err);
 	if (r == -EMSGSIZE || (r == 0 && l->contents.size > l->bytes_left))
 		return err_set(&l->err, -EMSGSIZE, "a plan and its files are limited to 16 MiB");
 	if (r == 0)

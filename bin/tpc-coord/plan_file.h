@@ -18,4 +18,11 @@ enum exit_code plan_file_load(const char *path, struct arena *arena, struct txn_
 /* Warn about each parameter that no participant of the plan can use. */
 void plan_file_warn_unused(const struct txn_plan *plan, struct txn_parameters parameters);
 
+/*
+ * Append a file ("-" is standard input) to `contents` like file_read, but without following another
+ * user's symbolic link (os/safe_path.h), because the contents are passed on to participants.
+ */
+int plan_file_read(const char *path, struct buf *contents, struct err *err)
+	__attribute__((warn_unused_result));
+
 #endif

@@ -206,3 +206,20 @@ needs_root()
 		as='setpriv --bounding-set -fowner' refused 'in a sticky directory' "$line"
 	done
 }
+
+@test "tpc-coord: another user's link does not redirect an input file" {
+	needs_root
+	install -d -o 65534 theirs
+	ln -s ../source theirs/link
+	chown -h 65534 theirs/link
+	echo 'h exec:true < theirs/link' >work.plan
+	printf '%s\n' 'h@theirs/link exec:true {}' ' x' >list.plan
+	printf '%s\n' 'h exec:true' ' x' >plan
+	for arguments in 'run work.plan' 'run list.plan' 'run -v x=@theirs/link plan' \
+		'exec --file theirs/link x h'; do
+		# shellcheck disable=SC2086 # several arguments
+		run_tool tpc-coord $arguments --log log
+		[ "$status" -ne 0 ]
+		assert_stderr_has 'symbolic link'
+	done
+}
