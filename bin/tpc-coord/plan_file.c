@@ -8,9 +8,12 @@
 #include <fcntl.h>
 #include <inttypes.h>
 #include <string.h>
+#include <sys/stat.h>
 
+#include "codec/hash/xxh.h"
 #include "codec/sql_scan.h"
 #include "coordinator/participant/participant.h"
+#include "core/txn/file_changes.h"
 #include "core/txn/plan_work.h"
 #include "os/fd.h"
 #include "os/file.h"
@@ -134,6 +137,59 @@ enum exit_code plan_file_load(const char *path, struct arena *arena, struct txn_
 	}
 	l.plan->path = path;
 	return EXIT_YES;
+}
+
+/* --- Sources. */
+
+/* The participant reports a source that cannot be read. */
+static uint64_t hash_source(const char *path)
+{
+	char block[READ_BYTES];
+	struct stat st;
+	struct xxh *x;
+	uint64_t sum;
+	int64_t n;
+	int fd;
+
+	if (stat(path, &st) < 0 || !S_ISREG(st.st_mode))
+		return 0; /* even opening a pipe would disturb its writer */
+	fd = safe_path_open(path, O_RDONLY | O_NONBLOCK | O_NOCTTY, 0, NULL);
+	if (fd < 0 || fd_stat(fd, &st) < 0 || !S_ISREG(st.st_mode)) {
+		(void)fd_close(fd); /* nothing was written */
+		return 0;
+	}
+	x = xxh_new(XXH_3);
+	while ((n = fd_read(fd, block, sizeof(block))) > 0)
+		xxh_add(x, span_of(block, (size_t)n));
+	sum = xxh_value(x);
+	xxh_free(x);
+	(void)fd_close(fd); /* it was only read */
+	return sum;
+}
+
+uint64_t plan_file_hash_sources(const struct txn_plan *plan)
+{
+	struct arena arena = ARENA_INIT;
+	uint64_t sum = 0;
+
+	for (uint32_t i = 0; i < plan->count; i++) {
+		const struct txn_plan_participant *part = &plan->parts[i];
+		const char *rest;
+		const struct participant_type *type = participant_type_find(part->address, &rest);
+		struct file_changes changes;
+		struct err err;
+
+		if ((type != &participant_file && type != &participant_remote_file) ||
+		    part->joins_previous ||
+		    file_changes_read(&changes, part->work, &arena, &err) < 0)
+			continue;
+		for (size_t k = 0; k < changes.count; k++)
+			if (changes.items[k].kind == FILE_PUT)
+				sum = xxh64(span_str(changes.items[k].source), sum) ^
+				      hash_source(changes.items[k].source);
+	}
+	arena_release(&arena);
+	return sum;
 }
 
 /* --- Unused parameters. */

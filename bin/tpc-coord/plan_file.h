@@ -25,4 +25,10 @@ void plan_file_warn_unused(const struct txn_plan *plan, struct txn_parameters pa
 int plan_file_read(const char *path, struct buf *contents, struct err *err)
 	__attribute__((warn_unused_result));
 
+/*
+ * Return a hash of the contents of all regular files that the plan's put lines read. Other sources,
+ * such as pipes, can be read only once and are skipped.
+ */
+uint64_t plan_file_hash_sources(const struct txn_plan *plan);
+
 #endif

@@ -152,6 +152,8 @@ static enum exit_code load_plan(struct run_context *ctx, const char *path)
 	plan_file_warn_unused(&ctx->plan, ctx->parameters);
 	(void)store_plan_warn_local(&ctx->plan, ctx->config->store); /* it logs the result */
 	ctx->plan_hash = hash_plan(&ctx->plan, ctx->parameters);
+	if (ctx->name != NULL)
+		ctx->plan_hash ^= plan_file_hash_sources(&ctx->plan);
 	return EXIT_YES;
 }
 
@@ -313,8 +315,10 @@ static enum exit_code report_known(struct run_context *ctx, const struct txn_ent
 
 	if (known->is_ended || !known->description.is_retryable) {
 		if (known->description.plan_hash != ctx->plan_hash) {
-			log_error("%s: this name belongs to a transaction with a different plan",
-				  ctx->gid);
+			log_error("%s: this name belongs to a transaction with a different "
+				  "plan, parameters or source files; hint: to see its "
+				  "outcome, run tpc-coord outcome %s",
+				  ctx->gid, ctx->gid);
 			return EXIT_KEY_REUSED;
 		}
 		log_warning("%s: the transaction already ran; reporting its outcome", ctx->gid);

@@ -233,7 +233,10 @@ bool store_query_report_name(const struct store_query_name *q, struct out *out,
 		log_error("%s: cannot look up the name in the store: %s", q->gid, err.text);
 		*code_out = status_of(result);
 	} else if (name.plan_hash != q->plan_hash) {
-		log_error("%s: this name belongs to a transaction with a different plan", q->gid);
+		log_error("%s: this name belongs to a transaction with a different "
+			  "plan, parameters or source files; hint: to see its "
+			  "outcome, run tpc-coord outcome %s",
+			  q->gid, q->gid);
 		*code_out = EXIT_KEY_REUSED;
 	} else {
 		*code_out = report_record(q, &record, out);

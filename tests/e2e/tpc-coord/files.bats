@@ -272,3 +272,16 @@ shown()
 		done
 	done
 }
+
+@test "tpc-coord: a name identifies the contents of the source files" {
+	for address in file:papers 'remote-file:tpc-coord file-hook papers'; do
+		printf '%s\n' "papers $address" ' put invoice source' >plan
+		tpc-coord run --log log --gid "${address%%:*}" plan
+		touch source
+		tpc-coord run --log log --gid "${address%%:*}" plan
+		echo more >>source
+		run_tool tpc-coord run --log log --gid "${address%%:*}" plan
+		assert_status 122
+		assert_stderr_has 'tpc-coord outcome'
+	done
+}
