@@ -134,3 +134,10 @@ rows()
 	assert_status 0
 	[[ $(<seen) == '1 2 4 one two' ]]
 }
+
+@test "tpc-coord exec: an SQLite REAL is printed so that it reads back exactly" {
+	begin
+	call exec t lite 'select 1234567890123456.5, 0.1 + 0.2, 0.1, 100.0, 1234567890123456.0'
+	assert_status 0
+	[[ $output == $'1234567890123456.5\t0.30000000000000004\t0.1\t100.0\t1234567890123456.0' ]]
+}

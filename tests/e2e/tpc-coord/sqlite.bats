@@ -30,7 +30,7 @@ run_plan()
 }
 
 @test "tpc-coord: SQLite stores the value of a parameter unchanged" {
-	plan 'update account set note = :v where id = 1 and (:v > 0 or 1)'
+	plan 'update account set note = :v where id = 1'
 	for value in '' "'; drop table account; --" $'a\n#b\r\n  :v' 5 -0 007 +5 1.5 10.50 1e3 \
 		0.30000000000000004 -9223372036854775808 9223372036854775808 '\0\377'; do
 		printf %b "$value" >value
@@ -68,12 +68,12 @@ run_plan()
 
 @test "tpc-coord: an unexpected row count in SQLite aborts and names the statement" {
 	plan 'update account set balance = 0;' '\expect 2' \
-		'create trigger t after delete on account begin select 1; end' '\expect 0' \
+		'create trigger t after delete on account begin select 1; end;' \
 		'select * from account' '\expect 1..2' \
 		'delete from account' 'where id = :id' '\expect 1'
 	run_plan -v id=3
 	assert_status 1
-	assert_stderr_has 'lite: plan:8: expected 1 row, got 0'
+	assert_stderr_has 'lite: plan:7: expected 1 row, got 0'
 	[[ $(sqlite3 db 'select sum(balance) from account') == 200 ]]
 	run_plan -v id=2 --gid t
 	assert_status 0
@@ -111,5 +111,93 @@ run_plan()
 	plan "update account set note = '007';" \
 		'select 1 from account where note <> :v or :v <> note or note != :v' '\expect 0'
 	run_plan -v v=007
+	assert_status 0
+}
+
+@test "tpc-coord: SQLite rejects a value that is used as a number and is not one" {
+	plan 'update account set balance = balance - :v where id = 1 and :v > 0 and balance >= :v'
+	for value in '-5000 ' ' 5' 1_000 5abc 0x10 1e999 nan '' - .; do
+		run_plan --literal "v=$value"
+		assert_status 1
+		assert_stderr_has 'plan:2: parameter :v is not a decimal number'
+	done
+	for use in ':v between 1 and balance' ':v not between balance and 500' '((:v)) > (0)' \
+		'balance+:v' '-(:v)' '0.5 <= :v' ':v > .5' ':v != -1' ':v in (1, 2)' \
+		'account.id * account.id < :v'; do
+		plan 'update account set note = :v;' "select 1 from account where $use"
+		run_plan --literal 'v=-5 '
+		assert_status 1
+		assert_stderr_has 'plan:2: parameter :v is not a decimal number'
+	done
+	[[ $(sqlite3 db 'select sum(balance), count(note) from account') == '200|0' ]]
+	plan 'select 1 where (:v) > 0' '\expect 0' 'select 1 where :v > abs(1)' '\expect 0'
+	run_plan -v v=-50.00
+	assert_status 0
+}
+
+@test "tpc-coord: SQLite does not take a text for a number because of a nearby operator" {
+	plan "select length(:v) + 1, 0 < length(:v), :v || 1, :v ->> 0, '[]' -> length(:v)," \
+		"substr('a', 1, 2) = :v, :v /* + */, 1, :v '+'"
+	run_plan -v 'v=[1]'
+	assert_status 0
+}
+
+@test "tpc-coord: SQLite compares a parameter with a column by the type of the column" {
+	sqlite3 db "create table z (c text); insert into z values ('00999'), ('01000'), ('09999')"
+	plan 'delete from z where c < :c' '\expect 1' \
+		'select 1 from account where balance < :c' '\expect 2' \
+		'select 1 from z where c between :c and :c' '\expect 1'
+	run_plan -v c=01000
+	assert_status 0
+	[[ $(sqlite3 db 'select min(c) from z') == 01000 ]]
+	# An expression has no type that could decide.
+	for use in 'max(balance) < :c' ':c >= max(balance)'; do
+		plan "select $use from account"
+		run_plan -v c=10.50
+		assert_status 1
+		assert_stderr_has 'parameter :c could be compared as a number or as text'
+		run_plan -v c=10.5
+		assert_status 0
+	done
+}
+
+@test "tpc-coord: SQLite enforces foreign keys" {
+	sqlite3 db 'create table now (id references account);
+		create table late (id references account deferrable initially deferred)'
+	mkdir files
+	for table in now late; do
+		plan 'pragma foreign_keys = on;' "insert into $table values (3)"
+		printf 'files file:files\n\tput copy plan\n' >>plan
+		run_plan
+		assert_status 1
+		assert_stderr_has 'FOREIGN KEY constraint failed'
+		[[ $(sqlite3 db "select count(*) from $table") == 0 && ! -e files/copy ]]
+	done
+	# Turning defer_foreign_keys off would discard the violations so far.
+	for pragma in foreign_keys defer_foreign_keys; do
+		plan "pragma $pragma = off"
+		run_plan
+		assert_status 1
+		assert_stderr_has 'not authorized'
+	done
+	plan 'pragma defer_foreign_keys = 1;' 'insert into now values (3);' \
+		'insert into account (id) values (3)'
+	run_plan
+	assert_status 0
+}
+
+@test "tpc-coord: an SQLite statement without a row count satisfies no directive" {
+	sqlite3 db 'create view v as select * from account;
+		create trigger t instead of update on v begin update account set balance = 0; end'
+	for statement in 'update v set balance = 0' 'create table n (a)' 'savepoint s' \
+		'create virtual table n using fts5(a)' 'alter table account add n check (n > 0)'; do
+		plan "$statement" '\expect 0..'
+		run_plan
+		assert_status 1
+		assert_stderr_has 'plan:2: the statement has no row count'
+	done
+	plan 'with n as (select 1) update account set note = 1' '\expect 2' \
+		'delete from account where id = 3' '\expect 0'
+	run_plan
 	assert_status 0
 }

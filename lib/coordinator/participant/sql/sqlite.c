@@ -91,7 +91,8 @@ static int begin(struct sqlite_branch *b)
 	if (!sqlite3_get_autocommit(b->db))
 		return SQLITE_OK;
 	/* With FULL, a power failure could bring back the journal and undo the decision. */
-	return execute(b, "PRAGMA synchronous = EXTRA; BEGIN IMMEDIATE", NULL);
+	return execute(b, "PRAGMA synchronous = EXTRA; PRAGMA foreign_keys = ON; BEGIN IMMEDIATE",
+		       NULL);
 }
 
 /* Close the database, which rolls back any open transaction. */

@@ -2,16 +2,15 @@
  * SQLite recognizes :NAME itself, and would bind NULL to a parameter that has no value. Every
  * parameter of a prepared statement is therefore looked up, and an unknown one is an error.
  *
- * SQLite does not infer the type of a parameter, and any text compares greater than any number
- * ("Datatypes In SQLite", section 4). A value is bound as a number if SQLite converts that number
- * back to the same text. A number in another spelling, such as 10.50 or 007, must reach a TEXT
- * column unchanged, so it is bound as a number only where it is the operand of an ordering
- * comparison. Those references are renamed from :NAME to @NAME.
+ * A parameter that the work uses as a number (see sqlite_usage.h) must be one. Any other value is
+ * bound as a number only if SQLite converts that number back to the same text, so that 007 reaches
+ * a TEXT column unchanged. A numeric column converts such a text by its affinity.
  */
 #include "coordinator/participant/sql/sqlite_work.h"
 
 #include <errno.h>
 #include <inttypes.h>
+#include <math.h>
 #include <sqlite3.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -23,6 +22,7 @@
 #include "base/utf8.h"
 #include "codec/sql_scan.h"
 #include "coordinator/participant/report_queue.h"
+#include "coordinator/participant/sql/sqlite_usage.h"
 
 #include "base/banned.h"
 
@@ -36,6 +36,7 @@ struct sqlite_work {
 	sqlite3 *db;
 	const struct participant_call *call;
 	struct sql_scan scan;
+	struct sqlite_usage usage;
 	struct sql_statement statement;
 	sqlite3_stmt *prepared; /* NULL between statements */
 	uint64_t row_count; /* rows that the statement has returned */
@@ -65,6 +66,18 @@ static bool is_fixed_pragma(const char *name)
 }
 
 /*
+ * Return whether a pragma tries to stop the enforcement of foreign keys. Within a transaction,
+ * SQLite ignores foreign_keys, and turning defer_foreign_keys off discards pending violations.
+ */
+static bool disables_foreign_keys(const char *name, const char *value)
+{
+	return (sqlite3_stricmp(name, "foreign_keys") == 0 ||
+		sqlite3_stricmp(name, "defer_foreign_keys") == 0) &&
+	       sqlite3_stricmp(value, "on") != 0 && sqlite3_stricmp(value, "true") != 0 &&
+	       sqlite3_stricmp(value, "yes") != 0 && strcmp(value, "1") != 0;
+}
+
+/*
  * Prevent the work from ending the transaction, or from attaching a file that would commit
  * separately.
  */
@@ -72,7 +85,8 @@ static int authorize(void *arg, int action, const char *name, const char *value,
 		     const char *trigger)
 {
 	(void)arg, (void)schema, (void)trigger; /* the rules do not depend on these */
-	if (action == SQLITE_PRAGMA && value != NULL && is_fixed_pragma(name))
+	if (action == SQLITE_PRAGMA && value != NULL &&
+	    (is_fixed_pragma(name) || disables_foreign_keys(name, value)))
 		return SQLITE_DENY;
 	return action == SQLITE_TRANSACTION || action == SQLITE_ATTACH ? SQLITE_DENY : SQLITE_OK;
 }
@@ -87,8 +101,9 @@ static int database_error(struct sqlite_work *w)
 		w->failure.line = sql_statement_line_at(&w->statement, (size_t)offset);
 	w->failure.is_retryable = code == SQLITE_BUSY;
 	if (code == SQLITE_AUTH)
-		w->failure.hint = "work cannot begin or end a transaction, attach a database, or "
-				  "change a setting on which commit depends";
+		w->failure.hint =
+			"work cannot begin or end a transaction, attach a database, "
+			"turn off foreign keys, or change a setting on which commit depends";
 	return err_set(&w->why, -EIO, "%s", sqlite3_errmsg(w->db));
 }
 
@@ -106,46 +121,6 @@ static bool is_token(const struct sql_token *token, const char *text)
 {
 	return token->text.len == strlen(text) &&
 	       sqlite3_strnicmp(token->text.data, text, (int)token->text.len) == 0;
-}
-
-/* Exclude the parts of <>, <<, >>, -> and ->>. The token is in the NUL-terminated `text`. */
-static bool is_ordering_operator(const struct sql_token *token, const char *text)
-{
-	const char *at = token->text.data;
-
-	if (!is_token(token, "<") && !is_token(token, ">"))
-		return is_token(token, "between");
-	return at > text && strchr("<>-", at[-1]) == NULL && at[1] != '<' && at[1] != '>';
-}
-
-/* Rename the compared references in `text`, which is a copy of the statement. */
-static int mark_compared(struct sqlite_work *w, char *text)
-{
-	struct span rest = span_of(text, w->statement.text.len);
-	struct sql_token token, next;
-	bool follows_operator = false, is_in_between = false;
-
-	while (sql_text_next_token(&rest, SQL_TEXT_SQLITE, &token)) {
-		bool is_reference = is_token(&token, ":") || is_token(&token, "@");
-
-		if (is_reference && sql_text_next_token(&rest, SQL_TEXT_SQLITE, &next)) {
-			struct span ahead = rest;
-
-			if (is_token(&token, "@"))
-				return unknown_parameter(
-					w, span_of(token.text.data, 1 + next.text.len));
-			if (follows_operator ||
-			    (sql_text_next_token(&ahead, SQL_TEXT_SQLITE, &next) &&
-			     is_ordering_operator(&next, text)))
-				text[token.text.data - text] = '@';
-		}
-		follows_operator = is_ordering_operator(&token, text) ||
-				   (follows_operator && is_token(&token, "=")) ||
-				   (is_in_between && is_token(&token, "and"));
-		is_in_between =
-			is_token(&token, "between") || (is_in_between && !is_token(&token, "and"));
-	}
-	return 0;
 }
 
 /* Parse a decimal integer with an optional sign. */
@@ -169,52 +144,79 @@ static bool parse_real(const char *text, double *out)
 	if (text[strspn(text, "0123456789+-.eE")] != '\0')
 		return false;
 	*out = strtod(text, &end);
-	return *end == '\0';
+	return *end == '\0' && isfinite(*out);
 }
 
-static int bind_value(sqlite3_stmt *prepared, int index, struct span value, bool is_compared)
-{
-	char text[NUMBER_BYTES] = "", again[NUMBER_BYTES];
+struct number {
+	bool is_integer;
+	bool is_canonical; /* SQLite converts it back to the same text */
 	int64_t integer;
 	double real;
+};
 
+static bool parse_number(struct span value, struct number *out)
+{
+	char text[NUMBER_BYTES] = "", again[NUMBER_BYTES];
+
+	if (value.len == 0 || value.len >= sizeof(text) || span_find(value, '\0') < value.len)
+		return false;
+	memcpy(text, value.data, value.len);
+	out->is_integer = parse_integer(value, &out->integer);
+	if (out->is_integer)
+		(void)snprintf(again, sizeof(again), "%" PRId64, out->integer);
+	else if (parse_real(text, &out->real))
+		(void)sqlite3_snprintf(sizeof(again), again, "%!.15g", out->real);
+	else
+		return false;
+	out->is_canonical = strcmp(text, again) == 0;
+	return true;
+}
+
+static int bind_bytes(sqlite3_stmt *prepared, int index, struct span value)
+{
 	if (value.len == 0)
 		return sqlite3_bind_text(prepared, index, "", 0, SQLITE_STATIC);
 	if (span_find(value, '\0') < value.len || !utf8_is_valid(value))
 		return sqlite3_bind_blob(prepared, index, value.data, (int)value.len,
 					 SQLITE_STATIC);
-	if (value.len < sizeof(text)) {
-		memcpy(text, value.data, value.len);
-		if (parse_integer(value, &integer)) {
-			(void)snprintf(again, sizeof(again), "%" PRId64, integer);
-			if (is_compared || strcmp(text, again) == 0)
-				return sqlite3_bind_int64(prepared, index, integer);
-		} else if (parse_real(text, &real)) {
-			(void)sqlite3_snprintf(sizeof(again), again, "%!.15g", real);
-			if (is_compared || strcmp(text, again) == 0)
-				return sqlite3_bind_double(prepared, index, real);
-		}
-	}
 	return sqlite3_bind_text(prepared, index, value.data, (int)value.len, SQLITE_STATIC);
+}
+
+static int bind_value(struct sqlite_work *w, int index, const char *name, struct span value)
+{
+	struct number number = { 0 };
+	bool is_number = parse_number(value, &number);
+	int code;
+
+	if (number.is_canonical || tree_find(&w->usage.numeric, span_str(name)) != NULL) {
+		if (!is_number) {
+			w->failure.hint =
+				"the work uses it in arithmetic or compares it with a number";
+			return err_set(&w->why, -EINVAL, "parameter :%s is not a decimal number",
+				       name);
+		}
+		code = number.is_integer ? sqlite3_bind_int64(w->prepared, index, number.integer)
+					 : sqlite3_bind_double(w->prepared, index, number.real);
+	} else if (is_number && tree_find(&w->usage.ambiguous, span_str(name)) != NULL) {
+		w->failure.hint = "write :NAME + 0 for a number, or CAST(:NAME AS TEXT)";
+		return err_set(&w->why, -EINVAL,
+			       "parameter :%s could be compared as a number or as text", name);
+	} else {
+		code = bind_bytes(w->prepared, index, value);
+	}
+	return code == SQLITE_OK ? 0 : database_error(w);
 }
 
 static int bind_parameter(struct sqlite_work *w, int index)
 {
 	const char *name = sqlite3_bind_parameter_name(w->prepared, index);
 	const struct txn_parameter *parameter = NULL;
-	struct err typed;
 
-	if (name == NULL || (name[0] != ':' && name[0] != '@'))
-		return unknown_parameter(w, span_str(name == NULL ? "?" : name));
-	if (!w->call->is_verbatim)
+	if (name != NULL && name[0] == ':' && !w->call->is_verbatim)
 		parameter = txn_parameters_find(w->call->parameters, span_str(name + 1));
-	if (parameter == NULL) {
-		(void)err_set(&typed, 0, ":%s", name + 1);
-		return unknown_parameter(w, span_str(typed.text));
-	}
-	return bind_value(w->prepared, index, parameter->value, name[0] == '@') == SQLITE_OK
-		       ? 0
-		       : database_error(w);
+	if (parameter == NULL)
+		return unknown_parameter(w, span_str(name == NULL ? "?" : name));
+	return bind_value(w, index, name + 1, parameter->value);
 }
 
 /* --- Statements. */
@@ -240,8 +242,6 @@ static int prepare(struct sqlite_work *w)
 
 	if (r == 0 && strlen(text) < source.len)
 		r = err_set(&w->why, -EINVAL, "the statement contains a NUL byte");
-	if (r == 0)
-		r = mark_compared(w, text);
 	if (r == 0 && sqlite3_prepare_v2(w->db, text, -1, &w->prepared, &tail) != SQLITE_OK)
 		r = database_error(w);
 	if (r == 0 && tail[0] != '\0')
@@ -254,6 +254,17 @@ static int prepare(struct sqlite_work *w)
 	return r;
 }
 
+/* Format a REAL that SQLite's 15 digits do not represent exactly. `text` has NUMBER_BYTES. */
+static struct span format_real(double real, char *text)
+{
+	(void)snprintf(text, NUMBER_BYTES, "%.16g", real);
+	if (strtod(text, NULL) != real)
+		(void)snprintf(text, NUMBER_BYTES, "%.17g", real);
+	if (strpbrk(text, ".e") == NULL)
+		(void)snprintf(text, NUMBER_BYTES, "%.1f", real);
+	return span_str(text);
+}
+
 static int add_row(struct sqlite_work *w)
 {
 	int count = sqlite3_column_count(w->prepared);
@@ -262,11 +273,13 @@ static int add_row(struct sqlite_work *w)
 						.line = w->statement.line,
 						.columns = columns,
 						.column_count = (size_t)count };
+	char(*reals)[NUMBER_BYTES] = mem_zalloc((size_t)count, sizeof(*reals));
 	bool is_added;
 
 	for (int i = 0; i < count; i++) {
 		const char *name = sqlite3_column_name(w->prepared, i);
 		int type = sqlite3_column_type(w->prepared, i);
+		double real = type == SQLITE_FLOAT ? sqlite3_column_double(w->prepared, i) : 0;
 		const void *value = type == SQLITE_BLOB ? sqlite3_column_blob(w->prepared, i)
 							: sqlite3_column_text(w->prepared, i);
 
@@ -274,23 +287,44 @@ static int add_row(struct sqlite_work *w)
 		columns[i].is_null = type == SQLITE_NULL;
 		columns[i].value = span_of(value == NULL ? "" : value,
 					   (size_t)sqlite3_column_bytes(w->prepared, i));
+		if (type == SQLITE_FLOAT && value != NULL && strtod(value, NULL) != real)
+			columns[i].value = format_real(real, reals[i]);
 	}
 	is_added = report_queue_add(&w->rows, "", &row);
+	mem_free(reals);
 	mem_free(columns);
 	w->row_count++;
 	return is_added ? 0 : err_set(&w->why, -EMSGSIZE, "a result row exceeds 64 MiB");
 }
 
+/* Get the row count of the statement that has just finished, or return false if it has none. */
+static bool count_rows(struct sqlite_work *w, uint64_t *count_out)
+{
+	struct span rest = w->statement.text;
+	struct sql_token first;
+
+	(void)sql_text_next_token(&rest, SQL_TEXT_SQLITE, &first); /* a statement is not empty */
+	*count_out = w->row_count;
+	/* ALTER TABLE can have the result columns of an internal check. */
+	if (sqlite3_column_count(w->prepared) > 0)
+		return !is_token(&first, "alter");
+	if (!is_token(&first, "insert") && !is_token(&first, "replace") &&
+	    !is_token(&first, "update") && !is_token(&first, "delete") && !is_token(&first, "with"))
+		return false;
+	*count_out = (uint64_t)sqlite3_changes64(w->db);
+	/* SQLite reports 0 for a view, whatever its INSTEAD OF triggers have changed. */
+	return *count_out > 0 || sqlite3_total_changes64(w->db) == w->earlier_changes;
+}
+
 static int finish_statement(struct sqlite_work *w)
 {
-	uint64_t count = w->row_count;
+	uint64_t count;
+	bool has_count = count_rows(w, &count);
 
-	/* After a statement that cannot change rows, sqlite3_changes64 describes an earlier one. */
-	if (sqlite3_column_count(w->prepared) == 0 &&
-	    sqlite3_total_changes64(w->db) != w->earlier_changes)
-		count = (uint64_t)sqlite3_changes64(w->db);
 	(void)sqlite3_finalize(w->prepared); /* it has succeeded */
 	w->prepared = NULL;
+	if (!has_count && w->statement.has_expectation)
+		return err_set(&w->why, -ERANGE, "the statement has no row count for \\expect");
 	return sql_statement_check_rows(&w->statement, count, &w->why);
 }
 
@@ -321,6 +355,7 @@ struct sqlite_work *sqlite_work_new(struct sqlite3 *db, const struct participant
 					     .is_verbatim = call->is_verbatim },
 				   .rows = BUF_INIT(BATCH_BYTES + ROW_BYTES),
 				   .failure.kind = PARTICIPANT_FAILURE };
+	sqlite_usage_init(&w->usage, &w->scan);
 	(void)sqlite3_set_authorizer(db, authorize, NULL); /* it cannot fail */
 	return w;
 }
@@ -360,6 +395,7 @@ void sqlite_work_free(struct sqlite_work *w)
 		return;
 	(void)sqlite3_finalize(w->prepared); /* any error has been reported */
 	(void)sqlite3_set_authorizer(w->db, NULL, NULL);
+	sqlite_usage_release(&w->usage);
 	buf_release(&w->rows);
 	mem_free(w);
 }
