@@ -26,15 +26,56 @@ bool txn_plan_work_is_sql(const char *address, enum sql_text_kind *kind_out)
 	return true;
 }
 
+/* Return whether the statement is DO, or CREATE [OR REPLACE] FUNCTION or PROCEDURE. */
+static bool has_code(struct span statement)
+{
+	struct sql_token token;
+
+	while (sql_text_next_token(&statement, SQL_TEXT_POSTGRES, &token))
+		if (!sql_text_is_keyword(token.text, "create") &&
+		    !sql_text_is_keyword(token.text, "or") &&
+		    !sql_text_is_keyword(token.text, "replace"))
+			return sql_text_is_keyword(token.text, "do") ||
+			       sql_text_is_keyword(token.text, "function") ||
+			       sql_text_is_keyword(token.text, "procedure");
+	return false;
+}
+
+/* Follows the statements of the work, in step with its quoted tokens. */
+struct statement_cursor {
+	struct sql_scan scan;
+	const char *end; /* of the current statement */
+	bool has_code;
+};
+
+/* Advance to the statement of this token, and return whether that statement has code. */
+static bool is_in_code(struct statement_cursor *c, const struct sql_token *token)
+{
+	struct sql_statement statement;
+
+	while (c->end <= token->text.data) {
+		bool is_valid = sql_scan_next(&c->scan, &statement, NULL) > 0;
+		struct span text = is_valid ? statement.text : c->scan.work;
+
+		c->end = text.data + text.len;
+		c->has_code =
+			!is_valid || has_code(text); /* the participant rejects invalid work */
+	}
+	return c->has_code;
+}
+
 /* Return what is wrong with a token, or NULL. It starts in lines[0] and ends in lines[last]. */
 static const char *find_problem(const struct sql_token *token, const struct txn_plan_line *lines,
-				size_t last)
+				size_t last, struct statement_cursor *cursor)
 {
 	if (!token->is_closed)
 		return token->type == SQL_TOKEN_COMMENT ? "the comment is not closed"
 							: "the quoted string is not closed";
 	if (last > 0 && token->type != SQL_TOKEN_DOLLAR_QUOTED)
 		return "a quoted string cannot span lines in a plan";
+	if (!is_in_code(cursor, token))
+		return "a dollar-quoted string can span lines only in DO, CREATE FUNCTION and "
+		       "CREATE PROCEDURE";
 	if (lines[last].number - lines[0].number != last)
 		return "the dollar-quoted string would lose a line that starts with #";
 	for (size_t i = 0; i < last; i++)
@@ -46,14 +87,14 @@ static const char *find_problem(const struct sql_token *token, const struct txn_
 int txn_plan_work_check(const struct txn_plan_participant *part, struct err *err)
 {
 	struct sql_long_quote quote = { 0 };
-	enum sql_text_kind kind;
+	struct statement_cursor cursor = { .scan = { .work = part->work }, .end = part->work.data };
 
-	if (part->work_file != NULL || !txn_plan_work_is_sql(part->address, &kind))
+	if (part->work_file != NULL || !txn_plan_work_is_sql(part->address, &cursor.scan.kind))
 		return 0;
-	while (sql_scan_next_long_quote(part->work, kind, &quote)) {
+	while (sql_scan_next_long_quote(part->work, cursor.scan.kind, &quote)) {
 		const struct txn_plan_line *line = &part->work_lines[quote.line - 1];
 		const char *problem =
-			find_problem(&quote.token, line, quote.last_line - quote.line);
+			find_problem(&quote.token, line, quote.last_line - quote.line, &cursor);
 
 		if (problem != NULL)
 			return err_set(err, -EBADMSG,

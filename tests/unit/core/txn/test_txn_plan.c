@@ -102,6 +102,14 @@ static void test_plan__inline_sql_never_changes_a_string(void **state)
 		{ "a pg:\n\tdo $$\n\r\n\t$$;\n",
 		  "line 2: the dollar-quoted string would lose a carr" },
 		{ "a pg:\n#\n\n\tdo $$\n\n\t# it's\n\t$$;\r\n#\n\tselect 'x\\'; -- it's\n", NULL },
+		{ "a pg:\n\tdo $$\n\t$$;\n\tinsert into ev values($$x\n\t  y$$);\n",
+		  "line 4: a dollar-quoted string can span lines only in DO" },
+		{ "a pg:\n\tcomment on function f is $a$x\n\ty$a$;\n",
+		  "line 2: a dollar-quoted string can span lines only in DO" },
+		{ "a pg:\n\tselect $$x$$;\n\t\\expect 1\n\t-- c\n\tDO $$\n\t$$;\n"
+		  "\tcreate or replace function f() as $$\n\t$$;"
+		  "create procedure p() as $$\n\t$$\n",
+		  NULL },
 		{ "a exec:hook\n\tit's\n", NULL },
 	};
 	struct arena arena = ARENA_INIT;
