@@ -219,6 +219,19 @@ void mariadb_values_use_warning(struct sql_session *s, MYSQL_ROW row, size_t cou
 	sql_session_fail_with(s, (unsigned)number, &warning);
 }
 
+void mariadb_values_fail_unlisted(struct sql_session *s)
+{
+	static const struct sql_diagnostic error = {
+		.message = "the statement has warnings that the server does not keep",
+		.state = "",
+		.detail =
+			"A statement with parameters fails if the server may have altered a value.",
+		.hint = "avoid the warnings, or raise max_error_count"
+	};
+
+	sql_session_fail_with(s, 0, &error);
+}
+
 bool mariadb_values_is_counted(struct span statement)
 {
 	static const char *const verbs[] = { "insert", "update", "delete", "replace",

@@ -32,6 +32,9 @@ bool mariadb_values_pass_rows(MYSQL_STMT *statement, struct sql_session *s, uint
  */
 void mariadb_values_use_warning(struct sql_session *s, MYSQL_ROW row, size_t count);
 
+/* Fail the call because a statement with values has warnings whose text is not available. */
+void mariadb_values_fail_unlisted(struct sql_session *s);
+
 /* Return whether the statement has a row count. The server reports 0 for those that have none. */
 bool mariadb_values_is_counted(struct span statement);
 

@@ -64,6 +64,7 @@ struct mariadb {
 	uint64_t row_count; /* of the latest result */
 	bool has_result_set; /* the latest result is one */
 	bool is_listing_warnings; /* the text is SHOW WARNINGS */
+	unsigned unseen_warnings; /* of a statement with values: counted, but not yet listed */
 	char *database; /* the initial database, or NULL */
 	bool needs_login; /* the database may have changed, so a reset must log in again */
 	bool may_have_role; /* a role survives even a new login, so a reset is refused */
@@ -229,6 +230,9 @@ static bool end_command(struct mariadb *m)
 {
 	const struct sql_command *c = current_command(m);
 
+	if (m->unseen_warnings > 0)
+		mariadb_values_fail_unlisted(&m->s);
+	m->unseen_warnings = 0;
 	m->is_listing_warnings = false;
 	if (m->statement != NULL) {
 		m->step = CLOSE;
@@ -322,6 +326,8 @@ static bool leave_result(struct mariadb *m)
 	note_transaction_state(m);
 	if (m->is_listing_warnings)
 		return end_command(m);
+	if (m->statement != NULL && my->mysql_warning_count(m->db) > m->unseen_warnings)
+		m->unseen_warnings = my->mysql_warning_count(m->db);
 	if (my->mysql_more_results(m->db)) {
 		if (has_warnings && m->statement == NULL)
 			sql_session_pass_warning(&m->s, &unlisted);
@@ -348,6 +354,8 @@ static void pass_row(struct mariadb *m)
 
 	if (m->is_listing_warnings) {
 		mariadb_values_use_warning(&m->s, m->row, count);
+		if (m->unseen_warnings > 0)
+			m->unseen_warnings--;
 	} else if (m->s.call.commands != NULL) {
 		const MYSQL_FIELD *fields = my->mysql_fetch_fields(m->rows);
 		const unsigned long *sizes = my->mysql_fetch_lengths(m->rows);

@@ -146,6 +146,28 @@ gives()
 	done
 }
 
+@test "tpc-coord: MariaDB cannot lose the warning that text is not a number" {
+	local find='select 1 from account where id = :id' clear='update account set balance = 0'
+
+	for sql in "if exists ($find) then $clear; end if" \
+		"BEGIN NOT ATOMIC set @n = ($find); $clear; END"; do
+		work my "$sql" -v 'id=1 OR x'
+		assert_status 1
+		assert_stderr_has 'not supported in a compound statement'
+	done
+	for sql in 'set max_error_count = 0;' 'set statement max_error_count = 0 for'; do
+		work my "$sql $find; $clear" -v 'id=1 OR x'
+		assert_status 1
+		assert_stderr_has 'raise max_error_count'
+	done
+	gives my 'select sum(balance) from account' 400
+	# A harmless warning that is listed is no failure, and a cast keeps arithmetic exact.
+	work my 'insert ignore into account values (:id, 0); set max_error_count = 0;
+		update account set balance = id + cast(:v as decimal(20,2))' -v id=1 -v v=0e0
+	assert_status 0
+	gives my 'select count(*) from account where balance = id' 4
+}
+
 @test "tpc-coord: numbers are exact, and digits in a text column are text" {
 	for db in pg my; do
 		$db "insert into item(note) values ('7'), ('007')"

@@ -64,10 +64,27 @@ static struct rejection check_postgres(struct span text, bool has_references)
 	return (struct rejection){ NULL, NULL, NULL };
 }
 
-static struct rejection check_mariadb(struct span text)
+static bool starts_compound_statement(struct span token)
+{
+	static const char *const words[] = { "begin", "declare", "if",     "case",
+					     "loop",  "while",   "repeat", "for" };
+
+	for (size_t i = 0; i < sizeof(words) / sizeof(words[0]); i++)
+		if (sql_text_is_keyword(token, words[i]))
+			return true;
+	return false;
+}
+
+static struct rejection check_mariadb(struct span text, bool has_references)
 {
 	struct span first = first_token(text, SQL_TEXT_MARIADB);
 
+	/* Each inner statement discards the warnings that would reveal an altered value. */
+	if (has_references && starts_compound_statement(first))
+		return (struct rejection){
+			first.data, "parameters are not supported in a compound statement",
+			"use separate statements, with \\expect for conditions"
+		};
 	if (sql_text_is_keyword(first, "delimiter"))
 		return (struct rejection){ first.data, "DELIMITER is not supported",
 					   "end a compound statement with ';' like any other" };
@@ -98,7 +115,8 @@ static int check_statement(const struct database_work *w, const struct sql_state
 			      (int)(s->text.data + s->text.len - start), start);
 		return reject(w, s->line, "the coordinator begins and ends the transaction", err);
 	}
-	r = is_postgres ? check_postgres(s->text, has_references) : check_mariadb(s->text);
+	r = is_postgres ? check_postgres(s->text, has_references)
+			: check_mariadb(s->text, has_references);
 	if (r.message == NULL)
 		return 0;
 	(void)err_set(err, -EINVAL, "%s", r.message);
