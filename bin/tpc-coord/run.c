@@ -395,7 +395,7 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 
 	session.gid = ctx.name = ctx.config->is_dry_run ? NULL : ctx.config->gid;
 	if (code == EXIT_YES && ctx.config->is_dry_run)
-		code = gid_choose(NULL, ctx.gid);
+		gid_choose_dry_run(ctx.gid);
 	if (code == EXIT_YES)
 		code = parameters_load(&ctx.config->parameters, strcmp(operands.items[0], "-") == 0,
 				       &ctx.arena, &ctx.parameters);

@@ -374,6 +374,16 @@ static enum exit_code resolve_branch(const struct resolve_config *c, const char 
 				     c->timeout_ms);
 }
 
+/* Return whether the operand names a dry run or, with --at, a branch of one. */
+static bool is_dry_run(const struct resolve_config *c, const char *operand)
+{
+	struct branch_id branch;
+
+	if (c->address == NULL)
+		return gid_is_dry_run(span_str(operand));
+	return branch_id_read(span_str(operand), &branch) && gid_is_dry_run(branch.gid);
+}
+
 static enum exit_code resolve(const void *given, struct opt_operands operands, struct out *out)
 {
 	const struct resolve_config *c = given;
@@ -396,6 +406,11 @@ static enum exit_code resolve(const void *given, struct opt_operands operands, s
 	request.text = span_str(c->reason);
 	if (!store_query_check_source(c->store, c->log))
 		return EXIT_USAGE;
+	if (decision.is_commit && is_dry_run(c, gid)) {
+		log_error("cannot commit %s: the transaction is a dry run; hint: abort it instead",
+			  gid);
+		return EXIT_NO;
+	}
 	if (c->address != NULL)
 		return resolve_branch(c, gid, decision.is_commit);
 	if (!gid_validate(gid))

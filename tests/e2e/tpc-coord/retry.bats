@@ -322,6 +322,45 @@ survives_kills()
 	[ "$(cut -d' ' -f1 calls | grep -v status | xargs)" = 'prepare rollback' ]
 }
 
+# has_prepared: succeed if PostgreSQL has a prepared branch.
+has_prepared()
+{
+	[ -n "$(pg 'select gid from pg_prepared_xacts')" ]
+}
+
+@test "tpc-coord --dry-run: list marks it, and no form of resolve commits it" {
+	plan plan ledger "$pg_address" "$debit" hook exec:./hook ''
+	# shellcheck disable=SC2016 # expanded by the hook
+	echo 'exec tail -f --pid=$PPID /dev/null' >on-prepare
+	tpc-coord run --log log --timeout 10m --dry-run plan 3>&- &
+	wait_until 60 has_prepared
+	kill -KILL $!
+	wait $! || :
+	id=$(pg 'select gid from pg_prepared_xacts')
+	gid=$(tpc-coord list --log log | cut -f1)
+	start_store paxosd
+	for source in --log=log --log=lost --store="$store_url"; do
+		run_tool tpc-coord resolve "$source" --reason x --at "$pg_address" "$id" commit
+		assert_status 1
+		assert_stderr_has 'is a dry run'
+		run_tool tpc-coord resolve "$source" --reason x "$gid" commit
+		assert_status 1
+		assert_stderr_has 'is a dry run'
+	done
+	[[ $gid == dry-run.* ]]
+	echo 'exit 1' >on-rollback # keeps it unfinished
+	serve
+	run_tool tpc-coord resolve --log log --reason x "$gid" commit
+	assert_status 1
+	assert_stderr_has 'is a dry run'
+	run_tool tpc-coord begin --log log --gid dry-run.1 plan
+	assert_status 64
+	end_jobs
+	rm on-rollback
+	tpc-coord recover --log log
+	moved 0
+}
+
 @test "tpc-coord --lock-timeout: names the tpc-coord transaction or session that blocks" {
 	plan debit ledger "$pg_address" "$debit"
 	plan credit shop "$my_address" "$credit"
