@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "base/backoff.h"
+#include "base/mem.h"
 #include "codec/hash/xxh.h"
 #include "coordinator/transaction/gid.h"
 #include "coordinator/transaction/session.h"
@@ -113,21 +114,35 @@ static void hash_field(struct xxh *x, struct span field)
 	xxh_add(x, field);
 }
 
-/* Hash the participants and the parameters, which are sorted. Comments do not affect the hash. */
-static uint64_t hash_plan(const struct txn_plan *p, struct txn_parameters parameters)
+/*
+ * Hash the participants and the parameters, which are sorted. Comments do not affect the hash. A
+ * hash that other hosts compare cannot depend on the current directory, so it has the addresses
+ * as written, with a warning if one is relative.
+ */
+static uint64_t hash_plan(const struct txn_plan *p, struct txn_parameters parameters,
+			  bool is_shared)
 {
 	struct xxh *x = xxh_new(XXH_3);
+	const char *relative = NULL; /* the first participant with a relative address */
 	uint64_t sum;
 
 	hash_number(x, p->count);
 	for (uint32_t i = 0; i < p->count; i++) {
 		const struct txn_plan_participant *part = &p->parts[i];
+		char *normalized = participant_normalize_address(part->address);
 
 		hash_field(x, span_str(part->name));
-		hash_field(x, span_str(part->address));
+		hash_field(x, span_str(is_shared ? part->address : normalized));
 		hash_field(x, part->work);
 		hash_number(x, part->work_file != NULL);
+		if (relative == NULL && strcmp(normalized, part->address) != 0)
+			relative = part->name;
+		mem_free(normalized);
 	}
+	if (is_shared && relative != NULL)
+		log_warning("%s: with --store, --gid does not distinguish directories that have "
+			    "this relative address; hint: use an absolute path",
+			    relative);
 	for (size_t i = 0; i < parameters.count; i++) {
 		hash_field(x, parameters.items[i].name);
 		hash_field(x, parameters.items[i].value);
@@ -151,7 +166,8 @@ static enum exit_code load_plan(struct run_context *ctx, const char *path)
 	}
 	plan_file_warn_unused(&ctx->plan, ctx->parameters);
 	(void)store_plan_warn_local(&ctx->plan, ctx->config->store); /* it logs the result */
-	ctx->plan_hash = hash_plan(&ctx->plan, ctx->parameters);
+	ctx->plan_hash = hash_plan(&ctx->plan, ctx->parameters,
+				   ctx->config->store != NULL && ctx->name != NULL);
 	if (ctx->name != NULL)
 		ctx->plan_hash ^= plan_file_hash_sources(&ctx->plan);
 	return EXIT_YES;

@@ -246,6 +246,27 @@ is_blocked()
 	done
 }
 
+@test "tpc-coord: a relative address in another directory is another plan" {
+	mkdir eu us
+	sqlite3 eu/a.db 'create table t(a)'
+	sqlite3 us/a.db 'create table t(a)'
+	plan lite p sqlite:a.db 'insert into t values (1);'
+	for case in eu:0 us:122 eu:0; do
+		run_tool env -C "${case%:*}" tpc-coord run --log ../log --gid lite ../lite
+		assert_status "${case#*:}"
+	done
+	# Another host, which has its own log, may run the same plan in any directory.
+	start_store paxosd
+	tee eu/my.cnf <"$db_dir/my.cnf" >us/my.cnf
+	plan plan shop mysql:my.cnf "$credit" ledger "$pg_address" "$debit"
+	for host in eu us; do
+		run_tool env -C "$host" tpc-coord run --log log --store "$store_url" --gid t ../plan
+		assert_status 0
+		assert_stderr_has 'use an absolute path'
+	done
+	moved 1
+}
+
 # survives_kills STEP OPTION...: kill a run that needs one retry at every STEP-th operation. What
 # is reported afterwards must match the data, and must not change.
 survives_kills()
