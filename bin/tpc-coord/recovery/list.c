@@ -46,6 +46,8 @@ static const char *state_of(const struct txn_entry *t, bool is_used)
 		return "mixed";
 	if (t->is_damaged)
 		return "damaged";
+	if (t->is_released)
+		return "released";
 	if (t->is_ended)
 		return t->last == TXN_RECORD_COMMIT ? "committed" : "aborted";
 	if (is_used)
@@ -117,6 +119,7 @@ struct list_context {
 	const struct store_view *view; /* with --store */
 	bool is_json;
 	struct out *out;
+	struct tree released; /* with --store: the IDs of attempts that released their names */
 };
 
 static void write_archived(void *arg, const struct txn_entry *t)
@@ -141,7 +144,7 @@ static enum exit_code list_logs(const struct list_config *c, struct out *out)
 	for (size_t i = 0; i < s.count; i++) {
 		const struct inspected_log *log = &s.logs[i];
 		const struct txn_entry *t = txn_table_first(decision_log_table(log->log));
-		struct list_context listing = { &s, log, NULL, c->is_json, out };
+		struct list_context listing = { &s, log, NULL, c->is_json, out, TREE_INIT };
 
 		if (c->has_all &&
 		    decision_log_scan_archive(log->log, write_archived, &listing) > 0) {
@@ -201,11 +204,18 @@ static void write_stored(const struct list_context *l, const struct stored_trans
 	row_close(&row);
 }
 
+static void add_released(void *arg, struct span id, struct span value)
+{
+	(void)value;
+	(void)tree_add(arg, id);
+}
+
 /* Of a finished transaction, the store retains only the ID and the decision. */
 static void write_finished(void *arg, struct span id, struct span decision)
 {
 	const struct list_context *l = arg;
 	const struct tree_node *node = tree_find(&l->view->transactions, id);
+	const char *aborted = tree_find(&l->released, id) != NULL ? "released" : "aborted";
 	struct branch_id branch;
 	struct row row;
 
@@ -214,7 +224,7 @@ static void write_finished(void *arg, struct span id, struct span decision)
 		return;
 	row_open(&row, l->out, l->is_json ? ROW_JSON : ROW_TABLE);
 	row_text(&row, "gid", branch.gid);
-	row_text(&row, "state", span_str(decision_is_commit(decision) ? "committed" : "aborted"));
+	row_text(&row, "state", span_str(decision_is_commit(decision) ? "committed" : aborted));
 	row_nothing(&row, "age_s");
 	row_nothing(&row, "locks");
 	row_nothing(&row, "next_s");
@@ -234,13 +244,17 @@ static enum exit_code write_view(const struct list_config *c, struct store_view 
 	store_view_add_addresses(v, &addresses);
 	inspect_participants(&s, &addresses, c->timeout_ms);
 	inspection_warn_unreachable(&s);
+	tree_init(&listing.released);
 	if (c->has_all)
+		result = decision_list_released(v->store, add_released, &listing.released, &v->err);
+	if (c->has_all && result == STORE_DONE)
 		result = decision_list_decided(v->store, write_finished, &listing, &v->err);
 	for (struct tree_node *n = tree_first(&v->transactions); n != NULL; n = tree_next(n))
 		if (stored_transaction_is_pending(n->value))
 			write_stored(&listing, n->value);
 	inspection_release(&s);
 	tree_release(&addresses);
+	tree_release(&listing.released);
 	return store_view_status(v, result);
 }
 

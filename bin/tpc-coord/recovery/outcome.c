@@ -41,7 +41,7 @@ static enum exit_code report_from_store(const struct outcome_config *c, const ch
 	if (code == EXIT_YES)
 		code = store_query_report(span_str(gid), &t->record, c->is_json, out);
 	else
-		log_error("%s", view.err.text);
+		log_error("%s%s", view.err.text, code == EXIT_NO_INPUT ? "; the name is free" : "");
 	store_view_release(&view);
 	return code;
 }
@@ -53,6 +53,8 @@ static enum exit_code report_entry(const struct outcome_config *c, const struct 
 	enum exit_code code;
 	char *url;
 
+	if (t->description.store.len == 0 && t->is_released)
+		log_warning("%s: the last attempt was rolled back, and the name is free", gid);
 	if (t->description.store.len == 0 || t->is_mixed)
 		return report_logged(t, c->is_json, out);
 	url = mem_copy(t->description.store.data, t->description.store.len);
@@ -101,7 +103,7 @@ static enum exit_code outcome(const void *given, struct opt_operands operands, s
 		return EXIT_USAGE;
 	code = c->store != NULL ? report_from_store(c, c->store, gid, out)
 				: report_from_log(c, gid, out);
-	/* A script should need only one status to recognize an abort. */
+	/* A script should need only one status to recognize an abort that is final. */
 	return code == EXIT_DEADLINE ? EXIT_NO : code;
 }
 

@@ -16,6 +16,7 @@
 #define PREFIX "holdfast/tpc/"
 #define BEGUN PREFIX "begun/"
 #define DECIDED PREFIX "decided/"
+#define RELEASED PREFIX "released/"
 #define MIXED PREFIX "mixed/"
 #define NAME PREFIX "name/"
 #define PARTICIPANT PREFIX "participant/"
@@ -58,7 +59,7 @@ static void request_set_keys(struct request *r, const struct branch_id *branch)
 	r->mixed = key_of(MIXED, span_str(id));
 	r->forgotten = key_of(PREFIX "forgotten/", span_str(id));
 	r->reason = key_of(PREFIX "reason/", span_str(id));
-	r->released = key_of(PREFIX "released/", span_str(id));
+	r->released = key_of(RELEASED, span_str(id));
 	r->name = key_of(NAME, branch->gid);
 	buf_init(&r->claim, LIMIT_KV_KEY_BYTES);
 	buf_addf(&r->claim, "%s %016" PRIx64, id, r->description.plan_hash);
@@ -535,6 +536,12 @@ enum store_result decision_list_decided(struct store *s, decision_fn *each, void
 					struct err *err)
 {
 	return list(s, DECIDED, each, arg, err);
+}
+
+enum store_result decision_list_released(struct store *s, decision_fn *each, void *arg,
+					 struct err *err)
+{
+	return list(s, RELEASED, each, arg, err);
 }
 
 enum store_result decision_list_participants(struct store *s, decision_fn *each, void *arg,

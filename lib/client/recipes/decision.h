@@ -18,8 +18,8 @@
  *
  * When a transaction ends, begun/ID is deleted, and its other keys expire after its retention
  * period. For a mixed transaction, that period starts only when it is forgotten. All calls block,
- * and repeating one does no harm. Except for decision_list_decided, their cost does not depend on
- * the number of retained transactions.
+ * and repeating one does no harm. Except for decision_list_decided and decision_list_released,
+ * their cost does not depend on the number of retained transactions.
  */
 #ifndef CLIENT_RECIPES_DECISION_H
 #define CLIENT_RECIPES_DECISION_H
@@ -138,6 +138,10 @@ enum store_result decision_list_mixed(struct store *s, decision_fn *each, void *
 /* Call `each` with the ID and the value of every retained decision; see decision_is_commit. */
 enum store_result decision_list_decided(struct store *s, decision_fn *each, void *arg,
 					struct err *err);
+
+/* Call `each` with the ID of every retained transaction that has released its name. */
+enum store_result decision_list_released(struct store *s, decision_fn *each, void *arg,
+					 struct err *err);
 
 /* Return whether a value from decision_list_decided means commit. */
 bool decision_is_commit(struct span value);
