@@ -223,16 +223,51 @@ static void mark_used(const struct txn_plan_participant *part, struct txn_parame
 		is_used[i] = true;
 }
 
-void plan_file_warn_unused(const struct txn_plan *plan, struct txn_parameters parameters)
+static bool is_undefined(const void *arg, struct span name)
 {
-	bool is_used[TXN_PARAMETERS_MAX] = { false };
+	return !is_parameter(arg, name) && txn_parameter_name_is_valid(name);
+}
+
+/* Log an error and return false if inline SQL has a :NAME that is not a parameter. */
+static bool check_defined(const char *path, const struct txn_plan_participant *part,
+			  struct txn_parameters parameters)
+{
+	struct sql_scan scan = { .work = part->work,
+				 .is_verbatim = part->work_file != NULL,
+				 .is_parameter = is_undefined,
+				 .arg = &parameters };
+	struct sql_statement statement;
+
+	if (!txn_plan_work_is_sql(part->address, &scan.kind))
+		return true;
+	while (sql_scan_next(&scan, &statement, NULL) > 0) {
+		struct sql_reference ref = { 0 };
+
+		if (sql_scan_next_reference(&scan, &statement, &ref)) {
+			log_error("%s: %s: no value for :%.*s; hint: check the names given with -v",
+				  path, part->name, (int)ref.name.len, ref.name.data);
+			return false;
+		}
+	}
+	return true;
+}
+
+bool plan_file_check_parameters(const struct txn_plan *plan, struct txn_parameters parameters)
+{
+	bool is_used[TXN_PARAMETERS_MAX] = { false }, has_unused = false;
 
 	for (uint32_t i = 0; parameters.count > 0 && i < plan->count; i++)
 		mark_used(&plan->parts[i], parameters, is_used);
-	for (size_t i = 0; i < parameters.count; i++)
+	for (size_t i = 0; i < parameters.count; i++) {
+		has_unused = has_unused || !is_used[i];
 		if (!is_used[i])
 			log_warning("%s: no participant uses the parameter %.*s; hint: :NAME is "
 				    "recognized only in inline SQL, outside quotes and comments",
 				    plan->path, (int)parameters.items[i].name.len,
 				    parameters.items[i].name.data);
+	}
+	for (uint32_t i = 0; has_unused && i < plan->count; i++)
+		if (!check_defined(plan->path, &plan->parts[i], parameters))
+			return false;
+	return true;
 }

@@ -15,8 +15,11 @@
  */
 enum exit_code plan_file_load(const char *path, struct arena *arena, struct txn_plan *plan_out);
 
-/* Warn about each parameter that no participant of the plan can use. */
-void plan_file_warn_unused(const struct txn_plan *plan, struct txn_parameters parameters);
+/*
+ * Warn about each parameter that no participant of the plan can use. If there is one, and inline
+ * SQL refers to a name that has no value, a name is misspelled: log an error and return false.
+ */
+bool plan_file_check_parameters(const struct txn_plan *plan, struct txn_parameters parameters);
 
 /*
  * Append a file ("-" is standard input) to `contents` like file_read, but without following another

@@ -55,7 +55,7 @@ static const struct opt options[] = {
 	LOCK_TIMEOUT_OPTION(run_config),
 	{ .name = "retries", .kind = OPT_NUMBER, .argument = "N", .max = 1000,
 	  .offset = offsetof(struct run_config, retries),
-	  .help = "retry a deadlock, lock timeout or serialization failure N times (default: 0)" },
+	  .help = "retry up to N times after a lock conflict or an outage (default: 0)" },
 	{ .name = "dry-run", .kind = OPT_FLAG, .value = 1,
 	  .offset = offsetof(struct run_config, is_dry_run),
 	  .help = "do the work and roll it back; skip saga steps" },
@@ -82,7 +82,7 @@ struct run_context {
 	char gid[BRANCH_GID_BYTES + 1];
 	const char *name; /* the name to claim: --gid, or NULL if there is none or in a dry run */
 	uint64_t retry_count;
-	bool has_recovered; /* a retryable abort of an earlier process has been finished */
+	bool has_recovered; /* an earlier attempt's retryable abort has been finished */
 	bool should_repeat; /* the attempt has printed no result, because another one follows */
 	struct session *session;
 	struct transaction *own; /* NULL if another process began the transaction */
@@ -164,7 +164,8 @@ static enum exit_code load_plan(struct run_context *ctx, const char *path)
 		log_error("%s", err.text);
 		return EXIT_MALFORMED;
 	}
-	plan_file_warn_unused(&ctx->plan, ctx->parameters);
+	if (!plan_file_check_parameters(&ctx->plan, ctx->parameters))
+		return EXIT_MALFORMED;
 	(void)store_plan_warn_local(&ctx->plan, ctx->config->store); /* it logs the result */
 	ctx->plan_hash = hash_plan(&ctx->plan, ctx->parameters,
 				   ctx->config->store != NULL && ctx->name != NULL);
@@ -257,27 +258,33 @@ static void report_skipped_steps(const struct run_context *ctx)
 	}
 }
 
-/* Decide whether another attempt follows. One can start only when every branch is rolled back. */
+/* Decide whether another attempt follows. It first finishes any rollback that is pending. */
 static bool plan_next_attempt(struct run_context *ctx, const struct txn_reply *reply)
 {
 	struct buf text = BUF_INIT(DIAGNOSTICS_TEXT_BYTES);
 
-	if (!reply->is_retryable || !transaction_is_ended(ctx->wait.transaction) ||
-	    ctx->wait.is_interrupted)
+	if (!reply->is_retryable || ctx->wait.is_interrupted)
 		return false;
-	if (ctx->own == NULL && !ctx->has_recovered) {
-		ctx->has_recovered = true; /* this process has not made an attempt yet */
+	if (ctx->own == NULL && transaction_is_ended(ctx->wait.transaction) &&
+	    !ctx->has_recovered) {
+		ctx->has_recovered = true; /* this attempt has only freed the name */
 		return true;
 	}
 	if (ctx->retry_count == ctx->config->retries)
 		return false;
 	ctx->retry_count++;
+	ctx->has_recovered = false;
 	diagnostics_format(&reply->failure, &text);
 	log_warning("%s: retry %" PRIu64 " of %" PRIu64 "%s%s", ctx->gid, ctx->retry_count,
 		    ctx->config->retries, text.size > 0 ? ": " : "",
 		    text.size > 0 ? text.data : "");
 	buf_release(&text);
 	return true;
+}
+
+static void warn_already_ran(const struct run_context *ctx)
+{
+	log_warning("%s: the transaction already ran; reporting its outcome", ctx->gid);
 }
 
 static enum exit_code report_result(struct run_context *ctx, struct out *out)
@@ -291,6 +298,8 @@ static enum exit_code report_result(struct run_context *ctx, struct out *out)
 	diagnostics_locate(&ctx->diagnostics, &reply.failure);
 	if (reply.has_passed)
 		report_skipped_steps(ctx);
+	if (ctx->own == NULL && !reply.is_retryable)
+		warn_already_ran(ctx);
 	ctx->should_repeat = plan_next_attempt(ctx, &reply);
 	if (!ctx->should_repeat)
 		code = report_reply(span_str(gid), &reply, ctx->config->is_json, out);
@@ -328,19 +337,20 @@ static enum exit_code report_known(struct run_context *ctx, const struct txn_ent
 				   const char *known_id, struct out *out)
 {
 	struct transaction *restored = session_find_restored(ctx->session, ctx->gid);
+	bool is_kept = known->is_ended || !known->description.is_retryable;
 
-	if (known->is_ended || !known->description.is_retryable) {
-		if (known->description.plan_hash != ctx->plan_hash) {
-			log_error("%s: this name belongs to a transaction with a different "
-				  "plan, parameters or source files; hint: to see its "
-				  "outcome, run tpc-coord outcome %s",
-				  ctx->gid, ctx->gid);
-			return EXIT_KEY_REUSED;
-		}
-		log_warning("%s: the transaction already ran; reporting its outcome", ctx->gid);
+	if (is_kept && known->description.plan_hash != ctx->plan_hash) {
+		log_error("%s: this name belongs to a transaction with a different "
+			  "plan, parameters or source files; hint: to see its "
+			  "outcome, run tpc-coord outcome %s",
+			  ctx->gid, ctx->gid);
+		return EXIT_KEY_REUSED;
 	}
-	if (restored == NULL || strcmp(transaction_id(restored), known_id) != 0)
+	if (restored == NULL || strcmp(transaction_id(restored), known_id) != 0) {
+		if (is_kept)
+			warn_already_ran(ctx);
 		return report_logged(known, ctx->config->is_json, out);
+	}
 	ctx->wait.transaction = restored;
 	return await_outcome(ctx, out);
 }

@@ -39,7 +39,7 @@ complete -c tpc-coord -n __fish_use_subcommand -l version -d 'show the version'
 complete -c tpc-coord -n '__tpc_coord_types run -ge 0 --timeout -t --lock-timeout --retries --gid --variable -v --literal --jobs --log --store -s --tls-ca --tls-cert --tls-key --tls-crl --retain' -F
 complete -c tpc-coord -n '__fish_seen_subcommand_from run' -s t -l timeout -x -d 'abort if the transaction is still undecided after this time (default: 30s)'
 complete -c tpc-coord -n '__fish_seen_subcommand_from run' -l lock-timeout -x -d 'abort after waiting this long for a database lock; 0: no limit (default: 5s)'
-complete -c tpc-coord -n '__fish_seen_subcommand_from run' -l retries -x -d 'retry a deadlock, lock timeout or serialization failure N times (default: 0)'
+complete -c tpc-coord -n '__fish_seen_subcommand_from run' -l retries -x -d 'retry up to N times after a lock conflict or an outage (default: 0)'
 complete -c tpc-coord -n '__fish_seen_subcommand_from run' -l dry-run -d 'do the work and roll it back; skip saga steps'
 complete -c tpc-coord -n '__fish_seen_subcommand_from run' -l gid -x -d 'transaction name; makes the call idempotent (default: random)'
 complete -c tpc-coord -n '__fish_seen_subcommand_from run' -s v -l variable -x -d 'set the parameter :NAME; NAME=@FILE reads the value from a file'

@@ -125,6 +125,15 @@ void participant_send_report(const struct participant_call *call,
 		call->on_report(call->arg, report);
 }
 
+void participant_send_outage(const struct participant_call *call, const char *why)
+{
+	const struct participant_report report = { .kind = PARTICIPANT_FAILURE,
+						   .message = why,
+						   .is_retryable = true };
+
+	participant_send_report(call, &report);
+}
+
 void participant_send_output(const struct participant_call *call, struct span output)
 {
 	assert(output.len <= TXN_OUTPUT_BYTES);

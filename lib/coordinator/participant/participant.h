@@ -91,6 +91,9 @@ struct participant_call {
 void participant_send_report(const struct participant_call *call,
 			     const struct participant_report *report);
 
+/* Report that the call is about to fail because of an outage, which makes an abort retryable. */
+void participant_send_outage(const struct participant_call *call, const char *why);
+
 /*
  * Report the output of a saga step, which is copied. Call this at most once, just before answering
  * TXN_PREPARE with TXN_DONE or TXN_READ_ONLY. The output is any bytes, at most TXN_OUTPUT_BYTES.
@@ -110,12 +113,14 @@ struct participant_list {
 	void (*on_branch)(void *arg, struct span id);
 	/* Called at most once, before on_end. May be NULL. */
 	void (*on_replication)(void *arg, struct participant_replication replication);
+	/* Called before on_end if an outage has made the list fail. May be NULL. */
+	void (*on_outage)(void *arg);
 	/*
 	 * Called once at the end, with one of these answers:
 	 * - TXN_DONE: the list is complete. `why` identifies the server, in the same way for every
 	 *   client host, or is "" for a local participant. An optional part after '|' changes
 	 *   whenever the server crashes.
-	 * - TXN_UNKNOWN: the participant is temporarily unavailable.
+	 * - TXN_UNKNOWN: the list failed.
 	 * - TXN_REFUSED: the participant does not support listing.
 	 */
 	void (*on_end)(void *arg, enum txn_answer answer, const char *why);

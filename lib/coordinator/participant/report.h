@@ -32,7 +32,7 @@ struct participant_report {
 	size_t column_count;
 	/* For a warning or a failure. Each may be NULL, except for the message. */
 	const char *message, *sqlstate, *detail, *hint;
-	/* For a failure: a serialization failure, a deadlock or a lock timeout. */
+	/* For a failure: a serialization failure, a deadlock, a lock timeout or an outage. */
 	bool is_retryable;
 };
 

@@ -167,6 +167,15 @@ static void finish_call(void *arg, enum txn_answer answer, const char *why)
 	b->config.on_answer(b->config.arg, b, &a);
 }
 
+static void on_confirmed(void *arg, enum txn_answer answer, const char *why)
+{
+	struct branch_pending_call *c = arg;
+
+	if (answer == TXN_UNKNOWN && pooled_participant_has_outage(c->branch->participant))
+		participant_send_outage(&c->call, why);
+	finish_call(c, answer, why);
+}
+
 static void on_answer(void *arg, enum txn_answer answer, const char *why)
 {
 	struct branch_pending_call *c = arg;
@@ -178,7 +187,7 @@ static void on_answer(void *arg, enum txn_answer answer, const char *why)
 	}
 	mem_free(b->evidence);
 	b->evidence = mem_copy(why, strlen(why));
-	pooled_participant_confirm(b->participant, &c->call, finish_call, c);
+	pooled_participant_confirm(b->participant, &c->call, on_confirmed, c);
 }
 
 static void on_report(void *arg, const struct participant_report *report)

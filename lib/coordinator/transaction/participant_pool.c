@@ -34,6 +34,7 @@ struct pooled_participant {
 	unsigned capabilities;
 	struct list_query *active, *waiting; /* queries for the running list and for the next */
 	struct participant_list list;
+	bool has_outage; /* according to the latest list */
 	char *server;
 	struct participant_replication replication;
 };
@@ -206,6 +207,11 @@ struct participant_replication pooled_participant_replication(const struct poole
 	return p->replication;
 }
 
+bool pooled_participant_has_outage(const struct pooled_participant *p)
+{
+	return p->has_outage && !p->owner->log_is_stale;
+}
+
 bool pooled_participant_is_logged(struct pooled_participant *p, struct decision_log *log)
 {
 	unsigned capabilities =
@@ -276,6 +282,13 @@ static void on_replication(void *arg, struct participant_replication replication
 	p->replication = replication;
 }
 
+static void on_outage(void *arg)
+{
+	struct pooled_participant *p = arg;
+
+	p->has_outage = true;
+}
+
 static void start_list(struct pooled_participant *p);
 
 static void on_list_end(void *arg, enum txn_answer answer, const char *why)
@@ -313,6 +326,7 @@ static void start_list(struct pooled_participant *p)
 		return;
 	p->active = p->waiting;
 	p->waiting = NULL;
+	p->has_outage = false;
 	for (const struct list_query *q = p->active; q != NULL; q = q->next)
 		if (q->deadline_ms > deadline_ms)
 			deadline_ms = q->deadline_ms;
@@ -321,6 +335,7 @@ static void start_list(struct pooled_participant *p)
 					     .deadline_ms = deadline_ms,
 					     .on_branch = on_id,
 					     .on_replication = on_replication,
+					     .on_outage = on_outage,
 					     .on_end = on_list_end,
 					     .arg = p };
 	p->type->list(p->instance, &p->list);

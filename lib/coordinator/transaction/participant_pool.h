@@ -73,6 +73,9 @@ struct participant_replication pooled_participant_replication(const struct poole
 /* Return whether this process has listed the participant's branches, and the log is not stale. */
 bool pooled_participant_is_checked(const struct pooled_participant *p);
 
+/* Return whether the latest list failed because of an outage. */
+bool pooled_participant_has_outage(const struct pooled_participant *p);
+
 /* Return whether the log contains this participant, and if so, adopt the logged capabilities. */
 bool pooled_participant_is_logged(struct pooled_participant *p, struct decision_log *log);
 

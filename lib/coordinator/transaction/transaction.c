@@ -85,7 +85,7 @@ static void keep_failure(struct transaction *t, const struct branch *b,
 	if (t->why != NULL || t->failure.participant.len > 0)
 		return;
 	t->failure = participant_report_copy(report, b->name, &t->failure_texts);
-	t->is_failure_retryable = report->is_retryable;
+	t->is_failure_retryable = t->is_failure_retryable || report->is_retryable;
 	if (t->txn.is_checking)
 		t->failure.line = 0; /* the check is not in the plan */
 }
@@ -613,7 +613,12 @@ static void on_probed(void *arg, enum txn_answer answer, const char *why)
 	struct transaction *t = b->config.arg;
 
 	if (answer != TXN_DONE) {
-		keep_failure(t, b, &(struct participant_report){ .message = why });
+		const struct participant_report failure = {
+			.message = why,
+			.is_retryable = pooled_participant_has_outage(b->participant)
+		};
+
+		keep_failure(t, b, &failure);
 		set_abort_reason(t, b->name, why);
 		t->wants_abort = true;
 	}
@@ -734,6 +739,8 @@ struct transaction *transaction_restore(const struct coordinator *c, const struc
 	t->is_restored = true;
 	saga_data_copy(&t->saga, &known->saga);
 	t->is_retryable = d->is_retryable;
+	/* A crash is retryable. In a store, the abort is final because other hosts report it. */
+	t->is_failure_retryable = d->store.len == 0;
 	if (d->store.len > 0 && !restore_store(t, d->store, err)) {
 		transaction_free(t);
 		return NULL;

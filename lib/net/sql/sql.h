@@ -57,6 +57,11 @@ struct sql_answer {
 	 * open.
 	 */
 	bool has_left_transaction;
+	/*
+	 * The call failed because the server is unreachable, starting, stopping or full, or because
+	 * the connection broke. A refused login is not an outage.
+	 */
+	bool is_outage;
 };
 
 /* Receive up to 16 columns of a row as text, valid during the call. SQL NULL is a null pointer. */

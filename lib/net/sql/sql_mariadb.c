@@ -175,8 +175,29 @@ static int run_step(struct mariadb *m, int ready)
 	return 0;
 }
 
+static bool is_outage(unsigned number)
+{
+	switch (number) {
+	case 1040: /* ER_CON_COUNT_ERROR */
+	case 1053: /* ER_SERVER_SHUTDOWN */
+	case 1203: /* ER_TOO_MANY_USER_CONNECTIONS */
+	case 1226: /* ER_USER_LIMIT_REACHED */
+	case 1927: /* ER_CONNECTION_KILLED */
+	case 2002: /* CR_CONNECTION_ERROR */
+	case 2003: /* CR_CONN_HOST_ERROR */
+	case 2005: /* CR_UNKNOWN_HOST */
+	case 2006: /* CR_SERVER_GONE_ERROR */
+	case 2013: /* CR_SERVER_LOST */
+	case 2055: /* CR_SERVER_LOST_EXTENDED */
+		return true;
+	default:
+		return false;
+	}
+}
+
 static void end(struct mariadb *m)
 {
+	m->s.is_outage = is_outage(my->mysql_errno(m->db));
 	sql_session_end(&m->s, my->mysql_error(m->db));
 }
 
@@ -273,6 +294,8 @@ static bool fail(struct mariadb *m)
 	error.message = failed != NULL ? my->mysql_stmt_error(failed) : my->mysql_error(m->db);
 	error.state = failed != NULL ? my->mysql_stmt_sqlstate(failed) : my->mysql_sqlstate(m->db);
 	error.line = line_of(number, error.message);
+	if (m->s.outcome == SQL_DONE)
+		m->s.is_outage = is_outage(number);
 	if (number == 0 || (number >= CLIENT_ERRORS && number < SERVER_ERRORS) ||
 	    (number >= LIBRARY_ERRORS && number < LIBRARY_ERRORS_END)) {
 		sql_session_end(&m->s, error.message);
@@ -481,6 +504,7 @@ static void on_event(void *arg, unsigned events)
 	struct mariadb *m = arg;
 
 	if (m->s.call.on_answer == NULL && m->step != CONNECT) {
+		m->s.is_outage = true;
 		sql_session_end(&m->s, "the server closed the session");
 		return;
 	}

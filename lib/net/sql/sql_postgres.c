@@ -141,8 +141,42 @@ static bool use_result(struct postgres *p, PGresult *result)
 
 /* --- The connection. */
 
+static bool contains_any(const char *message, const char *const *texts)
+{
+	while (*texts != NULL && strstr(message, *texts) == NULL)
+		texts++;
+	return *texts != NULL;
+}
+
+/*
+ * libpq reports a failure to connect only as text, with one part for each host that it tried. A
+ * server's message may be translated, so it is recognized by the SQLSTATE of the verbose format.
+ */
+static bool is_outage(const struct postgres *p)
+{
+	static const char *const refusals[] = { " 28000: ", " 28P01: ", "fe_sendauth", NULL };
+	static const char *const outages[] = { " 53300: ", /* too_many_connections */
+					       " 57P01: ", /* admin_shutdown */
+					       " 57P02: ", /* crash_shutdown */
+					       " 57P03: ", /* cannot_connect_now */
+					       "no more connections allowed", /* PgBouncer */
+					       "Is the server running",
+					       "server closed the connection",
+					       "could not receive data",
+					       "could not send",
+					       "could not translate host name",
+					       "SSL SYSCALL error",
+					       NULL };
+	const char *message = pq->PQerrorMessage(p->db);
+
+	if (p->s.is_connected)
+		return p->s.outcome == SQL_LOST || pq->PQstatus(p->db) == CONNECTION_BAD;
+	return contains_any(message, outages) && !contains_any(message, refusals);
+}
+
 static void end(struct postgres *p)
 {
+	p->s.is_outage = is_outage(p);
 	sql_session_end(&p->s, pq->PQerrorMessage(p->db));
 }
 
@@ -275,6 +309,7 @@ static void on_connecting(void *arg, unsigned events)
 		return;
 	}
 	p->s.is_connected = true;
+	(void)pq->PQsetErrorVerbosity(p->db, PQERRORS_DEFAULT);
 	(void)snprintf(p->encoding, sizeof(p->encoding), "%s", encoding_of(p));
 	if (p->s.call.on_answer != NULL)
 		send_call(p);
@@ -302,6 +337,7 @@ static struct sql_session *connect_session(struct loop *loop, const char *addres
 	p->db = pq->PQconnectStartParams(names, values, 1);
 	assert(p->db != NULL); /* fails only if out of memory */
 	pq->PQsetNoticeReceiver(p->db, on_notice, p);
+	(void)pq->PQsetErrorVerbosity(p->db, PQERRORS_VERBOSE); /* for is_outage */
 	if (pq->PQstatus(p->db) == CONNECTION_BAD)
 		end(p);
 	else

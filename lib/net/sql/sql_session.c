@@ -73,6 +73,7 @@ bool sql_session_begin(struct sql_session *s, const struct sql_call *call)
 	s->has_left_transaction = false;
 	if (!s->is_finished) {
 		s->why.text[0] = '\0';
+		s->is_outage = false;
 		return true;
 	}
 	s->outcome = SQL_UNREACHABLE; /* s->why still explains why the session ended */
@@ -146,6 +147,7 @@ void sql_session_answer(struct sql_session *s)
 						.hint = hint != NULL ? hint : "",
 						.line = s->line },
 				     .place = s->place,
+				     .is_outage = s->is_outage,
 				     .has_left_transaction = s->has_left_transaction };
 
 	if (s->is_starting) {

@@ -18,6 +18,7 @@ struct sql_session {
 	struct sql_place place; /* advanced by the driver until the call fails */
 	char *message, *detail, *hint; /* of the current call's error, or NULL */
 	uint64_t line;
+	bool is_outage; /* set by the driver; see struct sql_answer */
 	bool has_left_transaction; /* during the current call */
 	struct err why; /* why the call failed or the session ended */
 	bool is_connected, is_finished;

@@ -150,7 +150,7 @@ run_plan()
 	plan ledger "pg:host=$PWD" 'select 1' \
 		shop "$my_address" 'update books.account set balance = 0'
 	run_plan
-	assert_status 1
+	assert_status 75
 	assert_stderr_has 'ledger: connection to server on socket'
 	plan ledger "pg:hosst=$PWD" 'select 1'
 	run_plan
@@ -357,7 +357,7 @@ has_ended()
 	hold_prepare # this time the session ends before the commit
 	end_session "wait_event = 'advisory'" || status=$?
 	let_go
-	assert_status 1
+	assert_status 75
 	has 999 1000
 }
 
@@ -565,7 +565,7 @@ start_serve()
 	run_tool tpc-coord commit --log log move
 	kill "$!"
 	wait "$!"
-	assert_status 1
+	assert_status 75
 	assert_output_is $'move\taborted\t-'
 	has 1000 1000
 }
@@ -664,7 +664,7 @@ is_preparing()
 	wait_until 20 is_preparing
 	crash pg
 	wait "$!" || status=$?
-	assert_status 1
+	assert_status 75
 	wait_for pg
 	let_go
 	has 1000 1000

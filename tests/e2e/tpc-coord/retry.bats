@@ -182,7 +182,7 @@ is_blocked()
 	plan plan hook exec:./hook '' ledger "$pg_address" 'insert into late values (1);'
 	echo 'exit 1' >on-rollback
 	conflicts 1
-	coordinator --gid t --retries 3 plan
+	coordinator --gid t --retries 1 plan
 	assert_status 75
 	assert_output_is $'t\taborted\tpending:hook'
 	[ "$(pg 'select last_value from attempt')" = 0 ]
@@ -282,7 +282,8 @@ survives_kills()
 		[ "$status" = 137 ] || break
 		coordinator --gid "t$at" --retries 1 "$@" plan
 		first=$status
-		[ "$first" = 1 ] || assert_status 0
+		# Only a store makes the abort after a crash final.
+		[[ $first = 1 && $* == --store* ]] || assert_status 0
 		count=$((count + (first == 0)))
 		coordinator --gid "t$at" "$@" plan
 		assert_status "$first"

@@ -98,7 +98,7 @@ has()
 	assert_status 0
 	assert_output_is $'move\taborted\t-'
 	wait "$!" || code=$?
-	[ "$code" = 1 ]
+	[[ $code = 1 || $code = 75 ]] # 75 if it notices first that its session was terminated
 	pg "select pg_terminate_backend(pid) from pg_stat_activity where query like '%sleep(60)'"
 	has 1000 1000
 }
@@ -199,16 +199,16 @@ has_no_unfinished()
 @test "tpc-coord --store: a database that is down leaves no unfinished transaction in the store" {
 	sed -i 's/port=5439/port=1/' plan
 	coordinator
-	assert_status 1
+	assert_status 75
 	has_no_unfinished
 	coordinator --gid down
-	assert_status 1
+	assert_status 75
 	has_no_unfinished
 	on other recover
 	assert_status 0
 	on other run --gid down plan
-	assert_status 1
-	assert_stderr_has 'the transaction already ran'
+	assert_status 75
+	assert_stderr_has 'aborted: ledger: connection to server' # the name was free
 }
 
 is_stopped()

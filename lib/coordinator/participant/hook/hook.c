@@ -579,6 +579,9 @@ static void on_list_end(void *arg, const struct child_result *result)
 	while (answer == TXN_DONE && rest.len > 0 && span_cut(&rest, '\n', &line))
 		if (span_starts(line, list->prefix))
 			list->on_branch(list->arg, line);
+	if ((result->code == EXIT_UNAVAILABLE || result->code == EXIT_RETRY) &&
+	    list->on_outage != NULL)
+		list->on_outage(list->arg);
 	free_call(c);
 	list->on_end(list->arg, answer, why.text);
 }

@@ -622,7 +622,11 @@ static void on_step_answer(void *arg, const struct sql_answer *a)
 		finish_task(t, TXN_UNKNOWN); /* so that a rollback follows, which reports it */
 		return;
 	}
-	if (a->outcome == SQL_REFUSED && is_voting(t) && !is_foreign(t, a))
+	if (a->is_outage && t->list != NULL && t->list->on_outage != NULL)
+		t->list->on_outage(t->list->arg);
+	else if (a->is_outage && is_voting(t))
+		participant_send_outage(t->call, a->text);
+	else if (a->outcome == SQL_REFUSED && is_voting(t) && !is_foreign(t, a))
 		set_reason(t, database_work_report_failure(&t->work, a));
 	if (a->outcome == SQL_LOST || a->outcome == SQL_UNREACHABLE) {
 		on_session_lost(t, a);
@@ -742,6 +746,7 @@ static void start(struct database_task *t)
 		send_step_in_any_session(t, STEP_WORK);
 	} else {
 		set_reason(t, "the database session was lost");
+		participant_send_outage(t->call, t->why.text);
 		finish_task(t, TXN_REFUSED);
 	}
 }
