@@ -1,44 +1,35 @@
 #!/bin/sh
 # Move money from an account in PostgreSQL to one in MariaDB exactly once, even if a database or
-# the coordinator crashes. Both databases have a table account(id, balance).
+# the coordinator crashes. Both databases have a table account(id, balance) of integers. Nothing
+# moves unless both accounts exist and the balance suffices.
 #
 #	LEDGER='pg:host=db1 dbname=books' SHOP=mysql:/etc/holdfast/shop.cnf \
-#		move-money.sh invoice-17 10
+#		move-money.sh invoice-17 FROM TO AMOUNT
 #
 # Environment:
 #	LEDGER, SHOP	the addresses of the databases (see tpc-coord-plan(5))
 #	LOG		the directory of the decision logs (optional)
-#	TRIES		how many attempts may abort before the script gives up (default: 10)
+#	RETRIES		how often to retry after a deadlock or an outage (default: 10)
 #
-# The script is idempotent: running it again with the same name does not move the money again.
+# The exit status is that of tpc-coord: 0 if the money has moved, and 1 if the transfer was refused.
+# After any other status, run the script again with the same name; it never moves the money twice.
 # Keep `tpc-coord recover --every 10s` running as a service, to release locks after a crash.
 set -eu
 
 PATH=${HOLDFAST_BIN:-$(cd "$(dirname "$0")/.." && pwd)/build/bin}:$PATH
 
-if [ $# -ne 2 ]; then
-	echo "usage: ${0##*/} NAME AMOUNT" >&2
+if [ $# -ne 4 ]; then
+	echo "usage: ${0##*/} NAME FROM TO AMOUNT" >&2
 	exit 64
 fi
-name=$1 amount=$2
 
-# An aborted attempt has changed nothing, so the next attempt uses a new transaction name. If the
-# outcome is unknown, repeat the same name to find out what happened.
-try=1
-while [ "$try" -le "${TRIES:-10}" ]; do
-	status=0
-	tpc-coord run ${LOG:+--log "$LOG"} --gid "$name.$try" - <<-END || status=$?
-		ledger $LEDGER
-		  update account set balance = balance - $amount where id = 1
-		shop $SHOP
-		  update account set balance = balance + $amount where id = 1
-	END
-	case $status in
-	0) exit 0 ;;
-	1 | 124) try=$((try + 1)) ;; # aborted
-	75 | 120 | 137) ;; # still running, in doubt, or killed
-	*) exit "$status" ;;
-	esac
-	sleep 1
-done
-exit 1
+exec tpc-coord run ${LOG:+--log "$LOG"} --gid "$1" --retries "${RETRIES:-10}" \
+	--literal from="$2" --literal to="$3" --literal amount="$4" - <<-END
+	ledger $LEDGER
+	  UPDATE account SET balance = balance - :amount
+	    WHERE id = :from AND :amount BETWEEN 1 AND balance;
+	  \\expect 1
+	shop $SHOP
+	  UPDATE account SET balance = balance + :amount WHERE id = :to;
+	  \\expect 1
+END

@@ -38,31 +38,34 @@ set_both()
 }
 
 @test "examples: move-money.sh moves money once while databases and coordinators are killed" {
-	local i moving
+	local i move moving
 
 	pg 'create table account(id int, balance int); insert into account values (1, 1000)'
 	my 'create database books; create table books.account(id int, balance int);
 		insert into books.account values (1, 1000)'
 	{ cat "$db_dir/my.cnf"; echo database=books; } >shop.cnf
 	export LEDGER=$pg_address SHOP=mysql:$PWD/shop.cnf LOG=$PWD/log
-	# Each attempt aborts while a server restarts, for which wait_for allows 60 seconds.
-	export TRIES=70
+	move=$HOLDFAST_SOURCE/examples/move-money.sh
 
 	for i in {1..8}; do
-		"$HOLDFAST_SOURCE/examples/move-money.sh" "invoice-$i" 10 3>&- &
+		"$move" "invoice-$i" 1 1 10 3>&- &
 		moving=$!
 		# Let the transfer run for a different time in each round; any moment is valid.
 		timeout "0.0$i" tail --pid "$moving" -f /dev/null || :
 		case $i in
-		2 | 5) pgrep -P "$moving" tpc-coord | xargs -r kill -KILL || : ;;
+		2 | 5) kill -KILL "$moving" 2>/dev/null || : ;;
 		3) crash pg ;;
 		6) crash my ;;
 		esac
 		wait_for pg my
-		wait "$moving"
+		wait "$moving" || wait_until 60 "$move" "invoice-$i" 1 1 10
 	done
-	"$HOLDFAST_SOURCE/examples/move-money.sh" invoice-1 10
 	tpc-coord recover --log log
+	"$move" invoice-1 1 1 10
+	run -1 "$move" overdraft 1 1 5000
+	run -1 "$move" negative 1 1 -5
+	run -1 "$move" no-payee 1 2 10
+	run -1 "$move" injection 1 1 '10 WHERE false; --'
 	[ "$(pg 'select balance from account')" = 920 ]
 	[ "$(my 'select balance from books.account')" = 1080 ]
 	[ "$(pg 'select gid from pg_prepared_xacts')$(my 'xa recover')" = '' ]
