@@ -186,6 +186,20 @@ run_plan()
 	assert_status 0
 }
 
+@test "tpc-coord: rebuilding an SQLite table does not delete the rows that refer to it" {
+	sqlite3 db 'create table child (id references account on delete cascade);
+		insert into child values (1)'
+	plan 'create table new as select * from account;' 'drop table account;' \
+		'alter table new rename to account'
+	run_plan
+	assert_status 1
+	assert_stderr_has 'DROP TABLE would change'
+	[ "$(sqlite3 db 'select count(*) from child')" = 1 ]
+	plan 'drop table child;' 'delete from account;' 'drop table account'
+	run_plan
+	assert_status 0
+}
+
 @test "tpc-coord: an SQLite statement without a row count satisfies no directive" {
 	sqlite3 db 'create view v as select * from account;
 		create trigger t instead of update on v begin update account set balance = 0; end'

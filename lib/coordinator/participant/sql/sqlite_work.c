@@ -44,6 +44,8 @@ struct sqlite_work {
 	struct buf rows; /* a report_queue */
 	struct participant_report failure; /* its message is NULL unless the work has failed */
 	struct err why;
+	struct buf dropped; /* the table that the current statement drops, if any */
+	bool would_cascade; /* dropping it would change another table */
 };
 
 /* --- Restrictions. */
@@ -78,13 +80,31 @@ static bool disables_foreign_keys(const char *name, const char *value)
 }
 
 /*
+ * Return whether DROP TABLE is about to run an ON DELETE action. A migration that rebuilds a table
+ * does not expect that, because the sqlite3 program does not enforce foreign keys.
+ */
+static bool would_cascade(struct sqlite_work *w, int action, const char *table)
+{
+	if (action == SQLITE_DROP_TABLE && w->dropped.size == 0)
+		buf_add_str(&w->dropped, table);
+	else if (w->dropped.size > 0 && (action == SQLITE_DELETE || action == SQLITE_UPDATE) &&
+		 strcmp(table, w->dropped.data) != 0 && sqlite3_strnicmp(table, "sqlite_", 7) != 0)
+		w->would_cascade = true;
+	return w->would_cascade;
+}
+
+/*
  * Prevent the work from ending the transaction, or from attaching a file that would commit
  * separately.
  */
 static int authorize(void *arg, int action, const char *name, const char *value, const char *schema,
 		     const char *trigger)
 {
-	(void)arg, (void)schema, (void)trigger; /* the rules do not depend on these */
+	struct sqlite_work *w = arg;
+
+	(void)schema, (void)trigger; /* the rules do not depend on these */
+	if (would_cascade(w, action, name))
+		return SQLITE_DENY;
 	if (action == SQLITE_PRAGMA && value != NULL &&
 	    (is_fixed_pragma(name) || disables_foreign_keys(name, value)))
 		return SQLITE_DENY;
@@ -100,7 +120,10 @@ static int database_error(struct sqlite_work *w)
 	if (offset >= 0 && w->prepared == NULL)
 		w->failure.line = sql_statement_line_at(&w->statement, (size_t)offset);
 	w->failure.is_retryable = code == SQLITE_BUSY;
-	if (code == SQLITE_AUTH)
+	if (w->would_cascade)
+		w->failure.hint = "DROP TABLE would change the rows that refer to this table; "
+				  "drop or rebuild their tables first";
+	else if (code == SQLITE_AUTH)
 		w->failure.hint =
 			"work cannot begin or end a transaction, attach a database, "
 			"turn off foreign keys, or change a setting on which commit depends";
@@ -240,6 +263,7 @@ static int prepare(struct sqlite_work *w)
 	const char *tail = "";
 	int r = refuse_numbered(w);
 
+	buf_reset(&w->dropped);
 	if (r == 0 && strlen(text) < source.len)
 		r = err_set(&w->why, -EINVAL, "the statement contains a NUL byte");
 	if (r == 0 && sqlite3_prepare_v2(w->db, text, -1, &w->prepared, &tail) != SQLITE_OK)
@@ -354,9 +378,10 @@ struct sqlite_work *sqlite_work_new(struct sqlite3 *db, const struct participant
 					     .kind = SQL_TEXT_SQLITE,
 					     .is_verbatim = call->is_verbatim },
 				   .rows = BUF_INIT(BATCH_BYTES + ROW_BYTES),
+				   .dropped = BUF_INIT(TXN_PLAN_BYTES),
 				   .failure.kind = PARTICIPANT_FAILURE };
 	sqlite_usage_init(&w->usage, &w->scan);
-	(void)sqlite3_set_authorizer(db, authorize, NULL); /* it cannot fail */
+	(void)sqlite3_set_authorizer(db, authorize, w); /* it cannot fail */
 	return w;
 }
 
@@ -397,5 +422,6 @@ void sqlite_work_free(struct sqlite_work *w)
 	(void)sqlite3_set_authorizer(w->db, NULL, NULL);
 	sqlite_usage_release(&w->usage);
 	buf_release(&w->rows);
+	buf_release(&w->dropped);
 	mem_free(w);
 }
