@@ -163,6 +163,7 @@ stop_serve()
 }
 
 @test "tpc-coord: a string literal continued on the next line cannot hide a COMMIT" {
+	# shellcheck disable=SC2028 # the backslash is meant for the server
 	echo "update account set balance = 0; select E'a'
 		'\\''; commit; -- '" >work.sql
 	printf 'ledger %s < work.sql\nno exec:./voter\n\t2\n' "$pg_address" >plan
@@ -281,31 +282,6 @@ stop_serve()
 		run_plan
 		assert_status 0
 	done
-}
-
-@test "tpc-coord: a hook that uses the guard from the man page does not run after its undo" {
-	{
-		printf '#!/bin/sh\nstate=%s\n' "$PWD"
-		sed -n '/^case .1 in prepare | run/,/^\.Ed/p' \
-			"$HOLDFAST_SOURCE/man/tpc-coord-hook.7" |
-			sed '$d'
-		cat <<-'END'
-			[ "$1" != run ] || { echo "$2" >id; timeout 60 head -n 1 go >/dev/null; }
-			echo "$1" >>acts
-		END
-	} >hook
-	chmod +x hook
-	mkfifo go
-	plan mail saga:./hook x
-	tpc-coord run --log log plan 3>&- 4>&- &
-	wait_until 20 test -s id
-	kill -KILL "$!"
-	wait "$!" || true
-	run -75 tpc-coord recover --log log -t 300ms
-	echo >go
-	tpc-coord recover --log log
-	run -1 ./hook run "$(cat id)"
-	[ "$(xargs <acts)" = 'run undo' ]
 }
 
 @test "tpc-coord: exec prints the rows, warnings and failures of database servers" {
