@@ -85,6 +85,20 @@ void diagnostics_add_warning(struct diagnostics *d, const char *name,
 	arena_release(&texts);
 }
 
+void diagnostics_log_failure(const struct diagnostics *d, const char *name,
+			     const struct participant_report *report)
+{
+	struct buf text = BUF_INIT(DIAGNOSTICS_TEXT_BYTES);
+	struct arena texts = ARENA_INIT;
+	struct txn_failure f = participant_report_copy(report, name, &texts);
+
+	diagnostics_locate(d, &f);
+	diagnostics_format(&f, &text);
+	log_error("%s", text.data);
+	buf_release(&text);
+	arena_release(&texts);
+}
+
 void diagnostics_flush(struct diagnostics *d)
 {
 	for (const struct diagnostics_warning *w = d->warnings; w != NULL; w = w->next) {

@@ -37,6 +37,10 @@ void diagnostics_locate(const struct diagnostics *d, struct txn_failure *f);
 void diagnostics_add_warning(struct diagnostics *d, const char *name,
 			     const struct participant_report *report);
 
+/* Log the failure of the participant with this name, with its location in the plan. */
+void diagnostics_log_failure(const struct diagnostics *d, const char *name,
+			     const struct participant_report *report);
+
 /* Log the collected warnings, and discard them. */
 void diagnostics_flush(struct diagnostics *d);
 

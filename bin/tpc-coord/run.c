@@ -179,9 +179,13 @@ static void on_report(void *arg, struct transaction *t, const char *name,
 {
 	struct run_context *ctx = arg;
 
-	(void)t;
 	if (report->kind == PARTICIPANT_WARNING)
 		diagnostics_add_warning(&ctx->diagnostics, name, report);
+	/* The result has the first failure. After the abort, a failure may be a cancellation. */
+	if (report->kind == PARTICIPANT_FAILURE && ctx->config->is_dry_run &&
+	    !transaction_is_aborting(t) &&
+	    !span_equal(transaction_failure(t).participant, span_str(name)))
+		diagnostics_log_failure(&ctx->diagnostics, name, report);
 }
 
 static enum exit_code start(struct run_context *ctx)

@@ -435,7 +435,7 @@ static void on_branch_answer(void *arg, struct branch *b, const struct branch_an
 
 	t->call_count--;
 	txn_answer(&t->txn, b->number, a->verb, a->answer);
-	if (was_open && t->txn.state == TXN_ABORTING) {
+	if (was_open && (t->txn.state == TXN_ABORTING || t->txn.has_failed)) {
 		const struct participant_report plain = {
 			.message = a->why[0] == '\0' ? txn_answer_names[a->answer] : a->why
 		};
@@ -614,11 +614,12 @@ static void on_probed(void *arg, enum txn_answer answer, const char *why)
 
 	if (answer != TXN_DONE) {
 		const struct participant_report failure = {
+			.kind = PARTICIPANT_FAILURE,
 			.message = why,
 			.is_retryable = pooled_participant_has_outage(b->participant)
 		};
 
-		keep_failure(t, b, &failure);
+		on_branch_report(t, b, &failure);
 		set_abort_reason(t, b->name, why);
 		t->wants_abort = true;
 	}

@@ -161,14 +161,28 @@ void txn_abandon(struct txn *t)
 	t->state = TXN_ENDED;
 }
 
-/* Abort because this branch failed its work or its prepare. */
+/* Return whether a member of this branch's group has work in progress or waiting. */
+static bool group_has_work(const struct txn *t, uint32_t branch)
+{
+	uint32_t i = branch;
+
+	while (t->branches[i].joins_previous)
+		i--;
+	do {
+		const struct txn_branch *b = &t->branches[i];
+
+		if (b->has_work || (b->is_busy && b->verb == TXN_WORK))
+			return true;
+	} while (++i < t->count && t->branches[i].joins_previous);
+	return false;
+}
+
+/* Record that this branch failed its work or its prepare. */
 static void fail(struct txn *t, struct txn_branch *b)
 {
+	assert(t->state == TXN_OPEN || t->state == TXN_PREPARING || t->state == TXN_ABORTING);
 	b->state = b->answer == TXN_REFUSED ? TXN_OUT : TXN_MAYBE;
-	if (t->state != TXN_ABORTING) {
-		assert(t->state == TXN_OPEN || t->state == TXN_PREPARING);
-		t->state = TXN_ABORTING;
-	}
+	t->has_failed = true;
 }
 
 static void end_agent(struct txn *t, struct txn_branch *b)
@@ -214,12 +228,17 @@ void txn_answer(struct txn *t, uint32_t branch, enum txn_verb verb, enum txn_ans
 	case TXN_WORK:
 		if (!is_yes)
 			fail(t, b);
+		/* A dry run lets the group finish, to find every member that fails. */
+		if (t->has_failed && !(t->is_dry_run && group_has_work(t, branch)))
+			t->state = TXN_ABORTING;
 		break;
 	case TXN_PREPARE:
-		if (!is_yes)
-			fail(t, b);
-		else
+		if (is_yes) {
 			b->state = answer == TXN_READ_ONLY ? TXN_OUT : TXN_PREPARED;
+		} else {
+			fail(t, b);
+			t->state = TXN_ABORTING;
+		}
 		break;
 	case TXN_COMMIT_ALONE:
 	case TXN_INQUIRE:

@@ -124,6 +124,7 @@ struct txn {
 	bool is_committed; /* valid in TXN_COMMITTING and TXN_ENDED */
 	bool is_dry_run; /* set this before txn_commit or txn_restore */
 	bool is_checking; /* in a dry run: the last agent's TXN_WORK stands in for its commit */
+	bool has_failed; /* a branch has failed its work or its prepare */
 	bool has_passed; /* a dry run has aborted only because it is a dry run */
 	uint32_t count;
 	uint32_t jobs; /* see txn_join */

@@ -82,6 +82,22 @@ teardown()
 	[ "$(grep -c mysql: known)" = 256 ]
 }
 
+@test "tpc-coord shards: a dry run names every member that fails, and starts no later entry" {
+	local jobs
+
+	printf '%s\n' bad1 good bad2 bad3 >list
+	pg 'CREATE SCHEMA good; CREATE TABLE good.t (n int); CREATE SEQUENCE later'
+	printf '%s\n\t%s\n' "shard@list $pg_address options=-csearch_path={}" \
+		'INSERT INTO t VALUES (1);' "later $pg_address" "SELECT nextval('later');" >plan
+	for jobs in 1 4; do
+		run_tool tpc-coord run --log log --dry-run --jobs "$jobs" --timeout 100 plan
+		assert_status 1
+		[ "$(grep -o 'shard\.[a-z0-9]*: .*"t" does not' <<<"$stderr" | cut -d: -f1 | sort |
+			xargs)" = 'shard.bad1 shard.bad2 shard.bad3' ] || fail "$(show_run)"
+	done
+	[ "$(pg 'SELECT count(*) FROM good.t; SELECT is_called FROM later')" = $'0\nf' ]
+}
+
 # follow NAME: run the guide of this name.
 follow()
 {
