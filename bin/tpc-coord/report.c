@@ -107,8 +107,7 @@ static void explain(struct span gid, const struct txn_reply *r)
 		report_reason(gid, r);
 }
 
-enum exit_code report_reply(struct span gid, const struct txn_reply *r, bool is_json,
-			    struct out *out)
+void report_line(struct span gid, const struct txn_reply *r, bool is_json, struct out *out)
 {
 	enum transaction_outcome outcome = outcome_in(r);
 	struct buf pending = BUF_INIT(2 * TXN_REPLY_BYTES);
@@ -128,6 +127,12 @@ enum exit_code report_reply(struct span gid, const struct txn_reply *r, bool is_
 		add_failure(&row, r);
 	row_close(&row);
 	buf_release(&pending);
+}
+
+enum exit_code report_reply(struct span gid, const struct txn_reply *r, bool is_json,
+			    struct out *out)
+{
+	report_line(gid, r, is_json, out);
 	explain(gid, r);
 	return report_status(r);
 }

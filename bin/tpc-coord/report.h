@@ -48,6 +48,9 @@ bool report_is_abort(enum exit_code code);
 /* Log the outcome in a reply together with its reason. */
 void report_reason(struct span gid, const struct txn_reply *reply);
 
+/* Print the result line of a reply, without any explanation on standard error. */
+void report_line(struct span gid, const struct txn_reply *reply, bool is_json, struct out *out);
+
 /* Print the result in a reply, and return its exit status. */
 enum exit_code report_reply(struct span gid, const struct txn_reply *reply, bool is_json,
 			    struct out *out);

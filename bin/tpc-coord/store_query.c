@@ -119,6 +119,14 @@ static enum transaction_outcome outcome_of(const struct decision_record *record)
 	return record->outcome.is_commit ? TRANSACTION_COMMITTED : TRANSACTION_ABORTED;
 }
 
+static void warn_unfinished(struct span gid, bool is_decided)
+{
+	log_warning("%.*s: %s; hint: if its coordinator is lost, run tpc-coord recover --store URL",
+		    (int)gid.len, gid.data,
+		    is_decided ? "the transaction is unfinished, and its branches may hold locks"
+			       : "the outcome is still in doubt");
+}
+
 enum exit_code store_query_report(struct span gid, const struct decision_record *record,
 				  bool is_json, struct out *out)
 {
@@ -127,7 +135,7 @@ enum exit_code store_query_report(struct span gid, const struct decision_record 
 	struct txn_reply reply = { .outcome = (uint8_t)outcome_of(record),
 				   .is_late = o->is_late,
 				   .why = span_str(o->is_late ? "the deadline has passed" : "") };
-	enum exit_code code;
+	enum exit_code code = EXIT_UNKNOWN;
 
 	if (o->is_mixed)
 		reply.mixed = buf_span(&record->reason);
@@ -139,20 +147,83 @@ enum exit_code store_query_report(struct span gid, const struct decision_record 
 			    (int)gid.len, gid.data);
 	list_pending(record, &pending);
 	reply.pending = buf_span(&pending);
-	code = report_reply(gid, &reply, is_json, out);
+	if (reply.outcome == TRANSACTION_OPEN)
+		report_line(gid, &reply, is_json, out);
+	else
+		code = report_reply(gid, &reply, is_json, out);
+	if (record->is_unfinished)
+		warn_unfinished(gid, record->is_decided);
 	buf_release(&pending);
 	return code;
 }
 
+struct delivery {
+	const struct store_query_decision *decision;
+	struct out *out;
+	bool is_reported;
+	enum exit_code code;
+};
+
+static enum exit_code report_delivery(void *arg, const struct transaction *t)
+{
+	struct delivery *d = arg;
+
+	d->is_reported = true;
+	d->code = report_transaction(t, d->decision->is_json, d->out);
+	if (!transaction_is_ended(t))
+		warn_unfinished(span_str(d->decision->gid), true);
+	return EXIT_YES;
+}
+
+/* Deliver the decision of the transaction with this ID to its participants, and report it. */
+static enum exit_code deliver(const struct store_query_decision *q, const char *id,
+			      const struct decision_record *record, struct out *out)
+{
+	struct delivery delivery = { .decision = q, .out = out };
+	const struct resolve_in_doubt_options options = { .store = q->url,
+							  .only_id = id,
+							  .tls = q->tls,
+							  .timeout_ms = q->timeout_ms,
+							  .stop_fd = -1,
+							  .report = report_delivery,
+							  .arg = &delivery };
+	struct resolve_in_doubt_state state = { .is_swept = false };
+
+	if (record->is_unfinished)
+		(void)resolve_in_doubt(&options, &state); /* the report names what is pending */
+	return delivery.is_reported ? delivery.code
+				    : store_query_report(span_str(q->gid), record, q->is_json, out);
+}
+
+static bool is_overdue(const struct decision_record *record)
+{
+	struct txn_description d;
+
+	return record->is_unfinished &&
+	       txn_description_read(buf_span(&record->description), &d) == 0 &&
+	       d.takeover_ms <= clock_wall_ms();
+}
+
 static enum exit_code report_record(const struct store_query_name *q,
+				    const struct branch_id *branch,
 				    const struct decision_record *record, struct out *out)
 {
+	const struct store_query_decision decision = { .url = q->url,
+						       .gid = q->gid,
+						       .tls = q->tls,
+						       .timeout_ms = q->timeout_ms,
+						       .is_json = q->is_json };
+	char id[BRANCH_ID_BYTES + 1];
+
 	if (!record->is_decided && record->is_unfinished) {
 		log_error("%s: another host is running this transaction", q->gid);
 		return EXIT_RETRY;
 	}
 	log_warning("%s: the transaction already ran; reporting its outcome", q->gid);
-	return store_query_report(span_str(q->gid), record, q->is_json, out);
+	if (!is_overdue(record))
+		return store_query_report(span_str(q->gid), record, q->is_json, out);
+	branch_id_write_transaction(branch, id);
+	return deliver(&decision, id, record, out);
 }
 
 static bool is_other(const struct decision_name *name, const char *own_id)
@@ -239,7 +310,7 @@ bool store_query_report_name(const struct store_query_name *q, struct out *out,
 			  q->gid, q->gid);
 		*code_out = EXIT_KEY_REUSED;
 	} else {
-		*code_out = report_record(q, &record, out);
+		*code_out = report_record(q, &name.id, &record, out);
 	}
 	decision_record_release(&record);
 	store_free(store);
@@ -279,43 +350,6 @@ enum exit_code store_query_abandon(const struct txn_entry *t, uint64_t coordinat
 
 /* --- Manual decisions. */
 
-struct delivery {
-	const struct store_query_decision *decision;
-	struct out *out;
-	bool is_reported;
-	enum exit_code code;
-};
-
-static enum exit_code report_delivery(void *arg, const struct transaction *t)
-{
-	struct delivery *d = arg;
-
-	d->is_reported = true;
-	d->code = report_transaction(t, d->decision->is_json, d->out);
-	return EXIT_YES;
-}
-
-/* Deliver the decision to the participants, and report the outcome. */
-static enum exit_code deliver(const struct store_query_decision *q,
-			      const struct stored_transaction *t, struct out *out)
-{
-	struct delivery delivery = { .decision = q, .out = out };
-	const struct resolve_in_doubt_options options = { .store = q->url,
-							  .only_id = t->id,
-							  .tls = q->tls,
-							  .timeout_ms = q->timeout_ms,
-							  .stop_fd = -1,
-							  .report = report_delivery,
-							  .arg = &delivery };
-	struct resolve_in_doubt_state state = { .is_swept = false };
-
-	if (t->record.is_unfinished)
-		(void)resolve_in_doubt(&options, &state); /* the report names what is pending */
-	return delivery.is_reported
-		       ? delivery.code
-		       : store_query_report(span_str(q->gid), &t->record, q->is_json, out);
-}
-
 enum exit_code store_query_resolve(const struct store_query_decision *q, struct out *out)
 {
 	struct stored_transaction *t;
@@ -329,7 +363,7 @@ enum exit_code store_query_resolve(const struct store_query_decision *q, struct 
 	if (code != EXIT_YES) {
 		log_error("%s", view.err.text);
 	} else {
-		code = deliver(q, t, out);
+		code = deliver(q, t->id, &t->record, out);
 		if (code == EXIT_NO || code == EXIT_DEADLINE)
 			code = EXIT_YES; /* the abort was requested */
 	}

@@ -41,7 +41,7 @@ struct store_query_name {
 
 /*
  * Report the outcome of the transaction that holds the name q->gid in the store, as if it had run
- * here. If it is undecided and its coordinator is overdue, abort it first.
+ * here. If its coordinator is overdue, finish it first, as recovery would.
  *
  * Return false, without any output, if the name is free or belongs to own_id. With is_own_released,
  * a claim of own_id is released first, and is reported if that is too late. Otherwise return true

@@ -53,6 +53,7 @@ static const struct opt options[] = {
 struct counts {
 	size_t late, mixed, unknown, foreign, unreachable;
 	size_t named;
+	bool is_store_empty;
 	struct buf names;
 };
 
@@ -175,6 +176,8 @@ static enum exit_code summarize(const struct counts *c, struct out *out)
 		 "participants silent",
 		 nagios_name(state), c->late, c->mixed, c->unknown, c->unreachable);
 	buf_add(&line, buf_span(&c->names));
+	if (c->is_store_empty)
+		buf_add_str(&line, "; the store has no retained transactions");
 	buf_addf(&line, " | late=%zu mixed=%zu orphans=%zu foreign=%zu silent=%zu\n", c->late,
 		 c->mixed, c->unknown, c->foreign, c->unreachable);
 	out_add(out, buf_span(&line));
@@ -199,6 +202,12 @@ static enum exit_code check_logs(const struct orphans_config *c, struct opt_oper
 	struct err err;
 	int r = inspect_logs(&s, c->log, addresses.items, c->timeout_ms, &err);
 
+	if (r == -ENOENT && addresses.items[0] != NULL) {
+		struct err cause = err;
+
+		(void)err_set(&err, 0, "%s; hint: if the log is lost, create the directory again",
+			      cause.text);
+	}
 	if (r < 0)
 		return report_unknown(err.text, out);
 	count_transactions(&s, c->older_ms, &counts);
@@ -295,16 +304,17 @@ static enum exit_code check_store(const struct orphans_config *c, struct opt_ope
 	struct store_view view;
 	enum exit_code code = store_view_open(&view, c->store, c->tls);
 
+	if (code == EXIT_YES)
+		code = store_view_read_pending(&view);
+	if (code == EXIT_YES)
+		code = store_view_add_retained_addresses(&view, &addresses);
+	counts.is_store_empty = addresses.count == 0 && view.transactions.count == 0;
 	for (size_t i = 0; operands.items[i] != NULL; i++) {
 		char *address = participant_normalize_address(operands.items[i]);
 
 		(void)tree_add(&addresses, span_str(address));
 		mem_free(address);
 	}
-	if (code == EXIT_YES)
-		code = store_view_read_pending(&view);
-	if (code == EXIT_YES)
-		code = store_view_add_retained_addresses(&view, &addresses);
 	if (code == EXIT_YES) {
 		count_stored(&view, c->older_ms, &counts);
 		store_view_add_addresses(&view, &addresses);

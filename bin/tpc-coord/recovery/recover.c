@@ -12,6 +12,7 @@
 #include "daemon/hangup.h"
 #include "daemon/run.h"
 #include "bin/tpc-coord/daemon_common.h"
+#include "os/clock.h"
 #include "os/log.h"
 #include "bin/tpc-coord/report.h"
 #include "bin/tpc-coord/verbs.h"
@@ -77,6 +78,18 @@ static bool may_create_log(const struct recover_config *c)
 	return c->log == NULL || c->store != NULL;
 }
 
+static void warn_not_due(const struct resolve_in_doubt_state *state)
+{
+	uint64_t now_ms = clock_wall_ms();
+	uint64_t left_ms = state->last_due_ms > now_ms ? state->last_due_ms - now_ms : 0;
+
+	if (state->not_due > 0)
+		log_warning("transactions of other coordinators that are not due for takeover "
+			    "yet: %zu; the last is due in %" PRIu64
+			    "s; hint: run tpc-coord list --store URL",
+			    state->not_due, (left_ms + 999) / 1000);
+}
+
 static enum exit_code recover(struct daemon_settings *settings, struct tls_expiry expiry,
 			      struct out *out)
 {
@@ -100,6 +113,7 @@ static enum exit_code recover(struct daemon_settings *settings, struct tls_expir
 
 		hangup_unblock();
 		code = recover_run_pass(&pass);
+		warn_not_due(&pass.state);
 		if (pass.state.taken_over.mixed > 0)
 			log_warning("the store has heuristic outcomes: %" PRIu64
 				    "; hint: run tpc-coord list --store",

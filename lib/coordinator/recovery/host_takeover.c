@@ -25,7 +25,8 @@ struct host_takeover {
 	struct decision_stores *stores;
 	struct adopted_transaction *first;
 	struct tree ids;
-	size_t failures, mixed;
+	size_t failures, mixed, not_due;
+	uint64_t last_due_ms; /* of the transactions that are not due */
 };
 
 /* Return the log of this coordinator if it is open in this process, or NULL. */
@@ -101,8 +102,12 @@ static bool finish_one(struct host_takeover *t, struct adopted_transaction *one)
 		return false;
 	}
 	if (own == NULL && t->options.only_id == NULL &&
-	    known.description.takeover_ms > clock_wall_ms())
+	    known.description.takeover_ms > clock_wall_ms()) {
+		t->not_due++;
+		if (known.description.takeover_ms > t->last_due_ms)
+			t->last_due_ms = known.description.takeover_ms;
 		return true;
+	}
 	if (!can_finish(&known.description))
 		return false;
 	one->participants = c.participants = participant_pool_new(&participants);
@@ -191,4 +196,10 @@ size_t host_takeover_unfinished_count(const struct host_takeover *t, size_t *wai
 size_t host_takeover_mixed_count(const struct host_takeover *t)
 {
 	return t == NULL ? 0 : t->mixed;
+}
+
+size_t host_takeover_not_due_count(const struct host_takeover *t, uint64_t *last_due_ms_out)
+{
+	*last_due_ms_out = t == NULL ? 0 : t->last_due_ms;
+	return t == NULL ? 0 : t->not_due;
 }

@@ -59,4 +59,10 @@ size_t host_takeover_unfinished_count(const struct host_takeover *t, size_t *wai
 /* Return the number of heuristic outcomes that the store had at the start, or 0 if t is NULL. */
 size_t host_takeover_mixed_count(const struct host_takeover *t);
 
+/*
+ * Return the number of transactions that were not overdue at the start, or 0 if t is NULL.
+ * *last_due_ms_out receives the wall-clock time at which all of them are overdue.
+ */
+size_t host_takeover_not_due_count(const struct host_takeover *t, uint64_t *last_due_ms_out);
+
 #endif

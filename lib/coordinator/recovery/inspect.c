@@ -129,7 +129,6 @@ static void add_address(struct inspection *s, struct span address)
 static void read_logs(struct inspection *s, const struct log_directory *directory)
 {
 	s->dir = mem_copy(directory->dir, strlen(directory->dir));
-	s->next_ms = log_directory_next_recovery(directory);
 	for (unsigned i = 0; i < LOG_DIRECTORY_LOGS_MAX; i++) {
 		struct inspected_log *log = &s->logs[s->count];
 		const struct txn_table *table;
@@ -164,6 +163,16 @@ int inspect_logs(struct inspection *s, const char *dir, char *const *addresses, 
 				  .unreachable = TREE_INIT,
 				  .addresses = TREE_INIT,
 				  .timelines = TREE_INIT };
+	if (r == 0) {
+		s->next_ms = log_directory_next_recovery(&directory);
+	} else if (r == -ENOENT && addresses != NULL && addresses[0] != NULL &&
+		   log_directory_check(directory.dir, NULL) == 0) {
+		/* The path of the directory still identifies the branches of its lost logs. */
+		log_warning("%s has no log; looking for branches that were created from it",
+			    directory.dir);
+		s->unreadable++;
+		r = 0;
+	}
 	if (r == 0)
 		read_logs(s, &directory);
 	log_directory_release(&directory);

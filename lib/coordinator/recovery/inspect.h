@@ -35,6 +35,8 @@ struct inspection {
  * Return 0, -ENOENT if the directory does not exist, or another negative errno. Unreadable logs and
  * unreachable participants are not errors; they are recorded in s. A NULL dir selects the default
  * directory. After success, call inspection_release.
+ *
+ * An empty directory counts as an unreadable log if there are addresses, and is -ENOENT otherwise.
  */
 int inspect_logs(struct inspection *s, const char *dir, char *const *addresses, uint64_t timeout_ms,
 		 struct err *err) __attribute__((warn_unused_result));

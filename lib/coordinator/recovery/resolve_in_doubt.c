@@ -31,6 +31,8 @@ struct pass {
 	bool is_swept; /* all participants of all logs answered in an earlier pass */
 	bool is_interrupted;
 	struct backlog taken_over;
+	size_t not_due;
+	uint64_t last_due_ms;
 	enum exit_code code;
 };
 
@@ -223,6 +225,7 @@ static void close_logs(struct pass *p)
 
 	host_takeover_each(p->takeover, report_taken_over, p);
 	p->taken_over.mixed = host_takeover_mixed_count(p->takeover);
+	p->not_due = host_takeover_not_due_count(p->takeover, &p->last_due_ms);
 	p->is_swept = true;
 	for (size_t i = 0; i < p->count; i++) {
 		orphan_sweep_report(p->sweeps[i]);
@@ -293,5 +296,7 @@ enum exit_code resolve_in_doubt(const struct resolve_in_doubt_options *options,
 	state->is_swept = p.is_swept;
 	state->is_interrupted = p.is_interrupted;
 	state->taken_over = p.taken_over;
+	state->not_due = p.not_due;
+	state->last_due_ms = p.last_due_ms;
 	return code;
 }

@@ -45,6 +45,8 @@ struct resolve_in_doubt_state {
 	 * heuristic outcomes that were in the store when it began.
 	 */
 	struct backlog taken_over;
+	size_t not_due; /* see host_takeover_not_due_count */
+	uint64_t last_due_ms;
 };
 
 /*

@@ -228,6 +228,64 @@ check_mixed()
 	expect 3 orphans
 }
 
+@test "tpc-coord: run finishes an overdue transaction of a lost host that has its name" {
+	any_store_start paxosd
+	lose_host 'COMMIT PREPARED' --gid decided
+	expect 0 run --log other --gid decided plan
+	assert_output_is $'decided\tcommitted\t-'
+	has 999 1001
+	lose_host 'XA PREPARE' --gid half
+	wait_until 60 ledger_has_prepared
+	expect 1 run --log other --gid half plan
+	assert_output_is $'half\taborted\t-'
+	has 999 1001
+	lists ''
+}
+
+@test "tpc-coord: run, outcome and recover explain a transaction that is not due for takeover" {
+	any_store_start paxosd
+	lose_host 'XA PREPARE' --gid half --timeout 1d
+	expect 120 outcome half
+	assert_stderr_has 'tpc-coord recover --store'
+	expect 0 recover --log other
+	assert_stderr_has 'not due for takeover yet: 1; the last is due in 8'
+	wait_until 60 ledger_has_prepared
+	expect 0 resolve --reason test half abort
+	lose_host 'COMMIT PREPARED' --gid decided --timeout 1d
+	expect 0 run --log other --gid decided --timeout 0.1 plan
+	assert_output_is $'decided\tcommitted\tpending:ledger,shop'
+	assert_stderr_has 'tpc-coord recover --store'
+	expect 0 resolve --reason test decided commit
+}
+
+@test "tpc-coord: orphans says that a store has no transactions" {
+	any_store_start paxosd
+	expect 0 orphans -t 60 "$pg_address"
+	assert_output_has 'the store has no retained transactions'
+	expect 0 run --log log plan
+	expect 0 orphans -t 60
+	[[ $output != *'no retained'* ]]
+}
+
+@test "tpc-coord: branches can be resolved by hand when the log is gone" {
+	local branch address
+
+	DIE_BEFORE='COMMIT PREPARED' LD_PRELOAD=$PWD/die_at.so run -137 tpc-coord run --log log plan
+	rm -r log
+	run -3 tpc-coord orphans --list --log log "$pg_address" "$my_address"
+	assert_output_has 'create the directory again'
+	mkdir log
+	run -3 tpc-coord orphans --log log
+	tpc-coord orphans --list -t 60 --log log "$pg_address" "$my_address" >branches
+	while IFS=$'\t' read -r branch address; do
+		tpc-coord resolve --log log --reason test --at "$address" "$branch" commit
+	done <branches
+	has 999 1001
+	run -3 tpc-coord orphans -t 60 --log log "$pg_address"
+	tpc-coord recover --log log
+	tpc-coord run --log log plan
+}
+
 # follow NAME: run the guide of this name, whose servers are all the PostgreSQL server of this test.
 follow()
 {
