@@ -24,7 +24,7 @@ enum {
 	RETRY_MAX_MS = 1000,
 	BUSY_FIRST_MS = 100,
 	BUSY_MAX_MS = 1600,
-	/* If no server has ever responded, a wrong address is more likely than an outage. */
+	/* If the only server has never responded, a wrong address is more likely than an outage. */
 	FIRST_CONTACT_ATTEMPTS = 4,
 	RECOVERY_RETRY_MS = 4000
 };
@@ -156,7 +156,8 @@ static bool may_retry(const struct database_client *c, enum database_outcome out
 	if (outcome == DATABASE_INTERRUPTED)
 		return c->effect != DATABASE_WRITE;
 	if (outcome == DATABASE_UNREACHABLE)
-		return c->store.has_responded || attempts < FIRST_CONTACT_ATTEMPTS;
+		return c->store.has_responded || c->driver->can_fail_over ||
+		       attempts < FIRST_CONTACT_ATTEMPTS;
 	return outcome == DATABASE_BUSY;
 }
 

@@ -172,7 +172,12 @@ static enum database_outcome await_outcome(struct postgres_driver *p,
 						   err);
 	if (r == 0)
 		return DATABASE_ANSWERED;
-	err_set(err, 0, "%s", r == -EINTR ? "interrupted" : "timed out waiting for the reply");
+	if (r == -EINTR)
+		err_set(err, 0, "interrupted");
+	else
+		err_set(err, 0,
+			"timed out waiting for the reply; hint: the server may be overloaded, or "
+			"waiting for a synchronous standby that is down");
 	return DATABASE_INTERRUPTED;
 }
 
@@ -185,6 +190,7 @@ static enum database_outcome prepare(struct postgres_driver *p, const struct dat
 	clear_result(p);
 	if (p->connection.db == NULL)
 		outcome = postgres_connection_open(&p->connection, call, err);
+	p->driver.can_fail_over = p->connection.server_count > 1;
 	if (outcome != DATABASE_ANSWERED)
 		return outcome;
 	p->driver.has_logged_in = true;

@@ -404,6 +404,7 @@ int redis_driver_open(struct database_driver **out, const struct redis_config *c
 		return r;
 	}
 	d->base.ops = &operations;
+	d->base.can_fail_over = d->url.sentinel != NULL;
 	if (d->url.sentinel == NULL)
 		d->server = d->url.hosts[0];
 	set_name(d);

@@ -298,7 +298,7 @@ prepare_tls()
 	redis_kill s1
 	assert_next 5 "$url"
 	redis_kill s2
-	assert_fails 69 '1 of 3 sentinels named the primary, but 2 must' "$url"
+	assert_keeps_failing 69 '1 of 3 sentinels named the primary, but 2 must' "$url"
 }
 
 @test "a sentinel that has missed a failover is overruled" {
@@ -316,15 +316,16 @@ prepare_tls()
 @test "the role of the server that the sentinels name is verified" {
 	redis_start 'replicaof 127.0.0.1 1'
 	redis_add_sentinel sentinel
-	assert_fails 69 "primary ${STORE#redis://}: the sentinels name this server, but it is a" \
+	assert_keeps_failing 69 \
+		"primary ${STORE#redis://}: the sentinels name this server, but it is a" \
 		"$(redis_sentinel_url sentinel)"
 }
 
 @test "a wrong name and a server that is no sentinel are reported" {
 	redis_start
 	redis_add_sentinel sentinel
-	assert_fails 69 'no primary of that name' "$(redis_url sentinel)?sentinel=other"
-	assert_fails 69 'it is not a sentinel' "$STORE?sentinel=holdfast"
+	assert_keeps_failing 69 'no primary of that name' "$(redis_url sentinel)?sentinel=other"
+	assert_keeps_failing 69 'it is not a sentinel' "$STORE?sentinel=holdfast"
 }
 
 @test "sentinels have their own login, and use TLS with rediss://" {

@@ -263,6 +263,17 @@ static void test_database__a_server_that_never_responded_is_given_up_early(void 
 	assert_false(store_has_responded(store));
 }
 
+static void test_database__the_first_request_waits_for_a_failover(void **state)
+{
+	(void)state;
+	open_store();
+	fake.driver.can_fail_over = true;
+	for (int i = 0; i < 4; i++)
+		will_fail(DATABASE_UNREACHABLE);
+	will_fail(DATABASE_DENIED);
+	assert_int_equal(run(put), STORE_DENIED);
+}
+
 static void test_database__nothing_is_sent_while_the_wake_descriptor_is_readable(void **state)
 {
 	int wake[2];
