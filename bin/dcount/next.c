@@ -79,9 +79,9 @@ static enum exit_code reserve_block(const struct next_config *c, const char *nam
 		code = rule_apply(s, name, &rule, &change);
 	if (code == EXIT_YES && store_recovery_ms(s) > 0)
 		log_warning(
-			"%s: the store is recovering from a failover or restart, so numbers may "
-			"repeat; hint: check that the counter is past the last number used "
-			"(see dcount(1))",
+			"%s: the store is recovering from a failover or restart; if it has lost "
+			"writes, as an asynchronous standby can, numbers may repeat; hint: check "
+			"that the counter is past the last number used (see dcount(1))",
 			name);
 	/*
 	 * Use change.after only: change.before is unreliable if the result was recovered or

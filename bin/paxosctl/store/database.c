@@ -65,13 +65,21 @@ static bool await_replicas(struct store *s, uint64_t wait_s, uint64_t timeout_ms
 
 static enum exit_code set_wait(const struct paxosctl_options *c, struct store *s, uint64_t wait_s)
 {
+	struct store_info before = { .failover_wait_s = 0 };
+	enum exit_code code = EXIT_YES;
 	struct err err;
-	enum exit_code code = store_report_answer(store_set_failover_wait(s, wait_s, &err), &err);
 
-	if (code == EXIT_YES && !await_replicas(s, wait_s, c->store.timeout_ms))
+	if (store_has_failover_wait(s))
+		code = store_report(store_inspect(s, &before, &err), &err);
+	if (code == EXIT_YES)
+		code = store_report_answer(store_set_failover_wait(s, wait_s, &err), &err);
+	/* A failover that restores a longer wait is harmless. */
+	if (code == EXIT_YES && !await_replicas(s, wait_s, c->store.timeout_ms) &&
+	    wait_s >= before.failover_wait_s)
 		log_warning("cannot confirm that the replicas have the new failover wait, so a "
 			    "failover may undo it; hint: check that they have caught up before you "
-			    "use a longer TTL");
+			    "use a longer TTL; on PostgreSQL, the role needs pg_read_all_stats to "
+			    "see their progress");
 	return code;
 }
 

@@ -61,7 +61,8 @@ enum exit_code health_of_store(const struct paxosctl_options *c, const char *url
 		log_warning("%s", info.warnings[i]);
 	if (info.recovery_ms == 0)
 		return EXIT_YES;
-	log_error("the store may have lost data, and grants no lock for another %" PRIu64 " s",
+	log_error("the store grants no lock for another %" PRIu64 " s after a failover or restart; "
+		  "unless a synchronous standby took over, it may have lost data",
 		  (info.recovery_ms + 999) / 1000);
 	return EXIT_NO;
 }

@@ -104,6 +104,8 @@ sets_wait_with_warning()
 	sets_wait_silently 2h
 	postgres_add_standby standby
 	wait_until 60 sets_wait_with_warning 3h
+	[[ $output = *pg_read_all_stats* ]]
+	sets_wait_silently 1h
 	postgres_sql 'GRANT pg_read_all_stats TO app'
 	postgres_catch_up standby
 	sets_wait_silently 4h
