@@ -17,7 +17,8 @@ enum {
 };
 
 #define HINT_PASSWORD "check the role's name, and put its password in ~/.pgpass or PGPASSWORD"
-#define HINT_PRIMARY "name the primary server in the URL, or list all servers, separated by commas"
+#define HINT_PRIMARY \
+	"no server in the URL accepts writes; start or promote a primary, or add it to the URL"
 #define HINT_CONNECTIONS "raise the limit on connections, or connect through PgBouncer"
 #define HINT_TLS "check the URL's parameters sslrootcert, sslcert and sslkey"
 #define HINT_DATABASE "create the database, or name an existing one: postgres://HOST/DATABASE"
@@ -38,8 +39,7 @@ static const struct rule rules[] = {
 	{ "28", NULL, DATABASE_DENIED, "check the role's name and the server's pg_hba.conf" },
 	{ "42501", NULL, DATABASE_DENIED,
 	  "an administrator can create the store and grant access to it; see 'paxosctl schema'" },
-	{ "HF101", NULL, DATABASE_DENIED,
-	  "see \"Privileges in PostgreSQL\" in holdfast-stores(7)" },
+	{ "HF101", NULL, DATABASE_DENIED, NULL }, /* the message has a hint */
 	{ "HF102", NULL, DATABASE_DENIED, "drop or rename the schema, or use another database" },
 	{ "3D000", NULL, DATABASE_UNUSABLE, HINT_DATABASE },
 	{ "25006", NULL, DATABASE_UNREACHABLE, HINT_PRIMARY },

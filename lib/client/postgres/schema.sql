@@ -5,8 +5,12 @@
 --
 --     CREATE SCHEMA holdfast AUTHORIZATION app;
 --
--- An administrator can also run the script. Every role other than the one that ran it needs:
+-- If an administrator runs the script, or if several roles use the store, the owner of the database
+-- (here db_owner) must own the schema. After the script, run the following, and repeat the grants
+-- for each role that uses the store, including the one that created it. This takes a superuser, or
+-- a member of both db_owner and the creating role (GRANT db_owner TO CURRENT_USER).
 --
+--     ALTER SCHEMA holdfast OWNER TO db_owner;
 --     GRANT USAGE ON SCHEMA holdfast TO app;
 --     GRANT SELECT, INSERT, UPDATE, DELETE ON ALL TABLES IN SCHEMA holdfast TO app;
 --     GRANT EXECUTE ON ALL FUNCTIONS IN SCHEMA holdfast TO app;

@@ -167,7 +167,8 @@ documented_grants()
 	for role in PUBLIC guest; do
 		postgres_sql "GRANT CREATE ON SCHEMA holdfast TO $role"
 		run_tool paxosctl get -t 60s key
-		assert_fails 77 "not trusted: $role owns it or can create"
+		assert_fails 77 "not trusted: $role has the CREATE privilege"
+		assert_stderr_has "REVOKE CREATE ON SCHEMA holdfast FROM $role"
 		postgres_sql "REVOKE CREATE ON SCHEMA holdfast FROM $role"
 	done
 	postgres_sql 'CREATE ROLE team ROLE app; ALTER SCHEMA holdfast OWNER TO team'
@@ -175,6 +176,26 @@ documented_grants()
 	postgres_sql 'ALTER SCHEMA holdfast OWNER TO postgres; DROP ROLE team;
 		GRANT USAGE ON SCHEMA holdfast TO app'
 	paxosctl get -t 60s key
+}
+
+@test "postgres: an administrator who is no superuser can set up the store for several roles" {
+	postgres_sql 'CREATE ROLE admin LOGIN CREATEROLE; GRANT CREATE ON DATABASE app TO admin;
+		GRANT app TO admin; CREATE ROLE other LOGIN'
+	admin=${STORE/app@/admin@}
+	paxosctl schema >schema.sql
+	postgres_psql "$admin" -f schema.sql
+	run_tool paxosctl get -s "$GUEST" -t 60s key
+	assert_fails 77 'not trusted: admin owns it'
+	assert_stderr_has 'run "ALTER SCHEMA holdfast OWNER TO app"'
+
+	sed -n 's/^-- *\(ALTER .* TO\) db_owner;$/\1 app;/p' schema.sql >owner.sql
+	postgres_psql "$admin" -f owner.sql
+	for role in guest other admin; do
+		postgres_psql "$admin" -c "$(documented_grants | sed "s/guest/$role/")"
+	done
+	[ "$(dcount next -s "$GUEST" -t 60s n)" = 1 ]
+	[ "$(dcount next -s "${STORE/app@/other@}" -t 60s n)" = 2 ]
+	[ "$(dcount next -s "$admin" -t 60s n)" = 3 ]
 }
 
 @test "postgres: the store is not created in a schema that has other objects" {
