@@ -11,8 +11,10 @@
 #	LOG		the directory of the decision logs (optional)
 #	RETRIES		how often to retry after a deadlock or an outage (default: 10)
 #
-# The exit status is that of tpc-coord: 0 if the money has moved, and 1 if the transfer was refused.
+# The exit status is that of tpc-coord: 0 if the money has moved, and 1 if the transfer was aborted.
 # After any other status, run the script again with the same name; it never moves the money twice.
+# If the first run was killed before its decision, the second exits with status 1: nothing has
+# moved, and another attempt needs a new name.
 # Keep `tpc-coord recover --every 10s` running as a service, to release locks after a crash.
 set -eu
 

@@ -85,7 +85,7 @@ static void keep_failure(struct transaction *t, const struct branch *b,
 	if (t->why != NULL || t->failure.participant.len > 0)
 		return;
 	t->failure = participant_report_copy(report, b->name, &t->failure_texts);
-	t->is_failure_retryable = t->is_failure_retryable || report->is_retryable;
+	t->is_failure_retryable = report->is_retryable;
 	if (t->txn.is_checking)
 		t->failure.line = 0; /* the check is not in the plan */
 }
@@ -740,8 +740,6 @@ struct transaction *transaction_restore(const struct coordinator *c, const struc
 	t->is_restored = true;
 	saga_data_copy(&t->saga, &known->saga);
 	t->is_retryable = d->is_retryable;
-	/* A crash is retryable. In a store, the abort is final because other hosts report it. */
-	t->is_failure_retryable = d->store.len == 0;
 	if (d->store.len > 0 && !restore_store(t, d->store, err)) {
 		transaction_free(t);
 		return NULL;

@@ -37,6 +37,12 @@ set_both()
 	(($(wc -l <"$HOLDFAST_SOURCE/examples/participant.sh") <= 10))
 }
 
+# is_settled COMMAND...: succeed if the command reports a commit or a final abort.
+is_settled()
+{
+	"$@" || [ $? = 1 ]
+}
+
 @test "examples: move-money.sh moves money once while databases and coordinators are killed" {
 	local i move moving
 
@@ -58,7 +64,9 @@ set_both()
 		6) crash my ;;
 		esac
 		wait_for pg my
-		wait "$moving" || wait_until 60 "$move" "invoice-$i" 1 1 10
+		wait "$moving" || wait_until 60 is_settled "$move" "invoice-$i" 1 1 10
+		# A transfer that was killed before its decision is aborted, and needs a new name.
+		"$move" "invoice-$i" 1 1 10 || wait_until 60 "$move" "invoice-$i-again" 1 1 10
 	done
 	tpc-coord recover --log log
 	"$move" invoice-1 1 1 10

@@ -1,5 +1,5 @@
 #!/usr/bin/env bats
-# Aborts that leave the name free: outages of a participant, and crashes of the coordinator.
+# Aborts that leave the name free: outages of a participant, but not crashes of the coordinator.
 # shellcheck disable=SC2154 # set by run, store.bash and databases.bash
 
 bats_require_minimum_version 1.5.0
@@ -145,17 +145,17 @@ entries()
 		'committed released' ]
 }
 
-@test "tpc-coord: repeating the command after a crash does the work exactly once" {
+@test "tpc-coord: an abort after a crash uses up the name" {
 	# shellcheck disable=SC2016 # expanded by the hook
 	echo 'rm on-prepare; kill -9 "$(cat pid)"' >on-prepare
 	run sh -c 'echo $$ >pid; exec tpc-coord run --log log --gid t plan'
 	assert_status 137
 	coordinator --gid t --retries 100 plan
-	assert_status 0
-	[[ $stderr != *'already ran'* ]]
-	coordinator --gid t plan
+	assert_status 1
 	assert_stderr_has 'already ran'
-	entries 1
+	coordinator --gid t plan
+	assert_status 1
+	entries 0
 }
 
 @test "tpc-coord: a misspelled parameter is refused before the name is used" {

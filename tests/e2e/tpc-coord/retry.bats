@@ -282,8 +282,7 @@ survives_kills()
 		[ "$status" = 137 ] || break
 		coordinator --gid "t$at" --retries 1 "$@" plan
 		first=$status
-		# Only a store makes the abort after a crash final.
-		[[ $first = 1 && $* == --store* ]] || assert_status 0
+		[ "$first" = 1 ] || assert_status 0
 		count=$((count + (first == 0)))
 		coordinator --gid "t$at" "$@" plan
 		assert_status "$first"
