@@ -34,6 +34,8 @@ struct participant_report {
 	const char *message, *sqlstate, *detail, *hint;
 	/* For a failure: a serialization failure, a deadlock, a lock timeout or an outage. */
 	bool is_retryable;
+	/* For a warning: the branch has made a change that a rollback does not undo. */
+	bool has_lasting_changes;
 };
 
 /* Copy a warning or a failure of the named participant. The texts are allocated in the arena. */

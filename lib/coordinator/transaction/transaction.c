@@ -53,7 +53,7 @@ struct transaction {
 	bool has_note; /* this process has written a pending_note */
 	char *why;
 	struct txn_failure failure; /* the first that a participant reported */
-	bool is_failure_retryable;
+	bool is_failure_retryable, has_lasting_changes;
 	bool is_retryable; /* as the abort record says */
 	struct arena failure_texts;
 };
@@ -222,7 +222,7 @@ static void write_record(struct transaction *t, const struct txn_effect *e)
 	/* If the name was taken, the store answers for it, and its owner may still release it. */
 	if (e->record == TXN_RECORD_ABORT)
 		t->is_retryable = (t->is_failure_retryable || t->is_name_taken) && !t->is_late &&
-				  txn_is_repeatable(&t->txn);
+				  !t->has_lasting_changes && txn_is_repeatable(&t->txn);
 	if (e->record == TXN_RECORD_END || e->record == TXN_RECORD_MIXED)
 		txn_log_write_end(&w, clock_wall_ms(), &t->txn,
 				  (t->is_late ? TXN_END_LATE : 0U) |
@@ -520,6 +520,7 @@ static void on_branch_report(void *arg, struct branch *b, const struct participa
 {
 	struct transaction *t = arg;
 
+	t->has_lasting_changes = t->has_lasting_changes || report->has_lasting_changes;
 	if (report->kind == PARTICIPANT_FAILURE && t->txn.state < TXN_COMMITTING)
 		keep_failure(t, b, report);
 	if (t->options.on_report != NULL)

@@ -75,6 +75,26 @@ leaves_change()
 	leaves_change
 }
 
+is_asleep()
+{
+	[ -n "$(my "select id from information_schema.processlist where state = 'User sleep'")" ]
+}
+
+@test "tpc-coord: an outage after a change to a non-transactional table uses up the name" {
+	plan 'insert into myisam values (1)' 'select sleep(600)'
+	tpc-coord run --log log --gid t --timeout 10m plan 3>&- &
+	wait_until 60 is_asleep
+	crash_and_hold my
+	status=0
+	wait "$!" || status=$?
+	resume my
+	wait_for my
+	assert_status 123
+	run_tool tpc-coord run --log log --gid t plan
+	assert_status 123
+	assert_stderr_has 'already ran'
+}
+
 @test "tpc-coord: a dry run that changes a non-transactional table is not clean" {
 	plan 'insert into myisam values (1)' 'insert into safe values (1)'
 	leaves_change --dry-run

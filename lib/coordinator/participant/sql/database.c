@@ -50,7 +50,7 @@ struct database_branch {
 	struct sql_pooled *session; /* the session that it holds between calls, or NULL */
 	struct database_task *task; /* the call in progress, or NULL */
 	char changes[VALUE_BYTES]; /* result of the dialect's `changes` query */
-	bool has_begun, is_prepared;
+	bool has_begun, may_have_voted, is_prepared;
 	bool has_ended_itself; /* its work ended the transaction, which cannot be rolled back */
 	bool has_lasting_changes; /* its work wrote to a non-transactional table */
 };
@@ -206,7 +206,9 @@ static enum txn_answer admit_lasting_changes(struct database_task *t, enum txn_a
 		close_session(t); /* it has the tag, which the rollback will fence */
 		return TXN_UNKNOWN;
 	}
-	if (answer != TXN_DONE || t->call->verb != TXN_ROLLBACK)
+	/* Before the vote, the branch ends with its session, even if the server is unreachable. */
+	if (t->call->verb != TXN_ROLLBACK ||
+	    (answer != TXN_DONE && (t->branch->may_have_voted || !t->branch->has_begun)))
 		return answer;
 	(void)err_set(&t->why, 0,
 		      "changes to a non-transactional table (MyISAM, Aria or MEMORY) "
@@ -351,7 +353,10 @@ static void send_step(struct database_task *t, enum database_step step)
 			lock_wait_start(t->db->loop, t->db->dialect, t->db->address, t->call);
 	call.text = text.data;
 	if (t->branch != NULL && t->is_own)
-		call.has_lasting_changes = &t->branch->has_lasting_changes;
+		t->work.has_lasting_changes = call.has_lasting_changes =
+			&t->branch->has_lasting_changes;
+	if (t->branch != NULL && (step == STEP_PREPARE || step == STEP_COMMIT_ALONE))
+		t->branch->may_have_voted = true;
 	if (is_voting(t))
 		database_work_observe(&t->work, &call);
 	if (step == STEP_WORK && database_work_build(&t->work, &call, &t->why) < 0) {

@@ -368,6 +368,7 @@ static void on_warning(void *arg, struct sql_place place, const struct sql_diagn
 	struct participant_report report = report_of(w, place, warning);
 
 	report.kind = PARTICIPANT_WARNING;
+	report.has_lasting_changes = w->has_lasting_changes != NULL && *w->has_lasting_changes;
 	if (strcmp(warning->state, "00000") == 0) /* a plain notice */
 		report.sqlstate = NULL;
 	participant_send_report(w->call, &report);

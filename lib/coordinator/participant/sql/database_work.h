@@ -21,6 +21,7 @@ struct database_work {
 	const struct participant_call *call;
 	char changes
 		[DATABASE_WORK_VALUE_BYTES]; /* result of the dialect's `changes` query, or "" */
+	const bool *has_lasting_changes; /* the flag of the branch, or NULL */
 	struct lock_wait *lock_wait; /* explains a lock timeout; owned, and may be NULL */
 	/* private */
 	struct arena arena;
