@@ -329,26 +329,36 @@ static bool can_commit(const struct resolve_config *c, const char *gid)
 	return is_possible;
 }
 
-/* Whether a log in the directory has committed the transaction of this branch. */
-static bool is_committed_branch(const struct resolve_config *c, const char *id)
+/* Refuse to abort a branch that a log has committed, or to commit one that it has yet to decide. */
+static enum exit_code check_branch(const struct resolve_config *c, const char *id, bool is_commit)
 {
+	const struct txn_entry *t = NULL;
+	enum exit_code code = EXIT_YES;
 	struct branch_origin origin;
 	const struct inspected_log *log;
 	struct branch_id branch;
 	enum branch_verdict verdict;
-	bool is_committed;
 	struct inspection s;
 
 	if (!branch_id_read(span_str(id), &branch) || inspect_logs(&s, c->log, NULL, 0, NULL) < 0)
-		return false;
+		return EXIT_YES;
 	log = inspection_find_log(&s, &branch);
 	verdict = log == NULL ? VERDICT_UNKNOWN : decision_log_verdict(log->log, &branch, &origin);
-	is_committed = verdict == VERDICT_COMMITTED ||
-		       (verdict == VERDICT_UNFINISHED &&
-			txn_table_find_branch(decision_log_table(log->log), &branch)->last ==
-				TXN_RECORD_COMMIT);
+	if (verdict == VERDICT_UNFINISHED)
+		t = txn_table_find_branch(decision_log_table(log->log), &branch);
+	if (!is_commit &&
+	    (verdict == VERDICT_COMMITTED || (t != NULL && t->last == TXN_RECORD_COMMIT)))
+		code = refuse_decided(span_str(id), true);
+	/* A store, or the log of which this is an old copy, may have the decision. */
+	if (is_commit && t != NULL && t->last < TXN_RECORD_COMMIT &&
+	    t->description.store.len == 0 && !decision_log_is_stale(log->log)) {
+		log_error("%s: the transaction is undecided; hint: run tpc-coord resolve %.*s "
+			  "commit, without --at",
+			  id, (int)branch.gid.len, branch.gid.data);
+		code = EXIT_NO;
+	}
 	inspection_release(&s);
-	return is_committed;
+	return code;
 }
 
 /* Finish one branch at its participant, unless that contradicts the log or the store. */
@@ -365,8 +375,8 @@ static enum exit_code resolve_branch(const struct resolve_config *c, const char 
 		if (code != EXIT_YES)
 			log_error("%s", view.err.text);
 		store_view_release(&view);
-	} else if (!is_commit && is_committed_branch(c, id)) {
-		code = refuse_decided(span_str(id), true);
+	} else {
+		code = check_branch(c, id, is_commit);
 	}
 	if (code != EXIT_YES)
 		return code;

@@ -145,11 +145,25 @@ entries()
 		'committed released' ]
 }
 
+has_prepared()
+{
+	[ -n "$(pg 'select gid from pg_prepared_xacts')" ]
+}
+
 @test "tpc-coord: an abort after a crash uses up the name" {
 	# shellcheck disable=SC2016 # expanded by the hook
-	echo 'rm on-prepare; kill -9 "$(cat pid)"' >on-prepare
-	run sh -c 'echo $$ >pid; exec tpc-coord run --log log --gid t plan'
+	echo 'exec tail -f --pid=$PPID /dev/null' >on-prepare
+	tpc-coord run --log log --gid t --timeout 10m plan 3>&- &
+	wait_until 60 has_prepared
+	kill -KILL "$!"
+	status=0
+	wait "$!" || status=$?
+	rm on-prepare
 	assert_status 137
+	run_tool tpc-coord resolve --log log --reason test --at "$pg_address" \
+		"$(pg 'select gid from pg_prepared_xacts')" commit
+	assert_status 1
+	assert_stderr_has 'the transaction is undecided'
 	coordinator --gid t --retries 100 plan
 	assert_status 1
 	assert_stderr_has 'already ran'
