@@ -318,6 +318,17 @@ static void on_change(void *arg, struct transaction *t)
 	drop_if_finished(served);
 }
 
+/* A client that misses an abort would send its next request to the next user of the name. */
+static bool is_awaited(void *arg)
+{
+	const struct served_transaction *served = arg;
+
+	for (const struct request *req = served->owner->requests; req != NULL; req = req->next)
+		if (req->served == served && !control_has_hung_up(req->connection))
+			return true;
+	return served->transaction == NULL; /* the begin is not attached yet */
+}
+
 static void on_timeout(void *arg)
 {
 	struct request *req = arg;
@@ -344,6 +355,7 @@ static void begin(struct request *req)
 					       .timeout_ms = req->message.timeout_ms,
 					       .lock_timeout_ms = req->message.lock_timeout_ms,
 					       .on_report = on_report,
+					       .is_awaited = is_awaited,
 					       .on_change = on_change,
 					       .arg = t };
 	struct txn_plan plan;

@@ -4,6 +4,7 @@
 #include "daemon/control.h"
 
 #include <errno.h>
+#include <poll.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
@@ -237,6 +238,14 @@ void control_server_free(struct control_server *s)
 		close_connection(s->connections);
 	mem_free(s->path);
 	mem_free(s);
+}
+
+bool control_has_hung_up(const struct control_connection *c)
+{
+	struct pollfd p = { .fd = c->fd };
+
+	return poll(&p, 1, 0) >
+	       0; /* only POLLHUP and errors are reported without being requested */
 }
 
 void control_identity(const struct control_connection *c, char text[static CONTROL_IDENTITY_BYTES])

@@ -52,6 +52,9 @@ bool control_server_is_idle(const struct control_server *s);
 /* Stop the server and close its connections without a reply. s may be NULL. */
 void control_server_free(struct control_server *s);
 
+/* Return whether the client has closed the connection, so that it cannot receive a reply. */
+bool control_has_hung_up(const struct control_connection *c);
+
 /* Write the client's user ID from SO_PEERCRED as "uid:N", or "" if it is unknown. */
 void control_identity(const struct control_connection *c, char text[static CONTROL_IDENTITY_BYTES]);
 

@@ -222,7 +222,9 @@ static void write_record(struct transaction *t, const struct txn_effect *e)
 	/* If the name was taken, the store answers for it, and its owner may still release it. */
 	if (e->record == TXN_RECORD_ABORT)
 		t->is_retryable = (t->is_failure_retryable || t->is_name_taken) && !t->is_late &&
-				  !t->has_lasting_changes && txn_is_repeatable(&t->txn);
+				  !t->has_lasting_changes && txn_is_repeatable(&t->txn) &&
+				  (t->is_name_taken || t->options.is_awaited == NULL ||
+				   t->options.is_awaited(t->options.arg));
 	if (e->record == TXN_RECORD_END || e->record == TXN_RECORD_MIXED)
 		txn_log_write_end(&w, clock_wall_ms(), &t->txn,
 				  (t->is_late ? TXN_END_LATE : 0U) |

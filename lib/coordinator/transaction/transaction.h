@@ -48,6 +48,8 @@ struct transaction_options {
 	/* Receives the reports of participants, by name. May be NULL, and must not free t. */
 	void (*on_report)(void *arg, struct transaction *t, const char *name,
 			  const struct participant_report *report);
+	/* Whether a client would learn of an abort now; if not, it is final. NULL means yes. */
+	bool (*is_awaited)(void *arg);
 	transaction_fn *on_change; /* called after the state may have changed; not NULL */
 	void *arg;
 };

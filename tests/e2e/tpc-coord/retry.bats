@@ -234,6 +234,33 @@ is_blocked()
 	assert_output_is $'t\tcommitted\t-'
 }
 
+end_sleeper()
+{
+	[ "$(pg "select pg_terminate_backend(pid) from pg_stat_activity
+		where wait_event = 'PgSleep'")" = t ]
+}
+
+is_asleep()
+{
+	[ -n "$(pg "select pid from pg_stat_activity where wait_event = 'PgSleep'")" ]
+}
+
+@test "tpc-coord: an abort that no client is waiting for uses up the name" {
+	printf '%s\n' "ledger $pg_address" >plan
+	serve
+	tpc-coord begin --log log --gid t --timeout 10m plan
+	tpc-coord exec --log log t ledger 'select pg_sleep(600)' 3>&- &
+	wait_until 60 is_asleep
+	kill -KILL "$!"
+	wait "$!" || :
+	end_sleeper
+	wait_until 60 grep -q outcome=aborted serve.log
+	run_tool tpc-coord commit --log log t
+	assert_status 1
+	run_tool tpc-coord begin --log log --gid t plan
+	assert_status 122
+}
+
 @test "tpc-coord --store: another host can use a released name, and then no host can" {
 	start_store paxosd
 	conflicts 1
