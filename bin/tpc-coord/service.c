@@ -470,6 +470,18 @@ static void answer_from_other_log(struct request *req, const char *gid,
 	decision_log_close(log);
 }
 
+static void warn_if_damaged(struct request *req, const char *gid)
+{
+	static const struct participant_report warning = { .kind = PARTICIPANT_WARNING,
+							   .message =
+								   LOG_DIRECTORY_DAMAGE_WARNING };
+	struct decision_log_health health;
+
+	decision_log_health(session_coordinator(req->owner->session)->log, &health);
+	if (health.damaged > 0)
+		req->has_lost_warnings = !report_queue_add(&req->reports, gid, &warning);
+}
+
 /* `known` is the latest transaction with the name in this log, or NULL. */
 static void begin_new(struct request *req, const char *gid, const struct txn_entry *known,
 		      bool is_running)
@@ -495,8 +507,10 @@ static void begin_new(struct request *req, const char *gid, const struct txn_ent
 	if (!is_used && known != NULL)
 		decision_log_leave_epoch(session_coordinator(s->session)->log,
 					 known->description.epoch);
-	if (!is_used && req->message.is_named)
+	if (!is_used && req->message.is_named) {
+		warn_if_damaged(req, gid);
 		claim = session_lock_gid(s->session, gid, &err);
+	}
 	if (is_used || claim == -EEXIST)
 		refuse(req, EXIT_KEY_REUSED,
 		       "the name is already in use; hint: run tpc-coord list --all");

@@ -21,6 +21,7 @@
 #include "os/clock.h"
 #include "os/fd.h"
 #include "os/file.h"
+#include "os/log.h"
 #include "os/state_directory.h"
 #include "storage/data_directory.h"
 #include "storage/shared_file.h"
@@ -211,7 +212,7 @@ int log_directory_find(const struct log_directory *d, const char *gid, unsigned 
 		       unsigned *number_out, struct err *err)
 {
 	uint64_t best_rank = 0;
-	bool is_held = false;
+	bool is_held = false, has_damage = false;
 	int failure = 0;
 
 	*number_out = LOG_DIRECTORY_ANY;
@@ -219,10 +220,14 @@ int log_directory_find(const struct log_directory *d, const char *gid, unsigned 
 		struct decision_log *l = NULL;
 		int r = i == excluded ? -ENOENT
 				      : log_directory_peek(d, i, &l, failure < 0 ? NULL : err);
+		struct decision_log_health health = { 0 };
 		const struct txn_entry *t = NULL;
 
-		if (r == 0)
+		if (r == 0) {
+			decision_log_health(l, &health);
 			r = decision_log_find(l, span_str(gid), &t, failure < 0 ? NULL : err);
+		}
+		has_damage = has_damage || health.damaged > 0;
 		if (t != NULL && txn_entry_rank(t) > best_rank) {
 			best_rank = txn_entry_rank(t);
 			is_held = !t->is_released;
@@ -232,6 +237,8 @@ int log_directory_find(const struct log_directory *d, const char *gid, unsigned 
 			failure = err_wrap(err, r, "%s: cannot search log %u", gid, i);
 		decision_log_close(l);
 	}
+	if (has_damage && !is_held)
+		log_warning("%s: %s", gid, LOG_DIRECTORY_DAMAGE_WARNING);
 	return is_held ? 0 : failure;
 }
 

@@ -101,6 +101,11 @@ void log_directory_set_next_recovery(const struct log_directory *d, uint64_t at_
 /* Return the announced time, or 0 if no recovery service is running. */
 uint64_t log_directory_next_recovery(const struct log_directory *d);
 
+/* The warning that log_directory_find logs if a name is free and a log has corrupt records. */
+#define LOG_DIRECTORY_DAMAGE_WARNING \
+	"a log has corrupt records, which may hide an earlier use of this name; hint: see " \
+	"DAMAGED LOGS in tpc-coord-recover(1)"
+
 /*
  * Search all logs except `excluded` (LOG_DIRECTORY_ANY excludes none) for a transaction name. Set
  * *number_out to the log that answers for it (see txn_entry_rank), or to LOG_DIRECTORY_ANY if none

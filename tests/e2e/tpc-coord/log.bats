@@ -49,6 +49,20 @@ flip()
 	[ "$(ls state)" = $'one.flipped\ntwo.flipped' ]
 }
 
+@test "tpc-coord: a name that corrupt records may hide causes a warning" {
+	tpc-coord run --log log --gid flipped plan
+	flip flipped 1
+	flip flipped 1
+	run_tool tpc-coord run --log log --gid flipped plan
+	assert_stderr_has 'may hide an earlier use of this name'
+	tpc-coord serve --log log 3>&- &
+	server=$!
+	wait_until 60 test -S log/socket
+	run_tool tpc-coord begin --log log --gid other plan
+	assert_status 0
+	assert_stderr_has 'may hide an earlier use of this name'
+}
+
 # shellcheck disable=SC2016 # the quoted text is a script
 @test "tpc-coord: the name of a forgotten transaction stays in use after compaction" {
 	local i hook
