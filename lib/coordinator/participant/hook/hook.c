@@ -543,12 +543,12 @@ void hook_call(void *participant, const struct participant_call *call)
 		}
 	if (call->verb == TXN_ROLLBACK && cancel_waiting(h, call))
 		return;
-	if (h->count < HOOK_RUNNING_MAX && call->attempt == 1)
-		start_call(h, call, call->deadline_ms);
-	else
-		enqueue(h, call);
 	if (call->attempt > 1) /* defer, so that recovery's calls can be batched */
 		loop_timer_set(h->start_timer, loop_now_ms(h->host->loop));
+	if (h->count < HOOK_RUNNING_MAX && call->attempt == 1)
+		start_call(h, call, call->deadline_ms); /* may answer, which frees the call */
+	else
+		enqueue(h, call);
 }
 
 /* --- Lists. */
