@@ -172,7 +172,6 @@ start_one()
 @test "tpc-coord: the next transaction recovers the transactions of a dead process" {
 	run_with KILL=commit:one left
 	assert_status 137
-	rm -f papers/page
 	run_tool tpc-coord run --log log --gid next plan
 	assert_status 0
 	assert_stderr_has 'left: recovered from an earlier process: committed'
