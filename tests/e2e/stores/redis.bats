@@ -383,3 +383,14 @@ start_watch()
 	wait "$holder" || status=$?
 	[ "$status" -eq 121 ]
 }
+
+@test "stores: root does not read a Redis password through another user's link" {
+	[ "$(id -u)" -eq 0 ] || skip 'needs root'
+	(umask 077 && echo s3cret >secret)
+	mkdir theirs
+	ln -s "$PWD/secret" theirs/password
+	chown -hR nobody theirs
+	run_tool dcount get --store 'redis://127.0.0.1:1?password_file=theirs/password' x
+	assert_status 77
+	assert_stderr_has 'cannot read password_file'
+}
