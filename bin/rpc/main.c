@@ -3,7 +3,7 @@
  */
 #include <string.h>
 
-#include "rpc/server/launch.h"
+#include "rpc/exec/launch.h"
 #include "verbs.h"
 
 #include "base/banned.h"

@@ -7,8 +7,8 @@
 #include "cli/opt.h"
 #include "daemon/options.h"
 #include "net/tls/tls_credentials.h"
-#include "rpc/server/executor.h"
-#include "rpc/server/methods.h"
+#include "rpc/exec/executor.h"
+#include "rpc/method/methods.h"
 
 struct serve_config {
 	struct daemon_options daemon;

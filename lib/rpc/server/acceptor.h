@@ -8,7 +8,7 @@
 #include "cli/opt.h"
 #include "net/http/http_server.h"
 #include "net/tls/tls_credentials.h"
-#include "rpc/server/caller.h"
+#include "rpc/method/caller.h"
 #include "rpc/server/connection.h"
 
 struct acceptor;

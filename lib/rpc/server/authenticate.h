@@ -9,7 +9,7 @@
 #define RPC_SERVER_AUTHENTICATE_H
 
 #include "net/tls/tls_session.h"
-#include "rpc/server/caller.h"
+#include "rpc/method/caller.h"
 #include "rpc/server/connection.h"
 
 /* Set the public members and leave the rest zero. */

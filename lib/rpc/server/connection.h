@@ -10,10 +10,10 @@
 #include "daemon/metrics_server.h"
 #include "net/loop.h"
 #include "net/stream.h"
-#include "rpc/server/call_log.h"
-#include "rpc/server/caller.h"
-#include "rpc/server/executor.h"
-#include "rpc/server/methods.h"
+#include "rpc/exec/call_log.h"
+#include "rpc/method/caller.h"
+#include "rpc/exec/executor.h"
+#include "rpc/method/methods.h"
 
 struct rpc_server {
 	struct loop *loop;

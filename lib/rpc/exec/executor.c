@@ -1,7 +1,7 @@
 /*
  * Running and queued commands share one list, in order of arrival.
  */
-#include "rpc/server/executor.h"
+#include "rpc/exec/executor.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -20,8 +20,8 @@
 #include "os/log.h"
 #include "process/child_loop.h"
 #include "process/tool_path.h"
-#include "rpc/server/launch.h"
-#include "rpc/server/once_call.h"
+#include "rpc/exec/launch.h"
+#include "rpc/exec/once_call.h"
 
 #include "base/banned.h"
 

@@ -1,14 +1,14 @@
 /*
  * The identity of a client, and the credential that established it.
  */
-#ifndef RPC_SERVER_CALLER_H
-#define RPC_SERVER_CALLER_H
+#ifndef RPC_METHOD_CALLER_H
+#define RPC_METHOD_CALLER_H
 
 #include <stdbool.h>
 #include <stdint.h>
 
 #include "net/address.h"
-#include "rpc/server/key_scope.h"
+#include "rpc/method/key_scope.h"
 
 enum {
 	CALLER_NAME_BYTES = 272 /* the longest common name, with its prefix */

@@ -1,7 +1,7 @@
 /*
  * once(1) reports the outcome as a line of JSON, because its exit status may be the command's.
  */
-#include "rpc/server/once_call.h"
+#include "rpc/exec/once_call.h"
 
 #include <signal.h>
 #include <stdio.h>

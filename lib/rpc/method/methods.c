@@ -2,7 +2,7 @@
  * The text of a --method option is copied and split in place; the method's strings point into it.
  */
 #define BANNED_HOME_OF_ENVIRONMENT
-#include "rpc/server/methods.h"
+#include "rpc/method/methods.h"
 
 #include <dirent.h>
 #include <errno.h>

@@ -2,8 +2,8 @@
  * The methods that a server offers: commands defined by --method, and the executables in the --dir
  * directory. A call's arguments are appended to the command's words; no shell interprets them.
  */
-#ifndef RPC_SERVER_METHODS_H
-#define RPC_SERVER_METHODS_H
+#ifndef RPC_METHOD_METHODS_H
+#define RPC_METHOD_METHODS_H
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -14,7 +14,7 @@
 #include "base/num.h"
 #include "base/span.h"
 #include "cli/opt.h"
-#include "rpc/server/caller.h"
+#include "rpc/method/caller.h"
 
 enum {
 	METHOD_WORDS_MAX = 64,

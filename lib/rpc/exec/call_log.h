@@ -11,15 +11,15 @@
  *
  * Arguments, idempotency keys, input and output may be secret, and never reach this module.
  */
-#ifndef RPC_SERVER_CALL_LOG_H
-#define RPC_SERVER_CALL_LOG_H
+#ifndef RPC_EXEC_CALL_LOG_H
+#define RPC_EXEC_CALL_LOG_H
 
 #include "codec/protocol/call.h"
 #include "daemon/audit.h"
 #include "daemon/log.h"
 #include "daemon/metrics.h"
 #include "net/loop.h"
-#include "rpc/server/caller.h"
+#include "rpc/method/caller.h"
 
 enum {
 	CALL_LOG_UNSTARTED_MAX = 100, /* lines per outcome in AUDIT_PERIOD_MS */

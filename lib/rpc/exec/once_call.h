@@ -1,13 +1,13 @@
 /*
  * Runs the command of a call with an idempotency key through once(1), which stores its result.
  */
-#ifndef RPC_SERVER_ONCE_CALL_H
-#define RPC_SERVER_ONCE_CALL_H
+#ifndef RPC_EXEC_ONCE_CALL_H
+#define RPC_EXEC_ONCE_CALL_H
 
 #include "base/arena.h"
 #include "codec/protocol/call.h"
 #include "process/child.h"
-#include "rpc/server/methods.h"
+#include "rpc/method/methods.h"
 
 struct once_call {
 	const char *tool; /* the path of once(1) */

@@ -2,7 +2,7 @@
  * `rpc --launch` is internal, and has no privileges beyond those of the process that runs it.
  */
 #define BANNED_HOME_OF_ENVIRONMENT
-#include "rpc/server/launch.h"
+#include "rpc/exec/launch.h"
 
 #include <errno.h>
 #include <grp.h>

@@ -5,8 +5,8 @@
  * never share a result, even in one store. The server also sends it in its greeting, and the client
  * repeats a call that may have started only where the scope is the same.
  */
-#ifndef RPC_SERVER_KEY_SCOPE_H
-#define RPC_SERVER_KEY_SCOPE_H
+#ifndef RPC_METHOD_KEY_SCOPE_H
+#define RPC_METHOD_KEY_SCOPE_H
 
 #include "base/err.h"
 #include "codec/protocol/call.h"

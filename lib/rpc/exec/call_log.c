@@ -2,7 +2,7 @@
  * A client chooses the name of the method, so only names that exist become label values, and their
  * number is limited. Counts are kept until the server exits, even if a reload removes the method.
  */
-#include "rpc/server/call_log.h"
+#include "rpc/exec/call_log.h"
 
 #include <stdio.h>
 

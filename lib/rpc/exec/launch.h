@@ -10,12 +10,12 @@
  * environment for the store. USER may be empty. NAMES lists the env= attributes, separated by
  * commas. Values are never arguments: ps(1) would show them, and once(1) would compare them.
  */
-#ifndef RPC_SERVER_LAUNCH_H
-#define RPC_SERVER_LAUNCH_H
+#ifndef RPC_EXEC_LAUNCH_H
+#define RPC_EXEC_LAUNCH_H
 
 #include "base/arena.h"
 #include "process/child.h"
-#include "rpc/server/methods.h"
+#include "rpc/method/methods.h"
 
 #define LAUNCH_OPTION "--launch"
 

@@ -1,7 +1,7 @@
 /*
  * Derives scopes with SHA-256, so that no caller can choose a name that collides with another's.
  */
-#include "rpc/server/key_scope.h"
+#include "rpc/method/key_scope.h"
 
 #include <errno.h>
 #include <limits.h>

@@ -5,15 +5,15 @@
  * A call with an idempotency key runs through once(1), which stores its result for replay. Such a
  * command can keep running after this process dies.
  */
-#ifndef RPC_SERVER_EXECUTOR_H
-#define RPC_SERVER_EXECUTOR_H
+#ifndef RPC_EXEC_EXECUTOR_H
+#define RPC_EXEC_EXECUTOR_H
 
 #include "base/buf.h"
 #include "codec/protocol/call.h"
 #include "net/loop.h"
 #include "process/watchdog.h"
-#include "rpc/server/call_log.h"
-#include "rpc/server/methods.h"
+#include "rpc/exec/call_log.h"
+#include "rpc/method/methods.h"
 
 struct executor;
 struct command; /* valid until on_end or on_refused returns, or until command_detach */
