@@ -13,12 +13,14 @@
 #include "rpc/exec/call_log.h"
 #include "rpc/method/caller.h"
 #include "rpc/exec/executor.h"
+#include "rpc/job/job_table.h"
 #include "rpc/method/methods.h"
 
 struct rpc_server {
 	struct loop *loop;
 	struct methods methods;
 	struct executor *executor;
+	struct job_table *jobs;
 	struct call_log *call_log;
 	struct audit *audit;
 	struct metrics_source metrics;

@@ -1,0 +1,204 @@
+/*
+ * The jobs of a server: calls that are recorded on disk, and run without a connected client.
+ * Detached calls and webhook deliveries are both jobs.
+ *
+ *	if (!job_table_submit(table, &request, &callbacks, &watch, &why))
+ *		...refused; no callback runs...
+ *	...on_accepted: the job is durable...
+ *	...on_output and on_end, if they are set...
+ *
+ * A queued job survives a crash of the server and then starts in its original order. A running job
+ * belongs to a runner process, which spools its output and records its status, so it also survives.
+ *
+ * A direct job (job_request.is_direct) is cheaper. It has a journal record, which prevents a second
+ * run with the same key, but no runner and no spool. It ends with the server, and its output goes
+ * only to the submitter.
+ *
+ * No callback runs from within a function of this module, except job_table_list. A callback may
+ * call any function here except job_table_free.
+ */
+#ifndef RPC_JOB_JOB_TABLE_H
+#define RPC_JOB_JOB_TABLE_H
+
+#include "codec/protocol/call.h"
+#include "daemon/log.h"
+#include "daemon/metrics.h"
+#include "net/loop.h"
+#include "rpc/exec/executor.h"
+#include "rpc/method/caller.h"
+#include "rpc/method/methods.h"
+
+struct job_table;
+
+/* A subscription to one job. It is valid until its last callback begins, or job_watch_release. */
+struct job_watch;
+
+enum {
+	JOB_ID_BYTES = 12, /* random hexadecimal digits */
+	JOB_REASON_BYTES = 200,
+	JOB_INPUT_BYTES_MAX = 32 << 20,
+	JOB_OUTPUT_PIECE_BYTES = CALL_DATA_BYTES_MAX /* the most that on_output receives at once */
+};
+
+/* The numbers are stored in the journal. The states after JOB_RUNNING are final. */
+enum job_state {
+	JOB_QUEUED = 1,
+	JOB_RUNNING,
+	JOB_EXITED, /* the command ran; see job_info.end, whose is_late means a timeout */
+	JOB_CANCELED, /* by job_table_cancel; if it had started, job_info.end has its status */
+	JOB_REFUSED, /* the command did not run and will not run; see job_info.refusal */
+	JOB_UNKNOWN /* the command may have run, but its result was lost in a crash */
+};
+
+struct job_info {
+	char id[JOB_ID_BYTES + 1];
+	enum job_state state;
+	char method[CALL_METHOD_BYTES_MAX + 1];
+	char caller[CALLER_NAME_BYTES];
+	char key[CALL_KEY_BYTES_MAX + 1]; /* empty if the job has none */
+	uint64_t submitted_ms, started_ms,
+		ended_ms; /* since the Unix epoch; 0: not yet, or never */
+	struct call_end end; /* is_cut: output is missing from the spool, see dropped_bytes */
+	enum call_refusal refusal; /* only for JOB_REFUSED */
+	char reason[JOB_REASON_BYTES]; /* explains JOB_REFUSED and JOB_UNKNOWN; may be empty */
+	/* Of both streams together, in a final state: spooled, and written but not spooled. */
+	uint64_t output_bytes, dropped_bytes;
+};
+
+/* Return "queued", "running", "exited", "canceled", "refused" or "unknown". */
+const char *job_state_name(enum job_state state);
+
+/* --- Submitting and following. */
+
+struct job_request {
+	const struct method *method; /* NULL is refused with CALL_NO_METHOD */
+	/*
+	 * The method's name, the arguments and the optional key. A key is unique per method and
+	 * caller name. timeout_ms limits the run time, without the time in the queue.
+	 */
+	const struct call_start *start;
+	const struct caller *caller;
+	struct span input; /* complete; at most JOB_INPUT_BYTES_MAX */
+	/* Deduplicate by the journal alone, without once(1), unless the server has a group. */
+	bool is_webhook;
+	bool is_direct; /* see above; requires on_end */
+};
+
+struct job_callbacks {
+	/*
+	 * The job is durable; job_table_submit only. is_duplicate means that the key was known, and
+	 * `job` is the earlier job. This is the last callback if on_end is NULL.
+	 */
+	void (*on_accepted)(void *arg, const struct job_info *job, bool is_duplicate);
+	/* The job could not be made durable and will not run. This replaces all other callbacks. */
+	void (*on_refused)(void *arg, const struct call_refused *why);
+	/*
+	 * Receive output of stream 1 or 2. The piece counts as consumed in any case. Return false
+	 * to pause both streams until job_watch_resume. May be NULL.
+	 */
+	bool (*on_output)(void *arg, int stream, struct span piece);
+	/* The job has reached a final state, and all of its available output has been delivered. */
+	void (*on_end)(void *arg, const struct job_info *job);
+	void *arg;
+};
+
+/*
+ * Submit a job, and store the subscription in *out. Everything is copied. If on_end is set, the
+ * subscription goes on to follow the job from the start of its output, also for a duplicate. The
+ * output of a direct job is not available to duplicates, whose end.is_cut is then set.
+ *
+ * The key of a job that was refused, or canceled before it started, may be used again. So may the
+ * key of an idempotent method's job that has failed or is unknown.
+ *
+ * Return false and set *why if the call is not authorized (as for executor_add), the key is known
+ * with other arguments (CALL_KEY_REUSED), a limit is reached or the disk is full (CALL_BUSY), or
+ * the server is draining (CALL_LEAVING). The refusal is logged. why->text is valid until the next
+ * call.
+ */
+bool job_table_submit(struct job_table *t, const struct job_request *request,
+		      const struct job_callbacks *calls, struct job_watch **out,
+		      struct call_refused *why) __attribute__((warn_unused_result));
+
+/*
+ * Follow a job through on_output and on_end, skipping the first `offset` bytes of its output. The
+ * offset counts the bytes of both streams. Return NULL if the caller has no such job.
+ */
+struct job_watch *job_table_follow(struct job_table *t, const struct caller *caller, struct span id,
+				   uint64_t offset, const struct job_callbacks *calls);
+
+/* Resume the output that on_output paused. */
+void job_watch_resume(struct job_watch *w);
+
+/* End a subscription before its last callback. The job is not affected. Accepts NULL. */
+void job_watch_release(struct job_watch *w);
+
+/* --- Inspecting and canceling. A caller sees only its own jobs, and an administrator sees all. */
+
+/* Describe a job. Return false if the caller has no such job. */
+bool job_table_find(struct job_table *t, const struct caller *caller, struct span id,
+		    struct job_info *out);
+
+/* Receive a job. Return false to stop the listing. */
+typedef bool job_visit_fn(void *arg, const struct job_info *job);
+
+/* Pass the caller's jobs to visit, newest first. visit must not call this module. */
+void job_table_list(struct job_table *t, const struct caller *caller, job_visit_fn *visit,
+		    void *arg);
+
+/*
+ * Cancel a job: remove it from the queue, or terminate its command and all descendants. Follow the
+ * job to learn when that is complete and durable; it may still end in another state. Return 0,
+ * -ENOENT if the caller has no such job, -EALREADY if its state is final, or another negative errno.
+ */
+int job_table_cancel(struct job_table *t, const struct caller *caller, struct span id)
+	__attribute__((warn_unused_result));
+
+/* --- The life of the table. */
+
+struct job_limits {
+	uint64_t output_max; /* spooled bytes per job */
+	uint64_t retention_ms; /* from the end of a job until it is forgotten */
+	uint64_t queued_max;
+	uint64_t total_max; /* bytes of all spooled input and output */
+};
+
+struct job_table_config {
+	/* These are borrowed. */
+	struct loop *loop;
+	struct executor *executor;
+	struct methods *methods; /* consulted again when a queued job starts */
+	struct call_log *call_log;
+	const struct daemon_log *log;
+	const char *dir; /* the state directory, which is created for the first job */
+	const char *store; /* URL for once(1); NULL: its configured store */
+	bool has_group; /* the server shares its idempotency keys with other servers */
+	struct job_limits limits;
+};
+
+/*
+ * Open the table. If the directory exists, lock it, read the journal, adopt the running jobs and
+ * queue the others. Return 0 or a negative errno.
+ */
+int job_table_open(struct job_table **out, const struct job_table_config *config, struct err *err)
+	__attribute__((warn_unused_result));
+
+/*
+ * Free the table after the loop has stopped and the executor has been freed. All subscriptions must
+ * have been released. Runners continue. Accepts NULL.
+ */
+void job_table_free(struct job_table *t);
+
+/* Change the limits. A running job keeps its output_max. */
+void job_table_set_limits(struct job_table *t, const struct job_limits *limits);
+
+/*
+ * Refuse new jobs and start no queued ones, which stay in the journal for the next server. Call
+ * on_idle once every submission has been answered and every direct job has ended. Runners are not
+ * waited for.
+ */
+void job_table_drain(struct job_table *t, loop_fn *on_idle, void *arg);
+
+/* Write the metrics of jobs. */
+void job_table_write_metrics(const struct job_table *t, struct metrics_writer *w);
+
+#endif
