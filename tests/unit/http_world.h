@@ -96,6 +96,12 @@ static inline void on_request(void *arg, struct http_request *request)
 	if (span_equal(request->path, SPAN_LITERAL("/echo"))) {
 		request->headers = "X-Extra: yes\r\n";
 		http_reply(request, 200, "text/plain", request->body);
+	} else if (span_equal(request->path, SPAN_LITERAL("/header"))) {
+		http_reply(request, 200, NULL, http_header(request, "X-Name"));
+	} else if (span_equal(request->path, SPAN_LITERAL("/abort"))) {
+		http_stream_start(request, NULL);
+		assert_int_equal(http_stream_send(request, SPAN_LITERAL("one\n")), 0);
+		http_stream_abort(request);
 	} else if (span_equal(request->path, SPAN_LITERAL("/stream"))) {
 		stream(w, request);
 	} else if (span_equal(request->path, SPAN_LITERAL("/flood"))) {

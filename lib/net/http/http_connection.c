@@ -275,6 +275,7 @@ static void dispatch_request(struct http_connection *c, const char *data)
 		.authorization = http_parse_span(data, p->authorization),
 		.idempotency_key = http_parse_span(data, p->idempotency_key),
 		.body = http_parse_span(data, p->body),
+		.header_lines = http_parse_span(data, p->header_lines),
 		.timeout_ms = p->timeout_ms,
 		.requires_leader = p->requires_leader,
 		.connection = c,
@@ -300,8 +301,7 @@ static void send_continue(struct http_connection *c)
 static void reset_parser(struct http_connection *c)
 {
 	http_parse_start(&c->parse);
-	if (c->owner->refuses_bodies)
-		c->parse.body_bytes_max = 0;
+	c->parse.body_bytes_max = c->owner->body_bytes_max;
 	if (c->owner->body_tail_bytes > 0) {
 		c->parse.body_bytes_max = c->owner->body_tail_bytes;
 		c->parse.keeps_tail = true;
@@ -452,7 +452,8 @@ void http_connection_open(struct http_connection *c, struct stream *stream)
 	c->stream = stream;
 	stream_set_handler(stream, on_event, c);
 	c->state = HTTP_READING;
-	buf_init(&c->in, LIMIT_HTTP_HEAD_BYTES + LIMIT_HTTP_BODY_BYTES + 4 * HTTP_READ_BYTES);
+	buf_init(&c->in, LIMIT_HTTP_HEAD_BYTES + 4 * HTTP_READ_BYTES +
+				 (size_t)c->owner->body_bytes_max + c->owner->body_tail_bytes);
 	buf_init(&c->out, (size_t)LIMIT_HTTP_REPLY_BYTES + LIMIT_HTTP_QUEUE_BYTES);
 	reset_parser(c);
 	watch(c);

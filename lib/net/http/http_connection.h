@@ -28,8 +28,7 @@ enum {
 /* State shared by a server's connections, and their callbacks into the server. */
 struct http_owner {
 	struct loop *loop;
-	bool refuses_bodies;
-	uint32_t body_tail_bytes;
+	uint32_t body_bytes_max, body_tail_bytes;
 	uint64_t stall_ms; /* as in struct http_server_config */
 	bool is_draining;
 	struct tls_credentials *tls; /* NULL: only plain text */

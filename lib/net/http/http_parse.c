@@ -97,6 +97,7 @@ static int on_name(http_parser *parser, const char *at, size_t size)
 	if (p->is_value)
 		end_header(p);
 	extend(p, &p->name, at, size);
+	extend(p, &p->header_lines, at, size);
 	return 0;
 }
 
@@ -108,6 +109,7 @@ static int on_value(http_parser *parser, const char *at, size_t size)
 		return 0;
 	p->is_value = true;
 	extend(p, &p->value, at, size);
+	extend(p, &p->header_lines, at, size);
 	return 0;
 }
 
@@ -238,4 +240,17 @@ enum http_parse_result http_parse(struct http_parse *p, char *data, size_t *size
 		*size = p->body.from + p->body.size;
 	p->given = *size;
 	return HTTP_PARSE_MORE;
+}
+
+struct span http_parse_header(struct span header_lines, const char *name)
+{
+	struct span line;
+
+	while (span_cut(&header_lines, '\n', &line)) {
+		size_t colon = span_find(line, ':');
+
+		if (colon < line.len && is_named(span_of(line.data, colon), name))
+			return span_trim(span_from(line, colon + 1));
+	}
+	return SPAN_LITERAL("");
 }

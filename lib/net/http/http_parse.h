@@ -10,7 +10,7 @@
  *		answer(http_parse_span(data, p.path), http_parse_span(data, p.body));
  *
  * Chunked bodies are reassembled in place. The buffer may move between calls. The body is limited
- * to LIMIT_HTTP_BODY_BYTES. LIMIT_HTTP_HEAD_BYTES is checked only while the headers are incomplete.
+ * to body_bytes_max. LIMIT_HTTP_HEAD_BYTES is checked only while the headers are incomplete.
  */
 #ifndef NET_HTTP_HTTP_PARSE_H
 #define NET_HTTP_HTTP_PARSE_H
@@ -33,10 +33,11 @@ struct http_part {
 };
 
 struct http_parse {
-	size_t body_bytes_max; /* the caller may lower this after http_parse_start */
+	size_t body_bytes_max; /* the caller may change this after http_parse_start */
 	bool keeps_tail; /* set by the caller: drop the start of a larger body, and do not fail */
 	/* valid after HTTP_PARSE_DONE */
 	struct http_part method, path, query, authorization, origin, idempotency_key, body;
+	struct http_part header_lines; /* for http_parse_header */
 	uint64_t timeout_ms; /* from Grpc-Timeout; 0: none */
 	bool requires_leader; /* Grpc-Metadata-Hasleader: true */
 	size_t used; /* length of this request; the next one starts there */
@@ -63,6 +64,12 @@ void http_parse_start(struct http_parse *p);
  * is removed.
  */
 enum http_parse_result http_parse(struct http_parse *p, char *data, size_t *size);
+
+/*
+ * Return the value of the first header with this name, in any case, without surrounding blanks. It
+ * is empty if there is no such header.
+ */
+struct span http_parse_header(struct span header_lines, const char *name);
 
 /* Return a view of one part of the request in data. */
 static inline struct span http_parse_span(const char *data, struct http_part part)

@@ -301,6 +301,9 @@ static bool is_overdue(struct http_connection *c, uint64_t now_ms)
 
 	if (stream_status(c->stream) == -EAGAIN)
 		return still_ms > HANDSHAKE_MS || still_ms > config->stall_ms;
+	if (config->request_ms > 0 && c->state == HTTP_READING && c->in.size > 0 &&
+	    c->out.size == 0 && still_ms > config->request_ms)
+		return true;
 	if (http_connection_is_stalled(c))
 		return http_connection_is_slow(c);
 	if (c->state == HTTP_LINGERING)
@@ -526,7 +529,9 @@ struct http_server *http_server_new(const struct http_server_config *config)
 	if (s->config.stall_ms == 0)
 		s->config.stall_ms = 30 * 1000;
 	s->owner.loop = config->loop;
-	s->owner.refuses_bodies = config->refuses_bodies;
+	if (!config->refuses_bodies)
+		s->owner.body_bytes_max = config->body_bytes_max == 0 ? LIMIT_HTTP_BODY_BYTES
+								      : config->body_bytes_max;
 	s->owner.body_tail_bytes = config->body_tail_bytes;
 	s->owner.stall_ms = s->config.stall_ms;
 	buf_init(&s->owner.head, HEAD_BYTES_MAX);
@@ -568,6 +573,7 @@ static const char *reason_of(unsigned status)
 		const char *reason;
 	} reasons[] = {
 		{ 200, "OK" },
+		{ 202, "Accepted" },
 		{ 204, "No Content" },
 		{ 400, "Bad Request" },
 		{ 401, "Unauthorized" },
@@ -733,6 +739,20 @@ void http_stream_end(struct http_request *request)
 	http_connection_answered(c);
 }
 
+void http_stream_abort(struct http_request *request)
+{
+	struct http_connection *c = request->connection;
+
+	assert(c->state == HTTP_STREAMING);
+	c->is_last = true;
+	http_connection_answered(c);
+}
+
+bool http_stream_is_chunked(const struct http_request *request)
+{
+	return !request->connection->is_bare;
+}
+
 size_t http_stream_queued_bytes(const struct http_request *request)
 {
 	return request->connection->out.size - request->connection->out_sent;
@@ -742,6 +762,11 @@ void http_keep(struct http_request *request, uint64_t bytes)
 {
 	request->kept_bytes = bytes;
 	http_connection_hold(request->connection);
+}
+
+struct span http_header(const struct http_request *request, const char *name)
+{
+	return http_parse_header(request->header_lines, name);
 }
 
 void *http_peer_of(const struct http_request *request)

@@ -69,6 +69,7 @@ typedef void http_plaintext_fn(void *arg, const struct address *address);
 struct http_request {
 	/* Views that are valid only while the handler runs. The whole body has arrived. */
 	struct span method, path, query, authorization, idempotency_key, body;
+	struct span header_lines; /* for http_header */
 	uint64_t timeout_ms; /* the client's timeout (Grpc-Timeout); 0: none */
 	bool requires_leader; /* the client sent the gRPC metadata "hasleader: true" */
 	/* The handler may set these before it responds: */
@@ -120,9 +121,11 @@ struct http_server_config {
 	 */
 	uint32_t connections_max;
 	bool refuses_bodies; /* treat any body as oversized, for a server with only GET routes */
+	uint32_t body_bytes_max; /* 0: LIMIT_HTTP_BODY_BYTES */
 	uint32_t body_tail_bytes; /* accept a body of any size, and keep only its end; 0: off */
 	uint64_t idle_ms; /* timeout for idle connections; 0: one hour */
 	uint64_t stall_ms; /* how far a transfer may lag behind 8 KB/s; 0: 30 s */
+	uint64_t request_ms; /* time for a whole request to arrive; 0: only stall_ms applies */
 };
 
 /* Return half of the file descriptor limit, but at most LIMIT_HTTP_CONNECTIONS. */
@@ -178,6 +181,9 @@ size_t http_server_connections(const struct http_server *server);
 /* Return how many connections await a response or have queued output. Idle streams do not count. */
 size_t http_server_waiting(const struct http_server *server);
 
+/* Return the value of a request header, as http_parse_header does. Only the handler may call it. */
+struct span http_header(const struct http_request *request, const char *name);
+
 /* Return the peer that was passed to http_server_adopt, or NULL. */
 void *http_peer_of(const struct http_request *request);
 
@@ -218,6 +224,15 @@ int http_stream_send(struct http_request *request, struct span chunk);
 
 /* Finish a streaming response and end the request. */
 void http_stream_end(struct http_request *request);
+
+/*
+ * End the request, send what is queued, and close the connection without the final chunk, so that
+ * the client sees an incomplete response.
+ */
+void http_stream_abort(struct http_request *request);
+
+/* Return whether the client can tell an aborted stream from a complete one. HTTP/1.0 cannot. */
+bool http_stream_is_chunked(const struct http_request *request);
 
 /* Return the number of bytes queued for the client. */
 size_t http_stream_queued_bytes(const struct http_request *request);

@@ -297,3 +297,14 @@ static void test_http_limits__slow_senders_and_readers_are_disconnected(void **s
 	world_run(&w, client_idle, "GET /large HTTP/1.1\r\n\r\n");
 	world_close(&w);
 }
+
+static void test_http_limits__a_request_that_keeps_arriving_has_a_time_limit(void **state)
+{
+	struct world w;
+
+	(void)state;
+	world_open(&w,
+		   &(struct http_server_config){ .stall_ms = 3600 * 1000, .request_ms = SHORT_MS });
+	world_run(&w, client_trickle, "POST /echo HTTP/1.1\r\nContent-Length: 3000000\r\n\r\n");
+	world_close(&w);
+}

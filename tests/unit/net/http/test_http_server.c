@@ -48,6 +48,26 @@ static void test_http_server__an_http_1_0_client_gets_an_unchunked_stream(void *
 	       "HTTP/1.1 200 OK\r\nContent-Type: application/json\r\n" LAST "\r\none\nand two\n");
 }
 
+static void test_http_server__an_aborted_stream_has_no_final_chunk(void **state)
+{
+	(void)state;
+	expect(client_ask, "POST /abort HTTP/1.1\r\n\r\n",
+	       "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n4\r\none\n\r\n");
+}
+
+static void test_http_server__headers_are_found_by_their_whole_name_in_any_case(void **state)
+{
+	(void)state;
+	expect(client_drip,
+	       "GET /header HTTP/1.1\r\nX-Names: a\r\nEmpty:\r\nx-name:  b:c \r\nX-Name: d\r\n" LAST
+	       "\r\n",
+	       "HTTP/1.1 200 OK\r\n" LAST "Content-Length: 3\r\n\r\nb:c");
+	expect(client_ask,
+	       "POST /header HTTP/1.1\r\nTransfer-Encoding: chunked\r\n" LAST
+	       "\r\nb\r\n\nX-Name: a\n\r\n0\r\nX-Name: b\r\n\r\n",
+	       "HTTP/1.1 200 OK\r\n" LAST "Content-Length: 0\r\n\r\n");
+}
+
 static void test_http_server__head_is_answered_without_a_body(void **state)
 {
 	(void)state;
