@@ -36,6 +36,7 @@ struct job_watch;
 enum {
 	JOB_ID_BYTES = 12, /* random hexadecimal digits */
 	JOB_REASON_BYTES = 200,
+	JOB_EVENT_BYTES_MAX = 64,
 	JOB_INPUT_BYTES_MAX = 32 << 20,
 	JOB_OUTPUT_PIECE_BYTES = CALL_DATA_BYTES_MAX /* the most that on_output receives at once */
 };
@@ -81,6 +82,8 @@ struct job_request {
 	struct span input; /* complete; at most JOB_INPUT_BYTES_MAX */
 	/* Deduplicate by the journal alone, without once(1), unless the server has a group. */
 	bool is_webhook;
+	struct span
+		event; /* of a webhook, for RPC_EVENT; at most JOB_EVENT_BYTES_MAX, without NUL */
 	bool is_direct; /* see above; requires on_end */
 };
 
