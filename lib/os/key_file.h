@@ -1,5 +1,6 @@
 /*
- * Reads shared keys from files, and checks the permissions of any file that holds a secret.
+ * Reads files that hold a secret, such as a shared key, a password or a token, and checks their
+ * permissions.
  */
 #ifndef OS_KEY_FILE_H
 #define OS_KEY_FILE_H
@@ -21,15 +22,25 @@ enum {
 int key_file_check_mode(const char *path, struct err *err) __attribute__((warn_unused_result));
 
 /*
- * Append the key in path to out, without trailing CR and LF bytes. out must be limited to
- * LIMIT_KEY_FILE_BYTES. Return 0, an error of file_read, or:
+ * Append the secret in path ("-" is standard input) to out, without trailing CR and LF bytes. out
+ * must be limited to LIMIT_KEY_FILE_BYTES. The text in err begins with the path. Return 0, an error
+ * of open(2) or read(2), or:
  *
+ *	-EACCES		path leads through an untrusted symbolic link (see os/safe_path.h)
+ *	-EMSGSIZE	the file is larger than LIMIT_KEY_FILE_BYTES
  *	-EPERM		the file fails key_file_check_mode
  *	-EBADMSG	the key is shorter than size_min bytes
  *	-ESPIPE		path is a named pipe, whose writer might never arrive; the <(...) of a
  *			shell is accepted
  */
 int key_file_read(const char *path, size_t size_min, struct buf *out, struct err *err)
+	__attribute__((warn_unused_result));
+
+/*
+ * Like key_file_read, but return -EPERM unless path is a regular file that belongs to the caller or
+ * to root. "-" has no special meaning, and the file may be empty.
+ */
+int key_file_read_owned(const char *path, struct buf *out, struct err *err)
 	__attribute__((warn_unused_result));
 
 /*

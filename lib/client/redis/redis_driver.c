@@ -21,9 +21,7 @@
 #include "client/redis/sentinel.h"
 #include "codec/hash/sha1.h"
 #include "os/clock.h"
-#include "os/fd.h"
 #include "os/key_file.h"
-#include "os/safe_path.h"
 
 #include "base/banned.h"
 
@@ -331,17 +329,6 @@ static const struct database_driver_ops operations = { .call = call_server,
 						       .end = end,
 						       .product = "Redis" };
 
-/* The password is sent to a server, so another user's link must not choose the file. */
-static int check_links(const char *path, struct err *err)
-{
-	struct safe_path resolved;
-	int r = safe_path_resolve(&resolved, path, err);
-
-	if (r == 0)
-		(void)fd_close(resolved.dir_fd); /* nothing to flush */
-	return r;
-}
-
 static int read_password_file(struct redis_login *login, const char *parameter, struct err *err)
 {
 	struct buf password = BUF_INIT(LIMIT_KEY_FILE_BYTES);
@@ -350,8 +337,6 @@ static int read_password_file(struct redis_login *login, const char *parameter, 
 	if (login->password_file == NULL)
 		return 0;
 	r = key_file_check_exists(login->password_file, err);
-	if (r == 0)
-		r = check_links(login->password_file, err);
 	if (r == 0)
 		r = key_file_read(login->password_file, 0, &password, err);
 	if (r == 0 && (password.size == 0 || memchr(password.data, '\0', password.size) != NULL))

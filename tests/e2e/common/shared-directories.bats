@@ -249,3 +249,27 @@ assert_private_is_unchanged()
 	assert_stderr_has 'in a directory of another user'
 	assert_private_is_unchanged
 }
+
+@test "a secret is not read through another user's link" {
+	make_key key
+	plant_link "$PWD/key" shared/key
+	while read -r call; do
+		# shellcheck disable=SC2086 # split into words
+		run -77 timeout 60 $call </dev/null
+		assert_output_has 'is a symbolic link of another user'
+	done <<-'END'
+		ckcheck sum --hmac shared/key -o SUMS source
+		hbmon key -k shared/key web1
+		rpc call --key-file shared/key 127.0.0.1:1 x
+	END
+	printf '[receiver r]\ntype = webhook\nurl-file = shared/key\n' >hbmon.conf
+	run ! hbmon watch --config hbmon.conf --check-config
+	assert_output_has 'is a symbolic link of another user'
+	# A link to the user's own file, and the descriptors of the process, remain usable.
+	cp -p key shared/own
+	plant_link own shared/key
+	hbmon key -k shared/key web1 >expected
+	hbmon key -k /dev/stdin web1 <key | cmp - expected
+	hbmon key -k /dev/fd/5 web1 5<key | cmp - expected
+	hbmon key -k <(cat key) web1 | cmp - expected
+}

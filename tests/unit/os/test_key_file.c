@@ -50,3 +50,39 @@ static void test_key_file__only_the_line_ending_is_removed(void **state)
 	mem_free(path);
 	unit_dir_remove(&dir);
 }
+
+/* Kubernetes publishes a secret through two links, in a sticky directory that all can write. */
+static void test_key_file__the_links_of_a_kubernetes_volume_are_followed(void **state)
+{
+	struct buf key = BUF_INIT(LIMIT_KEY_FILE_BYTES);
+	struct unit_dir dir = unit_dir_make();
+	char *path = unit_path(&dir, "key"), *top = unit_path(&dir, ".");
+	int dir_fd = open(top, O_RDONLY | O_CLOEXEC), fd;
+
+	(void)state;
+	assert_int_equal(fchmod(dir_fd, 01777), 0);
+	assert_int_equal(mkdirat(dir_fd, "..2026", 0755), 0);
+	fd = openat(dir_fd, "..2026/key", O_WRONLY | O_CREAT | O_CLOEXEC, 0440);
+	assert_int_equal(write(fd, KEY, strlen(KEY)), strlen(KEY));
+	assert_int_equal(close(fd), 0);
+	assert_int_equal(symlinkat("..2026", dir_fd, "..data"), 0);
+	assert_int_equal(symlinkat("..data/key", dir_fd, "key"), 0);
+	assert_int_equal(key_file_read(path, KEY_FILE_BYTES_MIN, &key, NULL), 0);
+	assert_true(unit_same(buf_span(&key), SPAN_LITERAL(KEY)));
+	assert_int_equal(unlinkat(dir_fd, "..2026/key", 0), 0);
+	assert_int_equal(unlinkat(dir_fd, "..2026", AT_REMOVEDIR), 0);
+	assert_int_equal(close(dir_fd), 0);
+	buf_release(&key);
+	mem_free(top);
+	mem_free(path);
+	unit_dir_remove(&dir);
+}
+
+static void test_key_file__an_endless_file_is_refused(void **state)
+{
+	struct buf key = BUF_INIT(LIMIT_KEY_FILE_BYTES);
+
+	(void)state;
+	assert_int_equal(key_file_read("/dev/zero", 0, &key, NULL), -EMSGSIZE);
+	buf_release(&key);
+}

@@ -7,19 +7,14 @@
  * delayed first attempt cannot take effect after the compensation.
  */
 #include <errno.h>
-#include <fcntl.h>
 #include <string.h>
-#include <sys/stat.h>
-#include <unistd.h>
 
 #include "base/limit.h"
 #include "base/mem.h"
 #include "coordinator/participant/http/http_sender.h"
 #include "coordinator/participant/participant.h"
 #include "core/txn/http_step.h"
-#include "os/fd.h"
 #include "os/key_file.h"
-#include "os/safe_path.h"
 
 #include "base/banned.h"
 
@@ -81,42 +76,18 @@ static void answer(struct step_call *c, enum txn_answer result, const char *why)
 
 /* --- Building requests. */
 
-/* Read a secret that is about to leave the host, so no other user may have chosen the file. */
-static int read_secret(const char *path, struct buf *out, struct err *err)
-{
-	int fd = safe_path_open(path, O_RDONLY | O_NONBLOCK, 0, err), r;
-	struct stat info;
-	int64_t size;
-
-	if (fd < 0)
-		return fd;
-	if (fstat(fd, &info) < 0 || !S_ISREG(info.st_mode) ||
-	    (info.st_uid != 0 && info.st_uid != geteuid()))
-		r = err_set(err, -EPERM, "not a regular file that belongs to this user or to root");
-	else
-		r = key_file_check_mode(path, err);
-	size = r < 0 ? 0
-		     : fd_read_full(fd, buf_room(out, LIMIT_KEY_FILE_BYTES), LIMIT_KEY_FILE_BYTES);
-	(void)fd_close(fd); /* read-only */
-	if (size < 0 || size == LIMIT_KEY_FILE_BYTES)
-		return err_set_errno(err, size < 0 ? (int)size : -EFBIG);
-	if (size > 0)
-		buf_commit(out, (size_t)size);
-	while (out->size > 0 && memchr("\r\n", out->data[out->size - 1], 2) != NULL)
-		out->size--;
-	return r;
-}
-
 static int add_header(struct buf *headers, const struct http_step_header *h, struct err *err)
 {
 	struct buf secret = BUF_INIT(LIMIT_KEY_FILE_BYTES);
 	char *path = mem_copy(h->value.data, h->value.len);
-	int r = h->is_file ? read_secret(path, &secret, err) : 0;
+	/* The secret leaves the host, so no other user may have chosen the file. */
+	int r = h->is_file ? key_file_read_owned(path, &secret, err) : 0;
 
 	if (r == 0 && h->is_file && !http_step_is_header_value(buf_span(&secret)))
-		r = err_set(err, -EBADMSG, "expected one line without control characters");
+		r = err_set(err, -EBADMSG, "%s: expected one line without control characters",
+			    path);
 	if (r < 0)
-		(void)err_wrap(err, r, "header %.*s: %s", (int)h->name.len, h->name.data, path);
+		(void)err_wrap(err, r, "header %.*s", (int)h->name.len, h->name.data);
 	buf_add(headers, h->name);
 	buf_add_str(headers, ": ");
 	buf_add(headers, h->is_file ? buf_span(&secret) : h->value);
