@@ -20,7 +20,7 @@ struct admin_config {
 	int is_json;
 };
 
-static struct admin_config config = { .target.timeout_ms = 5000 };
+static struct admin_config config = { .target.default_timeout_ms = 5000 };
 
 static const struct opt plain_options[] = {
 	TARGET_OPTIONS(struct admin_config, target),
@@ -84,13 +84,14 @@ static enum exit_code call_builtin(const struct admin_config *c, const char *add
 		return code;
 	}
 	a.loop = targets.loop;
-	retry = retry_start(&(struct retry_config){ .loop = a.loop,
-						    .targets = targets.all,
-						    .count = targets.count,
-						    .due_ms = targets.due_ms,
-						    .is_query = is_query,
-						    .method = span_str(method) },
-			    &events);
+	retry = retry_start(
+		&(struct retry_config){ .loop = a.loop,
+					.targets = targets.all,
+					.count = targets.count,
+					.due_ms = targets_due_ms(&targets, SPAN_LITERAL("")),
+					.is_query = is_query,
+					.method = span_str(method) },
+		&events);
 	retry_end_input(retry);
 	(void)loop_run(a.loop);
 	if (buf_error(&a.text) < 0) {

@@ -152,7 +152,7 @@ static enum exit_code call(struct call_context *c, struct opt_operands words)
 		.targets = c->targets.all,
 		.count = c->targets.count,
 		.retries = c->config->retries,
-		.due_ms = c->targets.due_ms,
+		.due_ms = targets_due_ms(&c->targets, SPAN_LITERAL("")),
 		.method = span_str(words.items[0]),
 		.key = span_str(targets_choose_key(c->config->key, key)),
 		.arguments = (const char *const *)words.items + 1,
@@ -190,7 +190,7 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 		operands.count--;
 	}
 	if (operands.count == 0) {
-		log_error("missing METHOD; hint: rpc call HOST:PORT METHOD [ARG...]");
+		log_error("missing METHOD; hint: rpc call HOST METHOD [ARG...]");
 		return EXIT_USAGE;
 	}
 	code = targets_open(&c.targets, &c.config->target);
@@ -208,7 +208,7 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 const struct opt_verb call_verb = {
 	.name = "call",
 	.summary = "Run a remote command with local streams and return its exit status.",
-	.operands = "[HOST:PORT] METHOD [ARG...]",
+	.operands = "[HOST] METHOD [ARG...]",
 	.operands_min = 1,
 	.operands_max = SIZE_MAX,
 	.command_at = 2,

@@ -250,7 +250,6 @@ static void start_item(struct item *i)
 				      .targets = m->targets.all,
 				      .count = m->targets.count,
 				      .retries = m->config->retries,
-				      .due_ms = m->targets.due_ms,
 				      .key = make_key(i) };
 	const struct retry_events events = {
 		.on_output = on_output, .on_room = on_room, .on_end = on_end, .arg = i
@@ -263,15 +262,17 @@ static void start_item(struct item *i)
 		code = targets_find(&m->targets, address, &i->target, &err);
 		retry.targets = &i->target;
 		retry.count = 1;
+		retry.due_ms = targets_due_ms(&m->targets, address);
 		read_words(i, span_from(rest, address.len + 1), address.len < rest.len);
 	} else {
 		retry.first = m->number % retry.count;
+		retry.due_ms = targets_due_ms(&m->targets, SPAN_LITERAL(""));
 		read_words(i, rest, true);
 	}
 	if (memchr(i->line, '\0', i->size) != NULL) {
 		refuse(i, EXIT_MALFORMED, "an argument cannot contain a NUL byte");
 	} else if (code != EXIT_YES && !targets_is_address(address)) {
-		refuse(i, EXIT_MALFORMED, "the first field must be HOST:PORT or unix:PATH");
+		refuse(i, EXIT_MALFORMED, "the first field must be HOST, HOST:PORT or unix:PATH");
 	} else if (code != EXIT_YES) {
 		refuse(i, code, err.text);
 	} else if (i->count == 0) {

@@ -14,7 +14,6 @@
 #include "client/open/config_search.h"
 #include "codec/hex.h"
 #include "core/ring/ring.h"
-#include "net/address.h"
 #include "os/log.h"
 #include "os/random.h"
 #include "rpc/call_link.h"
@@ -44,59 +43,99 @@ const char *targets_choose_key(const char *option, char generated[static TARGETS
 	return generated;
 }
 
-static bool asks_for_certificates(const struct target_options *o)
+/* --- Credentials. */
+
+static bool asks_for_certificates(const struct host_credentials *c)
 {
-	return o->transport == TARGET_TLS || tls_options_is_specified(o->tls);
+	return c->transport == HOST_TLS || tls_options_is_specified(c->tls);
 }
 
-static int open_key(struct targets *t, const char *key_file, struct err *err)
+/* The options win over RPC_KEY_FILE, and that wins over the host's section. */
+static struct host_credentials choose_credentials(const struct host_credentials *options,
+						  const struct host_credentials *host)
 {
-	const struct tls_credentials_config config = { .key_files = &key_file,
-						       .key_file_count = 1,
-						       .protocols = CALL_LINK_ALPN };
+	const char *key_file = getenv("RPC_KEY_FILE");
 
-	return tls_credentials_open(&t->tls, &config, err);
+	if (options->key_file != NULL || options->transport == HOST_NO_TLS)
+		return *options;
+	if (asks_for_certificates(options))
+		return (struct host_credentials){ .tls = tls_options_merge(options->tls, host->tls),
+						  .transport = HOST_TLS };
+	if (key_file != NULL)
+		return (struct host_credentials){ .key_file = key_file };
+	return *host;
 }
 
-/* Leave t->tls NULL if neither the options nor the defaults ask for TLS. */
-static int open_certificates(struct targets *t, struct err *err)
+/* Leave *out unchanged if neither chosen nor the defaults ask for TLS. */
+static int open_credentials(struct tls_credentials **out, const struct host_credentials *chosen,
+			    struct err *err)
 {
 	struct tls_credentials_config config = { .protocols = CALL_LINK_ALPN };
-	int r = config_search_tls(&config.files, t->options->tls, err);
+	int r;
 
+	if (chosen->transport == HOST_NO_TLS)
+		return 0;
+	if (chosen->key_file != NULL) {
+		config.key_files = &chosen->key_file;
+		config.key_file_count = 1;
+		return tls_credentials_open(out, &config, err);
+	}
+	r = config_search_tls(&config.files, chosen->tls, err);
 	if (r < 0)
 		return r;
-	if (t->options->transport == TARGET_TLS || tls_options_is_specified(config.files))
-		r = tls_credentials_open(&t->tls, &config, err);
+	if (chosen->transport == HOST_TLS || tls_options_is_specified(config.files))
+		r = tls_credentials_open(out, &config, err);
 	tls_options_release(&config.files);
 	return r;
 }
 
-/* Load the credentials for TCP. An option wins over any default, and RPC_KEY_FILE over the rest. */
-static enum exit_code choose_tls(struct targets *t, struct err *err)
+/* Append bytes that are equal for two sets of credentials only if the sets are equal. */
+static void describe_credentials(const struct host_credentials *c, struct buf *out)
 {
-	const struct target_options *o = t->options;
-	const char *key_file = o->key_file != NULL ? o->key_file : getenv("RPC_KEY_FILE");
-	int r;
+	const char *const paths[] = { c->key_file, c->tls.ca, c->tls.cert, c->tls.key, c->tls.crl };
 
-	if (t->has_chosen_tls || o->transport == TARGET_NO_TLS)
-		return EXIT_YES;
-	if (key_file != NULL && !asks_for_certificates(o))
-		r = open_key(t, key_file, err);
-	else
-		r = open_certificates(t, err);
-	t->has_chosen_tls = r == 0;
+	buf_addf(out, "%d", c->transport);
+	for (size_t i = 0; i < sizeof(paths) / sizeof(paths[0]); i++) {
+		buf_add_char(out, '\0');
+		if (paths[i] != NULL)
+			buf_addf(out, "=%s", paths[i]);
+	}
+}
+
+/* Store the credentials for a host in *out, which t owns. Each set is loaded only once. */
+static enum exit_code find_credentials(struct targets *t, const struct host_credentials *host,
+				       struct tls_credentials **out, struct err *err)
+{
+	const struct host_credentials chosen = choose_credentials(&t->options->credentials, host);
+	struct buf files = BUF_INIT(LIMIT_CONFIG_BYTES);
+	size_t count = t->credential_files.count;
+	const uint64_t *found;
+	int r = 0;
+
+	describe_credentials(&chosen, &files);
+	found = map_find(&t->credential_files, buf_span(&files));
+	*out = found == NULL ? NULL : t->credentials[*found];
+	if (found == NULL)
+		r = open_credentials(out, &chosen, err);
+	if (found == NULL && r == 0) {
+		(void)map_add(&t->credential_files, buf_span(&files), count); /* it is new */
+		t->credentials = mem_resize(t->credentials, count + 1, sizeof(t->credentials[0]));
+		t->credentials[count] = *out;
+	}
+	buf_release(&files);
 	return r == 0 ? EXIT_YES : tls_options_exit(r);
 }
 
+/* --- Servers. */
+
 static bool is_unix_address(struct span text)
 {
-	return span_starts(text, SPAN_LITERAL("unix:")) && text.len > 5;
+	return span_starts(text, SPAN_LITERAL("unix:"));
 }
 
 bool targets_is_address(struct span text)
 {
-	return is_unix_address(text) || address_is_valid(text);
+	return hosts_config_is_name(text);
 }
 
 static void find_deadline(struct targets *t, const struct target_options *o)
@@ -112,26 +151,76 @@ static void find_deadline(struct targets *t, const struct target_options *o)
 
 enum exit_code targets_open(struct targets *t, const struct target_options *options)
 {
+	static const struct host_credentials none;
 	enum exit_code code = EXIT_YES;
+	struct tls_credentials *tls;
 	struct err err;
 
 	*t = (struct targets){ .loop = loop_new(), .options = options };
 	map_init(&t->addresses, 0); /* no seed: the keys are trusted */
+	map_init(&t->credential_files, 0);
 	find_deadline(t, options);
-	if (options->key_file != NULL || asks_for_certificates(options))
-		code = choose_tls(t, &err);
+	if (options->credentials.key_file != NULL || asks_for_certificates(&options->credentials))
+		code = find_credentials(t, &none, &tls, &err);
 	if (code != EXIT_YES)
 		log_error("%s", err.text);
 	return code;
 }
 
+/* Return the deadline for a call that starts now, to a host whose section has this timeout. */
+static uint64_t deadline_for(const struct targets *t, uint64_t timeout_ms)
+{
+	uint64_t due_ms;
+
+	if (timeout_ms == 0)
+		timeout_ms = t->options->default_timeout_ms;
+	if (t->options->timeout_ms != 0 || timeout_ms == 0)
+		return t->due_ms;
+	due_ms = loop_now_ms(t->loop) + timeout_ms;
+	return t->due_ms != 0 && t->due_ms < due_ms ? t->due_ms : due_ms;
+}
+
 /* Return max_ms, or a quarter of the time until the deadline if that is less. */
-static uint64_t time_slice(const struct targets *t, uint64_t max_ms)
+static uint64_t time_slice(const struct targets *t, uint64_t due_ms, uint64_t max_ms)
 {
 	uint64_t now_ms = loop_now_ms(t->loop);
-	uint64_t slice_ms = t->due_ms > now_ms ? (t->due_ms - now_ms) / 4 + 1 : 1;
+	uint64_t slice_ms = due_ms > now_ms ? (due_ms - now_ms) / 4 + 1 : 1;
 
-	return t->due_ms > 0 && slice_ms < max_ms ? slice_ms : max_ms;
+	return due_ms > 0 && slice_ms < max_ms ? slice_ms : max_ms;
+}
+
+static enum exit_code load_hosts(struct targets *t, struct err *err)
+{
+	int r = t->has_loaded_hosts ? 0 : hosts_config_load(&t->hosts, err);
+
+	t->has_loaded_hosts = r == 0;
+	if (r == 0)
+		return EXIT_YES;
+	hosts_config_release(&t->hosts);
+	return r == -EINVAL ? EXIT_USAGE : exit_from_errno(r);
+}
+
+static enum exit_code add_target(struct targets *t, struct span name, struct err *err)
+{
+	struct call_client_config config = { .loop = t->loop, .connect_ms = CONNECT_MS };
+	enum exit_code code = is_unix_address(name) ? EXIT_YES : load_hosts(t, err);
+	struct host_settings host;
+
+	if (code != EXIT_YES)
+		return code;
+	host = hosts_config_resolve(&t->hosts, name);
+	config.address = span_str(host.address);
+	config.address_ms = time_slice(t, deadline_for(t, host.timeout_ms), ADDRESS_MS);
+	if (!is_unix_address(config.address))
+		code = find_credentials(t, &host.credentials, &config.tls, err);
+	if (code != EXIT_YES)
+		return code;
+	(void)map_add(&t->addresses, name, t->count); /* the name is not present */
+	t->timeouts_ms = mem_resize(t->timeouts_ms, t->count + 1, sizeof(t->timeouts_ms[0]));
+	t->timeouts_ms[t->count] = host.timeout_ms;
+	t->all = mem_resize(t->all, t->count + 1, sizeof(t->all[0]));
+	t->all[t->count++] = call_client_new(&config);
+	return EXIT_YES;
 }
 
 enum exit_code targets_find(struct targets *t, struct span address, struct call_client **out,
@@ -147,22 +236,37 @@ enum exit_code targets_find(struct targets *t, struct span address, struct call_
 	if (t->count == TARGETS_MAX || !targets_is_address(address)) {
 		(void)err_set(err, -EINVAL, "%.*s: %s", (int)address.len, address.data,
 			      t->count == TARGETS_MAX ? "too many servers"
-						      : "must be HOST:PORT or unix:PATH");
+						      : "must be HOST, HOST:PORT or unix:PATH");
 		return EXIT_USAGE;
 	}
-	code = is_unix_address(address) ? EXIT_YES : choose_tls(t, err);
-	if (code != EXIT_YES)
-		return code;
-	(void)map_add(&t->addresses, address, t->count); /* the address is not present */
-	t->all = mem_resize(t->all, t->count + 1, sizeof(t->all[0]));
-	t->all[t->count] = call_client_new(
-		&(struct call_client_config){ .loop = t->loop,
-					      .address = address,
-					      .tls = t->tls,
-					      .connect_ms = CONNECT_MS,
-					      .address_ms = time_slice(t, ADDRESS_MS) });
-	*out = t->all[t->count++];
-	return EXIT_YES;
+	code = add_target(t, address, err);
+	if (code == EXIT_YES)
+		*out = t->all[t->count - 1];
+	return code;
+}
+
+uint64_t targets_timeout_ms(const struct targets *t, struct span name)
+{
+	const uint64_t *found = map_find(&t->addresses, name);
+
+	return found == NULL ? 0 : t->timeouts_ms[*found];
+}
+
+uint64_t targets_due_ms(const struct targets *t, struct span name)
+{
+	uint64_t latest_ms = 0;
+
+	if (name.len > 0)
+		return deadline_for(t, targets_timeout_ms(t, name));
+	for (size_t i = 0; i < t->count; i++) {
+		uint64_t due_ms = deadline_for(t, t->timeouts_ms[i]);
+
+		if (due_ms == 0)
+			return 0;
+		if (due_ms > latest_ms)
+			latest_ms = due_ms;
+	}
+	return latest_ms;
 }
 
 enum exit_code targets_add(struct targets *t, const char *addresses)
@@ -227,7 +331,12 @@ void targets_close(struct targets *t, enum exit_code code, struct out *out)
 		_exit((int)(out_flush(out) < 0 ? EXIT_IO : code));
 	for (size_t i = 0; i < t->count; i++)
 		call_client_free(t->all[i]);
-	tls_credentials_free(t->tls);
+	for (size_t i = 0; i < t->credential_files.count; i++)
+		tls_credentials_free(t->credentials[i]);
+	mem_free(t->credentials);
+	map_release(&t->credential_files);
+	hosts_config_release(&t->hosts);
+	mem_free(t->timeouts_ms);
 	mem_free(t->all);
 	map_release(&t->addresses);
 	loop_free(t->loop);

@@ -1,5 +1,6 @@
 /*
  * The servers that a client command calls, and the connection options that all such commands share.
+ * A name is HOST, HOST:PORT or unix:PATH, and rpc-hosts.conf(5) supplies its settings.
  */
 #ifndef RPC_TARGETS_H
 #define RPC_TARGETS_H
@@ -9,23 +10,17 @@
 #include "collections/map.h"
 #include "net/tls/tls_credentials.h"
 #include "rpc/client/call_client.h"
+#include "rpc/client/hosts_config.h"
 
 enum {
 	TARGETS_MAX = 10000,
 	TARGETS_KEY_BYTES = 33 /* of a generated key, including its NUL */
 };
 
-enum target_transport {
-	TARGET_AUTO, /* TLS if a key or a certificate file is specified anywhere */
-	TARGET_TLS,
-	TARGET_NO_TLS
-};
-
 struct target_options {
-	const char *key_file;
-	struct tls_options tls;
+	struct host_credentials credentials;
 	uint64_t timeout_ms; /* for the whole call; 0: none */
-	int transport; /* enum target_transport */
+	uint64_t default_timeout_ms; /* if neither --timeout nor the host's section sets one */
 };
 
 /* clang-format off */
@@ -33,18 +28,7 @@ struct target_options {
 	{ .name = "timeout", .letter = 't', .kind = OPT_SECONDS, .argument = "TIME", .min = 1, \
 	  .max = (uint64_t)1 << 40, .offset = offsetof(config, field.timeout_ms), \
 	  .help = "deadline for the whole call, including connecting (default: none)" }, \
-	{ .name = "key-file", .letter = 'k', .kind = OPT_TEXT, .argument = "FILE", \
-	  .hint = OPT_HINT_FILE, .offset = offsetof(config, field.key_file), \
-	  .conflicts = "tls no-tls tls-ca tls-cert tls-key tls-crl", \
-	  .help = "authenticate with the shared key in FILE" }, \
-	{ .name = "tls", .kind = OPT_FLAG, .value = TARGET_TLS, \
-	  .offset = offsetof(config, field.transport), \
-	  .help = "use TLS and verify the server's certificate" }, \
-	{ .name = "no-tls", .kind = OPT_FLAG, .value = TARGET_NO_TLS, \
-	  .offset = offsetof(config, field.transport), \
-	  .conflicts = "tls-ca tls-cert tls-key tls-crl", \
-	  .help = "use plain text even if a key or certificates are configured" }, \
-	TLS_OPTIONS(offsetof(config, field.tls))
+	HOST_CREDENTIAL_OPTIONS(offsetof(config, field.credentials))
 /* clang-format on */
 
 /* Return the reason why key is not a valid idempotency key (--id), or NULL if it is valid. */
@@ -56,18 +40,22 @@ const char *targets_key_validate(const char *key);
  */
 const char *targets_choose_key(const char *option, char generated[static TARGETS_KEY_BYTES]);
 
-/* Return whether text has the form HOST:PORT or unix:PATH. */
+/* Return whether text has the form HOST, HOST:PORT or unix:PATH. */
 bool targets_is_address(struct span text);
 
 struct targets {
 	struct loop *loop;
 	const struct target_options *options;
-	struct tls_credentials *tls; /* NULL: plain text, or not loaded yet */
-	bool has_chosen_tls; /* tls is final */
-	uint64_t due_ms; /* the deadline, on the clock of loop_now_ms; 0: none */
-	struct map addresses; /* address -> index in `all` */
+	uint64_t due_ms; /* of --timeout and RPC_DEADLINE, on the clock of loop_now_ms; 0: none */
+	struct map addresses; /* name -> index in `all` */
 	struct call_client **all;
 	size_t count;
+	/* Private. */
+	uint64_t *timeouts_ms; /* from the hosts' sections, in the order of `addresses` */
+	struct hosts_config hosts;
+	bool has_loaded_hosts;
+	struct map credential_files; /* their paths -> index in `credentials` */
+	struct tls_credentials **credentials; /* NULL elements: plain text */
 };
 
 /*
@@ -78,19 +66,28 @@ struct targets {
 enum exit_code targets_open(struct targets *t, const struct target_options *options);
 
 /*
- * Add a comma-separated list of HOST:PORT or unix:PATH addresses, ignoring duplicates. On error,
- * log the reason and return the exit status.
+ * Add a comma-separated list of names, ignoring duplicates. On error, log the reason and return the
+ * exit status.
  */
 enum exit_code targets_add(struct targets *t, const char *addresses);
 
 /*
- * Store the client for an address in *out, creating it if necessary; t owns it. The first TCP
- * address loads the credentials from the environment or holdfast.conf(5), so that they cannot
- * affect a call over a Unix socket. Return EXIT_YES, EXIT_USAGE if the address is malformed or
- * TARGETS_MAX is reached, or the exit status for credentials that cannot be loaded.
+ * Store the client for a name in *out, creating it if necessary; t owns it. Hosts with the same
+ * credentials share one copy of them. No configuration is read for unix:PATH. Return EXIT_YES,
+ * EXIT_USAGE if the name is malformed or TARGETS_MAX is reached, or the exit status for a file that
+ * cannot be loaded.
  */
 enum exit_code targets_find(struct targets *t, struct span address, struct call_client **out,
 			    struct err *err) __attribute__((warn_unused_result));
+
+/* Return the timeout in the section of a name that targets_find has accepted, or 0. */
+uint64_t targets_timeout_ms(const struct targets *t, struct span name);
+
+/*
+ * Return the deadline for a call that starts now, or 0 for none. Without --timeout, the timeout of
+ * the named host applies. If name is empty, the call may go to any server, and the longest applies.
+ */
+uint64_t targets_due_ms(const struct targets *t, struct span name);
 
 /*
  * Sort the servers into the key's preference order under consistent hashing, as printed by

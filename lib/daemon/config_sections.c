@@ -23,6 +23,7 @@
 #include "base/banned.h"
 
 enum {
+	MATCHED_NAME_BYTES = 255, /* of a name that patterns apply to, such as a DNS name */
 	QUOTED_BYTES = 100 /* of a key or value in a message, which leaves room for the reason */
 };
 
@@ -409,7 +410,7 @@ void config_sections_resolve(const struct config_sections *all,
 	const struct config_section *declared = config_sections_find(all, type, name);
 	const void *initial = declared != NULL ? declared->values : type->defaults;
 	const struct family *f = find_family(all, type);
-	char text[CONFIG_SECTIONS_NAME_BYTES + 1] = "";
+	char text[MATCHED_NAME_BYTES + 1] = "";
 
 	if (initial == NULL)
 		memset(values, 0, type->size);
