@@ -19,6 +19,7 @@
 #include "os/fd.h"
 #include "os/log.h"
 #include "process/child_loop.h"
+#include "process/descendants.h"
 #include "process/tool_path.h"
 #include "rpc/exec/launch.h"
 #include "rpc/exec/once_call.h"
@@ -115,6 +116,19 @@ static void refuse(struct command *c, enum call_refusal why, const char *text)
 
 /* --- Command exit. */
 
+/*
+ * Kill a command that has outlived once(1) without all of its input. Its input pipe is about to be
+ * closed, which the command would mistake for the end of the input.
+ */
+static void kill_orphan(const struct command *c)
+{
+	struct descendant_tree tree = { 0 };
+
+	if (!c->is_input_complete || c->input.size > 0)
+		(void)descendants_signal_tree(&tree, c->watched->pid, SIGKILL); /* may be gone */
+	mem_free(tree.items);
+}
+
 static void on_end(void *arg, const struct child_result *result)
 {
 	struct command *c = arg;
@@ -124,6 +138,8 @@ static void on_end(void *arg, const struct child_result *result)
 	struct call_record record = record_of(c);
 	enum call_refusal why;
 
+	if (c->key != NULL && result->killed_by != 0)
+		kill_orphan(c);
 	if (c->key != NULL && !once_call_read_result(c->status_fd, result, &outcome, &why)) {
 		refuse(c, why, "");
 		return;

@@ -174,3 +174,13 @@ assert_runs()
 	run_tool rpc call --no-input -i k "$server" stubborn
 	assert_status 124
 }
+
+@test "rpc: a keyed command does not see a premature end of input if once is killed" {
+	echo 'echo $$ >pid; kill -9 "$PPID"; cat >input; touch completed' >pay
+	serve -m 'pay=sh pay'
+	mkfifo endless
+	run_tool rpc call -i k "$server" pay <>endless
+	assert_status 120
+	wait_until 30 eval '! grep -qs "^State:.[^Z]" "/proc/$(cat pid)/status"'
+	[ ! -e completed ]
+}
