@@ -10,7 +10,7 @@
 #include "base/mem.h"
 #include "codec/hash/xxh.h"
 #include "monitor/probe/probe_http.h"
-#include "monitor/probe/probe_match.h"
+#include "codec/regex.h"
 #include "os/file.h"
 #include "os/key_file.h"
 
@@ -292,7 +292,7 @@ static int set_http(struct builder *b)
 	if (s->body_match != NULL && strcmp(s->method, "HEAD") == 0)
 		return refuse(b, "body-match", "the response to HEAD has no body");
 	b->key = "body-match";
-	r = s->body_match == NULL ? 0 : probe_match_check(s->body_match, b->err);
+	r = s->body_match == NULL ? 0 : regex_check(s->body_match, b->err);
 	if (r == 0)
 		r = set_headers(b);
 	return r < 0 ? r : set_body(b);

@@ -5,7 +5,7 @@
 
 #include <errno.h>
 
-#include "monitor/probe/probe_match.h"
+#include "codec/regex.h"
 #include "unit/unit.h"
 
 static struct probe_url url_of(const char *text)
@@ -87,8 +87,8 @@ static bool matches(const char *pattern, struct span text)
 {
 	int r;
 
-	assert_int_equal(probe_match_check(pattern, NULL), 0);
-	r = probe_match(pattern, text, NULL);
+	assert_int_equal(regex_check(pattern, NULL), 0);
+	r = regex_match_line(pattern, text, NULL);
 	assert_true(r >= 0);
 	return r == 1;
 }
@@ -102,6 +102,6 @@ static void test_probe_http__a_pattern_is_matched_against_each_line(void **state
 	assert_true(matches("^$", SPAN_LITERAL("")));
 	assert_false(matches("^ok$", SPAN_LITERAL("not ok\n")));
 	assert_false(matches("a.b", SPAN_LITERAL("a\nb")));
-	assert_int_equal(probe_match_check(":)|ok", NULL), -EINVAL);
-	assert_int_equal(probe_match_check("(a)\\1", NULL), -EINVAL);
+	assert_int_equal(regex_check(":)|ok", NULL), -EINVAL);
+	assert_int_equal(regex_check("(a)\\1", NULL), -EINVAL);
 }

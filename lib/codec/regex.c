@@ -4,9 +4,9 @@
  * line. PCRE2 therefore calls back before every item of the pattern, and the callback watches the
  * thread's CPU time, which a busy or suspended host does not use up.
  *
- * A pattern is compiled for each check, so that an idle probe holds no memory for it.
+ * A pattern is compiled for each use, so that an idle daemon holds no memory for it.
  */
-#include "monitor/probe/probe_match.h"
+#include "codec/regex.h"
 
 #define PCRE2_CODE_UNIT_WIDTH 8
 #include <errno.h>
@@ -69,9 +69,9 @@ static int on_item(pcre2_callout_block *block, void *arg)
 	return spend(b, to > from ? to - from : from - to) ? 0 : PCRE2_ERROR_CALLOUT;
 }
 
-static int compile(pcre2_code **out, const char *pattern, struct err *err)
+static int compile(pcre2_code **out, const char *pattern, uint32_t anchors, struct err *err)
 {
-	const uint32_t options = PCRE2_AUTO_CALLOUT | PCRE2_DOTALL | PCRE2_NEVER_UTF;
+	const uint32_t options = anchors | PCRE2_AUTO_CALLOUT | PCRE2_DOTALL | PCRE2_NEVER_UTF;
 	PCRE2_UCHAR why[LIMIT_ERR_BYTES];
 	PCRE2_SIZE offset;
 	int r = dynlib_load(&library, err);
@@ -86,7 +86,7 @@ static int compile(pcre2_code **out, const char *pattern, struct err *err)
 	return err_set(err, -EINVAL, "%s at offset %zu", (const char *)why, offset);
 }
 
-int probe_match_check(const char *pattern, struct err *err)
+int regex_check(const char *pattern, struct err *err)
 {
 	pcre2_code *code = NULL;
 	uint32_t references = 0;
@@ -94,7 +94,7 @@ int probe_match_check(const char *pattern, struct err *err)
 
 	if (pattern[0] == '\0' || strlen(pattern) > PATTERN_BYTES)
 		return err_set(err, -EINVAL, "expected 1 to %d bytes", PATTERN_BYTES);
-	r = compile(&code, pattern, err);
+	r = compile(&code, pattern, 0, err);
 	if (r < 0)
 		return r;
 	(void)pcre.pcre2_pattern_info_8(code, PCRE2_INFO_BACKREFMAX, &references); /* cannot fail */
@@ -116,45 +116,78 @@ static struct span cut_line(struct span *rest)
 	return line;
 }
 
-/* Return the result of pcre2_match for the first line that does not yield PCRE2_ERROR_NOMATCH. */
-static int match_lines(const pcre2_code *code, struct span body, pcre2_match_data *data,
-		       pcre2_match_context *context)
+/* A compiled pattern with its limits. */
+struct matcher {
+	pcre2_code *code;
+	pcre2_match_data *data;
+	pcre2_match_context *context;
+	struct budget budget;
+};
+
+static int open_matcher(struct matcher *m, const char *pattern, uint32_t anchors, struct err *err)
 {
-	struct budget budget = { .until_ms = clock_thread_cpu_ms() + PROBE_MATCH_CPU_MS };
-	int r;
-
-	(void)pcre.pcre2_set_callout_8(context, on_item, &budget); /* neither can fail */
-	(void)pcre.pcre2_set_heap_limit_8(context, PROBE_MATCH_MEMORY_MIB * 1024);
-	do {
-		struct span line = cut_line(&body);
-
-		if (!spend(&budget, line.len))
-			return PCRE2_ERROR_CALLOUT;
-		r = pcre.pcre2_match_8(code, (PCRE2_SPTR)line.data, line.len, 0, 0, data, context);
-	} while (r == PCRE2_ERROR_NOMATCH && body.len > 0);
-	return r;
+	*m = (struct matcher){ .code = NULL };
+	if (compile(&m->code, pattern, anchors, err) < 0)
+		return -ENOMEM; /* the pattern is valid */
+	m->context = pcre.pcre2_match_context_create_8(NULL);
+	m->data = pcre.pcre2_match_data_create_8(1, NULL);
+	m->budget.until_ms = clock_thread_cpu_ms() + REGEX_CPU_MS;
+	if (m->context != NULL) {
+		(void)pcre.pcre2_set_callout_8(m->context, on_item, &m->budget); /* cannot fail */
+		(void)pcre.pcre2_set_heap_limit_8(m->context, REGEX_MEMORY_MIB * 1024);
+	}
+	return 0;
 }
 
-int probe_match(const char *pattern, struct span body, struct err *err)
+/* Return the result of pcre2_match. */
+static int match(struct matcher *m, struct span text)
 {
-	pcre2_match_context *context;
-	pcre2_match_data *data;
-	pcre2_code *code = NULL;
-	int r = PCRE2_ERROR_NOMEMORY;
+	if (m->context == NULL || m->data == NULL)
+		return PCRE2_ERROR_NOMEMORY;
+	if (!spend(&m->budget, text.len))
+		return PCRE2_ERROR_CALLOUT;
+	return pcre.pcre2_match_8(m->code, (PCRE2_SPTR)(text.len == 0 ? "" : text.data), text.len,
+				  0, 0, m->data, m->context);
+}
 
-	if (compile(&code, pattern, err) < 0)
-		return -ENOMEM; /* the pattern is valid */
-	context = pcre.pcre2_match_context_create_8(NULL);
-	data = pcre.pcre2_match_data_create_8(1, NULL);
-	if (context != NULL && data != NULL)
-		r = match_lines(code, body, data, context);
-	pcre.pcre2_match_data_free_8(data);
-	pcre.pcre2_match_context_free_8(context);
-	pcre.pcre2_code_free_8(code);
+/* Free the matcher, and translate r, the last result of match. */
+static int close_matcher(struct matcher *m, int r, struct err *err)
+{
+	pcre.pcre2_match_data_free_8(m->data);
+	pcre.pcre2_match_context_free_8(m->context);
+	pcre.pcre2_code_free_8(m->code);
 	if (r >= 0 || r == PCRE2_ERROR_NOMATCH)
 		return r >= 0;
 	if (r == PCRE2_ERROR_HEAPLIMIT || r == PCRE2_ERROR_NOMEMORY || r == PCRE2_ERROR_DEPTHLIMIT)
-		return err_set(err, -ENOMEM, "the limit of %d MiB of memory",
-			       PROBE_MATCH_MEMORY_MIB);
-	return err_set(err, -ETIME, "the limit of %dms of CPU time", PROBE_MATCH_CPU_MS);
+		return err_set(err, -ENOMEM, "the limit of %d MiB of memory", REGEX_MEMORY_MIB);
+	return err_set(err, -ETIME, "the limit of %dms of CPU time", REGEX_CPU_MS);
+}
+
+int regex_match_line(const char *pattern, struct span body, struct err *err)
+{
+	struct matcher m;
+	int r = open_matcher(&m, pattern, 0, err);
+
+	if (r < 0)
+		return r;
+	do
+		r = match(&m, cut_line(&body));
+	while (r == PCRE2_ERROR_NOMATCH && body.len > 0);
+	return close_matcher(&m, r, err);
+}
+
+int regex_match_whole(const char *pattern, const struct span *values, size_t count,
+		      size_t *index_out, struct err *err)
+{
+	struct matcher m;
+	int r = open_matcher(&m, pattern, PCRE2_ANCHORED | PCRE2_ENDANCHORED, err);
+
+	*index_out = 0;
+	if (r < 0)
+		return r;
+	for (size_t i = 0; i < count && r >= 0; i++) {
+		*index_out = i;
+		r = match(&m, values[i]);
+	}
+	return close_matcher(&m, r, err);
 }

@@ -1,0 +1,36 @@
+/*
+ * Matches untrusted text against a Perl-compatible regular expression. Matching blocks the event
+ * loop, so its time and memory are limited. Patterns match bytes, and "." matches any byte.
+ */
+#ifndef CODEC_REGEX_H
+#define CODEC_REGEX_H
+
+#include <stddef.h>
+
+#include "base/err.h"
+#include "base/span.h"
+
+enum {
+	REGEX_CPU_MS = 100,
+	REGEX_MEMORY_MIB = 8
+};
+
+/* Return 0 if pattern is valid, -EINVAL if it is not, or -ELIBACC if PCRE2 is not installed. */
+int regex_check(const char *pattern, struct err *err) __attribute__((warn_unused_result));
+
+/*
+ * Return 1 if a line of body matches a valid pattern, and 0 if none does. Lines end at LF, CRLF or
+ * NUL. Return -ETIME or -ENOMEM, with the limit in err, if matching was abandoned.
+ */
+int regex_match_line(const char *pattern, struct span body, struct err *err)
+	__attribute__((warn_unused_result));
+
+/*
+ * Return 1 if a valid pattern matches each of the values from its first byte to its last. Otherwise
+ * store the index of the first value that fails, and return 0 or an error of regex_match_line. The
+ * limits apply to all values together.
+ */
+int regex_match_whole(const char *pattern, const struct span *values, size_t count,
+		      size_t *index_out, struct err *err) __attribute__((warn_unused_result));
+
+#endif
