@@ -142,7 +142,7 @@ static enum exit_code print_records(const struct admin_config *c, const char *ad
 
 static enum exit_code list_run(const void *given, struct opt_operands operands, struct out *out)
 {
-	static const char *const names[] = { "method", "repeat", "timeout_ms", NULL };
+	static const char *const names[] = { "method", "repeat", "timeout_ms", "arguments", NULL };
 
 	return print_records(given, operands.items[0], "rpc.list", names, out);
 }

@@ -47,13 +47,23 @@ struct serve_context {
 
 /* --- Built-in methods: rpc.list, rpc.stat, rpc.ping and rpc.drain. See admin.c for the client. */
 
+static void list_method(const struct method *m, struct buf *out)
+{
+	buf_addf(out, "%s\t%s\t%llu\t", m->name, m->is_idempotent ? "idem" : "once",
+		 (unsigned long long)m->timeout_ms);
+	if (m->is_from_section)
+		conditions_write_usage(m->arguments, out);
+	else if (m->arguments_max > 0)
+		buf_addf(out, "[arg%s]", m->arguments_max > 1 ? "..." : "");
+	buf_add_char(out, '\n');
+}
+
 static void list_methods(struct rpc_server *s, const struct caller *caller, struct buf *out)
 {
 	methods_refresh(&s->methods);
 	for (const struct method *m = s->methods.first; m != NULL; m = m->next)
 		if (method_allows(m, caller) && methods_is_offered(&s->methods, m))
-			buf_addf(out, "%s\t%s\t%llu\n", m->name, m->is_idempotent ? "idem" : "once",
-				 (unsigned long long)m->timeout_ms);
+			list_method(m, out);
 }
 
 static void write_counts(const struct rpc_server *s, struct buf *out)
@@ -90,6 +100,10 @@ static bool call_builtin(struct rpc_server *server, const struct caller *caller,
 {
 	if (span_equal(name, SPAN_LITERAL("list"))) {
 		list_methods(server, caller, out);
+		if (buf_error(out) < 0) {
+			buf_release(out);
+			return deny(why, "the list of methods is too long");
+		}
 	} else if (span_equal(name, SPAN_LITERAL("stat"))) {
 		if (!caller->is_trusted)
 			return deny(why, "this user may not read statistics");
@@ -203,8 +217,10 @@ static int adopt(struct serve_context *s, const struct serve_config *c, struct m
 		return r;
 	methods_replace(&s->server.methods, fresh);
 	methods_refresh(&s->server.methods);
-	for (const struct method *m = s->server.methods.first; m != NULL; m = m->next)
+	for (const struct method *m = s->server.methods.first; m != NULL; m = m->next) {
 		call_log_add_method(s->server.call_log, m->name);
+		turns_set_limit(executor_turns(s->server.executor), m);
+	}
 	acceptor_set_insecure(s->acceptor, c->is_insecure);
 	executor_set_limits(s->server.executor, &c->limits);
 	s->origins = c->origins;
@@ -226,7 +242,8 @@ static int reload(void *arg, const void *values, struct err *err)
 {
 	struct serve_context *s = arg;
 	struct serve_resources fresh;
-	int r = serve_resources_load(&fresh, values, err);
+	int r = serve_resources_load(&fresh, values, daemon_settings_sections(s->settings, values),
+				     err);
 
 	if (r == 0 && strcmp(transport_name(fresh.tls), transport_name(s->tls)) != 0)
 		r = err_set(err, -EINVAL, "changing from %s to %s requires a restart",
@@ -475,6 +492,7 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 	const struct serve_config *c = given;
 	const struct daemon_settings_spec spec = { .tool = "rpc",
 						   .verb = &serve_verb,
+						   .section_types = serve_section_types,
 						   .size = sizeof(*c),
 						   .operands = operands,
 						   .options = &c->daemon };
@@ -487,7 +505,7 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 	if (r < 0)
 		return daemon_fail(r, &err);
 	c = daemon_settings_values(s.settings);
-	r = serve_resources_load(&loaded, c, &err);
+	r = serve_resources_load(&loaded, c, daemon_settings_sections(s.settings, c), &err);
 	if (r == 0 && c->daemon.is_check) {
 		r = check(c, &err);
 	} else if (r == 0) {

@@ -9,6 +9,7 @@
 
 #include "client/open/store_open.h"
 #include "rpc/call_link.h"
+#include "rpc/method/method_section.h"
 
 #include "base/banned.h"
 
@@ -22,6 +23,12 @@ static const char *group_validate(const char *name)
 								 : NULL;
 }
 
+const struct config_section_type *const serve_section_types[] = {
+	&method_section,
+	&directory_section,
+	NULL,
+};
+
 /* clang-format off */
 #define COUNT(long_name, short_name, field, text) \
 	{ .name = long_name, .letter = short_name, .kind = OPT_NUMBER, .argument = "N", \
@@ -33,11 +40,11 @@ const struct opt serve_options[] = {
 	  .offset = offsetof(struct serve_config, listen),
 	  .help = "listen on unix:PATH or HOST:PORT; repeatable (default: a Unix socket)" },
 	{ .name = "method", .letter = 'm', .kind = OPT_TEXTS, .argument = "NAME=COMMAND",
-	  .offset = offsetof(struct serve_config, methods), .is_reloadable = true,
+	  .offset = offsetof(struct serve_config, methods), .is_command_line_only = true,
 	  .max = OPT_TEXTS_CAPACITY,
 	  .help = "offer COMMAND as a method; attributes may follow NAME: see rpc-serve(1)" },
 	{ .name = "dir", .kind = OPT_TEXT, .argument = "DIR", .hint = OPT_HINT_DIR,
-	  .offset = offsetof(struct serve_config, dir), .is_reloadable = true,
+	  .offset = offsetof(struct serve_config, dir), .is_command_line_only = true,
 	  .help = "offer each executable in DIR; attributes may follow: see rpc-serve(1)" },
 	{ .name = "key-file", .letter = 'k', .kind = OPT_TEXTS, .argument = "FILE",
 	  .hint = OPT_HINT_FILE, .offset = offsetof(struct serve_config, key_files),
@@ -140,7 +147,8 @@ static int check_authentication(const struct serve_config *c, const struct tls_o
 		       tls_client_auth_names[c->client_auth]);
 }
 
-static int load(struct serve_resources *out, const struct serve_config *c, struct err *err)
+static int load(struct serve_resources *out, const struct serve_config *c,
+		const struct config_sections *sections, struct err *err)
 {
 	const struct tls_credentials_config tls = {
 		.files = choose_files(c),
@@ -152,12 +160,14 @@ static int load(struct serve_resources *out, const struct serve_config *c, struc
 	};
 	int r = methods_open(&out->methods, &c->methods, c->dir, err);
 
+	if (r == 0)
+		r = method_section_load(&out->methods, sections, err);
 	if (r < 0)
 		return r;
-	if (c->methods.count == 0 && c->dir == NULL)
+	if (out->methods.first == NULL && out->methods.sources == NULL)
 		return err_set(err, -EINVAL,
 			       "no methods to serve; hint: specify --method NAME=COMMAND or "
-			       "--dir DIR");
+			       "--dir DIR, or add a [method NAME] section to rpc.conf");
 	r = check_combination(c, &tls.files, err);
 	if (r == 0)
 		r = check_authentication(c, &tls.files, err);
@@ -169,12 +179,13 @@ static int load(struct serve_resources *out, const struct serve_config *c, struc
 	return r;
 }
 
-int serve_resources_load(struct serve_resources *out, const struct serve_config *c, struct err *err)
+int serve_resources_load(struct serve_resources *out, const struct serve_config *c,
+			 const struct config_sections *sections, struct err *err)
 {
 	int r;
 
 	*out = (struct serve_resources){ .tls = NULL };
-	r = load(out, c, err);
+	r = load(out, c, sections, err);
 	if (r < 0)
 		serve_resources_release(out);
 	return r;

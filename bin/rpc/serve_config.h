@@ -5,6 +5,7 @@
 #define RPC_SERVE_CONFIG_H
 
 #include "cli/opt.h"
+#include "daemon/config_sections.h"
 #include "daemon/options.h"
 #include "net/tls/tls_credentials.h"
 #include "rpc/exec/executor.h"
@@ -21,6 +22,7 @@ struct serve_config {
 };
 
 extern const struct opt serve_options[];
+extern const struct config_section_type *const serve_section_types[];
 
 /* What the server loads at startup and again for each reload. */
 struct serve_resources {
@@ -32,7 +34,8 @@ struct serve_resources {
  * Check that the settings are consistent and admit no unauthenticated caller without --insecure,
  * and load the methods and credentials. Return 0, or a negative errno with *out empty.
  */
-int serve_resources_load(struct serve_resources *out, const struct serve_config *c, struct err *err)
+int serve_resources_load(struct serve_resources *out, const struct serve_config *c,
+			 const struct config_sections *sections, struct err *err)
 	__attribute__((warn_unused_result));
 
 /* Free whatever the caller has not taken from the struct. */

@@ -23,6 +23,7 @@
 #include "process/tool_path.h"
 #include "rpc/exec/launch.h"
 #include "rpc/exec/once_call.h"
+#include "rpc/method/admit.h"
 
 #include "base/banned.h"
 
@@ -43,6 +44,7 @@ struct command {
 	struct caller caller;
 	uint64_t began_us, due_ms; /* due_ms is UINT64_MAX without a deadline */
 	uint64_t input_max; /* the limit when the call was accepted */
+	struct turn *turn;
 	struct child_task *task; /* NULL while queued */
 	struct watchdog_entry *watched; /* NULL until it is started */
 	int status_fd; /* status pipe from once(1), or -1 */
@@ -55,6 +57,7 @@ struct command {
 struct executor {
 	struct executor_config config;
 	struct child_loop *children;
+	struct turns *turns;
 	struct loop_timer *timer;
 	struct command *first, **last;
 	struct executor_counts counts;
@@ -68,6 +71,7 @@ struct executor {
 
 static void free_command(struct command *c)
 {
+	turn_free(c->turn);
 	watchdog_remove(c->watched);
 	(void)fd_close(c->status_fd); /* it was only read */
 	buf_release(&c->input);
@@ -216,10 +220,11 @@ static int confine(struct command *c, uint64_t due_ms, struct child_config *conf
 {
 	const struct method *m = c->method;
 
-	if (c->key != NULL || m->user != NULL) {
+	if (c->key != NULL || launch_is_needed(m)) {
 		if (!method_has_program(m))
 			return -ENOENT; /* once would record this failure as the key's result */
 		config->argv = launch_argv(c->owner->rpc, m, c->argv, &c->texts);
+		config->variables = launch_variables(m, config->variables, &c->texts);
 	}
 	if (c->key == NULL) {
 		config->variables = launch_environment(config->variables, m->variables, &c->texts);
@@ -343,7 +348,8 @@ static void start_next(void *arg)
 			continue;
 		if (c->due_ms <= now_ms)
 			refuse(c, CALL_LATE, "");
-		else if (all->counts.running < all->config.limits.running_max)
+		else if (turn_is_granted(c->turn) &&
+			 all->counts.running < all->config.limits.running_max)
 			start_one(c, now_ms);
 	}
 	if (all->first == NULL && all->is_draining && all->on_idle != NULL)
@@ -352,46 +358,49 @@ static void start_next(void *arg)
 
 /* --- Public interface. */
 
-static void explain_denial(struct executor *all, const struct caller *caller,
-			   struct call_refused *why)
+static void on_turn(void *arg)
 {
-	(void)err_set(&all->denial, 0, "the method does not allow %s", caller->name);
-	*why = (struct call_refused){ .why = CALL_DENIED, .text = span_str(all->denial.text) };
+	struct executor *all = arg;
+
+	loop_timer_set(all->timer, loop_now_ms(all->config.loop));
 }
 
-static void explain_arguments(struct executor *all, const struct method *method,
-			      struct call_refused *why)
+/*
+ * Calls that wait for their method's turn have a queue of their own, so that they cannot crowd out
+ * the calls of other methods.
+ */
+static bool has_room(const struct executor *all, const struct method *method,
+		     const struct caller *caller)
 {
-	if (method->arguments_max == 0)
-		(void)err_set(&all->denial, 0, "the method accepts no arguments (see args=)");
-	else
-		(void)err_set(&all->denial, 0, "too many arguments: the method has args=%llu",
-			      (unsigned long long)method->arguments_max);
-	*why = (struct call_refused){ .why = CALL_DENIED, .text = span_str(all->denial.text) };
+	const struct executor_limits *limits = &all->config.limits;
+	uint64_t same_source = 0, granted = 0, same_method = 0;
+
+	for (const struct command *c = all->first; c != NULL; c = c->next) {
+		same_source += c->caller.source == caller->source;
+		if (turn_is_granted(c->turn))
+			granted++;
+		else
+			same_method += strcmp(c->method->name, method->name) == 0;
+	}
+	if (same_source >= limits->source_max)
+		return false;
+	if (!turns_have_room(all->turns, method))
+		return same_method < limits->waiting_max;
+	return granted < limits->waiting_max + limits->running_max;
 }
 
 static bool is_refused(struct executor *all, const struct method *method,
 		       const struct call_start *start, const struct caller *caller,
 		       struct call_refused *why)
 {
-	uint64_t same = 0;
-
 	*why = (struct call_refused){ .why = CALL_BUSY };
-	for (const struct command *c = all->first; c != NULL; c = c->next)
-		same += c->caller.source == caller->source;
 	if (all->is_draining)
 		why->why = CALL_LEAVING;
-	else if (method == NULL)
-		why->why = CALL_NO_METHOD;
-	else if (!method_allows(method, caller))
-		explain_denial(all, caller, why);
-	else if (start->count > method->arguments_max)
-		explain_arguments(all, method, why);
+	else if (!admit_call(method, start, caller, why, &all->denial))
+		return true;
 	else if (start->is_repeated && start->key.len == 0 && !method->is_idempotent)
 		why->why = CALL_NOT_REPEATABLE;
-	else if (same < all->config.limits.source_max &&
-		 all->counts.waiting + all->counts.running <
-			 all->config.limits.waiting_max + all->config.limits.running_max)
+	else if (has_room(all, method, caller))
 		return false;
 	else
 		why->retry_ms = (uint32_t)(RETRY_MS * (1 + all->counts.waiting));
@@ -448,6 +457,7 @@ bool executor_add(struct executor *all, const struct method *method, const struc
 	buf_init(&c->input, 2 * ((size_t)CALL_WINDOW_BYTES + CALL_DATA_BYTES_MAX));
 	c->method = method_copy(method, &c->texts);
 	c->argv = build_argv(c, start);
+	c->turn = turn_new(all->turns, method, on_turn, all);
 	if (start->key.len > 0)
 		c->key = arena_copy(&c->texts, start->key);
 	c->at = all->last;
@@ -514,6 +524,11 @@ bool executor_is_draining(const struct executor *c)
 	return c->is_draining;
 }
 
+struct turns *executor_turns(const struct executor *c)
+{
+	return c->turns;
+}
+
 struct executor_counts executor_count(const struct executor *c)
 {
 	return c->counts;
@@ -526,6 +541,7 @@ struct executor *executor_new(const struct executor_config *config)
 	c->config = *config;
 	c->last = &c->first;
 	c->children = child_loop_new(config->loop);
+	c->turns = turns_new(config->loop);
 	child_loop_hide_inherited_fds();
 	c->timer = loop_timer_new(config->loop, start_next, c);
 	c->once = tool_path("once");
@@ -553,6 +569,7 @@ void executor_free(struct executor *c)
 			command->calls.on_refused(command->calls.arg, &why);
 		free_command(command);
 	}
+	turns_free(c->turns);
 	loop_timer_free(c->timer);
 	mem_free(c->once);
 	mem_free(c->rpc);

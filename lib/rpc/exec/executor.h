@@ -1,6 +1,7 @@
 /*
  * Runs the commands of calls in a limited number of slots, and queues calls while all slots are
- * busy. Native connections and JSON-RPC requests both submit their calls here.
+ * busy or their method is at its concurrency. Native connections and JSON-RPC requests both submit
+ * their calls here.
  *
  * A call with an idempotency key runs through once(1), which stores its result for replay. Such a
  * command can keep running after this process dies.
@@ -13,6 +14,7 @@
 #include "net/loop.h"
 #include "process/watchdog.h"
 #include "rpc/exec/call_log.h"
+#include "rpc/exec/turn.h"
 #include "rpc/method/methods.h"
 
 struct executor;
@@ -106,6 +108,9 @@ void command_detach(struct command *c);
  */
 void executor_drain(struct executor *c, loop_fn *on_idle, void *arg);
 bool executor_is_draining(const struct executor *c);
+
+/* Return the queues that enforce `concurrency`, so that jobs count together with calls. */
+struct turns *executor_turns(const struct executor *c);
 
 struct executor_counts {
 	uint64_t running, waiting, started, failed, refused, replayed;

@@ -22,6 +22,8 @@
 
 #include "base/banned.h"
 
+#define LAUNCH_SETTINGS "RPC_SETTINGS"
+
 /* Every command inherits these, and the variables that begin with LC_. */
 static const char standard_names[] = "PATH,HOME,USER,LOGNAME,SHELL,LANG,LANGUAGE,TZ";
 
@@ -30,7 +32,8 @@ static const char *const call_names[] = { "RPC_METHOD", "RPC_CALLER", "RPC_KEY",
 
 enum {
 	CALL_NAMES = sizeof(call_names) / sizeof(call_names[0]),
-	USER_NAMES = 4
+	USER_NAMES = 4,
+	SET_MAX = CALL_NAMES + USER_NAMES + OPT_TEXTS_MAX
 };
 
 static bool is_listed(struct span name, const char *names)
@@ -48,6 +51,11 @@ static bool is_set(struct span name, const struct child_variable *set)
 	while (set->name != NULL && !span_equal(name, span_str(set->name)))
 		set++;
 	return set->name != NULL;
+}
+
+bool launch_is_needed(const struct method *m)
+{
+	return m->user != NULL || m->directory != NULL || m->settings != NULL;
 }
 
 const char *launch_server_store(void)
@@ -90,7 +98,7 @@ struct child_variable *launch_environment(const struct child_variable *set, cons
 		used++;
 	all = arena_zalloc(a, inherited + used + 2, sizeof(all[0]));
 	memcpy(all, set, used * sizeof(all[0]));
-	if (store != NULL)
+	if (store != NULL && !is_set(SPAN_LITERAL(LAUNCH_STORE), set))
 		all[used++] = (struct child_variable){ LAUNCH_STORE, store };
 	for (size_t i = 0; i < inherited; i++) {
 		struct span name = span_of(environ[i], strcspn(environ[i], "="));
@@ -108,7 +116,7 @@ struct child_variable *launch_environment(const struct child_variable *set, cons
 char **launch_argv(const char *rpc, const struct method *m, char *const *argv, struct arena *a)
 {
 	const char *const head[] = { rpc, LAUNCH_OPTION, m->user == NULL ? "" : m->user,
-				     m->variables };
+				     m->directory == NULL ? "" : m->directory, m->variables };
 	size_t count = 0, size = sizeof(head) / sizeof(head[0]);
 	char **words;
 
@@ -120,17 +128,32 @@ char **launch_argv(const char *rpc, const struct method *m, char *const *argv, s
 	return words;
 }
 
-/* Keep a relative path of the program valid after the working directory has changed. */
-static int make_absolute(char **program, struct arena *a)
+struct child_variable *launch_variables(const struct method *m, const struct child_variable *set,
+					struct arena *a)
+{
+	struct child_variable *all;
+	size_t count = 0;
+
+	while (set[count].name != NULL)
+		count++;
+	all = arena_zalloc(a, count + 2, sizeof(all[0]));
+	memcpy(all, set, count * sizeof(all[0]));
+	all[count] =
+		(struct child_variable){ LAUNCH_SETTINGS, m->settings == NULL ? "" : m->settings };
+	return all;
+}
+
+/* Keep a relative path valid after the working directory has changed. */
+static int make_absolute(char **name, struct arena *a)
 {
 	char dir[PATH_MAX], *path;
 
-	if (**program == '/' || strchr(*program, '/') == NULL)
+	if (**name == '/' || **name == '\0')
 		return 0;
 	if (getcwd(dir, sizeof(dir)) == NULL)
 		return -errno;
-	path = path_join(span_str(dir), span_str(*program));
-	*program = arena_copy(a, span_str(path));
+	path = path_join(span_str(dir), span_str(*name));
+	*name = arena_copy(a, span_str(path));
 	mem_free(path);
 	return 0;
 }
@@ -169,27 +192,63 @@ static int become_user(const char *user, struct child_variable *set, struct aren
 	return r;
 }
 
-static int launch(const char *user, const char *names, char **argv, struct arena *a)
+/* Add the settings to `set`. Each replaces an earlier value, unless it is one of call_names. */
+static void add_settings(struct child_variable *set, struct arena *a)
 {
-	struct child_variable set[CALL_NAMES + USER_NAMES + 1] = { { NULL, NULL } };
+	const char *text = getenv(LAUNCH_SETTINGS);
+	struct span rest = span_str(text == NULL ? "" : text), line, name;
+
+	while (span_cut(&rest, '\n', &line) && line.len > 0 && span_cut(&line, '=', &name)) {
+		size_t i = 0;
+
+		while (set[i].name != NULL && !span_equal(name, span_str(set[i].name)))
+			i++;
+		if (i >= CALL_NAMES && i < SET_MAX)
+			set[i] =
+				(struct child_variable){ arena_copy(a, name), arena_copy(a, line) };
+	}
+}
+
+/* Change the user and then the directory, so that the user's permissions apply to it. */
+static int enter(const char *user, char *directory, char **program, struct child_variable *set,
+		 struct arena *a)
+{
+	bool is_moving = user[0] != '\0' || directory[0] != '\0';
+	int r = make_absolute(&directory, a);
 	struct err err;
-	int r = 0;
+
+	if (r == 0 && is_moving && strchr(*program, '/') != NULL)
+		r = make_absolute(program, a);
+	if (r == 0 && user[0] != '\0')
+		r = become_user(user, set, a);
+	if (r < 0) {
+		(void)err_set_errno(&err, r);
+		log_error("cannot run %s%s%s: %s", *program, user[0] == '\0' ? "" : " as user ",
+			  user, err.text);
+	} else if (directory[0] != '\0' && chdir(directory) < 0) {
+		r = err_set_errno(&err, -errno);
+		log_error("cannot run %s in %s: %s", *program, directory, err.text);
+	}
+	return r;
+}
+
+/* args is USER DIRECTORY NAMES COMMAND [ARG...]. */
+static int launch(char **args, struct arena *a)
+{
+	struct child_variable set[SET_MAX + 1] = { { NULL, NULL } };
+	const char *names = args[2];
+	char **argv = args + 3;
+	struct err err;
+	int r;
 
 	for (size_t i = 0; i < CALL_NAMES; i++) {
 		const char *value = getenv(call_names[i]);
 
 		set[i] = (struct child_variable){ call_names[i], value == NULL ? "" : value };
 	}
-	if (user[0] != '\0') {
-		r = make_absolute(&argv[0], a);
-		if (r == 0)
-			r = become_user(user, set + CALL_NAMES, a);
-	}
-	if (r < 0) {
-		(void)err_set_errno(&err, r);
-		log_error("cannot run %s as user %s: %s", argv[0], user, err.text);
+	if (enter(args[0], args[1], &argv[0], set + CALL_NAMES, a) < 0)
 		return EXIT_NOT_RUNNABLE;
-	}
+	add_settings(set, a);
 	fd_close_others(NULL, 0);
 	r = child_exec(argv, launch_environment(set, names, a));
 	(void)err_set_errno(&err, r);
@@ -203,11 +262,11 @@ int launch_main(int count, char **args)
 	int code;
 
 	log_open("rpc");
-	if (count < 3) {
+	if (count < 4) {
 		log_error("%s is for internal use by rpc serve", LAUNCH_OPTION);
 		return EXIT_USAGE;
 	}
-	code = launch(args[0], args[1], args + 2, &a);
+	code = launch(args, &a);
 	arena_release(&a);
 	return code;
 }

@@ -4,10 +4,10 @@
  * The environment is built from a list of allowed names, so secrets of the server do not reach the
  * command. The server starts most commands directly. It starts a command through
  *
- *	rpc --launch USER NAMES COMMAND [ARG...]
+ *	rpc --launch USER DIRECTORY NAMES COMMAND [ARG...]
  *
- * if the user must change, or if the command runs under once(1), which needs the server's
- * environment for the store. USER may be empty. NAMES lists the env= attributes, separated by
+ * if launch_is_needed, or if the command runs under once(1), which needs the server's environment
+ * for the store. USER and DIRECTORY may be empty. NAMES lists the variables to pass, separated by
  * commas. Values are never arguments: ps(1) would show them, and once(1) would compare them.
  */
 #ifndef RPC_EXEC_LAUNCH_H
@@ -26,6 +26,9 @@
 #define LAUNCH_STORE "HOLDFAST_STORE"
 #define LAUNCH_SAVED_STORE "RPC_SAVED_STORE"
 
+/* Return whether the method needs `rpc --launch` for its user, directory or settings. */
+bool launch_is_needed(const struct method *m);
+
 /*
  * Return the complete environment for a command, allocated in the arena: the variables in `set`,
  * and those variables of this process that are standard (such as PATH, HOME and LC_*) or in the
@@ -39,8 +42,16 @@ struct child_variable *launch_environment(const struct child_variable *set, cons
 /* Return the HOLDFAST_STORE of the server, or an empty string if it has none. */
 const char *launch_server_store(void);
 
-/* Return argv preceded by "RPC --launch USER NAMES", allocated in the arena. */
+/* Return argv preceded by "RPC --launch USER DIRECTORY NAMES", allocated in the arena. */
 char **launch_argv(const char *rpc, const struct method *m, char *const *argv, struct arena *a);
+
+/*
+ * Return `set` with one more variable, which carries m->settings to `rpc --launch`. Use it with
+ * launch_argv. The settings take effect only in the command, so a variable such as LD_PRELOAD does
+ * not affect the processes that run with the server's privileges.
+ */
+struct child_variable *launch_variables(const struct method *m, const struct child_variable *set,
+					struct arena *a);
 
 /*
  * Run `rpc --launch`; args begins with USER. Return only if the command cannot be executed, with

@@ -17,6 +17,7 @@
 #include "base/path.h"
 #include "codec/protocol/call.h"
 #include "os/log.h"
+#include "rpc/method/trusted_path.h"
 
 #include "base/banned.h"
 
@@ -59,7 +60,7 @@ static int add_word(struct method *m, const char *word, struct err *err)
 	return 0;
 }
 
-static int set_user(struct method *m, const char *user, struct err *err)
+int method_set_user(struct method *m, const char *user, struct err *err)
 {
 	const struct passwd *entry = getpwnam(user);
 
@@ -70,10 +71,11 @@ static int set_user(struct method *m, const char *user, struct err *err)
 	if (geteuid() != 0 && geteuid() != entry->pw_uid)
 		return err_set(err, -EINVAL, "user=%s requires a server that runs as root", user);
 	m->user = user;
+	m->uid = entry->pw_uid;
 	return 0;
 }
 
-static int add_variable(struct method *m, const char *name, struct err *err)
+int method_add_variable(struct method *m, const char *name, struct err *err)
 {
 	size_t used = strlen(m->variables), room = sizeof(m->variables) - used;
 
@@ -85,7 +87,7 @@ static int add_variable(struct method *m, const char *name, struct err *err)
 }
 
 /* Parse the value of allow=: NAME, user:NAME, uid:N or cert:NAME. */
-static int add_grant(struct method *m, const char *who, struct err *err)
+int method_add_grant(struct method *m, const char *who, struct err *err)
 {
 	struct method_grant grant = { .kind = CALLER_USER };
 	struct span s = span_str(who);
@@ -133,13 +135,13 @@ static int set_attribute(struct method *m, char *text, struct err *err)
 		return 0;
 	}
 	if (span_starts(s, SPAN_LITERAL("env=")))
-		return add_variable(m, text + 4, err);
+		return method_add_variable(m, text + 4, err);
 	if (span_starts(s, SPAN_LITERAL("user=")))
-		return set_user(m, text + 5, err);
+		return method_set_user(m, text + 5, err);
 	if (!span_starts(s, SPAN_LITERAL("allow=")) || s.len == 6)
 		return err_set(err, -EINVAL,
 			       "%s: must be allow=, args=, env=, idem, timeout= or user=", text);
-	return add_grant(m, text + 6, err);
+	return method_add_grant(m, text + 6, err);
 }
 
 /* Find the "=" before the command, skipping the "=" that every attribute except idem contains. */
@@ -162,19 +164,28 @@ static bool is_executable(const char *path, struct stat *out)
 	return stat(path, out) == 0 && S_ISREG(out->st_mode) && access(path, X_OK) == 0;
 }
 
-/* Search as execvp(3) does, and store the status of the program. */
-static bool find_program(const char *name, struct stat *out)
+/* Search as execvp(3) does. Return the allocated path and store its status, or return NULL. */
+static char *search_path(const char *name, struct stat *out)
 {
 	const char *path = strchr(name, '/') != NULL ? "" : getenv("PATH");
 	struct span rest = span_str(path == NULL ? "/bin:/usr/bin" : path), dir;
-	bool is_there = false;
 
-	while (!is_there && span_cut(&rest, ':', &dir)) {
+	while (span_cut(&rest, ':', &dir)) {
 		char *file = path_join(dir, span_str(name));
 
-		is_there = is_executable(file, out);
+		if (is_executable(file, out))
+			return file;
 		mem_free(file);
 	}
+	return NULL;
+}
+
+static bool find_program(const char *name, struct stat *out)
+{
+	char *path = search_path(name, out);
+	bool is_there = path != NULL;
+
+	mem_free(path);
 	return is_there;
 }
 
@@ -183,6 +194,53 @@ bool method_has_program(const struct method *m)
 	struct stat file;
 
 	return find_program(m->words[0], &file);
+}
+
+int method_check_path(const struct method *m, const char *path, struct err *err)
+{
+	if (!m->is_from_section || geteuid() != 0)
+		return 0;
+	return trusted_path_check(path, m->uid, err);
+}
+
+int method_resolve_program(struct method *m, struct arena *a, struct err *err)
+{
+	struct stat file;
+	char *path = search_path(m->words[0], &file);
+	struct buf text = BUF_INIT(LIMIT_RECORD_BYTES);
+	int r;
+
+	if (path == NULL)
+		return err_set(err, -ENOENT, "cannot find the program %s", m->words[0]);
+	/* An empty entry in PATH yields a bare name, which would be searched for again. */
+	buf_addf(&text, "%s%s", strchr(path, '/') == NULL ? "./" : "", path);
+	m->words[0] = arena_copy(a, buf_span(&text));
+	buf_release(&text);
+	mem_free(path);
+	r = method_check_path(m, m->words[0], err);
+	return r < 0 ? err_wrap(err, r, "cannot trust the command") : 0;
+}
+
+static int check_name(const struct methods *m, const char *name, const struct method *end,
+		      struct err *err)
+{
+	if (name == NULL || !is_valid_name(span_str(name)))
+		return err_set(err, -EINVAL,
+			       "a name may contain only letters, digits, \".\", \"-\" and "
+			       "\"_\", and must not begin with \".\" or \"rpc.\"");
+	for (const struct method *other = m->first; other != end; other = other->next)
+		if (strcmp(other->name, name) == 0)
+			return err_set(err, -EINVAL, "duplicate method name");
+	return 0;
+}
+
+int methods_add(struct methods *m, const struct method *method, struct err *err)
+{
+	int r = check_name(m, method->name, NULL, err);
+
+	if (r == 0)
+		(void)add_method(m, mem_copy(method->name, strlen(method->name)), method);
+	return r;
 }
 
 #define NO_SHELL_HINT "; hint: put the command in a script"
@@ -250,14 +308,9 @@ static int read_method(struct methods *m, const char *text, struct err *err)
 			       "must be NAME=COMMAND or NAME,ATTRIBUTE=COMMAND; see rpc-serve(1)");
 	*command++ = '\0';
 	word = strtok_r(method->text, ",", &save);
-	if (word == NULL || !is_valid_name(span_str(word)))
-		return err_set(err, -EINVAL,
-			       "a name may contain only letters, digits, \".\", \"-\" and "
-			       "\"_\", and must not begin with \".\" or \"rpc.\"");
+	if (check_name(m, word, method, err) < 0)
+		return -EINVAL;
 	method->name = word;
-	for (const struct method *other = m->first; other != method; other = other->next)
-		if (strcmp(other->name, word) == 0)
-			return err_set(err, -EINVAL, "duplicate method name");
 	while (r == 0 && (word = strtok_r(NULL, ",", &save)) != NULL)
 		r = set_attribute(method, word, err);
 	for (word = strtok_r(command, " \t", &save); r == 0 && word != NULL;
@@ -284,45 +337,73 @@ static bool is_valid_file_name(struct span name)
 	return false;
 }
 
-static void warn_about_names(const struct methods *m, DIR *stream)
+static void warn_about_files(const struct method_source *source, DIR *stream)
 {
 	const struct dirent *entry;
 	struct stat file;
+	struct err err;
 
 	while ((entry = readdir(stream)) != NULL) {
-		char *path = path_join(span_str(m->dir), span_str(entry->d_name));
+		char *path = path_join(span_str(source->path), span_str(entry->d_name));
+		bool is_program = is_executable(path, &file);
 
-		if (!is_valid_file_name(span_str(entry->d_name)) && is_executable(path, &file))
+		if (is_program && !is_valid_file_name(span_str(entry->d_name)))
 			log_warning(
 				"not offering %s because of its name; see --dir in rpc-serve(1)",
 				path);
+		else if (is_program && method_check_path(&source->attributes, path, &err) < 0)
+			log_warning("calls of %s will be refused: %s", path, err.text);
 		mem_free(path);
 	}
 }
 
-static int read_dir(struct methods *m, const char *text, struct err *err)
+static bool is_same_file(const struct stat *a, const struct stat *b)
 {
-	char *attributes, *save = NULL, *word;
-	DIR *stream;
-	int r = 0;
+	return a->st_dev == b->st_dev && a->st_ino == b->st_ino;
+}
 
-	m->dir = mem_copy(text, strlen(text));
-	attributes = m->dir + strcspn(m->dir, ",");
-	if (*attributes == ',')
-		*attributes++ = '\0';
-	for (word = strtok_r(attributes, ",", &save); r == 0 && word != NULL;
-	     word = strtok_r(NULL, ",", &save))
-		r = set_attribute(&m->dir_attributes, word, err);
-	if (r < 0)
-		return r;
-	stream = access(m->dir, X_OK) < 0 ? NULL : opendir(m->dir);
+int methods_add_directory(struct methods *m, const char *path, const struct method *attributes,
+			  struct err *err)
+{
+	struct method_source **end = &m->sources;
+	struct stat file, other;
+	DIR *stream;
+
+	if (stat(path, &file) < 0 || access(path, X_OK) < 0) {
+		(void)err_set_errno(err, -errno);
+		return -ENOENT;
+	}
+	for (; *end != NULL; end = &(*end)->next)
+		if (stat((*end)->path, &other) == 0 && is_same_file(&file, &other))
+			return err_set(err, -EINVAL, "the directory is already offered");
+	if (method_check_path(attributes, path, err) < 0)
+		return -EACCES;
+	stream = opendir(path);
 	if (stream == NULL) {
 		(void)err_set_errno(err, -errno);
 		return -ENOENT;
 	}
-	warn_about_names(m, stream);
+	*end = arena_alloc(&m->memory, 1, sizeof(**end));
+	**end = (struct method_source){ .path = arena_copy(&m->memory, span_str(path)),
+					.attributes = *attributes };
+	warn_about_files(*end, stream);
 	(void)closedir(stream); /* it was only read */
 	return 0;
+}
+
+static int read_dir(struct methods *m, const char *text, struct err *err)
+{
+	char *path = arena_copy(&m->memory, span_str(text)), *save = NULL;
+	char *rest = path + strcspn(path, ",");
+	struct method attributes = { .name = NULL };
+	int r = 0;
+
+	if (*rest == ',')
+		*rest++ = '\0';
+	for (char *word = strtok_r(rest, ",", &save); r == 0 && word != NULL;
+	     word = strtok_r(NULL, ",", &save))
+		r = set_attribute(&attributes, word, err);
+	return r < 0 ? r : methods_add_directory(m, path, &attributes, err);
 }
 
 int methods_open(struct methods *m, const struct opt_texts *texts, const char *dir, struct err *err)
@@ -345,12 +426,12 @@ void methods_release(struct methods *m)
 		struct method *method = m->first;
 
 		m->first = method->next;
-		if (method->is_from_directory)
+		if (method->source != NULL)
 			mem_free((char *)(uintptr_t)method->words[0]);
 		mem_free(method->text);
 		mem_free(method);
 	}
-	mem_free(m->dir);
+	arena_release(&m->memory);
 }
 
 const struct method *method_copy(const struct method *m, struct arena *a)
@@ -360,10 +441,17 @@ const struct method *method_copy(const struct method *m, struct arena *a)
 	*copy = *m;
 	copy->next = NULL;
 	copy->text = NULL;
-	copy->grant_count = 0;
+	copy->source = NULL;
+	copy->grant_count = copy->webhook_count = 0;
+	copy->webhooks = NULL;
+	copy->arguments = copy->matches = (struct conditions){ .count = 0 };
 	copy->name = arena_copy(a, span_str(m->name));
 	if (m->user != NULL)
 		copy->user = arena_copy(a, span_str(m->user));
+	if (m->settings != NULL)
+		copy->settings = arena_copy(a, span_str(m->settings));
+	if (m->directory != NULL)
+		copy->directory = arena_copy(a, span_str(m->directory));
 	for (size_t i = 0; i < m->count; i++)
 		copy->words[i] = arena_copy(a, span_str(m->words[i]));
 	return copy;
@@ -374,11 +462,6 @@ void methods_replace(struct methods *m, struct methods *fresh)
 	methods_release(m);
 	*m = *fresh;
 	*fresh = (struct methods){ .first = NULL };
-}
-
-static bool is_same_file(const struct stat *a, const struct stat *b)
-{
-	return a->st_dev == b->st_dev && a->st_ino == b->st_ino;
 }
 
 /* Return whether any word of the command names the file, as the program or as its script. */
@@ -393,47 +476,76 @@ static bool uses_file(const struct method *m, const struct stat *file)
 	return false;
 }
 
-/* A file that --method uses is not offered, because that would bypass the method's attributes. */
+/* A file that a command uses is not offered, because that would bypass the method's rules. */
 static bool is_offered(const struct methods *m, const char *path)
 {
 	struct stat file;
 
 	if (!is_executable(path, &file))
 		return false;
-	for (const struct method *method = m->first; method != NULL && !method->is_from_directory;
+	for (const struct method *method = m->first; method != NULL && method->source == NULL;
 	     method = method->next)
 		if (uses_file(method, &file))
 			return false;
 	return true;
 }
 
-static const struct method *add_file(struct methods *m, struct span name)
+/* Return the first directory that offers a file with this name, or NULL. */
+static const struct method_source *find_source(const struct methods *m, struct span name)
 {
-	char *path = path_join(span_str(m->dir), name);
+	for (const struct method_source *source = m->sources; source != NULL;
+	     source = source->next) {
+		char *path = path_join(span_str(source->path), name);
+		bool is_there = is_offered(m, path);
+
+		mem_free(path);
+		if (is_there)
+			return source;
+	}
+	return NULL;
+}
+
+/* Return the listed method with this name from source. A NULL source stands for the commands. */
+static const struct method *find_listed(const struct methods *m, const struct method_source *source,
+					struct span name)
+{
+	for (const struct method *method = m->first; method != NULL; method = method->next)
+		if (method->source == source && span_equal(span_str(method->name), name))
+			return method;
+	return NULL;
+}
+
+static const struct method *add_file(struct methods *m, const struct method_source *source,
+				     struct span name)
+{
 	struct method *method;
 
-	if (m->count == METHODS_MAX || !is_offered(m, path)) {
-		mem_free(path);
+	if (m->count == METHODS_MAX)
 		return NULL;
-	}
-	method = add_method(m, mem_copy(name.data, name.len), &m->dir_attributes);
-	method->is_from_directory = true;
-	method->words[method->count++] = path;
+	method = add_method(m, mem_copy(name.data, name.len), &source->attributes);
+	method->source = source;
+	method->words[method->count++] = path_join(span_str(source->path), name);
 	m->count++;
 	return method;
 }
 
 const struct method *methods_find(struct methods *m, struct span name)
 {
-	for (const struct method *method = m->first; method != NULL; method = method->next)
-		if (span_equal(span_str(method->name), name))
-			return methods_is_offered(m, method) ? method : NULL;
-	return m->dir != NULL && is_valid_file_name(name) ? add_file(m, name) : NULL;
+	const struct method *method = find_listed(m, NULL, name);
+	const struct method_source *source;
+
+	if (method != NULL || !is_valid_file_name(name))
+		return method;
+	source = find_source(m, name);
+	if (source == NULL)
+		return NULL;
+	method = find_listed(m, source, name);
+	return method != NULL ? method : add_file(m, source, name);
 }
 
-void methods_refresh(struct methods *m)
+static void scan_directory(struct methods *m, const char *path)
 {
-	DIR *stream = m->dir == NULL ? NULL : opendir(m->dir);
+	DIR *stream = opendir(path);
 	const struct dirent *entry;
 
 	if (stream == NULL)
@@ -445,9 +557,15 @@ void methods_refresh(struct methods *m)
 	(void)closedir(stream); /* it was only read */
 }
 
+void methods_refresh(struct methods *m)
+{
+	for (const struct method_source *source = m->sources; source != NULL; source = source->next)
+		scan_directory(m, source->path);
+}
+
 bool methods_is_offered(const struct methods *m, const struct method *method)
 {
-	return !method->is_from_directory || is_offered(m, method->words[0]);
+	return method->source == NULL || find_source(m, span_str(method->name)) == method->source;
 }
 
 static bool has_grant(const struct method *m, enum caller_kind kind)
@@ -463,7 +581,10 @@ bool methods_have_grant(const struct methods *m, enum caller_kind kind)
 	for (const struct method *method = m->first; method != NULL; method = method->next)
 		if (has_grant(method, kind))
 			return true;
-	return has_grant(&m->dir_attributes, kind);
+	for (const struct method_source *source = m->sources; source != NULL; source = source->next)
+		if (has_grant(&source->attributes, kind))
+			return true;
+	return false;
 }
 
 static bool is_granted(const struct method *m, const struct caller *caller)
@@ -486,11 +607,21 @@ bool methods_allow_user(const struct methods *m, uint32_t uid)
 	for (const struct method *method = m->first; method != NULL; method = method->next)
 		if (is_granted(method, &user))
 			return true;
-	return is_granted(&m->dir_attributes, &user);
+	for (const struct method_source *source = m->sources; source != NULL; source = source->next)
+		if (is_granted(&source->attributes, &user))
+			return true;
+	return false;
 }
 
 bool method_allows(const struct method *m, const struct caller *caller)
 {
-	return caller->is_admin || (caller->is_trusted && m->grant_count == 0) ||
-	       is_granted(m, caller);
+	/* "any" does not open the Unix socket to every local user. */
+	bool is_remote = caller->kind == CALLER_KEY || caller->kind == CALLER_CERTIFICATE ||
+			 caller->kind == CALLER_ANONYMOUS;
+
+	if (caller->is_admin || is_granted(m, caller))
+		return true;
+	if (m->is_from_section)
+		return m->allows_any && is_remote;
+	return caller->is_trusted && m->grant_count == 0;
 }

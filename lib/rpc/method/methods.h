@@ -1,6 +1,7 @@
 /*
- * The methods that a server offers: commands defined by --method, and the executables in the --dir
- * directory. A call's arguments are appended to the command's words; no shell interprets them.
+ * The methods that a server offers: commands that --method or a [method] section defines, and the
+ * executables in method directories. A call's arguments are appended to the command's words; no
+ * shell interprets them.
  */
 #ifndef RPC_METHOD_METHODS_H
 #define RPC_METHOD_METHODS_H
@@ -15,12 +16,19 @@
 #include "base/span.h"
 #include "cli/opt.h"
 #include "rpc/method/caller.h"
+#include "rpc/method/condition.h"
 
 enum {
 	METHOD_WORDS_MAX = 64,
 	METHOD_ALLOWED_MAX = 16,
 	METHOD_VARIABLES_BYTES = 512,
-	METHODS_MAX = 10000 /* from the directory */
+	METHODS_MAX = 10000 /* from all directories */
+};
+
+/* When a webhook is answered. */
+enum method_reply {
+	METHOD_REPLY_ACCEPTED,
+	METHOD_REPLY_OUTPUT
 };
 
 /* One allow= attribute. */
@@ -34,23 +42,41 @@ struct method {
 	struct method *next;
 	char *text; /* the option's text, split in place into strings */
 	const char *user; /* NULL: the user of the server */
+	uint32_t uid; /* of user, or 0 */
 	char variables[METHOD_VARIABLES_BYTES]; /* the names in env=, each followed by a comma */
-	bool is_from_directory;
+	const char *settings; /* lines of NAME=VALUE for the environment; NULL: none */
+	const char *directory; /* the working directory; NULL: the server's, or the home of user */
+	const struct method_source *source; /* the method directory that contains it, or NULL */
+	bool is_from_section; /* rather than from the command line */
 	const char *name;
 	const char *words[METHOD_WORDS_MAX + 1]; /* the command; NULL-terminated */
 	size_t count;
-	uint64_t arguments_max; /* maximum number of arguments that a call may add */
+	uint64_t arguments_max; /* unless is_from_section: the number that a call may add */
+	struct conditions arguments; /* if is_from_section */
+	uint64_t concurrency; /* maximum number of simultaneous runs; 0: no limit */
 	bool is_idempotent; /* may run twice for one call */
 	uint64_t timeout_ms; /* limit on the run time of the command; 0: none */
 	struct method_grant grants[METHOD_ALLOWED_MAX];
-	size_t grant_count; /* 0: open to every trusted caller; an admin is always allowed */
+	size_t grant_count; /* see method_allows */
+	bool allows_any; /* allow = any */
+	const char *const *webhooks; /* the values of the key webhook: "SCHEME FILE" */
+	size_t webhook_count;
+	struct conditions matches; /* on the fields of a webhook's body */
+	enum method_reply webhook_reply;
+};
+
+/* A directory whose executables are methods. */
+struct method_source {
+	struct method_source *next;
+	const char *path;
+	struct method attributes; /* copied into each of its methods */
 };
 
 struct methods {
 	struct method *first, **last;
-	char *dir; /* NULL: none; the attributes follow its NUL */
-	struct method dir_attributes; /* copied into each method of the directory */
-	size_t count; /* methods found in the directory */
+	struct method_source *sources; /* in order of precedence */
+	size_t count; /* methods found in the directories */
+	struct arena memory; /* for the directories, and the strings of sections */
 };
 
 /*
@@ -66,12 +92,15 @@ int methods_open(struct methods *m, const struct opt_texts *texts, const char *d
 void methods_release(struct methods *m);
 
 /*
- * Return the method with this name, or NULL if none is offered. A new file in the directory is
+ * Return the method with this name, or NULL if none is offered. A new file in a directory is
  * added to the list. The result is valid until methods_release or methods_replace.
  */
 const struct method *methods_find(struct methods *m, struct span name);
 
-/* Return a copy of the method in the arena, without its grants. It survives methods_release. */
+/*
+ * Return a copy of the method in the arena, which survives methods_release. It is only for running
+ * the command, and has no grants, conditions or webhooks.
+ */
 const struct method *method_copy(const struct method *m, struct arena *a);
 
 /* Move the methods of fresh into m, after releasing those that m had. fresh is left empty. */
@@ -80,7 +109,17 @@ void methods_replace(struct methods *m, struct methods *fresh);
 /* Return whether the method's program exists and is executable. */
 bool method_has_program(const struct method *m);
 
-/* Return whether the caller is authorized to call the method. */
+/*
+ * If the server is root and the method comes from a section, check that only root and the method's
+ * user can modify path. Return 0, or an error of trusted_path_check.
+ */
+int method_check_path(const struct method *m, const char *path, struct err *err)
+	__attribute__((warn_unused_result));
+
+/*
+ * Return whether the caller is authorized to call the method. An administrator always is. A method
+ * without grants is open to trusted callers only if it comes from the command line.
+ */
 bool method_allows(const struct method *m, const struct caller *caller);
 
 /* Return whether any method has an allow= attribute for a caller of this kind. */
@@ -90,12 +129,33 @@ bool methods_have_grant(const struct methods *m, enum caller_kind kind);
 bool methods_allow_user(const struct methods *m, uint32_t uid);
 
 /*
- * Scan the directory for new methods. Those that have disappeared stay in the list at m->first, so
- * check each with methods_is_offered.
+ * Scan the directories for new methods. Those that have disappeared stay in the list at m->first,
+ * so check each with methods_is_offered.
  */
 void methods_refresh(struct methods *m);
 
-/* Return whether the method may be offered now. A file in the directory may have changed. */
+/* Return whether the method may be offered now. A file in a directory may have changed. */
 bool methods_is_offered(const struct methods *m, const struct method *method);
+
+/* --- Building, for method_section. Each function returns 0, or sets err and a negative errno. */
+
+/* Set the user of the command. The name is borrowed. */
+int method_set_user(struct method *m, const char *user, struct err *err);
+
+/* Pass a variable of the server to the command. */
+int method_add_variable(struct method *m, const char *name, struct err *err);
+
+/* Authorize a caller. The text is borrowed. */
+int method_add_grant(struct method *m, const char *who, struct err *err);
+
+/* Replace the first word with the path of the program, and check it with method_check_path. */
+int method_resolve_program(struct method *m, struct arena *a, struct err *err);
+
+/* Add a shallow copy of a method with a command. Only its name is copied deeply. */
+int methods_add(struct methods *m, const struct method *method, struct err *err);
+
+/* Add a directory, with a shallow copy of the attributes of its methods. */
+int methods_add_directory(struct methods *m, const char *path, const struct method *attributes,
+			  struct err *err);
 
 #endif

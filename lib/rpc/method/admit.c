@@ -1,0 +1,51 @@
+/*
+ * The caller is checked first, so that only authorized callers learn the conditions of a method or
+ * make the server evaluate them.
+ */
+#include "rpc/method/admit.h"
+
+#include <errno.h>
+
+#include "os/log.h"
+
+#include "base/banned.h"
+
+static int check_arguments(const struct method *m, const struct call_start *start, struct err *err)
+{
+	if (m->is_from_section)
+		return conditions_check_arguments(m->arguments, start->arguments, start->count,
+						  err);
+	if (start->count <= m->arguments_max)
+		return 0;
+	if (m->arguments_max == 0)
+		return err_set(err, -EACCES, "the method accepts no arguments (see args=)");
+	return err_set(err, -EACCES, "too many arguments: the method has args=%llu",
+		       (unsigned long long)m->arguments_max);
+}
+
+static bool refuse(struct call_refused *why, enum call_refusal kind, const char *text)
+{
+	*why = (struct call_refused){ .why = kind, .text = span_str(text) };
+	return false;
+}
+
+bool admit_call(const struct method *method, const struct call_start *start,
+		const struct caller *caller, struct call_refused *why, struct err *reason)
+{
+	int r;
+
+	if (method == NULL)
+		return refuse(why, CALL_NO_METHOD, "");
+	if (!method_allows(method, caller)) {
+		(void)err_set(reason, 0, "the method does not allow %s", caller->name);
+		return refuse(why, CALL_DENIED, reason->text);
+	}
+	if (check_arguments(method, start, reason) < 0)
+		return refuse(why, CALL_DENIED, reason->text);
+	r = method_check_path(method, method->words[0], reason);
+	if (r != -EACCES)
+		return r == 0 || refuse(why, CALL_NOT_RUNNABLE, reason->text);
+	log_warning("not running method %s: %s", method->name, reason->text);
+	return refuse(why, CALL_NOT_RUNNABLE,
+		      "an untrusted user can modify the program; see the server's log");
+}

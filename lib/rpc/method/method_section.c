@@ -1,0 +1,304 @@
+/*
+ * Both types of section share one struct of values, and all keys but a few.
+ */
+#include "rpc/method/method_section.h"
+
+#include <errno.h>
+#include <stddef.h>
+#include <string.h>
+#include <sys/stat.h>
+
+#include "core/txn/command_words.h"
+#include "os/log.h"
+
+#include "base/banned.h"
+
+enum {
+	CONCURRENCY_MAX = 10000,
+	SETTINGS_BYTES = 64 << 10 /* half of what Linux allows for one variable */
+};
+
+struct values {
+	const char *command, *path, *user, *directory;
+	struct opt_few_texts env, allow, arguments, webhooks, matches;
+	uint64_t timeout_ms, concurrency;
+	int is_idempotent, webhook_reply;
+};
+
+static const char *const webhook_replies[] = {
+	[METHOD_REPLY_ACCEPTED] = "accepted", [METHOD_REPLY_OUTPUT] = "output", NULL
+};
+
+/* clang-format off */
+#define KEY(key, type, member, placeholder, text) \
+	.name = key, .kind = type, .offset = offsetof(struct values, member), \
+	.argument = placeholder, .help = text
+
+#define COMMON_KEYS \
+	{ KEY("user", OPT_TEXT, user, "USER", "run the command as USER") }, \
+	{ KEY("directory", OPT_TEXT, directory, "DIR", "run the command in DIR") }, \
+	{ KEY("env", OPT_TEXTS, env, "NAME[=VALUE]", "set or pass an environment variable") }, \
+	{ KEY("timeout", OPT_DURATION, timeout_ms, "DURATION", "limit on the run time"), \
+	  .min = 1, .max = (uint64_t)1 << 40 }, \
+	{ KEY("concurrency", OPT_NUMBER, concurrency, "N", "limit on simultaneous runs"), \
+	  .min = 1, .max = CONCURRENCY_MAX }, \
+	{ KEY("idempotent", OPT_FLAG, is_idempotent, NULL, "the command may safely run twice"), \
+	  .value = 1 }, \
+	{ KEY("allow", OPT_TEXTS, allow, "CALLER", "authorize a caller") }, \
+	{ KEY("argument", OPT_TEXTS, arguments, "CONDITION", "accept an argument") }
+
+static const struct opt method_keys[] = {
+	{ KEY("command", OPT_TEXT, command, "COMMAND", "the program and its first arguments") },
+	COMMON_KEYS,
+	{ KEY("webhook", OPT_TEXTS, webhooks, "SCHEME FILE", "accept webhooks with a secret") },
+	{ KEY("match", OPT_TEXTS, matches, "CONDITION", "require a field in a webhook's body") },
+	{ KEY("webhook-reply", OPT_CHOICE, webhook_reply, "WHEN", "when to answer a webhook"),
+	  .choices = webhook_replies },
+	{ .name = NULL },
+};
+
+static const struct opt directory_keys[] = {
+	{ KEY("path", OPT_TEXT, path, "DIR", "offer each executable in DIR") },
+	COMMON_KEYS,
+	{ .name = NULL },
+};
+/* clang-format on */
+
+const struct config_section_type method_section = {
+	.name = "method", .options = method_keys, .size = sizeof(struct values), .secrets = "env"
+};
+
+const struct config_section_type directory_section = { .name = "directory",
+						       .options = directory_keys,
+						       .size = sizeof(struct values),
+						       .secrets = "env" };
+
+static const char *copy(struct arena *a, const char *text)
+{
+	return arena_copy(a, span_str(text));
+}
+
+/* Prepend the place of a key to the message, and return r. */
+static int locate(const struct config_section *s, const char *key, int r, struct err *err)
+{
+	(void)config_section_error(s, key, err, "%s", err->text);
+	return r;
+}
+
+static int check_variable(struct span name, struct err *err)
+{
+	static const char allowed[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ"
+				      "0123456789_";
+
+	if (name.len == 0 || strspn(name.data, allowed) != name.len)
+		return err_set(err, -EINVAL,
+			       "env must be NAME or NAME=VALUE, without spaces in NAME");
+	return 0;
+}
+
+static int read_environment(struct method *m, const struct opt_few_texts *env, struct arena *a,
+			    struct err *err)
+{
+	struct buf settings = BUF_INIT(SETTINGS_BYTES);
+	int r = 0;
+
+	for (size_t i = 0; r == 0 && i < env->count; i++) {
+		const char *text = env->items[i];
+		size_t size = strcspn(text, "=");
+
+		r = check_variable(span_of(text, size), err);
+		if (r == 0 && text[size] == '\0')
+			r = method_add_variable(m, text, err);
+		else if (r == 0)
+			buf_addf(&settings, "%s\n", text);
+	}
+	if (r == 0 && buf_error(&settings) < 0)
+		r = err_set(err, -EINVAL, "the values of env exceed %d bytes", SETTINGS_BYTES);
+	if (r == 0 && settings.size > 0)
+		m->settings = arena_copy(a, buf_span(&settings));
+	buf_release(&settings);
+	return r;
+}
+
+static int read_conditions(struct conditions *out, const struct opt_few_texts *texts,
+			   struct arena *a, struct err *err)
+{
+	struct condition *items = arena_zalloc(a, texts->count, sizeof(items[0]));
+
+	for (size_t i = 0; i < texts->count; i++) {
+		int r = condition_parse(&items[i], texts->items[i], a, err);
+
+		if (r < 0)
+			return err_wrap(err, r, "%.60s", texts->items[i]);
+	}
+	*out = (struct conditions){ .items = items, .count = texts->count };
+	return 0;
+}
+
+static int read_grants(struct method *m, const struct opt_few_texts *allow, struct arena *a,
+		       struct err *err)
+{
+	int r = 0;
+
+	for (size_t i = 0; r == 0 && i < allow->count; i++)
+		if (strcmp(allow->items[i], "any") == 0)
+			m->allows_any = true;
+		else
+			r = method_add_grant(m, copy(a, allow->items[i]), err);
+	return r;
+}
+
+static int read_directory(struct method *m, const char *path, struct arena *a, struct err *err)
+{
+	struct stat file;
+	int r = stat(path, &file) < 0 ? -errno : 0;
+
+	if (r == 0 && !S_ISDIR(file.st_mode))
+		r = -ENOTDIR;
+	if (r < 0) {
+		(void)err_set_errno(err, r);
+		return err_wrap(err, -ENOENT, "cannot use the working directory %s", path);
+	}
+	m->directory = copy(a, path);
+	return 0;
+}
+
+/* Read the keys that both types of section have. */
+static int read_common(struct method *m, const struct config_section *s, struct arena *a,
+		       struct err *err)
+{
+	const struct values *v = s->values;
+	int r;
+
+	m->is_from_section = true;
+	m->timeout_ms = v->timeout_ms;
+	m->concurrency = v->concurrency;
+	m->is_idempotent = v->is_idempotent != 0;
+	if (v->user != NULL && method_set_user(m, copy(a, v->user), err) < 0)
+		return locate(s, "user", -EINVAL, err);
+	if (v->directory != NULL && read_directory(m, v->directory, a, err) < 0)
+		return locate(s, "directory", -ENOENT, err);
+	if (read_environment(m, &v->env, a, err) < 0)
+		return locate(s, "env", -EINVAL, err);
+	if (read_grants(m, &v->allow, a, err) < 0)
+		return locate(s, "allow", -EINVAL, err);
+	r = read_conditions(&m->arguments, &v->arguments, a, err);
+	if (r == 0)
+		r = conditions_check_order(m->arguments, err);
+	return r < 0 ? locate(s, "argument", r, err) : 0;
+}
+
+static int read_webhooks(struct method *m, const struct config_section *s, struct arena *a,
+			 struct err *err)
+{
+	const struct values *v = s->values;
+	const char **webhooks = arena_zalloc(a, v->webhooks.count, sizeof(webhooks[0]));
+	int r = read_conditions(&m->matches, &v->matches, a, err);
+
+	if (r < 0)
+		return locate(s, "match", r, err);
+	if (v->webhooks.count == 0 && config_section_has_key(s, "match"))
+		return config_section_error(s, "match", err,
+					    "match applies only to webhooks, and requires webhook");
+	for (size_t i = 0; i < v->webhooks.count; i++)
+		webhooks[i] = copy(a, v->webhooks.items[i]);
+	m->webhooks = webhooks;
+	m->webhook_count = v->webhooks.count;
+	m->webhook_reply = (enum method_reply)v->webhook_reply;
+	return 0;
+}
+
+static int read_command(struct method *m, const char *command, struct arena *a, struct err *err)
+{
+	struct command_words words;
+
+	if (command == NULL)
+		return err_set(err, -EINVAL, "command is required");
+	if (command_words_split(command, a, &words, NULL) < 0 || words.count > METHOD_WORDS_MAX)
+		return err_set(err, -EINVAL,
+			       "the command must have 1 to %d words, with balanced quotes",
+			       METHOD_WORDS_MAX);
+	for (; m->count < words.count; m->count++)
+		m->words[m->count] = words.items[m->count];
+	return method_resolve_program(m, a, err);
+}
+
+/* Warn about the first word that the author probably expected a shell to interpret. */
+static void warn_about_shell_syntax(const struct method *m, const char *command)
+{
+	if (strpbrk(command, "'\"\\") != NULL)
+		return; /* the word may be quoted */
+	for (size_t i = 1; i < m->count; i++) {
+		const char *word = m->words[i];
+
+		if (strchr("#$`|&;", word[0]) == NULL &&
+		    strspn(word + strspn(word, "012"), "<>") == 0)
+			continue;
+		log_warning(
+			"method %s: %s is passed to %s as an argument, because no shell runs the "
+			"command; hint: put the command in a script, or quote the word",
+			m->name, word, m->words[0]);
+		return;
+	}
+}
+
+static void warn_about_options(const struct method *m, const struct config_section *s)
+{
+	if (m->count > 0 && strcmp(m->words[m->count - 1], "--") == 0)
+		return;
+	for (size_t i = 0; i < m->arguments.count; i++)
+		if (condition_admits_option(&m->arguments.items[i]))
+			log_warning(
+				"%s %s: the argument %s may begin with \"-\", so a caller can pass "
+				"options; hint: begin the pattern with (?!-)",
+				s->type->name, s->name, m->arguments.items[i].name);
+}
+
+static int add_method(struct methods *all, const struct config_section *s, struct err *err)
+{
+	const struct values *v = s->values;
+	struct method m = { .name = s->name };
+	int r = read_common(&m, s, &all->memory, err);
+
+	if (r == 0)
+		r = read_webhooks(&m, s, &all->memory, err);
+	if (r < 0)
+		return r;
+	r = read_command(&m, v->command, &all->memory, err);
+	if (r < 0)
+		return locate(s, "command", r, err);
+	if (methods_add(all, &m, err) < 0)
+		return locate(s, NULL, -EINVAL, err);
+	warn_about_shell_syntax(&m, v->command);
+	warn_about_options(&m, s);
+	return 0;
+}
+
+static int add_directory(struct methods *all, const struct config_section *s, struct err *err)
+{
+	const struct values *v = s->values;
+	struct method m = { .name = NULL };
+	int r = read_common(&m, s, &all->memory, err);
+
+	if (r < 0)
+		return r;
+	if (v->path == NULL)
+		return config_section_error(s, NULL, err, "path is required");
+	r = methods_add_directory(all, v->path, &m, err);
+	if (r < 0)
+		return locate(s, "path", err_wrap(err, r, "cannot use %s", v->path), err);
+	warn_about_options(&m, s);
+	return 0;
+}
+
+int method_section_load(struct methods *m, const struct config_sections *sections, struct err *err)
+{
+	const struct config_section *s = NULL;
+	int r = 0;
+
+	while (r == 0 && (s = config_sections_next(sections, &method_section, s)) != NULL)
+		r = s->is_pattern ? 0 : add_method(m, s, err);
+	while (r == 0 && (s = config_sections_next(sections, &directory_section, s)) != NULL)
+		r = s->is_pattern ? 0 : add_directory(m, s, err);
+	return r;
+}

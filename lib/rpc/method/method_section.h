@@ -1,0 +1,21 @@
+/*
+ * The [method NAME] and [directory NAME] sections of rpc.conf(5).
+ */
+#ifndef RPC_METHOD_METHOD_SECTION_H
+#define RPC_METHOD_METHOD_SECTION_H
+
+#include "base/err.h"
+#include "daemon/config_sections.h"
+#include "rpc/method/methods.h"
+
+extern const struct config_section_type method_section, directory_section;
+
+/*
+ * Add the methods and directories of all sections to m, directly after methods_open. The strings
+ * are copied. Return 0, -ENOENT if a program or directory is missing, -EACCES if an untrusted user
+ * can modify it, or -EINVAL. The message starts with "FILE:LINE: ".
+ */
+int method_section_load(struct methods *m, const struct config_sections *sections, struct err *err)
+	__attribute__((warn_unused_result));
+
+#endif
