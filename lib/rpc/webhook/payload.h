@@ -44,8 +44,8 @@ int payload_open(struct payload *payload, struct span body, struct err *err)
 
 /*
  * Set *value_out to the text of a field: a string without its quotes and escapes, or a number,
- * "true" or "false" exactly as the sender wrote it. The text is valid UTF-8 without NUL, is followed
- * by a NUL, and remains valid until payload_release. Errors, whose messages name the path:
+ * "true" or "false" exactly as the sender wrote it. The text is valid UTF-8 without NUL, is
+ * followed by a NUL, and remains valid until payload_release. Errors, whose messages name the path:
  *
  *	-ENOENT		the field does not exist or is null
  *	-EINVAL		the field is an object or an array, or contains NUL or invalid UTF-8

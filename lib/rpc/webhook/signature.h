@@ -23,7 +23,7 @@
  * contain them.
  *
  * Only webhook-signature covers the delivery ID and a time, and no scheme covers the event name.
- * With the other credentials, an eavesdropper can replay a request under a new ID unless TLS is used.
+ * With the other credentials, an eavesdropper can replay a request under a new ID, so use TLS.
  */
 #ifndef RPC_WEBHOOK_SIGNATURE_H
 #define RPC_WEBHOOK_SIGNATURE_H

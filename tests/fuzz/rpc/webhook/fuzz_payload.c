@@ -1,0 +1,69 @@
+/*
+ * Fuzzes the fields of webhook bodies. The input is a path, a newline and a body. If jansson
+ * accepts the same JSON, it must find the same string.
+ */
+#include "rpc/webhook/payload.h"
+
+#include <string.h>
+
+#include "base/num.h"
+#include "base/utf8.h"
+#include "codec/json/json_read.h"
+#include "fuzz/fuzz.h"
+
+static const struct json_value *follow(const struct json_value *value, struct span path)
+{
+	struct arena names = ARENA_INIT;
+	struct span name;
+	uint64_t index;
+
+	while (span_cut(&path, '.', &name)) {
+		if (json_read_kind(value) == JSON_READ_ARRAY &&
+		    num_parse(name, 0, SIZE_MAX, &index) == 0)
+			value = json_read_item(value, (size_t)index);
+		else
+			value = json_read_member(value, arena_copy(&names, name));
+	}
+	arena_release(&names);
+	return value;
+}
+
+static void compare(struct span json, struct span path, const struct span *found)
+{
+	struct json_value *root;
+	const struct json_value *value;
+	struct span text;
+
+	if (span_find(path, '\0') < path.len || json_read_open(&root, json, NULL) < 0)
+		return;
+	value = follow(root, path);
+	text = json_read_text(value);
+	if (json_read_kind(value) == JSON_READ_NONE)
+		fuzz_require(found == NULL);
+	if (json_read_kind(value) == JSON_READ_TEXT && text.len <= PAYLOAD_FIELD_BYTES_MAX &&
+	    span_find(text, '\0') == text.len)
+		fuzz_require(found != NULL && span_equal(*found, text));
+	json_read_free(root);
+}
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
+{
+	const struct span input = span_of(data, size);
+	const struct span path = span_of(data, span_find(input, '\n'));
+	struct payload payload;
+	struct span value;
+	struct err err;
+
+	if (!payload_is_path(path) ||
+	    payload_open(&payload, span_from(input, path.len + 1), &err) < 0)
+		return 0;
+	if (payload_field(&payload, path, &value, &err) == 0) {
+		fuzz_require(strlen(value.data) == value.len);
+		fuzz_require(utf8_is_valid(value));
+		compare(payload.json, path, &value);
+	} else {
+		compare(payload.json, path, NULL);
+	}
+	payload_release(&payload);
+	return 0;
+}
