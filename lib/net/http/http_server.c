@@ -585,6 +585,7 @@ static const char *reason_of(unsigned status)
 		{ 412, "Precondition Failed" },
 		{ 413, "Payload Too Large" },
 		{ 422, "Unprocessable Content" },
+		{ 424, "Failed Dependency" },
 		{ 429, "Too Many Requests" },
 		{ 431, "Request Header Fields Too Large" },
 		{ 500, "Internal Server Error" },

@@ -328,6 +328,8 @@ static void start_one(struct command *c, uint64_t now_ms)
 	c->owner->counts.waiting--;
 	c->owner->counts.running++;
 	c->owner->counts.started++;
+	if (c->calls.on_start != NULL && !c->is_detached)
+		c->calls.on_start(c->calls.arg);
 	write_input(c);
 }
 

@@ -43,6 +43,8 @@ struct executor_config {
 };
 
 struct command_callbacks {
+	/* The process has started, which for a call with a key is once(1). May be NULL. */
+	void (*on_start)(void *arg);
 	/* Receive output. Return false to pause this stream until command_resume. */
 	bool (*on_output)(void *arg, int stream, struct span piece);
 	void (*on_input_consumed)(void *arg, size_t bytes); /* the command's pipe accepted input */

@@ -22,12 +22,14 @@ struct values {
 	const char *command, *path, *user, *directory;
 	struct opt_few_texts env, allow, arguments, webhooks, matches;
 	uint64_t timeout_ms, concurrency;
-	int is_idempotent, webhook_reply;
+	int is_idempotent, has_json_result, webhook_reply;
 };
 
 static const char *const webhook_replies[] = {
 	[METHOD_REPLY_ACCEPTED] = "accepted", [METHOD_REPLY_OUTPUT] = "output", NULL
 };
+
+static const char *const result_types[] = { "string", "json", NULL };
 
 /* clang-format off */
 #define KEY(key, type, member, placeholder, text) \
@@ -44,6 +46,8 @@ static const char *const webhook_replies[] = {
 	  .min = 1, .max = CONCURRENCY_MAX }, \
 	{ KEY("idempotent", OPT_FLAG, is_idempotent, NULL, "the command may safely run twice"), \
 	  .value = 1 }, \
+	{ KEY("result", OPT_CHOICE, has_json_result, "TYPE", "type of the result in JSON-RPC"), \
+	  .choices = result_types }, \
 	{ KEY("allow", OPT_TEXTS, allow, "CALLER", "authorize a caller") }, \
 	{ KEY("argument", OPT_TEXTS, arguments, "CONDITION", "accept an argument") }
 
@@ -174,6 +178,7 @@ static int read_common(struct method *m, const struct config_section *s, struct 
 	m->timeout_ms = v->timeout_ms;
 	m->concurrency = v->concurrency;
 	m->is_idempotent = v->is_idempotent != 0;
+	m->has_json_result = v->has_json_result != 0;
 	if (v->user != NULL && method_set_user(m, copy(a, v->user), err) < 0)
 		return locate(s, "user", -EINVAL, err);
 	if (v->directory != NULL && read_directory(m, v->directory, a, err) < 0)

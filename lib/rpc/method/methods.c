@@ -134,13 +134,21 @@ static int set_attribute(struct method *m, char *text, struct err *err)
 			return err_set(err, -EINVAL, "%s: must be args=N or args=any", text);
 		return 0;
 	}
+	if (span_starts(s, SPAN_LITERAL("result="))) {
+		m->has_json_result = span_equal(s, SPAN_LITERAL("result=json"));
+		if (!m->has_json_result && !span_equal(s, SPAN_LITERAL("result=string")))
+			return err_set(err, -EINVAL, "%s: must be result=string or result=json",
+				       text);
+		return 0;
+	}
 	if (span_starts(s, SPAN_LITERAL("env=")))
 		return method_add_variable(m, text + 4, err);
 	if (span_starts(s, SPAN_LITERAL("user=")))
 		return method_set_user(m, text + 5, err);
 	if (!span_starts(s, SPAN_LITERAL("allow=")) || s.len == 6)
-		return err_set(err, -EINVAL,
-			       "%s: must be allow=, args=, env=, idem, timeout= or user=", text);
+		return err_set(
+			err, -EINVAL,
+			"%s: must be allow=, args=, env=, idem, result=, timeout= or user=", text);
 	return method_add_grant(m, text + 6, err);
 }
 

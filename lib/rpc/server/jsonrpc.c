@@ -1,20 +1,20 @@
 /*
- * An HTTP request holds one call or a batch. The response is sent when the last call with an id has
- * finished. Notifications, which have no id, run without being waited for.
+ * An HTTP request holds one call or a batch. The response is sent when every call with an id has
+ * finished, and every notification has started or been refused. A notification with an idempotency
+ * key is awaited to its end, because only then does once(1) report whether it ran.
  */
 #include "rpc/server/jsonrpc.h"
 
-#include <string.h>
 #include <unistd.h>
 
 #include "base/exit.h"
 #include "base/mem.h"
 #include "base/utf8.h"
 #include "codec/base64.h"
-#include "codec/json/json_read.h"
 #include "codec/json/json_string.h"
 #include "daemon/metrics_server.h"
 #include "os/clock.h"
+#include "rpc/server/jsonrpc_parse.h"
 
 #include "base/banned.h"
 
@@ -22,6 +22,7 @@ enum {
 	BATCH_MAX = 1000,
 	OUTPUT_MAX = 8 << 20, /* bytes per stream; rpc call has no limit */
 	ANSWER_MAX = 64 << 20,
+	MIXED_STATUS = 424, /* of a batch whose calls have different HTTP statuses */
 	PARSE_ERROR = -32700,
 	INVALID_REQUEST = -32600,
 	METHOD_NOT_FOUND = -32601,
@@ -32,6 +33,8 @@ enum {
 
 static const char json_type[] = "application/json";
 static const char too_much[] = "the output is too large for JSON-RPC; use rpc call";
+static const char webhook_hint[] = "this address serves JSON-RPC 2.0; send a webhook to "
+				   "/hooks/METHOD at the server's hook-listen address";
 static const char all_too_much[] =
 	"{\"jsonrpc\": \"2.0\", \"error\": {\"code\": -32603, \"message\": \"the response is "
 	"too large; use a smaller batch\"}, \"id\": null}";
@@ -39,18 +42,19 @@ static const char all_too_much[] =
 struct jsonrpc_request {
 	struct rpc_server *server;
 	struct http_request *request; /* the HTTP request to answer */
-	struct jsonrpc_call *calls; /* the calls that get a response */
+	struct jsonrpc_call *calls; /* all but the notifications that have run or started */
 	size_t waiting; /* how many of those have not finished */
 	bool is_batch, is_replayed, has_key;
-	unsigned status;
+	unsigned status; /* 0 until the first call has an outcome */
 };
 
 struct jsonrpc_call {
 	struct jsonrpc_call *next;
-	struct jsonrpc_request *owner; /* NULL for a notification */
+	struct jsonrpc_request *owner; /* NULL for a notification that is no longer awaited */
 	struct command *command; /* NULL once the call has ended */
 	struct buf id, output, errors, answer;
-	bool is_cut;
+	size_t index; /* in the batch */
+	bool is_notification, has_json_result, has_started, is_cut;
 };
 
 /* --- Responses. */
@@ -65,11 +69,20 @@ static void add_tail(struct jsonrpc_call *c)
 	buf_addf(&c->answer, ", \"id\": %s}", c->id.size == 0 ? "null" : c->id.data);
 }
 
-static void add_error(struct jsonrpc_call *c, int code, const char *message)
+/* Append an error. data may be NULL. A notification has no id, so its index identifies it. */
+static void add_error(struct jsonrpc_call *c, int code, const char *message, const char *data)
 {
 	add_head(c, "error");
 	buf_addf(&c->answer, "{\"code\": %d, \"message\": ", code);
 	json_string_write(&c->answer, span_str(message));
+	if (c->is_notification) {
+		buf_addf(&c->answer, ", \"data\": {\"notification\": %zu, \"reason\": ", c->index);
+		json_string_write(&c->answer, span_str(data == NULL ? message : data));
+		buf_add_char(&c->answer, '}');
+	} else if (data != NULL) {
+		buf_add_str(&c->answer, ", \"data\": ");
+		json_string_write(&c->answer, span_str(data));
+	}
 	buf_add_char(&c->answer, '}');
 	add_tail(c);
 }
@@ -93,19 +106,25 @@ static void add_text(struct buf *out, const char *name, struct span text)
 	buf_add_char(out, '"');
 }
 
-static bool is_json(struct span text)
+/* Append an error for a command that ran, with its output. message needs no escaping. */
+static void add_failure(struct jsonrpc_call *c, int code, const char *message)
 {
-	struct buf list = BUF_INIT(OUTPUT_MAX + 2);
-	struct json_value *root = NULL;
-	bool is_one;
+	add_head(c, "error");
+	buf_addf(&c->answer, "{\"code\": %d, \"message\": \"%s\", \"data\": {", code, message);
+	add_text(&c->answer, "output", buf_span(&c->output));
+	buf_add_str(&c->answer, ", ");
+	add_text(&c->answer, "errors", buf_span(&c->errors));
+	buf_add_str(&c->answer, "}}");
+	add_tail(c);
+}
 
-	buf_add_char(&list, '[');
-	buf_add(&list, text);
-	buf_add_char(&list, ']');
-	is_one = json_read_open(&root, buf_span(&list), NULL) == 0 && json_read_count(root) == 1;
-	json_read_free(root);
-	buf_release(&list);
-	return is_one;
+static void add_exit_status(struct jsonrpc_call *c, const struct call_end *end)
+{
+	struct err message;
+
+	(void)err_set(&message, 0, "%sexit status %u",
+		      end->is_late ? "terminated at its deadline, " : "", end->code);
+	add_failure(c, end->is_late ? EXIT_DEADLINE : end->code, message.text);
 }
 
 static void add_result(struct jsonrpc_call *c)
@@ -114,8 +133,12 @@ static void add_result(struct jsonrpc_call *c)
 
 	while (text.len > 0 && text.data[text.len - 1] == '\n')
 		text.len--;
+	if (c->has_json_result && !jsonrpc_is_json(text)) {
+		add_failure(c, INTERNAL_ERROR, "the command ran, but its output is not JSON");
+		return;
+	}
 	add_head(c, "result");
-	if (is_json(text)) {
+	if (c->has_json_result) {
 		buf_add(&c->answer, text);
 	} else if (utf8_is_valid(text)) {
 		json_string_write(&c->answer, text);
@@ -127,18 +150,49 @@ static void add_result(struct jsonrpc_call *c)
 	add_tail(c);
 }
 
-static void add_failure(struct jsonrpc_call *c, const struct call_end *end)
+/*
+ * Merge the HTTP status of one call into that of the request. A mixed batch must not get a status
+ * such as 503, on which a client would repeat the calls that ran.
+ */
+static void merge_status(struct jsonrpc_request *r, unsigned status)
 {
-	add_head(c, "error");
-	buf_addf(&c->answer, "{\"code\": %u, \"message\": \"%s %u\", \"data\": {",
-		 end->is_late ? (unsigned)EXIT_DEADLINE : end->code,
-		 end->is_late ? "terminated at its deadline, exit status" : "exit status",
-		 end->code);
-	add_text(&c->answer, "output", buf_span(&c->output));
-	buf_add_str(&c->answer, ", ");
-	add_text(&c->answer, "errors", buf_span(&c->errors));
-	buf_add_str(&c->answer, "}}");
-	add_tail(c);
+	r->status = r->status == 0 || r->status == status ? status : MIXED_STATUS;
+}
+
+static unsigned status_of(enum call_refusal why)
+{
+	static const struct {
+		enum call_refusal why;
+		unsigned status;
+	} statuses[] = {
+		{ CALL_BAD, 400 },         { CALL_DENIED, 403 },     { CALL_NO_METHOD, 404 },
+		{ CALL_KEY_RUNS, 409 },    { CALL_KEY_REUSED, 422 }, { CALL_BUSY, 503 },
+		{ CALL_LEAVING, 503 },     { CALL_NO_STORE, 503 },   { CALL_LATE, 504 },
+		{ CALL_KEY_WAITING, 504 },
+	};
+
+	for (size_t i = 0; i < sizeof(statuses) / sizeof(statuses[0]); i++)
+		if (statuses[i].why == why)
+			return statuses[i].status;
+	return 500;
+}
+
+static void add_refusal(struct jsonrpc_call *c, const struct call_refused *why)
+{
+	struct err err;
+
+	if (why->why == CALL_LEAVING && c->has_started) {
+		add_error(c, INTERNAL_ERROR, "the server stopped while the command was running",
+			  NULL);
+		merge_status(c->owner, 500);
+		return;
+	}
+	call_explain_refusal(why, &err);
+	if (why->why == CALL_NO_METHOD)
+		add_error(c, METHOD_NOT_FOUND, "Method not found", NULL);
+	else
+		add_error(c, REFUSED - (int)why->why, err.text, NULL);
+	merge_status(c->owner, status_of(why->why));
 }
 
 static void free_call(struct jsonrpc_call *c)
@@ -193,7 +247,7 @@ static bool on_output(void *arg, int stream, struct span piece)
 	struct jsonrpc_call *c = arg;
 	struct buf *to = stream == STDOUT_FILENO ? &c->output : &c->errors;
 
-	if (c->owner == NULL)
+	if (c->is_notification)
 		return true;
 	buf_add(to, piece);
 	if (buf_error(to) < 0 && !c->is_cut) {
@@ -216,46 +270,66 @@ static void finish(struct jsonrpc_call *c)
 	c->command = NULL;
 	if (buf_error(&c->answer) < 0) {
 		buf_reset(&c->answer);
-		add_error(c, INTERNAL_ERROR, too_much);
+		add_error(c, INTERNAL_ERROR, too_much, NULL);
 	}
 	if (--r->waiting == 0)
 		send_response(r);
+}
+
+/* Take a notification out of its request. It frees itself when its command ends. */
+static void disown(struct jsonrpc_call *c)
+{
+	struct jsonrpc_call **at = &c->owner->calls;
+
+	while (*at != c)
+		at = &(*at)->next;
+	*at = c->next;
+	c->owner = NULL;
+}
+
+/* Stop waiting for a notification whose command has started. */
+static void acknowledge(struct jsonrpc_call *c)
+{
+	struct jsonrpc_request *r = c->owner;
+
+	disown(c);
+	merge_status(r, 200);
+	if (--r->waiting == 0)
+		send_response(r);
+}
+
+static void on_start(void *arg)
+{
+	struct jsonrpc_call *c = arg;
+
+	c->has_started = true;
+	if (c->is_notification && c->owner != NULL && !c->owner->has_key)
+		acknowledge(c);
 }
 
 static void on_end(void *arg, const struct call_end *end)
 {
 	struct jsonrpc_call *c = arg;
 
-	if (c->owner == NULL) {
+	if (c->owner != NULL)
+		c->owner->is_replayed = end->is_replayed;
+	if (c->is_notification) {
+		if (c->owner != NULL)
+			acknowledge(c);
 		free_call(c);
 		return;
 	}
-	c->owner->is_replayed = end->is_replayed;
 	if (c->is_cut)
-		add_error(c, INTERNAL_ERROR, too_much);
+		add_error(c, INTERNAL_ERROR, too_much, NULL);
 	else if (end->is_cut)
-		add_error(c, INTERNAL_ERROR, "the command ran, but the stored output is truncated");
+		add_error(c, INTERNAL_ERROR, "the command ran, but the stored output is truncated",
+			  NULL);
 	else if (end->code == 0 && !end->is_late)
 		add_result(c);
 	else
-		add_failure(c, end);
+		add_exit_status(c, end);
+	merge_status(c->owner, 200);
 	finish(c);
-}
-
-/* Append the error for a refusal. Idempotency-Key conflicts also set the HTTP status. */
-static void add_refusal(struct jsonrpc_call *c, const struct call_refused *why)
-{
-	struct err err;
-
-	call_explain_refusal(why, &err);
-	if (why->why == CALL_NO_METHOD)
-		add_error(c, METHOD_NOT_FOUND, "Method not found");
-	else
-		add_error(c, REFUSED - (int)why->why, err.text);
-	if (c->owner->has_key && why->why == CALL_KEY_RUNS)
-		c->owner->status = 409;
-	if (c->owner->has_key && why->why == CALL_KEY_REUSED)
-		c->owner->status = 422;
 }
 
 static void on_refused(void *arg, const struct call_refused *why)
@@ -263,163 +337,131 @@ static void on_refused(void *arg, const struct call_refused *why)
 	struct jsonrpc_call *c = arg;
 
 	if (c->owner == NULL) {
-		free_call(c);
+		free_call(c); /* the executor has logged the refusal */
 		return;
 	}
 	add_refusal(c, why);
 	finish(c);
 }
 
+/* The client has disconnected. Its notifications stay in the queue, since they need no response. */
 static void on_gone(struct http_request *request)
 {
 	struct jsonrpc_request *r = request->user;
 
-	for (struct jsonrpc_call *c = r->calls; c != NULL; c = c->next)
-		if (c->command != NULL)
+	for (struct jsonrpc_call *next, *c = r->calls; c != NULL; c = next) {
+		next = c->next;
+		if (c->command != NULL && c->is_notification)
+			disown(c);
+		else if (c->command != NULL)
 			command_detach(c->command);
+	}
 	free_request(r);
 }
 
-/* --- Parsing requests. */
+/* --- Requests. */
 
-/*
- * Append one NUL-terminated argument: a string as it is, any other value as JSON, preceded by
- * "NAME=" if name is not NULL. Return false if it contains a NUL or does not fit.
- */
-static bool add_argument(struct buf *out, const char *name, const struct json_value *value)
+/* Add a call at the end of the list, so that the responses are in the order of the calls. */
+static struct jsonrpc_call *add_call(struct jsonrpc_request *r)
 {
-	size_t begin = out->size;
-
-	if (name != NULL)
-		buf_addf(out, "%s=", name);
-	if (json_read_kind(value) == JSON_READ_TEXT)
-		buf_add(out, json_read_text(value));
-	else
-		json_read_copy(value, out);
-	if (buf_error(out) < 0 || memchr(out->data + begin, '\0', out->size - begin) != NULL)
-		return false;
-	buf_add_char(out, '\0');
-	return true;
-}
-
-static bool read_params(const struct json_value *params, struct buf *out, struct call_start *start)
-{
-	size_t count = json_read_count(params);
-	const char *name = NULL;
-
-	if (params != NULL && json_read_kind(params) != JSON_READ_ARRAY &&
-	    json_read_kind(params) != JSON_READ_OBJECT)
-		return false;
-	if (count > CALL_ARGUMENTS_MAX)
-		return false;
-	for (size_t i = 0; i < count; i++) {
-		const struct json_value *value = json_read_item(params, i);
-
-		if (json_read_kind(params) == JSON_READ_OBJECT) {
-			name = json_read_next_name(params, name);
-			value = json_read_member(params, name);
-		}
-		if (!add_argument(out, name, value))
-			return false;
-	}
-	start->count = (uint32_t)count;
-	start->arguments = buf_span(out);
-	return true;
-}
-
-static bool is_request(const struct json_value *value)
-{
-	enum json_read_kind id = json_read_kind(json_read_member(value, "id"));
-
-	return json_read_kind(value) == JSON_READ_OBJECT &&
-	       span_equal(json_read_text(json_read_member(value, "jsonrpc")),
-			  SPAN_LITERAL("2.0")) &&
-	       json_read_kind(json_read_member(value, "method")) == JSON_READ_TEXT &&
-	       id != JSON_READ_ARRAY && id != JSON_READ_OBJECT && id != JSON_READ_BOOL;
-}
-
-static struct jsonrpc_call *new_call(struct jsonrpc_request *r)
-{
-	struct jsonrpc_call *c = mem_zalloc(1, sizeof(*c));
+	struct jsonrpc_call *c = mem_zalloc(1, sizeof(*c)), **at = &r->calls;
 
 	c->owner = r;
 	buf_init(&c->id, LIMIT_RECORD_BYTES);
 	buf_init(&c->output, OUTPUT_MAX);
 	buf_init(&c->errors, OUTPUT_MAX);
 	buf_init(&c->answer, ANSWER_MAX);
+	for (; *at != NULL; at = &(*at)->next)
+		c->index++;
+	*at = c;
 	return c;
 }
 
-/* Append to the list, so that the responses are in the order of the calls. */
-static void append_call(struct jsonrpc_call *c)
+/* Answer and log a call that is too malformed to reach the executor. detail may be NULL. */
+static void reject(struct jsonrpc_call *c, struct span method, int code, const char *detail)
 {
-	struct jsonrpc_call **at = &c->owner->calls;
-
-	while (*at != NULL)
-		at = &(*at)->next;
-	*at = c;
-}
-
-/* Answer and log a call that is too malformed to reach the executor. method may be empty. */
-static void reject(struct jsonrpc_call *c, struct span method, int code, const char *message)
-{
+	const char *message = code == PARSE_ERROR       ? "Parse error"
+			      : code == INVALID_REQUEST ? "Invalid Request"
+							: "Invalid params";
 	const struct call_record record = { .caller = http_peer_of(c->owner->request),
 					    .method = method,
 					    .began_us = clock_now_us() };
+	const struct call_refused why = { .why = CALL_BAD,
+					  .text = span_str(detail == NULL ? message : detail) };
 
-	call_log_refusal(c->owner->server->call_log, &record,
-			 &(struct call_refused){ .why = CALL_BAD, .text = span_str(message) });
-	add_error(c, code, message);
+	call_log_refusal(c->owner->server->call_log, &record, &why);
+	add_error(c, code, message, detail);
+	merge_status(c->owner, 400);
 }
 
-static void start_call(struct jsonrpc_request *r, const struct json_value *value, struct span key,
-		       uint64_t timeout_ms)
+/* Pass a call to the executor. start lacks only its arguments. */
+static void submit(struct jsonrpc_call *c, struct call_start *start, struct span params)
 {
-	struct rpc_server *server = r->server;
-	struct jsonrpc_call *c = new_call(r);
-	struct buf arguments = BUF_INIT(CALL_START_BYTES_MAX);
-	struct call_start start = { .key = key, .timeout_ms = timeout_ms };
-	struct call_refused why;
-	const struct command_callbacks calls = { .on_output = on_output,
+	struct rpc_server *server = c->owner->server;
+	const struct caller *caller = http_peer_of(c->owner->request);
+	const struct method *method = methods_find(&server->methods, start->method);
+	const struct command_callbacks calls = { .on_start = on_start,
+						 .on_output = on_output,
 						 .on_input_consumed = on_input_consumed,
 						 .on_end = on_end,
 						 .on_refused = on_refused,
 						 .arg = c };
-	bool has_id = json_read_member(value, "id") != NULL || !is_request(value);
+	struct jsonrpc_arguments arguments = { .text = BUF_INIT(CALL_START_BYTES_MAX) };
+	struct conditions declared = { .count = 0 };
+	struct call_refused why;
+	struct err err;
+	int r;
 
-	if (has_id)
-		append_call(c);
-	if (!is_request(value)) {
-		reject(c, SPAN_LITERAL(""), INVALID_REQUEST, "Invalid Request");
-		return;
+	/* Only a caller that may use the method learns the names of its arguments. */
+	if (method != NULL && method_allows(method, caller)) {
+		declared = method->arguments;
+		c->has_json_result = method->has_json_result;
 	}
-	if (has_id)
-		json_read_copy(json_read_member(value, "id"), &c->id);
-	start.method = json_read_text(json_read_member(value, "method"));
-	if (!read_params(json_read_member(value, "params"), &arguments, &start)) {
-		reject(c, start.method, INVALID_PARAMS, "Invalid params");
-	} else if (executor_add(server->executor, methods_find(&server->methods, start.method),
-				&start, http_peer_of(r->request), &calls, &c->command, &why)) {
+	r = jsonrpc_add_arguments(params, declared, &arguments, &err);
+	start->count = arguments.count;
+	start->arguments = buf_span(&arguments.text);
+	if (r < 0) {
+		reject(c, start->method, INVALID_PARAMS, err.text);
+	} else if (executor_add(server->executor, method, start, caller, &calls, &c->command,
+				&why)) {
 		command_end_input(c->command);
-		r->waiting += has_id;
+		c->owner->waiting++;
 	} else {
 		add_refusal(c, &why);
 	}
-	buf_release(&arguments);
-	if (has_id)
-		return;
-	c->owner = NULL;
-	if (c->command == NULL)
-		free_call(c);
+	buf_release(&arguments.text);
 }
 
-static void refuse_all(struct jsonrpc_request *r, int code, const char *message)
+static void start_call(struct jsonrpc_request *r, const struct jsonrpc_message *message,
+		       struct span key)
 {
-	struct jsonrpc_call *c = new_call(r);
+	struct jsonrpc_call *c = add_call(r);
+	struct call_start start = { .key = key, .timeout_ms = r->request->timeout_ms };
+	struct arena scratch = ARENA_INIT;
 
+	if (!message->is_valid) {
+		reject(c, SPAN_LITERAL(""), INVALID_REQUEST,
+		       r->is_batch || message->has_version ? NULL : webhook_hint);
+		return;
+	}
+	c->is_notification = message->id.len == 0;
+	buf_add(&c->id, message->id);
+	start.method = json_pull_text(message->method, &scratch);
+	submit(c, &start, message->params);
+	arena_release(&scratch);
+}
+
+static void refuse_all(struct jsonrpc_request *r, int code, const char *detail)
+{
 	r->is_batch = false;
-	append_call(c);
-	reject(c, SPAN_LITERAL(""), code, message);
+	reject(add_call(r), SPAN_LITERAL(""), code, detail);
+}
+
+/* Return whether a body that is not JSON appears to be a webhook, such as GitHub's form. */
+static bool is_webhook(const struct http_request *request)
+{
+	return span_starts(request->path, SPAN_LITERAL("/hooks/")) ||
+	       span_starts(request->body, SPAN_LITERAL("payload="));
 }
 
 /* Return the value of the Idempotency-Key header, without its optional quotes. */
@@ -435,33 +477,29 @@ static struct span idempotency_key(const struct http_request *request)
 static void serve_calls(struct rpc_server *server, struct http_request *request)
 {
 	struct jsonrpc_request *r = mem_zalloc(1, sizeof(*r));
-	struct json_value *root = NULL;
 	struct span key = idempotency_key(request);
-	size_t count;
+	struct jsonrpc_body body;
+	struct jsonrpc_message message;
 
-	*r = (struct jsonrpc_request){
-		.server = server, .request = request, .has_key = key.len > 0, .status = 200
-	};
+	*r = (struct jsonrpc_request){ .server = server,
+				       .request = request,
+				       .has_key = key.len > 0 };
 	request->user = r;
 	request->on_gone = on_gone;
-	if (json_read_open(&root, request->body, NULL) < 0) {
-		refuse_all(r, PARSE_ERROR, "Parse error");
-		send_response(r);
-		return;
-	}
-	r->is_batch = json_read_kind(root) == JSON_READ_ARRAY;
-	count = r->is_batch ? json_read_count(root) : 1;
-	if (count == 0)
-		refuse_all(r, INVALID_REQUEST, "Invalid Request");
-	else if (count > BATCH_MAX || (r->is_batch && key.len > 0) || key.len > CALL_KEY_BYTES_MAX)
+	if (jsonrpc_body_open(&body, request->body) < 0) {
+		refuse_all(r, PARSE_ERROR, is_webhook(request) ? webhook_hint : NULL);
+	} else if (body.count == 0) {
+		refuse_all(r, INVALID_REQUEST, NULL);
+	} else if (body.count > BATCH_MAX || (body.is_batch && r->has_key) ||
+		   key.len > CALL_KEY_BYTES_MAX) {
 		refuse_all(r, INVALID_REQUEST,
 			   "a batch may have at most 1000 calls and no Idempotency-Key; a key "
 			   "may have at most 120 bytes");
-	else
-		for (size_t i = 0; i < count; i++)
-			start_call(r, r->is_batch ? json_read_item(root, i) : root, key,
-				   request->timeout_ms);
-	json_read_free(root);
+	} else {
+		r->is_batch = body.is_batch;
+		while (jsonrpc_body_next(&body, &message))
+			start_call(r, &message, key);
+	}
 	if (r->waiting == 0)
 		send_response(r);
 }

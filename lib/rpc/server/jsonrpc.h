@@ -3,9 +3,12 @@
  *
  *	curl --unix-socket SOCKET -d '{"jsonrpc":"2.0","id":1,"method":"greet"}' localhost
  *
- * A command's output, less its trailing newlines, is the result: as it is if it is JSON, and
- * otherwise as a string. Output that is not UTF-8 becomes {"output_base64": ...}, with its
- * newlines. Each stream is limited to 8 MiB. A nonzero exit status becomes an error with that code.
+ * A command's output, less its trailing newlines, is the result: a string, or JSON if the method
+ * declares that. Other output that is not UTF-8 becomes {"output_base64": ...}, with its newlines.
+ * Each stream is limited to 8 MiB. A nonzero exit status becomes an error with that code.
+ *
+ * The HTTP status is 200 or 204 only if every command ran. Unlike in the specification, a refused
+ * notification gets an error response.
  */
 #ifndef RPC_SERVER_JSONRPC_H
 #define RPC_SERVER_JSONRPC_H

@@ -312,8 +312,9 @@ load ../../lib/rpc
 	echo "echo '[\"hello\", 5]'" >get_data
 	printf 'printf "a\\377"; echo no >&2; exit 9' >fail
 	echo 'touch begun; until [ -e go ]; do timeout 0.05 tail -f /dev/null; done' >slow
-	serve -m subtract,args=2='sh subtract' -m sum,args=3='sh sum' -m get_data='sh get_data' \
-		-m fail='sh fail' -m slow='sh slow' -m update,args=any=true \
+	serve -m subtract,args=2,result=json='sh subtract' -m sum,args=3,result=json='sh sum' \
+		-m get_data,result=json='sh get_data' -m fail='sh fail' -m slow='sh slow' \
+		-m update,args=any=true -m notify_sum,args=3=true \
 		-m notify_hello,args=1='touch hello'
 	ask()
 	{
@@ -324,7 +325,9 @@ load ../../lib/rpc
 		case $kind in
 		'>') asked=$text ;;
 		'<')
-			answer=$(ask "$asked")
+			: >body
+			answer="$(ask "$asked" -o body -w '%{http_code}') $(cat body)"
+			answer=${answer% }
 			[ "$answer" = "$text" ] || fail "$asked" "$answer" "$text" || return 1
 			count=$((count + 1))
 			;;
