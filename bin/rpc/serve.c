@@ -106,7 +106,7 @@ static bool call_builtin(struct rpc_server *server, const struct caller *caller,
 		}
 	} else if (span_equal(name, SPAN_LITERAL("stat"))) {
 		if (!caller->is_trusted)
-			return deny(why, "this user may not read statistics");
+			return deny(why, "this caller may not read statistics");
 		write_counts(server, out);
 	} else if (span_equal(name, SPAN_LITERAL("drain"))) {
 		if (!caller->is_admin)
@@ -253,7 +253,8 @@ static int reload(void *arg, const void *values, struct err *err)
 	if (r == 0 && fresh.tls != NULL) {
 		tls_credentials_replace(s->tls, fresh.tls);
 		fresh.tls = NULL;
-		rpc_connection_check_all(&s->server);
+		rpc_connection_close_revoked(&s->server);
+		http_server_close_revoked(s->http);
 	}
 	serve_resources_release(&fresh);
 	return r;
@@ -338,14 +339,16 @@ static int find_key_scope(struct serve_context *s, const char *store, const char
 }
 
 /* An admitted HTTP client has sent corrupt data, or its credential has been withdrawn. */
-static void on_tls_failure(void *audit, const struct address *address, const char *common_name,
+static void on_tls_failure(void *arg, const struct address *address, const char *peer_name,
 			   const char *reason)
 {
+	const struct serve_context *s = arg;
 	char name[CALLER_NAME_BYTES] = "";
 
-	if (common_name[0] != '\0')
-		(void)snprintf(name, sizeof(name), "cert:%s", common_name);
-	audit_tls_failure(audit, address, name, reason);
+	if (peer_name[0] != '\0')
+		(void)snprintf(name, sizeof(name), "%s:%s",
+			       tls_credentials_are_keys(s->tls) ? "key" : "cert", peer_name);
+	audit_tls_failure(s->server.audit, address, name, reason);
 }
 
 static void create_modules(struct serve_context *s, const struct serve_config *c, const char *store)
@@ -370,7 +373,7 @@ static void create_modules(struct serve_context *s, const struct serve_config *c
 					      .on_full = audit_connection_limit,
 					      .full_arg = server->audit,
 					      .on_tls_failure = on_tls_failure,
-					      .tls_failure_arg = server->audit,
+					      .tls_failure_arg = s,
 					      .on_refused_origin = audit_refused_origin,
 					      .origin_arg = server->audit,
 					      .forget_peer = mem_free,

@@ -8,7 +8,9 @@
 #include <string.h>
 
 #include "client/open/store_open.h"
+#include "os/log.h"
 #include "rpc/call_link.h"
+#include "rpc/server/shared_keys.h"
 #include "rpc/method/method_section.h"
 
 #include "base/banned.h"
@@ -26,6 +28,7 @@ static const char *group_validate(const char *name)
 const struct config_section_type *const serve_section_types[] = {
 	&method_section,
 	&directory_section,
+	&key_section,
 	NULL,
 };
 
@@ -89,9 +92,9 @@ static bool has_tcp(const struct serve_config *c)
  * A shell may export its TLS files for other tools. They apply only to a server that would
  * otherwise need them: one that listens on TCP, without a key or --insecure.
  */
-static struct tls_options choose_files(const struct serve_config *c)
+static struct tls_options choose_files(const struct serve_config *c, bool has_key)
 {
-	if (!has_tcp(c) || c->key_files.count > 0 || c->is_insecure)
+	if (!has_tcp(c) || has_key || c->is_insecure)
 		return c->tls;
 	return tls_options_with_environment(c->tls);
 }
@@ -103,32 +106,34 @@ static bool asks_for_certificates(const struct serve_config *c, const struct tls
 
 /* Reject options that contradict each other or would have no effect. */
 static int check_combination(const struct serve_config *c, const struct tls_options *files,
-			     struct err *err)
+			     bool has_key, struct err *err)
 {
-	bool has_key = c->key_files.count > 0;
-
 	if (has_key && c->is_insecure)
-		return err_set(err, -EINVAL, "--insecure cannot be combined with --key-file");
+		return err_set(err, -EINVAL,
+			       "--insecure cannot be combined with --key-file or [key NAME]");
 	if (has_key && files->cert != NULL)
-		return err_set(err, -EINVAL, "--key-file cannot be combined with --tls-cert");
+		return err_set(
+			err, -EINVAL,
+			"--key-file cannot be combined with --tls-cert, and neither can [key NAME]");
 	if (files->cert == NULL && (c->tls.ca != NULL || c->tls.key != NULL || c->tls.crl != NULL ||
 				    c->client_auth != TLS_CLIENT_AUTH_AUTO))
 		return err_set(err, -EINVAL, "the other --tls options require --tls-cert");
 	if (!has_tcp(c) && (c->is_insecure || has_key || files->cert != NULL))
-		return err_set(err, -EINVAL,
-			       "--key-file, --tls-cert and --insecure apply only to TCP, "
-			       "and require --listen HOST:PORT");
+		return err_set(
+			err, -EINVAL,
+			"--key-file, [key NAME], --tls-cert and --insecure apply only to TCP, "
+			"and require --listen HOST:PORT");
 	return 0;
 }
 
-/* Require --insecure exactly if a TCP client can get in without a credential. */
+/* Without shared keys, require --insecure exactly if a TCP client can get in without a credential. */
 static int check_authentication(const struct serve_config *c, const struct tls_options *files,
 				struct err *err)
 {
 	bool is_required =
 		asks_for_certificates(c, files) && c->client_auth != TLS_CLIENT_AUTH_OPTIONAL;
 
-	if (!has_tcp(c) || c->key_files.count > 0 || is_required != (c->is_insecure != 0))
+	if (!has_tcp(c) || is_required != (c->is_insecure != 0))
 		return 0;
 	if (is_required)
 		return err_set(err, -EINVAL,
@@ -147,17 +152,53 @@ static int check_authentication(const struct serve_config *c, const struct tls_o
 		       tls_client_auth_names[c->client_auth]);
 }
 
+/* This is not an error, because a reload that revokes a key must not fail for it. */
+static void warn_of_missing_keys(const struct method *m, const char *name,
+				 const struct shared_keys *keys)
+{
+	for (size_t i = 0; i < m->grant_count; i++)
+		if (m->grants[i].kind == CALLER_KEY &&
+		    !shared_keys_have(keys, m->grants[i].name + strlen("key:")))
+			log_warning("%s allows %s, but there is no such key", name,
+				    m->grants[i].name);
+}
+
+static int load_credentials(struct serve_resources *out, const struct serve_config *c,
+			    const struct shared_keys *keys, struct err *err)
+{
+	const bool has_key = keys->count > 0;
+	const struct tls_credentials_config tls = {
+		.files = choose_files(c, has_key),
+		.is_server = true,
+		.client_auth = (enum tls_client_auth)c->client_auth,
+		.key_files = keys->files,
+		.key_names = keys->names,
+		.key_file_count = keys->count,
+		.protocols = CALL_LINK_ALPN ",http/1.1",
+	};
+	int r = check_combination(c, &tls.files, has_key, err);
+
+	if (r == 0 && !has_key)
+		r = check_authentication(c, &tls.files, err);
+	if (r < 0)
+		return r;
+	if (methods_have_grant(&out->methods, CALLER_CERTIFICATE) &&
+	    !asks_for_certificates(c, &tls.files))
+		return err_set(err, -EINVAL, "allow=cert:NAME requires --tls-cert and --tls-ca");
+	if (methods_have_grant(&out->methods, CALLER_KEY) && !has_key)
+		return err_set(err, -EINVAL, "allow=key:NAME requires a [key NAME] section");
+	for (const struct method *m = out->methods.first; m != NULL; m = m->next)
+		if (m->source == NULL)
+			warn_of_missing_keys(m, m->name, keys);
+	for (const struct method_source *s = out->methods.sources; s != NULL; s = s->next)
+		warn_of_missing_keys(&s->attributes, s->path, keys);
+	return has_key || tls.files.cert != NULL ? tls_credentials_open(&out->tls, &tls, err) : 0;
+}
+
 static int load(struct serve_resources *out, const struct serve_config *c,
 		const struct config_sections *sections, struct err *err)
 {
-	const struct tls_credentials_config tls = {
-		.files = choose_files(c),
-		.is_server = true,
-		.client_auth = (enum tls_client_auth)c->client_auth,
-		.key_files = c->key_files.items,
-		.key_file_count = c->key_files.count,
-		.protocols = CALL_LINK_ALPN ",http/1.1",
-	};
+	struct shared_keys keys;
 	int r = methods_open(&out->methods, &c->methods, c->dir, err);
 
 	if (r == 0)
@@ -168,14 +209,10 @@ static int load(struct serve_resources *out, const struct serve_config *c,
 		return err_set(err, -EINVAL,
 			       "no methods to serve; hint: specify --method NAME=COMMAND or "
 			       "--dir DIR, or add a [method NAME] section to rpc.conf");
-	r = check_combination(c, &tls.files, err);
+	r = shared_keys_list(&keys, &c->key_files, sections, err);
 	if (r == 0)
-		r = check_authentication(c, &tls.files, err);
-	if (r == 0 && methods_have_grant(&out->methods, CALLER_CERTIFICATE) &&
-	    !asks_for_certificates(c, &tls.files))
-		r = err_set(err, -EINVAL, "allow=cert:NAME requires --tls-cert and --tls-ca");
-	if (r == 0 && (tls.key_file_count > 0 || tls.files.cert != NULL))
-		r = tls_credentials_open(&out->tls, &tls, err);
+		r = load_credentials(out, c, &keys, err);
+	shared_keys_release(&keys);
 	return r;
 }
 

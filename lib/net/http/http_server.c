@@ -507,6 +507,18 @@ void http_server_drain(struct http_server *server)
 	}
 }
 
+void http_server_close_revoked(struct http_server *server)
+{
+	struct http_connection *next;
+
+	for (struct http_connection *c = server->alive; c != NULL; c = next) {
+		next = c->next;
+		/* A session notices that its credential was withdrawn only when it is used. */
+		if (stream_tls(c->stream) != NULL && stream_peek(c->stream) == -EKEYREVOKED)
+			http_connection_close(c);
+	}
+}
+
 /* Leave half of the descriptors for other uses: a daemon that cannot open its log must exit. */
 uint32_t http_default_connections_max(void)
 {

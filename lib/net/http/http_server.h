@@ -175,6 +175,9 @@ void http_server_adopt(struct http_server *server, struct stream *stream,
  */
 void http_server_drain(struct http_server *server);
 
+/* Close the connections whose TLS credential a reload has withdrawn, even if they are quiet. */
+void http_server_close_revoked(struct http_server *server);
+
 /* Return the number of open connections. */
 size_t http_server_connections(const struct http_server *server);
 

@@ -8,7 +8,7 @@
 #include "net/tls/tls_library.h"
 
 enum {
-	TLS_KEY_NAME_BYTES = 25 /* "holdfast-" and 16 hexadecimal digits; not terminated */
+	TLS_KEY_IDENTITY_BYTES = 25 /* "holdfast-" and 16 hexadecimal digits; not terminated */
 };
 
 /* libssl's callbacks point to this struct, so it must not move. */
@@ -19,7 +19,8 @@ struct tls_binding {
 	uint64_t generation; /* of the credentials when the peer was last checked */
 	bool uses_key;
 	bool is_key_offered; /* the client has offered a pre-shared key */
-	char key_name[TLS_KEY_NAME_BYTES]; /* the identity of the key in use */
+	char key_identity[TLS_KEY_IDENTITY_BYTES]; /* the identity of the key in use */
+	char key_name[TLS_KEY_NAME_BYTES_MAX + 1]; /* its name at the time of the handshake */
 	X509 *presented; /* the peer's certificate, even if it was refused; or NULL */
 	struct tls_issuer *issuer; /* where the session is counted; or NULL */
 };

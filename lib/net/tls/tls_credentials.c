@@ -31,13 +31,14 @@ enum {
 
 struct shared_key {
 	uint8_t secret[HMAC_BYTES];
-	char name[TLS_KEY_NAME_BYTES];
+	char identity[TLS_KEY_IDENTITY_BYTES];
+	char name[TLS_KEY_NAME_BYTES_MAX + 1];
 };
 
 /* Everything that a reload replaces. */
 struct tls_material {
 	SSL_CTX *context;
-	struct shared_key keys[OPT_TEXTS_MAX];
+	struct shared_key *keys;
 	size_t key_count;
 	uint8_t protocols[PROTOCOLS_BYTES_MAX]; /* in the wire format of ALPN */
 	unsigned protocols_size;
@@ -72,7 +73,7 @@ static int read_key(struct shared_key *key, const char *path, struct err *err)
 		struct hmac *h = hmac_new(buf_span(&text));
 		uint8_t sum[HMAC_BYTES];
 		uint64_t number = 0;
-		char name[TLS_KEY_NAME_BYTES + 1];
+		char identity[TLS_KEY_IDENTITY_BYTES + 1];
 
 		hmac_add(h, SPAN_LITERAL("holdfast tls secret"));
 		hmac_end(h, key->secret);
@@ -81,17 +82,18 @@ static int read_key(struct shared_key *key, const char *path, struct err *err)
 		hmac_free(h);
 		for (size_t i = 0; i < sizeof(number); i++)
 			number = number << 8 | sum[i];
-		(void)snprintf(name, sizeof(name), "holdfast-%016llx", (unsigned long long)number);
-		memcpy(key->name, name, sizeof(key->name));
+		(void)snprintf(identity, sizeof(identity), "holdfast-%016llx",
+			       (unsigned long long)number);
+		memcpy(key->identity, identity, sizeof(key->identity));
 	}
 	buf_release(&text);
 	return r;
 }
 
-static const struct shared_key *find_key(const struct tls_material *m, struct span name)
+static const struct shared_key *find_key(const struct tls_material *m, struct span identity)
 {
 	for (size_t i = 0; i < m->key_count; i++)
-		if (span_equal(span_of(m->keys[i].name, TLS_KEY_NAME_BYTES), name))
+		if (span_equal(span_of(m->keys[i].identity, TLS_KEY_IDENTITY_BYTES), identity))
 			return &m->keys[i];
 	return NULL;
 }
@@ -111,6 +113,7 @@ static SSL_SESSION *use_key(struct tls_binding *b, const struct shared_key *key)
 		lib->SSL_SESSION_free(session);
 		return NULL;
 	}
+	memcpy(b->key_identity, key->identity, sizeof(b->key_identity));
 	memcpy(b->key_name, key->name, sizeof(b->key_name));
 	return session;
 }
@@ -132,9 +135,36 @@ static int on_key_needed(SSL *ssl, const EVP_MD *digest, const unsigned char **n
 
 	(void)digest; /* only one cipher suite is enabled */
 	*out = use_key(b, m->key_count > 0 ? &m->keys[0] : NULL);
-	*name = (const unsigned char *)b->key_name;
-	*size = sizeof(b->key_name);
+	*name = (const unsigned char *)b->key_identity;
+	*size = sizeof(b->key_identity);
 	return *out != NULL;
+}
+
+/* Read the next key of config. m->keys has room for all of them. */
+static int add_key(struct tls_material *m, const struct tls_credentials_config *config,
+		   struct err *err)
+{
+	const char *path = config->key_files[m->key_count];
+	struct shared_key *key = &m->keys[m->key_count];
+	const struct shared_key *first;
+	int r;
+
+	if (config->key_names != NULL) {
+		assert(strlen(config->key_names[m->key_count]) < sizeof(key->name));
+		(void)snprintf(key->name, sizeof(key->name), "%s", config->key_names[m->key_count]);
+	}
+	m->key_count++;
+	r = read_key(key, path, err);
+	if (r < 0)
+		return r;
+	first = find_key(m, span_of(key->identity, sizeof(key->identity)));
+	if (first != NULL && strcmp(first->name, key->name) != 0)
+		return err_set(
+			err, -EINVAL,
+			"%s: key %s has the same secret as key %s (%s); hint: create one for "
+			"each with (umask 077; openssl rand -hex 32 >FILE)",
+			path, key->name, first->name, config->key_files[first - m->keys]);
+	return 0;
 }
 
 static int set_keys(struct tls_credentials *c, const struct tls_credentials_config *config,
@@ -142,9 +172,9 @@ static int set_keys(struct tls_credentials *c, const struct tls_credentials_conf
 {
 	struct tls_material *m = &c->material;
 
-	assert(config->key_file_count <= OPT_TEXTS_MAX);
-	for (; m->key_count < config->key_file_count; m->key_count++) {
-		int r = read_key(&m->keys[m->key_count], config->key_files[m->key_count], err);
+	m->keys = mem_zalloc(config->key_file_count, sizeof(m->keys[0]));
+	while (m->key_count < config->key_file_count) {
+		int r = add_key(m, config, err);
 
 		if (r < 0)
 			return r;
@@ -317,7 +347,9 @@ void tls_credentials_free(struct tls_credentials *c)
 	if (c == NULL || --c->references > 0)
 		return;
 	c->lib->SSL_CTX_free(c->material.context);
-	explicit_bzero(c, sizeof(*c));
+	if (c->material.keys != NULL)
+		explicit_bzero(c->material.keys, c->material.key_count * sizeof(struct shared_key));
+	mem_free(c->material.keys);
 	mem_free(c);
 }
 
@@ -407,6 +439,17 @@ void tls_binding_release(struct tls_binding *b)
 	tls_credentials_free(b->credentials);
 }
 
+/* A renamed key ends its sessions, which would otherwise keep the rights of the old name. */
+static const char *recheck_key(const struct tls_binding *b, const struct tls_material *m)
+{
+	const struct shared_key *key =
+		find_key(m, span_of(b->key_identity, sizeof(b->key_identity)));
+
+	if (key == NULL)
+		return "'s key has been removed";
+	return strcmp(key->name, b->key_name) == 0 ? NULL : "'s key has been renamed";
+}
+
 const char *tls_binding_recheck(struct tls_binding *b)
 {
 	const struct tls_material *m = &b->credentials->material;
@@ -415,9 +458,7 @@ const char *tls_binding_recheck(struct tls_binding *b)
 		return NULL;
 	b->generation = b->credentials->generation;
 	if (b->uses_key)
-		return find_key(m, span_of(b->key_name, TLS_KEY_NAME_BYTES)) == NULL
-			       ? "'s key has been removed"
-			       : NULL;
+		return recheck_key(b, m);
 	if (b->presented == NULL)
 		return m->requires_certificate ? "'s certificate is missing" : NULL;
 	return m->has_crl && tls_certificates_are_revoked(m->context,

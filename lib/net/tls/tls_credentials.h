@@ -22,6 +22,10 @@
 #include "net/tls/tls_issuers.h"
 #include "net/tls/tls_options.h"
 
+enum {
+	TLS_KEY_NAME_BYTES_MAX = 64
+};
+
 struct tls_credentials;
 
 struct tls_credentials_config {
@@ -38,7 +42,12 @@ struct tls_credentials_config {
 	 * ignored. A client offers the first key, and a server accepts all of them.
 	 */
 	const char *const *key_files;
-	size_t key_file_count; /* at most OPT_TEXTS_MAX */
+	size_t key_file_count;
+	/*
+	 * A name for each of key_files, by which a server tells its clients apart; or NULL. Several
+	 * keys may share a name, but one key cannot have two.
+	 */
+	const char *const *key_names;
 	/*
 	 * The ALPN protocols in order of preference, separated by commas, such as "http/1.1"; or
 	 * NULL. A peer that does not use ALPN is accepted.
@@ -50,7 +59,7 @@ struct tls_credentials_config {
  * Read and validate all files. Nothing in config is needed afterwards. Return 0 or a negative
  * errno, with the file's name in err:
  *
- *	-EINVAL		the options contradict each other
+ *	-EINVAL		the options contradict each other, or a key has two names
  *	-EBADMSG	a file is malformed, or the key does not match the certificate
  *	-EKEYEXPIRED	our certificate has expired or is not valid yet
  *	-EKEYREJECTED	our certificate's extended key usage does not permit our role
@@ -63,8 +72,8 @@ int tls_credentials_open(struct tls_credentials **out, const struct tls_credenti
 /*
  * Move the contents of fresh into c, and free fresh. New sessions use the new credentials.
  * Established sessions continue, unless the peer's certificate is now revoked, their key has been
- * removed, or they lack a client certificate that is now required. Such a session fails at its next
- * read or write.
+ * removed or renamed, or they lack a client certificate that is now required. Such a session fails
+ * at its next read or write.
  */
 void tls_credentials_replace(struct tls_credentials *c, struct tls_credentials *fresh);
 

@@ -545,5 +545,5 @@ uint64_t tls_session_peer_expiry_s(const struct tls_session *s)
 
 const char *tls_session_claimed_name(const struct tls_session *s)
 {
-	return s->name == NULL ? "" : s->name;
+	return s->name == NULL ? s->binding.key_name : s->name;
 }

@@ -106,7 +106,8 @@ bool tls_session_is_authenticated(const struct tls_session *s);
 /*
  * Return the common name of the peer's verified certificate, in UTF-8. Return "" if there is no
  * such certificate, or unless it has exactly one common name of 1 to 255 bytes without control
- * characters. The text is valid as long as the session.
+ * characters. With a shared key, return the name of that key, if it has one. The text is valid as
+ * long as the session.
  */
 const char *tls_session_peer_name(const struct tls_session *s);
 
@@ -118,7 +119,7 @@ uint64_t tls_session_peer_expiry_s(const struct tls_session *s);
 
 /*
  * Return the common name in the certificate that the peer presented, even if it was refused, or "".
- * It proves nothing, and is meant for logs.
+ * With shared keys, return the name of the offered key. It proves nothing, and is meant for logs.
  */
 const char *tls_session_claimed_name(const struct tls_session *s);
 

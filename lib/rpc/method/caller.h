@@ -17,7 +17,7 @@ enum {
 enum caller_kind {
 	CALLER_UNKNOWN, /* not authenticated */
 	CALLER_ANONYMOUS, /* "anonymous": a TCP client of a server with --insecure */
-	CALLER_KEY, /* "key": a holder of a shared key */
+	CALLER_KEY, /* "key:NAME": a holder of the shared key with that name */
 	CALLER_CERTIFICATE, /* "cert:NAME": the common name of a verified certificate */
 	CALLER_USER /* "user:NAME", or "uid:N" without a name: SO_PEERCRED of a Unix socket */
 };

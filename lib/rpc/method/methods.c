@@ -97,6 +97,8 @@ int method_add_grant(struct method *m, const char *who, struct err *err)
 		return err_set(err, -EINVAL, "more than %d allow= attributes", METHOD_ALLOWED_MAX);
 	if (span_starts(s, SPAN_LITERAL("cert:")) && s.len > 5) {
 		grant = (struct method_grant){ .kind = CALLER_CERTIFICATE, .name = who };
+	} else if (span_starts(s, SPAN_LITERAL("key:")) && s.len > 4) {
+		grant = (struct method_grant){ .kind = CALLER_KEY, .name = who };
 	} else if (span_starts(s, SPAN_LITERAL("uid:")) &&
 		   num_parse(span_from(s, 4), 0, UINT32_MAX - 1, &uid) == 0) {
 		grant.uid = (uint32_t)uid;
@@ -105,9 +107,10 @@ int method_add_grant(struct method *m, const char *who, struct err *err)
 		const struct passwd *entry = getpwnam(name);
 
 		if (entry == NULL)
-			return err_set(err, -EINVAL,
-				       "no local user %s (for a certificate, use allow=cert:NAME)",
-				       name);
+			return err_set(
+				err, -EINVAL,
+				"no local user %s (for a remote caller, use key:NAME or cert:NAME)",
+				name);
 		grant.uid = entry->pw_uid;
 	}
 	m->grants[m->grant_count++] = grant;

@@ -33,9 +33,9 @@ enum method_reply {
 
 /* One allow= attribute. */
 struct method_grant {
-	enum caller_kind kind; /* CALLER_USER or CALLER_CERTIFICATE */
+	enum caller_kind kind; /* CALLER_USER, CALLER_KEY or CALLER_CERTIFICATE */
 	uint32_t uid; /* of a user */
-	const char *name; /* of a certificate, as in struct caller */
+	const char *name; /* of a key or a certificate, as in struct caller */
 };
 
 struct method {

@@ -104,7 +104,8 @@ static const char *claimed_name(const struct pending_connection *p,
 	if (p->is_unix)
 		(void)snprintf(name, CALLER_NAME_BYTES, "uid:%lu", (unsigned long)p->caller.uid);
 	else if (claimed[0] != '\0')
-		(void)snprintf(name, CALLER_NAME_BYTES, "cert:%s", claimed);
+		(void)snprintf(name, CALLER_NAME_BYTES, "%s:%s",
+			       p->acceptor->authenticator.has_key ? "key" : "cert", claimed);
 	return name;
 }
 

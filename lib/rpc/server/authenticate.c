@@ -7,10 +7,12 @@
 #include <errno.h>
 #include <pwd.h>
 #include <stdio.h>
+#include <string.h>
 #include <unistd.h>
 
 #include "base/num.h"
 #include "net/unix_socket.h"
+#include "rpc/server/shared_keys.h"
 
 #include "base/banned.h"
 
@@ -22,7 +24,11 @@ static void set_identity(const struct authenticator *a, struct caller *caller,
 			 enum caller_kind kind, const char *prefix, const char *name)
 {
 	caller->kind = kind;
-	caller->is_trusted = kind != CALLER_USER || caller->is_admin;
+	/* A named key, like an ordinary local user, gets only what allow= grants to it. */
+	if (kind == CALLER_KEY)
+		caller->is_trusted = strcmp(name, SHARED_KEYS_DEFAULT) == 0;
+	else
+		caller->is_trusted = kind != CALLER_USER || caller->is_admin;
 	(void)snprintf(caller->name, sizeof(caller->name), "%s%s", prefix, name);
 	caller->key_scope = key_scope_of_caller(&a->server->key_scope, caller->name);
 }
@@ -69,14 +75,14 @@ int authenticate_unix_peer(struct authenticator *a, int fd, struct caller *calle
 bool authenticate_tls_peer(const struct authenticator *a, const struct tls_session *tls,
 			   struct caller *caller)
 {
-	const char *common_name = tls_session_peer_name(tls);
+	const char *name = tls_session_peer_name(tls);
 
 	if (!tls_session_is_authenticated(tls))
 		return authenticate_anonymous(a, caller);
 	if (a->has_key)
-		set_identity(a, caller, CALLER_KEY, "", "key");
-	else if (common_name[0] != '\0')
-		set_identity(a, caller, CALLER_CERTIFICATE, "cert:", common_name);
+		set_identity(a, caller, CALLER_KEY, "key:", name);
+	else if (name[0] != '\0')
+		set_identity(a, caller, CALLER_CERTIFICATE, "cert:", name);
 	else
 		return false;
 	return true;

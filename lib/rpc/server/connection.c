@@ -314,3 +314,9 @@ void rpc_connection_check_all(struct rpc_server *s)
 		if (c->calls != NULL)
 			call_link_check_peer(c->link);
 }
+
+void rpc_connection_close_revoked(struct rpc_server *s)
+{
+	for (struct rpc_connection *c = s->connections; c != NULL; c = c->next)
+		call_link_check_peer(c->link);
+}

@@ -61,4 +61,7 @@ void rpc_connection_drain_all(struct rpc_server *s);
  */
 void rpc_connection_check_all(struct rpc_server *s);
 
+/* Close all connections whose credential a reload has withdrawn, including idle ones. */
+void rpc_connection_close_revoked(struct rpc_server *s);
+
 #endif

@@ -171,7 +171,7 @@ connection_count()
 	configure 'key-file = new' 'method = a=echo a'
 	reload
 	wait "$removed" || [ "$?" = 120 ]
-	log_has 'audit: .*identity=key .*key has been removed'
+	log_has 'audit: .*identity=key:default .*key has been removed'
 	log_has 'method=block outcome=canceled'
 	[ "$(ask a)" = '0 a' ]
 	[ "$(connection_count)" = 2 ]
