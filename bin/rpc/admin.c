@@ -158,13 +158,23 @@ static enum exit_code stat_run(const void *given, struct opt_operands operands, 
 
 static enum exit_code ping_run(const void *given, struct opt_operands operands, struct out *out)
 {
+	const struct admin_config *c = given;
 	uint64_t begin_us = clock_now_us();
-	enum exit_code code = call_builtin(given, operands.items[0], "rpc.ping", NULL, out);
+	enum exit_code code = call_builtin(c, operands.items[0], "rpc.ping", NULL, out);
+	uint64_t time_us = clock_now_us() - begin_us;
 	char time[NUM_TEXT_BYTES];
+	struct row row;
 
 	if (code != EXIT_YES)
 		return code;
-	time[num_put(clock_now_us() - begin_us, time)] = '\0';
+	if (c->is_json) {
+		row_open(&row, out, ROW_JSON);
+		row_text(&row, "host", span_str(operands.items[0]));
+		row_number(&row, "time_us", time_us);
+		row_close(&row);
+		return EXIT_YES;
+	}
+	time[num_put(time_us, time)] = '\0';
 	out_add(out, span_str(time));
 	out_add(out, SPAN_LITERAL(" us\n"));
 	return EXIT_YES;
@@ -189,6 +199,6 @@ const struct opt_verb list_verb = ASK_VERB(list, "List the methods of a server."
 const struct opt_verb stat_verb =
 	ASK_VERB(stat, "Show the call counters of a server.", record_options);
 const struct opt_verb ping_verb =
-	ASK_VERB(ping, "Measure the response time of a server.", plain_options);
+	ASK_VERB(ping, "Measure the response time of a server.", record_options);
 const struct opt_verb drain_verb =
 	ASK_VERB(drain, "Stop a server after its current calls have finished.", plain_options);

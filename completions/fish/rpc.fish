@@ -85,6 +85,7 @@ complete -c rpc -n '__fish_seen_subcommand_from drain' -l tls-key -r -F -d 'priv
 complete -c rpc -n '__fish_seen_subcommand_from drain' -l tls-crl -r -F -d 'certificate revocation lists'
 complete -c rpc -n '__fish_seen_subcommand_from drain' -l help -d 'show this help'
 complete -c rpc -n '__fish_seen_subcommand_from drain' -l version -d 'show the version'
+complete -c rpc -n '__fish_seen_subcommand_from ping' -s j -l json -d 'print one JSON object per line'
 complete -c rpc -n '__fish_seen_subcommand_from ping' -s t -l timeout -x -d 'deadline for the whole call, including connecting (default: none)'
 complete -c rpc -n '__fish_seen_subcommand_from ping' -s k -l key-file -r -F -d 'authenticate with the shared key in FILE'
 complete -c rpc -n '__fish_seen_subcommand_from ping' -l tls -d 'use TLS and verify the server\'s certificate'
