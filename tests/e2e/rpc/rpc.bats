@@ -279,12 +279,12 @@ load ../../lib/rpc
 	seq 50 | rpc map --via "$server" --jobs 20 work x >out
 	[ "$(cut -f 1 out)" = "$(seq 50)" ]
 	[ "$(sed -n 7p out)" = $'7\t0\tx\\t7\t' ]
-	run_tool rpc map work <<<$"$server"$'\tbad\n'"$server"$'\ta\nnowhere'
+	run_tool rpc map work <<<$"$server"$'\tbad\n'"$server"$'\ta\nno/host'
 	assert_status 123
 	assert_output_is "$(printf '%s\t%s\t%s\t%s\n' "$server\\tbad" 3 '' '' \
-		"$server\\ta" 0 'a\t' '' nowhere 65 '' \
-		'the first field must be HOST:PORT or unix:PATH')"
-	assert_stderr_is "rpc: 2 of 3 calls failed: $server\tbad (3), nowhere (65)"
+		"$server\\ta" 0 'a\t' '' no/host 65 '' \
+		'the first field must be HOST, HOST:PORT or unix:PATH')"
+	assert_stderr_is "rpc: 2 of 3 calls failed: $server\tbad (3), no/host (65)"
 	run_tool rpc map work </dev/null
 	assert_status 0
 }
