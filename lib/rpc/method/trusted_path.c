@@ -19,12 +19,20 @@ enum {
 	LINKS_MAX = 40 /* as in the kernel */
 };
 
+/* In a user namespace, the files of the host's root have another owner, as "/" does. */
+static bool owns_root_directory(uid_t owner)
+{
+	struct stat root;
+
+	return stat("/", &root) == 0 && root.st_uid == owner;
+}
+
 static int check_entry(const char *path, const struct stat *file, uint32_t uid, bool is_last,
 		       struct err *err)
 {
 	bool is_sticky = !is_last && S_ISDIR(file->st_mode) && (file->st_mode & S_ISVTX) != 0;
 
-	if (file->st_uid != 0 && file->st_uid != uid)
+	if (file->st_uid != 0 && file->st_uid != uid && !owns_root_directory(file->st_uid))
 		return err_set(err, -EACCES, "%s belongs to user %u; hint: chown root", path,
 			       (unsigned)file->st_uid);
 	if (!S_ISLNK(file->st_mode) && !is_sticky && (file->st_mode & (S_IWGRP | S_IWOTH)) != 0)

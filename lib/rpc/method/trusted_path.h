@@ -12,7 +12,7 @@
 /*
  * Check the file or directory, every directory above it, and the targets of all symbolic links on
  * the way. Each must belong to root or to uid, and must not be writable by its group or by others.
- * A directory above may be writable if it is sticky, as /tmp is.
+ * A directory above may be writable if it is sticky, as /tmp is. The owner of "/" counts as root.
  *
  * Return 0, -EACCES with a message that names the offending file, or an error of lstat(2).
  */
