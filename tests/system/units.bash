@@ -122,8 +122,9 @@ paxosd_serves_with_tls()
 
 rpc_runs_methods_as_other_users()
 {
-	printf '%s\n' 'method = who,user=app=id -un' 'method = where,user=app=touch file' \
-		'method = slow=sh /root/slow' >"$ETC/rpc.conf.d/local.conf"
+	printf '%s\n' '[method who]' 'command = id -un' 'user = app' \
+		'[method where]' 'command = touch file' 'user = app' \
+		'[method slow]' 'command = sh /root/slow' >"$ETC/rpc.conf.d/local.conf"
 	mkfifo gate
 	echo 'touch /root/started; cat /root/gate' >slow
 	systemctl enable --now rpc-serve
@@ -167,7 +168,8 @@ hbmon_sends_mail_through_rpc()
 {
 	echo 'postfix postfix/main_mailer_type select Local only' | debconf-set-selections
 	apt-get install -qq postfix
-	echo 'method = mail,allow=hbmon=/usr/sbin/sendmail -i -t' >"$ETC/rpc.conf.d/hbmon.conf"
+	printf '%s\n' '[method mail]' 'command = /usr/sbin/sendmail -i -t' 'allow = user:hbmon' \
+		>"$ETC/rpc.conf.d/hbmon.conf"
 	printf '%s\n' '[receiver root]' 'type = mail' 'to = root' "sendmail = rpc call $RPC mail" \
 		>"$ETC/hbmon.conf.d/mail.conf"
 	systemctl reload rpc-serve hbmon-watch
@@ -367,8 +369,8 @@ an_rpc_method_upgrades_the_package()
 {
 	local pid
 
-	printf '%s\n' 'method = upgrade=dpkg -i /root/next.deb' 'method = remove=dpkg -r holdfast' \
-		>"$ETC/rpc.conf.d/dpkg.conf"
+	printf '%s\n' '[method upgrade]' 'command = dpkg -i /root/next.deb' \
+		'[method remove]' 'command = dpkg -r holdfast' >"$ETC/rpc.conf.d/dpkg.conf"
 	systemctl start rpc-serve
 	pid=$(main_pid rpc-serve)
 	timeout 120 rpc call --no-input "$RPC" upgrade

@@ -73,7 +73,7 @@ into_root()
 		assert_status 0
 	done
 	# A server without any method is not configured yet.
-	echo 'method = id=id' >"$etc/rpc.conf.d/local.conf"
+	printf '%s\n' '[method id]' 'command = id' >"$etc/rpc.conf.d/local.conf"
 	run rpc serve --config "$etc/rpc.conf" --check-config --listen unix:socket
 	assert_status 0
 	assert_output_is ''

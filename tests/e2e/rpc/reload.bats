@@ -7,10 +7,21 @@ load ../../lib/common
 load ../../lib/rpc
 load ../../lib/tls
 
-# configure LINE...: write rpc.conf for a server at $server.
+# configure TEXT...: write rpc.conf for a server at $server. Sections are moved to the end.
 configure()
 {
-	printf '%s\n' "listen = $server" "$@" >rpc.conf
+	local text keys=() sections=()
+
+	for text; do
+		if [[ $text == '['* ]]; then sections+=("$text"); else keys+=("$text"); fi
+	done
+	printf '%s\n' "listen = $server" "${keys[@]}" "${sections[@]}" >rpc.conf
+}
+
+# method NAME COMMAND [CALLER]: print a section.
+method()
+{
+	printf '%s\n' "[method $1]" "command = $2" "allow = ${3:-any}"
 }
 
 # open_session OPTION...: start a client that makes each call of `ask` over one connection.
@@ -39,39 +50,46 @@ connection_count()
 
 @test "reload: --check-config validates everything, also while the server runs" {
 	make_key key
-	configure 'key-file = key' 'method = a=true' "metrics = 127.0.0.1:$(free_port)"
+	configure 'key-file = key' "$(method a true)" "metrics = 127.0.0.1:$(free_port)"
 	serve_from_file
 	run_tool env -u HOLDFAST_STORE rpc serve --config rpc.conf --check-config
 	assert_status 0
 	[ -z "$output$stderr" ]
 	while IFS='|' read -r code message line; do
-		configure 'key-file = key' 'method = a=true' "$line"
+		configure 'key-file = key' "$(method a true)" "$line"
 		run_tool env -u HOLDFAST_STORE rpc serve --config rpc.conf --check-config
 		assert_status "$code"
 		assert_stderr_has "$message"
 	done <<-END
-		64|rpc.conf:4: |slots = many
-		64|rpc.conf:4: |method = b,args=many=true
-		66|rpc.conf:4: --method b=absent: cannot find the program|method = b=absent
+		64|rpc.conf:3: |slots = many
+		64|rpc.conf:3: |method = b=true
 		66|absent|key-file = absent
-		66|--dir absent|dir = absent
 		64|cannot be combined|insecure = yes
 		64|--listen nonsense|listen = nonsense
 		64|nonsense|metrics = nonsense
 		64|--group requires a store|group = web
-		64|rpc.conf:4: store = htp://x: not a store|store = htp://x
-		64|rpc.conf:4: --store|store = http://
-		64|rpc.conf:4: --metrics $server: conflicts with --listen|metrics = $server
+		64|rpc.conf:3: store = htp://x: not a store|store = htp://x
+		64|rpc.conf:3: --store|store = http://
+		64|rpc.conf:3: --metrics $server: conflicts with --listen|metrics = $server
 		64|conflicts with --listen|listen = *:${server#*:}
-		66|rpc.conf:4: --listen unix:key/s: cannot use|listen = unix:key/s
-		64|quotes do not group words|method = b=sh -c "echo hi | wc"
+		66|rpc.conf:3: --listen unix:key/s: cannot use|listen = unix:key/s
 		0|warning: --listen unix:absent/s: cannot use|listen = unix:absent/s
-		0|warning: method b: # is passed to echo|method = b=echo hi # say hi
-		0|warning: method b: 2>&1 is passed|method = b=echo hi 2>&1
-		0|warning: method b: " is passed|method = b=tr -d "
-		0|warning: method b: ; is passed|method = b=find . -exec echo {} ;
 	END
-	configure 'key-file = key' 'method = a=sed -e s/a|b/#/ -e 1d' 'store = local:unused' \
+	while IFS='|' read -r code message option; do
+		run_tool rpc serve --config rpc.conf --check-config "$option"
+		assert_status "$code"
+		assert_stderr_has "$message"
+	done <<-END
+		64|must be args=N|--method=b,args=many=true
+		66|--method b=absent: cannot find the program|--method=b=absent
+		66|--dir absent|--dir=absent
+		64|quotes do not group words|--method=b=sh -c "echo hi | wc"
+		0|warning: method b: # is passed to echo|--method=b=echo hi # say hi
+		0|warning: method b: 2>&1 is passed|--method=b=echo hi 2>&1
+		0|warning: method b: " is passed|--method=b=tr -d "
+		0|warning: method b: ; is passed|--method=b=find . -exec echo {} ;
+	END
+	configure 'key-file = key' "$(method a 'sed -e s/a|b/#/ -e 1d')" 'store = local:unused' \
 		"metrics = 127.0.0.2:${server#*:}"
 	run_tool rpc serve --config rpc.conf --check-config
 	assert_status 0
@@ -81,7 +99,7 @@ connection_count()
 
 @test "reload: running and queued calls keep their method, and new calls get the new one" {
 	mkfifo proceed
-	configure insecure=yes slots=1 'method = block=cat proceed' 'method = say=echo old' \
+	configure insecure=yes slots=1 "$(method block 'cat proceed')" "$(method say 'echo old')" \
 		'allow-origin = http://old.example'
 	serve_from_file
 	reload # unlike the first settings, these will be freed
@@ -94,7 +112,7 @@ connection_count()
 		"http://$server" >response 3>&- 4>&- &
 	clients+=("$!")
 	wait_until 30 has_count waiting 2
-	configure insecure=yes slots=1 'method = say=echo new' 'allow-origin = http://new.example'
+	configure insecure=yes slots=1 "$(method say 'echo new')" 'allow-origin = http://new.example'
 	reload
 	reload
 	run -127 rpc call --no-input "$server" block
@@ -113,18 +131,19 @@ connection_count()
 @test "reload: new limits and a new directory take effect" {
 	mkdir methods
 	ln -s "$(type -P cat)" methods/copy
-	configure insecure=yes slots=1 'method = block=tail -f /dev/null'
+	directory=$'[directory all]\npath = methods\nallow = any'
+	configure insecure=yes slots=1 "$(method block 'tail -f /dev/null')"
 	serve_from_file
 	for _ in 1 2 3; do
 		rpc call --no-input -r 0 "$server" block 2>/dev/null 3>&- 4>&- &
 	done
 	wait_until 30 has_count waiting 2
-	configure insecure=yes slots=4 max-in=1K 'dir = methods'
+	configure insecure=yes slots=4 max-in=1K "$directory"
 	reload
 	wait_until 30 has_count running 3
 	[ "$(rpc call "$server" copy <<<small)" = small ]
 	run -65 rpc call "$server" copy < <(seq 1000)
-	configure insecure=yes slots=1 queue=1 'dir = methods'
+	configure insecure=yes slots=1 queue=1 "$directory"
 	reload
 	run -75 rpc call --no-input -r 0 "$server" copy
 	has_count running 3
@@ -134,10 +153,10 @@ connection_count()
 	make_ca ca
 	make_certificate ca server server
 	make_key key
-	configure 'key-file = key' 'method = say=echo old'
+	configure 'key-file = key' "$(method say 'echo old')"
 	serve_from_file
 	while IFS='|' read -r message first second third; do
-		configure 'method = say=echo new' "$first" "$second" "$third"
+		configure "$(method say 'echo new')" "$first" "$second" "$third"
 		reload
 		log_has "reload failed.*$message"
 		[ "$(rpc call --no-input -k key "$server" say)" = old ]
@@ -148,7 +167,7 @@ connection_count()
 		requires a restart|tls-cert = server.pem|tls-key = server.key|tls-ca = ca.pem
 	END
 	run -77 rpc call --no-input "$server" say
-	configure 'key-file = key' 'method = say=echo new' 'listen = unix:socket'
+	configure 'key-file = key' "$(method say 'echo new')" 'listen = unix:socket'
 	reload
 	log_has 'restart required settings=listen'
 	[ "$(rpc call --no-input -k key "$server" say)" = new ]
@@ -157,18 +176,18 @@ connection_count()
 @test "reload: keys rotate, and only connections with a removed key are closed" {
 	make_key old
 	make_key new
-	configure 'key-file = old' 'method = a=echo a' 'method = block=tail -f /dev/null'
+	configure 'key-file = old' "$(method a 'echo a')" "$(method block 'tail -f /dev/null')"
 	serve_from_file
 	run -77 rpc ping -k new "$server"
-	configure 'key-file = new' 'key-file = old' 'method = a=echo a' \
-		'method = block=tail -f /dev/null'
+	configure 'key-file = new' 'key-file = old' "$(method a 'echo a')" \
+		"$(method block 'tail -f /dev/null')"
 	reload
 	rpc call --no-input -r 0 -k old "$server" block 3>&- 4>&- &
 	removed=$!
 	wait_until 30 pgrep -x -P "$served" tail
 	open_session -k new
 	[ "$(ask a)" = '0 a' ]
-	configure 'key-file = new' 'method = a=echo a'
+	configure 'key-file = new' "$(method a 'echo a')"
 	reload
 	wait "$removed" || [ "$?" = 120 ]
 	log_has 'audit: .*identity=key:default .*key has been removed'
@@ -184,12 +203,12 @@ connection_count()
 	make_certificate ca alice alice
 	make_crl ca
 	tls=('tls-cert = server.pem' 'tls-key = server.key' 'tls-ca = ca.pem' 'tls-crl = ca.crl')
-	configure "${tls[@]}" 'method = a,allow=cert:alice=echo a' 'method = b=echo b'
+	configure "${tls[@]}" "$(method a 'echo a' cert:alice)" "$(method b 'echo b')"
 	serve_from_file
 	open_session --tls-ca ca.pem --tls-cert alice.pem --tls-key alice.key
 	[ "$(ask a)" = '0 a' ]
 	make_certificate ca server second
-	configure "${tls[@]}" 'method = a,allow=cert:bob=echo a' 'method = b=echo b'
+	configure "${tls[@]}" "$(method a 'echo a' cert:bob)" "$(method b 'echo b')"
 	reload
 	[ "$(ask a)" = '77 ' ]
 	[ "$(ask b)" = '0 b' ]
@@ -228,17 +247,17 @@ connection_count()
 
 @test "reload: the mode of a Unix socket follows the methods, but never through a link" {
 	server=unix:socket
-	configure 'method = a=true'
+	configure "$(method a true)"
 	serve_from_file
-	configure 'method = a,allow=uid:54321=true'
+	configure "$(method a true uid:54321)"
 	reload
 	[ "$(stat -c %a socket)" = 666 ]
-	configure 'method = a=true'
+	configure "$(method a true)"
 	reload
 	[ "$(stat -c %a socket)" = 600 ]
 	mv socket moved
 	ln -s moved socket
-	configure 'method = b,allow=uid:54321=true'
+	configure "$(method b true uid:54321)"
 	reload
 	log_has 'reload failed.*cannot change the mode of socket'
 	[ "$(stat -c %a moved)" = 600 ]
@@ -249,7 +268,7 @@ connection_count()
 	make_ca ca
 	make_certificate ca server server
 	make_certificate ca alice alice
-	common=('method = a=echo a' tls-cert=server.pem tls-key=server.key tls-ca=ca.pem)
+	common=("$(method a 'echo a')" tls-cert=server.pem tls-key=server.key tls-ca=ca.pem)
 	configure "${common[@]}" 'insecure = yes' 'tls-client-auth = optional'
 	serve_from_file
 	open_session --tls-ca ca.pem

@@ -71,7 +71,7 @@ load ../../lib/rpc
 	[ "$(rpc call --no-input "$server" one)" = "one anonymous" ]
 	run -127 rpc call --no-input "$server" two
 	run -127 rpc call --no-input "$server" ../methods/one
-	[ "$(rpc list "$server")" = $'one\tonce\t0' ]
+	[ "$(rpc list "$server")" = $'one\tonce\t0\t' ]
 	cp methods/one methods/new
 	[ "$(rpc call --no-input "$server" new)" = "new anonymous" ]
 	[ "$(id -u)" = 0 ] || skip 'only root can change the user'
