@@ -7,7 +7,10 @@
 #
 #	listen = *:7070
 #	key-file = /etc/rpc.key
-#	method = deploy,args=1=/usr/local/bin/deploy
+#	[method deploy]
+#	command = /usr/local/bin/deploy
+#	argument = release matches v[0-9]+
+#	allow = any
 #
 # To use certificates instead, omit KEY_FILE and set HOLDFAST_TLS_CA, HOLDFAST_TLS_CERT and
 # HOLDFAST_TLS_KEY. The host then needs tls-ca, tls-cert and tls-key in place of key-file.
