@@ -13,7 +13,7 @@
 #include "base/banned.h"
 
 /* Read the next value, including everything nested in it, and return its JSON text. */
-static struct span take_value(struct json_pull *p)
+static struct span read_value(struct json_pull *p)
 {
 	const char *start;
 
@@ -107,7 +107,7 @@ static struct jsonrpc_message read_message(struct span object)
 		size_t i = find_name(name, names, MEMBERS);
 
 		has_duplicate = has_duplicate || (i < MEMBERS && values[i].len > 0);
-		values[i] = take_value(&p);
+		values[i] = read_value(&p);
 	}
 	if (has_duplicate || !starts_with(values[VERSION], "\"") ||
 	    find_name(without_quotes(values[VERSION]), &version, 1) != 0 ||
@@ -129,7 +129,7 @@ bool jsonrpc_body_next(struct jsonrpc_body *body, struct jsonrpc_message *out)
 	body->taken++;
 	if (body->is_batch)
 		(void)json_pull_item(&body->parser); /* the items were counted */
-	value = take_value(&body->parser);
+	value = read_value(&body->parser);
 	if (starts_with(value, "{"))
 		*out = read_message(value);
 	else
@@ -172,7 +172,7 @@ static int add_items(struct jsonrpc_arguments *out, struct span array, struct er
 
 	enter(&p, array);
 	while (r == 0 && json_pull_item(&p))
-		r = add_argument(out, NULL, take_value(&p), err);
+		r = add_argument(out, NULL, read_value(&p), err);
 	return r;
 }
 
@@ -184,7 +184,7 @@ static int add_members(struct jsonrpc_arguments *out, struct span object, struct
 
 	enter(&p, object);
 	while (r == 0 && json_pull_member(&p, &name))
-		r = add_argument(out, &name, take_value(&p), err);
+		r = add_argument(out, &name, read_value(&p), err);
 	return r;
 }
 
@@ -217,7 +217,7 @@ static int sort_members(struct span object, struct conditions declared, struct s
 			return fail_unknown(declared, err);
 		if (values[i].len > 0)
 			return err_set(err, -EINVAL, "the parameter %s is repeated", names[i]);
-		values[i] = take_value(&p);
+		values[i] = read_value(&p);
 	}
 	return 0;
 }

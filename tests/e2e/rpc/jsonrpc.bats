@@ -28,7 +28,7 @@ expect()
 	[ "$code $(jq -c "$2" body)" = "$1 $3" ] || fail "$4" "$code $(cat body)"
 }
 
-@test "json-rpc: a result is a string unless the method declares JSON, and numbers keep their text" {
+@test "json-rpc: a result is a string unless declared as JSON, and numbers keep their text" {
 	cat >rpc.conf <<-END
 		[method json]
 		command = echo

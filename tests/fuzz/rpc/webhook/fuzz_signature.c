@@ -45,7 +45,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 
 	for (enum signature_scheme s = SIGNATURE_GITHUB; s <= SIGNATURE_BEARER; s++) {
 		(void)is_accepted(s, input, &request);
-		(void)is_accepted(s, SPAN_LITERAL("It's a Secret to Everybody"), &request);
+		(void)is_accepted(s, SPAN_LITERAL("secret"), &request);
 		(void)is_accepted(s, SPAN_LITERAL("whsec_MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLaSw"),
 				  &request);
 		fuzz_require(!is_accepted(s, SPAN_LITERAL("qT4vZx81LmWc02hRb7Ky"), &request));
