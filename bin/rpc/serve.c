@@ -330,11 +330,12 @@ static int find_key_scope(struct serve_context *s, const char *store, const char
 	const struct serve_config *c = daemon_settings_values(s->settings);
 	const char *address = c->listen.count == 0 ? bound : c->listen.items[0];
 
-	if (c->group != NULL)
-		return key_scope_of_group(c->group, store, &s->server.key_scope, err);
 	if (span_ends(span_str(address), SPAN_LITERAL(":0")))
 		address = bound;
-	s->server.key_scope = key_scope_of_server(address);
+	s->server.id = key_scope_of_server(address);
+	if (c->group != NULL)
+		return key_scope_of_group(c->group, store, &s->server.key_scope, err);
+	s->server.key_scope = s->server.id;
 	return 0;
 }
 

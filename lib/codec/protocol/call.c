@@ -23,7 +23,7 @@ static size_t payload_max(enum call_type type)
 	case CALL_REFUSED:
 		return CALL_REASON_BYTES_MAX + CALL_HEAD_BYTES;
 	case CALL_HELLO:
-		return CALL_SCOPE_BYTES;
+		return CALL_SCOPE_BYTES + CALL_SERVER_ID_BYTES;
 	case CALL_INPUT_END:
 	case CALL_CANCEL:
 	case CALL_CREDIT:
@@ -76,7 +76,10 @@ void call_write(struct buf *out, enum call_type type, uint32_t call, struct span
 	finish_frame(&w);
 }
 
-/* --- START: repeat flag, timeout, method, key, argument count and NUL-terminated arguments. */
+/*
+ * --- START: repeat flag, timeout, method, key, argument count, NUL-terminated arguments, and the
+ * input hash unless it is 0.
+ */
 
 /* Return the total size of the arguments, including their NULs. */
 static size_t size_of(const struct call_start *start, const char *const *arguments)
@@ -106,7 +109,7 @@ void call_write_start(struct buf *out, uint32_t call, const struct call_start *s
 	size_t size = 1 + 8 + 4 + start->method.len + 4 + start->key.len + 4 + 4;
 	size_t all = size_of(start, arguments);
 
-	put_head(&w, CALL_START, call, size + all);
+	put_head(&w, CALL_START, call, size + all + (start->input_hash != 0 ? 8 : 0));
 	wire_put_bool(&w, start->is_repeated);
 	wire_put_u64(&w, start->timeout_ms);
 	wire_put_bytes(&w, start->method);
@@ -115,6 +118,8 @@ void call_write_start(struct buf *out, uint32_t call, const struct call_start *s
 	wire_put_u32(&w, (uint32_t)all);
 	for (uint32_t i = 0; i < start->count; i++)
 		wire_put_raw(&w, span_of(arguments[i], strlen(arguments[i]) + 1));
+	if (start->input_hash != 0)
+		wire_put_u64(&w, start->input_hash);
 	finish_frame(&w);
 }
 
@@ -137,6 +142,12 @@ int call_read_start(struct span payload, struct call_start *out)
 	out->key = wire_bytes(&w, CALL_KEY_BYTES_MAX);
 	out->count = wire_u32(&w);
 	out->arguments = wire_bytes(&w, CALL_START_BYTES_MAX);
+	out->input_hash = 0;
+	if (wire_error(&w) == 0 && wire_done(&w) < 0) {
+		out->input_hash = wire_u64(&w);
+		if (out->input_hash == 0)
+			wire_fail(&w);
+	}
 	for (size_t i = 0; wire_error(&w) == 0 && i < out->arguments.len; i++)
 		count += out->arguments.data[i] == '\0';
 	if (count != out->count || count > CALL_ARGUMENTS_MAX ||

@@ -7,7 +7,7 @@
  *	type u8, call u32, length u32, payload
  *
  *	client					server
- *						<- HELLO key scope: once, as call 0
+ *						<- HELLO key scope, server ID: once, as call 0
  *	START method, arguments, timeout ->
  *	INPUT... INPUT_END ->			<- OUTPUT..., ERRORS...
  *						<- END exit status: the last frame of the call
@@ -43,6 +43,7 @@ enum {
 	CALL_METHOD_BYTES_MAX = 96,
 	CALL_KEY_BYTES_MAX = 120, /* must fit in a key of once(1) with the method and scope */
 	CALL_SCOPE_BYTES = 32, /* opaque; servers with equal scopes share idempotency keys */
+	CALL_SERVER_ID_BYTES = 32, /* opaque; differs even between the servers of a group */
 	CALL_REASON_BYTES_MAX = 1024
 };
 
@@ -80,6 +81,8 @@ void call_write(struct buf *out, enum call_type type, uint32_t call, struct span
 struct call_start {
 	struct span method;
 	struct span key; /* idempotency key under which the result is stored; may be empty */
+	/* If not 0, all calls with this key must have the same value, like their arguments. */
+	uint64_t input_hash;
 	uint64_t timeout_ms; /* time remaining for the call; 0 means no deadline */
 	/* Set if an earlier attempt may have started; needs an idempotent method or a key. */
 	bool is_repeated;

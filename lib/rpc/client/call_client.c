@@ -61,7 +61,7 @@ struct call_client {
 	int fd;
 	struct dial dial;
 	struct call_link *link;
-	char scope[CALL_SCOPE_BYTES];
+	char scope[CALL_SCOPE_BYTES], server_id[CALL_SERVER_ID_BYTES];
 	struct err why;
 	bool has_lookup; /* a lookup cannot be cancelled, so it may outlive RESOLVING */
 	bool is_freed; /* the end of the lookup frees the memory */
@@ -197,9 +197,11 @@ static int read_greeting(struct call_client *c, const struct call_frame *frame)
 		disconnect(c, &result);
 		return 0;
 	}
-	if (frame->type != CALL_HELLO || frame->payload.len != sizeof(c->scope))
+	if (frame->type != CALL_HELLO ||
+	    frame->payload.len != sizeof(c->scope) + sizeof(c->server_id))
 		return -EBADMSG;
 	memcpy(c->scope, frame->payload.data, sizeof(c->scope));
+	memcpy(c->server_id, frame->payload.data + sizeof(c->scope), sizeof(c->server_id));
 	enter_state(c, READY, time_after(c, LOOK_MS));
 	move_all(&c->unsent, &waiting);
 	while (waiting != NULL) {
@@ -456,6 +458,12 @@ struct span call_client_scope(const struct call_client *c)
 	return span_of(c->scope, sizeof(c->scope));
 }
 
+struct span call_client_server_id(const struct call_client *c)
+{
+	assert(call_client_is_ready(c));
+	return span_of(c->server_id, sizeof(c->server_id));
+}
+
 void call_client_send(struct call_request *r, const struct call_start *start,
 		      const char *const *arguments)
 {
@@ -518,6 +526,12 @@ void call_client_drop(struct call_request *r)
 		finish_request(r, NULL);
 }
 
+void call_client_abandon(struct call_request *r)
+{
+	assert(call_client_is_sent(r));
+	r->events.on_end = NULL;
+}
+
 /* Any frame counts as the response, even a refusal. No request has the number of the ping. */
 void call_client_probe(struct call_client *c, uint64_t timeout_ms)
 {
@@ -528,6 +542,16 @@ void call_client_probe(struct call_client *c, uint64_t timeout_ms)
 		return;
 	call_write_start(call_link_out(c->link), ++c->last, &ping, NULL);
 	enter_state(c, PROBING, time_after(c, timeout_ms));
+}
+
+void call_client_close_idle(struct call_client *c)
+{
+	if (c->unsent != NULL)
+		return;
+	for (const struct call_request *r = c->sent; r != NULL; r = r->next)
+		if (r->events.on_end != NULL)
+			return;
+	fail(c, 0);
 }
 
 const char *call_client_address(const struct call_client *c)

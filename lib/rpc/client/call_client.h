@@ -76,6 +76,9 @@ bool call_client_is_ready(const struct call_client *c);
 /* Return a view of the CALL_SCOPE_BYTES of key scope in that greeting. The client must be ready. */
 struct span call_client_scope(const struct call_client *c);
 
+/* Return a view of the CALL_SERVER_ID_BYTES that identify the server. The client must be ready. */
+struct span call_client_server_id(const struct call_client *c);
+
 /*
  * Send the call, once. The client must be ready. start and arguments are copied. arguments has
  * start->count elements.
@@ -104,12 +107,21 @@ void call_client_cancel(struct call_request *r);
  */
 void call_client_drop(struct call_request *r);
 
+/* Receive no further callbacks for a call that has been sent, and let its command continue. */
+void call_client_abandon(struct call_request *r);
+
 /*
  * Check that the server still responds. If it sends nothing within timeout_ms, the connection is
  * closed and its calls end with CALL_LOST. The client must be ready. Do nothing if a probe is
  * already in progress.
  */
 void call_client_probe(struct call_client *c, uint64_t timeout_ms);
+
+/*
+ * Close the connection unless a request still needs it. A later request connects again. Do not call
+ * this from a callback of the client.
+ */
+void call_client_close_idle(struct call_client *c);
 
 /* Return the configured address, which the client owns. */
 const char *call_client_address(const struct call_client *c);

@@ -79,6 +79,15 @@ void retry_free(struct retry *a)
 	mem_free(a);
 }
 
+void retry_abandon(struct retry *a)
+{
+	if (is_sent(&a->current)) {
+		call_client_abandon(a->current.request);
+		a->current.request = NULL;
+	}
+	retry_free(a);
+}
+
 static void fail(struct retry *a, enum exit_code code, const char *why)
 {
 	a->result = (struct retry_result){ .code = code };
@@ -207,6 +216,7 @@ static bool record_refusal(struct retry *a, const struct call_refused *refused)
 
 	call_explain_refusal(refused, &err);
 	fail(a, meaning.code, err.text);
+	a->result.refusal = refused->why;
 	if (refused->retry_ms > a->backoff_ms && a->config.count == 1)
 		a->backoff_ms = refused->retry_ms;
 	return meaning.may_retry;
@@ -230,6 +240,8 @@ static bool record_outcome(struct retry *a, const struct call_result *result)
 			     "terminated because its input exceeds the server's limit");
 		else if (result->end.is_cut)
 			fail(a, EXIT_IO, "already ran, but the stored output is truncated");
+		a->result.is_completed = true;
+		a->result.end = result->end;
 		return true;
 	case CALL_WAS_REFUSED:
 		a->lost += result->refused.why == CALL_KEY_RUNS;
@@ -293,6 +305,7 @@ static struct call_start make_call_start(const struct retry *a)
 
 	return (struct call_start){ .method = c->method,
 				    .key = c->key,
+				    .input_hash = c->input_hash,
 				    .timeout_ms =
 					    c->due_ms == 0 ? 0 : c->due_ms - loop_now_ms(c->loop),
 				    .is_repeated = a->lost > 0,
@@ -307,7 +320,8 @@ static void send_call(struct attempt *t)
 {
 	struct retry *a = t->owner;
 	struct call_start start = make_call_start(a);
-	struct span scope = call_client_scope(a->config.targets[t->target]);
+	const struct call_client *client = a->config.targets[t->target];
+	struct span scope = call_client_scope(client);
 
 	if (is_overdue(a))
 		return; /* on_deadline follows in this loop iteration */
@@ -315,6 +329,11 @@ static void send_call(struct attempt *t)
 	    !span_equal(scope, span_of(a->scope, sizeof(a->scope)))) {
 		t->is_out_of_scope = true;
 		loop_timer_set(t->failover, loop_now_ms(a->config.loop));
+		return;
+	}
+	if (a->events.approve != NULL &&
+	    !a->events.approve(a->events.arg, call_client_server_id(client))) {
+		retry_cancel(a);
 		return;
 	}
 	memcpy(a->scope, scope.data, sizeof(a->scope));
@@ -463,6 +482,11 @@ struct retry *retry_start(const struct retry_config *config, const struct retry_
 		loop_timer_set(a->deadline_timer, config->due_ms);
 	start_attempt(a); /* directly, because a timer could add a millisecond */
 	return a;
+}
+
+bool retry_may_have_started(const struct retry *a)
+{
+	return a->lost > 0 || is_sent(&a->current);
 }
 
 void retry_cancel(struct retry *a)

@@ -25,6 +25,7 @@ struct retry_config {
 	bool is_query; /* the call changes nothing, so its outcome is never "unknown" */
 	/* key is the idempotency key; empty: none. */
 	struct span method, key;
+	uint64_t input_hash; /* see struct call_start */
 	const char *const *arguments;
 	uint32_t argument_count;
 };
@@ -33,10 +34,19 @@ struct retry_result {
 	enum exit_code code; /* the command's status, or the status for a failed call */
 	/* The result is the stored one of an earlier call with the same key. */
 	bool is_replayed;
+	bool is_completed; /* the server has reported the end of the command, in `end` */
+	struct call_end end;
+	enum call_refusal refusal; /* why the server refused the call, or 0 */
 	char why[LIMIT_ERR_BYTES]; /* error message, or "" */
 };
 
 struct retry_events {
+	/*
+	 * Optional: approve the server just before each attempt is sent, which may be inside
+	 * retry_start. The callback may change the bytes of config.key. If it returns false, the
+	 * call ends as after retry_cancel.
+	 */
+	bool (*approve)(void *arg, struct span server_id);
 	void (*on_output)(void *arg, int stream, struct span piece);
 	void (*on_room)(void *arg); /* more input can be written */
 	void (*on_end)(void *arg, const struct retry_result *result);
@@ -58,8 +68,17 @@ void retry_write(struct retry *a, struct span bytes);
 /* Mark the end of input. */
 void retry_end_input(struct retry *a);
 
+/* Return whether a server has received the call, so that its command may have started. */
+bool retry_may_have_started(const struct retry *a);
+
 /* Stop retrying, and terminate the command if the call was sent. on_end follows. */
 void retry_cancel(struct retry *a);
+
+/*
+ * Like retry_free, but do not ask the server to terminate the command. Once the connection is closed,
+ * the server treats the call like that of a client that has died.
+ */
+void retry_abandon(struct retry *a);
 
 /* Abandon a call that has not ended, without calling on_end. Accepts NULL. */
 void retry_free(struct retry *a);

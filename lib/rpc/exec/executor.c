@@ -41,6 +41,7 @@ struct command {
 	struct arena texts;
 	char **argv; /* the method's words, then the call's arguments */
 	const char *key; /* NULL if the call has none */
+	uint64_t input_hash; /* see struct call_start */
 	struct caller caller;
 	uint64_t began_us, due_ms; /* due_ms is UINT64_MAX without a deadline */
 	uint64_t input_max; /* the limit when the call was accepted */
@@ -281,6 +282,7 @@ static int start_process(struct command *c, uint64_t now_ms)
 			&(struct once_call){ .tool = c->owner->once,
 					     .method = c->method,
 					     .key = c->key,
+					     .input_hash = c->input_hash,
 					     .scope = c->caller.key_scope.text,
 					     .argv = config.argv,
 					     .wait_ms = c->calls.waits_for_key ? wait_ms : 0,
@@ -460,6 +462,7 @@ bool executor_add(struct executor *all, const struct method *method, const struc
 	c->method = method_copy(method, &c->texts);
 	c->argv = build_argv(c, start);
 	c->turn = turn_new(all->turns, method, on_turn, all);
+	c->input_hash = start->input_hash;
 	if (start->key.len > 0)
 		c->key = arena_copy(&c->texts, start->key);
 	c->at = all->last;

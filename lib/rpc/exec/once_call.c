@@ -54,6 +54,13 @@ char **once_call_argv(const struct once_call *c, struct arena *texts)
 	words = arena_alloc(texts, WORDS + count, sizeof(words[0]));
 	for (size_t i = 0; i < sizeof(all) / sizeof(all[0]); i++)
 		words[used++] = (char *)(uintptr_t)all[i];
+	if (c->input_hash != 0) {
+		char *match = arena_alloc(texts, NUM_TEXT_BYTES, 1);
+
+		match[num_put(c->input_hash, match)] = '\0';
+		words[used++] = arena_copy(texts, SPAN_LITERAL("--match"));
+		words[used++] = match;
+	}
 	words[used++] = key;
 	words[used++] = arena_copy(texts, SPAN_LITERAL("--"));
 	memcpy(words + used, c->argv, (count + 1) * sizeof(words[0]));

@@ -14,6 +14,7 @@ struct once_call {
 	const struct method *method;
 	const char *key, *scope; /* scope: see key_scope.h */
 	char *const *argv; /* of the command */
+	uint64_t input_hash; /* must equal that of the first call with this key; 0: none */
 	uint64_t wait_ms; /* how long to wait for a running call with the same key */
 	int status_fd; /* where once writes its status report */
 };

@@ -266,6 +266,7 @@ static void on_end(void *arg, int error)
 void rpc_connection_open(struct rpc_server *s, struct stream *stream, const struct caller *caller)
 {
 	struct rpc_connection *c = mem_zalloc(1, sizeof(*c));
+	char hello[CALL_SCOPE_BYTES + CALL_SERVER_ID_BYTES];
 
 	*c = (struct rpc_connection){ .server = s, .caller = *caller };
 	c->link = call_link_new(&(struct call_link_config){ .loop = s->loop,
@@ -276,7 +277,9 @@ void rpc_connection_open(struct rpc_server *s, struct stream *stream, const stru
 							    .arg = c });
 	LIST_PUSH(&s->connections, c);
 	s->connection_count++;
-	call_write(call_link_out(c->link), CALL_HELLO, 0, span_str(caller->key_scope.text));
+	memcpy(hello, caller->key_scope.text, CALL_SCOPE_BYTES);
+	memcpy(hello + CALL_SCOPE_BYTES, s->id.text, CALL_SERVER_ID_BYTES);
+	call_write(call_link_out(c->link), CALL_HELLO, 0, span_of(hello, sizeof(hello)));
 	call_link_send(c->link);
 }
 

@@ -25,6 +25,7 @@ struct rpc_server {
 	struct audit *audit;
 	struct metrics_source metrics;
 	struct key_scope key_scope; /* of this server or its group */
+	struct key_scope id; /* the scope that this server would have without a group */
 	struct rpc_connection *connections; /* linked list */
 	size_t connection_count;
 	/*

@@ -89,6 +89,25 @@ static void test_call__arguments_round_trip(void **state)
 	buf_release(&b);
 }
 
+static void test_call__the_input_hash_is_optional(void **state)
+{
+	(void)state;
+	for (uint64_t hash = 0; hash < 2; hash++) {
+		struct buf b = BUF_INIT(1 << 20);
+		struct call_start start = { .input_hash = 7 };
+		struct call_frame frame;
+
+		call_write_start(
+			&b, 1,
+			&(struct call_start){ .method = SPAN_LITERAL("m"), .input_hash = hash },
+			NULL);
+		assert_int_equal(call_read(buf_span(&b), &frame), b.size);
+		assert_int_equal(call_read_start(frame.payload, &start), 0);
+		assert_int_equal(start.input_hash, hash);
+		buf_release(&b);
+	}
+}
+
 static void test_call__oversized_and_unknown_frames_are_rejected(void **state)
 {
 	static const char *const bad[] = {
