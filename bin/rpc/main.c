@@ -9,7 +9,8 @@
 #include "base/banned.h"
 
 static const struct opt_verb *const verbs[] = {
-	&call_verb, &map_verb, &list_verb, &serve_verb, &drain_verb, &ping_verb, &stat_verb, NULL,
+	&call_verb,  &fleet_verb, &map_verb,  &list_verb, &serve_verb,
+	&drain_verb, &ping_verb,  &stat_verb, NULL,
 };
 
 static const struct opt_group groups[] = {
@@ -26,7 +27,7 @@ static const struct opt_tool tool = {
 	.groups = groups,
 	.examples = "rpc serve -l '*:7070' -k /etc/rpc.key -m 'count=wc -l'\n"
 		    "rpc call -k /etc/rpc.key web1:7070 count <access.log\n"
-		    "rpc map -k /etc/rpc.key --jobs 4 restart <hosts\n",
+		    "rpc fleet --batch 10 --max-failures 2 hosts.txt restart\n",
 };
 
 int main(int argc, char **argv)

@@ -6,7 +6,7 @@
 
 #include "cli/opt.h"
 
-extern const struct opt_verb call_verb, drain_verb, list_verb, map_verb, ping_verb, serve_verb,
-	stat_verb;
+extern const struct opt_verb call_verb, drain_verb, fleet_verb, list_verb, map_verb, ping_verb,
+	serve_verb, stat_verb;
 
 #endif

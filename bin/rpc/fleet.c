@@ -1,0 +1,291 @@
+/*
+ * rpc fleet: run one command on every host of a list.
+ */
+#include <errno.h>
+#include <inttypes.h>
+#include <signal.h>
+#include <stddef.h>
+#include <string.h>
+#include <sys/resource.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "base/mem.h"
+#include "daemon/run.h"
+#include "os/file.h"
+#include "os/log.h"
+#include "rpc/fleet/fleet_summary.h"
+#include "rpc/fleet/hosts_file.h"
+#include "targets.h"
+#include "verbs.h"
+
+#include "base/banned.h"
+
+enum {
+	JOBS_DEFAULT = 32,
+	INPUT_BYTES_MAX = 1 << 30,
+	RESERVED_FDS = 48 /* for the event loop, name lookups and the retry file */
+};
+
+struct fleet_config {
+	struct target_options target;
+	const char *input, *directory, *retry_file, *key;
+	uint64_t jobs, batch, failures_max, host_timeout_ms, retries;
+	int is_grouped, is_json, reruns_failed;
+};
+
+static struct fleet_config config = { .retries = 2 };
+
+/* clang-format off */
+static const struct opt options[] = {
+	{ .name = "jobs", .kind = OPT_NUMBER, .argument = "N", .min = 1,
+	  .max = HOSTS_FILE_HOSTS_MAX, .offset = offsetof(struct fleet_config, jobs),
+	  .help = "maximum number of concurrent hosts (default: 32, or the whole batch)" },
+	{ .name = "batch", .kind = OPT_NUMBER, .argument = "N", .min = 1,
+	  .max = HOSTS_FILE_HOSTS_MAX, .offset = offsetof(struct fleet_config, batch),
+	  .help = "wait for each batch of N hosts to finish before starting the next" },
+	{ .name = "max-failures", .kind = OPT_NUMBER, .argument = "N", .min = 1,
+	  .max = HOSTS_FILE_HOSTS_MAX, .offset = offsetof(struct fleet_config, failures_max),
+	  .help = "start no more hosts once N have not succeeded (default: no limit)" },
+	{ .name = "host-timeout", .kind = OPT_SECONDS, .argument = "TIME", .min = 1,
+	  .max = (uint64_t)1 << 40, .offset = offsetof(struct fleet_config, host_timeout_ms),
+	  .help = "deadline for each host, counted from its start" },
+	{ .name = "input", .kind = OPT_TEXT, .argument = "FILE", .hint = OPT_HINT_FILE,
+	  .offset = offsetof(struct fleet_config, input),
+	  .help = "give every command FILE, or - for standard input (default: no input)" },
+	{ .name = "group-output", .letter = 'b', .kind = OPT_FLAG, .value = 1,
+	  .offset = offsetof(struct fleet_config, is_grouped), .conflicts = "json output-dir",
+	  .help = "print each distinct result once, with the hosts that had it" },
+	{ .name = "output-dir", .kind = OPT_TEXT, .argument = "DIR", .hint = OPT_HINT_DIR,
+	  .offset = offsetof(struct fleet_config, directory), .conflicts = "json",
+	  .help = "write the output and status of each host to files in DIR" },
+	OPT_JSON(fleet_config),
+	{ .name = "retry-file", .kind = OPT_TEXT, .argument = "FILE", .hint = OPT_HINT_FILE,
+	  .offset = offsetof(struct fleet_config, retry_file),
+	  .help = "write the hosts that have not succeeded to FILE, as a hosts file" },
+	{ .name = "id", .letter = 'i', .kind = OPT_TEXT, .argument = "KEY",
+	  .validate = targets_key_validate, .offset = offsetof(struct fleet_config, key),
+	  .help = "idempotency key: run once per host, so that a run can be resumed" },
+	{ .name = "rerun-failed", .kind = OPT_FLAG, .value = 1,
+	  .offset = offsetof(struct fleet_config, reruns_failed),
+	  .help = "with --id, run the command again where it failed in an earlier run" },
+	{ .name = "retries", .letter = 'r', .kind = OPT_NUMBER, .argument = "N", .max = 1000,
+	  .offset = offsetof(struct fleet_config, retries),
+	  .help = "maximum number of retries, made only when safe (default: 2)" },
+	TARGET_OPTIONS(struct fleet_config, target),
+	{ .name = NULL },
+};
+/* clang-format on */
+
+struct fleet_context {
+	const struct fleet_config *config;
+	const char *hosts_path;
+	struct targets targets;
+	struct map names; /* host name -> its line in the hosts file */
+	struct buf input;
+	struct fleet_run_config run;
+};
+
+static bool is_same_file(const char *a, const char *b)
+{
+	struct stat first, second;
+
+	return a != NULL && b != NULL && stat(a, &first) == 0 && stat(b, &second) == 0 &&
+	       first.st_dev == second.st_dev && first.st_ino == second.st_ino;
+}
+
+static enum exit_code check_usage(const struct fleet_config *c, const char *hosts_path)
+{
+	if (c->reruns_failed && c->key == NULL)
+		log_error("--rerun-failed requires --id");
+	else if (c->input != NULL && strcmp(c->input, "-") == 0 && strcmp(hosts_path, "-") == 0)
+		log_error("the hosts and --input cannot both come from standard input");
+	else if (is_same_file(c->retry_file, hosts_path))
+		log_error("--retry-file would overwrite the hosts file; hint: choose another name");
+	else
+		return EXIT_YES;
+	return EXIT_USAGE;
+}
+
+static enum exit_code read_file(const char *path, struct buf *text)
+{
+	struct err err;
+	int r;
+
+	if (strcmp(path, "-") == 0)
+		log_if_stdin_is_terminal();
+	r = file_read(path, text, &err);
+	if (r == 0)
+		return EXIT_YES;
+	log_error("cannot read %s: %s", path, err.text);
+	return exit_from_errno(r);
+}
+
+static enum exit_code read_hosts(struct fleet_context *f)
+{
+	struct buf text = BUF_INIT(HOSTS_FILE_BYTES_MAX);
+	enum exit_code code = read_file(f->hosts_path, &text);
+	struct err err;
+
+	if (code == EXIT_YES &&
+	    hosts_file_parse(&f->names, buf_span(&text), f->hosts_path, &err) < 0) {
+		log_error("%s", err.text);
+		code = EXIT_MALFORMED;
+	}
+	buf_release(&text);
+	return code;
+}
+
+/* Find the settings of every host first, so that a bad line cannot end the run halfway. */
+static enum exit_code find_hosts(struct fleet_context *f)
+{
+	f->run.count = f->names.count;
+	f->run.hosts = mem_zalloc(f->run.count, sizeof(f->run.hosts[0]));
+	for (size_t i = 0; i < f->run.count; i++) {
+		const struct map_entry *line = &f->names.entries[i];
+		struct fleet_host *h = &f->run.hosts[i];
+		struct err err;
+		enum exit_code code = targets_find(&f->targets, line->key, &h->client, &err);
+
+		if (code != EXIT_YES) {
+			log_error("%s:%" PRIu64 ": %s", f->hosts_path, line->value, err.text);
+			return code == EXIT_USAGE ? EXIT_MALFORMED : code;
+		}
+		h->name = line->key.data;
+		h->timeout_ms = f->config->host_timeout_ms;
+		if (h->timeout_ms == 0)
+			h->timeout_ms = targets_timeout_ms(&f->targets, line->key);
+		h->state = FLEET_UNKNOWN; /* for the retry file, in case this process is killed */
+	}
+	return EXIT_YES;
+}
+
+/* Return the number of concurrent hosts, reduced to what the limit on descriptors allows. */
+static uint64_t choose_jobs(const struct fleet_config *c, size_t count)
+{
+	uint64_t jobs = c->jobs > 0 ? c->jobs : c->batch > 0 ? c->batch : JOBS_DEFAULT;
+	uint64_t per_host = c->directory == NULL ? 1 : 3, possible = 1;
+	struct rlimit files;
+
+	daemon_raise_fd_limit();
+	if (getrlimit(RLIMIT_NOFILE, &files) < 0)
+		return jobs;
+	if (files.rlim_cur >= RESERVED_FDS + per_host)
+		possible = (files.rlim_cur - RESERVED_FDS) / per_host;
+	if (jobs <= possible || count <= possible)
+		return jobs;
+	log_warning("the limit on open files allows only %" PRIu64 " hosts at a time", possible);
+	return possible;
+}
+
+static enum fleet_output_form choose_form(const struct fleet_config *c)
+{
+	if (c->directory != NULL)
+		return FLEET_OUTPUT_FILES;
+	if (c->is_json)
+		return FLEET_OUTPUT_JSON;
+	return c->is_grouped ? FLEET_OUTPUT_GROUPS : FLEET_OUTPUT_LINES;
+}
+
+static enum exit_code write_retry_file(const struct fleet_context *f)
+{
+	struct err err;
+	int r;
+
+	if (f->config->retry_file == NULL)
+		return EXIT_YES;
+	r = fleet_summary_write_retry_file(&f->run, f->config->retry_file, &err);
+	if (r == 0)
+		return EXIT_YES;
+	log_error("%s", err.text);
+	return exit_not_written(r);
+}
+
+static enum exit_code run_hosts(struct fleet_context *f, struct out *out)
+{
+	const struct fleet_output_config output = { .form = choose_form(f->config),
+						    .directory = f->config->directory,
+						    .hosts = f->run.hosts,
+						    .count = f->run.count,
+						    .out = out };
+	struct fleet_run_result result;
+	bool has_retry_file, has_output;
+	struct err err;
+	int r = fleet_output_open(&f->run.output, &output, &err);
+
+	if (r < 0) {
+		log_error("%s", err.text);
+		return exit_not_written(r);
+	}
+	/* A reader that exits must not terminate the commands that are running. */
+	(void)sigaction(SIGPIPE, &(struct sigaction){ .sa_handler = SIG_IGN }, NULL);
+	result = fleet_run(&f->run);
+	has_retry_file = write_retry_file(f) == EXIT_YES;
+	has_output = fleet_output_close(f->run.output);
+	fleet_summary_print(&f->run, result.stop, has_retry_file && f->config->retry_file != NULL);
+	if (result.signal_number != 0)
+		return (enum exit_code)(128 + result.signal_number);
+	return has_retry_file && has_output ? fleet_summary_status(&f->run) : EXIT_IO;
+}
+
+static void configure_run(struct fleet_context *f, struct opt_operands operands, const char *key)
+{
+	const struct fleet_config *c = f->config;
+
+	f->run = (struct fleet_run_config){ .loop = f->targets.loop,
+					    .method = operands.items[1],
+					    .arguments = (const char *const *)operands.items + 2,
+					    .argument_count = (uint32_t)operands.count - 2,
+					    .input = buf_span(&f->input),
+					    .key = key,
+					    .reruns_failed = c->reruns_failed,
+					    .jobs = choose_jobs(c, f->names.count),
+					    .batch = c->batch,
+					    .failures_max = c->failures_max,
+					    .retries = c->retries,
+					    .due_ms = f->targets.due_ms,
+					    .shows_progress = isatty(STDERR_FILENO) != 0 };
+}
+
+static enum exit_code run(const void *given, struct opt_operands operands, struct out *out)
+{
+	struct fleet_context f = { .config = given,
+				   .hosts_path = operands.items[0],
+				   .input = BUF_INIT(INPUT_BYTES_MAX) };
+	enum exit_code code = check_usage(f.config, f.hosts_path);
+	char key[TARGETS_KEY_BYTES];
+
+	map_init(&f.names, 0); /* no seed: the names are trusted */
+	if (code == EXIT_YES)
+		code = read_hosts(&f);
+	if (code == EXIT_YES && f.config->input != NULL)
+		code = read_file(f.config->input, &f.input);
+	if (code == EXIT_YES) {
+		code = targets_open(&f.targets, &f.config->target);
+		configure_run(&f, operands, targets_choose_key(f.config->key, key));
+		if (code == EXIT_YES)
+			code = find_hosts(&f);
+		if (code == EXIT_YES)
+			code = write_retry_file(&f);
+		if (code == EXIT_YES)
+			code = exit_as_command(run_hosts(&f, out));
+		targets_close(&f.targets, code, out);
+	}
+	mem_free(f.run.hosts);
+	buf_release(&f.input);
+	map_release(&f.names);
+	return code;
+}
+
+const struct opt_verb fleet_verb = {
+	.name = "fleet",
+	.summary = "Run one command on every host of a list.",
+	.operands = "HOSTS_FILE METHOD [ARG...]",
+	.hint = OPT_HINT_FILE,
+	.operands_min = 2,
+	.operands_max = SIZE_MAX,
+	.command_at = 2,
+	.options = options,
+	.config = &config,
+	.run = run,
+};

@@ -1,0 +1,347 @@
+/*
+ * Servers are told apart by the ID in their greeting, not by their names. A second name of a server
+ * is refused before its call is sent. The idempotency key is derived from that ID as well, so it is
+ * the same under every name of a server, and differs between the servers of a group.
+ *
+ * The key ends in a generation number. To run a failed command again, the client proceeds to the
+ * next generation until it finds one that has succeeded or has not been used.
+ */
+#include "rpc/fleet/fleet_run.h"
+
+#include <inttypes.h>
+#include <signal.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "base/mem.h"
+#include "codec/hash/xxh.h"
+#include "collections/map.h"
+#include "os/log.h"
+
+#include "base/banned.h"
+
+enum {
+	GENERATIONS_MAX = 99, /* two digits */
+	PROGRESS_DELAY_MS = 1000,
+	PROGRESS_MS = 250
+};
+
+struct task {
+	struct run *run;
+	struct task *next_ended;
+	size_t index; /* in config->hosts */
+	struct retry *retry; /* NULL unless the host is running */
+	uint64_t due_ms;
+	size_t input_sent;
+	unsigned generation;
+	char key[CALL_KEY_BYTES_MAX + 1];
+	bool has_server; /* the host has an entry in run->servers */
+	bool has_other_server; /* a retry has reached a different server than the first attempt */
+	bool has_sent_input;
+	bool is_withdrawn; /* cancelled by a signal before the command could start */
+	const char *duplicate_of; /* the name under which its server was called, or NULL */
+};
+
+struct run {
+	const struct fleet_run_config *config;
+	struct task *tasks;
+	struct task *ended; /* hosts whose connections are still open */
+	struct map servers; /* server ID -> index of the host that reached it first */
+	struct loop_timer *advance_timer, *progress_timer;
+	uint64_t input_hash;
+	size_t started, running, failures;
+	struct fleet_run_result result;
+};
+
+static void schedule_advance(const struct run *r)
+{
+	loop_timer_set(r->advance_timer, loop_now_ms(r->config->loop));
+}
+
+static void stop_starting(struct run *r, enum fleet_stop why)
+{
+	if (r->result.stop == FLEET_STOP_NONE)
+		r->result.stop = why;
+}
+
+/* --- The call to one host. */
+
+/* Write the key for a server. Its length does not depend on the server. */
+static struct span make_key(struct task *t, struct span server_id)
+{
+	const char *key = t->run->config->key;
+
+	if (key[0] != '\0')
+		(void)snprintf(t->key, sizeof(t->key), "%.100s/%016" PRIx64 "/%02u", key,
+			       xxh3(server_id, xxh3(span_str(key), 0)), t->generation % 100);
+	return span_str(t->key);
+}
+
+static bool approve(void *arg, struct span server_id)
+{
+	struct task *t = arg;
+	struct run *r = t->run;
+	const uint64_t *first = map_find(&r->servers, server_id);
+
+	if (r->result.signal_number != 0 && !retry_may_have_started(t->retry)) {
+		t->is_withdrawn = true;
+		return false;
+	}
+	if (t->has_server && (first == NULL || *first != t->index)) {
+		t->has_other_server = true;
+		return false;
+	}
+	if (!t->has_server && first != NULL) {
+		t->duplicate_of = r->config->hosts[*first].name;
+		return false;
+	}
+	(void)map_add(&r->servers, server_id, t->index); /* a retry finds its own entry */
+	t->has_server = true;
+	(void)make_key(t, server_id);
+	return true;
+}
+
+static void send_input(void *arg)
+{
+	struct task *t = arg;
+	struct span input = t->run->config->input;
+
+	while (t->input_sent < input.len) {
+		struct span piece = span_from(input, t->input_sent);
+		size_t room = retry_room(t->retry);
+
+		if (room == 0)
+			return;
+		if (piece.len > room)
+			piece.len = room;
+		t->input_sent += piece.len;
+		retry_write(t->retry, piece);
+	}
+	if (!t->has_sent_input)
+		retry_end_input(t->retry);
+	t->has_sent_input = true;
+}
+
+static void on_output(void *arg, int stream, struct span piece)
+{
+	const struct task *t = arg;
+
+	fleet_output_add(t->run->config->output, t->index, stream, piece);
+}
+
+static void end_host(struct task *t)
+{
+	struct run *r = t->run;
+	const struct fleet_host *h = &r->config->hosts[t->index];
+
+	r->running--;
+	r->failures += h->state != FLEET_SUCCEEDED && h->state != FLEET_NOT_STARTED;
+	if (h->is_key_reused)
+		stop_starting(r, FLEET_STOP_KEY_REUSED);
+	fleet_output_end(r->config->output, t->index);
+	t->next_ended = r->ended;
+	r->ended = t;
+	schedule_advance(r);
+}
+
+static void start_call(struct task *t);
+
+static void on_end(void *arg, const struct retry_result *result)
+{
+	struct task *t = arg;
+	const struct fleet_run_config *c = t->run->config;
+	struct fleet_host *h = &c->hosts[t->index];
+
+	t->retry = NULL;
+	fleet_host_set_result(h, result);
+	if (t->is_withdrawn) {
+		h->state = FLEET_NOT_STARTED;
+		h->reason.text[0] = '\0';
+	} else if (t->duplicate_of != NULL) {
+		h->state = FLEET_FAILED;
+		h->code = EXIT_MALFORMED;
+		h->is_duplicate = true;
+		(void)err_set(&h->reason, 0, "not called, because it is the same server as %s",
+			      t->duplicate_of);
+	} else if (t->has_other_server) {
+		(void)err_set(&h->reason, 0,
+			      "not retried, because the name now leads to another server");
+	} else if (c->reruns_failed && h->is_replayed && h->state == FLEET_FAILED &&
+		   t->generation < GENERATIONS_MAX && t->run->result.signal_number == 0) {
+		fleet_output_restart(c->output, t->index);
+		t->generation++;
+		start_call(t);
+		return;
+	}
+	end_host(t);
+}
+
+static void start_call(struct task *t)
+{
+	const struct fleet_run_config *c = t->run->config;
+	const struct retry_config call = { .loop = c->loop,
+					   .targets = &c->hosts[t->index].client,
+					   .count = 1,
+					   .retries = c->retries,
+					   .due_ms = t->due_ms,
+					   .method = span_str(c->method),
+					   .key = make_key(t, SPAN_LITERAL("")), /* see approve */
+					   .input_hash = t->run->input_hash,
+					   .arguments = c->arguments,
+					   .argument_count = c->argument_count };
+	const struct retry_events events = { .approve = approve,
+					     .on_output = on_output,
+					     .on_room = send_input,
+					     .on_end = on_end,
+					     .arg = t };
+
+	t->input_sent = 0;
+	t->has_sent_input = false;
+	t->retry = retry_start(&call, &events);
+	send_input(t);
+}
+
+/* --- Scheduling. */
+
+static void start_next_host(struct run *r)
+{
+	const struct fleet_run_config *c = r->config;
+	struct task *t = &r->tasks[r->started];
+	uint64_t timeout_ms = c->hosts[r->started].timeout_ms;
+
+	if (!fleet_output_begin(c->output, r->started))
+		return;
+	*t = (struct task){ .run = r, .index = r->started++, .generation = 1, .due_ms = c->due_ms };
+	if (timeout_ms > 0 && (t->due_ms == 0 || loop_now_ms(c->loop) + timeout_ms < t->due_ms))
+		t->due_ms = loop_now_ms(c->loop) + timeout_ms;
+	r->running++;
+	start_call(t);
+}
+
+static bool may_start_host(struct run *r)
+{
+	const struct fleet_run_config *c = r->config;
+
+	if (r->started == c->count)
+		return false;
+	if (fleet_output_has_failed(c->output))
+		stop_starting(r, FLEET_STOP_OUTPUT);
+	if (c->due_ms > 0 && loop_now_ms(c->loop) >= c->due_ms)
+		stop_starting(r, FLEET_STOP_DEADLINE);
+	if (c->failures_max > 0 && r->failures >= c->failures_max)
+		stop_starting(r, FLEET_STOP_FAILURES);
+	if (c->batch > 0 && r->started % c->batch == 0 && r->running > 0)
+		return false;
+	return r->result.stop == FLEET_STOP_NONE && r->running < c->jobs;
+}
+
+/* Close the connections of hosts that have ended, so that only the window needs descriptors. */
+static void advance(void *arg)
+{
+	struct run *r = arg;
+
+	for (; r->ended != NULL; r->ended = r->ended->next_ended)
+		call_client_close_idle(r->config->hosts[r->ended->index].client);
+	while (may_start_host(r))
+		start_next_host(r);
+	if (r->running == 0)
+		loop_stop(r->config->loop);
+}
+
+static void show_progress(void *arg)
+{
+	const struct run *r = arg;
+
+	log_progress("%zu of %zu hosts done, %zu unsuccessful, %zu running",
+		     r->started - r->running, r->config->count, r->failures, r->running);
+	loop_timer_set(r->progress_timer, loop_now_ms(r->config->loop) + PROGRESS_MS);
+}
+
+/* --- Signals. */
+
+/* Start nothing more, and cancel the calls that no server has. Return how many others remain. */
+static size_t withdraw_unsent(struct run *r, int signal_number)
+{
+	size_t remaining = 0;
+
+	if (r->result.signal_number == 0)
+		r->result.signal_number = signal_number;
+	stop_starting(r, FLEET_STOP_SIGNAL);
+	for (struct task *t = r->tasks; t < r->tasks + r->started; t++) {
+		if (t->retry == NULL || t->duplicate_of != NULL)
+			continue;
+		t->is_withdrawn = !retry_may_have_started(t->retry);
+		if (t->is_withdrawn)
+			retry_cancel(t->retry);
+		else
+			remaining++;
+	}
+	return remaining;
+}
+
+/* Close the connection without a cancellation, so that a command with a key continues. */
+static void abandon(struct task *t)
+{
+	struct retry_result result = { .code = EXIT_UNKNOWN };
+
+	(void)snprintf(result.why, sizeof(result.why), "interrupted while the command was running");
+	retry_abandon(t->retry);
+	on_end(t, &result);
+}
+
+static void abandon_all(struct run *r, int signal_number)
+{
+	(void)withdraw_unsent(r, signal_number);
+	for (struct task *t = r->tasks; t < r->tasks + r->started; t++)
+		if (t->retry != NULL)
+			abandon(t);
+}
+
+static void on_interrupt(void *arg)
+{
+	struct run *r = arg;
+	size_t remaining;
+
+	if (r->result.signal_number != 0) {
+		abandon_all(r, SIGINT);
+		return;
+	}
+	remaining = withdraw_unsent(r, SIGINT);
+	if (remaining > 0)
+		log_warning("interrupted; waiting for %zu running host%s; "
+			    "hint: press Ctrl-C again to stop waiting",
+			    remaining, remaining == 1 ? "" : "s");
+}
+
+static void on_terminate(void *arg)
+{
+	abandon_all(arg, SIGTERM);
+}
+
+struct fleet_run_result fleet_run(const struct fleet_run_config *config)
+{
+	struct run r = { .config = config, .tasks = mem_zalloc(config->count, sizeof(r.tasks[0])) };
+
+	for (size_t i = 0; i < config->count; i++)
+		config->hosts[i].state = FLEET_NOT_STARTED;
+	if (config->key[0] != '\0')
+		r.input_hash = xxh3(config->input, 0) | 1; /* 0 would mean no hash */
+	map_init(&r.servers, 0); /* no seed: there is only one key per host */
+	r.advance_timer = loop_timer_new(config->loop, advance, &r);
+	r.progress_timer = loop_timer_new(config->loop, show_progress, &r);
+	if (config->shows_progress)
+		loop_timer_set(r.progress_timer, loop_now_ms(config->loop) + PROGRESS_DELAY_MS);
+	loop_signal(config->loop, SIGINT, on_interrupt, &r);
+	loop_signal(config->loop, SIGTERM, on_terminate, &r);
+	schedule_advance(&r);
+	(void)loop_run(config->loop);
+	log_progress_end();
+	for (size_t i = r.started; i < config->count; i++)
+		fleet_output_end(config->output, i);
+	loop_signal_discard(config->loop, &r);
+	loop_timer_free(r.progress_timer);
+	loop_timer_free(r.advance_timer);
+	map_release(&r.servers);
+	mem_free(r.tasks);
+	return r.result;
+}

@@ -1,0 +1,56 @@
+/*
+ * Calls one method on many hosts, in the order of their list, within a window and a failure limit.
+ *
+ * The client keeps no state. With a key, each server stores its own result, and a resumed run calls
+ * every host again and receives that result. A success is therefore always the server's statement.
+ */
+#ifndef RPC_FLEET_FLEET_RUN_H
+#define RPC_FLEET_FLEET_RUN_H
+
+#include "rpc/fleet/fleet_host.h"
+#include "rpc/fleet/fleet_output.h"
+
+struct fleet_run_config {
+	struct loop *loop;
+	struct fleet_host *hosts; /* with name, client and timeout_ms set */
+	size_t count;
+	struct fleet_output *output;
+	const char *method;
+	const char *const *arguments;
+	uint32_t argument_count;
+	struct span input; /* the same for every host */
+	const char *key; /* from which each host's idempotency key is derived; "": none */
+	bool reruns_failed; /* run the command again where the stored result is a failure */
+	uint64_t jobs; /* maximum number of concurrent hosts; at least 1 */
+	uint64_t batch; /* this many hosts must end before the next start; 0: no batches */
+	uint64_t
+		failures_max; /* start no more hosts once this many have not succeeded; 0: no limit */
+	uint64_t retries; /* see struct retry_config */
+	uint64_t due_ms; /* deadline of the whole run, as a value of loop_now_ms; 0: none */
+	bool shows_progress;
+};
+
+/* Why a run started no more hosts. */
+enum fleet_stop {
+	FLEET_STOP_NONE,
+	FLEET_STOP_FAILURES,
+	FLEET_STOP_DEADLINE,
+	FLEET_STOP_KEY_REUSED,
+	FLEET_STOP_OUTPUT, /* output could not be written */
+	FLEET_STOP_SIGNAL
+};
+
+struct fleet_run_result {
+	enum fleet_stop stop;
+	int signal_number; /* the first SIGINT or SIGTERM, or 0 */
+};
+
+/*
+ * Run the loop until every host has an outcome, and pass all events to config->output.
+ *
+ * After SIGINT, no more hosts are started, and the running ones are awaited. A second SIGINT, or
+ * SIGTERM, abandons them with the state FLEET_UNKNOWN.
+ */
+struct fleet_run_result fleet_run(const struct fleet_run_config *config);
+
+#endif

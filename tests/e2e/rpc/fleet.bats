@@ -1,0 +1,250 @@
+#!/usr/bin/env bats
+# rpc fleet: scheduling, outcomes, resuming and output.
+# shellcheck disable=SC2154,SC2030,SC2031,SC2016 # set by run and serve; scripts for the hosts
+
+bats_require_minimum_version 1.5.0
+load ../../lib/common
+load ../../lib/rpc
+
+# start_hosts 'NAME...' [OPTION...]: start a server at unix:NAME for each name, and add it to the
+# file `hosts`. Its method `work` records the name in `runs`, and then sources NAME.sh or all.sh.
+start_hosts()
+{
+	local host
+
+	cat >work <<-'END'
+		echo "$1" >>runs
+		if [ -e "$1.sh" ]; then . "./$1.sh"; elif [ -e all.sh ]; then . ./all.sh; fi
+	END
+	for host in $1; do
+		server=unix:$host serve -m "work,args=2=sh work $host" "${@:2}"
+		echo "unix:$host" >>hosts
+	done
+}
+
+# hold NAME: make the command of this host wait until the file NAME.go exists.
+hold()
+{
+	echo 'until [ -e "$1.go" ]; do sleep 0.02; done; echo released' >"$1.sh"
+}
+
+start_fleet()
+{
+	rpc fleet "$@" >out 2>err 3>&- &
+	fleet=$!
+}
+
+wait_for_fleet()
+{
+	status=0
+	wait "$fleet" || status=$?
+	output=$(<out) stderr=$(<err)
+}
+
+assert_runs()
+{
+	[ "$(sort runs | xargs)" = "$1" ] || fail "ran on: $(xargs <runs)"
+}
+
+@test "rpc fleet: the summary and the retry file tell all outcomes apart" {
+	start_hosts 'ok bad spare dies'
+	echo 'exit 120' >bad.sh
+	echo "kill -9 $served" >dies.sh
+	server=unix:late serve -m 'work,timeout=100ms=sleep 600'
+	printf '%s\n' '# comment' '' unix:ok 'unix:bad # why' unix:late unix:dies unix:gone \
+		unix:spare >hosts
+	run_tool rpc fleet --jobs 1 -r 0 --max-failures 4 --retry-file retry --json hosts work
+	assert_status 120
+	assert_stderr_has \
+		'6 hosts: 1 succeeded, 1 failed, 1 unreachable, 1 timed-out, 1 unknown, 1 not-started'
+	[ "$(jq -r '"\(.state)=\(.code)"' <<<"$output" | xargs)" = "succeeded=0 failed=120 \
+timed-out=null unknown=null unreachable=null not-started=null" ] || fail "$(show_run)"
+	grep -q '^# unix:dies # unknown' retry
+
+	rm bad.sh
+	run_tool rpc fleet -r 0 retry work
+	assert_status 123
+	assert_stderr_has '4 hosts: 2 succeeded, 1 unreachable, 1 timed-out'
+	assert_runs 'bad bad dies ok spare'
+}
+
+@test "rpc fleet: nothing runs if the list or an option is bad" {
+	start_hosts a
+	for list in '' '# none' 'unix:a\nunix:a' 'unix:a\nb c' 'unix:a\nb,c' 'unix:a\nunix:\033'; do
+		printf '%b\n' "$list" >list
+		run_tool rpc fleet list work
+		assert_status 65
+	done
+	assert_stderr_has 'list:2: '
+	run -66 rpc fleet --input missing hosts work
+	run -64 rpc fleet --retry-file hosts hosts work
+	run -64 rpc fleet --rerun-failed hosts work
+	run -64 rpc fleet --input - - work <hosts
+	run -74 rpc fleet --retry-file missing/retry hosts work
+	[ ! -e runs ]
+}
+
+@test "rpc fleet: a window moves past a slow host, and a batch waits for it" {
+	start_hosts 'a b c'
+	echo 'until grep -q c runs; do sleep 0.02; done' >a.sh
+	run -0 rpc fleet --jobs 2 hosts work
+
+	rm runs
+	echo 'until grep -q unix:b out; do sleep 0.02; done; exit 1' >a.sh
+	start_fleet --batch 2 --max-failures 1 --json hosts work
+	wait_for_fleet
+	assert_status 123
+	assert_runs 'a b'
+}
+
+@test "rpc fleet: --host-timeout ends the wait for a host that does not respond" {
+	start_hosts a
+	kill -STOP "$served"
+	run_tool rpc fleet --host-timeout 100ms hosts work
+	assert_status 1
+	assert_stderr_has 'cannot reach unix:a before the deadline'
+}
+
+@test "rpc fleet: each server of a group runs the command, and a second name does not" {
+	start_hosts 'a b' --group web
+	ln -s a alias
+	run -0 rpc fleet --id k hosts work
+	assert_runs 'a b'
+
+	printf 'unix:alias\nunix:a\n' >names
+	run_tool rpc fleet --jobs 1 --id k --retry-file retry names work
+	assert_status 123
+	assert_stderr_has 'unix:a: not called, because it is the same server as unix:alias'
+	assert_runs 'a b'
+	grep -q '^# unix:a ' retry
+	run -123 rpc fleet names work
+	assert_runs 'a a b'
+}
+
+@test "rpc fleet: a run with a key resumes after kill -9" {
+	start_hosts 'a b c'
+	hold b
+	start_fleet --jobs 1 --id k --retry-file retry hosts work
+	wait_until 60 grep -q b runs
+	kill -9 "$fleet"
+	wait_for_fleet
+	run -65 rpc fleet retry work
+
+	touch b.go
+	run_tool rpc fleet --id k hosts work
+	assert_status 0
+	assert_output_is 'unix:b: released'
+	assert_stderr_is 'rpc: 3 hosts: 3 succeeded (2 stored results)'
+	assert_runs 'a b c'
+}
+
+@test "rpc fleet: a stored failure stops a resumed run until it is rerun" {
+	start_hosts 'a b c'
+	echo 'exit 3' >b.sh
+	limited=(rpc fleet --jobs 1 --max-failures 1 --id k)
+	run -123 "${limited[@]}" hosts work
+	run -123 "${limited[@]}" hosts work
+	assert_output_has 'hint: --rerun-failed'
+	assert_runs 'a b'
+	run -123 "${limited[@]}" --rerun-failed hosts work
+	assert_runs 'a b b'
+
+	rm b.sh
+	run -0 "${limited[@]}" --rerun-failed hosts work
+	run -0 "${limited[@]}" --rerun-failed hosts work
+	assert_runs 'a b b b c'
+}
+
+@test "rpc fleet: every host gets the input, and a key is refused if the input changes" {
+	start_hosts 'a b'
+	echo cksum >all.sh
+	seq 500000 >input
+	run_tool rpc fleet --jobs 1 --id k --input - hosts work < <(cat input)
+	assert_status 0
+	assert_output_is "$(printf 'unix:%s: %s\n' a "$(cksum <input)" b "$(cksum <input)")"
+
+	start_hosts c
+	echo more >>input
+	run -122 rpc fleet --jobs 1 --id k --input input hosts work
+	run -122 rpc fleet --jobs 1 --id k hosts work
+	assert_runs 'a b'
+}
+
+@test "rpc fleet: Ctrl-C waits for running hosts, and a second one leaves them unknown" {
+	start_hosts 'a b c'
+	hold a
+	hold b
+	start_fleet --jobs 2 --id k --json --retry-file retry hosts work
+	wait_until 60 grep -q a runs
+	wait_until 60 grep -q b runs
+	kill -INT "$fleet"
+	wait_until 60 grep -q 'waiting for 2 running hosts' err
+	touch a.go
+	wait_until 60 grep -q succeeded out
+	kill -INT "$fleet"
+	wait_for_fleet
+	assert_status 130
+	assert_stderr_has '3 hosts: 1 succeeded, 1 unknown, 1 not-started'
+	[ "$(grep -v '^#' retry)" = 'unix:c # not-started' ]
+
+	touch b.go
+	run -0 rpc fleet --id k hosts work
+	assert_runs 'a b c'
+}
+
+@test "rpc fleet: lines are whole, prefixed and escaped, and results are grouped" {
+	start_hosts 'a b c'
+	cat >all.sh <<-'END'
+		printf 'one\t'; echo oops >&2; printf '\033[2J\rtwo\n\nlast'
+	END
+	echo 'echo other; exit 2' >b.sh
+	run_tool rpc fleet --jobs 1 <(echo unix:a) work
+	assert_output_is $'unix:a: one\t\\x1b[2J\\rtwo\nunix:a: \nunix:a: last'
+	assert_stderr_has 'unix:a: oops'
+
+	run_tool rpc fleet -b hosts work
+	assert_output_is "$(printf '%s\n' 'unix:a unix:c (2): succeeded' $'  one\t\\x1b[2J\\rtwo' \
+		'  ' '  last' '! oops' 'unix:b (1): failed, exit status 2' '  other')"
+}
+
+@test "rpc fleet: large output is split or truncated, and still compared in full" {
+	start_hosts 'a b'
+	echo 'head -c 1200000 /dev/zero | tr "\0" x; echo "$1"' >all.sh
+	rpc fleet hosts work >out
+	[ "$(grep -c '^unix:[ab]: x*[ab]\?$' out) $(wc -l <out)" = '38 38' ]
+	[ "$(tr -cd x <out | wc -c)" = $((2400000 + 38)) ]
+	[ "$(rpc fleet -b hosts work | grep -c '(1): succeeded, output truncated')" = 2 ]
+	[ "$(rpc fleet -j hosts work | jq .truncated | xargs)" = 'true true' ]
+
+	rm runs
+	status=0
+	rpc fleet --jobs 1 hosts work >/dev/full || status=$?
+	assert_status 74
+	assert_runs a
+}
+
+@test "rpc fleet: --output-dir has the exact bytes, under safe names" {
+	start_hosts a
+	echo 'printf "\033x"; echo oops >&2; exit 3' >a.sh
+	mkdir results
+	ln -s ../victim 'results/unix:.%2fa.out'
+	echo stale >results/unix:b.out
+	printf 'unix:./a\nunix:b\n' >hosts
+	run -1 rpc fleet --jobs 1 --max-failures 1 --output-dir results hosts work
+	printf '\033x' | cmp - 'results/unix:.%2fa.out'
+	[ "$(cat results/*.err)" = oops ]
+	[ "$(cut -f 1,2 results/*.status | xargs)" = 'failed 3 not-started -' ]
+	[ ! -e victim ]
+	[ ! -e results/unix:b.out ]
+}
+
+@test "rpc fleet: a list may have more hosts than the process has descriptors" {
+	start_hosts a
+	for slashes in {1..90}; do
+		printf 'unix:.%*sa\n' "$slashes" '' | tr ' ' /
+	done >hosts
+	run_tool prlimit --nofile=64:64 rpc fleet --jobs 90 -r 0 --output-dir results hosts work
+	assert_status 123
+	assert_stderr_has 'allows only 5 hosts at a time'
+	[ "$(cat results/*.status | grep -c 'the same server')" = 89 ] || fail "$(show_run)"
+}
