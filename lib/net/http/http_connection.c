@@ -264,7 +264,7 @@ static void refuse(struct http_connection *c)
 	c->owner->on_request(c, SPAN_LITERAL(""));
 }
 
-static void dispatch_request(struct http_connection *c, const char *data)
+static void fill_request(struct http_connection *c, const char *data)
 {
 	const struct http_parse *p = &c->parse;
 
@@ -280,6 +280,30 @@ static void dispatch_request(struct http_connection *c, const char *data)
 		.requires_leader = p->requires_leader,
 		.connection = c,
 	};
+}
+
+/* Let the server refuse a request before its body is buffered. Return whether to read on. */
+static bool screen_request(struct http_connection *c, const char *data)
+{
+	if (c->owner->screen == NULL || !c->parse.is_head_new)
+		return true;
+	c->parse.is_head_new = false;
+	fill_request(c, data);
+	c->request.body.len = 0;
+	c->is_last = true; /* dispatch_request sets these again */
+	c->is_head = false;
+	c->state = HTTP_HANDLING;
+	if (!c->owner->screen(c))
+		return false;
+	c->state = HTTP_READING;
+	return true;
+}
+
+static void dispatch_request(struct http_connection *c, const char *data)
+{
+	const struct http_parse *p = &c->parse;
+
+	fill_request(c, data);
 	c->is_last = !p->is_kept || c->owner->is_draining;
 	c->is_bare = p->is_old;
 	c->is_head = p->is_head;
@@ -324,7 +348,8 @@ static size_t parse_requests(struct http_connection *c, char *data, size_t *size
 		*size = result == HTTP_PARSE_MORE ? used + left : *size;
 		if (result == HTTP_PARSE_BAD)
 			refuse(c);
-		else if (result == HTTP_PARSE_MORE && c->parse.wants_continue)
+		else if (result == HTTP_PARSE_MORE && screen_request(c, data + used) &&
+			 c->parse.wants_continue)
 			send_continue(c);
 		if (result != HTTP_PARSE_DONE)
 			break;

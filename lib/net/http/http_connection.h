@@ -39,6 +39,8 @@ struct http_owner {
 	 * too large. origin is the Origin header, or empty.
 	 */
 	void (*on_request)(struct http_connection *c, struct span origin);
+	/* Like http_server_config.screen; NULL if that is. */
+	bool (*screen)(struct http_connection *c);
 	void (*on_idle)(struct http_connection *c); /* it is idle, or a new request is arriving */
 	void (*on_busy)(struct http_connection *c); /* a request is complete */
 	/* Report the buffered bytes. This may mark this or another connection as broken. */

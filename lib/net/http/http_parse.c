@@ -135,6 +135,14 @@ static void cut_url(struct http_parse *p)
 				       (uint32_t)rest.len };
 }
 
+/* Locate the method, which is the first word after any empty lines. */
+static void find_method(struct http_parse *p)
+{
+	while (p->data[p->method.from] == '\r' || p->data[p->method.from] == '\n')
+		p->method.from++;
+	p->method.size = (uint32_t)strlen(http_method_str(parser_of(p)->method));
+}
+
 static int on_head(http_parser *parser)
 {
 	struct http_parse *p = parser->data;
@@ -142,7 +150,8 @@ static int on_head(http_parser *parser)
 	if (p->is_value)
 		end_header(p);
 	cut_url(p);
-	p->has_head = true;
+	find_method(p);
+	p->has_head = p->is_head_new = true;
 	parser->upgrade = 0; /* protocol upgrades are ignored */
 	if (parser->method == HTTP_CONNECT)
 		p->status = 400;
@@ -202,14 +211,6 @@ void http_parse_start(struct http_parse *p)
 	p->body_bytes_max = LIMIT_HTTP_BODY_BYTES;
 }
 
-/* Locate the method, which is the first word after any empty lines. */
-static void find_method(struct http_parse *p)
-{
-	while (p->data[p->method.from] == '\r' || p->data[p->method.from] == '\n')
-		p->method.from++;
-	p->method.size = (uint32_t)strlen(http_method_str(parser_of(p)->method));
-}
-
 enum http_parse_result http_parse(struct http_parse *p, char *data, size_t *size)
 {
 	struct span new_bytes = span_of(data + p->given, *size - p->given);
@@ -222,10 +223,8 @@ enum http_parse_result http_parse(struct http_parse *p, char *data, size_t *size
 	p->data = data;
 	result = http_library_run(parser, &settings, &new_bytes);
 	p->used = *size - new_bytes.len;
-	if (result == HTTP_PARSE_DONE) {
-		find_method(p);
+	if (result == HTTP_PARSE_DONE)
 		return HTTP_PARSE_DONE;
-	}
 	if (!p->has_head && p->used > LIMIT_HTTP_HEAD_BYTES)
 		p->status = 431;
 	/* Until the body has a byte, its framing stays in the buffer. llhttp does not limit it. */

@@ -47,6 +47,7 @@ struct http_parse {
 	unsigned status; /* the HTTP status to respond with after HTTP_PARSE_BAD: 400, 413 or 431 */
 	/* valid after HTTP_PARSE_MORE */
 	bool wants_continue; /* the client awaits "100 Continue"; the caller clears this */
+	bool is_head_new; /* the headers and their parts are complete; the caller clears this */
 	/* private */
 	uint64_t parser[14];
 	const char *data;

@@ -169,6 +169,17 @@ static void on_request(struct http_connection *c, struct span origin)
 		config->handler(config->arg, &c->request);
 }
 
+static bool screen(struct http_connection *c)
+{
+	const struct http_server *s = server_of(c);
+
+	c->request.is_anonymous = true;
+	if (!s->requires_tls || stream_tls(c->stream) != NULL)
+		return s->config.screen(s->config.arg, &c->request);
+	refuse_plaintext(c);
+	return false;
+}
+
 /* --- Idle list and memory budget */
 
 static void on_busy(struct http_connection *c)
@@ -548,6 +559,7 @@ struct http_server *http_server_new(const struct http_server_config *config)
 	s->owner.stall_ms = s->config.stall_ms;
 	buf_init(&s->owner.head, HEAD_BYTES_MAX);
 	s->owner.on_request = on_request;
+	s->owner.screen = config->screen == NULL ? NULL : screen;
 	s->owner.on_idle = on_idle;
 	s->owner.on_busy = on_busy;
 	s->owner.on_held = on_held;

@@ -38,6 +38,7 @@ struct http_connection;
 struct http_request;
 
 typedef void http_handler(void *arg, struct http_request *request);
+typedef bool http_screen_fn(void *arg, struct http_request *request);
 typedef void http_gone_fn(struct http_request *request);
 
 /* Accepting failed with this negative errno. Reported once until a connection is accepted again. */
@@ -91,7 +92,12 @@ struct http_server_config {
 	struct loop *loop;
 	http_handler *handler;
 	http_handler *on_too_large; /* responds to an oversized body; NULL: status 413 */
-	void *arg; /* passed to both handlers */
+	/*
+	 * Sees a request whose headers have arrived before its body, and may be NULL. It returns true
+	 * to have the body read, or responds at once and returns false, which closes the connection.
+	 */
+	http_screen_fn *screen;
+	void *arg; /* passed to the functions above */
 	http_warning_fn *on_warning; /* may be NULL */
 	void *warning_arg;
 	http_full_fn *on_full; /* may be NULL */

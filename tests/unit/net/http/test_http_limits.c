@@ -308,3 +308,30 @@ static void test_http_limits__a_request_that_keeps_arriving_has_a_time_limit(voi
 	world_run(&w, client_trickle, "POST /echo HTTP/1.1\r\nContent-Length: 3000000\r\n\r\n");
 	world_close(&w);
 }
+
+static bool admit_named(void *arg, struct http_request *request)
+{
+	(void)arg;
+	if (http_header(request, "X-Name").len > 0)
+		return true;
+	http_reply(request, 401, NULL, SPAN_LITERAL(""));
+	return false;
+}
+
+static void test_http_limits__a_request_can_be_refused_before_its_body(void **state)
+{
+	struct world w;
+
+	(void)state;
+	world_open(&w, &(struct http_server_config){ .screen = admit_named });
+	world_run(&w, client_ask,
+		  "PUT /echo HTTP/1.1\r\nExpect: 100-continue\r\nContent-Length: 9\r\n\r\n");
+	assert_string_equal(w.said,
+			    "HTTP/1.1 401 Unauthorized\r\n" LAST "Content-Length: 0\r\n\r\n");
+	world_close(&w);
+	world_open(&w, &(struct http_server_config){ .screen = admit_named });
+	world_run(&w, client_drip,
+		  "PUT /echo HTTP/1.1\r\nX-Name: a\r\nContent-Length: 2\r\n" LAST "\r\nhi");
+	assert_string_equal(w.said, ECHO(LAST, "2", "hi"));
+	world_close(&w);
+}
