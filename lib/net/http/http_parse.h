@@ -67,7 +67,7 @@ void http_parse_start(struct http_parse *p);
 enum http_parse_result http_parse(struct http_parse *p, char *data, size_t *size);
 
 /*
- * Return the value of the first header with this name, in any case, without surrounding blanks. It
+ * Return the value of the first header with this name, in any case, without surrounding spaces. It
  * is empty if there is no such header.
  */
 struct span http_parse_header(struct span header_lines, const char *name);

@@ -93,8 +93,8 @@ struct http_server_config {
 	http_handler *handler;
 	http_handler *on_too_large; /* responds to an oversized body; NULL: status 413 */
 	/*
-	 * Sees a request whose headers have arrived before its body, and may be NULL. It returns true
-	 * to have the body read, or responds at once and returns false, which closes the connection.
+	 * Inspect a request whose headers have arrived before its body. Return true to have the
+	 * body read, or respond at once and return false, which closes the connection. May be NULL.
 	 */
 	http_screen_fn *screen;
 	void *arg; /* passed to the functions above */

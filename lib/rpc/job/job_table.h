@@ -36,7 +36,7 @@ struct job_watch;
 enum {
 	JOB_ID_BYTES = 12, /* random hexadecimal digits */
 	JOB_REASON_BYTES = 200,
-	JOB_EVENT_BYTES_MAX = 64,
+	JOB_EVENT_BYTES_MAX = 100,
 	JOB_INPUT_BYTES_MAX = 32 << 20,
 	JOB_OUTPUT_PIECE_BYTES = CALL_DATA_BYTES_MAX /* the most that on_output receives at once */
 };

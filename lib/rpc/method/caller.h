@@ -19,6 +19,7 @@ enum caller_kind {
 	CALLER_ANONYMOUS, /* "anonymous": a TCP client of a server with --insecure */
 	CALLER_KEY, /* "key:NAME": a holder of the shared key with that name */
 	CALLER_CERTIFICATE, /* "cert:NAME": the common name of a verified certificate */
+	CALLER_WEBHOOK, /* "webhook:SCHEME": a holder of a secret of the method that it calls */
 	CALLER_USER /* "user:NAME", or "uid:N" without a name: SO_PEERCRED of a Unix socket */
 };
 

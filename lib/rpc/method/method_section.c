@@ -20,9 +20,9 @@ enum {
 
 struct values {
 	const char *command, *path, *user, *directory;
-	struct opt_few_texts env, allow, arguments, webhooks, matches;
+	struct opt_few_texts env, allow, arguments, webhooks, matches, events;
 	uint64_t timeout_ms, concurrency;
-	int is_idempotent, has_json_result, webhook_reply;
+	int is_idempotent, has_json_result, webhook_reply, ignores_mismatch;
 };
 
 static const char *const webhook_replies[] = {
@@ -30,6 +30,8 @@ static const char *const webhook_replies[] = {
 };
 
 static const char *const result_types[] = { "string", "json", NULL };
+
+static const char *const mismatch_actions[] = { "error", "ignore", NULL };
 
 /* clang-format off */
 #define KEY(key, type, member, placeholder, text) \
@@ -56,6 +58,9 @@ static const struct opt method_keys[] = {
 	COMMON_KEYS,
 	{ KEY("webhook", OPT_TEXTS, webhooks, "SCHEME FILE", "accept webhooks with a secret") },
 	{ KEY("match", OPT_TEXTS, matches, "CONDITION", "require a field in a webhook's body") },
+	{ KEY("webhook-event", OPT_TEXTS, events, "NAME", "accept only these webhook events") },
+	{ KEY("webhook-mismatch", OPT_CHOICE, ignores_mismatch, "ACTION",
+	      "how to answer a webhook that does not match"), .choices = mismatch_actions },
 	{ KEY("webhook-reply", OPT_CHOICE, webhook_reply, "WHEN", "when to answer a webhook"),
 	  .choices = webhook_replies },
 	{ .name = NULL },
@@ -68,9 +73,10 @@ static const struct opt directory_keys[] = {
 };
 /* clang-format on */
 
-const struct config_section_type method_section = {
-	.name = "method", .options = method_keys, .size = sizeof(struct values), .secrets = "env"
-};
+const struct config_section_type method_section = { .name = "method",
+						    .options = method_keys,
+						    .size = sizeof(struct values),
+						    .secrets = "env webhook" };
 
 const struct config_section_type directory_section = { .name = "directory",
 						       .options = directory_keys,
@@ -193,23 +199,39 @@ static int read_common(struct method *m, const struct config_section *s, struct 
 	return r < 0 ? locate(s, "argument", r, err) : 0;
 }
 
+static const char *const *copy_all(struct arena *a, const struct opt_few_texts *texts)
+{
+	const char **items = arena_zalloc(a, texts->count, sizeof(items[0]));
+
+	for (size_t i = 0; i < texts->count; i++)
+		items[i] = copy(a, texts->items[i]);
+	return items;
+}
+
 static int read_webhooks(struct method *m, const struct config_section *s, struct arena *a,
 			 struct err *err)
 {
+	static const char *const dependent_keys[] = { "match", "webhook-event", "webhook-mismatch",
+						      "webhook-reply", NULL };
 	const struct values *v = s->values;
-	const char **webhooks = arena_zalloc(a, v->webhooks.count, sizeof(webhooks[0]));
 	int r = read_conditions(&m->matches, &v->matches, a, err);
 
 	if (r < 0)
 		return locate(s, "match", r, err);
-	if (v->webhooks.count == 0 && config_section_has_key(s, "match"))
-		return config_section_error(s, "match", err,
-					    "match applies only to webhooks, and requires webhook");
-	for (size_t i = 0; i < v->webhooks.count; i++)
-		webhooks[i] = copy(a, v->webhooks.items[i]);
-	m->webhooks = webhooks;
+	for (const char *const *key = dependent_keys; *key != NULL; key++)
+		if (v->webhooks.count == 0 && config_section_has_key(s, *key))
+			return config_section_error(
+				s, *key, err, "%s applies only to webhooks, and requires webhook",
+				*key);
+	m->webhooks = copy_all(a, &v->webhooks);
 	m->webhook_count = v->webhooks.count;
+	m->events = copy_all(a, &v->events);
+	m->event_count = v->events.count;
+	m->ignores_mismatch = v->ignores_mismatch != 0;
 	m->webhook_reply = (enum method_reply)v->webhook_reply;
+	/* Two pushes in quick succession must not be deployed at the same time. */
+	if (m->webhook_count > 0 && m->concurrency == 0)
+		m->concurrency = 1;
 	return 0;
 }
 

@@ -453,8 +453,8 @@ const struct method *method_copy(const struct method *m, struct arena *a)
 	copy->next = NULL;
 	copy->text = NULL;
 	copy->source = NULL;
-	copy->grant_count = copy->webhook_count = 0;
-	copy->webhooks = NULL;
+	copy->grant_count = copy->webhook_count = copy->event_count = 0;
+	copy->webhooks = copy->events = NULL;
 	copy->arguments = copy->matches = (struct conditions){ .count = 0 };
 	copy->name = arena_copy(a, span_str(m->name));
 	if (m->user != NULL)
@@ -630,6 +630,8 @@ bool method_allows(const struct method *m, const struct caller *caller)
 	bool is_remote = caller->kind == CALLER_KEY || caller->kind == CALLER_CERTIFICATE ||
 			 caller->kind == CALLER_ANONYMOUS;
 
+	if (caller->kind == CALLER_WEBHOOK)
+		return m->webhook_count > 0; /* its route has selected the method */
 	if (caller->is_admin || is_granted(m, caller))
 		return true;
 	if (m->is_from_section)

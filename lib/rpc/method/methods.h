@@ -63,6 +63,9 @@ struct method {
 	const char *const *webhooks; /* the values of the key webhook: "SCHEME FILE" */
 	size_t webhook_count;
 	struct conditions matches; /* on the fields of a webhook's body */
+	const char *const *events; /* the webhook events that it accepts; none: all */
+	size_t event_count;
+	bool ignores_mismatch; /* webhook-mismatch = ignore */
 	enum method_reply webhook_reply;
 };
 

@@ -130,6 +130,11 @@ int signature_secret_init(struct signature_secret *secret, enum signature_scheme
 	return 0;
 }
 
+bool signature_is_token(const struct signature_secret *secret)
+{
+	return !secret->is_standard && secret->scheme != SIGNATURE_GITHUB;
+}
+
 /* --- Credentials in headers. */
 
 static enum signature_verdict check_token(const struct signature_secret *secret, struct span token,

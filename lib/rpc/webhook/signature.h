@@ -100,6 +100,9 @@ const char *signature_scheme_name(enum signature_scheme scheme);
 int signature_secret_init(struct signature_secret *secret, enum signature_scheme scheme,
 			  struct span text, struct err *err) __attribute__((warn_unused_result));
 
+/* Return whether senders transmit the secret itself, rather than a signature. */
+bool signature_is_token(const struct signature_secret *secret);
+
 /*
  * Judge a request by its headers alone. Any verdict but SIGNATURE_NEEDS_BODY is also what
  * signature_verify returns for every body. A refusal leaves a reason for the sender in err.

@@ -1,0 +1,129 @@
+/*
+ * A delivery that fails `webhook-event` or `match` is a mismatch: it was not meant for the method.
+ * One that passes them but has no valid arguments is invalid.
+ */
+#include "rpc/webhook/delivery.h"
+
+#include <errno.h>
+#include <string.h>
+
+#include "rpc/webhook/payload.h"
+
+#include "base/banned.h"
+
+static void decline(struct delivery_context *context, struct http_request *request,
+		    const struct delivery *d, unsigned status, const char *reason)
+{
+	delivery_log_record(&context->log, d, DELIVERY_INVALID, reason);
+	delivery_reply_line(request, status, reason);
+}
+
+static void report_mismatch(struct delivery_context *context, struct http_request *request,
+			    const struct delivery *d, const struct method *m, struct err *reason)
+{
+	delivery_log_record(&context->log, d, DELIVERY_MISMATCH, reason->text);
+	(void)err_wrap(reason, 0, "not run");
+	delivery_reply_line(request, m->ignores_mismatch ? 200 : 422, reason->text);
+}
+
+static int check_event(const struct method *m, const char *event, struct err *err)
+{
+	for (size_t i = 0; i < m->event_count; i++)
+		if (strcmp(m->events[i], event) == 0)
+			return 0;
+	if (m->event_count == 0)
+		return 0;
+	return err_set(err, -EACCES, "the method does not accept the event \"%s\"", event);
+}
+
+/* Return 0, -EBADMSG if a field is ambiguous, or another negative errno for a mismatch. */
+static int check_matches(struct conditions list, struct payload *payload, struct err *err)
+{
+	for (size_t i = 0; i < list.count; i++) {
+		const struct condition *c = &list.items[i];
+		struct span value;
+		int r = payload_field(payload, span_str(c->name), &value, err);
+
+		if (r == -ENOENT && c->is_optional)
+			continue;
+		if (r == 0)
+			r = condition_check(c, value, err);
+		if (r < 0)
+			return r;
+	}
+	return 0;
+}
+
+/* Append the fields to `out` and count them in *start. The job table checks their values. */
+static int read_arguments(struct conditions list, struct payload *payload, struct buf *out,
+			  struct call_start *start, struct err *err)
+{
+	for (size_t i = 0; i < list.count; i++) {
+		const struct condition *c = &list.items[i];
+		struct span value;
+		int r = payload_field(payload, span_str(c->name), &value, err);
+
+		if (r == -ENOENT && c->is_optional)
+			continue;
+		if (r < 0)
+			return r;
+		if (start->count < i) /* the field would take the position of the missing one */
+			return err_set(err, -EINVAL, "the field %s requires the field %s", c->name,
+				       list.items[start->count].name);
+		buf_add(out, value);
+		buf_add_char(out, '\0');
+		start->count++;
+	}
+	start->arguments = buf_span(out);
+	return 0;
+}
+
+static void serve_payload(struct delivery_context *context, struct http_request *request,
+			  const struct delivery *d, const struct method *m, struct payload *payload)
+{
+	struct buf arguments = BUF_INIT(CONDITIONS_MAX * (PAYLOAD_FIELD_BYTES_MAX + 1));
+	struct call_start start = { .method = span_str(d->method), .key = span_str(d->id) };
+	const struct job_request job = { .method = m,
+					 .start = &start,
+					 .caller = &d->caller,
+					 .input = payload->json,
+					 .is_webhook = true,
+					 .event = span_str(d->event),
+					 .is_direct = m->webhook_reply == METHOD_REPLY_OUTPUT };
+	struct err err;
+	int r = check_matches(m->matches, payload, &err);
+
+	if (r == -EBADMSG)
+		decline(context, request, d, 400, err.text);
+	else if (r < 0)
+		report_mismatch(context, request, d, m, &err);
+	else if (read_arguments(m->arguments, payload, &arguments, &start, &err) < 0)
+		decline(context, request, d, 422, err.text);
+	else
+		delivery_reply_submit(context, request, d, &job);
+	buf_release(&arguments);
+}
+
+void delivery_serve(struct delivery_context *context, struct http_request *request,
+		    const struct delivery *d, enum signature_scheme scheme, const struct method *m)
+{
+	static const char pong[] = "not run: a ping only confirms that the secret is correct";
+	struct payload payload = { .json = request->body };
+	bool is_github = scheme == SIGNATURE_GITHUB;
+	/* The command gets JSON whichever content type has been chosen at GitHub. */
+	bool needs_json = m->matches.count > 0 || m->arguments.count > 0 ||
+			  (is_github && span_starts(request->body, SPAN_LITERAL("payload=")));
+	struct err err;
+
+	if (is_github && strcmp(d->event, "ping") == 0) {
+		delivery_log_record(&context->log, d, DELIVERY_PING, pong);
+		delivery_reply_line(request, 200, pong);
+	} else if (check_event(m, d->event, &err) < 0) {
+		report_mismatch(context, request, d, m, &err);
+	} else if (needs_json && payload_open(&payload, request->body, &err) < 0) {
+		decline(context, request, d, 400, err.text);
+	} else {
+		serve_payload(context, request, d, m, &payload);
+		payload_release(&payload);
+	}
+}
