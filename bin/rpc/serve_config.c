@@ -112,9 +112,9 @@ static int check_combination(const struct serve_config *c, const struct tls_opti
 		return err_set(err, -EINVAL,
 			       "--insecure cannot be combined with --key-file or [key NAME]");
 	if (has_key && files->cert != NULL)
-		return err_set(
-			err, -EINVAL,
-			"--key-file cannot be combined with --tls-cert, and neither can [key NAME]");
+		return err_set(err, -EINVAL,
+			       "--key-file cannot be combined with --tls-cert, and neither "
+			       "can [key NAME]");
 	if (files->cert == NULL && (c->tls.ca != NULL || c->tls.key != NULL || c->tls.crl != NULL ||
 				    c->client_auth != TLS_CLIENT_AUTH_AUTO))
 		return err_set(err, -EINVAL, "the other --tls options require --tls-cert");

@@ -251,8 +251,8 @@ assert_private_is_unchanged()
 }
 
 @test "a secret is not read through another user's link" {
-	make_key key
-	plant_link "$PWD/key" shared/key
+	make_key real
+	plant_link "$PWD/real" shared/key
 	while read -r call; do
 		# shellcheck disable=SC2086 # split into words
 		run -77 timeout 60 $call </dev/null
@@ -266,10 +266,10 @@ assert_private_is_unchanged()
 	run ! hbmon watch --config hbmon.conf --check-config
 	assert_output_has 'is a symbolic link of another user'
 	# A link to the user's own file, and the descriptors of the process, remain usable.
-	cp -p key shared/own
+	cp -p real shared/own
 	plant_link own shared/key
 	hbmon key -k shared/key web1 >expected
-	hbmon key -k /dev/stdin web1 <key | cmp - expected
-	hbmon key -k /dev/fd/5 web1 5<key | cmp - expected
-	hbmon key -k <(cat key) web1 | cmp - expected
+	hbmon key -k /dev/stdin web1 <real | cmp - expected
+	hbmon key -k /dev/fd/5 web1 5<real | cmp - expected
+	hbmon key -k <(cat real) web1 | cmp - expected
 }

@@ -24,7 +24,8 @@ hosts()
 	make_certificate ca alice alice
 	serve -k key -m 'who=printenv RPC_CALLER'
 	first=$server server=127.0.0.1:$(free_port)
-	serve --tls-cert server.pem --tls-key server.key --tls-ca ca.pem -m 'who=printenv RPC_CALLER'
+	serve --tls-cert server.pem --tls-key server.key --tls-ca ca.pem \
+		-m 'who=printenv RPC_CALLER'
 	hosts '[host *]' 'address = 127.0.0.1' "port = ${first#*:}" 'key-file = ../../key' \
 		'[host db]' "address = $server" 'tls-ca = ~/ca.pem' "tls-cert = $PWD/alice.pem" \
 		"tls-key = $PWD/alice.key"
@@ -32,7 +33,7 @@ hosts()
 	[ "$(rpc call --no-input web1 who)" = key:default ]
 	[ "$(printf '%s\n' web1 db | rpc map who | cut -f 3 | xargs)" = 'key:default cert:alice' ]
 	rpc ping --json -t 60 db | grep -Eqx '\{"host":"db","time_us":[0-9]+\}'
-	# The command line and RPC_KEY_FILE win over the section, which wins over the shared defaults.
+	# Options and RPC_KEY_FILE win over the section, which wins over the shared defaults.
 	run -77 rpc call --no-input -k wrong web1 who
 	RPC_KEY_FILE=wrong run -77 rpc call --no-input web1 who
 	HOLDFAST_TLS_CA=missing rpc call --no-input web1 who
@@ -48,12 +49,13 @@ hosts()
 }
 
 @test "hosts: a host's timeout applies unless --timeout is specified" {
-	server=unix:socket serve -m 'block=tail -f /dev/null' -m 'nap=sleep 0.2'
+	server=unix:socket serve -m 'block=tail -f /dev/null' \
+		-m 'slow=timeout --preserve-status 0.2 tail -f /dev/null'
 	hosts '[host a]' 'address = unix:socket' 'timeout = 50ms'
 	run timeout -s KILL 60 rpc call --no-input a block
 	# On a slow host, the deadline can pass before the call is sent or answered.
 	[[ $status =~ ^(69|120|124)$ ]] || fail "$(show_run)"
-	rpc call --no-input --timeout 60 a nap
+	run -143 rpc call --no-input --timeout 60 a slow
 }
 
 @test "hosts: a bad file is an error with its line, except for a Unix socket" {

@@ -87,7 +87,8 @@ open_idle()
 @test "keys: a reload ends a JSON-RPC request of a removed key" {
 	make_key ci
 	make_key kept
-	rest=('[key kept]' 'file = kept' '[method block]' 'command = tail -f /dev/null' 'allow = any')
+	rest=('[key kept]' 'file = kept' '[method block]' 'command = tail -f /dev/null'
+		'allow = any')
 	configure '[key ci]' 'file = ci' "${rest[@]}"
 	serve_from_file
 	derive() { printf 'holdfast tls %s' "$1" | openssl dgst -sha256 -r -hmac "$(cat ci)"; }
