@@ -188,7 +188,7 @@ static enum exit_code drain_run(const void *given, struct opt_operands operands,
 #define ASK_VERB(verb, text, table) \
 	{ .name = #verb, \
 	  .summary = text, \
-	  .operands = "ADDRESS", \
+	  .operands = "HOST", \
 	  .operands_min = 1, \
 	  .operands_max = 1, \
 	  .options = table, \

@@ -26,7 +26,7 @@ static struct call_config config = { .retries = 2 };
 /* clang-format off */
 static const struct opt options[] = {
 	TARGET_OPTIONS(struct call_config, target),
-	{ .name = "via", .kind = OPT_TEXT, .is_operand = true, .argument = "HOST:PORT,...",
+	{ .name = "via", .kind = OPT_TEXT, .is_operand = true, .argument = "HOST,...",
 	  .offset = offsetof(struct call_config, via),
 	  .help = "fail over to the next of these servers if one is unreachable or busy" },
 	{ .name = "hash", .kind = OPT_TEXT, .argument = "KEY",

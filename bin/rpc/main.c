@@ -26,7 +26,7 @@ static const struct opt_tool tool = {
 	.verbs = verbs,
 	.groups = groups,
 	.examples = "rpc serve -l '*:7070' -k /etc/rpc.key -m 'count=wc -l'\n"
-		    "rpc call -k /etc/rpc.key web1:7070 count <access.log\n"
+		    "rpc call -k /etc/rpc.key web1 count <access.log\n"
 		    "rpc fleet --batch 10 --max-failures 2 hosts.txt restart\n",
 };
 

@@ -44,7 +44,7 @@ static struct map_config config = { .jobs = 8, .retries = 2 };
 
 /* clang-format off */
 static const struct opt options[] = {
-	{ .name = "via", .kind = OPT_TEXT, .argument = "HOST:PORT,...",
+	{ .name = "via", .kind = OPT_TEXT, .argument = "HOST,...",
 	  .offset = offsetof(struct map_config, via),
 	  .help = "spread the calls over these servers (default: the line's first field)" },
 	{ .name = "jobs", .kind = OPT_NUMBER, .argument = "N", .min = 1, .max = 10000,

@@ -119,14 +119,13 @@ static int check_combination(const struct serve_config *c, const struct tls_opti
 				    c->client_auth != TLS_CLIENT_AUTH_AUTO))
 		return err_set(err, -EINVAL, "the other --tls options require --tls-cert");
 	if (!has_tcp(c) && (c->is_insecure || has_key || files->cert != NULL))
-		return err_set(
-			err, -EINVAL,
-			"--key-file, [key NAME], --tls-cert and --insecure apply only to TCP, "
-			"and require --listen HOST:PORT");
+		return err_set(err, -EINVAL,
+			       "--key-file, [key NAME], --tls-cert and --insecure apply only "
+			       "to TCP, and require --listen HOST:PORT");
 	return 0;
 }
 
-/* Without shared keys, require --insecure exactly if a TCP client can get in without a credential. */
+/* Without shared keys, require --insecure exactly if a TCP client needs no credential. */
 static int check_authentication(const struct serve_config *c, const struct tls_options *files,
 				struct err *err)
 {
