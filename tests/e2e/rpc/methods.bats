@@ -225,3 +225,23 @@ check_config()
 	chmod g+w bin
 	check_config 77 'bin is writable by other users'
 }
+
+@test "methods: a command changes its user before it enters its directory" {
+	((EUID == 0)) || skip 'requires root'
+	mkdir -m 700 private
+	configure <<-'END'
+		[method *]
+		user = nobody
+		allow = any
+		[method who]
+		command = sh -c 'echo "$(id -un) $USER $PWD $A"'
+		directory = /usr
+		env = A=b
+		[method private]
+		command = true
+		directory = private
+	END
+	serve_from_file
+	[ "$(rpc call --no-input "$server" who)" = 'nobody nobody /usr b' ]
+	run -126 rpc call --no-input "$server" private
+}

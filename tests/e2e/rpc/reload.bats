@@ -112,7 +112,8 @@ connection_count()
 		"http://$server" >response 3>&- 4>&- &
 	clients+=("$!")
 	wait_until 30 has_count waiting 2
-	configure insecure=yes slots=1 "$(method say 'echo new')" 'allow-origin = http://new.example'
+	configure insecure=yes slots=1 "$(method say 'echo new')" \
+		'allow-origin = http://new.example'
 	reload
 	reload
 	run -127 rpc call --no-input "$server" block
