@@ -123,13 +123,13 @@ static enum exit_code run_list(const void *given, struct opt_operands operands, 
 
 /* --- watch */
 
-struct condition {
+struct wait_condition {
 	bool is_there;
 	bool less, equal, greater; /* which comparisons with number satisfy it */
 	int64_t number;
 };
 
-static bool read_condition(const char *text, struct condition *out)
+static bool read_condition(const char *text, struct wait_condition *out)
 {
 	static const struct {
 		const char *name;
@@ -141,7 +141,7 @@ static bool read_condition(const char *text, struct condition *out)
 	};
 	struct span rest = span_str(text == NULL ? "" : text), name;
 
-	*out = (struct condition){ .is_there = text != NULL };
+	*out = (struct wait_condition){ .is_there = text != NULL };
 	if (text == NULL)
 		return true;
 	if (span_word(&rest, &name) && counter_parse(span_trim(rest), &out->number))
@@ -156,7 +156,7 @@ static bool read_condition(const char *text, struct condition *out)
 	return false;
 }
 
-static bool condition_holds(const struct condition *c, int64_t value)
+static bool condition_holds(const struct wait_condition *c, int64_t value)
 {
 	if (!c->is_there)
 		return false;
@@ -166,7 +166,7 @@ static bool condition_holds(const struct condition *c, int64_t value)
 /* The state of a watch, which prints each value until the condition holds. */
 struct watch_context {
 	const struct read_config *config;
-	struct condition condition;
+	struct wait_condition condition;
 	const char *name;
 	struct out *out;
 	int64_t value;

@@ -89,7 +89,7 @@ static const char *copy(struct arena *a, const char *text)
 }
 
 /* Prepend the place of a key to the message, and return r. */
-static int locate(const struct config_section *s, const char *key, int r, struct err *err)
+static int fail_at(const struct config_section *s, const char *key, int r, struct err *err)
 {
 	(void)config_section_error(s, key, err, "%s", err->text);
 	return r;
@@ -186,17 +186,17 @@ static int read_common(struct method *m, const struct config_section *s, struct 
 	m->is_idempotent = v->is_idempotent != 0;
 	m->has_json_result = v->has_json_result != 0;
 	if (v->user != NULL && method_set_user(m, copy(a, v->user), err) < 0)
-		return locate(s, "user", -EINVAL, err);
+		return fail_at(s, "user", -EINVAL, err);
 	if (v->directory != NULL && read_directory(m, v->directory, a, err) < 0)
-		return locate(s, "directory", -ENOENT, err);
+		return fail_at(s, "directory", -ENOENT, err);
 	if (read_environment(m, &v->env, a, err) < 0)
-		return locate(s, "env", -EINVAL, err);
+		return fail_at(s, "env", -EINVAL, err);
 	if (read_grants(m, &v->allow, a, err) < 0)
-		return locate(s, "allow", -EINVAL, err);
+		return fail_at(s, "allow", -EINVAL, err);
 	r = read_conditions(&m->arguments, &v->arguments, a, err);
 	if (r == 0)
 		r = conditions_check_order(m->arguments, err);
-	return r < 0 ? locate(s, "argument", r, err) : 0;
+	return r < 0 ? fail_at(s, "argument", r, err) : 0;
 }
 
 static const char *const *copy_all(struct arena *a, const struct opt_few_texts *texts)
@@ -217,7 +217,7 @@ static int read_webhooks(struct method *m, const struct config_section *s, struc
 	int r = read_conditions(&m->matches, &v->matches, a, err);
 
 	if (r < 0)
-		return locate(s, "match", r, err);
+		return fail_at(s, "match", r, err);
 	for (const char *const *key = dependent_keys; *key != NULL; key++)
 		if (v->webhooks.count == 0 && config_section_has_key(s, *key))
 			return config_section_error(
@@ -293,9 +293,9 @@ static int add_method(struct methods *all, const struct config_section *s, struc
 		return r;
 	r = read_command(&m, v->command, &all->memory, err);
 	if (r < 0)
-		return locate(s, "command", r, err);
+		return fail_at(s, "command", r, err);
 	if (methods_add(all, &m, err) < 0)
-		return locate(s, NULL, -EINVAL, err);
+		return fail_at(s, NULL, -EINVAL, err);
 	warn_about_shell_syntax(&m, v->command);
 	warn_about_options(&m, s);
 	return 0;
@@ -313,7 +313,7 @@ static int add_directory(struct methods *all, const struct config_section *s, st
 		return config_section_error(s, NULL, err, "path is required");
 	r = methods_add_directory(all, v->path, &m, err);
 	if (r < 0)
-		return locate(s, "path", err_wrap(err, r, "cannot use %s", v->path), err);
+		return fail_at(s, "path", err_wrap(err, r, "cannot use %s", v->path), err);
 	warn_about_options(&m, s);
 	return 0;
 }
