@@ -75,8 +75,8 @@ bool retry_may_have_started(const struct retry *a);
 void retry_cancel(struct retry *a);
 
 /*
- * Like retry_free, but do not ask the server to terminate the command. Once the connection is closed,
- * the server treats the call like that of a client that has died.
+ * Like retry_free, but do not ask the server to terminate the command. Once the connection is
+ * closed, the server treats the call like that of a client that has died.
  */
 void retry_abandon(struct retry *a);
 

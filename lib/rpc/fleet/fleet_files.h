@@ -3,7 +3,7 @@
  *
  *	NAME.out	standard output, byte for byte
  *	NAME.err	standard error, byte for byte
- *	NAME.status	one line: the state, the exit status or "-", and the reason, separated by tabs
+ *	NAME.status	the state, the exit status or "-", and the reason, separated by tabs
  *
  * Functions that return int return a negative errno on failure.
  */

@@ -1,8 +1,8 @@
 /*
  * Presents the output and the outcome of each host, in one of four forms, with bounded memory.
  *
- * In the two forms for people, control characters are always escaped, and every line from a host has
- * a prefix. A host can therefore neither drive a terminal nor pose as another host.
+ * In the two forms for people, control characters are always escaped, and every line from a host
+ * has a prefix. A host can therefore neither drive a terminal nor pose as another host.
  */
 #ifndef RPC_FLEET_FLEET_OUTPUT_H
 #define RPC_FLEET_FLEET_OUTPUT_H

@@ -24,7 +24,7 @@ struct fleet_run_config {
 	uint64_t jobs; /* maximum number of concurrent hosts; at least 1 */
 	uint64_t batch; /* this many hosts must end before the next start; 0: no batches */
 	uint64_t
-		failures_max; /* start no more hosts once this many have not succeeded; 0: no limit */
+		failures_max; /* stop once this many hosts have not succeeded; 0: no limit */
 	uint64_t retries; /* see struct retry_config */
 	uint64_t due_ms; /* deadline of the whole run, as a value of loop_now_ms; 0: none */
 	bool shows_progress;

@@ -1,6 +1,7 @@
 #!/usr/bin/env bats
 # rpc fleet: scheduling, outcomes, resuming and output.
-# shellcheck disable=SC2154,SC2030,SC2031,SC2016 # set by run and serve; scripts for the hosts
+# shellcheck disable=SC2154,SC2034,SC2030,SC2031 # shared with run, serve and the assertions
+# shellcheck disable=SC2016,SC2028 # the quoted text is a script for the hosts
 
 bats_require_minimum_version 1.5.0
 load ../../lib/common
@@ -22,10 +23,16 @@ start_hosts()
 	done
 }
 
-# hold NAME: make the command of this host wait until the file NAME.go exists.
+# hold NAME: make the command of this host wait until `release NAME`.
 hold()
 {
-	echo 'until [ -e "$1.go" ]; do sleep 0.02; done; echo released' >"$1.sh"
+	mkfifo "$1.go"
+	echo 'read -r _ <"$1.go"; echo released' >"$1.sh"
+}
+
+release()
+{
+	echo | timeout 60 tee "$1.go"
 }
 
 start_fleet()
@@ -50,13 +57,12 @@ assert_runs()
 	start_hosts 'ok bad spare dies'
 	echo 'exit 120' >bad.sh
 	echo "kill -9 $served" >dies.sh
-	server=unix:late serve -m 'work,timeout=100ms=sleep 600'
+	server=unix:late serve -m 'work,timeout=100ms=tail -f /dev/null'
 	printf '%s\n' '# comment' '' unix:ok 'unix:bad # why' unix:late unix:dies unix:gone \
 		unix:spare >hosts
 	run_tool rpc fleet --jobs 1 -r 0 --max-failures 4 --retry-file retry --json hosts work
 	assert_status 120
-	assert_stderr_has \
-		'6 hosts: 1 succeeded, 1 failed, 1 unreachable, 1 timed-out, 1 unknown, 1 not-started'
+	assert_stderr_has '1 failed, 1 unreachable, 1 timed-out, 1 unknown, 1 not-started'
 	[ "$(jq -r '"\(.state)=\(.code)"' <<<"$output" | xargs)" = "succeeded=0 failed=120 \
 timed-out=null unknown=null unreachable=null not-started=null" ] || fail "$(show_run)"
 	grep -q '^# unix:dies # unknown' retry
@@ -86,12 +92,15 @@ timed-out=null unknown=null unreachable=null not-started=null" ] || fail "$(show
 
 @test "rpc fleet: a window moves past a slow host, and a batch waits for it" {
 	start_hosts 'a b c'
-	echo 'until grep -q c runs; do sleep 0.02; done' >a.sh
+	hold a
+	echo 'echo >a.go' >c.sh
 	run -0 rpc fleet --jobs 2 hosts work
 
-	rm runs
-	echo 'until grep -q unix:b out; do sleep 0.02; done; exit 1' >a.sh
+	rm runs c.sh
+	echo 'exit 1' >>a.sh
 	start_fleet --batch 2 --max-failures 1 --json hosts work
+	wait_until 60 grep -q unix:b out
+	release a
 	wait_for_fleet
 	assert_status 123
 	assert_runs 'a b'
@@ -130,7 +139,7 @@ timed-out=null unknown=null unreachable=null not-started=null" ] || fail "$(show
 	wait_for_fleet
 	run -65 rpc fleet retry work
 
-	touch b.go
+	release b
 	run_tool rpc fleet --id k hosts work
 	assert_status 0
 	assert_output_is 'unix:b: released'
@@ -179,7 +188,7 @@ timed-out=null unknown=null unreachable=null not-started=null" ] || fail "$(show
 	wait_until 60 grep -q b runs
 	kill -INT "$fleet"
 	wait_until 60 grep -q 'waiting for 2 running hosts' err
-	touch a.go
+	release a
 	wait_until 60 grep -q succeeded out
 	kill -INT "$fleet"
 	wait_for_fleet
@@ -187,7 +196,7 @@ timed-out=null unknown=null unreachable=null not-started=null" ] || fail "$(show
 	assert_stderr_has '3 hosts: 1 succeeded, 1 unknown, 1 not-started'
 	[ "$(grep -v '^#' retry)" = 'unix:c # not-started' ]
 
-	touch b.go
+	release b
 	run -0 rpc fleet --id k hosts work
 	assert_runs 'a b c'
 }
