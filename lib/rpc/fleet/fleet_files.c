@@ -136,7 +136,7 @@ int fleet_files_finish(struct fleet_files *f, int dir_fd, const struct fleet_hos
 	if (r < 0)
 		return r;
 	if (h->has_exited)
-		(void)snprintf(code, sizeof(code), "%u", h->code);
+		(void)snprintf(code, sizeof(code), "%u", (unsigned)h->code);
 	(void)snprintf(line, sizeof(line), "%s\t%s\t%s\n", fleet_host_state_name(h->state), code,
 		       h->reason.text);
 	fd = create_file(dir_fd, h->name, suffixes[2], err);
