@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "rpc/exec/launch.h"
+#include "rpc/job/job_runner.h"
 #include "verbs.h"
 
 #include "base/banned.h"
@@ -34,5 +35,7 @@ int main(int argc, char **argv)
 {
 	if (argc > 1 && strcmp(argv[1], LAUNCH_OPTION) == 0)
 		return launch_main(argc - 2, argv + 2);
+	if (argc > 1 && strcmp(argv[1], JOB_RUNNER_OPTION) == 0)
+		return job_runner_main(argc - 2, argv + 2);
 	return opt_main(&tool, argc, argv);
 }

@@ -3,6 +3,7 @@
  */
 #define BANNED_HOME_OF_ENVIRONMENT
 #include <errno.h>
+#include <limits.h>
 #include <stddef.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -10,6 +11,7 @@
 #include <unistd.h>
 
 #include "base/mem.h"
+#include "client/open/options.h"
 #include "client/open/store_open.h"
 #include "daemon/listen_check.h"
 #include "daemon/run.h"
@@ -28,7 +30,11 @@ enum {
 };
 
 static struct serve_config config = {
-	.limits = { .running_max = 8, .waiting_max = 32, .source_max = 32 }
+	.limits = { .running_max = 8, .waiting_max = 32, .source_max = 32 },
+	.jobs = { .output_max = 16 << 20,
+		  .retention_ms = 7 * 86400000,
+		  .queued_max = 1000,
+		  .total_max = 1 << 30 },
 };
 
 struct serve_context {
@@ -42,7 +48,7 @@ struct serve_context {
 	struct acceptor *acceptor;
 	struct metrics_server *metrics;
 	struct loop_timer *timer; /* stops the loop after FLUSH_MS */
-	bool is_draining;
+	bool is_draining, are_calls_idle, are_jobs_idle;
 };
 
 /* --- Built-in methods: rpc.list, rpc.stat, rpc.ping and rpc.drain. See admin.c for the client. */
@@ -129,15 +135,31 @@ static void stop(void *arg)
 	loop_stop(s->server.loop);
 }
 
-/* The last command has finished. Flush the connections, and then stop. */
-static void on_idle(void *arg)
+/* Once the last call has finished, flush the connections, and then stop. */
+static void stop_if_idle(struct serve_context *s)
 {
-	struct serve_context *s = arg;
-
+	if (!s->are_calls_idle || !s->are_jobs_idle)
+		return;
 	for (struct rpc_connection *c = s->server.connections; c != NULL;
 	     c = rpc_connection_next(c))
 		rpc_connection_finish(c);
 	loop_timer_set(s->timer, loop_now_ms(s->server.loop) + FLUSH_MS);
+}
+
+static void on_calls_idle(void *arg)
+{
+	struct serve_context *s = arg;
+
+	s->are_calls_idle = true;
+	stop_if_idle(s);
+}
+
+static void on_jobs_idle(void *arg)
+{
+	struct serve_context *s = arg;
+
+	s->are_jobs_idle = true;
+	stop_if_idle(s);
 }
 
 /* requester is the name of a caller, or "signal". */
@@ -151,7 +173,8 @@ static void drain(struct serve_context *s, const char *requester)
 	acceptor_close(s->acceptor);
 	http_server_drain(s->http);
 	rpc_connection_drain_all(&s->server);
-	executor_drain(s->server.executor, on_idle, s);
+	job_table_drain(s->server.jobs, on_jobs_idle, s);
+	executor_drain(s->server.executor, on_calls_idle, s);
 }
 
 static void on_signal(void *arg)
@@ -189,6 +212,7 @@ static void write_metrics(void *arg, struct metrics_writer *w)
 	metrics_gauge(w, "queued_calls", "Calls that are waiting for a slot.", n.waiting);
 	metrics_gauge(w, "queued_calls_limit", "The value of --queue.", c->limits.waiting_max);
 	metrics_gauge(w, "draining", "1 if the server is shutting down.", s->is_draining);
+	job_table_write_metrics(s->server.jobs, w);
 	write_connections(s, w);
 	metrics_tls_expiry(w, tls_credentials_expiry(s->tls));
 	metrics_tls_issuers(w, s->tls);
@@ -207,6 +231,14 @@ static const char *why_not_ready(void *arg)
 
 /* --- Reloading. */
 
+static struct job_limits job_limits_of(const struct serve_config *c)
+{
+	struct job_limits limits = c->jobs;
+
+	limits.running_max = c->limits.running_max;
+	return limits;
+}
+
 /* Adopt everything reloadable except the credentials. Nothing changes if this fails. */
 static int adopt(struct serve_context *s, const struct serve_config *c, struct methods *fresh,
 		 struct err *err)
@@ -223,6 +255,11 @@ static int adopt(struct serve_context *s, const struct serve_config *c, struct m
 	}
 	acceptor_set_insecure(s->acceptor, c->is_insecure);
 	executor_set_limits(s->server.executor, &c->limits);
+	if (s->server.jobs != NULL) {
+		const struct job_limits limits = job_limits_of(c);
+
+		job_table_set_limits(s->server.jobs, &limits);
+	}
 	s->origins = c->origins;
 	return 0;
 }
@@ -323,20 +360,84 @@ static int listen_everywhere(struct serve_context *s, const struct serve_config 
 	return r;
 }
 
-/* A server without a group is identified by its first address; port 0 means the bound ones. */
+/* A server is identified by its first address; port 0 means the bound ones. */
+static const char *own_address(const struct serve_config *c, const char *bound)
+{
+	if (c->listen.count == 0 || span_ends(span_str(c->listen.items[0]), SPAN_LITERAL(":0")))
+		return bound;
+	return c->listen.items[0];
+}
+
 static int find_key_scope(struct serve_context *s, const char *store, const char *bound,
 			  struct err *err)
 {
 	const struct serve_config *c = daemon_settings_values(s->settings);
-	const char *address = c->listen.count == 0 ? bound : c->listen.items[0];
 
-	if (span_ends(span_str(address), SPAN_LITERAL(":0")))
-		address = bound;
-	s->server.id = key_scope_of_server(address);
+	s->server.id = key_scope_of_server(own_address(c, bound));
 	if (c->group != NULL)
 		return key_scope_of_group(c->group, store, &s->server.key_scope, err);
 	s->server.key_scope = s->server.id;
 	return 0;
+}
+
+static bool accepts_caller(void *arg, const struct caller *caller)
+{
+	const struct serve_context *s = arg;
+	const struct serve_config *c = daemon_settings_values(s->settings);
+
+	if (caller->kind == CALLER_ANONYMOUS)
+		return c->is_insecure;
+	if (caller->kind == CALLER_KEY)
+		return s->tls != NULL &&
+		       tls_credentials_have_key(s->tls, caller->name + strlen("key:"));
+	if (caller->kind == CALLER_CERTIFICATE)
+		return s->tls != NULL && !tls_credentials_are_keys(s->tls);
+	return true;
+}
+
+/*
+ * Return the state directory, which the caller frees. The default is named after the address, so
+ * that a server does not take over the jobs of another server of the same user.
+ */
+static char *choose_state_dir(const struct serve_config *c, const char *address)
+{
+	const char *dir = c->state_dir != NULL ? c->state_dir : getenv("STATE_DIRECTORY");
+	char name[NAME_MAX + 1], cwd[PATH_MAX] = "";
+	bool is_unix = span_starts(span_str(address), SPAN_LITERAL("unix:"));
+
+	if (dir != NULL && dir[0] != '\0')
+		return mem_copy(dir, c->state_dir != NULL ? strlen(dir) : strcspn(dir, ":"));
+	if (is_unix)
+		address += strlen("unix:");
+	if (is_unix && address[0] != '/' && getcwd(cwd, sizeof(cwd)) == NULL)
+		cwd[0] = '\0';
+	(void)snprintf(name, sizeof(name), "rpc-%.120s%s%.120s", cwd, cwd[0] == '\0' ? "" : "/",
+		       address[0] == '/' ? address + 1 : address);
+	for (char *at = name; (at = strpbrk(at, "/* ")) != NULL; at++)
+		*at = '_';
+	return store_options_own_path(name);
+}
+
+static int open_jobs(struct serve_context *s, const char *store, const char *bound, struct err *err)
+{
+	const struct serve_config *c = daemon_settings_values(s->settings);
+	char *dir = choose_state_dir(c, own_address(c, bound));
+	const struct job_table_config jobs = { .loop = s->server.loop,
+					       .executor = s->server.executor,
+					       .methods = &s->server.methods,
+					       .call_log = s->server.call_log,
+					       .log = &s->log,
+					       .dir = dir,
+					       .store = store,
+					       .has_group = c->group != NULL,
+					       .waits_for_lock = c->state_dir == NULL,
+					       .limits = job_limits_of(c),
+					       .accepts_caller = accepts_caller,
+					       .arg = s };
+	int r = job_table_open(&s->server.jobs, &jobs, err);
+
+	mem_free(dir);
+	return r;
 }
 
 /* An admitted HTTP client has sent corrupt data, or its credential has been withdrawn. */
@@ -407,6 +508,8 @@ static int open_server(struct serve_context *s, struct serve_resources *loaded, 
 	if (r == 0)
 		r = find_key_scope(s, store, bound.data, err);
 	if (r == 0)
+		r = open_jobs(s, store, bound.data, err);
+	if (r == 0)
 		r = metrics_server_open(&s->metrics, s->server.loop, c->daemon.metrics,
 					&s->server.metrics, &s->log, err);
 	if (r == 0)
@@ -423,6 +526,7 @@ static void close_server(struct serve_context *s)
 	while (s->server.connections != NULL)
 		rpc_connection_free(s->server.connections);
 	executor_free(s->server.executor);
+	job_table_free(s->server.jobs);
 	call_log_free(s->server.call_log);
 	audit_free(s->server.audit);
 	tls_credentials_free(s->tls);

@@ -32,6 +32,11 @@ const struct config_section_type *const serve_section_types[] = {
 	NULL,
 };
 
+static const char *state_dir_validate(const char *path)
+{
+	return path[0] == '\0' ? "must not be empty" : NULL;
+}
+
 /* clang-format off */
 #define COUNT(long_name, short_name, field, text) \
 	{ .name = long_name, .letter = short_name, .kind = OPT_NUMBER, .argument = "N", \
@@ -75,6 +80,23 @@ const struct opt serve_options[] = {
 	{ .name = "group", .kind = OPT_TEXT, .argument = "NAME", .validate = group_validate,
 	  .offset = offsetof(struct serve_config, group),
 	  .help = "share idempotency keys with the servers of this group in the same store" },
+	{ .name = "state-dir", .kind = OPT_TEXT, .argument = "DIR", .hint = OPT_HINT_DIR,
+	  .offset = offsetof(struct serve_config, state_dir), .validate = state_dir_validate,
+	  .help = "keep the journal and the output of jobs in DIR (default: see rpc-serve(1))" },
+	{ .name = "job-queue", .kind = OPT_NUMBER, .argument = "N", .min = 1,
+	  .max = EXECUTOR_RUNNING_MAX, .offset = offsetof(struct serve_config, jobs.queued_max),
+	  .is_reloadable = true, .help = "maximum number of queued jobs (default: 1000)" },
+	{ .name = "job-output-max", .kind = OPT_SIZE, .argument = "SIZE", .max = (uint64_t)1 << 40,
+	  .offset = offsetof(struct serve_config, jobs.output_max), .is_reloadable = true,
+	  .help = "maximum output that is kept for one job (default: 16M)" },
+	{ .name = "job-disk-max", .kind = OPT_SIZE, .argument = "SIZE", .min = 1024,
+	  .max = (uint64_t)1 << 50, .offset = offsetof(struct serve_config, jobs.total_max),
+	  .is_reloadable = true,
+	  .help = "delete the oldest output when all jobs exceed SIZE (default: 1G)" },
+	{ .name = "job-retention", .kind = OPT_DURATION, .argument = "TIME", .min = 1000,
+	  .max = UINT64_C(365) * 86400000, .is_reloadable = true,
+	  .offset = offsetof(struct serve_config, jobs.retention_ms),
+	  .help = "how long to remember a job and its key after it ends (default: 7d)" },
 	DAEMON_OPTIONS(offsetof(struct serve_config, daemon)),
 	{ .name = NULL },
 };

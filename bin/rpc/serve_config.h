@@ -9,6 +9,7 @@
 #include "daemon/options.h"
 #include "net/tls/tls_credentials.h"
 #include "rpc/exec/executor.h"
+#include "rpc/job/job_table.h"
 #include "rpc/method/methods.h"
 
 struct serve_config {
@@ -18,6 +19,8 @@ struct serve_config {
 	int client_auth; /* enum tls_client_auth */
 	const char *dir, *store, *group;
 	struct executor_limits limits;
+	const char *state_dir;
+	struct job_limits jobs; /* without running_max */
 	int is_insecure;
 };
 

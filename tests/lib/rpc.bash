@@ -4,7 +4,7 @@
 setup()
 {
 	setup_directory
-	export HOLDFAST_STORE="local:$PWD/store" XDG_RUNTIME_DIR=$PWD
+	export HOLDFAST_STORE="local:$PWD/store" XDG_RUNTIME_DIR=$PWD STATE_DIRECTORY=$PWD/state
 	server=127.0.0.1:$(free_port)
 	pids=()
 }

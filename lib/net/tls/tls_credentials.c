@@ -358,6 +358,14 @@ bool tls_credentials_are_keys(const struct tls_credentials *c)
 	return c->material.key_count > 0;
 }
 
+bool tls_credentials_have_key(const struct tls_credentials *c, const char *name)
+{
+	for (size_t i = 0; i < c->material.key_count; i++)
+		if (strcmp(c->material.keys[i].name, name) == 0)
+			return true;
+	return false;
+}
+
 bool tls_credentials_match_host(const struct tls_credentials *c, const char *host)
 {
 	X509 *certificate = c->lib->SSL_CTX_get0_certificate(c->material.context);

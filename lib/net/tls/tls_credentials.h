@@ -83,6 +83,9 @@ void tls_credentials_free(struct tls_credentials *c);
 /* Return whether the credentials are pre-shared keys. */
 bool tls_credentials_are_keys(const struct tls_credentials *c);
 
+/* Return whether the credentials include a pre-shared key with this name. */
+bool tls_credentials_have_key(const struct tls_credentials *c, const char *name);
+
 /*
  * Return whether a client would accept our certificate for host: a name, or an IP address without
  * brackets.

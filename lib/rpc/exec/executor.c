@@ -40,7 +40,8 @@ struct command {
 	const struct method *method; /* a copy in texts, because a reload frees the original */
 	struct arena texts;
 	char **argv; /* the method's words, then the call's arguments */
-	const char *key; /* NULL if the call has none */
+	const char *key; /* NULL unless the call runs through once(1) */
+	const char *key_text, *event; /* for the environment */
 	uint64_t input_hash; /* see struct call_start */
 	struct caller caller;
 	uint64_t began_us, due_ms; /* due_ms is UINT64_MAX without a deadline */
@@ -247,7 +248,8 @@ static int start_process(struct command *c, uint64_t now_ms)
 	struct child_variable variables[] = {
 		{ "RPC_METHOD", c->method->name },
 		{ "RPC_CALLER", c->caller.name },
-		{ "RPC_KEY", c->key == NULL ? "" : c->key },
+		{ "RPC_KEY", c->key_text },
+		{ "RPC_EVENT", c->event },
 		{ "RPC_DEADLINE", due }, /* CLOCK_BOOTTIME, in milliseconds */
 		{ store == NULL ? NULL : LAUNCH_STORE, store }, /* NULL ends the list */
 		{ LAUNCH_SAVED_STORE, launch_server_store() },
@@ -463,8 +465,10 @@ bool executor_add(struct executor *all, const struct method *method, const struc
 	c->argv = build_argv(c, start);
 	c->turn = turn_new(all->turns, method, on_turn, all);
 	c->input_hash = start->input_hash;
-	if (start->key.len > 0)
-		c->key = arena_copy(&c->texts, start->key);
+	c->event = calls->event == NULL ? "" : arena_copy(&c->texts, span_str(calls->event));
+	c->key_text = start->key.len == 0 ? "" : arena_copy(&c->texts, start->key);
+	if (start->key.len > 0 && !calls->skips_once)
+		c->key = c->key_text;
 	c->at = all->last;
 	*all->last = c;
 	all->last = &c->next;

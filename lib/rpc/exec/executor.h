@@ -52,6 +52,8 @@ struct command_callbacks {
 	void (*on_refused)(void *arg, const struct call_refused *why); /* replaces on_end */
 	void *arg;
 	bool waits_for_key; /* if a call with the same key is running, wait instead of refusing */
+	bool skips_once; /* the submitter prevents duplicates, so the key only sets RPC_KEY */
+	const char *event; /* for RPC_EVENT; NULL: none */
 };
 
 /* Create an executor. This calls child_loop_new and child_loop_hide_inherited_fds. */

@@ -28,7 +28,8 @@
 static const char standard_names[] = "PATH,HOME,USER,LOGNAME,SHELL,LANG,LANGUAGE,TZ";
 
 /* The server sets these for each call. */
-static const char *const call_names[] = { "RPC_METHOD", "RPC_CALLER", "RPC_KEY", "RPC_DEADLINE" };
+static const char *const call_names[] = { "RPC_METHOD", "RPC_CALLER", "RPC_KEY", "RPC_EVENT",
+					  "RPC_DEADLINE" };
 
 enum {
 	CALL_NAMES = sizeof(call_names) / sizeof(call_names[0]),

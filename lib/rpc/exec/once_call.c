@@ -38,7 +38,6 @@ char **once_call_argv(const struct once_call *c, struct arena *texts)
 		"--pass-credentials", /* to rpc --launch, which applies env= */
 		is_idempotent ? "--keep=ok" : "--keep=always",
 		is_idempotent ? "--on-crash=rerun" : "--on-crash=refuse",
-		"--no-store-wait", /* so that the client can try another server */
 		"--status-fd",
 		fd,
 		"--wait",
@@ -54,6 +53,16 @@ char **once_call_argv(const struct once_call *c, struct arena *texts)
 	words = arena_alloc(texts, WORDS + count, sizeof(words[0]));
 	for (size_t i = 0; i < sizeof(all) / sizeof(all[0]); i++)
 		words[used++] = (char *)(uintptr_t)all[i];
+	if (c->job_keep_ms == 0) { /* so that the client can try another server */
+		words[used++] = arena_copy(texts, SPAN_LITERAL("--no-store-wait"));
+	} else {
+		char keep[sizeof("--keep-for=ms") + NUM_TEXT_BYTES];
+
+		(void)snprintf(keep, sizeof(keep), "--keep-for=%llums",
+			       (unsigned long long)c->job_keep_ms);
+		words[used++] = arena_copy(texts, span_str(keep));
+		words[used++] = arena_copy(texts, SPAN_LITERAL("--max-out=0"));
+	}
 	if (c->input_hash != 0) {
 		char *match = arena_alloc(texts, NUM_TEXT_BYTES, 1);
 

@@ -16,6 +16,8 @@ struct once_call {
 	char *const *argv; /* of the command */
 	uint64_t input_hash; /* must equal that of the first call with this key; 0: none */
 	uint64_t wait_ms; /* how long to wait for a running call with the same key */
+	/* For a job: keep the result this long, without output, and wait for the store. Or 0. */
+	uint64_t job_keep_ms;
 	int status_fd; /* where once writes its status report */
 };
 

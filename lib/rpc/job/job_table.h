@@ -42,7 +42,7 @@ enum {
 };
 
 /* The numbers are stored in the journal. The states after JOB_RUNNING are final. */
-enum job_state {
+enum rpc_job_state {
 	JOB_QUEUED = 1,
 	JOB_RUNNING,
 	JOB_EXITED, /* the command ran; see job_info.end, whose is_late means a timeout */
@@ -53,7 +53,7 @@ enum job_state {
 
 struct job_info {
 	char id[JOB_ID_BYTES + 1];
-	enum job_state state;
+	enum rpc_job_state state;
 	char method[CALL_METHOD_BYTES_MAX + 1];
 	char caller[CALLER_NAME_BYTES];
 	char key[CALL_KEY_BYTES_MAX + 1]; /* empty if the job has none */
@@ -67,7 +67,7 @@ struct job_info {
 };
 
 /* Return "queued", "running", "exited", "canceled", "refused" or "unknown". */
-const char *job_state_name(enum job_state state);
+const char *job_state_name(enum rpc_job_state state);
 
 /* --- Submitting and following. */
 
@@ -137,6 +137,12 @@ void job_watch_release(struct job_watch *w);
 
 /* --- Inspecting and canceling. A caller sees only its own jobs, and an administrator sees all. */
 
+/*
+ * Return false and set *why if the jobs cannot be read now, for example because another server has
+ * the state directory. The functions below would then find no jobs.
+ */
+bool job_table_is_available(struct job_table *t, struct call_refused *why);
+
 /* Describe a job. Return false if the caller has no such job. */
 bool job_table_find(struct job_table *t, const struct caller *caller, struct span id,
 		    struct job_info *out);
@@ -151,7 +157,7 @@ void job_table_list(struct job_table *t, const struct caller *caller, job_visit_
 /*
  * Cancel a job: remove it from the queue, or terminate its command and all descendants. Follow the
  * job to learn when that is complete and durable; it may still end in another state. Return 0,
- * -ENOENT if the caller has no such job, -EALREADY if its state is final, or another negative errno.
+ * -ENOENT if the caller has no such job, -EALREADY if it has ended, or another negative errno.
  */
 int job_table_cancel(struct job_table *t, const struct caller *caller, struct span id)
 	__attribute__((warn_unused_result));
@@ -161,8 +167,8 @@ int job_table_cancel(struct job_table *t, const struct caller *caller, struct sp
 struct job_limits {
 	uint64_t output_max; /* spooled bytes per job */
 	uint64_t retention_ms; /* from the end of a job until it is forgotten */
-	uint64_t queued_max;
-	uint64_t total_max; /* bytes of all spooled input and output */
+	uint64_t running_max, queued_max; /* direct jobs run in the slots of the executor */
+	uint64_t total_max; /* bytes of records, input, and the output of jobs that have ended */
 };
 
 struct job_table_config {
@@ -175,7 +181,11 @@ struct job_table_config {
 	const char *dir; /* the state directory, which is created for the first job */
 	const char *store; /* URL for once(1); NULL: its configured store */
 	bool has_group; /* the server shares its idempotency keys with other servers */
+	bool waits_for_lock; /* if another server has dir, open it later instead of failing */
 	struct job_limits limits;
+	/* Return whether the credential with which a queued job was submitted is still valid. */
+	bool (*accepts_caller)(void *arg, const struct caller *caller);
+	void *arg;
 };
 
 /*
@@ -186,8 +196,8 @@ int job_table_open(struct job_table **out, const struct job_table_config *config
 	__attribute__((warn_unused_result));
 
 /*
- * Free the table after the loop has stopped and the executor has been freed. All subscriptions must
- * have been released. Runners continue. Accepts NULL.
+ * Free the table and its subscriptions, after the loop has stopped and the executor has been freed.
+ * Runners continue. Accepts NULL.
  */
 void job_table_free(struct job_table *t);
 

@@ -1,0 +1,193 @@
+/*
+ * The state that the parts of the job table share:
+ *
+ *	job_table.c	the public interface, and the pass that advances all jobs
+ *	job_store.c	the state directory: recovery, syncs, compaction and retention
+ *	job_run.c	starting commands and collecting their results
+ *	job_watch.c	subscriptions
+ *
+ * Events only change state and call job_table_wake. The pass then does what has become possible.
+ */
+#ifndef RPC_JOB_JOB_PRIVATE_H
+#define RPC_JOB_JOB_PRIVATE_H
+
+#include <sys/types.h>
+
+#include "rpc/job/job_index.h"
+#include "rpc/job/stored_job.h"
+
+enum {
+	JOB_RETRY_MS = 1000 /* after a failure that may be temporary */
+};
+
+enum live_job_phase {
+	JOB_PHASE_INPUT, /* another thread is writing the input */
+	JOB_PHASE_ACCEPTING, /* until the first record is durable */
+	JOB_PHASE_WAITING, /* for a turn and a slot */
+	JOB_PHASE_RECOVERING, /* its files could not be opened yet; it may have a runner */
+	JOB_PHASE_RUNNING,
+	JOB_PHASE_ENDING /* until the final record is durable */
+};
+
+enum job_outcome {
+	JOB_OUTCOME_OK,
+	JOB_OUTCOME_FAILED,
+	JOB_OUTCOME_TIMEOUT,
+	JOB_OUTCOME_CANCELED,
+	JOB_OUTCOME_REFUSED,
+	JOB_OUTCOME_UNKNOWN,
+	JOB_OUTCOMES
+};
+
+/* A job that has not ended, or whose end is not in the journal yet. */
+struct live_job {
+	struct live_job *next, **prev_next;
+	struct job_table *table;
+	enum live_job_phase phase;
+	struct stored_job record; /* its arguments are empty, or point to `arguments` */
+	struct caller caller;
+	struct buf arguments, input; /* released as soon as the disk or the command has them */
+	bool is_new; /* submitted to this process, and not accepted yet */
+	bool is_dirty; /* record differs from the journal */
+	bool is_settled; /* its final state may be reported */
+	bool is_canceled;
+	uint64_t mark; /* the number of its latest append */
+	uint64_t retry_at_ms;
+	int input_error; /* set by the thread that writes the input */
+	/* For a job with a runner. */
+	struct turn *turn;
+	struct loop_poll *poll;
+	int events_fd;
+	pid_t pid; /* 0 if the runner was adopted */
+	/* For a direct job. */
+	struct command *command;
+	struct job_watch *submitter; /* receives the output; may be NULL */
+	size_t input_sent, input_consumed;
+	bool is_feeding;
+};
+
+struct job_table {
+	struct job_table_config config;
+	char *dir, *rpc, *once;
+	struct loop_timer *timer;
+	uint64_t due_ms; /* of the timer */
+	struct live_job *jobs, **jobs_end; /* in order of submission */
+	struct job_watch *watches;
+	uint64_t runner_count;
+	uint64_t outcomes[JOB_OUTCOMES];
+	struct err refusal; /* storage for the latest refusal text */
+	loop_fn *on_idle;
+	void *idle_arg;
+	bool is_draining;
+	bool has_warned; /* a failure of the disk has been logged and persists */
+
+	/* The state directory. dir_fd is -1 until it has been opened and locked. */
+	int dir_fd, spool_fd;
+	bool is_locked_out; /* another server has the lock */
+	struct job_journal journal;
+	struct job_index index;
+	uint64_t live_bytes; /* of the records that the index points to */
+	uint64_t spool_bytes; /* inputs, and outputs of the jobs that have ended */
+	uint64_t appended, synced, urgent; /* numbers of appends: latest, durable, awaited */
+	uint64_t sync_at_ms; /* for appends that no job awaits */
+	uint64_t sweep_at_ms, repair_at_ms;
+	size_t evicted; /* earlier entries of the index have no output */
+	struct job_disk_work *work; /* the sync or compaction in progress, or NULL */
+	bool is_compacting, is_path_durable;
+	bool needs_rewrite; /* a sync has failed, so further syncs of this file prove nothing */
+	struct metrics_histogram sync_time;
+};
+
+/* --- job_table.c */
+
+/* Advance all jobs and subscriptions. This runs callbacks, so only the loop may call it. */
+void job_table_advance(void *table);
+
+/* Make the loop call job_table_advance no later than at_ms; 0 means at once. */
+void job_table_wake(struct job_table *t, uint64_t at_ms);
+
+/* Append a job with a copy of the record, without its arguments. It must have an index entry. */
+struct live_job *job_new(struct job_table *t, const struct stored_job *record);
+
+/* Free a job, without any effect on its runner or its turn. */
+void job_free(struct live_job *j);
+
+/* Return the index entry of a job. */
+struct job_index_entry *job_entry_of(const struct live_job *j);
+
+/* Describe a job as callers may see it. */
+void job_describe(const struct live_job *j, struct job_info *out);
+
+/* Log and count the final state in j->record, and begin to store it. */
+void job_finish(struct live_job *j, bool is_settled);
+
+/* Refuse a job that is_new, because it cannot be made durable. */
+void job_reject(struct live_job *j, int error);
+
+/* --- job_store.c */
+
+/*
+ * Open, lock and recover the state directory, unless it is open. Return 0, -ENOENT if it does not
+ * exist and may_create is false, -EBUSY if another server has it, or another negative errno.
+ */
+int job_store_open(struct job_table *t, bool may_create, struct err *err)
+	__attribute__((warn_unused_result));
+
+/* Sync and close the state directory. This blocks. */
+void job_store_close(struct job_table *t);
+
+/* Return the hash under which the index knows a job's key, or 0 if it has none. */
+uint32_t job_store_key_hash(const struct job_info *info);
+
+/* Read the latest record of an entry. Its arguments point into room, which the caller releases. */
+int job_store_read(struct job_table *t, const struct job_index_entry *e, struct buf *room,
+		   struct stored_job *out) __attribute__((warn_unused_result));
+
+/* Append the job's record, and clear is_dirty. Return 0, -EAGAIN to try later, or an error. */
+int job_store_save(struct live_job *j) __attribute__((warn_unused_result));
+
+/* Remove the files that only an unfinished job needs, and account for its output. */
+void job_store_retire(const struct live_job *j);
+
+/* Delete old output until `size` more bytes fit into total_max. Return whether they do. */
+bool job_store_make_room(struct job_table *t, uint64_t size);
+
+/* Log a failure of the state directory, unless the previous one persists. */
+void job_store_warn(struct job_table *t, const char *text, int error);
+
+/* Start the sync, compaction or expiry that is due. */
+void job_store_advance(struct job_table *t);
+
+/* --- job_run.c */
+
+/* Continue a job from the journal: adopt its runner, collect its result, or queue it again. */
+void job_run_recover(struct live_job *j);
+
+/* Start a waiting job if it has a turn and a slot. */
+void job_run_advance(struct live_job *j);
+
+/* --- job_watch.c */
+
+/* Subscribe to a job, or to one that has ended if j is NULL and `ended` describes it. */
+struct job_watch *job_watch_new(struct job_table *t, struct live_job *j,
+				const struct job_info *ended, const struct job_callbacks *calls);
+
+/* Make a new subscription begin with on_accepted. */
+void job_watch_expect_acceptance(struct job_watch *w, bool is_duplicate);
+
+/* Make a new subscription skip the first bytes of the output. */
+void job_watch_skip(struct job_watch *w, uint64_t offset);
+
+/* Pass output of a direct job to its submitter. Return false to pause the command. */
+bool job_watch_pass(struct job_watch *w, int stream, struct span piece);
+
+/* Give the job's final state to its subscriptions, which then no longer refer to it. */
+void job_watch_settle_all(struct live_job *j);
+
+/* Run the callbacks that are due. Return whether a submitter is still waiting for an answer. */
+bool job_watch_advance_all(struct job_table *t);
+
+/* Free all subscriptions, without callbacks. */
+void job_watch_free_all(struct job_table *t);
+
+#endif

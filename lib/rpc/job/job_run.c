@@ -1,0 +1,473 @@
+/*
+ * The output file, and not the journal, decides whether the command of a job has started; see
+ * job_runner.h. Starting a runner therefore needs no sync in the server.
+ */
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "base/mem.h"
+#include "os/clock.h"
+#include "os/fd.h"
+#include "rpc/exec/launch.h"
+#include "rpc/exec/once_call.h"
+#include "rpc/job/job_private.h"
+#include "rpc/job/job_runner.h"
+#include "rpc/job/job_spool.h"
+#include "rpc/method/admit.h"
+
+#include "base/banned.h"
+
+enum {
+	ATTEMPTS_MAX = 3, /* runners of one job that may end without a result */
+	DAY_MS = 86400000
+};
+
+static struct call_start start_of(const struct stored_job *r)
+{
+	return (struct call_start){ .method = span_str(r->info.method),
+				    .key = span_str(r->info.key),
+				    .timeout_ms = r->timeout_ms,
+				    .input_hash = r->input_hash,
+				    .count = r->count,
+				    .arguments = r->arguments };
+}
+
+static const struct method *method_of(const struct live_job *j)
+{
+	return methods_find(j->table->config.methods, span_str(j->record.info.method));
+}
+
+static void refuse(struct live_job *j, enum call_refusal why, struct span text)
+{
+	char reason[JOB_REASON_BYTES];
+
+	(void)snprintf(reason, sizeof(reason), "%.*s", (int)text.len,
+		       text.len == 0 ? "" : text.data);
+	if (!j->record.is_direct && j->record.info.state == JOB_QUEUED &&
+	    j->record.info.started_ms != 0)
+		why = CALL_KEY_CRASHED; /* an earlier attempt has run */
+	job_info_set_refusal(&j->record.info, why, reason);
+	job_finish(j, j->record.is_direct);
+}
+
+static void finish_unknown(struct live_job *j, const char *reason)
+{
+	j->record.info.state = JOB_UNKNOWN;
+	(void)snprintf(j->record.info.reason, sizeof(j->record.info.reason), "%s", reason);
+	job_finish(j, j->record.is_direct);
+}
+
+/* --- Direct jobs. */
+
+/* Pass input to the command, one piece at a time. The executor may report progress at once. */
+static void feed(struct live_job *j)
+{
+	if (j->is_feeding)
+		return;
+	j->is_feeding = true;
+	while (j->input_sent == j->input_consumed && j->input_sent < j->input.size) {
+		struct span piece = span_from(buf_span(&j->input), j->input_sent);
+
+		if (piece.len > CALL_DATA_BYTES_MAX)
+			piece.len = CALL_DATA_BYTES_MAX;
+		j->input_sent += piece.len;
+		command_write(j->command, piece);
+	}
+	if (j->input_sent < j->input.size) {
+		j->is_feeding = false;
+		return;
+	}
+	buf_release(&j->input);
+	command_end_input(j->command);
+}
+
+static void on_direct_input(void *arg, size_t bytes)
+{
+	struct live_job *j = arg;
+
+	j->input_consumed += bytes;
+	feed(j);
+}
+
+static bool on_direct_output(void *arg, int stream, struct span piece)
+{
+	struct live_job *j = arg;
+
+	j->record.info.dropped_bytes += piece.len;
+	return j->submitter == NULL || job_watch_pass(j->submitter, stream, piece);
+}
+
+static void on_direct_end(void *arg, const struct call_end *end)
+{
+	struct live_job *j = arg;
+
+	j->record.info.state = j->is_canceled && end->code != 0 ? JOB_CANCELED : JOB_EXITED;
+	j->record.info.end = *end;
+	job_finish(j, true);
+}
+
+static void on_direct_refused(void *arg, const struct call_refused *why)
+{
+	struct live_job *j = arg;
+
+	if (why->why == CALL_LEAVING) { /* the executor is being freed */
+		finish_unknown(j, "the server was stopped");
+	} else if (why->why == CALL_LATE && j->is_canceled) {
+		j->record.info.state = JOB_CANCELED;
+		j->record.info.started_ms = 0;
+		job_finish(j, true);
+	} else {
+		refuse(j, why->why, why->text);
+	}
+}
+
+static void start_direct(struct live_job *j)
+{
+	const struct call_start start = start_of(&j->record);
+	const struct command_callbacks calls = { .on_output = on_direct_output,
+						 .on_input_consumed = on_direct_input,
+						 .on_end = on_direct_end,
+						 .on_refused = on_direct_refused,
+						 .arg = j,
+						 .waits_for_key = true,
+						 .skips_once = !j->record.uses_once,
+						 .event = j->record.event };
+	struct call_refused why;
+
+	if (!executor_add(j->table->config.executor, method_of(j), &start, &j->caller, &calls,
+			  &j->command, &why)) {
+		refuse(j, why.why, why.text);
+		return;
+	}
+	j->phase = JOB_PHASE_RUNNING;
+	feed(j);
+}
+
+/* --- The end of a runner. */
+
+static void queue_again(struct live_job *j)
+{
+	j->record.info.state = JOB_QUEUED;
+	j->phase = JOB_PHASE_WAITING;
+	j->is_dirty = true;
+	job_table_wake(j->table, 0);
+}
+
+/* Handle a runner that has ended after starting the command, but without a result. */
+static void handle_lost_result(struct live_job *j, int fd)
+{
+	const struct method *m = method_of(j);
+	struct job_info *info = &j->record.info;
+
+	if (m != NULL && m->is_idempotent && !j->is_canceled &&
+	    ++j->record.attempts < ATTEMPTS_MAX) {
+		DAEMON_LOG(j->table->config.log, WARNING, "job", "lost its runner; running again",
+			   "id", info->id, "method", info->method);
+		queue_again(j);
+		return;
+	}
+	if (fd >= 0)
+		info->output_bytes = job_spool_find_end(fd).bytes;
+	finish_unknown(j, "its runner was killed, or the host was restarted");
+}
+
+/* Decide what becomes of a job that has no runner. Return 0, or an error that may be temporary. */
+static int collect(struct live_job *j)
+{
+	struct job_info result = j->record.info;
+	int fd = job_spool_open(j->table->spool_fd, result.id, JOB_FILE_OUTPUT, O_RDONLY);
+	int r = fd < 0 ? fd : job_spool_read_result(fd, &result);
+	bool is_unstarted = r == -ENODATA || (r == -ENOENT && result.state == JOB_QUEUED);
+
+	if (fd < 0 && fd != -ENOENT)
+		return fd;
+	if (r == 0 && job_state_is_final(result.state)) {
+		j->record.info = result;
+		job_finish(j, true);
+	} else if (r == 0 && j->record.info.state == JOB_QUEUED && j->record.attempts > 0 &&
+		   method_of(j) != NULL && method_of(j)->is_idempotent) {
+		queue_again(j); /* this loss has been counted before the restart */
+	} else if (!is_unstarted) {
+		j->record.info.started_ms = result.started_ms;
+		handle_lost_result(j, fd);
+	} else if (j->pid != 0 && ++j->record.attempts >= ATTEMPTS_MAX) {
+		refuse(j, CALL_NOT_RUNNABLE, SPAN_LITERAL("its runner failed before starting it"));
+	} else {
+		j->record.info.started_ms = 0;
+		if (j->pid != 0)
+			j->retry_at_ms = loop_now_ms(j->table->config.loop) + JOB_RETRY_MS;
+		if (j->record.info.state != JOB_QUEUED)
+			queue_again(j);
+	}
+	(void)fd_close(fd); /* it was only read */
+	return 0;
+}
+
+/* Collect the result if the runner has exited. */
+static void check_runner(struct live_job *j)
+{
+	struct job_table *t = j->table;
+	int r;
+
+	if (j->events_fd >= 0) {
+		if (!job_runner_has_exited(j->events_fd))
+			return;
+		loop_poll_free(j->poll);
+		j->poll = NULL;
+		(void)fd_close(j->events_fd); /* it was only read */
+		j->events_fd = -1;
+		t->runner_count--;
+		if (j->pid != 0)
+			(void)waitpid(j->pid, NULL, 0); /* it has already closed its descriptors */
+	}
+	r = collect(j);
+	if (r < 0) {
+		job_store_warn(t, "cannot read the result of a job", r);
+		job_table_wake(t, loop_now_ms(t->config.loop) + JOB_RETRY_MS);
+	}
+}
+
+static void on_events(void *arg, unsigned events)
+{
+	struct live_job *j = arg;
+
+	(void)events;
+	check_runner(j);
+	job_table_wake(j->table, 0);
+}
+
+static void watch_runner(struct live_job *j, int events_fd, const char *event)
+{
+	struct job_table *t = j->table;
+	struct job_info *info = &j->record.info;
+
+	j->events_fd = events_fd;
+	j->poll = loop_poll_new(t->config.loop, events_fd, on_events, j);
+	if (j->poll != NULL)
+		loop_poll_set(j->poll, LOOP_READABLE);
+	j->phase = JOB_PHASE_RUNNING;
+	t->runner_count++;
+	if (info->state != JOB_RUNNING) {
+		info->state = JOB_RUNNING;
+		info->started_ms = clock_wall_ms();
+		j->is_dirty = true;
+	}
+	job_table_wake(t, 0);
+	DAEMON_LOG(t->config.log, INFO, "job", event, "id", info->id, "method", info->method);
+}
+
+void job_run_recover(struct live_job *j)
+{
+	struct job_table *t = j->table;
+	int r;
+
+	if (j->record.is_direct) {
+		finish_unknown(j, "the server crashed");
+		return;
+	}
+	r = job_runner_adopt(t->spool_fd, j->record.info.id);
+	if (r == -ESRCH && collect(j) == 0) {
+		if (j->phase != JOB_PHASE_ENDING) /* the previous server may not have synced it */
+			j->phase = JOB_PHASE_ACCEPTING;
+		job_table_wake(t, 0);
+		return;
+	}
+	if (j->turn == NULL)
+		j->turn = turn_adopt(executor_turns(t->config.executor), j->record.info.method);
+	if (r >= 0) {
+		watch_runner(j, r, "adopted");
+		if (j->is_canceled && job_runner_cancel(t->spool_fd, j->record.info.id) < 0)
+			j->is_canceled = false;
+		return;
+	}
+	job_store_warn(t, "cannot recover a job", r == -ESRCH ? -EIO : r);
+	j->phase = JOB_PHASE_RECOVERING;
+	job_table_wake(t, loop_now_ms(t->config.loop) + JOB_RETRY_MS);
+}
+
+/* --- Starting a runner. */
+
+static char **build_argv(const struct method *m, const struct stored_job *r, struct arena *a)
+{
+	char **argv = arena_zalloc(a, m->count + r->count + 1, sizeof(argv[0]));
+	struct span rest = r->arguments;
+
+	memcpy(argv, m->words, m->count * sizeof(argv[0]));
+	for (uint32_t i = 0; i < r->count; i++)
+		argv[m->count + i] = arena_copy(a, call_argument(&rest));
+	return argv;
+}
+
+static struct child_variable *build_variables(const struct live_job *j, const struct method *m,
+					      uint64_t timeout_ms, struct arena *a)
+{
+	const char *store = j->record.uses_once ? j->table->config.store : NULL;
+	char *due = arena_zalloc(a, NUM_TEXT_BYTES, 1);
+	const struct child_variable variables[] = {
+		{ "RPC_METHOD", m->name },
+		{ "RPC_CALLER", j->caller.name },
+		{ "RPC_KEY", j->record.info.key },
+		{ "RPC_EVENT", j->record.event },
+		{ "RPC_DEADLINE", due },
+		{ store == NULL ? NULL : LAUNCH_STORE, store }, /* NULL ends the list */
+		{ LAUNCH_SAVED_STORE, launch_server_store() },
+		{ NULL, NULL },
+	};
+
+	if (timeout_ms > 0)
+		(void)num_put(clock_now_ms() + timeout_ms, due);
+	return launch_variables(
+		m, memcpy(arena_alloc(a, 1, sizeof(variables)), variables, sizeof(variables)), a);
+}
+
+/* Return the read end of the runner's events, or a negative errno. */
+static int spawn(struct live_job *j, const struct method *m, const struct stored_job *r,
+		 struct arena *a)
+{
+	const struct job_table *t = j->table;
+	uint64_t retention_ms = t->config.limits.retention_ms;
+	struct job_runner_config config = { .rpc = t->rpc,
+					    .spool_fd = t->spool_fd,
+					    .id = r->info.id,
+					    .has_input = r->input_bytes > 0,
+					    .timeout_ms = r->timeout_ms,
+					    .output_max = t->config.limits.output_max,
+					    .argv = launch_argv(t->rpc, m, build_argv(m, r, a), a),
+					    .status_fds = { -1, -1 } };
+	int fd;
+
+	if (!method_has_program(m))
+		return -ENOENT;
+	if (m->timeout_ms > 0 && (r->timeout_ms == 0 || m->timeout_ms < r->timeout_ms))
+		config.timeout_ms = m->timeout_ms;
+	config.variables = build_variables(j, m, config.timeout_ms, a);
+	if (r->uses_once) {
+		if (pipe2(config.status_fds, O_CLOEXEC | O_NONBLOCK) < 0)
+			return -errno;
+		config.argv =
+			once_call_argv(&(struct once_call){ .tool = t->once,
+							    .method = m,
+							    .key = r->info.key,
+							    .scope = r->key_scope.text,
+							    .input_hash = r->input_hash,
+							    .argv = config.argv,
+							    .wait_ms = DAY_MS,
+							    .job_keep_ms = retention_ms + DAY_MS,
+							    .status_fd = config.status_fds[1] },
+				       a);
+	}
+	fd = job_runner_start(&config, &j->pid);
+	(void)fd_close(config.status_fds[0]); /* the runner has its own copies */
+	(void)fd_close(config.status_fds[1]);
+	return fd;
+}
+
+/* Authorize the job again, because the configuration may have changed while it was queued. */
+static bool is_admitted(struct live_job *j, const struct method *m, const struct stored_job *r)
+{
+	const struct job_table_config *config = &j->table->config;
+	const struct call_start start = start_of(r);
+	struct call_refused why;
+	struct err reason;
+
+	if (!config->accepts_caller(config->arg, &j->caller)) {
+		refuse(j, CALL_DENIED, SPAN_LITERAL("the caller's credential has been withdrawn"));
+		return false;
+	}
+	if (!admit_call(m, &start, &j->caller, &why, &reason))
+		refuse(j, why.why, why.text);
+	else if (j->record.info.started_ms != 0 && !m->is_idempotent)
+		refuse(j, CALL_KEY_CRASHED, SPAN_LITERAL(""));
+	else
+		return true;
+	return false;
+}
+
+static bool is_temporary(int error)
+{
+	return error == -EMFILE || error == -ENFILE || error == -EAGAIN || error == -ENOMEM ||
+	       error == -ENOSPC || error == -EDQUOT;
+}
+
+static void start_runner(struct live_job *j, const struct method *m)
+{
+	struct job_table *t = j->table;
+	struct buf room = BUF_INIT(0);
+	struct arena a = ARENA_INIT;
+	struct stored_job record;
+	struct err err;
+	int r = job_store_read(t, job_entry_of(j), &room, &record);
+
+	if (r == 0 && is_admitted(j, m, &record)) {
+		r = spawn(j, m, &record, &a);
+		if (r >= 0)
+			watch_runner(j, r, "started");
+	}
+	if (is_temporary(r)) {
+		job_store_warn(t, "cannot start jobs for now", r);
+		j->retry_at_ms = loop_now_ms(t->config.loop) + JOB_RETRY_MS;
+		job_table_wake(t, j->retry_at_ms);
+	} else if (r < 0) {
+		(void)err_set_errno(&err, r);
+		refuse(j, CALL_NOT_RUNNABLE, span_str(err.text));
+	}
+	arena_release(&a);
+	buf_release(&room);
+}
+
+static void on_turn(void *arg)
+{
+	job_table_wake(arg, 0);
+}
+
+static void advance_waiting(struct live_job *j)
+{
+	struct job_table *t = j->table;
+	const struct method *m;
+
+	if (t->is_draining) { /* the job stays in the journal, and must not hold up calls */
+		turn_free(j->turn);
+		j->turn = NULL;
+		return;
+	}
+	if (j->turn == NULL) {
+		m = method_of(j);
+		if (m == NULL) {
+			refuse(j, CALL_NO_METHOD, SPAN_LITERAL(""));
+			return;
+		}
+		j->turn = turn_new(executor_turns(t->config.executor), m, on_turn, t);
+	}
+	if (j->retry_at_ms > loop_now_ms(t->config.loop))
+		job_table_wake(t, j->retry_at_ms);
+	else if (turn_is_granted(j->turn) && t->runner_count < t->config.limits.running_max)
+		start_runner(j, method_of(j));
+}
+
+void job_run_advance(struct live_job *j)
+{
+	struct job_table *t = j->table;
+
+	if (j->phase == JOB_PHASE_RECOVERING)
+		job_run_recover(j);
+	if (j->phase == JOB_PHASE_RUNNING && !j->record.is_direct && j->poll == NULL) {
+		job_table_wake(t, loop_now_ms(t->config.loop) + JOB_RETRY_MS);
+		check_runner(j); /* the loop could not watch it, or its result could not be read */
+	}
+	if (j->phase != JOB_PHASE_WAITING)
+		return;
+	if (j->is_canceled) {
+		j->record.info.state = JOB_CANCELED;
+		if (j->record.is_direct)
+			j->record.info.started_ms = 0;
+		job_finish(j, false);
+	} else if (j->record.is_direct) {
+		start_direct(j);
+	} else {
+		advance_waiting(j);
+	}
+}

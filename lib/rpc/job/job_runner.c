@@ -1,0 +1,392 @@
+/*
+ * The server opens all files and both FIFOs before it starts the runner, which inherits them. A job
+ * thus has a live runner exactly while its events FIFO has a writer, and no process ID is trusted
+ * across a restart.
+ *
+ * If the runner is killed, its watchdog terminates the command. The watchdog also holds the events
+ * FIFO, so the job keeps its slot until the command is gone.
+ */
+#include "rpc/job/job_runner.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <poll.h>
+#include <signal.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/prctl.h>
+#include <sys/signalfd.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "base/exit.h"
+#include "base/mem.h"
+#include "os/clock.h"
+#include "os/fd.h"
+#include "os/log.h"
+#include "process/watchdog.h"
+#include "rpc/exec/once_call.h"
+#include "rpc/job/job_spool.h"
+
+#include "base/banned.h"
+
+/* The numbers on the command line. The first FDS are descriptors, of which 0 means none. */
+enum {
+	SPOOL_FD,
+	OUTPUT_FD,
+	EVENTS_FD,
+	CONTROL_FD,
+	STATUS_READ_FD,
+	STATUS_WRITE_FD,
+	FDS,
+	TIMEOUT_MS = FDS,
+	OUTPUT_MAX,
+	NUMBERS
+};
+
+/* --- The server's side. */
+
+static int pass_descriptors(void *arg)
+{
+	const int *fds = arg;
+
+	for (int i = 0; i < FDS; i++)
+		if (fds[i] > 0 && fcntl(fds[i], F_SETFD, 0) < 0)
+			return -errno;
+	return 0;
+}
+
+static int spawn(const struct job_runner_config *config, int *fds, int input_fd, pid_t *pid_out)
+{
+	char texts[NUMBERS][NUM_TEXT_BYTES] = { "" };
+	const char *const head[] = { config->rpc, JOB_RUNNER_OPTION, config->id };
+	size_t count = 0, used = sizeof(head) / sizeof(head[0]);
+	struct child child; /* holds no resources, because it has no pipes */
+	char **argv;
+	int r;
+
+	for (int i = 0; i < FDS; i++)
+		(void)num_put(fds[i] < 0 ? 0 : (uint64_t)fds[i], texts[i]);
+	(void)num_put(config->timeout_ms, texts[TIMEOUT_MS]);
+	(void)num_put(config->output_max, texts[OUTPUT_MAX]);
+	while (config->argv[count] != NULL)
+		count++;
+	argv = mem_zalloc(used + NUMBERS + count + 1, sizeof(argv[0]));
+	memcpy(argv, head, sizeof(head));
+	for (int i = 0; i < NUMBERS; i++)
+		argv[used++] = texts[i];
+	memcpy(argv + used, config->argv, count * sizeof(argv[0]));
+	r = child_start(&child, &(struct child_config){
+					.argv = argv,
+					.variables = config->variables,
+					.streams = { input_fd, CHILD_DEV_NULL, CHILD_DEV_NULL },
+					.has_session = true,
+					.pid_out = pid_out,
+					.before_exec = pass_descriptors,
+					.arg = fds });
+	mem_free(argv);
+	return r;
+}
+
+int job_runner_start(const struct job_runner_config *config, pid_t *pid_out)
+{
+	static const struct {
+		enum job_file file;
+		int flags;
+	} files[] = { { JOB_FILE_OUTPUT, O_RDWR | O_CREAT },
+		      { JOB_FILE_EVENTS, O_RDWR | O_CREAT },
+		      { JOB_FILE_CONTROL, O_RDWR | O_CREAT },
+		      { JOB_FILE_EVENTS, O_RDONLY },
+		      { JOB_FILE_INPUT, O_RDONLY } };
+	int own[] = { -1, -1, -1, -1, CHILD_DEV_NULL }, r = 0;
+
+	for (int i = 0; r >= 0 && i < (config->has_input ? 5 : 4); i++)
+		r = own[i] =
+			job_spool_open(config->spool_fd, config->id, files[i].file, files[i].flags);
+	if (r >= 0) /* reserve the space for the result, so that a full disk is noticed here */
+		r = -posix_fallocate(own[0], 0, JOB_RESULT_BYTES);
+	if (r == 0)
+		r = spawn(config,
+			  (int[FDS]){ config->spool_fd, own[0], own[1], own[2],
+				      config->status_fds[0], config->status_fds[1] },
+			  own[4], pid_out);
+	for (int i = 0; i < 5; i++)
+		if (i != 3 || r < 0)
+			(void)fd_close(own[i]); /* nothing was written */
+	return r < 0 ? r : own[3];
+}
+
+bool job_runner_has_exited(int events_fd)
+{
+	char bytes[4096];
+	int64_t n;
+
+	do
+		n = fd_read(events_fd, bytes, sizeof(bytes));
+	while (n == sizeof(bytes));
+	return n == 0;
+}
+
+int job_runner_adopt(int spool_fd, const char *id)
+{
+	int fd = job_spool_open(spool_fd, id, JOB_FILE_EVENTS, O_RDONLY);
+
+	if (fd < 0)
+		return fd == -ENOENT ? -ESRCH : fd;
+	/* The first call may find stale events, and poll(2) ignores a writer that had left. */
+	for (int i = 0; i < 2; i++) {
+		if (job_runner_has_exited(fd)) {
+			(void)fd_close(fd); /* it was only read */
+			return -ESRCH;
+		}
+	}
+	return fd;
+}
+
+int job_runner_cancel(int spool_fd, const char *id)
+{
+	int fd = job_spool_open(spool_fd, id, JOB_FILE_CONTROL, O_RDWR);
+	int64_t n = fd < 0 ? fd : fd_write_some(fd, SPAN_LITERAL("c"));
+
+	(void)fd_close(fd); /* the byte stays in the FIFO while the runner has it open */
+	return n < 0 ? (int)n : 0;
+}
+
+void job_info_set_refusal(struct job_info *info, enum call_refusal why, const char *text)
+{
+	struct err explanation;
+
+	info->state = JOB_REFUSED;
+	info->refusal = why;
+	if (why == CALL_KEY_CRASHED || why == CALL_KEY_WAITING || why == CALL_KEY_NOT_STORED) {
+		info->state = JOB_UNKNOWN;
+		call_explain_refusal(&(struct call_refused){ .why = why }, &explanation);
+		text = explanation.text;
+	} else {
+		info->started_ms = 0;
+	}
+	(void)snprintf(info->reason, sizeof(info->reason), "%.*s", JOB_REASON_BYTES - 1, text);
+}
+
+/* --- The runner's side. */
+
+struct runner {
+	int fds[FDS];
+	int signal_fd;
+	uint64_t timeout_ms, output_max;
+	struct job_info info;
+	struct job_cursor end;
+	struct child child;
+	pid_t pid;
+	bool is_canceled;
+	char piece[JOB_OUTPUT_PIECE_BYTES];
+};
+
+static int store_result(const struct runner *r)
+{
+	char bytes[JOB_RESULT_BYTES];
+	int error;
+
+	job_result_encode(&r->info, bytes);
+	error = fd_write_at(r->fds[OUTPUT_FD], span_of(bytes, sizeof(bytes)), 0);
+	return error < 0 ? error : fd_sync_data(r->fds[OUTPUT_FD]);
+}
+
+/* Spool one piece of a stream. Return false if none is available. */
+static bool spool_piece(struct runner *r, int stream)
+{
+	int64_t n = child_read(&r->child, stream, r->piece, sizeof(r->piece));
+	uint64_t room = r->end.bytes < r->output_max ? r->output_max - r->end.bytes : 0, kept;
+
+	if (n <= 0)
+		return false;
+	kept = (uint64_t)n < room ? (uint64_t)n : room;
+	if (kept > 0 &&
+	    job_spool_write_piece(r->fds[OUTPUT_FD], &r->end, stream, span_of(r->piece, kept)) < 0)
+		kept = r->output_max = 0; /* the command continues, without a spool */
+	r->info.dropped_bytes += (uint64_t)n - kept;
+	if (kept > 0 && fd_write_some(r->fds[EVENTS_FD], SPAN_LITERAL("o")) < 0)
+		return true; /* the server reads the rest when the runner exits */
+	return true;
+}
+
+/* Note a request to terminate the command, from the server or by a signal. */
+static void read_requests(struct runner *r)
+{
+	struct signalfd_siginfo info;
+	char byte;
+
+	while (fd_read(r->fds[CONTROL_FD], &byte, 1) > 0)
+		r->is_canceled = true;
+	while (fd_read(r->signal_fd, &info, sizeof(info)) > 0) {
+		if (info.ssi_signo == SIGCHLD || info.ssi_signo == SIGXFSZ || r->is_canceled)
+			continue;
+		r->is_canceled = true;
+		(void)snprintf(r->info.reason, sizeof(r->info.reason),
+			       "its runner received signal %u", info.ssi_signo);
+	}
+}
+
+/* Reap the orphans of the command, which this process inherits as a subreaper. */
+static void reap_orphans(const struct runner *r)
+{
+	siginfo_t info = { .si_pid = 0 };
+
+	while (waitid(P_ALL, 0, &info, WEXITED | WNOHANG | WNOWAIT) == 0 && info.si_pid != 0 &&
+	       info.si_pid != r->pid) {
+		(void)waitpid(info.si_pid, NULL, WNOHANG); /* the status is not needed */
+		info.si_pid = 0;
+	}
+}
+
+static void await_command(struct runner *r)
+{
+	for (uint64_t due_ms = child_poll(&r->child); !r->child.is_over;
+	     due_ms = child_poll(&r->child)) {
+		struct pollfd fds[] = { { .fd = r->signal_fd, .events = POLLIN },
+					{ .fd = r->child.pipes[STDOUT_FILENO], .events = POLLIN },
+					{ .fd = r->child.pipes[STDERR_FILENO], .events = POLLIN },
+					{ .fd = r->fds[CONTROL_FD], .events = POLLIN } };
+		uint64_t now_ms = clock_now_ms(), left_ms = due_ms > now_ms ? due_ms - now_ms : 0;
+
+		(void)poll(fds, 4,
+			   left_ms > INT_MAX ? -1 : (int)left_ms); /* all is checked below */
+		for (int i = STDOUT_FILENO; i <= STDERR_FILENO; i++)
+			if (fds[i].revents != 0)
+				(void)spool_piece(r, i);
+		if (fds[0].revents != 0 || fds[3].revents != 0) {
+			read_requests(r);
+			reap_orphans(r);
+		}
+		if (r->is_canceled)
+			child_stop(&r->child);
+	}
+	if (r->child.result.is_late)
+		descendants_kill_all(); /* those that had left the session and lost their parent */
+	for (int i = STDOUT_FILENO; i <= STDERR_FILENO; i++)
+		while (spool_piece(r, i))
+			continue;
+}
+
+static void judge(struct runner *r)
+{
+	const struct child_result *result = &r->child.result;
+	bool is_canceled = r->is_canceled && result->is_late;
+	enum call_refusal why;
+
+	r->info.state = is_canceled ? JOB_CANCELED : JOB_EXITED;
+	r->info.end.code = (uint8_t)result->code;
+	r->info.end.is_late = result->is_late && !is_canceled;
+	if (is_canceled)
+		return;
+	r->info.reason[0] = '\0';
+	if (r->fds[STATUS_READ_FD] > 0 &&
+	    !once_call_read_result(r->fds[STATUS_READ_FD], result, &r->info.end, &why))
+		job_info_set_refusal(&r->info, why, "");
+}
+
+static void run_command(struct runner *r, char **argv, struct watchdog_entry *watched)
+{
+	struct err err;
+	int error;
+
+	read_requests(r);
+	if (r->is_canceled) {
+		r->info.state = JOB_CANCELED;
+		r->info.started_ms = 0;
+		return;
+	}
+	error = child_start(&r->child, &(struct child_config){
+					       .argv = argv,
+					       .streams = { CHILD_INHERIT, CHILD_PIPE, CHILD_PIPE },
+					       .has_session = true,
+					       .parent_death_signal = SIGTERM,
+					       .pid_out = &watched->pid,
+					       .timeout_ms = r->timeout_ms,
+					       .grace_ms = EXECUTOR_GRACE_MS });
+	if (error < 0) {
+		(void)err_set_errno(&err, error);
+		job_info_set_refusal(&r->info, CALL_NOT_RUNNABLE, err.text);
+		return;
+	}
+	r->pid = watched->pid;
+	await_command(r);
+	judge(r);
+	child_release(&r->child);
+}
+
+/* Prepare everything that can fail, and then record that the command may be running. */
+static int prepare(struct runner *r)
+{
+	static const int caught[] = { SIGCHLD, SIGTERM, SIGINT, SIGHUP, SIGXFSZ };
+	sigset_t signals;
+	int error;
+
+	for (int i = 0; i < STATUS_WRITE_FD; i++)
+		if (r->fds[i] > 0 && fcntl(r->fds[i], F_SETFD, FD_CLOEXEC) < 0)
+			return -errno;
+	sigemptyset(&signals);
+	for (size_t i = 0; i < sizeof(caught) / sizeof(caught[0]); i++)
+		sigaddset(&signals, caught[i]);
+	(void)sigprocmask(SIG_BLOCK, &signals, NULL); /* cannot fail */
+	r->signal_fd = signalfd(-1, &signals, SFD_CLOEXEC | SFD_NONBLOCK);
+	if (r->signal_fd < 0 || prctl(PR_SET_CHILD_SUBREAPER, 1UL) < 0)
+		return -errno;
+	r->end = job_spool_find_end(r->fds[OUTPUT_FD]); /* an earlier attempt may have output */
+	if (ftruncate(r->fds[OUTPUT_FD], (off_t)job_cursor_offset(&r->end)) < 0)
+		return -errno;
+	error = fd_sync(r->fds[SPOOL_FD]);
+	r->info.state = JOB_RUNNING;
+	r->info.started_ms = clock_wall_ms();
+	return error < 0 ? error : store_result(r);
+}
+
+static int run(struct runner *r, char **argv)
+{
+	struct watchdog *watchdog;
+	struct watchdog_entry *watched;
+	int error = watchdog_open(&watchdog, 1, EXECUTOR_GRACE_MS);
+
+	if (error < 0)
+		return error;
+	watched = watchdog_add(watchdog, 0);
+	watchdog_hold_input(watched, r->fds[EVENTS_FD]);
+	error = prepare(r);
+	if (error == 0)
+		run_command(r, argv, watched);
+	watchdog_remove(watched);
+	watchdog_free(watchdog);
+	if (error < 0)
+		return error;
+	r->info.ended_ms = clock_wall_ms();
+	r->info.output_bytes = r->end.bytes;
+	r->info.end.is_cut = r->info.end.is_cut || r->info.dropped_bytes > 0;
+	return store_result(r);
+}
+
+int job_runner_main(int count, char **args)
+{
+	uint64_t numbers[NUMBERS];
+	bool is_valid = count > 1 + NUMBERS;
+	struct runner *r;
+	int error;
+
+	for (int i = 0; is_valid && i < NUMBERS; i++)
+		is_valid = num_parse(span_str(args[1 + i]), 0, i < FDS ? INT_MAX : UINT64_MAX,
+				     &numbers[i]) == 0;
+	if (!is_valid) {
+		log_open("rpc");
+		log_error("%s is for internal use by rpc serve", JOB_RUNNER_OPTION);
+		return EXIT_USAGE;
+	}
+	(void)prctl(PR_SET_NAME, "holdfast-job"); /* `killall rpc` is meant for the server */
+	r = mem_zalloc(1, sizeof(*r));
+	for (int i = 0; i < FDS; i++)
+		r->fds[i] = (int)numbers[i];
+	r->timeout_ms = numbers[TIMEOUT_MS];
+	r->output_max = numbers[OUTPUT_MAX];
+	error = run(r, args + 1 + NUMBERS);
+	mem_free(r);
+	return error < 0 ? EXIT_IO : EXIT_YES;
+}

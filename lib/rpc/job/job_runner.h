@@ -1,0 +1,56 @@
+/*
+ * The runner: a process that runs the command of one job, spools its output, enforces its timeout
+ * and stores its result. It does not depend on the server that started it:
+ *
+ *	rpc --run-job ID NUMBER... COMMAND [ARG...]
+ *
+ * The runner makes the state JOB_RUNNING durable in the output file before it starts the command.
+ * If that file has no result and no runner is alive, the command has therefore not run.
+ */
+#ifndef RPC_JOB_JOB_RUNNER_H
+#define RPC_JOB_JOB_RUNNER_H
+
+#include <sys/types.h>
+
+#include "process/child.h"
+#include "rpc/job/job_table.h"
+
+#define JOB_RUNNER_OPTION "--run-job"
+
+struct job_runner_config {
+	const char *rpc; /* the path of this program */
+	int spool_fd;
+	const char *id;
+	bool has_input;
+	uint64_t timeout_ms, output_max; /* a timeout of 0 means none */
+	char *const *argv; /* of the command */
+	const struct child_variable *variables; /* added to the server's environment */
+	int status_fds[2]; /* a pipe to which once(1) reports; -1 if the command is not once */
+};
+
+/*
+ * Start a runner, and store its process ID. The caller must reap it. Return the read end of its
+ * events FIFO, which ends when the runner has exited, or a negative errno.
+ */
+int job_runner_start(const struct job_runner_config *config, pid_t *pid_out)
+	__attribute__((warn_unused_result));
+
+/*
+ * Return the read end of the events FIFO of a live runner, -ESRCH if the job has none, or another
+ * negative errno.
+ */
+int job_runner_adopt(int spool_fd, const char *id) __attribute__((warn_unused_result));
+
+/* Consume the pending events, and return whether the runner has exited. */
+bool job_runner_has_exited(int events_fd);
+
+/* Ask the runner to terminate its command. Return 0, also if it has exited, or a negative errno. */
+int job_runner_cancel(int spool_fd, const char *id) __attribute__((warn_unused_result));
+
+/* Set the state of a job for which once(1) or the executor reports a refusal. */
+void job_info_set_refusal(struct job_info *info, enum call_refusal why, const char *text);
+
+/* Run `rpc --run-job`; args begins with ID. Return the exit status. */
+int job_runner_main(int count, char **args);
+
+#endif
