@@ -19,6 +19,7 @@
 #include "rpc/run_tool.h"
 #include "rpc/server/acceptor.h"
 #include "rpc/server/jsonrpc.h"
+#include "rpc/webhook/hook_listener.h"
 #include "serve_config.h"
 #include "verbs.h"
 
@@ -46,6 +47,7 @@ struct serve_context {
 	struct watchdog *watchdog;
 	struct http_server *http;
 	struct acceptor *acceptor;
+	struct hook_listener *hooks; /* NULL without --hook-listen */
 	struct metrics_server *metrics;
 	struct loop_timer *timer; /* stops the loop after FLUSH_MS */
 	bool is_draining, are_calls_idle, are_jobs_idle;
@@ -172,6 +174,8 @@ static void drain(struct serve_context *s, const char *requester)
 		    &(struct audit_event){ .what = "drain", .identity = span_str(requester) });
 	acceptor_close(s->acceptor);
 	http_server_drain(s->http);
+	if (s->hooks != NULL)
+		hook_listener_drain(s->hooks);
 	rpc_connection_drain_all(&s->server);
 	job_table_drain(s->server.jobs, on_jobs_idle, s);
 	executor_drain(s->server.executor, on_calls_idle, s);
@@ -198,6 +202,9 @@ static void write_connections(const struct serve_context *s, struct metrics_writ
 		       http_server_connections(s->http));
 	metrics_sample(w, &(struct metrics_label){ "protocol", "pending" }, 1,
 		       acceptor_pending_count(s->acceptor));
+	if (s->hooks != NULL)
+		metrics_sample(w, &(struct metrics_label){ "protocol", "webhook" }, 1,
+			       hook_listener_connections(s->hooks));
 }
 
 static void write_metrics(void *arg, struct metrics_writer *w)
@@ -216,6 +223,8 @@ static void write_metrics(void *arg, struct metrics_writer *w)
 	write_connections(s, w);
 	metrics_tls_expiry(w, tls_credentials_expiry(s->tls));
 	metrics_tls_issuers(w, s->tls);
+	if (s->hooks != NULL)
+		hook_listener_write_metrics(s->hooks, w);
 	audit_write_metrics(s->server.audit, w);
 	daemon_settings_write_metrics(s->settings, w);
 }
@@ -226,6 +235,8 @@ static const char *why_not_ready(void *arg)
 
 	if (s->is_draining)
 		return "draining";
+	if (s->hooks != NULL && hook_listener_why_not_ready(s->hooks) != NULL)
+		return hook_listener_why_not_ready(s->hooks);
 	return s->tls == NULL ? NULL : tls_credentials_why_expired(tls_credentials_expiry(s->tls));
 }
 
@@ -287,6 +298,8 @@ static int reload(void *arg, const void *values, struct err *err)
 			    transport_name(s->tls), transport_name(fresh.tls));
 	if (r == 0)
 		r = adopt(s, values, &fresh.methods, err);
+	if (r == 0 && s->hooks != NULL)
+		hook_listener_adopt(s->hooks, &fresh.hook_routes, &fresh.hook_tls);
 	if (r == 0 && fresh.tls != NULL) {
 		tls_credentials_replace(s->tls, fresh.tls);
 		fresh.tls = NULL;
@@ -484,6 +497,24 @@ static void create_modules(struct serve_context *s, const struct serve_config *c
 		&(struct acceptor_config){ .server = server, .http = s->http, .tls = s->tls });
 }
 
+static int open_hooks(struct serve_context *s, const char *address, struct serve_resources *loaded,
+		      struct err *err)
+{
+	const struct hook_listener_config hooks = { .loop = s->server.loop,
+						    .methods = &s->server.methods,
+						    .jobs = s->server.jobs,
+						    .key_scope = &s->server.key_scope,
+						    .origins = &s->origins,
+						    .log = &s->log,
+						    .audit = s->server.audit };
+	int r = hook_listener_open(&s->hooks, address, &hooks, err);
+
+	if (r < 0)
+		return err_wrap(err, r, "--hook-listen %s", address);
+	hook_listener_adopt(s->hooks, &loaded->hook_routes, &loaded->hook_tls);
+	return 0;
+}
+
 static int open_server(struct serve_context *s, struct serve_resources *loaded, struct err *err)
 {
 	const struct serve_config *c = daemon_settings_values(s->settings);
@@ -509,6 +540,8 @@ static int open_server(struct serve_context *s, struct serve_resources *loaded, 
 		r = find_key_scope(s, store, bound.data, err);
 	if (r == 0)
 		r = open_jobs(s, store, bound.data, err);
+	if (r == 0 && c->hook_listen != NULL)
+		r = open_hooks(s, c->hook_listen, loaded, err);
 	if (r == 0)
 		r = metrics_server_open(&s->metrics, s->server.loop, c->daemon.metrics,
 					&s->server.metrics, &s->log, err);
@@ -521,6 +554,7 @@ static int open_server(struct serve_context *s, struct serve_resources *loaded, 
 static void close_server(struct serve_context *s)
 {
 	metrics_server_free(s->metrics);
+	hook_listener_free(s->hooks);
 	acceptor_free(s->acceptor);
 	http_server_free(s->http);
 	while (s->server.connections != NULL)
@@ -588,6 +622,8 @@ static int check(const struct serve_config *c, struct err *err)
 		r = check_address(&ports, address, err);
 	for (size_t i = 0; r == 0 && i < c->listen.count; i++)
 		r = check_address(&ports, c->listen.items[i], err);
+	if (r == 0)
+		r = listen_check_add(&ports, "--hook-listen", c->hook_listen, err);
 	if (r == 0)
 		r = listen_check_add(&ports, "--metrics", c->daemon.metrics, err);
 	if (r == 0)

@@ -66,6 +66,13 @@ const struct opt serve_options[] = {
 	{ .name = "allow-origin", .kind = OPT_TEXTS, .argument = "ORIGIN",
 	  .offset = offsetof(struct serve_config, origins), .is_reloadable = true,
 	  .help = "allow browser requests from this origin, such as http://localhost:3000" },
+	{ .name = "hook-listen", .kind = OPT_TEXT, .argument = "ADDRESS",
+	  .offset = offsetof(struct serve_config, hook_listen),
+	  .help = "accept webhooks on HOST:PORT: see rpc-webhooks(7)" },
+	TLS_FILE_OPTION("hook-tls-cert", offsetof(struct serve_config, hook_tls), cert,
+			"certificate for receiving webhooks over HTTPS"),
+	TLS_FILE_OPTION("hook-tls-key", offsetof(struct serve_config, hook_tls), key,
+			"private key for --hook-tls-cert"),
 	COUNT("slots", 'N', running_max, "maximum number of concurrent commands (default: 8)"),
 	COUNT("queue", '\0', waiting_max, "maximum number of queued calls (default: 32)"),
 	COUNT("per-peer", '\0', source_max,
@@ -216,6 +223,30 @@ static int load_credentials(struct serve_resources *out, const struct serve_conf
 	return has_key || tls.files.cert != NULL ? tls_credentials_open(&out->tls, &tls, err) : 0;
 }
 
+static int load_webhooks(struct serve_resources *out, const struct serve_config *c,
+			 const struct config_sections *sections, struct err *err)
+{
+	const struct tls_credentials_config tls = { .files = c->hook_tls,
+						    .is_server = true,
+						    .client_auth = TLS_CLIENT_AUTH_NONE,
+						    .protocols = "http/1.1" };
+	int r;
+
+	if (c->hook_tls.key != NULL && c->hook_tls.cert == NULL)
+		return err_set(err, -EINVAL, "--hook-tls-key requires --hook-tls-cert");
+	if (c->hook_tls.cert != NULL && c->hook_listen == NULL)
+		return err_set(err, -EINVAL, "--hook-tls-cert requires --hook-listen");
+	r = hook_routes_load(&out->hook_routes, &out->methods, sections, err);
+	if (r < 0)
+		return r;
+	if (out->hook_routes.first != NULL && c->hook_listen == NULL)
+		return err_set(err, -EINVAL,
+			       "the webhook of the method %s requires hook-listen; hint: add "
+			       "\"hook-listen = *:9000\" above the first section, and restart",
+			       out->hook_routes.first->method);
+	return c->hook_tls.cert == NULL ? 0 : tls_credentials_open(&out->hook_tls, &tls, err);
+}
+
 static int load(struct serve_resources *out, const struct serve_config *c,
 		const struct config_sections *sections, struct err *err)
 {
@@ -234,7 +265,7 @@ static int load(struct serve_resources *out, const struct serve_config *c,
 	if (r == 0)
 		r = load_credentials(out, c, &keys, err);
 	shared_keys_release(&keys);
-	return r;
+	return r < 0 ? r : load_webhooks(out, c, sections, err);
 }
 
 int serve_resources_load(struct serve_resources *out, const struct serve_config *c,
@@ -253,5 +284,7 @@ void serve_resources_release(struct serve_resources *resources)
 {
 	methods_release(&resources->methods);
 	tls_credentials_free(resources->tls);
+	hook_routes_release(&resources->hook_routes);
+	tls_credentials_free(resources->hook_tls);
 	*resources = (struct serve_resources){ .tls = NULL };
 }

@@ -11,11 +11,14 @@
 #include "rpc/exec/executor.h"
 #include "rpc/job/job_table.h"
 #include "rpc/method/methods.h"
+#include "rpc/webhook/hook_routes.h"
 
 struct serve_config {
 	struct daemon_options daemon;
 	struct opt_texts listen, methods, origins, key_files;
 	struct tls_options tls;
+	const char *hook_listen; /* NULL: no webhooks */
+	struct tls_options hook_tls;
 	int client_auth; /* enum tls_client_auth */
 	const char *dir, *store, *group;
 	struct executor_limits limits;
@@ -31,6 +34,8 @@ extern const struct config_section_type *const serve_section_types[];
 struct serve_resources {
 	struct methods methods;
 	struct tls_credentials *tls; /* NULL: plain text */
+	struct hook_routes hook_routes;
+	struct tls_credentials *hook_tls; /* NULL: plain HTTP */
 };
 
 /*

@@ -1,5 +1,5 @@
 /*
- * The metric has no label for the method, because calls_total already counts commands by method.
+ * Only a delivery's admission is recorded here. The job table logs and counts its result.
  */
 #include "rpc/webhook/delivery_log.h"
 

@@ -49,7 +49,7 @@ void delivery_reply_line(struct http_request *request, unsigned status, const ch
 	char line[LINE_BYTES];
 	size_t size = 0;
 
-	for (; text[size] != '\0' && size < sizeof(line) - 1; size++) {
+	for (; size < sizeof(line) - 1 && text[size] != '\0'; size++) {
 		line[size] = text[size];
 		if ((unsigned char)text[size] < ' ' || text[size] == '\x7f')
 			line[size] = '?';

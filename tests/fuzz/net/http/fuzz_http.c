@@ -28,6 +28,8 @@ static void add_request(struct buf *found, const struct http_parse *p, const cha
 	add_part(found, data, size, p->authorization);
 	add_part(found, data, size, p->origin);
 	add_part(found, data, size, p->body);
+	fuzz_require(p->header_lines.from + p->header_lines.size <= size);
+	buf_add(found, http_parse_header(http_parse_span(data, p->header_lines), "host"));
 	buf_addf(found, "%llu %d %d %d\n", (unsigned long long)p->timeout_ms, p->is_kept, p->is_old,
 		 p->is_head);
 }
