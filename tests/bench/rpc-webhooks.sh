@@ -1,0 +1,101 @@
+# Benchmarks of the webhooks of rpc serve against adnanh/webhook. Sourced by dev/bench, which
+# defines row. Both servers verify a GitHub signature, match the branch, pass the commit to echo and
+# respond with its output. Only rpc also records each delivery ID on disk.
+# shellcheck shell=sh disable=SC2154,SC2034
+
+hooks_dir=$bench_dir/hooks
+
+write_hook_configurations() {
+	(umask 077 && openssl rand -hex 32 >"$hooks_dir/secret")
+	cat >"$hooks_dir/rpc.conf" <<-END
+		hook-listen = 127.0.0.1:$hooks_our_port
+		[method deploy]
+		command = /bin/echo
+		webhook = github $hooks_dir/secret
+		match = ref is refs/heads/main
+		argument = after matches [0-9a-f]{40}
+		webhook-reply = output
+		concurrency = 8
+	END
+	chmod 644 "$hooks_dir/rpc.conf"
+	cat >"$hooks_dir/hooks.json" <<-END
+		[{"id": "deploy", "execute-command": "/bin/echo",
+		"include-command-output-in-response": true,
+		"pass-arguments-to-command": [{"source": "payload", "name": "after"}],
+		"trigger-rule-mismatch-http-response-code": 422,
+		"trigger-rule": {"and": [
+		{"match": {"type": "payload-hmac-sha256", "secret": "$(cat "$hooks_dir/secret")",
+		"parameter": {"source": "header", "name": "X-Hub-Signature-256"}}},
+		{"match": {"type": "value", "value": "refs/heads/main",
+		"parameter": {"source": "payload", "name": "ref"}}},
+		{"match": {"type": "regex", "regex": "^[0-9a-f]{40}\$",
+		"parameter": {"source": "payload", "name": "after"}}}]}}]
+	END
+}
+
+# Write a push of a typical size, and the script `send PORT COUNT`. The script sends deliveries with
+# new IDs over eight connections, and fails unless the command has run for each.
+write_hook_sender() {
+	awk 'BEGIN {
+		printf "{\"ref\":\"refs/heads/main\",\"after\":\"%040d\",\"repository\":{", 7
+		for (i = 0; i < 100; i++)
+			printf "\"url_%d\":\"https://example.org/repos/%040d\",", i, i
+		print "\"name\":\"application\"}}"
+	}' >"$hooks_dir/body"
+	openssl dgst -sha256 -hmac "$(cat "$hooks_dir/secret")" -r <"$hooks_dir/body" |
+		cut -c 1-64 >"$hooks_dir/sum"
+	cat >"$hooks_dir/send" <<-'END'
+		cd "$(dirname "$0")"
+		awk -v port="$1" -v count="$2" -v run="$(date +%s%N)" -v sum="$(cat sum)" 'BEGIN {
+			for (i = 0; i < count; i++) {
+				if (i > 0)
+					print "next"
+				print "url = http://127.0.0.1:" port "/hooks/deploy"
+				print "data-binary = @body\nheader = Content-Type:application/json"
+				print "header = X-GitHub-Event:push"
+				print "header = X-GitHub-Delivery:" run "-" i
+				print "header = X-Hub-Signature-256:sha256=" sum
+			}
+		}' | curl --no-progress-meter -Z --parallel-immediate --parallel-max 8 -K - >replies
+		[ "$(grep -c '^0*7$' replies)" = "$2" ]
+	END
+}
+
+# compare_hook_memory TITLE: add a row for the resident memory of the servers and their helpers.
+compare_hook_memory() {
+	for hooks_pid in "$hooks_ours" "$hooks_peer"; do
+		ps -o rss= -p "$hooks_pid" --ppid "$hooks_pid" |
+			awk '{ sum += $1 } END { print sum / 1024 }'
+	done | paste -s | awk -v title="$1" -v table="$table" -v missed="$missed" '{
+		printf "%s\tadnanh/webhook\tMiB\t3\t%f\t%f\t%.2f\t0\n", title, $1, $2,
+			$2 / $1 >>table
+		printf "%sok - %s: %.2f MiB, adnanh/webhook %.2f, ratio %.2f (claim 3)\n",
+			($2 / $1 < 3 ? missed : ""), title, $1, $2, $2 / $1
+	}'
+}
+
+if command -v webhook >/dev/null 2>&1; then
+	for_tool rpc
+	mkdir "$hooks_dir"
+	hooks_our_port=$("${HOLDFAST_BUILD:-build/release}/tests/lib/free_port")
+	hooks_peer_port=$("${HOLDFAST_BUILD:-build/release}/tests/lib/free_port")
+	write_hook_configurations
+	write_hook_sender
+	rpc serve --config "$hooks_dir/rpc.conf" --listen "unix:$hooks_dir/socket" \
+		--state-dir "$hooks_dir/state" 2>/dev/null &
+	hooks_ours=$!
+	webhook -hooks "$hooks_dir/hooks.json" -ip 127.0.0.1 -port "$hooks_peer_port" &
+	hooks_peer=$!
+	for hooks_port in "$hooks_our_port" "$hooks_peer_port"; do
+		curl -s -o /dev/null --retry 30 --retry-delay 1 --retry-connrefused \
+			"http://127.0.0.1:$hooks_port/livez" || failed 'starting a webhook server'
+		sh "$hooks_dir/send" "$hooks_port" 1 || failed 'the first webhook'
+	done
+	compare_hook_memory 'memory of an idle webhook server, after one delivery'
+	hooks_count=$((bench_files / 4))
+	row wall 1 "$hooks_count signed webhooks, answered with the output of their command" \
+		"sh $hooks_dir/send $hooks_our_port $hooks_count" \
+		adnanh/webhook "sh $hooks_dir/send $hooks_peer_port $hooks_count"
+	kill "$hooks_ours" "$hooks_peer"
+	wait "$hooks_ours" "$hooks_peer" 2>/dev/null || :
+fi
