@@ -158,7 +158,7 @@ static void queue_again(struct live_job *j)
 }
 
 /* Handle a runner that has ended after starting the command, but without a result. */
-static void handle_lost_result(struct live_job *j, int fd)
+static void handle_lost_result(struct live_job *j)
 {
 	const struct method *m = method_of(j);
 	struct job_info *info = &j->record.info;
@@ -170,8 +170,6 @@ static void handle_lost_result(struct live_job *j, int fd)
 		queue_again(j);
 		return;
 	}
-	if (fd >= 0)
-		info->output_bytes = job_spool_find_end(fd).bytes;
 	finish_unknown(j, "its runner was killed, or the host was restarted");
 }
 
@@ -193,7 +191,7 @@ static int collect(struct live_job *j)
 		queue_again(j); /* this loss has been counted before the restart */
 	} else if (!is_unstarted) {
 		j->record.info.started_ms = result.started_ms;
-		handle_lost_result(j, fd);
+		handle_lost_result(j);
 	} else if (j->pid != 0 && ++j->record.attempts >= ATTEMPTS_MAX) {
 		refuse(j, CALL_NOT_RUNNABLE, SPAN_LITERAL("its runner failed before starting it"));
 	} else {

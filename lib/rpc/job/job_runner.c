@@ -105,7 +105,7 @@ int job_runner_start(const struct job_runner_config *config, pid_t *pid_out)
 		r = own[i] =
 			job_spool_open(config->spool_fd, config->id, files[i].file, files[i].flags);
 	if (r >= 0) /* reserve the space for the result, so that a full disk is noticed here */
-		r = -posix_fallocate(own[0], 0, JOB_RESULT_BYTES);
+		r = -posix_fallocate(own[0], 0, JOB_OUTPUT_HEAD_BYTES);
 	if (r == 0)
 		r = spawn(config,
 			  (int[FDS]){ config->spool_fd, own[0], own[1], own[2],
@@ -197,18 +197,16 @@ static int store_result(const struct runner *r)
 static bool spool_piece(struct runner *r, int stream)
 {
 	int64_t n = child_read(&r->child, stream, r->piece, sizeof(r->piece));
-	uint64_t room = r->end.bytes < r->output_max ? r->output_max - r->end.bytes : 0, kept;
+	uint64_t before = r->end.bytes, room = before < r->output_max ? r->output_max - before : 0;
+	struct span piece;
 
 	if (n <= 0)
 		return false;
-	kept = (uint64_t)n < room ? (uint64_t)n : room;
-	if (kept > 0 &&
-	    job_spool_write_piece(r->fds[OUTPUT_FD], &r->end, stream, span_of(r->piece, kept)) < 0)
-		kept = r->output_max = 0; /* the command continues, without a spool */
-	r->info.dropped_bytes += (uint64_t)n - kept;
-	if (kept > 0 && fd_write_some(r->fds[EVENTS_FD], SPAN_LITERAL("o")) < 0)
-		return true; /* the server reads the rest when the runner exits */
-	return true;
+	piece = span_of(r->piece, (uint64_t)n < room ? (size_t)n : (size_t)room);
+	if (piece.len > 0 && job_spool_write_piece(r->fds[OUTPUT_FD], &r->end, stream, piece) < 0)
+		r->output_max = 0; /* the command continues, without a spool */
+	r->info.dropped_bytes += (uint64_t)n - (r->end.bytes - before);
+	return r->end.bytes == before || fd_write_some(r->fds[EVENTS_FD], SPAN_LITERAL("o")) >= 0;
 }
 
 /* Note a request to terminate the command, from the server or by a signal. */

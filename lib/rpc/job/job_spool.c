@@ -11,6 +11,7 @@
 
 #include "base/assert.h"
 #include "base/mem.h"
+#include "codec/wire.h"
 #include "os/fd.h"
 
 #include "base/banned.h"
@@ -95,9 +96,20 @@ int job_spool_read_result(int fd, struct job_info *info)
 	return n < 0 ? (int)n : job_result_decode(span_of(bytes, (size_t)n), info);
 }
 
+uint64_t job_spool_progress(int spool_fd, const char *id)
+{
+	char bytes[8];
+	int fd = job_spool_open(spool_fd, id, JOB_FILE_OUTPUT, O_RDONLY);
+	int64_t n = fd < 0 ? 0 : fd_read_at(fd, bytes, sizeof(bytes), JOB_RESULT_BYTES);
+	struct wire w = wire_reader(span_of(bytes, n < 0 ? 0 : (size_t)n));
+
+	(void)fd_close(fd); /* it was only read */
+	return wire_u64(&w);
+}
+
 uint64_t job_cursor_offset(const struct job_cursor *at)
 {
-	return JOB_RESULT_BYTES + at->pieces * JOB_PIECE_HEAD_BYTES + at->bytes;
+	return JOB_OUTPUT_HEAD_BYTES + at->pieces * JOB_PIECE_HEAD_BYTES + at->bytes;
 }
 
 int job_spool_write_piece(int fd, struct job_cursor *at, int stream, struct span piece)
@@ -107,12 +119,15 @@ int job_spool_write_piece(int fd, struct job_cursor *at, int stream, struct span
 	struct iovec parts[] = { { head, sizeof(head) },
 				 { (void *)(uintptr_t)piece.data, piece.len } };
 	int r = fd_write_pieces_at(fd, parts, 2, job_cursor_offset(at));
+	char progress[8];
+	struct wire_writer w = wire_writer(progress, sizeof(progress));
 
-	if (r == 0) {
-		at->pieces++;
-		at->bytes += piece.len;
-	}
-	return r;
+	if (r < 0)
+		return r;
+	at->pieces++;
+	at->bytes += piece.len;
+	wire_put_u64(&w, at->bytes);
+	return fd_write_at(fd, span_of(progress, sizeof(progress)), JOB_RESULT_BYTES);
 }
 
 size_t job_spool_read_piece(int fd, struct job_cursor *at, int *stream, char *room)

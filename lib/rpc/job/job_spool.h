@@ -2,7 +2,7 @@
  * The files of a job in the directory "spool" of the state directory:
  *
  *	ID.in		the input, unless it is empty
- *	ID.out		the result (see stored_job.h), followed by pieces of output
+ *	ID.out		the result (see stored_job.h), the progress (u64), and pieces of output
  *	ID.events	a FIFO: the runner writes a byte after new output, and closes it by exiting
  *	ID.control	a FIFO: a byte tells the runner to terminate the command
  *
@@ -25,6 +25,7 @@ enum job_file {
 };
 
 enum {
+	JOB_OUTPUT_HEAD_BYTES = JOB_RESULT_BYTES + 8,
 	JOB_PIECE_HEAD_BYTES = 3
 };
 
@@ -48,6 +49,9 @@ int job_spool_write_input(int spool_fd, const char *id, struct span input)
 /* Read the result from an output file, as job_result_decode does. */
 int job_spool_read_result(int fd, struct job_info *info) __attribute__((warn_unused_result));
 
+/* Return the number of output bytes that a runner has spooled so far. It may lag by one piece. */
+uint64_t job_spool_progress(int spool_fd, const char *id);
+
 /* A position between two pieces of an output file. It starts zeroed. */
 struct job_cursor {
 	uint64_t pieces, bytes; /* that precede it */
@@ -56,7 +60,7 @@ struct job_cursor {
 /* Return the file offset of a cursor. */
 uint64_t job_cursor_offset(const struct job_cursor *at);
 
-/* Write a piece of 1 to JOB_OUTPUT_PIECE_BYTES bytes at the cursor, and advance it on success. */
+/* Write a piece of 1 to JOB_OUTPUT_PIECE_BYTES bytes at the cursor, and advance it if written. */
 int job_spool_write_piece(int fd, struct job_cursor *at, int stream, struct span piece)
 	__attribute__((warn_unused_result));
 

@@ -139,6 +139,8 @@ void job_finish(struct live_job *j, bool is_settled)
 
 	if (info->ended_ms == 0)
 		info->ended_ms = clock_wall_ms();
+	if (info->output_bytes == 0 && !j->record.is_direct) /* a runner may have been lost */
+		info->output_bytes = job_spool_progress(t->spool_fd, info->id);
 	t->outcomes[outcome_of(info)]++;
 	if (j->command == NULL) /* otherwise the executor has logged the call */
 		log_end(t, info);
@@ -301,6 +303,8 @@ static int read_entry(struct job_table *t, const struct job_index_entry *e, stru
 	if (j != NULL) {
 		*out = j->record;
 		job_describe(j, info);
+		if (info->state == JOB_RUNNING && !out->is_direct)
+			info->output_bytes = job_spool_progress(t->spool_fd, info->id);
 	} else {
 		r = job_store_read(t, e, &room, out);
 		buf_release(&room);

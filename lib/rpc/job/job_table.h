@@ -62,7 +62,7 @@ struct job_info {
 	struct call_end end; /* is_cut: output is missing from the spool, see dropped_bytes */
 	enum call_refusal refusal; /* only for JOB_REFUSED */
 	char reason[JOB_REASON_BYTES]; /* explains JOB_REFUSED and JOB_UNKNOWN; may be empty */
-	/* Of both streams together, in a final state: spooled, and written but not spooled. */
+	/* Of both streams together: spooled so far, and missing (known in a final state). */
 	uint64_t output_bytes, dropped_bytes;
 };
 
