@@ -15,7 +15,11 @@ static size_t payload_max(enum call_type type)
 {
 	switch (type) {
 	case CALL_START:
+	case CALL_SUBMIT:
 		return CALL_START_BYTES_MAX;
+	case CALL_JOB_REQUEST:
+	case CALL_JOB:
+		return CALL_JOB_BYTES_MAX;
 	case CALL_INPUT:
 	case CALL_OUTPUT:
 	case CALL_ERRORS:
@@ -78,7 +82,7 @@ void call_write(struct buf *out, enum call_type type, uint32_t call, struct span
 
 /*
  * --- START: repeat flag, timeout, method, key, argument count, NUL-terminated arguments, and the
- * input hash unless it is 0.
+ * input hash unless it is 0. SUBMIT has one more flag before these.
  */
 
 /* Return the total size of the arguments, including their NULs. */
@@ -109,7 +113,13 @@ void call_write_start(struct buf *out, uint32_t call, const struct call_start *s
 	size_t size = 1 + 8 + 4 + start->method.len + 4 + start->key.len + 4 + 4;
 	size_t all = size_of(start, arguments);
 
-	put_head(&w, CALL_START, call, size + all + (start->input_hash != 0 ? 8 : 0));
+	size += start->input_hash != 0 ? 8 : 0;
+	if (start->is_detached) {
+		put_head(&w, CALL_SUBMIT, call, 1 + size + all);
+		wire_put_bool(&w, start->is_key_generated);
+	} else {
+		put_head(&w, CALL_START, call, size + all);
+	}
 	wire_put_bool(&w, start->is_repeated);
 	wire_put_u64(&w, start->timeout_ms);
 	wire_put_bytes(&w, start->method);
@@ -136,13 +146,12 @@ int call_read_start(struct span payload, struct call_start *out)
 	struct wire w = wire_reader(payload);
 	uint32_t count = 0;
 
-	out->is_repeated = wire_bool(&w);
+	*out = (struct call_start){ .is_repeated = wire_bool(&w) };
 	out->timeout_ms = wire_u64(&w);
 	out->method = wire_bytes(&w, CALL_METHOD_BYTES_MAX);
 	out->key = wire_bytes(&w, CALL_KEY_BYTES_MAX);
 	out->count = wire_u32(&w);
 	out->arguments = wire_bytes(&w, CALL_START_BYTES_MAX);
-	out->input_hash = 0;
 	if (wire_error(&w) == 0 && wire_done(&w) < 0) {
 		out->input_hash = wire_u64(&w);
 		if (out->input_hash == 0)
@@ -155,6 +164,18 @@ int call_read_start(struct span payload, struct call_start *out)
 	    (count > 0 && out->arguments.data[out->arguments.len - 1] != '\0'))
 		wire_fail(&w);
 	return wire_done(&w);
+}
+
+int call_read_submit(struct span payload, struct call_start *out)
+{
+	struct wire w = wire_reader(payload);
+	bool is_key_generated = wire_bool(&w);
+
+	if (wire_error(&w) < 0 || call_read_start(span_from(payload, 1), out) < 0)
+		return -EBADMSG;
+	out->is_detached = true;
+	out->is_key_generated = is_key_generated;
+	return 0;
 }
 
 /* --- CREDIT, END and REFUSED. */
@@ -180,16 +201,30 @@ int call_read_credit(struct span payload, unsigned *stream_out, uint32_t *bytes_
 	return wire_done(&w);
 }
 
+static void put_end(struct wire_writer *w, const struct call_end *e)
+{
+	wire_put_u8(w, e->code);
+	wire_put_bool(w, e->is_late);
+	wire_put_bool(w, e->is_replayed);
+	wire_put_bool(w, e->is_cut);
+	wire_put_bool(w, e->is_flooded);
+}
+
+static void get_end(struct wire *w, struct call_end *out)
+{
+	out->code = wire_u8(w);
+	out->is_late = wire_bool(w);
+	out->is_replayed = wire_bool(w);
+	out->is_cut = wire_bool(w);
+	out->is_flooded = wire_bool(w);
+}
+
 void call_write_end(struct buf *out, uint32_t call, const struct call_end *e)
 {
 	struct wire_writer w = wire_buf(out);
 
 	put_head(&w, CALL_END, call, 5);
-	wire_put_u8(&w, e->code);
-	wire_put_bool(&w, e->is_late);
-	wire_put_bool(&w, e->is_replayed);
-	wire_put_bool(&w, e->is_cut);
-	wire_put_bool(&w, e->is_flooded);
+	put_end(&w, e);
 	finish_frame(&w);
 }
 
@@ -197,11 +232,7 @@ int call_read_end(struct span payload, struct call_end *out)
 {
 	struct wire w = wire_reader(payload);
 
-	out->code = wire_u8(&w);
-	out->is_late = wire_bool(&w);
-	out->is_replayed = wire_bool(&w);
-	out->is_cut = wire_bool(&w);
-	out->is_flooded = wire_bool(&w);
+	get_end(&w, out);
 	return wire_done(&w);
 }
 
@@ -249,5 +280,74 @@ int call_read_refused(struct span payload, struct call_refused *out)
 	out->why = wire_u8(&w);
 	out->retry_ms = wire_u32(&w);
 	out->text = wire_bytes(&w, CALL_REASON_BYTES_MAX);
+	return wire_done(&w);
+}
+
+/* --- JOB_REQUEST and JOB. */
+
+void call_write_job_request(struct buf *out, uint32_t call, const struct call_job_request *request)
+{
+	struct wire_writer w = wire_buf(out);
+
+	put_head(&w, CALL_JOB_REQUEST, call, 1 + 4 + request->id.len + 8);
+	wire_put_u8(&w, (uint8_t)request->action);
+	wire_put_bytes(&w, request->id);
+	wire_put_u64(&w, request->bytes);
+	finish_frame(&w);
+}
+
+int call_read_job_request(struct span payload, struct call_job_request *out)
+{
+	struct wire w = wire_reader(payload);
+
+	out->action = wire_u8(&w);
+	out->id = wire_bytes(&w, CALL_JOB_ID_BYTES_MAX);
+	out->bytes = wire_u64(&w);
+	if (out->action < CALL_JOB_LIST || out->action > CALL_JOB_CANCEL)
+		wire_fail(&w);
+	return wire_done(&w);
+}
+
+void call_write_job(struct buf *out, uint32_t call, const struct call_job *job)
+{
+	struct wire_writer w = wire_buf(out);
+	size_t texts = job->id.len + job->method.len + job->caller.len + job->reason.len;
+
+	put_head(&w, CALL_JOB, call, 4 * 4 + texts + 2 + 5 + 6 * 8);
+	wire_put_bytes(&w, job->id);
+	wire_put_bytes(&w, job->method);
+	wire_put_bytes(&w, job->caller);
+	wire_put_bytes(&w, job->reason);
+	wire_put_u8(&w, (uint8_t)job->state);
+	wire_put_u8(&w, (uint8_t)job->refusal);
+	put_end(&w, &job->end);
+	wire_put_u64(&w, job->submitted_ms);
+	wire_put_u64(&w, job->started_ms);
+	wire_put_u64(&w, job->ended_ms);
+	wire_put_u64(&w, job->output_bytes);
+	wire_put_u64(&w, job->dropped_bytes);
+	wire_put_u64(&w, job->offset);
+	finish_frame(&w);
+}
+
+int call_read_job(struct span payload, struct call_job *out)
+{
+	struct wire w = wire_reader(payload);
+
+	out->id = wire_bytes(&w, CALL_JOB_ID_BYTES_MAX);
+	out->method = wire_bytes(&w, CALL_METHOD_BYTES_MAX);
+	out->caller = wire_bytes(&w, CALL_REASON_BYTES_MAX);
+	out->reason = wire_bytes(&w, CALL_REASON_BYTES_MAX);
+	out->state = wire_u8(&w);
+	out->refusal = wire_u8(&w);
+	get_end(&w, &out->end);
+	out->submitted_ms = wire_u64(&w);
+	out->started_ms = wire_u64(&w);
+	out->ended_ms = wire_u64(&w);
+	out->output_bytes = wire_u64(&w);
+	out->dropped_bytes = wire_u64(&w);
+	out->offset = wire_u64(&w);
+	if (out->id.len == 0 || out->state < CALL_JOB_QUEUED || out->state > CALL_JOB_UNKNOWN)
+		wire_fail(&w);
 	return wire_done(&w);
 }

@@ -13,6 +13,12 @@
  *						<- END exit status: the last frame of the call
  *						<- or only REFUSED: the call was not started
  *
+ * A job is a call that runs without a client. docs/PROTOCOLS.md describes these exchanges:
+ *
+ *	SUBMIT, INPUT... INPUT_END ->		<- OUTPUT the job's ID, END
+ *	JOB_REQUEST list or show ->		<- JOB..., END
+ *	JOB_REQUEST attach, tail or cancel ->	<- JOB, OUTPUT..., ERRORS..., JOB, END
+ *
  * The client sends START only after HELLO, so it knows that a server which never greeted it has not
  * received the call. A server that rejects the connection sends REFUSED instead of HELLO.
  *
@@ -44,7 +50,10 @@ enum {
 	CALL_KEY_BYTES_MAX = 120, /* must fit in a key of once(1) with the method and scope */
 	CALL_SCOPE_BYTES = 32, /* opaque; servers with equal scopes share idempotency keys */
 	CALL_SERVER_ID_BYTES = 32, /* opaque; differs even between the servers of a group */
-	CALL_REASON_BYTES_MAX = 1024
+	CALL_REASON_BYTES_MAX = 1024,
+	CALL_JOB_ID_BYTES_MAX = 64,
+	CALL_JOB_BYTES_MAX = 4096, /* payload of JOB and JOB_REQUEST */
+	CALL_JOBS_PER_PAGE = 1000 /* JOB frames in the response to one CALL_JOB_LIST */
 };
 
 enum call_type {
@@ -60,6 +69,9 @@ enum call_type {
 	/* The server accepts no new calls on this connection; running calls continue. */
 	CALL_DRAINING,
 	CALL_HELLO, /* the server is ready for calls */
+	CALL_SUBMIT, /* like START, but the call becomes a job */
+	CALL_JOB_REQUEST,
+	CALL_JOB, /* the description of a job */
 	CALL_TYPES
 };
 
@@ -86,6 +98,9 @@ struct call_start {
 	uint64_t timeout_ms; /* time remaining for the call; 0 means no deadline */
 	/* Set if an earlier attempt may have started; needs an idempotent method or a key. */
 	bool is_repeated;
+	bool is_detached; /* the frame is SUBMIT */
+	/* SUBMIT only: the key is random, and serves only to recognize a repeated submission. */
+	bool is_key_generated;
 	uint32_t count; /* number of arguments */
 	struct span arguments; /* `count` NUL-terminated strings; see call_argument */
 };
@@ -97,14 +112,18 @@ struct call_start {
 const char *call_start_validate(const struct call_start *start, const char *const *arguments);
 
 /*
- * Append a START frame with the first start->count strings of `arguments`. start->arguments is
- * ignored, and no limits are checked.
+ * Append a START or SUBMIT frame with the first start->count strings of `arguments`.
+ * start->arguments is ignored, and no limits are checked.
  */
 void call_write_start(struct buf *out, uint32_t call, const struct call_start *start,
 		      const char *const *arguments);
 
 /* Decode the payload of a START frame. */
 int call_read_start(struct span payload, struct call_start *out)
+	__attribute__((warn_unused_result));
+
+/* Decode the payload of a SUBMIT frame. */
+int call_read_submit(struct span payload, struct call_start *out)
 	__attribute__((warn_unused_result));
 
 /*
@@ -146,7 +165,8 @@ int call_read_end(struct span payload, struct call_end *out) __attribute__((warn
 	X(CALL_NO_STORE, 12, "the result store is unavailable") \
 	X(CALL_KEY_WAITING, 13, \
 	  "timed out waiting for the store or an earlier call with this key") \
-	X(CALL_KEY_NOT_STORED, 14, "the command may have run, but its result could not be stored")
+	X(CALL_KEY_NOT_STORED, 14, "the command may have run, but its result could not be stored") \
+	X(CALL_NO_JOB, 15, "no such job")
 
 #define CALL_REFUSAL_ENUM(name, number, text) name = number,
 enum call_refusal {
@@ -170,5 +190,49 @@ void call_explain_refusal(const struct call_refused *refused, struct err *out);
 void call_write_refused(struct buf *out, uint32_t call, const struct call_refused *refused);
 int call_read_refused(struct span payload, struct call_refused *out)
 	__attribute__((warn_unused_result));
+
+enum call_job_action {
+	CALL_JOB_LIST = 1, /* one page, newest first; after the job `id` unless that is empty */
+	CALL_JOB_SHOW,
+	CALL_JOB_ATTACH, /* follow the job, skipping the first `bytes` of its output */
+	CALL_JOB_TAIL, /* follow the job, skipping all but the last `bytes` of its output so far */
+	CALL_JOB_CANCEL /* stop the job, and follow it without its output */
+};
+
+struct call_job_request {
+	enum call_job_action action;
+	struct span id;
+	uint64_t bytes; /* counts both output streams, in the order in which they were spooled */
+};
+
+/* Encode or decode a JOB_REQUEST frame. The caller must check the ID against its limit. */
+void call_write_job_request(struct buf *out, uint32_t call, const struct call_job_request *request);
+int call_read_job_request(struct span payload, struct call_job_request *out)
+	__attribute__((warn_unused_result));
+
+/* The states after CALL_JOB_RUNNING are final. */
+enum call_job_state {
+	CALL_JOB_QUEUED = 1,
+	CALL_JOB_RUNNING,
+	CALL_JOB_EXITED,
+	CALL_JOB_CANCELED,
+	CALL_JOB_REFUSED, /* the command did not run and will not run */
+	CALL_JOB_UNKNOWN /* the command may have run, but its result was lost */
+};
+
+struct call_job {
+	struct span id, method, caller;
+	enum call_job_state state;
+	uint64_t submitted_ms, started_ms, ended_ms; /* since the Unix epoch; 0: not yet */
+	struct call_end end; /* of a command that has run */
+	enum call_refusal refusal; /* only for CALL_JOB_REFUSED */
+	struct span reason; /* explains CALL_JOB_REFUSED and CALL_JOB_UNKNOWN; may be empty */
+	uint64_t output_bytes, dropped_bytes; /* output that was spooled, and that was not */
+	uint64_t offset; /* of the output that follows this frame */
+};
+
+/* Encode or decode a JOB frame. The texts must fit in CALL_JOB_BYTES_MAX, which is not checked. */
+void call_write_job(struct buf *out, uint32_t call, const struct call_job *job);
+int call_read_job(struct span payload, struct call_job *out) __attribute__((warn_unused_result));
 
 #endif

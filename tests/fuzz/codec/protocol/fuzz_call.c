@@ -1,6 +1,7 @@
 /*
  * Fuzzes RPC frame decoding. The input is what a client or server sends after the preamble. Decoded
- * frames must be within their limits, and a start frame must encode to the same bytes.
+ * frames must be within their limits, and those that start a call or concern a job must encode to
+ * the same bytes.
  */
 #include "codec/protocol/call.h"
 
@@ -15,13 +16,30 @@ static void check_start(const struct call_frame *frame)
 	struct call_start start;
 	struct span rest;
 
-	if (call_read_start(frame->payload, &start) < 0)
+	if ((frame->type == CALL_SUBMIT ? call_read_submit(frame->payload, &start)
+					: call_read_start(frame->payload, &start)) < 0)
 		return;
 	rest = start.arguments;
 	for (uint32_t i = 0; i < start.count; i++)
 		arguments[i] = call_argument(&rest).data;
 	fuzz_require(rest.len == 0);
 	call_write_start(&again, frame->call, &start, arguments);
+	fuzz_require(span_equal(span_from(buf_span(&again), CALL_HEAD_BYTES), frame->payload));
+	buf_release(&again);
+}
+
+static void check_job(const struct call_frame *frame)
+{
+	struct buf again = BUF_INIT(CALL_HEAD_BYTES + CALL_JOB_BYTES_MAX);
+	struct call_job_request request;
+	struct call_job job;
+
+	if (call_read_job_request(frame->payload, &request) == 0)
+		call_write_job_request(&again, frame->call, &request);
+	else if (call_read_job(frame->payload, &job) == 0)
+		call_write_job(&again, frame->call, &job);
+	else
+		return;
 	fuzz_require(span_equal(span_from(buf_span(&again), CALL_HEAD_BYTES), frame->payload));
 	buf_release(&again);
 }
@@ -40,6 +58,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 
 		fuzz_require((size_t)used == CALL_HEAD_BYTES + frame.payload.len);
 		check_start(&frame);
+		check_job(&frame);
 		if (call_read_credit(frame.payload, &stream, &bytes) == 0)
 			fuzz_require(stream <= 2);
 		if (call_read_end(frame.payload, &end) == 0)

@@ -108,11 +108,64 @@ static void test_call__the_input_hash_is_optional(void **state)
 	}
 }
 
+static void test_call__a_submission_round_trips(void **state)
+{
+	struct buf b = BUF_INIT(1000);
+	const char *const arguments[] = { "v17" };
+	struct call_start got;
+	struct call_frame frame;
+
+	(void)state;
+	call_write_start(&b, 1,
+			 &(struct call_start){ .method = SPAN_LITERAL("deploy"),
+					       .key = SPAN_LITERAL("k"),
+					       .count = 1,
+					       .is_detached = true,
+					       .is_key_generated = true },
+			 arguments);
+	assert_int_equal(call_read(buf_span(&b), &frame), b.size);
+	assert_int_equal(frame.type, CALL_SUBMIT);
+	assert_int_equal(call_read_submit(frame.payload, &got), 0);
+	assert_true(got.is_detached && got.is_key_generated && !got.is_repeated);
+	assert_span(got.key, "k");
+	assert_span(call_argument(&got.arguments), "v17");
+	assert_int_equal(call_read_submit(SPAN_LITERAL(""), &got), -EBADMSG);
+	buf_release(&b);
+}
+
+static void test_call__a_job_round_trips_only_with_a_known_state(void **state)
+{
+	struct buf b = BUF_INIT(1000);
+	struct call_job got, job = { .id = SPAN_LITERAL("1f"),
+				     .method = SPAN_LITERAL("backup"),
+				     .caller = SPAN_LITERAL("key:ci"),
+				     .reason = SPAN_LITERAL("why"),
+				     .state = CALL_JOB_UNKNOWN,
+				     .end = { .code = 3, .is_cut = true },
+				     .dropped_bytes = 5,
+				     .offset = (uint64_t)1 << 40 };
+	struct call_frame frame;
+
+	(void)state;
+	call_write_job(&b, 1, &job);
+	assert_int_equal(call_read(buf_span(&b), &frame), b.size);
+	assert_int_equal(call_read_job(frame.payload, &got), 0);
+	assert_span(got.caller, "key:ci");
+	assert_span(got.reason, "why");
+	assert_true(got.end.code == 3 && got.end.is_cut && got.dropped_bytes == 5);
+	assert_int_equal(got.offset, job.offset);
+	buf_reset(&b);
+	job.state++;
+	call_write_job(&b, 1, &job);
+	assert_int_equal(call_read_job(span_from(buf_span(&b), CALL_HEAD_BYTES), &got), -EBADMSG);
+	buf_release(&b);
+}
+
 static void test_call__oversized_and_unknown_frames_are_rejected(void **state)
 {
 	static const char *const bad[] = {
 		"\0",
-		"\x0c",
+		"\x0f",
 		"\x07\0\0\0\1\0\1\0\1", /* 65537 bytes of output */
 		"\x01\0\0\0\1\0\x30\0\1",
 	};
