@@ -187,6 +187,17 @@ static int read_end(struct call_request *r, const struct call_frame *frame)
 	return 0;
 }
 
+static int deliver_job(const struct call_request *r, struct span payload)
+{
+	struct call_job job;
+
+	if (r->events.on_job == NULL || call_read_job(payload, &job) < 0)
+		return -EBADMSG;
+	if (r->events.on_end != NULL)
+		r->events.on_job(r->events.arg, &job);
+	return 0;
+}
+
 static int read_greeting(struct call_client *c, const struct call_frame *frame)
 {
 	struct call_result result = { .outcome = CALL_WAS_REFUSED };
@@ -234,6 +245,8 @@ static int on_frame(void *arg, const struct call_frame *frame)
 	}
 	if (frame->type == CALL_CREDIT)
 		return add_credit(r, frame->payload);
+	if (frame->type == CALL_JOB)
+		return deliver_job(r, frame->payload);
 	if (frame->type == CALL_END || frame->type == CALL_REFUSED)
 		return read_end(r, frame);
 	return -EBADMSG;
@@ -464,8 +477,8 @@ struct span call_client_server_id(const struct call_client *c)
 	return span_of(c->server_id, sizeof(c->server_id));
 }
 
-void call_client_send(struct call_request *r, const struct call_start *start,
-		      const char *const *arguments)
+/* Give the request its number, and return the queue for its first frame. */
+static struct buf *begin_request(struct call_request *r)
 {
 	struct call_client *c = r->client;
 
@@ -475,7 +488,22 @@ void call_client_send(struct call_request *r, const struct call_start *start,
 	LIST_PUSH(&c->sent, r);
 	r->number = ++c->last;
 	r->room = CALL_WINDOW_BYTES;
-	call_write_start(call_link_out(c->link), r->number, start, arguments);
+	return call_link_out(c->link);
+}
+
+void call_client_send(struct call_request *r, const struct call_start *start,
+		      const char *const *arguments)
+{
+	struct buf *out = begin_request(r);
+
+	call_write_start(out, r->number, start, arguments);
+}
+
+void call_client_send_job_request(struct call_request *r, const struct call_job_request *request)
+{
+	struct buf *out = begin_request(r);
+
+	call_write_job_request(out, r->number, request);
 }
 
 bool call_client_is_sent(const struct call_request *r)

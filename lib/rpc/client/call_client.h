@@ -52,6 +52,7 @@ struct call_events {
 	/* Receive a piece of standard output (stream 1) or standard error (stream 2). */
 	void (*on_output)(void *arg, int stream, struct span piece);
 	void (*on_room)(void *arg); /* more input can be written; may be NULL */
+	void (*on_job)(void *arg, const struct call_job *job); /* only for a job request */
 	void (*on_end)(void *arg, const struct call_result *result); /* the last callback */
 	void *arg;
 };
@@ -85,6 +86,9 @@ struct span call_client_server_id(const struct call_client *c);
  */
 void call_client_send(struct call_request *r, const struct call_start *start,
 		      const char *const *arguments);
+
+/* Send a job request instead of a call. The client must be ready, and on_job must be set. */
+void call_client_send_job_request(struct call_request *r, const struct call_job_request *request);
 
 /* Return whether the call has been sent, so that its command may be running. */
 bool call_client_is_sent(const struct call_request *r);

@@ -232,7 +232,8 @@ static bool record_outcome(struct retry *a, const struct call_result *result)
 	switch (result->outcome) {
 	case CALL_COMPLETED:
 		a->result = (struct retry_result){ .code = result->end.code,
-						   .is_replayed = result->end.is_replayed };
+						   .is_replayed = result->end.is_replayed,
+						   .target = a->current.target };
 		if (result->end.is_late)
 			fail(a, EXIT_DEADLINE, "terminated at its deadline");
 		else if (result->end.is_flooded)
@@ -264,6 +265,12 @@ static bool may_retry(const struct retry *a)
 	       (a->used < a->config.count || a->used <= a->config.retries);
 }
 
+/* Return whether the last server may have accepted the job. Only that server knows its ID. */
+static bool is_pinned(const struct retry *a)
+{
+	return a->config.is_detached && a->lost > 0;
+}
+
 static void on_end(void *arg, const struct call_result *result)
 {
 	struct attempt *t = arg;
@@ -278,7 +285,9 @@ static void on_end(void *arg, const struct call_result *result)
 		finish(a);
 		return;
 	}
-	backoff_ms = a->used < a->config.count ? 0 : a->backoff_ms;
+	if (is_pinned(a))
+		a->next = t->target;
+	backoff_ms = a->used < a->config.count && !is_pinned(a) ? 0 : a->backoff_ms;
 	if (is_last || (a->config.due_ms > 0 && now_ms + backoff_ms >= a->config.due_ms)) {
 		give_up(a);
 		return;
@@ -302,13 +311,16 @@ static bool is_overdue(const struct retry *a)
 static struct call_start make_call_start(const struct retry *a)
 {
 	const struct retry_config *c = &a->config;
+	bool has_deadline = c->due_ms > 0 && !c->is_detached; /* a job outlives the deadline */
 
 	return (struct call_start){ .method = c->method,
 				    .key = c->key,
 				    .input_hash = c->input_hash,
 				    .timeout_ms =
-					    c->due_ms == 0 ? 0 : c->due_ms - loop_now_ms(c->loop),
+					    has_deadline ? c->due_ms - loop_now_ms(c->loop) : 0,
 				    .is_repeated = a->lost > 0,
+				    .is_detached = c->is_detached,
+				    .is_key_generated = c->is_key_generated,
 				    .count = c->argument_count };
 }
 
@@ -366,7 +378,7 @@ static void set_failover(const struct attempt *t)
 	const struct retry *a = t->owner;
 	uint64_t now_ms = loop_now_ms(a->config.loop), wait_ms = FAILOVER_MS_MAX;
 
-	if (a->used >= a->config.count)
+	if (a->used >= a->config.count || is_pinned(a))
 		return;
 	if (a->config.due_ms > 0) {
 		uint64_t left_ms = a->config.due_ms - now_ms;
@@ -440,7 +452,10 @@ static void on_deadline(void *arg)
 		fail(a, EXIT_DEADLINE, "the server does not respond");
 		finish(a);
 	} else if (a->is_stopping && is_sent(t)) {
-		fail(a, EXIT_UNKNOWN, "the server has not confirmed that the command terminated");
+		fail(a, EXIT_UNKNOWN,
+		     a->config.is_detached
+			     ? "the server has not said whether it accepted the job"
+			     : "the server has not confirmed that the command terminated");
 		finish(a);
 	} else {
 		if (t->request != NULL && !is_sent(t)) {
@@ -448,6 +463,8 @@ static void on_deadline(void *arg)
 				      call_client_address(a->config.targets[t->target]));
 			fail(a, EXIT_UNAVAILABLE, why.text);
 		}
+		if (a->config.is_detached && is_sent(t))
+			call_client_cancel(t->request); /* effective until the input is complete */
 		stop(a);
 	}
 }

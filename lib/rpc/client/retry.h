@@ -6,6 +6,9 @@
  * method is idempotent, or the call has a key and the server has the same key scope (key_scope.h).
  * A call is not retried once over 1 MiB of input has been written or, unless it has a key, once it
  * has produced output.
+ *
+ * A detached call submits a job, and its output is the job's ID. It always has a key, and once a
+ * server may have accepted it, it is repeated only to that server.
  */
 #ifndef RPC_CLIENT_RETRY_H
 #define RPC_CLIENT_RETRY_H
@@ -23,6 +26,7 @@ struct retry_config {
 	uint64_t retries; /* after the first attempt; an unsent call still tries every target */
 	uint64_t due_ms; /* deadline as a value of loop_now_ms; 0: none */
 	bool is_query; /* the call changes nothing, so its outcome is never "unknown" */
+	bool is_detached, is_key_generated; /* as in struct call_start */
 	/* key is the idempotency key; empty: none. */
 	struct span method, key;
 	uint64_t input_hash; /* see struct call_start */
@@ -37,6 +41,7 @@ struct retry_result {
 	bool is_completed; /* the server has reported the end of the command, in `end` */
 	struct call_end end;
 	enum call_refusal refusal; /* why the server refused the call, or 0 */
+	size_t target; /* index of the server that completed the call */
 	char why[LIMIT_ERR_BYTES]; /* error message, or "" */
 };
 
