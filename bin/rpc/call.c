@@ -102,6 +102,12 @@ static void on_input(void *arg, struct span piece, bool has_failed)
 	want_input(c);
 }
 
+static void on_silence(void *arg, const char *why)
+{
+	(void)arg;
+	log_warning("%s; retrying", why);
+}
+
 static void on_end(void *arg, const struct retry_result *result)
 {
 	struct call_context *c = arg;
@@ -158,9 +164,11 @@ static enum exit_code call(struct call_context *c, struct opt_operands words)
 		.arguments = (const char *const *)words.items + 1,
 		.argument_count = (uint32_t)words.count - 1,
 	};
-	const struct retry_events events = {
-		.on_output = on_output, .on_room = want_input, .on_end = on_end, .arg = c
-	};
+	const struct retry_events events = { .on_output = on_output,
+					     .on_room = want_input,
+					     .on_silence = on_silence,
+					     .on_end = on_end,
+					     .arg = c };
 
 	c->method = words.items[0];
 	c->retry = retry_start(&retry, &events);

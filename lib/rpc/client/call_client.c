@@ -442,7 +442,7 @@ static void on_time(void *arg)
 		(void)err_set(&c->why, -ETIMEDOUT, "%s: %s", c->address,
 			      c->state == RESOLVING ? "name lookup timed out"
 						    : "the server does not respond");
-		fail(c, 0);
+		fail(c, -ETIMEDOUT);
 		break;
 	}
 }

@@ -43,7 +43,7 @@ struct call_result {
 	enum call_outcome outcome;
 	struct call_end end;
 	struct call_refused refused;
-	int error; /* for CALL_NOT_SENT: -EACCES if authentication or access was denied */
+	int error; /* for CALL_NOT_SENT: -EACCES if access was denied, -ETIMEDOUT for no greeting */
 	const char *why;
 };
 

@@ -292,6 +292,8 @@ static void on_end(void *arg, const struct call_result *result)
 		give_up(a);
 		return;
 	}
+	if (result->error == -ETIMEDOUT && a->events.on_silence != NULL)
+		a->events.on_silence(a->events.arg, result->why);
 	if (backoff_ms > 0) {
 		backoff_ms =
 			backoff_ms * 4 / 5 + splitmix_next(&a->seed) % (backoff_ms * 2 / 5 + 1);

@@ -54,6 +54,8 @@ struct retry_events {
 	bool (*approve)(void *arg, struct span server_id);
 	void (*on_output)(void *arg, int stream, struct span piece);
 	void (*on_room)(void *arg); /* more input can be written */
+	/* A server has not greeted the client in time, and a retry follows. May be NULL. */
+	void (*on_silence)(void *arg, const char *why);
 	void (*on_end)(void *arg, const struct retry_result *result);
 	void *arg;
 };

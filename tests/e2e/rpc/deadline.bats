@@ -57,6 +57,13 @@ assert_not_sent()
 	rpc stat "$frozen" | grep -qx 'started	0'
 }
 
+@test "rpc: a call without a deadline reports a server that never greets" {
+	frozen_server
+	rpc call --no-input -r 1000 "$frozen" mark 2>errors 3>&- &
+	pids+=("$!")
+	wait_until 60 grep -qx "rpc: warning: $frozen: the server does not respond; retrying" errors
+}
+
 @test "rpc: a name lookup that hangs neither outlasts the deadline nor blocks other servers" {
 	serve -m hello='echo hello'
 	compile_preload silent_names
