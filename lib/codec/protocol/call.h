@@ -164,7 +164,7 @@ int call_read_end(struct span payload, struct call_end *out) __attribute__((warn
 	X(CALL_BAD, 11, "malformed") \
 	X(CALL_NO_STORE, 12, "the result store is unavailable") \
 	X(CALL_KEY_WAITING, 13, \
-	  "timed out waiting for the store or an earlier call with this key") \
+	  "timed out while waiting; an earlier call with this key may still be running") \
 	X(CALL_KEY_NOT_STORED, 14, "the command may have run, but its result could not be stored") \
 	X(CALL_NO_JOB, 15, "no such job")
 

@@ -337,6 +337,12 @@ static void start_one(struct command *c, uint64_t now_ms)
 	write_input(c);
 }
 
+/* A queued call has not looked up its key, so an earlier call with that key may be running. */
+static enum call_refusal why_expired(const struct command *c)
+{
+	return c->key == NULL || c->is_stopped ? CALL_LATE : CALL_KEY_WAITING;
+}
+
 /* Start queued commands while slots are free, and refuse those whose deadline has passed. */
 static void start_next(void *arg)
 {
@@ -353,7 +359,7 @@ static void start_next(void *arg)
 		if (c->task != NULL)
 			continue;
 		if (c->due_ms <= now_ms)
-			refuse(c, CALL_LATE, "");
+			refuse(c, why_expired(c), "");
 		else if (turn_is_granted(c->turn) &&
 			 all->counts.running < all->config.limits.running_max)
 			start_one(c, now_ms);

@@ -151,6 +151,7 @@ bool once_call_read_result(int status_fd, const struct child_result *result, str
 	if (n > 0 && json_read_open(&root, span_of(text, (size_t)n), &err) == 0)
 		status = json_read_text(json_read_member(root, "result"));
 	end->is_replayed = span_equal(status, SPAN_LITERAL("replayed"));
+	end->is_late = end->is_late && !end->is_replayed; /* nothing was left to terminate */
 	end->is_cut = json_read_member(root, "cut") != NULL;
 	has_result = result->is_late ? was_terminated(status, result, why)
 				     : has_run(status, result, why);

@@ -140,6 +140,26 @@ assert_runs()
 	[ "$(cat first)" = deployed ]
 }
 
+@test "rpc: a repeated call that times out in the queue does not report status 124" {
+	mkfifo finish
+	echo 'touch started; read -r _ <finish' >deploy
+	serve --slots 1 -m 'deploy=sh deploy'
+	rpc call --no-input -i k "$server" deploy 3>&- &
+	first=$!
+	wait_until 60 test -e started
+	# Status 69 means that the deadline passed before the call was sent.
+	times_out()
+	{
+		run_tool rpc call --no-input -t 0.3 -i k "$server" deploy
+		[[ $status != 69 && $stderr != *'does not respond'* && $stderr != *'was sent'* ]]
+	}
+	wait_until 60 times_out
+	echo >finish
+	wait "$first"
+	assert_status 120
+	assert_stderr_has 'an earlier call with this key may still be running'
+}
+
 @test "rpc: a keyed command that succeeded is not reported as timed out if the store dies" {
 	local store store_pid
 
