@@ -267,6 +267,21 @@ static void await_command(struct runner *r)
 			continue;
 }
 
+/* Terminating a once(1) that only waits does not stop an earlier call with the same key. */
+static void judge_cancellation(struct runner *r)
+{
+	struct call_end end = r->info.end;
+	enum call_refusal why;
+
+	if (r->fds[STATUS_READ_FD] <= 0 ||
+	    once_call_read_result(r->fds[STATUS_READ_FD], &r->child.result, &end, &why) ||
+	    why != CALL_KEY_WAITING)
+		return;
+	r->info.state = JOB_UNKNOWN;
+	(void)snprintf(r->info.reason, sizeof(r->info.reason),
+		       "canceled while waiting; an earlier call with its key may still be running");
+}
+
 static void judge(struct runner *r)
 {
 	const struct child_result *result = &r->child.result;
@@ -276,8 +291,10 @@ static void judge(struct runner *r)
 	r->info.state = is_canceled ? JOB_CANCELED : JOB_EXITED;
 	r->info.end.code = (uint8_t)result->code;
 	r->info.end.is_late = result->is_late && !is_canceled;
-	if (is_canceled)
+	if (is_canceled) {
+		judge_cancellation(r);
 		return;
+	}
 	r->info.reason[0] = '\0';
 	if (r->fds[STATUS_READ_FD] > 0 &&
 	    !once_call_read_result(r->fds[STATUS_READ_FD], result, &r->info.end, &why))
