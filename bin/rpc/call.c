@@ -1,10 +1,12 @@
 /*
- * rpc call: run one remote command, relaying its streams and exit status.
+ * rpc call: run one remote command, relaying its streams and exit status, or submit it as a job.
  */
 #include <signal.h>
 #include <stddef.h>
+#include <string.h>
 #include <unistd.h>
 
+#include "cli/row.h"
 #include "os/log.h"
 #include "os/terminal.h"
 #include "rpc/client/retry.h"
@@ -18,7 +20,7 @@ struct call_config {
 	struct target_options target;
 	const char *via, *hash, *key;
 	uint64_t retries;
-	int has_no_input, is_quiet;
+	int has_no_input, is_quiet, is_detached;
 };
 
 static struct call_config config = { .retries = 2 };
@@ -36,6 +38,9 @@ static const struct opt options[] = {
 	  .validate = targets_key_validate,
 	  .offset = offsetof(struct call_config, key),
 	  .help = "idempotency key: run once per caller and server, or group of servers" },
+	{ .name = "detach", .kind = OPT_FLAG, .value = 1,
+	  .offset = offsetof(struct call_config, is_detached),
+	  .help = "run the command as a job, and print its ID without waiting" },
 	{ .name = "retries", .letter = 'r', .kind = OPT_NUMBER, .argument = "N", .max = 1000,
 	  .offset = offsetof(struct call_config, retries),
 	  .help = "maximum number of retries, made only when safe (default: 2)" },
@@ -52,6 +57,8 @@ static const struct opt options[] = {
 struct call_context {
 	const struct call_config *config;
 	const char *method;
+	struct out *out;
+	struct buf job_id; /* the output of a detached call */
 	struct targets targets;
 	struct retry *retry; /* NULL once the call has ended */
 	struct stdin_reader *input; /* NULL with --no-input, or after the end of input */
@@ -59,6 +66,11 @@ struct call_context {
 	bool has_input_failed;
 	enum exit_code code;
 };
+
+static bool has_own_key(const struct call_config *c)
+{
+	return c->key != NULL && strcmp(c->key, "auto") != 0;
+}
 
 static void on_output(void *arg, int stream, struct span piece)
 {
@@ -73,6 +85,14 @@ static void on_output(void *arg, int stream, struct span piece)
 		  err.text);
 	c->code = EXIT_IO;
 	loop_stop(c->targets.loop); /* the server terminates the command on disconnect */
+}
+
+static void on_job_id(void *arg, int stream, struct span piece)
+{
+	struct call_context *c = arg;
+
+	(void)stream;
+	buf_add(&c->job_id, piece);
 }
 
 static void want_input(void *arg)
@@ -108,6 +128,25 @@ static void on_silence(void *arg, const char *why)
 	log_warning("%s; retrying", why);
 }
 
+/* With --via, the ID is useless without the server that has the job. */
+static void report_job(struct call_context *c, const struct retry_result *result)
+{
+	struct row row;
+
+	if (c->job_id.size == 0 || buf_error(&c->job_id) < 0) {
+		log_error("%s: the server has not sent a valid job ID", c->method);
+		c->code = EXIT_UNKNOWN;
+		return;
+	}
+	if (result->is_replayed && has_own_key(c->config) && !c->config->is_quiet)
+		log_warning("%s: a job with this key already exists", c->config->key);
+	row_open(&row, c->out, ROW_TSV);
+	if (c->config->via != NULL)
+		row_text(&row, "host", span_str(targets_name(&c->targets, result->target)));
+	row_text(&row, "id", buf_span(&c->job_id));
+	row_close(&row);
+}
+
 static void on_end(void *arg, const struct retry_result *result)
 {
 	struct call_context *c = arg;
@@ -119,7 +158,12 @@ static void on_end(void *arg, const struct retry_result *result)
 	if (c->code == EXIT_IO)
 		return; /* output was lost, so keep that status */
 	c->code = c->has_input_failed ? EXIT_IO : result->code;
-	if (result->why[0] != '\0')
+	if (c->config->is_detached && result->code == EXIT_YES)
+		report_job(c, result);
+	else if (c->config->is_detached && result->code == EXIT_UNKNOWN)
+		log_error("%s: %s; hint: look for the job with: rpc jobs %s", c->method,
+			  result->why, targets_name(&c->targets, result->target));
+	else if (result->why[0] != '\0')
 		log_error("%s: %s", c->method, result->why);
 	else if (result->is_replayed && !c->config->is_quiet)
 		log_warning("%s: already ran; replaying the stored result", c->config->key);
@@ -153,18 +197,24 @@ static enum exit_code call(struct call_context *c, struct opt_operands words)
 {
 	char key[TARGETS_KEY_BYTES];
 	struct loop *loop = c->targets.loop;
+	bool is_detached = c->config->is_detached;
+	/* A submission always has a key, so that it can be repeated after a lost reply. */
+	bool is_key_generated = is_detached && !has_own_key(c->config);
 	struct retry_config retry = {
 		.loop = loop,
 		.targets = c->targets.all,
 		.count = c->targets.count,
 		.retries = c->config->retries,
 		.due_ms = targets_due_ms(&c->targets, SPAN_LITERAL("")),
+		.is_detached = is_detached,
+		.is_key_generated = is_key_generated,
 		.method = span_str(words.items[0]),
-		.key = span_str(targets_choose_key(c->config->key, key)),
+		.key = span_str(
+			targets_choose_key(is_key_generated ? "auto" : c->config->key, key)),
 		.arguments = (const char *const *)words.items + 1,
 		.argument_count = (uint32_t)words.count - 1,
 	};
-	const struct retry_events events = { .on_output = on_output,
+	const struct retry_events events = { .on_output = is_detached ? on_job_id : on_output,
 					     .on_room = want_input,
 					     .on_silence = on_silence,
 					     .on_end = on_end,
@@ -172,7 +222,7 @@ static enum exit_code call(struct call_context *c, struct opt_operands words)
 
 	c->method = words.items[0];
 	c->retry = retry_start(&retry, &events);
-	if (c->config->has_no_input) {
+	if (c->config->has_no_input || (is_detached && isatty(STDIN_FILENO))) {
 		retry_end_input(c->retry);
 	} else {
 		c->input = stdin_reader_new(loop, on_input, c);
@@ -188,7 +238,9 @@ static enum exit_code call(struct call_context *c, struct opt_operands words)
 
 static enum exit_code run(const void *given, struct opt_operands operands, struct out *out)
 {
-	struct call_context c = { .config = given };
+	struct call_context c = { .config = given,
+				  .out = out,
+				  .job_id = BUF_INIT(CALL_JOB_ID_BYTES_MAX + 1) };
 	const char *addresses = c.config->via;
 	enum exit_code code;
 
@@ -208,6 +260,9 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 		code = targets_sort(&c.targets, c.config->hash);
 	if (code == EXIT_YES)
 		code = call(&c, operands);
+	buf_release(&c.job_id);
+	if (c.signal_number != 0 && out_flush(out) < 0) /* a job may have been accepted anyway */
+		code = EXIT_IO;
 	code = exit_as_command(code);
 	targets_close(&c.targets, code, out);
 	return code;

@@ -10,12 +10,13 @@
 #include "base/banned.h"
 
 static const struct opt_verb *const verbs[] = {
-	&call_verb,  &fleet_verb, &map_verb,  &list_verb, &serve_verb,
-	&drain_verb, &ping_verb,  &stat_verb, NULL,
+	&call_verb,   &fleet_verb, &map_verb,   &list_verb, &jobs_verb, &attach_verb,
+	&cancel_verb, &serve_verb, &drain_verb, &ping_verb, &stat_verb, NULL,
 };
 
 static const struct opt_group groups[] = {
 	{ .title = "Call commands", .first_verb = "call" },
+	{ .title = "Manage the jobs of call --detach", .first_verb = "jobs" },
 	{ .title = "Run a server", .first_verb = "serve" },
 	{ .title = "Diagnose a server", .first_verb = "ping" },
 	{ .title = NULL },

@@ -307,12 +307,16 @@ enum exit_code targets_sort(struct targets *t, const char *key)
 	if (r == 0) {
 		ring_map(ring, &all, 1, order);
 		for (uint32_t i = 0; i < ranked; i++) {
+			t->addresses.entries[order[i]].value = i;
 			sorted[i] = t->all[order[i]];
 			t->all[order[i]] = NULL;
 		}
-		for (uint32_t i = 0; i < count; i++)
-			if (t->all[i] != NULL)
-				sorted[ranked++] = t->all[i];
+		for (uint32_t i = 0; i < count; i++) {
+			if (t->all[i] == NULL)
+				continue;
+			t->addresses.entries[i].value = ranked;
+			sorted[ranked++] = t->all[i];
+		}
 		memcpy(t->all, sorted, count * sizeof(sorted[0]));
 	} else {
 		log_error("--hash: %s", err.text);
@@ -323,6 +327,15 @@ enum exit_code targets_sort(struct targets *t, const char *key)
 	mem_free(sorted);
 	mem_free(order);
 	return r < 0 ? EXIT_USAGE : EXIT_YES;
+}
+
+const char *targets_name(const struct targets *t, size_t index)
+{
+	const struct map_entry *entry = t->addresses.entries;
+
+	while (entry->value != index)
+		entry++;
+	return entry->key.data;
 }
 
 void targets_close(struct targets *t, enum exit_code code, struct out *out)

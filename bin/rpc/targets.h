@@ -97,6 +97,9 @@ uint64_t targets_due_ms(const struct targets *t, struct span name);
  */
 enum exit_code targets_sort(struct targets *t, const char *key);
 
+/* Return the name under which the server t->all[index] was added. t owns it. */
+const char *targets_name(const struct targets *t, size_t index);
+
 /*
  * Release everything. If a name lookup is still blocked, flush out and exit the process with code
  * instead, so this must be the last action of a verb.

@@ -1,12 +1,13 @@
 /*
- * The verbs of rpc. list, ping, stat and drain are in admin.c; each of the others has its own file.
+ * The verbs of rpc. list, ping, stat and drain are in admin.c, and jobs, attach and cancel in
+ * jobs.c. Each of the others has its own file.
  */
 #ifndef RPC_VERBS_H
 #define RPC_VERBS_H
 
 #include "cli/opt.h"
 
-extern const struct opt_verb call_verb, drain_verb, fleet_verb, list_verb, map_verb, ping_verb,
-	serve_verb, stat_verb;
+extern const struct opt_verb attach_verb, call_verb, cancel_verb, drain_verb, fleet_verb, jobs_verb,
+	list_verb, map_verb, ping_verb, serve_verb, stat_verb;
 
 #endif

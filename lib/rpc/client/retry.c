@@ -48,6 +48,7 @@ struct retry {
 	bool is_stopping; /* cancelled, or past the deadline: nothing more is sent */
 	uint64_t lost; /* attempts that may have started the command, with an unknown outcome */
 	char scope[CALL_SCOPE_BYTES]; /* key scope of the server that last received the call */
+	char server_id[CALL_SERVER_ID_BYTES]; /* of that server */
 	uint64_t passed[3]; /* output bytes passed on, by stream */
 	uint64_t used, backoff_ms, seed;
 	size_t next; /* index of the target for the next attempt */
@@ -99,6 +100,7 @@ static void finish(struct retry *a)
 	struct retry_events events = a->events;
 	struct retry_result result = a->result;
 
+	result.target = a->current.target;
 	retry_free(a);
 	events.on_end(events.arg, &result);
 }
@@ -232,8 +234,7 @@ static bool record_outcome(struct retry *a, const struct call_result *result)
 	switch (result->outcome) {
 	case CALL_COMPLETED:
 		a->result = (struct retry_result){ .code = result->end.code,
-						   .is_replayed = result->end.is_replayed,
-						   .target = a->current.target };
+						   .is_replayed = result->end.is_replayed };
 		if (result->end.is_late)
 			fail(a, EXIT_DEADLINE, "terminated at its deadline");
 		else if (result->end.is_flooded)
@@ -326,6 +327,14 @@ static struct call_start make_call_start(const struct retry *a)
 				    .count = c->argument_count };
 }
 
+/* Return whether this server would recognize the call that was last sent. */
+static bool knows_key(const struct retry *a, const struct call_client *client)
+{
+	return span_equal(call_client_scope(client), span_of(a->scope, sizeof(a->scope))) &&
+	       (!is_pinned(a) || span_equal(call_client_server_id(client),
+					    span_of(a->server_id, sizeof(a->server_id))));
+}
+
 /*
  * Send the call to a server that has greeted the client. A key prevents a second run only within
  * its scope, so a call with a key that may have started is not sent anywhere else.
@@ -339,8 +348,7 @@ static void send_call(struct attempt *t)
 
 	if (is_overdue(a))
 		return; /* on_deadline follows in this loop iteration */
-	if (start.is_repeated && start.key.len > 0 &&
-	    !span_equal(scope, span_of(a->scope, sizeof(a->scope)))) {
+	if (start.is_repeated && start.key.len > 0 && !knows_key(a, client)) {
 		t->is_out_of_scope = true;
 		loop_timer_set(t->failover, loop_now_ms(a->config.loop));
 		return;
@@ -351,6 +359,7 @@ static void send_call(struct attempt *t)
 		return;
 	}
 	memcpy(a->scope, scope.data, sizeof(a->scope));
+	memcpy(a->server_id, call_client_server_id(client).data, sizeof(a->server_id));
 	loop_timer_set(t->failover, UINT64_MAX);
 	call_client_send(t->request, &start, a->config.arguments);
 	send_input(t);
@@ -365,11 +374,14 @@ static void on_ready(void *arg)
 static void on_failover(void *arg)
 {
 	struct attempt *t = arg;
+	const char *text = "the server does not respond";
 	struct err why;
 
+	if (t->is_out_of_scope)
+		text = is_pinned(t->owner) ? "this is not the server that received the job"
+					   : "the server is not in the same group for this caller";
 	(void)err_set(&why, 0, "%s: %s", call_client_address(t->owner->config.targets[t->target]),
-		      t->is_out_of_scope ? "the server is not in the same group for this caller"
-					 : "the server does not respond");
+		      text);
 	drop(t);
 	on_end(t, &(struct call_result){ .outcome = CALL_NOT_SENT, .why = why.text });
 }

@@ -41,7 +41,7 @@ struct retry_result {
 	bool is_completed; /* the server has reported the end of the command, in `end` */
 	struct call_end end;
 	enum call_refusal refusal; /* why the server refused the call, or 0 */
-	size_t target; /* index of the server that completed the call */
+	size_t target; /* index of the server of the last attempt */
 	char why[LIMIT_ERR_BYTES]; /* error message, or "" */
 };
 

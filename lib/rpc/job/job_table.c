@@ -4,6 +4,7 @@
 #include "rpc/job/job_table.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
@@ -345,6 +346,19 @@ bool job_table_find(struct job_table *t, const struct caller *caller, struct spa
 		    struct job_info *out)
 {
 	return is_visible(t, job_index_find(&t->index, id), caller, out);
+}
+
+uint64_t job_table_output_size(const struct job_table *t, const struct job_info *job)
+{
+	uint64_t size;
+	int fd;
+
+	if (job_state_is_final(job->state))
+		return job->output_bytes;
+	fd = job_spool_open(t->spool_fd, job->id, JOB_FILE_OUTPUT, O_RDONLY);
+	size = fd < 0 ? 0 : job_spool_find_end(fd).bytes;
+	(void)fd_close(fd); /* it was only read */
+	return size;
 }
 
 void job_table_list(struct job_table *t, const struct caller *caller, job_visit_fn *visit,

@@ -147,6 +147,9 @@ bool job_table_is_available(struct job_table *t, struct call_refused *why);
 bool job_table_find(struct job_table *t, const struct caller *caller, struct span id,
 		    struct job_info *out);
 
+/* Return how much output of a job has been spooled so far. For a running job, this reads it all. */
+uint64_t job_table_output_size(const struct job_table *t, const struct job_info *job);
+
 /* Receive a job. Return false to stop the listing. */
 typedef bool job_visit_fn(void *arg, const struct job_info *job);
 

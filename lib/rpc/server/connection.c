@@ -13,6 +13,7 @@
 #include "collections/list.h"
 #include "os/clock.h"
 #include "rpc/call_link.h"
+#include "rpc/server/job_calls.h"
 
 #include "base/banned.h"
 
@@ -38,6 +39,7 @@ struct rpc_connection {
 	struct caller caller;
 	struct server_call *calls;
 	size_t call_count;
+	struct job_calls job_calls;
 	uint32_t last; /* highest call number so far; numbers must increase */
 };
 
@@ -108,10 +110,11 @@ static void resume(struct server_call *call)
 
 static void on_room(void *arg)
 {
-	const struct rpc_connection *c = arg;
+	struct rpc_connection *c = arg;
 
 	for (struct server_call *call = c->calls; call != NULL; call = call->next)
 		resume(call);
+	job_calls_resume(&c->job_calls);
 }
 
 /* --- Frames from the client. */
@@ -205,6 +208,14 @@ static int start(struct rpc_connection *c, const struct call_frame *frame)
 	return 0;
 }
 
+static int start_job_call(struct rpc_connection *c, const struct call_frame *frame)
+{
+	if (frame->call <= c->last)
+		return -EBADMSG;
+	c->last = frame->call;
+	return job_calls_start(&c->job_calls, frame);
+}
+
 static int add_credit(struct server_call *call, struct span payload)
 {
 	unsigned stream;
@@ -229,11 +240,13 @@ static int on_frame(void *arg, const struct call_frame *frame)
 
 	if (frame->type == CALL_START)
 		return start(c, frame);
+	if (frame->type == CALL_SUBMIT || frame->type == CALL_JOB_REQUEST)
+		return start_job_call(c, frame);
 	if (frame->call > c->last)
 		return -EBADMSG;
 	call = find_call(c, frame->call);
 	if (call == NULL)
-		return 0;
+		return job_calls_receive(&c->job_calls, frame);
 	if (frame->type == CALL_CREDIT)
 		return add_credit(call, frame->payload);
 	if (frame->type == CALL_CANCEL) {
@@ -275,6 +288,7 @@ void rpc_connection_open(struct rpc_server *s, struct stream *stream, const stru
 							    .on_room = on_room,
 							    .on_end = on_end,
 							    .arg = c });
+	c->job_calls = (struct job_calls){ .server = s, .caller = &c->caller, .link = c->link };
 	LIST_PUSH(&s->connections, c);
 	s->connection_count++;
 	memcpy(hello, caller->key_scope.text, CALL_SCOPE_BYTES);
@@ -289,6 +303,7 @@ void rpc_connection_free(struct rpc_connection *c)
 		command_detach(c->calls->command);
 		free_call(c->calls);
 	}
+	job_calls_release(&c->job_calls);
 	LIST_UNLINK(c);
 	c->server->connection_count--;
 	call_link_free(c->link);
@@ -314,7 +329,7 @@ void rpc_connection_drain_all(struct rpc_server *s)
 void rpc_connection_check_all(struct rpc_server *s)
 {
 	for (struct rpc_connection *c = s->connections; c != NULL; c = c->next)
-		if (c->calls != NULL)
+		if (c->calls != NULL || c->job_calls.count > 0)
 			call_link_check_peer(c->link);
 }
 

@@ -1,0 +1,443 @@
+/*
+ * rpc jobs, attach and cancel: list, follow and stop the jobs of a server.
+ */
+#include <inttypes.h>
+#include <signal.h>
+#include <stddef.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "cli/row.h"
+#include "os/log.h"
+#include "os/terminal.h"
+#include "rpc/client/job_query.h"
+#include "rpc/refusal.h"
+#include "targets.h"
+#include "verbs.h"
+
+#include "base/banned.h"
+
+#define WHOLE_OUTPUT UINT64_MAX /* --tail is not specified */
+
+struct jobs_config {
+	struct target_options target;
+	uint64_t tail_bytes;
+	int is_json;
+};
+
+static struct jobs_config jobs_config = { .target.default_timeout_ms = 30000 };
+static struct jobs_config attach_config = { .tail_bytes = WHOLE_OUTPUT };
+
+/* clang-format off */
+static const struct opt jobs_options[] = {
+	OPT_JSON(jobs_config),
+	TARGET_OPTIONS(struct jobs_config, target),
+	{ .name = NULL },
+};
+
+static const struct opt attach_options[] = {
+	{ .name = "tail", .kind = OPT_SIZE, .argument = "SIZE", .max = (uint64_t)1 << 60,
+	  .offset = offsetof(struct jobs_config, tail_bytes),
+	  .help = "skip all but the last SIZE bytes of the output so far" },
+	TARGET_OPTIONS(struct jobs_config, target),
+	{ .name = NULL },
+};
+
+static const struct opt cancel_options[] = {
+	TARGET_OPTIONS(struct jobs_config, target),
+	{ .name = NULL },
+};
+/* clang-format on */
+
+struct jobs_context;
+
+/* What distinguishes the three verbs. */
+struct query_kind {
+	enum call_job_action action;
+	void (*on_job)(void *arg, const struct call_job *job);
+	/* Log the result of the query if necessary, and return the exit status. */
+	enum exit_code (*conclude)(struct jobs_context *c, const struct job_query_result *result);
+};
+
+struct jobs_context {
+	const struct jobs_config *config;
+	const struct query_kind *kind;
+	const char *host, *id; /* id is "" for a list */
+	struct out *out;
+	struct targets targets;
+	struct call_job job; /* the latest description, without texts; its state is 0 before that */
+	struct err problem; /* see explain_job */
+	bool is_done; /* code is final */
+	enum exit_code code;
+};
+
+/* --- The outcome of a job. */
+
+static const char *state_name(enum call_job_state state)
+{
+	static const char *const names[] = {
+		[CALL_JOB_QUEUED] = "queued",   [CALL_JOB_RUNNING] = "running",
+		[CALL_JOB_EXITED] = "exited",   [CALL_JOB_CANCELED] = "canceled",
+		[CALL_JOB_REFUSED] = "refused", [CALL_JOB_UNKNOWN] = "unknown",
+	};
+
+	return names[state];
+}
+
+static bool has_ended(const struct call_job *job)
+{
+	return job->state > CALL_JOB_RUNNING;
+}
+
+/* Return the status of a job that has ended. It is 0 only if the command ran to its own end. */
+static enum exit_code status_of(const struct call_job *job)
+{
+	enum exit_code code = (enum exit_code)job->end.code;
+
+	if (job->state == CALL_JOB_REFUSED)
+		return refusal_meaning_of(job->refusal).code;
+	if (job->state == CALL_JOB_CANCELED)
+		return code == EXIT_YES ? (enum exit_code)(128 + SIGTERM) : code;
+	if (job->state != CALL_JOB_EXITED)
+		return EXIT_UNKNOWN;
+	if (job->end.is_late)
+		return EXIT_DEADLINE;
+	return job->end.is_flooded ? EXIT_MALFORMED : code;
+}
+
+/* Say why the status of a job is not simply that of its command. Store "" if it is. */
+static void explain_job(const struct call_job *job, struct err *out)
+{
+	const char *text = "";
+
+	if (job->state == CALL_JOB_REFUSED) {
+		call_explain_refusal(
+			&(struct call_refused){ .why = job->refusal, .text = job->reason }, out);
+		(void)err_wrap(out, 0, "did not run");
+		return;
+	}
+	if (job->state == CALL_JOB_UNKNOWN) {
+		(void)err_set(out, 0, "the outcome is unknown%s%.*s",
+			      job->reason.len > 0 ? ": " : "", (int)job->reason.len,
+			      job->reason.data);
+		return;
+	}
+	if (job->state == CALL_JOB_CANCELED)
+		text = job->started_ms == 0 ? "canceled before it started" : "canceled";
+	else if (job->end.is_late)
+		text = "terminated at the method's timeout";
+	else if (job->end.is_flooded)
+		text = "terminated because its input exceeds the server's limit";
+	(void)err_set(out, 0, "%s", text);
+}
+
+/* --- Running a query. */
+
+static void finish(struct jobs_context *c, enum exit_code code)
+{
+	c->code = code;
+	c->is_done = true;
+	loop_stop(c->targets.loop);
+}
+
+static void remember_job(void *arg, const struct call_job *job)
+{
+	struct jobs_context *c = arg;
+
+	c->job = *job;
+	c->job.id = c->job.method = c->job.caller = c->job.reason = SPAN_LITERAL("");
+	explain_job(job, &c->problem);
+}
+
+static void on_output(void *arg, int stream, struct span piece)
+{
+	struct jobs_context *c = arg;
+	int r = c->is_done ? 0 : terminal_forward(stream, piece);
+	struct err err;
+
+	if (r == 0)
+		return;
+	(void)err_set_errno(&err, r);
+	log_error("cannot write to standard %s: %s", stream == STDOUT_FILENO ? "output" : "error",
+		  err.text);
+	finish(c, EXIT_IO);
+}
+
+static void on_lost(void *arg, const char *why)
+{
+	(void)arg;
+	log_warning("%s; reconnecting", why);
+}
+
+static void on_end(void *arg, const struct job_query_result *result)
+{
+	struct jobs_context *c = arg;
+
+	if (!c->is_done)
+		finish(c, c->kind->conclude(c, result));
+}
+
+static void on_interrupt(void *arg)
+{
+	struct jobs_context *c = arg;
+
+	if (c->is_done)
+		return;
+	log_warning("stopped following job %s, which was not canceled; hint: rpc attach %s %s, "
+		    "or rpc cancel %s %s",
+		    c->id, c->host, c->id, c->host, c->id);
+	finish(c, (enum exit_code)(128 + SIGINT));
+}
+
+static void run_query(struct jobs_context *c)
+{
+	struct loop *loop = c->targets.loop;
+	bool is_attach = c->kind->action == CALL_JOB_ATTACH || c->kind->action == CALL_JOB_TAIL;
+	const struct job_query_config config = {
+		.loop = loop,
+		.client = c->targets.all[0],
+		.request = { .action = c->kind->action,
+			     .id = span_str(c->id),
+			     .bytes =
+				     c->kind->action == CALL_JOB_TAIL ? c->config->tail_bytes : 0 },
+		/* The timeout of a host is meant for calls, which are shorter than jobs. */
+		.due_ms = is_attach ? c->targets.due_ms
+				    : targets_due_ms(&c->targets, SPAN_LITERAL("")),
+	};
+	const struct job_query_events events = { .on_job = c->kind->on_job,
+						 .on_output = on_output,
+						 .on_lost = on_lost,
+						 .on_end = on_end,
+						 .arg = c };
+	struct job_query *query = job_query_start(&config, &events);
+
+	if (is_attach)
+		loop_signal(loop, SIGINT, on_interrupt, c);
+	(void)loop_run(loop);
+	job_query_free(query);
+}
+
+static enum exit_code run_verb(const struct query_kind *kind, const struct jobs_config *config,
+			       struct opt_operands operands, struct out *out)
+{
+	struct jobs_context c = { .config = config,
+				  .kind = kind,
+				  .host = operands.items[0],
+				  .id = operands.count > 1 ? operands.items[1] : "",
+				  .out = out };
+
+	if (operands.count > 1 && (c.id[0] == '\0' || strlen(c.id) > CALL_JOB_ID_BYTES_MAX)) {
+		log_error("invalid job ID '%s'; hint: rpc jobs %s", c.id, c.host);
+		return EXIT_USAGE;
+	}
+	c.code = targets_open(&c.targets, &config->target);
+	if (c.code == EXIT_YES)
+		c.code = targets_add(&c.targets, c.host);
+	if (c.code == EXIT_YES && c.targets.count != 1) {
+		log_error("cannot query %s: specify exactly one server", c.host);
+		c.code = EXIT_USAGE;
+	}
+	if (c.code == EXIT_YES)
+		run_query(&c);
+	/* A job that died of SIGINT does not interrupt the caller's script. */
+	if (!has_ended(&c.job))
+		c.code = exit_as_command(c.code);
+	targets_close(&c.targets, c.code, out);
+	return c.code;
+}
+
+static const char *failure_text(const struct job_query_result *result)
+{
+	return result->why[0] == '\0' ? "the server does not respond" : result->why;
+}
+
+/* Report a query that has failed. The status is never 124, which would mean a terminated job. */
+static enum exit_code report_failure(const struct jobs_context *c,
+				     const struct job_query_result *result)
+{
+	if (c->id[0] == '\0' && result->code == EXIT_NO_INPUT) {
+		log_error("cannot list all jobs: some have just expired; hint: try again");
+		return EXIT_RETRY;
+	}
+	if (c->id[0] == '\0')
+		log_error("cannot list the jobs: %s", failure_text(result));
+	else if (result->code == EXIT_NO_INPUT)
+		log_error("job %s: %s; hint: rpc jobs %s", c->id, result->why, c->host);
+	else
+		log_error("job %s: %s", c->id, failure_text(result));
+	if (result->code == EXIT_DEADLINE || result->code == EXIT_YES)
+		return EXIT_UNAVAILABLE;
+	return result->code;
+}
+
+/* --- rpc jobs. */
+
+static void write_time(struct row *row, const char *name, uint64_t time_ms)
+{
+	if (time_ms == 0)
+		row_nothing(row, name);
+	else
+		row_time(row, name, time_ms / 1000);
+}
+
+static void write_details(struct row *row, const struct call_job *job)
+{
+	struct err problem;
+
+	explain_job(job, &problem);
+	write_time(row, "started", job->started_ms);
+	row_number(row, "output_bytes", job->output_bytes);
+	row_number(row, "dropped_bytes", job->dropped_bytes);
+	row_boolean(row, "truncated", job->end.is_cut);
+	if (problem.text[0] == '\0')
+		row_nothing(row, "reason");
+	else
+		row_text(row, "reason", span_str(problem.text));
+}
+
+static void print_job(void *arg, const struct call_job *job)
+{
+	const struct jobs_context *c = arg;
+	struct row row;
+
+	row_open(&row, c->out, c->config->is_json ? ROW_JSON : ROW_TABLE);
+	row_text(&row, "id", job->id);
+	row_text(&row, "state", span_str(state_name(job->state)));
+	if (has_ended(job))
+		row_number(&row, "code", status_of(job));
+	else
+		row_nothing(&row, "code");
+	row_text(&row, "method", job->method);
+	row_text(&row, "caller", job->caller);
+	write_time(&row, "submitted", job->submitted_ms);
+	write_time(&row, "ended", job->ended_ms);
+	if (c->config->is_json)
+		write_details(&row, job);
+	row_close(&row);
+}
+
+static enum exit_code conclude_jobs(struct jobs_context *c, const struct job_query_result *result)
+{
+	return result->code == EXIT_YES ? EXIT_YES : report_failure(c, result);
+}
+
+static enum exit_code jobs_run(const void *given, struct opt_operands operands, struct out *out)
+{
+	const struct query_kind kind = { operands.count > 1 ? CALL_JOB_SHOW : CALL_JOB_LIST,
+					 print_job, conclude_jobs };
+
+	return run_verb(&kind, given, operands, out);
+}
+
+/* --- rpc attach. */
+
+/* Missing output fails a job that succeeded, unless the user has chosen to skip output anyway. */
+static enum exit_code report_end(const struct jobs_context *c)
+{
+	enum exit_code code = status_of(&c->job);
+	char text[100] = "the server has not kept all of the output";
+
+	if (c->problem.text[0] != '\0')
+		log_error("job %s: %s", c->id, c->problem.text);
+	else if (c->job.end.is_replayed)
+		log_warning("job %s: an earlier call with its key produced this result", c->id);
+	if (!c->job.end.is_cut)
+		return code;
+	if (c->job.dropped_bytes > 0)
+		(void)snprintf(text, sizeof(text),
+			       "the output is truncated: %" PRIu64 " bytes were not kept",
+			       c->job.dropped_bytes);
+	if (code == EXIT_YES && c->config->tail_bytes == WHOLE_OUTPUT) {
+		log_error("job %s succeeded, but %s", c->id, text);
+		return EXIT_IO;
+	}
+	log_warning("job %s: %s", c->id, text);
+	return code;
+}
+
+static enum exit_code conclude_attach(struct jobs_context *c, const struct job_query_result *result)
+{
+	if (result->code == EXIT_YES && has_ended(&c->job))
+		return report_end(c);
+	if (result->code != EXIT_DEADLINE || !result->was_sent)
+		return report_failure(c, result);
+	log_error("timed out waiting for job %s, which was not canceled%s%s; "
+		  "hint: rpc attach %s %s",
+		  c->id, result->why[0] == '\0' ? "" : ": ", result->why, c->host, c->id);
+	return EXIT_RETRY;
+}
+
+static enum exit_code attach_run(const void *given, struct opt_operands operands, struct out *out)
+{
+	const struct jobs_config *config = given;
+	const struct query_kind kind = { config->tail_bytes == WHOLE_OUTPUT ? CALL_JOB_ATTACH
+									    : CALL_JOB_TAIL,
+					 remember_job, conclude_attach };
+
+	return run_verb(&kind, config, operands, out);
+}
+
+/* --- rpc cancel. */
+
+static enum exit_code conclude_cancel(struct jobs_context *c, const struct job_query_result *result)
+{
+	bool is_unanswered = result->code == EXIT_DEADLINE || result->code == EXIT_UNAVAILABLE;
+
+	if (c->job.state == CALL_JOB_CANCELED)
+		return EXIT_YES;
+	if (c->job.state == CALL_JOB_UNKNOWN) {
+		log_error("cannot confirm that job %s has stopped: %s", c->id, c->problem.text);
+		return EXIT_UNKNOWN;
+	}
+	if (has_ended(&c->job)) {
+		log_error("cannot cancel job %s: it has already ended with status %d", c->id,
+			  (int)status_of(&c->job));
+		return EXIT_NO;
+	}
+	if (c->job.state == 0 && !(is_unanswered && result->was_sent))
+		return report_failure(c, result);
+	log_error("cannot confirm that job %s has stopped: %s; hint: rpc jobs %s %s", c->id,
+		  result->why[0] == '\0' ? "timed out" : result->why, c->host, c->id);
+	return EXIT_UNKNOWN;
+}
+
+static enum exit_code cancel_run(const void *given, struct opt_operands operands, struct out *out)
+{
+	const struct query_kind kind = { CALL_JOB_CANCEL, remember_job, conclude_cancel };
+
+	return run_verb(&kind, given, operands, out);
+}
+
+const struct opt_verb jobs_verb = {
+	.name = "jobs",
+	.summary = "List the jobs of a server, or show one job.",
+	.operands = "HOST [ID]",
+	.operands_min = 1,
+	.operands_max = 2,
+	.options = jobs_options,
+	.config = &jobs_config,
+	.run = jobs_run,
+};
+
+const struct opt_verb attach_verb = {
+	.name = "attach",
+	.summary = "Follow the output of a job and return its exit status.",
+	.operands = "HOST ID",
+	.operands_min = 2,
+	.operands_max = 2,
+	.options = attach_options,
+	.config = &attach_config,
+	.run = attach_run,
+};
+
+const struct opt_verb cancel_verb = {
+	.name = "cancel",
+	.summary = "Stop a job and wait until it has stopped.",
+	.operands = "HOST ID",
+	.operands_min = 2,
+	.operands_max = 2,
+	.options = cancel_options,
+	.config = &jobs_config,
+	.run = cancel_run,
+};

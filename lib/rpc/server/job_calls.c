@@ -1,0 +1,463 @@
+/*
+ * A submission is collected in memory and reaches the job table only at the end of its input, so a
+ * job never runs with partial input. The job table decides which jobs a caller may see.
+ */
+#include "rpc/server/job_calls.h"
+
+#include <errno.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/assert.h"
+#include "base/mem.h"
+#include "collections/list.h"
+#include "os/clock.h"
+#include "rpc/job/job_table.h"
+#include "rpc/method/admit.h"
+
+#include "base/banned.h"
+
+enum {
+	CALLS_MAX = 64, /* per connection */
+	/* Of all incomplete submissions of the server. A small submission is exempt. */
+	COLLECTED_BYTES_MAX = 4 * JOB_INPUT_BYTES_MAX,
+	SMALL_BYTES = 16 << 10
+};
+
+static_assert((int)JOB_ID_BYTES <= (int)CALL_JOB_ID_BYTES_MAX, "a job's ID fits in a frame");
+
+struct job_call {
+	struct job_call *next, **prev_next;
+	struct job_calls *owner;
+	uint32_t number;
+	struct job_watch *watch; /* NULL while a submission is being collected */
+	int64_t credit[3]; /* output bytes that may still be sent, by stream */
+	struct buf submit, input; /* the payloads of SUBMIT and of INPUT */
+	size_t collected; /* this call's share of server->collected_bytes */
+};
+
+static struct buf *queue_of(const struct job_call *call)
+{
+	return call_link_out(call->owner->link);
+}
+
+static void discard_submission(struct job_call *call)
+{
+	call->owner->server->collected_bytes -= call->collected;
+	call->collected = 0;
+	buf_release(&call->submit);
+	buf_release(&call->input);
+}
+
+static void free_call(struct job_call *call)
+{
+	job_watch_release(call->watch);
+	discard_submission(call);
+	LIST_UNLINK(call);
+	call->owner->count--;
+	mem_free(call);
+}
+
+static void refuse(struct job_call *call, const struct call_refused *why)
+{
+	call_write_refused(queue_of(call), call->number, why);
+	free_call(call);
+}
+
+static void refuse_with(struct job_call *call, enum call_refusal why, const char *text)
+{
+	refuse(call, &(struct call_refused){ .why = why, .text = span_str(text) });
+}
+
+static void succeed(struct job_call *call)
+{
+	call_write_end(queue_of(call), call->number, &(struct call_end){ .code = 0 });
+	free_call(call);
+}
+
+/* --- Submitting. */
+
+static struct call_start start_of(const struct job_call *call)
+{
+	struct call_start start;
+	int r = call_read_submit(buf_span(&call->submit), &start);
+
+	assert(r == 0); /* begin_submission has checked it */
+	return start;
+}
+
+/* Log and refuse a submission that has not reached the job table. */
+static void refuse_submission(struct job_call *call, enum call_refusal why, struct span text)
+{
+	struct rpc_server *s = call->owner->server;
+	struct span method = start_of(call).method;
+	const struct call_refused refused = { .why = why, .text = text };
+	const struct call_record record = { .caller = call->owner->caller,
+					    .method = method,
+					    .is_known = methods_find(&s->methods, method) != NULL,
+					    .is_canceled = why == CALL_LATE,
+					    .began_us = clock_now_us() };
+
+	call_log_refusal(s->call_log, &record, &refused);
+	refuse(call, &refused);
+}
+
+static void answer_submission(struct job_call *call, const char *id, bool is_duplicate)
+{
+	call_write(queue_of(call), CALL_OUTPUT, call->number, span_str(id));
+	call_write_end(queue_of(call), call->number,
+		       &(struct call_end){ .is_replayed = is_duplicate });
+	free_call(call);
+}
+
+static void on_accepted(void *arg, const struct job_info *job, bool is_duplicate)
+{
+	struct job_call *call = arg;
+
+	call->watch = NULL;
+	answer_submission(call, job->id, is_duplicate);
+}
+
+static void on_refused(void *arg, const struct call_refused *why)
+{
+	struct job_call *call = arg;
+
+	call->watch = NULL;
+	refuse(call, why);
+}
+
+struct search {
+	const struct call_start *start;
+	const char *caller;
+	struct job_info found; /* its state is 0 if there is no match */
+};
+
+static bool match_submission(void *arg, const struct job_info *job)
+{
+	struct search *s = arg;
+
+	if (!span_equal(span_str(job->key), s->start->key) || strcmp(job->caller, s->caller) != 0 ||
+	    !span_equal(span_str(job->method), s->start->method))
+		return true;
+	s->found = *job;
+	return false;
+}
+
+/*
+ * The job table lets a key be used again after its job was canceled or has failed harmlessly. A
+ * submission that is repeated after a lost reply must get that job instead of a second one.
+ */
+static bool answer_from_ended_job(struct job_call *call, const struct call_start *start)
+{
+	struct search search = { .start = start, .caller = call->owner->caller->name };
+	struct call_refused why;
+
+	if (!start->is_repeated || !start->is_key_generated ||
+	    !job_table_is_available(call->owner->server->jobs, &why))
+		return false;
+	job_table_list(call->owner->server->jobs, call->owner->caller, match_submission, &search);
+	if (search.found.state <= JOB_RUNNING)
+		return false;
+	answer_submission(call, search.found.id, true);
+	return true;
+}
+
+static void submit(struct job_call *call)
+{
+	struct rpc_server *s = call->owner->server;
+	const struct call_start start = start_of(call);
+	const struct job_request request = { .method = methods_find(&s->methods, start.method),
+					     .start = &start,
+					     .caller = call->owner->caller,
+					     .input = buf_span(&call->input),
+					     .is_webhook = start.is_key_generated };
+	const struct job_callbacks calls = { .on_accepted = on_accepted,
+					     .on_refused = on_refused,
+					     .arg = call };
+	struct call_refused why;
+
+	if (answer_from_ended_job(call, &start))
+		return;
+	if (job_table_submit(s->jobs, &request, &calls, &call->watch, &why))
+		discard_submission(call);
+	else
+		refuse(call, &why);
+}
+
+/* Count bytes that a submission holds in memory. Refuse it and return false if they do not fit. */
+static bool reserve(struct job_call *call, size_t bytes)
+{
+	struct rpc_server *s = call->owner->server;
+
+	call->collected += bytes;
+	s->collected_bytes += bytes;
+	if (call->collected <= SMALL_BYTES || s->collected_bytes <= COLLECTED_BYTES_MAX)
+		return true;
+	refuse_submission(call, CALL_BUSY,
+			  SPAN_LITERAL("too much input of other jobs is arriving"));
+	return false;
+}
+
+static void collect_input(struct job_call *call, struct span piece)
+{
+	if (piece.len > JOB_INPUT_BYTES_MAX - call->input.size) {
+		refuse_submission(call, CALL_BAD,
+				  SPAN_LITERAL("the input of a job is limited to 32 MiB"));
+		return;
+	}
+	if (!reserve(call, piece.len))
+		return;
+	buf_add(&call->input, piece);
+	call_write_credit(queue_of(call), call->number, STDIN_FILENO, (uint32_t)piece.len);
+}
+
+/* Authorize the call before its input arrives. The job table does so again. */
+static void begin_submission(struct job_call *call, struct span payload)
+{
+	const struct job_calls *all = call->owner;
+	struct call_start start;
+	struct call_refused why;
+	struct err reason;
+
+	buf_init(&call->submit, CALL_START_BYTES_MAX);
+	buf_init(&call->input, JOB_INPUT_BYTES_MAX);
+	buf_add(&call->submit, payload);
+	start = start_of(call);
+	if (!admit_call(methods_find(&all->server->methods, start.method), &start, all->caller,
+			&why, &reason)) {
+		refuse_submission(call, why.why, why.text);
+	} else if (all->count > CALLS_MAX) {
+		refuse_submission(call, CALL_BUSY, SPAN_LITERAL(""));
+	} else {
+		(void)reserve(call, payload.len); /* nothing follows either way */
+	}
+}
+
+/* --- Listing. */
+
+static enum call_job_state state_on_wire(enum rpc_job_state state)
+{
+	switch (state) {
+	case JOB_QUEUED:
+		return CALL_JOB_QUEUED;
+	case JOB_RUNNING:
+		return CALL_JOB_RUNNING;
+	case JOB_EXITED:
+		return CALL_JOB_EXITED;
+	case JOB_CANCELED:
+		return CALL_JOB_CANCELED;
+	case JOB_REFUSED:
+		return CALL_JOB_REFUSED;
+	case JOB_UNKNOWN:
+		break;
+	}
+	return CALL_JOB_UNKNOWN;
+}
+
+static void describe(const struct job_call *call, const struct job_info *job, uint64_t offset)
+{
+	call_write_job(queue_of(call), call->number,
+		       &(struct call_job){ .id = span_str(job->id),
+					   .method = span_str(job->method),
+					   .caller = span_str(job->caller),
+					   .state = state_on_wire(job->state),
+					   .submitted_ms = job->submitted_ms,
+					   .started_ms = job->started_ms,
+					   .ended_ms = job->ended_ms,
+					   .end = job->end,
+					   .refusal = job->refusal,
+					   .reason = span_str(job->reason),
+					   .output_bytes = job->output_bytes,
+					   .dropped_bytes = job->dropped_bytes,
+					   .offset = offset });
+}
+
+struct page {
+	const struct job_call *call;
+	struct span after; /* the ID of the job before this page; empty once that has been passed */
+	size_t count;
+};
+
+static bool add_to_page(void *arg, const struct job_info *job)
+{
+	struct page *page = arg;
+
+	if (page->after.len == 0) {
+		describe(page->call, job, 0);
+		page->count++;
+	} else if (span_equal(page->after, span_str(job->id))) {
+		page->after.len = 0;
+	}
+	return page->count < CALL_JOBS_PER_PAGE;
+}
+
+static void list(struct job_call *call, struct span after)
+{
+	struct page page = { .call = call, .after = after };
+
+	job_table_list(call->owner->server->jobs, call->owner->caller, add_to_page, &page);
+	if (page.after.len > 0)
+		refuse_with(call, CALL_NO_JOB, "");
+	else
+		succeed(call);
+}
+
+/* --- Following and canceling. */
+
+static bool has_room(const struct job_call *call)
+{
+	return call->credit[STDOUT_FILENO] > 0 && call->credit[STDERR_FILENO] > 0 &&
+	       !call_link_is_full(call->owner->link);
+}
+
+static bool on_output(void *arg, int stream, struct span piece)
+{
+	struct job_call *call = arg;
+
+	call->credit[stream] -= (int64_t)piece.len;
+	call_write(queue_of(call), stream == STDOUT_FILENO ? CALL_OUTPUT : CALL_ERRORS,
+		   call->number, piece);
+	return has_room(call);
+}
+
+static void on_job_end(void *arg, const struct job_info *job)
+{
+	struct job_call *call = arg;
+
+	call->watch = NULL;
+	describe(call, job, job->output_bytes);
+	succeed(call);
+}
+
+static void follow(struct job_call *call, const struct job_info *job, uint64_t offset,
+		   bool wants_output)
+{
+	const struct job_callbacks calls = { .on_output = wants_output ? on_output : NULL,
+					     .on_end = on_job_end,
+					     .arg = call };
+
+	describe(call, job, offset);
+	call->watch = job_table_follow(call->owner->server->jobs, call->owner->caller,
+				       span_str(job->id), offset, &calls);
+	if (call->watch == NULL)
+		refuse_with(call, CALL_NO_JOB, "");
+}
+
+static void cancel(struct job_call *call, const struct job_info *job)
+{
+	int r = job_table_cancel(call->owner->server->jobs, call->owner->caller, span_str(job->id));
+	struct err err;
+
+	if (r == 0 || r == -EALREADY) {
+		follow(call, job, 0, false);
+		return;
+	}
+	(void)err_wrap(&err, err_set_errno(&err, r), "cannot cancel the job");
+	refuse_with(call, CALL_BUSY, err.text);
+}
+
+static void serve_request(struct job_call *call, const struct call_job_request *request)
+{
+	const struct job_calls *all = call->owner;
+	uint64_t bytes = request->bytes;
+	struct call_refused why;
+	struct job_info job;
+
+	if (all->count > CALLS_MAX || call_link_is_full(all->link)) {
+		refuse_with(call, CALL_BUSY, "");
+	} else if (!job_table_is_available(all->server->jobs, &why)) {
+		refuse(call, &why);
+	} else if (request->action == CALL_JOB_LIST) {
+		list(call, request->id);
+	} else if (!job_table_find(all->server->jobs, all->caller, request->id, &job)) {
+		refuse_with(call, CALL_NO_JOB, "");
+	} else if (request->action == CALL_JOB_ATTACH) {
+		follow(call, &job, bytes, true);
+	} else if (request->action == CALL_JOB_TAIL) {
+		uint64_t size = job_table_output_size(all->server->jobs, &job);
+
+		follow(call, &job, size > bytes ? size - bytes : 0, true);
+	} else if (request->action == CALL_JOB_CANCEL) {
+		cancel(call, &job);
+	} else {
+		describe(call, &job, 0);
+		succeed(call);
+	}
+}
+
+static int add_credit(struct job_call *call, struct span payload)
+{
+	unsigned stream;
+	uint32_t bytes;
+
+	if (call_read_credit(payload, &stream, &bytes) < 0 || stream == STDIN_FILENO)
+		return -EBADMSG;
+	call->credit[stream] += bytes;
+	if (call->credit[stream] > 2 * CALL_WINDOW_BYTES)
+		return -EBADMSG;
+	if (has_room(call))
+		job_watch_resume(call->watch);
+	return 0;
+}
+
+/* --- Public interface. */
+
+int job_calls_start(struct job_calls *all, const struct call_frame *frame)
+{
+	struct call_job_request request = { .action = CALL_JOB_LIST };
+	struct call_start start;
+	struct job_call *call;
+
+	if ((frame->type == CALL_SUBMIT ? call_read_submit(frame->payload, &start)
+					: call_read_job_request(frame->payload, &request)) < 0)
+		return -EBADMSG;
+	call = mem_zalloc(1, sizeof(*call));
+	*call = (struct job_call){ .owner = all,
+				   .number = frame->call,
+				   .credit = { 0, CALL_WINDOW_BYTES, CALL_WINDOW_BYTES } };
+	LIST_PUSH(&all->first, call);
+	all->count++;
+	if (frame->type == CALL_SUBMIT)
+		begin_submission(call, frame->payload);
+	else
+		serve_request(call, &request);
+	return 0;
+}
+
+int job_calls_receive(struct job_calls *all, const struct call_frame *frame)
+{
+	struct job_call *call = all->first;
+
+	while (call != NULL && call->number != frame->call)
+		call = call->next;
+	if (call == NULL)
+		return 0;
+	if (call->watch != NULL) {
+		if (frame->type == CALL_CREDIT)
+			return add_credit(call, frame->payload);
+		/* The response is on its way, or comes when the job ends. */
+		return frame->type == CALL_CANCEL || frame->type == CALL_INPUT_END ? 0 : -EBADMSG;
+	}
+	if (frame->type == CALL_INPUT)
+		collect_input(call, frame->payload);
+	else if (frame->type == CALL_INPUT_END)
+		submit(call);
+	else if (frame->type == CALL_CANCEL)
+		refuse_submission(call, CALL_LATE, SPAN_LITERAL("its input was incomplete"));
+	else
+		return -EBADMSG;
+	return 0;
+}
+
+void job_calls_resume(struct job_calls *all)
+{
+	for (struct job_call *call = all->first; call != NULL; call = call->next)
+		if (call->watch != NULL && has_room(call))
+			job_watch_resume(call->watch);
+}
+
+void job_calls_release(struct job_calls *all)
+{
+	while (all->first != NULL)
+		free_call(all->first);
+}

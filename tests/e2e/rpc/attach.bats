@@ -1,0 +1,223 @@
+#!/usr/bin/env bats
+# rpc call --detach, jobs, attach and cancel.
+# shellcheck disable=SC2154,SC2030,SC2031,SC2016 # set by run; pids are per test; eval expands
+
+bats_require_minimum_version 1.5.0
+load ../../lib/common
+load ../../lib/rpc
+
+# start [OPTION...]: serve the method `work`, which writes to both streams before and after the
+# file `proceed` appears, and exits with status 3. It gives up if the test's directory is removed.
+start()
+{
+	cat >work <<-'END'
+		echo run >>runs
+		echo out1
+		echo err1 >&2
+		until [ -e proceed ]; do [ -e work ] || exit; sleep 0.05; done
+		echo out2
+		echo err2 >&2
+		exit 3
+	END
+	serve --state-dir state -m work='sh work' -m cat=cat "$@"
+}
+
+detach()
+{
+	rpc call --detach --no-input "$@"
+}
+
+# follow_job ARG...: start attach in the background, and wait for the first output of `work`.
+follow_job()
+{
+	env --default-signal=INT rpc attach "$@" >out 2>err 3>&- &
+	follower=$!
+	pids+=("$follower")
+	wait_until 60 grep -q err1 err
+}
+
+assert_follower_exits()
+{
+	status=0
+	wait "$follower" || status=$?
+	[ "$status" = "$1" ] || fail "attach exited with $status" "$(cat err)"
+}
+
+field()
+{
+	rpc jobs --json "$server" "$1" | jq -r ".$2"
+}
+
+# lossy_proxy: forward unix:proxy to unix:socket, but drop the first response to a call and close
+# that connection once the file `drop` exists.
+lossy_proxy()
+{
+	perl -MIO::Socket::UNIX -MIO::Select -e '
+		$listener = IO::Socket::UNIX->new(Local => "proxy", Listen => 8) or die $!;
+		open(F, ">", "listening") or die $!;
+		while ($client = $listener->accept) {
+			$server = IO::Socket::UNIX->new(Peer => "socket") or die $!;
+			($select, $sent) = (IO::Select->new($client, $server), 0);
+			while (($from) = $select->can_read) {
+				sysread($from, $bytes, 65536) or last;
+				$sent += length $bytes if $from == $client;
+				if ($from == $server && $sent > 8 && !$dropped++) {
+					select(undef, undef, undef, 0.02) until -e "drop";
+					last;
+				}
+				syswrite($from == $client ? $server : $client, $bytes);
+			}
+			close $_ for $client, $server;
+		}' 3>&- 4>&- &
+	pids+=("$!")
+	wait_until 30 test -e listening
+}
+
+@test "rpc: attach replays both streams, survives a restart, and exits with the job's status" {
+	start
+	id=$(detach "$server" work)
+	follow_job "$server" "$id"
+	[ "$(rpc jobs "$server" | cut -f 1-5)" = "$id	running	-	work	anonymous" ]
+	kill -9 "$served"
+	wait "$served" || :
+	wait_until 60 grep -q reconnecting err
+	touch proceed
+	start_server --listen "$server" --insecure --state-dir state -m work='sh work'
+	assert_follower_exits 3
+	[ "$(xargs <out)" = 'out1 out2' ]
+	[ "$(grep -v reconnecting err | xargs)" = 'err1 err2' ]
+	run_tool rpc attach "$server" "$id"
+	assert_status 3
+	assert_output_is $'out1\nout2'
+	assert_stderr_is $'err1\nerr2'
+	[ "$(field "$id" code)" = 3 ]
+	[ "$(cat runs)" = run ]
+}
+
+@test "rpc: input and output larger than a window pass through a job, and --tail skips output" {
+	start
+	seq 500000 >input
+	id=$(rpc call --detach "$server" cat <input)
+	rpc attach "$server" "$id" >output
+	cmp input output
+	[ "$(rpc attach --tail 7 "$server" "$id")" = 500000 ]
+	run_tool rpc call --detach "$server" cat < <(head -c 33M /dev/zero)
+	assert_status 65
+	[ "$(rpc jobs "$server" | wc -l)" = 1 ]
+}
+
+@test "rpc: --tail skips the old output of a running job" {
+	echo 'printf "old\nerr1\n" >&2; sh work >/dev/null 2>&1; echo new' >tailed
+	start -m tailed='sh tailed'
+	id=$(detach "$server" tailed)
+	follow_job "$server" "$id"
+	kill "$follower"
+	assert_follower_exits 143
+	rm err
+	follow_job --tail 5 "$server" "$id"
+	touch proceed
+	assert_follower_exits 0
+	[ "$(cat err out | xargs)" = 'err1 new' ]
+}
+
+@test "rpc: an attach that times out or is interrupted leaves the job running" {
+	start
+	id=$(detach -t 60 "$server" work)
+	# Status 69 means that the deadline passed before the server was reached.
+	times_out()
+	{
+		run_tool rpc attach -t 0.2 "$server" "$id"
+		[ "$status" != 69 ]
+	}
+	wait_until 60 times_out
+	assert_status 75
+	assert_stderr_has 'which was not canceled'
+	follow_job "$server" "$id"
+	kill -INT "$follower"
+	assert_follower_exits 130
+	touch proceed
+	run_tool rpc attach "$server" "$id"
+	assert_status 3
+}
+
+@test "rpc: cancel succeeds only once the job has stopped" {
+	echo 'trap "sh work; exit 0" TERM; echo $$ >pid; echo err1 >&2
+		while [ -e work ]; do sleep 0.05; done' >slow
+	start -m slow='sh slow'
+	id=$(detach "$server" slow)
+	follow_job "$server" "$id"
+	{ rpc cancel "$server" "$id" && ! kill -0 "$(cat pid)"; } 3>&- &
+	canceler=$!
+	wait_until 60 grep -q 'cancel requested' log
+	touch proceed
+	wait "$canceler"
+	wait "$follower" && fail 'a canceled job is not a success'
+	[ "$(field "$id" state)" = canceled ]
+	rpc cancel "$server" "$id"
+
+	id=$(detach "$server" cat)
+	rpc attach "$server" "$id"
+	run_tool rpc cancel "$server" "$id"
+	assert_status 1
+	assert_stderr_has 'already ended with status 0'
+	for verb in jobs attach cancel; do
+		run_tool rpc "$verb" "$server" 0123456789ab
+		assert_status 66
+	done
+}
+
+@test "rpc: cancel does not claim to have stopped another call with the job's key" {
+	start
+	rpc call --no-input -i k "$server" work >/dev/null 2>&1 3>&- &
+	first=$!
+	wait_until 60 test -e runs
+	id=$(detach -i k "$server" work)
+	[ "$(detach -q -i k "$server" work)" = "$id" ]
+	log_has 'job: started'
+	run_tool rpc cancel "$server" "$id"
+	touch proceed
+	wait "$first" || :
+	# The runner may not have started once(1) yet.
+	[ "$(field "$id" started)" = null ] || assert_status 120
+	[ "$(cat runs)" = run ]
+}
+
+@test "rpc: a lost reply to --detach starts one job, even if that job has been canceled since" {
+	server=unix:other serve --state-dir other-state -m work='touch other-ran'
+	server=unix:socket
+	start
+	lossy_proxy
+	detach --via unix:none,unix:proxy,unix:other -r 5 work >reply 3>&- &
+	client=$!
+	wait_until 60 test -e runs
+	id=$(rpc jobs "$server" | cut -f 1)
+	rpc cancel "$server" "$id"
+	touch drop
+	wait "$client"
+	[ "$(cat reply)" = "unix:proxy	$id" ]
+	[ "$(rpc jobs "$server" | wc -l)" = 1 ]
+	[ -z "$(rpc jobs unix:other)" ]
+}
+
+@test "rpc: --detach names the server that --hash chose, and does not read a terminal" {
+	server=unix:b serve --state-dir b-state -m cat=cat
+	server=unix:a
+	start
+	for key in 1 2 3 4; do
+		read -r host id < <(detach --via unix:a,unix:b --hash "$key" cat)
+		rpc attach "$host" "$id"
+	done
+	mkfifo keyboard
+	timeout 60 script -qec 'rpc call --detach unix:a cat' /dev/null <>keyboard >reply
+	rpc attach unix:a "$(tr -d '\r' <reply)"
+}
+
+@test "rpc: attach does not report truncated output as success" {
+	start --job-output-max 10
+	id=$(seq 100 | rpc call --detach "$server" cat)
+	run_tool rpc attach "$server" "$id"
+	assert_status 74
+	assert_stderr_has '282 bytes were not kept'
+	rpc attach --tail 0 "$server" "$id"
+	[ "$(field "$id" truncated)" = true ]
+}
