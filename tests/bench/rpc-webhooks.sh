@@ -61,17 +61,18 @@ write_hook_sender() {
 	END
 }
 
-# compare_hook_memory TITLE: add a row for the resident memory of the servers and their helpers.
+# compare_hook_memory FIELD CLAIM TITLE: add a row for a field of both servers' smaps_rollup.
 compare_hook_memory() {
-	for hooks_pid in "$hooks_ours" "$hooks_peer"; do
-		ps -o rss= -p "$hooks_pid" --ppid "$hooks_pid" |
-			awk '{ sum += $1 } END { print sum / 1024 }'
-	done | paste -s | awk -v title="$1" -v table="$table" -v missed="$missed" '{
-		printf "%s\tadnanh/webhook\tMiB\t3\t%f\t%f\t%.2f\t0\n", title, $1, $2,
-			$2 / $1 >>table
-		printf "%sok - %s: %.2f MiB, adnanh/webhook %.2f, ratio %.2f (claim 3)\n",
-			($2 / $1 < 3 ? missed : ""), title, $1, $2, $2 / $1
-	}'
+	awk -v field="$1:" -v claim="$2" -v title="$3" -v table="$table" -v missed="$missed" '
+		$1 == field { mib[++count] = $2 / 1024 }
+		END {
+			ratio = mib[2] / mib[1]
+			printf "%s\tadnanh/webhook\tMiB\t%s\t%f\t%f\t%.2f\t0\n", title, claim,
+				mib[1], mib[2], ratio >>table
+			printf "%sok - %s: %.2f MiB, adnanh/webhook %.2f, ratio %.2f (claim %s)\n",
+				(ratio < claim + 0 ? missed : ""), title, mib[1], mib[2], ratio,
+				claim
+		}' "/proc/$hooks_ours/smaps_rollup" "/proc/$hooks_peer/smaps_rollup"
 }
 
 if command -v webhook >/dev/null 2>&1; then
@@ -91,7 +92,8 @@ if command -v webhook >/dev/null 2>&1; then
 			"http://127.0.0.1:$hooks_port/livez" || failed 'starting a webhook server'
 		sh "$hooks_dir/send" "$hooks_port" 1 || failed 'the first webhook'
 	done
-	compare_hook_memory 'memory of an idle webhook server, after one delivery'
+	compare_hook_memory Rss 3 'resident memory of an idle webhook server'
+	compare_hook_memory Pss - 'the same, with shared pages divided among their users (PSS)'
 	hooks_count=$((bench_files / 4))
 	row wall 1 "$hooks_count signed webhooks, answered with the output of their command" \
 		"sh $hooks_dir/send $hooks_our_port $hooks_count" \
