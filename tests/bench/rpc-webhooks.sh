@@ -61,10 +61,13 @@ write_hook_sender() {
 	END
 }
 
-# compare_hook_memory FIELD CLAIM TITLE: add a row for a field of both servers' smaps_rollup.
+# compare_hook_memory FIELD CLAIM TITLE: add a row for a field of both servers' smaps_rollup. Our
+# figure includes the watchdog process, which has the same command line as the server.
 compare_hook_memory() {
+	hooks_files=$(pgrep -f "serve --config $hooks_dir/" | sed 's,.*,/proc/&/smaps_rollup,')
+	# shellcheck disable=SC2086 # a list of paths
 	awk -v field="$1:" -v claim="$2" -v title="$3" -v table="$table" -v missed="$missed" '
-		$1 == field { mib[++count] = $2 / 1024 }
+		$1 == field { mib[FILENAME == ARGV[1] ? 2 : 1] += $2 / 1024 }
 		END {
 			ratio = mib[2] / mib[1]
 			printf "%s\tadnanh/webhook\tMiB\t%s\t%f\t%f\t%.2f\t0\n", title, claim,
@@ -72,7 +75,7 @@ compare_hook_memory() {
 			printf "%sok - %s: %.2f MiB, adnanh/webhook %.2f, ratio %.2f (claim %s)\n",
 				(ratio < claim + 0 ? missed : ""), title, mib[1], mib[2], ratio,
 				claim
-		}' "/proc/$hooks_ours/smaps_rollup" "/proc/$hooks_peer/smaps_rollup"
+		}' "/proc/$hooks_peer/smaps_rollup" $hooks_files
 }
 
 if command -v webhook >/dev/null 2>&1; then
@@ -92,8 +95,9 @@ if command -v webhook >/dev/null 2>&1; then
 			"http://127.0.0.1:$hooks_port/livez" || failed 'starting a webhook server'
 		sh "$hooks_dir/send" "$hooks_port" 1 || failed 'the first webhook'
 	done
+	# RSS counts the pages that our two processes share twice, and PSS divides them.
 	compare_hook_memory Rss 3 'resident memory of an idle webhook server'
-	compare_hook_memory Pss - 'the same, with shared pages divided among their users (PSS)'
+	compare_hook_memory Pss 3 'proportional memory (PSS) of an idle webhook server'
 	hooks_count=$((bench_files / 4))
 	row wall 1 "$hooks_count signed webhooks, answered with the output of their command" \
 		"sh $hooks_dir/send $hooks_our_port $hooks_count" \
