@@ -12,14 +12,15 @@
 #include "base/banned.h"
 
 static void decline(struct delivery_context *context, struct http_request *request,
-		    const struct delivery *d, unsigned status, const char *reason)
+		    const struct hook_delivery *d, unsigned status, const char *reason)
 {
 	delivery_log_record(&context->log, d, DELIVERY_INVALID, reason);
 	delivery_reply_line(request, status, reason);
 }
 
 static void report_mismatch(struct delivery_context *context, struct http_request *request,
-			    const struct delivery *d, const struct method *m, struct err *reason)
+			    const struct hook_delivery *d, const struct method *m,
+			    struct err *reason)
 {
 	delivery_log_record(&context->log, d, DELIVERY_MISMATCH, reason->text);
 	(void)err_wrap(reason, 0, "not run");
@@ -79,7 +80,8 @@ static int read_arguments(struct conditions list, struct payload *payload, struc
 }
 
 static void serve_payload(struct delivery_context *context, struct http_request *request,
-			  const struct delivery *d, const struct method *m, struct payload *payload)
+			  const struct hook_delivery *d, const struct method *m,
+			  struct payload *payload)
 {
 	struct buf arguments = BUF_INIT(CONDITIONS_MAX * (PAYLOAD_FIELD_BYTES_MAX + 1));
 	struct call_start start = { .method = span_str(d->method), .key = span_str(d->id) };
@@ -105,7 +107,8 @@ static void serve_payload(struct delivery_context *context, struct http_request 
 }
 
 void delivery_serve(struct delivery_context *context, struct http_request *request,
-		    const struct delivery *d, enum signature_scheme scheme, const struct method *m)
+		    const struct hook_delivery *d, enum signature_scheme scheme,
+		    const struct method *m)
 {
 	static const char pong[] = "not run: a ping only confirms that the secret is correct";
 	struct payload payload = { .json = request->body };

@@ -12,6 +12,7 @@
  * hold. Log the delivery and respond in any case, now or later. Nothing but context is kept.
  */
 void delivery_serve(struct delivery_context *context, struct http_request *request,
-		    const struct delivery *d, enum signature_scheme scheme, const struct method *m);
+		    const struct hook_delivery *d, enum signature_scheme scheme,
+		    const struct method *m);
 
 #endif

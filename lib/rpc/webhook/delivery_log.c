@@ -21,7 +21,7 @@ static const char *const outcome_names[DELIVERY_OUTCOMES] = {
 	[DELIVERY_TOO_LARGE] = "too_large",
 };
 
-void delivery_log_record(struct delivery_log *l, const struct delivery *d,
+void delivery_log_record(struct delivery_log *l, const struct hook_delivery *d,
 			 enum delivery_outcome outcome, const char *detail)
 {
 	bool has_job = outcome == DELIVERY_ACCEPTED || outcome == DELIVERY_DUPLICATE;

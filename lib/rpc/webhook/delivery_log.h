@@ -35,7 +35,7 @@ enum delivery_outcome {
 };
 
 /* An authenticated delivery. It owns no memory, and does not depend on its request or route. */
-struct delivery {
+struct hook_delivery {
 	struct caller caller;
 	char method[CALL_METHOD_BYTES_MAX + 1];
 	char id[CALL_KEY_BYTES_MAX + 1], event[JOB_EVENT_BYTES_MAX + 1]; /* either may be empty */
@@ -49,7 +49,7 @@ struct delivery_log {
 };
 
 /* Record an authenticated delivery. detail is the ID of its job, or else the reason. */
-void delivery_log_record(struct delivery_log *l, const struct delivery *d,
+void delivery_log_record(struct delivery_log *l, const struct hook_delivery *d,
 			 enum delivery_outcome outcome, const char *detail);
 
 /* Record a request whose sender is not authenticated. address may be NULL. */

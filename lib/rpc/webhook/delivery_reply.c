@@ -26,7 +26,7 @@ static const char text_type[] = "text/plain; charset=utf-8";
 struct reply {
 	struct delivery_context *context;
 	struct http_request *request;
-	struct delivery delivery;
+	struct hook_delivery delivery;
 	struct job_watch *watch;
 	struct loop_timer *timer; /* starts streaming; NULL until there is output */
 	struct buf held;
@@ -264,7 +264,7 @@ static void on_gone(struct http_request *request)
 }
 
 void delivery_reply_submit(struct delivery_context *context, struct http_request *request,
-			   const struct delivery *d, const struct job_request *job)
+			   const struct hook_delivery *d, const struct job_request *job)
 {
 	struct reply *r = mem_alloc(sizeof(*r));
 	const struct job_callbacks calls = { .on_accepted = on_accepted,

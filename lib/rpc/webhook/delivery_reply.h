@@ -21,7 +21,7 @@ struct delivery_context {
  * job continues if the sender disconnects. d and job are copied.
  */
 void delivery_reply_submit(struct delivery_context *context, struct http_request *request,
-			   const struct delivery *d, const struct job_request *job);
+			   const struct hook_delivery *d, const struct job_request *job);
 
 /* Respond with one line of text. Control characters in the text are replaced. */
 void delivery_reply_line(struct http_request *request, unsigned status, const char *text);

@@ -31,7 +31,7 @@ struct hook_listener {
 };
 
 /* What authenticate has established. */
-struct sender {
+struct hook_sender {
 	enum signature_scheme scheme;
 	struct signature_delivery delivery;
 };
@@ -72,7 +72,7 @@ static struct span find_header(const void *request, const char *name)
 
 /* Try each secret of the route. If sender_out is NULL, judge only the headers. */
 static bool authenticate(struct hook_listener *l, struct http_request *request,
-			 const struct hook_route *route, struct sender *sender_out)
+			 const struct hook_route *route, struct hook_sender *sender_out)
 {
 	const struct signature_request seen = { .header = find_header,
 						.arg = request,
@@ -107,7 +107,7 @@ static bool authenticate(struct hook_listener *l, struct http_request *request,
 }
 
 static void describe_delivery(const struct hook_listener *l, const struct http_request *request,
-			      const struct sender *sender, struct delivery *d)
+			      const struct hook_sender *sender, struct hook_delivery *d)
 {
 	const struct address *address = http_peer_address(request);
 	const struct span id = sender->delivery.id, event = sender->delivery.event;
@@ -141,8 +141,8 @@ static void on_request(void *arg, struct http_request *request)
 	struct hook_listener *l = arg;
 	const struct hook_route *route;
 	const struct method *m;
-	struct sender sender;
-	struct delivery d;
+	struct hook_sender sender;
+	struct hook_delivery d;
 
 	request->is_anonymous = true;
 	route = find_route(l, request);
