@@ -57,6 +57,8 @@ start()
 	hook=127.0.0.1:$(free_port)
 	serve_from_file --listen "unix:$PWD/socket" --hook-listen "$hook" --state-dir "$PWD/state" \
 		"$@" || fail "$(cat log)"
+	job=$(peer=$submitter verb call --detach deploy)
+	peer=$submitter verb attach "$job" >/dev/null
 }
 
 # Set address, url, client and the options for rpc and curl that identify $peer.
@@ -98,6 +100,18 @@ verb()
 	esac
 	printf '%s' "$hosts" |
 		"${client[@]}" rpc "${words[@]}" "${rpc_options[@]}" ${address:+"$address"} "$@"
+}
+
+# with_new_job COMMAND...: run the command on the ID of an unfinished job, and show the job.
+with_new_job()
+{
+	local id code=0
+
+	id=$(peer=$submitter verb call --detach hold)
+	"$@" "$id" >&2 || code=$?
+	peer='admin' verb jobs "$id"
+	peer='admin' verb cancel "$id" >/dev/null 2>&1 || : # it may already be canceled
+	return "$code"
 }
 
 # http LISTENER HTTP-METHOD PATH [METHOD [TOKEN]]: make a request as $peer, with a JSON-RPC call of
@@ -157,7 +171,7 @@ check_columns()
 		make_certificate ca "$name" "$name"
 	done
 	metrics=127.0.0.1:$(free_port)
-	granted=cert:owner listeners='main|metrics|hook'
+	granted=cert:owner submitter=owner listeners='main|metrics|hook'
 	start --listen "$server" --tls-ca ca.pem --tls-cert server.pem --tls-key server.key \
 		--metrics "$metrics" --hook-tls-cert server.pem --hook-tls-key server.key </dev/null
 	check_columns none cert owner admin
@@ -169,7 +183,7 @@ check_columns()
 @test "authorization: peers with and without a shared key" {
 	make_key guest.secret
 	make_key ci.secret
-	granted=key:ci listeners=main
+	granted=key:ci submitter=admin listeners=main
 	start --listen "$server" <<-END
 		[key guest]
 		file = $PWD/guest.secret
@@ -177,7 +191,7 @@ check_columns()
 		file = $PWD/ci.secret
 	END
 	check_columns none key
-	[ ! -s runs ]
+	[ "$(wc -l <runs)" = 1 ] # the administrator's job
 }
 
 @test "authorization: local users" {
@@ -187,14 +201,14 @@ check_columns()
 	cp "$HOLDFAST_BIN/rpc" "$HOLDFAST_BIN/once" "$public"
 	PATH=$public:$PATH
 	cd "$public"
-	granted=uid:65532 listeners=main
+	granted=uid:65532 submitter=admin listeners=main
 	start <<-END
 		[method unrelated]
 		command = true
 		allow = uid:65534
 	END
 	check_columns none user
-	[ ! -s runs ]
+	[ "$(wc -l <runs)" = 1 ] # the administrator's job
 }
 
 # need_rows FORMAT EXAMPLE: fail unless the table matches FORMAT for each name on standard input.
@@ -217,13 +231,14 @@ need_rows()
 	rpc --help | sed -n '/^Options:/q; s/^  \([a-z][a-z-]*\).*/\1/p' | grep -vx serve |
 		need_rows '^[0-9].* verb NAME( |$)' call
 	sed -n '/^static bool call_builtin/,/^}/p' bin/rpc/serve*.c |
-		sed -n 's/.*SPAN_LITERAL("\([^"]*\)").*/\1/p' | need_rows '^[0-9].* rpc\.NAME$' drain
+		sed -n 's/.*SPAN_LITERAL("\([^"]*\)").*/\1/p' |
+		need_rows '^[0-9].* rpc\.NAME$' drain
 	sed -n '/^enum call_\(type\|job_action\) {/,/^}/p' lib/codec/protocol/call.h |
 		sed -n 's/^\t\(CALL_[A-Z_]*\).*/\1/p' | grep -vx CALL_TYPES |
-		need_rows '#.* NAME( |$)' CALL_START
+		need_rows '#.* NAME( |$)' CALL_JOB_CANCEL
 	# Every path that a file with an HTTP handler mentions is tried on all three listeners.
 	for listener in main metrics hook; do
-		grep -rl 'struct http_request' bin/rpc lib/rpc lib/daemon/metrics_* --include '*.c' |
+		grep -rl 'struct http_request' bin/rpc lib/rpc lib/daemon/metrics_* |
 			xargs grep -ho '"/[a-z][a-z0-9/_.-]*"' | tr -d '"' |
 			need_rows "^[0-9].* http $listener [A-Z]+ NAME" /hooks/
 	done
