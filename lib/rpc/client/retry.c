@@ -241,7 +241,8 @@ static bool record_outcome(struct retry *a, const struct call_result *result)
 			fail(a, EXIT_MALFORMED,
 			     "terminated because its input exceeds the server's limit");
 		else if (result->end.is_cut)
-			fail(a, EXIT_IO, "already ran, but the stored output is truncated");
+			fail(a, result->end.code == 0 ? EXIT_IO : a->result.code,
+			     "already ran, but the stored output is truncated");
 		a->result.is_completed = true;
 		a->result.end = result->end;
 		return true;

@@ -204,3 +204,12 @@ assert_runs()
 	wait_until 30 eval '! grep -qs "^State:.[^Z]" "/proc/$(cat pid)/status"'
 	[ ! -e completed ]
 }
+
+@test "rpc: a replayed failure keeps its exit status if the stored output is truncated" {
+	echo 'seq 100000; exit 3' >pay
+	serve -m 'pay=sh pay'
+	run -3 rpc call --no-input -i k "$server" pay
+	run_tool rpc call --no-input -i k "$server" pay
+	assert_status 3
+	assert_stderr_has 'already ran, but the stored output is truncated'
+}
