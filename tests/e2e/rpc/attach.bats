@@ -7,19 +7,26 @@ load ../../lib/common
 load ../../lib/rpc
 
 # start [OPTION...]: serve the method `work`, which writes to both streams before and after the
-# file `proceed` appears, and exits with status 3. It gives up if the test's directory is removed.
+# test calls `proceed`, and exits with status 3. A job outlives a failed test, so it has a timeout.
 start()
 {
 	cat >work <<-'END'
 		echo run >>runs
 		echo out1
 		echo err1 >&2
-		until [ -e proceed ]; do [ -e work ] || exit; sleep 0.05; done
+		timeout --foreground 300 head -n 1 gate >/dev/null
 		echo out2
 		echo err2 >&2
 		exit 3
 	END
+	mkfifo gate
 	serve --state-dir state -m work='sh work' -m cat=cat "$@"
+}
+
+proceed()
+{
+	exec 8<>gate
+	echo >&8
 }
 
 detach()
@@ -81,7 +88,7 @@ lossy_proxy()
 	kill -9 "$served"
 	wait "$served" || :
 	wait_until 60 grep -q reconnecting err
-	touch proceed
+	proceed
 	start_server --listen "$server" --insecure --state-dir state -m work='sh work'
 	assert_follower_exits 3
 	[ "$(xargs <out)" = 'out1 out2' ]
@@ -115,7 +122,7 @@ lossy_proxy()
 	assert_follower_exits 143
 	rm err
 	follow_job --tail 5 "$server" "$id"
-	touch proceed
+	proceed
 	assert_follower_exits 0
 	[ "$(cat err out | xargs)" = 'err1 new' ]
 }
@@ -135,21 +142,21 @@ lossy_proxy()
 	follow_job "$server" "$id"
 	kill -INT "$follower"
 	assert_follower_exits 130
-	touch proceed
+	proceed
 	run_tool rpc attach "$server" "$id"
 	assert_status 3
 }
 
 @test "rpc: cancel succeeds only once the job has stopped" {
 	echo 'trap "sh work; exit 0" TERM; echo $$ >pid; echo err1 >&2
-		while [ -e work ]; do sleep 0.05; done' >slow
+		timeout --foreground 300 tail -f /dev/null & wait' >slow
 	start -m slow='sh slow'
 	id=$(detach "$server" slow)
 	follow_job "$server" "$id"
 	{ rpc cancel "$server" "$id" && ! kill -0 "$(cat pid)"; } 3>&- &
 	canceler=$!
 	wait_until 60 grep -q 'cancel requested' log
-	touch proceed
+	proceed
 	wait "$canceler"
 	wait "$follower" && fail 'a canceled job is not a success'
 	[ "$(field "$id" state)" = canceled ]
@@ -175,7 +182,7 @@ lossy_proxy()
 	[ "$(detach -q -i k "$server" work)" = "$id" ]
 	log_has 'job: started'
 	run_tool rpc cancel "$server" "$id"
-	touch proceed
+	proceed
 	wait "$first" || :
 	# The runner may not have started once(1) yet.
 	[ "$(field "$id" started)" = null ] || assert_status 120
