@@ -1,6 +1,6 @@
 /*
- * Fuzzes the disk formats of jobs. A record that decodes must encode to the same bytes. The input is
- * also read as a result, with and without a valid checksum, and as pieces of output.
+ * Fuzzes the disk formats of jobs. A record that decodes must encode to the same bytes. The input
+ * is also read as a result, with and without a valid checksum, and as pieces of output.
  */
 #include "rpc/job/stored_job.h"
 
