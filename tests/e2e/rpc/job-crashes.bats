@@ -1,0 +1,370 @@
+#!/usr/bin/env bats
+# The job engine under crashes, restarts, disk failures and limits. See "Jobs" in rpc-serve(1).
+# shellcheck disable=SC2154,SC2030,SC2031,SC2016 # set by run and serve; scripts expand later
+
+bats_require_minimum_version 1.5.0
+load ../../lib/common
+load ../../lib/rpc
+load ../../lib/webhook
+
+# configure LINE...: write rpc.conf, with the method `deploy` and these further lines. Its command
+# records its key and input in `runs`, and its runner's process ID in KEY.runner. It then waits
+# for a writer if the FIFO KEY.hold exists.
+configure()
+{
+	cat >step <<-'END'
+		echo "$RPC_KEY$(cat)" >>runs
+		echo "start $RPC_KEY"
+		echo $$ >"$RPC_KEY.pid"
+		echo "$PPID" >"$RPC_KEY.runner"
+		[ ! -p "$RPC_KEY.hold" ] || timeout 300 cat "$RPC_KEY.hold"
+		echo "end $RPC_KEY"
+	END
+	[ -e secret ] || make_key secret
+	printf '%s\n' 'hook-listen = 127.0.0.1:0' ${settings:+"$settings"} '[method deploy]' \
+		'command = sh step' 'webhook = bearer secret' "$@" >rpc.conf
+}
+
+# submit KEY [INPUT]: submit a job, and set $job.
+submit()
+{
+	bearer "$1" -d "${2:-}"
+	[ -n "$job" ] || fail "HTTP $code: $(cat reply log)"
+}
+
+# hold KEY: submit a job, and wait until it is running. It continues until KEY.hold is written.
+hold()
+{
+	mkfifo "$1.hold"
+	submit "$1"
+	wait_until 30 test -s "$1.runner"
+}
+
+crash()
+{
+	kill -9 "$served" 2>/dev/null || :
+	wait "$served" || :
+}
+
+# assert_job ID STATUS [OUTPUT]: wait for the end of a job.
+assert_job()
+{
+	run_tool rpc attach "$server" "$1"
+	assert_status "$2"
+	[ $# = 2 ] || assert_output_is "$3"
+}
+
+assert_runs()
+{
+	[ "$(xargs <runs)" = "$1" ] || fail "expected runs: $1" "$(cat runs log)"
+}
+
+has_exited()
+{
+	! grep -qs '^State:.[^Z]' "/proc/$1/status"
+}
+
+@test "jobs: a running job survives SIGKILL and SIGTERM, and queued jobs follow in order" {
+	configure 'concurrency = 1'
+	start_hooks
+	hold a
+	first=$job
+	submit b -input
+	submit c
+	crash
+	start_hooks
+	log_has "job: adopted id=$first"
+	stop_server
+	start_hooks
+	wait_until 30 has_metric 'rpc_queued_jobs 2'
+	: >a.hold
+	assert_job "$job" 0
+	assert_job "$first" 0 $'start a\nend a'
+	assert_runs 'a b-input c'
+	[ "$(grep -Eo 'job: (started|finished)' log | cut -c 6 | xargs)" = 'f s f s f' ]
+}
+
+@test "jobs: a job that ends while no server runs keeps its result" {
+	configure
+	start_hooks
+	hold a
+	crash
+	: >a.hold
+	wait_until 30 has_exited "$(cat a.runner)"
+	start_hooks
+	assert_job "$job" 0 $'start a\nend a'
+	assert_runs a
+}
+
+@test "jobs: a killed runner takes its command along, and only an idempotent job runs again" {
+	configure
+	start_hooks
+	hold a
+	kill -9 "$(cat a.runner)"
+	assert_job "$job" 120
+	has_exited "$(cat a.pid)"
+	bearer a -d ''
+	assert_reply 500 'duplicate'
+
+	stop_server
+	configure 'idempotent = yes'
+	start_hooks
+	hold b
+	crash
+	kill -9 "$(cat b.runner)"
+	wait_until 30 has_exited "$(cat b.pid)"
+	rm b.hold
+	start_hooks
+	assert_job "$job" 0
+	assert_output_has 'end b'
+	assert_runs 'a b b'
+}
+
+# start_dying NAME N: start a server in which the program NAME dies before its Nth write or sync.
+start_dying()
+{
+	# shellcheck disable=SC2317 # start_server calls it
+	rpc() { DIE_OF=$dying DIE_AT=$n LD_PRELOAD=$PWD/die_at.so exec ./server "$@"; }
+	dying=$1 n=$2 start_hooks
+	unset -f rpc
+}
+
+@test "jobs: whichever write the server dies before, a delivery runs exactly once" {
+	compile_preload die_at
+	ln -s "$(command -v rpc)" server
+	configure
+	for n in {1..40}; do
+		rm -rf state
+		start_dying server "$n"
+		bearer "k$n" -d .
+		first=$job
+		wait_until 30 eval "has_exited $served || grep -q 'job: finished' log"
+		has_exited "$served" || break
+		crash
+		start_hooks
+		submit "k$n" .
+		[ "${first:-$job}" = "$job" ]
+		assert_job "$job" 0
+		[ "$(grep -cx "k$n." runs)" = 1 ]
+		crash
+	done
+	((n > 5 && n < 40))
+}
+
+@test "jobs: whichever write a runner dies before, the job's state is true" {
+	compile_preload die_at
+	ln -s "$(command -v rpc)" server
+	configure
+	touch runs
+	# Earlier points precede the start. The server retries those after a delay.
+	for n in {4..20}; do
+		start_dying rpc "$n"
+		submit "k$n"
+		run_tool rpc attach "$server" "$job"
+		crash
+		count=$(grep -cx "k$n" runs) || :
+		[ "$status.$count" != 0.1 ] || break
+		[[ $status.$count == 120.[01] ]] || fail "$n: $count runs" "$(show_run)"
+	done
+	((n > 4 && n < 20))
+}
+
+@test "jobs: a queued job is authorized again after a restart" {
+	make_key ci.key
+	make_key other.key
+	write_config() {
+		printf '%s\n' 'slots = 1' "[key $1]" "file = $1.key" '[method wait]' \
+			'command = sh step' '[method open]' 'command = touch ran' 'allow = any' \
+			'[method narrow]' 'command = touch' "argument = file is $2" \
+			"${@:3}" >rpc.conf
+	}
+	configure
+	write_config ci ran '[method gone]' 'command = touch ran'
+	mkfifo a.hold
+	serve_from_file -l unix:socket -l "$server"
+	rpc call --detach --no-input --id a unix:socket wait
+	by_key=$(rpc call --detach --no-input -k ci.key "$server" open)
+	by_argument=$(rpc call --detach --no-input unix:socket narrow ran)
+	by_method=$(rpc call --detach --no-input unix:socket gone)
+	wait_until 30 test -s a.runner
+	crash
+	write_config other other
+	serve_from_file -l unix:socket -l "$server"
+	: >a.hold
+	server=unix:socket
+	assert_job "$by_key" 77
+	assert_stderr_has withdrawn
+	assert_job "$by_argument" 77
+	run -127 rpc attach "$server" "$by_method"
+	[ ! -e ran ]
+}
+
+@test "jobs: canceling an adopted job kills its whole tree, and a canceled job stays canceled" {
+	configure 'concurrency = 1'
+	echo 'echo $$ >daemon; exec timeout 300 cat a.hold' >escape
+	sed -i '1i (setsid sh escape &)' step
+	start_hooks
+	hold a
+	first=$job
+	wait_until 30 test -s daemon
+	submit b
+	rpc cancel "$server" "$job"
+	crash
+	start_hooks
+	rpc cancel "$server" "$first"
+	has_exited "$(cat a.pid)"
+	has_exited "$(cat daemon)"
+	rpc jobs "$server" >list
+	[ "$(grep -c canceled list)" = 2 ]
+	assert_runs a
+}
+
+@test "jobs: a timeout is enforced without a server" {
+	configure 'timeout = 300ms'
+	mkfifo a.hold
+	start_hooks
+	submit a
+	log_has 'job: started'
+	crash
+	[ ! -s a.runner ] || wait_until 30 has_exited "$(cat a.runner)"
+	start_hooks
+	assert_job "$job" 124
+}
+
+@test "jobs: a synchronous delivery that a crash interrupts is unknown, and does not run again" {
+	configure 'webhook-reply = output'
+	mkfifo a.hold
+	start_hooks
+	bearer a -d '' 3>&- &
+	wait_until 30 test -s a.runner
+	crash
+	start_hooks
+	bearer a -d ''
+	assert_reply 500 'result was lost'
+	assert_runs a
+}
+
+@test "jobs: a slow sync blocks no call, and a failed sync acknowledges nothing" {
+	compile_preload bad_disk
+	configure
+	BAD_DISK=$PWD/bad LD_PRELOAD=$PWD/bad_disk.so start_hooks
+	mkfifo bad
+	(bearer a -d '' && echo "$code" >code) 3>&- &
+	exec 7>bad # returns once the sync has begun
+	rpc ping "$server"
+	rm bad
+	exec 7>&- # the sync fails
+	wait_until 30 test -s code
+	assert_file_is code 503
+	log_has 'cannot sync the journal'
+	wait_until 30 eval "bearer b -d '' && [ \$code = 202 ]"
+	crash
+	start_hooks
+	submit b
+	assert_job "$job" 0
+	assert_runs b
+}
+
+@test "jobs: a full disk truncates output and refuses jobs, until there is space again" {
+	unshare -m true 2>/dev/null || skip 'mounting requires root'
+	configure
+	mkdir state
+	# shellcheck disable=SC2317 # start_server calls it
+	rpc() {
+		exec unshare -m \
+			sh -c 'mount -t tmpfs -o size=256k,mode=700 x state && exec rpc "$@"' - "$@"
+	}
+	echo 'seq 30000' >>step
+	start_hooks
+	unset -f rpc
+	hold a
+	first=$job
+	filler=/proc/$served/cwd/state/filler
+	head -c 1M /dev/zero >"$filler" || :
+	bearer b -d input
+	assert_reply 503 'no space left'
+	: >a.hold
+	run_tool rpc attach "$server" "$first"
+	assert_stderr_has truncated
+	log_has "id=$first .*outcome=ok .*dropped_bytes="
+	rm "$filler"
+	submit b input
+	assert_job "$job" 0
+	assert_runs 'a binput'
+}
+
+@test "jobs: limits refuse new jobs and delete old output, but keep keys" {
+	settings=$'job-queue = 1\njob-disk-max = 6K\njob-output-max = 10'
+	configure 'concurrency = 1'
+	start_hooks
+	hold a
+	first=$job
+	submit b
+	second=$job
+	bearer c -d ''
+	assert_reply 503 job-queue
+	: >a.hold
+	log_has "output deleted .*id=$first"
+	run_tool rpc attach "$server" "$second"
+	assert_output_is $'start b\nen'
+	assert_stderr_has truncated
+	run_tool rpc attach "$server" "$first"
+	assert_output_is ''
+	assert_stderr_has truncated
+	bearer a -d ''
+	assert_reply 200 duplicate
+	bearer d -d "$(printf %7000s '')"
+	assert_reply 503 job-disk-max
+}
+
+@test "jobs: compaction keeps the jobs that remain, and expiry leaves nothing" {
+	settings='job-retention = 1s' configure 'argument = text any' 'concurrency = 1'
+	start_hooks
+	for _ in 1 2 3; do
+		job=$(rpc call --detach --no-input "$server" deploy "$(printf %50000s '')")
+	done
+	wait_until 30 has_metric 'rpc_jobs_total{outcome="ok"} 3'
+	wait_until 30 has_metric 'rpc_job_disk_bytes 0'
+	wait_until 30 test ! -s state/journal
+	[ -z "$(ls state/spool)" ]
+
+	stop_server
+	configure 'argument = text? any'
+	start_hooks
+	first=$(rpc call --detach --no-input --id a "$server" deploy "$(printf %100000s '')")
+	assert_job "$first" 0
+	wait_until 30 eval '(($(stat -c %s state/journal) < 100000))'
+	assert_job "$first" 0 $'start a\nend a'
+	crash
+	start_hooks
+	assert_job "$first" 0 $'start a\nend a'
+}
+
+@test "jobs: the state directory is private, locked and checked" {
+	configure
+	start_hooks
+	[ ! -e state ]
+	submit a
+	assert_job "$job" 0
+	[ -z "$(find state -perm /077)" ]
+	run_tool rpc serve -l unix:other -m x=true --state-dir state
+	assert_stderr_has 'another server is using it'
+
+	# With the default directory, a successor waits for the lock.
+	old=$served
+	server=unix:other serve -m x=true
+	log_has 'job: waiting for the state directory'
+	kill "$old"
+	wait "$old"
+	server=unix:other assert_job "$job" 0
+	stop_server
+
+	chmod 777 state
+	run_tool rpc serve -l unix:other -m x=true --state-dir state
+	assert_status 77
+	chmod 700 state
+	printf x | dd of=state/journal bs=1 seek=20 conv=notrunc status=none
+	run_tool rpc serve -l unix:other -m x=true --state-dir state
+	assert_status 65
+	assert_stderr_has 'journal is corrupt'
+}
