@@ -306,6 +306,12 @@ NIGHTS ?= 1100
 nightly-model: all $(B)/tests/lib/archive_model
 	@MODEL_NIGHTS=$(NIGHTS) dev/run-bats ckcheck/model
 
+# Check rpc against random histories with faults: `make rpc-model HISTORIES=2 SEED=7`.
+HISTORIES ?= 10
+.PHONY: rpc-model
+rpc-model: all $(B)/tests/lib/free_port
+	@MODEL_SEED=$(SEED) MODEL_SEEDS=$(HISTORIES) MODEL_STEPS=600 dev/run-bats rpc/model
+
 # Corrupt the files of a member, one byte at a time: `make damage FLIPS=1000`.
 .PHONY: damage
 damage: all
@@ -361,8 +367,9 @@ test-full:
 	@dev/stages --continue $(LONG_CHECKS)
 test-system:
 	@dev/packages --install build test system
-	@dev/stages chaos tpc-chaos damage soak hostile alert-model nightly-model test-production \
-		test-waiters test-mysql test-package test-units test-container test-debian13
+	@dev/stages chaos tpc-chaos damage soak hostile alert-model nightly-model rpc-model \
+		test-production test-waiters test-mysql test-package test-units test-container \
+		test-debian13
 # Run the database tests of tpc-coord against MySQL: `make test-mysql TEST_MYSQLD=/usr/sbin/mysqld`.
 .PHONY: test-mysql
 test-mysql: all $(B)/tests/lib/free_port

@@ -1,0 +1,246 @@
+"""A model test of rpc, run by tests/e2e/rpc/model.bats in an empty directory.
+
+    python3 -B tests/lib/rpc_model SEED STEPS
+
+Concurrent clients make random requests to real servers, while clients, servers and job runners are
+killed and connections are cut. The seed fixes the choices of each client, but not their timing, so
+a failure is reported with the lines of the history that led to it.
+
+    record          the command of every method, which records what really ran
+    history.py      requests, responses, faults and runs
+    hosts.py        servers, proxies and faults
+    clients.py      makes requests, and translates each response into a claim
+    invariants.py   compares the claims with the runs
+"""
+
+import collections
+import concurrent.futures
+import contextlib
+import os
+import random
+import signal
+import sys
+import threading
+import time
+
+import clients
+import hosts
+import invariants
+from history import History, Request
+
+HOST_NAMES = "abcd"
+CLIENT_COUNT = 4
+
+
+class World:
+    def __init__(self):
+        hosts.write_private("key", os.urandom(32).hex())
+        hosts.write_private("webhook.secret", hosts.WEBHOOK_SECRET)
+        self.history = History()
+        self.hosts = {name: hosts.Host(name, self.history) for name in HOST_NAMES}
+        self.is_over = threading.Event()
+
+    def release_blocked_commands(self):
+        """Kill commands that wait for input from a dead server; see CAVEATS in rpc-serve(1)."""
+        suspects = []
+        while not self.is_over.wait(0.3):
+            blocked = [run for run in self.history.runs() if run.attempt is None and any(
+                fault.kind == "server" and fault.host == run.host and fault.end > run.started
+                for fault in self.history.faults)]
+            for run in blocked:
+                if run in suspects:
+                    self.hosts[run.host].kill_command(run)
+            suspects = blocked
+
+
+class Actor:
+    """Plays random scenarios, each about one new request."""
+
+    def __init__(self, world, seed, name, fault_rate):
+        self.world, self.name, self.fault_rate = world, name, fault_rate
+        self.rng = random.Random(f"{seed} {name}")
+        self.client = clients.Client(world.history)
+        self.request_count = 0
+
+    def new_request(self, *methods):
+        rng = self.rng
+        self.request_count += 1
+        return Request(f"{self.name}{self.request_count}", rng.choice(methods),
+                       seconds=rng.choice([0, 0, 0.02, 0.05, 0.2]),
+                       lines=rng.choice([0, 1, 10, 100, 20000]),
+                       padding=rng.choice([0, 0, 0, 100, 100000]),
+                       failing_hosts="".join(h for h in HOST_NAMES if rng.random() < 0.25))
+
+    def any_host(self):
+        return self.world.hosts[self.rng.choice(HOST_NAMES)]
+
+    def pause(self):
+        """Wait for a random time, which only varies where a fault strikes."""
+        time.sleep(self.rng.choice([0.003, 0.02, 0.1]) * self.rng.random())
+
+    def wait_for_run(self, request, host):
+        """Give the command a moment to start, and return its run or None."""
+        for _ in range(40):
+            for run in reversed(self.world.history.runs()):
+                if (run.name, run.host) == (request.name, host.name):
+                    return run
+            time.sleep(0.005)
+        return None
+
+    def disturbance(self, request, host, is_webhook=False):
+        """Choose what happens to the next exchange. A cut is arranged at once."""
+        rng = self.rng
+        if rng.random() >= self.fault_rate:
+            return clients.Disturbance()
+        kind = rng.choice(["cut", "server", "runner"] * 2 + ["client", "timeout"])
+        if kind == "cut" or (is_webhook and kind in ("client", "timeout")):
+            proxy = host.hook_proxy if is_webhook else host.proxy
+            proxy.cut_next(rng.random() < 0.7, rng.randrange(2 if is_webhook else 6))
+            return clients.Disturbance()
+        if kind == "timeout":
+            return clients.Disturbance(timeout=f"{rng.randint(1, 80)}ms")
+        awaits_run = rng.random() < 0.5
+        server_signal = rng.choice([signal.SIGKILL] * 4 + [signal.SIGTERM])
+
+        def strike():
+            run = self.wait_for_run(request, host) if awaits_run else self.pause()
+            if kind == "server":
+                host.restart(server_signal, self.pause)
+            elif kind == "runner":
+                host.kill_runner(run, rng)
+
+        client_signal = rng.choice([signal.SIGKILL, signal.SIGKILL, signal.SIGINT])
+        return clients.Disturbance(strike, client_signal if kind == "client" else None)
+
+    def concurrently(self, *calls):
+        with concurrent.futures.ThreadPoolExecutor() as pool:
+            return [future.result() for future in [pool.submit(*call) for call in calls]]
+
+    def follow(self, submission):
+        """Attach to an accepted job or cancel it. The final audit attaches again."""
+        host = self.world.hosts[submission.host]
+        for _ in range(self.rng.randrange(3) if submission.job else 0):
+            verb = self.client.cancel if self.rng.random() < 0.25 else self.client.attach
+            verb(submission, host, self.disturbance(submission.request, host))
+
+    def plain_call(self):
+        request, host = self.new_request("work", "serial"), self.any_host()
+        self.client.call(request, host, False, self.disturbance(request, host))
+
+    def detached_call(self):
+        request, host = self.new_request("work", "serial"), self.any_host()
+        self.follow(self.client.detach(request, host, False, self.disturbance(request, host)))
+
+    def keyed_calls(self):
+        """Use one key several times: attached and detached, at once, and on another host."""
+        request, usual_host = self.new_request("work", "serial"), self.any_host()
+        verbs = self.rng.choice([[self.client.call], [self.client.detach],
+                                 [self.client.call, self.client.detach]])
+        for _ in range(self.rng.randint(2, 3)):
+            host = usual_host if self.rng.random() < 0.85 else self.any_host()
+            calls = [(self.rng.choice(verbs), request, host, True, self.disturbance(request, host))
+                     for _ in range(self.rng.choice([1, 1, 2]))]
+            self.follow(self.concurrently(*calls)[0])
+
+    def webhook_deliveries(self):
+        request, host = self.new_request("work", "serial", "stream", "stream"), self.any_host()
+        number = next(self.world.history.numbers)
+        for _ in range(self.rng.randint(1, 3)):
+            self.concurrently(*[
+                (self.client.deliver, request, host, number, self.disturbance(request, host, True))
+                for _ in range(self.rng.choice([1, 1, 3]))])
+
+    def fleet_runs(self):
+        """Run a fleet. With a key, resume it, perhaps with other limits."""
+        rng, request = self.rng, self.new_request("work")
+        targets = rng.sample(list(self.world.hosts.values()), rng.randint(2, len(HOST_NAMES)))
+        is_keyed, number = rng.random() < 0.6, next(self.world.history.numbers)
+        for _ in range(rng.randint(2, 3) if is_keyed else 1):
+            limits = {rng.choice(["window", "batch"]): rng.randint(1, 3),
+                      "max_failures": rng.randrange(3)}
+            self.client.fleet(request, targets, is_keyed, number,
+                              self.disturbance(request, rng.choice(targets)), **limits)
+
+    def scenarios(self):
+        return [self.plain_call, self.detached_call, self.keyed_calls, self.webhook_deliveries,
+                self.fleet_runs]
+
+    def play(self, step_count):
+        for _ in range(step_count):
+            self.rng.choices(self.scenarios(), weights=[2, 2, 3, 3, 2])[0]()
+
+
+def audit_jobs(world):
+    """Once the faults have ended, wait for every accepted job, and ask for its final state."""
+    client = clients.Client(world.history)
+    for host in world.hosts.values():
+        host.proxy.cuts.clear()
+    submissions = {(a.host, a.job): a for a in world.history.attempts if a.job}
+    with concurrent.futures.ThreadPoolExecutor(CLIENT_COUNT) as pool:
+        list(pool.map(lambda a: client.audit(a, world.hosts[a.host]), submissions.values()))
+
+
+def play(world, seed, step_count):
+    threading.Thread(target=world.release_blocked_commands, daemon=True).start()
+    # Without faults nothing may fail, so this prelude shows that every scenario can succeed.
+    for scenario in Actor(world, seed, "p", fault_rate=0).scenarios():
+        scenario()
+    actors = [Actor(world, seed, f"r{i}.", fault_rate=0.3) for i in range(CLIENT_COUNT)]
+    with concurrent.futures.ThreadPoolExecutor(CLIENT_COUNT) as pool:
+        list(pool.map(lambda actor: actor.play(step_count // CLIENT_COUNT), actors))
+    audit_jobs(world)
+    # Let the commands whose clients are gone end too: they might be second runs.
+    for host in world.hosts.values():
+        host.check_alive()
+        host.server.terminate()
+    for host in world.hosts.values():
+        if (status := host.server.wait(clients.PATIENCE_SECONDS)) != 0:
+            raise RuntimeError(f"server {host.name} drained with status {status}")
+
+
+def print_evidence(name):
+    """Print the lines of the history about a request, and the faults between them."""
+    with open("history") as file:
+        lines = file.read().splitlines()
+    indexes = [i for i, line in enumerate(lines) if line.split()[3:4] == [name]]
+    involved = {lines[i].split()[2] for i in indexes}
+    for i in range(indexes[0], indexes[-1] + 1):
+        words = lines[i].split()
+        if i in indexes or (words[0] == "fault" and words[2] in involved):
+            print("   ", lines[i])
+
+
+def report(history, seed):
+    failures = collections.defaultdict(list)
+    for name, text in invariants.violations(history):
+        failures[name].append(text)
+    for name, texts in list(failures.items())[:5]:
+        print(*(f"request {name} {text}" for text in texts), sep="\n")
+        print_evidence(name)
+    claims = collections.Counter(attempt.claim.name.lower() for attempt in history.attempts)
+    faults = collections.Counter(fault.kind for fault in history.faults)
+    print(f"seed {seed}: {len(failures)} requests with violations, {len(history.runs())} runs; "
+          f"responses: {dict(claims)}; faults: {dict(faults)}")
+    return 1 if failures else 0
+
+
+def kill_descendants():
+    while pids := hosts.descendants():
+        for pid in pids:
+            hosts.kill(pid)
+
+
+def main(seed, step_count):
+    print(f"seed {seed}", flush=True)
+    hosts.adopt_orphans()
+    signal.signal(signal.SIGTERM, lambda *_: (kill_descendants(), os._exit(1)))
+    with contextlib.ExitStack() as cleanup:
+        cleanup.callback(kill_descendants)
+        world = World()
+        cleanup.callback(world.is_over.set)
+        play(world, seed, step_count)
+    return report(world.history, seed)
+
+
+if __name__ == "__main__":
+    sys.exit(main(int(sys.argv[1]), int(sys.argv[2])))

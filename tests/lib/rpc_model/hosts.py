@@ -1,0 +1,184 @@
+"""Real servers behind proxies, and the faults that can strike them."""
+
+import contextlib
+import ctypes
+import os
+import select
+import signal
+import socket
+import subprocess
+import threading
+
+RECORD = os.path.join(os.path.dirname(os.path.abspath(__file__)), "record")
+WEBHOOK_SECRET = "a secret that only the model and the servers know"
+PR_SET_CHILD_SUBREAPER = 36
+
+CONFIG = """\
+listen = 127.0.0.1:{port}
+listen = unix:{name}.socket
+hook-listen = 127.0.0.1:{hook_port}
+state-dir = {directory}/{name}.state
+store = local:{directory}/{name}.store
+key-file = {directory}/key
+slots = 32
+queue = 1000
+per-peer = 1000
+"""
+METHOD = """\
+[method {method}]
+command = "{record}" {name}
+directory = {directory}
+allow = any
+argument = request matches [a-z0-9:.]+
+webhook = github {directory}/webhook.secret
+{setting}
+"""
+METHODS = {"work": "", "serial": "concurrency = 1", "stream": "webhook-reply = output"}
+
+
+def free_port():
+    return int(subprocess.check_output([os.environ["HOLDFAST_BUILD"] + "/tests/lib/free_port"]))
+
+
+def write_private(path, text):
+    with open(os.open(path, os.O_WRONLY | os.O_CREAT | os.O_TRUNC, 0o600), "w") as file:
+        file.write(text)
+
+
+def adopt_orphans():
+    """Make the processes of killed servers our children, so that they can be found and stopped."""
+    ctypes.CDLL(None).prctl(PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0)
+
+
+def lineage(pid):
+    """Return a live descendant and its ancestors below this process, or [] for any other PID."""
+    pids = []
+    while pid != os.getpid():
+        try:
+            with open(f"/proc/{pid}/stat") as file:
+                state, parent = file.read().rpartition(")")[2].split()[:2]
+        except (OSError, ValueError):
+            return []
+        if state == "Z":
+            return []
+        pids.append(pid)
+        pid = int(parent)
+    return pids
+
+
+def descendants():
+    return [int(name) for name in os.listdir("/proc") if name.isdigit() and lineage(int(name))]
+
+
+def kill(pid):
+    with contextlib.suppress(ProcessLookupError):
+        os.kill(pid, signal.SIGKILL)
+
+
+class Proxy:
+    """Forwards TCP connections to a port, and cuts some of them."""
+
+    def __init__(self, host, port):
+        self.host, self.server_port = host, port
+        self.cuts = []
+        self.listener = socket.create_server(("127.0.0.1", 0))
+        self.port = self.listener.getsockname()[1]
+        threading.Thread(target=self.accept, daemon=True).start()
+
+    def cut_next(self, is_reply, passed_chunks):
+        """Cut the next connection when one side sends more than this many chunks."""
+        self.cuts.append((is_reply, passed_chunks))
+
+    def accept(self):
+        while True:
+            client, _ = self.listener.accept()
+            cut = self.cuts.pop() if self.cuts else (None, None)
+            threading.Thread(target=self.serve, args=(client, *cut), daemon=True).start()
+
+    def serve(self, client, is_reply, passed_chunks):
+        with client, contextlib.suppress(OSError), socket.socket() as server:
+            server.connect(("127.0.0.1", self.server_port))
+            replies = threading.Thread(target=self.copy, daemon=True,
+                                       args=(server, client, passed_chunks if is_reply else None))
+            replies.start()
+            self.copy(client, server, None if is_reply else passed_chunks)
+            replies.join()
+
+    def copy(self, source, target, passed_chunks):
+        with contextlib.suppress(OSError):
+            target.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+            while data := source.recv(1 << 16):
+                if passed_chunks == 0:
+                    self.cut(source, target)
+                    return
+                passed_chunks = passed_chunks and passed_chunks - 1
+                target.sendall(data)
+        with contextlib.suppress(OSError):
+            target.shutdown(socket.SHUT_RDWR)
+
+    def cut(self, *sockets):
+        with self.host.fault("connection"):
+            for end in sockets:
+                with contextlib.suppress(OSError):
+                    end.shutdown(socket.SHUT_RDWR)
+
+
+class Host:
+    def __init__(self, name, history):
+        self.name, self.history = name, history
+        self.lock = threading.Lock()
+        self.server = None
+        values = {"name": name, "directory": os.getcwd(), "record": RECORD,
+                  "port": free_port(), "hook_port": free_port()}
+        write_private(f"{name}.conf", CONFIG.format(**values) + "".join(
+            METHOD.format(method=method, setting=setting, **values)
+            for method, setting in METHODS.items()))
+        self.proxy = Proxy(self, values["port"])
+        self.hook_proxy = Proxy(self, values["hook_port"])
+        self.address = f"127.0.0.1:{self.proxy.port}"
+        self.admin_address = f"unix:{name}.socket"
+        self.start()
+
+    def start(self):
+        reader, writer = os.pipe()
+        with open(f"{self.name}.log", "ab") as log, open(reader, "rb") as ready:
+            self.server = subprocess.Popen(
+                ["rpc", "serve", "--config", f"{self.name}.conf", "--ready-fd", str(writer)],
+                stdin=subprocess.DEVNULL, stdout=log, stderr=log, pass_fds=[writer])
+            os.close(writer)
+            if not select.select([ready], [], [], 120)[0] or not ready.readline():
+                raise RuntimeError(f"server {self.name} did not start: see {self.name}.log")
+
+    @contextlib.contextmanager
+    def fault(self, kind):
+        fault = self.history.begin_fault(kind, self.name)
+        yield
+        self.history.end_fault(fault)
+
+    def check_alive(self):
+        if self.server.poll() is not None:
+            raise RuntimeError(f"server {self.name} exited with status {self.server.returncode}")
+
+    def restart(self, signal_number, while_down):
+        with self.lock, self.fault("server"):
+            self.check_alive()
+            self.server.send_signal(signal_number)
+            while_down()
+            self.server.wait()
+            self.start()
+
+    def kill_runner(self, run, rng):
+        """Kill the runner or the once(1) of a run. Without a run, kill any child of the server."""
+        with self.lock:
+            if run:
+                runners = [pid for pid in lineage(run.pid)[1:] if pid != self.server.pid]
+            else:
+                runners = [pid for pid in descendants() if lineage(pid)[1:] == [self.server.pid]]
+            if runners:
+                with self.fault("runner"):
+                    kill(rng.choice(runners))
+
+    def kill_command(self, run):
+        if lineage(run.pid):
+            with self.fault("command"):
+                kill(run.pid)
