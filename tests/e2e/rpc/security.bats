@@ -251,7 +251,7 @@ refuses_to_start()
 	standard='PATH|HOME|USER|LOGNAME|SHELL|LANG|LANGUAGE|TZ|LC_.*|HOLDFAST_STORE'
 	for key in '' first; do
 		rpc call --no-input ${key:+-i "$key"} "$server" plain >seen
-		run -1 grep -Ev "^($standard|RPC_(METHOD|CALLER|KEY|DEADLINE))=" seen
+		run -1 grep -Ev "^($standard|RPC_(METHOD|CALLER|KEY|EVENT|DEADLINE))=" seen
 		grep -qx LC_PAPER=C seen
 		grep -qxF "HOLDFAST_STORE=$HOLDFAST_STORE" seen
 		grep -qx "RPC_KEY=$key" seen
