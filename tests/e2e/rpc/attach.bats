@@ -114,7 +114,7 @@ lossy_proxy()
 }
 
 @test "rpc: --tail skips the old output of a running job" {
-	echo 'printf "old\nerr1\n" >&2; sh work >/dev/null 2>&1; echo new' >tailed
+	echo '{ echo old; echo err1; } >&2; sh work >/dev/null 2>&1; echo new' >tailed
 	start -m tailed='sh tailed'
 	id=$(detach "$server" tailed)
 	follow_job "$server" "$id"
