@@ -32,7 +32,7 @@ static const char *name_of(struct name *name, const char *id, enum job_file file
 
 int job_spool_open(int spool_fd, const char *id, enum job_file file, int flags)
 {
-	struct name name;
+	struct name name = { "" };
 
 	(void)name_of(&name, id, file);
 	if (file == JOB_FILE_EVENTS || file == JOB_FILE_CONTROL) {
@@ -46,7 +46,7 @@ int job_spool_open(int spool_fd, const char *id, enum job_file file, int flags)
 
 uint64_t job_spool_size(int spool_fd, const char *id, enum job_file file)
 {
-	struct name name;
+	struct name name = { "" };
 	struct stat st;
 
 	return fstatat(spool_fd, name_of(&name, id, file), &st, 0) < 0 ? 0 : (uint64_t)st.st_size;
@@ -55,7 +55,7 @@ uint64_t job_spool_size(int spool_fd, const char *id, enum job_file file)
 uint64_t job_spool_remove(int spool_fd, const char *id, enum job_file file)
 {
 	uint64_t size = job_spool_size(spool_fd, id, file);
-	struct name name;
+	struct name name = { "" };
 
 	return unlinkat(spool_fd, name_of(&name, id, file), 0) < 0 ? 0 : size;
 }

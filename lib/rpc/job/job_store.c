@@ -260,7 +260,7 @@ static int sync_path(int dir_fd)
 static void run_work(void *arg)
 {
 	struct job_disk_work *w = arg;
-	struct job_journal fresh;
+	struct job_journal fresh = { .fd = -1 };
 
 	if (w->places == NULL) {
 		w->error = fd_sync_data(w->journal.fd);
