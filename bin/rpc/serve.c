@@ -247,6 +247,7 @@ static struct job_limits job_limits_of(const struct serve_config *c)
 	struct job_limits limits = c->jobs;
 
 	limits.running_max = c->limits.running_max;
+	limits.input_max = c->limits.input_max;
 	return limits;
 }
 

@@ -23,7 +23,7 @@ struct serve_config {
 	const char *dir, *store, *group;
 	struct executor_limits limits;
 	const char *state_dir;
-	struct job_limits jobs; /* without running_max */
+	struct job_limits jobs; /* without running_max and input_max */
 	int is_insecure;
 };
 

@@ -574,6 +574,8 @@ static bool is_admitted(struct job_table *t, const struct job_request *request,
 		return false;
 	if (start->is_repeated && start->key.len == 0 && !request->method->is_idempotent)
 		return refuse(why, CALL_NOT_REPEATABLE, "");
+	if (t->config.limits.input_max > 0 && request->input.len > t->config.limits.input_max)
+		return refuse(why, CALL_BAD, "the input exceeds the server's max-in");
 	if (!build_record(t, request, record))
 		return refuse(why, CALL_BAD, "the key, the arguments or the input is too long");
 	r = job_store_open(t, true, &t->refusal);

@@ -168,6 +168,7 @@ int job_table_cancel(struct job_table *t, const struct caller *caller, struct sp
 /* --- The life of the table. */
 
 struct job_limits {
+	uint64_t input_max; /* bytes per job; 0: only JOB_INPUT_BYTES_MAX */
 	uint64_t output_max; /* spooled bytes per job */
 	uint64_t retention_ms; /* from the end of a job until it is forgotten */
 	uint64_t running_max, queued_max; /* direct jobs run in the slots of the executor */

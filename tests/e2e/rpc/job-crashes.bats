@@ -294,7 +294,7 @@ start_dying()
 }
 
 @test "jobs: limits refuse new jobs and delete old output, but keep keys" {
-	settings=$'job-queue = 1\njob-disk-max = 6K\njob-output-max = 10'
+	settings=$'job-queue = 1\njob-disk-max = 6K\njob-output-max = 10\nmax-in = 8K'
 	configure 'concurrency = 1'
 	start_hooks
 	hold a
@@ -315,6 +315,8 @@ start_dying()
 	assert_reply 200 duplicate
 	bearer d -d "$(printf %7000s '')"
 	assert_reply 503 job-disk-max
+	bearer e -d "$(printf %9000s '')"
+	assert_reply 422 max-in
 }
 
 @test "jobs: compaction keeps the jobs that remain, and expiry leaves nothing" {
