@@ -95,7 +95,8 @@ class Actor:
         kind = rng.choice(["cut", "server", "runner"] * 2 + ["client", "timeout"])
         if kind == "cut" or (is_webhook and kind in ("client", "timeout")):
             proxy = host.hook_proxy if is_webhook else host.proxy
-            proxy.cut_next(rng.random() < 0.7, rng.randrange(2 if is_webhook else 6))
+            proxy.cut_next(rng.random() < 0.7, rng.randrange(2 if is_webhook else 6),
+                           failed_retries=0 if is_webhook else rng.choice([0, 0, 2]))
             return clients.Disturbance()
         if kind == "timeout":
             return clients.Disturbance(timeout=f"{rng.randint(1, 80)}ms")
@@ -206,7 +207,7 @@ def print_evidence(name):
     involved = {lines[i].split()[2] for i in indexes}
     for i in range(indexes[0], indexes[-1] + 1):
         words = lines[i].split()
-        if i in indexes or (words[0] == "fault" and words[2] in involved):
+        if i in indexes or (words[0] == "fault" and words[2] in involved and words[3] == "-"):
             print("   ", lines[i])
 
 

@@ -92,6 +92,7 @@ class FleetRun:
 class Fault:
     kind: str  # server, runner, command or connection
     host: str
+    victim: str  # the name of the only request that it can affect, or None
     begin: int
     end: float = math.inf
 
@@ -135,13 +136,13 @@ class History:
         attempt.end = self.note(f"end {attempt.number} {attempt.host} {attempt.request.name} "
                                 f"{attempt.verb} {claim.name} {response!r:.400}")
 
-    def begin_fault(self, kind, host):
-        fault = Fault(kind, host, self.note(f"fault {kind} {host} begins"))
+    def begin_fault(self, kind, host, victim):
+        fault = Fault(kind, host, victim, self.note(f"fault {kind} {host} {victim or '-'} begins"))
         self.faults.append(fault)
         return fault
 
     def end_fault(self, fault):
-        fault.end = self.note(f"fault {fault.kind} {fault.host} ends")
+        fault.end = self.note(f"fault {fault.kind} {fault.host} {fault.victim or '-'} ends")
 
     def runs(self):
         """Return all runs so far, in the order in which they started."""

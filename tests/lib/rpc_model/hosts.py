@@ -3,6 +3,7 @@
 import contextlib
 import ctypes
 import os
+import re
 import select
 import signal
 import socket
@@ -70,6 +71,14 @@ def descendants():
     return [int(name) for name in os.listdir("/proc") if name.isdigit() and lineage(int(name))]
 
 
+def request_of(pid):
+    """Return the name of the request in the command line of a process, or None."""
+    with contextlib.suppress(OSError), open(f"/proc/{pid}/cmdline") as file:
+        if found := re.search(r"\0([\w.]+):[\d.]+:\d+:\w*\0$", file.read()):
+            return found[1]
+    return None
+
+
 def kill(pid):
     with contextlib.suppress(ProcessLookupError):
         os.kill(pid, signal.SIGKILL)
@@ -85,9 +94,9 @@ class Proxy:
         self.port = self.listener.getsockname()[1]
         threading.Thread(target=self.accept, daemon=True).start()
 
-    def cut_next(self, is_reply, passed_chunks):
-        """Cut the next connection when one side sends more than this many chunks."""
-        self.cuts.append((is_reply, passed_chunks))
+    def cut_next(self, is_reply, passed_chunks, failed_retries=0):
+        """Cut the next connection after this many chunks from one side, and then some at once."""
+        self.cuts += [(False, 0)] * failed_retries + [(is_reply, passed_chunks)]
 
     def accept(self):
         while True:
@@ -150,8 +159,8 @@ class Host:
                 raise RuntimeError(f"server {self.name} did not start: see {self.name}.log")
 
     @contextlib.contextmanager
-    def fault(self, kind):
-        fault = self.history.begin_fault(kind, self.name)
+    def fault(self, kind, victim=None):
+        fault = self.history.begin_fault(kind, self.name, victim)
         yield
         self.history.end_fault(fault)
 
@@ -175,10 +184,11 @@ class Host:
             else:
                 runners = [pid for pid in descendants() if lineage(pid)[1:] == [self.server.pid]]
             if runners:
-                with self.fault("runner"):
-                    kill(rng.choice(runners))
+                pid = rng.choice(runners)
+                with self.fault("runner", request_of(pid)):
+                    kill(pid)
 
     def kill_command(self, run):
         if lineage(run.pid):
-            with self.fault("command"):
+            with self.fault("command", run.name):
                 kill(run.pid)

@@ -172,7 +172,8 @@ def violations(history):
         if (run.name, run.host) not in attempts:
             yield run.name, f"the command ran on {run.host}, which was never asked"
     for (name, host), group in attempts.items():
-        case = Case(group, runs[name, host], [f for f in history.faults if f.host == host])
+        faults = [f for f in history.faults if f.host == host and f.victim in (None, name)]
+        case = Case(group, runs[name, host], faults)
         cases[host].append(case)
         yield from ((name, f"on {host}: {text}") for text in case.violations())
     for group in cases.values():
