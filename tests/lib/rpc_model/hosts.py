@@ -142,6 +142,9 @@ class Host:
         write_private(f"{name}.conf", CONFIG.format(**values) + "".join(
             METHOD.format(method=method, setting=setting, **values)
             for method, setting in METHODS.items()))
+        # Create the store now: in /tmp, that adds a warning to the standard error of a call.
+        subprocess.run(["once", "run", "--store", f"local:{name}.store", "setup", "--", "true"],
+                       check=True, capture_output=True)
         self.proxy = Proxy(self, values["port"])
         self.hook_proxy = Proxy(self, values["hook_port"])
         self.address = f"127.0.0.1:{self.proxy.port}"
