@@ -31,7 +31,9 @@ class Case:
         if any(other.verb in ATTACHED_VERBS for other in self.attempts):
             return causes
         causes -= {"connection", "client", "server"}
-        if attempt.claim != Claim.UNKNOWN and any(a.verb == "cancel" for a in self.attempts):
+        # A job that is canceled before it has claimed its key cannot rule out an earlier call.
+        if any(other.verb == "cancel" for other in self.attempts) and (
+                attempt.claim != Claim.UNKNOWN or not self.runs):
             causes.add("cancel")
         return causes
 
