@@ -482,18 +482,19 @@ static void create_modules(struct serve_context *s, const struct serve_config *c
 								   .log = server->call_log,
 								   .limits = c->limits,
 								   .store = store });
-	s->http = http_server_new(
-		&(struct http_server_config){ .loop = server->loop,
-					      .handler = jsonrpc_serve,
-					      .arg = server,
-					      .on_full = audit_connection_limit,
-					      .full_arg = server->audit,
-					      .on_tls_failure = on_tls_failure,
-					      .tls_failure_arg = s,
-					      .on_refused_origin = audit_refused_origin,
-					      .origin_arg = server->audit,
-					      .forget_peer = mem_free,
-					      .origins = &s->origins });
+	s->http = http_server_new(&(struct http_server_config){
+		.loop = server->loop,
+		.connections_max = http_default_connections_max() / 2 + 1,
+		.handler = jsonrpc_serve,
+		.arg = server,
+		.on_full = audit_connection_limit,
+		.full_arg = server->audit,
+		.on_tls_failure = on_tls_failure,
+		.tls_failure_arg = s,
+		.on_refused_origin = audit_refused_origin,
+		.origin_arg = server->audit,
+		.forget_peer = mem_free,
+		.origins = &s->origins });
 	s->acceptor = acceptor_new(
 		&(struct acceptor_config){ .server = server, .http = s->http, .tls = s->tls });
 }

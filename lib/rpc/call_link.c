@@ -15,6 +15,7 @@
 enum {
 	READ_BYTES = 256 << 10,
 	SHORT_BYTES = 4 << 10, /* most reads are shorter than this */
+	INPUT_BYTES_MAX = CALL_START_BYTES_MAX + CALL_HEAD_BYTES + READ_BYTES,
 	FULL_BYTES = 1 << 20,
 	QUEUE_BYTES_MAX = 64 << 20 /* a backstop; flow control normally keeps the queue smaller */
 };
@@ -51,6 +52,17 @@ static void finish_with(struct call_link *l, int error)
 	loop_timer_set(l->timer, loop_now_ms(l->config.loop));
 }
 
+/* Move the unused input to a new buffer, so that it does not keep that of a large frame alive. */
+static void shrink_input(struct call_link *l, size_t used)
+{
+	struct buf old = l->in;
+
+	buf_init(&l->in, INPUT_BYTES_MAX);
+	if (used < old.size)
+		buf_add(&l->in, span_from(buf_span(&old), used));
+	buf_release(&old);
+}
+
 /* Dispatch all complete frames. Return false if the link was freed or the input is invalid. */
 static bool use_frames(struct call_link *l)
 {
@@ -75,9 +87,15 @@ static bool use_frames(struct call_link *l)
 	}
 	if (l->is_freed)
 		return false;
+	if (size >= 0 && l->config.on_partial != NULL)
+		size = l->config.on_partial(l->config.arg, l->in.size - used);
 	if (size < 0) {
 		finish_with(l, (int)size);
 		return false;
+	}
+	if (used > 2 * READ_BYTES) {
+		shrink_input(l, used);
+		return true;
 	}
 	l->in.size -= used;
 	if (l->in.size == 0)
@@ -224,7 +242,7 @@ struct call_link *call_link_new(const struct call_link_config *config)
 	struct call_link *l = mem_zalloc(1, sizeof(*l));
 
 	l->config = *config;
-	buf_init(&l->in, CALL_START_BYTES_MAX + CALL_HEAD_BYTES + READ_BYTES);
+	buf_init(&l->in, INPUT_BYTES_MAX);
 	buf_init(&l->out, QUEUE_BYTES_MAX);
 	l->timer = loop_timer_new(config->loop, on_time, l);
 	stream_set_handler(config->stream, on_socket, l);

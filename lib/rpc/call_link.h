@@ -27,6 +27,11 @@ struct call_link_config {
 	struct stream *stream; /* the link takes ownership; a TLS handshake may be in progress */
 	/* The payload is valid only during the call. A negative errno closes the connection. */
 	int (*on_frame)(void *arg, const struct call_frame *frame);
+	/*
+	 * Report after each read how much of an incomplete frame is buffered. A negative errno
+	 * closes the connection. May be NULL.
+	 */
+	int (*on_partial)(void *arg, size_t bytes);
 	void (*on_room)(void *arg); /* the send queue has drained after it was full or blocked */
 	/*
 	 * The last callback. error is 0 after an orderly close, otherwise a negative errno. The

@@ -6,6 +6,7 @@
 
 #include <stdbool.h>
 #include <stdint.h>
+#include <string.h>
 
 #include "net/address.h"
 #include "rpc/method/key_scope.h"
@@ -34,5 +35,12 @@ struct caller {
 	struct address address; /* its size is 0 on a Unix socket */
 	bool uses_http; /* rather than the native protocol */
 };
+
+/* Return whether a and b share their limits. Anonymous callers differ only by their source. */
+static inline bool caller_is_same(const struct caller *a, const struct caller *b)
+{
+	return strcmp(a->name, b->name) == 0 &&
+	       (a->kind != CALLER_ANONYMOUS || a->source == b->source);
+}
 
 #endif

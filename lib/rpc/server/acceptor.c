@@ -4,7 +4,7 @@
  *
  * A connection reaches a protocol parser only after it has been admitted. Until then it counts
  * against a fixed limit; when that is exceeded, the source with the most such connections loses its
- * oldest one.
+ * oldest one. Admitted connections have a limit of their own; see has_room.
  */
 #include "rpc/server/acceptor.h"
 
@@ -31,6 +31,7 @@
 enum {
 	STAGE_MS = 10000, /* timeout for a first byte, and for the handshake */
 	UNADMITTED_MAX = 256, /* and at most a quarter of the file descriptors */
+	ADMITTED_MAX = 65536, /* likewise */
 	BUCKETS = 1024, /* sources of connections are counted by their hash */
 	CALL_FIRST_BYTE = 0x00 /* see CALL_PREAMBLE */
 };
@@ -54,6 +55,7 @@ struct pending_connection {
 	bool is_unix; /* it uses a Unix socket */
 	bool is_admitted; /* the caller is authenticated and may use the server */
 	bool is_unidentified; /* the name of its user could not be looked up */
+	bool is_excess; /* the caller is authenticated, but has too many connections */
 };
 
 struct acceptor {
@@ -63,6 +65,7 @@ struct acceptor {
 	struct loop_timer *timer;
 	struct pending_connection *first; /* newest first */
 	size_t unadmitted, unadmitted_max;
+	size_t admitted, admitted_max; /* the limit also covers the native connections */
 	uint32_t buckets[BUCKETS]; /* connections that are not admitted, by source */
 	char **paths; /* of the Unix sockets */
 	size_t path_count;
@@ -72,17 +75,39 @@ struct acceptor {
 
 static void uncount(const struct pending_connection *p)
 {
-	if (p->is_admitted)
+	if (p->is_admitted) {
+		p->acceptor->admitted--;
 		return;
+	}
 	p->acceptor->unadmitted--;
 	p->acceptor->buckets[p->bucket]--;
 }
 
-/* Exempt a connection from the limit once its caller has been authenticated. */
+/*
+ * A caller may open a connection while it has fewer than remain free. So one caller gets half of
+ * the limit, and a few together cannot exhaust it. Administrators are exempt.
+ */
+static bool has_room(const struct acceptor *a, const struct caller *caller)
+{
+	size_t total = a->admitted + a->config.server->connection_count, own;
+
+	if (caller->is_admin || 2 * total < a->admitted_max)
+		return true;
+	own = rpc_connection_count_of(a->config.server, caller);
+	for (const struct pending_connection *p = a->first; p != NULL; p = p->next)
+		own += p->is_admitted && caller_is_same(&p->caller, caller);
+	return own + total < a->admitted_max;
+}
+
+/* Admit a connection whose caller has been authenticated, or mark it as excess. */
 static void admit(struct pending_connection *p)
 {
+	p->is_excess = !has_room(p->acceptor, &p->caller);
+	if (p->is_excess)
+		return;
 	uncount(p);
 	p->is_admitted = true;
+	p->acceptor->admitted++;
 }
 
 static void close_pending(struct pending_connection *p)
@@ -162,6 +187,8 @@ static const char *refusal_text(const struct pending_connection *p)
 {
 	const struct acceptor *a = p->acceptor;
 
+	if (p->is_excess)
+		return "the caller has too many connections";
 	if (p->is_unidentified)
 		return "the server cannot look up the caller's user name";
 	if (p->is_unix)
@@ -182,8 +209,9 @@ static const char *refusal_text(const struct pending_connection *p)
 static void refuse(struct pending_connection *p, bool is_http)
 {
 	const char *text = refusal_text(p);
+	bool is_busy = p->is_unidentified || p->is_excess;
 	const struct call_refused why = {
-		.why = p->is_unidentified ? CALL_BUSY : CALL_DENIED,
+		.why = is_busy ? CALL_BUSY : CALL_DENIED,
 		.text = span_str(text),
 	};
 	struct buf out = BUF_INIT(CALL_DATA_BYTES_MAX);
@@ -192,7 +220,7 @@ static void refuse(struct pending_connection *p, bool is_http)
 	if (is_http) {
 		buf_addf(&out,
 			 "HTTP/1.1 %s\r\nConnection: close\r\nContent-Type: text/plain\r\n\r\n%s\n",
-			 p->is_unidentified ? "503 Service Unavailable" : "403 Forbidden", text);
+			 is_busy ? "503 Service Unavailable" : "403 Forbidden", text);
 	} else {
 		buf_add(&out, CALL_PREAMBLE);
 		call_write_refused(&out, 1, &why);
@@ -204,8 +232,7 @@ static void refuse(struct pending_connection *p, bool is_http)
 	if (p->acceptor->config.tls != NULL && !p->is_unix && stream_tls(p->stream) == NULL)
 		report_tls_failure(p, TLS_PLAINTEXT_REASON);
 	else
-		report(p, p->is_unidentified ? audit_refusal : audit_auth_failure, "caller refused",
-		       text);
+		report(p, is_busy ? audit_refusal : audit_auth_failure, "caller refused", text);
 	enter_stage(p, REFUSED);
 }
 
@@ -418,9 +445,10 @@ struct acceptor *acceptor_new(const struct acceptor_config *config)
 		(struct authenticator){ .server = config->server,
 					.has_key = config->tls != NULL &&
 						   tls_credentials_are_keys(config->tls) };
-	a->unadmitted_max = UNADMITTED_MAX;
-	if (getrlimit(RLIMIT_NOFILE, &files) == 0 && files.rlim_cur / 4 < UNADMITTED_MAX)
-		a->unadmitted_max = files.rlim_cur / 4;
+	a->admitted_max = ADMITTED_MAX;
+	if (getrlimit(RLIMIT_NOFILE, &files) == 0 && files.rlim_cur / 4 < ADMITTED_MAX)
+		a->admitted_max = files.rlim_cur / 4;
+	a->unadmitted_max = a->admitted_max < UNADMITTED_MAX ? a->admitted_max : UNADMITTED_MAX;
 	a->loop = config->server->loop;
 	a->listener = listener_new(a->loop, on_connection, a);
 	a->timer = loop_timer_new(a->loop, on_time, a);

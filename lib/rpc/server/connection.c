@@ -19,6 +19,7 @@
 
 enum {
 	CALLS_MAX = 4096, /* concurrent calls per connection */
+	PARTIAL_BYTES_MAX = 128 << 20, /* of all incomplete frames of the server */
 	CREDIT_BYTES = CALL_WINDOW_BYTES / 4 /* credit is granted in batches of this size */
 };
 
@@ -40,6 +41,7 @@ struct rpc_connection {
 	struct server_call *calls;
 	size_t call_count;
 	struct job_calls job_calls;
+	size_t partial_bytes; /* this connection's share of server->partial_bytes */
 	uint32_t last; /* highest call number so far; numbers must increase */
 };
 
@@ -264,6 +266,33 @@ static int on_frame(void *arg, const struct call_frame *frame)
 	return 0;
 }
 
+/* A caller may hold as much memory as remains free, so it cannot take it all from the others. */
+static int on_partial(void *arg, size_t bytes)
+{
+	struct rpc_connection *c = arg;
+	struct rpc_server *s = c->server;
+	bool has_grown = bytes > c->partial_bytes;
+	size_t own = 0;
+
+	s->partial_bytes = s->partial_bytes - c->partial_bytes + bytes;
+	c->partial_bytes = bytes;
+	if (!has_grown || c->caller.is_admin || s->partial_bytes <= PARTIAL_BYTES_MAX / 2)
+		return 0;
+	for (const struct rpc_connection *other = s->connections; other != NULL;
+	     other = other->next)
+		if (caller_is_same(&other->caller, &c->caller))
+			own += other->partial_bytes;
+	if (own + s->partial_bytes <= PARTIAL_BYTES_MAX)
+		return 0;
+	audit_refusal(s->audit,
+		      &(struct audit_event){
+			      .what = "connection closed",
+			      .address = c->caller.address.size == 0 ? NULL : &c->caller.address,
+			      .identity = span_str(c->caller.name),
+			      .detail = "the caller's incomplete requests use too much memory" });
+	return -ENOBUFS;
+}
+
 static void on_end(void *arg, int error)
 {
 	struct rpc_connection *c = arg;
@@ -285,6 +314,7 @@ void rpc_connection_open(struct rpc_server *s, struct stream *stream, const stru
 	c->link = call_link_new(&(struct call_link_config){ .loop = s->loop,
 							    .stream = stream,
 							    .on_frame = on_frame,
+							    .on_partial = on_partial,
 							    .on_room = on_room,
 							    .on_end = on_end,
 							    .arg = c });
@@ -306,8 +336,18 @@ void rpc_connection_free(struct rpc_connection *c)
 	job_calls_release(&c->job_calls);
 	LIST_UNLINK(c);
 	c->server->connection_count--;
+	c->server->partial_bytes -= c->partial_bytes;
 	call_link_free(c->link);
 	mem_free(c);
+}
+
+size_t rpc_connection_count_of(const struct rpc_server *s, const struct caller *caller)
+{
+	size_t count = 0;
+
+	for (const struct rpc_connection *c = s->connections; c != NULL; c = c->next)
+		count += caller_is_same(&c->caller, caller);
+	return count;
 }
 
 struct rpc_connection *rpc_connection_next(const struct rpc_connection *c)

@@ -29,6 +29,7 @@ struct rpc_server {
 	struct rpc_connection *connections; /* linked list */
 	size_t connection_count;
 	size_t collected_bytes; /* held in memory for jobs whose input is still arriving */
+	size_t partial_bytes; /* held in memory for incomplete frames */
 	/*
 	 * Run the built-in method rpc.NAME and append its output. If there is no such method, or
 	 * the caller may not use it, return false and set *why.
@@ -47,6 +48,9 @@ void rpc_connection_open(struct rpc_server *s, struct stream *stream, const stru
 
 /* Close and free a connection, and detach its commands (see command_detach). */
 void rpc_connection_free(struct rpc_connection *c);
+
+/* Return the number of the caller's native connections. */
+size_t rpc_connection_count_of(const struct rpc_server *s, const struct caller *caller);
 
 /* Return the next connection in the server's list, or NULL. */
 struct rpc_connection *rpc_connection_next(const struct rpc_connection *c);

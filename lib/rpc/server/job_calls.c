@@ -19,7 +19,7 @@
 
 enum {
 	CALLS_MAX = 64, /* per connection */
-	/* Of all incomplete submissions of the server. A small submission is exempt. */
+	/* Of all incomplete submissions of the server. One small one per connection is exempt. */
 	COLLECTED_BYTES_MAX = 4 * JOB_INPUT_BYTES_MAX,
 	SMALL_BYTES = 16 << 10
 };
@@ -191,7 +191,8 @@ static bool reserve(struct job_call *call, size_t bytes)
 
 	call->collected += bytes;
 	s->collected_bytes += bytes;
-	if (call->collected <= SMALL_BYTES || s->collected_bytes <= COLLECTED_BYTES_MAX)
+	if ((call->collected <= SMALL_BYTES && call->owner->count == 1) ||
+	    s->collected_bytes <= COLLECTED_BYTES_MAX)
 		return true;
 	refuse_submission(call, CALL_BUSY,
 			  SPAN_LITERAL("too much input of other jobs is arriving"));

@@ -147,7 +147,7 @@ memory_kib()
 
 @test "rpc: 1,000 idle connections and a stalled reader use little memory" {
 	[ "$HOLDFAST_MODE" = release ] || skip 'sanitizers need memory of their own'
-	ulimit -n 1200 || skip 'there are not enough descriptors'
+	ulimit -n 8200 || skip 'there are not enough descriptors'
 	serve -m hello='echo hello' -m yes=yes
 	[ "$(rpc call --no-input "$server" hello)" = hello ]
 	before=$(memory_kib VmRSS)
