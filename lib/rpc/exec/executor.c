@@ -343,6 +343,37 @@ static enum call_refusal why_expired(const struct command *c)
 	return c->key == NULL || c->is_stopped ? CALL_LATE : CALL_KEY_WAITING;
 }
 
+/* Return the number of slots beyond running_max, for callers that have nothing running. */
+static uint64_t reserve_of(const struct executor_limits *limits)
+{
+	uint64_t reserve = limits->running_max / 4;
+	uint64_t room = EXECUTOR_RUNNING_MAX - limits->running_max;
+
+	return reserve < room ? reserve : room;
+}
+
+static bool is_running_for(const struct executor *all, const struct caller *caller)
+{
+	for (const struct command *c = all->first; c != NULL; c = c->next)
+		if (c->task != NULL && caller_is_same(&c->caller, caller))
+			return true;
+	return false;
+}
+
+/* Start one command of each caller that has none running, ahead of the queue. */
+static void start_newcomers(struct executor *all, uint64_t now_ms)
+{
+	uint64_t slots = all->config.limits.running_max + reserve_of(&all->config.limits);
+	struct command *next;
+
+	for (struct command *c = all->first; c != NULL && all->counts.running < slots; c = next) {
+		next = c->next;
+		if (c->task == NULL && c->due_ms > now_ms && turn_is_granted(c->turn) &&
+		    !is_running_for(all, &c->caller))
+			start_one(c, now_ms);
+	}
+}
+
 /* Start queued commands while slots are free, and refuse those whose deadline has passed. */
 static void start_next(void *arg)
 {
@@ -354,6 +385,7 @@ static void start_next(void *arg)
 		if (c->task == NULL && c->due_ms < due_ms)
 			due_ms = c->due_ms;
 	loop_timer_set(all->timer, due_ms); /* first, because the loop below may advance it */
+	start_newcomers(all, now_ms);
 	for (struct command *c = all->first; c != NULL; c = next) {
 		next = c->next;
 		if (c->task != NULL)
@@ -386,9 +418,13 @@ static bool has_room(const struct executor *all, const struct method *method,
 {
 	const struct executor_limits *limits = &all->config.limits;
 	uint64_t same_source = 0, granted = 0, same_method = 0;
+	uint64_t reserve = reserve_of(limits);
 
 	for (const struct command *c = all->first; c != NULL; c = c->next) {
-		same_source += c->caller.source == caller->source;
+		if (caller_is_same(&c->caller, caller)) {
+			same_source += c->caller.source == caller->source;
+			reserve = 0;
+		}
 		if (turn_is_granted(c->turn))
 			granted++;
 		else
@@ -398,7 +434,7 @@ static bool has_room(const struct executor *all, const struct method *method,
 		return false;
 	if (!turns_have_room(all->turns, method))
 		return same_method < limits->waiting_max;
-	return granted < limits->waiting_max + limits->running_max;
+	return granted < limits->waiting_max + limits->running_max + reserve;
 }
 
 static bool is_refused(struct executor *all, const struct method *method,

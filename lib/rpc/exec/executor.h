@@ -27,7 +27,7 @@ enum {
 
 struct executor_limits {
 	/*
-	 * Limits on running calls, on queued calls, and on both together for one caller.source. 0
+	 * Limits on running calls, on queued calls, and on both together for one caller at one source. 0
 	 * does not mean unlimited.
 	 */
 	uint64_t running_max, waiting_max, source_max;

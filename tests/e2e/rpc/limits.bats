@@ -30,3 +30,19 @@ load ../../lib/webhook
 	log_has 'incomplete requests use too much memory'
 	[ "$(rpc call --no-input unix:socket hello)" = hello ]
 }
+
+@test "limits: a caller that holds all slots does not delay another caller" {
+	make_key a
+	make_key b
+	printf '%s\n' '[key a]' 'file = a' '[key b]' 'file = b' \
+		'[method block]' 'command = tail -f /dev/null' 'allow = any' \
+		'[method hello]' 'command = echo hello' 'allow = any' >rpc.conf
+	serve_from_file --listen "$server" --listen unix:socket --slots 4 --queue 1 --per-peer 5
+	for _ in {1..5}; do
+		rpc call --no-input -k a "$server" block 3>&- &
+		pids+=("$!")
+	done
+	server=unix:socket wait_until 30 has_count waiting 1
+	server=unix:socket wait_until 30 has_count running 4
+	[ "$(rpc call --no-input -r 0 -t 30 -k b "$server" hello)" = hello ]
+}
