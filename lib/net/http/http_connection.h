@@ -57,6 +57,7 @@ struct http_connection {
 	struct http_connection *next, **prev_next; /* in the server's list */
 	struct http_connection *older, *newer; /* in the server's idle list */
 	bool is_listed, is_used; /* is_used: it has had a request */
+	bool is_screened; /* its headers have passed the screen, and its body is arriving */
 	void *peer; /* from http_server_adopt */
 	struct address from; /* the client; its size is 0 if unknown */
 	struct http_source *source; /* the client's budget; NULL for a local client */

@@ -148,6 +148,7 @@ static void on_request(struct http_connection *c, struct span origin)
 	const struct http_server_config *config = &server_of(c)->config;
 	unsigned status = c->parse.status;
 
+	c->is_screened = false;
 	if (server_of(c)->requires_tls && stream_tls(c->stream) == NULL) {
 		refuse_plaintext(c);
 		return;
@@ -174,8 +175,10 @@ static bool screen(struct http_connection *c)
 	const struct http_server *s = server_of(c);
 
 	c->request.is_anonymous = true;
-	if (!s->requires_tls || stream_tls(c->stream) != NULL)
-		return s->config.screen(s->config.arg, &c->request);
+	if (!s->requires_tls || stream_tls(c->stream) != NULL) {
+		c->is_screened = s->config.screen(s->config.arg, &c->request);
+		return c->is_screened;
+	}
 	refuse_plaintext(c);
 	return false;
 }
@@ -384,13 +387,42 @@ static size_t share_of(const struct http_server *s, const struct http_connection
 	return c->source == NULL ? s->local_count : c->source->connections;
 }
 
+/* Which requests to keep among those that have passed the screen. */
+struct spared {
+	bool anonymous, authenticated;
+};
+
+/*
+ * Spare a kind only while it has at most half of the connections. Otherwise a peer that can pass the
+ * screen could have every new connection evicted before its headers arrive.
+ */
+static struct spared choose_spared(const struct http_server *s)
+{
+	size_t anonymous = 0, authenticated = 0;
+
+	if (s->config.screen == NULL)
+		return (struct spared){ .anonymous = false };
+	for (const struct http_connection *c = s->alive; c != NULL; c = c->next) {
+		anonymous += c->is_screened && c->request.is_anonymous;
+		authenticated += c->is_screened && !c->request.is_anonymous;
+	}
+	return (struct spared){ .anonymous = 2 * anonymous <= s->alive_count,
+				.authenticated = 2 * authenticated <= s->alive_count };
+}
+
+static bool is_spared(const struct http_connection *c, struct spared spared)
+{
+	return c->is_screened &&
+	       (c->request.is_anonymous ? spared.anonymous : spared.authenticated);
+}
+
 /* Return the longest idle connection of an address, or NULL. */
 static struct http_connection *find_idle_of(const struct http_server *s,
-					    const struct http_source *source)
+					    const struct http_source *source, struct spared spared)
 {
 	struct http_connection *c = s->oldest;
 
-	while (c != NULL && (!is_idle(c) || c->source != source))
+	while (c != NULL && (!is_idle(c) || c->source != source || is_spared(c, spared)))
 		c = c->newer;
 	return c;
 }
@@ -400,18 +432,19 @@ static struct http_connection *find_idle_of(const struct http_server *s,
  * most connections. Anonymous ones qualify in any state, because shares per address do not stop a
  * local user, a peer with many addresses, or one that reads no responses.
  */
-static struct http_connection *find_expendable(const struct http_server *s)
+static struct http_connection *find_expendable(const struct http_server *s, struct spared spared)
 {
 	struct http_connection *idle = NULL, *anonymous = NULL;
 
 	for (struct http_connection *c = s->oldest; c != NULL; c = c->newer) {
-		if (is_idle(c) && share_of(s, c) > share_of(s, idle))
+		if (is_idle(c) && !is_spared(c, spared) && share_of(s, c) > share_of(s, idle))
 			idle = c;
 		if (2 * share_of(s, idle) >= s->alive_count)
 			return idle; /* no address can have more */
 	}
 	for (struct http_connection *c = s->alive; c != NULL; c = c->next) /* newest first */
-		if (c->request.is_anonymous && share_of(s, c) >= share_of(s, anonymous))
+		if (c->request.is_anonymous && !is_spared(c, spared) &&
+		    share_of(s, c) >= share_of(s, anonymous))
 			anonymous = c;
 	return share_of(s, anonymous) > share_of(s, idle) ? anonymous : idle;
 }
@@ -434,11 +467,16 @@ static bool make_room(struct http_server *s, const struct http_connection *newco
 	const struct http_source *source = newcomer->source;
 	bool is_source_limit =
 		source != NULL && source->connections > (s->config.connections_max + 1) / 2;
+	const struct spared none = { .anonymous = false };
+	struct spared spared;
 	struct http_connection *c;
 
 	if (s->alive_count < s->config.connections_max && !is_source_limit)
 		return true;
-	c = is_source_limit ? find_idle_of(s, source) : find_expendable(s);
+	spared = choose_spared(s);
+	c = is_source_limit ? find_idle_of(s, source, spared) : find_expendable(s, spared);
+	if (c == NULL && (spared.anonymous || spared.authenticated))
+		c = is_source_limit ? find_idle_of(s, source, none) : find_expendable(s, none);
 	if (c == NULL && !is_source_limit)
 		c = find_over_share(s, source);
 	report_full(s, c == NULL ? newcomer : c, c != NULL);

@@ -95,6 +95,7 @@ struct http_server_config {
 	/*
 	 * Inspect a request whose headers have arrived before its body. Return true to have the
 	 * body read, or respond at once and return false, which closes the connection. May be NULL.
+	 * It clears is_anonymous if the headers alone authenticate the client.
 	 */
 	http_screen_fn *screen;
 	void *arg; /* passed to the functions above */
@@ -121,6 +122,8 @@ struct http_server_config {
 	 * - a connection that is unused, has been idle for a second, or whose latest request
 	 *   is_anonymous; the address with the most connections loses its oldest, idle ones first
 	 * - a connection between requests, from an address with more connections than the new one's
+	 *
+	 * Requests that have passed `screen` are evicted last, unless they are the majority.
 	 *
 	 * One remote address may use half of the limit, and then evicts only its own idle
 	 * connections.

@@ -91,6 +91,8 @@ static bool authenticate(struct hook_listener *l, struct http_request *request,
 			sender_out->scheme = secret->scheme;
 			verdict = signature_verify(secret, &seen, &sender_out->delivery, &err);
 		}
+		if (verdict == SIGNATURE_VALID)
+			request->is_anonymous = false;
 		if (verdict == SIGNATURE_VALID ||
 		    (verdict == SIGNATURE_NEEDS_BODY && sender_out == NULL))
 			return true;
@@ -148,7 +150,6 @@ static void on_request(void *arg, struct http_request *request)
 	route = find_route(l, request);
 	if (route == NULL || !authenticate(l, request, route, &sender))
 		return;
-	request->is_anonymous = false;
 	describe_delivery(l, request, &sender, &d);
 	(void)snprintf(d.method, sizeof(d.method), "%s", route->method);
 	m = methods_find(l->config.methods, span_str(route->method));

@@ -16,7 +16,7 @@
 
 enum {
 	HOOK_BODY_BYTES_MAX = 25 << 20, /* GitHub sends at most 25 MB */
-	HOOK_CONNECTIONS_MAX = 256, /* and at most an eighth of the file descriptors */
+	HOOK_CONNECTIONS_MAX = 2048, /* and at most an eighth of the file descriptors */
 	HOOK_REQUEST_MS = 60000, /* for a whole request to arrive, and between requests */
 	HOOK_STALL_MS = 10000 /* see http_server_config.stall_ms */
 };

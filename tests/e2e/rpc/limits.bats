@@ -46,3 +46,22 @@ load ../../lib/webhook
 	server=unix:socket wait_until 30 has_count running 4
 	[ "$(rpc call --no-input -r 0 -t 30 -k b "$server" hello)" = hello ]
 }
+
+@test "limits: connections without headers do not evict a delivery whose body is late" {
+	ulimit -n 256
+	serve_hooks 'command = true' 'webhook = github secret'
+	signature=$(sign '{}')
+	exec {sender}<>"/dev/tcp/127.0.0.1/${hooks##*:}"
+	printf '%s\r\n' 'POST /hooks/deploy HTTP/1.1' 'Host: x' 'Content-Length: 2' \
+		"X-Hub-Signature-256: sha256=$signature" 'Expect: 100-continue' '' >&"$sender"
+	read -r _ code _ <&"$sender"
+	[ "$code" = 100 ]
+	read -r _ <&"$sender"
+	for _ in {1..40}; do
+		exec {fd}<>"/dev/tcp/127.0.0.1/${hooks##*:}"
+	done
+	log_has 'too many connections: closed'
+	printf '{}' >&"$sender"
+	read -r _ code _ <&"$sender"
+	[ "$code" = 202 ]
+}
