@@ -7,6 +7,7 @@
 #include <errno.h>
 #include <string.h>
 
+#include "codec/hash/xxh.h"
 #include "rpc/webhook/payload.h"
 
 #include "base/banned.h"
@@ -79,12 +80,24 @@ static int read_arguments(struct conditions list, struct payload *payload, struc
 	return 0;
 }
 
+/*
+ * Return the hash to which the delivery ID is bound, or 0. GitLab rebuilds a redelivery from its
+ * log, so the body may differ; its IDs are random and do not collide.
+ */
+static uint64_t hash_body(const struct hook_delivery *d, enum signature_scheme scheme,
+			  struct span body)
+{
+	return d->id[0] == '\0' || scheme == SIGNATURE_GITLAB ? 0 : xxh3(body, 0) | 1;
+}
+
 static void serve_payload(struct delivery_context *context, struct http_request *request,
 			  const struct hook_delivery *d, const struct method *m,
-			  struct payload *payload)
+			  struct payload *payload, enum signature_scheme scheme)
 {
 	struct buf arguments = BUF_INIT(CONDITIONS_MAX * (PAYLOAD_FIELD_BYTES_MAX + 1));
-	struct call_start start = { .method = span_str(d->method), .key = span_str(d->id) };
+	struct call_start start = { .method = span_str(d->method),
+				    .key = span_str(d->id),
+				    .input_hash = hash_body(d, scheme, payload->json) };
 	const struct job_request job = { .method = m,
 					 .start = &start,
 					 .caller = &d->caller,
@@ -126,7 +139,7 @@ void delivery_serve(struct delivery_context *context, struct http_request *reque
 	} else if (needs_json && payload_open(&payload, request->body, &err) < 0) {
 		decline(context, request, d, 400, err.text);
 	} else {
-		serve_payload(context, request, d, m, &payload);
+		serve_payload(context, request, d, m, &payload, scheme);
 		payload_release(&payload);
 	}
 }

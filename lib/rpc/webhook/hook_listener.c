@@ -4,10 +4,12 @@
  */
 #include "rpc/webhook/hook_listener.h"
 
+#include <inttypes.h>
 #include <stdio.h>
 
 #include "base/assert.h"
 #include "base/mem.h"
+#include "codec/hash/xxh.h"
 #include "daemon/metrics_routes.h"
 #include "os/clock.h"
 #include "os/log.h"
@@ -124,7 +126,12 @@ static void describe_delivery(const struct hook_listener *l, const struct http_r
 	(void)snprintf(d->caller.name, sizeof(d->caller.name), "webhook:%s",
 		       signature_scheme_name(sender->scheme));
 	d->caller.key_scope = key_scope_of_caller(l->config.key_scope, d->caller.name);
-	(void)snprintf(d->id, sizeof(d->id), "%.*s", (int)id.len, id.len == 0 ? "" : id.data);
+	if (sender->delivery.is_id_shared)
+		(void)snprintf(d->id, sizeof(d->id), "%016" PRIx64 "-%.*s",
+			       xxh3(request->body, xxh3(event, 0)), (int)id.len, id.data);
+	else
+		(void)snprintf(d->id, sizeof(d->id), "%.*s", (int)id.len,
+			       id.len == 0 ? "" : id.data);
 	(void)snprintf(d->event, sizeof(d->event), "%.*s", (int)event.len,
 		       event.len == 0 ? "" : event.data);
 }

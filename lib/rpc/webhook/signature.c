@@ -271,6 +271,7 @@ static enum signature_verdict read_delivery(enum signature_scheme scheme,
 					    struct signature_delivery *out, struct err *err)
 {
 	struct span id = SPAN_LITERAL(""), event = SPAN_LITERAL("");
+	bool is_id_shared = false;
 
 	switch (scheme) {
 	case SIGNATURE_GITHUB:
@@ -281,6 +282,10 @@ static enum signature_verdict read_delivery(enum signature_scheme scheme,
 		id = header(request, "webhook-id");
 		if (id.len == 0)
 			id = idempotency_key(request);
+		if (id.len == 0) {
+			id = header(request, "X-Gitlab-Event-UUID");
+			is_id_shared = id.len > 0;
+		}
 		event = header(request, "X-Gitlab-Event");
 		break;
 	case SIGNATURE_STANDARD:
@@ -299,7 +304,9 @@ static enum signature_verdict read_delivery(enum signature_scheme scheme,
 			SIGNATURE_ID_BYTES_MAX);
 		return SIGNATURE_BAD_HEADER;
 	}
-	*out = (struct signature_delivery){ .id = id, .event = event };
+	*out = (struct signature_delivery){ .id = id,
+					    .event = event,
+					    .is_id_shared = is_id_shared };
 	return SIGNATURE_VALID;
 }
 

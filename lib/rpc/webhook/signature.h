@@ -72,6 +72,7 @@ struct signature_request {
  */
 struct signature_delivery {
 	struct span id, event;
+	bool is_id_shared; /* other deliveries may have this ID, but they have another body */
 };
 
 /* Among several secrets of one route, the greatest verdict is the most informative. */

@@ -65,3 +65,18 @@ load ../../lib/webhook
 	read -r _ code _ <&"$sender"
 	[ "$code" = 202 ]
 }
+
+@test "limits: a delivery ID does not suppress a delivery with another body" {
+	serve_hooks 'command = true' 'webhook = bearer secret' 'webhook = gitlab secret'
+	bearer 42 -d one
+	assert_reply 202 accepted
+	bearer 42 -d two
+	assert_reply 409 ''
+	gitlab=(-H "X-Gitlab-Token: $(cat secret)" -H 'X-Gitlab-Event-UUID: u')
+	post "${gitlab[@]}" -d one
+	finish_job
+	post "${gitlab[@]}" -d one
+	assert_reply 200 duplicate
+	post "${gitlab[@]}" -d two
+	assert_reply 202 accepted
+}

@@ -217,7 +217,8 @@ static void test_signature__the_id_of_gitlab_is_one_that_redeliveries_keep(void 
 		     "X-Gitlab-Token: " TOKEN "\r\nX-Gitlab-Event-UUID: c\r\n"
 		     "X-Gitlab-Webhook-UUID: d\r\n",
 		     SIGNATURE_VALID);
-	assert_span(t.delivery.id, "");
+	assert_span(t.delivery.id, "c");
+	assert_true(t.delivery.is_id_shared);
 }
 
 static void test_signature__a_gitlab_signing_token_requires_a_signature(void **state)
