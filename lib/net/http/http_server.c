@@ -393,8 +393,8 @@ struct spared {
 };
 
 /*
- * Spare a kind only while it has at most half of the connections. Otherwise a peer that can pass the
- * screen could have every new connection evicted before its headers arrive.
+ * Spare a kind only while it has at most half of the connections. Otherwise a peer that can pass
+ * the screen could have every new connection evicted before its headers arrive.
  */
 static struct spared choose_spared(const struct http_server *s)
 {

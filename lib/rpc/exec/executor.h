@@ -27,8 +27,8 @@ enum {
 
 struct executor_limits {
 	/*
-	 * Limits on running calls, on queued calls, and on both together for one caller at one source. 0
-	 * does not mean unlimited.
+	 * Limits on running calls, on queued calls, and on both together for one caller and source.
+	 * 0 does not mean unlimited.
 	 */
 	uint64_t running_max, waiting_max, source_max;
 	uint64_t input_max; /* a command that is sent more input bytes is terminated; 0: no limit */
