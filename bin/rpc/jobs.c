@@ -117,6 +117,10 @@ static void explain_job(const struct call_job *job, struct err *out)
 		(void)err_wrap(out, 0, "did not run");
 		return;
 	}
+	if (job->state == CALL_JOB_QUEUED && job->reason.len > 0) {
+		(void)err_set(out, 0, "%.*s", (int)job->reason.len, job->reason.data);
+		return;
+	}
 	if (job->state == CALL_JOB_UNKNOWN) {
 		(void)err_set(out, 0, "the outcome is unknown%s%.*s",
 			      job->reason.len > 0 ? ": " : "", (int)job->reason.len,
@@ -315,6 +319,9 @@ static void print_job(void *arg, const struct call_job *job)
 	if (c->config->is_json)
 		write_details(&row, job);
 	row_close(&row);
+	if (!c->config->is_json && c->id[0] != '\0' && job->state == CALL_JOB_QUEUED &&
+	    job->reason.len > 0)
+		log_warning("job %s: %.*s", c->id, (int)job->reason.len, job->reason.data);
 }
 
 static enum exit_code conclude_jobs(struct jobs_context *c, const struct job_query_result *result)
@@ -331,6 +338,20 @@ static enum exit_code jobs_run(const void *given, struct opt_operands operands, 
 }
 
 /* --- rpc attach. */
+
+static const char limits_hint[] =
+	"hint: check the server's job-output-max, job-disk-max and free space";
+
+static void on_attached_job(void *arg, const struct call_job *job)
+{
+	const struct jobs_context *c = arg;
+
+	if (!has_ended(job) && job->end.is_cut && !c->job.end.is_cut)
+		log_warning("job %s: the output is truncated, and its end is shown only "
+			    "when the job ends; %s",
+			    c->id, limits_hint);
+	remember_job(arg, job);
+}
 
 /* Missing output fails a job that succeeded, unless the user has chosen to skip output anyway. */
 static enum exit_code report_end(const struct jobs_context *c)
@@ -349,10 +370,10 @@ static enum exit_code report_end(const struct jobs_context *c)
 			       "the output is truncated: %" PRIu64 " bytes were not kept",
 			       c->job.dropped_bytes);
 	if (code == EXIT_YES && c->config->tail_bytes == WHOLE_OUTPUT) {
-		log_error("job %s succeeded, but %s", c->id, text);
+		log_error("job %s succeeded, but %s; %s", c->id, text, limits_hint);
 		return EXIT_IO;
 	}
-	log_warning("job %s: %s", c->id, text);
+	log_warning("job %s: %s; %s", c->id, text, limits_hint);
 	return code;
 }
 
@@ -373,7 +394,7 @@ static enum exit_code attach_run(const void *given, struct opt_operands operands
 	const struct jobs_config *config = given;
 	const struct query_kind kind = { config->tail_bytes == WHOLE_OUTPUT ? CALL_JOB_ATTACH
 									    : CALL_JOB_TAIL,
-					 remember_job, conclude_attach };
+					 on_attached_job, conclude_attach };
 
 	return run_verb(&kind, config, operands, out);
 }

@@ -1,6 +1,6 @@
 /*
  * Finds the journal record of a job by its ID or the hash of its key. This is all that the server
- * keeps in memory for a job that has ended: about 35 bytes.
+ * keeps in memory for a job that has ended: about 40 bytes.
  *
  * A zeroed struct is an empty index. Pointers to entries are valid until the next job_index_add or
  * job_index_squeeze.
@@ -18,6 +18,7 @@ struct job_index_entry {
 	struct job_place place; /* its size is 0 until the first record has been written */
 	uint32_t ended_s; /* since the Unix epoch; 0 while the table has a struct live_job for it */
 	uint32_t key_hash; /* 0 if the job has no key */
+	uint32_t caller_hash; /* see job_store_caller_hash */
 	uint32_t next_by_id, next_by_key; /* private */
 };
 

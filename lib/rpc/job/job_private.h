@@ -53,6 +53,7 @@ struct live_job {
 	bool is_canceled;
 	uint64_t mark; /* the number of its latest append */
 	uint64_t retry_at_ms;
+	int start_error; /* why its runner could not be started, until retry_at_ms */
 	int input_error; /* set by the thread that writes the input */
 	/* For a job with a runner. */
 	struct turn *turn;
@@ -88,6 +89,7 @@ struct job_table {
 	struct job_index index;
 	uint64_t live_bytes; /* of the records that the index points to */
 	uint64_t spool_bytes; /* inputs, and outputs of the jobs that have ended */
+	uint64_t output_bytes; /* the part of spool_bytes that may be deleted */
 	uint64_t appended, synced, urgent; /* numbers of appends: latest, durable, awaited */
 	uint64_t sync_at_ms; /* for appends that no job awaits */
 	uint64_t sweep_at_ms, repair_at_ms;
@@ -139,6 +141,9 @@ void job_store_close(struct job_table *t);
 /* Return the hash under which the index knows a job's key, or 0 if it has none. */
 uint32_t job_store_key_hash(const struct job_info *info);
 
+/* Return the hash under which the index knows the caller of a job. */
+uint32_t job_store_caller_hash(const char *name);
+
 /* Read the latest record of an entry. Its arguments point into room, which the caller releases. */
 int job_store_read(struct job_table *t, const struct job_index_entry *e, struct buf *room,
 		   struct stored_job *out) __attribute__((warn_unused_result));
@@ -149,8 +154,11 @@ int job_store_save(struct live_job *j) __attribute__((warn_unused_result));
 /* Remove the files that only an unfinished job needs, and account for its output. */
 void job_store_retire(const struct live_job *j);
 
-/* Delete old output until `size` more bytes fit into total_max. Return whether they do. */
-bool job_store_make_room(struct job_table *t, uint64_t size);
+/*
+ * Delete old output, that of the named caller first, until `size` more bytes fit into total_max and
+ * the file system. Return false, and delete nothing, if they cannot fit into total_max.
+ */
+bool job_store_make_room(struct job_table *t, uint64_t size, const char *caller);
 
 /* Log a failure of the state directory, unless the previous one persists. */
 void job_store_warn(struct job_table *t, const char *text, int error);
@@ -165,6 +173,9 @@ void job_run_recover(struct live_job *j);
 
 /* Start a waiting job if it has a turn and a slot. */
 void job_run_advance(struct live_job *j);
+
+/* Store in info->reason why a queued job has not started, if something holds it up. */
+void job_run_explain_wait(const struct live_job *j, struct job_info *info);
 
 /* --- job_watch.c */
 

@@ -244,6 +244,7 @@ static void watch_runner(struct live_job *j, int events_fd, const char *event)
 	struct job_info *info = &j->record.info;
 
 	j->events_fd = events_fd;
+	j->start_error = 0;
 	j->poll = loop_poll_new(t->config.loop, events_fd, on_events, j);
 	if (j->poll != NULL)
 		loop_poll_set(j->poll, LOOP_READABLE);
@@ -407,6 +408,9 @@ static void start_runner(struct live_job *j, const struct method *m)
 	}
 	if (is_temporary(r)) {
 		job_store_warn(t, "cannot start jobs for now", r);
+		if (r == -ENOSPC)
+			(void)job_store_make_room(t, 0, j->record.info.caller);
+		j->start_error = r;
 		j->retry_at_ms = loop_now_ms(t->config.loop) + JOB_RETRY_MS;
 		job_table_wake(t, j->retry_at_ms);
 	} else if (r < 0) {
@@ -420,6 +424,39 @@ static void start_runner(struct live_job *j, const struct method *m)
 static void on_turn(void *arg)
 {
 	job_table_wake(arg, 0);
+}
+
+/* A method without a runner may exceed running_max, so that other methods cannot starve it. */
+static bool has_slot(const struct live_job *j)
+{
+	const struct job_table *t = j->table;
+
+	if (t->runner_count < t->config.limits.running_max)
+		return true;
+	if (t->runner_count >= 2 * t->config.limits.running_max)
+		return false;
+	for (const struct live_job *other = t->jobs; other != NULL; other = other->next)
+		if (other->events_fd >= 0 &&
+		    strcmp(other->record.info.method, j->record.info.method) == 0)
+			return false;
+	return true;
+}
+
+void job_run_explain_wait(const struct live_job *j, struct job_info *info)
+{
+	struct err why = { .text = "" };
+
+	if (j->phase != JOB_PHASE_WAITING)
+		return;
+	if (j->table->is_draining)
+		(void)err_set(&why, 0, "waiting for the server to restart");
+	else if (j->turn != NULL && !turn_is_granted(j->turn))
+		(void)err_set(&why, 0, "waiting for earlier calls of its method (see concurrency)");
+	else if (!has_slot(j))
+		(void)err_set(&why, 0, "waiting for other jobs to end (see slots)");
+	else if (j->start_error < 0)
+		(void)err_wrap(&why, err_set_errno(&why, j->start_error), "cannot start for now");
+	(void)snprintf(info->reason, sizeof(info->reason), "%.*s", JOB_REASON_BYTES - 1, why.text);
 }
 
 static void advance_waiting(struct live_job *j)
@@ -442,7 +479,7 @@ static void advance_waiting(struct live_job *j)
 	}
 	if (j->retry_at_ms > loop_now_ms(t->config.loop))
 		job_table_wake(t, j->retry_at_ms);
-	else if (turn_is_granted(j->turn) && t->runner_count < t->config.limits.running_max)
+	else if (turn_is_granted(j->turn) && has_slot(j))
 		start_runner(j, method_of(j));
 }
 

@@ -171,12 +171,25 @@ void job_info_set_refusal(struct job_info *info, enum call_refusal why, const ch
 
 /* --- The runner's side. */
 
+enum {
+	TAIL_BYTES_MAX = 64 << 10
+};
+
+/* A ring with the latest output that was not spooled. It is spooled when the command has ended. */
+struct output_tail {
+	uint64_t count; /* of all bytes that were added */
+	size_t cap;
+	char bytes[TAIL_BYTES_MAX];
+	uint8_t streams[TAIL_BYTES_MAX]; /* of each byte */
+};
+
 struct runner {
 	int fds[FDS];
 	int signal_fd;
 	uint64_t timeout_ms, output_max;
 	struct job_info info;
 	struct job_cursor end;
+	struct output_tail tail;
 	struct child child;
 	pid_t pid;
 	bool is_canceled;
@@ -193,6 +206,51 @@ static int store_result(const struct runner *r)
 	return error < 0 ? error : fd_sync_data(r->fds[OUTPUT_FD]);
 }
 
+static void add_to_tail(struct output_tail *tail, int stream, struct span rest)
+{
+	while (rest.len > 0 && tail->cap > 0) {
+		size_t at = (size_t)(tail->count % tail->cap);
+		size_t size = rest.len < tail->cap - at ? rest.len : tail->cap - at;
+
+		memcpy(tail->bytes + at, rest.data, size);
+		memset(tail->streams + at, stream, size);
+		tail->count += size;
+		rest = span_from(rest, size);
+	}
+}
+
+/* Spool the end of truncated output. It may use the reserve of the file system. */
+static void spool_tail(struct runner *r)
+{
+	const struct output_tail *tail = &r->tail;
+	uint64_t next = tail->count > tail->cap ? tail->count - tail->cap : 0;
+	uint64_t before = r->end.bytes;
+	int fd = r->fds[OUTPUT_FD];
+
+	/* A failed write may have left a part of a piece. */
+	if (tail->count == 0 || ftruncate(fd, (off_t)job_cursor_offset(&r->end)) < 0)
+		return;
+	while (next < tail->count) {
+		size_t at = (size_t)(next % tail->cap), size = 1;
+
+		while (next + size < tail->count && at + size < tail->cap &&
+		       tail->streams[at + size] == tail->streams[at])
+			size++;
+		if (job_spool_write_piece(fd, &r->end, tail->streams[at],
+					  span_of(tail->bytes + at, size)) < 0)
+			break;
+		next += size;
+	}
+	r->info.dropped_bytes -= r->end.bytes - before;
+}
+
+static bool has_space(const struct runner *r, size_t size)
+{
+	struct job_space space = job_spool_space(r->fds[SPOOL_FD]);
+
+	return space.available >= space.reserve + size;
+}
+
 /* Spool one piece of a stream. Return false if none is available. */
 static bool spool_piece(struct runner *r, int stream)
 {
@@ -203,9 +261,14 @@ static bool spool_piece(struct runner *r, int stream)
 	if (n <= 0)
 		return false;
 	piece = span_of(r->piece, (uint64_t)n < room ? (size_t)n : (size_t)room);
-	if (piece.len > 0 && job_spool_write_piece(r->fds[OUTPUT_FD], &r->end, stream, piece) < 0)
+	if (piece.len > 0 && (!has_space(r, piece.len) ||
+			      job_spool_write_piece(r->fds[OUTPUT_FD], &r->end, stream, piece) < 0))
 		r->output_max = 0; /* the command continues, without a spool */
-	r->info.dropped_bytes += (uint64_t)n - (r->end.bytes - before);
+	piece = span_from(span_of(r->piece, (size_t)n), (size_t)(r->end.bytes - before));
+	add_to_tail(&r->tail, stream, piece);
+	r->info.dropped_bytes += piece.len;
+	if (piece.len > 0 && job_spool_write_dropped(r->fds[OUTPUT_FD], r->info.dropped_bytes) < 0)
+		r->output_max = 0;
 	return r->end.bytes == before || fd_write_some(r->fds[EVENTS_FD], SPAN_LITERAL("o")) >= 0;
 }
 
@@ -374,6 +437,7 @@ static int run(struct runner *r, char **argv)
 	watchdog_free(watchdog);
 	if (error < 0)
 		return error;
+	spool_tail(r);
 	r->info.ended_ms = clock_wall_ms();
 	r->info.output_bytes = r->end.bytes;
 	r->info.end.is_cut = r->info.end.is_cut || r->info.dropped_bytes > 0;
@@ -401,6 +465,7 @@ int job_runner_main(int count, char **args)
 		r->fds[i] = (int)numbers[i];
 	r->timeout_ms = numbers[TIMEOUT_MS];
 	r->output_max = numbers[OUTPUT_MAX];
+	r->tail.cap = r->output_max < TAIL_BYTES_MAX ? (size_t)r->output_max : TAIL_BYTES_MAX;
 	error = run(r, args + 1 + NUMBERS);
 	mem_free(r);
 	return error < 0 ? EXIT_IO : EXIT_YES;

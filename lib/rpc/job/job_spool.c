@@ -7,6 +7,7 @@
 #include <fcntl.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/statvfs.h>
 #include <unistd.h>
 
 #include "base/assert.h"
@@ -17,6 +18,10 @@
 #include "base/banned.h"
 
 static_assert(JOB_OUTPUT_PIECE_BYTES == UINT16_MAX + 1, "every size field is valid");
+
+enum {
+	RESERVE_BYTES_MAX = 4 << 20
+};
 
 static const char *const suffixes[JOB_FILES] = { ".in", ".out", ".events", ".control" };
 
@@ -96,15 +101,39 @@ int job_spool_read_result(int fd, struct job_info *info)
 	return n < 0 ? (int)n : job_result_decode(span_of(bytes, (size_t)n), info);
 }
 
-uint64_t job_spool_progress(int spool_fd, const char *id)
+void job_spool_read_progress(int spool_fd, struct job_info *info)
 {
-	char bytes[8];
-	int fd = job_spool_open(spool_fd, id, JOB_FILE_OUTPUT, O_RDONLY);
+	char bytes[16];
+	int fd = job_spool_open(spool_fd, info->id, JOB_FILE_OUTPUT, O_RDONLY);
 	int64_t n = fd < 0 ? 0 : fd_read_at(fd, bytes, sizeof(bytes), JOB_RESULT_BYTES);
 	struct wire w = wire_reader(span_of(bytes, n < 0 ? 0 : (size_t)n));
 
 	(void)fd_close(fd); /* it was only read */
-	return wire_u64(&w);
+	info->output_bytes = wire_u64(&w);
+	info->dropped_bytes = wire_u64(&w);
+}
+
+int job_spool_write_dropped(int fd, uint64_t bytes)
+{
+	char field[8];
+	struct wire_writer w = wire_writer(field, sizeof(field));
+
+	wire_put_u64(&w, bytes);
+	return fd_write_at(fd, span_of(field, sizeof(field)), JOB_RESULT_BYTES + 8);
+}
+
+struct job_space job_spool_space(int spool_fd)
+{
+	struct statvfs st;
+	uint64_t eighth;
+
+	if (fstatvfs(spool_fd, &st) < 0 || st.f_blocks == 0)
+		return (struct job_space){ .available = UINT64_MAX / 2 };
+	eighth = (uint64_t)st.f_blocks * st.f_frsize / 8;
+	if (eighth > RESERVE_BYTES_MAX)
+		eighth = RESERVE_BYTES_MAX;
+	return (struct job_space){ .available = (uint64_t)st.f_bavail * st.f_frsize,
+				   .reserve = eighth };
 }
 
 uint64_t job_cursor_offset(const struct job_cursor *at)

@@ -2,7 +2,7 @@
  * The files of a job in the directory "spool" of the state directory:
  *
  *	ID.in		the input, unless it is empty
- *	ID.out		the result (see stored_job.h), the progress (u64), and pieces of output
+ *	ID.out		the result (see stored_job.h), the progress, and pieces of output
  *	ID.events	a FIFO: the runner writes a byte after new output, and closes it by exiting
  *	ID.control	a FIFO: a byte tells the runner to terminate the command
  *
@@ -25,7 +25,8 @@ enum job_file {
 };
 
 enum {
-	JOB_OUTPUT_HEAD_BYTES = JOB_RESULT_BYTES + 8,
+	JOB_OUTPUT_HEAD_BYTES =
+		JOB_RESULT_BYTES + 16, /* with the bytes spooled and dropped, as u64 */
 	JOB_PIECE_HEAD_BYTES = 3
 };
 
@@ -49,8 +50,19 @@ int job_spool_write_input(int spool_fd, const char *id, struct span input)
 /* Read the result from an output file, as job_result_decode does. */
 int job_spool_read_result(int fd, struct job_info *info) __attribute__((warn_unused_result));
 
-/* Return the number of output bytes that a runner has spooled so far. It may lag by one piece. */
-uint64_t job_spool_progress(int spool_fd, const char *id);
+/* Set output_bytes and dropped_bytes to the runner's counts so far. They may lag by one piece. */
+void job_spool_read_progress(int spool_fd, struct job_info *info);
+
+/* Publish the number of output bytes that have not been spooled. */
+int job_spool_write_dropped(int fd, uint64_t bytes) __attribute__((warn_unused_result));
+
+struct job_space {
+	uint64_t available; /* UINT64_MAX / 2 if it is unknown */
+	uint64_t reserve; /* the part that output must leave for the journal and for input */
+};
+
+/* Return the free space, in bytes, of the file system that contains the spool. */
+struct job_space job_spool_space(int spool_fd);
 
 /* A position between two pieces of an output file. It starts zeroed. */
 struct job_cursor {

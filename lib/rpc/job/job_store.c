@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "base/mem.h"
+#include "codec/crc/crc.h"
 #include "codec/hash/sha256.h"
 #include "os/clock.h"
 #include "os/fd.h"
@@ -38,6 +39,8 @@ struct job_disk_work {
 	size_t count;
 	int error;
 };
+
+static const char over_limit[] = "output deleted to stay within job-disk-max";
 
 static uint64_t in_blocks(uint64_t size)
 {
@@ -71,6 +74,11 @@ uint32_t job_store_key_hash(const struct job_info *info)
 	sha256_end(&hash, sum);
 	memcpy(&value, sum, sizeof(value));
 	return value == 0 ? 1 : value;
+}
+
+uint32_t job_store_caller_hash(const char *name)
+{
+	return crc32c(0, span_str(name));
 }
 
 static void move_entry(struct job_table *t, struct job_index_entry *e, struct job_place place)
@@ -142,7 +150,58 @@ static void remove_output(struct job_table *t, struct job_index_entry *e)
 		return;
 	size = in_blocks(job_spool_remove(t->spool_fd, job_entry_id(e, id), JOB_FILE_OUTPUT));
 	t->spool_bytes -= size < t->spool_bytes ? size : t->spool_bytes;
+	t->output_bytes -= size < t->output_bytes ? size : t->output_bytes;
 	e->has_output = false;
+}
+
+static uint64_t add_output(struct job_table *t, struct job_index_entry *e, const char *id)
+{
+	uint64_t size = in_blocks(job_spool_size(t->spool_fd, id, JOB_FILE_OUTPUT));
+
+	e->has_output = true;
+	t->spool_bytes += size;
+	t->output_bytes += size;
+	return size;
+}
+
+static void evict(struct job_table *t, struct job_index_entry *e, const char *text)
+{
+	char id[JOB_ID_BYTES + 1];
+
+	if (e->has_output)
+		DAEMON_LOG(t->config.log, WARNING, "job", text, "id", job_entry_id(e, id));
+	remove_output(t, e);
+}
+
+/* Delete output until at most `goal` bytes remain. The caller's goes first, except for `newest`. */
+static void evict_until(struct job_table *t, uint64_t goal, const char *caller,
+			const struct job_index_entry *newest, const char *text)
+{
+	uint32_t hash = job_store_caller_hash(caller);
+
+	for (size_t i = t->evicted; i < t->index.count && t->output_bytes > goal; i++)
+		if (t->index.entries[i].caller_hash == hash && &t->index.entries[i] != newest)
+			evict(t, &t->index.entries[i], text);
+	for (; t->evicted < t->index.count && t->output_bytes > goal; t->evicted++)
+		evict(t, &t->index.entries[t->evicted], text);
+}
+
+/* Return the size of what counts toward total_max and cannot be deleted. */
+static uint64_t fixed_bytes(const struct job_table *t)
+{
+	return t->live_bytes +
+	       (t->spool_bytes > t->output_bytes ? t->spool_bytes - t->output_bytes : 0);
+}
+
+static bool fit_limit(struct job_table *t, uint64_t size, const char *caller,
+		      const struct job_index_entry *newest)
+{
+	uint64_t max = t->config.limits.total_max, needed = fixed_bytes(t) + size;
+
+	if (needed > max)
+		return false;
+	evict_until(t, max - needed, caller, newest, over_limit);
+	return true;
 }
 
 /* Sweep when the job expires, but not more often than a tenth of the retention time. */
@@ -163,6 +222,7 @@ void job_store_retire(const struct live_job *j)
 	struct job_index_entry *e = job_entry_of(j);
 	const char *id = j->record.info.id;
 	size_t index = (size_t)(e - t->index.entries);
+	uint64_t size;
 
 	e->ended_s = ended_s_of(&j->record.info);
 	e->is_removed = e->place.size == 0;
@@ -174,32 +234,32 @@ void job_store_retire(const struct live_job *j)
 	for (int file = 0; file < JOB_FILES; file++)
 		if (file != JOB_FILE_OUTPUT || j->record.info.output_bytes == 0)
 			(void)job_spool_remove(t->spool_fd, id, (enum job_file)file);
-	e->has_output = j->record.info.output_bytes > 0;
-	if (!e->has_output)
+	if (j->record.info.output_bytes == 0)
 		return;
-	t->spool_bytes += in_blocks(job_spool_size(t->spool_fd, id, JOB_FILE_OUTPUT));
+	size = add_output(t, e, id);
 	t->evicted = index < t->evicted ? index : t->evicted;
+	if (fixed_bytes(t) + size > t->config.limits.total_max)
+		evict(t, e, over_limit); /* deleting other output would not help */
+	else
+		(void)fit_limit(t, 0, j->record.info.caller, e);
 }
 
-bool job_store_make_room(struct job_table *t, uint64_t size)
+bool job_store_make_room(struct job_table *t, uint64_t size, const char *caller)
 {
-	uint64_t max = t->config.limits.total_max;
-	char id[JOB_ID_BYTES + 1];
+	struct job_space space;
+	uint64_t wanted, possible;
 
-	if (t->live_bytes + size > max)
-		return false; /* deleting output would not help */
-	for (; t->evicted < t->index.count; t->evicted++) {
-		struct job_index_entry *e = &t->index.entries[t->evicted];
-
-		if (t->live_bytes + t->spool_bytes + size <= max)
-			return true;
-		if (e->has_output)
-			DAEMON_LOG(t->config.log, WARNING, "job",
-				   "output deleted to stay within job-disk-max", "id",
-				   job_entry_id(e, id));
-		remove_output(t, e);
-	}
-	return t->live_bytes + t->spool_bytes + size <= max;
+	if (!fit_limit(t, size, caller, NULL))
+		return false;
+	if (t->output_bytes == 0)
+		return true;
+	space = job_spool_space(t->spool_fd);
+	wanted = size + 2 * space.reserve; /* the second half is for the next job's output */
+	possible = space.available + t->output_bytes;
+	if (space.available < wanted && possible >= size)
+		evict_until(t, possible > wanted ? possible - wanted : 0, caller, NULL,
+			    "output deleted because the file system is almost full");
+	return true;
 }
 
 /* Forget the jobs whose retention time has passed. */
@@ -345,7 +405,7 @@ void job_store_advance(struct job_table *t)
 		return;
 	if (t->sweep_at_ms <= now_ms)
 		sweep(t);
-	(void)job_store_make_room(t, 0); /* if there is none, submissions are refused */
+	(void)fit_limit(t, 0, "", NULL); /* if that fails, submissions are refused */
 	garbage = t->journal.size - t->live_bytes;
 	wants_compaction = t->needs_rewrite || (garbage > 0 && t->live_bytes == 0) ||
 			   garbage > t->live_bytes + GARBAGE_BYTES_MIN;
@@ -375,6 +435,7 @@ static int replay(void *arg, struct span body, struct job_place place)
 	if (e == NULL)
 		e = job_index_add(&t->index, record.info.id, job_store_key_hash(&record.info));
 	move_entry(t, e, place);
+	e->caller_hash = job_store_caller_hash(record.info.caller);
 	e->ended_s = job_state_is_final(record.info.state) ? ended_s_of(&record.info) : 0;
 	return 0;
 }
@@ -401,8 +462,7 @@ static int scan_spool(struct job_table *t)
 		if (e != NULL && e->ended_s == 0)
 			continue;
 		if (e != NULL && kind == JOB_FILE_OUTPUT) {
-			e->has_output = true;
-			t->spool_bytes += in_blocks(job_spool_size(t->spool_fd, id, kind));
+			(void)add_output(t, e, id);
 		} else {
 			(void)job_spool_remove(t->spool_fd, id, kind);
 		}
@@ -500,6 +560,6 @@ void job_store_close(struct job_table *t)
 	(void)fd_close(t->dir_fd);
 	t->journal = (struct job_journal){ .fd = -1 };
 	t->spool_fd = t->dir_fd = -1;
-	t->live_bytes = t->spool_bytes = 0;
+	t->live_bytes = t->spool_bytes = t->output_bytes = 0;
 	job_index_release(&t->index);
 }

@@ -26,6 +26,7 @@
 
 enum {
 	JOBS_MAX = 1000000, /* bounds the memory of the index */
+	QUEUE_SHARES = 16, /* see has_queue_room */
 	LOCK_RETRY_MS = 200
 };
 
@@ -140,8 +141,8 @@ void job_finish(struct live_job *j, bool is_settled)
 
 	if (info->ended_ms == 0)
 		info->ended_ms = clock_wall_ms();
-	if (info->output_bytes == 0 && !j->record.is_direct) /* a runner may have been lost */
-		info->output_bytes = job_spool_progress(t->spool_fd, info->id);
+	if (info->output_bytes == 0 && info->dropped_bytes == 0 && !j->record.is_direct)
+		job_spool_read_progress(t->spool_fd, info); /* a runner may have been lost */
 	t->outcomes[outcome_of(info)]++;
 	if (j->command == NULL) /* otherwise the executor has logged the call */
 		log_end(t, info);
@@ -305,7 +306,9 @@ static int read_entry(struct job_table *t, const struct job_index_entry *e, stru
 		*out = j->record;
 		job_describe(j, info);
 		if (info->state == JOB_RUNNING && !out->is_direct)
-			info->output_bytes = job_spool_progress(t->spool_fd, info->id);
+			job_spool_read_progress(t->spool_fd, info);
+		if (info->state == JOB_QUEUED)
+			job_run_explain_wait(j, info);
 	} else {
 		r = job_store_read(t, e, &room, out);
 		buf_release(&room);
@@ -361,14 +364,29 @@ uint64_t job_table_output_size(const struct job_table *t, const struct job_info 
 	return size;
 }
 
-void job_table_list(struct job_table *t, const struct caller *caller, job_visit_fn *visit,
-		    void *arg)
+bool job_table_list(struct job_table *t, const struct caller *caller, struct span after,
+		    job_visit_fn *visit, void *arg)
 {
+	uint32_t hash = job_store_caller_hash(caller->name);
+	size_t i = t->index.count;
 	struct job_info info;
 
-	for (size_t i = t->index.count; i-- > 0;)
-		if (is_visible(t, &t->index.entries[i], caller, &info) && !visit(arg, &info))
-			return;
+	if (after.len > 0) {
+		const struct job_index_entry *e = job_index_find(&t->index, after);
+
+		if (!is_visible(t, e, caller, &info))
+			return false;
+		i = (size_t)(e - t->index.entries);
+	}
+	while (i-- > 0) {
+		const struct job_index_entry *e = &t->index.entries[i];
+
+		if (!caller->is_admin && e->caller_hash != hash)
+			continue; /* without reading the record */
+		if (is_visible(t, e, caller, &info) && !visit(arg, &info))
+			break;
+	}
+	return true;
 }
 
 struct job_watch *job_table_follow(struct job_table *t, const struct caller *caller, struct span id,
@@ -494,6 +512,21 @@ static int find_key(struct job_table *t, const struct job_info *wanted, struct s
 	return -ENOENT;
 }
 
+bool job_table_find_key(struct job_table *t, const struct caller *caller,
+			const struct call_start *start, struct job_info *out)
+{
+	struct job_info wanted = { .id = "" };
+	struct stored_job found;
+
+	if (!copy_text(wanted.method, sizeof(wanted.method), start->method) ||
+	    !copy_text(wanted.caller, sizeof(wanted.caller), span_str(caller->name)) ||
+	    !copy_text(wanted.key, sizeof(wanted.key), start->key) ||
+	    find_key(t, &wanted, &found) < 0)
+		return false;
+	*out = found.info;
+	return true;
+}
+
 static uint64_t count_queued(const struct job_table *t)
 {
 	uint64_t count = 0;
@@ -503,16 +536,49 @@ static uint64_t count_queued(const struct job_table *t)
 	return count;
 }
 
+/*
+ * When queued_max jobs are queued, each pair of a caller and a method still has a small share of an
+ * overflow area of the same size. One caller may use half of that area, and half of total_max for
+ * the input of one method.
+ */
+static bool has_queue_room(const struct job_table *t, const struct stored_job *r,
+			   struct call_refused *why)
+{
+	uint64_t max = t->config.limits.queued_max, all = count_queued(t);
+	uint64_t of_caller = 0, of_pair = 0, input_bytes = 0;
+
+	if (all < max && r->input_bytes == 0)
+		return true;
+	for (const struct live_job *j = t->jobs; j != NULL; j = j->next) {
+		if (j->phase > JOB_PHASE_WAITING ||
+		    strcmp(j->record.info.caller, r->info.caller) != 0)
+			continue;
+		of_caller++;
+		if (strcmp(j->record.info.method, r->info.method) != 0)
+			continue;
+		of_pair++;
+		input_bytes += j->record.input_bytes;
+	}
+	if (all >= max &&
+	    (all >= 2 * max || of_caller >= max + max / 2 || of_pair * QUEUE_SHARES >= max))
+		return refuse(why, CALL_BUSY, "too many jobs are queued (see job-queue)");
+	if (input_bytes > 0 && r->input_bytes > 0 &&
+	    input_bytes + r->input_bytes > t->config.limits.total_max / 2)
+		return refuse(why, CALL_BUSY,
+			      "the caller has too much queued input (see job-disk-max)");
+	return true;
+}
+
 static bool has_room(struct job_table *t, const struct job_request *request,
 		     const struct stored_job *r, struct call_refused *why)
 {
 	if (t->needs_rewrite)
 		return refuse(why, CALL_BUSY, "the server cannot sync its journal");
-	if (count_queued(t) >= t->config.limits.queued_max)
-		return refuse(why, CALL_BUSY, "too many jobs are queued (see job-queue)");
+	if (!has_queue_room(t, r, why))
+		return false;
 	if (t->index.count >= JOBS_MAX)
 		return refuse(why, CALL_BUSY, "too many jobs are retained (see job-retention)");
-	if (!job_store_make_room(t, r->input_bytes + request->start->arguments.len))
+	if (!job_store_make_room(t, r->input_bytes + request->start->arguments.len, r->info.caller))
 		return refuse(why, CALL_BUSY, "the jobs use too much space (see job-disk-max)");
 	return true;
 }
@@ -548,6 +614,7 @@ static struct live_job *add_job(struct job_table *t, const struct job_request *r
 	} while (job_index_find(&t->index, span_str(r->info.id)) != NULL);
 	(void)job_index_add(&t->index, r->info.id, job_store_key_hash(&r->info));
 	j = job_new(t, r);
+	job_entry_of(j)->caller_hash = job_store_caller_hash(r->info.caller);
 	j->caller = *request->caller;
 	j->is_new = j->is_dirty = true;
 	buf_init(&j->arguments, CALL_START_BYTES_MAX);

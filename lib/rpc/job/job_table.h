@@ -61,8 +61,8 @@ struct job_info {
 		ended_ms; /* since the Unix epoch; 0: not yet, or never */
 	struct call_end end; /* is_cut: output is missing from the spool, see dropped_bytes */
 	enum call_refusal refusal; /* only for JOB_REFUSED */
-	char reason[JOB_REASON_BYTES]; /* explains JOB_REFUSED and JOB_UNKNOWN; may be empty */
-	/* Of both streams together: spooled so far, and missing (known in a final state). */
+	char reason[JOB_REASON_BYTES]; /* may explain JOB_QUEUED, JOB_REFUSED or JOB_UNKNOWN */
+	/* Of both streams together: spooled so far, and missing. */
 	uint64_t output_bytes, dropped_bytes;
 };
 
@@ -153,9 +153,16 @@ uint64_t job_table_output_size(const struct job_table *t, const struct job_info 
 /* Receive a job. Return false to stop the listing. */
 typedef bool job_visit_fn(void *arg, const struct job_info *job);
 
-/* Pass the caller's jobs to visit, newest first. visit must not call this module. */
-void job_table_list(struct job_table *t, const struct caller *caller, job_visit_fn *visit,
-		    void *arg);
+/*
+ * Pass the caller's jobs to visit, newest first, beginning after the job with the ID `after` unless
+ * that is empty. Return false if the caller has no such job. visit must not call this module.
+ */
+bool job_table_list(struct job_table *t, const struct caller *caller, struct span after,
+		    job_visit_fn *visit, void *arg);
+
+/* Describe the caller's latest job with the method and key of `start`. Return false if none. */
+bool job_table_find_key(struct job_table *t, const struct caller *caller,
+			const struct call_start *start, struct job_info *out);
 
 /*
  * Cancel a job: remove it from the queue, or terminate its command and all descendants. Follow the
@@ -169,7 +176,7 @@ int job_table_cancel(struct job_table *t, const struct caller *caller, struct sp
 
 struct job_limits {
 	uint64_t input_max; /* bytes per job; 0: only JOB_INPUT_BYTES_MAX */
-	uint64_t output_max; /* spooled bytes per job */
+	uint64_t output_max; /* spooled bytes per job, not counting the end of truncated output */
 	uint64_t retention_ms; /* from the end of a job until it is forgotten */
 	uint64_t running_max, queued_max; /* direct jobs run in the slots of the executor */
 	uint64_t total_max; /* bytes of records, input, and the output of jobs that have ended */

@@ -28,7 +28,7 @@ struct rpc_server {
 	struct key_scope id; /* the scope that this server would have without a group */
 	struct rpc_connection *connections; /* linked list */
 	size_t connection_count;
-	size_t collected_bytes; /* held in memory for jobs whose input is still arriving */
+	struct job_upload *uploads; /* submissions whose input is still arriving */
 	size_t partial_bytes; /* held in memory for incomplete frames */
 	/*
 	 * Run the built-in method rpc.NAME and append its output. If there is no such method, or

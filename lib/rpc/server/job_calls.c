@@ -21,10 +21,20 @@ enum {
 	CALLS_MAX = 64, /* per connection */
 	/* Of all incomplete submissions of the server. One small one per connection is exempt. */
 	COLLECTED_BYTES_MAX = 4 * JOB_INPUT_BYTES_MAX,
-	SMALL_BYTES = 16 << 10
+	CALLER_BYTES_MAX = COLLECTED_BYTES_MAX / 2,
+	SMALL_BYTES = 16 << 10,
+	STALLED_MS = 60000 /* a submission loses its memory after this time, if another needs it */
 };
 
 static_assert((int)JOB_ID_BYTES <= (int)CALL_JOB_ID_BYTES_MAX, "a job's ID fits in a frame");
+
+/* The memory that a submission holds. It is in the server's list unless it is exempt. */
+struct job_upload {
+	struct job_upload *next, **prev_next;
+	struct job_call *call; /* NULL while it is not in the list */
+	size_t bytes;
+	uint64_t listed_ms;
+};
 
 struct job_call {
 	struct job_call *next, **prev_next;
@@ -33,7 +43,7 @@ struct job_call {
 	struct job_watch *watch; /* NULL while a submission is being collected */
 	int64_t credit[3]; /* output bytes that may still be sent, by stream */
 	struct buf submit, input; /* the payloads of SUBMIT and of INPUT */
-	size_t collected; /* this call's share of server->collected_bytes */
+	struct job_upload upload;
 };
 
 static struct buf *queue_of(const struct job_call *call)
@@ -43,8 +53,11 @@ static struct buf *queue_of(const struct job_call *call)
 
 static void discard_submission(struct job_call *call)
 {
-	call->owner->server->collected_bytes -= call->collected;
-	call->collected = 0;
+	struct job_upload *upload = &call->upload;
+
+	if (upload->call != NULL)
+		LIST_UNLINK(upload);
+	*upload = (struct job_upload){ .call = NULL };
 	buf_release(&call->submit);
 	buf_release(&call->input);
 }
@@ -126,39 +139,22 @@ static void on_refused(void *arg, const struct call_refused *why)
 	refuse(call, why);
 }
 
-struct search {
-	const struct call_start *start;
-	const char *caller;
-	struct job_info found; /* its state is 0 if there is no match */
-};
-
-static bool match_submission(void *arg, const struct job_info *job)
-{
-	struct search *s = arg;
-
-	if (!span_equal(span_str(job->key), s->start->key) || strcmp(job->caller, s->caller) != 0 ||
-	    !span_equal(span_str(job->method), s->start->method))
-		return true;
-	s->found = *job;
-	return false;
-}
-
 /*
  * The job table lets a key be used again after its job was canceled or has failed harmlessly. A
  * submission that is repeated after a lost reply must get that job instead of a second one.
  */
 static bool answer_from_ended_job(struct job_call *call, const struct call_start *start)
 {
-	struct search search = { .start = start, .caller = call->owner->caller->name };
+	struct job_info found;
 	struct call_refused why;
 
 	if (!start->is_repeated || !start->is_key_generated ||
 	    !job_table_is_available(call->owner->server->jobs, &why))
 		return false;
-	job_table_list(call->owner->server->jobs, call->owner->caller, match_submission, &search);
-	if (search.found.state <= JOB_RUNNING)
+	if (!job_table_find_key(call->owner->server->jobs, call->owner->caller, start, &found) ||
+	    found.state <= JOB_RUNNING)
 		return false;
-	answer_submission(call, search.found.id, true);
+	answer_submission(call, found.id, true);
 	return true;
 }
 
@@ -184,15 +180,49 @@ static void submit(struct job_call *call)
 		refuse(call, &why);
 }
 
+static bool has_same_caller(const struct job_call *a, const struct job_call *b)
+{
+	return strcmp(a->owner->caller->name, b->owner->caller->name) == 0;
+}
+
+/* Return whether the uploads of the server, or of call's caller, fit after ending stalled ones. */
+static bool fit_uploads(const struct job_call *call, bool of_caller, size_t max)
+{
+	const struct rpc_server *s = call->owner->server;
+	size_t total = 0;
+
+	for (const struct job_upload *u = s->uploads; u != NULL; u = u->next)
+		if (!of_caller || has_same_caller(u->call, call))
+			total += u->bytes;
+	for (struct job_upload *next, *u = s->uploads; u != NULL && total > max; u = next) {
+		next = u->next;
+		if (u->call == call || (of_caller && !has_same_caller(u->call, call)) ||
+		    loop_now_ms(s->loop) < u->listed_ms + STALLED_MS)
+			continue;
+		total -= u->bytes;
+		refuse_submission(
+			u->call, CALL_BUSY,
+			SPAN_LITERAL("the input was too slow, and other jobs need the memory"));
+	}
+	return total <= max;
+}
+
 /* Count bytes that a submission holds in memory. Refuse it and return false if they do not fit. */
 static bool reserve(struct job_call *call, size_t bytes)
 {
 	struct rpc_server *s = call->owner->server;
+	struct job_upload *upload = &call->upload;
 
-	call->collected += bytes;
-	s->collected_bytes += bytes;
-	if ((call->collected <= SMALL_BYTES && call->owner->count == 1) ||
-	    s->collected_bytes <= COLLECTED_BYTES_MAX)
+	upload->bytes += bytes;
+	if (upload->bytes <= SMALL_BYTES && call->owner->count == 1)
+		return true;
+	if (upload->call == NULL) {
+		upload->call = call;
+		upload->listed_ms = loop_now_ms(s->loop);
+		LIST_PUSH(&s->uploads, upload);
+	}
+	if (fit_uploads(call, true, CALLER_BYTES_MAX) &&
+	    fit_uploads(call, false, COLLECTED_BYTES_MAX))
 		return true;
 	refuse_submission(call, CALL_BUSY,
 			  SPAN_LITERAL("too much input of other jobs is arriving"));
@@ -275,7 +305,6 @@ static void describe(const struct job_call *call, const struct job_info *job, ui
 
 struct page {
 	const struct job_call *call;
-	struct span after; /* the ID of the job before this page; empty once that has been passed */
 	size_t count;
 };
 
@@ -283,21 +312,16 @@ static bool add_to_page(void *arg, const struct job_info *job)
 {
 	struct page *page = arg;
 
-	if (page->after.len == 0) {
-		describe(page->call, job, 0);
-		page->count++;
-	} else if (span_equal(page->after, span_str(job->id))) {
-		page->after.len = 0;
-	}
-	return page->count < CALL_JOBS_PER_PAGE;
+	describe(page->call, job, 0);
+	return ++page->count < CALL_JOBS_PER_PAGE;
 }
 
 static void list(struct job_call *call, struct span after)
 {
-	struct page page = { .call = call, .after = after };
+	struct page page = { .call = call };
 
-	job_table_list(call->owner->server->jobs, call->owner->caller, add_to_page, &page);
-	if (page.after.len > 0)
+	if (!job_table_list(call->owner->server->jobs, call->owner->caller, after, add_to_page,
+			    &page))
 		refuse_with(call, CALL_NO_JOB, "");
 	else
 		succeed(call);

@@ -180,8 +180,11 @@ static void send_state(struct reply *r, const struct job_info *job)
 {
 	struct err state, text;
 	unsigned status = describe_job(job, &state);
+	bool has_failed = r->is_duplicate && job->state == JOB_EXITED && status != 200;
 
-	(void)err_set(&text, 0, "%s: %s", r->is_duplicate ? "duplicate" : "accepted", state.text);
+	(void)err_set(&text, 0, "%s: %s%s", r->is_duplicate ? "duplicate" : "accepted", state.text,
+		      has_failed ? "; hint: to run it again, use rpc call with the same arguments"
+				 : "");
 	set_headers(r, job);
 	delivery_reply_line(r->request, status, text.text);
 }

@@ -224,7 +224,9 @@ lossy_proxy()
 	id=$(seq 100 | rpc call --detach "$server" cat)
 	run_tool rpc attach "$server" "$id"
 	assert_status 74
-	assert_stderr_has '282 bytes were not kept'
+	assert_stderr_has '272 bytes were not kept'
+	assert_stderr_has job-output-max
+	assert_output_is "$(seq 5; seq 100 | tail -c 10)"
 	rpc attach --tail 0 "$server" "$id"
 	[ "$(field "$id" truncated)" = true ]
 }

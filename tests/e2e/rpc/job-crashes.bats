@@ -176,21 +176,23 @@ start_dying()
 		printf '%s\n' 'slots = 1' "[key $1]" "file = $1.key" '[method wait]' \
 			'command = sh step' '[method open]' 'command = touch ran' 'allow = any' \
 			'[method narrow]' 'command = touch' "argument = file is $2" \
-			"${@:3}" >rpc.conf
+			'[method spare]' 'command = sh step' "${@:3}" >rpc.conf
 	}
 	configure
 	write_config ci ran '[method gone]' 'command = touch ran'
-	mkfifo a.hold
+	mkfifo a.hold b.hold
 	serve_from_file -l unix:socket -l "$server"
 	rpc call --detach --no-input --id a unix:socket wait
+	rpc call --detach --no-input --id b unix:socket spare # takes the slot for idle methods
 	by_key=$(rpc call --detach --no-input -k ci.key "$server" open)
 	by_argument=$(rpc call --detach --no-input unix:socket narrow ran)
 	by_method=$(rpc call --detach --no-input unix:socket gone)
-	wait_until 30 test -s a.runner
+	wait_until 30 test -s a.runner -a -s b.runner
 	crash
 	write_config other other
 	serve_from_file -l unix:socket -l "$server"
 	: >a.hold
+	: >b.hold
 	server=unix:socket
 	assert_job "$by_key" 77
 	assert_stderr_has withdrawn
@@ -294,7 +296,7 @@ start_dying()
 }
 
 @test "jobs: limits refuse new jobs and delete old output, but keep keys" {
-	settings=$'job-queue = 1\njob-disk-max = 6K\njob-output-max = 10\nmax-in = 8K'
+	settings=$'job-queue = 1\njob-disk-max = 6K\njob-output-max = 4\nmax-in = 8K'
 	configure 'concurrency = 1'
 	start_hooks
 	hold a
@@ -306,7 +308,7 @@ start_dying()
 	: >a.hold
 	log_has "output deleted .*id=$first"
 	run_tool rpc attach "$server" "$second"
-	assert_output_is $'start b\nen'
+	assert_output_is 'stard b'
 	assert_stderr_has truncated
 	run_tool rpc attach "$server" "$first"
 	assert_output_is ''
