@@ -232,9 +232,12 @@ static void write_metrics(void *arg, struct metrics_writer *w)
 static const char *why_not_ready(void *arg)
 {
 	const struct serve_context *s = arg;
+	const char *no_jobs = job_table_why_not_ready(s->server.jobs);
 
 	if (s->is_draining)
 		return "draining";
+	if (no_jobs != NULL)
+		return no_jobs;
 	if (s->hooks != NULL && hook_listener_why_not_ready(s->hooks) != NULL)
 		return hook_listener_why_not_ready(s->hooks);
 	return s->tls == NULL ? NULL : tls_credentials_why_expired(tls_credentials_expiry(s->tls));
@@ -410,20 +413,29 @@ static bool accepts_caller(void *arg, const struct caller *caller)
 }
 
 /*
- * Return the state directory, which the caller frees. The default is named after the address, so
- * that a server does not take over the jobs of another server of the same user.
+ * Return the state directory, which the caller frees. The default is named after the configuration
+ * file, so that it outlasts changes to the settings, and a server does not take over the jobs of
+ * another server of the same user. Without such a file, only the address identifies a server.
  */
-static char *choose_state_dir(const struct serve_config *c, const char *address)
+static char *choose_state_dir(const struct daemon_settings *settings, const char *bound)
 {
+	const struct serve_config *c = daemon_settings_values(settings);
+	const char *file = daemon_settings_file(settings), *address = own_address(c, bound);
 	const char *dir = c->state_dir != NULL ? c->state_dir : getenv("STATE_DIRECTORY");
 	char name[NAME_MAX + 1], cwd[PATH_MAX] = "";
-	bool is_unix = span_starts(span_str(address), SPAN_LITERAL("unix:"));
+	bool is_path = true;
 
 	if (dir != NULL && dir[0] != '\0')
 		return mem_copy(dir, c->state_dir != NULL ? strlen(dir) : strcspn(dir, ":"));
-	if (is_unix)
+	if (file != NULL)
+		address = file;
+	else if (span_starts(span_str(address), SPAN_LITERAL("unix:")))
 		address += strlen("unix:");
-	if (is_unix && address[0] != '/' && getcwd(cwd, sizeof(cwd)) == NULL)
+	else
+		is_path = false;
+	while (span_starts(span_str(address), SPAN_LITERAL("./")))
+		address += strlen("./");
+	if (is_path && address[0] != '/' && getcwd(cwd, sizeof(cwd)) == NULL)
 		cwd[0] = '\0';
 	(void)snprintf(name, sizeof(name), "rpc-%.120s%s%.120s", cwd, cwd[0] == '\0' ? "" : "/",
 		       address[0] == '/' ? address + 1 : address);
@@ -435,7 +447,7 @@ static char *choose_state_dir(const struct serve_config *c, const char *address)
 static int open_jobs(struct serve_context *s, const char *store, const char *bound, struct err *err)
 {
 	const struct serve_config *c = daemon_settings_values(s->settings);
-	char *dir = choose_state_dir(c, own_address(c, bound));
+	char *dir = choose_state_dir(s->settings, bound);
 	const struct job_table_config jobs = { .loop = s->server.loop,
 					       .executor = s->server.executor,
 					       .methods = &s->server.methods,
@@ -444,12 +456,15 @@ static int open_jobs(struct serve_context *s, const char *store, const char *bou
 					       .dir = dir,
 					       .store = store,
 					       .has_group = c->group != NULL,
+					       .is_required = c->hook_listen != NULL,
 					       .waits_for_lock = c->state_dir == NULL,
 					       .limits = job_limits_of(c),
 					       .accepts_caller = accepts_caller,
 					       .arg = s };
 	int r = job_table_open(&s->server.jobs, &jobs, err);
 
+	if (r == 0 && c->state_dir == NULL)
+		job_table_warn_of_siblings(s->server.jobs);
 	mem_free(dir);
 	return r;
 }
@@ -612,9 +627,19 @@ static int check_store(const char *url, struct err *err)
 	return r < 0 ? err_wrap(err, r, "--store") : 0;
 }
 
-/* Do the rest of the validation of start-up, without binding an address or using the store. */
-static int check(const struct serve_config *c, struct err *err)
+static int check_state_dir(const struct daemon_settings *settings, struct err *err)
 {
+	char *dir = choose_state_dir(settings, "ADDRESS");
+	int r = job_table_check_dir(dir, err);
+
+	mem_free(dir);
+	return r;
+}
+
+/* Do the rest of the validation of start-up, without binding an address or using the store. */
+static int check(const struct daemon_settings *settings, struct err *err)
+{
+	const struct serve_config *c = daemon_settings_values(settings);
 	struct listen_check ports = { .count = 0 };
 	char address[LIMIT_ERR_BYTES];
 	const char *store;
@@ -628,6 +653,8 @@ static int check(const struct serve_config *c, struct err *err)
 		r = listen_check_add(&ports, "--hook-listen", c->hook_listen, err);
 	if (r == 0)
 		r = listen_check_add(&ports, "--metrics", c->daemon.metrics, err);
+	if (r == 0 && c->hook_listen != NULL)
+		r = check_state_dir(settings, err);
 	if (r == 0)
 		r = check_store(c->store, err);
 	return r < 0 ? r : choose_store(c, &store, err);
@@ -653,7 +680,7 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 	c = daemon_settings_values(s.settings);
 	r = serve_resources_load(&loaded, c, daemon_settings_sections(s.settings, c), &err);
 	if (r == 0 && c->daemon.is_check) {
-		r = check(c, &err);
+		r = check(s.settings, &err);
 	} else if (r == 0) {
 		daemon_log_open(&s.log, (enum daemon_log_format)c->daemon.log_format);
 		r = serve(&s, &loaded, &err);

@@ -5,6 +5,7 @@
 #include "daemon/config_file.h"
 
 #include <errno.h>
+#include <sys/stat.h>
 
 #include "base/assert.h"
 #include "base/buf.h"
@@ -236,6 +237,13 @@ int daemon_settings_reload(struct daemon_settings *s, daemon_apply_fn *apply, vo
 	}
 	adopt(s, &reload, log);
 	return 0;
+}
+
+const char *daemon_settings_file(const struct daemon_settings *s)
+{
+	struct stat st;
+
+	return stat(s->path, &st) == 0 && S_ISREG(st.st_mode) ? s->path : NULL;
 }
 
 const char *daemon_settings_reload_error(const struct daemon_settings *s)

@@ -88,6 +88,9 @@ typedef int daemon_apply_fn(void *arg, const void *values, struct err *err);
 int daemon_settings_reload(struct daemon_settings *s, daemon_apply_fn *apply, void *arg,
 			   struct daemon_log *log);
 
+/* Return the path of the configuration file, or NULL if there is no such regular file. */
+const char *daemon_settings_file(const struct daemon_settings *s);
+
 /* Return why the last reload has failed, or NULL if it has not. */
 const char *daemon_settings_reload_error(const struct daemon_settings *s);
 

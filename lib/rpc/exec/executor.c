@@ -54,6 +54,7 @@ struct command {
 	size_t written; /* bytes of `input` already written */
 	uint64_t taken; /* total input bytes written */
 	bool is_input_complete, is_flooded, is_stopped, is_detached;
+	bool is_held; /* queued, but may_start keeps a slot for it */
 };
 
 struct executor {
@@ -63,6 +64,7 @@ struct executor {
 	struct loop_timer *timer;
 	struct command *first, **last;
 	struct executor_counts counts;
+	uint64_t held_count; /* of commands that are is_held */
 	char *once, *rpc; /* paths of the two executables */
 	struct err denial; /* storage for the latest refusal text */
 	loop_fn *on_idle;
@@ -90,6 +92,7 @@ static void remove_command(struct command *c)
 	else
 		all->last = c->at;
 	*c->at = c->next;
+	all->held_count -= c->is_held;
 	if (c->task == NULL)
 		all->counts.waiting--;
 	else
@@ -343,6 +346,25 @@ static enum call_refusal why_expired(const struct command *c)
 	return c->key == NULL || c->is_stopped ? CALL_LATE : CALL_KEY_WAITING;
 }
 
+static bool has_free_slot(const struct executor *all, uint64_t slots)
+{
+	return all->counts.running + all->held_count < slots;
+}
+
+/* Start a queued command, if it has a turn and one of `slots`, and may_start agrees. */
+static void try_start(struct command *c, uint64_t now_ms, uint64_t slots)
+{
+	struct executor *all = c->owner;
+	bool has_slot = c->is_held || (turn_is_granted(c->turn) && has_free_slot(all, slots));
+	bool may_start = c->calls.may_start == NULL || c->calls.may_start(c->calls.arg, has_slot);
+
+	all->held_count -= c->is_held;
+	c->is_held = has_slot && !may_start;
+	all->held_count += c->is_held;
+	if (has_slot && may_start)
+		start_one(c, now_ms);
+}
+
 /* Return the number of slots beyond running_max, for callers that have nothing running. */
 static uint64_t reserve_of(const struct executor_limits *limits)
 {
@@ -355,7 +377,7 @@ static uint64_t reserve_of(const struct executor_limits *limits)
 static bool is_running_for(const struct executor *all, const struct caller *caller)
 {
 	for (const struct command *c = all->first; c != NULL; c = c->next)
-		if (c->task != NULL && caller_is_same(&c->caller, caller))
+		if ((c->task != NULL || c->is_held) && caller_is_same(&c->caller, caller))
 			return true;
 	return false;
 }
@@ -366,11 +388,11 @@ static void start_newcomers(struct executor *all, uint64_t now_ms)
 	uint64_t slots = all->config.limits.running_max + reserve_of(&all->config.limits);
 	struct command *next;
 
-	for (struct command *c = all->first; c != NULL && all->counts.running < slots; c = next) {
+	for (struct command *c = all->first; c != NULL && has_free_slot(all, slots); c = next) {
 		next = c->next;
 		if (c->task == NULL && c->due_ms > now_ms && turn_is_granted(c->turn) &&
 		    !is_running_for(all, &c->caller))
-			start_one(c, now_ms);
+			try_start(c, now_ms, slots);
 	}
 }
 
@@ -392,9 +414,8 @@ static void start_next(void *arg)
 			continue;
 		if (c->due_ms <= now_ms)
 			refuse(c, why_expired(c), "");
-		else if (turn_is_granted(c->turn) &&
-			 all->counts.running < all->config.limits.running_max)
-			start_one(c, now_ms);
+		else
+			try_start(c, now_ms, all->config.limits.running_max);
 	}
 	if (all->first == NULL && all->is_draining && all->on_idle != NULL)
 		all->on_idle(all->arg);
@@ -538,6 +559,11 @@ void command_resume(struct command *c, int stream)
 {
 	if (c->task != NULL)
 		child_task_resume(c->task, stream);
+}
+
+void command_retry(struct command *c)
+{
+	on_turn(c->owner);
 }
 
 void command_stop(struct command *c)

@@ -45,6 +45,11 @@ struct executor_config {
 struct command_callbacks {
 	/* The process has started, which for a call with a key is once(1). May be NULL. */
 	void (*on_start)(void *arg);
+	/*
+	 * Learn whether a queued command has a turn and a slot. If so, return false to keep both
+	 * without starting, until command_retry. This is called repeatedly. May be NULL.
+	 */
+	bool (*may_start)(void *arg, bool has_slot);
 	/* Receive output. Return false to pause this stream until command_resume. */
 	bool (*on_output)(void *arg, int stream, struct span piece);
 	void (*on_input_consumed)(void *arg, size_t bytes); /* the command's pipe accepted input */
@@ -94,6 +99,9 @@ void command_end_input(struct command *c);
 
 /* Resume an output stream that on_output paused. */
 void command_resume(struct command *c, int stream);
+
+/* Make the loop call may_start again. */
+void command_retry(struct command *c);
 
 /*
  * Terminate the command and its descendants, or cancel it if queued. on_end or on_refused follows.

@@ -110,6 +110,20 @@ static bool was_synced(struct window *w, uint32_t end)
 	return false;
 }
 
+/* Return the distance from `end` to the end of the last byte that is not zero. */
+static uint32_t measure_tail(struct window *w, uint32_t end)
+{
+	uint32_t size = 0;
+
+	for (uint32_t at = end; at < w->journal->allocated && w->error == 0; at++) {
+		struct span byte = view(w, at, 1);
+
+		if (byte.len > 0 && byte.data[0] != '\0')
+			size = at + 1 - end;
+	}
+	return size;
+}
+
 static int replay_all(struct job_journal *j, job_replay_fn *replay, void *arg)
 {
 	struct window w = { .journal = j, .bytes = BUF_INIT(RECORD_BYTES_MAX) };
@@ -124,26 +138,44 @@ static int replay_all(struct job_journal *j, job_replay_fn *replay, void *arg)
 	}
 	if (r == 0 && was_synced(&w, j->size))
 		r = -EBADMSG;
+	if (r == 0)
+		j->discarded = measure_tail(&w, j->size);
 	buf_release(&w.bytes);
 	return w.error < 0 ? w.error : r;
+}
+
+static int replay_file(struct job_journal *j, int flags, job_replay_fn *replay, void *arg)
+{
+	struct stat st;
+	int r;
+
+	j->fd = fd_open_at(j->dir_fd, NAME, flags | O_NOFOLLOW, 0600);
+	r = j->fd < 0 ? j->fd : fd_stat(j->fd, &st);
+	if (r < 0)
+		return r;
+	if (st.st_size > INT32_MAX)
+		return -EFBIG;
+	j->allocated = (uint32_t)st.st_size;
+	return replay_all(j, replay, arg);
+}
+
+int job_journal_inspect(int dir_fd, job_replay_fn *replay, void *arg)
+{
+	struct job_journal j = { .dir_fd = dir_fd };
+	int r = replay_file(&j, O_RDONLY | O_NONBLOCK, replay, arg);
+
+	(void)fd_close(j.fd); /* it was only read */
+	return r;
 }
 
 int job_journal_open(struct job_journal *j, int dir_fd, job_replay_fn *replay, void *arg,
 		     struct err *err)
 {
-	struct stat st;
 	int r;
 
 	*j = (struct job_journal){ .dir_fd = dir_fd };
 	(void)unlinkat(dir_fd, NEW_NAME, 0); /* it exists only after a crash in a rewrite */
-	j->fd = fd_open_at(dir_fd, NAME, O_RDWR | O_CREAT | O_NOFOLLOW, 0600);
-	r = j->fd < 0 ? j->fd : fd_stat(j->fd, &st);
-	if (r == 0 && st.st_size > INT32_MAX)
-		r = -EFBIG;
-	if (r == 0) {
-		j->allocated = (uint32_t)st.st_size;
-		r = replay_all(j, replay, arg);
-	}
+	r = replay_file(j, O_RDWR | O_CREAT, replay, arg);
 	if (r == -EBADMSG)
 		return err_set(err, r,
 			       "the journal is corrupt at byte %u; hint: move the directory away "

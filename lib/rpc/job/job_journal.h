@@ -37,6 +37,7 @@ struct job_journal {
 	int fd;
 	uint32_t size;
 	uint32_t synced; /* the owner sets it after a sync; 0 after opening */
+	uint32_t discarded; /* bytes of a damaged tail that job_journal_open has dropped */
 	uint32_t allocated; /* private: the size of the file, whose end is filled with zeros */
 };
 
@@ -49,6 +50,10 @@ typedef int job_replay_fn(void *arg, struct span body, struct job_place place);
  */
 int job_journal_open(struct job_journal *j, int dir_fd, job_replay_fn *replay, void *arg,
 		     struct err *err) __attribute__((warn_unused_result));
+
+/* Replay the journal of a directory without changing anything. */
+int job_journal_inspect(int dir_fd, job_replay_fn *replay, void *arg)
+	__attribute__((warn_unused_result));
 
 /*
  * Write a record, without a sync. An append that is not is_urgent fails unless there is also space

@@ -50,10 +50,10 @@ struct live_job {
 	bool is_new; /* submitted to this process, and not accepted yet */
 	bool is_dirty; /* record differs from the journal */
 	bool is_settled; /* its final state may be reported */
-	bool is_canceled;
 	uint64_t mark; /* the number of its latest append */
 	uint64_t retry_at_ms;
 	int start_error; /* why its runner could not be started, until retry_at_ms */
+	uint64_t give_up_at_ms; /* while its program is missing; otherwise 0 */
 	int input_error; /* set by the thread that writes the input */
 	/* For a job with a runner. */
 	struct turn *turn;
@@ -65,6 +65,7 @@ struct live_job {
 	struct job_watch *submitter; /* receives the output; may be NULL */
 	size_t input_sent, input_consumed;
 	bool is_feeding;
+	bool is_starting; /* it has waited, and its state JOB_RUNNING is not durable yet */
 };
 
 struct job_table {
@@ -120,6 +121,9 @@ struct job_index_entry *job_entry_of(const struct live_job *j);
 /* Describe a job as callers may see it. */
 void job_describe(const struct live_job *j, struct job_info *out);
 
+/* Return whether the job's record is durable. If it is not, ask for a sync. */
+bool job_await_sync(struct live_job *j);
+
 /* Log and count the final state in j->record, and begin to store it. */
 void job_finish(struct live_job *j, bool is_settled);
 
@@ -137,6 +141,9 @@ int job_store_open(struct job_table *t, bool may_create, struct err *err)
 
 /* Sync and close the state directory. This blocks. */
 void job_store_close(struct job_table *t);
+
+/* Return whether the open state directory, or its spool, has been deleted. */
+bool job_store_is_deleted(const struct job_table *t);
 
 /* Return the hash under which the index knows a job's key, or 0 if it has none. */
 uint32_t job_store_key_hash(const struct job_info *info);

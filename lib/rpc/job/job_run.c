@@ -23,6 +23,7 @@
 
 enum {
 	ATTEMPTS_MAX = 3, /* runners of one job that may end without a result */
+	PROGRAM_WAIT_MS = 10000, /* for a missing program, which a deployment may be replacing */
 	DAY_MS = 86400000
 };
 
@@ -105,9 +106,37 @@ static void on_direct_end(void *arg, const struct call_end *end)
 {
 	struct live_job *j = arg;
 
-	j->record.info.state = j->is_canceled && end->code != 0 ? JOB_CANCELED : JOB_EXITED;
+	j->record.info.state = j->record.is_canceled && end->code != 0 ? JOB_CANCELED : JOB_EXITED;
 	j->record.info.end = *end;
 	job_finish(j, true);
+}
+
+/* End a direct job that its server could not complete. */
+static void abandon_direct(struct live_job *j, const char *reason)
+{
+	if (j->record.info.state == JOB_QUEUED)
+		refuse(j, CALL_BUSY, span_str(reason));
+	else
+		finish_unknown(j, reason);
+}
+
+/*
+ * The first record says JOB_RUNNING, so a job that starts at once needs no other. One that must
+ * wait is recorded as queued, and starts only when JOB_RUNNING is durable again.
+ */
+static bool may_start_direct(void *arg, bool has_slot)
+{
+	struct live_job *j = arg;
+	struct job_info *info = &j->record.info;
+
+	if (has_slot != (info->state == JOB_RUNNING)) {
+		info->state = has_slot ? JOB_RUNNING : JOB_QUEUED;
+		info->started_ms = has_slot ? clock_wall_ms() : 0;
+		j->is_starting = has_slot;
+		j->is_dirty = true;
+		job_table_wake(j->table, 0);
+	}
+	return !j->is_starting;
 }
 
 static void on_direct_refused(void *arg, const struct call_refused *why)
@@ -115,8 +144,8 @@ static void on_direct_refused(void *arg, const struct call_refused *why)
 	struct live_job *j = arg;
 
 	if (why->why == CALL_LEAVING) { /* the executor is being freed */
-		finish_unknown(j, "the server was stopped");
-	} else if (why->why == CALL_LATE && j->is_canceled) {
+		abandon_direct(j, "the server was stopped");
+	} else if (why->why == CALL_LATE && j->record.is_canceled) {
 		j->record.info.state = JOB_CANCELED;
 		j->record.info.started_ms = 0;
 		job_finish(j, true);
@@ -130,6 +159,7 @@ static void start_direct(struct live_job *j)
 	const struct call_start start = start_of(&j->record);
 	const struct command_callbacks calls = { .on_output = on_direct_output,
 						 .on_input_consumed = on_direct_input,
+						 .may_start = may_start_direct,
 						 .on_end = on_direct_end,
 						 .on_refused = on_direct_refused,
 						 .arg = j,
@@ -163,7 +193,7 @@ static void handle_lost_result(struct live_job *j)
 	const struct method *m = method_of(j);
 	struct job_info *info = &j->record.info;
 
-	if (m != NULL && m->is_idempotent && !j->is_canceled &&
+	if (m != NULL && m->is_idempotent && !j->record.is_canceled &&
 	    ++j->record.attempts < ATTEMPTS_MAX) {
 		DAEMON_LOG(j->table->config.log, WARNING, "job", "lost its runner; running again",
 			   "id", info->id, "method", info->method);
@@ -179,7 +209,11 @@ static int collect(struct live_job *j)
 	struct job_info result = j->record.info;
 	int fd = job_spool_open(j->table->spool_fd, result.id, JOB_FILE_OUTPUT, O_RDONLY);
 	int r = fd < 0 ? fd : job_spool_read_result(fd, &result);
-	bool is_unstarted = r == -ENODATA || (r == -ENOENT && result.state == JOB_QUEUED);
+	/* The file has its whole head before a runner starts, so a shorter one has been damaged. */
+	bool is_whole = job_spool_size(j->table->spool_fd, result.id, JOB_FILE_OUTPUT) >=
+			JOB_OUTPUT_HEAD_BYTES;
+	bool is_unstarted =
+		(r == -ENODATA || r == -ENOENT) && (is_whole || result.state == JOB_QUEUED);
 
 	if (fd < 0 && fd != -ENOENT)
 		return fd;
@@ -265,7 +299,7 @@ void job_run_recover(struct live_job *j)
 	int r;
 
 	if (j->record.is_direct) {
-		finish_unknown(j, "the server crashed");
+		abandon_direct(j, "the server crashed");
 		return;
 	}
 	r = job_runner_adopt(t->spool_fd, j->record.info.id);
@@ -279,8 +313,8 @@ void job_run_recover(struct live_job *j)
 		j->turn = turn_adopt(executor_turns(t->config.executor), j->record.info.method);
 	if (r >= 0) {
 		watch_runner(j, r, "adopted");
-		if (j->is_canceled && job_runner_cancel(t->spool_fd, j->record.info.id) < 0)
-			j->is_canceled = false;
+		if (j->record.is_canceled && job_runner_cancel(t->spool_fd, j->record.info.id) < 0)
+			j->record.is_canceled = false;
 		return;
 	}
 	job_store_warn(t, "cannot recover a job", r == -ESRCH ? -EIO : r);
@@ -381,6 +415,8 @@ static bool is_admitted(struct live_job *j, const struct method *m, const struct
 		refuse(j, why.why, why.text);
 	else if (j->record.info.started_ms != 0 && !m->is_idempotent)
 		refuse(j, CALL_KEY_CRASHED, SPAN_LITERAL(""));
+	else if (job_spool_size(j->table->spool_fd, r->info.id, JOB_FILE_INPUT) != r->input_bytes)
+		refuse(j, CALL_NOT_RUNNABLE, SPAN_LITERAL("its stored input is damaged"));
 	else
 		return true;
 	return false;
@@ -454,9 +490,34 @@ void job_run_explain_wait(const struct live_job *j, struct job_info *info)
 		(void)err_set(&why, 0, "waiting for earlier calls of its method (see concurrency)");
 	else if (!has_slot(j))
 		(void)err_set(&why, 0, "waiting for other jobs to end (see slots)");
+	else if (j->give_up_at_ms != 0)
+		(void)err_set(&why, 0, "waiting for its missing program");
 	else if (j->start_error < 0)
 		(void)err_wrap(&why, err_set_errno(&why, j->start_error), "cannot start for now");
 	(void)snprintf(info->reason, sizeof(info->reason), "%.*s", JOB_REASON_BYTES - 1, why.text);
+}
+
+/* Return whether the job's program is missing, and the job should try again later. */
+static bool awaits_program(struct live_job *j)
+{
+	struct job_table *t = j->table;
+	const struct method *m = method_of(j);
+	uint64_t now_ms = loop_now_ms(t->config.loop);
+
+	if (m == NULL || method_has_program(m)) {
+		j->give_up_at_ms = 0;
+		return false;
+	}
+	if (j->give_up_at_ms == 0) {
+		j->give_up_at_ms = now_ms + PROGRAM_WAIT_MS;
+		DAEMON_LOG(t->config.log, WARNING, "job", "waiting for a missing program", "id",
+			   j->record.info.id, "method", m->name);
+	}
+	if (now_ms >= j->give_up_at_ms)
+		return false;
+	j->retry_at_ms = now_ms + JOB_RETRY_MS;
+	job_table_wake(t, j->retry_at_ms);
+	return true;
 }
 
 static void advance_waiting(struct live_job *j)
@@ -479,7 +540,7 @@ static void advance_waiting(struct live_job *j)
 	}
 	if (j->retry_at_ms > loop_now_ms(t->config.loop))
 		job_table_wake(t, j->retry_at_ms);
-	else if (turn_is_granted(j->turn) && has_slot(j))
+	else if (turn_is_granted(j->turn) && has_slot(j) && !awaits_program(j))
 		start_runner(j, method_of(j));
 }
 
@@ -493,9 +554,13 @@ void job_run_advance(struct live_job *j)
 		job_table_wake(t, loop_now_ms(t->config.loop) + JOB_RETRY_MS);
 		check_runner(j); /* the loop could not watch it, or its result could not be read */
 	}
+	if (j->is_starting && j->command != NULL && job_await_sync(j)) {
+		j->is_starting = false;
+		command_retry(j->command);
+	}
 	if (j->phase != JOB_PHASE_WAITING)
 		return;
-	if (j->is_canceled) {
+	if (j->record.is_canceled) {
 		j->record.info.state = JOB_CANCELED;
 		if (j->record.is_direct)
 			j->record.info.started_ms = 0;

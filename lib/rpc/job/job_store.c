@@ -7,6 +7,7 @@
 #include <fcntl.h>
 #include <string.h>
 #include <sys/file.h>
+#include <sys/statvfs.h>
 #include <unistd.h>
 
 #include "base/mem.h"
@@ -317,6 +318,18 @@ static int sync_path(int dir_fd)
 	return r;
 }
 
+static bool is_unlinked(int fd)
+{
+	struct stat st;
+
+	return fd_stat(fd, &st) == 0 && st.st_nlink == 0;
+}
+
+bool job_store_is_deleted(const struct job_table *t)
+{
+	return is_unlinked(t->spool_fd);
+}
+
 static void run_work(void *arg)
 {
 	struct job_disk_work *w = arg;
@@ -324,6 +337,8 @@ static void run_work(void *arg)
 
 	if (w->places == NULL) {
 		w->error = fd_sync_data(w->journal.fd);
+		if (w->error == 0 && is_unlinked(w->journal.fd))
+			w->error = -ENOENT; /* the rewrite that follows restores the file */
 	} else {
 		w->error = job_journal_rewrite(&w->journal, w->places, w->count, &fresh);
 		w->is_replaced = w->error == 0;
@@ -524,6 +539,15 @@ static int lock_directory(struct job_table *t, bool may_create, struct err *err)
 	return t->spool_fd < 0 ? err_set_errno(err, t->spool_fd) : 0;
 }
 
+static void warn_of_tail(const struct job_table *t)
+{
+	char bytes[NUM_TEXT_BYTES] = "";
+
+	(void)num_put(t->journal.discarded, bytes);
+	DAEMON_LOG(t->config.log, WARNING, "job", "discarded the damaged end of the journal",
+		   "directory", t->dir, "bytes", bytes);
+}
+
 int job_store_open(struct job_table *t, bool may_create, struct err *err)
 {
 	int r;
@@ -535,12 +559,15 @@ int job_store_open(struct job_table *t, bool may_create, struct err *err)
 	t->is_locked_out = r == -EBUSY;
 	if (r == 0)
 		r = job_journal_open(&t->journal, t->dir_fd, replay, t, err);
+	if (r == 0 && t->journal.discarded > 0)
+		warn_of_tail(t);
 	if (r == 0 && (r = load_jobs(t)) < 0)
 		(void)err_set_errno(err, r);
 	if (r < 0) {
 		job_store_close(t);
 		return err_wrap(err, r, "cannot use the state directory %s", t->dir);
 	}
+	DAEMON_LOG(t->config.log, INFO, "job", "using the state directory", "directory", t->dir);
 	for (struct live_job *j = t->jobs; j != NULL; j = j->next)
 		job_run_recover(j);
 	job_table_wake(t, 0);
@@ -562,4 +589,94 @@ void job_store_close(struct job_table *t)
 	t->spool_fd = t->dir_fd = -1;
 	t->live_bytes = t->spool_bytes = t->output_bytes = 0;
 	job_index_release(&t->index);
+}
+
+/* --- Checks. */
+
+const char *job_table_why_not_ready(struct job_table *t)
+{
+	struct statvfs disk;
+
+	if (t->dir_fd < 0)
+		return t->config.is_required ? "the state directory is not available" : NULL;
+	if (job_store_is_deleted(t))
+		return "the state directory has been deleted";
+	if (t->work == NULL && is_unlinked(t->journal.fd)) {
+		job_store_warn(t, "the journal has been deleted", -ENOENT);
+		t->needs_rewrite = true;
+		job_table_wake(t, 0);
+	}
+	if (t->needs_rewrite)
+		return "the journal of jobs cannot be synced";
+	if (fstatvfs(t->dir_fd, &disk) == 0 && disk.f_blocks > 0 &&
+	    (geteuid() == 0 ? disk.f_bfree : disk.f_bavail) == 0)
+		return "the disk of the state directory is full";
+	return NULL;
+}
+
+/* Return the directory that contains path. The caller frees it. */
+static char *parent_of(const char *path)
+{
+	const char *slash = strrchr(path, '/');
+
+	if (slash == NULL)
+		return mem_copy(".", 1);
+	return mem_copy(path, slash == path ? 1 : (size_t)(slash - path));
+}
+
+int job_table_check_dir(const char *dir, struct err *err)
+{
+	char *path = mem_copy(dir, strlen(dir));
+	struct stat st;
+	int r = stat(path, &st) < 0 ? -errno : 0;
+
+	for (int depth = 0; r == -ENOENT && depth < DEPTH_MAX; depth++) {
+		char *parent = parent_of(path);
+
+		mem_free(path);
+		path = parent;
+		r = stat(path, &st) < 0 ? -errno : 0;
+	}
+	if (r == 0 && !S_ISDIR(st.st_mode))
+		r = -ENOTDIR;
+	if (r == 0 && access(path, W_OK | X_OK) < 0)
+		r = -errno;
+	mem_free(path);
+	if (r < 0)
+		return err_wrap(err, err_set_errno(err, r), "cannot use the state directory %s",
+				dir);
+	return 0;
+}
+
+static bool has_abandoned_jobs(int parent_fd, const char *name)
+{
+	int fd = fd_open_at(parent_fd, name, O_RDONLY | O_DIRECTORY | O_NOFOLLOW, 0);
+	struct job_table other = { .dir_fd = fd };
+	bool is_found = false;
+
+	if (fd >= 0 && flock(fd, LOCK_SH | LOCK_NB) == 0 && flock(fd, LOCK_UN) == 0 &&
+	    job_journal_inspect(fd, replay, &other) == 0)
+		for (size_t i = 0; i < other.index.count; i++)
+			is_found = is_found || other.index.entries[i].ended_s == 0;
+	job_index_release(&other.index);
+	(void)fd_close(fd); /* it was only read */
+	return is_found;
+}
+
+void job_table_warn_of_siblings(const struct job_table *t)
+{
+	char *parent = parent_of(t->dir);
+	DIR *dir = opendir(parent);
+	const struct dirent *file;
+
+	while (dir != NULL && (file = readdir(dir)) != NULL)
+		if (span_starts(span_str(file->d_name), SPAN_LITERAL("rpc-")) &&
+		    has_abandoned_jobs(dirfd(dir), file->d_name))
+			DAEMON_LOG(t->config.log, WARNING, "job",
+				   "another state directory has unfinished jobs and no server",
+				   "parent", parent, "name", file->d_name, "hint",
+				   "give its path to --state-dir to run them");
+	if (dir != NULL)
+		(void)closedir(dir);
+	mem_free(parent);
 }

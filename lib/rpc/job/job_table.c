@@ -195,8 +195,7 @@ static void save(struct live_job *j)
 	job_table_wake(t, loop_now_ms(t->config.loop) + JOB_RETRY_MS);
 }
 
-/* Return whether the job's record is durable. If it is not, ask for a sync. */
-static bool await_sync(struct live_job *j)
+bool job_await_sync(struct live_job *j)
 {
 	struct job_table *t = j->table;
 
@@ -226,14 +225,16 @@ static void advance_job(struct live_job *j)
 	if (j->phase == JOB_PHASE_INPUT)
 		return;
 	save(j);
-	if (j->phase == JOB_PHASE_ACCEPTING && await_sync(j))
+	if (j->phase == JOB_PHASE_ACCEPTING && job_await_sync(j))
 		accept_job(j);
+	if (j->record.is_canceled)
+		(void)job_await_sync(j); /* no later server may run it again */
 	job_run_advance(j);
 	save(j);
 	if (j->phase != JOB_PHASE_ENDING || j->is_dirty)
 		return;
 	/* The result of a direct job is not worth a sync of its own: losing it makes it unknown. */
-	if ((j->record.is_direct && j->is_settled && !j->is_new) || await_sync(j)) {
+	if ((j->record.is_direct && j->is_settled && !j->is_new) || job_await_sync(j)) {
 		settle(j);
 		job_store_retire(j);
 		job_free(j);
@@ -251,7 +252,7 @@ static bool has_direct_job(const struct job_table *t)
 static void retry_lock(struct job_table *t)
 {
 	struct err err;
-	int r = job_store_open(t, false, &err);
+	int r = job_store_open(t, t->config.is_required, &err);
 
 	if (r == -EBUSY)
 		job_table_wake(t, loop_now_ms(t->config.loop) + LOCK_RETRY_MS);
@@ -421,7 +422,8 @@ int job_table_cancel(struct job_table *t, const struct caller *caller, struct sp
 		r = job_runner_cancel(t->spool_fd, info.id);
 	if (r < 0)
 		return r;
-	j->is_canceled = true;
+	j->record.is_canceled = j->is_dirty = true;
+	save(j);
 	DAEMON_LOG(t->config.log, INFO, "job", "cancel requested", "id", info.id, "caller",
 		   caller->name);
 	job_table_wake(t, 0);
@@ -572,6 +574,8 @@ static bool has_queue_room(const struct job_table *t, const struct stored_job *r
 static bool has_room(struct job_table *t, const struct job_request *request,
 		     const struct stored_job *r, struct call_refused *why)
 {
+	if (job_store_is_deleted(t))
+		return refuse(why, CALL_NO_STORE, "the state directory has been deleted");
 	if (t->needs_rewrite)
 		return refuse(why, CALL_BUSY, "the server cannot sync its journal");
 	if (!has_queue_room(t, r, why))
@@ -720,12 +724,12 @@ int job_table_open(struct job_table **out, const struct job_table_config *config
 				 .spool_fd = -1,
 				 .journal = { .fd = -1 },
 				 .sync_at_ms = UINT64_MAX };
-	r = job_store_open(t, false, &t->refusal);
+	r = job_store_open(t, config->is_required, &t->refusal);
 	if (r == -EBUSY && config->waits_for_lock) {
 		DAEMON_LOG(config->log, WARNING, "job", "waiting for the state directory",
 			   "directory", t->dir);
 		job_table_wake(t, 0);
-	} else if (r < 0 && r != -ENOENT) {
+	} else if (r < 0 && (r != -ENOENT || config->is_required)) {
 		(void)err_set(err, r, "%s", t->refusal.text);
 		job_table_free(t);
 		return r;

@@ -192,6 +192,7 @@ struct job_table_config {
 	const char *dir; /* the state directory, which is created for the first job */
 	const char *store; /* URL for once(1); NULL: its configured store */
 	bool has_group; /* the server shares its idempotency keys with other servers */
+	bool is_required; /* create dir at once, and fail if it cannot be used */
 	bool waits_for_lock; /* if another server has dir, open it later instead of failing */
 	struct job_limits limits;
 	/* Return whether the credential with which a queued job was submitted is still valid. */
@@ -211,6 +212,15 @@ int job_table_open(struct job_table **out, const struct job_table_config *config
  * Runners continue. Accepts NULL.
  */
 void job_table_free(struct job_table *t);
+
+/* Check that a server could create the state directory or write to it. This changes nothing. */
+int job_table_check_dir(const char *dir, struct err *err) __attribute__((warn_unused_result));
+
+/* Warn about each directory rpc-* beside the table's own that has unfinished jobs and no server. */
+void job_table_warn_of_siblings(const struct job_table *t);
+
+/* Return why jobs cannot be stored now, or NULL. This also starts to restore a deleted journal. */
+const char *job_table_why_not_ready(struct job_table *t);
 
 /* Change the limits. A running job keeps its output_max. */
 void job_table_set_limits(struct job_table *t, const struct job_limits *limits);

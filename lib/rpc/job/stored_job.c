@@ -108,6 +108,7 @@ void stored_job_encode(const struct stored_job *record, struct buf *out)
 	wire_put_bool(&w, record->is_direct);
 	if (!job_state_is_final(record->info.state) && !record->is_direct) {
 		wire_put_bool(&w, record->uses_once);
+		wire_put_bool(&w, record->is_canceled);
 		wire_put_u8(&w, record->attempts);
 		wire_put_u8(&w, (uint8_t)record->caller_kind);
 		wire_put_u32(&w, record->uid);
@@ -126,6 +127,7 @@ void stored_job_encode(const struct stored_job *record, struct buf *out)
 static void get_command(struct wire *w, struct stored_job *r)
 {
 	r->uses_once = wire_bool(w);
+	r->is_canceled = wire_bool(w);
 	r->attempts = wire_u8(w);
 	r->caller_kind = (enum caller_kind)wire_u8(w);
 	r->uid = wire_u32(w);

@@ -19,6 +19,7 @@ struct stored_job {
 	struct job_info info;
 	uint8_t digest[JOB_DIGEST_BYTES]; /* of the arguments and input_hash */
 	bool is_direct, uses_once;
+	bool is_canceled; /* a cancellation has been requested */
 	uint8_t attempts; /* runners that have ended without a result */
 	/* The remaining fields start the command. They are not stored in a final state. */
 	enum caller_kind caller_kind;

@@ -133,7 +133,8 @@ start_dying()
 	compile_preload die_at
 	ln -s "$(command -v rpc)" server
 	configure
-	for n in {1..40}; do
+	# The first point is in start-up, which opens the journal.
+	for n in {2..40}; do
 		rm -rf state
 		start_dying server "$n"
 		bearer "k$n" -d .
@@ -347,7 +348,6 @@ start_dying()
 @test "jobs: the state directory is private, locked and checked" {
 	configure
 	start_hooks
-	[ ! -e state ]
 	submit a
 	assert_job "$job" 0
 	[ -z "$(find state -perm /077)" ]
@@ -371,4 +371,126 @@ start_dying()
 	run_tool rpc serve -l unix:other -m x=true --state-dir state
 	assert_status 65
 	assert_stderr_has 'journal is corrupt'
+}
+
+@test "jobs: the default state directory outlasts a new address, and abandoned ones are reported" {
+	configure
+	mkdir -m 700 home
+	start_hooks
+	hold a
+	crash
+	mv state home/rpc-old
+	STATE_DIRECTORY=$PWD/home/rpc-new serve_from_file -l unix:socket
+	log_has 'unfinished jobs and no server.* name=rpc-old'
+	: >a.hold
+	stop_server
+
+	[ "$(id -u)" != 0 ] || return 0 # the default of root is outside the test's directory
+	for address in unix:one unix:two; do
+		STATE_DIRECTORY='' XDG_STATE_HOME=$PWD/home serve_from_file -l "$address"
+		rpc call --detach --no-input --id b "$address" deploy >>ids
+		stop_server
+	done
+	[ "$(uniq ids | wc -l)" = 1 ]
+}
+
+@test "jobs: a synchronous delivery that was waiting at a crash runs when it is redelivered" {
+	configure 'webhook-reply = output' 'concurrency = 1'
+	mkfifo a.hold b.hold
+	start_hooks
+	bearer a -d '' 3>&- &
+	wait_until 30 test -s a.runner
+	bearer b -d '' 3>&- &
+	wait_until 30 eval 'rpc jobs "$server" | grep -q queued'
+	bearer c -d '' 3>&- &
+	wait_until 30 eval '[ "$(rpc jobs "$server" | grep -c queued)" = 2 ]'
+	: >a.hold
+	wait_until 30 test -s b.runner
+	crash
+	start_hooks
+	bearer b -d ''
+	assert_reply 500 'result was lost'
+	bearer c -d ''
+	assert_reply 200 'end c'
+	assert_runs 'a b c'
+}
+
+@test "jobs: a cancellation outlasts the server and the runner" {
+	configure 'idempotent = yes'
+	start_hooks
+	hold a
+	kill -STOP "$(cat a.runner)"
+	rpc cancel "$server" "$job" 3>&- &
+	pids+=("$!")
+	log_has 'cancel requested'
+	crash
+	kill -9 "$!" "$(cat a.runner)"
+	wait_until 30 has_exited "$(cat a.pid)"
+	rm a.hold
+	start_hooks
+	assert_job "$job" 120
+	assert_runs a
+}
+
+@test "jobs: truncated files neither repeat a job nor shorten its input" {
+	configure 'concurrency = 1'
+	start_hooks
+	hold a
+	first=$job
+	submit b input
+	crash
+	: >a.hold
+	wait_until 30 has_exited "$(cat a.runner)"
+	rm a.hold
+	truncate -s 0 "state/spool/$first.out"
+	truncate -s 2 "state/spool/$job.in"
+	printf torn >>state/journal
+	start_hooks
+	log_has 'discarded the damaged end of the journal'
+	assert_job "$first" 120
+	assert_job "$job" 126
+	assert_runs a
+}
+
+@test "jobs: a deleted journal is restored, and a deleted directory accepts nothing" {
+	configure
+	start_hooks
+	submit a
+	assert_job "$job" 0
+	rm state/journal
+	wait_until 30 eval "bearer b -d '' && [ -n \"\$job\" ]"
+	assert_job "$job" 0
+	crash
+	start_hooks
+	bearer a -d ''
+	assert_reply 200 duplicate
+	wait_until 30 rm -r state
+	bearer c -d ''
+	assert_reply 503 deleted
+	hooks=http://$(sed -n 's/.*metrics: listening address=//p' log) path=/readyz post
+	assert_reply 503 deleted
+}
+
+@test "jobs: a server with webhooks requires a usable state directory" {
+	configure
+	for check in --check-config ''; do
+		run_tool rpc serve --config rpc.conf -l unix:socket --state-dir step/state $check
+		[ "$status" != 0 ]
+		assert_stderr_has 'cannot use the state directory'
+	done
+}
+
+@test "jobs: a queued job waits for a program that is being replaced" {
+	configure
+	{ echo '#!/bin/sh' && cat step; } >program
+	chmod 755 program
+	sed -i "s|sh step|$PWD/program|; \$a concurrency = 1" rpc.conf
+	start_hooks
+	hold a
+	submit b
+	mv program new
+	: >a.hold
+	log_has 'waiting for a missing program'
+	mv new program
+	assert_job "$job" 0
 }
