@@ -260,19 +260,22 @@ static enum exit_code run_command(struct run_context *r, const char *shell, stru
 	const struct child_variable variables[] = { { "ONCE_KEY", r->key },
 						    { "ONCE_ATTEMPT", number },
 						    { .name = NULL } };
-	struct child_run run = {
-		.command = { .argv = r->argv, .shell = shell, .variables = variables },
-		.out = out,
-		.err = err,
-		.on_wait = renew_lease,
-		.arg = r
-	};
+	struct child_run run = { .command = { .argv = r->argv,
+					      .shell = shell,
+					      .variables = variables,
+					      .awaits_output = true },
+				 .out = out,
+				 .err = err,
+				 .on_wait = renew_lease,
+				 .arg = r };
 	struct err why;
 	int error;
 
 	number[num_put(r->record.attempt, number)] = '\0';
 	error = child_run(&run, result);
 	store_set_wait(r->store, r->wait_ms); /* the result gets a full wait of its own */
+	if (error == 0 && result->is_output_held)
+		log_warning(CHILD_HELD_WARNING);
 	if (error == 0)
 		return EXIT_YES;
 	err_set_errno(&why, error);

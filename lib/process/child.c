@@ -8,6 +8,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
+#include <poll.h>
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
@@ -254,6 +255,7 @@ int child_start(struct child *c, const struct child_config *config)
 						      ? UINT64_MAX
 						      : clock_now_ms() + config->timeout_ms,
 			     .grace_ms = config->grace_ms,
+			     .awaits_output = config->awaits_output,
 			     .pause_ms = LOOK_MS };
 	restore_sigchld();
 	r = open_pipes(c, config);
@@ -285,13 +287,70 @@ void child_stop(struct child *c)
 		c->timeout_at_ms = 0;
 }
 
-/*
- * Record the exit status and the amount of buffered output. Later output is from other processes.
- */
+/* Record the amount of buffered output. Later output is not read. */
+static void measure_output(struct child *c)
+{
+	int size;
+
+	for (int i = 1; i < 3; i++)
+		if (c->pipes[i] >= 0 && ioctl(c->pipes[i], FIONREAD, &size) == 0)
+			c->unread[i] = (size_t)size;
+}
+
+static bool has_writer(int pipe_fd)
+{
+	struct pollfd p = { .fd = pipe_fd };
+
+	return pipe_fd >= 0 && poll(&p, 1, 0) == 0;
+}
+
+static void begin_lingering(struct child *c)
+{
+	uint64_t until_ms = clock_now_ms() + CHILD_LINGER_MS;
+
+	for (int i = 1; i < 3; i++) {
+		(void)fd_close(c->child_fds[i]); /* nothing was written */
+		c->child_fds[i] = -1;
+	}
+	c->is_lingering = true;
+	if (until_ms < c->timeout_at_ms)
+		c->timeout_at_ms = until_ms;
+}
+
+/* Return true while the output of a command that has exited is still worth waiting for. */
+static bool linger(struct child *c, uint64_t now_ms)
+{
+	bool is_held = has_writer(c->pipes[STDOUT_FILENO]) || has_writer(c->pipes[STDERR_FILENO]);
+
+	if (is_held && !c->is_terminating && now_ms < c->timeout_at_ms)
+		return true;
+	c->result.is_output_held = is_held;
+	c->is_lingering = false;
+	measure_output(c);
+	return false;
+}
+
+/* Leave a pipe to a reader that outlives this process. The shell exits at once, orphaning it. */
+static void discard_rest(int pipe_fd)
+{
+	static const struct child_variable variables[] = { { "PATH", "/usr/bin:/bin" },
+							   { NULL, NULL } };
+	struct child shell = { .pid = 0 };
+
+	if (fcntl(pipe_fd, F_SETFL, 0) == 0 &&
+	    spawn(&shell,
+		  &(struct child_config){ .shell = "cd /; exec 3<&0; cat <&3 &",
+					  .variables = variables,
+					  .has_only_variables = true,
+					  .streams = { pipe_fd, CHILD_DEV_NULL, CHILD_DEV_NULL },
+					  .has_session = true }) == 0)
+		(void)waitpid(shell.pid, NULL, 0); /* a failure cannot be remedied */
+}
+
+/* Record the exit status, if the command has exited. */
 static void check_exit(struct child *c)
 {
 	siginfo_t info = { .si_pid = 0 };
-	int size;
 
 	if (c->has_ended || waitid(P_PID, (id_t)c->pid, &info, WEXITED | WNOHANG | WNOWAIT) < 0 ||
 	    info.si_pid != c->pid)
@@ -299,9 +358,10 @@ static void check_exit(struct child *c)
 	c->has_ended = true;
 	c->result.killed_by = info.si_code == CLD_EXITED ? 0 : info.si_status;
 	c->result.code = (unsigned)info.si_status + (info.si_code == CLD_EXITED ? 0 : 128);
-	for (int i = 1; i < 3; i++)
-		if (c->pipes[i] >= 0 && ioctl(c->pipes[i], FIONREAD, &size) == 0)
-			c->unread[i] = (size_t)size;
+	if (c->awaits_output && !c->is_terminating)
+		begin_lingering(c);
+	else
+		measure_output(c);
 }
 
 /* Send SIGTERM or SIGKILL when due. Return true while there are processes to wait for. */
@@ -341,6 +401,8 @@ uint64_t child_poll(struct child *c)
 	if (c->is_over)
 		return UINT64_MAX;
 	check_exit(c);
+	if (c->is_lingering && linger(c, now_ms))
+		return now_ms + LOOK_MS;
 	if (!c->is_terminating && !c->has_ended && now_ms < c->timeout_at_ms)
 		return c->timeout_at_ms;
 	c->result.is_late = c->is_terminating || !c->has_ended;
@@ -369,23 +431,26 @@ void child_release(struct child *c)
 
 int64_t child_read(struct child *c, int stream, void *bytes, size_t size)
 {
+	bool is_bounded = c->has_ended && !c->is_lingering;
 	int64_t n = 0;
 
 	if (c->pipes[stream] < 0)
 		return 0;
-	if (c->has_ended && c->unread[stream] < size)
+	if (is_bounded && c->unread[stream] < size)
 		size = c->unread[stream];
 	if (size > 0)
 		n = fd_read(c->pipes[stream], bytes, size);
-	if (n == -EAGAIN && !c->has_ended)
+	if (n == -EAGAIN && !is_bounded)
 		return n;
-	if (n > 0 && c->has_ended)
+	if (n > 0 && is_bounded)
 		c->unread[stream] -= (size_t)n;
 	return n > 0 ? n : 0;
 }
 
 void child_close(struct child *c, int stream)
 {
+	if (c->result.is_output_held && stream != STDIN_FILENO && has_writer(c->pipes[stream]))
+		discard_rest(c->pipes[stream]);
 	(void)fd_close(c->pipes[stream]); /* unread data is discarded */
 	(void)fd_close(c->child_fds[stream]);
 	c->pipes[stream] = c->child_fds[stream] = -1;

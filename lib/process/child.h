@@ -8,6 +8,10 @@
  * child_stop, the command and its descendants get SIGTERM, and SIGKILL after the grace period. A
  * descendant that is already orphaned is found only if it is in a process group or session that the
  * command leads; see has_group.
+ *
+ * With awaits_output, a command that has exited is finished only when its output pipes have no
+ * writer, or after CHILD_LINGER_MS. A pipe that is then still held is passed to a detached cat(1),
+ * which discards the rest, so that the writer does not die of SIGPIPE.
  */
 #ifndef PROCESS_CHILD_H
 #define PROCESS_CHILD_H
@@ -26,6 +30,15 @@ enum {
 	CHILD_DEV_NULL = -2 /* /dev/null */
 };
 
+enum {
+	CHILD_LINGER_MS = 1000
+};
+
+/* The warning for child_result.is_output_held. */
+#define CHILD_HELD_WARNING \
+	"a background process still holds the command's output, and the rest is discarded; " \
+	"hint: redirect its output, as in COMMAND >FILE 2>&1 &"
+
 struct child_variable {
 	const char *name, *value; /* a NULL value removes an inherited variable */
 };
@@ -43,6 +56,7 @@ struct child_config {
 	 */
 	bool has_group;
 	bool has_session; /* run it in a new session and group, without a controlling terminal */
+	bool awaits_output; /* also read what descendants write shortly after the exit */
 	int parent_death_signal; /* sent to the command when this thread exits; 0: none */
 	volatile pid_t *pid_out; /* the child stores its process ID here before exec; or NULL */
 	/* Called with the write end of an input pipe before the command starts; or NULL. */
@@ -62,6 +76,7 @@ struct child_result {
 	int killed_by; /* the signal that terminated it, or 0 */
 	size_t killed_count; /* processes, including the command, that outlived the grace period */
 	bool is_late; /* it was terminated because of the timeout or child_stop */
+	bool is_output_held; /* awaits_output only: a descendant has kept an output pipe open */
 	bool is_cut; /* child_run only: the captured output is truncated */
 	int error; /* child_run only: negative errno from forwarding the output */
 	int end_signal; /* child_run only: the last termination signal received, or 0 */
@@ -74,7 +89,8 @@ struct child {
 	/* private */
 	int child_fds[3]; /* the command's ends; the output ends stay open, see child_start */
 	pid_t pid;
-	bool has_ended, is_terminating;
+	bool has_ended, is_terminating, awaits_output;
+	bool is_lingering; /* the command has exited, but its output has other writers */
 	size_t unread[3]; /* bytes left in the pipes when the command exited */
 	uint64_t timeout_at_ms, kill_at_ms, grace_ms, pause_ms;
 	struct descendant_tree tree; /* filled once termination has begun */

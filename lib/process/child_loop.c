@@ -84,6 +84,8 @@ static bool read_piece(struct child_stream *s)
 		return false;
 	n = child_read(&t->child, s->number, piece, PIECE_BYTES);
 	s->is_read = n == 0;
+	if (n == 0 && !t->child.is_over)
+		end_stream(s); /* it would stay readable while the other stream is awaited */
 	if (n <= 0)
 		return false;
 	if (!t->calls.on_output(t->calls.arg, s->number, span_of(piece, (size_t)n))) {

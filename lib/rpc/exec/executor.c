@@ -138,6 +138,14 @@ static void kill_orphan(const struct command *c)
 	mem_free(tree.items);
 }
 
+static void warn_of_held_output(const struct command *c)
+{
+	log_warning("method %s: " CHILD_HELD_WARNING, c->method->name);
+	if (!c->is_detached) /* the command has ended, so there is nothing to pause */
+		(void)c->calls.on_output(c->calls.arg, STDERR_FILENO,
+					 SPAN_LITERAL("rpc: warning: " CHILD_HELD_WARNING "\n"));
+}
+
 static void on_end(void *arg, const struct child_result *result)
 {
 	struct command *c = arg;
@@ -147,6 +155,8 @@ static void on_end(void *arg, const struct child_result *result)
 	struct call_record record = record_of(c);
 	enum call_refusal why;
 
+	if (result->is_output_held)
+		warn_of_held_output(c);
 	if (c->key != NULL && result->killed_by != 0)
 		kill_orphan(c);
 	if (c->key != NULL && !once_call_read_result(c->status_fd, result, &outcome, &why)) {
@@ -262,6 +272,7 @@ static int start_process(struct command *c, uint64_t now_ms)
 				       .variables = variables,
 				       .streams = { CHILD_PIPE, CHILD_PIPE, CHILD_PIPE },
 				       .has_session = true,
+				       .awaits_output = true,
 				       .timeout_ms = left_ms,
 				       .grace_ms = EXECUTOR_GRACE_MS };
 	struct child_callbacks calls = {

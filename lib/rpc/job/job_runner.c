@@ -258,6 +258,8 @@ static bool spool_piece(struct runner *r, int stream)
 	uint64_t before = r->end.bytes, room = before < r->output_max ? r->output_max - before : 0;
 	struct span piece;
 
+	if (n == 0)
+		child_close(&r->child, stream);
 	if (n <= 0)
 		return false;
 	piece = span_of(r->piece, (uint64_t)n < room ? (size_t)n : (size_t)room);
@@ -379,6 +381,7 @@ static void run_command(struct runner *r, char **argv, struct watchdog_entry *wa
 					       .argv = argv,
 					       .streams = { CHILD_INHERIT, CHILD_PIPE, CHILD_PIPE },
 					       .has_session = true,
+					       .awaits_output = true,
 					       .parent_death_signal = SIGTERM,
 					       .pid_out = &watched->pid,
 					       .timeout_ms = r->timeout_ms,
@@ -440,7 +443,8 @@ static int run(struct runner *r, char **argv)
 	spool_tail(r);
 	r->info.ended_ms = clock_wall_ms();
 	r->info.output_bytes = r->end.bytes;
-	r->info.end.is_cut = r->info.end.is_cut || r->info.dropped_bytes > 0;
+	r->info.end.is_cut =
+		r->info.end.is_cut || r->info.dropped_bytes > 0 || r->child.result.is_output_held;
 	return store_result(r);
 }
 
