@@ -11,6 +11,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/prctl.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "base/exit.h"
@@ -173,6 +174,24 @@ static int change_credentials(const char *user, uid_t uid, gid_t gid)
 	return 0;
 }
 
+/*
+ * Opening /dev/stdout and the like checks the permissions of the underlying file. Give the pipes to
+ * the user, and let the user's group read a job's input, whose directory remains inaccessible. A
+ * failure is ignored, because the descriptors themselves still work.
+ */
+static void share_streams(uid_t uid, gid_t gid)
+{
+	struct stat file;
+
+	for (int fd = 0; fd <= STDERR_FILENO && geteuid() == 0 && fstat(fd, &file) == 0; fd++) {
+		bool is_input = fd == STDIN_FILENO && S_ISREG(file.st_mode);
+
+		if ((is_input || S_ISFIFO(file.st_mode)) &&
+		    fchown(fd, is_input ? file.st_uid : uid, gid) == 0 && is_input)
+			(void)fchmod(fd, 0640);
+	}
+}
+
 /* Become the user, enter the user's home directory, and store USER_NAMES variables in `set`. */
 static int become_user(const char *user, struct child_variable *set, struct arena *a)
 {
@@ -187,6 +206,7 @@ static int become_user(const char *user, struct child_variable *set, struct aren
 	set[1] = (struct child_variable){ "USER", user };
 	set[2] = (struct child_variable){ "LOGNAME", user };
 	set[3] = (struct child_variable){ "SHELL", arena_copy(a, span_str(entry->pw_shell)) };
+	share_streams(entry->pw_uid, entry->pw_gid);
 	r = change_credentials(user, entry->pw_uid, entry->pw_gid);
 	if (r == 0 && chdir(home) < 0 && chdir("/") < 0)
 		r = -errno;
