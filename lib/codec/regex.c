@@ -46,14 +46,20 @@ static struct dynlib library = DYNLIB_INIT(functions, &pcre, "libpcre2-8-0", "li
 
 struct budget {
 	uint64_t until_ms; /* CPU time */
+	uint64_t steps_left; /* 0: exhausted */
 	size_t steps; /* since the clock was last read */
 	size_t position; /* in the line, at the last callback */
 };
 
-/* Account for a step that has passed over some bytes. Return false if the time is used up. */
+/* Account for a step that has passed over some bytes. Return false if the budget is used up. */
 static bool spend(struct budget *b, size_t bytes)
 {
-	b->steps += 1 + bytes / BYTES_PER_STEP;
+	size_t steps = 1 + bytes / BYTES_PER_STEP;
+
+	b->steps_left -= steps < b->steps_left ? steps : b->steps_left;
+	if (b->steps_left == 0)
+		return false;
+	b->steps += steps;
 	if (b->steps < STEPS_PER_READING)
 		return true;
 	b->steps = 0;
@@ -126,7 +132,7 @@ struct matcher {
 
 static int open_matcher(struct matcher *m, const char *pattern, uint32_t anchors, struct err *err)
 {
-	*m = (struct matcher){ .code = NULL };
+	*m = (struct matcher){ .budget.steps_left = UINT64_MAX };
 	if (compile(&m->code, pattern, anchors, err) < 0)
 		return -ENOMEM; /* the pattern is valid */
 	m->context = pcre.pcre2_match_context_create_8(NULL);
@@ -160,6 +166,8 @@ static int close_matcher(struct matcher *m, int r, struct err *err)
 		return r >= 0;
 	if (r == PCRE2_ERROR_HEAPLIMIT || r == PCRE2_ERROR_NOMEMORY || r == PCRE2_ERROR_DEPTHLIMIT)
 		return err_set(err, -ENOMEM, "the limit of %d MiB of memory", REGEX_MEMORY_MIB);
+	if (m->budget.steps_left == 0)
+		return err_set(err, -ETIME, "the limit on backtracking");
 	return err_set(err, -ETIME, "the limit of %dms of CPU time", REGEX_CPU_MS);
 }
 
@@ -185,6 +193,9 @@ int regex_match_whole(const char *pattern, const struct span *values, size_t cou
 	*index_out = 0;
 	if (r < 0)
 		return r;
+	m.budget.steps_left = REGEX_BASE_STEPS;
+	for (size_t i = 0; i < count; i++)
+		m.budget.steps_left += (uint64_t)REGEX_STEPS_PER_BYTE * (values[i].len + 1);
 	for (size_t i = 0; i < count && r >= 0; i++) {
 		*index_out = i;
 		r = match(&m, values[i]);

@@ -12,7 +12,9 @@
 
 enum {
 	REGEX_CPU_MS = 100,
-	REGEX_MEMORY_MIB = 8
+	REGEX_MEMORY_MIB = 8,
+	REGEX_BASE_STEPS = 5000, /* these two apply only to regex_match_whole */
+	REGEX_STEPS_PER_BYTE = 16
 };
 
 /* Return 0 if pattern is valid, -EINVAL if it is not, or -ELIBACC if PCRE2 is not installed. */
@@ -28,7 +30,8 @@ int regex_match_line(const char *pattern, struct span body, struct err *err)
 /*
  * Return 1 if a valid pattern matches each of the values from its first byte to its last. Otherwise
  * store the index of the first value that fails, and return 0 or an error of regex_match_line. The
- * limits apply to all values together.
+ * limits apply to all values together. The number of steps is also limited in proportion to their
+ * size, so that many small requests cost little more than a single large one.
  */
 int regex_match_whole(const char *pattern, const struct span *values, size_t count,
 		      size_t *index_out, struct err *err) __attribute__((warn_unused_result));
