@@ -12,6 +12,10 @@ enum {
 };
 
 /* libssl's callbacks point to this struct, so it must not move. */
+enum {
+	TLS_KEY_FILE_BYTES = 96 /* a longer path loses its beginning */
+};
+
 struct tls_binding {
 	const struct tls_library *lib;
 	struct tls_credentials *credentials; /* holds a reference */
@@ -21,6 +25,7 @@ struct tls_binding {
 	bool is_key_offered; /* the client has offered a pre-shared key */
 	char key_identity[TLS_KEY_IDENTITY_BYTES]; /* the identity of the key in use */
 	char key_name[TLS_KEY_NAME_BYTES_MAX + 1]; /* its name at the time of the handshake */
+	char key_file[TLS_KEY_FILE_BYTES]; /* the path from which it was read */
 	X509 *presented; /* the peer's certificate, even if it was refused; or NULL */
 	struct tls_issuer *issuer; /* where the session is counted; or NULL */
 };

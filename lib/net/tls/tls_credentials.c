@@ -33,6 +33,7 @@ struct shared_key {
 	uint8_t secret[HMAC_BYTES];
 	char identity[TLS_KEY_IDENTITY_BYTES];
 	char name[TLS_KEY_NAME_BYTES_MAX + 1];
+	char file[TLS_KEY_FILE_BYTES];
 };
 
 /* Everything that a reload replaces. */
@@ -115,6 +116,7 @@ static SSL_SESSION *use_key(struct tls_binding *b, const struct shared_key *key)
 	}
 	memcpy(b->key_identity, key->identity, sizeof(b->key_identity));
 	memcpy(b->key_name, key->name, sizeof(b->key_name));
+	memcpy(b->key_file, key->file, sizeof(b->key_file));
 	return session;
 }
 
@@ -147,12 +149,15 @@ static int add_key(struct tls_material *m, const struct tls_credentials_config *
 	const char *path = config->key_files[m->key_count];
 	struct shared_key *key = &m->keys[m->key_count];
 	const struct shared_key *first;
+	size_t size = strlen(path);
 	int r;
 
 	if (config->key_names != NULL) {
 		assert(strlen(config->key_names[m->key_count]) < sizeof(key->name));
 		(void)snprintf(key->name, sizeof(key->name), "%s", config->key_names[m->key_count]);
 	}
+	(void)snprintf(key->file, sizeof(key->file), "%s",
+		       path + (size < sizeof(key->file) ? 0 : size + 1 - sizeof(key->file)));
 	m->key_count++;
 	r = read_key(key, path, err);
 	if (r < 0)

@@ -536,6 +536,11 @@ const char *tls_session_peer_name(const struct tls_session *s)
 	return tls_session_is_authenticated(s) ? tls_session_claimed_name(s) : "";
 }
 
+const char *tls_session_key_file(const struct tls_session *s)
+{
+	return s->binding.key_file;
+}
+
 uint64_t tls_session_peer_expiry_s(const struct tls_session *s)
 {
 	if (!s->is_established || s->binding.presented == NULL)

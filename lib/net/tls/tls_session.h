@@ -111,6 +111,9 @@ bool tls_session_is_authenticated(const struct tls_session *s);
  */
 const char *tls_session_peer_name(const struct tls_session *s);
 
+/* Return the last 95 bytes of the path of the shared key in use, or "" if there is none. */
+const char *tls_session_key_file(const struct tls_session *s);
+
 /*
  * Return the earliest expiry in the peer's verified certificate chain, including its trust anchor,
  * in seconds since the epoch. Return 0 if no certificate has been verified.

@@ -107,7 +107,7 @@ static void write_line(const struct call_log *l, const struct call_record *call,
 	const struct caller *caller = call->caller;
 	char address[ADDRESS_TEXT_BYTES] = "unix", method[CALL_METHOD_BYTES_MAX + 1] = "";
 	char status[NUM_TEXT_BYTES], duration[NUM_TEXT_BYTES];
-	const char *const words[] = {
+	const char *words[] = {
 		/* clang-format off */
 		"call", "finished",
 		"caller", caller->name,
@@ -118,10 +118,18 @@ static void write_line(const struct call_log *l, const struct call_record *call,
 		"status", status,
 		"duration_ms", duration,
 		v->reason == NULL ? NULL : "reason", v->reason,
+		NULL, NULL, /* room for key_file */
 		NULL
 		/* clang-format on */
 	};
+	size_t count = 0;
 
+	while (words[count] != NULL)
+		count++;
+	if (caller->key_file[0] != '\0') {
+		words[count] = "key_file";
+		words[count + 1] = caller->key_file;
+	}
 	if (caller->address.size > 0)
 		(void)address_text(&caller->address, address); /* returns its argument */
 	if (call->method.len > 0)

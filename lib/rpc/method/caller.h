@@ -28,6 +28,7 @@ struct caller {
 	enum caller_kind kind;
 	char name[CALLER_NAME_BYTES]; /* includes the kind, so names of two kinds never collide */
 	struct key_scope key_scope; /* of its idempotency keys on this server */
+	char key_file[96]; /* for the log; empty unless a shared key has been presented */
 	uint32_t uid; /* only for CALLER_USER */
 	bool is_admin; /* root or the server's user: may call every method, and drain the server */
 	bool is_trusted; /* may call methods without allow=, and read statistics */
