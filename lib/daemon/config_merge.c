@@ -182,6 +182,8 @@ static int on_entry(void *arg, const struct ini_entry *entry, struct err *err)
 	if (!opt_is_key(o))
 		return err_set(err, -EINVAL, "%s can only be specified on the command line",
 			       o->name);
+	if (config_sections_check_value(m->result->sections, entry, err) < 0)
+		return -EINVAL;
 	return is_ours ? assign(m, o, entry, err) : 0;
 }
 

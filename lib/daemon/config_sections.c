@@ -324,6 +324,15 @@ struct config_sections *config_sections_new(const struct config_section_type *co
 	return all;
 }
 
+int config_sections_check_value(const struct config_sections *all, const struct ini_entry *entry,
+				struct err *err)
+{
+	for (size_t i = 0; entry->key != NULL && i < all->family_count; i++)
+		if (all->families[i].type->has_strict_values)
+			return ini_syntax_check_value(entry, err);
+	return 0;
+}
+
 int config_sections_add(struct config_sections *all, const char *path,
 			const struct ini_entry *entry, struct err *err)
 {
@@ -333,6 +342,8 @@ int config_sections_add(struct config_sections *all, const char *path,
 	}
 	if (all->current == NULL)
 		return err_set(err, -EINVAL, "expected [TYPE NAME] before the first key");
+	if (config_sections_check_value(all, entry, err) < 0)
+		return -EINVAL;
 	all->hash = xxh64(span_str(entry->value), xxh64(span_str(entry->key), all->hash));
 	return add_assignment(all, entry, err);
 }

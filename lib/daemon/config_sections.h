@@ -43,6 +43,8 @@ struct config_section_type {
 	size_t size; /* of the values */
 	/* Keys whose values never appear in a message, separated by spaces; may be NULL. */
 	const char *secrets;
+	/* Apply ini_syntax_check_value to every key of a file that may have such sections. */
+	bool has_strict_values;
 };
 
 struct config_section {
@@ -124,6 +126,10 @@ struct config_sections *config_sections_new(const struct config_section_type *co
 int config_sections_add(struct config_sections *all, const char *path,
 			const struct ini_entry *entry, struct err *err)
 	__attribute__((warn_unused_result));
+
+/* Check an entry outside the named sections as has_strict_values requires. Return 0 or -EINVAL. */
+int config_sections_check_value(const struct config_sections *all, const struct ini_entry *entry,
+				struct err *err) __attribute__((warn_unused_result));
 
 /* Compute the values. Return 0, or -EINVAL with a message that starts with "PATH:LINE: ". */
 int config_sections_finish(struct config_sections *all, struct err *err)

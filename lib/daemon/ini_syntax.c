@@ -18,6 +18,8 @@ struct parser {
 	struct span rest;
 	size_t line;
 	char section[INI_SYNTAX_SECTION_BYTES + 1];
+	size_t disabled_line; /* of a commented-out header within this section, or 0 */
+	bool has_disabled_body; /* another comment has followed that header */
 	ini_entry_fn *on_entry;
 	void *arg;
 	int error;
@@ -52,12 +54,55 @@ static int report_header(struct parser *p, struct span line)
 			   p->err);
 }
 
+/* Return whether a comment has the form #[TYPE] or #[TYPE NAME]. */
+static bool is_disabled_header(struct span line)
+{
+	struct span word;
+	size_t count = 0;
+
+	while (line.len > 0 && strchr("#; \t", line.data[0]) != NULL)
+		line = span_from(line, 1);
+	if (line.len < 3 || line.data[0] != '[' || line.data[1] < 'a' || line.data[1] > 'z')
+		return false;
+	while (span_word(&line, &word) && count++ < 2)
+		if (span_ends(word, SPAN_LITERAL("]")))
+			return span_trim(line).len == 0 || span_trim(line).data[0] == '#';
+	return false;
+}
+
+/*
+ * Refuse a key whose header is commented out, because it would join the previous section. A block
+ * that is commented out as a whole ends at an empty line.
+ */
+static int check_disabled_header(struct parser *p, struct span line)
+{
+	if (line.len == 0) {
+		if (p->has_disabled_body)
+			p->disabled_line = 0;
+	} else if (line.data[0] == '[') {
+		p->disabled_line = 0;
+	} else if (line.data[0] == '#' || line.data[0] == ';') {
+		p->has_disabled_body = !is_disabled_header(line);
+		if (!p->has_disabled_body && p->section[0] != '\0')
+			p->disabled_line = p->line;
+	} else if (p->disabled_line != 0) {
+		return err_set(
+			p->err, -EINVAL,
+			"the header on line %zu is commented out, so this key would apply to "
+			"[%s]; hint: comment out the keys too, or delete that header",
+			p->disabled_line, p->section);
+	}
+	return 0;
+}
+
 /* Check a line without surrounding white space. */
 static int check_line(struct parser *p, struct span line)
 {
 	size_t equals = span_find(line, '=');
 	int r = check_characters(line, p->err);
 
+	if (r == 0)
+		r = check_disabled_header(p, line);
 	if (r < 0 || line.len == 0 || line.data[0] == '#' || line.data[0] == ';')
 		return r;
 	if (line.data[0] == '[')
@@ -134,5 +179,54 @@ int ini_syntax_parse(const struct ini_source *source, ini_entry_fn *on_entry, vo
 	if (result < 0)
 		return err_wrap(err, err_set_errno(err, -ENOMEM), "%s", source->path);
 	assert(result == 0); /* check_line is stricter than libinih */
+	return 0;
+}
+
+bool ini_syntax_is_quoted(struct span text)
+{
+	return text.len >= 2 && (text.data[0] == '"' || text.data[0] == '\'') &&
+	       text.data[text.len - 1] == text.data[0];
+}
+
+/* Return the first of the marks that begins an unquoted word, or NUL. */
+static char find_comment(const char *value, const char *marks)
+{
+	bool is_word_start = true;
+
+	for (const char *at = value; *at != '\0'; at++) {
+		const char *end = at + 1;
+		char c = *at;
+
+		if (is_word_start && strchr(marks, c) != NULL)
+			return c;
+		is_word_start = c == ' ' || c == '\t';
+		if (c == '\\' && *end != '\0')
+			at++;
+		if (c != '"' && c != '\'')
+			continue;
+		while (*end != '\0' && *end != c)
+			end += c == '"' && end[0] == '\\' && end[1] != '\0' ? 2 : 1;
+		if (*end == c)
+			at = end;
+	}
+	return '\0';
+}
+
+int ini_syntax_check_value(const struct ini_entry *entry, struct err *err)
+{
+	bool is_command = strcmp(entry->key, "command") == 0;
+	char mark = find_comment(entry->value, is_command ? "#" : "#;");
+	const char *equals = strcmp(entry->key, "env") == 0 ? strchr(entry->value, '=') : NULL;
+
+	if (mark != '\0')
+		return err_set(err, -EINVAL,
+			       "%s: a word begins with \"%c\", but trailing comments are not "
+			       "supported; hint: put the comment on a line of its own",
+			       entry->key, mark);
+	if (!is_command &&
+	    ini_syntax_is_quoted(span_str(equals == NULL ? entry->value : equals + 1)))
+		return err_set(err, -EINVAL,
+			       "%s: the quotes would be part of the value; hint: remove them",
+			       entry->key);
 	return 0;
 }

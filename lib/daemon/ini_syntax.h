@@ -8,6 +8,7 @@
 #ifndef DAEMON_INI_SYNTAX_H
 #define DAEMON_INI_SYNTAX_H
 
+#include <stdbool.h>
 #include <stddef.h>
 
 #include "base/err.h"
@@ -40,5 +41,15 @@ struct ini_source {
  */
 int ini_syntax_parse(const struct ini_source *source, ini_entry_fn *on_entry, void *arg,
 		     struct err *err) __attribute__((warn_unused_result));
+
+/*
+ * Return -EINVAL if the value of an assignment seems to have a trailing comment, or to be enclosed
+ * in quotes, and otherwise 0. The key "command" may have quotes and ";". The message omits the value.
+ */
+int ini_syntax_check_value(const struct ini_entry *entry, struct err *err)
+	__attribute__((warn_unused_result));
+
+/* Return whether text begins and ends with the same quotation mark. */
+bool ini_syntax_is_quoted(struct span text);
 
 #endif

@@ -9,6 +9,7 @@
 #include "base/mem.h"
 #include "codec/regex.h"
 #include "core/txn/command_words.h"
+#include "daemon/ini_syntax.h"
 
 #include "base/banned.h"
 
@@ -64,6 +65,9 @@ int condition_parse(struct condition *out, const char *text, struct arena *a, st
 	rest = span_trim(rest);
 	if (kind > CONDITION_MATCHES || (kind == CONDITION_ANY) != (rest.len == 0))
 		return err_set(err, -EINVAL, "expected " FORMS);
+	if (kind != CONDITION_IN && ini_syntax_is_quoted(rest))
+		return err_set(err, -EINVAL,
+			       "the quotes would be part of the value; hint: remove them");
 	c.kind = (enum condition_kind)kind;
 	c.operand = arena_copy(a, rest);
 	r = parse_name(&c, name, a, err);

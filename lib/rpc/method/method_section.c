@@ -76,7 +76,8 @@ static const struct opt directory_keys[] = {
 const struct config_section_type method_section = { .name = "method",
 						    .options = method_keys,
 						    .size = sizeof(struct values),
-						    .secrets = "env webhook" };
+						    .secrets = "env webhook",
+						    .has_strict_values = true };
 
 const struct config_section_type directory_section = { .name = "directory",
 						       .options = directory_keys,

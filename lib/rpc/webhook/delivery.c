@@ -31,7 +31,7 @@ static void report_mismatch(struct delivery_context *context, struct http_reques
 static int check_event(const struct method *m, const char *event, struct err *err)
 {
 	for (size_t i = 0; i < m->event_count; i++)
-		if (strcmp(m->events[i], event) == 0)
+		if (strcasecmp(m->events[i], event) == 0)
 			return 0;
 	if (m->event_count == 0)
 		return 0;

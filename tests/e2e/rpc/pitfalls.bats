@@ -1,0 +1,103 @@
+#!/usr/bin/env bats
+# Common mistakes in scripts and in rpc.conf, which must work or be reported.
+# shellcheck disable=SC2154,SC2030,SC2031,SC2016 # set by run and serve; scripts are quoted
+
+bats_require_minimum_version 1.5.0
+load ../../lib/common
+load ../../lib/rpc
+
+# configure LINE...: write rpc.conf for a server at $server.
+configure()
+{
+	printf '%s\n' "listen = $server" 'insecure = yes' "$@" >rpc.conf
+}
+
+# rejects MESSAGE LINE...: the configuration is invalid for this reason.
+rejects()
+{
+	configure "${@:2}"
+	run_tool rpc serve --config rpc.conf --check-config
+	[ "$status" != 0 ]
+	assert_stderr_has "$1"
+}
+
+@test "pitfalls: trailing comments, quotes and commented-out headers are errors" {
+	local method=('[method m]' 'command = true')
+
+	rejects 'trailing comments' "${method[@]}" 'argument = v in v16 v17 # not v18'
+	rejects 'trailing comments' '[method m]' 'command = true # prod'
+	rejects 'trailing comments' 'state-dir = state # prod' "${method[@]}"
+	rejects 'the quotes' "${method[@]}" 'argument = v is "v1"'
+	rejects 'the quotes' "${method[@]}" 'argument = v matches "v[0-9]+"'
+	rejects 'the quotes' "${method[@]}" 'webhook-event = "push"'
+	rejects 'would apply to [method m]' "${method[@]}" '#[method x]' '#command = x' 'allow = any'
+	rejects 'would apply to [key ops]' '[key ops]' 'file = a' '# [key ci]' 'file = b'
+	configure '[method m]' "command = echo '#' a#b" '#[method x]' '#allow = any' '' \
+		'argument = v in "a #b" c'
+	rpc serve --config rpc.conf --check-config
+}
+
+@test "pitfalls: backtracking is limited by steps" {
+	configure '[method m]' 'command = true' 'allow = any' 'argument = v matches ([a-z0-9]+-?)+'
+	serve_from_file
+	rpc call --no-input "$server" m web-1
+	run_tool rpc call --no-input "$server" m 'aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa!'
+	assert_stderr_has 'the limit on backtracking'
+}
+
+@test "pitfalls: a background process that holds the output survives" {
+	local mode callers=()
+
+	printf '%s\n' '#!/bin/sh' 'mkfifo "go$1"' \
+		'(timeout 300 head -n 1 "go$1"; echo out; echo err >&2; touch "alive$1") &' >start
+	chmod 755 start
+	configure '[method m]' 'command = ./start' 'allow = any' 'argument = n any'
+	serve_from_file
+	rpc call --no-input "$server" m 1 2>err1 &
+	callers+=($!)
+	rpc call --no-input --id k "$server" m 2 2>err2 &
+	callers+=($!)
+	rpc call --no-input --detach "$server" m 3 >id
+	rpc attach "$server" "$(cat id)" || true
+	wait "${callers[@]}"
+	grep -q 'still holds' err1
+	grep -q 'still holds' err2
+	grep -q 'still holds' log
+	rpc jobs -j "$server" | grep -q '"truncated":true'
+	for mode in 1 2 3; do
+		echo >"go$mode"
+		wait_until 60 test -e "alive$mode"
+	done
+}
+
+@test "pitfalls: another user can open the standard streams by name" {
+	[ "$(id -u)" = 0 ] || skip 'requires root'
+	configure '[method m]' 'user = nobody' 'allow = any' \
+		"command = sh -ec 'cat /dev/stdin >/dev/stdout; : >/dev/stderr'"
+	serve_from_file
+	[ "$(echo a | rpc call "$server" m)" = a ]
+	[ "$(echo b | rpc call --id k "$server" m)" = b ]
+	echo c | rpc call --detach "$server" m >id
+	[ "$(rpc attach "$server" "$(cat id)")" = c ]
+}
+
+@test "pitfalls: the log names the key file of a caller" {
+	(umask 077 && printf '%064d\n' 1 >old.key && printf '%064d\n' 2 >new.key)
+	printf '%s\n' "listen = $server" '[key ci]' 'file = old.key' 'file = new.key' \
+		'[method m]' 'command = true' 'allow = any' >rpc.conf
+	serve_from_file
+	rpc call --no-input --key-file new.key "$server" m
+	wait_until 60 grep -q 'caller=key:ci .*key_file=new.key' log
+}
+
+@test "pitfalls: output that a filter writes after the exit is not lost silently" {
+	printf '%s\n' '#!/bin/bash' 'exec > >(sort) 2>&1' 'echo last' >filtered
+	chmod 755 filtered
+	configure '[method m]' 'command = ./filtered' 'allow = any'
+	serve_from_file
+	rpc call --no-input "$server" m 2>&1 | grep -E '^last$|still holds'
+	rpc call --no-input --id k "$server" m 2>&1 | grep -E '^last$|still holds'
+	rpc call --no-input --detach "$server" m >id
+	rpc attach "$server" "$(cat id)" | grep -x last ||
+		rpc jobs -j "$server" | grep -q '"truncated":true'
+}
