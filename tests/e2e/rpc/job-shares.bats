@@ -62,3 +62,33 @@ job_has()
 	wait_until 60 job_has "$id" '"truncated":true'
 	[ "$(rpc attach "$server" "$first")" = hello ]
 }
+
+@test "jobs: a submission that can never fit deletes no output" {
+	start --job-disk-max 64K
+	first=$(echo hello | rpc call --detach "$server" cat)
+	rpc attach "$server" "$first"
+	id=$(head -c 40K /dev/zero | rpc call --detach "$server" slow)
+	head -c 40K /dev/zero >input
+	run rpc call --detach --timeout 1s "$server" cat <input
+	[ "$status" != 0 ]
+	[ "$(rpc attach "$server" "$first")" = hello ]
+	rpc cancel "$server" "$id"
+}
+
+@test "jobs: output that fills the file system is deleted for the next job" {
+	unshare -m true 2>/dev/null || skip 'mounting requires root'
+	echo 'seq 300000' >big
+	mkdir state
+	# shellcheck disable=SC2317 # serve calls it
+	rpc() {
+		exec unshare -m \
+			sh -c 'mount -t tmpfs -o size=1m,mode=700 x state && exec rpc "$@"' - "$@"
+	}
+	start -m big='sh big'
+	unset -f rpc
+	id=$(detach big)
+	[ "$(rpc attach "$server" "$id" | tail -n 1)" = 300000 ]
+	wait_until 60 test ! -e "/proc/$served/cwd/state/spool/$id.control"
+	id=$(seq 40000 | rpc call --detach --timeout 60s "$server" cat)
+	[ "$(rpc attach "$server" "$id" | tail -n 1)" = 40000 ]
+}
