@@ -275,7 +275,7 @@ start_dying()
 	# shellcheck disable=SC2317 # start_server calls it
 	rpc() {
 		exec unshare -m \
-			sh -c 'mount -t tmpfs -o size=256k,mode=700 x state && exec rpc "$@"' - "$@"
+			sh -c 'mount -t tmpfs -o size=512k,mode=700 x state && exec rpc "$@"' - "$@"
 	}
 	echo 'seq 30000' >>step
 	start_hooks
