@@ -44,7 +44,8 @@ int ini_syntax_parse(const struct ini_source *source, ini_entry_fn *on_entry, vo
 
 /*
  * Return -EINVAL if the value of an assignment seems to have a trailing comment, or to be enclosed
- * in quotes, and otherwise 0. The key "command" may have quotes and ";". The message omits the value.
+ * in quotes, and otherwise 0. The key "command" may have quotes and ";".
+ * The message omits the value.
  */
 int ini_syntax_check_value(const struct ini_entry *entry, struct err *err)
 	__attribute__((warn_unused_result));

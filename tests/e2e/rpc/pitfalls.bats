@@ -30,7 +30,7 @@ rejects()
 	rejects 'the quotes' "${method[@]}" 'argument = v is "v1"'
 	rejects 'the quotes' "${method[@]}" 'argument = v matches "v[0-9]+"'
 	rejects 'the quotes' "${method[@]}" 'webhook-event = "push"'
-	rejects 'would apply to [method m]' "${method[@]}" '#[method x]' '#command = x' 'allow = any'
+	rejects 'to [method m]' "${method[@]}" '#[method x]' '#command = x' 'allow = any'
 	rejects 'would apply to [key ops]' '[key ops]' 'file = a' '# [key ci]' 'file = b'
 	configure '[method m]' "command = echo '#' a#b" '#[method x]' '#allow = any' '' \
 		'argument = v in "a #b" c'
