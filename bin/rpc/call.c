@@ -275,6 +275,7 @@ const struct opt_verb call_verb = {
 	.operands_min = 1,
 	.operands_max = SIZE_MAX,
 	.command_at = 2,
+	.warns_of_late_options = true,
 	.options = options,
 	.config = &config,
 	.run = run,

@@ -285,6 +285,7 @@ const struct opt_verb fleet_verb = {
 	.operands_min = 2,
 	.operands_max = SIZE_MAX,
 	.command_at = 2,
+	.warns_of_late_options = true,
 	.options = options,
 	.config = &config,
 	.run = run,

@@ -432,6 +432,7 @@ const struct opt_verb map_verb = {
 	.operands = "[METHOD [ARG...]]",
 	.operands_max = SIZE_MAX,
 	.command_at = 1,
+	.warns_of_late_options = true,
 	.options = options,
 	.config = &config,
 	.run = run,

@@ -133,6 +133,8 @@ struct opt_verb {
 	 * later arguments, including options, belong to that command.
 	 */
 	size_t command_at;
+	/* Warn if an argument of the command is a long option of the verb, unless after "--". */
+	bool warns_of_late_options;
 	const struct opt *options;
 	void *config; /* filled by the parser; its initial contents are the defaults */
 	opt_run *run;

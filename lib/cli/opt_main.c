@@ -61,11 +61,40 @@ static const char *suggest_verb(const struct opt_tool *tool, bool is_named, int 
 	return opt_nearest_verb(tool, span_str(argv[0]));
 }
 
+/* Return the number of arguments from the first "--" on. */
+static size_t count_from_separator(int argc, char **argv)
+{
+	for (int i = 0; i < argc; i++)
+		if (strcmp(argv[i], "--") == 0)
+			return (size_t)(argc - i);
+	return 0;
+}
+
+/* Warn of operands that look like the verb's own options. The last `exempt` are not examined. */
+static void warn_of_late_options(const struct opt_verb *verb, struct opt_operands operands,
+				 size_t exempt)
+{
+	for (size_t i = 0; i + exempt < operands.count; i++) {
+		struct span name = span_str(operands.items[i]);
+
+		if (!span_starts(name, SPAN_LITERAL("--")))
+			continue;
+		name = span_from(name, 2);
+		name.len = span_find(name, '=');
+		if (opt_find(verb, name) != NULL)
+			log_warning(
+				"--%.*s is passed to the method as an argument; hint: put options "
+				"before the method, or put -- there if this is intended",
+				(int)name.len, name.data);
+	}
+}
+
 /* Parse the arguments and run the verb. is_named is false if the verb was chosen by default. */
 static enum exit_code run_verb(const struct opt_tool *tool, const struct opt_verb *verb,
 			       bool is_named, int argc, char **argv, struct out *out)
 {
 	const char *suggestion = suggest_verb(tool, is_named, argc, argv);
+	size_t exempt = count_from_separator(argc, argv); /* before opt_parse rearranges argv */
 	struct opt_operands operands;
 	const struct opt *asked;
 	enum exit_code code;
@@ -92,6 +121,8 @@ static enum exit_code run_verb(const struct opt_tool *tool, const struct opt_ver
 			  operands.items[0], tool->name);
 		return EXIT_USAGE;
 	}
+	if (verb->warns_of_late_options)
+		warn_of_late_options(verb, operands, exempt);
 	code = verb->run(verb->config, operands, out);
 	if (suggestion != NULL && (code == EXIT_NO_INPUT || code == EXIT_NOT_FOUND ||
 				   (code == EXIT_USAGE && operands.count == 1)))
