@@ -455,6 +455,20 @@ static void log_key_reused(const struct run_context *r)
 			  : "choose another key, or free this one with once forget");
 }
 
+/* For --replay-only: report why the command would run now, instead of running it. */
+static enum exit_code decline_to_run(struct run_context *r)
+{
+	const char *policy = r->config->on_crash;
+
+	if (r->record.state == REQUEST_CRASHED &&
+	    (policy == NULL || strcmp(policy, "rerun") != 0)) {
+		r->result_name = "crashed";
+		return EXIT_UNKNOWN;
+	}
+	r->result_name = r->record.state == REQUEST_NONE ? "unused" : "repeatable";
+	return EXIT_NO;
+}
+
 static enum exit_code run(struct run_context *r, struct out *out)
 {
 	uint64_t end_ms = clock_now_ms() + r->wait_ms;
@@ -476,6 +490,8 @@ static enum exit_code run(struct run_context *r, struct out *out)
 		}
 		if (r->record.state == REQUEST_DONE)
 			return replay(r, out);
+		if (r->config->only_replays && r->record.state != REQUEST_RUNNING)
+			return decline_to_run(r);
 		code = r->record.state == REQUEST_RUNNING ? EXIT_RETRY : claim_and_run(r);
 		if (code != EXIT_RETRY || r->result_name != NULL)
 			return code;
@@ -615,6 +631,9 @@ static const struct opt run_options[] = {
 	{ .name = "no-store-wait", .kind = OPT_FLAG, .value = 1, .is_hidden = true,
 	  .offset = offsetof(struct run_config, skips_store_wait),
 	  .help = "for rpc: fail immediately if the store is down before the command has run" },
+	{ .name = "replay-only", .kind = OPT_FLAG, .value = 1, .is_hidden = true,
+	  .offset = offsetof(struct run_config, only_replays),
+	  .help = "for rpc: replay a stored result, but never run the command" },
 	{ .name = "crash-at", .kind = OPT_CHOICE, .argument = "STEP", .is_hidden = true,
 	  .choices = (const char *const[]){ "nowhere", "leased", "claimed", "running", "ran",
 					      "kept", NULL },

@@ -24,7 +24,7 @@ struct run_config {
 	const char *slot; /* NULL: none */
 	const char *on_crash;
 	/* --keep always, --no-wait, --no-store-wait and --quiet. */
-	int keeps_all, never_waits, skips_store_wait, is_quiet;
+	int keeps_all, never_waits, skips_store_wait, only_replays, is_quiet;
 	const char *match; /* NULL: none */
 	int status_fd; /* 0: none */
 	int crash_at; /* for tests: an enum crash_point */

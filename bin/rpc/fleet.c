@@ -6,6 +6,7 @@
 #include <signal.h>
 #include <stddef.h>
 #include <string.h>
+#include <sys/ioctl.h>
 #include <sys/resource.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -30,11 +31,11 @@ enum {
 struct fleet_config {
 	struct target_options target;
 	const char *input, *directory, *retry_file, *key;
-	uint64_t jobs, batch, failures_max, host_timeout_ms, retries;
-	int is_grouped, is_json, reruns_failed;
+	uint64_t jobs, batch, failures_max, host_timeout_ms, retries, file_bytes_max;
+	int is_grouped, is_json, reruns_failed, has_no_input;
 };
 
-static struct fleet_config config = { .retries = 2 };
+static struct fleet_config config = { .retries = 2, .file_bytes_max = 64 << 20 };
 
 /* clang-format off */
 static const struct opt options[] = {
@@ -46,19 +47,26 @@ static const struct opt options[] = {
 	  .help = "wait for each batch of N hosts to finish before starting the next" },
 	{ .name = "max-failures", .kind = OPT_NUMBER, .argument = "N", .min = 1,
 	  .max = HOSTS_FILE_HOSTS_MAX, .offset = offsetof(struct fleet_config, failures_max),
-	  .help = "start no more hosts once N have not succeeded (default: no limit)" },
+	  .help = "start no more hosts once N have ended without success; a hung host does "
+	          "not count yet, so add --batch for a strict limit (default: no limit)" },
 	{ .name = "host-timeout", .kind = OPT_SECONDS, .argument = "TIME", .min = 1,
 	  .max = (uint64_t)1 << 40, .offset = offsetof(struct fleet_config, host_timeout_ms),
 	  .help = "deadline for each host, counted from its start" },
 	{ .name = "input", .kind = OPT_TEXT, .argument = "FILE", .hint = OPT_HINT_FILE,
 	  .offset = offsetof(struct fleet_config, input),
 	  .help = "give every command FILE, or - for standard input (default: no input)" },
+	{ .name = "no-input", .kind = OPT_FLAG, .value = 1, .conflicts = "input",
+	  .offset = offsetof(struct fleet_config, has_no_input),
+	  .help = "do not warn that standard input is ignored" },
 	{ .name = "group-output", .letter = 'b', .kind = OPT_FLAG, .value = 1,
-	  .offset = offsetof(struct fleet_config, is_grouped), .conflicts = "json output-dir",
+	  .offset = offsetof(struct fleet_config, is_grouped), .conflicts = "json",
 	  .help = "print each distinct result once, with the hosts that had it" },
 	{ .name = "output-dir", .kind = OPT_TEXT, .argument = "DIR", .hint = OPT_HINT_DIR,
 	  .offset = offsetof(struct fleet_config, directory), .conflicts = "json",
 	  .help = "write the output and status of each host to files in DIR" },
+	{ .name = "max-file-size", .kind = OPT_SIZE, .argument = "SIZE", .min = 1,
+	  .max = (uint64_t)1 << 50, .offset = offsetof(struct fleet_config, file_bytes_max),
+	  .help = "maximum size of each output file in --output-dir (default: 64M)" },
 	OPT_JSON(fleet_config),
 	{ .name = "retry-file", .kind = OPT_TEXT, .argument = "FILE", .hint = OPT_HINT_FILE,
 	  .offset = offsetof(struct fleet_config, retry_file),
@@ -82,26 +90,40 @@ struct fleet_context {
 	const char *hosts_path;
 	struct targets targets;
 	struct map names; /* host name -> its line in the hosts file */
+	struct map marks; /* host name -> enum hosts_file_mark */
 	struct buf input;
 	struct fleet_run_config run;
 };
 
-static bool is_same_file(const char *a, const char *b)
+/* Return whether path is standard input under any name, such as - or /dev/stdin. */
+static bool is_stdin(const char *path)
 {
-	struct stat first, second;
+	struct stat named, input;
 
-	return a != NULL && b != NULL && stat(a, &first) == 0 && stat(b, &second) == 0 &&
-	       first.st_dev == second.st_dev && first.st_ino == second.st_ino;
+	return strcmp(path, "-") == 0 ||
+	       (stat(path, &named) == 0 && fstat(STDIN_FILENO, &input) == 0 &&
+		named.st_dev == input.st_dev && named.st_ino == input.st_ino);
+}
+
+/* Warn and return true if standard input has data that the user may expect the commands to get. */
+static bool warn_of_ignored_input(const struct fleet_context *f)
+{
+	int waiting = 0;
+
+	if (f->config->input != NULL || f->config->has_no_input || is_stdin(f->hosts_path) ||
+	    isatty(STDIN_FILENO) || ioctl(STDIN_FILENO, FIONREAD, &waiting) < 0 || waiting == 0)
+		return false;
+	log_warning("standard input is ignored, and the commands get empty input; "
+		    "hint: use --input - to send it, or --no-input");
+	return true;
 }
 
 static enum exit_code check_usage(const struct fleet_config *c, const char *hosts_path)
 {
 	if (c->reruns_failed && c->key == NULL)
 		log_error("--rerun-failed requires --id");
-	else if (c->input != NULL && strcmp(c->input, "-") == 0 && strcmp(hosts_path, "-") == 0)
+	else if (c->input != NULL && is_stdin(c->input) && is_stdin(hosts_path))
 		log_error("the hosts and --input cannot both come from standard input");
-	else if (is_same_file(c->retry_file, hosts_path))
-		log_error("--retry-file would overwrite the hosts file; hint: choose another name");
 	else
 		return EXIT_YES;
 	return EXIT_USAGE;
@@ -128,7 +150,7 @@ static enum exit_code read_hosts(struct fleet_context *f)
 	struct err err;
 
 	if (code == EXIT_YES &&
-	    hosts_file_parse(&f->names, buf_span(&text), f->hosts_path, &err) < 0) {
+	    hosts_file_parse(&f->names, &f->marks, buf_span(&text), f->hosts_path, &err) < 0) {
 		log_error("%s", err.text);
 		code = EXIT_MALFORMED;
 	}
@@ -144,18 +166,28 @@ static enum exit_code find_hosts(struct fleet_context *f)
 	for (size_t i = 0; i < f->run.count; i++) {
 		const struct map_entry *line = &f->names.entries[i];
 		struct fleet_host *h = &f->run.hosts[i];
+		const uint64_t *mark = map_find(&f->marks, line->key);
+		enum exit_code code;
 		struct err err;
-		enum exit_code code = targets_find(&f->targets, line->key, &h->client, &err);
 
+		h->name = line->key.data;
+		h->state = FLEET_UNKNOWN; /* for the retry file, in case this process is killed */
+		h->is_held = mark != NULL &&
+			     (*mark == HOSTS_FILE_UNKNOWN_DISABLED || !f->run.is_resumable);
+		if (h->is_held) {
+			(void)err_set(
+				&h->reason, 0,
+				"not called, because an earlier run may have run the command");
+			continue;
+		}
+		code = targets_find(&f->targets, line->key, &h->client, &err);
 		if (code != EXIT_YES) {
 			log_error("%s:%" PRIu64 ": %s", f->hosts_path, line->value, err.text);
 			return code == EXIT_USAGE ? EXIT_MALFORMED : code;
 		}
-		h->name = line->key.data;
 		h->timeout_ms = f->config->host_timeout_ms;
 		if (h->timeout_ms == 0)
 			h->timeout_ms = targets_timeout_ms(&f->targets, line->key);
-		h->state = FLEET_UNKNOWN; /* for the retry file, in case this process is killed */
 	}
 	return EXIT_YES;
 }
@@ -180,8 +212,8 @@ static uint64_t choose_jobs(const struct fleet_config *c, size_t count)
 
 static enum fleet_output_form choose_form(const struct fleet_config *c)
 {
-	if (c->directory != NULL)
-		return FLEET_OUTPUT_FILES;
+	if (c->directory != NULL && !c->is_grouped)
+		return FLEET_OUTPUT_NONE;
 	if (c->is_json)
 		return FLEET_OUTPUT_JSON;
 	return c->is_grouped ? FLEET_OUTPUT_GROUPS : FLEET_OUTPUT_LINES;
@@ -205,11 +237,13 @@ static enum exit_code run_hosts(struct fleet_context *f, struct out *out)
 {
 	const struct fleet_output_config output = { .form = choose_form(f->config),
 						    .directory = f->config->directory,
+						    .file_bytes_max = f->config->file_bytes_max,
 						    .hosts = f->run.hosts,
 						    .count = f->run.count,
 						    .out = out };
 	struct fleet_run_result result;
-	bool has_retry_file, has_output;
+	bool has_retry_file, has_output, has_warned;
+	enum exit_code code;
 	struct err err;
 	int r = fleet_output_open(&f->run.output, &output, &err);
 
@@ -217,9 +251,17 @@ static enum exit_code run_hosts(struct fleet_context *f, struct out *out)
 		log_error("%s", err.text);
 		return exit_not_written(r);
 	}
+	code = write_retry_file(f); /* last of the preparations, because it may be the hosts file */
+	if (code != EXIT_YES) {
+		(void)fleet_output_close(f->run.output); /* it has no output yet */
+		return code;
+	}
+	has_warned = warn_of_ignored_input(f);
 	/* A reader that exits must not terminate the commands that are running. */
 	(void)sigaction(SIGPIPE, &(struct sigaction){ .sa_handler = SIG_IGN }, NULL);
 	result = fleet_run(&f->run);
+	if (!has_warned)
+		(void)warn_of_ignored_input(f); /* the writer of a pipe may have been slow */
 	has_retry_file = write_retry_file(f) == EXIT_YES;
 	has_output = fleet_output_close(f->run.output);
 	fleet_summary_print(&f->run, result.stop, has_retry_file && f->config->retry_file != NULL);
@@ -238,6 +280,8 @@ static void configure_run(struct fleet_context *f, struct opt_operands operands,
 					    .argument_count = (uint32_t)operands.count - 2,
 					    .input = buf_span(&f->input),
 					    .key = key,
+					    .is_resumable =
+						    c->key != NULL && strcmp(c->key, key) == 0,
 					    .reruns_failed = c->reruns_failed,
 					    .jobs = choose_jobs(c, f->names.count),
 					    .batch = c->batch,
@@ -256,6 +300,7 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 	char key[TARGETS_KEY_BYTES];
 
 	map_init(&f.names, 0); /* no seed: the names are trusted */
+	map_init(&f.marks, 0);
 	if (code == EXIT_YES)
 		code = read_hosts(&f);
 	if (code == EXIT_YES && f.config->input != NULL)
@@ -266,13 +311,12 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 		if (code == EXIT_YES)
 			code = find_hosts(&f);
 		if (code == EXIT_YES)
-			code = write_retry_file(&f);
-		if (code == EXIT_YES)
 			code = exit_as_command(run_hosts(&f, out));
 		targets_close(&f.targets, code, out);
 	}
 	mem_free(f.run.hosts);
 	buf_release(&f.input);
+	map_release(&f.marks);
 	map_release(&f.names);
 	return code;
 }

@@ -22,6 +22,8 @@ static const struct {
 	{ CALL_KEY_WAITING, EXIT_UNKNOWN, false },
 	{ CALL_KEY_NOT_STORED, EXIT_UNKNOWN, false },
 	{ CALL_KEY_RUNS, EXIT_RETRY, true },
+	{ CALL_KEY_UNUSED, EXIT_NO_INPUT, false },
+	{ CALL_KEY_FAILED, EXIT_NO, false },
 	{ CALL_NO_JOB, EXIT_NO_INPUT, false },
 	{ CALL_BAD, EXIT_MALFORMED, false },
 	{ CALL_NO_STORE, EXIT_UNAVAILABLE, true },

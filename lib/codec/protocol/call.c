@@ -106,6 +106,13 @@ const char *call_start_validate(const struct call_start *start, const char *cons
 	return NULL;
 }
 
+/* The first byte of START. */
+enum {
+	START_FIRST,
+	START_REPEATED,
+	START_LOOKUP
+};
+
 void call_write_start(struct buf *out, uint32_t call, const struct call_start *start,
 		      const char *const *arguments)
 {
@@ -120,7 +127,10 @@ void call_write_start(struct buf *out, uint32_t call, const struct call_start *s
 	} else {
 		put_head(&w, CALL_START, call, size + all);
 	}
-	wire_put_bool(&w, start->is_repeated);
+	if (start->is_lookup)
+		wire_put_u8(&w, START_LOOKUP);
+	else
+		wire_put_u8(&w, start->is_repeated ? START_REPEATED : START_FIRST);
 	wire_put_u64(&w, start->timeout_ms);
 	wire_put_bytes(&w, start->method);
 	wire_put_bytes(&w, start->key);
@@ -144,12 +154,16 @@ struct span call_argument(struct span *rest)
 int call_read_start(struct span payload, struct call_start *out)
 {
 	struct wire w = wire_reader(payload);
+	uint8_t mode = wire_u8(&w);
 	uint32_t count = 0;
 
-	*out = (struct call_start){ .is_repeated = wire_bool(&w) };
+	*out = (struct call_start){ .is_repeated = mode == START_REPEATED,
+				    .is_lookup = mode == START_LOOKUP };
 	out->timeout_ms = wire_u64(&w);
 	out->method = wire_bytes(&w, CALL_METHOD_BYTES_MAX);
 	out->key = wire_bytes(&w, CALL_KEY_BYTES_MAX);
+	if (mode > START_LOOKUP || (out->is_lookup && out->key.len == 0))
+		wire_fail(&w);
 	out->count = wire_u32(&w);
 	out->arguments = wire_bytes(&w, CALL_START_BYTES_MAX);
 	if (wire_error(&w) == 0 && wire_done(&w) < 0) {
@@ -171,7 +185,7 @@ int call_read_submit(struct span payload, struct call_start *out)
 	struct wire w = wire_reader(payload);
 	bool is_key_generated = wire_bool(&w);
 
-	if (wire_error(&w) < 0 || call_read_start(span_from(payload, 1), out) < 0)
+	if (wire_error(&w) < 0 || call_read_start(span_from(payload, 1), out) < 0 || out->is_lookup)
 		return -EBADMSG;
 	out->is_detached = true;
 	out->is_key_generated = is_key_generated;

@@ -98,6 +98,7 @@ struct call_start {
 	uint64_t timeout_ms; /* time remaining for the call; 0 means no deadline */
 	/* Set if an earlier attempt may have started; needs an idempotent method or a key. */
 	bool is_repeated;
+	bool is_lookup; /* START with a key only: return the key's result, but start nothing */
 	bool is_detached; /* the frame is SUBMIT */
 	/* SUBMIT only: the key is random, and serves only to recognize a repeated submission. */
 	bool is_key_generated;
@@ -166,7 +167,9 @@ int call_read_end(struct span payload, struct call_end *out) __attribute__((warn
 	X(CALL_KEY_WAITING, 13, \
 	  "timed out while waiting; an earlier call with this key may still be running") \
 	X(CALL_KEY_NOT_STORED, 14, "the command may have run, but its result could not be stored") \
-	X(CALL_NO_JOB, 15, "no such job")
+	X(CALL_NO_JOB, 15, "no such job") \
+	X(CALL_KEY_UNUSED, 16, "the key has no result") /* only for a lookup */ \
+	X(CALL_KEY_FAILED, 17, "the earlier call with this key did not succeed") /* likewise */
 
 #define CALL_REFUSAL_ENUM(name, number, text) name = number,
 enum call_refusal {

@@ -248,6 +248,9 @@ static bool record_outcome(struct retry *a, const struct call_result *result)
 		return true;
 	case CALL_WAS_REFUSED:
 		a->lost += result->refused.why == CALL_KEY_RUNS;
+		if (a->config.is_lookup && (result->refused.why == CALL_KEY_UNUSED ||
+					    result->refused.why == CALL_KEY_FAILED))
+			a->lost = 0; /* the lookup has its answer */
 		return !record_refusal(a, &result->refused) || !can_repeat;
 	case CALL_NOT_SENT:
 		fail(a, result->error == -EACCES ? EXIT_DENIED : EXIT_UNAVAILABLE, result->why);
@@ -323,6 +326,7 @@ static struct call_start make_call_start(const struct retry *a)
 				    .timeout_ms =
 					    has_deadline ? c->due_ms - loop_now_ms(c->loop) : 0,
 				    .is_repeated = a->lost > 0,
+				    .is_lookup = c->is_lookup,
 				    .is_detached = c->is_detached,
 				    .is_key_generated = c->is_key_generated,
 				    .count = c->argument_count };

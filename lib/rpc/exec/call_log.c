@@ -168,6 +168,8 @@ static enum outcome judge_refusal(enum call_refusal why)
 	case CALL_NO_METHOD:
 	case CALL_NOT_REPEATABLE:
 	case CALL_KEY_REUSED:
+	case CALL_KEY_UNUSED:
+	case CALL_KEY_FAILED:
 	case CALL_NO_JOB:
 	case CALL_BAD:
 		return INVALID;

@@ -53,6 +53,7 @@ struct command {
 	struct buf input; /* queued for the command */
 	size_t written; /* bytes of `input` already written */
 	uint64_t taken; /* total input bytes written */
+	bool is_lookup; /* see struct call_start */
 	bool is_input_complete, is_flooded, is_stopped, is_detached;
 	bool is_held; /* queued, but may_start keeps a slot for it */
 };
@@ -116,8 +117,10 @@ static void refuse(struct command *c, enum call_refusal why, const char *text)
 	struct call_refused refused = { .why = why, .text = span_str(text) };
 	struct call_record record = record_of(c);
 
-	call_log_refusal(c->owner->config.log, &record, &refused);
-	c->owner->counts.refused++;
+	if (why != CALL_KEY_UNUSED && why != CALL_KEY_FAILED) { /* these answer a lookup */
+		call_log_refusal(c->owner->config.log, &record, &refused);
+		c->owner->counts.refused++;
+	}
 	if (!c->is_detached)
 		c->calls.on_refused(c->calls.arg, &refused);
 	remove_command(c);
@@ -299,6 +302,7 @@ static int start_process(struct command *c, uint64_t now_ms)
 					     .method = c->method,
 					     .key = c->key,
 					     .input_hash = c->input_hash,
+					     .is_lookup = c->is_lookup,
 					     .scope = c->caller.key_scope.text,
 					     .argv = config.argv,
 					     .wait_ms = c->calls.waits_for_key ? wait_ms : 0,
@@ -539,6 +543,7 @@ bool executor_add(struct executor *all, const struct method *method, const struc
 	c->argv = build_argv(c, start);
 	c->turn = turn_new(all->turns, method, on_turn, all);
 	c->input_hash = start->input_hash;
+	c->is_lookup = start->is_lookup;
 	c->event = calls->event == NULL ? "" : arena_copy(&c->texts, span_str(calls->event));
 	c->key_text = start->key.len == 0 ? "" : arena_copy(&c->texts, start->key);
 	if (start->key.len > 0 && !calls->skips_once)

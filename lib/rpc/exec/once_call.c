@@ -17,7 +17,7 @@
 
 enum {
 	STATUS_BYTES = 1024,
-	WORDS = 20
+	WORDS = 21
 };
 
 static_assert(sizeof("rpc//@") - 1 + CALL_METHOD_BYTES_MAX + CALL_KEY_BYTES_MAX +
@@ -63,6 +63,8 @@ char **once_call_argv(const struct once_call *c, struct arena *texts)
 		words[used++] = arena_copy(texts, span_str(keep));
 		words[used++] = arena_copy(texts, SPAN_LITERAL("--max-out=0"));
 	}
+	if (c->is_lookup)
+		words[used++] = arena_copy(texts, SPAN_LITERAL("--replay-only"));
 	if (c->input_hash != 0) {
 		char *match = arena_alloc(texts, NUM_TEXT_BYTES, 1);
 
@@ -83,9 +85,9 @@ static bool has_run(struct span status, const struct child_result *result, enum 
 		const char *text;
 		enum call_refusal why;
 	} all[] = {
-		{ "busy", CALL_KEY_RUNS },
-		{ "reused", CALL_KEY_REUSED },
-		{ "crashed", CALL_KEY_CRASHED },
+		{ "busy", CALL_KEY_RUNS },         { "reused", CALL_KEY_REUSED },
+		{ "crashed", CALL_KEY_CRASHED },   { "unused", CALL_KEY_UNUSED },
+		{ "repeatable", CALL_KEY_FAILED },
 	};
 
 	for (size_t i = 0; i < sizeof(all) / sizeof(all[0]); i++) {

@@ -18,6 +18,7 @@ struct once_call {
 	uint64_t wait_ms; /* how long to wait for a running call with the same key */
 	/* For a job: keep the result this long, without output, and wait for the store. Or 0. */
 	uint64_t job_keep_ms;
+	bool is_lookup; /* see struct call_start */
 	int status_fd; /* where once writes its status report */
 };
 

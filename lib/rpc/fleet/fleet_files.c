@@ -23,6 +23,7 @@ enum {
 };
 
 static const char *const suffixes[] = { ".out", ".err", ".status" };
+static const char *const old_suffixes[] = { ".out.old", ".err.old", ".status.old" };
 
 static bool is_kept(char c, bool is_first)
 {
@@ -81,7 +82,7 @@ static int create_file(int dir_fd, const char *host, const char *suffix, struct 
 	return r < 0 ? file_error(err, r, name) : r;
 }
 
-static int close_streams(struct fleet_files *f, struct err *err)
+int fleet_files_close(struct fleet_files *f, struct err *err)
 {
 	int first = fd_close(f->fds[0]), second = fd_close(f->fds[1]);
 
@@ -89,10 +90,47 @@ static int close_streams(struct fleet_files *f, struct err *err)
 	return first < 0 || second < 0 ? err_set_errno(err, first < 0 ? first : second) : 0;
 }
 
-int fleet_files_prepare(const char *path, const struct fleet_host *hosts, size_t count,
+static int remove_files(int dir_fd, const char *host, const char *const list[static 3],
 			struct err *err)
 {
 	char name[FLEET_FILES_NAME_BYTES];
+	int r = 0;
+
+	for (int i = 0; i < 3 && r == 0; i++)
+		r = remove_file(dir_fd, fleet_files_name(host, list[i], name), err);
+	return r;
+}
+
+static bool has_file(int dir_fd, const char *host, const char *suffix)
+{
+	char name[FLEET_FILES_NAME_BYTES];
+	struct stat info;
+
+	return fstatat(dir_fd, fleet_files_name(host, suffix, name), &info, AT_SYMLINK_NOFOLLOW) ==
+	       0;
+}
+
+/*
+ * Rename a host's files to their old names. If old files still exist, the run that left the others
+ * got no result, so the old ones are kept instead. Standard output marks a set, and moves last.
+ */
+static int set_aside(int dir_fd, const char *host, struct err *err)
+{
+	char from[FLEET_FILES_NAME_BYTES], to[FLEET_FILES_NAME_BYTES];
+
+	if (!has_file(dir_fd, host, suffixes[0]) || has_file(dir_fd, host, old_suffixes[0]))
+		return remove_files(dir_fd, host, suffixes, err);
+	for (int i = 2; i >= 0; i--)
+		if (renameat(dir_fd, fleet_files_name(host, suffixes[i], from), dir_fd,
+			     fleet_files_name(host, old_suffixes[i], to)) < 0 &&
+		    errno != ENOENT)
+			return file_error(err, -errno, from);
+	return 0;
+}
+
+int fleet_files_prepare(const char *path, const struct fleet_host *hosts, size_t count,
+			struct err *err)
+{
 	int dir_fd, r = 0;
 
 	if (mkdir(path, 0777) < 0 && errno != EEXIST)
@@ -100,9 +138,8 @@ int fleet_files_prepare(const char *path, const struct fleet_host *hosts, size_t
 	dir_fd = safe_path_open(path, O_RDONLY | O_DIRECTORY, 0, err);
 	if (dir_fd < 0)
 		return dir_fd;
-	for (size_t i = 0; i < 3 * count && r == 0; i++)
-		r = remove_file(dir_fd, fleet_files_name(hosts[i / 3].name, suffixes[i % 3], name),
-				err);
+	for (size_t i = 0; i < count && r == 0; i++)
+		r = set_aside(dir_fd, hosts[i].name, err);
 	if (r == 0)
 		return dir_fd;
 	(void)fd_close(dir_fd); /* nothing was written through it */
@@ -111,8 +148,10 @@ int fleet_files_prepare(const char *path, const struct fleet_host *hosts, size_t
 
 int fleet_files_open(struct fleet_files *f, int dir_fd, const char *host, struct err *err)
 {
-	int r = close_streams(f, err);
+	int r = fleet_files_close(f, err);
 
+	f->sizes[0] = f->sizes[1] = 0;
+	f->is_truncated = false;
 	for (int i = 0; i < 2 && r >= 0; i++) {
 		r = create_file(dir_fd, host, suffixes[i], err);
 		f->fds[i] = r < 0 ? -1 : r;
@@ -120,10 +159,16 @@ int fleet_files_open(struct fleet_files *f, int dir_fd, const char *host, struct
 	return r < 0 ? r : 0;
 }
 
-int fleet_files_write(const struct fleet_files *f, int stream, struct span piece, struct err *err)
+int fleet_files_write(struct fleet_files *f, int stream, struct span piece, struct err *err)
 {
-	int r = fd_write(f->fds[stream], piece);
+	int r;
 
+	if (piece.len > f->bytes_max - f->sizes[stream]) {
+		piece.len = (size_t)(f->bytes_max - f->sizes[stream]);
+		f->is_truncated = true;
+	}
+	f->sizes[stream] += piece.len;
+	r = fd_write(f->fds[stream], piece);
 	return r < 0 ? err_set_errno(err, r) : 0;
 }
 
@@ -131,14 +176,20 @@ int fleet_files_finish(struct fleet_files *f, int dir_fd, const struct fleet_hos
 		       struct err *err)
 {
 	char line[2 * LIMIT_ERR_BYTES], code[16] = "-";
-	int fd, closed, r = close_streams(f, err);
+	int fd, closed, r = fleet_files_close(f, err);
 
+	if (r == 0 && f->sizes[0] + f->sizes[1] == 0 && !h->has_exited)
+		r = remove_files(dir_fd, h->name, suffixes, err);
+	if (r == 0 && h->has_exited)
+		r = remove_files(dir_fd, h->name, old_suffixes, err);
 	if (r < 0)
 		return r;
 	if (h->has_exited)
 		(void)snprintf(code, sizeof(code), "%u", (unsigned)h->code);
-	(void)snprintf(line, sizeof(line), "%s\t%s\t%s\n", fleet_host_state_name(h->state), code,
-		       h->reason.text);
+	(void)snprintf(line, sizeof(line), "%s\t%s\t%s%s%s\n", fleet_host_state_name(h->state),
+		       code, h->reason.text,
+		       f->is_truncated && h->reason.text[0] != '\0' ? "; " : "",
+		       f->is_truncated ? "output truncated" : "");
 	fd = create_file(dir_fd, h->name, suffixes[2], err);
 	if (fd < 0)
 		return fd;

@@ -222,7 +222,7 @@ int fleet_output_open(struct fleet_output **out, const struct fleet_output_confi
 	struct fleet_output *o;
 	int dir_fd = -1;
 
-	if (config->form == FLEET_OUTPUT_FILES) {
+	if (config->directory != NULL) {
 		dir_fd = fleet_files_prepare(config->directory, config->hosts, config->count, err);
 		if (dir_fd < 0)
 			return err_wrap(err, dir_fd, "cannot write to %s", config->directory);
@@ -233,7 +233,8 @@ int fleet_output_open(struct fleet_output **out, const struct fleet_output_confi
 	o->captures = mem_zalloc(config->count, sizeof(o->captures[0]));
 	for (size_t i = 0; i < config->count; i++) {
 		reset(o, &o->captures[i]);
-		o->captures[i].files = (struct fleet_files){ .fds = { -1, -1 } };
+		o->captures[i].files = (struct fleet_files){ .fds = { -1, -1 },
+							     .bytes_max = config->file_bytes_max };
 	}
 	out_open(&o->errors, STDERR_FILENO);
 	map_init(&o->groups, 0); /* no seed: the keys are digests */
@@ -246,11 +247,18 @@ bool fleet_output_begin(struct fleet_output *o, size_t index)
 	struct err err;
 	int r = 0;
 
-	if (o->config.form == FLEET_OUTPUT_FILES)
+	if (o->config.directory != NULL)
 		r = fleet_files_open(&o->captures[index].files, o->dir_fd,
 				     o->config.hosts[index].name, &err);
 	check_files(o, r, &err);
 	return r == 0;
+}
+
+void fleet_output_pause(struct fleet_output *o, size_t index)
+{
+	struct err err;
+
+	check_files(o, fleet_files_close(&o->captures[index].files, &err), &err);
 }
 
 void fleet_output_add(struct fleet_output *o, size_t index, int stream, struct span piece)
@@ -270,10 +278,11 @@ void fleet_output_add(struct fleet_output *o, size_t index, int stream, struct s
 	case FLEET_OUTPUT_JSON:
 		retain(c, stream, piece);
 		break;
-	case FLEET_OUTPUT_FILES:
-		check_files(o, fleet_files_write(&c->files, stream, piece, &err), &err);
+	case FLEET_OUTPUT_NONE:
 		break;
 	}
+	if (o->config.directory != NULL)
+		check_files(o, fleet_files_write(&c->files, stream, piece, &err), &err);
 }
 
 void fleet_output_restart(struct fleet_output *o, size_t index)
@@ -305,10 +314,13 @@ void fleet_output_end(struct fleet_output *o, size_t index)
 	case FLEET_OUTPUT_JSON:
 		write_json(o, index);
 		break;
-	case FLEET_OUTPUT_FILES:
-		check_files(o, fleet_files_finish(&c->files, o->dir_fd, h, &err), &err);
+	case FLEET_OUTPUT_NONE:
 		break;
 	}
+	if (o->config.directory != NULL)
+		check_files(o, fleet_files_finish(&c->files, o->dir_fd, h, &err), &err);
+	if (c->files.is_truncated)
+		log_warning("%s: output file truncated; hint: raise --max-file-size", h->name);
 	if (c->group == 0)
 		reset(o, c);
 	if (h->is_truncated)

@@ -14,12 +14,13 @@ enum fleet_output_form {
 	FLEET_OUTPUT_LINES, /* each line as it arrives, after the name of its host */
 	FLEET_OUTPUT_GROUPS, /* at the end, each distinct result with the hosts that had it */
 	FLEET_OUTPUT_JSON, /* one object when a host ends */
-	FLEET_OUTPUT_FILES /* see fleet_files.h */
+	FLEET_OUTPUT_NONE /* only the files in the directory */
 };
 
 struct fleet_output_config {
 	enum fleet_output_form form;
-	const char *directory; /* for FLEET_OUTPUT_FILES */
+	const char *directory; /* also write files there (see fleet_files.h); may be NULL */
+	uint64_t file_bytes_max; /* of each stream in the directory */
 	const struct fleet_host *hosts; /* borrowed; the functions below take an index into it */
 	size_t count;
 	struct out *out; /* standard output; borrowed */
@@ -33,6 +34,9 @@ int fleet_output_open(struct fleet_output **out, const struct fleet_output_confi
 
 /* Prepare for a host that is about to start. Return false after an error, which is logged. */
 bool fleet_output_begin(struct fleet_output *o, size_t index);
+
+/* Release the descriptors of a host that has begun, until it begins again or ends. */
+void fleet_output_pause(struct fleet_output *o, size_t index);
 
 /* Add a piece of a host's standard output (stream 1) or standard error (stream 2). */
 void fleet_output_add(struct fleet_output *o, size_t index, int stream, struct span piece);

@@ -26,10 +26,19 @@ enum {
 	PROGRESS_MS = 250
 };
 
+/* A run passes over the list once for each phase, and finishes a phase before the next begins. */
+enum phase {
+	PHASE_LOOKUP, /* ask for stored results */
+	PHASE_RERUN, /* run the command where it has failed before */
+	PHASE_FIRST_RUN, /* run it on the remaining hosts */
+	PHASE_DONE
+};
+
 struct task {
 	struct run *run;
 	struct task *next_ended;
 	size_t index; /* in config->hosts */
+	enum phase phase; /* in which the host is called next */
 	struct retry *retry; /* NULL unless the host is running */
 	uint64_t due_ms;
 	size_t input_sent;
@@ -49,7 +58,10 @@ struct run {
 	struct map servers; /* server ID -> index of the host that reached it first */
 	struct loop_timer *advance_timer, *progress_timer;
 	uint64_t input_hash;
-	size_t started, running, failures;
+	enum phase phase;
+	size_t next; /* index of the next host to consider in this phase */
+	size_t last; /* index of the host that was started last */
+	size_t done, running, failures;
 	struct fleet_run_result result;
 };
 
@@ -106,7 +118,7 @@ static void send_input(void *arg)
 	struct task *t = arg;
 	struct span input = t->run->config->input;
 
-	while (t->input_sent < input.len) {
+	while (t->phase != PHASE_LOOKUP && t->input_sent < input.len) {
 		struct span piece = span_from(input, t->input_sent);
 		size_t room = retry_room(t->retry);
 
@@ -129,19 +141,44 @@ static void on_output(void *arg, int stream, struct span piece)
 	fleet_output_add(t->run->config->output, t->index, stream, piece);
 }
 
+/* Free the slot of a host, whose next call is in the given phase. */
+static void release_host(struct task *t, enum phase next)
+{
+	struct run *r = t->run;
+
+	t->phase = next;
+	r->running--;
+	t->next_ended = r->ended;
+	r->ended = t;
+	schedule_advance(r);
+}
+
 static void end_host(struct task *t)
 {
 	struct run *r = t->run;
 	const struct fleet_host *h = &r->config->hosts[t->index];
 
-	r->running--;
+	r->done++;
 	r->failures += h->state != FLEET_SUCCEEDED && h->state != FLEET_NOT_STARTED;
 	if (h->is_key_reused)
 		stop_starting(r, FLEET_STOP_KEY_REUSED);
 	fleet_output_end(r->config->output, t->index);
-	t->next_ended = r->ended;
-	r->ended = t;
-	schedule_advance(r);
+	release_host(t, PHASE_DONE);
+}
+
+/* If a lookup has found that the command still has to run, schedule that and return true. */
+static bool defer_host(struct task *t, const struct retry_result *result)
+{
+	const struct fleet_run_config *c = t->run->config;
+	bool has_failed = result->refusal == CALL_KEY_FAILED;
+
+	if (t->phase != PHASE_LOOKUP || (result->refusal != CALL_KEY_UNUSED && !has_failed))
+		return false;
+	if (has_failed)
+		fleet_host_set_result(&c->hosts[t->index], result);
+	fleet_output_pause(c->output, t->index);
+	release_host(t, has_failed || t->generation > 1 ? PHASE_RERUN : PHASE_FIRST_RUN);
+	return true;
 }
 
 static void start_call(struct task *t);
@@ -153,15 +190,19 @@ static void on_end(void *arg, const struct retry_result *result)
 	struct fleet_host *h = &c->hosts[t->index];
 
 	t->retry = NULL;
+	if (t->is_withdrawn) { /* the host keeps its state: not started, or an earlier failure */
+		end_host(t);
+		return;
+	}
+	if (defer_host(t, result))
+		return;
 	fleet_host_set_result(h, result);
-	if (t->is_withdrawn) {
-		h->state = FLEET_NOT_STARTED;
-		h->reason.text[0] = '\0';
-	} else if (t->duplicate_of != NULL) {
+	if (t->duplicate_of != NULL) {
 		h->state = FLEET_FAILED;
 		h->code = EXIT_MALFORMED;
 		h->is_duplicate = true;
-		(void)err_set(&h->reason, 0, "not called, because it is the same server as %s",
+		(void)err_set(&h->reason, 0,
+			      "not called, because it identifies itself as the same server as %s",
 			      t->duplicate_of);
 	} else if (t->has_other_server) {
 		(void)err_set(&h->reason, 0,
@@ -184,6 +225,7 @@ static void start_call(struct task *t)
 					   .count = 1,
 					   .retries = c->retries,
 					   .due_ms = t->due_ms,
+					   .is_lookup = t->phase == PHASE_LOOKUP,
 					   .method = span_str(c->method),
 					   .key = make_key(t, SPAN_LITERAL("")), /* see approve */
 					   .input_hash = t->run->input_hash,
@@ -206,31 +248,53 @@ static void start_call(struct task *t)
 static void start_next_host(struct run *r)
 {
 	const struct fleet_run_config *c = r->config;
-	struct task *t = &r->tasks[r->started];
-	uint64_t timeout_ms = c->hosts[r->started].timeout_ms;
+	struct task *t = &r->tasks[r->next];
+	uint64_t timeout_ms = c->hosts[r->next].timeout_ms;
 
-	if (!fleet_output_begin(c->output, r->started))
+	if (!fleet_output_begin(c->output, r->next))
 		return;
-	*t = (struct task){ .run = r, .index = r->started++, .generation = 1, .due_ms = c->due_ms };
+	r->last = r->next++;
+	t->due_ms = c->due_ms;
 	if (timeout_ms > 0 && (t->due_ms == 0 || loop_now_ms(c->loop) + timeout_ms < t->due_ms))
 		t->due_ms = loop_now_ms(c->loop) + timeout_ms;
 	r->running++;
 	start_call(t);
 }
 
+/* Move r->next to the next host to call. Return false if there is none, or none yet. */
+static bool find_next_host(struct run *r)
+{
+	while (r->phase != PHASE_DONE) {
+		for (; r->next < r->config->count; r->next++)
+			if (r->tasks[r->next].phase == r->phase)
+				return true;
+		if (r->running > 0)
+			return false;
+		r->phase++;
+		r->next = 0;
+	}
+	return false;
+}
+
 static bool may_start_host(struct run *r)
 {
 	const struct fleet_run_config *c = r->config;
+	bool is_late = c->due_ms > 0 && loop_now_ms(c->loop) >= c->due_ms;
+	bool has_lost_output = fleet_output_has_failed(c->output);
 
-	if (r->started == c->count)
+	if (!find_next_host(r))
 		return false;
-	if (fleet_output_has_failed(c->output))
+	if (has_lost_output)
 		stop_starting(r, FLEET_STOP_OUTPUT);
-	if (c->due_ms > 0 && loop_now_ms(c->loop) >= c->due_ms)
+	if (is_late)
 		stop_starting(r, FLEET_STOP_DEADLINE);
+	if (has_lost_output || is_late || r->result.signal_number != 0)
+		return false;
+	if (r->phase == PHASE_LOOKUP) /* lookups start nothing, and the summary needs them all */
+		return r->running < c->jobs;
 	if (c->failures_max > 0 && r->failures >= c->failures_max)
 		stop_starting(r, FLEET_STOP_FAILURES);
-	if (c->batch > 0 && r->started % c->batch == 0 && r->running > 0)
+	if (c->batch > 0 && r->next / c->batch != r->last / c->batch && r->running > 0)
 		return false;
 	return r->result.stop == FLEET_STOP_NONE && r->running < c->jobs;
 }
@@ -252,8 +316,8 @@ static void show_progress(void *arg)
 {
 	const struct run *r = arg;
 
-	log_progress("%zu of %zu hosts done, %zu unsuccessful, %zu running",
-		     r->started - r->running, r->config->count, r->failures, r->running);
+	log_progress("%zu of %zu hosts done, %zu unsuccessful, %zu running", r->done,
+		     r->config->count, r->failures, r->running);
 	loop_timer_set(r->progress_timer, loop_now_ms(r->config->loop) + PROGRESS_MS);
 }
 
@@ -267,7 +331,7 @@ static size_t withdraw_unsent(struct run *r, int signal_number)
 	if (r->result.signal_number == 0)
 		r->result.signal_number = signal_number;
 	stop_starting(r, FLEET_STOP_SIGNAL);
-	for (struct task *t = r->tasks; t < r->tasks + r->started; t++) {
+	for (struct task *t = r->tasks; t < r->tasks + r->config->count; t++) {
 		if (t->retry == NULL || t->duplicate_of != NULL)
 			continue;
 		t->is_withdrawn = !retry_may_have_started(t->retry);
@@ -292,7 +356,7 @@ static void abandon(struct task *t)
 static void abandon_all(struct run *r, int signal_number)
 {
 	(void)withdraw_unsent(r, signal_number);
-	for (struct task *t = r->tasks; t < r->tasks + r->started; t++)
+	for (struct task *t = r->tasks; t < r->tasks + r->config->count; t++)
 		if (t->retry != NULL)
 			abandon(t);
 }
@@ -318,12 +382,27 @@ static void on_terminate(void *arg)
 	abandon_all(arg, SIGTERM);
 }
 
+static void init_task(struct run *r, size_t index)
+{
+	struct fleet_host *h = &r->config->hosts[index];
+	struct task *t = &r->tasks[index];
+
+	*t = (struct task){ .run = r, .index = index, .generation = 1, .phase = PHASE_DONE };
+	if (h->is_held) {
+		r->done++;
+		fleet_output_end(r->config->output, index);
+		return;
+	}
+	h->state = FLEET_NOT_STARTED;
+	t->phase = r->config->is_resumable ? PHASE_LOOKUP : PHASE_FIRST_RUN;
+}
+
 struct fleet_run_result fleet_run(const struct fleet_run_config *config)
 {
 	struct run r = { .config = config, .tasks = mem_zalloc(config->count, sizeof(r.tasks[0])) };
 
 	for (size_t i = 0; i < config->count; i++)
-		config->hosts[i].state = FLEET_NOT_STARTED;
+		init_task(&r, i);
 	if (config->key[0] != '\0')
 		r.input_hash = xxh3(config->input, 0) | 1; /* 0 would mean no hash */
 	map_init(&r.servers, 0); /* no seed: there is only one key per host */
@@ -336,8 +415,9 @@ struct fleet_run_result fleet_run(const struct fleet_run_config *config)
 	schedule_advance(&r);
 	(void)loop_run(config->loop);
 	log_progress_end();
-	for (size_t i = r.started; i < config->count; i++)
-		fleet_output_end(config->output, i);
+	for (size_t i = 0; i < config->count; i++)
+		if (r.tasks[i].phase != PHASE_DONE)
+			fleet_output_end(config->output, i);
 	loop_signal_discard(config->loop, &r);
 	loop_timer_free(r.progress_timer);
 	loop_timer_free(r.advance_timer);

@@ -1,8 +1,9 @@
 /*
  * Calls one method on many hosts, in the order of their list, within a window and a failure limit.
  *
- * The client keeps no state. With a key, each server stores its own result, and a resumed run calls
- * every host again and receives that result. A success is therefore always the server's statement.
+ * The client keeps no state. With a key, each server stores its own result, and a run looks up the
+ * results of all hosts before it starts any command. A success is therefore always the server's
+ * statement, and earlier failures count against the limit wherever they are in the list.
  */
 #ifndef RPC_FLEET_FLEET_RUN_H
 #define RPC_FLEET_FLEET_RUN_H
@@ -12,7 +13,7 @@
 
 struct fleet_run_config {
 	struct loop *loop;
-	struct fleet_host *hosts; /* with name, client and timeout_ms set */
+	struct fleet_host *hosts; /* with name, client and timeout_ms set, or is_held */
 	size_t count;
 	struct fleet_output *output;
 	const char *method;
@@ -20,11 +21,11 @@ struct fleet_run_config {
 	uint32_t argument_count;
 	struct span input; /* the same for every host */
 	const char *key; /* from which each host's idempotency key is derived; "": none */
+	bool is_resumable; /* the user chose the key, so an earlier run may have used it */
 	bool reruns_failed; /* run the command again where the stored result is a failure */
 	uint64_t jobs; /* maximum number of concurrent hosts; at least 1 */
 	uint64_t batch; /* this many hosts must end before the next start; 0: no batches */
-	uint64_t
-		failures_max; /* stop once this many hosts have not succeeded; 0: no limit */
+	uint64_t failures_max; /* stop once this many hosts have not succeeded; 0: no limit */
 	uint64_t retries; /* see struct retry_config */
 	uint64_t due_ms; /* deadline of the whole run, as a value of loop_now_ms; 0: none */
 	bool shows_progress;

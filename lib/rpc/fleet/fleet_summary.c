@@ -19,7 +19,7 @@ enum {
 
 struct totals {
 	size_t hosts[FLEET_STATES];
-	size_t replayed, stored_failures, keys_reused;
+	size_t replayed, stored_failures, keys_reused, held, duplicates;
 };
 
 static struct totals count_hosts(const struct fleet_run_config *run)
@@ -30,6 +30,8 @@ static struct totals count_hosts(const struct fleet_run_config *run)
 		t.hosts[h->state]++;
 		t.replayed += h->is_replayed;
 		t.stored_failures += h->is_replayed && h->state == FLEET_FAILED;
+		t.held += h->is_held;
+		t.duplicates += h->is_duplicate;
 		t.keys_reused += h->is_key_reused;
 	}
 	return t;
@@ -76,9 +78,13 @@ static void print_hints(const struct fleet_run_config *run, const struct totals 
 		log_error("hint: repeat the original arguments and input, or choose a new --id");
 	if (t->stored_failures > 0)
 		log_error("hint: --rerun-failed runs the command again where it failed before");
-	if (t->hosts[FLEET_UNKNOWN] > 0 && has_key)
+	if (t->held > 0)
+		log_error("hint: check the hosts that the list marks as unknown; "
+			  "then delete their lines, or leave only their names "
+			  "to run the command there");
+	if (t->hosts[FLEET_UNKNOWN] > t->held && has_key)
 		log_error("hint: run again with --id %s to collect the unknown results", run->key);
-	else if (t->hosts[FLEET_UNKNOWN] > 0)
+	else if (t->hosts[FLEET_UNKNOWN] > t->held)
 		log_error("hint: the command may have run on the unknown hosts; check them first");
 }
 
@@ -131,14 +137,17 @@ static void add_retry_list(struct buf *text, const struct fleet_run_config *run)
 	if (t.hosts[FLEET_SUCCEEDED] < run->count && run->key[0] != '\0')
 		buf_add_str(text,
 			    "# Use the same --id: an earlier run may have reached these hosts.\n");
-	if (t.hosts[FLEET_UNKNOWN] > 0)
+	if (t.held > 0 || (t.hosts[FLEET_UNKNOWN] > 0 && !run->is_resumable))
 		buf_add_str(text,
 			    "# Unknown hosts are commented out: the command may have run there.\n");
+	if (t.duplicates > 0)
+		buf_add_str(
+			text,
+			"# Delete second names of a server, or it may run the command twice.\n");
 	for (const struct fleet_host *h = run->hosts; h < run->hosts + run->count; h++) {
 		if (h->state == FLEET_SUCCEEDED)
 			continue;
-		/* Each of these hosts may already have run the command. */
-		if (h->state == FLEET_UNKNOWN || h->is_duplicate || h->is_key_reused)
+		if (h->is_held || (h->state == FLEET_UNKNOWN && !run->is_resumable))
 			buf_add_str(text, "# ");
 		buf_addf(text, "%s # %s%s%s\n", h->name, fleet_host_state_name(h->state),
 			 h->reason.text[0] == '\0' ? "" : ": ", h->reason.text);

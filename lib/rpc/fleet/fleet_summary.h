@@ -17,8 +17,8 @@ void fleet_summary_print(const struct fleet_run_config *run, enum fleet_stop sto
 enum exit_code fleet_summary_status(const struct fleet_run_config *run);
 
 /*
- * Atomically replace path with a hosts file of the hosts that have not succeeded. A host on which a
- * retry could run the command twice is commented out. Return 0 or a negative errno.
+ * Atomically replace path with a hosts file of the hosts that have not succeeded. An unknown host
+ * is commented out unless a key protects it. Return 0 or a negative errno.
  */
 int fleet_summary_write_retry_file(const struct fleet_run_config *run, const char *path,
 				   struct err *err) __attribute__((warn_unused_result));

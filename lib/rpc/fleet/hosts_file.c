@@ -44,12 +44,40 @@ static int parse_line(struct map *names, struct span line, uint64_t number, stru
 	return 0;
 }
 
-int hosts_file_parse(struct map *names, struct span text, const char *path, struct err *err)
+/* If line has the form "NAME # unknown", set *name and return true. */
+static bool is_marked(struct span line, struct span *name)
+{
+	struct span hash, state;
+
+	return span_word(&line, name) && name->data[0] != '#' && span_word(&line, &hash) &&
+	       span_equal(hash, SPAN_LITERAL("#")) && span_word(&line, &state) &&
+	       (span_equal(state, SPAN_LITERAL("unknown:")) ||
+		(span_equal(state, SPAN_LITERAL("unknown")) && !span_word(&line, &state)));
+}
+
+static int parse_marked_line(struct map *names, struct map *marks, struct span line,
+			     uint64_t number, struct err *err)
+{
+	bool is_comment = span_starts(line, SPAN_LITERAL("# "));
+	struct span name, entry = span_from(line, is_comment ? 2 : 0);
+	int r;
+
+	if (!is_marked(entry, &name))
+		return parse_line(names, line, number, err);
+	r = parse_line(names, entry, number, err);
+	if (r == 0) /* so the name is new */
+		(void)map_add(marks, name,
+			      is_comment ? HOSTS_FILE_UNKNOWN_DISABLED : HOSTS_FILE_UNKNOWN);
+	return r;
+}
+
+int hosts_file_parse(struct map *names, struct map *marks, struct span text, const char *path,
+		     struct err *err)
 {
 	struct span rest = utf8_skip_bom(text), line;
 
 	for (uint64_t number = 1; span_cut(&rest, '\n', &line); number++) {
-		int r = parse_line(names, line, number, err);
+		int r = parse_marked_line(names, marks, line, number, err);
 
 		if (r < 0)
 			return err_wrap(err, r, "%s:%" PRIu64, path, number);

@@ -187,7 +187,10 @@ static int start(struct rpc_connection *c, const struct call_frame *frame)
 		return -EBADMSG;
 	c->last = frame->call;
 	if (span_starts(start.method, SPAN_LITERAL("rpc."))) {
-		call_builtin(c, frame->call, start.method);
+		if (start.is_lookup) /* a built-in method stores no results */
+			refuse(c, frame->call, &(struct call_refused){ .why = CALL_KEY_UNUSED });
+		else
+			call_builtin(c, frame->call, start.method);
 		return 0;
 	}
 	if (c->call_count == CALLS_MAX) {

@@ -68,9 +68,10 @@ timed-out=null unknown=null unreachable=null not-started=null" ] || fail "$(show
 	grep -q '^# unix:dies # unknown' retry
 
 	rm bad.sh
-	run_tool rpc fleet -r 0 retry work
-	assert_status 123
-	assert_stderr_has '4 hosts: 2 succeeded, 1 unreachable, 1 timed-out'
+	run_tool rpc fleet -r 0 --retry-file retry retry work
+	assert_status 120
+	assert_stderr_has '5 hosts: 2 succeeded, 1 unreachable, 1 timed-out, 1 unknown'
+	grep -q '^# unix:dies # unknown' retry
 	assert_runs 'bad bad dies ok spare'
 }
 
@@ -83,7 +84,7 @@ timed-out=null unknown=null unreachable=null not-started=null" ] || fail "$(show
 	done
 	assert_stderr_has 'list:2: '
 	run -66 rpc fleet --input missing hosts work
-	run -64 rpc fleet --retry-file hosts hosts work
+	run -64 rpc fleet --input /dev/stdin - work < <(cat hosts)
 	run -64 rpc fleet --rerun-failed hosts work
 	run -64 rpc fleet --input - - work <hosts
 	run -74 rpc fleet --retry-file missing/retry hosts work
@@ -123,9 +124,9 @@ timed-out=null unknown=null unreachable=null not-started=null" ] || fail "$(show
 	printf 'unix:alias\nunix:a\n' >names
 	run_tool rpc fleet --jobs 1 --id k --retry-file retry names work
 	assert_status 123
-	assert_stderr_has 'unix:a: not called, because it is the same server as unix:alias'
+	assert_stderr_has 'it identifies itself as the same server as unix:alias'
 	assert_runs 'a b'
-	grep -q '^# unix:a ' retry
+	grep -q '^unix:a ' retry
 	run -123 rpc fleet names work
 	assert_runs 'a a b'
 }
@@ -137,10 +138,11 @@ timed-out=null unknown=null unreachable=null not-started=null" ] || fail "$(show
 	wait_until 60 grep -q b runs
 	kill -9 "$fleet"
 	wait_for_fleet
-	run -65 rpc fleet retry work
+	[ "$(grep -c '^unix:' retry)" = 3 ]
+	run -120 rpc fleet retry work # without the key, no host may be called
 
 	release b
-	run_tool rpc fleet --id k hosts work
+	run_tool rpc fleet --id k retry work
 	assert_status 0
 	assert_output_is 'unix:b: released'
 	assert_stderr_is 'rpc: 3 hosts: 3 succeeded (2 stored results)'
@@ -162,6 +164,50 @@ timed-out=null unknown=null unreachable=null not-started=null" ] || fail "$(show
 	run -0 "${limited[@]}" --rerun-failed hosts work
 	run -0 "${limited[@]}" --rerun-failed hosts work
 	assert_runs 'a b b b c'
+}
+
+@test "rpc fleet: repeating a stopped run starts no further host" {
+	start_hosts 'a b c'
+	echo 'exit 3' >c.sh
+	run -1 rpc fleet --id k <(echo unix:c) work
+	run_tool rpc fleet --jobs 2 --max-failures 1 --id k hosts work
+	assert_stderr_has '3 hosts: 0 succeeded, 1 failed, 2 not-started (1 stored result)'
+	run -1 rpc fleet --jobs 2 --max-failures 1 --id k --rerun-failed hosts work
+	echo unix:gone >>hosts
+	run -1 rpc fleet -r 0 --max-failures 1 --id other hosts work
+	assert_runs 'c c'
+}
+
+@test "rpc fleet: a failure of an idempotent method is retried before other hosts start" {
+	start_hosts 'a b' -m 'fail,idem=false'
+	run -1 rpc fleet --id k <(echo unix:b) fail
+	run_tool rpc fleet --max-failures 1 --id k hosts fail
+	assert_stderr_has 'not-started: unix:a'
+}
+
+@test "rpc fleet: ignored input and misplaced options cause warnings" {
+	start_hosts a
+	run_tool rpc fleet hosts work --jobs=2 <<<data
+	assert_stderr_has 'standard input is ignored'
+	assert_stderr_has '--jobs is passed to the method'
+	run_tool rpc fleet --no-input hosts -- work --jobs=2 <<<data
+	assert_stderr_is 'rpc: 1 host: 1 succeeded'
+	run_tool rpc call unix:a work --detach </dev/null
+	assert_stderr_has '--detach is passed to the method'
+}
+
+@test "rpc fleet: --output-dir limits its files, and keeps old ones until they are replaced" {
+	start_hosts a
+	echo 'echo 123456' >a.sh
+	run -0 rpc fleet -b --max-file-size 4 --output-dir results hosts work
+	assert_output_has '  123456'
+	grep -q truncated results/unix:a.status
+	run -1 rpc fleet --output-dir results hosts mistyped
+	run -1 rpc fleet --output-dir results hosts mistyped
+	[ "$(<results/unix:a.out.old)" = 1234 ]
+	[ ! -e results/unix:a.out ]
+	run -0 rpc fleet --output-dir results hosts work
+	[ "$(cd results && echo *)" = 'unix:a.err unix:a.out unix:a.status' ]
 }
 
 @test "rpc fleet: every host gets the input, and a key is refused if the input changes" {
@@ -194,7 +240,7 @@ timed-out=null unknown=null unreachable=null not-started=null" ] || fail "$(show
 	wait_for_fleet
 	assert_status 130
 	assert_stderr_has '3 hosts: 1 succeeded, 1 unknown, 1 not-started'
-	[ "$(grep -v '^#' retry)" = 'unix:c # not-started' ]
+	[ "$(grep -v '^#' retry | cut -d ' ' -f 1 | xargs)" = 'unix:b unix:c' ]
 
 	release b
 	run -0 rpc fleet --id k hosts work

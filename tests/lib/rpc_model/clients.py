@@ -85,6 +85,7 @@ def without_warnings(errors):
 class Client:
     def __init__(self, history):
         self.history = history
+        self.fleet_keys = set()
 
     def begin(self, verb, request, host, disturbance, number=None):
         attempt = self.history.begin(verb, request, host.name, number)
@@ -156,6 +157,8 @@ class Client:
         path = f"fleet-{request.name}"
         with open(f"{path}.hosts", "w") as file:
             file.writelines(f"{address} # {name}\n" for address, name in names.items())
+        is_resumed = is_keyed and path in self.fleet_keys
+        self.fleet_keys.add(path)
         options = ["--json", "--input", "-", "--retry-file", f"{path}.retry"]
         for option, value in (("--jobs", window), ("--batch", batch), ("--id", is_keyed and path),
                               ("--max-failures", max_failures)):
@@ -174,7 +177,8 @@ class Client:
             summary = collections.Counter(
                 {state: int(count) for count, state in map(str.split, totals.split(","))})
             self.history.fleets.append(FleetRun(attempts, window, batch, max_failures,
-                                                result.status, rows, summary, retry))
+                                                result.status, rows, summary, retry, is_keyed,
+                                                is_resumed))
 
     def end_fleet_attempt(self, attempt, row, result):
         if not row:

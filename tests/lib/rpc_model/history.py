@@ -86,6 +86,8 @@ class FleetRun:
     results: dict  # the JSON object of each host, by name
     summary: dict  # the number of hosts in each state
     retry: list  # the names of the hosts in the retry file
+    is_keyed: bool
+    is_resumed: bool
 
 
 @dataclasses.dataclass

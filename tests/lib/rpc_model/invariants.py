@@ -117,8 +117,9 @@ def fleet_violations(fleet, runs_by_case):
     succeeded = [host for host in hosts if states[host] == "succeeded"]
     skipped = [host for host in hosts if states[host] == "not-started"]
     failed = [host for host in hosts if host not in succeeded + skipped]
-    # A retry on an unknown host could run the command twice.
-    if fleet.retry != [host for host in hosts if states[host] not in ("succeeded", "unknown")]:
+    # Without a key, a retry on an unknown host could run the command twice.
+    omitted = ("succeeded",) if fleet.is_keyed else ("succeeded", "unknown")
+    if fleet.retry != [host for host in hosts if states[host] not in omitted]:
         yield f"the retry list is {fleet.retry}, but the states are {states}"
     if (fleet.status == 0) != (succeeded == hosts):
         yield f"the exit status is {fleet.status}, and of {hosts}, {succeeded} succeeded"
@@ -128,13 +129,17 @@ def fleet_violations(fleet, runs_by_case):
     if skipped and not 0 < fleet.max_failures <= len(failed):
         yield f"{skipped} were skipped after {len(failed)} failures"
     in_flight = min(limit for limit in (fleet.window, fleet.batch, len(hosts)) if limit)
-    last_tried = max((i for i, host in enumerate(hosts) if host not in skipped), default=0)
+    # With a key, a host can fail during the lookup, which the limit does not restrict.
+    tried = [host for host in hosts if host not in skipped
+             and not (fleet.is_keyed and fleet.results[host]["code"] is None)]
+    last_tried = hosts.index(tried[-1]) if tried else 0
     # When the last host started, at most in_flight - 1 others had not ended yet.
     known_failures = sum(host in failed for host in hosts[:last_tried]) - (in_flight - 1)
     if fleet.batch:
         earlier_batches = hosts[:last_tried - last_tried % fleet.batch]
         known_failures = max(known_failures, sum(host in failed for host in earlier_batches))
-    if 0 < fleet.max_failures <= known_failures:
+    # A resumed run does not follow the order of the list.
+    if not fleet.is_resumed and 0 < fleet.max_failures <= known_failures:
         yield f"{hosts[last_tried]} was tried after {known_failures} failures"
 
     # A command whose result was lost may still be running, and rightly no longer counts.
@@ -143,7 +148,7 @@ def fleet_violations(fleet, runs_by_case):
             if run.finished and not fleet.results[a.host]["replayed"]]
     if peak_concurrency(runs) > in_flight:
         yield f"{peak_concurrency(runs)} commands ran at once, with a limit of {in_flight}"
-    for first in runs if fleet.batch else []:
+    for first in runs if fleet.batch and not fleet.is_resumed else []:
         for second in runs:
             if (hosts.index(first.host) // fleet.batch < hosts.index(second.host) // fleet.batch
                     and second.started < first.finished):

@@ -14,8 +14,9 @@
 static void check_names(const struct map *names)
 {
 	struct buf text = BUF_INIT(HOSTS_FILE_BYTES_MAX);
-	struct map again, files;
+	struct map again, files, marks;
 
+	map_init(&marks, 0);
 	map_init(&again, 0);
 	map_init(&files, 0);
 	for (size_t i = 0; i < names->count; i++) {
@@ -28,12 +29,14 @@ static void check_names(const struct map *names)
 		fuzz_require(file[0] != '.' && file[0] != '-' && strchr(file, '/') == NULL);
 		fuzz_require(span_ends(span_str(file), SPAN_LITERAL(".status")));
 		fuzz_require(map_add(&files, span_str(file), i));
-		buf_addf(&text, "%s # failed\n# other # unknown\n", name.data);
+		buf_addf(&text, "%s # failed\n# other # failed\n", name.data);
 	}
-	fuzz_require(hosts_file_parse(&again, buf_span(&text), "f", NULL) == 0);
+	fuzz_require(hosts_file_parse(&again, &marks, buf_span(&text), "f", NULL) == 0);
 	fuzz_require(again.count == names->count);
 	for (size_t i = 0; i < names->count; i++)
 		fuzz_require(span_equal(again.entries[i].key, names->entries[i].key));
+	fuzz_require(marks.count == 0);
+	map_release(&marks);
 	map_release(&files);
 	map_release(&again);
 	buf_release(&text);
@@ -41,16 +44,18 @@ static void check_names(const struct map *names)
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
-	struct map names;
+	struct map names, marks;
 	struct err err;
 	int r;
 
 	map_init(&names, 0);
-	r = hosts_file_parse(&names, span_of(data, size), "f", &err);
+	map_init(&marks, 0);
+	r = hosts_file_parse(&names, &marks, span_of(data, size), "f", &err);
 	if (r == 0)
 		check_names(&names);
 	else
 		fuzz_require(r == -EBADMSG && strncmp(err.text, "f:", 2) == 0);
+	map_release(&marks);
 	map_release(&names);
 	return 0;
 }
