@@ -1,0 +1,228 @@
+/*
+ * Validates the wire format (protobuf.dev/programming-guides/encoding) against the message
+ * descriptor in one pass that allocates nothing, and only then lets protobuf-c decode it.
+ * LIMIT_PROTOBUF_DEPTH bounds the recursion of both.
+ */
+#include "codec/protocol/protobuf.h"
+
+#include <errno.h>
+#include <string.h>
+
+#include "base/assert.h"
+
+#include "base/banned.h"
+
+enum {
+	TYPE_FIELDS_MAX = 32 /* more than any message of the schema has */
+};
+
+struct checker {
+	size_t field_count;
+	size_t depth;
+	struct err *err;
+};
+
+/* One field as it is encoded. */
+struct record {
+	uint32_t id;
+	unsigned wire_type;
+	uint64_t number; /* of a varint */
+	struct span bytes; /* of any other wire type */
+};
+
+static int check_message(struct checker *c, const ProtobufCMessageDescriptor *type,
+			 struct span bytes);
+
+static bool cut_varint(struct span *rest, uint64_t *number_out)
+{
+	uint64_t number = 0;
+
+	for (size_t i = 0; i < rest->len && i < 10; i++) {
+		uint8_t byte = (uint8_t)rest->data[i];
+
+		number |= (uint64_t)(byte & 0x7f) << (7 * i);
+		if (byte < 0x80) {
+			*rest = span_from(*rest, i + 1);
+			*number_out = number;
+			return true;
+		}
+	}
+	return false;
+}
+
+static bool cut_record(struct span *rest, struct record *out)
+{
+	uint64_t tag, size;
+
+	if (!cut_varint(rest, &tag) || tag > UINT32_MAX || tag >> 3 == 0)
+		return false;
+	*out = (struct record){ .id = (uint32_t)(tag >> 3), .wire_type = (unsigned)(tag & 7) };
+	switch (out->wire_type) {
+	case PROTOBUF_C_WIRE_TYPE_VARINT:
+		return cut_varint(rest, &out->number);
+	case PROTOBUF_C_WIRE_TYPE_32BIT:
+		size = 4;
+		break;
+	case PROTOBUF_C_WIRE_TYPE_64BIT:
+		size = 8;
+		break;
+	case PROTOBUF_C_WIRE_TYPE_LENGTH_PREFIXED:
+		if (!cut_varint(rest, &size))
+			return false;
+		break;
+	default: /* groups, which proto3 does not have */
+		return false;
+	}
+	if (size > rest->len)
+		return false;
+	out->bytes = span_of(rest->data, (size_t)size);
+	*rest = span_from(*rest, (size_t)size);
+	return true;
+}
+
+static int malformed(struct checker *c, const char *name)
+{
+	return err_set(c->err, -EBADMSG, "holdfast: malformed protobuf encoding of %s", name);
+}
+
+static bool is_varint(const ProtobufCFieldDescriptor *field)
+{
+	return field->type != PROTOBUF_C_TYPE_STRING && field->type != PROTOBUF_C_TYPE_BYTES &&
+	       field->type != PROTOBUF_C_TYPE_MESSAGE; /* the schema has no fixed-width types */
+}
+
+static int count_field(struct checker *c)
+{
+	if (++c->field_count > LIMIT_PROTOBUF_FIELDS)
+		return err_set(c->err, -EMSGSIZE, "more than %d fields", LIMIT_PROTOBUF_FIELDS);
+	return 0;
+}
+
+static int check_enum(struct checker *c, const ProtobufCFieldDescriptor *field, uint64_t number)
+{
+	if (number <= INT32_MAX &&
+	    protobuf_c_enum_descriptor_get_value(field->descriptor, (int)number) != NULL)
+		return 0;
+	if (field->descriptor == &api__range_request__sort_order__descriptor ||
+	    field->descriptor == &api__range_request__sort_target__descriptor)
+		return err_set(c->err, -EDOM, "etcdserver: invalid sort option");
+	return err_set(c->err, -EDOM, "holdfast: unknown value %d for %s", (int)number,
+		       field->name);
+}
+
+/* Check a singular field or a list item. *count is the number of its earlier occurrences. */
+static int check_value(struct checker *c, const ProtobufCFieldDescriptor *field,
+		       const struct record *record, uint32_t *count)
+{
+	bool is_list = field->label == PROTOBUF_C_LABEL_REPEATED;
+	unsigned expected = is_varint(field) ? PROTOBUF_C_WIRE_TYPE_VARINT
+					     : PROTOBUF_C_WIRE_TYPE_LENGTH_PREFIXED;
+
+	if (record->wire_type != expected)
+		return malformed(c, field->name);
+	if (++*count > LIMIT_API_LIST && is_list)
+		return err_set(c->err, -EMSGSIZE, "more than %d in %s", LIMIT_API_LIST,
+			       field->name);
+	if (field->type == PROTOBUF_C_TYPE_ENUM)
+		return check_enum(c, field, record->number);
+	if (field->type == PROTOBUF_C_TYPE_STRING && record->bytes.len > 0 &&
+	    memchr(record->bytes.data, '\0', record->bytes.len) != NULL)
+		return err_set(c->err, -EBADMSG, "holdfast: a string contains a NUL character");
+	if (field->type != PROTOBUF_C_TYPE_MESSAGE)
+		return 0;
+	/*
+	 * The format merges repetitions, and no encoder produces them. Merging would join lists
+	 * beyond their limit, and take quadratic time and memory.
+	 */
+	if (*count > 1 && !is_list)
+		return err_set(c->err, -EBADMSG, "holdfast: field %s occurs twice", field->name);
+	return check_message(c, field->descriptor, record->bytes);
+}
+
+/* Check a list of varints that is encoded as one record. */
+static int check_packed(struct checker *c, const ProtobufCFieldDescriptor *field, struct span rest,
+			uint32_t *count)
+{
+	struct record item = { .id = field->id, .wire_type = PROTOBUF_C_WIRE_TYPE_VARINT };
+	int r = 0;
+
+	while (r == 0 && rest.len > 0) {
+		if (!cut_varint(&rest, &item.number))
+			return malformed(c, field->name);
+		r = count_field(c);
+		if (r == 0)
+			r = check_value(c, field, &item, count);
+	}
+	return r;
+}
+
+static int check_message(struct checker *c, const ProtobufCMessageDescriptor *type,
+			 struct span bytes)
+{
+	uint32_t counts[TYPE_FIELDS_MAX] = { 0 };
+
+	assert(type->n_fields <= TYPE_FIELDS_MAX);
+	if (++c->depth > LIMIT_PROTOBUF_DEPTH)
+		return err_set(c->err, -EMSGSIZE, "messages are nested more than %d deep",
+			       LIMIT_PROTOBUF_DEPTH);
+	while (bytes.len > 0) {
+		const ProtobufCFieldDescriptor *field;
+		struct record record;
+		int r = count_field(c);
+
+		if (r < 0)
+			return r;
+		if (!cut_record(&bytes, &record))
+			return malformed(c, type->short_name);
+		field = protobuf_c_message_descriptor_get_field(type, record.id);
+		if (field == NULL)
+			continue;
+		if (field->label == PROTOBUF_C_LABEL_REPEATED && is_varint(field) &&
+		    record.wire_type == PROTOBUF_C_WIRE_TYPE_LENGTH_PREFIXED)
+			r = check_packed(c, field, record.bytes, &counts[field - type->fields]);
+		else
+			r = check_value(c, field, &record, &counts[field - type->fields]);
+		if (r < 0)
+			return r;
+	}
+	c->depth--;
+	return 0;
+}
+
+static void *allocate(void *arena, size_t size)
+{
+	return arena_alloc(arena, 1, size);
+}
+
+/* The arena frees everything at once. */
+static void keep(void *arena, void *pointer)
+{
+	(void)arena;
+	(void)pointer;
+}
+
+int protobuf_read(const ProtobufCMessageDescriptor *type, struct span bytes, struct arena *arena,
+		  ProtobufCMessage **message_out, struct err *err)
+{
+	ProtobufCAllocator allocator = { allocate, keep, arena };
+	struct checker c = { .err = err };
+	ProtobufCMessage *message;
+	int r = check_message(&c, type, bytes);
+
+	if (r < 0)
+		return r;
+	message =
+		protobuf_c_message_unpack(type, &allocator, bytes.len, (const uint8_t *)bytes.data);
+	if (message == NULL) /* for example, a tag or length that is padded to more than 5 bytes */
+		return malformed(&c, type->short_name);
+	*message_out = message;
+	return 0;
+}
+
+void protobuf_write(struct buf *out, const ProtobufCMessage *message)
+{
+	char *room = buf_room(out, protobuf_c_message_get_packed_size(message));
+
+	if (room != NULL)
+		buf_commit(out, protobuf_c_message_pack(message, (uint8_t *)room));
+}
