@@ -15,10 +15,12 @@
 #include "api/range.h"
 #include "api/slots.h"
 #include "api/task.h"
+#include "api/transport/json.h"
 #include "api/watch.h"
 #include "base/assert.h"
 #include "base/limit.h"
 #include "base/mem.h"
+#include "net/http/http_server.h"
 #include "net/limit.h"
 
 #include "base/banned.h"
@@ -29,104 +31,111 @@ enum {
 
 /* The most frequent routes come first, because the search is linear. */
 static const struct api_route routes[] = {
-	{ "/kv/put", &api__put_request__descriptor, API_CHECKED_PER_REQUEST, api_put, false },
-	{ "/kv/range", &api__range_request__descriptor, API_CHECKED_PER_REQUEST, api_range, false },
-	{ "/kv/txn", &api__txn_request__descriptor, API_CHECKED_PER_REQUEST, api_txn, false },
-	{ "/lease/keepalive", &api__lease_keep_alive_request__descriptor, API_FOR_USERS,
-	  api_lease_keepalive, true },
-	{ "/watch", &api__watch_request__descriptor, API_CHECKED_PER_REQUEST, api_watch, true },
-	{ "/kv/deleterange", &api__delete_range_request__descriptor, API_CHECKED_PER_REQUEST,
-	  api_delete_range, false },
-	{ "/kv/compaction", &api__compaction_request__descriptor, API_FOR_ROOT, api_compact,
-	  false },
-	{ "/lease/grant", &api__lease_grant_request__descriptor, API_FOR_USERS, api_lease_grant,
-	  false },
-	{ "/lease/revoke", &api__lease_revoke_request__descriptor, API_FOR_USERS, api_lease_revoke,
-	  false },
-	{ "/kv/lease/revoke", &api__lease_revoke_request__descriptor, API_FOR_USERS,
-	  api_lease_revoke, false },
-	{ "/lease/timetolive", &api__lease_time_to_live_request__descriptor, API_FOR_USERS,
-	  api_lease_timetolive, false },
-	{ "/kv/lease/timetolive", &api__lease_time_to_live_request__descriptor, API_FOR_USERS,
-	  api_lease_timetolive, false },
-	{ "/lease/leases", &api__lease_leases_request__descriptor, API_FOR_USERS, api_lease_leases,
-	  false },
-	{ "/kv/lease/leases", &api__lease_leases_request__descriptor, API_FOR_USERS,
-	  api_lease_leases, false },
-	{ "/lock/lock", &api__lock_request__descriptor, API_CHECKED_PER_REQUEST, api_lock, false },
-	{ "/lock/unlock", &api__unlock_request__descriptor, API_CHECKED_PER_REQUEST, api_unlock,
-	  false },
-	{ "/election/campaign", &api__campaign_request__descriptor, API_CHECKED_PER_REQUEST,
-	  api_campaign, false },
-	{ "/election/proclaim", &api__proclaim_request__descriptor, API_CHECKED_PER_REQUEST,
-	  api_proclaim, false },
-	{ "/election/leader", &api__leader_request__descriptor, API_CHECKED_PER_REQUEST, api_leader,
-	  false },
-	{ "/election/observe", &api__leader_request__descriptor, API_CHECKED_PER_REQUEST,
-	  api_observe, false },
-	{ "/election/resign", &api__resign_request__descriptor, API_CHECKED_PER_REQUEST, api_resign,
-	  false },
-	{ "/auth/authenticate", &api__authenticate_request__descriptor, API_FOR_ALL,
-	  api_authenticate, false },
-	{ "/auth/enable", &api__auth_enable_request__descriptor, API_FOR_ROOT, api_auth_enable,
-	  false },
-	{ "/auth/disable", &api__auth_disable_request__descriptor, API_FOR_ROOT, api_auth_disable,
-	  false },
-	{ "/auth/status", &api__auth_status_request__descriptor, API_FOR_ALL, api_auth_status,
-	  false },
-	{ "/auth/user/add", &api__auth_user_add_request__descriptor, API_FOR_ROOT, api_user_add,
-	  false },
-	{ "/auth/user/get", &api__auth_user_get_request__descriptor, API_CHECKED_PER_REQUEST,
-	  api_user_get, false },
-	{ "/auth/user/list", &api__auth_user_list_request__descriptor, API_FOR_ROOT, api_user_list,
-	  false },
-	{ "/auth/user/delete", &api__auth_user_delete_request__descriptor, API_FOR_ROOT,
-	  api_user_delete, false },
-	{ "/auth/user/changepw", &api__auth_user_change_password_request__descriptor, API_FOR_ROOT,
-	  api_user_change_password, false },
-	{ "/auth/user/grant", &api__auth_user_grant_role_request__descriptor, API_FOR_ROOT,
-	  api_user_grant, false },
-	{ "/auth/user/revoke", &api__auth_user_revoke_role_request__descriptor, API_FOR_ROOT,
-	  api_user_revoke, false },
-	{ "/auth/role/add", &api__auth_role_add_request__descriptor, API_FOR_ROOT, api_role_add,
-	  false },
-	{ "/auth/role/get", &api__auth_role_get_request__descriptor, API_CHECKED_PER_REQUEST,
-	  api_role_get, false },
-	{ "/auth/role/list", &api__auth_role_list_request__descriptor, API_FOR_ROOT, api_role_list,
-	  false },
-	{ "/auth/role/delete", &api__auth_role_delete_request__descriptor, API_FOR_ROOT,
-	  api_role_delete, false },
-	{ "/auth/role/grant", &api__auth_role_grant_permission_request__descriptor, API_FOR_ROOT,
-	  api_role_grant, false },
-	{ "/auth/role/revoke", &api__auth_role_revoke_permission_request__descriptor, API_FOR_ROOT,
-	  api_role_revoke, false },
-	{ "/cluster/member/list", &api__member_list_request__descriptor, API_FOR_ALL,
-	  api_member_list, false },
-	{ "/cluster/member/add", &api__member_add_request__descriptor, API_FOR_ROOT, api_member_add,
-	  false },
-	{ "/cluster/member/remove", &api__member_remove_request__descriptor, API_FOR_ROOT,
-	  api_member_remove, false },
-	{ "/cluster/member/update", &api__member_update_request__descriptor, API_FOR_ROOT,
-	  api_member_update, false },
-	{ "/cluster/member/promote", &api__member_promote_request__descriptor, API_FOR_ROOT,
-	  api_member_promote, false },
-	{ "/maintenance/status", &api__status_request__descriptor, API_FOR_ALL, api_status, false },
-	{ "/maintenance/snapshot", &api__snapshot_request__descriptor, API_FOR_ROOT_LOCAL,
-	  api_snapshot, false },
-	{ "/maintenance/transfer-leadership", &api__move_leader_request__descriptor, API_FOR_ROOT,
-	  api_move_leader, false },
-	{ "/maintenance/alarm", &api__alarm_request__descriptor, API_CHECKED_PER_REQUEST, api_alarm,
-	  false },
-	{ "/maintenance/hash", &api__hash_request__descriptor, API_FOR_ROOT_LOCAL, api_hash,
-	  false },
-	{ "/maintenance/hashkv", &api__hash_kvrequest__descriptor, API_FOR_ROOT_LOCAL, api_hash_kv,
-	  false },
-	{ "/maintenance/raise-revision", &api__raise_revision_request__descriptor, API_FOR_ROOT,
-	  api_raise_revision, false },
-	{ "/maintenance/defragment", &api__defragment_request__descriptor, API_FOR_ROOT,
-	  api_defragment, false },
-	{ "/maintenance/downgrade", &api__downgrade_request__descriptor, API_FOR_ROOT,
-	  api_downgrade, false },
+	{ "/kv/put", "etcdserverpb.KV", "Put", &api__put_request__descriptor,
+	  API_CHECKED_PER_REQUEST, api_put, API_UNARY },
+	{ "/kv/range", "etcdserverpb.KV", "Range", &api__range_request__descriptor,
+	  API_CHECKED_PER_REQUEST, api_range, API_UNARY },
+	{ "/kv/txn", "etcdserverpb.KV", "Txn", &api__txn_request__descriptor,
+	  API_CHECKED_PER_REQUEST, api_txn, API_UNARY },
+	{ "/lease/keepalive", "etcdserverpb.Lease", "LeaseKeepAlive",
+	  &api__lease_keep_alive_request__descriptor, API_FOR_USERS, api_lease_keepalive,
+	  API_BIDI_STREAM },
+	{ "/watch", "etcdserverpb.Watch", "Watch", &api__watch_request__descriptor,
+	  API_CHECKED_PER_REQUEST, api_watch, API_BIDI_STREAM },
+	{ "/kv/deleterange", "etcdserverpb.KV", "DeleteRange",
+	  &api__delete_range_request__descriptor, API_CHECKED_PER_REQUEST, api_delete_range,
+	  API_UNARY },
+	{ "/kv/compaction", "etcdserverpb.KV", "Compact", &api__compaction_request__descriptor,
+	  API_FOR_ROOT, api_compact, API_UNARY },
+	{ "/lease/grant", "etcdserverpb.Lease", "LeaseGrant", &api__lease_grant_request__descriptor,
+	  API_FOR_USERS, api_lease_grant, API_UNARY },
+	{ "/lease/revoke", "etcdserverpb.Lease", "LeaseRevoke",
+	  &api__lease_revoke_request__descriptor, API_FOR_USERS, api_lease_revoke, API_UNARY },
+	{ "/lease/timetolive", "etcdserverpb.Lease", "LeaseTimeToLive",
+	  &api__lease_time_to_live_request__descriptor, API_FOR_USERS, api_lease_timetolive,
+	  API_UNARY },
+	{ "/lease/leases", "etcdserverpb.Lease", "LeaseLeases",
+	  &api__lease_leases_request__descriptor, API_FOR_USERS, api_lease_leases, API_UNARY },
+	{ "/lock/lock", "v3lockpb.Lock", "Lock", &api__lock_request__descriptor,
+	  API_CHECKED_PER_REQUEST, api_lock, API_UNARY },
+	{ "/lock/unlock", "v3lockpb.Lock", "Unlock", &api__unlock_request__descriptor,
+	  API_CHECKED_PER_REQUEST, api_unlock, API_UNARY },
+	{ "/election/campaign", "v3electionpb.Election", "Campaign",
+	  &api__campaign_request__descriptor, API_CHECKED_PER_REQUEST, api_campaign, API_UNARY },
+	{ "/election/proclaim", "v3electionpb.Election", "Proclaim",
+	  &api__proclaim_request__descriptor, API_CHECKED_PER_REQUEST, api_proclaim, API_UNARY },
+	{ "/election/leader", "v3electionpb.Election", "Leader", &api__leader_request__descriptor,
+	  API_CHECKED_PER_REQUEST, api_leader, API_UNARY },
+	{ "/election/observe", "v3electionpb.Election", "Observe", &api__leader_request__descriptor,
+	  API_CHECKED_PER_REQUEST, api_observe, API_SERVER_STREAM },
+	{ "/election/resign", "v3electionpb.Election", "Resign", &api__resign_request__descriptor,
+	  API_CHECKED_PER_REQUEST, api_resign, API_UNARY },
+	{ "/auth/authenticate", "etcdserverpb.Auth", "Authenticate",
+	  &api__authenticate_request__descriptor, API_FOR_ALL, api_authenticate, API_UNARY },
+	{ "/auth/enable", "etcdserverpb.Auth", "AuthEnable", &api__auth_enable_request__descriptor,
+	  API_FOR_ROOT, api_auth_enable, API_UNARY },
+	{ "/auth/disable", "etcdserverpb.Auth", "AuthDisable",
+	  &api__auth_disable_request__descriptor, API_FOR_ROOT, api_auth_disable, API_UNARY },
+	{ "/auth/status", "etcdserverpb.Auth", "AuthStatus", &api__auth_status_request__descriptor,
+	  API_FOR_ALL, api_auth_status, API_UNARY },
+	{ "/auth/user/add", "etcdserverpb.Auth", "UserAdd", &api__auth_user_add_request__descriptor,
+	  API_FOR_ROOT, api_user_add, API_UNARY },
+	{ "/auth/user/get", "etcdserverpb.Auth", "UserGet", &api__auth_user_get_request__descriptor,
+	  API_CHECKED_PER_REQUEST, api_user_get, API_UNARY },
+	{ "/auth/user/list", "etcdserverpb.Auth", "UserList",
+	  &api__auth_user_list_request__descriptor, API_FOR_ROOT, api_user_list, API_UNARY },
+	{ "/auth/user/delete", "etcdserverpb.Auth", "UserDelete",
+	  &api__auth_user_delete_request__descriptor, API_FOR_ROOT, api_user_delete, API_UNARY },
+	{ "/auth/user/changepw", "etcdserverpb.Auth", "UserChangePassword",
+	  &api__auth_user_change_password_request__descriptor, API_FOR_ROOT,
+	  api_user_change_password, API_UNARY },
+	{ "/auth/user/grant", "etcdserverpb.Auth", "UserGrantRole",
+	  &api__auth_user_grant_role_request__descriptor, API_FOR_ROOT, api_user_grant, API_UNARY },
+	{ "/auth/user/revoke", "etcdserverpb.Auth", "UserRevokeRole",
+	  &api__auth_user_revoke_role_request__descriptor, API_FOR_ROOT, api_user_revoke,
+	  API_UNARY },
+	{ "/auth/role/add", "etcdserverpb.Auth", "RoleAdd", &api__auth_role_add_request__descriptor,
+	  API_FOR_ROOT, api_role_add, API_UNARY },
+	{ "/auth/role/get", "etcdserverpb.Auth", "RoleGet", &api__auth_role_get_request__descriptor,
+	  API_CHECKED_PER_REQUEST, api_role_get, API_UNARY },
+	{ "/auth/role/list", "etcdserverpb.Auth", "RoleList",
+	  &api__auth_role_list_request__descriptor, API_FOR_ROOT, api_role_list, API_UNARY },
+	{ "/auth/role/delete", "etcdserverpb.Auth", "RoleDelete",
+	  &api__auth_role_delete_request__descriptor, API_FOR_ROOT, api_role_delete, API_UNARY },
+	{ "/auth/role/grant", "etcdserverpb.Auth", "RoleGrantPermission",
+	  &api__auth_role_grant_permission_request__descriptor, API_FOR_ROOT, api_role_grant,
+	  API_UNARY },
+	{ "/auth/role/revoke", "etcdserverpb.Auth", "RoleRevokePermission",
+	  &api__auth_role_revoke_permission_request__descriptor, API_FOR_ROOT, api_role_revoke,
+	  API_UNARY },
+	{ "/cluster/member/list", "etcdserverpb.Cluster", "MemberList",
+	  &api__member_list_request__descriptor, API_FOR_ALL, api_member_list, API_UNARY },
+	{ "/cluster/member/add", "etcdserverpb.Cluster", "MemberAdd",
+	  &api__member_add_request__descriptor, API_FOR_ROOT, api_member_add, API_UNARY },
+	{ "/cluster/member/remove", "etcdserverpb.Cluster", "MemberRemove",
+	  &api__member_remove_request__descriptor, API_FOR_ROOT, api_member_remove, API_UNARY },
+	{ "/cluster/member/update", "etcdserverpb.Cluster", "MemberUpdate",
+	  &api__member_update_request__descriptor, API_FOR_ROOT, api_member_update, API_UNARY },
+	{ "/cluster/member/promote", "etcdserverpb.Cluster", "MemberPromote",
+	  &api__member_promote_request__descriptor, API_FOR_ROOT, api_member_promote, API_UNARY },
+	{ "/maintenance/status", "etcdserverpb.Maintenance", "Status",
+	  &api__status_request__descriptor, API_FOR_ALL, api_status, API_UNARY },
+	{ "/maintenance/snapshot", "etcdserverpb.Maintenance", "Snapshot",
+	  &api__snapshot_request__descriptor, API_FOR_ROOT_LOCAL, api_snapshot, API_SERVER_STREAM },
+	{ "/maintenance/transfer-leadership", "etcdserverpb.Maintenance", "MoveLeader",
+	  &api__move_leader_request__descriptor, API_FOR_ROOT, api_move_leader, API_UNARY },
+	{ "/maintenance/alarm", "etcdserverpb.Maintenance", "Alarm",
+	  &api__alarm_request__descriptor, API_CHECKED_PER_REQUEST, api_alarm, API_UNARY },
+	{ "/maintenance/hash", "etcdserverpb.Maintenance", "Hash", &api__hash_request__descriptor,
+	  API_FOR_ROOT_LOCAL, api_hash, API_UNARY },
+	{ "/maintenance/hashkv", "etcdserverpb.Maintenance", "HashKV",
+	  &api__hash_kvrequest__descriptor, API_FOR_ROOT_LOCAL, api_hash_kv, API_UNARY },
+	{ "/maintenance/raise-revision", "etcdserverpb.Maintenance", "RaiseRevision",
+	  &api__raise_revision_request__descriptor, API_FOR_ROOT, api_raise_revision, API_UNARY },
+	{ "/maintenance/defragment", "etcdserverpb.Maintenance", "Defragment",
+	  &api__defragment_request__descriptor, API_FOR_ROOT, api_defragment, API_UNARY },
+	{ "/maintenance/downgrade", "etcdserverpb.Maintenance", "Downgrade",
+	  &api__downgrade_request__descriptor, API_FOR_ROOT, api_downgrade, API_UNARY },
 };
 
 const struct api_route *api_routes(size_t *count_out)
@@ -148,6 +157,10 @@ static const struct api_route *find_route(struct span path, bool *is_versioned_o
 	if (version == 3)
 		return NULL;
 	path = span_from(path, versions[version].len - 1);
+	if (span_starts(path, SPAN_LITERAL("/kv/lease/")) &&
+	    !span_equal(path, SPAN_LITERAL("/kv/lease/grant")) &&
+	    !span_equal(path, SPAN_LITERAL("/kv/lease/keepalive")))
+		path = span_from(path, strlen("/kv")); /* the older paths of three routes */
 	for (size_t i = 0; i < sizeof(routes) / sizeof(routes[0]); i++)
 		if (span_equal(path, span_str(routes[i].path)))
 			return &routes[i];
@@ -166,23 +179,25 @@ static void fail_large(struct api_call *call, size_t size)
 
 void node_api_too_large(void *arg, struct http_request *request)
 {
-	fail_large(api_start(arg, request, NULL), LIMIT_HTTP_BODY_BYTES);
+	struct api *api = arg;
+
+	fail_large(api_start(api, api_json_request(request, &api->body), NULL),
+		   LIMIT_HTTP_BODY_BYTES);
 }
 
 /* Parse one message and call the handler. An empty body yields the default message. */
 static void serve_message(struct api_call *call)
 {
 	const struct api_route *route = call->route;
-	struct span rest = call->request->body, body = rest;
 	struct api *api = call->api;
 	ProtobufCMessage *message;
 	size_t size = 0;
 	struct err err;
-	int error = message_read(route->type, &rest, &api->arena, &message, &err);
+	int error = api_receive(call, &message, &err);
 
 	if (error == -ENODATA)
 		message = message_empty(route->type, &api->arena);
-	if ((error == 0 || error == -ENODATA) && body.len > LIMIT_REQUEST_BYTES)
+	if (error == 0 && call->request->message_bytes > LIMIT_REQUEST_BYTES)
 		size = protobuf_c_message_get_packed_size(message);
 	if (size > MESSAGE_BYTES_MAX)
 		fail_large(call, size);
@@ -196,7 +211,7 @@ static void serve_message(struct api_call *call)
 
 static void serve(struct api_call *call)
 {
-	if (call->route->is_stream)
+	if (call->route->shape == API_BIDI_STREAM)
 		call->route->handler(call, NULL);
 	else
 		serve_message(call);
@@ -205,13 +220,9 @@ static void serve(struct api_call *call)
 /* Authorize and serve a call once this member has applied all acknowledged changes. */
 static void serve_late(struct api_call *call)
 {
-	char *kept = call->kept;
-
-	call->kept = NULL;
 	arena_reset(&call->api->arena);
 	if (api_admit(call))
 		serve(call);
-	mem_free(kept);
 }
 
 /*
@@ -220,23 +231,14 @@ static void serve_late(struct api_call *call)
  */
 static void admit(struct api_call *call)
 {
-	struct http_request *request = call->request;
-	size_t token_bytes = request->authorization.len, body_bytes = request->body.len;
-	char *kept;
+	bool is_admitted = call->route->right != API_FOR_ROOT && api_is_admitted(call);
 
-	if (call->route->right != API_FOR_ROOT && api_is_admitted(call)) {
+	if (!is_admitted || call->route->shape == API_BIDI_STREAM)
+		call->request->transport->hold(call->request);
+	if (is_admitted)
 		serve(call);
-		return;
-	}
-	kept = mem_alloc(token_bytes + body_bytes + 1);
-	if (token_bytes > 0)
-		memcpy(kept, request->authorization.data, token_bytes);
-	if (body_bytes > 0)
-		memcpy(kept + token_bytes, request->body.data, body_bytes);
-	request->authorization = span_of(kept, token_bytes);
-	request->body = span_of(kept + token_bytes, body_bytes);
-	call->kept = kept;
-	api_read_then(call, serve_late);
+	else
+		api_read_then(call, serve_late);
 }
 
 void api_serve(void *arg, struct http_request *request)
@@ -259,7 +261,7 @@ void api_serve(void *arg, struct http_request *request)
 		http_reply(request, 405, "text/plain; charset=utf-8",
 			   SPAN_LITERAL("Method Not Allowed\n"));
 	} else {
-		admit(api_start(api, request, route));
+		admit(api_start(api, api_json_request(request, &api->body), route));
 	}
 }
 

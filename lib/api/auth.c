@@ -132,7 +132,7 @@ static bool identify_by_token(struct api_call *call)
 
 	if (call->user.len > 0)
 		return true;
-	if (!check_token(call->api, call->request->authorization, name, &size))
+	if (!check_token(call->api, call->request->token, name, &size))
 		return false;
 	call->user = span_of(mem_copy(name, size), size);
 	return true;
@@ -144,7 +144,7 @@ static bool identify_by_token(struct api_call *call)
  */
 static void identify_by_certificate(struct api_call *call)
 {
-	const struct tls_session *tls = http_tls(call->request);
+	const struct tls_session *tls = api_tls(call);
 	struct span name = span_str(tls == NULL ? "" : tls_session_peer_name(tls));
 
 	assert(name.len <= LIMIT_NAME_BYTES);
@@ -155,24 +155,23 @@ static void identify_by_certificate(struct api_call *call)
 /* Return whether the client has full access while authentication is disabled. */
 static bool is_trusted(const struct api_call *call)
 {
-	const struct tls_session *tls = http_tls(call->request);
+	const struct tls_session *tls = api_tls(call);
 
 	return !call->api->config.needs_passwords ||
-	       (tls != NULL && tls_session_is_authenticated(tls)) ||
-	       http_is_local_peer(call->request);
+	       (tls != NULL && tls_session_is_authenticated(tls)) || api_is_local_peer(call);
 }
 
 /* Return whether the call has a certificate whose common name is not a user. */
 static bool has_unknown_certificate(const struct api_call *call)
 {
-	return call->request->authorization.len == 0 && call->user.len > 0 &&
+	return call->request->token.len == 0 && call->user.len > 0 &&
 	       kv_auth_user(replica_kv(call->api->replica), call->user) == NULL;
 }
 
 static enum kv_error check_right(struct api_call *call)
 {
 	enum api_right right = call->route->right;
-	bool has_token = call->request->authorization.len > 0;
+	bool has_token = call->request->token.len > 0;
 
 	if (right == API_FOR_ALL)
 		return KV_OK;
@@ -181,14 +180,14 @@ static enum kv_error check_right(struct api_call *call)
 	if (!kv_auth(replica_kv(call->api->replica))->is_enabled) {
 		if (!is_trusted(call))
 			return KV_ERR_PERMISSION_DENIED;
-		call->request->is_anonymous = false;
+		api_set_anonymous(call, false);
 		return KV_OK;
 	}
 	if (has_token && !identify_by_token(call))
 		return KV_ERR_AUTH_TOKEN;
 	if (has_unknown_certificate(call)) /* any client may list the alarms */
 		return call->route->handler == api_alarm ? KV_OK : KV_ERR_USER_NOT_FOUND;
-	call->request->is_anonymous = call->user.len == 0;
+	api_set_anonymous(call, call->user.len == 0);
 	if (right == API_FOR_USERS && call->user.len == 0)
 		return KV_ERR_USER_EMPTY;
 	return right == API_FOR_ROOT || right == API_FOR_ROOT_LOCAL ? api_check_root(call) : KV_OK;
@@ -200,7 +199,7 @@ static enum kv_error check_right(struct api_call *call)
 bool api_is_admitted(struct api_call *call)
 {
 	bool is_known = kv_auth(replica_kv(call->api->replica))->is_enabled ||
-			call->request->authorization.len == 0 || call->route->right == API_FOR_ALL;
+			call->request->token.len == 0 || call->route->right == API_FOR_ALL;
 
 	return is_known && check_right(call) == KV_OK;
 }
@@ -281,7 +280,7 @@ enum kv_error api_check_root(struct api_call *call)
 static void log_event(void (*log)(struct audit *audit, const struct audit_event *event),
 		      const struct api_call *call, struct audit_event event)
 {
-	event.address = http_peer_address(call->request);
+	event.address = api_peer_address(call);
 	if (call->api->config.audit != NULL)
 		log(call->api->config.audit, &event);
 }
@@ -309,8 +308,8 @@ void api_log_action(struct api_call *call, const char *action, const char *forma
 	va_end(args);
 	call->action = action;
 	call->subject = mem_copy(subject, strlen(subject));
-	if (http_peer_address(call->request) != NULL)
-		call->address = *http_peer_address(call->request);
+	if (api_peer_address(call) != NULL)
+		call->address = *api_peer_address(call);
 }
 
 void api_log_outcome(struct api_call *call, const char *outcome)
@@ -446,7 +445,7 @@ static void defer(struct api_denials *d, const struct address *address, const ch
 
 void api_denial_on_login(const struct api_call *call)
 {
-	const struct address *address = http_peer_address(call->request);
+	const struct address *address = api_peer_address(call);
 	struct api_denials *d = call->api->denials;
 
 	for (size_t i = d->count; address != NULL && i-- > 0;)
@@ -466,13 +465,12 @@ void api_log_denial(const struct api_call *call, enum kv_error error)
 		return;
 	describe(call, detail);
 	if (error == KV_ERR_USER_EMPTY)
-		defer(d, http_peer_address(call->request), detail);
+		defer(d, api_peer_address(call), detail);
 	else
-		audit_refusal(d->audit,
-			      &(struct audit_event){ .what = "permission denied",
-						     .address = http_peer_address(call->request),
-						     .identity = call->user,
-						     .detail = detail });
+		audit_refusal(d->audit, &(struct audit_event){ .what = "permission denied",
+							       .address = api_peer_address(call),
+							       .identity = call->user,
+							       .detail = detail });
 }
 
 void api_denial_open(struct api *api)

@@ -21,7 +21,7 @@ enum {
 };
 
 /* Cancel a pending call whose client has disconnected. */
-static void on_gone(struct http_request *request)
+static void on_gone(struct api_request *request)
 {
 	struct api_call *call = request->user;
 
@@ -29,7 +29,7 @@ static void on_gone(struct http_request *request)
 	api_end(call);
 }
 
-struct api_call *api_start(struct api *api, struct http_request *request,
+struct api_call *api_start(struct api *api, struct api_request *request,
 			   const struct api_route *route)
 {
 	struct api_call *call = api->free_calls;
@@ -43,7 +43,6 @@ struct api_call *api_start(struct api *api, struct http_request *request,
 	call->code = API_CANCELED;
 	request->user = call;
 	request->on_gone = on_gone;
-	request->headers = "Grpc-Metadata-Content-Type: application/grpc\r\n" API_CORS_HEADERS;
 	return call;
 }
 
@@ -87,127 +86,111 @@ void api_end(struct api_call *call)
 	api->free_calls = call;
 }
 
-void api_answer_written(struct api_call *call, struct buf *body)
+int api_receive(struct api_call *call, ProtobufCMessage **message_out, struct err *err)
 {
-	if (buf_error(body) < 0) {
-		api_fail(call, API_RESOURCE_EXHAUSTED, "holdfast: the answer is too large");
-		return;
-	}
+	return call->request->transport->receive(call->request, call->route->type,
+						 &call->api->arena, message_out, err);
+}
+
+const struct address *api_peer_address(const struct api_call *call)
+{
+	return call->request->transport->address(call->request);
+}
+
+const struct tls_session *api_tls(const struct api_call *call)
+{
+	return call->request->transport->tls(call->request);
+}
+
+bool api_is_local_peer(const struct api_call *call)
+{
+	return call->request->transport->is_local(call->request);
+}
+
+void api_set_anonymous(struct api_call *call, bool is_anonymous)
+{
+	call->request->transport->set_anonymous(call->request, is_anonymous);
+}
+
+static void fail_too_large(struct api_call *call)
+{
+	api_fail(call, API_RESOURCE_EXHAUSTED, "holdfast: the answer is too large");
+}
+
+static void end_successfully(struct api_call *call)
+{
 	api_log_outcome(call, "done");
-	http_reply_buf(call->request, 200, "application/json", body);
 	call->code = API_OK;
 	api_end(call);
 }
 
+void api_answer_written(struct api_call *call, struct buf *body)
+{
+	if (buf_error(body) < 0) {
+		fail_too_large(call);
+		return;
+	}
+	call->request->transport->answer_encoded(call->request, body);
+	end_successfully(call);
+}
+
 void api_answer(struct api_call *call, const ProtobufCMessage *message)
 {
-	struct buf *body = &call->api->body;
+	int r = call->request->transport->answer(call->request, message);
 
-	buf_reset(body);
-	message_write(body, message);
 	arena_reset(&call->api->arena);
-	api_answer_written(call, body);
-}
-
-/* Return the status text that Go's net/http uses. */
-static const char *http_status_text(unsigned status)
-{
-	switch (status) {
-	case 400:
-		return "Bad Request";
-	case 401:
-		return "Unauthorized";
-	case 403:
-		return "Forbidden";
-	case 404:
-		return "Not Found";
-	case 408:
-		return "Request Timeout";
-	case 409:
-		return "Conflict";
-	case 429:
-		return "Too Many Requests";
-	case 501:
-		return "Not Implemented";
-	case 503:
-		return "Service Unavailable";
-	case 504:
-		return "Gateway Timeout";
-	default:
-		return "Internal Server Error";
-	}
-}
-
-/* Map a gRPC code to an HTTP status, as grpc-gateway does. */
-static unsigned http_status(uint32_t code)
-{
-	static const unsigned statuses[] = { 200, 408, 500, 400, 504, 404, 409, 403, 429,
-					     400, 409, 400, 501, 500, 503, 500, 401 };
-
-	assert(code < sizeof(statuses) / sizeof(statuses[0]));
-	return statuses[code];
+	if (r < 0)
+		fail_too_large(call);
+	else
+		end_successfully(call);
 }
 
 void api_start_stream(struct api_call *call)
 {
 	if (!call->is_streaming)
-		http_stream_start(call->request, "application/json");
+		call->request->transport->start_stream(call->request);
 	call->is_streaming = true;
 }
 
 bool api_try_send(struct api_call *call, const ProtobufCMessage *message)
 {
-	struct buf *body = &call->api->body;
+	int r;
 
 	api_start_stream(call);
-	buf_reset(body);
-	buf_add_str(body, "{\"result\":");
-	message_write(body, message);
-	buf_add_str(body, "}\n");
+	r = call->request->transport->send(call->request, message);
 	arena_reset(&call->api->arena);
-	return buf_error(body) == 0 && http_stream_send(call->request, buf_span(body)) == 0;
+	return r == 0;
 }
 
 bool api_send(struct api_call *call, const ProtobufCMessage *message)
 {
 	if (api_try_send(call, message))
 		return true;
-	http_drop(call->request);
-	api_end(call);
+	api_drop(call);
 	return false;
+}
+
+size_t api_queued_bytes(const struct api_call *call)
+{
+	return call->request->transport->queued_bytes(call->request);
 }
 
 bool api_may_send(const struct api_call *call)
 {
-	return http_stream_queued_bytes(call->request) <= QUEUE_BYTES;
+	return api_queued_bytes(call) <= QUEUE_BYTES;
 }
 
 void api_finish(struct api_call *call)
 {
-	api_log_outcome(call, "done");
 	api_start_stream(call);
-	http_stream_end(call->request);
-	call->code = API_OK;
-	api_end(call);
+	call->request->transport->finish(call->request);
+	end_successfully(call);
 }
 
-/* Send an error as the last message of a stream, whose HTTP status has already been sent. */
-static void fail_stream(struct api_call *call, enum api_code code, const char *text)
+void api_drop(struct api_call *call)
 {
-	Api__StreamFailure__Reason reason = API__STREAM_FAILURE__REASON__INIT;
-	Api__StreamFailure failure = API__STREAM_FAILURE__INIT;
-	struct buf *body = &call->api->body;
-
-	reason.grpc_code = (uint32_t)code;
-	reason.http_code = http_status(reason.grpc_code);
-	reason.message = message_text(text);
-	reason.http_status = message_text(http_status_text(reason.http_code));
-	failure.error = &reason;
-	buf_reset(body);
-	message_write(body, &failure.base);
-	buf_add_char(body, '\n');
-	(void)http_stream_send(call->request, buf_span(body)); /* the stream ends either way */
-	http_stream_end(call->request);
+	call->request->transport->drop(call->request);
+	api_end(call);
 }
 
 void api_fail(struct api_call *call, enum api_code code, const char *text)
@@ -218,21 +201,10 @@ void api_fail(struct api_call *call, enum api_code code, const char *text)
 void api_fail_with_reason(struct api_call *call, enum api_code code, const char *text,
 			  const char *reason)
 {
-	struct buf *body = &call->api->body;
-	Api__Failure failure = API__FAILURE__INIT;
+	struct api_error error = { .code = code, .text = text, .reason = reason };
 
 	api_log_outcome(call, text);
-	if (call->is_streaming) {
-		fail_stream(call, code, text);
-	} else {
-		failure.error = failure.message = message_text(text);
-		failure.code = (uint32_t)code;
-		failure.reason = message_text(reason);
-		buf_reset(body);
-		message_write(body, &failure.base);
-		http_reply(call->request, http_status(failure.code), "application/json",
-			   buf_span(body));
-	}
+	call->request->transport->fail(call->request, &error);
 	arena_reset(&call->api->arena);
 	call->code = code;
 	api_end(call);

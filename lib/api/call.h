@@ -13,13 +13,13 @@
 #include <stdint.h>
 
 #include "api/api.h"
+#include "api/transport/transport.h"
 #include "base/arena.h"
 #include "base/buf.h"
 #include "codec/protocol/message.h"
 #include "core/kv/entry.h"
 #include "core/kv/reply.h"
 #include "core/kv/watch.h"
-#include "net/http/http_server.h"
 #include "net/loop.h"
 #include "replica/replica.h"
 
@@ -53,32 +53,24 @@ enum api_slot_kind {
 	API_SLOT_LOGIN
 };
 
-/* The gRPC status codes that responses use. */
-enum api_code {
-	API_OK = 0,
-	API_CANCELED = 1,
-	API_UNKNOWN = 2,
-	API_INVALID_ARGUMENT = 3,
-	API_DEADLINE_EXCEEDED = 4,
-	API_NOT_FOUND = 5,
-	API_PERMISSION_DENIED = 7,
-	API_RESOURCE_EXHAUSTED = 8,
-	API_FAILED_PRECONDITION = 9,
-	API_UNIMPLEMENTED = 12,
-	API_UNAVAILABLE = 14
+enum api_shape {
+	API_UNARY,
+	API_SERVER_STREAM, /* one request message, and any number of responses */
+	API_BIDI_STREAM /* the handler gets no message, and calls api_receive */
 };
 
 struct api_route {
 	const char *path; /* after the version prefix, such as "/kv/put" */
+	const char *service, *method; /* in gRPC, such as "etcdserverpb.KV" and "Put" */
 	const ProtobufCMessageDescriptor *type; /* of the request, or of each streamed message */
 	enum api_right right;
 	api_handler *handler;
-	bool is_stream; /* the handler gets no message and reads the body itself */
+	enum api_shape shape;
 };
 
 struct api_call {
 	struct api *api;
-	struct http_request *request;
+	struct api_request *request;
 	const struct api_route *route; /* NULL for /health and for oversized requests */
 	struct api_call *next; /* among the unused calls, or the calls of one login attempt */
 	uint64_t start_us; /* by clock_now_us */
@@ -91,7 +83,6 @@ struct api_call {
 	bool wants_keys;
 	bool is_streaming; /* the response headers have been sent */
 	char *kept; /* storage that other fields point into; freed with the call */
-	struct span rest; /* unread messages of a stream */
 	int alarm, change; /* an enum replica_alarm; the alarm action or membership change */
 	/* Route-specific state, which on_end releases. */
 	union {
@@ -106,7 +97,7 @@ struct api_call {
 	struct api_slot *slot; /* NULL unless the call is long-running */
 	void (*on_end)(struct api_call *call);
 	uint32_t restart_count; /* times that a compaction has restarted the range */
-	uint32_t message_count; /* read from the body of a stream so far */
+	uint32_t message_count; /* received from a stream so far */
 	struct span user; /* the authenticated user, or empty; freed with the call */
 	char *denial; /* the permission that the user lacks, or NULL; see api/auth.h */
 	uint64_t used_lease; /* a lease that could explain a denial, or 0 */
@@ -174,17 +165,31 @@ struct api {
  */
 #define API_VERSION "3.4.23"
 
-/* Headers added to every response. */
-#define API_CORS_HEADERS \
-	"Access-Control-Allow-Headers: accept, content-type, authorization\r\n" \
-	"Access-Control-Allow-Methods: POST, GET, OPTIONS, PUT, DELETE\r\n"
-
 /* Return the static route table, which excludes the routes of api_info. */
 const struct api_route *api_routes(size_t *count_out);
 
 /* Create a call for request. It ends when it is answered or when the client disconnects. */
-struct api_call *api_start(struct api *api, struct http_request *request,
+struct api_call *api_start(struct api *api, struct api_request *request,
 			   const struct api_route *route);
+
+/*
+ * Decode the next message of the call into the arena. Return 0 or an error of the transport's
+ * receive: after -EAGAIN, request->on_input runs when there is more. err may be NULL.
+ */
+int api_receive(struct api_call *call, ProtobufCMessage **message_out, struct err *err)
+	__attribute__((warn_unused_result));
+
+/* Return the client's address, or NULL if it is unknown. */
+const struct address *api_peer_address(const struct api_call *call);
+
+/* Return the client's TLS session, or NULL for plain text. */
+const struct tls_session *api_tls(const struct api_call *call);
+
+/* Return whether the client is on this host. This may make system calls. */
+bool api_is_local_peer(const struct api_call *call);
+
+/* Declare whether the client has authenticated. Anonymous clients are evicted first. */
+void api_set_anonymous(struct api_call *call, bool is_anonymous);
 
 /* Return the revision of this member's store. */
 uint64_t api_revision(const struct api *api);
@@ -210,10 +215,7 @@ void api_fail_service(struct api_call *call, enum kv_error error);
 bool api_has_failed(struct api_call *call, enum replica_result result,
 		    const struct kv_reply *reply);
 
-/*
- * Send one message of a stream as a chunk containing {"result":...} and a newline. If it cannot be
- * queued, disconnect the client, end the call and return false.
- */
+/* Send one message of a stream. If it cannot be queued, drop the call and return false. */
 bool api_send(struct api_call *call, const ProtobufCMessage *message)
 	__attribute__((warn_unused_result));
 
@@ -225,8 +227,11 @@ bool api_send(struct api_call *call, const ProtobufCMessage *message)
 bool api_try_send(struct api_call *call, const ProtobufCMessage *message)
 	__attribute__((warn_unused_result));
 
+/* Return the number of bytes that wait for the client to read them. */
+size_t api_queued_bytes(const struct api_call *call);
+
 /*
- * Return whether the client of a stream has read enough to be sent more. The HTTP server
+ * Return whether the client of a stream has read enough to be sent more. The transport
  * disconnects clients that are too slow.
  */
 bool api_may_send(const struct api_call *call);
@@ -237,9 +242,12 @@ void api_start_stream(struct api_call *call);
 /* Finish a stream, which may be empty, and end the call. */
 void api_finish(struct api_call *call);
 
+/* Break off the response, so that the client sees an error, and end the call. */
+void api_drop(struct api_call *call);
+
 /*
- * Release a call whose HTTP request has ended. The functions above that end a call do this
- * themselves; call it directly after dropping or losing the client.
+ * Release a call whose request has ended. The functions above that end a call do this
+ * themselves; call it directly after losing the client.
  */
 void api_end(struct api_call *call);
 

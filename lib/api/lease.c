@@ -138,8 +138,7 @@ static void renew_next(struct api_call *call)
 	int error;
 
 	for (;;) {
-		error = message_read(&api__lease_keep_alive_request__descriptor, &call->rest,
-				     &api->arena, &message, &err);
+		error = api_receive(call, &message, &err);
 		if (error < 0)
 			break;
 		if (call->message_count++ == LIMIT_API_LIST) {
@@ -151,8 +150,6 @@ static void renew_next(struct api_call *call)
 		if (!may_use(call, call->id))
 			return;
 		if (call->id != 0) {
-			if (call->rest.len > 0 && call->kept == NULL)
-				call->rest = api_keep(call, call->rest);
 			entry = api_entry(call, KV_ENTRY_LEASE_RENEW);
 			entry->lease = call->id;
 			replica_write(api->replica, entry, api_timeout(call), on_renewed, call);
@@ -171,7 +168,6 @@ static void renew_next(struct api_call *call)
 void api_lease_keepalive(struct api_call *call, const ProtobufCMessage *message)
 {
 	(void)message;
-	call->rest = call->request->body;
 	renew_next(call);
 }
 

@@ -86,7 +86,7 @@ static const struct kv_user *user_of(const struct account *account)
 /* Return the account of a call, creating it if needed. name has at most LIMIT_NAME_BYTES. */
 static struct account *account_of(const struct api_call *call, struct span name)
 {
-	const struct address *address = http_peer_address(call->request);
+	const struct address *address = api_peer_address(call);
 	uint64_t network = address == NULL ? 0 : address_network(address);
 	char key[sizeof(network) + LIMIT_NAME_BYTES];
 	struct tree_node *node;
@@ -177,7 +177,7 @@ static void answer(struct api_call *call, const struct account *account, enum ou
 	case OUTCOME_CORRECT:
 		response = api_response(api, &api__authenticate_response__descriptor,
 					api_revision(api));
-		call->request->is_anonymous = false;
+		api_set_anonymous(call, false);
 		response->token = api_token(api, name_of(account));
 		api_answer(call, &response->base);
 		break;

@@ -6,7 +6,6 @@
 
 #include "api/auth.h"
 #include "base/assert.h"
-#include "net/http/http_server.h"
 #include "os/random.h"
 
 #include "base/banned.h"
@@ -49,9 +48,9 @@ static void leave_out_loopback(struct api_call *call, Api__Member *m, bool is_se
 		if (!is_loopback(m->clienturls[i]))
 			m->clienturls[count++] = m->clienturls[i];
 	if (count == 0 && m->n_clienturls > 0 && is_self &&
-	    http_own_address(call->request, &address)) {
+	    call->request->transport->own_address(call->request, &address)) {
 		(void)snprintf(url, sizeof(url), "%s://%s",
-			       http_tls(call->request) == NULL ? "http" : "https",
+			       api_tls(call) == NULL ? "http" : "https",
 			       address_text(&address, text));
 		m->clienturls[count++] = arena_copy(&call->api->arena, span_str(url));
 	}
@@ -73,7 +72,7 @@ static Api__Member *member(struct arena *arena, const struct cluster_member *fro
 
 static Api__Member **all_members(struct api_call *call, size_t *count_out)
 {
-	bool is_from_here = http_is_local_peer(call->request);
+	bool is_from_here = api_is_local_peer(call);
 	struct api *api = call->api;
 	Api__Member **list;
 	struct replica_status status;

@@ -60,9 +60,8 @@ static bool send_leader(struct api_observer *observer, uint64_t revision)
 		api_fail_service(call, error);
 		return false;
 	}
-	if (http_stream_queued_bytes(call->request) > QUEUE_BYTES) {
-		http_drop(call->request);
-		api_end(call);
+	if (api_queued_bytes(call) > QUEUE_BYTES) {
+		api_drop(call);
 		return false;
 	}
 	observer->sent_create = leader->create_revision;

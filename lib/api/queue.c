@@ -90,7 +90,7 @@ static void leave(struct api_call *call, struct span key, uint64_t revision)
 		replica_write(call->api->replica, entry, LEASE_TTL_S * 1000, on_left, NULL);
 }
 
-static void on_gone(struct http_request *request)
+static void on_gone(struct api_request *request)
 {
 	struct api_call *call = request->user;
 	struct api_waiter *waiter = call->waiter;

@@ -16,8 +16,6 @@
  */
 #include "api/range.h"
 
-#include <inttypes.h>
-
 #include "api/auth.h"
 #include "api/kv.h"
 #include "base/assert.h"
@@ -73,7 +71,7 @@ static void end_cursor(struct api_call *call)
 	mem_free(r);
 }
 
-/* --- Writing the response incrementally, in the format of message_write */
+/* --- Writing the response incrementally */
 
 static void write_items(struct api_range_cursor *r, const struct kv_reply *reply)
 {
@@ -81,28 +79,24 @@ static void write_items(struct api_range_cursor *r, const struct kv_reply *reply
 
 	for (size_t i = 0; i < reply->item_count; i++) {
 		arena_reset(arena);
-		buf_add_str(&r->body, r->has_items ? "," : ",\"kvs\":[");
+		r->call->request->transport->encode_range_item(
+			&r->body, api_kv_item(&reply->items[i], arena), !r->has_items);
 		r->has_items = true;
-		message_write(&r->body, &api_kv_item(&reply->items[i], arena)->base);
 	}
 }
 
 static void write_start(struct api_range_cursor *r, const struct kv_reply *reply)
 {
-	buf_add_str(&r->body, "{\"header\":");
-	message_write(&r->body, &api_header(r->call->api, reply->revision)->base);
+	r->call->request->transport->encode_range_begin(&r->body,
+							api_header(r->call->api, reply->revision));
 	write_items(r, reply);
 }
 
 static void write_end(struct api_range_cursor *r, const struct kv_result *result)
 {
-	if (r->has_items)
-		buf_add_char(&r->body, ']');
-	if (result->has_more)
-		buf_add_str(&r->body, ",\"more\":true");
-	if (result->count > 0)
-		buf_addf(&r->body, ",\"count\":\"%" PRIu64 "\"", result->count);
-	buf_add_char(&r->body, '}');
+	struct api_range_end end = { r->has_items, result->has_more, result->count };
+
+	r->call->request->transport->encode_range_end(&r->body, &end);
 }
 
 /* --- Reading. */
@@ -168,7 +162,7 @@ static bool is_near_compaction(const struct api_range_cursor *r)
 
 static bool may_resume(const struct api_range_cursor *r)
 {
-	size_t queued = http_stream_queued_bytes(r->call->request);
+	size_t queued = api_queued_bytes(r->call);
 
 	return queued == 0 || (queued < LIMIT_HTTP_QUEUE_BYTES / 2 && is_near_compaction(r));
 }
@@ -180,7 +174,7 @@ static void move(struct api_range_cursor *r, struct api_range_cursors *list)
 	loop_timer_set(r->call->api->resume_timer, loop_now_ms(r->call->api->loop));
 }
 
-static void on_drained(struct http_request *request)
+static void on_drained(struct api_request *request)
 {
 	struct api_call *call = request->user;
 
@@ -194,10 +188,11 @@ static void send(struct api_range_cursor *r)
 	struct api_call *call = r->call;
 
 	call->request->on_drained = on_drained;
-	api_start_stream(call);
-	if (http_stream_send(call->request, buf_span(&r->body)) < 0) {
-		http_drop(call->request);
-		api_end(call);
+	if (!call->is_streaming)
+		call->request->transport->start_pieces(call->request, 0);
+	call->is_streaming = true;
+	if (call->request->transport->send_piece(call->request, buf_span(&r->body)) < 0) {
+		api_drop(call);
 		return;
 	}
 	buf_reset(&r->body);
@@ -211,9 +206,8 @@ static void stop(struct api_range_cursor *r, enum kv_error error)
 {
 	struct api_call *call = r->call;
 
-	if (call->is_streaming) { /* part of the JSON is sent, so no error can follow */
-		http_drop(call->request);
-		api_end(call);
+	if (call->is_streaming) { /* part of the response is sent, so no error can follow */
+		api_drop(call);
 	} else if (error == KV_ERR_COMPACTED && call->range.revision == 0) {
 		restart(call);
 	} else {
@@ -234,7 +228,7 @@ static void resume(struct api_range_cursor *r)
 		stop(r, error);
 		return;
 	}
-	http_keep(call->request, r->keys.sorted_bytes);
+	call->request->transport->keep(call->request, r->keys.sorted_bytes);
 	write_items(r, reply);
 	if (r->keys.is_done)
 		write_end(r, &reply->results[0]);

@@ -47,7 +47,7 @@ struct api_slot {
 static struct tree_node *counter_of(const struct api_call *call, enum api_slot_kind kind,
 				    enum scope scope)
 {
-	const struct address *address = http_peer_address(call->request);
+	const struct address *address = api_peer_address(call);
 	char key[2 + LIMIT_NAME_BYTES] = { (char)kind, (char)scope };
 	size_t size = 2;
 

@@ -492,11 +492,16 @@ static struct api_stream *open_stream(struct api_call *call)
 static void begin(struct api_call *call)
 {
 	struct api *api = call->api;
-	struct span rest = call->rest;
 	struct api_stream *stream;
 	ProtobufCMessage *next;
 	uint32_t count = 0;
+	struct err err;
+	int error = api_receive(call, &next, &err);
 
+	if (error < 0 && error != -ENODATA) {
+		api_fail(call, API_UNKNOWN, err.text);
+		return;
+	}
 	if (!api_slot_acquire(call, API_SLOT_STREAM))
 		return;
 	/* Streams that start together share one time slice, and continue as lagging streams. */
@@ -504,8 +509,7 @@ static void begin(struct api_call *call)
 		start_turn(api);
 	api_start_stream(call);
 	stream = open_stream(call);
-	while (message_read(&api__watch_request__descriptor, &rest, &api->arena, &next, NULL) ==
-	       0) {
+	for (; error == 0; error = api_receive(call, &next, NULL)) {
 		if (count++ == LIMIT_API_LIST) {
 			api_fail(call, API_INVALID_ARGUMENT,
 				 "holdfast: too many watches in one request");
@@ -524,18 +528,7 @@ static void begin(struct api_call *call)
  */
 void api_watch(struct api_call *call, const ProtobufCMessage *message)
 {
-	struct span rest = call->request->body;
-	struct err err;
-	ProtobufCMessage *first;
-	int error = message_read(&api__watch_request__descriptor, &rest, &call->api->arena, &first,
-				 &err);
-
 	(void)message;
-	if (error < 0 && error != -ENODATA) {
-		api_fail(call, API_UNKNOWN, err.text);
-		return;
-	}
-	call->rest = api_keep(call, call->request->body);
 	api_read_then(call, begin);
 }
 

@@ -546,7 +546,7 @@ static void test_api_server__requests_are_counted_by_method_and_code(void **stat
 	close_api();
 }
 
-static void test_api_server__every_route_is_counted_and_aliases_share_a_method(void **state)
+static void test_api_server__every_route_is_counted(void **state)
 {
 	size_t count;
 	const struct api_route *routes = api_routes(&count);
@@ -556,6 +556,6 @@ static void test_api_server__every_route_is_counted_and_aliases_share_a_method(v
 	for (size_t i = 0; i < count; i++)
 		api_count_call(&(struct api_call){ .api = api, .route = &routes[i] });
 	expect_metric("{grpc_code=\"OK\",grpc_method=\"LeaseRevoke\","
-		      "grpc_service=\"etcdserverpb.Lease\",grpc_type=\"unary\"} 2\n");
+		      "grpc_service=\"etcdserverpb.Lease\",grpc_type=\"unary\"} 1\n");
 	close_api();
 }
