@@ -153,7 +153,7 @@ static void test_job_index__finds_entries_after_growth_and_removal(void **state)
 	uint32_t expected = 997;
 
 	(void)state;
-	assert_int_equal(sizeof(*e), 32);
+	assert_int_equal(sizeof(*e), 36);
 	for (uint32_t i = 0; i < 1000; i++) {
 		(void)snprintf(id, sizeof(id), "%012x", i * 2654435761U);
 		job_index_add(&x, id, i % 10)->ended_s = i;
