@@ -15,6 +15,7 @@
 #include "base/mem.h"
 #include "base/path.h"
 #include "core/kv/limit.h"
+#include "core/kv/pin.h"
 #include "net/limit.h"
 #include "os/clock.h"
 #include "replica/driver.h"
@@ -195,6 +196,8 @@ static void replace_state(void *arg, struct cluster_state *state)
 
 	replica_snapshots_abandon(&r->snapshots); /* it reads the old store */
 	*old = r->node.state;
+	if (kv_pin_orphan_store(old->kv))
+		old->kv = NULL; /* responses that are being sent still read it */
 	r->node.state = *state;
 	*state = (struct cluster_state){ 0 };
 	replica_membership_reload(&r->membership);

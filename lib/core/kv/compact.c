@@ -19,6 +19,7 @@
 #include "base/mem.h"
 #include "core/kv/hash.h"
 #include "core/kv/limit.h"
+#include "core/kv/pin.h"
 #include "core/kv/state.h"
 
 #include "base/banned.h"
@@ -34,6 +35,7 @@ static void drop_oldest(struct kv *kv, struct tree_node *node)
 {
 	const struct kv_record *oldest = kv_history_oldest(node);
 
+	kv_pin_keep(kv, oldest);
 	kv->items_hash -= kv_hash_record(oldest);
 	kv->bytes -= kv_record_cost(oldest);
 	kv->history_bytes -= kv_record_cost(oldest);

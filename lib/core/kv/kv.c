@@ -30,6 +30,7 @@ void kv_free(struct kv *kv)
 	if (kv == NULL)
 		return;
 	assert(kv->snapshot == NULL);
+	assert(kv->pins == NULL);
 	kv_session_release_all(kv);
 	kv_lease_release_all(kv);
 	kv_auth_release(&kv->auth);

@@ -37,7 +37,7 @@ struct kv;
 
 /* Return an empty store, which the caller frees with kv_free. */
 struct kv *kv_new(void);
-void kv_free(struct kv *kv); /* kv may be NULL; no snapshot may be open */
+void kv_free(struct kv *kv); /* kv may be NULL; no snapshot or pin may be open */
 
 /*
  * Apply a committed entry and fill in reply. index must be higher than every earlier index. This
@@ -63,7 +63,8 @@ enum kv_error kv_range(const struct kv *kv, const struct kv_range *range, struct
  *	kv_cursor_release(&cursor);
  *
  * Each reply holds the next items, about `wanted` bytes of them (wanted must be positive), and a
- * result with the count so far. Any piece may fail with KV_ERR_COMPACTED.
+ * result with the count so far. Any piece may fail with KV_ERR_COMPACTED, unless the range is
+ * pinned (pin.h).
  *
  * If the range is sorted by anything other than the key, the first pieces contain no items. The
  * cursor collects the sort keys in the meantime, which for KV_SORT_VALUE include the values.
@@ -73,6 +74,7 @@ struct kv_cursor {
 	struct kv_range range; /* this and all later fields are private; the remaining range */
 	uint64_t count, item_count; /* totals so far */
 	bool has_more;
+	const struct tree *copies; /* the compacted versions that a pin holds, or NULL */
 	struct buf next; /* the key at which to resume */
 	bool is_in_order; /* the scan is complete, and the results are in `sorted` */
 	struct tree sorted; /* keyed by sort value plus key; the value is the key's length */

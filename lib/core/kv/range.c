@@ -145,6 +145,15 @@ static void insert_sorted(struct kv_cursor *r, const struct kv_record *record, s
 	r->sorted_bytes += sizeof(*node) + sort_key.len;
 }
 
+/* Return the node that holds the key's version for this cursor, or NULL. */
+static const struct tree_node *find_node(const struct kv *kv, const struct kv_cursor *r,
+					 struct span key)
+{
+	const struct tree_node *copy = r->copies == NULL ? NULL : tree_find(r->copies, key);
+
+	return copy != NULL ? copy : tree_find(&kv->keys, key);
+}
+
 /* Return the next sorted items. Each is looked up again, because the store may have changed. */
 static void read_sorted(const struct kv *kv, struct kv_cursor *r, struct kv_work *work,
 			struct kv_reply *reply)
@@ -154,7 +163,7 @@ static void read_sorted(const struct kv *kv, struct kv_cursor *r, struct kv_work
 	for (; sort_key != NULL && work->left > 0; sort_key = tree_first(&r->sorted)) {
 		struct span key = tree_key(sort_key);
 		const struct tree_node *node =
-			tree_find(&kv->keys, span_from(key, key.len - (uintptr_t)sort_key->value));
+			find_node(kv, r, span_from(key, key.len - (uintptr_t)sort_key->value));
 		const struct kv_record *record = node == NULL ? NULL : record_of(&r->range, node);
 
 		if (record != NULL) {
@@ -203,15 +212,15 @@ static bool is_reverse_scan(const struct kv_range *range)
 	       range->keys.end.len > 0;
 }
 
-static const struct tree_node *first_node(const struct kv *kv, const struct kv_range *range)
+static const struct tree_node *first_node(const struct tree *keys, const struct kv_range *range)
 {
 	const struct tree_node *successor;
 
 	if (!is_reverse_scan(range))
-		return tree_first_from(&kv->keys, range->keys.key);
-	successor = tree_first_from(&kv->keys, range->keys.end);
+		return tree_first_from(keys, range->keys.key);
+	successor = tree_first_from(keys, range->keys.end);
 	if (successor == NULL || kv_keys_end_after(&range->keys, tree_key(successor)))
-		return tree_last(&kv->keys); /* the range is unbounded */
+		return tree_last(keys); /* the range is unbounded */
 	return tree_prev(successor);
 }
 
@@ -229,16 +238,40 @@ static void stop_at(struct kv_cursor *r, const struct tree_node *node)
 	r->range.keys.end = buf_span(&r->next);
 }
 
+/*
+ * Return whichever of a store's node and a pin's node comes first in the scan, and advance past it.
+ * If both have the same key, only the pin's has a version at the cursor's revision.
+ */
+static const struct tree_node *next_node(const struct tree_node **stored,
+					 const struct tree_node **copy, bool back)
+{
+	const struct tree_node **first = *copy == NULL ? stored : copy, *node;
+
+	if (*stored != NULL && *copy != NULL) {
+		int order = span_compare(tree_key(*stored), tree_key(*copy));
+
+		if (order == 0)
+			*stored = back ? tree_prev(*stored) : tree_next(*stored);
+		else if ((order > 0) == back)
+			first = stored;
+	}
+	node = *first;
+	if (node != NULL)
+		*first = back ? tree_prev(node) : tree_next(node);
+	return node;
+}
+
 static void read_keys(const struct kv *kv, struct kv_cursor *r, struct kv_work *work,
 		      struct kv_reply *reply)
 {
 	const struct kv_range *range = &r->range;
-	const struct tree_node *node = first_node(kv, range);
+	const struct tree_node *stored = first_node(&kv->keys, range), *node;
+	const struct tree_node *copy = r->copies == NULL ? NULL : first_node(r->copies, range);
 	bool back = is_reverse_scan(range);
 
 	r->is_done = true;
-	for (; node != NULL && kv_keys_contain(&range->keys, tree_key(node));
-	     node = back ? tree_prev(node) : tree_next(node)) {
+	while ((node = next_node(&stored, &copy, back)) != NULL &&
+	       kv_keys_contain(&range->keys, tree_key(node))) {
 		if (work->left == 0) {
 			stop_at(r, node);
 			break;
@@ -295,8 +328,14 @@ enum kv_error kv_cursor_read(const struct kv *kv, struct kv_cursor *r, size_t wa
 		return reply->error;
 	if (r->range.revision == 0)
 		r->range.revision = kv->revision;
-	read_piece(kv, r, &(struct kv_work){ wanted }, reply);
+	kv_range_continue(kv, r, wanted, reply);
 	return KV_OK;
+}
+
+void kv_range_continue(const struct kv *kv, struct kv_cursor *r, size_t wanted,
+		       struct kv_reply *reply)
+{
+	read_piece(kv, r, &(struct kv_work){ wanted }, reply);
 }
 
 void kv_range_add(const struct kv *kv, const struct kv_range *range, struct kv_work *work,

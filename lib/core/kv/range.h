@@ -19,6 +19,10 @@ enum kv_error kv_range_check(const struct kv *kv, const struct kv_range *range);
 void kv_range_add(const struct kv *kv, const struct kv_range *range, struct kv_work *work,
 		  struct kv_reply *reply);
 
+/* Add the cursor's next piece to reply, without checking that its revision is readable. */
+void kv_range_continue(const struct kv *kv, struct kv_cursor *r, size_t wanted,
+		       struct kv_reply *reply);
+
 /* Return a reply item that points into record. */
 struct kv_item kv_item_of(const struct kv_record *record);
 

@@ -18,6 +18,7 @@
 #include "core/kv/entry.h"
 #include "core/kv/history.h"
 
+struct kv_pin;
 struct kv_session;
 struct kv_snapshot;
 
@@ -48,6 +49,9 @@ struct kv {
 	struct kv_snapshot *snapshot; /* the open snapshot, or NULL */
 	struct tree_node **hidden; /* keys with hidden records */
 	size_t hidden_count, hidden_cap;
+	struct kv_pin *pins; /* a list; see core/kv/pin.h */
+	uint64_t pinned_bytes; /* total size of the copies that the pins hold */
+	bool is_orphaned; /* the store has been replaced, and only pins still use it */
 	struct kv_entry entry; /* the entry being applied */
 	struct buf scratch;
 };
