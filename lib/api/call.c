@@ -112,7 +112,7 @@ void api_set_anonymous(struct api_call *call, bool is_anonymous)
 	call->request->transport->set_anonymous(call->request, is_anonymous);
 }
 
-static void fail_too_large(struct api_call *call)
+void api_fail_too_large(struct api_call *call)
 {
 	api_fail(call, API_RESOURCE_EXHAUSTED, "holdfast: the answer is too large");
 }
@@ -127,7 +127,7 @@ static void end_successfully(struct api_call *call)
 void api_answer_written(struct api_call *call, struct buf *body)
 {
 	if (buf_error(body) < 0) {
-		fail_too_large(call);
+		api_fail_too_large(call);
 		return;
 	}
 	call->request->transport->answer_encoded(call->request, body);
@@ -140,7 +140,7 @@ void api_answer(struct api_call *call, const ProtobufCMessage *message)
 
 	arena_reset(&call->api->arena);
 	if (r < 0)
-		fail_too_large(call);
+		api_fail_too_large(call);
 	else
 		end_successfully(call);
 }

@@ -96,7 +96,6 @@ struct api_call {
 	};
 	struct api_slot *slot; /* NULL unless the call is long-running */
 	void (*on_end)(struct api_call *call);
-	uint32_t restart_count; /* times that a compaction has restarted the range */
 	uint32_t message_count; /* received from a stream so far */
 	struct span user; /* the authenticated user, or empty; freed with the call */
 	char *denial; /* the permission that the user lacks, or NULL; see api/auth.h */
@@ -146,7 +145,8 @@ struct api {
 		struct api_range_cursor *oldest, *newest;
 	} cursors, blocked_cursors; /* blocked until the client reads its pending data */
 	bool is_newest_next;
-	uint64_t blocked_check_ms; /* next check of blocked_cursors */
+	struct buf range_piece; /* scratch space */
+	struct loop_timer *orphan_timer; /* ends the cursors that hold a replaced store */
 	struct loop_timer *resume_timer; /* keeps the loop running while cursors exist */
 	/* Locks and elections. */
 	struct api_waiter *waiters;
@@ -201,6 +201,7 @@ Api__ResponseHeader *api_header(struct api *api, uint64_t revision);
 void api_answer(struct api_call *call, const ProtobufCMessage *message);
 void api_answer_written(struct api_call *call, struct buf *body); /* may take body's memory */
 void api_fail(struct api_call *call, enum api_code code, const char *text);
+void api_fail_too_large(struct api_call *call); /* the response exceeds a size limit */
 void api_fail_kv(struct api_call *call, enum kv_error error);
 void api_fail_result(struct api_call *call, enum replica_result result);
 

@@ -150,7 +150,7 @@ void api_kv_txn_program(const Api__TxnRequest *txn, struct kv_program *program)
 	add_txn(txn, program);
 }
 
-static void fill_key_value(Api__KeyValue *kv, const struct kv_item *item)
+void api_kv_fill_item(Api__KeyValue *kv, const struct kv_item *item)
 {
 	api__key_value__init(kv);
 	kv->key = message_bytes(item->key);
@@ -165,7 +165,7 @@ Api__KeyValue *api_kv_item(const struct kv_item *item, struct arena *arena)
 {
 	Api__KeyValue *kv = arena_alloc(arena, 1, sizeof(*kv));
 
-	fill_key_value(kv, item);
+	api_kv_fill_item(kv, item);
 	return kv;
 }
 
@@ -178,7 +178,7 @@ static Api__KeyValue **key_values(const struct kv_reply *reply, const struct kv_
 
 	assert(result->item_count <= reply->item_count - result->first_item);
 	for (size_t i = 0; i < result->item_count; i++) {
-		fill_key_value(&all[i], &reply->items[result->first_item + i]);
+		api_kv_fill_item(&all[i], &reply->items[result->first_item + i]);
 		list[i] = &all[i];
 	}
 	return list;

@@ -43,6 +43,7 @@ ProtobufCMessage *api_kv_txn_response(const struct kv_reply *reply, Api__Respons
 
 /* Convert a stored key and its metadata to a message. */
 Api__KeyValue *api_kv_item(const struct kv_item *item, struct arena *arena);
+void api_kv_fill_item(Api__KeyValue *kv, const struct kv_item *item);
 
 /* Convert watch events to an array of events->count pointers. */
 Api__Event **api_kv_events(const struct kv_events *events, struct arena *arena);

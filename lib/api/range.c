@@ -2,17 +2,16 @@
  * The range route. A linearizable range first waits until this member has applied all acknowledged
  * writes; a serializable range is read immediately.
  *
- * A small range is answered in one step. A larger one is read one piece per loop iteration, at the
- * revision of the first piece, so that it does not block other requests. A range that is not sorted
- * by key produces its first piece only after all keys have been read and sorted.
+ * A small range is answered in one step. A larger one is pinned at its revision (core/kv/pin.h) and
+ * read one piece per loop iteration, so that it does not block other requests. A range that is not
+ * sorted by key produces its first piece only after all keys have been read and sorted.
  *
- * A response of up to UNCHUNKED_BYTES_MAX is sent only when it is complete. If a compaction
- * overtakes a read of the current revision, the read restarts. Compactions may outpace an
- * incremental read, so the third and last attempt starts with a piece of LAST_TRY_BYTES.
+ * If the transport needs the size of the response first, the range is read twice: once to measure
+ * it, which does not touch the values, and once to send it. Otherwise up to BUFFERED_BYTES_MAX are
+ * buffered, so that most responses are sent whole.
  *
- * A larger response is streamed at the client's pace and is never held in memory as a whole. When a
- * compaction approaches, reading runs ahead as far as the stream's queue allows. Once streaming has
- * started, an error can only be reported by closing the connection.
+ * A response in pieces proceeds at the client's pace and is never held in memory as a whole. Once
+ * it has started, an error can only be reported by breaking it off.
  */
 #include "api/range.h"
 
@@ -21,6 +20,7 @@
 #include "base/assert.h"
 #include "base/mem.h"
 #include "core/kv/kv.h"
+#include "core/kv/pin.h"
 #include "net/limit.h"
 
 #include "base/banned.h"
@@ -28,22 +28,32 @@
 enum {
 	FIRST_BYTES = 64 << 10, /* small, because many ranges may start in one iteration */
 	PIECE_BYTES = 256 << 10, /* takes less than a millisecond */
-	UNCHUNKED_BYTES_MAX = 4 << 20,
-	LAST_TRY_BYTES = 16 << 20,
-	RESTARTS_MAX = 2,
+	MEASURED_PIECES_MAX = 16, /* per iteration, if they consist mostly of values */
+	BUFFERED_BYTES_MAX = 4 << 20,
 	SORTED_BYTES = 64 << 20, /* memory limit for sorting by another field than the key */
-	CHECK_MS = 100, /* interval for checking whether a compaction is near */
-	NEAR_REVISIONS = 1000 /* a revision this recent is assumed safe from compaction */
+	CHECK_MS = 1000, /* interval for checking whether a snapshot has replaced the store */
+	ORPHANED_CHECKS_MAX = 30 /* checks for which a response may hold on to a replaced store */
+};
+
+enum stage {
+	STAGE_BUFFERING, /* the size is not needed, and nothing has been sent */
+	STAGE_STREAMING, /* the size is not needed, and the response has started */
+	STAGE_MEASURING,
+	STAGE_SENDING /* the measured items */
 };
 
 struct api_range_cursor {
 	struct api_range_cursor *older, *newer;
 	struct api_range_cursors *list; /* the list that contains this cursor */
 	struct api_call *call;
-	uint64_t revision; /* the revision being read */
+	enum stage stage;
+	struct kv_pin *pin;
 	struct kv_cursor keys;
-	struct buf body; /* not sent yet */
-	bool has_items;
+	struct buf buffered; /* the start of the response, until it is sent */
+	uint64_t measured_bytes, measured_count; /* of the items */
+	uint64_t encoded_count;
+	struct api_range_end end;
+	uint32_t orphaned_checks;
 };
 
 static void add_to_list(struct api_range_cursor *r, struct api_range_cursors *list)
@@ -61,71 +71,309 @@ static void remove_from_list(struct api_range_cursor *r)
 	*(r->newer == NULL ? &r->list->newest : &r->newer->older) = r->older;
 }
 
+static void move(struct api_range_cursor *r, struct api_range_cursors *list)
+{
+	remove_from_list(r);
+	add_to_list(r, list);
+}
+
+static void wake(struct api *api)
+{
+	loop_timer_set(api->resume_timer, loop_now_ms(api->loop));
+}
+
+static void free_store(void *kv)
+{
+	kv_free(kv);
+}
+
+static void do_nothing(void *arg)
+{
+	(void)arg;
+}
+
 static void end_cursor(struct api_call *call)
 {
 	struct api_range_cursor *r = call->cursor;
+	struct kv *orphaned = kv_pin_free(r->pin);
 
+	if (orphaned != NULL) /* freeing a large store would stall the loop */
+		loop_background(call->api->loop, free_store, do_nothing, orphaned);
 	remove_from_list(r);
 	kv_cursor_release(&r->keys);
-	buf_release(&r->body);
+	buf_release(&r->buffered);
 	mem_free(r);
 }
 
-/* --- Writing the response incrementally */
-
-static void write_items(struct api_range_cursor *r, const struct kv_reply *reply)
+static void fail(struct api_range_cursor *r, enum kv_error error)
 {
-	struct arena *arena = &r->call->api->arena;
+	if (r->call->is_streaming)
+		api_drop(r->call);
+	else
+		api_fail_kv(r->call, error);
+}
+
+/* --- Encoding */
+
+static const struct api_transport *transport_of(const struct api_range_cursor *r)
+{
+	return r->call->request->transport;
+}
+
+/* Add the reply's items to the measured size, and return the size of their values. */
+static size_t measure_items(struct api_range_cursor *r, const struct kv_reply *reply)
+{
+	size_t value_bytes = 0;
+	Api__KeyValue item;
 
 	for (size_t i = 0; i < reply->item_count; i++) {
-		arena_reset(arena);
-		r->call->request->transport->encode_range_item(
-			&r->body, api_kv_item(&reply->items[i], arena), !r->has_items);
-		r->has_items = true;
+		api_kv_fill_item(&item, &reply->items[i]);
+		r->measured_bytes += transport_of(r)->range_item_bytes(&item);
+		value_bytes += item.value.len;
+	}
+	r->measured_count += reply->item_count;
+	return value_bytes;
+}
+
+static void encode_items(struct api_range_cursor *r, const struct kv_reply *reply, struct buf *out)
+{
+	Api__KeyValue item;
+
+	for (size_t i = 0; i < reply->item_count; i++) {
+		api_kv_fill_item(&item, &reply->items[i]);
+		transport_of(r)->encode_range_item(out, &item, r->encoded_count++ == 0);
 	}
 }
 
-static void write_start(struct api_range_cursor *r, const struct kv_reply *reply)
+static void note_end(struct api_range_cursor *r, uint64_t item_count)
 {
-	r->call->request->transport->encode_range_begin(&r->body,
-							api_header(r->call->api, reply->revision));
-	write_items(r, reply);
+	const struct kv_result *result = &r->call->api->reply.results[0];
+
+	r->end = (struct api_range_end){ item_count > 0, result->has_more, result->count };
 }
 
-static void write_end(struct api_range_cursor *r, const struct kv_result *result)
-{
-	struct api_range_end end = { r->has_items, result->has_more, result->count };
+/* --- Sending */
 
-	r->call->request->transport->encode_range_end(&r->body, &end);
+static void on_drained(struct api_request *request)
+{
+	struct api_call *call = request->user;
+
+	if (call->cursor->list == &call->api->cursors)
+		return;
+	move(call->cursor, &call->api->cursors);
+	wake(call->api);
 }
 
-/* --- Reading. */
+/* Start the response with the buffered bytes. Return false if that has ended the call. */
+static bool start_pieces(struct api_range_cursor *r, uint64_t total_bytes)
+{
+	struct api_call *call = r->call;
 
-/* Write the first piece from api->reply, and queue a cursor for the rest. */
+	call->is_streaming = true;
+	call->request->on_drained = on_drained;
+	transport_of(r)->start_pieces(call->request, total_bytes);
+	if (transport_of(r)->send_piece(call->request, buf_span(&r->buffered)) < 0) {
+		api_drop(call);
+		return false;
+	}
+	buf_release(&r->buffered);
+	return true;
+}
+
+static void wait_for_client(struct api_range_cursor *r)
+{
+	if (api_queued_bytes(r->call) > 0)
+		move(r, &r->call->api->blocked_cursors);
+}
+
+/* Send the items in api->reply, and end the call if they are the last. */
+static void send_items(struct api_range_cursor *r)
+{
+	struct api_call *call = r->call;
+	struct buf *piece = &call->api->range_piece;
+	bool is_last;
+
+	buf_reset(piece);
+	encode_items(r, &call->api->reply, piece);
+	/* After measuring, the keys beyond the limit need not be counted again. */
+	is_last =
+		r->stage == STAGE_SENDING ? r->encoded_count == r->measured_count : r->keys.is_done;
+	assert(is_last || !r->keys.is_done);
+	if (is_last && r->stage == STAGE_STREAMING)
+		note_end(r, r->encoded_count);
+	if (is_last)
+		transport_of(r)->encode_range_end(piece, &r->end);
+	if (piece->size > 0 && transport_of(r)->send_piece(call->request, buf_span(piece)) < 0)
+		api_drop(call);
+	else if (is_last)
+		api_finish(call);
+	else
+		wait_for_client(r);
+}
+
+/* Buffer the items in api->reply. Respond if they are the last, or if the buffer is full. */
+static void buffer_items(struct api_range_cursor *r)
+{
+	encode_items(r, &r->call->api->reply, &r->buffered);
+	if (r->keys.is_done) {
+		note_end(r, r->encoded_count);
+		transport_of(r)->encode_range_end(&r->buffered, &r->end);
+		api_answer_written(r->call, &r->buffered);
+	} else if (r->buffered.size > BUFFERED_BYTES_MAX && start_pieces(r, 0)) {
+		r->stage = STAGE_STREAMING;
+		wait_for_client(r);
+	}
+}
+
+/* Announce the measured size, and rewind the cursor for sending. */
+static void end_measuring(struct api_range_cursor *r)
+{
+	struct buf *end = &r->call->api->range_piece;
+	uint64_t total_bytes;
+
+	note_end(r, r->measured_count);
+	buf_reset(end);
+	transport_of(r)->encode_range_end(end, &r->end);
+	total_bytes = r->buffered.size + r->measured_bytes + end->size;
+	if (total_bytes > API_PIECES_BYTES_MAX) {
+		api_fail_too_large(r->call);
+	} else if (r->measured_count == 0) {
+		buf_add(&r->buffered, buf_span(end));
+		api_answer_written(r->call, &r->buffered);
+	} else if (start_pieces(r, total_bytes)) {
+		kv_cursor_release(&r->keys);
+		r->keys = kv_cursor_of(&r->call->range);
+		r->stage = STAGE_SENDING;
+	}
+}
+
+/* --- Reading */
+
+/* Read the next piece into api->reply. Return false if an error has ended the call. */
+static bool read_piece(struct api_range_cursor *r)
+{
+	enum kv_error error = kv_pin_read(r->pin, &r->keys, PIECE_BYTES, &r->call->api->reply);
+
+	if (error == KV_OK && r->keys.sorted_bytes > SORTED_BYTES)
+		error = KV_ERR_WORK_LIMIT;
+	if (error != KV_OK) {
+		fail(r, error);
+		return false;
+	}
+	transport_of(r)->keep(r->call->request, r->keys.sorted_bytes);
+	return true;
+}
+
+/* Measure the items in api->reply. Values take no time to measure, so more pieces may follow. */
+static void measure(struct api_range_cursor *r)
+{
+	const struct kv_reply *reply = &r->call->api->reply;
+	size_t value_bytes = measure_items(r, reply);
+
+	for (int i = 1; i < MEASURED_PIECES_MAX && !r->keys.is_done; i++) {
+		if (value_bytes < PIECE_BYTES - PIECE_BYTES / MEASURED_PIECES_MAX)
+			break;
+		if (!read_piece(r))
+			return;
+		value_bytes = measure_items(r, reply);
+	}
+	if (r->keys.is_done)
+		end_measuring(r);
+}
+
+/* Process the piece in api->reply. This may end the call. */
+static void process_piece(struct api_range_cursor *r)
+{
+	switch (r->stage) {
+	case STAGE_BUFFERING:
+		buffer_items(r);
+		break;
+	case STAGE_MEASURING:
+		measure(r);
+		break;
+	case STAGE_STREAMING:
+	case STAGE_SENDING:
+		send_items(r);
+		break;
+	}
+}
+
+/*
+ * Alternate between the oldest and the newest cursor. This keeps few responses partly buffered, and
+ * keeps a smaller range from waiting for a huge one.
+ */
+static void before_sleep(void *arg)
+{
+	struct api *api = arg;
+	struct api_range_cursor *r;
+
+	api->is_newest_next = !api->is_newest_next;
+	r = api->is_newest_next ? api->cursors.oldest : api->cursors.newest;
+	if (r != NULL && read_piece(r))
+		process_piece(r);
+	if (api->cursors.oldest != NULL)
+		wake(api);
+}
+
+static bool has_cursors(const struct api *api)
+{
+	return api->cursors.oldest != NULL || api->blocked_cursors.oldest != NULL;
+}
+
+static void expire_orphaned(const struct api_range_cursors *list)
+{
+	struct api_range_cursor *next;
+
+	for (struct api_range_cursor *r = list->oldest; r != NULL; r = next) {
+		next = r->newer;
+		if (kv_pin_is_orphaned(r->pin) && ++r->orphaned_checks > ORPHANED_CHECKS_MAX)
+			fail(r, KV_ERR_COMPACTED);
+	}
+}
+
+/* Keep slow clients from holding a store that a snapshot has replaced. */
+static void on_check(void *arg)
+{
+	struct api *api = arg;
+
+	expire_orphaned(&api->cursors);
+	expire_orphaned(&api->blocked_cursors);
+	if (has_cursors(api))
+		loop_timer_set(api->orphan_timer, loop_now_ms(api->loop) + CHECK_MS);
+}
+
+/* Queue a cursor for a range whose first piece is in api->reply. */
 static void resume_later(struct api_call *call, const struct kv_cursor *keys)
 {
 	struct api_range_cursor *r = mem_zalloc(1, sizeof(*r));
 	struct api *api = call->api;
 
 	r->call = call;
+	r->stage = transport_of(r)->range_item_bytes == NULL ? STAGE_BUFFERING : STAGE_MEASURING;
+	/* A pin does not change the replicated state. */
+	r->pin = kv_pin_new((struct kv *)(uintptr_t)replica_kv(api->replica), &call->range);
 	r->keys = *keys;
-	buf_init(&r->body, LIMIT_HTTP_REPLY_BYTES);
-	r->revision = call->range.revision > 0 ? call->range.revision : api->reply.revision;
-	write_start(r, &api->reply);
+	buf_init(&r->buffered, LIMIT_HTTP_REPLY_BYTES);
+	transport_of(r)->encode_range_begin(&r->buffered, api_header(api, api->reply.revision));
+	arena_reset(&api->arena);
+	if (!has_cursors(api))
+		loop_timer_set(api->orphan_timer, loop_now_ms(api->loop) + CHECK_MS);
 	add_to_list(r, &api->cursors);
+	wake(api);
 	call->cursor = r;
 	call->on_end = end_cursor;
+	process_piece(r);
 }
 
-/* Read about wanted bytes. Respond if that completes the range; otherwise continue later. */
-static void begin(struct api_call *call, size_t wanted)
+/* Read the first piece. Respond if that completes the range; otherwise continue later. */
+static void begin(struct api_call *call)
 {
 	struct api *api = call->api;
 	struct kv_cursor keys = kv_cursor_of(&call->range);
 	enum kv_error error = api_check_read(call, &call->range.keys);
 
 	if (error == KV_OK)
-		error = kv_cursor_read(replica_kv(api->replica), &keys, wanted, &api->reply);
+		error = kv_cursor_read(replica_kv(api->replica), &keys, FIRST_BYTES, &api->reply);
 	if (error == KV_OK && !keys.is_done) {
 		resume_later(call, &keys);
 		return;
@@ -137,146 +385,6 @@ static void begin(struct api_call *call, size_t wanted)
 		api_answer(call,
 			   api_kv_range_response(&api->reply, api_header(api, api->reply.revision),
 						 &api->arena));
-}
-
-static void restart(struct api_call *call)
-{
-	end_cursor(call);
-	call->on_end = NULL;
-	if (++call->restart_count > RESTARTS_MAX)
-		api_fail_kv(call, KV_ERR_WORK_LIMIT);
-	else
-		begin(call, call->restart_count == RESTARTS_MAX ? LAST_TRY_BYTES : FIRST_BYTES);
-}
-
-/* Return whether a compaction may soon remove the revision being read. */
-static bool is_near_compaction(const struct api_range_cursor *r)
-{
-	struct kv_status status;
-
-	kv_status(replica_kv(r->call->api->replica), &status);
-	return status.revision - r->revision > NEAR_REVISIONS &&
-	       r->revision <
-		       status.compact_revision + (status.revision - status.compact_revision) / 4;
-}
-
-static bool may_resume(const struct api_range_cursor *r)
-{
-	size_t queued = api_queued_bytes(r->call);
-
-	return queued == 0 || (queued < LIMIT_HTTP_QUEUE_BYTES / 2 && is_near_compaction(r));
-}
-
-static void move(struct api_range_cursor *r, struct api_range_cursors *list)
-{
-	remove_from_list(r);
-	add_to_list(r, list);
-	loop_timer_set(r->call->api->resume_timer, loop_now_ms(r->call->api->loop));
-}
-
-static void on_drained(struct api_request *request)
-{
-	struct api_call *call = request->user;
-
-	if (call->cursor->list != &call->api->cursors)
-		move(call->cursor, &call->api->cursors);
-}
-
-/* Send the buffered data, and end the call if the range is complete. */
-static void send(struct api_range_cursor *r)
-{
-	struct api_call *call = r->call;
-
-	call->request->on_drained = on_drained;
-	if (!call->is_streaming)
-		call->request->transport->start_pieces(call->request, 0);
-	call->is_streaming = true;
-	if (call->request->transport->send_piece(call->request, buf_span(&r->body)) < 0) {
-		api_drop(call);
-		return;
-	}
-	buf_reset(&r->body);
-	if (r->keys.is_done)
-		api_finish(call);
-	else if (!may_resume(r))
-		move(r, &call->api->blocked_cursors);
-}
-
-static void stop(struct api_range_cursor *r, enum kv_error error)
-{
-	struct api_call *call = r->call;
-
-	if (call->is_streaming) { /* part of the response is sent, so no error can follow */
-		api_drop(call);
-	} else if (error == KV_ERR_COMPACTED && call->range.revision == 0) {
-		restart(call);
-	} else {
-		api_fail_kv(call, error);
-	}
-}
-
-static void resume(struct api_range_cursor *r)
-{
-	struct api_call *call = r->call;
-	struct kv_reply *reply = &call->api->reply;
-	enum kv_error error =
-		kv_cursor_read(replica_kv(call->api->replica), &r->keys, PIECE_BYTES, reply);
-
-	if (error == KV_OK && r->keys.sorted_bytes > SORTED_BYTES)
-		error = KV_ERR_WORK_LIMIT;
-	if (error != KV_OK) {
-		stop(r, error);
-		return;
-	}
-	call->request->transport->keep(call->request, r->keys.sorted_bytes);
-	write_items(r, reply);
-	if (r->keys.is_done)
-		write_end(r, &reply->results[0]);
-	if (r->body.size > (call->is_streaming ? 0 : UNCHUNKED_BYTES_MAX)) /* may be empty */
-		send(r);
-	else if (r->keys.is_done)
-		api_answer_written(call, &r->body);
-}
-
-/*
- * Alternate between the oldest and the newest cursor. This keeps few responses partly buffered, and
- * keeps a smaller range from waiting for a huge one.
- */
-static void before_sleep(void *arg)
-{
-	struct api *api = arg;
-
-	api->is_newest_next = !api->is_newest_next;
-	if (api->cursors.oldest != NULL)
-		resume(api->is_newest_next ? api->cursors.oldest : api->cursors.newest);
-	if (api->cursors.oldest != NULL)
-		loop_timer_set(api->resume_timer, loop_now_ms(api->loop));
-}
-
-/* Wake the loop for the next piece, and periodically check whether blocked cursors can resume. */
-static void on_resume(void *arg)
-{
-	struct api *api = arg;
-	uint64_t now_ms = loop_now_ms(api->loop);
-	struct api_range_cursor *next;
-
-	if (api->blocked_cursors.oldest == NULL)
-		return;
-	if (api->cursors.oldest == NULL)
-		loop_timer_set(api->resume_timer, now_ms + CHECK_MS);
-	if (now_ms < api->blocked_check_ms)
-		return;
-	api->blocked_check_ms = now_ms + CHECK_MS;
-	for (struct api_range_cursor *r = api->blocked_cursors.oldest; r != NULL; r = next) {
-		next = r->newer;
-		if (may_resume(r))
-			move(r, &api->cursors);
-	}
-}
-
-static void begin_first(struct api_call *call)
-{
-	begin(call, FIRST_BYTES);
 }
 
 void api_range(struct api_call *call, const ProtobufCMessage *message)
@@ -295,21 +403,24 @@ void api_range(struct api_call *call, const ProtobufCMessage *message)
 	}
 	call->range.keys = api_keep_keys(call, &call->range.keys);
 	if (range->serializable)
-		begin_first(call);
+		begin(call);
 	else
-		api_read_then(call, begin_first);
+		api_read_then(call, begin);
 }
 
 void api_range_open(struct api *api)
 {
-	api->resume_timer = loop_timer_new(api->loop, on_resume, api);
+	api->resume_timer = loop_timer_new(api->loop, do_nothing, NULL);
+	api->orphan_timer = loop_timer_new(api->loop, on_check, api);
+	buf_init(&api->range_piece, LIMIT_HTTP_REPLY_BYTES);
 	loop_before_sleep(api->loop, before_sleep, api);
 }
 
 void api_range_close(struct api *api)
 {
-	assert(api->cursors.oldest == NULL);
-	assert(api->blocked_cursors.oldest == NULL);
+	assert(!has_cursors(api));
 	loop_remove_hook(api->loop, before_sleep, api);
 	loop_timer_free(api->resume_timer);
+	loop_timer_free(api->orphan_timer);
+	buf_release(&api->range_piece);
 }

@@ -141,6 +141,11 @@ void loop_work(struct loop *loop, loop_fn *work, loop_fn *done, void *arg)
 	host.held_works[host.held_count++] = (struct host_work){ done, arg };
 }
 
+void loop_background(struct loop *loop, loop_fn *work, loop_fn *done, void *arg)
+{
+	loop_work(loop, work, done, arg);
+}
+
 /* Finish the work that was started last. */
 static inline void host_finish_work(void)
 {

@@ -51,6 +51,10 @@ struct api_error {
 	const char *reason; /* an extension that a transport may omit; "" if there is none */
 };
 
+enum {
+	API_PIECES_BYTES_MAX = INT32_MAX /* the largest total size that start_pieces accepts */
+};
+
 /* The fields of a range response that follow its items. */
 struct api_range_end {
 	bool has_items, has_more;

@@ -5,6 +5,7 @@
 
 #include "unit/unit.h"
 
+#include "core/kv/pin.h"
 #include "unit/api_ask.h"
 
 enum {
@@ -107,58 +108,38 @@ static void test_api_range__a_sorted_large_range_is_also_read_incrementally(void
 	close_api();
 }
 
-static void test_api_range__the_last_retry_after_a_compaction_is_bounded(void **state)
+/* Delete all keys, then compact their history. */
+static void forget_all(void)
 {
-	struct http_request request = request_of(
-		"POST", "/v3/kv/range",
-		"{\"key\":\"AA==\",\"range_end\":\"AA==\",\"sort_target\":\"VALUE\",\"limit\":1}");
-	struct buf body = BUF_INIT(4 << 20);
-
-	(void)state;
-	open_api();
-	for (int i = 0; i < 26; i++) {
-		buf_reset(&body);
-		buf_addf(&body, "{\"key\":\"YWF%c\",\"value\":\"", 'a' + i);
-		for (int j = 0; j < 170000; j++)
-			buf_add_str(&body, "YWFhYWFh");
-		buf_add_str(&body, "\"}");
-		change("/v3/kv/put", body.data);
-	}
-	send(&request);
-	forget_before("29");
-	forget_before("31");
-	assert_false(host.is_ended);
-	forget_before("33");
-	assert_non_null(strstr(host.said.data, "too much at once"));
-	buf_release(&body);
-	close_api();
+	change("/v3/kv/deleterange", all_keys);
+	forget_before("24");
 }
 
-static void test_api_range__a_large_range_restarts_after_a_compaction(void **state)
+static void test_api_range__a_large_range_outlasts_a_compaction(void **state)
 {
-	static const char past[] = "{\"key\":\"AA==\",\"range_end\":\"AA==\",\"revision\":21}";
-	struct http_request now = request_of("POST", "/v3/kv/range", all_keys),
-			    then = request_of("POST", "/v3/kv/range", past);
+	static const char *const bodies[] = {
+		all_keys,
+		"{\"key\":\"AA==\",\"range_end\":\"AA==\",\"revision\":21}",
+		"{\"key\":\"AA==\",\"range_end\":\"AA==\",\"sort_target\":\"VALUE\"}",
+	};
 	struct buf wanted = BUF_INIT(16 << 20);
 
 	(void)state;
-	open_api();
-	for (int i = 0; i < LARGE_KEYS; i++)
-		put_large(i);
-	send(&then);
-	assert_false(host.is_ended);
-	forget_before("23");
-	assert_true(host.is_ended);
-	expect_said(ERROR("etcdserver: mvcc: required revision has been compacted", "11"));
-	send(&now);
-	forget_before("25");
-	assert_false(host.is_ended);
-	forget_before("27"); /* the third attempt does not yield */
-	assert_true(host.is_ended);
-	add_all_large(&wanted, HEADER("27"));
-	expect_said(wanted.data);
+	add_all_large(&wanted, HEADER("21"));
+	for (size_t i = 0; i < sizeof(bodies) / sizeof(bodies[0]); i++) {
+		struct http_request request = request_of("POST", "/v3/kv/range", bodies[i]);
+
+		open_api();
+		for (int j = 0; j < LARGE_KEYS; j++)
+			put_large(j);
+		send(&request);
+		forget_all();
+		assert_false(host.is_ended);
+		turn_until_answered();
+		expect_said(wanted.data);
+		close_api();
+	}
 	buf_release(&wanted);
-	close_api();
 }
 
 static void test_api_range__a_large_range_is_cancelled_on_disconnect(void **state)
@@ -214,35 +195,64 @@ static void test_api_range__a_very_large_range_is_paced_by_the_client(void **sta
 	close_api();
 }
 
-static void test_api_range__a_compaction_aborts_a_partly_sent_response(void **state)
+/* Let the client of send_half read the rest, and check the response. */
+static void expect_rest(struct http_request *request)
+{
+	struct buf wanted = BUF_INIT(16 << 20);
+
+	host.queued_bytes = 0;
+	request->on_drained(request);
+	turn_until_answered();
+	add_all_large(&wanted, HEADER("21"));
+	expect_said(wanted.data);
+	buf_release(&wanted);
+}
+
+static void test_api_range__a_stalled_response_outlasts_a_compaction(void **state)
 {
 	struct http_request request = request_of("POST", "/v3/kv/range", all_keys);
 
 	(void)state;
 	send_half(&request);
-	forget_before("23");
-	host.queued_bytes = 0;
-	request.on_drained(&request);
-	host_turn();
-	assert_true(host.is_dropped);
-	assert_false(host.is_ended);
+	forget_all();
+	for (int i = 0; i < 100; i++)
+		host_pass(1000);
+	expect_rest(&request);
 	close_api();
 }
 
-static void test_api_range__a_slow_read_speeds_up_before_it_is_compacted(void **state)
+/* Replace the store, as the installation of a snapshot does, and let some time pass. */
+static void replace_store(int seconds)
+{
+	assert_true(kv_pin_orphan_store(host.kv));
+	host.kv = kv_new();
+	for (int i = 0; i < seconds; i++)
+		host_pass(1000);
+}
+
+static void test_api_range__a_response_outlasts_the_installation_of_a_snapshot(void **state)
 {
 	struct http_request request = request_of("POST", "/v3/kv/range", all_keys);
 
 	(void)state;
 	send_half(&request);
-	for (int i = 0; i < 2000; i++)
-		change("/v3/kv/put", "{\"key\":\"Yg==\"}");
-	change("/v3/kv/compaction", "{\"revision\":20}");
-	host_pass(200);
-	for (int i = 0; i < 1000 && !host.is_ended; i++)
-		host_pass(1);
-	assert_true(host.is_ended);
-	assert_false(host.is_dropped);
+	replace_store(29);
+	assert_int_equal(host.work_count, 0);
+	expect_rest(&request);
+	assert_int_equal(host.work_count, 1); /* the old store has been freed */
+	close_api();
+}
+
+static void test_api_range__a_stalled_client_cannot_hold_a_replaced_store(void **state)
+{
+	struct http_request request = request_of("POST", "/v3/kv/range", all_keys);
+
+	(void)state;
+	send_half(&request);
+	replace_store(31);
+	assert_true(host.is_dropped);
+	assert_false(host.is_ended);
+	assert_int_equal(host.work_count, 1);
 	close_api();
 }
 
