@@ -203,6 +203,8 @@ static void serve_message(struct api_call *call)
 		fail_large(call, size);
 	else if (error == -EMSGSIZE || size > LIMIT_REQUEST_BYTES)
 		api_fail_kv(call, KV_ERR_REQUEST_TOO_LARGE);
+	else if (error == -EBADMSG)
+		api_fail(call, call->request->transport->malformed_code, err.text);
 	else if (error < 0 && error != -ENODATA)
 		api_fail(call, API_INVALID_ARGUMENT, err.text);
 	else
@@ -226,10 +228,10 @@ static void serve_late(struct api_call *call)
 }
 
 /*
- * Authorize a call. Most calls are admitted from local state. That state may be stale, so denials
- * and API_FOR_ROOT routes are decided after a linearizable read.
+ * Most calls are admitted from local state. That state may be stale, so denials and API_FOR_ROOT
+ * routes are decided after a linearizable read.
  */
-static void admit(struct api_call *call)
+void api_dispatch(struct api_call *call)
 {
 	bool is_admitted = call->route->right != API_FOR_ROOT && api_is_admitted(call);
 
@@ -261,7 +263,7 @@ void api_serve(void *arg, struct http_request *request)
 		http_reply(request, 405, "text/plain; charset=utf-8",
 			   SPAN_LITERAL("Method Not Allowed\n"));
 	} else {
-		admit(api_start(api, api_json_request(request, &api->body), route));
+		api_dispatch(api_start(api, api_json_request(request, &api->body), route));
 	}
 }
 

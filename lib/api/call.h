@@ -172,6 +172,9 @@ const struct api_route *api_routes(size_t *count_out);
 struct api_call *api_start(struct api *api, struct api_request *request,
 			   const struct api_route *route);
 
+/* Authorize a new call that has a route, and pass it to its handler. */
+void api_dispatch(struct api_call *call);
+
 /*
  * Decode the next message of the call into the arena. Return 0 or an error of the transport's
  * receive: after -EAGAIN, request->on_input runs when there is more. err may be NULL.

@@ -268,6 +268,7 @@ static int send_piece(struct api_request *request, struct span piece)
 }
 
 static const struct api_transport transport = {
+	.malformed_code = API_INVALID_ARGUMENT,
 	.address = address,
 	.own_address = own_address,
 	.tls = tls,

@@ -64,6 +64,8 @@ struct api_range_end {
 typedef void api_request_fn(struct api_request *request);
 
 struct api_transport {
+	enum api_code malformed_code; /* of the error for a request that cannot be decoded */
+
 	/* --- The client */
 
 	/* Return the client's address, or NULL if it is unknown. */
@@ -87,6 +89,7 @@ struct api_transport {
 	 *	-EAGAIN		no message has arrived yet; on_input follows
 	 *	-ENODATA	the input has ended
 	 *	-EMSGSIZE	the message has too many elements
+	 *	-EDOM		an enum has an undefined value; err says which
 	 *	-EBADMSG	the message is malformed; err says why
 	 */
 	int (*receive)(struct api_request *request, const ProtobufCMessageDescriptor *type,
@@ -131,7 +134,7 @@ struct api_request {
 	/* Set by the API. The callbacks never run inside a call of a transport's function. */
 	void *user;
 	api_request_fn *on_gone; /* the client has canceled the request or disconnected */
-	api_request_fn *on_input; /* a message or the end of the input has arrived; may be NULL */
+	api_request_fn *on_input; /* receive, after -EAGAIN, has something to return; may be NULL */
 	api_request_fn *on_drained; /* the queued output has been sent; may be NULL */
 };
 

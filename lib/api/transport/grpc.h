@@ -1,0 +1,40 @@
+/*
+ * The gRPC transport: protobuf messages over the calls of net/grpc/grpc_server.h.
+ *
+ * The transport enforces the client's deadline, whatever the handler is waiting for: it calls
+ * on_gone and ends the call with DeadlineExceeded.
+ */
+#ifndef API_TRANSPORT_GRPC_H
+#define API_TRANSPORT_GRPC_H
+
+#include "api/transport/transport.h"
+
+struct api_grpc_transport;
+struct grpc_call;
+struct loop;
+
+typedef void api_grpc_start_fn(void *arg, const void *method, struct api_request *request);
+
+/* How to serve a call. */
+struct api_grpc_method {
+	bool has_input_stream; /* otherwise the request is exactly one message */
+	bool has_output_stream;
+	api_grpc_start_fn *start; /* must set on_gone, unless it ends the request */
+	void *arg;
+	const void *method; /* passed to start */
+};
+
+/* Create the state that the requests of one server share. */
+struct api_grpc_transport *api_grpc_transport_new(struct loop *loop);
+
+/* Free the transport. No request may be open. */
+void api_grpc_transport_free(struct api_grpc_transport *t);
+
+/*
+ * Wrap a new call, and pass it to method->start: at once if its input is a stream, and otherwise
+ * when its message has arrived. method is copied.
+ */
+void api_grpc_transport_accept(struct api_grpc_transport *t, struct grpc_call *call,
+			       const struct api_grpc_method *method);
+
+#endif
