@@ -223,18 +223,11 @@ enum kv_error api_check_read(struct api_call *call, const struct kv_keys *keys)
 	return call->user.len == 0 ? KV_ERR_USER_EMPTY : KV_ERR_PERMISSION_DENIED;
 }
 
-/* Fail a call while authentication is enabled. etcd has other texts for the maintenance routes. */
+/* Fail a call while authentication is enabled. */
 static void deny(struct api_call *call, enum kv_error error, const char *reason)
 {
-	bool is_upkeep = span_starts(span_str(call->route->path), SPAN_LITERAL("/maintenance/"));
-
-	if (is_upkeep && error == KV_ERR_USER_EMPTY)
-		api_fail(call, API_UNKNOWN, "auth: user name is empty");
-	else if (is_upkeep && error == KV_ERR_PERMISSION_DENIED)
-		api_fail_with_reason(call, API_UNKNOWN, "auth: permission denied", reason);
-	else
-		api_fail_with_reason(call, (enum api_code)kv_error_code(error),
-				     kv_error_text(error), reason);
+	api_fail_with_reason(call, (enum api_code)kv_error_code(error), kv_error_text(error),
+			     reason);
 }
 
 static void deny_certificate(struct api_call *call)

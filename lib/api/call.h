@@ -160,10 +160,12 @@ struct api {
 };
 
 /*
- * The etcd version whose API is implemented. Clients use it to select paths, and parse each
- * component as a number.
+ * The etcd release whose API is implemented, and the first release of its series, which etcd
+ * reports as the version of the cluster and of its storage. Clients parse both as semantic versions
+ * and select features by them: Kubernetes requests watch progress only from 3.5.13 on.
  */
-#define API_VERSION "3.4.23"
+#define API_VERSION "3.6.14"
+#define API_SERIES "3.6.0"
 
 /* Return the static route table, which excludes the routes of api_info. */
 const struct api_route *api_routes(size_t *count_out);

@@ -16,7 +16,8 @@
 #include "base/banned.h"
 
 /* The response to /version; see API_VERSION. */
-static const char version[] = "{\"etcdserver\":\"" API_VERSION "\",\"etcdcluster\":\"3.4.0\"}";
+static const char version[] = "{\"etcdserver\":\"" API_VERSION "\",\"etcdcluster\":\"" API_SERIES
+			      "\",\"storage\":\"" API_SERIES "\"}";
 
 static const char plain_text[] = "text/plain; charset=utf-8";
 
@@ -119,25 +120,63 @@ void api_write_metrics(const struct api *api, struct metrics_writer *w)
 
 /* --- Routes */
 
+static bool has_parameter(struct span query, const char *wanted)
+{
+	struct span parameter;
+
+	while (query.len > 0 && span_cut(&query, '&', &parameter))
+		if (span_equal(parameter, span_str(wanted)))
+			return true;
+	return false;
+}
+
+/* Return the reason why the member is unhealthy, in the words of etcd, or "" if it is healthy. */
+static const char *health_reason(const struct api *api, struct span query,
+				 enum replica_result result)
+{
+	struct replica_status status;
+
+	replica_status(api->replica, &status);
+	if (status.no_space[0] != 0 && !has_parameter(query, "exclude=NOSPACE"))
+		return "ALARM NOSPACE";
+	if (status.corrupt[0] != 0 && !has_parameter(query, "exclude=CORRUPT"))
+		return "ALARM CORRUPT";
+	if (result == REPLICA_DONE)
+		return "";
+	if (result == REPLICA_NO_LEADER || status.leader == 0)
+		return "RAFT NO LEADER";
+	return result == REPLICA_BUSY ? "RANGE ERROR:etcdserver: too many requests"
+				      : "RANGE ERROR:etcdserver: request timed out";
+}
+
+/* Respond to /health. call->kept is the query string. */
 static void on_health(void *arg, enum replica_result result, const struct kv_reply *reply)
 {
 	struct api_call *call = arg;
-	struct replica_status status;
-	bool is_healthy;
+	const char *reason = health_reason(call->api, span_str(call->kept), result);
+	bool is_healthy = reason[0] == '\0';
+	char text[100];
 
 	(void)reply;
-	replica_status(call->api->replica, &status);
-	is_healthy = result == REPLICA_DONE && status.no_space[0] == 0 && status.corrupt[0] == 0;
-	api_json_reply_text(call->request, is_healthy ? 200 : 503,
-			    is_healthy ? SPAN_LITERAL("{\"health\":\"true\"}")
-				       : SPAN_LITERAL("{\"health\":\"false\"}"));
+	(void)snprintf(text, sizeof(text), "{\"health\":\"%s\",\"reason\":\"%s\"}",
+		       is_healthy ? "true" : "false", reason);
+	api_json_reply_text(call->request, is_healthy ? 200 : 503, span_str(text));
 	api_end(call);
+}
+
+static void check_health(struct api *api, struct http_request *request)
+{
+	struct api_call *call = api_start(api, api_json_request(request, &api->body), NULL);
+
+	if (has_parameter(api_keep(call, request->query), "serializable=true"))
+		on_health(call, REPLICA_DONE, NULL);
+	else
+		replica_read(api->replica, api_timeout(call), on_health, call);
 }
 
 bool api_info(struct api *api, struct http_request *request)
 {
 	bool is_version = span_equal(request->path, SPAN_LITERAL("/version"));
-	struct api_call *call;
 
 	if (!is_version && !span_equal(request->path, SPAN_LITERAL("/health")))
 		return api->config.metrics != NULL && metrics_respond(api->config.metrics, request);
@@ -146,8 +185,7 @@ bool api_info(struct api *api, struct http_request *request)
 	} else if (is_version) {
 		http_reply(request, 200, "application/json", span_of(version, sizeof(version) - 1));
 	} else {
-		call = api_start(api, api_json_request(request, &api->body), NULL);
-		replica_read(api->replica, api_timeout(call), on_health, call);
+		check_health(api, request);
 	}
 	return true;
 }

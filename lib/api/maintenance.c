@@ -77,6 +77,10 @@ void api_status(struct api_call *call, const ProtobufCMessage *message)
 	response = api_response(api, &api__status_response__descriptor, kv.revision);
 	response->version = arena_copy(&api->arena, SPAN_LITERAL(API_VERSION));
 	response->dbsize = response->dbsizeinuse = (int64_t)kv.bytes;
+	response->dbsizequota = (int64_t)r.quota_bytes;
+	response->storageversion = message_text(API_SERIES);
+	response->downgradeinfo =
+		(Api__DowngradeInfo *)message_empty(&api__downgrade_info__descriptor, &api->arena);
 	response->leader = r.leader;
 	response->raftindex = r.commit;
 	response->raftterm = r.epoch;
@@ -101,18 +105,22 @@ void api_status(struct api_call *call, const ProtobufCMessage *message)
 	api_answer(call, &response->base);
 }
 
+static Api__AlarmResponse *alarm_response(struct api *api)
+{
+	return api_response(api, &api__alarm_response__descriptor, api_revision(api));
+}
+
 static void answer_alarms(struct api_call *call)
 {
 	struct api *api = call->api;
 	Api__AlarmType wanted = (Api__AlarmType)call->alarm;
 	Api__AlarmMember *list[2 * CORE_MEMBERS_MAX];
-	Api__AlarmResponse *response = arena_alloc(&api->arena, 1, sizeof(*response));
+	Api__AlarmResponse *response = alarm_response(api);
 	struct replica_status status;
 	size_t count;
 
 	replica_status(api->replica, &status);
 	count = all_alarms(&api->arena, &status, wanted, list);
-	api__alarm_response__init(response);
 	response->alarms = arena_alloc(&api->arena, count, sizeof(response->alarms[0]));
 	for (size_t i = 0; i < count; i++)
 		if (call->id == 0 || list[i]->memberid == call->id)
@@ -133,9 +141,7 @@ static void on_alarm_set(void *arg, enum replica_result result, const struct kv_
 		api_fail_result(call, result);
 		return;
 	}
-	response = arena_alloc(&api->arena, 1, sizeof(*response));
-	response->alarms = NULL;
-	api__alarm_response__init(response);
+	response = alarm_response(api);
 	alarm = arena_alloc(&api->arena, 1, sizeof(*alarm));
 	api__alarm_member__init(alarm);
 	alarm->memberid = call->id;
@@ -179,7 +185,7 @@ static void change_alarm(struct api_call *call)
 	else if (!is_on && (call->alarm == API__ALARM_TYPE__NONE ||
 			    !has_alarm(&status, (Api__AlarmType)call->alarm, call->id)))
 		/* There is nothing to disarm, so respond with an empty list. */
-		api_answer(call, message_empty(&api__alarm_response__descriptor, &api->arena));
+		api_answer(call, &alarm_response(api)->base);
 	else
 		replica_set_alarm(api->replica, (enum replica_alarm)call->alarm, call->id, is_on,
 				  api_timeout(call), on_alarm_set, call);
@@ -256,7 +262,9 @@ void api_hash_kv(struct api_call *call, const ProtobufCMessage *message)
 	kv_status(replica_kv(api->replica), &status);
 	response = api_response(api, &api__hash_kvresponse__descriptor, status.revision);
 	response->hash = crc;
-	response->compact_revision = (int64_t)status.compact_revision;
+	response->hash_revision = revision > 0 ? revision : (int64_t)status.revision;
+	response->compact_revision =
+		status.compact_revision == 0 ? -1 : (int64_t)status.compact_revision;
 	api_answer(call, &response->base);
 }
 
@@ -265,7 +273,7 @@ void api_downgrade(struct api_call *call, const ProtobufCMessage *message)
 {
 	if (((const Api__DowngradeRequest *)message)->action ==
 	    API__DOWNGRADE_REQUEST__DOWNGRADE_ACTION__CANCEL)
-		api_fail(call, API_FAILED_PRECONDITION, "etcdserver: no inflight downgrade");
+		api_fail(call, API_FAILED_PRECONDITION, "etcdserver: no inflight downgrade job");
 	else
 		api_fail(call, API_INVALID_ARGUMENT,
 			 "etcdserver: invalid downgrade target version");

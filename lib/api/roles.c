@@ -84,6 +84,15 @@ static Api__Permission **permissions_of(struct api *api, const struct kv_role *r
 	return list;
 }
 
+/* Return the permission that etcd reports for the role root, whatever that role was granted. */
+static Api__Permission **root_permissions(struct api *api)
+{
+	struct kv_permission everything = { .access = KV_ACCESS_BOTH,
+					    .keys = { .end = { "", 1 } } };
+
+	return permissions_of(api, &(struct kv_role){ .permissions = &everything, .count = 1 });
+}
+
 static void answer_role(struct api_call *call)
 {
 	struct api *api = call->api;
@@ -93,6 +102,7 @@ static void answer_role(struct api_call *call)
 	const struct kv_user *user = kv_auth_user(kv, call->user);
 	enum kv_error error =
 		check_root_or_own(call, user != NULL && tree_find(&user->roles, name) != NULL);
+	bool is_root = span_equal(name, SPAN_LITERAL("root"));
 	Api__AuthRoleGetResponse *response;
 
 	if (error == KV_OK && role == NULL)
@@ -102,8 +112,8 @@ static void answer_role(struct api_call *call)
 		return;
 	}
 	response = api_response(api, &api__auth_role_get_response__descriptor, api_revision(api));
-	response->n_perm = role->count;
-	response->perm = permissions_of(api, role);
+	response->n_perm = is_root ? 1 : role->count;
+	response->perm = is_root ? root_permissions(api) : permissions_of(api, role);
 	api_answer(call, &response->base);
 }
 

@@ -146,7 +146,7 @@ void api_role_grant(struct api_call *call, const ProtobufCMessage *message)
 		(const Api__AuthRoleGrantPermissionRequest *)message;
 
 	if (request->perm == NULL)
-		api_fail(call, API_INVALID_ARGUMENT, "holdfast: no permission specified");
+		api_fail(call, API_INVALID_ARGUMENT, "etcdserver: permission not given");
 	else
 		API_CHANGE_USERS(call, auth_role_grant_permission_response,
 				 .op = KV_AUTH_ROLE_GRANT, .role = span_str(request->name),

@@ -1,5 +1,5 @@
 /*
- * Tests of authentication and authorization. The expected responses are those of etcd 3.4.23,
+ * Tests of authentication and authorization. The expected responses are those of etcd,
  * except for the format of tokens.
  */
 #include "api/api.h"
@@ -61,7 +61,7 @@ static void add_users(void)
 	    "{" HEADER("1") "}");
 	ask("/v3/auth/user/grant", "{\"user\":\"u\",\"role\":\"r\"}", 200, "{" HEADER("1") "}");
 	ask("/v3/auth/role/grant", "{\"name\":\"r\"}", 400,
-	    ERROR("holdfast: no permission specified", "3"));
+	    ERROR("etcdserver: permission not given", "3"));
 	ask("/v3/auth/role/grant",
 	    "{\"name\":\"r\",\"perm\":{\"permType\":\"READWRITE\",\"key\":\"YQ==\"}}", 200,
 	    "{" HEADER("1") "}");
@@ -87,8 +87,7 @@ static void test_api_auth__a_token_grants_the_permissions_of_its_user(void **sta
 	ask_as(user_token, "/v3/kv/range", "{\"key\":\"Yg==\"}", 403, DENIED);
 	ask_as(user_token, "/v3/kv/range", "{\"key\":\"YQ==\",\"count_only\":true}", 200,
 	       "{" HEADER("2") ",\"count\":\"1\"}");
-	ask_as(user_token, "/v3/maintenance/defragment", "", 500,
-	       ERROR("auth: permission denied", "2"));
+	ask_as(user_token, "/v3/maintenance/defragment", "", 403, DENIED);
 	ask_as("", "/v3/lease/grant", "{\"ID\":5}", 400, NOBODY);
 	ask_as(user_token, "/v3/lease/grant", "{\"ID\":5}", 200,
 	       "{" HEADER("2") ",\"ID\":\"5\",\"TTL\":\"2\"}");

@@ -1,6 +1,6 @@
 /*
  * Tests of the API routes from request to response, on a store without a cluster. The expected
- * responses match etcd 3.4.23 byte for byte, except for the IDs in headers.
+ * responses match those of etcd, except for the IDs in headers.
  */
 #include "api/call.h"
 #include "api/api.h"
@@ -185,20 +185,21 @@ static void test_api_server__member_list_alarms_and_status_are_reported(void **s
 	    "{\"header\":{\"cluster_id\":\"1\",\"member_id\":\"2\",\"raft_term\":\"3\"},"
 	    "\"members\":[{\"ID\":\"2\",\"name\":\"a\",\"peerURLs\":[\"http://p\"],"
 	    "\"clientURLs\":[\"http://c\",\"http://d\"]}],\"protocol\":\"raft\"}");
-	ask("/v3/maintenance/alarm", "", 200, "{}");
+	ask("/v3/maintenance/alarm", "", 200, "{" HEADER("1") "}");
 	ask("/v3/maintenance/alarm", "{\"action\":\"ACTIVATE\"}", 400,
 	    ERROR("holdfast: no alarm type specified", "3"));
 	ask("/v3/maintenance/alarm",
 	    "{\"action\":\"ACTIVATE\",\"alarm\":\"NOSPACE\",\"memberID\":\"2\"}", 200,
-	    "{\"alarms\":[{\"memberID\":\"2\",\"alarm\":\"NOSPACE\"}]}");
+	    "{" HEADER("1") ",\"alarms\":[{\"memberID\":\"2\",\"alarm\":\"NOSPACE\"}]}");
 	ask("/v3/maintenance/alarm", "{\"action\":\"GET\"}", 200,
-	    "{\"alarms\":[{\"memberID\":\"2\",\"alarm\":\"NOSPACE\"}]}");
+	    "{" HEADER("1") ",\"alarms\":[{\"memberID\":\"2\",\"alarm\":\"NOSPACE\"}]}");
 	ask("/v3/maintenance/alarm", "{\"action\":\"DEACTIVATE\",\"alarm\":\"NOSPACE\"}", 200,
-	    "{}");
+	    "{" HEADER("1") "}");
 	ask("/v3/maintenance/defragment", "", 200, "{}");
 	host.no_space = 0;
 	ask("/v3/maintenance/status", "", 200,
-	    "{" HEADER("1") ",\"version\":\"3.4.23\",\"leader\":\"2\",\"raftTerm\":\"3\","
+	    "{" HEADER("1") ",\"version\":\"3.6.14\",\"leader\":\"2\",\"raftTerm\":\"3\","
+			    "\"storageVersion\":\"3.6.0\",\"downgradeInfo\":{},"
 			    "\"name\":\"a\",\"release\":\"" HOLDFAST_VERSION "\"}");
 	close_api();
 }
@@ -250,6 +251,47 @@ static void test_api_server__leadership_transfer_needs_a_valid_target(void **sta
 	close_api();
 }
 
+static void expect_health(const char *query, const char *reason)
+{
+	struct http_request request = request_of("GET", "/health", "");
+	bool is_healthy = reason[0] == '\0';
+	char wanted[100];
+
+	request.query = span_str(query);
+	send(&request);
+	assert_int_equal(host.status, is_healthy ? 200 : 503);
+	(void)snprintf(wanted, sizeof(wanted), "{\"health\":\"%s\",\"reason\":\"%s\"}",
+		       is_healthy ? "true" : "false", reason);
+	expect_said(wanted);
+}
+
+static void test_api_server__health_gives_a_reason_and_can_skip_checks(void **state)
+{
+	(void)state;
+	open_api();
+	expect_health("", "");
+	host.no_space = 2;
+	expect_health("exclude=CORRUPT", "ALARM NOSPACE");
+	expect_health("exclude=NOSPACE", "");
+	host.result = REPLICA_NO_LEADER;
+	expect_health("exclude=NOSPACE&serializable=false", "RAFT NO LEADER");
+	expect_health("exclude=NOSPACE&serializable=true", "");
+	close_api();
+}
+
+static void test_api_server__hashkv_reports_the_revisions_that_it_covers(void **state)
+{
+	struct http_request request =
+		request_of("POST", "/v3/maintenance/hashkv", "{\"revision\":1}");
+
+	(void)state;
+	open_api();
+	change("/v3/kv/put", "{\"key\":\"YQ==\"}");
+	send(&request);
+	expect_said("{" HEADER("2") ",\"compact_revision\":\"-1\",\"hash_revision\":\"1\"}");
+	close_api();
+}
+
 static void test_api_server__requests_are_routed_by_method_and_path(void **state)
 {
 	struct http_request request = request_of("GET", "/v3/kv/range", "");
@@ -264,14 +306,7 @@ static void test_api_server__requests_are_routed_by_method_and_path(void **state
 	assert_int_equal(host.status, 200);
 	request = request_of("GET", "/version", "{}");
 	send(&request);
-	expect_said("{\"etcdserver\":\"3.4.23\",\"etcdcluster\":\"3.4.0\"}");
-	request = request_of("GET", "/health", "");
-	send(&request);
-	assert_int_equal(host.status, 200);
-	expect_said("{\"health\":\"true\"}");
-	host.result = REPLICA_NO_LEADER;
-	send(&request);
-	assert_int_equal(host.status, 503);
+	expect_said("{\"etcdserver\":\"3.6.14\",\"etcdcluster\":\"3.6.0\",\"storage\":\"3.6.0\"}");
 	request = request_of("GET", "/metrics", "");
 	send(&request);
 	assert_non_null(strstr(host.said.data, "\npaxosd_watches 0\n"));
