@@ -6,7 +6,11 @@
  * the search path, which are already cached. A B+tree would cause fewer cache misses, but it moves
  * entries, and the interface guarantees stable nodes.
  *
- * Invariant: balance is the height of child[1] minus that of child[0], and is -1, 0 or 1.
+ * Invariants:
+ *
+ * - balance is the height of child[1] minus that of child[0], and is -1, 0 or 1.
+ * - If the tree has a summarize function, stamp and counted are exact for the node's subtree
+ *   (Cormen et al., Introduction to Algorithms, "Augmenting Data Structures"), and else 0.
  */
 #include "collections/tree.h"
 
@@ -56,7 +60,8 @@ void tree_release(struct tree *t)
 			node = up;
 		}
 	}
-	tree_init(t);
+	t->root = NULL;
+	t->count = 0;
 }
 
 static int compare(struct span key, const struct tree_node *node)
@@ -67,6 +72,60 @@ static int compare(struct span key, const struct tree_node *node)
 	if (order != 0)
 		return order;
 	return key.len < node->key_size ? -1 : key.len > node->key_size;
+}
+
+static uint32_t counted_in(const struct tree_node *subtree)
+{
+	return subtree == NULL ? 0 : subtree->counted;
+}
+
+static uint64_t stamp_in(const struct tree_node *subtree)
+{
+	return subtree == NULL ? 0 : subtree->stamp;
+}
+
+/* Return the number of counted nodes in node's subtree, given node's own summary. */
+static uint32_t total_counted(const struct tree_node *node, struct tree_summary own)
+{
+	return counted_in(node->child[SMALLER]) + own.is_counted + counted_in(node->child[LARGER]);
+}
+
+/* Return the highest stamp in node's subtree, given node's own summary. */
+static uint64_t highest_stamp(const struct tree_node *node, struct tree_summary own)
+{
+	uint64_t smaller = stamp_in(node->child[SMALLER]), larger = stamp_in(node->child[LARGER]);
+	uint64_t below = smaller > larger ? smaller : larger;
+
+	return own.stamp > below ? own.stamp : below;
+}
+
+/* Recompute the summary of a subtree from those of its parts. Return true if it changed. */
+static bool recompute(const struct tree *t, struct tree_node *node)
+{
+	uint64_t stamp = node->stamp;
+	uint32_t counted = node->counted;
+	struct tree_summary own;
+
+	if (t->summarize == NULL)
+		return false;
+	own = t->summarize(node);
+	node->stamp = highest_stamp(node, own);
+	node->counted = total_counted(node, own);
+	return node->stamp != stamp || node->counted != counted;
+}
+
+/* Recompute the summaries from node, which may be NULL, upward for as long as they change. */
+static void recompute_path(const struct tree *t, struct tree_node *node)
+{
+	while (node != NULL && recompute(t, node))
+		node = node->up;
+}
+
+/* Give heir the summary of the subtree whose root it becomes. */
+static void inherit_summary(struct tree_node *heir, const struct tree_node *node)
+{
+	heir->stamp = node->stamp;
+	heir->counted = node->counted;
 }
 
 /* Put `new`, which may be NULL, in the position of `old` under its parent. */
@@ -102,6 +161,8 @@ static void rotate(struct tree *t, struct tree_node *node, int side)
 	high = high - 1 + (low < 0 ? low : 0);
 	node->balance = (int8_t)(sign * low);
 	riser->balance = (int8_t)(sign * high);
+	inherit_summary(riser, node);
+	(void)recompute(t, node); /* the ancestors keep their summaries in any case */
 }
 
 /* Rebalance a node whose balance factor is 2 or -2, and return the new root of its subtree. */
@@ -143,6 +204,7 @@ struct tree_node *tree_add(struct tree *t, struct span key)
 		up = node;
 		node = node->child[order > 0];
 	}
+	assert(t->summarize == NULL || t->count < UINT32_MAX);
 	node = mem_alloc(offsetof(struct tree_node, key) + key.len < sizeof(*node)
 				 ? sizeof(*node)
 				 : offsetof(struct tree_node, key) + key.len);
@@ -192,6 +254,9 @@ static void replace_by_next(struct tree *t, struct tree_node *node)
 	next->child[SMALLER]->up = next;
 	next->balance = node->balance;
 	replace(t, node, next);
+	inherit_summary(next, node);
+	recompute_path(t, repaired); /* its subtree has lost next */
+	recompute_path(t, next); /* its subtree has lost node */
 	repair_removed(t, repaired, side);
 }
 
@@ -205,6 +270,7 @@ void tree_remove(struct tree *t, struct tree_node *node)
 		int side = up != NULL && up->child[LARGER] == node;
 
 		replace(t, node, node->child[node->child[SMALLER] == NULL]);
+		recompute_path(t, up);
 		repair_removed(t, up, side);
 	}
 	t->count--;
@@ -270,6 +336,68 @@ struct tree_node *tree_prev(const struct tree_node *node)
 	return neighbour(node, SMALLER);
 }
 
+/* Unless a stamp may have fallen, the ancestors are updated without reading their values. */
+void tree_resummarize(struct tree *t, struct tree_node *node)
+{
+	struct tree_summary own = t->summarize(node);
+	int64_t added = (int64_t)total_counted(node, own) - node->counted;
+
+	if (own.stamp < node->stamp) {
+		recompute_path(t, node);
+		return;
+	}
+	for (; node != NULL; node = node->up) {
+		node->counted = (uint32_t)(node->counted + added);
+		if (node->stamp < own.stamp)
+			node->stamp = own.stamp;
+	}
+}
+
+size_t tree_count_before(const struct tree *t, const struct tree_node *node)
+{
+	size_t count;
+
+	if (node == NULL)
+		return counted_in(t->root);
+	count = counted_in(node->child[SMALLER]);
+	for (; node->up != NULL; node = node->up)
+		if (node->up->child[LARGER] == node)
+			count += node->up->counted - node->counted;
+	return count;
+}
+
+/* Like neighbour, but skip the subtrees that have no stamp higher than `stamp`. */
+static const struct tree_node *newer_neighbour(const struct tree_node *node, int side,
+					       uint64_t stamp)
+{
+	if (stamp_in(node->child[side]) > stamp) {
+		node = node->child[side];
+		while (stamp_in(node->child[!side]) > stamp)
+			node = node->child[!side];
+		return node;
+	}
+	while (node->up != NULL && node->up->child[side] == node)
+		node = node->up;
+	return node->up;
+}
+
+const struct tree_node *tree_seek_newer(const struct tree *t, const struct tree_node *node,
+					uint64_t stamp, bool is_backward)
+{
+	while (node != NULL && (node->stamp <= stamp || t->summarize(node).stamp <= stamp))
+		node = newer_neighbour(node, is_backward ? SMALLER : LARGER, stamp);
+	return node;
+}
+
+static bool is_summarized(const struct tree *t, const struct tree_node *node)
+{
+	struct tree_summary own = { 0 };
+
+	if (t->summarize != NULL)
+		own = t->summarize(node);
+	return node->counted == total_counted(node, own) && node->stamp == highest_stamp(node, own);
+}
+
 /* Return the height of a subtree as implied by its balance factors. */
 static int height(const struct tree_node *node)
 {
@@ -295,6 +423,8 @@ const char *tree_validate(const struct tree *t)
 			return "balance is the difference of the heights";
 		if (n->balance < -1 || n->balance > 1)
 			return "heights differ by one at most";
+		if (!is_summarized(t, n))
+			return "a subtree's summary does not match its nodes";
 		before = n;
 		count++;
 	}

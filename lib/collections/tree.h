@@ -12,10 +12,14 @@
  *
  * Nodes serve as iterators. A node pointer remains valid until that node is removed, regardless of
  * other insertions and removals.
+ *
+ * A tree with a `summarize` function keeps a summary of every subtree. It can then count nodes, and
+ * skip the nodes that have not changed, in logarithmic time.
  */
 #ifndef COLLECTIONS_TREE_H
 #define COLLECTIONS_TREE_H
 
+#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
@@ -25,14 +29,27 @@ struct tree_node {
 	struct tree_node *up; /* private */
 	struct tree_node *child[2]; /* private: subtrees with smaller and larger keys */
 	void *value; /* owned by the caller */
+	uint64_t stamp; /* private: the highest stamp in the subtree */
+	uint32_t counted; /* private: the number of counted nodes in the subtree */
 	uint32_t key_size; /* private */
 	int8_t balance; /* private */
 	char key[]; /* private */
 };
 
+/* What one node contributes to the summaries of the subtrees that contain it. */
+struct tree_summary {
+	bool is_counted; /* for tree_count_before */
+	uint64_t stamp; /* for tree_seek_newer */
+};
+
 struct tree {
 	struct tree_node *root; /* private */
 	size_t count;
+	/*
+	 * Optional, and set while the tree is empty. It must return zeros for a node whose value is
+	 * NULL. A tree with this function holds fewer than 2^32 nodes.
+	 */
+	struct tree_summary (*summarize)(const struct tree_node *node);
 };
 
 /* Initializer for a declaration; equivalent to tree_init. */
@@ -66,6 +83,22 @@ struct tree_node *tree_last(const struct tree *t);
 /* Return the successor or predecessor of a node, or NULL at the end of the tree. */
 struct tree_node *tree_next(const struct tree_node *node);
 struct tree_node *tree_prev(const struct tree_node *node);
+
+/*
+ * Update the summaries after a change to node's value has changed the result of t->summarize. Call
+ * this before any other operation on the tree.
+ */
+void tree_resummarize(struct tree *t, struct tree_node *node);
+
+/* Return the number of counted nodes that precede node, or of all of them if node is NULL. */
+size_t tree_count_before(const struct tree *t, const struct tree_node *node);
+
+/*
+ * Return the first node whose stamp is higher than `stamp`, or NULL. The search starts at node,
+ * which may be NULL or the result, and proceeds toward larger keys unless is_backward is true.
+ */
+const struct tree_node *tree_seek_newer(const struct tree *t, const struct tree_node *node,
+					uint64_t stamp, bool is_backward);
 
 /* Return a view of the node's key, which is valid as long as the node. */
 static inline struct span tree_key(const struct tree_node *node)

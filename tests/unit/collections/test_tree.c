@@ -233,3 +233,52 @@ static void test_tree__random_operations_agree_with_a_sorted_array(void **state)
 	tree_release(&t);
 	free(o);
 }
+
+/* The value is the stamp, and nodes with an odd one are counted. */
+static struct tree_summary summarize(const struct tree_node *node)
+{
+	uint64_t stamp = (uintptr_t)node->value;
+
+	return (struct tree_summary){ .is_counted = stamp % 2 == 1, .stamp = stamp };
+}
+
+static void expect_summaries(const struct tree *t, uint64_t stamp)
+{
+	const struct tree_node *newer = NULL;
+	size_t count = 0;
+
+	assert_null(tree_validate(t));
+	for (const struct tree_node *n = tree_first(t); n != NULL; n = tree_next(n)) {
+		newer = summarize(n).stamp > stamp ? n : newer;
+		assert_ptr_equal(tree_seek_newer(t, n, stamp, true), newer);
+		assert_int_equal(tree_count_before(t, n), count);
+		count += summarize(n).is_counted;
+	}
+	assert_int_equal(tree_count_before(t, NULL), count);
+	newer = NULL;
+	for (const struct tree_node *n = tree_last(t); n != NULL; n = tree_prev(n)) {
+		newer = summarize(n).stamp > stamp ? n : newer;
+		assert_ptr_equal(tree_seek_newer(t, n, stamp, false), newer);
+	}
+}
+
+static void test_tree__summaries_agree_with_a_scan(void **state)
+{
+	struct tree t = { .summarize = summarize };
+	uint64_t random = unit_seed(3);
+
+	(void)state;
+	for (int i = 0; i < 5000; i++) {
+		char key = (char)unit_below(&random, 128);
+		struct tree_node *node = tree_add(&t, span_of(&key, 1));
+
+		if (unit_below(&random, 3) == 0) {
+			tree_remove(&t, node);
+		} else {
+			node->value = (void *)(uintptr_t)unit_below(&random, 100);
+			tree_resummarize(&t, node);
+		}
+		expect_summaries(&t, 70 + unit_below(&random, 30));
+	}
+	tree_release(&t);
+}
