@@ -250,6 +250,19 @@ struct kv_record *kv_history_get(const struct tree_node *node, size_t number)
 	return number < v.count - v.base ? v.records[v.base + number] : NULL;
 }
 
+struct tree_summary kv_history_summarize(const struct tree_node *node)
+{
+	struct kv_record *single;
+	struct view v = view_of(node, &single);
+	const struct kv_record *last = v.count == 0 ? NULL : v.records[v.count - 1];
+
+	if (last == NULL)
+		return (struct tree_summary){ 0 };
+	if (kv_record_is_deletion(last))
+		return (struct tree_summary){ .stamp = last->mod_revision };
+	return (struct tree_summary){ .is_counted = true, .stamp = last->create_revision };
+}
+
 void kv_history_release(struct tree_node *node)
 {
 	struct kv_record *record;

@@ -77,6 +77,12 @@ void kv_history_flush(struct tree_node *node);
 /* Return the record at this position, counting hidden ones, or NULL past the end. */
 struct kv_record *kv_history_get(const struct tree_node *node, size_t number);
 
+/*
+ * Summarize a key for its tree. The key is counted if it is live, and its stamp is the revision at
+ * which it was last created or deleted. An overwrite changes neither. Hidden records are included.
+ */
+struct tree_summary kv_history_summarize(const struct tree_node *node);
+
 /* Free all records. */
 void kv_history_release(struct tree_node *node);
 

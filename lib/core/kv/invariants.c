@@ -248,6 +248,8 @@ static const char *check_sums(const struct kv *kv, const struct sums *sums)
 		return "history_bytes is wrong";
 	if (sums->keys != kv->key_count)
 		return "key_count is not the number of live keys";
+	if (sums->keys != tree_count_before(&kv->keys, NULL))
+		return "the key tree does not count the live keys";
 	if (sums->records != kv->record_count)
 		return "record_count is not the number of versions";
 	if (sums->records - sums->settled != kv->changes.count)

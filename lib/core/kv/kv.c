@@ -21,6 +21,7 @@ struct kv *kv_new(void)
 	struct kv *kv = mem_zalloc(1, sizeof(*kv));
 
 	kv->revision = 1;
+	kv->keys.summarize = kv_history_summarize;
 	buf_init(&kv->scratch, LIMIT_KV_KEY_BYTES + LIMIT_KV_RESULT_BYTES);
 	return kv;
 }

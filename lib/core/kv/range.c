@@ -4,6 +4,12 @@
  *
  * If the sort target is not the key and no order is given, etcd applies the limit before it sorts.
  * Here the whole range is sorted first, as it is with an explicit order.
+ *
+ * The keys after a page are counted without visiting them, because the key tree knows how many live
+ * keys each subtree has. For an earlier revision, that number is corrected for the keys that have
+ * been created or deleted since, which the tree finds by their stamps (kv_history_summarize). Only
+ * these keys are charged to the work budget. They are the same on every member, whatever the shape
+ * of its tree, and compaction does not affect them while the revision is readable.
  */
 #include "core/kv/range.h"
 
@@ -48,11 +54,21 @@ static bool is_within_bounds(const struct kv_range *range, const struct kv_recor
 	       (range->max_create == 0 || record->create_revision <= range->max_create);
 }
 
+static bool has_bounds(const struct kv_range *range)
+{
+	return range->min_mod != 0 || range->max_mod != 0 || range->min_create != 0 ||
+	       range->max_create != 0;
+}
+
+static uint64_t revision_of(const struct kv_range *range)
+{
+	return range->revision == 0 ? UINT64_MAX : range->revision;
+}
+
 /* Return the version of a key that is live at the range's revision, or NULL. */
 static const struct kv_record *record_of(const struct kv_range *range, const struct tree_node *node)
 {
-	uint64_t revision = range->revision == 0 ? UINT64_MAX : range->revision;
-	const struct kv_record *record = kv_history_at(node, revision);
+	const struct kv_record *record = kv_history_at(node, revision_of(range));
 
 	return record == NULL || kv_record_is_deletion(record) ? NULL : record;
 }
@@ -212,16 +228,25 @@ static bool is_reverse_scan(const struct kv_range *range)
 	       range->keys.end.len > 0;
 }
 
+/* Return the first node after a range, or NULL if there is none. */
+static const struct tree_node *node_after(const struct tree *tree, const struct kv_keys *keys)
+{
+	const struct tree_node *node =
+		tree_first_from(tree, keys->end.len == 0 ? keys->key : keys->end);
+
+	if (node == NULL || !kv_keys_end_after(keys, tree_key(node)))
+		return node;
+	return keys->end.len == 0 ? tree_next(node) : NULL; /* a single key, or no upper bound */
+}
+
 static const struct tree_node *first_node(const struct tree *keys, const struct kv_range *range)
 {
-	const struct tree_node *successor;
+	const struct tree_node *after;
 
 	if (!is_reverse_scan(range))
 		return tree_first_from(keys, range->keys.key);
-	successor = tree_first_from(keys, range->keys.end);
-	if (successor == NULL || kv_keys_end_after(&range->keys, tree_key(successor)))
-		return tree_last(keys); /* the range is unbounded */
-	return tree_prev(successor);
+	after = node_after(keys, &range->keys);
+	return after == NULL ? tree_last(keys) : tree_prev(after);
 }
 
 /* Make the next piece start at node. The key is copied, because the node may be removed. */
@@ -261,6 +286,56 @@ static const struct tree_node *next_node(const struct tree_node **stored,
 	return node;
 }
 
+/* Return the number of keys that are live now in a range that contains at least one node. */
+static uint64_t count_live(const struct kv *kv, const struct kv_keys *keys)
+{
+	return tree_count_before(&kv->keys, node_after(&kv->keys, keys)) -
+	       tree_count_before(&kv->keys, tree_first_from(&kv->keys, keys->key));
+}
+
+/* Count the keys from node to the end of the scan, or as many as the budget allows. */
+static void count_keys(const struct kv *kv, struct kv_cursor *r, const struct tree_node *node,
+		       struct kv_work *work)
+{
+	const struct kv_range *range = &r->range;
+	bool back = is_reverse_scan(range);
+
+	stop_at(r, node);
+	r->count += count_live(kv, &range->keys);
+	for (;; node = back ? tree_prev(node) : tree_next(node)) {
+		node = tree_seek_newer(&kv->keys, node, revision_of(range), back);
+		if (node == NULL || !kv_keys_contain(&range->keys, tree_key(node)))
+			break;
+		if (work->left == 0) {
+			stop_at(r, node);
+			r->count -= count_live(kv, &range->keys); /* the next piece counts these */
+			return;
+		}
+		(void)kv_work_visit(work, node); /* the next iteration or the caller checks */
+		(void)kv_work_spend(work, KV_SEEK_COST);
+		r->count += record_of(range, node) != NULL;
+		r->count -= kv_live(node) != NULL;
+	}
+	r->is_done = true;
+}
+
+/* Return true if the limit has been reached, and any further key would have been an item. */
+static bool is_page_full(const struct kv_cursor *r)
+{
+	return r->range.limit > 0 && r->item_count == r->range.limit && !has_bounds(&r->range);
+}
+
+/*
+ * Return true if the remaining keys can affect only the count, and the key tree can supply it. It
+ * cannot once compaction has moved versions of the range to a pin.
+ */
+static bool is_counting(const struct kv_cursor *r)
+{
+	if (r->copies != NULL && r->copies->count > 0)
+		return false;
+	return r->range.is_count_only || is_page_full(r) || (r->has_more && !is_sorted(&r->range));
+}
+
 static void read_keys(const struct kv *kv, struct kv_cursor *r, struct kv_work *work,
 		      struct kv_reply *reply)
 {
@@ -276,8 +351,14 @@ static void read_keys(const struct kv *kv, struct kv_cursor *r, struct kv_work *
 			stop_at(r, node);
 			break;
 		}
+		if (is_counting(r)) {
+			count_keys(kv, r, node, work);
+			break;
+		}
 		read_key(r, node, work, reply);
 	}
+	if (is_page_full(r))
+		r->has_more = r->count > r->item_count;
 }
 
 static void read_piece(const struct kv *kv, struct kv_cursor *r, struct kv_work *work,

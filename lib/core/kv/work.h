@@ -7,7 +7,8 @@
  * the request back. Bytes that arrive in the request are not charged, because its size is limited.
  *
  * Every member must reach the same verdict, so a charge may depend only on the replicated state:
- * not on whether the reply is discarded, and not on versions that only an open snapshot retains.
+ * not on whether the reply is discarded, not on the shape of the key tree, and not on versions that
+ * only an open snapshot retains.
  */
 #ifndef CORE_KV_WORK_H
 #define CORE_KV_WORK_H
@@ -24,6 +25,7 @@ struct kv_work {
 
 enum {
 	KV_DELETION_COST = 4 * KV_ITEM_COST, /* includes the visit to the key */
+	KV_SEEK_COST = 3 * KV_ITEM_COST, /* finding a changed key, in addition to the visit */
 	KV_KEY_BYTES_PER_COST = 16 /* comparing bytes is this much cheaper than returning them */
 };
 

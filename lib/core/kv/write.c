@@ -17,6 +17,8 @@ void kv_write_record(struct kv *kv, struct kv_record *record)
 
 	assert(before == NULL || before->mod_revision < record->mod_revision);
 	kv_history_append(record->node, record);
+	if (!was_live || before->create_revision != record->create_revision)
+		tree_resummarize(&kv->keys, record->node);
 	kv->items_hash += kv_hash_record(record);
 	kv->bytes += kv_record_cost(record);
 	kv->record_count++;
@@ -102,6 +104,8 @@ static void undo_change(struct kv *kv)
 	kv_history_drop_newest(node);
 	if (node->value == NULL)
 		tree_remove(&kv->keys, node);
+	else
+		tree_resummarize(&kv->keys, node);
 }
 
 void kv_write_roll_back(struct kv *kv)

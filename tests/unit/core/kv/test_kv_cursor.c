@@ -74,6 +74,57 @@ static void test_kv_cursor__all_batches_come_from_one_revision(void **state)
 	}
 }
 
+/* Create, overwrite or delete a few of 3,000 keys. */
+static void churn(struct kvs *s, uint64_t *random, size_t changes)
+{
+	for (size_t i = 0; i < changes; i++) {
+		char key[8];
+
+		(void)snprintf(key, sizeof(key), "k%zu", unit_below(random, 3000));
+		if (unit_below(random, 3) == 0)
+			(void)kvs_delete(s, key, "");
+		else
+			(void)kvs_put(s, key, "v");
+	}
+}
+
+/* The store changes and is compacted between the pieces, which restructures its tree. */
+static void test_kv_cursor__a_count_equals_the_number_of_items_of_a_full_read(void **state)
+{
+	uint64_t random = unit_seed(2);
+	struct kvs s = kvs_new();
+
+	(void)state;
+	churn(&s, &random, 5000);
+	for (int i = 0; i < 200; i++) {
+		struct kv_range range = { .order = i % 2 == 0 ? KV_SORT_DESCEND : KV_SORT_NONE,
+					  .limit = 1 + unit_below(&random, 20),
+					  .is_count_only = i % 3 == 0,
+					  .revision = kvs_revision(&s) };
+		char key[8], end[8];
+		struct kv_cursor reading;
+		size_t expected;
+
+		(void)snprintf(key, sizeof(key), "k%zu", unit_below(&random, 400));
+		(void)snprintf(end, sizeof(end), "k%zu", unit_below(&random, 1000));
+		range.keys = (struct kv_keys){ span_str(key), span_str(end) };
+		expected = kvs_range(&s, key, end, 0);
+		churn(&s, &random, unit_below(&random, 300));
+		for (reading = kv_cursor_of(&range); !reading.is_done;) {
+			churn(&s, &random, 2);
+			if (unit_below(&random, 20) == 0)
+				(void)kvs_compact(&s, range.revision);
+			assert_int_equal(kv_cursor_read(s.kv, &reading, 2000, &s.reply), KV_OK);
+		}
+		assert_int_equal(s.reply.results[0].count, expected);
+		assert_int_equal(s.reply.results[0].has_more,
+				 !range.is_count_only && expected > range.limit);
+		kv_cursor_release(&reading);
+		assert_null(kv_check_invariants(s.kv));
+	}
+	kvs_release(&s);
+}
+
 static void test_kv_cursor__only_compacting_the_cursors_revision_fails_the_read(void **state)
 {
 	struct kv_range range = { .keys = { SPAN_LITERAL("\0"), SPAN_LITERAL("\0") } };

@@ -328,6 +328,20 @@ static void expect_same_bytes(const struct kv_reply *a, const struct kv_reply *b
 	assert_true(span_equal(span_of(rooms[0], wa.used), span_of(rooms[1], wb.used)));
 }
 
+/* Read a page of any readable revision, whose count the store derives from its key tree. */
+static void expect_page(struct world *w)
+{
+	const struct oracle *o = &w->o;
+	struct kv_range range = { .keys = random_keys(w),
+				  .revision = o->revision - below(w, o->revision - o->compact + 1),
+				  .limit = 1 + below(w, 3),
+				  .order = (enum kv_sort_order)below(w, 3),
+				  .is_count_only = below(w, 3) == 0 };
+
+	assert_int_equal(kv_range(below(w, 2) == 0 ? w->a.kv : w->b, &range, &w->reply_b), KV_OK);
+	expect_range(o, &range, &w->reply_b.results[0], w->reply_b.items);
+}
+
 /* Watch from a random revision, and expect every change since then once and in order. */
 static void expect_events(struct world *w)
 {
@@ -450,6 +464,8 @@ static void test_kv_random__stores_and_oracle_agree(void **state)
 		step_snapshot(w, missed);
 		if (i % 10 == 0)
 			expect_events(w);
+		if (i % 4 == 0)
+			expect_page(w);
 		if (i % 500 == 0) {
 			assert_null(kv_check_invariants(w->a.kv));
 			assert_null(kv_check_invariants(w->b));

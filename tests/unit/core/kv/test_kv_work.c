@@ -131,10 +131,10 @@ static void test_kv_work__returned_bytes_are_charged(void **state)
 	keys.range.is_keys_only = true;
 	count.range.is_count_only = true;
 	nothing = cost(&s, none, none);
-	assert_int_equal(cost(&s, count, none) - nothing, 2 * 64);
+	assert_int_equal(cost(&s, count, none) - nothing, 0);
 	assert_int_equal(cost(&s, keys, none) - nothing, 2 * 64 + 2);
 	assert_int_equal(cost(&s, all, none) - nothing, 2 * 64 + 13);
-	assert_int_equal(cost(&s, some, none) - nothing, 2 * 64 + 11);
+	assert_int_equal(cost(&s, some, none) - nothing, 64 + 11);
 	assert_int_equal(cost(&s, all, all) - nothing, 2 * (2 * 64 + 13));
 	assert_int_equal(cost(&s, put, kvs_range_op("c", "")) - nothing, 64 + 6);
 	put = kvs_put_op("a", "");
@@ -144,10 +144,38 @@ static void test_kv_work__returned_bytes_are_charged(void **state)
 	kvs_release(&s);
 }
 
+static void test_kv_work__counting_is_charged_only_for_keys_created_or_deleted_since(void **state)
+{
+	struct kv_op page = kvs_range_op("k", "l"), count = page, none = kvs_range_op("x", "");
+	struct kvs s = kvs_new();
+
+	(void)state;
+	fill(&s, 100);
+	(void)kvs_delete(&s, "k000020", "k000030");
+	page.range.revision = count.range.revision = kvs_revision(&s);
+	page.range.limit = 2;
+	count.range.is_count_only = true;
+	(void)kvs_put(&s, "k000040", "overwritten");
+	(void)kvs_put(&s, "j", "before the range");
+	(void)kvs_put(&s, "l", "after the range");
+	assert_int_equal(cost(&s, count, none), 1);
+	(void)kvs_delete(&s, "k000050", "");
+	(void)kvs_put(&s, "k000060/new", "v");
+	for (int is_compacted = 0; is_compacted < 2; is_compacted++) {
+		assert_int_equal(cost(&s, count, none), 1 + 2 * 256);
+		page.range.order = KV_SORT_ASCEND;
+		assert_int_equal(cost(&s, page, none), 1 + 2 * 256 + 2 * (64 + 8));
+		page.range.order = KV_SORT_DESCEND;
+		assert_int_equal(cost(&s, page, none), 1 + 2 * 256 + 2 * (64 + 8));
+		(void)kvs_compact(&s, page.range.revision);
+	}
+	kvs_release(&s);
+}
+
 /* A member that does not read the reply must charge as much as the member that does. */
 static void test_kv_work__sorting_copying_and_long_keys_are_charged_on_every_member(void **state)
 {
-	struct kv_op sort = kvs_range_op("a", "b"), count = kvs_range_op("b", "c"),
+	struct kv_op sort = kvs_range_op("a", "b"), skip = kvs_range_op("b", "c"),
 		     copy = kvs_put_op("a", ""), none = kvs_range_op("x", "");
 	char text[1601] = "";
 
@@ -156,7 +184,7 @@ static void test_kv_work__sorting_copying_and_long_keys_are_charged_on_every_mem
 	sort.range.target = KV_SORT_VALUE;
 	sort.range.limit = 1;
 	sort.range.is_keys_only = true;
-	count.range.is_count_only = true;
+	skip.range.max_mod = 1;
 	copy.put.ignores_value = true;
 	for (int is_discarded = 0; is_discarded < 2; is_discarded++) {
 		struct kvs s = kvs_new();
@@ -166,7 +194,7 @@ static void test_kv_work__sorting_copying_and_long_keys_are_charged_on_every_mem
 		s.reply.is_discarded = is_discarded;
 		assert_int_equal(cost(&s, sort, none), 1 + 3 * 64 + (1600 + 2 + 1) + 1);
 		assert_int_equal(cost(&s, copy, none), 1 + 1600);
-		assert_int_equal(cost(&s, count, none), 1 + 64 + 1600 / 16);
+		assert_int_equal(cost(&s, skip, none), 1 + 64 + 1600 / 16);
 		kvs_release(&s);
 	}
 }
