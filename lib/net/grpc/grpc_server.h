@@ -121,7 +121,10 @@ void grpc_finish(struct grpc_call *call, unsigned status, const char *text);
 /* End the call and discard its queued output. The client sees the status INTERNAL. */
 void grpc_reset(struct grpc_call *call);
 
-/* Return the number of bytes that wait for the flow control window, the socket or the next write. */
+/*
+ * Return the number of bytes that wait for the flow control window, the socket or the next write.
+ * Between the loss of the client and on_gone, output is discarded and the queue appears full.
+ */
 size_t grpc_queued_bytes(const struct grpc_call *call);
 
 /* Declare how much memory the handler holds until the call ends, as http_keep does. */

@@ -12,6 +12,9 @@
 
 #include "base/banned.h"
 
+/* The HTTP/2 preface starts with a method that is reserved for it (RFC 9113, 3.4). */
+#define PREFACE_METHOD "PRI "
+
 enum {
 	AHEAD_BYTES_MAX = 1 << 16, /* stop reading when this much is pipelined */
 	WRITE_BYTES_MAX = 1 << 20, /* per iteration, so one client cannot starve the others */
@@ -20,7 +23,8 @@ enum {
 
 void http_connection_hold(struct http_connection *c)
 {
-	c->owner->on_held(c, c->in.size, c->out.size - c->out_sent + c->request.kept_bytes);
+	c->owner->on_held(c, c->in.size + c->handover_bytes,
+			  c->out.size - c->out_sent + c->request.kept_bytes);
 }
 
 static void watch(struct http_connection *c)
@@ -53,7 +57,8 @@ static bool report_tls_failure(struct http_connection *c)
 
 void http_connection_close(struct http_connection *c)
 {
-	bool is_asked = c->state == HTTP_HANDLING || c->state == HTTP_STREAMING;
+	bool is_asked = c->state == HTTP_HANDLING || c->state == HTTP_STREAMING ||
+			c->state == HTTP_HANDED_OVER;
 
 	if (c->state == HTTP_CLOSED)
 		return;
@@ -224,7 +229,8 @@ static void flush(struct http_connection *c)
 		stream_end(c->stream);
 	start_pace(c); /* for a request that began to arrive meanwhile */
 	watch(c);
-	if (c->state == HTTP_STREAMING && c->request.on_drained != NULL)
+	if ((c->state == HTTP_STREAMING || c->state == HTTP_HANDED_OVER) &&
+	    c->request.on_drained != NULL)
 		c->request.on_drained(&c->request);
 	http_connection_resume(c);
 }
@@ -332,6 +338,31 @@ static void reset_parser(struct http_connection *c)
 	}
 }
 
+/* Return whether the first bytes of a connection are, or may become, the HTTP/2 preface. */
+static bool may_be_http2(const struct http_connection *c, struct span first)
+{
+	if (c->owner->handover == NULL || c->is_used || c->state != HTTP_READING)
+		return false;
+	return span_starts(first, SPAN_LITERAL(PREFACE_METHOD)) ||
+	       span_starts(SPAN_LITERAL(PREFACE_METHOD), first);
+}
+
+/* Hand the connection over once the preface is certain, and return the bytes consumed. */
+static size_t hand_over(struct http_connection *c, struct span first)
+{
+	const struct http_handover *handover = c->owner->handover;
+
+	if (first.len < sizeof(PREFACE_METHOD) - 1)
+		return 0;
+	c->state = HTTP_HANDED_OVER;
+	c->request = (struct http_request){ .connection = c, .is_anonymous = true };
+	handover->on_open(handover->arg, &c->request);
+	handover->on_input(&c->request, first);
+	if (c->owner->is_draining && c->state == HTTP_HANDED_OVER)
+		handover->on_drain(&c->request);
+	return first.len;
+}
+
 /*
  * Dispatch the complete requests, and return the bytes consumed. *size may shrink (see http_parse).
  */
@@ -339,6 +370,8 @@ static size_t parse_requests(struct http_connection *c, char *data, size_t *size
 {
 	size_t used = 0, left;
 
+	if (may_be_http2(c, span_of(data, *size)))
+		return hand_over(c, span_of(data, *size));
 	c->is_taking = true;
 	while (c->state == HTTP_READING && !c->is_broken && c->out.size == 0 && used < *size) {
 		enum http_parse_result result;
@@ -426,6 +459,10 @@ static void read_more(struct http_connection *c)
 	}
 	if (c->state == HTTP_LINGERING)
 		return;
+	if (c->state == HTTP_HANDED_OVER) {
+		c->owner->handover->on_input(&c->request, span_of(room, (size_t)n));
+		return;
+	}
 	if (c->state == HTTP_READING && c->out.size == 0)
 		extend_deadline(c, (uint64_t)n);
 	if (is_fresh) {

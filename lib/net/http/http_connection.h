@@ -9,6 +9,7 @@
 
 #include "base/buf.h"
 #include "net/http/http_budget.h"
+#include "net/http/http_handover.h"
 #include "net/http/http_parse.h"
 #include "net/http/http_server.h"
 #include "net/stream.h"
@@ -17,6 +18,7 @@ enum http_state {
 	HTTP_READING, /* idle, or reading a request */
 	HTTP_HANDLING, /* the handler has the request */
 	HTTP_STREAMING, /* the handler is streaming a response */
+	HTTP_HANDED_OVER, /* HTTP/2: see net/http/http_handover.h */
 	HTTP_LINGERING, /* the last response is complete; waiting for the client to close */
 	HTTP_CLOSED,
 };
@@ -32,6 +34,7 @@ struct http_owner {
 	uint64_t stall_ms; /* as in struct http_server_config */
 	bool is_draining;
 	struct tls_credentials *tls; /* NULL: only plain text */
+	const struct http_handover *handover; /* NULL: only HTTP/1 */
 	struct buf head; /* scratch buffer for response headers */
 	char room[HTTP_READ_BYTES]; /* shared read buffer */
 	/*
@@ -41,6 +44,7 @@ struct http_owner {
 	void (*on_request)(struct http_connection *c, struct span origin);
 	/* Like http_server_config.screen; NULL if that is. */
 	bool (*screen)(struct http_connection *c);
+	bool (*admit)(struct http_connection *c); /* see http_handover_admit */
 	void (*on_idle)(struct http_connection *c); /* it is idle, or a new request is arriving */
 	void (*on_busy)(struct http_connection *c); /* a request is complete */
 	/* Report the buffered bytes. This may mark this or another connection as broken. */
@@ -77,6 +81,7 @@ struct http_connection {
 	uint64_t since_ms; /* when it became idle, or its request began to arrive */
 	uint64_t due_ms; /* deadline for an incomplete request or a queued response */
 	uint64_t acked_bytes; /* acknowledged by the client at the last check */
+	uint64_t handover_bytes, handover_due_ms; /* from http_handover_hold */
 	struct http_parse parse;
 	struct buf in; /* incomplete and pipelined requests */
 	struct buf out; /* queued output */

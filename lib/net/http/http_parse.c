@@ -46,8 +46,7 @@ static bool is_named(struct span name, const char *wanted)
 	return name.len == strlen(wanted) && strncasecmp(name.data, wanted, name.len) == 0;
 }
 
-/* Parse a Grpc-Timeout value (digits and one of H M S m u n) into milliseconds; 0 if invalid. */
-static uint64_t read_timeout(struct span text)
+uint64_t http_parse_timeout(struct span text)
 {
 	static const struct {
 		char unit;
@@ -79,7 +78,7 @@ static void end_header(struct http_parse *p)
 	else if (is_named(name, "idempotency-key"))
 		p->idempotency_key = p->value;
 	else if (is_named(name, "grpc-timeout"))
-		p->timeout_ms = read_timeout(value);
+		p->timeout_ms = http_parse_timeout(value);
 	else if (is_named(name, "grpc-metadata-hasleader") || is_named(name, "hasleader"))
 		p->requires_leader = is_named(value, "true");
 	else if (is_named(name, "expect"))

@@ -78,4 +78,7 @@ static inline struct span http_parse_span(const char *data, struct http_part par
 	return span_of(data + part.from, part.size);
 }
 
+/* Parse a Grpc-Timeout value (digits and one of H M S m u n) into milliseconds; 0 if invalid. */
+uint64_t http_parse_timeout(struct span text);
+
 #endif

@@ -61,7 +61,9 @@ size_t http_server_waiting(const struct http_server *server)
 	size_t count = 0;
 
 	for (const struct http_connection *c = server->alive; c != NULL; c = c->next)
-		count += c->state == HTTP_HANDLING || c->out.size > 0;
+		count += c->state == HTTP_HANDLING || c->out.size > 0 ||
+			 (c->state == HTTP_HANDED_OVER &&
+			  server->owner.handover->is_waiting(&c->request));
 	return count;
 }
 
@@ -143,6 +145,18 @@ static void count_plaintext(struct http_connection *c)
 	c->is_plaintext = true;
 }
 
+static bool admit(struct http_connection *c)
+{
+	if (stream_tls(c->stream) != NULL)
+		return true;
+	if (server_of(c)->requires_tls) {
+		on_tls_failure(c, TLS_PLAINTEXT_REASON);
+		return false;
+	}
+	count_plaintext(c);
+	return true;
+}
+
 static void on_request(struct http_connection *c, struct span origin)
 {
 	const struct http_server_config *config = &server_of(c)->config;
@@ -209,6 +223,13 @@ static void on_idle(struct http_connection *c)
 	c->is_listed = true;
 }
 
+static uint64_t deadline_of(const struct http_connection *c)
+{
+	if (c->state == HTTP_HANDED_OVER && (c->out.size == 0 || c->handover_due_ms < c->due_ms))
+		return c->handover_due_ms;
+	return c->due_ms;
+}
+
 /* Return the connection with the earliest deadline among those that hold memory of this kind. */
 static struct http_connection *slowest(const struct http_server *s, enum http_held kind,
 				       const struct http_source *source)
@@ -217,7 +238,7 @@ static struct http_connection *slowest(const struct http_server *s, enum http_he
 
 	for (struct http_connection *c = s->alive; c != NULL; c = c->next)
 		if (c->held[kind] > 0 && (source == NULL || c->source == source) &&
-		    (found == NULL || c->due_ms <= found->due_ms))
+		    (found == NULL || deadline_of(c) <= deadline_of(found)))
 			found = c;
 	return found;
 }
@@ -322,6 +343,8 @@ static bool is_overdue(struct http_connection *c, uint64_t now_ms)
 		return http_connection_is_slow(c);
 	if (c->state == HTTP_LINGERING)
 		return still_ms > config->stall_ms;
+	if (c->state == HTTP_HANDED_OVER)
+		return c->is_listed && still_ms > config->idle_ms;
 	return c->state == HTTP_READING && still_ms > config->idle_ms;
 }
 
@@ -335,6 +358,8 @@ static void on_sweep(void *arg)
 		next = c->next;
 		if (is_overdue(c, now_ms))
 			http_connection_close(c);
+		else if (c->state == HTTP_HANDED_OVER)
+			s->owner.handover->on_sweep(&c->request);
 	}
 	loop_timer_set(s->sweep, now_ms + SWEEP_MS);
 }
@@ -553,6 +578,8 @@ void http_server_drain(struct http_server *server)
 		c->is_last = true;
 		if (c->state == HTTP_READING && c->in.size == 0 && c->out.size == 0)
 			http_connection_close(c);
+		else if (c->state == HTTP_HANDED_OVER)
+			server->owner.handover->on_drain(&c->request);
 	}
 }
 
@@ -598,6 +625,7 @@ struct http_server *http_server_new(const struct http_server_config *config)
 	buf_init(&s->owner.head, HEAD_BYTES_MAX);
 	s->owner.on_request = on_request;
 	s->owner.screen = config->screen == NULL ? NULL : screen;
+	s->owner.admit = admit;
 	s->owner.on_idle = on_idle;
 	s->owner.on_busy = on_busy;
 	s->owner.on_held = on_held;

@@ -1,0 +1,472 @@
+/*
+ * Connects a libnghttp2 session to its carrier and its streams.
+ *
+ * The library's checks of HTTP semantics are turned off, because etcd's client 3.5.0 sends an
+ * :authority that they refuse. Nothing is forwarded, so the few headers in use are checked here.
+ *
+ * A connection is freed only from the loop or by its carrier, never below a handler.
+ */
+#include "net/grpc/grpc_connection.h"
+
+#include <string.h>
+
+#include "base/assert.h"
+#include "base/mem.h"
+#include "collections/list.h"
+#include "net/grpc/grpc_stream.h"
+#include "net/http/http_parse.h"
+#include "net/limit.h"
+
+#include "base/banned.h"
+
+enum {
+	CONNECTION_WINDOW_BYTES = 16 << 20, /* the streams' windows are what limits memory */
+	WRITE_BYTES = 512 << 10, /* per iteration, so one client cannot starve the others */
+	HEADER_OVERHEAD_BYTES = 32, /* RFC 9113, 6.5.2 */
+	QUEUED_FRAMES_MAX = 3 * GRPC_STREAMS_MAX,
+	RAPID_RESET_MS = 1000, /* canceling an unanswered call sooner than this costs credit */
+	RAPID_RESET_COST = 9, /* exceeds what the call's message has earned */
+	ANONYMOUS_STREAMS_SPARED = 2
+};
+
+uint64_t grpc_connection_now_ms(const struct grpc_connection *c)
+{
+	return loop_now_ms(c->server->config.loop);
+}
+
+bool grpc_connection_is_usable(const struct grpc_connection *c)
+{
+	return c->state == GRPC_OPEN && !c->is_closing && !http_handover_is_broken(c->carrier);
+}
+
+void grpc_connection_hold(struct grpc_connection *c)
+{
+	if (c->is_closing)
+		return;
+	if (c->input_bytes == 0 && c->output_bytes == 0)
+		c->due_ms = UINT64_MAX;
+	else if (c->due_ms == UINT64_MAX)
+		c->due_ms = grpc_connection_now_ms(c) + http_handover_stall_ms(c->carrier);
+	http_handover_hold(c->carrier, c->input_bytes, c->output_bytes, c->due_ms);
+}
+
+/* --- Ending */
+
+static void end_later(struct grpc_connection *c, enum grpc_connection_state state)
+{
+	c->state = state;
+	c->server->has_ending = true;
+	loop_timer_set(c->server->later, grpc_connection_now_ms(c));
+}
+
+/* Stop serving the client, and tell it why with GOAWAY. */
+static void fail(struct grpc_connection *c, uint32_t error_code)
+{
+	if (c->state != GRPC_OPEN)
+		return;
+	(void)nghttp2_session_terminate_session(c->session, error_code); /* a courtesy */
+	end_later(c, GRPC_FAILED);
+}
+
+static void cancel_flush(struct grpc_connection *c)
+{
+	if (c->prev_unflushed == NULL)
+		return;
+	if (c->next_unflushed != NULL)
+		c->next_unflushed->prev_unflushed = c->prev_unflushed;
+	*c->prev_unflushed = c->next_unflushed;
+	c->prev_unflushed = NULL;
+}
+
+static void on_carrier_gone(struct http_request *carrier)
+{
+	struct grpc_connection *c = carrier->user;
+
+	c->is_closing = true;
+	while (c->streams != NULL)
+		grpc_stream_free(c->streams);
+	nghttp2_session_del(c->session);
+	cancel_flush(c);
+	LIST_UNLINK(c);
+	mem_free(c);
+}
+
+void grpc_connection_close(struct grpc_connection *c)
+{
+	struct http_request *carrier = c->carrier;
+	bool is_orderly = c->state == GRPC_ENDING;
+
+	grpc_connection_flush(c);
+	on_carrier_gone(carrier);
+	if (is_orderly)
+		http_handover_end(carrier);
+	else
+		http_drop(carrier);
+}
+
+/* --- Output */
+
+void grpc_connection_flush_later(struct grpc_connection *c)
+{
+	struct grpc_server *server = c->server;
+
+	if (c->prev_unflushed != NULL)
+		return;
+	if (server->unflushed != NULL)
+		server->unflushed->prev_unflushed = &c->next_unflushed;
+	c->next_unflushed = server->unflushed;
+	c->prev_unflushed = &server->unflushed;
+	server->unflushed = c;
+}
+
+static int on_send_data(nghttp2_session *session, nghttp2_frame *frame, const uint8_t *header,
+			size_t size, nghttp2_data_source *source, void *arg)
+{
+	struct grpc_connection *c = arg;
+
+	(void)session, (void)frame;
+	buf_add(&c->server->output, span_of(header, GRPC_FRAME_HEADER_BYTES));
+	grpc_stream_emit(source->ptr, size);
+	return c->server->output.size < WRITE_BYTES ? 0 : NGHTTP2_ERR_PAUSE;
+}
+
+/* After its status, ask the client of a call to stop sending (RFC 9113, 8.1). */
+static int on_frame_sent(nghttp2_session *session, const nghttp2_frame *frame, void *arg)
+{
+	int32_t id = frame->hd.stream_id;
+
+	(void)arg;
+	if (frame->hd.type == NGHTTP2_HEADERS && frame->hd.flags & NGHTTP2_FLAG_END_STREAM &&
+	    nghttp2_session_get_stream_remote_close(session, id) == 0)
+		(void)nghttp2_submit_rst_stream(session, NGHTTP2_FLAG_NONE, id, NGHTTP2_NO_ERROR);
+	return 0;
+}
+
+void grpc_connection_flush(struct grpc_connection *c)
+{
+	struct buf *output = &c->server->output;
+	ssize_t n = 1;
+
+	grpc_stream_reserve(c);
+	if (http_stream_queued_bytes(c->carrier) > 0) {
+		cancel_flush(c); /* until the carrier has drained */
+		return;
+	}
+	buf_reset(output);
+	while (n > 0 && output->size < WRITE_BYTES) {
+		const uint8_t *frame;
+
+		n = nghttp2_session_mem_send(c->session, &frame);
+		if (n > 0)
+			buf_add(output, span_of(frame, (size_t)n));
+	}
+	assert(buf_error(output) == 0);
+	cancel_flush(c);
+	if (output->size > 0)
+		http_handover_write(c->carrier, buf_span(output));
+	if (n < 0)
+		fail(c, NGHTTP2_INTERNAL_ERROR);
+	else if (output->size >= WRITE_BYTES)
+		grpc_connection_flush_later(c);
+	else if (c->state == GRPC_OPEN && !nghttp2_session_want_read(c->session) &&
+		 !nghttp2_session_want_write(c->session))
+		end_later(c, GRPC_ENDING);
+}
+
+static void on_carrier_drained(struct http_request *carrier)
+{
+	grpc_connection_flush_later(carrier->user);
+}
+
+/* Accept no new calls. The client repeats those that were in transit on another connection. */
+static void on_drain(struct http_request *carrier)
+{
+	struct grpc_connection *c = carrier->user;
+
+	if (c->is_draining)
+		return;
+	c->is_draining = true;
+	(void)nghttp2_submit_goaway(c->session, NGHTTP2_FLAG_NONE,
+				    nghttp2_session_get_last_proc_stream_id(c->session),
+				    NGHTTP2_NO_ERROR, NULL, 0);
+	grpc_connection_flush_later(c);
+}
+
+/* --- Starting a call */
+
+static int on_begin_headers(nghttp2_session *session, const nghttp2_frame *frame, void *arg)
+{
+	struct grpc_connection *c = arg;
+
+	(void)session, (void)frame;
+	c->headers = (struct grpc_headers){ .encoding = GRPC_IDENTITY };
+	return 0;
+}
+
+static size_t copy_value(char *to, size_t size_max, struct span value)
+{
+	size_t size = value.len < size_max ? value.len : size_max;
+
+	memcpy(to, value.data, size);
+	return size;
+}
+
+static bool is_grpc_type(struct span type)
+{
+	return span_equal(type, SPAN_LITERAL("application/grpc")) ||
+	       span_starts(type, SPAN_LITERAL("application/grpc+")) ||
+	       span_starts(type, SPAN_LITERAL("application/grpc;"));
+}
+
+static enum grpc_encoding encoding_of(struct span name)
+{
+	if (span_equal(name, SPAN_LITERAL("gzip")))
+		return GRPC_GZIP;
+	return name.len == 0 || span_equal(name, SPAN_LITERAL("identity")) ? GRPC_IDENTITY
+									   : GRPC_OTHER_ENCODING;
+}
+
+static void record_header(struct grpc_connection *c, struct span name, struct span value)
+{
+	struct grpc_headers *h = &c->headers;
+
+	if (span_equal(name, SPAN_LITERAL(":method"))) {
+		h->is_post = span_equal(value, SPAN_LITERAL("POST"));
+	} else if (span_equal(name, SPAN_LITERAL(":path"))) {
+		h->path_size = copy_value(c->path, sizeof(c->path), value);
+	} else if (span_equal(name, SPAN_LITERAL("content-type"))) {
+		h->is_grpc = is_grpc_type(value);
+	} else if (span_equal(name, SPAN_LITERAL("grpc-timeout"))) {
+		h->timeout_ms = http_parse_timeout(value);
+	} else if (span_equal(name, SPAN_LITERAL("grpc-encoding"))) {
+		h->encoding = encoding_of(value);
+	} else if (span_equal(name, SPAN_LITERAL("hasleader"))) {
+		h->requires_leader = span_equal(value, SPAN_LITERAL("true"));
+	} else if (span_equal(name, SPAN_LITERAL("token")) && !h->has_token) {
+		h->token_size = copy_value(c->token, sizeof(c->token), value);
+		h->has_token = true;
+	} else if (span_equal(name, SPAN_LITERAL("authorization")) && !h->has_token) {
+		h->token_size = copy_value(c->token, sizeof(c->token), value);
+	}
+}
+
+static int on_header(nghttp2_session *session, const nghttp2_frame *frame, const uint8_t *name,
+		     size_t name_size, const uint8_t *value, size_t value_size, uint8_t flags,
+		     void *arg)
+{
+	struct grpc_connection *c = arg;
+
+	(void)session, (void)frame, (void)flags;
+	c->headers.list_bytes += name_size + value_size + HEADER_OVERHEAD_BYTES;
+	if (c->headers.list_bytes > LIMIT_HTTP_HEAD_BYTES) {
+		fail(c, NGHTTP2_ENHANCE_YOUR_CALM);
+		return NGHTTP2_ERR_CALLBACK_FAILURE;
+	}
+	record_header(c, span_of(name, name_size), span_of(value, value_size));
+	return 0;
+}
+
+/* Rank a connection for eviction by its streams. Anonymous ones come first, unless small. */
+static size_t eviction_rank(const struct grpc_connection *c)
+{
+	bool is_expendable =
+		c->authenticated_count == 0 && c->stream_count > ANONYMOUS_STREAMS_SPARED;
+
+	return c->stream_count + (is_expendable ? GRPC_SERVER_STREAMS_MAX : 0);
+}
+
+/* Close a connection if the server has too many streams. */
+static void limit_streams(struct grpc_server *server)
+{
+	struct grpc_connection *victim = NULL;
+
+	if (server->stream_count <= GRPC_SERVER_STREAMS_MAX || server->has_ending)
+		return;
+	for (struct grpc_connection *c = server->connections; c != NULL; c = c->next)
+		if (victim == NULL || eviction_rank(c) > eviction_rank(victim))
+			victim = c;
+	assert(victim != NULL);
+	fail(victim, NGHTTP2_ENHANCE_YOUR_CALM);
+}
+
+static struct grpc_stream *start_call(struct grpc_connection *c, const nghttp2_frame *frame)
+{
+	/* Incremental streams take turns, so that a large response does not delay the others. */
+	const nghttp2_extpri priority = { .urgency = NGHTTP2_EXTPRI_DEFAULT_URGENCY, .inc = 1 };
+	const struct grpc_server_config *config = &c->server->config;
+	struct grpc_stream *s = grpc_stream_new(c, frame->hd.stream_id);
+
+	(void)nghttp2_session_set_stream_user_data(c->session, s->id, s); /* the stream exists */
+	(void)nghttp2_session_change_extpri_stream_priority(c->session, s->id, &priority, 1);
+	limit_streams(c->server);
+	if (!http_handover_admit(c->carrier)) {
+		grpc_stream_finish(s, GRPC_FAILED_PRECONDITION, HTTP_TLS_REQUIRED);
+		on_drain(c->carrier);
+	} else if (!c->headers.is_grpc || !c->headers.is_post) {
+		grpc_stream_refuse(s, c->headers.is_grpc ? "405" : "415");
+	} else if (s->encoding == GRPC_OTHER_ENCODING) {
+		grpc_stream_finish(s, GRPC_UNIMPLEMENTED,
+				   "grpc: Decompressor is not installed for this grpc-encoding");
+	} else {
+		grpc_meter_add(&c->meter, grpc_meter_headers_cost(frame->hd.length));
+		s->is_handled = true;
+		config->handler(config->arg, &s->call);
+	}
+	return s;
+}
+
+/* --- Input */
+
+/* Canceling a call is free, unless the client is opening calls only to cancel them. */
+static void charge_reset(struct grpc_connection *c, const struct grpc_stream *s)
+{
+	bool is_rapid = grpc_connection_now_ms(c) - s->started_ms < RAPID_RESET_MS;
+
+	grpc_meter_add(&c->meter, !is_rapid || s->has_sent_data ? 1
+				  : s->has_message              ? -RAPID_RESET_COST
+								: 0);
+}
+
+static int on_frame(nghttp2_session *session, const nghttp2_frame *frame, void *arg)
+{
+	struct grpc_connection *c = arg;
+	uint8_t type = frame->hd.type;
+	struct grpc_stream *s = nghttp2_session_get_stream_user_data(session, frame->hd.stream_id);
+
+	if (!grpc_connection_is_usable(c))
+		return NGHTTP2_ERR_CALLBACK_FAILURE;
+	if (type == NGHTTP2_HEADERS && frame->headers.cat == NGHTTP2_HCAT_REQUEST)
+		s = start_call(c, frame);
+	if (s != NULL && (type == NGHTTP2_HEADERS || type == NGHTTP2_DATA))
+		grpc_stream_end_frame(s, frame->hd.flags & NGHTTP2_FLAG_END_STREAM);
+	if (s != NULL && type == NGHTTP2_RST_STREAM)
+		charge_reset(c, s);
+	return 0;
+}
+
+static int on_data(nghttp2_session *session, uint8_t flags, int32_t id, const uint8_t *data,
+		   size_t size, void *arg)
+{
+	struct grpc_stream *s = nghttp2_session_get_stream_user_data(session, id);
+
+	(void)flags, (void)arg;
+	if (s != NULL)
+		grpc_stream_receive(s, span_of(data, size));
+	return nghttp2_session_consume_connection(session, size) == 0
+		       ? 0
+		       : NGHTTP2_ERR_CALLBACK_FAILURE;
+}
+
+static int on_stream_closed(nghttp2_session *session, int32_t id, uint32_t error_code, void *arg)
+{
+	struct grpc_stream *s = nghttp2_session_get_stream_user_data(session, id);
+
+	(void)error_code, (void)arg;
+	if (s != NULL)
+		grpc_stream_close(s);
+	return 0;
+}
+
+static void on_input(struct http_request *carrier, struct span bytes)
+{
+	struct grpc_connection *c = carrier->user;
+
+	while (bytes.len > 0 && grpc_connection_is_usable(c)) {
+		size_t size = grpc_meter_scan(&c->meter, bytes, c->stream_count,
+					      grpc_connection_now_ms(c));
+		ssize_t r = nghttp2_session_mem_recv(c->session, (const uint8_t *)bytes.data, size);
+
+		bytes = span_from(bytes, size);
+		if (r == NGHTTP2_ERR_BAD_CLIENT_MAGIC)
+			fail(c, NGHTTP2_PROTOCOL_ERROR);
+		else if (r < 0 || grpc_meter_is_spent(&c->meter) ||
+			 nghttp2_session_get_outbound_queue_size(c->session) > QUEUED_FRAMES_MAX)
+			fail(c, NGHTTP2_ENHANCE_YOUR_CALM);
+	}
+	grpc_connection_flush_later(c);
+}
+
+/* --- The carrier */
+
+static void on_sweep(struct http_request *carrier)
+{
+	struct grpc_connection *c = carrier->user;
+	uint64_t due_ms = UINT64_MAX;
+
+	for (struct grpc_stream *s = c->streams; s != NULL; s = s->next) {
+		uint64_t stream_due_ms = grpc_stream_sweep(s);
+
+		if (stream_due_ms < due_ms)
+			due_ms = stream_due_ms;
+	}
+	c->has_sent_data = false;
+	c->due_ms = due_ms;
+	grpc_connection_hold(c);
+}
+
+static bool is_waiting(const struct http_request *carrier)
+{
+	const struct grpc_connection *c = carrier->user;
+
+	for (const struct grpc_stream *s = c->streams; s != NULL; s = s->next)
+		if (!s->call.is_stream || !s->is_handled || s->out.size > 0)
+			return true;
+	return c->prev_unflushed != NULL;
+}
+
+static void on_open(void *arg, struct http_request *carrier)
+{
+	static const nghttp2_settings_entry settings[] = {
+		{ NGHTTP2_SETTINGS_MAX_CONCURRENT_STREAMS, GRPC_STREAMS_MAX },
+		{ NGHTTP2_SETTINGS_MAX_HEADER_LIST_SIZE, LIMIT_HTTP_HEAD_BYTES },
+		{ NGHTTP2_SETTINGS_NO_RFC7540_PRIORITIES, 1 },
+	};
+	struct grpc_server *server = arg;
+	struct grpc_connection *c = mem_zalloc(1, sizeof(*c));
+	int r = nghttp2_session_server_new2(&c->session, server->callbacks, c, server->options);
+
+	if (r == 0)
+		r = nghttp2_submit_settings(c->session, NGHTTP2_FLAG_NONE, settings,
+					    sizeof(settings) / sizeof(settings[0]));
+	if (r == 0)
+		r = nghttp2_session_set_local_window_size(c->session, NGHTTP2_FLAG_NONE, 0,
+							  CONNECTION_WINDOW_BYTES);
+	assert(r == 0); /* fails only if out of memory */
+	c->server = server;
+	c->carrier = carrier;
+	c->due_ms = UINT64_MAX;
+	grpc_meter_init(&c->meter, grpc_connection_now_ms(c));
+	LIST_PUSH(&server->connections, c);
+	carrier->user = c;
+	carrier->on_gone = on_carrier_gone;
+	carrier->on_drained = on_carrier_drained;
+}
+
+void grpc_connection_prepare(struct grpc_server *server)
+{
+	nghttp2_session_callbacks *callbacks;
+	int r = nghttp2_session_callbacks_new(&server->callbacks);
+
+	if (r == 0)
+		r = nghttp2_option_new(&server->options);
+	assert(r == 0); /* fails only if out of memory */
+	callbacks = server->callbacks;
+	nghttp2_session_callbacks_set_on_begin_headers_callback(callbacks, on_begin_headers);
+	nghttp2_session_callbacks_set_on_header_callback(callbacks, on_header);
+	nghttp2_session_callbacks_set_on_frame_recv_callback(callbacks, on_frame);
+	nghttp2_session_callbacks_set_on_data_chunk_recv_callback(callbacks, on_data);
+	nghttp2_session_callbacks_set_on_stream_close_callback(callbacks, on_stream_closed);
+	nghttp2_session_callbacks_set_send_data_callback(callbacks, on_send_data);
+	nghttp2_session_callbacks_set_on_frame_send_callback(callbacks, on_frame_sent);
+	nghttp2_option_set_no_http_messaging(server->options, 1);
+	nghttp2_option_set_no_auto_window_update(server->options, 1);
+	nghttp2_option_set_no_closed_streams(server->options, 1);
+	/* The meter replaces this limit, which would stop a client that cancels 1,000 watches. */
+	nghttp2_option_set_stream_reset_rate_limit(server->options, UINT32_MAX, UINT32_MAX);
+	server->handover = (struct http_handover){ .on_open = on_open,
+						   .arg = server,
+						   .on_input = on_input,
+						   .on_sweep = on_sweep,
+						   .on_drain = on_drain,
+						   .is_waiting = is_waiting };
+}

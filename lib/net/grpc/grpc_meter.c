@@ -1,0 +1,74 @@
+/*
+ * A token bucket over the frame headers of RFC 9113, 4.1. They are read here because libnghttp2 has
+ * no callback for the frames that it discards.
+ */
+#include "net/grpc/grpc_meter.h"
+
+#include "base/banned.h"
+
+enum {
+	PREFACE_BYTES = 24,
+	SCAN_COST_MAX = 256,
+	TYPE_HEADERS = 1,
+	TYPE_SETTINGS = 4,
+	TYPE_CONTINUATION = 9
+};
+
+void grpc_meter_init(struct grpc_meter *m, uint64_t now_ms)
+{
+	*m = (struct grpc_meter){ .credit = GRPC_CREDIT_MAX,
+				  .refilled_ms = now_ms,
+				  .payload_left = PREFACE_BYTES };
+}
+
+static int64_t frame_cost(uint8_t type, size_t size, size_t stream_count)
+{
+	if (type == TYPE_HEADERS || type == TYPE_CONTINUATION)
+		return grpc_meter_headers_cost(size);
+	/* Each setting may adjust the window of every stream. */
+	if (type == TYPE_SETTINGS)
+		return 1 + (int64_t)(size / 6 * (1 + stream_count / 64));
+	return 1;
+}
+
+size_t grpc_meter_scan(struct grpc_meter *m, struct span input, size_t stream_count,
+		       uint64_t now_ms)
+{
+	size_t used = 0;
+	int64_t cost = 0;
+
+	grpc_meter_add(m, (int64_t)(now_ms - m->refilled_ms) * GRPC_CREDIT_PER_MS);
+	m->refilled_ms = now_ms;
+	while (used < input.len && (m->payload_left > 0 || cost < SCAN_COST_MAX)) {
+		size_t left = input.len - used;
+		size_t skipped = left < m->payload_left ? left : m->payload_left;
+
+		used += skipped;
+		m->payload_left -= (uint32_t)skipped;
+		if (skipped > 0)
+			continue;
+		m->header[m->header_size++] = (uint8_t)input.data[used++];
+		if (m->header_size < GRPC_FRAME_HEADER_BYTES)
+			continue;
+		m->header_size = 0;
+		m->payload_left = (uint32_t)(m->header[0] << 16 | m->header[1] << 8 | m->header[2]);
+		cost += frame_cost(m->header[3], m->payload_left, stream_count);
+	}
+	grpc_meter_add(m, -cost);
+	return used;
+}
+
+void grpc_meter_add(struct grpc_meter *m, int64_t credit)
+{
+	m->credit = credit < GRPC_CREDIT_MAX - m->credit ? m->credit + credit : GRPC_CREDIT_MAX;
+}
+
+bool grpc_meter_is_spent(const struct grpc_meter *m)
+{
+	return m->credit < 0;
+}
+
+int64_t grpc_meter_headers_cost(size_t size)
+{
+	return 1 + (int64_t)(size / 128);
+}

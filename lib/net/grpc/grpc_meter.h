@@ -1,0 +1,52 @@
+/*
+ * Limits the HTTP/2 frames that a client may send without doing useful work. Private to net/grpc.
+ *
+ * Every frame costs credit, including those that libnghttp2 ignores. The client earns credit with
+ * time, and with calls and messages in either direction. Floods of any kind therefore end, while
+ * the pings, settings and window updates with which gRPC clients follow their data are paid for.
+ */
+#ifndef NET_GRPC_GRPC_METER_H
+#define NET_GRPC_GRPC_METER_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include "base/span.h"
+
+enum {
+	GRPC_FRAME_HEADER_BYTES = 9,
+	GRPC_CREDIT_MAX = 10000, /* a small frame costs 1 */
+	GRPC_CREDIT_PER_MS = 1
+};
+
+/* All members are private. */
+struct grpc_meter {
+	int64_t credit;
+	uint64_t refilled_ms;
+	uint32_t payload_left; /* of the current frame, or of the preface */
+	uint8_t header[GRPC_FRAME_HEADER_BYTES];
+	uint8_t header_size;
+};
+
+/* Initialize the meter of a connection that has yet to send its preface. */
+void grpc_meter_init(struct grpc_meter *m, uint64_t now_ms);
+
+/*
+ * Charge for the frames at the start of input, and return their length, which is not 0 unless input
+ * is empty. It stops after a few frames, so that the caller can process them, and earn their
+ * credit, before it checks the meter. stream_count is the number of open streams.
+ */
+size_t grpc_meter_scan(struct grpc_meter *m, struct span input, size_t stream_count,
+		       uint64_t now_ms);
+
+/* Add credit, up to GRPC_CREDIT_MAX, or take it away if `credit` is negative. */
+void grpc_meter_add(struct grpc_meter *m, int64_t credit);
+
+/* Return whether the client has spent more than its credit. */
+bool grpc_meter_is_spent(const struct grpc_meter *m);
+
+/* Return the cost of a HEADERS or CONTINUATION frame with a payload of this size. */
+int64_t grpc_meter_headers_cost(size_t size);
+
+#endif

@@ -1,0 +1,615 @@
+/*
+ * A message that arrives in one piece is delivered from the read buffer. Output is copied once into
+ * the stream's queue, and once more into the connection's write. An idle stream holds no buffer.
+ *
+ * A client gets WINDOW_BYTES of credit for each stream. A larger message gets a window for all of
+ * it, but only within RESERVE_BYTES per connection, so that many concurrent uploads take turns
+ * instead of exceeding the budget together.
+ */
+#include "net/grpc/grpc_stream.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "base/assert.h"
+#include "base/mem.h"
+#include "base/num.h"
+#include "collections/list.h"
+#include "net/grpc/grpc_wire.h"
+#include "net/limit.h"
+
+#include "base/banned.h"
+
+enum {
+	WINDOW_BYTES = NGHTTP2_INITIAL_WINDOW_SIZE,
+	RESERVE_BYTES = 16 << 20,
+	LEAST_BYTES_A_MS = 1, /* minimum transfer rate of a stream */
+	/* The meter's credit for a message, or for a DATA frame that the server sends. */
+	MESSAGE_CREDIT = 8,
+	CREDITED_BYTES_MIN = 256, /* a smaller part of a message earns nothing */
+	FREE_EXPANSION = 32, /* decompression beyond this ratio costs credit */
+	EXPANDED_BYTES_A_CREDIT = 4 << 10
+};
+
+/* --- Bookkeeping */
+
+static uint64_t fresh_deadline(const struct grpc_stream *s)
+{
+	return grpc_connection_now_ms(s->connection) +
+	       http_handover_stall_ms(s->connection->carrier);
+}
+
+static void extend_deadline(const struct grpc_stream *s, uint64_t *due_ms, size_t bytes)
+{
+	uint64_t last_ms = fresh_deadline(s);
+
+	*due_ms += bytes / LEAST_BYTES_A_MS;
+	if (*due_ms > last_ms)
+		*due_ms = last_ms;
+}
+
+size_t grpc_stream_queued(const struct grpc_stream *s)
+{
+	return s->out.size - s->out_sent;
+}
+
+void grpc_stream_account(struct grpc_stream *s)
+{
+	struct grpc_connection *c = s->connection;
+	uint64_t output_bytes = grpc_stream_queued(s) + s->kept_bytes;
+
+	if (s->in.size == s->input_bytes && output_bytes == s->output_bytes)
+		return;
+	c->input_bytes += s->in.size - s->input_bytes; /* unsigned wraparound handles a decrease */
+	c->output_bytes += output_bytes - s->output_bytes;
+	s->input_bytes = s->in.size;
+	s->output_bytes = output_bytes;
+	grpc_connection_hold(c);
+}
+
+void grpc_stream_notify_later(struct grpc_stream *s)
+{
+	struct grpc_server *server = s->connection->server;
+
+	if (s->prev_notified != NULL)
+		return;
+	if (server->notified == NULL)
+		loop_timer_set(server->later, grpc_connection_now_ms(s->connection));
+	else
+		server->notified->prev_notified = &s->next_notified;
+	s->next_notified = server->notified;
+	s->prev_notified = &server->notified;
+	server->notified = s;
+}
+
+static void cancel_notification(struct grpc_stream *s)
+{
+	if (s->prev_notified == NULL)
+		return;
+	if (s->next_notified != NULL)
+		s->next_notified->prev_notified = s->prev_notified;
+	*s->prev_notified = s->next_notified;
+	s->prev_notified = NULL;
+}
+
+static void release_reservation(struct grpc_stream *s)
+{
+	if (s->is_reserved) {
+		s->connection->reserved_bytes -= s->large_bytes;
+		grpc_connection_flush_later(s->connection); /* reserves for others */
+	}
+	s->is_reserved = false;
+	s->large_bytes = 0;
+}
+
+/* Discard undelivered input. Do not call it below on_message, which may be reading it. */
+static void discard_input(struct grpc_stream *s)
+{
+	release_reservation(s);
+	buf_release(&s->in);
+	grpc_stream_account(s);
+}
+
+static void discard_output(struct grpc_stream *s)
+{
+	s->output = GRPC_OUTPUT_RESET;
+	buf_release(&s->out);
+	s->out_sent = 0;
+	grpc_stream_account(s);
+}
+
+/* Tell the handler that the call has ended without it. */
+static void report_gone(struct grpc_stream *s)
+{
+	if (!s->is_handled)
+		return;
+	s->is_handled = false;
+	s->kept_bytes = 0;
+	if (s->call.on_gone != NULL)
+		s->call.on_gone(&s->call);
+}
+
+struct grpc_stream *grpc_stream_new(struct grpc_connection *c, int32_t id)
+{
+	const struct grpc_headers *h = &c->headers;
+	struct grpc_stream *s = mem_alloc(sizeof(*s) + h->path_size + h->token_size);
+
+	*s = (struct grpc_stream){ .connection = c, .id = id, .encoding = h->encoding };
+	memcpy(s->metadata, c->path, h->path_size);
+	memcpy(s->metadata + h->path_size, c->token, h->token_size);
+	s->call.path = span_of(s->metadata, h->path_size);
+	s->call.token = span_of(s->metadata + h->path_size, h->token_size);
+	s->call.timeout_ms = h->timeout_ms;
+	s->call.requires_leader = h->requires_leader;
+	buf_init(&s->in, (size_t)c->server->config.message_bytes_max + 4 * WINDOW_BYTES);
+	buf_init(&s->out, 2 * (size_t)LIMIT_HTTP_REPLY_BYTES + LIMIT_HTTP_QUEUE_BYTES);
+	s->started_ms = grpc_connection_now_ms(c);
+	s->input_due_ms = fresh_deadline(s);
+	LIST_PUSH(&c->streams, s);
+	c->server->stream_count++;
+	if (c->stream_count++ == 0)
+		http_handover_set_busy(c->carrier, true);
+	c->carrier->is_anonymous = c->authenticated_count == 0;
+	return s;
+}
+
+void grpc_stream_free(struct grpc_stream *s)
+{
+	struct grpc_connection *c = s->connection;
+
+	discard_output(s);
+	report_gone(s);
+	discard_input(s);
+	cancel_notification(s);
+	LIST_UNLINK(s);
+	c->server->stream_count--;
+	c->stream_count--;
+	c->authenticated_count -= s->is_authenticated;
+	/* A connection without calls is as anonymous as its latest call. */
+	c->carrier->is_anonymous =
+		c->stream_count == 0 ? !s->is_authenticated : c->authenticated_count == 0;
+	if (c->stream_count == 0 && !c->is_closing)
+		http_handover_set_busy(c->carrier, false);
+	mem_free(s->text);
+	mem_free(s);
+}
+
+void grpc_stream_close(struct grpc_stream *s)
+{
+	s->is_closed = true;
+	if (!s->is_handled) {
+		grpc_stream_free(s);
+		return;
+	}
+	discard_output(s);
+	grpc_stream_notify_later(s);
+}
+
+/* --- Output. A submission fails only for a stream that is closing, or if memory is exhausted. */
+
+static nghttp2_nv header(struct span name, struct span value)
+{
+	return (nghttp2_nv){ (uint8_t *)(uintptr_t)name.data, (uint8_t *)(uintptr_t)value.data,
+			     name.len, value.len, NGHTTP2_NV_FLAG_NO_COPY_NAME };
+}
+
+/* Store the headers of a response in list, unless they have been sent, and return their number. */
+static size_t put_response_headers(struct grpc_stream *s, nghttp2_nv *list)
+{
+	if (s->has_headers)
+		return 0;
+	s->has_headers = true;
+	list[0] = header(SPAN_LITERAL(":status"), SPAN_LITERAL("200"));
+	list[1] = header(SPAN_LITERAL("content-type"), SPAN_LITERAL("application/grpc"));
+	return 2;
+}
+
+static void submit_headers(struct grpc_stream *s, uint8_t flags, const nghttp2_nv *list,
+			   size_t count)
+{
+	(void)nghttp2_submit_headers(s->connection->session, flags, s->id, NULL, list, count, NULL);
+	grpc_connection_flush_later(s->connection);
+}
+
+/* Submit the trailers, which for a call without messages are the whole response. */
+static void submit_status(struct grpc_stream *s, const char *text)
+{
+	char digits[NUM_TEXT_BYTES] = "", room[GRPC_TEXT_BYTES];
+	nghttp2_nv list[4];
+	size_t count = put_response_headers(s, list);
+
+	list[count++] =
+		header(SPAN_LITERAL("grpc-status"), span_of(digits, num_put(s->status, digits)));
+	if (text != NULL && text[0] != '\0')
+		list[count++] =
+			header(SPAN_LITERAL("grpc-message"), grpc_wire_encode_text(text, room));
+	submit_headers(s, NGHTTP2_FLAG_END_STREAM, list, count);
+	grpc_meter_add(&s->connection->meter, MESSAGE_CREDIT);
+}
+
+/* Choose the size of the next DATA frame. grpc_stream_emit then supplies its payload. */
+static ssize_t size_frame(nghttp2_session *session, int32_t id, uint8_t *unused, size_t size_max,
+			  uint32_t *flags, nghttp2_data_source *source, void *arg)
+{
+	const struct grpc_stream *s = source->ptr;
+	size_t queued = grpc_stream_queued(s);
+
+	(void)session, (void)id, (void)unused, (void)arg;
+	if (s->output == GRPC_OUTPUT_RESET)
+		return NGHTTP2_ERR_DEFERRED;
+	*flags |= NGHTTP2_DATA_FLAG_NO_COPY | (queued <= size_max ? NGHTTP2_DATA_FLAG_EOF : 0);
+	return (ssize_t)(queued < size_max ? queued : size_max);
+}
+
+/* Submit the data of a queue that is about to become nonempty. */
+static void submit_data(struct grpc_stream *s)
+{
+	const nghttp2_data_provider provider = { .source.ptr = s, .read_callback = size_frame };
+	nghttp2_nv list[2];
+
+	if (put_response_headers(s, list) > 0)
+		submit_headers(s, NGHTTP2_FLAG_NONE, list, 2);
+	(void)nghttp2_submit_data(s->connection->session, NGHTTP2_FLAG_NONE, s->id, &provider);
+	grpc_connection_flush_later(s->connection);
+	s->output_due_ms = fresh_deadline(s);
+	s->is_drained = false;
+}
+
+char *grpc_stream_room(struct grpc_stream *s, size_t size)
+{
+	struct grpc_connection *c = s->connection;
+	char *room;
+
+	assert(size > 0);
+	if (s->output != GRPC_OUTPUT_OPEN || !grpc_connection_is_usable(c)) {
+		buf_reset(&c->server->discarded);
+		return buf_room(&c->server->discarded, size);
+	}
+	if (s->out.size == 0)
+		submit_data(s);
+	if (s->out_sent > s->out.size / 2) {
+		s->out.size -= s->out_sent;
+		memmove(s->out.data, s->out.data + s->out_sent, s->out.size);
+		s->out_sent = 0;
+	}
+	room = buf_room(&s->out, size);
+	assert(room != NULL); /* callers check the limits first */
+	buf_commit(&s->out, size);
+	grpc_stream_account(s);
+	return room;
+}
+
+void grpc_stream_emit(struct grpc_stream *s, size_t size)
+{
+	struct grpc_connection *c = s->connection;
+
+	assert(size <= grpc_stream_queued(s));
+	buf_add(&c->server->output, span_of(s->out.data + s->out_sent, size));
+	s->out_sent += size;
+	s->has_sent_data = true;
+	extend_deadline(s, &s->output_due_ms, size);
+	if (size >= CREDITED_BYTES_MIN || s->out_sent == s->out.size) {
+		grpc_meter_add(&c->meter, MESSAGE_CREDIT);
+		c->has_sent_data = true;
+	}
+	if (s->out_sent == s->out.size) {
+		buf_release(&s->out);
+		s->out_sent = 0;
+		s->is_drained = s->output == GRPC_OUTPUT_OPEN && s->call.on_drained != NULL;
+		if (s->is_drained)
+			grpc_stream_notify_later(s);
+		if (s->output == GRPC_OUTPUT_FINISHED)
+			submit_status(s, s->text);
+	} else if (s->out.size > LIMIT_HTTP_BODY_BYTES) {
+		mem_discard_pages(s->out.data + s->out_sent - size, size);
+	}
+	grpc_stream_account(s);
+}
+
+/* Arrange for what the end of a call leaves to do: on_gone, and discarding the input. */
+static void end_call(struct grpc_stream *s)
+{
+	if (s->is_handled || s->in.size > 0)
+		grpc_stream_notify_later(s);
+	s->kept_bytes = 0;
+	grpc_stream_account(s);
+}
+
+void grpc_stream_finish(struct grpc_stream *s, unsigned status, const char *text)
+{
+	if (s->message_left > 0)
+		grpc_stream_reset(s);
+	if (s->output != GRPC_OUTPUT_OPEN)
+		return;
+	s->output = GRPC_OUTPUT_FINISHED;
+	s->status = status;
+	if (s->out.size == 0)
+		submit_status(s, text);
+	else if (text != NULL && text[0] != '\0')
+		s->text = mem_copy(text, strnlen(text, GRPC_TEXT_BYTES));
+	end_call(s);
+}
+
+void grpc_stream_reset(struct grpc_stream *s)
+{
+	if (s->output == GRPC_OUTPUT_RESET)
+		return;
+	/* etcd's client resumes a watch after this code, but not after CANCEL. */
+	(void)nghttp2_submit_rst_stream(s->connection->session, NGHTTP2_FLAG_NONE, s->id,
+					NGHTTP2_INTERNAL_ERROR);
+	grpc_connection_flush_later(s->connection);
+	discard_output(s);
+	end_call(s);
+}
+
+void grpc_stream_refuse(struct grpc_stream *s, const char *http_status)
+{
+	const nghttp2_nv list[] = {
+		header(SPAN_LITERAL(":status"), span_str(http_status)),
+		header(SPAN_LITERAL("grpc-status"), SPAN_LITERAL("13")),
+		header(SPAN_LITERAL("grpc-message"),
+		       SPAN_LITERAL("HTTP/2 serves only gRPC; use HTTP/1.1 for other requests")),
+	};
+
+	s->output = GRPC_OUTPUT_FINISHED;
+	submit_headers(s, NGHTTP2_FLAG_END_STREAM, list, sizeof(list) / sizeof(list[0]));
+}
+
+/* --- Input. The error texts are those of etcd's gRPC library. */
+
+static bool is_receiving(const struct grpc_stream *s)
+{
+	return s->output == GRPC_OUTPUT_OPEN && !s->is_paused &&
+	       grpc_connection_is_usable(s->connection);
+}
+
+/* Return whether the message with this prefix is acceptable, or else fail the call. */
+static bool check_prefix(struct grpc_stream *s, const char *prefix)
+{
+	uint32_t size = grpc_wire_size(prefix);
+	uint32_t size_max = s->connection->server->config.message_bytes_max;
+	uint8_t format = (uint8_t)prefix[0];
+	char text[100];
+
+	if (size > size_max)
+		(void)snprintf(text, sizeof(text),
+			       "grpc: received message larger than max (%u vs. %u)", size,
+			       size_max);
+	else if (format > 1)
+		(void)snprintf(text, sizeof(text), "grpc: received unexpected payload format %d",
+			       format);
+	else if (format == 1 && s->encoding != GRPC_GZIP)
+		(void)snprintf(text, sizeof(text),
+			       "grpc: compressed flag set with identity or empty encoding");
+	else
+		return true;
+	grpc_stream_finish(s, size > size_max ? GRPC_RESOURCE_EXHAUSTED : GRPC_INTERNAL, text);
+	return false;
+}
+
+static void deliver(struct grpc_stream *s, struct span message)
+{
+	s->has_message = true;
+	grpc_meter_add(&s->connection->meter, MESSAGE_CREDIT);
+	if (s->call.on_message != NULL)
+		s->call.on_message(&s->call, message);
+}
+
+static void deliver_compressed(struct grpc_stream *s, struct span packed)
+{
+	struct grpc_meter *meter = &s->connection->meter;
+	uint32_t size_max = s->connection->server->config.message_bytes_max;
+	struct buf plain = BUF_INIT(size_max);
+	int r = grpc_meter_is_spent(meter) ? -EBUSY : grpc_wire_gunzip(packed, &plain);
+	char text[100];
+
+	if (plain.size > FREE_EXPANSION * packed.len)
+		grpc_meter_add(meter, -(int64_t)((plain.size - FREE_EXPANSION * packed.len) /
+						 EXPANDED_BYTES_A_CREDIT));
+	if (r == 0) {
+		deliver(s, buf_span(&plain));
+	} else if (r == -EBUSY) {
+		grpc_stream_finish(s, GRPC_RESOURCE_EXHAUSTED, "too much compressed data at once");
+	} else if (r == -EMSGSIZE) {
+		(void)snprintf(text, sizeof(text),
+			       "grpc: received message after decompression larger than max %u",
+			       size_max);
+		grpc_stream_finish(s, GRPC_RESOURCE_EXHAUSTED, text);
+	} else {
+		grpc_stream_finish(s, GRPC_INTERNAL,
+				   "grpc: failed to decompress the received message");
+	}
+	buf_release(&plain);
+}
+
+/* Deliver the complete messages at the start of input, and return the bytes consumed. */
+static size_t deliver_messages(struct grpc_stream *s, struct span input)
+{
+	size_t used = 0;
+
+	while (is_receiving(s) && input.len - used >= GRPC_PREFIX_BYTES &&
+	       check_prefix(s, input.data + used)) {
+		const char *prefix = input.data + used;
+		uint32_t size = grpc_wire_size(prefix);
+
+		if (size > input.len - used - GRPC_PREFIX_BYTES) {
+			if (size > WINDOW_BYTES)
+				s->large_bytes = size;
+			break;
+		}
+		release_reservation(s);
+		used += GRPC_PREFIX_BYTES + (size_t)size;
+		s->input_due_ms = fresh_deadline(s);
+		if (prefix[0] == 0)
+			deliver(s, span_of(prefix + GRPC_PREFIX_BYTES, size));
+		else
+			deliver_compressed(s, span_of(prefix + GRPC_PREFIX_BYTES, size));
+	}
+	return used;
+}
+
+static void deliver_buffered(struct grpc_stream *s)
+{
+	size_t used = deliver_messages(s, buf_span(&s->in));
+
+	if (used == s->in.size) {
+		buf_release(&s->in);
+	} else if (used > 0) {
+		s->in.size -= used;
+		memmove(s->in.data, s->in.data + used, s->in.size);
+	}
+}
+
+void grpc_stream_receive(struct grpc_stream *s, struct span bytes)
+{
+	bool is_buffered = s->in.size > 0;
+
+	if (s->output != GRPC_OUTPUT_OPEN)
+		return;
+	if (bytes.len >= CREDITED_BYTES_MIN)
+		grpc_meter_add(&s->connection->meter, 1);
+	if (is_buffered) {
+		extend_deadline(s, &s->input_due_ms, bytes.len);
+	} else {
+		s->input_due_ms = fresh_deadline(s);
+		bytes = span_from(bytes, deliver_messages(s, bytes));
+	}
+	if (bytes.len > 0 && s->output == GRPC_OUTPUT_OPEN)
+		buf_add(&s->in, bytes);
+	if (buf_error(&s->in) < 0)
+		grpc_stream_reset(s); /* the client has ignored its window */
+	if (is_buffered)
+		deliver_buffered(s);
+	grpc_stream_account(s);
+}
+
+static void extend_window(struct grpc_stream *s)
+{
+	struct grpc_connection *c = s->connection;
+	int64_t wanted = WINDOW_BYTES;
+
+	if (s->large_bytes > 0 && !s->is_reserved) {
+		c->has_unreserved = true;
+		return;
+	}
+	if (s->is_reserved)
+		wanted += (int64_t)s->large_bytes - (int64_t)s->in.size;
+	wanted -= nghttp2_session_get_stream_local_window_size(c->session, s->id);
+	if (wanted < WINDOW_BYTES / 2)
+		return;
+	(void)nghttp2_submit_window_update(c->session, NGHTTP2_FLAG_NONE, s->id, (int32_t)wanted);
+	grpc_connection_flush_later(c);
+}
+
+void grpc_stream_end_frame(struct grpc_stream *s, bool is_last)
+{
+	if (is_last && s->input == GRPC_INPUT_OPEN)
+		s->input = GRPC_INPUT_ENDED;
+	if (!is_receiving(s) || s->input == GRPC_INPUT_REPORTED)
+		return;
+	if (s->in.size > 0 && s->prev_notified != NULL)
+		return; /* it was resumed, and grpc_stream_notify has yet to deliver its messages */
+	if (s->input == GRPC_INPUT_OPEN) {
+		extend_window(s);
+	} else if (s->in.size > 0) {
+		grpc_stream_finish(s, GRPC_INTERNAL, "unexpected EOF");
+	} else {
+		s->input = GRPC_INPUT_REPORTED;
+		if (s->call.on_input_end != NULL)
+			s->call.on_input_end(&s->call);
+	}
+}
+
+void grpc_stream_resume(struct grpc_stream *s)
+{
+	if (!s->is_paused)
+		return;
+	s->is_paused = false;
+	s->input_due_ms = fresh_deadline(s);
+	if (s->input != GRPC_INPUT_REPORTED)
+		grpc_stream_notify_later(s);
+}
+
+static struct grpc_stream *newer_stream(const struct grpc_stream *s)
+{
+	return s->prev_next == &s->connection->streams ? NULL : (void *)s->prev_next;
+}
+
+void grpc_stream_reserve(struct grpc_connection *c)
+{
+	struct grpc_stream *s = c->streams;
+
+	if (!c->has_unreserved || c->reserved_bytes >= RESERVE_BYTES)
+		return;
+	while (s != NULL && s->next != NULL)
+		s = s->next;
+	for (; s != NULL && c->reserved_bytes < RESERVE_BYTES; s = newer_stream(s)) {
+		if (s->large_bytes == 0 || s->is_reserved || !is_receiving(s))
+			continue;
+		s->is_reserved = true;
+		c->reserved_bytes += s->large_bytes;
+		s->input_due_ms = fresh_deadline(s);
+		extend_window(s);
+	}
+	c->has_unreserved = s != NULL;
+}
+
+/* --- Deadlines and deferred callbacks */
+
+/* Return whether the server waits for input that the client is free to send. */
+static bool awaits_input(const struct grpc_stream *s)
+{
+	if (!is_receiving(s) || s->input != GRPC_INPUT_OPEN || s->prev_notified != NULL ||
+	    (s->large_bytes > 0 && !s->is_reserved))
+		return false;
+	return s->in.size > 0 || (!s->has_message && !s->call.is_stream);
+}
+
+/* Return whether the stream's output only waits for its turn on a connection that moves. */
+static bool awaits_turn(const struct grpc_stream *s)
+{
+	const struct grpc_connection *c = s->connection;
+
+	return (c->has_sent_data || http_stream_queued_bytes(c->carrier) > 0) &&
+	       nghttp2_session_get_stream_remote_window_size(c->session, s->id) > 0;
+}
+
+uint64_t grpc_stream_sweep(struct grpc_stream *s)
+{
+	uint64_t now_ms = grpc_connection_now_ms(s->connection);
+	uint64_t due_ms = s->in.size > 0 ? s->input_due_ms : UINT64_MAX;
+	bool has_output = s->out.size > 0;
+
+	if (has_output && awaits_turn(s))
+		s->output_due_ms = fresh_deadline(s);
+	if ((has_output && now_ms > s->output_due_ms) ||
+	    (awaits_input(s) && now_ms > s->input_due_ms)) {
+		grpc_stream_reset(s);
+		return UINT64_MAX;
+	}
+	return has_output && s->output_due_ms < due_ms ? s->output_due_ms : due_ms;
+}
+
+void grpc_stream_notify(struct grpc_stream *s)
+{
+	cancel_notification(s);
+	if (is_receiving(s)) {
+		deliver_buffered(s);
+		grpc_stream_account(s);
+		grpc_stream_end_frame(s, false);
+		if (s->connection->has_unreserved)
+			grpc_connection_flush_later(s->connection);
+	}
+	if (s->is_drained && s->output == GRPC_OUTPUT_OPEN) {
+		s->is_drained = false;
+		if (s->call.on_drained != NULL)
+			s->call.on_drained(&s->call);
+	}
+	if (s->output == GRPC_OUTPUT_OPEN)
+		return;
+	report_gone(s);
+	discard_input(s);
+	if (s->is_closed)
+		grpc_stream_free(s);
+}

@@ -1,0 +1,74 @@
+/*
+ * Decompression uses zlib, and stops at the limit of the output buffer.
+ */
+#include "net/grpc/grpc_wire.h"
+
+#include <errno.h>
+#include <zlib.h>
+
+#include "base/assert.h"
+#include "codec/wire.h"
+
+#include "base/banned.h"
+
+enum {
+	GZIP_WINDOW_BITS = 16 + MAX_WBITS, /* adding 16 selects the gzip format */
+	ENCODED_CHARACTER_BYTES_MAX = 12
+};
+
+void grpc_wire_put_prefix(char prefix[GRPC_PREFIX_BYTES], uint32_t size)
+{
+	struct wire_writer w = wire_writer(prefix, GRPC_PREFIX_BYTES);
+
+	wire_put_u8(&w, 0);
+	wire_put_u32(&w, size);
+}
+
+uint32_t grpc_wire_size(const char prefix[GRPC_PREFIX_BYTES])
+{
+	struct wire w = wire_reader(span_of(prefix + 1, GRPC_PREFIX_BYTES - 1));
+
+	return wire_u32(&w);
+}
+
+struct span grpc_wire_encode_text(const char *text, char room[GRPC_TEXT_BYTES])
+{
+	size_t size = 0;
+
+	for (const char *at = text; *at != '\0' && size + 3 <= GRPC_TEXT_BYTES; at++) {
+		unsigned char c = (unsigned char)*at;
+		/* A header value must not start or end with a space (RFC 9113, 8.2.1). */
+		bool is_edge = at == text || at[1] == '\0' ||
+			       size + 1 + ENCODED_CHARACTER_BYTES_MAX > GRPC_TEXT_BYTES;
+
+		if ((c & 0xc0) != 0x80 && size + ENCODED_CHARACTER_BYTES_MAX > GRPC_TEXT_BYTES)
+			break;
+		if ((c > ' ' && c <= '~' && c != '%') || (c == ' ' && !is_edge)) {
+			room[size++] = *at;
+			continue;
+		}
+		room[size++] = '%';
+		room[size++] = "0123456789ABCDEF"[c >> 4];
+		room[size++] = "0123456789ABCDEF"[c & 15];
+	}
+	return span_of(room, size);
+}
+
+int grpc_wire_gunzip(struct span packed, struct buf *out)
+{
+	z_stream z = { .next_in = (Bytef *)(uintptr_t)packed.data, .avail_in = (uInt)packed.len };
+	Bytef piece[16 << 10];
+	int r = inflateInit2(&z, GZIP_WINDOW_BITS);
+
+	assert(r == Z_OK); /* fails only if out of memory */
+	while (r == Z_OK && buf_error(out) == 0) {
+		z.next_out = piece;
+		z.avail_out = sizeof(piece);
+		r = inflate(&z, Z_NO_FLUSH);
+		buf_add(out, span_of(piece, sizeof(piece) - z.avail_out));
+	}
+	(void)inflateEnd(&z); /* only frees memory */
+	if (buf_error(out) < 0)
+		return -EMSGSIZE;
+	return r == Z_STREAM_END && z.avail_in == 0 ? 0 : -EBADMSG;
+}
