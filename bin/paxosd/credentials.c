@@ -38,7 +38,8 @@ static int open_for_clients(struct credentials *c, const struct run_config *conf
 		.files = tls_options_with_environment(config->tls),
 		.is_server = true,
 		.client_auth = (enum tls_client_auth)config->tls_client_auth,
-		.protocols = "http/1.1"
+		/* gRPC clients offer only h2. Those that offer both want JSON or metrics. */
+		.protocols = "http/1.1,h2"
 	};
 
 	if (tls.files.cert != NULL)
