@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "api/api.h"
+#include "api/grpc/service.h"
 #include "base/abort_hook.h"
 #include "base/num.h"
 #include "base/version.h"
@@ -54,6 +55,7 @@ struct member_context {
 	struct peer_net *peers;
 	struct api *api;
 	struct http_server *http;
+	struct api_grpc *grpc;
 	struct member_metrics metrics;
 	struct metrics_source metrics_source; /* for the client port and for --metrics */
 	struct opt_texts origins; /* borrowed by http */
@@ -415,6 +417,7 @@ static void check_members(void *arg)
 static void close_all(struct member_context *m)
 {
 	metrics_server_free(m->metrics_server);
+	api_grpc_free(m->grpc);
 	http_server_free(m->http);
 	api_free(m->api);
 	audit_free(m->audit);
@@ -623,6 +626,7 @@ static int listen_to_clients(struct member_context *m, struct err *err)
 					      .origin_arg = m,
 					      .on_full = audit_connection_limit,
 					      .full_arg = m->audit });
+	m->grpc = api_grpc_new(m->api, m->http);
 	set_client_policy(m);
 	r = http_server_listen(m->http, &m->settings->clients, &bound, err);
 	if (r < 0)
