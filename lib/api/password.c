@@ -8,6 +8,8 @@
 #include "api/auth.h"
 #include "base/assert.h"
 #include "base/mem.h"
+#include "codec/base64.h"
+#include "codec/digest/bcrypt.h"
 #include "codec/digest/hmac.h"
 #include "codec/digest/password.h"
 
@@ -18,7 +20,8 @@ struct api_work {
 	struct api *api;
 	struct api_work *next; /* in the queue, or among the running hashes */
 	char *name, *password;
-	uint8_t stored[PASSWORD_STORED_BYTES];
+	uint8_t stored[BCRYPT_HASH_BYTES]; /* the longer form; padded with zeros */
+	size_t stored_size;
 	int result;
 	/* For a check. */
 	api_password_fn *done; /* NULL for a new password */
@@ -29,6 +32,8 @@ struct api_work {
 	uint8_t salt[PASSWORD_SALT_BYTES];
 	uint32_t rounds;
 };
+
+static_assert((int)PASSWORD_STORED_BYTES <= (int)BCRYPT_HASH_BYTES, "stored holds both forms");
 
 enum {
 	THREADS_MAX = 2
@@ -59,8 +64,7 @@ static void compute(void *arg)
 	if (work->done == NULL)
 		work->result = password_hash(password, work->salt, work->rounds, work->stored);
 	else
-		work->result =
-			password_check(password, span_of(work->stored, sizeof(work->stored)));
+		work->result = password_check(password, span_of(work->stored, work->stored_size));
 }
 
 /* Return whether a thread is free and no hash is running for the same user. */
@@ -116,7 +120,7 @@ static bool is_same_check(const struct api_work *a, const struct api_work *b)
 {
 	size_t size = strlen(a->password);
 
-	return a->done != NULL && b->done != NULL &&
+	return a->done != NULL && b->done != NULL && a->stored_size == b->stored_size &&
 	       memcmp(a->stored, b->stored, sizeof(a->stored)) == 0 &&
 	       strlen(b->password) == size &&
 	       hmac_equal((const uint8_t *)a->password, (const uint8_t *)b->password, size);
@@ -140,22 +144,26 @@ static void collect_same_checks(struct api_work *work)
 	last->next = NULL;
 }
 
+static void store_hash(struct api_call *call, enum kv_auth_op op, const char *name,
+		       struct span hash)
+{
+	api_change_users(
+		call,
+		op == KV_AUTH_USER_ADD ? &api__auth_user_add_response__descriptor
+				       : &api__auth_user_change_password_response__descriptor,
+		(struct kv_auth_change){ .op = op, .user = span_str(name), .secret = hash });
+}
+
 static void store_password(const struct api_work *work)
 {
 	struct api_call *call = work->call;
 
 	call->on_end = NULL;
-	if (work->result < 0) {
+	if (work->result < 0)
 		api_fail(call, API_UNKNOWN, "holdfast: libcrypto is not installed");
-		return;
-	}
-	api_change_users(
-		call,
-		work->op == KV_AUTH_USER_ADD ? &api__auth_user_add_response__descriptor
-					     : &api__auth_user_change_password_response__descriptor,
-		(struct kv_auth_change){ .op = work->op,
-					 .user = span_str(work->name),
-					 .secret = span_of(work->stored, sizeof(work->stored)) });
+	else
+		store_hash(call, work->op, work->name,
+			   span_of(work->stored, PASSWORD_STORED_BYTES));
 }
 
 static void on_computed(void *arg)
@@ -184,7 +192,8 @@ bool api_password_check(struct api *api, struct span name, const char *password,
 {
 	struct api_work *work = new_work(api, name, password);
 
-	assert(stored.len == sizeof(work->stored));
+	assert(password_is_stored_form(stored));
+	work->stored_size = stored.len;
 	memcpy(work->stored, stored.data, stored.len);
 	work->done = done;
 	work->arg = arg;
@@ -203,10 +212,8 @@ static void hash_password(struct api_call *call, enum kv_auth_op op, const char 
 	struct api_work *work;
 	uint8_t salt[32];
 
-	/* This is also what a request with only hashedPassword, an unknown field, looks like. */
 	if (*password == '\0') {
-		api_fail(call, API_INVALID_ARGUMENT,
-			 "holdfast: the password is empty (hashedPassword is not supported)");
+		api_fail(call, API_INVALID_ARGUMENT, "holdfast: the password is empty");
 		return;
 	}
 	if (strlen(password) > LIMIT_PASSWORD_BYTES) {
@@ -228,6 +235,26 @@ static void hash_password(struct api_call *call, enum kv_auth_op op, const char 
 	}
 }
 
+/* As in etcd, `password` takes precedence over `hashed`, which is a bcrypt hash in base64. */
+static void set_password(struct api_call *call, enum kv_auth_op op, const char *name,
+			 const char *password, const char *hashed)
+{
+	struct span text = span_str(hashed);
+	char hash[BCRYPT_HASH_BYTES];
+	size_t size = 0;
+
+	if (*password != '\0' || text.len == 0)
+		hash_password(call, op, name, password);
+	else if (text.len == base64_size(sizeof(hash)) &&
+		 base64_decode(text, hash, &size, NULL) == 0 &&
+		 bcrypt_is_supported(span_of(hash, size)))
+		store_hash(call, op, name, span_of(hash, size));
+	else
+		api_fail(call, API_INVALID_ARGUMENT,
+			 "holdfast: hashedPassword must be the base64 of a bcrypt hash with a cost "
+			 "of at most 14");
+}
+
 void api_user_add(struct api_call *call, const ProtobufCMessage *message)
 {
 	const Api__AuthUserAddRequest *request = (const Api__AuthUserAddRequest *)message;
@@ -238,7 +265,8 @@ void api_user_add(struct api_call *call, const ProtobufCMessage *message)
 		API_CHANGE_USERS(call, auth_user_add_response, .op = KV_AUTH_USER_ADD,
 				 .user = span_str(request->name));
 	else
-		hash_password(call, KV_AUTH_USER_ADD, request->name, request->password);
+		set_password(call, KV_AUTH_USER_ADD, request->name, request->password,
+			     request->hashedpassword);
 }
 
 void api_user_change_password(struct api_call *call, const ProtobufCMessage *message)
@@ -246,7 +274,8 @@ void api_user_change_password(struct api_call *call, const ProtobufCMessage *mes
 	const Api__AuthUserChangePasswordRequest *request =
 		(const Api__AuthUserChangePasswordRequest *)message;
 
-	hash_password(call, KV_AUTH_USER_PASSWORD, request->name, request->password);
+	set_password(call, KV_AUTH_USER_PASSWORD, request->name, request->password,
+		     request->hashedpassword);
 }
 
 void api_password_close(struct api *api)

@@ -19,7 +19,7 @@ enum {
 typedef void api_password_fn(void *arg, int result);
 
 /*
- * Check password against stored, the user's password hash of exactly PASSWORD_STORED_BYTES, and
+ * Check password against stored, a hash that password_is_stored_form accepts, and
  * later call done(arg, result) on the event loop. name, password and stored are copied. Return
  * false, without calling done, if the queue is full. done is not called for a check that is still
  * queued when the API is freed.

@@ -8,6 +8,7 @@
 
 #include "base/assert.h"
 #include "codec/accel/crypto.h"
+#include "codec/digest/bcrypt.h"
 #include "codec/digest/hmac.h"
 #include "codec/wire.h"
 
@@ -46,6 +47,11 @@ int password_hash(struct span text, const uint8_t salt[static PASSWORD_SALT_BYTE
 	return derive(text, span_of(salt, PASSWORD_SALT_BYTES), rounds, stored + w.used);
 }
 
+bool password_is_stored_form(struct span stored)
+{
+	return stored.len == PASSWORD_STORED_BYTES || bcrypt_is_supported(stored);
+}
+
 int password_check(struct span text, struct span stored)
 {
 	struct wire w = wire_reader(stored);
@@ -54,6 +60,8 @@ int password_check(struct span text, struct span stored)
 	uint8_t key[HMAC_BYTES];
 	int r;
 
+	if (stored.len == BCRYPT_HASH_BYTES)
+		return bcrypt_check(text, stored);
 	if (wire_done(&w) < 0 || rounds == 0 || rounds > ROUNDS_MAX)
 		return -EBADMSG;
 	r = derive(text, salt, rounds, key);

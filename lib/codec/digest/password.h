@@ -8,6 +8,7 @@
 #ifndef CODEC_DIGEST_PASSWORD_H
 #define CODEC_DIGEST_PASSWORD_H
 
+#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/span.h"
@@ -26,9 +27,13 @@ enum {
 int password_hash(struct span text, const uint8_t salt[static PASSWORD_SALT_BYTES], uint32_t rounds,
 		  uint8_t stored[static PASSWORD_STORED_BYTES]) __attribute__((warn_unused_result));
 
+/* Return whether stored has the size of a hash from password_hash, or is a usable bcrypt hash. */
+bool password_is_stored_form(struct span stored);
+
 /*
  * Return 1 if the password matches the stored form, 0 if it does not, -EBADMSG if the stored form
- * is invalid, or an error of password_hash.
+ * is invalid, or an error of password_hash. The stored form may also be a bcrypt hash
+ * (codec/digest/bcrypt.h).
  */
 int password_check(struct span text, struct span stored) __attribute__((warn_unused_result));
 

@@ -140,16 +140,32 @@ static void test_api_auth__forged_and_outdated_tokens_are_rejected(void **state)
 
 static void test_api_auth__a_password_cannot_be_set_to_the_empty_string(void **state)
 {
-	static const char refusal[] =
-		ERROR("holdfast: the password is empty (hashedPassword is not supported)", "3");
+	static const char refusal[] = ERROR("holdfast: the password is empty", "3");
 
 	(void)state;
 	open_with_users();
-	ask_as(root_token, "/v3/auth/user/changepw", "{\"name\":\"u\",\"hashedPassword\":\"JDJh\"}",
-	       400, refusal);
+	ask_as(root_token, "/v3/auth/user/changepw", "{\"name\":\"u\"}", 400, refusal);
+	ask_as(root_token, "/v3/auth/user/add", "{\"name\":\"v\"}", 400, refusal);
+	log_in("u", user_token);
+	close_api();
+}
+
+static void test_api_auth__a_hashed_password_must_be_bcrypt_of_bounded_cost(void **state)
+{
+	static const char refusal[] = ERROR("holdfast: hashedPassword must be the base64 of a "
+					    "bcrypt hash with a cost of at most 14",
+					    "3");
+	/* A hash with the cost 15. */
+	static const char costly[] = "{\"name\":\"u\",\"hashedPassword\":\""
+				     "JDJhJDE1JGFiY2RlZmdoaWprbG1ub3BxcnN0dXUy"
+				     "cjlPZkpuZkNzZG5lQVhBR0huUzRVcEZGUDhXSXJX"
+				     "\"}";
+
+	(void)state;
+	open_with_users();
+	ask_as(root_token, "/v3/auth/user/changepw", costly, 400, refusal);
 	ask_as(root_token, "/v3/auth/user/add", "{\"name\":\"v\",\"hashedPassword\":\"JDJh\"}", 400,
 	       refusal);
-	ask_as(root_token, "/v3/auth/user/add", "{\"name\":\"v\"}", 400, refusal);
 	log_in("u", user_token);
 	close_api();
 }

@@ -1,0 +1,88 @@
+/*
+ * libcrypt is loaded on first use, because only a cluster with passwords from etcd needs it.
+ */
+#include "codec/digest/bcrypt.h"
+
+#include <crypt.h>
+#include <errno.h>
+#include <string.h>
+
+#include "base/mem.h"
+#include "codec/digest/hmac.h"
+#include "os/dynlib.h"
+
+#include "base/banned.h"
+
+enum {
+	PREFIX_BYTES = 7, /* $2a$10$ */
+	SETTING_BYTES = PREFIX_BYTES + 22, /* up to the end of the salt */
+	PASSWORD_BYTES_MAX = 72,
+	COST_MIN = 4,
+	COST_MAX = 31
+};
+
+#define CRYPT_FUNCTIONS(X) X(crypt_rn)
+static struct {
+	CRYPT_FUNCTIONS(DYNLIB_MEMBER)
+} libcrypt;
+static const char *const functions[] = { CRYPT_FUNCTIONS(DYNLIB_NAME) NULL };
+static struct dynlib library = DYNLIB_INIT(functions, &libcrypt, "libcrypt1", "libcrypt.so.1");
+
+static bool is_digit(char c)
+{
+	return c >= '0' && c <= '9';
+}
+
+unsigned bcrypt_cost(struct span hash)
+{
+	const char *h = hash.data;
+	unsigned cost;
+
+	if (hash.len != BCRYPT_HASH_BYTES || !span_starts(hash, SPAN_LITERAL("$2")) ||
+	    (h[2] != 'a' && h[2] != 'b' && h[2] != 'y') || h[3] != '$' || !is_digit(h[4]) ||
+	    !is_digit(h[5]) || h[6] != '$')
+		return 0;
+	for (size_t i = PREFIX_BYTES; i < hash.len; i++)
+		if (h[i] != '.' && h[i] != '/' && !is_digit(h[i]) && (h[i] < 'a' || h[i] > 'z') &&
+		    (h[i] < 'A' || h[i] > 'Z'))
+			return 0;
+	cost = (unsigned)((h[4] - '0') * 10 + h[5] - '0');
+	return cost >= COST_MIN && cost <= COST_MAX ? cost : 0;
+}
+
+bool bcrypt_is_supported(struct span hash)
+{
+	unsigned cost = bcrypt_cost(hash);
+
+	return cost != 0 && cost <= LIMIT_BCRYPT_COST;
+}
+
+int bcrypt_check(struct span password, struct span hash)
+{
+	char text[PASSWORD_BYTES_MAX + 1] = "", setting[SETTING_BYTES + 1] = "";
+	struct crypt_data *state;
+	const char *result;
+	int r = -ELIBACC;
+
+	if (!bcrypt_is_supported(hash))
+		return -EBADMSG;
+	if (dynlib_load(&library, NULL) < 0)
+		return -ELIBACC;
+	/* libcrypt would ignore everything after a NUL. */
+	if (span_find(password, '\0') < password.len)
+		return 0;
+	if (password.len > 0)
+		memcpy(text, password.data,
+		       password.len < PASSWORD_BYTES_MAX ? password.len : PASSWORD_BYTES_MAX);
+	/* Go treats all variants as $2b$. For $2a$, libcrypt alters some non-ASCII passwords. */
+	memcpy(setting, hash.data, SETTING_BYTES);
+	setting[2] = 'b';
+	state = mem_zalloc(1, sizeof(*state));
+	result = libcrypt.crypt_rn(text, setting, state, (int)sizeof(*state));
+	if (result != NULL && strlen(result) == BCRYPT_HASH_BYTES)
+		r = hmac_equal((const uint8_t *)result + SETTING_BYTES,
+			       (const uint8_t *)hash.data + SETTING_BYTES,
+			       BCRYPT_HASH_BYTES - SETTING_BYTES);
+	mem_free(state);
+	return r;
+}

@@ -1,0 +1,30 @@
+/*
+ * Verifies bcrypt hashes, the form in which etcd stores passwords, with the system's libcrypt. A
+ * hash is text such as $2a$10$ followed by the salt and the digest, where 10 is the cost.
+ */
+#ifndef CODEC_DIGEST_BCRYPT_H
+#define CODEC_DIGEST_BCRYPT_H
+
+#include <stdbool.h>
+
+#include "base/span.h"
+
+enum {
+	BCRYPT_HASH_BYTES = 60,
+	LIMIT_BCRYPT_COST = 14 /* takes about a second; each step doubles the time */
+};
+
+/* Return the cost of a hash, from 4 to 31, or 0 if it is not of the form $2a$, $2b$ or $2y$. */
+unsigned bcrypt_cost(struct span hash);
+
+/* Return whether hash is a bcrypt hash with a cost of at most LIMIT_BCRYPT_COST. */
+bool bcrypt_is_supported(struct span hash);
+
+/*
+ * Return 1 if the password matches the hash, 0 if it does not, -EBADMSG if the hash is not
+ * supported, or -ELIBACC if libcrypt is missing or lacks bcrypt. Only the first 72 bytes of a
+ * password count. This function is slow and thread-safe.
+ */
+int bcrypt_check(struct span password, struct span hash) __attribute__((warn_unused_result));
+
+#endif
