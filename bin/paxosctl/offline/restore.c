@@ -1,7 +1,7 @@
 /*
- * paxosctl restore: creates the data directories of a new cluster from a snapshot or from a
- * surviving member's directory. They are built under a temporary name and renamed once all are
- * complete and on disk.
+ * paxosctl restore: creates the data directories of a new cluster from a snapshot, from a surviving
+ * member's directory, or from etcd's data. They are built under a temporary name and renamed once
+ * all are complete and on disk.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -13,6 +13,7 @@
 
 #include "base/mem.h"
 #include "base/path.h"
+#include "codec/bolt/bolt_read.h"
 #include "core/kv/snapshot.h"
 #include "os/clock.h"
 #include "os/fd.h"
@@ -21,6 +22,7 @@
 #include "replica/seed.h"
 #include "bin/paxosctl/common.h"
 #include "bin/paxosctl/verbs.h"
+#include "etcd_file.h"
 #include "salvage.h"
 #include "sequence.h"
 
@@ -70,9 +72,15 @@ static int read_file(const char *path, struct kv_restore *restore, struct err *e
 	if (fd < 0)
 		return err_set_errno(err, fd);
 	bytes = mem_alloc(READ_BYTES);
-	while (r == 0 && (n = fd_read(fd, bytes, READ_BYTES)) != 0)
-		r = n < 0 ? err_set_errno(err, (int)n)
-			  : kv_restore_add(restore, span_of(bytes, (size_t)n), err);
+	for (bool is_first = true; r == 0 && (n = fd_read_full(fd, bytes, READ_BYTES)) != 0;
+	     is_first = false) {
+		if (n < 0)
+			r = err_set_errno(err, (int)n);
+		else if (is_first && bolt_has_signature(span_of(bytes, (size_t)n)))
+			r = err_set(err, -EINVAL, "an etcd snapshot must be a regular file");
+		else
+			r = kv_restore_add(restore, span_of(bytes, (size_t)n), err);
+	}
 	mem_free(bytes);
 	(void)fd_close(fd); /* read only */
 	return r;
@@ -94,6 +102,14 @@ static int read_store(const char *path, struct kv **out, struct err *err)
 	if (r == 0)
 		r = kv_restore_end(restore, out, err);
 	kv_restore_free(restore);
+	return r;
+}
+
+/* A migration from etcd keeps the revisions, because clients such as Kubernetes store them. */
+static int read_source(const char *path, struct kv **out, struct err *err)
+{
+	int r = etcd_file_is_at(path) ? etcd_file_load(path, out, err) : read_store(path, out, err);
+
 	return r < 0 ? err_wrap(err, r, "%s", path) : 0;
 }
 
@@ -221,7 +237,10 @@ static void print(const struct paxosctl_options *c, const struct seed *seed, con
 		row_text(&row, "name", span_str(m->name));
 		row_text(&row, "path", span_str(path));
 		row_number(&row, "revision", status.revision);
-		row_time(&row, "time", status.time_ms / 1000);
+		if (status.time_ms == 0)
+			row_nothing(&row, "time");
+		else
+			row_time(&row, "time", status.time_ms / 1000);
 		row_close(&row);
 		mem_free(path);
 	}
@@ -245,7 +264,7 @@ static int restore(const struct restore_config *c, const char *snapshot, const c
 		return err_set(err, -EEXIST, "%s already exists", dir);
 	random_fill(&seed.cluster, sizeof(seed.cluster));
 	seed.cluster |= 1;
-	r = read_store(snapshot, &seed.kv, err);
+	r = read_source(snapshot, &seed.kv, err);
 	if (r == 0)
 		r = sequences_raise(seed.kv, c->raise, &sequences, err);
 	if (r == 0)
@@ -281,7 +300,7 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 
 const struct opt_verb restore_verb = {
 	.name = "restore",
-	.summary = "Create a new cluster's data from a snapshot or a surviving member.",
+	.summary = "Create a new cluster's data from a snapshot, a member or etcd.",
 	.operands = "FILE DIR",
 	.hint = OPT_HINT_FILE,
 	.operands_min = 2,

@@ -1,0 +1,100 @@
+/*
+ * The encoding is described at https://protobuf.dev/programming-guides/encoding/.
+ */
+#include "codec/protocol/flat_message.h"
+
+#include <string.h>
+
+#include "base/banned.h"
+
+enum {
+	TYPE_BITS = 3,
+	TYPE_INTEGER = 0,
+	TYPE_BYTES = 2,
+	VARINT_BYTES_MAX = 10
+};
+
+static bool cut_varint(struct span *rest, uint64_t *value_out)
+{
+	uint64_t value = 0;
+
+	for (size_t i = 0; i < rest->len && i < VARINT_BYTES_MAX; i++) {
+		uint8_t byte = (uint8_t)rest->data[i];
+
+		value |= (uint64_t)(byte & 127) << 7 * i;
+		if (byte < 128) {
+			*rest = span_from(*rest, i + 1);
+			*value_out = value;
+			return i < VARINT_BYTES_MAX - 1 || byte <= 1;
+		}
+	}
+	return false;
+}
+
+bool flat_message_next(struct span *message, struct flat_field *field_out)
+{
+	struct span rest = *message;
+	uint64_t tag, value, type;
+
+	if (!cut_varint(&rest, &tag) || !cut_varint(&rest, &value))
+		return false;
+	type = tag & ((1 << TYPE_BITS) - 1);
+	if (type != TYPE_INTEGER && (type != TYPE_BYTES || value > rest.len))
+		return false;
+	*field_out = (struct flat_field){ .number = tag >> TYPE_BITS };
+	if (type == TYPE_INTEGER)
+		field_out->integer = value;
+	else
+		field_out->bytes =
+			span_of(message->data + (message->len - rest.len), (size_t)value);
+	*message = span_from(rest, field_out->bytes.len);
+	return true;
+}
+
+bool flat_message_read(struct span message, const char *types, struct flat_field *fields)
+{
+	size_t count = strlen(types);
+	struct flat_field field;
+
+	memset(fields, 0, (count + 1) * sizeof(*fields));
+	while (flat_message_next(&message, &field)) {
+		if (field.number == 0 || field.number > count ||
+		    (types[field.number - 1] == 'b') != (field.bytes.data != NULL))
+			return false;
+		fields[field.number] = field;
+	}
+	return message.len == 0;
+}
+
+static void add_varint(struct buf *out, uint64_t value)
+{
+	uint8_t bytes[VARINT_BYTES_MAX];
+	size_t size = 0;
+
+	for (; value >= 128; value >>= 7)
+		bytes[size++] = (uint8_t)(value | 128);
+	bytes[size++] = (uint8_t)value;
+	buf_add(out, span_of(bytes, size));
+}
+
+void flat_message_add_integer(struct buf *out, unsigned number, uint64_t value)
+{
+	if (value == 0)
+		return;
+	add_varint(out, number << TYPE_BITS | TYPE_INTEGER);
+	add_varint(out, value);
+}
+
+void flat_message_start_bytes(struct buf *out, unsigned number, size_t size)
+{
+	add_varint(out, number << TYPE_BITS | TYPE_BYTES);
+	add_varint(out, size);
+}
+
+void flat_message_add_bytes(struct buf *out, unsigned number, struct span bytes)
+{
+	if (bytes.len == 0)
+		return;
+	flat_message_start_bytes(out, number, bytes.len);
+	buf_add(out, bytes);
+}

@@ -1,0 +1,476 @@
+/*
+ * Reads the buckets in the order of their dependencies, and then checks the store's invariants.
+ *
+ * etcd compacts in the background, so a file may hold any part of the versions that its compacted
+ * revision has made invisible. The import completes that compaction, as etcd does when it starts.
+ */
+#include "core/kv/etcd_import.h"
+
+#include <errno.h>
+#include <string.h>
+
+#include "base/limit.h"
+#include "base/mem.h"
+#include "codec/bolt/bolt_read.h"
+#include "codec/digest/bcrypt.h"
+#include "codec/hash/sha256.h"
+#include "codec/protocol/flat_message.h"
+#include "codec/wire.h"
+#include "core/kv/etcd_format.h"
+#include "core/kv/lease.h"
+#include "core/kv/limit.h"
+#include "core/kv/state.h"
+#include "core/kv/write.h"
+
+#include "base/banned.h"
+
+enum {
+	SECTOR_BYTES = 512, /* divides every page size */
+	SHOWN_BYTES = 80 /* of a name or key in a message */
+};
+
+/* The arguments for "%.*s". */
+#define SHOWN(s) (int)((s).len < SHOWN_BYTES ? (s).len : SHOWN_BYTES), (s).len == 0 ? "" : (s).data
+
+struct import {
+	struct kv *kv;
+	struct kv_etcd_import_report *report;
+	struct err *err;
+	/* The items of the bucket `key` up to the compacted revision, in order. */
+	struct bolt_item *old;
+	size_t old_count, old_cap;
+	struct tree newest_old; /* by key: the position in `old` of its last version, plus 1 */
+	bool is_auth_enabled;
+	uint64_t auth_revision;
+};
+
+static int malformed(const struct import *im, const char *what)
+{
+	return err_set(im->err, -EBADMSG, "%s is malformed or has an unknown field", what);
+}
+
+static bool is_named(const struct bolt_item *item, const char *name)
+{
+	return span_equal(item->key, span_str(name));
+}
+
+/* Parse a revision. Return 0 if it is malformed. */
+static uint64_t parse_revision(struct span bytes, bool *is_deletion_out)
+{
+	struct wire w = wire_reader(bytes);
+	uint64_t revision = wire_u64(&w);
+	bool is_valid = wire_u8(&w) == '_';
+
+	(void)wire_u64(&w); /* positions are assigned anew, because compaction leaves gaps */
+	*is_deletion_out = bytes.len > ETCD_REVISION_BYTES && wire_u8(&w) == 't';
+	is_valid = is_valid && (*is_deletion_out || bytes.len == ETCD_REVISION_BYTES);
+	return is_valid && wire_done(&w) == 0 && revision <= INT64_MAX ? revision : 0;
+}
+
+static int read_meta(struct import *im, const struct bolt_item *item)
+{
+	struct kv *kv = im->kv;
+	uint64_t revision;
+	bool is_deletion;
+
+	if (is_named(item, "consistent_index") || is_named(item, "term") ||
+	    is_named(item, "confState") || is_named(item, "storageVersion"))
+		return 0;
+	if (!is_named(item, "finishedCompactRev") && !is_named(item, "scheduledCompactRev"))
+		return err_set(im->err, -EBADMSG, "unknown metadata '%.*s'", SHOWN(item->key));
+	/* etcd accepts a compaction to revision 0. */
+	if (span_equal(item->value, SPAN_LITERAL("\0\0\0\0\0\0\0\0_\0\0\0\0\0\0\0\0")))
+		return 0;
+	revision = parse_revision(item->value, &is_deletion);
+	if (revision == 0)
+		return malformed(im, "the compacted revision");
+	if (revision > kv->compact_revision)
+		kv->revision = kv->compact_revision = revision;
+	return 0;
+}
+
+static int read_lease(struct import *im, const struct bolt_item *item)
+{
+	struct flat_field f[sizeof(ETCD_LEASE_TYPES)];
+	struct wire w = wire_reader(item->key);
+	uint64_t id = wire_u64(&w);
+
+	if (wire_done(&w) < 0 || !flat_message_read(item->value, ETCD_LEASE_TYPES, f) ||
+	    f[ETCD_LEASE_ID].integer != id)
+		return malformed(im, "a lease");
+	if (im->kv->leases.count == LIMIT_KV_LEASES)
+		return err_set(im->err, -EBADMSG, "there are more than %d leases", LIMIT_KV_LEASES);
+	im->report->extended_leases += f[ETCD_LEASE_REMAINING_TTL].integer != 0;
+	kv_lease_restore(im->kv, id, f[ETCD_LEASE_TTL].integer, im->kv->applied_index, 0);
+	return 0;
+}
+
+/* --- The history. */
+
+/* Parse an item of the bucket `key`. The key is empty if the item only advances the revision. */
+static int parse_version(const struct import *im, const struct bolt_item *item,
+			 struct kv_record *record, struct span *key_out, struct span *value_out)
+{
+	struct flat_field f[sizeof(ETCD_KV_TYPES)];
+	bool is_deletion, is_valid = flat_message_read(item->value, ETCD_KV_TYPES, f);
+
+	*record = (struct kv_record){ .mod_revision = parse_revision(item->key, &is_deletion) };
+	*key_out = f[ETCD_KV_KEY].bytes;
+	*value_out = span_of(NULL, 0);
+	if (!is_valid || record->mod_revision == 0 || (key_out->len == 0 && item->value.len > 0))
+		return malformed(im, "a version of a key");
+	if (is_deletion || key_out->len == 0)
+		return 0;
+	record->create_revision = f[ETCD_KV_CREATE_REVISION].integer;
+	record->version = f[ETCD_KV_VERSION].integer;
+	record->lease = f[ETCD_KV_LEASE].integer;
+	*value_out = f[ETCD_KV_VALUE].bytes;
+	if (f[ETCD_KV_MOD_REVISION].integer != record->mod_revision || record->create_revision == 0)
+		return malformed(im, "a version of a key");
+	return 0;
+}
+
+static int refuse_version(const struct import *im, struct span key, uint64_t revision,
+			  const char *reason)
+{
+	return err_set(im->err, -EBADMSG,
+		       "key '%.*s' at revision %llu %s; hint: replace or delete the key in etcd, "
+		       "run 'etcdctl compaction' and take a new snapshot",
+		       SHOWN(key), (unsigned long long)revision, reason);
+}
+
+static int add_version(struct import *im, struct kv_record *fields, struct span key,
+		       struct span value)
+{
+	uint64_t revision = fields->mod_revision;
+	struct kv *kv = im->kv;
+	const struct kv_record *before;
+	struct kv_record *record;
+
+	if (key.len > LIMIT_KV_KEY_BYTES)
+		return refuse_version(im, key, revision, "is longer than 64 KiB");
+	if (value.len > LIMIT_KV_ENTRY_BYTES)
+		return refuse_version(im, key, revision, "has a value of more than 2 MiB");
+	fields->node = tree_add(&kv->keys, key);
+	before = kv_history_newest(fields->node);
+	if (before != NULL && before->mod_revision == revision)
+		return refuse_version(im, key, revision, "changes twice in one transaction");
+	before =
+		kv->changes.count == 0 ? NULL : kv_changes_get(&kv->changes, kv->changes.count - 1);
+	if (before != NULL && before->mod_revision == revision)
+		fields->sub = before->sub + 1;
+	record = kv_record_new(fields, value);
+	kv_write_record(kv, record);
+	if (revision >= kv->compact_revision)
+		kv_changes_push(&kv->changes, record);
+	kv->scrub_kept += revision == kv->compact_revision;
+	return 0;
+}
+
+/* Add the versions up to the compacted revision that are still visible. */
+static int add_old_versions(struct import *im)
+{
+	int r = 0;
+
+	for (size_t i = 0; i < im->old_count && r == 0; i++) {
+		struct kv_record fields;
+		struct span key, value;
+
+		r = parse_version(im, &im->old[i], &fields, &key, &value);
+		if (r == 0 && (uintptr_t)tree_add(&im->newest_old, key)->value == i + 1 &&
+		    (!kv_record_is_deletion(&fields) ||
+		     fields.mod_revision == im->kv->compact_revision))
+			r = add_version(im, &fields, key, value);
+	}
+	im->old_count = 0;
+	tree_release(&im->newest_old);
+	return r;
+}
+
+static int read_version(struct import *im, const struct bolt_item *item)
+{
+	struct kv_record fields;
+	struct span key, value;
+	int r = parse_version(im, item, &fields, &key, &value);
+
+	if (r < 0)
+		return r;
+	if (fields.mod_revision > im->kv->revision)
+		im->kv->revision = fields.mod_revision;
+	if (key.len == 0)
+		return 0;
+	if (fields.mod_revision > im->kv->compact_revision) {
+		r = add_old_versions(im);
+		return r < 0 ? r : add_version(im, &fields, key, value);
+	}
+	im->old = mem_room(im->old, im->old_count, &im->old_cap, sizeof(*im->old));
+	im->old[im->old_count++] = *item;
+	tree_add(&im->newest_old, key)->value = (void *)(uintptr_t)im->old_count;
+	return 0;
+}
+
+static int attach_keys(struct import *im)
+{
+	for (struct tree_node *n = tree_first(&im->kv->keys); n != NULL; n = tree_next(n)) {
+		const struct kv_record *live = kv_live(n);
+
+		if (live == NULL || live->lease == 0)
+			continue;
+		if (kv_lease_find(im->kv, live->lease) == NULL)
+			return refuse_version(im, tree_key(n), live->mod_revision,
+					      "has a lease that does not exist");
+		kv_lease_move_key(im->kv, tree_key(n), 0, live->lease);
+	}
+	return 0;
+}
+
+/* --- Users and roles. */
+
+static bool is_valid_name(struct span name)
+{
+	return name.len <= LIMIT_NAME_BYTES && span_find(name, '\0') == name.len;
+}
+
+static int change_auth(struct import *im, const struct kv_auth_change *change)
+{
+	const char *reason = NULL;
+	enum kv_error error;
+
+	if (!is_valid_name(change->user) || !is_valid_name(change->role))
+		reason = "a name is longer than 255 bytes or contains a NUL";
+	else if (change->keys.key.len > LIMIT_KV_KEY_BYTES ||
+		 change->keys.end.len > LIMIT_KV_KEY_BYTES)
+		reason = "the key of a permission is longer than 64 KiB";
+	else if ((error = kv_auth_apply(im->kv, change)) == KV_ERR_REQUEST_TOO_LARGE)
+		reason = "users and roles take more than 1 MiB";
+	else if (error != KV_OK)
+		reason = kv_error_text(error);
+	if (reason == NULL)
+		return 0;
+	if (change->op == KV_AUTH_ENABLE)
+		return err_set(im->err, -EBADMSG, "cannot enable authentication: %s", reason);
+	if (change->user.len > 0)
+		return err_set(im->err, -EBADMSG, "user '%.*s': %s", SHOWN(change->user), reason);
+	return err_set(im->err, -EBADMSG, "role '%.*s': %s", SHOWN(change->role), reason);
+}
+
+static int read_permission(struct import *im, struct span name, struct span message)
+{
+	const struct kv_role *role = kv_auth_role(im->kv, name);
+	struct kv_auth_change change = { .op = KV_AUTH_ROLE_GRANT, .role = name };
+	struct flat_field f[sizeof(ETCD_PERMISSION_TYPES)];
+
+	if (!flat_message_read(message, ETCD_PERMISSION_TYPES, f) ||
+	    f[ETCD_PERMISSION_ACCESS].integer > KV_ACCESS_BOTH)
+		return malformed(im, "a permission");
+	change.access = (enum kv_access)f[ETCD_PERMISSION_ACCESS].integer;
+	change.keys.key = f[ETCD_PERMISSION_KEY].bytes;
+	change.keys.end = f[ETCD_PERMISSION_END].bytes;
+	/* etcd can list a range twice, and then grants the access of both entries. */
+	for (uint32_t i = 0; i < role->count; i++)
+		if (span_equal(role->permissions[i].keys.key, change.keys.key) &&
+		    span_equal(role->permissions[i].keys.end, change.keys.end) &&
+		    role->permissions[i].access != change.access)
+			change.access = KV_ACCESS_BOTH;
+	return change_auth(im, &change);
+}
+
+static int read_role(struct import *im, const struct bolt_item *item)
+{
+	struct kv_auth_change change = { .op = KV_AUTH_ROLE_ADD, .role = item->key };
+	struct flat_field f[sizeof(ETCD_ROLE_TYPES)], field;
+	struct span rest = item->value;
+	int r;
+
+	if (!flat_message_read(rest, ETCD_ROLE_TYPES, f))
+		return malformed(im, "a role");
+	r = change_auth(im, &change);
+	while (r == 0 && flat_message_next(&rest, &field))
+		if (field.number == ETCD_ROLE_PERMISSION)
+			r = read_permission(im, item->key, field.bytes);
+	return r;
+}
+
+static int read_user(struct import *im, const struct bolt_item *item)
+{
+	struct flat_field f[sizeof(ETCD_USER_TYPES)], options[sizeof(ETCD_OPTIONS_TYPES)], field;
+	struct kv_auth_change change = { .op = KV_AUTH_USER_ADD, .user = item->key };
+	struct span rest = item->value, hash;
+	int r;
+
+	if (!flat_message_read(rest, ETCD_USER_TYPES, f) ||
+	    !flat_message_read(f[ETCD_USER_OPTIONS].bytes, ETCD_OPTIONS_TYPES, options))
+		return malformed(im, "a user");
+	hash = f[ETCD_USER_PASSWORD].bytes;
+	if (options[ETCD_OPTIONS_NO_PASSWORD].integer != 0)
+		hash.len = 0;
+	if (bcrypt_cost(hash) > LIMIT_BCRYPT_COST)
+		return err_set(im->err, -EBADMSG,
+			       "user '%.*s': the password's bcrypt cost is above %d; hint: set the "
+			       "password again in etcd with a lower --bcrypt-cost",
+			       SHOWN(item->key), LIMIT_BCRYPT_COST);
+	if (bcrypt_is_supported(hash))
+		change.secret = hash;
+	else if (hash.len > 0)
+		im->report->invalid_passwords++;
+	r = change_auth(im, &change);
+	while (r == 0 && flat_message_next(&rest, &field)) {
+		change = (struct kv_auth_change){ .op = KV_AUTH_USER_GRANT,
+						  .user = item->key,
+						  .role = field.bytes };
+		if (field.number == ETCD_USER_ROLE)
+			r = change_auth(im, &change);
+	}
+	return r;
+}
+
+static int read_auth(struct import *im, const struct bolt_item *item)
+{
+	struct wire w = wire_reader(item->value);
+
+	if (is_named(item, "authEnabled"))
+		im->is_auth_enabled = wire_bool(&w);
+	else if (is_named(item, "authRevision"))
+		im->auth_revision = wire_u64(&w);
+	else
+		wire_fail(&w);
+	if (wire_done(&w) < 0 || im->auth_revision > INT64_MAX)
+		return malformed(im, "the authentication state");
+	return 0;
+}
+
+static int finish_auth(struct import *im, struct span secret)
+{
+	const struct kv_auth_change enable = { .op = KV_AUTH_ENABLE, .secret = secret };
+	struct kv *kv = im->kv;
+	int r = im->is_auth_enabled ? change_auth(im, &enable) : 0;
+
+	if (r == 0 && im->auth_revision > kv->auth.revision) {
+		kv->items_hash -= kv_auth_hash(&kv->auth, NULL);
+		kv->auth.revision = im->auth_revision;
+		kv->items_hash += kv_auth_hash(&kv->auth, &kv->auth.bytes);
+	}
+	return r;
+}
+
+/* --- The file. */
+
+static int read_alarm(struct import *im, const struct bolt_item *item)
+{
+	struct flat_field f[sizeof(ETCD_ALARM_TYPES)];
+
+	if (!flat_message_read(item->key, ETCD_ALARM_TYPES, f) || f[ETCD_ALARM_TYPE].integer > 2)
+		return malformed(im, "an alarm");
+	im->report->has_no_space_alarm |= f[ETCD_ALARM_TYPE].integer == 1;
+	im->report->has_corrupt_alarm |= f[ETCD_ALARM_TYPE].integer == 2;
+	return 0;
+}
+
+/* All known buckets, in the order in which they are read. */
+static const struct {
+	const char *name;
+	int (*read_item)(struct import *im, const struct bolt_item *item); /* NULL: not imported */
+	bool is_required;
+} buckets[] = {
+	{ "meta", read_meta, true },       { "lease", read_lease, false },
+	{ "key", read_version, true },     { "authRoles", read_role, false },
+	{ "authUsers", read_user, false }, { "auth", read_auth, false },
+	{ "alarm", read_alarm, false },    { "cluster", NULL, false },
+	{ "members", NULL, false },        { "members_removed", NULL, false },
+};
+
+enum {
+	BUCKET_COUNT = sizeof(buckets) / sizeof(buckets[0])
+};
+
+static int find_buckets(struct bolt *file, struct bolt_item found[static BUCKET_COUNT],
+			struct err *err)
+{
+	struct bolt_cursor cursor;
+	struct bolt_item item;
+	int r;
+
+	bolt_cursor_init(&cursor, file, NULL);
+	while ((r = bolt_next(&cursor, &item, err)) > 0) {
+		size_t i = 0;
+
+		while (i < BUCKET_COUNT && !is_named(&item, buckets[i].name))
+			i++;
+		if (i == BUCKET_COUNT)
+			return err_set(err, -EBADMSG, "unknown bucket '%.*s'", SHOWN(item.key));
+		found[i] = item;
+	}
+	for (size_t i = 0; i < BUCKET_COUNT && r == 0; i++)
+		if (buckets[i].is_required && found[i].key.len == 0)
+			r = err_set(err, -EBADMSG, "the bucket '%s' is missing", buckets[i].name);
+	return r;
+}
+
+static int read_buckets(struct import *im, struct bolt *file)
+{
+	struct bolt_item found[BUCKET_COUNT] = { 0 }, item;
+	struct bolt_cursor cursor;
+	int r = find_buckets(file, found, im->err);
+
+	for (size_t i = 0; i < BUCKET_COUNT && r == 0; i++) {
+		if (found[i].key.len == 0 || buckets[i].read_item == NULL)
+			continue;
+		bolt_cursor_init(&cursor, file, &found[i]);
+		while (r == 0 && (r = bolt_next(&cursor, &item, im->err)) > 0)
+			r = item.is_bucket ? err_set(im->err, -EBADMSG, "unknown nested bucket")
+					   : buckets[i].read_item(im, &item);
+	}
+	return r;
+}
+
+/* Verify the hash at the end of *file, if it has one, and remove it. */
+static int cut_hash(struct import *im, struct span *file)
+{
+	struct sha256 hash = sha256_start(sha256_kernel());
+	uint8_t sum[SHA256_BYTES];
+
+	if (file->len % SECTOR_BYTES == 0)
+		return 0;
+	if (file->len % SECTOR_BYTES != SHA256_BYTES)
+		return err_set(im->err, -EBADMSG, "the file is truncated or has trailing data");
+	im->report->has_hash = true;
+	file->len -= SHA256_BYTES;
+	sha256_add(&hash, *file);
+	sha256_end(&hash, sum);
+	if (memcmp(sum, file->data + file->len, sizeof(sum)) != 0)
+		return err_set(im->err, -EBADMSG, "the file is corrupt: SHA-256 mismatch");
+	return 0;
+}
+
+int kv_etcd_import(struct span file, struct span secret, struct kv **out,
+		   struct kv_etcd_import_report *report, struct err *err)
+{
+	struct import im = { .kv = kv_new(), .report = report, .err = err };
+	struct bolt bolt = { 0 };
+	const char *broken;
+	int r;
+
+	*report = (struct kv_etcd_import_report){ 0 };
+	im.kv->applied_index = 1; /* the import counts as one entry, which granted the leases */
+	r = cut_hash(&im, &file);
+	if (r == 0)
+		r = bolt_open(&bolt, file, err);
+	if (r == 0)
+		r = read_buckets(&im, &bolt);
+	if (r == 0)
+		r = add_old_versions(&im);
+	if (r == 0)
+		r = attach_keys(&im);
+	if (r == 0)
+		r = finish_auth(&im, secret);
+	if (r == 0 && (broken = kv_check_invariants(im.kv)) != NULL)
+		r = err_set(err, -EBADMSG, "the data is inconsistent: %s", broken);
+	bolt_release(&bolt);
+	tree_release(&im.newest_old);
+	mem_free(im.old);
+	if (r == 0)
+		*out = im.kv;
+	else
+		kv_free(im.kv);
+	return r;
+}
