@@ -5,6 +5,7 @@
 #include <stddef.h>
 
 #include "cli/opt.h"
+#include "replica/replica.h"
 #include "run.h"
 #include "settings.h"
 
@@ -24,7 +25,16 @@ static struct run_config config;
 #define TIME(field, least) \
 	.kind = OPT_DURATION, .argument = "TIME", .min = (least), .max = UINT64_MAX / 2, \
 	.offset = offsetof(struct run_config, field)
+#define CHOICE(field, names) \
+	.kind = OPT_CHOICE, .choices = (names), .offset = offsetof(struct run_config, field)
 #define RELOADABLE .is_reloadable = true
+
+static const char *const auto_compact_names[] = {
+	[REPLICA_COMPACT_YIELD] = "yield",
+	[REPLICA_COMPACT_ALWAYS] = "always",
+	[REPLICA_COMPACT_NEVER] = "never",
+	NULL,
+};
 
 /* clang-format off */
 static const struct opt options[] = {
@@ -72,6 +82,9 @@ static const struct opt options[] = {
 	{ .name = "quota",
 	  .help = "store size at which writes are refused (default: 2G)",
 	  SIZE(quota_bytes, 1 << 20), RELOADABLE },
+	{ .name = "auto-compact", .argument = "MODE",
+	  .help = "automatic compaction: always, never, or yield to clients (the default)",
+	  CHOICE(auto_compact, auto_compact_names), RELOADABLE },
 	{ .name = "keep-revisions", .argument = "N",
 	  .help = "keep at most N revisions of history (default: 50000)",
 	  NUMBER(keep_revisions, 1, UINT64_MAX - 1), RELOADABLE },

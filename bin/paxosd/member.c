@@ -468,14 +468,17 @@ static int reconfigure_replica(struct member_context *m, const struct run_config
 	char urls[CORE_ADDRESS_BYTES_MAX + 1];
 
 	choose_client_urls(m, c, urls);
-	return replica_reconfigure(m->replica,
-				   &(struct replica_settings){ .client_urls = urls,
-							       .election_ms = c->election_ms,
-							       .quota_bytes = c->quota_bytes,
-							       .keep_revisions = c->keep_revisions,
-							       .keep_ms = c->keep_ms,
-							       .keep_bytes = c->keep_bytes },
-				   err);
+	return replica_reconfigure(
+		m->replica,
+		&(struct replica_settings){ .client_urls = urls,
+					    .election_ms = c->election_ms,
+					    .quota_bytes = c->quota_bytes,
+					    .keep_revisions = c->keep_revisions,
+					    .keep_ms = c->keep_ms,
+					    .keep_bytes = c->keep_bytes,
+					    .auto_compact =
+						    (enum replica_auto_compact)c->auto_compact },
+		err);
 }
 
 /* Adopt new settings. The replica is the last step that can fail, and the first with an effect. */
@@ -541,6 +544,7 @@ static int open_replica(struct member_context *m, struct err *err)
 		.keep_revisions = c->keep_revisions,
 		.keep_ms = c->keep_ms,
 		.keep_bytes = c->keep_bytes,
+		.auto_compact = (enum replica_auto_compact)c->auto_compact,
 	};
 
 	choose_client_urls(m, c, urls);

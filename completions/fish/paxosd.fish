@@ -22,6 +22,7 @@ complete -c paxosd -l protocol -x -d 'consensus protocol: paxos (default), raft 
 complete -c paxosd -s k -l key-file -r -F -d 'shared key that authenticates members and encrypts their traffic; repeatable'
 complete -c paxosd -l insecure -d 'serve remote clients even while authentication is disabled'
 complete -c paxosd -l quota -x -d 'store size at which writes are refused (default: 2G)'
+complete -c paxosd -l auto-compact -x -a 'yield always never' -d 'automatic compaction: always, never, or yield to clients (the default)'
 complete -c paxosd -l keep-revisions -x -d 'keep at most N revisions of history (default: 50000)'
 complete -c paxosd -l keep-time -x -d 'keep history for at most this time (default: 1h)'
 complete -c paxosd -l keep-size -x -d 'keep at most this much history (default: an eighth of the quota)'

@@ -6,6 +6,7 @@
 
 #include "core/kv/lease.h"
 #include "core/kv/limit.h"
+#include "os/clock.h"
 
 #include "base/banned.h"
 
@@ -155,8 +156,8 @@ static uint64_t quota_target(struct replica_housekeeping *hk, const struct kv_st
 }
 
 /*
- * Return true if the no-space alarm is due. The store may exceed its quota as long as compaction
- * can still free space.
+ * Return true if the no-space alarm is due. The store may exceed its quota as long as automatic
+ * compaction or scrubbing can still free space.
  */
 static bool is_full(const struct replica_housekeeping *hk, const struct kv_status *status)
 {
@@ -164,6 +165,8 @@ static bool is_full(const struct replica_housekeeping *hk, const struct kv_statu
 
 	if (status->scrub_left > 0)
 		return status->bytes > 2 * quota;
+	if (hk->node->config.auto_compact == REPLICA_COMPACT_NEVER)
+		return status->bytes > quota;
 	return status->bytes > quota && (hk->quota_compactions > QUOTA_COMPACTIONS_MAX ||
 					 status->revision == status->compact_revision ||
 					 status->version_count <= status->key_count);
@@ -194,13 +197,11 @@ static uint64_t size_target(const struct replica_housekeeping *hk, const struct 
 				   compact_limit(hk));
 }
 
-/* Propose a compaction if the history exceeds its revision, age or size limit, or the quota. */
-static void compact(struct replica_housekeeping *hk, const struct kv_status *status)
+/* Return the revision to compact to for the revision, age and size limits, or 0. */
+static uint64_t limits_target(struct replica_housekeeping *hk, const struct kv_status *status)
 {
-	uint64_t keep = hk->node->config.keep_revisions, target = 0,
-		 pressed = quota_target(hk, status);
+	uint64_t keep = hk->node->config.keep_revisions, target = 0;
 	uint64_t large = size_target(hk, status);
-	struct kv_entry entry = { .type = KV_ENTRY_COMPACT };
 
 	if (hk->node->config.keep_ms != UINT64_MAX)
 		target = age_target(hk, status->revision);
@@ -210,8 +211,32 @@ static void compact(struct replica_housekeeping *hk, const struct kv_status *sta
 	    status->revision - keep > status->compact_revision + compact_step(hk) &&
 	    status->revision - keep > target)
 		target = status->revision - keep;
-	if (target > compact_limit(hk))
-		target = compact_limit(hk);
+	return target < compact_limit(hk) ? target : compact_limit(hk);
+}
+
+/*
+ * Return true if the history is left to a client that has compacted recently. The time is part of
+ * the replicated state, so every leader knows it. It comes from the wall clock of any member, and a
+ * time that lies far in the future is disregarded like one in the past.
+ */
+static bool is_yielding(const struct replica_housekeeping *hk, const struct kv_status *status)
+{
+	uint64_t now_ms = clock_wall_ms(), then_ms = status->client_compaction_ms;
+
+	return hk->node->config.auto_compact == REPLICA_COMPACT_YIELD && then_ms != 0 &&
+	       (now_ms > then_ms ? now_ms - then_ms : then_ms - now_ms) < hk->node->config.yield_ms;
+}
+
+/* Propose a compaction if the history exceeds its limits, or the store its quota. */
+static void compact(struct replica_housekeeping *hk, const struct kv_status *status)
+{
+	struct kv_entry entry = { .type = KV_ENTRY_COMPACT, .is_automatic = true };
+	uint64_t target, pressed;
+
+	if (hk->node->config.auto_compact == REPLICA_COMPACT_NEVER)
+		return;
+	target = is_yielding(hk, status) ? 0 : limits_target(hk, status);
+	pressed = quota_target(hk, status);
 	if (pressed > target)
 		target = pressed;
 	if (target <= status->compact_revision)

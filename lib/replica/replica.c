@@ -47,6 +47,7 @@ enum {
 	KEEP_REVISIONS = 50000,
 	KEEP_MS = 3600 * 1000,
 	KEEP_SHARE = 8, /* by default, history may use 1/8 of the quota */
+	YIELD_MS = 30 * 60 * 1000, /* Kubernetes skips up to 15 minutes when it restarts */
 	MESSAGE_BYTES = 1 << 20,
 };
 
@@ -105,6 +106,7 @@ static void set_defaults(struct replica_config *c)
 	c->keep_revisions = c->keep_revisions == 0 ? KEEP_REVISIONS : c->keep_revisions;
 	c->keep_ms = c->keep_ms == 0 ? KEEP_MS : c->keep_ms;
 	c->keep_bytes = c->keep_bytes == 0 ? c->quota_bytes / KEEP_SHARE : c->keep_bytes;
+	c->yield_ms = c->yield_ms == 0 ? YIELD_MS : c->yield_ms;
 }
 
 /* --- Applying committed entries. */
@@ -669,6 +671,7 @@ int replica_reconfigure(struct replica *r, const struct replica_settings *settin
 	c->keep_revisions = settings->keep_revisions;
 	c->keep_ms = settings->keep_ms;
 	c->keep_bytes = settings->keep_bytes;
+	c->auto_compact = settings->auto_compact;
 	set_defaults(c);
 	replica_membership_set_client_urls(&r->membership, settings->client_urls);
 	r->node.next_check_ms = 0;

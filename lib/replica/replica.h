@@ -53,6 +53,14 @@ enum replica_duration {
 	REPLICA_DURATION_ELECTION /* from the loss of a leader until one is known */
 };
 
+/* When the leader compacts the history on its own. */
+enum replica_auto_compact {
+	/* As ALWAYS, but only for the quota while a client compacts (replica_config.yield_ms). */
+	REPLICA_COMPACT_YIELD,
+	REPLICA_COMPACT_ALWAYS, /* for the limits on the history, and for the quota */
+	REPLICA_COMPACT_NEVER
+};
+
 struct replica_config {
 	struct loop *loop;
 	const char *dir; /* the data directory, locked by the caller (storage/data_directory.h) */
@@ -98,6 +106,8 @@ struct replica_config {
 	uint64_t quota_bytes;
 	/* History is compacted when it exceeds any of these limits. UINT64_MAX disables a limit. */
 	uint64_t keep_revisions, keep_ms, keep_bytes;
+	enum replica_auto_compact auto_compact;
+	uint64_t yield_ms; /* how long these limits are suspended after a client has compacted */
 	uint64_t snapshot_log_bytes; /* amount of log between snapshots */
 	uint32_t log_file_bytes; /* maximum size of a log segment */
 };
@@ -115,6 +125,7 @@ int replica_open(struct replica **out, const struct replica_config *config, stru
 struct replica_settings {
 	const char *client_urls; /* copied; must not be NULL */
 	uint64_t election_ms, quota_bytes, keep_revisions, keep_ms, keep_bytes; /* 0: the default */
+	enum replica_auto_compact auto_compact;
 };
 
 /*

@@ -30,12 +30,14 @@ static void apply(struct kv *kv, const struct kv_entry *entry, struct kv_reply *
 
 void kv_bump_revision(struct kv *kv, uint64_t bump)
 {
+	struct kv_entry compaction = { .type = KV_ENTRY_COMPACT, .is_automatic = true };
 	struct kv_reply reply;
 
 	assert(bump > 0);
 	kv_reply_init(&reply);
 	kv->revision += bump;
-	apply(kv, &(struct kv_entry){ .type = KV_ENTRY_COMPACT, .revision = kv->revision }, &reply);
+	compaction.revision = kv->revision;
+	apply(kv, &compaction, &reply);
 	/* Finish the compaction, so that the change queue has no gap where the revision jumped. */
 	while (kv_scrub_left(kv) > 0)
 		apply(kv, &(struct kv_entry){ .type = KV_ENTRY_NOOP }, &reply);

@@ -124,3 +124,18 @@ enum kv_error kv_compact(struct kv *kv, uint64_t revision)
 	kv_scrub(kv, LIMIT_KV_SCRUB_STEP);
 	return KV_OK;
 }
+
+bool kv_is_compaction_announced(const struct kv *kv)
+{
+	const struct kv_record *newest = kv_changes_get(&kv->changes, kv->changes.count - 1);
+
+	return span_equal(kv_record_key(newest), SPAN_LITERAL("compact_rev_key")) &&
+	       !kv_record_is_deletion(newest);
+}
+
+void kv_set_client_compaction(struct kv *kv, uint64_t time_ms)
+{
+	kv->items_hash -= kv_hash_client_compaction(kv->client_compaction_ms);
+	kv->items_hash += kv_hash_client_compaction(time_ms);
+	kv->client_compaction_ms = time_ms;
+}

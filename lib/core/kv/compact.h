@@ -16,6 +16,15 @@
  */
 enum kv_error kv_compact(struct kv *kv, uint64_t revision);
 
+/*
+ * Return true if the newest change, which must exist, is a put of the key in which Kubernetes
+ * records the revision that it will compact to in five minutes.
+ */
+bool kv_is_compaction_announced(const struct kv *kv);
+
+/* Set kv->client_compaction_ms. */
+void kv_set_client_compaction(struct kv *kv, uint64_t time_ms);
+
 /* Scrub up to `steps` changes for the latest compaction. */
 void kv_scrub(struct kv *kv, size_t steps);
 

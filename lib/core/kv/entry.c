@@ -14,6 +14,7 @@
 #include "base/banned.h"
 
 enum {
+	AUTOMATIC = 1, /* follows the revision of a compaction that no client has requested */
 	FORMAT = 1,
 	FORMAT_WITH_USER = 2, /* adds the user after the time */
 
@@ -135,6 +136,10 @@ void kv_entry_encode(const struct kv_entry *entry, struct wire_writer *w)
 		put_program(w, &entry->program);
 		break;
 	case KV_ENTRY_COMPACT:
+		wire_put_u64(w, entry->revision);
+		if (entry->is_automatic)
+			wire_put_u8(w, AUTOMATIC);
+		break;
 	case KV_ENTRY_RAISE:
 		wire_put_u64(w, entry->revision);
 		break;
@@ -308,6 +313,11 @@ int kv_entry_decode(struct kv_entry *entry, struct span bytes)
 			wire_fail(&w);
 		break;
 	case KV_ENTRY_COMPACT:
+		entry->revision = wire_u64(&w);
+		entry->is_automatic = w.left > 0;
+		if (entry->is_automatic && wire_u8(&w) != AUTOMATIC)
+			wire_fail(&w);
+		break;
 	case KV_ENTRY_RAISE:
 		entry->revision = wire_u64(&w);
 		break;

@@ -10,6 +10,7 @@
 #ifndef CORE_KV_ENTRY_H
 #define CORE_KV_ENTRY_H
 
+#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/span.h"
@@ -20,7 +21,7 @@
 enum kv_entry_type {
 	KV_ENTRY_NOOP = 0,
 	KV_ENTRY_WRITE = 1, /* program */
-	KV_ENTRY_COMPACT = 2, /* revision */
+	KV_ENTRY_COMPACT = 2, /* revision, is_automatic */
 	KV_ENTRY_LEASE_GRANT = 3, /* lease, ttl_s */
 	KV_ENTRY_LEASE_REVOKE = 4, /* lease */
 	KV_ENTRY_LEASE_RENEW = 5, /* lease */
@@ -43,6 +44,7 @@ struct kv_entry {
 	uint64_t sequence; /* per client, increasing from 1 */
 	uint64_t time_ms;
 	uint64_t revision;
+	bool is_automatic; /* no client has requested this compaction */
 	uint64_t lease; /* nonzero; the proposer picks an ID if the client did not */
 	uint64_t ttl_s;
 	uint64_t renewal; /* index of the last renewal that the proposer saw */

@@ -20,6 +20,7 @@ enum {
 	SEED_RESULT_BYTES = 7,
 	SEED_STATE = 8,
 	SEED_LIMIT = 9,
+	SEED_CLIENT_COMPACTION = 10,
 	NUMBERS_MAX = 8
 };
 
@@ -73,6 +74,11 @@ uint64_t kv_hash_result(uint64_t client, uint64_t sequence, struct span bytes)
 uint64_t kv_hash_limit(uint64_t work_max)
 {
 	return work_max == 0 ? 0 : hash_numbers(SEED_LIMIT, &work_max, 1);
+}
+
+uint64_t kv_hash_client_compaction(uint64_t time_ms)
+{
+	return time_ms == 0 ? 0 : hash_numbers(SEED_CLIENT_COMPACTION, &time_ms, 1);
 }
 
 uint64_t kv_hash(const struct kv *kv)

@@ -54,15 +54,35 @@ static enum kv_error raise_revision(struct kv *kv, uint64_t revision)
 	return KV_OK;
 }
 
+static enum kv_error run_program(struct kv *kv, struct kv_entry *entry, struct kv_reply *reply)
+{
+	uint64_t revision = kv->revision;
+	enum kv_error error = kv_run(kv, &entry->program, kv->work_max, reply);
+
+	if (kv->revision != revision && kv_is_compaction_announced(kv))
+		kv_set_client_compaction(kv, entry->time_ms);
+	return error;
+}
+
+/* A client that automatic compaction keeps overtaking never succeeds, so its attempts count too. */
+static enum kv_error compact(struct kv *kv, const struct kv_entry *entry)
+{
+	enum kv_error error = kv_compact(kv, entry->revision);
+
+	if (!entry->is_automatic && error != KV_ERR_FUTURE_REVISION)
+		kv_set_client_compaction(kv, entry->time_ms);
+	return error;
+}
+
 static enum kv_error execute(struct kv *kv, struct kv_entry *entry, struct kv_reply *reply)
 {
 	switch (entry->type) {
 	case KV_ENTRY_NOOP:
 		return KV_OK;
 	case KV_ENTRY_WRITE:
-		return kv_run(kv, &entry->program, kv->work_max, reply);
+		return run_program(kv, entry, reply);
 	case KV_ENTRY_COMPACT:
-		return kv_compact(kv, entry->revision);
+		return compact(kv, entry);
 	case KV_ENTRY_LEASE_GRANT:
 	case KV_ENTRY_LEASE_REVOKE:
 	case KV_ENTRY_LEASE_RENEW:
@@ -120,6 +140,7 @@ void kv_status(const struct kv *kv, struct kv_status *status)
 		.applied_index = kv->applied_index,
 		.time_ms = kv->time_ms,
 		.work_max = kv->work_max,
+		.client_compaction_ms = kv->client_compaction_ms,
 		.bytes = kv->bytes,
 		.history_bytes = kv->history_bytes,
 		.key_count = kv->key_count,

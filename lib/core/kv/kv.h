@@ -114,6 +114,12 @@ struct kv_status {
 	uint64_t applied_index;
 	uint64_t work_max; /* work budget per request in bytes; 0: no limit has been set */
 	uint64_t time_ms; /* the latest proposer time in any entry */
+	/*
+	 * The proposer time of the last entry that showed that a client compacts the history, or 0.
+	 * Such an entry is a client's compaction, even one that came too late, or a put of the key
+	 * compact_rev_key, with which Kubernetes announces its next compaction.
+	 */
+	uint64_t client_compaction_ms;
 	/* Size of all versions and leases, including overhead; used for the quota. */
 	uint64_t bytes;
 	uint64_t history_bytes; /* the part of `bytes` that compaction can free */

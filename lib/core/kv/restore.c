@@ -9,6 +9,7 @@
 #include "base/assert.h"
 #include "base/mem.h"
 #include "codec/wire.h"
+#include "core/kv/compact.h"
 #include "core/kv/hash.h"
 #include "core/kv/lease.h"
 #include "core/kv/limit.h"
@@ -41,9 +42,12 @@ struct kv_restore {
 /* For each frame type, the set of types that may follow it. */
 static const unsigned followers[] = {
 	[0] = 1 << KV_FRAME_HEAD,
-	[KV_FRAME_HEAD] = 1 << KV_FRAME_LIMIT | 1 << KV_FRAME_FLOOR | 1 << KV_FRAME_AUTH |
-			  1 << KV_FRAME_LEASE | 1 << KV_FRAME_SESSION | 1 << KV_FRAME_KEY |
-			  1 << KV_FRAME_END,
+	[KV_FRAME_HEAD] = 1 << KV_FRAME_CLIENT_COMPACTION | 1 << KV_FRAME_LIMIT |
+			  1 << KV_FRAME_FLOOR | 1 << KV_FRAME_AUTH | 1 << KV_FRAME_LEASE |
+			  1 << KV_FRAME_SESSION | 1 << KV_FRAME_KEY | 1 << KV_FRAME_END,
+	[KV_FRAME_CLIENT_COMPACTION] =
+		1 << KV_FRAME_LIMIT | 1 << KV_FRAME_FLOOR | 1 << KV_FRAME_AUTH |
+		1 << KV_FRAME_LEASE | 1 << KV_FRAME_SESSION | 1 << KV_FRAME_KEY | 1 << KV_FRAME_END,
 	[KV_FRAME_LIMIT] = 1 << KV_FRAME_FLOOR | 1 << KV_FRAME_AUTH | 1 << KV_FRAME_LEASE |
 			   1 << KV_FRAME_SESSION | 1 << KV_FRAME_KEY | 1 << KV_FRAME_END,
 	[KV_FRAME_AUTH] = 1 << KV_FRAME_FLOOR | 1 << KV_FRAME_LEASE | 1 << KV_FRAME_SESSION |
@@ -101,6 +105,16 @@ static const char *read_head(struct kv_restore *r, struct wire *w)
 		return "revision out of range";
 	if (kv->applied_index > INT64_MAX)
 		return "applied index out of range";
+	return NULL;
+}
+
+static const char *read_client_compaction(struct kv_restore *r, struct wire *w)
+{
+	uint64_t time_ms = wire_u64(w);
+
+	if (time_ms == 0)
+		return "time of the last client compaction is zero";
+	kv_set_client_compaction(r->kv, time_ms);
 	return NULL;
 }
 
@@ -244,12 +258,15 @@ static const char *read_frame(struct kv_restore *r, struct span frame)
 	uint8_t kind = wire_u8(&w);
 	const char *broken = NULL;
 
-	if (kind > KV_FRAME_LIMIT || (followers[r->last] >> kind & 1) == 0)
+	if (kind > KV_FRAME_CLIENT_COMPACTION || (followers[r->last] >> kind & 1) == 0)
 		return "unexpected frame type";
 	r->last = (enum kv_frame)kind;
 	switch (r->last) {
 	case KV_FRAME_HEAD:
 		broken = read_head(r, &w);
+		break;
+	case KV_FRAME_CLIENT_COMPACTION:
+		broken = read_client_compaction(r, &w);
 		break;
 	case KV_FRAME_LIMIT:
 		broken = read_limit(r, &w);

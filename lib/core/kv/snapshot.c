@@ -60,6 +60,14 @@ static void put_head(struct wire_writer *w, const struct kv *kv)
 	wire_put_u64(w, kv_hash(kv));
 }
 
+static void put_client_compaction(struct wire_writer *w, const struct kv *kv)
+{
+	if (kv->client_compaction_ms == 0)
+		return;
+	put_frame(w, KV_FRAME_CLIENT_COMPACTION, KV_CLIENT_COMPACTION_BYTES);
+	wire_put_u64(w, kv->client_compaction_ms);
+}
+
 static void put_limit(struct wire_writer *w, const struct kv *kv)
 {
 	if (kv->work_max == 0)
@@ -126,6 +134,7 @@ struct kv_snapshot *kv_snapshot_open(struct kv *kv)
 	buf_init(&s->head, SIZE_MAX - 1); /* bounded by the store's own limits */
 	w = wire_buf(&s->head);
 	put_head(&w, kv);
+	put_client_compaction(&w, kv);
 	put_limit(&w, kv);
 	put_auth(&w, kv);
 	put_leases(&w, kv);

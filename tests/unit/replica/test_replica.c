@@ -200,6 +200,104 @@ static void test_replica__members_with_different_new_limits_stay_identical(void 
 	replicas_end(&c);
 }
 
+static struct kv_status store_status(struct replicas *c, uint32_t at)
+{
+	struct kv_status status;
+
+	kv_status(replica_kv(c->members[at].replica), &status);
+	return status;
+}
+
+static void put_many(struct replicas *c, uint32_t at)
+{
+	for (uint32_t i = 0; i < 50; i++)
+		put(c, at, "k", "v");
+	replicas_until(c, all_answered);
+}
+
+static bool is_lease_gone(struct replicas *c)
+{
+	return store_status(c, 0).lease_count == 0;
+}
+
+/* Return once a leader has checked the history, which it does before a new lease expires. */
+static void await_housekeeping(struct replicas *c)
+{
+	struct kv_entry grant = { .type = KV_ENTRY_LEASE_GRANT, .lease = 1, .ttl_s = 1 };
+	struct tally *t = c->user;
+
+	t->asked++;
+	replica_write(c->members[0].replica, &grant, REPLICAS_PATIENCE_MS, count, t);
+	replicas_until(c, all_answered);
+	replicas_until(c, is_lease_gone);
+}
+
+static bool is_history_short(struct replicas *c)
+{
+	struct kv_status status = store_status(c, 0);
+
+	return status.revision - status.compact_revision <= c->config.keep_revisions;
+}
+
+static void restart_all(struct replicas *c)
+{
+	for (uint32_t i = 0; i < c->count; i++)
+		replicas_stop(c, i);
+	for (uint32_t i = 0; i < c->count; i++)
+		assert_int_equal(replicas_start(c, i, NULL), 0);
+}
+
+static void test_replica__compaction_yields_to_a_client_under_any_leader_for_a_time(void **state)
+{
+	struct replicas c = { .config.keep_revisions = 5 };
+	struct kv_entry late = { .type = KV_ENTRY_COMPACT, .revision = 2 };
+	struct tally t = { 0 };
+	uint32_t leader;
+
+	(void)state;
+	replicas_make(&c, "raft", 3);
+	c.user = &t;
+	put_many(&c, 0);
+	replicas_until(&c, is_history_short);
+	t.asked++;
+	replica_write(c.members[0].replica, &late, REPLICAS_PATIENCE_MS, count, &t);
+	put_many(&c, 0);
+	replicas_until(&c, has_leader);
+	leader = replicas_leader(&c);
+	replicas_stop(&c, leader);
+	put_many(&c, (leader + 1) % 3);
+	assert_int_equal(replicas_start(&c, leader, NULL), 0);
+	restart_all(&c);
+	await_housekeeping(&c);
+	assert_int_equal(store_status(&c, 0).compact_revision, 51 - 5);
+
+	c.config.yield_ms = 1;
+	restart_all(&c);
+	put_many(&c, 0);
+	replicas_until(&c, is_history_short);
+	replicas_end(&c);
+}
+
+static void test_replica__compaction_yields_once_kubernetes_has_announced_its_own(void **state)
+{
+	struct replica_settings always = { .client_urls = "",
+					   .keep_revisions = 5,
+					   .auto_compact = REPLICA_COMPACT_ALWAYS };
+	struct replicas c = { .config.keep_revisions = 5 };
+	struct tally t = { 0 };
+
+	(void)state;
+	replicas_make(&c, "raft", 1);
+	c.user = &t;
+	put(&c, 0, "compact_rev_key", "0");
+	put_many(&c, 0);
+	await_housekeeping(&c);
+	assert_int_equal(store_status(&c, 0).compact_revision, 0);
+	assert_int_equal(replica_reconfigure(c.members[0].replica, &always, NULL), 0);
+	replicas_until(&c, is_history_short);
+	replicas_end(&c);
+}
+
 static void run_three(const char *protocol)
 {
 	struct replicas c = { 0 };

@@ -29,6 +29,7 @@ struct world {
 	struct kv_snapshot *snapshot; /* snapshot of store a that is being read */
 	struct buf saved;
 	size_t snapshots;
+	uint64_t client_compaction_ms;
 	char values[ORACLE_OPS * 2][ORACLE_VALUE_BYTES];
 	size_t value_count;
 };
@@ -159,6 +160,7 @@ static struct kv_entry random_entry(struct world *w)
 	}
 	if (below(w, COMPACT_EVERY / 25) == 0) {
 		e.type = KV_ENTRY_COMPACT;
+		e.is_automatic = below(w, 2) == 0;
 		e.revision = w->o.revision + 1 - below(w, 30 < w->o.revision ? 30 : 1);
 		return e;
 	}
@@ -303,6 +305,7 @@ static enum kv_error expect_program(struct oracle *o, const struct kv_program *p
 static void expect_reply(struct world *w, const struct kv_entry *e)
 {
 	struct oracle *o = &w->o;
+	struct kv_status status;
 	enum kv_error error;
 
 	if (e->type == KV_ENTRY_WRITE)
@@ -313,6 +316,10 @@ static void expect_reply(struct world *w, const struct kv_entry *e)
 		error = oracle_lease(o, e, w->a.index);
 	assert_int_equal(w->a.reply.error, error);
 	assert_int_equal(w->a.reply.revision, o->revision);
+	if (e->type == KV_ENTRY_COMPACT && !e->is_automatic && e->revision <= o->revision)
+		w->client_compaction_ms = e->time_ms;
+	kv_status(w->b, &status);
+	assert_int_equal(status.client_compaction_ms, w->client_compaction_ms);
 }
 
 static void expect_same_bytes(const struct kv_reply *a, const struct kv_reply *b)
