@@ -74,9 +74,10 @@ static struct kv_compare condition(const struct sim_op *op, struct op_text *text
 static void add_program(const struct sim_op *op, struct kv_program *p, struct op_text *texts)
 {
 	struct span value = value_text(op->value, &texts[0]);
+	/* No key is within this bound, so the range visits every key and returns only the count. */
 	const struct kv_op count_all = { .type = KV_OP_RANGE,
 					 .range = { .keys = { op_key(0), SPAN_LITERAL("\0") },
-						    .is_count_only = true } };
+						    .max_mod = 1 } };
 	struct kv_op txn = { .type = KV_OP_TXN };
 
 	if (op->type == OP_PUT) {
