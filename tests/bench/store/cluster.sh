@@ -3,6 +3,7 @@
 # shellcheck shell=sh disable=SC2034,SC2154
 
 free_port=${HOLDFAST_BUILD:-build/release}/tests/lib/free_port
+etcd_program=etcd
 store='' pid1='' pid2='' pid3=''
 store_options='' store_client='' # the TLS options of the members and of paxosctl
 
@@ -11,7 +12,8 @@ start_member() {
 	eval "client=\$client$1 peer=\$peer$1"
 	if [ "$store" = etcd ]; then
 		# shellcheck disable=SC2086 # a list of words
-		etcd --name "n$1" --data-dir "$store_dir/n$1" --listen-client-urls "$client" \
+		"$etcd_program" --name "n$1" --data-dir "$store_dir/n$1" \
+			--listen-client-urls "$client" \
 			--advertise-client-urls "$client" --listen-peer-urls "$peer" \
 			--initial-advertise-peer-urls "$peer" --initial-cluster "$etcd_members" \
 			$store_options >>"$store_dir/log$1" 2>&1 &

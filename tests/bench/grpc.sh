@@ -1,0 +1,152 @@
+# Benchmarks of paxosd's gRPC API. Sourced by dev/bench. Three local members are compared with three
+# members of etcd, which is $HOLDFAST_ETCD/etcd or else the one on PATH. The targets assume etcd 3.5
+# or later; see dev/fetch-etcd. Each measurement is a line in $bench_dir/grpc (store, name, value).
+# shellcheck shell=sh disable=SC2154
+
+# shellcheck source=/dev/null
+. ./tests/bench/store/cluster.sh
+
+grpc_load=${HOLDFAST_BUILD:-build/release}/tests/lib/grpc_load
+
+grpc_note() {
+	printf '%s\t%s\t%s\n' "$store" "$1" "$2" >>"$bench_dir/grpc"
+}
+
+calculate() {
+	awk "BEGIN { printf \"%.6f\", $1 }"
+}
+
+# Print the CPU time that the three members have used, in microseconds.
+members_cpu_us() {
+	awk -v hz="$(getconf CLK_TCK)" '{ ticks += $14 + $15 }
+		END { printf "%.0f", ticks * 1e6 / hz }' \
+		"/proc/$pid1/stat" "/proc/$pid2/stat" "/proc/$pid3/stat"
+}
+
+# successes METHOD: print how many calls the leader has answered with the status OK.
+successes() {
+	curl -sS "$leader_url/metrics" | awk -v method="grpc_method=\"$1\"" '
+		/grpc_server_handled_total.*grpc_code="OK"/ && index($0, method) { n = $2 }
+		END { printf "%.0f", n }'
+}
+
+# run_h2load METHOD CLIENTS REQUESTS: set rate and cpu_us. h2load does not see the gRPC status, so
+# the server's counter must confirm every request.
+run_h2load() {
+	rm -f "$store_dir/latencies"
+	wanted=$(($(successes "$1") + $3)) cpu_us=$(members_cpu_us)
+	h2load -c "$2" -n "$3" -d "$bench_dir/$1" -H 'content-type: application/grpc' \
+		-H 'te: trailers' --log-file "$store_dir/latencies" \
+		"$leader_url/etcdserverpb.KV/$1" >"$store_dir/load" || return 1
+	cpu_us=$(($(members_cpu_us) - cpu_us))
+	rate=$(awk '/^finished in/ { printf "%.0f", $4 }' "$store_dir/load")
+	grep -q " $3 succeeded" "$store_dir/load" && [ "$(successes "$1")" -eq "$wanted" ]
+}
+
+# measure_calls NAME METHOD CLIENTS: a short run warms up, and sizes the real one to 3 seconds.
+measure_calls() {
+	requests=$((4 * $3))
+	if [ "$mode" = --write ]; then
+		run_h2load "$2" "$3" 10000 || return 1
+		requests=$((3 * rate + $3))
+	fi
+	run_h2load "$2" "$3" "$requests" || return 1
+	grpc_note "$1" "$rate"
+	grpc_note "$1-cpu" "$(calculate "$cpu_us / $requests")"
+	grpc_note "$1-p99" "$(cut -f 3 "$store_dir/latencies" | sort -n |
+		awk -v at="$((requests * 99 / 100))" 'NR == at { print $1 / 1e6 }')"
+}
+
+# run_grpc_load ARGUMENT...: set seconds and cpu_us.
+run_grpc_load() {
+	cpu_us=$(members_cpu_us)
+	seconds=$("$grpc_load" "${leader_url##*:}" "$@") || return 1
+	cpu_us=$(($(members_cpu_us) - cpu_us))
+}
+
+measure_watchers() {
+	run_grpc_load watch "$watchers" "$watched_puts" || return 1
+	grpc_note watch "$(calculate "int($watchers * $watched_puts / $seconds)")"
+	grpc_note watch-cpu "$(calculate "$cpu_us / ($watchers * $watched_puts)")"
+}
+
+measure_pages() {
+	run_grpc_load fill "$page_keys" || return 1
+	sync
+	run_grpc_load pages "$page_keys" || return 1
+	grpc_note pages "$seconds"
+	grpc_note pages-cpu "$(calculate "$cpu_us / 1e6")"
+}
+
+# measure_grpc_store STORE ROUND. Filling the store is slow, so only the last round reads pages.
+measure_grpc_store() {
+	sync # flush the previous store's writes, so that they do not slow down this one
+	start_store "$1" && find_leader && measure_calls put64 Put 64 &&
+		measure_calls put256 Put 256 && measure_calls get64 Range 64 && measure_watchers &&
+		{ [ "$2" -lt "$grpc_rounds" ] || measure_pages; }
+}
+
+# grpc_row NAME UNIT CLAIM TITLE: compare the medians. Only for the unit "per s" is more better.
+grpc_row() {
+	sort -t '	' -k 3,3g "$bench_dir/grpc" | awk -F '\t' -v name="$1" -v unit="$2" \
+		-v claim="$3" -v title="$4" -v peer="$etcd_name" -v table="$table" \
+		-v missed="$missed" '
+		$2 == name && $1 == "etcd" { etcd[++m] = $3 }
+		$2 == name && $1 != "etcd" { ours[++n] = $3 }
+		END {
+			a = ours[int((n + 1) / 2)]
+			b = etcd[int((m + 1) / 2)]
+			ratio = a * b == 0 ? 0 : unit == "per s" ? a / b : b / a
+			spread = a == 0 ? 0 : 100 * (ours[n] - ours[1]) / a
+			printf "%s\t%s\t%s\t%s\t%s\t%s\t%.2f\t%.0f\n", title, peer, unit, claim, a,
+				b, ratio, spread >>table
+			printf "%sok - %s, against %s: %g %s, peer %g, ratio %.2f (claim %s)\n",
+				(claim != "-" && ratio < claim + 0 ? missed : ""), title, peer, a,
+				unit, b, ratio, claim
+		}'
+}
+
+grpc_rows() {
+	for clients in 64 256; do
+		grpc_row "put$clients" 'per s' 3 "gRPC puts, $clients clients"
+		grpc_row "put$clients-p99" wall 3 "gRPC put, $clients clients, 99th percentile"
+		grpc_row "put$clients-cpu" cpu-us - "server CPU per gRPC put, $clients clients"
+	done
+	grpc_row get64 'per s' 3 'gRPC linearizable reads, 64 clients'
+	grpc_row get64-cpu cpu-us - 'server CPU per gRPC read'
+	grpc_row watch 'per s' 2 "gRPC events for $watchers watchers of one key"
+	grpc_row watch-cpu cpu-us - 'server CPU per gRPC event'
+	grpc_row pages wall 10 "$page_keys keys of 5 KB in pages of 500"
+	grpc_row pages-cpu cpu - 'server CPU for these pages'
+}
+
+# Alternate between the stores, so that a slowdown of the machine affects both.
+measure_grpc() {
+	grpc_rounds=3 watchers=10000 watched_puts=40 page_keys=150000
+	[ "$mode" = --write ] || grpc_rounds=1 watchers=200 watched_puts=3 page_keys=600
+	etcd_name="etcd $("$etcd_program" --version | sed -n 's/^etcd Version: //p')"
+	# The framed requests. Both name the key "key", and the put has a value of 256 bytes.
+	printf '\0\0\0\1\10\12\3key\22\200\2%0256d' 0 >"$bench_dir/Put"
+	printf '\0\0\0\0\5\12\3key' >"$bench_dir/Range"
+	for round in $(seq "$grpc_rounds"); do
+		for one in etcd paxos; do
+			if ! measure_grpc_store "$one" "$round"; then
+				failed "gRPC: a request to $one has failed"
+				return
+			fi
+			stop_store
+		done
+	done
+	for_tool paxosd
+	grpc_rows
+}
+
+etcd_program=${HOLDFAST_ETCD:+$HOLDFAST_ETCD/}etcd
+if ! command -v "$etcd_program" >/dev/null 2>&1 || ! command -v h2load >/dev/null 2>&1; then
+	echo 'ok - gRPC against etcd # SKIP etcd or h2load is not installed'
+else
+	trap 'stop_store; rm -rf "$bench_dir"' EXIT
+	measure_grpc
+	stop_store
+	trap 'rm -rf "$bench_dir"' EXIT
+fi
