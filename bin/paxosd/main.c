@@ -131,7 +131,7 @@ static const struct opt_verb *const verbs[] = { &run_verb, NULL };
 
 static const struct opt_tool tool = {
 	.name = "paxosd",
-	.summary = "Run a replicated key-value store that serves the etcd v3 JSON API.",
+	.summary = "Run a replicated key-value store that serves the etcd v3 API.",
 	.verbs = verbs,
 	.default_verb = "run",
 	.examples = "paxosd --dev 3\n"

@@ -1,6 +1,6 @@
 /*
- * Serves the etcd v3 JSON API on top of a replica. paxosd-api(7) lists the routes and the
- * differences from etcd.
+ * Serves the etcd v3 API on top of a replica. paxosd-api(7) lists the routes and the differences
+ * from etcd. api_serve takes JSON requests; api/grpc/service.h adds gRPC.
  *
  *	api = api_new(&(struct api_config){ .loop = loop, .replica = replica, ... });
  *	server = http_server_new(&(struct http_server_config){ .handler = api_serve,
