@@ -28,7 +28,6 @@ struct grpc_request {
 	char *held; /* storage for input, or NULL */
 	bool has_input, is_input_ended, is_paused;
 	bool is_started; /* the API has the request */
-	bool is_too_large; /* for a gRPC message, so no piece can be sent */
 	bool is_waiting; /* receive has returned -EAGAIN, so on_input is due */
 	bool *is_released; /* tells on_message that the request has ended; or NULL */
 	uint64_t deadline_ms;
@@ -245,13 +244,14 @@ static void answer_encoded(struct api_request *request, struct buf *body)
 
 static void start_pieces(struct api_request *request, uint64_t total_bytes)
 {
-	grpc_of(request)->is_too_large = grpc_send_begin(call_of(request), total_bytes) < 0;
+	int error = grpc_send_begin(call_of(request), total_bytes);
+
+	assert(error == 0); /* see API_PIECES_BYTES_MAX */
 }
 
 static int send_piece(struct api_request *request, struct span piece)
 {
-	return grpc_of(request)->is_too_large ? -EMSGSIZE
-					      : grpc_send_piece(call_of(request), piece);
+	return grpc_send_piece(call_of(request), piece);
 }
 
 static const struct api_transport transport = {
