@@ -502,6 +502,7 @@ static int on_reload(void *arg, const void *values, struct err *err)
 		settings->config = config;
 		credentials_replace(&settings->credentials, &fresh);
 		set_client_policy(m);
+		http_server_close_revoked(m->http);
 		if (settings->credentials.peers != NULL)
 			peer_net_renew(m->peers);
 	}
