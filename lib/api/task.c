@@ -1,7 +1,8 @@
 /*
- * A backup is a snapshot of the store (core/kv/snapshot.h), read incrementally while the member
- * keeps serving. The next piece is read once the client has consumed most of the pending data. Only
- * one backup runs at a time, and the replica writes no snapshot of its own meanwhile.
+ * A backup is a snapshot of the store, in holdfast's format (core/kv/snapshot.h) or etcd's
+ * (core/kv/etcd_export.h). It is read incrementally while the member keeps serving. The next piece
+ * is read once the client has consumed most of the pending data. Only one backup runs at a time,
+ * and the replica writes no snapshot of its own meanwhile.
  */
 #include "api/task.h"
 
@@ -10,13 +11,16 @@
 #include "api/auth.h"
 #include "base/assert.h"
 #include "base/mem.h"
+#include "core/kv/etcd_export.h"
 #include "core/kv/kv.h"
 #include "core/kv/snapshot.h"
+#include "os/log.h"
 
 #include "base/banned.h"
 
 enum {
 	PIECE_BYTES = 256 << 10,
+	LOGGED_USERS_MAX = 20,
 	NEXT_MS = 1, /* delay between pieces */
 	POLL_MS = 20 /* interval for polling the client's queue or the leader */
 };
@@ -25,7 +29,8 @@ struct api_task {
 	struct api_call *call;
 	struct loop_timer *timer;
 	/* For a backup. */
-	struct kv_snapshot *snapshot;
+	struct kv_snapshot *snapshot; /* either this or etcd is set */
+	struct kv_etcd_export *etcd;
 	struct buf piece;
 	uint64_t sent_bytes;
 	/* For a leadership transfer. */
@@ -41,6 +46,7 @@ static void end_task(struct api_call *call)
 		api->backup = NULL;
 	loop_timer_free(task->timer);
 	kv_snapshot_close(task->snapshot);
+	kv_etcd_export_close(task->etcd);
 	buf_release(&task->piece);
 	mem_free(task);
 }
@@ -68,6 +74,8 @@ static uint64_t remaining_bytes(const struct api_task *task)
 {
 	struct kv_status status;
 
+	if (task->etcd != NULL)
+		return kv_etcd_export_remaining(task->etcd);
 	kv_status(replica_kv(task->call->api->replica), &status);
 	return status.bytes > task->sent_bytes ? status.bytes - task->sent_bytes : 1;
 }
@@ -86,11 +94,18 @@ static void send_piece(void *arg)
 		return;
 	}
 	buf_reset(&task->piece);
-	has_more = kv_snapshot_read(task->snapshot, &task->piece, PIECE_BYTES);
+	has_more = task->etcd != NULL ? kv_etcd_export_read(task->etcd, &task->piece, PIECE_BYTES)
+				      : kv_snapshot_read(task->snapshot, &task->piece, PIECE_BYTES);
+	if (has_more && task->piece.size == 0) {
+		wait_ms(task, NEXT_MS);
+		return;
+	}
 	task->sent_bytes += task->piece.size;
 	response = arena_alloc(&api->arena, 1, sizeof(*response));
 	api__snapshot_response__init(response);
 	response->remaining_bytes = has_more ? remaining_bytes(task) : 0;
+	if (task->etcd != NULL)
+		response->version = arena_copy(&api->arena, SPAN_LITERAL(API_SERIES));
 	response->blob = message_bytes(buf_span(&task->piece));
 	if (!api_send(call, &response->base))
 		return;
@@ -100,23 +115,52 @@ static void send_piece(void *arg)
 		api_finish(call);
 }
 
+/* The response has no field for warnings, so the log is the only place for them. */
+static void warn_of_lost_passwords(const struct kv *kv)
+{
+	const struct kv_auth *auth = kv_auth(kv);
+	const struct kv_user *root = kv_auth_user(kv, SPAN_LITERAL("root"));
+	size_t count = 0;
+
+	for (struct tree_node *n = tree_first(&auth->users); n != NULL; n = tree_next(n))
+		if (kv_etcd_export_loses_password(n->value) && count++ < LOGGED_USERS_MAX)
+			log_warning(
+				"snapshot: etcd cannot verify the PBKDF2 password of user %.*s, "
+				"who cannot log in there until it is set again",
+				(int)tree_key(n).len, tree_key(n).data);
+	if (count > LOGGED_USERS_MAX)
+		log_warning("snapshot: the passwords of %zu more users are not carried over",
+			    count - LOGGED_USERS_MAX);
+	if (auth->is_enabled && root != NULL && kv_etcd_export_loses_password(root))
+		log_warning(
+			"snapshot: root will be locked out of an etcd that is restored from this "
+			"snapshot; hint: disable authentication before saving, or see "
+			"\"Snapshots for etcd\" in paxosd-api(7)");
+}
+
 void api_snapshot(struct api_call *call, const ProtobufCMessage *message)
 {
 	struct api *api = call->api;
-	struct kv_snapshot *snapshot;
+	/* Opening a snapshot does not change the replicated state, so const can be cast away. */
+	struct kv *kv = (struct kv *)(uintptr_t)replica_kv(api->replica);
+	bool is_for_etcd = call->request->snapshot_format == API_SNAPSHOT_ETCD;
+	struct kv_snapshot *snapshot = is_for_etcd ? NULL : kv_snapshot_open(kv);
+	struct kv_etcd_export *etcd = is_for_etcd ? kv_etcd_export_open(kv) : NULL;
 	struct api_task *task;
 
 	(void)message;
-	api_log_action(call, "snapshot", "%s", "");
-	/* Opening a snapshot does not change the replicated state, so const can be cast away. */
-	snapshot = kv_snapshot_open((struct kv *)(uintptr_t)replica_kv(api->replica));
-	if (snapshot == NULL) {
+	api_log_action(call, "snapshot", "%s", is_for_etcd ? "in etcd's format" : "");
+	if (snapshot == NULL && etcd == NULL) {
 		api_fail(call, API_UNAVAILABLE, "holdfast: another snapshot is being taken");
 		return;
 	}
+	if (is_for_etcd)
+		warn_of_lost_passwords(kv);
 	task = start(call, send_piece);
 	task->snapshot = snapshot;
-	buf_init(&task->piece, PIECE_BYTES + KV_SNAPSHOT_ROOM_BYTES);
+	task->etcd = etcd;
+	buf_init(&task->piece, PIECE_BYTES + (is_for_etcd ? (size_t)KV_ETCD_EXPORT_ROOM_BYTES
+							  : (size_t)KV_SNAPSHOT_ROOM_BYTES));
 	api->backup = task;
 	send_piece(task);
 }

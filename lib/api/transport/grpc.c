@@ -412,6 +412,7 @@ void api_grpc_transport_accept(struct api_grpc_transport *t, struct grpc_call *c
 		.request = { .transport = &transport,
 			     .token = call->token,
 			     .timeout_ms = call->timeout_ms,
+			     .snapshot_format = API_SNAPSHOT_ETCD,
 			     .requires_leader = call->requires_leader },
 		.call = call,
 		.method = *method,

@@ -61,6 +61,12 @@ struct api_range_end {
 	uint64_t count;
 };
 
+/* The file format that a client expects from Maintenance/Snapshot. */
+enum api_snapshot_format {
+	API_SNAPSHOT_HOLDFAST,
+	API_SNAPSHOT_ETCD
+};
+
 typedef void api_request_fn(struct api_request *request);
 
 struct api_transport {
@@ -130,6 +136,7 @@ struct api_request {
 	struct span token; /* or empty; valid until control returns to the transport, or see hold */
 	uint64_t timeout_ms; /* the client's timeout; 0: none */
 	bool requires_leader; /* the client sent the metadata "hasleader: true" */
+	enum api_snapshot_format snapshot_format;
 	size_t message_bytes; /* the size in which the last received message arrived */
 	/* Set by the API. The callbacks never run inside a call of a transport's function. */
 	void *user;

@@ -40,6 +40,7 @@ struct import {
 	struct bolt_item *old;
 	size_t old_count, old_cap;
 	struct tree newest_old; /* by key: the position in `old` of its last version, plus 1 */
+	const struct kv_record *last; /* the version that was added last */
 	bool is_auth_enabled;
 	uint64_t auth_revision;
 };
@@ -61,7 +62,7 @@ static uint64_t parse_revision(struct span bytes, bool *is_deletion_out)
 	uint64_t revision = wire_u64(&w);
 	bool is_valid = wire_u8(&w) == '_';
 
-	(void)wire_u64(&w); /* positions are assigned anew, because compaction leaves gaps */
+	(void)wire_u64(&w); /* positions are renumbered, because compaction leaves gaps */
 	*is_deletion_out = bytes.len > ETCD_REVISION_BYTES && wire_u8(&w) == 't';
 	is_valid = is_valid && (*is_deletion_out || bytes.len == ETCD_REVISION_BYTES);
 	return is_valid && wire_done(&w) == 0 && revision <= INT64_MAX ? revision : 0;
@@ -155,12 +156,11 @@ static int add_version(struct import *im, struct kv_record *fields, struct span 
 	before = kv_history_newest(fields->node);
 	if (before != NULL && before->mod_revision == revision)
 		return refuse_version(im, key, revision, "changes twice in one transaction");
-	before =
-		kv->changes.count == 0 ? NULL : kv_changes_get(&kv->changes, kv->changes.count - 1);
-	if (before != NULL && before->mod_revision == revision)
-		fields->sub = before->sub + 1;
+	if (im->last != NULL && im->last->mod_revision == revision)
+		fields->sub = im->last->sub + 1;
 	record = kv_record_new(fields, value);
 	kv_write_record(kv, record);
+	im->last = record;
 	if (revision >= kv->compact_revision)
 		kv_changes_push(&kv->changes, record);
 	kv->scrub_kept += revision == kv->compact_revision;

@@ -6,10 +6,12 @@ bats_require_minimum_version 1.5.0
 load ../../lib/common
 load ../../lib/member
 load ../../lib/store
+load ../../lib/tls
 
 setup_file()
 {
 	command -v etcd >/dev/null || skip 'etcd is not installed'
+	command -v etcdctl >/dev/null || skip 'etcdctl is not installed'
 	export ETCDCTL_API=3 ETCDCTL_COMMAND_TIMEOUT=120s ETCDCTL_DIAL_TIMEOUT=120s
 	export ETCD_HEARTBEAT_INTERVAL=10 ETCD_ELECTION_TIMEOUT=100 ETCD_BCRYPT_COST=4
 	export SAVED=$BATS_FILE_TMPDIR
@@ -40,6 +42,7 @@ teardown_file()
 
 teardown()
 {
+	[ -z "${restored_pid-}" ] || stop_store "$restored_pid"
 	kill_all
 }
 
@@ -51,6 +54,37 @@ migrate()
 etcd_at()
 {
 	etcdctl --endpoints "$1" "${@:2}"
+}
+
+# start_restored FILE SCHEME [OPTION...]: restore a snapshot, start etcd on it, and set url.
+start_restored()
+{
+	local tool=etcdctl try
+
+	# etcdutl belongs to etcd 3.5 and later.
+	[[ $(etcd --version) == *'Version: 3.4.'* ]] || tool=etcdutl
+	"$tool" snapshot status "$1"
+	"$tool" snapshot restore "$1" --data-dir restored
+	for try in 1 2 3 4 5; do
+		url=$2://127.0.0.1:$(free_port)
+		etcd --data-dir restored --listen-peer-urls http://127.0.0.1:0 \
+			--listen-client-urls "$url" --advertise-client-urls "$url" "${@:3}" \
+			>"etcd$try.log" 2>&1 3>&- 4>&- &
+		restored_pid=$!
+		wait_until 60 serves_or_ended "etcd$try.log"
+		! kill -0 "$restored_pid" 2>/dev/null || return 0
+	done
+	fail 'etcd does not start' "$(cat etcd1.log)"
+}
+
+serves_or_ended()
+{
+	! kill -0 "$restored_pid" 2>/dev/null || grep -q 'serving.* client' "$1"
+}
+
+assert_same_dump()
+{
+	cmp "$1" "$2" || fail "$(diff "$1" "$2" | head -n 20)"
 }
 
 # login URL USER PASSWORD: succeed if the server issues a token.
@@ -66,7 +100,8 @@ login()
 	[ "$output" = $'default\tnew\t'"$revision"$'\t-' ]
 	[ -z "$stderr" ]
 	start --data new
-	migrate dump "$HOLDFAST_STORE" | diff "$SAVED/dump" -
+	migrate dump "$HOLDFAST_STORE" >found
+	assert_same_dump "$SAVED/dump" found
 	[ "$(grep -c '^lease' "$SAVED/dump")" = 3 ]
 	[ "$(paxosctl put a 3)" = $((revision + 1)) ]
 }
@@ -102,4 +137,78 @@ login()
 	run -0 --separate-stderr paxosctl restore stopped/member/snap/db new
 	assert_stderr_has 'has no checksum'
 	paxosctl restore stopped other
+}
+
+@test "migrate: etcd has every key, revision, event and lease of a snapshot from paxosd" {
+	paxosctl restore "$SAVED/open.db" new
+	start --data new
+	paxosctl put --ttl 1h added 1
+	paxosctl del key/000100
+	migrate dump "$HOLDFAST_STORE" >expected
+	etcd_at "$HOLDFAST_STORE" snapshot save back.db
+	start_restored back.db http
+	migrate dump "$url" >found
+	assert_same_dump expected found
+	# etcd can rebalance the tree down to nothing.
+	etcd_at "$url" del --prefix ''
+	etcd_at "$url" compaction --physical "$(paxosctl put -s "$url" last 1)"
+	[ "$(paxosctl get -s "$url" --prefix '')" = $'last\t1' ]
+}
+
+@test "migrate: etcd continues at a revision that has no change" {
+	start --data new
+	paxosctl put a 1
+	curl -fsS "$HOLDFAST_STORE/v3/maintenance/raise-revision" -d '{"revision":5000}'
+	etcd_at "$HOLDFAST_STORE" snapshot save back.db
+	start_restored back.db http
+	[ "$(paxosctl put -s "$url" b 2)" = 5001 ]
+	[ "$(paxosctl get -s "$url" --prefix '')" = $'a\t1\nb\t2' ]
+}
+
+@test "migrate: in etcd, bcrypt passwords work and users with PBKDF2 are locked out" {
+	paxosctl restore "$SAVED/closed.db" new
+	start --data new
+	etcd_at "$HOLDFAST_STORE" --user root:secret user add bob:secret
+	# The bcrypt hash of "secret".
+	# shellcheck disable=SC2016
+	hash='$2a$04$abcdefghijklmnopqrstuu2r9OfJnfCsdneAXAGHnS4UpFFP8WIrW'
+	hash=$(printf %s "$hash" | base64 -w 0)
+	token=$(curl -fsS "$HOLDFAST_STORE/v3/auth/authenticate" \
+		-d '{"name":"root","password":"secret"}' | jq -r .token)
+	curl -fsS -H "Authorization: $token" "$HOLDFAST_STORE/v3/auth/user/add" \
+		-d "{\"name\":\"carol\",\"hashedPassword\":\"$hash\"}"
+	login "$HOLDFAST_STORE" carol secret
+	etcd_at "$HOLDFAST_STORE" --user root:secret snapshot save back.db
+	wait_until 60 grep -q 'PBKDF2 password of user bob' log
+	run ! grep 'password of user \(alice\|carol\|robot\|root\)' log
+	start_restored back.db http
+	run ! etcd_at "$url" get a
+	login "$url" carol secret
+	run ! login "$url" bob secret
+	run ! login "$url" bob ''
+	run ! login "$url" robot ''
+	etcd_at "$url" --user alice:pässword get key/000001
+	etcd_at "$url" --user alice:pässword put a 3
+	run ! etcd_at "$url" --user alice:pässword get a
+	etcd_at "$url" --user root:secret user passwd --interactive=false bob <<<other
+	login "$url" bob other
+}
+
+@test "migrate: a certificate lets root back into an etcd that lacks its password" {
+	start --data new
+	etcd_at "$HOLDFAST_STORE" user add root:secret
+	etcd_at "$HOLDFAST_STORE" user grant-role root root
+	etcd_at "$HOLDFAST_STORE" auth enable
+	etcd_at "$HOLDFAST_STORE" --user root:secret snapshot save back.db
+	wait_until 60 grep -q 'root will be locked out' log
+	make_ca ca
+	make_certificate ca root root
+	make_certificate ca other other
+	start_restored back.db https --client-cert-auth --trusted-ca-file ca.pem \
+		--cert-file other.pem --key-file other.key
+	other=(--cacert ca.pem --cert other.pem --key other.key)
+	run ! etcd_at "$url" "${other[@]}" --user root:secret user list
+	etcd_at "$url" --cacert ca.pem --cert root.pem --key root.key \
+		user passwd --interactive=false root <<<secret
+	etcd_at "$url" "${other[@]}" --user root:secret user list
 }

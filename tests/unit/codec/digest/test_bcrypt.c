@@ -8,8 +8,8 @@
 
 #include "unit/unit.h"
 
-#define SECRET \
-	"abcdefghijklmnopqrstuu2r9OfJnfCsdneAXAGHnS4UpFFP8WIrW" /* the salt and digest of "secret" at cost 4 */
+/* The salt and digest of "secret" at cost 4. */
+#define SECRET "abcdefghijklmnopqrstuu2r9OfJnfCsdneAXAGHnS4UpFFP8WIrW"
 
 static void test_bcrypt__only_the_correct_password_is_accepted(void **state)
 {

@@ -1,0 +1,409 @@
+/*
+ * The store is ordered by key and etcd's history by revision, so an export collects pointers to the
+ * versions in a heap and sorts them. Heapsort is used because it can pause after any element. The
+ * open kv_snapshot is never read; it only keeps compaction from freeing the versions.
+ */
+#include "core/kv/etcd_export.h"
+
+#include "base/assert.h"
+#include "base/limit.h"
+#include "base/mem.h"
+#include "codec/bolt/bolt_write.h"
+#include "codec/digest/bcrypt.h"
+#include "codec/hash/sha256.h"
+#include "codec/protocol/flat_message.h"
+#include "codec/wire_buf.h"
+#include "core/kv/etcd_format.h"
+#include "core/kv/lease.h"
+#include "core/kv/limit.h"
+#include "core/kv/snapshot.h"
+#include "core/kv/state.h"
+
+#include "base/banned.h"
+
+enum {
+	STEPS_MAX = 4096 /* versions or items per call */
+};
+
+static_assert((int)LIMIT_NAME_BYTES <= (int)LIMIT_BOLT_KEY_BYTES, "names are keys");
+static_assert(KV_ETCD_EXPORT_ROOM_BYTES >= 2 * (LIMIT_KV_ENTRY_BYTES + 2 * LIMIT_KV_KEY_BYTES),
+	      "the extra room must hold a leaf with two versions, and the branches above it");
+
+enum phase {
+	PHASE_COLLECT,
+	PHASE_SORT,
+	PHASE_MEASURE,
+	PHASE_WRITE,
+	PHASE_DONE
+};
+
+/* The position in the history is copied, so that sorting does not touch the records. */
+struct version {
+	uint64_t revision;
+	uint32_t sub;
+	const struct kv_record *record; /* NULL: only advances the revision */
+};
+
+struct kv_etcd_export {
+	struct kv_snapshot *snapshot;
+	uint64_t revision, compact_revision;
+	enum phase phase;
+	/*
+	 * All buckets other than `key`, as pairs of a key and a value. An empty key ends a bucket,
+	 * and its value is the bucket's name with a NUL.
+	 */
+	struct buf copied;
+	struct tree_node *node; /* the key that is being collected */
+	size_t number; /* index of its next version */
+	struct version *versions;
+	size_t count, cap, heap_count;
+	struct bolt_writer *writer;
+	struct wire rest; /* of copied, in this pass */
+	size_t next; /* index in versions, in this pass */
+	struct buf scratch;
+	struct sha256 hash;
+	uint64_t remaining;
+};
+
+/* --- The buckets that are copied when the export is opened. */
+
+static struct span revision_key(char bytes[static ETCD_REVISION_BYTES + 1], uint64_t revision,
+				uint32_t sub, bool is_deletion)
+{
+	struct wire_writer w = wire_writer(bytes, ETCD_REVISION_BYTES + 1);
+
+	wire_put_u64(&w, revision);
+	wire_put_u8(&w, '_');
+	wire_put_u64(&w, sub);
+	if (is_deletion)
+		wire_put_u8(&w, 't');
+	return span_of(bytes, w.used);
+}
+
+static void copy_item(struct wire_writer *w, struct span key, struct span value)
+{
+	wire_put_bytes(w, key);
+	wire_put_bytes(w, value);
+}
+
+static void end_bucket(struct wire_writer *w, const char *name)
+{
+	copy_item(w, span_of(NULL, 0), span_of(name, span_str(name).len + 1));
+}
+
+static void copy_meta(struct wire_writer *w, const struct kv *kv)
+{
+	char bytes[ETCD_REVISION_BYTES + 1];
+	struct span compacted = revision_key(bytes, kv->compact_revision, 0, false);
+
+	if (kv->compact_revision > 0) {
+		copy_item(w, SPAN_LITERAL("finishedCompactRev"), compacted);
+		copy_item(w, SPAN_LITERAL("scheduledCompactRev"), compacted);
+	}
+	end_bucket(w, "meta");
+}
+
+static void copy_leases(struct wire_writer *w, const struct kv *kv, struct buf *message)
+{
+	for (const struct kv_lease *l = kv_lease_first(kv); l != NULL; l = kv_lease_next(l)) {
+		struct kv_number_key id = kv_number_key(l->id);
+
+		buf_reset(message);
+		flat_message_add_integer(message, ETCD_LEASE_ID, l->id);
+		flat_message_add_integer(message, ETCD_LEASE_TTL, l->ttl_s);
+		copy_item(w, kv_number_span(&id), buf_span(message));
+	}
+	end_bucket(w, "lease");
+}
+
+bool kv_etcd_export_loses_password(const struct kv_user *user)
+{
+	return user->password.len > 0 && !bcrypt_is_supported(user->password);
+}
+
+/*
+ * A lost password becomes an empty hash, which etcd rejects for every password. The option
+ * no_password would do that too, but etcd then ignores every attempt to set a new password.
+ */
+static void encode_user(struct buf *message, struct span name, const struct kv_user *user)
+{
+	struct buf options = BUF_INIT(16);
+
+	flat_message_add_bytes(message, ETCD_USER_NAME, name);
+	if (!kv_etcd_export_loses_password(user))
+		flat_message_add_bytes(message, ETCD_USER_PASSWORD, user->password);
+	for (struct tree_node *n = tree_first(&user->roles); n != NULL; n = tree_next(n))
+		flat_message_add_bytes(message, ETCD_USER_ROLE, tree_key(n));
+	flat_message_add_integer(&options, ETCD_OPTIONS_NO_PASSWORD, user->password.len == 0);
+	flat_message_start_bytes(message, ETCD_USER_OPTIONS, options.size);
+	buf_add(message, buf_span(&options));
+	buf_release(&options);
+}
+
+static void encode_role(struct buf *message, struct span name, const struct kv_role *role)
+{
+	struct buf inner = BUF_INIT(LIMIT_KV_AUTH_BYTES);
+
+	flat_message_add_bytes(message, ETCD_ROLE_NAME, name);
+	for (uint32_t i = 0; i < role->count; i++) {
+		const struct kv_permission *p = &role->permissions[i];
+
+		buf_reset(&inner);
+		flat_message_add_integer(&inner, ETCD_PERMISSION_ACCESS, p->access);
+		flat_message_add_bytes(&inner, ETCD_PERMISSION_KEY, p->keys.key);
+		flat_message_add_bytes(&inner, ETCD_PERMISSION_END, p->keys.end);
+		flat_message_start_bytes(message, ETCD_ROLE_PERMISSION, inner.size);
+		buf_add(message, buf_span(&inner));
+	}
+	buf_release(&inner);
+}
+
+static void copy_auth(struct wire_writer *w, const struct kv_auth *auth, struct buf *message)
+{
+	struct kv_number_key revision = kv_number_key(auth->revision);
+	const char is_enabled = auth->is_enabled;
+
+	copy_item(w, SPAN_LITERAL("authEnabled"), span_of(&is_enabled, 1));
+	copy_item(w, SPAN_LITERAL("authRevision"), kv_number_span(&revision));
+	end_bucket(w, "auth");
+	for (struct tree_node *n = tree_first(&auth->users); n != NULL; n = tree_next(n)) {
+		buf_reset(message);
+		encode_user(message, tree_key(n), n->value);
+		copy_item(w, tree_key(n), buf_span(message));
+	}
+	end_bucket(w, "authUsers");
+	for (struct tree_node *n = tree_first(&auth->roles); n != NULL; n = tree_next(n)) {
+		buf_reset(message);
+		encode_role(message, tree_key(n), n->value);
+		copy_item(w, tree_key(n), buf_span(message));
+	}
+	end_bucket(w, "authRoles");
+}
+
+/* --- Collecting and sorting the versions. */
+
+static bool is_later(const struct version *a, const struct version *b)
+{
+	return a->revision != b->revision ? a->revision > b->revision : a->sub > b->sub;
+}
+
+/* Add a version to the heap, whose top is the latest version. */
+static void push(struct kv_etcd_export *e, const struct version *version)
+{
+	size_t i = e->count++;
+
+	assert(i < e->cap);
+	for (; i > 0 && is_later(version, &e->versions[(i - 1) / 2]); i = (i - 1) / 2)
+		e->versions[i] = e->versions[(i - 1) / 2];
+	e->versions[i] = *version;
+	e->heap_count = e->count;
+}
+
+/* Move the top of the heap to the sorted part that follows the heap. */
+static void pop(struct kv_etcd_export *e)
+{
+	struct version *v = e->versions, last = v[--e->heap_count];
+	size_t i = 0;
+
+	v[e->heap_count] = v[0];
+	for (size_t child = 1; child < e->heap_count; i = child, child = 2 * i + 1) {
+		if (child + 1 < e->heap_count && is_later(&v[child + 1], &v[child]))
+			child++;
+		if (!is_later(&v[child], &last))
+			break;
+		v[i] = v[child];
+	}
+	v[i] = last;
+}
+
+/* Return whether compaction has made a version invisible, even if it has not freed it yet. */
+static bool is_compacted(const struct kv_etcd_export *e, const struct kv_record *record,
+			 const struct kv_record *next)
+{
+	return (next != NULL && next->mod_revision <= e->compact_revision) ||
+	       (kv_record_is_deletion(record) && record->mod_revision < e->compact_revision);
+}
+
+static void collect_next(struct kv_etcd_export *e)
+{
+	const struct kv_record *record = kv_history_get(e->node, e->number++);
+
+	if (record == NULL || record->mod_revision > e->revision) {
+		e->node = tree_next(e->node);
+		e->number = 0;
+	} else if (!is_compacted(e, record, kv_history_get(e->node, e->number))) {
+		push(e, &(struct version){ record->mod_revision, record->sub, record });
+	}
+}
+
+/* etcd derives its revision from the last item, so skipped revisions need an item of their own. */
+static void end_collecting(struct kv_etcd_export *e)
+{
+	if (e->revision > 1 && e->revision > e->compact_revision &&
+	    (e->count == 0 || e->versions[0].revision < e->revision))
+		push(e, &(struct version){ .revision = e->revision });
+	e->phase = PHASE_SORT;
+}
+
+/* --- Writing. */
+
+static void write_version(struct kv_etcd_export *e, const struct version *version, struct buf *out)
+{
+	const struct kv_record *record = version->record;
+	bool is_deletion = record != NULL && kv_record_is_deletion(record);
+	struct buf *message = &e->scratch;
+	char key[ETCD_REVISION_BYTES + 1];
+	struct span parts[3] = { 0 }; /* the value is not copied into the message */
+	size_t before_value = 0;
+
+	buf_reset(message);
+	if (record != NULL)
+		flat_message_add_bytes(message, ETCD_KV_KEY, kv_record_key(record));
+	if (record != NULL && !is_deletion) {
+		flat_message_add_integer(message, ETCD_KV_CREATE_REVISION, record->create_revision);
+		flat_message_add_integer(message, ETCD_KV_MOD_REVISION, record->mod_revision);
+		flat_message_add_integer(message, ETCD_KV_VERSION, record->version);
+		parts[1] = kv_record_value(record);
+		if (parts[1].len > 0)
+			flat_message_start_bytes(message, ETCD_KV_VALUE, parts[1].len);
+		before_value = message->size;
+		flat_message_add_integer(message, ETCD_KV_LEASE, record->lease);
+	}
+	parts[0] = span_of(message->data, before_value);
+	parts[2] = span_from(buf_span(message), before_value);
+	bolt_add(e->writer, revision_key(key, version->revision, version->sub, is_deletion), parts,
+		 3, out);
+}
+
+/* Write the next item of a pass. Return false if the pass has ended instead. */
+static bool write_next(struct kv_etcd_export *e, struct buf *out)
+{
+	if (e->rest.left > 0) {
+		struct span key = wire_bytes(&e->rest, LIMIT_BOLT_KEY_BYTES);
+		struct span value = wire_bytes(&e->rest, LIMIT_KV_ENTRY_BYTES);
+
+		assert(wire_error(&e->rest) == 0);
+		if (key.len == 0)
+			bolt_end_bucket(e->writer, value.data, out);
+		else
+			bolt_add(e->writer, key, &value, 1, out);
+		return true;
+	}
+	if (e->next < e->count) {
+		struct version *version = &e->versions[e->next++];
+
+		/* A restored store need not have distinct positions in compacted revisions. */
+		if (e->next > 1 && !is_later(version, version - 1))
+			version->sub = version[-1].sub + 1;
+		write_version(e, version, out);
+		return true;
+	}
+	bolt_end_bucket(e->writer, "key", out);
+	return false;
+}
+
+static void start_pass(struct kv_etcd_export *e, enum phase phase)
+{
+	e->phase = phase;
+	e->rest = wire_reader(buf_span(&e->copied));
+	e->next = 0;
+}
+
+static void step(struct kv_etcd_export *e, struct buf *out)
+{
+	switch (e->phase) {
+	case PHASE_COLLECT:
+		if (e->node != NULL)
+			collect_next(e);
+		else
+			end_collecting(e);
+		break;
+	case PHASE_SORT:
+		if (e->heap_count > 1)
+			pop(e);
+		else
+			start_pass(e, PHASE_MEASURE);
+		break;
+	case PHASE_MEASURE:
+		if (write_next(e, NULL))
+			break;
+		e->remaining = bolt_end(e->writer, NULL) + SHA256_BYTES;
+		bolt_start_output(e->writer, out);
+		start_pass(e, PHASE_WRITE);
+		break;
+	case PHASE_WRITE:
+		if (write_next(e, out))
+			break;
+		(void)bolt_end(e->writer, out); /* the size is known from the first pass */
+		e->phase = PHASE_DONE;
+		break;
+	case PHASE_DONE:
+		break;
+	}
+}
+
+struct kv_etcd_export *kv_etcd_export_open(struct kv *kv)
+{
+	struct kv_snapshot *snapshot = kv_snapshot_open(kv);
+	struct kv_etcd_export *e;
+	struct wire_writer w;
+	int error;
+
+	if (snapshot == NULL)
+		return NULL;
+	e = mem_alloc(sizeof(*e));
+	*e = (struct kv_etcd_export){ .snapshot = snapshot,
+				      .revision = kv->revision,
+				      .compact_revision = kv->compact_revision,
+				      .node = tree_first(&kv->keys),
+				      .cap = (size_t)kv->record_count + 1,
+				      .writer = bolt_writer_new(),
+				      .hash = sha256_start(sha256_kernel()) };
+	e->versions = mem_resize(NULL, e->cap, sizeof(*e->versions));
+	buf_init(&e->copied, SIZE_MAX - 1); /* bounded by the store's own limits */
+	buf_init(&e->scratch, LIMIT_KV_ENTRY_BYTES);
+	w = wire_buf(&e->copied);
+	copy_meta(&w, kv);
+	copy_leases(&w, kv, &e->scratch);
+	copy_auth(&w, &kv->auth, &e->scratch);
+	error = wire_end(&w);
+	assert(error == 0);
+	return e;
+}
+
+bool kv_etcd_export_read(struct kv_etcd_export *e, struct buf *out, size_t wanted)
+{
+	size_t start = out->size;
+	uint8_t sum[SHA256_BYTES];
+
+	assert(e->phase != PHASE_DONE);
+	for (size_t i = 0; i < STEPS_MAX && e->phase != PHASE_DONE && out->size - start < wanted;
+	     i++)
+		step(e, out);
+	if (out->size > start)
+		sha256_add(&e->hash, span_from(buf_span(out), start));
+	if (e->phase == PHASE_DONE) {
+		sha256_end(&e->hash, sum);
+		buf_add(out, span_of(sum, sizeof(sum)));
+	}
+	assert(buf_error(out) == 0);
+	e->remaining -= out->size - start;
+	return e->phase != PHASE_DONE;
+}
+
+uint64_t kv_etcd_export_remaining(const struct kv_etcd_export *e)
+{
+	return e->remaining;
+}
+
+void kv_etcd_export_close(struct kv_etcd_export *e)
+{
+	if (e == NULL)
+		return;
+	kv_snapshot_close(e->snapshot);
+	bolt_writer_free(e->writer);
+	buf_release(&e->copied);
+	buf_release(&e->scratch);
+	mem_free(e->versions);
+	mem_free(e);
+}

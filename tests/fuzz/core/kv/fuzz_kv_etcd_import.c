@@ -1,0 +1,43 @@
+/*
+ * Fuzzes the import of etcd's database, including the bbolt reader. An imported store must export
+ * to a snapshot that survives another import and export unchanged. A failure must have an error
+ * message.
+ */
+#include "core/kv/etcd_export.h"
+#include "core/kv/etcd_import.h"
+
+#include "fuzz/fuzz.h"
+
+/* Import a file and export the store to out. Return false if the import fails. */
+static bool convert(struct span file, struct buf *out)
+{
+	struct kv_etcd_import_report report;
+	struct kv_etcd_export *e;
+	struct err err = { "" };
+	struct kv *kv;
+	int r = kv_etcd_import(file, SPAN_LITERAL("secret"), &kv, &report, &err);
+
+	fuzz_require((r == 0) == (err.text[0] == '\0'));
+	if (r < 0)
+		return false;
+	e = kv_etcd_export_open(kv);
+	while (kv_etcd_export_read(e, out, 1000))
+		;
+	fuzz_require(kv_etcd_export_remaining(e) == 0);
+	kv_etcd_export_close(e);
+	kv_free(kv);
+	return true;
+}
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
+{
+	struct buf first = BUF_INIT((size_t)1 << 30), second = BUF_INIT((size_t)1 << 30);
+
+	if (convert(span_of(data, size), &first)) {
+		fuzz_require(convert(buf_span(&first), &second));
+		fuzz_require(span_equal(buf_span(&first), buf_span(&second)));
+	}
+	buf_release(&first);
+	buf_release(&second);
+	return 0;
+}
