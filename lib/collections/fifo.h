@@ -1,0 +1,91 @@
+/*
+ * Intrusive first-in, first-out queues with constant-time removal of any item.
+ *
+ *	struct job {
+ *		struct fifo_link link;
+ *	};
+ *
+ *	fifo_init(&jobs);
+ *	fifo_push(&jobs, &job->link);
+ *	job = FIFO_FIRST(&jobs, struct job, link);
+ *	fifo_remove(&job->link);
+ *
+ * A zeroed link is in no queue. Neither a queue nor a linked item may move in memory.
+ */
+#ifndef COLLECTIONS_FIFO_H
+#define COLLECTIONS_FIFO_H
+
+#include <stdbool.h>
+#include <stddef.h>
+
+struct fifo_link {
+	struct fifo_link *next, *prev; /* private */
+};
+
+struct fifo {
+	struct fifo_link ends; /* private: closes the circle of links */
+};
+
+/* Return the item of this type whose given member is `link`, which must not be NULL. */
+#define FIFO_ITEM(link, type, member) ((type *)(void *)((char *)(link) - offsetof(type, member)))
+
+/* Return the oldest item of a queue that is not empty. */
+#define FIFO_FIRST(q, type, member) FIFO_ITEM((q)->ends.next, type, member)
+
+/* Initialize an empty queue. */
+static inline void fifo_init(struct fifo *q)
+{
+	q->ends.next = q->ends.prev = &q->ends;
+}
+
+/* Return whether the queue has no items. */
+static inline bool fifo_is_empty(const struct fifo *q)
+{
+	return q->ends.next == &q->ends;
+}
+
+/* Return the link after `link`, or NULL at the end of the queue. */
+static inline struct fifo_link *fifo_next(const struct fifo *q, const struct fifo_link *link)
+{
+	return link->next == &q->ends ? NULL : link->next;
+}
+
+/* Return the oldest link, or NULL if the queue is empty. */
+static inline struct fifo_link *fifo_first(const struct fifo *q)
+{
+	return fifo_next(q, &q->ends);
+}
+
+/* Remove a link from its queue, if it is in one. */
+static inline void fifo_remove(struct fifo_link *link)
+{
+	if (link->next == NULL)
+		return;
+	link->next->prev = link->prev;
+	link->prev->next = link->next;
+	link->next = link->prev = NULL;
+}
+
+/* Move a link to the end of q, from whichever queue it is in. */
+static inline void fifo_push(struct fifo *q, struct fifo_link *link)
+{
+	fifo_remove(link);
+	link->next = &q->ends;
+	link->prev = q->ends.prev;
+	link->prev->next = link;
+	q->ends.prev = link;
+}
+
+/* Move all links of `from` to the end of q, in their order. */
+static inline void fifo_append(struct fifo *q, struct fifo *from)
+{
+	if (fifo_is_empty(from))
+		return;
+	from->ends.next->prev = q->ends.prev;
+	q->ends.prev->next = from->ends.next;
+	from->ends.prev->next = &q->ends;
+	q->ends.prev = from->ends.prev;
+	fifo_init(from);
+}
+
+#endif
