@@ -327,7 +327,7 @@ static void enter(struct api_waiter *waiter)
 static void name_key(struct api_waiter *waiter, uint64_t lease)
 {
 	char *end = waiter->bytes + waiter->name.len;
-	int digits = snprintf(end + 1, HEX_BYTES, "%llu", (unsigned long long)lease);
+	int digits = snprintf(end + 1, HEX_BYTES, "%llx", (unsigned long long)lease);
 
 	*end = '/';
 	waiter->lease = lease;

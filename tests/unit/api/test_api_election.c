@@ -228,3 +228,14 @@ static void test_api_election__observers_yield_and_still_see_every_leader(void *
 		observers[i].on_gone(&observers[i]);
 	close_api();
 }
+
+static void test_api_election__a_key_has_the_lease_in_hexadecimal(void **state)
+{
+	(void)state;
+	open_api();
+	change("/v3/lease/grant", "{\"TTL\":\"100\",\"ID\":\"9223372036854775807\"}");
+	/* The key is l/7fffffffffffffff. */
+	ask("/v3/lock/lock", "{\"name\":\"bA==\",\"lease\":\"9223372036854775807\"}", 200,
+	    "{" HEADER("2") ",\"key\":\"bC83ZmZmZmZmZmZmZmZmZmZm\",\"create_revision\":\"2\"}");
+	close_api();
+}
