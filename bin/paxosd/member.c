@@ -460,6 +460,7 @@ static void set_client_policy(struct member_context *m)
 	http_server_set_tls(m->http, settings->credentials.clients,
 			    settings->config->allows_plaintext);
 	api_set_needs_passwords(m->api, settings_needs_passwords(settings));
+	api_set_watch_progress_ms(m->api, settings->config->watch_progress_ms);
 }
 
 static int reconfigure_replica(struct member_context *m, const struct run_config *c,

@@ -37,7 +37,7 @@ complete -c paxosctl -n __fish_use_subcommand -a move-leader -d 'Transfer leader
 complete -c paxosctl -n __fish_use_subcommand -a alarm -d 'List or disarm the active alarms.'
 complete -c paxosctl -n __fish_use_subcommand -a compact -d 'Discard the history before a revision.'
 complete -c paxosctl -n __fish_use_subcommand -a snapshot -d 'Save a backup of the whole store to a file.'
-complete -c paxosctl -n __fish_use_subcommand -a restore -d 'Create a new cluster\'s data from a snapshot or a surviving member.'
+complete -c paxosctl -n __fish_use_subcommand -a restore -d 'Create a new cluster\'s data from a snapshot, a member or etcd.'
 complete -c paxosctl -n __fish_use_subcommand -a user -d 'Manage users, their passwords and their roles.'
 complete -c paxosctl -n __fish_use_subcommand -a role -d 'Manage roles and their permissions.'
 complete -c paxosctl -n __fish_use_subcommand -a auth -d 'Enable, disable or query authentication.'

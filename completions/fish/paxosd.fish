@@ -26,6 +26,7 @@ complete -c paxosd -l auto-compact -x -a 'yield always never' -d 'automatic comp
 complete -c paxosd -l keep-revisions -x -d 'keep at most N revisions of history (default: 50000)'
 complete -c paxosd -l keep-time -x -d 'keep history for at most this time (default: 1h)'
 complete -c paxosd -l keep-size -x -d 'keep at most this much history (default: an eighth of the quota)'
+complete -c paxosd -l watch-progress-notify-interval -x -d 'interval of progress notifications to idle watches (default: 10m)'
 complete -c paxosd -l election -x -d 'minimum election timeout (default: 300ms)'
 complete -c paxosd -l heartbeat -x -d 'interval between the leader\'s heartbeats'
 complete -c paxosd -l trace -r -F -d 'record consensus events for paxosctl replay'

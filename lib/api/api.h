@@ -36,6 +36,7 @@ struct api_config {
 	bool needs_passwords;
 	uint64_t timeout_ms; /* default and maximum request timeout; 0: 7 s, as in etcd */
 	uint64_t watch_turn_us; /* time slice shared by all watches; 0: 5 ms */
+	uint64_t watch_progress_ms; /* interval of progress notifications; 0: 10 minutes */
 	uint32_t connections_max; /* of the HTTP server; 0: LIMIT_HTTP_CONNECTIONS */
 	/* Receives authentication failures, refusals and administrative actions; may be NULL. */
 	struct audit *audit;
@@ -50,6 +51,9 @@ struct api *api_new(const struct api_config *config);
 
 /* Change api_config.needs_passwords for future requests. */
 void api_set_needs_passwords(struct api *api, bool needs_passwords);
+
+/* Change api_config.watch_progress_ms, also for the existing watches. */
+void api_set_watch_progress_ms(struct api *api, uint64_t interval_ms);
 
 /* Start no more password hashes. Call it with loop_stop, which waits for the running ones. */
 void api_stop(struct api *api);

@@ -130,11 +130,10 @@ static bool identify_by_token(struct api_call *call)
 	char name[LIMIT_NAME_BYTES + 1];
 	size_t size;
 
-	if (call->user.len > 0)
-		return true;
 	if (!check_token(call->api, call->request->token, name, &size))
 		return false;
-	call->user = span_of(mem_copy(name, size), size);
+	if (call->user.len == 0)
+		call->user = span_of(mem_copy(name, size), size);
 	return true;
 }
 
@@ -211,6 +210,11 @@ bool api_admit(struct api_call *call)
 	if (error != KV_OK)
 		api_refuse(call, error);
 	return error == KV_OK;
+}
+
+enum kv_error api_check_again(struct api_call *call)
+{
+	return check_right(call);
 }
 
 enum kv_error api_check_read(struct api_call *call, const struct kv_keys *keys)

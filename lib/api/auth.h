@@ -26,6 +26,12 @@ bool api_is_admitted(struct api_call *call) __attribute__((warn_unused_result));
 bool api_admit(struct api_call *call) __attribute__((warn_unused_result));
 
 /*
+ * Repeat the admission of an open stream, whose token may have become invalid since. Return KV_OK
+ * or the reason for denial.
+ */
+enum kv_error api_check_again(struct api_call *call);
+
+/*
  * Return KV_OK if the user may read the range `keys` or authentication is disabled, or else the
  * reason for denial.
  */

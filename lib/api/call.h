@@ -30,9 +30,11 @@ struct api_method_stats;
 struct api_observer;
 struct api_waiter;
 struct api_range_cursor;
+struct api_renewals;
 struct api_slot;
 struct api_stream;
 struct api_task;
+struct api_watches;
 struct api_work;
 struct hmac;
 
@@ -50,6 +52,7 @@ enum api_right {
 /* The kinds of long-running call that api/slots.h limits. */
 enum api_slot_kind {
 	API_SLOT_STREAM, /* a watch, an observer, or a wait for a lock or an election */
+	API_SLOT_KEEPALIVE, /* a stream of lease renewals, which is never refused */
 	API_SLOT_LOGIN
 };
 
@@ -87,6 +90,7 @@ struct api_call {
 	/* Route-specific state, which on_end releases. */
 	union {
 		struct api_stream *stream; /* watches */
+		struct api_renewals *renewals;
 		struct api_waiter *waiter; /* a lock or election queue */
 		struct api_observer *observer;
 		struct api_task *task; /* a backup or leadership transfer */
@@ -96,7 +100,6 @@ struct api_call {
 	};
 	struct api_slot *slot; /* NULL unless the call is long-running */
 	void (*on_end)(struct api_call *call);
-	uint32_t message_count; /* received from a stream so far */
 	struct span user; /* the authenticated user, or empty; freed with the call */
 	char *denial; /* the permission that the user lacks, or NULL; see api/auth.h */
 	uint64_t used_lease; /* a lease that could explain a denial, or 0 */
@@ -133,13 +136,8 @@ struct api {
 	struct api_slot *leader_slots; /* of streams that require a leader */
 	struct loop_timer *leader_timer;
 	/* Watches. */
-	struct api_stream *streams;
+	struct api_watches *watches; /* private to api/watch */
 	size_t watch_count;
-	size_t changes_left; /* changes that watches may still scan in this time slice */
-	uint64_t watch_until_us; /* end of the time slice */
-	uint64_t watch_wake_ms; /* when lagging streams resume */
-	uint64_t compact_revision; /* the last compaction that feed_all handled */
-	struct loop_timer *timer;
 	/* Large ranges. */
 	struct api_range_cursors {
 		struct api_range_cursor *oldest, *newest;

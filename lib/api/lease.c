@@ -6,8 +6,11 @@
 #include <string.h>
 
 #include "api/auth.h"
+#include "api/slots.h"
 #include "base/assert.h"
+#include "base/mem.h"
 #include "base/splitmix.h"
+#include "collections/fifo.h"
 #include "core/kv/kv.h"
 #include "core/kv/lease.h"
 #include "core/kv/limit.h"
@@ -15,7 +18,25 @@
 #include "base/banned.h"
 
 enum {
-	TTL_MIN_S = 2 /* as in etcd with its default election timeout */
+	TTL_MIN_S = 2, /* as in etcd with its default election timeout */
+	RENEWALS_MAX = 256 /* unanswered renewals of one stream */
+};
+
+struct renewal {
+	struct fifo_link link;
+	struct api_call *call;
+	uint64_t lease;
+	bool is_done; /* the fields below are set */
+	enum replica_result result;
+	enum kv_error denial;
+	uint64_t revision, ttl_s;
+};
+
+struct api_renewals {
+	struct fifo queue; /* the unanswered renewals, oldest first */
+	size_t count;
+	bool has_input_ended; /* or a renewal was denied, which will end the stream */
+	bool is_submitting; /* replica_write is running */
 };
 
 static void on_granted(void *arg, enum replica_result result, const struct kv_reply *reply);
@@ -92,21 +113,160 @@ void api_lease_revoke(struct api_call *call, const ProtobufCMessage *message)
 		replica_write(call->api->replica, entry, api_timeout(call), on_revoked, call);
 }
 
-/* --- Keepalive: one body contains several requests, which are answered in order */
+/*
+ * --- Keepalive
+ *
+ * A client renews all its leases over one stream. The renewals go through the log concurrently, and
+ * are answered in order.
+ */
 
-/* Send a renewal response. A missing lease is not an error; its response has no TTL. */
-static bool send_renewal(struct api_call *call, uint64_t revision, uint64_t ttl_s)
+static void serve_renewals(struct api_call *call);
+
+static struct renewal *oldest_renewal(const struct api_renewals *all)
 {
-	struct api *api = call->api;
-	Api__LeaseKeepAliveResponse *response =
-		api_response(api, &api__lease_keep_alive_response__descriptor, revision);
+	return FIFO_FIRST(&all->queue, struct renewal, link);
+}
 
-	response->id = (int64_t)call->id;
-	response->ttl = (int64_t)ttl_s;
+static void remove_oldest_renewal(struct api_renewals *all)
+{
+	struct renewal *renewal = oldest_renewal(all);
+
+	fifo_remove(&renewal->link);
+	all->count--;
+	mem_free(renewal);
+}
+
+static void end_renewals(struct api_call *call)
+{
+	struct api_renewals *all = call->renewals;
+
+	while (all->count > 0) {
+		if (!oldest_renewal(all)->is_done)
+			replica_cancel(call->api->replica, oldest_renewal(all));
+		remove_oldest_renewal(all);
+	}
+	mem_free(all);
+}
+
+/*
+ * Answer a renewal that is done. A missing lease is not an error; its response has no TTL. Return
+ * false if the stream ended.
+ */
+static bool answer_renewal(struct api_call *call, const struct renewal *renewal)
+{
+	Api__LeaseKeepAliveResponse *response;
+
+	if (renewal->denial != KV_OK) {
+		call->used_lease = renewal->lease;
+		api_fail_kv(call, renewal->denial);
+		return false;
+	}
+	if (renewal->result != REPLICA_DONE) {
+		api_fail_result(call, renewal->result);
+		return false;
+	}
+	response = api_response(call->api, &api__lease_keep_alive_response__descriptor,
+				renewal->revision);
+	response->id = (int64_t)renewal->lease;
+	response->ttl = (int64_t)renewal->ttl_s;
 	return api_send(call, &response->base);
 }
 
-static void renew_next(struct api_call *call);
+static void on_renewed(void *arg, enum replica_result result, const struct kv_reply *reply)
+{
+	struct renewal *renewal = arg;
+
+	renewal->is_done = true;
+	renewal->result = result;
+	if (result == REPLICA_DONE) {
+		renewal->revision = reply->revision;
+		renewal->ttl_s = reply->error == KV_OK ? reply->ttl_s : 0;
+	}
+	if (!renewal->call->renewals->is_submitting)
+		serve_renewals(renewal->call);
+}
+
+static void start_renewal(struct api_call *call, uint64_t lease)
+{
+	struct api_renewals *all = call->renewals;
+	struct renewal *renewal = mem_alloc(sizeof(*renewal));
+	struct api *api = call->api;
+	struct kv_entry *entry;
+
+	*renewal = (struct renewal){ .call = call,
+				     .lease = lease,
+				     .result = REPLICA_DONE,
+				     .denial = api_check_again(call) };
+	fifo_push(&all->queue, &renewal->link);
+	all->count++;
+	if (renewal->denial == KV_OK &&
+	    !kv_auth_may_lease(replica_kv(api->replica), call->user, lease))
+		renewal->denial = KV_ERR_PERMISSION_DENIED;
+	if (renewal->denial != KV_OK || lease == 0) {
+		all->has_input_ended = renewal->denial != KV_OK;
+		renewal->revision = api_revision(api);
+		renewal->is_done = true;
+		return;
+	}
+	entry = api_entry(call, KV_ENTRY_LEASE_RENEW);
+	entry->lease = lease;
+	all->is_submitting = true;
+	replica_write(api->replica, entry, api_timeout(call), on_renewed, renewal);
+	all->is_submitting = false;
+}
+
+/* Answer what is done, and start more renewals while there is input and the client keeps up. */
+static void serve_renewals(struct api_call *call)
+{
+	struct api_renewals *all = call->renewals;
+	ProtobufCMessage *message;
+	struct err err;
+
+	for (;;) {
+		int r;
+
+		for (; all->count > 0 && oldest_renewal(all)->is_done; remove_oldest_renewal(all))
+			if (!answer_renewal(call, oldest_renewal(all)))
+				return;
+		if (all->has_input_ended || all->count == RENEWALS_MAX ||
+		    (call->is_streaming && !api_may_send(call)))
+			break;
+		r = api_receive(call, &message, &err);
+		if (r == -EAGAIN)
+			break;
+		if (r == -ENODATA) {
+			all->has_input_ended = true;
+		} else if (r < 0) {
+			api_fail(call, API_UNKNOWN, err.text);
+			return;
+		} else {
+			start_renewal(call,
+				      (uint64_t)((const Api__LeaseKeepAliveRequest *)message)->id);
+			arena_reset(&call->api->arena);
+		}
+	}
+	if (all->has_input_ended && all->count == 0)
+		api_finish(call);
+}
+
+static void on_stream_ready(struct api_request *request)
+{
+	serve_renewals(request->user);
+}
+
+void api_lease_keepalive(struct api_call *call, const ProtobufCMessage *message)
+{
+	(void)message;
+	if (call->request->requires_leader && !api_slot_acquire(call, API_SLOT_KEEPALIVE))
+		return;
+	call->renewals = mem_zalloc(1, sizeof(*call->renewals));
+	fifo_init(&call->renewals->queue);
+	call->on_end = end_renewals;
+	call->request->on_input = call->request->on_drained = on_stream_ready;
+	serve_renewals(call);
+}
+
+/* --- Queries */
 
 /* Check that the user may use the lease. If not, fail the call and return false. */
 static bool may_use(struct api_call *call, uint64_t lease)
@@ -118,60 +278,6 @@ static bool may_use(struct api_call *call, uint64_t lease)
 		api_fail_kv(call, KV_ERR_PERMISSION_DENIED);
 	return is_allowed;
 }
-
-static void on_renewed(void *arg, enum replica_result result, const struct kv_reply *reply)
-{
-	struct api_call *call = arg;
-
-	if (result != REPLICA_DONE)
-		api_fail_result(call, result);
-	else if (send_renewal(call, reply->revision, reply->error == KV_OK ? reply->ttl_s : 0))
-		renew_next(call);
-}
-
-static void renew_next(struct api_call *call)
-{
-	struct api *api = call->api;
-	ProtobufCMessage *message;
-	struct kv_entry *entry;
-	struct err err;
-	int error;
-
-	for (;;) {
-		error = api_receive(call, &message, &err);
-		if (error < 0)
-			break;
-		if (call->message_count++ == LIMIT_API_LIST) {
-			api_fail(call, API_INVALID_ARGUMENT,
-				 "holdfast: too many renewals in one request");
-			return;
-		}
-		call->id = (uint64_t)((const Api__LeaseKeepAliveRequest *)message)->id;
-		if (!may_use(call, call->id))
-			return;
-		if (call->id != 0) {
-			entry = api_entry(call, KV_ENTRY_LEASE_RENEW);
-			entry->lease = call->id;
-			replica_write(api->replica, entry, api_timeout(call), on_renewed, call);
-			return;
-		}
-		if (!send_renewal(call, api_revision(api), 0))
-			return;
-	}
-	/* Malformed input after valid messages ends the stream normally. */
-	if (error == -ENODATA || call->is_streaming)
-		api_finish(call);
-	else
-		api_fail(call, API_UNKNOWN, err.text);
-}
-
-void api_lease_keepalive(struct api_call *call, const ProtobufCMessage *message)
-{
-	(void)message;
-	renew_next(call);
-}
-
-/* --- Queries */
 
 static void answer_timetolive(struct api_call *call)
 {

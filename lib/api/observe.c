@@ -20,7 +20,6 @@
 #include "base/banned.h"
 
 enum {
-	QUEUE_BYTES = 1 << 20, /* an observer with more unread data is disconnected */
 	CHANGES = 4096 /* changes scanned per read */
 };
 
@@ -29,6 +28,7 @@ struct api_observer {
 	struct api_call *call;
 	struct kv_watch cursor;
 	uint64_t sent_create, sent_mod; /* revisions of the leader key that was last sent */
+	bool is_blocked; /* until its client has read the pending data */
 	char keys[]; /* storage for cursor.keys */
 };
 
@@ -60,10 +60,6 @@ static bool send_leader(struct api_observer *observer, uint64_t revision)
 		api_fail_service(call, error);
 		return false;
 	}
-	if (api_queued_bytes(call) > QUEUE_BYTES) {
-		api_drop(call);
-		return false;
-	}
 	observer->sent_create = leader->create_revision;
 	observer->sent_mod = leader->mod_revision;
 	response = api_response(api, &api__leader_response__descriptor, revision);
@@ -80,7 +76,7 @@ static bool feed_observer(struct api_observer *o, uint64_t until_us)
 	struct api *api = o->call->api;
 	const struct kv_events *events = &api->events;
 
-	while (o->cursor.next_revision <= api_revision(api)) {
+	while (!o->is_blocked && o->cursor.next_revision <= api_revision(api)) {
 		uint64_t last = 0;
 
 		if (kv_watch_read(replica_kv(api->replica), &o->cursor, &api->events) != KV_OK) {
@@ -94,6 +90,11 @@ static bool feed_observer(struct api_observer *o, uint64_t until_us)
 
 			if (revision == last)
 				continue;
+			if (!api_may_send(o->call)) {
+				o->cursor.next_revision = revision;
+				o->is_blocked = true;
+				return true;
+			}
 			if (!send_leader(o, revision))
 				return true;
 			last = revision;
@@ -136,6 +137,17 @@ static void on_applied(void *arg)
 		feed_observers(api);
 }
 
+static void on_drained(struct api_request *request)
+{
+	struct api_call *call = request->user;
+
+	if (!call->observer->is_blocked)
+		return;
+	call->observer->is_blocked = false;
+	call->api->are_observers_lagging = true;
+	loop_timer_set(call->api->observer_timer, loop_now_ms(call->api->loop));
+}
+
 static void begin(struct api_call *call)
 {
 	struct api_observer *observer = call->observer;
@@ -167,6 +179,7 @@ void api_observe(struct api_call *call, const ProtobufCMessage *message)
 	LIST_PUSH(&api->observers, observer);
 	call->observer = observer;
 	call->on_end = end_observer;
+	call->request->on_drained = on_drained;
 	api_read_then(call, begin);
 }
 

@@ -101,7 +101,7 @@ bool api_slot_acquire(struct api_call *call, enum api_slot_kind kind)
 			return false;
 		}
 	}
-	if (kind == API_SLOT_STREAM && call->request->requires_leader)
+	if (kind != API_SLOT_LOGIN && call->request->requires_leader)
 		require_leader(call->api, slot);
 	return true;
 }
@@ -134,7 +134,7 @@ static void check_leader(void *arg)
 	if (replica_is_cut_off(api->replica)) {
 		for (struct api_slot *slot = api->leader_slots; slot != NULL; slot = next) {
 			next = slot->next;
-			if (slot->call->is_streaming)
+			if (slot->call->route->shape != API_UNARY)
 				api_fail_result(slot->call, REPLICA_NO_LEADER);
 		}
 	}

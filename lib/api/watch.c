@@ -1,10 +1,15 @@
 /*
- * Each POST is a stream with any number of watches, which the messages in its body create and
- * cancel. A response with revision N in its header follows all changes up to N, so a client can
- * always resume after the last revision that it saw.
+ * Executes the requests of watch streams, and sends their events and progress. A response with
+ * revision N in its header follows all events of its watch up to N, so a client can always resume
+ * after the last revision that it saw.
  *
- * The body is complete before the stream starts, so a stream without watches has nothing more to
- * send and ends.
+ * Requests are received in batches. A batch that creates a watch first waits for a linearizable
+ * read. A member that is behind, as after every start, would otherwise report old changes as new
+ * and use stale permissions. The next batch is collected meanwhile. No input is read while that
+ * batch is full, or while the client does not read the responses.
+ *
+ * A stream holds a slot (api/slots.h) only while it has watches, so a client that may not read
+ * cannot use up the slots.
  */
 #include "api/watch.h"
 
@@ -14,10 +19,10 @@
 #include "api/auth.h"
 #include "api/kv.h"
 #include "api/slots.h"
+#include "api/watch/index.h"
 #include "base/assert.h"
 #include "base/mem.h"
-#include "codec/protocol/message.h"
-#include "collections/list.h"
+#include "codec/hash/xxh.h"
 #include "core/kv/kv.h"
 #include "core/kv/limit.h"
 #include "net/limit.h"
@@ -27,33 +32,32 @@
 
 enum {
 	MESSAGE_BYTES = 1 << 20, /* target size of the keys and values in one message */
-	CHANGES = 1 << 18, /* changes that all watches may scan per time slice */
+	CHANGES = 1 << 18, /* changes that all watches may scan in vain per time slice */
+	WATCH_BYTES = 400, /* memory of a watch without its keys */
+	STREAM_BYTES_MAX = 32 << 20, /* memory of the watches of a stream */
+	TOTAL_BYTES_MAX = 512 << 20, /* memory of all watches */
+	PROGRESS_MS = 600000, /* default interval between progress notifications */
 	TURN_US = 5000, /* default length of a time slice */
-	LAG_MS = 50, /* retry interval for lagging streams */
-	PROGRESS_MS = 600000 /* interval between progress notifications */
+	LAG_MS = 2, /* pause between the time slices of lagging streams */
+	BATCH_REQUESTS = 1024,
+	BATCH_BYTES = 1 << 20 /* a batch ends once its keys exceed this size */
 };
 
-struct api_watch {
-	struct api_watch *next;
-	int64_t id;
-	struct kv_watch cursor;
-	uint64_t start_revision; /* as requested, or 0; no progress is reported before it */
+struct watch_options {
+	struct kv_watch cursor; /* next_revision is the requested start, or 0 for the next change */
+	int64_t id; /* 0: choose one */
 	bool wants_progress;
-	uint64_t sent_ms;
-	uint64_t announced_revision; /* the client knows that it has all events up to here */
-	char keys[]; /* storage for cursor.keys */
 };
 
-struct api_stream {
-	struct api_stream *next, **prev_next;
-	struct api_call *call;
-	struct api_watch *watches, **end; /* in creation order */
-	size_t count;
-	int64_t next_id, highest_id;
-	bool is_behind; /* paused for a slow client or for the next time slice */
-	bool owes_progress; /* a progress request is waiting for its response */
+struct api_watch_request {
+	struct api_watch_request *next;
+	Api__WatchRequest__RequestUnionCase kind;
+	struct watch_options options; /* of a cancel request, only the ID */
+	bool has_negative_start;
+	char keys[]; /* storage for options.cursor.keys */
 };
 
+/* Return a response for the watch with this ID, allocated in the arena. */
 static Api__WatchResponse *response_of(struct api *api, uint64_t revision, int64_t id)
 {
 	Api__WatchResponse *response =
@@ -63,78 +67,216 @@ static Api__WatchResponse *response_of(struct api *api, uint64_t revision, int64
 	return response;
 }
 
-/* Return the revision up to which all events have been sent. */
-static uint64_t sent_revision(const struct api *api, const struct api_watch *watch)
+/* Return the cancel_reason for an authorization error in the words of etcd, or NULL for KV_OK. */
+static const char *denial_of(const struct api_stream *stream, enum kv_error error)
 {
-	uint64_t revision = api_revision(api), sent = watch->cursor.next_revision - 1;
-
-	return sent < revision ? sent : revision;
-}
-
-static void remove_watch(struct api_stream *stream, struct api_watch **link)
-{
-	struct api_watch *watch = *link;
-
-	*link = watch->next;
-	if (watch->next == NULL)
-		stream->end = link;
-	stream->count--;
-	stream->call->api->watch_count--;
-	mem_free(watch);
-}
-
-static void end_stream(struct api_call *call)
-{
-	struct api_stream *stream = call->stream;
-
-	while (stream->watches != NULL)
-		remove_watch(stream, &stream->watches);
-	LIST_UNLINK(stream);
-	mem_free(stream);
-}
-
-/* --- Sending events. */
-
-/* Cancel a watch whose next revision was compacted. Return false if the stream ended. */
-static bool cancel_compacted(struct api_stream *stream, struct api_watch **link)
-{
-	struct api *api = stream->call->api;
-	Api__WatchResponse *response = response_of(api, 0, (*link)->id);
-
-	response->canceled = true;
-	response->compact_revision = (int64_t)api->events.compact_revision;
-	remove_watch(stream, link);
-	return api_send(stream->call, &response->base);
-}
-
-/* Return why the user of a stream may not read keys, in the words of etcd, or NULL. */
-static const char *denial_of(const struct api_stream *stream, const struct kv_keys *keys)
-{
-	enum kv_error error = api_check_read(stream->call, keys);
-
 	if (error == KV_OK)
 		return NULL;
 	api_log_denial(stream->call, error);
 	if (error == KV_ERR_USER_EMPTY)
 		return "rpc error: code = InvalidArgument desc = etcdserver: user name is empty";
+	if (error == KV_ERR_AUTH_TOKEN)
+		return "rpc error: code = Unauthenticated desc = etcdserver: invalid auth token";
 	return "rpc error: code = PermissionDenied desc = etcdserver: permission denied";
 }
 
-/* Cancel a watch and tell the client why. Return false if the stream ended. */
-static bool cancel_with_reason(struct api_stream *stream, struct api_watch **link,
-			       const char *reason)
+/* --- Progress notifications. */
+
+static uint64_t due_ms(const struct api *api, const struct api_watch *watch)
+{
+	return watch->sent_ms +
+	       (api->config.watch_progress_ms == 0 ? PROGRESS_MS : api->config.watch_progress_ms);
+}
+
+/* Start a new interval until the watch's next progress notification. */
+static void restart_interval(struct api *api, struct api_watch *watch)
+{
+	struct api_watches *all = api->watches;
+
+	if (!watch->wants_progress)
+		return;
+	watch->sent_ms = loop_now_ms(api->loop);
+	if (fifo_is_empty(&all->notified))
+		loop_timer_set(all->notify_timer, due_ms(api, watch));
+	fifo_push(&all->notified, &watch->notify_link);
+}
+
+/*
+ * Wake the watches whose progress notification is due, and set api_watches.notify_timer for the
+ * next one.
+ */
+static void notify_due(struct api *api)
+{
+	struct api_watches *all = api->watches;
+
+	while (!fifo_is_empty(&all->notified)) {
+		struct api_watch *watch = FIFO_FIRST(&all->notified, struct api_watch, notify_link);
+
+		if (due_ms(api, watch) > loop_now_ms(api->loop)) {
+			loop_timer_set(all->notify_timer, due_ms(api, watch));
+			return;
+		}
+		watch->owes_progress = true;
+		restart_interval(api, watch);
+		api_watch_wake(all, watch);
+	}
+}
+
+/*
+ * After a compaction, wake the watches that the next one may overtake, for a progress notification.
+ * Otherwise a client could be unable to resume although it missed nothing.
+ */
+static void notify_compaction(struct api *api)
+{
+	struct api_watches *all = api->watches;
+	struct kv_status status;
+	uint64_t middle;
+
+	kv_status(replica_kv(api->replica), &status);
+	if (status.compact_revision == all->compact_revision)
+		return;
+	all->compact_revision = status.compact_revision;
+	middle = status.compact_revision + (status.revision - status.compact_revision) / 2;
+	for (struct fifo_link *link = fifo_first(&all->notified); link != NULL;
+	     link = fifo_next(&all->notified, link)) {
+		struct api_watch *watch = FIFO_ITEM(link, struct api_watch, notify_link);
+
+		if (watch->announced_revision < middle) {
+			watch->owes_progress = true;
+			api_watch_wake(all, watch);
+		}
+	}
+}
+
+/* --- The set of watches. */
+
+static size_t bytes_of(const struct kv_keys *keys)
+{
+	return WATCH_BYTES + keys->key.len + keys->end.len;
+}
+
+/* Return whether the memory limits of the stream and of the member allow a watch of keys. */
+static bool has_room(const struct api_stream *stream, const struct kv_keys *keys)
+{
+	return stream->bytes + bytes_of(keys) <= STREAM_BYTES_MAX &&
+	       stream->call->api->watches->bytes + bytes_of(keys) <= TOTAL_BYTES_MAX;
+}
+
+/* Return the stream's watch with this ID, or NULL. */
+static struct api_watch *find_watch(const struct api_stream *stream, int64_t id)
+{
+	const struct tree_node *node = tree_find(&stream->watches, span_of(&id, sizeof(id)));
+
+	return node == NULL ? NULL : node->value;
+}
+
+static int64_t choose_id(struct api_stream *stream)
+{
+	while (find_watch(stream, stream->next_id) != NULL)
+		stream->next_id++;
+	return stream->next_id++;
+}
+
+/* Record a start revision that is in the future. The keys sort by that revision. */
+static void add_future_start(struct api_watch *watch)
+{
+	uint8_t key[sizeof(watch->start_revision) + sizeof(watch->id)];
+
+	for (size_t i = 0; i < 8; i++)
+		key[i] = (uint8_t)(watch->start_revision >> (56 - 8 * i));
+	memcpy(key + 8, &watch->id, sizeof(watch->id));
+	watch->start_node = tree_add(&watch->stream->future_starts, span_of(key, sizeof(key)));
+	watch->start_node->value = watch;
+}
+
+/* Add a watch, copying its keys. The ID must be unused, and the store must have been scanned. */
+static struct api_watch *add_watch(struct api_stream *stream, const struct watch_options *options)
 {
 	struct api *api = stream->call->api;
-	Api__WatchResponse *response = response_of(api, 0, (*link)->id);
+	struct api_watches *all = api->watches;
+	struct api_watch *watch = mem_alloc(sizeof(*watch));
+
+	*watch = (struct api_watch){ .stream = stream,
+				     .id = options->id != 0 ? options->id : choose_id(stream),
+				     .cursor = options->cursor,
+				     .start_revision = options->cursor.next_revision,
+				     .wants_progress = options->wants_progress };
+	watch->id_node = tree_add(&stream->watches, span_of(&watch->id, sizeof(watch->id)));
+	assert(watch->id_node->value == NULL);
+	watch->id_node->value = watch;
+	if (watch->start_revision > all->scanned_revision)
+		add_future_start(watch);
+	if (watch->start_revision == 0)
+		watch->cursor.next_revision = all->scanned_revision + 1;
+	watch->cursor.bytes_max = MESSAGE_BYTES;
+	watch->announced_revision = watch->cursor.next_revision - 1;
+	restart_interval(api, watch);
+	api_watch_index_add(all, watch, &options->cursor.keys);
+	if (watch->cursor.next_revision > all->scanned_revision)
+		api_watch_make_idle(all, watch);
+	else
+		fifo_push(&stream->pending, &watch->link);
+	stream->bytes += bytes_of(&watch->cursor.keys);
+	all->bytes += bytes_of(&watch->cursor.keys);
+	api->watch_count++;
+	return watch;
+}
+
+/* Remove a watch from its stream and free it. */
+static void remove_watch(struct api_watch *watch)
+{
+	struct api_stream *stream = watch->stream;
+	struct api *api = stream->call->api;
+
+	api->watch_count--;
+	api->watches->bytes -= bytes_of(&watch->cursor.keys);
+	stream->bytes -= bytes_of(&watch->cursor.keys);
+	api_watch_index_remove(api->watches, watch);
+	fifo_remove(&watch->notify_link);
+	if (watch->start_node != NULL)
+		tree_remove(&stream->future_starts, watch->start_node);
+	tree_remove(&stream->watches, watch->id_node);
+	mem_free(watch);
+	if (stream->watches.count == 0)
+		api_slot_release(stream->call);
+}
+
+/*
+ * --- Sending. The functions that send return false if the stream ended.
+ *
+ * The pending watches of a stream take turns, one message each. The fragments of a revision are the
+ * exception: etcd's Go client discards them if any other response comes in between.
+ */
+
+/* Start a time slice, which all streams share. */
+static void start_turn(struct api *api)
+{
+	api->watches->changes_left = CHANGES;
+	api->watches->until_us = clock_now_us() + api->config.watch_turn_us;
+}
+
+/* Return whether the time slice has not been used up. */
+static bool has_time(const struct api *api)
+{
+	return api->watches->changes_left > 0 && clock_now_us() < api->watches->until_us;
+}
+
+/* Cancel the first pending watch, either for a reason or because of a compaction. */
+static bool end_watch(struct api_watch *watch, const char *reason, uint64_t compact_revision)
+{
+	struct api_stream *stream = watch->stream;
+	struct api *api = stream->call->api;
+	Api__WatchResponse *response = response_of(api, 0, watch->id);
 
 	response->canceled = true;
 	response->cancel_reason = arena_copy(&api->arena, span_str(reason));
-	remove_watch(stream, link);
+	response->compact_revision = (int64_t)compact_revision;
+	stream->is_fragmenting = false;
+	remove_watch(watch);
 	return api_send(stream->call, &response->base);
 }
 
-/* Cancel a watch whose next message is too large to send. Return false if the stream ended. */
-static bool cancel_too_large(struct api_stream *stream, struct api_watch **link, uint64_t revision)
+static bool cancel_too_large(struct api_watch *watch, uint64_t revision)
 {
 	char reason[LIMIT_ERR_BYTES];
 
@@ -142,331 +284,176 @@ static bool cancel_too_large(struct api_stream *stream, struct api_watch **link,
 		       "holdfast: the events of revision %llu exceed %d MB: create the watch with "
 		       "\"fragment\"",
 		       (unsigned long long)revision, LIMIT_HTTP_QUEUE_BYTES >> 20);
-	return cancel_with_reason(stream, link, reason);
+	return end_watch(watch, reason, 0);
 }
 
-/* Send api->events in one message. Return false, with nothing sent, if they are too large. */
-static bool send_events(struct api_stream *stream, struct api_watch *watch)
+/* Send api->events in one message. Return -EMSGSIZE, with nothing sent, if they are too large. */
+static int send_events(struct api *api, struct api_watch *watch)
 {
-	struct api *api = stream->call->api;
 	Api__WatchResponse *response;
 
 	if (api->events.bytes > LIMIT_HTTP_QUEUE_BYTES)
-		return false;
+		return -EMSGSIZE;
 	response = response_of(api, watch->cursor.next_revision - 1, watch->id);
-	response->fragment = api->events.is_fragment;
+	response->fragment = watch->stream->is_fragmenting = api->events.is_fragment;
 	response->n_events = api->events.count;
 	response->events = api_kv_events(&api->events, &api->arena);
-	watch->sent_ms = loop_now_ms(api->loop);
 	watch->announced_revision = api->events.events[api->events.count - 1].item.mod_revision;
-	return api_try_send(stream->call, &response->base);
+	watch->owes_progress = false;
+	restart_interval(api, watch);
+	return api_try_send(watch->stream->call, &response->base) ? 0 : -EMSGSIZE;
 }
 
-static bool has_time(const struct api *api)
+/* Make a watch that has caught up idle, and send its progress notification if one is due. */
+static bool finish_watch(struct api *api, struct api_watch *watch)
 {
-	return api->changes_left > 0 && clock_now_us() < api->watch_until_us;
+	uint64_t revision = api->watches->scanned_revision;
+	bool is_due = watch->owes_progress && revision >= watch->start_revision;
+
+	api_watch_make_idle(api->watches, watch);
+	watch->owes_progress = false;
+	if (!is_due)
+		return true;
+	watch->announced_revision = revision;
+	restart_interval(api, watch);
+	return api_send(watch->stream->call, &response_of(api, revision, watch->id)->base);
 }
 
-static void start_turn(struct api *api)
+/* Read once from the cursor of the first pending watch, and send the result. */
+static bool feed_watch(struct api *api, struct api_watch *watch)
 {
-	api->changes_left = CHANGES;
-	api->watch_until_us = clock_now_us() + api->config.watch_turn_us;
-}
+	struct api_watches *all = api->watches;
+	struct api_stream *stream = watch->stream;
+	const struct kv_events *events = &api->events;
+	size_t skipped;
 
-/*
- * Send a watch's pending events while the client keeps up and time remains, and advance *link to
- * the next watch. Return false if the stream ended.
- */
-static bool feed_watch(struct api_stream *stream, struct api_watch ***link)
-{
-	struct api_watch *watch = **link;
-	struct api *api = stream->call->api;
-
-	while (watch->cursor.next_revision <= api_revision(api)) {
-		enum kv_error error;
-		const char *denial;
-
-		if (!api_may_send(stream->call) || !has_time(api)) {
-			stream->is_behind = true;
-			break;
-		}
-		watch->cursor.changes_max = api->changes_left;
-		error = kv_watch_read(replica_kv(api->replica), &watch->cursor, &api->events);
-		api->changes_left -= api->events.changes < api->changes_left ? api->events.changes
-									     : api->changes_left;
-		if (error != KV_OK)
-			return cancel_compacted(stream, *link);
-		if (api->events.count == 0 && api->changes_left > 0)
-			break;
+	watch->cursor.changes_max = all->changes_left;
+	if (kv_watch_read(replica_kv(api->replica), &watch->cursor, &api->events) != KV_OK)
+		return end_watch(watch, "", events->compact_revision);
+	skipped = events->changes - events->count;
+	all->changes_left -= skipped < all->changes_left ? skipped : all->changes_left;
+	if (events->count > 0) {
 		/* The user may have lost the right to read since the watch was created. */
-		denial = denial_of(stream, &watch->cursor.keys);
+		const char *denial =
+			denial_of(stream, api_check_read(stream->call, &watch->cursor.keys));
+
 		if (denial != NULL)
-			return cancel_with_reason(stream, *link, denial);
-		if (api->events.count > 0 && !send_events(stream, watch))
-			return cancel_too_large(stream, *link,
-						api->events.events[0].item.mod_revision);
+			return end_watch(watch, denial, 0);
+		if (send_events(api, watch) < 0)
+			return cancel_too_large(watch, events->events[0].item.mod_revision);
 	}
-	*link = &watch->next;
+	if (watch->cursor.next_revision > all->scanned_revision)
+		return finish_watch(api, watch);
+	if (!stream->is_fragmenting)
+		fifo_push(&stream->pending, &watch->link);
 	return true;
 }
 
 /*
- * Answer a pending progress request if that is safe. A client resumes every watch of the stream
- * after the reported revision, so it must be neither ahead of nor behind what any watch was sent,
- * nor before the start of a watch. Return false if the stream ended.
+ * A client resumes every watch of the stream after the reported revision, so it must be neither
+ * ahead of nor behind what any watch was sent, nor before the start of a watch. As in etcd, a
+ * stream without watches gets no response.
  */
-static bool answer_progress(struct api_stream *stream)
+static bool answer_progress(struct api *api, struct api_stream *stream)
 {
-	struct api *api = stream->call->api;
-	uint64_t revision;
+	const struct tree_node *latest = tree_last(&stream->future_starts);
+	uint64_t revision = api->watches->scanned_revision;
 
-	if (!stream->owes_progress || stream->is_behind)
+	if (!fifo_is_empty(&stream->pending) ||
+	    (latest != NULL &&
+	     revision < ((const struct api_watch *)latest->value)->start_revision))
 		return true;
-	revision = api_revision(api);
-	for (const struct api_watch *watch = stream->watches; watch != NULL; watch = watch->next)
-		if (revision < watch->start_revision)
-			return true;
 	stream->owes_progress = false;
-	return api_send(stream->call, &response_of(api, revision, -1)->base);
+	return stream->watches.count == 0 ||
+	       api_send(stream->call, &response_of(api, revision, -1)->base);
 }
 
-static bool feed_watches(struct api_stream *stream)
-{
-	struct api_watch **link = &stream->watches;
-
-	stream->is_behind = false;
-	while (*link != NULL)
-		if (!feed_watch(stream, &link))
-			return false;
-	return answer_progress(stream);
-}
-
-/* Send what is due, and end the stream if it has no watch left. Return false if it ended. */
+/*
+ * Serve the pending watches while the client keeps up and time remains, and then answer a progress
+ * request if that is safe. The store must have been scanned. Return false if the stream ended.
+ */
 static bool feed_stream(struct api_stream *stream)
 {
-	if (!feed_watches(stream))
-		return false;
-	if (stream->count > 0)
-		return true;
-	api_finish(stream->call);
-	return false;
-}
-
-static struct kv_status status_of(const struct api *api)
-{
-	struct kv_status status;
-
-	kv_status(replica_kv(api->replica), &status);
-	return status;
-}
-
-/* Return whether the client's last known revision is in the older half of the retained history. */
-static bool is_left_behind(const struct api_watch *watch, const struct kv_status *status)
-{
-	return watch->announced_revision <
-	       status->compact_revision + (status->revision - status->compact_revision) / 2;
-}
-
-/*
- * Send progress notifications to watches that have been idle for long or that a compaction may soon
- * overtake. Otherwise a client could be unable to resume although it missed nothing. Return false
- * if the stream ended.
- */
-static bool send_progress(struct api_stream *stream)
-{
 	struct api *api = stream->call->api;
-	struct kv_status status = status_of(api);
-	uint64_t now_ms = loop_now_ms(api->loop);
 
-	for (struct api_watch *watch = stream->watches; watch != NULL; watch = watch->next) {
-		if (!watch->wants_progress || stream->is_behind ||
-		    status.revision < watch->start_revision ||
-		    (now_ms - watch->sent_ms < PROGRESS_MS && !is_left_behind(watch, &status)))
-			continue;
-		watch->sent_ms = now_ms;
-		watch->announced_revision = sent_revision(api, watch);
-		if (!api_send(stream->call,
-			      &response_of(api, sent_revision(api, watch), watch->id)->base))
+	while (!fifo_is_empty(&stream->pending) && api_may_send(stream->call) && has_time(api))
+		if (!feed_watch(api, FIFO_FIRST(&stream->pending, struct api_watch, link)))
 			return false;
-	}
-	return true;
+	return !stream->owes_progress || answer_progress(api, stream);
 }
 
-/* Schedule the timer: soon for lagging streams, periodically for progress, or never. */
-static void set_timer(struct api *api)
-{
-	uint64_t now_ms = loop_now_ms(api->loop);
-	uint64_t next_ms = api->streams == NULL ? UINT64_MAX : now_ms + PROGRESS_MS / 10;
-
-	for (const struct api_stream *stream = api->streams; stream != NULL; stream = stream->next)
-		if (stream->is_behind)
-			next_ms = now_ms + LAG_MS;
-	/* Frequent calls for other streams must not postpone the timer. */
-	if (api->watch_wake_ms <= now_ms || next_ms < api->watch_wake_ms)
-		api->watch_wake_ms = next_ms;
-	loop_timer_set(api->timer, api->watch_wake_ms);
-}
-
-/* Feed the streams that are up to date. Lagging ones wait for on_time, so they delay no others. */
-static void feed_all(void *arg)
-{
-	struct api *api = arg;
-	struct api_stream *next;
-	uint64_t compacted = status_of(api).compact_revision;
-	bool has_compacted = compacted != api->compact_revision, is_any_lagging = false;
-
-	api->compact_revision = compacted;
-	start_turn(api);
-	for (struct api_stream *stream = api->streams; stream != NULL; stream = next) {
-		next = stream->next;
-		if (!stream->is_behind && feed_stream(stream) &&
-		    (!has_compacted || send_progress(stream)))
-			is_any_lagging |= stream->is_behind;
-	}
-	if (is_any_lagging)
-		set_timer(api);
-}
-
-static void on_time(void *arg)
-{
-	struct api *api = arg;
-	struct api_stream *next;
-
-	start_turn(api);
-	for (struct api_stream *stream = api->streams; stream != NULL; stream = next) {
-		next = stream->next;
-		if (!stream->is_behind || feed_stream(stream))
-			(void)send_progress(stream); /* an ended stream is already freed */
-	}
-	set_timer(api);
-}
-
-/* --- Handling requests. */
-
-static struct api_watch **find_watch(struct api_stream *stream, int64_t id)
-{
-	struct api_watch **link = &stream->watches;
-
-	while (*link != NULL && (*link)->id != id)
-		link = &(*link)->next;
-	return link;
-}
-
-static int64_t choose_id(struct api_stream *stream)
-{
-	while (stream->next_id <= stream->highest_id &&
-	       *find_watch(stream, stream->next_id) != NULL)
-		stream->next_id++;
-	return stream->next_id++;
-}
+/* --- Executing requests. The functions that return bool return false if the stream ended. */
 
 /* Return the reason for refusing a watch, using etcd's text where it has one, or NULL. */
-static const char *refuse_watch(struct api_stream *stream, const Api__WatchCreateRequest *request)
+static const char *refuse_watch(struct api_stream *stream, const struct api_watch_request *request)
 {
-	struct kv_keys keys = api_kv_keys(request->key, request->range_end);
-	const char *denial = denial_of(stream, &keys);
+	const struct kv_keys *keys = &request->options.cursor.keys;
+	enum kv_error error;
 
-	if (stream->count == LIMIT_API_LIST)
-		return "holdfast: too many watches in a stream";
-	if (denial != NULL)
-		return denial;
-	if (request->start_revision < 0)
+	if (request->has_negative_start)
 		return kv_error_text(KV_ERR_COMPACTED);
-	if (keys.key.len > LIMIT_KV_KEY_BYTES || keys.end.len > LIMIT_KV_KEY_BYTES)
+	error = api_check_again(stream->call);
+	if (error == KV_OK)
+		error = api_check_read(stream->call, keys);
+	if (error != KV_OK)
+		return denial_of(stream, error);
+	if (keys->key.len > LIMIT_KV_KEY_BYTES || keys->end.len > LIMIT_KV_KEY_BYTES)
 		return kv_error_text(KV_ERR_REQUEST_TOO_LARGE);
-	if (keys.end.len > 0 && !span_equal(keys.end, span_of("", 1)) &&
-	    span_compare(keys.end, keys.key) <= 0)
+	if (keys->end.len > 0 && !span_equal(keys->end, span_of("", 1)) &&
+	    span_compare(keys->end, keys->key) <= 0)
 		return "mvcc: watcher range is empty";
-	if (request->watch_id != 0 && *find_watch(stream, request->watch_id) != NULL)
+	if (request->options.id != 0 && find_watch(stream, request->options.id) != NULL)
 		return "mvcc: duplicate watch ID provided on the WatchStream";
+	if (!has_room(stream, keys))
+		return "holdfast: too many watches";
 	return NULL;
 }
 
-static struct api_watch *new_watch(struct api_stream *stream,
-				   const Api__WatchCreateRequest *request)
-{
-	struct api *api = stream->call->api;
-	struct kv_keys keys = api_kv_keys(request->key, request->range_end);
-	struct api_watch *watch;
-
-	if (keys.key.len == 0)
-		keys.key = span_of("", 1); /* the smallest possible key */
-	watch = mem_zalloc(1, sizeof(*watch) + keys.key.len + keys.end.len);
-	memcpy(watch->keys, keys.key.data, keys.key.len);
-	if (keys.end.len > 0)
-		memcpy(watch->keys + keys.key.len, keys.end.data, keys.end.len);
-	watch->id = request->watch_id != 0 ? request->watch_id : choose_id(stream);
-	watch->start_revision = (uint64_t)request->start_revision;
-	watch->wants_progress = request->progress_notify;
-	watch->sent_ms = loop_now_ms(api->loop);
-	watch->cursor = (struct kv_watch){
-		.keys = { .key = span_of(watch->keys, keys.key.len),
-			  .end = span_of(watch->keys + keys.key.len, keys.end.len) },
-		.next_revision =
-			watch->start_revision > 0 ? watch->start_revision : api_revision(api) + 1,
-		.wants_prev = request->prev_kv,
-		.may_fragment = request->fragment,
-		.bytes_max = MESSAGE_BYTES,
-	};
-	watch->announced_revision = watch->cursor.next_revision - 1;
-	for (size_t i = 0; i < request->n_filters; i++) {
-		if (request->filters[i] == API__WATCH_CREATE_REQUEST__FILTER_TYPE__NOPUT)
-			watch->cursor.no_puts = true;
-		else
-			watch->cursor.no_deletes = true;
-	}
-	return watch;
-}
-
-static bool create(struct api_stream *stream, const Api__WatchCreateRequest *request)
+static bool create(struct api_stream *stream, const struct api_watch_request *request)
 {
 	struct api *api = stream->call->api;
 	const char *reason = refuse_watch(stream, request);
-	Api__WatchResponse *response = response_of(api, api_revision(api), -1);
+	Api__WatchResponse *response;
 
+	if (reason == NULL && stream->watches.count == 0 &&
+	    !api_slot_acquire(stream->call, API_SLOT_STREAM))
+		return false;
+	response = response_of(api, api->watches->scanned_revision, -1);
 	response->created = true;
-	if (reason != NULL) {
+	if (reason == NULL) {
+		response->watch_id = add_watch(stream, &request->options)->id;
+	} else {
 		response->canceled = true;
 		response->cancel_reason = arena_copy(&api->arena, span_str(reason));
-	} else {
-		struct api_watch *watch = new_watch(stream, request);
-
-		*stream->end = watch;
-		stream->end = &watch->next;
-		if (watch->id > stream->highest_id)
-			stream->highest_id = watch->id;
-		stream->count++;
-		api->watch_count++;
-		response->watch_id = watch->id;
 	}
 	return api_send(stream->call, &response->base);
 }
 
-/* Cancel a watch. An unknown ID gets no response. Return false if the stream ended. */
+/* Cancel a watch. An unknown ID gets no response. */
 static bool cancel(struct api_stream *stream, int64_t id)
 {
 	struct api *api = stream->call->api;
-	struct api_watch **link = find_watch(stream, id);
+	struct api_watch *watch = find_watch(stream, id);
 	Api__WatchResponse *response;
 
-	if (*link == NULL)
+	if (watch == NULL)
 		return true;
-	response = response_of(api, api_revision(api), id);
+	remove_watch(watch);
+	response = response_of(api, api->watches->scanned_revision, id);
 	response->canceled = true;
-	remove_watch(stream, link);
 	return api_send(stream->call, &response->base);
 }
 
-static bool execute(struct api_stream *stream, const Api__WatchRequest *request)
+static bool execute(struct api_stream *stream, const struct api_watch_request *request)
 {
-	switch (request->request_union_case) {
+	switch (request->kind) {
 	case API__WATCH_REQUEST__REQUEST_UNION_CREATE_REQUEST:
-		return create(stream, request->create_request);
+		return create(stream, request);
 	case API__WATCH_REQUEST__REQUEST_UNION_CANCEL_REQUEST:
-		return cancel(stream, request->cancel_request->watch_id);
+		return cancel(stream, request->options.id);
 	case API__WATCH_REQUEST__REQUEST_UNION_PROGRESS_REQUEST:
 		stream->owes_progress = true;
-		return feed_watches(stream);
+		return feed_stream(stream);
 	case API__WATCH_REQUEST__REQUEST_UNION__NOT_SET:
 	case _API__WATCH_REQUEST__REQUEST_UNION__CASE_IS_INT_SIZE:
 		break;
@@ -474,75 +461,348 @@ static bool execute(struct api_stream *stream, const Api__WatchRequest *request)
 	return true;
 }
 
-static struct api_stream *open_stream(struct api_call *call)
+static bool can_execute(const struct api_stream *stream)
 {
-	struct api *api = call->api;
-	struct api_stream *stream = mem_zalloc(1, sizeof(*stream));
-
-	stream->call = call;
-	stream->end = &stream->watches;
-	stream->highest_id = -1;
-	LIST_PUSH(&api->streams, stream);
-	call->stream = stream;
-	call->on_end = end_stream;
-	return stream;
+	return stream->requests != NULL && !stream->is_confirming && !stream->is_fragmenting;
 }
 
-/* Execute the body's requests. Malformed input after valid ones is ignored. */
-static void begin(struct api_call *call)
+static bool execute_requests(struct api_stream *stream)
 {
-	struct api *api = call->api;
-	struct api_stream *stream;
-	ProtobufCMessage *next;
-	uint32_t count = 0;
-	struct err err;
-	int error = api_receive(call, &next, &err);
+	while (can_execute(stream)) {
+		struct api_watch_request *request = stream->requests;
+		bool is_open;
 
-	if (error < 0 && error != -ENODATA) {
-		api_fail(call, API_UNKNOWN, err.text);
-		return;
+		stream->requests = request->next;
+		is_open = execute(stream, request);
+		mem_free(request);
+		if (!is_open)
+			return false;
 	}
-	if (!api_slot_acquire(call, API_SLOT_STREAM))
+	return true;
+}
+
+/* --- Receiving requests. */
+
+static struct api_watch_request *new_create_request(const Api__WatchCreateRequest *message)
+{
+	struct kv_keys keys = api_kv_keys(message->key, message->range_end);
+	struct api_watch_request *request;
+	struct kv_watch *cursor;
+
+	if (keys.key.len == 0)
+		keys.key = span_of("", 1); /* the smallest possible key */
+	request = mem_zalloc(1, sizeof(*request) + keys.key.len + keys.end.len);
+	memcpy(request->keys, keys.key.data, keys.key.len);
+	if (keys.end.len > 0)
+		memcpy(request->keys + keys.key.len, keys.end.data, keys.end.len);
+	request->has_negative_start = message->start_revision < 0;
+	request->options.id = message->watch_id;
+	request->options.wants_progress = message->progress_notify;
+	cursor = &request->options.cursor;
+	cursor->keys.key = span_of(request->keys, keys.key.len);
+	cursor->keys.end = span_of(request->keys + keys.key.len, keys.end.len);
+	cursor->next_revision = (uint64_t)message->start_revision;
+	cursor->wants_prev = message->prev_kv;
+	cursor->may_fragment = message->fragment;
+	for (size_t i = 0; i < message->n_filters; i++) {
+		if (message->filters[i] == API__WATCH_CREATE_REQUEST__FILTER_TYPE__NOPUT)
+			cursor->no_puts = true;
+		if (message->filters[i] == API__WATCH_CREATE_REQUEST__FILTER_TYPE__NODELETE)
+			cursor->no_deletes = true;
+	}
+	return request;
+}
+
+static struct api_watch_request *new_request(const Api__WatchRequest *message)
+{
+	struct api_watch_request *request;
+
+	if (message->request_union_case == API__WATCH_REQUEST__REQUEST_UNION_CREATE_REQUEST)
+		request = new_create_request(message->create_request);
+	else
+		request = mem_zalloc(1, sizeof(*request));
+	request->kind = message->request_union_case;
+	if (request->kind == API__WATCH_REQUEST__REQUEST_UNION_CANCEL_REQUEST)
+		request->options.id = message->cancel_request->watch_id;
+	return request;
+}
+
+static bool can_receive(const struct api_stream *stream)
+{
+	return stream->has_input && stream->next_batch.count < BATCH_REQUESTS &&
+	       stream->next_batch.key_bytes <= BATCH_BYTES;
+}
+
+static bool can_start_batch(const struct api_stream *stream)
+{
+	return stream->requests == NULL && stream->next_batch.count > 0;
+}
+
+/* Return whether the client must read before it is sent more. on_drained follows. */
+static bool is_blocked(const struct api_stream *stream)
+{
+	return stream->call->is_streaming && !api_may_send(stream->call);
+}
+
+static void add_request(struct api_watch_batch *batch, struct api_watch_request *request)
+{
+	const struct kv_keys *keys = &request->options.cursor.keys;
+
+	if (batch->count++ == 0)
+		batch->first = request;
+	else
+		batch->last->next = request;
+	batch->last = request;
+	batch->key_bytes += keys->key.len + keys->end.len;
+	batch->has_creation |= request->kind == API__WATCH_REQUEST__REQUEST_UNION_CREATE_REQUEST;
+}
+
+static bool receive_requests(struct api_stream *stream)
+{
+	while (can_receive(stream)) {
+		ProtobufCMessage *message;
+		struct err err;
+		int r = api_receive(stream->call, &message, &err);
+
+		if (r == -EAGAIN || r == -ENODATA) {
+			stream->has_input = false;
+			stream->has_input_ended = r == -ENODATA;
+			break;
+		}
+		if (r < 0) {
+			api_fail(stream->call, API_UNKNOWN, err.text);
+			return false;
+		}
+		add_request(&stream->next_batch, new_request((const Api__WatchRequest *)message));
+		arena_reset(&stream->call->api->arena);
+	}
+	return true;
+}
+
+/* --- Scheduling. */
+
+static void scan(struct api *api)
+{
+	api_watch_scan(api->watches, replica_kv(api->replica), &api->events);
+}
+
+static void set_lag_timer(struct api *api)
+{
+	struct api_watches *all = api->watches;
+
+	if (all->is_lag_timer_set)
 		return;
-	/* Streams that start together share one time slice, and continue as lagging streams. */
-	if (clock_now_us() >= api->watch_until_us + api->config.watch_turn_us)
-		start_turn(api);
-	api_start_stream(call);
-	stream = open_stream(call);
-	for (; error == 0; error = api_receive(call, &next, NULL)) {
-		if (count++ == LIMIT_API_LIST) {
-			api_fail(call, API_INVALID_ARGUMENT,
-				 "holdfast: too many watches in one request");
+	all->is_lag_timer_set = true;
+	loop_timer_set(all->lag_timer, loop_now_ms(api->loop) + LAG_MS);
+}
+
+static void postpone(struct api_stream *stream)
+{
+	stream->is_behind = true;
+	fifo_push(&stream->call->api->watches->lagging, &stream->link);
+	set_lag_timer(stream->call->api);
+}
+
+/* Queue a stream for what it waits for. */
+static void schedule(struct api_stream *stream)
+{
+	fifo_remove(&stream->link);
+	stream->is_behind = is_blocked(stream);
+	if (stream->is_behind)
+		return;
+	if (!fifo_is_empty(&stream->pending) || can_execute(stream) || can_receive(stream) ||
+	    can_start_batch(stream))
+		postpone(stream);
+	else if (stream->owes_progress) /* for the store to reach the start of a watch */
+		fifo_push(&stream->call->api->watches->ready, &stream->link);
+}
+
+/* Make the next batch the current one if possible. Return whether it needs a linearizable read. */
+static bool start_batch(struct api_stream *stream)
+{
+	if (!can_start_batch(stream))
+		return false;
+	stream->requests = stream->next_batch.first;
+	stream->is_confirming = stream->next_batch.has_creation;
+	stream->next_batch = (struct api_watch_batch){ .count = 0 };
+	return stream->is_confirming;
+}
+
+static void on_confirmed(struct api_call *call);
+
+/* Do what a stream is ready for. The stream may have ended afterwards. */
+static void serve(struct api_stream *stream, bool may_receive)
+{
+	if (may_receive && !is_blocked(stream)) {
+		if (!receive_requests(stream))
+			return;
+		if (start_batch(stream)) {
+			schedule(stream);
+			api_read_then(stream->call, on_confirmed);
 			return;
 		}
-		if (!execute(stream, (const Api__WatchRequest *)next))
-			return;
 	}
-	if (feed_stream(stream))
-		set_timer(api);
+	if (!execute_requests(stream) || !feed_stream(stream))
+		return;
+	if (stream->has_input_ended && stream->requests == NULL && stream->next_batch.count == 0 &&
+	    stream->watches.count == 0)
+		api_finish(stream->call);
+	else
+		schedule(stream);
 }
 
-/*
- * A watch starts with a linearizable read. A member that is behind, as after every start, would
- * otherwise report old changes as new and use stale permissions.
- */
+/* Serve one stream. Streams that are served at about the same time share a time slice. */
+static void resume(struct api_stream *stream, bool may_receive)
+{
+	struct api *api = stream->call->api;
+
+	if (clock_now_us() >= api->watches->until_us + api->config.watch_turn_us)
+		start_turn(api);
+	scan(api); /* in the middle of a batch of entries; on_applied follows */
+	serve(stream, may_receive);
+}
+
+/* This can run inside serve, so it leaves the next batch for later rather than recurse. */
+static void on_confirmed(struct api_call *call)
+{
+	call->stream->is_confirming = false;
+	resume(call->stream, false);
+}
+
+static void on_input(struct api_request *request)
+{
+	struct api_stream *stream = ((struct api_call *)request->user)->stream;
+
+	stream->has_input = true;
+	resume(stream, true);
+}
+
+static void on_drained(struct api_request *request)
+{
+	struct api_stream *stream = ((struct api_call *)request->user)->stream;
+
+	if (stream->is_behind)
+		resume(stream, true);
+}
+
+/* Serve each stream of a queue once, as far as a new time slice allows. Postpone the rest. */
+static void serve_queue(struct api *api, struct fifo *queue)
+{
+	struct fifo streams;
+
+	if (fifo_is_empty(queue))
+		return;
+	fifo_init(&streams);
+	fifo_append(&streams, queue);
+	start_turn(api);
+	do
+		serve(FIFO_FIRST(&streams, struct api_stream, link), true);
+	while (!fifo_is_empty(&streams) && has_time(api));
+	if (fifo_is_empty(&streams))
+		return;
+	if (queue == &api->watches->lagging) {
+		fifo_append(&streams, queue); /* those that had no turn come first */
+		fifo_append(queue, &streams);
+		set_lag_timer(api);
+	}
+	while (!fifo_is_empty(&streams))
+		postpone(FIFO_FIRST(&streams, struct api_stream, link));
+}
+
+static void on_applied(void *arg)
+{
+	struct api *api = arg;
+
+	scan(api);
+	notify_compaction(api);
+	serve_queue(api, &api->watches->ready);
+}
+
+static void on_lag_time(void *arg)
+{
+	struct api *api = arg;
+
+	api->watches->is_lag_timer_set = false;
+	scan(api);
+	serve_queue(api, &api->watches->lagging);
+}
+
+static void on_notify_time(void *arg)
+{
+	struct api *api = arg;
+
+	notify_due(api);
+	on_applied(api);
+}
+
+/* --- Streams. */
+
+static void free_requests(struct api_watch_request *request)
+{
+	while (request != NULL) {
+		struct api_watch_request *next = request->next;
+
+		mem_free(request);
+		request = next;
+	}
+}
+
+static void end_stream(struct api_call *call)
+{
+	struct api_stream *stream = call->stream;
+
+	if (stream->is_confirming)
+		replica_cancel(call->api->replica, call);
+	free_requests(stream->requests);
+	free_requests(stream->next_batch.first);
+	while (stream->watches.count > 0)
+		remove_watch(tree_first(&stream->watches)->value);
+	fifo_remove(&stream->link);
+	mem_free(stream);
+}
+
 void api_watch(struct api_call *call, const ProtobufCMessage *message)
 {
+	struct api_stream *stream = mem_zalloc(1, sizeof(*stream));
+
 	(void)message;
-	api_read_then(call, begin);
+	stream->call = call;
+	fifo_init(&stream->pending);
+	call->stream = stream;
+	call->on_end = end_stream;
+	call->request->on_input = on_input;
+	call->request->on_drained = on_drained;
+	on_input(call->request);
+}
+
+void api_set_watch_progress_ms(struct api *api, uint64_t interval_ms)
+{
+	api->config.watch_progress_ms = interval_ms;
+	loop_timer_set(api->watches->notify_timer, loop_now_ms(api->loop));
 }
 
 void api_watch_open(struct api *api)
 {
+	struct api_watches *all = mem_zalloc(1, sizeof(*all));
+
 	if (api->config.watch_turn_us == 0)
 		api->config.watch_turn_us = TURN_US;
-	api->timer = loop_timer_new(api->loop, on_time, api);
-	replica_on_applied(api->replica, feed_all, api);
-	replica_on_replaced(api->replica, feed_all, api);
+	api->watches = all;
+	all->idle_ranges.seed =
+		xxh3(span_of(api->config.random_bytes, sizeof(api->config.random_bytes)), 0);
+	fifo_init(&all->ready);
+	fifo_init(&all->lagging);
+	fifo_init(&all->notified);
+	all->lag_timer = loop_timer_new(api->loop, on_lag_time, api);
+	all->notify_timer = loop_timer_new(api->loop, on_notify_time, api);
+	replica_on_applied(api->replica, on_applied, api);
+	replica_on_replaced(api->replica, on_applied, api);
 }
 
 void api_watch_close(struct api *api)
 {
-	assert(api->streams == NULL);
-	loop_timer_free(api->timer);
+	assert(api->watch_count == 0);
+	loop_timer_free(api->watches->lag_timer);
+	loop_timer_free(api->watches->notify_timer);
+	mem_free(api->watches);
 }

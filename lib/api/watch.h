@@ -1,9 +1,9 @@
 /*
- * Watches over HTTP. Private to lib/api.
+ * The Watch method. Private to lib/api.
  *
- * A watch is a cursor in the store's history (core/kv/watch.h) that advances as entries are
- * applied. A slow client receives more only after it has read the pending data, so its queue is
- * bounded. A client that stops reading is disconnected, and can resume by revision.
+ * A stream has any number of watches, which the client creates and cancels while it is open. A
+ * watch is a cursor in the store's history (core/kv/watch.h). A slow client receives more only
+ * after it has read the pending data, so its queue is bounded.
  */
 #ifndef API_WATCH_H
 #define API_WATCH_H

@@ -89,6 +89,9 @@ static int receive(struct api_request *request, const ProtobufCMessageDescriptor
 	size_t before = json->input.len;
 	int r = message_read(type, &json->input, arena, message_out, err);
 
+	/* As in etcd's gateway, malformed text after a valid message only ends the input. */
+	if (r < 0 && request->message_bytes > 0)
+		return -ENODATA;
 	request->message_bytes = before - json->input.len;
 	return r;
 }

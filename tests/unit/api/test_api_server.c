@@ -124,8 +124,8 @@ static void test_api_server__lease_routes_match_etcd(void **state)
 	ask("/v3/lease/keepalive", "", 200, "");
 	ask("/v3/lease/keepalive", "x", 500,
 	    ERROR("invalid character 'x' looking for beginning of value", "2"));
-	ask("/v3/kv/lease/revoke", "{\"ID\":7}", 200, "{" HEADER("3") "}");
-	ask("/v3/lease/revoke", "{\"ID\":7}", 404,
+	ask("/v3/kv/lease/revoke", "{\"ID\":\"7\"}", 200, "{" HEADER("3") "}");
+	ask("/v3/lease/revoke", "{\"ID\":\"7\"}", 404,
 	    ERROR("etcdserver: requested lease not found", "5"));
 	ask("/v3/lease/revoke", "", 404, ERROR("etcdserver: requested lease not found", "5"));
 	ask("/v3/lease/leases", "", 200, "{" HEADER("3") "}");
@@ -357,19 +357,37 @@ static void test_api_server__a_disconnect_cancels_the_pending_request(void **sta
 	close_api();
 }
 
-static void test_api_server__a_keepalive_request_has_a_limited_number_of_renewals(void **state)
+static void test_api_server__renewals_wait_for_a_slow_client(void **state)
+{
+	struct http_request request = request_of("POST", "/v3/lease/keepalive", "{}{}{}");
+
+	(void)state;
+	open_api();
+	host.queued_bytes = 64 << 20;
+	send(&request);
+	assert_int_equal(host.chunk_count, 1);
+	host.queued_bytes = 0;
+	request.on_drained(&request);
+	assert_int_equal(host.chunk_count, 3);
+	assert_true(host.is_ended);
+	close_api();
+}
+
+static void test_api_server__a_limited_number_of_renewals_is_in_progress(void **state)
 {
 	struct buf body = BUF_INIT(1 << 20);
 	struct http_request request;
 
 	(void)state;
 	open_api();
-	for (int i = 0; i < 2 * LIMIT_API_LIST; i++)
-		buf_add_str(&body, "{}");
+	for (int i = 0; i < 1000; i++)
+		buf_add_str(&body, "{\"ID\":\"7\"}");
 	request = request_of("POST", "/v3/lease/keepalive", body.data);
+	host.is_silent = true;
 	send(&request);
-	assert_int_equal(host.chunk_count, LIMIT_API_LIST + 1);
-	assert_non_null(strstr(host.said.data, "too many renewals in one request"));
+	assert_int_equal(host.write_count, 256);
+	request.on_gone(&request);
+	assert_int_equal(host.cancel_count, 1); /* the host counts only the last write */
 	buf_release(&body);
 	close_api();
 }
@@ -483,7 +501,7 @@ static void test_api_server__a_slow_watcher_catches_up_later(void **state)
 	host_pass(60);
 	expect_said("");
 	host.queued_bytes = 0;
-	host_pass(60);
+	request.on_drained(&request);
 	expect_said(
 		RESULT(HEADER("3") ",\"events\":[{\"kv\":{\"key\":\"YQ==\",\"create_revision\":"
 				   "\"2\",\"mod_revision\":\"2\",\"version\":\"1\"}},{\"kv\":{"

@@ -79,18 +79,27 @@ static void test_api_watch__a_new_watch_does_not_wait_for_watches_catching_up(vo
 	close_api();
 }
 
-static void test_api_watch__watches_per_request_are_limited(void **state)
+static void test_api_watch__the_memory_of_a_stream_is_limited(void **state)
 {
-	struct buf body = BUF_INIT(1 << 20);
+	struct buf body = BUF_INIT(64 << 20);
 	struct http_request request;
 
 	(void)state;
 	open_api();
-	request = many(&body, LIMIT_API_LIST + 2);
+	for (int i = 0; i < 600; i++) {
+		buf_add_str(&body, "{\"create_request\":{\"key\":\"");
+		for (int j = 0; j < 2000; j++)
+			buf_add_str(&body, "YWFhYWFhYWFhYWFhYWFhYWFhYWFhYWFhYWFhYWFh");
+		buf_add_str(&body, "\"}}");
+	}
+	request = request_of("POST", "/v3/watch", body.data);
 	send(&request);
-	assert_true(host.is_ended);
-	assert_int_equal(said_count("\"created\":true"), LIMIT_API_LIST);
-	assert_int_equal(said_count("too many watches in one request"), 1);
+	for (int i = 0; i < 100; i++)
+		host_pass(50);
+	assert_int_equal(said_count("\"created\":true"), 600);
+	assert_in_range(said_count("too many watches"), 40, 50);
+	assert_false(host.is_ended);
+	request.on_gone(&request);
 	buf_release(&body);
 	close_api();
 }
@@ -112,7 +121,7 @@ static void test_api_watch__progress_waits_until_every_watch_has_caught_up(void 
 	send(&request);
 	assert_int_equal(host.chunk_count, 2); /* both "created" */
 	host.queued_bytes = 0;
-	host_pass(50);
+	request.on_drained(&request);
 	assert_int_equal(host.chunk_count, 4);
 	assert_true(span_ends(buf_span(&host.said), SPAN_LITERAL(PROGRESS("3"))));
 	request.on_gone(&request);
@@ -177,7 +186,7 @@ static void test_api_watch__a_stream_without_watches_ends(void **state)
 	(void)state;
 	open_api();
 	ask("/v3/watch", "", 200, "");
-	ask("/v3/watch", "{\"progress_request\":{}}", 200, PROGRESS("1"));
+	ask("/v3/watch", "{\"progress_request\":{}}", 200, "");
 	close_api();
 }
 
@@ -199,5 +208,67 @@ static void test_api_watch__only_hasleader_streams_end_on_an_isolated_member(voi
 	host_pass(1000);
 	assert_int_equal(said_count("\"grpc_code\":14"), 2);
 	plain.on_gone(&plain);
+	close_api();
+}
+
+/* A watch that scanned the history would exhaust the time slice, and the event would come later. */
+static void test_api_watch__changes_are_not_scanned_by_watches_of_other_keys(void **state)
+{
+	struct buf body = BUF_INIT(1 << 20);
+	struct http_request request, put = request_of("POST", "/v3/kv/put", "{\"key\":\"YQ==\"}");
+
+	(void)state;
+	open_api();
+	for (int i = 0; i < 10000; i++)
+		buf_addf(&body, "{\"create_request\":{\"key\":\"%04d\"}}", i);
+	request = request_of("POST", "/v3/watch", body.data);
+	send(&request);
+	for (int i = 0; i < 20; i++)
+		host_pass(50);
+	assert_int_equal(said_count("\"created\":true"), 10000);
+	host.is_muted = true;
+	for (int i = 0; i < REVISIONS; i++)
+		api_serve(api, &put);
+	change("/v3/kv/put", "{\"key\":\"9999\"}");
+	assert_int_equal(said_count("\"events\""), 1);
+	request.on_gone(&request);
+	buf_release(&body);
+	close_api();
+}
+
+static void test_api_watch__an_idle_watch_survives_compactions(void **state)
+{
+	struct http_request request =
+		request_of("POST", "/v3/watch", "{\"create_request\":{\"key\":\"Yg==\"}}");
+
+	(void)state;
+	open_api();
+	send(&request);
+	host.queued_bytes = 64 << 20;
+	for (int i = 0; i < 3; i++)
+		change("/v3/kv/put", "{\"key\":\"YQ==\"}");
+	change("/v3/kv/compaction", "{\"revision\":4}");
+	host.queued_bytes = 0;
+	change("/v3/kv/put", "{\"key\":\"Yg==\"}");
+	assert_int_equal(said_count("\"mod_revision\":\"5\""), 1);
+	request.on_gone(&request);
+	close_api();
+}
+
+/* The store changes without a turn in between, as when a snapshot replaces it. */
+static void test_api_watch__an_idle_watch_is_canceled_if_changes_were_skipped(void **state)
+{
+	struct http_request request = request_of("POST", "/v3/watch",
+						 "{\"create_request\":{\"key\":\"Yg==\"}}"),
+			    put = request_of("POST", "/v3/kv/put", "{\"key\":\"Yg==\"}");
+
+	(void)state;
+	open_api();
+	send(&request);
+	host.is_muted = true;
+	api_serve(api, &put);
+	api_serve(api, &put);
+	change("/v3/kv/compaction", "{\"revision\":3}");
+	assert_int_equal(said_count("\"canceled\":true,\"compact_revision\":\"3\""), 1);
 	close_api();
 }
