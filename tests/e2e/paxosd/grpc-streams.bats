@@ -1,0 +1,63 @@
+# Tests the gRPC streams of paxosd: watches, lease renewals, locks and observers.
+# shellcheck disable=SC2154 # net and the process IDs are set by members.bash
+
+load ../../lib/common
+load ../../lib/members
+
+teardown()
+{
+	stop_members
+}
+
+launch_one()
+{
+	choose_net
+	launch a 1 --new "$@"
+}
+
+# run_python SCRIPT ARGUMENT...
+run_python()
+{
+	/usr/bin/python3 -c 'import etcd3' 2>/dev/null || skip "python3-etcd3 is not installed"
+	run /usr/bin/python3 -B "$HOLDFAST_SOURCE/tests/lib/$1" "${@:2}"
+	[ "$status" -eq 0 ] || fail "$(show_run)"
+}
+
+check_streams()
+{
+	run_python stream_checks.py "http://$net.1:2379" "$1"
+}
+
+@test "paxosd: watches are created, canceled, compacted and fragmented as in etcd" {
+	launch_one
+	check_streams watch
+}
+
+@test "paxosd: --watch-progress-notify-interval sets the interval of notifications" {
+	launch_one --watch-progress-notify-interval 100ms
+	check_streams notify
+}
+
+@test "paxosd: renewals, locks and observers handle cancellation and slow clients" {
+	launch_one
+	check_streams lease
+}
+
+@test "paxosd: open streams follow changes of permissions and tokens" {
+	launch_one
+	check_streams auth
+}
+
+@test "paxosd: streams with hasleader end when the majority is lost" {
+	launch_three
+	wait_until 120 paxosctl put -t 1m k v
+	PEER_PIDS="$pid_b $pid_c" check_streams leader
+}
+
+@test "paxosd: every watch gets exactly its events, and progress is never ahead or behind" {
+	local seed=${WATCH_SEED:-$RANDOM}
+
+	echo "WATCH_SEED=$seed"
+	launch_one --watch-progress-notify-interval 100ms --keep-size 1G
+	run_python watch_model.py "${WATCH_WRITES:-450}" "$seed" "http://$net.1:2379"
+}
