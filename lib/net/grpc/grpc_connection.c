@@ -25,7 +25,6 @@ enum {
 	HEADER_OVERHEAD_BYTES = 32, /* RFC 9113, 6.5.2 */
 	QUEUED_FRAMES_MAX = 3 * GRPC_STREAMS_MAX,
 	RAPID_RESET_MS = 1000, /* canceling an unanswered call sooner than this costs credit */
-	RAPID_RESET_COST = 9, /* exceeds what the call's message has earned */
 	ANONYMOUS_STREAMS_SPARED = 2
 };
 
@@ -317,14 +316,11 @@ static struct grpc_stream *start_call(struct grpc_connection *c, const nghttp2_f
 
 /* --- Input */
 
-/* Canceling a call is free, unless the client is opening calls only to cancel them. */
-static void charge_reset(struct grpc_connection *c, const struct grpc_stream *s)
+/* Canceling a call is free, unless the client may be opening calls only to cancel them. */
+static void refund_reset(struct grpc_connection *c, const struct grpc_stream *s)
 {
-	bool is_rapid = grpc_connection_now_ms(c) - s->started_ms < RAPID_RESET_MS;
-
-	grpc_meter_add(&c->meter, !is_rapid || s->has_sent_data ? 1
-				  : s->has_message              ? -RAPID_RESET_COST
-								: 0);
+	if (s->has_sent_data || grpc_connection_now_ms(c) - s->started_ms >= RAPID_RESET_MS)
+		grpc_meter_add(&c->meter, 1);
 }
 
 static int on_frame(nghttp2_session *session, const nghttp2_frame *frame, void *arg)
@@ -340,7 +336,7 @@ static int on_frame(nghttp2_session *session, const nghttp2_frame *frame, void *
 	if (s != NULL && (type == NGHTTP2_HEADERS || type == NGHTTP2_DATA))
 		grpc_stream_end_frame(s, frame->hd.flags & NGHTTP2_FLAG_END_STREAM);
 	if (s != NULL && type == NGHTTP2_RST_STREAM)
-		charge_reset(c, s);
+		refund_reset(c, s);
 	return 0;
 }
 

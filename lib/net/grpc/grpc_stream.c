@@ -25,8 +25,7 @@ enum {
 	WINDOW_BYTES = NGHTTP2_INITIAL_WINDOW_SIZE,
 	RESERVE_BYTES = 16 << 20,
 	LEAST_BYTES_A_MS = 1, /* minimum transfer rate of a stream */
-	/* The meter's credit for a message, or for a DATA frame that the server sends. */
-	MESSAGE_CREDIT = 8,
+	RESPONSE_CREDIT = 8, /* for the frames with which a client reacts to data or a status */
 	CREDITED_BYTES_MIN = 256, /* a smaller part of a message earns nothing */
 	FREE_EXPANSION = 32, /* decompression beyond this ratio costs credit */
 	EXPANDED_BYTES_A_CREDIT = 4 << 10
@@ -225,7 +224,7 @@ static void submit_status(struct grpc_stream *s, const char *text)
 		list[count++] =
 			header(SPAN_LITERAL("grpc-message"), grpc_wire_encode_text(text, room));
 	submit_headers(s, NGHTTP2_FLAG_END_STREAM, list, count);
-	grpc_meter_add(&s->connection->meter, MESSAGE_CREDIT);
+	grpc_meter_add(&s->connection->meter, RESPONSE_CREDIT);
 }
 
 /* Choose the size of the next DATA frame. grpc_stream_emit then supplies its payload. */
@@ -290,7 +289,7 @@ void grpc_stream_emit(struct grpc_stream *s, size_t size)
 	s->has_sent_data = true;
 	extend_deadline(s, &s->output_due_ms, size);
 	if (size >= CREDITED_BYTES_MIN || s->out_sent == s->out.size) {
-		grpc_meter_add(&c->meter, MESSAGE_CREDIT);
+		grpc_meter_add(&c->meter, RESPONSE_CREDIT);
 		c->has_sent_data = true;
 	}
 	if (s->out_sent == s->out.size) {
@@ -391,7 +390,7 @@ static bool check_prefix(struct grpc_stream *s, const char *prefix)
 static void deliver(struct grpc_stream *s, struct span message)
 {
 	s->has_message = true;
-	grpc_meter_add(&s->connection->meter, MESSAGE_CREDIT);
+	s->is_frame_useful = true;
 	if (s->call.on_message != NULL)
 		s->call.on_message(&s->call, message);
 }
@@ -467,8 +466,8 @@ void grpc_stream_receive(struct grpc_stream *s, struct span bytes)
 
 	if (s->output != GRPC_OUTPUT_OPEN)
 		return;
-	if (bytes.len >= CREDITED_BYTES_MIN)
-		grpc_meter_add(&s->connection->meter, 1);
+	if (bytes.len >= CREDITED_BYTES_MIN || s->is_paused)
+		s->is_frame_useful = true;
 	if (is_buffered) {
 		extend_deadline(s, &s->input_due_ms, bytes.len);
 	} else {
@@ -504,6 +503,8 @@ static void extend_window(struct grpc_stream *s)
 
 void grpc_stream_end_frame(struct grpc_stream *s, bool is_last)
 {
+	grpc_meter_add(&s->connection->meter, s->is_frame_useful ? 1 : 0);
+	s->is_frame_useful = false;
 	if (is_last && s->input == GRPC_INPUT_OPEN)
 		s->input = GRPC_INPUT_ENDED;
 	if (!is_receiving(s) || s->input == GRPC_INPUT_REPORTED)
