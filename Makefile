@@ -58,7 +58,7 @@ LIB_OF_hbmon     := monitor core/alert core/detect bench/detectors
 LIB_OF_lincheck  := core/history
 LIB_OF_once      := client
 LIB_OF_paxosctl  := client trace
-LIB_OF_paxosd    := api replica storage core/cluster core/consensus core/kv
+LIB_OF_paxosd    := api net/grpc replica storage core/cluster core/consensus core/kv
 LIB_OF_rpc       := rpc
 LIB_OF_tpc-coord := coordinator core/txn
 ifneq ($(filter-out $(TOOLS),$(TOOL)),)
