@@ -1,0 +1,270 @@
+/*
+ * Tests of the gRPC server's defenses against floods and against slow or greedy clients, and of
+ * the legitimate traffic that resembles them.
+ */
+#include "net/grpc/grpc_connection.h"
+#include "unit/grpc_world.h"
+
+static struct world w;
+static struct client c, other;
+
+static void begin(struct http_server_config config, uint32_t window)
+{
+	world_open(&w, config);
+	client_open(&other, &w, 65535);
+	client_open(&c, &w, window);
+}
+
+static void end(void)
+{
+	client_close(&c);
+	client_close(&other);
+	world_close(&w);
+}
+
+static const struct http_server_config defaults;
+
+/* Repeat an attack until the server disconnects. The bound leaves minutes for credit by time. */
+static void expect_disconnect(void (*attack)(void))
+{
+	for (int round = 0; !c.is_closed; round++) {
+		assert_true(round < 1000);
+		for (int i = 0; i < 300; i++)
+			attack();
+		do
+			client_step(&c);
+		while (c.out.size > 0 && !c.is_closed);
+	}
+	assert_true(c.is_deaf || c.has_goaway);
+	expect_echo(&other);
+	end();
+}
+
+static void rapid_reset(void)
+{
+	uint32_t id = put_headers(&c, CALL("/wait"));
+
+	put_data(&c, id, HELLO);
+	put_number(&c, NGHTTP2_RST_STREAM, id, NGHTTP2_CANCEL);
+}
+
+static void ping(void)
+{
+	put_frame(&c, NGHTTP2_PING, 0, 0, SPAN_LITERAL("12345678"));
+}
+
+static void settings(void)
+{
+	put_window(&c, 100);
+}
+
+static void empty_data(void)
+{
+	put_frame(&c, NGHTTP2_DATA, 0, 1, SPAN_LITERAL(""));
+}
+
+static void window_update(void)
+{
+	put_number(&c, NGHTTP2_WINDOW_UPDATE, 0, 1);
+}
+
+static void priority(void)
+{
+	put_frame(&c, NGHTTP2_PRIORITY, 0, 1, SPAN_LITERAL("\0\0\0\0\1"));
+}
+
+static void unknown_frame(void)
+{
+	put_frame(&c, 200, 0, 0, SPAN_LITERAL(""));
+}
+
+static void new_stream(void)
+{
+	put_headers(&c, CALL("/chat"));
+}
+
+static void test_grpc_limits__every_flood_ends_its_connection(void **state)
+{
+	void (*const attacks[])(void) = { rapid_reset,   ping,     settings,      empty_data,
+					  window_update, priority, unknown_frame, new_stream };
+
+	(void)state;
+	for (size_t i = 0; i < 2 * sizeof(attacks) / sizeof(attacks[0]); i++) {
+		begin(defaults, 65535);
+		c.is_deaf = i % 2;
+		put_headers(&c, CALL("/chat"));
+		expect_disconnect(attacks[i / 2]);
+		assert_int_equal(w.gone, w.calls - 1);
+		assert_true(attacks[i / 2] != new_stream || w.gone == GRPC_STREAMS_MAX);
+	}
+}
+
+static void continuation(void)
+{
+	put_frame(&c, NGHTTP2_CONTINUATION, 0, 1, SPAN_LITERAL(""));
+}
+
+static void test_grpc_limits__headers_must_end(void **state)
+{
+	(void)state;
+	begin(defaults, 65535);
+	put_frame(&c, NGHTTP2_HEADERS, 0, 1, SPAN_LITERAL("\x83"));
+	expect_disconnect(continuation);
+}
+
+static void test_grpc_limits__headers_are_limited_after_decompression(void **state)
+{
+	char block[1000];
+
+	(void)state;
+	begin(defaults, 65535);
+	memset(block, 0x83, sizeof(block)); /* each byte is ":method: POST" */
+	put_frame(&c, NGHTTP2_HEADERS, NGHTTP2_FLAG_END_HEADERS, 1, span_of(block, sizeof(block)));
+	UNTIL(&c, c.is_closed);
+	assert_int_equal(c.goaway_code, NGHTTP2_ENHANCE_YOUR_CALM);
+	end();
+}
+
+static void test_grpc_limits__pings_that_follow_data_are_free(void **state)
+{
+	(void)state;
+	begin(defaults, 1 << 30);
+	put_headers(&c, CALL("/chat"));
+	UNTIL(&c, w.calls == 1);
+	for (size_t i = 1; i <= GRPC_CREDIT_MAX; i++) {
+		assert_int_equal(grpc_send(w.call, SPAN_LITERAL("event")), 0);
+		ping();
+		window_update();
+		put_number(&c, NGHTTP2_WINDOW_UPDATE, 1, 10);
+		client_step(&c);
+	}
+	expect_echo(&c);
+	end();
+}
+
+static void test_grpc_limits__thousands_of_calls_may_be_canceled_at_once(void **state)
+{
+	(void)state;
+	begin(defaults, 65535);
+	for (int i = 0; i < 5000; i++)
+		put_data(&c, put_headers(&c, CALL("/wait")), HELLO);
+	for (uint32_t id = 1; id < c.next_id; id += 2)
+		put_number(&c, NGHTTP2_RST_STREAM, id, NGHTTP2_CANCEL);
+	client_sync(&c);
+	assert_int_equal(w.gone, 5000);
+	end();
+}
+
+static void test_grpc_limits__only_stalled_streams_time_out(void **state)
+{
+	(void)state;
+	begin((struct http_server_config){ .stall_ms = 1 }, 0);
+	put_headers(&c, CALL("/chat")); /* quiet */
+	put_data(&c, put_headers(&c, CALL("/chat")), HELLO); /* has no window */
+	put_data(&c, put_headers(&c, CALL("/chat")), SPAN_LITERAL("\0\0\0\0\5hel"));
+	put_headers(&c, CALL("/wait")); /* lacks its message */
+	UNTIL(&c, poll(NULL, 0, 5) == 0 && c.seen[3].is_reset && c.seen[5].is_reset &&
+			  c.seen[7].is_reset);
+	assert_int_equal(w.gone, 3);
+	put_end(&c, 1);
+	expect_end(&c, 1, "grpc-status: 0\n");
+	end();
+}
+
+static void test_grpc_limits__a_slow_stream_does_not_hold_back_the_others(void **state)
+{
+	struct buf message = make_message(50000);
+
+	(void)state;
+	begin(defaults, 100);
+	put_data(&c, put_headers(&c, CALL("/echo")), buf_span(&message));
+	for (int i = 0; i < 50; i++) {
+		expect_echo(&c);
+		put_number(&c, NGHTTP2_WINDOW_UPDATE, 1, 1000);
+	}
+	expect_end(&c, 1, "grpc-status: 0\n");
+	assert_true(span_equal(buf_span(&c.seen[1].data), buf_span(&message)));
+	buf_release(&message);
+	end();
+}
+
+static void test_grpc_limits__partial_messages_count_against_the_budget(void **state)
+{
+	struct buf message = make_message(1 << 20);
+
+	(void)state;
+	begin(defaults, 65535);
+	put_headers(&other, CALL("/chat"));
+	client_sync(&other);
+	while (!c.is_closed) {
+		assert_true(w.calls < LIMIT_HTTP_REQUESTS_BYTES / 65535 + 10);
+		put_data(&c, put_headers(&c, CALL("/wait")), span_of(message.data, 65535));
+		UNTIL(&c, c.out.size == 0 || c.is_closed);
+	}
+	assert_true(w.calls > LIMIT_HTTP_REQUESTS_BYTES / 65535);
+	expect_echo(&other);
+	buf_release(&message);
+	end();
+}
+
+static void test_grpc_limits__unsent_responses_count_against_the_budget(void **state)
+{
+	(void)state;
+	begin(defaults, 0);
+	put_data(&c, put_headers(&c, CALL("/chat")), HELLO);
+	client_sync(&c);
+	grpc_keep(w.call, LIMIT_HTTP_ANSWERS_BYTES - 10);
+	client_sync(&c);
+	assert_int_equal(grpc_send(w.call, SPAN_LITERAL("")), 0);
+	assert_int_equal(w.gone, 0); /* not inside a call from the handler */
+	assert_int_equal(grpc_queued_bytes(w.call), LIMIT_HTTP_QUEUE_BYTES);
+	UNTIL(&c, c.is_closed);
+	assert_int_equal(w.gone, 1);
+	expect_echo(&other);
+	end();
+}
+
+static void test_grpc_limits__the_streams_of_all_connections_are_limited(void **state)
+{
+	static struct client more[4];
+
+	(void)state;
+	begin(defaults, 65535);
+	for (size_t i = 0; i < 4; i++) {
+		w.authenticates = i != 2;
+		client_open(&more[i], &w, 65535);
+		for (int k = 0; k < GRPC_SERVER_STREAMS_MAX / 4; k++)
+			put_headers(&more[i], CALL("/chat"));
+		client_sync(&more[i]);
+	}
+	expect_echo(&other);
+	UNTIL(&more[2], more[2].is_closed);
+	assert_int_equal(w.gone, GRPC_SERVER_STREAMS_MAX / 4);
+	for (size_t i = 0; i < 4; i++)
+		client_close(&more[i]);
+	end();
+}
+
+static void test_grpc_limits__only_an_anonymous_connection_with_calls_is_evicted(void **state)
+{
+	static struct client third, fourth;
+
+	(void)state;
+	begin((struct http_server_config){ .connections_max = 2 }, 65535);
+	put_headers(&c, CALL("/chat"));
+	client_sync(&c);
+	w.authenticates = true;
+	put_headers(&other, CALL("/chat"));
+	client_sync(&other);
+	client_open(&third, &w, 65535);
+	UNTIL(&c, c.is_closed);
+	put_headers(&third, CALL("/chat"));
+	client_sync(&third);
+	client_open(&fourth, &w, 65535);
+	UNTIL(&fourth, fourth.is_closed);
+	expect_echo(&other);
+	expect_echo(&third);
+	client_close(&third);
+	client_close(&fourth);
+	end();
+}
