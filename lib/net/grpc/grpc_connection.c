@@ -4,7 +4,7 @@
  * The library's checks of HTTP semantics are turned off, because etcd's client 3.5.0 sends an
  * :authority that they refuse. Nothing is forwarded, so the few headers in use are checked here.
  *
- * A connection is freed only from the loop or by its carrier, never below a handler.
+ * A connection is freed neither below a handler nor below a callback of its own session.
  */
 #include "net/grpc/grpc_connection.h"
 
@@ -274,18 +274,20 @@ static size_t eviction_rank(const struct grpc_connection *c)
 	return c->stream_count + (is_expendable ? GRPC_SERVER_STREAMS_MAX : 0);
 }
 
-/* Close a connection if the server has too many streams. */
-static void limit_streams(struct grpc_server *server)
+/* Close a connection if the server has too many streams. The one being read must wait for that. */
+static void limit_streams(struct grpc_connection *reading)
 {
-	struct grpc_connection *victim = NULL;
+	struct grpc_server *server = reading->server;
+	struct grpc_connection *victim = reading;
 
-	if (server->stream_count <= GRPC_SERVER_STREAMS_MAX || server->has_ending)
+	if (server->stream_count <= GRPC_SERVER_STREAMS_MAX)
 		return;
 	for (struct grpc_connection *c = server->connections; c != NULL; c = c->next)
-		if (victim == NULL || eviction_rank(c) > eviction_rank(victim))
+		if (eviction_rank(c) > eviction_rank(victim))
 			victim = c;
-	assert(victim != NULL);
 	fail(victim, NGHTTP2_ENHANCE_YOUR_CALM);
+	if (victim != reading)
+		grpc_connection_close(victim);
 }
 
 static struct grpc_stream *start_call(struct grpc_connection *c, const nghttp2_frame *frame)
@@ -297,7 +299,7 @@ static struct grpc_stream *start_call(struct grpc_connection *c, const nghttp2_f
 
 	(void)nghttp2_session_set_stream_user_data(c->session, s->id, s); /* the stream exists */
 	(void)nghttp2_session_change_extpri_stream_priority(c->session, s->id, &priority, 1);
-	limit_streams(c->server);
+	limit_streams(c);
 	if (!http_handover_admit(c->carrier)) {
 		grpc_stream_finish(s, GRPC_FAILED_PRECONDITION, HTTP_TLS_REQUIRED);
 		on_drain(c->carrier);
@@ -379,7 +381,11 @@ static void on_input(struct http_request *carrier, struct span bytes)
 			 nghttp2_session_get_outbound_queue_size(c->session) > QUEUED_FRAMES_MAX)
 			fail(c, NGHTTP2_ENHANCE_YOUR_CALM);
 	}
-	grpc_connection_flush_later(c);
+	/* Close at once, or many failing connections could hold their streams at the same time. */
+	if (c->state == GRPC_FAILED)
+		grpc_connection_close(c);
+	else
+		grpc_connection_flush_later(c);
 }
 
 /* --- The carrier */
@@ -387,7 +393,8 @@ static void on_input(struct http_request *carrier, struct span bytes)
 static void on_sweep(struct http_request *carrier)
 {
 	struct grpc_connection *c = carrier->user;
-	uint64_t due_ms = UINT64_MAX;
+	/* The time that a stream has earned does not protect it when a budget is exceeded. */
+	uint64_t due_ms = grpc_connection_now_ms(c) + http_handover_stall_ms(carrier);
 
 	for (struct grpc_stream *s = c->streams; s != NULL; s = s->next) {
 		uint64_t stream_due_ms = grpc_stream_sweep(s);
@@ -395,7 +402,7 @@ static void on_sweep(struct http_request *carrier)
 		if (stream_due_ms < due_ms)
 			due_ms = stream_due_ms;
 	}
-	c->has_sent_data = false;
+	c->sent_bytes = 0;
 	c->due_ms = due_ms;
 	grpc_connection_hold(c);
 }

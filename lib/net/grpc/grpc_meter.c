@@ -4,6 +4,8 @@
  */
 #include "net/grpc/grpc_meter.h"
 
+#include "net/limit.h"
+
 #include "base/banned.h"
 
 enum {
@@ -21,10 +23,17 @@ void grpc_meter_init(struct grpc_meter *m, uint64_t now_ms)
 				  .payload_left = PREFACE_BYTES };
 }
 
-static int64_t frame_cost(uint8_t type, size_t size, size_t stream_count)
+static int64_t frame_cost(struct grpc_meter *m, size_t stream_count)
 {
-	if (type == TYPE_HEADERS || type == TYPE_CONTINUATION)
-		return grpc_meter_headers_cost(size);
+	uint8_t type = m->header[3];
+	uint32_t size = m->payload_left;
+
+	/* The library would buffer a header of 128 KiB before it reports it. */
+	if (type == TYPE_HEADERS || type == TYPE_CONTINUATION) {
+		m->block_bytes = size + (type == TYPE_HEADERS ? 0 : m->block_bytes);
+		return m->block_bytes > LIMIT_HTTP_HEAD_BYTES ? 2 * GRPC_CREDIT_MAX
+							      : grpc_meter_headers_cost(size);
+	}
 	/* Each setting may adjust the window of every stream. */
 	if (type == TYPE_SETTINGS)
 		return 1 + (int64_t)(size / 6 * (1 + stream_count / 64));
@@ -52,7 +61,7 @@ size_t grpc_meter_scan(struct grpc_meter *m, struct span input, size_t stream_co
 			continue;
 		m->header_size = 0;
 		m->payload_left = (uint32_t)(m->header[0] << 16 | m->header[1] << 8 | m->header[2]);
-		cost += frame_cost(m->header[3], m->payload_left, stream_count);
+		cost += frame_cost(m, stream_count);
 	}
 	grpc_meter_add(m, -cost);
 	return used;

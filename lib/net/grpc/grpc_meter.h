@@ -25,6 +25,7 @@ struct grpc_meter {
 	int64_t credit;
 	uint64_t refilled_ms;
 	uint32_t payload_left; /* of the current frame, or of the preface */
+	uint32_t block_bytes; /* of the latest header block */
 	uint8_t header[GRPC_FRAME_HEADER_BYTES];
 	uint8_t header_size;
 };

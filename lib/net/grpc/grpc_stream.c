@@ -25,6 +25,9 @@ enum {
 	WINDOW_BYTES = NGHTTP2_INITIAL_WINDOW_SIZE,
 	RESERVE_BYTES = 16 << 20,
 	LEAST_BYTES_A_MS = 1, /* minimum transfer rate of a stream */
+	/* A slow reader with a large window is silent until it has read a quarter of the window. */
+	OUTPUT_STALLS_MAX = 10,
+	MOVING_BYTES = 8000, /* a connection that sends this much between sweeps is not stalled */
 	RESPONSE_CREDIT = 8, /* for the frames with which a client reacts to data or a status */
 	CREDITED_BYTES_MIN = 256, /* a smaller part of a message earns nothing */
 	FREE_EXPANSION = 32, /* decompression beyond this ratio costs credit */
@@ -39,13 +42,21 @@ static uint64_t fresh_deadline(const struct grpc_stream *s)
 	       http_handover_stall_ms(s->connection->carrier);
 }
 
-static void extend_deadline(const struct grpc_stream *s, uint64_t *due_ms, size_t bytes)
+/* Return a deadline that transferred bytes have extended, to at most `stalls` times stall_ms. */
+static uint64_t extended(const struct grpc_stream *s, uint64_t due_ms, size_t bytes,
+			 unsigned stalls)
 {
-	uint64_t last_ms = fresh_deadline(s);
+	uint64_t last_ms = grpc_connection_now_ms(s->connection) +
+			   stalls * http_handover_stall_ms(s->connection->carrier);
 
-	*due_ms += bytes / LEAST_BYTES_A_MS;
-	if (*due_ms > last_ms)
-		*due_ms = last_ms;
+	due_ms += bytes / LEAST_BYTES_A_MS;
+	return due_ms < last_ms ? due_ms : last_ms;
+}
+
+static void renew_output_deadline(struct grpc_stream *s)
+{
+	if (s->output_due_ms < fresh_deadline(s))
+		s->output_due_ms = fresh_deadline(s);
 }
 
 size_t grpc_stream_queued(const struct grpc_stream *s)
@@ -251,7 +262,7 @@ static void submit_data(struct grpc_stream *s)
 		submit_headers(s, NGHTTP2_FLAG_NONE, list, 2);
 	(void)nghttp2_submit_data(s->connection->session, NGHTTP2_FLAG_NONE, s->id, &provider);
 	grpc_connection_flush_later(s->connection);
-	s->output_due_ms = fresh_deadline(s);
+	renew_output_deadline(s);
 	s->is_drained = false;
 }
 
@@ -287,11 +298,10 @@ void grpc_stream_emit(struct grpc_stream *s, size_t size)
 	buf_add(&c->server->output, span_of(s->out.data + s->out_sent, size));
 	s->out_sent += size;
 	s->has_sent_data = true;
-	extend_deadline(s, &s->output_due_ms, size);
-	if (size >= CREDITED_BYTES_MIN || s->out_sent == s->out.size) {
+	s->output_due_ms = extended(s, s->output_due_ms, size, OUTPUT_STALLS_MAX);
+	c->sent_bytes += size;
+	if (size >= CREDITED_BYTES_MIN || s->out_sent == s->out.size)
 		grpc_meter_add(&c->meter, RESPONSE_CREDIT);
-		c->has_sent_data = true;
-	}
 	if (s->out_sent == s->out.size) {
 		buf_release(&s->out);
 		s->out_sent = 0;
@@ -469,7 +479,7 @@ void grpc_stream_receive(struct grpc_stream *s, struct span bytes)
 	if (bytes.len >= CREDITED_BYTES_MIN || s->is_paused)
 		s->is_frame_useful = true;
 	if (is_buffered) {
-		extend_deadline(s, &s->input_due_ms, bytes.len);
+		s->input_due_ms = extended(s, s->input_due_ms, bytes.len, 1);
 	} else {
 		s->input_due_ms = fresh_deadline(s);
 		bytes = span_from(bytes, deliver_messages(s, bytes));
@@ -572,7 +582,7 @@ static bool awaits_turn(const struct grpc_stream *s)
 {
 	const struct grpc_connection *c = s->connection;
 
-	return (c->has_sent_data || http_stream_queued_bytes(c->carrier) > 0) &&
+	return (c->sent_bytes >= MOVING_BYTES || http_stream_queued_bytes(c->carrier) > 0) &&
 	       nghttp2_session_get_stream_remote_window_size(c->session, s->id) > 0;
 }
 
@@ -583,7 +593,7 @@ uint64_t grpc_stream_sweep(struct grpc_stream *s)
 	bool has_output = s->out.size > 0;
 
 	if (has_output && awaits_turn(s))
-		s->output_due_ms = fresh_deadline(s);
+		renew_output_deadline(s);
 	if ((has_output && now_ms > s->output_due_ms) ||
 	    (awaits_input(s) && now_ms > s->input_due_ms)) {
 		grpc_stream_reset(s);

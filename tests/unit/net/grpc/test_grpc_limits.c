@@ -2,7 +2,7 @@
  * Tests of the gRPC server's defenses against floods and against slow or greedy clients, and of
  * the legitimate traffic that resembles them.
  */
-#include "net/grpc/grpc_connection.h"
+#include "net/grpc/grpc_stream.h"
 #include "unit/grpc_world.h"
 
 static struct world w;
@@ -112,6 +112,19 @@ static void test_grpc_limits__headers_must_end(void **state)
 	expect_disconnect(continuation);
 }
 
+static void test_grpc_limits__an_oversized_header_is_not_buffered(void **state)
+{
+	static const char value[FRAME_BYTES];
+
+	(void)state;
+	begin(defaults, 65535);
+	put_frame(&c, NGHTTP2_HEADERS, 0, 1, SPAN_LITERAL("\0\1a\x7f\xff\xff\2")); /* 48 KiB */
+	put_frame(&c, NGHTTP2_CONTINUATION, 0, 1, span_of(value, sizeof(value)));
+	UNTIL(&c, c.is_closed);
+	assert_int_equal(c.goaway_code, NGHTTP2_ENHANCE_YOUR_CALM);
+	end();
+}
+
 static void test_grpc_limits__headers_are_limited_after_decompression(void **state)
 {
 	char block[1000];
@@ -184,6 +197,25 @@ static void test_grpc_limits__a_slow_stream_does_not_hold_back_the_others(void *
 	}
 	expect_end(&c, 1, "grpc-status: 0\n");
 	assert_true(span_equal(buf_span(&c.seen[1].data), buf_span(&message)));
+	buf_release(&message);
+	end();
+}
+
+static void test_grpc_limits__a_reader_gets_time_for_what_it_has_received(void **state)
+{
+	struct buf message = make_message(1 << 20);
+	const struct grpc_stream *s;
+	uint64_t start_ms;
+
+	(void)state;
+	begin((struct http_server_config){ .stall_ms = 600000 }, 500000);
+	start_ms = loop_now_ms(w.loop);
+	put_headers(&c, CALL("/chat"));
+	UNTIL(&c, w.calls == 1);
+	s = w.grpc->connections->streams;
+	assert_int_equal(grpc_send(w.call, buf_span(&message)), 0);
+	UNTIL(&c, c.seen[1].data.size == 500000);
+	assert_true(s->output_due_ms >= start_ms + 600000 + 500000);
 	buf_release(&message);
 	end();
 }
