@@ -108,7 +108,7 @@ static void put_batch(struct store *s, uint64_t first, uint32_t count, struct sp
 static void fill(const char *url, uint64_t count, size_t value_bytes)
 {
 	char *value = memset(mem_alloc(value_bytes + 1), 'v', value_bytes);
-	uint64_t batch = BATCH_BYTES / (value_bytes + BATCH_BYTES / BATCH_MAX) + 1;
+	uint64_t batch = value_bytes >= BATCH_BYTES ? 1 : BATCH_BYTES / (value_bytes + 1);
 	struct store *s;
 	struct err err;
 
