@@ -186,21 +186,12 @@ static void wait_for_client(struct api_range_cursor *r)
 		move(r, &r->call->api->blocked_cursors);
 }
 
-/* Send the items in api->reply, and end the call if they are the last. */
-static void send_items(struct api_range_cursor *r)
+/* Send api->range_piece, which may be empty, and end the call if it is the last piece. */
+static void send_piece(struct api_range_cursor *r, bool is_last)
 {
 	struct api_call *call = r->call;
 	struct buf *piece = &call->api->range_piece;
-	bool is_last;
 
-	buf_reset(piece);
-	encode_items(r, &call->api->reply, piece);
-	/* After measuring, the keys beyond the limit need not be counted again. */
-	is_last =
-		r->stage == STAGE_SENDING ? r->encoded_count == r->measured_count : r->keys.is_done;
-	assert(is_last || !r->keys.is_done);
-	if (is_last && r->stage == STAGE_STREAMING)
-		note_end(r, r->encoded_count);
 	if (is_last)
 		transport_of(r)->encode_range_end(piece, &r->end);
 	if (piece->size > 0 && transport_of(r)->send_piece(call->request, buf_span(piece)) < 0)
@@ -209,6 +200,37 @@ static void send_items(struct api_range_cursor *r)
 		api_finish(call);
 	else
 		wait_for_client(r);
+}
+
+/* Send the items in api->reply, which have not been measured. */
+static void stream_items(struct api_range_cursor *r)
+{
+	struct api *api = r->call->api;
+
+	buf_reset(&api->range_piece);
+	encode_items(r, &api->reply, &api->range_piece);
+	note_end(r, r->encoded_count);
+	send_piece(r, r->keys.is_done);
+}
+
+/* Send the items in api->reply. After the last measured one, no keys need to be counted again. */
+static void send_measured_items(struct api_range_cursor *r)
+{
+	struct api *api = r->call->api;
+	const Api__RangeResponse *part =
+		(Api__RangeResponse *)api_kv_range_response(&api->reply, NULL, &api->arena);
+	int error = 0;
+
+	if (part->n_kvs > 0)
+		error = transport_of(r)->send_range_items(r->call->request, part->kvs, part->n_kvs);
+	r->encoded_count += part->n_kvs;
+	assert(r->encoded_count == r->measured_count || !r->keys.is_done);
+	arena_reset(&api->arena);
+	buf_reset(&api->range_piece);
+	if (error < 0)
+		api_drop(r->call);
+	else
+		send_piece(r, r->encoded_count == r->measured_count);
 }
 
 /* Buffer the items in api->reply. Respond if they are the last, or if the buffer is full. */
@@ -292,8 +314,10 @@ static void process_piece(struct api_range_cursor *r)
 		measure(r);
 		break;
 	case STAGE_STREAMING:
+		stream_items(r);
+		break;
 	case STAGE_SENDING:
-		send_items(r);
+		send_measured_items(r);
 		break;
 	}
 }

@@ -214,17 +214,6 @@ static size_t range_item_bytes(const Api__KeyValue *item)
 	return 1 + varint_bytes(size) + size; /* the tag, the length and the item */
 }
 
-static void encode_range_item(struct buf *out, const Api__KeyValue *item, bool is_first)
-{
-	Api__RangeResponse part = API__RANGE_RESPONSE__INIT;
-	Api__KeyValue *items[] = { (Api__KeyValue *)(uintptr_t)item };
-
-	(void)is_first;
-	part.n_kvs = 1;
-	part.kvs = items;
-	protobuf_write(out, &part.base);
-}
-
 static void encode_range_end(struct buf *out, const struct api_range_end *end)
 {
 	Api__RangeResponse part = API__RANGE_RESPONSE__INIT;
@@ -246,12 +235,28 @@ static void start_pieces(struct api_request *request, uint64_t total_bytes)
 {
 	int error = grpc_send_begin(call_of(request), total_bytes);
 
-	assert(error == 0); /* see API_PIECES_BYTES_MAX */
+	assert(error == 0); /* total_bytes is at most API_PIECES_BYTES_MAX */
 }
 
 static int send_piece(struct api_request *request, struct span piece)
 {
 	return grpc_send_piece(call_of(request), piece);
+}
+
+/* The values go straight from the store to the call's queue. */
+static int send_range_items(struct api_request *request, Api__KeyValue **items, size_t count)
+{
+	Api__RangeResponse part = API__RANGE_RESPONSE__INIT;
+	uint8_t *room;
+
+	part.n_kvs = count;
+	part.kvs = items;
+	room = grpc_send_piece_room(call_of(request),
+				    protobuf_c_message_get_packed_size(&part.base));
+	if (room == NULL)
+		return -EMSGSIZE;
+	(void)protobuf_c_message_pack(&part.base, room); /* returns the size again */
+	return 0;
 }
 
 static const struct api_transport transport = {
@@ -272,12 +277,12 @@ static const struct api_transport transport = {
 	.queued_bytes = queued_bytes,
 	.keep = keep,
 	.encode_range_begin = encode_range_begin,
-	.encode_range_item = encode_range_item,
 	.encode_range_end = encode_range_end,
 	.range_item_bytes = range_item_bytes,
 	.answer_encoded = answer_encoded,
 	.start_pieces = start_pieces,
 	.send_piece = send_piece,
+	.send_range_items = send_range_items,
 };
 
 /* --- Events of the call */

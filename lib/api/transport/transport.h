@@ -115,16 +115,15 @@ struct api_transport {
 	/* Declare the memory held for this response, which then counts as unsent output. */
 	void (*keep)(struct api_request *request, uint64_t bytes);
 
-	/* --- A range response in pieces. These three append its encoding to out. */
+	/* --- A range response in pieces. The encode functions append a part of it to out. */
 
 	void (*encode_range_begin)(struct buf *out, const Api__ResponseHeader *header);
-	void (*encode_range_item)(struct buf *out, const Api__KeyValue *item, bool is_first);
 	void (*encode_range_end)(struct buf *out, const struct api_range_end *end);
-	/*
-	 * Return how many bytes encode_range_item appends. NULL if start_pieces does not need the
-	 * total size.
-	 */
+	/* Only for a transport whose start_pieces ignores the total size; otherwise NULL. */
+	void (*encode_range_item)(struct buf *out, const Api__KeyValue *item, bool is_first);
+	/* Only for the others: return an item's encoded size, and send some items as a piece. */
 	size_t (*range_item_bytes)(const Api__KeyValue *item);
+	int (*send_range_items)(struct api_request *request, Api__KeyValue **items, size_t count);
 	/* Respond with a complete encoding. It may take body's memory; the caller releases body. */
 	void (*answer_encoded)(struct api_request *request, struct buf *body);
 	void (*start_pieces)(struct api_request *request, uint64_t total_bytes);

@@ -148,16 +148,27 @@ int grpc_send_begin(struct grpc_call *call, uint64_t size)
 
 int grpc_send_piece(struct grpc_call *call, struct span piece)
 {
+	void *room;
+
+	if (piece.len == 0)
+		return 0;
+	room = grpc_send_piece_room(call, piece.len);
+	if (room == NULL)
+		return -EMSGSIZE;
+	memcpy(room, piece.data, piece.len);
+	return 0;
+}
+
+void *grpc_send_piece_room(struct grpc_call *call, size_t size)
+{
 	struct grpc_stream *s = stream_of(call);
 
 	assert(s->is_handled);
-	assert(piece.len <= s->message_left);
-	if (!fits(s, piece.len))
-		return -EMSGSIZE;
-	if (piece.len > 0)
-		memcpy(grpc_stream_room(s, piece.len), piece.data, piece.len);
-	s->message_left -= (uint32_t)piece.len;
-	return 0;
+	assert(size <= s->message_left);
+	if (!fits(s, size))
+		return NULL;
+	s->message_left -= (uint32_t)size;
+	return grpc_stream_room(s, size);
 }
 
 void grpc_finish(struct grpc_call *call, unsigned status, const char *text)

@@ -112,6 +112,9 @@ int grpc_send_begin(struct grpc_call *call, uint64_t size);
 /* Queue a copy of the next part of that message. Return as grpc_send does. */
 int grpc_send_piece(struct grpc_call *call, struct span piece);
 
+/* Like grpc_send_piece, but return space as grpc_send_room does. size must be positive. */
+void *grpc_send_piece_room(struct grpc_call *call, size_t size);
+
 /*
  * End the call with a status, which follows the queued messages. text is UTF-8, and may be NULL. If
  * a message is incomplete, the call is reset instead.
