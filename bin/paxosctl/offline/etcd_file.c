@@ -19,6 +19,8 @@
 
 #include "base/banned.h"
 
+#define DEFAULT_QUOTA_BYTES ((uint64_t)2 << 30) /* of paxosd */
+
 /* Open path, or the database file below it. Return the descriptor or a negative errno. */
 static int open_database(const char *path)
 {
@@ -46,8 +48,16 @@ bool etcd_file_is_at(const char *path)
 	return size > 0 && bolt_has_signature(span_of(start, (size_t)size));
 }
 
-static void warn(const struct kv_etcd_import_report *report)
+static void warn(const struct kv_etcd_import_report *report, const struct kv *kv)
 {
+	struct kv_status status;
+
+	kv_status(kv, &status);
+	if (status.bytes > DEFAULT_QUOTA_BYTES)
+		log_warning(
+			"restore: the store takes %llu MiB; start paxosd with a larger --quota, "
+			"or it will discard history and may refuse writes",
+			(unsigned long long)(status.bytes >> 20));
 	if (!report->has_hash)
 		log_warning("restore: this etcd database has no checksum, and lacks any changes "
 			    "that were only in etcd's log; hint: use 'etcdctl snapshot save'");
@@ -89,7 +99,7 @@ static int load(int fd, struct kv **out, struct err *err)
 	(void)munmap(bytes, (size_t)st.st_size); /* fails only for invalid arguments */
 	if (r < 0)
 		return err_wrap(err, r, "cannot import etcd's data");
-	warn(&report);
+	warn(&report, *out);
 	return 0;
 }
 
