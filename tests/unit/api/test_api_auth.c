@@ -7,7 +7,9 @@
 #include "unit/unit.h"
 
 #include "api/call.h"
+#include "codec/protocol/protobuf.h"
 #include "unit/api_ask.h"
+#include "unit/api_grpc_host.h"
 
 #define DENIED ERROR("etcdserver: permission denied", "7")
 #define NOBODY ERROR("etcdserver: user name is empty", "3")
@@ -300,8 +302,8 @@ static void test_api_auth__streams_are_limited_per_address_per_user_and_in_total
 }
 
 /*
- * Who may use each route on a store that holds other users' data. A route without a row here fails
- * the test.
+ * Who may use each route, and its gRPC method, on a store that holds other users' data. A route or
+ * method without a row here fails the test.
  */
 static const struct {
 	const char *path, *body;
@@ -368,28 +370,82 @@ static const struct {
 	{ "/maintenance/downgrade", "", "nny" },
 };
 
-static bool is_let_in(const char *token, const char *path, const char *body)
+static bool was_refused(void)
 {
 	static const char *const refusals[] = { "user name is empty", "permission denied",
-						"invalid auth token" };
+						"invalid auth token",
+						"remote clients are refused" };
+
+	for (size_t i = 0; i < sizeof(refusals) / sizeof(refusals[0]); i++)
+		if (host.said.size > 0 && memmem(host.said.data, host.said.size, refusals[i],
+						 strlen(refusals[i])) != NULL)
+			return true;
+	return false;
+}
+
+static bool is_let_in(const char *token, const char *path, const char *body)
+{
 	char whole[100];
 	struct http_request request;
-	bool is_refused = false;
+	bool is_refused;
 
 	(void)snprintf(whole, sizeof(whole), "/v3%s", path);
 	request = request_of("POST", whole, body);
 	request.authorization = span_str(token);
 	send(&request);
-	buf_add_char(&host.said, '\0');
-	for (size_t i = 0; i < sizeof(refusals) / sizeof(refusals[0]); i++)
-		is_refused = is_refused || strstr(host.said.data, refusals[i]) != NULL;
+	is_refused = was_refused();
 	if (!host.is_ended)
 		request.on_gone(&request);
 	return !is_refused;
 }
 
-/* Check one row of the table for a client, identified by its token or by its certificate. */
-static void check_row(size_t row, const char *name, bool by_certificate, bool may)
+/* Return the route of a row, or NULL for an alias that only JSON has. */
+static const struct api_route *route_of(size_t row)
+{
+	size_t count;
+	const struct api_route *routes = api_routes(&count);
+
+	for (size_t i = 0; i < count; i++)
+		if (strcmp(routes[i].path, rights[row].path) == 0)
+			return &routes[i];
+	return NULL;
+}
+
+static bool is_json_only(const struct api_route *route)
+{
+	return strcmp(route->method, "Downgrade") == 0 ||
+	       strcmp(route->method, "RaiseRevision") == 0;
+}
+
+/* Send the request of a row to its gRPC method. */
+static bool is_let_in_by_grpc(const char *token, size_t row)
+{
+	const struct api_route *route = route_of(row);
+	struct span body = span_str(rights[row].body[0] == '\0' ? "{}" : rights[row].body);
+	struct buf bytes = BUF_INIT(1024);
+	struct arena arena = ARENA_INIT;
+	ProtobufCMessage *message;
+	char path[100];
+	unsigned status;
+
+	assert_int_equal(message_read(route->type, &body, &arena, &message, NULL), 0);
+	protobuf_write(&bytes, message);
+	(void)snprintf(path, sizeof(path), "/%s/%s", route->service, route->method);
+	status = grpc_ask(path, token, buf_span(&bytes));
+	buf_release(&bytes);
+	arena_release(&arena);
+	assert_int_not_equal(status, GRPC_INTERNAL);
+	assert_int_equal(status == GRPC_UNIMPLEMENTED, is_json_only(route));
+	return status != GRPC_UNIMPLEMENTED && !was_refused();
+}
+
+struct client {
+	const char *name; /* "": anonymous */
+	bool by_certificate; /* otherwise by a token */
+	bool by_grpc;
+};
+
+static void check_row(size_t row, struct client client, bool may)
 {
 	char token[1024] = "";
 
@@ -401,29 +457,73 @@ static void check_row(size_t row, const char *name, bool by_certificate, bool ma
 	ask_as(root_token, "/v3/kv/put", "{\"key\":\"YQ==\",\"lease\":\"7\"}", 200,
 	       "{" HEADER("2") "}");
 	host.no_space = 2;
-	if (by_certificate)
-		host.certificate = name;
-	else if (name[0] != '\0')
-		log_in(name, token);
-	if (is_let_in(token, rights[row].path, rights[row].body) != may)
-		fail_msg("%s %s: \"%s\" with a %s is %sadmitted", rights[row].path,
-			 rights[row].body, name, by_certificate ? "certificate" : "token",
-			 may ? "not " : "");
+	if (client.by_certificate)
+		host.certificate = client.name;
+	else if (client.name[0] != '\0')
+		log_in(client.name, token);
+	if (may != (client.by_grpc ? is_let_in_by_grpc(token, row)
+				   : is_let_in(token, rights[row].path, rights[row].body)))
+		fail_msg("%s %s by %s: \"%s\" with a %s is %sadmitted", rights[row].path,
+			 rights[row].body, client.by_grpc ? "gRPC" : "JSON", client.name,
+			 client.by_certificate ? "certificate" : "token", may ? "not " : "");
 	close_api();
+}
+
+/* Check one row of the table for every kind of client. may has the form of the table's column. */
+static void check_clients(size_t row, bool by_grpc, const char *may)
+{
+	static const char *const names[] = { "", "w", "root" };
+
+	for (size_t who = 0; who < 3; who++) {
+		check_row(row, (struct client){ names[who], false, by_grpc }, may[who] == 'y');
+		check_row(row, (struct client){ names[who], true, by_grpc }, may[who] == 'y');
+	}
+	check_row(row, (struct client){ "stranger", true, by_grpc }, may[0] == 'y');
 }
 
 static void test_api_auth__each_route_enforces_its_access_rule(void **state)
 {
-	static const char *const names[] = { "", "w", "root" };
+	(void)state;
+	for (size_t i = 0; i < sizeof(rights) / sizeof(rights[0]); i++)
+		check_clients(i, false, rights[i].may);
+}
 
+static void test_api_auth__each_grpc_method_enforces_its_access_rule(void **state)
+{
+	(void)state;
+	for (size_t i = 0; i < sizeof(rights) / sizeof(rights[0]); i++)
+		if (route_of(i) != NULL)
+			check_clients(i, true, is_json_only(route_of(i)) ? "nnn" : rights[i].may);
+}
+
+static void test_api_auth__grpc_refuses_remote_clients_until_auth_is_enabled(void **state)
+{
 	(void)state;
 	for (size_t i = 0; i < sizeof(rights) / sizeof(rights[0]); i++) {
-		for (size_t who = 0; who < 3; who++) {
-			check_row(i, names[who], false, rights[i].may[who] == 'y');
-			check_row(i, names[who], true, rights[i].may[who] == 'y');
-		}
-		check_row(i, "stranger", true, rights[i].may[0] == 'y');
+		if (route_of(i) == NULL)
+			continue;
+		open_api();
+		api_set_needs_passwords(api, true);
+		host.is_from_elsewhere = true;
+		if (is_let_in_by_grpc("", i) != (route_of(i)->right == API_FOR_ALL))
+			fail_msg("%s %s", rights[i].path, rights[i].body);
+		close_api();
 	}
+}
+
+/* These are the only gRPC methods that are not in the table of routes. */
+static void test_api_auth__grpc_health_needs_no_authentication(void **state)
+{
+	static const char *const paths[] = { "/grpc.health.v1.Health/Check",
+					     "/grpc.health.v1.Health/Watch" };
+
+	(void)state;
+	open_with_users();
+	for (size_t i = 0; i < sizeof(paths) / sizeof(paths[0]); i++) {
+		assert_int_equal(grpc_ask(paths[i], "", SPAN_LITERAL("")), GRPC_OK);
+		expect_said("\x08\x01"); /* SERVING */
+	}
+	close_api();
 }
 
 static void test_api_auth__a_token_overrides_the_certificate(void **state)
@@ -554,7 +654,8 @@ static void test_api_auth__each_route_has_an_access_rule(void **state)
 		for (row = 0; row < rows && strcmp(rights[row].path, routes[i].path) != 0; row++)
 			;
 		if (row == rows)
-			fail_msg("%s has no row in this table", routes[i].path);
+			fail_msg("%s (%s) has no row in this table", routes[i].path,
+				 routes[i].method);
 	}
 }
 
