@@ -370,7 +370,10 @@ test-system:
 	@dev/packages --install build test system
 	@dev/stages chaos tpc-chaos damage soak hostile alert-model nightly-model rpc-model \
 		test-production test-waiters test-mysql test-package test-units test-container \
-		test-debian13
+		test-etcdctl-check test-debian13
+.PHONY: test-etcdctl-check
+test-etcdctl-check: all
+	@tests/system/etcdctl-check
 # Run the database tests of tpc-coord against MySQL: `make test-mysql TEST_MYSQLD=/usr/sbin/mysqld`.
 .PHONY: test-mysql
 test-mysql: all $(B)/tests/lib/free_port
