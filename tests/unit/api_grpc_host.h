@@ -54,6 +54,11 @@ int grpc_send_piece(struct grpc_call *call, struct span piece)
 	return grpc_send(call, piece);
 }
 
+void *grpc_send_piece_room(struct grpc_call *call, size_t size)
+{
+	return grpc_send_room(call, size);
+}
+
 void grpc_finish(struct grpc_call *call, unsigned status, const char *text)
 {
 	(void)call;
