@@ -301,12 +301,20 @@ def open_streams_follow_changes_of_permissions_and_tokens(root):
 
 @check("leader")
 def only_streams_that_require_a_leader_end_without_one(client):
-    plain, strict = client.watch(), client.watch(("hasleader", "true"))
-    renewals = client.keep_alive(("hasleader", "true"))
-    create(plain, key=b"k")
-    create(strict, key=b"k")
-    renewals.send(ID=1)
-    renewals.receive()
+    plain = strict = renewals = None
+
+    def open_streams():
+        nonlocal plain, strict, renewals
+        plain, strict = client.watch(), client.watch(("hasleader", "true"))
+        renewals = client.keep_alive(("hasleader", "true"))
+        renewals.send(ID=1)
+        try:
+            return create(plain, key=b"k") and create(strict, key=b"k") and renewals.receive()
+        except grpc.RpcError as error:  # a busy host can leave the cluster without a leader
+            assert error.code() == grpc.StatusCode.UNAVAILABLE, error
+            return None
+
+    wait_until(open_streams)
     for pid in os.environ["PEER_PIDS"].split():
         os.kill(int(pid), signal.SIGKILL)
     for stream in (strict, renewals):

@@ -50,7 +50,6 @@ check_streams()
 
 @test "paxosd: streams with hasleader end when the majority is lost" {
 	launch_three
-	wait_until 120 paxosctl put -t 1m k v
 	PEER_PIDS="$pid_b $pid_c" check_streams leader
 }
 
