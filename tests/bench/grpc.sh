@@ -43,12 +43,12 @@ run_h2load() {
 	grep -q " $3 succeeded" "$store_dir/load" && [ "$(successes "$1")" -eq "$wanted" ]
 }
 
-# measure_calls NAME METHOD CLIENTS: a short run warms up, and sizes the real one to 3 seconds.
+# measure_calls NAME METHOD CLIENTS: a short run warms up, and sizes the real one to 2 seconds.
 measure_calls() {
 	requests=$((4 * $3))
 	if [ "$mode" = --write ]; then
 		run_h2load "$2" "$3" 10000 || return 1
-		requests=$((3 * rate + $3))
+		requests=$((2 * rate + $3))
 	fi
 	run_h2load "$2" "$3" "$requests" || return 1
 	grpc_note "$1" "$rate"
