@@ -370,7 +370,7 @@ test-system:
 	@dev/packages --install build test system
 	@dev/stages chaos tpc-chaos damage soak hostile alert-model nightly-model rpc-model \
 		test-production test-waiters test-mysql test-package test-units test-container \
-		test-etcdctl-check test-debian13
+		test-etcdctl-check test-kubernetes test-debian13
 .PHONY: test-etcdctl-check
 test-etcdctl-check: all
 	@tests/system/etcdctl-check
@@ -378,6 +378,10 @@ test-etcdctl-check: all
 .PHONY: test-mysql
 test-mysql: all $(B)/tests/lib/free_port
 	@tests/system/mysql
+# Run a Kubernetes control plane on paxosd for ten minutes, or for KUBERNETES_SECONDS.
+.PHONY: test-kubernetes
+test-kubernetes: $(BIN)/paxosd $(BIN)/paxosctl
+	@tests/system/kubernetes
 .PHONY: test-package test-units
 DEB = build/deb/holdfast_$(VERSION)_$(shell dpkg --print-architecture).deb
 test-package: deb
