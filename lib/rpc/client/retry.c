@@ -34,6 +34,7 @@ struct attempt {
 	size_t target;
 	size_t sent; /* bytes of the retained input sent in this attempt */
 	uint64_t written[3]; /* output bytes received in this attempt, by stream */
+	uint64_t new_errors; /* bytes of standard error that this attempt has passed on */
 	bool is_out_of_scope; /* its server would not recognize the key, so it was not sent */
 };
 
@@ -132,6 +133,8 @@ static void on_output(void *arg, int stream, struct span piece)
 		return;
 	piece = span_from(piece, (size_t)(a->passed[stream] - begin));
 	a->passed[stream] = t->written[stream];
+	if (stream == STDERR_FILENO)
+		t->new_errors += piece.len;
 	a->events.on_output(a->events.arg, stream, piece);
 }
 
@@ -247,6 +250,8 @@ static bool record_outcome(struct retry *a, const struct call_result *result)
 		a->result.end = result->end;
 		return true;
 	case CALL_WAS_REFUSED:
+		/* These were diagnostics of once(1), which the next attempt does not repeat. */
+		a->passed[STDERR_FILENO] -= a->current.new_errors;
 		a->lost += result->refused.why == CALL_KEY_RUNS;
 		if (a->config.is_lookup && (result->refused.why == CALL_KEY_UNUSED ||
 					    result->refused.why == CALL_KEY_FAILED))

@@ -119,6 +119,15 @@ assert_runs()
 	assert_runs 'A A A A'
 }
 
+@test "rpc: the diagnostics of a refused attempt do not hide the output of the next" {
+	echo 'echo important >&2' >warn
+	server=unix:A serve --store http://127.0.0.1:1 -m 'warn=sh warn'
+	server=unix:B serve -m 'warn=sh warn'
+	run_tool rpc call --no-input -i k --via unix:A,unix:B warn
+	assert_status 0
+	assert_stderr_has important
+}
+
 @test "rpc: a keyed call is refused promptly while the store is down" {
 	serve --store http://127.0.0.1:1 -m mark='touch ran'
 	run timeout 120 rpc call --no-input -i k "$server" mark
