@@ -251,27 +251,31 @@ static bool has_space(const struct runner *r, size_t size)
 	return space.available >= space.reserve + size;
 }
 
-/* Spool one piece of a stream. Return false if none is available. */
-static bool spool_piece(struct runner *r, int stream)
+/* Spool output within the limits. Return false if the server cannot be notified. */
+static bool spool_output(struct runner *r, int stream, struct span output)
 {
-	int64_t n = child_read(&r->child, stream, r->piece, sizeof(r->piece));
 	uint64_t before = r->end.bytes, room = before < r->output_max ? r->output_max - before : 0;
-	struct span piece;
+	struct span piece = span_of(output.data, output.len < room ? output.len : (size_t)room);
 
-	if (n == 0)
-		child_close(&r->child, stream);
-	if (n <= 0)
-		return false;
-	piece = span_of(r->piece, (uint64_t)n < room ? (size_t)n : (size_t)room);
 	if (piece.len > 0 && (!has_space(r, piece.len) ||
 			      job_spool_write_piece(r->fds[OUTPUT_FD], &r->end, stream, piece) < 0))
 		r->output_max = 0; /* the command continues, without a spool */
-	piece = span_from(span_of(r->piece, (size_t)n), (size_t)(r->end.bytes - before));
+	piece = span_from(output, (size_t)(r->end.bytes - before));
 	add_to_tail(&r->tail, stream, piece);
 	r->info.dropped_bytes += piece.len;
 	if (piece.len > 0 && job_spool_write_dropped(r->fds[OUTPUT_FD], r->info.dropped_bytes) < 0)
 		r->output_max = 0;
 	return r->end.bytes == before || fd_write_some(r->fds[EVENTS_FD], SPAN_LITERAL("o")) >= 0;
+}
+
+/* Spool one piece of a stream. Return false if none is available. */
+static bool spool_piece(struct runner *r, int stream)
+{
+	int64_t n = child_read(&r->child, stream, r->piece, sizeof(r->piece));
+
+	if (n == 0)
+		child_close(&r->child, stream);
+	return n > 0 && spool_output(r, stream, span_of(r->piece, (size_t)n));
 }
 
 /* Note a request to terminate the command, from the server or by a signal. */
@@ -330,6 +334,9 @@ static void await_command(struct runner *r)
 	for (int i = STDOUT_FILENO; i <= STDERR_FILENO; i++)
 		while (spool_piece(r, i))
 			continue;
+	if (r->child.result.is_output_held) /* the server reads it with the result in any case */
+		(void)spool_output(r, STDERR_FILENO,
+				   SPAN_LITERAL("rpc: warning: " CHILD_HELD_WARNING "\n"));
 }
 
 /* Terminating a once(1) that only waits does not stop an earlier call with the same key. */
@@ -443,8 +450,7 @@ static int run(struct runner *r, char **argv)
 	spool_tail(r);
 	r->info.ended_ms = clock_wall_ms();
 	r->info.output_bytes = r->end.bytes;
-	r->info.end.is_cut =
-		r->info.end.is_cut || r->info.dropped_bytes > 0 || r->child.result.is_output_held;
+	r->info.end.is_cut = r->info.end.is_cut || r->info.dropped_bytes > 0;
 	return store_result(r);
 }
 

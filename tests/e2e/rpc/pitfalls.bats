@@ -58,12 +58,12 @@ rejects()
 	rpc call --no-input --id k "$server" m 2 2>err2 &
 	callers+=($!)
 	rpc call --no-input --detach "$server" m 3 >id
-	rpc attach "$server" "$(cat id)" || true
+	rpc attach "$server" "$(cat id)" 2>err3
 	wait "${callers[@]}"
 	grep -q 'still holds' err1
 	grep -q 'still holds' err2
+	grep -q 'still holds' err3
 	grep -q 'still holds' log
-	rpc jobs -j "$server" | grep -q '"truncated":true'
 	for mode in 1 2 3; do
 		echo >"go$mode"
 		wait_until 60 test -e "alive$mode"
@@ -98,6 +98,5 @@ rejects()
 	rpc call --no-input "$server" m 2>&1 | grep -E '^last$|still holds'
 	rpc call --no-input --id k "$server" m 2>&1 | grep -E '^last$|still holds'
 	rpc call --no-input --detach "$server" m >id
-	rpc attach "$server" "$(cat id)" | grep -x last ||
-		rpc jobs -j "$server" | grep -q '"truncated":true'
+	rpc attach "$server" "$(cat id)" 2>&1 | grep -E '^last$|still holds'
 }
