@@ -69,6 +69,15 @@ static unsigned refusal_status(enum call_refusal why)
 	return why == CALL_DENIED || why == CALL_BAD ? 422 : 500;
 }
 
+static void explain_refusal(const struct call_refused *refused, struct err *text)
+{
+	if (refused->why == CALL_KEY_REUSED)
+		(void)err_set(text, 0,
+			      "the delivery ID was used with a different body or arguments");
+	else
+		call_explain_refusal(refused, text);
+}
+
 /* Describe a job's state in *text, and return the HTTP status for it. */
 static unsigned describe_job(const struct job_info *job, struct err *text)
 {
@@ -90,9 +99,9 @@ static unsigned describe_job(const struct job_info *job, struct err *text)
 		(void)err_set(text, 0, "job %s was canceled", job->id);
 		return 409;
 	case JOB_REFUSED:
-		call_explain_refusal(&(struct call_refused){ .why = job->refusal,
-							     .text = span_str(job->reason) },
-				     &why);
+		explain_refusal(&(struct call_refused){ .why = job->refusal,
+							.text = span_str(job->reason) },
+				&why);
 		(void)err_set(text, 0, "job %s did not run: %s", job->id, why.text);
 		return refusal_status(job->refusal);
 	case JOB_UNKNOWN:
@@ -245,7 +254,7 @@ static void on_refused(void *arg, const struct call_refused *why)
 	enum delivery_outcome outcome = status < 500 ? DELIVERY_INVALID : DELIVERY_ERROR;
 	struct err text;
 
-	call_explain_refusal(why, &text);
+	explain_refusal(why, &text);
 	if (status == 503) {
 		outcome = DELIVERY_BUSY;
 		r->request->headers = "Retry-After: 10\r\n";

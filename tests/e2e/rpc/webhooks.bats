@@ -97,7 +97,7 @@ guide_configuration()
 	github push b '{}'
 	assert_reply 500 'exited with status 1'
 	github push a '{"n":1}'
-	assert_reply 409 'different arguments'
+	assert_reply 409 'different body'
 	# A delivery without an ID runs each time.
 	github push '' '{}'
 	github push '' '{}'
