@@ -30,6 +30,7 @@ elif tests/system/kubernetes pause >"$bench_dir/kubernetes"; then
 	kubernetes_peer=$("${HOLDFAST_ETCD:-$(dev/fetch-etcd)}/etcd" --version |
 		sed -n 's/^etcd Version:/etcd/p')
 	kubernetes_kills="worst of $(grep -c '^paxosd' "$bench_dir/kubernetes") kills of the leader"
+	kubernetes_kills="$kubernetes_kills, with a write every 25 ms"
 	kubernetes_row "longest pause in Kubernetes writes, $kubernetes_kills" 2 3
 	kubernetes_row "slowest Kubernetes write with its retries, $kubernetes_kills" 3 -
 	budget kubernetes_row "longest pause in Kubernetes writes, $kubernetes_kills" 2 1 1
