@@ -96,9 +96,20 @@ char *api_token(struct api *api, struct span name)
 	return token;
 }
 
-/* Verify a token and decode its user into name. Return false if it is invalid or expired. */
-static bool check_token(const struct api *api, struct span token, char *name, size_t *size_out)
+/*
+ * Return whether the call is a stream of renewals that has been admitted. Its token does not expire,
+ * because a client that does not reopen the stream would lose its leases and locks.
+ */
+static bool outlives_token(const struct api_call *call)
 {
+	return call->route->handler == api_lease_keepalive && call->user.len > 0;
+}
+
+/* Verify the token and decode its user into name. Return false if it is invalid or expired. */
+static bool check_token(const struct api_call *call, char *name, size_t *size_out)
+{
+	const struct api *api = call->api;
+	struct span token = call->request->token;
 	const struct kv *kv = replica_kv(api->replica);
 	struct span rest = token, parts[4], signed_part;
 	uint8_t sum[HMAC_BYTES], wanted[HMAC_BYTES];
@@ -119,7 +130,8 @@ static bool check_token(const struct api *api, struct span token, char *name, si
 		return false;
 	*size_out = parts[0].len / 2;
 	user = kv_auth_user(kv, span_of(name, *size_out));
-	return user != NULL && user->since == since && time_ms(api) < end_ms;
+	return user != NULL && user->since == since &&
+	       (time_ms(api) < end_ms || outlives_token(call));
 }
 
 /* --- Admission. */
@@ -130,7 +142,7 @@ static bool identify_by_token(struct api_call *call)
 	char name[LIMIT_NAME_BYTES + 1];
 	size_t size;
 
-	if (!check_token(call->api, call->request->token, name, &size))
+	if (!check_token(call, name, &size))
 		return false;
 	if (call->user.len == 0)
 		call->user = span_of(mem_copy(name, size), size);
