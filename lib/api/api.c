@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "api/auth.h"
+#include "api/lease.h"
 #include "api/login.h"
 #include "api/observe.h"
 #include "api/password.h"
@@ -279,6 +280,7 @@ struct api *api_new(const struct api_config *config)
 	kv_events_init(&api->events);
 	api_info_open(api);
 	api_slots_open(api);
+	api_lease_open(api);
 	api_watch_open(api);
 	api_queue_open(api);
 	api_observe_open(api);
@@ -309,6 +311,7 @@ void api_free(struct api *api)
 	api_observe_close(api);
 	api_queue_close(api);
 	api_watch_close(api);
+	api_lease_close(api);
 	api_slots_close(api);
 	api_denial_close(api);
 	while (api->free_calls != NULL) {

@@ -17,6 +17,7 @@
 #include "base/arena.h"
 #include "base/buf.h"
 #include "codec/protocol/message.h"
+#include "collections/fifo.h"
 #include "core/kv/entry.h"
 #include "core/kv/reply.h"
 #include "core/kv/watch.h"
@@ -135,6 +136,10 @@ struct api {
 	struct tree slot_counts;
 	struct api_slot *leader_slots; /* of streams that require a leader */
 	struct loop_timer *leader_timer;
+	/* Lease renewals. */
+	struct tree renewal_shares; /* by user */
+	size_t pending_renewals;
+	struct fifo abandoned_renewals; /* still pending, although their stream has ended */
 	/* Watches. */
 	struct api_watches *watches; /* private to api/watch */
 	size_t watch_count;

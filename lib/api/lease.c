@@ -2,6 +2,8 @@
  * The lease routes. Every request, including a renewal, goes through the log or waits for it. A
  * successful response therefore means that a quorum knows the lease, whichever member leads next.
  */
+#include "api/lease.h"
+
 #include <errno.h>
 #include <string.h>
 
@@ -19,12 +21,26 @@
 
 enum {
 	TTL_MIN_S = 2, /* as in etcd with its default election timeout */
-	RENEWALS_MAX = 256 /* unanswered renewals of one stream */
+	RENEWALS_MAX = 256, /* unanswered renewals of one stream */
+	/* Limits on the renewals that wait for the log. */
+	PENDING_USER_MAX = 512,
+	PENDING_TOTAL_MAX = 4096,
+	PENDING_USER_RESERVED = 16 /* allowed even if other users have reached the total */
+};
+
+/* One user's share of the log. Clients without a user have one share together. */
+struct share {
+	struct api *api;
+	struct tree_node *node; /* in api->renewal_shares */
+	size_t references; /* streams and pending renewals */
+	size_t pending;
+	struct fifo waiting; /* the streams that wait for their turn */
 };
 
 struct renewal {
 	struct fifo_link link;
-	struct api_call *call;
+	struct api_call *call; /* NULL after the stream: link is in api->abandoned_renewals */
+	struct share *share;
 	uint64_t lease;
 	bool is_done; /* the fields below are set */
 	enum replica_result result;
@@ -33,6 +49,11 @@ struct renewal {
 };
 
 struct api_renewals {
+	struct fifo_link link; /* in share->waiting */
+	struct api_call *call;
+	struct share *share;
+	bool is_waiting; /* link is in use */
+	bool has_turn; /* may start one renewal ahead of the waiting streams */
 	struct fifo queue; /* the unanswered renewals, oldest first */
 	size_t count;
 	bool has_input_ended; /* or a renewal was denied, which will end the stream */
@@ -117,10 +138,67 @@ void api_lease_revoke(struct api_call *call, const ProtobufCMessage *message)
  * --- Keepalive
  *
  * A client renews all its leases over one stream. The renewals go through the log concurrently, and
- * are answered in order.
+ * are answered in order. When a user's share is full, that user's streams are not read, and then
+ * take turns to start one renewal each. A flood therefore fails no renewal and delays others little.
  */
 
 static void serve_renewals(struct api_call *call);
+
+static struct share *acquire_share(struct api *api, struct span user)
+{
+	struct tree_node *node = tree_add(&api->renewal_shares, user.len > 0 ? user : span_str(""));
+	struct share *share = node->value;
+
+	if (share == NULL) {
+		share = node->value = mem_alloc(sizeof(*share));
+		*share = (struct share){ .api = api, .node = node };
+		fifo_init(&share->waiting);
+	}
+	share->references++;
+	return share;
+}
+
+static void release_share(struct share *share)
+{
+	if (--share->references > 0)
+		return;
+	tree_remove(&share->api->renewal_shares, share->node);
+	mem_free(share);
+}
+
+/* A share without room has pending renewals, whose completion resumes its streams. */
+static bool has_room(const struct share *share)
+{
+	if (share->api->pending_renewals >= PENDING_TOTAL_MAX)
+		return share->pending < PENDING_USER_RESERVED;
+	return share->pending < PENDING_USER_MAX;
+}
+
+/* Return whether the stream may start a renewal now. If not, queue it for a turn. */
+static bool take_turn(struct api_renewals *all)
+{
+	struct share *share = all->share;
+	bool may_start = all->has_turn || (has_room(share) && fifo_is_empty(&share->waiting));
+
+	all->has_turn = false;
+	if (!may_start && !all->is_waiting) {
+		all->is_waiting = true;
+		fifo_push(&share->waiting, &all->link);
+	}
+	return may_start;
+}
+
+static void give_turns(struct share *share)
+{
+	while (!fifo_is_empty(&share->waiting) && has_room(share)) {
+		struct api_renewals *all = FIFO_FIRST(&share->waiting, struct api_renewals, link);
+
+		fifo_remove(&all->link);
+		all->is_waiting = false;
+		all->has_turn = true;
+		serve_renewals(all->call);
+	}
+}
 
 static struct renewal *oldest_renewal(const struct api_renewals *all)
 {
@@ -136,15 +214,26 @@ static void remove_oldest_renewal(struct api_renewals *all)
 	mem_free(renewal);
 }
 
+/*
+ * Pending renewals are not canceled. They stay in the log's queue anyway, so they must count until
+ * they are done, or a client could exceed its share by resetting streams.
+ */
 static void end_renewals(struct api_call *call)
 {
 	struct api_renewals *all = call->renewals;
 
-	while (all->count > 0) {
-		if (!oldest_renewal(all)->is_done)
-			replica_cancel(call->api->replica, oldest_renewal(all));
-		remove_oldest_renewal(all);
+	while (!fifo_is_empty(&all->queue)) {
+		struct renewal *renewal = oldest_renewal(all);
+
+		if (renewal->is_done) {
+			remove_oldest_renewal(all);
+		} else {
+			renewal->call = NULL;
+			fifo_push(&call->api->abandoned_renewals, &renewal->link);
+		}
 	}
+	fifo_remove(&all->link);
+	release_share(all->share);
 	mem_free(all);
 }
 
@@ -175,15 +264,26 @@ static bool answer_renewal(struct api_call *call, const struct renewal *renewal)
 static void on_renewed(void *arg, enum replica_result result, const struct kv_reply *reply)
 {
 	struct renewal *renewal = arg;
+	struct share *share = renewal->share;
+	bool is_immediate = renewal->call != NULL && renewal->call->renewals->is_submitting;
 
+	share->pending--;
+	share->api->pending_renewals--;
 	renewal->is_done = true;
 	renewal->result = result;
 	if (result == REPLICA_DONE) {
 		renewal->revision = reply->revision;
 		renewal->ttl_s = reply->error == KV_OK ? reply->ttl_s : 0;
 	}
-	if (!renewal->call->renewals->is_submitting)
+	if (renewal->call == NULL) {
+		fifo_remove(&renewal->link);
+		mem_free(renewal);
+	} else if (!is_immediate) {
 		serve_renewals(renewal->call);
+	}
+	if (!is_immediate)
+		give_turns(share);
+	release_share(share);
 }
 
 static void start_renewal(struct api_call *call, uint64_t lease)
@@ -194,6 +294,7 @@ static void start_renewal(struct api_call *call, uint64_t lease)
 	struct kv_entry *entry;
 
 	*renewal = (struct renewal){ .call = call,
+				     .share = all->share,
 				     .lease = lease,
 				     .result = REPLICA_DONE,
 				     .denial = api_check_again(call) };
@@ -210,6 +311,9 @@ static void start_renewal(struct api_call *call, uint64_t lease)
 	}
 	entry = api_entry(call, KV_ENTRY_LEASE_RENEW);
 	entry->lease = lease;
+	all->share->references++;
+	all->share->pending++;
+	api->pending_renewals++;
 	all->is_submitting = true;
 	replica_write(api->replica, entry, api_timeout(call), on_renewed, renewal);
 	all->is_submitting = false;
@@ -229,7 +333,7 @@ static void serve_renewals(struct api_call *call)
 			if (!answer_renewal(call, oldest_renewal(all)))
 				return;
 		if (all->has_input_ended || all->count == RENEWALS_MAX ||
-		    (call->is_streaming && !api_may_send(call)))
+		    (call->is_streaming && !api_may_send(call)) || !take_turn(all))
 			break;
 		r = api_receive(call, &message, &err);
 		if (r == -EAGAIN)
@@ -245,6 +349,7 @@ static void serve_renewals(struct api_call *call)
 			arena_reset(&call->api->arena);
 		}
 	}
+	all->has_turn = false;
 	if (all->has_input_ended && all->count == 0)
 		api_finish(call);
 }
@@ -260,10 +365,29 @@ void api_lease_keepalive(struct api_call *call, const ProtobufCMessage *message)
 	if (call->request->requires_leader && !api_slot_acquire(call, API_SLOT_KEEPALIVE))
 		return;
 	call->renewals = mem_zalloc(1, sizeof(*call->renewals));
+	call->renewals->call = call;
+	call->renewals->share = acquire_share(call->api, call->user);
 	fifo_init(&call->renewals->queue);
 	call->on_end = end_renewals;
 	call->request->on_input = call->request->on_drained = on_stream_ready;
 	serve_renewals(call);
+}
+
+void api_lease_open(struct api *api)
+{
+	fifo_init(&api->abandoned_renewals);
+}
+
+void api_lease_close(struct api *api)
+{
+	while (!fifo_is_empty(&api->abandoned_renewals)) {
+		struct renewal *renewal =
+			FIFO_FIRST(&api->abandoned_renewals, struct renewal, link);
+
+		replica_cancel(api->replica, renewal);
+		on_renewed(renewal, REPLICA_UNKNOWN, NULL);
+	}
+	assert(api->renewal_shares.count == 0);
 }
 
 /* --- Queries */

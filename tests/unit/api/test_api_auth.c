@@ -140,6 +140,80 @@ static void test_api_auth__forged_and_outdated_tokens_are_rejected(void **state)
 	close_api();
 }
 
+static void ignore_result(void *arg, enum replica_result result, const struct kv_reply *reply)
+{
+	(void)arg;
+	(void)result;
+	(void)reply;
+}
+
+static void start_renewals(struct http_request *request, const char *token, const char *body)
+{
+	*request = request_of("POST", "/v3/lease/keepalive", body);
+	request->authorization = span_str(token);
+	send(request);
+}
+
+static void test_api_auth__open_renewals_survive_expiry_and_unrelated_changes(void **state)
+{
+	struct http_request request;
+
+	(void)state;
+	open_with_users();
+	host.queued_bytes = 64 << 20; /* pauses the stream after the first renewal */
+	start_renewals(&request, user_token, "{\"ID\":7}{\"ID\":7}");
+	ask_as(root_token, "/v3/auth/role/add", "{\"name\":\"x\"}", 200, "{" HEADER("1") "}");
+	ask_as(root_token, "/v3/auth/user/grant", "{\"user\":\"u\",\"role\":\"x\"}", 200,
+	       "{" HEADER("1") "}");
+	host.is_silent = true;
+	replica_write(NULL,
+		      &(struct kv_entry){ .type = KV_ENTRY_LEASE_RENEW,
+					  .lease = 7,
+					  .user = SPAN_LITERAL("root"),
+					  .time_ms = 48 * 3600 * 1000 },
+		      0, ignore_result, NULL);
+	host_answer();
+	host.is_silent = false;
+	ask_as(user_token, "/v3/lease/keepalive", "{\"ID\":7}", 401, NO_TOKEN);
+	host.queued_bytes = 0;
+	request.on_drained(&request);
+	expect_said("{\"result\":{" HEADER("1") ",\"ID\":\"7\"}}\n");
+	close_api();
+}
+
+static void test_api_auth__renewals_are_limited_per_user_and_streams_take_turns(void **state)
+{
+	struct http_request flood[4], same_user, other_user;
+	struct buf body = BUF_INIT(1 << 20);
+	size_t before;
+
+	(void)state;
+	open_with_users();
+	for (int i = 0; i < 300; i++)
+		buf_add_str(&body, "{\"ID\":1}");
+	host.is_silent = true;
+	before = host.write_count;
+	for (size_t i = 0; i < 4; i++)
+		start_renewals(&flood[i], user_token, body.data);
+	assert_int_equal(host.write_count - before, 512);
+	flood[0].on_gone(&flood[0]); /* frees no room, since its renewals are still pending */
+	start_renewals(&same_user, user_token, "{\"ID\":7}");
+	assert_int_equal(host.write_count - before, 512);
+	/* Each completion is a turn for one of the streams that wait. */
+	for (size_t i = 0; i < 4 && host.reply.lease != 7; i++)
+		host_answer();
+	assert_int_equal(host.reply.lease, 7);
+	before = host.write_count;
+	start_renewals(&other_user, root_token, body.data);
+	assert_int_equal(host.write_count - before, 256);
+	for (size_t i = 1; i < 4; i++)
+		flood[i].on_gone(&flood[i]);
+	same_user.on_gone(&same_user);
+	other_user.on_gone(&other_user);
+	buf_release(&body);
+	close_api();
+}
+
 static void test_api_auth__a_password_cannot_be_set_to_the_empty_string(void **state)
 {
 	static const char refusal[] = ERROR("holdfast: the password is empty", "3");

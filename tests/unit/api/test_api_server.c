@@ -340,13 +340,12 @@ static void test_api_server__replica_errors_map_to_etcd_errors(void **state)
 static void test_api_server__a_disconnect_cancels_the_pending_request(void **state)
 {
 	static const char *calls[][2] = { { "/v3/kv/put", "{\"key\":\"YQ==\"}" },
-					  { "/v3/kv/range", "{\"key\":\"YQ==\"}" },
-					  { "/v3/lease/keepalive", "{\"ID\":7}{\"ID\":8}" } };
+					  { "/v3/kv/range", "{\"key\":\"YQ==\"}" } };
 
 	(void)state;
 	open_api();
 	host.is_silent = true;
-	for (size_t i = 0; i < 3; i++) {
+	for (size_t i = 0; i < 2; i++) {
 		struct http_request request = request_of("POST", calls[i][0], calls[i][1]);
 
 		send(&request);
@@ -387,9 +386,9 @@ static void test_api_server__a_limited_number_of_renewals_is_in_progress(void **
 	send(&request);
 	assert_int_equal(host.write_count, 256);
 	request.on_gone(&request);
-	assert_int_equal(host.cancel_count, 1); /* the host counts only the last write */
 	buf_release(&body);
 	close_api();
+	assert_int_equal(host.cancel_count, 1); /* the host counts only the last write */
 }
 
 /* --- Watches. */
