@@ -97,7 +97,7 @@ char *api_token(struct api *api, struct span name)
 }
 
 /*
- * Return whether the call is a stream of renewals that has been admitted. Its token does not expire,
+ * Return whether the call is an admitted stream of renewals. Its token does not expire,
  * because a client that does not reopen the stream would lose its leases and locks.
  */
 static bool outlives_token(const struct api_call *call)

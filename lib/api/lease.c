@@ -139,7 +139,7 @@ void api_lease_revoke(struct api_call *call, const ProtobufCMessage *message)
  *
  * A client renews all its leases over one stream. The renewals go through the log concurrently, and
  * are answered in order. When a user's share is full, that user's streams are not read, and then
- * take turns to start one renewal each. A flood therefore fails no renewal and delays others little.
+ * take turns to start one renewal each. A flood thus fails no renewal and barely delays others.
  */
 
 static void serve_renewals(struct api_call *call);
@@ -175,7 +175,7 @@ static bool has_room(const struct share *share)
 }
 
 /* Return whether the stream may start a renewal now. If not, queue it for a turn. */
-static bool take_turn(struct api_renewals *all)
+static bool claim_turn(struct api_renewals *all)
 {
 	struct share *share = all->share;
 	bool may_start = all->has_turn || (has_room(share) && fifo_is_empty(&share->waiting));
@@ -333,7 +333,7 @@ static void serve_renewals(struct api_call *call)
 			if (!answer_renewal(call, oldest_renewal(all)))
 				return;
 		if (all->has_input_ended || all->count == RENEWALS_MAX ||
-		    (call->is_streaming && !api_may_send(call)) || !take_turn(all))
+		    (call->is_streaming && !api_may_send(call)) || !claim_turn(all))
 			break;
 		r = api_receive(call, &message, &err);
 		if (r == -EAGAIN)
