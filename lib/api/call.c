@@ -10,6 +10,7 @@
 #include "api/slots.h"
 #include "base/assert.h"
 #include "base/mem.h"
+#include "codec/hash/xxh.h"
 #include "core/kv/kv.h"
 #include "os/clock.h"
 
@@ -109,6 +110,8 @@ bool api_is_local_peer(const struct api_call *call)
 
 void api_set_anonymous(struct api_call *call, bool is_anonymous)
 {
+	if (call->user.len > 0)
+		call->request->user_key = xxh3(call->user, 0);
 	call->request->transport->set_anonymous(call->request, is_anonymous);
 }
 

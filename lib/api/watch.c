@@ -9,7 +9,7 @@
  * batch is full, or while the client does not read the responses.
  *
  * A stream holds a slot (api/slots.h) only while it has watches, so a client that may not read
- * cannot use up the slots.
+ * cannot use up the slots. Without a slot, it ends after a few refused creations.
  */
 #include "api/watch.h"
 
@@ -39,6 +39,8 @@ enum {
 	PROGRESS_MS = 600000, /* default interval between progress notifications */
 	TURN_US = 5000, /* default length of a time slice */
 	LAG_MS = 2, /* pause between the time slices of lagging streams */
+	REFUSALS_MAX = 16, /* in a row, on a stream without watches */
+	PROMPT_REQUESTS = 4, /* a stream may handle this many even after the time slice */
 	BATCH_REQUESTS = 1024,
 	BATCH_BYTES = 1 << 20 /* a batch ends once its keys exceed this size */
 };
@@ -261,6 +263,12 @@ static bool has_time(const struct api *api)
 	return api->watches->changes_left > 0 && clock_now_us() < api->watches->until_us;
 }
 
+/* Return whether a stream that has just handled `count` requests may handle another. */
+static bool has_time_for_request(const struct api_stream *stream, size_t count)
+{
+	return count < PROMPT_REQUESTS || clock_now_us() < stream->call->api->watches->until_us;
+}
+
 /* Cancel the first pending watch, either for a reason or because of a compaction. */
 static bool end_watch(struct api_watch *watch, const char *reason, uint64_t compact_revision)
 {
@@ -418,6 +426,13 @@ static bool create(struct api_stream *stream, const struct api_watch_request *re
 	if (reason == NULL && stream->watches.count == 0 &&
 	    !api_slot_acquire(stream->call, API_SLOT_STREAM))
 		return false;
+	stream->refusals = reason != NULL && stream->watches.count == 0 ? stream->refusals + 1 : 0;
+	if (stream->refusals > REFUSALS_MAX) {
+		api_log_refusal(stream->call, "too many refused watches", stream->call->user);
+		api_fail(stream->call, API_RESOURCE_EXHAUSTED,
+			 "holdfast: too many refused watches");
+		return false;
+	}
 	response = response_of(api, api->watches->scanned_revision, -1);
 	response->created = true;
 	if (reason == NULL) {
@@ -466,13 +481,22 @@ static bool can_execute(const struct api_stream *stream)
 	return stream->requests != NULL && !stream->is_confirming && !stream->is_fragmenting;
 }
 
+static size_t bytes_of_request(const struct api_watch_request *request)
+{
+	const struct kv_keys *keys = &request->options.cursor.keys;
+
+	return sizeof(*request) + keys->key.len + keys->end.len;
+}
+
 static bool execute_requests(struct api_stream *stream)
 {
-	while (can_execute(stream)) {
+	for (size_t count = 0; can_execute(stream) && has_time_for_request(stream, count);
+	     count++) {
 		struct api_watch_request *request = stream->requests;
 		bool is_open;
 
 		stream->requests = request->next;
+		stream->request_bytes -= bytes_of_request(request);
 		is_open = execute(stream, request);
 		mem_free(request);
 		if (!is_open)
@@ -529,7 +553,13 @@ static struct api_watch_request *new_request(const Api__WatchRequest *message)
 
 static bool can_receive(const struct api_stream *stream)
 {
-	return stream->has_input && stream->next_batch.count < BATCH_REQUESTS &&
+	const struct api_call *call = stream->call;
+	/* An anonymous client is about to be refused, so collect only a few requests. */
+	bool is_anonymous =
+		call->user.len == 0 && kv_auth(replica_kv(call->api->replica))->is_enabled;
+
+	return stream->has_input &&
+	       stream->next_batch.count < (is_anonymous ? REFUSALS_MAX : BATCH_REQUESTS) &&
 	       stream->next_batch.key_bytes <= BATCH_BYTES;
 }
 
@@ -559,7 +589,8 @@ static void add_request(struct api_watch_batch *batch, struct api_watch_request 
 
 static bool receive_requests(struct api_stream *stream)
 {
-	while (can_receive(stream)) {
+	for (size_t count = 0; can_receive(stream) && has_time_for_request(stream, count);
+	     count++) {
 		ProtobufCMessage *message;
 		struct err err;
 		int r = api_receive(stream->call, &message, &err);
@@ -574,6 +605,7 @@ static bool receive_requests(struct api_stream *stream)
 			return false;
 		}
 		add_request(&stream->next_batch, new_request((const Api__WatchRequest *)message));
+		stream->request_bytes += bytes_of_request(stream->next_batch.last);
 		arena_reset(&stream->call->api->arena);
 	}
 	return true;
@@ -603,9 +635,14 @@ static void postpone(struct api_stream *stream)
 	set_lag_timer(stream->call->api);
 }
 
-/* Queue a stream for what it waits for. */
+/* Queue a stream for what it waits for, and count its requests against the budget. */
 static void schedule(struct api_stream *stream)
 {
+	struct api_request *request = stream->call->request;
+
+	if (stream->declared_bytes != stream->request_bytes)
+		request->transport->keep(request, stream->request_bytes);
+	stream->declared_bytes = stream->request_bytes;
 	fifo_remove(&stream->link);
 	stream->is_behind = is_blocked(stream);
 	if (stream->is_behind)

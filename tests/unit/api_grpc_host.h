@@ -84,6 +84,16 @@ void grpc_keep(struct grpc_call *call, uint64_t bytes)
 	(void)bytes;
 }
 
+void grpc_hold_input(struct grpc_call *call, uint64_t bytes)
+{
+	(void)call, (void)bytes;
+}
+
+void grpc_set_user(struct grpc_call *call, uint64_t key)
+{
+	(void)call, (void)key;
+}
+
 void grpc_pause_input(struct grpc_call *call)
 {
 	(void)call;

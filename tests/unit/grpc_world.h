@@ -44,6 +44,8 @@ struct world {
 	size_t calls, messages, input_ends, drains, gone;
 	bool pauses; /* new calls start paused */
 	bool authenticates;
+	uint64_t user_key; /* of new calls */
+	size_t disconnects;
 };
 
 /* What a client has received on one stream. */
@@ -108,8 +110,16 @@ static inline void world_on_call(void *arg, struct grpc_call *call)
 	call->on_drained = world_on_drained;
 	call->on_gone = world_on_gone;
 	grpc_set_anonymous(call, !w->authenticates);
+	if (w->user_key != 0)
+		grpc_set_user(call, w->user_key);
 	if (w->pauses)
 		grpc_pause_input(call);
+}
+
+static inline void world_on_disconnect(void *arg, const struct address *address, const char *reason)
+{
+	(void)address, (void)reason;
+	((struct world *)arg)->disconnects++;
 }
 
 static inline void world_on_request(void *arg, struct http_request *request)
@@ -132,8 +142,12 @@ static inline void world_open(struct world *w, struct http_server_config config)
 	config.handler = world_on_request;
 	config.stall_ms = config.stall_ms == 0 ? 3600 * 1000 : config.stall_ms;
 	w->http = http_server_new(&config);
-	w->grpc = grpc_server_new(&(struct grpc_server_config){
-		.loop = w->loop, .http = w->http, .handler = world_on_call, .arg = w });
+	w->grpc =
+		grpc_server_new(&(struct grpc_server_config){ .loop = w->loop,
+							      .http = w->http,
+							      .handler = world_on_call,
+							      .on_disconnect = world_on_disconnect,
+							      .arg = w });
 }
 
 static inline void world_close(struct world *w)

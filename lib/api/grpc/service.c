@@ -6,6 +6,7 @@
 #include "api/call.h"
 #include "api/transport/grpc.h"
 #include "base/mem.h"
+#include "daemon/audit.h"
 #include "net/grpc/grpc_server.h"
 
 #include "base/banned.h"
@@ -189,14 +190,28 @@ static void on_call(void *arg, struct grpc_call *call)
 		api_grpc_transport_accept(grpc->transport, call, &how);
 }
 
+static void on_disconnect(void *arg, const struct address *address, const char *reason)
+{
+	struct audit *audit = ((struct api_grpc *)arg)->api->config.audit;
+	const struct audit_event event = { .what = "connection closed",
+					   .address = address,
+					   .detail = reason };
+
+	if (audit != NULL)
+		audit_refusal(audit, &event);
+}
+
 struct api_grpc *api_grpc_new(struct api *api, struct http_server *http)
 {
 	struct api_grpc *grpc = mem_zalloc(1, sizeof(*grpc));
 
 	grpc->api = api;
 	grpc->transport = api_grpc_transport_new(api->loop);
-	grpc->server = grpc_server_new(&(struct grpc_server_config){
-		.loop = api->loop, .http = http, .handler = on_call, .arg = grpc });
+	grpc->server = grpc_server_new(&(struct grpc_server_config){ .loop = api->loop,
+								     .http = http,
+								     .handler = on_call,
+								     .on_disconnect = on_disconnect,
+								     .arg = grpc });
 	return grpc;
 }
 

@@ -92,6 +92,8 @@ static bool is_local(const struct api_request *request)
 static void set_anonymous(struct api_request *request, bool is_anonymous)
 {
 	grpc_set_anonymous(call_of(request), is_anonymous);
+	if (request->user_key != 0)
+		grpc_set_user(call_of(request), request->user_key);
 }
 
 /* --- Input */
@@ -128,8 +130,10 @@ static int receive(struct api_request *request, const ProtobufCMessageDescriptor
 	r->has_input = false;
 	mem_free(r->held);
 	r->held = NULL;
-	if (r->is_paused)
+	if (r->is_paused) {
+		grpc_hold_input(r->call, 0);
 		grpc_resume_input(r->call);
+	}
 	r->is_paused = false;
 	return error;
 }
@@ -324,6 +328,7 @@ static void on_message(struct grpc_call *call, struct span message)
 		r->held = mem_copy(message.data, message.len);
 		r->input = span_of(r->held, message.len);
 		r->is_paused = true;
+		grpc_hold_input(call, message.len);
 		grpc_pause_input(call);
 	}
 }

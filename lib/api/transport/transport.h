@@ -138,6 +138,7 @@ struct api_request {
 	enum api_snapshot_format snapshot_format;
 	size_t message_bytes; /* the size in which the last received message arrived */
 	/* Set by the API. The callbacks never run inside a call of a transport's function. */
+	uint64_t user_key; /* a hash of the user's name, set before set_anonymous; 0: none */
 	void *user;
 	api_request_fn *on_gone; /* the client has canceled the request or disconnected */
 	api_request_fn *on_input; /* receive, after -EAGAIN, has something to return; may be NULL */

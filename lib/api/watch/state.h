@@ -54,6 +54,9 @@ struct api_stream {
 	struct tree future_starts; /* the start revisions that were in the future at creation */
 	struct fifo pending; /* watches, served in turn */
 	size_t bytes; /* the memory of its watches */
+	size_t request_bytes; /* the memory of both batches */
+	size_t declared_bytes; /* request_bytes as last reported to the transport */
+	unsigned refusals; /* of creations, since it last had a watch */
 	int64_t next_id;
 	struct api_watch_request *requests; /* the rest of the current batch */
 	struct api_watch_batch next_batch;

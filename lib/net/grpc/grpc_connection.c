@@ -13,6 +13,8 @@
 #include "base/assert.h"
 #include "base/mem.h"
 #include "collections/list.h"
+#include "collections/tree.h"
+#include "net/address.h"
 #include "net/grpc/grpc_stream.h"
 #include "net/http/http_parse.h"
 #include "net/limit.h"
@@ -26,6 +28,11 @@ enum {
 	QUEUED_FRAMES_MAX = 3 * GRPC_STREAMS_MAX,
 	RAPID_RESET_MS = 1000, /* canceling an unanswered call sooner than this costs credit */
 	ANONYMOUS_STREAMS_SPARED = 2
+};
+
+/* The numbers of streams, by address_network and by user key. */
+struct owners {
+	struct tree addresses, users;
 };
 
 uint64_t grpc_connection_now_ms(const struct grpc_connection *c)
@@ -65,6 +72,16 @@ static void fail(struct grpc_connection *c, uint32_t error_code)
 		return;
 	(void)nghttp2_session_terminate_session(c->session, error_code); /* a courtesy */
 	end_later(c, GRPC_FAILED);
+}
+
+/* Stop serving a client that has exceeded a limit, and report it. */
+static void disconnect(struct grpc_connection *c, const char *reason)
+{
+	const struct grpc_server_config *config = &c->server->config;
+
+	if (c->state == GRPC_OPEN && config->on_disconnect != NULL)
+		config->on_disconnect(config->arg, http_peer_address(c->carrier), reason);
+	fail(c, NGHTTP2_ENHANCE_YOUR_CALM);
 }
 
 static void cancel_flush(struct grpc_connection *c)
@@ -258,34 +275,84 @@ static int on_header(nghttp2_session *session, const nghttp2_frame *frame, const
 	(void)session, (void)frame, (void)flags;
 	c->headers.list_bytes += name_size + value_size + HEADER_OVERHEAD_BYTES;
 	if (c->headers.list_bytes > LIMIT_HTTP_HEAD_BYTES) {
-		fail(c, NGHTTP2_ENHANCE_YOUR_CALM);
+		disconnect(c, "HTTP/2 headers are too large");
 		return NGHTTP2_ERR_CALLBACK_FAILURE;
 	}
 	record_header(c, span_of(name, name_size), span_of(value, value_size));
 	return 0;
 }
 
-/* Rank a connection for eviction by its streams. Anonymous ones come first, unless small. */
-static size_t eviction_rank(const struct grpc_connection *c)
+/* Add streams to the total of a key, and return that total. */
+static size_t add_streams(struct tree *totals, uint64_t key, size_t count)
+{
+	struct tree_node *node = tree_add(totals, span_of(&key, sizeof(key)));
+
+	node->value = (void *)((uintptr_t)node->value + count);
+	return (uintptr_t)node->value;
+}
+
+/* Add streams to the totals of a connection's address and user, and return the sum of both. */
+static size_t add_to_owners(struct owners *owners, const struct grpc_connection *c, size_t count)
+{
+	const struct address *address = http_peer_address(c->carrier);
+
+	return add_streams(&owners->addresses, address == NULL ? 0 : address_network(address),
+			   count) +
+	       (c->user_key == 0 ? c->stream_count
+				 : add_streams(&owners->users, c->user_key, count));
+}
+
+/*
+ * Rank a connection for eviction. Anonymous ones come first, unless small. Then the streams of its
+ * address and user decide, and last its own.
+ */
+static uint64_t eviction_rank(struct owners *owners, const struct grpc_connection *c)
 {
 	bool is_expendable =
 		c->authenticated_count == 0 && c->stream_count > ANONYMOUS_STREAMS_SPARED;
 
-	return c->stream_count + (is_expendable ? GRPC_SERVER_STREAMS_MAX : 0);
+	if (c->stream_count == 0)
+		return 0;
+	return (uint64_t)is_expendable << 63 | (uint64_t)add_to_owners(owners, c, 0) << 32 |
+	       c->stream_count;
+}
+
+static struct grpc_connection *choose_victim(struct grpc_connection *reading)
+{
+	struct grpc_server *server = reading->server;
+	struct grpc_connection *victim = reading;
+	struct owners owners = { 0 };
+	uint64_t highest;
+
+	for (struct grpc_connection *c = server->connections; c != NULL; c = c->next) {
+		(void)add_to_owners(&owners, c, c->stream_count); /* the totals are incomplete */
+		server->work++;
+	}
+	highest = eviction_rank(&owners, reading);
+	for (struct grpc_connection *c = server->connections; c != NULL; c = c->next) {
+		uint64_t rank = eviction_rank(&owners, c);
+
+		if (rank > highest) {
+			highest = rank;
+			victim = c;
+		}
+	}
+	while (owners.addresses.count > 0)
+		tree_remove(&owners.addresses, tree_first(&owners.addresses));
+	while (owners.users.count > 0)
+		tree_remove(&owners.users, tree_first(&owners.users));
+	return victim;
 }
 
 /* Close a connection if the server has too many streams. The one being read must wait for that. */
 static void limit_streams(struct grpc_connection *reading)
 {
-	struct grpc_server *server = reading->server;
-	struct grpc_connection *victim = reading;
+	struct grpc_connection *victim;
 
-	if (server->stream_count <= GRPC_SERVER_STREAMS_MAX)
+	if (reading->server->stream_count <= GRPC_SERVER_STREAMS_MAX)
 		return;
-	for (struct grpc_connection *c = server->connections; c != NULL; c = c->next)
-		if (eviction_rank(c) > eviction_rank(victim))
-			victim = c;
-	fail(victim, NGHTTP2_ENHANCE_YOUR_CALM);
+	victim = choose_victim(reading);
+	disconnect(victim, "too many gRPC streams");
 	if (victim != reading)
 		grpc_connection_close(victim);
 }
@@ -333,6 +400,7 @@ static int on_frame(nghttp2_session *session, const nghttp2_frame *frame, void *
 
 	if (!grpc_connection_is_usable(c))
 		return NGHTTP2_ERR_CALLBACK_FAILURE;
+	c->server->work++;
 	if (type == NGHTTP2_HEADERS && frame->headers.cat == NGHTTP2_HCAT_REQUEST)
 		s = start_call(c, frame);
 	if (s != NULL && (type == NGHTTP2_HEADERS || type == NGHTTP2_DATA))
@@ -377,9 +445,11 @@ static void on_input(struct http_request *carrier, struct span bytes)
 		bytes = span_from(bytes, size);
 		if (r == NGHTTP2_ERR_BAD_CLIENT_MAGIC)
 			fail(c, NGHTTP2_PROTOCOL_ERROR);
+		else if (r < 0 && http_handover_is_broken(carrier))
+			fail(c, NGHTTP2_ENHANCE_YOUR_CALM); /* not necessarily a flood */
 		else if (r < 0 || grpc_meter_is_spent(&c->meter) ||
 			 nghttp2_session_get_outbound_queue_size(c->session) > QUEUED_FRAMES_MAX)
-			fail(c, NGHTTP2_ENHANCE_YOUR_CALM);
+			disconnect(c, "too many HTTP/2 frames");
 	}
 	/* Close at once, or many failing connections could hold their streams at the same time. */
 	if (c->state == GRPC_FAILED)
@@ -415,6 +485,11 @@ static bool is_waiting(const struct http_request *carrier)
 		if (!s->call.is_stream || !s->is_handled || s->out.size > 0)
 			return true;
 	return c->prev_unflushed != NULL;
+}
+
+static bool is_overloaded(const struct http_request *carrier)
+{
+	return grpc_server_is_overloaded(((const struct grpc_connection *)carrier->user)->server);
 }
 
 static void on_open(void *arg, struct http_request *carrier)
@@ -469,6 +544,7 @@ void grpc_connection_prepare(struct grpc_server *server)
 	server->handover = (struct http_handover){ .on_open = on_open,
 						   .arg = server,
 						   .on_input = on_input,
+						   .is_overloaded = is_overloaded,
 						   .on_sweep = on_sweep,
 						   .on_drain = on_drain,
 						   .is_waiting = is_waiting };

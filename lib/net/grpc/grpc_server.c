@@ -31,12 +31,18 @@ static struct http_request *carrier_of(const struct grpc_call *call)
 	return stream_of(call)->connection->carrier;
 }
 
+bool grpc_server_is_overloaded(const struct grpc_server *server)
+{
+	return server->work >= GRPC_WORK_MAX;
+}
+
 /* Both loops detach their list first, so that what is added meanwhile waits for its next turn. */
 static void before_sleep(void *arg)
 {
 	struct grpc_server *server = arg;
 	struct grpc_connection *batch = server->unflushed;
 
+	server->work = 0;
 	server->unflushed = NULL;
 	if (batch != NULL)
 		batch->prev_unflushed = &batch;
@@ -53,6 +59,7 @@ static void on_later(void *arg)
 	struct grpc_stream *batch = server->notified;
 	struct grpc_connection *next;
 
+	server->work = 0; /* deferred messages have their own share */
 	server->notified = NULL;
 	if (batch != NULL)
 		batch->prev_notified = &batch;
@@ -205,6 +212,12 @@ void grpc_keep(struct grpc_call *call, uint64_t bytes)
 	grpc_stream_account(stream_of(call));
 }
 
+void grpc_hold_input(struct grpc_call *call, uint64_t bytes)
+{
+	stream_of(call)->held_bytes = bytes;
+	grpc_stream_account(stream_of(call));
+}
+
 void grpc_pause_input(struct grpc_call *call)
 {
 	stream_of(call)->is_paused = true;
@@ -224,6 +237,11 @@ void grpc_set_anonymous(struct grpc_call *call, bool is_anonymous)
 	s->is_authenticated = !is_anonymous;
 	c->authenticated_count += s->is_authenticated;
 	c->carrier->is_anonymous = c->authenticated_count == 0;
+}
+
+void grpc_set_user(struct grpc_call *call, uint64_t key)
+{
+	stream_of(call)->connection->user_key = key;
 }
 
 const struct address *grpc_peer_address(const struct grpc_call *call)

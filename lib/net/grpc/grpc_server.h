@@ -49,6 +49,9 @@ typedef void grpc_handler(void *arg, struct grpc_call *call);
 typedef void grpc_message_fn(struct grpc_call *call, struct span message);
 typedef void grpc_event_fn(struct grpc_call *call);
 
+/* A client was disconnected for exceeding a limit. address is NULL if unknown. */
+typedef void grpc_disconnect_fn(void *arg, const struct address *address, const char *reason);
+
 struct grpc_call {
 	/* The request's metadata, which is valid as long as the call. */
 	struct span path; /* such as "/etcdserverpb.KV/Put" */
@@ -75,6 +78,7 @@ struct grpc_server_config {
 	struct loop *loop;
 	struct http_server *http; /* borrowed */
 	grpc_handler *handler; /* called when the headers of a call have arrived */
+	grpc_disconnect_fn *on_disconnect; /* may be NULL */
 	void *arg;
 	uint32_t message_bytes_max; /* of a request, also after decompression; 0: 2 MiB */
 };
@@ -133,6 +137,9 @@ size_t grpc_queued_bytes(const struct grpc_call *call);
 /* Declare how much memory the handler holds until the call ends, as http_keep does. */
 void grpc_keep(struct grpc_call *call, uint64_t bytes);
 
+/* Declare how much received input the handler holds. It counts as an incomplete request. */
+void grpc_hold_input(struct grpc_call *call, uint64_t bytes);
+
 /*
  * Stop or resume on_message and on_input_end. While a call is paused, flow control holds back its
  * sender, but not the other calls of the connection. Both functions are idempotent.
@@ -145,6 +152,12 @@ void grpc_resume_input(struct grpc_call *call);
  * with only anonymous calls may be evicted; see http_server_config.connections_max.
  */
 void grpc_set_anonymous(struct grpc_call *call, bool is_anonymous);
+
+/*
+ * Attribute the call's connection to a user, identified by a key other than 0. If the server has
+ * too many streams, it evicts a connection of the user and address that have the most.
+ */
+void grpc_set_user(struct grpc_call *call, uint64_t key);
 
 /* Return the address of the client, valid as long as the call, or NULL if it is unknown. */
 const struct address *grpc_peer_address(const struct grpc_call *call);

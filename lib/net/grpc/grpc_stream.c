@@ -31,6 +31,7 @@ enum {
 	RESPONSE_CREDIT = 8, /* for the frames with which a client reacts to data or a status */
 	CREDITED_BYTES_MIN = 256, /* a smaller part of a message earns nothing */
 	FREE_EXPANSION = 32, /* decompression beyond this ratio costs credit */
+	EXPANDED_BYTES_A_WORK = 1 << 10,
 	EXPANDED_BYTES_A_CREDIT = 4 << 10
 };
 
@@ -67,13 +68,14 @@ size_t grpc_stream_queued(const struct grpc_stream *s)
 void grpc_stream_account(struct grpc_stream *s)
 {
 	struct grpc_connection *c = s->connection;
+	uint64_t input_bytes = s->in.size + s->held_bytes;
 	uint64_t output_bytes = grpc_stream_queued(s) + s->kept_bytes;
 
-	if (s->in.size == s->input_bytes && output_bytes == s->output_bytes)
+	if (input_bytes == s->input_bytes && output_bytes == s->output_bytes)
 		return;
-	c->input_bytes += s->in.size - s->input_bytes; /* unsigned wraparound handles a decrease */
+	c->input_bytes += input_bytes - s->input_bytes; /* unsigned wraparound handles a decrease */
 	c->output_bytes += output_bytes - s->output_bytes;
-	s->input_bytes = s->in.size;
+	s->input_bytes = input_bytes;
 	s->output_bytes = output_bytes;
 	grpc_connection_hold(c);
 }
@@ -132,10 +134,10 @@ static void discard_output(struct grpc_stream *s)
 /* Tell the handler that the call has ended without it. */
 static void report_gone(struct grpc_stream *s)
 {
+	s->kept_bytes = s->held_bytes = 0;
 	if (!s->is_handled)
 		return;
 	s->is_handled = false;
-	s->kept_bytes = 0;
 	if (s->call.on_gone != NULL)
 		s->call.on_gone(&s->call);
 }
@@ -321,7 +323,7 @@ static void end_call(struct grpc_stream *s)
 {
 	if (s->is_handled || s->in.size > 0)
 		grpc_stream_notify_later(s);
-	s->kept_bytes = 0;
+	s->kept_bytes = s->held_bytes = 0;
 	grpc_stream_account(s);
 }
 
@@ -399,6 +401,7 @@ static bool check_prefix(struct grpc_stream *s, const char *prefix)
 
 static void deliver(struct grpc_stream *s, struct span message)
 {
+	s->connection->server->work++;
 	s->has_message = true;
 	s->is_frame_useful = true;
 	if (s->call.on_message != NULL)
@@ -413,6 +416,7 @@ static void deliver_compressed(struct grpc_stream *s, struct span packed)
 	int r = grpc_meter_is_spent(meter) ? -EBUSY : grpc_wire_gunzip(packed, &plain);
 	char text[100];
 
+	s->connection->server->work += plain.size / EXPANDED_BYTES_A_WORK;
 	if (plain.size > FREE_EXPANSION * packed.len)
 		grpc_meter_add(meter, -(int64_t)((plain.size - FREE_EXPANSION * packed.len) /
 						 EXPANDED_BYTES_A_CREDIT));
@@ -432,7 +436,10 @@ static void deliver_compressed(struct grpc_stream *s, struct span packed)
 	buf_release(&plain);
 }
 
-/* Deliver the complete messages at the start of input, and return the bytes consumed. */
+/*
+ * Deliver the complete messages at the start of input, and return the bytes consumed. An overloaded
+ * server defers all but the first, and also that one if it is compressed.
+ */
 static size_t deliver_messages(struct grpc_stream *s, struct span input)
 {
 	size_t used = 0;
@@ -445,6 +452,12 @@ static size_t deliver_messages(struct grpc_stream *s, struct span input)
 		if (size > input.len - used - GRPC_PREFIX_BYTES) {
 			if (size > WINDOW_BYTES)
 				s->large_bytes = size;
+			break;
+		}
+		if (grpc_server_is_overloaded(s->connection->server) &&
+		    (used > 0 || prefix[0] != 0)) {
+			s->is_frame_useful = true;
+			grpc_stream_notify_later(s);
 			break;
 		}
 		release_reservation(s);
@@ -488,8 +501,11 @@ void grpc_stream_receive(struct grpc_stream *s, struct span bytes)
 		buf_add(&s->in, bytes);
 	if (buf_error(&s->in) < 0)
 		grpc_stream_reset(s); /* the client has ignored its window */
-	if (is_buffered)
+	if (is_buffered &&
+	    !(s->prev_notified != NULL && grpc_server_is_overloaded(s->connection->server)))
 		deliver_buffered(s);
+	else if (is_buffered)
+		s->is_frame_useful = true; /* its messages are deferred */
 	grpc_stream_account(s);
 }
 
@@ -520,7 +536,7 @@ void grpc_stream_end_frame(struct grpc_stream *s, bool is_last)
 	if (!is_receiving(s) || s->input == GRPC_INPUT_REPORTED)
 		return;
 	if (s->in.size > 0 && s->prev_notified != NULL)
-		return; /* it was resumed, and grpc_stream_notify has yet to deliver its messages */
+		return; /* grpc_stream_notify has yet to deliver its messages */
 	if (s->input == GRPC_INPUT_OPEN) {
 		extend_window(s);
 	} else if (s->in.size > 0) {

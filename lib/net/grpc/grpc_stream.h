@@ -45,7 +45,7 @@ struct grpc_stream {
 	uint32_t message_left; /* after grpc_send_begin */
 	uint32_t large_bytes; /* the size of the arriving message, if it exceeds the window */
 	bool is_reserved; /* large_bytes is part of the connection's reserved_bytes */
-	uint64_t kept_bytes;
+	uint64_t kept_bytes, held_bytes; /* see grpc_keep and grpc_hold_input */
 	uint64_t input_bytes, output_bytes; /* as last added to the connection */
 	uint64_t started_ms, input_due_ms, output_due_ms;
 	char metadata[]; /* the path and the token */

@@ -16,6 +16,7 @@
 #define PREFACE_METHOD "PRI "
 
 enum {
+	SHORT_READ_BYTES = 1 << 10, /* lets every connection of an overloaded module progress */
 	AHEAD_BYTES_MAX = 1 << 16, /* stop reading when this much is pipelined */
 	WRITE_BYTES_MAX = 1 << 20, /* per iteration, so one client cannot starve the others */
 	LEAST_BYTES_A_MS = 8 /* minimum transfer rate of a client */
@@ -440,12 +441,14 @@ static void parse_fresh(struct http_connection *c, char *data, size_t size)
 
 static void read_more(struct http_connection *c)
 {
+	bool is_short =
+		c->state == HTTP_HANDED_OVER && c->owner->handover->is_overloaded(&c->request);
 	bool is_fresh = c->in.size == 0 || c->state == HTTP_LINGERING;
 	char *room = is_fresh ? c->owner->room : buf_room(&c->in, HTTP_READ_BYTES);
 	int64_t n;
 
 	assert(room != NULL); /* the parser's limits are below that of `in` */
-	n = stream_read(c->stream, room, HTTP_READ_BYTES);
+	n = stream_read(c->stream, room, is_short ? SHORT_READ_BYTES : HTTP_READ_BYTES);
 	if (n == -EAGAIN)
 		return;
 	/* After a failed handshake, linger so that the client receives the alert. */

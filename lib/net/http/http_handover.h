@@ -21,6 +21,7 @@ struct http_handover {
 	void *arg;
 	/* Bytes have arrived, starting with the preface. They are valid only during the call. */
 	void (*on_input)(struct http_request *carrier, struct span bytes);
+	bool (*is_overloaded)(const struct http_request *carrier); /* true shortens the next read */
 	void (*on_sweep)(struct http_request *carrier); /* once a second; must not close it */
 	void (*on_drain)(struct http_request *carrier); /* see http_server_drain */
 	bool (*is_waiting)(const struct http_request *carrier); /* see http_server_waiting */

@@ -104,6 +104,24 @@ static void test_api_watch__the_memory_of_a_stream_is_limited(void **state)
 	close_api();
 }
 
+static void test_api_watch__a_stream_ends_after_many_refusals(void **state)
+{
+	struct buf body = BUF_INIT(1 << 20);
+	struct http_request request;
+
+	(void)state;
+	open_api();
+	for (int i = 0; i < 100; i++)
+		buf_add_str(&body, "{\"create_request\":{\"start_revision\":\"-1\"}}");
+	request = request_of("POST", "/v3/watch", body.data);
+	send(&request);
+	assert_int_equal(said_count("\"created\":true"), 16);
+	assert_true(said_count("too many refused watches") > 0);
+	assert_true(host.is_ended);
+	buf_release(&body);
+	close_api();
+}
+
 #define PROGRESS(revision) RESULT(HEADER(revision) ",\"watch_id\":\"-1\"")
 
 static void test_api_watch__progress_waits_until_every_watch_has_caught_up(void **state)

@@ -95,6 +95,7 @@ static void test_grpc_limits__every_flood_ends_its_connection(void **state)
 		put_headers(&c, CALL("/chat"));
 		expect_disconnect(attacks[i / 2]);
 		assert_int_equal(w.gone, w.calls - 1);
+		assert_int_equal(w.disconnects, 1);
 		assert_true(attacks[i / 2] != new_stream || w.gone == GRPC_STREAMS_MAX);
 	}
 }
@@ -275,6 +276,92 @@ static void test_grpc_limits__the_streams_of_all_connections_are_limited(void **
 	for (size_t i = 0; i < 4; i++)
 		client_close(&more[i]);
 	end();
+}
+
+static void test_grpc_limits__the_user_with_the_most_streams_is_evicted(void **state)
+{
+	static struct client more[8];
+
+	(void)state;
+	begin(defaults, 65535);
+	w.authenticates = true;
+	w.user_key = 1;
+	for (int k = 0; k < GRPC_SERVER_STREAMS_MAX / 8 + 1; k++)
+		put_headers(&c, CALL("/chat"));
+	client_sync(&c);
+	w.user_key = 2;
+	for (size_t i = 0; i < 8; i++) {
+		client_open(&more[i], &w, 65535);
+		for (int k = 0; k < (i < 7 ? GRPC_SERVER_STREAMS_MAX / 8 - 1 : 7); k++)
+			put_headers(&more[i], CALL("/chat"));
+		client_sync(&more[i]);
+	}
+	assert_int_equal(w.gone, GRPC_SERVER_STREAMS_MAX / 8 - 1);
+	assert_int_equal(w.disconnects, 1);
+	client_sync(&c);
+	for (size_t i = 0; i < 8; i++)
+		client_close(&more[i]);
+	end();
+}
+
+static void test_grpc_limits__held_input_counts_against_the_budget(void **state)
+{
+	(void)state;
+	begin(defaults, 65535);
+	put_headers(&c, CALL("/chat"));
+	client_sync(&c);
+	grpc_hold_input(w.call, LIMIT_HTTP_REQUESTS_BYTES + 1);
+	UNTIL(&c, c.is_closed);
+	expect_echo(&other);
+	end();
+}
+
+static size_t work_seen, work_most;
+
+/* Record the largest number of calls and messages in one iteration. */
+static void measure_iteration(void *arg)
+{
+	size_t work = w.calls + w.messages - work_seen;
+
+	(void)arg;
+	work_most = work > work_most ? work : work_most;
+	work_seen += work;
+}
+
+/* Send a burst from many connections at once: empty messages, or calls with one each. */
+static void expect_burst_is_spread(int calls, int messages)
+{
+	static const char empty[60000];
+	static struct client more[12];
+
+	begin(defaults, 65535);
+	work_seen = work_most = 0;
+	loop_before_sleep(w.loop, measure_iteration, NULL);
+	for (size_t i = 0; i < 12; i++) {
+		client_open(&more[i], &w, 65535);
+		client_sync(&more[i]);
+	}
+	for (size_t i = 0; i < 12; i++) {
+		struct buf *out = &more[i].out;
+
+		for (int k = 0; k < calls; k++)
+			put_data(&more[i], put_headers(&more[i], CALL("/wait")),
+				 span_of(empty, 5 * (size_t)messages));
+		assert_int_equal(write(more[i].fd, out->data, out->size), out->size);
+	}
+	UNTIL(&c, w.messages == (size_t)(12 * calls * messages));
+	assert_in_range(work_most, 1, 3 * GRPC_WORK_MAX);
+	loop_remove_hook(w.loop, measure_iteration, NULL);
+	for (size_t i = 0; i < 12; i++)
+		client_close(&more[i]);
+	end();
+}
+
+static void test_grpc_limits__a_burst_is_spread_over_iterations(void **state)
+{
+	(void)state;
+	expect_burst_is_spread(1, 12000);
+	expect_burst_is_spread(700, 1);
 }
 
 static void test_grpc_limits__only_an_anonymous_connection_with_calls_is_evicted(void **state)
