@@ -9,6 +9,8 @@
 #include "net/loop.h"
 
 #include <errno.h>
+#include <stdio.h>
+#include <string.h>
 #include <sys/timerfd.h>
 #include <uv.h>
 
@@ -72,11 +74,21 @@ struct work {
 	void *arg;
 };
 
-/* These calls fail only from a bug, a lack of memory or, at startup, a lack of descriptors. */
-static void assert_done(int r)
+/*
+ * Abort with the name of the call and its error unless r, which is 0 or a negative errno, is 0. The
+ * calls fail only from a bug, a lack of memory or, at startup, a lack of descriptors.
+ */
+static void assert_done_at(int r, const char *call, int line, const char *function)
 {
-	assert(r == 0);
+	char text[160];
+
+	if (r == 0)
+		return;
+	(void)snprintf(text, sizeof(text), "%.*s: %s", (int)strcspn(call, "("), call,
+		       uv_strerror(r));
+	assert_failed(text, __FILE__, line, function);
 }
+#define ASSERT_DONE(call) assert_done_at((call), #call, __LINE__, __func__)
 
 /* Refresh the cached time after a sleep. Every callback calls this first. */
 static void wake(struct loop *loop)
@@ -132,7 +144,9 @@ static void arm_alarm(struct loop *loop)
 	loop->alarm_ms = at_ms;
 	if (at_ms == 0)
 		spec.it_value.tv_nsec = 1; /* all zero would disarm it */
-	assert_done(timerfd_settime(loop->alarm_fd, TFD_TIMER_ABSTIME, &spec, NULL));
+	/* CLOCK_BOOTTIME is never set or negative, so no clock step or suspend makes this fail. */
+	if (timerfd_settime(loop->alarm_fd, TFD_TIMER_ABSTIME, &spec, NULL) < 0)
+		assert_done_at(-errno, "timerfd_settime", __LINE__, __func__);
 }
 
 /* Only wake the loop; the timers run at the end of the iteration. */
@@ -201,17 +215,17 @@ struct loop *loop_new(void)
 {
 	struct loop *loop = mem_zalloc(1, sizeof(*loop));
 
-	assert_done(uv_loop_init(&loop->uv));
-	assert_done(uv_prepare_init(&loop->uv, &loop->prepare));
-	assert_done(uv_check_init(&loop->uv, &loop->check));
+	ASSERT_DONE(uv_loop_init(&loop->uv));
+	ASSERT_DONE(uv_prepare_init(&loop->uv, &loop->prepare));
+	ASSERT_DONE(uv_check_init(&loop->uv, &loop->check));
 	loop->prepare.data = loop;
 	loop->check.data = loop;
-	assert_done(uv_prepare_start(&loop->prepare, before_sleep));
-	assert_done(uv_check_start(&loop->check, after_events));
+	ASSERT_DONE(uv_prepare_start(&loop->prepare, before_sleep));
+	ASSERT_DONE(uv_check_start(&loop->check, after_events));
 	loop->now_ms = clock_now_ms();
 	loop->alarm_ms = UINT64_MAX;
 	loop->alarm_fd = timerfd_create(CLOCK_BOOTTIME, TFD_NONBLOCK | TFD_CLOEXEC);
-	assert(loop->alarm_fd >= 0);
+	assert_done_at(loop->alarm_fd < 0 ? -errno : 0, "timerfd_create", __LINE__, __func__);
 	loop->alarm = loop_poll_new(loop, loop->alarm_fd, on_alarm, loop);
 	assert(loop->alarm != NULL);
 	loop_poll_set(loop->alarm, LOOP_READABLE);
@@ -234,7 +248,7 @@ void loop_free(struct loop *loop)
 	uv_close((uv_handle_t *)&loop->check, NULL);
 	(void)uv_run(&loop->uv, UV_RUN_NOWAIT); /* returns immediately after a late loop_stop */
 	(void)uv_run(&loop->uv, UV_RUN_NOWAIT); /* runs the close callbacks */
-	assert_done(uv_loop_close(&loop->uv));
+	ASSERT_DONE(uv_loop_close(&loop->uv));
 	(void)fd_close(loop->alarm_fd); /* it holds no data */
 	timer_heap_release(&loop->timers);
 	mem_free(loop);
@@ -276,9 +290,9 @@ void loop_signal(struct loop *loop, int number, loop_fn *on_signal, void *arg)
 	loop->signal_count++;
 	watch->loop = loop;
 	watch->hook = (struct sleep_hook){ on_signal, arg };
-	assert_done(uv_signal_init(&loop->uv, &watch->handle));
+	ASSERT_DONE(uv_signal_init(&loop->uv, &watch->handle));
 	watch->handle.data = watch;
-	assert_done(uv_signal_start(&watch->handle, on_signal_arrival, number));
+	ASSERT_DONE(uv_signal_start(&watch->handle, on_signal_arrival, number));
 }
 
 void loop_signal_discard(struct loop *loop, const void *arg)
@@ -315,7 +329,7 @@ static void start_work(struct loop *loop, size_t *count, loop_fn *work, loop_fn 
 	};
 	job->request.data = job;
 	(*count)++;
-	assert_done(uv_queue_work(&loop->uv, &job->request, do_work, end_work));
+	ASSERT_DONE(uv_queue_work(&loop->uv, &job->request, do_work, end_work));
 }
 
 void loop_work(struct loop *loop, loop_fn *work, loop_fn *done, void *arg)
@@ -343,7 +357,7 @@ static void on_poll(uv_poll_t *handle, int status, int events)
 	wake(poll->loop);
 	if (status < 0) {
 		/* libuv stops polling on an error, but data may remain to be read before it. */
-		assert_done(uv_poll_start(handle, poll->wanted, on_poll));
+		ASSERT_DONE(uv_poll_start(handle, poll->wanted, on_poll));
 		what = LOOP_READABLE | LOOP_WRITABLE | LOOP_HANGUP;
 	}
 	if (events & UV_READABLE)
@@ -387,8 +401,10 @@ void loop_poll_set(struct loop_poll *poll, unsigned events)
 	if (wanted == poll->wanted)
 		return;
 	poll->wanted = wanted;
-	assert_done(wanted == 0 ? uv_poll_stop(&poll->handle)
-				: uv_poll_start(&poll->handle, wanted, on_poll));
+	if (wanted == 0)
+		ASSERT_DONE(uv_poll_stop(&poll->handle));
+	else
+		ASSERT_DONE(uv_poll_start(&poll->handle, wanted, on_poll));
 }
 
 void loop_poll_free(struct loop_poll *poll)
