@@ -15,7 +15,7 @@
 
 #include "base/banned.h"
 
-/* One hash. The worker thread touches only password, salt, rounds, stored and result. */
+/* One hash. The worker thread touches only password, salt, rounds, cost, stored and result. */
 struct api_work {
 	struct api *api;
 	struct api_work *next; /* in the queue, or among the running hashes */
@@ -31,9 +31,11 @@ struct api_work {
 	enum kv_auth_op op;
 	uint8_t salt[PASSWORD_SALT_BYTES];
 	uint32_t rounds;
+	unsigned cost; /* of bcrypt; 0 selects PBKDF2 */
 };
 
 static_assert((int)PASSWORD_STORED_BYTES <= (int)BCRYPT_HASH_BYTES, "stored holds both forms");
+static_assert((int)PASSWORD_SALT_BYTES == (int)BCRYPT_SALT_BYTES, "salt serves both forms");
 
 enum {
 	THREADS_MAX = 2
@@ -61,7 +63,9 @@ static void compute(void *arg)
 	struct api_work *work = arg;
 	struct span password = span_str(work->password);
 
-	if (work->done == NULL)
+	if (work->cost != 0)
+		work->result = bcrypt_hash(work->password, work->salt, work->cost, work->stored);
+	else if (work->done == NULL)
 		work->result = password_hash(password, work->salt, work->rounds, work->stored);
 	else
 		work->result = password_check(password, span_of(work->stored, work->stored_size));
@@ -160,10 +164,9 @@ static void store_password(const struct api_work *work)
 
 	call->on_end = NULL;
 	if (work->result < 0)
-		api_fail(call, API_UNKNOWN, "holdfast: libcrypto is not installed");
+		api_fail(call, API_UNKNOWN, "holdfast: libcrypto or libcrypt is not installed");
 	else
-		store_hash(call, work->op, work->name,
-			   span_of(work->stored, PASSWORD_STORED_BYTES));
+		store_hash(call, work->op, work->name, span_of(work->stored, work->stored_size));
 }
 
 static void on_computed(void *arg)
@@ -205,6 +208,21 @@ static void abandon_work(struct api_call *call)
 	call->work->call = NULL;
 }
 
+/*
+ * Return the bcrypt cost for a user's new password, or 0 to use PBKDF2. A user with a bcrypt hash
+ * keeps that form, so that the password still works after a return to etcd.
+ */
+static unsigned choose_bcrypt_cost(const struct api *api, const char *name, const char *password)
+{
+	const struct kv_user *user = kv_auth_user(replica_kv(api->replica), span_str(name));
+
+	if (user == NULL || !bcrypt_is_supported(user->password) ||
+	    strlen(password) > BCRYPT_PASSWORD_BYTES_MAX)
+		return 0;
+	return bcrypt_cost(user->password) > BCRYPT_COST ? bcrypt_cost(user->password)
+							 : BCRYPT_COST;
+}
+
 static void hash_password(struct api_call *call, enum kv_auth_op op, const char *name,
 			  const char *password)
 {
@@ -225,6 +243,9 @@ static void hash_password(struct api_call *call, enum kv_auth_op op, const char 
 	work->call = call;
 	work->op = op;
 	work->rounds = rounds == 0 ? PASSWORD_ROUNDS : rounds;
+	work->cost = choose_bcrypt_cost(call->api, name, password);
+	work->stored_size =
+		work->cost != 0 ? (size_t)BCRYPT_HASH_BYTES : (size_t)PASSWORD_STORED_BYTES;
 	api_random(call, salt);
 	memcpy(work->salt, salt, sizeof(work->salt));
 	call->work = work;

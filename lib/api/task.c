@@ -115,11 +115,30 @@ static void send_piece(void *arg)
 		api_finish(call);
 }
 
+/* Return whether an export loses the password of a user with the root role, and keeps no other. */
+static bool export_locks_out_root(const struct kv *kv)
+{
+	const struct kv_auth *auth = kv_auth(kv);
+	bool is_any_lost = false;
+
+	if (!auth->is_enabled)
+		return false;
+	for (struct tree_node *n = tree_first(&auth->users); n != NULL; n = tree_next(n)) {
+		const struct kv_user *user = n->value;
+
+		if (user->password.len == 0 || !kv_auth_is_root(kv, tree_key(n)))
+			continue;
+		if (!kv_etcd_export_loses_password(user))
+			return false;
+		is_any_lost = true;
+	}
+	return is_any_lost;
+}
+
 /* The response has no field for warnings, so the log is the only place for them. */
 static void warn_of_lost_passwords(const struct kv *kv)
 {
 	const struct kv_auth *auth = kv_auth(kv);
-	const struct kv_user *root = kv_auth_user(kv, SPAN_LITERAL("root"));
 	size_t count = 0;
 
 	for (struct tree_node *n = tree_first(&auth->users); n != NULL; n = tree_next(n))
@@ -131,11 +150,11 @@ static void warn_of_lost_passwords(const struct kv *kv)
 	if (count > LOGGED_USERS_MAX)
 		log_warning("snapshot: the passwords of %zu more users are not carried over",
 			    count - LOGGED_USERS_MAX);
-	if (auth->is_enabled && root != NULL && kv_etcd_export_loses_password(root))
-		log_warning(
-			"snapshot: root will be locked out of an etcd that is restored from this "
-			"snapshot; hint: disable authentication before saving, or see "
-			"\"Snapshots for etcd\" in paxosd-api(7)");
+	if (export_locks_out_root(kv))
+		log_warning("snapshot: no user with the root role can log in with a password to an "
+			    "etcd that is restored from this snapshot; hint: disable "
+			    "authentication before saving, or see "
+			    "\"Snapshots for etcd\" in paxosd-api(7)");
 }
 
 void api_snapshot(struct api_call *call, const ProtobufCMessage *message)

@@ -7,6 +7,7 @@
 #include <errno.h>
 #include <string.h>
 
+#include "base/assert.h"
 #include "base/mem.h"
 #include "codec/digest/hmac.h"
 #include "os/dynlib.h"
@@ -16,12 +17,11 @@
 enum {
 	PREFIX_BYTES = 7, /* $2a$10$ */
 	SETTING_BYTES = PREFIX_BYTES + 22, /* up to the end of the salt */
-	PASSWORD_BYTES_MAX = 72,
 	COST_MIN = 4,
 	COST_MAX = 31
 };
 
-#define CRYPT_FUNCTIONS(X) X(crypt_rn)
+#define CRYPT_FUNCTIONS(X) X(crypt_rn) X(crypt_gensalt_rn)
 static struct {
 	CRYPT_FUNCTIONS(DYNLIB_MEMBER)
 } libcrypt;
@@ -57,12 +57,23 @@ bool bcrypt_is_supported(struct span hash)
 	return cost != 0 && cost <= LIMIT_BCRYPT_COST;
 }
 
+/* Hash text with the cost and salt in setting. Return 0, or -ELIBACC if libcrypt lacks bcrypt. */
+static int compute(const char *text, const char *setting, uint8_t hash[static BCRYPT_HASH_BYTES])
+{
+	struct crypt_data *state = mem_zalloc(1, sizeof(*state));
+	const char *result = libcrypt.crypt_rn(text, setting, state, (int)sizeof(*state));
+	bool is_ok = result != NULL && strlen(result) == BCRYPT_HASH_BYTES;
+
+	if (is_ok)
+		memcpy(hash, result, BCRYPT_HASH_BYTES);
+	mem_free(state);
+	return is_ok ? 0 : -ELIBACC;
+}
+
 int bcrypt_check(struct span password, struct span hash)
 {
-	char text[PASSWORD_BYTES_MAX + 1] = "", setting[SETTING_BYTES + 1] = "";
-	struct crypt_data *state;
-	const char *result;
-	int r = -ELIBACC;
+	char text[BCRYPT_PASSWORD_BYTES_MAX + 1] = "", setting[SETTING_BYTES + 1] = "";
+	uint8_t result[BCRYPT_HASH_BYTES];
 
 	if (!bcrypt_is_supported(hash))
 		return -EBADMSG;
@@ -73,16 +84,27 @@ int bcrypt_check(struct span password, struct span hash)
 		return 0;
 	if (password.len > 0)
 		memcpy(text, password.data,
-		       password.len < PASSWORD_BYTES_MAX ? password.len : PASSWORD_BYTES_MAX);
+		       password.len < BCRYPT_PASSWORD_BYTES_MAX ? password.len
+								: BCRYPT_PASSWORD_BYTES_MAX);
 	/* Go treats all variants as $2b$. For $2a$, libcrypt alters some non-ASCII passwords. */
 	memcpy(setting, hash.data, SETTING_BYTES);
 	setting[2] = 'b';
-	state = mem_zalloc(1, sizeof(*state));
-	result = libcrypt.crypt_rn(text, setting, state, (int)sizeof(*state));
-	if (result != NULL && strlen(result) == BCRYPT_HASH_BYTES)
-		r = hmac_equal((const uint8_t *)result + SETTING_BYTES,
-			       (const uint8_t *)hash.data + SETTING_BYTES,
-			       BCRYPT_HASH_BYTES - SETTING_BYTES);
-	mem_free(state);
-	return r;
+	if (compute(text, setting, result) < 0)
+		return -ELIBACC;
+	return hmac_equal(result + SETTING_BYTES, (const uint8_t *)hash.data + SETTING_BYTES,
+			  BCRYPT_HASH_BYTES - SETTING_BYTES);
+}
+
+int bcrypt_hash(const char *password, const uint8_t salt[static BCRYPT_SALT_BYTES], unsigned cost,
+		uint8_t hash[static BCRYPT_HASH_BYTES])
+{
+	char setting[CRYPT_GENSALT_OUTPUT_SIZE];
+
+	assert(strlen(password) <= BCRYPT_PASSWORD_BYTES_MAX);
+	assert(cost >= COST_MIN && cost <= LIMIT_BCRYPT_COST);
+	if (dynlib_load(&library, NULL) < 0 ||
+	    libcrypt.crypt_gensalt_rn("$2b$", cost, (const char *)salt, BCRYPT_SALT_BYTES, setting,
+				      (int)sizeof(setting)) == NULL)
+		return -ELIBACC;
+	return compute(password, setting, hash);
 }

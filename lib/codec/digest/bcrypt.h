@@ -1,16 +1,21 @@
 /*
- * Verifies bcrypt hashes, the form in which etcd stores passwords, with the system's libcrypt. A
- * hash is text such as $2a$10$ followed by the salt and the digest, where 10 is the cost.
+ * Creates and verifies bcrypt hashes, the form in which etcd stores passwords, with the system's
+ * libcrypt. A hash is text such as $2a$10$ followed by the salt and the digest, where 10 is the
+ * cost.
  */
 #ifndef CODEC_DIGEST_BCRYPT_H
 #define CODEC_DIGEST_BCRYPT_H
 
 #include <stdbool.h>
+#include <stdint.h>
 
 #include "base/span.h"
 
 enum {
 	BCRYPT_HASH_BYTES = 60,
+	BCRYPT_SALT_BYTES = 16,
+	BCRYPT_PASSWORD_BYTES_MAX = 72,
+	BCRYPT_COST = 10, /* the default of etcd */
 	LIMIT_BCRYPT_COST = 14 /* takes about a second; each step doubles the time */
 };
 
@@ -26,5 +31,13 @@ bool bcrypt_is_supported(struct span hash);
  * password count. This function is slow and thread-safe.
  */
 int bcrypt_check(struct span password, struct span hash) __attribute__((warn_unused_result));
+
+/*
+ * Hash a password of at most BCRYPT_PASSWORD_BYTES_MAX bytes. The caller supplies a random salt and
+ * a cost from 4 to LIMIT_BCRYPT_COST. Return 0, or -ELIBACC if libcrypt is missing or lacks bcrypt.
+ * This function is slow and thread-safe.
+ */
+int bcrypt_hash(const char *password, const uint8_t salt[static BCRYPT_SALT_BYTES], unsigned cost,
+		uint8_t hash[static BCRYPT_HASH_BYTES]) __attribute__((warn_unused_result));
 
 #endif

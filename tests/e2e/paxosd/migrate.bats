@@ -194,13 +194,34 @@ login()
 	login "$url" bob other
 }
 
+@test "migrate: a changed password remains bcrypt if it has at most 72 bytes" {
+	local longest
+
+	longest=ä$(printf %070d 0)
+	paxosctl restore "$SAVED/closed.db" new
+	start --data new
+	export HOLDFAST_USER=root:secret
+	paxosctl user grant-role -t 1m alice root
+	paxosctl user passwd -t 1m alice <<<"${longest}x"
+	etcd_at "$HOLDFAST_STORE" --user root:secret user passwd --interactive=false root \
+		<<<"$longest"
+	run ! login "$HOLDFAST_STORE" alice "$longest"
+	etcd_at "$HOLDFAST_STORE" --user "root:$longest" snapshot save back.db
+	finish
+	grep -q 'PBKDF2 password of user alice' log
+	run ! grep 'password of user root\|no user with the root role' log
+	start_restored back.db http
+	login "$url" root "$longest"
+	run ! login "$url" root secret
+}
+
 @test "migrate: a certificate lets root back into an etcd that lacks its password" {
 	start --data new
 	etcd_at "$HOLDFAST_STORE" user add root:secret
 	etcd_at "$HOLDFAST_STORE" user grant-role root root
 	etcd_at "$HOLDFAST_STORE" auth enable
 	etcd_at "$HOLDFAST_STORE" --user root:secret snapshot save back.db
-	wait_until 60 grep -q 'root will be locked out' log
+	wait_until 60 grep -q 'no user with the root role can log in' log
 	make_ca ca
 	make_certificate ca root root
 	make_certificate ca other other
