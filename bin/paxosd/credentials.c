@@ -42,6 +42,11 @@ static int open_for_clients(struct credentials *c, const struct run_config *conf
 		.protocols = "http/1.1,h2"
 	};
 
+	c->client_auth = tls.client_auth;
+	if (tls.files.cert == NULL || tls.files.ca == NULL)
+		c->client_auth = TLS_CLIENT_AUTH_NONE;
+	else if (tls.client_auth == TLS_CLIENT_AUTH_AUTO)
+		c->client_auth = TLS_CLIENT_AUTH_REQUIRED;
 	if (tls.files.cert != NULL)
 		return tls_credentials_open(&c->clients, &tls, err);
 	if (find_tls_option(config) != NULL)
@@ -87,6 +92,7 @@ void credentials_replace(struct credentials *c, struct credentials *fresh)
 	else if (fresh->clients != NULL)
 		tls_credentials_replace(known, fresh->clients);
 	c->clients = fresh->clients != NULL ? known : NULL;
+	c->client_auth = fresh->client_auth;
 	c->retired = fresh->clients != NULL ? NULL : known;
 	*fresh = (struct credentials){ .clients = NULL };
 }

@@ -12,6 +12,7 @@
 
 struct credentials {
 	struct tls_credentials *clients; /* NULL: clients use plain text */
+	enum tls_client_auth client_auth; /* the mode in effect; never TLS_CLIENT_AUTH_AUTO */
 	struct tls_credentials *peers; /* NULL: there is no key, and peers use plain text */
 	/* private: kept while TLS is off, so that a later revocation finds old sessions */
 	struct tls_credentials *retired;

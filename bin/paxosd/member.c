@@ -641,7 +641,8 @@ static int listen_to_clients(struct member_context *m, struct err *err)
 		DAEMON_LOG(m->log, INFO, "daemon", "remote clients must authenticate");
 	DAEMON_LOG(m->log, INFO, "daemon", "ready", "name", m->settings->name, "clients",
 		   address_list_text(&bound, text), "tls",
-		   m->settings->credentials.clients == NULL ? "no" : "yes", "protocol",
+		   m->settings->credentials.clients == NULL ? "no" : "yes", "tls_client_auth",
+		   tls_client_auth_names[m->settings->credentials.client_auth], "protocol",
 		   m->data.directory.protocol, "data", m->settings->data, "version",
 		   HOLDFAST_VERSION);
 	return 0;

@@ -102,6 +102,19 @@ logged()
 	done
 }
 
+@test "paxosd tls: the ready line shows whether clients need a certificate" {
+	local tls=(--tls-cert server.pem --tls-key server.key)
+
+	start --data a "${tls[@]}"
+	logged ' ready .* tls=yes tls_client_auth=none .*data=a '
+	HOLDFAST_TLS_CA=ca.pem start --data b "${tls[@]}"
+	logged ' ready .* tls=yes tls_client_auth=required .*data=b '
+	HOLDFAST_TLS_CA=ca.pem start --data c "${tls[@]}" --tls-client-auth optional
+	logged ' ready .* tls=yes tls_client_auth=optional .*data=c '
+	HOLDFAST_TLS_CA=ca.pem start --data d
+	logged ' ready .* tls=no tls_client_auth=none .*data=d '
+}
+
 @test "paxosd tls: plain text is refused with an explanation" {
 	start_tls
 	run -0 curl -sS -w '%{http_code}' "http://$address/v3/kv/put" -d '{"key":"YQ=="}'
