@@ -294,6 +294,10 @@ def open_streams_follow_changes_of_permissions_and_tokens(root):
     assert stream.receive().events  # the user still has the permission
     renewals.send(ID=1)
     assert_failure(renewals.receive, 16, "etcdserver: invalid auth token")
+    auth(root, "UserRevokeRole", name="user", role="user")
+    root.put(b"b")
+    response = stream.receive()
+    assert response.canceled and response.watch_id == 1 and not response.events, response
 
 
 # --- The loss of the leader. PEER_PIDS names the other members.
