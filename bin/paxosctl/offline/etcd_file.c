@@ -21,6 +21,13 @@
 
 #define DEFAULT_QUOTA_BYTES ((uint64_t)2 << 30) /* of paxosd */
 
+static bool is_directory(const char *path)
+{
+	struct stat st;
+
+	return stat(path, &st) == 0 && S_ISDIR(st.st_mode);
+}
+
 /* Open path, or the database file below it. Return the descriptor or a negative errno. */
 static int open_database(const char *path)
 {
@@ -29,7 +36,7 @@ static int open_database(const char *path)
 	struct stat st;
 	int fd;
 
-	name = stat(path, &st) == 0 && S_ISDIR(st.st_mode) ? below : path;
+	name = is_directory(path) ? below : path;
 	if (stat(name, &st) < 0)
 		fd = -errno;
 	else
@@ -76,7 +83,7 @@ static void warn(const struct kv_etcd_import_report *report, const struct kv *kv
 			    (unsigned long long)report->invalid_passwords);
 }
 
-static int load(int fd, struct kv **out, struct err *err)
+static int load(int fd, bool needs_hash, struct kv **out, struct err *err)
 {
 	struct kv_etcd_import_report report;
 	uint8_t secret[32];
@@ -99,14 +106,22 @@ static int load(int fd, struct kv **out, struct err *err)
 	(void)munmap(bytes, (size_t)st.st_size); /* fails only for invalid arguments */
 	if (r < 0)
 		return err_wrap(err, r, "cannot import etcd's data");
+	if (needs_hash && !report.has_hash) {
+		kv_free(*out);
+		*out = NULL;
+		return err_set(err, -EBADMSG,
+			       "the etcd snapshot has no checksum, so it may be damaged; hint: use "
+			       "--skip-hash-check if it is a copy of member/snap/db");
+	}
 	warn(&report, *out);
 	return 0;
 }
 
-int etcd_file_load(const char *path, struct kv **out, struct err *err)
+int etcd_file_load(const char *path, bool may_lack_hash, struct kv **out, struct err *err)
 {
+	bool needs_hash = !may_lack_hash && !is_directory(path);
 	int fd = open_database(path);
-	int r = fd < 0 ? err_set_errno(err, fd) : load(fd, out, err);
+	int r = fd < 0 ? err_set_errno(err, fd) : load(fd, needs_hash, out, err);
 
 	(void)fd_close(fd); /* read only */
 	return r;

@@ -16,8 +16,9 @@ bool etcd_file_is_at(const char *path);
  * Load the store, which the caller owns, and print a warning for everything that is not carried
  * over. Return 0, -EBUSY if etcd is using the file, -EBADMSG if the file is corrupt or has data
  * that paxosd cannot hold, or another negative errno. The text in err does not include the path.
+ * A file without a checksum counts as corrupt, unless may_lack_hash is set or path is a directory.
  */
-int etcd_file_load(const char *path, struct kv **out, struct err *err)
+int etcd_file_load(const char *path, bool may_lack_hash, struct kv **out, struct err *err)
 	__attribute__((warn_unused_result));
 
 #endif

@@ -39,6 +39,7 @@ struct restore_config {
 	const char *cluster;
 	int protocol;
 	uint64_t raise;
+	int may_lack_hash;
 };
 
 static struct restore_config config = { .common = COMMON_DEFAULTS };
@@ -56,6 +57,9 @@ static const struct opt options[] = {
 	{ .name = "raise", .kind = OPT_NUMBER, .argument = "N", .max = INT64_MAX,
 	  .offset = offsetof(struct restore_config, raise),
 	  .help = "advance every 'dcount next' sequence by N" },
+	{ .name = "skip-hash-check", .kind = OPT_FLAG, .value = 1,
+	  .offset = offsetof(struct restore_config, may_lack_hash),
+	  .help = "accept an etcd database file that has no checksum" },
 	COMMON_OPTIONS,
 	{ .name = NULL },
 };
@@ -106,9 +110,10 @@ static int read_store(const char *path, struct kv **out, struct err *err)
 }
 
 /* A migration from etcd keeps the revisions, because clients such as Kubernetes store them. */
-static int read_source(const char *path, struct kv **out, struct err *err)
+static int read_source(const char *path, bool may_lack_hash, struct kv **out, struct err *err)
 {
-	int r = etcd_file_is_at(path) ? etcd_file_load(path, out, err) : read_store(path, out, err);
+	int r = etcd_file_is_at(path) ? etcd_file_load(path, may_lack_hash, out, err)
+				      : read_store(path, out, err);
 
 	return r < 0 ? err_wrap(err, r, "%s", path) : 0;
 }
@@ -264,7 +269,7 @@ static int restore(const struct restore_config *c, const char *snapshot, const c
 		return err_set(err, -EEXIST, "%s already exists", dir);
 	random_fill(&seed.cluster, sizeof(seed.cluster));
 	seed.cluster |= 1;
-	r = read_source(snapshot, &seed.kv, err);
+	r = read_source(snapshot, c->may_lack_hash, &seed.kv, err);
 	if (r == 0)
 		r = sequences_raise(seed.kv, c->raise, &sequences, err);
 	if (r == 0)

@@ -120,7 +120,7 @@ login()
 	[ "$(HOLDFAST_USER=root:secret paxosctl user list)" = $'alice\nrobot\nroot' ]
 }
 
-@test "migrate: a damaged etcd snapshot is refused, and a file without a hash is flagged" {
+@test "migrate: a damaged etcd snapshot is refused, and a file without a hash needs an option" {
 	cp "$SAVED/open.db" damaged
 	printf '\1\2\3\4' | dd of=damaged bs=1 seek=2000 conv=notrunc
 	run -65 --separate-stderr paxosctl restore damaged new
@@ -134,7 +134,11 @@ login()
 	assert_stderr_has 'etcd is using this database'
 	[ ! -e new ]
 	cp -r "$ETCD_DIRECTORY" stopped
-	run -0 --separate-stderr paxosctl restore stopped/member/snap/db new
+	head -c -32 "$SAVED/open.db" >damaged
+	run -65 --separate-stderr paxosctl restore damaged new
+	assert_stderr_has 'use --skip-hash-check'
+	[ ! -e new ]
+	run -0 --separate-stderr paxosctl restore --skip-hash-check stopped/member/snap/db new
 	assert_stderr_has 'has no checksum'
 	paxosctl restore stopped other
 }
