@@ -2,7 +2,8 @@
  * A backup is a snapshot of the store, in holdfast's format (core/kv/snapshot.h) or etcd's
  * (core/kv/etcd_export.h). It is read incrementally while the member keeps serving. The next piece
  * is read once the client has consumed most of the pending data. Only one backup runs at a time,
- * and the replica writes no snapshot of its own meanwhile.
+ * and the replica writes no snapshot of its own meanwhile. A client that stops reading is therefore
+ * given less time than the transports allow.
  */
 #include "api/task.h"
 
@@ -21,6 +22,7 @@
 enum {
 	PIECE_BYTES = 256 << 10,
 	LOGGED_USERS_MAX = 20,
+	STALL_MS = 30000, /* a backup is aborted if its client reads nothing for this long */
 	NEXT_MS = 1, /* delay between pieces */
 	POLL_MS = 20 /* interval for polling the client's queue or the leader */
 };
@@ -33,6 +35,8 @@ struct api_task {
 	struct kv_etcd_export *etcd;
 	struct buf piece;
 	uint64_t sent_bytes;
+	size_t queued_bytes; /* unread by the client at progress_ms */
+	uint64_t progress_ms;
 	/* For a leadership transfer. */
 	uint64_t target, deadline_ms;
 };
@@ -80,6 +84,23 @@ static uint64_t remaining_bytes(const struct api_task *task)
 	return status.bytes > task->sent_bytes ? status.bytes - task->sent_bytes : 1;
 }
 
+/* Wait for the client to read its pending data, or abort the backup if the client has stalled. */
+static void wait_for_client(struct api_task *task)
+{
+	uint64_t now_ms = loop_now_ms(task->call->api->loop);
+	size_t queued_bytes = api_queued_bytes(task->call);
+
+	if (queued_bytes != task->queued_bytes) {
+		task->queued_bytes = queued_bytes;
+		task->progress_ms = now_ms;
+	}
+	if (now_ms - task->progress_ms < STALL_MS)
+		wait_ms(task, POLL_MS);
+	else
+		api_fail(task->call, API_UNAVAILABLE,
+			 "holdfast: the snapshot was aborted because the client stopped reading");
+}
+
 static void send_piece(void *arg)
 {
 	struct api_task *task = arg;
@@ -90,9 +111,10 @@ static void send_piece(void *arg)
 
 	api_start_stream(call);
 	if (!api_may_send(call)) {
-		wait_ms(task, POLL_MS);
+		wait_for_client(task);
 		return;
 	}
+	task->queued_bytes = 0; /* the next wait starts afresh */
 	buf_reset(&task->piece);
 	has_more = task->etcd != NULL ? kv_etcd_export_read(task->etcd, &task->piece, PIECE_BYTES)
 				      : kv_snapshot_read(task->snapshot, &task->piece, PIECE_BYTES);
