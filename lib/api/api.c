@@ -228,13 +228,26 @@ static void serve_late(struct api_call *call)
 		serve(call);
 }
 
+/* Return whether the call may be admitted and served without a linearizable read first. */
+static bool may_use_local_state(const struct api_call *call)
+{
+	api_handler *handler = call->route->handler;
+
+	if (handler == api_status || handler == api_member_list)
+		return true; /* needed to diagnose a member that cannot catch up */
+	if (handler == api_snapshot && call->request->snapshot_format == API_SNAPSHOT_ETCD)
+		return false; /* etcd's clients cannot be warned that a backup is stale */
+	return call->route->right != API_FOR_ROOT && replica_has_caught_up(call->api->replica);
+}
+
 /*
  * Most calls are admitted from local state. That state may be stale, so denials and API_FOR_ROOT
- * routes are decided after a linearizable read.
+ * routes are decided after a linearizable read. So is nearly every call after a restart, when the
+ * state may even predate the enabling of authentication.
  */
 void api_dispatch(struct api_call *call)
 {
-	bool is_admitted = call->route->right != API_FOR_ROOT && api_is_admitted(call);
+	bool is_admitted = may_use_local_state(call) && api_is_admitted(call);
 
 	if (!is_admitted || call->route->shape == API_BIDI_STREAM)
 		call->request->transport->hold(call->request);

@@ -300,6 +300,17 @@ void api_answer_header(struct api_call *call, const ProtobufCMessageDescriptor *
 	api_answer(call, api_response(call->api, type, revision));
 }
 
+/* etcd's clients retry a snapshot forever after API_UNAVAILABLE, and would never show the hint. */
+static void fail_snapshot(struct api_call *call)
+{
+	bool is_for_etcd = call->request->snapshot_format == API_SNAPSHOT_ETCD;
+
+	api_fail(call, is_for_etcd ? API_FAILED_PRECONDITION : API_UNAVAILABLE,
+		 "holdfast: this member has no quorum or is behind, so a snapshot could lack "
+		 "acknowledged writes; hint: if the quorum is lost for good, stop the member and "
+		 "run 'paxosctl restore DATA-DIR NEW-DIR'");
+}
+
 static void on_readable(void *arg, enum replica_result result, const struct kv_reply *reply)
 {
 	struct api_call *call = arg;
@@ -307,6 +318,8 @@ static void on_readable(void *arg, enum replica_result result, const struct kv_r
 	(void)reply;
 	if (result == REPLICA_DONE)
 		call->then(call);
+	else if (result == REPLICA_NO_LEADER && call->route->handler == api_snapshot)
+		fail_snapshot(call);
 	else
 		api_fail_result(call, result);
 }

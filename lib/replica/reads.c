@@ -13,6 +13,7 @@
 enum {
 	ROUNDS_IN_FLIGHT = 2,
 	REMOTE_READS_MAX = 4096,
+	FIRST_READ_MS = 10000, /* the timeout of one attempt to catch up */
 };
 
 /* Local reads that share one read index request. */
@@ -69,6 +70,8 @@ void replica_reads_submit(struct replica_reads *reads)
 	struct replica_round **end = &reads->rounds;
 	uint32_t out = 0;
 
+	if (!reads->has_caught_up && reads->node->leader != 0 && !replica_reads_are_pending(reads))
+		replica_reads_add(reads, FIRST_READ_MS, replica_ignore_result, NULL);
 	for (; *end != NULL; end = &(*end)->next)
 		out += !(*end)->has_index;
 	if (reads->queued.count > 0 && out < ROUNDS_IN_FLIGHT) {
@@ -202,6 +205,7 @@ void replica_reads_complete(struct replica_reads *reads)
 			continue;
 		}
 		*at = round->next; /* unlink first, because callbacks may start new reads */
+		reads->has_caught_up = true;
 		replica_waiters_complete_all(&round->waiters, REPLICA_DONE);
 		free_round(round);
 	}

@@ -25,6 +25,7 @@ struct replica_reads {
 	struct replica_round *rounds; /* oldest first */
 	struct replica_remote_read *remote; /* requests of other members that wait for a quorum */
 	size_t remote_count, remote_cap;
+	bool has_caught_up; /* see replica_has_caught_up */
 };
 
 /* Complete all pending reads with REPLICA_UNKNOWN and free them. */
@@ -35,7 +36,10 @@ void replica_reads_add(struct replica_reads *reads, uint64_t timeout_ms, replica
 		       void *arg);
 void replica_reads_cancel(struct replica_reads *reads, const void *arg);
 
-/* Start a round for the queued reads, and request the read index for each round that needs it. */
+/*
+ * Start a round for the queued reads, and request the read index for each round that needs it.
+ * Until this member has caught up, it also reads on its own whenever it knows a leader.
+ */
 void replica_reads_submit(struct replica_reads *reads);
 
 /* Make the next replica_reads_submit repeat all outstanding requests. */

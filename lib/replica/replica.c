@@ -575,6 +575,11 @@ void replica_close(struct replica *r)
 
 /* --- Status. */
 
+bool replica_has_caught_up(const struct replica *r)
+{
+	return r->reads.has_caught_up;
+}
+
 bool replica_is_cut_off(const struct replica *r)
 {
 	return replica_lag_is_cut_off(&r->lag);

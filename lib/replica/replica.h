@@ -192,6 +192,12 @@ void replica_read(struct replica *r, uint64_t timeout_ms, replica_done_fn *done,
  */
 bool replica_is_cut_off(const struct replica *r);
 
+/*
+ * Return whether a linearizable read has completed since replica_open. Until then, replica_kv may
+ * be as old as the last snapshot, and so lack changes that this member served before it restarted.
+ */
+bool replica_has_caught_up(const struct replica *r);
+
 /* Cancel the callbacks of all pending requests with this arg. The writes may still be applied. */
 void replica_cancel(struct replica *r, const void *arg);
 

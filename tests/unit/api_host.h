@@ -60,6 +60,7 @@ struct host {
 	const char *certificate; /* common name of the client's certificate; NULL: plain text */
 	char audited[2048]; /* the latest event of the audit log */
 	bool is_cut_off;
+	bool is_starting; /* the replica has not caught up yet */
 	size_t work_count;
 	bool is_work_held; /* background work completes only in host_finish_work() */
 	struct host_work {
@@ -371,6 +372,12 @@ void replica_read(struct replica *r, uint64_t timeout_ms, replica_done_fn *done,
 	host.waiting = arg;
 	if (!host.is_silent)
 		done(arg, host.result, NULL);
+}
+
+bool replica_has_caught_up(const struct replica *r)
+{
+	(void)r;
+	return !host.is_starting;
 }
 
 bool replica_is_cut_off(const struct replica *r)

@@ -154,6 +154,7 @@ static void fetch_somewhere(struct endpoints *c, struct snapshot *s)
 /*
  * Fetch a snapshot. A linearizable read first selects a server that has every acknowledged write.
  * Without a quorum, continue with a warning, because that copy may be all that can be saved.
+ * Do not retry in that case: a server that has restarted refuses until the quorum is back.
  */
 static enum exit_code fetch(struct endpoints *c, struct snapshot *s)
 {
@@ -170,8 +171,8 @@ static enum exit_code fetch(struct endpoints *c, struct snapshot *s)
 			    "hint: 'paxosctl restore' also accepts a member's data directory",
 			    s->err.text);
 	fetch_somewhere(c, s);
-	for (unsigned rounds = 0; s->result == STORE_UNAVAILABLE && s->bytes == 0 && s->is_busy &&
-				  clock_now_ms() < end_ms;
+	for (unsigned rounds = 0; has_majority && s->result == STORE_UNAVAILABLE && s->bytes == 0 &&
+				  s->is_busy && clock_now_ms() < end_ms;
 	     rounds++) {
 		if (rounds == 0)
 			log_warning("snapshot: waiting for the server: %s", s->err.text);

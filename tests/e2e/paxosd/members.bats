@@ -338,6 +338,39 @@ is_watched()
 	done
 }
 
+# etcd_snapshot_fails URL: check that etcdctl, if it is installed, gets no snapshot but a hint.
+etcd_snapshot_fails()
+{
+	command -v etcdctl >/dev/null || return 0
+	ETCDCTL_API=3 run ! etcdctl --endpoints "$1" --dial-timeout 60s snapshot save etcd.db
+	[[ $output == *'paxosctl restore DATA-DIR'* ]]
+	[ ! -e etcd.db ]
+}
+
+@test "members: a member that restarts without a quorum serves no stale reads or snapshots" {
+	local list
+
+	choose_net
+	list=$(list_of a b)
+	export HOLDFAST_STORE=http://$net.1:2379
+	launch a 1 --cluster "$list" --election 100ms
+	launch b 2 --cluster "$list" --election 100ms
+	wait_until 120 paxosctl put -t 5s color red
+	stop_member b
+	[ "$(paxosctl get -t 1m --stale color)" = red ]
+	etcd_snapshot_fails "$HOLDFAST_STORE"
+	stop_member a
+	launch a 1 --cluster "$list" --election 50ms
+	wait_until 120 curl -fsS "$HOLDFAST_STORE/v3/maintenance/status" -d '{}'
+	curl -sS "$HOLDFAST_STORE/v3/kv/range" -d '{"key":"Y29sb3I=","serializable":true}' >answer
+	[ "$(jq .code answer)" = 14 ]
+	etcd_snapshot_fails "$HOLDFAST_STORE"
+	run -69 paxosctl snapshot -t 500ms saved
+	[ ! -e saved ]
+	launch b 2 --cluster "$list" --election 100ms
+	wait_until 120 paxosctl get -t 5s --stale color
+}
+
 @test "members: a member accepts clients on several addresses and publishes --advertise" {
 	choose_net
 	launch a 1 --new -l "$net.9:2379" --advertise db1:2379

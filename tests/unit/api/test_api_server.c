@@ -279,6 +279,51 @@ static void test_api_server__health_gives_a_reason_and_can_skip_checks(void **st
 	close_api();
 }
 
+static void test_api_server__only_diagnosis_works_before_catching_up(void **state)
+{
+	size_t count;
+	const struct api_route *routes = api_routes(&count);
+
+	(void)state;
+	open_api();
+	host.is_starting = true;
+	host.result = REPLICA_NO_LEADER;
+	for (size_t i = 0; i < count; i++) {
+		bool is_diagnosis =
+			routes[i].handler == api_status || routes[i].handler == api_member_list;
+		struct http_request request;
+		char path[100];
+
+		(void)snprintf(path, sizeof(path), "/v3%s", routes[i].path);
+		request = request_of("POST", path, "{\"key\":\"YQ==\",\"serializable\":true}");
+		send(&request);
+		assert_int_equal(host.status, is_diagnosis ? 200 : 503);
+	}
+	expect_health("serializable=true", "");
+	close_api();
+}
+
+static void test_api_server__a_backup_is_aborted_if_its_client_stalls(void **state)
+{
+	struct http_request request = request_of("POST", "/v3/maintenance/snapshot", "");
+
+	(void)state;
+	open_api();
+	host.queued_bytes = SIZE_MAX;
+	send(&request);
+	for (int i = 0; i < 3; i++) {
+		host_pass(20000);
+		host.queued_bytes--;
+		host_pass(100);
+	}
+	assert_non_null(api->backup);
+	host_pass(30000);
+	assert_null(api->backup);
+	assert_true(host.is_ended);
+	assert_non_null(strstr(host.audited, "the client stopped reading"));
+	close_api();
+}
+
 static void test_api_server__hashkv_reports_the_revisions_that_it_covers(void **state)
 {
 	struct http_request request =

@@ -101,6 +101,32 @@ static void test_replica__a_single_member_keeps_acknowledged_writes(void **state
 	replicas_end(&c);
 }
 
+static bool has_first_caught_up(struct replicas *c)
+{
+	return replica_has_caught_up(c->members[0].replica);
+}
+
+static void test_replica__a_restarted_member_catches_up_without_a_request(void **state)
+{
+	struct replicas c = { 0 };
+	struct tally t = { 0 };
+	struct kv_reply reply;
+
+	(void)state;
+	kv_reply_init(&reply);
+	replicas_make(&c, "raft", 3);
+	c.user = &t;
+	put(&c, 0, "k", "v");
+	replicas_until(&c, all_answered);
+	replicas_stop(&c, 0);
+	assert_int_equal(replicas_start(&c, 0, NULL), 0);
+	assert_false(has_first_caught_up(&c));
+	replicas_until(&c, has_first_caught_up);
+	assert_string_equal(value_of(&c, 0, "k", &reply), "v");
+	kv_reply_release(&reply);
+	replicas_end(&c);
+}
+
 static bool has_leader(struct replicas *c)
 {
 	return replicas_leader(c) < c->count;
