@@ -64,6 +64,16 @@ run_grpc_load() {
 	cpu_us=$(($(members_cpu_us) - cpu_us))
 }
 
+# Note how much the resident memory of the members grows while the connections are open.
+measure_connections() {
+	# shellcheck disable=SC2016 # a program for awk
+	set -- awk '$1 == "VmRSS:" { kib += $2 } END { print kib }' \
+		"/proc/$pid1/status" "/proc/$pid2/status" "/proc/$pid3/status"
+	idle_kib=$("$@")
+	held_kib=$("$grpc_load" "${leader_url##*:}" hold "$connections" "$@") || return 1
+	grpc_note memory "$(calculate "($held_kib - $idle_kib) / 1024")"
+}
+
 measure_watchers() {
 	run_grpc_load watch "$watchers" "$watched_puts" || return 1
 	grpc_note watch "$(calculate "int($watchers * $watched_puts / $seconds)")"
@@ -81,7 +91,7 @@ measure_pages() {
 # measure_grpc_store STORE ROUND. Filling the store is slow, so only the last round reads pages.
 measure_grpc_store() {
 	sync # flush the previous store's writes, so that they do not slow down this one
-	start_store "$1" && find_leader && measure_calls put64 Put 64 &&
+	start_store "$1" && find_leader && measure_connections && measure_calls put64 Put 64 &&
 		measure_calls put256 Put 256 && measure_calls get64 Range 64 && measure_watchers &&
 		{ [ "$2" -lt "$grpc_rounds" ] || measure_pages; }
 }
@@ -116,14 +126,16 @@ grpc_rows() {
 	grpc_row get64-cpu cpu-us - 'server CPU per gRPC read'
 	grpc_row watch 'per s' 2 "gRPC events for $watchers watchers of one key"
 	grpc_row watch-cpu cpu-us - 'server CPU per gRPC event'
+	grpc_row memory MiB 2 "memory for $connections gRPC connections with a watch each"
 	grpc_row pages wall 10 "$page_keys keys of 5 KB in pages of 500"
 	grpc_row pages-cpu cpu - 'server CPU for these pages'
 }
 
 # Alternate between the stores, so that a slowdown of the machine affects both.
 measure_grpc() {
-	grpc_rounds=3 watchers=10000 watched_puts=40 page_keys=150000
-	[ "$mode" = --write ] || grpc_rounds=1 watchers=200 watched_puts=3 page_keys=600
+	grpc_rounds=3 watchers=10000 watched_puts=40 page_keys=150000 connections=1000
+	[ "$mode" = --write ] ||
+		grpc_rounds=1 watchers=200 watched_puts=3 page_keys=600 connections=100
 	etcd_name="etcd $("$etcd_program" --version | sed -n 's/^etcd Version: //p')"
 	# The framed requests. Both name the key "key", and the put has a value of 256 bytes.
 	printf '\0\0\0\1\10\12\3key\22\200\2%0256d' 0 >"$bench_dir/Put"

@@ -6,6 +6,9 @@
  *	grpc_load PORT watch WATCHERS PUTS
  *	                                write one key PUTS times, each time after all watchers have
  *	                                received the previous value; 100 watchers share a stream
+ *	grpc_load PORT hold CONNECTIONS COMMAND...
+ *	                                open connections with one watch each, and execute the
+ *	                                command, which inherits them
  *
  * It prints the elapsed seconds, and exits with status 1 if a response is missing or wrong. To cost
  * little, it implements only what it needs of HTTP/2: each connection has one call at a time, the
@@ -364,6 +367,22 @@ static double watch(size_t watchers, size_t puts)
 	return start_s;
 }
 
+static _Noreturn void hold(size_t connections, char **command)
+{
+	struct connection *all = open_connections(connections);
+	struct bytes key = { 0 }, create = { 0 }, created = { 2, { 3 << 3, 1 } };
+
+	add_field(&key, 1, "held", 4);
+	add_field(&create, 1, key.data, key.size);
+	for (size_t i = 0; i < connections; i++)
+		call(&all[i], "/etcdserverpb.Watch/Watch", &create, 1);
+	for (size_t i = 0; i < connections; i++)
+		expect(&all[i], 1, &created);
+	free(all);
+	execvp(command[0], command);
+	die("cannot execute the command");
+}
+
 int main(int argc, char **argv)
 {
 	size_t count = argc > 3 ? strtoul(argv[3], NULL, 10) : 0;
@@ -376,8 +395,10 @@ int main(int argc, char **argv)
 		start_s = read_pages(count);
 	else if (argc == 5 && strcmp(argv[2], "watch") == 0)
 		start_s = watch(count, strtoul(argv[4], NULL, 10));
+	else if (argc > 4 && strcmp(argv[2], "hold") == 0)
+		hold(count, argv + 4);
 	else
-		die("usage: grpc_load PORT fill KEYS | pages KEYS | watch WATCHERS PUTS");
+		die("usage: grpc_load PORT fill|pages|watch|hold NUMBER [ARGUMENT...]");
 	printf("%.6f\n", now_s() - start_s);
 	return 0;
 }
