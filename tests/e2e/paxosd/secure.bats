@@ -117,6 +117,22 @@ stop_clients()
 	[ ! -s errors ] || fail "$(cat errors)"
 }
 
+# log_since_reload HOST...: print the members' logs from their first reload on. Before that, two
+# members that are starting may connect to each other simultaneously, and then drop one link.
+log_since_reload()
+{
+	local host
+
+	for host; do
+		sed -n '/config: reload/,$p' "$host"/*.log
+	done
+}
+
+has_lost_a_link()
+{
+	[[ "$(log_since_reload "$1")" == *'link lost'* ]]
+}
+
 secure()
 {
 	timeout 120 "$HOLDFAST_SOURCE/examples/secure-cluster.sh" "$@"
@@ -155,7 +171,10 @@ has_no_plaintext_clients()
 
 	secure rotate-key old.key new.key
 	stop_clients tls
-	run -1 grep -E 'link lost|reload failed' "$net".?/*.log
+	log_since_reload "$net".{1,2,3} >migration.log
+	grep -q reloaded migration.log
+	grep -E 'link lost|reload failed' migration.log >problems || true
+	[ ! -s problems ] || fail "$(cat problems)"
 
 	# Nothing that was valid before is accepted now.
 	for host in "$net".{1,2,3}; do
@@ -187,7 +206,7 @@ has_no_plaintext_clients()
 		ssh "$host" systemctl reload paxosd
 	done
 	for host in $HOSTS; do
-		wait_until 60 grep -q 'link lost' "$host"/*.log
+		wait_until 60 has_lost_a_link "$host"
 	done
 	wait_until 120 paxosctl health
 	stop_clients load
