@@ -33,13 +33,11 @@ enum {
 	TEMP_NAME_BYTES = 64,
 };
 
-int file_read(const char *path, struct buf *b, struct err *err)
+int file_read_fd(int fd, struct buf *b, struct err *err)
 {
-	bool is_stdin = strcmp(path, "-") == 0;
-	int fd = is_stdin ? STDIN_FILENO : fd_open(path, O_RDONLY, 0);
-	int64_t n = fd;
+	int64_t n;
 
-	while (n >= 0) {
+	for (;;) {
 		size_t left = b->max - b->size;
 		char *room = buf_room(b, left < LIMIT_BLOCK_BYTES ? left : LIMIT_BLOCK_BYTES);
 		char extra;
@@ -55,11 +53,23 @@ int file_read(const char *path, struct buf *b, struct err *err)
 			break;
 		buf_commit(b, (size_t)n);
 	}
-	if (!is_stdin && fd >= 0)
-		(void)fd_close(fd); /* read-only, so no data can be lost */
 	if (n == -EMSGSIZE)
 		return err_set(err, -EMSGSIZE, "larger than %zu bytes", b->max);
 	return n < 0 ? err_set_errno(err, (int)n) : 0;
+}
+
+int file_read(const char *path, struct buf *b, struct err *err)
+{
+	int fd, r;
+
+	if (strcmp(path, "-") == 0)
+		return file_read_fd(STDIN_FILENO, b, err);
+	fd = fd_open(path, O_RDONLY, 0);
+	if (fd < 0)
+		return err_set_errno(err, fd);
+	r = file_read_fd(fd, b, err);
+	(void)fd_close(fd); /* read-only, so no data can be lost */
+	return r;
 }
 
 int file_refuse_named_pipe(const char *path, struct err *err)

@@ -23,6 +23,9 @@
  */
 int file_read(const char *path, struct buf *b, struct err *err) __attribute__((warn_unused_result));
 
+/* Like file_read, but read the rest of fd, which stays open. */
+int file_read_fd(int fd, struct buf *b, struct err *err) __attribute__((warn_unused_result));
+
 /*
  * Return -ESPIPE if path is a named pipe, because opening one blocks until a writer appears. Return
  * 0 otherwise, including for the anonymous pipe of a shell's <(...).

@@ -13,6 +13,7 @@
 #include <unistd.h>
 
 #include "os/fd.h"
+#include "os/file.h"
 #include "os/safe_path.h"
 
 #include "base/banned.h"
@@ -49,7 +50,7 @@ static bool is_own_descriptor(const char *path)
 }
 
 /* Open path without waiting for the writer of a named pipe. Return a descriptor or an error. */
-static int open_secret(const char *path, struct err *err)
+static int open_path(const char *path, struct err *err)
 {
 	const int flags = O_RDONLY | O_NONBLOCK | O_NOCTTY;
 	int fd;
@@ -90,19 +91,30 @@ static int read_contents(int fd, struct buf *out, struct err *err)
 	return r;
 }
 
-static int read_path(const char *path, bool must_be_owned, struct buf *out, struct err *err)
+/* Open path and check its type. Return a blocking descriptor or an error. */
+static int open_secret(const char *path, bool must_be_owned, struct stat *st, struct err *err)
 {
-	int fd = open_secret(path, err), r;
-	struct stat st;
+	int fd = open_path(path, err), r;
 
 	if (fd < 0)
 		return fd;
-	r = fd_stat(fd, &st);
-	r = r < 0 ? err_set_errno(err, r) : check_type(fd, &st, must_be_owned, err);
-	if (r == 0)
-		r = check_mode(&st, path, err);
+	r = fd_stat(fd, st);
+	r = r < 0 ? err_set_errno(err, r) : check_type(fd, st, must_be_owned, err);
 	if (r == 0 && fcntl(fd, F_SETFL, 0) < 0) /* wait for the writer of an anonymous pipe */
 		r = err_set_errno(err, -errno);
+	if (r < 0)
+		(void)fd_close(fd); /* read-only, so no data can be lost */
+	return r < 0 ? r : fd;
+}
+
+static int read_path(const char *path, bool must_be_owned, struct buf *out, struct err *err)
+{
+	struct stat st;
+	int fd = open_secret(path, must_be_owned, &st, err), r;
+
+	if (fd < 0)
+		return fd;
+	r = check_mode(&st, path, err);
 	if (r == 0)
 		r = read_contents(fd, out, err);
 	(void)fd_close(fd); /* read-only, so no data can be lost */
@@ -138,6 +150,21 @@ int key_file_read_owned(const char *path, struct buf *out, struct err *err)
 	int r = read_path(path, true, out, err);
 
 	return r < 0 ? err_wrap(err, r, "%s", path) : 0;
+}
+
+int key_file_read_raw(const char *path, struct buf *out, struct err *err)
+{
+	int fd, r;
+	struct stat st;
+
+	if (strcmp(path, "-") == 0)
+		return file_read(path, out, err);
+	fd = open_secret(path, false, &st, err);
+	if (fd < 0)
+		return fd;
+	r = file_read_fd(fd, out, err);
+	(void)fd_close(fd); /* read-only, so no data can be lost */
+	return r;
 }
 
 int key_file_check_exists(const char *path, struct err *err)

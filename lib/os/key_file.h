@@ -44,6 +44,13 @@ int key_file_read_owned(const char *path, struct buf *out, struct err *err)
 	__attribute__((warn_unused_result));
 
 /*
+ * Like file_read, but refuse untrusted links and named pipes as key_file_read does. This is for a
+ * file that only parsing shows to be secret; the caller must then call key_file_check_mode.
+ */
+int key_file_read_raw(const char *path, struct buf *out, struct err *err)
+	__attribute__((warn_unused_result));
+
+/*
  * Check that path exists, for a setting in which a user may mistakenly write the secret itself.
  * Return 0 or a negative errno. The text in err does not contain path.
  */

@@ -301,6 +301,7 @@ static int parse_text(struct loader *l, parse_fn *parse, struct err *err)
 static int load_file(struct loader *l, const char *option, const char *path, parse_fn *parse,
 		     struct err *err)
 {
+	bool has_key = parse == parse_key || (parse == parse_chain && l->config->files.key == NULL);
 	int r;
 
 	if (path == NULL)
@@ -308,10 +309,10 @@ static int load_file(struct loader *l, const char *option, const char *path, par
 	buf_reset(&l->text);
 	r = file_refuse_named_pipe(path, err);
 	if (r == 0)
-		r = file_read(path, &l->text, err);
+		r = (has_key ? key_file_read_raw : file_read)(path, &l->text, err);
 	if (r == 0)
 		r = parse_text(l, parse, err);
-	if (r == 0 && parse == parse_chain && l->config->files.key == NULL && !l->omits_certificate)
+	if (r == 0 && parse == parse_chain && has_key && !l->omits_certificate)
 		r = parse_text(l, parse_key, err);
 	if (r == 0 && parse == parse_authorities && l->config->files.crl != NULL &&
 	    !(l->config->is_server && l->config->client_auth == TLS_CLIENT_AUTH_NONE))

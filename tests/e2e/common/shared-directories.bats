@@ -5,6 +5,7 @@
 bats_require_minimum_version 1.5.0
 load ../../lib/common
 load ../../lib/member
+load ../../lib/tls
 
 setup()
 {
@@ -272,4 +273,26 @@ assert_private_is_unchanged()
 	hbmon key -k /dev/stdin web1 <real | cmp - expected
 	hbmon key -k /dev/fd/5 web1 5<real | cmp - expected
 	hbmon key -k <(cat real) web1 | cmp - expected
+}
+
+@test "a TLS private key is not read through another user's link" {
+	make_ca ca
+	make_certificate ca admin admin
+	(umask 077 && cat admin.pem admin.key >both.pem)
+	plant_link "$PWD/admin.key" shared/key
+	plant_link "$PWD/both.pem" shared/both.pem
+	while read -r call; do
+		# shellcheck disable=SC2086 # split into words
+		run ! timeout 60 $call </dev/null
+		assert_output_has 'is a symbolic link of another user'
+	done <<-'END'
+		paxosctl get -t 1s -s https://127.0.0.1:1 --tls-cert admin.pem --tls-key shared/key k
+		paxosctl get -t 1s -s https://127.0.0.1:1 --tls-cert shared/both.pem k
+		paxosd --check-config --tls-cert admin.pem --tls-key shared/key
+		rpc call --tls-ca ca.pem --tls-cert admin.pem --tls-key shared/key 127.0.0.1:1 x
+	END
+	# Root's own links, as certbot makes them, and the descriptors of the process remain usable.
+	ln -s ../admin.key private/key
+	paxosd --check-config --tls-cert admin.pem --tls-key private/key
+	paxosd --check-config --tls-cert admin.pem --tls-key <(cat admin.key)
 }
