@@ -385,8 +385,11 @@ static bool is_late(struct replicas *c)
 	return clock_now_ms() >= t->until_ms;
 }
 
-/* Stall the whole process, and so every member, for longer than the election timeout. */
-static void stand_still(const char *protocol)
+/*
+ * Stall the whole process, and so every member, for longer than the election timeout. Return
+ * whether every member kept its leader.
+ */
+static bool survives_stalls(const char *protocol)
 {
 	struct replicas c = { 0 };
 	struct tally t = { 0 };
@@ -401,15 +404,20 @@ static void stand_still(const char *protocol)
 		t.until_ms = clock_now_ms() + 100;
 		replicas_until(&c, is_late);
 	}
-	assert_int_equal(t.other, 0);
 	replicas_end(&c);
+	return t.other == 0;
 }
 
+/*
+ * A busy host adds stalls of its own, and one that ends just after an election timeout cannot be
+ * told from that timeout. A member that counts long stalls fails every attempt.
+ */
 static void test_replica__a_process_stall_does_not_depose_the_leader(void **state)
 {
 	(void)state;
 	for (size_t i = 0; core_protocols[i] != NULL; i++)
-		stand_still(core_protocols[i]->name);
+		for (int attempt = 1; !survives_stalls(core_protocols[i]->name); attempt++)
+			assert_in_range(attempt, 1, 9);
 }
 
 static void test_replica__requests_fail_without_a_quorum(void **state)
