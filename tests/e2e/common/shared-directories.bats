@@ -286,8 +286,8 @@ assert_private_is_unchanged()
 		run ! timeout 60 $call </dev/null
 		assert_output_has 'is a symbolic link of another user'
 	done <<-'END'
-		paxosctl get -t 1s -s https://127.0.0.1:1 --tls-cert admin.pem --tls-key shared/key k
-		paxosctl get -t 1s -s https://127.0.0.1:1 --tls-cert shared/both.pem k
+		paxosctl get -s https://127.0.0.1:1 --tls-cert admin.pem --tls-key shared/key k
+		paxosctl get -s https://127.0.0.1:1 --tls-cert shared/both.pem k
 		paxosd --check-config --tls-cert admin.pem --tls-key shared/key
 		rpc call --tls-ca ca.pem --tls-cert admin.pem --tls-key shared/key 127.0.0.1:1 x
 	END
