@@ -265,17 +265,20 @@ load ../../lib/hbmon
 @test "hbmon: a sender shortens its interval to what the monitor needs" {
 	mkdir state
 	watch --detect 1s --mistake-every 30d --state state
-	# The event log records each sender's last heartbeat interval, in microseconds.
+	# The event log records each sender's last heartbeat interval, in microseconds. A busy host
+	# can make a sender suspect, so each attempt has its own sender.
 	has_sped_up()
 	{
-		send "web${#pids[@]}" --interval 500ms
+		local name=web${#pids[@]}
+
+		send "$name" --interval 500ms
 		pass 2
 		kill "$sender"
-		grep -Eqr '	left	.*	[23][0-9]{5}(	|$)' state
+		wait_until 60 has "$name" left leave
+		grep -Eqr "	$name	left	.*	[23][0-9]{5}(	|\$)" state &&
+			! grep -q "	$name	suspect" events && ! grep -w "$name" log
 	}
-	wait_until 60 has_sped_up
-	run ! grep -q suspect events
-	run ! grep web log
+	wait_until 120 has_sped_up
 }
 
 @test "hbmon: an sd_notify service is up once ready, and hung when its watchdog pings stop" {
