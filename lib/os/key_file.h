@@ -44,8 +44,8 @@ int key_file_read_owned(const char *path, struct buf *out, struct err *err)
 	__attribute__((warn_unused_result));
 
 /*
- * Like file_read, but refuse untrusted links and named pipes as key_file_read does. This is for a
- * file that only parsing shows to be secret; the caller must then call key_file_check_mode.
+ * Like file_read, but refuse untrusted links and named pipes as key_file_read does. The file's mode
+ * is not checked, so a caller that finds a secret in it must call key_file_check_mode.
  */
 int key_file_read_raw(const char *path, struct buf *out, struct err *err)
 	__attribute__((warn_unused_result));

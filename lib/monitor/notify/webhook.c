@@ -16,7 +16,7 @@
 #include "monitor/notify/receiver_settings.h"
 #include "monitor/notify/template.h"
 #include "os/clock.h"
-#include "os/file.h"
+#include "os/key_file.h"
 #include "os/key_file.h"
 
 #include "base/banned.h"
@@ -63,9 +63,7 @@ static int read_body(struct webhook *w, const struct receiver_settings *s, struc
 	int r = 0;
 
 	if (s->body_file != NULL) {
-		r = file_refuse_named_pipe(s->body_file, err);
-		if (r == 0)
-			r = file_read(s->body_file, &text, err);
+		r = key_file_read_raw(s->body_file, &text, err);
 		if (r < 0)
 			(void)err_wrap(err, r, "cannot read %s", s->body_file);
 	} else if (given == NULL) {

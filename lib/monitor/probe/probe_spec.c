@@ -11,7 +11,6 @@
 #include "codec/hash/xxh.h"
 #include "monitor/probe/probe_http.h"
 #include "codec/regex.h"
-#include "os/file.h"
 #include "os/key_file.h"
 
 #include "base/banned.h"
@@ -267,9 +266,7 @@ static int set_body(struct builder *b)
 	if (c->body_file == NULL)
 		return 0;
 	b->key = "body-file";
-	r = file_refuse_named_pipe(c->body_file, b->err);
-	if (r == 0)
-		r = file_read(c->body_file, &b->spec->body, b->err);
+	r = key_file_read_raw(c->body_file, &b->spec->body, b->err);
 	return r < 0 ? err_wrap(b->err, r, "%s", c->body_file) : 0;
 }
 

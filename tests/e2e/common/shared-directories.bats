@@ -275,6 +275,15 @@ assert_private_is_unchanged()
 	hbmon key -k <(cat real) web1 | cmp - expected
 }
 
+@test "a request body is not read through another user's link" {
+	plant_link "$PWD/secret" shared/body
+	for section in $'[receiver r]\ntype = webhook\nurl' $'[probe p]\ntarget'; do
+		printf '%s = http://127.0.0.1:1/\nbody-file = shared/body\n' "$section" >hbmon.conf
+		run ! hbmon watch --config hbmon.conf --check-config
+		assert_output_has 'is a symbolic link of another user'
+	done
+}
+
 @test "a TLS private key is not read through another user's link" {
 	make_ca ca
 	make_certificate ca admin admin
