@@ -1,6 +1,6 @@
 /*
  * A backup is a snapshot of the store, in holdfast's format (core/kv/snapshot.h) or etcd's
- * (core/kv/etcd_export.h). It is read incrementally while the member keeps serving. The next piece
+ * (core/kv/etcd/export.h). It is read incrementally while the member keeps serving. The next piece
  * is read once the client has consumed most of the pending data. Only one backup runs at a time,
  * and the replica writes no snapshot of its own meanwhile. A client that stops reading is therefore
  * given less time than the transports allow.
@@ -12,7 +12,7 @@
 #include "api/auth.h"
 #include "base/assert.h"
 #include "base/mem.h"
-#include "core/kv/etcd_export.h"
+#include "core/kv/etcd/export.h"
 #include "core/kv/kv.h"
 #include "core/kv/snapshot.h"
 #include "os/log.h"

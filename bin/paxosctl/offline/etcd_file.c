@@ -12,7 +12,7 @@
 #include "base/mem.h"
 #include "base/path.h"
 #include "codec/bolt/bolt_read.h"
-#include "core/kv/etcd_import.h"
+#include "core/kv/etcd/import.h"
 #include "os/fd.h"
 #include "os/log.h"
 #include "os/random.h"

@@ -3,8 +3,8 @@
  * to a snapshot that survives another import and export unchanged. A failure must have an error
  * message.
  */
-#include "core/kv/etcd_export.h"
-#include "core/kv/etcd_import.h"
+#include "core/kv/etcd/export.h"
+#include "core/kv/etcd/import.h"
 
 #include "fuzz/fuzz.h"
 

@@ -2,13 +2,13 @@
  * Tests of importing and exporting etcd snapshots, for the cases that a running etcd rarely
  * produces. tests/e2e/paxosd/migrate.bats tests against etcd itself.
  */
-#include "core/kv/etcd_export.h"
+#include "core/kv/etcd/export.h"
 
 #include <errno.h>
 
 #include "codec/bolt/bolt_write.h"
 #include "codec/protocol/flat_message.h"
-#include "core/kv/etcd_import.h"
+#include "core/kv/etcd/import.h"
 #include "core/kv/limit.h"
 
 #include "unit/unit.h"

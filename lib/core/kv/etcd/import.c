@@ -4,7 +4,7 @@
  * etcd compacts in the background, so a file may hold any part of the versions that its compacted
  * revision has made invisible. The import completes that compaction, as etcd does when it starts.
  */
-#include "core/kv/etcd_import.h"
+#include "core/kv/etcd/import.h"
 
 #include <errno.h>
 #include <string.h>
@@ -16,7 +16,7 @@
 #include "codec/hash/sha256.h"
 #include "codec/protocol/flat_message.h"
 #include "codec/wire.h"
-#include "core/kv/etcd_format.h"
+#include "core/kv/etcd/format.h"
 #include "core/kv/lease.h"
 #include "core/kv/limit.h"
 #include "core/kv/state.h"

@@ -3,7 +3,7 @@
  * versions in a heap and sorts them. Heapsort is used because it can pause after any element. The
  * open kv_snapshot is never read; it only keeps compaction from freeing the versions.
  */
-#include "core/kv/etcd_export.h"
+#include "core/kv/etcd/export.h"
 
 #include "base/assert.h"
 #include "base/limit.h"
@@ -13,7 +13,7 @@
 #include "codec/hash/sha256.h"
 #include "codec/protocol/flat_message.h"
 #include "codec/wire_buf.h"
-#include "core/kv/etcd_format.h"
+#include "core/kv/etcd/format.h"
 #include "core/kv/lease.h"
 #include "core/kv/limit.h"
 #include "core/kv/snapshot.h"
